@@ -10,7 +10,7 @@ export CGO_ENABLED := 0
 export GOFLAGS += -tags=grpcnotrace
 
 .DEFAULT_GOAL := build
-.PHONY: help build install simulator demo demo-addresses demo-gateway lab test test-short lint generate verify alerts image release \
+.PHONY: help build install simulator demo demo-addresses demo-capture demo-gateway lab test test-short lint generate verify alerts image release \
 	bench bench-scale bench-agent bench-seize chaos-capture clean
 
 help: ## list the targets
@@ -40,6 +40,8 @@ demo: ## replace a real Karpenter node on this machine
 
 demo-addresses: build ## move a floating address between two hosts, and measure what a client notices (needs root)
 	$(GO) run ./test/demo/addresses bin/tasuki-agent
+
+demo-capture: demo-addresses
 
 demo-gateway: build ## replace real Karpenter nodes that have a floating address, and measure what a client notices (needs root)
 	$(GO) run ./test/demo/gateway bin/tasuki-agent
