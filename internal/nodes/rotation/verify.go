@@ -21,10 +21,10 @@ type Workload struct {
 	NoSurge      string    // why a restart would end the old pod before the new one is Ready; empty if it would not
 	Restarted    time.Time // by tasuki or by kubectl
 
-	RollingOut bool     // some of its pods have an older template
-	Replicas   int      // that it wants
-	Ready      int      // ready replicas
-	NotReady   []string // some of the pods that are not ready, and why; only if fewer are ready than before the drain
+	Excused  int      // how many of Replicas a rolling update under way may take away
+	Replicas int      // that it wants
+	Ready    int      // ready replicas
+	NotReady []string // some of the pods that are not ready, and why; only if fewer are ready than before the drain
 }
 
 func (w Workload) String() string { return fmt.Sprintf("%s %s/%s", w.Kind, w.Namespace, w.Name) }
@@ -150,7 +150,7 @@ func (s *Snapshot) othersMoveWorkloads() bool {
 const launchTime = 4 * time.Minute
 
 // whyNotRecovered says what is still missing after a drain that ended at the given time, or returns "". A workload recovers when as
-// many replicas are ready as before, or as many as it wants by now (N-150). While it is being rolled out, nobody can tell.
+// many replicas are ready as before, or as many as it wants by now (N-150). A rolling update excuses some of them, but never the last one.
 func (s *Snapshot) whyNotRecovered(p *Policy, drained, now time.Time) string {
 	var missing []string
 	if s.rotationMode() == ModeSurgeless {
@@ -158,7 +158,7 @@ func (s *Snapshot) whyNotRecovered(p *Policy, drained, now time.Time) string {
 	}
 	for _, before := range readWorkloads(s.NodePool.Annotations) {
 		for _, w := range s.Workloads {
-			if w.String() != before.String() || w.RollingOut || w.Ready >= min(before.Ready, w.Replicas) {
+			if w.String() != before.String() || w.Ready >= min(before.Ready, w.Replicas, max(1, w.Replicas-w.Excused)) {
 				continue
 			}
 			text := fmt.Sprintf("ready replicas of %s: %d now, %d before the drain", w, w.Ready, before.Ready)

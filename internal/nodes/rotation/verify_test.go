@@ -33,13 +33,18 @@ func TestWorkloadsRecoverAfterADrain(t *testing.T) {
 		after            []Workload
 		waits            bool
 	}{
-		"at once":                         {3, 3, []Workload{{Replicas: 3, Ready: 3}}, false},
-		"one replica is missing":          {3, 3, []Workload{{Replicas: 3, Ready: 2}}, true},
-		"it was scaled down":              {3, 3, []Workload{{Replicas: 1, Ready: 1}}, false},
-		"it was deleted":                  {3, 3, nil, false},
-		"it was broken before":            {0, 3, []Workload{{Replicas: 3, Ready: 0}}, false},
-		"it was partly broken before":     {1, 3, []Workload{{Replicas: 3, Ready: 1}}, false},
-		"it was partly broken, and worse": {1, 3, []Workload{{Replicas: 3, Ready: 0}}, true},
+		"at once":                                 {3, 3, []Workload{{Replicas: 3, Ready: 3}}, false},
+		"one replica is missing":                  {3, 3, []Workload{{Replicas: 3, Ready: 2}}, true},
+		"it was scaled down":                      {3, 3, []Workload{{Replicas: 1, Ready: 1}}, false},
+		"a rollout takes what it may":             {4, 4, []Workload{{Replicas: 4, Ready: 3, Excused: 1}}, false},
+		"more is missing than a rollout may take": {4, 4, []Workload{{Replicas: 4, Ready: 2, Excused: 1}}, true},
+		"a rollout took its share before":         {3, 4, []Workload{{Replicas: 4, Ready: 2, Excused: 1}}, true},
+		"a rollout takes the last pod":            {1, 1, []Workload{{Replicas: 1, Ready: 0, Excused: 1}}, true},
+		"it was scaled to zero":                   {3, 3, []Workload{{Replicas: 0, Ready: 0}}, false},
+		"it was deleted":                          {3, 3, nil, false},
+		"it was broken before":                    {0, 3, []Workload{{Replicas: 3, Ready: 0}}, false},
+		"it was partly broken before":             {1, 3, []Workload{{Replicas: 3, Ready: 1}}, false},
+		"it was partly broken, and worse":         {1, 3, []Workload{{Replicas: 3, Ready: 0}}, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := rotationOfWeb(t, tt.before, tt.replicas)

@@ -1,0 +1,186 @@
+package controller
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+)
+
+// observeWorkloads adds the workloads that a rotation has to leave as it found them.
+func (r *PoolReconciler) observeWorkloads(ctx context.Context, s *rotation.Snapshot, now time.Time) error {
+	asked := rotation.WorkloadsToInspect(*s, now)
+	found, reads := make([]*rotation.Workload, len(asked)), []func(context.Context) error{}
+	for i, w := range asked {
+		reads = append(reads, func(ctx context.Context) (err error) { found[i], err = r.readWorkload(ctx, w); return err })
+	}
+	if err := r.readTogether(ctx, reads...); err != nil {
+		return err
+	}
+	s.Workloads = nil
+	for _, w := range found {
+		if w != nil {
+			s.Workloads = append(s.Workloads, *w)
+		}
+	}
+	return nil
+}
+
+// readWorkload returns the replicas of a workload, or nil if it does not exist. If fewer are ready than before, it also says
+// which pods are not.
+func (r *PoolReconciler) readWorkload(ctx context.Context, w rotation.Workload) (*rotation.Workload, error) {
+	var o client.Object
+	switch w.Kind {
+	case "Deployment":
+		o = &appsv1.Deployment{}
+	case "StatefulSet":
+		o = &appsv1.StatefulSet{}
+	case "ReplicaSet":
+		o = &appsv1.ReplicaSet{}
+	default: // somebody has edited the annotation
+		return nil, nil
+	}
+	found, err := getObject(ctx, r.Live, client.ObjectKey{Namespace: w.Namespace, Name: w.Name}, o)
+	if r.forCommand && apierrors.IsForbidden(err) {
+		return nil, nil
+	}
+	if !found {
+		return nil, err
+	}
+	before := w.Ready
+	var selector *metav1.LabelSelector
+	refusal := "see the Events of the " + w.Kind
+	switch o := o.(type) {
+	case *appsv1.Deployment:
+		w.Replicas, w.Ready, selector = wantedReplicas(o.Spec.Replicas), int(o.Status.ReadyReplicas), o.Spec.Selector
+		w.Object = identify(rotation.KindDeployment, o)
+		w.Object.Name = client.ObjectKeyFromObject(o).String()
+		w.WantsRestart, w.NoSurge = o.Annotations[rotation.AnnotationRestart] == "true", whyNoSurge(o)
+		w.Restarted, _ = time.Parse(time.RFC3339, o.Spec.Template.Annotations[rotation.AnnotationKubectlRestart])
+		w.Excused = excusedOfDeployment(o)
+		refusal = cmp.Or(deploymentCondition(o, appsv1.DeploymentReplicaFailure).Message, refusal)
+	case *appsv1.StatefulSet:
+		w.Replicas, w.Ready, selector = wantedReplicas(o.Spec.Replicas), int(o.Status.ReadyReplicas), o.Spec.Selector
+		w.Excused = excusedOfStatefulSet(o)
+	case *appsv1.ReplicaSet:
+		w.Replicas, w.Ready, selector = wantedReplicas(o.Spec.Replicas), int(o.Status.ReadyReplicas), o.Spec.Selector
+		for _, c := range o.Status.Conditions {
+			if c.Type == appsv1.ReplicaSetReplicaFailure {
+				refusal = c.Message
+			}
+		}
+	}
+	if w.Ready >= min(before, w.Replicas) {
+		return &w, nil
+	}
+	pods, err := metav1.LabelSelectorAsSelector(selector)
+	if err != nil {
+		return nil, err
+	}
+	var list corev1.PodList
+	if err := r.Live.List(ctx, &list, client.InNamespace(w.Namespace), client.MatchingLabelsSelector{Selector: pods}); err != nil {
+		return nil, err
+	}
+	existing := slices.DeleteFunc(list.Items, func(pod corev1.Pod) bool { return pod.DeletionTimestamp != nil || !rotation.OccupiesNode(&pod) })
+	for i := range existing {
+		if pod := &existing[i]; !rotation.IsReady(pod) && len(w.NotReady) < maxPodsInReason {
+			w.NotReady = append(w.NotReady, fmt.Sprintf("pod %s: %s", pod.Name, whyNotReady(pod)))
+		}
+	}
+	if len(existing) < w.Replicas {
+		w.NotReady = append(w.NotReady, fmt.Sprintf("%d of %d pods exist: %s", len(existing), w.Replicas, refusal))
+	}
+	return &w, nil
+}
+
+func wantedReplicas(replicas *int32) int { return int(*cmp.Or(replicas, new(int32(1)))) }
+
+func deploymentCondition(d *appsv1.Deployment, kind appsv1.DeploymentConditionType) appsv1.DeploymentCondition {
+	for _, c := range d.Status.Conditions {
+		if c.Type == kind {
+			return c
+		}
+	}
+	return appsv1.DeploymentCondition{}
+}
+
+// excusedOfDeployment returns how many replicas a rolling update may take away now (N-150). Pods of an older template show that there is one.
+// Too few pods of the current template do not: a quota or an admission policy may refuse them.
+func excusedOfDeployment(d *appsv1.Deployment) int {
+	stopped := d.Spec.Paused || deploymentCondition(d, appsv1.DeploymentProgressing).Status == corev1.ConditionFalse
+	if stopped || d.Status.Replicas <= d.Status.UpdatedReplicas || d.Spec.Strategy.Type == appsv1.RecreateDeploymentStrategyType {
+		return 0
+	}
+	return maxUnavailableOf(d, wantedReplicas(d.Spec.Replicas))
+}
+
+// excusedOfStatefulSet returns how many replicas a rolling update may take away now (N-150). Two revisions alone do not show that there is
+// one: with OnDelete or a partition, they differ for ever.
+func excusedOfStatefulSet(s *appsv1.StatefulSet) int {
+	limits := cmp.Or(s.Spec.UpdateStrategy.RollingUpdate, &appsv1.RollingUpdateStatefulSetStrategy{})
+	hasOldPods := s.Status.UpdateRevision != s.Status.CurrentRevision && s.Status.CurrentReplicas > *cmp.Or(limits.Partition, new(int32))
+	if !hasOldPods || s.Spec.UpdateStrategy.Type == appsv1.OnDeleteStatefulSetStrategyType {
+		return 0
+	}
+	unavailable, _ := intstr.GetScaledValueFromIntOrPercent(limits.MaxUnavailable, wantedReplicas(s.Spec.Replicas), false) // 0 if it is not set
+	return max(1, unavailable)
+}
+
+// maxUnavailableOf returns how many of so many replicas may be missing during a rolling update. The API server has checked the values.
+func maxUnavailableOf(d *appsv1.Deployment, replicas int) int {
+	limits, quarter := cmp.Or(d.Spec.Strategy.RollingUpdate, &appsv1.RollingUpdateDeployment{}), intstr.FromString("25%")
+	surge, _ := intstr.GetScaledValueFromIntOrPercent(cmp.Or(limits.MaxSurge, &quarter), replicas, true)
+	unavailable, _ := intstr.GetScaledValueFromIntOrPercent(cmp.Or(limits.MaxUnavailable, &quarter), replicas, false)
+	if surge == 0 { // else the update could not begin
+		return max(1, unavailable)
+	}
+	return unavailable
+}
+
+// whyNoSurge returns why a rolling update of a Deployment with one replica ends the old pod before the new one is Ready, or "".
+func whyNoSurge(d *appsv1.Deployment) string {
+	if d.Spec.Strategy.Type == appsv1.RecreateDeploymentStrategyType {
+		return "its strategy is Recreate"
+	}
+	if d.Spec.Paused {
+		return "it is paused"
+	}
+	if maxUnavailableOf(d, 1) > 0 {
+		return "its maxSurge and maxUnavailable let it end the old pod first"
+	}
+	return ""
+}
+
+// maxPodsInReason is how many pods a reason names of each workload.
+const maxPodsInReason = 2
+
+// whyNotReady returns what the kubelet or the scheduler says about a pod that is not Ready.
+func whyNotReady(pod *corev1.Pod) string {
+	for _, c := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
+		if w := c.State.Waiting; w != nil {
+			return strings.TrimSuffix(w.Reason+": "+w.Message, ": ")
+		}
+	}
+	for _, c := range pod.Status.Conditions {
+		if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse {
+			return c.Reason + ": " + c.Message
+		}
+	}
+	for _, c := range pod.Status.Conditions {
+		if c.Status == corev1.ConditionFalse && c.Message != "" {
+			return c.Message
+		}
+	}
+	return "not Ready, phase " + string(pod.Status.Phase)
+}
