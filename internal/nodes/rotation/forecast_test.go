@@ -2,6 +2,7 @@ package rotation
 
 import (
 	"fmt"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -323,28 +324,55 @@ func TestForecastMatchesDecide(t *testing.T) {
 	}
 }
 
+// largePool returns a pool with nodes of all ages.
+func largePool(t testing.TB, now time.Time, windows string, nodes int) Snapshot {
+	t.Helper()
+	p, err := testPolicy(now, windows)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := Snapshot{Governance: Governance{Policy: p}, Nodes: map[string]Node{}, NodePool: NodePool{
+		Object: Object{Kind: KindNodePool, Name: "blue"}, ExpireAfter: new(14 * day), GracePeriod: new(time.Hour),
+	}}
+	for i := range nodes {
+		name := fmt.Sprintf("blue-%04d", i)
+		s.Nodes["node-"+name] = readyNode("node-"+name, name)
+		s.NodeClaims = append(s.NodeClaims, NodeClaim{
+			Object: Object{Kind: KindNodeClaim, Name: name}, Created: now.Add(-time.Duration(i) * 14 * day / time.Duration(nodes)).Truncate(time.Second),
+			ExpireAfter: new(14 * day), GracePeriod: new(time.Hour), NodeName: "node-" + name, Ready: true,
+		})
+	}
+	return s
+}
+
+// TestForecastOfALargePool shows that the work for one entry of a forecast does not grow with the pool. If each decision looked at all
+// nodes, people would wait a minute for a plan.
+func TestForecastOfALargePool(t *testing.T) {
+	now := time.Date(2026, 6, 10, 0, 0, 0, 0, time.UTC)
+	for _, atATime := range []int{1, 5} {
+		bytesPerEntry := func(nodes int) uint64 {
+			s := largePool(t, now, "daily 02:00-06:00 UTC", nodes)
+			s.Governance.Policy.MaxUnavailable = atATime
+			var before, after runtime.MemStats
+			runtime.ReadMemStats(&before)
+			entries := len(Forecast(s, now, now.Add(14*day)))
+			runtime.ReadMemStats(&after)
+			return (after.TotalAlloc - before.TotalAlloc) / uint64(entries)
+		}
+		if small, large := bytesPerEntry(200), bytesPerEntry(2_000); large > 2*small {
+			t.Errorf("%d at a time: an entry allocates %d bytes with 200 nodes, and %d with 2,000", atATime, small, large)
+		}
+	}
+}
+
 // BenchmarkForecast measures a forecast over 90 days for 2,000 nodes of all ages: with windows at
 // night, and with a window that never closes and rotations of one minute.
 func BenchmarkForecast(b *testing.B) {
 	now := time.Date(2026, 6, 10, 0, 0, 0, 0, time.UTC)
 	for name, windows := range map[string]string{"nightly": "daily 02:00-06:00 UTC", "always": "daily 00:00-24:00 UTC"} {
-		p, err := testPolicy(now, windows)
-		if err != nil {
-			b.Fatal(err)
-		}
-		if name == "always" {
+		s := largePool(b, now, windows, 2_000)
+		if p := s.Governance.Policy; name == "always" {
 			p.CooldownAfter, p.DrainEstimate, p.ProvisioningEstimate = 0, new(30*time.Second), new(30*time.Second)
-		}
-		s := Snapshot{Governance: Governance{Policy: p}, Nodes: map[string]Node{}, NodePool: NodePool{
-			Object: Object{Kind: KindNodePool, Name: "blue"}, ExpireAfter: new(14 * day), GracePeriod: new(time.Hour),
-		}}
-		for i := range 2_000 {
-			name := fmt.Sprintf("blue-%04d", i)
-			s.Nodes["node-"+name] = readyNode("node-"+name, name)
-			s.NodeClaims = append(s.NodeClaims, NodeClaim{
-				Object: Object{Kind: KindNodeClaim, Name: name}, Created: now.Add(-time.Duration(i) * 14 * day / 2_000).Truncate(time.Second),
-				ExpireAfter: new(14 * day), GracePeriod: new(time.Hour), NodeName: "node-" + name, Ready: true,
-			})
 		}
 		b.Run(name, func(b *testing.B) {
 			rotations := 0

@@ -288,9 +288,6 @@ func TestPlanLeavesNothingToDo(t *testing.T) {
 			}
 		}
 		plan := first.Plan
-		if len(plan) > 0 && plan[0].Act == ActMarkPending && w.claimNamed(first.Active).rotationState() == StatePending {
-			return // somebody has removed the start of this attempt. It is begun again, even if no time is left for it
-		}
 		if _, err := w.runSteps(plan, -1); err != nil {
 			t.Fatal(err)
 		}

@@ -79,7 +79,7 @@ func (s *Snapshot) continueAttempt(p *Policy, c *NodeClaim, v poolSurvey, now ti
 		return s.continueRestart(p, c, start, now)
 	}
 	// If the start cannot be read, the attempt has no end and must be rolled back.
-	if begun && (rollingBack || err != nil || needsOldNode || hooksTimedOut(wait, now) || !now.Before(deadline) && !usable) {
+	if c.rotationState() == StatePending && (rollingBack || err != nil || needsOldNode || hooksTimedOut(wait, now) || !now.Before(deadline) && !usable) {
 		return s.rollBack(p, c, excuse, now)
 	}
 	if d.Wake = mustDrainBy; now.Before(deadline) {

@@ -188,3 +188,19 @@ func TestFallbackUsesTermsOfNodeClaim(t *testing.T) {
 		t.Errorf("a claim that never expires: %s %s", d.Reason, actNames(d.Plan))
 	}
 }
+
+// TestAttemptWithoutStartAndTime shows that an attempt whose start somebody has removed is not begun again if no time is left for it. It
+// would cordon the node and ask for a new one, only to take both back.
+func TestAttemptWithoutStartAndTime(t *testing.T) {
+	w := poolWithDueNode(t)
+	w.Governance.Policy.FinishInWindow = true
+	w.annotatePool(AnnotationActive, "blue-a")
+	w.annotateClaim("blue-a", AnnotationState, StatePending)
+	if got := actNames(w.decide().Plan); got != "markPending protectNode createPlaceholder" {
+		t.Errorf("with enough time the plan is %s", got)
+	}
+	w.now = parseTime(t, "2026-06-10T05:55:00Z")
+	if got := actNames(w.decide().Plan); got != "beginRollback markFailed releaseAnchor" {
+		t.Errorf("at the end of the window the plan is %s", got)
+	}
+}
