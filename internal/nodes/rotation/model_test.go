@@ -191,20 +191,54 @@ func editAnnotations(annotations *map[string]string, set map[string]string, unse
 	return changed
 }
 
+// placeholderOf returns the placeholder of the rotation of a NodeClaim, or nil.
+func (w *world) placeholderOf(claim string) *Placeholder {
+	if i := slices.IndexFunc(w.OtherPlaceholders, func(p Placeholder) bool { return p.SurgeFor == claim }); i >= 0 {
+		return &w.OtherPlaceholders[i]
+	}
+	if w.Placeholder != nil && w.Placeholder.SurgeFor == claim {
+		return w.Placeholder
+	}
+	return nil
+}
+
+func (w *world) removePlaceholder(claim string) {
+	w.OtherPlaceholders = slices.DeleteFunc(slices.Clone(w.OtherPlaceholders), func(p Placeholder) bool { return p.SurgeFor == claim })
+	if w.Placeholder != nil && w.Placeholder.SurgeFor == claim {
+		w.Placeholder = nil
+	}
+}
+
+// suffixOf returns how the annotations of the rotation of a NodeClaim end, such as "-2".
+func suffixOf(annotations map[string]string, claim string) string {
+	for n := 2; n <= MostRotations && claim != ""; n++ {
+		if suffix := "-" + strconv.Itoa(n); annotations[AnnotationActive+suffix] == claim {
+			return suffix
+		}
+	}
+	return ""
+}
+
+// recorded returns an annotation of the NodePool that belongs to the rotation of a NodeClaim.
+func (w *world) recorded(claim, key string) string {
+	return w.NodePool.Annotations[key+suffixOf(w.NodePool.Annotations, claim)]
+}
+
 func (w *world) createPlaceholder(st Step) (string, error) {
-	if w.Placeholder != nil {
+	if w.placeholderOf(st.Create.SurgeFor) != nil {
 		return "", fmt.Errorf("%w: %s %s/%s: it is there already", errRefused, st.Act, st.On.Kind, st.On.Name)
 	}
 	if why := w.violatedLaw(st); why != "" {
 		return "", violation{st, why}
 	}
 	w.created++
-	w.Placeholder = &Placeholder{Object: w.newObject(KindPlaceholder, st.Create.Name), SurgeFor: st.Create.SurgeFor, Created: w.now.Truncate(time.Second), Phase: corev1.PodPending}
-	return w.Placeholder.Version, nil
+	p := Placeholder{Object: w.newObject(KindPlaceholder, st.Create.Name), SurgeFor: st.Create.SurgeFor, Created: w.now.Truncate(time.Second), Phase: corev1.PodPending}
+	w.AddPlaceholder(p)
+	return p.Version, nil
 }
 
 func (w *world) deletePlaceholder(st Step) error {
-	switch p := w.Placeholder; {
+	switch p := w.placeholderOf(st.Facts.NodeClaim); {
 	case p == nil:
 		return nil
 	case p.UID != st.On.UID:
@@ -216,18 +250,20 @@ func (w *world) deletePlaceholder(st Step) error {
 	if why := w.violatedLaw(st); why != "" {
 		return violation{st, why}
 	}
-	w.Placeholder = nil
+	w.removePlaceholder(st.Facts.NodeClaim)
 	return nil
 }
 
 // violatedLaw returns the law of a rotation that the step would break now, or "".
 func (w *world) violatedLaw(st Step) string {
 	pool := w.NodePool.Annotations
-	active := pool[AnnotationActive]
+	suffix := cmp.Or(suffixOf(st.Set, st.Facts.NodeClaim), suffixOf(pool, st.Facts.NodeClaim))
+	active := pool[AnnotationActive+suffix]
 	if st.Act == ActClaimAnchor {
 		return cmp.Or(
 			violationUnless(active == "", "the pool is anchored on %s", active),
-			violationUnless(st.Set[AnnotationActive] == st.Facts.NodeClaim, "it must write the anchor"),
+			violationUnless(suffix == "" || w.Governance.Policy.MaxUnavailable > 1, "the policy allows no group"),
+			violationUnless(st.Set[AnnotationActive+suffix] == st.Facts.NodeClaim, "it must write the anchor"),
 			violationUnless(len(st.Set) == 1 || len(st.Set) == 2 && st.Set[AnnotationWindowOpened] != "" || st.Set[AnnotationMode] != "", "with a surge to come, it must write the anchor alone"),
 		)
 	}
@@ -254,8 +290,8 @@ func (w *world) violatedLaw(st Step) string {
 		n, there := w.Nodes[c.NodeName]
 		return cmp.Or(violationUnless(!there || n.Unschedulable, "the candidate is not cordoned"))
 	case ActRecordDraining:
-		_, again := pool[AnnotationDrainingAt]
-		_, stamps := st.Set[AnnotationDrainingAt]
+		_, again := pool[AnnotationDrainingAt+suffix]
+		_, stamps := st.Set[AnnotationDrainingAt+suffix]
 		return cmp.Or(violationUnless(!again || !stamps, "draining-at is written once"), violationUnless(!stamps || !w.waitsForHooks(c), "the node has a hook"))
 	case ActAnnounceDrain:
 		return cmp.Or(
@@ -272,7 +308,7 @@ func (w *world) violatedLaw(st Step) string {
 		return w.violatedDeletionLaw(st, c)
 	case ActReleaseAnchor:
 		for _, k := range anchorSet {
-			if _, kept := pool[k]; kept && !slices.Contains(st.Clear, k) {
+			if _, kept := pool[k+suffix]; kept && !slices.Contains(st.Clear, k+suffix) {
 				return k + " must be removed with the anchor"
 			}
 		}
@@ -287,7 +323,7 @@ func (w *world) waitsForHooks(c *NodeClaim) bool {
 	n := w.Nodes[c.NodeName]
 	announced, err := readPastTime(n.Annotations, AnnotationLeavingAt, w.now)
 	over := err == nil && !announced.IsZero() && !w.now.Before(announced.Add(p.PreDrainTimeout))
-	return n.listHooks() != "" && !(over && (p.DrainDespiteHooks || w.rotationMode() == ModeFallback))
+	return n.listHooks() != "" && !(over && (p.DrainDespiteHooks || w.recorded(c.Name, AnnotationMode) == ModeFallback))
 }
 
 func (w *world) violatedWindowLaw(st Step) string {
@@ -323,13 +359,13 @@ func (w *world) violatedClaimLaw(st Step, c *NodeClaim) string {
 		return cmp.Or(
 			violationUnless(c.Annotations[AnnotationRollbackAt] == "", "the attempt is given up"),
 			violationUnless(state == StatePending || state == "" || state == StateFailed, "from %q", state),
-			violationUnless(w.NodePool.Annotations[AnnotationActiveState] == StateDraining, "the pool has to say draining first"),
+			violationUnless(w.recorded(c.Name, AnnotationActiveState) == StateDraining, "the pool has to say draining first"),
 		)
 	case ActDeleteNodeClaim:
 		return cmp.Or(
-			violationUnless(w.Placeholder == nil, "the placeholder is still there"),
+			violationUnless(w.placeholderOf(c.Name) == nil, "the placeholder is still there"),
 			violationUnless(state == StateDraining, "the claim is %q", state),
-			violationUnless(w.NodePool.Annotations[AnnotationActiveState] == StateDraining, "the pool does not say draining"),
+			violationUnless(w.recorded(c.Name, AnnotationActiveState) == StateDraining, "the pool does not say draining"),
 			violationUnless(c.Deleting.IsZero(), "it is being deleted already"),
 		)
 	case ActMarkFailed:
@@ -390,7 +426,7 @@ func (w *world) violatedDeletionLaw(st Step, c *NodeClaim) string {
 
 // leftoversOf returns what the rotation of a NodeClaim still holds, or "".
 func (w *world) leftoversOf(claim string) string {
-	if w.Placeholder != nil {
+	if w.placeholderOf(claim) != nil {
 		return "the placeholder is still there"
 	}
 	for _, name := range slices.Sorted(maps.Keys(w.Nodes)) {
@@ -541,6 +577,7 @@ func cloneSnapshot(s Snapshot) Snapshot {
 		copied := *s.Placeholder
 		s.Placeholder = &copied
 	}
+	s.OtherPlaceholders, s.Workloads = slices.Clone(s.OtherPlaceholders), slices.Clone(s.Workloads)
 	pods := make(map[string][]*corev1.Pod, len(s.Pods))
 	for node, on := range s.Pods {
 		for _, pod := range on {

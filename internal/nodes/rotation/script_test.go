@@ -3,6 +3,7 @@ package rotation
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -62,6 +63,10 @@ func (r *transcriber) playPolicy(l *line) error {
 	p.ForcefulFallback, p.WholeNodeReservation = l.takeFlag("fallback"), l.takeFlag("wholeNode")
 	p.ForceBlockedNodes, p.FinishInWindow = l.takeFlag("forceBlocked"), l.takeFlag("finishInWindow")
 	p.Surgeless, p.DrainDespiteHooks = l.takeFlag("surgeless"), l.takeFlag("drainDespiteHooks")
+	p.WaitForPods, p.RestartSingleReplicas = l.takeFlag("waitForPods"), l.takeFlag("restart")
+	if p.RestartSingleReplicas {
+		r.RestartNamespaces = []string{"default"}
+	}
 	if v, ok := l.takeOption("maxRotations"); ok {
 		if _, err := fmt.Sscan(v, &p.MaxRotations); err != nil {
 			return err
@@ -82,7 +87,7 @@ func (r *transcriber) playPolicy(l *line) error {
 		l.readDuration("ageThreshold", &p.AgeThreshold), l.readDuration("readyTimeout", &p.ReadyTimeout),
 		l.readDuration("preDrainTimeout", &p.PreDrainTimeout),
 		l.readDuration("cooldownAfter", &p.CooldownAfter), l.readDuration("failurePause", &p.FailurePause),
-		l.readDuration("retryBackoff", &p.RetryBackoff),
+		l.readDuration("retryBackoff", &p.RetryBackoff), l.readOptionalDuration("verify", "unset", &p.Verify), l.readNumber("maxUnavailable", &p.MaxUnavailable),
 		l.readOptionalDuration("drainEstimate", "unset", &p.DrainEstimate), l.readOptionalDuration("provisioningEstimate", "unset", &p.ProvisioningEstimate),
 	)
 }
@@ -181,6 +186,14 @@ func (r *transcriber) playPod(l *line) error {
 		pod.OwnerReferences = []metav1.OwnerReference{{Kind: "StatefulSet", Name: v, UID: types.UID(v), Controller: new(true)}}
 		pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
 	}
+	if v, ok := l.takeOption("deployment"); ok {
+		pod.Labels = map[string]string{"pod-template-hash": "abc"}
+		pod.OwnerReferences = []metav1.OwnerReference{{Kind: "ReplicaSet", Name: v + "-abc", UID: types.UID(v), Controller: new(true)}}
+		pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
+	}
+	if l.takeFlag("job") {
+		pod.Spec.RestartPolicy = corev1.RestartPolicyNever
+	}
 	if l.takeFlag("protected") {
 		pod.Annotations = map[string]string{AnnotationDoNotDisrupt: "true"}
 	}
@@ -199,6 +212,30 @@ func (r *transcriber) playPod(l *line) error {
 	pod.Spec.Containers = []corev1.Container{{Name: "main", Resources: corev1.ResourceRequirements{Requests: l.takeResources("")}}}
 	r.Pods[node] = append(r.Pods[node], pod)
 	return nil
+}
+
+// playEnded removes a pod.
+func (r *transcriber) playEnded(l *line) error {
+	name := l.takeWord()
+	for node, on := range r.Pods {
+		if r.Pods[node] = slices.DeleteFunc(on, func(pod *corev1.Pod) bool { return pod.Name == name }); len(r.Pods[node]) < len(on) {
+			return nil
+		}
+	}
+	return fmt.Errorf("there is no pod %q", name)
+}
+
+// playDeployment adds a Deployment, or changes its replicas.
+func (r *transcriber) playDeployment(l *line) error {
+	name := l.takeWord()
+	i := slices.IndexFunc(r.Workloads, func(w Workload) bool { return w.Name == name })
+	if i < 0 {
+		i = len(r.Workloads)
+		r.Workloads = append(r.Workloads, Workload{Kind: "Deployment", Namespace: "default", Name: name, Object: r.newObject(KindDeployment, "default/"+name)})
+	}
+	w := &r.Workloads[i]
+	w.NotReady, l.words = l.words, nil
+	return errors.Join(l.readNumber("replicas", &w.Replicas), l.readNumber("ready", &w.Ready))
 }
 
 // playBudget sets the PodDisruptionBudget for some pods.
@@ -320,7 +357,12 @@ func (r *transcriber) annotateObject(name string, set map[string]string, unset [
 }
 
 func (r *transcriber) playPlaceholder(l *line) error {
-	if r.Placeholder == nil {
+	claim, ok := l.takeOption("of")
+	if !ok && r.Placeholder != nil {
+		claim = r.Placeholder.SurgeFor
+	}
+	p := r.placeholderOf(claim)
+	if p == nil {
 		return errors.New("there is no placeholder")
 	}
 	switch what := l.takeWord(); what {
@@ -328,21 +370,22 @@ func (r *transcriber) playPlaceholder(l *line) error {
 		phase := map[string]corev1.PodPhase{"bound": corev1.PodPending, "running": corev1.PodRunning}[what]
 		node := l.takeWord()
 		if node == "" {
-			node = r.Placeholder.NodeName
+			node = p.NodeName
 		}
 		if node == "" {
 			return errors.New("on which node")
 		}
-		r.bindPlaceholder(node, phase)
+		p.NodeName, p.Phase, p.Waiting = node, phase, Reason{}
+		r.bumpVersion(&p.Object)
 	case "unschedulable":
-		r.Placeholder.Waiting = Reason{Code: "Unschedulable", Message: l.takeWord()}
-		r.Placeholder.Launch = l.takeWord()
+		p.Waiting = Reason{Code: "Unschedulable", Message: l.takeWord()}
+		p.Launch = l.takeWord()
 	case "preempted":
-		r.Placeholder.Deleting = true
+		p.Deleting = true
 	case "failed":
-		r.Placeholder.Phase = corev1.PodFailed
+		p.Phase = corev1.PodFailed
 	case "gone":
-		r.Placeholder = nil
+		r.removePlaceholder(claim)
 	case "stuck":
 		r.stuck = true
 	case "unstuck":

@@ -46,6 +46,10 @@ var update = flag.Bool("update", false, "write the transcripts in testdata anew"
 //   - N-191: a-hook-and-a-budget.
 //   - N-192: a-hook-stays and a-hook-stays-and-the-node-is-drained.
 //   - N-193: a-hook-and-other-events.
+//   - N-151: a-workload-does-not-recover.
+//   - N-170: a-node-waits-for-its-job.
+//   - N-180: a-restart, a-restart-fails and a-restart-and-a-hook.
+//   - N-201: a-group and a-group-loses-a-member.
 //   - N-112: governance-lost-and-the-controller-dies.
 //   - N-113: unusable-policy.
 func TestTranscripts(t *testing.T) {
@@ -218,6 +222,13 @@ func (l *line) readDuration(key string, to *time.Duration) error {
 	return err
 }
 
+func (l *line) readNumber(key string, to *int) (err error) {
+	if v, ok := l.takeOption(key); ok {
+		*to, err = strconv.Atoi(v)
+	}
+	return err
+}
+
 // readOptionalDuration reads a duration. The given word stands for nil.
 func (l *line) readOptionalDuration(key, word string, to **time.Duration) error {
 	if l.opts[key] == word {
@@ -262,7 +273,7 @@ func (r *transcriber) playLine(l *line) error {
 	verbs := map[string]func(*line) error{
 		"clock": r.playClock, "wait": r.playWait, "wake": r.playWake,
 		"policy": r.playPolicy, "pool": r.playPool, "claim": r.playClaim, "pod": r.playPod,
-		"budget": r.playBudget, "elsewhere": r.playElsewhere,
+		"budget": r.playBudget, "elsewhere": r.playElsewhere, "deployment": r.playDeployment, "ended": r.playEnded,
 		"ungoverned": func(*line) error { r.Governance = Governance{}; return nil },
 		"conflict":   func(l *line) error { r.Governance, l.words = Governance{Conflict: l.words}, nil; return nil },
 		"register": r.playOnClaim(func(name string) {
@@ -406,7 +417,9 @@ func (r *transcriber) printDetails(st Step) {
 		if f.Kept != "" {
 			r.printf("    kept: %s", f.Kept)
 		}
-	case f.Outcome == Success:
+	case f.Outcome == NotRecovered:
+		r.printf("    not recovered: %s", f.Reason)
+	case f.Outcome == Success && st.Act == ActReleaseAnchor:
 		if f.Mode == ModeFallback {
 			r.printf("    success: without a surge; drained in %s", f.Drain)
 			break
