@@ -124,6 +124,8 @@ func (s *apiServer) answer(w http.ResponseWriter, r *http.Request) (any, error) 
 		return resourcesOf("", path[1]), nil
 	case path[0] == "apis" && len(path) == 3:
 		return resourcesOf(path[1], path[2]), nil
+	case len(path) < 3: // kubectl asks for /version
+		return nil, apierrors.NewNotFound(schema.GroupResource{}, r.URL.Path)
 	}
 	rest := path[2:]
 	if path[0] == "apis" {

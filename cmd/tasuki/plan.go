@@ -215,11 +215,9 @@ func writePage(out io.Writer, in planInput, p page.Page) error {
 	}
 	p.Source, p.Notes, p.Version, p.Files = in.source, in.notes, build.Version(), in.files
 	if p.Files == nil && p.Simulator.Wasm != "" {
-		policies, others, err := in.objects.ToYAML()
-		if err != nil {
+		if p.Files, err = in.objects.ToFiles(); err != nil {
 			return err
 		}
-		p.Files = []manifest.File{{Name: "policies.yaml", Text: policies}, {Name: "cluster.yaml", Text: others}}
 	}
 	return p.Write(out)
 }

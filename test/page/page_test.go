@@ -154,13 +154,10 @@ func TestMistakeIsShownInThePage(t *testing.T) {
 		"Asia/Tokyo":            "Asia/Kyoto",              // refused by a rule
 	} {
 		t.Run(new, func(t *testing.T) {
-			text, err := os.ReadFile("testdata/policy.yaml")
-			if err != nil {
-				t.Fatal(err)
-			}
+			text := evaluate[string](p, `document.getElementById('file-0').value`) // the lines are those of the page
 			dir := t.TempDir()
 			changed := filepath.Join(dir, "policy.yaml")
-			if err := os.WriteFile(changed, []byte(strings.Replace(string(text), old, new, 1)), 0o600); err != nil {
+			if err := os.WriteFile(changed, []byte(strings.Replace(text, old, new, 1)), 0o600); err != nil {
 				t.Fatal(err)
 			}
 			_, stderr := runPlan(t, "-f", changed, "-f", "testdata/cluster.yaml")

@@ -21,7 +21,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	karpapis "sigs.k8s.io/karpenter/pkg/apis"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
-	"sigs.k8s.io/yaml"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
@@ -248,119 +247,24 @@ func (o *Objects) resourcesInUse(pool string) corev1.ResourceList {
 	return sum
 }
 
-// ToYAML returns the policies and the other objects as files that lead to the same plan. They contain only what a decision
-// reads: no images, commands or environment of pods, and no annotations of others.
-func (o Objects) ToYAML() (policies, others []byte, err error) {
-	write := func(to *[]byte, version, kind string, object any) {
-		fields := map[string]any{}
-		raw, failed := json.Marshal(object)
-		if failed == nil {
-			failed = json.Unmarshal(raw, &fields)
-		}
-		if s, _ := fields["status"].(map[string]any); len(s) == 0 {
-			delete(fields, "status")
-		}
-		if m, _ := fields["metadata"].(map[string]any); m["creationTimestamp"] == nil {
-			delete(m, "creationTimestamp")
-		}
-		fields["apiVersion"], fields["kind"] = version, kind
-		text, alsoFailed := yaml.Marshal(fields)
-		if err = cmp.Or(err, failed, alsoFailed); len(*to) > 0 {
-			*to = append(*to, "---\n"...)
-		}
-		*to = append(*to, text...)
-	}
-	const karpenter = karpapis.Group + "/v1"
-	for _, p := range o.Policies {
-		write(&policies, v1alpha1.GroupVersion.String(), "RotationPolicy", &v1alpha1.RotationPolicy{ObjectMeta: metav1.ObjectMeta{Name: p.Name}, Spec: p.Spec})
-	}
-	for _, p := range o.NodePools {
-		meta := metav1.ObjectMeta{Name: p.Name, Labels: p.Labels, Annotations: ownAnnotations(p.Annotations)}
-		write(&others, karpenter, "NodePool", &karpv1.NodePool{ObjectMeta: meta, Spec: p.Spec, Status: karpv1.NodePoolStatus{Resources: p.Status.Resources}})
-	}
-	for _, c := range o.NodeClaims {
-		write(&others, karpenter, "NodeClaim", trimNodeClaim(c))
-	}
-	for _, n := range o.Nodes {
-		write(&others, "v1", "Node", trimNode(n))
-	}
-	for _, p := range o.Pods {
-		write(&others, "v1", "Pod", trimPod(p))
-	}
-	for _, b := range o.Budgets {
-		meta := metav1.ObjectMeta{Namespace: b.Namespace, Name: b.Name, Generation: b.Generation}
-		write(&others, "policy/v1", "PodDisruptionBudget", &policyv1.PodDisruptionBudget{ObjectMeta: meta, Spec: b.Spec, Status: b.Status})
-	}
-	return policies, others, err
-}
-
-func trimMetadata(m metav1.ObjectMeta) metav1.ObjectMeta {
-	return metav1.ObjectMeta{
-		Name: m.Name, Namespace: m.Namespace, Annotations: ownAnnotations(m.Annotations), OwnerReferences: m.OwnerReferences,
-		CreationTimestamp: m.CreationTimestamp, DeletionTimestamp: m.DeletionTimestamp,
-	}
-}
-
-func trimNodeClaim(c karpv1.NodeClaim) *karpv1.NodeClaim {
-	out := &karpv1.NodeClaim{ObjectMeta: trimMetadata(c.ObjectMeta), Spec: c.Spec, Status: karpv1.NodeClaimStatus{
-		NodeName: c.Status.NodeName, Allocatable: c.Status.Allocatable, Capacity: c.Status.Capacity,
-	}}
-	out.Labels = map[string]string{karpv1.NodePoolLabelKey: c.Labels[karpv1.NodePoolLabelKey]}
-	if out.Spec.Requirements == nil {
-		out.Spec.Requirements = []karpv1.NodeSelectorRequirementWithMinValues{}
-	}
-	ready := metav1.ConditionFalse // must be there: fillGaps makes a NodeClaim without conditions Ready
-	if nodeClaimFrom(&c).Ready {
-		ready = metav1.ConditionTrue
-	}
-	out.Status.Conditions = []status.Condition{{Type: status.ConditionReady, Status: ready, Reason: "Read", LastTransitionTime: c.CreationTimestamp}}
-	if since := driftedSince(&c); !since.IsZero() {
-		out.Status.Conditions = append(out.Status.Conditions, status.Condition{Type: karpv1.ConditionTypeDrifted, Status: metav1.ConditionTrue, Reason: "Read", LastTransitionTime: metav1.NewTime(since)})
-	}
-	return out
-}
-
-func trimNode(n corev1.Node) *corev1.Node {
-	out := &corev1.Node{ObjectMeta: trimMetadata(n.ObjectMeta), Status: corev1.NodeStatus{Allocatable: n.Status.Allocatable}}
-	out.Labels = n.Labels
-	out.Spec.Taints, out.Spec.Unschedulable = n.Spec.Taints, n.Spec.Unschedulable
-	for _, c := range n.Status.Conditions {
-		if c.Type == corev1.NodeReady {
-			out.Status.Conditions = append(out.Status.Conditions, corev1.NodeCondition{Type: c.Type, Status: c.Status})
+// ToFiles returns the policies and the other objects as two files that lead to the same plan.
+func (o Objects) ToFiles() ([]manifest.File, error) {
+	claims := slices.Clone(o.NodeClaims)
+	for i, c := range claims {
+		if len(c.Status.Conditions) == 0 { // fillGaps would make it Ready
+			claims[i].Status.Conditions = []status.Condition{{Type: status.ConditionReady, Status: metav1.ConditionFalse, LastTransitionTime: c.CreationTimestamp}}
 		}
 	}
-	return out
-}
-
-func trimPod(p corev1.Pod) *corev1.Pod {
-	out := &corev1.Pod{ObjectMeta: trimMetadata(p.ObjectMeta), Spec: corev1.PodSpec{
-		RestartPolicy: p.Spec.RestartPolicy, NodeName: p.Spec.NodeName, NodeSelector: p.Spec.NodeSelector, Tolerations: p.Spec.Tolerations,
-		Overhead: p.Spec.Overhead, Resources: p.Spec.Resources, Containers: trimContainers(p.Spec.Containers), InitContainers: trimContainers(p.Spec.InitContainers),
-	}, Status: corev1.PodStatus{
-		Phase: p.Status.Phase, StartTime: p.Status.StartTime, Conditions: p.Status.Conditions, Resources: p.Status.Resources, AllocatedResources: p.Status.AllocatedResources,
-		ContainerStatuses: trimStatuses(p.Status.ContainerStatuses), InitContainerStatuses: trimStatuses(p.Status.InitContainerStatuses),
-	}}
-	if mirror, ok := p.Annotations[corev1.MirrorPodAnnotationKey]; ok {
-		out.Annotations = maps.Clone(out.Annotations)
-		out.Annotations[corev1.MirrorPodAnnotationKey] = mirror
+	byKind := map[string]any{"RotationPolicy": o.Policies, "NodePool": o.NodePools, "NodeClaim": claims, "Node": o.Nodes, "Pod": o.Pods, "PodDisruptionBudget": o.Budgets}
+	files := []manifest.File{{Name: "policies.yaml"}, {Name: "cluster.yaml"}}
+	for i, k := range ManifestKinds(nil) { // the policies are first
+		items, err := json.Marshal(byKind[k.Kind])
+		if err != nil {
+			return nil, err
+		}
+		if f := &files[min(i, 1)]; string(items) != "null" {
+			f.Text = fmt.Appendf(f.Text, `{"apiVersion": %q, "kind": "%sList", "items": %s}`+"\n---\n", k.APIVersion, k.Kind, items)
+		}
 	}
-	if a := p.Spec.Affinity; a != nil {
-		out.Spec.Affinity = &corev1.Affinity{NodeAffinity: a.NodeAffinity, PodAntiAffinity: a.PodAntiAffinity}
-	}
-	out.Labels = p.Labels // budgets select by them
-	return out
-}
-
-func trimContainers(all []corev1.Container) (out []corev1.Container) {
-	for _, c := range all {
-		out = append(out, corev1.Container{Name: c.Name, Ports: c.Ports, Resources: c.Resources, ResizePolicy: c.ResizePolicy, RestartPolicy: c.RestartPolicy})
-	}
-	return out
-}
-
-func trimStatuses(all []corev1.ContainerStatus) (out []corev1.ContainerStatus) {
-	for _, c := range all {
-		out = append(out, corev1.ContainerStatus{Name: c.Name, Resources: c.Resources, AllocatedResources: c.AllocatedResources})
-	}
-	return out
+	return files, nil
 }

@@ -47,6 +47,26 @@ func splitDocuments(f File) []document {
 	return out
 }
 
+// Rewrite returns the file with each object as edit has changed it. Comments are dropped, and the items of a list become documents.
+func (f File) Rewrite(edit func(object map[string]any)) (File, error) {
+	var texts [][]byte
+	for _, d := range splitDocuments(f) {
+		items, err := d.items()
+		if err != nil {
+			return File{}, err
+		}
+		for _, item := range items {
+			edit(item.object)
+			text, err := yaml.Marshal(item.object)
+			if err != nil {
+				return File{}, item.errorAt("", "%v", err)
+			}
+			texts = append(texts, text)
+		}
+	}
+	return File{f.Name, bytes.Join(texts, []byte("---\n"))}, nil
+}
+
 var separator = regexp.MustCompile(`^(---|\.\.\.)\s*( #.*)?\s*$`)
 
 func isSeparator(line []byte) bool { return line[0] != ' ' && separator.Match(line) }

@@ -27,7 +27,7 @@ type Page struct {
 	Notes    []string
 	Version  string // of tasuki
 
-	Files     []manifest.File // the input of the plans, for editing
+	Files     []manifest.File // the input of the plans, for editing; the page gets only the fields of fields.yaml
 	Pools     []string        // the NodePools to plan for; empty is all
 	Zone      string          // time zone of the simulator; empty is that of the windows
 	Simulator Simulator       // the zero value leaves it out
@@ -96,6 +96,9 @@ func (p Page) Write(w io.Writer) error {
 		v.Exec = "<script>" + template.HTML(p.Simulator.Exec) + "</script>"
 		v.Wasm = template.HTML(p.Simulator.Wasm)
 		for i, f := range p.Files {
+			if f, err = reduceFile(f); err != nil {
+				return err
+			}
 			file := editableFile{ID: fmt.Sprintf("file-%d", i), Name: f.Name, Text: string(f.Text), Rows: 6 + min(bytes.Count(f.Text, []byte("\n")), 18)}
 			if len(f.Text) > maxEditableSize {
 				file.Size, file.Packed, file.Text = len(f.Text)>>10, packText(file.Text), ""

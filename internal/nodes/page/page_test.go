@@ -108,7 +108,7 @@ func TestWhatIsFoundIsText(t *testing.T) {
 	}
 	out := write(t, Page{
 		Plans: []controller.Plan{p}, From: from, To: from.AddDate(0, 0, 10), Source: evil, Notes: []string{evil}, Version: evil, Pools: []string{evil},
-		Files: []manifest.File{{Name: evil, Text: []byte(evil)}}, Simulator: Simulator{Exec: "", Wasm: "AAAA"},
+		Files: []manifest.File{{Name: evil, Text: fmt.Appendf(nil, "kind: Pod\nmetadata: {name: %q}", evil)}}, Simulator: Simulator{Exec: "", Wasm: "AAAA"},
 	})
 	if strings.Contains(out, "<img") {
 		t.Errorf("markup got through: %s", out[strings.Index(out, "<img")-200:][:400])
@@ -167,7 +167,7 @@ func TestWithoutSimulator(t *testing.T) {
 // A file that no browser could show to be edited is still planned with, and that is said.
 func TestALargeFile(t *testing.T) {
 	plans, from, to := plansOf(t, policy, nodePool)
-	large := manifest.File{Name: "nodes.yaml", Text: []byte(strings.Repeat("# a line of a file that is large\n", 10_000))}
+	large := manifest.File{Name: "nodes.yaml", Text: []byte(strings.Repeat("kind: Node\nmetadata:\n  name: a line of a file that is so long\n---\n", 5_000))}
 	out := write(t, Page{Plans: plans, From: from, To: to, Files: []manifest.File{{Name: "a.yaml", Text: []byte(policy)}, large}, Simulator: Simulator{Wasm: "AAAA"}})
 	if strings.Count(out, "<textarea") != 1 || !strings.Contains(out, "nodes.yaml (322 KiB) is too large to be edited here") || strings.Contains(out, "a line of a file") {
 		t.Error("the large file is shown, or nothing is said of it")

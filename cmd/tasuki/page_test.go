@@ -1,0 +1,84 @@
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"html"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/tasuki-io/tasuki/deploy"
+	"github.com/tasuki-io/tasuki/internal/nodes/controller"
+	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
+	"github.com/tasuki-io/tasuki/internal/nodes/page"
+)
+
+var editableText = regexp.MustCompile(`(?s)<textarea [^>]*>(.*?)</textarea>`)
+
+// A page contains no secret of its input, and what it does contain leads to the same plan.
+func TestPageHasOnlyWhatAPlanNeeds(t *testing.T) {
+	with := readSimulator
+	readSimulator = func() (page.Simulator, error) { return page.Simulator{Wasm: "AAAA"}, nil }
+	t.Cleanup(func() { readSimulator = with })
+	const file = "testdata/page/secrets.yaml"
+	for name, source := range map[string][]string{"files": {"-f", file}, "cluster": {"--kubeconfig", serveFile(t, file)}} {
+		t.Run(name, func(t *testing.T) {
+			plan := func(format, stdin string, source ...string) string {
+				var out, errs bytes.Buffer
+				args := append([]string{"plan", "--at", "2026-12-01T00:01:00Z", "-o", format}, source...)
+				if code := run(t.Context(), args, strings.NewReader(stdin), &out, &errs); code != exitPlanLoses {
+					t.Fatalf("%v: exit code %d: %s", args, code, &errs)
+				}
+				return out.String()
+			}
+			whole := plan("html", "", source...)
+			for _, line := range regexp.MustCompile(`.*(MADE-UP|DB_PASSWORD|example.com/shop).*`).FindAllString(whole, -1) {
+				t.Errorf("the page contains %s", line)
+			}
+			embedded := ""
+			for _, m := range editableText.FindAllStringSubmatch(whole, -1) {
+				embedded += html.UnescapeString(m[1]) + "---\n"
+			}
+			if diff := cmp.Diff(plan("json", "", source...), plan("json", embedded, "-f", "-")); diff != "" {
+				t.Errorf("plans (-of the input +of the page):\n%s", diff)
+			}
+			shown := regexp.MustCompile(`(?s)<div id="plans".*<section id="simulator"`).FindString
+			if diff := cmp.Diff(shown(whole), shown(plan("html", embedded, "-f", "-"))); diff != "" {
+				t.Errorf("pages (-of the input +of the page):\n%s", diff)
+			}
+			for _, want := range []string{"drainBlocked", "Headroom", "no room"} {
+				if !strings.Contains(shown(whole), want) {
+					t.Errorf("the plan does not depend on the pods: it lacks %q", want)
+				}
+			}
+		})
+	}
+}
+
+// serveFile serves the objects of a file with their defaults, and returns the kubeconfig.
+func serveFile(t *testing.T, file string) string {
+	t.Helper()
+	reader, err := manifest.NewReader(controller.ManifestKinds(deploy.CRD())...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	read, err := reader.Read([]string{file}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var objects strings.Builder
+	for _, o := range read {
+		if err := json.NewEncoder(&objects).Encode(o.Value); err != nil {
+			t.Fatal(err)
+		}
+	}
+	server, kubeconfig, err := newAPIServer(t.TempDir(), objects.String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(server.Close)
+	return kubeconfig
+}

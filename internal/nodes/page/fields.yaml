@@ -1,0 +1,47 @@
+# The fields of the input that a page may contain: those that a plan reads, and those without which an object is not valid.
+# A field without fields below it is copied whole. Fields below a list apply to each item. A name that ends with / is a prefix.
+RotationPolicy:
+  metadata: {name}
+  spec:
+  status: {observedGeneration, maxRotations}
+NodePool:
+  metadata: &metadata
+    <<: {name, namespace, uid, creationTimestamp, deletionTimestamp, finalizers, labels}
+    annotations: {noderotation.io/, pre-drain.noderotation.io/, karpenter.sh/do-not-disrupt, kubernetes.io/config.mirror}
+    ownerReferences: {apiVersion, kind, name, uid, controller}
+  spec:
+    <<: {replicas, limits}
+    disruption: {budgets, consolidateAfter}
+    template: {spec: {expireAfter, terminationGracePeriod, nodeClassRef, requirements, taints}}
+  status: {resources}
+NodeClaim:
+  metadata: {<<: *metadata, labels: {karpenter.sh/nodepool}}
+  spec: {expireAfter, terminationGracePeriod, nodeClassRef, requirements}
+  status: {nodeName, allocatable, capacity, conditions: {type, status, lastTransitionTime}}
+Node:
+  metadata: *metadata
+  spec: {unschedulable, taints: {key, value, effect}}
+  status: {allocatable, conditions: {type, status}}
+Pod: &pod
+  metadata: *metadata
+  spec:
+    <<: {nodeName, nodeSelector, restartPolicy, overhead, resources: {requests}}
+    tolerations: {key, operator, value, effect, tolerationSeconds}
+    affinity:
+      nodeAffinity: {requiredDuringSchedulingIgnoredDuringExecution}
+      podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: {topologyKey}}
+    containers: &container {name, restartPolicy, resources: {requests}, ports: {hostPort}}
+    initContainers: *container
+    volumes: {persistentVolumeClaim: {}, ephemeral: {}}
+  status:
+    <<: {phase, startTime, allocatedResources, resources: {requests}}
+    conditions: {type, status, reason}
+    containerStatuses: &containerStatus {name, allocatedResources, resources: {requests}}
+    initContainerStatuses: *containerStatus
+Placeholder: # a pod of tasuki; the plan quotes why the scheduler finds no node for it
+  <<: *pod
+  status: {phase, conditions: {type, status, reason, message}}
+PodDisruptionBudget:
+  metadata: {name, namespace, uid, generation}
+  spec: {selector, unhealthyPodEvictionPolicy}
+  status: {observedGeneration, disruptionsAllowed, currentHealthy, desiredHealthy}
