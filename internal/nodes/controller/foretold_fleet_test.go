@@ -132,8 +132,8 @@ func (f *fleet) controller() *PoolReconciler {
 	c := fleetClient{fleet: f}
 	return &PoolReconciler{
 		Client: c, Live: c, Namespace: "node-rotation-system", PlaceholderImage: "pause", Now: func() time.Time { return f.api.now },
-		MaxRotations: f.maxRotations,
-		readPolicy:   f.readPolicy, announcer: newAnnouncer(&eventLog{}, newMetrics(prometheus.NewRegistry())),
+		MaxRotations: f.maxRotations, sequentialReads: true,
+		readPolicy: f.readPolicy, announcer: newAnnouncer(&eventLog{}, newMetrics(prometheus.NewRegistry())),
 	}
 }
 

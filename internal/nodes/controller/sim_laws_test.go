@@ -67,26 +67,34 @@ func poolWithOneRotation(pool client.Object, n int) client.Object {
 	for _, key := range simSlotKeys {
 		value, ok := a[key], false
 		if n > 1 {
-			value, ok = a[fmt.Sprintf("%s-%d", key, n)]
+			value, ok = a[key+"-"+strconv.Itoa(n)]
 			delete(a, key)
 		}
 		if ok {
 			a[key] = value
 		}
 		for other := 2; other <= 5; other++ {
-			delete(a, fmt.Sprintf("%s-%d", key, other))
+			delete(a, key+"-"+strconv.Itoa(other))
 		}
 	}
 	return out
 }
 
+// simRotations holds the results of poolPerRotation in the present world. A stored version of an object never changes.
+var simRotations = map[client.Object][]client.Object{}
+
 // poolPerRotation returns one copy of a NodePool for each of its rotations.
-func poolPerRotation(pool client.Object) (all []client.Object) {
+func poolPerRotation(pool client.Object) []client.Object {
+	all, known := simRotations[pool]
+	if known {
+		return all
+	}
 	for n := 1; pool != nil && n <= 5; n++ {
 		if r := poolWithOneRotation(pool, n); annotation(r, rotation.AnnotationActive) != "" {
 			all = append(all, r)
 		}
 	}
+	simRotations[pool] = all
 	return all
 }
 
@@ -548,6 +556,9 @@ func (l *simLaws) reap(c *karpv1.NodeClaim, pool string, p *simPass) {
 		if annotation(candidate, rotation.AnnotationSurgeClaim) == c.Name || active == "" && annotation(candidate, rotation.AnnotationRollbackAt) != "" {
 			active = name
 		}
+	}
+	if poolForClaim(l.sim.api.get(simPools, pool), active) == nil {
+		l.sim.saw("late deleteSurge")
 	}
 	candidate := seenOf(p, simClaims, active)
 	started, err := time.Parse(time.RFC3339, annotation(candidate, rotation.AnnotationStartedAt))

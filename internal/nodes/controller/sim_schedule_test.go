@@ -16,6 +16,8 @@ import (
 //	c1 reconcile blue                  a pass begins, and runs up to its first API call
 //	c1 go blue                         its call is answered, and it runs up to the next
 //	c1 go blue lost                    ... refused, lost (applied, no answer), killed (applied, and dies)
+//	c1 reach blue                      its calls are answered until a write is on its way
+//	c1 finish blue                     ... until the pass has ended
 //	c1 hear NodeClaim 2                two writes of the kind arrive in its cache
 //	c1 kill
 //	c1 notice                          it learns that it leads no more
@@ -25,6 +27,7 @@ import (
 //	clock +30s
 //	karpenter register blue-7
 //	person cordon n-blue-7
+//	expect 1 outcome success           the laws have seen this so often by now
 type move [4]string
 
 func moveOf(words []string) (m move) {
@@ -221,6 +224,11 @@ func (s *sim) try(m move) bool {
 		s.laws.disturb("")
 		s.mustGo, s.fair = s.overdue(), s.api.now
 		return true
+	case "expect":
+		if what := strings.TrimSpace(on + " " + with); strconv.Itoa(s.seen[what]) != verb {
+			s.laws.breaks("a schedule does what it says", "%q happened %d times, want %s", what, s.seen[what], verb)
+		}
+		return true
 	case "end":
 		s.laws.end(s.mustGo)
 		return true
@@ -281,6 +289,12 @@ func (s *sim) controllerDoes(name, verb, on, with string) bool {
 			return false
 		}
 		i.reconcile(on)
+		return true
+	case "reach", "finish":
+		pool := strings.TrimPrefix(on, "sweep")
+		for i.passes[pool] != nil && !s.outage && (verb == "finish" || !i.passes[pool].call.write) {
+			s.controllerDoes(name, "go", on, "")
+		}
 		return true
 	case "go":
 		if on == "sweep" {

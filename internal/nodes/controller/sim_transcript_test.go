@@ -3,6 +3,7 @@ package controller
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -23,6 +24,10 @@ func TestSimulationTranscripts(t *testing.T) {
 			world, lines, rest, err := parseSchedule(string(text))
 			if err != nil {
 				t.Fatal(err)
+			}
+			// A move that is not possible is left out, so one more read of the controller could empty a schedule.
+			if !slices.ContainsFunc(lines, func(m move) bool { return m[0] == "expect" }) {
+				t.Error("no line expects anything, so nothing shows that the incident happens")
 			}
 			if s := replay(world, lines, rest); s.laws.broken != "" {
 				t.Errorf("%s\nat %s, after %d moves", s.laws.broken, s.api.now, len(s.lines))

@@ -146,6 +146,7 @@ func (s *sim) saw(what string) { s.seen[what]++ }
 func newSim(world uint64, seen map[string]int) *sim {
 	r := rand.New(rand.NewPCG(world, 1))
 	s := &sim{cordoned: map[string]time.Time{}, broken: map[string]bool{}, seen: seen, weather: true}
+	clear(simRotations)
 	simMaxUnavailable = 1 + int(world/1_000_000)%5
 	start := now.Truncate(24 * time.Hour).Add(time.Duration(r.IntN(24*60)) * time.Minute)
 	s.api = &simServer{now: start}
