@@ -62,7 +62,7 @@ func (s *sim) unavailable(pool string) int {
 	count := 0
 	for _, o := range s.api.objects[simPods] {
 		p := o.(*corev1.Pod)
-		if !isPlaceholder(p) && p.Spec.NodeSelector[karpv1.NodePoolLabelKey] == pool && (p.Status.Phase != corev1.PodRunning || p.DeletionTimestamp != nil) {
+		if !isPlaceholder(p) && !isSingle(p) && p.Spec.NodeSelector[karpv1.NodePoolLabelKey] == pool && (p.Status.Phase != corev1.PodRunning || p.DeletionTimestamp != nil) {
 			count++
 		}
 	}
@@ -96,7 +96,7 @@ func (s *sim) statefulSet(pool string) appsv1.StatefulSet {
 	set := appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: pool}}
 	set.Spec.Replicas = new(int32)
 	for _, o := range s.api.objects[simPods] {
-		if p := o.(*corev1.Pod); !isPlaceholder(p) && p.Spec.NodeSelector[karpv1.NodePoolLabelKey] == pool {
+		if p := o.(*corev1.Pod); !isPlaceholder(p) && !isSingle(p) && p.Spec.NodeSelector[karpv1.NodePoolLabelKey] == pool {
 			*set.Spec.Replicas++
 		}
 	}
@@ -111,7 +111,7 @@ func (s *sim) evict(by string, p *corev1.Pod) {
 		return
 	}
 	s.api.end(by, simPods, p)
-	if !isPlaceholder(p) {
+	if !isPlaceholder(p) && !isSingle(p) {
 		s.workload(p.Spec.NodeSelector[karpv1.NodePoolLabelKey])
 	}
 }
@@ -238,7 +238,11 @@ func (s *sim) clusterDoes(verb, on, with string) bool {
 		s.api.remove("scheduler", simPods, p, false)
 		return true
 	case "run":
-		return p.Spec.NodeName != "" && p.Status.Phase == corev1.PodPending && edit("kubelet", func(p *corev1.Pod) { p.Status.Phase = corev1.PodRunning })
+		return p.Spec.NodeName != "" && p.Status.Phase == corev1.PodPending && edit("kubelet", func(p *corev1.Pod) {
+			if p.Status.Phase = corev1.PodRunning; isSingle(p) {
+				p.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
+			}
+		})
 	case "fail":
 		return edit("kubelet", func(p *corev1.Pod) { p.Status.Phase = corev1.PodFailed })
 	case "collect":

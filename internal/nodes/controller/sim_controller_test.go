@@ -12,6 +12,7 @@ import (
 	"github.com/go-logr/logr"
 	"github.com/prometheus/client_golang/prometheus"
 	appsv1 "k8s.io/api/apps/v1"
+	policyv1 "k8s.io/api/policy/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -19,6 +20,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/log"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
 var errDead = errors.New("this incarnation is dead")
@@ -63,10 +66,11 @@ type simPass struct {
 
 // simCall is a call that is on its way to the API server.
 type simCall struct {
-	what  string
-	write bool
-	at    time.Time // when it was sent
-	do    func() error
+	what     string
+	write    bool
+	restarts bool      // it records or makes a restart
+	at       time.Time // when it was sent
+	do       func() error
 }
 
 // fate is what becomes of a call.
@@ -102,6 +106,9 @@ func (s *sim) lead(missing int, of string) {
 			return s.api.now
 		},
 		MaxRotations: simMaxRotations, sequentialReads: true, readPolicy: simReadPolicy, announcer: newAnnouncer(i, newMetrics(prometheus.NewRegistry())),
+	}
+	if s.singles != nil {
+		i.r.RestartNamespaces = []string{"default"}
 	}
 	for k := range i.caches {
 		i.caches[k].kind = simKind(k)
@@ -288,6 +295,9 @@ func (i *incarnation) record(ctx context.Context, on *metav1.PartialObjectMetada
 type simReader struct{ of *incarnation }
 
 func (r simReader) Get(ctx context.Context, key client.ObjectKey, into client.Object, _ ...client.GetOption) error {
+	if d, ok := into.(*appsv1.Deployment); ok {
+		return r.of.call(ctx, simCall{what: "get Deployment " + key.Name, do: func() error { *d = r.of.sim.deployment(strings.TrimPrefix(key.Name, "single-")); return nil }})
+	}
 	if set, ok := into.(*appsv1.StatefulSet); ok {
 		return r.of.call(ctx, simCall{what: "get StatefulSet " + key.Name, do: func() error { *set = r.of.sim.statefulSet(key.Name); return nil }})
 	}
@@ -320,6 +330,9 @@ func (p *simPass) told(k simKind, name string, o client.Object) {
 }
 
 func (r simReader) List(ctx context.Context, into client.ObjectList, opts ...client.ListOption) error {
+	if budgets, ok := into.(*policyv1.PodDisruptionBudgetList); ok {
+		budgets.Items = r.of.sim.budgets()
+	}
 	if neverThere(into) {
 		return nil
 	}
@@ -381,7 +394,11 @@ func (c simClient) Patch(ctx context.Context, o client.Object, patch client.Patc
 	if err != nil {
 		return err
 	}
-	return c.write(ctx, "patch", o, func(k simKind) error {
+	if d, ok := o.(*appsv1.Deployment); ok {
+		return c.of.call(ctx, simCall{what: "patch Deployment " + d.Name, write: true, restarts: true, do: func() error { return c.of.sim.patchDeployment(d.Name, body) }})
+	}
+	k, restarts := kindOf(o), strings.Contains(string(body), rotation.AnnotationRestartedAt+`":"`)
+	return c.of.call(ctx, simCall{what: "patch " + k.String() + " " + o.GetName(), write: true, restarts: restarts, do: func() error {
 		rv := c.of.sim.api.rv
 		after, err := c.of.sim.api.patch("controller", k, o.GetName(), body)
 		if err != nil {
@@ -392,7 +409,7 @@ func (c simClient) Patch(ctx context.Context, o client.Object, patch client.Patc
 		}
 		o.SetResourceVersion(after.GetResourceVersion())
 		return nil
-	})
+	}})
 }
 
 func (c simClient) write(ctx context.Context, verb string, o client.Object, do func(simKind) error) error {

@@ -6,14 +6,21 @@ import "slices"
 var simActs = []string{
 	"claimAnchor", "mark pending", "checkClaim", "protectNode", "createPlaceholder", "recordSurgeClaim", "announceDrain", "recordDraining",
 	"mark draining", "deletePlaceholder", "deleteNodeClaim", "beginRollback", "deleteSurge", "unprotectNode", "mark failed", "mark expired",
-	"recordWindow", "judgeWindow", "releaseAnchor",
+	"recordWindow", "judgeWindow", "releaseAnchor", "beginRestart", "restartDeployment",
 }
+
+// simCommon is the part of simMust that a simulation of the default length has to come to.
+var simCommon = append(slices.DeleteFunc(slices.Clone(simActs), func(act string) bool { return act == "checkClaim" || act == "deleteSurge" || act == "mark expired" }),
+	"outcome success", "outcome failure", "success provisioned", "success absorbed", "undisturbed success", "several at a time",
+	"drained after a hook", "drained after a restart", "kills", "calls refused", "outage", "leader changes", "conflict",
+)
 
 // simMust is what a long simulation has to come to, lest it silently stop testing it.
 var simMust = func() []string {
 	must := []string{
 		"outcome success", "outcome failure", "outcome expired", "success provisioned", "success absorbed", "undisturbed success",
 		"outcome notRecovered", "awaitPods", "recordDrained", "karpenter drift", "fallback", "governance lost", "retry under the old anchor", "forgetAttempt", "failOrphan", "clearOrphan", "reason stuck",
+		"drained after a restart", "a restart is rolled back",
 		"kills", "calls refused", "outage", "leader changes", "writes of a leader that was", "conflict",
 		"preemption", "bound to a node just cordoned", "karpenter disrupt", "karpenter expire",
 		"event WindowMissed", "event WorkloadsNotRecovered", "event GovernanceLost", "event ForcefulFallback", "event FreezeInvalid", "event AnnotationInvalid",
@@ -33,6 +40,6 @@ var simMust = func() []string {
 }()
 
 // missed lists what a simulation has not come to.
-func missed(seen map[string]int) []string {
-	return slices.DeleteFunc(slices.Clone(simMust), func(what string) bool { return seen[what] > 0 })
+func missed(must []string, seen map[string]int) []string {
+	return slices.DeleteFunc(slices.Clone(must), func(what string) bool { return seen[what] > 0 })
 }

@@ -32,6 +32,7 @@ type simLaws struct {
 	protect  map[string]string        // who put do-not-disrupt on a node
 	ready    map[string]bool          // claims whose surge truly was ready in their attempt
 	removing map[string]string        // claims that we delete, and their pool
+	restarts map[string]bool          // recorded and not yet written, by pool and time
 	late     map[string]bool          // placeholders and drains from a controller that is no longer the leader
 }
 
@@ -44,6 +45,7 @@ type poolHistory struct {
 	provisioned      int // of these, with a new node
 	writes, launches int
 	announced        int // drains, to programs with a hook
+	restarts         int
 	disturbed        bool
 }
 
@@ -112,7 +114,7 @@ func newLaws(s *sim) *simLaws {
 	l := &simLaws{
 		sim: s, expected: map[outcomeOf]float64{}, pools: map[string]*poolHistory{}, claims: map[string]*claimHistory{},
 		cordon: map[string]string{}, protect: map[string]string{}, ready: map[string]bool{},
-		removing: map[string]string{}, late: map[string]bool{},
+		removing: map[string]string{}, late: map[string]bool{}, restarts: map[string]bool{},
 	}
 	for _, name := range simPoolNames {
 		l.pools[name] = &poolHistory{disturbed: true}
@@ -254,6 +256,8 @@ func act(w simWrite) string {
 		return "clearOrphan"
 	case before == after && gains(rotation.AnnotationRollbackAt):
 		return "beginRollback"
+	case before == after && gains(rotation.AnnotationRestartedAt):
+		return "beginRestart"
 	case before == after && annotation(w.After, rotation.AnnotationSurgeClaim) != annotation(w.Before, rotation.AnnotationSurgeClaim):
 		return "recordSurgeClaim"
 	case after == "":
@@ -328,6 +332,12 @@ func (l *simLaws) ours(w simWrite, pool string) {
 		}
 	case "mark " + rotation.StateDraining:
 		l.late[w.After.GetName()] = p.of.lost
+	case "beginRestart":
+		l.beginRestart(w.After, pool)
+	case "beginRollback":
+		if annotation(w.Before, rotation.AnnotationRestartedAt) != "" {
+			s.saw("a restart is rolled back")
+		}
 	case "announceDrain":
 		law.announced++
 		if annotation(seenOf(p, simNodes, w.After.GetName()), simHook) == "" {
@@ -522,6 +532,9 @@ func (l *simLaws) drain(c *karpv1.NodeClaim, pool string, p *simPass) {
 		}
 	}
 	fallback := annotation(poolForClaim(l.sim.api.get(simPools, pool), c.Name), rotation.AnnotationMode) != ""
+	if law.drainedBy == p && !fallback {
+		l.singleStaysUp(c, view.pods(simNodeName(c.Name)))
+	}
 	if !l.ready[c.Name] && !fallback {
 		l.breaks("no drain without its surge", "NodeClaim %s is deleted, and no surge of it was ever ready", c.Name)
 	}
@@ -611,7 +624,7 @@ func (l *simLaws) release(w simWrite, pool string, p *simPass) {
 			break
 		}
 		l.sim.saw("undisturbed success")
-		if law.writes > 14*law.rotations+law.announced {
+		if law.writes > 14*law.rotations+law.announced+2*law.restarts {
 			l.breaks("few writes", "%d rotations, the last of %s, took %d", law.rotations, claim, law.writes)
 		}
 		most := law.provisioned

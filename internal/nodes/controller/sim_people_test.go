@@ -24,7 +24,9 @@ var simOdd = map[string][]string{
 	"NodePool":  {rotation.AnnotationLastRotation, rotation.AnnotationLastFailure, rotation.AnnotationWindowOpened, rotation.AnnotationDrainingAt},
 }
 
-func guarded(p *corev1.Pod) bool { return p.Annotations[rotation.AnnotationDoNotDisrupt] == "true" }
+func guarded(p *corev1.Pod) bool {
+	return p.Annotations[rotation.AnnotationDoNotDisrupt] == "true" && p.DeletionTimestamp == nil
+}
 
 // simHook is the hook of a program that has to move something before a drain.
 const simHook = rotation.AnnotationHookPrefix + "db"

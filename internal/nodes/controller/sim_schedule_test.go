@@ -85,6 +85,7 @@ func (r *random) next(s *sim) move {
 			s.people(add)
 		}
 		s.addProgramMoves(add)
+		s.addDeploymentMoves(add)
 	}
 	if !s.weather { // a pass from before can still freeze a pool, and somebody looks at it
 		for _, name := range simPoolNames {
@@ -162,6 +163,9 @@ func (r *random) calls(s *sim, i *incarnation, add adder, weight int) {
 		}
 		if !s.outage {
 			add(s.api.now, weight, i.name, "go", pool)
+		}
+		if s.weather && p.call.restarts { // few attempts get so far in bad weather
+			add(s.api.now, weight/2, i.name, "go", pool, string(lost))
 		}
 		if s.weather && (s.outage || r.IntN(6) == 0) {
 			add(s.api.now, weight/6, i.name, "go", pool, string(refused))
@@ -258,6 +262,8 @@ func (s *sim) try(m move) bool {
 			s.laws.disturb("")
 		}
 		return !s.outage && s.clusterDoes(verb, on, with)
+	case "deployment":
+		return !s.outage && s.deploymentDoes(verb, on)
 	case "program":
 		return !s.outage && s.personDoes(verb, on, with)
 	case "person":

@@ -205,7 +205,7 @@ func precondition(k simKind, name string, o client.Object, uid *types.UID, rv *s
 	return nil
 }
 
-// neverThere reports whether the model has no objects of this kind.
+// neverThere reports whether the server stores no objects of this kind.
 func neverThere(l client.ObjectList) bool {
 	switch l.(type) {
 	case *policyv1.PodDisruptionBudgetList, *corev1.EventList:

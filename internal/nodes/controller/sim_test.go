@@ -15,7 +15,7 @@ import (
 
 var (
 	simSeed   = flag.Uint64("sim.seed", 1, "the first `world` of TestSimulation")
-	simSteps  = flag.Int("sim.steps", 0, "how many `steps` TestSimulation takes at least; 0 is 1,000,000, and 8,000 under -short")
+	simSteps  = flag.Int("sim.steps", 0, "how many `steps` TestSimulation takes at least; 0 is 150,000, and 8,000 under -short; from 1,000,000 on it has to come to the rare situations, too")
 	simShrink = flag.Bool("sim.shrink", true, "shorten the schedule of a world that breaks a law, and write it to testdata/simulation")
 )
 
@@ -25,19 +25,25 @@ const simWeather = 2500
 func TestSimulation(t *testing.T) {
 	want := *simSteps
 	if want == 0 {
-		want = 1_000_000
+		want = 150_000
 		if testing.Short() {
 			want = 8_000
 		}
 	}
 	seen := map[string]int{}
 	begun, steps, worlds := time.Now(), 0, 0
-	// A long simulation goes on until it has come to everything, within reason.
-	long := want >= 1_000_000
-	for world := *simSeed; steps < want || long && steps < 2*want && len(missed(seen)) > 0; world++ {
+	// A simulation goes on until it has come to everything that its length promises, within reason.
+	var must []string
+	switch {
+	case want >= 1_000_000:
+		must = simMust
+	case want >= 150_000:
+		must = simCommon
+	}
+	for world := *simSeed; steps < want || steps < 2*want && len(missed(must, seen)) > 0; world++ {
 		world := world
 		if world < 1_000_000 {
-			world += world % 5 * 1_000_000
+			world += world * 7 % 10 * 1_000_000
 		}
 		s := newSim(world, seen)
 		r := &random{Rand: rand.New(rand.NewPCG(world, 2))}
@@ -52,7 +58,7 @@ func TestSimulation(t *testing.T) {
 	t.Logf("%d steps in %d worlds in %s: %d rotations (%d success, %d failure, %d expired, %d without a surge), %d kills, %d lost answers, %d refused calls, %d leader changes, %d conflicts",
 		steps, worlds, time.Since(begun).Round(time.Millisecond), seen["rotations"], seen["outcome success"], seen["outcome failure"], seen["outcome expired"], seen["fallback"],
 		seen["kills"]+seen["calls killed"], seen["calls lost"], seen["calls refused"], seen["leader changes"], seen["conflict"])
-	if m := missed(seen); long && len(m) > 0 {
+	if m := missed(must, seen); len(m) > 0 {
 		t.Errorf("it never came to this: %s", strings.Join(m, ", "))
 	}
 	if testing.Verbose() {

@@ -31,6 +31,7 @@ type simSpec struct {
 	force         bool // forceBlockedNodes
 	verify        bool
 	wait          bool // waitForPods
+	restart       bool // restartSingleReplicas
 	drift         bool
 	despite       bool // a hook holds up a drain for preDrainTimeout only
 }
@@ -42,6 +43,7 @@ const simPreDrain = 3 * time.Minute
 const simVerify = 4 * time.Minute
 
 // simMaxUnavailable is surge.maxUnavailable of all policies. It is 1 in the worlds below 1,000,000, 2 in the next million, and so on up to 5.
+// Then it begins again.
 var simMaxUnavailable = 1
 
 // simMaxRotations is how many of the three pools may rotate at a time.
@@ -49,9 +51,9 @@ const simMaxRotations = 2
 
 var simSpecs = []simSpec{
 	{name: "blue", nodes: 2, pods: 5, age: 40 * time.Minute, expire: 4 * time.Hour, grace: 10 * time.Minute,
-		ready: 5 * time.Minute, failurePause: 5 * time.Minute, backoff: 10 * time.Minute, verify: true},
+		ready: 5 * time.Minute, failurePause: 5 * time.Minute, backoff: 10 * time.Minute, verify: true, restart: true},
 	{name: "green", nodes: 2, pods: 4, every: time.Hour, lasts: 25 * time.Minute, expire: 4 * time.Hour, grace: 20 * time.Minute,
-		ready: 3 * time.Minute, cooldown: 7 * time.Minute, backoff: 6 * time.Minute, fallback: true, wait: true, drift: true},
+		ready: 3 * time.Minute, cooldown: 7 * time.Minute, backoff: 6 * time.Minute, fallback: true, wait: true, drift: true, restart: true},
 	{name: "red", nodes: 3, pods: 6, every: 30 * time.Minute, lasts: 18 * time.Minute, age: time.Hour, expire: 2 * time.Hour, grace: 15 * time.Minute,
 		ready: 4 * time.Minute, cooldown: time.Minute, failurePause: 3 * time.Minute, backoff: 5 * time.Minute, fallback: true, force: true, verify: true, despite: true},
 }
@@ -83,6 +85,7 @@ func (x simSpec) policy() *v1alpha1.RotationPolicy {
 	}
 	p.Spec.Surge.ForcefulFallback.Enabled = x.fallback
 	p.Spec.Surge.ForceBlockedNodes.Enabled = x.force
+	p.Spec.Surge.RestartSingleReplicas.Enabled = x.restart
 	p.Spec.Surge.WaitForPods.Enabled = x.wait
 	p.Spec.Surge.Verify = v1alpha1.Verify{Enabled: x.verify, Timeout: metav1.Duration{Duration: simVerify}}
 	p.Spec.Surge.MaxUnavailable = intstr.FromInt(simMaxUnavailable)
@@ -130,11 +133,12 @@ type sim struct {
 
 	launches, replicas int
 	cordoned           map[string]time.Time
-	broken             map[string]bool // pools whose new pods do not start
-	weather            bool            // faults and people; fair when false
-	outage             bool            // the API server answers nobody
-	fair               time.Time       // since when nothing is in the way
-	mustGo             []string        // claims that have to be rotated before the end
+	broken             map[string]bool          // pools whose new pods do not start
+	singles            map[string]simDeployment // by pool; nil in a world without restarts
+	weather            bool                     // faults and people; fair when false
+	outage             bool                     // the API server answers nobody
+	fair               time.Time                // since when nothing is in the way
+	mustGo             []string                 // claims that have to be rotated before the end
 	seen               map[string]int
 	lines              []move
 }
@@ -147,6 +151,9 @@ func newSim(world uint64, seen map[string]int) *sim {
 	r := rand.New(rand.NewPCG(world, 1))
 	s := &sim{cordoned: map[string]time.Time{}, broken: map[string]bool{}, seen: seen, weather: true}
 	clear(simRotations)
+	if world >= simRestartWorlds {
+		s.singles = map[string]simDeployment{}
+	}
 	simMaxUnavailable = 1 + int(world/1_000_000)%5
 	start := now.Truncate(24 * time.Hour).Add(time.Duration(r.IntN(24*60)) * time.Minute)
 	s.api = &simServer{now: start}
@@ -172,6 +179,12 @@ func newSim(world uint64, seen map[string]int) *sim {
 		for i := range x.pods {
 			w := s.workload(x.name)
 			s.clusterDoes("bind", w.Name, simNodeName(fmt.Sprintf("%s-%d", x.name, s.launches-i%x.nodes)))
+			s.clusterDoes("run", w.Name, "")
+		}
+		if s.singles != nil {
+			s.singles[x.name] = simDeployment{}
+			w := s.createSingle(x.name)
+			s.clusterDoes("bind", w.Name, simNodeName(fmt.Sprintf("%s-%d", x.name, s.launches)))
 			s.clusterDoes("run", w.Name, "")
 		}
 		s.karpenterDoes("count", x.name, "")
