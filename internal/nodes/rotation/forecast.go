@@ -249,6 +249,7 @@ func withoutTemporaryProblems(s Snapshot, now time.Time) Snapshot {
 	for i := range s.Workloads {
 		s.Workloads[i].Ready = s.Workloads[i].Replicas
 	}
+	s.assumeRestarts()
 	if s.Nodes == nil {
 		s.Nodes = map[string]Node{}
 	}
@@ -271,6 +272,21 @@ func withoutTemporaryProblems(s Snapshot, now time.Time) Snapshot {
 		}
 	}
 	return s
+}
+
+// assumeRestarts lets the pods that would be restarted move with the drain, and frees them from their PodDisruptionBudgets (N-180). No
+// Deployment would answer a restart in a forecast.
+func (s *Snapshot) assumeRestarts() {
+	s.Budgets = slices.Clone(s.Budgets)
+	for _, pod := range s.podsWithBudget() {
+		_, why, wanted := s.restartFor(s.Governance.Policy, pod)
+		for i, b := range s.Budgets {
+			if wanted && why == "" && b.selects(pod) {
+				s.Budgets[i].Pods = slices.DeleteFunc(slices.Clone(b.Pods), func(name string) bool { return name == pod.Name })
+			}
+		}
+	}
+	s.RestartNamespaces = nil
 }
 
 func readyNode(name, claim string) Node {
