@@ -75,6 +75,7 @@ const (
 	ReasonVerifying       Code = "verifying"       // the workloads have not recovered from the drain yet
 	ReasonFinishing       Code = "finishing"       // the rotation has ended and is being cleaned up
 	ReasonWriteFailed     Code = "writeFailed"     // the controller cannot write, for example because of a missing right
+	ReasonNoController    Code = "noController"    // only the commands say it
 )
 
 // Codes of a single NodeClaim. Only an Eligible NodeClaim can become the candidate. A NodeClaim in Backoff is due, but
