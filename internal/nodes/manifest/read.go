@@ -143,17 +143,16 @@ func (r *Reader) readObject(d document) (Object, []error) {
 	raw, err := json.Marshal(d.object)
 	if err == nil {
 		var unknown []error
-		unknown, err = kjson.UnmarshalStrict(raw, object.Value)
+		unknown, err = kjson.UnmarshalStrict(raw, object.Value, kjson.DisallowUnknownFields)
 		for _, e := range unknown {
-			_, field, ok := strings.Cut(e.Error(), `unknown field "`)
-			field = strings.TrimSuffix(field, `"`)
+			field, ok := e.(kjson.FieldError)
 			switch {
 			case !ok:
 				errs = append(errs, d.errorAt("", "%v", e))
 			case printed:
-				object.Unknown = append(object.Unknown, field)
+				object.Unknown = append(object.Unknown, field.FieldPath())
 			default:
-				errs = append(errs, d.errorAt(field, "unknown field"))
+				errs = append(errs, d.errorAt(field.FieldPath(), "unknown field"))
 			}
 		}
 	}
