@@ -730,6 +730,30 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              controller:
+                description: controller has the other settings of the controller that
+                  the commands of tasuki need to give its answers.
+                properties:
+                  fromChart:
+                    description: fromChart is true if it runs in a pod with the labels
+                      of the chart.
+                    type: boolean
+                  leaderElect:
+                    description: leaderElect is true if it renews its lease while
+                      it runs.
+                    type: boolean
+                  namespace:
+                    description: namespace is that of its placeholders and its lease.
+                    type: string
+                  restartNamespaces:
+                    description: restartNamespaces are those in which it may restart
+                      Deployments with one replica.
+                    items:
+                      type: string
+                    type: array
+                required:
+                - namespace
+                type: object
               matchedNodePools:
                 description: matchedNodePools is how many NodePools this policy governs.
                 format: int32
@@ -750,6 +774,12 @@ spec:
                   under way.
                 format: int32
                 type: integer
+              writeFailedNodePools:
+                description: writeFailedNodePools are the NodePools for which the
+                  last write has failed. The condition Ready says why.
+                items:
+                  type: string
+                type: array
             type: object
         required:
         - spec

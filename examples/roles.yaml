@@ -19,6 +19,10 @@ rules:
 - apiGroups: [apps] # to say which workloads have not recovered from a replacement
   resources: [deployments, replicasets, statefulsets]
   verbs: [get]
+- apiGroups: [coordination.k8s.io] # to say whether a controller runs
+  resources: [leases]
+  resourceNames: [tasuki-controller]
+  verbs: [get]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole

@@ -58,6 +58,16 @@ type RotationPolicyStatus struct {
 	// +optional
 	MaxRotations int32 `json:"maxRotations"`
 
+	// controller has the other settings of the controller that the commands of tasuki need to give its answers.
+	//
+	// +optional
+	Controller *ControllerSettings `json:"controller,omitempty"`
+
+	// writeFailedNodePools are the NodePools for which the last write has failed. The condition Ready says why.
+	//
+	// +optional
+	WriteFailedNodePools []string `json:"writeFailedNodePools,omitempty"`
+
 	// conditions are Ready, which says whether the policy governs, and one for each class of
 	// findings: Feasible, Sound, ThroughputSufficient, LeadSufficient.
 	//
@@ -65,4 +75,19 @@ type RotationPolicyStatus struct {
 	// +listType=map
 	// +listMapKey=type
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
+}
+
+// ControllerSettings say how the controller runs.
+type ControllerSettings struct {
+	// namespace is that of its placeholders and its lease.
+	Namespace string `json:"namespace"`
+
+	// restartNamespaces are those in which it may restart Deployments with one replica.
+	RestartNamespaces []string `json:"restartNamespaces,omitempty"`
+
+	// leaderElect is true if it renews its lease while it runs.
+	LeaderElect bool `json:"leaderElect,omitempty"`
+
+	// fromChart is true if it runs in a pod with the labels of the chart.
+	FromChart bool `json:"fromChart,omitempty"`
 }

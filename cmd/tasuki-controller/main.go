@@ -19,6 +19,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/log/zap"
 
 	"github.com/tasuki-io/tasuki/internal/build"
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/controller"
 )
 
@@ -49,10 +50,10 @@ func run(args []string, stdout io.Writer) error {
 	fs.StringVar(&o.MetricsAddress, "metrics-bind-address", ":8080", "address of the Prometheus endpoint; 0 serves none")
 	fs.StringVar(&o.ProbeAddress, "health-probe-bind-address", ":8081", "address of /healthz and /readyz; 0 serves none")
 	fs.BoolVar(&o.LeaderElect, "leader-elect", true, "work only while holding the lease, so that replicas can stand by")
-	fs.StringVar(&o.Namespace, "namespace", "node-rotation-system", "namespace of the placeholder pods and the lease")
+	fs.StringVar(&o.Namespace, "namespace", cluster.DefaultNamespace, "namespace of the placeholder pods and the lease")
 	fs.StringVar(&o.PlaceholderImage, "placeholder-image", "registry.k8s.io/pause:3.10", "image of the placeholder pods")
 	fs.StringVar(&o.PlaceholderPriorityClass, "placeholder-priority-class", "noderotation-placeholder", "PriorityClass of the placeholder pods; negative, preemptionPolicy Never")
-	fs.IntVar(&o.MaxRotations, "max-rotations", controller.DefaultMaxRotations, "how many NodePools may rotate at the same time; 0 is no limit")
+	fs.IntVar(&o.MaxRotations, "max-rotations", cluster.DefaultMaxRotations, "how many NodePools may rotate at the same time; 0 is no limit")
 	restart := fs.String("restart-namespaces", "", "namespaces, separated by commas, in which Deployments with one replica may be restarted instead of evicted")
 	version := fs.Bool("version", false, "print the version, and exit")
 	format := fs.String("log-format", "json", "json or text")

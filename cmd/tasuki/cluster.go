@@ -21,6 +21,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/build"
 	"github.com/tasuki-io/tasuki/internal/cli"
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/controller"
 )
 
@@ -61,7 +62,7 @@ func (c *clusterFlags) addTo(cmd *cobra.Command) {
 
 // addNamespaceTo adds the flag -n.
 func (c *clusterFlags) addNamespaceTo(cmd *cobra.Command) {
-	cmd.Flags().StringVarP(&c.namespace, "namespace", "n", "node-rotation-system", "namespace of the controller and its placeholders")
+	cmd.Flags().StringVarP(&c.namespace, "namespace", "n", cluster.DefaultNamespace, "namespace of the controller and its placeholders")
 	_ = cmd.RegisterFlagCompletionFunc("namespace", c.completeNames(&corev1.NamespaceList{}, 0))
 }
 
@@ -91,17 +92,19 @@ func (c *clusterFlags) newClient() (client.Client, error) {
 	return client.New(config, client.Options{Scheme: controller.Scheme()})
 }
 
-func (c *clusterFlags) newInspector() (*controller.Inspector, client.Client, error) {
+func (c *clusterFlags) newInspector() (*cluster.Inspector, client.Client, error) {
 	from, err := c.newClient()
-	return &controller.Inspector{Client: from, Namespace: c.namespace, Now: time.Now}, from, err
+	return &cluster.Inspector{Client: from, Namespace: c.namespace, Now: time.Now}, from, err
 }
 
 // explainMissingKind adds what to do to the error of a cluster without Karpenter or tasuki.
 func explainMissingKind(err error) error {
+	var noKind *meta.NoKindMatchError
+	var noResource *meta.NoResourceMatchError
 	switch {
 	case !meta.IsNoMatchError(err):
 		return err
-	case strings.Contains(err.Error(), karpapis.Group):
+	case errors.As(err, &noKind) && noKind.GroupKind.Group == karpapis.Group, errors.As(err, &noResource) && noResource.PartialResource.Group == karpapis.Group:
 		return fmt.Errorf("this cluster has no Karpenter that serves %s/v1: %w", karpapis.Group, err)
 	}
 	return fmt.Errorf("tasuki is not installed in this cluster (kubectl apply -k deploy does it; tasuki plan -f plans without): %w", err)

@@ -15,7 +15,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/tasuki-io/tasuki/internal/cli"
-	"github.com/tasuki-io/tasuki/internal/nodes/controller"
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -301,7 +301,7 @@ func formatTimeAndDistance(t, now time.Time) string {
 }
 
 // writePlans writes plans for people, each in the time zone of its windows.
-func writePlans(out io.Writer, plans []controller.Plan, from, to time.Time) error {
+func writePlans(out io.Writer, plans []cluster.Plan, from, to time.Time) error {
 	if len(plans) > 1 {
 		if err := writePlanSummary(out, plans); err != nil {
 			return err
@@ -355,7 +355,7 @@ func writePlans(out io.Writer, plans []controller.Plan, from, to time.Time) erro
 }
 
 // writePlanSummary writes one row for each NodePool.
-func writePlanSummary(out io.Writer, plans []controller.Plan) error {
+func writePlanSummary(out io.Writer, plans []cluster.Plan) error {
 	w := cli.NewTable(out)
 	fmt.Fprintln(w, "NODEPOOL\tPOLICY\tNODES\tROTATED\tLOST\tSUMMARY")
 	for _, p := range plans {
@@ -387,7 +387,7 @@ func describeZone(zone *time.Location, from, to time.Time) (name, layout string)
 	return name, layout
 }
 
-func writeFindings(out io.Writer, p controller.Plan) {
+func writeFindings(out io.Writer, p cluster.Plan) {
 	if len(p.Findings) == 0 {
 		fmt.Fprintf(out, "\n  No findings.\n")
 		return
@@ -408,7 +408,7 @@ func writeFindings(out io.Writer, p controller.Plan) {
 }
 
 // writeHeldUp lists the pods whose owners a platform team should ask before their nodes are due.
-func writeHeldUp(out io.Writer, p controller.Plan, layout string) {
+func writeHeldUp(out io.Writer, p cluster.Plan, layout string) {
 	for i, node := range p.HeldUp {
 		if i == 0 {
 			fmt.Fprintf(out, "\n  Pods that would hold up a drain now (docs/nodes/workloads.md):\n")
@@ -424,7 +424,7 @@ func writeHeldUp(out io.Writer, p controller.Plan, layout string) {
 	}
 }
 
-func writeWindows(out io.Writer, p controller.Plan, layout string) {
+func writeWindows(out io.Writer, p cluster.Plan, layout string) {
 	if len(p.Occurrences) == 0 {
 		fmt.Fprintf(out, "\n  No window opens in this time.\n")
 		return
@@ -438,7 +438,7 @@ func writeWindows(out io.Writer, p controller.Plan, layout string) {
 	}
 }
 
-func writeForecast(out io.Writer, p controller.Plan, layout string) error {
+func writeForecast(out io.Writer, p cluster.Plan, layout string) error {
 	rotated, lost := p.CountTurns()
 	unchanged, never := 0, 0
 	for _, l := range p.Lives {

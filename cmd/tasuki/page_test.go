@@ -11,7 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/tasuki-io/tasuki/deploy"
-	"github.com/tasuki-io/tasuki/internal/nodes/controller"
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
 	"github.com/tasuki-io/tasuki/internal/nodes/page"
 )
@@ -45,6 +45,9 @@ func TestPageHasOnlyWhatAPlanNeeds(t *testing.T) {
 			if diff := cmp.Diff(plan("json", "", source...), plan("json", embedded, "-f", "-")); diff != "" {
 				t.Errorf("plans (-of the input +of the page):\n%s", diff)
 			}
+			if plans := plan("json", "", source...); !strings.Contains(plans, "shop/db") || strings.Contains(plans, "blog/blog") {
+				t.Errorf("only the budget of the pod that is not restarted holds up a node:\n%s", plans)
+			}
 			shown := regexp.MustCompile(`(?s)<div id="plans".*<section id="simulator"`).FindString
 			if diff := cmp.Diff(shown(whole), shown(plan("html", embedded, "-f", "-"))); diff != "" {
 				t.Errorf("pages (-of the input +of the page):\n%s", diff)
@@ -61,7 +64,7 @@ func TestPageHasOnlyWhatAPlanNeeds(t *testing.T) {
 // serveFile serves the objects of a file with their defaults, and returns the kubeconfig.
 func serveFile(t *testing.T, file string) string {
 	t.Helper()
-	reader, err := manifest.NewReader(controller.ManifestKinds(deploy.CRD())...)
+	reader, err := manifest.NewReader(cluster.ManifestKinds(deploy.CRD())...)
 	if err != nil {
 		t.Fatal(err)
 	}

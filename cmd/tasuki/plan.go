@@ -14,7 +14,7 @@ import (
 	"github.com/tasuki-io/tasuki/deploy"
 	"github.com/tasuki-io/tasuki/internal/build"
 	"github.com/tasuki-io/tasuki/internal/cli"
-	"github.com/tasuki-io/tasuki/internal/nodes/controller"
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
 	"github.com/tasuki-io/tasuki/internal/nodes/page"
 	"github.com/tasuki-io/tasuki/internal/nodes/page/simulator"
@@ -90,7 +90,7 @@ func (p *planCommand) run(cmd *cobra.Command, pools []string) error {
 		return fmt.Errorf("there is no NodePool to plan for in %s: 'kubectl get nodepools,nodeclaims,nodes -o yaml' has what -f takes", in.source)
 	}
 	to := now.AddDate(0, 0, p.days)
-	plans, err := in.objects.PlanPools(pools, now, to)
+	plans, err := in.objects.PlanPools(cmd.Context(), pools, now, to)
 	if err != nil {
 		return err
 	}
@@ -113,7 +113,7 @@ func (p *planCommand) run(cmd *cobra.Command, pools []string) error {
 	if err != nil {
 		return err
 	}
-	switch text, fatal := controller.SummarizeProblems(plans); {
+	switch text, fatal := cluster.SummarizeProblems(plans); {
 	case fatal:
 		return exitCodeError{exitPlanFatal, errors.New(text)}
 	case text != "":
@@ -149,7 +149,7 @@ func (p *planCommand) checkFlags() (now time.Time, zone *time.Location, err erro
 
 // planInput is what plans are made from.
 type planInput struct {
-	objects controller.Objects
+	objects cluster.Objects
 	files   []manifest.File // empty if the objects are from a cluster
 	source  string          // for people
 	notes   []string
@@ -162,10 +162,10 @@ func (p *planCommand) readFilesOrCluster(cmd *cobra.Command) (planInput, error) 
 		if err != nil {
 			return planInput{}, err
 		}
-		objects, err := controller.ReadCluster(cmd.Context(), from)
+		objects, err := cluster.ReadCluster(cmd.Context(), from)
 		return planInput{objects: objects, source: "the cluster"}, err
 	}
-	reader, err := manifest.NewReader(controller.ManifestKinds(deploy.CRD())...)
+	reader, err := manifest.NewReader(cluster.ManifestKinds(deploy.CRD())...)
 	if err != nil {
 		return planInput{}, err
 	}
@@ -177,7 +177,7 @@ func (p *planCommand) readFilesOrCluster(cmd *cobra.Command) (planInput, error) 
 	if err != nil {
 		return planInput{}, err
 	}
-	objects, notes, err := controller.ObjectsFromManifests(read)
+	objects, notes, err := cluster.ObjectsFromManifests(read)
 	return planInput{objects, files, strings.Join(p.files, ", "), notes}, err
 }
 

@@ -4,7 +4,7 @@ import (
 	"io"
 	"testing"
 
-	"github.com/tasuki-io/tasuki/internal/nodes/controller"
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/reference"
 )
@@ -13,7 +13,7 @@ func TestReferenceOfTheCommands(t *testing.T) {
 	root := newRootCommand(io.Discard, io.Discard)
 	reference.Keep(t, "nodes/reference/tasuki.md", reference.Page("Commands of tasuki", "cmd/tasuki")+reference.CommandPages(root))
 	reference.KeepSchemas(t, root, map[string]any{
-		"tasuki plan":              []controller.Plan{},
+		"tasuki plan":              []cluster.Plan{},
 		"tasuki explain nodepool":  rotation.Explanation{},
 		"tasuki explain nodeclaim": rotation.Explanation{},
 		"tasuki status":            []rotation.Overview{},

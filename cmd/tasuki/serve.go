@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/cli"
-	"github.com/tasuki-io/tasuki/internal/nodes/controller"
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/page"
 )
 
@@ -26,7 +26,7 @@ const (
 
 // planServer serves the plans of a cluster as web pages. It reads the cluster only when a page asks.
 type planServer struct {
-	readCluster func(ctx context.Context) (controller.Objects, error)
+	readCluster func(ctx context.Context) (cluster.Objects, error)
 	days        int
 	now         func() time.Time
 
@@ -38,7 +38,7 @@ type planServer struct {
 type clusterPlans struct {
 	at    time.Time
 	in    planInput
-	plans []controller.Plan
+	plans []cluster.Plan
 	err   error
 }
 
@@ -126,7 +126,7 @@ func (s *planServer) latestPlans(ctx context.Context) clusterPlans {
 		objects, err := s.readCluster(ctx)
 		c := clusterPlans{at: s.now(), in: planInput{objects: objects, source: "the cluster as it is"}, err: err}
 		if err == nil && len(objects.NodePools) > 0 {
-			c.plans, c.err = objects.PlanPools(nil, c.at, c.at.AddDate(0, 0, s.days))
+			c.plans, c.err = objects.PlanPools(ctx, nil, c.at, c.at.AddDate(0, 0, s.days))
 		}
 		s.latest = c
 	}

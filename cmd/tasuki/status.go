@@ -16,12 +16,12 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/internal/cli"
-	"github.com/tasuki-io/tasuki/internal/nodes/controller"
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
 func newStatusCommand() *cobra.Command {
-	var cluster clusterFlags
+	var flags clusterFlags
 	var format outputFormat
 	watch, serve := false, ""
 	cmd := &cobra.Command{
@@ -43,7 +43,7 @@ Exit codes: 0 shown, or interrupted; 1 the cluster cannot be read; 2 a mistake i
   tasuki status api web --watch
   tasuki status --serve 127.0.0.1:8088
   tasuki status -o json | jq '.[] | select(.rotation != null)'`,
-		ValidArgsFunction: cluster.completeNames(&karpv1.NodePoolList{}, 0),
+		ValidArgsFunction: flags.completeNames(&karpv1.NodePoolList{}, 0),
 		RunE: func(cmd *cobra.Command, pools []string) error {
 			if err := format.check(); err != nil {
 				return err
@@ -54,12 +54,12 @@ Exit codes: 0 shown, or interrupted; 1 the cluster cannot be read; 2 a mistake i
 			if serve != "" && (watch || format.value != "table" || len(pools) > 0) {
 				return cli.UsageError{Err: errors.New("--serve shows all NodePools as pages: leave names, -o and --watch out")}
 			}
-			inspector, from, err := cluster.newInspector()
+			inspector, from, err := flags.newInspector()
 			if err != nil {
 				return err
 			}
 			if serve != "" {
-				read := func(ctx context.Context) (controller.Objects, error) { return controller.ReadCluster(ctx, from) }
+				read := func(ctx context.Context) (cluster.Objects, error) { return cluster.ReadCluster(ctx, from) }
 				return (&planServer{readCluster: read, days: defaultPlanDays, now: time.Now}).run(cmd.Context(), serve, cmd.OutOrStdout())
 			}
 			overviews, err := inspector.Overviews(cmd.Context(), pools)
@@ -72,8 +72,8 @@ Exit codes: 0 shown, or interrupted; 1 the cluster cannot be read; 2 a mistake i
 			return format.write(cmd.OutOrStdout(), overviews, func(out io.Writer) error { return writeStatusTable(out, overviews, time.Now()) })
 		},
 	}
-	cluster.addTo(cmd)
-	cluster.addNamespaceTo(cmd)
+	flags.addTo(cmd)
+	flags.addNamespaceTo(cmd)
 	format.addTo(cmd, "table", "json", "yaml")
 	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "update the table until you interrupt it")
 	cmd.Flags().StringVar(&serve, "serve", "", "serve pages of it at this loopback `address`, such as 127.0.0.1:8088")
@@ -84,7 +84,7 @@ Exit codes: 0 shown, or interrupted; 1 the cluster cannot be read; 2 a mistake i
 var watchInterval = 2 * time.Second
 
 // watchStatus shows the NodePools until ctx ends.
-func watchStatus(ctx context.Context, out io.Writer, inspector *controller.Inspector, pools []string) error {
+func watchStatus(ctx context.Context, out io.Writer, inspector *cluster.Inspector, pools []string) error {
 	file, _ := out.(*os.File)
 	onTerminal := file != nil && term.IsTerminal(int(file.Fd()))
 	var overviews []rotation.Overview

@@ -1,13 +1,14 @@
 package reference
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"testing"
 	"time"
 
 	"github.com/tasuki-io/tasuki/deploy"
-	"github.com/tasuki-io/tasuki/internal/nodes/controller"
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
 )
 
@@ -33,7 +34,7 @@ func read(t *testing.T, file string) string {
 
 // The life of a node under examples/policy.yaml, as tasuki plan has it.
 func TestPictureOfALife(t *testing.T) {
-	reader, err := manifest.NewReader(controller.ManifestKinds(deploy.CRD())...)
+	reader, err := manifest.NewReader(cluster.ManifestKinds(deploy.CRD())...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -45,12 +46,12 @@ func TestPictureOfALife(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	all, _, err := controller.ObjectsFromManifests(objects)
+	all, _, err := cluster.ObjectsFromManifests(objects)
 	if err != nil {
 		t.Fatal(err)
 	}
 	born := time.Date(2026, 11, 29, 12, 0, 0, 0, time.UTC)
-	plans, err := all.PlanPools(nil, born, born.Add(336*time.Hour))
+	plans, err := all.PlanPools(context.Background(), nil, born, born.Add(336*time.Hour))
 	if err != nil {
 		t.Fatal(err)
 	}

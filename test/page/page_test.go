@@ -15,7 +15,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/tasuki-io/tasuki/internal/nodes/controller"
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/page"
 )
 
@@ -47,7 +47,7 @@ const readPage = `[...document.querySelectorAll('.pool')].map((pool) => ({
 func contentFromJSON(t *testing.T, args ...string) []pageContent {
 	t.Helper()
 	out, _ := runPlan(t, append(args, "-o", "json")...)
-	var plans []controller.Plan
+	var plans []cluster.Plan
 	if err := json.Unmarshal([]byte(out), &plans); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
@@ -289,7 +289,7 @@ func TestLivePage(t *testing.T) {
 	var asked, down atomic.Int32
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		name := fmt.Sprintf("api-%d", asked.Load())
-		plans := []controller.Plan{{NodePool: name, Zone: time.UTC}}
+		plans := []cluster.Plan{{NodePool: name, Zone: time.UTC}}
 		var err error
 		switch {
 		case r.URL.Path != "/"+page.Fragment:

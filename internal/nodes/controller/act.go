@@ -18,6 +18,7 @@ import (
 	karpapis "sigs.k8s.io/karpenter/pkg/apis"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -138,7 +139,7 @@ func (r *PoolReconciler) restartDeployment(ctx context.Context, step rotation.St
 
 // refuseIfOccupied returns errOutdated if a pod has moved onto the node since the decision.
 func (r *PoolReconciler) refuseIfOccupied(ctx context.Context, node string) error {
-	pods, err := listPodsOnNode(ctx, r.Live, node)
+	pods, err := cluster.ListPodsOnNode(ctx, r.Live, node)
 	if err != nil {
 		return err
 	}
@@ -259,4 +260,17 @@ func placeholderAffinity(spec *rotation.PlaceholderSpec) *corev1.Affinity {
 		}}}
 	}
 	return affinity
+}
+
+// WriteAnnotations writes the annotations that a person has asked for, such as a freeze. It fails if the object has changed
+// since it was read.
+func WriteAnnotations(ctx context.Context, to client.Writer, step rotation.Step) error {
+	_, err := patchObject(ctx, to, step)
+	switch {
+	case apierrors.IsConflict(err):
+		return fmt.Errorf("%s %s has changed meanwhile, and nothing is written: run this again", step.On.Kind, step.On.Name)
+	case err != nil:
+		return fmt.Errorf("annotate %s %s: %w", step.On.Kind, step.On.Name, err)
+	}
+	return nil
 }

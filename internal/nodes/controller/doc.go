@@ -1,7 +1,7 @@
 // Package controller connects the rotation rules of internal/nodes/rotation to Kubernetes. One pass over a NodePool
-// runs from top to bottom through four files:
+// runs from top to bottom through four steps:
 //
-//	observe.go    read the NodePool and what belongs to it into a rotation.Snapshot
+//	(observe)     cluster.Observer reads the NodePool and what belongs to it into a rotation.Snapshot
 //	(decide)      rotation.Decide returns the next writes, or the reason why there are none
 //	act.go        write one step after the other, each only to the version that the decision was based on
 //	announce.go   write Events, log lines and metrics for what was really written
@@ -9,6 +9,4 @@
 // reconcile.go ties them together. It decides on the watch cache first, which costs nothing. If something is to be
 // written, it observes and decides again on the API server itself, so an old cache can delay a rotation but never start,
 // repeat or end one (N-93, docs/adr/0003-read-before-write.md).
-//
-// The commands of tasuki use the same code: inspect.go answers questions about a cluster, and plan.go forecasts.
 package controller

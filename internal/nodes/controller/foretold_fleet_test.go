@@ -24,6 +24,7 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -49,7 +50,7 @@ type fleet struct {
 func (f *fleet) readPolicy(p *v1alpha1.RotationPolicy, now time.Time) *rotation.Policy {
 	key := p.Name + now.Format(time.DateOnly)
 	if f.policies[key] == nil {
-		f.policies[key] = ReadPolicy(p, now)
+		f.policies[key] = cluster.ReadPolicy(p, now)
 	}
 	return f.policies[key]
 }
@@ -131,9 +132,9 @@ func (f *fleet) write(do func() error) error {
 func (f *fleet) controller() *PoolReconciler {
 	c := fleetClient{fleet: f}
 	return &PoolReconciler{
-		Client: c, Live: c, Namespace: "node-rotation-system", PlaceholderImage: "pause", Now: func() time.Time { return f.api.now },
-		MaxRotations: f.maxRotations, sequentialReads: true,
-		readPolicy: f.readPolicy, announcer: newAnnouncer(&eventLog{}, newMetrics(prometheus.NewRegistry())),
+		Observer: cluster.Observer{Live: c, Cache: c, Namespace: "node-rotation-system", MaxRotations: f.maxRotations, SequentialReads: true, ReadPolicy: f.readPolicy},
+		Client:   c, PlaceholderImage: "pause", Now: func() time.Time { return f.api.now },
+		announcer: newAnnouncer(&eventLog{}, newMetrics(prometheus.NewRegistry())),
 	}
 }
 
@@ -182,7 +183,7 @@ func (f *fleet) pool(name string) *karpv1.NodePool {
 func (f *fleet) governs(pool *karpv1.NodePool) *rotation.Policy {
 	var all v1alpha1.RotationPolicyList
 	list(f.api.objects[simPolicies], &all, nil)
-	return governingPolicy(pool.Labels, all.Items, f.api.now, f.readPolicy).Policy
+	return cluster.GoverningPolicy(pool.Labels, all.Items, f.api.now, f.readPolicy).Policy
 }
 
 // estimates are how long a launch and a drain take.
@@ -395,11 +396,11 @@ func (f *fleet) run(t *rapid.T, to time.Time) bool {
 				continue
 			}
 			active = true
-			s, err := r.observePool(ctx, r.Live, name, f.api.now)
+			s, err := r.ObservePool(ctx, r.Live, name, f.api.now)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if err := r.observePods(ctx, s, f.api.now); err != nil {
+			if err := r.ObservePods(ctx, s, f.api.now); err != nil {
 				t.Fatal(err)
 			}
 			sooner(rotation.Decide(*s, f.api.now).Wake) // the controller is taken at its word
@@ -457,7 +458,7 @@ func (f *fleet) over(pool string, to time.Time) bool {
 
 // settle has everything come true, from now on, that a plan assumes: Karpenter is in time, and
 // what is not Ready yet, and not due, will be.
-func (f *fleet) settle(plans []Plan) {
+func (f *fleet) settle(plans []cluster.Plan) {
 	f.punctual, f.agenda, f.turns, f.heirs = true, nil, map[string][]rotation.ExpectedRotation{}, map[string]string{}
 	surges := map[string]bool{}
 	for _, o := range f.api.objects[simPods] {
@@ -527,18 +528,9 @@ func (f *fleet) awaited(p *corev1.Pod) string {
 }
 
 // photo is what a plan is made of.
-func (f *fleet) photo() Objects {
-	var o Objects
-	var policies v1alpha1.RotationPolicyList
-	var pools karpv1.NodePoolList
-	var claims karpv1.NodeClaimList
-	var nodes corev1.NodeList
-	var pods corev1.PodList
-	for _, l := range []client.ObjectList{&policies, &pools, &claims, &nodes, &pods} {
-		list(f.api.objects[kindOf(l)], l, nil)
-	}
-	o.Policies, o.NodePools, o.NodeClaims, o.Nodes, o.Pods = policies.Items, pools.Items, claims.Items, nodes.Items, pods.Items
-	for i := range o.NodePools { // this Karpenter takes as long as the policy estimates, and not as long as before
+func (f *fleet) photo() cluster.Objects {
+	o, _ := cluster.ReadCluster(context.Background(), fleetClient{fleet: f}) // its reads do not fail
+	for i := range o.NodePools {                                             // this Karpenter takes as long as the policy estimates, and not as long as before
 		o.NodePools[i].Annotations = maps.Clone(o.NodePools[i].Annotations)
 		delete(o.NodePools[i].Annotations, rotation.AnnotationDurations)
 	}

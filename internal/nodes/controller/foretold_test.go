@@ -2,6 +2,7 @@ package controller
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"testing"
@@ -54,7 +55,7 @@ func planAndRun(t *rapid.T, seen map[string]int) {
 
 	now := f.api.now
 	f.to = now.AddDate(0, 0, rapid.IntRange(1, 12).Draw(t, "days"))
-	plans, _ := f.photo().PlanPools(nil, now, f.to)
+	plans, _ := f.photo().PlanPools(context.Background(), nil, now, f.to)
 	then := f.String()
 	for _, o := range f.api.objects[simPools] {
 		phase := "at rest"

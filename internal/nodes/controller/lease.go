@@ -9,6 +9,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/uuid"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/leaderelection/resourcelock"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 )
 
 // leaseDuration and renewDeadline are the usual values of Kubernetes controllers.
@@ -33,7 +35,7 @@ type leaderLease struct {
 // newLeaderLease returns a lock that writes no Events: the default one uses the old API group, to which the controller has
 // no right.
 func newLeaderLease(config *rest.Config, namespace, host string) (*leaderLease, error) {
-	lock, err := resourcelock.NewFromKubeconfig(resourcelock.LeasesResourceLock, namespace, controllerName,
+	lock, err := resourcelock.NewFromKubeconfig(resourcelock.LeasesResourceLock, namespace, cluster.LeaseName,
 		resourcelock.ResourceLockConfig{Identity: host + "_" + string(uuid.NewUUID())}, config, renewDeadline)
 	return &leaderLease{Interface: lock, now: time.Now}, err
 }

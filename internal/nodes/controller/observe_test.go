@@ -19,6 +19,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -151,8 +152,8 @@ func TestListsAreReadTogether(t *testing.T) {
 				return c.List(ctx, list, opts...)
 			}}, webPolicy(), pool(nil), claim("a", time.Hour, nil), node("a", nil))
 			begun, r := time.Now(), newReconciler(live, live, &eventLog{})
-			r.sequentialReads = sequential
-			s, err := r.observePool(t.Context(), live, "web", now)
+			r.SequentialReads = sequential
+			s, err := r.ObservePool(t.Context(), live, "web", now)
 			if err != nil || len(s.NodeClaims) != 1 || len(s.Nodes) != 1 {
 				t.Fatalf("%v, snapshot %+v", err, s)
 			}
@@ -190,7 +191,7 @@ status: {resources: {cpu: "4", nodes: "1"}}
 		Limits:       corev1.ResourceList{"cpu": resource.MustParse("8"), "nodes": resource.MustParse("3")},
 		InUse:        corev1.ResourceList{"cpu": resource.MustParse("4"), "nodes": resource.MustParse("1")},
 	}
-	if diff := cmp.Diff(want, nodePoolFrom(&p)); diff != "" {
+	if diff := cmp.Diff(want, cluster.NodePoolFrom(&p)); diff != "" {
 		t.Errorf("NodePool (-want +got):\n%s", diff)
 	}
 
@@ -212,12 +213,12 @@ status:
 		Requirements: []rotation.Requirement{{Key: "cpu", Operator: "Gt", Values: []string{"3"}}},
 		NodeName:     "node-a", Ready: true, Allocatable: corev1.ResourceList{"cpu": resource.MustParse("3900m")},
 	}
-	got := nodeClaimFrom(&c)
+	got := cluster.NodeClaimFrom(&c)
 	got.Created, got.Deleting = got.Created.UTC(), got.Deleting.UTC()
 	if diff := cmp.Diff(wantClaim, got); diff != "" {
 		t.Errorf("NodeClaim (-want +got):\n%s", diff)
 	}
-	if bare := nodeClaimFrom(&karpv1.NodeClaim{}); bare.ExpireAfter != nil || bare.GracePeriod != nil || bare.Ready || !bare.Deleting.IsZero() {
+	if bare := cluster.NodeClaimFrom(&karpv1.NodeClaim{}); bare.ExpireAfter != nil || bare.GracePeriod != nil || bare.Ready || !bare.Deleting.IsZero() {
 		t.Errorf("a NodeClaim that says nothing reads as %+v", bare)
 	}
 }
@@ -238,14 +239,14 @@ status: {allocatable: {cpu: "4"}, conditions: [{type: MemoryPressure, status: "F
 		Annotations: map[string]string{"karpenter.sh/do-not-disrupt": "true", "noderotation.io/cordoned": "true"},
 		Claim:       "blue-a", Taints: n.Spec.Taints, Allocatable: corev1.ResourceList{"cpu": resource.MustParse("4")}, Unschedulable: true, Ready: true,
 	}
-	if diff := cmp.Diff(want, nodeFrom(&n)); diff != "" {
+	if diff := cmp.Diff(want, cluster.NodeFrom(&n)); diff != "" {
 		t.Errorf("Node (-want +got):\n%s", diff)
 	}
 	n.Status.Images, n.ManagedFields = []corev1.ContainerImage{{SizeBytes: 1}}, []metav1.ManagedFieldsEntry{{Manager: "kubelet"}}
 	if _, err := dropUnreadFields(&n); err != nil || n.Status.Images != nil || n.ManagedFields != nil {
 		t.Errorf("%v: the cache keeps images %v and managed fields %v", err, n.Status.Images, n.ManagedFields)
 	}
-	if diff := cmp.Diff(want, nodeFrom(&n)); diff != "" {
+	if diff := cmp.Diff(want, cluster.NodeFrom(&n)); diff != "" {
 		t.Errorf("Node from the cache (-want +got):\n%s", diff)
 	}
 
@@ -259,7 +260,7 @@ status: {phase: Pending, conditions: [{type: PodScheduled, status: "False", reas
 		Object: rotation.Object{Kind: rotation.KindPlaceholder, Name: "noderotation-surge-a"}, NodePool: "blue", SurgeFor: "a", NodeName: "node-b", Phase: corev1.PodPending,
 		Deleting: true, Waiting: rotation.Reason{Code: "Unschedulable", Message: "no room"},
 	}
-	if diff := cmp.Diff(wantPod, placeholderFrom(&pod)); diff != "" {
+	if diff := cmp.Diff(wantPod, cluster.PlaceholderFrom(&pod)); diff != "" {
 		t.Errorf("placeholder (-want +got):\n%s", diff)
 	}
 }
@@ -279,54 +280,6 @@ func TestOtherControllerRuns(t *testing.T) {
 		reconcileOnce(t, r)
 		if waits := len(w.made) == 0; waits != tt.waits {
 			t.Errorf("phase %s: wrote %q", tt.phase, w.made)
-		}
-	}
-}
-
-// Karpenter explains for each NodePool why a pod does not fit. The placeholder may run in only one of them.
-func TestRefusalOfKarpenter(t *testing.T) {
-	const other = `incompatible requirements, key karpenter.sh/nodepool, karpenter.sh/nodepool In [web] not in karpenter.sh/nodepool In [api] (NodePool=api)`
-	for message, want := range map[string]string{
-		"Failed to schedule pod, " + other + "; no instance type has enough resources (NodePool=web); " + other: "Failed to schedule pod, no instance type has enough resources (NodePool=web)",
-		"Failed to schedule pod, " + other + "; " + other:                                                       "Failed to schedule pod, as it does not use NodePool web now: see the Events and conditions of the NodePool",
-		"Failed to schedule pod, no nodepools found":                                                            "Failed to schedule pod, no nodepools found",
-	} {
-		if got := shortenRefusal(message, "web"); got != want {
-			t.Errorf("%q becomes %q, want %q", message, got, want)
-		}
-	}
-}
-
-// Only a pod that the cordon keeps off the old node ends an attempt early (N-52).
-func TestNeedsOldNode(t *testing.T) {
-	began := now.Add(-time.Minute)
-	s := &rotation.Snapshot{
-		NodePool:   rotation.NodePool{Annotations: map[string]string{rotation.AnnotationActive: "a"}},
-		NodeClaims: []rotation.NodeClaim{{Object: rotation.Object{Name: "a"}, NodeName: "node-a", Annotations: map[string]string{rotation.AnnotationStartedAt: began.Format(time.RFC3339)}}},
-		Nodes: map[string]rotation.Node{"node-a": {
-			Object: rotation.Object{Name: "node-a"}, Labels: map[string]string{"disk": "ssd"},
-			Taints: []corev1.Taint{{Key: corev1.TaintNodeUnschedulable, Effect: corev1.TaintEffectNoSchedule}, {Key: "team", Value: "a", Effect: corev1.TaintEffectNoSchedule}},
-		}},
-	}
-	for name, tt := range map[string]struct {
-		change func(*corev1.Pod)
-		needs  bool
-	}{
-		"it fits": {func(*corev1.Pod) {}, true},
-		"it waited before": {func(p *corev1.Pod) {
-			p.Status.Conditions[0].LastTransitionTime = metav1.NewTime(began.Add(-time.Minute))
-		}, false},
-		"it is not scheduled yet":     {func(p *corev1.Pod) { p.Status.Conditions = nil }, false},
-		"it selects other nodes":      {func(p *corev1.Pod) { p.Spec.NodeSelector["disk"] = "hdd" }, false},
-		"it does not tolerate a node": {func(p *corev1.Pod) { p.Spec.Tolerations = nil }, false},
-		"it is a placeholder":         {func(p *corev1.Pod) { p.Labels = map[string]string{rotation.LabelPlaceholder: "true"} }, false},
-	} {
-		p := pod("web", "", "1")
-		p.Spec.NodeSelector, p.Spec.Tolerations = map[string]string{"disk": "ssd"}, []corev1.Toleration{{Key: "team", Operator: corev1.TolerationOpExists}}
-		p.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Reason: corev1.PodReasonUnschedulable, LastTransitionTime: metav1.NewTime(now)}}
-		tt.change(p)
-		if got := needsOldNode(t.Context(), p, s.Rotations()[0]); got != tt.needs {
-			t.Errorf("%s: it needs the old node: %t", name, got)
 		}
 	}
 }

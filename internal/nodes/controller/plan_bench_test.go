@@ -1,12 +1,14 @@
 package controller
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/tasuki-io/tasuki/deploy"
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
 )
 
@@ -31,16 +33,16 @@ spec:
 	objects := objectsIn(b, text)
 	b.Run("forecast", func(b *testing.B) {
 		for b.Loop() {
-			if _, err := objects.PlanPools(nil, now, now.AddDate(0, 0, 90)); err != nil {
+			if _, err := objects.PlanPools(context.Background(), nil, now, now.AddDate(0, 0, 90)); err != nil {
 				b.Fatal(err)
 			}
 		}
 	})
 }
 
-func objectsIn(t testing.TB, text string) Objects {
+func objectsIn(t testing.TB, text string) cluster.Objects {
 	t.Helper()
-	r, err := manifest.NewReader(ManifestKinds(deploy.CRD())...)
+	r, err := manifest.NewReader(cluster.ManifestKinds(deploy.CRD())...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -48,7 +50,7 @@ func objectsIn(t testing.TB, text string) Objects {
 	if err != nil {
 		t.Fatal(err)
 	}
-	o, _, err := ObjectsFromManifests(read)
+	o, _, err := cluster.ObjectsFromManifests(read)
 	if err != nil {
 		t.Fatal(err)
 	}

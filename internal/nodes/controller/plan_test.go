@@ -14,6 +14,7 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/deploy"
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
@@ -35,14 +36,14 @@ func TestPlanCluster(t *testing.T) {
 			return nil
 		},
 	}, webPolicy(), limited, claim("a", 48*time.Hour, nil), node("a", nil), claim("b", 12*time.Hour, nil), node("b", nil), stray)
-	o, err := ReadCluster(context.Background(), server)
+	o, err := cluster.ReadCluster(context.Background(), server)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if len(o.Pods) != 1 {
 		t.Errorf("with a limit on cpu all pods count, but %d were read", len(o.Pods))
 	}
-	plans, err := o.PlanPools(nil, now, now.Add(13*time.Hour))
+	plans, err := o.PlanPools(context.Background(), nil, now, now.Add(13*time.Hour))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -50,7 +51,7 @@ func TestPlanCluster(t *testing.T) {
 		t.Fatalf("plans: %+v", plans)
 	}
 	from := now // an open window that does not close has the edges of the plan
-	want := []PlanTurn{{NodeClaim: "a", Occurrence: &from, Margin: "288h0m0s"}, {NodeClaim: "b", Occurrence: &from, Margin: "312h0m0s"}}
+	want := []cluster.PlanTurn{{NodeClaim: "a", Occurrence: &from, Margin: "288h0m0s"}, {NodeClaim: "b", Occurrence: &from, Margin: "312h0m0s"}}
 	if diff := cmp.Diff(want, plans[0].Forecast); diff != "" {
 		t.Errorf("forecast (-want +got):\n%s", diff)
 	}
@@ -60,7 +61,7 @@ func TestPlanCluster(t *testing.T) {
 }
 
 func TestNodeClaimWithoutAge(t *testing.T) {
-	r, err := manifest.NewReader(ManifestKinds(deploy.CRD())...)
+	r, err := manifest.NewReader(cluster.ManifestKinds(deploy.CRD())...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -74,7 +75,7 @@ spec:
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, _, err = ObjectsFromManifests(read)
+	_, _, err = cluster.ObjectsFromManifests(read)
 	want := "claims.yaml: document 1, line 1: NodeClaim a: metadata.creationTimestamp is missing, and with it the age of the node"
 	if err == nil || err.Error() != want {
 		t.Errorf("error is %v, want %s", err, want)
@@ -88,22 +89,22 @@ func TestWhatFilesLeaveOut(t *testing.T) {
 	sick := claim("sick", time.Hour, nil)
 	sick.StatusConditions().SetFalse("Ready", "Sick", "")
 	sick.Status.Capacity = corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("4")}
-	read := func(more ...any) Objects {
+	read := func(more ...any) cluster.Objects {
 		var objects []manifest.Object
 		for _, v := range append(more, pool(nil), bare.DeepCopy(), sick.DeepCopy()) {
 			objects = append(objects, manifest.Object{Value: v})
 		}
-		o, notes, err := ObjectsFromManifests(objects)
+		o, notes, err := cluster.ObjectsFromManifests(objects)
 		if err != nil || len(notes) > 0 {
 			t.Fatalf("%v, notes %q", err, notes)
 		}
 		return o
 	}
 	o := read(webPolicy())
-	if c := nodeClaimFrom(&o.NodeClaims[0]); !c.Ready || c.NodeName != "bare" {
+	if c := cluster.NodeClaimFrom(&o.NodeClaims[0]); !c.Ready || c.NodeName != "bare" {
 		t.Errorf("a NodeClaim without a status is not well: %+v", c)
 	}
-	if c := nodeClaimFrom(&o.NodeClaims[1]); c.Ready {
+	if c := cluster.NodeClaimFrom(&o.NodeClaims[1]); c.Ready {
 		t.Errorf("one that says that it is not Ready is taken to be: %+v", c)
 	}
 	if len(o.Nodes) != 2 {
@@ -133,7 +134,7 @@ func TestYAMLLeadsToTheSamePlan(t *testing.T) {
 	server := apiServer(interceptor.Funcs{}, webPolicy(), limited, claim("a", 300*time.Hour, nil), node("a", nil),
 		claim("b", 290*time.Hour, map[string]string{rotation.AnnotationState: rotation.StateFailed, rotation.AnnotationFailedAt: "2026-03-04T02:00:00Z"}), node("b", map[string]string{karpv1.DoNotDisruptAnnotationKey: "true"}),
 		sick, node("c", nil), busy, daemon)
-	o, err := ReadCluster(context.Background(), server)
+	o, err := cluster.ReadCluster(context.Background(), server)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -145,7 +146,7 @@ func TestYAMLLeadsToTheSamePlan(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r, err := manifest.NewReader(ManifestKinds(deploy.CRD())...)
+	r, err := manifest.NewReader(cluster.ManifestKinds(deploy.CRD())...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -153,12 +154,12 @@ func TestYAMLLeadsToTheSamePlan(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	again, notes, err := ObjectsFromManifests(read)
+	again, notes, err := cluster.ObjectsFromManifests(read)
 	if err != nil || len(notes) > 0 {
 		t.Fatalf("%v, notes %q", err, notes)
 	}
-	want, _ := o.PlanPools(nil, now, now.AddDate(0, 0, 20))
-	got, _ := again.PlanPools(nil, now, now.AddDate(0, 0, 20))
+	want, _ := o.PlanPools(context.Background(), nil, now, now.AddDate(0, 0, 20))
+	got, _ := again.PlanPools(context.Background(), nil, now, now.AddDate(0, 0, 20))
 	if diff := cmp.Diff(want, got, cmp.Comparer(func(a, b *time.Location) bool { return a.String() == b.String() })); diff != "" {
 		t.Errorf("plans (-of the cluster +of what is written):\n%s", diff)
 	}

@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -21,6 +23,7 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 )
 
 // N-110, N-111: which policy governs a pool.
@@ -50,7 +53,7 @@ func TestMostSpecificPolicyGoverns(t *testing.T) {
 			for _, p := range tc.policies {
 				all = append(all, *p)
 			}
-			g := governingPolicy(labels, all, now, nil)
+			g := cluster.GoverningPolicy(labels, all, now, nil)
 			got := ""
 			if g.Policy != nil {
 				got = g.Policy.Name
@@ -69,28 +72,28 @@ func TestReadPolicyDefaults(t *testing.T) {
 	p := webPolicy()
 	p.Spec.AgeThreshold = "auto"
 	p.Spec.Surge.CooldownAfter.Duration = time.Hour
-	got := ReadPolicy(p, now)
+	got := cluster.ReadPolicy(p, now)
 	if got.AgeThreshold != 0 || got.FailurePause != time.Hour || got.Invalid != "" {
 		t.Errorf("got %+v: want auto, failurePause max(10m, cooldownAfter), valid", got)
 	}
 	p.Spec.Surge.CooldownAfter.Duration = 0
-	if got := ReadPolicy(p, now).FailurePause; got != 10*time.Minute {
+	if got := cluster.ReadPolicy(p, now).FailurePause; got != 10*time.Minute {
 		t.Errorf("failurePause %s, want 10m", got)
 	}
 	p.Spec.Surge.FailurePause = &metav1.Duration{Duration: time.Minute}
-	if got := ReadPolicy(p, now).FailurePause; got != time.Minute {
+	if got := cluster.ReadPolicy(p, now).FailurePause; got != time.Minute {
 		t.Errorf("failurePause %s, want the 1m that is set", got)
 	}
 }
 
 func TestReadPolicyEstimates(t *testing.T) {
 	p := webPolicy()
-	if got := ReadPolicy(p, now); got.DrainEstimate != nil || got.ProvisioningEstimate != nil {
+	if got := cluster.ReadPolicy(p, now); got.DrainEstimate != nil || got.ProvisioningEstimate != nil {
 		t.Errorf("unset estimates read as %v and %v", got.DrainEstimate, got.ProvisioningEstimate)
 	}
 	p.Spec.Surge.DrainEstimate = &metav1.Duration{Duration: 20 * time.Minute}
 	p.Spec.Surge.ProvisioningEstimate = &metav1.Duration{Duration: 2 * time.Minute}
-	got := ReadPolicy(p, now)
+	got := cluster.ReadPolicy(p, now)
 	if *got.DrainEstimate != 20*time.Minute || *got.ProvisioningEstimate != 2*time.Minute {
 		t.Errorf("estimates read as %v and %v", got.DrainEstimate, got.ProvisioningEstimate)
 	}
@@ -107,7 +110,7 @@ func TestReadPolicyInvalid(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			p := webPolicy()
 			tc.change(p)
-			if got := ReadPolicy(p, now).Invalid; !strings.Contains(got, tc.want) {
+			if got := cluster.ReadPolicy(p, now).Invalid; !strings.Contains(got, tc.want) {
 				t.Errorf("invalid because %q, want it to contain %q", got, tc.want)
 			}
 		})
@@ -121,10 +124,10 @@ func TestStatusDecidesNothing(t *testing.T) {
 		MatchedNodePools: 7, RotatingNodePools: 1, ObservedGeneration: 9,
 		Conditions: []metav1.Condition{{Type: v1alpha1.ConditionReady, Status: metav1.ConditionFalse, Reason: v1alpha1.ReasonInvalid}},
 	}
-	if got, want := ReadPolicy(shown, now), ReadPolicy(p, now); !reflect.DeepEqual(got, want) {
+	if got, want := cluster.ReadPolicy(shown, now), cluster.ReadPolicy(p, now); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
-	if g := governingPolicy(pool(nil).Labels, []v1alpha1.RotationPolicy{*shown}, now, nil); g.Policy == nil {
+	if g := cluster.GoverningPolicy(pool(nil).Labels, []v1alpha1.RotationPolicy{*shown}, now, nil); g.Policy == nil {
 		t.Errorf("it does not govern: %+v", g)
 	}
 }
@@ -158,7 +161,7 @@ func TestStatusOfAPolicy(t *testing.T) {
 		{"a tie", webPolicy(), []*v1alpha1.RotationPolicy{policy("team", map[string]string{"team": "a"})}, pools, 0, 0, "Conflict",
 			"NodePool web-1 is selected with equal specificity by team, web; NodePool web-2 is selected with equal specificity by team, web: narrow one of the selectors"},
 		{"unusable, and it ties", broken, []*v1alpha1.RotationPolicy{policy("team", map[string]string{"team": "a"})}, pools, 0, 0, "Invalid",
-			ReadPolicy(broken, now).Invalid},
+			cluster.ReadPolicy(broken, now).Invalid},
 		{"unusable on any pool", negative, nil, nil, 0, 0, "Invalid", "KBelowOne: minRotationChances is 0; set minRotationChances to 2 or more"},
 		{"unusable on one pool", webPolicy(), nil, append(pools, short), 3, 1, "Invalid",
 			"NodePool web-short: OverrideGBelowOne: ageThreshold 24h0m0s leaves floor((expireAfter 25h0m0s - t_rot 1h17m0s - 24h0m0s) / window period 1m0s) = -17 whole window periods before the deadline; set ageThreshold to auto; or set ageThreshold to at most 23h0m0s, which leaves a node one window"},
@@ -303,5 +306,31 @@ func TestConditionsOfAPolicy(t *testing.T) {
 				t.Errorf("%s\nwant %s\n%s", strings.Join(got, ", "), tt.want, text)
 			}
 		})
+	}
+}
+
+// The status has the settings and the NodePools with a failed write. If an older CustomResourceDefinition drops them, the controller does not
+// write again and again.
+func TestStatusPublishesSettings(t *testing.T) {
+	for _, old := range []bool{false, true} {
+		var sent []v1alpha1.RotationPolicyStatus
+		live := apiServer(interceptor.Funcs{SubResourceUpdate: func(ctx context.Context, c client.Client, sub string, o client.Object, opts ...client.SubResourceUpdateOption) error {
+			status := &o.(*v1alpha1.RotationPolicy).Status
+			if sent = append(sent, *status.DeepCopy()); old {
+				status.Controller, status.WriteFailedNodePools = nil, nil
+			}
+			return c.SubResource(sub).Update(ctx, o, opts...)
+		}}, webPolicy(), pool(nil))
+		settings := &v1alpha1.ControllerSettings{Namespace: "ops", RestartNamespaces: []string{"shop"}}
+		r := &statusReconciler{Client: live, Now: func() time.Time { return now }, Settings: settings, writeErrors: &sync.Map{}}
+		r.writeErrors.Store("web", "forbidden")
+		for range 3 {
+			if _, err := r.Reconcile(t.Context(), requestFor("web")[0]); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if len(sent) != 1 || !cmp.Equal(sent[0].Controller, settings) || !slices.Equal(sent[0].WriteFailedNodePools, []string{"web"}) {
+			t.Errorf("old definition %t: wrote %+v", old, sent)
+		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/log"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -27,25 +28,19 @@ const (
 
 // PoolReconciler rotates the nodes of NodePools. Each call of Reconcile is one pass over one NodePool.
 type PoolReconciler struct {
+	cluster.Observer
 	Client client.Client // reads from the watch caches, writes to the API server
-	Live   client.Reader // reads from the API server
 
-	Namespace                string // of the placeholders
 	PlaceholderImage         string
 	PlaceholderPriorityClass string
-	MaxRotations             int      // in all NodePools at the same time; 0 means no limit (N-39)
-	RestartNamespaces        []string // in which Deployments with one replica may be restarted (N-180)
 
 	Now func() time.Time
 
-	forCommand      bool            // reads for a person, who may have fewer rights than the controller
-	sequentialReads bool            // for simulations, which cannot follow goroutines
-	readPolicy      policyReader    // nil is ReadPolicy
-	checkLease      func() error    // returns an error once another replica may lead; nil without leader election
-	firstSweep      <-chan struct{} // closed when the sweep of a new leader is over; nil does not wait for it
-	announcer       *announcer
-	lastErrors      sync.Map // NodePool name -> why its last plan failed
-	turns           turns
+	checkLease func() error    // returns an error once another replica may lead; nil without leader election
+	firstSweep <-chan struct{} // closed when the sweep of a new leader is over; nil does not wait for it
+	announcer  *announcer
+	lastErrors sync.Map // NodePool name -> why its last plan failed
+	turns      turns
 }
 
 // turns lets NodePools begin to rotate or to drain one after the other. Each decides on what it has observed after the one
@@ -82,7 +77,7 @@ func (r *PoolReconciler) Reconcile(ctx context.Context, req reconcile.Request) (
 		}
 	}
 	now := r.Now()
-	cached, err := r.observePool(ctx, r.Client, req.Name, now)
+	cached, err := r.ObservePool(ctx, r.Client, req.Name, now)
 	if err != nil {
 		return reconcile.Result{}, err
 	}
@@ -104,14 +99,14 @@ func (r *PoolReconciler) Reconcile(ctx context.Context, req reconcile.Request) (
 // reconcileLive observes the NodePool at the API server, decides, acts and announces.
 func (r *PoolReconciler) reconcileLive(ctx context.Context, name string) (reconcile.Result, error) {
 	now, turn := r.Now(), r.turns.taken.Load()
-	s, err := r.observePool(ctx, r.Live, name, now)
+	s, err := r.ObservePool(ctx, r.Live, name, now)
 	if err != nil {
 		return reconcile.Result{}, err
 	}
 	if s == nil { // the deletion reaches the cache soon
 		return reconcile.Result{RequeueAfter: nextPassDelay}, nil
 	}
-	if err := r.observePods(ctx, s, now); err != nil {
+	if err := r.ObservePods(ctx, s, now); err != nil {
 		return reconcile.Result{}, err
 	}
 	if text, ok := r.lastErrors.Load(name); ok {

@@ -6,12 +6,14 @@ import (
 	"net/http"
 	"os"
 	"reflect"
+	"slices"
 	"time"
 
 	"github.com/go-logr/logr"
 	appsv1 "k8s.io/api/apps/v1"
 	authenticationv1 "k8s.io/api/authentication/v1"
 	authorizationv1 "k8s.io/api/authorization/v1"
+	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 	eventsv1 "k8s.io/api/events/v1"
 	policyv1 "k8s.io/api/policy/v1"
@@ -39,6 +41,7 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -58,9 +61,6 @@ type Options struct {
 	RestartNamespaces []string
 }
 
-// DefaultMaxRotations is how many NodePools rotate at the same time if nobody says otherwise.
-const DefaultMaxRotations = 3
-
 // Scheme returns the kinds that the controller and the commands read and write.
 func Scheme() *runtime.Scheme {
 	s := runtime.NewScheme()
@@ -69,6 +69,7 @@ func Scheme() *runtime.Scheme {
 	s.AddKnownTypes(karpenter, &karpv1.NodePool{}, &karpv1.NodePoolList{}, &karpv1.NodeClaim{}, &karpv1.NodeClaimList{})
 	for _, add := range []func(*runtime.Scheme) error{
 		appsv1.AddToScheme, corev1.AddToScheme, eventsv1.AddToScheme, v1alpha1.AddToScheme, policyv1.AddToScheme, authenticationv1.AddToScheme, authorizationv1.AddToScheme,
+		coordinationv1.AddToScheme,
 	} {
 		if err := add(s); err != nil {
 			panic(err) // two kinds have the same name: a mistake in the build
@@ -85,9 +86,9 @@ func Run(ctx context.Context, config *rest.Config, o Options) error {
 		return fmt.Errorf("set up the client: %w", err)
 	}
 	r := &PoolReconciler{
-		Client: direct, Live: direct, Now: time.Now,
-		Namespace: o.Namespace, PlaceholderImage: o.PlaceholderImage, PlaceholderPriorityClass: o.PlaceholderPriorityClass,
-		MaxRotations: o.MaxRotations, RestartNamespaces: o.RestartNamespaces,
+		Observer: cluster.Observer{Live: direct, Namespace: o.Namespace, MaxRotations: o.MaxRotations, RestartNamespaces: o.RestartNamespaces},
+		Client:   direct, Now: time.Now,
+		PlaceholderImage: o.PlaceholderImage, PlaceholderPriorityClass: o.PlaceholderPriorityClass,
 	}
 	if err := r.checkCluster(ctx); err != nil {
 		return err
@@ -115,14 +116,17 @@ func Run(ctx context.Context, config *rest.Config, o Options) error {
 		return fmt.Errorf("set up the controller: %w", err)
 	}
 	firstSweep := make(chan struct{})
-	r.Client, r.firstSweep = mgr.GetClient(), firstSweep
+	r.Client, r.Cache, r.firstSweep = mgr.GetClient(), mgr.GetClient(), firstSweep
 	r.announcer = newAnnouncer(eventWriter{mgr.GetClient(), host}, newMetrics(ctrlmetrics.Registry))
 	if o.LeaderElect {
 		r.checkLease = lease.check
 	}
+	replicas, _ := cluster.ChartPods(ctx, direct) // after an error the commands do not go by the pods
+	settings := &v1alpha1.ControllerSettings{Namespace: r.Namespace, RestartNamespaces: r.RestartNamespaces, LeaderElect: o.LeaderElect}
+	settings.FromChart = slices.ContainsFunc(replicas, func(p corev1.Pod) bool { return p.Name == host })
 	for _, setup := range []func(ctrl.Manager) error{
 		r.setup,
-		(&statusReconciler{Client: mgr.GetClient(), Now: time.Now, MaxRotations: o.MaxRotations, writeErrors: &r.lastErrors}).setup,
+		(&statusReconciler{Client: mgr.GetClient(), Now: time.Now, MaxRotations: o.MaxRotations, Settings: settings, writeErrors: &r.lastErrors}).setup,
 		func(mgr ctrl.Manager) error { return mgr.Add(&sweeper{r, firstSweep}) },
 		func(mgr ctrl.Manager) error { return mgr.AddHealthzCheck("ping", healthz.Ping) },
 		func(mgr ctrl.Manager) error { return fillCaches(ctx, mgr) },
@@ -207,21 +211,21 @@ func poolControllerOptions(log logr.Logger) controller.Options {
 // These predicates ignore updates that change nothing that a snapshot holds.
 var (
 	poolChanges = changesIn(func(p *karpv1.NodePool) any {
-		v := nodePoolFrom(p)
+		v := cluster.NodePoolFrom(p)
 		v.Version = ""
 		return []any{v, p.Labels}
 	})
 	anchorChanges = changesIn(func(p *karpv1.NodePool) any {
-		seen, _ := rotation.RotationIn(nodePoolFrom(p), "")
+		seen, _ := rotation.RotationIn(cluster.NodePoolFrom(p), "")
 		return []any{seen, len(rotation.ActiveClaims(p.Annotations))}
 	})
 	claimChanges = changesIn(func(c *karpv1.NodeClaim) any {
-		v := nodeClaimFrom(c)
+		v := cluster.NodeClaimFrom(c)
 		v.Version = ""
 		return v
 	})
 	nodeChanges = changesIn(func(n *corev1.Node) any {
-		v := nodeFrom(n)
+		v := cluster.NodeFrom(n)
 		v.Version = ""
 		return v
 	})

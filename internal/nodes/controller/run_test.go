@@ -25,6 +25,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/source"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -77,7 +78,7 @@ func TestEventsThatStartAPass(t *testing.T) {
 			t.Errorf("without an event it wakes in %s, want %s", got, tt.want)
 		}
 	}
-	read := changesIn(func(n *corev1.Node) any { v := nodeFrom(n); v.Version = ""; return v })
+	read := changesIn(func(n *corev1.Node) any { v := cluster.NodeFrom(n); v.Version = ""; return v })
 	before, same, ready := node("a", nil), node("a", nil), node("a", nil)
 	same.ResourceVersion, same.Status.Conditions[0].LastHeartbeatTime = "2", metav1.Now()
 	ready.Status.Conditions[0].Status = corev1.ConditionFalse

@@ -21,6 +21,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/log"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -98,14 +99,18 @@ func (s *sim) lead(missing int, of string) {
 	s.leader = i
 	i.ctx, i.cancel = context.WithCancel(log.IntoContext(context.Background(), logr.Discard()))
 	i.r = &PoolReconciler{
-		Client: simClient{of: i}, Live: simReader{i}, Namespace: "node-rotation-system", PlaceholderImage: "pause",
+		Observer: cluster.Observer{
+			Live: simReader{i}, Cache: simClient{of: i}, Namespace: "node-rotation-system",
+			MaxRotations: simMaxRotations, SequentialReads: true, ReadPolicy: simReadPolicy,
+		},
+		Client: simClient{of: i}, PlaceholderImage: "pause",
 		Now: func() time.Time {
 			if s.running != nil {
 				s.running.decided = s.api.now
 			}
 			return s.api.now
 		},
-		MaxRotations: simMaxRotations, sequentialReads: true, readPolicy: simReadPolicy, announcer: newAnnouncer(i, newMetrics(prometheus.NewRegistry())),
+		announcer: newAnnouncer(i, newMetrics(prometheus.NewRegistry())),
 	}
 	if s.singles != nil {
 		i.r.RestartNamespaces = []string{"default"}

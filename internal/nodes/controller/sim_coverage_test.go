@@ -9,9 +9,10 @@ var simActs = []string{
 	"recordWindow", "judgeWindow", "releaseAnchor", "beginRestart", "restartDeployment",
 }
 
-// simCommon is the part of simMust that a simulation of the default length has to come to.
+// simCommon is what a simulation of the default length has to come to.
 var simCommon = append(slices.DeleteFunc(slices.Clone(simActs), func(act string) bool { return act == "checkClaim" || act == "deleteSurge" || act == "mark expired" }),
 	"outcome success", "outcome failure", "success provisioned", "success absorbed", "undisturbed success", "several at a time",
+	"commands say eligible", "commands say awaitingSurge", "commands say awaitingRestart", "commands say outOfWindow",
 	"drained after a hook", "drained after a restart", "kills", "calls refused", "outage", "leader changes", "conflict",
 )
 
@@ -36,7 +37,7 @@ var simMust = func() []string {
 	for _, act := range simActs {
 		must = append(must, act, "interrupted "+act)
 	}
-	return must
+	return append(must, simCommon...)
 }()
 
 // missed lists what a simulation has not come to.

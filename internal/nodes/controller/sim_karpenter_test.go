@@ -304,3 +304,13 @@ func (s *sim) register(c *karpv1.NodeClaim) {
 	n.Status.Allocatable = c.Status.Allocatable
 	_ = s.api.create("karpenter", simNodes, n)
 }
+
+// driftedSince returns when the NodeClaim has drifted, or the zero time.
+func driftedSince(c *karpv1.NodeClaim) time.Time {
+	for _, cond := range c.Status.Conditions {
+		if cond.Type == karpv1.ConditionTypeDrifted {
+			return cond.LastTransitionTime.Time
+		}
+	}
+	return time.Time{}
+}

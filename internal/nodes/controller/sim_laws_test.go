@@ -26,6 +26,7 @@ type simLaws struct {
 	counts   []*metrics
 	expected map[outcomeOf]float64
 	recount  bool
+	passes   int // that have ended
 	pools    map[string]*poolHistory
 	claims   map[string]*claimHistory // under rotation
 	cordon   map[string]string        // who cordoned a node
@@ -675,6 +676,7 @@ func (l *simLaws) passEnded(p *simPass) {
 	for said := range p.of.r.announcer.pools[p.pool].reasons {
 		s.saw("reason " + said.code)
 	}
+	l.sameReason(p.of, p.pool)
 	if p.err != nil || p.trouble || p.writes > 0 || !p.current || s.api.rv != p.began || p.result.RequeueAfter <= nextPassDelay {
 		return
 	}

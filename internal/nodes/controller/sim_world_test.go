@@ -13,6 +13,7 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -200,7 +201,7 @@ var simMeasured = map[string]*rotation.Policy{}
 func simReadPolicy(p *v1alpha1.RotationPolicy, _ time.Time) *rotation.Policy {
 	key := fmt.Sprintf("%s@%d/%d", p.Name, p.Generation, simMaxUnavailable)
 	if simMeasured[key] == nil {
-		simMeasured[key] = ReadPolicy(p, now)
+		simMeasured[key] = cluster.ReadPolicy(p, now)
 	}
 	return simMeasured[key]
 }

@@ -22,16 +22,19 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
 // statusReconciler writes the status of RotationPolicies. Nothing is decided by a status, so it reads only the watch
 // caches (N-114).
 type statusReconciler struct {
-	Client       client.Client
-	Now          func() time.Time
-	MaxRotations int
-	writeErrors  *sync.Map // NodePool name -> why the last plan for it failed
+	Client        client.Client
+	Now           func() time.Time
+	MaxRotations  int
+	Settings      *v1alpha1.ControllerSettings
+	writeErrors   *sync.Map // NodePool name -> why the last plan for it failed
+	oldDefinition bool      // the API server drops the fields that its CustomResourceDefinition does not have yet
 }
 
 // Reconcile writes the status of one policy if it has changed.
@@ -50,14 +53,18 @@ func (r *statusReconciler) Reconcile(ctx context.Context, req reconcile.Request)
 	}
 	policy := policies.Items[i].DeepCopy()
 	status := policyStatus(policy, policies.Items, pools.Items, claims.Items, r.Now())
-	status.MaxRotations = int32(r.MaxRotations)
+	status.MaxRotations, status.Controller = int32(r.MaxRotations), r.Settings.DeepCopy()
 	r.addWriteErrors(&status, policy, policies.Items, pools.Items)
 	again := reconcile.Result{RequeueAfter: idleInterval} // a write error causes no event
+	if r.oldDefinition {                                  // what cannot be stored is no reason to write
+		policy.Status.Controller, policy.Status.WriteFailedNodePools = status.Controller, status.WriteFailedNodePools
+	}
 	if equality.Semantic.DeepEqual(status, policy.Status) {
 		return again, nil
 	}
 	policy.Status = status
 	err := r.Client.Status().Update(ctx, policy)
+	r.oldDefinition = policy.Status.Controller == nil
 	if apierrors.IsConflict(err) { // the cache shows the other change soon
 		return reconcile.Result{RequeueAfter: nextPassDelay}, nil
 	}
@@ -71,15 +78,17 @@ func (r *statusReconciler) addWriteErrors(status *v1alpha1.RotationPolicyStatus,
 	}
 	var failed []string
 	for i := range pools {
-		top := mostSpecificPolicies(pools[i].Labels, all)
+		top := cluster.MostSpecificPolicies(pools[i].Labels, all)
 		if why, ok := r.writeErrors.Load(pools[i].Name); ok && len(top) == 1 && top[0].Name == p.Name {
 			failed = append(failed, fmt.Sprintf("NodePool %s: %s", pools[i].Name, why))
+			status.WriteFailedNodePools = append(status.WriteFailedNodePools, pools[i].Name)
 		}
 	}
 	if len(failed) == 0 {
 		return
 	}
 	slices.Sort(failed)
+	slices.Sort(status.WriteFailedNodePools)
 	meta.SetStatusCondition(&status.Conditions, metav1.Condition{
 		Type: v1alpha1.ConditionReady, Status: metav1.ConditionFalse, Reason: v1alpha1.ReasonWriteFailed, ObservedGeneration: p.Generation,
 		LastTransitionTime: metav1.NewTime(r.Now()), Message: strings.Join(failed[:min(len(failed), maxFindingsInCondition)], "; "),
@@ -89,17 +98,17 @@ func (r *statusReconciler) addWriteErrors(status *v1alpha1.RotationPolicyStatus,
 // policyStatus returns the status of a policy on these NodePools.
 func policyStatus(p *v1alpha1.RotationPolicy, all []v1alpha1.RotationPolicy, pools []karpv1.NodePool, claims []karpv1.NodeClaim, now time.Time) v1alpha1.RotationPolicyStatus {
 	out := v1alpha1.RotationPolicyStatus{ObservedGeneration: p.Generation, Conditions: slices.Clone(p.Status.Conditions)}
-	found := newPolicyFindings(addSharedExclusions(ReadPolicy(p, now), all))
+	found := newPolicyFindings(cluster.AddSharedExclusions(cluster.ReadPolicy(p, now), all))
 	var ties []string
 	pools = slices.SortedFunc(slices.Values(pools), func(a, b karpv1.NodePool) int { return cmp.Compare(a.Name, b.Name) })
 	for i := range pools {
 		pool := &pools[i]
-		top := mostSpecificPolicies(pool.Labels, all)
+		top := cluster.MostSpecificPolicies(pool.Labels, all)
 		switch {
 		case !slices.ContainsFunc(top, func(o *v1alpha1.RotationPolicy) bool { return o.Name == p.Name }):
 			continue
 		case len(top) > 1:
-			ties = append(ties, fmt.Sprintf("NodePool %s is selected with equal specificity by %s", pool.Name, strings.Join(policyNames(top), ", ")))
+			ties = append(ties, fmt.Sprintf("NodePool %s is selected with equal specificity by %s", pool.Name, strings.Join(cluster.PolicyNames(top), ", ")))
 			continue
 		}
 		out.MatchedNodePools++
@@ -167,13 +176,7 @@ func (fs *policyFindings) add(condition string, f rotation.Reason, where string)
 
 // addPool adds the findings of the policy on a NodePool that it governs.
 func (fs *policyFindings) addPool(pool *karpv1.NodePool, all []karpv1.NodeClaim, now time.Time) {
-	p := nodePoolFrom(pool)
-	var claims []rotation.NodeClaim
-	for i := range all {
-		if all[i].Labels[karpv1.NodePoolLabelKey] == pool.Name {
-			claims = append(claims, nodeClaimFrom(&all[i]))
-		}
-	}
+	p, claims := cluster.NodePoolFrom(pool), cluster.NodeClaimsOf(pool.Name, all)
 	groups := fs.policy.GroupFindings(p, p.ClaimsWithoutSurge(claims, now))
 	if p.Static && !fs.policy.Surgeless {
 		groups.Fatal = append(groups.Fatal, rotation.StaticPool)
@@ -225,11 +228,11 @@ func (r *statusReconciler) setup(mgr ctrl.Manager) error {
 		For(&v1alpha1.RotationPolicy{}, builder.WithPredicates(predicate.GenerationChangedPredicate{})).
 		Watches(&v1alpha1.RotationPolicy{}, everyPolicy, builder.WithPredicates(predicate.GenerationChangedPredicate{})).
 		Watches(&karpv1.NodePool{}, everyPolicy, builder.WithPredicates(changesIn(func(p *karpv1.NodePool) any {
-			v := nodePoolFrom(p)
+			v := cluster.NodePoolFrom(p)
 			return []any{p.Labels, len(rotation.ActiveClaims(p.Annotations)) > 0, v.ExpireAfter, v.GracePeriod, v.Static}
 		}))).
 		Watches(&karpv1.NodeClaim{}, everyPolicy, builder.WithPredicates(changesIn(func(c *karpv1.NodeClaim) any {
-			v := nodeClaimFrom(c)
+			v := cluster.NodeClaimFrom(c)
 			return []any{c.Labels[karpv1.NodePoolLabelKey], v.ExpireAfter, v.GracePeriod, v.Deleting.IsZero()}
 		}))).
 		Complete(r)

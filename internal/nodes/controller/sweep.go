@@ -11,6 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/log"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -47,14 +48,14 @@ func (r *PoolReconciler) sweep(ctx context.Context, pool string) error {
 	if err != nil {
 		return err
 	}
-	// The NodePools must be read last, as in observePool.
+	// The NodePools must be read last, as in ObservePool.
 	var pools karpv1.NodePoolList
 	if err := r.Live.List(ctx, &pools); err != nil {
 		return err
 	}
 	var all []rotation.NodePool
 	for i := range pools.Items {
-		p := nodePoolFrom(&pools.Items[i])
+		p := cluster.NodePoolFrom(&pools.Items[i])
 		all, poolOf[p.Object] = append(all, p), p.Name
 	}
 	if pool == "" {
@@ -91,15 +92,15 @@ func (r *PoolReconciler) listMarked(ctx context.Context, from client.Reader, poo
 		from.List(ctx, &pods, client.InNamespace(r.Namespace), client.MatchingLabels{rotation.LabelPlaceholder: "true"}))
 	poolOf = map[rotation.Object]string{}
 	for i := range claims.Items {
-		c := nodeClaimFrom(&claims.Items[i])
+		c := cluster.NodeClaimFrom(&claims.Items[i])
 		left.NodeClaims, poolOf[c.Object] = append(left.NodeClaims, c), claims.Items[i].Labels[karpv1.NodePoolLabelKey]
 	}
 	for i := range nodes.Items {
-		n := nodeFrom(&nodes.Items[i])
+		n := cluster.NodeFrom(&nodes.Items[i])
 		left.Nodes, poolOf[n.Object] = append(left.Nodes, n), n.Labels[karpv1.NodePoolLabelKey]
 	}
 	for i := range pods.Items {
-		if p := placeholderFrom(&pods.Items[i]); pool == "" || p.NodePool == pool {
+		if p := cluster.PlaceholderFrom(&pods.Items[i]); pool == "" || p.NodePool == pool {
 			left.Placeholders, poolOf[p.Object] = append(left.Placeholders, p), p.NodePool
 		}
 	}

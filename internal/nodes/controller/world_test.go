@@ -28,6 +28,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -137,8 +138,9 @@ func denyWrite(verb, name string) func(string, client.Object) error {
 
 func newReconciler(cache, live client.Client, s *eventLog) *PoolReconciler {
 	return &PoolReconciler{
-		Client: cachedClient{Client: live, cache: cache}, Live: live,
-		Namespace: "node-rotation-system", PlaceholderImage: "pause", PlaceholderPriorityClass: "noderotation-placeholder",
+		Observer:         cluster.Observer{Live: live, Cache: cache, Namespace: "node-rotation-system"},
+		Client:           cachedClient{Client: live, cache: cache},
+		PlaceholderImage: "pause", PlaceholderPriorityClass: "noderotation-placeholder",
 		Now: func() time.Time { return now }, announcer: newAnnouncer(s, newMetrics(prometheus.NewRegistry())),
 	}
 }
@@ -244,7 +246,7 @@ func poolWithReadySurge() []client.Object {
 
 // policy returns a policy that is always open and rotates nodes older than a day.
 func policy(name string, selector map[string]string) *v1alpha1.RotationPolicy {
-	p := &v1alpha1.RotationPolicy{ObjectMeta: metav1.ObjectMeta{Name: name, UID: types.UID(name), Generation: 1}}
+	p := &v1alpha1.RotationPolicy{ObjectMeta: metav1.ObjectMeta{Name: name, UID: types.UID(name), Generation: 1, CreationTimestamp: metav1.NewTime(now)}}
 	p.Spec.NodePoolSelector.MatchLabels = map[string]v1alpha1.LabelValue{}
 	for k, v := range selector {
 		p.Spec.NodePoolSelector.MatchLabels[k] = v1alpha1.LabelValue(v)

@@ -1,11 +1,12 @@
 package page
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
 
-	"github.com/tasuki-io/tasuki/internal/nodes/controller"
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -17,15 +18,16 @@ type month struct {
 
 // day is a day of the calendar.
 type day struct {
-	Number    int
-	Outside   bool     // of the forecast
-	Open      []string // when windows are open, such as 02:00-06:00
-	Rotations int      // that start
-	Lost      int
+	Number       int
+	Outside      bool     // of the forecast
+	Open         []string // when windows are open, such as 02:00-06:00
+	FirstOpening string   // such as 02:00
+	Rotations    int      // that start
+	Lost         int
 }
 
 // planMonths returns the calendar of a plan.
-func planMonths(p controller.Plan, from, to time.Time) []month {
+func planMonths(p cluster.Plan, from, to time.Time) []month {
 	if p.Policy == nil {
 		return nil
 	}
@@ -60,7 +62,8 @@ func planMonths(p controller.Plan, from, to time.Time) []month {
 				if !o.Start.Before(end) {
 					break
 				}
-				d.Open = append(d.Open, openingOnDay(o, start, end, p.Zone))
+				opens, closes := openingOnDay(o, start, end, p.Zone)
+				d.Open, d.FirstOpening = append(d.Open, opens+"-"+closes), cmp.Or(d.FirstOpening, opens)
 			}
 			m.Weeks[len(m.Weeks)-1][column] = d
 			column++
@@ -74,25 +77,17 @@ func startOfDay(y int, m time.Month, d int, zone *time.Location) time.Time {
 	return time.Date(y, m, d, 0, 0, 0, 0, zone)
 }
 
-// openingOnDay returns the part of an occurrence that lies on a day, as 02:00-06:00.
-func openingOnDay(o controller.PlanOccurrence, start, end time.Time, zone *time.Location) string {
+// openingOnDay returns the part of an occurrence that lies on a day, as 02:00 and 06:00.
+func openingOnDay(o cluster.PlanOccurrence, start, end time.Time, zone *time.Location) (from, to string) {
 	const clock = "15:04"
-	from, to := "00:00", "24:00"
+	from, to = "00:00", "24:00"
 	if o.Start.After(start) {
 		from = o.Start.In(zone).Format(clock)
 	}
 	if o.End.Before(end) {
 		to = o.End.In(zone).Format(clock)
 	}
-	return from + "-" + to
-}
-
-// FirstOpening returns when the first window of the day opens.
-func (d day) FirstOpening() string {
-	if len(d.Open) == 0 {
-		return ""
-	}
-	return strings.SplitN(d.Open[0], "-", 2)[0]
+	return from, to
 }
 
 // Summary returns the day in words.

@@ -3,7 +3,7 @@
 RotationPolicy:
   metadata: {name}
   spec:
-  status: {observedGeneration, maxRotations}
+  status: {observedGeneration, maxRotations, controller}
 NodePool:
   metadata: &metadata
     <<: {name, namespace, uid, creationTimestamp, deletionTimestamp, finalizers, labels}
@@ -45,3 +45,11 @@ PodDisruptionBudget:
   metadata: {name, namespace, uid, generation}
   spec: {selector, unhealthyPodEvictionPolicy}
   status: {observedGeneration, disruptionsAllowed, currentHealthy, desiredHealthy}
+Deployment: &workload
+  metadata: {name, namespace, uid, annotations: {noderotation.io/}}
+  spec:
+    <<: {replicas, selector, paused, strategy, updateStrategy}
+    template: {metadata: {annotations: {kubectl.kubernetes.io/restartedAt}}}
+  status: {replicas, readyReplicas, updatedReplicas, currentReplicas, currentRevision, updateRevision, conditions: {type, status}}
+StatefulSet: *workload
+ReplicaSet: *workload

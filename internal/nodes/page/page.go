@@ -15,13 +15,13 @@ import (
 	"strings"
 	"time"
 
-	"github.com/tasuki-io/tasuki/internal/nodes/controller"
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
 )
 
 // Page is a web page with plans.
 type Page struct {
-	Plans    []controller.Plan
+	Plans    []cluster.Plan
 	From, To time.Time
 	Source   string // of the objects, for people
 	Notes    []string

@@ -1,6 +1,7 @@
 package page
 
 import (
+	"context"
 	"fmt"
 	"regexp"
 	"strings"
@@ -9,7 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/tasuki-io/tasuki/internal/nodes/controller"
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
@@ -58,7 +59,7 @@ func request(texts ...string) Request {
 }
 
 // plansOf is what files come to in ten days from 2026-12-01.
-func plansOf(t *testing.T, texts ...string) (plans []controller.Plan, from, to time.Time) {
+func plansOf(t *testing.T, texts ...string) (plans []cluster.Plan, from, to time.Time) {
 	t.Helper()
 	r, err := manifestReader()
 	if err != nil {
@@ -72,13 +73,13 @@ func plansOf(t *testing.T, texts ...string) (plans []controller.Plan, from, to t
 	if err != nil {
 		t.Fatal(err)
 	}
-	o, _, err := controller.ObjectsFromManifests(read)
+	o, _, err := cluster.ObjectsFromManifests(read)
 	if err != nil {
 		t.Fatal(err)
 	}
 	from = time.Date(2026, 12, 1, 0, 0, 0, 0, time.UTC)
 	to = from.AddDate(0, 0, 10)
-	plans, err = o.PlanPools(nil, from, to)
+	plans, err = o.PlanPools(context.Background(), nil, from, to)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -99,15 +100,15 @@ func TestWhatIsFoundIsText(t *testing.T) {
 	const evil = `</textarea></script><img src=x onerror="alert(1)">`
 	from := time.Date(2026, 12, 1, 0, 0, 0, 0, time.UTC)
 	name := evil
-	p := controller.Plan{
+	p := cluster.Plan{
 		NodePool: evil, Policy: &name, Zone: time.UTC, Reason: rotation.Reason{Code: rotation.Code(evil), Message: evil}, Choice: evil,
-		Findings:   []controller.PlanFinding{{Code: evil, Severity: rotation.Fatal, Message: evil, Remedy: evil}},
+		Findings:   []rotation.Finding{{Code: evil, Severity: rotation.Fatal, Message: evil, Remedy: evil}},
 		Arithmetic: []rotation.NamedValue{{Name: evil, Value: evil, Formula: evil}},
 		Lives:      []rotation.Lifetime{{NodeClaim: evil, Created: from, Rotation: &rotation.ExpectedRotation{NodeClaim: evil, Start: from, Lost: evil}}},
 		Active:     []rotation.Progress{{NodeClaim: evil, Surge: evil, Mode: evil}},
 	}
 	out := write(t, Page{
-		Plans: []controller.Plan{p}, From: from, To: from.AddDate(0, 0, 10), Source: evil, Notes: []string{evil}, Version: evil, Pools: []string{evil},
+		Plans: []cluster.Plan{p}, From: from, To: from.AddDate(0, 0, 10), Source: evil, Notes: []string{evil}, Version: evil, Pools: []string{evil},
 		Files: []manifest.File{{Name: evil, Text: fmt.Appendf(nil, "kind: Pod\nmetadata: {name: %q}", evil)}}, Simulator: Simulator{Exec: "", Wasm: "AAAA"},
 	})
 	if strings.Contains(out, "<img") {
@@ -180,7 +181,7 @@ func TestTenThousandNodes(t *testing.T) {
 	p := &plans[0]
 	for i := range 10_000 {
 		p.Lives = append(p.Lives, rotation.Lifetime{NodeClaim: fmt.Sprintf("api-%05d", i), Created: from.AddDate(0, 0, -3), Due: to, Deadline: to.AddDate(0, 0, 1), Standing: rotation.NotDue})
-		p.Findings = append(p.Findings, controller.PlanFinding{Code: "ShortLead", Severity: rotation.Warn, Message: fmt.Sprint(i)})
+		p.Findings = append(p.Findings, rotation.Finding{Code: "ShortLead", Severity: rotation.Warn, Message: fmt.Sprint(i)})
 	}
 	var all strings.Builder
 	if err := WritePlans(&all, plans, from, to); err != nil {

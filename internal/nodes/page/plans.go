@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/tasuki-io/tasuki/internal/nodes/controller"
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -45,11 +45,11 @@ type verdict struct {
 
 // poolView has the values of pools.html.
 type poolView struct {
-	controller.Plan
+	cluster.Plan
 	ID       string
 	Verdict  verdict
 	Active   []progressView
-	Findings []controller.PlanFinding
+	Findings []rotation.Finding
 	More     []string // notes about findings that are left out
 
 	Chart   timeline
@@ -93,7 +93,7 @@ func zoneName(zone *time.Location) string {
 }
 
 // WritePlans writes the part of the page that shows plans.
-func WritePlans(w io.Writer, plans []controller.Plan, from, to time.Time) error {
+func WritePlans(w io.Writer, plans []cluster.Plan, from, to time.Time) error {
 	v, err := newPlansView(plans, from, to)
 	if err != nil {
 		return err
@@ -101,9 +101,9 @@ func WritePlans(w io.Writer, plans []controller.Plan, from, to time.Time) error 
 	return html.ExecuteTemplate(w, "plans.html", v)
 }
 
-func newPlansView(plans []controller.Plan, from, to time.Time) (plansView, error) {
+func newPlansView(plans []cluster.Plan, from, to time.Time) (plansView, error) {
 	v := plansView{From: from, To: to, Zone: time.UTC}
-	if len(plans) > 0 && !slices.ContainsFunc(plans, func(p controller.Plan) bool { return p.Zone.String() != plans[0].Zone.String() }) {
+	if len(plans) > 0 && !slices.ContainsFunc(plans, func(p cluster.Plan) bool { return p.Zone.String() != plans[0].Zone.String() }) {
 		v.Zone = plans[0].Zone
 	}
 	var pools []poolView
@@ -126,7 +126,7 @@ func newPlansView(plans []controller.Plan, from, to time.Time) (plansView, error
 	return v, err
 }
 
-func newPoolView(p controller.Plan, id string, from, to time.Time) (poolView, error) {
+func newPoolView(p cluster.Plan, id string, from, to time.Time) (poolView, error) {
 	out := poolView{Plan: p, ID: id, Chart: timeline{from, to}, Verdict: summarizePlan(p)}
 	for _, r := range p.Active {
 		out.Active = append(out.Active, progressView{r, phaseTexts[r.Phase], newTimestamp(r.Since, p.Zone)})
@@ -161,12 +161,12 @@ var phaseTexts = map[rotation.Phase]string{
 	rotation.PhaseFinish: "cleans up",
 }
 
-func summarizePlan(p controller.Plan) verdict {
+func summarizePlan(p cluster.Plan) verdict {
 	text, severity := p.Summary()
 	return verdict{cmp.Or(string(severity), "ok"), text}
 }
 
-func windowRows(p controller.Plan) []windowRow {
+func windowRows(p cluster.Plan) []windowRow {
 	started := map[int64]int{}
 	for _, t := range p.Forecast {
 		if t.Occurrence != nil {
@@ -193,7 +193,7 @@ type nodeRow struct {
 }
 
 // nodeRows returns the lost nodes, then the rotated ones in the order of their rotations, then the others.
-func nodeRows(p controller.Plan, t timeline) []nodeRow {
+func nodeRows(p cluster.Plan, t timeline) []nodeRow {
 	var out []nodeRow
 	for _, l := range p.Lives {
 		n := nodeRow{Name: l.NodeClaim, Born: newTimestamp(l.Created, p.Zone), Due: newTimestamp(l.Due, p.Zone), Deadline: newTimestamp(l.Deadline, p.Zone), Bar: t.barFor(l)}

@@ -1,13 +1,14 @@
 package page
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/tasuki-io/tasuki/deploy"
-	"github.com/tasuki-io/tasuki/internal/nodes/controller"
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
 )
 
@@ -34,7 +35,7 @@ type Answer struct {
 const MaxDays = 400
 
 // manifestReader is made only once, because it takes long to compile the rules of the kinds.
-var manifestReader = sync.OnceValues(func() (*manifest.Reader, error) { return manifest.NewReader(controller.ManifestKinds(deploy.CRD())...) })
+var manifestReader = sync.OnceValues(func() (*manifest.Reader, error) { return manifest.NewReader(cluster.ManifestKinds(deploy.CRD())...) })
 
 // Simulate plans for the files of a request.
 func Simulate(r Request) Answer {
@@ -65,12 +66,12 @@ func planRequest(r Request) (html, verdict string, err error) {
 	if err != nil {
 		return "", "", err
 	}
-	objects, notes, err := controller.ObjectsFromManifests(read)
+	objects, notes, err := cluster.ObjectsFromManifests(read)
 	if err != nil {
 		return "", "", err
 	}
 	to := from.AddDate(0, 0, r.Days)
-	plans, err := objects.PlanPools(r.Pools, from, to)
+	plans, err := objects.PlanPools(context.Background(), r.Pools, from, to)
 	if err != nil {
 		return "", "", err
 	}
@@ -84,7 +85,7 @@ func planRequest(r Request) (html, verdict string, err error) {
 		}
 	}
 	sentences := []string{"Nothing is lost, and no finding is fatal."}
-	if text, _ := controller.SummarizeProblems(plans); text != "" {
+	if text, _ := cluster.SummarizeProblems(plans); text != "" {
 		sentences[0] = text + "."
 	}
 	for _, n := range notes {

@@ -8,7 +8,7 @@ spec:
   nodePoolSelector: {matchLabels: {workload: web}} # MADE-UP
   reasons: [Age, Drift]
   maintenanceWindows: [{timezone: UTC, days: [Tue, Sat], start: "00:00", end: "06:00"}]
-status: {observedGeneration: 1, maxRotations: 1}
+status: {observedGeneration: 1, maxRotations: 1, controller: {namespace: node-rotation-system, restartNamespaces: [blog]}}
 ---
 apiVersion: karpenter.sh/v1
 kind: NodePoolList
@@ -104,3 +104,27 @@ kind: PodDisruptionBudget
 metadata: {name: db, namespace: shop, annotations: {note: MADE-UP}}
 spec: {minAvailable: 1, selector: {matchLabels: {app: db}}}
 status: {disruptionsAllowed: 0, currentHealthy: 1, desiredHealthy: 1, expectedPods: 1, disruptedPods: {MADE-UP: "2026-11-30T00:00:00Z"}}
+---
+# Its budget does not hold up web-1, because it is restarted.
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: blog, namespace: blog, annotations: {noderotation.io/restart-single-replica: "true", note: MADE-UP}}
+spec:
+  selector: {matchLabels: {app: blog}}
+  template: {metadata: {annotations: {checksum: MADE-UP}}, spec: {containers: [{name: blog, args: [MADE-UP]}]}}
+status: {readyReplicas: 1}
+---
+apiVersion: v1
+kind: Pod
+metadata:
+  name: blog-1-a
+  namespace: blog
+  labels: {app: blog, pod-template-hash: "1"}
+  ownerReferences: [{apiVersion: apps/v1, kind: ReplicaSet, name: blog-1, uid: "3", controller: true}]
+spec: {nodeName: web-1, containers: [{name: blog}]}
+status: {phase: Running, conditions: [{type: Ready, status: "True"}]}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: {name: blog, namespace: blog}
+spec: {minAvailable: 1, selector: {matchLabels: {app: blog}}}

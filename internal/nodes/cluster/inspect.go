@@ -1,10 +1,9 @@
-package controller
+package cluster
 
 import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -19,8 +18,10 @@ import (
 // Inspector answers questions about the rotations of a cluster with the controller's own code (N-121). It writes nothing.
 type Inspector struct {
 	Client    client.Reader // reads from the API server
-	Namespace string        // of the placeholders
+	Namespace string        // of the controller, unless it has published that
 	Now       func() time.Time
+
+	ReadPolicy policyReader // nil is ReadPolicy
 }
 
 // ErrNotFound is returned, wrapped, when an object that the caller has named does not exist.
@@ -39,7 +40,7 @@ func (i *Inspector) FindClaim(ctx context.Context, name string) (claim, pool str
 	if errors.Is(err, ErrNotFound) {
 		var n corev1.Node
 		if i.get(ctx, "Node", name, &n) == nil {
-			if claim = nodeFrom(&n).Claim; claim == "" {
+			if claim = NodeFrom(&n).Claim; claim == "" {
 				return "", "", fmt.Errorf("there is no NodeClaim for Node %s: Karpenter did not create it, and nothing rotates it", name)
 			}
 			err = i.get(ctx, "NodeClaim", claim, &c)
@@ -60,7 +61,7 @@ func (i *Inspector) FindClaim(ctx context.Context, name string) (claim, pool str
 func (i *Inspector) NodePool(ctx context.Context, name string) (rotation.NodePool, error) {
 	var pool karpv1.NodePool
 	err := i.get(ctx, "NodePool", name, &pool)
-	return nodePoolFrom(&pool), err
+	return NodePoolFrom(&pool), err
 }
 
 func (i *Inspector) get(ctx context.Context, kind, name string, into client.Object) error {
@@ -82,28 +83,12 @@ func (i *Inspector) Snapshot(ctx context.Context, pool string) (*rotation.Snapsh
 
 // snapshots returns the snapshots of these NodePools, or of all if there are no names, in the order of their names.
 func (i *Inspector) snapshots(ctx context.Context, names []string) ([]*rotation.Snapshot, Objects, error) {
-	objects, err := readObjects(ctx, i.Client, client.MatchingLabels{rotation.LabelPlaceholder: "true"})
+	objects, err := (&Observer{SequentialReads: true}).readObjects(ctx, i.Client, nil, onlyPlaceholders)
 	if err != nil {
 		return nil, Objects{}, err
 	}
-	for _, name := range names {
-		if !slices.ContainsFunc(objects.NodePools, func(p karpv1.NodePool) bool { return p.Name == name }) {
-			return nil, Objects{}, notFoundError{"NodePool", name}
-		}
-	}
-	r := i.reader()
-	var out []*rotation.Snapshot
-	for _, s := range objects.snapshots(i.Now()) {
-		if len(names) > 0 && !slices.Contains(names, s.NodePool.Name) {
-			continue
-		}
-		s.Pods = map[string][]*corev1.Pod{} // only placeholders were read
-		if err := r.observePods(ctx, s, i.Now()); err != nil {
-			return nil, Objects{}, err
-		}
-		out = append(out, s)
-	}
-	return out, objects, nil
+	snapshots, err := objects.snapshots(ctx, i.observer(objects), names, i.Now())
+	return snapshots, objects, err
 }
 
 // Explain says why a NodePool or, if claim is not empty, one of its NodeClaims is not rotating, and when it will. It reads the pods of
@@ -113,22 +98,25 @@ func (i *Inspector) Explain(ctx context.Context, pool, claim string) (rotation.E
 	if err != nil {
 		return rotation.Explanation{}, err
 	}
-	now := i.Now()
-	snapshots := objects.snapshots(now)
-	n := slices.IndexFunc(snapshots, func(s *rotation.Snapshot) bool { return s.NodePool.Name == pool })
-	if n < 0 {
-		return rotation.Explanation{}, notFoundError{"NodePool", pool}
+	r, now := i.observer(objects), i.Now()
+	snapshots, err := objects.snapshots(ctx, r, []string{pool}, now)
+	if err == nil {
+		err = r.observeReplicas(ctx, snapshots[0])
 	}
-	s, r := snapshots[n], i.reader()
-	err = r.observePods(ctx, s, now)
-	if err := errors.Join(err, r.observeLaunch(ctx, s.Rotations()), r.observeReplicas(ctx, s)); err != nil {
+	if err != nil {
 		return rotation.Explanation{}, err
 	}
-	return rotation.Explain(*s, claim, evidenceFor(s, objects.NodeClaims), now), nil
+	x := rotation.Explain(*snapshots[0], claim, evidenceFor(snapshots[0], objects.NodeClaims), now)
+	if why := i.whyNoController(ctx, objects); why != "" && (x.Policy != "" || x.Rotation != nil) {
+		explainWithoutController(&x, why)
+	}
+	return x, nil
 }
 
-func (i *Inspector) reader() *PoolReconciler {
-	return &PoolReconciler{Live: i.Client, Namespace: i.Namespace, forCommand: true}
+func (i *Inspector) observer(o Objects) *Observer {
+	r := o.observer(i.Namespace)
+	r.ReadPolicy = i.ReadPolicy
+	return r
 }
 
 // Overviews returns one row for each of these NodePools, or for all if there are no names, in the order of their names.
@@ -137,9 +125,14 @@ func (i *Inspector) Overviews(ctx context.Context, names []string) ([]rotation.O
 	if err != nil {
 		return nil, err
 	}
-	out := []rotation.Overview{}
+	out, why := []rotation.Overview{}, i.whyNoController(ctx, objects)
 	for _, s := range snapshots {
-		out = append(out, rotation.Summarize(*s, evidenceFor(s, objects.NodeClaims), i.Now()))
+		o := rotation.Summarize(*s, evidenceFor(s, objects.NodeClaims), i.Now())
+		if why != "" && (o.Policy != "" || o.Rotation != nil) {
+			o.Reason, o.Detail, o.NeedsPerson, o.Wake = string(rotation.ReasonNoController), why, true, time.Time{}
+			waitForController(o.Rotation, o.OtherRotations)
+		}
+		out = append(out, o)
 	}
 	return out, nil
 }
@@ -161,17 +154,4 @@ func evidenceFor(s *rotation.Snapshot, claims []karpv1.NodeClaim) rotation.Evide
 		}
 	}
 	return e
-}
-
-// WriteAnnotations writes the annotations that a person has asked for, such as a freeze. It fails if the object has changed
-// since it was read.
-func WriteAnnotations(ctx context.Context, to client.Writer, step rotation.Step) error {
-	_, err := patchObject(ctx, to, step)
-	switch {
-	case apierrors.IsConflict(err):
-		return fmt.Errorf("%s %s has changed meanwhile, and nothing is written: run this again", step.On.Kind, step.On.Name)
-	case err != nil:
-		return fmt.Errorf("annotate %s %s: %w", step.On.Kind, step.On.Name, err)
-	}
-	return nil
 }

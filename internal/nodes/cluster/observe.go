@@ -1,4 +1,6 @@
-package controller
+// Package cluster turns Kubernetes objects into the snapshots on which decisions are made. The controller and all commands use the same
+// Observer, so they give the same answer for the same cluster (N-121). The package writes nothing.
+package cluster
 
 import (
 	"cmp"
@@ -7,9 +9,9 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
-	"github.com/robfig/cron/v3"
 	"golang.org/x/sync/errgroup"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -29,26 +31,28 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
-// observePool reads a NodePool and what belongs to it, without the pods of its nodes. It returns nil if the NodePool does
+// Observer builds snapshots as a controller with these settings sees the cluster.
+type Observer struct {
+	Live  client.Reader // reads from the API server
+	Cache client.Reader // costs nothing, and may be a moment old
+
+	Namespace         string   // of the placeholders
+	MaxRotations      int      // in all NodePools at the same time; 0 means no limit (N-39)
+	RestartNamespaces []string // in which Deployments with one replica may be restarted (N-180)
+
+	SequentialReads bool         // for simulations, which cannot follow goroutines, and to get the same error each time
+	ReadPolicy      policyReader // nil is ReadPolicy
+
+	forCommand bool      // reads for a person, who may have fewer rights than the controller
+	workloads  *sync.Map // of a command; gets the workloads that are read
+}
+
+var onlyPlaceholders = client.MatchingLabels{rotation.LabelPlaceholder: "true"}
+
+// ObservePool reads a NodePool and what belongs to it, without the pods of its nodes. It returns nil if the NodePool does
 // not exist.
-func (r *PoolReconciler) observePool(ctx context.Context, from client.Reader, name string, now time.Time) (*rotation.Snapshot, error) {
-	var (
-		claims       karpv1.NodeClaimList
-		nodes        corev1.NodeList
-		placeholders corev1.PodList
-		policies     v1alpha1.RotationPolicyList
-		pools        karpv1.NodePoolList
-		ofPool       = client.MatchingLabels{karpv1.NodePoolLabelKey: name}
-	)
-	err := r.readTogether(ctx,
-		func(ctx context.Context) error { return from.List(ctx, &claims, ofPool) },
-		func(ctx context.Context) error { return from.List(ctx, &nodes, ofPool) },
-		func(ctx context.Context) error {
-			return from.List(ctx, &placeholders, client.InNamespace(r.Namespace), client.MatchingLabels{rotation.LabelPlaceholder: "true"})
-		},
-		func(ctx context.Context) error { return from.List(ctx, &policies) },
-		func(ctx context.Context) error { return from.List(ctx, &pools) },
-	)
+func (r *Observer) ObservePool(ctx context.Context, from client.Reader, name string, now time.Time) (*rotation.Snapshot, error) {
+	o, err := r.readObjects(ctx, from, client.MatchingLabels{karpv1.NodePoolLabelKey: name}, client.InNamespace(r.Namespace), onlyPlaceholders)
 	if err != nil {
 		return nil, fmt.Errorf("observe NodePool %s: %w", name, err)
 	}
@@ -58,11 +62,48 @@ func (r *PoolReconciler) observePool(ctx context.Context, from client.Reader, na
 	if found, err := getObject(ctx, from, client.ObjectKey{Name: name}, &pool); err != nil || !found {
 		return nil, err
 	}
-	s := newSnapshot(&pool, claims.Items, nodes.Items, placeholders.Items)
-	s.Governance = governingPolicy(pool.Labels, policies.Items, now, r.readPolicy)
-	s.Elsewhere, s.MaxRotations = rotationsElsewhere(name, pools.Items, policies.Items), r.MaxRotations
+	return r.newSnapshot(&pool, o, now), nil
+}
+
+// readObjects reads all policies and NodePools, the NodeClaims and Nodes with these labels, and these pods.
+func (r *Observer) readObjects(ctx context.Context, from client.Reader, ofPool client.MatchingLabels, which ...client.ListOption) (Objects, error) {
+	var (
+		claims   karpv1.NodeClaimList
+		nodes    corev1.NodeList
+		podList  corev1.PodList
+		policies v1alpha1.RotationPolicyList
+		pools    karpv1.NodePoolList
+	)
+	err := r.readTogether(ctx,
+		func(ctx context.Context) error { return from.List(ctx, &claims, ofPool) },
+		func(ctx context.Context) error { return from.List(ctx, &nodes, ofPool) },
+		func(ctx context.Context) error { return from.List(ctx, &podList, which...) },
+		func(ctx context.Context) error { return from.List(ctx, &policies) },
+		func(ctx context.Context) error { return from.List(ctx, &pools) },
+	)
+	return Objects{Policies: policies.Items, NodePools: pools.Items, NodeClaims: claims.Items, Nodes: nodes.Items, Pods: podList.Items, live: from, workloads: &sync.Map{}}, err
+}
+
+// newSnapshot returns what the objects say about a NodePool, without the pods on its nodes.
+func (r *Observer) newSnapshot(pool *karpv1.NodePool, o Objects, now time.Time) *rotation.Snapshot {
+	s := &rotation.Snapshot{
+		NodePool: NodePoolFrom(pool), NodeClaims: NodeClaimsOf(pool.Name, o.NodeClaims),
+		Nodes: map[string]rotation.Node{}, Pods: map[string][]*corev1.Pod{},
+	}
+	for i := range o.Nodes {
+		if n := &o.Nodes[i]; n.Labels[karpv1.NodePoolLabelKey] == pool.Name {
+			s.Nodes[n.Name] = NodeFrom(n)
+		}
+	}
+	for i := range o.Pods {
+		if p := &o.Pods[i]; p.Spec.NodeSelector[karpv1.NodePoolLabelKey] == pool.Name && p.Labels[rotation.LabelPlaceholder] == "true" {
+			s.AddPlaceholder(PlaceholderFrom(p))
+		}
+	}
+	s.Governance = GoverningPolicy(pool.Labels, o.Policies, now, r.ReadPolicy)
+	s.Elsewhere, s.MaxRotations = rotationsElsewhere(pool.Name, o.NodePools, o.Policies), r.MaxRotations
 	s.RestartNamespaces = r.RestartNamespaces
-	return s, nil
+	return s
 }
 
 // rotationsElsewhere returns the rotations under way in all NodePools but one.
@@ -74,18 +115,18 @@ func rotationsElsewhere(except string, pools []karpv1.NodePool, policies []v1alp
 			continue
 		}
 		policy := ""
-		if top := mostSpecificPolicies(p.Labels, policies); len(top) == 1 {
+		if top := MostSpecificPolicies(p.Labels, policies); len(top) == 1 {
 			policy = top[0].Name
 		}
-		if r, active := rotation.RotationIn(nodePoolFrom(p), policy); active {
+		if r, active := rotation.RotationIn(NodePoolFrom(p), policy); active {
 			out = append(out, r)
 		}
 	}
 	return out
 }
 
-// observePods adds the pods on which the decision depends.
-func (r *PoolReconciler) observePods(ctx context.Context, s *rotation.Snapshot, now time.Time) error {
+// ObservePods adds the pods on which the decision depends.
+func (r *Observer) ObservePods(ctx context.Context, s *rotation.Snapshot, now time.Time) error {
 	// Somebody can have removed the label of the placeholder, so look for its name, too.
 	for _, one := range s.Rotations() {
 		if one.Placeholder != nil {
@@ -98,7 +139,7 @@ func (r *PoolReconciler) observePods(ctx context.Context, s *rotation.Snapshot, 
 			return err
 		}
 		if found && pod.Spec.NodeSelector[karpv1.NodePoolLabelKey] == s.NodePool.Name {
-			s.AddPlaceholder(placeholderFrom(&pod))
+			s.AddPlaceholder(PlaceholderFrom(&pod))
 		}
 	}
 	if r.forCommand { // people want to know it also while nothing else could start
@@ -109,7 +150,7 @@ func (r *PoolReconciler) observePods(ctx context.Context, s *rotation.Snapshot, 
 	for { // the pods on the first nodes can exclude them, so that others are asked for
 		nodes := slices.DeleteFunc(rotation.NodesToInspect(*s, now), func(node string) bool { return s.Pods[node] != nil })
 		if len(nodes) == 0 {
-			return r.observeWorkloads(ctx, s, now)
+			return r.observeWorkloads(ctx, s, rotation.WorkloadsToInspect(*s, now))
 		}
 		var budgets policyv1.PodDisruptionBudgetList
 		rotations := s.Rotations() // before the reads, because each of them is a copy of s
@@ -123,7 +164,7 @@ func (r *PoolReconciler) observePods(ctx context.Context, s *rotation.Snapshot, 
 		}, func(ctx context.Context) error { return r.observeLaunch(ctx, rotations) },
 			func(ctx context.Context) error { return r.observeOtherController(ctx, s) }}
 		for i, node := range nodes {
-			reads = append(reads, func(ctx context.Context) (err error) { pods[i], err = listPodsOnNode(ctx, r.Live, node); return err })
+			reads = append(reads, func(ctx context.Context) (err error) { pods[i], err = ListPodsOnNode(ctx, r.Live, node); return err })
 		}
 		if err := r.readTogether(ctx, reads...); err != nil {
 			return err
@@ -139,7 +180,7 @@ func (r *PoolReconciler) observePods(ctx context.Context, s *rotation.Snapshot, 
 }
 
 // observeOtherController looks for node-rotation-controller, which uses the same API group. Its chart labels the pods.
-func (r *PoolReconciler) observeOtherController(ctx context.Context, s *rotation.Snapshot) error {
+func (r *Observer) observeOtherController(ctx context.Context, s *rotation.Snapshot) error {
 	if s.OtherController != "" || len(rotation.ActiveClaims(s.NodePool.Annotations)) > 0 {
 		return nil
 	}
@@ -155,7 +196,7 @@ func (r *PoolReconciler) observeOtherController(ctx context.Context, s *rotation
 
 // observeLaunch adds what Karpenter last said about a placeholder for which it launches no node. If it said something, other pods
 // may wait for a node, too.
-func (r *PoolReconciler) observeLaunch(ctx context.Context, rotations []rotation.Rotation) error {
+func (r *Observer) observeLaunch(ctx context.Context, rotations []rotation.Rotation) error {
 	for _, one := range rotations {
 		if err := r.observeLaunchFor(ctx, one); err != nil {
 			return err
@@ -164,7 +205,7 @@ func (r *PoolReconciler) observeLaunch(ctx context.Context, rotations []rotation
 	return nil
 }
 
-func (r *PoolReconciler) observeLaunchFor(ctx context.Context, s rotation.Rotation) error {
+func (r *Observer) observeLaunchFor(ctx context.Context, s rotation.Rotation) error {
 	p := s.Placeholder
 	if p == nil || p.NodeName != "" {
 		return nil
@@ -228,7 +269,7 @@ func shortenRefusal(message, pool string) string {
 
 // observeReplicas adds the other pods of the workloads that no PodDisruptionBudget protects. The pods of a ReplicaSet and of a
 // StatefulSet have a label in common.
-func (r *PoolReconciler) observeReplicas(ctx context.Context, s *rotation.Snapshot) error {
+func (r *Observer) observeReplicas(ctx context.Context, s *rotation.Snapshot) error {
 	type group struct{ namespace, label string }
 	values := map[group][]string{}
 	for _, pod := range s.UnguardedPods() {
@@ -238,10 +279,6 @@ func (r *PoolReconciler) observeReplicas(ctx context.Context, s *rotation.Snapsh
 				values[g] = append(values[g], v)
 			}
 		}
-	}
-	var nodes client.Reader = r.Live
-	if r.Client != nil {
-		nodes = r.Client
 	}
 	s.Replicas = nil
 	for _, g := range slices.SortedFunc(maps.Keys(values), func(a, b group) int {
@@ -267,12 +304,12 @@ func (r *PoolReconciler) observeReplicas(ctx context.Context, s *rotation.Snapsh
 				continue
 			}
 			var node corev1.Node
-			found, err := getObject(ctx, nodes, client.ObjectKey{Name: pod.Spec.NodeName}, &node)
+			found, err := getObject(ctx, r.Cache, client.ObjectKey{Name: pod.Spec.NodeName}, &node)
 			if err != nil {
 				return err
 			}
 			if replica.Node.Name = pod.Spec.NodeName; found {
-				replica.Node = nodeFrom(&node)
+				replica.Node = NodeFrom(&node)
 			}
 			s.Replicas = append(s.Replicas, replica)
 		}
@@ -311,8 +348,8 @@ func budgetsOf(all []policyv1.PodDisruptionBudget, pods map[string][]*corev1.Pod
 
 // readTogether does all reads at the same time. The API server can let each list wait up to 100 ms until its own cache is
 // current.
-func (r *PoolReconciler) readTogether(ctx context.Context, reads ...func(context.Context) error) error {
-	if r.sequentialReads {
+func (r *Observer) readTogether(ctx context.Context, reads ...func(context.Context) error) error {
+	if r.SequentialReads {
 		for _, read := range reads {
 			if err := read(ctx); err != nil {
 				return err
@@ -327,7 +364,8 @@ func (r *PoolReconciler) readTogether(ctx context.Context, reads ...func(context
 	return group.Wait()
 }
 
-func listPodsOnNode(ctx context.Context, from client.Reader, node string) ([]*corev1.Pod, error) {
+// ListPodsOnNode returns the pods that are bound to a node.
+func ListPodsOnNode(ctx context.Context, from client.Reader, node string) ([]*corev1.Pod, error) {
 	var list corev1.PodList
 	if err := from.List(ctx, &list, client.MatchingFields{"spec.nodeName": node}); err != nil {
 		return nil, fmt.Errorf("list the pods on Node %s: %w", node, err)
@@ -353,179 +391,4 @@ func getObject(ctx context.Context, from client.Reader, key client.ObjectKey, in
 		return false, fmt.Errorf("read %s: %w", key.Name, err)
 	}
 	return true, nil
-}
-
-// newSnapshot returns what is known of a NodePool, without its policy and the pods on its nodes. The NodeClaims and Nodes
-// must be those of the NodePool; the placeholders can be those of all.
-func newSnapshot(pool *karpv1.NodePool, claims []karpv1.NodeClaim, nodes []corev1.Node, placeholders []corev1.Pod) *rotation.Snapshot {
-	s := &rotation.Snapshot{
-		NodePool: nodePoolFrom(pool), NodeClaims: make([]rotation.NodeClaim, len(claims)),
-		Nodes: make(map[string]rotation.Node, len(nodes)), Pods: map[string][]*corev1.Pod{},
-	}
-	for i := range claims {
-		s.NodeClaims[i] = nodeClaimFrom(&claims[i])
-	}
-	for i := range nodes {
-		s.Nodes[nodes[i].Name] = nodeFrom(&nodes[i])
-	}
-	for i := range placeholders {
-		if placeholders[i].Spec.NodeSelector[karpv1.NodePoolLabelKey] == pool.Name {
-			s.AddPlaceholder(placeholderFrom(&placeholders[i]))
-		}
-	}
-	return s
-}
-
-func identify(kind rotation.Kind, o client.Object) rotation.Object {
-	return rotation.Object{Kind: kind, Name: o.GetName(), UID: string(o.GetUID()), Version: o.GetResourceVersion()}
-}
-
-// ownAnnotations returns the annotations on which decisions depend.
-func ownAnnotations(annotations map[string]string) map[string]string {
-	out := map[string]string{}
-	for k, v := range annotations {
-		if k == karpv1.DoNotDisruptAnnotationKey || strings.HasPrefix(k, "noderotation.io/") || strings.HasPrefix(k, rotation.AnnotationHookPrefix) {
-			out[k] = v
-		}
-	}
-	return out
-}
-
-func nodePoolFrom(p *karpv1.NodePool) rotation.NodePool {
-	t := p.Spec.Template.Spec
-	out := rotation.NodePool{
-		Object:       identify(rotation.KindNodePool, p),
-		Annotations:  ownAnnotations(p.Annotations),
-		Static:       p.Spec.Replicas != nil,
-		AutoMode:     t.NodeClassRef != nil && t.NodeClassRef.Group == "eks.amazonaws.com",
-		ExpireAfter:  t.ExpireAfter.Duration,
-		Requirements: requirementsFrom(t.Requirements),
-		Taints:       t.Taints,
-		Limits:       corev1.ResourceList(p.Spec.Limits),
-		InUse:        p.Status.Resources,
-		NoDisruption: closedPeriods(p.Spec.Disruption.Budgets),
-		KeepsDrifted: slices.ContainsFunc(p.Spec.Disruption.Budgets, func(b karpv1.Budget) bool {
-			return allowsNothing(b) && b.Schedule == nil && (len(b.Reasons) == 0 || slices.Contains(b.Reasons, karpv1.DisruptionReasonDrifted))
-		}),
-	}
-	if t.TerminationGracePeriod != nil {
-		out.GracePeriod = &t.TerminationGracePeriod.Duration
-	}
-	return out
-}
-
-// allowsNothing reports whether a budget allows no disruption. A percentage above 0 always allows one node, because Karpenter
-// rounds up.
-func allowsNothing(b karpv1.Budget) bool { return b.Nodes == "0" || b.Nodes == "0%" }
-
-// closedPeriods returns the budgets that allow no disruption for any reason (N-38). A budget with reasons is about
-// Karpenter's own work.
-func closedPeriods(budgets []karpv1.Budget) []rotation.ClosedPeriod {
-	var out []rotation.ClosedPeriod
-	for _, b := range budgets {
-		if len(b.Reasons) > 0 || !allowsNothing(b) {
-			continue
-		}
-		p := rotation.ClosedPeriod{Text: fmt.Sprintf("nodes %q", b.Nodes)}
-		if b.Schedule != nil && b.Duration != nil {
-			schedule, err := cron.ParseStandard("TZ=UTC " + *b.Schedule)
-			if err == nil { // else Karpenter allows nothing at any time, too
-				p.Starts, p.Lasts = schedule, b.Duration.Duration
-			}
-			p.Text += fmt.Sprintf(", schedule %q, duration %s", *b.Schedule, b.Duration.Duration)
-		}
-		out = append(out, p)
-	}
-	return out
-}
-
-func nodeClaimFrom(c *karpv1.NodeClaim) rotation.NodeClaim {
-	out := rotation.NodeClaim{
-		Object:       identify(rotation.KindNodeClaim, c),
-		Annotations:  ownAnnotations(c.Annotations),
-		Created:      c.CreationTimestamp.Time,
-		Drifted:      driftedSince(c),
-		ExpireAfter:  c.Spec.ExpireAfter.Duration,
-		Requirements: requirementsFrom(c.Spec.Requirements),
-		NodeName:     c.Status.NodeName,
-		Allocatable:  c.Status.Allocatable,
-	}
-	if c.DeletionTimestamp != nil {
-		out.Deleting = c.DeletionTimestamp.Time
-	}
-	if g := c.Spec.TerminationGracePeriod; g != nil {
-		out.GracePeriod = &g.Duration
-	}
-	for _, cond := range c.Status.Conditions {
-		if cond.Type == "Ready" {
-			out.Ready = cond.Status == "True"
-		}
-	}
-	return out
-}
-
-// driftedSince returns when Karpenter found that the NodeClaim differs from its NodePool or from the machine image, or the zero time.
-func driftedSince(c *karpv1.NodeClaim) time.Time {
-	for _, cond := range c.Status.Conditions {
-		if cond.Type == karpv1.ConditionTypeDrifted && cond.Status == metav1.ConditionTrue {
-			return laterTime(cond.LastTransitionTime.Time, c.CreationTimestamp.Time)
-		}
-	}
-	return time.Time{}
-}
-
-func laterTime(a, b time.Time) time.Time {
-	if a.Before(b) {
-		return b
-	}
-	return a
-}
-
-func requirementsFrom(in []karpv1.NodeSelectorRequirementWithMinValues) []rotation.Requirement {
-	out := make([]rotation.Requirement, 0, len(in))
-	for _, r := range in {
-		out = append(out, rotation.Requirement{Key: r.Key, Operator: string(r.Operator), Values: r.Values})
-	}
-	return out
-}
-
-func nodeFrom(n *corev1.Node) rotation.Node {
-	out := rotation.Node{
-		Object:        identify(rotation.KindNode, n),
-		Labels:        n.Labels,
-		Annotations:   ownAnnotations(n.Annotations),
-		Taints:        n.Spec.Taints,
-		Allocatable:   n.Status.Allocatable,
-		Unschedulable: n.Spec.Unschedulable,
-		Deleting:      n.DeletionTimestamp != nil,
-	}
-	for _, o := range n.OwnerReferences {
-		if o.Kind == "NodeClaim" {
-			out.Claim = o.Name
-		}
-	}
-	for _, cond := range n.Status.Conditions {
-		if cond.Type == corev1.NodeReady {
-			out.Ready = cond.Status == corev1.ConditionTrue
-		}
-	}
-	return out
-}
-
-func placeholderFrom(p *corev1.Pod) rotation.Placeholder {
-	out := rotation.Placeholder{
-		Object:   identify(rotation.KindPlaceholder, p),
-		NodePool: p.Spec.NodeSelector[karpv1.NodePoolLabelKey],
-		SurgeFor: p.Annotations[rotation.AnnotationSurgeFor],
-		Created:  p.CreationTimestamp.Time,
-		NodeName: p.Spec.NodeName,
-		Phase:    p.Status.Phase,
-		Deleting: p.DeletionTimestamp != nil,
-	}
-	for _, cond := range p.Status.Conditions {
-		if cond.Type == corev1.PodScheduled && cond.Status == corev1.ConditionFalse {
-			out.Waiting = rotation.Reason{Code: rotation.Code(cond.Reason), Message: cond.Message}
-		}
-	}
-	return out
 }

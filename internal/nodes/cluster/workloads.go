@@ -1,4 +1,4 @@
-package controller
+package cluster
 
 import (
 	"cmp"
@@ -19,8 +19,7 @@ import (
 )
 
 // observeWorkloads adds the workloads that a rotation has to leave as it found them.
-func (r *PoolReconciler) observeWorkloads(ctx context.Context, s *rotation.Snapshot, now time.Time) error {
-	asked := rotation.WorkloadsToInspect(*s, now)
+func (r *Observer) observeWorkloads(ctx context.Context, s *rotation.Snapshot, asked []rotation.Workload) error {
 	found, reads := make([]*rotation.Workload, len(asked)), []func(context.Context) error{}
 	for i, w := range asked {
 		reads = append(reads, func(ctx context.Context) (err error) { found[i], err = r.readWorkload(ctx, w); return err })
@@ -28,7 +27,6 @@ func (r *PoolReconciler) observeWorkloads(ctx context.Context, s *rotation.Snaps
 	if err := r.readTogether(ctx, reads...); err != nil {
 		return err
 	}
-	s.Workloads = nil
 	for _, w := range found {
 		if w != nil {
 			s.Workloads = append(s.Workloads, *w)
@@ -39,7 +37,7 @@ func (r *PoolReconciler) observeWorkloads(ctx context.Context, s *rotation.Snaps
 
 // readWorkload returns the replicas of a workload, or nil if it does not exist. If fewer are ready than before, it also says
 // which pods are not.
-func (r *PoolReconciler) readWorkload(ctx context.Context, w rotation.Workload) (*rotation.Workload, error) {
+func (r *Observer) readWorkload(ctx context.Context, w rotation.Workload) (*rotation.Workload, error) {
 	var o client.Object
 	switch w.Kind {
 	case "Deployment":
@@ -57,6 +55,9 @@ func (r *PoolReconciler) readWorkload(ctx context.Context, w rotation.Workload) 
 	}
 	if !found {
 		return nil, err
+	}
+	if r.forCommand {
+		r.workloads.Store(workloadKey{w.Kind, client.ObjectKeyFromObject(o)}, o)
 	}
 	before := w.Ready
 	var selector *metav1.LabelSelector

@@ -1,6 +1,7 @@
-package controller
+package cluster
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -47,10 +48,10 @@ type Plan struct {
 	// Nodes that are due in this time, and that their pods would hold up now.
 	HeldUp []rotation.HeldUpNode `json:"heldUp"`
 
-	Cost        *rotation.Cost   `json:"cost"` // null if no rotation can start
-	Findings    []PlanFinding    `json:"findings"`
-	Occurrences []PlanOccurrence `json:"occurrences"` // within the time that is planned
-	Forecast    []PlanTurn       `json:"forecast"`
+	Cost        *rotation.Cost     `json:"cost"` // null if no rotation can start
+	Findings    []rotation.Finding `json:"findings"`
+	Occurrences []PlanOccurrence   `json:"occurrences"` // within the time that is planned
+	Forecast    []PlanTurn         `json:"forecast"`
 
 	// For tables and pages.
 	Nodes      int                         `json:"-"` // NodeClaims now
@@ -62,14 +63,6 @@ type Plan struct {
 	Lives      []rotation.Lifetime         `json:"-"`
 	Active     []rotation.Progress         `json:"-"` // rotations under way
 	Reason     rotation.Reason             `json:"-"` // why the controller writes nothing now
-}
-
-// PlanFinding is a rotation.Finding.
-type PlanFinding struct {
-	Code     string            `json:"code"`
-	Severity rotation.Severity `json:"severity"`
-	Message  string            `json:"message"`
-	Remedy   string            `json:"remedy"`
 }
 
 // PlanOccurrence is one opening of a window. If it does not open or close within 400 days, it has the edges of the forecast.
@@ -91,7 +84,7 @@ type PlanTurn struct {
 
 // HasFatalFinding reports whether no rotation can start in the NodePool.
 func (p Plan) HasFatalFinding() bool {
-	return slices.ContainsFunc(p.Findings, func(f PlanFinding) bool { return f.Severity == rotation.Fatal })
+	return slices.ContainsFunc(p.Findings, func(f rotation.Finding) bool { return f.Severity == rotation.Fatal })
 }
 
 // LosesNodes reports whether Karpenter's expiry takes a node before its rotation.
@@ -154,12 +147,16 @@ func SummarizeProblems(plans []Plan) (text string, fatal bool) {
 }
 
 // PlanPools forecasts these NodePools, or all if there are no names, in the order of their names.
-func (o Objects) PlanPools(names []string, now, to time.Time) ([]Plan, error) {
-	snapshots := o.snapshots(now)
-	for _, name := range names {
-		if !slices.ContainsFunc(snapshots, func(s *rotation.Snapshot) bool { return s.NodePool.Name == name }) {
-			return nil, fmt.Errorf("there is no NodePool %s", name)
-		}
+func (o Objects) PlanPools(ctx context.Context, names []string, now, to time.Time) ([]Plan, error) {
+	snapshots, err := o.snapshots(ctx, o.observer(DefaultNamespace), nil, now)
+	if err != nil {
+		return nil, err
+	}
+	if err := o.checkNames(names); err != nil {
+		return nil, errors.New(err.Error()) // the exit code of ErrNotFound would mean a fatal finding
+	}
+	for _, s := range snapshots {
+		s.OtherController = "" // people plan before they replace it
 	}
 	if len(snapshots) == 0 {
 		return nil, errors.New("there is no NodePool to plan for")
@@ -200,7 +197,7 @@ func explainChoice(matching []*v1alpha1.RotationPolicy, governing *string) strin
 
 func planPool(s *rotation.Snapshot, turns []rotation.ExpectedRotation, now, to time.Time) Plan {
 	out := Plan{
-		NodePool: s.NodePool.Name, Nodes: len(s.NodeClaims), ExpireAfter: "Never", Occurrences: []PlanOccurrence{}, Findings: []PlanFinding{}, Forecast: []PlanTurn{}, HeldUp: []rotation.HeldUpNode{},
+		NodePool: s.NodePool.Name, Nodes: len(s.NodeClaims), ExpireAfter: "Never", Occurrences: []PlanOccurrence{}, Findings: []rotation.Finding{}, Forecast: []PlanTurn{}, HeldUp: []rotation.HeldUpNode{},
 		Turns: turns, Zone: time.UTC,
 	}
 	out.Lives = rotation.Lifetimes(*s, out.Turns, now)
@@ -217,7 +214,7 @@ func planPool(s *rotation.Snapshot, turns []rotation.ExpectedRotation, now, to t
 		out.TerminationGracePeriod = new(g.String())
 	}
 	for _, f := range rotation.Examine(*s, now) {
-		out.Findings = append(out.Findings, PlanFinding(f.Finding()))
+		out.Findings = append(out.Findings, f.Finding())
 	}
 	var period time.Duration
 	var terms rotation.Terms
@@ -282,7 +279,7 @@ func planNotes(s *rotation.Snapshot, through rotation.Throughput, now time.Time)
 	var future []string
 	for i := range s.NodeClaims {
 		if c := &s.NodeClaims[i]; c.Created.After(now) {
-			future = append(future, fmt.Sprintf("%s (%s)", c.Name, formatTime(c.Created)))
+			future = append(future, fmt.Sprintf("%s (%s)", c.Name, c.Created.UTC().Format(time.RFC3339)))
 		}
 	}
 	if s.BudgetsUnread {
@@ -294,7 +291,7 @@ func planNotes(s *rotation.Snapshot, through rotation.Throughput, now time.Time)
 		if n > maxNamesInNote {
 			names += fmt.Sprintf(" and %d more", n-maxNamesInNote)
 		}
-		notes = append(notes, fmt.Sprintf("metadata.creationTimestamp is after %s, the instant that is planned from, of NodeClaim %s: their age counts from it", formatTime(now), names))
+		notes = append(notes, fmt.Sprintf("metadata.creationTimestamp is after %s, the instant that is planned from, of NodeClaim %s: their age counts from it", now.UTC().Format(time.RFC3339), names))
 	}
 	if m := s.Governance.Policy.Measure; !s.Governance.Policy.FinishInWindow && !m.Continuous && 0 < m.ShortestOccurrence && m.ShortestOccurrence < through.TRotEst {
 		notes = append(notes, fmt.Sprintf("the shortest window is open for %s, and a rotation takes %s (t_rot_est): only one starts in it, and it goes on after the window has closed",

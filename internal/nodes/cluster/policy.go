@@ -1,4 +1,4 @@
-package controller
+package cluster
 
 import (
 	"cmp"
@@ -36,9 +36,9 @@ func matchingPolicies(pool map[string]string, all []v1alpha1.RotationPolicy) []*
 	return out
 }
 
-// mostSpecificPolicies returns the matching policies with the most label constraints. If it is one, it governs the NodePool
+// MostSpecificPolicies returns the matching policies with the most label constraints. If it is one, it governs the NodePool
 // (N-110); if there are several, none does (N-111).
-func mostSpecificPolicies(pool map[string]string, all []v1alpha1.RotationPolicy) []*v1alpha1.RotationPolicy {
+func MostSpecificPolicies(pool map[string]string, all []v1alpha1.RotationPolicy) []*v1alpha1.RotationPolicy {
 	matching := matchingPolicies(pool, all)
 	for i, p := range matching {
 		if p.Spec.NodePoolSelector.Specificity() < matching[0].Spec.NodePoolSelector.Specificity() {
@@ -48,22 +48,23 @@ func mostSpecificPolicies(pool map[string]string, all []v1alpha1.RotationPolicy)
 	return matching
 }
 
-// governingPolicy returns the policy that governs a NodePool with these labels, or the names of those that tie.
-func governingPolicy(pool map[string]string, all []v1alpha1.RotationPolicy, now time.Time, read policyReader) rotation.Governance {
+// GoverningPolicy returns the policy that governs a NodePool with these labels, or the names of those that tie.
+func GoverningPolicy(pool map[string]string, all []v1alpha1.RotationPolicy, now time.Time, read policyReader) rotation.Governance {
 	if read == nil {
 		read = ReadPolicy
 	}
-	switch top := mostSpecificPolicies(pool, all); len(top) {
+	switch top := MostSpecificPolicies(pool, all); len(top) {
 	case 0:
 		return rotation.Governance{}
 	case 1:
-		return rotation.Governance{Policy: addSharedExclusions(read(top[0], now), all)}
+		return rotation.Governance{Policy: AddSharedExclusions(read(top[0], now), all)}
 	default:
-		return rotation.Governance{Conflict: policyNames(top)}
+		return rotation.Governance{Conflict: PolicyNames(top)}
 	}
 }
 
-func policyNames(policies []*v1alpha1.RotationPolicy) []string {
+// PolicyNames returns the names of the policies.
+func PolicyNames(policies []*v1alpha1.RotationPolicy) []string {
 	names := make([]string, len(policies))
 	for i, p := range policies {
 		names[i] = p.Name
@@ -158,8 +159,8 @@ func readExclusions(p *v1alpha1.RotationPolicy, onlyShared bool) (all []window.D
 	return all, err
 }
 
-// addSharedExclusions closes the windows of a policy on the dates that other policies exclude for all.
-func addSharedExclusions(to *rotation.Policy, all []v1alpha1.RotationPolicy) *rotation.Policy {
+// AddSharedExclusions closes the windows of a policy on the dates that other policies exclude for all.
+func AddSharedExclusions(to *rotation.Policy, all []v1alpha1.RotationPolicy) *rotation.Policy {
 	var shared []window.Dates
 	for i := range all {
 		if all[i].Name != to.Name {

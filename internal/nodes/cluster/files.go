@@ -1,138 +1,33 @@
-package controller
+package cluster
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
 	"maps"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
-	"time"
+	"sync"
 
 	"github.com/awslabs/operatorpkg/status"
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/fields"
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	karpapis "sigs.k8s.io/karpenter/pkg/apis"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
-	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
-
-// Objects are the Kubernetes objects of a plan, read from a cluster or from files.
-type Objects struct {
-	Policies   []v1alpha1.RotationPolicy
-	NodePools  []karpv1.NodePool
-	NodeClaims []karpv1.NodeClaim
-	Nodes      []corev1.Node
-	Pods       []corev1.Pod // at least the placeholders
-	Budgets    []policyv1.PodDisruptionBudget
-
-	budgetsUnread bool // because of a missing right
-}
-
-// ReadCluster reads the objects of a cluster, with all pods and PodDisruptionBudgets.
-func ReadCluster(ctx context.Context, from client.Reader) (Objects, error) {
-	o, err := readObjects(ctx, from)
-	if err != nil {
-		return Objects{}, err
-	}
-	var budgets policyv1.PodDisruptionBudgetList
-	if err = from.List(ctx, &budgets); apierrors.IsForbidden(err) {
-		o.budgetsUnread, err = true, nil
-	}
-	o.Budgets = budgets.Items
-	return o, err
-}
-
-// readObjects reads the objects of a cluster. It reads only the pods with the given labels, or all.
-func readObjects(ctx context.Context, from client.Reader, which ...client.ListOption) (Objects, error) {
-	var (
-		policies v1alpha1.RotationPolicyList
-		pools    karpv1.NodePoolList
-		claims   karpv1.NodeClaimList
-		nodes    corev1.NodeList
-		pods     corev1.PodList
-	)
-	for _, read := range []struct {
-		list client.ObjectList
-		opts []client.ListOption
-	}{{list: &policies}, {list: &pools}, {list: &claims}, {&nodes, []client.ListOption{client.HasLabels{karpv1.NodePoolLabelKey}}}} {
-		if err := from.List(ctx, read.list, read.opts...); err != nil {
-			return Objects{}, err
-		}
-	}
-	err := from.List(ctx, &pods, which...)
-	return Objects{Policies: policies.Items, NodePools: pools.Items, NodeClaims: claims.Items, Nodes: nodes.Items, Pods: pods.Items}, err
-}
-
-// snapshots returns a snapshot of every NodePool, in the order of their names.
-func (o Objects) snapshots(now time.Time) []*rotation.Snapshot {
-	claims := groupBy(o.NodeClaims, func(c *karpv1.NodeClaim) string { return c.Labels[karpv1.NodePoolLabelKey] })
-	nodes := groupBy(o.Nodes, func(n *corev1.Node) string { return n.Labels[karpv1.NodePoolLabelKey] })
-	placeholders := slices.DeleteFunc(slices.Clone(o.Pods), func(p corev1.Pod) bool { return p.Labels[rotation.LabelPlaceholder] != "true" })
-	pods := map[string][]*corev1.Pod{}
-	for i := range o.Pods {
-		pods[o.Pods[i].Spec.NodeName] = append(pods[o.Pods[i].Spec.NodeName], &o.Pods[i])
-	}
-	var out []*rotation.Snapshot
-	for i := range o.NodePools {
-		pool := &o.NodePools[i]
-		s := newSnapshot(pool, claims[pool.Name], nodes[pool.Name], placeholders)
-		s.Governance = governingPolicy(pool.Labels, o.Policies, now, nil)
-		s.Elsewhere, s.MaxRotations = rotationsElsewhere(pool.Name, o.NodePools, o.Policies), o.maxRotations()
-		s.LastWriteError = o.writeError(pool)
-		for name := range s.Nodes {
-			if on, ok := pods[name]; ok {
-				s.Pods[name] = on
-			}
-		}
-		s.Budgets, s.BudgetsUnread = budgetsOf(o.Budgets, s.Pods), o.budgetsUnread
-		out = append(out, s)
-	}
-	slices.SortFunc(out, func(a, b *rotation.Snapshot) int { return cmp.Compare(a.NodePool.Name, b.NodePool.Name) })
-	return out
-}
-
-// maxRotations returns the limit of the controller, as it wrote it into the status of the policies.
-func (o Objects) maxRotations() int {
-	for i := range o.Policies {
-		if s := o.Policies[i].Status; s.ObservedGeneration > 0 {
-			return int(s.MaxRotations)
-		}
-	}
-	return DefaultMaxRotations
-}
-
-// writeError returns why the controller could not write for a NodePool, as it says in the status of the policy.
-func (o Objects) writeError(pool *karpv1.NodePool) string {
-	top := mostSpecificPolicies(pool.Labels, o.Policies)
-	if len(top) != 1 {
-		return ""
-	}
-	ready := apimeta.FindStatusCondition(top[0].Status.Conditions, v1alpha1.ConditionReady)
-	if ready == nil || ready.Reason != v1alpha1.ReasonWriteFailed || !strings.Contains(ready.Message, "NodePool "+pool.Name+": ") {
-		return ""
-	}
-	return ready.Message
-}
-
-func groupBy[T any](all []T, key func(*T) string) map[string][]T {
-	out := map[string][]T{}
-	for i := range all {
-		k := key(&all[i])
-		out[k] = append(out[k], all[i])
-	}
-	return out
-}
 
 // ManifestKinds returns the kinds that ReadManifests accepts. policyDefinition is the CustomResourceDefinition of
 // RotationPolicies.
@@ -145,6 +40,9 @@ func ManifestKinds(policyDefinition []byte) []manifest.Kind {
 		{APIVersion: "v1", Kind: "Node", New: func() any { return &corev1.Node{} }},
 		{APIVersion: "v1", Kind: "Pod", New: func() any { return &corev1.Pod{} }},
 		{APIVersion: "policy/v1", Kind: "PodDisruptionBudget", New: func() any { return &policyv1.PodDisruptionBudget{} }},
+		{APIVersion: "apps/v1", Kind: "Deployment", New: func() any { return &appsv1.Deployment{} }},
+		{APIVersion: "apps/v1", Kind: "StatefulSet", New: func() any { return &appsv1.StatefulSet{} }},
+		{APIVersion: "apps/v1", Kind: "ReplicaSet", New: func() any { return &appsv1.ReplicaSet{} }},
 	}
 }
 
@@ -154,6 +52,7 @@ var listIndex = regexp.MustCompile(`\[\d+\]`)
 // is Ready, and if there are no Nodes at all, each NodeClaim has one. The notes say which objects are ignored.
 func ObjectsFromManifests(read []manifest.Object) (o Objects, notes []string, err error) {
 	unknown := map[string]bool{}
+	o.workloads = &sync.Map{}
 	for _, r := range read {
 		for _, field := range r.Unknown {
 			unknown[r.Kind+" "+listIndex.ReplaceAllString(field, "[]")] = true
@@ -174,9 +73,12 @@ func ObjectsFromManifests(read []manifest.Object) (o Objects, notes []string, er
 			o.Pods = append(o.Pods, *v)
 		case *policyv1.PodDisruptionBudget:
 			o.Budgets = append(o.Budgets, *v)
+		case client.Object:
+			o.workloads.Store(workloadKey{r.Kind, client.ObjectKeyFromObject(v)}, v)
 		}
 	}
 	o.fillGaps()
+	o.live, o.hasAllPods = objectReader(o), true
 	ignored := map[string]int{}
 	for i := range o.NodeClaims {
 		pool := o.NodeClaims[i].Labels[karpv1.NodePoolLabelKey]
@@ -247,7 +149,8 @@ func (o *Objects) resourcesInUse(pool string) corev1.ResourceList {
 	return sum
 }
 
-// ToFiles returns the policies and the other objects as two files that lead to the same plan.
+// ToFiles returns the policies and the other objects as two files that lead to the same plan. Call it after PlanPools,
+// which reads the workloads.
 func (o Objects) ToFiles() ([]manifest.File, error) {
 	claims := slices.Clone(o.NodeClaims)
 	for i, c := range claims {
@@ -256,6 +159,11 @@ func (o Objects) ToFiles() ([]manifest.File, error) {
 		}
 	}
 	byKind := map[string]any{"RotationPolicy": o.Policies, "NodePool": o.NodePools, "NodeClaim": claims, "Node": o.Nodes, "Pod": o.Pods, "PodDisruptionBudget": o.Budgets}
+	for key, w := range o.workloads.Range {
+		kind := key.(workloadKey).kind
+		others, _ := byKind[kind].([]any)
+		byKind[kind] = append(others, w)
+	}
 	files := []manifest.File{{Name: "policies.yaml"}, {Name: "cluster.yaml"}}
 	for i, k := range ManifestKinds(nil) { // the policies are first
 		items, err := json.Marshal(byKind[k.Kind])
@@ -267,4 +175,42 @@ func (o Objects) ToFiles() ([]manifest.File, error) {
 		}
 	}
 	return files, nil
+}
+
+// objectReader answers the reads of an Observer from objects, as an API server would.
+type objectReader Objects
+
+// Get reads a Node or a workload.
+func (o objectReader) Get(_ context.Context, key client.ObjectKey, into client.Object, _ ...client.GetOption) error {
+	target := reflect.ValueOf(into).Elem()
+	kind := target.Type().Name()
+	found, _ := o.workloads.Load(workloadKey{kind, key})
+	for i := range o.Nodes {
+		if o.Nodes[i].Name == key.Name && kind == "Node" {
+			found = &o.Nodes[i]
+		}
+	}
+	if found == nil {
+		return apierrors.NewNotFound(schema.GroupResource{Resource: kind}, key.Name)
+	}
+	target.Set(reflect.ValueOf(found).Elem())
+	return nil
+}
+
+// List reads pods or PodDisruptionBudgets. Other lists are empty.
+func (o objectReader) List(_ context.Context, into client.ObjectList, opts ...client.ListOption) error {
+	switch list := into.(type) {
+	case *policyv1.PodDisruptionBudgetList:
+		list.Items = o.Budgets
+	case *corev1.PodList:
+		want := (&client.ListOptions{LabelSelector: labels.Everything(), FieldSelector: fields.Everything()}).ApplyOptions(opts)
+		node, byNode := want.FieldSelector.RequiresExactMatch("spec.nodeName")
+		for i := range o.Pods {
+			p := &o.Pods[i]
+			if (!byNode || p.Spec.NodeName == node) && (want.Namespace == "" || p.Namespace == want.Namespace) && want.LabelSelector.Matches(labels.Set(p.Labels)) {
+				list.Items = append(list.Items, *p)
+			}
+		}
+	}
+	return nil
 }

@@ -1,0 +1,184 @@
+package cluster
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/robfig/cron/v3"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+)
+
+func identify(kind rotation.Kind, o client.Object) rotation.Object {
+	return rotation.Object{Kind: kind, Name: o.GetName(), UID: string(o.GetUID()), Version: o.GetResourceVersion()}
+}
+
+// ownAnnotations returns the annotations on which decisions depend.
+func ownAnnotations(annotations map[string]string) map[string]string {
+	out := map[string]string{}
+	for k, v := range annotations {
+		if k == karpv1.DoNotDisruptAnnotationKey || strings.HasPrefix(k, "noderotation.io/") || strings.HasPrefix(k, rotation.AnnotationHookPrefix) {
+			out[k] = v
+		}
+	}
+	return out
+}
+
+// NodePoolFrom returns the fields of a NodePool that a decision needs.
+func NodePoolFrom(p *karpv1.NodePool) rotation.NodePool {
+	t := p.Spec.Template.Spec
+	out := rotation.NodePool{
+		Object:       identify(rotation.KindNodePool, p),
+		Annotations:  ownAnnotations(p.Annotations),
+		Static:       p.Spec.Replicas != nil,
+		AutoMode:     t.NodeClassRef != nil && t.NodeClassRef.Group == "eks.amazonaws.com",
+		ExpireAfter:  t.ExpireAfter.Duration,
+		Requirements: requirementsFrom(t.Requirements),
+		Taints:       t.Taints,
+		Limits:       corev1.ResourceList(p.Spec.Limits),
+		InUse:        p.Status.Resources,
+		NoDisruption: closedPeriods(p.Spec.Disruption.Budgets),
+		KeepsDrifted: slices.ContainsFunc(p.Spec.Disruption.Budgets, func(b karpv1.Budget) bool {
+			return allowsNothing(b) && b.Schedule == nil && (len(b.Reasons) == 0 || slices.Contains(b.Reasons, karpv1.DisruptionReasonDrifted))
+		}),
+	}
+	if t.TerminationGracePeriod != nil {
+		out.GracePeriod = &t.TerminationGracePeriod.Duration
+	}
+	return out
+}
+
+// allowsNothing reports whether a budget allows no disruption. A percentage above 0 always allows one node, because Karpenter
+// rounds up.
+func allowsNothing(b karpv1.Budget) bool { return b.Nodes == "0" || b.Nodes == "0%" }
+
+// closedPeriods returns the budgets that allow no disruption for any reason (N-38). A budget with reasons is about
+// Karpenter's own work.
+func closedPeriods(budgets []karpv1.Budget) []rotation.ClosedPeriod {
+	var out []rotation.ClosedPeriod
+	for _, b := range budgets {
+		if len(b.Reasons) > 0 || !allowsNothing(b) {
+			continue
+		}
+		p := rotation.ClosedPeriod{Text: fmt.Sprintf("nodes %q", b.Nodes)}
+		if b.Schedule != nil && b.Duration != nil {
+			schedule, err := cron.ParseStandard("TZ=UTC " + *b.Schedule)
+			if err == nil { // else Karpenter allows nothing at any time, too
+				p.Starts, p.Lasts = schedule, b.Duration.Duration
+			}
+			p.Text += fmt.Sprintf(", schedule %q, duration %s", *b.Schedule, b.Duration.Duration)
+		}
+		out = append(out, p)
+	}
+	return out
+}
+
+// NodeClaimsOf converts those of the NodeClaims that belong to a NodePool.
+func NodeClaimsOf(pool string, all []karpv1.NodeClaim) (claims []rotation.NodeClaim) {
+	for i := range all {
+		if all[i].Labels[karpv1.NodePoolLabelKey] == pool {
+			claims = append(claims, NodeClaimFrom(&all[i]))
+		}
+	}
+	return claims
+}
+
+// NodeClaimFrom returns the fields of a NodeClaim that a decision needs.
+func NodeClaimFrom(c *karpv1.NodeClaim) rotation.NodeClaim {
+	out := rotation.NodeClaim{
+		Object:       identify(rotation.KindNodeClaim, c),
+		Annotations:  ownAnnotations(c.Annotations),
+		Created:      c.CreationTimestamp.Time,
+		Drifted:      driftedSince(c),
+		ExpireAfter:  c.Spec.ExpireAfter.Duration,
+		Requirements: requirementsFrom(c.Spec.Requirements),
+		NodeName:     c.Status.NodeName,
+		Allocatable:  c.Status.Allocatable,
+	}
+	if c.DeletionTimestamp != nil {
+		out.Deleting = c.DeletionTimestamp.Time
+	}
+	if g := c.Spec.TerminationGracePeriod; g != nil {
+		out.GracePeriod = &g.Duration
+	}
+	for _, cond := range c.Status.Conditions {
+		if cond.Type == "Ready" {
+			out.Ready = cond.Status == "True"
+		}
+	}
+	return out
+}
+
+// driftedSince returns when Karpenter found that the NodeClaim differs from its NodePool or from the machine image, or the zero time.
+func driftedSince(c *karpv1.NodeClaim) time.Time {
+	for _, cond := range c.Status.Conditions {
+		if cond.Type == karpv1.ConditionTypeDrifted && cond.Status == metav1.ConditionTrue {
+			return laterTime(cond.LastTransitionTime.Time, c.CreationTimestamp.Time)
+		}
+	}
+	return time.Time{}
+}
+
+func laterTime(a, b time.Time) time.Time {
+	if a.Before(b) {
+		return b
+	}
+	return a
+}
+
+func requirementsFrom(in []karpv1.NodeSelectorRequirementWithMinValues) []rotation.Requirement {
+	out := make([]rotation.Requirement, 0, len(in))
+	for _, r := range in {
+		out = append(out, rotation.Requirement{Key: r.Key, Operator: string(r.Operator), Values: r.Values})
+	}
+	return out
+}
+
+// NodeFrom returns the fields of a Node that a decision needs.
+func NodeFrom(n *corev1.Node) rotation.Node {
+	out := rotation.Node{
+		Object:        identify(rotation.KindNode, n),
+		Labels:        n.Labels,
+		Annotations:   ownAnnotations(n.Annotations),
+		Taints:        n.Spec.Taints,
+		Allocatable:   n.Status.Allocatable,
+		Unschedulable: n.Spec.Unschedulable,
+		Deleting:      n.DeletionTimestamp != nil,
+	}
+	for _, o := range n.OwnerReferences {
+		if o.Kind == "NodeClaim" {
+			out.Claim = o.Name
+		}
+	}
+	for _, cond := range n.Status.Conditions {
+		if cond.Type == corev1.NodeReady {
+			out.Ready = cond.Status == corev1.ConditionTrue
+		}
+	}
+	return out
+}
+
+// PlaceholderFrom returns the fields of a placeholder pod that a decision needs.
+func PlaceholderFrom(p *corev1.Pod) rotation.Placeholder {
+	out := rotation.Placeholder{
+		Object:   identify(rotation.KindPlaceholder, p),
+		NodePool: p.Spec.NodeSelector[karpv1.NodePoolLabelKey],
+		SurgeFor: p.Annotations[rotation.AnnotationSurgeFor],
+		Created:  p.CreationTimestamp.Time,
+		NodeName: p.Spec.NodeName,
+		Phase:    p.Status.Phase,
+		Deleting: p.DeletionTimestamp != nil,
+	}
+	for _, cond := range p.Status.Conditions {
+		if cond.Type == corev1.PodScheduled && cond.Status == corev1.ConditionFalse {
+			out.Waiting = rotation.Reason{Code: rotation.Code(cond.Reason), Message: cond.Message}
+		}
+	}
+	return out
+}

@@ -1,0 +1,86 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	coordinationv1 "k8s.io/api/coordination/v1"
+	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/tasuki-io/tasuki/api/v1alpha1"
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+)
+
+// LeaseName is the name of the controller's lease.
+const LeaseName = "tasuki-controller"
+
+// maxSilence is how long a controller may give no sign of life. A standby takes over in half of this time.
+const maxSilence = 30 * time.Second
+
+// ChartPods returns the pods of the controller that the chart has installed, in any namespace.
+func ChartPods(ctx context.Context, from client.Reader) ([]corev1.Pod, error) {
+	var list corev1.PodList
+	err := from.List(ctx, &list, client.MatchingLabels{"app.kubernetes.io/name": "tasuki", "app.kubernetes.io/component": "controller"})
+	return list.Items, err
+}
+
+// whyNoController returns what shows that no controller runs (N-124). It returns "" if one runs, or if the user cannot find out.
+func (i *Inspector) whyNoController(ctx context.Context, o Objects) string {
+	isOld := func(t time.Time) bool { return i.Now().Sub(t) > maxSilence }
+	var lease coordinationv1.Lease
+	key := client.ObjectKey{Namespace: i.observer(o).Namespace, Name: LeaseName}
+	_, leaseErr := getObject(ctx, i.Client, key, &lease)
+	renewed := lease.Spec.RenewTime
+	if renewed != nil && !isOld(renewed.Time) {
+		return ""
+	}
+	// A Ready pod outweighs an old lease, because the clock of this machine can be wrong.
+	replicas, err := ChartPods(ctx, i.Client)
+	if err != nil || slices.ContainsFunc(replicas, func(p corev1.Pod) bool { return rotation.IsReady(&p) }) {
+		return ""
+	}
+	// Of a controller that publishes nothing, only its lease and its pods show how it runs.
+	settings := cmp.Or(o.published().Controller, &v1alpha1.ControllerSettings{LeaderElect: renewed != nil, FromChart: len(replicas) > 0})
+	switch {
+	case settings.LeaderElect && renewed != nil:
+		return fmt.Sprintf("no controller runs: its lease %s was last renewed at %s", key, renewed.UTC().Format(time.RFC3339))
+	case settings.LeaderElect && leaseErr == nil:
+		return fmt.Sprintf("no controller runs: its lease %s is gone", key)
+	case settings.FromChart:
+		return "no controller runs: it has no Ready pod"
+	}
+	for _, p := range o.Policies {
+		if p.Generation > 0 && p.Status.ObservedGeneration == 0 && isOld(p.CreationTimestamp.Time) {
+			return fmt.Sprintf("no controller runs: RotationPolicy %s has never got a status", p.Name)
+		}
+	}
+	return ""
+}
+
+// explainWithoutController puts the missing controller first, and removes what only a controller would do.
+func explainWithoutController(x *rotation.Explanation, why string) {
+	reasons := append([]rotation.Reason{x.Reason}, x.Also...)
+	isAboutRotation := x.Rotation != nil && (x.NodeClaim == "" || x.NodeClaim == x.Rotation.NodeClaim)
+	x.Also = slices.DeleteFunc(reasons, func(r rotation.Reason) bool {
+		return isAboutRotation || r.Code == rotation.Eligible || r.Code == rotation.InFlight
+	})
+	x.Reason = rotation.Reason{Code: rotation.ReasonNoController, Message: why}
+	if x.Outlook != nil {
+		x.Outlook.Start, x.Outlook.Mode = time.Time{}, ""
+	}
+	waitForController(x.Rotation, x.OtherRotations)
+}
+
+// waitForController says that rotations stand still. Only a drain that Karpenter has begun goes on.
+func waitForController(first *rotation.Progress, others []rotation.Progress) {
+	if first != nil && first.StuckAt.IsZero() {
+		first.WaitsFor, first.Until = "a controller", time.Time{}
+	}
+	for i := range others {
+		waitForController(&others[i], nil)
+	}
+}

@@ -1,0 +1,57 @@
+package cluster
+
+import (
+	"slices"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
+
+	"github.com/tasuki-io/tasuki/api/v1alpha1"
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+)
+
+// DefaultMaxRotations is how many NodePools rotate at the same time if nobody says otherwise.
+const DefaultMaxRotations = 3
+
+// DefaultNamespace is that of the controller if nobody says otherwise.
+const DefaultNamespace = "node-rotation-system"
+
+// published returns a status into which the controller has written its settings, or the defaults. Controller is nil if the controller or
+// the CustomResourceDefinition is older than that field.
+func (o Objects) published() v1alpha1.RotationPolicyStatus {
+	for i := range o.Policies {
+		if s := o.Policies[i].Status; s.ObservedGeneration > 0 {
+			return s
+		}
+	}
+	return v1alpha1.RotationPolicyStatus{MaxRotations: DefaultMaxRotations}
+}
+
+// observer returns an Observer with the settings of the controller. It uses namespace unless the controller names its own.
+func (o Objects) observer(namespace string) *Observer {
+	status := o.published()
+	r := &Observer{Live: o.live, Cache: objectReader(o), Namespace: namespace, MaxRotations: int(status.MaxRotations), forCommand: true, workloads: o.workloads}
+	if c := status.Controller; c != nil {
+		r.Namespace, r.RestartNamespaces = c.Namespace, c.RestartNamespaces
+	}
+	return r
+}
+
+// writeError returns why the controller could not write for a NodePool, as it says in the status of the policy.
+func (o Objects) writeError(pool *karpv1.NodePool, s *rotation.Snapshot, now time.Time) string {
+	top := MostSpecificPolicies(pool.Labels, o.Policies)
+	if len(top) != 1 {
+		return ""
+	}
+	status := top[0].Status
+	ready := meta.FindStatusCondition(status.Conditions, v1alpha1.ConditionReady)
+	if ready == nil || ready.Reason != v1alpha1.ReasonWriteFailed {
+		return ""
+	}
+	// An older controller does not list the NodePools. They are those in which a write is still due.
+	if slices.Contains(status.WriteFailedNodePools, pool.Name) || len(status.WriteFailedNodePools) == 0 && len(rotation.Decide(*s, now).Plan) > 0 {
+		return ready.Message
+	}
+	return ""
+}
