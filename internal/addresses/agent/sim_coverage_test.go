@@ -30,7 +30,7 @@ var simMust = []string{
 var simSeldom = []string{"law: what was there before may stay", "killed before", "killed after", "left by an earlier agent", "two answer", "law: a rival is answered"}
 
 // simLong is from how many schedules on a simulation runs long.
-const simLong = 2000
+const simLong = 10_000
 
 // missed lists what so many schedules have not come to.
 func missed(seen map[string]int, runs int) []string {
