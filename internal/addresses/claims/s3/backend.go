@@ -39,7 +39,6 @@ const pollInterval = time.Second
 
 type backend struct {
 	options Options
-	timeout time.Duration // for one request
 
 	mu     sync.Mutex
 	client *s3.Client // nil until the bucket has refused the writes that it must refuse
@@ -47,7 +46,7 @@ type backend struct {
 
 // Open returns the store in a bucket. It connects with the first call.
 func Open(o Options, agent string) *document.Store {
-	return document.New(&backend{options: o, timeout: document.RequestTimeout}, agent)
+	return document.New(&backend{options: o}, agent)
 }
 
 func (b *backend) String() string { return "s3://" + b.options.Bucket + "/" + b.options.Prefix }
@@ -114,7 +113,7 @@ func (b *backend) checkConditions(ctx context.Context, client *s3.Client) error 
 
 // read returns an object and its ETag. Both are empty if it does not exist.
 func (b *backend) read(ctx context.Context, key string) (text, etag string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, b.timeout)
+	ctx, cancel := context.WithTimeout(ctx, document.RequestTimeout)
 	defer cancel()
 	client, err := b.connect(ctx)
 	if err != nil {
@@ -135,7 +134,7 @@ func (b *backend) read(ctx context.Context, key string) (text, etag string, err 
 
 // replace writes an object if it still has this ETag, and reports whether it did. Without an ETag, the object must not exist.
 func (b *backend) replace(ctx context.Context, key, etag, text string) (replaced bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, b.timeout)
+	ctx, cancel := context.WithTimeout(ctx, document.RequestTimeout)
 	defer cancel()
 	client, err := b.connect(ctx)
 	if err != nil {

@@ -1,7 +1,9 @@
 package s3
 
 import (
+	"bytes"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -22,7 +24,6 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/addresses/claims"
 	"github.com/tasuki-io/tasuki/internal/addresses/claims/claimstest"
-	"github.com/tasuki-io/tasuki/internal/addresses/claims/document"
 	"github.com/tasuki-io/tasuki/test/process"
 )
 
@@ -63,6 +64,9 @@ func startServer(t *testing.T, program, install string, args func(dir string, po
 	must(t, err)
 	for end := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Millisecond) {
 		_, err := client.CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: &o.Bucket})
+		if strings.HasPrefix(errorCode(err), "BucketAlready") { // from an earlier round
+			err = nil
+		}
 		for i := 0; i < 3 && err == nil; i++ { // for its first 20 seconds, SeaweedFS accepts few writes
 			_, err = client.PutObject(t.Context(), &s3.PutObjectInput{Bucket: &o.Bucket, Key: aws.String(strconv.Itoa(i)), Body: strings.NewReader("x")})
 		}
@@ -85,8 +89,11 @@ func findFreePorts(t *testing.T, n int) (ports []string) {
 	return ports
 }
 
+// startSeaweedFS lets the writes of one object wait in a queue. SeaweedFS has a lock for them, but no queue: a write that finds the lock
+// taken sleeps for two seconds, and longer each time, so the third collision outlasts document.RequestTimeout. The stores still race
+// between their read and their write, and SeaweedFS still judges each condition.
 func startSeaweedFS(t *testing.T) Options {
-	return startServer(t, "weed", "micromamba install -c conda-forge seaweedfs", func(dir string, p []string) []string {
+	o := startServer(t, "weed", "micromamba install -c conda-forge seaweedfs", func(dir string, p []string) []string {
 		t.Cleanup(func() { // a server that is killed leaves these behind
 			for _, port := range p {
 				sockets, _ := filepath.Glob("/tmp/seaweedfs-*-" + port + ".sock") // the pattern is valid
@@ -101,28 +108,38 @@ func startSeaweedFS(t *testing.T) Options {
 			"-volume.port=" + p[4], "-volume.port.grpc=" + p[5], "-filer.port=" + p[6], "-filer.port.grpc=" + p[7],
 		}
 	})
+	return queueRequests(t, o, func(r *http.Request) (string, bool) { return r.URL.Path, r.Method == http.MethodPut })
 }
 
-// startMoto returns a proxy that sends one request at a time: moto compares and writes in two steps.
+// startMoto lets moto have one request at a time, because it compares and writes in two steps.
 func startMoto(t *testing.T) Options {
 	o := startServer(t, "moto_server", "pip install 'moto[server]'", func(_ string, p []string) []string { return []string{"-H", "127.0.0.1", "-p", p[0]} })
+	return queueRequests(t, o, func(*http.Request) (string, bool) { return "all", true })
+}
+
+// queueRequests puts a proxy in front of a server. Of the requests in one queue, it forwards one at a time.
+func queueRequests(t *testing.T, o Options, queueOf func(*http.Request) (name string, waits bool)) Options {
 	server, err := url.Parse(o.Endpoint)
 	must(t, err)
-	var mu sync.Mutex
+	var queues sync.Map
 	forward := httputil.NewSingleHostReverseProxy(server)
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		mu.Lock()
-		defer mu.Unlock()
+		// A server may refuse a write before it has read the body. The proxy must not be reading it while it answers.
+		body, err := io.ReadAll(r.Body)
+		if err != nil {
+			panic(http.ErrAbortHandler)
+		}
+		r.Body = io.NopCloser(bytes.NewReader(body))
+		if name, waits := queueOf(r); waits {
+			queue, _ := queues.LoadOrStore(name, new(sync.Mutex))
+			queue.(*sync.Mutex).Lock()
+			defer queue.(*sync.Mutex).Unlock()
+		}
 		forward.ServeHTTP(w, r)
 	}))
 	t.Cleanup(proxy.Close)
 	o.Endpoint = proxy.URL
 	return o
-}
-
-// openPatiently opens a store that waits longer than usual: SeaweedFS delays some concurrent writes of an object by several seconds.
-func openPatiently(o Options) claims.Store {
-	return document.New(&backend{options: o, timeout: time.Minute}, "one")
 }
 
 func TestStore(t *testing.T) {
@@ -132,23 +149,25 @@ func TestStore(t *testing.T) {
 			t.Parallel()
 			server := start(t)
 			t.Run("Contract", func(t *testing.T) {
+				t.Parallel()
 				var stores atomic.Int64
 				claimstest.Run(t, func(t *testing.T) claimstest.Backend {
 					t.Parallel()
 					o := server
 					o.Prefix = fmt.Sprintf("store-%d/", stores.Add(1))
 					return claimstest.Backend{
-						Open: func(*testing.T) claims.Store { return openPatiently(o) },
+						Open: func(*testing.T) claims.Store { return Open(o, "one") },
 						Now:  time.Now, Sleep: time.Sleep, TTL: 4 * time.Second,
 					}
 				})
 			})
 			t.Run("LostAnswers", func(t *testing.T) {
+				t.Parallel()
 				o := server
 				o.Endpoint = claimstest.LoseAnswers(t, server.Endpoint, http.DefaultTransport)
 				var stores []claims.Store
 				for range 4 {
-					stores = append(stores, openPatiently(o))
+					stores = append(stores, Open(o, "one"))
 				}
 				claimstest.RunWithLostAnswers(t, stores...)
 			})
