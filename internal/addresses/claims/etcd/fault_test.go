@@ -96,33 +96,48 @@ func TestPausedLeaderAnswersWithCurrentClaim(t *testing.T) {
 	slow, fast, key := openStore(t, patientOptions), openStore(t, impatientOptions(others...)), testKey(1)
 	old := raiseEpoch(t, slow, key, "a")
 	leader.Pause(t)
+	c.IsolateMember(leader) // otherwise the new claim may reach it before the questions do
 	current := raiseEpoch(t, fast, key, "b")
-	wrong := make(chan error, 2) // answers; an error is none, because the member can be too late on a busy machine
-	go func() {
-		got, err := slow.ReadClaim(t.Context(), key)
-		if err == nil && got != current {
-			err = fmt.Errorf("the claim is %s; it was %s before the question", got, current)
-		} else {
-			err = nil
+	// The member may fail a call while it learns that it is no longer the leader. An error is no answer, so each question is repeated.
+	ctx, cancel := context.WithTimeout(t.Context(), etcdtest.MaxWait)
+	defer cancel()
+	results := make(chan error, 2)
+	expectAnswer := func(question string, want any, ask func() (any, error)) {
+		got, err := ask()
+		for err != nil && ctx.Err() == nil {
+			time.Sleep(20 * time.Millisecond)
+			got, err = ask()
 		}
-		wrong <- err
-	}()
-	go func() {
-		done, err := slow.RaiseEpochs(t.Context(), []capture.ClaimChange{{Key: key, From: old, To: capture.Claim{Epoch: old.Epoch + 1, Holder: "z"}}})
-		if err == nil && done[0] {
-			err = errors.New("an old claim was replaced")
-		} else {
-			err = nil
+		switch {
+		case err != nil:
+			results <- fmt.Errorf("%s: no answer: %w", question, err)
+		case got != want:
+			results <- fmt.Errorf("%s: %v, want %v", question, got, want)
+		default:
+			results <- nil
 		}
-		wrong <- err
-	}()
-	select {
-	case err := <-wrong:
-		t.Fatalf("a paused member answers: %v", err)
-	case <-time.After(100 * time.Millisecond): // the questions arrive
 	}
+	go expectAnswer("the claim", current, func() (any, error) { return slow.ReadClaim(ctx, key) })
+	go expectAnswer("an old claim is replaced", false, func() (any, error) {
+		// A write that the member accepts as the old leader is dropped without an answer.
+		ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+		defer cancel()
+		done, err := slow.RaiseEpochs(ctx, []capture.ClaimChange{{Key: key, From: old, To: capture.Claim{Epoch: old.Epoch + 1, Holder: "z"}}})
+		return err == nil && done[0], err
+	})
+	expectSilence := func(state string) {
+		t.Helper()
+		select {
+		case err := <-results:
+			t.Fatalf("a member that is %s answers: %v", state, err)
+		case <-time.After(500 * time.Millisecond):
+		}
+	}
+	expectSilence("paused")
 	leader.Resume(t)
-	if err := errors.Join(<-wrong, <-wrong); err != nil {
+	expectSilence("cut off") // all that it knows is the old claim
+	c.ReconnectMembers()
+	if err := errors.Join(<-results, <-results); err != nil {
 		t.Error(err)
 	}
 	if got := callUntilAnswered(t, func(ctx context.Context) (capture.Claim, error) { return fast.ReadClaim(ctx, key) }); got != current {
