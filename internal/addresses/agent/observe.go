@@ -346,6 +346,7 @@ func (a *Agent) endRead(t capture.Target, nic capture.NIC, err error) {
 	if nic.Located.IsZero() {
 		nic.Places, nic.Located = a.nics[t].Places, a.nics[t].Located
 	}
+	nic.HandedOver = a.view.HandedOver(capture.Holder(a.node), t, a.nics[t], nic, a.now())
 	a.setNIC(t, nic)
 }
 

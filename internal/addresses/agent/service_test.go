@@ -182,6 +182,7 @@ func TestHostHasTheAddressInTime(t *testing.T) {
 	nic, err := a.readNIC(t.Context(), target, c.ProfileOf(target))
 	a.beginRead(target, false)
 	a.endRead(target, nic, err)
+	now = now.Add(capture.TrafficFollows)
 	a.settle()
 	want := []string{"a: add, on []", "b: add, on [eni-a]", "a: remove, on [eni-b]"}
 	if !slices.Equal(story, want) {
@@ -189,6 +190,78 @@ func TestHostHasTheAddressInTime(t *testing.T) {
 	}
 	if s.ec2.NIC("eni-b").Forwards {
 		t.Error("a NIC forwards, although the traffic stays on its host")
+	}
+}
+
+// the traffic follows a move late. Until then the old host serves it, and tells nobody that it is done.
+func TestOldHostServesUntilTrafficHasFollowed(t *testing.T) {
+	for name, tt := range map[string]struct {
+		toSite, restarts bool
+	}{
+		"deliver to the host": {},
+		"deliver to a site":   {toSite: true},
+		"the agent restarts":  {restarts: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t)
+			c := s.pool(automatic)
+			p := &c.Pools[0]
+			p.Deliver, p.OnRelease = capture.DeliverToHost, []string{"/bin/true"}
+			if tt.toSite {
+				p.Deliver, p.Sites = capture.DeliverToSite, []capture.Site{{Name: "home", Device: "wg0"}}
+			}
+			key := capture.Key{Pool: p.Name, Address: p.Addresses[0].Addr, Domain: p.Members[0].Domain()}
+			target := c.TargetOf(&p.Members[0])
+			now := time.Now().Add(-time.Hour) // the store grants leases by the real clock
+			kernel := &fakeTraffic{changed: func(string, netip.Addr) {}}
+			var a *host
+			startAgent := func() {
+				a = s.host("a", c)
+				a.now, a.traffic.host = func() time.Time { return now }, kernel
+				a.settle()
+			}
+			expectAfter := func(d time.Duration, serves bool) {
+				t.Helper()
+				now = now.Add(d)
+				a.beginRead(target, false)
+				nic, err := a.readNIC(t.Context(), target, c.ProfileOf(target))
+				a.endRead(target, nic, err)
+				a.settle()
+				a.runAddressCommands()
+				command := a.commands.states[key]
+				for what, got := range map[string]bool{
+					"the host accepts the traffic": len(kernel.local) > 0 || len(kernel.routes) > 0 && s.ec2.NIC("eni-a").Forwards,
+					"drain --wait waits":           len(a.State().Open) > 0,
+					"the pre-drain hook stays":     a.view.MayHaveAddresses(),
+					"onRelease has not run":        command == nil || command.now.held,
+				} {
+					if got != serves {
+						t.Errorf("%s later: %s: %t, want %t", d, what, got, serves)
+					}
+				}
+			}
+			startAgent()
+			b := s.host("b", c)
+			b.settle()
+			if err := a.store.SetDrained(t.Context(), "a", true); err != nil {
+				t.Fatal(err)
+			}
+			a.settle()
+			expectAfter(time.Minute, true) // the time does not count from the drain
+			b.settle()
+			s.holds("eni-b")
+			if tt.restarts {
+				a.stop()
+				startAgent()
+			}
+			a.settle()
+			expectAfter(time.Minute, true)
+			if end := now.Add(capture.TrafficFollows); !a.decision.Wake.Equal(end) {
+				t.Errorf("the next pass is due at %s, want %s", a.decision.Wake, end)
+			}
+			expectAfter(capture.TrafficFollows-time.Millisecond, true)
+			expectAfter(time.Millisecond, false)
+		})
 	}
 }
 

@@ -516,9 +516,11 @@ func TestADrainWaitsForTheNextHolder(t *testing.T) {
 	for p.row("a", unassign("a", "2")).State != capture.Succeeded && p.clock < 10*time.Minute {
 		p.tick()
 		p.goOn(a, 1000)
+		p.goOn(b, 1000)
 	}
-	if since := a.loop.view.History(simKey(simAddr(1))).Since; a.now().Sub(since) > 2*readTakeover {
-		t.Errorf("it was released %s after the change, want soon after the next look", a.now().Sub(since))
+	took := a.now().Sub(a.loop.view.History(simKey(simAddr(1))).Since)
+	if took < capture.TrafficFollows || took > capture.TrafficFollows+2*readTakeover {
+		t.Errorf("it was released %s after the change, want %s after the next look (A-123)", took, capture.TrafficFollows)
 	}
 	p.called(moves, assign("a", "1"), assign("b", "2"), unassign("a", "2"))
 }

@@ -44,7 +44,7 @@ const (
 	WaitBackoff  Code = "backoff"          // the last attempt failed or was throttled
 	WaitRunning  Code = "running"          // another attempt for the same key is running
 	WaitPace     Code = "pace"             // the provider throttles the profile: calls start one after the other
-	WaitTakeover Code = "awaitingTakeover" // the next holder does not have the address yet
+	WaitTakeover Code = "awaitingTakeover" // the next holder does not have the address, or its traffic, yet
 	WaitHold     Code = "deprovisionHold"  // deprovisionHoldDuration has not passed
 	WaitAnew     Code = "capturedAnew"     // this host holds the address on the same NIC under another key
 	WaitForwards Code = "forwardingFirst"  // the interface does not forward yet

@@ -53,6 +53,10 @@ type NIC struct {
 	// Located is when. This happens less often than reading the NIC.
 	Places  map[netip.Addr][]string
 	Located time.Time
+
+	// HandedOver has the addresses that this host has placed on the NIC and that another member holds now. The time is when the
+	// provider first showed the NIC without the address.
+	HandedOver map[Key]time.Time
 }
 
 // AddressSet returns a set of addresses.

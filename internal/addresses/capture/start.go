@@ -114,6 +114,9 @@ func (d *decider) whyNotRelease(c *candidate) Reason {
 	}
 	nic, seen := d.NICs[c.Target]
 	if seen && nic.At.After(c.key.since) && nic.At.Sub(c.key.Acquired.At) >= visibleAfter && !nic.shows(c.Key) { // the next holder has taken it
+		if end := nic.TrafficEnds(c.Key); d.now.Before(end) {
+			return Reason{Code: WaitTakeover, Until: end}
+		}
 		return Reason{}
 	}
 	if next := c.key.claim.Holder; next != None && d.decided[c.Key] && !d.Absent.Unheard[string(next)] {
