@@ -16,6 +16,7 @@ type Report struct {
 	Failed     int           // without an answer at the first try
 	Lost       int           // without an answer at the second try, too
 	LongestGap time.Duration // between two requests that were answered at the first try
+	FirstLoss  error         // when and why the first request was lost
 }
 
 func (r Report) String() string {
@@ -56,6 +57,9 @@ func (n *Network) Watch(f func()) (report Report) {
 				default:
 					report.Failed++
 					report.Lost++
+					if report.FirstLoss == nil {
+						report.FirstLoss = fmt.Errorf("at %s: %w; then %w", began.Format(time.StampMilli), err, again)
+					}
 				}
 			})
 			<-ticker.C

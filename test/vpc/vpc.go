@@ -57,7 +57,13 @@ type Network struct {
 	agent  string // the program
 	prefix string // of the namespaces
 	stop   []func()
+
+	hostByNIC    sync.Map     // for the router, which runs while hosts are added
+	trafficDelay atomic.Int64 // a time.Duration
 }
+
+// networks counts the networks of this process, so that each has namespaces of its own.
+var networks atomic.Int64
 
 // Host is a machine with an agent and a web server that answers with the name of the host.
 type Host struct {
@@ -74,7 +80,7 @@ type Host struct {
 // New starts a network. Fail is called with what goes wrong, and does not return.
 func New(cloud Cloud, agentProgram string, hosts int, fail func(error)) *Network {
 	dir, err := os.MkdirTemp("", "tasuki-vpc-")
-	n := &Network{Cloud: cloud, Fail: fail, dir: dir, agent: agentProgram, prefix: fmt.Sprintf("tsv%d", os.Getpid())}
+	n := &Network{Cloud: cloud, Fail: fail, dir: dir, agent: agentProgram, prefix: fmt.Sprintf("tsv%d-%d", os.Getpid(), networks.Add(1))}
 	if err != nil {
 		fail(err)
 	}
@@ -138,6 +144,7 @@ func (n *Network) AddHost(name string) *Host {
 		handler.ServeHTTP(w, r)
 	}))
 	h.StartService()
+	n.hostByNIC.Store(h.NIC, h)
 	n.Hosts = append(slices.Clone(n.Hosts), h) // others may read the old list
 	return h
 }
@@ -191,25 +198,6 @@ func (h *Host) forward(from net.Conn, address string) {
 				return
 			}
 		}
-	}
-}
-
-// routeAddress sends the traffic of the floating address to the NIC that has it, until ctx ends.
-func (n *Network) routeAddress(ctx context.Context) {
-	latest := ""
-	for ; ctx.Err() == nil; time.Sleep(2 * time.Millisecond) {
-		nics := n.Cloud.NICsWith(Address)
-		now := strings.Join(nics, " ")
-		if now == latest {
-			continue
-		}
-		_ = exec.Command("ip", "-n", n.prefix+"vpc", "route", "del", Address.String()).Run()
-		for _, h := range n.Hosts {
-			if len(nics) > 0 && h.NIC == nics[0] {
-				n.ip("vpc", fmt.Sprintf("route replace %s via %s dev %s onlink", Address, h.primary, h.NIC))
-			}
-		}
-		latest = now
 	}
 }
 
@@ -335,8 +323,8 @@ func (h *Host) Revive(sharesFile bool) {
 	n := h.network
 	n.ip("vpc", "link set "+h.NIC+" up")
 	n.ip("vpc", "route replace "+h.primary.String()+" dev "+h.NIC+" src 10.0.1.1") // the kernel has removed it
-	if nics := n.Cloud.NICsWith(Address); slices.Contains(nics, h.NIC) {
-		n.ip("vpc", fmt.Sprintf("route replace %s via %s dev %s onlink", Address, h.primary, h.NIC))
+	if n.hostWithAddress() == h {
+		n.routeTo(h)
 	}
 	h.StartService()
 	h.StartAgent(sharesFile)

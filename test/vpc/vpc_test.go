@@ -1,14 +1,13 @@
 package vpc
 
 import (
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/addresses/claims/etcd/etcdtest"
+	"github.com/tasuki-io/tasuki/internal/addresses/control"
 	"github.com/tasuki-io/tasuki/test/fakes"
 )
 
@@ -21,9 +20,9 @@ func start(t *testing.T, cloud Cloud, hosts int) *Network {
 	if err := CheckRequirements(); err != nil {
 		t.Skip(err)
 	}
-	agent := filepath.Join(t.TempDir(), "tasuki-agent")
-	if out, err := exec.Command("go", "build", "-o", agent, "../../cmd/tasuki-agent").CombinedOutput(); err != nil {
-		t.Fatalf("build the agent: %v\n%s", err, out)
+	agent, err := buildAgent()
+	if err != nil {
+		t.Fatal(err)
 	}
 	store := etcdtest.StartCluster(t, 1, etcdtest.FastMembers...).Members[0].Client
 	n := New(cloud, agent, hosts, func(err error) { t.Helper(); t.Fatal(err) })
@@ -48,6 +47,7 @@ func (n *Network) waitUntilHealthy() {
 // Traffic reaches the service through everything that can happen to a host. The limits are very generous, because the machine may be busy:
 // the log has the real values.
 func TestTrafficFindsTheService(t *testing.T) {
+	t.Parallel()
 	ec2 := fakes.StartEC2(t)
 	n := start(t, EC2{ec2}, 3)
 	n.WaitForHolder()
@@ -111,7 +111,7 @@ func TestTrafficFindsTheService(t *testing.T) {
 				t.Errorf("the gap is longer than %s", story.gap)
 			}
 			if strings.HasPrefix(story.name, "a planned") && report.Lost > 0 {
-				t.Errorf("a client that repeats a request once has lost %d", report.Lost)
+				t.Errorf("a client that repeats a request once has lost %d, the first %v", report.Lost, report.FirstLoss)
 			}
 		})
 		if !passed {
@@ -120,13 +120,35 @@ func TestTrafficFindsTheService(t *testing.T) {
 	}
 }
 
-// The same holds in the other clouds.
+// a drain loses no request although the traffic follows late, and the host is switched off as soon as the command returns.
+func TestDrainWithLateTraffic(t *testing.T) {
+	t.Parallel()
+	n := start(t, EC2{fakes.StartEC2(t)}, 2)
+	n.WaitForHolder()
+	n.waitUntilHealthy()
+	time.Sleep(control.VisibleAfter) // until then, a holder keeps a new address whatever the API shows
+	holder := n.WaitForHolder()
+	n.DelayTraffic(3 * time.Second) // longer than the time between two reads of a drained host
+	report := n.Watch(func() {
+		holder.Command("drain", holder.Name, "--wait")
+		holder.Die()
+		n.WaitForHolder(n.without(holder)...)
+	})
+	t.Log(report)
+	if report.Lost > 0 {
+		t.Errorf("a client that repeats a request once has lost %d, the first %v", report.Lost, report.FirstLoss)
+	}
+}
+
+// Traffic reaches the service in the other clouds, too.
 func TestTrafficInOtherClouds(t *testing.T) {
+	t.Parallel()
 	for name, cloud := range map[string]func(t *testing.T) Cloud{
 		"azure": func(t *testing.T) Cloud { return ARM{fakes.StartARM(t)} },
 		"oci":   func(t *testing.T) Cloud { return OCI{fakes.StartOCI(t)} },
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			n := start(t, cloud(t), 2)
 			holder := n.WaitForHolder()
 			n.waitUntilHealthy()
