@@ -88,7 +88,7 @@ func testWaitForLeases(t *testing.T, b Backend) {
 		t.Fatalf("alive: %v", seen.Alive)
 	}
 	waiting = startWaiting(t, reader, seen)
-	b.Sleep(2 * b.TTL)
+	b.Sleep(b.TTL + b.TTL/4)
 	if err := <-waiting; err != nil {
 		t.Fatalf("an ended lease: %v", err)
 	}
