@@ -8,7 +8,6 @@ import (
 	"io"
 	"os"
 	"os/signal"
-	"strings"
 	"syscall"
 	_ "time/tzdata" // windows use IANA time zones, and a host may have none
 
@@ -48,7 +47,7 @@ func runCommandLine(ctx context.Context, args []string, stdout, stderr io.Writer
 	parsed := false
 	root := newRootCommand(stdout, stderr)
 	root.PersistentPreRun = func(*cobra.Command, []string) { parsed = true }
-	root.SetArgs(defaultToRun(args))
+	root.SetArgs(expandAliases(args))
 	cmd, err := root.ExecuteContextC(ctx)
 	if err == nil {
 		return 0
@@ -67,19 +66,6 @@ func runCommandLine(ctx context.Context, args []string, stdout, stderr io.Writer
 		return exitProblem
 	}
 	return exitFailure
-}
-
-// defaultToRun lets a command line without a command run the agent, as in unit files that were written when the agent had
-// no commands.
-func defaultToRun(args []string) []string {
-	if len(args) == 0 || !strings.HasPrefix(args[0], "-") {
-		return args
-	}
-	switch args[0] {
-	case "-h", "--help", "--version":
-		return args
-	}
-	return append([]string{"run"}, args...)
 }
 
 func newRootCommand(stdout, stderr io.Writer) *cobra.Command {
@@ -101,7 +87,7 @@ A command line that begins with a flag, such as "tasuki-agent --config /etc/tasu
 		SilenceErrors: true,
 	}
 	cli.AddVersionFlag(root, "tasuki-agent "+build.Version())
-	root.AddCommand(newRun(), newStatus(), newExplain(), newDoctor(), newDrain(), newUndrain(), newSetHome(), newActions())
+	root.AddCommand(withAliasFlags(newRun()), newStatus(), newExplain(), newDoctor(), newDrain(), newUndrain(), newSetHome(), newActions(), newCaptures())
 	root.SetOut(stdout)
 	root.SetErr(stderr)
 	cli.AddCompletion(root, "tasuki-agent")

@@ -29,13 +29,18 @@ succeed, and who holds each address.`,
 			}
 			return c.printAnswer(cmd.OutOrStdout(), s, func(w io.Writer) {
 				printAgent(w, s)
-				fmt.Fprintln(w, "\nPOOL\tADDRESS\tSTATE\tHOLDER\tEPOCH\tLIVES AT\tPENDING")
-				for _, a := range s.Addresses {
-					fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%d\t%s\t%s\n", a.Pool, a.Address, a.State, cmp.Or(a.Holder, "-"), a.Epoch, cmp.Or(a.Home.Site, "-"), cmp.Or(pendingSummary(a), "-"))
-				}
+				fmt.Fprintln(w)
+				printAddresses(w, s.Addresses)
 			})
 		},
 	})
+}
+
+func printAddresses(w io.Writer, addresses []control.AddressStatus) {
+	fmt.Fprintln(w, "POOL\tADDRESS\tSTATE\tHOLDER\tEPOCH\tLIVES AT\tPENDING")
+	for _, a := range addresses {
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%d\t%s\t%s\n", a.Pool, a.Address, a.State, cmp.Or(a.Holder, "-"), a.Epoch, cmp.Or(a.Home.Site, "-"), cmp.Or(pendingSummary(a), "-"))
+	}
 }
 
 func printAgent(w io.Writer, s control.Status) {

@@ -2,7 +2,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -62,6 +61,9 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	if err == nil {
 		return exitOK
 	}
+	if code, ok := errors.AsType[agentExitCode](err); ok {
+		return int(code)
+	}
 	fmt.Fprintf(stderr, "%s: %s\n", programName, useProgramName(root, explainMissingKind(err).Error()))
 	if !parsed || errors.As(err, &cli.UsageError{}) {
 		fmt.Fprintf(stderr, "Run '%s --help' for usage.\n", cmd.CommandPath())
@@ -74,7 +76,7 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	switch {
 	case errors.As(err, &withCode):
 		return withCode.code
-	case errors.Is(err, controller.ErrNotFound), errors.Is(err, errMoved):
+	case errors.Is(err, controller.ErrNotFound):
 		return exitUsage
 	case errors.Is(err, errRefused):
 		return exitRefused
@@ -112,7 +114,7 @@ work of tasuki-agent, which has commands of its own.`,
 		Use: "version", Short: "Print the version", Args: cli.ExactOperands, Example: "  tasuki version",
 		Run: func(cmd *cobra.Command, _ []string) { fmt.Fprintln(cmd.OutOrStdout(), programName, build.Version()) },
 	})
-	root.AddCommand(newMovedCommands()...)
+	root.AddCommand(newAliases()...)
 	root.SetOut(stdout)
 	root.SetErr(stderr)
 	cli.AddCompletion(root, "tasuki").AddCommand(&cobra.Command{
@@ -128,30 +130,6 @@ kubectl_complete-tasuki. tasuki itself must be in PATH as kubectl-tasuki.`,
 	cli.ExplainMistakes(root)
 	useProgramNameInHelp(root, root)
 	return root
-}
-
-var errMoved = errors.New("this command has moved")
-
-// newMovedCommands returns the commands about addresses that tasuki had once. They name the command that does the same now.
-func newMovedCommands() []*cobra.Command {
-	captures := func(args []string) string {
-		verb := ""
-		if len(args) > 0 {
-			verb = cmp.Or(map[string]string{"list": "status", "own": "set-home"}[args[0]], args[0])
-		}
-		return "tasuki-agent " + cmp.Or(verb, "status")
-	}
-	actions := func([]string) string { return "tasuki-agent actions" }
-	var moved []*cobra.Command
-	for name, newName := range map[string]func([]string) string{"captures": captures, "actions": actions} {
-		moved = append(moved, &cobra.Command{
-			Use: name, Hidden: true, DisableFlagParsing: true,
-			RunE: func(_ *cobra.Command, args []string) error {
-				return fmt.Errorf("%w: write '%s'", errMoved, newName(args))
-			},
-		})
-	}
-	return moved
 }
 
 // programName is how users call this program: "tasuki" or "kubectl tasuki".

@@ -19,8 +19,9 @@ func TestExitCodes(t *testing.T) {
 		"version extra": {exitUsage, `unexpected argument "extra"`},
 		"":              {exitUsage, "needs a subcommand"},
 		"nonsense":      {exitUsage, `unknown command "nonsense"`},
-		"captures list": {exitUsage, "this command has moved: write 'tasuki-agent status'"},
-		"actions":       {exitUsage, "this command has moved: write 'tasuki-agent actions'"},
+		"demo --keep":   {exitUsage, "run 'make demo'"},
+		"demo capture":  {exitUsage, "run 'make demo-capture'"},
+		"lab up":        {exitUsage, "run 'make lab'"},
 	} {
 		t.Run(line, func(t *testing.T) {
 			var out strings.Builder

@@ -26,9 +26,10 @@ func VisibleCommands(root *cobra.Command) map[string]*cobra.Command {
 	found := map[string]*cobra.Command{}
 	var add func(*cobra.Command)
 	add = func(c *cobra.Command) {
-		if !c.Hidden && c.Name() != "help" {
-			found[c.CommandPath()] = c
+		if c.Hidden || c.Name() == "help" {
+			return
 		}
+		found[c.CommandPath()] = c
 		for _, sub := range c.Commands() {
 			add(sub)
 		}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"net/http"
 	"strconv"
 	"time"
@@ -51,10 +52,13 @@ type Server struct {
 	Log     *slog.Logger
 }
 
+// routes has the function that answers each pattern of requests.
+type routes map[string]func(*http.Request) (any, error)
+
 // Handler returns the API.
 func (s Server) Handler() http.Handler {
 	mux := http.NewServeMux()
-	for pattern, answer := range map[string]func(*http.Request) (any, error){
+	all := routes{
 		"GET /v1/status": func(*http.Request) (any, error) { return s.Agent.State().Summarize(s.Agent.Now()), nil },
 		"GET /v1/doctor": func(*http.Request) (any, error) {
 			return s.Agent.State().FindProblems(s.Agent.HasLease(), s.Agent.Now()), nil
@@ -68,7 +72,9 @@ func (s Server) Handler() http.Handler {
 		"POST /v1/rollback": s.rollBackAction,
 		"POST /v1/drain":    s.setDrained,
 		"POST /v1/home":     s.setHome,
-	} {
+	}
+	maps.Copy(all, s.aliasRoutes())
+	for pattern, answer := range all {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
 			r.Body = http.MaxBytesReader(w, r.Body, maxRequest)
 			got, err := answer(r)
@@ -331,6 +337,7 @@ func (s Server) RehearseAction(ctx context.Context, a capture.Action) Rehearsal 
 	}
 	policy := s.Agent.State().Config.Policy
 	out.Reasons = PolicyReasons(policy, a, s.Agent.Now())
+	out.Missing = flattenReasons(out.Reasons).Missing
 	if !policy.AllowsReading(a.Target) {
 		out.Detail = "the provider is not asked: the policy does not even allow to read this NIC"
 		return out
