@@ -97,7 +97,7 @@ func (r *Observer) newSnapshot(pool *karpv1.NodePool, o Objects, now time.Time) 
 	}
 	for i := range o.Pods {
 		if p := &o.Pods[i]; p.Spec.NodeSelector[karpv1.NodePoolLabelKey] == pool.Name && p.Labels[rotation.LabelPlaceholder] == "true" {
-			s.AddPlaceholder(PlaceholderFrom(p))
+			s.Placeholders = append(s.Placeholders, PlaceholderFrom(p))
 		}
 	}
 	s.Governance = GoverningPolicy(pool.Labels, o.Policies, now, r.ReadPolicy)
@@ -139,7 +139,7 @@ func (r *Observer) ObservePods(ctx context.Context, s *rotation.Snapshot, now ti
 			return err
 		}
 		if found && pod.Spec.NodeSelector[karpv1.NodePoolLabelKey] == s.NodePool.Name {
-			s.AddPlaceholder(PlaceholderFrom(&pod))
+			s.Placeholders = append(s.Placeholders, PlaceholderFrom(&pod))
 		}
 	}
 	if r.forCommand { // people want to know it also while nothing else could start
@@ -153,7 +153,6 @@ func (r *Observer) ObservePods(ctx context.Context, s *rotation.Snapshot, now ti
 			return r.observeWorkloads(ctx, s, rotation.WorkloadsToInspect(*s, now))
 		}
 		var budgets policyv1.PodDisruptionBudgetList
-		rotations := s.Rotations() // before the reads, because each of them is a copy of s
 		pods := make([][]*corev1.Pod, len(nodes))
 		reads := []func(context.Context) error{func(ctx context.Context) error {
 			err := r.Live.List(ctx, &budgets)
@@ -161,8 +160,10 @@ func (r *Observer) ObservePods(ctx context.Context, s *rotation.Snapshot, now ti
 				return nil
 			}
 			return err
-		}, func(ctx context.Context) error { return r.observeLaunch(ctx, rotations) },
-			func(ctx context.Context) error { return r.observeOtherController(ctx, s) }}
+		}, func(ctx context.Context) error { return r.observeOtherController(ctx, s) }}
+		for _, one := range s.Rotations() {
+			reads = append(reads, func(ctx context.Context) error { return r.observeLaunch(ctx, s, one) })
+		}
 		for i, node := range nodes {
 			reads = append(reads, func(ctx context.Context) (err error) { pods[i], err = ListPodsOnNode(ctx, r.Live, node); return err })
 		}
@@ -196,17 +197,8 @@ func (r *Observer) observeOtherController(ctx context.Context, s *rotation.Snaps
 
 // observeLaunch adds what Karpenter last said about a placeholder for which it launches no node. If it said something, other pods
 // may wait for a node, too.
-func (r *Observer) observeLaunch(ctx context.Context, rotations []rotation.Rotation) error {
-	for _, one := range rotations {
-		if err := r.observeLaunchFor(ctx, one); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (r *Observer) observeLaunchFor(ctx context.Context, s rotation.Rotation) error {
-	p := s.Placeholder
+func (r *Observer) observeLaunch(ctx context.Context, s *rotation.Snapshot, one *rotation.Rotation) error {
+	p := one.Placeholder
 	if p == nil || p.NodeName != "" {
 		return nil
 	}
@@ -227,7 +219,7 @@ func (r *Observer) observeLaunchFor(ctx context.Context, s rotation.Rotation) er
 	var pods corev1.PodList
 	err := r.Live.List(ctx, &pods, client.MatchingFields{"spec.nodeName": ""})
 	for i := range pods.Items {
-		if pod := &pods.Items[i]; needsOldNode(ctx, pod, s) {
+		if pod := &pods.Items[i]; one.Old != nil && needsOldNode(ctx, pod, s.Nodes[one.Old.NodeName], one.Started.At) {
 			p.WaitingPod = pod.Namespace + "/" + pod.Name
 		}
 	}
@@ -235,19 +227,13 @@ func (r *Observer) observeLaunchFor(ctx context.Context, s rotation.Rotation) er
 }
 
 // needsOldNode reports whether the pod has found no node since the rotation began, and could run on the cordoned one.
-func needsOldNode(ctx context.Context, pod *corev1.Pod, s rotation.Rotation) bool {
-	i := slices.IndexFunc(s.NodeClaims, func(c rotation.NodeClaim) bool { return c.Name == s.Claim })
-	if i < 0 || pod.Labels[rotation.LabelPlaceholder] != "" || pod.DeletionTimestamp != nil {
-		return false
-	}
-	began, err := time.Parse(time.RFC3339, s.NodeClaims[i].Annotations[rotation.AnnotationStartedAt])
+func needsOldNode(ctx context.Context, pod *corev1.Pod, old rotation.Node, began time.Time) bool {
 	waits := slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
 		return c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse && c.Reason == corev1.PodReasonUnschedulable && !c.LastTransitionTime.Time.Before(began)
 	})
-	if err != nil || !waits {
+	if began.IsZero() || !waits || pod.Labels[rotation.LabelPlaceholder] != "" || pod.DeletionTimestamp != nil {
 		return false
 	}
-	old := s.Nodes[s.NodeClaims[i].NodeName]
 	matches, err := nodeaffinity.GetRequiredNodeAffinity(pod).Match(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: old.Name, Labels: old.Labels}})
 	_, repelled := scheduling.FindMatchingUntoleratedTaint(log.FromContext(ctx), old.Taints, pod.Spec.Tolerations, func(t *corev1.Taint) bool {
 		return t.Key != corev1.TaintNodeUnschedulable && t.Effect != corev1.TaintEffectPreferNoSchedule // the first is our cordon

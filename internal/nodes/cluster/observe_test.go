@@ -54,7 +54,7 @@ func TestNeedsOldNode(t *testing.T) {
 		p.Spec.NodeSelector, p.Spec.Tolerations = map[string]string{"disk": "ssd"}, []corev1.Toleration{{Key: "team", Operator: corev1.TolerationOpExists}}
 		p.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Reason: corev1.PodReasonUnschedulable, LastTransitionTime: metav1.NewTime(now)}}
 		tt.change(p)
-		if got := needsOldNode(t.Context(), p, s.Rotations()[0]); got != tt.needs {
+		if got := needsOldNode(t.Context(), p, s.Nodes[s.NodeClaims[0].NodeName], s.Rotations()[0].Started.At); got != tt.needs {
 			t.Errorf("%s: it needs the old node: %t", name, got)
 		}
 	}

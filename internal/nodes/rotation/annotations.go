@@ -3,7 +3,6 @@ package rotation
 import (
 	"errors"
 	"fmt"
-	"strconv"
 	"time"
 )
 
@@ -86,31 +85,36 @@ const (
 	ModeSurgeless = "surgeless" // without a surge, because the policy says so (N-140)
 )
 
-// anchorSet lists the annotations of the NodePool that are removed when a rotation ends. The anchor is first.
-var anchorSet = []string{
-	AnnotationActive, AnnotationActiveState, AnnotationDrainingAt, AnnotationSurgeWait, AnnotationSurgePath, AnnotationMode,
-	AnnotationWorkloads, AnnotationDrainedAt,
-}
-
-// attemptSet lists the annotations of the NodeClaim that are removed when an attempt ends.
-var attemptSet = []string{AnnotationStartedAt, AnnotationSurgeClaim, AnnotationRollbackAt, AnnotationRestartedAt}
-
 // formatTime returns t as annotations and messages show it: in UTC and whole seconds.
 func formatTime(t time.Time) string { return t.UTC().Truncate(time.Second).Format(time.RFC3339) }
 
-// readTime returns the time in an annotation, or the zero time if the annotation is missing. After an error
-// the caller must not start a rotation (N-37).
-func readTime(annotations map[string]string, key string) (time.Time, error) {
+// Stamp is an annotation that holds a time. After an error the caller must not start a rotation (N-37).
+type Stamp struct {
+	Key, Value string
+	At         time.Time // zero if the annotation is missing or cannot be read
+	Err        error
+}
+
+func readStamp(annotations map[string]string, key string) Stamp {
 	v, ok := annotations[key]
 	if !ok {
-		return time.Time{}, nil
+		return Stamp{Key: key}
 	}
 	t, err := time.Parse(time.RFC3339, v)
 	if err != nil {
-		return time.Time{}, fmt.Errorf("annotation %s is %q, which is not an RFC 3339 time: correct it or remove it", key, v)
+		err = annotationError{key: key, value: v, problem: ", which is not an RFC 3339 time", remedy: "correct it or remove it"}
 	}
-	return t, nil
+	return Stamp{key, v, t, err}
 }
+
+// Freeze returns until when somebody has frozen the pool.
+func (n *NodePool) Freeze() Stamp { return readStamp(n.Annotations, AnnotationFreeze) }
+
+// LastRotation returns when the last rotation with a drain ended.
+func (n *NodePool) LastRotation() Stamp { return readStamp(n.Annotations, AnnotationLastRotation) }
+
+// LastFailure returns when the last attempt failed.
+func (n *NodePool) LastFailure() Stamp { return readStamp(n.Annotations, AnnotationLastFailure) }
 
 // NotRecovered returns which workloads did not recover from the last replacement, if tasuki has frozen the pool because of that.
 func (n *NodePool) NotRecovered() string { return n.Annotations[AnnotationNotRecovered] }
@@ -118,65 +122,31 @@ func (n *NodePool) NotRecovered() string { return n.Annotations[AnnotationNotRec
 // clockSkew is the largest accepted difference between the clocks of two controllers.
 const clockSkew = 2 * time.Minute
 
-// readPastTime is like readTime, for the time of a past event. A time in the future is an error too, because
-// either the annotation or the clock is wrong.
-func readPastTime(annotations map[string]string, key string, now time.Time) (time.Time, error) {
-	t, err := readTime(annotations, key)
-	if err == nil && now.Before(t.Add(-clockSkew)) {
-		return time.Time{}, futureTimeError{key, t}
+// Past returns the time of a past event. A time in the future is an error too, because either the annotation or the clock is wrong.
+func (s Stamp) Past(now time.Time) (time.Time, error) {
+	if from := s.At.Add(-clockSkew); now.Before(from) {
+		return time.Time{}, annotationError{s.Key, formatTime(s.At), ", which is yet to come", "correct it, remove it, or set the clock of the controller", from}
 	}
-	return t, err
+	return s.At, s.Err
 }
 
-type futureTimeError struct {
-	key string
-	at  time.Time
+// annotationError says why an annotation cannot be read.
+type annotationError struct {
+	key, value, problem, remedy string
+	readableFrom                time.Time
 }
 
-func (e futureTimeError) Error() string {
-	return fmt.Sprintf("annotation %s is %q, which is yet to come: correct it, remove it, or set the clock of the controller", e.key, formatTime(e.at))
+func (e annotationError) message() string {
+	return fmt.Sprintf("annotation %s is %q%s", e.key, e.value, e.problem)
 }
 
-// readableFrom returns when readPastTime will accept the annotation that caused err. It returns the zero time
+func (e annotationError) Error() string { return e.message() + ": " + e.remedy }
+
+// readableFrom returns when Past will accept the annotation that caused err. It returns the zero time
 // if somebody has to correct the annotation first.
 func readableFrom(err error) time.Time {
-	if e := (futureTimeError{}); errors.As(err, &e) {
-		return e.at.Add(-clockSkew)
-	}
-	return time.Time{}
-}
-
-// mostRetries limits the number of failed attempts that is counted, so that the count cannot overflow.
-const mostRetries = 1_000_000
-
-// retryCount returns the number of failed attempts. If the annotation cannot be read, it returns the number
-// with the longest wait, so that the mistake does not lead to an earlier start (N-37).
-func (c *NodeClaim) retryCount() int {
-	if c.retryCountError() != nil {
-		return backoffSteps
-	}
-	n, _ := strconv.Atoi(c.Annotations[AnnotationRetryCount]) // 0 without the annotation
-	return min(n, mostRetries)
-}
-
-func (c *NodeClaim) retryCountError() error {
-	v := c.Annotations[AnnotationRetryCount]
-	if v == "" {
-		return nil
-	}
-	if n, err := strconv.Atoi(v); err != nil || n < 0 {
-		return fmt.Errorf("annotation %s is %q, which is not a count: correct it or remove it", AnnotationRetryCount, v)
-	}
-	return nil
-}
-
-func (c *NodeClaim) rotationState() string { return c.Annotations[AnnotationState] }
-
-// startedAt returns when the attempt began. It returns the zero time if there is no attempt or the annotation
-// cannot be read.
-func (c *NodeClaim) startedAt(now time.Time) time.Time {
-	t, _ := readPastTime(c.Annotations, AnnotationStartedAt, now)
-	return t
+	e, _ := errors.AsType[annotationError](err)
+	return e.readableFrom
 }
 
 // createdDuring reports whether the NodeClaim was created during the attempt that began at start. Only then may
@@ -193,9 +163,4 @@ func (n Node) disruptionTaint() string {
 		}
 	}
 	return ""
-}
-
-// optsOut reports whether somebody other than tasuki has set do-not-disrupt to "true" on the Node (N-23).
-func (n *Node) optsOut() bool {
-	return n.Annotations[AnnotationDoNotDisrupt] == "true" && n.Annotations[AnnotationDoNotDisruptOwned] != "true"
 }

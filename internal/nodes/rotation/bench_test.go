@@ -17,7 +17,7 @@ func (w *world) beginAttempt() {
 			AnnotationSurgeFor: "blue-00000", AnnotationDoNotDisrupt: "true", AnnotationDoNotDisruptOwned: "true", AnnotationCordoned: "true",
 		}
 	})
-	w.Placeholder = &Placeholder{Object: w.newObject(KindPlaceholder, PlaceholderName("blue-00000")), SurgeFor: "blue-00000", NodePool: "blue", Created: w.now}
+	w.Placeholders = []Placeholder{{Object: w.newObject(KindPlaceholder, PlaceholderName("blue-00000")), SurgeFor: "blue-00000", NodePool: "blue", Created: w.now}}
 	w.now = w.now.Add(time.Minute)
 }
 

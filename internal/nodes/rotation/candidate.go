@@ -35,8 +35,7 @@ type poolSurvey struct {
 	nextRequested time.Time    // the same, but only for NodeClaims with a request to rotate now
 	retries       int          // the highest retry-count
 
-	pastDue []*NodeClaim // all that are older than their age threshold, even if they cannot be the candidate
-	warn    []Reason     // annotations that cannot be read
+	warn []Reason // annotations that cannot be read
 }
 
 // first returns the candidate, or nil if no node can be replaced now.
@@ -49,13 +48,13 @@ func (v poolSurvey) first() *NodeClaim {
 
 // surveyClaims determines the standing of every NodeClaim and selects the candidate: the eligible NodeClaim
 // with the earliest deadline (N-24). While no window is open, only a NodeClaim with a request to rotate now can
-// be the candidate (N-103).
-func (s *Snapshot) surveyClaims(p *Policy, now time.Time) poolSurvey {
+// be the candidate (N-103). The candidate has to get along with the rotations in ahead (N-202).
+func (s *Snapshot) surveyClaims(p *Policy, now time.Time, ahead ...*Rotation) poolSurvey {
 	v := poolSurvey{census: Census{}}
 	_, open := p.Windows.At(now)
 	for i := range s.NodeClaims {
 		c := &s.NodeClaims[i]
-		standing, changes, err := s.standingOf(p, c, now)
+		standing, changes, err := s.standingOf(p, c, now, ahead...)
 		v.census[standing]++
 		v.next = earlierOf(v.next, changes)
 		requested := c.requestedRotation() == RequestNow
@@ -66,11 +65,8 @@ func (s *Snapshot) surveyClaims(p *Policy, now time.Time) poolSurvey {
 		if err := cmp.Or(err, c.retryCountError(), c.requestError()); err != nil {
 			v.warn = append(v.warn, Reason{Code: "AnnotationInvalid", Message: fmt.Sprintf("NodeClaim %s: %v", c.Name, err)})
 		}
-		if due, ok := p.dueAfter(c); ok && now.After(due) {
-			v.pastDue = append(v.pastDue, c)
-		}
 		switch {
-		case slices.ContainsFunc(s.others, func(o Rotation) bool { return o.surge != "" && o.surge == c.NodeName }): // it takes over from another one
+		case slices.ContainsFunc(ahead, func(o *Rotation) bool { return o.surge != "" && o.surge == c.NodeName }): // it takes over from another one
 		case standing == Eligible && (open || requested):
 			v.candidates = append(v.candidates, c)
 		case standing == DrainBlocked, standing == WorkloadAtRisk:
@@ -83,13 +79,23 @@ func (s *Snapshot) surveyClaims(p *Policy, now time.Time) poolSurvey {
 	}
 	slices.SortFunc(v.candidates, compareDeadlines)
 	slices.SortFunc(v.heldUp, compareDeadlines)
-	slices.SortFunc(v.pastDue, func(a, b *NodeClaim) int { return strings.Compare(a.Name, b.Name) })
 	return v
+}
+
+// pastDue returns all NodeClaims that are older than their age threshold, even if they cannot be the candidate.
+func (s *Snapshot) pastDue(p *Policy, now time.Time) (found []*NodeClaim) {
+	for i := range s.NodeClaims {
+		if due, ok := p.dueAfter(&s.NodeClaims[i]); ok && now.After(due) {
+			found = append(found, &s.NodeClaims[i])
+		}
+	}
+	slices.SortFunc(found, func(a, b *NodeClaim) int { return strings.Compare(a.Name, b.Name) })
+	return found
 }
 
 // standingOf returns whether a NodeClaim can be the candidate, or why not. It also returns when this answer
 // changes without an event; the time is zero if it does not.
-func (s *Snapshot) standingOf(p *Policy, c *NodeClaim, now time.Time) (Code, time.Time, error) {
+func (s *Snapshot) standingOf(p *Policy, c *NodeClaim, now time.Time, ahead ...*Rotation) (Code, time.Time, error) {
 	due, rotates := p.dueAfter(c)
 	node, registered := s.Nodes[c.NodeName]
 	switch {
@@ -108,21 +114,20 @@ func (s *Snapshot) standingOf(p *Policy, c *NodeClaim, now time.Time) (Code, tim
 	case node.optsOut():
 		return OptedOut, time.Time{}, nil
 	case c.rotationState() == "":
-		r := s.whyNotDrain(p, c, now)
+		r := s.whyNotDrain(p, c, now, ahead...)
 		return cmp.Or(r.Code, Eligible), r.Until, nil
 	case c.rotationState() == StateFailed:
-		failed, err := readPastTime(c.Annotations, AnnotationFailedAt, now)
+		failed, err := c.FailedAt().Past(now)
 		if err != nil {
 			return Unreadable, readableFrom(err), err
 		}
 		if until := failed.Add(p.retryWait(failed, c.retryCount(), now)); now.Before(until) {
 			return Backoff, until, nil
 		}
-		r := s.whyNotDrain(p, c, now)
+		r := s.whyNotDrain(p, c, now, ahead...)
 		return cmp.Or(r.Code, Eligible), r.Until, nil
 	}
-	return Unreadable, time.Time{}, fmt.Errorf("annotation %s is %q: want one of %s, %s, %s, %s, or remove it",
-		AnnotationState, c.rotationState(), StatePending, StateDraining, StateFailed, StateExpired)
+	return Unreadable, time.Time{}, c.unknownStateError()
 }
 
 // dueAfter returns the time after which the NodeClaim is due (N-20, N-130). It returns false if the NodeClaim is never due,

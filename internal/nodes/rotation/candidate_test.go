@@ -189,14 +189,14 @@ func TestTimeAnnotations(t *testing.T) {
 	if got, want := formatTime(time.Date(2026, 6, 10, 11, 0, 0, 999, tokyo)), "2026-06-10T02:00:00Z"; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
-	at, err := readTime(map[string]string{"k": "2026-06-10T11:00:00+09:00"}, "k")
+	at, err := readStamp(map[string]string{"k": "2026-06-10T11:00:00+09:00"}, "k").Past(parseTime(t, "2026-06-11T00:00:00Z"))
 	if err != nil || !at.Equal(parseTime(t, "2026-06-10T02:00:00Z")) {
 		t.Errorf("%s, %v", at, err)
 	}
-	if at, err = readTime(nil, "k"); err != nil || !at.IsZero() {
+	if at, err = readStamp(nil, "k").Past(parseTime(t, "2026-06-11T00:00:00Z")); err != nil || !at.IsZero() {
 		t.Errorf("a missing stamp: %s, %v", at, err)
 	}
-	if _, err = readTime(map[string]string{"k": ""}, "k"); err == nil {
+	if _, err = readStamp(map[string]string{"k": ""}, "k").Past(parseTime(t, "2026-06-11T00:00:00Z")); err == nil {
 		t.Error("an empty stamp was read")
 	}
 }
@@ -277,7 +277,7 @@ func TestNodesToInspect(t *testing.T) {
 func TestFutureTimesAreUnreadable(t *testing.T) {
 	now := parseTime(t, "2026-06-10T03:00:00Z")
 	for ahead, believed := range map[time.Duration]bool{-time.Hour: true, 0: true, clockSkew: true, clockSkew + time.Second: false} {
-		at, err := readPastTime(map[string]string{"k": formatTime(now.Add(ahead))}, "k", now)
+		at, err := readStamp(map[string]string{"k": formatTime(now.Add(ahead))}, "k").Past(now)
 		if believed != (err == nil) || believed == at.IsZero() {
 			t.Errorf("%s ahead: %s, %v", ahead, at, err)
 		}
@@ -347,7 +347,7 @@ func TestFutureTimesAreUnreadable(t *testing.T) {
 // does not become negative.
 func TestRetryCountDoesNotOverflow(t *testing.T) {
 	w := pendingRotation(t)
-	w.Placeholder = nil
+	w.Placeholders = nil
 	w.annotateClaim("blue-a", AnnotationRetryCount, strconv.Itoa(math.MaxInt))
 	w.now = w.now.Add(20 * time.Minute)
 	performPlan(t, w)

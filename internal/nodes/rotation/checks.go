@@ -110,14 +110,14 @@ func poolIsFrozen(s *Snapshot, _ *Policy, _ *NodeClaim, now time.Time) Reason {
 	if why := s.NodePool.NotRecovered(); why != "" {
 		return Reason{Code: ReasonFrozen, Message: fmt.Sprintf("after a node was replaced, its workloads did not recover: %s; repair them, then run tasuki unfreeze %s", why, s.NodePool.Name)}
 	}
-	until, err := readTime(s.NodePool.Annotations, AnnotationFreeze)
-	if err != nil {
-		return Reason{Code: ReasonFrozen, Message: err.Error()}
+	freeze := s.NodePool.Freeze()
+	if freeze.Err != nil {
+		return Reason{Code: ReasonFrozen, Message: freeze.Err.Error()}
 	}
-	if !now.Before(until) {
+	if !now.Before(freeze.At) {
 		return Reason{}
 	}
-	return Reason{Code: ReasonFrozen, Message: "frozen until " + formatTime(until), Until: until}
+	return Reason{Code: ReasonFrozen, Message: "frozen until " + formatTime(freeze.At), Until: freeze.At}
 }
 
 func budgetAllowsNoDisruption(s *Snapshot, _ *Policy, _ *NodeClaim, now time.Time) Reason {
@@ -130,23 +130,22 @@ func budgetAllowsNoDisruption(s *Snapshot, _ *Policy, _ *NodeClaim, now time.Tim
 }
 
 func lastSuccessWasTooRecent(s *Snapshot, p *Policy, _ *NodeClaim, now time.Time) Reason {
-	return s.pauseAfter(ReasonCooldown, AnnotationLastRotation, p.CooldownAfter, now)
+	return pauseAfter(ReasonCooldown, s.NodePool.LastRotation(), p.CooldownAfter, now)
 }
 
 func lastFailureWasTooRecent(s *Snapshot, p *Policy, _ *NodeClaim, now time.Time) Reason {
-	r := s.pauseAfter(ReasonFailurePause, AnnotationLastFailure, p.FailurePause, now)
+	r := pauseAfter(ReasonFailurePause, s.NodePool.LastFailure(), p.FailurePause, now)
 	for i := range s.NodeClaims {
-		a := s.NodeClaims[i].Annotations
-		if why := a[AnnotationLastError]; r.Applies() && why != "" && a[AnnotationFailedAt] == s.NodePool.Annotations[AnnotationLastFailure] {
-			r.Message += fmt.Sprintf("; NodeClaim %s failed because %s", s.NodeClaims[i].Name, why)
+		if c := &s.NodeClaims[i]; r.Applies() && c.LastError() != "" && c.FailedAt().Value == s.NodePool.LastFailure().Value {
+			r.Message += fmt.Sprintf("; NodeClaim %s failed because %s", c.Name, c.LastError())
 		}
 	}
 	return r
 }
 
 // pauseAfter returns a reason while less than pause has passed since the time in the annotation.
-func (s *Snapshot) pauseAfter(code Code, annotation string, pause time.Duration, now time.Time) Reason {
-	last, err := readPastTime(s.NodePool.Annotations, annotation, now)
+func pauseAfter(code Code, annotation Stamp, pause time.Duration, now time.Time) Reason {
+	last, err := annotation.Past(now)
 	if err != nil {
 		return Reason{Code: code, Message: err.Error(), Until: readableFrom(err), Severity: Warn}
 	}
@@ -229,4 +228,13 @@ func otherPoolsAreRotating(s *Snapshot, p *Policy, _ *NodeClaim, now time.Time) 
 		return Reason{}
 	}
 	return Reason{Code: ReasonMaxRotations, Until: until, Message: fmt.Sprintf("%s allows %d NodePools to rotate at the same time (maxRotations), and these rotate now: %s", who, limit, strings.Join(all, ", "))}
+}
+
+// whyOnHold returns how people have stopped the pool: with a freeze (N-101), or with a disruption budget that allows nothing
+// (N-38).
+func (s *Snapshot) whyOnHold(p *Policy, now time.Time) Reason {
+	if r := poolIsFrozen(s, p, nil, now); r.Applies() {
+		return r
+	}
+	return budgetAllowsNoDisruption(s, p, nil, now)
 }

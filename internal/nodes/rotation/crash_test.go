@@ -15,12 +15,12 @@ import (
 // advanceCluster does the next thing that the scheduler, the kubelet or Karpenter would do for a
 // rotation of blue-a. It returns false if there is nothing to do.
 func (w *world) advanceCluster() bool {
-	p := w.Placeholder
+	p := w.firstPlaceholder()
 	switch {
 	case w.Nodes["node-a"].Annotations[AnnotationLeavingAt] != "" && w.Nodes["node-a"].listHooks() != "":
 		w.changeNode("node-a", func(n *Node) { editAnnotations(&n.Annotations, nil, []string{AnnotationHookPrefix + "db"}) })
 	case p != nil && p.Deleting:
-		w.Placeholder = nil
+		w.Placeholders = nil
 	case p != nil && p.NodeName == "" && w.claimNamed("blue-b") == nil:
 		w.addClaim(NodeClaim{Object: Object{Name: "blue-b"}, Created: w.now, ExpireAfter: new(14 * day)})
 	case p != nil && p.NodeName == "" && w.claimNamed("blue-b").NodeName == "":
@@ -267,8 +267,8 @@ func TestCrashesDuringDisturbances(t *testing.T) {
 }
 
 func (w *world) preemptPlaceholder() {
-	if w.Placeholder != nil {
-		w.Placeholder.Deleting = true
+	if w.firstPlaceholder() != nil {
+		w.firstPlaceholder().Deleting = true
 	}
 }
 

@@ -68,7 +68,7 @@ func Decide(s Snapshot, now time.Time) Decision {
 	windowStep, next := s.judgeWindow(p, v, now)
 	d.Plan, d.Wake = prependWindowStep(windowStep, d.Plan), earlierOf(d.Wake, next)
 
-	freezeUntil, err := readTime(s.NodePool.Annotations, AnnotationFreeze)
+	freezeUntil, err := s.NodePool.Freeze().At, s.NodePool.Freeze().Err
 	notRecovered := s.NodePool.NotRecovered() != ""
 	if err != nil {
 		d.Warnings = append(d.Warnings, Reason{Code: "FreezeInvalid", Message: err.Error()})
@@ -118,7 +118,7 @@ func Decide(s Snapshot, now time.Time) Decision {
 // decide removes strays, continues the rotations under way, or starts a new one if all checks pass.
 func (s *Snapshot) decide(now time.Time) Decision {
 	rotations := s.Rotations()
-	if strays := s.sweepSteps(now); len(strays) > 0 && !s.Unswept {
+	if strays := s.sweepSteps(rotations, now); len(strays) > 0 && !s.Unswept {
 		d := Decision{Reason: Reason{Code: ReasonSweeping}, Plan: strays}
 		if len(rotations) > 0 {
 			d.Active = rotations[0].Claim
@@ -131,10 +131,10 @@ func (s *Snapshot) decide(now time.Time) Decision {
 	case len(rotations) > 0:
 		d = s.continueRotations(p, rotations, now)
 	case p == nil:
-		d = s.leaveUngoverned("", now)
+		d = s.whyUngoverned()
 	default:
 		v := s.surveyClaims(p, now)
-		if d = s.decideStart(p, v, now); len(d.Plan) == 0 {
+		if d = s.decideStart(p, v, nil, now); len(d.Plan) == 0 {
 			d.Plan = s.waitSteps(p, v, now)
 		}
 	}
@@ -149,16 +149,15 @@ func (s *Snapshot) decide(now time.Time) Decision {
 
 // continueRotations decides about each rotation as if it were the only one, and returns the first plan that it finds. The other rotations
 // follow after this plan has been written. If there is no plan, it returns the decision about the first rotation with a problem.
-func (s *Snapshot) continueRotations(p *Policy, rotations []Rotation, now time.Time) Decision {
+func (s *Snapshot) continueRotations(p *Policy, rotations []*Rotation, now time.Time) Decision {
 	var all Decision
-	for i, r := range rotations {
-		d := r.decideRotation(p, now)
+	for i, r := range s.Underway(rotations, now) {
+		d := r.Decide()
 		if slices.Contains(s.Stalled, d.Active) {
 			d.Plan = nil
 		}
 		d.Warnings = append(all.Warnings, d.Warnings...)
 		if len(d.Plan) > 0 {
-			r.moveToSlot(d.Plan)
 			return d
 		}
 		if d.Reason.Code == ReasonAwaitingHooks {
@@ -181,16 +180,8 @@ func (s *Snapshot) continueRotations(p *Policy, rotations []Rotation, now time.T
 	return all
 }
 
-// decideRotation decides about one rotation.
-func (r Rotation) decideRotation(p *Policy, now time.Time) Decision {
-	if p == nil {
-		return r.leaveUngoverned(r.Claim, now)
-	}
-	return r.continueRotation(p, r.Claim, now)
-}
-
 // decideStart starts a rotation if all checks pass.
-func (s *Snapshot) decideStart(p *Policy, v poolSurvey, now time.Time) Decision {
+func (s *Snapshot) decideStart(p *Policy, v poolSurvey, group []*Rotation, now time.Time) Decision {
 	c := v.first()
 	if r := s.whyNotStart(p, c, now); r.Applies() {
 		d := Decision{Reason: r, Wake: r.Until}
@@ -209,7 +200,17 @@ func (s *Snapshot) decideStart(p *Policy, v poolSurvey, now time.Time) Decision 
 	if c == nil {
 		return Decision{Reason: s.whyNoCandidate(p, v, now), Wake: v.next}
 	}
-	return s.startRotation(p, v, now)
+	r := s.newRotation(p, c, group, now)
+	d := r.begin(Facts{
+		NodeClaim: c.Name, Node: c.NodeName, Mode: r.Mode, Age: now.Sub(c.Created),
+		Eligible: v.census[Eligible], Deadline: c.deadline(), Drifted: p.isDueToDrift(c),
+		Requested: c.requestedRotation(), RequestedBy: c.Annotations[AnnotationRequestedBy],
+	})
+	if r.Mode == ModeSurge && p.ForcefulFallback && c.ExpireAfter != nil {
+		d.Wake = earlierOf(d.Wake, c.deadline().Add(1-p.termsOf(c).TRot)) // the fallback applies from then on
+	}
+	d.Wake = earlierOf(d.Wake, v.next) // another NodeClaim may become the candidate
+	return d
 }
 
 // whyNoCandidate returns why no node can be replaced now. If only their pods exclude the nodes that are due, it says so of the
@@ -227,60 +228,11 @@ func (s *Snapshot) whyNoCandidate(p *Policy, v poolSurvey, now time.Time) Reason
 	return r
 }
 
-// startRotation anchors the pool on the candidate and begins the first attempt.
-func (s *Snapshot) startRotation(p *Policy, v poolSurvey, now time.Time) Decision {
-	c := v.first()
-	anchor := Step{
-		Act: ActClaimAnchor, On: s.NodePool.Object, Set: map[string]string{AnnotationActive: c.Name},
-		Clear: keysPresent(s.NodePool.Annotations, anchorSet[1:]...), // strays that the sweep could not remove
-		Facts: Facts{
-			NodeClaim: c.Name, Node: c.NodeName, Mode: ModeSurge, Age: now.Sub(c.Created),
-			Eligible: v.census[Eligible], Deadline: c.deadline(), Drifted: p.isDueToDrift(c),
-			Requested: c.requestedRotation(), RequestedBy: c.Annotations[AnnotationRequestedBy],
-		},
-	}
-	var d Decision
-	if p.mustSkipSurge(c, now) {
-		d = s.beginWithoutSurge(p, c, anchor, now)
-	} else if d = s.beginAttempt(p, c, v, now, anchor); p.ForcefulFallback && c.ExpireAfter != nil {
-		d.Wake = earlierOf(d.Wake, c.deadline().Add(1-p.termsOf(c).TRot)) // the fallback applies from then on
-	}
-	d.Wake = earlierOf(d.Wake, v.next) // another NodeClaim may become the candidate
-	return d
-}
-
-// beginAttempt begins an attempt on c if the limits of the NodePool leave room for the surge (N-35). The steps
-// in first come before those of the attempt.
-func (s *Snapshot) beginAttempt(p *Policy, c *NodeClaim, v poolSurvey, now time.Time, first ...Step) Decision {
-	if f, short := s.headroomFinding(p, c); short {
-		f.Varies = true
-		return Decision{Reason: Reason{Code: ReasonInsufficientHeadroom, Message: f.String()}, Warnings: []Reason{f}}
-	}
-	return s.continueAttempt(p, c, v, now, first...)
-}
-
-// leaveUngoverned starts nothing, because no policy or more than one governs the pool (N-111). It undoes a
-// rotation under way. The anchor is removed last, so that the next pass continues here after a crash (N-112).
-func (s *Snapshot) leaveUngoverned(active string, now time.Time) Decision {
-	d := Decision{Active: active, Reason: Reason{Code: ReasonUngoverned, Message: "no RotationPolicy selects this NodePool"}}
+// whyUngoverned starts nothing, because no policy or more than one governs the pool (N-111).
+func (s *Snapshot) whyUngoverned() Decision {
 	if names := s.Governance.Conflict; len(names) > 0 {
 		f := conflictFinding(names)
-		d.Reason, d.Warnings = Reason{Code: ReasonPolicyConflict, Message: f.String()}, []Reason{f}
+		return Decision{Reason: Reason{Code: ReasonPolicyConflict, Message: f.String()}, Warnings: []Reason{f}}
 	}
-	if active == "" {
-		return d
-	}
-	switch c := s.claimNamed(active); {
-	case c != nil && c.Deleting.IsZero() && c.rotationState() == StatePending:
-		d.Plan, _ = s.undoAttempt(c, "", now)
-		d.Plan = append(d.Plan, forgetAttempt(c, ""))
-	case c != nil && c.Deleting.IsZero() && c.rotationState() == StateDraining:
-		d.Plan = append(s.cleanupSteps(active), forgetAttempt(c, ""))
-	default:
-		d.Plan = s.cleanupSteps(active)
-	}
-	release := s.removeAnchor(nil, Facts{NodeClaim: active, Reason: string(d.Reason.Code)})
-	release.Clear = append(release.Clear, keysPresent(s.NodePool.Annotations, AnnotationWindowOpened)...)
-	d.Plan = append(d.Plan, release)
-	return d
+	return Decision{Reason: Reason{Code: ReasonUngoverned, Message: "no RotationPolicy selects this NodePool"}}
 }

@@ -2,216 +2,91 @@ package rotation
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
-
-	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// whyNotDrain returns why a drain of c would do harm now: a pod may not be evicted (N-27), or a workload has too few other
-// ready pods (N-29). Such a node is left for later as long as it has another chance.
-func (s *Snapshot) whyNotDrain(p *Policy, c *NodeClaim, now time.Time) Reason {
-	r := Reason{Code: DrainBlocked}
-	if r.Message, r.Until = joinBlockers(s.blockersOf(p, c, now)), s.protectionEnds(c, now); r.Message == "" {
-		r = Reason{Code: WorkloadAtRisk, Message: s.workloadAtRisk(c)}
+// continueDrain repeats the steps of beginDrain that are not done yet and then waits for Karpenter. It never rolls
+// back, however long the drain takes (N-62).
+func (r *Underway) continueDrain() Decision {
+	if r.state != StateDraining { // without a surge, the anchor has recorded the drain
+		return r.beginDrain(Decision{})
 	}
-	if r.Message == "" {
-		return Reason{}
+	d := Decision{Reason: Reason{Code: ReasonAwaitingDrain}}
+	d.Plan = slices.Concat(stepIf(r.recordDraining(r.facts()), !r.drainRecorded), r.deleteClaim(r.facts()))
+	if r.Old.Deleting.IsZero() {
+		return r.reportBlockedDeletion(d)
 	}
-	if s.Nodes[c.NodeName].waitsForPods() {
-		r.Message += "; tasuki keeps new pods away from the node, and replaces it in the first window after its jobs have ended"
+	d.Reason.Message = fmt.Sprintf("Karpenter drains node %s since %s", r.node, formatTime(r.Old.Deleting))
+	bound := r.Old.Deleting.Add(LongestDrain(r.Old.GracePeriod))
+	if r.now.Before(bound) {
+		d.Wake = bound
+		return d
 	}
-	last, expires := p.lastChance(c, now)
+	d.Stuck = Reason{
+		Code: ReasonAwaitingDrain, Since: bound,
+		Message: "no workload pod is left on the node; look for finalizers on the Node and the NodeClaim, and for volumes that do not detach",
+	}
+	if left := r.Pool.listPodsLeft(r.node); left != "" {
+		d.Stuck.Message = "still on the node: " + left + "; look at their PodDisruptionBudgets and finalizers, or set terminationGracePeriod to bound a drain"
+	}
+	d.Reason.Message = fmt.Sprintf("%s and should have ended by %s: %s", d.Reason.Message, formatTime(bound), d.Stuck)
+	return d
+}
+
+// beginDrain adds the steps that record the drain, delete the placeholder and then delete the NodeClaim, in this order (N-60).
+func (r *Underway) beginDrain(d Decision) Decision {
+	f := Facts{NodeClaim: r.Claim, Node: r.node, Mode: r.Mode}
+	if host, _ := r.surgeHost(); r.Mode == ModeSurge {
+		// The API server sets the creation times, and its clock may be behind ours. If the placeholder seems
+		// to be older than the attempt, its creation time counts as the start.
+		start := r.start()
+		if r.Placeholder != nil {
+			start = earlierOf(start, r.Placeholder.Created)
+		}
+		f.SurgeNode, f.SurgeWait, f.SurgePath = host.Name, max(0, r.now.Sub(r.start()).Truncate(time.Second)), r.Pool.surgePath(host, start)
+	}
+	d.Plan = slices.Concat(d.Plan, stepIf(r.recordDraining(f), !r.drainRecorded), []Step{r.markDraining(f)}, r.deleteClaim(f))
+	d.Reason = Reason{Code: ReasonAwaitingDrain}
+	return d
+}
+
+// deleteClaim returns the steps that free the room of the placeholder and begin the drain. It also reports the hooks that are ignored.
+func (r *Underway) deleteClaim(f Facts) []Step {
+	f.Mode, f.Hooks = r.Mode, r.Pool.Nodes[r.node].listHooks()
+	return append(r.deletePlaceholder(), stepIf(Step{Act: ActDeleteNodeClaim, On: r.Old.Object, Facts: f}, r.Old.Deleting.IsZero())...)
+}
+
+// reportBlockedDeletion adds to d why the drain has not begun, if it should have ended by now. A finalizer on the
+// placeholder or an admission webhook can cause this.
+func (r *Underway) reportBlockedDeletion(d Decision) Decision {
+	at, err := r.DrainBegan.Past(r.now)
+	bound := at.Add(LongestDrain(r.Old.GracePeriod))
+	if err != nil || at.IsZero() || r.now.Before(bound) {
+		return d
+	}
+	d.Stuck = Reason{Code: ReasonAwaitingDrain, Since: bound, Message: "its deletion is not let through; look for webhooks and admission policies on NodeClaims"}
 	switch {
-	case !expires, now.Before(last):
-		r.Until = earlierOf(r.Until, last)
-	case r.Code == WorkloadAtRisk && len(s.rotationsDrainedBefore(c)) > 0: // the nodes of a group must not take a workload down together
-	case r.Code == WorkloadAtRisk:
-		return Reason{}
-	case !p.ForceBlockedNodes:
-		r.Message += "; this is the last chance before the node expires, and the policy does not force it (surge.forceBlockedNodes)"
-	case c.GracePeriod == nil:
-		r.Message += "; nothing would end the drain, because the NodeClaim has no terminationGracePeriod"
-	default:
-		return Reason{}
+	case r.Placeholder != nil:
+		d.Stuck.Message = fmt.Sprintf("its placeholder %s does not go; look for finalizers on the pod", r.Placeholder.Name)
+	case r.Pool.LastWriteError != "":
+		d.Stuck.Message += ": " + r.Pool.LastWriteError
 	}
-	return r
+	d.Reason.Message = fmt.Sprintf("NodeClaim %s was to be drained from %s on: %s", r.Claim, formatTime(at), d.Stuck)
+	return d
 }
 
-// lastChance returns the start of the last window in which c can be replaced before it expires. Once that window is over, it
-// returns the zero time, so that every time is after it. It returns false if c never expires.
-func (p *Policy) lastChance(c *NodeClaim, now time.Time) (start time.Time, expires bool) {
-	if c.ExpireAfter == nil {
-		return time.Time{}, false
+// listPodsLeft returns the names of the first ten pods of podsToEvict, and how many more there are.
+func (s *Snapshot) listPodsLeft(node string) string {
+	const most = 10
+	var left []string
+	for _, pod := range s.podsToEvict(node) {
+		left = append(left, pod.Namespace+"/"+pod.Name)
 	}
-	latest := c.deadline().Add(-p.termsOf(c).TRot)
-	if _, open := p.Windows.At(latest.Add(-1)); open && p.Measure.Continuous { // each period of such a window counts as a chance
-		return latest.Add(-p.Measure.Period), true
+	slices.Sort(left)
+	if n := len(left) - most; n > 0 {
+		left = append(left[:most], fmt.Sprintf("and %d more", n))
 	}
-	if windows := p.Windows.Between(now, latest); len(windows) > 0 {
-		start = windows[len(windows)-1].Start
-	}
-	return start, true
-}
-
-// hasLaterWindow reports whether the window of the attempt on c is over, and another one opens before c expires. In a window that
-// never closes, an attempt has readyTimeout.
-func (s *Snapshot) hasLaterWindow(p *Policy, c *NodeClaim, now time.Time) bool {
-	last, expires := p.lastChance(c, now)
-	over := windowIsClosed(s, p, c, now).Applies() || p.Measure.Continuous && !now.Before(c.startedAt(now).Add(p.ReadyTimeout))
-	return over && (!expires || now.Before(last))
-}
-
-// blockersOf returns which pods on the node of c may not be evicted now, and which PodDisruptionBudgets say so. If the policy
-// waits for pods, it also returns those without a controller, because nothing would start them again.
-func (s *Snapshot) blockersOf(p *Policy, c *NodeClaim, now time.Time) []Blocker {
-	var active []*corev1.Pod
-	var alone []Blocker
-	for _, pod := range s.Pods[c.NodeName] {
-		protected := hasDoNotDisrupt(pod, now)
-		// Karpenter respects do-not-disrupt on every pod, also on those that it would leave on the node.
-		if pod.DeletionTimestamp != nil || hasFinished(pod) || !protected && (!OccupiesNode(pod) || toleratesDisruption(pod)) {
-			continue
-		}
-		if _, why, wanted := s.restartFor(p, pod); wanted && why == "" && !protected {
-			continue // it is not evicted, so no PodDisruptionBudget matters
-		}
-		active = append(active, pod)
-		if p.WaitForPods && !protected && metav1.GetControllerOf(pod) == nil && canEnd(pod) {
-			alone = append(alone, Blocker{Kind: "Pod", Name: pod.Namespace + "/" + pod.Name, Why: "no Job or other owner would start it again, so tasuki waits until it ends", ends: true})
-		}
-	}
-	// A hook moves the pods of its owner, so their PodDisruptionBudget decides only after that (N-191).
-	budgets := slices.DeleteFunc(slices.Clone(s.Budgets), func(b Budget) bool { return s.Nodes[c.NodeName].hasHookFrom(b.Namespace) })
-	return append(evictionBlockers(active, budgets, now), alone...)
-}
-
-// canEnd reports whether the pod is a job that ends by itself.
-func canEnd(pod *corev1.Pod) bool {
-	return pod.Spec.RestartPolicy == corev1.RestartPolicyNever || pod.Spec.RestartPolicy == corev1.RestartPolicyOnFailure
-}
-
-// protectionEnds returns when the first do-not-disrupt on the node of c ends by itself, or the zero time.
-func (s *Snapshot) protectionEnds(c *NodeClaim, now time.Time) (ends time.Time) {
-	for _, pod := range s.Pods[c.NodeName] {
-		if pod.DeletionTimestamp == nil && !hasFinished(pod) {
-			ends = earlierOf(ends, protectedUntil(pod, now))
-		}
-	}
-	return ends
-}
-
-// maxBlockersInMessage keeps a reason readable in one line. The list of Blockers is always complete.
-const maxBlockersInMessage = 3
-
-func joinBlockers(blockers []Blocker) string {
-	var parts []string
-	for i, b := range blockers {
-		if i == maxBlockersInMessage {
-			parts = append(parts, fmt.Sprintf("and %d more", len(blockers)-i))
-			break
-		}
-		parts = append(parts, b.String())
-	}
-	return strings.Join(parts, "; ")
-}
-
-// workloadAtRisk says which workload must not lose its pods on the node of c now, or returns "". It is about workloads
-// with other pods. If a PodDisruptionBudget selects the pod, that decides instead.
-func (s *Snapshot) workloadAtRisk(c *NodeClaim) string {
-	if why := s.sharedBudget(c); why != "" {
-		return why
-	}
-	for _, pod := range s.unguardedPodsOn(c.NodeName) {
-		owner, others, ready := metav1.GetControllerOf(pod), 0, 0
-		workload, _ := workloadOf(pod)
-		for _, r := range s.Replicas {
-			if r.Owner != string(owner.UID) || r.Node.Name == c.NodeName {
-				continue
-			}
-			if s.isLeaving(r.Node) || slices.ContainsFunc(s.rotationsDrainedBefore(c), func(o Rotation) bool { return o.node != "" && o.node == r.Node.Name }) {
-				return fmt.Sprintf("%s has another pod on node %s, which is being drained, and no PodDisruptionBudget", workload, r.Node.Name)
-			}
-			others++
-			if r.Ready {
-				ready++
-			}
-		}
-		if unready := others - ready; 4*unready > others { // a Deployment allows a quarter, too, unless it says otherwise
-			return fmt.Sprintf("%s has %d of %d other pods ready, and no PodDisruptionBudget", workload, ready, others)
-		}
-	}
-	return ""
-}
-
-// UnguardedPods returns those of Pods whose workload no PodDisruptionBudget protects.
-func (s *Snapshot) UnguardedPods() []*corev1.Pod {
-	var unguarded []*corev1.Pod
-	for _, node := range slices.Sorted(maps.Keys(s.Pods)) {
-		unguarded = append(unguarded, s.unguardedPodsOn(node)...)
-	}
-	return unguarded
-}
-
-func (s *Snapshot) unguardedPodsOn(node string) []*corev1.Pod {
-	return slices.DeleteFunc(s.podsToEvict(node), func(pod *corev1.Pod) bool {
-		guarded := slices.ContainsFunc(s.Budgets, func(b Budget) bool { return b.selects(pod) })
-		return metav1.GetControllerOf(pod) == nil || !IsReady(pod) || guarded
-	})
-}
-
-// isLeaving reports whether a node of any NodePool is being drained. Karpenter taints the node a moment after its NodeClaim
-// was deleted.
-func (s *Snapshot) isLeaving(n Node) bool {
-	draining := slices.ContainsFunc(s.Elsewhere, func(r RotationElsewhere) bool { return slices.Contains(r.Draining, n.Claim) })
-	return n.Deleting || n.disruptionTaint() != "" || draining
-}
-
-// IsReady reports whether the pod is Ready.
-func IsReady(pod *corev1.Pod) bool {
-	for _, c := range pod.Status.Conditions {
-		if c.Type == corev1.PodReady {
-			return c.Status == corev1.ConditionTrue
-		}
-	}
-	return false
-}
-
-// whyDrainWaits returns why the drain of c does not begin yet although its surge is ready. The programs with hooks are asked last, when
-// nothing else is in the way.
-func (s *Snapshot) whyDrainWaits(p *Policy, c *NodeClaim, now time.Time) Reason {
-	if r := s.whyOthersHoldDrain(p, c, now); r.Applies() {
-		return r
-	}
-	return s.whyHooksHoldDrain(p, c, now)
-}
-
-// whyOthersHoldDrain returns which pods or other disruptions hold up the drain of c (N-65). Once no time is left before c expires, only
-// pods that may not be evicted still do.
-func (s *Snapshot) whyOthersHoldDrain(p *Policy, c *NodeClaim, now time.Time) Reason {
-	r := s.whyNotDrain(p, c, now)
-	if r.Code == DrainBlocked && s.othersDrain() { // their evictions may have used up the PodDisruptionBudget
-		r.Code = WorkloadAtRisk
-	}
-	if r.Code == DrainBlocked {
-		return r
-	}
-	var latest time.Time
-	if c.ExpireAfter != nil {
-		if latest = c.deadline().Add(-LongestDrain(c.GracePeriod)); !now.Before(latest) {
-			return Reason{}
-		}
-	}
-	if other := s.otherDisruption(c, p.nodesAtATime(s.countNodesWithoutSurges(now))-1); other.Applies() {
-		r = other
-	} else if !r.Applies() {
-		r = s.whyGroupHoldsDrain()
-	}
-	if r.Applies() {
-		r.Until = earlierOf(r.Until, latest)
-	}
-	return r
+	return strings.Join(left, ", ")
 }

@@ -51,9 +51,7 @@ func Explain(s Snapshot, name string, e Evidence, now time.Time) Explanation {
 	case x.Rotation != nil && (c == nil || name == x.Rotation.NodeClaim):
 		reasons = []Reason{why}
 	case c != nil:
-		beside := s
-		beside.others = s.Rotations()
-		reasons = beside.reasonsForClaim(p, c, x.Rotation, now)
+		reasons = s.reasonsForClaim(p, c, x.Rotation, now)
 	default:
 		reasons = s.reasonsForPool(p, now)
 	}
@@ -118,7 +116,8 @@ func (s *Snapshot) reasonsForClaim(p *Policy, c *NodeClaim, active *Progress, no
 			temporary = append(temporary, s.withNumbers(p, r, now))
 		}
 	}
-	standing, changes, err := s.standingOf(p, c, now)
+	ahead := s.Rotations()
+	standing, changes, err := s.standingOf(p, c, now, ahead...)
 	if standing != Eligible {
 		reasons = append(reasons, s.standingReason(p, c, standing, changes, err, now))
 	}
@@ -133,9 +132,9 @@ func (s *Snapshot) reasonsForClaim(p *Policy, c *NodeClaim, active *Progress, no
 	if standing != Eligible {
 		return reasons
 	}
-	first := s.surveyClaims(p, now).first()
+	first := s.surveyClaims(p, now, ahead...).first()
 	if first == nil { // outside windows
-		first = s.nextCandidate(p, now)
+		first = s.nextCandidate(p, now, ahead...)
 	}
 	if first != nil && compareDeadlines(first, c) < 0 {
 		reasons = append(reasons, Reason{Code: ReasonNotFirst, Message: fmt.Sprintf("NodeClaim %s goes first, with %s", first.Name, first.describeDeadline())})
@@ -145,11 +144,11 @@ func (s *Snapshot) reasonsForClaim(p *Policy, c *NodeClaim, active *Progress, no
 
 // nextCandidate returns the eligible NodeClaim with the earliest deadline. If none is eligible, it returns
 // the one with the earliest deadline of those that become eligible by themselves.
-func (s *Snapshot) nextCandidate(p *Policy, now time.Time) *NodeClaim {
+func (s *Snapshot) nextCandidate(p *Policy, now time.Time, ahead ...*Rotation) *NodeClaim {
 	var eligible, waiting *NodeClaim
 	for i := range s.NodeClaims {
 		c := &s.NodeClaims[i]
-		standing, changes, _ := s.standingOf(p, c, now)
+		standing, changes, _ := s.standingOf(p, c, now, ahead...)
 		switch {
 		case standing == Eligible:
 			if eligible == nil || compareDeadlines(c, eligible) < 0 {
@@ -169,7 +168,6 @@ func (s *Snapshot) nextCandidate(p *Policy, now time.Time) *NodeClaim {
 
 // withNumbers adds the values that a reason not to start follows from.
 func (s *Snapshot) withNumbers(p *Policy, r Reason, now time.Time) Reason {
-	a := s.NodePool.Annotations
 	switch r.Code {
 	case ReasonInfeasible:
 		r.Numbers = p.Arithmetic(s.NodePool)
@@ -186,11 +184,11 @@ func (s *Snapshot) withNumbers(p *Policy, r Reason, now time.Time) Reason {
 		}
 	case ReasonFrozen:
 		r.Message += s.urgency(p, now)
-		r.Numbers = []NamedValue{{shortKey(AnnotationFreeze), a[AnnotationFreeze], ""}}
+		r.Numbers = []NamedValue{{"freeze", s.NodePool.Freeze().Value, ""}}
 	case ReasonCooldown:
-		r.Numbers = []NamedValue{{shortKey(AnnotationLastRotation), a[AnnotationLastRotation], ""}, {"cooldownAfter", p.CooldownAfter.String(), ""}}
+		r.Numbers = []NamedValue{{"last-rotation-at", s.NodePool.LastRotation().Value, ""}, {"cooldownAfter", p.CooldownAfter.String(), ""}}
 	case ReasonFailurePause:
-		r.Numbers = []NamedValue{{shortKey(AnnotationLastFailure), a[AnnotationLastFailure], ""}, {"failurePause", p.FailurePause.String(), ""}}
+		r.Numbers = []NamedValue{{"last-failure-at", s.NodePool.LastFailure().Value, ""}, {"failurePause", p.FailurePause.String(), ""}}
 	}
 	return r
 }
@@ -216,13 +214,13 @@ func (s *Snapshot) standingReason(p *Policy, c *NodeClaim, standing Code, change
 		r.Message = fmt.Sprintf("it is %s old, and due past %s", now.Sub(c.Created).Truncate(time.Second), p.termsOf(c).Threshold)
 		r.Numbers = p.ageNumbers(c, now)
 	case Backoff:
-		failed, _ := readPastTime(c.Annotations, AnnotationFailedAt, now) // with an error the standing would be Unreadable
+		failed, _ := c.FailedAt().Past(now) // with an error the standing would be Unreadable
 		r.Message = fmt.Sprintf("attempt %d failed at %s, and the next one may start at %s", c.retryCount(), formatTime(failed), formatTime(changes))
-		if why := c.Annotations[AnnotationLastError]; why != "" {
+		if why := c.LastError(); why != "" {
 			r.Message += "; it failed because " + why
 		}
 		r.Numbers = []NamedValue{
-			{shortKey(AnnotationFailedAt), formatTime(failed), ""}, {shortKey(AnnotationRetryCount), strconv.Itoa(c.retryCount()), ""},
+			{"failed-at", formatTime(failed), ""}, {"retry-count", strconv.Itoa(c.retryCount()), ""},
 			{"backoff", changes.Sub(failed).String(), fmt.Sprintf("retryBackoff %s, doubled with each failure to at most %d times, within the window", p.RetryBackoff, 1<<(backoffSteps-1))},
 		}
 	case Never:
@@ -241,7 +239,7 @@ func (s *Snapshot) standingReason(p *Policy, c *NodeClaim, standing Code, change
 	case Expired:
 		r.Message = "Karpenter's expiry took it before its surge was ready"
 	case DrainBlocked, WorkloadAtRisk:
-		r.Message = s.whyNotDrain(p, c, now).Message
+		r.Message = s.whyNotDrain(p, c, now, s.Rotations()...).Message
 	case Unreadable:
 		r.Message = err.Error()
 	}
@@ -436,8 +434,8 @@ func Summarize(s Snapshot, e Evidence, now time.Time) Overview {
 
 // lastResult returns the later of the last success and the last failure, nil if there was neither.
 func (s *Snapshot) lastResult(now time.Time) *Result {
-	succeeded, _ := readPastTime(s.NodePool.Annotations, AnnotationLastRotation, now) // Examine reports the errors
-	failed, _ := readPastTime(s.NodePool.Annotations, AnnotationLastFailure, now)
+	succeeded, _ := s.NodePool.LastRotation().Past(now) // Examine reports the errors
+	failed, _ := s.NodePool.LastFailure().Past(now)
 	switch {
 	case succeeded.IsZero() && failed.IsZero():
 		return nil

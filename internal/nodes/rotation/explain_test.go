@@ -211,10 +211,10 @@ func TestExplainAgreesWithDecide(t *testing.T) {
 func TestExplainSurge(t *testing.T) {
 	w := pendingRotation(t)
 	w.finishDeletion("blue-b")
-	w.Placeholder = &Placeholder{
+	w.Placeholders = []Placeholder{{
 		Object: w.newObject(KindPlaceholder, PlaceholderName("blue-a")), SurgeFor: "blue-a", Phase: corev1.PodPending,
 		Waiting: Reason{Code: "Unschedulable", Message: "0/2 nodes are available"},
-	}
+	}}
 	answer := func(of string, e Evidence) Explanation { return Explain(w.copySnapshot(), of, e, w.now) }
 
 	x := answer("blue-a", Evidence{})

@@ -1,6 +1,7 @@
 package rotation
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -27,7 +28,7 @@ func Examine(s Snapshot, now time.Time) []Reason {
 	if s.NodePool.Static && !p.Surgeless {
 		fs = append(fs, StaticPool)
 	}
-	if _, err := readTime(s.NodePool.Annotations, AnnotationFreeze); err != nil { // freezes the pool without end (N-100)
+	if err := s.NodePool.Freeze().Err; err != nil { // freezes the pool without end (N-100)
 		fs = append(fs, annotationFinding("FreezeInvalid", Fatal, err))
 	}
 	fs = append(fs, p.Findings(s.NodePool, s.NodePool.ClaimsWithoutSurge(s.NodeClaims, now))...)
@@ -37,8 +38,8 @@ func Examine(s Snapshot, now time.Time) []Reason {
 			fs = append(fs, f)
 		}
 	}
-	for _, key := range []string{AnnotationLastRotation, AnnotationLastFailure} {
-		if _, err := readPastTime(s.NodePool.Annotations, key, now); err != nil {
+	for _, stamp := range []Stamp{s.NodePool.LastRotation(), s.NodePool.LastFailure()} {
+		if _, err := stamp.Past(now); err != nil {
 			fs = append(fs, annotationFinding("AnnotationInvalid", Warn, err))
 		}
 	}
@@ -441,18 +442,20 @@ func conflictFinding(policies []string) Reason {
 
 // headroomFinding returns a finding if the limits of the NodePool leave no room for the surge of this
 // NodeClaim (N-35).
-func (s *Snapshot) headroomFinding(p *Policy, c *NodeClaim) (f Reason, short bool) {
+func (s *Snapshot) headroomFinding(p *Policy, c *NodeClaim, group ...*Rotation) (f Reason, short bool) {
 	if len(s.NodePool.Limits) == 0 {
 		return Reason{}, false
 	}
-	lack, fits := checkLimits(s.NodePool, sizePlaceholder(c, s.Pods[c.NodeName], p.WholeNodeReservation))
+	pool := s.NodePool
+	pool.InUse = s.inUseWithSurges(group)
+	lack, fits := checkLimits(pool, sizePlaceholder(c, s.Pods[c.NodeName], p.WholeNodeReservation))
 	if fits {
 		return Reason{}, false
 	}
 	f = warning("InsufficientHeadroom", "raise the limit",
 		"the surge for NodeClaim %s wants %s of %s, of which spec.limits of NodePool %s (%s) leaves %s",
 		c.Name, lack.Want.String(), lack.Resource, s.NodePool.Name, lack.Limit.String(), lack.Remaining.String())
-	used := s.NodePool.InUse[lack.Resource]
+	used := pool.InUse[lack.Resource]
 	f.Numbers = []NamedValue{
 		{"resource", string(lack.Resource), ""}, {"wanted for " + c.Name, lack.Want.String(), ""},
 		{"remaining", lack.Remaining.String(), fmt.Sprintf("limit %s - in use %s", lack.Limit.String(), used.String())},
@@ -460,12 +463,10 @@ func (s *Snapshot) headroomFinding(p *Policy, c *NodeClaim) (f Reason, short boo
 	return f, true
 }
 
-// annotationFinding returns the finding about an annotation that cannot be read. The text after the last
-// colon of such an error says what to do.
+// annotationFinding returns the finding about an annotation that cannot be read.
 func annotationFinding(code Code, severity Severity, err error) Reason {
-	text := err.Error()
-	end := strings.LastIndex(text, ": ")
-	return Reason{Code: code, Severity: severity, Message: text[:end], Remedy: text[end+2:]}
+	e, _ := errors.AsType[annotationError](err)
+	return Reason{Code: code, Severity: severity, Message: e.message(), Remedy: e.remedy}
 }
 
 func warning(code Code, remedy, format string, args ...any) Reason {

@@ -129,7 +129,6 @@ func (f *forecast) advance(now time.Time) time.Time {
 			break
 		}
 		view, candidateChanges := f.visiblePool(now)
-		view.hidden = len(f.fleet) + len(f.leaving) - len(view.NodeClaims)
 		d := view.decide(now)
 		for _, step := range d.Plan {
 			f.applyStep(step, now)
@@ -254,9 +253,9 @@ func withoutTemporaryProblems(s Snapshot, now time.Time) Snapshot {
 		s.Nodes = map[string]Node{}
 	}
 	var surges []*NodeClaim
-	for _, r := range s.Rotations() {
-		if c := r.claimNamed(r.Claim); c != nil {
-			surges = append(surges, r.expectedSurge(c, now))
+	for _, r := range s.Underway(s.Rotations(), now) {
+		if r.Old != nil {
+			surges = append(surges, r.expectedSurge())
 		}
 	}
 	for i := range s.NodeClaims {
@@ -321,7 +320,10 @@ func newForecast(s Snapshot, from, to time.Time) *forecast {
 		}
 		f.addClaim(c, from)
 	}
-	f.resumeRotations(&s, from)
+	f.pool.Placeholders = slices.Clone(s.Placeholders)
+	for _, r := range s.Underway(s.Rotations(), from) {
+		f.resumeRotation(r, from)
+	}
 	return f
 }
 
@@ -352,19 +354,8 @@ func removeFromList(list []*simulatedClaim, c *simulatedClaim) []*simulatedClaim
 	return list
 }
 
-// resumeRotations continues the rotations that were under way when the forecast began.
-func (f *forecast) resumeRotations(s *Snapshot, now time.Time) {
-	if p := f.pool.Placeholder; p != nil {
-		copied := *p
-		f.pool.Placeholder = &copied
-	}
-	f.pool.OtherPlaceholders = slices.Clone(f.pool.OtherPlaceholders)
-	for _, r := range s.Rotations() {
-		f.resumeRotation(r, now)
-	}
-}
-
-func (f *forecast) resumeRotation(r Rotation, now time.Time) {
+// resumeRotation continues a rotation that was under way when the forecast began.
+func (f *forecast) resumeRotation(r *Underway, now time.Time) {
 	c := f.claims[r.Claim]
 	if c == nil {
 		return
@@ -372,12 +363,12 @@ func (f *forecast) resumeRotation(r Rotation, now time.Time) {
 	if c.started = c.startedAt(now); c.started.IsZero() {
 		c.started = now
 	}
-	if surge := f.claims[c.Annotations[AnnotationSurgeClaim]]; surge != nil {
+	if surge := f.claims[c.SurgeClaim()]; surge != nil {
 		c.successor, f.surges[c.Name] = surge, surge
 	}
 	if p := r.Placeholder; p != nil {
 		var surge *simulatedClaim
-		if expected := r.expectedSurge(&c.NodeClaim, now); expected != nil {
+		if expected := r.expectedSurge(); expected != nil {
 			surge = f.claims[expected.Name]
 		}
 		f.launchSurge(c, surge, p.Created, now)
@@ -393,7 +384,7 @@ func (f *forecast) recordRotation(c *simulatedClaim) {
 	mode := ModeSurge
 	for _, r := range f.pool.Rotations() {
 		if r.Claim == c.Name {
-			mode = r.rotationMode()
+			mode = r.Mode
 		}
 	}
 	f.found = append(f.found, ExpectedRotation{
@@ -431,6 +422,11 @@ func (f *forecast) visiblePool(now time.Time) (s Snapshot, candidateChanges time
 		show(f.claims[name])
 		if surge := f.surges[name]; surge != nil {
 			show(f.claims[surge.Name])
+		}
+	}
+	if n := f.policy.MaxUnavailable; n > 1 && len(active) > 0 { // else the group would seem to be the whole pool, which it may not be (N-200)
+		for _, c := range f.fleet[:min(len(f.fleet), n+1)] {
+			show(c)
 		}
 	}
 	if len(active) >= f.policy.MaxUnavailable {
@@ -680,17 +676,14 @@ func (f *forecast) makeNodeReady(c *simulatedClaim) {
 func (f *forecast) applyStep(st Step, now time.Time) {
 	switch c := f.claims[st.On.Name]; {
 	case st.Act == ActCreatePlaceholder:
-		f.pool.AddPlaceholder(Placeholder{
+		f.pool.Placeholders = append(f.pool.Placeholders, Placeholder{
 			Object: Object{Kind: KindPlaceholder, Name: st.On.Name}, SurgeFor: st.Create.SurgeFor,
 			NodePool: st.Create.NodePool, Created: now.Truncate(time.Second), Phase: corev1.PodPending,
 		})
 		c := f.claims[st.Create.SurgeFor]
-		f.launchSurge(c, f.claims[c.Annotations[AnnotationSurgeClaim]], now, now)
+		f.launchSurge(c, f.claims[c.SurgeClaim()], now, now)
 	case st.Act == ActDeletePlaceholder:
-		if p := f.pool.Placeholder; p != nil && p.Name == st.On.Name {
-			f.pool.Placeholder = nil
-		}
-		f.pool.OtherPlaceholders = slices.DeleteFunc(slices.Clone(f.pool.OtherPlaceholders), func(p Placeholder) bool { return p.Name == st.On.Name })
+		f.pool.Placeholders = slices.DeleteFunc(slices.Clone(f.pool.Placeholders), func(p Placeholder) bool { return p.Name == st.On.Name })
 	case st.Act == ActDeleteNodeClaim:
 		f.recordRotation(c)
 		f.deleteClaim(c, now)

@@ -45,8 +45,8 @@ func slowForecast(t *rapid.T, s Snapshot, from, to time.Time) []ExpectedRotation
 		if start := c.startedAt(from); !start.IsZero() {
 			r.started = start
 		}
-		if p := r.Placeholder; p != nil {
-			r.launchSurge(c, r.expectedSurge(c, from), p.Created)
+		if p := r.firstPlaceholder(); p != nil {
+			r.launchSurge(c, r.firstRotation().expectedSurge(), p.Created)
 		}
 	}
 	for range 20_000 {
@@ -110,7 +110,7 @@ func (r *rehearsal) performSteps(t *rapid.T, plan []Step) {
 func (r *rehearsal) recordRotation(c *NodeClaim) {
 	o, _ := r.Governance.Policy.Windows.At(r.started)
 	r.rotations = append(r.rotations, ExpectedRotation{
-		NodeClaim: c.Name, Created: c.Created, Deadline: c.deadline(), Start: r.started, Occurrence: o, Mode: r.rotationMode(),
+		NodeClaim: c.Name, Created: c.Created, Deadline: c.deadline(), Start: r.started, Occurrence: o, Mode: r.firstRotation().Mode,
 	})
 }
 
@@ -193,7 +193,7 @@ func (r *rehearsal) advanceKarpenter() {
 			}
 		case c.Deleting.IsZero():
 			r.finishRegistration(next.claim)
-			if p := r.Placeholder; p != nil && (p.NodeName == "" || p.NodeName == r.firstNodeOf(c)) {
+			if p := r.firstPlaceholder(); p != nil && (p.NodeName == "" || p.NodeName == r.firstNodeOf(c)) {
 				r.bindPlaceholder(r.firstNodeOf(r.claimNamed(next.claim)), corev1.PodRunning)
 			}
 		}
@@ -421,7 +421,7 @@ func TestForecastDuringAttempt(t *testing.T) {
 		"the surge has not registered": func(*world) {},
 		"it is given up, and the placeholder gone": func(w *world) {
 			w.annotateClaim("blue-00000", AnnotationRollbackAt, formatTime(w.now), AnnotationSurgeClaim, "blue-00000+1")
-			w.Placeholder = nil
+			w.Placeholders = nil
 		},
 		"it has expired, and the placeholder is still there": func(w *world) {
 			c := w.claimNamed("blue-00000")

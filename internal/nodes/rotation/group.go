@@ -13,8 +13,8 @@ import (
 // gets its surge. Then all of them are drained. The next group starts when they are gone.
 
 // othersDrain reports whether another node of the group is being drained, or its rotation is rolled back.
-func (s *Snapshot) othersDrain() bool {
-	return slices.ContainsFunc(s.others, func(o Rotation) bool { return !o.needsPlaceholder && o.node != "" })
+func (r *Underway) othersDrain() bool {
+	return slices.ContainsFunc(r.others, func(o *Rotation) bool { return !o.needsPlaceholder && o.node != "" })
 }
 
 // nodesAtATime returns how many nodes of a pool may be replaced at the same time (N-200). The argument is the number of its nodes, or 0 if that
@@ -32,9 +32,6 @@ func (p *Policy) nodesAtATime(pool int) int {
 
 // countNodesWithoutSurges returns the size of the pool. It does not count a new node while the old node still exists.
 func (s *Snapshot) countNodesWithoutSurges(now time.Time) int {
-	if s.hidden > 0 {
-		return len(s.NodeClaims) + s.hidden
-	}
 	var began time.Time
 	replaced, added := 0, 0
 	for i := range s.NodeClaims {
@@ -56,52 +53,34 @@ func (n *NodePool) nodesInUse() int {
 	return int(nodes.Value())
 }
 
-// snapshotForNextRotation returns the Snapshot for one more rotation. It returns nil if no other node may join the group, because the group is
-// full or one of its nodes is already leaving (N-201).
-func (s *Snapshot) snapshotForNextRotation(p *Policy, rotations []Rotation, now time.Time) *Snapshot {
-	if len(rotations) == 0 {
-		return s
-	}
-	if len(rotations) >= p.nodesAtATime(s.countNodesWithoutSurges(now)) {
-		return nil
-	}
-	for _, r := range rotations {
-		isLeaving := !r.needsPlaceholder || s.Nodes[r.node].Annotations[AnnotationLeavingAt] != ""
-		if isLeaving || r.rotationMode() != ModeSurge { // a rotation without a surge does not wait for the group
-			return nil
-		}
-	}
-	free := slot(1)
-	for slices.ContainsFunc(rotations, func(r Rotation) bool { return r.slot == free }) {
-		free++
-	}
-	next := s.inSlot(free)
-	next.others = rotations
-	next.NodePool.InUse = next.inUseWithSurges()
-	return next
+// groupIsOpen reports whether another node may join the rotations under way. It may not if the group is full, or if one of its nodes is already
+// leaving (N-201). A rotation without a surge does not wait for a group.
+func (s *Snapshot) groupIsOpen(p *Policy, group []*Rotation, now time.Time) bool {
+	isLeaving := func(r *Rotation) bool { return !r.needsPlaceholder || r.announced.Value != "" || r.Mode != ModeSurge }
+	return len(group) == 0 || len(group) < p.nodesAtATime(s.countNodesWithoutSurges(now)) && !slices.ContainsFunc(group, isLeaving)
 }
 
+// awaitsSurge reports whether the placeholder still has no node.
+func (r *Rotation) awaitsSurge() bool { return r.needsPlaceholder && r.surge == "" }
+
 // startAnother adds a node to the group if all checks pass.
-func (s *Snapshot) startAnother(p *Policy, rotations []Rotation, now time.Time) Decision {
-	next := s.snapshotForNextRotation(p, rotations, now)
-	if next == nil {
+func (s *Snapshot) startAnother(p *Policy, group []*Rotation, now time.Time) Decision {
+	if !s.groupIsOpen(p, group, now) {
 		return Decision{}
 	}
-	v := next.surveyClaims(p, now)
+	v := s.surveyClaims(p, now, group...)
 	if c := v.first(); c != nil && p.mustSkipSurge(c, now) { // it would be drained at once
 		return Decision{}
 	}
-	d := next.decideStart(p, v, now)
-	next.moveToSlot(d.Plan)
-	return d
+	return s.decideStart(p, v, group, now)
 }
 
 // inUseWithSurges returns the resources that the pool will use when every other rotation has its surge node. It assumes that a surge node is as
 // large as the old node.
-func (s *Snapshot) inUseWithSurges() corev1.ResourceList {
+func (s *Snapshot) inUseWithSurges(group []*Rotation) corev1.ResourceList {
 	used := s.NodePool.InUse.DeepCopy()
-	for _, o := range s.others {
-		if c := s.claimNamed(o.Claim); c != nil && o.awaitsSurge() && used != nil {
+	for _, o := range group {
+		if c := o.Old; c != nil && o.awaitsSurge() && used != nil {
 			addResources(used, c.Allocatable)
 			addResources(used, corev1.ResourceList{resourceNodes: resource.MustParse("1")})
 		}
@@ -111,8 +90,8 @@ func (s *Snapshot) inUseWithSurges() corev1.ResourceList {
 
 // whyGroupHoldsDrain returns why a drain has to wait for another rotation of its group, or an empty Reason. A placeholder that still waits for a
 // node could take the room of the pods that move (N-201).
-func (s *Snapshot) whyGroupHoldsDrain() Reason {
-	for _, o := range s.others {
+func (r *Underway) whyGroupHoldsDrain() Reason {
+	for _, o := range r.others {
 		if o.awaitsSurge() {
 			return Reason{Code: ReasonAwaitingGroup, Message: fmt.Sprintf("NodeClaim %s of the same group has no new node yet", o.Claim)}
 		}
@@ -121,11 +100,7 @@ func (s *Snapshot) whyGroupHoldsDrain() Reason {
 }
 
 // sharedBudget returns why a PodDisruptionBudget prevents the drain of c together with other nodes of its group, or "" (N-202).
-func (s *Snapshot) sharedBudget(c *NodeClaim) string {
-	others := s.rotationsDrainedBefore(c)
-	if len(others) == 0 {
-		return ""
-	}
+func (s *Snapshot) sharedBudget(c *NodeClaim, others []*Rotation) string {
 	for _, b := range s.Budgets {
 		theirs, node := 0, ""
 		for _, o := range others {
@@ -140,13 +115,9 @@ func (s *Snapshot) sharedBudget(c *NodeClaim) string {
 	return ""
 }
 
-// rotationsDrainedBefore returns the rotations whose pods move before the pods of c. If c has no rotation yet, these are all other rotations.
-// Otherwise, they are the rotations that are being drained or rolled back.
-func (s *Snapshot) rotationsDrainedBefore(c *NodeClaim) []Rotation {
-	if s.NodePool.Annotations[AnnotationActive] != c.Name {
-		return s.others
-	}
-	return slices.DeleteFunc(slices.Clone(s.others), func(o Rotation) bool { return o.needsPlaceholder })
+// rotationsAhead returns the rotations whose pods move first: those that are being drained or rolled back.
+func (r *Underway) rotationsAhead() []*Rotation {
+	return slices.DeleteFunc(slices.Clone(r.others), func(o *Rotation) bool { return o.needsPlaceholder })
 }
 
 func (s *Snapshot) podsOfBudget(b Budget, node string) int {
@@ -160,9 +131,9 @@ func (s *Snapshot) podsOfBudget(b Budget, node string) int {
 }
 
 // otherUserOfClaim returns the NodeClaim of another rotation that uses this NodeClaim, as its old node or as its surge, or "".
-func (s *Snapshot) otherUserOfClaim(c *NodeClaim) string {
-	for _, o := range s.others {
-		if o.surgeClaim == c.Name || c.NodeName != "" && (c.NodeName == o.node || c.NodeName == o.surge) {
+func (r *Underway) otherUserOfClaim(c *NodeClaim) string {
+	for _, o := range r.others {
+		if o.SurgeClaim == c.Name || c.NodeName != "" && (c.NodeName == o.node || c.NodeName == o.surge) {
 			return o.Claim
 		}
 	}
@@ -171,9 +142,9 @@ func (s *Snapshot) otherUserOfClaim(c *NodeClaim) string {
 
 // otherOwnerOfNode returns the NodeClaim of another rotation that owns the node, or "". If two rotations have the same surge node, the one that is
 // being drained or rolled back owns it. Otherwise, the one with the lower slot owns it.
-func (s *Snapshot) otherOwnerOfNode(node string) string {
-	for _, o := range s.others {
-		if node != "" && (node == o.node || node == o.surge && (!o.needsPlaceholder || o.slot < s.slot)) {
+func (r *Underway) otherOwnerOfNode(node string) string {
+	for _, o := range r.others {
+		if node != "" && (node == o.node || node == o.surge && (!o.needsPlaceholder || o.slot < r.slot)) {
 			return o.Claim
 		}
 	}

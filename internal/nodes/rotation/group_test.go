@@ -1,7 +1,6 @@
 package rotation
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -41,23 +40,11 @@ func groupPod(i int) *corev1.Pod {
 	return pod
 }
 
-// startGroup lets the controller write until it has nothing to do, and returns the NodeClaims of the group. The model keeps one placeholder, so
-// those of the others are added by hand.
+// startGroup lets the controller write until it has nothing to do, and returns the NodeClaims of the group.
 func startGroup(t *testing.T, w *world) []string {
 	t.Helper()
 	for range 40 {
-		d := w.decide()
-		for _, st := range d.Plan {
-			if st.Act == ActCreatePlaceholder {
-				w.AddPlaceholder(Placeholder{Object: w.newObject(KindPlaceholder, st.Create.Name), SurgeFor: st.Create.SurgeFor, Created: w.now, Phase: corev1.PodPending})
-				continue
-			}
-			o := w.findObject(st.On)
-			if _, err := w.patchObject(st); o == nil || errors.As(err, &violation{}) {
-				t.Fatalf("%s: %v", st, err)
-			}
-		}
-		if len(d.Plan) == 0 {
+		if len(performPlan(t, w).Plan) == 0 {
 			return ActiveClaims(w.NodePool.Annotations)
 		}
 	}
@@ -93,7 +80,7 @@ func (w *world) surgeFor(claim string) {
 	name := claim + "-new"
 	w.addClaim(NodeClaim{Object: Object{Name: name}, Created: w.now, ExpireAfter: new(14 * day), GracePeriod: new(time.Hour), NodeName: "node-" + name, Ready: true})
 	for _, r := range w.Rotations() {
-		if r.NodePool.Annotations[AnnotationActive] == claim {
+		if r.Claim == claim {
 			r.Placeholder.NodeName, r.Placeholder.Phase = "node-"+name, corev1.PodRunning
 		}
 	}
@@ -155,8 +142,7 @@ func TestGroupKeepsSurgesApart(t *testing.T) {
 	for i, want := range []string{"", "new-1", ""} {
 		w.addClaim(NodeClaim{Object: Object{Name: fmt.Sprintf("new-%d", 2-i)}, Created: w.now, ExpireAfter: new(14 * day)})
 		deleted := ""
-		first := w.Rotations()[0]
-		surge, kept := first.deletableSurge(first.claimNamed("blue-0"), w.now)
+		surge, kept := w.firstRotation().deletableSurge()
 		if surge != nil {
 			deleted = surge.Name
 		}
@@ -164,7 +150,7 @@ func TestGroupKeepsSurgesApart(t *testing.T) {
 			t.Errorf("with %d new NodeClaims, a rollback deletes %q, want %q", i+1, deleted, want)
 		}
 	}
-	w.OtherPlaceholders[0].NodeName, w.OtherPlaceholders[0].Phase = "node-0", corev1.PodRunning
+	w.Placeholders[1].NodeName, w.Placeholders[1].Phase = "node-0", corev1.PodRunning
 	if d := w.decide(); actNames(d.Plan) != "deletePlaceholder createPlaceholder" || !d.Plan[1].Create.Apart {
 		t.Errorf("the plan for a placeholder on the node of another candidate is %s", actNames(d.Plan))
 	}
@@ -227,19 +213,9 @@ func drainGroup(t *testing.T, w *world) (drained []string) {
 func beginDrains(t *testing.T, w *world) (drained []string) {
 	t.Helper()
 	for range 20 {
-		for _, st := range w.decide().Plan {
-			switch {
-			case st.Act == ActDeleteNodeClaim:
+		for _, st := range performPlan(t, w).Plan {
+			if st.Act == ActDeleteNodeClaim {
 				drained = append(drained, st.On.Name)
-				w.deleteClaim(st.On.Name)
-			case st.Act == ActDeletePlaceholder && w.Placeholder != nil && w.Placeholder.Name == st.On.Name:
-				w.Placeholder = nil
-			case st.Act == ActDeletePlaceholder:
-				w.OtherPlaceholders = slices.DeleteFunc(w.OtherPlaceholders, func(p Placeholder) bool { return p.Name == st.On.Name })
-			default:
-				if _, err := w.patchObject(st); err != nil {
-					t.Fatalf("%s: %v", st, err)
-				}
 			}
 		}
 	}
@@ -290,16 +266,20 @@ func TestGroupIsClosedAfterTheAnnouncement(t *testing.T) {
 
 // TestRollbackKeepsTheSurgeOfOthers shows that a rollback does not delete a node which another rotation uses, whichever has the lower slot (N-204).
 func TestRollbackKeepsTheSurgeOfOthers(t *testing.T) {
-	for name, other := range map[string]Rotation{
-		"it drains":                {Claim: "b", node: "node-b", surge: "node-new", surgeClaim: "new"},
-		"its placeholder is there": {Claim: "b", node: "node-b", surge: "node-new", needsPlaceholder: true},
+	for name, use := range map[string]func(*world){
+		"it drains": func(w *world) {
+			w.annotatePool(AnnotationActiveState+"-2", StateDraining)
+			w.annotateClaim("blue-1", AnnotationState, StateDraining, AnnotationSurgeClaim, "blue-0-new")
+			w.removePlaceholder("blue-1")
+		},
+		"its placeholder is there": func(w *world) { w.PlaceholderOf("blue-1").NodeName = "node-blue-0-new" },
 	} {
-		other.Snapshot = &Snapshot{slot: 2}
-		s := &Snapshot{slot: 1, others: []Rotation{other}}
-		start := parseTime(t, "2026-06-10T02:00:00Z")
-		s.NodeClaims = []NodeClaim{{Object: Object{Name: "new"}, NodeName: "node-new", Created: start.Add(time.Minute)}}
-		a := &NodeClaim{Object: Object{Name: "a"}, Annotations: map[string]string{AnnotationSurgeClaim: "new", AnnotationStartedAt: formatTime(start)}}
-		if surge, kept := s.deletableSurge(a, start.Add(time.Hour)); surge != nil || kept == "" {
+		w := newPoolWithDueNodes(t, 3, 2)
+		startGroup(t, w)
+		w.surgeFor("blue-0")
+		startGroup(t, w)
+		use(w)
+		if surge, kept := w.firstRotation().deletableSurge(); surge != nil || kept == "" {
 			t.Errorf("%s: a rollback would delete NodeClaim %v (%q)", name, surge, kept)
 		}
 	}

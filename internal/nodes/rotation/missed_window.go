@@ -9,7 +9,7 @@ import "time"
 // NodePool. After the window has closed, the write that removes this record reports the result, so that each
 // window is reported at most once. A window that never closes is not recorded.
 func (s *Snapshot) judgeWindow(p *Policy, v poolSurvey, now time.Time) (step Step, next time.Time) {
-	opened, err := readPastTime(s.NodePool.Annotations, AnnotationWindowOpened, now)
+	opened, err := readStamp(s.NodePool.Annotations, AnnotationWindowOpened).Past(now)
 	recorded := err != nil || !opened.IsZero()
 	waiting := v.census[Eligible] + v.census[Backoff]
 	onHold := s.whyOnHold(p, now)
@@ -32,7 +32,7 @@ func (s *Snapshot) judgeWindow(p *Policy, v poolSurvey, now time.Time) (step Ste
 		return Step{}, time.Time{} // the rotation under way may still succeed
 	}
 	done := Step{Act: ActClearWindow, On: s.NodePool.Object, Clear: []string{AnnotationWindowOpened}}
-	last, _ := readPastTime(s.NodePool.Annotations, AnnotationLastRotation, now)
+	last, _ := s.NodePool.LastRotation().Past(now)
 	// If the record cannot be read, opened is zero and nothing is reported.
 	if waiting > 0 && !onHold.Applies() && last.Before(opened) {
 		done.Act = ActReportMissedWindow

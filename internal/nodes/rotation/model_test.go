@@ -99,9 +99,12 @@ func (w *world) writeStep(st Step, expected string) (version string, err error) 
 		return "", w.deletePlaceholder(st)
 	}
 	if st.Act == ActRestartDeployment {
+		if !w.Nodes[st.Facts.Node].Unschedulable {
+			return "", violation{st, "the new pod could start on the old node"}
+		}
 		for i := range w.Workloads {
 			if w.Workloads[i].Object == st.On {
-				w.Workloads[i].Restarted, _ = readTime(st.Set, AnnotationKubectlRestart)
+				w.Workloads[i].Restarted, _ = time.Parse(time.RFC3339, st.Set[AnnotationKubectlRestart])
 			}
 		}
 		return "", nil
@@ -191,22 +194,19 @@ func editAnnotations(annotations *map[string]string, set map[string]string, unse
 	return changed
 }
 
-// placeholderOf returns the placeholder of the rotation of a NodeClaim, or nil.
-func (w *world) placeholderOf(claim string) *Placeholder {
-	if i := slices.IndexFunc(w.OtherPlaceholders, func(p Placeholder) bool { return p.SurgeFor == claim }); i >= 0 {
-		return &w.OtherPlaceholders[i]
+// firstPlaceholder returns the oldest placeholder, or nil.
+func (w *world) firstPlaceholder() *Placeholder {
+	if len(w.Placeholders) == 0 {
+		return nil
 	}
-	if w.Placeholder != nil && w.Placeholder.SurgeFor == claim {
-		return w.Placeholder
-	}
-	return nil
+	return &w.Placeholders[0]
 }
 
+// firstRotation returns the rotation with the lowest slot.
+func (w *world) firstRotation() *Underway { return w.Underway(w.Rotations(), w.now)[0] }
+
 func (w *world) removePlaceholder(claim string) {
-	w.OtherPlaceholders = slices.DeleteFunc(slices.Clone(w.OtherPlaceholders), func(p Placeholder) bool { return p.SurgeFor == claim })
-	if w.Placeholder != nil && w.Placeholder.SurgeFor == claim {
-		w.Placeholder = nil
-	}
+	w.Placeholders = slices.DeleteFunc(slices.Clone(w.Placeholders), func(p Placeholder) bool { return p.SurgeFor == claim })
 }
 
 // suffixOf returns how the annotations of the rotation of a NodeClaim end, such as "-2".
@@ -225,7 +225,7 @@ func (w *world) recorded(claim, key string) string {
 }
 
 func (w *world) createPlaceholder(st Step) (string, error) {
-	if w.placeholderOf(st.Create.SurgeFor) != nil {
+	if w.PlaceholderOf(st.Create.SurgeFor) != nil {
 		return "", fmt.Errorf("%w: %s %s/%s: it is there already", errRefused, st.Act, st.On.Kind, st.On.Name)
 	}
 	if why := w.violatedLaw(st); why != "" {
@@ -233,12 +233,12 @@ func (w *world) createPlaceholder(st Step) (string, error) {
 	}
 	w.created++
 	p := Placeholder{Object: w.newObject(KindPlaceholder, st.Create.Name), SurgeFor: st.Create.SurgeFor, Created: w.now.Truncate(time.Second), Phase: corev1.PodPending}
-	w.AddPlaceholder(p)
+	w.Placeholders = append(w.Placeholders, p)
 	return p.Version, nil
 }
 
 func (w *world) deletePlaceholder(st Step) error {
-	switch p := w.placeholderOf(st.Facts.NodeClaim); {
+	switch p := w.PlaceholderOf(st.Facts.NodeClaim); {
 	case p == nil:
 		return nil
 	case p.UID != st.On.UID:
@@ -294,10 +294,11 @@ func (w *world) violatedLaw(st Step) string {
 		_, stamps := st.Set[AnnotationDrainingAt+suffix]
 		return cmp.Or(violationUnless(!again || !stamps, "draining-at is written once"), violationUnless(!stamps || !w.waitsForHooks(c), "the node has a hook"))
 	case ActAnnounceDrain:
+		announced, _ := readStamp(w.Nodes[st.On.Name].Annotations, AnnotationLeavingAt).Past(w.now)
 		return cmp.Or(
 			violationUnless(w.Nodes[st.On.Name].listHooks() != "", "nobody has to know it"),
 			violationUnless(len(st.Set) > 0 && st.Set[AnnotationLeavingAt] != "", "it announces nothing"),
-			violationUnless(w.hooksEnd(w.Governance.Policy, c, w.now).IsZero(), "it is announced already"),
+			violationUnless(announced.IsZero(), "it is announced already"),
 			violatedProtectionLaw(st, w.Nodes[st.On.Name]),
 		)
 	case ActProtectNode:
@@ -321,13 +322,13 @@ func (w *world) violatedLaw(st Step) string {
 func (w *world) waitsForHooks(c *NodeClaim) bool {
 	p := w.Governance.Policy
 	n := w.Nodes[c.NodeName]
-	announced, err := readPastTime(n.Annotations, AnnotationLeavingAt, w.now)
+	announced, err := readStamp(n.Annotations, AnnotationLeavingAt).Past(w.now)
 	over := err == nil && !announced.IsZero() && !w.now.Before(announced.Add(p.PreDrainTimeout))
 	return n.listHooks() != "" && !(over && (p.DrainDespiteHooks || w.recorded(c.Name, AnnotationMode) == ModeFallback))
 }
 
 func (w *world) violatedWindowLaw(st Step) string {
-	opened, err := readPastTime(w.NodePool.Annotations, AnnotationWindowOpened, w.now)
+	opened, err := readStamp(w.NodePool.Annotations, AnnotationWindowOpened).Past(w.now)
 	if st.Act == ActRecordWindow {
 		return cmp.Or(
 			violationUnless(err != nil || opened.IsZero(), "it is stamped already"),
@@ -363,7 +364,7 @@ func (w *world) violatedClaimLaw(st Step, c *NodeClaim) string {
 		)
 	case ActDeleteNodeClaim:
 		return cmp.Or(
-			violationUnless(w.placeholderOf(c.Name) == nil, "the placeholder is still there"),
+			violationUnless(w.PlaceholderOf(c.Name) == nil, "the placeholder is still there"),
 			violationUnless(state == StateDraining, "the claim is %q", state),
 			violationUnless(w.recorded(c.Name, AnnotationActiveState) == StateDraining, "the pool does not say draining"),
 			violationUnless(c.Deleting.IsZero(), "it is being deleted already"),
@@ -426,7 +427,7 @@ func (w *world) violatedDeletionLaw(st Step, c *NodeClaim) string {
 
 // leftoversOf returns what the rotation of a NodeClaim still holds, or "".
 func (w *world) leftoversOf(claim string) string {
-	if w.placeholderOf(claim) != nil {
+	if w.PlaceholderOf(claim) != nil {
 		return "the placeholder is still there"
 	}
 	for _, name := range slices.Sorted(maps.Keys(w.Nodes)) {
@@ -487,9 +488,7 @@ func (w *world) finishDeletion(claim string) {
 	w.NodeClaims = slices.Delete(w.NodeClaims, i, i+1)
 	delete(w.Nodes, node)
 	delete(w.Pods, node)
-	if w.Placeholder != nil && node != "" && w.Placeholder.NodeName == node {
-		w.Placeholder = nil
-	}
+	w.Placeholders = slices.DeleteFunc(w.Placeholders, func(p Placeholder) bool { return node != "" && p.NodeName == node })
 }
 
 // changeNode edits a node as anybody may.
@@ -502,8 +501,8 @@ func (w *world) changeNode(node string, by func(*Node)) {
 
 // bindPlaceholder puts the placeholder on a node.
 func (w *world) bindPlaceholder(node string, phase corev1.PodPhase) {
-	w.Placeholder.NodeName, w.Placeholder.Phase, w.Placeholder.Waiting = node, phase, Reason{}
-	w.bumpVersion(&w.Placeholder.Object)
+	w.firstPlaceholder().NodeName, w.firstPlaceholder().Phase, w.firstPlaceholder().Waiting = node, phase, Reason{}
+	w.bumpVersion(&w.firstPlaceholder().Object)
 }
 
 // listMarks returns every annotation and cordon, and the placeholder, in a fixed order.
@@ -530,8 +529,8 @@ func (w *world) listMarks() []string {
 	for _, name := range slices.Sorted(maps.Keys(w.Nodes)) {
 		line(w.Nodes[name].Object, w.Nodes[name].Annotations, w.Nodes[name].Unschedulable)
 	}
-	if w.Placeholder != nil {
-		lines = append(lines, fmt.Sprintf("%s/%s %s", KindPlaceholder, w.Placeholder.Name, strings.TrimSpace(string(w.Placeholder.Phase)+" "+w.Placeholder.NodeName)))
+	if w.firstPlaceholder() != nil {
+		lines = append(lines, fmt.Sprintf("%s/%s %s", KindPlaceholder, w.firstPlaceholder().Name, strings.TrimSpace(string(w.firstPlaceholder().Phase)+" "+w.firstPlaceholder().NodeName)))
 	}
 	return lines
 }
@@ -573,11 +572,7 @@ func cloneSnapshot(s Snapshot) Snapshot {
 		n.Labels, n.Annotations, n.Taints = maps.Clone(n.Labels), maps.Clone(n.Annotations), slices.Clone(n.Taints)
 		s.Nodes[name] = n
 	}
-	if s.Placeholder != nil {
-		copied := *s.Placeholder
-		s.Placeholder = &copied
-	}
-	s.OtherPlaceholders, s.Workloads = slices.Clone(s.OtherPlaceholders), slices.Clone(s.Workloads)
+	s.Placeholders, s.Workloads = slices.Clone(s.Placeholders), slices.Clone(s.Workloads)
 	pods := make(map[string][]*corev1.Pod, len(s.Pods))
 	for node, on := range s.Pods {
 		for _, pod := range on {

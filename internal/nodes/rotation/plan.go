@@ -127,69 +127,10 @@ func keysPresent(annotations map[string]string, keys ...string) []string {
 	return out
 }
 
-// protectNode returns the step that protects a node during the rotation of a NodeClaim (N-50), and with cordon also
-// cordons it. It returns false if the node is protected already.
-func protectNode(n Node, claim string, cordon bool) (Step, bool) {
-	set := map[string]string{}
-	if n.Annotations[AnnotationSurgeFor] != claim {
-		set[AnnotationSurgeFor] = claim
+// stepIf returns the step if it is needed, and else none.
+func stepIf(step Step, needed bool) []Step {
+	if !needed {
+		return nil
 	}
-	if n.Annotations[AnnotationDoNotDisrupt] != "true" {
-		set[AnnotationDoNotDisrupt] = "true"
-		if n.Annotations[AnnotationDoNotDisruptOwned] != "true" {
-			set[AnnotationDoNotDisruptOwned] = "true"
-		}
-	}
-	st := Step{Act: ActProtectNode, On: n.Object, Set: set, Facts: Facts{NodeClaim: claim, Node: n.Name}}
-	if cordon && !n.Unschedulable {
-		st.Unschedulable = new(true)
-		if n.Annotations[AnnotationCordoned] != "true" {
-			set[AnnotationCordoned] = "true"
-		}
-	}
-	return st, len(set) > 0 || st.Unschedulable != nil
-}
-
-// unprotectNode returns the step that removes what protectNode has set. What was there before stays (N-51).
-func unprotectNode(n Node, claim string) Step {
-	st := Step{Act: ActUnprotectNode, On: n.Object, Facts: Facts{NodeClaim: claim, Node: n.Name}}
-	st.Clear = keysPresent(n.Annotations, AnnotationSurgeFor, AnnotationDoNotDisruptOwned, AnnotationCordoned, AnnotationWaitsForPods, AnnotationLeavingAt)
-	if n.Annotations[AnnotationDoNotDisruptOwned] == "true" {
-		st.Clear = append(st.Clear, keysPresent(n.Annotations, AnnotationDoNotDisrupt)...)
-	}
-	if n.Annotations[AnnotationCordoned] == "true" && n.Unschedulable {
-		st.Unschedulable = new(false)
-	}
-	return st
-}
-
-// cleanupSteps deletes the placeholder and unprotects the Nodes of the rotation of a NodeClaim.
-func (s *Snapshot) cleanupSteps(claim string) []Step {
-	var plan []Step
-	if s.Placeholder != nil {
-		plan = append(plan, s.deletePlaceholder(claim))
-	}
-	return s.unprotectNodes(plan, claim)
-}
-
-// unprotectNodes adds the steps that unprotect the Nodes of the rotation of a NodeClaim.
-func (s *Snapshot) unprotectNodes(plan []Step, claim string) []Step {
-	for _, name := range slices.Sorted(maps.Keys(s.Nodes)) {
-		if n := s.Nodes[name]; n.Annotations[AnnotationSurgeFor] == claim {
-			plan = append(plan, unprotectNode(n, claim))
-		}
-	}
-	return plan
-}
-
-func (s *Snapshot) deletePlaceholder(claim string) Step {
-	return Step{Act: ActDeletePlaceholder, On: s.Placeholder.Object, Facts: Facts{NodeClaim: claim}}
-}
-
-// removeAnchor returns the step that ends the rotation. It also sets the given annotations of the NodePool.
-func (s *Snapshot) removeAnchor(set map[string]string, f Facts) Step {
-	return Step{
-		Act: ActReleaseAnchor, On: s.NodePool.Object, Set: set,
-		Clear: keysPresent(s.NodePool.Annotations, anchorSet...), Facts: f,
-	}
+	return []Step{step}
 }

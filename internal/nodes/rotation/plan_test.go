@@ -3,6 +3,7 @@ package rotation
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -95,8 +96,9 @@ func TestCleanupSteps(t *testing.T) {
 	for name, of := range map[string]string{"node-c": "blue-a", "node-a": "blue-a", "node-b": "blue-z", "node-d": ""} {
 		w.Nodes[name] = Node{Object: Object{Name: name}, Annotations: map[string]string{AnnotationSurgeFor: of}}
 	}
+	w.annotatePool(AnnotationActive, "blue-a")
 	var released []string
-	for _, st := range w.cleanupSteps("blue-a") {
+	for _, st := range w.firstRotation().cleanupSteps() {
 		released = append(released, st.On.Name)
 	}
 	if diff := cmp.Diff([]string{"node-a", "node-c"}, released); diff != "" {
@@ -109,7 +111,7 @@ func TestRemoveAnchor(t *testing.T) {
 		AnnotationActive: "blue-a", AnnotationActiveState: "draining", AnnotationDrainingAt: "x", AnnotationSurgeWait: "x",
 		AnnotationSurgePath: "x", AnnotationLastRotation: "x", AnnotationLastFailure: "x", AnnotationFreeze: "x", "example.com/owner": "x",
 	}}}
-	got := s.removeAnchor(nil, Facts{}).Clear
+	got := s.Underway(s.Rotations(), time.Time{})[0].removeAnchor(Facts{}).Clear
 	slices.Sort(got)
 	want := []string{AnnotationActive, AnnotationActiveState, AnnotationDrainingAt, AnnotationSurgePath, AnnotationSurgeWait}
 	slices.Sort(want)

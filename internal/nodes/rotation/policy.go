@@ -306,3 +306,9 @@ func floorDiv(a, b time.Duration) int {
 	}
 	return int(q)
 }
+
+// mustSkipSurge reports whether c has to be drained without a surge, because the policy says so (N-140) or because its
+// deadline is too close (N-81).
+func (p *Policy) mustSkipSurge(c *NodeClaim, now time.Time) bool {
+	return p.Surgeless || p.ForcefulFallback && c.ExpireAfter != nil && c.deadline().Sub(now) < p.termsOf(c).TRot
+}

@@ -1,6 +1,7 @@
 package rotation
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -29,18 +30,6 @@ type Progress struct {
 	Pods     []string  `json:"pods"` // pods that still have to leave the draining node
 	Blockers []Blocker `json:"holds"`
 }
-
-// Phase is a part of a rotation.
-type Phase string
-
-// The phases of a rotation, in their order.
-const (
-	PhaseSurge  Phase = "surge"  // waits until the surge is ready
-	PhaseHooks  Phase = "hooks"  // waits until programs have moved something off the old node
-	PhaseDrain  Phase = "drain"  // Karpenter drains the old node
-	PhaseVerify Phase = "verify" // waits until the workloads have recovered
-	PhaseFinish Phase = "finish" // removes the marks of a rotation that succeeded, failed or lost its policy
-)
 
 // Blocker is an object that delays a rotation.
 type Blocker struct {
@@ -83,15 +72,12 @@ func (c Condition) String() string {
 }
 
 // describeRotation describes the rotation. The decision must be the one for this rotation and this time.
-func (r Rotation) describeRotation(d Decision, e Evidence, now time.Time) *Progress {
-	out := &Progress{NodeClaim: r.Claim, Phase: PhaseFinish, Mode: r.rotationMode(), WaitsFor: d.Reason.Message, Pods: []string{}, Blockers: []Blocker{}}
-	c, p := r.claimNamed(r.Claim), r.Governance.Policy
-	if c != nil {
-		out.Surge = c.Annotations[AnnotationSurgeClaim]
-	}
+func describeRotation(r *Underway, d Decision, e Evidence, now time.Time) *Progress {
+	out := &Progress{NodeClaim: r.Claim, Phase: PhaseFinish, Mode: r.Mode, Surge: r.SurgeClaim, WaitsFor: d.Reason.Message, Pods: []string{}, Blockers: []Blocker{}}
+	c, p := r.Old, r.Pool.Governance.Policy
 	if c == nil && d.Reason.Code == ReasonVerifying {
 		out.Phase, out.Until = PhaseVerify, d.Reason.Until
-		out.Since, _ = readPastTime(r.NodePool.Annotations, AnnotationDrainedAt, now)
+		out.Since, _ = r.DrainEnded.Past(now)
 		return out
 	}
 	if c == nil || p == nil {
@@ -105,11 +91,11 @@ func (r Rotation) describeRotation(d Decision, e Evidence, now time.Time) *Progr
 	case ReasonAwaitingHooks:
 		out.Phase, out.Since, out.Until = PhaseHooks, d.Reason.Since, d.Reason.Until
 	case ReasonAwaitingDrain:
-		r.describeDrain(out, c, e, now)
+		out.describeDrain(r, e, now)
 	case "", ReasonFinishing:
 		out.WaitsFor = "the attempt has ended; tasuki removes what it has left"
 	default:
-		r.describeSurge(out, p, c, e, now)
+		out.describeSurge(r, e, now)
 	}
 	return out
 }
@@ -118,9 +104,9 @@ func (r Rotation) describeRotation(d Decision, e Evidence, now time.Time) *Progr
 // has no rotation, the first rotation of the pool is returned instead.
 func (s *Snapshot) activeRotations(claim string, e Evidence, now time.Time) (first *Progress, why Reason, others []Progress) {
 	others = []Progress{}
-	for _, r := range s.Rotations() {
-		d := r.decideRotation(s.Governance.Policy, now)
-		active := r.describeRotation(d, e, now)
+	for _, r := range s.Underway(s.Rotations(), now) {
+		d := r.Decide()
+		active := describeRotation(r, d, e, now)
 		if first == nil || active.NodeClaim == claim {
 			if first != nil {
 				others = append(others, *first)
@@ -142,16 +128,14 @@ func (s *Snapshot) DescribeRotations(e Evidence, now time.Time) []Progress {
 	return append([]Progress{*first}, others...)
 }
 
-func (s *Snapshot) describeSurge(r *Progress, p *Policy, c *NodeClaim, e Evidence, now time.Time) {
-	r.Phase, r.Since = PhaseSurge, c.startedAt(now)
-	if r.Since.IsZero() {
-		r.Since = now
-	}
-	r.Until = r.Since.Add(p.ReadyTimeout)
+func (r *Progress) describeSurge(of *Underway, e Evidence, now time.Time) {
+	s, c := of.Pool, of.Old
+	r.Phase, r.Since = PhaseSurge, cmp.Or(c.startedAt(now), now)
+	r.Until = r.Since.Add(s.Governance.Policy.ReadyTimeout)
 	if r.WaitsFor == "" {
-		_, r.WaitsFor = s.surgeHost(c)
+		_, r.WaitsFor = of.surgeHost()
 	}
-	placeholder := s.Placeholder
+	placeholder := of.Placeholder
 	if placeholder == nil {
 		return
 	}
@@ -192,10 +176,11 @@ func (e Evidence) startupBlockers(c *NodeClaim) []Blocker {
 	return []Blocker{{Kind: string(KindNodeClaim), Name: c.Name, Why: strings.Join(missing, "; ")}}
 }
 
-func (s *Snapshot) describeDrain(r *Progress, c *NodeClaim, e Evidence, now time.Time) {
+func (r *Progress) describeDrain(of *Underway, e Evidence, now time.Time) {
+	s, c := of.Pool, of.Old
 	r.Phase, r.Since = PhaseDrain, c.Deleting
 	if c.Deleting.IsZero() {
-		r.Since, _ = readPastTime(s.NodePool.Annotations, AnnotationDrainingAt, now)
+		r.Since, _ = of.DrainBegan.Past(now)
 		if r.WaitsFor == "" {
 			r.WaitsFor = "the deletion of the NodeClaim is what the controller writes next"
 		}

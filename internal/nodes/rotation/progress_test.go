@@ -32,7 +32,7 @@ func TestProgress(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := Snapshot{NodePool: NodePool{Annotations: c.pool}, NodeClaims: []NodeClaim{{Object: Object{Name: "a"}, Annotations: c.claim}}}
 			s.Governance.Policy = &Policy{ReadyTimeout: time.Minute}
-			got := newRotation(&s).describeRotation(Decision{Reason: Reason{Code: c.reason}}, Evidence{}, now)
+			got := describeRotation(s.Underway(s.Rotations(), now)[0], Decision{Reason: Reason{Code: c.reason}}, Evidence{}, now)
 			if diff := cmp.Diff(c.want, got, cmpopts.IgnoreFields(Progress{}, "WaitsFor", "Pods", "Blockers")); diff != "" {
 				t.Errorf("rotation (-want +got):\n%s", diff)
 			}

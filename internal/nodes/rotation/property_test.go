@@ -215,12 +215,12 @@ func drawAnchor(t *rapid.T, w *world) {
 	if rapid.IntRange(0, 2).Draw(t, "placeholder") == 0 {
 		return
 	}
-	w.Placeholder = &Placeholder{
+	w.Placeholders = []Placeholder{{
 		Object: w.newObject(KindPlaceholder, PlaceholderName(active)), SurgeFor: active,
 		NodeName: rapid.SampledFrom([]string{"", "node-blue-a", "node-blue-b", "node-blue-b", "green-1"}).Draw(t, "bound to"),
 		Phase:    rapid.SampledFrom([]corev1.PodPhase{corev1.PodPending, corev1.PodRunning, corev1.PodRunning, corev1.PodFailed}).Draw(t, "phase"),
 		Deleting: rapid.IntRange(0, 5).Draw(t, "preempted") == 0,
-	}
+	}}
 }
 
 // drawGroup lets several nodes be replaced at a time, and may add a second rotation.
@@ -235,10 +235,10 @@ func drawGroup(t *rapid.T, w *world) {
 	}
 	w.annotatePool(AnnotationActive+"-2", name)
 	if rapid.Bool().Draw(t, "second placeholder") {
-		w.OtherPlaceholders = []Placeholder{{
+		w.Placeholders = append(w.Placeholders, Placeholder{
 			Object: w.newObject(KindPlaceholder, PlaceholderName(name)), SurgeFor: name, Phase: corev1.PodRunning,
 			NodeName: rapid.SampledFrom([]string{"", "node-blue-a", "node-blue-b"}).Draw(t, "second bound to"),
-		}}
+		})
 	}
 }
 
@@ -312,7 +312,7 @@ func TestInterruptedPlanResumes(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := drawWorld(t)
 		plan := w.decide().Plan
-		if last, _ := readTime(w.NodePool.Annotations, AnnotationLastFailure); len(plan) == 0 || last.After(w.now) {
+		if last := w.NodePool.LastFailure().At; len(plan) == 0 || last.After(w.now) {
 			return // an interrupted plan does not correct a last-failure-at in the future
 		}
 		whole := &world{Snapshot: w.copySnapshot(), now: w.now, versions: w.versions}

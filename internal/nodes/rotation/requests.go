@@ -55,7 +55,7 @@ func RequestRotation(s Snapshot, name, request, by string, now time.Time) (Step,
 	case slices.Contains(ActiveClaims(s.NodePool.Annotations), name):
 		return Step{}, fmt.Errorf("NodeClaim %s is being replaced already", name)
 	case p == nil:
-		return Step{}, fmt.Errorf("NodePool %s is not governed, and none of its nodes is rotated: %s", pool, s.leaveUngoverned("", now).Reason.Message)
+		return Step{}, fmt.Errorf("NodePool %s is not governed, and none of its nodes is rotated: %s", pool, s.whyUngoverned().Reason.Message)
 	}
 	for r := range s.allReasonsNotToStart(p, c, now) {
 		switch r.Code {
@@ -96,7 +96,7 @@ func FreezePool(pool NodePool, until time.Time, shorten bool, now time.Time) (st
 		return Step{}, "", fmt.Errorf("%s is not after now, %s: a freeze until then is none", formatTime(until), formatTime(now))
 	}
 	before = currentFreeze(pool)
-	end, err := readTime(pool.Annotations, AnnotationFreeze)
+	end, err := pool.Freeze().At, pool.Freeze().Err
 	switch {
 	case err != nil && !shorten:
 		return Step{}, before, fmt.Errorf("%w: NodePool %s is frozen without an end, as its freeze %q cannot be read", ErrShortens, pool.Name, before)

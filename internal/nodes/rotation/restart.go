@@ -11,11 +11,48 @@ import (
 // A Deployment with one replica would be down while its pod moves. If its owner or the policy wants that, tasuki restarts it
 // instead, when the surge is ready and the old node is cordoned (N-180). The new pod then becomes Ready before the old one ends.
 
+// continueRestart makes room for the new pods, and restarts each Deployment that was not restarted since the phase began.
+func (r *Underway) continueRestart(d Decision, restart []Workload) Decision {
+	began := r.restarted.At
+	if r.Phase != PhaseRestart {
+		began, d.Reason, d.Plan = r.now.Truncate(time.Second), Reason{Code: ReasonAwaitingRestart}, append(d.Plan, r.markRestarted())
+	}
+	d.Plan = append(d.Plan, r.deletePlaceholder()...)
+	for _, w := range restart {
+		if w.Restarted.Before(began) && r.now.Before(began.Add(restartRetries)) { // also after a crash, or if the Deployment has changed meanwhile
+			d.Plan = append(d.Plan, Step{
+				Act: ActRestartDeployment, On: w.Object, Set: map[string]string{AnnotationKubectlRestart: formatTime(began)},
+				Facts: Facts{NodeClaim: r.Claim, Node: r.node, Workload: w.String()},
+			})
+		}
+	}
+	return d
+}
+
+func surgeIsLost(r *Underway) (verdict, Reason) {
+	if _, missing := r.surgeHost(); r.Phase == PhaseRestart && missing != "" {
+		return fail, Reason{Message: missing}
+	}
+	return goOn, Reason{}
+}
+
+// restartIsUnderWay waits until the pods of the restarted Deployments have left the old node. After readyTimeout they stay where they are.
+func restartIsUnderWay(r *Underway) (verdict, Reason) {
+	switch restart, _ := r.Pool.singleReplicas(r.policy, r.Old); {
+	case r.Phase != PhaseRestart || len(restart) == 0:
+		return goOn, Reason{}
+	case r.isOverdue():
+		return fail, Reason{Message: fmt.Sprintf("%s was restarted, and its new pod did not become Ready in time", restart[0])}
+	default:
+		return wait, Reason{Code: ReasonAwaitingRestart, Until: r.deadline(), Message: fmt.Sprintf("tasuki restarts %s, whose old pod runs until the new one is Ready", restart[0])}
+	}
+}
+
 // restartFor returns the Deployment that has to be restarted instead of evicting the pod. It returns false if nobody wants that. If
 // it is not possible, why says so.
 func (s *Snapshot) restartFor(p *Policy, pod *corev1.Pod) (w Workload, why string, wanted bool) {
 	of, _ := workloadOf(pod)
-	i := slices.IndexFunc(s.Workloads, func(w Workload) bool { return w.String() == of.String() })
+	i := slices.IndexFunc(s.Workloads, of.Is)
 	if i < 0 || pod.DeletionTimestamp != nil {
 		return Workload{}, "", false
 	}
@@ -50,75 +87,18 @@ func (s *Snapshot) singleReplicas(p *Policy, c *NodeClaim) (restart []Workload, 
 	return restart, warnings
 }
 
-// beginRestart returns the steps that make room for the new pods and restart the Deployments.
-func (s *Snapshot) beginRestart(plan []Step, c *NodeClaim, host Node, restart []Workload, now time.Time) []Step {
-	if step, needed := protectNode(host, c.Name, false); needed {
-		plan = append(plan, step)
-	}
-	mark := Step{Act: ActBeginRestart, On: c.Object, Set: map[string]string{AnnotationRestartedAt: formatTime(now)}, Facts: Facts{NodeClaim: c.Name, Node: c.NodeName}}
-	if surge := s.placeholderClaim(c); surge != nil && c.Annotations[AnnotationSurgeClaim] != surge.Name {
-		mark.Set[AnnotationSurgeClaim] = surge.Name
-	}
-	return append(append(plan, mark, s.deletePlaceholder(c.Name)), restartSteps(restart, c, now.Truncate(time.Second))...)
-}
-
-// restartSteps returns a step for each Deployment that was not restarted since the given time.
-func restartSteps(restart []Workload, c *NodeClaim, since time.Time) []Step {
-	var steps []Step
-	for _, w := range restart {
-		if w.Restarted.Before(since) {
-			steps = append(steps, Step{
-				Act: ActRestartDeployment, On: w.Object, Set: map[string]string{AnnotationKubectlRestart: formatTime(since)},
-				Facts: Facts{NodeClaim: c.Name, Node: c.NodeName, Workload: w.String()},
-			})
-		}
-	}
-	return steps
-}
-
-// continueRestart waits until the pods of the restarted Deployments have left the node of c, and then starts the drain. After
-// readyTimeout the attempt fails, and the pods stay where they are.
-func (s *Snapshot) continueRestart(p *Policy, c *NodeClaim, start, now time.Time) Decision {
-	began, err := readPastTime(c.Annotations, AnnotationRestartedAt, now)
-	end := earlierOf(laterOf(began.Add(p.ReadyTimeout), s.hooksEnd(p, c, now)), p.mustDrainBy(c, start))
-	restart, _ := s.singleReplicas(p, c)
-	wait := s.whyDrainWaits(p, c, now)
-	if len(restart) > 0 {
-		wait = Reason{Code: ReasonAwaitingRestart, Message: fmt.Sprintf("tasuki restarts %s, whose old pod runs until the new one is Ready", restart[0])}
-	}
-	host, unusable := s.recordedSurge(c)
-	onHold := s.whyOnHold(p, now)
-	switch {
-	case err != nil, unusable != "", !now.Before(end), hooksTimedOut(wait, now):
-		return s.rollBack(p, c, onHold, now)
-	case onHold.Applies():
-		return Decision{Active: c.Name, Reason: onHold, Wake: earlierOf(end, onHold.Until)}
-	case wait.Applies():
-		d := Decision{Active: c.Name, Reason: wait, Wake: earlierOf(end, now.Add(drainRetryDelay))}
-		if d.Plan = s.announceDrain(nil, p, c, wait, now); len(d.Plan) > 0 {
-			return d
-		}
-		d.Reason.Until = earlierOf(wait.Until, end)
-		if now.Before(began.Add(restartRetries)) { // after a crash, or if the Deployment has changed meanwhile
-			d.Plan = restartSteps(restart, c, began)
-		}
-		return d
-	}
-	return Decision{Active: c.Name, Reason: Reason{Code: ReasonAwaitingDrain}, Plan: s.startDrain(p, nil, c, host, start, now)}
-}
-
 // restartRetries is how long a restart is written again if it is missing. Something else may remove it again and again.
 const restartRetries = time.Minute
 
 // recordedSurge returns the surge node that the NodeClaim names. If it can no longer take over, unusable says why.
-func (s *Snapshot) recordedSurge(c *NodeClaim) (host Node, unusable string) {
-	surge := s.claimNamed(c.Annotations[AnnotationSurgeClaim])
+func (r *Underway) recordedSurge() (host Node, unusable string) {
+	surge := r.Pool.claimNamed(r.SurgeClaim)
 	if surge == nil {
 		return Node{}, "the new node is gone"
 	}
-	host, ok := s.Nodes[surge.NodeName]
+	host, ok := r.Pool.Nodes[surge.NodeName]
 	if !ok {
 		return Node{}, "the new node is gone"
 	}
-	return host, s.whyUnusable(host, surge)
+	return host, r.Pool.whyUnusable(host, surge)
 }

@@ -94,7 +94,7 @@ func TestStuckDeletion(t *testing.T) {
 		}
 	}
 	w.now = begun.Add(2 * time.Hour)
-	w.Placeholder = &Placeholder{Object: Object{Name: "noderotation-surge-blue-a"}, Deleting: true}
+	w.Placeholders = []Placeholder{{Object: Object{Name: "noderotation-surge-blue-a"}, Deleting: true}}
 	if d := w.decide(); !strings.Contains(d.Reason.Message, "its placeholder noderotation-surge-blue-a does not go") {
 		t.Errorf("held by its placeholder, it says %q", d.Reason.Message)
 	}

@@ -358,10 +358,10 @@ func (r *transcriber) annotateObject(name string, set map[string]string, unset [
 
 func (r *transcriber) playPlaceholder(l *line) error {
 	claim, ok := l.takeOption("of")
-	if !ok && r.Placeholder != nil {
-		claim = r.Placeholder.SurgeFor
+	if !ok && r.firstPlaceholder() != nil {
+		claim = r.firstPlaceholder().SurgeFor
 	}
-	p := r.placeholderOf(claim)
+	p := r.PlaceholderOf(claim)
 	if p == nil {
 		return errors.New("there is no placeholder")
 	}

@@ -15,16 +15,7 @@ type Snapshot struct {
 	NodeClaims []NodeClaim     // all NodeClaims of the pool, in any order
 	Nodes      map[string]Node // all Nodes of the pool, by name
 
-	// Placeholder is the placeholder pod of the first rotation under way, or nil.
-	Placeholder *Placeholder
-
-	// OtherPlaceholders are the placeholder pods of all other rotations, and those without a rotation.
-	OtherPlaceholders []Placeholder
-
-	slot   slot       // of the rotation for which this copy was made; 0 if it is no copy
-	others []Rotation // all other rotations under way in the same pool
-
-	hidden int // how many NodeClaims a forecast leaves out
+	Placeholders []Placeholder // of the pool, also those without a rotation
 
 	// Unswept makes Decide ignore strays. The caller sets it after it failed to remove them.
 	Unswept bool
@@ -77,16 +68,11 @@ func RotationIn(pool NodePool, policy string) (RotationElsewhere, bool) {
 	all := (&Snapshot{NodePool: pool}).Rotations()
 	working := false // at least one rotation has no drain that can be stuck
 	for _, one := range all {
-		a := one.NodePool.Annotations
-		began, err := readTime(a, AnnotationDrainingAt)
-		if a[AnnotationActiveState] == StateDraining {
+		if one.drainRecorded {
 			r.Draining = append(r.Draining, one.Claim)
 		}
-		if a[AnnotationActiveState] != StateDraining || err != nil || began.IsZero() {
-			working = true
-			continue
-		}
-		r.StuckAt = laterOf(r.StuckAt, began.Add(LongestDrain(pool.GracePeriod)))
+		working = working || !one.drainRecorded || one.DrainBegan.At.IsZero()
+		r.StuckAt = laterOf(r.StuckAt, one.DrainBegan.At.Add(LongestDrain(pool.GracePeriod)))
 	}
 	if working {
 		r.StuckAt = time.Time{}
@@ -238,6 +224,15 @@ type Requirement struct {
 	Values   []string
 }
 
+// PlaceholderOf returns the placeholder of the rotation of a NodeClaim, or nil.
+func (s *Snapshot) PlaceholderOf(claim string) *Placeholder {
+	name := PlaceholderName(claim)
+	if i := slices.IndexFunc(s.Placeholders, func(p Placeholder) bool { return p.Name == name }); i >= 0 {
+		return &s.Placeholders[i]
+	}
+	return nil
+}
+
 func (s *Snapshot) claimNamed(name string) *NodeClaim {
 	for i := range s.NodeClaims {
 		if s.NodeClaims[i].Name == name {
@@ -283,43 +278,4 @@ func (s *Snapshot) firstNodeOf(c *NodeClaim) string {
 		return names[0]
 	}
 	return ""
-}
-
-// NodesToInspect returns the names of the nodes whose pods Decide needs now: the candidate's and, during a rotation,
-// the surge node. It is nearly always empty, so the caller rarely has to list pods. Call it again after you have added
-// the pods, until it returns no new node: the pods can exclude a candidate.
-func NodesToInspect(s Snapshot, now time.Time) []string {
-	var claims []*NodeClaim
-	rotations := s.Rotations()
-	for _, r := range rotations {
-		if c := r.claimNamed(r.Claim); c != nil {
-			claims = append(claims, c, r.claimNamed(c.Annotations[AnnotationSurgeClaim]))
-			if r.Placeholder != nil {
-				claims = append(claims, r.claimOnNode(r.Placeholder.NodeName))
-			}
-		}
-	}
-	if p := s.Governance.Policy; p != nil {
-		if next := s.snapshotForNextRotation(p, rotations, now); next != nil {
-			v := next.surveyClaims(p, now)
-			if !next.whyNotStart(p, v.first(), now).Applies() {
-				// Pods can hold up the drains of the first candidates. So each call also asks for the next candidates, about twice as many each time.
-				claims = append(claims, v.candidates[:min(len(v.candidates), len(s.Pods)+1)]...)
-			}
-		}
-	}
-	var nodes []string
-	seen := map[string]bool{}
-	for _, c := range claims {
-		if c == nil {
-			continue
-		}
-		for _, node := range s.nodesOfClaim(c) {
-			if !seen[node] {
-				seen[node] = true
-				nodes = append(nodes, node)
-			}
-		}
-	}
-	return nodes
 }

@@ -10,11 +10,95 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// surgeHost returns the surge node if it is ready to take over from c (N-49). Otherwise it returns what is
-// missing.
-func (s *Snapshot) surgeHost(c *NodeClaim) (host Node, missing string) {
-	p := s.Placeholder
+// continueSurge reserves room with a placeholder, and replaces a placeholder that is of no use.
+func (r *Underway) continueSurge(d Decision) Decision {
+	if p := r.Placeholder; p != nil {
+		// The first placeholder is replaced at once. Later ones wait for as long as the attempt has taken so far,
+		// up to a limit, because the cause will probably not disappear within a second.
+		unusable, retryAt := r.placeholderUnusable(p), p.Created.Add(min(p.Created.Sub(r.start()), placeholderRetryDelay))
+		if !unusable || r.now.Before(retryAt) {
+			d.Plan = append(d.Plan, r.recordSurgeClaim()...)
+			if unusable {
+				d.Wake = earlierOf(d.Wake, retryAt)
+			} else if p.NodeName == "" && p.Waiting.Applies() {
+				return r.reportUnscheduled(d)
+			}
+			return d
+		}
+	}
+	d.Plan, d.Reason.Message = append(d.Plan, r.deletePlaceholder()...), ""
+	if r.othersDrain() { // a placeholder could take the room of their pods (N-201)
+		d.Reason = Reason{Code: ReasonAwaitingGroup, Message: "other nodes of the group are being drained, and their pods need the room first"}
+		d.Wake = earlierOf(d.Wake, r.now.Add(drainRetryDelay))
+		return d
+	}
+	spec := r.Pool.placeholderFor(r.policy, r.Old, r.Pool.pastDue(r.policy, r.now))
+	d.Plan = append(d.Plan, Step{Act: ActCreatePlaceholder, On: Object{Kind: KindPlaceholder, Name: spec.Name}, Create: &spec, Facts: r.facts()})
+	return d
+}
+
+func podNeedsOldNode(r *Underway) (verdict, Reason) {
+	if p := r.Placeholder; p != nil && p.WaitingPod != "" && (r.isOverdue() || len(r.claimsCreatedDuring(r.start())) == 0) {
+		_, missing := r.surgeHost()
+		return fail, Reason{Message: fmt.Sprintf("pod %s needs the room of the old node: %s", p.WaitingPod, missing)}
+	}
+	return goOn, Reason{}
+}
+
+func surgeIsNotReady(r *Underway) (verdict, Reason) {
+	_, missing := r.surgeHost()
+	if missing == "" {
+		return goOn, Reason{}
+	}
+	if r.Placeholder == nil {
+		missing = cmp.Or(r.Pool.LastWriteError, missing)
+	}
+	return r.waitUntil(r.deadline(), fail, Reason{Code: ReasonAwaitingSurge, Message: missing})
+}
+
+// surgeCameTooLate accepts a surge that may have been ready in time although the controller notices it late, because the cache was old or
+// the controller did not run. While the hand-over waits, its Node is protected.
+func surgeCameTooLate(r *Underway) (verdict, Reason) {
+	if host, _ := r.surgeHost(); r.Mode != ModeSurge || host.protectedFor() == r.Claim || !r.hasPassed(r.deadline().Add(deadlineBuffer)) {
+		return goOn, Reason{}
+	}
+	_, hooks := hooksAreLeft(r)
+	return fail, Reason{Message: cmp.Or(r.whyOthersHoldDrain().Message, hooks.Message, "the surge was not accepted in time")}
+}
+
+// placeholderRetryDelay is the longest wait before an unusable placeholder is replaced.
+const placeholderRetryDelay = 30 * time.Second
+
+// placeholderUnusable reports whether a new placeholder is needed (N-48). A placeholder can run on the node of a
+// candidate if the scheduler had not yet seen the cordon.
+func (r *Underway) placeholderUnusable(p *Placeholder) bool {
+	misplaced := p.NodeName != "" && (p.NodeName == r.node || r.otherOwnerOfNode(p.NodeName) != "")
+	return !p.Deleting && (p.Phase == corev1.PodFailed || p.Phase == corev1.PodSucceeded || misplaced)
+}
+
+// reportUnscheduled adds to d why the placeholder is not scheduled. It warns only when a new node should have been
+// there by now, because at first a placeholder often fits nowhere.
+func (r *Underway) reportUnscheduled(d Decision) Decision {
+	d.Unscheduled = r.Placeholder.Waiting
+	d.Wake = earlierOf(d.Wake, r.now.Add(drainRetryDelay)) // a pod that needs the cordoned node causes no event
+	if r.now.Before(r.start().Add(r.policy.provisioningTime())) {
+		return d
+	}
+	d.Warnings = append(d.Warnings, Reason{On: r.Old.Object, Code: "SurgeUnschedulable", Varies: true, Message: fmt.Sprintf(
+		"placeholder %s fits no node yet (%s: %s), and none has come up within %s: its own Events say why Karpenter launches none; the attempt ends at %s",
+		r.Placeholder.Name, d.Unscheduled.Code, d.Unscheduled.Message, r.policy.provisioningTime(), formatTime(r.start().Add(r.policy.ReadyTimeout)))})
+	return d
+}
+
+// surgeHost returns the surge node if it is ready to take over from the candidate (N-49). Otherwise it returns what is
+// missing. A rotation without a surge misses nothing.
+func (r *Underway) surgeHost() (host Node, missing string) {
+	p := r.Placeholder
 	switch {
+	case r.Mode != ModeSurge:
+		return Node{}, ""
+	case r.Phase == PhaseRestart:
+		return r.recordedSurge()
 	case p == nil:
 		return Node{}, "there is no placeholder"
 	case p.Deleting:
@@ -27,23 +111,23 @@ func (s *Snapshot) surgeHost(c *NodeClaim) (host Node, missing string) {
 			}
 		}
 		return Node{}, missing
-	case p.NodeName == c.NodeName:
+	case p.NodeName == r.node:
 		return Node{}, fmt.Sprintf("placeholder %s is on the candidate's own node %s", p.Name, p.NodeName)
 	case p.Phase != corev1.PodRunning:
 		return Node{}, fmt.Sprintf("placeholder %s is %s on node %s", p.Name, p.Phase, p.NodeName)
 	}
-	n, ok := s.Nodes[p.NodeName]
-	claim := s.claimOnNode(p.NodeName)
+	n, ok := r.Pool.Nodes[p.NodeName]
+	claim := r.Pool.claimOnNode(p.NodeName)
 	switch {
-	case n.Claim == c.Name, claim != nil && claim.Name == c.Name:
+	case n.Claim == r.Claim, claim != nil && claim.Name == r.Claim:
 		return Node{}, fmt.Sprintf("placeholder %s is on node %s, which is the candidate's own, too", p.Name, p.NodeName)
 	case !ok:
-		return Node{}, fmt.Sprintf("node %s is not a node of NodePool %s", p.NodeName, s.NodePool.Name)
+		return Node{}, fmt.Sprintf("node %s is not a node of NodePool %s", p.NodeName, r.Pool.NodePool.Name)
 	}
-	if other := s.otherOwnerOfNode(n.Name); other != "" {
+	if other := r.otherOwnerOfNode(n.Name); other != "" {
 		return Node{}, fmt.Sprintf("node %s belongs to the rotation of NodeClaim %s", n.Name, other)
 	}
-	if missing = s.whyUnusable(n, claim); missing != "" {
+	if missing = r.Pool.whyUnusable(n, claim); missing != "" {
 		return Node{}, missing
 	}
 	return n, ""
@@ -78,25 +162,27 @@ func (s *Snapshot) surgePath(host Node, start time.Time) string {
 }
 
 // placeholderClaim returns the NodeClaim of the node to which the placeholder is bound, or nil. It never
-// returns the candidate c.
-func (s *Snapshot) placeholderClaim(c *NodeClaim) *NodeClaim {
-	if s.Placeholder == nil {
+// returns the candidate.
+func (r *Underway) placeholderClaim() *NodeClaim {
+	if r.Placeholder == nil {
 		return nil
 	}
-	if surge := s.claimOnNode(s.Placeholder.NodeName); surge != nil && surge.Name != c.Name {
+	if surge := r.Pool.claimOnNode(r.Placeholder.NodeName); surge != nil && surge.Name != r.Claim {
 		return surge
 	}
 	return nil
 }
 
-// claimsCreatedDuring returns the other NodeClaims that were created during the attempt on c that began at
+// claimsCreatedDuring returns the other NodeClaims that were created during the attempt on the candidate that began at
 // start, and are not being deleted or known to be the surge of another rotation.
-func (s *Snapshot) claimsCreatedDuring(c *NodeClaim, start time.Time) []*NodeClaim {
+func (r *Underway) claimsCreatedDuring(start time.Time) []*NodeClaim {
 	var created []*NodeClaim
-	for i := range s.NodeClaims {
-		o := &s.NodeClaims[i]
-		ofOther := slices.ContainsFunc(s.others, func(r Rotation) bool { return r.surgeClaim == o.Name || r.surge != "" && r.surge == o.NodeName })
-		if o.Name != c.Name && o.createdDuring(start) && o.Deleting.IsZero() && !ofOther {
+	for i := range r.Pool.NodeClaims {
+		o := &r.Pool.NodeClaims[i]
+		ofOther := slices.ContainsFunc(r.others, func(other *Rotation) bool {
+			return other.SurgeClaim == o.Name || other.surge != "" && other.surge == o.NodeName
+		})
+		if o.Name != r.Claim && o.createdDuring(start) && o.Deleting.IsZero() && !ofOther {
 			created = append(created, o)
 		}
 	}
@@ -107,87 +193,22 @@ func (s *Snapshot) hasNode(c *NodeClaim) bool { return s.firstNodeOf(c) != "" }
 
 // expectedSurge returns the NodeClaim that will probably make room for the placeholder, or nil. Before the
 // placeholder is bound, this is the youngest NodeClaim of the attempt without a Node.
-func (s *Snapshot) expectedSurge(c *NodeClaim, now time.Time) *NodeClaim {
-	if s.Placeholder == nil {
+func (r *Underway) expectedSurge() *NodeClaim {
+	if r.Placeholder == nil {
 		return nil
 	}
-	if surge := s.claimNamed(c.Annotations[AnnotationSurgeClaim]); surge != nil {
+	if surge := r.Pool.claimNamed(r.SurgeClaim); surge != nil {
 		return surge
 	}
-	if s.Placeholder.NodeName != "" {
-		return s.placeholderClaim(c)
+	if r.Placeholder.NodeName != "" {
+		return r.placeholderClaim()
 	}
-	created := s.claimsCreatedDuring(c, earlierOf(c.startedAt(now), s.Placeholder.Created))
-	launching := slices.DeleteFunc(created, s.hasNode)
+	created := r.claimsCreatedDuring(earlierOf(r.Old.startedAt(r.now), r.Placeholder.Created))
+	launching := slices.DeleteFunc(created, r.Pool.hasNode)
 	if len(launching) == 0 {
 		return nil
 	}
 	return slices.MaxFunc(launching, func(a, b *NodeClaim) int {
 		return cmp.Or(a.Created.Compare(b.Created), strings.Compare(a.Name, b.Name))
 	})
-}
-
-// deletableSurge returns the NodeClaim that a rollback of c deletes, or nil. If a surge node is kept, kept says
-// why. A rollback deletes only what was created during the attempt and runs no other pods (N-72).
-func (s *Snapshot) deletableSurge(c *NodeClaim, now time.Time) (surge *NodeClaim, kept string) {
-	start := c.startedAt(now)
-	recorded := c.Annotations[AnnotationSurgeClaim]
-	surge = s.claimNamed(recorded)
-	if surge == nil || surge.Name == c.Name {
-		surge = s.placeholderClaim(c)
-	}
-	if surge == nil && recorded != "" {
-		return nil, "" // the recorded surge node is already gone
-	}
-	if surge == nil {
-		return s.launchingSurge(c, start)
-	}
-	switch {
-	case !surge.Deleting.IsZero():
-		return nil, ""
-	case start.IsZero():
-		return nil, fmt.Sprintf("NodeClaim %s is not proven to be of this attempt, whose start cannot be read: it stays", surge.Name)
-	case s.otherUserOfClaim(surge) != "":
-		return nil, fmt.Sprintf("node %s stays, because it belongs to the rotation of NodeClaim %s", surge.NodeName, s.otherUserOfClaim(surge))
-	case !surge.createdDuring(start):
-		return nil, fmt.Sprintf("surge host %s was there before the attempt: it stays", surge.Name)
-	}
-	for _, node := range s.nodesOfClaim(surge) {
-		for _, pod := range s.Pods[node] {
-			if OccupiesNode(pod) {
-				return nil, fmt.Sprintf("surge node %s already runs %s/%s: it stays", node, pod.Namespace, pod.Name)
-			}
-		}
-	}
-	return surge, ""
-}
-
-// launchingSurge returns the NodeClaim that a rollback deletes if the placeholder never got a Node. It looks at the NodeClaims that were
-// created during the attempt and have no Node yet. It returns the oldest one if there is exactly one for each rotation that waits for its
-// surge, including this one (N-73).
-//
-// Karpenter may have created this NodeClaim for other pods. Deleting it is still safe: nothing runs on it, and
-// Karpenter creates another one for pods that still wait. Keeping it could leave the pool with an extra node.
-func (s *Snapshot) launchingSurge(c *NodeClaim, start time.Time) (surge *NodeClaim, kept string) {
-	created := s.claimsCreatedDuring(c, start)
-	launching := slices.DeleteFunc(slices.Clone(created), s.hasNode)
-	needed := 0 // by the others of the group
-	for _, o := range s.others {
-		if o.awaitsSurge() {
-			needed++
-		}
-	}
-	switch {
-	case len(launching) > needed+1:
-		return nil, fmt.Sprintf("%d NodeClaims without a Node were created since %s, and none is proven to be the surge: they are left to Karpenter", len(launching), formatTime(start))
-	case len(launching) == needed+1:
-		return slices.MinFunc(launching, func(a, b *NodeClaim) int {
-			return cmp.Or(a.Created.Compare(b.Created), strings.Compare(a.Name, b.Name))
-		}), ""
-	case len(launching) > 0:
-		return nil, fmt.Sprintf("NodeClaim %s may be the surge of another node: it stays", launching[0].Name)
-	case len(created) > 0:
-		return nil, fmt.Sprintf("NodeClaim %s was created in the attempt, but its placeholder never came to node %s: it is left to Karpenter", created[0].Name, s.firstNodeOf(created[0]))
-	}
-	return nil, ""
 }

@@ -29,16 +29,16 @@ func TestSurgeReadiness(t *testing.T) {
 			w.Nodes["node-a2"] = Node{Object: w.newObject(KindNode, "node-a2"), Ready: true, Claim: "blue-a", Labels: map[string]string{labelNodePool: "blue"}}
 			w.bindPlaceholder("node-a2", corev1.PodRunning)
 		}, "placeholder noderotation-surge-blue-a is on node node-a2, which is the candidate's own, too"},
-		{"the placeholder is preempted but still Running", func(w *world) { w.Placeholder.Deleting = true }, "placeholder noderotation-surge-blue-a is being deleted"},
+		{"the placeholder is preempted but still Running", func(w *world) { w.firstPlaceholder().Deleting = true }, "placeholder noderotation-surge-blue-a is being deleted"},
 		{"the placeholder has failed and is on its way out", func(w *world) {
 			w.bindPlaceholder("node-b", corev1.PodFailed)
-			w.Placeholder.Deleting = true
+			w.firstPlaceholder().Deleting = true
 		}, "placeholder noderotation-surge-blue-a is being deleted"},
 		{"the placeholder is starting", func(w *world) { w.bindPlaceholder("node-b", corev1.PodPending) }, "placeholder noderotation-surge-blue-a is Pending on node node-b"},
 		{"the placeholder is not scheduled", func(w *world) { w.bindPlaceholder("", corev1.PodPending) }, "placeholder noderotation-surge-blue-a is not scheduled"},
 		{"the placeholder is unschedulable", func(w *world) {
 			w.bindPlaceholder("", corev1.PodPending)
-			w.Placeholder.Waiting = Reason{Code: "Unschedulable", Message: "too small"}
+			w.firstPlaceholder().Waiting = Reason{Code: "Unschedulable", Message: "too small"}
 		}, "placeholder noderotation-surge-blue-a is not scheduled: too small"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -58,14 +58,14 @@ func TestSurgeReadiness(t *testing.T) {
 	if got, want := actNames(w.decide().Plan), "deletePlaceholder createPlaceholder"; got != want {
 		t.Errorf("on the candidate's own node: %s, want %s", got, want)
 	}
-	if _, missing := w.surgeHost(w.claimNamed("blue-a")); missing != "placeholder noderotation-surge-blue-a is on the candidate's own node node-a" {
+	if _, missing := w.firstRotation().surgeHost(); missing != "placeholder noderotation-surge-blue-a is on the candidate's own node node-a" {
 		t.Errorf("and if the time is over, the reason is %q", missing)
 	}
 	w = pendingRotation(t)
 	if got, want := actNames(performPlan(t, w).Plan), "protectNode recordDraining markDraining deletePlaceholder deleteNodeClaim"; got != want {
 		t.Errorf("on a fit host: %s, want %s", got, want)
 	}
-	if _, missing := (&Snapshot{}).surgeHost(&NodeClaim{}); missing != "there is no placeholder" {
+	if _, missing := w.firstRotation().surgeHost(); missing != "there is no placeholder" {
 		t.Error(missing)
 	}
 }
@@ -75,7 +75,7 @@ func TestSurgeReadiness(t *testing.T) {
 func TestSurgePath(t *testing.T) {
 	for name, prepare := range map[string]func(*world){
 		"clock ahead":   func(w *world) { w.annotateClaim("blue-a", AnnotationStartedAt, formatTime(w.now.Add(time.Minute))) },
-		"created again": func(w *world) { w.Placeholder.Created = w.now.Add(time.Minute) },
+		"created again": func(w *world) { w.firstPlaceholder().Created = w.now.Add(time.Minute) },
 	} {
 		w := pendingRotation(t)
 		prepare(w)
@@ -154,7 +154,7 @@ func TestDeletableSurge(t *testing.T) {
 		want string
 		why  string
 	}{
-		{"recorded on the candidate", func(w *world) { record(w, "blue-b"); w.Placeholder = nil }, "blue-b", ""},
+		{"recorded on the candidate", func(w *world) { record(w, "blue-b"); w.Placeholders = nil }, "blue-b", ""},
 		{"runs the placeholder", func(*world) {}, "blue-b", ""},
 		{"created in the first second of the attempt", func(w *world) { w.claimNamed("blue-b").Created = parseTime(t, "2026-06-10T02:00:00Z") }, "blue-b", ""},
 		{"created before the attempt", func(w *world) { w.claimNamed("blue-b").Created = parseTime(t, "2026-06-10T01:59:59Z") }, "", "was there before the attempt"},
@@ -171,52 +171,52 @@ func TestDeletableSurge(t *testing.T) {
 			record(w, "blue-c")
 		}, "blue-c", ""},
 		{"nothing recorded, and one NodeClaim without a Node", func(w *world) {
-			w.Placeholder = nil
+			w.Placeholders = nil
 			unregistered(w, "blue-c", time.Second)
 		}, "blue-c", ""},
 		{"nothing recorded, and two NodeClaims without a Node", func(w *world) {
-			w.Placeholder = nil
+			w.Placeholders = nil
 			unregistered(w, "blue-c", 0)
 			unregistered(w, "blue-d", 0)
 		}, "", "2 NodeClaims without a Node"},
 		{"two without a Node, one created before the attempt", func(w *world) {
-			w.Placeholder = nil
+			w.Placeholders = nil
 			unregistered(w, "blue-c", 0)
 			unregistered(w, "blue-d", time.Hour)
 		}, "blue-c", ""},
 		{"two without a Node, one being deleted", func(w *world) {
-			w.Placeholder = nil
+			w.Placeholders = nil
 			unregistered(w, "blue-c", 0)
 			unregistered(w, "blue-d", 0)
 			w.deleteClaim("blue-d")
 		}, "blue-c", ""},
-		{"its Node names it, but not the other way round", func(w *world) { w.Placeholder = nil; hideSurgeNode(w) }, "", "its placeholder never came to node node-b"},
+		{"its Node names it, but not the other way round", func(w *world) { w.Placeholders = nil; hideSurgeNode(w) }, "", "its placeholder never came to node node-b"},
 		{"runs a workload on a Node that it does not name yet", func(w *world) {
 			hideSurgeNode(w)
 			w.Pods["node-b"] = []*corev1.Pod{runningPod("api")}
 		}, "", "already runs default/api"},
-		{"its placeholder is gone", func(w *world) { w.Placeholder = nil }, "", "NodeClaim blue-b was created in the attempt, but its placeholder never came to node node-b: it is left to Karpenter"},
-		{"nothing left to delete", func(w *world) { w.Placeholder = nil; w.deleteClaim("blue-b") }, "", ""},
+		{"its placeholder is gone", func(w *world) { w.Placeholders = nil }, "", "NodeClaim blue-b was created in the attempt, but its placeholder never came to node node-b: it is left to Karpenter"},
+		{"nothing left to delete", func(w *world) { w.Placeholders = nil; w.deleteClaim("blue-b") }, "", ""},
 		{"the recorded one is gone, and there is another one", func(w *world) {
 			record(w, "blue-z")
-			w.Placeholder = nil
+			w.Placeholders = nil
 			unregistered(w, "blue-c", 0)
 		}, "", ""},
 		{"started-at is unreadable", func(w *world) {
 			w.annotateClaim("blue-a", AnnotationStartedAt, "x")
 		}, "", "whose start cannot be read"},
 		{"started-at is unreadable, and one NodeClaim without a Node", func(w *world) {
-			w.Placeholder = nil
+			w.Placeholders = nil
 			unregistered(w, "blue-c", 0)
 			w.annotateClaim("blue-a", AnnotationStartedAt, "x")
 		}, "", ""},
 		{"the candidate recorded as its own surge", func(w *world) {
 			record(w, "blue-a")
-			w.Placeholder = nil
+			w.Placeholders = nil
 			w.claimNamed("blue-a").Created = w.now
 		}, "", ""},
 		{"the candidate has no Node", func(w *world) {
-			w.Placeholder = nil
+			w.Placeholders = nil
 			w.deleteClaim("blue-b")
 			w.claimNamed("blue-a").NodeName, w.claimNamed("blue-a").Created = "", w.now
 			delete(w.Nodes, "node-a")
@@ -226,7 +226,7 @@ func TestDeletableSurge(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			w := pendingRotation(t)
 			tt.edit(w)
-			got, why := w.deletableSurge(w.claimNamed("blue-a"), w.now)
+			got, why := w.firstRotation().deletableSurge()
 			name := ""
 			if got != nil {
 				name = got.Name
@@ -390,7 +390,7 @@ func TestReportedRetryTime(t *testing.T) {
 
 func TestFailureNamesCreationError(t *testing.T) {
 	w := pendingRotation(t)
-	w.Placeholder = nil
+	w.Placeholders = nil
 	w.now = w.now.Add(time.Hour)
 	s := w.copySnapshot()
 	s.LastWriteError = "exceeded quota: pods"
@@ -480,7 +480,7 @@ func TestUselessPlaceholderIsReplaced(t *testing.T) {
 	start, created := w.now, 0
 	for w.now.Before(start.Add(14 * time.Minute)) {
 		w.now = w.now.Add(time.Second)
-		if w.Placeholder.NodeName == "" {
+		if w.firstPlaceholder().NodeName == "" {
 			w.bindPlaceholder("node-a", corev1.PodFailed)
 		}
 		d := performPlan(t, w)

@@ -30,10 +30,10 @@ type Remains struct {
 }
 
 // sweepSteps returns the steps that remove the strays of this pool. They come before all other steps of a pass.
-func (s *Snapshot) sweepSteps(now time.Time) []Step {
+func (s *Snapshot) sweepSteps(group []*Rotation, now time.Time) []Step {
 	left := Remains{NodePools: []NodePool{s.NodePool}, NodeClaims: s.NodeClaims}
-	for _, p := range s.OtherPlaceholders {
-		if !p.Deleting {
+	for _, p := range s.Placeholders {
+		if !p.Deleting && !slices.ContainsFunc(group, func(r *Rotation) bool { return r.Placeholder != nil && r.Placeholder.Name == p.Name }) {
 			left.Placeholders = append(left.Placeholders, p)
 		}
 	}
@@ -59,7 +59,7 @@ func SweepSteps(anchors Anchors, left Remains, now time.Time) []Step {
 		}
 	}
 	for _, n := range left.Nodes {
-		candidate := n.Annotations[AnnotationSurgeFor]
+		candidate := n.protectedFor()
 		// Its NodePool decides about a node that waits for its jobs.
 		waits := n.waitsForPods() && slices.ContainsFunc(left.NodePools, func(p NodePool) bool { return p.Name == n.Labels[labelNodePool] })
 		if anchors[candidate] || anchors[n.Claim] || waits {
@@ -73,12 +73,7 @@ func SweepSteps(anchors Anchors, left Remains, now time.Time) []Step {
 		c := &left.NodeClaims[i]
 		inFlight := c.rotationState() == StatePending || c.rotationState() == StateDraining
 		if inFlight && !anchors[c.Name] && c.Deleting.IsZero() {
-			steps = append(steps, Step{
-				Act: ActFailOrphan, On: c.Object,
-				Set:   map[string]string{AnnotationState: StateFailed, AnnotationFailedAt: formatTime(now)},
-				Clear: keysPresent(c.Annotations, slices.Concat(attemptSet, requestSet)...),
-				Facts: Facts{NodeClaim: c.Name, Node: c.NodeName, Outcome: Failure, Reason: "state " + c.rotationState() + " without a rotation that owns it"},
-			})
+			steps = append(steps, failOrphan(c, now))
 		}
 	}
 	for _, p := range left.NodePools {
@@ -87,13 +82,4 @@ func SweepSteps(anchors Anchors, left Remains, now time.Time) []Step {
 		}
 	}
 	return steps
-}
-
-func hasOurAnnotations(n Node) bool {
-	for key := range n.Annotations {
-		if strings.HasPrefix(key, prefix) {
-			return true
-		}
-	}
-	return false
 }

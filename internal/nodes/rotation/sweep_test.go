@@ -77,12 +77,12 @@ func TestStrayPlaceholderIsDeletedFirst(t *testing.T) {
 	w.NodePool.Name = "blue"
 	stray := Placeholder{Object: Object{Kind: KindPlaceholder, Name: "noderotation-surge-old", UID: "u"}, SurgeFor: "old"}
 	s := w.copySnapshot()
-	s.OtherPlaceholders = []Placeholder{stray}
+	s.Placeholders = []Placeholder{stray}
 	d := Decide(s, w.now)
 	if d.Reason.Code != ReasonSweeping || actNames(d.Plan) != string(ActDeletePlaceholder) || d.Plan[0].On != stray.Object {
 		t.Errorf("%s: %q, want the stray deleted", d.Reason, actNames(d.Plan))
 	}
-	s.OtherPlaceholders[0].Deleting = true
+	s.Placeholders[0].Deleting = true
 	if d := Decide(s, w.now); d.Reason.Code == ReasonSweeping {
 		t.Errorf("it waits for a stray that a finalizer keeps: %q", actNames(d.Plan))
 	}

@@ -1,10 +1,9 @@
 package rotation
 
 import (
+	"cmp"
 	"fmt"
-	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -29,6 +28,11 @@ type Workload struct {
 
 func (w Workload) String() string { return fmt.Sprintf("%s %s/%s", w.Kind, w.Namespace, w.Name) }
 
+// Is reports whether both are the same workload.
+func (w Workload) Is(o Workload) bool {
+	return w.Kind == o.Kind && w.Namespace == o.Namespace && w.Name == o.Name
+}
+
 // workloadOf returns the workload to which a pod belongs, without its replicas. For a pod of a Deployment this is the Deployment
 // and not the ReplicaSet, because people know it, and because it outlives a new version. It returns false for a pod without a
 // controller.
@@ -44,105 +48,56 @@ func workloadOf(pod *corev1.Pod) (Workload, bool) {
 	return w, true
 }
 
-// WorkloadsToInspect returns the workloads whose replicas Decide needs now: before a drain those on the node, and after it
-// the same ones. After a drain, Ready is the number of replicas that were ready before. It needs the pods of NodesToInspect.
-func WorkloadsToInspect(s Snapshot, now time.Time) []Workload {
-	p, rotations := s.Governance.Policy, s.Rotations()
-	if p == nil || p.Verify == nil && len(s.RestartNamespaces) == 0 {
-		return nil
-	}
-	var found []Workload
-	var pods []*corev1.Pod
-	for _, r := range rotations {
-		c := r.claimNamed(r.Claim)
-		if c == nil {
-			found = append(found, readWorkloads(r.NodePool.Annotations)...)
-			continue
+// continueVerify ends the rotation of a NodeClaim that was drained, when its workloads have recovered (N-64). If they do not, it freezes the
+// pool (N-151).
+func (r *Underway) continueVerify() Decision {
+	f := Facts{NodeClaim: r.Claim, Outcome: Success, Mode: r.Mode, SurgePath: r.surgePath}
+	drained, unreadable := r.DrainEnded.Past(r.now)
+	if missing := r.whyNotRecovered(cmp.Or(drained, r.now)); missing != "" && unreadable == nil {
+		d := Decision{Reason: Reason{Code: ReasonVerifying, Message: missing}}
+		switch {
+		case r.othersMoveWorkloads(): // the time to recover begins when they are gone, too
+			d.Plan = stepIf(r.forgetDrained(f), !drained.IsZero())
+		case drained.IsZero():
+			d.Plan = []Step{r.recordDrained(f)}
+		case r.policy.Verify != nil: // else it waits only for Karpenter, which has launchTime
+			d.Reason.Until = drained.Add(*r.policy.Verify)
 		}
-		_, missing := r.surgeHost(c)
-		if c.rotationState() == StatePending && (missing == "" || c.Annotations[AnnotationRestartedAt] != "") {
-			pods = append(pods, r.podsToEvict(c.NodeName)...)
+		if d.Wake = earlierOf(r.now.Add(drainRetryDelay), d.Reason.Until); !r.hasPassed(d.Reason.Until) {
+			return d
 		}
+		f.Outcome, f.Reason = NotRecovered, missing
 	}
-	if next := s.snapshotForNextRotation(p, rotations, now); next != nil {
-		if c := next.surveyClaims(p, now).first(); c != nil && p.mustSkipSurge(c, now) {
-			pods = append(pods, s.podsToEvict(c.NodeName)...)
-		} else if len(s.RestartNamespaces) > 0 { // a PodDisruptionBudget does not hold up a Deployment that is restarted
-			pods = append(pods, s.podsWithBudget()...)
+	for _, step := range r.unprotectNodes() {
+		if r.Pool.Nodes[step.On.Name].Claim != r.Claim { // not the old Node
+			f.SurgeNode = step.On.Name
 		}
 	}
-	for _, pod := range pods {
-		w, ok := workloadOf(pod)
-		verifiable := ok && slices.Contains([]string{"Deployment", "StatefulSet", "ReplicaSet"}, w.Kind)
-		if verifiable && !slices.ContainsFunc(found, func(o Workload) bool { return o.String() == w.String() }) {
-			found = append(found, w)
-		}
+	// Durations that cannot be read are left out. They do not change the outcome.
+	began, _ := r.DrainBegan.Past(r.now)
+	if f.SurgeWait = max(0, r.surgeWait); !began.IsZero() {
+		f.Drain = max(0, cmp.Or(drained, r.now).Sub(began))
 	}
-	return found
+	return Decision{Plan: append(r.cleanupSteps(), r.recordOutcome(f, r.Mode == ModeSurge && !began.IsZero()))}
 }
 
-// podsWithBudget returns the pods on all inspected nodes that a PodDisruptionBudget selects, in namespaces with restarts.
-func (s *Snapshot) podsWithBudget() []*corev1.Pod {
-	var found []*corev1.Pod
-	for _, node := range slices.Sorted(maps.Keys(s.Pods)) {
-		for _, pod := range s.podsToEvict(node) {
-			guarded := slices.ContainsFunc(s.Budgets, func(b Budget) bool { return b.selects(pod) })
-			if guarded && slices.Contains(s.RestartNamespaces, pod.Namespace) {
-				found = append(found, pod)
-			}
-		}
+// workloadsToVerify returns the workloads on the old node. It omits those without a ready replica, because they were broken before the drain.
+func (r *Underway) workloadsToVerify() []Workload {
+	var onNode []Workload
+	for _, pod := range r.Pool.podsToEvict(r.node) {
+		w, _ := workloadOf(pod)
+		onNode = append(onNode, w)
 	}
-	return found
-}
-
-// recordWorkloads adds the number of ready replicas of each workload on the node of c to the annotations of its drain. It omits workloads without
-// a ready replica, because they were broken before the drain.
-func (s *Snapshot) recordWorkloads(p *Policy, c *NodeClaim, set map[string]string) {
-	if p.Verify == nil {
-		return
-	}
-	isOnNode := map[string]bool{}
-	for _, pod := range s.podsToEvict(c.NodeName) {
-		if w, ok := workloadOf(pod); ok {
-			isOnNode[w.String()] = true
-		}
-	}
-	var words []string
-	for _, w := range s.Workloads {
-		if w.Ready > 0 && (isOnNode[w.String()] || len(s.others) == 0) {
-			words = append(words, fmt.Sprintf("%s/%s/%s=%d", w.Kind, w.Namespace, w.Name, w.Ready))
-		}
-	}
-	if len(words) > 0 {
-		slices.Sort(words)
-		set[AnnotationWorkloads] = strings.Join(words, " ")
-	}
-}
-
-// readWorkloads returns what recordWorkloads has written. It leaves out what it cannot read.
-func readWorkloads(annotations map[string]string) []Workload {
-	var found []Workload
-	for _, word := range strings.Fields(annotations[AnnotationWorkloads]) {
-		name, count, _ := strings.Cut(word, "=")
-		parts := strings.Split(name, "/")
-		if ready, err := strconv.Atoi(count); err == nil && len(parts) == 3 {
-			found = append(found, Workload{Kind: parts[0], Namespace: parts[1], Name: parts[2], Ready: ready})
-		}
-	}
-	return found
+	return slices.DeleteFunc(slices.Clone(r.Pool.Workloads), func(w Workload) bool {
+		return r.policy.Verify == nil || w.Ready == 0 || len(r.others) > 0 && !slices.ContainsFunc(onNode, w.Is)
+	})
 }
 
 // othersMoveWorkloads reports whether another node of the group that is being drained shares a workload with the old node.
-func (s *Snapshot) othersMoveWorkloads() bool {
-	own := readWorkloads(s.NodePool.Annotations)
-	for _, o := range s.others {
-		for _, theirs := range readWorkloads(o.NodePool.Annotations) {
-			if o.node != "" && slices.ContainsFunc(own, func(w Workload) bool { return w.String() == theirs.String() }) {
-				return true
-			}
-		}
-	}
-	return false
+func (r *Underway) othersMoveWorkloads() bool {
+	return slices.ContainsFunc(r.others, func(o *Rotation) bool {
+		return o.node != "" && slices.ContainsFunc(o.workloads, func(w Workload) bool { return slices.ContainsFunc(r.workloads, w.Is) })
+	})
 }
 
 // launchTime is how long Karpenter may take to create a NodeClaim for evicted pods. It waits for three minutes after it found no
@@ -151,14 +106,14 @@ const launchTime = 4 * time.Minute
 
 // whyNotRecovered says what is still missing after a drain that ended at the given time, or returns "". A workload recovers when as
 // many replicas are ready as before, or as many as it wants by now (N-150). A rolling update excuses some of them, but never the last one.
-func (s *Snapshot) whyNotRecovered(p *Policy, drained, now time.Time) string {
+func (r *Underway) whyNotRecovered(drained time.Time) string {
 	var missing []string
-	if s.rotationMode() == ModeSurgeless {
-		missing = append(missing, s.whyNotReplaced(p, drained, now)...)
+	if r.Mode == ModeSurgeless {
+		missing = append(missing, r.whyNotReplaced(drained)...)
 	}
-	for _, before := range readWorkloads(s.NodePool.Annotations) {
-		for _, w := range s.Workloads {
-			if w.String() != before.String() || w.Ready >= min(before.Ready, w.Replicas, max(1, w.Replicas-w.Excused)) {
+	for _, before := range r.workloads {
+		for _, w := range r.Pool.Workloads {
+			if !w.Is(before) || w.Ready >= min(before.Ready, w.Replicas, max(1, w.Replicas-w.Excused)) {
 				continue
 			}
 			text := fmt.Sprintf("ready replicas of %s: %d now, %d before the drain", w, w.Ready, before.Ready)
@@ -176,15 +131,15 @@ func (s *Snapshot) whyNotRecovered(p *Policy, drained, now time.Time) string {
 
 // whyNotReplaced says why a node that was drained without a surge has no Ready replacement yet (N-141). If Karpenter creates none in
 // time, the pods have found room on other nodes.
-func (s *Snapshot) whyNotReplaced(p *Policy, drained, now time.Time) []string {
-	began, _ := readPastTime(s.NodePool.Annotations, AnnotationDrainingAt, now)
-	created := s.claimsCreatedDuring(&NodeClaim{}, began)
+func (r *Underway) whyNotReplaced(drained time.Time) []string {
+	began, _ := r.DrainBegan.Past(r.now)
+	created := r.claimsCreatedDuring(began)
 	switch {
 	case slices.ContainsFunc(created, func(c *NodeClaim) bool { return c.Ready }):
 		return nil
-	case len(created) > 0 && p.Verify != nil:
+	case len(created) > 0 && r.policy.Verify != nil:
 		return []string{fmt.Sprintf("NodeClaim %s, which was created since, is not Ready", created[0].Name)}
-	case len(created) == 0 && now.Before(drained.Add(launchTime)) && (p.Verify == nil || now.Before(drained.Add(*p.Verify))):
+	case len(created) == 0 && r.now.Before(drained.Add(launchTime)) && (r.policy.Verify == nil || r.now.Before(drained.Add(*r.policy.Verify))):
 		return []string{"Karpenter has created no NodeClaim since"}
 	}
 	return nil

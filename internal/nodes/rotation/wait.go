@@ -20,14 +20,7 @@ func (s *Snapshot) waitSteps(p *Policy, v poolSurvey, now time.Time) []Step {
 		if full || len(blockers) == 0 || slices.ContainsFunc(blockers, func(b Blocker) bool { return !b.ends }) {
 			continue
 		}
-		st := Step{
-			Act: ActAwaitPods, On: n.Object, Set: map[string]string{AnnotationWaitsForPods: formatTime(now)},
-			Facts: Facts{NodeClaim: c.Name, Node: c.NodeName, Reason: joinBlockers(blockers)},
-		}
-		if !n.Unschedulable {
-			st.Set[AnnotationCordoned], st.Unschedulable = "true", new(true)
-		}
-		return []Step{st}
+		return []Step{awaitPods(n, Facts{NodeClaim: c.Name, Node: c.NodeName, Reason: joinBlockers(blockers)}, now)}
 	}
 	return nil
 }
@@ -54,9 +47,4 @@ func (s *Snapshot) endWaits(p *Policy, now time.Time) []Step {
 		steps = append(steps, unprotectNode(n, n.Claim))
 	}
 	return steps
-}
-
-// waitsForPods reports whether the node takes no new pods until its jobs have ended. During a rotation it does not matter.
-func (n Node) waitsForPods() bool {
-	return n.Annotations[AnnotationWaitsForPods] != "" && n.Annotations[AnnotationSurgeFor] == ""
 }

@@ -59,12 +59,12 @@ func TestLastChance(t *testing.T) {
 func TestPodsThatNeedTheOldNode(t *testing.T) {
 	w := poolWithDueNode(t)
 	performPlan(t, w)
-	w.Placeholder.Waiting = Reason{Code: "Unschedulable", Message: "0/1 nodes are available"}
-	w.Placeholder.Launch = "Karpenter says: no instance type fits"
+	w.firstPlaceholder().Waiting = Reason{Code: "Unschedulable", Message: "0/1 nodes are available"}
+	w.firstPlaceholder().Launch = "Karpenter says: no instance type fits"
 	if d := w.decide(); len(d.Plan) > 0 || d.Wake.After(w.now.Add(drainRetryDelay)) {
 		t.Fatalf("without such a pod the plan is %s, and the next decision %s later", actNames(d.Plan), d.Wake.Sub(w.now))
 	}
-	w.Placeholder.WaitingPod = "shop/web-1"
+	w.firstPlaceholder().WaitingPod = "shop/web-1"
 	d := performPlan(t, w)
 	if got := actNames(d.Plan); !strings.HasPrefix(got, "beginRollback deletePlaceholder") {
 		t.Errorf("the plan is %s", got)

@@ -1,0 +1,60 @@
+package rotation
+
+import (
+	"maps"
+	"slices"
+)
+
+// continueFinish ends a rotation without a drain. Usually Karpenter's expiry has deleted the NodeClaim before the surge was ready (N-80). The state
+// is written before the cleanup. The last write reports the outcome, so that it is reported once even if the cleanup is repeated.
+func (r *Underway) continueFinish() Decision {
+	d := r.endRotation(Facts{Outcome: Gone})
+	switch {
+	case r.Old == nil, r.state == StateExpired:
+		return d
+	case r.state == "", r.state == StatePending, r.state == StateFailed:
+		return Decision{Plan: append([]Step{r.markExpired()}, d.Plan...)}
+	}
+	return r.endRotation(Facts{}) // somebody has edited the state
+}
+
+// leaveUngoverned undoes a rotation whose pool has lost its policy. The anchor is removed last, so that the next pass continues here after a
+// crash (N-112).
+func (r *Underway) leaveUngoverned() Decision {
+	d := r.Pool.whyUngoverned()
+	d.Plan = r.cleanupSteps()
+	if (r.state == StatePending || r.state == StateDraining) && r.Old.Deleting.IsZero() {
+		if r.state == StatePending {
+			d.Plan, _ = r.undoAttempt("")
+		}
+		d.Plan = append(d.Plan, r.forgetAttempt(r.facts()))
+	}
+	release := r.removeAnchor(Facts{Reason: string(d.Reason.Code)})
+	release.Clear = append(release.Clear, keysPresent(r.Pool.NodePool.Annotations, AnnotationWindowOpened)...)
+	d.Plan = append(d.Plan, release)
+	return d
+}
+
+// endRotation removes the placeholder, the protection of the Nodes and the anchor.
+func (r *Underway) endRotation(f Facts) Decision {
+	return Decision{Plan: append(r.cleanupSteps(), r.removeAnchor(f))}
+}
+
+func (r *Underway) cleanupSteps() []Step { return append(r.deletePlaceholder(), r.unprotectNodes()...) }
+
+func (r *Underway) unprotectNodes() (plan []Step) {
+	for _, name := range slices.Sorted(maps.Keys(r.Pool.Nodes)) {
+		if n := r.Pool.Nodes[name]; n.protectedFor() == r.Claim {
+			plan = append(plan, unprotectNode(n, r.Claim))
+		}
+	}
+	return plan
+}
+
+// deletePlaceholder returns the step that deletes the placeholder, if there is one.
+func (r *Rotation) deletePlaceholder() []Step {
+	if r.Placeholder == nil {
+		return nil
+	}
+	return []Step{{Act: ActDeletePlaceholder, On: r.Placeholder.Object, Facts: Facts{NodeClaim: r.Claim}}}
+}

@@ -1,0 +1,92 @@
+package rotation
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+)
+
+// NodesToInspect returns the names of the nodes whose pods Decide needs now: the candidate's and, during a rotation,
+// the surge node. It is nearly always empty, so the caller rarely has to list pods. Call it again after you have added
+// the pods, until it returns no new node: the pods can exclude a candidate.
+func NodesToInspect(s Snapshot, now time.Time) []string {
+	var claims []*NodeClaim
+	rotations := s.Rotations()
+	for _, r := range rotations {
+		if r.Old != nil {
+			claims = append(claims, r.Old, s.claimNamed(r.SurgeClaim))
+			if r.Placeholder != nil {
+				claims = append(claims, s.claimOnNode(r.Placeholder.NodeName))
+			}
+		}
+	}
+	if p := s.Governance.Policy; p != nil && s.groupIsOpen(p, rotations, now) {
+		if v := s.surveyClaims(p, now, rotations...); !s.whyNotStart(p, v.first(), now).Applies() {
+			// Pods can hold up the drains of the first candidates. So each call also asks for the next candidates, about twice as many each time.
+			claims = append(claims, v.candidates[:min(len(v.candidates), len(s.Pods)+1)]...)
+		}
+	}
+	var nodes []string
+	seen := map[string]bool{}
+	for _, c := range claims {
+		if c == nil {
+			continue
+		}
+		for _, node := range s.nodesOfClaim(c) {
+			if !seen[node] {
+				seen[node] = true
+				nodes = append(nodes, node)
+			}
+		}
+	}
+	return nodes
+}
+
+// WorkloadsToInspect returns the workloads whose replicas Decide needs now: before a drain those on the node, and after it
+// the same ones. After a drain, Ready is the number of replicas that were ready before. It needs the pods of NodesToInspect.
+func WorkloadsToInspect(s Snapshot, now time.Time) []Workload {
+	p, rotations := s.Governance.Policy, s.Rotations()
+	if p == nil || p.Verify == nil && len(s.RestartNamespaces) == 0 {
+		return nil
+	}
+	var found []Workload
+	var pods []*corev1.Pod
+	for _, r := range s.Underway(rotations, now) {
+		if r.Old == nil {
+			found = append(found, r.workloads...)
+		} else if _, missing := r.surgeHost(); r.state == StatePending && r.Mode == ModeSurge && (missing == "" || r.Phase == PhaseRestart) {
+			pods = append(pods, s.podsToEvict(r.node)...)
+		}
+	}
+	if s.groupIsOpen(p, rotations, now) {
+		if c := s.surveyClaims(p, now, rotations...).first(); c != nil && p.mustSkipSurge(c, now) {
+			pods = append(pods, s.podsToEvict(c.NodeName)...)
+		} else if len(s.RestartNamespaces) > 0 { // a PodDisruptionBudget does not hold up a Deployment that is restarted
+			pods = append(pods, s.podsWithBudget()...)
+		}
+	}
+	for _, pod := range pods {
+		w, ok := workloadOf(pod)
+		verifiable := ok && slices.Contains([]string{"Deployment", "StatefulSet", "ReplicaSet"}, w.Kind)
+		if verifiable && !slices.ContainsFunc(found, w.Is) {
+			found = append(found, w)
+		}
+	}
+	return found
+}
+
+// podsWithBudget returns the pods on all inspected nodes that a PodDisruptionBudget selects, in namespaces with restarts.
+func (s *Snapshot) podsWithBudget() []*corev1.Pod {
+	var found []*corev1.Pod
+	for _, node := range slices.Sorted(maps.Keys(s.Pods)) {
+		for _, pod := range s.podsToEvict(node) {
+			guarded := slices.ContainsFunc(s.Budgets, func(b Budget) bool { return b.selects(pod) })
+			if guarded && slices.Contains(s.RestartNamespaces, pod.Namespace) {
+				found = append(found, pod)
+			}
+		}
+	}
+	return found
+}

@@ -1,0 +1,106 @@
+package rotation
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"time"
+)
+
+// protectNode returns the step that protects a node during the rotation of a NodeClaim (N-50), and with cordon also
+// cordons it. It returns false if the node is protected already.
+func protectNode(n Node, claim string, cordon bool) (Step, bool) {
+	set := map[string]string{}
+	if n.Annotations[AnnotationSurgeFor] != claim {
+		set[AnnotationSurgeFor] = claim
+	}
+	if n.Annotations[AnnotationDoNotDisrupt] != "true" {
+		set[AnnotationDoNotDisrupt] = "true"
+		if n.Annotations[AnnotationDoNotDisruptOwned] != "true" {
+			set[AnnotationDoNotDisruptOwned] = "true"
+		}
+	}
+	st := Step{Act: ActProtectNode, On: n.Object, Set: set, Facts: Facts{NodeClaim: claim, Node: n.Name}}
+	if cordon && !n.Unschedulable {
+		st.Unschedulable = new(true)
+		if n.Annotations[AnnotationCordoned] != "true" {
+			set[AnnotationCordoned] = "true"
+		}
+	}
+	return st, len(set) > 0 || st.Unschedulable != nil
+}
+
+// unprotectNode returns the step that removes what protectNode has set. What was there before stays (N-51).
+func unprotectNode(n Node, claim string) Step {
+	st := Step{Act: ActUnprotectNode, On: n.Object, Facts: Facts{NodeClaim: claim, Node: n.Name}}
+	st.Clear = keysPresent(n.Annotations, AnnotationSurgeFor, AnnotationDoNotDisruptOwned, AnnotationCordoned, AnnotationWaitsForPods, AnnotationLeavingAt)
+	if n.Annotations[AnnotationDoNotDisruptOwned] == "true" {
+		st.Clear = append(st.Clear, keysPresent(n.Annotations, AnnotationDoNotDisrupt)...)
+	}
+	if n.Annotations[AnnotationCordoned] == "true" && n.Unschedulable {
+		st.Unschedulable = new(false)
+	}
+	return st
+}
+
+// awaitPods returns the step that keeps new pods away from a node until its jobs have ended.
+func awaitPods(n Node, f Facts, now time.Time) Step {
+	st := Step{Act: ActAwaitPods, On: n.Object, Set: map[string]string{AnnotationWaitsForPods: formatTime(now)}, Facts: f}
+	if !n.Unschedulable {
+		st.Set[AnnotationCordoned], st.Unschedulable = "true", new(true)
+	}
+	return st
+}
+
+// announceDrain returns the step that tells the programs with hooks that the node is leaving (N-190).
+func announceDrain(n Node, f Facts, now time.Time) Step {
+	return Step{Act: ActAnnounceDrain, On: n.Object, Set: map[string]string{AnnotationLeavingAt: formatTime(now)}, Facts: f}
+}
+
+func (n Node) leavingAt() Stamp { return readStamp(n.Annotations, AnnotationLeavingAt) }
+
+// protectedFor returns the NodeClaim whose rotation protects the node, or "".
+func (n Node) protectedFor() string { return n.Annotations[AnnotationSurgeFor] }
+
+// waitsForPods reports whether the node takes no new pods until its jobs have ended. During a rotation it does not matter.
+func (n Node) waitsForPods() bool {
+	return n.Annotations[AnnotationWaitsForPods] != "" && n.Annotations[AnnotationSurgeFor] == ""
+}
+
+// optsOut reports whether somebody other than tasuki has set do-not-disrupt to "true" on the Node (N-23).
+func (n *Node) optsOut() bool {
+	return n.Annotations[AnnotationDoNotDisrupt] == "true" && n.Annotations[AnnotationDoNotDisruptOwned] != "true"
+}
+
+// listHooks returns the names and owners of the hooks on the Node, or "" if there is none.
+func (n Node) listHooks() string {
+	var hooks []string
+	for _, key := range slices.Sorted(maps.Keys(n.Annotations)) {
+		name, isHook := strings.CutPrefix(key, AnnotationHookPrefix)
+		if owner := n.Annotations[key]; isHook && owner != "" {
+			hooks = append(hooks, name+" of "+owner)
+		} else if isHook {
+			hooks = append(hooks, name)
+		}
+	}
+	return strings.Join(hooks, ", ")
+}
+
+// hasHookFrom reports whether a hook on the Node names an owner in this namespace, such as "shop/orders-db".
+func (n Node) hasHookFrom(namespace string) bool {
+	for key, owner := range n.Annotations {
+		if strings.HasPrefix(key, AnnotationHookPrefix) && strings.HasPrefix(owner, namespace+"/") {
+			return true
+		}
+	}
+	return false
+}
+
+func hasOurAnnotations(n Node) bool {
+	for key := range n.Annotations {
+		if strings.HasPrefix(key, prefix) {
+			return true
+		}
+	}
+	return false
+}

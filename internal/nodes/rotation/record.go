@@ -1,0 +1,404 @@
+package rotation
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+)
+
+// This file alone reads and writes what a rotation stores on its NodePool and its NodeClaim. marks.go does the same for Nodes.
+
+// Phase is a part of a rotation.
+type Phase string
+
+// The phases of a rotation, in their order. Each one has a file of its name.
+const (
+	PhaseSurge    Phase = "surge"    // waits until the surge is ready
+	PhaseRestart  Phase = "restart"  // waits until Deployments with one replica have left the old node
+	PhaseHooks    Phase = "hooks"    // waits until programs have moved something off the old node
+	PhaseDrain    Phase = "drain"    // Karpenter drains the old node
+	PhaseVerify   Phase = "verify"   // waits until the workloads have recovered
+	PhaseRollback Phase = "rollback" // undoes an attempt, instead of the drain
+	PhaseFinish   Phase = "finish"   // removes the marks of a rotation that succeeded, failed or lost its policy
+)
+
+// Rotation is the record of a rotation under way.
+type Rotation struct {
+	Claim       string     // the name of the NodeClaim that is replaced
+	Old         *NodeClaim // this NodeClaim; nil if it is gone
+	Placeholder *Placeholder
+	Phase       Phase
+	Mode        string
+	SurgeClaim  string
+
+	Started, restarted, announced, DrainBegan, DrainEnded Stamp
+
+	state         string // of the NodeClaim
+	rollingBack   bool
+	drainRecorded bool // on the NodePool: from then on the rotation counts as a success
+	surgeWait     time.Duration
+	surgePath     string
+	workloads     []Workload // with their ready replicas before the drain
+
+	slot  slot
+	node  string // the old Node
+	surge string // the node that takes over; empty until the placeholder has one
+
+	// needsPlaceholder is false when the old node is being drained, or the rotation is rolled back. No new placeholder may then take the room of
+	// the pods that move.
+	needsPlaceholder bool
+}
+
+// anchorSet lists the annotations of the NodePool that are removed when a rotation ends. The anchor is first.
+var anchorSet = []string{
+	AnnotationActive, AnnotationActiveState, AnnotationDrainingAt, AnnotationSurgeWait, AnnotationSurgePath, AnnotationMode,
+	AnnotationWorkloads, AnnotationDrainedAt,
+}
+
+// attemptSet lists the annotations of the NodeClaim that are removed when an attempt ends.
+var attemptSet = []string{AnnotationStartedAt, AnnotationSurgeClaim, AnnotationRollbackAt, AnnotationRestartedAt}
+
+// MostRotations is how many nodes of a NodePool can be replaced at the same time.
+const MostRotations = 20
+
+// slot numbers the rotations of a NodePool. The first one has the documented annotations, such as active-rotation. Those of the others end
+// with their number, such as active-rotation-2.
+type slot int
+
+func (n slot) key(documented string) string {
+	if n == 1 {
+		return documented
+	}
+	return documented + "-" + strconv.Itoa(int(n))
+}
+
+// keysIn returns those annotations of a NodePool that belong to the slot.
+func (n slot) keysIn(annotations map[string]string) (keys []string) {
+	for _, documented := range anchorSet {
+		keys = append(keys, keysPresent(annotations, n.key(documented))...)
+	}
+	return keys
+}
+
+var slotOfKey = func() map[string]slot {
+	slots := map[string]slot{}
+	for n := slot(1); n <= MostRotations; n++ {
+		for _, documented := range anchorSet {
+			slots[n.key(documented)] = n
+		}
+	}
+	return slots
+}()
+
+// usedSlots returns the slots that have annotations, in their order: either those with an anchor, or those without.
+func usedSlots(annotations map[string]string, anchored bool) (used []slot) {
+	for key := range annotations {
+		if n, ok := slotOfKey[key]; ok && !slices.Contains(used, n) {
+			used = append(used, n)
+		}
+	}
+	slices.Sort(used)
+	return slices.DeleteFunc(used, func(n slot) bool { return (annotations[n.key(AnnotationActive)] == "") == anchored })
+}
+
+// ActiveClaims returns the names of the NodeClaims that are being replaced in a NodePool with these annotations.
+func ActiveClaims(annotations map[string]string) (names []string) {
+	for _, n := range usedSlots(annotations, true) {
+		names = append(names, annotations[n.key(AnnotationActive)])
+	}
+	return names
+}
+
+// keysWithoutAnchor returns the annotations that are left in slots without an anchor.
+func keysWithoutAnchor(annotations map[string]string) (orphaned []string) {
+	for _, n := range usedSlots(annotations, false) {
+		orphaned = append(orphaned, n.keysIn(annotations)...)
+	}
+	return orphaned
+}
+
+// Rotations returns the rotations under way in the pool.
+func (s *Snapshot) Rotations() (group []*Rotation) {
+	for _, n := range usedSlots(s.NodePool.Annotations, true) {
+		group = append(group, s.readRotation(n))
+	}
+	return group
+}
+
+func (s *Snapshot) readRotation(n slot) *Rotation {
+	a := s.NodePool.Annotations
+	r := &Rotation{
+		slot: n, Claim: a[n.key(AnnotationActive)], Mode: a[n.key(AnnotationMode)], drainRecorded: a[n.key(AnnotationActiveState)] == StateDraining,
+		DrainBegan: readStamp(a, n.key(AnnotationDrainingAt)), DrainEnded: readStamp(a, n.key(AnnotationDrainedAt)),
+		surgePath: a[n.key(AnnotationSurgePath)], workloads: readWorkloads(a[n.key(AnnotationWorkloads)]),
+	}
+	r.surgeWait, _ = time.ParseDuration(a[n.key(AnnotationSurgeWait)]) // it does not change the outcome
+	if r.Mode != ModeFallback && r.Mode != ModeSurgeless {
+		r.Mode = ModeSurge
+	}
+	r.Old, r.Placeholder, r.needsPlaceholder = s.claimNamed(r.Claim), s.PlaceholderOf(r.Claim), !r.drainRecorded
+	if c := r.Old; c != nil {
+		r.node, r.state, r.SurgeClaim = c.NodeName, c.rotationState(), c.SurgeClaim()
+		r.Started, r.restarted = readStamp(c.Annotations, AnnotationStartedAt), readStamp(c.Annotations, AnnotationRestartedAt)
+		r.announced = s.Nodes[r.node].leavingAt()
+		_, r.rollingBack = c.Annotations[AnnotationRollbackAt]
+		r.needsPlaceholder = r.needsPlaceholder && !r.rollingBack && r.restarted.Value == "" && c.Deleting.IsZero()
+	}
+	if p := r.Placeholder; p != nil && !p.Deleting && p.Phase != corev1.PodFailed && p.Phase != corev1.PodSucceeded && p.NodeName != r.node {
+		r.surge = p.NodeName
+	}
+	if surge := s.claimNamed(r.SurgeClaim); surge != nil && r.surge == "" && !r.needsPlaceholder {
+		r.surge = surge.NodeName
+	}
+	r.Phase = r.recordedPhase()
+	return r
+}
+
+func (r *Rotation) recordedPhase() Phase {
+	known := r.state == "" || r.state == StatePending || r.state == StateFailed
+	switch {
+	case r.Old == nil && r.drainRecorded:
+		return PhaseVerify
+	case r.state == StateDraining, known && r.Mode != ModeSurge && r.drainRecorded:
+		return PhaseDrain
+	case r.Old == nil, !known, !r.Old.Deleting.IsZero():
+		return PhaseFinish
+	case r.state == StateFailed, r.state == StatePending && r.rollingBack:
+		return PhaseRollback
+	case r.state == StatePending && r.Mode == ModeSurge && r.restarted.Value != "":
+		return PhaseRestart // also while it waits for a hook that has appeared since
+	case r.Mode != ModeSurge, r.announced.Value != "":
+		return PhaseHooks
+	}
+	return PhaseSurge
+}
+
+// readWorkloads returns what recordWorkloads has written. It leaves out what it cannot read.
+func readWorkloads(text string) []Workload {
+	var found []Workload
+	for _, word := range strings.Fields(text) {
+		name, count, _ := strings.Cut(word, "=")
+		parts := strings.Split(name, "/")
+		if ready, err := strconv.Atoi(count); err == nil && len(parts) == 3 {
+			found = append(found, Workload{Kind: parts[0], Namespace: parts[1], Name: parts[2], Ready: ready})
+		}
+	}
+	return found
+}
+
+// mostRetries limits the number of failed attempts that is counted, so that the count cannot overflow.
+const mostRetries = 1_000_000
+
+// retryCount returns the number of failed attempts. If the annotation cannot be read, it returns the number
+// with the longest wait, so that the mistake does not lead to an earlier start (N-37).
+func (c *NodeClaim) retryCount() int {
+	if c.retryCountError() != nil {
+		return backoffSteps
+	}
+	n, _ := strconv.Atoi(c.Annotations[AnnotationRetryCount]) // 0 without the annotation
+	return min(n, mostRetries)
+}
+
+func (c *NodeClaim) retryCountError() error {
+	v := c.Annotations[AnnotationRetryCount]
+	if v == "" {
+		return nil
+	}
+	if n, err := strconv.Atoi(v); err != nil || n < 0 {
+		return annotationError{key: AnnotationRetryCount, value: v, problem: ", which is not a count", remedy: "correct it or remove it"}
+	}
+	return nil
+}
+
+func (c *NodeClaim) rotationState() string { return c.Annotations[AnnotationState] }
+
+// startedAt returns when the attempt began. It returns the zero time if there is no attempt or the annotation
+// cannot be read.
+func (c *NodeClaim) startedAt(now time.Time) time.Time {
+	t, _ := readStamp(c.Annotations, AnnotationStartedAt).Past(now)
+	return t
+}
+
+func (c *NodeClaim) unknownStateError() error {
+	remedy := fmt.Sprintf("want one of %s, %s, %s, %s, or remove it", StatePending, StateDraining, StateFailed, StateExpired)
+	return annotationError{key: AnnotationState, value: c.rotationState(), remedy: remedy}
+}
+
+// SurgeClaim returns the name of the NodeClaim that takes over, or "".
+func (c *NodeClaim) SurgeClaim() string { return c.Annotations[AnnotationSurgeClaim] }
+
+// FailedAt returns when the last attempt failed.
+func (c *NodeClaim) FailedAt() Stamp { return readStamp(c.Annotations, AnnotationFailedAt) }
+
+// LastError returns why the last attempt failed, or "".
+func (c *NodeClaim) LastError() string { return c.Annotations[AnnotationLastError] }
+
+// claimAnchor returns the step that begins the rotation. It records a mode without a surge in the same write, so that another leader does not
+// create a surge after a crash. With drains, it also records the drain.
+func (r *Underway) claimAnchor(f Facts, drains bool) Step {
+	set := map[string]string{r.slot.key(AnnotationActive): r.Claim}
+	if r.Mode != ModeSurge {
+		set[r.slot.key(AnnotationMode)] = r.Mode
+		r.recordWorkloads(set)
+	}
+	if drains {
+		maps.Copy(set, r.recordDraining(f).Set)
+	}
+	strays := slices.DeleteFunc(r.slot.keysIn(r.Pool.NodePool.Annotations), func(key string) bool { return set[key] != "" }) // the sweep has failed
+	return Step{Act: ActClaimAnchor, On: r.Pool.NodePool.Object, Set: set, Clear: strays, Facts: f}
+}
+
+// recordDraining returns the step that records the drain on the NodePool. If that record was lost, nobody knows its details any more.
+func (r *Underway) recordDraining(f Facts) Step {
+	set := map[string]string{r.slot.key(AnnotationActiveState): StateDraining}
+	if r.Phase != PhaseDrain {
+		set[r.slot.key(AnnotationDrainingAt)] = formatTime(r.now)
+	}
+	if f.SurgeNode != "" {
+		set[r.slot.key(AnnotationSurgeWait)] = f.SurgeWait.String()
+		r.recordWorkloads(set)
+	}
+	if f.SurgePath != "" {
+		set[r.slot.key(AnnotationSurgePath)] = f.SurgePath
+	}
+	return Step{Act: ActRecordDraining, On: r.Pool.NodePool.Object, Set: set, Facts: f}
+}
+
+func (r *Underway) recordWorkloads(set map[string]string) {
+	var words []string
+	for _, w := range r.workloadsToVerify() {
+		words = append(words, fmt.Sprintf("%s/%s/%s=%d", w.Kind, w.Namespace, w.Name, w.Ready))
+	}
+	if slices.Sort(words); len(words) > 0 {
+		set[r.slot.key(AnnotationWorkloads)] = strings.Join(words, " ")
+	}
+}
+
+// recordDrained returns the step that begins the time to recover.
+func (r *Underway) recordDrained(f Facts) Step {
+	return Step{Act: ActRecordDrained, On: r.Pool.NodePool.Object, Set: map[string]string{r.DrainEnded.Key: formatTime(r.now)}, Facts: f}
+}
+
+func (r *Underway) forgetDrained(f Facts) Step {
+	return Step{Act: ActRecordDrained, On: r.Pool.NodePool.Object, Clear: []string{r.DrainEnded.Key}, Facts: f}
+}
+
+// removeAnchor returns the step that ends the rotation.
+func (r *Underway) removeAnchor(f Facts) Step {
+	f.NodeClaim = r.Claim
+	return Step{Act: ActReleaseAnchor, On: r.Pool.NodePool.Object, Clear: r.slot.keysIn(r.Pool.NodePool.Annotations), Facts: f}
+}
+
+// recordFailure returns the step that ends the rotation after an attempt has failed at the given time.
+func (r *Underway) recordFailure(at time.Time) Step {
+	step := r.removeAnchor(Facts{})
+	step.Set = map[string]string{AnnotationLastFailure: formatTime(at)}
+	return step
+}
+
+// recordOutcome returns the step that ends the rotation after its drain. With timed, forecasts learn from its durations.
+func (r *Underway) recordOutcome(f Facts, timed bool) Step {
+	step := r.removeAnchor(f)
+	step.Set = map[string]string{AnnotationLastRotation: formatTime(r.now)}
+	if f.Outcome == NotRecovered {
+		step.Set[AnnotationNotRecovered] = f.Reason
+	}
+	if timed {
+		step.Set[AnnotationDurations] = rememberDurations(r.Pool.NodePool.Annotations, Durations{f.SurgeWait, f.Drain})
+	}
+	return step
+}
+
+// markClaim returns a step that sets one annotation of the old NodeClaim, and removes those of others that it has.
+func (r *Rotation) markClaim(act Act, key, value string, others ...string) Step {
+	return Step{Act: act, On: r.Old.Object, Set: map[string]string{key: value}, Clear: keysPresent(r.Old.Annotations, others...), Facts: r.facts()}
+}
+
+// markPending returns the step that begins an attempt.
+func (r *Underway) markPending() Step {
+	step := r.markClaim(ActMarkPending, AnnotationState, StatePending, AnnotationLastError)
+	step.Set[AnnotationStartedAt] = formatTime(r.now)
+	return step
+}
+
+// withSurgeClaim lets a step also record the NodeClaim of the surge node, if that is new. A rollback needs this record to know
+// what it may delete after the placeholder is gone.
+func (r *Underway) withSurgeClaim(step Step) Step {
+	if surge := r.placeholderClaim(); surge != nil && surge.Name != r.SurgeClaim && r.otherOwnerOfNode(surge.NodeName) == "" && r.Phase != PhaseRestart {
+		step.Set[AnnotationSurgeClaim] = surge.Name
+	}
+	return step
+}
+
+func (r *Underway) recordSurgeClaim() []Step {
+	step := r.withSurgeClaim(Step{Act: ActRecordSurgeClaim, On: r.Old.Object, Set: map[string]string{}, Facts: Facts{NodeClaim: r.Claim, SurgeNode: r.surge}})
+	return stepIf(step, step.ChangesAnything())
+}
+
+func (r *Underway) markRestarted() Step {
+	return r.withSurgeClaim(r.markClaim(ActBeginRestart, AnnotationRestartedAt, formatTime(r.now)))
+}
+
+func (r *Underway) markDraining(f Facts) Step {
+	step := r.withSurgeClaim(r.markClaim(ActMarkDraining, AnnotationState, StateDraining))
+	if step.Facts = f; r.Mode != ModeSurge {
+		step.Clear = keysPresent(r.Old.Annotations, attemptSet...)
+	}
+	return step
+}
+
+func (r *Rotation) markExpired() Step {
+	return r.markClaim(ActMarkExpired, AnnotationState, StateExpired, attemptSet...)
+}
+
+// checkClaim returns a step that writes the state of the NodeClaim again. It changes nothing, but it is refused if the NodeClaim has
+// changed since the snapshot. As the first step of a plan it prevents, for example, that a leader with an old cache
+// deletes the surge node of a drain.
+func (r *Rotation) checkClaim() Step { return r.markClaim(ActCheckClaim, AnnotationState, r.state) }
+
+// beginRollback returns a step that records the rollback, the reason of a failure and the surge that it deletes, which may be nil.
+// From then on the attempt can only be rolled back (N-74).
+//
+// checkClaim would not be enough. A former leader may have sent a write that starts the drain, and that write could
+// still succeed after checkClaim. This step changes the NodeClaim, so the API server refuses the late write.
+func (r *Underway) beginRollback(surge *NodeClaim, reason string) Step {
+	if r.rollingBack {
+		return r.checkClaim()
+	}
+	step := r.markClaim(ActBeginRollback, AnnotationRollbackAt, formatTime(r.now))
+	if reason != "" {
+		step.Set[AnnotationLastError] = reason
+	}
+	if surge != nil {
+		step.Set[AnnotationSurgeClaim], step.Facts.SurgeNode = surge.Name, surge.NodeName
+	}
+	return step
+}
+
+func (r *Underway) markFailed(f Facts) Step {
+	return Step{
+		Act: ActMarkFailed, On: r.Old.Object, Facts: f, Clear: slices.Concat(attemptSet, keysPresent(r.Old.Annotations, requestSet...)),
+		Set: map[string]string{AnnotationState: StateFailed, AnnotationFailedAt: formatTime(r.now), AnnotationRetryCount: strconv.Itoa(f.RetryCount)},
+	}
+}
+
+// forgetAttempt returns the step that ends an attempt as if it had not begun. Only the number of earlier failures stays.
+func (r *Rotation) forgetAttempt(f Facts) Step {
+	keys := slices.Concat([]string{AnnotationState, AnnotationLastError}, attemptSet, keysPresent(r.Old.Annotations, requestSet...))
+	return Step{Act: ActForgetAttempt, On: r.Old.Object, Clear: keys, Facts: f}
+}
+
+// failOrphan returns the step that ends an attempt whose anchor is lost.
+func failOrphan(c *NodeClaim, now time.Time) Step {
+	return Step{
+		Act: ActFailOrphan, On: c.Object,
+		Set:   map[string]string{AnnotationState: StateFailed, AnnotationFailedAt: formatTime(now)},
+		Clear: keysPresent(c.Annotations, slices.Concat(attemptSet, requestSet)...),
+		Facts: Facts{NodeClaim: c.Name, Node: c.NodeName, Outcome: Failure, Reason: "state " + c.rotationState() + " without a rotation that owns it"},
+	}
+}

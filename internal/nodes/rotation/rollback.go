@@ -1,0 +1,121 @@
+package rotation
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// continueRollback continues after a crash in the middle of a rollback, and keeps what that has recorded: an attempt without an error is taken
+// back. If the NodeClaim is marked as failed and may be tried again already, the next attempt begins under the same anchor (N-77).
+func (r *Underway) continueRollback() Decision {
+	if why := r.Old.LastError(); r.state == StatePending && why != "" {
+		return r.rollBack(fail, why)
+	} else if r.state == StatePending {
+		return r.rollBack(takeBack, cmp.Or(r.Pool.whyOnHold(r.policy, r.now).Message, r.whyOthersHoldDrain().Message, "the drain had to wait"))
+	}
+	standing, _, _ := r.Pool.standingOf(r.policy, r.Old, r.now, r.rotationsAhead()...)
+	_, short := r.Pool.headroomFinding(r.policy, r.Old)
+	// A drain that was recorded by the failed attempt must not count for the next one.
+	if !r.drainRecorded && standing == Eligible && !r.Pool.whyNotStart(r.policy, r.Old, r.now).Applies() && (r.Mode != ModeSurge || !short) {
+		return r.continueAttempt()
+	}
+	failed, _ := r.Old.FailedAt().Past(r.now)
+	last, _ := r.Pool.NodePool.LastFailure().Past(r.now)
+	return Decision{Plan: slices.Concat([]Step{r.checkClaim()}, r.cleanupSteps(), []Step{r.recordFailure(laterOf(cmp.Or(failed, r.now), last))})}
+}
+
+// rollBack ends an attempt that fails (N-71) or is taken back (N-78).
+func (r *Underway) rollBack(v verdict, why string) Decision {
+	if v == takeBack {
+		plan, kept := r.undoAttempt("")
+		return Decision{Plan: append(plan, r.forgetAttempt(Facts{NodeClaim: r.Claim, Node: r.node, Reason: why, Kept: kept}), r.removeAnchor(Facts{}))}
+	}
+	plan, kept := r.undoAttempt(why)
+	retries, at := r.Old.retryCount()+1, r.now.UTC().Truncate(time.Second) // as the annotation will show it
+	return Decision{Plan: append(plan, r.markFailed(Facts{
+		NodeClaim: r.Claim, Node: r.node, Outcome: Failure, Reason: why, Kept: kept, Timeout: r.policy.ReadyTimeout,
+		RetryCount: retries, BackoffUntil: at.Add(r.policy.retryWait(at, retries, r.now)),
+	}), r.recordFailure(r.now))}
+}
+
+// undoAttempt returns the steps that undo what an attempt on the candidate has done to other objects. The placeholder is deleted before the
+// surge node, because otherwise Karpenter would create another node for it. If the surge node stays, kept says why.
+func (r *Underway) undoAttempt(reason string) (plan []Step, kept string) {
+	var surge *NodeClaim
+	if r.Mode == ModeSurge {
+		surge, kept = r.deletableSurge()
+	}
+	plan = append([]Step{r.beginRollback(surge, reason)}, r.deletePlaceholder()...)
+	if surge != nil {
+		plan = append(plan, Step{Act: ActDeleteSurge, On: surge.Object, Empty: r.Pool.nodesOfClaim(surge), Facts: Facts{NodeClaim: r.Claim, SurgeNode: surge.NodeName}})
+	}
+	return append(plan, r.unprotectNodes()...), kept
+}
+
+// deletableSurge returns the NodeClaim that a rollback of the candidate deletes, or nil. If a surge node is kept, kept says
+// why. A rollback deletes only what was created during the attempt and runs no other pods (N-72).
+func (r *Underway) deletableSurge() (surge *NodeClaim, kept string) {
+	start := r.Old.startedAt(r.now)
+	recorded := r.SurgeClaim
+	surge = r.Pool.claimNamed(recorded)
+	if surge == nil || surge.Name == r.Claim {
+		surge = r.placeholderClaim()
+	}
+	if surge == nil && recorded != "" {
+		return nil, "" // the recorded surge node is already gone
+	}
+	if surge == nil {
+		return r.launchingSurge(start)
+	}
+	switch {
+	case !surge.Deleting.IsZero():
+		return nil, ""
+	case start.IsZero():
+		return nil, fmt.Sprintf("NodeClaim %s is not proven to be of this attempt, whose start cannot be read: it stays", surge.Name)
+	case r.otherUserOfClaim(surge) != "":
+		return nil, fmt.Sprintf("node %s stays, because it belongs to the rotation of NodeClaim %s", surge.NodeName, r.otherUserOfClaim(surge))
+	case !surge.createdDuring(start):
+		return nil, fmt.Sprintf("surge host %s was there before the attempt: it stays", surge.Name)
+	}
+	for _, node := range r.Pool.nodesOfClaim(surge) {
+		for _, pod := range r.Pool.Pods[node] {
+			if OccupiesNode(pod) {
+				return nil, fmt.Sprintf("surge node %s already runs %s/%s: it stays", node, pod.Namespace, pod.Name)
+			}
+		}
+	}
+	return surge, ""
+}
+
+// launchingSurge returns the NodeClaim that a rollback deletes if the placeholder never got a Node. It looks at the NodeClaims that were
+// created during the attempt and have no Node yet. It returns the oldest one if there is exactly one for each rotation that waits for its
+// surge, including this one (N-73).
+//
+// Karpenter may have created this NodeClaim for other pods. Deleting it is still safe: nothing runs on it, and
+// Karpenter creates another one for pods that still wait. Keeping it could leave the pool with an extra node.
+func (r *Underway) launchingSurge(start time.Time) (surge *NodeClaim, kept string) {
+	created := r.claimsCreatedDuring(start)
+	launching := slices.DeleteFunc(slices.Clone(created), r.Pool.hasNode)
+	needed := 0 // by the others of the group
+	for _, o := range r.others {
+		if o.awaitsSurge() {
+			needed++
+		}
+	}
+	switch {
+	case len(launching) > needed+1:
+		return nil, fmt.Sprintf("%d NodeClaims without a Node were created since %s, and none is proven to be the surge: they are left to Karpenter", len(launching), formatTime(start))
+	case len(launching) == needed+1:
+		return slices.MinFunc(launching, func(a, b *NodeClaim) int {
+			return cmp.Or(a.Created.Compare(b.Created), strings.Compare(a.Name, b.Name))
+		}), ""
+	case len(launching) > 0:
+		return nil, fmt.Sprintf("NodeClaim %s may be the surge of another node: it stays", launching[0].Name)
+	case len(created) > 0:
+		return nil, fmt.Sprintf("NodeClaim %s was created in the attempt, but its placeholder never came to node %s: it is left to Karpenter", created[0].Name, r.Pool.firstNodeOf(created[0]))
+	}
+	return nil, ""
+}
