@@ -16,6 +16,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/cli"
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/explain"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -63,9 +64,9 @@ func (f *outputFormat) write(out io.Writer, answer any, writeTable func(io.Write
 }
 
 // writeStatusTable writes one row for each NodePool. Those that need a person come first.
-func writeStatusTable(out io.Writer, overviews []rotation.Overview, now time.Time) error {
+func writeStatusTable(out io.Writer, overviews []explain.Overview, now time.Time) error {
 	overviews = slices.Clone(overviews)
-	slices.SortStableFunc(overviews, func(a, b rotation.Overview) int {
+	slices.SortStableFunc(overviews, func(a, b explain.Overview) int {
 		switch {
 		case a.NeedsPerson == b.NeedsPerson:
 			return 0
@@ -84,7 +85,7 @@ func writeStatusTable(out io.Writer, overviews []rotation.Overview, now time.Tim
 		rotating, last, next := "-", "-", "-"
 		if o.Rotation != nil {
 			var all []string
-			for _, r := range append([]rotation.Progress{*o.Rotation}, o.OtherRotations...) {
+			for _, r := range append([]explain.Progress{*o.Rotation}, o.OtherRotations...) {
 				text := fmt.Sprintf("%s %s", r.NodeClaim, r.Phase)
 				if !r.Since.IsZero() {
 					text += " " + duration.HumanDuration(max(0, now.Sub(r.Since)))
@@ -123,7 +124,7 @@ func writeStatusTable(out io.Writer, overviews []rotation.Overview, now time.Tim
 	return nil
 }
 
-func windowState(o rotation.Overview, now time.Time) string {
+func windowState(o explain.Overview, now time.Time) string {
 	switch {
 	case o.Policy == "":
 		return "-"
@@ -158,7 +159,7 @@ const (
 )
 
 // writeExplanation writes an explanation for people, in the time zone of this machine.
-func writeExplanation(out io.Writer, x rotation.Explanation, now time.Time) error {
+func writeExplanation(out io.Writer, x explain.Explanation, now time.Time) error {
 	w := cli.NewTable(out)
 	about, policy := "NodePool "+x.NodePool, "which no RotationPolicy governs"
 	if x.NodeClaim != "" {
@@ -215,7 +216,7 @@ func writeNumbers(w io.Writer, numbers []rotation.NamedValue) {
 	}
 }
 
-func writeRotation(w io.Writer, r *rotation.Progress, now time.Time) {
+func writeRotation(w io.Writer, r *explain.Progress, now time.Time) {
 	fmt.Fprintf(w, "\n  On the rotation: NodeClaim %s\n", r.NodeClaim)
 	fmt.Fprintf(w, "  node\t%s\n  phase\t%s, mode %s\n", cmp.Or(r.Node, "-"), r.Phase, r.Mode)
 	fmt.Fprintf(w, "  since\t%s\n", formatTimeAndDistance(r.Since, now))
@@ -249,7 +250,7 @@ func writeRotation(w io.Writer, r *rotation.Progress, now time.Time) {
 	}
 }
 
-func writeOutlook(w io.Writer, o *rotation.Outlook, now time.Time) {
+func writeOutlook(w io.Writer, o *explain.Outlook, now time.Time) {
 	fmt.Fprintf(w, "\n  When: NodeClaim %s\n", o.NodeClaim)
 	switch {
 	case o.Lost != "":

@@ -15,10 +15,10 @@ import (
 	"github.com/tasuki-io/tasuki/internal/build"
 	"github.com/tasuki-io/tasuki/internal/cli"
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
 	"github.com/tasuki-io/tasuki/internal/nodes/page"
 	"github.com/tasuki-io/tasuki/internal/nodes/page/simulator"
-	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
 // Exit codes of plan.
@@ -101,7 +101,7 @@ func (p *planCommand) run(cmd *cobra.Command, pools []string) error {
 		for _, note := range plan.Notes {
 			fmt.Fprintf(cmd.ErrOrStderr(), "tasuki: NodePool %s: %s\n", plan.NodePool, note)
 		}
-		if n := len(plan.Turns); n >= rotation.MaxForecast {
+		if n := len(plan.Turns); n >= forecast.MaxForecast {
 			fmt.Fprintf(cmd.ErrOrStderr(), "tasuki: the forecast of NodePool %s ends on %s, as its nodes live too briefly\n", plan.NodePool, plan.Turns[n-1].Start.UTC().Format(time.RFC3339))
 		}
 	}

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
-	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/explain"
 	"github.com/tasuki-io/tasuki/internal/reference"
 )
 
@@ -14,8 +14,8 @@ func TestReferenceOfTheCommands(t *testing.T) {
 	reference.Keep(t, "nodes/reference/tasuki.md", reference.Page("Commands of tasuki", "cmd/tasuki")+reference.CommandPages(root))
 	reference.KeepSchemas(t, root, map[string]any{
 		"tasuki plan":              []cluster.Plan{},
-		"tasuki explain nodepool":  rotation.Explanation{},
-		"tasuki explain nodeclaim": rotation.Explanation{},
-		"tasuki status":            []rotation.Overview{},
+		"tasuki explain nodepool":  explain.Explanation{},
+		"tasuki explain nodeclaim": explain.Explanation{},
+		"tasuki status":            []explain.Overview{},
 	})
 }

@@ -17,7 +17,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/cli"
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
-	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/explain"
 )
 
 func newStatusCommand() *cobra.Command {
@@ -87,7 +87,7 @@ var watchInterval = 2 * time.Second
 func watchStatus(ctx context.Context, out io.Writer, inspector *cluster.Inspector, pools []string) error {
 	file, _ := out.(*os.File)
 	onTerminal := file != nil && term.IsTerminal(int(file.Fd()))
-	var overviews []rotation.Overview
+	var overviews []explain.Overview
 	var printed map[string]string
 	for {
 		latest, err := inspector.Overviews(ctx, pools)
@@ -119,7 +119,7 @@ func watchStatus(ctx context.Context, out io.Writer, inspector *cluster.Inspecto
 }
 
 // printChanges prints a line for each NodePool that differs from what was printed before, and returns what is printed now.
-func printChanges(out io.Writer, overviews []rotation.Overview, err error, before map[string]string) map[string]string {
+func printChanges(out io.Writer, overviews []explain.Overview, err error, before map[string]string) map[string]string {
 	now := map[string]string{}
 	if err != nil {
 		now["cluster"] = "cannot be read: " + err.Error()

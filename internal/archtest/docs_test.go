@@ -74,7 +74,7 @@ var noCode = []string{
 // it does not say.
 func TestRunbookExplainsEveryWord(t *testing.T) {
 	words := map[string]bool{}
-	for _, dir := range []string{"internal/nodes/rotation", "internal/nodes/cluster", "internal/nodes/controller"} {
+	for _, dir := range []string{"internal/nodes/rotation", "internal/nodes/pods", "internal/nodes/placeholder", "internal/nodes/explain", "internal/nodes/cluster", "internal/nodes/controller"} {
 		for text, kind := range literals(t, dir) {
 			if kind == "Code" || code.MatchString(text) && !slices.Contains(noCode, text) {
 				words[text] = true

@@ -6,6 +6,7 @@ import (
 	"go/token"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -23,7 +24,7 @@ takes back only what carries its marks. Times are RFC 3339 in UTC, durations Go'
 ` + "`noderotation.io/freeze` and `noderotation.io/rotate-requested`" + `, best by [tasuki freeze and tasuki rotate](../commands.md), and
 ` + "`karpenter.sh/do-not-disrupt`" + `; the others are the controller's.
 `
-	for _, name := range files {
+	for _, name := range slices.Insert(files, 1, "../nodes/pods/pods.go") {
 		if strings.HasSuffix(name, "_test.go") {
 			continue
 		}

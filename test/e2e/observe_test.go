@@ -17,7 +17,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
-	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/explain"
 	"github.com/tasuki-io/tasuki/test/lab"
 	"github.com/tasuki-io/tasuki/test/process"
 )
@@ -490,7 +490,7 @@ func (p *pool) waitReason(reason string) (detail string) {
 
 // waitExplanation waits until "tasuki explain" gives this reason, with these words, for a NodeClaim, or for the NodePool if
 // claim is empty.
-func (p *pool) waitExplanation(claim, reason string, words ...string) (x rotation.Explanation) {
+func (p *pool) waitExplanation(claim, reason string, words ...string) (x explain.Explanation) {
 	p.t.Helper()
 	p.waitFor("the explanation "+reason, func() string {
 		var err error

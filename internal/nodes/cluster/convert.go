@@ -12,6 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -132,10 +133,10 @@ func laterTime(a, b time.Time) time.Time {
 	return a
 }
 
-func requirementsFrom(in []karpv1.NodeSelectorRequirementWithMinValues) []rotation.Requirement {
-	out := make([]rotation.Requirement, 0, len(in))
+func requirementsFrom(in []karpv1.NodeSelectorRequirementWithMinValues) []placeholder.Requirement {
+	out := make([]placeholder.Requirement, 0, len(in))
 	for _, r := range in {
-		out = append(out, rotation.Requirement{Key: r.Key, Operator: string(r.Operator), Values: r.Values})
+		out = append(out, placeholder.Requirement{Key: r.Key, Operator: string(r.Operator), Values: r.Values})
 	}
 	return out
 }

@@ -12,6 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/explain"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -93,10 +94,10 @@ func (i *Inspector) snapshots(ctx context.Context, names []string) ([]*rotation.
 
 // Explain says why a NodePool or, if claim is not empty, one of its NodeClaims is not rotating, and when it will. It reads the pods of
 // all nodes, because they decide which node goes next.
-func (i *Inspector) Explain(ctx context.Context, pool, claim string) (rotation.Explanation, error) {
+func (i *Inspector) Explain(ctx context.Context, pool, claim string) (explain.Explanation, error) {
 	objects, err := ReadCluster(ctx, i.Client)
 	if err != nil {
-		return rotation.Explanation{}, err
+		return explain.Explanation{}, err
 	}
 	r, now := i.observer(objects), i.Now()
 	snapshots, err := objects.snapshots(ctx, r, []string{pool}, now)
@@ -104,9 +105,9 @@ func (i *Inspector) Explain(ctx context.Context, pool, claim string) (rotation.E
 		err = r.observeReplicas(ctx, snapshots[0])
 	}
 	if err != nil {
-		return rotation.Explanation{}, err
+		return explain.Explanation{}, err
 	}
-	x := rotation.Explain(*snapshots[0], claim, evidenceFor(snapshots[0], objects.NodeClaims), now)
+	x := explain.Explain(*snapshots[0], claim, evidenceFor(snapshots[0], objects.NodeClaims), now)
 	if why := i.whyNoController(ctx, objects); why != "" && (x.Policy != "" || x.Rotation != nil) {
 		explainWithoutController(&x, why)
 	}
@@ -120,14 +121,14 @@ func (i *Inspector) observer(o Objects) *Observer {
 }
 
 // Overviews returns one row for each of these NodePools, or for all if there are no names, in the order of their names.
-func (i *Inspector) Overviews(ctx context.Context, names []string) ([]rotation.Overview, error) {
+func (i *Inspector) Overviews(ctx context.Context, names []string) ([]explain.Overview, error) {
 	snapshots, objects, err := i.snapshots(ctx, names)
 	if err != nil {
 		return nil, err
 	}
-	out, why := []rotation.Overview{}, i.whyNoController(ctx, objects)
+	out, why := []explain.Overview{}, i.whyNoController(ctx, objects)
 	for _, s := range snapshots {
-		o := rotation.Summarize(*s, evidenceFor(s, objects.NodeClaims), i.Now())
+		o := explain.Summarize(*s, evidenceFor(s, objects.NodeClaims), i.Now())
 		if why != "" && (o.Policy != "" || o.Rotation != nil) {
 			o.Reason, o.Detail, o.NeedsPerson, o.Wake = string(rotation.ReasonNoController), why, true, time.Time{}
 			waitForController(o.Rotation, o.OtherRotations)
@@ -138,8 +139,8 @@ func (i *Inspector) Overviews(ctx context.Context, names []string) ([]rotation.O
 }
 
 // evidenceFor returns the conditions that the NodeClaims of a NodePool with a rotation under way do not meet.
-func evidenceFor(s *rotation.Snapshot, claims []karpv1.NodeClaim) rotation.Evidence {
-	e := rotation.Evidence{Conditions: map[string][]rotation.Condition{}}
+func evidenceFor(s *rotation.Snapshot, claims []karpv1.NodeClaim) explain.Evidence {
+	e := explain.Evidence{Conditions: map[string][]explain.Condition{}}
 	if len(rotation.ActiveClaims(s.NodePool.Annotations)) == 0 {
 		return e
 	}
@@ -149,7 +150,7 @@ func evidenceFor(s *rotation.Snapshot, claims []karpv1.NodeClaim) rotation.Evide
 		}
 		for _, cond := range c.Status.Conditions {
 			if cond.Status != metav1.ConditionTrue {
-				e.Conditions[c.Name] = append(e.Conditions[c.Name], rotation.Condition{Type: cond.Type, Status: string(cond.Status), Reason: cond.Reason, Message: cond.Message})
+				e.Conditions[c.Name] = append(e.Conditions[c.Name], explain.Condition{Type: cond.Type, Status: string(cond.Status), Reason: cond.Reason, Message: cond.Message})
 			}
 		}
 	}

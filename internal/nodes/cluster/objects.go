@@ -15,6 +15,7 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -97,7 +98,7 @@ func (o Objects) addOtherNodes(ctx context.Context, r *Observer, s *rotation.Sna
 	s.Budgets, s.BudgetsUnread = budgetsOf(o.Budgets, s.Pods), o.budgetsUnread
 	later := *s
 	later.NodePool.Annotations = nil // after the rotations under way
-	return r.observeWorkloads(ctx, s, slices.DeleteFunc(rotation.WorkloadsToInspect(later, now), func(w rotation.Workload) bool {
-		return slices.ContainsFunc(s.Workloads, func(read rotation.Workload) bool { return read.String() == w.String() })
+	return r.observeWorkloads(ctx, s, slices.DeleteFunc(rotation.WorkloadsToInspect(later, now), func(w pods.Workload) bool {
+		return slices.ContainsFunc(s.Workloads, func(read pods.Workload) bool { return read.String() == w.String() })
 	}))
 }

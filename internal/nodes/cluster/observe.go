@@ -28,6 +28,8 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
+	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -47,7 +49,7 @@ type Observer struct {
 	workloads  *sync.Map // of a command; gets the workloads that are read
 }
 
-var onlyPlaceholders = client.MatchingLabels{rotation.LabelPlaceholder: "true"}
+var onlyPlaceholders = client.MatchingLabels{pods.LabelPlaceholder: "true"}
 
 // ObservePool reads a NodePool and what belongs to it, without the pods of its nodes. It returns nil if the NodePool does
 // not exist.
@@ -96,7 +98,7 @@ func (r *Observer) newSnapshot(pool *karpv1.NodePool, o Objects, now time.Time) 
 		}
 	}
 	for i := range o.Pods {
-		if p := &o.Pods[i]; p.Spec.NodeSelector[karpv1.NodePoolLabelKey] == pool.Name && p.Labels[rotation.LabelPlaceholder] == "true" {
+		if p := &o.Pods[i]; p.Spec.NodeSelector[karpv1.NodePoolLabelKey] == pool.Name && p.Labels[pods.LabelPlaceholder] == "true" {
 			s.Placeholders = append(s.Placeholders, PlaceholderFrom(p))
 		}
 	}
@@ -133,7 +135,7 @@ func (r *Observer) ObservePods(ctx context.Context, s *rotation.Snapshot, now ti
 			continue
 		}
 		var pod corev1.Pod
-		name := rotation.PlaceholderName(one.Claim)
+		name := placeholder.Name(one.Claim)
 		found, err := getObject(ctx, r.Live, client.ObjectKey{Namespace: r.Namespace, Name: name}, &pod)
 		if err != nil {
 			return err
@@ -185,10 +187,10 @@ func (r *Observer) observeOtherController(ctx context.Context, s *rotation.Snaps
 	if s.OtherController != "" || len(rotation.ActiveClaims(s.NodePool.Annotations)) > 0 {
 		return nil
 	}
-	var pods corev1.PodList
-	err := r.Live.List(ctx, &pods, client.MatchingLabels{"app.kubernetes.io/name": "node-rotation-controller"})
-	for _, pod := range pods.Items {
-		if pod.Status.Phase != corev1.PodSucceeded && pod.Status.Phase != corev1.PodFailed {
+	var list corev1.PodList
+	err := r.Live.List(ctx, &list, client.MatchingLabels{"app.kubernetes.io/name": "node-rotation-controller"})
+	for _, pod := range list.Items {
+		if !pods.HasFinished(&pod) {
 			s.OtherController = pod.Namespace + "/" + pod.Name
 		}
 	}
@@ -216,10 +218,10 @@ func (r *Observer) observeLaunch(ctx context.Context, s *rotation.Snapshot, one 
 	if p.Launch == "" {
 		return nil
 	}
-	var pods corev1.PodList
-	err := r.Live.List(ctx, &pods, client.MatchingFields{"spec.nodeName": ""})
-	for i := range pods.Items {
-		if pod := &pods.Items[i]; one.Old != nil && needsOldNode(ctx, pod, s.Nodes[one.Old.NodeName], one.Started.At) {
+	var list corev1.PodList
+	err := r.Live.List(ctx, &list, client.MatchingFields{"spec.nodeName": ""})
+	for i := range list.Items {
+		if pod := &list.Items[i]; one.Old != nil && needsOldNode(ctx, pod, s.Nodes[one.Old.NodeName], one.Started.At) {
 			p.WaitingPod = pod.Namespace + "/" + pod.Name
 		}
 	}
@@ -231,7 +233,7 @@ func needsOldNode(ctx context.Context, pod *corev1.Pod, old rotation.Node, began
 	waits := slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
 		return c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse && c.Reason == corev1.PodReasonUnschedulable && !c.LastTransitionTime.Time.Before(began)
 	})
-	if began.IsZero() || !waits || pod.Labels[rotation.LabelPlaceholder] != "" || pod.DeletionTimestamp != nil {
+	if began.IsZero() || !waits || pod.Labels[pods.LabelPlaceholder] != "" || pod.DeletionTimestamp != nil {
 		return false
 	}
 	matches, err := nodeaffinity.GetRequiredNodeAffinity(pod).Match(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: old.Name, Labels: old.Labels}})
@@ -274,17 +276,17 @@ func (r *Observer) observeReplicas(ctx context.Context, s *rotation.Snapshot) er
 		if err != nil {
 			return err
 		}
-		var pods corev1.PodList
-		if err := r.Live.List(ctx, &pods, client.InNamespace(g.namespace), client.MatchingLabelsSelector{Selector: labels.NewSelector().Add(*same)}); err != nil {
+		var list corev1.PodList
+		if err := r.Live.List(ctx, &list, client.InNamespace(g.namespace), client.MatchingLabelsSelector{Selector: labels.NewSelector().Add(*same)}); err != nil {
 			return err
 		}
-		for i := range pods.Items {
-			pod := &pods.Items[i]
+		for i := range list.Items {
+			pod := &list.Items[i]
 			owner := metav1.GetControllerOf(pod)
-			if owner == nil || pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed {
+			if owner == nil || pods.HasFinished(pod) {
 				continue
 			}
-			replica := rotation.Replica{Owner: string(owner.UID), Ready: pod.DeletionTimestamp == nil && rotation.IsReady(pod)}
+			replica := rotation.Replica{Owner: string(owner.UID), Ready: pod.DeletionTimestamp == nil && pods.IsReady(pod)}
 			if pod.Spec.NodeName == "" {
 				s.Replicas = append(s.Replicas, replica)
 				continue
@@ -304,21 +306,21 @@ func (r *Observer) observeReplicas(ctx context.Context, s *rotation.Snapshot) er
 }
 
 // budgetsOf returns the budgets that select at least one of the pods.
-func budgetsOf(all []policyv1.PodDisruptionBudget, pods map[string][]*corev1.Pod) []rotation.Budget {
-	var out []rotation.Budget
+func budgetsOf(all []policyv1.PodDisruptionBudget, byNode map[string][]*corev1.Pod) []pods.Budget {
+	var out []pods.Budget
 	for i := range all {
 		b := &all[i]
 		selector, err := metav1.LabelSelectorAsSelector(b.Spec.Selector)
 		if err != nil { // the API server accepts no such budget
 			continue
 		}
-		budget := rotation.Budget{
+		budget := pods.Budget{
 			Namespace: b.Namespace, Name: b.Name,
 			Allowed: int(b.Status.DisruptionsAllowed), Healthy: int(b.Status.CurrentHealthy), Desired: int(b.Status.DesiredHealthy),
 			Unhealthy: b.Spec.UnhealthyPodEvictionPolicy != nil && *b.Spec.UnhealthyPodEvictionPolicy == policyv1.AlwaysAllow,
 			Stale:     b.Status.ObservedGeneration < b.Generation,
 		}
-		for _, onNode := range pods {
+		for _, onNode := range byNode {
 			for _, pod := range onNode {
 				if pod.Namespace == b.Namespace && selector.Matches(labels.Set(pod.Labels)) {
 					budget.Pods = append(budget.Pods, pod.Name)

@@ -7,6 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -48,7 +49,7 @@ func TestNeedsOldNode(t *testing.T) {
 		"it is not scheduled yet":     {func(p *corev1.Pod) { p.Status.Conditions = nil }, false},
 		"it selects other nodes":      {func(p *corev1.Pod) { p.Spec.NodeSelector["disk"] = "hdd" }, false},
 		"it does not tolerate a node": {func(p *corev1.Pod) { p.Spec.Tolerations = nil }, false},
-		"it is a placeholder":         {func(p *corev1.Pod) { p.Labels = map[string]string{rotation.LabelPlaceholder: "true"} }, false},
+		"it is a placeholder":         {func(p *corev1.Pod) { p.Labels = map[string]string{pods.LabelPlaceholder: "true"} }, false},
 	} {
 		p := &corev1.Pod{}
 		p.Spec.NodeSelector, p.Spec.Tolerations = map[string]string{"disk": "ssd"}, []corev1.Toleration{{Key: "team", Operator: corev1.TolerationOpExists}}

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
+	"github.com/tasuki-io/tasuki/internal/nodes/explain"
+	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -46,9 +48,9 @@ type Plan struct {
 	// When the last of the nodes that have drifted by now is replaced. Omitted if the forecast does not replace all of them.
 	DriftEnds time.Time `json:"driftEnds,omitzero"`
 	// Nodes that are due in this time, and that their pods would hold up now.
-	HeldUp []rotation.HeldUpNode `json:"heldUp"`
+	HeldUp []explain.HeldUpNode `json:"heldUp"`
 
-	Cost        *rotation.Cost     `json:"cost"` // null if no rotation can start
+	Cost        *forecast.Cost     `json:"cost"` // null if no rotation can start
 	Findings    []rotation.Finding `json:"findings"`
 	Occurrences []PlanOccurrence   `json:"occurrences"` // within the time that is planned
 	Forecast    []PlanTurn         `json:"forecast"`
@@ -58,10 +60,10 @@ type Plan struct {
 	Choice     string                      `json:"-"` // which policy governs, and why
 	Notes      []string                    `json:"-"` // surprises that are not findings
 	Arithmetic []rotation.NamedValue       `json:"-"`
-	Turns      []rotation.ExpectedRotation `json:"-"`
+	Turns      []forecast.ExpectedRotation `json:"-"`
 	Zone       *time.Location              `json:"-"` // of the windows; UTC if they have several
-	Lives      []rotation.Lifetime         `json:"-"`
-	Active     []rotation.Progress         `json:"-"` // rotations under way
+	Lives      []forecast.Lifetime         `json:"-"`
+	Active     []explain.Progress          `json:"-"` // rotations under way
 	Reason     rotation.Reason             `json:"-"` // why the controller writes nothing now
 }
 
@@ -162,7 +164,7 @@ func (o Objects) PlanPools(ctx context.Context, names []string, now, to time.Tim
 		return nil, errors.New("there is no NodePool to plan for")
 	}
 	var plans []Plan
-	turns := rotation.ForecastPools(snapshots, now, to)
+	turns := forecast.ForecastPools(snapshots, now, to)
 	for i, s := range snapshots {
 		if len(names) == 0 || slices.Contains(names, s.NodePool.Name) {
 			plans = append(plans, planPool(s, turns[i], now, to))
@@ -195,14 +197,14 @@ func explainChoice(matching []*v1alpha1.RotationPolicy, governing *string) strin
 	return fmt.Sprintf("%s, with the most constraints of those that select this NodePool: %s", *governing, strings.Join(all, ", "))
 }
 
-func planPool(s *rotation.Snapshot, turns []rotation.ExpectedRotation, now, to time.Time) Plan {
+func planPool(s *rotation.Snapshot, turns []forecast.ExpectedRotation, now, to time.Time) Plan {
 	out := Plan{
-		NodePool: s.NodePool.Name, Nodes: len(s.NodeClaims), ExpireAfter: "Never", Occurrences: []PlanOccurrence{}, Findings: []rotation.Finding{}, Forecast: []PlanTurn{}, HeldUp: []rotation.HeldUpNode{},
+		NodePool: s.NodePool.Name, Nodes: len(s.NodeClaims), ExpireAfter: "Never", Occurrences: []PlanOccurrence{}, Findings: []rotation.Finding{}, Forecast: []PlanTurn{}, HeldUp: []explain.HeldUpNode{},
 		Turns: turns, Zone: time.UTC,
 	}
-	out.Lives = rotation.Lifetimes(*s, out.Turns, now)
+	out.Lives = forecast.Lifetimes(*s, out.Turns, now)
 	d := rotation.Decide(*s, now)
-	out.Active = s.DescribeRotations(rotation.Evidence{}, now)
+	out.Active = explain.DescribeRotations(s, explain.Evidence{}, now)
 	out.FrozenUntil, out.NotRecovered = d.Gauges.FreezeUntil, s.NodePool.NotRecovered()
 	if len(out.Active) > 0 || len(d.Plan) == 0 {
 		out.Reason = d.Reason
@@ -225,8 +227,8 @@ func planPool(s *rotation.Snapshot, turns []rotation.ExpectedRotation, now, to t
 		if terms.Expires {
 			through = p.ThroughputFor(s.NodePool)
 		}
-		out.Notes, out.Cost = append(planNotes(s, through, now), maxUnavailableNote(s, turns, now, to)...), rotation.EstimateCost(*s, turns, now, to)
-		out.HeldUp, out.DriftEnds = rotation.HeldUpNodes(*s, now, to), driftEnds(s, turns)
+		out.Notes, out.Cost = append(planNotes(s, through, now), maxUnavailableNote(s, turns, now, to)...), forecast.EstimateCost(*s, turns, now, to)
+		out.HeldUp, out.DriftEnds = explain.HeldUpNodes(*s, now, to), driftEnds(s, turns)
 		for _, w := range p.Windows.Between(now, to) {
 			out.Occurrences = append(out.Occurrences, PlanOccurrence{timeOr(w.Start, now), timeOr(w.End, to)})
 		}
@@ -251,7 +253,7 @@ func planPool(s *rotation.Snapshot, turns []rotation.ExpectedRotation, now, to t
 }
 
 // driftEnds returns when the last node is replaced that has drifted by now, or the zero time if one of them is not.
-func driftEnds(s *rotation.Snapshot, turns []rotation.ExpectedRotation) (end time.Time) {
+func driftEnds(s *rotation.Snapshot, turns []forecast.ExpectedRotation) (end time.Time) {
 	left := 0
 	for i := range s.NodeClaims {
 		if c := &s.NodeClaims[i]; !c.Drifted.IsZero() && c.Deleting.IsZero() {
@@ -302,7 +304,7 @@ func planNotes(s *rotation.Snapshot, through rotation.Throughput, now time.Time)
 
 // maxUnavailableNote returns a note with the maxUnavailable that lets the fewest nodes expire. It returns none if no node expires, or if another
 // value does not help.
-func maxUnavailableNote(s *rotation.Snapshot, turns []rotation.ExpectedRotation, now, to time.Time) []string {
+func maxUnavailableNote(s *rotation.Snapshot, turns []forecast.ExpectedRotation, now, to time.Time) []string {
 	losses := 0
 	for _, t := range turns {
 		if t.Lost != "" {
@@ -312,7 +314,7 @@ func maxUnavailableNote(s *rotation.Snapshot, turns []rotation.ExpectedRotation,
 	if losses == 0 {
 		return nil
 	}
-	atATime, lost := rotation.SuggestMaxUnavailable(*s, now, to)
+	atATime, lost := forecast.SuggestMaxUnavailable(*s, now, to)
 	if atATime == 0 {
 		return nil
 	}

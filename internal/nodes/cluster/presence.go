@@ -12,6 +12,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
+	"github.com/tasuki-io/tasuki/internal/nodes/explain"
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -40,7 +42,7 @@ func (i *Inspector) whyNoController(ctx context.Context, o Objects) string {
 	}
 	// A Ready pod outweighs an old lease, because the clock of this machine can be wrong.
 	replicas, err := ChartPods(ctx, i.Client)
-	if err != nil || slices.ContainsFunc(replicas, func(p corev1.Pod) bool { return rotation.IsReady(&p) }) {
+	if err != nil || slices.ContainsFunc(replicas, func(p corev1.Pod) bool { return pods.IsReady(&p) }) {
 		return ""
 	}
 	// Of a controller that publishes nothing, only its lease and its pods show how it runs.
@@ -62,7 +64,7 @@ func (i *Inspector) whyNoController(ctx context.Context, o Objects) string {
 }
 
 // explainWithoutController puts the missing controller first, and removes what only a controller would do.
-func explainWithoutController(x *rotation.Explanation, why string) {
+func explainWithoutController(x *explain.Explanation, why string) {
 	reasons := append([]rotation.Reason{x.Reason}, x.Also...)
 	isAboutRotation := x.Rotation != nil && (x.NodeClaim == "" || x.NodeClaim == x.Rotation.NodeClaim)
 	x.Also = slices.DeleteFunc(reasons, func(r rotation.Reason) bool {
@@ -76,7 +78,7 @@ func explainWithoutController(x *rotation.Explanation, why string) {
 }
 
 // waitForController says that rotations stand still. Only a drain that Karpenter has begun goes on.
-func waitForController(first *rotation.Progress, others []rotation.Progress) {
+func waitForController(first *explain.Progress, others []explain.Progress) {
 	if first != nil && first.StuckAt.IsZero() {
 		first.WaitsFor, first.Until = "a controller", time.Time{}
 	}

@@ -15,12 +15,13 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
 // observeWorkloads adds the workloads that a rotation has to leave as it found them.
-func (r *Observer) observeWorkloads(ctx context.Context, s *rotation.Snapshot, asked []rotation.Workload) error {
-	found, reads := make([]*rotation.Workload, len(asked)), []func(context.Context) error{}
+func (r *Observer) observeWorkloads(ctx context.Context, s *rotation.Snapshot, asked []pods.Workload) error {
+	found, reads := make([]*pods.Workload, len(asked)), []func(context.Context) error{}
 	for i, w := range asked {
 		reads = append(reads, func(ctx context.Context) (err error) { found[i], err = r.readWorkload(ctx, w); return err })
 	}
@@ -37,7 +38,7 @@ func (r *Observer) observeWorkloads(ctx context.Context, s *rotation.Snapshot, a
 
 // readWorkload returns the replicas of a workload, or nil if it does not exist. If fewer are ready than before, it also says
 // which pods are not.
-func (r *Observer) readWorkload(ctx context.Context, w rotation.Workload) (*rotation.Workload, error) {
+func (r *Observer) readWorkload(ctx context.Context, w pods.Workload) (*pods.Workload, error) {
 	var o client.Object
 	switch w.Kind {
 	case "Deployment":
@@ -65,8 +66,7 @@ func (r *Observer) readWorkload(ctx context.Context, w rotation.Workload) (*rota
 	switch o := o.(type) {
 	case *appsv1.Deployment:
 		w.Replicas, w.Ready, selector = wantedReplicas(o.Spec.Replicas), int(o.Status.ReadyReplicas), o.Spec.Selector
-		w.Object = identify(rotation.KindDeployment, o)
-		w.Object.Name = client.ObjectKeyFromObject(o).String()
+		w.UID, w.Version = string(o.UID), o.ResourceVersion
 		w.WantsRestart, w.NoSurge = o.Annotations[rotation.AnnotationRestart] == "true", whyNoSurge(o)
 		w.Restarted, _ = time.Parse(time.RFC3339, o.Spec.Template.Annotations[rotation.AnnotationKubectlRestart])
 		w.Excused = excusedOfDeployment(o)
@@ -85,17 +85,17 @@ func (r *Observer) readWorkload(ctx context.Context, w rotation.Workload) (*rota
 	if w.Ready >= min(before, w.Replicas) {
 		return &w, nil
 	}
-	pods, err := metav1.LabelSelectorAsSelector(selector)
+	selected, err := metav1.LabelSelectorAsSelector(selector)
 	if err != nil {
 		return nil, err
 	}
 	var list corev1.PodList
-	if err := r.Live.List(ctx, &list, client.InNamespace(w.Namespace), client.MatchingLabelsSelector{Selector: pods}); err != nil {
+	if err := r.Live.List(ctx, &list, client.InNamespace(w.Namespace), client.MatchingLabelsSelector{Selector: selected}); err != nil {
 		return nil, err
 	}
-	existing := slices.DeleteFunc(list.Items, func(pod corev1.Pod) bool { return pod.DeletionTimestamp != nil || !rotation.OccupiesNode(&pod) })
+	existing := slices.DeleteFunc(list.Items, func(pod corev1.Pod) bool { return pod.DeletionTimestamp != nil || !pods.OccupiesNode(&pod) })
 	for i := range existing {
-		if pod := &existing[i]; !rotation.IsReady(pod) && len(w.NotReady) < maxPodsInReason {
+		if pod := &existing[i]; !pods.IsReady(pod) && len(w.NotReady) < maxPodsInReason {
 			w.NotReady = append(w.NotReady, fmt.Sprintf("pod %s: %s", pod.Name, whyNotReady(pod)))
 		}
 	}

@@ -19,6 +19,8 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -139,12 +141,12 @@ func (r *PoolReconciler) restartDeployment(ctx context.Context, step rotation.St
 
 // refuseIfOccupied returns errOutdated if a pod has moved onto the node since the decision.
 func (r *PoolReconciler) refuseIfOccupied(ctx context.Context, node string) error {
-	pods, err := cluster.ListPodsOnNode(ctx, r.Live, node)
+	onNode, err := cluster.ListPodsOnNode(ctx, r.Live, node)
 	if err != nil {
 		return err
 	}
-	for _, p := range pods {
-		if rotation.OccupiesNode(p) {
+	for _, p := range onNode {
+		if pods.OccupiesNode(p) {
 			return fmt.Errorf("%w: node %s runs %s/%s by now", errOutdated, node, p.Namespace, p.Name)
 		}
 	}
@@ -188,21 +190,21 @@ func objectRef(on rotation.Object) *metav1.PartialObjectMetadata {
 
 // placeholderPod returns the pod that reserves room on the surge node. It runs nothing and meets the restricted Pod
 // Security Standard (N-45).
-func (r *PoolReconciler) placeholderPod(spec *rotation.PlaceholderSpec) *corev1.Pod {
+func (r *PoolReconciler) placeholderPod(spec *placeholder.Spec) *corev1.Pod {
 	yes, no, nobody, atOnce := true, false, int64(65535), int64(0)
 	never := corev1.PreemptNever
 	pod := &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{
 			Namespace:   r.Namespace,
 			Name:        spec.Name,
-			Labels:      map[string]string{rotation.LabelPlaceholder: "true", "app.kubernetes.io/name": "tasuki-placeholder"},
+			Labels:      map[string]string{pods.LabelPlaceholder: "true", "app.kubernetes.io/name": "tasuki-placeholder"},
 			Annotations: map[string]string{rotation.AnnotationSurgeFor: spec.SurgeFor},
 		},
 		Spec: corev1.PodSpec{
 			PriorityClassName:             r.PlaceholderPriorityClass,
 			PreemptionPolicy:              &never,
 			NodeSelector:                  map[string]string{karpv1.NodePoolLabelKey: spec.NodePool},
-			Affinity:                      placeholderAffinity(spec),
+			Affinity:                      spec.Affinity(),
 			Tolerations:                   spec.Tolerations,
 			RestartPolicy:                 corev1.RestartPolicyAlways,
 			TerminationGracePeriodSeconds: &atOnce,
@@ -223,43 +225,12 @@ func (r *PoolReconciler) placeholderPod(spec *rotation.PlaceholderSpec) *corev1.
 			}},
 		},
 	}
-	if spec.For.UID != "" { // so that Kubernetes deletes it with the NodeClaim if nobody else does
+	if spec.ClaimUID != "" { // so that Kubernetes deletes it with the NodeClaim if nobody else does
 		pod.OwnerReferences = []metav1.OwnerReference{{
-			APIVersion: groupVersionKinds[spec.For.Kind].GroupVersion().String(), Kind: string(spec.For.Kind), Name: spec.For.Name, UID: types.UID(spec.For.UID),
+			APIVersion: groupVersionKinds[rotation.KindNodeClaim].GroupVersion().String(), Kind: string(rotation.KindNodeClaim), Name: spec.SurgeFor, UID: types.UID(spec.ClaimUID),
 		}}
 	}
 	return pod
-}
-
-func placeholderAffinity(spec *rotation.PlaceholderSpec) *corev1.Affinity {
-	if len(spec.Required) == 0 && len(spec.Preferred) == 0 && !spec.Apart {
-		return nil
-	}
-	a := &corev1.NodeAffinity{}
-	if len(spec.Required) > 0 {
-		a.RequiredDuringSchedulingIgnoredDuringExecution = &corev1.NodeSelector{
-			NodeSelectorTerms: []corev1.NodeSelectorTerm{{MatchExpressions: spec.Required}},
-		}
-	}
-	var preferred []corev1.PreferredSchedulingTerm
-	for i, p := range spec.Preferred {
-		if i > 0 && p.Key == spec.Preferred[i-1].Key { // the lower and the upper bound of one value
-			last := &preferred[len(preferred)-1].Preference
-			last.MatchExpressions = append(last.MatchExpressions, p)
-			continue
-		}
-		preferred = append(preferred, corev1.PreferredSchedulingTerm{
-			Weight: 100, Preference: corev1.NodeSelectorTerm{MatchExpressions: []corev1.NodeSelectorRequirement{p}},
-		})
-	}
-	a.PreferredDuringSchedulingIgnoredDuringExecution = preferred
-	affinity := &corev1.Affinity{NodeAffinity: a}
-	if spec.Apart {
-		affinity.PodAntiAffinity = &corev1.PodAntiAffinity{RequiredDuringSchedulingIgnoredDuringExecution: []corev1.PodAffinityTerm{{
-			TopologyKey: corev1.LabelHostname, LabelSelector: &metav1.LabelSelector{MatchLabels: map[string]string{rotation.LabelPlaceholder: "true"}},
-		}}}
-	}
-	return affinity
 }
 
 // WriteAnnotations writes the annotations that a person has asked for, such as a freeze. It fails if the object has changed

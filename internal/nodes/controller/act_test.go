@@ -20,6 +20,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -76,7 +77,7 @@ func TestWriteIsValidForOneVersion(t *testing.T) {
 }
 
 func deletePlaceholder(uid string) []rotation.Step {
-	return []rotation.Step{{Act: rotation.ActDeletePlaceholder, On: rotation.Object{Kind: rotation.KindPlaceholder, Name: rotation.PlaceholderName("a"), UID: uid}}}
+	return []rotation.Step{{Act: rotation.ActDeletePlaceholder, On: rotation.Object{Kind: rotation.KindPlaceholder, Name: placeholder.Name("a"), UID: uid}}}
 }
 
 // The room must be free at once. A new placeholder with the same name must not be deleted.
@@ -263,8 +264,8 @@ func TestFailureQuotesWhyThePlaceholderWasRefused(t *testing.T) {
 // N-40, N-45: where the placeholder may run, that it never preempts, and that it meets the restricted Pod Security Standard.
 func TestPlaceholderPod(t *testing.T) {
 	one := corev1.ResourceList{"nvidia.com/gpu": resource.MustParse("1")}
-	spec := &rotation.PlaceholderSpec{
-		Name: "noderotation-surge-a", NodePool: "web", SurgeFor: "a", For: rotation.Object{Kind: rotation.KindNodeClaim, Name: "a", UID: "u"},
+	spec := &placeholder.Spec{
+		Name: "noderotation-surge-a", NodePool: "web", SurgeFor: "a", ClaimUID: "u",
 		Requests: one, Limits: one, Tolerations: []corev1.Toleration{{Key: "dedicated", Operator: corev1.TolerationOpEqual, Value: "web", Effect: corev1.TaintEffectNoSchedule}},
 		Required: []corev1.NodeSelectorRequirement{{Key: "zone", Operator: corev1.NodeSelectorOpIn, Values: []string{"a"}}},
 	}
@@ -303,7 +304,7 @@ func TestBoundsOfOneValueAreOnePreference(t *testing.T) {
 	above := corev1.NodeSelectorRequirement{Key: "cpu", Operator: corev1.NodeSelectorOpGt, Values: []string{"3"}}
 	below := corev1.NodeSelectorRequirement{Key: "cpu", Operator: corev1.NodeSelectorOpLt, Values: []string{"9"}}
 	host := corev1.NodeSelectorRequirement{Key: corev1.LabelHostname, Operator: corev1.NodeSelectorOpNotIn, Values: []string{"a"}}
-	a := placeholderAffinity(&rotation.PlaceholderSpec{Preferred: []corev1.NodeSelectorRequirement{above, below, host}})
+	a := (&placeholder.Spec{Preferred: []corev1.NodeSelectorRequirement{above, below, host}}).Affinity()
 	var got [][]corev1.NodeSelectorRequirement
 	for _, p := range a.NodeAffinity.PreferredDuringSchedulingIgnoredDuringExecution {
 		got = append(got, p.Preference.MatchExpressions)

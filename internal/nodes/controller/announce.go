@@ -206,14 +206,14 @@ func (a *announcer) announceStep(ctx context.Context, pool *metav1.PartialObject
 		l.Info("surge placeholder created", "nodeclaim", f.NodeClaim, "placeholder", c.Name, "requests", requests,
 			"pods", c.Sizing.Pods, "exclusions", c.Avoided, "clamp", code, "wholeNode", c.Sizing.Raised, "droppedRequirements", c.Dropped)
 		// A placeholder that is created again after a preemption has the same size.
-		said := statement{uid: c.For.UID, code: code}
+		said := statement{uid: c.ClaimUID, code: code}
 		before := a.update(pool.Name, func(known *announced) { known.clamp = said })
 		if code != "" && before.clamp != said {
 			eventType := corev1.EventTypeWarning
 			if code == "SurgeClamped" {
 				eventType = corev1.EventTypeNormal
 			}
-			a.events.record(ctx, objectRef(c.For), eventType, code, "Rotate", message)
+			a.events.record(ctx, objectRef(rotation.Object{Kind: rotation.KindNodeClaim, Name: c.SurgeFor, UID: c.ClaimUID}), eventType, code, "Rotate", message)
 		}
 	case rotation.ActRecordDraining:
 		if f.SurgeNode != "" {

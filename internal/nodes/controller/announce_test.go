@@ -23,6 +23,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -30,11 +31,11 @@ import (
 func TestAnnounceStep(t *testing.T) {
 	deadline, opened := now.Add(time.Hour), now.Add(-2*time.Hour)
 	claimA := rotation.Object{Kind: rotation.KindNodeClaim, Name: "a", UID: "a"}
-	placeholder := &rotation.PlaceholderSpec{
-		Name: "noderotation-surge-a", For: claimA, Avoided: []string{"host-a"}, Dropped: []string{"team"},
+	placeholder := &placeholder.Spec{
+		Name: "noderotation-surge-a", SurgeFor: claimA.Name, ClaimUID: claimA.UID, Avoided: []string{"host-a"}, Dropped: []string{"team"},
 		Requests: corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("1")},
-		Sizing:   rotation.Sizing{Pods: 2, Clamped: true},
-		Clamps:   []rotation.Clamp{{Resource: corev1.ResourceCPU, Sum: resource.MustParse("2"), Limit: resource.MustParse("1")}},
+		Sizing:   placeholder.Sizing{Pods: 2, Clamped: true},
+		Clamps:   []placeholder.Clamp{{Resource: corev1.ResourceCPU, Sum: resource.MustParse("2"), Limit: resource.MustParse("1")}},
 	}
 	for _, tt := range []struct {
 		name   string
@@ -211,7 +212,7 @@ func TestClampIsAnnouncedOnceInAnAttempt(t *testing.T) {
 	for range 2 {
 		reconcileOnce(t, r)
 		var p corev1.Pod
-		key := client.ObjectKey{Namespace: "node-rotation-system", Name: rotation.PlaceholderName("a")}
+		key := client.ObjectKey{Namespace: "node-rotation-system", Name: placeholder.Name("a")}
 		if err := live.Get(t.Context(), key, &p); err != nil {
 			t.Fatal(err)
 		}

@@ -25,6 +25,8 @@ import (
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
+	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -38,7 +40,7 @@ type fleet struct {
 	writes   int    // of the controller, from its first anchor on, before it is cut off; negative if it is not
 	agenda   []deed
 	started  map[string]time.Time // when the rotation of a pool began
-	turns    map[string][]rotation.ExpectedRotation
+	turns    map[string][]forecast.ExpectedRotation
 	heirs    map[string]string // of NodeClaims: to where their pods go
 	to       time.Time
 	policies map[string]*rotation.Policy
@@ -162,11 +164,11 @@ func (f *fleet) heard(w simWrite) {
 	}
 }
 
-func (f *fleet) turn(pool *karpv1.NodePool, c *karpv1.NodeClaim) rotation.ExpectedRotation {
+func (f *fleet) turn(pool *karpv1.NodePool, c *karpv1.NodeClaim) forecast.ExpectedRotation {
 	deadline, _ := deadlineOf(c)
 	mode := cmp.Or(pool.Annotations[rotation.AnnotationMode], rotation.ModeSurge)
 	o, _ := f.governs(pool).Windows.At(f.started[pool.Name])
-	return rotation.ExpectedRotation{NodeClaim: c.Name, Created: c.CreationTimestamp.Time, Deadline: deadline, Start: f.started[pool.Name], Occurrence: o, Mode: mode}
+	return forecast.ExpectedRotation{NodeClaim: c.Name, Created: c.CreationTimestamp.Time, Deadline: deadline, Start: f.started[pool.Name], Occurrence: o, Mode: mode}
 }
 
 func deadlineOf(c *karpv1.NodeClaim) (time.Time, bool) {
@@ -259,7 +261,7 @@ func (f *fleet) surge(name string, asked types.UID) {
 		return
 	}
 	pool, node := f.pool(c.Labels[karpv1.NodePoolLabelKey]), c.Status.NodeName
-	p, _ := f.api.get(simPods, rotation.PlaceholderName(pool.Annotations[rotation.AnnotationActive])).(*corev1.Pod)
+	p, _ := f.api.get(simPods, placeholder.Name(pool.Annotations[rotation.AnnotationActive])).(*corev1.Pod)
 	if p != nil && p.UID == asked && c.Name != pool.Annotations[rotation.AnnotationActive] && (p.Spec.NodeName == "" || p.Spec.NodeName == node) {
 		f.api.change("kubelet", simPods, p, func(o client.Object) {
 			o.(*corev1.Pod).Spec.NodeName, o.(*corev1.Pod).Status.Phase = node, corev1.PodRunning
@@ -352,7 +354,7 @@ func (f *fleet) launch(placeholder string, seen time.Time) {
 func (f *fleet) expire(c *karpv1.NodeClaim) {
 	pool := f.pool(c.Labels[karpv1.NodePoolLabelKey])
 	if deadline, _ := deadlineOf(c); deadline.Before(f.to) {
-		f.turns[pool.Name] = append(f.turns[pool.Name], rotation.ExpectedRotation{NodeClaim: c.Name, Created: c.CreationTimestamp.Time, Deadline: deadline, Start: deadline, Lost: "lost"})
+		f.turns[pool.Name] = append(f.turns[pool.Name], forecast.ExpectedRotation{NodeClaim: c.Name, Created: c.CreationTimestamp.Time, Deadline: deadline, Start: deadline, Lost: "lost"})
 	}
 	f.api.remove("karpenter", simClaims, c, false)
 	f.goes(c, f.api.now)
@@ -459,7 +461,7 @@ func (f *fleet) over(pool string, to time.Time) bool {
 // settle has everything come true, from now on, that a plan assumes: Karpenter is in time, and
 // what is not Ready yet, and not due, will be.
 func (f *fleet) settle(plans []cluster.Plan) {
-	f.punctual, f.agenda, f.turns, f.heirs = true, nil, map[string][]rotation.ExpectedRotation{}, map[string]string{}
+	f.punctual, f.agenda, f.turns, f.heirs = true, nil, map[string][]forecast.ExpectedRotation{}, map[string]string{}
 	surges := map[string]bool{}
 	for _, o := range f.api.objects[simPods] {
 		if p := o.(*corev1.Pod); isPlaceholder(p) {

@@ -17,6 +17,7 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
+	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -72,7 +73,7 @@ func planAndRun(t *rapid.T, seen map[string]int) {
 	f.settle(plans)
 	f.run(t, f.to)
 	for _, p := range plans {
-		var want, got []rotation.ExpectedRotation
+		var want, got []forecast.ExpectedRotation
 		for _, turn := range p.Turns {
 			if turn.Lost != "" {
 				seen["lost "+turn.Lost]++
@@ -84,12 +85,12 @@ func planAndRun(t *rapid.T, seen map[string]int) {
 		}
 		got = f.turns[p.NodePool]
 		if p.Policy == nil {
-			if slices.ContainsFunc(got, func(turn rotation.ExpectedRotation) bool { return turn.Lost == "" }) {
+			if slices.ContainsFunc(got, func(turn forecast.ExpectedRotation) bool { return turn.Lost == "" }) {
 				t.Fatalf("NodePool %s, which nobody governs, is rotated: %+v", p.NodePool, got)
 			}
 			continue
 		}
-		slices.SortStableFunc(got, func(a, b rotation.ExpectedRotation) int {
+		slices.SortStableFunc(got, func(a, b forecast.ExpectedRotation) int {
 			return cmp.Or(a.Start.Compare(b.Start), cmp.Compare(a.NodeClaim, b.NodeClaim))
 		})
 		if diff := gocmp.Diff(want, got); diff != "" {
@@ -120,7 +121,7 @@ func drawForetold(t *rapid.T) *fleet {
 		return time.Duration(rapid.IntRange(0, most).Draw(t, what)) * time.Minute
 	}
 	start = start.Add(minutes(24*60, "start") + time.Duration(rapid.SampledFrom([]int{0, 1, 999_999_999}).Draw(t, "ns")))
-	f := &fleet{api: &simServer{now: start}, writes: -1, started: map[string]time.Time{}, turns: map[string][]rotation.ExpectedRotation{}, heirs: map[string]string{}, policies: map[string]*rotation.Policy{}}
+	f := &fleet{api: &simServer{now: start}, writes: -1, started: map[string]time.Time{}, turns: map[string][]forecast.ExpectedRotation{}, heirs: map[string]string{}, policies: map[string]*rotation.Policy{}}
 	f.maxRotations = rapid.IntRange(0, 2).Draw(t, "maxRotations")
 	f.duds = rapid.SliceOfN(rapid.Bool(), 0, 4).Draw(t, "duds")
 	of := func(values ...string) karpv1.NillableDuration {

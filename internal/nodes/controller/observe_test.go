@@ -20,6 +20,7 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -186,7 +187,7 @@ status: {resources: {cpu: "4", nodes: "1"}}
 	want := rotation.NodePool{
 		Object: rotation.Object{Kind: rotation.KindNodePool, Name: "blue", UID: "u1", Version: "7"}, Annotations: map[string]string{"noderotation.io/freeze": "x"},
 		Static: true, ExpireAfter: &expire, GracePeriod: &hour,
-		Requirements: []rotation.Requirement{{Key: "zone", Operator: "In", Values: []string{"a"}}},
+		Requirements: []placeholder.Requirement{{Key: "zone", Operator: "In", Values: []string{"a"}}},
 		Taints:       []corev1.Taint{{Key: "dedicated", Value: "web", Effect: corev1.TaintEffectNoSchedule}},
 		Limits:       corev1.ResourceList{"cpu": resource.MustParse("8"), "nodes": resource.MustParse("3")},
 		InUse:        corev1.ResourceList{"cpu": resource.MustParse("4"), "nodes": resource.MustParse("1")},
@@ -210,7 +211,7 @@ status:
 	wantClaim := rotation.NodeClaim{
 		Object: rotation.Object{Kind: rotation.KindNodeClaim, Name: "blue-a", UID: "u2", Version: "8"}, Annotations: map[string]string{"noderotation.io/state": "pending"},
 		Created: time.Date(2026, 6, 1, 0, 0, 0, 0, time.UTC), Deleting: died, GracePeriod: &hour,
-		Requirements: []rotation.Requirement{{Key: "cpu", Operator: "Gt", Values: []string{"3"}}},
+		Requirements: []placeholder.Requirement{{Key: "cpu", Operator: "Gt", Values: []string{"3"}}},
 		NodeName:     "node-a", Ready: true, Allocatable: corev1.ResourceList{"cpu": resource.MustParse("3900m")},
 	}
 	got := cluster.NodeClaimFrom(&c)

@@ -24,6 +24,7 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
+	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -139,7 +140,7 @@ func (r *PoolReconciler) mayRestartIn(ctx context.Context, namespace string) boo
 
 // tryPlaceholder creates a placeholder as a dry run.
 func (r *PoolReconciler) tryPlaceholder(ctx context.Context) error {
-	pod := r.placeholderPod(&rotation.PlaceholderSpec{Name: rotation.PlaceholderName("preflight"), NodePool: "preflight"})
+	pod := r.placeholderPod(&placeholder.Spec{Name: placeholder.Name("preflight"), NodePool: "preflight"})
 	err := askUntilAnswered(ctx, func(ctx context.Context) error { return r.Client.Create(ctx, pod.DeepCopy(), client.DryRunAll) })
 	if err != nil && !apierrors.IsAlreadyExists(err) {
 		return fmt.Errorf("preflight: the cluster would not admit a placeholder pod in namespace %s: check that the namespace and the PriorityClass %s exist, and that nothing there forbids the pod: %w",

@@ -42,6 +42,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -141,7 +142,7 @@ func Run(ctx context.Context, config *rest.Config, o Options) error {
 // cacheOptions returns what the watch caches hold. Of the pods these are only the placeholders. The pods of a node are
 // read from the API server when a decision depends on them.
 func cacheOptions(namespace string) cache.Options {
-	placeholders := labels.SelectorFromSet(labels.Set{rotation.LabelPlaceholder: "true"})
+	placeholders := labels.SelectorFromSet(labels.Set{pods.LabelPlaceholder: "true"})
 	return cache.Options{
 		DefaultTransform: dropUnreadFields,
 		ByObject: map[client.Object]cache.ByObject{

@@ -9,7 +9,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/predicate"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
-	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 )
 
 // simCache is what one incarnation knows of one kind: a prefix of the kind's history, as
@@ -59,7 +59,7 @@ func wakes(w simWrite) []string {
 	case simPolicies:
 		return simPoolNames
 	case simPods:
-		if o.GetLabels()[rotation.LabelPlaceholder] == "" {
+		if o.GetLabels()[pods.LabelPlaceholder] == "" {
 			return nil // not in the cache
 		}
 		return requested(o.(*corev1.Pod).Spec.NodeSelector[karpv1.NodePoolLabelKey])

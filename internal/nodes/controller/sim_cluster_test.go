@@ -12,10 +12,10 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
-	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 )
 
-func isPlaceholder(p *corev1.Pod) bool { return p.Labels[rotation.LabelPlaceholder] != "" }
+func isPlaceholder(p *corev1.Pod) bool { return p.Labels[pods.LabelPlaceholder] != "" }
 
 func podMilli(p *corev1.Pod) int64 { return p.Spec.Containers[0].Resources.Requests.Cpu().MilliValue() }
 

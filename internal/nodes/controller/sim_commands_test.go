@@ -15,6 +15,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/explain"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -83,7 +84,7 @@ func (l *simLaws) sameReason(of *incarnation, pool string) {
 	case rows[0].Rotation == nil && d.Active != "": // it begins now
 		want = rotation.Eligible
 	case rows[0].Rotation != nil && rows[0].Rotation.NodeClaim != d.Active: // the commands speak of the first one of a group
-		want = rotation.Code(rotation.Summarize(*s, rotation.Evidence{}, at).Reason)
+		want = rotation.Code(explain.Summarize(*s, explain.Evidence{}, at).Reason)
 	}
 	l.sim.saw("commands say " + string(want))
 	if rows[0].Reason != string(want) || x.Code != want {

@@ -12,6 +12,7 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -83,13 +84,13 @@ func (r *PoolReconciler) sweepDeletedPool(ctx context.Context, pool string) erro
 func (r *PoolReconciler) listMarked(ctx context.Context, from client.Reader, pool string) (left rotation.Remains, poolOf map[rotation.Object]string, err error) {
 	var claims karpv1.NodeClaimList
 	var nodes corev1.NodeList
-	var pods corev1.PodList
+	var placeholders corev1.PodList
 	var ofPool []client.ListOption
 	if pool != "" {
 		ofPool = append(ofPool, client.MatchingLabels{karpv1.NodePoolLabelKey: pool})
 	}
 	err = errors.Join(from.List(ctx, &claims, ofPool...), from.List(ctx, &nodes, ofPool...),
-		from.List(ctx, &pods, client.InNamespace(r.Namespace), client.MatchingLabels{rotation.LabelPlaceholder: "true"}))
+		from.List(ctx, &placeholders, client.InNamespace(r.Namespace), client.MatchingLabels{pods.LabelPlaceholder: "true"}))
 	poolOf = map[rotation.Object]string{}
 	for i := range claims.Items {
 		c := cluster.NodeClaimFrom(&claims.Items[i])
@@ -99,8 +100,8 @@ func (r *PoolReconciler) listMarked(ctx context.Context, from client.Reader, poo
 		n := cluster.NodeFrom(&nodes.Items[i])
 		left.Nodes, poolOf[n.Object] = append(left.Nodes, n), n.Labels[karpv1.NodePoolLabelKey]
 	}
-	for i := range pods.Items {
-		if p := cluster.PlaceholderFrom(&pods.Items[i]); pool == "" || p.NodePool == pool {
+	for i := range placeholders.Items {
+		if p := cluster.PlaceholderFrom(&placeholders.Items[i]); pool == "" || p.NodePool == pool {
 			left.Placeholders, poolOf[p.Object] = append(left.Placeholders, p), p.NodePool
 		}
 	}

@@ -29,6 +29,8 @@ import (
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -228,9 +230,9 @@ func pod(name, on, cpu string) *corev1.Pod {
 
 // placeholderOn returns the placeholder for a, running on a node.
 func placeholderOn(on string) *corev1.Pod {
-	p := pod(rotation.PlaceholderName("a"), on, "1")
+	p := pod(placeholder.Name("a"), on, "1")
 	p.Namespace = "node-rotation-system"
-	p.Labels = map[string]string{rotation.LabelPlaceholder: "true"}
+	p.Labels = map[string]string{pods.LabelPlaceholder: "true"}
 	p.Annotations = map[string]string{rotation.AnnotationSurgeFor: "a"}
 	p.Spec.NodeSelector = map[string]string{karpv1.NodePoolLabelKey: "web"}
 	return p

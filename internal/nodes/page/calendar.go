@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
-	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
 )
 
 // month is a month of the calendar, in the time zone of the windows.
@@ -117,7 +117,7 @@ type timelineBar struct {
 	Lost                   int
 }
 
-func (c timeline) barFor(l rotation.Lifetime) timelineBar {
+func (c timeline) barFor(l forecast.Lifetime) timelineBar {
 	b := timelineBar{Start: max(0, c.position(l.Created)), Due: c.visiblePosition(l.Due), Rotates: -1, Lost: -1, Deadline: c.visiblePosition(l.Deadline)}
 	end := l.Deadline
 	if t := l.Rotation; t != nil {

@@ -9,7 +9,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
-	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 )
 
 //go:embed fields.yaml
@@ -27,7 +27,7 @@ func reduceFile(f manifest.File) (manifest.File, error) {
 	return f.Rewrite(func(object map[string]any) {
 		o := unstructured.Unstructured{Object: object}
 		allowed := byKind[o.GetKind()]
-		if o.GetKind() == "Pod" && o.GetLabels()[rotation.LabelPlaceholder] == "true" {
+		if o.GetKind() == "Pod" && o.GetLabels()[pods.LabelPlaceholder] == "true" {
 			allowed = byKind["Placeholder"]
 		}
 		allowed.prune(object, "apiVersion", "kind")

@@ -11,6 +11,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/explain"
+	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
@@ -104,8 +106,8 @@ func TestWhatIsFoundIsText(t *testing.T) {
 		NodePool: evil, Policy: &name, Zone: time.UTC, Reason: rotation.Reason{Code: rotation.Code(evil), Message: evil}, Choice: evil,
 		Findings:   []rotation.Finding{{Code: evil, Severity: rotation.Fatal, Message: evil, Remedy: evil}},
 		Arithmetic: []rotation.NamedValue{{Name: evil, Value: evil, Formula: evil}},
-		Lives:      []rotation.Lifetime{{NodeClaim: evil, Created: from, Rotation: &rotation.ExpectedRotation{NodeClaim: evil, Start: from, Lost: evil}}},
-		Active:     []rotation.Progress{{NodeClaim: evil, Surge: evil, Mode: evil}},
+		Lives:      []forecast.Lifetime{{NodeClaim: evil, Created: from, Rotation: &forecast.ExpectedRotation{NodeClaim: evil, Start: from, Lost: evil}}},
+		Active:     []explain.Progress{{NodeClaim: evil, Surge: evil, Mode: evil}},
 	}
 	out := write(t, Page{
 		Plans: []cluster.Plan{p}, From: from, To: from.AddDate(0, 0, 10), Source: evil, Notes: []string{evil}, Version: evil, Pools: []string{evil},
@@ -180,7 +182,7 @@ func TestTenThousandNodes(t *testing.T) {
 	plans, from, to := plansOf(t, policy, nodePool)
 	p := &plans[0]
 	for i := range 10_000 {
-		p.Lives = append(p.Lives, rotation.Lifetime{NodeClaim: fmt.Sprintf("api-%05d", i), Created: from.AddDate(0, 0, -3), Due: to, Deadline: to.AddDate(0, 0, 1), Standing: rotation.NotDue})
+		p.Lives = append(p.Lives, forecast.Lifetime{NodeClaim: fmt.Sprintf("api-%05d", i), Created: from.AddDate(0, 0, -3), Due: to, Deadline: to.AddDate(0, 0, 1), Standing: rotation.NotDue})
 		p.Findings = append(p.Findings, rotation.Finding{Code: "ShortLead", Severity: rotation.Warn, Message: fmt.Sprint(i)})
 	}
 	var all strings.Builder
@@ -294,13 +296,13 @@ func TestBars(t *testing.T) {
 	at := func(days int) time.Time { return time.Date(2026, 12, 1+days, 0, 0, 0, 0, time.UTC) }
 	c := timeline{at(0), at(10)}
 	for name, one := range map[string]struct {
-		life rotation.Lifetime
+		life forecast.Lifetime
 		want timelineBar
 	}{
-		"rotated":       {rotation.Lifetime{Created: at(-5), Due: at(1), Deadline: at(9), Rotation: &rotation.ExpectedRotation{Start: at(2)}}, timelineBar{Start: 0, End: 200, Due: 100, Rotates: 200, Deadline: 900, Lost: -1}},
-		"lost":          {rotation.Lifetime{Created: at(-5), Due: at(-1), Deadline: at(4), Rotation: &rotation.ExpectedRotation{Start: at(4), Lost: "outOfWindow"}}, timelineBar{Start: 0, End: 400, Due: -1, Rotates: -1, Deadline: -1, Lost: 400}},
-		"quiet":         {rotation.Lifetime{Created: at(5), Due: at(15), Deadline: at(20)}, timelineBar{Start: 500, End: 1000, Due: -1, Rotates: -1, Deadline: -1, Lost: -1}},
-		"never expires": {rotation.Lifetime{Created: at(-5)}, timelineBar{Start: 0, End: 1000, Due: -1, Rotates: -1, Deadline: -1, Lost: -1}},
+		"rotated":       {forecast.Lifetime{Created: at(-5), Due: at(1), Deadline: at(9), Rotation: &forecast.ExpectedRotation{Start: at(2)}}, timelineBar{Start: 0, End: 200, Due: 100, Rotates: 200, Deadline: 900, Lost: -1}},
+		"lost":          {forecast.Lifetime{Created: at(-5), Due: at(-1), Deadline: at(4), Rotation: &forecast.ExpectedRotation{Start: at(4), Lost: "outOfWindow"}}, timelineBar{Start: 0, End: 400, Due: -1, Rotates: -1, Deadline: -1, Lost: 400}},
+		"quiet":         {forecast.Lifetime{Created: at(5), Due: at(15), Deadline: at(20)}, timelineBar{Start: 500, End: 1000, Due: -1, Rotates: -1, Deadline: -1, Lost: -1}},
+		"never expires": {forecast.Lifetime{Created: at(-5)}, timelineBar{Start: 0, End: 1000, Due: -1, Rotates: -1, Deadline: -1, Lost: -1}},
 	} {
 		if diff := cmp.Diff(one.want, c.barFor(one.life)); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/explain"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -60,7 +61,7 @@ type poolView struct {
 
 // progressView shows a rotation under way.
 type progressView struct {
-	rotation.Progress
+	explain.Progress
 	Phase string
 	Since timestamp
 }

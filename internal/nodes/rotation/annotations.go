@@ -52,10 +52,7 @@ const (
 	AnnotationKubectlRestart = "kubectl.kubernetes.io/restartedAt" // on the pod template, as kubectl rollout restart writes it
 )
 
-const (
-	labelNodePool = "karpenter.sh/nodepool"
-	labelHostname = "kubernetes.io/hostname"
-)
+const labelNodePool = "karpenter.sh/nodepool"
 
 // Taints of a node that Karpenter removes, or reboots in place.
 const (
@@ -85,8 +82,8 @@ const (
 	ModeSurgeless = "surgeless" // without a surge, because the policy says so (N-140)
 )
 
-// formatTime returns t as annotations and messages show it: in UTC and whole seconds.
-func formatTime(t time.Time) string { return t.UTC().Truncate(time.Second).Format(time.RFC3339) }
+// FormatTime returns t as annotations and messages show it: in UTC and whole seconds.
+func FormatTime(t time.Time) string { return t.UTC().Truncate(time.Second).Format(time.RFC3339) }
 
 // Stamp is an annotation that holds a time. After an error the caller must not start a rotation (N-37).
 type Stamp struct {
@@ -125,7 +122,7 @@ const clockSkew = 2 * time.Minute
 // Past returns the time of a past event. A time in the future is an error too, because either the annotation or the clock is wrong.
 func (s Stamp) Past(now time.Time) (time.Time, error) {
 	if from := s.At.Add(-clockSkew); now.Before(from) {
-		return time.Time{}, annotationError{s.Key, formatTime(s.At), ", which is yet to come", "correct it, remove it, or set the clock of the controller", from}
+		return time.Time{}, annotationError{s.Key, FormatTime(s.At), ", which is yet to come", "correct it, remove it, or set the clock of the controller", from}
 	}
 	return s.At, s.Err
 }
@@ -149,14 +146,14 @@ func readableFrom(err error) time.Time {
 	return e.readableFrom
 }
 
-// createdDuring reports whether the NodeClaim was created during the attempt that began at start. Only then may
+// CreatedDuring reports whether the NodeClaim was created during the attempt that began at start. Only then may
 // a rollback delete it (N-72).
-func (c *NodeClaim) createdDuring(start time.Time) bool {
+func (c *NodeClaim) CreatedDuring(start time.Time) bool {
 	return !start.IsZero() && !c.Created.Before(start)
 }
 
-// disruptionTaint returns the taint by which Karpenter shows that it disrupts the node, or "".
-func (n Node) disruptionTaint() string {
+// DisruptionTaint returns the taint by which Karpenter shows that it disrupts the node, or "".
+func (n Node) DisruptionTaint() string {
 	for _, t := range n.Taints {
 		if t.Key == taintDisrupted || t.Key == taintRebooting {
 			return t.Key

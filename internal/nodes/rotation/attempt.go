@@ -32,8 +32,8 @@ const (
 func (r *Underway) judgeAttempt() (verdict, Reason) {
 	for _, check := range checksBeforeDrain {
 		switch v, why := check(r); {
-		case v == fail && r.Pool.whyOnHold(r.policy, r.now).Applies(): // N-78
-			return takeBack, r.Pool.whyOnHold(r.policy, r.now)
+		case v == fail && r.Pool.WhyOnHold(r.policy, r.now).Applies(): // N-78
+			return takeBack, r.Pool.WhyOnHold(r.policy, r.now)
 		case v == wait && r.Mode != ModeSurge && why.Code != ReasonAwaitingHooks: // no surge node is lost (N-193)
 			return takeBack, why
 		case v != goOn:
@@ -59,7 +59,7 @@ func (r *Underway) continueAttempt() Decision {
 	if !r.isOverdue() {
 		d.Wake = r.deadline()
 	}
-	d.Wake = earlierOf(d.Wake, why.Until)
+	d.Wake = EarlierOf(d.Wake, why.Until)
 	if n, ok := r.Pool.Nodes[r.node]; ok {
 		d.Plan = append(d.Plan, stepIf(protectNode(n, r.Claim, true))...)
 	}
@@ -71,9 +71,9 @@ func (r *Underway) continueAttempt() Decision {
 		return r.continueSurge(d)
 	}
 	if v == wait {
-		d.Plan, d.Wake = append(d.Plan, r.recordSurgeClaim()...), earlierOf(d.Wake, r.now.Add(drainRetryDelay))
+		d.Plan, d.Wake = append(d.Plan, r.recordSurgeClaim()...), EarlierOf(d.Wake, r.now.Add(drainRetryDelay))
 	}
-	if host, _ := r.surgeHost(); host.Name != "" {
+	if host, _ := r.SurgeHost(); host.Name != "" {
 		d.Plan = append(d.Plan, stepIf(protectNode(host, r.Claim, false))...)
 	}
 	restart, warnings := r.Pool.singleReplicas(r.policy, r.Old)
@@ -114,10 +114,10 @@ func (r *Underway) deadline() time.Time {
 	if r.Mode != ModeSurge {
 		return latest
 	}
-	if _, missing := r.surgeHost(); missing != "" && len(r.others) > 0 && !latest.IsZero() {
+	if _, missing := r.SurgeHost(); missing != "" && len(r.others) > 0 && !latest.IsZero() {
 		latest = latest.Add(-groupMargin)
 	}
-	return earlierOf(laterOf(laterOf(r.start(), r.restarted.At).Add(r.policy.ReadyTimeout), r.hooksEnd()), latest)
+	return EarlierOf(LaterOf(LaterOf(r.start(), r.restarted.At).Add(r.policy.ReadyTimeout), r.hooksEnd()), latest)
 }
 
 func (r *Underway) isOverdue() bool { return r.hasPassed(r.deadline()) }
@@ -148,7 +148,7 @@ func recordIsUnreadable(r *Underway) (verdict, Reason) {
 }
 
 func poolIsOnHold(r *Underway) (verdict, Reason) {
-	return r.waitUntil(r.deadline(), takeBack, r.Pool.whyOnHold(r.policy, r.now))
+	return r.waitUntil(r.deadline(), takeBack, r.Pool.WhyOnHold(r.policy, r.now))
 }
 
 func laterStartIsBetter(r *Underway) (verdict, Reason) {
@@ -162,7 +162,7 @@ func laterStartIsBetter(r *Underway) (verdict, Reason) {
 
 func windowClosesTooEarly(r *Underway) (verdict, Reason) {
 	if latest := r.mustDrainBy(); r.hasPassed(latest) {
-		return fail, Reason{Code: ReasonOutOfWindow, Message: "the window closes too early for the drain, which had to begin by " + formatTime(latest)}
+		return fail, Reason{Code: ReasonOutOfWindow, Message: "the window closes too early for the drain, which had to begin by " + FormatTime(latest)}
 	}
 	return goOn, Reason{}
 }
@@ -178,7 +178,7 @@ func othersHoldDrain(r *Underway) (verdict, Reason) {
 // whyOthersHoldDrain returns which pods or other disruptions hold up the drain of the candidate (N-65). Once no time is left before the candidate expires, only
 // pods that may not be evicted still do.
 func (r *Underway) whyOthersHoldDrain() Reason {
-	why := r.Pool.whyNotDrain(r.policy, r.Old, r.now, r.rotationsAhead()...)
+	why := r.Pool.WhyNotDrain(r.policy, r.Old, r.now, r.rotationsAhead()...)
 	if why.Code == DrainBlocked && r.othersDrain() { // their evictions may have used up the PodDisruptionBudget
 		why.Code = WorkloadAtRisk
 	}
@@ -187,17 +187,17 @@ func (r *Underway) whyOthersHoldDrain() Reason {
 	}
 	var latest time.Time
 	if r.Old.ExpireAfter != nil {
-		if latest = r.Old.deadline().Add(-LongestDrain(r.Old.GracePeriod)); !r.now.Before(latest) {
+		if latest = r.Old.Deadline().Add(-LongestDrain(r.Old.GracePeriod)); !r.now.Before(latest) {
 			return Reason{}
 		}
 	}
-	if other := r.Pool.otherDisruption(r.Old, r.policy.nodesAtATime(r.Pool.countNodesWithoutSurges(r.now))-1); other.Applies() {
+	if other := r.Pool.otherDisruption(r.Old, r.policy.NodesAtATime(r.Pool.countNodesWithoutSurges(r.now))-1); other.Applies() {
 		why = other
 	} else if !why.Applies() {
 		why = r.whyGroupHoldsDrain()
 	}
 	if why.Applies() {
-		why.Until = earlierOf(why.Until, latest)
+		why.Until = EarlierOf(why.Until, latest)
 	}
 	return why
 }
@@ -205,7 +205,7 @@ func (r *Underway) whyOthersHoldDrain() Reason {
 // hasLaterWindow reports whether the window of the attempt on the candidate is over, and another one opens before the candidate expires. In a window that
 // never closes, an attempt has readyTimeout.
 func (r *Underway) hasLaterWindow() bool {
-	last, expires := r.policy.lastChance(r.Old, r.now)
-	over := windowIsClosed(r.Pool, r.policy, r.Old, r.now).Applies() || r.policy.Measure.Continuous && !r.now.Before(r.Old.startedAt(r.now).Add(r.policy.ReadyTimeout))
+	last, expires := r.policy.LastChance(r.Old, r.now)
+	over := windowIsClosed(r.Pool, r.policy, r.Old, r.now).Applies() || r.policy.Measure.Continuous && !r.now.Before(r.Old.StartedAt(r.now).Add(r.policy.ReadyTimeout))
 	return over && (!expires || r.now.Before(last))
 }

@@ -1,37 +1,26 @@
-package rotation
+package rotation_test
 
 import (
 	"fmt"
 	"strings"
 	"testing"
 	"time"
-)
 
-// beginAttempt marks the first NodeClaim as being rotated and waiting for its surge node.
-func (w *world) beginAttempt() {
-	w.annotatePool(AnnotationActive, "blue-00000")
-	w.annotateClaim("blue-00000", AnnotationState, StatePending, AnnotationStartedAt, formatTime(w.now))
-	w.changeNode("node-00000", func(n *Node) {
-		n.Unschedulable = true
-		n.Annotations = map[string]string{
-			AnnotationSurgeFor: "blue-00000", AnnotationDoNotDisrupt: "true", AnnotationDoNotDisruptOwned: "true", AnnotationCordoned: "true",
-		}
-	})
-	w.Placeholders = []Placeholder{{Object: w.newObject(KindPlaceholder, PlaceholderName("blue-00000")), SurgeFor: "blue-00000", NodePool: "blue", Created: w.now}}
-	w.now = w.now.Add(time.Minute)
-}
+	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	. "github.com/tasuki-io/tasuki/test/poolmodel"
+)
 
 // TestWaitingForSurgeIgnoresPods shows that a decision that only waits for the surge node does not
 // allocate more when the node has more pods.
 func TestWaitingForSurgeIgnoresPods(t *testing.T) {
 	taken := func(pods int) float64 {
-		w := poolOfNodes(t, 3, 1, pods)
-		w.beginAttempt()
-		s := w.copySnapshot()
-		if d := Decide(s, w.now); d.Reason.Code != ReasonAwaitingSurge || len(d.Plan) > 0 {
-			t.Fatalf("%s: %s", d.Reason, actNames(d.Plan))
+		w := PoolOfNodes(t, 3, 1, pods)
+		w.BeginAttempt()
+		s := w.CopySnapshot()
+		if d := Decide(s, w.Now); d.Reason.Code != ReasonAwaitingSurge || len(d.Plan) > 0 {
+			t.Fatalf("%s: %s", d.Reason, ActNames(d.Plan))
 		}
-		return testing.AllocsPerRun(10, func() { Decide(s, w.now) })
+		return testing.AllocsPerRun(10, func() { Decide(s, w.Now) })
 	}
 	if few, many := taken(10), taken(100); many > few+9 { // the race detector allocates a few, too
 		t.Errorf("%.0f allocations with ten pods, %.0f with a hundred", few, many)
@@ -46,18 +35,18 @@ func BenchmarkDecide(b *testing.B) {
 			b.Run(fmt.Sprintf("nodes=%d/%s", nodes, name), func(b *testing.B) {
 				b.ReportAllocs()
 				for b.Loop() {
-					if d := Decide(s, now); !strings.Contains(actNames(d.Plan), string(want)) || want == "" && len(d.Plan) > 0 {
-						b.Fatalf("%s: %s", d.Reason, actNames(d.Plan))
+					if d := Decide(s, now); !strings.Contains(ActNames(d.Plan), string(want)) || want == "" && len(d.Plan) > 0 {
+						b.Fatalf("%s: %s", d.Reason, ActNames(d.Plan))
 					}
 				}
 			})
 		}
-		rest := poolOfNodes(b, nodes, 0, 0)
-		decide("rest", "", rest.copySnapshot(), rest.now)
-		begin := poolOfNodes(b, nodes, nodes, 10)
-		decide("begin", ActClaimAnchor, begin.copySnapshot(), begin.now)
-		fail := poolOfNodes(b, nodes, nodes, 10)
-		fail.beginAttempt()
-		decide("fail", ActMarkFailed, fail.copySnapshot(), fail.now.Add(time.Hour))
+		rest := PoolOfNodes(b, nodes, 0, 0)
+		decide("rest", "", rest.CopySnapshot(), rest.Now)
+		begin := PoolOfNodes(b, nodes, nodes, 10)
+		decide("begin", ActClaimAnchor, begin.CopySnapshot(), begin.Now)
+		fail := PoolOfNodes(b, nodes, nodes, 10)
+		fail.BeginAttempt()
+		decide("fail", ActMarkFailed, fail.CopySnapshot(), fail.Now.Add(time.Hour))
 	}
 }

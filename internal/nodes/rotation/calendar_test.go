@@ -1,11 +1,13 @@
-package rotation
+package rotation_test
 
 import (
 	"strings"
 	"testing"
 	"time"
 
+	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/window"
+	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
 
 // TestExclusions shows that excluded dates make nodes due earlier (N-161), that a finding names those that have no window left
@@ -15,7 +17,7 @@ func TestExclusions(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p, err := testPolicy(parseTime(t, "2026-12-01T00:00:00Z"), "Wed,Sat 02:00-06:00 UTC")
+	p, err := NewPolicy(ParseTime(t, "2026-12-01T00:00:00Z"), "Wed,Sat 02:00-06:00 UTC")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -30,27 +32,27 @@ func TestExclusions(t *testing.T) {
 		{"2026-12-16T02:30:00Z", "2026-12-19T02:00:00Z"}, // never in the window in which it was created
 		{"2027-01-06T02:30:00Z", ""},
 	} {
-		c := &NodeClaim{Created: parseTime(t, tt.created), ExpireAfter: new(14 * day), GracePeriod: new(time.Hour)}
-		want, _ := usual.dueAfter(c)
+		c := &NodeClaim{Created: ParseTime(t, tt.created), ExpireAfter: new(14 * Day), GracePeriod: new(time.Hour)}
+		want, _ := usual.DueAfter(c)
 		if tt.due != "" {
-			want = parseTime(t, tt.due)
+			want = ParseTime(t, tt.due)
 		}
-		if got, _ := p.dueAfter(c); !got.Equal(want) {
-			t.Errorf("created at %s, it is due at %s, want %s", tt.created, formatTime(got), formatTime(want))
+		if got, _ := p.DueAfter(c); !got.Equal(want) {
+			t.Errorf("created at %s, it is due at %s, want %s", tt.created, FormatTime(got), FormatTime(want))
 		}
 	}
 
-	w := newPool(t, "2026-12-20T12:00:00Z", "Wed,Sat 02:00-06:00 UTC")
+	w := NewPool(t, "2026-12-20T12:00:00Z", "Wed,Sat 02:00-06:00 UTC")
 	w.Governance.Policy = p
-	w.addNode("blue-late", 5*day)
-	w.addNode("blue-young", time.Hour)
-	w.claimNamed("blue-young").ExpireAfter = new(30 * day)
-	findings := Examine(w.Snapshot, w.now)
+	w.AddNode("blue-late", 5*Day)
+	w.AddNode("blue-young", time.Hour)
+	w.ClaimNamed("blue-young").ExpireAfter = new(30 * Day)
+	findings := Examine(w.Snapshot, w.Now)
 	if len(findings) != 1 || findings[0].Code != "NoWindowBeforeExpiry" || !strings.HasSuffix(findings[0].Message, "expire: blue-late at 2026-12-29T12:00:00Z") {
 		t.Errorf("the findings are %v", findings)
 	}
-	w.now = parseTime(t, "2026-12-26T03:00:00Z") // a Saturday
-	if d := w.decide(); d.Reason.Code != ReasonOutOfWindow || !strings.Contains(d.Reason.Message, "2026-12-23 to 2027-01-03 (holidays)") {
+	w.Now = ParseTime(t, "2026-12-26T03:00:00Z") // a Saturday
+	if d := w.Decide(); d.Reason.Code != ReasonOutOfWindow || !strings.Contains(d.Reason.Message, "2026-12-23 to 2027-01-03 (holidays)") {
 		t.Errorf("in the holidays it says %s", d.Reason)
 	}
 }

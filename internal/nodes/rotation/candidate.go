@@ -26,42 +26,42 @@ func (c Census) String() string {
 	return strings.Join(parts, " ")
 }
 
-// poolSurvey is the result of surveyClaims.
-type poolSurvey struct {
-	census        Census
+// PoolSurvey is the result of SurveyClaims.
+type PoolSurvey struct {
+	Census        Census
 	candidates    []*NodeClaim // that can be replaced now; the first one is the candidate
 	heldUp        []*NodeClaim // that only their pods exclude
-	next          time.Time    // when the standing of a NodeClaim changes next; zero if no such time is known
+	Next          time.Time    // when the standing of a NodeClaim changes next; zero if no such time is known
 	nextRequested time.Time    // the same, but only for NodeClaims with a request to rotate now
 	retries       int          // the highest retry-count
 
 	warn []Reason // annotations that cannot be read
 }
 
-// first returns the candidate, or nil if no node can be replaced now.
-func (v poolSurvey) first() *NodeClaim {
+// First returns the candidate, or nil if no node can be replaced now.
+func (v PoolSurvey) First() *NodeClaim {
 	if len(v.candidates) == 0 {
 		return nil
 	}
 	return v.candidates[0]
 }
 
-// surveyClaims determines the standing of every NodeClaim and selects the candidate: the eligible NodeClaim
+// SurveyClaims determines the standing of every NodeClaim and selects the candidate: the eligible NodeClaim
 // with the earliest deadline (N-24). While no window is open, only a NodeClaim with a request to rotate now can
 // be the candidate (N-103). The candidate has to get along with the rotations in ahead (N-202).
-func (s *Snapshot) surveyClaims(p *Policy, now time.Time, ahead ...*Rotation) poolSurvey {
-	v := poolSurvey{census: Census{}}
+func (s *Snapshot) SurveyClaims(p *Policy, now time.Time, ahead ...*Rotation) PoolSurvey {
+	v := PoolSurvey{Census: Census{}}
 	_, open := p.Windows.At(now)
 	for i := range s.NodeClaims {
 		c := &s.NodeClaims[i]
-		standing, changes, err := s.standingOf(p, c, now, ahead...)
-		v.census[standing]++
-		v.next = earlierOf(v.next, changes)
+		standing, changes, err := s.StandingOf(p, c, now, ahead...)
+		v.Census[standing]++
+		v.Next = EarlierOf(v.Next, changes)
 		requested := c.requestedRotation() == RequestNow
 		if requested {
-			v.nextRequested = earlierOf(v.nextRequested, changes)
+			v.nextRequested = EarlierOf(v.nextRequested, changes)
 		}
-		v.retries = max(v.retries, c.retryCount())
+		v.retries = max(v.retries, c.RetryCount())
 		if err := cmp.Or(err, c.retryCountError(), c.requestError()); err != nil {
 			v.warn = append(v.warn, Reason{Code: "AnnotationInvalid", Message: fmt.Sprintf("NodeClaim %s: %v", c.Name, err)})
 		}
@@ -74,36 +74,25 @@ func (s *Snapshot) surveyClaims(p *Policy, now time.Time, ahead ...*Rotation) po
 		}
 	}
 	// A node that would not finish in this window must not keep others from it.
-	if inTime := slices.DeleteFunc(slices.Clone(v.candidates), func(c *NodeClaim) bool { return p.isTooLate(c, now) }); len(inTime) > 0 {
+	if inTime := slices.DeleteFunc(slices.Clone(v.candidates), func(c *NodeClaim) bool { return p.IsTooLate(c, now) }); len(inTime) > 0 {
 		v.candidates = inTime
 	}
-	slices.SortFunc(v.candidates, compareDeadlines)
-	slices.SortFunc(v.heldUp, compareDeadlines)
+	slices.SortFunc(v.candidates, CompareDeadlines)
+	slices.SortFunc(v.heldUp, CompareDeadlines)
 	return v
 }
 
-// pastDue returns all NodeClaims that are older than their age threshold, even if they cannot be the candidate.
-func (s *Snapshot) pastDue(p *Policy, now time.Time) (found []*NodeClaim) {
-	for i := range s.NodeClaims {
-		if due, ok := p.dueAfter(&s.NodeClaims[i]); ok && now.After(due) {
-			found = append(found, &s.NodeClaims[i])
-		}
-	}
-	slices.SortFunc(found, func(a, b *NodeClaim) int { return strings.Compare(a.Name, b.Name) })
-	return found
-}
-
-// standingOf returns whether a NodeClaim can be the candidate, or why not. It also returns when this answer
+// StandingOf returns whether a NodeClaim can be the candidate, or why not. It also returns when this answer
 // changes without an event; the time is zero if it does not.
-func (s *Snapshot) standingOf(p *Policy, c *NodeClaim, now time.Time, ahead ...*Rotation) (Code, time.Time, error) {
-	due, rotates := p.dueAfter(c)
+func (s *Snapshot) StandingOf(p *Policy, c *NodeClaim, now time.Time, ahead ...*Rotation) (Code, time.Time, error) {
+	due, rotates := p.DueAfter(c)
 	node, registered := s.Nodes[c.NodeName]
 	switch {
 	case !c.Deleting.IsZero():
 		return Deleting, time.Time{}, nil
-	case c.rotationState() == StateExpired:
+	case c.RotationState() == StateExpired:
 		return Expired, time.Time{}, nil
-	case c.rotationState() == StatePending, c.rotationState() == StateDraining:
+	case c.RotationState() == StatePending, c.RotationState() == StateDraining:
 		return InFlight, time.Time{}, nil
 	case !rotates:
 		return Never, time.Time{}, nil
@@ -113,30 +102,30 @@ func (s *Snapshot) standingOf(p *Policy, c *NodeClaim, now time.Time, ahead ...*
 		return NotReady, time.Time{}, nil
 	case node.optsOut():
 		return OptedOut, time.Time{}, nil
-	case c.rotationState() == "":
-		r := s.whyNotDrain(p, c, now, ahead...)
+	case c.RotationState() == "":
+		r := s.WhyNotDrain(p, c, now, ahead...)
 		return cmp.Or(r.Code, Eligible), r.Until, nil
-	case c.rotationState() == StateFailed:
+	case c.RotationState() == StateFailed:
 		failed, err := c.FailedAt().Past(now)
 		if err != nil {
 			return Unreadable, readableFrom(err), err
 		}
-		if until := failed.Add(p.retryWait(failed, c.retryCount(), now)); now.Before(until) {
+		if until := failed.Add(p.retryWait(failed, c.RetryCount(), now)); now.Before(until) {
 			return Backoff, until, nil
 		}
-		r := s.whyNotDrain(p, c, now, ahead...)
+		r := s.WhyNotDrain(p, c, now, ahead...)
 		return cmp.Or(r.Code, Eligible), r.Until, nil
 	}
 	return Unreadable, time.Time{}, c.unknownStateError()
 }
 
-// dueAfter returns the time after which the NodeClaim is due (N-20, N-130). It returns false if the NodeClaim is never due,
+// DueAfter returns the time after which the NodeClaim is due (N-20, N-130). It returns false if the NodeClaim is never due,
 // because it never expires and the policy sets no age (N-21).
-func (p *Policy) dueAfter(c *NodeClaim) (time.Time, bool) {
-	t := p.termsOf(c)
+func (p *Policy) DueAfter(c *NodeClaim) (time.Time, bool) {
+	t := p.TermsOf(c)
 	due, rotates := p.dueEarlierForExclusions(c, c.Created.Add(t.Threshold)), t.Expires || t.Threshold > 0
 	if p.ReplaceDrifted && !c.Drifted.IsZero() {
-		if drifted := laterOf(c.Drifted, p.endOfBirthWindow(c)); !rotates || drifted.Before(due) {
+		if drifted := LaterOf(c.Drifted, p.endOfBirthWindow(c)); !rotates || drifted.Before(due) {
 			return drifted, true
 		}
 	}
@@ -145,7 +134,7 @@ func (p *Policy) dueAfter(c *NodeClaim) (time.Time, bool) {
 
 // dueEarlierForExclusions returns an earlier time than due if excluded dates leave the NodeClaim fewer than K windows (N-161).
 func (p *Policy) dueEarlierForExclusions(c *NodeClaim, due time.Time) time.Time {
-	latest := c.deadline().Add(-p.termsOf(c).TRot)
+	latest := c.Deadline().Add(-p.TermsOf(c).TRot)
 	if c.ExpireAfter == nil || p.excludedBetween(due, latest) == "" {
 		return due
 	}
@@ -154,10 +143,10 @@ func (p *Policy) dueEarlierForExclusions(c *NodeClaim, due time.Time) time.Time 
 		earlier := due
 		for _, e := range p.Windows.Exclusions() {
 			if e.Start.Before(latest) && earlier.Before(e.End) {
-				earlier = earlierOf(earlier, e.Start.Add(-multiplyDuration(day, p.MinChances)))
+				earlier = EarlierOf(earlier, e.Start.Add(-multiplyDuration(day, p.MinChances)))
 			}
 		}
-		return earlierOf(due, laterOf(earlier, c.Created.Add(day)))
+		return EarlierOf(due, LaterOf(earlier, c.Created.Add(day)))
 	}
 	if len(p.Windows.Between(due, latest)) >= p.MinChances {
 		return due
@@ -166,45 +155,37 @@ func (p *Policy) dueEarlierForExclusions(c *NodeClaim, due time.Time) time.Time 
 	if len(windows) == 0 {
 		return due
 	}
-	return earlierOf(due, windows[max(0, len(windows)-p.MinChances)].Start)
+	return EarlierOf(due, windows[max(0, len(windows)-p.MinChances)].Start)
 }
 
 // endOfBirthWindow returns the end of the window in which the NodeClaim was created, or its creation time if no window was open or
 // the window never ends. A replacement in that window would gain nothing, and could go on for ever.
 func (p *Policy) endOfBirthWindow(c *NodeClaim) time.Time {
 	o, _ := p.Windows.At(c.Created)
-	return laterOf(c.Created, o.End)
+	return LaterOf(c.Created, o.End)
 }
 
 // isDueToDrift reports whether the NodeClaim is due earlier because it has drifted.
 func (p *Policy) isDueToDrift(c *NodeClaim) bool {
-	due, rotates := p.dueAfter(c)
-	return rotates && !c.Drifted.IsZero() && due.Equal(laterOf(c.Drifted, p.endOfBirthWindow(c)))
+	due, rotates := p.DueAfter(c)
+	return rotates && !c.Drifted.IsZero() && due.Equal(LaterOf(c.Drifted, p.endOfBirthWindow(c)))
 }
 
-// deadline returns when Karpenter deletes the NodeClaim, or the zero time if it never does.
-func (c *NodeClaim) deadline() time.Time {
+// Deadline returns when Karpenter deletes the NodeClaim, or the zero time if it never does.
+func (c *NodeClaim) Deadline() time.Time {
 	if c.ExpireAfter == nil {
 		return time.Time{}
 	}
 	return c.Created.Add(*c.ExpireAfter)
 }
 
-// describeDeadline returns the deadline for messages.
-func (c *NodeClaim) describeDeadline() string {
-	if c.ExpireAfter == nil {
-		return "no deadline"
-	}
-	return "the deadline " + formatTime(c.deadline())
-}
-
-// compareDeadlines orders NodeClaims by deadline, then by creation time, then by name (N-24). NodeClaims that
+// CompareDeadlines orders NodeClaims by deadline, then by creation time, then by name (N-24). NodeClaims that
 // never expire come last.
-func compareDeadlines(a, b *NodeClaim) int {
+func CompareDeadlines(a, b *NodeClaim) int {
 	byDeadline := 0
 	switch {
 	case a.ExpireAfter != nil && b.ExpireAfter != nil:
-		byDeadline = a.deadline().Compare(b.deadline())
+		byDeadline = a.Deadline().Compare(b.Deadline())
 	case a.ExpireAfter != nil:
 		return -1
 	case b.ExpireAfter != nil:
@@ -216,7 +197,7 @@ func compareDeadlines(a, b *NodeClaim) int {
 // retryWait returns how long a NodeClaim waits after its n-th failure (N-75). If the full wait would end after
 // the window in which the attempt failed, it returns the longest shorter step that ends inside (N-76).
 func (p *Policy) retryWait(failed time.Time, n int, now time.Time) time.Duration {
-	step := min(max(n, 1), backoffSteps) - 1
+	step := min(max(n, 1), BackoffSteps) - 1
 	full := multiplyDuration(p.RetryBackoff, 1<<step)
 	o, _ := p.Windows.At(now)
 	if !o.Contains(failed) {
@@ -230,17 +211,24 @@ func (p *Policy) retryWait(failed time.Time, n int, now time.Time) time.Duration
 	return full
 }
 
-// earlierOf returns the earlier of two times. A zero time means "never".
-func earlierOf(a, b time.Time) time.Time {
+// EarlierOf returns the earlier of two times. A zero time means "never".
+func EarlierOf(a, b time.Time) time.Time {
 	if a.IsZero() || (!b.IsZero() && b.Before(a)) {
 		return b
 	}
 	return a
 }
 
-func laterOf(a, b time.Time) time.Time {
+// LaterOf returns the later of two times.
+func LaterOf(a, b time.Time) time.Time {
 	if a.Before(b) {
 		return b
 	}
 	return a
+}
+
+// NeverRotated says why a NodeClaim with one of these standings is never a candidate.
+var NeverRotated = map[Code]string{
+	Never:   "its expireAfter is Never, and the policy has no ageThreshold",
+	Expired: "Karpenter's expiry took it before its surge was ready",
 }

@@ -1,4 +1,4 @@
-package rotation
+package rotation_test
 
 import (
 	"fmt"
@@ -11,6 +11,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	corev1 "k8s.io/api/core/v1"
+
+	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
 
 // TestCandidateOrder shows that the NodeClaim with the earliest deadline is rotated first (N-24).
@@ -26,21 +29,21 @@ func TestCandidateOrder(t *testing.T) {
 		claims    []claim
 		want      string
 	}{
-		{"the earliest deadline", 0, []claim{{"b", 8 * day, 14 * day}, {"a", 7 * day, 14 * day}, {"c", 9 * day, 14 * day}}, "c"},
-		{"a younger NodeClaim with an earlier deadline", 0, []claim{{"old", 9 * day, 14 * day}, {"young", 4 * day, 12 * day}, {"younger", 5 * day, 9 * day}}, "younger"},
-		{"the same deadline, the older one", 0, []claim{{"a", 6 * day, 14 * day}, {"b", 7 * day, 15 * day}}, "b"},
-		{"the same age, the first name", 0, []claim{{"c", 7 * day, 14 * day}, {"a", 7 * day, 14 * day}, {"b", 7 * day, 14 * day}}, "a"},
-		{"the earliest deadline under an explicit threshold", 5 * day, []claim{{"old", 9 * day, 30 * day}, {"short", 6 * day, 14 * day}}, "short"},
-		{"the same deadline under an explicit threshold", 5 * day, []claim{{"b", 9 * day, 14 * day}, {"a", 9 * day, 14 * day}}, "a"},
+		{"the earliest deadline", 0, []claim{{"b", 8 * Day, 14 * Day}, {"a", 7 * Day, 14 * Day}, {"c", 9 * Day, 14 * Day}}, "c"},
+		{"a younger NodeClaim with an earlier deadline", 0, []claim{{"old", 9 * Day, 14 * Day}, {"young", 4 * Day, 12 * Day}, {"younger", 5 * Day, 9 * Day}}, "younger"},
+		{"the same deadline, the older one", 0, []claim{{"a", 6 * Day, 14 * Day}, {"b", 7 * Day, 15 * Day}}, "b"},
+		{"the same age, the first name", 0, []claim{{"c", 7 * Day, 14 * Day}, {"a", 7 * Day, 14 * Day}, {"b", 7 * Day, 14 * Day}}, "a"},
+		{"the earliest deadline under an explicit threshold", 5 * Day, []claim{{"old", 9 * Day, 30 * Day}, {"short", 6 * Day, 14 * Day}}, "short"},
+		{"the same deadline under an explicit threshold", 5 * Day, []claim{{"b", 9 * Day, 14 * Day}, {"a", 9 * Day, 14 * Day}}, "a"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			w := newPool(t, "2026-06-10T02:00:00Z", "Wed,Sat 02:00-06:00 UTC")
+			w := NewPool(t, "2026-06-10T02:00:00Z", "Wed,Sat 02:00-06:00 UTC")
 			w.Governance.Policy.AgeThreshold = tt.threshold
 			for _, c := range tt.claims {
-				w.addNode(c.name, c.age)
-				w.claimNamed(c.name).ExpireAfter = new(c.expire)
+				w.AddNode(c.name, c.age)
+				w.ClaimNamed(c.name).ExpireAfter = new(c.expire)
 			}
-			d := w.decide()
+			d := w.Decide()
 			if d.Active != tt.want {
 				t.Errorf("chose %q, want %q: %s", d.Active, tt.want, d.Reason.Message)
 			}
@@ -51,9 +54,9 @@ func TestCandidateOrder(t *testing.T) {
 // TestStandingOfNodeClaim shows which NodeClaims can be a candidate, and when that changes (N-21,
 // N-22, N-23).
 func TestStandingOfNodeClaim(t *testing.T) {
-	now := parseTime(t, "2026-06-10T02:00:00Z")
-	due := now.Add(-6 * day)
-	threshold := 14*day - (8*day + 77*time.Minute)
+	now := ParseTime(t, "2026-06-10T02:00:00Z")
+	due := now.Add(-6 * Day)
+	threshold := 14*Day - (8*Day + 77*time.Minute)
 	for _, tt := range []struct {
 		name    string
 		claim   NodeClaim
@@ -69,44 +72,44 @@ func TestStandingOfNodeClaim(t *testing.T) {
 		{name: "not Ready", claim: NodeClaim{Created: due}, want: NotReady},
 		{name: "without a Node", claim: NodeClaim{Created: due, Ready: true, NodeName: "elsewhere"}, want: NotReady},
 		{name: "being deleted", claim: NodeClaim{Created: due, Ready: true, Deleting: now}, want: Deleting},
-		{name: "pending", claim: NodeClaim{Created: due, Ready: true, Annotations: annotationsOf(AnnotationState, StatePending)}, want: InFlight},
-		{name: "draining", claim: NodeClaim{Created: due, Ready: true, Annotations: annotationsOf(AnnotationState, StateDraining)}, want: InFlight},
-		{name: "expired", claim: NodeClaim{Created: due, Ready: true, Annotations: annotationsOf(AnnotationState, StateExpired)}, want: Expired},
-		{name: "opted out", claim: NodeClaim{Created: due, Ready: true}, node: func(n *Node) { n.Annotations = annotationsOf(AnnotationDoNotDisrupt, "true") }, want: OptedOut},
-		{name: "do-not-disrupt=True protects nothing", claim: NodeClaim{Created: due, Ready: true}, node: func(n *Node) { n.Annotations = annotationsOf(AnnotationDoNotDisrupt, "True") }, want: Eligible},
+		{name: "pending", claim: NodeClaim{Created: due, Ready: true, Annotations: AnnotationsOf(AnnotationState, StatePending)}, want: InFlight},
+		{name: "draining", claim: NodeClaim{Created: due, Ready: true, Annotations: AnnotationsOf(AnnotationState, StateDraining)}, want: InFlight},
+		{name: "expired", claim: NodeClaim{Created: due, Ready: true, Annotations: AnnotationsOf(AnnotationState, StateExpired)}, want: Expired},
+		{name: "opted out", claim: NodeClaim{Created: due, Ready: true}, node: func(n *Node) { n.Annotations = AnnotationsOf(AnnotationDoNotDisrupt, "true") }, want: OptedOut},
+		{name: "do-not-disrupt=True protects nothing", claim: NodeClaim{Created: due, Ready: true}, node: func(n *Node) { n.Annotations = AnnotationsOf(AnnotationDoNotDisrupt, "True") }, want: Eligible},
 		{name: "protected by tasuki", claim: NodeClaim{Created: due, Ready: true}, node: func(n *Node) {
-			n.Annotations = annotationsOf(AnnotationDoNotDisrupt, "true", AnnotationDoNotDisruptOwned, "true")
+			n.Annotations = AnnotationsOf(AnnotationDoNotDisrupt, "true", AnnotationDoNotDisruptOwned, "true")
 		}, want: Eligible},
 		{name: "cordoned", claim: NodeClaim{Created: due, Ready: true}, node: func(n *Node) { n.Unschedulable = true }, want: Eligible},
-		{name: "in backoff", claim: NodeClaim{Created: due, Ready: true, Annotations: annotationsOf(AnnotationState, StateFailed, AnnotationFailedAt, formatTime(now.Add(-29*time.Minute)), AnnotationRetryCount, "1")},
+		{name: "in backoff", claim: NodeClaim{Created: due, Ready: true, Annotations: AnnotationsOf(AnnotationState, StateFailed, AnnotationFailedAt, FormatTime(now.Add(-29*time.Minute)), AnnotationRetryCount, "1")},
 			want: Backoff, changes: now.Add(time.Minute)},
-		{name: "after its backoff", claim: NodeClaim{Created: due, Ready: true, Annotations: annotationsOf(AnnotationState, StateFailed, AnnotationFailedAt, formatTime(now.Add(-30*time.Minute)), AnnotationRetryCount, "1")}, want: Eligible},
-		{name: "failed-at is unreadable", claim: NodeClaim{Created: due, Ready: true, Annotations: annotationsOf(AnnotationState, StateFailed, AnnotationFailedAt, "x")}, want: Unreadable, fails: true},
-		{name: "the state is unknown", claim: NodeClaim{Created: due, Ready: true, Annotations: annotationsOf(AnnotationState, "Pending")}, want: Unreadable, fails: true},
+		{name: "after its backoff", claim: NodeClaim{Created: due, Ready: true, Annotations: AnnotationsOf(AnnotationState, StateFailed, AnnotationFailedAt, FormatTime(now.Add(-30*time.Minute)), AnnotationRetryCount, "1")}, want: Eligible},
+		{name: "failed-at is unreadable", claim: NodeClaim{Created: due, Ready: true, Annotations: AnnotationsOf(AnnotationState, StateFailed, AnnotationFailedAt, "x")}, want: Unreadable, fails: true},
+		{name: "the state is unknown", claim: NodeClaim{Created: due, Ready: true, Annotations: AnnotationsOf(AnnotationState, "Pending")}, want: Unreadable, fails: true},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			w := newWorld(now)
+			w := NewWorld(now)
 			c := tt.claim
-			c.Name, c.ExpireAfter, c.GracePeriod = "blue-a", new(14*day), new(time.Hour)
+			c.Name, c.ExpireAfter, c.GracePeriod = "blue-a", new(14*Day), new(time.Hour)
 			elsewhere := c.NodeName != ""
 			if !elsewhere {
 				c.NodeName = "node-a"
 			}
-			w.addClaim(c)
+			w.AddClaim(c)
 			if elsewhere {
 				delete(w.Nodes, c.NodeName)
 			}
 			if tt.node != nil {
-				w.changeNode("node-a", tt.node)
+				w.ChangeNode("node-a", tt.node)
 			}
-			got, changes, err := w.standingOf(policyOn(t, "Wed,Sat 02:00-06:00 UTC"), w.claimNamed("blue-a"), now)
+			got, changes, err := w.StandingOf(PolicyOn(t, "Wed,Sat 02:00-06:00 UTC"), w.ClaimNamed("blue-a"), now)
 			if got != tt.want || !changes.Equal(tt.changes) || (err != nil) != tt.fails {
 				t.Errorf("%s until %s, %v; want %s until %s", got, changes, err, tt.want, tt.changes)
 			}
 		})
 	}
 	c := NodeClaim{Object: Object{Name: "x"}, Created: due}
-	if got, _, _ := (&Snapshot{}).standingOf(policyOn(t, twiceWeekly), &c, now); got != Never {
+	if got, _, _ := (&Snapshot{}).StandingOf(PolicyOn(t, twiceWeekly), &c, now); got != Never {
 		t.Errorf("without expireAfter: %s", got)
 	}
 }
@@ -147,8 +150,8 @@ func TestRetryWait(t *testing.T) {
 		{"a negative count is read as one", -3, "2026-06-10T02:10:00Z", "2026-06-10T02:10:00Z", 30 * time.Minute},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			p := policyOn(t, "Wed,Sat 02:00-06:00 UTC")
-			if got := p.retryWait(parseTime(t, tt.failed), tt.failures, parseTime(t, tt.now)); got != tt.want {
+			p := PolicyOn(t, "Wed,Sat 02:00-06:00 UTC")
+			if got := p.RetryWait(ParseTime(t, tt.failed), tt.failures, ParseTime(t, tt.now)); got != tt.want {
 				t.Errorf("%s, want %s", got, tt.want)
 			}
 		})
@@ -166,44 +169,44 @@ func TestRetryWait(t *testing.T) {
 		{"in two windows that were merged since", []string{"Wed 02:00-06:00 UTC", "Wed 04:00-06:00 UTC"}, 4, "2026-06-10T02:30:00Z", "2026-06-10T05:00:00Z", 2 * time.Hour},
 		{"in one window that was split since", []string{"Wed 02:00-03:00 UTC", "Wed 04:00-06:00 UTC"}, 4, "2026-06-10T02:30:00Z", "2026-06-10T05:00:00Z", 4 * time.Hour},
 	} {
-		if got := policyOn(t, tt.windows...).retryWait(parseTime(t, tt.failed), tt.failures, parseTime(t, tt.now)); got != tt.want {
+		if got := PolicyOn(t, tt.windows...).RetryWait(ParseTime(t, tt.failed), tt.failures, ParseTime(t, tt.now)); got != tt.want {
 			t.Errorf("%s: %s, want %s", tt.name, got, tt.want)
 		}
 	}
 }
 
 func TestRetryCount(t *testing.T) {
-	for v, want := range map[string]int{"": 0, "0": 0, "3": 3, "12": 12, "-1": backoffSteps, "many": backoffSteps, "1.5": backoffSteps} {
+	for v, want := range map[string]int{"": 0, "0": 0, "3": 3, "12": 12, "-1": BackoffSteps, "many": BackoffSteps, "1.5": BackoffSteps} {
 		c := NodeClaim{Annotations: map[string]string{AnnotationRetryCount: v}}
-		if got := c.retryCount(); got != want {
+		if got := c.RetryCount(); got != want {
 			t.Errorf("%q reads as %d, want %d", v, got, want)
 		}
-		if invalid := c.retryCountError() != nil; invalid != (want == backoffSteps) {
-			t.Errorf("%q: %v", v, c.retryCountError())
+		if invalid := c.RetryCountError() != nil; invalid != (want == BackoffSteps) {
+			t.Errorf("%q: %v", v, c.RetryCountError())
 		}
 	}
 }
 
 func TestTimeAnnotations(t *testing.T) {
 	tokyo := time.FixedZone("JST", 9*60*60)
-	if got, want := formatTime(time.Date(2026, 6, 10, 11, 0, 0, 999, tokyo)), "2026-06-10T02:00:00Z"; got != want {
+	if got, want := FormatTime(time.Date(2026, 6, 10, 11, 0, 0, 999, tokyo)), "2026-06-10T02:00:00Z"; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
-	at, err := readStamp(map[string]string{"k": "2026-06-10T11:00:00+09:00"}, "k").Past(parseTime(t, "2026-06-11T00:00:00Z"))
-	if err != nil || !at.Equal(parseTime(t, "2026-06-10T02:00:00Z")) {
+	at, err := ReadStamp(map[string]string{"k": "2026-06-10T11:00:00+09:00"}, "k").Past(ParseTime(t, "2026-06-11T00:00:00Z"))
+	if err != nil || !at.Equal(ParseTime(t, "2026-06-10T02:00:00Z")) {
 		t.Errorf("%s, %v", at, err)
 	}
-	if at, err = readStamp(nil, "k").Past(parseTime(t, "2026-06-11T00:00:00Z")); err != nil || !at.IsZero() {
+	if at, err = ReadStamp(nil, "k").Past(ParseTime(t, "2026-06-11T00:00:00Z")); err != nil || !at.IsZero() {
 		t.Errorf("a missing stamp: %s, %v", at, err)
 	}
-	if _, err = readStamp(map[string]string{"k": ""}, "k").Past(parseTime(t, "2026-06-11T00:00:00Z")); err == nil {
+	if _, err = ReadStamp(map[string]string{"k": ""}, "k").Past(ParseTime(t, "2026-06-11T00:00:00Z")); err == nil {
 		t.Error("an empty stamp was read")
 	}
 }
 
 func TestEarlierOf(t *testing.T) {
 	a, b := time.Unix(1, 0), time.Unix(2, 0)
-	for i, got := range []time.Time{earlierOf(a, b), earlierOf(b, a), earlierOf(a, time.Time{}), earlierOf(time.Time{}, a)} {
+	for i, got := range []time.Time{EarlierOf(a, b), EarlierOf(b, a), EarlierOf(a, time.Time{}), EarlierOf(time.Time{}, a)} {
 		if !got.Equal(a) {
 			t.Errorf("case %d: %s", i, got)
 		}
@@ -213,60 +216,60 @@ func TestEarlierOf(t *testing.T) {
 // TestWakeWhenEarlierDeadlineIsDue shows that the pool wakes when a NodeClaim with an earlier
 // deadline becomes due, both while headroom is missing and while a rotation begins.
 func TestWakeWhenEarlierDeadlineIsDue(t *testing.T) {
-	w := newPool(t, "2026-06-10T02:00:00Z", "Wed,Sat 02:00-06:00 UTC")
-	w.Governance.Policy.AgeThreshold = 5 * day
-	w.NodePool.Limits, w.NodePool.InUse = resourceList("cpu", "1"), resourceList("cpu", "1")
+	w := NewPool(t, "2026-06-10T02:00:00Z", "Wed,Sat 02:00-06:00 UTC")
+	w.Governance.Policy.AgeThreshold = 5 * Day
+	w.NodePool.Limits, w.NodePool.InUse = ResourceList("cpu", "1"), ResourceList("cpu", "1")
 	for i, c := range []NodeClaim{
-		{Created: w.now.Add(-6 * day), ExpireAfter: new(20 * day)},
-		{Created: w.now.Add(-5*day + time.Hour), ExpireAfter: new(14 * day)},
+		{Created: w.Now.Add(-6 * Day), ExpireAfter: new(20 * Day)},
+		{Created: w.Now.Add(-5*Day + time.Hour), ExpireAfter: new(14 * Day)},
 	} {
 		c.Name, c.NodeName, c.Ready = fmt.Sprintf("blue-%d", i), fmt.Sprintf("node-%d", i), true
-		w.addClaim(c)
+		w.AddClaim(c)
 	}
-	w.Pods["node-0"] = []*corev1.Pod{runningPod("web", "cpu", "1")}
-	d := w.decide()
-	if d.Reason.Code != ReasonInsufficientHeadroom || !d.Wake.Equal(w.now.Add(time.Hour+1)) {
-		t.Fatalf("%s, wake in %s", d.Reason, d.Wake.Sub(w.now))
+	w.Pods["node-0"] = []*corev1.Pod{RunningPod("web", "cpu", "1")}
+	d := w.Decide()
+	if d.Reason.Code != ReasonInsufficientHeadroom || !d.Wake.Equal(w.Now.Add(time.Hour+1)) {
+		t.Fatalf("%s, wake in %s", d.Reason, d.Wake.Sub(w.Now))
 	}
 	w.NodePool.Limits = nil
 	w.Governance.Policy.ReadyTimeout = 2 * time.Hour
-	if d = w.decide(); d.Active != "blue-0" || !d.Wake.Equal(w.now.Add(time.Hour+1)) {
-		t.Fatalf("%s of %s, wake in %s", d.Reason, d.Active, d.Wake.Sub(w.now))
+	if d = w.Decide(); d.Active != "blue-0" || !d.Wake.Equal(w.Now.Add(time.Hour+1)) {
+		t.Fatalf("%s of %s, wake in %s", d.Reason, d.Active, d.Wake.Sub(w.Now))
 	}
-	w.now = d.Wake
-	if d = w.decide(); d.Active != "blue-1" {
+	w.Now = d.Wake
+	if d = w.Decide(); d.Active != "blue-1" {
 		t.Errorf("at the wake-up: %+v", d)
 	}
 }
 
 func TestNodesToInspect(t *testing.T) {
-	w := newPool(t, "2026-06-10T01:59:00Z", "Wed,Sat 02:00-06:00 UTC")
+	w := NewPool(t, "2026-06-10T01:59:00Z", "Wed,Sat 02:00-06:00 UTC")
 	for _, name := range []string{"a", "b", "c"} {
-		w.addNode(name, 6*day)
+		w.AddNode(name, 6*Day)
 	}
 	check := func(when string, want ...string) {
 		t.Helper()
-		if diff := cmp.Diff(want, NodesToInspect(w.copySnapshot(), w.now)); diff != "" {
+		if diff := cmp.Diff(want, NodesToInspect(w.CopySnapshot(), w.Now)); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", when, diff)
 		}
 	}
 	check("before the window")
-	w.now = w.now.Add(time.Minute)
-	w.NodePool.Annotations = map[string]string{AnnotationFreeze: formatTime(w.now.Add(time.Hour))}
+	w.Now = w.Now.Add(time.Minute)
+	w.NodePool.Annotations = map[string]string{AnnotationFreeze: FormatTime(w.Now.Add(time.Hour))}
 	check("frozen in the window")
 	w.NodePool.Annotations = nil
 	check("in the window", "node-a")
-	w.Pods["node-a"] = []*corev1.Pod{podWith(func(p *corev1.Pod) { p.Annotations = annotationsOf(AnnotationDoNotDisrupt, "true") })}
+	w.Pods["node-a"] = []*corev1.Pod{PodWith(func(p *corev1.Pod) { p.Annotations = AnnotationsOf(AnnotationDoNotDisrupt, "true") })}
 	check("a pod holds up the first node", "node-b", "node-c")
 	w.Pods = map[string][]*corev1.Pod{}
-	performPlan(t, w)
+	PerformPlan(t, w)
 	check("anchored", "node-a")
-	w.bindPlaceholder("node-b", corev1.PodPending)
+	w.BindPlaceholder("node-b", corev1.PodPending)
 	check("the placeholder is bound", "node-a", "node-b")
-	performPlan(t, w)
-	w.bindPlaceholder("node-c", corev1.PodPending)
+	PerformPlan(t, w)
+	w.BindPlaceholder("node-c", corev1.PodPending)
 	check("recorded on one host, bound to another", "node-a", "node-b", "node-c")
-	w.finishDeletion("a")
+	w.FinishDeletion("a")
 	check("the claim is gone")
 	w.NodePool.Annotations, w.Governance = nil, Governance{}
 	check("ungoverned")
@@ -275,46 +278,46 @@ func TestNodesToInspect(t *testing.T) {
 // TestFutureTimesAreUnreadable shows that a time in the future counts as unreadable, and never
 // leads to an earlier start (N-37). The clocks of two machines may differ a little.
 func TestFutureTimesAreUnreadable(t *testing.T) {
-	now := parseTime(t, "2026-06-10T03:00:00Z")
-	for ahead, believed := range map[time.Duration]bool{-time.Hour: true, 0: true, clockSkew: true, clockSkew + time.Second: false} {
-		at, err := readStamp(map[string]string{"k": formatTime(now.Add(ahead))}, "k").Past(now)
+	now := ParseTime(t, "2026-06-10T03:00:00Z")
+	for ahead, believed := range map[time.Duration]bool{-time.Hour: true, 0: true, ClockSkew: true, ClockSkew + time.Second: false} {
+		at, err := ReadStamp(map[string]string{"k": FormatTime(now.Add(ahead))}, "k").Past(now)
 		if believed != (err == nil) || believed == at.IsZero() {
 			t.Errorf("%s ahead: %s, %v", ahead, at, err)
 		}
-		if until := readableFrom(err); !believed && !until.Equal(now.Add(ahead-clockSkew)) {
+		if until := ReadableFrom(err); !believed && !until.Equal(now.Add(ahead-ClockSkew)) {
 			t.Errorf("%s ahead: readable at %s", ahead, until)
 		}
 	}
 	const future = "2099-01-01T00:00:00Z"
 	const doubt = `is "2099-01-01T00:00:00Z", which is yet to come`
-	failed := func(w *world) {
-		w.markFailed("blue-a", parseTime(t, future))
+	failed := func(w *World) {
+		w.MarkFailed("blue-a", ParseTime(t, future))
 	}
 	for _, tt := range []struct {
 		name  string
-		world func(fatal) *world
-		edit  func(*world)
+		World func(T) *World
+		edit  func(*World)
 		plan  string
 		says  Code
 	}{
-		{"failed-at keeps the claim from being chosen", poolWithDueNode, failed, "", ReasonNoCandidate},
-		{"last-rotation-at keeps rotations from starting", poolWithDueNode, func(w *world) {
-			w.annotatePool(AnnotationLastRotation, future, AnnotationWindowOpened, formatTime(w.now))
+		{"failed-at keeps the claim from being chosen", PoolWithDueNode, failed, "", ReasonNoCandidate},
+		{"last-rotation-at keeps rotations from starting", PoolWithDueNode, func(w *World) {
+			w.AnnotatePool(AnnotationLastRotation, future, AnnotationWindowOpened, FormatTime(w.Now))
 		}, "", ReasonCooldown},
-		{"last-failure-at keeps rotations from starting", poolWithDueNode, func(w *world) {
-			w.annotatePool(AnnotationLastFailure, future, AnnotationWindowOpened, formatTime(w.now))
+		{"last-failure-at keeps rotations from starting", PoolWithDueNode, func(w *World) {
+			w.AnnotatePool(AnnotationLastFailure, future, AnnotationWindowOpened, FormatTime(w.Now))
 		}, "", ReasonFailurePause},
-		{"started-at ends the attempt", pendingRotation, func(w *world) {
-			w.annotateClaim("blue-a", AnnotationStartedAt, future, AnnotationSurgeClaim, "blue-b")
+		{"started-at ends the attempt", PendingRotation, func(w *World) {
+			w.AnnotateClaim("blue-a", AnnotationStartedAt, future, AnnotationSurgeClaim, "blue-b")
 		}, "beginRollback deletePlaceholder unprotectNode markFailed releaseAnchor", ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			w := tt.world(t)
+			w := tt.World(t)
 			tt.edit(w)
-			w.annotatePool(AnnotationWindowOpened, formatTime(w.now))
-			d := w.decide()
-			if actNames(d.Plan) != tt.plan || d.Reason.Code != tt.says {
-				t.Fatalf("%s: %q, want %s: %q", d.Reason, actNames(d.Plan), tt.says, tt.plan)
+			w.AnnotatePool(AnnotationWindowOpened, FormatTime(w.Now))
+			d := w.Decide()
+			if ActNames(d.Plan) != tt.plan || d.Reason.Code != tt.says {
+				t.Fatalf("%s: %q, want %s: %q", d.Reason, ActNames(d.Plan), tt.says, tt.plan)
 			}
 			told := ""
 			for _, warning := range d.Warnings {
@@ -329,16 +332,16 @@ func TestFutureTimesAreUnreadable(t *testing.T) {
 		})
 	}
 
-	w := poolWithDueNode(t)
-	w.annotatePool(AnnotationActive, "blue-a", AnnotationLastFailure, future)
+	w := PoolWithDueNode(t)
+	w.AnnotatePool(AnnotationActive, "blue-a", AnnotationLastFailure, future)
 	failed(w)
-	performPlan(t, w)
-	if got := w.NodePool.Annotations[AnnotationLastFailure]; got != formatTime(w.now) {
+	PerformPlan(t, w)
+	if got := w.NodePool.Annotations[AnnotationLastFailure]; got != FormatTime(w.Now) {
 		t.Errorf("released from a failed claim, the pool pauses from %s", got)
 	}
-	w = poolWithDueNode(t)
-	w.annotatePool(AnnotationWindowOpened, future)
-	if got := performPlan(t, w).Plan[0].Set[AnnotationWindowOpened]; got != formatTime(w.now) {
+	w = PoolWithDueNode(t)
+	w.AnnotatePool(AnnotationWindowOpened, future)
+	if got := PerformPlan(t, w).Plan[0].Set[AnnotationWindowOpened]; got != FormatTime(w.Now) {
 		t.Errorf("a window-opened-at in the future is replaced by %q", got)
 	}
 }
@@ -346,13 +349,13 @@ func TestFutureTimesAreUnreadable(t *testing.T) {
 // TestRetryCountDoesNotOverflow shows that the largest possible retry count, written by a person,
 // does not become negative.
 func TestRetryCountDoesNotOverflow(t *testing.T) {
-	w := pendingRotation(t)
+	w := PendingRotation(t)
 	w.Placeholders = nil
-	w.annotateClaim("blue-a", AnnotationRetryCount, strconv.Itoa(math.MaxInt))
-	w.now = w.now.Add(20 * time.Minute)
-	performPlan(t, w)
-	c := w.claimNamed("blue-a")
-	if err := c.retryCountError(); err != nil || c.rotationState() != StateFailed || c.retryCount() != mostRetries {
+	w.AnnotateClaim("blue-a", AnnotationRetryCount, strconv.Itoa(math.MaxInt))
+	w.Now = w.Now.Add(20 * time.Minute)
+	PerformPlan(t, w)
+	c := w.ClaimNamed("blue-a")
+	if err := c.RetryCountError(); err != nil || c.RotationState() != StateFailed || c.RetryCount() != MostRetries {
 		t.Errorf("%v: %v", err, c.Annotations)
 	}
 }
@@ -360,36 +363,36 @@ func TestRetryCountDoesNotOverflow(t *testing.T) {
 // TestRetryPassesAllChecks shows that a retry passes the checks of a first attempt (N-77). When
 // one fails, the anchor of the failed attempt is released instead.
 func TestRetryPassesAllChecks(t *testing.T) {
-	annotate := func(key, value string) func(*world) {
-		return func(w *world) { w.annotatePool(key, value) }
+	annotate := func(key, value string) func(*World) {
+		return func(w *World) { w.AnnotatePool(key, value) }
 	}
 	for _, tt := range []struct {
 		check Code
-		fail  func(*world)
+		fail  func(*World)
 	}{
-		{"", func(*world) {}},
-		{ReasonStatic, func(w *world) { w.NodePool.Static = true }},
-		{ReasonInfeasible, func(w *world) { w.NodePool.ExpireAfter = new(day) }},
-		{ReasonOutOfWindow, func(w *world) { w.now = parseTime(t, "2026-06-10T06:00:00Z") }},
+		{"", func(*World) {}},
+		{ReasonStatic, func(w *World) { w.NodePool.Static = true }},
+		{ReasonInfeasible, func(w *World) { w.NodePool.ExpireAfter = new(Day) }},
+		{ReasonOutOfWindow, func(w *World) { w.Now = ParseTime(t, "2026-06-10T06:00:00Z") }},
 		{ReasonFrozen, annotate(AnnotationFreeze, "2026-06-11T00:00:00Z")},
 		{ReasonCooldown, annotate(AnnotationLastRotation, "2026-06-10T02:55:00Z")},
 		{ReasonFailurePause, annotate(AnnotationLastFailure, "2026-06-10T02:55:00Z")},
-		{ReasonDisruption, func(w *world) { w.deleteClaim("blue-c") }},
-		{ReasonInsufficientHeadroom, func(w *world) { w.NodePool.Limits = resourceList("nodes", "0") }},
-		{Backoff, func(w *world) { w.now = parseTime(t, "2026-06-10T02:44:59Z") }},
+		{ReasonDisruption, func(w *World) { w.DeleteClaim("blue-c") }},
+		{ReasonInsufficientHeadroom, func(w *World) { w.NodePool.Limits = ResourceList("nodes", "0") }},
+		{Backoff, func(w *World) { w.Now = ParseTime(t, "2026-06-10T02:44:59Z") }},
 	} {
 		t.Run("check "+string(tt.check), func(t *testing.T) {
-			w := poolWithDueNode(t)
-			w.addNode("blue-c", 0)
-			w.markFailed("blue-a", parseTime(t, "2026-06-10T02:15:00Z"))
-			w.annotatePool(AnnotationActive, "blue-a", AnnotationWindowOpened, "2026-06-10T02:00:00Z")
-			w.now = parseTime(t, "2026-06-10T03:00:00Z")
+			w := PoolWithDueNode(t)
+			w.AddNode("blue-c", 0)
+			w.MarkFailed("blue-a", ParseTime(t, "2026-06-10T02:15:00Z"))
+			w.AnnotatePool(AnnotationActive, "blue-a", AnnotationWindowOpened, "2026-06-10T02:00:00Z")
+			w.Now = ParseTime(t, "2026-06-10T03:00:00Z")
 			tt.fail(w)
 			want := "checkClaim releaseAnchor"
 			if tt.check == "" {
 				want = "markPending protectNode createPlaceholder"
 			}
-			if got := actNames(w.decide().Plan); got != want {
+			if got := ActNames(w.Decide().Plan); got != want {
 				t.Errorf("%s, want %s", got, want)
 			}
 		})
@@ -400,31 +403,31 @@ func TestRetryPassesAllChecks(t *testing.T) {
 // attempt when the controller died before it released the anchor. The next attempt would otherwise
 // report a drain that began too early.
 func TestFailedTransitionIsCleared(t *testing.T) {
-	w := pendingRotation(t)
+	w := PendingRotation(t)
 	until := func(act Act) {
 		t.Helper()
-		d := w.decide()
+		d := w.Decide()
 		n := 1 + slices.IndexFunc(d.Plan, func(st Step) bool { return st.Act == act })
-		if _, err := w.runSteps(d.Plan, n); err != nil || n == 0 {
-			t.Fatalf("%v; %s", err, actNames(d.Plan))
+		if _, err := w.RunSteps(d.Plan, n); err != nil || n == 0 {
+			t.Fatalf("%v; %s", err, ActNames(d.Plan))
 		}
 	}
 	until(ActRecordDraining)
-	w.changeNode("node-b", func(n *Node) { n.Ready = false })
-	w.now = w.now.Add(20 * time.Minute)
-	for w.claimNamed("blue-a").rotationState() != StateFailed {
-		d := w.decide()
+	w.ChangeNode("node-b", func(n *Node) { n.Ready = false })
+	w.Now = w.Now.Add(20 * time.Minute)
+	for w.ClaimNamed("blue-a").RotationState() != StateFailed {
+		d := w.Decide()
 		n := 1 + slices.IndexFunc(d.Plan, func(st Step) bool { return st.Act == ActMarkFailed })
 		if n == 0 {
 			n = -1
 		}
-		if _, err := w.runSteps(d.Plan, n); err != nil {
+		if _, err := w.RunSteps(d.Plan, n); err != nil {
 			t.Fatal(err)
 		}
 	}
-	w.finishDeletion("blue-b")
-	w.now = w.now.Add(time.Hour)
-	if got, want := actNames(performPlan(t, w).Plan), "checkClaim releaseAnchor"; got != want {
+	w.FinishDeletion("blue-b")
+	w.Now = w.Now.Add(time.Hour)
+	if got, want := ActNames(PerformPlan(t, w).Plan), "checkClaim releaseAnchor"; got != want {
 		t.Fatalf("an hour later: %s, want %s", got, want)
 	}
 	if got := w.NodePool.Annotations[AnnotationDrainingAt]; got != "" {

@@ -12,7 +12,7 @@ import (
 // checksBeforeStart decide whether a rotation may start now. They run in this order, and users see the first
 // reason that applies (N-30). The last two checks of N-30, noCandidate and insufficientHeadroom, need the
 // candidate and are in decide.go. A reason that does not end by itself also belongs into the lists of lasting
-// reasons in explain.go and requests.go.
+// reasons in requests.go and in package explain.
 var checksBeforeStart = []func(*Snapshot, *Policy, *NodeClaim, time.Time) Reason{
 	policyIsInvalid,           // the policy has a field that cannot be used (N-113)
 	poolHasFixedSize,          // Karpenter would not add a node for the placeholder (N-31)
@@ -30,14 +30,14 @@ var checksBeforeStart = []func(*Snapshot, *Policy, *NodeClaim, time.Time) Reason
 // whyNotStart returns the first reason why a rotation may not start now. Only windowIsClosed reads the
 // candidate, which may be nil.
 func (s *Snapshot) whyNotStart(p *Policy, candidate *NodeClaim, now time.Time) Reason {
-	for r := range s.allReasonsNotToStart(p, candidate, now) {
+	for r := range s.AllReasonsNotToStart(p, candidate, now) {
 		return r
 	}
 	return Reason{}
 }
 
-// allReasonsNotToStart returns every reason why a rotation may not start now, as tasuki explain shows them.
-func (s *Snapshot) allReasonsNotToStart(p *Policy, candidate *NodeClaim, now time.Time) iter.Seq[Reason] {
+// AllReasonsNotToStart returns every reason why a rotation may not start now, as tasuki explain shows them.
+func (s *Snapshot) AllReasonsNotToStart(p *Policy, candidate *NodeClaim, now time.Time) iter.Seq[Reason] {
 	return func(yield func(Reason) bool) {
 		for _, check := range checksBeforeStart {
 			if r := check(s, p, candidate, now); r.Applies() && !yield(r) {
@@ -75,17 +75,17 @@ func windowIsClosed(_ *Snapshot, p *Policy, candidate *NodeClaim, now time.Time)
 	switch {
 	case candidate != nil && candidate.requestedRotation() == RequestNow:
 		return Reason{}
-	case open && (candidate == nil || !p.isTooLate(candidate, now)):
+	case open && (candidate == nil || !p.IsTooLate(candidate, now)):
 		return Reason{}
 	case open: // N-66
-		r.Message = fmt.Sprintf("the window closes at %s, before a rotation is expected to end", formatTime(o.End))
+		r.Message = fmt.Sprintf("the window closes at %s, before a rotation is expected to end", FormatTime(o.End))
 		if next, ok := p.Windows.Next(now); ok {
 			r.Until = next.Start
 		}
 		return r
 	}
 	if next, ok := p.Windows.Next(now); ok {
-		r.Until, r.Message = next.Start, "the next window opens at "+formatTime(next.Start)
+		r.Until, r.Message = next.Start, "the next window opens at "+FormatTime(next.Start)
 	}
 	if dates := p.excludedBetween(now, now.Add(1)); dates != "" {
 		r.Message = fmt.Sprintf("the policy excludes %s; %s", dates, r.Message)
@@ -117,7 +117,7 @@ func poolIsFrozen(s *Snapshot, _ *Policy, _ *NodeClaim, now time.Time) Reason {
 	if !now.Before(freeze.At) {
 		return Reason{}
 	}
-	return Reason{Code: ReasonFrozen, Message: "frozen until " + formatTime(freeze.At), Until: freeze.At}
+	return Reason{Code: ReasonFrozen, Message: "frozen until " + FormatTime(freeze.At), Until: freeze.At}
 }
 
 func budgetAllowsNoDisruption(s *Snapshot, _ *Policy, _ *NodeClaim, now time.Time) Reason {
@@ -153,7 +153,7 @@ func pauseAfter(code Code, annotation Stamp, pause time.Duration, now time.Time)
 	if last.IsZero() || !now.Before(end) {
 		return Reason{}
 	}
-	return Reason{Code: code, Message: fmt.Sprintf("%s after %s, until %s", pause, formatTime(last), formatTime(end)), Until: end}
+	return Reason{Code: code, Message: fmt.Sprintf("%s after %s, until %s", pause, FormatTime(last), FormatTime(end)), Until: end}
 }
 
 func anotherNodeIsBeingRemoved(s *Snapshot, p *Policy, _ *NodeClaim, _ time.Time) Reason {
@@ -181,10 +181,10 @@ func (s *Snapshot) otherDisruption(ignored *NodeClaim, tolerated int) Reason {
 	}
 	var disrupted []string
 	for name, n := range s.Nodes {
-		if n.disruptionTaint() == "" {
+		if n.DisruptionTaint() == "" {
 			continue
 		}
-		if c := s.claimOnNode(name); c != nil && c.Deleting.IsZero() && (ignored == nil || c.Name != ignored.Name) {
+		if c := s.ClaimOnNode(name); c != nil && c.Deleting.IsZero() && (ignored == nil || c.Name != ignored.Name) {
 			disrupted = append(disrupted, name)
 		}
 	}
@@ -192,10 +192,10 @@ func (s *Snapshot) otherDisruption(ignored *NodeClaim, tolerated int) Reason {
 		return Reason{}
 	}
 	if deleted != nil {
-		return Reason{Code: ReasonDisruption, Message: fmt.Sprintf("NodeClaim %s is being deleted since %s", deleted.Name, formatTime(deleted.Deleting))}
+		return Reason{Code: ReasonDisruption, Message: fmt.Sprintf("NodeClaim %s is being deleted since %s", deleted.Name, FormatTime(deleted.Deleting))}
 	}
 	name := slices.Min(disrupted)
-	return Reason{Code: ReasonDisruption, Message: fmt.Sprintf("Node %s of NodeClaim %s carries the taint %s", name, s.claimOnNode(name).Name, s.Nodes[name].disruptionTaint())}
+	return Reason{Code: ReasonDisruption, Message: fmt.Sprintf("Node %s of NodeClaim %s carries the taint %s", name, s.ClaimOnNode(name).Name, s.Nodes[name].DisruptionTaint())}
 }
 
 func otherControllerRuns(s *Snapshot, _ *Policy, _ *NodeClaim, _ time.Time) Reason {
@@ -212,7 +212,7 @@ func otherPoolsAreRotating(s *Snapshot, p *Policy, _ *NodeClaim, now time.Time) 
 		if !r.StuckAt.IsZero() && !now.Before(r.StuckAt) {
 			continue
 		}
-		until = earlierOf(until, r.StuckAt)
+		until = EarlierOf(until, r.StuckAt)
 		all = append(all, r.NodePool)
 		if r.Policy == p.Name {
 			ofPolicy = append(ofPolicy, r.NodePool)
@@ -230,9 +230,9 @@ func otherPoolsAreRotating(s *Snapshot, p *Policy, _ *NodeClaim, now time.Time) 
 	return Reason{Code: ReasonMaxRotations, Until: until, Message: fmt.Sprintf("%s allows %d NodePools to rotate at the same time (maxRotations), and these rotate now: %s", who, limit, strings.Join(all, ", "))}
 }
 
-// whyOnHold returns how people have stopped the pool: with a freeze (N-101), or with a disruption budget that allows nothing
+// WhyOnHold returns how people have stopped the pool: with a freeze (N-101), or with a disruption budget that allows nothing
 // (N-38).
-func (s *Snapshot) whyOnHold(p *Policy, now time.Time) Reason {
+func (s *Snapshot) WhyOnHold(p *Policy, now time.Time) Reason {
 	if r := poolIsFrozen(s, p, nil, now); r.Applies() {
 		return r
 	}

@@ -1,4 +1,4 @@
-package rotation
+package rotation_test
 
 import (
 	"errors"
@@ -10,29 +10,32 @@ import (
 	"github.com/google/go-cmp/cmp"
 	corev1 "k8s.io/api/core/v1"
 	"pgregory.net/rapid"
+
+	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
 
 // advanceCluster does the next thing that the scheduler, the kubelet or Karpenter would do for a
 // rotation of blue-a. It returns false if there is nothing to do.
-func (w *world) advanceCluster() bool {
-	p := w.firstPlaceholder()
+func advanceCluster(w *World) bool {
+	p := w.FirstPlaceholder()
 	switch {
-	case w.Nodes["node-a"].Annotations[AnnotationLeavingAt] != "" && w.Nodes["node-a"].listHooks() != "":
-		w.changeNode("node-a", func(n *Node) { editAnnotations(&n.Annotations, nil, []string{AnnotationHookPrefix + "db"}) })
+	case w.Nodes["node-a"].Annotations[AnnotationLeavingAt] != "" && w.Nodes["node-a"].ListHooks() != "":
+		w.ChangeNode("node-a", func(n *Node) { EditAnnotations(&n.Annotations, nil, []string{AnnotationHookPrefix + "db"}) })
 	case p != nil && p.Deleting:
 		w.Placeholders = nil
-	case p != nil && p.NodeName == "" && w.claimNamed("blue-b") == nil:
-		w.addClaim(NodeClaim{Object: Object{Name: "blue-b"}, Created: w.now, ExpireAfter: new(14 * day)})
-	case p != nil && p.NodeName == "" && w.claimNamed("blue-b").NodeName == "":
-		w.registerNode("blue-b", "node-b", true)
-	case p != nil && p.NodeName == "" && w.claimNamed("blue-b").Deleting.IsZero():
-		w.bindPlaceholder("node-b", corev1.PodPending)
+	case p != nil && p.NodeName == "" && w.ClaimNamed("blue-b") == nil:
+		w.AddClaim(NodeClaim{Object: Object{Name: "blue-b"}, Created: w.Now, ExpireAfter: new(14 * Day)})
+	case p != nil && p.NodeName == "" && w.ClaimNamed("blue-b").NodeName == "":
+		w.RegisterNode("blue-b", "node-b", true)
+	case p != nil && p.NodeName == "" && w.ClaimNamed("blue-b").Deleting.IsZero():
+		w.BindPlaceholder("node-b", corev1.PodPending)
 	case p != nil && p.NodeName != "" && p.Phase == corev1.PodPending:
-		w.bindPlaceholder(p.NodeName, corev1.PodRunning)
+		w.BindPlaceholder(p.NodeName, corev1.PodRunning)
 	default:
 		for _, c := range w.NodeClaims {
 			if !c.Deleting.IsZero() {
-				w.finishDeletion(c.Name)
+				w.FinishDeletion(c.Name)
 				return true
 			}
 		}
@@ -44,25 +47,25 @@ func (w *world) advanceCluster() bool {
 // runToEnd lets the controller and the cluster take turns until both have nothing to do. budget is
 // called once for each plan and returns after how many steps the controller dies; a negative
 // number completes the plan.
-func (w *world) runToEnd(budget func(plan []Step) int) error {
+func runToEnd(w *World, budget func(plan []Step) int) error {
 	for range 200 {
-		d := w.decide()
-		_, err := w.runSteps(d.Plan, budget(d.Plan))
-		if errors.As(err, &violation{}) {
+		d := w.Decide()
+		_, err := w.RunSteps(d.Plan, budget(d.Plan))
+		if errors.As(err, &Violation{}) {
 			return err
 		}
-		w.now = w.now.Add(time.Second)
-		if !w.advanceCluster() && len(w.decide().Plan) == 0 {
+		w.Now = w.Now.Add(time.Second)
+		if !advanceCluster(w) && len(w.Decide().Plan) == 0 {
 			return nil
 		}
 	}
-	return fmt.Errorf("the rotation does not end: %v", w.listMarks())
+	return fmt.Errorf("the rotation does not end: %v", w.ListMarks())
 }
 
 // checkRotated returns an error unless blue-a was rotated exactly once and left nothing behind.
-func checkRotated(w *world) error {
+func checkRotated(w *World) error {
 	var last, started, opened, durations []string
-	for _, st := range w.receipts {
+	for _, st := range w.Receipts {
 		if v, ok := st.Set[AnnotationStartedAt]; ok {
 			started = append(started, v)
 		}
@@ -78,16 +81,16 @@ func checkRotated(w *world) error {
 	}
 	switch {
 	case len(last) != 1 || len(opened) != 1 || len(durations) != 1 ||
-		!slices.Equal(w.listMarks(), []string{"NodePool/blue last-rotation-at=" + last[0] + " recent-durations=" + durations[0] + " window-opened-at=" + opened[0]}):
-		return fmt.Errorf("the rotation leaves %q", w.listMarks())
+		!slices.Equal(w.ListMarks(), []string{"NodePool/blue last-rotation-at=" + last[0] + " recent-durations=" + durations[0] + " window-opened-at=" + opened[0]}):
+		return fmt.Errorf("the rotation leaves %q", w.ListMarks())
 	case len(started) != 1:
 		return fmt.Errorf("started-at was written %d times", len(started))
-	case w.created != 1:
-		return fmt.Errorf("%d placeholders were created", w.created)
-	case w.claimNamed("blue-a") != nil || w.claimNamed("blue-b") == nil || len(w.NodeClaims) != 1:
+	case w.Created != 1:
+		return fmt.Errorf("%d placeholders were created", w.Created)
+	case w.ClaimNamed("blue-a") != nil || w.ClaimNamed("blue-b") == nil || len(w.NodeClaims) != 1:
 		return fmt.Errorf("the claims are now %v", w.NodeClaims)
-	case !slices.Equal(w.listOutcomes(), []Outcome{Success}):
-		return fmt.Errorf("it counts as %v", w.listOutcomes())
+	case !slices.Equal(w.ListOutcomes(), []Outcome{Success}):
+		return fmt.Errorf("it counts as %v", w.ListOutcomes())
 	}
 	return nil
 }
@@ -95,8 +98,8 @@ func checkRotated(w *world) error {
 // TestRotationWrites shows the twelve writes of a rotation in their order (N-94), and the one that
 // follows when the window closes.
 func TestRotationWrites(t *testing.T) {
-	w := poolWithDueNode(t)
-	if err := w.runToEnd(func([]Step) int { return -1 }); err != nil {
+	w := PoolWithDueNode(t)
+	if err := runToEnd(w, func([]Step) int { return -1 }); err != nil {
 		t.Fatal(err)
 	}
 	if err := checkRotated(w); err != nil {
@@ -117,15 +120,15 @@ func TestRotationWrites(t *testing.T) {
 		"releaseAnchor NodePool/blue",
 	}
 	var got []string
-	for _, st := range w.receipts {
+	for _, st := range w.Receipts {
 		got = append(got, fmt.Sprintf("%s %s/%s", st.Act, st.On.Kind, st.On.Name))
 	}
-	w.now, w.receipts = parseTime(t, "2026-06-10T06:00:00Z"), nil
-	if err := w.runToEnd(func([]Step) int { return -1 }); err != nil {
+	w.Now, w.Receipts = ParseTime(t, "2026-06-10T06:00:00Z"), nil
+	if err := runToEnd(w, func([]Step) int { return -1 }); err != nil {
 		t.Fatal(err)
 	}
-	if len(w.receipts) != 1 || w.receipts[0].Act != ActClearWindow {
-		t.Errorf("after the window: %v, want one write that clears its stamp", w.receipts)
+	if len(w.Receipts) != 1 || w.Receipts[0].Act != ActClearWindow {
+		t.Errorf("after the window: %v, want one write that clears its stamp", w.Receipts)
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)
@@ -136,13 +139,13 @@ func TestRotationWrites(t *testing.T) {
 // writes (N-90). A hook costs one more.
 func TestCrashAfterEachWrite(t *testing.T) {
 	for n := 1; n <= 12; n++ {
-		t.Run(fmt.Sprintf("write %d", n), func(t *testing.T) { crashAfterWrite(t, poolWithDueNode(t), n, 12) })
+		t.Run(fmt.Sprintf("write %d", n), func(t *testing.T) { crashAfterWrite(t, PoolWithDueNode(t), n, 12) })
 	}
 	for n := 1; n <= 13; n++ {
 		t.Run(fmt.Sprintf("write %d with a hook", n), func(t *testing.T) {
-			w := poolWithDueNode(t)
-			w.changeNode("node-a", func(node *Node) {
-				editAnnotations(&node.Annotations, map[string]string{AnnotationHookPrefix + "db": "default/db"}, nil)
+			w := PoolWithDueNode(t)
+			w.ChangeNode("node-a", func(node *Node) {
+				EditAnnotations(&node.Annotations, map[string]string{AnnotationHookPrefix + "db": "default/db"}, nil)
 			})
 			crashAfterWrite(t, w, n, 13)
 		})
@@ -150,11 +153,11 @@ func TestCrashAfterEachWrite(t *testing.T) {
 }
 
 // crashAfterWrite lets the controller die after its n-th write, and checks how many the rotation needs.
-func crashAfterWrite(t *testing.T, w *world, n, all int) {
+func crashAfterWrite(t *testing.T, w *World, n, all int) {
 	t.Helper()
 	killed := false
-	err := w.runToEnd(func(plan []Step) int {
-		left := n - len(w.receipts)
+	err := runToEnd(w, func(plan []Step) int {
+		left := n - len(w.Receipts)
 		if killed || left > len(plan) {
 			return -1
 		}
@@ -170,8 +173,8 @@ func crashAfterWrite(t *testing.T, w *world, n, all int) {
 	if err := checkRotated(w); err != nil {
 		t.Error(err)
 	}
-	if len(w.receipts) != all {
-		t.Errorf("%d writes, want %d: %v", len(w.receipts), all, w.receipts)
+	if len(w.Receipts) != all {
+		t.Errorf("%d writes, want %d: %v", len(w.Receipts), all, w.Receipts)
 	}
 }
 
@@ -179,9 +182,9 @@ func crashAfterWrite(t *testing.T, w *world, n, all int) {
 // at random steps.
 func TestRepeatedCrashes(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		w := poolWithDueNode(t)
+		w := PoolWithDueNode(t)
 		kills := 0
-		err := w.runToEnd(func(plan []Step) int {
+		err := runToEnd(w, func(plan []Step) int {
 			if kills > 30 || len(plan) == 0 {
 				return -1
 			}
@@ -204,21 +207,21 @@ func TestRepeatedCrashes(t *testing.T) {
 // crashes at random steps and, at the same time, the policy disappears, the pool is frozen, time
 // runs out or a node expires.
 func TestCrashesDuringDisturbances(t *testing.T) {
-	weather := map[string]func(*world){
-		"nothing":               func(*world) {},
-		"the policy goes":       func(w *world) { w.Governance = Governance{} },
-		"the policies conflict": func(w *world) { w.Governance = Governance{Conflict: []string{"a", "b"}} },
-		"time runs out":         func(w *world) { w.now = w.now.Add(16 * time.Minute) },
-		"the window closes":     func(w *world) { w.now = parseTime(t, "2026-06-10T06:00:00Z") },
-		"a freeze":              func(w *world) { w.annotatePool(AnnotationFreeze, formatTime(w.now.Add(20*time.Minute))) },
-		"a long freeze":         func(w *world) { w.annotatePool(AnnotationFreeze, formatTime(w.now.Add(9999*time.Hour))) },
-		"an unreadable freeze": func(w *world) {
-			w.annotatePool(AnnotationFreeze, "?")
+	weather := map[string]func(*World){
+		"nothing":               func(*World) {},
+		"the policy goes":       func(w *World) { w.Governance = Governance{} },
+		"the policies conflict": func(w *World) { w.Governance = Governance{Conflict: []string{"a", "b"}} },
+		"time runs out":         func(w *World) { w.Now = w.Now.Add(16 * time.Minute) },
+		"the window closes":     func(w *World) { w.Now = ParseTime(t, "2026-06-10T06:00:00Z") },
+		"a freeze":              func(w *World) { w.AnnotatePool(AnnotationFreeze, FormatTime(w.Now.Add(20*time.Minute))) },
+		"a long freeze":         func(w *World) { w.AnnotatePool(AnnotationFreeze, FormatTime(w.Now.Add(9999*time.Hour))) },
+		"an unreadable freeze": func(w *World) {
+			w.AnnotatePool(AnnotationFreeze, "?")
 		},
-		"a preemption":       func(w *world) { w.preemptPlaceholder() },
-		"the node expires":   func(w *world) { w.expireClaim("blue-a") },
-		"the surge expires":  func(w *world) { w.expireClaim("blue-b") },
-		"the pool is static": func(w *world) { w.NodePool.Static = true },
+		"a preemption":       func(w *World) { preemptPlaceholder(w) },
+		"the node expires":   func(w *World) { expireClaim(w, "blue-a") },
+		"the surge expires":  func(w *World) { expireClaim(w, "blue-b") },
+		"the pool is static": func(w *World) { w.NodePool.Static = true },
 	}
 	names := make([]string, 0, len(weather))
 	for name := range weather {
@@ -226,9 +229,9 @@ func TestCrashesDuringDisturbances(t *testing.T) {
 	}
 	slices.Sort(names)
 	rapid.Check(t, func(t *rapid.T) {
-		w := poolWithDueNode(t)
+		w := PoolWithDueNode(t)
 		storms := 0
-		err := w.runToEnd(func(plan []Step) int {
+		err := runToEnd(w, func(plan []Step) int {
 			if storms < 3 && rapid.IntRange(0, 5).Draw(t, "weather") == 0 {
 				storms++
 				weather[rapid.SampledFrom(names).Draw(t, "what")](w)
@@ -242,14 +245,14 @@ func TestCrashesDuringDisturbances(t *testing.T) {
 			t.Fatal(err)
 		}
 		// A freeze may still hold an attempt that times out later.
-		w.now = w.now.Add(time.Hour)
-		if err := w.runToEnd(func([]Step) int { return -1 }); err != nil {
+		w.Now = w.Now.Add(time.Hour)
+		if err := runToEnd(w, func([]Step) int { return -1 }); err != nil {
 			t.Fatal(err)
 		}
 		if active := w.NodePool.Annotations[AnnotationActive]; active != "" {
-			t.Fatalf("the pool is still anchored: %q", w.listMarks())
+			t.Fatalf("the pool is still anchored: %q", w.ListMarks())
 		}
-		if left := w.leftoversOf("blue-a"); left != "" {
+		if left := w.LeftoversOf("blue-a"); left != "" {
 			t.Fatal(left)
 		}
 		for name, n := range w.Nodes {
@@ -257,7 +260,7 @@ func TestCrashesDuringDisturbances(t *testing.T) {
 				t.Fatalf("node %s keeps %v, unschedulable %t", name, n.Annotations, n.Unschedulable)
 			}
 		}
-		ends := w.listOutcomes()
+		ends := w.ListOutcomes()
 		for i, o := range ends {
 			if (o == Success || o == Gone) && i != len(ends)-1 {
 				t.Fatalf("blue-a ends more than once: %v", ends)
@@ -266,15 +269,15 @@ func TestCrashesDuringDisturbances(t *testing.T) {
 	})
 }
 
-func (w *world) preemptPlaceholder() {
-	if w.firstPlaceholder() != nil {
-		w.firstPlaceholder().Deleting = true
+func preemptPlaceholder(w *World) {
+	if w.FirstPlaceholder() != nil {
+		w.FirstPlaceholder().Deleting = true
 	}
 }
 
-func (w *world) expireClaim(name string) {
-	if c := w.claimNamed(name); c != nil && c.Deleting.IsZero() {
-		w.deleteClaim(name)
+func expireClaim(w *World, name string) {
+	if c := w.ClaimNamed(name); c != nil && c.Deleting.IsZero() {
+		w.DeleteClaim(name)
 	}
 }
 
@@ -282,31 +285,31 @@ func (w *world) expireClaim(name string) {
 // that is paused between the two writes of the transition to draining cannot do the second one
 // after its successor has begun the rollback.
 func TestLateTransitionIsRefused(t *testing.T) {
-	w := pendingRotation(t)
-	transition := w.decide().Plan
+	w := PendingRotation(t)
+	transition := w.Decide().Plan
 	late := slices.IndexFunc(transition, func(st Step) bool { return st.Act == ActMarkDraining })
 	if late < 0 {
-		t.Fatalf("there is no transition in %q", actNames(transition))
+		t.Fatalf("there is no transition in %q", ActNames(transition))
 	}
-	if _, err := w.runSteps(transition, late); err != nil {
+	if _, err := w.RunSteps(transition, late); err != nil {
 		t.Fatal(err)
 	}
-	w.changeNode("node-b", func(n *Node) { n.Ready = false })
-	w.now = w.now.Add(17 * time.Minute)
-	rollback := w.decide().Plan
-	if _, err := w.runSteps(rollback, 1); err != nil {
+	w.ChangeNode("node-b", func(n *Node) { n.Ready = false })
+	w.Now = w.Now.Add(17 * time.Minute)
+	rollback := w.Decide().Plan
+	if _, err := w.RunSteps(rollback, 1); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := w.runSteps(transition[late:], 1); !errors.Is(err, errRefused) {
-		t.Errorf("%v after %q, want it refused", err, actNames(rollback[:1]))
+	if _, err := w.RunSteps(transition[late:], 1); !errors.Is(err, ErrRefused) {
+		t.Errorf("%v after %q, want it refused", err, ActNames(rollback[:1]))
 	}
 	// The rollback continues even if the surge node becomes ready and the timeout longer.
-	w.changeNode("node-b", func(n *Node) { n.Ready = true })
+	w.ChangeNode("node-b", func(n *Node) { n.Ready = true })
 	w.Governance.Policy.ReadyTimeout = time.Hour
-	if err := w.runToEnd(func([]Step) int { return -1 }); err != nil {
+	if err := runToEnd(w, func([]Step) int { return -1 }); err != nil {
 		t.Fatal(err)
 	}
-	if got := w.listOutcomes(); !slices.Equal(got, []Outcome{Failure}) || w.claimNamed("blue-b") != nil {
+	if got := w.ListOutcomes(); !slices.Equal(got, []Outcome{Failure}) || w.ClaimNamed("blue-b") != nil {
 		t.Errorf("it counts as %v, and the claims are %v", got, w.NodeClaims)
 	}
 }

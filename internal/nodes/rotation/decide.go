@@ -54,19 +54,19 @@ type Gauges struct {
 
 // Decide returns what to do with the pool now.
 func Decide(s Snapshot, now time.Time) Decision {
-	d := s.decide(now)
+	d := s.DecideWrites(now)
 	p := s.Governance.Policy
 	if p == nil {
 		d.Gauges.Conflict = len(s.Governance.Conflict) > 0
 		return d
 	}
-	v := s.surveyClaims(p, now)
+	v := s.SurveyClaims(p, now)
 	o, open := p.Windows.At(now)
 	if open {
-		d.Wake = earlierOf(earlierOf(d.Wake, o.End), p.tooLateFrom(v.first(), now))
+		d.Wake = EarlierOf(EarlierOf(d.Wake, o.End), p.TooLateFrom(v.First(), now))
 	}
 	windowStep, next := s.judgeWindow(p, v, now)
-	d.Plan, d.Wake = prependWindowStep(windowStep, d.Plan), earlierOf(d.Wake, next)
+	d.Plan, d.Wake = prependWindowStep(windowStep, d.Plan), EarlierOf(d.Wake, next)
 
 	freezeUntil, err := s.NodePool.Freeze().At, s.NodePool.Freeze().Err
 	notRecovered := s.NodePool.NotRecovered() != ""
@@ -77,7 +77,7 @@ func Decide(s Snapshot, now time.Time) Decision {
 		freezeUntil = time.Time{}
 	}
 	d.Gauges = Gauges{
-		Governed: true, InProgress: len(ActiveClaims(s.NodePool.Annotations)), Census: v.census, WindowOpen: open,
+		Governed: true, InProgress: len(ActiveClaims(s.NodePool.Annotations)), Census: v.Census, WindowOpen: open,
 		FreezeUntil: freezeUntil, FreezeOpenEnded: err != nil || notRecovered, NotRecovered: notRecovered, Retries: v.retries, DrainStuck: d.Stuck.Applies(),
 		NextDeadline: s.nextDeadline(), Period: p.Measure.Period, Terms: p.TermsFor(s.NodePool.ExpireAfter, s.NodePool.GracePeriod),
 	}
@@ -90,7 +90,7 @@ func Decide(s Snapshot, now time.Time) Decision {
 
 	d.Warnings = append(d.Warnings, v.warn...)
 	for _, c := range v.heldUp {
-		w := s.whyNotDrain(p, c, now)
+		w := s.WhyNotDrain(p, c, now)
 		d.Warnings = append(d.Warnings, Reason{Code: "DrainBlocked", Message: w.Message, Remedy: blockedRemedy, On: c.Object, Varies: true, Once: true})
 	}
 	if p.Invalid != "" { // findings about the valid part of the policy would mislead
@@ -115,8 +115,9 @@ func Decide(s Snapshot, now time.Time) Decision {
 	return d
 }
 
-// decide removes strays, continues the rotations under way, or starts a new one if all checks pass.
-func (s *Snapshot) decide(now time.Time) Decision {
+// DecideWrites removes strays, continues the rotations under way, or starts a new one if all checks pass. It is Decide without gauges, findings and
+// missed windows.
+func (s *Snapshot) DecideWrites(now time.Time) Decision {
 	rotations := s.Rotations()
 	if strays := s.sweepSteps(rotations, now); len(strays) > 0 && !s.Unswept {
 		d := Decision{Reason: Reason{Code: ReasonSweeping}, Plan: strays}
@@ -133,7 +134,7 @@ func (s *Snapshot) decide(now time.Time) Decision {
 	case p == nil:
 		d = s.whyUngoverned()
 	default:
-		v := s.surveyClaims(p, now)
+		v := s.SurveyClaims(p, now)
 		if d = s.decideStart(p, v, nil, now); len(d.Plan) == 0 {
 			d.Plan = s.waitSteps(p, v, now)
 		}
@@ -142,7 +143,7 @@ func (s *Snapshot) decide(now time.Time) Decision {
 		d.Plan = s.endWaits(p, now)
 	}
 	for _, budget := range s.NodePool.NoDisruption {
-		d.Wake = earlierOf(d.Wake, budget.nextStart(now))
+		d.Wake = EarlierOf(d.Wake, budget.nextStart(now))
 	}
 	return d
 }
@@ -163,7 +164,7 @@ func (s *Snapshot) continueRotations(p *Policy, rotations []*Rotation, now time.
 		if d.Reason.Code == ReasonAwaitingHooks {
 			d.hooksSince = d.Reason.Since
 		}
-		d.Wake, d.hooksSince = earlierOf(all.Wake, d.Wake), earlierOf(all.hooksSince, d.hooksSince)
+		d.Wake, d.hooksSince = EarlierOf(all.Wake, d.Wake), EarlierOf(all.hooksSince, d.hooksSince)
 		if i == 0 || d.Stuck.Applies() && !all.Stuck.Applies() || d.Unscheduled.Applies() && !all.Unscheduled.Applies() && !all.Stuck.Applies() {
 			all = d
 		}
@@ -176,18 +177,18 @@ func (s *Snapshot) continueRotations(p *Policy, rotations []*Rotation, now time.
 	if len(d.Plan) > 0 {
 		return d
 	}
-	all.Wake = earlierOf(all.Wake, d.Wake)
+	all.Wake = EarlierOf(all.Wake, d.Wake)
 	return all
 }
 
 // decideStart starts a rotation if all checks pass.
-func (s *Snapshot) decideStart(p *Policy, v poolSurvey, group []*Rotation, now time.Time) Decision {
-	c := v.first()
+func (s *Snapshot) decideStart(p *Policy, v PoolSurvey, group []*Rotation, now time.Time) Decision {
+	c := v.First()
 	if r := s.whyNotStart(p, c, now); r.Applies() {
 		d := Decision{Reason: r, Wake: r.Until}
 		switch {
 		case r.Code == ReasonOutOfWindow:
-			d.Wake = earlierOf(d.Wake, v.nextRequested)
+			d.Wake = EarlierOf(d.Wake, v.nextRequested)
 		case r.Code == ReasonStatic:
 			w := StaticPool
 			w.Once = true
@@ -198,29 +199,29 @@ func (s *Snapshot) decideStart(p *Policy, v poolSurvey, group []*Rotation, now t
 		return d
 	}
 	if c == nil {
-		return Decision{Reason: s.whyNoCandidate(p, v, now), Wake: v.next}
+		return Decision{Reason: s.WhyNoCandidate(p, v, now), Wake: v.Next}
 	}
 	r := s.newRotation(p, c, group, now)
 	d := r.begin(Facts{
 		NodeClaim: c.Name, Node: c.NodeName, Mode: r.Mode, Age: now.Sub(c.Created),
-		Eligible: v.census[Eligible], Deadline: c.deadline(), Drifted: p.isDueToDrift(c),
+		Eligible: v.Census[Eligible], Deadline: c.Deadline(), Drifted: p.isDueToDrift(c),
 		Requested: c.requestedRotation(), RequestedBy: c.Annotations[AnnotationRequestedBy],
 	})
 	if r.Mode == ModeSurge && p.ForcefulFallback && c.ExpireAfter != nil {
-		d.Wake = earlierOf(d.Wake, c.deadline().Add(1-p.termsOf(c).TRot)) // the fallback applies from then on
+		d.Wake = EarlierOf(d.Wake, c.Deadline().Add(1-p.TermsOf(c).TRot)) // the fallback applies from then on
 	}
-	d.Wake = earlierOf(d.Wake, v.next) // another NodeClaim may become the candidate
+	d.Wake = EarlierOf(d.Wake, v.Next) // another NodeClaim may become the candidate
 	return d
 }
 
-// whyNoCandidate returns why no node can be replaced now. If only their pods exclude the nodes that are due, it says so of the
+// WhyNoCandidate returns why no node can be replaced now. If only their pods exclude the nodes that are due, it says so of the
 // first of them.
-func (s *Snapshot) whyNoCandidate(p *Policy, v poolSurvey, now time.Time) Reason {
-	if len(v.heldUp) == 0 || v.census[Eligible] > 0 {
-		return Reason{Code: ReasonNoCandidate, Message: v.census.String()}
+func (s *Snapshot) WhyNoCandidate(p *Policy, v PoolSurvey, now time.Time) Reason {
+	if len(v.heldUp) == 0 || v.Census[Eligible] > 0 {
+		return Reason{Code: ReasonNoCandidate, Message: v.Census.String()}
 	}
 	first := v.heldUp[0]
-	r := s.whyNotDrain(p, first, now)
+	r := s.WhyNotDrain(p, first, now)
 	r.Message = fmt.Sprintf("NodeClaim %s: %s", first.Name, r.Message)
 	if more := len(v.heldUp) - 1; more > 0 {
 		r.Message += fmt.Sprintf("; and %d more nodes are held up", more)

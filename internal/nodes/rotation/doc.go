@@ -9,10 +9,11 @@
 //   - decide.go: Decide, the entry point
 //   - checks.go: why a rotation may not start yet
 //   - candidate.go: which node is replaced next, and why the others are not
-//   - drain.go: whether a drain would do harm now
-//   - rotate.go: the writes of a rotation, from the first attempt to the drain or the rollback
-//   - surge.go: which node takes over, and which one a rollback may delete
-//   - placeholder.go: the pod that reserves room on the surge node, and its size
+//   - harm.go: whether a drain would do harm now
+//   - record.go: a rotation with its phase, and its annotations; marks.go has those of Nodes
+//   - rotate.go: how a rotation begins, and which phase continues it
+//   - attempt.go: the checks of all phases before the drain
+//   - surge.go, restart.go, hooks.go, drain.go, verify.go, rollback.go and finish.go: one phase each
 //   - missed_window.go and sweep.go: what happens outside of a rotation
 //
 // snapshot.go, annotations.go, plan.go and reason.go define the types that these files use. The transcripts in

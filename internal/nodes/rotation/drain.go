@@ -3,7 +3,6 @@ package rotation
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -18,7 +17,7 @@ func (r *Underway) continueDrain() Decision {
 	if r.Old.Deleting.IsZero() {
 		return r.reportBlockedDeletion(d)
 	}
-	d.Reason.Message = fmt.Sprintf("Karpenter drains node %s since %s", r.node, formatTime(r.Old.Deleting))
+	d.Reason.Message = fmt.Sprintf("Karpenter drains node %s since %s", r.node, FormatTime(r.Old.Deleting))
 	bound := r.Old.Deleting.Add(LongestDrain(r.Old.GracePeriod))
 	if r.now.Before(bound) {
 		d.Wake = bound
@@ -31,19 +30,19 @@ func (r *Underway) continueDrain() Decision {
 	if left := r.Pool.listPodsLeft(r.node); left != "" {
 		d.Stuck.Message = "still on the node: " + left + "; look at their PodDisruptionBudgets and finalizers, or set terminationGracePeriod to bound a drain"
 	}
-	d.Reason.Message = fmt.Sprintf("%s and should have ended by %s: %s", d.Reason.Message, formatTime(bound), d.Stuck)
+	d.Reason.Message = fmt.Sprintf("%s and should have ended by %s: %s", d.Reason.Message, FormatTime(bound), d.Stuck)
 	return d
 }
 
 // beginDrain adds the steps that record the drain, delete the placeholder and then delete the NodeClaim, in this order (N-60).
 func (r *Underway) beginDrain(d Decision) Decision {
 	f := Facts{NodeClaim: r.Claim, Node: r.node, Mode: r.Mode}
-	if host, _ := r.surgeHost(); r.Mode == ModeSurge {
+	if host, _ := r.SurgeHost(); r.Mode == ModeSurge {
 		// The API server sets the creation times, and its clock may be behind ours. If the placeholder seems
 		// to be older than the attempt, its creation time counts as the start.
 		start := r.start()
 		if r.Placeholder != nil {
-			start = earlierOf(start, r.Placeholder.Created)
+			start = EarlierOf(start, r.Placeholder.Created)
 		}
 		f.SurgeNode, f.SurgeWait, f.SurgePath = host.Name, max(0, r.now.Sub(r.start()).Truncate(time.Second)), r.Pool.surgePath(host, start)
 	}
@@ -73,20 +72,16 @@ func (r *Underway) reportBlockedDeletion(d Decision) Decision {
 	case r.Pool.LastWriteError != "":
 		d.Stuck.Message += ": " + r.Pool.LastWriteError
 	}
-	d.Reason.Message = fmt.Sprintf("NodeClaim %s was to be drained from %s on: %s", r.Claim, formatTime(at), d.Stuck)
+	d.Reason.Message = fmt.Sprintf("NodeClaim %s was to be drained from %s on: %s", r.Claim, FormatTime(at), d.Stuck)
 	return d
 }
 
-// listPodsLeft returns the names of the first ten pods of podsToEvict, and how many more there are.
+// listPodsLeft returns the names of the first ten pods of PodsToEvict, and how many more there are.
 func (s *Snapshot) listPodsLeft(node string) string {
-	const most = 10
 	var left []string
-	for _, pod := range s.podsToEvict(node) {
+	for _, pod := range s.PodsToEvict(node) {
 		left = append(left, pod.Namespace+"/"+pod.Name)
 	}
 	slices.Sort(left)
-	if n := len(left) - most; n > 0 {
-		left = append(left[:most], fmt.Sprintf("and %d more", n))
-	}
-	return strings.Join(left, ", ")
+	return listSome(left, 10, ", ")
 }

@@ -40,8 +40,8 @@ func readDurations(annotations map[string]string) []Durations {
 	return all
 }
 
-// measuredDurations returns the medians of the last rotations, or zeros if there was none.
-func measuredDurations(annotations map[string]string) Durations {
+// MeasuredDurations returns the medians of the last rotations, or zeros if there was none.
+func MeasuredDurations(annotations map[string]string) Durations {
 	var surges, drains []time.Duration
 	for _, d := range readDurations(annotations) {
 		surges, drains = append(surges, d.Surge), append(drains, d.Drain)
@@ -57,10 +57,10 @@ func median(all []time.Duration) time.Duration {
 	return all[len(all)/2]
 }
 
-// usualDurations returns how long a rotation usually takes: as the policy says, or else as measured, or else the defaults. Only
+// UsualDurations returns how long a rotation usually takes: as the policy says, or else as measured, or else the defaults. Only
 // forecasts and findings use it. What finishInWindow allows depends on the policy alone, because every second drain takes longer
 // than the median.
-func (p *Policy) usualDurations(measured Durations, gracePeriod *time.Duration) Durations {
+func (p *Policy) UsualDurations(measured Durations, gracePeriod *time.Duration) Durations {
 	usual := Durations{p.provisioningTime(), p.drainTime(gracePeriod)}
 	if p.ProvisioningEstimate == nil && measured != (Durations{}) {
 		usual.Surge = min(measured.Surge, p.ReadyTimeout)

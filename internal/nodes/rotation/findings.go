@@ -9,6 +9,8 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 )
 
 // Examine returns all findings about a NodePool and its policy. A start checks the same things but ends
@@ -33,8 +35,8 @@ func Examine(s Snapshot, now time.Time) []Reason {
 	}
 	fs = append(fs, p.Findings(s.NodePool, s.NodePool.ClaimsWithoutSurge(s.NodeClaims, now))...)
 	fatal := slices.ContainsFunc(fs, func(f Reason) bool { return f.Severity == Fatal })
-	if c := s.earliestDeadline(); c != nil && len(ActiveClaims(s.NodePool.Annotations)) == 0 && !p.Surgeless {
-		if f, short := s.headroomFinding(p, c); short {
+	if c := s.EarliestDeadline(); c != nil && len(ActiveClaims(s.NodePool.Annotations)) == 0 && !p.Surgeless {
+		if f, short := s.HeadroomFinding(p, c); short {
 			fs = append(fs, f)
 		}
 	}
@@ -45,7 +47,7 @@ func Examine(s Snapshot, now time.Time) []Reason {
 	}
 	for i := range s.NodeClaims {
 		c := &s.NodeClaims[i]
-		_, _, err := s.standingOf(p, c, now)
+		_, _, err := s.StandingOf(p, c, now)
 		if err == nil {
 			err = c.retryCountError()
 		}
@@ -62,12 +64,12 @@ func Examine(s Snapshot, now time.Time) []Reason {
 	return fs
 }
 
-// earliestDeadline returns the NodeClaim that expires first, without those that are being deleted.
-func (s *Snapshot) earliestDeadline() *NodeClaim {
+// EarliestDeadline returns the NodeClaim that expires first, without those that are being deleted.
+func (s *Snapshot) EarliestDeadline() *NodeClaim {
 	var first *NodeClaim
 	for i := range s.NodeClaims {
 		c := &s.NodeClaims[i]
-		if c.ExpireAfter != nil && c.Deleting.IsZero() && (first == nil || compareDeadlines(c, first) < 0) {
+		if c.ExpireAfter != nil && c.Deleting.IsZero() && (first == nil || CompareDeadlines(c, first) < 0) {
 			first = c
 		}
 	}
@@ -75,8 +77,8 @@ func (s *Snapshot) earliestDeadline() *NodeClaim {
 }
 
 func (s *Snapshot) nextDeadline() time.Time {
-	if c := s.earliestDeadline(); c != nil {
-		return c.deadline()
+	if c := s.EarliestDeadline(); c != nil {
+		return c.Deadline()
 	}
 	return time.Time{}
 }
@@ -87,20 +89,17 @@ func (p *Policy) exclusionFindings(claims []NodeClaim, now time.Time) []Reason {
 	var why string
 	for i := range claims {
 		c := &claims[i]
-		from, latest := laterOf(now, c.Created), c.deadline().Add(-p.termsOf(c).TRot)
+		from, latest := LaterOf(now, c.Created), c.Deadline().Add(-p.TermsOf(c).TRot)
 		dates := p.excludedBetween(from, latest)
 		if dates != "" && c.Deleting.IsZero() && len(p.Windows.Between(from, latest)) == 0 {
-			lost, why = append(lost, fmt.Sprintf("%s at %s", c.Name, formatTime(c.deadline()))), dates
+			lost, why = append(lost, fmt.Sprintf("%s at %s", c.Name, FormatTime(c.Deadline()))), dates
 		}
 	}
 	if len(lost) == 0 {
 		return nil
 	}
-	if more := len(lost) - maxBlockersInMessage; more > 0 {
-		lost = append(lost[:maxBlockersInMessage], fmt.Sprintf("and %d more", more))
-	}
 	return []Reason{warning("NoWindowBeforeExpiry", "replace them before that with tasuki rotate NODE --now, or let the exclusion begin later",
-		"the policy excludes %s, and no window opens before these nodes expire: %s", why, strings.Join(lost, ", "))}
+		"the policy excludes %s, and no window opens before these nodes expire: %s", why, listSome(lost, maxBlockersInMessage, ", "))}
 }
 
 // FindingGroups are the findings about a policy and a NodePool. Each group has its own condition in the
@@ -145,8 +144,8 @@ func (p *Policy) driftFindings(pool NodePool) []Reason {
 		"the policy replaces drifted nodes in its windows, but Karpenter can also replace them at any other time")}
 }
 
-// canStart reports whether any rotation can start in the NodePool, now or later.
-func (p *Policy) canStart(pool NodePool) bool {
+// CanStart reports whether any rotation can start in the NodePool, now or later.
+func (p *Policy) CanStart(pool NodePool) bool {
 	return p.Invalid == "" && (!pool.Static || p.Surgeless) && len(p.fatalFindings(pool)) == 0
 }
 
@@ -229,7 +228,7 @@ func (p *Policy) remedyForRoom(pool NodePool, t Terms, chances int) string {
 	var changes []string
 	life := roundUp(addDurations(multiplyDuration(p.Measure.Period, chances+1), t.TRot))
 	if !pool.AutoMode || addDurations(life, gracePeriodOrDefault(pool.GracePeriod)) <= maxNodeAge {
-		changes = append(changes, fmt.Sprintf("raise expireAfter to %s (%s)", life, driftWarning))
+		changes = append(changes, fmt.Sprintf("raise expireAfter to %s (%s)", life, DriftWarning))
 	}
 	if apart := roundDown(addDurations(*pool.ExpireAfter, -t.TRot) / time.Duration(chances+1)); apart > 0 {
 		changes = append(changes, fmt.Sprintf("let windows start at most %s apart", apart))
@@ -240,8 +239,8 @@ func (p *Policy) remedyForRoom(pool NodePool, t Terms, chances int) string {
 	return strings.Join(changes, " or ")
 }
 
-// driftWarning belongs to each advice to change the template of a NodePool.
-const driftWarning = "existing nodes then drift: see docs/nodes/images.md first"
+// DriftWarning belongs to each advice to change the template of a NodePool.
+const DriftWarning = "existing nodes then drift: see docs/nodes/images.md first"
 
 // roundUp returns a duration that is easy to read and not shorter.
 func roundUp(d time.Duration) time.Duration {
@@ -261,7 +260,7 @@ func readableUnit(d time.Duration) time.Duration {
 	return time.Hour
 }
 
-var unboundedDrain = warning("TGPUnset", "set terminationGracePeriod in the NodePool's template, longer than your longest job ("+driftWarning+")",
+var unboundedDrain = warning("TGPUnset", "set terminationGracePeriod in the NodePool's template, longer than your longest job ("+DriftWarning+")",
 	"terminationGracePeriod is not set: nothing bounds a drain, and it is counted as %s", unsetGracePeriod)
 
 // maxNodeAge is how old a node of EKS Auto Mode can get, including its drain.
@@ -312,7 +311,7 @@ func (p *Policy) soundnessFindings(pool NodePool, t Terms) []Reason {
 // throughputFindings returns warnings if more nodes become due than fit into the windows.
 func (p *Policy) throughputFindings(pool NodePool, terms Terms, claims []NodeClaim) []Reason {
 	remedy := "widen the windows or add some"
-	if p.nodesAtATime(pool.nodesInUse()) < MostRotations && !p.Surgeless {
+	if p.NodesAtATime(pool.nodesInUse()) < MostRotations && !p.Surgeless {
 		remedy = "raise surge.maxUnavailable, " + remedy
 	}
 	if p.CooldownAfter > 0 {
@@ -373,13 +372,13 @@ func (p *NodePool) ClaimsWithoutSurge(claims []NodeClaim, now time.Time) []NodeC
 	var start time.Time // of the first attempt
 	for i := range claims {
 		if c := &claims[i]; slices.Contains(active, c.Name) && c.Deleting.IsZero() {
-			start = earlierOf(start, c.startedAt(now))
+			start = EarlierOf(start, c.StartedAt(now))
 		}
 	}
 	if start.IsZero() {
 		return claims
 	}
-	return slices.DeleteFunc(slices.Clone(claims), func(c NodeClaim) bool { return !slices.Contains(active, c.Name) && c.createdDuring(start) })
+	return slices.DeleteFunc(slices.Clone(claims), func(c NodeClaim) bool { return !slices.Contains(active, c.Name) && c.CreatedDuring(start) })
 }
 
 // ShortLeads returns a warning for every NodeClaim whose own expireAfter is too short for the policy. The
@@ -398,9 +397,9 @@ func (p *Policy) shortLeads(claims []NodeClaim) []Reason {
 	var fs []Reason
 	for i := range claims {
 		c := &claims[i]
-		if why := p.whyLeadIsShort(c.ExpireAfter, p.termsOf(c)); why != "" && c.Deleting.IsZero() {
-			f := warning("ShortLead", "raise expireAfter in the NodePool's template ("+driftWarning+")",
-				"%s: whether the node is rotated before its deadline %s is not sure", why, formatTime(c.Created.Add(*c.ExpireAfter)))
+		if why := p.whyLeadIsShort(c.ExpireAfter, p.TermsOf(c)); why != "" && c.Deleting.IsZero() {
+			f := warning("ShortLead", "raise expireAfter in the NodePool's template ("+DriftWarning+")",
+				"%s: whether the node is rotated before its deadline %s is not sure", why, FormatTime(c.Created.Add(*c.ExpireAfter)))
 			f.On = c.Object
 			fs = append(fs, f)
 		}
@@ -440,22 +439,21 @@ func conflictFinding(policies []string) Reason {
 	}
 }
 
-// headroomFinding returns a finding if the limits of the NodePool leave no room for the surge of this
+// HeadroomFinding returns a finding if the limits of the NodePool leave no room for the surge of this
 // NodeClaim (N-35).
-func (s *Snapshot) headroomFinding(p *Policy, c *NodeClaim, group ...*Rotation) (f Reason, short bool) {
+func (s *Snapshot) HeadroomFinding(p *Policy, c *NodeClaim, group ...*Rotation) (f Reason, short bool) {
 	if len(s.NodePool.Limits) == 0 {
 		return Reason{}, false
 	}
-	pool := s.NodePool
-	pool.InUse = s.inUseWithSurges(group)
-	lack, fits := checkLimits(pool, sizePlaceholder(c, s.Pods[c.NodeName], p.WholeNodeReservation))
+	inUse := s.inUseWithSurges(group)
+	lack, fits := placeholder.CheckLimits(s.NodePool.Limits, inUse, placeholder.Size(c.Allocatable, s.Pods[c.NodeName], p.WholeNodeReservation))
 	if fits {
 		return Reason{}, false
 	}
 	f = warning("InsufficientHeadroom", "raise the limit",
 		"the surge for NodeClaim %s wants %s of %s, of which spec.limits of NodePool %s (%s) leaves %s",
 		c.Name, lack.Want.String(), lack.Resource, s.NodePool.Name, lack.Limit.String(), lack.Remaining.String())
-	used := pool.InUse[lack.Resource]
+	used := inUse[lack.Resource]
 	f.Numbers = []NamedValue{
 		{"resource", string(lack.Resource), ""}, {"wanted for " + c.Name, lack.Want.String(), ""},
 		{"remaining", lack.Remaining.String(), fmt.Sprintf("limit %s - in use %s", lack.Limit.String(), used.String())},

@@ -1,4 +1,4 @@
-package rotation
+package rotation_test
 
 import (
 	"fmt"
@@ -10,6 +10,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
+
+	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
 
 // findingCase is a policy and a pool with the findings about them. The policy opens twice a week
@@ -25,20 +28,20 @@ type findingCase struct {
 func checkFindings(t *testing.T, find func(*Policy, NodePool) []Reason, cases []findingCase) {
 	for _, tt := range cases {
 		t.Run(tt.name, func(t *testing.T) {
-			p := policyOn(t, twiceWeekly)
+			p := PolicyOn(t, twiceWeekly)
 			switch tt.windows {
 			case "":
 			case "none":
-				p = policyOn(t)
+				p = PolicyOn(t)
 			default:
-				p = policyOn(t, splitWindows(tt.windows)...)
+				p = PolicyOn(t, splitWindows(tt.windows)...)
 			}
 			if tt.edit != nil {
 				tt.edit(p)
 			}
 			pool := tt.pool
 			if pool.ExpireAfter == nil && pool.GracePeriod == nil {
-				pool.ExpireAfter, pool.GracePeriod = new(14*day), new(time.Hour)
+				pool.ExpireAfter, pool.GracePeriod = new(14*Day), new(time.Hour)
 			}
 			if diff := cmp.Diff(tt.want, findingsOf(find(p, pool))); diff != "" {
 				t.Errorf("-want +got:\n%s", diff)
@@ -49,7 +52,7 @@ func checkFindings(t *testing.T, find func(*Policy, NodePool) []Reason, cases []
 
 // TestFatalFindings shows the fatal findings (N-32), and the closest policies that have none.
 func TestFatalFindings(t *testing.T) {
-	checkFindings(t, (*Policy).fatalFindings, []findingCase{
+	checkFindings(t, (*Policy).FatalFindings, []findingCase{
 		{name: "the worked example is feasible"},
 		{
 			name: "NoWindows", windows: "none",
@@ -76,30 +79,30 @@ func TestFatalFindings(t *testing.T) {
 		},
 		{
 			name: "ANonPositive at exactly zero", windows: "Sat 02:00-06:00 Asia/Tokyo",
-			pool: NodePool{ExpireAfter: new(14*day + 77*time.Minute), GracePeriod: new(time.Hour)},
+			pool: NodePool{ExpireAfter: new(14*Day + 77*time.Minute), GracePeriod: new(time.Hour)},
 			want: []Finding{{"ANonPositive", Fatal,
 				"ageThreshold = expireAfter 337h17m0s - (2 x window period 168h0m0s + t_rot 1h17m0s) = 0s, which is not positive",
 				"raise expireAfter to 506h0m0s (existing nodes then drift: see docs/nodes/images.md first) or let windows start at most 112h0m0s apart; or set minRotationChances to 1, which leaves a node no second window"}},
 		},
 		{
 			name: "a minute above zero is feasible", windows: "Sat 02:00-06:00 Asia/Tokyo",
-			pool: NodePool{ExpireAfter: new(14*day + 78*time.Minute), GracePeriod: new(time.Hour)},
+			pool: NodePool{ExpireAfter: new(14*Day + 78*time.Minute), GracePeriod: new(time.Hour)},
 		},
 		{
 			name: "OverrideNonPositive", edit: func(p *Policy) { p.AgeThreshold = -time.Hour },
 			want: []Finding{{"OverrideNonPositive", Fatal, "ageThreshold is -1h0m0s", "set ageThreshold to auto or to a positive duration"}},
 		},
 		{
-			name: "OverrideGBelowOne", edit: func(p *Policy) { p.AgeThreshold = 11 * day },
+			name: "OverrideGBelowOne", edit: func(p *Policy) { p.AgeThreshold = 11 * Day },
 			want: []Finding{{"OverrideGBelowOne", Fatal,
 				"ageThreshold 264h0m0s leaves floor((expireAfter 336h0m0s - t_rot 1h17m0s - 264h0m0s) / window period 96h0m0s) = 0 whole window periods before the deadline",
 				"set ageThreshold to auto; or set ageThreshold to at most 238h0m0s, which leaves a node one window"}},
 		},
 		{
-			name: "an override that keeps one chance is not fatal", edit: func(p *Policy) { p.AgeThreshold = 9 * day },
+			name: "an override that keeps one chance is not fatal", edit: func(p *Policy) { p.AgeThreshold = 9 * Day },
 		},
 		{
-			name: "an override with a schedule that would fail without it", windows: "Sat 02:00-06:00 Asia/Tokyo", edit: func(p *Policy) { p.AgeThreshold = 5 * day },
+			name: "an override with a schedule that would fail without it", windows: "Sat 02:00-06:00 Asia/Tokyo", edit: func(p *Policy) { p.AgeThreshold = 5 * Day },
 		},
 		{
 			name: "expireAfter Never", windows: "Sat 02:00-06:00 Asia/Tokyo", pool: NodePool{GracePeriod: new(time.Hour)},
@@ -124,30 +127,30 @@ func TestWarnings(t *testing.T) {
 			want: []Finding{{"KBelowTwo", Warn, "minRotationChances is 1: a node that misses its window has no second one before its deadline", "set minRotationChances to 2"}},
 		},
 		{
-			name: "AVeryAggressive", pool: NodePool{ExpireAfter: new(12*day + 76*time.Minute), GracePeriod: minutes(60)},
+			name: "AVeryAggressive", pool: NodePool{ExpireAfter: new(12*Day + 76*time.Minute), GracePeriod: minutes(60)},
 			want: []Finding{{"AVeryAggressive", Warn, "ageThreshold 95h59m0s is below the window period 96h0m0s: a new node can be due again in the very next window",
 				"raise expireAfter to 290h0m0s (existing nodes then drift: see docs/nodes/images.md first) or let windows start at most 95h0m0s apart"}},
 		},
-		{name: "a threshold of one period is not aggressive", pool: NodePool{ExpireAfter: new(12*day + 77*time.Minute), GracePeriod: minutes(60)}},
+		{name: "a threshold of one period is not aggressive", pool: NodePool{ExpireAfter: new(12*Day + 77*time.Minute), GracePeriod: minutes(60)}},
 		{
-			name: "OverrideGBelowK", edit: func(p *Policy) { p.AgeThreshold = 9 * day },
+			name: "OverrideGBelowK", edit: func(p *Policy) { p.AgeThreshold = 9 * Day },
 			want: []Finding{{"OverrideGBelowK", Warn,
 				"ageThreshold 216h0m0s leaves floor((expireAfter 336h0m0s - t_rot 1h17m0s - 216h0m0s) / window period 96h0m0s) = 1 whole window periods before the deadline, fewer than minRotationChances 2",
 				"set ageThreshold to auto"}},
 		},
-		{name: "an override with as many chances", edit: func(p *Policy) { p.AgeThreshold = 5 * day }},
+		{name: "an override with as many chances", edit: func(p *Policy) { p.AgeThreshold = 5 * Day }},
 		{
-			name: "TGPUnset", pool: NodePool{ExpireAfter: new(14 * day)},
+			name: "TGPUnset", pool: NodePool{ExpireAfter: new(14 * Day)},
 			want: []Finding{{"TGPUnset", Warn, "terminationGracePeriod is not set: nothing bounds a drain, and it is counted as 1h0m0s", "set terminationGracePeriod in the NodePool's template, longer than your longest job (existing nodes then drift: see docs/nodes/images.md first)"}},
 		},
 		{
-			name: "HardCapExceeded", pool: NodePool{AutoMode: true, ExpireAfter: new(21*day - 59*time.Minute), GracePeriod: minutes(60)},
+			name: "HardCapExceeded", pool: NodePool{AutoMode: true, ExpireAfter: new(21*Day - 59*time.Minute), GracePeriod: minutes(60)},
 			want: []Finding{{"HardCapExceeded", Warn,
 				"expireAfter 503h1m0s + terminationGracePeriod 1h0m0s = 504h1m0s, beyond the 504h0m0s after which EKS Auto Mode ends a node by force",
 				"keep the sum at 504h0m0s or less"}},
 		},
-		{name: "at the hard cap exactly", pool: NodePool{AutoMode: true, ExpireAfter: new(21*day - time.Hour), GracePeriod: minutes(60)}},
-		{name: "nodes that are not those of EKS Auto Mode have no hard cap", pool: NodePool{ExpireAfter: new(30 * day), GracePeriod: minutes(60)}},
+		{name: "at the hard cap exactly", pool: NodePool{AutoMode: true, ExpireAfter: new(21*Day - time.Hour), GracePeriod: minutes(60)}},
+		{name: "nodes that are not those of EKS Auto Mode have no hard cap", pool: NodePool{ExpireAfter: new(30 * Day), GracePeriod: minutes(60)}},
 		{
 			name: "RetryBackoffShort", edit: func(p *Policy) { p.RetryBackoff = 14 * time.Minute },
 			want: []Finding{{"RetryBackoffShort", Warn, "retryBackoff 14m0s is below readyTimeout 15m0s: a node is tried again sooner than an attempt takes to fail", "set retryBackoff to readyTimeout or more"}},
@@ -200,7 +203,7 @@ func TestWarnings(t *testing.T) {
 // TestShortLead shows the warning for an expireAfter that is too short for the policy (N-26). The
 // terms of the NodeClaim count, not those of the template.
 func TestShortLead(t *testing.T) {
-	lead := 8*day + 77*time.Minute // K x P + t_rot
+	lead := 8*Day + 77*time.Minute // K x P + t_rot
 	for _, tt := range []struct {
 		name      string
 		threshold time.Duration
@@ -210,22 +213,22 @@ func TestShortLead(t *testing.T) {
 		{"exactly the lead time", 0, NodeClaim{ExpireAfter: new(lead)}, true},
 		{"a nanosecond more than the lead time", 0, NodeClaim{ExpireAfter: new(lead + 1)}, false},
 		{"a longer grace period", 0, NodeClaim{ExpireAfter: new(lead + 1), GracePeriod: new(2 * time.Hour)}, true},
-		{"already being deleted", 0, NodeClaim{ExpireAfter: new(day), Deleting: time.Unix(1, 0)}, false},
+		{"already being deleted", 0, NodeClaim{ExpireAfter: new(Day), Deleting: time.Unix(1, 0)}, false},
 		{"Never", 0, NodeClaim{}, false},
-		{"an override that leaves one period", 5 * day, NodeClaim{ExpireAfter: new(9*day + 77*time.Minute)}, false},
-		{"an override that leaves none", 5 * day, NodeClaim{ExpireAfter: new(9*day + 76*time.Minute)}, true},
-		{"an override and Never", 5 * day, NodeClaim{}, false},
+		{"an override that leaves one period", 5 * Day, NodeClaim{ExpireAfter: new(9*Day + 77*time.Minute)}, false},
+		{"an override that leaves none", 5 * Day, NodeClaim{ExpireAfter: new(9*Day + 76*time.Minute)}, true},
+		{"an override and Never", 5 * Day, NodeClaim{}, false},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			w := newPool(t, "2026-06-09T00:00:00Z", twiceWeekly)
+			w := NewPool(t, "2026-06-09T00:00:00Z", twiceWeekly)
 			w.Governance.Policy.AgeThreshold = tt.threshold
 			c := tt.claim
-			c.Name, c.Created = "blue-a", w.now
+			c.Name, c.Created = "blue-a", w.Now
 			if c.GracePeriod == nil {
 				c.GracePeriod = new(time.Hour)
 			}
-			w.addClaim(c)
-			d := w.decide()
+			w.AddClaim(c)
+			d := w.Decide()
 			var on []string
 			for _, warn := range d.Warnings {
 				if warn.Code == "ShortLead" {
@@ -271,7 +274,7 @@ func TestThroughput(t *testing.T) {
 		{"without windows", "", nil, minutes(60), Throughput{15 * time.Minute, 0}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			p := policyOn(t, splitWindows(tt.windows)...)
+			p := PolicyOn(t, splitWindows(tt.windows)...)
 			if tt.edit != nil {
 				tt.edit(p)
 			}
@@ -285,12 +288,12 @@ func TestThroughput(t *testing.T) {
 // TestBurstShortfall shows the warning for nodes that become due together and are too many for the
 // windows. Here a node has two windows before its deadline, each with time for two rotations.
 func TestBurstShortfall(t *testing.T) {
-	p := policyOn(t, "Wed 02:00-02:50 UTC")
-	pool := NodePool{ExpireAfter: new(60 * day), GracePeriod: new(time.Hour)}
-	now := parseTime(t, "2026-06-10T00:00:00Z")
+	p := PolicyOn(t, "Wed 02:00-02:50 UTC")
+	pool := NodePool{ExpireAfter: new(60 * Day), GracePeriod: new(time.Hour)}
+	now := ParseTime(t, "2026-06-10T00:00:00Z")
 	born := func(n int, apart time.Duration) (cs []NodeClaim) {
 		for i := range n {
-			cs = append(cs, NodeClaim{Object: Object{Name: fmt.Sprint(i)}, Created: now.Add(time.Duration(i) * apart), ExpireAfter: new(60 * day)})
+			cs = append(cs, NodeClaim{Object: Object{Name: fmt.Sprint(i)}, Created: now.Add(time.Duration(i) * apart), ExpireAfter: new(60 * Day)})
 		}
 		return cs
 	}
@@ -298,7 +301,7 @@ func TestBurstShortfall(t *testing.T) {
 	leaving[4].Deleting = now
 	eternal := born(5, 0)
 	eternal[4].ExpireAfter = nil
-	alike := append(born(4, 0), NodeClaim{Created: now.Add(-30 * day), ExpireAfter: new(90 * day)})
+	alike := append(born(4, 0), NodeClaim{Created: now.Add(-30 * Day), ExpireAfter: new(90 * Day)})
 	for _, tt := range []struct {
 		name   string
 		claims []NodeClaim
@@ -309,13 +312,13 @@ func TestBurstShortfall(t *testing.T) {
 		{"one more, which is being deleted", leaving, false},
 		{"one more, which never expires", eternal, false},
 		{"the same deadline with another expireAfter", alike, true},
-		{"a day apart each", born(5, day), true},
-		{"nearly two days apart each", born(5, 7*day/4-1), true},
-		{"spread over a period", born(5, 7*day/4), false},
+		{"a day apart each", born(5, Day), true},
+		{"nearly two days apart each", born(5, 7*Day/4-1), true},
+		{"spread over a period", born(5, 7*Day/4), false},
 		{"none", nil, false},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			fs := p.throughputFindings(pool, p.TermsFor(pool.ExpireAfter, pool.GracePeriod), tt.claims)
+			fs := p.ThroughputFindings(pool, p.TermsFor(pool.ExpireAfter, pool.GracePeriod), tt.claims)
 			if got := len(fs) == 1 && fs[0].Code == "ThroughputBurstShortfall"; got != tt.warns || len(fs) > 1 {
 				t.Errorf("found %+v, want the shortfall %t", fs, tt.warns)
 			}
@@ -326,12 +329,12 @@ func TestBurstShortfall(t *testing.T) {
 // TestThroughputBelowArrival shows the warning for a pool that is too large for its windows. Here
 // two rotations fit into a week and a node is due after 14 days, which is enough for four nodes.
 func TestThroughputBelowArrival(t *testing.T) {
-	p := policyOn(t, "Wed 02:00-02:50 UTC")
-	pool := NodePool{ExpireAfter: new(28*day + 77*time.Minute), GracePeriod: new(time.Hour)}
+	p := PolicyOn(t, "Wed 02:00-02:50 UTC")
+	pool := NodePool{ExpireAfter: new(28*Day + 77*time.Minute), GracePeriod: new(time.Hour)}
 	var claims []NodeClaim
 	for n := 1; n <= 5; n++ {
-		claims = append(claims, NodeClaim{Created: parseTime(t, "2026-06-10T00:00:00Z").Add(time.Duration(n) * 5 * day), ExpireAfter: pool.ExpireAfter})
-		fs := p.throughputFindings(pool, p.TermsFor(pool.ExpireAfter, pool.GracePeriod), claims)
+		claims = append(claims, NodeClaim{Created: ParseTime(t, "2026-06-10T00:00:00Z").Add(time.Duration(n) * 5 * Day), ExpireAfter: pool.ExpireAfter})
+		fs := p.ThroughputFindings(pool, p.TermsFor(pool.ExpireAfter, pool.GracePeriod), claims)
 		if n < 5 {
 			if len(fs) > 0 {
 				t.Errorf("%d nodes: %+v", n, fs)
@@ -349,13 +352,13 @@ func TestThroughputBelowArrival(t *testing.T) {
 
 // TestThroughputIgnoresSurge shows that the replacement of a node does not count as another node.
 func TestThroughputIgnoresSurge(t *testing.T) {
-	w := newPool(t, "2026-06-10T02:10:00Z", "Wed 02:00-02:50 UTC")
-	w.NodePool.ExpireAfter = new(28*day + 77*time.Minute)
+	w := NewPool(t, "2026-06-10T02:10:00Z", "Wed 02:00-02:50 UTC")
+	w.NodePool.ExpireAfter = new(28*Day + 77*time.Minute)
 	for n := range 4 {
-		w.addClaim(NodeClaim{Object: Object{Name: fmt.Sprintf("blue-%d", n)}, Created: w.now.Add(time.Duration(n-5) * 5 * day), ExpireAfter: w.NodePool.ExpireAfter, GracePeriod: new(time.Hour)})
+		w.AddClaim(NodeClaim{Object: Object{Name: fmt.Sprintf("blue-%d", n)}, Created: w.Now.Add(time.Duration(n-5) * 5 * Day), ExpireAfter: w.NodePool.ExpireAfter, GracePeriod: new(time.Hour)})
 	}
 	warned := func() (codes []string) {
-		for _, f := range w.decide().Warnings {
+		for _, f := range w.Decide().Warnings {
 			if strings.HasPrefix(string(f.Code), "Throughput") {
 				codes = append(codes, string(f.Code))
 			}
@@ -363,18 +366,18 @@ func TestThroughputIgnoresSurge(t *testing.T) {
 		return codes
 	}
 	w.NodePool.Annotations = map[string]string{AnnotationActive: "blue-0"}
-	w.claimNamed("blue-0").Annotations = map[string]string{AnnotationState: StatePending, AnnotationStartedAt: formatTime(w.now)}
-	surge := NodeClaim{Object: Object{Name: "blue-s"}, Created: w.now.Add(time.Minute), ExpireAfter: w.NodePool.ExpireAfter, GracePeriod: new(time.Hour)}
-	w.now = w.now.Add(2 * time.Minute)
-	w.addClaim(surge)
+	w.ClaimNamed("blue-0").Annotations = map[string]string{AnnotationState: StatePending, AnnotationStartedAt: FormatTime(w.Now)}
+	surge := NodeClaim{Object: Object{Name: "blue-s"}, Created: w.Now.Add(time.Minute), ExpireAfter: w.NodePool.ExpireAfter, GracePeriod: new(time.Hour)}
+	w.Now = w.Now.Add(2 * time.Minute)
+	w.AddClaim(surge)
 	if got := warned(); got != nil {
 		t.Errorf("the replacement counts: %v", got)
 	}
-	w.claimNamed("blue-0").Deleting = w.now
+	w.ClaimNamed("blue-0").Deleting = w.Now
 	if got := warned(); got != nil {
 		t.Errorf("in the drain: %v", got)
 	}
-	w.addClaim(NodeClaim{Object: Object{Name: "blue-5"}, Created: w.now.Add(-day), ExpireAfter: w.NodePool.ExpireAfter, GracePeriod: new(time.Hour)})
+	w.AddClaim(NodeClaim{Object: Object{Name: "blue-5"}, Created: w.Now.Add(-Day), ExpireAfter: w.NodePool.ExpireAfter, GracePeriod: new(time.Hour)})
 	if got := warned(); got == nil {
 		t.Error("no warning about a fifth node")
 	}
@@ -390,7 +393,7 @@ func TestRemediesWork(t *testing.T) {
 		"one chance":  regexp.MustCompile(`or set minRotationChances to 1`),
 	}
 	rapid.Check(t, func(t *rapid.T) {
-		p := policyOn(t, "Wed,Sat 02:00-06:00 UTC")
+		p := PolicyOn(t, "Wed,Sat 02:00-06:00 UTC")
 		p.Measure.Period = time.Duration(rapid.IntRange(1, 400).Draw(t, "period")) * time.Hour
 		p.MinChances = rapid.IntRange(1, 6).Draw(t, "chances")
 		p.AgeThreshold = time.Duration(rapid.SampledFrom([]int{0, 0, 5, 100, 300}).Draw(t, "ageThreshold")) * time.Hour

@@ -7,6 +7,9 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 )
 
 // With maxUnavailable, the nodes of a pool are replaced in groups (docs/adr/0015-replace-nodes-in-groups.md). First, each node of the group
@@ -17,9 +20,9 @@ func (r *Underway) othersDrain() bool {
 	return slices.ContainsFunc(r.others, func(o *Rotation) bool { return !o.needsPlaceholder && o.node != "" })
 }
 
-// nodesAtATime returns how many nodes of a pool may be replaced at the same time (N-200). The argument is the number of its nodes, or 0 if that
+// NodesAtATime returns how many nodes of a pool may be replaced at the same time (N-200). The argument is the number of its nodes, or 0 if that
 // is unknown.
-func (p *Policy) nodesAtATime(pool int) int {
+func (p *Policy) NodesAtATime(pool int) int {
 	limit := min(MostRotations, max(p.MaxUnavailable, pool*p.MaxUnavailablePercent/100))
 	if pool > 0 { // one node is left for new pods
 		limit = min(limit, pool-1)
@@ -35,12 +38,12 @@ func (s *Snapshot) countNodesWithoutSurges(now time.Time) int {
 	var began time.Time
 	replaced, added := 0, 0
 	for i := range s.NodeClaims {
-		if at := s.NodeClaims[i].startedAt(now); !at.IsZero() {
-			replaced, began = replaced+1, earlierOf(began, at)
+		if at := s.NodeClaims[i].StartedAt(now); !at.IsZero() {
+			replaced, began = replaced+1, EarlierOf(began, at)
 		}
 	}
 	for i := range s.NodeClaims {
-		if s.NodeClaims[i].createdDuring(began) {
+		if s.NodeClaims[i].CreatedDuring(began) {
 			added++
 		}
 	}
@@ -49,7 +52,7 @@ func (s *Snapshot) countNodesWithoutSurges(now time.Time) int {
 
 // nodesInUse returns how many nodes the NodePool reports in its status, or 0 if it reports none.
 func (n *NodePool) nodesInUse() int {
-	nodes := n.InUse[resourceNodes]
+	nodes := n.InUse[placeholder.ResourceNodes]
 	return int(nodes.Value())
 }
 
@@ -57,7 +60,7 @@ func (n *NodePool) nodesInUse() int {
 // leaving (N-201). A rotation without a surge does not wait for a group.
 func (s *Snapshot) groupIsOpen(p *Policy, group []*Rotation, now time.Time) bool {
 	isLeaving := func(r *Rotation) bool { return !r.needsPlaceholder || r.announced.Value != "" || r.Mode != ModeSurge }
-	return len(group) == 0 || len(group) < p.nodesAtATime(s.countNodesWithoutSurges(now)) && !slices.ContainsFunc(group, isLeaving)
+	return len(group) == 0 || len(group) < p.NodesAtATime(s.countNodesWithoutSurges(now)) && !slices.ContainsFunc(group, isLeaving)
 }
 
 // awaitsSurge reports whether the placeholder still has no node.
@@ -68,8 +71,8 @@ func (s *Snapshot) startAnother(p *Policy, group []*Rotation, now time.Time) Dec
 	if !s.groupIsOpen(p, group, now) {
 		return Decision{}
 	}
-	v := s.surveyClaims(p, now, group...)
-	if c := v.first(); c != nil && p.mustSkipSurge(c, now) { // it would be drained at once
+	v := s.SurveyClaims(p, now, group...)
+	if c := v.First(); c != nil && p.MustSkipSurge(c, now) { // it would be drained at once
 		return Decision{}
 	}
 	return s.decideStart(p, v, group, now)
@@ -81,8 +84,8 @@ func (s *Snapshot) inUseWithSurges(group []*Rotation) corev1.ResourceList {
 	used := s.NodePool.InUse.DeepCopy()
 	for _, o := range group {
 		if c := o.Old; c != nil && o.awaitsSurge() && used != nil {
-			addResources(used, c.Allocatable)
-			addResources(used, corev1.ResourceList{resourceNodes: resource.MustParse("1")})
+			pods.AddResources(used, c.Allocatable)
+			pods.AddResources(used, corev1.ResourceList{placeholder.ResourceNodes: resource.MustParse("1")})
 		}
 	}
 	return used
@@ -120,10 +123,10 @@ func (r *Underway) rotationsAhead() []*Rotation {
 	return slices.DeleteFunc(slices.Clone(r.others), func(o *Rotation) bool { return o.needsPlaceholder })
 }
 
-func (s *Snapshot) podsOfBudget(b Budget, node string) int {
+func (s *Snapshot) podsOfBudget(b pods.Budget, node string) int {
 	n := 0
-	for _, pod := range s.podsToEvict(node) {
-		if b.selects(pod) && pod.DeletionTimestamp == nil {
+	for _, pod := range s.PodsToEvict(node) {
+		if b.Selects(pod) && pod.DeletionTimestamp == nil {
 			n++
 		}
 	}

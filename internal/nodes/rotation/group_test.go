@@ -1,4 +1,4 @@
-package rotation
+package rotation_test
 
 import (
 	"fmt"
@@ -9,54 +9,17 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
-
-// newPoolWithDueNodes returns a pool with due nodes, each with one pod, of which several may be replaced at a time. The first one has the earliest
-// deadline.
-func newPoolWithDueNodes(t *testing.T, nodes, atATime int) *world {
-	t.Helper()
-	w := newWorld(parseTime(t, "2026-06-10T02:00:00Z"))
-	p, err := testPolicy(w.now, "Wed,Sat 02:00-06:00 UTC")
-	if err != nil {
-		t.Fatal(err)
-	}
-	p.MaxUnavailable = atATime
-	w.Governance = Governance{Policy: p}
-	w.NodePool = NodePool{Object: w.newObject(KindNodePool, "blue"), ExpireAfter: new(14 * day), GracePeriod: new(time.Hour)}
-	for i := range nodes {
-		name := fmt.Sprintf("blue-%d", i)
-		w.addNode(name, 7*day-time.Duration(i)*time.Hour)
-		w.Pods["node-"+fmt.Sprint(i)] = []*corev1.Pod{groupPod(i)}
-	}
-	return w
-}
-
-func groupPod(i int) *corev1.Pod {
-	pod := runningPod(fmt.Sprintf("web-%d", i), "cpu", "600m")
-	pod.Namespace, pod.Spec.NodeName = "default", fmt.Sprintf("node-%d", i)
-	pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
-	pod.OwnerReferences = []metav1.OwnerReference{{Kind: "StatefulSet", Name: fmt.Sprintf("web-%d", i), UID: "web", Controller: new(true)}}
-	return pod
-}
-
-// startGroup lets the controller write until it has nothing to do, and returns the NodeClaims of the group.
-func startGroup(t *testing.T, w *world) []string {
-	t.Helper()
-	for range 40 {
-		if len(performPlan(t, w).Plan) == 0 {
-			return ActiveClaims(w.NodePool.Annotations)
-		}
-	}
-	t.Fatal("it never comes to rest")
-	return nil
-}
 
 // TestGroupStartsTogether shows how many nodes are replaced at a time, and where the state of each is (N-200).
 func TestGroupStartsTogether(t *testing.T) {
 	for atATime, want := range map[int][]string{1: {"blue-0"}, 3: {"blue-0", "blue-1", "blue-2"}, 50: {"blue-0", "blue-1", "blue-2"}} {
-		w := newPoolWithDueNodes(t, 4, atATime) // one of them always takes new pods
-		if diff := cmp.Diff(want, startGroup(t, w)); diff != "" {
+		w := NewPoolWithDueNodes(t, 4, atATime) // one of them always takes new pods
+		if diff := cmp.Diff(want, StartGroup(t, w)); diff != "" {
 			t.Errorf("%d at a time (-want +got):\n%s", atATime, diff)
 		}
 		if atATime == 3 && (w.NodePool.Annotations[AnnotationActive] != "blue-0" || w.NodePool.Annotations[AnnotationActive+"-3"] != "blue-2") {
@@ -65,45 +28,34 @@ func TestGroupStartsTogether(t *testing.T) {
 	}
 	p := &Policy{MaxUnavailablePercent: 10}
 	for pool, want := range map[int]int{5: 1, 29: 2, 300: 20} {
-		if got := p.nodesAtATime(pool); got != want {
+		if got := p.NodesAtATime(pool); got != want {
 			t.Errorf("10%% of %d nodes are %d, want %d", pool, got, want)
 		}
 	}
 	p.Surgeless = true
-	if got := p.nodesAtATime(300); got != 1 {
+	if got := p.NodesAtATime(300); got != 1 {
 		t.Errorf("without a surge %d nodes are replaced at a time", got)
-	}
-}
-
-// surgeFor gives the placeholder of a NodeClaim a new node.
-func (w *world) surgeFor(claim string) {
-	name := claim + "-new"
-	w.addClaim(NodeClaim{Object: Object{Name: name}, Created: w.now, ExpireAfter: new(14 * day), GracePeriod: new(time.Hour), NodeName: "node-" + name, Ready: true})
-	for _, r := range w.Rotations() {
-		if r.Claim == claim {
-			r.Placeholder.NodeName, r.Placeholder.Phase = "node-"+name, corev1.PodRunning
-		}
 	}
 }
 
 // TestGroupDrainsTogether shows that the drains begin when every placeholder has a node (N-201), and that a lower maxUnavailable does not stop
 // what is under way.
 func TestGroupDrainsTogether(t *testing.T) {
-	w := newPoolWithDueNodes(t, 3, 2)
-	startGroup(t, w)
-	w.surgeFor("blue-0")
-	startGroup(t, w)
-	if d := w.decide(); d.Reason.Code != ReasonAwaitingGroup || !strings.Contains(d.Reason.Message, "blue-1") {
+	w := NewPoolWithDueNodes(t, 3, 2)
+	StartGroup(t, w)
+	w.SurgeFor("blue-0")
+	StartGroup(t, w)
+	if d := w.Decide(); d.Reason.Code != ReasonAwaitingGroup || !strings.Contains(d.Reason.Message, "blue-1") {
 		t.Errorf("the first one waits for %s: %s", d.Reason.Code, d.Reason.Message)
 	}
 	w.Governance.Policy.MaxUnavailable = 1
-	w.surgeFor("blue-1")
-	if drained := beginDrains(t, w); !slices.Equal(drained, []string{"blue-0"}) { // now one at a time (N-203)
+	w.SurgeFor("blue-1")
+	if drained := BeginDrains(t, w); !slices.Equal(drained, []string{"blue-0"}) { // now one at a time (N-203)
 		t.Errorf("the drains of %v begin together", drained)
 	}
-	w.finishDeletion("blue-0")
+	w.FinishDeletion("blue-0")
 	w.Governance.Policy.MaxUnavailable = 2
-	for _, st := range w.decide().Plan {
+	for _, st := range w.Decide().Plan {
 		if st.Act == ActClaimAnchor {
 			t.Errorf("%s joins a group that is being drained", st.Facts.NodeClaim)
 		}
@@ -113,9 +65,9 @@ func TestGroupDrainsTogether(t *testing.T) {
 // TestGroupRespectsBudgets shows that nodes whose pods share a PodDisruptionBudget are replaced together only if it allows that (N-202).
 func TestGroupRespectsBudgets(t *testing.T) {
 	for allowed, want := range map[int][]string{1: {"blue-0", "blue-3", "blue-4"}, 2: {"blue-0", "blue-1", "blue-3"}, 3: {"blue-0", "blue-1", "blue-2"}} {
-		w := newPoolWithDueNodes(t, 5, 3)
-		w.Budgets = []Budget{{Namespace: "default", Name: "web", Pods: []string{"web-0", "web-1", "web-2"}, Allowed: allowed, Healthy: 3, Desired: 3 - allowed}}
-		if diff := cmp.Diff(want, startGroup(t, w)); diff != "" {
+		w := NewPoolWithDueNodes(t, 5, 3)
+		w.Budgets = []pods.Budget{{Namespace: "default", Name: "web", Pods: []string{"web-0", "web-1", "web-2"}, Allowed: allowed, Healthy: 3, Desired: 3 - allowed}}
+		if diff := cmp.Diff(want, StartGroup(t, w)); diff != "" {
 			t.Errorf("a budget that allows %d (-want +got):\n%s", allowed, diff)
 		}
 	}
@@ -123,12 +75,12 @@ func TestGroupRespectsBudgets(t *testing.T) {
 
 // TestGroupRespectsWorkloadsWithoutBudget shows that such a workload does not lose pods on two nodes (N-202).
 func TestGroupRespectsWorkloadsWithoutBudget(t *testing.T) {
-	w := newPoolWithDueNodes(t, 3, 3)
+	w := NewPoolWithDueNodes(t, 3, 3)
 	w.Pods["node-2"] = nil
 	for i := range 2 {
 		w.Replicas = append(w.Replicas, Replica{Owner: "web", Ready: true, Node: w.Nodes[fmt.Sprintf("node-%d", i)]})
 	}
-	if diff := cmp.Diff([]string{"blue-0", "blue-2"}, startGroup(t, w)); diff != "" {
+	if diff := cmp.Diff([]string{"blue-0", "blue-2"}, StartGroup(t, w)); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)
 	}
 }
@@ -136,13 +88,13 @@ func TestGroupRespectsWorkloadsWithoutBudget(t *testing.T) {
 // TestGroupKeepsSurgesApart shows that a rollback deletes no node that another rotation of the group may need, and that no placeholder stays
 // on a node that belongs to another one (N-204).
 func TestGroupKeepsSurgesApart(t *testing.T) {
-	w := newPoolWithDueNodes(t, 3, 2)
-	startGroup(t, w)
+	w := NewPoolWithDueNodes(t, 3, 2)
+	StartGroup(t, w)
 	// The placeholders of both rotations wait. A rollback of the first one deletes a new NodeClaim only if one is left for the other rotation.
 	for i, want := range []string{"", "new-1", ""} {
-		w.addClaim(NodeClaim{Object: Object{Name: fmt.Sprintf("new-%d", 2-i)}, Created: w.now, ExpireAfter: new(14 * day)})
+		w.AddClaim(NodeClaim{Object: Object{Name: fmt.Sprintf("new-%d", 2-i)}, Created: w.Now, ExpireAfter: new(14 * Day)})
 		deleted := ""
-		surge, kept := w.firstRotation().deletableSurge()
+		surge, kept := w.FirstRotation().DeletableSurge()
 		if surge != nil {
 			deleted = surge.Name
 		}
@@ -151,86 +103,20 @@ func TestGroupKeepsSurgesApart(t *testing.T) {
 		}
 	}
 	w.Placeholders[1].NodeName, w.Placeholders[1].Phase = "node-0", corev1.PodRunning
-	if d := w.decide(); actNames(d.Plan) != "deletePlaceholder createPlaceholder" || !d.Plan[1].Create.Apart {
-		t.Errorf("the plan for a placeholder on the node of another candidate is %s", actNames(d.Plan))
+	if d := w.Decide(); ActNames(d.Plan) != "deletePlaceholder createPlaceholder" || !d.Plan[1].Create.Apart {
+		t.Errorf("the plan for a placeholder on the node of another candidate is %s", ActNames(d.Plan))
 	}
-}
-
-// TestForecastOfGroups shows that a forecast replaces as many nodes at a time as the policy says (N-200).
-func TestForecastOfGroups(t *testing.T) {
-	w := newPoolWithDueNodes(t, 20, 5)
-	starts := map[time.Duration]int{} // how many nodes start how long from now
-	for _, turn := range Forecast(w.copySnapshot(), w.now, w.now.Add(12*time.Hour)) {
-		starts[turn.Start.Sub(w.now)]++
-	}
-	want := map[time.Duration]int{0: 5, 25 * time.Minute: 5, 50 * time.Minute: 5, 75 * time.Minute: 5}
-	if diff := cmp.Diff(want, starts); diff != "" {
-		t.Errorf("-want +got:\n%s", diff)
-	}
-}
-
-// TestSuggestMaxUnavailable shows the smallest group with which no node of a pool expires.
-func TestSuggestMaxUnavailable(t *testing.T) {
-	w := newPoolWithDueNodes(t, 40, 1)
-	for i := range w.NodeClaims { // one window is left: ten groups fit into it
-		w.NodeClaims[i].Created = w.now.Add(-14*day + 10*time.Hour)
-	}
-	if atATime, lost := SuggestMaxUnavailable(w.copySnapshot(), w.now, w.now.Add(2*day)); atATime != 4 || lost != 0 {
-		t.Errorf("%d at a time, and %d nodes are lost: want 4 and none", atATime, lost)
-	}
-	if atATime, _ := SuggestMaxUnavailable(newPoolWithDueNodes(t, 5, 1).copySnapshot(), w.now, w.now.Add(2*day)); atATime != 0 {
-		t.Errorf("it advises %d, and no node is lost", atATime)
-	}
-}
-
-// TestExplainGroup shows that an explanation has every rotation under way, and says why another node does not join them.
-func TestExplainGroup(t *testing.T) {
-	w := newPoolWithDueNodes(t, 3, 2)
-	w.Budgets = []Budget{{Namespace: "default", Name: "web", Pods: []string{"web-0", "web-2"}, Allowed: 1, Healthy: 2, Desired: 1}}
-	startGroup(t, w)
-	x := Explain(w.copySnapshot(), "blue-1", Evidence{}, w.now)
-	if x.Rotation == nil || x.Rotation.NodeClaim != "blue-1" || len(x.OtherRotations) != 1 || x.OtherRotations[0].NodeClaim != "blue-0" || x.Code != ReasonAwaitingSurge {
-		t.Errorf("%s, rotation %+v, others %+v", x.Code, x.Rotation, x.OtherRotations)
-	}
-	if x = Explain(w.copySnapshot(), "blue-2", Evidence{}, w.now); x.Code != WorkloadAtRisk || !strings.Contains(x.Message, "default/web") {
-		t.Errorf("the third node waits for %s: %s", x.Code, x.Message)
-	}
-	if o := Summarize(w.copySnapshot(), Evidence{}, w.now); o.Rotation == nil || len(o.OtherRotations) != 1 {
-		t.Errorf("the overview shows %+v and %+v", o.Rotation, o.OtherRotations)
-	}
-}
-
-// drainGroup gives every node of the group its surge, and returns the NodeClaims whose drains begin before one of them has ended.
-func drainGroup(t *testing.T, w *world) (drained []string) {
-	t.Helper()
-	for _, claim := range startGroup(t, w) {
-		w.surgeFor(claim)
-	}
-	return beginDrains(t, w)
-}
-
-// beginDrains lets the controller write until it has nothing to do, and returns the NodeClaims that it deletes.
-func beginDrains(t *testing.T, w *world) (drained []string) {
-	t.Helper()
-	for range 20 {
-		for _, st := range performPlan(t, w).Plan {
-			if st.Act == ActDeleteNodeClaim {
-				drained = append(drained, st.On.Name)
-			}
-		}
-	}
-	return drained
 }
 
 // TestGroupInTheLastWindow shows that a workload without a PodDisruptionBudget loses pods on one node at a time, also when its nodes have no other
 // window before they expire (N-202).
 func TestGroupInTheLastWindow(t *testing.T) {
-	w := newPoolWithDueNodes(t, 3, 3)
+	w := NewPoolWithDueNodes(t, 3, 3)
 	for i := range w.NodeClaims {
-		w.NodeClaims[i].Created = w.now.Add(-14*day + 6*time.Hour + time.Duration(i)*time.Minute)
+		w.NodeClaims[i].Created = w.Now.Add(-14*Day + 6*time.Hour + time.Duration(i)*time.Minute)
 		w.Replicas = append(w.Replicas, Replica{Owner: "web", Ready: true, Node: w.Nodes[fmt.Sprintf("node-%d", i)]})
 	}
-	if drained := drainGroup(t, w); !slices.Equal(drained, []string{"blue-0"}) {
+	if drained := DrainGroup(t, w); !slices.Equal(drained, []string{"blue-0"}) {
 		t.Errorf("the drains of %v begin together", drained)
 	}
 }
@@ -238,12 +124,12 @@ func TestGroupInTheLastWindow(t *testing.T) {
 // TestGroupVerifiesOwnWorkloads shows that each rotation records the workloads of its own node. Otherwise a slow drain of another node would
 // look like a workload that does not recover (N-150).
 func TestGroupVerifiesOwnWorkloads(t *testing.T) {
-	w := newPoolWithDueNodes(t, 3, 2)
+	w := NewPoolWithDueNodes(t, 3, 2)
 	w.Governance.Policy.Verify = new(10 * time.Minute)
 	for i := range 2 {
-		w.Workloads = append(w.Workloads, Workload{Kind: "StatefulSet", Namespace: "default", Name: fmt.Sprintf("web-%d", i), Replicas: 1, Ready: 1})
+		w.Workloads = append(w.Workloads, pods.Workload{Kind: "StatefulSet", Namespace: "default", Name: fmt.Sprintf("web-%d", i), Replicas: 1, Ready: 1})
 	}
-	if drained := drainGroup(t, w); len(drained) != 2 {
+	if drained := DrainGroup(t, w); len(drained) != 2 {
 		t.Fatalf("only the drains of %v begin", drained)
 	}
 	a := w.NodePool.Annotations
@@ -254,32 +140,32 @@ func TestGroupVerifiesOwnWorkloads(t *testing.T) {
 
 // TestGroupIsClosedAfterTheAnnouncement shows that no node joins when the programs with hooks already know that a node is leaving (N-201).
 func TestGroupIsClosedAfterTheAnnouncement(t *testing.T) {
-	w := newPoolWithDueNodes(t, 3, 2)
-	startGroup(t, w)
+	w := NewPoolWithDueNodes(t, 3, 2)
+	StartGroup(t, w)
 	w.Governance.Policy.MaxUnavailable = 3
 	node := w.Nodes["node-0"]
-	node.Annotations[AnnotationLeavingAt] = formatTime(w.now)
-	if claims := startGroup(t, w); len(claims) != 2 {
+	node.Annotations[AnnotationLeavingAt] = FormatTime(w.Now)
+	if claims := StartGroup(t, w); len(claims) != 2 {
 		t.Errorf("the group is %v", claims)
 	}
 }
 
 // TestRollbackKeepsTheSurgeOfOthers shows that a rollback does not delete a node which another rotation uses, whichever has the lower slot (N-204).
 func TestRollbackKeepsTheSurgeOfOthers(t *testing.T) {
-	for name, use := range map[string]func(*world){
-		"it drains": func(w *world) {
-			w.annotatePool(AnnotationActiveState+"-2", StateDraining)
-			w.annotateClaim("blue-1", AnnotationState, StateDraining, AnnotationSurgeClaim, "blue-0-new")
-			w.removePlaceholder("blue-1")
+	for name, use := range map[string]func(*World){
+		"it drains": func(w *World) {
+			w.AnnotatePool(AnnotationActiveState+"-2", StateDraining)
+			w.AnnotateClaim("blue-1", AnnotationState, StateDraining, AnnotationSurgeClaim, "blue-0-new")
+			w.RemovePlaceholder("blue-1")
 		},
-		"its placeholder is there": func(w *world) { w.PlaceholderOf("blue-1").NodeName = "node-blue-0-new" },
+		"its placeholder is there": func(w *World) { w.PlaceholderOf("blue-1").NodeName = "node-blue-0-new" },
 	} {
-		w := newPoolWithDueNodes(t, 3, 2)
-		startGroup(t, w)
-		w.surgeFor("blue-0")
-		startGroup(t, w)
+		w := NewPoolWithDueNodes(t, 3, 2)
+		StartGroup(t, w)
+		w.SurgeFor("blue-0")
+		StartGroup(t, w)
 		use(w)
-		if surge, kept := w.firstRotation().deletableSurge(); surge != nil || kept == "" {
+		if surge, kept := w.FirstRotation().DeletableSurge(); surge != nil || kept == "" {
 			t.Errorf("%s: a rollback would delete NodeClaim %v (%q)", name, surge, kept)
 		}
 	}
@@ -287,35 +173,35 @@ func TestRollbackKeepsTheSurgeOfOthers(t *testing.T) {
 
 // TestGroupRecoversTogether shows that a workload has the whole time to recover after the last of its nodes is gone (N-150).
 func TestGroupRecoversTogether(t *testing.T) {
-	w := newPoolWithDueNodes(t, 3, 2)
+	w := NewPoolWithDueNodes(t, 3, 2)
 	w.Governance.Policy.Verify = new(10 * time.Minute)
-	w.Workloads = []Workload{{Kind: "StatefulSet", Namespace: "default", Name: "web", Replicas: 2, Ready: 2}}
+	w.Workloads = []pods.Workload{{Kind: "StatefulSet", Namespace: "default", Name: "web", Replicas: 2, Ready: 2}}
 	for _, pods := range w.Pods {
 		pods[0].OwnerReferences[0].Name = "web"
 	}
 	w.Governance.Policy.PreDrainTimeout = time.Hour
 	const hook = AnnotationHookPrefix + "database"
-	w.changeNode("node-1", func(n *Node) { editAnnotations(&n.Annotations, map[string]string{hook: "it moves"}, nil) })
-	if drained := drainGroup(t, w); !slices.Equal(drained, []string{"blue-0"}) {
+	w.ChangeNode("node-1", func(n *Node) { EditAnnotations(&n.Annotations, map[string]string{hook: "it moves"}, nil) })
+	if drained := DrainGroup(t, w); !slices.Equal(drained, []string{"blue-0"}) {
 		t.Fatalf("the drains of %v begin", drained)
 	}
 	w.Workloads[0].Ready = 1
-	w.finishDeletion("blue-0")
-	beginDrains(t, w)
-	w.changeNode("node-1", func(n *Node) { editAnnotations(&n.Annotations, nil, []string{hook}) })
-	if drained := beginDrains(t, w); !slices.Equal(drained, []string{"blue-1"}) {
+	w.FinishDeletion("blue-0")
+	BeginDrains(t, w)
+	w.ChangeNode("node-1", func(n *Node) { EditAnnotations(&n.Annotations, nil, []string{hook}) })
+	if drained := BeginDrains(t, w); !slices.Equal(drained, []string{"blue-1"}) {
 		t.Fatalf("the drains of %v begin when the hook is gone", drained)
 	}
 	check := func(when string, wait time.Duration, want bool) {
 		t.Helper()
-		w.now = w.now.Add(wait)
-		beginDrains(t, w)
+		w.Now = w.Now.Add(wait)
+		BeginDrains(t, w)
 		if _, frozen := w.NodePool.Annotations[AnnotationNotRecovered]; frozen != want {
 			t.Errorf("%s: the pool is frozen: %t", when, frozen)
 		}
 	}
 	check("one node is still being drained", time.Hour, false)
-	w.finishDeletion("blue-1")
+	w.FinishDeletion("blue-1")
 	check("both are gone", 0, false)
 	check("nine minutes later", 9*time.Minute, false)
 	check("eleven minutes later", 2*time.Minute, true)
@@ -324,23 +210,23 @@ func TestGroupRecoversTogether(t *testing.T) {
 // TestGroupFitsIntoTheLimits shows that a group has only as many nodes as the limits of the NodePool allow. The new nodes are taken to be as
 // large as the old ones, and not only as large as the pods.
 func TestGroupFitsIntoTheLimits(t *testing.T) {
-	w := newPoolWithDueNodes(t, 5, 5)
+	w := NewPoolWithDueNodes(t, 5, 5)
 	for i := range w.NodeClaims {
-		w.NodeClaims[i].Allocatable = resourceList("cpu", "8")
+		w.NodeClaims[i].Allocatable = ResourceList("cpu", "8")
 	}
-	w.NodePool.Limits, w.NodePool.InUse = resourceList("cpu", "65"), resourceList("cpu", "40")
-	if claims := startGroup(t, w); len(claims) != 4 { // the last one may come up as a smaller node
+	w.NodePool.Limits, w.NodePool.InUse = ResourceList("cpu", "65"), ResourceList("cpu", "40")
+	if claims := StartGroup(t, w); len(claims) != 4 { // the last one may come up as a smaller node
 		t.Errorf("the group is %v", claims)
 	}
 }
 
 // TestPercentageCountsOldNodes shows that a new node does not raise the number of nodes that are replaced at a time (N-200).
 func TestPercentageCountsOldNodes(t *testing.T) {
-	w := newPoolWithDueNodes(t, 19, 0)
+	w := NewPoolWithDueNodes(t, 19, 0)
 	w.Governance.Policy.MaxUnavailablePercent = 10
-	startGroup(t, w)
-	w.addClaim(NodeClaim{Object: Object{Name: "new"}, Created: w.now.Add(time.Second)})
-	if claims := startGroup(t, w); len(claims) != 1 {
+	StartGroup(t, w)
+	w.AddClaim(NodeClaim{Object: Object{Name: "new"}, Created: w.Now.Add(time.Second)})
+	if claims := StartGroup(t, w); len(claims) != 1 {
 		t.Errorf("10%% of 19 nodes are %v", claims)
 	}
 }

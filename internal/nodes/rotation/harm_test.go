@@ -1,4 +1,4 @@
-package rotation
+package rotation_test
 
 import (
 	"fmt"
@@ -8,32 +8,35 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
 
 // TestStuckDrainsLeaveRoomForOthers shows that a drain elsewhere counts as a rotation only until it is stuck (N-39).
 func TestStuckDrainsLeaveRoomForOthers(t *testing.T) {
-	w := poolWithDueNode(t)
+	w := PoolWithDueNode(t)
 	w.MaxRotations = 1
-	elsewhere := NodePool{Object: Object{Name: "green"}, GracePeriod: new(time.Hour), Annotations: annotationsOf(
-		AnnotationActive, "green-a", AnnotationActiveState, StateDraining, AnnotationDrainingAt, formatTime(w.now))}
+	elsewhere := NodePool{Object: Object{Name: "green"}, GracePeriod: new(time.Hour), Annotations: AnnotationsOf(
+		AnnotationActive, "green-a", AnnotationActiveState, StateDraining, AnnotationDrainingAt, FormatTime(w.Now))}
 	r, active := RotationIn(elsewhere, "nightly")
 	if !active || len(r.Draining) != 1 || r.Draining[0] != "green-a" {
 		t.Fatalf("%+v, under way %t", r, active)
 	}
 	w.Elsewhere = []RotationElsewhere{r}
-	d := w.decide()
-	if stuck := w.now.Add(time.Hour + 2*time.Minute); d.Reason.Code != ReasonMaxRotations || !d.Wake.Equal(stuck) {
+	d := w.Decide()
+	if stuck := w.Now.Add(time.Hour + 2*time.Minute); d.Reason.Code != ReasonMaxRotations || !d.Wake.Equal(stuck) {
 		t.Fatalf("%s, wake at %s: want %s until the drain is stuck at %s", d.Reason.Code, d.Wake, ReasonMaxRotations, stuck)
 	}
-	w.now = d.Wake
-	if d := w.decide(); len(d.Plan) == 0 {
+	w.Now = d.Wake
+	if d := w.Decide(); len(d.Plan) == 0 {
 		t.Errorf("a stuck drain still keeps others from rotating: %s", d.Reason.Message)
 	}
 }
 
 // TestLastChance shows from when a node has no later window (N-28).
 func TestLastChance(t *testing.T) {
-	monday := parseTime(t, "2026-06-08T00:00:00Z")
+	monday := ParseTime(t, "2026-06-08T00:00:00Z")
 	for name, tt := range map[string]struct {
 		windows, created, at, want string
 	}{
@@ -43,13 +46,13 @@ func TestLastChance(t *testing.T) {
 		"a window that never shuts": {"daily 00:00-24:00 UTC", "2026-06-01T00:00:00Z", "2026-06-08T00:00:00Z", "2026-06-14T22:42:00Z"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			p, err := testPolicy(monday, tt.windows)
+			p, err := NewPolicy(monday, tt.windows)
 			if err != nil {
 				t.Fatal(err)
 			}
-			c := &NodeClaim{Created: parseTime(t, tt.created), ExpireAfter: new(14 * day), GracePeriod: new(time.Hour)}
-			if got, expires := p.lastChance(c, parseTime(t, tt.at)); !expires || formatTime(got) != tt.want {
-				t.Errorf("it is %s, want %s", formatTime(got), tt.want)
+			c := &NodeClaim{Created: ParseTime(t, tt.created), ExpireAfter: new(14 * Day), GracePeriod: new(time.Hour)}
+			if got, expires := p.LastChance(c, ParseTime(t, tt.at)); !expires || FormatTime(got) != tt.want {
+				t.Errorf("it is %s, want %s", FormatTime(got), tt.want)
 			}
 		})
 	}
@@ -57,20 +60,20 @@ func TestLastChance(t *testing.T) {
 
 // TestPodsThatNeedTheOldNode shows that an attempt ends early if no new node comes and a pod waits (N-52).
 func TestPodsThatNeedTheOldNode(t *testing.T) {
-	w := poolWithDueNode(t)
-	performPlan(t, w)
-	w.firstPlaceholder().Waiting = Reason{Code: "Unschedulable", Message: "0/1 nodes are available"}
-	w.firstPlaceholder().Launch = "Karpenter says: no instance type fits"
-	if d := w.decide(); len(d.Plan) > 0 || d.Wake.After(w.now.Add(drainRetryDelay)) {
-		t.Fatalf("without such a pod the plan is %s, and the next decision %s later", actNames(d.Plan), d.Wake.Sub(w.now))
+	w := PoolWithDueNode(t)
+	PerformPlan(t, w)
+	w.FirstPlaceholder().Waiting = Reason{Code: "Unschedulable", Message: "0/1 nodes are available"}
+	w.FirstPlaceholder().Launch = "Karpenter says: no instance type fits"
+	if d := w.Decide(); len(d.Plan) > 0 || d.Wake.After(w.Now.Add(DrainRetryDelay)) {
+		t.Fatalf("without such a pod the plan is %s, and the next decision %s later", ActNames(d.Plan), d.Wake.Sub(w.Now))
 	}
-	w.firstPlaceholder().WaitingPod = "shop/web-1"
-	d := performPlan(t, w)
-	if got := actNames(d.Plan); !strings.HasPrefix(got, "beginRollback deletePlaceholder") {
+	w.FirstPlaceholder().WaitingPod = "shop/web-1"
+	d := PerformPlan(t, w)
+	if got := ActNames(d.Plan); !strings.HasPrefix(got, "beginRollback deletePlaceholder") {
 		t.Errorf("the plan is %s", got)
 	}
 	want := "pod shop/web-1 needs the room of the old node: placeholder noderotation-surge-blue-a is not scheduled: 0/1 nodes are available: Karpenter says: no instance type fits"
-	if got := w.claimNamed("blue-a").Annotations[AnnotationLastError]; got != want {
+	if got := w.ClaimNamed("blue-a").Annotations[AnnotationLastError]; got != want {
 		t.Errorf("it failed because %s", got)
 	}
 	if w.Nodes["node-a"].Unschedulable {
@@ -84,7 +87,7 @@ func TestWorkloadNeedsOtherReadyPods(t *testing.T) {
 		ready, unready int
 		waits          bool
 	}{{0, 0, false}, {1, 0, false}, {1, 1, true}, {2, 1, true}, {3, 1, false}, {6, 2, false}, {5, 2, true}} {
-		w := poolWithDueNode(t)
+		w := PoolWithDueNode(t)
 		pod := w.Pods["node-a"][0]
 		pod.OwnerReferences = []metav1.OwnerReference{{Kind: "StatefulSet", Name: "web", UID: "web", Controller: new(true)}}
 		pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
@@ -92,7 +95,7 @@ func TestWorkloadNeedsOtherReadyPods(t *testing.T) {
 		for i := range tt.ready + tt.unready {
 			w.Replicas = append(w.Replicas, Replica{Owner: "web", Ready: i < tt.ready, Node: Node{Object: Object{Name: fmt.Sprint("elsewhere-", i)}}})
 		}
-		if waits := w.workloadAtRisk(w.claimNamed("blue-a")) != ""; waits != tt.waits {
+		if waits := w.WorkloadAtRisk(w.ClaimNamed("blue-a")) != ""; waits != tt.waits {
 			t.Errorf("%d ready and %d other pods: it waits %t", tt.ready, tt.unready, waits)
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 )
 
 // NodesToInspect returns the names of the nodes whose pods Decide needs now: the candidate's and, during a rotation,
@@ -16,14 +18,14 @@ func NodesToInspect(s Snapshot, now time.Time) []string {
 	rotations := s.Rotations()
 	for _, r := range rotations {
 		if r.Old != nil {
-			claims = append(claims, r.Old, s.claimNamed(r.SurgeClaim))
+			claims = append(claims, r.Old, s.ClaimNamed(r.SurgeClaim))
 			if r.Placeholder != nil {
-				claims = append(claims, s.claimOnNode(r.Placeholder.NodeName))
+				claims = append(claims, s.ClaimOnNode(r.Placeholder.NodeName))
 			}
 		}
 	}
 	if p := s.Governance.Policy; p != nil && s.groupIsOpen(p, rotations, now) {
-		if v := s.surveyClaims(p, now, rotations...); !s.whyNotStart(p, v.first(), now).Applies() {
+		if v := s.SurveyClaims(p, now, rotations...); !s.whyNotStart(p, v.First(), now).Applies() {
 			// Pods can hold up the drains of the first candidates. So each call also asks for the next candidates, about twice as many each time.
 			claims = append(claims, v.candidates[:min(len(v.candidates), len(s.Pods)+1)]...)
 		}
@@ -46,29 +48,29 @@ func NodesToInspect(s Snapshot, now time.Time) []string {
 
 // WorkloadsToInspect returns the workloads whose replicas Decide needs now: before a drain those on the node, and after it
 // the same ones. After a drain, Ready is the number of replicas that were ready before. It needs the pods of NodesToInspect.
-func WorkloadsToInspect(s Snapshot, now time.Time) []Workload {
+func WorkloadsToInspect(s Snapshot, now time.Time) []pods.Workload {
 	p, rotations := s.Governance.Policy, s.Rotations()
 	if p == nil || p.Verify == nil && len(s.RestartNamespaces) == 0 {
 		return nil
 	}
-	var found []Workload
-	var pods []*corev1.Pod
+	var found []pods.Workload
+	var moving []*corev1.Pod
 	for _, r := range s.Underway(rotations, now) {
 		if r.Old == nil {
 			found = append(found, r.workloads...)
-		} else if _, missing := r.surgeHost(); r.state == StatePending && r.Mode == ModeSurge && (missing == "" || r.Phase == PhaseRestart) {
-			pods = append(pods, s.podsToEvict(r.node)...)
+		} else if _, missing := r.SurgeHost(); r.state == StatePending && r.Mode == ModeSurge && (missing == "" || r.Phase == PhaseRestart) {
+			moving = append(moving, s.PodsToEvict(r.node)...)
 		}
 	}
 	if s.groupIsOpen(p, rotations, now) {
-		if c := s.surveyClaims(p, now, rotations...).first(); c != nil && p.mustSkipSurge(c, now) {
-			pods = append(pods, s.podsToEvict(c.NodeName)...)
+		if c := s.SurveyClaims(p, now, rotations...).First(); c != nil && p.MustSkipSurge(c, now) {
+			moving = append(moving, s.PodsToEvict(c.NodeName)...)
 		} else if len(s.RestartNamespaces) > 0 { // a PodDisruptionBudget does not hold up a Deployment that is restarted
-			pods = append(pods, s.podsWithBudget()...)
+			moving = append(moving, s.PodsWithBudget()...)
 		}
 	}
-	for _, pod := range pods {
-		w, ok := workloadOf(pod)
+	for _, pod := range moving {
+		w, ok := pods.WorkloadOf(pod)
 		verifiable := ok && slices.Contains([]string{"Deployment", "StatefulSet", "ReplicaSet"}, w.Kind)
 		if verifiable && !slices.ContainsFunc(found, w.Is) {
 			found = append(found, w)
@@ -77,12 +79,12 @@ func WorkloadsToInspect(s Snapshot, now time.Time) []Workload {
 	return found
 }
 
-// podsWithBudget returns the pods on all inspected nodes that a PodDisruptionBudget selects, in namespaces with restarts.
-func (s *Snapshot) podsWithBudget() []*corev1.Pod {
+// PodsWithBudget returns the pods on all inspected nodes that a PodDisruptionBudget selects, in namespaces with restarts.
+func (s *Snapshot) PodsWithBudget() []*corev1.Pod {
 	var found []*corev1.Pod
 	for _, node := range slices.Sorted(maps.Keys(s.Pods)) {
-		for _, pod := range s.podsToEvict(node) {
-			guarded := slices.ContainsFunc(s.Budgets, func(b Budget) bool { return b.selects(pod) })
+		for _, pod := range s.PodsToEvict(node) {
+			guarded := slices.ContainsFunc(s.Budgets, func(b pods.Budget) bool { return b.Selects(pod) })
 			if guarded && slices.Contains(s.RestartNamespaces, pod.Namespace) {
 				found = append(found, pod)
 			}

@@ -45,7 +45,7 @@ func unprotectNode(n Node, claim string) Step {
 
 // awaitPods returns the step that keeps new pods away from a node until its jobs have ended.
 func awaitPods(n Node, f Facts, now time.Time) Step {
-	st := Step{Act: ActAwaitPods, On: n.Object, Set: map[string]string{AnnotationWaitsForPods: formatTime(now)}, Facts: f}
+	st := Step{Act: ActAwaitPods, On: n.Object, Set: map[string]string{AnnotationWaitsForPods: FormatTime(now)}, Facts: f}
 	if !n.Unschedulable {
 		st.Set[AnnotationCordoned], st.Unschedulable = "true", new(true)
 	}
@@ -54,7 +54,7 @@ func awaitPods(n Node, f Facts, now time.Time) Step {
 
 // announceDrain returns the step that tells the programs with hooks that the node is leaving (N-190).
 func announceDrain(n Node, f Facts, now time.Time) Step {
-	return Step{Act: ActAnnounceDrain, On: n.Object, Set: map[string]string{AnnotationLeavingAt: formatTime(now)}, Facts: f}
+	return Step{Act: ActAnnounceDrain, On: n.Object, Set: map[string]string{AnnotationLeavingAt: FormatTime(now)}, Facts: f}
 }
 
 func (n Node) leavingAt() Stamp { return readStamp(n.Annotations, AnnotationLeavingAt) }

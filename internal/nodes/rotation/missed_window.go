@@ -8,11 +8,11 @@ import "time"
 // When a window is first seen open with a due node, and nobody has stopped the pool, its opening is recorded on the
 // NodePool. After the window has closed, the write that removes this record reports the result, so that each
 // window is reported at most once. A window that never closes is not recorded.
-func (s *Snapshot) judgeWindow(p *Policy, v poolSurvey, now time.Time) (step Step, next time.Time) {
+func (s *Snapshot) judgeWindow(p *Policy, v PoolSurvey, now time.Time) (step Step, next time.Time) {
 	opened, err := readStamp(s.NodePool.Annotations, AnnotationWindowOpened).Past(now)
 	recorded := err != nil || !opened.IsZero()
-	waiting := v.census[Eligible] + v.census[Backoff]
-	onHold := s.whyOnHold(p, now)
+	waiting := v.Census[Eligible] + v.Census[Backoff]
+	onHold := s.WhyOnHold(p, now)
 	o, open := p.Windows.At(now)
 	switch {
 	case p.Invalid != "": // some of its windows may be missing
@@ -23,11 +23,11 @@ func (s *Snapshot) judgeWindow(p *Policy, v poolSurvey, now time.Time) (step Ste
 		o, _ = p.Windows.Next(now)
 		return Step{}, o.Start
 	case open && waiting == 0:
-		return Step{}, v.next
+		return Step{}, v.Next
 	case open && onHold.Applies():
 		return Step{}, onHold.Until
 	case open:
-		return Step{Act: ActRecordWindow, On: s.NodePool.Object, Set: map[string]string{AnnotationWindowOpened: formatTime(now)}}, time.Time{}
+		return Step{Act: ActRecordWindow, On: s.NodePool.Object, Set: map[string]string{AnnotationWindowOpened: FormatTime(now)}}, time.Time{}
 	case err == nil && len(ActiveClaims(s.NodePool.Annotations)) > 0:
 		return Step{}, time.Time{} // the rotation under way may still succeed
 	}
@@ -36,7 +36,7 @@ func (s *Snapshot) judgeWindow(p *Policy, v poolSurvey, now time.Time) (step Ste
 	// If the record cannot be read, opened is zero and nothing is reported.
 	if waiting > 0 && !onHold.Applies() && last.Before(opened) {
 		done.Act = ActReportMissedWindow
-		done.Facts = Facts{WindowOpened: opened, Eligible: v.census[Eligible], InBackoff: v.census[Backoff]}
+		done.Facts = Facts{WindowOpened: opened, Eligible: v.Census[Eligible], InBackoff: v.Census[Backoff]}
 	}
 	return done, time.Time{}
 }

@@ -1,10 +1,13 @@
-package rotation
+package rotation_test
 
 import (
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
 
 // TestJudgeWindow shows when a window is recorded, forgotten, or reported as missed (N-15). The
@@ -26,7 +29,7 @@ func TestJudgeWindow(t *testing.T) {
 		{name: "open, unreadable record", now: open, annotations: map[string]string{AnnotationWindowOpened: "noon"}, waiting: Census{Eligible: 1}, want: ActRecordWindow},
 		{name: "open, frozen", now: open, annotations: map[string]string{AnnotationFreeze: "2026-07-01T00:00:00Z"}, waiting: Census{Eligible: 1}},
 		{name: "open, the freeze is over", now: open, annotations: map[string]string{AnnotationFreeze: open}, waiting: Census{Eligible: 1}, want: ActRecordWindow},
-		{name: "a window that never closes", now: open, waiting: Census{Eligible: 1}, edit: func(p *Policy) { p.Windows = policyOn(t, "daily 00:00-24:00 UTC").Windows }},
+		{name: "a window that never closes", now: open, waiting: Census{Eligible: 1}, edit: func(p *Policy) { p.Windows = PolicyOn(t, "daily 00:00-24:00 UTC").Windows }},
 		{name: "an invalid policy", now: open, waiting: Census{Eligible: 1}, edit: func(p *Policy) { p.Invalid = "?" }},
 
 		{name: "closed, not recorded", now: closed, waiting: Census{Eligible: 1}},
@@ -46,21 +49,21 @@ func TestJudgeWindow(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			s := Snapshot{NodePool: NodePool{Object: Object{Kind: KindNodePool, Name: "blue"}, Annotations: tt.annotations}}
-			p := policyOn(t, "Wed,Sat 02:00-06:00 UTC")
+			p := PolicyOn(t, "Wed,Sat 02:00-06:00 UTC")
 			if tt.edit != nil {
 				tt.edit(p)
 			}
-			st, _ := s.judgeWindow(p, poolSurvey{census: tt.waiting}, parseTime(t, tt.now))
+			st, _ := s.JudgeWindow(p, PoolSurvey{Census: tt.waiting}, ParseTime(t, tt.now))
 			if st.Act != tt.want {
 				t.Fatalf("%s; want %q", st, tt.want)
 			}
 			if tt.want == ActReportMissedWindow {
-				want := Facts{WindowOpened: parseTime(t, opened), Eligible: tt.waiting[Eligible], InBackoff: tt.waiting[Backoff]}
+				want := Facts{WindowOpened: ParseTime(t, opened), Eligible: tt.waiting[Eligible], InBackoff: tt.waiting[Backoff]}
 				if diff := cmp.Diff(want, st.Facts); diff != "" {
 					t.Errorf("facts (-want +got):\n%s", diff)
 				}
 			}
-			if tt.want == ActRecordWindow && st.Set[AnnotationWindowOpened] != formatTime(parseTime(t, tt.now)) {
+			if tt.want == ActRecordWindow && st.Set[AnnotationWindowOpened] != FormatTime(ParseTime(t, tt.now)) {
 				t.Errorf("stamped %v", st.Set)
 			}
 		})
@@ -70,43 +73,43 @@ func TestJudgeWindow(t *testing.T) {
 // TestWakeToRecordWindow shows that a pool in which no rotation can start still wakes to record
 // its window: when a NodeClaim becomes due, and when a freeze ends.
 func TestWakeToRecordWindow(t *testing.T) {
-	w := poolWithDueNode(t)
+	w := PoolWithDueNode(t)
 	w.NodePool.Static = true
-	w.now = w.now.Add(-time.Hour)
-	if d := w.decide(); len(d.Plan) > 0 || !d.Wake.Equal(parseTime(t, "2026-06-10T02:00:00Z")) {
-		t.Errorf("%s, wake at %s; want it when the window opens", actNames(d.Plan), d.Wake)
+	w.Now = w.Now.Add(-time.Hour)
+	if d := w.Decide(); len(d.Plan) > 0 || !d.Wake.Equal(ParseTime(t, "2026-06-10T02:00:00Z")) {
+		t.Errorf("%s, wake at %s; want it when the window opens", ActNames(d.Plan), d.Wake)
 	}
-	w.now = w.now.Add(2 * time.Hour)
-	w.claimNamed("blue-a").Created = w.now.Add(-142*time.Hour - 43*time.Minute)
-	if d := w.decide(); len(d.Plan) > 0 || !d.Wake.Equal(w.now.Add(1)) {
-		t.Errorf("%s, wake in %s; want it just past the threshold", actNames(d.Plan), d.Wake.Sub(w.now))
+	w.Now = w.Now.Add(2 * time.Hour)
+	w.ClaimNamed("blue-a").Created = w.Now.Add(-142*time.Hour - 43*time.Minute)
+	if d := w.Decide(); len(d.Plan) > 0 || !d.Wake.Equal(w.Now.Add(1)) {
+		t.Errorf("%s, wake in %s; want it just past the threshold", ActNames(d.Plan), d.Wake.Sub(w.Now))
 	}
-	w.now = w.now.Add(1)
-	w.annotatePool(AnnotationFreeze, formatTime(w.now.Truncate(time.Second).Add(time.Minute)))
-	d := w.decide()
-	if len(d.Plan) > 0 || !d.Wake.Equal(w.now.Truncate(time.Second).Add(time.Minute)) {
-		t.Errorf("%s, wake in %s; want it at the end of the freeze", actNames(d.Plan), d.Wake.Sub(w.now))
+	w.Now = w.Now.Add(1)
+	w.AnnotatePool(AnnotationFreeze, FormatTime(w.Now.Truncate(time.Second).Add(time.Minute)))
+	d := w.Decide()
+	if len(d.Plan) > 0 || !d.Wake.Equal(w.Now.Truncate(time.Second).Add(time.Minute)) {
+		t.Errorf("%s, wake in %s; want it at the end of the freeze", ActNames(d.Plan), d.Wake.Sub(w.Now))
 	}
-	w.now = d.Wake
-	if d := performPlan(t, w); actNames(d.Plan) != string(ActRecordWindow) {
-		t.Errorf("%s, want the stamp", actNames(d.Plan))
+	w.Now = d.Wake
+	if d := PerformPlan(t, w); ActNames(d.Plan) != string(ActRecordWindow) {
+		t.Errorf("%s, want the stamp", ActNames(d.Plan))
 	}
-	if d := w.decide(); len(d.Plan) > 0 || !d.Wake.Equal(parseTime(t, "2026-06-10T06:00:00Z")) {
-		t.Errorf("%s, wake at %s; want nothing until the window closes", actNames(d.Plan), d.Wake)
+	if d := w.Decide(); len(d.Plan) > 0 || !d.Wake.Equal(ParseTime(t, "2026-06-10T06:00:00Z")) {
+		t.Errorf("%s, wake at %s; want nothing until the window closes", ActNames(d.Plan), d.Wake)
 	}
 }
 
 // TestIdlePoolIsNotWritten shows that a pool without due nodes gets no write in a week with two
 // windows.
 func TestIdlePoolIsNotWritten(t *testing.T) {
-	w := newPool(t, "2026-06-10T00:00:00Z", "Wed,Sat 02:00-06:00 UTC")
-	w.NodePool.ExpireAfter = new(21 * day)
-	w.addClaim(NodeClaim{Object: Object{Name: "blue-a"}, NodeName: "node-a", Ready: true, Created: w.now, ExpireAfter: new(21 * day), GracePeriod: new(time.Hour)})
-	for end := w.now.Add(7 * day); w.now.Before(end); {
-		d := w.decide()
+	w := NewPool(t, "2026-06-10T00:00:00Z", "Wed,Sat 02:00-06:00 UTC")
+	w.NodePool.ExpireAfter = new(21 * Day)
+	w.AddClaim(NodeClaim{Object: Object{Name: "blue-a"}, NodeName: "node-a", Ready: true, Created: w.Now, ExpireAfter: new(21 * Day), GracePeriod: new(time.Hour)})
+	for end := w.Now.Add(7 * Day); w.Now.Before(end); {
+		d := w.Decide()
 		if len(d.Plan) > 0 {
-			t.Fatalf("at %s it writes %q", w.now, actNames(d.Plan))
+			t.Fatalf("at %s it writes %q", w.Now, ActNames(d.Plan))
 		}
-		w.now = d.Wake
+		w.Now = d.Wake
 	}
 }

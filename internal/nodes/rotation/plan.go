@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 )
 
 // Act says what a step does.
@@ -49,8 +51,8 @@ type Step struct {
 	Set   map[string]string // annotations to set
 	Clear []string          // annotations to remove
 
-	Unschedulable *bool            // new value of spec.unschedulable of a Node; nil leaves it unchanged
-	Create        *PlaceholderSpec // only for ActCreatePlaceholder
+	Unschedulable *bool             // new value of spec.unschedulable of a Node; nil leaves it unchanged
+	Create        *placeholder.Spec // only for ActCreatePlaceholder
 
 	// Empty names the nodes that must not run any workload (see OccupiesNode), or the step is refused. Only
 	// ActDeleteSurge uses it, because a pod may arrive after the decision.

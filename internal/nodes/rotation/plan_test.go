@@ -1,4 +1,4 @@
-package rotation
+package rotation_test
 
 import (
 	"slices"
@@ -6,6 +6,9 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
 
 // nodeWith returns a Node with these annotations, given as key, value, ...
@@ -49,7 +52,7 @@ func TestProtectNode(t *testing.T) {
 		{"nothing is missing", nodeWith(true, AnnotationDoNotDisrupt, "true", AnnotationDoNotDisruptOwned, "true", AnnotationSurgeFor, "blue-a", AnnotationCordoned, "true"), true, ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			got, missing := protectNode(tt.node, "blue-a", tt.cordon)
+			got, missing := ProtectNode(tt.node, "blue-a", tt.cordon)
 			if missing != (tt.want != "") {
 				t.Fatalf("missing %t: %s", missing, got)
 			}
@@ -82,7 +85,7 @@ func TestUnprotectNode(t *testing.T) {
 			step + " -surge-for"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			if got := unprotectNode(tt.node, "blue-a").String(); got != tt.want {
+			if got := UnprotectNode(tt.node, "blue-a").String(); got != tt.want {
 				t.Errorf("\n got %s\nwant %s", got, tt.want)
 			}
 		})
@@ -92,13 +95,13 @@ func TestUnprotectNode(t *testing.T) {
 // TestCleanupSteps shows that a cleanup unprotects only the nodes of its own rotation, in the order of
 // their names.
 func TestCleanupSteps(t *testing.T) {
-	w := newWorld(parseTime(t, "2026-06-10T02:00:00Z"))
+	w := NewWorld(ParseTime(t, "2026-06-10T02:00:00Z"))
 	for name, of := range map[string]string{"node-c": "blue-a", "node-a": "blue-a", "node-b": "blue-z", "node-d": ""} {
 		w.Nodes[name] = Node{Object: Object{Name: name}, Annotations: map[string]string{AnnotationSurgeFor: of}}
 	}
-	w.annotatePool(AnnotationActive, "blue-a")
+	w.AnnotatePool(AnnotationActive, "blue-a")
 	var released []string
-	for _, st := range w.firstRotation().cleanupSteps() {
+	for _, st := range w.FirstRotation().CleanupSteps() {
 		released = append(released, st.On.Name)
 	}
 	if diff := cmp.Diff([]string{"node-a", "node-c"}, released); diff != "" {
@@ -111,7 +114,7 @@ func TestRemoveAnchor(t *testing.T) {
 		AnnotationActive: "blue-a", AnnotationActiveState: "draining", AnnotationDrainingAt: "x", AnnotationSurgeWait: "x",
 		AnnotationSurgePath: "x", AnnotationLastRotation: "x", AnnotationLastFailure: "x", AnnotationFreeze: "x", "example.com/owner": "x",
 	}}}
-	got := s.Underway(s.Rotations(), time.Time{})[0].removeAnchor(Facts{}).Clear
+	got := s.Underway(s.Rotations(), time.Time{})[0].RemoveAnchor(Facts{}).Clear
 	slices.Sort(got)
 	want := []string{AnnotationActive, AnnotationActiveState, AnnotationDrainingAt, AnnotationSurgePath, AnnotationSurgeWait}
 	slices.Sort(want)

@@ -59,8 +59,8 @@ const (
 	deadlineBuffer = 2 * time.Minute
 	// unsetGracePeriod is used in formulas if a NodeClaim has no terminationGracePeriod.
 	unsetGracePeriod = time.Hour
-	// backoffSteps limits the wait after a failure to retryBackoff x 1, 2, 4, 8 (N-75).
-	backoffSteps = 4
+	// BackoffSteps limits the wait after a failure to retryBackoff x 1, 2, 4, 8 (N-75).
+	BackoffSteps = 4
 
 	defaultDrainEstimate        = 10 * time.Minute
 	defaultProvisioningEstimate = 5 * time.Minute
@@ -102,9 +102,9 @@ func (p *Policy) derivedThreshold(expireAfter, tRot time.Duration) time.Duration
 	return addDurations(expireAfter, -addDurations(multiplyDuration(p.Measure.Period, p.MinChances), tRot))
 }
 
-// termsOf returns the terms of a NodeClaim. An explicit ageThreshold can leave no chance to a NodeClaim
+// TermsOf returns the terms of a NodeClaim. An explicit ageThreshold can leave no chance to a NodeClaim
 // that lives shorter than the template says. Then the derived threshold counts if it is lower (N-25).
-func (p *Policy) termsOf(c *NodeClaim) Terms {
+func (p *Policy) TermsOf(c *NodeClaim) Terms {
 	t := p.TermsFor(c.ExpireAfter, c.GracePeriod)
 	if t.Expires && p.AgeThreshold != 0 && t.Chances < 1 {
 		t.Threshold = min(t.Threshold, p.derivedThreshold(*c.ExpireAfter, t.TRot))
@@ -122,11 +122,11 @@ type Throughput struct {
 
 // ThroughputFor returns the throughput for new nodes of a NodePool.
 func (p *Policy) ThroughputFor(pool NodePool) Throughput {
-	usual := p.usualDurations(measuredDurations(pool.Annotations), pool.GracePeriod)
+	usual := p.UsualDurations(MeasuredDurations(pool.Annotations), pool.GracePeriod)
 	t := Throughput{TRotEst: addDurations(usual.Surge, usual.Drain)}
 	perRotation := max(addDurations(t.TRotEst, p.CooldownAfter), time.Second)
 	if shortest := p.Measure.ShortestOccurrence; shortest > 0 {
-		t.Capacity = int((shortest-1)/perRotation+1) * p.nodesAtATime(pool.nodesInUse()) // rounded up: the last rotation may end after the window
+		t.Capacity = int((shortest-1)/perRotation+1) * p.NodesAtATime(pool.nodesInUse()) // rounded up: the last rotation may end after the window
 	}
 	return t
 }
@@ -144,9 +144,9 @@ func (p *Policy) latestStart(o window.Occurrence, c *NodeClaim) time.Time {
 	return o.End.Add(-addDurations(p.provisioningTime(), p.drainTime(c.GracePeriod)))
 }
 
-// isTooLate reports whether the rotation of c is expected to end after the open window although the policy does not want that
+// IsTooLate reports whether the rotation of c is expected to end after the open window although the policy does not want that
 // (N-66).
-func (p *Policy) isTooLate(c *NodeClaim, now time.Time) bool {
+func (p *Policy) IsTooLate(c *NodeClaim, now time.Time) bool {
 	if !p.FinishInWindow || c.requestedRotation() == RequestNow {
 		return false
 	}
@@ -154,8 +154,8 @@ func (p *Policy) isTooLate(c *NodeClaim, now time.Time) bool {
 	return open && !o.End.IsZero() && now.After(p.latestStart(o, c))
 }
 
-// tooLateFrom returns when isTooLate becomes true for c in the open window, or the zero time.
-func (p *Policy) tooLateFrom(c *NodeClaim, now time.Time) time.Time {
+// TooLateFrom returns when IsTooLate becomes true for c in the open window, or the zero time.
+func (p *Policy) TooLateFrom(c *NodeClaim, now time.Time) time.Time {
 	o, open := p.Windows.At(now)
 	if c == nil || !p.FinishInWindow || !open || o.End.IsZero() || now.After(p.latestStart(o, c)) {
 		return time.Time{}
@@ -218,7 +218,7 @@ func (p *Policy) Arithmetic(pool NodePool) []NamedValue {
 		return sums
 	}
 	c := p.ThroughputFor(pool)
-	counted, usual := "", p.usualDurations(measuredDurations(pool.Annotations), pool.GracePeriod)
+	counted, usual := "", p.UsualDurations(MeasuredDurations(pool.Annotations), pool.GracePeriod)
 	if pool.GracePeriod == nil {
 		counted = ", as it is not set,"
 	}
@@ -234,7 +234,7 @@ func (p *Policy) Arithmetic(pool NodePool) []NamedValue {
 	sums = append(sums,
 		NamedValue{"rotation, at most (t_rot)", t.TRot.String(), fmt.Sprintf("readyTimeout %s + terminationGracePeriod%s %s + %s", p.ReadyTimeout, counted, gracePeriodOrDefault(pool.GracePeriod), time.Duration(deadlineBuffer))},
 		NamedValue{"rotation, usually (t_rot_est)", c.TRotEst.String(), fmt.Sprintf("%s %s + %s %s", surgeFrom, usual.Surge, drainFrom, usual.Drain)},
-		NamedValue{"ageThreshold (A)", t.Threshold.String(), p.thresholdFormula(pool.ExpireAfter, t)},
+		NamedValue{"ageThreshold (A)", t.Threshold.String(), p.ThresholdFormula(pool.ExpireAfter, t)},
 	)
 	if len(p.fatalFindings(pool)) > 0 { // nothing is ever due
 		return sums
@@ -246,8 +246,8 @@ func (p *Policy) Arithmetic(pool NodePool) []NamedValue {
 	)
 }
 
-// thresholdFormula returns the formula of an age threshold with its values.
-func (p *Policy) thresholdFormula(expireAfter *time.Duration, t Terms) string {
+// ThresholdFormula returns the formula of an age threshold with its values.
+func (p *Policy) ThresholdFormula(expireAfter *time.Duration, t Terms) string {
 	if p.AgeThreshold != 0 && t.Threshold == p.AgeThreshold {
 		return "as the policy says"
 	}
@@ -261,7 +261,7 @@ func (p *Policy) capacityFormula(pool NodePool, t Throughput) string {
 	if p.Measure.Continuous {
 		shortest += " (always open, counted minute by minute)"
 	}
-	return fmt.Sprintf("%d x ceil(shortest window %s / (t_rot_est %s + cooldownAfter %s))", p.nodesAtATime(pool.nodesInUse()), shortest, t.TRotEst, p.CooldownAfter)
+	return fmt.Sprintf("%d x ceil(shortest window %s / (t_rot_est %s + cooldownAfter %s))", p.NodesAtATime(pool.nodesInUse()), shortest, t.TRotEst, p.CooldownAfter)
 }
 
 const longestDuration = time.Duration(math.MaxInt64)
@@ -307,8 +307,16 @@ func floorDiv(a, b time.Duration) int {
 	return int(q)
 }
 
-// mustSkipSurge reports whether c has to be drained without a surge, because the policy says so (N-140) or because its
+// MustSkipSurge reports whether c has to be drained without a surge, because the policy says so (N-140) or because its
 // deadline is too close (N-81).
-func (p *Policy) mustSkipSurge(c *NodeClaim, now time.Time) bool {
-	return p.Surgeless || p.ForcefulFallback && c.ExpireAfter != nil && c.deadline().Sub(now) < p.termsOf(c).TRot
+func (p *Policy) MustSkipSurge(c *NodeClaim, now time.Time) bool {
+	return p.Surgeless || p.ForcefulFallback && c.ExpireAfter != nil && c.Deadline().Sub(now) < p.TermsOf(c).TRot
+}
+
+// LongerLife returns twice the expireAfter of the pool, or the most that its platform allows.
+func (n *NodePool) LongerLife() time.Duration {
+	if n.AutoMode {
+		return min(multiplyDuration(*n.ExpireAfter, 2), addDurations(maxNodeAge, -gracePeriodOrDefault(n.GracePeriod)))
+	}
+	return multiplyDuration(*n.ExpireAfter, 2)
 }

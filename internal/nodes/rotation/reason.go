@@ -1,6 +1,12 @@
 package rotation
 
-import "time"
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+)
 
 // Reason says why something does not happen: a rotation does not start or go on, a NodeClaim is not
 // eligible, a policy cannot work. Logs, Events, conditions and commands all print the same Code (N-121).
@@ -111,4 +117,23 @@ type Finding struct {
 // Finding returns the reason in its JSON form.
 func (r Reason) Finding() Finding {
 	return Finding{Code: string(r.Code), Severity: r.Severity, Message: r.Message, Remedy: r.Remedy}
+}
+
+// listSome returns the first items and says how many more there are, so that a reason stays readable in one line.
+func listSome[T any](items []T, most int, separator string) string {
+	var parts []string
+	for _, item := range items[:min(len(items), most)] {
+		parts = append(parts, fmt.Sprint(item))
+	}
+	if more := len(items) - most; more > 0 {
+		parts = append(parts, fmt.Sprintf("and %d more", more))
+	}
+	return strings.Join(parts, separator)
+}
+
+const maxBlockersInMessage = 3
+
+// JoinBlockers returns some of the blockers for a message.
+func JoinBlockers(blockers []pods.Blocker) string {
+	return listSome(blockers, maxBlockersInMessage, "; ")
 }

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 )
 
 // This file alone reads and writes what a rotation stores on its NodePool and its NodeClaim. marks.go does the same for Nodes.
@@ -43,7 +45,7 @@ type Rotation struct {
 	drainRecorded bool // on the NodePool: from then on the rotation counts as a success
 	surgeWait     time.Duration
 	surgePath     string
-	workloads     []Workload // with their ready replicas before the drain
+	workloads     []pods.Workload // with their ready replicas before the drain
 
 	slot  slot
 	node  string // the old Node
@@ -141,9 +143,9 @@ func (s *Snapshot) readRotation(n slot) *Rotation {
 	if r.Mode != ModeFallback && r.Mode != ModeSurgeless {
 		r.Mode = ModeSurge
 	}
-	r.Old, r.Placeholder, r.needsPlaceholder = s.claimNamed(r.Claim), s.PlaceholderOf(r.Claim), !r.drainRecorded
+	r.Old, r.Placeholder, r.needsPlaceholder = s.ClaimNamed(r.Claim), s.PlaceholderOf(r.Claim), !r.drainRecorded
 	if c := r.Old; c != nil {
-		r.node, r.state, r.SurgeClaim = c.NodeName, c.rotationState(), c.SurgeClaim()
+		r.node, r.state, r.SurgeClaim = c.NodeName, c.RotationState(), c.SurgeClaim()
 		r.Started, r.restarted = readStamp(c.Annotations, AnnotationStartedAt), readStamp(c.Annotations, AnnotationRestartedAt)
 		r.announced = s.Nodes[r.node].leavingAt()
 		_, r.rollingBack = c.Annotations[AnnotationRollbackAt]
@@ -152,7 +154,7 @@ func (s *Snapshot) readRotation(n slot) *Rotation {
 	if p := r.Placeholder; p != nil && !p.Deleting && p.Phase != corev1.PodFailed && p.Phase != corev1.PodSucceeded && p.NodeName != r.node {
 		r.surge = p.NodeName
 	}
-	if surge := s.claimNamed(r.SurgeClaim); surge != nil && r.surge == "" && !r.needsPlaceholder {
+	if surge := s.ClaimNamed(r.SurgeClaim); surge != nil && r.surge == "" && !r.needsPlaceholder {
 		r.surge = surge.NodeName
 	}
 	r.Phase = r.recordedPhase()
@@ -179,13 +181,13 @@ func (r *Rotation) recordedPhase() Phase {
 }
 
 // readWorkloads returns what recordWorkloads has written. It leaves out what it cannot read.
-func readWorkloads(text string) []Workload {
-	var found []Workload
+func readWorkloads(text string) []pods.Workload {
+	var found []pods.Workload
 	for _, word := range strings.Fields(text) {
 		name, count, _ := strings.Cut(word, "=")
 		parts := strings.Split(name, "/")
 		if ready, err := strconv.Atoi(count); err == nil && len(parts) == 3 {
-			found = append(found, Workload{Kind: parts[0], Namespace: parts[1], Name: parts[2], Ready: ready})
+			found = append(found, pods.Workload{Kind: parts[0], Namespace: parts[1], Name: parts[2], Ready: ready})
 		}
 	}
 	return found
@@ -194,11 +196,11 @@ func readWorkloads(text string) []Workload {
 // mostRetries limits the number of failed attempts that is counted, so that the count cannot overflow.
 const mostRetries = 1_000_000
 
-// retryCount returns the number of failed attempts. If the annotation cannot be read, it returns the number
+// RetryCount returns the number of failed attempts. If the annotation cannot be read, it returns the number
 // with the longest wait, so that the mistake does not lead to an earlier start (N-37).
-func (c *NodeClaim) retryCount() int {
+func (c *NodeClaim) RetryCount() int {
 	if c.retryCountError() != nil {
-		return backoffSteps
+		return BackoffSteps
 	}
 	n, _ := strconv.Atoi(c.Annotations[AnnotationRetryCount]) // 0 without the annotation
 	return min(n, mostRetries)
@@ -215,18 +217,19 @@ func (c *NodeClaim) retryCountError() error {
 	return nil
 }
 
-func (c *NodeClaim) rotationState() string { return c.Annotations[AnnotationState] }
+// RotationState returns the value of AnnotationState.
+func (c *NodeClaim) RotationState() string { return c.Annotations[AnnotationState] }
 
-// startedAt returns when the attempt began. It returns the zero time if there is no attempt or the annotation
+// StartedAt returns when the attempt began. It returns the zero time if there is no attempt or the annotation
 // cannot be read.
-func (c *NodeClaim) startedAt(now time.Time) time.Time {
+func (c *NodeClaim) StartedAt(now time.Time) time.Time {
 	t, _ := readStamp(c.Annotations, AnnotationStartedAt).Past(now)
 	return t
 }
 
 func (c *NodeClaim) unknownStateError() error {
 	remedy := fmt.Sprintf("want one of %s, %s, %s, %s, or remove it", StatePending, StateDraining, StateFailed, StateExpired)
-	return annotationError{key: AnnotationState, value: c.rotationState(), remedy: remedy}
+	return annotationError{key: AnnotationState, value: c.RotationState(), remedy: remedy}
 }
 
 // SurgeClaim returns the name of the NodeClaim that takes over, or "".
@@ -257,7 +260,7 @@ func (r *Underway) claimAnchor(f Facts, drains bool) Step {
 func (r *Underway) recordDraining(f Facts) Step {
 	set := map[string]string{r.slot.key(AnnotationActiveState): StateDraining}
 	if r.Phase != PhaseDrain {
-		set[r.slot.key(AnnotationDrainingAt)] = formatTime(r.now)
+		set[r.slot.key(AnnotationDrainingAt)] = FormatTime(r.now)
 	}
 	if f.SurgeNode != "" {
 		set[r.slot.key(AnnotationSurgeWait)] = f.SurgeWait.String()
@@ -281,7 +284,7 @@ func (r *Underway) recordWorkloads(set map[string]string) {
 
 // recordDrained returns the step that begins the time to recover.
 func (r *Underway) recordDrained(f Facts) Step {
-	return Step{Act: ActRecordDrained, On: r.Pool.NodePool.Object, Set: map[string]string{r.DrainEnded.Key: formatTime(r.now)}, Facts: f}
+	return Step{Act: ActRecordDrained, On: r.Pool.NodePool.Object, Set: map[string]string{r.DrainEnded.Key: FormatTime(r.now)}, Facts: f}
 }
 
 func (r *Underway) forgetDrained(f Facts) Step {
@@ -297,14 +300,14 @@ func (r *Underway) removeAnchor(f Facts) Step {
 // recordFailure returns the step that ends the rotation after an attempt has failed at the given time.
 func (r *Underway) recordFailure(at time.Time) Step {
 	step := r.removeAnchor(Facts{})
-	step.Set = map[string]string{AnnotationLastFailure: formatTime(at)}
+	step.Set = map[string]string{AnnotationLastFailure: FormatTime(at)}
 	return step
 }
 
 // recordOutcome returns the step that ends the rotation after its drain. With timed, forecasts learn from its durations.
 func (r *Underway) recordOutcome(f Facts, timed bool) Step {
 	step := r.removeAnchor(f)
-	step.Set = map[string]string{AnnotationLastRotation: formatTime(r.now)}
+	step.Set = map[string]string{AnnotationLastRotation: FormatTime(r.now)}
 	if f.Outcome == NotRecovered {
 		step.Set[AnnotationNotRecovered] = f.Reason
 	}
@@ -322,7 +325,7 @@ func (r *Rotation) markClaim(act Act, key, value string, others ...string) Step 
 // markPending returns the step that begins an attempt.
 func (r *Underway) markPending() Step {
 	step := r.markClaim(ActMarkPending, AnnotationState, StatePending, AnnotationLastError)
-	step.Set[AnnotationStartedAt] = formatTime(r.now)
+	step.Set[AnnotationStartedAt] = FormatTime(r.now)
 	return step
 }
 
@@ -341,7 +344,7 @@ func (r *Underway) recordSurgeClaim() []Step {
 }
 
 func (r *Underway) markRestarted() Step {
-	return r.withSurgeClaim(r.markClaim(ActBeginRestart, AnnotationRestartedAt, formatTime(r.now)))
+	return r.withSurgeClaim(r.markClaim(ActBeginRestart, AnnotationRestartedAt, FormatTime(r.now)))
 }
 
 func (r *Underway) markDraining(f Facts) Step {
@@ -370,7 +373,7 @@ func (r *Underway) beginRollback(surge *NodeClaim, reason string) Step {
 	if r.rollingBack {
 		return r.checkClaim()
 	}
-	step := r.markClaim(ActBeginRollback, AnnotationRollbackAt, formatTime(r.now))
+	step := r.markClaim(ActBeginRollback, AnnotationRollbackAt, FormatTime(r.now))
 	if reason != "" {
 		step.Set[AnnotationLastError] = reason
 	}
@@ -383,7 +386,7 @@ func (r *Underway) beginRollback(surge *NodeClaim, reason string) Step {
 func (r *Underway) markFailed(f Facts) Step {
 	return Step{
 		Act: ActMarkFailed, On: r.Old.Object, Facts: f, Clear: slices.Concat(attemptSet, keysPresent(r.Old.Annotations, requestSet...)),
-		Set: map[string]string{AnnotationState: StateFailed, AnnotationFailedAt: formatTime(r.now), AnnotationRetryCount: strconv.Itoa(f.RetryCount)},
+		Set: map[string]string{AnnotationState: StateFailed, AnnotationFailedAt: FormatTime(r.now), AnnotationRetryCount: strconv.Itoa(f.RetryCount)},
 	}
 }
 
@@ -397,8 +400,8 @@ func (r *Rotation) forgetAttempt(f Facts) Step {
 func failOrphan(c *NodeClaim, now time.Time) Step {
 	return Step{
 		Act: ActFailOrphan, On: c.Object,
-		Set:   map[string]string{AnnotationState: StateFailed, AnnotationFailedAt: formatTime(now)},
+		Set:   map[string]string{AnnotationState: StateFailed, AnnotationFailedAt: FormatTime(now)},
 		Clear: keysPresent(c.Annotations, slices.Concat(attemptSet, requestSet)...),
-		Facts: Facts{NodeClaim: c.Name, Node: c.NodeName, Outcome: Failure, Reason: "state " + c.rotationState() + " without a rotation that owns it"},
+		Facts: Facts{NodeClaim: c.Name, Node: c.NodeName, Outcome: Failure, Reason: "state " + c.RotationState() + " without a rotation that owns it"},
 	}
 }

@@ -46,18 +46,18 @@ func (c *NodeClaim) requestError() error {
 // person. It returns an error if the request could not take effect (N-105). That includes a frozen pool:
 // the rotation would begin when the freeze ends, when nobody expects it any more.
 func RequestRotation(s Snapshot, name, request, by string, now time.Time) (Step, error) {
-	c, p, pool := s.claimNamed(name), s.Governance.Policy, s.NodePool.Name
+	c, p, pool := s.ClaimNamed(name), s.Governance.Policy, s.NodePool.Name
 	switch {
 	case c == nil:
 		return Step{}, fmt.Errorf("there is no NodeClaim %s in NodePool %s", name, pool)
 	case !c.Deleting.IsZero():
-		return Step{}, fmt.Errorf("NodeClaim %s is being deleted since %s: there is nothing left to rotate", name, formatTime(c.Deleting))
+		return Step{}, fmt.Errorf("NodeClaim %s is being deleted since %s: there is nothing left to rotate", name, FormatTime(c.Deleting))
 	case slices.Contains(ActiveClaims(s.NodePool.Annotations), name):
 		return Step{}, fmt.Errorf("NodeClaim %s is being replaced already", name)
 	case p == nil:
 		return Step{}, fmt.Errorf("NodePool %s is not governed, and none of its nodes is rotated: %s", pool, s.whyUngoverned().Reason.Message)
 	}
-	for r := range s.allReasonsNotToStart(p, c, now) {
+	for r := range s.AllReasonsNotToStart(p, c, now) {
 		switch r.Code {
 		case ReasonPolicyInvalid, ReasonStatic, ReasonInfeasible, ReasonOtherController:
 			return Step{}, fmt.Errorf("no node of NodePool %s is rotated (%s): %s", pool, r.Code, r.Message)
@@ -69,9 +69,9 @@ func RequestRotation(s Snapshot, name, request, by string, now time.Time) (Step,
 	requested.Annotations = map[string]string{}
 	maps.Copy(requested.Annotations, c.Annotations)
 	requested.Annotations[AnnotationRequested] = request
-	switch standing, _, err := s.standingOf(p, &requested, now); standing {
+	switch standing, _, err := s.StandingOf(p, &requested, now); standing {
 	case Never, Expired:
-		return Step{}, fmt.Errorf("NodeClaim %s is never rotated (%s): %s", name, standing, s.standingReason(p, c, standing, time.Time{}, nil, now).Message)
+		return Step{}, fmt.Errorf("NodeClaim %s is never rotated (%s): %s", name, standing, NeverRotated[standing])
 	case Unreadable:
 		return Step{}, fmt.Errorf("NodeClaim %s cannot be judged: %w", name, err)
 	}
@@ -93,7 +93,7 @@ var ErrShortens = errors.New("that would shorten the freeze")
 func FreezePool(pool NodePool, until time.Time, shorten bool, now time.Time) (step Step, before string, err error) {
 	until = until.UTC().Truncate(time.Second)
 	if !now.Before(until) {
-		return Step{}, "", fmt.Errorf("%s is not after now, %s: a freeze until then is none", formatTime(until), formatTime(now))
+		return Step{}, "", fmt.Errorf("%s is not after now, %s: a freeze until then is none", FormatTime(until), FormatTime(now))
 	}
 	before = currentFreeze(pool)
 	end, err := pool.Freeze().At, pool.Freeze().Err
@@ -101,11 +101,11 @@ func FreezePool(pool NodePool, until time.Time, shorten bool, now time.Time) (st
 	case err != nil && !shorten:
 		return Step{}, before, fmt.Errorf("%w: NodePool %s is frozen without an end, as its freeze %q cannot be read", ErrShortens, pool.Name, before)
 	case err == nil && until.Before(end) && !shorten:
-		return Step{}, before, fmt.Errorf("%w: NodePool %s is frozen until %s", ErrShortens, pool.Name, formatTime(end))
+		return Step{}, before, fmt.Errorf("%w: NodePool %s is frozen until %s", ErrShortens, pool.Name, FormatTime(end))
 	case err == nil && until.Equal(end):
 		return Step{}, before, nil
 	}
-	return Step{On: pool.Object, Set: map[string]string{AnnotationFreeze: formatTime(until)}}, before, nil
+	return Step{On: pool.Object, Set: map[string]string{AnnotationFreeze: FormatTime(until)}}, before, nil
 }
 
 // UnfreezePool returns the step that ends the freeze of a NodePool, and the freeze that it had, "none" if it

@@ -1,4 +1,4 @@
-package rotation
+package rotation_test
 
 import (
 	"errors"
@@ -7,43 +7,46 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
 
 // TestRequestSkipsAgeAndWindow shows what a request changes (N-103): the age no longer counts, nor
 // does the window if it says now. All other checks stay.
 func TestRequestSkipsAgeAndWindow(t *testing.T) {
-	open := func(w *world) { w.now = parseTime(t, "2026-06-13T02:00:00Z") }
+	open := func(w *World) { w.Now = ParseTime(t, "2026-06-13T02:00:00Z") }
 	for name, tt := range map[string]struct {
 		value string
-		given func(*world)
+		given func(*World)
 		want  Code
 		start string
 	}{
-		"now, outside of a window":               {"now", func(*world) {}, ReasonAwaitingSurge, "young"},
-		"for a window, outside of one":           {"true", func(*world) {}, ReasonOutOfWindow, ""},
-		"for a window, inside of one":            {"true", func(w *world) { open(w); w.deleteClaim("old"); w.finishDeletion("old") }, ReasonAwaitingSurge, "young"},
+		"now, outside of a window":               {"now", func(*World) {}, ReasonAwaitingSurge, "young"},
+		"for a window, outside of one":           {"true", func(*World) {}, ReasonOutOfWindow, ""},
+		"for a window, inside of one":            {"true", func(w *World) { open(w); w.DeleteClaim("old"); w.FinishDeletion("old") }, ReasonAwaitingSurge, "young"},
 		"the earliest deadline still goes first": {"now", open, ReasonAwaitingSurge, "old"},
-		"an unreadable request":                  {"please", func(*world) {}, ReasonOutOfWindow, ""},
-		"a freeze":                               {"now", func(w *world) { w.annotatePool(AnnotationFreeze, formatTime(w.now.Add(time.Hour))) }, ReasonFrozen, ""},
-		"a cooldown":                             {"now", func(w *world) { w.annotatePool(AnnotationLastRotation, formatTime(w.now)) }, ReasonCooldown, ""},
-		"a failure":                              {"now", func(w *world) { w.annotatePool(AnnotationLastFailure, formatTime(w.now)) }, ReasonFailurePause, ""},
-		"a node that is being deleted":           {"now", func(w *world) { w.claimNamed("old").Deleting = w.now }, ReasonDisruption, ""},
-		"the limits":                             {"now", func(w *world) { w.NodePool.Limits = resourceList("nodes", "0") }, ReasonInsufficientHeadroom, ""},
-		"an operator's do-not-disrupt": {"now", func(w *world) {
-			w.changeNode("node-young", func(n *Node) { n.Annotations = map[string]string{AnnotationDoNotDisrupt: "true"} })
+		"an unreadable request":                  {"please", func(*World) {}, ReasonOutOfWindow, ""},
+		"a freeze":                               {"now", func(w *World) { w.AnnotatePool(AnnotationFreeze, FormatTime(w.Now.Add(time.Hour))) }, ReasonFrozen, ""},
+		"a cooldown":                             {"now", func(w *World) { w.AnnotatePool(AnnotationLastRotation, FormatTime(w.Now)) }, ReasonCooldown, ""},
+		"a failure":                              {"now", func(w *World) { w.AnnotatePool(AnnotationLastFailure, FormatTime(w.Now)) }, ReasonFailurePause, ""},
+		"a node that is being deleted":           {"now", func(w *World) { w.ClaimNamed("old").Deleting = w.Now }, ReasonDisruption, ""},
+		"the limits":                             {"now", func(w *World) { w.NodePool.Limits = ResourceList("nodes", "0") }, ReasonInsufficientHeadroom, ""},
+		"an operator's do-not-disrupt": {"now", func(w *World) {
+			w.ChangeNode("node-young", func(n *Node) { n.Annotations = map[string]string{AnnotationDoNotDisrupt: "true"} })
 		}, ReasonOutOfWindow, ""},
-		"a node that is not ready":     {"now", func(w *world) { w.claimNamed("young").Ready = false }, ReasonOutOfWindow, ""},
-		"a claim that does not expire": {"now", func(w *world) { w.claimNamed("young").ExpireAfter = nil }, ReasonOutOfWindow, ""},
-		"an infeasible policy":         {"now", func(w *world) { w.NodePool.ExpireAfter = new(2 * day) }, ReasonInfeasible, ""},
-		"the backoff of a failure": {"now", func(w *world) {
-			w.markFailed("young", w.now.Add(-time.Minute))
+		"a node that is not ready":     {"now", func(w *World) { w.ClaimNamed("young").Ready = false }, ReasonOutOfWindow, ""},
+		"a claim that does not expire": {"now", func(w *World) { w.ClaimNamed("young").ExpireAfter = nil }, ReasonOutOfWindow, ""},
+		"an infeasible policy":         {"now", func(w *World) { w.NodePool.ExpireAfter = new(2 * Day) }, ReasonInfeasible, ""},
+		"the backoff of a failure": {"now", func(w *World) {
+			w.MarkFailed("young", w.Now.Add(-time.Minute))
 		}, ReasonOutOfWindow, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := poolOutsideWindow(t)
-			w.annotateClaim("young", AnnotationRequested, tt.value, AnnotationRequestedBy, "mei")
+			w := PoolOutsideWindow(t)
+			w.AnnotateClaim("young", AnnotationRequested, tt.value, AnnotationRequestedBy, "mei")
 			tt.given(w)
-			d := w.decide()
+			d := w.Decide()
 			if d.Reason.Code != tt.want || d.Active != tt.start {
 				t.Fatalf("%s of %q, want %s of %q: %s", d.Reason, d.Active, tt.want, tt.start, d.Reason.Message)
 			}
@@ -64,29 +67,29 @@ func TestRequestSkipsAgeAndWindow(t *testing.T) {
 // TestRequestWakesAfterBackoff shows that a pool wakes at the end of a backoff for a NodeClaim
 // that is requested now, even outside of a window.
 func TestRequestWakesAfterBackoff(t *testing.T) {
-	w := poolOutsideWindow(t)
-	w.annotateClaim("young", AnnotationRequested, RequestNow, AnnotationRequestedBy, "mei")
-	w.markFailed("young", w.now)
-	d := w.decide()
-	if d.Reason.Code != ReasonOutOfWindow || d.Wake.Sub(w.now) > time.Hour {
-		t.Fatalf("%s, wake in %s", d.Reason, d.Wake.Sub(w.now))
+	w := PoolOutsideWindow(t)
+	w.AnnotateClaim("young", AnnotationRequested, RequestNow, AnnotationRequestedBy, "mei")
+	w.MarkFailed("young", w.Now)
+	d := w.Decide()
+	if d.Reason.Code != ReasonOutOfWindow || d.Wake.Sub(w.Now) > time.Hour {
+		t.Fatalf("%s, wake in %s", d.Reason, d.Wake.Sub(w.Now))
 	}
-	w.now = d.Wake
-	if d = w.decide(); d.Active != "young" {
+	w.Now = d.Wake
+	if d = w.Decide(); d.Active != "young" {
 		t.Errorf("at the wake-up: %s, %s", d.Reason, d.Reason.Message)
 	}
 }
 
 // TestRequestEndsWithAttempt shows that a request holds for one attempt (N-104).
 func TestRequestEndsWithAttempt(t *testing.T) {
-	w := poolOutsideWindow(t)
-	w.annotateClaim("young", AnnotationRequested, RequestNow, AnnotationRequestedBy, "mei")
-	performPlan(t, w)
-	w.now = w.now.Add(w.Governance.Policy.ReadyTimeout)
-	for w.claimNamed("young").rotationState() != StateFailed {
-		performPlan(t, w)
+	w := PoolOutsideWindow(t)
+	w.AnnotateClaim("young", AnnotationRequested, RequestNow, AnnotationRequestedBy, "mei")
+	PerformPlan(t, w)
+	w.Now = w.Now.Add(w.Governance.Policy.ReadyTimeout)
+	for w.ClaimNamed("young").RotationState() != StateFailed {
+		PerformPlan(t, w)
 	}
-	if a := w.claimNamed("young").Annotations; a[AnnotationRequested]+a[AnnotationRequestedBy] != "" {
+	if a := w.ClaimNamed("young").Annotations; a[AnnotationRequested]+a[AnnotationRequestedBy] != "" {
 		t.Errorf("the request is still there: %v", a)
 	}
 }
@@ -94,51 +97,51 @@ func TestRequestEndsWithAttempt(t *testing.T) {
 // TestRetryOfRequest shows that a failed NodeClaim that is requested for the next window is not
 // retried outside of it, and that one that is requested now is.
 func TestRetryOfRequest(t *testing.T) {
-	w := poolOutsideWindow(t)
-	w.annotateClaim("young", AnnotationRequested, RequestWindow, AnnotationRequestedBy, "mei")
-	w.markFailed("young", w.now.Add(-day))
-	w.annotatePool(AnnotationActive, "young")
-	if d := w.decide(); d.Plan[len(d.Plan)-1].Act != ActReleaseAnchor {
-		t.Errorf("outside of the window: %s", actNames(d.Plan))
+	w := PoolOutsideWindow(t)
+	w.AnnotateClaim("young", AnnotationRequested, RequestWindow, AnnotationRequestedBy, "mei")
+	w.MarkFailed("young", w.Now.Add(-Day))
+	w.AnnotatePool(AnnotationActive, "young")
+	if d := w.Decide(); d.Plan[len(d.Plan)-1].Act != ActReleaseAnchor {
+		t.Errorf("outside of the window: %s", ActNames(d.Plan))
 	}
-	w.annotateClaim("young", AnnotationRequested, RequestNow, AnnotationRequestedBy, "mei")
-	w.markFailed("young", w.now.Add(-day))
-	if d := w.decide(); d.Plan[0].Act != ActMarkPending {
-		t.Errorf("asked for now: %s", actNames(d.Plan))
+	w.AnnotateClaim("young", AnnotationRequested, RequestNow, AnnotationRequestedBy, "mei")
+	w.MarkFailed("young", w.Now.Add(-Day))
+	if d := w.Decide(); d.Plan[0].Act != ActMarkPending {
+		t.Errorf("asked for now: %s", ActNames(d.Plan))
 	}
 }
 
 // TestRequestRotation shows that a request that could not take effect is refused (N-105), and that
 // one that only has to wait is accepted.
 func TestRequestRotation(t *testing.T) {
-	annotated := func(pairs ...string) func(*world) {
-		return func(w *world) { editAnnotations(&w.claimNamed("young").Annotations, annotationsOf(pairs...), nil) }
+	annotated := func(pairs ...string) func(*World) {
+		return func(w *World) { EditAnnotations(&w.ClaimNamed("young").Annotations, AnnotationsOf(pairs...), nil) }
 	}
 	for _, tt := range []struct {
 		name  string
 		what  string
-		given func(*world)
+		given func(*World)
 		want  string // in the error; empty: it is taken
 	}{
-		{"in the next window", RequestWindow, func(*world) {}, ""},
-		{"now", RequestNow, func(*world) {}, ""},
-		{"in a cooldown", RequestNow, func(w *world) { w.annotatePool(AnnotationLastRotation, formatTime(w.now)) }, ""},
+		{"in the next window", RequestWindow, func(*World) {}, ""},
+		{"now", RequestNow, func(*World) {}, ""},
+		{"in a cooldown", RequestNow, func(w *World) { w.AnnotatePool(AnnotationLastRotation, FormatTime(w.Now)) }, ""},
 		{"in a backoff", RequestNow, annotated(AnnotationState, StateFailed, AnnotationFailedAt, "2026-06-10T11:59:00Z"), ""},
-		{"for a protected node", RequestNow, func(w *world) {
-			w.changeNode("node-young", func(n *Node) { n.Annotations = annotationsOf(AnnotationDoNotDisrupt, "true") })
+		{"for a protected node", RequestNow, func(w *World) {
+			w.ChangeNode("node-young", func(n *Node) { n.Annotations = AnnotationsOf(AnnotationDoNotDisrupt, "true") })
 		}, ""},
-		{"it is being deleted", RequestNow, func(w *world) { w.claimNamed("young").Deleting = w.now }, "NodeClaim young is being deleted since 2026-06-10T12:00:00Z"},
-		{"not a NodeClaim of this pool", RequestNow, func(w *world) { w.deleteClaim("young"); w.finishDeletion("young") }, "there is no NodeClaim young in NodePool blue"},
-		{"it is being rotated", RequestNow, func(w *world) { w.annotatePool(AnnotationActive, "young") }, "is being replaced already"},
-		{"no policy", RequestNow, func(w *world) { w.Governance = Governance{} }, "NodePool blue is not governed, and none of its nodes is rotated: no RotationPolicy selects"},
-		{"two policies", RequestNow, func(w *world) { w.Governance = Governance{Conflict: []string{"a", "b"}} }, "RotationPolicies [a b]"},
-		{"a static pool", RequestNow, func(w *world) { w.NodePool.Static = true }, "no node of NodePool blue is rotated (static)"},
-		{"an infeasible policy", RequestNow, func(w *world) { w.NodePool.ExpireAfter = new(2 * day) }, "(infeasible): ANonPositive"},
-		{"an unreadable policy", RequestNow, func(w *world) { w.Governance.Policy.Invalid = "the zone is unknown" }, "(policyInvalid): the zone is unknown"},
-		{"frozen", RequestWindow, func(w *world) { w.annotatePool(AnnotationFreeze, "2026-06-11T00:00:00Z") }, "NodePool blue is frozen (frozen until 2026-06-11T00:00:00Z): end that with tasuki unfreeze blue, or ask again"},
-		{"frozen with an unreadable time", RequestNow, func(w *world) { w.annotatePool(AnnotationFreeze, "tomorrow") }, `"tomorrow"`},
-		{"frozen until now", RequestNow, func(w *world) { w.annotatePool(AnnotationFreeze, formatTime(w.now)) }, ""},
-		{"it never expires", RequestNow, func(w *world) { w.claimNamed("young").ExpireAfter = nil }, "never rotated (neverExpires)"},
+		{"it is being deleted", RequestNow, func(w *World) { w.ClaimNamed("young").Deleting = w.Now }, "NodeClaim young is being deleted since 2026-06-10T12:00:00Z"},
+		{"not a NodeClaim of this pool", RequestNow, func(w *World) { w.DeleteClaim("young"); w.FinishDeletion("young") }, "there is no NodeClaim young in NodePool blue"},
+		{"it is being rotated", RequestNow, func(w *World) { w.AnnotatePool(AnnotationActive, "young") }, "is being replaced already"},
+		{"no policy", RequestNow, func(w *World) { w.Governance = Governance{} }, "NodePool blue is not governed, and none of its nodes is rotated: no RotationPolicy selects"},
+		{"two policies", RequestNow, func(w *World) { w.Governance = Governance{Conflict: []string{"a", "b"}} }, "RotationPolicies [a b]"},
+		{"a static pool", RequestNow, func(w *World) { w.NodePool.Static = true }, "no node of NodePool blue is rotated (static)"},
+		{"an infeasible policy", RequestNow, func(w *World) { w.NodePool.ExpireAfter = new(2 * Day) }, "(infeasible): ANonPositive"},
+		{"an unreadable policy", RequestNow, func(w *World) { w.Governance.Policy.Invalid = "the zone is unknown" }, "(policyInvalid): the zone is unknown"},
+		{"frozen", RequestWindow, func(w *World) { w.AnnotatePool(AnnotationFreeze, "2026-06-11T00:00:00Z") }, "NodePool blue is frozen (frozen until 2026-06-11T00:00:00Z): end that with tasuki unfreeze blue, or ask again"},
+		{"frozen with an unreadable time", RequestNow, func(w *World) { w.AnnotatePool(AnnotationFreeze, "tomorrow") }, `"tomorrow"`},
+		{"frozen until now", RequestNow, func(w *World) { w.AnnotatePool(AnnotationFreeze, FormatTime(w.Now)) }, ""},
+		{"it never expires", RequestNow, func(w *World) { w.ClaimNamed("young").ExpireAfter = nil }, "never rotated (neverExpires)"},
 		{"it has expired", RequestNow, annotated(AnnotationState, StateExpired), "never rotated (expired)"},
 		{"unknown state", RequestNow, annotated(AnnotationState, "paused"), `"paused"`},
 		{"already requested", RequestWindow, annotated(AnnotationRequested, "true", AnnotationRequestedBy, "mei"), "already requested (rotate-requested=true, by mei)"},
@@ -147,9 +150,9 @@ func TestRequestRotation(t *testing.T) {
 		{"an unreadable request exists", RequestWindow, annotated(AnnotationRequested, "please"), ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			w := poolOutsideWindow(t)
+			w := PoolOutsideWindow(t)
 			tt.given(w)
-			step, err := RequestRotation(w.copySnapshot(), "young", tt.what, "ken", w.now)
+			step, err := RequestRotation(w.CopySnapshot(), "young", tt.what, "ken", w.Now)
 			if tt.want != "" {
 				if err == nil || !strings.Contains(err.Error(), tt.want) || step.ChangesAnything() {
 					t.Errorf("%v: %v, want %q", step, err, tt.want)
@@ -159,7 +162,7 @@ func TestRequestRotation(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			want := Step{On: w.claimNamed("young").Object, Set: annotationsOf(AnnotationRequested, tt.what, AnnotationRequestedBy, "ken")}
+			want := Step{On: w.ClaimNamed("young").Object, Set: AnnotationsOf(AnnotationRequested, tt.what, AnnotationRequestedBy, "ken")}
 			if diff := cmp.Diff(want, step); diff != "" {
 				t.Errorf("-want +got:\n%s", diff)
 			}
@@ -169,7 +172,7 @@ func TestRequestRotation(t *testing.T) {
 
 // TestFreezePool shows that a freeze can be made longer at any time, and shorter only on purpose.
 func TestFreezePool(t *testing.T) {
-	now := parseTime(t, "2026-06-10T12:00:00Z")
+	now := ParseTime(t, "2026-06-10T12:00:00Z")
 	const early, late = "2026-06-11T00:00:00Z", "2026-06-12T00:00:00Z"
 	for _, tt := range []struct {
 		name    string
@@ -188,15 +191,15 @@ func TestFreezePool(t *testing.T) {
 		{"shorter on purpose", late, early, true, early, ""},
 		{"an unreadable freeze", "tomorrow", late, false, "", `frozen without an end, as its freeze "tomorrow" cannot be read`},
 		{"an unreadable freeze, shortened on purpose", "tomorrow", late, true, late, ""},
-		{"until now", "", formatTime(now), false, "", "is not after now"},
+		{"until now", "", FormatTime(now), false, "", "is not after now"},
 		{"until a time in the past", "", "2026-06-09T00:00:00Z", true, "", "is not after now"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			pool := NodePool{Object: Object{Name: "blue", Version: "7"}}
 			if tt.was != "" {
-				pool.Annotations = annotationsOf(AnnotationFreeze, tt.was)
+				pool.Annotations = AnnotationsOf(AnnotationFreeze, tt.was)
 			}
-			step, was, err := FreezePool(pool, parseTime(t, tt.until).Add(time.Millisecond), tt.shorten, now)
+			step, was, err := FreezePool(pool, ParseTime(t, tt.until).Add(time.Millisecond), tt.shorten, now)
 			if text := errorText(err); tt.err == "" && err != nil || !strings.Contains(text, tt.err) || errors.Is(err, ErrShortens) != (strings.Contains(tt.err, "frozen")) {
 				t.Fatalf("error %v, want %q", err, tt.err)
 			}
@@ -208,7 +211,7 @@ func TestFreezePool(t *testing.T) {
 			}
 		})
 	}
-	pool := NodePool{Annotations: annotationsOf(AnnotationFreeze, "tomorrow")}
+	pool := NodePool{Annotations: AnnotationsOf(AnnotationFreeze, "tomorrow")}
 	if step, was := UnfreezePool(pool); was != "tomorrow" || len(step.Clear) != 1 || step.Clear[0] != AnnotationFreeze {
 		t.Errorf("unfreeze: %v, it was %q", step, was)
 	}

@@ -6,13 +6,15 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 )
 
 // A Deployment with one replica would be down while its pod moves. If its owner or the policy wants that, tasuki restarts it
 // instead, when the surge is ready and the old node is cordoned (N-180). The new pod then becomes Ready before the old one ends.
 
 // continueRestart makes room for the new pods, and restarts each Deployment that was not restarted since the phase began.
-func (r *Underway) continueRestart(d Decision, restart []Workload) Decision {
+func (r *Underway) continueRestart(d Decision, restart []pods.Workload) Decision {
 	began := r.restarted.At
 	if r.Phase != PhaseRestart {
 		began, d.Reason, d.Plan = r.now.Truncate(time.Second), Reason{Code: ReasonAwaitingRestart}, append(d.Plan, r.markRestarted())
@@ -21,7 +23,7 @@ func (r *Underway) continueRestart(d Decision, restart []Workload) Decision {
 	for _, w := range restart {
 		if w.Restarted.Before(began) && r.now.Before(began.Add(restartRetries)) { // also after a crash, or if the Deployment has changed meanwhile
 			d.Plan = append(d.Plan, Step{
-				Act: ActRestartDeployment, On: w.Object, Set: map[string]string{AnnotationKubectlRestart: formatTime(began)},
+				Act: ActRestartDeployment, On: Object{KindDeployment, w.Namespace + "/" + w.Name, w.UID, w.Version}, Set: map[string]string{AnnotationKubectlRestart: FormatTime(began)},
 				Facts: Facts{NodeClaim: r.Claim, Node: r.node, Workload: w.String()},
 			})
 		}
@@ -30,7 +32,7 @@ func (r *Underway) continueRestart(d Decision, restart []Workload) Decision {
 }
 
 func surgeIsLost(r *Underway) (verdict, Reason) {
-	if _, missing := r.surgeHost(); r.Phase == PhaseRestart && missing != "" {
+	if _, missing := r.SurgeHost(); r.Phase == PhaseRestart && missing != "" {
 		return fail, Reason{Message: missing}
 	}
 	return goOn, Reason{}
@@ -48,17 +50,17 @@ func restartIsUnderWay(r *Underway) (verdict, Reason) {
 	}
 }
 
-// restartFor returns the Deployment that has to be restarted instead of evicting the pod. It returns false if nobody wants that. If
+// RestartFor returns the Deployment that has to be restarted instead of evicting the pod. It returns false if nobody wants that. If
 // it is not possible, why says so.
-func (s *Snapshot) restartFor(p *Policy, pod *corev1.Pod) (w Workload, why string, wanted bool) {
-	of, _ := workloadOf(pod)
+func (s *Snapshot) RestartFor(p *Policy, pod *corev1.Pod) (w pods.Workload, why string, wanted bool) {
+	of, _ := pods.WorkloadOf(pod)
 	i := slices.IndexFunc(s.Workloads, of.Is)
 	if i < 0 || pod.DeletionTimestamp != nil {
-		return Workload{}, "", false
+		return pods.Workload{}, "", false
 	}
 	w = s.Workloads[i]
 	if w.Kind != "Deployment" || w.Replicas != 1 || w.Ready == 0 || !w.WantsRestart && !p.RestartSingleReplicas || p.Surgeless {
-		return Workload{}, "", false
+		return pods.Workload{}, "", false
 	}
 	switch {
 	case !slices.Contains(s.RestartNamespaces, w.Namespace):
@@ -73,9 +75,9 @@ func (s *Snapshot) restartFor(p *Policy, pod *corev1.Pod) (w Workload, why strin
 
 // singleReplicas returns the Deployments with one replica that still run on the node of c and have to be restarted. It also
 // returns a warning for each one that has to be evicted although somebody wants it restarted.
-func (s *Snapshot) singleReplicas(p *Policy, c *NodeClaim) (restart []Workload, warnings []Reason) {
-	for _, pod := range s.podsToEvict(c.NodeName) {
-		switch w, why, wanted := s.restartFor(p, pod); {
+func (s *Snapshot) singleReplicas(p *Policy, c *NodeClaim) (restart []pods.Workload, warnings []Reason) {
+	for _, pod := range s.PodsToEvict(c.NodeName) {
+		switch w, why, wanted := s.RestartFor(p, pod); {
 		case !wanted:
 		case why == "":
 			restart = append(restart, w)
@@ -92,7 +94,7 @@ const restartRetries = time.Minute
 
 // recordedSurge returns the surge node that the NodeClaim names. If it can no longer take over, unusable says why.
 func (r *Underway) recordedSurge() (host Node, unusable string) {
-	surge := r.Pool.claimNamed(r.SurgeClaim)
+	surge := r.Pool.ClaimNamed(r.SurgeClaim)
 	if surge == nil {
 		return Node{}, "the new node is gone"
 	}

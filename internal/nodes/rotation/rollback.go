@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 )
 
 // continueRollback continues after a crash in the middle of a rollback, and keeps what that has recorded: an attempt without an error is taken
@@ -14,17 +16,17 @@ func (r *Underway) continueRollback() Decision {
 	if why := r.Old.LastError(); r.state == StatePending && why != "" {
 		return r.rollBack(fail, why)
 	} else if r.state == StatePending {
-		return r.rollBack(takeBack, cmp.Or(r.Pool.whyOnHold(r.policy, r.now).Message, r.whyOthersHoldDrain().Message, "the drain had to wait"))
+		return r.rollBack(takeBack, cmp.Or(r.Pool.WhyOnHold(r.policy, r.now).Message, r.whyOthersHoldDrain().Message, "the drain had to wait"))
 	}
-	standing, _, _ := r.Pool.standingOf(r.policy, r.Old, r.now, r.rotationsAhead()...)
-	_, short := r.Pool.headroomFinding(r.policy, r.Old)
+	standing, _, _ := r.Pool.StandingOf(r.policy, r.Old, r.now, r.rotationsAhead()...)
+	_, short := r.Pool.HeadroomFinding(r.policy, r.Old)
 	// A drain that was recorded by the failed attempt must not count for the next one.
 	if !r.drainRecorded && standing == Eligible && !r.Pool.whyNotStart(r.policy, r.Old, r.now).Applies() && (r.Mode != ModeSurge || !short) {
 		return r.continueAttempt()
 	}
 	failed, _ := r.Old.FailedAt().Past(r.now)
 	last, _ := r.Pool.NodePool.LastFailure().Past(r.now)
-	return Decision{Plan: slices.Concat([]Step{r.checkClaim()}, r.cleanupSteps(), []Step{r.recordFailure(laterOf(cmp.Or(failed, r.now), last))})}
+	return Decision{Plan: slices.Concat([]Step{r.checkClaim()}, r.cleanupSteps(), []Step{r.recordFailure(LaterOf(cmp.Or(failed, r.now), last))})}
 }
 
 // rollBack ends an attempt that fails (N-71) or is taken back (N-78).
@@ -34,7 +36,7 @@ func (r *Underway) rollBack(v verdict, why string) Decision {
 		return Decision{Plan: append(plan, r.forgetAttempt(Facts{NodeClaim: r.Claim, Node: r.node, Reason: why, Kept: kept}), r.removeAnchor(Facts{}))}
 	}
 	plan, kept := r.undoAttempt(why)
-	retries, at := r.Old.retryCount()+1, r.now.UTC().Truncate(time.Second) // as the annotation will show it
+	retries, at := r.Old.RetryCount()+1, r.now.UTC().Truncate(time.Second) // as the annotation will show it
 	return Decision{Plan: append(plan, r.markFailed(Facts{
 		NodeClaim: r.Claim, Node: r.node, Outcome: Failure, Reason: why, Kept: kept, Timeout: r.policy.ReadyTimeout,
 		RetryCount: retries, BackoffUntil: at.Add(r.policy.retryWait(at, retries, r.now)),
@@ -58,9 +60,9 @@ func (r *Underway) undoAttempt(reason string) (plan []Step, kept string) {
 // deletableSurge returns the NodeClaim that a rollback of the candidate deletes, or nil. If a surge node is kept, kept says
 // why. A rollback deletes only what was created during the attempt and runs no other pods (N-72).
 func (r *Underway) deletableSurge() (surge *NodeClaim, kept string) {
-	start := r.Old.startedAt(r.now)
+	start := r.Old.StartedAt(r.now)
 	recorded := r.SurgeClaim
-	surge = r.Pool.claimNamed(recorded)
+	surge = r.Pool.ClaimNamed(recorded)
 	if surge == nil || surge.Name == r.Claim {
 		surge = r.placeholderClaim()
 	}
@@ -77,12 +79,12 @@ func (r *Underway) deletableSurge() (surge *NodeClaim, kept string) {
 		return nil, fmt.Sprintf("NodeClaim %s is not proven to be of this attempt, whose start cannot be read: it stays", surge.Name)
 	case r.otherUserOfClaim(surge) != "":
 		return nil, fmt.Sprintf("node %s stays, because it belongs to the rotation of NodeClaim %s", surge.NodeName, r.otherUserOfClaim(surge))
-	case !surge.createdDuring(start):
+	case !surge.CreatedDuring(start):
 		return nil, fmt.Sprintf("surge host %s was there before the attempt: it stays", surge.Name)
 	}
 	for _, node := range r.Pool.nodesOfClaim(surge) {
 		for _, pod := range r.Pool.Pods[node] {
-			if OccupiesNode(pod) {
+			if pods.OccupiesNode(pod) {
 				return nil, fmt.Sprintf("surge node %s already runs %s/%s: it stays", node, pod.Namespace, pod.Name)
 			}
 		}
@@ -107,7 +109,7 @@ func (r *Underway) launchingSurge(start time.Time) (surge *NodeClaim, kept strin
 	}
 	switch {
 	case len(launching) > needed+1:
-		return nil, fmt.Sprintf("%d NodeClaims without a Node were created since %s, and none is proven to be the surge: they are left to Karpenter", len(launching), formatTime(start))
+		return nil, fmt.Sprintf("%d NodeClaims without a Node were created since %s, and none is proven to be the surge: they are left to Karpenter", len(launching), FormatTime(start))
 	case len(launching) == needed+1:
 		return slices.MinFunc(launching, func(a, b *NodeClaim) int {
 			return cmp.Or(a.Created.Compare(b.Created), strings.Compare(a.Name, b.Name))
@@ -115,7 +117,7 @@ func (r *Underway) launchingSurge(start time.Time) (surge *NodeClaim, kept strin
 	case len(launching) > 0:
 		return nil, fmt.Sprintf("NodeClaim %s may be the surge of another node: it stays", launching[0].Name)
 	case len(created) > 0:
-		return nil, fmt.Sprintf("NodeClaim %s was created in the attempt, but its placeholder never came to node %s: it is left to Karpenter", created[0].Name, r.Pool.firstNodeOf(created[0]))
+		return nil, fmt.Sprintf("NodeClaim %s was created in the attempt, but its placeholder never came to node %s: it is left to Karpenter", created[0].Name, r.Pool.FirstNodeOf(created[0]))
 	}
 	return nil, ""
 }

@@ -52,7 +52,7 @@ func (s *Snapshot) newRotation(p *Policy, c *NodeClaim, group []*Rotation, now t
 	}
 	if p.Surgeless {
 		r.Mode = ModeSurgeless
-	} else if p.mustSkipSurge(c, now) {
+	} else if p.MustSkipSurge(c, now) {
 		r.Mode = ModeFallback
 	}
 	return &Underway{r, s, p, group, now}
@@ -60,7 +60,7 @@ func (s *Snapshot) newRotation(p *Policy, c *NodeClaim, group []*Rotation, now t
 
 // begin anchors the pool on the candidate and begins the first attempt, if the limits of the NodePool leave room for the surge (N-35).
 func (r *Underway) begin(f Facts) Decision {
-	if lack, short := r.Pool.headroomFinding(r.policy, r.Old, r.others...); short && r.Mode == ModeSurge {
+	if lack, short := r.Pool.HeadroomFinding(r.policy, r.Old, r.others...); short && r.Mode == ModeSurge {
 		lack.Varies = true
 		return Decision{Reason: Reason{Code: ReasonInsufficientHeadroom, Message: lack.String()}, Warnings: []Reason{lack}}
 	}

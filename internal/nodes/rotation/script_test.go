@@ -1,4 +1,4 @@
-package rotation
+package rotation_test
 
 import (
 	"errors"
@@ -11,40 +11,11 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
-	"github.com/tasuki-io/tasuki/internal/window"
+	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
-
-const day = 24 * time.Hour
-
-// testPolicy returns a RotationPolicy with all defaults and these windows, each written "Wed,Sat
-// 02:00-06:00 Asia/Tokyo".
-func testPolicy(from time.Time, windows ...string) (*Policy, error) {
-	p := &Policy{
-		Name: "nightly", MinChances: 2,
-		ReadyTimeout: 15 * time.Minute, CooldownAfter: 10 * time.Minute, FailurePause: 10 * time.Minute, RetryBackoff: 30 * time.Minute, PreDrainTimeout: 10 * time.Minute,
-		Required: []string{corev1.LabelTopologyZone, corev1.LabelArchStable, "karpenter.sh/capacity-type"},
-	}
-	var rules []window.Rule
-	for _, w := range windows {
-		f := strings.Fields(w)
-		if len(f) != 3 {
-			return nil, fmt.Errorf("window %q: want days, start-end and zone", w)
-		}
-		start, end, _ := strings.Cut(f[1], "-")
-		days := strings.Split(f[0], ",")
-		if f[0] == "daily" {
-			days = []string{"Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"}
-		}
-		rule, err := window.ParseRule(f[2], days, start, end)
-		if err != nil {
-			return nil, err
-		}
-		rules = append(rules, rule)
-	}
-	p.Windows = window.NewSchedule(rules...)
-	p.Measure = p.Windows.Measure(from.Truncate(day))
-	return p, nil
-}
 
 func (r *transcriber) playPolicy(l *line) error {
 	windows := "Wed,Sat 02:00-06:00 UTC"
@@ -55,7 +26,7 @@ func (r *transcriber) playPolicy(l *line) error {
 	if windows != "" {
 		entries = strings.Split(windows, "; ")
 	}
-	p, err := testPolicy(r.now, entries...)
+	p, err := NewPolicy(r.Now, entries...)
 	if err != nil {
 		return err
 	}
@@ -93,7 +64,7 @@ func (r *transcriber) playPolicy(l *line) error {
 }
 
 func (r *transcriber) playPool(l *line) error {
-	p := NodePool{Object: r.newObject(KindNodePool, l.takeWord()), ExpireAfter: new(14 * day), GracePeriod: new(time.Hour), Static: l.takeFlag("static")}
+	p := NodePool{Object: r.NewObject(KindNodePool, l.takeWord()), ExpireAfter: new(14 * Day), GracePeriod: new(time.Hour), Static: l.takeFlag("static")}
 	if l.takeFlag("noDisruption") {
 		p.NoDisruption = []ClosedPeriod{{Text: `nodes "0"`}}
 	}
@@ -109,7 +80,7 @@ func (r *transcriber) playPool(l *line) error {
 }
 
 // readRequirements reads the option require="KEY OPERATOR VALUE,VALUE; ...".
-func readRequirements(l *line, to *[]Requirement) error {
+func readRequirements(l *line, to *[]placeholder.Requirement) error {
 	v, ok := l.takeOption("require")
 	if !ok {
 		return nil
@@ -119,7 +90,7 @@ func readRequirements(l *line, to *[]Requirement) error {
 		if len(f) < 2 {
 			return fmt.Errorf("requirement %q: want a key, an operator and values", text)
 		}
-		q := Requirement{Key: labelKey(f[0]), Operator: f[1]}
+		q := placeholder.Requirement{Key: labelKey(f[0]), Operator: f[1]}
 		if len(f) > 2 {
 			q.Values = strings.Split(f[2], ",")
 		}
@@ -142,17 +113,17 @@ func labelKey(key string) string {
 
 func (r *transcriber) playClaim(l *line) error {
 	name := l.takeWord()
-	if name == "" || r.claimNamed(name) != nil {
+	if name == "" || r.ClaimNamed(name) != nil {
 		return errors.New("want the name of a new claim")
 	}
-	c := NodeClaim{Object: Object{Name: name}, Created: r.now, ExpireAfter: new(14 * day), GracePeriod: new(time.Hour), Ready: !l.takeFlag("notReady")}
+	c := NodeClaim{Object: Object{Name: name}, Created: r.Now, ExpireAfter: new(14 * Day), GracePeriod: new(time.Hour), Ready: !l.takeFlag("notReady")}
 	c.NodeName, _ = l.takeOption("node")
 	var age time.Duration
 	err := errors.Join(
 		l.readOptionalDuration("expireAfter", "Never", &c.ExpireAfter), l.readOptionalDuration("grace", "unset", &c.GracePeriod),
 		l.readDuration("age", &age), readRequirements(l, &c.Requirements),
 	)
-	c.Created = r.now.Add(-age)
+	c.Created = r.Now.Add(-age)
 	if v, ok := l.takeOption("born"); ok {
 		if c.Created, err = time.Parse(time.RFC3339, v); err != nil {
 			return err
@@ -160,9 +131,9 @@ func (r *transcriber) playClaim(l *line) error {
 	}
 	c.Ready = c.Ready && c.NodeName != ""
 	c.Allocatable = l.takeResources("allocatable.")
-	r.addClaim(c)
+	r.AddClaim(c)
 	if real := l.takeResources("node."); real != nil {
-		r.changeNode(c.NodeName, func(n *Node) { n.Allocatable = real })
+		r.ChangeNode(c.NodeName, func(n *Node) { n.Allocatable = real })
 	}
 	for _, k := range []string{"zone", "arch", "capacity"} {
 		if v, ok := l.takeOption(k); ok {
@@ -207,7 +178,7 @@ func (r *transcriber) playPod(l *line) error {
 		pod.Status.Phase = corev1.PodSucceeded
 	}
 	if l.takeFlag("pinned") {
-		pod.Spec.NodeSelector = map[string]string{labelHostname: node}
+		pod.Spec.NodeSelector = map[string]string{corev1.LabelHostname: node}
 	}
 	pod.Spec.Containers = []corev1.Container{{Name: "main", Resources: corev1.ResourceRequirements{Requests: l.takeResources("")}}}
 	r.Pods[node] = append(r.Pods[node], pod)
@@ -228,10 +199,10 @@ func (r *transcriber) playEnded(l *line) error {
 // playDeployment adds a Deployment, or changes its replicas.
 func (r *transcriber) playDeployment(l *line) error {
 	name := l.takeWord()
-	i := slices.IndexFunc(r.Workloads, func(w Workload) bool { return w.Name == name })
+	i := slices.IndexFunc(r.Workloads, func(w pods.Workload) bool { return w.Name == name })
 	if i < 0 {
 		i = len(r.Workloads)
-		r.Workloads = append(r.Workloads, Workload{Kind: "Deployment", Namespace: "default", Name: name, Object: r.newObject(KindDeployment, "default/"+name)})
+		r.Workloads = append(r.Workloads, pods.Workload{Kind: "Deployment", Namespace: "default", Name: name})
 	}
 	w := &r.Workloads[i]
 	w.NotReady, l.words = l.words, nil
@@ -240,12 +211,12 @@ func (r *transcriber) playDeployment(l *line) error {
 
 // playBudget sets the PodDisruptionBudget for some pods.
 func (r *transcriber) playBudget(l *line) error {
-	b := Budget{Namespace: "default", Name: l.takeWord(), Healthy: 1, Desired: 1}
-	pods, _ := l.takeOption("pods")
-	b.Pods = strings.Split(pods, ",")
+	b := pods.Budget{Namespace: "default", Name: l.takeWord(), Healthy: 1, Desired: 1}
+	selected, _ := l.takeOption("pods")
+	b.Pods = strings.Split(selected, ",")
 	allows, _ := l.takeOption("allows")
 	_, err := fmt.Sscan(allows, &b.Allowed)
-	r.Budgets = []Budget{b}
+	r.Budgets = []pods.Budget{b}
 	return err
 }
 
@@ -268,7 +239,7 @@ func (r *transcriber) playElsewhere(l *line) error {
 func (r *transcriber) playOnClaim(do func(name string)) func(*line) error {
 	return func(l *line) error {
 		name := l.takeWord()
-		if r.claimNamed(name) == nil {
+		if r.ClaimNamed(name) == nil {
 			return fmt.Errorf("there is no claim %q", name)
 		}
 		do(name)
@@ -283,7 +254,7 @@ func (r *transcriber) playOnNode(do func(*Node)) func(*line) error {
 		if _, ok := r.Nodes[name]; !ok {
 			return fmt.Errorf("there is no node %q", name)
 		}
-		r.changeNode(name, do)
+		r.ChangeNode(name, do)
 		return nil
 	}
 }
@@ -297,14 +268,14 @@ func (r *transcriber) playNode(l *line) error {
 		"ready":     func(n *Node) { n.Ready = true },
 		"notReady":  func(n *Node) { n.Ready = false },
 		"deleting":  func(n *Node) { n.Deleting = true },
-		"rebooting": func(n *Node) { n.Taints = append(n.Taints, corev1.Taint{Key: taintRebooting, Effect: "NoSchedule"}) },
-		"disrupted": func(n *Node) { n.Taints = append(n.Taints, corev1.Taint{Key: taintDisrupted, Effect: "NoSchedule"}) },
+		"rebooting": func(n *Node) { n.Taints = append(n.Taints, corev1.Taint{Key: TaintRebooting, Effect: "NoSchedule"}) },
+		"disrupted": func(n *Node) { n.Taints = append(n.Taints, corev1.Taint{Key: TaintDisrupted, Effect: "NoSchedule"}) },
 		"undisrupted": func(n *Node) {
 			n.Taints = nil
 		},
 	} {
 		if l.takeFlag(state) {
-			r.changeNode(name, by)
+			r.ChangeNode(name, by)
 		}
 	}
 	return nil
@@ -333,33 +304,33 @@ func longKey(key string) string {
 	if strings.Contains(key, "/") {
 		return key
 	}
-	return prefix + key
+	return Prefix + key
 }
 
 // annotateObject edits an object as a person does with kubectl.
 func (r *transcriber) annotateObject(name string, set map[string]string, unset []string) error {
 	if name == "pool" {
-		editAnnotations(&r.NodePool.Annotations, set, unset)
-		r.bumpVersion(&r.NodePool.Object)
+		EditAnnotations(&r.NodePool.Annotations, set, unset)
+		r.BumpVersion(&r.NodePool.Object)
 		return nil
 	}
 	if _, ok := r.Nodes[name]; ok {
-		r.changeNode(name, func(n *Node) { editAnnotations(&n.Annotations, set, unset) })
+		r.ChangeNode(name, func(n *Node) { EditAnnotations(&n.Annotations, set, unset) })
 		return nil
 	}
-	c := r.claimNamed(name)
+	c := r.ClaimNamed(name)
 	if c == nil {
 		return fmt.Errorf("there is no object %q", name)
 	}
-	editAnnotations(&c.Annotations, set, unset)
-	r.bumpVersion(&c.Object)
+	EditAnnotations(&c.Annotations, set, unset)
+	r.BumpVersion(&c.Object)
 	return nil
 }
 
 func (r *transcriber) playPlaceholder(l *line) error {
 	claim, ok := l.takeOption("of")
-	if !ok && r.firstPlaceholder() != nil {
-		claim = r.firstPlaceholder().SurgeFor
+	if !ok && r.FirstPlaceholder() != nil {
+		claim = r.FirstPlaceholder().SurgeFor
 	}
 	p := r.PlaceholderOf(claim)
 	if p == nil {
@@ -376,7 +347,7 @@ func (r *transcriber) playPlaceholder(l *line) error {
 			return errors.New("on which node")
 		}
 		p.NodeName, p.Phase, p.Waiting = node, phase, Reason{}
-		r.bumpVersion(&p.Object)
+		r.BumpVersion(&p.Object)
 	case "unschedulable":
 		p.Waiting = Reason{Code: "Unschedulable", Message: l.takeWord()}
 		p.Launch = l.takeWord()
@@ -385,11 +356,11 @@ func (r *transcriber) playPlaceholder(l *line) error {
 	case "failed":
 		p.Phase = corev1.PodFailed
 	case "gone":
-		r.removePlaceholder(claim)
+		r.RemovePlaceholder(claim)
 	case "stuck":
-		r.stuck = true
+		r.Stuck = true
 	case "unstuck":
-		r.stuck = false
+		r.Stuck = false
 	default:
 		return fmt.Errorf("unknown word %q", what)
 	}

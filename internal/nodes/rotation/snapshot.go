@@ -5,6 +5,9 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 )
 
 // Snapshot is the input of one decision: a NodePool and everything that belongs to it.
@@ -38,11 +41,11 @@ type Snapshot struct {
 	// Pods holds the pods of the nodes that NodesToInspect names, by node. A node without an entry counts as empty.
 	// Without any pods, the decision only shows whether there is something to do.
 	Pods     map[string][]*corev1.Pod
-	Budgets  []Budget  // the PodDisruptionBudgets that select one of these pods
-	Replicas []Replica // all pods of the workloads that UnguardedPods returns
+	Budgets  []pods.Budget // the PodDisruptionBudgets that select one of these pods
+	Replicas []Replica     // all pods of the workloads that UnguardedPods returns
 
 	// Workloads holds those that WorkloadsToInspect names. One that no longer exists is left out.
-	Workloads []Workload
+	Workloads []pods.Workload
 
 	// RestartNamespaces are those in which the controller may restart Deployments.
 	RestartNamespaces []string
@@ -72,7 +75,7 @@ func RotationIn(pool NodePool, policy string) (RotationElsewhere, bool) {
 			r.Draining = append(r.Draining, one.Claim)
 		}
 		working = working || !one.drainRecorded || one.DrainBegan.At.IsZero()
-		r.StuckAt = laterOf(r.StuckAt, one.DrainBegan.At.Add(LongestDrain(pool.GracePeriod)))
+		r.StuckAt = LaterOf(r.StuckAt, one.DrainBegan.At.Add(LongestDrain(pool.GracePeriod)))
 	}
 	if working {
 		r.StuckAt = time.Time{}
@@ -117,14 +120,14 @@ type NodePool struct {
 	Object
 	Annotations map[string]string
 
-	Static       bool           // spec.replicas is set (N-31)
-	AutoMode     bool           // its nodes are those of EKS Auto Mode
-	NoDisruption []ClosedPeriod // when spec.disruption.budgets allows no disruption for any reason (N-38)
-	KeepsDrifted bool           // spec.disruption.budgets never lets Karpenter replace drifted nodes (N-131)
-	ExpireAfter  *time.Duration // spec.template.spec.expireAfter; nil means Never
-	GracePeriod  *time.Duration // spec.template.spec.terminationGracePeriod; nil is unset
-	Requirements []Requirement  // spec.template.spec.requirements
-	Taints       []corev1.Taint // spec.template.spec.taints, without startupTaints
+	Static       bool                      // spec.replicas is set (N-31)
+	AutoMode     bool                      // its nodes are those of EKS Auto Mode
+	NoDisruption []ClosedPeriod            // when spec.disruption.budgets allows no disruption for any reason (N-38)
+	KeepsDrifted bool                      // spec.disruption.budgets never lets Karpenter replace drifted nodes (N-131)
+	ExpireAfter  *time.Duration            // spec.template.spec.expireAfter; nil means Never
+	GracePeriod  *time.Duration            // spec.template.spec.terminationGracePeriod; nil is unset
+	Requirements []placeholder.Requirement // spec.template.spec.requirements
+	Taints       []corev1.Taint            // spec.template.spec.taints, without startupTaints
 	Limits       corev1.ResourceList
 	InUse        corev1.ResourceList // status.resources
 }
@@ -178,7 +181,7 @@ type NodeClaim struct {
 	Deleting     time.Time      // deletionTimestamp; zero if it is not being deleted
 	ExpireAfter  *time.Duration // nil means Never
 	GracePeriod  *time.Duration // terminationGracePeriod; nil is unset
-	Requirements []Requirement
+	Requirements []placeholder.Requirement
 	NodeName     string // empty until the Node has registered
 	Ready        bool
 	Allocatable  corev1.ResourceList // status.allocatable, which Karpenter estimates
@@ -216,24 +219,17 @@ type Placeholder struct {
 	WaitingPod string
 }
 
-// Requirement is a node requirement of a NodePool or NodeClaim. Operator is one of In,
-// NotIn, Exists, DoesNotExist, Gt, Lt, Gte, Lte.
-type Requirement struct {
-	Key      string
-	Operator string
-	Values   []string
-}
-
 // PlaceholderOf returns the placeholder of the rotation of a NodeClaim, or nil.
 func (s *Snapshot) PlaceholderOf(claim string) *Placeholder {
-	name := PlaceholderName(claim)
+	name := placeholder.Name(claim)
 	if i := slices.IndexFunc(s.Placeholders, func(p Placeholder) bool { return p.Name == name }); i >= 0 {
 		return &s.Placeholders[i]
 	}
 	return nil
 }
 
-func (s *Snapshot) claimNamed(name string) *NodeClaim {
+// ClaimNamed returns the NodeClaim of this name, or nil.
+func (s *Snapshot) ClaimNamed(name string) *NodeClaim {
 	for i := range s.NodeClaims {
 		if s.NodeClaims[i].Name == name {
 			return &s.NodeClaims[i]
@@ -242,9 +238,9 @@ func (s *Snapshot) claimNamed(name string) *NodeClaim {
 	return nil
 }
 
-// claimOnNode returns the NodeClaim of a node, or nil. Karpenter sets the owner of the Node a moment before it sets
+// ClaimOnNode returns the NodeClaim of a node, or nil. Karpenter sets the owner of the Node a moment before it sets
 // the Node's name in the NodeClaim, so both directions are tried.
-func (s *Snapshot) claimOnNode(node string) *NodeClaim {
+func (s *Snapshot) ClaimOnNode(node string) *NodeClaim {
 	if node == "" {
 		return nil
 	}
@@ -253,7 +249,7 @@ func (s *Snapshot) claimOnNode(node string) *NodeClaim {
 			return &s.NodeClaims[i]
 		}
 	}
-	return s.claimNamed(s.Nodes[node].Claim)
+	return s.ClaimNamed(s.Nodes[node].Claim)
 }
 
 // nodesOfClaim returns the names of all nodes that may belong to the NodeClaim. Normally there is at most one, but a
@@ -272,8 +268,8 @@ func (s *Snapshot) nodesOfClaim(c *NodeClaim) []string {
 	return names
 }
 
-// firstNodeOf returns the name of the NodeClaim's node, or "" if it has none yet.
-func (s *Snapshot) firstNodeOf(c *NodeClaim) string {
+// FirstNodeOf returns the name of the NodeClaim's node, or "" if it has none yet.
+func (s *Snapshot) FirstNodeOf(c *NodeClaim) string {
 	if names := s.nodesOfClaim(c); len(names) > 0 {
 		return names[0]
 	}

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 )
 
 // continueSurge reserves room with a placeholder, and replaces a placeholder that is of no use.
@@ -19,7 +21,7 @@ func (r *Underway) continueSurge(d Decision) Decision {
 		if !unusable || r.now.Before(retryAt) {
 			d.Plan = append(d.Plan, r.recordSurgeClaim()...)
 			if unusable {
-				d.Wake = earlierOf(d.Wake, retryAt)
+				d.Wake = EarlierOf(d.Wake, retryAt)
 			} else if p.NodeName == "" && p.Waiting.Applies() {
 				return r.reportUnscheduled(d)
 			}
@@ -29,24 +31,55 @@ func (r *Underway) continueSurge(d Decision) Decision {
 	d.Plan, d.Reason.Message = append(d.Plan, r.deletePlaceholder()...), ""
 	if r.othersDrain() { // a placeholder could take the room of their pods (N-201)
 		d.Reason = Reason{Code: ReasonAwaitingGroup, Message: "other nodes of the group are being drained, and their pods need the room first"}
-		d.Wake = earlierOf(d.Wake, r.now.Add(drainRetryDelay))
+		d.Wake = EarlierOf(d.Wake, r.now.Add(drainRetryDelay))
 		return d
 	}
-	spec := r.Pool.placeholderFor(r.policy, r.Old, r.Pool.pastDue(r.policy, r.now))
+	spec := r.Pool.placeholderFor(r.policy, r.Old, r.now)
 	d.Plan = append(d.Plan, Step{Act: ActCreatePlaceholder, On: Object{Kind: KindPlaceholder, Name: spec.Name}, Create: &spec, Facts: r.facts()})
 	return d
 }
 
+// placeholderFor returns the placeholder for the rotation of c.
+func (s *Snapshot) placeholderFor(p *Policy, c *NodeClaim, now time.Time) placeholder.Spec {
+	node := s.Nodes[c.NodeName]
+	return placeholder.For(placeholder.Order{
+		NodePool: s.NodePool.Name, Claim: c.Name, ClaimUID: c.UID, Pods: s.Pods[c.NodeName], Labels: node.Labels,
+		Estimate: c.Allocatable, Actual: node.Allocatable, OfClaim: c.Requirements, OfPool: s.NodePool.Requirements, Taints: s.NodePool.Taints,
+		Required: p.Required, Preferred: p.Preferred, WholeNode: p.WholeNodeReservation,
+		Apart: p.NodesAtATime(len(s.NodeClaims)) > 1, Avoided: s.hostsToAvoid(p, c, now),
+	})
+}
+
+// hostsToAvoid returns the hostname labels of the candidate's Node and of the Nodes of the NodeClaims that are due, too.
+func (s *Snapshot) hostsToAvoid(p *Policy, candidate *NodeClaim, now time.Time) []string {
+	var pastDue []*NodeClaim
+	for i := range s.NodeClaims {
+		if due, ok := p.DueAfter(&s.NodeClaims[i]); ok && now.After(due) {
+			pastDue = append(pastDue, &s.NodeClaims[i])
+		}
+	}
+	slices.SortFunc(pastDue, func(a, b *NodeClaim) int { return strings.Compare(a.Name, b.Name) })
+	var hosts []string
+	seen := map[string]bool{"": true}
+	for _, c := range append([]*NodeClaim{candidate}, pastDue...) {
+		if h := s.Nodes[c.NodeName].Labels[corev1.LabelHostname]; !seen[h] {
+			seen[h] = true
+			hosts = append(hosts, h)
+		}
+	}
+	return hosts
+}
+
 func podNeedsOldNode(r *Underway) (verdict, Reason) {
 	if p := r.Placeholder; p != nil && p.WaitingPod != "" && (r.isOverdue() || len(r.claimsCreatedDuring(r.start())) == 0) {
-		_, missing := r.surgeHost()
+		_, missing := r.SurgeHost()
 		return fail, Reason{Message: fmt.Sprintf("pod %s needs the room of the old node: %s", p.WaitingPod, missing)}
 	}
 	return goOn, Reason{}
 }
 
 func surgeIsNotReady(r *Underway) (verdict, Reason) {
-	_, missing := r.surgeHost()
+	_, missing := r.SurgeHost()
 	if missing == "" {
 		return goOn, Reason{}
 	}
@@ -59,7 +92,7 @@ func surgeIsNotReady(r *Underway) (verdict, Reason) {
 // surgeCameTooLate accepts a surge that may have been ready in time although the controller notices it late, because the cache was old or
 // the controller did not run. While the hand-over waits, its Node is protected.
 func surgeCameTooLate(r *Underway) (verdict, Reason) {
-	if host, _ := r.surgeHost(); r.Mode != ModeSurge || host.protectedFor() == r.Claim || !r.hasPassed(r.deadline().Add(deadlineBuffer)) {
+	if host, _ := r.SurgeHost(); r.Mode != ModeSurge || host.protectedFor() == r.Claim || !r.hasPassed(r.deadline().Add(deadlineBuffer)) {
 		return goOn, Reason{}
 	}
 	_, hooks := hooksAreLeft(r)
@@ -80,19 +113,19 @@ func (r *Underway) placeholderUnusable(p *Placeholder) bool {
 // there by now, because at first a placeholder often fits nowhere.
 func (r *Underway) reportUnscheduled(d Decision) Decision {
 	d.Unscheduled = r.Placeholder.Waiting
-	d.Wake = earlierOf(d.Wake, r.now.Add(drainRetryDelay)) // a pod that needs the cordoned node causes no event
+	d.Wake = EarlierOf(d.Wake, r.now.Add(drainRetryDelay)) // a pod that needs the cordoned node causes no event
 	if r.now.Before(r.start().Add(r.policy.provisioningTime())) {
 		return d
 	}
 	d.Warnings = append(d.Warnings, Reason{On: r.Old.Object, Code: "SurgeUnschedulable", Varies: true, Message: fmt.Sprintf(
 		"placeholder %s fits no node yet (%s: %s), and none has come up within %s: its own Events say why Karpenter launches none; the attempt ends at %s",
-		r.Placeholder.Name, d.Unscheduled.Code, d.Unscheduled.Message, r.policy.provisioningTime(), formatTime(r.start().Add(r.policy.ReadyTimeout)))})
+		r.Placeholder.Name, d.Unscheduled.Code, d.Unscheduled.Message, r.policy.provisioningTime(), FormatTime(r.start().Add(r.policy.ReadyTimeout)))})
 	return d
 }
 
-// surgeHost returns the surge node if it is ready to take over from the candidate (N-49). Otherwise it returns what is
+// SurgeHost returns the surge node if it is ready to take over from the candidate (N-49). Otherwise it returns what is
 // missing. A rotation without a surge misses nothing.
-func (r *Underway) surgeHost() (host Node, missing string) {
+func (r *Underway) SurgeHost() (host Node, missing string) {
 	p := r.Placeholder
 	switch {
 	case r.Mode != ModeSurge:
@@ -117,7 +150,7 @@ func (r *Underway) surgeHost() (host Node, missing string) {
 		return Node{}, fmt.Sprintf("placeholder %s is %s on node %s", p.Name, p.Phase, p.NodeName)
 	}
 	n, ok := r.Pool.Nodes[p.NodeName]
-	claim := r.Pool.claimOnNode(p.NodeName)
+	claim := r.Pool.ClaimOnNode(p.NodeName)
 	switch {
 	case n.Claim == r.Claim, claim != nil && claim.Name == r.Claim:
 		return Node{}, fmt.Sprintf("placeholder %s is on node %s, which is the candidate's own, too", p.Name, p.NodeName)
@@ -138,8 +171,8 @@ func (s *Snapshot) whyUnusable(n Node, claim *NodeClaim) string {
 	switch {
 	case n.Deleting, claim != nil && !claim.Deleting.IsZero():
 		return fmt.Sprintf("node %s is being deleted", n.Name)
-	case n.disruptionTaint() != "":
-		return fmt.Sprintf("node %s carries the taint %s", n.Name, n.disruptionTaint())
+	case n.DisruptionTaint() != "":
+		return fmt.Sprintf("node %s carries the taint %s", n.Name, n.DisruptionTaint())
 	case n.Unschedulable:
 		return fmt.Sprintf("node %s is cordoned", n.Name)
 	case !n.Ready:
@@ -151,11 +184,11 @@ func (s *Snapshot) whyUnusable(n Node, claim *NodeClaim) string {
 // surgePath returns PathProvisioned if the surge node was created during the attempt that began at start, and
 // PathAbsorbed if it existed before. It returns "" if the NodeClaim of the surge node is not known.
 func (s *Snapshot) surgePath(host Node, start time.Time) string {
-	c := s.claimOnNode(host.Name)
+	c := s.ClaimOnNode(host.Name)
 	switch {
 	case c == nil || start.IsZero():
 		return ""
-	case c.createdDuring(start):
+	case c.CreatedDuring(start):
 		return PathProvisioned
 	}
 	return PathAbsorbed
@@ -167,7 +200,7 @@ func (r *Underway) placeholderClaim() *NodeClaim {
 	if r.Placeholder == nil {
 		return nil
 	}
-	if surge := r.Pool.claimOnNode(r.Placeholder.NodeName); surge != nil && surge.Name != r.Claim {
+	if surge := r.Pool.ClaimOnNode(r.Placeholder.NodeName); surge != nil && surge.Name != r.Claim {
 		return surge
 	}
 	return nil
@@ -182,28 +215,28 @@ func (r *Underway) claimsCreatedDuring(start time.Time) []*NodeClaim {
 		ofOther := slices.ContainsFunc(r.others, func(other *Rotation) bool {
 			return other.SurgeClaim == o.Name || other.surge != "" && other.surge == o.NodeName
 		})
-		if o.Name != r.Claim && o.createdDuring(start) && o.Deleting.IsZero() && !ofOther {
+		if o.Name != r.Claim && o.CreatedDuring(start) && o.Deleting.IsZero() && !ofOther {
 			created = append(created, o)
 		}
 	}
 	return created
 }
 
-func (s *Snapshot) hasNode(c *NodeClaim) bool { return s.firstNodeOf(c) != "" }
+func (s *Snapshot) hasNode(c *NodeClaim) bool { return s.FirstNodeOf(c) != "" }
 
-// expectedSurge returns the NodeClaim that will probably make room for the placeholder, or nil. Before the
+// ExpectedSurge returns the NodeClaim that will probably make room for the placeholder, or nil. Before the
 // placeholder is bound, this is the youngest NodeClaim of the attempt without a Node.
-func (r *Underway) expectedSurge() *NodeClaim {
+func (r *Underway) ExpectedSurge() *NodeClaim {
 	if r.Placeholder == nil {
 		return nil
 	}
-	if surge := r.Pool.claimNamed(r.SurgeClaim); surge != nil {
+	if surge := r.Pool.ClaimNamed(r.SurgeClaim); surge != nil {
 		return surge
 	}
 	if r.Placeholder.NodeName != "" {
 		return r.placeholderClaim()
 	}
-	created := r.claimsCreatedDuring(earlierOf(r.Old.startedAt(r.now), r.Placeholder.Created))
+	created := r.claimsCreatedDuring(EarlierOf(r.Old.StartedAt(r.now), r.Placeholder.Created))
 	launching := slices.DeleteFunc(created, r.Pool.hasNode)
 	if len(launching) == 0 {
 		return nil

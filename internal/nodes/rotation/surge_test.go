@@ -1,4 +1,4 @@
-package rotation
+package rotation_test
 
 import (
 	"slices"
@@ -8,64 +8,68 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
 
 // TestSurgeReadiness shows when the surge is ready, and the reason if it is not (N-49).
 func TestSurgeReadiness(t *testing.T) {
 	for _, tt := range []struct {
 		name string
-		edit func(*world)
+		edit func(*World)
 		want string
 	}{
-		{"cordoned", func(w *world) { w.changeNode("node-b", func(n *Node) { n.Unschedulable = true }) }, "node node-b is cordoned"},
-		{"the node is being deleted", func(w *world) { w.changeNode("node-b", func(n *Node) { n.Deleting = true }) }, "node node-b is being deleted"},
-		{"the claim is being deleted", func(w *world) { w.deleteClaim("blue-b") }, "node node-b is being deleted"},
-		{"disrupted", func(w *world) {
-			w.changeNode("node-b", func(n *Node) { n.Taints = []corev1.Taint{{Key: "other"}, {Key: taintDisrupted}} })
+		{"cordoned", func(w *World) { w.ChangeNode("node-b", func(n *Node) { n.Unschedulable = true }) }, "node node-b is cordoned"},
+		{"the node is being deleted", func(w *World) { w.ChangeNode("node-b", func(n *Node) { n.Deleting = true }) }, "node node-b is being deleted"},
+		{"the claim is being deleted", func(w *World) { w.DeleteClaim("blue-b") }, "node node-b is being deleted"},
+		{"disrupted", func(w *World) {
+			w.ChangeNode("node-b", func(n *Node) { n.Taints = []corev1.Taint{{Key: "other"}, {Key: TaintDisrupted}} })
 		}, "node node-b carries the taint karpenter.sh/disrupted"},
-		{"not Ready", func(w *world) { w.changeNode("node-b", func(n *Node) { n.Ready = false }) }, "node node-b is not Ready"},
-		{"a node of another pool", func(w *world) { w.bindPlaceholder("green-1", corev1.PodRunning) }, "node green-1 is not a node of NodePool blue"},
-		{"another node of the candidate", func(w *world) {
-			w.Nodes["node-a2"] = Node{Object: w.newObject(KindNode, "node-a2"), Ready: true, Claim: "blue-a", Labels: map[string]string{labelNodePool: "blue"}}
-			w.bindPlaceholder("node-a2", corev1.PodRunning)
+		{"not Ready", func(w *World) { w.ChangeNode("node-b", func(n *Node) { n.Ready = false }) }, "node node-b is not Ready"},
+		{"a node of another pool", func(w *World) { w.BindPlaceholder("green-1", corev1.PodRunning) }, "node green-1 is not a node of NodePool blue"},
+		{"another node of the candidate", func(w *World) {
+			w.Nodes["node-a2"] = Node{Object: w.NewObject(KindNode, "node-a2"), Ready: true, Claim: "blue-a", Labels: map[string]string{LabelNodePool: "blue"}}
+			w.BindPlaceholder("node-a2", corev1.PodRunning)
 		}, "placeholder noderotation-surge-blue-a is on node node-a2, which is the candidate's own, too"},
-		{"the placeholder is preempted but still Running", func(w *world) { w.firstPlaceholder().Deleting = true }, "placeholder noderotation-surge-blue-a is being deleted"},
-		{"the placeholder has failed and is on its way out", func(w *world) {
-			w.bindPlaceholder("node-b", corev1.PodFailed)
-			w.firstPlaceholder().Deleting = true
+		{"the placeholder is preempted but still Running", func(w *World) { w.FirstPlaceholder().Deleting = true }, "placeholder noderotation-surge-blue-a is being deleted"},
+		{"the placeholder has failed and is on its way out", func(w *World) {
+			w.BindPlaceholder("node-b", corev1.PodFailed)
+			w.FirstPlaceholder().Deleting = true
 		}, "placeholder noderotation-surge-blue-a is being deleted"},
-		{"the placeholder is starting", func(w *world) { w.bindPlaceholder("node-b", corev1.PodPending) }, "placeholder noderotation-surge-blue-a is Pending on node node-b"},
-		{"the placeholder is not scheduled", func(w *world) { w.bindPlaceholder("", corev1.PodPending) }, "placeholder noderotation-surge-blue-a is not scheduled"},
-		{"the placeholder is unschedulable", func(w *world) {
-			w.bindPlaceholder("", corev1.PodPending)
-			w.firstPlaceholder().Waiting = Reason{Code: "Unschedulable", Message: "too small"}
+		{"the placeholder is starting", func(w *World) { w.BindPlaceholder("node-b", corev1.PodPending) }, "placeholder noderotation-surge-blue-a is Pending on node node-b"},
+		{"the placeholder is not scheduled", func(w *World) { w.BindPlaceholder("", corev1.PodPending) }, "placeholder noderotation-surge-blue-a is not scheduled"},
+		{"the placeholder is unschedulable", func(w *World) {
+			w.BindPlaceholder("", corev1.PodPending)
+			w.FirstPlaceholder().Waiting = Reason{Code: "Unschedulable", Message: "too small"}
 		}, "placeholder noderotation-surge-blue-a is not scheduled: too small"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			w := pendingRotation(t)
+			w := PendingRotation(t)
 			tt.edit(w)
-			d := w.decide()
+			d := w.Decide()
 			if d.Reason.Code != ReasonAwaitingSurge || d.Reason.Message != tt.want {
 				t.Errorf("%s: %q, want %q", d.Reason, d.Reason.Message, tt.want)
 			}
-			if got := actNames(d.Plan); got != "" && got != string(ActRecordSurgeClaim) {
+			if got := ActNames(d.Plan); got != "" && got != string(ActRecordSurgeClaim) {
 				t.Errorf("it goes on: %s", got)
 			}
 		})
 	}
-	w := pendingRotation(t)
-	w.bindPlaceholder("node-a", corev1.PodRunning)
-	if got, want := actNames(w.decide().Plan), "deletePlaceholder createPlaceholder"; got != want {
+	w := PendingRotation(t)
+	w.BindPlaceholder("node-a", corev1.PodRunning)
+	if got, want := ActNames(w.Decide().Plan), "deletePlaceholder createPlaceholder"; got != want {
 		t.Errorf("on the candidate's own node: %s, want %s", got, want)
 	}
-	if _, missing := w.firstRotation().surgeHost(); missing != "placeholder noderotation-surge-blue-a is on the candidate's own node node-a" {
+	if _, missing := w.FirstRotation().SurgeHost(); missing != "placeholder noderotation-surge-blue-a is on the candidate's own node node-a" {
 		t.Errorf("and if the time is over, the reason is %q", missing)
 	}
-	w = pendingRotation(t)
-	if got, want := actNames(performPlan(t, w).Plan), "protectNode recordDraining markDraining deletePlaceholder deleteNodeClaim"; got != want {
+	w = PendingRotation(t)
+	if got, want := ActNames(PerformPlan(t, w).Plan), "protectNode recordDraining markDraining deletePlaceholder deleteNodeClaim"; got != want {
 		t.Errorf("on a fit host: %s, want %s", got, want)
 	}
-	if _, missing := w.firstRotation().surgeHost(); missing != "there is no placeholder" {
+	if _, missing := w.FirstRotation().SurgeHost(); missing != "there is no placeholder" {
 		t.Error(missing)
 	}
 }
@@ -73,19 +77,19 @@ func TestSurgeReadiness(t *testing.T) {
 // TestSurgePath shows how a rotation knows whether its surge node is new. That also works when the
 // clock of the controller is ahead, and when the placeholder was created again.
 func TestSurgePath(t *testing.T) {
-	for name, prepare := range map[string]func(*world){
-		"clock ahead":   func(w *world) { w.annotateClaim("blue-a", AnnotationStartedAt, formatTime(w.now.Add(time.Minute))) },
-		"created again": func(w *world) { w.firstPlaceholder().Created = w.now.Add(time.Minute) },
+	for name, prepare := range map[string]func(*World){
+		"clock ahead":   func(w *World) { w.AnnotateClaim("blue-a", AnnotationStartedAt, FormatTime(w.Now.Add(time.Minute))) },
+		"created again": func(w *World) { w.FirstPlaceholder().Created = w.Now.Add(time.Minute) },
 	} {
-		w := pendingRotation(t)
+		w := PendingRotation(t)
 		prepare(w)
-		if got := w.decide().Plan[1].Set[AnnotationSurgePath]; got != PathProvisioned {
+		if got := w.Decide().Plan[1].Set[AnnotationSurgePath]; got != PathProvisioned {
 			t.Errorf("%s: %q, want %q", name, got, PathProvisioned)
 		}
 	}
 
-	w := pendingRotation(t)
-	host, start := w.Nodes["node-b"], parseTime(t, "2026-06-10T02:00:00Z")
+	w := PendingRotation(t)
+	host, start := w.Nodes["node-b"], ParseTime(t, "2026-06-10T02:00:00Z")
 	for _, tt := range []struct {
 		name    string
 		created time.Time
@@ -97,16 +101,16 @@ func TestSurgePath(t *testing.T) {
 		{"created before the attempt", start.Add(-time.Second), start, PathAbsorbed},
 		{"unknown start of the attempt", start, time.Time{}, ""},
 	} {
-		w.claimNamed("blue-b").Created = tt.created
-		if got := w.surgePath(host, tt.start); got != tt.want {
+		w.ClaimNamed("blue-b").Created = tt.created
+		if got := w.SurgePath(host, tt.start); got != tt.want {
 			t.Errorf("%s: %q, want %q", tt.name, got, tt.want)
 		}
 	}
 	w.NodeClaims = slices.DeleteFunc(w.NodeClaims, func(c NodeClaim) bool { return c.Name == "blue-b" })
-	if got := w.surgePath(host, start); got != "" {
+	if got := w.SurgePath(host, start); got != "" {
 		t.Errorf("a host without a claim: %q", got)
 	}
-	set := w.decide().Plan[1].Set
+	set := w.Decide().Plan[1].Set
 	if _, guessed := set[AnnotationSurgePath]; guessed || set[AnnotationSurgeWait] != "40s" {
 		t.Errorf("a path that is not known is not written: %v", set)
 	}
@@ -114,26 +118,26 @@ func TestSurgePath(t *testing.T) {
 
 // hideSurgeNode sets the moment in which Karpenter has registered node-b, but blue-b does not name
 // it yet.
-func hideSurgeNode(w *world) {
-	w.claimNamed("blue-b").NodeName = ""
-	w.changeNode("node-b", func(n *Node) { n.Claim = "blue-b" })
+func hideSurgeNode(w *World) {
+	w.ClaimNamed("blue-b").NodeName = ""
+	w.ChangeNode("node-b", func(n *Node) { n.Claim = "blue-b" })
 }
 
 // TestSurgeOfOwnedNode shows that the surge node is found as soon as the Node names its NodeClaim.
 // Karpenter writes the name of the Node to the NodeClaim a moment later.
 func TestSurgeOfOwnedNode(t *testing.T) {
-	w := pendingRotation(t)
+	w := PendingRotation(t)
 	hideSurgeNode(w)
-	if diff := cmp.Diff([]string{"node-a", "node-b"}, NodesToInspect(w.copySnapshot(), w.now)); diff != "" {
+	if diff := cmp.Diff([]string{"node-a", "node-b"}, NodesToInspect(w.CopySnapshot(), w.Now)); diff != "" {
 		t.Errorf("nodes to inspect (-want +got):\n%s", diff)
 	}
-	w.bindPlaceholder("node-b", corev1.PodPending)
-	performPlan(t, w)
-	if got := w.claimNamed("blue-a").Annotations[AnnotationSurgeClaim]; got != "blue-b" {
+	w.BindPlaceholder("node-b", corev1.PodPending)
+	PerformPlan(t, w)
+	if got := w.ClaimNamed("blue-a").Annotations[AnnotationSurgeClaim]; got != "blue-b" {
 		t.Errorf("surge claim %q, want blue-b", got)
 	}
-	w.bindPlaceholder("node-b", corev1.PodRunning)
-	performPlan(t, w)
+	w.BindPlaceholder("node-b", corev1.PodRunning)
+	PerformPlan(t, w)
 	if got := w.NodePool.Annotations[AnnotationSurgePath]; got != PathProvisioned {
 		t.Errorf("surge path %q, want %q", got, PathProvisioned)
 	}
@@ -142,91 +146,91 @@ func TestSurgeOfOwnedNode(t *testing.T) {
 // TestDeletableSurge shows which surge node a rollback may delete (N-72, N-73): one that was
 // provably created for this attempt and runs no workload.
 func TestDeletableSurge(t *testing.T) {
-	record := func(w *world, name string) {
-		w.annotateClaim("blue-a", AnnotationSurgeClaim, name)
+	record := func(w *World, name string) {
+		w.AnnotateClaim("blue-a", AnnotationSurgeClaim, name)
 	}
-	unregistered := func(w *world, name string, age time.Duration) {
-		w.addClaim(NodeClaim{Object: Object{Name: name}, Created: w.now.Add(-age)})
+	unregistered := func(w *World, name string, age time.Duration) {
+		w.AddClaim(NodeClaim{Object: Object{Name: name}, Created: w.Now.Add(-age)})
 	}
 	for _, tt := range []struct {
 		name string
-		edit func(*world)
+		edit func(*World)
 		want string
 		why  string
 	}{
-		{"recorded on the candidate", func(w *world) { record(w, "blue-b"); w.Placeholders = nil }, "blue-b", ""},
-		{"runs the placeholder", func(*world) {}, "blue-b", ""},
-		{"created in the first second of the attempt", func(w *world) { w.claimNamed("blue-b").Created = parseTime(t, "2026-06-10T02:00:00Z") }, "blue-b", ""},
-		{"created before the attempt", func(w *world) { w.claimNamed("blue-b").Created = parseTime(t, "2026-06-10T01:59:59Z") }, "", "was there before the attempt"},
-		{"already being deleted", func(w *world) { w.deleteClaim("blue-b") }, "", ""},
-		{"runs a workload", func(w *world) { w.Pods["node-b"] = []*corev1.Pod{runningPod("api")} }, "", "already runs default/api"},
-		{"runs a workload that is pinned to the node", func(w *world) {
-			w.Pods["node-b"] = []*corev1.Pod{podWith(func(p *corev1.Pod) { p.Spec.NodeSelector = map[string]string{labelHostname: "node-b"} })}
+		{"recorded on the candidate", func(w *World) { record(w, "blue-b"); w.Placeholders = nil }, "blue-b", ""},
+		{"runs the placeholder", func(*World) {}, "blue-b", ""},
+		{"created in the first second of the attempt", func(w *World) { w.ClaimNamed("blue-b").Created = ParseTime(t, "2026-06-10T02:00:00Z") }, "blue-b", ""},
+		{"created before the attempt", func(w *World) { w.ClaimNamed("blue-b").Created = ParseTime(t, "2026-06-10T01:59:59Z") }, "", "was there before the attempt"},
+		{"already being deleted", func(w *World) { w.DeleteClaim("blue-b") }, "", ""},
+		{"runs a workload", func(w *World) { w.Pods["node-b"] = []*corev1.Pod{RunningPod("api")} }, "", "already runs default/api"},
+		{"runs a workload that is pinned to the node", func(w *World) {
+			w.Pods["node-b"] = []*corev1.Pod{PodWith(func(p *corev1.Pod) { p.Spec.NodeSelector = map[string]string{corev1.LabelHostname: "node-b"} })}
 		}, "", "already runs default/pod"},
-		{"runs only a DaemonSet pod, a static pod and a placeholder", func(w *world) {
-			w.Pods["node-b"] = []*corev1.Pod{podWith(ownedByKind("DaemonSet")), podWith(ownedByKind("Node")), podWith(func(p *corev1.Pod) { p.Labels = map[string]string{LabelPlaceholder: "true"} })}
+		{"runs only a DaemonSet pod, a static pod and a placeholder", func(w *World) {
+			w.Pods["node-b"] = []*corev1.Pod{PodWith(OwnedByKind("DaemonSet")), PodWith(OwnedByKind("Node")), PodWith(func(p *corev1.Pod) { p.Labels = map[string]string{pods.LabelPlaceholder: "true"} })}
 		}, "blue-b", ""},
-		{"the recorded one wins over the one that runs the placeholder", func(w *world) {
+		{"the recorded one wins over the one that runs the placeholder", func(w *World) {
 			unregistered(w, "blue-c", 0)
 			record(w, "blue-c")
 		}, "blue-c", ""},
-		{"nothing recorded, and one NodeClaim without a Node", func(w *world) {
+		{"nothing recorded, and one NodeClaim without a Node", func(w *World) {
 			w.Placeholders = nil
 			unregistered(w, "blue-c", time.Second)
 		}, "blue-c", ""},
-		{"nothing recorded, and two NodeClaims without a Node", func(w *world) {
+		{"nothing recorded, and two NodeClaims without a Node", func(w *World) {
 			w.Placeholders = nil
 			unregistered(w, "blue-c", 0)
 			unregistered(w, "blue-d", 0)
 		}, "", "2 NodeClaims without a Node"},
-		{"two without a Node, one created before the attempt", func(w *world) {
+		{"two without a Node, one created before the attempt", func(w *World) {
 			w.Placeholders = nil
 			unregistered(w, "blue-c", 0)
 			unregistered(w, "blue-d", time.Hour)
 		}, "blue-c", ""},
-		{"two without a Node, one being deleted", func(w *world) {
+		{"two without a Node, one being deleted", func(w *World) {
 			w.Placeholders = nil
 			unregistered(w, "blue-c", 0)
 			unregistered(w, "blue-d", 0)
-			w.deleteClaim("blue-d")
+			w.DeleteClaim("blue-d")
 		}, "blue-c", ""},
-		{"its Node names it, but not the other way round", func(w *world) { w.Placeholders = nil; hideSurgeNode(w) }, "", "its placeholder never came to node node-b"},
-		{"runs a workload on a Node that it does not name yet", func(w *world) {
+		{"its Node names it, but not the other way round", func(w *World) { w.Placeholders = nil; hideSurgeNode(w) }, "", "its placeholder never came to node node-b"},
+		{"runs a workload on a Node that it does not name yet", func(w *World) {
 			hideSurgeNode(w)
-			w.Pods["node-b"] = []*corev1.Pod{runningPod("api")}
+			w.Pods["node-b"] = []*corev1.Pod{RunningPod("api")}
 		}, "", "already runs default/api"},
-		{"its placeholder is gone", func(w *world) { w.Placeholders = nil }, "", "NodeClaim blue-b was created in the attempt, but its placeholder never came to node node-b: it is left to Karpenter"},
-		{"nothing left to delete", func(w *world) { w.Placeholders = nil; w.deleteClaim("blue-b") }, "", ""},
-		{"the recorded one is gone, and there is another one", func(w *world) {
+		{"its placeholder is gone", func(w *World) { w.Placeholders = nil }, "", "NodeClaim blue-b was created in the attempt, but its placeholder never came to node node-b: it is left to Karpenter"},
+		{"nothing left to delete", func(w *World) { w.Placeholders = nil; w.DeleteClaim("blue-b") }, "", ""},
+		{"the recorded one is gone, and there is another one", func(w *World) {
 			record(w, "blue-z")
 			w.Placeholders = nil
 			unregistered(w, "blue-c", 0)
 		}, "", ""},
-		{"started-at is unreadable", func(w *world) {
-			w.annotateClaim("blue-a", AnnotationStartedAt, "x")
+		{"started-at is unreadable", func(w *World) {
+			w.AnnotateClaim("blue-a", AnnotationStartedAt, "x")
 		}, "", "whose start cannot be read"},
-		{"started-at is unreadable, and one NodeClaim without a Node", func(w *world) {
+		{"started-at is unreadable, and one NodeClaim without a Node", func(w *World) {
 			w.Placeholders = nil
 			unregistered(w, "blue-c", 0)
-			w.annotateClaim("blue-a", AnnotationStartedAt, "x")
+			w.AnnotateClaim("blue-a", AnnotationStartedAt, "x")
 		}, "", ""},
-		{"the candidate recorded as its own surge", func(w *world) {
+		{"the candidate recorded as its own surge", func(w *World) {
 			record(w, "blue-a")
 			w.Placeholders = nil
-			w.claimNamed("blue-a").Created = w.now
+			w.ClaimNamed("blue-a").Created = w.Now
 		}, "", ""},
-		{"the candidate has no Node", func(w *world) {
+		{"the candidate has no Node", func(w *World) {
 			w.Placeholders = nil
-			w.deleteClaim("blue-b")
-			w.claimNamed("blue-a").NodeName, w.claimNamed("blue-a").Created = "", w.now
+			w.DeleteClaim("blue-b")
+			w.ClaimNamed("blue-a").NodeName, w.ClaimNamed("blue-a").Created = "", w.Now
 			delete(w.Nodes, "node-a")
 		}, "", ""},
-		{"the placeholder is on the candidate", func(w *world) { w.bindPlaceholder("node-a", corev1.PodRunning) }, "", "NodeClaim blue-b was created in the attempt, but its placeholder never came to node node-b: it is left to Karpenter"},
+		{"the placeholder is on the candidate", func(w *World) { w.BindPlaceholder("node-a", corev1.PodRunning) }, "", "NodeClaim blue-b was created in the attempt, but its placeholder never came to node node-b: it is left to Karpenter"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			w := pendingRotation(t)
+			w := PendingRotation(t)
 			tt.edit(w)
-			got, why := w.firstRotation().deletableSurge()
+			got, why := w.FirstRotation().DeletableSurge()
 			name := ""
 			if got != nil {
 				name = got.Name
@@ -243,27 +247,27 @@ func TestDeletableSurge(t *testing.T) {
 func TestAnotherNodeIsBeingRemoved(t *testing.T) {
 	for _, tt := range []struct {
 		name string
-		edit func(*world)
+		edit func(*World)
 		want Code
 	}{
-		{"none", func(*world) {}, ""},
-		{"a claim is being deleted", func(w *world) { w.deleteClaim("blue-b") }, ReasonDisruption},
-		{"the candidate is being deleted", func(w *world) { w.deleteClaim("blue-a") }, ReasonDisruption},
-		{"a node is tainted", func(w *world) {
-			w.changeNode("node-b", func(n *Node) { n.Taints = []corev1.Taint{{Key: taintDisrupted}} })
+		{"none", func(*World) {}, ""},
+		{"a claim is being deleted", func(w *World) { w.DeleteClaim("blue-b") }, ReasonDisruption},
+		{"the candidate is being deleted", func(w *World) { w.DeleteClaim("blue-a") }, ReasonDisruption},
+		{"a node is tainted", func(w *World) {
+			w.ChangeNode("node-b", func(n *Node) { n.Taints = []corev1.Taint{{Key: TaintDisrupted}} })
 		}, ReasonDisruption},
-		{"a node has another taint", func(w *world) {
-			w.changeNode("node-b", func(n *Node) { n.Taints = []corev1.Taint{{Key: "karpenter.sh/unregistered"}} })
+		{"a node has another taint", func(w *World) {
+			w.ChangeNode("node-b", func(n *Node) { n.Taints = []corev1.Taint{{Key: "karpenter.sh/unregistered"}} })
 		}, ""},
-		{"the other node of a claim is tainted", func(w *world) {
-			w.Nodes["node-b2"] = Node{Object: w.newObject(KindNode, "node-b2"), Claim: "blue-b", Taints: []corev1.Taint{{Key: taintDisrupted}}}
+		{"the other node of a claim is tainted", func(w *World) {
+			w.Nodes["node-b2"] = Node{Object: w.NewObject(KindNode, "node-b2"), Claim: "blue-b", Taints: []corev1.Taint{{Key: TaintDisrupted}}}
 		}, ReasonDisruption},
-		{"a claim has no node yet", func(w *world) { w.addClaim(NodeClaim{Object: Object{Name: "blue-c"}}) }, ""},
+		{"a claim has no node yet", func(w *World) { w.AddClaim(NodeClaim{Object: Object{Name: "blue-c"}}) }, ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			w := pendingRotation(t)
+			w := PendingRotation(t)
 			tt.edit(w)
-			if got := anotherNodeIsBeingRemoved(&w.Snapshot, &Policy{}, nil, w.now); got.Code != tt.want {
+			if got := AnotherNodeIsBeingRemoved(&w.Snapshot, &Policy{}, nil, w.Now); got.Code != tt.want {
 				t.Errorf("%q, want %q", got, tt.want)
 			}
 		})
@@ -273,16 +277,16 @@ func TestAnotherNodeIsBeingRemoved(t *testing.T) {
 // TestFirstFailedCheckIsReason shows that the checks have an order, and that the first one that
 // fails is the reason (N-30, N-33, N-100).
 func TestFirstFailedCheckIsReason(t *testing.T) {
-	w := newWorld(parseTime(t, "2026-06-10T07:00:00Z"))
-	w.NodePool = NodePool{Object: w.newObject(KindNodePool, "blue"), Static: true, ExpireAfter: new(day), GracePeriod: new(time.Hour), Limits: resourceList("nodes", "0")}
+	w := NewWorld(ParseTime(t, "2026-06-10T07:00:00Z"))
+	w.NodePool = NodePool{Object: w.NewObject(KindNodePool, "blue"), Static: true, ExpireAfter: new(Day), GracePeriod: new(time.Hour), Limits: ResourceList("nodes", "0")}
 	w.NodePool.Annotations = map[string]string{
 		AnnotationFreeze: "2026-06-13T03:00:00Z", AnnotationLastRotation: "2026-06-13T03:00:00Z", AnnotationLastFailure: "2026-06-13T03:05:00Z",
 	}
-	w.addClaim(NodeClaim{Object: Object{Name: "blue-a"}, Created: w.now, ExpireAfter: new(14 * day)})
-	w.deleteClaim("blue-a")
-	w.Governance.Policy = policyOn(t, "Wed,Sat 02:00-06:00 UTC")
+	w.AddClaim(NodeClaim{Object: Object{Name: "blue-a"}, Created: w.Now, ExpireAfter: new(14 * Day)})
+	w.DeleteClaim("blue-a")
+	w.Governance.Policy = PolicyOn(t, "Wed,Sat 02:00-06:00 UTC")
 	w.Governance.Policy.Invalid = "the zone is unknown"
-	at := func(s string) func() { return func() { w.now = parseTime(t, s) } }
+	at := func(s string) func() { return func() { w.Now = ParseTime(t, s) } }
 	for _, step := range []struct {
 		open  func()
 		want  Code
@@ -291,47 +295,47 @@ func TestFirstFailedCheckIsReason(t *testing.T) {
 		{func() {}, ReasonPolicyInvalid, ""},
 		{func() { w.Governance.Policy.Invalid = "" }, ReasonStatic, ""},
 		{func() { w.NodePool.Static = false }, ReasonInfeasible, ""},
-		{func() { w.NodePool.ExpireAfter = new(14 * day) }, ReasonOutOfWindow, "2026-06-13T02:00:00Z"},
+		{func() { w.NodePool.ExpireAfter = new(14 * Day) }, ReasonOutOfWindow, "2026-06-13T02:00:00Z"},
 		{at("2026-06-13T02:00:00Z"), ReasonFrozen, "2026-06-13T03:00:00Z"},
 		{at("2026-06-13T03:00:00Z"), ReasonCooldown, "2026-06-13T03:10:00Z"},
 		{at("2026-06-13T03:10:00Z"), ReasonFailurePause, "2026-06-13T03:15:00Z"},
 		{at("2026-06-13T03:15:00Z"), ReasonDisruption, ""},
-		{func() { w.finishDeletion("blue-a") }, ReasonNoCandidate, ""},
+		{func() { w.FinishDeletion("blue-a") }, ReasonNoCandidate, ""},
 		{func() {
-			w.addNode("blue-b", 9*day)
+			w.AddNode("blue-b", 9*Day)
 		}, ReasonInsufficientHeadroom, ""},
 		{func() { w.NodePool.Limits = nil }, ReasonAwaitingSurge, ""},
 	} {
 		step.open()
-		d := w.decide()
+		d := w.Decide()
 		if d.Reason.Code != step.want {
-			t.Fatalf("%s: %s, want %s", w.now, d.Reason, step.want)
+			t.Fatalf("%s: %s, want %s", w.Now, d.Reason, step.want)
 		}
 		var opens time.Time
 		if step.opens != "" {
-			opens = parseTime(t, step.opens)
+			opens = ParseTime(t, step.opens)
 		}
-		if g := w.whyNotStart(w.Governance.Policy, nil, w.now); !g.Until.Equal(opens) {
+		if g := w.WhyNotStart(w.Governance.Policy, nil, w.Now); !g.Until.Equal(opens) {
 			t.Errorf("%s opens at %s, want %s", d.Reason, g.Until, opens)
 		}
 	}
 }
 
 func TestZeroCooldown(t *testing.T) {
-	w := pendingRotation(t)
+	w := PendingRotation(t)
 	w.Governance.Policy.CooldownAfter = 0
-	w.NodePool.Annotations = map[string]string{AnnotationLastRotation: formatTime(w.now)}
-	if g := w.whyNotStart(w.Governance.Policy, nil, w.now); g.Applies() {
+	w.NodePool.Annotations = map[string]string{AnnotationLastRotation: FormatTime(w.Now)}
+	if g := w.WhyNotStart(w.Governance.Policy, nil, w.Now); g.Applies() {
 		t.Errorf("closed: %s %s", g.Code, g.Message)
 	}
 }
 
 func TestInvalidPolicyHasOneWarning(t *testing.T) {
-	w := pendingRotation(t)
-	w.Governance.Policy = policyOn(t)
+	w := PendingRotation(t)
+	w.Governance.Policy = PolicyOn(t)
 	w.Governance.Policy.Invalid = "the zone Mars/Olympus is unknown"
 	want := []Reason{{Code: "PolicyInvalid", Message: "the zone Mars/Olympus is unknown"}}
-	if diff := cmp.Diff(want, w.decide().Warnings); diff != "" {
+	if diff := cmp.Diff(want, w.Decide().Warnings); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)
 	}
 }
@@ -339,20 +343,20 @@ func TestInvalidPolicyHasOneWarning(t *testing.T) {
 // TestSuccessFacts shows that a success reports what was written when the drain began, without the
 // values that cannot be read.
 func TestSuccessFacts(t *testing.T) {
-	w := pendingRotation(t)
-	performPlan(t, w)
-	w.finishDeletion("blue-a")
-	w.now = w.now.Add(3 * time.Minute)
-	last := func() Facts { p := w.decide().Plan; return p[len(p)-1].Facts }
+	w := PendingRotation(t)
+	PerformPlan(t, w)
+	w.FinishDeletion("blue-a")
+	w.Now = w.Now.Add(3 * time.Minute)
+	last := func() Facts { p := w.Decide().Plan; return p[len(p)-1].Facts }
 	want := Facts{NodeClaim: "blue-a", Outcome: Success, Mode: ModeSurge, SurgeNode: "node-b", SurgePath: PathProvisioned, SurgeWait: 40 * time.Second, Drain: 3 * time.Minute}
 	if diff := cmp.Diff(want, last()); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)
 	}
-	editAnnotations(&w.NodePool.Annotations, map[string]string{AnnotationDrainingAt: "x", AnnotationSurgeWait: "y"}, []string{AnnotationSurgePath})
+	EditAnnotations(&w.NodePool.Annotations, map[string]string{AnnotationDrainingAt: "x", AnnotationSurgeWait: "y"}, []string{AnnotationSurgePath})
 	if diff := cmp.Diff(Facts{NodeClaim: "blue-a", Outcome: Success, Mode: ModeSurge, SurgeNode: "node-b"}, last()); diff != "" {
 		t.Errorf("unreadable (-want +got):\n%s", diff)
 	}
-	editAnnotations(&w.NodePool.Annotations, nil, []string{AnnotationDrainingAt})
+	EditAnnotations(&w.NodePool.Annotations, nil, []string{AnnotationDrainingAt})
 	if got := last(); got.Drain != 0 {
 		t.Errorf("without draining-at: %s", got.Drain)
 	}
@@ -365,67 +369,67 @@ func TestSuccessFacts(t *testing.T) {
 // TestReportedRetryTime shows that a failed NodeClaim is eligible again exactly at the reported
 // time. Both come from failed-at, which has whole seconds.
 func TestReportedRetryTime(t *testing.T) {
-	w := pendingRotation(t)
-	w.now = parseTime(t, "2026-06-10T02:20:00.7Z")
-	plan := performPlan(t, w).Plan
+	w := PendingRotation(t)
+	w.Now = ParseTime(t, "2026-06-10T02:20:00.7Z")
+	plan := PerformPlan(t, w).Plan
 	var until time.Time
 	for _, st := range plan {
 		if st.Act == ActMarkFailed {
 			until = st.Facts.BackoffUntil
 		}
 	}
-	if want := parseTime(t, "2026-06-10T02:50:00Z"); !until.Equal(want) {
+	if want := ParseTime(t, "2026-06-10T02:50:00Z"); !until.Equal(want) {
 		t.Fatalf("reported %s, want %s", until, want)
 	}
-	w.finishDeletion("blue-b")
-	w.now = until.Add(-1)
-	if d := w.decide(); d.Reason.Code != ReasonNoCandidate || !d.Wake.Equal(until) {
+	w.FinishDeletion("blue-b")
+	w.Now = until.Add(-1)
+	if d := w.Decide(); d.Reason.Code != ReasonNoCandidate || !d.Wake.Equal(until) {
 		t.Errorf("a moment before: %s, wake at %s", d.Reason, d.Wake)
 	}
-	w.now = until
-	if d := w.decide(); d.Active != "blue-a" {
+	w.Now = until
+	if d := w.Decide(); d.Active != "blue-a" {
 		t.Errorf("at that instant: %s", d.Reason)
 	}
 }
 
 func TestFailureNamesCreationError(t *testing.T) {
-	w := pendingRotation(t)
+	w := PendingRotation(t)
 	w.Placeholders = nil
-	w.now = w.now.Add(time.Hour)
-	s := w.copySnapshot()
+	w.Now = w.Now.Add(time.Hour)
+	s := w.CopySnapshot()
 	s.LastWriteError = "exceeded quota: pods"
-	for _, st := range Decide(s, w.now).Plan {
+	for _, st := range Decide(s, w.Now).Plan {
 		if st.Act == ActMarkFailed && st.Facts.Reason == s.LastWriteError {
 			return
 		}
 	}
-	t.Errorf("no failure for the reason %q in %q", s.LastWriteError, actNames(Decide(s, w.now).Plan))
+	t.Errorf("no failure for the reason %q in %q", s.LastWriteError, ActNames(Decide(s, w.Now).Plan))
 }
 
 // TestAttemptWritesItsStart shows that an attempt writes started-at when somebody has removed it,
 // or an earlier attempt has left one. An attempt that has just begun would otherwise time out.
 func TestAttemptWritesItsStart(t *testing.T) {
-	for name, prepare := range map[string]func() *world{
-		"removed by somebody": func() *world {
-			w := pendingRotation(t)
-			editAnnotations(&w.claimNamed("blue-a").Annotations, nil, []string{AnnotationStartedAt})
+	for name, prepare := range map[string]func() *World{
+		"removed by somebody": func() *World {
+			w := PendingRotation(t)
+			EditAnnotations(&w.ClaimNamed("blue-a").Annotations, nil, []string{AnnotationStartedAt})
 			return w
 		},
-		"left by an earlier attempt": func() *world {
-			w := poolWithDueNode(t)
-			w.annotateClaim("blue-a", AnnotationStartedAt, formatTime(w.now.Add(-day)))
+		"left by an earlier attempt": func() *World {
+			w := PoolWithDueNode(t)
+			w.AnnotateClaim("blue-a", AnnotationStartedAt, FormatTime(w.Now.Add(-Day)))
 			return w
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := prepare()
-			d := w.decide()
+			d := w.Decide()
 			for _, st := range d.Plan {
-				if st.Act == ActMarkPending && st.Set[AnnotationStartedAt] == formatTime(w.now) {
+				if st.Act == ActMarkPending && st.Set[AnnotationStartedAt] == FormatTime(w.Now) {
 					return
 				}
 			}
-			t.Errorf("the attempt does not begin: %s", actNames(d.Plan))
+			t.Errorf("the attempt does not begin: %s", ActNames(d.Plan))
 		})
 	}
 }
@@ -433,16 +437,16 @@ func TestAttemptWritesItsStart(t *testing.T) {
 // TestDurationsAreNotNegative shows that durations are reported as zero when the clock of the
 // controller was set back.
 func TestDurationsAreNotNegative(t *testing.T) {
-	w := pendingRotation(t)
-	w.annotateClaim("blue-a", AnnotationStartedAt, formatTime(w.now.Add(time.Minute)))
-	performPlan(t, w)
+	w := PendingRotation(t)
+	w.AnnotateClaim("blue-a", AnnotationStartedAt, FormatTime(w.Now.Add(time.Minute)))
+	PerformPlan(t, w)
 	if got := w.NodePool.Annotations[AnnotationSurgeWait]; got != "0s" {
 		t.Errorf("surge-wait is %q", got)
 	}
-	w.finishDeletion("blue-a")
-	w.now = w.now.Add(-time.Minute)
-	w.annotatePool(AnnotationSurgeWait, "-1m0s")
-	d := w.decide()
+	w.FinishDeletion("blue-a")
+	w.Now = w.Now.Add(-time.Minute)
+	w.AnnotatePool(AnnotationSurgeWait, "-1m0s")
+	d := w.Decide()
 	if f := d.Plan[len(d.Plan)-1].Facts; f.SurgeWait != 0 || f.Drain != 0 {
 		t.Errorf("it reports a surge of %s and a drain of %s", f.SurgeWait, f.Drain)
 	}
@@ -451,22 +455,22 @@ func TestDurationsAreNotNegative(t *testing.T) {
 // TestSurgeWithTwoNodes shows that a surge NodeClaim with two Nodes is deleted only if both are
 // empty.
 func TestSurgeWithTwoNodes(t *testing.T) {
-	w := pendingRotation(t)
+	w := PendingRotation(t)
 	hideSurgeNode(w)
-	w.changeNode("node-b", func(n *Node) { n.Ready = false })
-	w.Nodes["node-b2"] = Node{Object: w.newObject(KindNode, "node-b2"), Ready: true, Claim: "blue-b", Labels: map[string]string{labelNodePool: "blue"}}
-	w.annotateClaim("blue-a", AnnotationSurgeClaim, "blue-b")
-	w.now = w.now.Add(20 * time.Minute)
-	if diff := cmp.Diff([]string{"node-a", "node-b", "node-b2"}, NodesToInspect(w.copySnapshot(), w.now)); diff != "" {
+	w.ChangeNode("node-b", func(n *Node) { n.Ready = false })
+	w.Nodes["node-b2"] = Node{Object: w.NewObject(KindNode, "node-b2"), Ready: true, Claim: "blue-b", Labels: map[string]string{LabelNodePool: "blue"}}
+	w.AnnotateClaim("blue-a", AnnotationSurgeClaim, "blue-b")
+	w.Now = w.Now.Add(20 * time.Minute)
+	if diff := cmp.Diff([]string{"node-a", "node-b", "node-b2"}, NodesToInspect(w.CopySnapshot(), w.Now)); diff != "" {
 		t.Errorf("nodes to inspect (-want +got):\n%s", diff)
 	}
-	plan := w.decide().Plan
+	plan := w.Decide().Plan
 	i := slices.IndexFunc(plan, func(st Step) bool { return st.Act == ActDeleteSurge })
 	if i < 0 || !slices.Equal(plan[i].Empty, []string{"node-b", "node-b2"}) {
 		t.Errorf("the surge is not deleted on condition that both nodes are empty: %v", plan)
 	}
-	w.Pods["node-b2"] = []*corev1.Pod{runningPod("api", "cpu", "1")}
-	if got := actNames(w.decide().Plan); strings.Contains(got, string(ActDeleteSurge)) {
+	w.Pods["node-b2"] = []*corev1.Pod{RunningPod("api", "cpu", "1")}
+	if got := ActNames(w.Decide().Plan); strings.Contains(got, string(ActDeleteSurge)) {
 		t.Errorf("the surge is deleted although default/api runs on it: %s", got)
 	}
 }
@@ -475,22 +479,22 @@ func TestSurgeWithTwoNodes(t *testing.T) {
 // the first one at once and others after a delay. The scheduler of this test puts all of them on
 // the candidate.
 func TestUselessPlaceholderIsReplaced(t *testing.T) {
-	w := poolWithDueNode(t)
-	performPlan(t, w)
-	start, created := w.now, 0
-	for w.now.Before(start.Add(14 * time.Minute)) {
-		w.now = w.now.Add(time.Second)
-		if w.firstPlaceholder().NodeName == "" {
-			w.bindPlaceholder("node-a", corev1.PodFailed)
+	w := PoolWithDueNode(t)
+	PerformPlan(t, w)
+	start, created := w.Now, 0
+	for w.Now.Before(start.Add(14 * time.Minute)) {
+		w.Now = w.Now.Add(time.Second)
+		if w.FirstPlaceholder().NodeName == "" {
+			w.BindPlaceholder("node-a", corev1.PodFailed)
 		}
-		d := performPlan(t, w)
-		if actNames(d.Plan) == "deletePlaceholder createPlaceholder" {
+		d := PerformPlan(t, w)
+		if ActNames(d.Plan) == "deletePlaceholder createPlaceholder" {
 			created++
 		}
-		switch after := w.now.Sub(start); {
+		switch after := w.Now.Sub(start); {
 		case after == time.Second && created != 1:
 			t.Errorf("the first is not replaced at once")
-		case len(d.Plan) == 0 && (!d.Wake.After(w.now) || d.Wake.After(w.now.Add(placeholderRetryDelay))):
+		case len(d.Plan) == 0 && (!d.Wake.After(w.Now) || d.Wake.After(w.Now.Add(PlaceholderRetryDelay))):
 			t.Fatalf("%s into the attempt it wakes at %s", after, d.Wake)
 		}
 	}

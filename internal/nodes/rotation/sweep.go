@@ -71,7 +71,7 @@ func SweepSteps(anchors Anchors, left Remains, now time.Time) []Step {
 	}
 	for i := range left.NodeClaims {
 		c := &left.NodeClaims[i]
-		inFlight := c.rotationState() == StatePending || c.rotationState() == StateDraining
+		inFlight := c.RotationState() == StatePending || c.RotationState() == StateDraining
 		if inFlight && !anchors[c.Name] && c.Deleting.IsZero() {
 			steps = append(steps, failOrphan(c, now))
 		}

@@ -1,10 +1,13 @@
-package rotation
+package rotation_test
 
 import (
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
 
 // TestSweepSteps shows that marks without an anchor are removed, and no others (N-95). Only blue-a
@@ -12,19 +15,19 @@ import (
 func TestSweepSteps(t *testing.T) {
 	of := func(kind Kind, name string) Object { return Object{Kind: kind, Name: name} }
 	node := func(claim string, cordoned bool, kv ...string) Remains {
-		return Remains{Nodes: []Node{{Object: of(KindNode, "n"), Claim: claim, Unschedulable: cordoned, Annotations: annotationsOf(kv...)}}}
+		return Remains{Nodes: []Node{{Object: of(KindNode, "n"), Claim: claim, Unschedulable: cordoned, Annotations: AnnotationsOf(kv...)}}}
 	}
 	claim := func(name string, kv ...string) Remains {
-		return Remains{NodeClaims: []NodeClaim{{Object: of(KindNodeClaim, name), Annotations: annotationsOf(kv...)}}}
+		return Remains{NodeClaims: []NodeClaim{{Object: of(KindNodeClaim, name), Annotations: AnnotationsOf(kv...)}}}
 	}
 	pool := func(kv ...string) Remains {
-		return Remains{NodePools: []NodePool{{Object: of(KindNodePool, "p"), Annotations: annotationsOf(kv...)}}}
+		return Remains{NodePools: []NodePool{{Object: of(KindNodePool, "p"), Annotations: AnnotationsOf(kv...)}}}
 	}
 	placeholder := func(for_ string) Remains {
 		return Remains{Placeholders: []Placeholder{{Object: of(KindPlaceholder, "s"), SurgeFor: for_}}}
 	}
 	leaving := claim("blue-z", AnnotationState, StateDraining)
-	leaving.NodeClaims[0].Deleting = parseTime(t, "2026-06-10T01:00:00Z")
+	leaving.NodeClaims[0].Deleting = ParseTime(t, "2026-06-10T01:00:00Z")
 	for _, tt := range []struct {
 		name string
 		left Remains
@@ -58,9 +61,9 @@ func TestSweepSteps(t *testing.T) {
 		{"a pool at rest", pool(AnnotationLastRotation, "x", AnnotationLastFailure, "x", AnnotationFreeze, "x", AnnotationWindowOpened, "x"), ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			anchors := AnchorsOf([]NodePool{{Annotations: annotationsOf(AnnotationActive, "blue-a")}, {Annotations: annotationsOf(AnnotationActive, "")}, {}})
+			anchors := AnchorsOf([]NodePool{{Annotations: AnnotationsOf(AnnotationActive, "blue-a")}, {Annotations: AnnotationsOf(AnnotationActive, "")}, {}})
 			var got string
-			for _, st := range SweepSteps(anchors, tt.left, parseTime(t, "2026-06-10T02:00:00Z")) {
+			for _, st := range SweepSteps(anchors, tt.left, ParseTime(t, "2026-06-10T02:00:00Z")) {
 				got += st.String()
 			}
 			if diff := cmp.Diff(tt.want, got); diff != "" {
@@ -73,18 +76,18 @@ func TestSweepSteps(t *testing.T) {
 // TestStrayPlaceholderIsDeletedFirst shows that a placeholder whose rotation has ended is deleted
 // before anything is decided. A leader that was paused may have created it.
 func TestStrayPlaceholderIsDeletedFirst(t *testing.T) {
-	w := newWorld(time.Now())
+	w := NewWorld(time.Now())
 	w.NodePool.Name = "blue"
 	stray := Placeholder{Object: Object{Kind: KindPlaceholder, Name: "noderotation-surge-old", UID: "u"}, SurgeFor: "old"}
-	s := w.copySnapshot()
+	s := w.CopySnapshot()
 	s.Placeholders = []Placeholder{stray}
-	d := Decide(s, w.now)
-	if d.Reason.Code != ReasonSweeping || actNames(d.Plan) != string(ActDeletePlaceholder) || d.Plan[0].On != stray.Object {
-		t.Errorf("%s: %q, want the stray deleted", d.Reason, actNames(d.Plan))
+	d := Decide(s, w.Now)
+	if d.Reason.Code != ReasonSweeping || ActNames(d.Plan) != string(ActDeletePlaceholder) || d.Plan[0].On != stray.Object {
+		t.Errorf("%s: %q, want the stray deleted", d.Reason, ActNames(d.Plan))
 	}
 	s.Placeholders[0].Deleting = true
-	if d := Decide(s, w.now); d.Reason.Code == ReasonSweeping {
-		t.Errorf("it waits for a stray that a finalizer keeps: %q", actNames(d.Plan))
+	if d := Decide(s, w.Now); d.Reason.Code == ReasonSweeping {
+		t.Errorf("it waits for a stray that a finalizer keeps: %q", ActNames(d.Plan))
 	}
 }
 
@@ -93,23 +96,23 @@ func TestStrayPlaceholderIsDeletedFirst(t *testing.T) {
 // rotation into a success.
 func TestAnchorReplacesLeftovers(t *testing.T) {
 	for _, fallback := range []bool{false, true} {
-		w := poolWithDueNode(t)
+		w := PoolWithDueNode(t)
 		w.Governance.Policy.ForcefulFallback = fallback
 		if fallback {
-			w.claimNamed("blue-a").Created = w.now.Add(time.Hour - 14*day)
+			w.ClaimNamed("blue-a").Created = w.Now.Add(time.Hour - 14*Day)
 		}
 		left := map[string]string{AnnotationActiveState: StateDraining, AnnotationDrainingAt: "2026-06-01T00:00:00Z", AnnotationSurgePath: PathAbsorbed, AnnotationMode: ModeFallback}
-		editAnnotations(&w.NodePool.Annotations, left, nil)
-		if d := w.decide(); d.Reason.Code != ReasonSweeping {
+		EditAnnotations(&w.NodePool.Annotations, left, nil)
+		if d := w.Decide(); d.Reason.Code != ReasonSweeping {
 			t.Fatalf("%s, want the leftovers swept", d.Reason)
 		}
 		w.Unswept = true
-		if _, err := w.runSteps(w.decide().Plan, 1); err != nil {
+		if _, err := w.RunSteps(w.Decide().Plan, 1); err != nil {
 			t.Fatal(err)
 		}
-		want := map[string]string{AnnotationActive: "blue-a", AnnotationWindowOpened: formatTime(w.now)}
+		want := map[string]string{AnnotationActive: "blue-a", AnnotationWindowOpened: FormatTime(w.Now)}
 		if fallback {
-			want[AnnotationMode], want[AnnotationActiveState], want[AnnotationDrainingAt] = ModeFallback, StateDraining, formatTime(w.now)
+			want[AnnotationMode], want[AnnotationActiveState], want[AnnotationDrainingAt] = ModeFallback, StateDraining, FormatTime(w.Now)
 		}
 		if diff := cmp.Diff(want, w.NodePool.Annotations); diff != "" {
 			t.Errorf("fallback %t (-want +got):\n%s", fallback, diff)

@@ -1,4 +1,4 @@
-package rotation
+package rotation_test
 
 import (
 	"bytes"
@@ -16,6 +16,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"golang.org/x/tools/txtar"
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
+	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
 
 var update = flag.Bool("update", false, "write the transcripts in testdata anew")
@@ -104,7 +108,7 @@ func TestInvalidScriptLines(t *testing.T) {
 
 // transcriber plays a script.
 type transcriber struct {
-	*world
+	*World
 	out    strings.Builder
 	last   Decision
 	stale  *Snapshot
@@ -113,7 +117,7 @@ type transcriber struct {
 
 // transcribe plays a script and returns its transcript.
 func transcribe(script string) (string, error) {
-	r := &transcriber{world: newWorld(time.Time{})}
+	r := &transcriber{World: NewWorld(time.Time{})}
 	for n, text := range strings.Split(script, "\n") {
 		text = strings.TrimSpace(text)
 		if text == "" || text[0] == '#' {
@@ -253,7 +257,7 @@ func (l *line) takeResources(under string) corev1.ResourceList {
 			if found == nil {
 				found = corev1.ResourceList{}
 			}
-			found[corev1.ResourceName(name)] = resourceList("x", v)["x"]
+			found[corev1.ResourceName(name)] = ResourceList("x", v)["x"]
 			delete(l.opts, k)
 		}
 	}
@@ -278,10 +282,10 @@ func (r *transcriber) playLine(l *line) error {
 		"conflict":   func(l *line) error { r.Governance, l.words = Governance{Conflict: l.words}, nil; return nil },
 		"register": r.playOnClaim(func(name string) {
 			node, _ := l.takeOption("node")
-			r.registerNode(name, node, !l.takeFlag("notReady"))
+			r.RegisterNode(name, node, !l.takeFlag("notReady"))
 		}),
-		"delete":   r.playOnClaim(r.deleteClaim),
-		"gone":     r.playOnClaim(r.finishDeletion),
+		"delete":   r.playOnClaim(r.DeleteClaim),
+		"gone":     r.playOnClaim(r.FinishDeletion),
 		"node":     r.playNode,
 		"cordon":   r.playOnNode(func(n *Node) { n.Unschedulable = true }),
 		"uncordon": r.playOnNode(func(n *Node) { n.Unschedulable = false }),
@@ -303,14 +307,14 @@ func (r *transcriber) printf(format string, args ...any) {
 }
 
 func (r *transcriber) playClock(l *line) (err error) {
-	r.now, err = time.Parse(time.RFC3339, l.takeWord())
+	r.Now, err = time.Parse(time.RFC3339, l.takeWord())
 	return err
 }
 
 func (r *transcriber) playWait(l *line) error {
 	d, err := parseDuration(l.takeWord())
-	r.now = r.now.Add(d)
-	r.printf("it is %s", r.now.Format("Mon 2006-01-02 15:04:05"))
+	r.Now = r.Now.Add(d)
+	r.printf("it is %s", r.Now.Format("Mon 2006-01-02 15:04:05"))
 	return err
 }
 
@@ -318,13 +322,13 @@ func (r *transcriber) playWake(*line) error {
 	if r.last.Wake.IsZero() {
 		return errors.New("the last decision named no wake-up")
 	}
-	r.now = r.last.Wake
-	r.printf("it is %s", r.now.Format("Mon 2006-01-02 15:04:05.999999999"))
+	r.Now = r.last.Wake
+	r.printf("it is %s", r.Now.Format("Mon 2006-01-02 15:04:05.999999999"))
 	return nil
 }
 
 func (r *transcriber) playDecide(*line) error {
-	r.last = r.decide()
+	r.last = r.Decide()
 	r.printDecision(r.last)
 	for _, st := range r.last.Plan {
 		r.printf("would %s", st)
@@ -334,12 +338,12 @@ func (r *transcriber) playDecide(*line) error {
 }
 
 func (r *transcriber) playAct(l *line) error {
-	d, n := r.decide(), -1
+	d, n := r.Decide(), -1
 	if l.takeFlag("stale") {
 		if r.stale == nil {
 			return errors.New("there is nothing to remember")
 		}
-		d = Decide(*r.stale, r.now)
+		d = Decide(*r.stale, r.Now)
 	}
 	if word := l.takeWord(); word != "" {
 		var err error
@@ -347,7 +351,7 @@ func (r *transcriber) playAct(l *line) error {
 			return err
 		}
 	}
-	done, err := r.runSteps(d.Plan, n)
+	done, err := r.RunSteps(d.Plan, n)
 	for _, st := range done {
 		if st.Act == ActCheckClaim {
 			r.printf("check: %s", st)
@@ -358,7 +362,7 @@ func (r *transcriber) playAct(l *line) error {
 		r.printDetails(st)
 	}
 	switch {
-	case errors.As(err, &violation{}):
+	case errors.As(err, &Violation{}):
 		return err
 	case err != nil:
 		r.printf("stopped: %v", err)
@@ -388,7 +392,7 @@ func (r *transcriber) printDecision(d Decision) {
 		r.printf("%s", who)
 	}
 	if !d.Wake.IsZero() {
-		r.printf("wake in %s", d.Wake.Sub(r.now))
+		r.printf("wake in %s", d.Wake.Sub(r.Now))
 	}
 	r.printWarnings(d)
 }
@@ -434,26 +438,8 @@ func (r *transcriber) printDetails(st Step) {
 	}
 }
 
-// describeSizing returns the size of a placeholder in words.
-func describeSizing(z Sizing, limits corev1.ResourceList) string {
-	size := fmt.Sprintf("for %d pods: requests %s", z.Pods, formatResources(z.Requests))
-	if len(limits) > 0 {
-		size += "; limits " + formatResources(limits)
-	}
-	if z.Clamped {
-		size += "; clamped from " + formatResources(z.Sum)
-	}
-	if z.Raised {
-		size += "; a whole node"
-	}
-	if z.Refused != "" {
-		size += "; the clamp is refused for " + string(z.Refused)
-	}
-	return size
-}
-
-func (r *transcriber) printPlaceholder(c *PlaceholderSpec) {
-	r.printf("    %s", describeSizing(c.Sizing, c.Limits))
+func (r *transcriber) printPlaceholder(c *placeholder.Spec) {
+	r.printf("    %s", DescribeSizing(c.Sizing, c.Limits))
 	if code, message := c.ClampNotice(); code != "" {
 		r.printf("    %s: %s", code, message)
 	}
@@ -472,13 +458,13 @@ func (r *transcriber) printPlaceholder(c *PlaceholderSpec) {
 }
 
 func (r *transcriber) playRemember(*line) error {
-	s := r.copySnapshot()
+	s := r.CopySnapshot()
 	r.stale = &s
 	return nil
 }
 
 func (r *transcriber) playShow(*line) error {
-	marks := r.listMarks()
+	marks := r.ListMarks()
 	for _, m := range marks {
 		r.printf("%s", m)
 	}

@@ -7,46 +7,8 @@ import (
 	"strings"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 )
-
-// Workload is a Deployment, StatefulSet or ReplicaSet whose pods a rotation moves.
-type Workload struct {
-	Kind, Namespace, Name string
-
-	Object       Object    // only of a Deployment
-	WantsRestart bool      // its owner wants that it is restarted and not evicted (N-180)
-	NoSurge      string    // why a restart would end the old pod before the new one is Ready; empty if it would not
-	Restarted    time.Time // by tasuki or by kubectl
-
-	Excused  int      // how many of Replicas a rolling update under way may take away
-	Replicas int      // that it wants
-	Ready    int      // ready replicas
-	NotReady []string // some of the pods that are not ready, and why; only if fewer are ready than before the drain
-}
-
-func (w Workload) String() string { return fmt.Sprintf("%s %s/%s", w.Kind, w.Namespace, w.Name) }
-
-// Is reports whether both are the same workload.
-func (w Workload) Is(o Workload) bool {
-	return w.Kind == o.Kind && w.Namespace == o.Namespace && w.Name == o.Name
-}
-
-// workloadOf returns the workload to which a pod belongs, without its replicas. For a pod of a Deployment this is the Deployment
-// and not the ReplicaSet, because people know it, and because it outlives a new version. It returns false for a pod without a
-// controller.
-func workloadOf(pod *corev1.Pod) (Workload, bool) {
-	owner := metav1.GetControllerOf(pod)
-	if owner == nil {
-		return Workload{}, false
-	}
-	w := Workload{Kind: owner.Kind, Namespace: pod.Namespace, Name: owner.Name}
-	if deployment, ok := strings.CutSuffix(owner.Name, "-"+pod.Labels["pod-template-hash"]); ok && owner.Kind == "ReplicaSet" {
-		w.Kind, w.Name = "Deployment", deployment
-	}
-	return w, true
-}
 
 // continueVerify ends the rotation of a NodeClaim that was drained, when its workloads have recovered (N-64). If they do not, it freezes the
 // pool (N-151).
@@ -63,7 +25,7 @@ func (r *Underway) continueVerify() Decision {
 		case r.policy.Verify != nil: // else it waits only for Karpenter, which has launchTime
 			d.Reason.Until = drained.Add(*r.policy.Verify)
 		}
-		if d.Wake = earlierOf(r.now.Add(drainRetryDelay), d.Reason.Until); !r.hasPassed(d.Reason.Until) {
+		if d.Wake = EarlierOf(r.now.Add(drainRetryDelay), d.Reason.Until); !r.hasPassed(d.Reason.Until) {
 			return d
 		}
 		f.Outcome, f.Reason = NotRecovered, missing
@@ -82,13 +44,13 @@ func (r *Underway) continueVerify() Decision {
 }
 
 // workloadsToVerify returns the workloads on the old node. It omits those without a ready replica, because they were broken before the drain.
-func (r *Underway) workloadsToVerify() []Workload {
-	var onNode []Workload
-	for _, pod := range r.Pool.podsToEvict(r.node) {
-		w, _ := workloadOf(pod)
+func (r *Underway) workloadsToVerify() []pods.Workload {
+	var onNode []pods.Workload
+	for _, pod := range r.Pool.PodsToEvict(r.node) {
+		w, _ := pods.WorkloadOf(pod)
 		onNode = append(onNode, w)
 	}
-	return slices.DeleteFunc(slices.Clone(r.Pool.Workloads), func(w Workload) bool {
+	return slices.DeleteFunc(slices.Clone(r.Pool.Workloads), func(w pods.Workload) bool {
 		return r.policy.Verify == nil || w.Ready == 0 || len(r.others) > 0 && !slices.ContainsFunc(onNode, w.Is)
 	})
 }
@@ -96,7 +58,7 @@ func (r *Underway) workloadsToVerify() []Workload {
 // othersMoveWorkloads reports whether another node of the group that is being drained shares a workload with the old node.
 func (r *Underway) othersMoveWorkloads() bool {
 	return slices.ContainsFunc(r.others, func(o *Rotation) bool {
-		return o.node != "" && slices.ContainsFunc(o.workloads, func(w Workload) bool { return slices.ContainsFunc(r.workloads, w.Is) })
+		return o.node != "" && slices.ContainsFunc(o.workloads, func(w pods.Workload) bool { return slices.ContainsFunc(r.workloads, w.Is) })
 	})
 }
 
@@ -123,10 +85,7 @@ func (r *Underway) whyNotRecovered(drained time.Time) string {
 			missing = append(missing, text)
 		}
 	}
-	if more := len(missing) - maxBlockersInMessage; more > 0 {
-		missing = append(missing[:maxBlockersInMessage], fmt.Sprintf("and %d more", more))
-	}
-	return strings.Join(missing, "; ")
+	return listSome(missing, maxBlockersInMessage, "; ")
 }
 
 // whyNotReplaced says why a node that was drained without a surge has no Ready replacement yet (N-141). If Karpenter creates none in

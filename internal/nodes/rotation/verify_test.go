@@ -1,4 +1,4 @@
-package rotation
+package rotation_test
 
 import (
 	"strings"
@@ -7,22 +7,27 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
 
 // webPod returns a pod of the Deployment default/web.
 func webPod() *corev1.Pod {
-	pod := runningPod("web-1", "cpu", "600m")
+	pod := RunningPod("web-1", "cpu", "600m")
 	pod.Namespace, pod.Labels = "default", map[string]string{"pod-template-hash": "abc"}
 	pod.OwnerReferences = []metav1.OwnerReference{{Kind: "ReplicaSet", Name: "web-abc", UID: "web-abc", Controller: new(true)}}
 	return pod
 }
 
 // rotationOfWeb returns a rotation of blue-a, whose node runs a pod of a Deployment. The drain can begin.
-func rotationOfWeb(t fatal, ready, replicas int) *world {
-	w := pendingRotation(t)
+func rotationOfWeb(t T, ready, replicas int) *World {
+	w := PendingRotation(t)
 	w.Governance.Policy.Verify = new(10 * time.Minute)
 	w.Pods["node-a"] = []*corev1.Pod{webPod()}
-	w.Workloads = []Workload{{Kind: "Deployment", Namespace: "default", Name: "web", Replicas: replicas, Ready: ready}}
+	w.Workloads = []pods.Workload{{Kind: "Deployment", Namespace: "default", Name: "web", Replicas: replicas, Ready: ready}}
 	return w
 }
 
@@ -30,64 +35,64 @@ func rotationOfWeb(t fatal, ready, replicas int) *world {
 func TestWorkloadsRecoverAfterADrain(t *testing.T) {
 	for name, tt := range map[string]struct {
 		before, replicas int // of the Deployment
-		after            []Workload
+		after            []pods.Workload
 		waits            bool
 	}{
-		"at once":                                 {3, 3, []Workload{{Replicas: 3, Ready: 3}}, false},
-		"one replica is missing":                  {3, 3, []Workload{{Replicas: 3, Ready: 2}}, true},
-		"it was scaled down":                      {3, 3, []Workload{{Replicas: 1, Ready: 1}}, false},
-		"a rollout takes what it may":             {4, 4, []Workload{{Replicas: 4, Ready: 3, Excused: 1}}, false},
-		"more is missing than a rollout may take": {4, 4, []Workload{{Replicas: 4, Ready: 2, Excused: 1}}, true},
-		"a rollout took its share before":         {3, 4, []Workload{{Replicas: 4, Ready: 2, Excused: 1}}, true},
-		"a rollout takes the last pod":            {1, 1, []Workload{{Replicas: 1, Ready: 0, Excused: 1}}, true},
-		"it was scaled to zero":                   {3, 3, []Workload{{Replicas: 0, Ready: 0}}, false},
+		"at once":                                 {3, 3, []pods.Workload{{Replicas: 3, Ready: 3}}, false},
+		"one replica is missing":                  {3, 3, []pods.Workload{{Replicas: 3, Ready: 2}}, true},
+		"it was scaled down":                      {3, 3, []pods.Workload{{Replicas: 1, Ready: 1}}, false},
+		"a rollout takes what it may":             {4, 4, []pods.Workload{{Replicas: 4, Ready: 3, Excused: 1}}, false},
+		"more is missing than a rollout may take": {4, 4, []pods.Workload{{Replicas: 4, Ready: 2, Excused: 1}}, true},
+		"a rollout took its share before":         {3, 4, []pods.Workload{{Replicas: 4, Ready: 2, Excused: 1}}, true},
+		"a rollout takes the last pod":            {1, 1, []pods.Workload{{Replicas: 1, Ready: 0, Excused: 1}}, true},
+		"it was scaled to zero":                   {3, 3, []pods.Workload{{Replicas: 0, Ready: 0}}, false},
 		"it was deleted":                          {3, 3, nil, false},
-		"it was broken before":                    {0, 3, []Workload{{Replicas: 3, Ready: 0}}, false},
-		"it was partly broken before":             {1, 3, []Workload{{Replicas: 3, Ready: 1}}, false},
-		"it was partly broken, and worse":         {1, 3, []Workload{{Replicas: 3, Ready: 0}}, true},
+		"it was broken before":                    {0, 3, []pods.Workload{{Replicas: 3, Ready: 0}}, false},
+		"it was partly broken before":             {1, 3, []pods.Workload{{Replicas: 3, Ready: 1}}, false},
+		"it was partly broken, and worse":         {1, 3, []pods.Workload{{Replicas: 3, Ready: 0}}, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := rotationOfWeb(t, tt.before, tt.replicas)
-			if asked := WorkloadsToInspect(w.Snapshot, w.now); len(asked) != 1 || asked[0].String() != "Deployment default/web" {
+			if asked := WorkloadsToInspect(w.Snapshot, w.Now); len(asked) != 1 || asked[0].String() != "Deployment default/web" {
 				t.Fatalf("before the drain it asks for %v", asked)
 			}
-			performPlan(t, w)
-			w.now = w.now.Add(time.Minute)
-			w.finishDeletion("blue-a")
+			PerformPlan(t, w)
+			w.Now = w.Now.Add(time.Minute)
+			w.FinishDeletion("blue-a")
 			w.Workloads = nil
 			for _, after := range tt.after {
 				after.Kind, after.Namespace, after.Name, after.NotReady = "Deployment", "default", "web", []string{"pod web-2: ImagePullBackOff"}
 				w.Workloads = append(w.Workloads, after)
 			}
-			d := performPlan(t, w)
+			d := PerformPlan(t, w)
 			if !tt.waits {
 				if w.NodePool.Annotations[AnnotationActive] != "" || w.NodePool.NotRecovered() != "" {
-					t.Fatalf("it goes on: %s, %v", actNames(d.Plan), w.NodePool.Annotations)
+					t.Fatalf("it goes on: %s, %v", ActNames(d.Plan), w.NodePool.Annotations)
 				}
 				return
 			}
-			if got := actNames(d.Plan); got != "recordDrained" || d.Reason.Code != ReasonVerifying {
+			if got := ActNames(d.Plan); got != "recordDrained" || d.Reason.Code != ReasonVerifying {
 				t.Fatalf("plan %s, reason %s", got, d.Reason.Code)
 			}
-			if asked := WorkloadsToInspect(w.Snapshot, w.now); len(asked) != 1 || asked[0].Ready != tt.before {
+			if asked := WorkloadsToInspect(w.Snapshot, w.Now); len(asked) != 1 || asked[0].Ready != tt.before {
 				t.Errorf("after the drain it asks for %v", asked)
 			}
-			w.now = w.now.Add(10*time.Minute - time.Second)
-			if d := w.decide(); len(d.Plan) > 0 || d.Active != "blue-a" {
-				t.Errorf("before the end of the timeout: plan %s", actNames(d.Plan))
+			w.Now = w.Now.Add(10*time.Minute - time.Second)
+			if d := w.Decide(); len(d.Plan) > 0 || d.Active != "blue-a" {
+				t.Errorf("before the end of the timeout: plan %s", ActNames(d.Plan))
 			}
-			w.now = w.now.Add(time.Second)
-			performPlan(t, w)
+			w.Now = w.Now.Add(time.Second)
+			PerformPlan(t, w)
 			if why := w.NodePool.NotRecovered(); !strings.Contains(why, "ready replicas of Deployment default/web: ") || !strings.Contains(why, "pod web-2: ImagePullBackOff") {
 				t.Errorf("the pool is frozen because of %q", why)
 			}
-			w.addNode("blue-c", 9*day)
-			w.now = w.now.Add(24 * time.Hour * 3).Add(time.Hour) // in the next window
-			if d := w.decide(); len(d.Plan) > 0 && d.Plan[0].Act == ActClaimAnchor || poolIsFrozen(&w.Snapshot, nil, nil, w.now).Code != ReasonFrozen {
-				t.Errorf("a pool whose workloads did not recover starts again: %s", actNames(d.Plan))
+			w.AddNode("blue-c", 9*Day)
+			w.Now = w.Now.Add(24 * time.Hour * 3).Add(time.Hour) // in the next window
+			if d := w.Decide(); len(d.Plan) > 0 && d.Plan[0].Act == ActClaimAnchor || PoolIsFrozen(&w.Snapshot, nil, nil, w.Now).Code != ReasonFrozen {
+				t.Errorf("a pool whose workloads did not recover starts again: %s", ActNames(d.Plan))
 			}
 			step, _ := UnfreezePool(w.NodePool)
-			if _, err := w.runSteps([]Step{{Act: ActClearOrphan, On: step.On, Clear: step.Clear}}, -1); err != nil || w.NodePool.NotRecovered() != "" {
+			if _, err := w.RunSteps([]Step{{Act: ActClearOrphan, On: step.On, Clear: step.Clear}}, -1); err != nil || w.NodePool.NotRecovered() != "" {
 				t.Errorf("tasuki unfreeze leaves %v (%v)", w.NodePool.Annotations, err)
 			}
 		})
@@ -97,35 +102,35 @@ func TestWorkloadsRecoverAfterADrain(t *testing.T) {
 // TestReplacementAfterTheDrain shows a rotation of a pool that can have no other node: the drain comes first (N-140), and the
 // next node waits until the replacement is Ready (N-141). It also works in a pool with a fixed size (N-142).
 func TestReplacementAfterTheDrain(t *testing.T) {
-	w := poolWithDueNode(t)
-	w.addNode("blue-c", 5*day+23*time.Hour)
+	w := PoolWithDueNode(t)
+	w.AddNode("blue-c", 5*Day+23*time.Hour)
 	w.Governance.Policy.Surgeless, w.Governance.Policy.CooldownAfter, w.Governance.Policy.Verify = true, 0, new(10*time.Minute)
-	w.NodePool.Static, w.NodePool.Limits, w.NodePool.InUse = true, resourceList("nodes", "2"), resourceList("nodes", "2")
-	d := performPlan(t, w)
-	if got := actNames(d.Plan); got != "claimAnchor markDraining deleteNodeClaim" || w.NodePool.Annotations[AnnotationMode] != ModeSurgeless {
+	w.NodePool.Static, w.NodePool.Limits, w.NodePool.InUse = true, ResourceList("nodes", "2"), ResourceList("nodes", "2")
+	d := PerformPlan(t, w)
+	if got := ActNames(d.Plan); got != "claimAnchor markDraining deleteNodeClaim" || w.NodePool.Annotations[AnnotationMode] != ModeSurgeless {
 		t.Fatalf("the plan is %s, the pool has %v", got, w.NodePool.Annotations)
 	}
-	w.now = w.now.Add(time.Minute)
-	w.finishDeletion("blue-a")
-	performPlan(t, w)
-	if d := w.decide(); len(d.Plan) > 0 || !strings.Contains(d.Reason.Message, "no NodeClaim") {
-		t.Fatalf("without a new NodeClaim: plan %s, reason %s", actNames(d.Plan), d.Reason)
+	w.Now = w.Now.Add(time.Minute)
+	w.FinishDeletion("blue-a")
+	PerformPlan(t, w)
+	if d := w.Decide(); len(d.Plan) > 0 || !strings.Contains(d.Reason.Message, "no NodeClaim") {
+		t.Fatalf("without a new NodeClaim: plan %s, reason %s", ActNames(d.Plan), d.Reason)
 	}
-	w.addClaim(NodeClaim{Object: Object{Name: "blue-b"}, Created: w.now, ExpireAfter: new(14 * day)})
-	if d := w.decide(); len(d.Plan) > 0 || !strings.Contains(d.Reason.Message, "NodeClaim blue-b, which was created since, is not Ready") {
-		t.Fatalf("plan %s, reason %s", actNames(d.Plan), d.Reason)
+	w.AddClaim(NodeClaim{Object: Object{Name: "blue-b"}, Created: w.Now, ExpireAfter: new(14 * Day)})
+	if d := w.Decide(); len(d.Plan) > 0 || !strings.Contains(d.Reason.Message, "NodeClaim blue-b, which was created since, is not Ready") {
+		t.Fatalf("plan %s, reason %s", ActNames(d.Plan), d.Reason)
 	}
 	ended := *w
 	ended.NodePool.Annotations = nil
-	if d := ended.decide(); d.Reason.Code != ReasonDisruption || !strings.Contains(d.Reason.Message, "without adding one first") {
+	if d := ended.Decide(); d.Reason.Code != ReasonDisruption || !strings.Contains(d.Reason.Message, "without adding one first") {
 		t.Errorf("the next node goes although the new one is not Ready: %s", d.Reason)
 	}
-	w.registerNode("blue-b", "node-b", true)
-	performPlan(t, w)
+	w.RegisterNode("blue-b", "node-b", true)
+	PerformPlan(t, w)
 	if w.NodePool.Annotations[AnnotationActive] != "" {
 		t.Errorf("the rotation does not end: %v", w.NodePool.Annotations)
 	}
-	if turns := Forecast(w.Snapshot, w.now, w.now.AddDate(0, 0, 30)); len(turns) < 4 || turns[0].Mode != ModeSurgeless || turns[0].Lost != "" {
+	if turns := forecast.Forecast(w.Snapshot, w.Now, w.Now.AddDate(0, 0, 30)); len(turns) < 4 || turns[0].Mode != ModeSurgeless || turns[0].Lost != "" {
 		t.Errorf("the forecast is %+v", turns)
 	}
 }
@@ -133,26 +138,26 @@ func TestReplacementAfterTheDrain(t *testing.T) {
 // TestDriftedNodesAreDue shows that a drifted node is due at any age if the policy says so (N-130), also if it never expires.
 // Nodes with an earlier deadline go first.
 func TestDriftedNodesAreDue(t *testing.T) {
-	w := newPool(t, "2026-06-10T02:00:00Z", "Wed,Sat 02:00-06:00 UTC")
-	w.addNode("blue-old", 8*day)
-	w.addNode("blue-young", day)
-	w.addNode("blue-forever", day)
-	w.claimNamed("blue-forever").ExpireAfter = nil
+	w := NewPool(t, "2026-06-10T02:00:00Z", "Wed,Sat 02:00-06:00 UTC")
+	w.AddNode("blue-old", 8*Day)
+	w.AddNode("blue-young", Day)
+	w.AddNode("blue-forever", Day)
+	w.ClaimNamed("blue-forever").ExpireAfter = nil
 	for i := range w.NodeClaims {
-		w.NodeClaims[i].Drifted = w.now.Add(-time.Hour)
+		w.NodeClaims[i].Drifted = w.Now.Add(-time.Hour)
 	}
-	if got := w.surveyClaims(w.Governance.Policy, w.now); len(got.candidates) != 1 {
-		t.Errorf("without Drift in the policy, %d nodes can be replaced", len(got.candidates))
+	if got := w.SurveyClaims(w.Governance.Policy, w.Now); len(got.Candidates()) != 1 {
+		t.Errorf("without Drift in the policy, %d nodes can be replaced", len(got.Candidates()))
 	}
 	w.Governance.Policy.ReplaceDrifted = true
 	var names []string
-	for _, c := range w.surveyClaims(w.Governance.Policy, w.now).candidates {
+	for _, c := range w.SurveyClaims(w.Governance.Policy, w.Now).Candidates() {
 		names = append(names, c.Name)
 	}
 	if got := strings.Join(names, " "); got != "blue-old blue-young blue-forever" {
 		t.Errorf("with Drift the order is %s", got)
 	}
-	if w.now = w.now.Add(-time.Minute); len(w.decide().Plan) > 0 {
+	if w.Now = w.Now.Add(-time.Minute); len(w.Decide().Plan) > 0 {
 		t.Error("a drifted node is replaced before the window opens")
 	}
 	findings := w.Governance.Policy.Findings(w.NodePool, nil)

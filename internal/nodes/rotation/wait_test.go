@@ -1,4 +1,4 @@
-package rotation
+package rotation_test
 
 import (
 	"strings"
@@ -6,15 +6,19 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
 
 // poolWithJobs returns a pool in an open window with two nodes that are due, whose jobs must not be evicted.
-func poolWithJobs(t fatal) *world {
-	w := poolWithDueNode(t)
-	w.addNode("blue-b", 6*day-time.Hour)
+func poolWithJobs(t T) *World {
+	w := PoolWithDueNode(t)
+	w.AddNode("blue-b", 6*Day-time.Hour)
 	w.Governance.Policy.WaitForPods = true
 	for _, node := range []string{"node-a", "node-b"} {
-		job := runningPod("job-" + node)
+		job := RunningPod("job-" + node)
 		job.Annotations, job.Spec.RestartPolicy = map[string]string{AnnotationDoNotDisrupt: "true"}, corev1.RestartPolicyNever
 		w.Pods[node] = []*corev1.Pod{job}
 	}
@@ -24,57 +28,57 @@ func poolWithJobs(t fatal) *world {
 // TestNodeWaitsForItsJobs shows that a node takes no new pods while its jobs end, and is then replaced (N-170).
 func TestNodeWaitsForItsJobs(t *testing.T) {
 	w := poolWithJobs(t)
-	if d := performPlan(t, w); actNames(d.Plan) != "awaitPods" || !w.Nodes["node-a"].Unschedulable || w.Nodes["node-b"].Unschedulable {
-		t.Fatalf("the plan is %s", actNames(d.Plan))
+	if d := PerformPlan(t, w); ActNames(d.Plan) != "awaitPods" || !w.Nodes["node-a"].Unschedulable || w.Nodes["node-b"].Unschedulable {
+		t.Fatalf("the plan is %s", ActNames(d.Plan))
 	}
-	if d := w.decide(); len(d.Plan) > 0 || !strings.Contains(d.Reason.Message, "keeps new pods away") {
-		t.Fatalf("it goes on with %s, because %s", actNames(d.Plan), d.Reason.Message)
+	if d := w.Decide(); len(d.Plan) > 0 || !strings.Contains(d.Reason.Message, "keeps new pods away") {
+		t.Fatalf("it goes on with %s, because %s", ActNames(d.Plan), d.Reason.Message)
 	}
 	w.Pods["node-a"] = nil
-	performPlan(t, w)
+	PerformPlan(t, w)
 	if active := w.NodePool.Annotations[AnnotationActive]; active != "blue-a" {
 		t.Fatalf("the job has ended, and the anchor is %q", active)
 	}
 	// The attempt fails, and the node takes pods again.
-	w.now = w.now.Add(20 * time.Minute)
-	performPlan(t, w)
-	if n := w.Nodes["node-a"]; n.Unschedulable || n.waitsForPods() {
+	w.Now = w.Now.Add(20 * time.Minute)
+	PerformPlan(t, w)
+	if n := w.Nodes["node-a"]; n.Unschedulable || n.WaitsForPods() {
 		t.Errorf("after the rollback the node has %v, cordoned %t", n.Annotations, n.Unschedulable)
 	}
 }
 
 // TestWaitingEnds shows when a node that waits for its jobs takes pods again (N-170).
 func TestWaitingEnds(t *testing.T) {
-	closeWindow := func(w *world) { w.now = parseTime(t, "2026-06-10T06:00:00Z") }
+	closeWindow := func(w *World) { w.Now = ParseTime(t, "2026-06-10T06:00:00Z") }
 	for name, tt := range map[string]struct {
-		change func(*world)
+		change func(*World)
 		ends   bool
 	}{
 		"the window closes":                          {closeWindow, true},
-		"it closes, and the policy keeps the cordon": {func(w *world) { closeWindow(w); w.Governance.Policy.KeepCordoned = true }, false},
-		"the pool is frozen":                         {func(w *world) { w.annotatePool(AnnotationFreeze, "2026-06-11T00:00:00Z") }, true},
-		"the policy no longer wants it":              {func(w *world) { w.Governance.Policy.WaitForPods = false }, true},
-		"it is no longer due":                        {func(w *world) { w.claimNamed("blue-a").Created = w.now }, true},
-		"its pool is full": {func(w *world) {
-			w.NodePool.Limits, w.NodePool.InUse = resourceList("nodes", "2"), resourceList("nodes", "2")
+		"it closes, and the policy keeps the cordon": {func(w *World) { closeWindow(w); w.Governance.Policy.KeepCordoned = true }, false},
+		"the pool is frozen":                         {func(w *World) { w.AnnotatePool(AnnotationFreeze, "2026-06-11T00:00:00Z") }, true},
+		"the policy no longer wants it":              {func(w *World) { w.Governance.Policy.WaitForPods = false }, true},
+		"it is no longer due":                        {func(w *World) { w.ClaimNamed("blue-a").Created = w.Now }, true},
+		"its pool is full": {func(w *World) {
+			w.NodePool.Limits, w.NodePool.InUse = ResourceList("nodes", "2"), ResourceList("nodes", "2")
 		}, false},
-		"no policy governs the pool":      {func(w *world) { w.Governance.Policy = nil }, true},
-		"the pool rests after a rotation": {func(w *world) { w.annotatePool(AnnotationLastRotation, formatTime(w.now)) }, false},
-		"another node with jobs has become more urgent": {func(w *world) {
-			w.addNode("blue-c", 7*day)
+		"no policy governs the pool":      {func(w *World) { w.Governance.Policy = nil }, true},
+		"the pool rests after a rotation": {func(w *World) { w.AnnotatePool(AnnotationLastRotation, FormatTime(w.Now)) }, false},
+		"another node with jobs has become more urgent": {func(w *World) {
+			w.AddNode("blue-c", 7*Day)
 			w.Pods["node-c"] = w.Pods["node-b"]
 		}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := poolWithJobs(t)
-			performPlan(t, w)
+			PerformPlan(t, w)
 			tt.change(w)
-			performPlan(t, w)
-			if n := w.Nodes["node-a"]; n.Unschedulable == tt.ends || n.waitsForPods() == tt.ends {
+			PerformPlan(t, w)
+			if n := w.Nodes["node-a"]; n.Unschedulable == tt.ends || n.WaitsForPods() == tt.ends {
 				t.Errorf("cordoned %t, annotations %v", n.Unschedulable, n.Annotations)
 			}
-			if d := w.decide(); len(d.Plan) > 0 && d.Plan[0].On.Name == "node-a" {
-				t.Errorf("it does not come to rest: %s", actNames(d.Plan))
+			if d := w.Decide(); len(d.Plan) > 0 && d.Plan[0].On.Name == "node-a" {
+				t.Errorf("it does not come to rest: %s", ActNames(d.Plan))
 			}
 		})
 	}
@@ -83,94 +87,93 @@ func TestWaitingEnds(t *testing.T) {
 // TestWhatANodeDoesNotWaitFor shows that a cordon does not help if a PodDisruptionBudget holds up the drain (N-170). A pod without
 // a controller is waited for, because nothing would start it again.
 func TestWhatANodeDoesNotWaitFor(t *testing.T) {
-	w := poolWithDueNode(t)
+	w := PoolWithDueNode(t)
 	w.Governance.Policy.WaitForPods = true
 	web := webPod()
 	web.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
 	w.Pods["node-a"] = []*corev1.Pod{web}
-	w.Budgets = []Budget{{Namespace: "default", Name: "web", Pods: []string{web.Name}, Healthy: 1, Desired: 1}}
-	if d := w.decide(); len(d.Plan) > 0 || d.Reason.Code != DrainBlocked {
-		t.Errorf("it waits for a budget: %s, %s", actNames(d.Plan), d.Reason)
+	w.Budgets = []pods.Budget{{Namespace: "default", Name: "web", Pods: []string{web.Name}, Healthy: 1, Desired: 1}}
+	if d := w.Decide(); len(d.Plan) > 0 || d.Reason.Code != DrainBlocked {
+		t.Errorf("it waits for a budget: %s, %s", ActNames(d.Plan), d.Reason)
 	}
 	w.Budgets, web.OwnerReferences = nil, nil
-	if d := w.decide(); len(d.Plan) == 0 || d.Plan[0].Act != ActClaimAnchor {
+	if d := w.Decide(); len(d.Plan) == 0 || d.Plan[0].Act != ActClaimAnchor {
 		t.Errorf("a pod that never ends is waited for: %s", d.Reason)
 	}
 	web.Spec.RestartPolicy = corev1.RestartPolicyNever
-	if d := w.decide(); actNames(d.Plan) != "awaitPods" || !strings.Contains(d.Plan[0].Facts.Reason, "no Job or other owner") {
-		t.Errorf("a pod without a controller: %s, %s", actNames(d.Plan), d.Reason)
+	if d := w.Decide(); ActNames(d.Plan) != "awaitPods" || !strings.Contains(d.Plan[0].Facts.Reason, "no Job or other owner") {
+		t.Errorf("a pod without a controller: %s, %s", ActNames(d.Plan), d.Reason)
 	}
 	w.Governance.Policy.WaitForPods = false
-	if d := w.decide(); len(d.Plan) == 0 || d.Plan[0].Act != ActClaimAnchor {
+	if d := w.Decide(); len(d.Plan) == 0 || d.Plan[0].Act != ActClaimAnchor {
 		t.Errorf("without waitForPods such a pod holds up nothing: %s", d.Reason)
 	}
 }
 
 // TestSingleReplicaIsRestarted shows that the only pod of a Deployment gets a successor before its node is drained (N-180).
 func TestSingleReplicaIsRestarted(t *testing.T) {
-	prepare := func() *world {
+	prepare := func() *World {
 		w := rotationOfWeb(t, 1, 1)
 		w.Governance.Policy.RestartSingleReplicas, w.RestartNamespaces = true, []string{"default"}
-		w.Workloads[0].Object = Object{Kind: KindDeployment, Name: "default/web"}
 		return w
 	}
 	w := prepare()
-	if d := performPlan(t, w); !strings.HasSuffix(actNames(d.Plan), "beginRestart deletePlaceholder restartDeployment") {
-		t.Fatalf("the plan is %s", actNames(d.Plan))
+	if d := PerformPlan(t, w); !strings.HasSuffix(ActNames(d.Plan), "beginRestart deletePlaceholder restartDeployment") {
+		t.Fatalf("the plan is %s", ActNames(d.Plan))
 	}
-	if d := w.decide(); len(d.Plan) > 0 || d.Reason.Code != ReasonAwaitingRestart {
-		t.Fatalf("it goes on with %s, because %s", actNames(d.Plan), d.Reason)
+	if d := w.Decide(); len(d.Plan) > 0 || d.Reason.Code != ReasonAwaitingRestart {
+		t.Fatalf("it goes on with %s, because %s", ActNames(d.Plan), d.Reason)
 	}
 	if late := *w; true {
-		late.now = w.now.Add(15 * time.Minute)
-		if d := late.decide(); !strings.HasPrefix(actNames(d.Plan), "beginRollback") || !strings.Contains(d.Plan[0].Set[AnnotationLastError], "did not become Ready in time") {
-			t.Errorf("the new pod is not Ready in time: %s %v", actNames(d.Plan), d.Plan[0].Set)
+		late.Now = w.Now.Add(15 * time.Minute)
+		if d := late.Decide(); !strings.HasPrefix(ActNames(d.Plan), "beginRollback") || !strings.Contains(d.Plan[0].Set[AnnotationLastError], "did not become Ready in time") {
+			t.Errorf("the new pod is not Ready in time: %s %v", ActNames(d.Plan), d.Plan[0].Set)
 		}
 	}
 	w.Pods["node-a"] = nil
-	if d := performPlan(t, w); !strings.HasSuffix(actNames(d.Plan), "recordDraining markDraining deleteNodeClaim") {
-		t.Fatalf("the pod has moved, and the plan is %s", actNames(d.Plan))
+	if d := PerformPlan(t, w); !strings.HasSuffix(ActNames(d.Plan), "recordDraining markDraining deleteNodeClaim") {
+		t.Fatalf("the pod has moved, and the plan is %s", ActNames(d.Plan))
 	}
 
 	// A PodDisruptionBudget that allows nothing does not matter, because nothing is evicted. Before the start, the Deployment is read
 	// for that.
-	w = poolWithDueNode(t)
+	w = PoolWithDueNode(t)
 	w.Governance.Policy.RestartSingleReplicas, w.RestartNamespaces = true, []string{"default"}
 	web := webPod()
 	web.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
 	w.Pods["node-a"] = []*corev1.Pod{web}
-	w.Budgets = []Budget{{Namespace: "default", Name: "web", Pods: []string{web.Name}, Healthy: 1, Desired: 1}}
-	if d := w.decide(); d.Reason.Code != DrainBlocked {
+	w.Budgets = []pods.Budget{{Namespace: "default", Name: "web", Pods: []string{web.Name}, Healthy: 1, Desired: 1}}
+	if d := w.Decide(); d.Reason.Code != DrainBlocked {
 		t.Errorf("before the Deployment is known, the reason is %s", d.Reason)
 	}
-	if asked := WorkloadsToInspect(w.Snapshot, w.now); len(asked) != 1 {
+	if asked := WorkloadsToInspect(w.Snapshot, w.Now); len(asked) != 1 {
 		t.Errorf("it asks for %v", asked)
 	}
-	w.Workloads = []Workload{{Kind: "Deployment", Namespace: "default", Name: "web", Replicas: 1, Ready: 1}}
-	if d := w.decide(); len(d.Plan) == 0 || d.Plan[0].Act != ActClaimAnchor {
+	w.Workloads = []pods.Workload{{Kind: "Deployment", Namespace: "default", Name: "web", Replicas: 1, Ready: 1}}
+	if d := w.Decide(); len(d.Plan) == 0 || d.Plan[0].Act != ActClaimAnchor {
 		t.Errorf("a Deployment that is restarted holds up its node: %s", d.Reason)
 	}
 
-	for name, change := range map[string]func(*world){
-		"the controller may not":   func(w *world) { w.RestartNamespaces = nil },
-		"its strategy is Recreate": func(w *world) { w.Workloads[0].NoSurge = "its strategy is Recreate" },
-		"two pods may not share a volume": func(w *world) {
+	for name, change := range map[string]func(*World){
+		"the controller may not":   func(w *World) { w.RestartNamespaces = nil },
+		"its strategy is Recreate": func(w *World) { w.Workloads[0].NoSurge = "its strategy is Recreate" },
+		"two pods may not share a volume": func(w *World) {
 			w.Pods["node-a"][0].Spec.Volumes = []corev1.Volume{{VolumeSource: corev1.VolumeSource{PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{}}}}
 		},
 	} {
 		w := prepare()
 		change(w)
-		if d := w.decide(); !strings.HasSuffix(actNames(d.Plan), "deleteNodeClaim") || d.Warnings[0].Code != "SingleReplicaEvicted" {
-			t.Errorf("%s: plan %s, warnings %v", name, actNames(d.Plan), d.Warnings)
+		if d := w.Decide(); !strings.HasSuffix(ActNames(d.Plan), "deleteNodeClaim") || d.Warnings[0].Code != "SingleReplicaEvicted" {
+			t.Errorf("%s: plan %s, warnings %v", name, ActNames(d.Plan), d.Warnings)
 		}
 	}
 	w = prepare()
 	w.Governance.Policy.RestartSingleReplicas = false
-	if d := w.decide(); !strings.HasSuffix(actNames(d.Plan), "deleteNodeClaim") {
-		t.Errorf("nobody has asked for a restart, and the plan is %s", actNames(d.Plan))
+	if d := w.Decide(); !strings.HasSuffix(ActNames(d.Plan), "deleteNodeClaim") {
+		t.Errorf("nobody has asked for a restart, and the plan is %s", ActNames(d.Plan))
 	}
 	w.Workloads[0].WantsRestart = true
-	if d := w.decide(); !strings.HasSuffix(actNames(d.Plan), "restartDeployment") {
-		t.Errorf("its owner asks for a restart, and the plan is %s", actNames(d.Plan))
+	if d := w.Decide(); !strings.HasSuffix(ActNames(d.Plan), "restartDeployment") {
+		t.Errorf("its owner asks for a restart, and the plan is %s", ActNames(d.Plan))
 	}
 }

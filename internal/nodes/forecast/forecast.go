@@ -1,4 +1,5 @@
-package rotation
+// Package forecast plays the decisions of package rotation into the future, and says what they cost. It does no I/O and reads no clock.
+package forecast
 
 import (
 	"cmp"
@@ -12,6 +13,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/window"
 )
 
@@ -53,18 +55,18 @@ const MaxForecast = 1_000_000
 
 // Forecast returns the rotations and losses of one NodePool that begin between from and to, ordered by start. It ignores all
 // other NodePools.
-func Forecast(s Snapshot, from, to time.Time) []ExpectedRotation {
-	return ForecastPools([]*Snapshot{&s}, from, to)[0]
+func Forecast(s rotation.Snapshot, from, to time.Time) []ExpectedRotation {
+	return ForecastPools([]*rotation.Snapshot{&s}, from, to)[0]
 }
 
 // ForecastPools returns the forecast of each NodePool. They are played together, because they share the limit of rotations at
 // a time (N-39).
 //
 // It lets the controller decide again and again while a simulated Karpenter answers: a surge and a drain
-// take as long as usual (see usualDurations), a NodeClaim is deleted at its deadline, and a
+// take as long as usual (see UsualDurations), a NodeClaim is deleted at its deadline, and a
 // deleted NodeClaim gets a successor from the template of the NodePool. A node that is not Ready
 // yet counts as Ready when it becomes due.
-func ForecastPools(pools []*Snapshot, from, to time.Time) [][]ExpectedRotation {
+func ForecastPools(pools []*rotation.Snapshot, from, to time.Time) [][]ExpectedRotation {
 	forecasts := make([]*forecast, len(pools))
 	for i, s := range pools {
 		if s.Governance.Policy != nil {
@@ -82,10 +84,10 @@ func ForecastPools(pools []*Snapshot, from, to time.Time) [][]ExpectedRotation {
 			break
 		}
 		now := f.wake
-		before, wasActive := RotationIn(f.pool.NodePool, "")
+		before, wasActive := rotation.RotationIn(f.pool.NodePool, "")
 		f.pool.Elsewhere = rotationsBeside(f, forecasts)
 		f.wake = f.advance(now)
-		if after, active := RotationIn(f.pool.NodePool, ""); reflect.DeepEqual(after, before) && active == wasActive {
+		if after, active := rotation.RotationIn(f.pool.NodePool, ""); reflect.DeepEqual(after, before) && active == wasActive {
 			continue
 		}
 		for _, other := range forecasts { // another rotation may begin now
@@ -107,13 +109,13 @@ func ForecastPools(pools []*Snapshot, from, to time.Time) [][]ExpectedRotation {
 	return found
 }
 
-func rotationsBeside(f *forecast, all []*forecast) []RotationElsewhere {
-	var beside []RotationElsewhere
+func rotationsBeside(f *forecast, all []*forecast) []rotation.RotationElsewhere {
+	var beside []rotation.RotationElsewhere
 	for _, other := range all {
 		if other == nil || other == f {
 			continue
 		}
-		if r, active := RotationIn(other.pool.NodePool, other.policy.Name); active {
+		if r, active := rotation.RotationIn(other.pool.NodePool, other.policy.Name); active {
 			beside = append(beside, r)
 		}
 	}
@@ -129,7 +131,7 @@ func (f *forecast) advance(now time.Time) time.Time {
 			break
 		}
 		view, candidateChanges := f.visiblePool(now)
-		d := view.decide(now)
+		d := view.DecideWrites(now)
 		for _, step := range d.Plan {
 			f.applyStep(step, now)
 		}
@@ -137,10 +139,10 @@ func (f *forecast) advance(now time.Time) time.Time {
 			continue
 		}
 		f.settled = f.settled || d.Active == ""
-		f.waitsForOthers = d.Reason.Code == ReasonMaxRotations
-		next := earlierOf(d.Wake, f.nextEvent())
-		if d.Reason.Code == ReasonNoCandidate || d.Reason.Code == ReasonInsufficientHeadroom { // another NodeClaim may go first
-			next = earlierOf(next, candidateChanges)
+		f.waitsForOthers = d.Reason.Code == rotation.ReasonMaxRotations
+		next := rotation.EarlierOf(d.Wake, f.nextEvent())
+		if d.Reason.Code == rotation.ReasonNoCandidate || d.Reason.Code == rotation.ReasonInsufficientHeadroom { // another NodeClaim may go first
+			next = rotation.EarlierOf(next, candidateChanges)
 		}
 		return next
 	}
@@ -152,29 +154,29 @@ func (f *forecast) advance(now time.Time) time.Time {
 type Lifetime struct {
 	NodeClaim string
 	Created   time.Time
-	Due       time.Time // from then on it may be rotated; zero if it never is
-	Deadline  time.Time // zero if it never expires
-	Standing  Code      // now; empty for a NodeClaim that does not exist yet
+	Due       time.Time     // from then on it may be rotated; zero if it never is
+	Deadline  time.Time     // zero if it never expires
+	Standing  rotation.Code // now; empty for a NodeClaim that does not exist yet
 
 	Rotation *ExpectedRotation // nil if it is neither rotated nor lost in the forecast
 }
 
 // Lifetimes returns the NodeClaims of a forecast in its order, and then all other NodeClaims of the
 // pool, ordered by deadline.
-func Lifetimes(s Snapshot, expected []ExpectedRotation, now time.Time) []Lifetime {
+func Lifetimes(s rotation.Snapshot, expected []ExpectedRotation, now time.Time) []Lifetime {
 	p := s.Governance.Policy
 	if p == nil {
 		return nil
 	}
-	starts := p.canStart(s.NodePool)
-	lifetimeOf := func(c *NodeClaim) Lifetime {
-		l := Lifetime{NodeClaim: c.Name, Created: c.Created, Deadline: c.deadline()}
-		if due, rotates := p.dueAfter(c); rotates && starts {
+	starts := p.CanStart(s.NodePool)
+	lifetimeOf := func(c *rotation.NodeClaim) Lifetime {
+		l := Lifetime{NodeClaim: c.Name, Created: c.Created, Deadline: c.Deadline()}
+		if due, rotates := p.DueAfter(c); rotates && starts {
 			l.Due = due
 		}
 		return l
 	}
-	existing := make(map[string]*NodeClaim, len(s.NodeClaims))
+	existing := make(map[string]*rotation.NodeClaim, len(s.NodeClaims))
 	for i := range s.NodeClaims {
 		existing[s.NodeClaims[i].Name] = &s.NodeClaims[i]
 	}
@@ -182,19 +184,19 @@ func Lifetimes(s Snapshot, expected []ExpectedRotation, now time.Time) []Lifetim
 	for i, r := range expected {
 		c := existing[r.NodeClaim]
 		if c == nil { // created from the template during the forecast
-			c = &NodeClaim{Object: Object{Name: r.NodeClaim}, Created: r.Created, ExpireAfter: s.NodePool.ExpireAfter, GracePeriod: s.NodePool.GracePeriod}
+			c = &rotation.NodeClaim{Object: rotation.Object{Name: r.NodeClaim}, Created: r.Created, ExpireAfter: s.NodePool.ExpireAfter, GracePeriod: s.NodePool.GracePeriod}
 		}
 		l := lifetimeOf(c)
 		l.Rotation = &expected[i]
 		if existing[c.Name] != nil {
-			l.Standing, _, _ = s.standingOf(p, c, now)
+			l.Standing, _, _ = s.StandingOf(p, c, now)
 			delete(existing, c.Name)
 		}
 		lifetimes = append(lifetimes, l)
 	}
-	for _, c := range slices.SortedFunc(maps.Values(existing), compareDeadlines) {
+	for _, c := range slices.SortedFunc(maps.Values(existing), rotation.CompareDeadlines) {
 		l := lifetimeOf(c)
-		l.Standing, _, _ = s.standingOf(p, c, now)
+		l.Standing, _, _ = s.StandingOf(p, c, now)
 		lifetimes = append(lifetimes, l)
 	}
 	return lifetimes
@@ -204,11 +206,11 @@ func Lifetimes(s Snapshot, expected []ExpectedRotation, now time.Time) []Lifetim
 // either fleet or leaving. Sorted lists keep a forecast of thousands of nodes fast, because a decision needs
 // only their first entries.
 type forecast struct {
-	pool   Snapshot // without NodeClaims and Nodes, which are below
-	policy *Policy
+	pool   rotation.Snapshot // without NodeClaims and Nodes, which are below
+	policy *rotation.Policy
 
 	begin, end time.Time
-	measured   Durations // before the forecast
+	measured   rotation.Durations // before the forecast
 
 	wake           time.Time // when something happens next; zero if nothing does
 	waitsForOthers bool      // rotations in other NodePools keep it from starting one
@@ -219,7 +221,7 @@ type forecast struct {
 	starting []*simulatedClaim // surges whose node is not ready yet; not sorted
 	eligible []*simulatedClaim // the next candidate first
 	idle     []*simulatedClaim // not eligible yet; the first that can change first
-	nodes    map[string]Node
+	nodes    map[string]rotation.Node
 
 	// settled is true once a decision had nothing to write and no rotation was under way. Before that, any
 	// object can have marks from earlier rotations, so that every decision has to see the whole pool.
@@ -230,7 +232,7 @@ type forecast struct {
 }
 
 type simulatedClaim struct {
-	NodeClaim
+	rotation.NodeClaim
 	nodes     []string        // names of its Nodes
 	started   time.Time       // start of its rotation
 	successor *simulatedClaim // the NodeClaim that gets its pods; nil if there is none yet
@@ -242,29 +244,29 @@ type simulatedClaim struct {
 // withoutTemporaryProblems returns the snapshot without what passes soon: rotations in other NodePools, and pods elsewhere that are
 // not ready. Every NodeClaim that is not due yet gets a Ready node, except for the surge of a rotation under way. Without
 // this, the forecast would report a node that is just starting as lost.
-func withoutTemporaryProblems(s Snapshot, now time.Time) Snapshot {
+func withoutTemporaryProblems(s rotation.Snapshot, now time.Time) rotation.Snapshot {
 	s.Elsewhere, s.Replicas = nil, nil
 	s.Workloads, s.NodeClaims, s.Nodes = slices.Clone(s.Workloads), slices.Clone(s.NodeClaims), maps.Clone(s.Nodes)
 	for i := range s.Workloads {
 		s.Workloads[i].Ready = s.Workloads[i].Replicas
 	}
-	s.assumeRestarts()
+	assumeRestarts(&s)
 	if s.Nodes == nil {
-		s.Nodes = map[string]Node{}
+		s.Nodes = map[string]rotation.Node{}
 	}
-	var surges []*NodeClaim
+	var surges []*rotation.NodeClaim
 	for _, r := range s.Underway(s.Rotations(), now) {
 		if r.Old != nil {
-			surges = append(surges, r.expectedSurge())
+			surges = append(surges, r.ExpectedSurge())
 		}
 	}
 	for i := range s.NodeClaims {
 		c := &s.NodeClaims[i]
-		if standing, _, _ := s.standingOf(s.Governance.Policy, c, now); standing != NotDue || slices.Contains(surges, c) {
+		if standing, _, _ := s.StandingOf(s.Governance.Policy, c, now); standing != rotation.NotDue || slices.Contains(surges, c) {
 			continue
 		}
 		if c.Ready = true; c.NodeName == "" {
-			c.NodeName = cmp.Or(s.firstNodeOf(c), c.Name)
+			c.NodeName = cmp.Or(s.FirstNodeOf(c), c.Name)
 		}
 		if _, exists := s.Nodes[c.NodeName]; !exists {
 			s.Nodes[c.NodeName] = readyNode(c.NodeName, c.Name)
@@ -275,12 +277,12 @@ func withoutTemporaryProblems(s Snapshot, now time.Time) Snapshot {
 
 // assumeRestarts lets the pods that would be restarted move with the drain, and frees them from their PodDisruptionBudgets (N-180). No
 // Deployment would answer a restart in a forecast.
-func (s *Snapshot) assumeRestarts() {
+func assumeRestarts(s *rotation.Snapshot) {
 	s.Budgets = slices.Clone(s.Budgets)
-	for _, pod := range s.podsWithBudget() {
-		_, why, wanted := s.restartFor(s.Governance.Policy, pod)
+	for _, pod := range s.PodsWithBudget() {
+		_, why, wanted := s.RestartFor(s.Governance.Policy, pod)
 		for i, b := range s.Budgets {
-			if wanted && why == "" && b.selects(pod) {
+			if wanted && why == "" && b.Selects(pod) {
 				s.Budgets[i].Pods = slices.DeleteFunc(slices.Clone(b.Pods), func(name string) bool { return name == pod.Name })
 			}
 		}
@@ -288,18 +290,18 @@ func (s *Snapshot) assumeRestarts() {
 	s.RestartNamespaces = nil
 }
 
-func readyNode(name, claim string) Node {
-	return Node{Object: Object{Kind: KindNode, Name: name, UID: name}, Claim: claim, Ready: true}
+func readyNode(name, claim string) rotation.Node {
+	return rotation.Node{Object: rotation.Object{Kind: rotation.KindNode, Name: name, UID: name}, Claim: claim, Ready: true}
 }
 
-func newForecast(s Snapshot, from, to time.Time) *forecast {
+func newForecast(s rotation.Snapshot, from, to time.Time) *forecast {
 	policy := *s.Governance.Policy
 	policy.Verify = nil // the workloads always recover
 	policy.PreDrainTimeout, policy.DrainDespiteHooks = 0, true
-	policy.MaxUnavailable, policy.MaxUnavailablePercent = policy.nodesAtATime(len(s.NodeClaims)), 0 // a percentage would be of the part that a forecast looks at
+	policy.MaxUnavailable, policy.MaxUnavailablePercent = policy.NodesAtATime(len(s.NodeClaims)), 0 // a percentage would be of the part that a forecast looks at
 	s.Governance.Policy = &policy
 	f := &forecast{
-		pool: s, policy: &policy, begin: from, end: to, wake: from, surges: map[string]*simulatedClaim{}, measured: measuredDurations(s.NodePool.Annotations),
+		pool: s, policy: &policy, begin: from, end: to, wake: from, surges: map[string]*simulatedClaim{}, measured: rotation.MeasuredDurations(s.NodePool.Annotations),
 		claims: make(map[string]*simulatedClaim, len(s.NodeClaims)), nodes: maps.Clone(s.Nodes),
 	}
 	f.pool.NodePool.Annotations = maps.Clone(s.NodePool.Annotations)
@@ -328,19 +330,21 @@ func newForecast(s Snapshot, from, to time.Time) *forecast {
 }
 
 // active returns the names of the NodeClaims that are being replaced.
-func (f *forecast) active() []string { return ActiveClaims(f.pool.NodePool.Annotations) }
+func (f *forecast) active() []string { return rotation.ActiveClaims(f.pool.NodePool.Annotations) }
 
 func (f *forecast) addClaim(c *simulatedClaim, now time.Time) {
 	f.claims[c.Name] = c
 	f.fleet = insertSorted(f.fleet, c, byDeadline)
 	f.recheckClaim(c)
-	disrupted := slices.ContainsFunc(c.nodes, func(name string) bool { return f.nodes[name].disruptionTaint() != "" })
+	disrupted := slices.ContainsFunc(c.nodes, func(name string) bool { return f.nodes[name].DisruptionTaint() != "" })
 	if !c.Deleting.IsZero() || disrupted && !slices.Contains(f.active(), c.Name) { // Karpenter deletes a NodeClaim after it has tainted the node
-		f.deleteClaim(c, laterOf(c.Deleting, now))
+		f.deleteClaim(c, rotation.LaterOf(c.Deleting, now))
 	}
 }
 
-func byDeadline(a, b *simulatedClaim) int { return compareDeadlines(&a.NodeClaim, &b.NodeClaim) }
+func byDeadline(a, b *simulatedClaim) int {
+	return rotation.CompareDeadlines(&a.NodeClaim, &b.NodeClaim)
+}
 
 func insertSorted(list []*simulatedClaim, c *simulatedClaim, compare func(a, b *simulatedClaim) int) []*simulatedClaim {
 	i, _ := slices.BinarySearchFunc(list, c, compare)
@@ -355,12 +359,12 @@ func removeFromList(list []*simulatedClaim, c *simulatedClaim) []*simulatedClaim
 }
 
 // resumeRotation continues a rotation that was under way when the forecast began.
-func (f *forecast) resumeRotation(r *Underway, now time.Time) {
+func (f *forecast) resumeRotation(r *rotation.Underway, now time.Time) {
 	c := f.claims[r.Claim]
 	if c == nil {
 		return
 	}
-	if c.started = c.startedAt(now); c.started.IsZero() {
+	if c.started = c.StartedAt(now); c.started.IsZero() {
 		c.started = now
 	}
 	if surge := f.claims[c.SurgeClaim()]; surge != nil {
@@ -368,12 +372,12 @@ func (f *forecast) resumeRotation(r *Underway, now time.Time) {
 	}
 	if p := r.Placeholder; p != nil {
 		var surge *simulatedClaim
-		if expected := r.expectedSurge(); expected != nil {
+		if expected := r.ExpectedSurge(); expected != nil {
 			surge = f.claims[expected.Name]
 		}
 		f.launchSurge(c, surge, p.Created, now)
 	}
-	if !c.Deleting.IsZero() && c.rotationState() == StateDraining {
+	if !c.Deleting.IsZero() && c.RotationState() == rotation.StateDraining {
 		f.recordRotation(c)
 	}
 }
@@ -381,32 +385,32 @@ func (f *forecast) resumeRotation(r *Underway, now time.Time) {
 // recordRotation notes that the rotation under way replaces this NodeClaim.
 func (f *forecast) recordRotation(c *simulatedClaim) {
 	o, _ := f.policy.Windows.At(c.started)
-	mode := ModeSurge
+	mode := rotation.ModeSurge
 	for _, r := range f.pool.Rotations() {
 		if r.Claim == c.Name {
 			mode = r.Mode
 		}
 	}
 	f.found = append(f.found, ExpectedRotation{
-		NodeClaim: c.Name, Created: c.Created, Deadline: c.deadline(), Start: c.started, Occurrence: o, Mode: mode, Drifted: !c.Drifted.IsZero(),
+		NodeClaim: c.Name, Created: c.Created, Deadline: c.Deadline(), Start: c.started, Occurrence: o, Mode: mode, Drifted: !c.Drifted.IsZero(),
 	})
 }
 
 // visiblePool returns the part of the pool on which a decision can depend, which keeps a forecast of
 // thousands of nodes fast: the rotation under way or the next candidate, and one NodeClaim that is
 // being deleted. It also returns when another NodeClaim can become eligible.
-func (f *forecast) visiblePool(now time.Time) (s Snapshot, candidateChanges time.Time) {
+func (f *forecast) visiblePool(now time.Time) (s rotation.Snapshot, candidateChanges time.Time) {
 	s = f.pool
 	if !f.settled {
 		s.Nodes = f.nodes
 		for _, c := range slices.Concat(f.fleet, f.leaving) {
 			s.NodeClaims = append(s.NodeClaims, c.NodeClaim)
 		}
-		return s, f.policy.tooLateFrom(s.surveyClaims(f.policy, now).first(), now)
+		return s, f.policy.TooLateFrom(s.SurveyClaims(f.policy, now).First(), now)
 	}
-	s.Nodes = map[string]Node{}
+	s.Nodes = map[string]rotation.Node{}
 	show := func(c *simulatedClaim) {
-		if c == nil || s.claimNamed(c.Name) != nil {
+		if c == nil || s.ClaimNamed(c.Name) != nil {
 			return
 		}
 		s.NodeClaims = append(s.NodeClaims, c.NodeClaim)
@@ -435,18 +439,18 @@ func (f *forecast) visiblePool(now time.Time) (s Snapshot, candidateChanges time
 	candidate, candidateChanges := f.nextCandidate(now)
 	show(candidate)
 	if len(active) > 0 { // some nodes may not join the group
-		for _, c := range f.eligible[:min(len(f.eligible), MostRotations)] {
+		for _, c := range f.eligible[:min(len(f.eligible), rotation.MostRotations)] {
 			show(c)
 		}
 	}
 	return s, candidateChanges
 }
 
-// standingOf returns whether a NodeClaim can be the candidate, and when that can change.
-func (f *forecast) standingOf(c *simulatedClaim, now time.Time) (Code, time.Time) {
+// standingNow returns whether a NodeClaim can be the candidate, and when that can change.
+func (f *forecast) standingNow(c *simulatedClaim, now time.Time) (rotation.Code, time.Time) {
 	s := f.pool
 	s.Nodes = f.nodes
-	standing, changes, _ := s.standingOf(f.policy, &c.NodeClaim, now)
+	standing, changes, _ := s.StandingOf(f.policy, &c.NodeClaim, now)
 	return standing, changes
 }
 
@@ -456,8 +460,8 @@ func (f *forecast) nextCandidate(now time.Time) (first *simulatedClaim, changes 
 	for len(f.idle) > 0 && !now.Before(f.idle[0].idleUntil) {
 		c := f.idle[0]
 		f.idle = f.idle[1:]
-		standing, next := f.standingOf(c, now)
-		if standing == Eligible {
+		standing, next := f.standingNow(c, now)
+		if standing == rotation.Eligible {
 			f.eligible = insertSorted(f.eligible, c, byDeadline)
 		} else if !next.IsZero() {
 			f.waitUntil(c, next)
@@ -466,14 +470,14 @@ func (f *forecast) nextCandidate(now time.Time) (first *simulatedClaim, changes 
 	if len(f.eligible) > 0 {
 		first = f.eligible[0]
 	}
-	if i := slices.IndexFunc(f.eligible, func(c *simulatedClaim) bool { return !f.policy.isTooLate(&c.NodeClaim, now) }); i > 0 {
+	if i := slices.IndexFunc(f.eligible, func(c *simulatedClaim) bool { return !f.policy.IsTooLate(&c.NodeClaim, now) }); i > 0 {
 		first = f.eligible[i]
 	}
 	if len(f.idle) > 0 {
 		changes = f.idle[0].idleUntil
 	}
 	if first != nil { // the next one can take less time
-		changes = earlierOf(changes, f.policy.tooLateFrom(&first.NodeClaim, now))
+		changes = rotation.EarlierOf(changes, f.policy.TooLateFrom(&first.NodeClaim, now))
 	}
 	return first, changes
 }
@@ -496,13 +500,13 @@ func (f *forecast) waitUntil(c *simulatedClaim, at time.Time) {
 func (f *forecast) nextEvent() time.Time {
 	var next time.Time
 	for _, c := range f.starting {
-		next = earlierOf(next, c.readyAt)
+		next = rotation.EarlierOf(next, c.readyAt)
 	}
 	if len(f.leaving) > 0 {
-		next = earlierOf(next, f.leaving[0].goneAt)
+		next = rotation.EarlierOf(next, f.leaving[0].goneAt)
 	}
 	if len(f.fleet) > 0 && f.fleet[0].ExpireAfter != nil {
-		next = earlierOf(next, f.fleet[0].Created.Add(*f.fleet[0].ExpireAfter))
+		next = rotation.EarlierOf(next, f.fleet[0].Created.Add(*f.fleet[0].ExpireAfter))
 	}
 	return next
 }
@@ -555,31 +559,31 @@ func (f *forecast) expireClaim(c *simulatedClaim, now time.Time) {
 
 // whyNotRotated returns the code of the reason why a NodeClaim was not rotated before its deadline.
 func (f *forecast) whyNotRotated(c *simulatedClaim, now time.Time) string {
-	if standing, _ := f.standingOf(c, now); standing != Eligible {
+	if standing, _ := f.standingNow(c, now); standing != rotation.Eligible {
 		return string(standing)
 	}
 	view, _ := f.visiblePool(now)
-	return view.reasonForLoss(view.decide(now), &c.NodeClaim, f.begin, now)
+	return reasonForLoss(&view, view.DecideWrites(now), &c.NodeClaim, f.begin, now)
 }
 
 // reasonForLoss returns why an eligible NodeClaim expires, given the decision at its deadline. It returns
 // "eligible" if nothing prevents a rotation any more, but the deadline comes first. If no window is open at the deadline, the last
 // one since the start of the forecast says why.
-func (s *Snapshot) reasonForLoss(d Decision, c *NodeClaim, start, deadline time.Time) string {
+func reasonForLoss(s *rotation.Snapshot, d rotation.Decision, c *rotation.NodeClaim, start, deadline time.Time) string {
 	switch {
-	case !d.Reason.Applies() || len(d.Plan) > 0 && d.Plan[0].Act == ActClaimAnchor:
-		return string(Eligible)
-	case d.Reason.Code != ReasonOutOfWindow:
+	case !d.Reason.Applies() || len(d.Plan) > 0 && d.Plan[0].Act == rotation.ActClaimAnchor:
+		return string(rotation.Eligible)
+	case d.Reason.Code != rotation.ReasonOutOfWindow:
 		return string(d.Reason.Code)
 	}
 	p := s.Governance.Policy
-	due, _ := p.dueAfter(c)
-	windows := p.Windows.Between(laterOf(due, start), deadline)
+	due, _ := p.DueAfter(c)
+	windows := p.Windows.Between(rotation.LaterOf(due, start), deadline)
 	if len(windows) == 0 {
-		return string(ExpiresBeforeWindow)
+		return string(rotation.ExpiresBeforeWindow)
 	}
-	lastMoment := earlierOf(windows[len(windows)-1].End, deadline).Add(-1)
-	return string(cmp.Or(s.whyOnHold(p, lastMoment).Code, ReasonOutOfWindow))
+	lastMoment := rotation.EarlierOf(windows[len(windows)-1].End, deadline).Add(-1)
+	return string(cmp.Or(s.WhyOnHold(p, lastMoment).Code, rotation.ReasonOutOfWindow))
 }
 
 // deleteClaim begins to delete a NodeClaim, which disappears when its node is drained.
@@ -590,7 +594,7 @@ func (f *forecast) deleteClaim(c *simulatedClaim, now time.Time) {
 	if c.Deleting.IsZero() {
 		c.Deleting = now
 	}
-	c.goneAt = laterOf(now, c.Deleting.Add(f.policy.usualDurations(f.measured, c.GracePeriod).Drain))
+	c.goneAt = rotation.LaterOf(now, c.Deleting.Add(f.policy.UsualDurations(f.measured, c.GracePeriod).Drain))
 	f.fleet, f.idle, f.eligible = removeFromList(f.fleet, c), removeFromList(f.idle, c), removeFromList(f.eligible, c)
 	f.leaving = insertSorted(f.leaving, c, func(a, b *simulatedClaim) int {
 		return cmp.Or(a.goneAt.Compare(b.goneAt), strings.Compare(a.Name, b.Name))
@@ -626,8 +630,8 @@ func successorName(of string, exists func(string) bool) string {
 // newSuccessor returns a NodeClaim from the template of the pool, as large as its predecessor.
 func (f *forecast) newSuccessor(of *simulatedClaim, now time.Time) *simulatedClaim {
 	name, pool := successorName(of.Name, func(name string) bool { return f.claims[name] != nil }), f.pool.NodePool
-	return &simulatedClaim{NodeClaim: NodeClaim{
-		Object: Object{Kind: KindNodeClaim, Name: name, UID: name}, Created: now.Truncate(time.Second),
+	return &simulatedClaim{NodeClaim: rotation.NodeClaim{
+		Object: rotation.Object{Kind: rotation.KindNodeClaim, Name: name, UID: name}, Created: now.Truncate(time.Second),
 		ExpireAfter: pool.ExpireAfter, GracePeriod: pool.GracePeriod, Requirements: pool.Requirements, Allocatable: of.Allocatable,
 	}}
 }
@@ -636,20 +640,20 @@ func (f *forecast) newSuccessor(of *simulatedClaim, now time.Time) *simulatedCla
 // NodeClaim surge if that can still take over from c, and else creates one.
 func (f *forecast) launchSurge(c, surge *simulatedClaim, asked, now time.Time) {
 	if surge == nil || surge == c || !surge.Deleting.IsZero() {
-		surge = f.newSuccessor(c, laterOf(asked, c.startedAt(now)))
+		surge = f.newSuccessor(c, rotation.LaterOf(asked, c.StartedAt(now)))
 		f.addClaim(surge, now)
 	}
 	c.successor, f.surges[c.Name] = surge, surge
-	readyAt := laterOf(now, asked.Add(f.policy.usualDurations(f.measured, c.GracePeriod).Surge))
+	readyAt := rotation.LaterOf(now, asked.Add(f.policy.UsualDurations(f.measured, c.GracePeriod).Surge))
 	// An estimate as long as readyTimeout means that the surge is just in time.
-	if start := c.startedAt(now); !start.IsZero() {
-		readyAt = laterOf(now, earlierOf(readyAt, start.Add(f.policy.ReadyTimeout-time.Second)))
+	if start := c.StartedAt(now); !start.IsZero() {
+		readyAt = rotation.LaterOf(now, rotation.EarlierOf(readyAt, start.Add(f.policy.ReadyTimeout-time.Second)))
 	}
 	if !slices.Contains(f.starting, surge) {
 		f.starting = append(f.starting, surge)
 		surge.readyAt = readyAt
 	}
-	surge.readyAt = earlierOf(surge.readyAt, readyAt)
+	surge.readyAt = rotation.EarlierOf(surge.readyAt, readyAt)
 }
 
 // makeNodeReady gives a NodeClaim a Ready node, on which a waiting placeholder starts.
@@ -666,48 +670,48 @@ func (f *forecast) makeNodeReady(c *simulatedClaim) {
 	for _, r := range f.pool.Rotations() {
 		p := r.Placeholder
 		if p != nil && (p.NodeName == "" || p.NodeName == n.Name) && f.surges[r.Claim] == c {
-			p.NodeName, p.Phase, p.Waiting = n.Name, corev1.PodRunning, Reason{}
+			p.NodeName, p.Phase, p.Waiting = n.Name, corev1.PodRunning, rotation.Reason{}
 		}
 	}
 }
 
 // applyStep changes the simulated cluster as the API server would, and starts the work of Karpenter that
 // follows from the step.
-func (f *forecast) applyStep(st Step, now time.Time) {
+func (f *forecast) applyStep(st rotation.Step, now time.Time) {
 	switch c := f.claims[st.On.Name]; {
-	case st.Act == ActCreatePlaceholder:
-		f.pool.Placeholders = append(f.pool.Placeholders, Placeholder{
-			Object: Object{Kind: KindPlaceholder, Name: st.On.Name}, SurgeFor: st.Create.SurgeFor,
+	case st.Act == rotation.ActCreatePlaceholder:
+		f.pool.Placeholders = append(f.pool.Placeholders, rotation.Placeholder{
+			Object: rotation.Object{Kind: rotation.KindPlaceholder, Name: st.On.Name}, SurgeFor: st.Create.SurgeFor,
 			NodePool: st.Create.NodePool, Created: now.Truncate(time.Second), Phase: corev1.PodPending,
 		})
 		c := f.claims[st.Create.SurgeFor]
 		f.launchSurge(c, f.claims[c.SurgeClaim()], now, now)
-	case st.Act == ActDeletePlaceholder:
-		f.pool.Placeholders = slices.DeleteFunc(slices.Clone(f.pool.Placeholders), func(p Placeholder) bool { return p.Name == st.On.Name })
-	case st.Act == ActDeleteNodeClaim:
+	case st.Act == rotation.ActDeletePlaceholder:
+		f.pool.Placeholders = slices.DeleteFunc(slices.Clone(f.pool.Placeholders), func(p rotation.Placeholder) bool { return p.Name == st.On.Name })
+	case st.Act == rotation.ActDeleteNodeClaim:
 		f.recordRotation(c)
 		f.deleteClaim(c, now)
-		if f.found[len(f.found)-1].Mode == ModeSurgeless { // Karpenter launches a node for the pods when they are evicted
+		if f.found[len(f.found)-1].Mode == rotation.ModeSurgeless { // Karpenter launches a node for the pods when they are evicted
 			c.successor = f.newSuccessor(c, now)
 			f.surges[c.Name] = c.successor
 			f.addClaim(c.successor, now)
-			c.successor.readyAt = now.Add(f.policy.usualDurations(f.measured, c.GracePeriod).Surge)
+			c.successor.readyAt = now.Add(f.policy.UsualDurations(f.measured, c.GracePeriod).Surge)
 			f.starting = append(f.starting, c.successor)
 		}
-	case st.Act == ActDeleteSurge:
+	case st.Act == rotation.ActDeleteSurge:
 		f.deleteClaim(c, now)
-	case st.On.Kind == KindNodePool:
+	case st.On.Kind == rotation.KindNodePool:
 		applyAnnotations(&f.pool.NodePool.Annotations, st)
-		if st.Act == ActClaimAnchor {
+		if st.Act == rotation.ActClaimAnchor {
 			f.claims[st.Facts.NodeClaim].started = now
 		}
-		if st.Act == ActReleaseAnchor {
+		if st.Act == rotation.ActReleaseAnchor {
 			delete(f.surges, st.Facts.NodeClaim)
 		}
-	case st.On.Kind == KindNodeClaim:
+	case st.On.Kind == rotation.KindNodeClaim:
 		applyAnnotations(&c.Annotations, st)
 		f.recheckClaim(c)
-	case st.On.Kind == KindNode:
+	case st.On.Kind == rotation.KindNode:
 		n := f.nodes[st.On.Name]
 		applyAnnotations(&n.Annotations, st)
 		if st.Unschedulable != nil {
@@ -720,7 +724,7 @@ func (f *forecast) applyStep(st Step, now time.Time) {
 	}
 }
 
-func applyAnnotations(annotations *map[string]string, st Step) {
+func applyAnnotations(annotations *map[string]string, st rotation.Step) {
 	if *annotations == nil {
 		*annotations = make(map[string]string, len(st.Set))
 	}

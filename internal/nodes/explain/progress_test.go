@@ -1,4 +1,4 @@
-package rotation
+package explain
 
 import (
 	"testing"
@@ -6,17 +6,19 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
+
+	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
 // TestProgress shows that the phase follows from the decision, and its start from the annotations.
 func TestProgress(t *testing.T) {
 	at := time.Date(2026, 6, 10, 2, 0, 0, 0, time.UTC)
 	now := at.Add(time.Hour)
-	started := map[string]string{AnnotationState: StatePending, AnnotationStartedAt: formatTime(at), AnnotationSurgeClaim: "b"}
+	started := map[string]string{AnnotationState: StatePending, AnnotationStartedAt: FormatTime(at), AnnotationSurgeClaim: "b"}
 	unreadable := map[string]string{AnnotationState: StatePending, AnnotationStartedAt: "noon"}
 	anchor := map[string]string{AnnotationActive: "a"}
-	draining := map[string]string{AnnotationActive: "a", AnnotationActiveState: StateDraining, AnnotationDrainingAt: formatTime(at)}
-	fallback := map[string]string{AnnotationActive: "a", AnnotationActiveState: StateDraining, AnnotationDrainingAt: formatTime(at), AnnotationMode: ModeFallback}
+	draining := map[string]string{AnnotationActive: "a", AnnotationActiveState: StateDraining, AnnotationDrainingAt: FormatTime(at)}
+	fallback := map[string]string{AnnotationActive: "a", AnnotationActiveState: StateDraining, AnnotationDrainingAt: FormatTime(at), AnnotationMode: ModeFallback}
 	for name, c := range map[string]struct {
 		pool, claim map[string]string
 		reason      Code

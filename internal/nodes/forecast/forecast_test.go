@@ -1,4 +1,4 @@
-package rotation
+package forecast
 
 import (
 	"fmt"
@@ -11,12 +11,16 @@ import (
 	"github.com/google/go-cmp/cmp"
 	corev1 "k8s.io/api/core/v1"
 	"pgregory.net/rapid"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
 
 // rehearsal is a slow forecast. Decide sees the whole pool at every step, and the model performs
 // its plans and checks the laws of a rotation.
 type rehearsal struct {
-	*world
+	*World
 	from, to  time.Time
 	due       []karpenterEvent
 	heirs     map[string]string // the NodeClaim that gets the pods of another one
@@ -32,26 +36,26 @@ type karpenterEvent struct {
 }
 
 func slowForecast(t *rapid.T, s Snapshot, from, to time.Time) []ExpectedRotation {
-	r := &rehearsal{world: newWorld(from), from: from, to: to, started: from, heirs: map[string]string{}}
-	r.Snapshot = cloneSnapshot(withoutTemporaryProblems(s, from))
+	r := &rehearsal{World: NewWorld(from), from: from, to: to, started: from, heirs: map[string]string{}}
+	r.Snapshot = CloneSnapshot(withoutTemporaryProblems(s, from))
 	for i := range r.NodeClaims {
 		c := &r.NodeClaims[i]
-		disrupted := slices.ContainsFunc(r.nodesOfClaim(c), func(name string) bool { return r.Nodes[name].disruptionTaint() != "" })
+		disrupted := r.Nodes[c.NodeName].DisruptionTaint() != ""
 		if !c.Deleting.IsZero() || disrupted && c.Name != r.NodePool.Annotations[AnnotationActive] {
 			r.startDrain(c)
 		}
 	}
-	if c := r.claimNamed(r.NodePool.Annotations[AnnotationActive]); c != nil {
-		if start := c.startedAt(from); !start.IsZero() {
+	if c := r.ClaimNamed(r.NodePool.Annotations[AnnotationActive]); c != nil {
+		if start := c.StartedAt(from); !start.IsZero() {
 			r.started = start
 		}
-		if p := r.firstPlaceholder(); p != nil {
-			r.launchSurge(c, r.firstRotation().expectedSurge(), p.Created)
+		if p := r.FirstPlaceholder(); p != nil {
+			r.launchSurge(c, r.FirstRotation().ExpectedSurge(), p.Created)
 		}
 	}
 	for range 20_000 {
 		r.advanceKarpenter()
-		if !r.now.Before(to) && r.NodePool.Annotations[AnnotationActive] == "" {
+		if !r.Now.Before(to) && r.NodePool.Annotations[AnnotationActive] == "" {
 			slices.SortStableFunc(r.rotations, func(a, b ExpectedRotation) int {
 				if !a.Start.Equal(b.Start) {
 					return a.Start.Compare(b.Start)
@@ -60,47 +64,47 @@ func slowForecast(t *rapid.T, s Snapshot, from, to time.Time) []ExpectedRotation
 			})
 			return r.rotations
 		}
-		d := r.decide()
+		d := r.Decide()
 		if len(d.Plan) == 0 {
-			next := earlierOf(d.Wake, r.nextEvent())
+			next := EarlierOf(d.Wake, r.nextEvent())
 			if next.IsZero() {
 				next = to
 			}
-			if !d.Wake.IsZero() && !d.Wake.After(r.now) {
-				t.Fatalf("at %s the next wake-up is %s: %+v", r.now, d.Wake, d)
+			if !d.Wake.IsZero() && !d.Wake.After(r.Now) {
+				t.Fatalf("at %s the next wake-up is %s: %+v", r.Now, d.Wake, d)
 			}
-			r.now = next
+			r.Now = next
 			continue
 		}
 		if d.Plan[0].Act == ActClaimAnchor {
-			r.started = r.now
+			r.started = r.Now
 		}
 		r.performSteps(t, d.Plan)
 	}
-	t.Fatalf("no end at %s", formatTime(r.now))
+	t.Fatalf("no end at %s", FormatTime(r.Now))
 	return nil
 }
 
 func (r *rehearsal) performSteps(t *rapid.T, plan []Step) {
 	for _, st := range plan {
 		if st.Act == ActDeleteNodeClaim {
-			r.recordRotation(r.claimNamed(st.On.Name))
+			r.recordRotation(r.ClaimNamed(st.On.Name))
 		}
 		if st.Act == ActProtectNode || st.Act == ActMarkPending || st.Act == ActMarkDraining { // these may change nothing
-			r.patchObject(st)
+			r.PatchObject(st)
 			continue
 		}
 		st.On.Version = ""
-		if o := r.findObject(st.On); o != nil {
+		if o := r.FindObject(st.On); o != nil {
 			st.On = *o
 		}
-		if _, err := r.writeStep(st, st.On.Version); err != nil {
-			t.Fatalf("%s at %s: %v", st, formatTime(r.now), err)
+		if _, err := r.WriteStep(st, st.On.Version); err != nil {
+			t.Fatalf("%s at %s: %v", st, FormatTime(r.Now), err)
 		}
-		switch c := r.claimNamed(st.On.Name); st.Act {
+		switch c := r.ClaimNamed(st.On.Name); st.Act {
 		case ActCreatePlaceholder:
-			c := r.claimNamed(st.Create.SurgeFor)
-			r.launchSurge(c, r.claimNamed(c.Annotations[AnnotationSurgeClaim]), r.now)
+			c := r.ClaimNamed(st.Create.SurgeFor)
+			r.launchSurge(c, r.ClaimNamed(c.Annotations[AnnotationSurgeClaim]), r.Now)
 		case ActDeleteNodeClaim, ActDeleteSurge:
 			r.startDrain(c)
 		}
@@ -110,18 +114,18 @@ func (r *rehearsal) performSteps(t *rapid.T, plan []Step) {
 func (r *rehearsal) recordRotation(c *NodeClaim) {
 	o, _ := r.Governance.Policy.Windows.At(r.started)
 	r.rotations = append(r.rotations, ExpectedRotation{
-		NodeClaim: c.Name, Created: c.Created, Deadline: c.deadline(), Start: r.started, Occurrence: o, Mode: r.firstRotation().Mode,
+		NodeClaim: c.Name, Created: c.Created, Deadline: c.Deadline(), Start: r.started, Occurrence: o, Mode: r.FirstRotation().Mode,
 	})
 }
 
 // startDrain begins to delete a NodeClaim, if nobody has yet, and schedules the end of its drain.
 func (r *rehearsal) startDrain(c *NodeClaim) {
 	if c.Deleting.IsZero() {
-		c.Deleting = r.now
+		c.Deleting = r.Now
 	}
-	at := c.Deleting.Add(r.Governance.Policy.drainTime(c.GracePeriod))
-	if at.Before(r.now) {
-		at = r.now
+	at := c.Deleting.Add(r.Governance.Policy.UsualDurations(Durations{}, c.GracePeriod).Drain)
+	if at.Before(r.Now) {
+		at = r.Now
 	}
 	r.due = append(r.due, karpenterEvent{at, "ends", c.Name})
 }
@@ -129,36 +133,36 @@ func (r *rehearsal) startDrain(c *NodeClaim) {
 func (r *rehearsal) launchSurge(c, surge *NodeClaim, asked time.Time) {
 	if surge == nil || surge.Name == c.Name || !surge.Deleting.IsZero() {
 		born := asked
-		if start := c.startedAt(r.now); born.Before(start) {
+		if start := c.StartedAt(r.Now); born.Before(start) {
 			born = start
 		}
-		surge = r.claimNamed(r.createSuccessor(c.Name, born))
+		surge = r.ClaimNamed(r.createSuccessor(c.Name, born))
 	}
 	r.heirs[c.Name] = surge.Name
 	p := r.Governance.Policy
-	at := asked.Add(p.provisioningTime())
-	if start := c.startedAt(r.now); !start.IsZero() && at.After(start.Add(p.ReadyTimeout-time.Second)) {
+	at := asked.Add(p.UsualDurations(Durations{}, nil).Surge)
+	if start := c.StartedAt(r.Now); !start.IsZero() && at.After(start.Add(p.ReadyTimeout-time.Second)) {
 		at = start.Add(p.ReadyTimeout - time.Second)
 	}
-	if at.Before(r.now) {
-		at = r.now
+	if at.Before(r.Now) {
+		at = r.Now
 	}
 	r.due = append(r.due, karpenterEvent{at, "registers", surge.Name})
 }
 
 func (r *rehearsal) createSuccessor(after string, at time.Time) string {
-	name := successorName(after, func(name string) bool { return r.claimNamed(name) != nil })
-	r.addClaim(NodeClaim{Object: Object{Name: name}, Created: at.Truncate(time.Second), ExpireAfter: r.NodePool.ExpireAfter, GracePeriod: r.NodePool.GracePeriod})
+	name := successorName(after, func(name string) bool { return r.ClaimNamed(name) != nil })
+	r.AddClaim(NodeClaim{Object: Object{Name: name}, Created: at.Truncate(time.Second), ExpireAfter: r.NodePool.ExpireAfter, GracePeriod: r.NodePool.GracePeriod})
 	return name
 }
 
 func (r *rehearsal) finishRegistration(name string) {
-	c := r.claimNamed(name)
-	if r.firstNodeOf(c) == "" {
-		r.registerNode(name, name, true)
+	c := r.ClaimNamed(name)
+	if r.FirstNodeOf(c) == "" {
+		r.RegisterNode(name, name, true)
 	}
 	c.Ready = true
-	node := r.Nodes[r.firstNodeOf(c)]
+	node := r.Nodes[r.FirstNodeOf(c)]
 	node.Ready = true
 	r.Nodes[node.Name] = node
 }
@@ -166,11 +170,11 @@ func (r *rehearsal) finishRegistration(name string) {
 func (r *rehearsal) nextEvent() time.Time {
 	var next time.Time
 	for _, c := range r.due {
-		next = earlierOf(next, c.at)
+		next = EarlierOf(next, c.at)
 	}
 	for i := range r.NodeClaims {
 		if c := &r.NodeClaims[i]; c.ExpireAfter != nil && c.Deleting.IsZero() {
-			next = earlierOf(next, c.Created.Add(*c.ExpireAfter))
+			next = EarlierOf(next, c.Created.Add(*c.ExpireAfter))
 		}
 	}
 	return next
@@ -179,22 +183,22 @@ func (r *rehearsal) nextEvent() time.Time {
 // advanceKarpenter does everything that Karpenter would have done until now.
 func (r *rehearsal) advanceKarpenter() {
 	slices.SortStableFunc(r.due, func(a, b karpenterEvent) int { return a.at.Compare(b.at) })
-	for len(r.due) > 0 && !r.now.Before(r.due[0].at) {
+	for len(r.due) > 0 && !r.Now.Before(r.due[0].at) {
 		next := r.due[0]
 		r.due = r.due[1:]
-		c := r.claimNamed(next.claim)
+		c := r.ClaimNamed(next.claim)
 		switch {
 		case c == nil:
 		case next.what == "ends":
 			pods := r.Pods[c.NodeName]
-			r.finishDeletion(next.claim)
-			if heir := r.claimNamed(r.heirs[next.claim]); heir != nil && heir.NodeName != "" {
+			r.FinishDeletion(next.claim)
+			if heir := r.ClaimNamed(r.heirs[next.claim]); heir != nil && heir.NodeName != "" {
 				r.Pods[heir.NodeName] = slices.Concat(r.Pods[heir.NodeName], pods)
 			}
 		case c.Deleting.IsZero():
 			r.finishRegistration(next.claim)
-			if p := r.firstPlaceholder(); p != nil && (p.NodeName == "" || p.NodeName == r.firstNodeOf(c)) {
-				r.bindPlaceholder(r.firstNodeOf(r.claimNamed(next.claim)), corev1.PodRunning)
+			if p := r.FirstPlaceholder(); p != nil && (p.NodeName == "" || p.NodeName == r.FirstNodeOf(c)) {
+				r.BindPlaceholder(r.FirstNodeOf(r.ClaimNamed(next.claim)), corev1.PodRunning)
 			}
 		}
 	}
@@ -202,10 +206,10 @@ func (r *rehearsal) advanceKarpenter() {
 		var first *NodeClaim
 		for i := range r.NodeClaims {
 			c := &r.NodeClaims[i]
-			if c.ExpireAfter == nil || !c.Deleting.IsZero() || r.now.Before(c.Created.Add(*c.ExpireAfter)) {
+			if c.ExpireAfter == nil || !c.Deleting.IsZero() || r.Now.Before(c.Created.Add(*c.ExpireAfter)) {
 				continue
 			}
-			if first == nil || compareDeadlines(c, first) < 0 {
+			if first == nil || CompareDeadlines(c, first) < 0 {
 				first = c
 			}
 		}
@@ -220,10 +224,10 @@ func (r *rehearsal) expireAtDeadline(c *NodeClaim) {
 	name, deadline := c.Name, c.Created.Add(*c.ExpireAfter)
 	if deadline.Before(r.to) {
 		lost := ExpectedRotation{NodeClaim: name, Created: c.Created, Deadline: deadline, Start: deadline}
-		if standing, _, _ := r.standingOf(r.Governance.Policy, c, r.now); standing != Eligible {
+		if standing, _, _ := r.StandingOf(r.Governance.Policy, c, r.Now); standing != Eligible {
 			lost.Lost = string(standing)
 		} else {
-			lost.Lost = r.reasonForLoss(r.Snapshot.decide(r.now), c, r.from, r.now) // Snapshot.decide ignores missed windows
+			lost.Lost = reasonForLoss(&r.Snapshot, r.DecideWrites(r.Now), c, r.from, r.Now) // DecideWrites ignores missed windows
 		}
 		r.rotations = append(r.rotations, lost)
 	}
@@ -232,68 +236,68 @@ func (r *rehearsal) expireAtDeadline(c *NodeClaim) {
 		return
 	}
 	if name != r.NodePool.Annotations[AnnotationActive] {
-		r.heirs[name] = r.createSuccessor(name, r.now)
+		r.heirs[name] = r.createSuccessor(name, r.Now)
 		r.finishRegistration(r.heirs[name])
 	}
 }
 
 // drawFleet draws a pool at rest, or with a rotation that a controller could have brought about.
 func drawFleet(t *rapid.T) (Snapshot, time.Time) {
-	w := newWorld(time.Date(2026, 6, 10, 0, 0, 0, 0, time.UTC).
+	w := NewWorld(time.Date(2026, 6, 10, 0, 0, 0, 0, time.UTC).
 		Add(time.Duration(rapid.IntRange(0, 5*24*60).Draw(t, "minute"))*time.Minute + time.Duration(rapid.SampledFrom([]int{0, 1, 999_999_999}).Draw(t, "ns"))))
-	w.Governance = drawGovernance(t)
+	w.Governance = DrawGovernance(t)
 	if w.Governance.Policy == nil {
 		t.Skip("no policy")
 	}
 	p := w.Governance.Policy
 	p.DrainEstimate = rapid.SampledFrom([]*time.Duration{nil, nil, new(time.Duration(0)), new(3 * time.Hour)}).Draw(t, "drainEstimate")
 	p.ProvisioningEstimate = rapid.SampledFrom([]*time.Duration{nil, nil, new(time.Hour)}).Draw(t, "provisioningEstimate")
-	lives := []*time.Duration{new(14 * day), new(14 * day), new(12 * day), new(3 * day), nil}
+	lives := []*time.Duration{new(14 * Day), new(14 * Day), new(12 * Day), new(3 * Day), nil}
 	graces := []*time.Duration{new(time.Hour), new(time.Hour), nil, new(24 * time.Hour), new(time.Duration(0))}
 	w.NodePool = NodePool{
-		Object: w.newObject(KindNodePool, "blue"), GracePeriod: rapid.SampledFrom(graces).Draw(t, "grace"), ExpireAfter: rapid.SampledFrom(lives).Draw(t, "life"),
+		Object: w.NewObject(KindNodePool, "blue"), GracePeriod: rapid.SampledFrom(graces).Draw(t, "grace"), ExpireAfter: rapid.SampledFrom(lives).Draw(t, "life"),
 		Static:      rapid.IntRange(0, 19).Draw(t, "static") == 0,
-		Annotations: drawStamps(t, w.now, AnnotationFreeze, AnnotationLastRotation, AnnotationLastFailure, AnnotationWindowOpened),
+		Annotations: DrawStamps(t, w.Now, AnnotationFreeze, AnnotationLastRotation, AnnotationLastFailure, AnnotationWindowOpened),
 	}
-	drawClosedPeriod(t, w)
+	DrawClosedPeriod(t, w)
 	if rapid.IntRange(0, 9).Draw(t, "limited") == 0 {
-		w.NodePool.Limits, w.NodePool.InUse = resourceList("nodes", "4"), resourceList("nodes", "4")
+		w.NodePool.Limits, w.NodePool.InUse = ResourceList("nodes", "4"), ResourceList("nodes", "4")
 	}
 	for i := range rapid.IntRange(0, 7).Draw(t, "claims") {
 		name := fmt.Sprintf("blue-%c", 'a'+i)
 		c := NodeClaim{
 			Object: Object{Name: name}, GracePeriod: rapid.SampledFrom(graces).Draw(t, "grace"), ExpireAfter: rapid.SampledFrom(lives).Draw(t, "life"),
-			Ready: rapid.IntRange(0, 4).Draw(t, "ready") > 0, Created: w.now.Add(-time.Duration(rapid.IntRange(0, 15*8).Draw(t, "age")) * 3 * time.Hour).Truncate(time.Second),
+			Ready: rapid.IntRange(0, 4).Draw(t, "ready") > 0, Created: w.Now.Add(-time.Duration(rapid.IntRange(0, 15*8).Draw(t, "age")) * 3 * time.Hour).Truncate(time.Second),
 		}
 		if rapid.IntRange(0, 4).Draw(t, "registered") > 0 {
 			c.NodeName = "node-" + name
 		}
 		if rapid.IntRange(0, 9).Draw(t, "deleting") == 0 {
-			c.Deleting = w.now.Add(-time.Duration(rapid.IntRange(0, 30).Draw(t, "since")) * time.Minute)
+			c.Deleting = w.Now.Add(-time.Duration(rapid.IntRange(0, 30).Draw(t, "since")) * time.Minute)
 		}
 		if s := rapid.SampledFrom([]string{"", "", "", "", StateFailed, StateExpired, StatePending, "paused"}).Draw(t, "state"); s != "" {
-			c.Annotations = drawStamps(t, w.now, AnnotationFailedAt)
+			c.Annotations = DrawStamps(t, w.Now, AnnotationFailedAt)
 			c.Annotations[AnnotationState] = s
 			c.Annotations[AnnotationRetryCount] = rapid.SampledFrom([]string{"1", "3", "many"}).Draw(t, "retries")
 		}
-		w.addClaim(c)
+		w.AddClaim(c)
 		if c.NodeName != "" {
-			w.changeNode(c.NodeName, func(n *Node) {
+			w.ChangeNode(c.NodeName, func(n *Node) {
 				switch rapid.IntRange(0, 11).Draw(t, "node") {
 				case 0:
 					n.Annotations = map[string]string{AnnotationDoNotDisrupt: "true"}
 				case 1:
-					n.Taints = []corev1.Taint{{Key: taintDisrupted, Effect: corev1.TaintEffectNoSchedule}}
+					n.Taints = []corev1.Taint{{Key: TaintDisrupted, Effect: corev1.TaintEffectNoSchedule}}
 				case 2:
 					n.Annotations = map[string]string{AnnotationSurgeFor: "gone", AnnotationCordoned: "true"}
 					n.Unschedulable = true
 				}
 			})
-			drawPods(t, w, c.NodeName)
+			DrawPods(t, w, c.NodeName)
 		}
 	}
-	drawBudget(t, w)
-	return w.Snapshot, w.now
+	DrawBudget(t, w)
+	return w.Snapshot, w.Now
 }
 
 // TestForecastMatchesDecide shows that Forecast returns what Decide does when it sees the whole
@@ -302,19 +306,19 @@ func TestForecastMatchesDecide(t *testing.T) {
 	lost, rotated, successors := 0, 0, 0
 	rapid.Check(t, func(t *rapid.T) {
 		s, now := drawFleet(t)
-		to := now.Add(time.Duration(rapid.IntRange(0, 30).Draw(t, "days")) * day)
+		to := now.Add(time.Duration(rapid.IntRange(0, 30).Draw(t, "days")) * Day)
 		want, got := slowForecast(t, s, now, to), Forecast(s, now, to)
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Fatalf("from %s to %s (-decided +forecast):\n%s", now, to, diff)
 		}
-		for _, rotation := range got {
+		for _, entry := range got {
 			switch {
-			case rotation.Lost != "":
+			case entry.Lost != "":
 				lost++
 			default:
 				rotated++
 			}
-			if strings.Contains(rotation.NodeClaim, "+") {
+			if strings.Contains(entry.NodeClaim, "+") {
 				successors++
 			}
 		}
@@ -327,19 +331,19 @@ func TestForecastMatchesDecide(t *testing.T) {
 // largePool returns a pool with nodes of all ages.
 func largePool(t testing.TB, now time.Time, windows string, nodes int) Snapshot {
 	t.Helper()
-	p, err := testPolicy(now, windows)
+	p, err := NewPolicy(now, windows)
 	if err != nil {
 		t.Fatal(err)
 	}
 	s := Snapshot{Governance: Governance{Policy: p}, Nodes: map[string]Node{}, NodePool: NodePool{
-		Object: Object{Kind: KindNodePool, Name: "blue"}, ExpireAfter: new(14 * day), GracePeriod: new(time.Hour),
+		Object: Object{Kind: KindNodePool, Name: "blue"}, ExpireAfter: new(14 * Day), GracePeriod: new(time.Hour),
 	}}
 	for i := range nodes {
 		name := fmt.Sprintf("blue-%04d", i)
 		s.Nodes["node-"+name] = readyNode("node-"+name, name)
 		s.NodeClaims = append(s.NodeClaims, NodeClaim{
-			Object: Object{Kind: KindNodeClaim, Name: name}, Created: now.Add(-time.Duration(i) * 14 * day / time.Duration(nodes)).Truncate(time.Second),
-			ExpireAfter: new(14 * day), GracePeriod: new(time.Hour), NodeName: "node-" + name, Ready: true,
+			Object: Object{Kind: KindNodeClaim, Name: name}, Created: now.Add(-time.Duration(i) * 14 * Day / time.Duration(nodes)).Truncate(time.Second),
+			ExpireAfter: new(14 * Day), GracePeriod: new(time.Hour), NodeName: "node-" + name, Ready: true,
 		})
 	}
 	return s
@@ -355,7 +359,7 @@ func TestForecastOfALargePool(t *testing.T) {
 			s.Governance.Policy.MaxUnavailable = atATime
 			var before, after runtime.MemStats
 			runtime.ReadMemStats(&before)
-			entries := len(Forecast(s, now, now.Add(14*day)))
+			entries := len(Forecast(s, now, now.Add(14*Day)))
 			runtime.ReadMemStats(&after)
 			return (after.TotalAlloc - before.TotalAlloc) / uint64(entries)
 		}
@@ -377,7 +381,7 @@ func BenchmarkForecast(b *testing.B) {
 		b.Run(name, func(b *testing.B) {
 			rotations := 0
 			for b.Loop() {
-				rotations = len(Forecast(s, now, now.Add(90*day)))
+				rotations = len(Forecast(s, now, now.Add(90*Day)))
 			}
 			b.ReportMetric(float64(rotations), "rotations")
 		})
@@ -387,28 +391,28 @@ func BenchmarkForecast(b *testing.B) {
 func TestForecastStart(t *testing.T) {
 	for _, tt := range []struct {
 		name string
-		with func(*world)
+		with func(*World)
 		wait time.Duration
 	}{
-		{"at once", func(*world) {}, 0},
-		{"after the drain of another", func(w *world) {
-			w.addClaim(NodeClaim{Object: w.newObject(KindNodeClaim, "blue-b"), Created: w.now, ExpireAfter: new(14 * day), GracePeriod: new(time.Hour), Deleting: w.now.Add(-time.Minute)})
+		{"at once", func(*World) {}, 0},
+		{"after the drain of another", func(w *World) {
+			w.AddClaim(NodeClaim{Object: w.NewObject(KindNodeClaim, "blue-b"), Created: w.Now, ExpireAfter: new(14 * Day), GracePeriod: new(time.Hour), Deleting: w.Now.Add(-time.Minute)})
 		}, 9 * time.Minute},
-		{"after the backoff", func(w *world) {
-			w.markFailed("blue-a", w.now.Add(-10*time.Minute))
+		{"after the backoff", func(w *World) {
+			w.MarkFailed("blue-a", w.Now.Add(-10*time.Minute))
 		}, 20 * time.Minute},
-		{"when it becomes due", func(w *world) {
-			c := w.claimNamed("blue-a")
-			due, _ := w.Governance.Policy.dueAfter(c)
-			c.Created = c.Created.Add(w.now.Sub(due) + 2*time.Hour)
+		{"when it becomes due", func(w *World) {
+			c := w.ClaimNamed("blue-a")
+			due, _ := w.Governance.Policy.DueAfter(c)
+			c.Created = c.Created.Add(w.Now.Sub(due) + 2*time.Hour)
 		}, 2*time.Hour + 1},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			w := poolWithDueNode(t)
+			w := PoolWithDueNode(t)
 			tt.with(w)
-			rotations := Forecast(w.Snapshot, w.now, w.now.Add(day))
-			if len(rotations) == 0 || rotations[0].NodeClaim != "blue-a" || !rotations[0].Start.Equal(w.now.Add(tt.wait)) {
-				t.Errorf("at %s the forecast is %+v, want blue-a after %s", formatTime(w.now), rotations, tt.wait)
+			rotations := Forecast(w.Snapshot, w.Now, w.Now.Add(Day))
+			if len(rotations) == 0 || rotations[0].NodeClaim != "blue-a" || !rotations[0].Start.Equal(w.Now.Add(tt.wait)) {
+				t.Errorf("at %s the forecast is %+v, want blue-a after %s", FormatTime(w.Now), rotations, tt.wait)
 			}
 		})
 	}
@@ -417,29 +421,29 @@ func TestForecastStart(t *testing.T) {
 // TestForecastDuringAttempt shows that a forecast that begins during an attempt keeps a single
 // node: the surge node replaces the old one, or is deleted.
 func TestForecastDuringAttempt(t *testing.T) {
-	for name, with := range map[string]func(*world){
-		"the surge has not registered": func(*world) {},
-		"it is given up, and the placeholder gone": func(w *world) {
-			w.annotateClaim("blue-00000", AnnotationRollbackAt, formatTime(w.now), AnnotationSurgeClaim, "blue-00000+1")
+	for name, with := range map[string]func(*World){
+		"the surge has not registered": func(*World) {},
+		"it is given up, and the placeholder gone": func(w *World) {
+			w.AnnotateClaim("blue-00000", AnnotationRollbackAt, FormatTime(w.Now), AnnotationSurgeClaim, "blue-00000+1")
 			w.Placeholders = nil
 		},
-		"it has expired, and the placeholder is still there": func(w *world) {
-			c := w.claimNamed("blue-00000")
-			editAnnotations(&c.Annotations, map[string]string{AnnotationState: StateExpired}, []string{AnnotationStartedAt})
-			c.Deleting = w.now
+		"it has expired, and the placeholder is still there": func(w *World) {
+			c := w.ClaimNamed("blue-00000")
+			EditAnnotations(&c.Annotations, map[string]string{AnnotationState: StateExpired}, []string{AnnotationStartedAt})
+			c.Deleting = w.Now
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := poolOfNodes(t, 1, 1, 0)
-			w.beginAttempt()
-			w.addClaim(NodeClaim{Object: Object{Name: "blue-00000+1"}, Created: w.now, ExpireAfter: new(14 * day), GracePeriod: new(time.Hour)})
+			w := PoolOfNodes(t, 1, 1, 0)
+			w.BeginAttempt()
+			w.AddClaim(NodeClaim{Object: Object{Name: "blue-00000+1"}, Created: w.Now, ExpireAfter: new(14 * Day), GracePeriod: new(time.Hour)})
 			with(w)
-			rotations := Forecast(w.Snapshot, w.now, w.now.AddDate(0, 0, 60))
+			rotations := Forecast(w.Snapshot, w.Now, w.Now.AddDate(0, 0, 60))
 			if len(rotations) < 4 {
 				t.Fatalf("rotations: %+v", rotations)
 			}
 			for i := 1; i < len(rotations); i++ {
-				if rotations[i].Start.Sub(rotations[i-1].Start) < 5*day {
+				if rotations[i].Start.Sub(rotations[i-1].Start) < 5*Day {
 					t.Fatalf("the forecast has more than one node at a time: %+v", rotations)
 				}
 			}
@@ -451,32 +455,32 @@ func TestForecastDuringAttempt(t *testing.T) {
 func TestForecastLosses(t *testing.T) {
 	for _, tt := range []struct {
 		name    string
-		prepare func(*world)
+		prepare func(*World)
 		days    int
 		want    Code
 		lost    int // all nodes that the forecast lists
 	}{
-		{"the pods move to the replacement, which needs as much headroom", func(w *world) {
-			w.NodePool.Limits, w.NodePool.InUse = resourceList("cpu", "6"), resourceList("cpu", "4")
-			w.Pods["node-00000"] = []*corev1.Pod{runningPod("web", "cpu", "3")}
+		{"the pods move to the replacement, which needs as much headroom", func(w *World) {
+			w.NodePool.Limits, w.NodePool.InUse = ResourceList("cpu", "6"), ResourceList("cpu", "4")
+			w.Pods["node-00000"] = []*corev1.Pod{RunningPod("web", "cpu", "3")}
 		}, 60, ReasonInsufficientHeadroom, 4},
-		{"it expires when its rotation would begin", func(w *world) {
-			w.claimNamed("blue-00000").Created = w.now.Add(-14 * day)
+		{"it expires when its rotation would begin", func(w *World) {
+			w.ClaimNamed("blue-00000").Created = w.Now.Add(-14 * Day)
 		}, 7, Eligible, 1},
-		{"it expires when another rotation ends", func(w *world) {
-			w.annotatePool(AnnotationActive, "gone", AnnotationActiveState, StateDraining)
-			w.claimNamed("blue-00000").Created = w.now.Add(-14 * day)
+		{"it expires when another rotation ends", func(w *World) {
+			w.AnnotatePool(AnnotationActive, "gone", AnnotationActiveState, StateDraining)
+			w.ClaimNamed("blue-00000").Created = w.Now.Add(-14 * Day)
 		}, 7, Eligible, 1},
-		{"every node expires as soon as it is created", func(w *world) {
-			w.NodePool.ExpireAfter, w.claimNamed("blue-00000").ExpireAfter = new(time.Duration(0)), new(time.Duration(0))
+		{"every node expires as soon as it is created", func(w *World) {
+			w.NodePool.ExpireAfter, w.ClaimNamed("blue-00000").ExpireAfter = new(time.Duration(0)), new(time.Duration(0))
 		}, 60, ReasonInfeasible, 1},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			w := poolOfNodes(t, 1, 1, 0)
-			w.Governance.Policy = policyOn(t, "daily 00:00-24:00 UTC")
+			w := PoolOfNodes(t, 1, 1, 0)
+			w.Governance.Policy = PolicyOn(t, "daily 00:00-24:00 UTC")
 			tt.prepare(w)
-			rotations := Forecast(w.Snapshot, w.now, w.now.AddDate(0, 0, tt.days))
-			other := func(rotation ExpectedRotation) bool { return rotation.Lost != string(tt.want) }
+			rotations := Forecast(w.Snapshot, w.Now, w.Now.AddDate(0, 0, tt.days))
+			other := func(entry ExpectedRotation) bool { return entry.Lost != string(tt.want) }
 			if len(rotations) != tt.lost || slices.ContainsFunc(rotations, other) {
 				t.Errorf("want %d nodes that are lost because of %s: %+v", tt.lost, tt.want, rotations)
 			}
@@ -487,16 +491,16 @@ func TestForecastLosses(t *testing.T) {
 // TestForecastEqualDeadlines shows that the older of two nodes with the same deadline expires
 // first. There is no headroom to replace the older one, and its drain then blocks the other.
 func TestForecastEqualDeadlines(t *testing.T) {
-	w := newPool(t, "2026-06-10T02:00:00Z", "daily 00:00-24:00 UTC")
-	w.NodePool.ExpireAfter = new(day)
-	w.NodePool.Limits, w.NodePool.InUse = resourceList("nodes", "2"), resourceList("nodes", "2")
-	for name, age := range map[string]time.Duration{"blue-a": 0, "blue-b": 13 * day} {
-		w.addNode(name, age)
-		w.claimNamed(name).ExpireAfter = new(day + age)
+	w := NewPool(t, "2026-06-10T02:00:00Z", "daily 00:00-24:00 UTC")
+	w.NodePool.ExpireAfter = new(Day)
+	w.NodePool.Limits, w.NodePool.InUse = ResourceList("nodes", "2"), ResourceList("nodes", "2")
+	for name, age := range map[string]time.Duration{"blue-a": 0, "blue-b": 13 * Day} {
+		w.AddNode(name, age)
+		w.ClaimNamed(name).ExpireAfter = new(Day + age)
 	}
 	lost := map[string]string{}
-	for _, rotation := range Forecast(w.Snapshot, w.now, w.now.Add(day+1)) {
-		lost[rotation.NodeClaim] = rotation.Lost
+	for _, entry := range Forecast(w.Snapshot, w.Now, w.Now.Add(Day+1)) {
+		lost[entry.NodeClaim] = entry.Lost
 	}
 	if lost["blue-b"] != string(ReasonInsufficientHeadroom) || lost["blue-a"] != string(ReasonDisruption) {
 		t.Errorf("lost: %v", lost)
@@ -505,12 +509,12 @@ func TestForecastEqualDeadlines(t *testing.T) {
 
 // TestForecastOrder shows that the earliest deadline goes first in a forecast, too.
 func TestForecastOrder(t *testing.T) {
-	w := newPool(t, "2026-06-10T02:00:00Z", "daily 02:00-06:00 UTC")
-	for name, age := range map[string]time.Duration{"blue-a": 12 * day, "blue-b": 12*day + time.Hour} {
-		w.addNode(name, age)
+	w := NewPool(t, "2026-06-10T02:00:00Z", "daily 02:00-06:00 UTC")
+	for name, age := range map[string]time.Duration{"blue-a": 12 * Day, "blue-b": 12*Day + time.Hour} {
+		w.AddNode(name, age)
 	}
-	rotations := Forecast(w.Snapshot, w.now, w.now.Add(day))
-	if len(rotations) == 0 || rotations[0].NodeClaim != "blue-b" || !rotations[0].Start.Equal(w.now) {
+	rotations := Forecast(w.Snapshot, w.Now, w.Now.Add(Day))
+	if len(rotations) == 0 || rotations[0].NodeClaim != "blue-b" || !rotations[0].Start.Equal(w.Now) {
 		t.Errorf("rotations: %+v, want blue-b at once", rotations)
 	}
 }
@@ -520,7 +524,7 @@ func TestForecastOrder(t *testing.T) {
 func TestLifetimesCoverEveryClaim(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s, now := drawFleet(t)
-		rotations := Forecast(s, now, now.Add(20*day))
+		rotations := Forecast(s, now, now.Add(20*Day))
 		lifetimes := Lifetimes(s, rotations, now)
 		seen := map[string]bool{}
 		for i, l := range lifetimes {
@@ -547,32 +551,87 @@ func TestLifetimesCoverEveryClaim(t *testing.T) {
 // TestForecastOfTheEndOfAWindow shows that a forecast replaces a node with a short drain at the end of a window. Until then, the limits of the
 // NodePool have blocked another node, which now takes too long (N-66).
 func TestForecastOfTheEndOfAWindow(t *testing.T) {
-	w := newPoolWithDueNodes(t, 2, 1)
+	w := NewPoolWithDueNodes(t, 2, 1)
 	w.Governance.Policy.FinishInWindow = true
-	w.NodePool.Limits, w.NodePool.InUse = resourceList("cpu", "4"), resourceList("cpu", "3.5")
+	w.NodePool.Limits, w.NodePool.InUse = ResourceList("cpu", "4"), ResourceList("cpu", "3.5")
 	w.Pods["node-1"] = nil
 	w.NodeClaims[1].GracePeriod = new(time.Duration(0))
 	for i := range w.NodeClaims {
-		w.NodeClaims[i].Allocatable = resourceList("cpu", "2")
+		w.NodeClaims[i].Allocatable = ResourceList("cpu", "2")
 	}
-	found := Forecast(w.copySnapshot(), w.now, w.now.Add(5*time.Hour))
-	if len(found) != 1 || found[0].NodeClaim != "blue-1" || !found[0].Start.Equal(parseTime(t, "2026-06-10T05:45:00.000000001Z")) {
+	found := Forecast(w.CopySnapshot(), w.Now, w.Now.Add(5*time.Hour))
+	if len(found) != 1 || found[0].NodeClaim != "blue-1" || !found[0].Start.Equal(ParseTime(t, "2026-06-10T05:45:00.000000001Z")) {
 		t.Errorf("the forecast is %+v", found)
 	}
 }
 
 // TestForecastWhileWorkloadsRecover shows that a forecast ends although a workload is not ready now.
 func TestForecastWhileWorkloadsRecover(t *testing.T) {
-	w := newPoolWithDueNodes(t, 2, 1)
+	w := NewPoolWithDueNodes(t, 2, 1)
 	w.Governance.Policy.Verify = new(10 * time.Minute)
-	w.Workloads = []Workload{{Kind: "StatefulSet", Namespace: "default", Name: "web-0", Replicas: 1, Ready: 1}}
-	drainGroup(t, w)
-	w.finishDeletion("blue-0")
+	w.Workloads = []pods.Workload{{Kind: "StatefulSet", Namespace: "default", Name: "web-0", Replicas: 1, Ready: 1}}
+	DrainGroup(t, w)
+	w.FinishDeletion("blue-0")
 	w.Workloads[0].Ready = 0
-	if d := w.decide(); d.Reason.Code != ReasonVerifying {
+	if d := w.Decide(); d.Reason.Code != ReasonVerifying {
 		t.Fatalf("%s: %s", d.Reason.Code, d.Reason.Message)
 	}
-	if found := Forecast(w.copySnapshot(), w.now, w.now.Add(day)); len(found) != 1 || found[0].NodeClaim != "blue-1" {
+	if found := Forecast(w.CopySnapshot(), w.Now, w.Now.Add(Day)); len(found) != 1 || found[0].NodeClaim != "blue-1" {
 		t.Errorf("the forecast is %+v", found)
+	}
+}
+
+// TestForecastOfGroups shows that a forecast replaces as many nodes at a time as the policy says (N-200).
+func TestForecastOfGroups(t *testing.T) {
+	w := NewPoolWithDueNodes(t, 20, 5)
+	starts := map[time.Duration]int{} // how many nodes start how long from now
+	for _, turn := range Forecast(w.CopySnapshot(), w.Now, w.Now.Add(12*time.Hour)) {
+		starts[turn.Start.Sub(w.Now)]++
+	}
+	want := map[time.Duration]int{0: 5, 25 * time.Minute: 5, 50 * time.Minute: 5, 75 * time.Minute: 5}
+	if diff := cmp.Diff(want, starts); diff != "" {
+		t.Errorf("-want +got:\n%s", diff)
+	}
+}
+
+// TestSuggestMaxUnavailable shows the smallest group with which no node of a pool expires.
+func TestSuggestMaxUnavailable(t *testing.T) {
+	w := NewPoolWithDueNodes(t, 40, 1)
+	for i := range w.NodeClaims { // one window is left: ten groups fit into it
+		w.NodeClaims[i].Created = w.Now.Add(-14*Day + 10*time.Hour)
+	}
+	if atATime, lost := SuggestMaxUnavailable(w.CopySnapshot(), w.Now, w.Now.Add(2*Day)); atATime != 4 || lost != 0 {
+		t.Errorf("%d at a time, and %d nodes are lost: want 4 and none", atATime, lost)
+	}
+	if atATime, _ := SuggestMaxUnavailable(NewPoolWithDueNodes(t, 5, 1).CopySnapshot(), w.Now, w.Now.Add(2*Day)); atATime != 0 {
+		t.Errorf("it advises %d, and no node is lost", atATime)
+	}
+}
+
+// TestForecastOfARecordedRun compares the forecast with 12 hours on EKS: five nodes that live 2h12m, a window every half hour, and 60
+// rotations. In the median a surge took 34 s and a drain 44 s. With the default estimates the forecast was far too low.
+func TestForecastOfARecordedRun(t *testing.T) {
+	var windows []string
+	for minute := 0; minute < 24*60; minute += 30 {
+		windows = append(windows, fmt.Sprintf("daily %02d:%02d-%02d:%02d UTC", minute/60, minute%60, minute/60, minute%60+15))
+	}
+	rotations := func(durations string) int {
+		w := NewPool(t, "2026-06-10T02:00:00Z", windows...)
+		w.NodePool.ExpireAfter, w.NodePool.GracePeriod = new(132*time.Minute), new(5*time.Minute)
+		p := w.Governance.Policy
+		p.ReadyTimeout, p.RetryBackoff, p.CooldownAfter = 5*time.Minute, 5*time.Minute, 2*time.Minute
+		w.AnnotatePool(AnnotationDurations, durations)
+		for i := range 5 {
+			w.AddNode(fmt.Sprint("blue-", i), time.Duration(i)*26*time.Minute)
+			c := &w.NodeClaims[i]
+			c.ExpireAfter, c.GracePeriod = w.NodePool.ExpireAfter, w.NodePool.GracePeriod
+		}
+		return len(Forecast(w.Snapshot, w.Now, w.Now.Add(12*time.Hour)))
+	}
+	if n := rotations("34s/44s"); n < 58 || n > 62 {
+		t.Errorf("with measured durations %d rotations are foretold, want 60", n)
+	}
+	if n := rotations(""); n > 52 {
+		t.Errorf("with the default estimates %d rotations are foretold, so that the durations do not matter", n)
 	}
 }

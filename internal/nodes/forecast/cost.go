@@ -1,10 +1,12 @@
-package rotation
+package forecast
 
 import (
 	"fmt"
 	"math"
 	"sort"
 	"time"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
 // Cost is what a policy costs a NodePool in the time of a forecast. Durations are Go durations.
@@ -26,12 +28,12 @@ type CostChoice struct {
 }
 
 // EstimateCost returns the cost of a forecast, or nil if no rotation can start.
-func EstimateCost(s Snapshot, forecast []ExpectedRotation, from, to time.Time) *Cost {
+func EstimateCost(s rotation.Snapshot, forecast []ExpectedRotation, from, to time.Time) *Cost {
 	p, pool := s.Governance.Policy, s.NodePool
-	if p == nil || !p.canStart(pool) {
+	if p == nil || !p.CanStart(pool) {
 		return nil
 	}
-	lifetime := p.usualLifetime(pool, from)
+	lifetime := usualLifetime(p, pool, from)
 	if lifetime == 0 { // never rotated
 		return nil
 	}
@@ -50,15 +52,15 @@ func EstimateCost(s Snapshot, forecast []ExpectedRotation, from, to time.Time) *
 		return c
 	}
 	for i := range s.NodeClaims {
-		if d := s.NodeClaims[i].deadline(); !d.IsZero() && d.Before(to) && *pool.ExpireAfter > 0 {
-			c.ByExpiry += 1 + int(to.Sub(laterOf(d, from)) / *pool.ExpireAfter)
+		if d := s.NodeClaims[i].Deadline(); !d.IsZero() && d.Before(to) && *pool.ExpireAfter > 0 {
+			c.ByExpiry += 1 + int(to.Sub(rotation.LaterOf(d, from)) / *pool.ExpireAfter)
 		}
 	}
 	if p.AgeThreshold != 0 { // it alone decides
 		return c
 	}
-	offer := func(setting, drawback string, p Policy, pool NodePool) {
-		if longer := p.usualLifetime(pool, from); len(p.fatalFindings(pool)) == 0 && longer > lifetime {
+	offer := func(setting, drawback string, p rotation.Policy, pool rotation.NodePool) {
+		if longer := usualLifetime(&p, pool, from); p.CanStart(pool) && longer > lifetime {
 			c.Choices = append(c.Choices, CostChoice{setting, longer.String(), drawback})
 		}
 	}
@@ -68,11 +70,8 @@ func EstimateCost(s Snapshot, forecast []ExpectedRotation, from, to time.Time) *
 		offer("minRotationChances 1", "a node has no second window", once, pool)
 	}
 	longer := pool
-	longer.ExpireAfter = new(multiplyDuration(*pool.ExpireAfter, 2))
-	if pool.AutoMode {
-		longer.ExpireAfter = new(min(*longer.ExpireAfter, addDurations(maxNodeAge, -gracePeriodOrDefault(pool.GracePeriod))))
-	}
-	offer(fmt.Sprintf("expireAfter %s", longer.ExpireAfter), driftWarning, *p, longer)
+	longer.ExpireAfter = new(pool.LongerLife())
+	offer(fmt.Sprintf("expireAfter %s", longer.ExpireAfter), rotation.DriftWarning, *p, longer)
 	return c
 }
 
@@ -95,7 +94,7 @@ func peakRotations(forecast []ExpectedRotation, takes time.Duration) int {
 
 // SuggestMaxUnavailable returns the smallest maxUnavailable with which the fewest nodes expire, and how many nodes still expire then. It returns 0
 // if a higher value than that of the policy does not help.
-func SuggestMaxUnavailable(s Snapshot, from, to time.Time) (atATime, lost int) {
+func SuggestMaxUnavailable(s rotation.Snapshot, from, to time.Time) (atATime, lost int) {
 	p := s.Governance.Policy
 	if p == nil || p.Surgeless {
 		return 0, 0
@@ -113,16 +112,16 @@ func SuggestMaxUnavailable(s Snapshot, from, to time.Time) (atATime, lost int) {
 		}
 		return n
 	}
-	now := p.nodesAtATime(len(s.NodeClaims))
-	if lost = losses(MostRotations); now == MostRotations || lost >= losses(now) {
+	now := p.NodesAtATime(len(s.NodeClaims))
+	if lost = losses(rotation.MostRotations); now == rotation.MostRotations || lost >= losses(now) {
 		return 0, lost
 	}
-	return now + 1 + sort.Search(MostRotations-now-1, func(i int) bool { return losses(now+1+i) <= lost }), lost
+	return now + 1 + sort.Search(rotation.MostRotations-now-1, func(i int) bool { return losses(now+1+i) <= lost }), lost
 }
 
 // usualLifetime returns how old nodes of the pool get if each one is replaced in the first window after it has become due. It
 // returns 0 if none is ever due.
-func (p *Policy) usualLifetime(pool NodePool, from time.Time) time.Duration {
+func usualLifetime(p *rotation.Policy, pool rotation.NodePool, from time.Time) time.Duration {
 	const generations = 20
 	born := from
 	if o, ok := p.Windows.Next(from); ok { // nodes are born in windows
@@ -130,8 +129,8 @@ func (p *Policy) usualLifetime(pool NodePool, from time.Time) time.Duration {
 	}
 	first := born
 	for range generations {
-		c := NodeClaim{Created: born, ExpireAfter: pool.ExpireAfter, GracePeriod: pool.GracePeriod}
-		due, rotates := p.dueAfter(&c)
+		c := rotation.NodeClaim{Created: born, ExpireAfter: pool.ExpireAfter, GracePeriod: pool.GracePeriod}
+		due, rotates := p.DueAfter(&c)
 		if !rotates {
 			return 0
 		}
@@ -141,25 +140,25 @@ func (p *Policy) usualLifetime(pool NodePool, from time.Time) time.Duration {
 			}
 		}
 		if born = due; pool.ExpireAfter != nil {
-			born = earlierOf(due, c.deadline())
+			born = rotation.EarlierOf(due, c.Deadline())
 		}
 	}
 	return (born.Sub(first) / generations).Truncate(time.Minute)
 }
 
 // Rows returns the cost for tables. There are none if c is nil.
-func (c *Cost) Rows() []NamedValue {
+func (c *Cost) Rows() []rotation.NamedValue {
 	if c == nil {
 		return nil
 	}
-	rows := []NamedValue{
-		{"nodes replaced in this time", fmt.Sprintf("%d (expiry alone would replace %d)", c.Replaced, c.ByExpiry), ""},
-		{"extra node hours", fmt.Sprintf("%g (old and new nodes run side by side)", c.ExtraHours), ""},
-		{"extra nodes at the peak", fmt.Sprint(c.PeakNodes), ""},
-		{"age at replacement", formatAge(c.NodeLifetime) + " on average", ""},
+	rows := []rotation.NamedValue{
+		{Name: "nodes replaced in this time", Value: fmt.Sprintf("%d (expiry alone would replace %d)", c.Replaced, c.ByExpiry)},
+		{Name: "extra node hours", Value: fmt.Sprintf("%g (old and new nodes run side by side)", c.ExtraHours)},
+		{Name: "extra nodes at the peak", Value: fmt.Sprint(c.PeakNodes)},
+		{Name: "age at replacement", Value: formatAge(c.NodeLifetime) + " on average"},
 	}
 	for _, choice := range c.Choices {
-		rows = append(rows, NamedValue{"or with " + choice.Setting, fmt.Sprintf("%s (%s)", formatAge(choice.NodeLifetime), choice.Drawback), ""})
+		rows = append(rows, rotation.NamedValue{Name: "or with " + choice.Setting, Value: fmt.Sprintf("%s (%s)", formatAge(choice.NodeLifetime), choice.Drawback)})
 	}
 	return rows
 }

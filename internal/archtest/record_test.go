@@ -1,0 +1,26 @@
+package archtest
+
+import (
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// TestOneFileKnowsTheRecord keeps the stored form of a rotation in one file. All other code uses the typed record.
+func TestOneFileKnowsTheRecord(t *testing.T) {
+	key := regexp.MustCompile(`\bAnnotation(Active|ActiveState|DrainingAt|SurgeWait|SurgePath|Mode|Workloads|DrainedAt|State|StartedAt|FailedAt|RetryCount|SurgeClaim|RollbackAt|RestartedAt|LastError)\b`)
+	files, err := filepath.Glob("../nodes/*/*.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var users []string
+	for _, file := range files {
+		if !strings.HasSuffix(file, "_test.go") && key.MatchString(contents(t, file)) {
+			users = append(users, filepath.Base(file))
+		}
+	}
+	if got := strings.Join(users, " "); got != "annotations.go record.go" {
+		t.Errorf("the annotations of a rotation appear in %s: only annotations.go names them, and only record.go uses them", got)
+	}
+}

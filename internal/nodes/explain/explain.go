@@ -1,0 +1,459 @@
+// Package explain tells people what package rotation decides, and why. It does no I/O and reads no clock.
+package explain
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/window"
+)
+
+// Explanation says why a NodeClaim or a NodePool is not rotating now, and when it will be. The comments of
+// the fields of this file are also the descriptions in the published JSON schema.
+type Explanation struct {
+	NodePool  string `json:"nodePool"`
+	NodeClaim string `json:"nodeClaim,omitempty"` // empty if the answer is about the NodePool
+	Policy    string `json:"policy,omitempty"`    // the policy that governs the NodePool
+
+	rotation.Reason                   // the most important reason
+	Also            []rotation.Reason `json:"also"` // all other reasons, the most important first
+
+	Outlook  *Outlook  `json:"outlook"`  // of the NodeClaim, or of the next candidate of the NodePool
+	Rotation *Progress `json:"rotation"` // that of the NodeClaim, or the first one under way in the NodePool
+
+	OtherRotations []Progress `json:"otherRotations"` // under way in the NodePool at the same time
+
+	Findings []rotation.Finding `json:"findings"`
+}
+
+// startsSoon is the answer if there is no reason not to start.
+var startsSoon = rotation.Reason{Code: rotation.Eligible, Message: "nothing is in the way: the controller begins within a minute, if it runs"}
+
+// Explain answers for a NodeClaim, or for the NodePool if name is empty. It uses the same checks as Decide,
+// so the first reason for a NodePool is the one that the controller reports (N-121). Unlike Decide it
+// returns all reasons.
+func Explain(s rotation.Snapshot, name string, e Evidence, now time.Time) Explanation {
+	s.Unswept = true // marks without an anchor do not hide the reasons
+	d := rotation.Decide(s, now)
+	x := Explanation{NodePool: s.NodePool.Name, NodeClaim: name, Also: []rotation.Reason{}, Findings: []rotation.Finding{}}
+	var why rotation.Reason // of x.Rotation
+	x.Rotation, why, x.OtherRotations = activeRotations(&s, name, e, now)
+	for _, f := range rotation.Examine(s, now) {
+		x.Findings = append(x.Findings, f.Finding())
+	}
+	p, c := s.Governance.Policy, s.ClaimNamed(name)
+	var reasons []rotation.Reason
+	switch {
+	case p == nil:
+		reasons = []rotation.Reason{d.Reason}
+	case x.Rotation != nil && (c == nil || name == x.Rotation.NodeClaim):
+		reasons = []rotation.Reason{why}
+	case c != nil:
+		reasons = reasonsForClaim(&s, p, c, x.Rotation, now)
+	default:
+		reasons = reasonsForPool(&s, p, now)
+	}
+	if s.LastWriteError != "" { // nothing else can end before that does
+		reasons = append([]rotation.Reason{{Code: rotation.ReasonWriteFailed, Message: s.LastWriteError}}, reasons...)
+	}
+	if len(reasons) == 0 {
+		reasons = []rotation.Reason{startsSoon}
+	}
+	x.Reason, x.Also = reasons[0], append(x.Also, reasons[1:]...)
+	if p == nil {
+		return x
+	}
+	x.Policy = p.Name
+	if c == nil {
+		c = nextCandidate(&s, p, now)
+	}
+	if c != nil {
+		x.Outlook = outlook(&s, p, c, reasons, now)
+	}
+	return x
+}
+
+// reasonsForPool returns why the NodePool starts no rotation, in the order of the checks (N-30).
+func reasonsForPool(s *rotation.Snapshot, p *rotation.Policy, now time.Time) []rotation.Reason {
+	v := s.SurveyClaims(p, now)
+	var reasons []rotation.Reason
+	for r := range s.AllReasonsNotToStart(p, v.First(), now) {
+		reasons = append(reasons, withNumbers(s, p, r, now))
+		if r.Code == rotation.ReasonPolicyInvalid { // reasons from the valid part of the policy would mislead
+			return reasons
+		}
+	}
+	c := nextCandidate(s, p, now)
+	if v.Census[rotation.Eligible] == 0 {
+		r := s.WhyNoCandidate(p, v, now)
+		r.Until = rotation.EarlierOf(r.Until, v.Next)
+		if c != nil && r.Code == rotation.ReasonNoCandidate {
+			r.Numbers = ageNumbers(p, c, now)
+		}
+		return append(reasons, r)
+	}
+	if first := v.First(); first != nil {
+		c = first
+	}
+	return append(reasons, headroomReasons(s, p, c, now)...)
+}
+
+// reasonsForClaim returns why a NodeClaim is not rotated while another one or none is. Reasons that only a
+// change of the policy or the NodePool ends come first. The state of the NodeClaim itself comes before
+// temporary reasons of the pool, because a closed window does not matter to a node that is not due.
+func reasonsForClaim(s *rotation.Snapshot, p *rotation.Policy, c *rotation.NodeClaim, active *Progress, now time.Time) []rotation.Reason {
+	var reasons, temporary []rotation.Reason
+	for r := range s.AllReasonsNotToStart(p, c, now) {
+		switch {
+		case r.Code == rotation.ReasonPolicyInvalid:
+			return []rotation.Reason{withNumbers(s, p, r, now)}
+		case r.Code == rotation.ReasonStatic, r.Code == rotation.ReasonInfeasible:
+			reasons = append(reasons, withNumbers(s, p, r, now))
+		case r.Code == rotation.ReasonDisruption && active != nil: // that is the rotation under way, which has its own reason
+		default:
+			temporary = append(temporary, withNumbers(s, p, r, now))
+		}
+	}
+	ahead := s.Rotations()
+	standing, changes, err := s.StandingOf(p, c, now, ahead...)
+	if standing != rotation.Eligible {
+		reasons = append(reasons, standingReason(s, p, c, standing, changes, err, now))
+	}
+	if active != nil {
+		r := rotation.Reason{Code: rotation.ReasonOther, Message: fmt.Sprintf("NodePool %s replaces one node at a time, and NodeClaim %s is being replaced now", s.NodePool.Name, active.NodeClaim)}
+		if most := p.NodesAtATime(len(s.NodeClaims)); most > 1 {
+			r.Message = fmt.Sprintf("NodePool %s replaces at most %d nodes at a time, and these NodeClaims are being replaced now: %s", s.NodePool.Name, most, strings.Join(rotation.ActiveClaims(s.NodePool.Annotations), ", "))
+		}
+		reasons = append(reasons, r)
+	}
+	reasons = append(reasons, temporary...)
+	if standing != rotation.Eligible {
+		return reasons
+	}
+	first := s.SurveyClaims(p, now, ahead...).First()
+	if first == nil { // outside windows
+		first = nextCandidate(s, p, now, ahead...)
+	}
+	if first != nil && rotation.CompareDeadlines(first, c) < 0 {
+		reasons = append(reasons, rotation.Reason{Code: rotation.ReasonNotFirst, Message: fmt.Sprintf("NodeClaim %s goes first, with %s", first.Name, describeDeadline(first))})
+	}
+	return append(reasons, headroomReasons(s, p, c, now)...)
+}
+
+// nextCandidate returns the eligible NodeClaim with the earliest deadline. If none is eligible, it returns
+// the one with the earliest deadline of those that become eligible by themselves.
+func nextCandidate(s *rotation.Snapshot, p *rotation.Policy, now time.Time, ahead ...*rotation.Rotation) *rotation.NodeClaim {
+	var eligible, waiting *rotation.NodeClaim
+	for i := range s.NodeClaims {
+		c := &s.NodeClaims[i]
+		standing, changes, _ := s.StandingOf(p, c, now, ahead...)
+		switch {
+		case standing == rotation.Eligible:
+			if eligible == nil || rotation.CompareDeadlines(c, eligible) < 0 {
+				eligible = c
+			}
+		case !changes.IsZero():
+			if waiting == nil || rotation.CompareDeadlines(c, waiting) < 0 {
+				waiting = c
+			}
+		}
+	}
+	if eligible != nil {
+		return eligible
+	}
+	return waiting
+}
+
+// withNumbers adds the values that a reason not to start follows from.
+func withNumbers(s *rotation.Snapshot, p *rotation.Policy, r rotation.Reason, now time.Time) rotation.Reason {
+	switch r.Code {
+	case rotation.ReasonInfeasible:
+		r.Numbers = p.Arithmetic(s.NodePool)
+	case rotation.ReasonOutOfWindow:
+		if next, ok := p.Windows.Next(r.Until.Add(-1)); ok && !r.Until.IsZero() {
+			end := "further notice"
+			if !next.End.IsZero() {
+				end = rotation.FormatTime(next.End)
+			}
+			r.Numbers = []rotation.NamedValue{{Name: "next window", Value: rotation.FormatTime(next.Start) + " until " + end}}
+		}
+		if r.Message == "" {
+			r.Message = "no window opens in the next 400 days"
+		}
+	case rotation.ReasonFrozen:
+		r.Message += urgency(s, p, now)
+		r.Numbers = []rotation.NamedValue{{Name: "freeze", Value: s.NodePool.Freeze().Value}}
+	case rotation.ReasonCooldown:
+		r.Numbers = []rotation.NamedValue{{Name: "last-rotation-at", Value: s.NodePool.LastRotation().Value}, {Name: "cooldownAfter", Value: p.CooldownAfter.String()}}
+	case rotation.ReasonFailurePause:
+		r.Numbers = []rotation.NamedValue{{Name: "last-failure-at", Value: s.NodePool.LastFailure().Value}, {Name: "failurePause", Value: p.FailurePause.String()}}
+	}
+	return r
+}
+
+// urgency says which node expires first, and when its last window opens. People who have frozen a pool want to know it.
+func urgency(s *rotation.Snapshot, p *rotation.Policy, now time.Time) string {
+	c := s.EarliestDeadline()
+	if p == nil || c == nil {
+		return ""
+	}
+	text := fmt.Sprintf("; Karpenter deletes NodeClaim %s at %s", c.Name, rotation.FormatTime(c.Deadline()))
+	if last, _ := p.LastChance(c, now); now.Before(last) {
+		return text + ": to replace it before, unfreeze by " + rotation.FormatTime(last)
+	}
+	return text + ", and no window opens before that"
+}
+
+// standingReason returns why a NodeClaim is not eligible. The last arguments are the results of StandingOf.
+func standingReason(s *rotation.Snapshot, p *rotation.Policy, c *rotation.NodeClaim, standing rotation.Code, changes time.Time, err error, now time.Time) rotation.Reason {
+	r := rotation.Reason{Code: standing, Until: changes}
+	switch standing {
+	case rotation.NotDue:
+		r.Message = fmt.Sprintf("it is %s old, and due past %s", now.Sub(c.Created).Truncate(time.Second), p.TermsOf(c).Threshold)
+		r.Numbers = ageNumbers(p, c, now)
+	case rotation.Backoff:
+		failed, _ := c.FailedAt().Past(now) // with an error the standing would be Unreadable
+		r.Message = fmt.Sprintf("attempt %d failed at %s, and the next one may start at %s", c.RetryCount(), rotation.FormatTime(failed), rotation.FormatTime(changes))
+		if why := c.LastError(); why != "" {
+			r.Message += "; it failed because " + why
+		}
+		r.Numbers = []rotation.NamedValue{
+			{Name: "failed-at", Value: rotation.FormatTime(failed)}, {Name: "retry-count", Value: strconv.Itoa(c.RetryCount())},
+			{Name: "backoff", Value: changes.Sub(failed).String(), Formula: fmt.Sprintf("retryBackoff %s, doubled with each failure to at most %d times, within the window", p.RetryBackoff, 1<<(rotation.BackoffSteps-1))},
+		}
+	case rotation.Never, rotation.Expired:
+		r.Message = rotation.NeverRotated[standing]
+	case rotation.NotReady:
+		r.Message = "it is not Ready, and left to Karpenter's repair or expiry"
+		if _, registered := s.Nodes[c.NodeName]; !registered {
+			r.Message = "its Node has not registered"
+		}
+	case rotation.OptedOut:
+		r.Message = fmt.Sprintf("Node %s carries %s=true, which somebody has put there", c.NodeName, rotation.AnnotationDoNotDisrupt)
+	case rotation.Deleting:
+		r.Message = "it is being deleted since " + rotation.FormatTime(c.Deleting)
+	case rotation.InFlight:
+		r.Message = "it is in state " + c.RotationState() + " without a rotation that owns it: the controller's next pass fails the attempt"
+	case rotation.DrainBlocked, rotation.WorkloadAtRisk:
+		r.Message = s.WhyNotDrain(p, c, now, s.Rotations()...).Message
+	case rotation.Unreadable:
+		r.Message = err.Error()
+	}
+	return r
+}
+
+// ageNumbers returns the age of a NodeClaim and the age from which it is due.
+func ageNumbers(p *rotation.Policy, c *rotation.NodeClaim, now time.Time) []rotation.NamedValue {
+	due, rotates := p.DueAfter(c)
+	if !rotates {
+		return nil
+	}
+	t := p.TermsOf(c)
+	return []rotation.NamedValue{
+		{Name: "age of " + c.Name, Value: now.Sub(c.Created).Truncate(time.Second).String()},
+		{Name: "ageThreshold (A)", Value: t.Threshold.String(), Formula: p.ThresholdFormula(c.ExpireAfter, t)},
+		{Name: "due past", Value: rotation.FormatTime(due)},
+	}
+}
+
+// headroomReasons returns one reason if the limits of the NodePool leave no room for the surge, else none.
+func headroomReasons(s *rotation.Snapshot, p *rotation.Policy, c *rotation.NodeClaim, now time.Time) []rotation.Reason {
+	f, short := s.HeadroomFinding(p, c)
+	if !short || p.MustSkipSurge(c, now) {
+		return nil
+	}
+	return []rotation.Reason{{Code: rotation.ReasonInsufficientHeadroom, Message: f.String(), Numbers: f.Numbers}}
+}
+
+// Outlook says when a NodeClaim is due, when it expires, and when it is expected to be rotated.
+type Outlook struct {
+	NodeClaim string    `json:"nodeClaim"`
+	Node      string    `json:"node,omitempty"`
+	Created   time.Time `json:"created"`
+	Due       time.Time `json:"due,omitzero"`      // from then on it may be rotated
+	Drifted   time.Time `json:"drifted,omitzero"`  // since when it differs from its NodePool or from the machine image
+	Deadline  time.Time `json:"deadline,omitzero"` // when Karpenter expires it
+	Latest    time.Time `json:"latest,omitzero"`   // a rotation that starts by then ends before the deadline
+
+	// How many windows are left for its rotation. Windows that open before a known reason ends do not count.
+	Chances int      `json:"chances"`
+	Windows []Window `json:"windows"` // the first of these windows
+
+	Start time.Time `json:"start,omitzero"` // when the forecast starts its rotation
+	Mode  string    `json:"mode,omitempty"` // of that rotation
+	Lost  string    `json:"lost,omitempty"` // the reason, if the forecast does not rotate it before it expires
+}
+
+// Window is one opening of a maintenance window. A start or end that is not known is omitted.
+type Window struct {
+	Start time.Time `json:"start,omitzero"`
+	End   time.Time `json:"end,omitzero"`
+}
+
+const maxWindowsInOutlook = 3
+
+func outlook(s *rotation.Snapshot, p *rotation.Policy, c *rotation.NodeClaim, reasons []rotation.Reason, now time.Time) *Outlook {
+	o := &Outlook{NodeClaim: c.Name, Node: c.NodeName, Created: c.Created, Drifted: c.Drifted, Windows: []Window{}}
+	t := p.TermsOf(c)
+	starts := p.CanStart(s.NodePool)
+	if due, rotates := p.DueAfter(c); rotates && starts {
+		o.Due = due
+	}
+	if !t.Expires {
+		return o
+	}
+	o.Deadline = c.Deadline()
+	o.Latest = o.Deadline.Add(-t.TRot)
+	from := rotation.LaterOf(now, o.Due)
+	for _, r := range reasons {
+		if r.Code != rotation.ReasonOutOfWindow {
+			from = rotation.LaterOf(from, r.Until.Truncate(time.Second)) // NotDue ends a nanosecond after Due
+		}
+	}
+	if c.Deleting.IsZero() && starts {
+		for _, w := range p.Windows.Between(from, o.Latest) {
+			if o.Chances++; o.Chances <= maxWindowsInOutlook {
+				o.Windows = append(o.Windows, Window(w))
+			}
+		}
+		if p.Measure.Continuous { // the window period of a window without end is one tick (N-14)
+			o.Chances = max(0, int(o.Latest.Sub(from)/window.Tick))
+		}
+	}
+	for _, r := range forecast.Forecast(*s, now, rotation.LaterOf(now, o.Deadline).Add(time.Second)) {
+		if r.NodeClaim != c.Name {
+			continue
+		}
+		if o.Lost = r.Lost; r.Lost == "" {
+			o.Start, o.Mode = r.Start, r.Mode
+		}
+		break
+	}
+	return o
+}
+
+// HeldUpNode is a node whose drain would be held up by its pods now.
+type HeldUpNode struct {
+	NodeClaim string         `json:"nodeClaim"`
+	Node      string         `json:"node"`
+	Due       time.Time      `json:"due,omitzero"` // from then on it may be rotated
+	Blockers  []pods.Blocker `json:"holds"`
+}
+
+// HeldUpNodes returns the nodes that are due before a time, and that their pods would hold up now. Their owners can be asked
+// early.
+func HeldUpNodes(s rotation.Snapshot, now, to time.Time) []HeldUpNode {
+	held := []HeldUpNode{}
+	for _, c := range slices.SortedFunc(slices.Values(s.NodeClaims), func(a, b rotation.NodeClaim) int { return rotation.CompareDeadlines(&a, &b) }) {
+		due, rotates := s.Governance.Policy.DueAfter(&c)
+		if !rotates || due.After(to) || !c.Deleting.IsZero() {
+			continue
+		}
+		if blockers := s.BlockersOf(s.Governance.Policy, &c, now); len(blockers) > 0 {
+			held = append(held, HeldUpNode{c.Name, c.NodeName, due, blockers})
+		}
+	}
+	return held
+}
+
+// Overview is the state of a NodePool in one row of a table.
+type Overview struct {
+	NodePool string `json:"nodePool"`
+	Policy   string `json:"policy,omitempty"`
+
+	Reason string `json:"reason"` // why no rotation starts, or what the rotation under way waits for
+	Detail string `json:"detail,omitempty"`
+
+	WindowOpen bool      `json:"windowOpen"`
+	Window     Window    `json:"window"` // the open window, or else the next one
+	Frozen     time.Time `json:"frozenUntil,omitzero"`
+
+	Census   rotation.Census `json:"census"`   // the number of NodeClaims by their reason
+	Rotation *Progress       `json:"rotation"` // the first one under way
+	Last     *Result         `json:"last"`
+
+	OtherRotations []Progress `json:"otherRotations"` // under way at the same time
+
+	// Whether the reason stays until somebody changes something.
+	NeedsPerson bool `json:"needsPerson"`
+
+	Wake time.Time `json:"wake,omitzero"` // when this answer can change by itself
+}
+
+// Result is how the last rotation of a NodePool ended.
+type Result struct {
+	Outcome rotation.Outcome `json:"outcome"` // success, failure or notRecovered
+	At      time.Time        `json:"at"`
+}
+
+// needsPerson are the reasons that do not end by themselves.
+var needsPerson = []rotation.Code{
+	rotation.ReasonWriteFailed, rotation.ReasonOtherController, rotation.ReasonPolicyConflict, rotation.ReasonPolicyInvalid, rotation.ReasonInfeasible, rotation.ReasonInsufficientHeadroom, rotation.DrainBlocked,
+}
+
+// Summarize returns the overview of a NodePool.
+func Summarize(s rotation.Snapshot, e Evidence, now time.Time) Overview {
+	s.Unswept = true // as in Explain
+	d := rotation.Decide(s, now)
+	o := Overview{
+		NodePool: s.NodePool.Name, Reason: string(d.Reason.Code), Detail: d.Reason.Message, WindowOpen: d.Gauges.WindowOpen, Frozen: d.Gauges.FreezeUntil,
+		Census: d.Gauges.Census, Last: lastResult(&s, now), Wake: d.Wake,
+	}
+	var why rotation.Reason
+	o.Rotation, why, o.OtherRotations = activeRotations(&s, "", e, now)
+	if o.Census == nil {
+		o.Census = rotation.Census{}
+	}
+	switch {
+	case o.Rotation != nil:
+		o.Reason, o.Detail = string(why.Code), why.Message
+	case d.Reason.Code == rotation.ReasonAwaitingSurge, d.Reason.Code == rotation.ReasonAwaitingHooks, d.Reason.Code == rotation.ReasonAwaitingDrain: // the next pass begins this rotation
+		o.Reason, o.Detail = string(startsSoon.Code), startsSoon.Message
+	}
+	if d.Reason.Code == rotation.ReasonFrozen && o.Rotation == nil {
+		o.Detail += urgency(&s, s.Governance.Policy, now)
+	}
+	if s.LastWriteError != "" {
+		o.Reason, o.Detail = string(rotation.ReasonWriteFailed), s.LastWriteError
+	}
+	o.NeedsPerson = d.Stuck.Applies() || d.Gauges.NotRecovered || slices.Contains(needsPerson, rotation.Code(o.Reason))
+	if p := s.Governance.Policy; p != nil {
+		o.Policy = p.Name
+		w, open := p.Windows.At(now)
+		if !open {
+			w, _ = p.Windows.Next(now)
+		}
+		o.Window = Window(w)
+	}
+	return o
+}
+
+// lastResult returns the later of the last success and the last failure, nil if there was neither.
+func lastResult(s *rotation.Snapshot, now time.Time) *Result {
+	succeeded, _ := s.NodePool.LastRotation().Past(now) // Examine reports the errors
+	failed, _ := s.NodePool.LastFailure().Past(now)
+	switch {
+	case succeeded.IsZero() && failed.IsZero():
+		return nil
+	case failed.After(succeeded):
+		return &Result{rotation.Failure, failed}
+	}
+	if s.NodePool.NotRecovered() != "" {
+		return &Result{rotation.NotRecovered, succeeded}
+	}
+	return &Result{rotation.Success, succeeded}
+}
+
+// describeDeadline returns the deadline for messages.
+func describeDeadline(c *rotation.NodeClaim) string {
+	if c.ExpireAfter == nil {
+		return "no deadline"
+	}
+	return "the deadline " + rotation.FormatTime(c.Deadline())
+}

@@ -1,0 +1,169 @@
+package placeholder
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+)
+
+// Sizing says how much the placeholder requests, and why (N-41 to N-44).
+type Sizing struct {
+	Pods     int                 // number of pods that have to move
+	Sum      corev1.ResourceList // what these pods request together
+	Overhead corev1.ResourceList // what the DaemonSets request on the candidate's Node
+	Requests corev1.ResourceList // what the placeholder requests
+	Clamped  bool                // Requests is lower than Sum for some resource
+	Raised   bool                // Requests is higher than Sum, because of wholeNodeReservation
+
+	// Refused is the first resource that the pods request although the DaemonSets leave nothing of it. In this case
+	// the placeholder requests the full Sum (N-43).
+	Refused corev1.ResourceName
+}
+
+// Size returns how much the placeholder for a node requests. With whole, it reserves the whole
+// node if at least one pod has to move. It also does so for a pod that keeps others off its node, because the placeholder
+// itself would fit beside them (N-44).
+func Size(estimate corev1.ResourceList, onNode []*corev1.Pod, whole bool) Sizing {
+	z := Sizing{Sum: corev1.ResourceList{}, Overhead: corev1.ResourceList{}}
+	for _, pod := range onNode {
+		switch {
+		case pods.HasFinished(pod):
+		case pods.OwnedBy(pod, "DaemonSet"):
+			pods.AddResources(z.Overhead, pods.Requests(pod))
+		case pods.NeedsNewNode(pod):
+			z.Pods++
+			whole = whole || pods.KeepsOthersAway(pod)
+			pods.AddResources(z.Sum, pods.Requests(pod))
+		}
+	}
+	z.Requests = z.Sum.DeepCopy()
+	names := sortedNames(z.Sum)
+	for _, name := range names {
+		if limit, ok := z.capacityFor(estimate, name); ok && limit.Sign() <= 0 {
+			z.Refused = name
+			return z
+		}
+	}
+	if whole && z.Pods > 0 {
+		for _, name := range append([]corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory}, names...) {
+			if limit, ok := z.capacityFor(estimate, name); ok && limit.Cmp(z.Requests[name]) > 0 {
+				z.Requests[name] = limit
+				z.Raised = true
+			}
+		}
+	}
+	for _, name := range names {
+		if limit, ok := z.capacityFor(estimate, name); ok && limit.Cmp(z.Sum[name]) < 0 {
+			z.Requests[name] = limit
+			z.Clamped = true
+		}
+	}
+	return z
+}
+
+// capacityFor returns how much of a resource a node like the old one has for pods other than DaemonSets (N-42). It
+// returns false if the NodeClaim does not report the resource.
+func (z *Sizing) capacityFor(estimate corev1.ResourceList, name corev1.ResourceName) (resource.Quantity, bool) {
+	limit, reported := estimate[name]
+	if !reported {
+		return resource.Quantity{}, false
+	}
+	limit = limit.DeepCopy()
+	limit.Sub(z.Overhead[name])
+	return limit, true
+}
+
+func sortedNames(l corev1.ResourceList) []corev1.ResourceName {
+	return slices.Sorted(maps.Keys(l))
+}
+
+// Shortfall describes a limit of the NodePool that leaves no room for the surge.
+type Shortfall struct {
+	Resource               corev1.ResourceName
+	Want, Remaining, Limit resource.Quantity
+}
+
+// ResourceNodes counts nodes in the limits of a NodePool.
+const ResourceNodes corev1.ResourceName = "nodes"
+
+// CheckLimits reports whether the limits of the NodePool leave room for the placeholder and for one more node
+// (N-35). If not, it returns the first limit that does not.
+func CheckLimits(limits, inUse corev1.ResourceList, z Sizing) (Shortfall, bool) {
+	for _, name := range sortedNames(limits) {
+		want, asked := z.Requests[name]
+		if name == ResourceNodes {
+			want, asked = *resource.NewQuantity(1, resource.DecimalSI), true
+		}
+		if !asked {
+			continue
+		}
+		limit := limits[name]
+		remaining := limit.DeepCopy()
+		remaining.Sub(inUse[name])
+		if want.Cmp(remaining) > 0 {
+			return Shortfall{Resource: name, Want: want, Remaining: remaining, Limit: limit}, false
+		}
+	}
+	return Shortfall{}, true
+}
+
+// Clamp says that the placeholder requests less of a resource than the pods do, because Karpenter would not launch a
+// node for more (N-42).
+type Clamp struct {
+	Resource corev1.ResourceName
+	Sum      resource.Quantity // what the pods request
+	Limit    resource.Quantity // what the placeholder requests
+
+	// Band is how much more the candidate's Node really has than its NodeClaim estimates. If no more than this is
+	// missing, the pods probably fit on the new node anyway.
+	Band resource.Quantity
+}
+
+func clampsOf(z Sizing, o Order) []Clamp {
+	var clamps []Clamp
+	for _, name := range sortedNames(z.Sum) {
+		sum, limit := z.Sum[name], z.Requests[name]
+		if limit.Cmp(sum) >= 0 {
+			continue
+		}
+		clamp := Clamp{Resource: name, Sum: sum, Limit: limit}
+		if actual, estimate := o.Actual[name], o.Estimate[name]; actual.Cmp(estimate) > 0 {
+			clamp.Band = actual.DeepCopy()
+			clamp.Band.Sub(estimate)
+		}
+		clamps = append(clamps, clamp)
+	}
+	return clamps
+}
+
+// ClampNotice returns the reason and the message of the Event about clamped requests, or empty strings if nothing was
+// clamped. Every reason except SurgeClamped is a warning.
+func (spec *Spec) ClampNotice() (code, message string) {
+	z := spec.Sizing
+	if name := z.Refused; name != "" {
+		sum, overhead := z.Sum[name], z.Overhead[name]
+		return "SurgeClampRefused", fmt.Sprintf(
+			"the pods request %s of %s, of which a node like this one has none left beside its DaemonSets (%s) by Karpenter's estimate: the placeholder keeps the full requests, and may fit nowhere",
+			sum.String(), name, overhead.String())
+	}
+	if len(spec.Clamps) == 0 {
+		return "", ""
+	}
+	code = "SurgeClamped"
+	var parts []string
+	for _, c := range spec.Clamps {
+		short := c.Sum.DeepCopy()
+		short.Sub(c.Limit)
+		if short.Cmp(c.Band) > 0 {
+			code = "SurgeClampBandExceeded"
+		}
+		parts = append(parts, fmt.Sprintf("%s %s of %s (short by %s, measured band %s)", c.Resource, c.Limit.String(), c.Sum.String(), short.String(), c.Band.String()))
+	}
+	return code, "the placeholder reserves what Karpenter believes a node like this one can hold: " + strings.Join(parts, ", ")
+}

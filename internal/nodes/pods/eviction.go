@@ -1,0 +1,118 @@
+package pods
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+)
+
+const doNotDisrupt = "karpenter.sh/do-not-disrupt"
+
+// Blocker is an object that delays a rotation.
+type Blocker struct {
+	Kind  string `json:"kind"`
+	Name  string `json:"name"` // with the namespace, if the object has one
+	Why   string `json:"why"`
+	Owner string `json:"owner,omitempty"` // the workload of a pod
+
+	Ends bool `json:"-"` // a job that must not be evicted, but ends by itself
+}
+
+func (b Blocker) String() string {
+	if b.Owner != "" {
+		return fmt.Sprintf("%s %s of %s: %s", b.Kind, b.Name, b.Owner, b.Why)
+	}
+	return b.Kind + " " + b.Name + ": " + b.Why
+}
+
+// Budget is a PodDisruptionBudget, as far as it matters to an eviction.
+type Budget struct {
+	Namespace, Name string
+
+	Pods      []string // names of the pods that it selects
+	Allowed   int      // status.disruptionsAllowed
+	Healthy   int      // status.currentHealthy
+	Desired   int      // status.desiredHealthy
+	Unhealthy bool     // unhealthyPodEvictionPolicy is AlwaysAllow
+	Stale     bool     // status.observedGeneration is not the current generation
+}
+
+// Selects reports whether the budget is about the pod.
+func (b Budget) Selects(pod *corev1.Pod) bool {
+	return b.Namespace == pod.Namespace && slices.Contains(b.Pods, pod.Name)
+}
+
+// blocksEviction reports whether the eviction API would refuse to evict the pod because of this budget.
+func (b Budget) blocksEviction(pod *corev1.Pod) bool {
+	if !IsReady(pod) && (b.Unhealthy || b.Desired > 0 && b.Healthy >= b.Desired) {
+		return false
+	}
+	return b.Stale || b.Allowed <= 0
+}
+
+// EvictionBlockers returns why these pods do not leave their node: first the PodDisruptionBudgets, then the
+// pods that have a reason of their own.
+func EvictionBlockers(pods []*corev1.Pod, budgets []Budget, now time.Time) []Blocker {
+	var fromPods, fromBudgets []Blocker
+	protected := map[string][]string{} // pods by the name of the budget that blocks their eviction
+	for _, pod := range pods {
+		name := pod.Namespace + "/" + pod.Name
+		owner := ""
+		if w, ok := WorkloadOf(pod); ok {
+			owner = w.String()
+		}
+		block := func(why string) {
+			fromPods = append(fromPods, Blocker{Kind: "Pod", Name: name, Why: why, Owner: owner})
+		}
+		var selecting []string
+		blocked := false
+		for _, b := range budgets {
+			if b.Selects(pod) {
+				selecting = append(selecting, b.Namespace+"/"+b.Name)
+				blocked = b.blocksEviction(pod)
+			}
+		}
+		switch {
+		case pod.DeletionTimestamp != nil && len(pod.Finalizers) > 0:
+			block("it terminates, and its finalizers hold it: " + strings.Join(pod.Finalizers, ", "))
+		case pod.DeletionTimestamp != nil:
+			block("it terminates, and has until " + pod.DeletionTimestamp.UTC().Format(time.RFC3339))
+		case HasDoNotDisrupt(pod, now):
+			block(fmt.Sprintf("it carries %s=%s, so Karpenter does not evict it", doNotDisrupt, pod.Annotations[doNotDisrupt]))
+			fromPods[len(fromPods)-1].Ends = CanEnd(pod) || !ProtectedUntil(pod, now).IsZero()
+		case pod.Status.Phase == corev1.PodPending: // the eviction API ignores budgets for it
+		case len(selecting) > 1:
+			block("PodDisruptionBudgets " + strings.Join(selecting, " and ") + " select it, and the eviction API refuses a pod of more than one")
+		case blocked:
+			protected[selecting[0]] = append(protected[selecting[0]], name)
+		}
+	}
+	for _, b := range budgets {
+		name := b.Namespace + "/" + b.Name
+		if names := protected[name]; len(names) > 0 {
+			fromBudgets = append(fromBudgets, Blocker{Kind: "PodDisruptionBudget", Name: name, Why: fmt.Sprintf("it allows no disruption (%d of %d healthy pods that it wants), and protects %s", b.Healthy, b.Desired, strings.Join(names, ", "))})
+		}
+	}
+	slices.SortFunc(fromBudgets, func(a, b Blocker) int { return strings.Compare(a.Name, b.Name) })
+	return append(fromBudgets, fromPods...)
+}
+
+// HasDoNotDisrupt reports whether the pod asks Karpenter not to evict it. The value of the annotation is
+// "true", or a duration that begins with the start of the pod.
+func HasDoNotDisrupt(pod *corev1.Pod, now time.Time) bool {
+	value := pod.Annotations[doNotDisrupt]
+	duration, err := time.ParseDuration(value)
+	return value == "true" || err == nil && duration > 0 && (pod.Status.StartTime == nil || now.Before(pod.Status.StartTime.Add(duration)))
+}
+
+// ProtectedUntil returns when do-not-disrupt ends on a pod, or the zero time if it does not end by itself.
+func ProtectedUntil(pod *corev1.Pod, now time.Time) time.Time {
+	duration, err := time.ParseDuration(pod.Annotations[doNotDisrupt])
+	if err != nil || pod.Status.StartTime == nil || !HasDoNotDisrupt(pod, now) {
+		return time.Time{}
+	}
+	return pod.Status.StartTime.Add(duration)
+}

@@ -1,0 +1,130 @@
+// Package pods holds the rules about pods: which ones move in a drain, who owns them, and what holds up their eviction. It does no I/O and
+// reads no clock. Karpenter's own rules need a clock and a logger, so tests compare them with these.
+package pods
+
+import (
+	"slices"
+
+	"github.com/go-logr/logr"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	podresource "k8s.io/component-helpers/resource"
+)
+
+// LabelPlaceholder has the value "true" on every placeholder pod.
+const LabelPlaceholder = "noderotation.io/placeholder"
+
+// OccupiesNode reports whether the pod is a workload. Pods of DaemonSets, static pods, finished pods and placeholders
+// are not.
+func OccupiesNode(pod *corev1.Pod) bool {
+	return !HasFinished(pod) && !OwnedBy(pod, "DaemonSet") && !isStatic(pod) && pod.Labels[LabelPlaceholder] == ""
+}
+
+// IsEvicted reports whether the drain of its node waits for the pod. Karpenter leaves pods there that tolerate its taint.
+func IsEvicted(pod *corev1.Pod) bool {
+	disrupted := corev1.Taint{Key: "karpenter.sh/disrupted", Effect: corev1.TaintEffectNoSchedule}
+	return OccupiesNode(pod) && !slices.ContainsFunc(pod.Spec.Tolerations, func(t corev1.Toleration) bool { return t.ToleratesTaint(logr.Discard(), &disrupted, false) })
+}
+
+// NeedsNewNode reports whether the pod needs room on another node when its node is drained (N-41). The terminating
+// pod of a StatefulSet does, because its successor is created only after it is gone.
+func NeedsNewNode(pod *corev1.Pod) bool {
+	if !OccupiesNode(pod) || isPinnedToNode(pod) {
+		return false
+	}
+	return pod.DeletionTimestamp == nil || OwnedBy(pod, "StatefulSet")
+}
+
+// IsReady reports whether the pod is Ready.
+func IsReady(pod *corev1.Pod) bool {
+	for _, c := range pod.Status.Conditions {
+		if c.Type == corev1.PodReady {
+			return c.Status == corev1.ConditionTrue
+		}
+	}
+	return false
+}
+
+// CanEnd reports whether the pod is a job that ends by itself.
+func CanEnd(pod *corev1.Pod) bool {
+	return pod.Spec.RestartPolicy == corev1.RestartPolicyNever || pod.Spec.RestartPolicy == corev1.RestartPolicyOnFailure
+}
+
+// HasFinished reports whether all containers of the pod have ended for good.
+func HasFinished(pod *corev1.Pod) bool {
+	return pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
+}
+
+func isStatic(pod *corev1.Pod) bool {
+	_, mirror := pod.Annotations[corev1.MirrorPodAnnotationKey]
+	return mirror || OwnedBy(pod, "Node")
+}
+
+// OwnedBy reports whether an object of this kind owns the pod.
+func OwnedBy(pod *corev1.Pod, kind string) bool {
+	return slices.ContainsFunc(pod.OwnerReferences, func(o metav1.OwnerReference) bool { return o.Kind == kind })
+}
+
+// KeepsOthersAway reports whether the pod may not fit on a node that has enough room, because of a host port or because of
+// a required anti-affinity between nodes.
+func KeepsOthersAway(pod *corev1.Pod) bool {
+	for _, c := range pod.Spec.Containers {
+		if slices.ContainsFunc(c.Ports, func(p corev1.ContainerPort) bool { return p.HostPort != 0 }) {
+			return true
+		}
+	}
+	a := pod.Spec.Affinity
+	return a != nil && a.PodAntiAffinity != nil &&
+		slices.ContainsFunc(a.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution, func(t corev1.PodAffinityTerm) bool { return t.TopologyKey == corev1.LabelHostname })
+}
+
+// requiredTerms returns the alternatives of the pod's required node affinity.
+func requiredTerms(pod *corev1.Pod) []corev1.NodeSelectorTerm {
+	a := pod.Spec.Affinity
+	if a == nil || a.NodeAffinity == nil || a.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution == nil {
+		return nil
+	}
+	return a.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution.NodeSelectorTerms
+}
+
+// AsksFor reports whether the pod requires a value of a node label.
+func AsksFor(pod *corev1.Pod, key string) bool {
+	_, selects := pod.Spec.NodeSelector[key]
+	return selects || slices.ContainsFunc(requiredTerms(pod), func(t corev1.NodeSelectorTerm) bool {
+		return slices.ContainsFunc(t.MatchExpressions, func(e corev1.NodeSelectorRequirement) bool { return e.Key == key })
+	})
+}
+
+// isPinnedToNode reports whether the pod can run only on the node on which it is. The terms of a node affinity are
+// alternatives, so all of them must name the node.
+func isPinnedToNode(pod *corev1.Pod) bool {
+	_, selects := pod.Spec.NodeSelector[corev1.LabelHostname]
+	terms := requiredTerms(pod)
+	return selects || len(terms) > 0 && !slices.ContainsFunc(terms, func(t corev1.NodeSelectorTerm) bool { return !pinsToNode(t) })
+}
+
+func pinsToNode(t corev1.NodeSelectorTerm) bool {
+	return slices.ContainsFunc(slices.Concat(t.MatchExpressions, t.MatchFields), func(e corev1.NodeSelectorRequirement) bool {
+		return (e.Key == corev1.LabelHostname || e.Key == metav1.ObjectNameField) && e.Operator == corev1.NodeSelectorOpIn
+	})
+}
+
+// Requests returns what the scheduler counts for the pod, without resources of which it requests zero.
+func Requests(pod *corev1.Pod) corev1.ResourceList {
+	requests := podresource.PodRequests(pod, podresource.PodResourcesOptions{UseStatusResources: true})
+	for name, q := range requests {
+		if q.Sign() <= 0 {
+			delete(requests, name)
+		}
+	}
+	return requests
+}
+
+// AddResources adds more to the first list.
+func AddResources(to, more corev1.ResourceList) {
+	for name, q := range more {
+		sum := to[name].DeepCopy()
+		sum.Add(q)
+		to[name] = sum
+	}
+}

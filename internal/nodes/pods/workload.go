@@ -1,0 +1,47 @@
+package pods
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+)
+
+// Workload is a Deployment, StatefulSet or ReplicaSet whose pods a rotation moves.
+type Workload struct {
+	Kind, Namespace, Name string
+
+	UID, Version string    // only of a Deployment
+	WantsRestart bool      // its owner wants that it is restarted and not evicted (N-180)
+	NoSurge      string    // why a restart would end the old pod before the new one is Ready; empty if it would not
+	Restarted    time.Time // by tasuki or by kubectl
+
+	Excused  int      // how many of Replicas a rolling update under way may take away
+	Replicas int      // that it wants
+	Ready    int      // ready replicas
+	NotReady []string // some of the pods that are not ready, and why; only if fewer are ready than before the drain
+}
+
+func (w Workload) String() string { return fmt.Sprintf("%s %s/%s", w.Kind, w.Namespace, w.Name) }
+
+// Is reports whether both are the same workload.
+func (w Workload) Is(o Workload) bool {
+	return w.Kind == o.Kind && w.Namespace == o.Namespace && w.Name == o.Name
+}
+
+// WorkloadOf returns the workload to which a pod belongs, without its replicas. For a pod of a Deployment this is the Deployment
+// and not the ReplicaSet, because people know it, and because it outlives a new version. It returns false for a pod without a
+// controller.
+func WorkloadOf(pod *corev1.Pod) (Workload, bool) {
+	owner := metav1.GetControllerOf(pod)
+	if owner == nil {
+		return Workload{}, false
+	}
+	w := Workload{Kind: owner.Kind, Namespace: pod.Namespace, Name: owner.Name}
+	if deployment, ok := strings.CutSuffix(owner.Name, "-"+pod.Labels["pod-template-hash"]); ok && owner.Kind == "ReplicaSet" {
+		w.Kind, w.Name = "Deployment", deployment
+	}
+	return w, true
+}

@@ -1,0 +1,75 @@
+package rotation
+
+import (
+	"time"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
+)
+
+// The tests are outside of the package, because the model that they use imports it. They also check these parts.
+
+const (
+	ClockSkew             = clockSkew
+	MostRetries           = mostRetries
+	MostDurations         = mostDurations
+	DrainRetryDelay       = drainRetryDelay
+	TaintRebooting        = taintRebooting
+	LabelNodePool         = labelNodePool
+	PlaceholderRetryDelay = placeholderRetryDelay
+)
+
+var (
+	ReadStamp                 = readStamp
+	ReadableFrom              = readableFrom
+	RememberDurations         = rememberDurations
+	ProtectNode               = protectNode
+	UnprotectNode             = unprotectNode
+	AddDurations              = addDurations
+	MultiplyDuration          = multiplyDuration
+	AnotherNodeIsBeingRemoved = anotherNodeIsBeingRemoved
+	PoolIsFrozen              = poolIsFrozen
+)
+
+func (v PoolSurvey) Candidates() []*NodeClaim { return v.candidates }
+
+func (p *Policy) RetryWait(failed time.Time, n int, now time.Time) time.Duration {
+	return p.retryWait(failed, n, now)
+}
+
+func (c *NodeClaim) RetryCountError() error { return c.retryCountError() }
+
+func (n Node) ListHooks() string { return n.listHooks() }
+
+func (p *Policy) FatalFindings(pool NodePool) []Reason { return p.fatalFindings(pool) }
+
+func (p *Policy) ThroughputFindings(pool NodePool, terms Terms, claims []NodeClaim) []Reason {
+	return p.throughputFindings(pool, terms, claims)
+}
+
+func (r *Underway) DeletableSurge() (surge *NodeClaim, kept string) { return r.deletableSurge() }
+
+func (s *Snapshot) WorkloadAtRisk(c *NodeClaim, ahead ...*Rotation) string {
+	return s.workloadAtRisk(c, ahead...)
+}
+
+func (s *Snapshot) JudgeWindow(p *Policy, v PoolSurvey, now time.Time) (step Step, next time.Time) {
+	return s.judgeWindow(p, v, now)
+}
+
+func (s *Snapshot) PlaceholderFor(p *Policy, c *NodeClaim, now time.Time) placeholder.Spec {
+	return s.placeholderFor(p, c, now)
+}
+
+func (r *Underway) RemoveAnchor(f Facts) Step { return r.removeAnchor(f) }
+
+func (r *Underway) CleanupSteps() []Step { return r.cleanupSteps() }
+
+func (s *Snapshot) ListPodsLeft(node string) string { return s.listPodsLeft(node) }
+
+func (s *Snapshot) SurgePath(host Node, start time.Time) string { return s.surgePath(host, start) }
+
+func (s *Snapshot) WhyNotStart(p *Policy, candidate *NodeClaim, now time.Time) Reason {
+	return s.whyNotStart(p, candidate, now)
+}
+
+func (n Node) WaitsForPods() bool { return n.waitsForPods() }
