@@ -1,0 +1,76 @@
+//go:build linux
+
+package compat
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// answer is what a command of a release has printed for the agent of a node.
+type answer struct {
+	Node, Command string
+	ExitCode      int
+	JSON          any
+}
+
+func (h *hosts) answerTo(t *testing.T, node, command string) answer {
+	r := h.ask(t, node, command)
+	a := answer{Node: node, Command: command, ExitCode: r.code}
+	if r.stdout != "" {
+		must(t, json.Unmarshal([]byte(strings.ReplaceAll(r.stdout, h.dir, "/etc/tasuki")), &a.JSON))
+	}
+	return a
+}
+
+// checkAnswer returns an error unless a command still answers everything that it answered in a release.
+func (h *hosts) checkAnswer(t *testing.T, want answer) error {
+	got, name := h.answerTo(t, want.Node, want.Command), want.Command+" on "+want.Node
+	if got.ExitCode != want.ExitCode {
+		return fmt.Errorf("%s: exit code %d, was %d", name, got.ExitCode, want.ExitCode)
+	}
+	return compareJSON(name+": $", want.JSON, got.JSON)
+}
+
+// Of these fields only the type counts: they are sentences for people, or differ each time that an agent starts.
+var varyingFields = []string{
+	".detail", ".change", ".what", ".will", ".error", ".policy",
+	".config", ".since", ".seen", ".until", ".blind.at", ".blind[0].at",
+}
+
+// compareJSON reports every part of was that is different or missing in now. New fields are no error.
+func compareJSON(path string, was, now any) error {
+	var errs []error
+	switch was := was.(type) {
+	case map[string]any:
+		fields, _ := now.(map[string]any)
+		for name, value := range was {
+			switch field := path + "." + name; {
+			case strings.HasSuffix(field, ".shown.stale"): // is there only for 30 seconds after a change
+			case name == "wake": // is there only if something waits for a time
+			case name == "until" && was["wait"] == "awaitingTakeover": // see "Handovers" in docs/upgrading.md
+			default:
+				errs = append(errs, compareJSON(field, value, fields[name]))
+			}
+		}
+	case []any:
+		items, ok := now.([]any)
+		if !ok || len(items) != len(was) {
+			return fmt.Errorf("%s is %v, was %v", path, now, was)
+		}
+		for i := range was {
+			errs = append(errs, compareJSON(fmt.Sprintf("%s[%d]", path, i), was[i], items[i]))
+		}
+	default:
+		varies := slices.ContainsFunc(varyingFields, func(field string) bool { return strings.HasSuffix(path, field) })
+		if reflect.TypeOf(was) != reflect.TypeOf(now) || !varies && was != now {
+			return fmt.Errorf("%s is %#v, was %#v", path, now, was)
+		}
+	}
+	return errors.Join(errs...)
+}

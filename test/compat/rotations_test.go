@@ -1,0 +1,216 @@
+//go:build linux
+
+package compat
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+)
+
+// phase is a point of a rotation at which the controller is upgraded.
+type phase struct {
+	surge     string // fields of the policy
+	group     int    // how many nodes are replaced together, if more than one
+	needs     string // a word in the CRD of the releases that have this phase
+	withheld  reaction
+	reachedBy string // an annotation that tasuki writes in this phase
+	rollsBack bool
+}
+
+var phases = map[string]phase{
+	"surge":            {withheld: runPlaceholder, reachedBy: "started-at"},
+	"drain":            {withheld: drainNode, reachedBy: "draining-at"},
+	"rollback":         {withheld: runPlaceholder, reachedBy: "rollback-at", surge: "readyTimeout: 20s", rollsBack: true},
+	"restart":          {withheld: rollOutDeployment, reachedBy: "restarted-at", surge: "restartSingleReplicas: {enabled: true}", needs: "restartSingleReplicas:"},
+	"hooks":            {withheld: removeHook, reachedBy: "leaving-at", needs: "preDrainTimeout:"},
+	"verify":           {withheld: makePodsReady, reachedBy: "drained-at", needs: "verify:"},
+	"waiting-for-pods": {withheld: endJob, reachedBy: "waits-for-pods", surge: "waitForPods: {enabled: true}", needs: "waitForPods:"},
+	"group-surge":      {withheld: runPlaceholder, reachedBy: "active-rotation-2", surge: "maxUnavailable: 2", group: 2, needs: "percentage"},
+	"group-drain":      {withheld: drainNode, reachedBy: "draining-at-2", surge: "maxUnavailable: 2", group: 2, needs: "percentage"},
+}
+
+// poolOf returns the pool of the fixture testdata/RELEASE/rotation/PHASE.json.
+func poolOf(t *testing.T, fixture string) pool {
+	release, name := strings.Split(fixture, "/")[1], strings.TrimSuffix(filepath.Base(fixture), ".json")
+	return pool{sharedCluster(t), phases[name], name + "-" + release}
+}
+
+// The controller of a release was stopped in each phase of a rotation. The current controller waits for the same thing, and then ends
+// the same attempt.
+func TestStoredRotations(t *testing.T) {
+	if release, fixtures, ok := releaseToRecord(); ok {
+		recordRotations(t, release, fixtures)
+		return
+	}
+	t.Parallel()
+	v, c := current(t), sharedCluster(t)
+	c.install(t, v)
+	stored := map[string]objects{}
+	for _, fixture := range findFiles(t, "testdata", "*/rotation/*.json") {
+		for _, o := range poolOf(t, fixture).read(t) { // of an earlier run, with -count
+			c.remove(t, o)
+		}
+		stored[fixture] = loadObjects(t, fixture)
+		for _, o := range stored[fixture] {
+			if o.GetKind() == "RotationPolicy" { // a rollback has to go on because of its annotations, not because of the time
+				must(t, unstructured.SetNestedField(o.Object, "15m", "spec", "surge", "readyTimeout"))
+			}
+			c.put(t, o)
+		}
+	}
+	status := c.readStatus(t, v)
+	forEachFixture(t, "rotation-status.json", func(t *testing.T, path string) {
+		for _, was := range readJSON[[]poolStatus](t, path) {
+			if diff := cmp.Diff(was, status[was.NodePool], cmpopts.EquateEmpty()); diff != "" {
+				t.Errorf("tasuki status (-release +now):\n%s", diff)
+			}
+		}
+	})
+
+	metrics := c.startController(t, v)
+	forEachFixture(t, "rotation/*.json", func(t *testing.T, fixture string) {
+		p := poolOf(t, fixture)
+		// The controller has decided about this pool, and then it has made its writes.
+		eventually(t, func() error { return checkPage(metrics, `noderotation_in_progress{nodepool="`+p.name+`"}`) })
+		eventually(t, func() error { return checkPage(metrics, `controller_runtime_active_workers{controller="rotation"} 0`) })
+		if !p.rollsBack {
+			must(t, checkUndisturbed(stored[fixture], p.read(t)))
+			return
+		}
+		eventually(t, func() error {
+			all, old := p.read(t), p.oldNodes()[0]
+			if all.find("NodeClaim", old+"-new").GetDeletionTimestamp() == nil || annotation(all.find("Node", old), "cordoned") != "" {
+				return errors.New("the rollback does not delete the new node and uncordon the old one")
+			}
+			return nil
+		})
+	})
+	// All pools go on together, because the controller looks at some things only every few seconds.
+	eventually(t, func() (err error) {
+		for fixture := range stored {
+			p := poolOf(t, fixture)
+			if unfinished := p.checkEnd(p.react(t, withholdNothing)); unfinished != nil {
+				err = errors.Join(err, fmt.Errorf("%s: %w", fixture, unfinished))
+			} else {
+				delete(stored, fixture)
+			}
+		}
+		return err
+	})
+}
+
+// checkUndisturbed returns an error if an object was deleted, replaced or restarted, or if one of its annotations has changed.
+func checkUndisturbed(before, after objects) (err error) {
+	for _, was := range before {
+		name, now := was.GetKind()+" "+was.GetName(), after.find(was.GetKind(), was.GetName())
+		if now == nil || now.GetUID() != was.GetUID() || now.GetGeneration() != was.GetGeneration() || !now.GetDeletionTimestamp().Equal(was.GetDeletionTimestamp()) {
+			err = errors.Join(err, fmt.Errorf("%s was deleted, or its spec has changed", name))
+			continue
+		}
+		for key, value := range was.GetAnnotations() {
+			if got := now.GetAnnotations()[key]; got != value {
+				err = errors.Join(err, fmt.Errorf("%s: %s is %q, was %q", name, key, got, value))
+			}
+		}
+	}
+	return err
+}
+
+// leftover matches the annotations that must not outlast an attempt.
+var leftover = regexp.MustCompile(`/(active-rotation|drain(ing|ed)-at|surge-(for|wait|path)|workloads|not-recovered|do-not-disrupt|cordoned|leaving-at|waits-for-pods|rollback-at)`)
+
+// checkEnd returns an error unless the rotation has ended as it should, every pod runs, and no mark is left.
+func (p pool) checkEnd(all objects) error {
+	outcome, otherOutcome, suffix := "last-rotation-at", "last-failure-at", "-new"
+	// A rollback of 87add9e does not count as a failure, so a second attempt follows at once. See "Stored data" in docs/upgrading.md.
+	fails := p.rollsBack && !strings.HasSuffix(p.name, "87add9e")
+	if fails {
+		outcome, otherOutcome, suffix = otherOutcome, outcome, ""
+	}
+	if pool := all.find("NodePool", p.name); annotation(pool, outcome) == "" || annotation(pool, otherOutcome) != "" {
+		return fmt.Errorf("the NodePool has %v, want %s and no %s", pool.GetAnnotations(), outcome, otherOutcome)
+	}
+	got, want := map[string]bool{}, map[string]bool{"NodeClaim " + p.name + "-young": true}
+	for _, old := range p.oldNodes() {
+		want["NodeClaim "+old+suffix], want["Running pod on-"+old+suffix] = true, true
+		if retries := annotation(all.find("NodeClaim", old), "retry-count"); fails && retries != "1" {
+			return fmt.Errorf("%s has retry-count %q, want 1", old, retries)
+		}
+	}
+	for _, o := range all {
+		cordoned, _, _ := unstructured.NestedBool(o.Object, "spec", "unschedulable")
+		if cordoned || o.GetDeletionTimestamp() != nil || slices.ContainsFunc(slices.Collect(maps.Keys(o.GetAnnotations())), leftover.MatchString) {
+			return fmt.Errorf("%s %s is cordoned, being deleted or still marked: %v", o.GetKind(), o.GetName(), o.GetAnnotations())
+		}
+		switch o.GetKind() {
+		case "NodeClaim":
+			got["NodeClaim "+o.GetName()] = true
+		case "Pod":
+			got[textAt(o, "status", "phase")+" pod "+o.GetName()] = true
+		}
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		return fmt.Errorf("nodes and pods (-want +got):\n%s", diff)
+	}
+	return nil
+}
+
+var timestamp = regexp.MustCompile(`\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ`)
+
+// loadObjects reads a fixture as if it had just been written: all its times move by the same amount.
+func loadObjects(t *testing.T, fixture string) (all objects) {
+	parse := func(text string) time.Time {
+		at, err := time.Parse(time.RFC3339, text)
+		must(t, err)
+		return at
+	}
+	age := time.Since(parse(strings.TrimSpace(string(readFile(t, filepath.Dir(fixture), "recorded-at"))))).Truncate(time.Second)
+	text := timestamp.ReplaceAllStringFunc(string(readFile(t, fixture)), func(at string) string { return parse(at).Add(age).Format(time.RFC3339) })
+	must(t, json.Unmarshal([]byte(text), &all))
+	return all
+}
+
+func recordRotations(t *testing.T, release version, fixtures string) {
+	c := sharedCluster(t)
+	c.install(t, release)
+	must(t, c.lab.Apply(t.Context(), readFile(t, "testdata/hold-rollback.yaml")))
+	crd := readFile(t, release.source, "charts/tasuki/crds/noderotation.io_rotationpolicies.yaml")
+	pools := map[string]pool{}
+	for name, phase := range phases {
+		if fixture := filepath.Join(fixtures, "rotation", name+".json"); bytes.Contains(crd, []byte(phase.needs)) {
+			pools[fixture] = poolOf(t, fixture)
+			pools[fixture].create(t)
+		}
+	}
+	c.startController(t, release)
+	// The rollback comes last, after its readyTimeout. The other pools have come to rest by then.
+	eventually(t, func() (err error) {
+		for _, p := range pools {
+			if !slices.ContainsFunc(p.react(t, p.withheld), func(o *object) bool { return annotation(o, p.reachedBy) != "" }) {
+				err = errors.Join(err, fmt.Errorf("no object of %s has the annotation %s", p.name, p.reachedBy))
+			}
+		}
+		return err
+	})
+	status := c.readStatus(t, release)
+	var statuses []poolStatus
+	for _, fixture := range slices.Sorted(maps.Keys(pools)) {
+		writeJSON(t, pools[fixture].read(t), fixture)
+		statuses = append(statuses, status[pools[fixture].name])
+	}
+	writeJSON(t, statuses, fixtures, "rotation-status.json")
+	writeFile(t, []byte(time.Now().UTC().Format(time.RFC3339)+"\n"), fixtures, "rotation", "recorded-at")
+}
