@@ -22,6 +22,17 @@ func TestAClusterThatCannotBeAsked(t *testing.T) {
 	if code := run(t.Context(), []string{"status"}, nil, &out, &out); code != exitFailure || out.String() != want {
 		t.Errorf("exit code %d, and it says %q", code, out.String())
 	}
+	empty := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/api" || r.URL.Path == "/apis" {
+			respond(w, http.StatusOK, struct{}{})
+			return
+		}
+		http.NotFound(w, r)
+	}))
+	defer empty.Close()
+	if run(t.Context(), []string{"status", "-s", empty.URL}, nil, &out, &out); !strings.Contains(out.String(), "this cluster has no Karpenter") {
+		t.Errorf("of a cluster that serves nothing it says %q", out.String())
+	}
 	other := errors.New("any other")
 	if err := explainMissingKind(other); err != other {
 		t.Errorf("%v becomes %v", other, err)

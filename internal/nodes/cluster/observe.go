@@ -137,7 +137,7 @@ func (r *Observer) ObservePods(ctx context.Context, s *rotation.Snapshot, now ti
 		var pod corev1.Pod
 		name := placeholder.Name(one.Claim)
 		found, err := getObject(ctx, r.Live, client.ObjectKey{Namespace: r.Namespace, Name: name}, &pod)
-		if err != nil {
+		if err != nil && !(r.forCommand && apierrors.IsForbidden(err)) {
 			return err
 		}
 		if found && pod.Spec.NodeSelector[karpv1.NodePoolLabelKey] == s.NodePool.Name {
