@@ -681,6 +681,7 @@ func (l *simLaws) passEnded(p *simPass) {
 		return
 	}
 	l.strays(p.pool)
+	l.staysCordoned(p.pool)
 	l.startable(p.pool, s.api.now)
 }
 

@@ -169,3 +169,13 @@ func (l *simLaws) singleStaysUp(c *karpv1.NodeClaim, told []*corev1.Pod) {
 		}
 	}
 }
+
+// staysCordoned finds an old node that takes pods while its Deployments are restarted. The new pod could start on it.
+func (l *simLaws) staysCordoned(pool string) {
+	for _, c := range l.sim.claims(pool) {
+		restarts := annotation(c, rotation.AnnotationState) == rotation.StatePending && annotation(c, rotation.AnnotationRestartedAt) != ""
+		if n := l.sim.node(c.Status.NodeName); restarts && c.DeletionTimestamp == nil && n != nil && !n.Spec.Unschedulable {
+			l.breaks("the old node stays cordoned", "node %s takes pods during a restart", n.Name)
+		}
+	}
+}
