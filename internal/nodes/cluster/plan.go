@@ -227,7 +227,7 @@ func planPool(s *rotation.Snapshot, turns []forecast.ExpectedRotation, now, to t
 		if terms.Expires {
 			through = p.ThroughputFor(s.NodePool)
 		}
-		out.Notes, out.Cost = append(planNotes(s, through, now), maxUnavailableNote(s, turns, now, to)...), forecast.EstimateCost(*s, turns, now, to)
+		out.Notes, out.Cost = planNotes(s, through, now), forecast.EstimateCost(*s, turns, now, to)
 		out.HeldUp, out.DriftEnds = explain.HeldUpNodes(*s, now, to), driftEnds(s, turns)
 		for _, w := range p.Windows.Between(now, to) {
 			out.Occurrences = append(out.Occurrences, PlanOccurrence{timeOr(w.Start, now), timeOr(w.End, to)})
@@ -249,6 +249,8 @@ func planPool(s *rotation.Snapshot, turns []forecast.ExpectedRotation, now, to t
 		}
 		out.Forecast = append(out.Forecast, turn)
 	}
+	_, lost := out.CountTurns()
+	out.Notes = append(out.Notes, maxUnavailableNote(s, lost, now, to)...)
 	return out
 }
 
@@ -304,13 +306,7 @@ func planNotes(s *rotation.Snapshot, through rotation.Throughput, now time.Time)
 
 // maxUnavailableNote returns a note with the maxUnavailable that lets the fewest nodes expire. It returns none if no node expires, or if another
 // value does not help.
-func maxUnavailableNote(s *rotation.Snapshot, turns []forecast.ExpectedRotation, now, to time.Time) []string {
-	losses := 0
-	for _, t := range turns {
-		if t.Lost != "" {
-			losses++
-		}
-	}
+func maxUnavailableNote(s *rotation.Snapshot, losses int, now, to time.Time) []string {
 	if losses == 0 {
 		return nil
 	}
