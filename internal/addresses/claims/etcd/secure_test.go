@@ -72,6 +72,12 @@ func writeFile(t *testing.T, path string, b []byte) {
 	must(t, os.WriteFile(path, b, 0o600))
 }
 
+// openPatientStore opens a store for callEveryMethod. An impatient one leaves a member that is slow once, and that ends its watch.
+func openPatientStore(t *testing.T, o Options) *Store {
+	o.Timeout = etcdtest.MaxWait
+	return openStore(t, o)
+}
+
 // callEveryMethod uses each permission that a store needs.
 func callEveryMethod(t *testing.T, s *Store) {
 	t.Helper()
@@ -102,7 +108,7 @@ func TestClientCertificate(t *testing.T) {
 	o := impatientOptions(c.Members...)
 	o.CA = ca.file
 	o.Cert, o.Key = ca.issue(t, "agent")
-	s := openStore(t, o)
+	s := openPatientStore(t, o)
 	callEveryMethod(t, s)
 
 	foreign := o
@@ -125,7 +131,9 @@ func TestClientCertificate(t *testing.T) {
 	etcdtest.DisconnectClients(c.Members...)
 	etcdtest.ReconnectClients(c.Members...)
 	etcdtest.WaitUntil(t, "the certificate on disk being used", func() bool {
-		_, err := s.ReadClaim(t.Context(), capture.Key{Pool: "blue"})
+		ctx, cancel := context.WithTimeout(t.Context(), o.Timeout)
+		defer cancel()
+		_, err := s.ReadClaim(ctx, capture.Key{Pool: "blue"})
 		return err != nil && strings.Contains(err.Error(), "tls: ")
 	})
 	good, goodKey := ca.issue(t, "agent")
@@ -162,7 +170,7 @@ func TestPassword(t *testing.T) {
 	o := impatientOptions(c.Members...)
 	o.User, o.PasswordFile = "agent", filepath.Join(t.TempDir(), "password")
 	writeFile(t, o.PasswordFile, []byte("open barley\n"))
-	s := openStore(t, o)
+	s := openPatientStore(t, o)
 	_, err = s.ReadClaim(ctx, testKey(1))
 	if err == nil || !strings.Contains(err.Error(), `check the user "agent" and the password in the file "`+o.PasswordFile) || strings.Contains(err.Error(), "barley") {
 		t.Errorf("a wrong password: %v", err)
