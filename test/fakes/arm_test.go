@@ -259,6 +259,7 @@ func TestARMOperationFails(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	answer.Header.Del("Retry-After") // the SDK would sleep that long before it asks
 	poller, err := runtime.NewPoller[document](answer, z.pipeline, nil)
 	if err != nil {
 		t.Fatal(err)

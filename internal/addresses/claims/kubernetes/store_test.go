@@ -102,6 +102,7 @@ func TestStore(t *testing.T) {
 	c := startCluster(t)
 	t.Setenv("KUBECONFIG", c.kubeconfig)
 	t.Run("Contract", func(t *testing.T) {
+		t.Parallel()
 		claimstest.Run(t, func(t *testing.T) claimstest.Backend {
 			t.Parallel()
 			o := c.newNamespace(t)
@@ -112,6 +113,7 @@ func TestStore(t *testing.T) {
 		})
 	})
 	t.Run("LostAnswers", func(t *testing.T) {
+		t.Parallel()
 		o := c.newNamespace(t)
 		config, err := clientcmd.BuildConfigFromFlags("", c.kubeconfig)
 		must(t, err)
@@ -153,6 +155,7 @@ func expectError(t *testing.T, err error, parts ...string) {
 
 // An API server behind a load balancer dies without closing its connections. The next call after a timeout uses a new one.
 func testStalledConnection(t *testing.T, c *cluster) {
+	t.Parallel()
 	config, err := clientcmd.BuildConfigFromFlags("", c.kubeconfig)
 	must(t, err)
 	server := strings.TrimPrefix(config.Host, "https://")
