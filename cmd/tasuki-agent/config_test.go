@@ -150,7 +150,7 @@ func TestCommandLineOfTheAgent(t *testing.T) {
 		{append([]string{"--withdraw"}, flags...), 2, "the configuration is refused"},
 		{append([]string{"--check", "--vrrp-fifo", "fifo"}, flags...), 2, "the configuration is refused"},
 		{[]string{}, 2, "tasuki-agent needs a subcommand"},
-		{[]string{"captures"}, 2, `unknown command "captures"`},
+		{[]string{"nonsense"}, 2, `unknown command "nonsense"`},
 	} {
 		var out strings.Builder
 		code := runCommandLine(t.Context(), tt.args, &out, &out)
