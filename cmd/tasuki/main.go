@@ -22,7 +22,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/build"
 	"github.com/tasuki-io/tasuki/internal/cli"
-	"github.com/tasuki-io/tasuki/internal/nodes/controller"
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 )
 
 // Exit codes of all commands but plan.
@@ -76,7 +76,7 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	switch {
 	case errors.As(err, &withCode):
 		return withCode.code
-	case errors.Is(err, controller.ErrNotFound):
+	case errors.Is(err, cluster.ErrNotFound):
 		return exitUsage
 	case errors.Is(err, errRefused):
 		return exitRefused

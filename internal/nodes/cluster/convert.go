@@ -98,15 +98,13 @@ func NodeClaimFrom(c *karpv1.NodeClaim) rotation.NodeClaim {
 		Created:      c.CreationTimestamp.Time,
 		Drifted:      driftedSince(c),
 		ExpireAfter:  c.Spec.ExpireAfter.Duration,
+		GracePeriod:  durationOrNil(c.Spec.TerminationGracePeriod),
 		Requirements: requirementsFrom(c.Spec.Requirements),
 		NodeName:     c.Status.NodeName,
 		Allocatable:  c.Status.Allocatable,
 	}
 	if c.DeletionTimestamp != nil {
 		out.Deleting = c.DeletionTimestamp.Time
-	}
-	if g := c.Spec.TerminationGracePeriod; g != nil {
-		out.GracePeriod = &g.Duration
 	}
 	for _, cond := range c.Status.Conditions {
 		if cond.Type == "Ready" {
@@ -120,17 +118,10 @@ func NodeClaimFrom(c *karpv1.NodeClaim) rotation.NodeClaim {
 func driftedSince(c *karpv1.NodeClaim) time.Time {
 	for _, cond := range c.Status.Conditions {
 		if cond.Type == karpv1.ConditionTypeDrifted && cond.Status == metav1.ConditionTrue {
-			return laterTime(cond.LastTransitionTime.Time, c.CreationTimestamp.Time)
+			return rotation.LaterOf(cond.LastTransitionTime.Time, c.CreationTimestamp.Time)
 		}
 	}
 	return time.Time{}
-}
-
-func laterTime(a, b time.Time) time.Time {
-	if a.Before(b) {
-		return b
-	}
-	return a
 }
 
 func requirementsFrom(in []karpv1.NodeSelectorRequirementWithMinValues) []placeholder.Requirement {

@@ -27,6 +27,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 )
 
 // ManifestKinds returns the kinds that ReadManifests accepts. policyDefinition is the CustomResourceDefinition of
@@ -139,11 +140,7 @@ func (o *Objects) resourcesInUse(pool string) corev1.ResourceList {
 			continue
 		}
 		n++
-		for name, q := range o.NodeClaims[i].Status.Capacity {
-			total := sum[name].DeepCopy()
-			total.Add(q)
-			sum[name] = total
-		}
+		pods.AddResources(sum, o.NodeClaims[i].Status.Capacity)
 	}
 	sum["nodes"] = *resource.NewQuantity(n, resource.DecimalSI)
 	return sum

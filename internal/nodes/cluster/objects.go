@@ -99,6 +99,6 @@ func (o Objects) addOtherNodes(ctx context.Context, r *Observer, s *rotation.Sna
 	later := *s
 	later.NodePool.Annotations = nil // after the rotations under way
 	return r.observeWorkloads(ctx, s, slices.DeleteFunc(rotation.WorkloadsToInspect(later, now), func(w pods.Workload) bool {
-		return slices.ContainsFunc(s.Workloads, func(read pods.Workload) bool { return read.String() == w.String() })
+		return slices.ContainsFunc(s.Workloads, w.Is)
 	}))
 }

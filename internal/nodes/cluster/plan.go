@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -230,7 +231,7 @@ func planPool(s *rotation.Snapshot, turns []forecast.ExpectedRotation, now, to t
 		out.Notes, out.Cost = planNotes(s, through, now), forecast.EstimateCost(*s, turns, now, to)
 		out.HeldUp, out.DriftEnds = explain.HeldUpNodes(*s, now, to), driftEnds(s, turns)
 		for _, w := range p.Windows.Between(now, to) {
-			out.Occurrences = append(out.Occurrences, PlanOccurrence{timeOr(w.Start, now), timeOr(w.End, to)})
+			out.Occurrences = append(out.Occurrences, PlanOccurrence{cmp.Or(w.Start, now).UTC(), cmp.Or(w.End, to).UTC()})
 		}
 	}
 	out.WindowPeriod, out.TRot, out.TRotEstimate = period.String(), terms.TRot.String(), through.TRotEst.String()
@@ -245,7 +246,7 @@ func planPool(s *rotation.Snapshot, turns []forecast.ExpectedRotation, now, to t
 			turn.Margin = t.Margin().Round(time.Second).String()
 		}
 		if t.Lost == "" {
-			turn.Occurrence = new(timeOr(t.Occurrence.Start, now))
+			turn.Occurrence = new(cmp.Or(t.Occurrence.Start, now).UTC())
 		}
 		out.Forecast = append(out.Forecast, turn)
 	}
@@ -315,12 +316,4 @@ func maxUnavailableNote(s *rotation.Snapshot, losses int, now, to time.Time) []s
 		return nil
 	}
 	return []string{fmt.Sprintf("with surge.maxUnavailable: %d, %d nodes would expire instead of %d; the pool would have up to %d extra nodes at a time", atATime, lost, losses, atATime)}
-}
-
-// timeOr returns t in UTC, or the other time if t is zero.
-func timeOr(t, other time.Time) time.Time {
-	if t.IsZero() {
-		t = other
-	}
-	return t.UTC()
 }

@@ -4,8 +4,11 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
+	"sigs.k8s.io/karpenter/pkg/scheduling"
 )
 
 // Requirement is a node requirement of a NodePool or NodeClaim. Operator is one of In,
@@ -32,144 +35,49 @@ func copyRequirements(keys []string, o Order) (kept []corev1.NodeSelectorRequire
 // requirementsLike returns the requirements for one key. The value comes from the label of the Node, or else from
 // the requirements of the NodeClaim. known is false if neither has the key.
 func requirementsLike(key string, o Order) (like []corev1.NodeSelectorRequirement, known bool) {
+	own := o.OfClaim
 	if v, ok := o.Labels[key]; ok {
-		return permittedValues(key, []string{v}, o.OfPool), true
-	}
-	both := slices.Concat(o.OfClaim, o.OfPool)
-	if values := valuesIn(key, o.OfClaim); values != nil {
-		return permittedValues(key, values, both), true
-	}
-	if _, bounded := boundsOf(key, o.OfClaim); !bounded {
+		own = []Requirement{{key, "In", []string{v}}}
+	} else if !slices.ContainsFunc(own, func(r Requirement) bool { return r.Key == key && (r.Operator == "In" || r.isNumeric()) }) {
 		return nil, false
 	}
-	if values := valuesIn(key, o.OfPool); values != nil {
-		return permittedValues(key, values, both), true
+	add := func(operator corev1.NodeSelectorOperator, values ...string) {
+		like = append(like, corev1.NodeSelectorRequirement{Key: key, Operator: operator, Values: values})
 	}
-	if slices.ContainsFunc(o.OfPool, func(r Requirement) bool { return r.Key == key && r.Operator == "DoesNotExist" }) {
-		return nil, true
-	}
-	b, _ := boundsOf(key, both)
-	return b.asNodeSelector(key), true
-}
-
-// permittedValues returns a requirement for those of the values that rs allow, or nil if they allow none.
-func permittedValues(key string, values []string, rs []Requirement) []corev1.NodeSelectorRequirement {
-	permitted := slices.DeleteFunc(values, func(v string) bool { return !valueAllowed(rs, key, v) })
-	if len(permitted) == 0 {
-		return nil
-	}
-	return []corev1.NodeSelectorRequirement{{Key: key, Operator: corev1.NodeSelectorOpIn, Values: permitted}}
-}
-
-// valuesIn returns the sorted values of the first In requirement for the key, or nil if there is none.
-func valuesIn(key string, rs []Requirement) []string {
-	for _, r := range rs {
-		if r.Key == key && r.Operator == "In" {
-			values := slices.Clone(r.Values)
-			slices.Sort(values)
-			return values
+	// Node affinity has no Gte and Lte, and Karpenter refuses negative numbers.
+	for _, r := range scheduling.NewRequirements(allowedValues(slices.Concat(own, o.OfPool), key)).NodeSelectorRequirements() {
+		switch n, _ := strconv.Atoi(strings.Join(r.Values, ",")); {
+		case r.Operator == corev1.NodeSelectorOpDoesNotExist, r.Operator == karpv1.NodeSelectorOpLte && n < 0:
+			return nil, true
+		case r.Operator == corev1.NodeSelectorOpIn:
+			add(r.Operator, r.Values...)
+		case r.Operator == karpv1.NodeSelectorOpGte && n > 0:
+			add(corev1.NodeSelectorOpGt, strconv.Itoa(n-1))
+		case r.Operator == karpv1.NodeSelectorOpLte && n < math.MaxInt:
+			add(corev1.NodeSelectorOpLt, strconv.Itoa(n+1))
 		}
 	}
-	return nil
+	if like == nil { // the bounds contain every number
+		add(corev1.NodeSelectorOpExists)
+	}
+	return like, true
 }
 
-// valueAllowed reports whether all requirements for the key accept the value.
-func valueAllowed(rs []Requirement, key, value string) bool {
+// allowedValues returns what all requirements for the key accept. One that cannot be read accepts nothing.
+func allowedValues(rs []Requirement, key string) *scheduling.Requirement {
+	allowed := scheduling.NewRequirement(key, corev1.NodeSelectorOpExists)
 	for _, r := range rs {
-		if r.Key == key && !r.acceptsValue(value) {
-			return false
-		}
-	}
-	return true
-}
-
-func (r Requirement) acceptsValue(value string) bool {
-	switch r.Operator {
-	case "In":
-		return slices.Contains(r.Values, value)
-	case "NotIn":
-		return !slices.Contains(r.Values, value)
-	case "Exists":
-		return true
-	case "DoesNotExist":
-		return false
-	}
-	v, err := strconv.Atoi(value)
-	bound, ok := r.number()
-	if err != nil || !ok {
-		return false
-	}
-	switch r.Operator {
-	case "Gt":
-		return v > bound
-	case "Gte":
-		return v >= bound
-	case "Lt":
-		return v < bound
-	case "Lte":
-		return v <= bound
-	}
-	return false
-}
-
-// bounds are the integers between gt and lt, without gt and lt themselves. Karpenter also knows Gte and Lte, but node
-// affinity does not.
-type bounds struct{ gt, lt int }
-
-// boundsOf returns the integers that all numeric requirements for the key accept. It returns false if there is no such
-// requirement. A requirement whose number cannot be read accepts nothing.
-func boundsOf(key string, rs []Requirement) (b bounds, found bool) {
-	b = bounds{gt: -1, lt: math.MaxInt} // Karpenter refuses negative numbers
-	for _, r := range rs {
-		if r.Key != key || !r.isNumeric() {
+		if r.Key != key {
 			continue
 		}
-		found = true
-		n, ok := r.number()
-		switch {
-		case !ok:
-			b = bounds{}
-		case r.Operator == "Gt":
-			b.gt = max(b.gt, n)
-		case r.Operator == "Gte":
-			b.gt = max(b.gt, max(n, 0)-1)
-		case r.Operator == "Lt":
-			b.lt = min(b.lt, n)
-		case n < math.MaxInt: // Lte; n+1 would overflow
-			b.lt = min(b.lt, n+1)
+		if _, err := strconv.Atoi(strings.Join(r.Values, ",")); r.isNumeric() && err != nil || !karpv1.SupportedNodeSelectorOps.Has(r.Operator) {
+			r.Operator = "DoesNotExist"
 		}
+		allowed = allowed.Intersection(scheduling.NewRequirement(key, corev1.NodeSelectorOperator(r.Operator), slices.Clone(r.Values)...))
 	}
-	return b, found
-}
-
-// asNodeSelector returns the bounds as node affinity, or nil if they contain no number. Bounds that contain every
-// number only require that the label exists.
-func (b bounds) asNodeSelector(key string) []corev1.NodeSelectorRequirement {
-	if b.gt >= b.lt-1 {
-		return nil
-	}
-	var rs []corev1.NodeSelectorRequirement
-	if b.gt >= 0 {
-		rs = append(rs, corev1.NodeSelectorRequirement{Key: key, Operator: corev1.NodeSelectorOpGt, Values: []string{strconv.Itoa(b.gt)}})
-	}
-	if b.lt < math.MaxInt {
-		rs = append(rs, corev1.NodeSelectorRequirement{Key: key, Operator: corev1.NodeSelectorOpLt, Values: []string{strconv.Itoa(b.lt)}})
-	}
-	if len(rs) == 0 {
-		rs = append(rs, corev1.NodeSelectorRequirement{Key: key, Operator: corev1.NodeSelectorOpExists})
-	}
-	return rs
+	return allowed
 }
 
 func (r Requirement) isNumeric() bool {
 	return r.Operator == "Gt" || r.Operator == "Gte" || r.Operator == "Lt" || r.Operator == "Lte"
-}
-
-// number returns the number of a numeric requirement, and false if it cannot be read.
-func (r Requirement) number() (int, bool) {
-	if len(r.Values) != 1 {
-		return 0, false
-	}
-	n, err := strconv.Atoi(r.Values[0])
-	return n, err == nil
 }

@@ -84,15 +84,15 @@ func TestValueAllowed(t *testing.T) {
 	} {
 		r := []Requirement{{Key: "k", Operator: tt.operator, Values: tt.values}}
 		for _, v := range tt.yes {
-			if !valueAllowed(r, "k", v) {
+			if !allowedValues(r, "k").Has(v) {
 				t.Errorf("%s %v refuses %q", tt.operator, tt.values, v)
 			}
 		}
 		for _, v := range tt.no {
-			if valueAllowed(r, "k", v) {
+			if allowedValues(r, "k").Has(v) {
 				t.Errorf("%s %v accepts %q", tt.operator, tt.values, v)
 			}
-			if !valueAllowed(r, "other", v) {
+			if !allowedValues(r, "other").Has(v) {
 				t.Errorf("%s %v says something about another key", tt.operator, tt.values)
 			}
 		}
@@ -181,8 +181,8 @@ func TestCopiedBoundsAllowSameNumbers(t *testing.T) {
 		}
 		for n := range 12 {
 			v := strconv.Itoa(n)
-			want := valueAllowed(claim, "k", v) && valueAllowed(pool, "k", v)
-			if fits := len(dropped) == 0 && valueAllowed(replicated, "k", v); fits != want {
+			want := allowedValues(claim, "k").Has(v) && allowedValues(pool, "k").Has(v)
+			if fits := len(dropped) == 0 && allowedValues(replicated, "k").Has(v); fits != want {
 				t.Fatalf("%d fits %v: %t, but %v and %v: %t", n, replicated, fits, claim, pool, want)
 			}
 		}
