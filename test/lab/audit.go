@@ -2,6 +2,7 @@ package lab
 
 import (
 	"bufio"
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -54,6 +55,9 @@ func readWrites(log io.Reader, user string) ([]Write, error) {
 		}
 		if err != nil {
 			return nil, err
+		}
+		if !bytes.Contains(line, []byte(user)) { // much faster than decoding the line
+			continue
 		}
 		var event struct {
 			Stage, Verb, RequestURI, UserAgent string

@@ -35,12 +35,9 @@ func buildPrograms(ctx context.Context, progress io.Writer) (string, error) {
 		return "", err
 	}
 	dir := filepath.Join(cache, "tasuki", fmt.Sprintf("lab-%s-%x", runtime.Version(), key.Sum(nil)[:8]))
-	if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
+	lock, err := lockBuild(ctx, dir)
+	if err != nil {
 		return "", err
-	}
-	lock := flock.New(dir + ".lock")
-	if _, err := lock.TryLockContext(ctx, time.Second); err != nil {
-		return "", fmt.Errorf("wait for another build of the lab: %w", err)
 	}
 	defer lock.Close()
 	if _, err := os.Stat(dir); err == nil {
@@ -63,6 +60,18 @@ func buildPrograms(ctx context.Context, progress io.Writer) (string, error) {
 		}
 	}
 	return dir, os.Rename(dir+".partial", dir)
+}
+
+// lockBuild waits until nobody else builds this file or folder. The caller closes the lock.
+func lockBuild(ctx context.Context, path string) (io.Closer, error) {
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		return nil, err
+	}
+	lock := flock.New(path + ".lock")
+	if _, err := lock.TryLockContext(ctx, 100*time.Millisecond); err != nil {
+		return nil, fmt.Errorf("wait for another build of %s: %w", path, err)
+	}
+	return lock, nil
 }
 
 // goBuild runs go build with the settings of the Makefile. Other settings would compile every package again.

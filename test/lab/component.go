@@ -129,7 +129,7 @@ func (l *Lab) StartComponent(ctx context.Context, name string) error {
 	c := l.component(name)
 	cmd := exec.Command(filepath.Join(l.programs, name), c.args...)
 	cmd.Dir = l.dir
-	cmd.Env = append([]string{"HOME=" + l.dir, "TMPDIR=" + l.dir}, c.env...) // nothing of the user's environment
+	cmd.Env = slices.Concat([]string{"HOME=" + l.dir, "TMPDIR=" + l.dir}, l.options.Env, c.env) // nothing of the user's environment
 	p, err := process.Start(cmd, l.ComponentLog(name))
 	if err != nil {
 		return err

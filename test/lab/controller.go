@@ -19,9 +19,17 @@ const (
 	ControllerUser      = "system:serviceaccount:" + ControllerNamespace + ":" + ControllerAccount
 )
 
+// controllerProgram is the controller of all labs. It stays in the source tree, so that go build links it only after a change.
+var controllerProgram = sourceDir("bin/lab/tasuki-controller")
+
 // BuildController builds tasuki-controller for a lab in which somebody else installs the chart.
 func (l *Lab) BuildController(ctx context.Context) error {
-	return goBuild(ctx, sourceDir("."), "-o", l.path("tasuki-controller"), "./cmd/tasuki-controller")
+	lock, err := lockBuild(ctx, controllerProgram)
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
+	return goBuild(ctx, sourceDir("."), "-ldflags", "-w", "-o", controllerProgram, "./cmd/tasuki-controller")
 }
 
 // InstallController builds tasuki-controller and applies all objects of the chart but the Deployment: a lab runs no
@@ -50,7 +58,7 @@ func (l *Lab) ControllerCommand(ctx context.Context, kubeconfig, probes string, 
 			return nil, err
 		}
 	}
-	return exec.Command(l.path("tasuki-controller"), append([]string{
+	return exec.Command(controllerProgram, append([]string{
 		"--kubeconfig", kubeconfig, "--namespace", ControllerNamespace,
 		"--metrics-bind-address", "0", "--health-probe-bind-address", probes,
 	}, args...)...), nil
@@ -58,7 +66,7 @@ func (l *Lab) ControllerCommand(ctx context.Context, kubeconfig, probes string, 
 
 // StartController starts a controller and returns when it is ready. Later arguments override earlier ones.
 func (l *Lab) StartController(ctx context.Context, kubeconfig string, args ...string) (*process.Process, error) {
-	port, err := freePorts(1)
+	port, err := l.reservePorts()
 	if err != nil {
 		return nil, err
 	}

@@ -14,7 +14,6 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
-	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -34,6 +33,8 @@ type Options struct {
 	PodReadyDelay time.Duration
 	// PodDeleteDelay is the time from the deletion of a slow pod until it is gone. It may take a second longer.
 	PodDeleteDelay time.Duration
+	// Env holds environment variables for all components, each as NAME=value.
+	Env []string
 	// KarpenterEnv adds environment variables to Karpenter's settings, or replaces them.
 	KarpenterEnv map[string]string
 	// OnlyAPIServer starts no more than etcd and kube-apiserver.
@@ -49,8 +50,9 @@ type Lab struct {
 	dir       string // folder of all other files
 	firstPort int
 
-	mu      sync.Mutex
-	running map[string]*process.Process // by component; a component that was stopped on purpose is not in it
+	mu           sync.Mutex
+	running      map[string]*process.Process // by component; a component that was stopped on purpose is not in it
+	reservations []net.Listener              // see reservePorts
 }
 
 // Start builds the lab's programs if necessary, starts a lab and returns when all of it is ready. The first build takes
@@ -84,7 +86,7 @@ func removeLeftovers() {
 }
 
 func (l *Lab) startAll(ctx context.Context) (err error) {
-	if l.firstPort, err = freePorts(portCount); err != nil {
+	if l.firstPort, err = l.reservePorts(); err != nil {
 		return err
 	}
 	if err := l.writeFiles(); err != nil {
@@ -119,6 +121,9 @@ func (l *Lab) Close() error {
 		p.Kill()
 	}
 	clear(l.running)
+	for _, r := range l.reservations {
+		r.Close()
+	}
 	return os.RemoveAll(l.dir)
 }
 
@@ -142,44 +147,4 @@ func (l *Lab) logProgress(format string, args ...any) {
 	if l.options.Progress != nil {
 		fmt.Fprintf(l.options.Progress, format+"\n", args...)
 	}
-}
-
-// The ports of a lab, counted from its first one.
-const (
-	etcdPort = iota
-	etcdPeerPort
-	apiServerPort
-	controllerManagerPort
-	schedulerPort
-	kwokPort
-	karpenterHealthPort
-	karpenterMetricsPort
-	portCount
-)
-
-var portBlocks atomic.Int64
-
-// freePorts returns the first of n consecutive free ports. They lie below the range that the kernel uses for outgoing
-// connections, and far from those of other labs that start at the same time.
-func freePorts(n int) (int, error) {
-	const lowest, highest = 20000, 32000
-	for range 1000 {
-		block := int64(os.Getpid()) + 401*portBlocks.Add(1)
-		first := lowest + int(block*int64(n)%(highest-lowest))
-		if allFree(first, n) {
-			return first, nil
-		}
-	}
-	return 0, fmt.Errorf("no %d consecutive ports between %d and %d are free", n, lowest, highest)
-}
-
-func allFree(first, n int) bool {
-	for port := first; port < first+n; port++ {
-		listener, err := net.Listen("tcp", fmt.Sprintf(":%d", port))
-		if err != nil {
-			return false
-		}
-		listener.Close()
-	}
-	return true
 }

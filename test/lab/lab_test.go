@@ -156,6 +156,25 @@ func TestStartReportsADeadComponent(t *testing.T) {
 	}
 }
 
+// Nothing listens on the ports of a component that is stopped or has not started yet. No other lab may take them.
+func TestLabsNeverGetTheSamePorts(t *testing.T) {
+	taken := map[int]bool{}
+	for range 150 {
+		l := &Lab{}
+		t.Cleanup(func() { _ = l.Close() })
+		first, err := l.reservePorts()
+		if err != nil {
+			t.Fatal(err)
+		}
+		for port := first; port < first+portCount; port++ {
+			if taken[port] {
+				t.Fatalf("two labs got port %d", port)
+			}
+			taken[port] = true
+		}
+	}
+}
+
 func TestReadWrites(t *testing.T) {
 	const log = `{"stage":"ResponseComplete","verb":"patch","user":{"username":"karpenter"},"userAgent":"karpenter/1","objectRef":{"resource":"nodeclaims","name":"a","subresource":"status"},"responseStatus":{"code":200},"requestReceivedTimestamp":"2026-03-01T10:00:00Z"}
 {"stage":"ResponseComplete","verb":"delete","user":{"username":"karpenter"},"objectRef":{"resource":"nodeclaims","name":"a"},"responseStatus":{"code":409},"requestReceivedTimestamp":"2026-03-01T10:00:01Z"}
