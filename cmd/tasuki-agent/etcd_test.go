@@ -42,6 +42,7 @@ func (p *pair) pace() float64 {
 // is gone for good, the second goes on after its lease. Meanwhile the cluster has little to do.
 // a second agent of a node stands by.
 func TestASecondAgentOfANodeInEtcdStandsBy(t *testing.T) {
+	t.Parallel()
 	p := newPair(t)
 	first := p.starts("a")
 	p.rests(1, "a", "a")
@@ -77,6 +78,7 @@ func TestASecondAgentOfANodeInEtcdStandsBy(t *testing.T) {
 // all goes on.
 // without a certain lease nothing begins.
 func TestC15InEtcdNobodyActsWhileTheStoreIsAway(t *testing.T) {
+	t.Parallel()
 	p := newPair(t)
 	address := freeAddress(t)
 	holder := p.starts("a", "--metrics-bind-address", address)
@@ -105,6 +107,7 @@ func TestC15InEtcdNobodyActsWhileTheStoreIsAway(t *testing.T) {
 // standby reaches those. The holder begins nothing new; the standby seizes when the majority shows
 // that the lease is gone, and keeps the address when the members hear each other again.
 func TestC15InEtcdTheMajoritySeizesFromTheHolderOfTheMinority(t *testing.T) {
+	t.Parallel()
 	p := newPair(t)
 	leader, others := p.cluster.FindLeader(t)
 	p.text = p.through(leader)

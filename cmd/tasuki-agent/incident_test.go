@@ -102,6 +102,7 @@ func TestAKilledCallIsRepeatedAfterItsDeadline(t *testing.T) {
 	if testing.Short() {
 		t.Skip("the deadline of a call is half a minute")
 	}
+	t.Parallel()
 	h := newHost(t)
 	h.ec2.InjectFault(fakes.Rule{Match: fakes.HasAction("AssignPrivateIpAddresses"), Times: 1, Fault: fakes.Fault{Carry: true, Hang: true}})
 	p := h.up()

@@ -30,7 +30,8 @@ func newPoolWithoutSurge(t *testing.T, c *cluster, name string, changes ...func(
 // Three nodes were created together, more than fit into the windows before their deadline. A warning says so before any of
 // them is replaced. A fourth node is younger but expires first. They go in the order of their deadlines (N-24).
 func TestNodesGoInTheOrderOfTheirDeadlines(t *testing.T) {
-	p := newPool(t, useSharedCluster(t), "ordered", withoutDisruption)
+	// If the rotations were slow, the warning would end and come again for the new nodes.
+	p := newPool(t, useUndistractedKarpenter(t), "ordered", withoutDisruption)
 	p.deploy("batch", 3, cpu("3"))
 	p.waitSettled(3, 3)
 	p.changeNodePool(withExpiry("1h"))
@@ -315,6 +316,15 @@ func TestPreemptionDoesNotProlongTheAttempt(t *testing.T) {
 // 10 seconds and validates its choice for 15 more.
 const temptationTime = 45 * time.Second
 
+// useUndistractedKarpenter runs the test alone in a cluster with a controller. Beside other tests, Karpenter is slower, and
+// might leave a node alone only because it is busy with theirs.
+func useUndistractedKarpenter(t *testing.T) *cluster {
+	t.Helper()
+	c := useExclusiveCluster(t)
+	c.startOnlyController(t, "")
+	return c
+}
+
 // withConsolidation lets Karpenter replace nodes by cheaper ones, as many at once as it likes.
 func withConsolidation(np *karpv1.NodePool) {
 	withRequirement(corev1.LabelInstanceTypeStable, fourCPUs, "c-2x-amd64-linux")(np)
@@ -376,6 +386,7 @@ func (p *pool) checkDisruptedAfterRotation(claim, node string) {
 // A rotation waits for a surge that does not come. Its candidate has drifted, or its pods would fit on a cheaper node.
 // Karpenter leaves it alone until the rotation releases it (N-50).
 func TestKarpenterLeavesTheCandidateAlone(t *testing.T) {
+	t.Parallel()
 	for name, tt := range map[string]struct {
 		condition string
 		tempt     func(*pool, *appsv1.Deployment)
@@ -392,7 +403,7 @@ func TestKarpenterLeavesTheCandidateAlone(t *testing.T) {
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := useSharedCluster(t)
+			c := useUndistractedKarpenter(t)
 			name := "candidate-" + name
 			p := newPool(t, c, name, withNodeClass(t, c, name), withConsolidation)
 			web := p.deploy("web", 3, cpu("1"))
@@ -416,6 +427,7 @@ func TestKarpenterLeavesTheCandidateAlone(t *testing.T) {
 // A budget holds up the drain of the candidate. The surge node is empty, or has drifted. Karpenter leaves it alone until
 // the rotation is over (N-50).
 func TestKarpenterLeavesTheSurgeNodeAlone(t *testing.T) {
+	t.Parallel()
 	for name, tt := range map[string]struct {
 		condition     string
 		during, after func(*pool, *appsv1.Deployment)
@@ -424,7 +436,7 @@ func TestKarpenterLeavesTheSurgeNodeAlone(t *testing.T) {
 		"emptiness": {karpv1.ConditionTypeConsolidatable, func(*pool, *appsv1.Deployment) {}, func(p *pool, web *appsv1.Deployment) { p.scale(web, 0) }},
 	} {
 		t.Run(name, func(t *testing.T) {
-			p := newPool(t, useSharedCluster(t), "surge-"+name, withConsolidation, withLastChance)
+			p := newPool(t, useUndistractedKarpenter(t), "surge-"+name, withConsolidation, withLastChance)
 			web := p.deploy("web", 1, cpu("1"))
 			p.createBudget(web, 0)
 			p.waitSettled(1, 1)

@@ -1,11 +1,12 @@
 // Package e2e tests the rotation of nodes on a real control plane: the API server, the scheduler and Karpenter run in a
 // lab, and the controller runs with precisely the rights that the chart grants.
 //
-// Each test has its own NodePool, RotationPolicy and workload. Most tests share one lab and one controller. Tests that
+// Each test has its own NodePool, RotationPolicy and workload. Most tests share a lab and its controller. Tests that
 // kill a controller, disturb the lab or put something between the two get a lab for themselves. What a test claims about
 // the past ("never", "exactly one") it reads from a history of every version of every object.
 //
-// The tests take about 20 minutes on two cores. They are skipped under -short.
+// The tests mostly wait, so several labs run side by side. A test whose subtests take the clusters has to call t.Parallel
+// itself, or all other tests wait for it. The tests are skipped under -short.
 package e2e
 
 import (
@@ -14,6 +15,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -42,17 +44,27 @@ type cluster struct {
 	metrics    string           // the address of its metrics
 }
 
+// These numbers leave two cores some idle time. The tests have timeouts that a starved API server misses.
 const (
-	testsInSharedCluster = 6
-	exclusiveClusters    = 2
+	sharedClusters       = 2
+	testsInSharedCluster = 4 // with more, Karpenter collects pods for so long that short attempts time out
+	exclusiveClusters    = 4
 )
+
+// slot is the right to run one test in a cluster. It returns the cluster, which starts at the first call.
+type slot func() (*cluster, error)
+
+// longTests take minutes. They get their slots first, so that the run does not end with one of them alone.
+var longTests = []string{
+	"TestControllerIsKilledAtAnyWrite", "TestControllerIsKilledDuringARollback", "TestTwentyRotationsWithRandomKills",
+	"TestRetryIsBroughtForwardIntoTheWindow", "TestIdlePoolsAreNotWrittenTo", "TestFullNodeIsReplacedByOneNode",
+}
 
 var (
 	ctx = context.Background()
 
-	shared      = sync.OnceValues(func() (*cluster, error) { return startSharedCluster() })
-	sharedSlots = make(chan struct{}, testsInSharedCluster)
-	free        = make(chan *cluster, exclusiveClusters) // nil is one that has not been started
+	sharedSlots    = make(chan slot, sharedClusters*testsInSharedCluster)
+	exclusiveSlots = make(chan slot, exclusiveClusters)
 
 	mu       sync.Mutex
 	clusters []*cluster
@@ -61,11 +73,17 @@ var (
 func TestMain(m *testing.M) {
 	flag.Parse()
 	ctrl.SetLogger(zap.New(zap.WriteTo(os.Stderr)))
-	if err := errors.Join(v1alpha1.AddToScheme(scheme.Scheme), flag.Set("test.parallel", "100")); err != nil { // the clusters limit it
+	if err := errors.Join(v1alpha1.AddToScheme(scheme.Scheme), flag.Set("test.parallel", "1000")); err != nil { // the clusters limit it
 		panic(err)
 	}
 	for range exclusiveClusters {
-		free <- nil
+		exclusiveSlots <- sync.OnceValues(startCluster)
+	}
+	for range sharedClusters {
+		start := sync.OnceValues(startSharedCluster)
+		for range testsInSharedCluster {
+			sharedSlots <- start
+		}
 	}
 	code := m.Run()
 	for _, c := range clusters {
@@ -84,30 +102,34 @@ func TestMain(m *testing.M) {
 // useSharedCluster runs the test beside others, in a cluster with a controller.
 func useSharedCluster(t *testing.T) *cluster {
 	t.Helper()
-	skipWithoutLab(t)
-	t.Parallel()
-	sharedSlots <- struct{}{}
-	t.Cleanup(func() { <-sharedSlots })
-	c, err := shared()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return c
+	return useCluster(t, sharedSlots)
 }
 
 // useExclusiveCluster runs the test in a cluster that no other test uses at the same time. It has no controller.
 func useExclusiveCluster(t *testing.T) *cluster {
 	t.Helper()
+	return useCluster(t, exclusiveSlots)
+}
+
+func useCluster(t *testing.T, slots chan slot) *cluster {
+	t.Helper()
 	skipWithoutLab(t)
-	t.Parallel()
-	c := <-free
-	t.Cleanup(func() { free <- c })
-	if c == nil {
-		var err error
-		if c, err = startCluster(); err != nil {
-			t.Fatal(err)
-		}
+	var start slot
+	// One slot stays free for subtests whose parent is not parallel: they have to end before the long tests begin.
+	if slices.Contains(longTests, t.Name()) && len(slots) > 1 {
+		start = <-slots
 	}
+	t.Parallel()
+	if start == nil {
+		start = <-slots
+	}
+	t.Cleanup(func() { slots <- start })
+	c, err := start()
+	if err != nil {
+		t.Fatal(err)
+	}
+	began := time.Now()
+	t.Cleanup(func() { t.Logf("used its cluster for %.0f s", time.Since(began).Seconds()) })
 	return c
 }
 
@@ -124,6 +146,7 @@ const slowPodDelay = 12 * time.Second
 func startCluster() (*cluster, error) {
 	l, err := lab.Start(ctx, lab.Options{
 		PodReadyDelay: slowPodDelay, Progress: os.Stderr, KarpenterEnv: map[string]string{"FEATURE_GATES": "StaticCapacity=true"},
+		Env: []string{"GOGC=200"}, // labs side by side run out of processor time before they run out of memory
 	})
 	if err != nil {
 		return nil, err

@@ -317,6 +317,7 @@ func (p *pool) writesOf(r replica) []lab.Write {
 // The leader is killed, stopped or paused during a rotation. Its standby had written nothing before; it continues the same
 // attempt. The first leader writes nothing more, also when it continues (N-96).
 func TestLeaderChangesDuringARotation(t *testing.T) {
+	t.Parallel()
 	for name, exit := range map[string]string{"killed": "signal: killed", "stopped": "exit status 0", "paused": "exit status 1"} {
 		t.Run(name, func(t *testing.T) {
 			c := useExclusiveCluster(t)

@@ -70,6 +70,7 @@ func (p *pool) checkDrainedAfterHook(claim, node string) {
 // The node runs the primary of a database. The drain begins when the owner of the hook has moved it, with a surge node and without
 // (N-190, N-193).
 func TestDrainWaitsForAHook(t *testing.T) {
+	t.Parallel()
 	for name, mode := range map[string]v1alpha1.SurgeMode{"hook": v1alpha1.SurgeAlways, "hook-surgeless": v1alpha1.SurgeNever} {
 		t.Run(name, func(t *testing.T) {
 			p, claim, node := newPoolWithHook(t, useSharedCluster(t), name)
@@ -100,6 +101,7 @@ func TestDrainWaitsForAHook(t *testing.T) {
 
 // Nobody removes the hook. The policy says what follows (N-192).
 func TestHookIsNeverRemoved(t *testing.T) {
+	t.Parallel()
 	const timeout = 15 * time.Second
 	t.Run("hook-kept", func(t *testing.T) {
 		p, claim, node := newPoolWithHook(t, useSharedCluster(t), "hook-kept")

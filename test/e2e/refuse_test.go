@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"flag"
 	"fmt"
 	"math"
 	"slices"
@@ -20,7 +21,10 @@ import (
 // disruptedTaint is on a node that Karpenter is about to replace or remove.
 const disruptedTaint = "karpenter.sh/disrupted"
 
-// For ten minutes there is nothing to do in two pools: in one no node is due, in the other the window is closed. The
+// By default, the controller looks at each pool twice in this time.
+var idleTime = flag.Duration("idle.for", 150*time.Second, "how long TestIdlePoolsAreNotWrittenTo watches the controller")
+
+// For minutes there is nothing to do in two pools: in one no node is due, in the other the window is closed. The
 // controller writes nothing about them, not even an Event or the status of a policy (N-94).
 func TestIdlePoolsAreNotWrittenTo(t *testing.T) {
 	c := useSharedCluster(t)
@@ -46,7 +50,7 @@ func TestIdlePoolsAreNotWrittenTo(t *testing.T) {
 	time.Sleep(10 * time.Second) // until the first Events are written
 
 	since := time.Now()
-	time.Sleep(10 * time.Minute)
+	time.Sleep(*idleTime)
 	writes, err := c.lab.Writes(lab.ControllerUser)
 	if err != nil {
 		t.Fatal(err)
@@ -69,6 +73,7 @@ func TestIdlePoolsAreNotWrittenTo(t *testing.T) {
 
 // The limits of the pool leave less than the candidate's pods need. One Event says so with the numbers (N-35).
 func TestLimitsLeaveNoRoom(t *testing.T) {
+	t.Parallel()
 	for name, tt := range map[string]struct {
 		limit func(*karpv1.NodePool)
 		words []string

@@ -205,6 +205,7 @@ func TestSurgeIsInTheZoneOfTheVolumes(t *testing.T) {
 // An operator has put something on the candidate's Node. That does not stop a rotation (N-23), and a rollback takes back
 // only what the rotation has put there (N-51).
 func TestMarksOfAnOperator(t *testing.T) {
+	t.Parallel()
 	for name, tt := range map[string]struct {
 		cordoned    bool
 		annotations map[string]any
