@@ -33,6 +33,9 @@ func TestChaos(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts real processes: run without -short")
 	}
+	if os.Geteuid() != 0 {
+		t.Skip("time namespaces, which change the clocks of an agent, need root")
+	}
 	if *chaosSeed == 0 {
 		*chaosSeed = uint64(time.Now().UnixNano()) % 1_000_000
 	}
