@@ -10,7 +10,8 @@ export CGO_ENABLED := 0
 export GOFLAGS += -tags=grpcnotrace
 
 .DEFAULT_GOAL := build
-.PHONY: help build install simulator demo demo-addresses demo-capture demo-gateway lab test test-short lint generate verify alerts image release \
+.PHONY: help build install simulator demo demo-addresses demo-capture demo-gateway lab lint generate verify alerts image release \
+	test test-short test-all test-rest test-large test-race test-programs test-release test-demos test-benchmarks test-long \
 	bench bench-scale bench-agent bench-seize chaos-capture clean
 
 help: ## list the targets
@@ -49,17 +50,52 @@ demo-gateway: build ## replace real Karpenter nodes that have a floating address
 lab: ## start a Kubernetes control plane with Karpenter and tasuki, until Ctrl-C
 	$(GO) run ./test/lab/run
 
-test: ## run all tests
-	CGO_ENABLED=1 $(GO) test -race -short ./...
-	$(GO) test -timeout 60m ./...
-	cd tools/release && $(GO) test -count=1 ./...
-	$(GO) test -short -run '^$$' -bench . -benchtime 1x ./internal/... ./test/scale
-	$(GO) test -run '^$$' -bench . -benchtime 1x -timeout 20m ./test/chaos -seize.nics 2 -idle.for 15s
-	@missing=$$(for p in keepalived chromium npm; do command -v $$p >/dev/null || printf ' %s' $$p; done); test -z "$$missing" || \
-		echo "Some tests were skipped because this machine has no$$missing. To install it: sudo apt-get install$$missing"
-	@command -v weed >/dev/null || \
-		echo "The tests of claims in S3 were skipped because this machine has no SeaweedFS. To install it: micromamba install -c conda-forge seaweedfs"
-	@test "$$(id -u)" = 0 || echo "The tests of network namespaces were skipped because they need root: sudo make test"
+# Tests come in two sizes. Those of the LARGE packages are large, except for the SAMPLES. All other tests are small.
+LARGE   := test/e2e test/gateway test/lan test/vpc test/chaos test/page
+SAMPLES := ^TestMetricsOfARotation$$
+SMALL    = $(filter-out $(addprefix %/,$(LARGE)),$(shell $(GO) list -e ./...))
+
+BENCHMARKED = $(sort $(dir $(shell grep -rl --include '*_test.go' '^func Benchmark' .)))
+
+# This is go test with a summary, which names each skipped test and the reason.
+TEST := $(TOOLS) gotestsum --format standard-quiet -- -vet=off -count=1 -timeout 40m
+
+test: ## run the small tests, with a real rotation and real moves of an address
+	@$(TEST) -p 4 -parallel 4 $(SMALL)
+	@$(TEST) -run '$(SAMPLES)' ./test/e2e
+	@echo 'Left to "make test-all": the large tests in $(LARGE), the race detector, demos, benchmarks and the release.'
+
+test-all: test test-rest ## run all tests
+
+test-rest: test-large test-race test-programs ## run what test-all adds to test
+
+# The labs of test/e2e keep two cores busy. The other packages mostly wait.
+test-large:
+	@$(TEST) -skip '$(SAMPLES)' ./test/e2e
+	@$(TEST) -p 3 $(addprefix ./,$(filter-out test/e2e,$(LARGE)))
+
+test-race:
+	CGO_ENABLED=1 $(GO) test -vet=off -race -short -timeout 20m ./...
+
+test-programs:
+	@$(MAKE) --no-print-directory -j 3 --output-sync test-demos test-benchmarks test-release demo
+
+test-demos: $(if $(filter 0,$(shell id -u)),demo-gateway demo-addresses)
+	@test -n "$^" || echo "Skipped demo-gateway and demo-addresses: network namespaces need root"
+
+test-benchmarks:
+	$(GO) test -vet=off -short -run '^$$' -bench . -benchtime 1x $(filter-out ./test/chaos/,$(BENCHMARKED))
+	$(GO) test -vet=off -run '^$$' -bench . -benchtime 1x -timeout 20m ./test/chaos -seize.nics 2 -idle.for 15s
+
+test-release:
+	cd tools/release && $(GO) test -count=1 -v ./...
+
+test-long: ## run the simulations, chaos and idle tests at full length
+	$(GO) test -count=1 -timeout 60m ./internal/nodes/controller -run 'TestSimulation$$' -sim.steps 1000000
+	$(GO) test -count=1 -timeout 60m ./internal/addresses/agent -run 'TestSimulation$$' -sim.runs 100000
+	CGO_ENABLED=1 $(GO) test -race -count=100 -timeout 60m ./internal/addresses/agent -run TestServeChainMobilityCancelsPendingDeprovisionWhenDesiredAgain
+	$(GO) test -count=1 -timeout 60m ./test/chaos -run 'TestChaos$$' -chaos.for 10m
+	$(GO) test -count=1 -timeout 60m ./test/e2e -run TestIdlePoolsAreNotWrittenTo -idle.for 10m
 
 test-short: ## run the tests that need no real control plane, etcd, keepalived or browser
 	$(GO) test -short ./...
@@ -68,6 +104,9 @@ lint: ## run gofmt, vet, staticcheck and actionlint
 	@files=$$(gofmt -l $$(git ls-files '*.go')) && test -z "$$files" || { echo "run gofmt -w on:"; echo "$$files"; exit 1; }
 	$(GO) vet ./...
 	$(TOOLS) staticcheck ./...
+	cd tools/release && $(GO) vet ./... && "$$(cd ../.. && $(TOOLS) -n staticcheck)" ./...
+	cd tools/promtool && $(GO) vet ./...
+	cd test/lab/tools && $(GO) vet ./...
 	$(TOOLS) actionlint
 
 generate: ## write the generated code, manifests and reference pages
@@ -112,7 +151,7 @@ bench-seize: ## measure how fast a thousand addresses of a dead host are taken o
 CHAOS_FOR  ?= 10m
 CHAOS_SEED ?= 0
 
-chaos-capture: ## run three agents and an etcd cluster under random faults
+chaos-capture: ## run three agents and an etcd cluster under random faults (needs root)
 	$(GO) test ./test/chaos -count=1 -v -timeout 60m -run 'TestChaos$$' -chaos.for $(CHAOS_FOR) -chaos.seed $(CHAOS_SEED) -chaos.slack 0s $(CHAOS_FLAGS)
 
 clean: ## remove built files

@@ -24,4 +24,9 @@ jobs:
         persist-credentials: false
     - name: Let git read the files of another user
       run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+    - uses: mamba-org/setup-micromamba@v2 # .ci/run installs SeaweedFS, moto and kubectl with it
+      with:
+        micromamba-binary-path: /usr/local/bin/micromamba
+        init-shell: none
+        generate-run-shell: false
     - run: .ci/run

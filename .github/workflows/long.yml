@@ -1,0 +1,23 @@
+name: Long tests
+on:
+  schedule:
+  - cron: 23 2 * * *
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  test:
+    runs-on: ubuntu-latest
+    timeout-minutes: 180
+    container:
+      image: golang:1.26
+      options: --privileged # the chaos test creates time namespaces
+    steps:
+    - uses: actions/checkout@v7
+      with:
+        persist-credentials: false
+    - name: Let git read the files of another user
+      run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+    - run: make test-long
