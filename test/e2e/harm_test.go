@@ -72,9 +72,13 @@ func TestWorkloadInTwoZonesKeepsAReadyPod(t *testing.T) {
 		pod.Spec.TopologySpreadConstraints = []corev1.TopologySpreadConstraint{{
 			TopologyKey: corev1.LabelTopologyZone, MaxSkew: 1, WhenUnsatisfiable: corev1.DoNotSchedule,
 			LabelSelector: &metav1.LabelSelector{MatchLabels: map[string]string{poolLabel: a.name}},
+			MinDomains:    new(int32(2)), // otherwise the node that is ready first gets both pods
 		}}
 	})
 	a.waitSettled(1, 2)
+	if pods := a.podsOn(a.listNodes()[0].Name); len(pods) != 1 {
+		t.Fatalf("zone A has the pods %v: the test shows nothing", pods)
+	}
 
 	began := a.applyPolicy() // it selects both
 	a.waitRotated()
