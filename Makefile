@@ -61,7 +61,7 @@ BENCHMARKED = $(sort $(dir $(shell grep -rl --include '*_test.go' '^func Benchma
 TEST := $(TOOLS) gotestsum --format standard-quiet -- -vet=off -count=1 -timeout 40m
 
 test: ## run the small tests, with a real rotation and real moves of an address
-	@$(TEST) -p 4 -parallel 4 $(SMALL)
+	@$(TEST) -p 3 $(SMALL)
 	@$(TEST) -run '$(SAMPLES)' ./test/e2e
 	@echo 'Left to "make test-all": the large tests in $(LARGE), the race detector, demos, benchmarks and the release.'
 
