@@ -3,24 +3,20 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
-	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/validate/content"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
-	"k8s.io/apimachinery/pkg/selection"
 	scheduling "k8s.io/component-helpers/scheduling/corev1"
 	"k8s.io/component-helpers/scheduling/corev1/nodeaffinity"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -255,56 +251,6 @@ func shortenRefusal(message, pool string) string {
 	return first + ", " + strings.Join(parts, "; ")
 }
 
-// observeReplicas adds the other pods of the workloads that no PodDisruptionBudget protects. The pods of a ReplicaSet and of a
-// StatefulSet have a label in common.
-func (r *Observer) observeReplicas(ctx context.Context, s *rotation.Snapshot) error {
-	type group struct{ namespace, label string }
-	values := map[group][]string{}
-	for _, pod := range s.UnguardedPods() {
-		for _, label := range []string{appsv1.DefaultDeploymentUniqueLabelKey, appsv1.ControllerRevisionHashLabelKey} {
-			if v := pod.Labels[label]; v != "" {
-				g := group{pod.Namespace, label}
-				values[g] = append(values[g], v)
-			}
-		}
-	}
-	s.Replicas = nil
-	for _, g := range slices.SortedFunc(maps.Keys(values), func(a, b group) int {
-		return cmp.Or(strings.Compare(a.namespace, b.namespace), strings.Compare(a.label, b.label))
-	}) {
-		same, err := labels.NewRequirement(g.label, selection.In, values[g])
-		if err != nil {
-			return err
-		}
-		var list corev1.PodList
-		if err := r.Live.List(ctx, &list, client.InNamespace(g.namespace), client.MatchingLabelsSelector{Selector: labels.NewSelector().Add(*same)}); err != nil {
-			return err
-		}
-		for i := range list.Items {
-			pod := &list.Items[i]
-			owner := metav1.GetControllerOf(pod)
-			if owner == nil || pods.HasFinished(pod) {
-				continue
-			}
-			replica := rotation.Replica{Owner: string(owner.UID), Ready: pod.DeletionTimestamp == nil && pods.IsReady(pod)}
-			if pod.Spec.NodeName == "" {
-				s.Replicas = append(s.Replicas, replica)
-				continue
-			}
-			var node corev1.Node
-			found, err := getObject(ctx, r.Cache, client.ObjectKey{Name: pod.Spec.NodeName}, &node)
-			if err != nil {
-				return err
-			}
-			if replica.Node.Name = pod.Spec.NodeName; found {
-				replica.Node = NodeFrom(&node)
-			}
-			s.Replicas = append(s.Replicas, replica)
-		}
-	}
-	return nil
-}
-
 // budgetsOf returns the budgets that select at least one of the pods.
 func budgetsOf(all []policyv1.PodDisruptionBudget, byNode map[string][]*corev1.Pod) []pods.Budget {
 	var out []pods.Budget
@@ -350,6 +296,23 @@ func (r *Observer) readTogether(ctx context.Context, reads ...func(context.Conte
 		group.Go(func() error { return read(ctx) })
 	}
 	return group.Wait()
+}
+
+// pageSize is how many objects of a long list are in memory at a time.
+const pageSize = 250
+
+// eachPod reads pods page by page. use must copy what it keeps, or the whole page stays in memory.
+func (r *Observer) eachPod(ctx context.Context, use func(*corev1.Pod), which ...client.ListOption) error {
+	for next := ""; ; {
+		var page corev1.PodList
+		err := r.Live.List(ctx, &page, append(which, client.Limit(pageSize), client.Continue(next))...)
+		for i := range page.Items {
+			use(&page.Items[i])
+		}
+		if next = page.Continue; next == "" || err != nil {
+			return err
+		}
+	}
 }
 
 // ListPodsOnNode returns the pods that are bound to a node.

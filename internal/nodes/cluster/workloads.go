@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -28,15 +28,39 @@ func (r *Observer) observeWorkloads(ctx context.Context, s *rotation.Snapshot, a
 	if err := r.readTogether(ctx, reads...); err != nil {
 		return err
 	}
-	for _, w := range found {
-		if w != nil {
-			s.Workloads = append(s.Workloads, *w)
+	counted := map[string][]pods.Workload{} // by namespace
+	for i, w := range asked {
+		if found[i] != nil {
+			s.Workloads = append(s.Workloads, *found[i])
+		} else if w.Kind != "Deployment" && w.Kind != "ReplicaSet" { // operators have kinds of the name StatefulSet, too
+			counted[w.Namespace] = append(counted[w.Namespace], pods.Workload{Kind: w.Kind, Namespace: w.Namespace, Name: w.Name, Counted: true})
 		}
+	}
+	for _, namespace := range slices.Sorted(maps.Keys(counted)) {
+		if err := r.eachPod(ctx, func(pod *corev1.Pod) { countPod(counted[namespace], pod) }, client.InNamespace(namespace)); err != nil {
+			return err
+		}
+		s.Workloads = append(s.Workloads, counted[namespace]...)
 	}
 	return nil
 }
 
-// readWorkload returns the replicas of a workload, or nil if it does not exist. If fewer are ready than before, it also says
+// countPod adds a pod to its workload, if that is one of these (N-152).
+func countPod(workloads []pods.Workload, pod *corev1.Pod) {
+	of, _ := pods.WorkloadOf(pod)
+	i := slices.IndexFunc(workloads, of.Is)
+	if i < 0 || pod.DeletionTimestamp != nil || pods.HasFinished(pod) {
+		return
+	}
+	w := &workloads[i]
+	if w.Replicas++; pods.IsReady(pod) {
+		w.Ready++
+	} else if len(w.NotReady) < maxPodsInReason {
+		w.NotReady = append(w.NotReady, fmt.Sprintf("pod %s: %s", pod.Name, pods.WhyNotReady(pod)))
+	}
+}
+
+// readWorkload returns the replicas of a workload, or nil if it does not exist or is of another kind. If fewer are ready than before, it also says
 // which pods are not.
 func (r *Observer) readWorkload(ctx context.Context, w pods.Workload) (*pods.Workload, error) {
 	var o client.Object
@@ -47,7 +71,7 @@ func (r *Observer) readWorkload(ctx context.Context, w pods.Workload) (*pods.Wor
 		o = &appsv1.StatefulSet{}
 	case "ReplicaSet":
 		o = &appsv1.ReplicaSet{}
-	default: // somebody has edited the annotation
+	default:
 		return nil, nil
 	}
 	found, err := getObject(ctx, r.Live, client.ObjectKey{Namespace: w.Namespace, Name: w.Name}, o)
@@ -61,11 +85,13 @@ func (r *Observer) readWorkload(ctx context.Context, w pods.Workload) (*pods.Wor
 		r.workloads.Store(workloadKey{w.Kind, client.ObjectKeyFromObject(o)}, o)
 	}
 	before := w.Ready
+	var minReady, available int32
 	var selector *metav1.LabelSelector
 	refusal := "see the Events of the " + w.Kind
 	switch o := o.(type) {
 	case *appsv1.Deployment:
 		w.Replicas, w.Ready, selector = wantedReplicas(o.Spec.Replicas), int(o.Status.ReadyReplicas), o.Spec.Selector
+		minReady, available = o.Spec.MinReadySeconds, o.Status.AvailableReplicas
 		w.UID, w.Version = string(o.UID), o.ResourceVersion
 		w.WantsRestart, w.NoSurge = o.Annotations[rotation.AnnotationRestart] == "true", whyNoSurge(o)
 		w.Restarted, _ = time.Parse(time.RFC3339, o.Spec.Template.Annotations[rotation.AnnotationKubectlRestart])
@@ -73,14 +99,19 @@ func (r *Observer) readWorkload(ctx context.Context, w pods.Workload) (*pods.Wor
 		refusal = cmp.Or(deploymentCondition(o, appsv1.DeploymentReplicaFailure).Message, refusal)
 	case *appsv1.StatefulSet:
 		w.Replicas, w.Ready, selector = wantedReplicas(o.Spec.Replicas), int(o.Status.ReadyReplicas), o.Spec.Selector
+		minReady, available = o.Spec.MinReadySeconds, o.Status.AvailableReplicas
 		w.Excused = excusedOfStatefulSet(o)
 	case *appsv1.ReplicaSet:
 		w.Replicas, w.Ready, selector = wantedReplicas(o.Spec.Replicas), int(o.Status.ReadyReplicas), o.Spec.Selector
+		minReady, available = o.Spec.MinReadySeconds, o.Status.AvailableReplicas
 		for _, c := range o.Status.Conditions {
 			if c.Type == appsv1.ReplicaSetReplicaFailure {
 				refusal = c.Message
 			}
 		}
+	}
+	if minReady > 0 {
+		w.MinReady, w.Settling = time.Duration(minReady)*time.Second, w.Ready-int(available)
 	}
 	if w.Ready >= min(before, w.Replicas) {
 		return &w, nil
@@ -96,7 +127,7 @@ func (r *Observer) readWorkload(ctx context.Context, w pods.Workload) (*pods.Wor
 	existing := slices.DeleteFunc(list.Items, func(pod corev1.Pod) bool { return pod.DeletionTimestamp != nil || !pods.OccupiesNode(&pod) })
 	for i := range existing {
 		if pod := &existing[i]; !pods.IsReady(pod) && len(w.NotReady) < maxPodsInReason {
-			w.NotReady = append(w.NotReady, fmt.Sprintf("pod %s: %s", pod.Name, whyNotReady(pod)))
+			w.NotReady = append(w.NotReady, fmt.Sprintf("pod %s: %s", pod.Name, pods.WhyNotReady(pod)))
 		}
 	}
 	if len(existing) < w.Replicas {
@@ -165,23 +196,3 @@ func whyNoSurge(d *appsv1.Deployment) string {
 
 // maxPodsInReason is how many pods a reason names of each workload.
 const maxPodsInReason = 2
-
-// whyNotReady returns what the kubelet or the scheduler says about a pod that is not Ready.
-func whyNotReady(pod *corev1.Pod) string {
-	for _, c := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
-		if w := c.State.Waiting; w != nil {
-			return strings.TrimSuffix(w.Reason+": "+w.Message, ": ")
-		}
-	}
-	for _, c := range pod.Status.Conditions {
-		if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse {
-			return c.Reason + ": " + c.Message
-		}
-	}
-	for _, c := range pod.Status.Conditions {
-		if c.Status == corev1.ConditionFalse && c.Message != "" {
-			return c.Message
-		}
-	}
-	return "not Ready, phase " + string(pod.Status.Phase)
-}

@@ -175,7 +175,10 @@ func (a *announcer) announceStep(ctx context.Context, pool *metav1.PartialObject
 	switch st.Act {
 	case rotation.ActClaimAnchor:
 		deadline := formatTime(f.Deadline)
-		asked, which := "", "whose"
+		asked, which := "", "whose deadline is "+deadline
+		if f.Deadline.IsZero() {
+			deadline, which = "", "which never expires"
+		}
 		if f.Requested != "" {
 			l = l.WithValues("requested", f.Requested, "requestedBy", f.RequestedBy)
 			when := map[string]string{rotation.RequestWindow: "in a window", rotation.RequestNow: "now"}[f.Requested]
@@ -183,17 +186,21 @@ func (a *announcer) announceStep(ctx context.Context, pool *metav1.PartialObject
 		}
 		if f.Drifted {
 			l = l.WithValues("drifted", true)
-			which = "which has drifted, and whose"
+			which = "which has drifted, and " + which
 		}
 		l.Info("rotation candidate selected", "nodeclaim", f.NodeClaim, "age", f.Age.Round(time.Second).String(),
 			"eligible", f.Eligible, "deadline", deadline, "surgeless", f.Mode == rotation.ModeFallback)
 		a.events.record(ctx, pool, corev1.EventTypeNormal, "RotationStarted", "Rotate",
-			fmt.Sprintf("Rotating NodeClaim %s on node %s, %s deadline is %s%s", f.NodeClaim, f.Node, which, deadline, asked))
+			fmt.Sprintf("Rotating NodeClaim %s on node %s, %s%s", f.NodeClaim, f.Node, which, asked))
 		if f.Mode == rotation.ModeFallback {
 			a.metrics.fallback.WithLabelValues(pool.Name).Inc()
 			a.events.record(ctx, pool, corev1.EventTypeWarning, "ForcefulFallback", "Rotate",
 				fmt.Sprintf("NodeClaim %s is drained without a surge: its deadline %s is too near for one", f.NodeClaim, deadline))
 		}
+	case rotation.ActStopPool:
+		l.Info("workloads have not recovered, the pool is frozen", "nodeclaim", f.NodeClaim, "detail", f.Reason)
+		a.events.record(ctx, pool, corev1.EventTypeWarning, "WorkloadsNotRecovered", "Verify",
+			fmt.Sprintf("No node is replaced any more: %s. Repair it, then run: tasuki unfreeze %s", f.Reason, pool.Name))
 	case rotation.ActMarkPending:
 		a.update(pool.Name, func(known *announced) { known.clamp = statement{} })
 	case rotation.ActCreatePlaceholder:

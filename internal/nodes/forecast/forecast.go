@@ -248,7 +248,7 @@ func withoutTemporaryProblems(s rotation.Snapshot, now time.Time) rotation.Snaps
 	s.Elsewhere, s.Replicas = nil, nil
 	s.Workloads, s.NodeClaims, s.Nodes = slices.Clone(s.Workloads), slices.Clone(s.NodeClaims), maps.Clone(s.Nodes)
 	for i := range s.Workloads {
-		s.Workloads[i].Ready = s.Workloads[i].Replicas
+		s.Workloads[i].Ready, s.Workloads[i].Settling = s.Workloads[i].Replicas, 0
 	}
 	assumeRestarts(&s)
 	if s.Nodes == nil {

@@ -48,8 +48,8 @@ PodDisruptionBudget:
 Deployment: &workload
   metadata: {name, namespace, uid, annotations: {noderotation.io/}}
   spec:
-    <<: {replicas, selector, paused, strategy, updateStrategy}
+    <<: {replicas, selector, paused, minReadySeconds, strategy, updateStrategy}
     template: {metadata: {annotations: {kubectl.kubernetes.io/restartedAt}}}
-  status: {replicas, readyReplicas, updatedReplicas, currentReplicas, currentRevision, updateRevision, conditions: {type, status}}
+  status: {replicas, readyReplicas, availableReplicas, updatedReplicas, currentReplicas, currentRevision, updateRevision, conditions: {type, status}}
 StatefulSet: *workload
 ReplicaSet: *workload

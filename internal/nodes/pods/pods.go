@@ -4,6 +4,7 @@ package pods
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/go-logr/logr"
 	corev1 "k8s.io/api/core/v1"
@@ -127,4 +128,24 @@ func AddResources(to, more corev1.ResourceList) {
 		sum.Add(q)
 		to[name] = sum
 	}
+}
+
+// WhyNotReady returns what the kubelet or the scheduler says about a pod that is not Ready.
+func WhyNotReady(pod *corev1.Pod) string {
+	for _, c := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
+		if w := c.State.Waiting; w != nil {
+			return strings.TrimSuffix(w.Reason+": "+w.Message, ": ")
+		}
+	}
+	for _, c := range pod.Status.Conditions {
+		if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse {
+			return c.Reason + ": " + c.Message
+		}
+	}
+	for _, c := range pod.Status.Conditions {
+		if c.Status == corev1.ConditionFalse && c.Message != "" {
+			return c.Message
+		}
+	}
+	return "not Ready, phase " + string(pod.Status.Phase)
 }

@@ -9,7 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// Workload is a Deployment, StatefulSet or ReplicaSet whose pods a rotation moves.
+// Workload is the owner of pods that a rotation moves. It can be of any kind.
 type Workload struct {
 	Kind, Namespace, Name string
 
@@ -22,7 +22,17 @@ type Workload struct {
 	Replicas int      // that it wants
 	Ready    int      // ready replicas
 	NotReady []string // some of the pods that are not ready, and why; only if fewer are ready than before the drain
+
+	MinReady time.Duration // how long a pod has to be ready until it is available
+	Settling int           // how many of Ready are not available yet
+
+	// Counted is set if the owner itself was not read. Replicas is then the number of its pods.
+	Counted bool
 }
+
+// Needs returns how many replicas must be back after a drain: as many as were ready before, or as many as it wants by now. A rolling update
+// excuses some of them, but never the last one (N-150).
+func (w Workload) Needs(before int) int { return min(before, w.Replicas, max(1, w.Replicas-w.Excused)) }
 
 func (w Workload) String() string { return fmt.Sprintf("%s %s/%s", w.Kind, w.Namespace, w.Name) }
 

@@ -11,20 +11,21 @@ const (
 	prefix = "noderotation.io/"
 
 	// On the NodePool.
-	AnnotationActive       = prefix + "active-rotation"       // the anchor: name of the NodeClaim that is being replaced
-	AnnotationActiveState  = prefix + "active-rotation-state" // "draining", once the drain is recorded
-	AnnotationDrainingAt   = prefix + "draining-at"           // RFC 3339
-	AnnotationSurgeWait    = prefix + "surge-wait"            // Go duration
-	AnnotationSurgePath    = prefix + "surge-path"            // "provisioned" or "absorbed"
-	AnnotationMode         = prefix + "rotation-mode"         // "forceful-fallback" or "surgeless"; absent for a rotation with a surge
-	AnnotationWorkloads    = prefix + "workloads"             // ready replicas before the drain, such as "Deployment/shop/web=3"
-	AnnotationDrainedAt    = prefix + "drained-at"            // RFC 3339, written only if the workloads do not recover at once
-	AnnotationLastRotation = prefix + "last-rotation-at"      // RFC 3339
-	AnnotationLastFailure  = prefix + "last-failure-at"       // RFC 3339
-	AnnotationDurations    = prefix + "recent-durations"      // surge and drain of the last rotations, such as "34s/44s 31s/50s"
-	AnnotationWindowOpened = prefix + "window-opened-at"      // RFC 3339, when tasuki saw the window open with a node that is due
-	AnnotationFreeze       = prefix + "freeze"                // RFC 3339, written by operators
-	AnnotationNotRecovered = prefix + "not-recovered"         // freezes the pool until somebody unfreezes it: which workloads did not recover (N-151)
+	AnnotationActive        = prefix + "active-rotation"       // the anchor: name of the NodeClaim that is being replaced
+	AnnotationActiveState   = prefix + "active-rotation-state" // "draining", once the drain is recorded
+	AnnotationDrainingAt    = prefix + "draining-at"           // RFC 3339
+	AnnotationSurgeWait     = prefix + "surge-wait"            // Go duration
+	AnnotationSurgePath     = prefix + "surge-path"            // "provisioned" or "absorbed"
+	AnnotationMode          = prefix + "rotation-mode"         // "forceful-fallback" or "surgeless"; absent for a rotation with a surge
+	AnnotationWorkloads     = prefix + "workloads"             // ready replicas before the drain, such as "Deployment/shop/web=3"
+	AnnotationDrainedAt     = prefix + "drained-at"            // RFC 3339, written only if the workloads do not recover at once
+	AnnotationLastRotation  = prefix + "last-rotation-at"      // RFC 3339
+	AnnotationLastFailure   = prefix + "last-failure-at"       // RFC 3339
+	AnnotationDurations     = prefix + "recent-durations"      // surge and drain of the last rotations, such as "34s/44s 31s/50s"
+	AnnotationLastWorkloads = prefix + "last-workloads"        // the workloads of the last rotation or group; the next drain waits for them (N-153)
+	AnnotationWindowOpened  = prefix + "window-opened-at"      // RFC 3339, when tasuki saw the window open with a node that is due
+	AnnotationFreeze        = prefix + "freeze"                // RFC 3339, written by operators
+	AnnotationNotRecovered  = prefix + "not-recovered"         // freezes the pool until somebody unfreezes it: which workloads did not recover (N-151)
 
 	// On the NodeClaim that is being replaced.
 	AnnotationState       = prefix + "state"        // pending, draining, failed, expired

@@ -108,7 +108,11 @@ func (p *Policy) excludedBetween(from, to time.Time) string {
 // (N-100).
 func poolIsFrozen(s *Snapshot, _ *Policy, _ *NodeClaim, now time.Time) Reason {
 	if why := s.NodePool.NotRecovered(); why != "" {
-		return Reason{Code: ReasonFrozen, Message: fmt.Sprintf("after a node was replaced, its workloads did not recover: %s; repair them, then run tasuki unfreeze %s", why, s.NodePool.Name)}
+		what := "after a node was replaced, its workloads did not recover"
+		if s.NodePool.LastFailure().At.After(s.NodePool.LastRotation().At) {
+			what = "workloads did not start on a new node"
+		}
+		return Reason{Code: ReasonFrozen, Message: fmt.Sprintf("%s: %s; repair them, then run tasuki unfreeze %s", what, why, s.NodePool.Name)}
 	}
 	freeze := s.NodePool.Freeze()
 	if freeze.Err != nil {

@@ -98,6 +98,9 @@ func (s *Snapshot) workloadAtRisk(c *NodeClaim, ahead ...*Rotation) string {
 	if why := s.sharedBudget(c, ahead); why != "" {
 		return why
 	}
+	if why := s.whyLastWorkloadsAreDown(); why != "" && len(ahead) == 0 { // else the drains of the group may be the cause
+		return why
+	}
 	for _, pod := range s.unguardedPodsOn(c.NodeName) {
 		owner, others, ready := metav1.GetControllerOf(pod), 0, 0
 		workload, _ := pods.WorkloadOf(pod)
@@ -132,7 +135,7 @@ func (s *Snapshot) UnguardedPods() []*corev1.Pod {
 func (s *Snapshot) unguardedPodsOn(node string) []*corev1.Pod {
 	return slices.DeleteFunc(s.PodsToEvict(node), func(pod *corev1.Pod) bool {
 		guarded := slices.ContainsFunc(s.Budgets, func(b pods.Budget) bool { return b.Selects(pod) })
-		return metav1.GetControllerOf(pod) == nil || !pods.IsReady(pod) || guarded
+		return metav1.GetControllerOf(pod) == nil || !pods.IsReady(pod) || pods.CanEnd(pod) || guarded
 	})
 }
 

@@ -69,10 +69,12 @@ func WorkloadsToInspect(s Snapshot, now time.Time) []pods.Workload {
 			moving = append(moving, s.PodsWithBudget()...)
 		}
 	}
+	// The pods of a node are inspected when it could be drained next.
+	if p.Verify != nil && len(s.Pods) > 0 && (len(rotations) == 0 || slices.ContainsFunc(rotations, func(r *Rotation) bool { return !r.drainRecorded })) {
+		found = append(found, slices.DeleteFunc(s.NodePool.lastWorkloads(), func(w pods.Workload) bool { return slices.ContainsFunc(found, w.Is) })...)
+	}
 	for _, pod := range moving {
-		w, ok := pods.WorkloadOf(pod)
-		verifiable := ok && slices.Contains([]string{"Deployment", "StatefulSet", "ReplicaSet"}, w.Kind)
-		if verifiable && !slices.ContainsFunc(found, w.Is) {
+		if w, ok := pods.WorkloadOf(pod); ok && !pods.CanEnd(pod) && !slices.ContainsFunc(found, w.Is) {
 			found = append(found, w)
 		}
 	}

@@ -29,6 +29,7 @@ const (
 	ActRecordDrained      Act = "recordDrained"      // NodePool: the node is gone, but its workloads have not recovered
 	ActDeletePlaceholder  Act = "deletePlaceholder"  // Pod: delete it and check that it is gone
 	ActDeleteNodeClaim    Act = "deleteNodeClaim"    // NodeClaim: Karpenter drains the node
+	ActStopPool           Act = "stopPool"           // NodePool: freeze it, because a restarted Deployment did not come up
 	ActBeginRollback      Act = "beginRollback"      // NodeClaim: from now on the attempt can only be rolled back
 	ActDeleteSurge        Act = "deleteSurge"        // NodeClaim of the surge node, in a rollback
 	ActUnprotectNode      Act = "unprotectNode"      // Node: remove only what tasuki has set

@@ -273,13 +273,28 @@ func (r *Underway) recordDraining(f Facts) Step {
 }
 
 func (r *Underway) recordWorkloads(set map[string]string) {
+	if text := formatWorkloads(r.workloadsToVerify()); text != "" {
+		set[r.slot.key(AnnotationWorkloads)] = text
+	}
+}
+
+func formatWorkloads(all []pods.Workload) string {
 	var words []string
-	for _, w := range r.workloadsToVerify() {
+	for _, w := range all {
 		words = append(words, fmt.Sprintf("%s/%s/%s=%d", w.Kind, w.Namespace, w.Name, w.Ready))
 	}
-	if slices.Sort(words); len(words) > 0 {
-		set[r.slot.key(AnnotationWorkloads)] = strings.Join(words, " ")
-	}
+	slices.Sort(words)
+	return strings.Join(words, " ")
+}
+
+// lastWorkloads returns the workloads of the last rotation or group, with their ready replicas before its drain.
+func (n *NodePool) lastWorkloads() []pods.Workload {
+	return readWorkloads(n.Annotations[AnnotationLastWorkloads])
+}
+
+// stopPool returns the step that freezes the pool until somebody unfreezes it.
+func (r *Underway) stopPool(why string) Step {
+	return Step{Act: ActStopPool, On: r.Pool.NodePool.Object, Set: map[string]string{AnnotationNotRecovered: why}, Facts: Facts{NodeClaim: r.Claim, Reason: why}}
 }
 
 // recordDrained returns the step that begins the time to recover.
@@ -310,6 +325,11 @@ func (r *Underway) recordOutcome(f Facts, timed bool) Step {
 	step.Set = map[string]string{AnnotationLastRotation: FormatTime(r.now)}
 	if f.Outcome == NotRecovered {
 		step.Set[AnnotationNotRecovered] = f.Reason
+	}
+	if text := formatWorkloads(r.workloadsToRemember()); text != "" && f.Outcome == Success {
+		step.Set[AnnotationLastWorkloads] = text
+	} else { // after a freeze, a person decides when the pool goes on
+		step.Clear = append(step.Clear, keysPresent(r.Pool.NodePool.Annotations, AnnotationLastWorkloads)...)
 	}
 	if timed {
 		step.Set[AnnotationDurations] = rememberDurations(r.Pool.NodePool.Annotations, Durations{f.SurgeWait, f.Drain})

@@ -104,3 +104,12 @@ func (r *Underway) recordedSurge() (host Node, unusable string) {
 	}
 	return host, r.Pool.whyUnusable(host, surge)
 }
+
+// restartHasFailed reports whether a new pod had a node and the whole readyTimeout, and did not become Ready. The next new node would
+// probably be as broken (N-154).
+func (r *Underway) restartHasFailed() bool {
+	restart, _ := r.Pool.singleReplicas(r.policy, r.Old)
+	_, missing := r.SurgeHost()
+	return r.Phase == PhaseRestart && len(restart) > 0 && missing == "" && r.policy.Verify != nil && r.restarted.Err == nil &&
+		r.hasPassed(r.restarted.At.Add(r.policy.ReadyTimeout))
+}

@@ -36,6 +36,7 @@ func (r *Underway) rollBack(v verdict, why string) Decision {
 		return Decision{Plan: append(plan, r.forgetAttempt(Facts{NodeClaim: r.Claim, Node: r.node, Reason: why, Kept: kept}), r.removeAnchor(Facts{}))}
 	}
 	plan, kept := r.undoAttempt(why)
+	plan = append(stepIf(r.stopPool(why), r.restartHasFailed()), plan...)  // first, so that no crash loses it
 	retries, at := r.Old.RetryCount()+1, r.now.UTC().Truncate(time.Second) // as the annotation will show it
 	return Decision{Plan: append(plan, r.markFailed(Facts{
 		NodeClaim: r.Claim, Node: r.node, Outcome: Failure, Reason: why, Kept: kept, Timeout: r.policy.ReadyTimeout,

@@ -23,7 +23,7 @@ func (r *Underway) continueVerify() Decision {
 		case drained.IsZero():
 			d.Plan = []Step{r.recordDrained(f)}
 		case r.policy.Verify != nil: // else it waits only for Karpenter, which has launchTime
-			d.Reason.Until = drained.Add(*r.policy.Verify)
+			d.Reason.Until = drained.Add(*r.policy.Verify).Add(r.settlingTime())
 		}
 		if d.Wake = EarlierOf(r.now.Add(drainRetryDelay), d.Reason.Until); !r.hasPassed(d.Reason.Until) {
 			return d
@@ -51,7 +51,7 @@ func (r *Underway) workloadsToVerify() []pods.Workload {
 		onNode = append(onNode, w)
 	}
 	return slices.DeleteFunc(slices.Clone(r.Pool.Workloads), func(w pods.Workload) bool {
-		return r.policy.Verify == nil || w.Ready == 0 || len(r.others) > 0 && !slices.ContainsFunc(onNode, w.Is)
+		return r.policy.Verify == nil || w.Ready == 0 || !slices.ContainsFunc(onNode, w.Is)
 	})
 }
 
@@ -66,26 +66,76 @@ func (r *Underway) othersMoveWorkloads() bool {
 // capacity.
 const launchTime = 4 * time.Minute
 
-// whyNotRecovered says what is still missing after a drain that ended at the given time, or returns "". A workload recovers when as
-// many replicas are ready as before, or as many as it wants by now (N-150). A rolling update excuses some of them, but never the last one.
+// successorTime is how long an operator may take to create a pod again. If it creates none, it has scaled the workload down.
+const successorTime = 2 * time.Minute
+
+// whyNotRecovered says what is still missing after a drain that ended at the given time, or returns "" (N-150, N-152).
 func (r *Underway) whyNotRecovered(drained time.Time) string {
 	var missing []string
 	if r.Mode == ModeSurgeless {
-		missing = append(missing, r.whyNotReplaced(drained)...)
+		missing = r.whyNotReplaced(drained)
 	}
 	for _, before := range r.workloads {
-		for _, w := range r.Pool.Workloads {
-			if !w.Is(before) || w.Ready >= min(before.Ready, w.Replicas, max(1, w.Replicas-w.Excused)) {
-				continue
-			}
-			text := fmt.Sprintf("ready replicas of %s: %d now, %d before the drain", w, w.Ready, before.Ready)
-			if len(w.NotReady) > 0 {
-				text += " (" + strings.Join(w.NotReady, "; ") + ")"
-			}
-			missing = append(missing, text)
+		w := r.Pool.workloadNow(before)
+		// A workload that gets smaller with each drain is not being scaled down: its new pods are refused, or its operator is down.
+		shrinks := slices.ContainsFunc(r.Pool.NodePool.lastWorkloads(), func(last pods.Workload) bool { return last.Is(before) && last.Ready > before.Ready })
+		if w.Counted && r.policy.Verify != nil && (shrinks || !r.hasPassed(drained.Add(min(successorTime, *r.policy.Verify)))) {
+			w.Replicas = max(w.Replicas, before.Ready)
+		}
+		if w.Ready-w.Settling < w.Needs(before.Ready) {
+			missing = append(missing, describeMissing(w, before))
 		}
 	}
 	return listSome(missing, maxBlockersInMessage, "; ")
+}
+
+// settlingTime returns the longest minReadySeconds of the workloads. They get this much more time.
+func (r *Underway) settlingTime() (longest time.Duration) {
+	for _, before := range r.workloads {
+		longest = max(longest, r.Pool.workloadNow(before).MinReady)
+	}
+	return longest
+}
+
+// workloadNow returns the state of a workload. One that was deleted wants no replica.
+func (s *Snapshot) workloadNow(w pods.Workload) pods.Workload {
+	if i := slices.IndexFunc(s.Workloads, w.Is); i >= 0 {
+		return s.Workloads[i]
+	}
+	return pods.Workload{}
+}
+
+func describeMissing(w, before pods.Workload) string {
+	text, details := fmt.Sprintf("ready replicas of %s: %d now, %d before the drain", w, w.Ready, before.Ready), w.NotReady
+	if w.Settling > 0 {
+		details = append([]string{fmt.Sprintf("%d of them not yet for minReadySeconds %s", w.Settling, w.MinReady)}, details...)
+	}
+	if len(details) > 0 {
+		text += " (" + strings.Join(details, "; ") + ")"
+	}
+	return text
+}
+
+// workloadsToRemember returns the workloads of this rotation, and of those of its group that have ended since its drain began.
+func (r *Underway) workloadsToRemember() []pods.Workload {
+	if pool := &r.Pool.NodePool; pool.LastRotation().At.After(r.DrainBegan.At) {
+		return append(slices.DeleteFunc(pool.lastWorkloads(), func(w pods.Workload) bool { return slices.ContainsFunc(r.workloads, w.Is) }), r.workloads...)
+	}
+	return r.workloads
+}
+
+// whyLastWorkloadsAreDown says which workload of the last drain has lost replicas again, or returns "" (N-153).
+func (s *Snapshot) whyLastWorkloadsAreDown() string {
+	if !slices.ContainsFunc(s.Workloads, func(w pods.Workload) bool { return w.Ready < w.Replicas }) || s.Governance.Policy.Verify == nil {
+		return ""
+	}
+	for _, before := range s.NodePool.lastWorkloads() {
+		if w := s.workloadNow(before); w.Ready < w.Needs(before.Ready) {
+			return fmt.Sprintf("a workload of the last replaced node is down again: %s; repair it, or go on with kubectl annotate nodepool %s %s-",
+				describeMissing(w, before), s.NodePool.Name, AnnotationLastWorkloads)
+		}
+	}
+	return ""
 }
 
 // whyNotReplaced says why a node that was drained without a surge has no Ready replacement yet (N-141). If Karpenter creates none in

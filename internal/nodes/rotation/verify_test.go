@@ -169,3 +169,44 @@ func TestDriftedNodesAreDue(t *testing.T) {
 		t.Errorf("with a budget for drifted nodes the findings are %v", findings)
 	}
 }
+
+// TestRecoveryOfAnyWorkload shows when a rotation ends, and whether it freezes the pool, if an operator owns the pods (N-152) or if they are not
+// available yet (N-150). Three pods were ready before the drain.
+func TestRecoveryOfAnyWorkload(t *testing.T) {
+	for name, tt := range map[string]struct {
+		after  pods.Workload
+		last   string
+		ends   time.Duration
+		frozen bool
+	}{
+		"all are back":                {after: pods.Workload{Counted: true, Replicas: 3, Ready: 3}},
+		"one does not start":          {after: pods.Workload{Counted: true, Replicas: 3, Ready: 2}, ends: 10 * time.Minute, frozen: true},
+		"it was scaled down":          {after: pods.Workload{Counted: true, Replicas: 2, Ready: 2}, last: "3", ends: 2 * time.Minute},
+		"it was deleted":              {after: pods.Workload{Counted: true}, ends: 2 * time.Minute},
+		"it shrinks with every drain": {after: pods.Workload{Counted: true, Replicas: 2, Ready: 2}, last: "4", ends: 10 * time.Minute, frozen: true},
+		"one is never available":      {after: pods.Workload{Replicas: 3, Ready: 3, Settling: 1, MinReady: 15 * time.Minute}, ends: 25 * time.Minute, frozen: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := rotationOfWeb(t, 3, 3)
+			job := webPod()
+			job.OwnerReferences[0].Kind, job.Spec.RestartPolicy = "EphemeralRunner", corev1.RestartPolicyNever
+			w.Pods["node-a"][0].OwnerReferences[0].Kind, w.Pods["node-a"] = "StrimziPodSet", append(w.Pods["node-a"], job)
+			if w.Workloads = WorkloadsToInspect(w.Snapshot, w.Now); len(w.Workloads) != 1 || w.Workloads[0].Kind != "StrimziPodSet" {
+				t.Fatalf("it asks for %v", w.Workloads)
+			}
+			w.Workloads[0].Replicas, w.Workloads[0].Ready = 3, 3
+			w.AnnotatePool(AnnotationLastWorkloads, "StrimziPodSet/default/web-abc="+tt.last)
+			PerformPlan(t, w)
+			w.FinishDeletion("blue-a")
+			tt.after.Kind, tt.after.Namespace, tt.after.Name = "StrimziPodSet", "default", "web-abc"
+			w.Workloads[0] = tt.after
+			drained := w.Now
+			for PerformPlan(t, w); len(w.Rotations()) > 0 && w.Now.Sub(drained) < time.Hour; PerformPlan(t, w) {
+				w.Now = w.Now.Add(time.Minute)
+			}
+			if took, why := w.Now.Sub(drained), w.NodePool.NotRecovered(); took != tt.ends || (why != "") != tt.frozen {
+				t.Errorf("it ends after %s, frozen because of %q; want %s, frozen %t", took, why, tt.ends, tt.frozen)
+			}
+		})
+	}
+}

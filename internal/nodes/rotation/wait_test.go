@@ -126,7 +126,7 @@ func TestSingleReplicaIsRestarted(t *testing.T) {
 	}
 	if late := *w; true {
 		late.Now = w.Now.Add(15 * time.Minute)
-		if d := late.Decide(); !strings.HasPrefix(ActNames(d.Plan), "beginRollback") || !strings.Contains(d.Plan[0].Set[AnnotationLastError], "did not become Ready in time") {
+		if d := late.Decide(); !strings.HasPrefix(ActNames(d.Plan), "stopPool beginRollback") || !strings.Contains(d.Plan[1].Set[AnnotationLastError], "did not become Ready in time") {
 			t.Errorf("the new pod is not Ready in time: %s %v", ActNames(d.Plan), d.Plan[0].Set)
 		}
 	}
