@@ -23,6 +23,9 @@ cluster                policy               poddisruptionbudgets     list
 cluster                apps                 deployments              get
 cluster                apps                 replicasets              get
 cluster                apps                 statefulsets             get
+cluster                core                 persistentvolumes        list
+cluster                storage.k8s.io       csinodes                 get
+cluster                apps                 daemonsets               get
 cluster                events.k8s.io        events                   create patch
 cluster                noderotation.io      rotationpolicies         get list watch
 cluster                noderotation.io      rotationpolicies/status  get patch update

@@ -651,8 +651,8 @@ spec:
                   wholeNodeReservation:
                     default: {}
                     description: |-
-                      wholeNodeReservation reserves a whole node instead of the sum of the pods. This always happens for
-                      pods with a host port or a required anti-affinity between nodes. It is off by default.
+                      wholeNodeReservation reserves a whole node instead of the sum of the pods. That leaves a margin of 15 %,
+                      so that a node of the same type has enough room. It is off by default.
                     properties:
                       enabled:
                         default: false
@@ -883,6 +883,16 @@ rules:
 # Whether the workloads of a node have recovered from its replacement.
 - apiGroups: [apps]
   resources: [deployments, replicasets, statefulsets]
+  verbs: [get]
+# Whether the pods of a node can run on another one.
+- apiGroups: [""]
+  resources: [persistentvolumes]
+  verbs: [list]
+- apiGroups: [storage.k8s.io]
+  resources: [csinodes]
+  verbs: [get]
+- apiGroups: [apps]
+  resources: [daemonsets]
   verbs: [get]
 # Events about cluster-scoped objects, which live in the default namespace.
 - apiGroups: [events.k8s.io]

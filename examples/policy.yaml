@@ -77,7 +77,7 @@ spec:
     restartSingleReplicas:
       enabled: false
 
-    # Reserve a whole node rather than the sum of the pods: for pods that refuse to share
+    # Reserve a whole node rather than the sum of the pods: for pods that should not share
     # a host. May cost one more node per rotation.
     wholeNodeReservation:
       enabled: false

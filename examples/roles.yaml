@@ -19,6 +19,16 @@ rules:
 - apiGroups: [apps] # to say which workloads have not recovered from a replacement
   resources: [deployments, replicasets, statefulsets]
   verbs: [get]
+# To say whether the pods of a node can run on another one.
+- apiGroups: [""]
+  resources: [persistentvolumes]
+  verbs: [list]
+- apiGroups: [storage.k8s.io]
+  resources: [csinodes]
+  verbs: [get]
+- apiGroups: [apps]
+  resources: [daemonsets]
+  verbs: [get]
 - apiGroups: [coordination.k8s.io] # to say whether a controller runs
   resources: [leases]
   resourceNames: [tasuki-controller]

@@ -152,8 +152,8 @@ type Surge struct {
 	// +kubebuilder:default={}
 	RestartSingleReplicas RestartSingleReplicas `json:"restartSingleReplicas,omitzero"`
 
-	// wholeNodeReservation reserves a whole node instead of the sum of the pods. This always happens for
-	// pods with a host port or a required anti-affinity between nodes. It is off by default.
+	// wholeNodeReservation reserves a whole node instead of the sum of the pods. That leaves a margin of 15 %,
+	// so that a node of the same type has enough room. It is off by default.
 	//
 	// +optional
 	// +kubebuilder:default={}

@@ -121,6 +121,11 @@ func writeStatusTable(out io.Writer, overviews []explain.Overview, now time.Time
 		fmt.Fprintf(out, "%s%s: %s\n", separator, strings.Join(poolsOf[detail], ", "), detail)
 		separator = ""
 	}
+	var held []explain.HeldUpNode
+	for _, o := range overviews {
+		held = append(held, o.HeldUp...)
+	}
+	writeHeldUp(out, held, time.UTC, time.RFC3339)
 	return nil
 }
 
@@ -196,6 +201,7 @@ func writeExplanation(out io.Writer, x explain.Explanation, now time.Time) error
 	if err := w.Flush(); err != nil {
 		return err
 	}
+	writeHeldUp(out, x.HeldUp, time.UTC, time.RFC3339)
 	if len(x.Findings) > 0 {
 		fmt.Fprintf(out, "\n  Findings:\n")
 		for _, f := range x.Findings {
@@ -346,7 +352,7 @@ func writePlans(out io.Writer, plans []cluster.Plan, from, to time.Time) error {
 				return err
 			}
 		}
-		writeHeldUp(out, p, layout)
+		writeHeldUp(out, p.HeldUp, p.Zone, layout)
 		writeWindows(out, p, layout)
 		if err := writeForecast(out, p, layout); err != nil {
 			return err
@@ -409,16 +415,16 @@ func writeFindings(out io.Writer, p cluster.Plan) {
 }
 
 // writeHeldUp lists the pods whose owners a platform team should ask before their nodes are due.
-func writeHeldUp(out io.Writer, p cluster.Plan, layout string) {
-	for i, node := range p.HeldUp {
+func writeHeldUp(out io.Writer, held []explain.HeldUpNode, zone *time.Location, layout string) {
+	for i, node := range held {
 		if i == 0 {
 			fmt.Fprintf(out, "\n  Pods that would hold up a drain now (docs/nodes/workloads.md):\n")
 		}
 		if i == maxPodsInTable {
-			fmt.Fprintf(out, "  and those of %d more nodes; -o json has them all\n", len(p.HeldUp)-i)
+			fmt.Fprintf(out, "  and those of %d more nodes; -o json has them all\n", len(held)-i)
 			return
 		}
-		fmt.Fprintf(out, "  NodeClaim %s, due %s\n", node.NodeClaim, node.Due.In(p.Zone).Format(layout))
+		fmt.Fprintf(out, "  NodeClaim %s, due %s\n", node.NodeClaim, node.Due.In(zone).Format(layout))
 		for _, b := range node.Blockers[:min(len(node.Blockers), maxPodsInTable)] {
 			fmt.Fprintf(out, "      %s\n", b)
 		}

@@ -62,6 +62,7 @@ Exit codes: 0 shown, or interrupted; 1 the cluster cannot be read; 2 a mistake i
 				read := func(ctx context.Context) (cluster.Objects, error) { return cluster.ReadCluster(ctx, from) }
 				return (&planServer{readCluster: read, days: defaultPlanDays, now: time.Now}).run(cmd.Context(), serve, cmd.OutOrStdout())
 			}
+			inspector.LookAhead = !watch
 			overviews, err := inspector.Overviews(cmd.Context(), pools)
 			if err != nil {
 				return err

@@ -36,6 +36,7 @@ func (p *pool) checkNoMarks() {
 	delete(marks, lastRotationAt)
 	delete(marks, windowOpenedAt)
 	delete(marks, recentDurations)
+	delete(marks, lastWorkloads)
 	if len(marks) > 0 {
 		p.t.Errorf("NodePool %s still has %v", p.name, marks)
 	}

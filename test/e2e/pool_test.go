@@ -33,6 +33,7 @@ const (
 	lastRotationAt      = "noderotation.io/last-rotation-at"
 	lastFailureAt       = "noderotation.io/last-failure-at"
 	recentDurations     = "noderotation.io/recent-durations"
+	lastWorkloads       = "noderotation.io/last-workloads"
 	windowOpenedAt      = "noderotation.io/window-opened-at"
 	freezeUntil         = "noderotation.io/freeze"
 	notRecovered        = "noderotation.io/not-recovered"

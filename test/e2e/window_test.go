@@ -85,19 +85,20 @@ func TestDriftWaitsForTheWindow(t *testing.T) {
 // On new nodes the pods do not start. Exactly one node is replaced. The Event names the pods, and the pool goes on only when somebody
 // says so (N-150, N-151).
 func TestBrokenNodesStopAfterTheFirst(t *testing.T) {
-	p := poolOfThree(t, useSharedCluster(t), "broken", func(pod *corev1.PodTemplateSpec) { pod.Spec.NodeSelector[generation] = "1" })
-	p.changeTemplate("2") // where the pods cannot run
+	p := poolOfThree(t, useSharedCluster(t), "broken")
+	p.breakNewNodes(poolLabel, p.name)
+	p.changeTemplate("2")
 	p.applyPolicy(onlyDrift, func(policy *v1alpha1.RotationPolicy) {
 		policy.Spec.Surge.Verify = v1alpha1.Verify{Enabled: true, Timeout: metav1.Duration{Duration: 15 * time.Second}}
 	})
 	note := p.waitEvent("WorkloadsNotRecovered")
 	pending := ""
 	for _, pod := range p.listPods() {
-		if pod.Spec.NodeName == "" {
+		if !lab.IsReady(&pod) {
 			pending = pod.Name
 		}
 	}
-	if pending == "" || !strings.Contains(note, pending) || !strings.Contains(note, "Unschedulable") || !strings.Contains(note, "tasuki unfreeze "+p.name) {
+	if pending == "" || !strings.Contains(note, pending) || !strings.Contains(note, "phase Pending") || !strings.Contains(note, "tasuki unfreeze "+p.name) {
 		t.Errorf("the Event does not name pod %q and why it does not start: %s", pending, note)
 	}
 	x := p.waitExplanation("", "frozen", "did not recover", pending, "Karpenter deletes NodeClaim")

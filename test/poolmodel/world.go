@@ -243,7 +243,7 @@ func (w *World) createPlaceholder(st rotation.Step) (string, error) {
 		return "", Violation{st, why}
 	}
 	w.Created++
-	p := rotation.Placeholder{Object: w.NewObject(rotation.KindPlaceholder, st.Create.Name), SurgeFor: st.Create.SurgeFor, Created: w.Now.Truncate(time.Second), Phase: corev1.PodPending}
+	p := rotation.Placeholder{Object: w.NewObject(rotation.KindPlaceholder, st.Create.Name), SurgeFor: st.Create.SurgeFor, Alone: st.Create.Alone, Created: w.Now.Truncate(time.Second), Phase: corev1.PodPending}
 	w.Placeholders = append(w.Placeholders, p)
 	return p.Version, nil
 }

@@ -32,6 +32,16 @@ rules:
 - apiGroups: [apps]
   resources: [deployments, replicasets, statefulsets]
   verbs: [get]
+# Whether the pods of a node can run on another one.
+- apiGroups: [""]
+  resources: [persistentvolumes]
+  verbs: [list]
+- apiGroups: [storage.k8s.io]
+  resources: [csinodes]
+  verbs: [get]
+- apiGroups: [apps]
+  resources: [daemonsets]
+  verbs: [get]
 # Events about cluster-scoped objects, which live in the default namespace.
 - apiGroups: [events.k8s.io]
   resources: [events]

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -13,6 +14,7 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -48,6 +50,9 @@ func NodePoolFrom(p *karpv1.NodePool) rotation.NodePool {
 		KeepsDrifted: slices.ContainsFunc(p.Spec.Disruption.Budgets, func(b karpv1.Budget) bool {
 			return allowsNothing(b) && b.Schedule == nil && (len(b.Reasons) == 0 || slices.Contains(b.Reasons, karpv1.DisruptionReasonDrifted))
 		}),
+	}
+	for _, key := range slices.Sorted(maps.Keys(p.Spec.Template.Labels)) {
+		out.Requirements = append(out.Requirements, placeholder.Requirement{Key: key, Operator: "In", Values: []string{p.Spec.Template.Labels[key]}})
 	}
 	if t.TerminationGracePeriod != nil {
 		out.GracePeriod = &t.TerminationGracePeriod.Duration
@@ -150,7 +155,7 @@ func NodeFrom(n *corev1.Node) rotation.Node {
 	}
 	for _, cond := range n.Status.Conditions {
 		if cond.Type == corev1.NodeReady {
-			out.Ready = cond.Status == corev1.ConditionTrue
+			out.Ready, out.ReadySince = cond.Status == corev1.ConditionTrue, cond.LastTransitionTime.Time
 		}
 	}
 	return out
@@ -162,6 +167,10 @@ func PlaceholderFrom(p *corev1.Pod) rotation.Placeholder {
 		Object:   identify(rotation.KindPlaceholder, p),
 		NodePool: p.Spec.NodeSelector[karpv1.NodePoolLabelKey],
 		SurgeFor: p.Annotations[rotation.AnnotationSurgeFor],
+		Alone:    p.Annotations[rotation.AnnotationAlone] == "true",
+		Marked: slices.ContainsFunc(pods.RequiredTerms(p), func(t corev1.NodeSelectorTerm) bool {
+			return slices.ContainsFunc(t.MatchExpressions, func(e corev1.NodeSelectorRequirement) bool { return e.Key == placeholder.Marker })
+		}),
 		Created:  p.CreationTimestamp.Time,
 		NodeName: p.Spec.NodeName,
 		Phase:    p.Status.Phase,

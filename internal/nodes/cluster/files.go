@@ -41,6 +41,7 @@ func ManifestKinds(policyDefinition []byte) []manifest.Kind {
 		{APIVersion: "v1", Kind: "Node", New: func() any { return &corev1.Node{} }},
 		{APIVersion: "v1", Kind: "Pod", New: func() any { return &corev1.Pod{} }},
 		{APIVersion: "policy/v1", Kind: "PodDisruptionBudget", New: func() any { return &policyv1.PodDisruptionBudget{} }},
+		{APIVersion: "v1", Kind: "PersistentVolume", New: func() any { return &corev1.PersistentVolume{} }},
 		{APIVersion: "apps/v1", Kind: "Deployment", New: func() any { return &appsv1.Deployment{} }},
 		{APIVersion: "apps/v1", Kind: "StatefulSet", New: func() any { return &appsv1.StatefulSet{} }},
 		{APIVersion: "apps/v1", Kind: "ReplicaSet", New: func() any { return &appsv1.ReplicaSet{} }},
@@ -194,11 +195,19 @@ func (o objectReader) Get(_ context.Context, key client.ObjectKey, into client.O
 	return nil
 }
 
-// List reads pods or PodDisruptionBudgets. Other lists are empty.
+// List reads Nodes, pods, PersistentVolumes or PodDisruptionBudgets. Other lists are empty.
 func (o objectReader) List(_ context.Context, into client.ObjectList, opts ...client.ListOption) error {
 	switch list := into.(type) {
 	case *policyv1.PodDisruptionBudgetList:
 		list.Items = o.Budgets
+	case *corev1.NodeList:
+		list.Items = o.Nodes
+	case *corev1.PersistentVolumeList:
+		for _, object := range o.workloads.Range {
+			if v, ok := object.(*corev1.PersistentVolume); ok {
+				list.Items = append(list.Items, *v)
+			}
+		}
 	case *corev1.PodList:
 		want := (&client.ListOptions{LabelSelector: labels.Everything(), FieldSelector: fields.Everything()}).ApplyOptions(opts)
 		node, byNode := want.FieldSelector.RequiresExactMatch("spec.nodeName")

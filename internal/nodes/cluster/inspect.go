@@ -22,6 +22,7 @@ type Inspector struct {
 	Namespace string        // of the controller, unless it has published that
 	Now       func() time.Time
 
+	LookAhead  bool         // Overviews reads all pods, to show which ones will hold up a node
 	ReadPolicy policyReader // nil is ReadPolicy
 }
 
@@ -84,7 +85,13 @@ func (i *Inspector) Snapshot(ctx context.Context, pool string) (*rotation.Snapsh
 
 // snapshots returns the snapshots of these NodePools, or of all if there are no names, in the order of their names.
 func (i *Inspector) snapshots(ctx context.Context, names []string) ([]*rotation.Snapshot, Objects, error) {
-	objects, err := (&Observer{SequentialReads: true}).readObjects(ctx, i.Client, nil, onlyPlaceholders)
+	var objects Objects
+	var err error
+	if i.LookAhead {
+		objects, err = ReadCluster(ctx, i.Client)
+	} else {
+		objects, err = (&Observer{SequentialReads: true}).readObjects(ctx, i.Client, nil, onlyPlaceholders)
+	}
 	if err != nil {
 		return nil, Objects{}, err
 	}

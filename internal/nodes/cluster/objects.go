@@ -96,6 +96,9 @@ func (o Objects) addOtherNodes(ctx context.Context, r *Observer, s *rotation.Sna
 		}
 	}
 	s.Budgets, s.BudgetsUnread = budgetsOf(o.Budgets, s.Pods), o.budgetsUnread
+	if err := r.observeRoom(ctx, s, now); err != nil {
+		return err
+	}
 	later := *s
 	later.NodePool.Annotations = nil // after the rotations under way
 	return r.observeWorkloads(ctx, s, slices.DeleteFunc(rotation.WorkloadsToInspect(later, now), func(w pods.Workload) bool {

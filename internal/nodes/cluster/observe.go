@@ -4,6 +4,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -148,6 +149,11 @@ func (r *Observer) ObservePods(ctx context.Context, s *rotation.Snapshot, now ti
 	for { // the pods on the first nodes can exclude them, so that others are asked for
 		nodes := slices.DeleteFunc(rotation.NodesToInspect(*s, now), func(node string) bool { return s.Pods[node] != nil })
 		if len(nodes) == 0 {
+			for _, one := range s.Underway(s.Rotations(), now) {
+				if err := r.observeLaunch(ctx, s, one); err != nil {
+					return err
+				}
+			}
 			return r.observeWorkloads(ctx, s, rotation.WorkloadsToInspect(*s, now))
 		}
 		var budgets policyv1.PodDisruptionBudgetList
@@ -159,9 +165,6 @@ func (r *Observer) ObservePods(ctx context.Context, s *rotation.Snapshot, now ti
 			}
 			return err
 		}, func(ctx context.Context) error { return r.observeOtherController(ctx, s) }}
-		for _, one := range s.Rotations() {
-			reads = append(reads, func(ctx context.Context) error { return r.observeLaunch(ctx, s, one) })
-		}
 		for i, node := range nodes {
 			reads = append(reads, func(ctx context.Context) (err error) { pods[i], err = ListPodsOnNode(ctx, r.Live, node); return err })
 		}
@@ -172,7 +175,7 @@ func (r *Observer) ObservePods(ctx context.Context, s *rotation.Snapshot, now ti
 			s.Pods[node] = pods[i]
 		}
 		s.Budgets = budgetsOf(budgets.Items, s.Pods)
-		if err := r.observeReplicas(ctx, s); err != nil {
+		if err := errors.Join(r.observeReplicas(ctx, s), r.observeRoom(ctx, s, now)); err != nil {
 			return err
 		}
 	}
@@ -193,11 +196,11 @@ func (r *Observer) observeOtherController(ctx context.Context, s *rotation.Snaps
 	return err
 }
 
-// observeLaunch adds what Karpenter last said about a placeholder for which it launches no node. If it said something, other pods
-// may wait for a node, too.
-func (r *Observer) observeLaunch(ctx context.Context, s *rotation.Snapshot, one *rotation.Rotation) error {
+// observeLaunch adds what Karpenter last said about a placeholder for which it launches no node. If it said something, or if a new node
+// stalls, other pods may wait for a node, too.
+func (r *Observer) observeLaunch(ctx context.Context, s *rotation.Snapshot, one *rotation.Underway) error {
 	p := one.Placeholder
-	if p == nil || p.NodeName != "" {
+	if p == nil || p.NodeName != "" || one.Old == nil {
 		return nil
 	}
 	var events corev1.EventList
@@ -211,13 +214,13 @@ func (r *Observer) observeLaunch(ctx context.Context, s *rotation.Snapshot, one 
 			p.Launch, last = "Karpenter says: "+shortenRefusal(e.Message, s.NodePool.Name), at
 		}
 	}
-	if p.Launch == "" {
+	if p.Launch == "" && !one.NewNodeStalls() {
 		return nil
 	}
 	var list corev1.PodList
 	err := r.Live.List(ctx, &list, client.MatchingFields{"spec.nodeName": ""})
 	for i := range list.Items {
-		if pod := &list.Items[i]; one.Old != nil && needsOldNode(ctx, pod, s.Nodes[one.Old.NodeName], one.Started.At) {
+		if pod := &list.Items[i]; needsOldNode(ctx, pod, s.Nodes[one.Old.NodeName], one.Started.At) && (p.Launch != "" || one.FitsOldNode(pod)) {
 			p.WaitingPod = pod.Namespace + "/" + pod.Name
 		}
 	}

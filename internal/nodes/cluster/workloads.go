@@ -81,9 +81,7 @@ func (r *Observer) readWorkload(ctx context.Context, w pods.Workload) (*pods.Wor
 	if !found {
 		return nil, err
 	}
-	if r.forCommand {
-		r.workloads.Store(workloadKey{w.Kind, client.ObjectKeyFromObject(o)}, o)
-	}
+	r.keep(w.Kind, o)
 	before := w.Ready
 	var minReady, available int32
 	var selector *metav1.LabelSelector

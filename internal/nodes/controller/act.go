@@ -225,6 +225,9 @@ func (r *PoolReconciler) placeholderPod(spec *placeholder.Spec) *corev1.Pod {
 			}},
 		},
 	}
+	if spec.Alone {
+		pod.Annotations[rotation.AnnotationAlone] = "true"
+	}
 	if spec.ClaimUID != "" { // so that Kubernetes deletes it with the NodeClaim if nobody else does
 		pod.OwnerReferences = []metav1.OwnerReference{{
 			APIVersion: groupVersionKinds[rotation.KindNodeClaim].GroupVersion().String(), Kind: string(rotation.KindNodeClaim), Name: spec.SurgeFor, UID: types.UID(spec.ClaimUID),

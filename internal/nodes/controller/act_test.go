@@ -281,7 +281,7 @@ spec:
   priorityClassName: noderotation-placeholder
   preemptionPolicy: Never
   nodeSelector: {karpenter.sh/nodepool: web}
-  affinity: {nodeAffinity: {requiredDuringSchedulingIgnoredDuringExecution: {nodeSelectorTerms: [{matchExpressions: [{key: zone, operator: In, values: [a]}]}]}}}
+  affinity: {nodeAffinity: {requiredDuringSchedulingIgnoredDuringExecution: {nodeSelectorTerms: [{matchExpressions: [{key: zone, operator: In, values: [a]}, {key: noderotation.io/launched-for-placeholder, operator: DoesNotExist}]}]}}}
   tolerations: [{key: dedicated, operator: Equal, value: web, effect: NoSchedule}]
   restartPolicy: Always
   terminationGracePeriodSeconds: 0

@@ -212,6 +212,12 @@ func (a *announcer) announceStep(ctx context.Context, pool *metav1.PartialObject
 		}
 		l.Info("surge placeholder created", "nodeclaim", f.NodeClaim, "placeholder", c.Name, "requests", requests,
 			"pods", c.Sizing.Pods, "exclusions", c.Avoided, "clamp", code, "wholeNode", c.Sizing.Raised, "droppedRequirements", c.Dropped)
+		if c.Alone {
+			a.events.record(ctx, pool, corev1.EventTypeNormal, "SurgeNeedsEmptyNode", "Rotate", fmt.Sprintf("NodeClaim %s is replaced by an empty node, because %s", f.NodeClaim, f.Reason))
+		} else if len(c.Unreserved) > 0 {
+			a.events.record(ctx, pool, corev1.EventTypeWarning, "ConstraintNotReserved", "Rotate",
+				fmt.Sprintf("%d pods of NodeClaim %s need a place on an existing node, such as %s", len(c.Unreserved), f.NodeClaim, c.Unreserved[0]))
+		}
 		// A placeholder that is created again after a preemption has the same size.
 		said := statement{uid: c.ClaimUID, code: code}
 		before := a.update(pool.Name, func(known *announced) { known.clamp = said })

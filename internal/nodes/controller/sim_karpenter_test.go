@@ -12,6 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -287,7 +288,12 @@ func (s *sim) launch(pool *karpv1.NodePool, with string) {
 	}
 	c.Spec.ExpireAfter = pool.Spec.Template.Spec.ExpireAfter
 	c.Spec.TerminationGracePeriod = pool.Spec.Template.Spec.TerminationGracePeriod
-	c.Status.Allocatable = corev1.ResourceList{corev1.ResourceCPU: *resource.NewMilliQuantity(simNodeMilli, resource.DecimalSI)}
+	c.Status.Allocatable = corev1.ResourceList{corev1.ResourceCPU: *resource.NewMilliQuantity(simNodeMilli, resource.DecimalSI), corev1.ResourcePods: resource.MustParse("110")}
+	for _, o := range s.api.objects[simPods] { // the NodeClaim gets the requirements of the pods that wait
+		if p := o.(*corev1.Pod); isPlaceholder(p) && p.Spec.NodeName == "" && p.Spec.NodeSelector[karpv1.NodePoolLabelKey] == pool.Name {
+			c.Spec.Requirements = []karpv1.NodeSelectorRequirementWithMinValues{{Key: placeholder.Marker, Operator: corev1.NodeSelectorOpDoesNotExist}}
+		}
+	}
 	_ = s.api.create("karpenter", simClaims, c)
 }
 

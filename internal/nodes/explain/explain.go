@@ -29,6 +29,8 @@ type Explanation struct {
 
 	OtherRotations []Progress `json:"otherRotations"` // under way in the NodePool at the same time
 
+	HeldUp []HeldUpNode `json:"heldUp,omitempty"` // nodes that are not due yet or wait for a window, and that their pods would hold up
+
 	Findings []rotation.Finding `json:"findings"`
 }
 
@@ -69,7 +71,7 @@ func Explain(s rotation.Snapshot, name string, e Evidence, now time.Time) Explan
 	if p == nil {
 		return x
 	}
-	x.Policy = p.Name
+	x.Policy, x.HeldUp = p.Name, heldUpLater(s, name, reasons, now)
 	if c == nil {
 		c = nextCandidate(&s, p, now)
 	}
@@ -362,6 +364,17 @@ func HeldUpNodes(s rotation.Snapshot, now, to time.Time) []HeldUpNode {
 	return held
 }
 
+// heldUpLater returns those of HeldUpNodes in the next 30 days that the reasons do not cover. If name is not empty, it looks only at that NodeClaim.
+func heldUpLater(s rotation.Snapshot, name string, reasons []rotation.Reason, now time.Time) (held []HeldUpNode) {
+	covered := slices.ContainsFunc(reasons, func(r rotation.Reason) bool { return r.Code == rotation.DrainBlocked })
+	for _, n := range HeldUpNodes(s, now, now.AddDate(0, 0, 30)) {
+		if (name == "" || n.NodeClaim == name) && (!covered || name == "" && n.Due.After(now)) {
+			held = append(held, n)
+		}
+	}
+	return held
+}
+
 // Overview is the state of a NodePool in one row of a table.
 type Overview struct {
 	NodePool string `json:"nodePool"`
@@ -379,6 +392,8 @@ type Overview struct {
 	Last     *Result         `json:"last"`
 
 	OtherRotations []Progress `json:"otherRotations"` // under way at the same time
+
+	HeldUp []HeldUpNode `json:"heldUp,omitempty"` // nodes that are not due yet or wait for a window, and that their pods would hold up
 
 	// Whether the reason stays until somebody changes something.
 	NeedsPerson bool `json:"needsPerson"`
@@ -424,7 +439,7 @@ func Summarize(s rotation.Snapshot, e Evidence, now time.Time) Overview {
 	}
 	o.NeedsPerson = d.Stuck.Applies() || d.Gauges.NotRecovered || slices.Contains(needsPerson, rotation.Code(o.Reason))
 	if p := s.Governance.Policy; p != nil {
-		o.Policy = p.Name
+		o.Policy, o.HeldUp = p.Name, heldUpLater(s, "", []rotation.Reason{d.Reason}, now)
 		w, open := p.Windows.At(now)
 		if !open {
 			w, _ = p.Windows.Next(now)

@@ -245,7 +245,7 @@ type simulatedClaim struct {
 // not ready. Every NodeClaim that is not due yet gets a Ready node, except for the surge of a rotation under way. Without
 // this, the forecast would report a node that is just starting as lost.
 func withoutTemporaryProblems(s rotation.Snapshot, now time.Time) rotation.Snapshot {
-	s.Elsewhere, s.Replicas = nil, nil
+	s.Elsewhere, s.Replicas, s.Room = nil, nil, nil
 	s.Workloads, s.NodeClaims, s.Nodes = slices.Clone(s.Workloads), slices.Clone(s.NodeClaims), maps.Clone(s.Nodes)
 	for i := range s.Workloads {
 		s.Workloads[i].Ready, s.Workloads[i].Settling = s.Workloads[i].Replicas, 0

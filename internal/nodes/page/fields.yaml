@@ -12,7 +12,7 @@ NodePool:
   spec:
     <<: {replicas, limits}
     disruption: {budgets, consolidateAfter}
-    template: {spec: {expireAfter, terminationGracePeriod, nodeClassRef, requirements, taints}}
+    template: {metadata: {labels}, spec: {expireAfter, terminationGracePeriod, nodeClassRef, requirements, taints}}
   status: {resources}
 NodeClaim:
   metadata: {<<: *metadata, labels: {karpenter.sh/nodepool}}
@@ -21,18 +21,19 @@ NodeClaim:
 Node:
   metadata: *metadata
   spec: {unschedulable, taints: {key, value, effect}}
-  status: {allocatable, conditions: {type, status}}
+  status: {allocatable, conditions: {type, status, lastTransitionTime}}
 Pod: &pod
   metadata: *metadata
   spec:
-    <<: {nodeName, nodeSelector, restartPolicy, overhead, resources: {requests}}
+    <<: {nodeName, nodeSelector, schedulerName, topologySpreadConstraints, terminationGracePeriodSeconds, resourceClaims: {name}, restartPolicy, overhead, resources: {requests}}
     tolerations: {key, operator, value, effect, tolerationSeconds}
     affinity:
       nodeAffinity: {requiredDuringSchedulingIgnoredDuringExecution}
-      podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: {topologyKey}}
-    containers: &container {name, restartPolicy, resources: {requests}, ports: {hostPort}}
+      podAffinity: {requiredDuringSchedulingIgnoredDuringExecution}
+      podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution}
+    containers: &container {name, restartPolicy, resources: {requests}, ports: {hostPort, hostIP, protocol}}
     initContainers: *container
-    volumes: {persistentVolumeClaim: {}, ephemeral: {}}
+    volumes: {persistentVolumeClaim: {claimName}, ephemeral: {}}
   status:
     <<: {phase, startTime, allocatedResources, resources: {requests}}
     conditions: {type, status, reason}
@@ -41,6 +42,10 @@ Pod: &pod
 Placeholder: # a pod of tasuki; the plan quotes why the scheduler finds no node for it
   <<: *pod
   status: {phase, conditions: {type, status, reason, message}}
+PersistentVolume:
+  metadata: {name, labels: {topology.kubernetes.io/, failure-domain.beta.kubernetes.io/}}
+  spec: {nodeAffinity, claimRef: {namespace, name}}
+  status: {phase}
 PodDisruptionBudget:
   metadata: {name, namespace, uid, generation}
   spec: {selector, unhealthyPodEvictionPolicy}

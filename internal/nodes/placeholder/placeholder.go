@@ -4,6 +4,8 @@ package placeholder
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -42,10 +44,16 @@ type Spec struct {
 	Preferred   []corev1.NodeSelectorRequirement
 	Apart       bool // not on a node with another placeholder
 
-	Sizing  Sizing
-	Clamps  []Clamp  // resources of which less is reserved than the pods request, by name
-	Avoided []string // hostnames that the placeholder avoids if it can
-	Dropped []string // keys of matchNodeRequirements whose values the NodePool no longer allows
+	Terms     []Term                   // of the pods that move; the node has to meet one of them, beside Required
+	Unwelcome []corev1.PodAffinityTerm // pods beside which they may not run
+	LikeOld   Term                     // the instance type of the old node, if Karpenter should try it first
+	Alone     bool                     // on an empty node of this type (N-54)
+
+	Sizing     Sizing
+	Clamps     []Clamp  // resources of which less is reserved than the pods request, by name
+	Avoided    []string // hostnames that the placeholder avoids if it can
+	Dropped    []string // keys of matchNodeRequirements whose values the NodePool no longer allows
+	Unreserved []string // pods whose constraints the placeholder does not have, and why
 }
 
 // Order says for which node a placeholder is needed, and what the policy wants.
@@ -57,18 +65,20 @@ type Order struct {
 	Estimate, Actual corev1.ResourceList // status.allocatable of its NodeClaim and of its Node
 	OfClaim, OfPool  []Requirement
 	Taints           []corev1.Taint // of the NodePool
+	Volumes          pods.Volumes
+	IsCommon         func(label string) bool // whether another node of the pool has the value of the old one
 
-	Required, Preferred []string // the keys of matchNodeRequirements
-	WholeNode, Apart    bool
-	Avoided             []string // only a preference, because Karpenter launches no node for a pod that requires something of the hostname
+	Required, Preferred     []string // the keys of matchNodeRequirements
+	WholeNode, Apart, Alone bool
+	Avoided                 []string // only a preference, because Karpenter launches no node for a pod that requires something of the hostname
 }
 
 // For returns the placeholder for an order.
 func For(o Order) Spec {
-	z := Size(o.Estimate, o.Pods, o.WholeNode)
+	z := Size(smallerOf(o.Estimate, o.Actual), o.Pods, o.WholeNode)
 	spec := Spec{
 		Name: Name(o.Claim), NodePool: o.NodePool, SurgeFor: o.Claim, ClaimUID: o.ClaimUID,
-		Sizing: z, Requests: z.Requests, Clamps: clampsOf(z, o), Apart: o.Apart, Avoided: o.Avoided,
+		Sizing: z, Requests: z.Requests, Clamps: clampsOf(z, o), Apart: o.Apart, Alone: o.Alone, Avoided: o.Avoided,
 	}
 	for _, name := range sortedNames(spec.Requests) {
 		if needsLimits(name) {
@@ -84,13 +94,10 @@ func For(o Order) Spec {
 		})
 	}
 	var dropped []string
-	required := o.Required
-	if key := karpenterCapacityType; !slices.Contains(slices.Concat(required, o.Preferred), key) && slices.ContainsFunc(o.Pods, func(pod *corev1.Pod) bool { return pods.IsEvicted(pod) && pods.AsksFor(pod, key) }) {
-		required = append(slices.Clone(required), key) // else the pods might not fit on the new node (N-46)
-	}
-	spec.Required, spec.Dropped = copyRequirements(required, o)
+	spec.Required, spec.Dropped = copyRequirements(o.Required, o)
 	spec.Preferred, dropped = copyRequirements(o.Preferred, o)
 	spec.Dropped = append(spec.Dropped, dropped...)
+	spec.carryConstraints(&o)
 	if len(spec.Avoided) > 0 {
 		spec.Preferred = append(spec.Preferred, corev1.NodeSelectorRequirement{
 			Key: corev1.LabelHostname, Operator: corev1.NodeSelectorOpNotIn, Values: spec.Avoided,
@@ -99,8 +106,38 @@ func For(o Order) Spec {
 	return spec
 }
 
-// karpenterCapacityType is the label that says whether a node is spot, on-demand or reserved.
-const karpenterCapacityType = "karpenter.sh/capacity-type"
+// A placeholder is one pod without volumes. Nearly every instance type has room for this many pods and volumes; for more, it has to be the right one.
+const fewPods, fewVolumes = 8, 4
+
+// carryConstraints adds what the pods that move require of their node (N-44).
+func (spec *Spec) carryConstraints(o *Order) {
+	terms, slots, volumes := []Term{spec.Required}, 0, 0
+	for _, pod := range o.Pods {
+		if !pods.HasFinished(pod) {
+			slots, volumes = slots+1, volumes+len(pods.ClaimsOf(pod))
+		}
+		if !pods.NeedsNewNode(pod) {
+			continue
+		}
+		var why string
+		if terms, why = o.narrow(terms, pod); why != "" {
+			spec.Unreserved = append(spec.Unreserved, fmt.Sprintf("pod %s/%s: %s", pod.Namespace, pod.Name, why))
+		}
+		for _, t := range unwelcomePods(pod) {
+			if !slices.ContainsFunc(spec.Unwelcome, func(have corev1.PodAffinityTerm) bool { return reflect.DeepEqual(have, t) }) {
+				spec.Unwelcome = append(spec.Unwelcome, t)
+			}
+		}
+	}
+	for _, term := range terms {
+		if len(term) > len(spec.Required) {
+			spec.Terms = append(spec.Terms, term[len(spec.Required):])
+		}
+	}
+	if o.Alone || slots > fewPods || volumes > fewVolumes || spec.Sizing.NeedsInterfaces {
+		spec.LikeOld, _ = copyRequirements([]string{corev1.LabelInstanceTypeStable}, *o)
+	}
+}
 
 // needsLimits reports whether the API server demands limits equal to the requests. It does for extended resources,
 // such as GPUs, and for huge pages.
@@ -112,17 +149,20 @@ func needsLimits(name corev1.ResourceName) bool {
 	return strings.Contains(n, "/") && !strings.HasPrefix(n, "kubernetes.io/") && !strings.HasPrefix(n, "requests.")
 }
 
-// Affinity returns the affinity of the pod, or nil.
+// Affinity returns the affinity of the pod.
 func (spec *Spec) Affinity() *corev1.Affinity {
-	if len(spec.Required) == 0 && len(spec.Preferred) == 0 && !spec.Apart {
-		return nil
+	always, unwelcome := append(slices.Clone(spec.Required), corev1.NodeSelectorRequirement{Key: Marker, Operator: corev1.NodeSelectorOpDoesNotExist}), spec.Unwelcome
+	if spec.Alone {
+		always, unwelcome = append(always, spec.LikeOld...), append(everyWorkload(), unwelcome...)
 	}
-	a := &corev1.NodeAffinity{}
-	if len(spec.Required) > 0 {
-		a.RequiredDuringSchedulingIgnoredDuringExecution = &corev1.NodeSelector{
-			NodeSelectorTerms: []corev1.NodeSelectorTerm{{MatchExpressions: spec.Required}},
-		}
+	var terms []corev1.NodeSelectorTerm
+	for _, term := range spec.Terms {
+		terms = append(terms, corev1.NodeSelectorTerm{MatchExpressions: slices.Concat(always, term)})
 	}
+	if terms == nil {
+		terms = []corev1.NodeSelectorTerm{{MatchExpressions: always}}
+	}
+	a := &corev1.NodeAffinity{RequiredDuringSchedulingIgnoredDuringExecution: &corev1.NodeSelector{NodeSelectorTerms: terms}}
 	var preferred []corev1.PreferredSchedulingTerm
 	for i, p := range spec.Preferred {
 		if i > 0 && p.Key == spec.Preferred[i-1].Key { // the lower and the upper bound of one value
@@ -134,12 +174,22 @@ func (spec *Spec) Affinity() *corev1.Affinity {
 			Weight: 100, Preference: corev1.NodeSelectorTerm{MatchExpressions: []corev1.NodeSelectorRequirement{p}},
 		})
 	}
+	if len(spec.LikeOld) > 0 && !spec.Alone { // Karpenter heeds only the first preference, and the next one if that fails
+		first := slices.Clone(spec.LikeOld)
+		if len(preferred) > 0 {
+			first = append(first, preferred[0].Preference.MatchExpressions...)
+		}
+		preferred = slices.Insert(preferred, 0, corev1.PreferredSchedulingTerm{Weight: 100, Preference: corev1.NodeSelectorTerm{MatchExpressions: first}})
+	}
 	a.PreferredDuringSchedulingIgnoredDuringExecution = preferred
 	affinity := &corev1.Affinity{NodeAffinity: a}
 	if spec.Apart {
-		affinity.PodAntiAffinity = &corev1.PodAntiAffinity{RequiredDuringSchedulingIgnoredDuringExecution: []corev1.PodAffinityTerm{{
+		unwelcome = append(slices.Clone(unwelcome), corev1.PodAffinityTerm{
 			TopologyKey: corev1.LabelHostname, LabelSelector: &metav1.LabelSelector{MatchLabels: map[string]string{pods.LabelPlaceholder: "true"}},
-		}}}
+		})
+	}
+	if len(unwelcome) > 0 {
+		affinity.PodAntiAffinity = &corev1.PodAntiAffinity{RequiredDuringSchedulingIgnoredDuringExecution: unwelcome}
 	}
 	return affinity
 }

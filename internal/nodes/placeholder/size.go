@@ -21,14 +21,15 @@ type Sizing struct {
 	Clamped  bool                // Requests is lower than Sum for some resource
 	Raised   bool                // Requests is higher than Sum, because of wholeNodeReservation
 
+	NeedsInterfaces bool // the pods request podInterfaces
+
 	// Refused is the first resource that the pods request although the DaemonSets leave nothing of it. In this case
 	// the placeholder requests the full Sum (N-43).
 	Refused corev1.ResourceName
 }
 
 // Size returns how much the placeholder for a node requests. With whole, it reserves the whole
-// node if at least one pod has to move. It also does so for a pod that keeps others off its node, because the placeholder
-// itself would fit beside them (N-44).
+// node if at least one pod has to move. That leaves a margin, so that a node of the same type has enough room (N-59).
 func Size(estimate corev1.ResourceList, onNode []*corev1.Pod, whole bool) Sizing {
 	z := Sizing{Sum: corev1.ResourceList{}, Overhead: corev1.ResourceList{}}
 	for _, pod := range onNode {
@@ -38,10 +39,11 @@ func Size(estimate corev1.ResourceList, onNode []*corev1.Pod, whole bool) Sizing
 			pods.AddResources(z.Overhead, pods.Requests(pod))
 		case pods.NeedsNewNode(pod):
 			z.Pods++
-			whole = whole || pods.KeepsOthersAway(pod)
 			pods.AddResources(z.Sum, pods.Requests(pod))
 		}
 	}
+	_, z.NeedsInterfaces = z.Sum[podInterfaces]
+	delete(z.Sum, podInterfaces)
 	z.Requests = z.Sum.DeepCopy()
 	names := sortedNames(z.Sum)
 	for _, name := range names {
@@ -51,8 +53,9 @@ func Size(estimate corev1.ResourceList, onNode []*corev1.Pod, whole bool) Sizing
 		}
 	}
 	if whole && z.Pods > 0 {
-		for _, name := range append([]corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory}, names...) {
-			if limit, ok := z.capacityFor(estimate, name); ok && limit.Cmp(z.Requests[name]) > 0 {
+		for _, name := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory} {
+			limit, ok := z.capacityFor(estimate, name)
+			if limit = withMargin(name, limit); ok && limit.Cmp(z.Requests[name]) > 0 {
 				z.Requests[name] = limit
 				z.Raised = true
 			}
@@ -65,6 +68,30 @@ func Size(estimate corev1.ResourceList, onNode []*corev1.Pod, whole bool) Sizing
 		}
 	}
 	return z
+}
+
+// podInterfaces is never requested. AWS would create that many network interfaces, and keeps their slots for a minute after the placeholder is gone.
+const podInterfaces corev1.ResourceName = "vpc.amazonaws.com/pod-eni"
+
+// withMargin returns 85 % of a quantity. Karpenter counts DaemonSets that only might run on a node, and on AWS it takes 7.5 % off the memory of
+// a type that it has not seen with a new image.
+func withMargin(name corev1.ResourceName, q resource.Quantity) resource.Quantity {
+	if name == corev1.ResourceCPU {
+		return *resource.NewMilliQuantity(q.MilliValue()*85/100, resource.DecimalSI)
+	}
+	const mebibyte = 1 << 20
+	return *resource.NewQuantity(q.Value()/mebibyte*85/100*mebibyte, resource.BinarySI)
+}
+
+// smallerOf returns Karpenter's estimate of a node, but no more of a resource than the Node reports.
+func smallerOf(estimate, actual corev1.ResourceList) corev1.ResourceList {
+	smaller := maps.Clone(estimate)
+	for name, q := range actual {
+		if q.Sign() > 0 && q.Cmp(smaller[name]) < 0 {
+			smaller[name] = q
+		}
+	}
+	return smaller
 }
 
 // capacityFor returns how much of a resource a node like the old one has for pods other than DaemonSets (N-42). It

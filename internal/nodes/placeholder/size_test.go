@@ -68,20 +68,20 @@ func TestSizePlaceholder(t *testing.T) {
 			[]*corev1.Pod{RunningPod("a", "cpu", "4"), finished}, "for 1 pods: requests cpu=4"},
 
 		{"whole node: cpu and memory are raised even if the pods request only cpu", true, ResourceList("cpu", "4", "memory", "8Gi", "ephemeral-storage", "20Gi"),
-			[]*corev1.Pod{RunningPod("a", "cpu", "1"), exporter}, "for 1 pods: requests cpu=3800m memory=8092Mi; a whole node"},
-		{"whole node: another resource is raised only if a pod requests it", true, ResourceList("cpu", "4", "memory", "8Gi", "nvidia.com/gpu", "2"),
-			[]*corev1.Pod{RunningPod("a", "nvidia.com/gpu", "1")}, "for 1 pods: requests cpu=4 memory=8Gi nvidia.com/gpu=2; a whole node"},
+			[]*corev1.Pod{RunningPod("a", "cpu", "1"), exporter}, "for 1 pods: requests cpu=3230m memory=6878Mi; a whole node"},
+		{"whole node: no other resource is raised", true, ResourceList("cpu", "4", "memory", "8Gi", "nvidia.com/gpu", "2"),
+			[]*corev1.Pod{RunningPod("a", "nvidia.com/gpu", "1")}, "for 1 pods: requests cpu=3400m memory=6963Mi nvidia.com/gpu=1; a whole node"},
 		{"whole node: pods without requests", true, ResourceList("cpu", "4", "memory", "8Gi"),
-			[]*corev1.Pod{RunningPod("a")}, "for 1 pods: requests cpu=4 memory=8Gi; a whole node"},
+			[]*corev1.Pod{RunningPod("a")}, "for 1 pods: requests cpu=3400m memory=6963Mi; a whole node"},
 		{"whole node: no pod to move", true, ResourceList("cpu", "4", "memory", "8Gi"), []*corev1.Pod{exporter}, "for 0 pods: requests "},
 		{"whole node: requests above the limit are clamped, not raised", true, ResourceList("cpu", "2"),
 			[]*corev1.Pod{RunningPod("a", "cpu", "3")}, "for 1 pods: requests cpu=2; clamped from cpu=3"},
 		{"whole node: no room for a requested resource", true, ResourceList("cpu", "200m", "memory", "8Gi"),
 			[]*corev1.Pod{RunningPod("a", "cpu", "1"), exporter}, "for 1 pods: requests cpu=1; the clamp is refused for cpu"},
 		{"whole node: no room for a resource that no pod requests", true, ResourceList("cpu", "4", "memory", "100Mi"),
-			[]*corev1.Pod{RunningPod("a", "cpu", "1"), exporter}, "for 1 pods: requests cpu=3800m; a whole node"},
+			[]*corev1.Pod{RunningPod("a", "cpu", "1"), exporter}, "for 1 pods: requests cpu=3230m; a whole node"},
 		{"whole node: a resource without an estimate is not raised", true, ResourceList("memory", "8Gi"),
-			[]*corev1.Pod{RunningPod("a", "cpu", "1")}, "for 1 pods: requests cpu=1 memory=8Gi; a whole node"},
+			[]*corev1.Pod{RunningPod("a", "cpu", "1")}, "for 1 pods: requests cpu=1 memory=6963Mi; a whole node"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			got := DescribeSizing(placeholder.Size(tt.allocatable, tt.pods, tt.wholeNode), nil)

@@ -116,3 +116,22 @@ func ProtectedUntil(pod *corev1.Pod, now time.Time) time.Time {
 	}
 	return pod.Status.StartTime.Add(duration)
 }
+
+// BypassedBudgets returns the PodDisruptionBudgets that a drain would break. Karpenter deletes a pod at once, without an eviction, if its grace
+// period is at least as long as that of the node (N-57).
+func BypassedBudgets(onNode []*corev1.Pod, budgets []Budget, ofNode *time.Duration) (found []Blocker) {
+	for _, b := range budgets {
+		var deleted []*corev1.Pod
+		for _, pod := range onNode {
+			if own := pod.Spec.TerminationGracePeriodSeconds; ofNode != nil && own != nil && float64(*own) >= ofNode.Seconds() && IsReady(pod) && b.Selects(pod) {
+				deleted = append(deleted, pod)
+			}
+		}
+		if len(deleted) > max(1, b.Allowed) { // EvictionBlockers has the budgets that allow nothing
+			found = append(found, Blocker{Kind: "PodDisruptionBudget", Name: b.Namespace + "/" + b.Name, Why: fmt.Sprintf(
+				"it allows %d evictions, but Karpenter would delete %d pods at once, such as %s, because their terminationGracePeriodSeconds (%d) is not below the terminationGracePeriod of the node (%s)",
+				b.Allowed, len(deleted), deleted[0].Name, *deleted[0].Spec.TerminationGracePeriodSeconds, ofNode)})
+		}
+	}
+	return found
+}

@@ -84,7 +84,7 @@ type nodeRule struct {
 
 func nodeRulesOf(pod *corev1.Pod, v Volumes) nodeRules {
 	r := nodeRules{selectorKeys: slices.Sorted(maps.Keys(pod.Spec.NodeSelector))}
-	if terms := requiredTerms(pod); len(terms) > 0 {
+	if terms := RequiredTerms(pod); len(terms) > 0 {
 		r.nodeAffinity = []nodeRule{newNodeRule("it", terms)}
 	}
 	for _, volume := range v.TopologyOf(pod) {

@@ -66,21 +66,16 @@ func OwnedBy(pod *corev1.Pod, kind string) bool {
 	return slices.ContainsFunc(pod.OwnerReferences, func(o metav1.OwnerReference) bool { return o.Kind == kind })
 }
 
-// KeepsOthersAway reports whether the pod may not fit on a node that has enough room, because of a host port or because of
-// a required anti-affinity between nodes.
-func KeepsOthersAway(pod *corev1.Pod) bool {
-	for _, c := range pod.Spec.Containers {
-		if slices.ContainsFunc(c.Ports, func(p corev1.ContainerPort) bool { return p.HostPort != 0 }) {
-			return true
-		}
-	}
-	a := pod.Spec.Affinity
-	return a != nil && a.PodAntiAffinity != nil &&
-		slices.ContainsFunc(a.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution, func(t corev1.PodAffinityTerm) bool { return t.TopologyKey == corev1.LabelHostname })
+// NeedsPlace reports whether an owner creates the pod again after a drain, and the check for its place can judge it (N-53).
+func NeedsPlace(pod *corev1.Pod) bool {
+	return OccupiesNode(pod) && metav1.GetControllerOf(pod) != nil && (pod.DeletionTimestamp == nil || OwnedBy(pod, "StatefulSet")) && CanJudge(pod)
 }
 
-// requiredTerms returns the alternatives of the pod's required node affinity.
-func requiredTerms(pod *corev1.Pod) []corev1.NodeSelectorTerm {
+// UsesHostPort reports whether the pod takes a port of its node.
+func UsesHostPort(pod *corev1.Pod) bool { return len(portsOnHost(pod)) > 0 }
+
+// RequiredTerms returns the alternatives of the pod's required node affinity.
+func RequiredTerms(pod *corev1.Pod) []corev1.NodeSelectorTerm {
 	a := pod.Spec.Affinity
 	if a == nil || a.NodeAffinity == nil || a.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution == nil {
 		return nil
@@ -88,19 +83,11 @@ func requiredTerms(pod *corev1.Pod) []corev1.NodeSelectorTerm {
 	return a.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution.NodeSelectorTerms
 }
 
-// AsksFor reports whether the pod requires a value of a node label.
-func AsksFor(pod *corev1.Pod, key string) bool {
-	_, selects := pod.Spec.NodeSelector[key]
-	return selects || slices.ContainsFunc(requiredTerms(pod), func(t corev1.NodeSelectorTerm) bool {
-		return slices.ContainsFunc(t.MatchExpressions, func(e corev1.NodeSelectorRequirement) bool { return e.Key == key })
-	})
-}
-
 // isPinnedToNode reports whether the pod can run only on the node on which it is. The terms of a node affinity are
 // alternatives, so all of them must name the node.
 func isPinnedToNode(pod *corev1.Pod) bool {
 	_, selects := pod.Spec.NodeSelector[corev1.LabelHostname]
-	terms := requiredTerms(pod)
+	terms := RequiredTerms(pod)
 	return selects || len(terms) > 0 && !slices.ContainsFunc(terms, func(t corev1.NodeSelectorTerm) bool { return !pinsToNode(t) })
 }
 
@@ -148,4 +135,18 @@ func WhyNotReady(pod *corev1.Pod) string {
 		}
 	}
 	return "not Ready, phase " + string(pod.Status.Phase)
+}
+
+// SuitsAny returns a function that reports whether the labels and taints of a node allow at least one of the pods, however full it is.
+func SuitsAny(some []*corev1.Pod, v Volumes) func(*corev1.Node) bool {
+	var movers []*mover
+	for _, pod := range some {
+		movers = append(movers, &mover{tenant: &tenant{Pod: pod}, nodeRules: nodeRulesOf(pod, v)})
+	}
+	return func(node *corev1.Node) bool {
+		s := &site{Host: Host{Node: node}}
+		return slices.ContainsFunc(movers, func(m *mover) bool {
+			return m.checkVolumeTopology(s) == "" && m.checkNodeSelector(s) == "" && m.checkNodeAffinity(s) == "" && m.checkTaints(s) == ""
+		})
+	}
 }

@@ -37,7 +37,7 @@ const (
 	AnnotationRestartedAt = prefix + "restarted-at" // RFC 3339, when Deployments with one replica were restarted
 	AnnotationLastError   = prefix + "last-error"   // why the last attempt failed
 
-	// On the protected Nodes. The placeholder has only surge-for.
+	// On the protected Nodes.
 	AnnotationSurgeFor          = prefix + "surge-for"            // name of the NodeClaim that is being replaced
 	AnnotationDoNotDisrupt      = "karpenter.sh/do-not-disrupt"   // "true"
 	AnnotationDoNotDisruptOwned = prefix + "do-not-disrupt-owned" // "true" if tasuki has set do-not-disrupt
@@ -47,6 +47,9 @@ const (
 
 	// On Nodes, by programs that have to move something before a drain (docs/nodes/hooks.md).
 	AnnotationHookPrefix = "pre-drain.noderotation.io/" // followed by a name: a hook, whose value says who owns it
+
+	// On a placeholder, beside surge-for.
+	AnnotationAlone = prefix + "needs-empty-node" // "true" if the pods had no place on the node of an earlier placeholder
 
 	// On Deployments.
 	AnnotationRestart        = prefix + "restart-single-replica"   // "true", written by their owners

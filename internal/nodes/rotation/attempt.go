@@ -7,6 +7,7 @@ import "time"
 var checksBeforeDrain = []func(*Underway) (verdict, Reason){
 	recordIsUnreadable,   // then the attempt would have no end (N-37)
 	podNeedsOldNode,      // which is cordoned, and no new node comes (N-52)
+	newNodesDoNotFit,     // Karpenter would launch more and more of them (N-59)
 	surgeIsLost,          // after a restart, when no placeholder asks for another one (N-180)
 	poolIsOnHold,         // because of a freeze or a disruption budget (N-38, N-101)
 	surgeIsNotReady,      // the placeholder does not run on a suitable node (N-49, N-70)
@@ -14,6 +15,8 @@ var checksBeforeDrain = []func(*Underway) (verdict, Reason){
 	laterStartIsBetter,   // than to wait for others any longer (N-65, N-193)
 	windowClosesTooEarly, // for finishInWindow (N-66)
 	surgeCameTooLate,     // long after readyTimeout (N-70)
+	daemonSetIsNotReady,  // on the surge node (N-55)
+	podHasNoPlace,        // on the nodes that are Ready now (N-53)
 	othersHoldDrain,      // pods, other disruptions or the group (N-27, N-65, N-201)
 	hooksAreLeft,         // their programs are asked last, when nothing else is in the way (N-190)
 }
@@ -69,6 +72,10 @@ func (r *Underway) continueAttempt() Decision {
 		return d
 	case ReasonAwaitingSurge:
 		return r.continueSurge(d)
+	}
+	if r.needsEmptyNode(why.Code) && !r.othersDrain() {
+		d.Plan = append(append(d.Plan, r.deletePlaceholder()...), r.createPlaceholder(why.Message))
+		return d
 	}
 	if v == wait {
 		d.Plan, d.Wake = append(d.Plan, r.recordSurgeClaim()...), EarlierOf(d.Wake, r.now.Add(drainRetryDelay))

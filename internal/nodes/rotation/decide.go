@@ -88,7 +88,7 @@ func Decide(s Snapshot, now time.Time) Decision {
 		d.Gauges.Throughput = p.ThroughputFor(s.NodePool)
 	}
 
-	d.Warnings = append(d.Warnings, v.warn...)
+	d.Warnings = slices.Concat(d.Warnings, v.warn, s.uncheckedFindings())
 	for _, c := range v.heldUp {
 		w := s.WhyNotDrain(p, c, now)
 		d.Warnings = append(d.Warnings, Reason{Code: "DrainBlocked", Message: w.Message, Remedy: blockedRemedy, On: c.Object, Varies: true, Once: true})

@@ -57,7 +57,7 @@ func (s *Snapshot) JudgeWindow(p *Policy, v PoolSurvey, now time.Time) (step Ste
 }
 
 func (s *Snapshot) PlaceholderFor(p *Policy, c *NodeClaim, now time.Time) placeholder.Spec {
-	return s.placeholderFor(p, c, now)
+	return s.placeholderFor(p, c, false, now)
 }
 
 func (r *Underway) RemoveAnchor(f Facts) Step { return r.removeAnchor(f) }

@@ -64,6 +64,10 @@ func (s *Snapshot) BlockersOf(p *Policy, c *NodeClaim, now time.Time) []pods.Blo
 	var active []*corev1.Pod
 	var alone []pods.Blocker
 	for _, pod := range s.Pods[c.NodeName] {
+		if why := s.Stranded[keyOf(pod)]; why != "" {
+			owner, _ := pods.WorkloadOf(pod)
+			alone = append(alone, pods.Blocker{Kind: "Pod", Name: keyOf(pod).String(), Owner: owner.String(), Why: why})
+		}
 		protected := pods.HasDoNotDisrupt(pod, now)
 		// Karpenter respects do-not-disrupt on every pod, also on those that it would leave on the node.
 		if pod.DeletionTimestamp != nil || pods.HasFinished(pod) || !protected && !pods.IsEvicted(pod) {
@@ -73,13 +77,13 @@ func (s *Snapshot) BlockersOf(p *Policy, c *NodeClaim, now time.Time) []pods.Blo
 			continue // it is not evicted, so no PodDisruptionBudget matters
 		}
 		active = append(active, pod)
-		if p.WaitForPods && !protected && metav1.GetControllerOf(pod) == nil && pods.CanEnd(pod) {
-			alone = append(alone, pods.Blocker{Kind: "Pod", Name: pod.Namespace + "/" + pod.Name, Why: "no Job or other owner would start it again, so tasuki waits until it ends", Ends: true})
+		if p.WaitForPods && !protected && metav1.GetControllerOf(pod) == nil {
+			alone = append(alone, pods.Blocker{Kind: "Pod", Name: pod.Namespace + "/" + pod.Name, Why: "no Job or other owner would start it again, so tasuki waits until it ends", Ends: pods.CanEnd(pod)})
 		}
 	}
 	// A hook moves the pods of its owner, so their PodDisruptionBudget decides only after that (N-191).
 	budgets := slices.DeleteFunc(slices.Clone(s.Budgets), func(b pods.Budget) bool { return s.Nodes[c.NodeName].hasHookFrom(b.Namespace) })
-	return append(pods.EvictionBlockers(active, budgets, now), alone...)
+	return slices.Concat(pods.EvictionBlockers(active, budgets, now), pods.BypassedBudgets(active, budgets, c.GracePeriod), alone)
 }
 
 // protectionEnds returns when the first do-not-disrupt on the node of c ends by itself, or the zero time.

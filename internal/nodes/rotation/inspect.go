@@ -16,9 +16,10 @@ import (
 func NodesToInspect(s Snapshot, now time.Time) []string {
 	var claims []*NodeClaim
 	rotations := s.Rotations()
-	for _, r := range rotations {
+	for _, r := range s.Underway(rotations, now) {
 		if r.Old != nil {
 			claims = append(claims, r.Old, s.ClaimNamed(r.SurgeClaim))
+			claims = append(claims, r.causedClaims(r.Started.At)...)
 			if r.Placeholder != nil {
 				claims = append(claims, s.ClaimOnNode(r.Placeholder.NodeName))
 			}

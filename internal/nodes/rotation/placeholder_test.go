@@ -65,7 +65,7 @@ func TestClampNotice(t *testing.T) {
 		{name: "the node reports no capacity", belief: ResourceList("cpu", "3900m"),
 			code: "SurgeClampBandExceeded", message: believes + "cpu 3900m of 4 (short by 100m, measured band 0)"},
 		{name: "the node reports less than the estimate", belief: ResourceList("cpu", "3900m"), node: ResourceList("cpu", "3800m"),
-			code: "SurgeClampBandExceeded", message: believes + "cpu 3900m of 4 (short by 100m, measured band 0)"},
+			code: "SurgeClampBandExceeded", message: believes + "cpu 3800m of 4 (short by 200m, measured band 0)"},
 		{name: "one of two resources is short by more", belief: ResourceList("cpu", "3900m", "memory", "7Gi"), node: ResourceList("cpu", "4", "memory", "7168Mi"),
 			code: "SurgeClampBandExceeded", message: believes + "cpu 3900m of 4 (short by 100m, measured band 100m), memory 7Gi of 8Gi (short by 1Gi, measured band 0)"},
 		{name: "no room for a requested resource", belief: ResourceList("cpu", "3900m", "memory", "0"), node: ResourceList("cpu", "4"),
@@ -115,9 +115,10 @@ func TestPlaceholderFor(t *testing.T) {
 			{Key: "rack", Operator: "In", Values: []string{"7"}},
 			{Key: corev1.LabelHostname, Operator: "NotIn", Values: []string{"node-a", "node-c"}},
 		},
-		Sizing:  placeholder.Sizing{Pods: 1, Sum: ResourceList("cpu", "1"), Overhead: ResourceList(), Requests: ResourceList("cpu", "1")},
-		Avoided: []string{"node-a", "node-c"},
-		Dropped: []string{"team", "team"},
+		Sizing:     placeholder.Sizing{Pods: 1, Sum: ResourceList("cpu", "1"), Overhead: ResourceList(), Requests: ResourceList("cpu", "1")},
+		Avoided:    []string{"node-a", "node-c"},
+		Dropped:    []string{"team", "team"},
+		Unreserved: []string{"pod default/web: it does not tolerate the taint dedicated=web:NoSchedule of new nodes of NodePool blue"},
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)

@@ -72,16 +72,18 @@ const (
 
 // Codes of a rotation under way, and of a pass that only removes marks without an anchor.
 const (
-	ReasonSweeping        Code = "sweeping"
-	ReasonAwaitingSurge   Code = "awaitingSurge"   // the placeholder does not run on a suitable node yet
-	ReasonAwaitingGroup   Code = "awaitingGroup"   // another node of the group has no replacement yet, or is being drained first
-	ReasonAwaitingHooks   Code = "awaitingHooks"   // programs still have to move something off the old node
-	ReasonAwaitingRestart Code = "awaitingRestart" // the new pod of a Deployment with one replica is not Ready yet
-	ReasonAwaitingDrain   Code = "awaitingDrain"   // Karpenter drains the old node
-	ReasonVerifying       Code = "verifying"       // the workloads have not recovered from the drain yet
-	ReasonFinishing       Code = "finishing"       // the rotation has ended and is being cleaned up
-	ReasonWriteFailed     Code = "writeFailed"     // the controller cannot write, for example because of a missing right
-	ReasonNoController    Code = "noController"    // only the commands say it
+	ReasonSweeping           Code = "sweeping"
+	ReasonAwaitingSurge      Code = "awaitingSurge"      // the placeholder does not run on a suitable node yet
+	ReasonNoPlace            Code = "noPlace"            // a pod of the old node would fit on no other node
+	ReasonAwaitingDaemonSets Code = "awaitingDaemonSets" // a DaemonSet of the old node is not Ready on the new one
+	ReasonAwaitingGroup      Code = "awaitingGroup"      // another node of the group has no replacement yet, or is being drained first
+	ReasonAwaitingHooks      Code = "awaitingHooks"      // programs still have to move something off the old node
+	ReasonAwaitingRestart    Code = "awaitingRestart"    // the new pod of a Deployment with one replica is not Ready yet
+	ReasonAwaitingDrain      Code = "awaitingDrain"      // Karpenter drains the old node
+	ReasonVerifying          Code = "verifying"          // the workloads have not recovered from the drain yet
+	ReasonFinishing          Code = "finishing"          // the rotation has ended and is being cleaned up
+	ReasonWriteFailed        Code = "writeFailed"        // the controller cannot write, for example because of a missing right
+	ReasonNoController       Code = "noController"       // only the commands say it
 )
 
 // Codes of a single NodeClaim. Only an Eligible NodeClaim can become the candidate. A NodeClaim in Backoff is due, but

@@ -52,10 +52,28 @@ func (r *Underway) undoAttempt(reason string) (plan []Step, kept string) {
 		surge, kept = r.deletableSurge()
 	}
 	plan = append([]Step{r.beginRollback(surge, reason)}, r.deletePlaceholder()...)
-	if surge != nil {
+	for _, surge := range r.withSpareClaims(surge) {
 		plan = append(plan, Step{Act: ActDeleteSurge, On: surge.Object, Empty: r.Pool.nodesOfClaim(surge), Facts: Facts{NodeClaim: r.Claim, SurgeNode: surge.NodeName}})
 	}
 	return append(plan, r.unprotectNodes()...), kept
+}
+
+// withSpareClaims returns the surge, unless it is nil, and all other empty NodeClaims that the attempt has caused (N-73). The youngest ones stay
+// for the rotations of the group that still wait for a node.
+func (r *Underway) withSpareClaims(surge *NodeClaim) []*NodeClaim {
+	spare := slices.DeleteFunc(r.causedClaims(r.Old.StartedAt(r.now)), func(c *NodeClaim) bool { return c == surge })
+	slices.SortFunc(spare, func(a, b *NodeClaim) int {
+		return cmp.Or(a.Created.Compare(b.Created), strings.Compare(a.Name, b.Name))
+	})
+	if spare = spare[:max(0, len(spare)-r.othersAwaitingSurge())]; surge != nil {
+		return slices.Insert(spare, 0, surge)
+	}
+	return spare
+}
+
+// othersAwaitingSurge returns how many other placeholders of the group have no node.
+func (r *Underway) othersAwaitingSurge() int {
+	return len(slices.DeleteFunc(slices.Clone(r.others), func(o *Rotation) bool { return !o.awaitsSurge() }))
 }
 
 // deletableSurge returns the NodeClaim that a rollback of the candidate deletes, or nil. If a surge node is kept, kept says
@@ -70,6 +88,10 @@ func (r *Underway) deletableSurge() (surge *NodeClaim, kept string) {
 	if surge == nil && recorded != "" {
 		return nil, "" // the recorded surge node is already gone
 	}
+	marked := r.Placeholder != nil && r.Placeholder.Marked
+	if surge == nil && (marked || r.rollingBack || len(r.causedClaims(start)) > 0) {
+		return nil, "" // withSpareClaims has those of the attempt
+	}
 	if surge == nil {
 		return r.launchingSurge(start)
 	}
@@ -82,6 +104,8 @@ func (r *Underway) deletableSurge() (surge *NodeClaim, kept string) {
 		return nil, fmt.Sprintf("node %s stays, because it belongs to the rotation of NodeClaim %s", surge.NodeName, r.otherUserOfClaim(surge))
 	case !surge.CreatedDuring(start):
 		return nil, fmt.Sprintf("surge host %s was there before the attempt: it stays", surge.Name)
+	case marked && !surge.isForPlaceholder():
+		return nil, fmt.Sprintf("NodeClaim %s was created for other pods: it stays", surge.Name)
 	}
 	for _, node := range r.Pool.nodesOfClaim(surge) {
 		for _, pod := range r.Pool.Pods[node] {
@@ -93,7 +117,8 @@ func (r *Underway) deletableSurge() (surge *NodeClaim, kept string) {
 	return surge, ""
 }
 
-// launchingSurge returns the NodeClaim that a rollback deletes if the placeholder never got a Node. It looks at the NodeClaims that were
+// launchingSurge returns the NodeClaim that a rollback deletes if the placeholder never got a Node, and is gone or has no marker.
+// It looks at the NodeClaims that were
 // created during the attempt and have no Node yet. It returns the oldest one if there is exactly one for each rotation that waits for its
 // surge, including this one (N-73).
 //
@@ -102,12 +127,7 @@ func (r *Underway) deletableSurge() (surge *NodeClaim, kept string) {
 func (r *Underway) launchingSurge(start time.Time) (surge *NodeClaim, kept string) {
 	created := r.claimsCreatedDuring(start)
 	launching := slices.DeleteFunc(slices.Clone(created), r.Pool.hasNode)
-	needed := 0 // by the others of the group
-	for _, o := range r.others {
-		if o.awaitsSurge() {
-			needed++
-		}
-	}
+	needed := r.othersAwaitingSurge()
 	switch {
 	case len(launching) > needed+1:
 		return nil, fmt.Sprintf("%d NodeClaims without a Node were created since %s, and none is proven to be the surge: they are left to Karpenter", len(launching), FormatTime(start))

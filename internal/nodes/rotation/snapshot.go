@@ -5,6 +5,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
@@ -46,6 +47,11 @@ type Snapshot struct {
 
 	// Workloads holds those that WorkloadsToInspect names. One that no longer exists is left out.
 	Workloads []pods.Workload
+
+	Volumes   pods.Volumes                    // of the cluster; read only if one of Pods has a claim
+	Room      *Room                           // without it, every pod is taken to have a place
+	Stranded  map[types.NamespacedName]string // which of Pods can run on no other node, and why
+	Unchecked []string                        // what could not be read because of a missing right
 
 	// RestartNamespaces are those in which the controller may restart Deployments.
 	RestartNamespaces []string
@@ -126,7 +132,7 @@ type NodePool struct {
 	KeepsDrifted bool                      // spec.disruption.budgets never lets Karpenter replace drifted nodes (N-131)
 	ExpireAfter  *time.Duration            // spec.template.spec.expireAfter; nil means Never
 	GracePeriod  *time.Duration            // spec.template.spec.terminationGracePeriod; nil is unset
-	Requirements []placeholder.Requirement // spec.template.spec.requirements
+	Requirements []placeholder.Requirement // spec.template.spec.requirements, and the labels of the template
 	Taints       []corev1.Taint            // spec.template.spec.taints, without startupTaints
 	Limits       corev1.ResourceList
 	InUse        corev1.ResourceList // status.resources
@@ -195,9 +201,10 @@ type Node struct {
 
 	Claim         string // name of the NodeClaim that owns it; set before NodeClaim.NodeName
 	Taints        []corev1.Taint
-	Allocatable   corev1.ResourceList // status.allocatable; missing if the Node comes from the cache
+	Allocatable   corev1.ResourceList // status.allocatable
 	Unschedulable bool
 	Ready         bool
+	ReadySince    time.Time
 	Deleting      bool
 }
 
@@ -207,6 +214,9 @@ type Placeholder struct {
 	NodePool string // the only pool in which it may run
 	SurgeFor string // name of the NodeClaim that is being replaced
 
+	Marked bool // it requires placeholder.Marker; those of older controllers do not
+	Alone  bool // it asks for an empty node (N-54)
+
 	Created  time.Time
 	NodeName string // empty until bound
 	Phase    corev1.PodPhase
@@ -215,7 +225,7 @@ type Placeholder struct {
 	Launch   string // why Karpenter launches no node for the pod
 
 	// WaitingPod names a workload pod that could run only on the cordoned node. It is read only after Karpenter has refused to launch
-	// a node for the placeholder.
+	// a node for the placeholder, or while a new node stalls.
 	WaitingPod string
 }
 

@@ -34,20 +34,39 @@ func (r *Underway) continueSurge(d Decision) Decision {
 		d.Wake = EarlierOf(d.Wake, r.now.Add(drainRetryDelay))
 		return d
 	}
-	spec := r.Pool.placeholderFor(r.policy, r.Old, r.now)
-	d.Plan = append(d.Plan, Step{Act: ActCreatePlaceholder, On: Object{Kind: KindPlaceholder, Name: spec.Name}, Create: &spec, Facts: r.facts()})
+	d.Plan = append(d.Plan, r.createPlaceholder(""))
 	return d
 }
 
+// createPlaceholder returns the step that creates the placeholder. If there is a reason, it asks for an empty node.
+func (r *Underway) createPlaceholder(whyAlone string) Step {
+	spec := r.Pool.placeholderFor(r.policy, r.Old, whyAlone != "", r.now)
+	return Step{Act: ActCreatePlaceholder, On: Object{Kind: KindPlaceholder, Name: spec.Name}, Create: &spec, Facts: Facts{NodeClaim: r.Claim, Node: r.node, Reason: whyAlone}}
+}
+
 // placeholderFor returns the placeholder for the rotation of c.
-func (s *Snapshot) placeholderFor(p *Policy, c *NodeClaim, now time.Time) placeholder.Spec {
+func (s *Snapshot) placeholderFor(p *Policy, c *NodeClaim, alone bool, now time.Time) placeholder.Spec {
+	o := s.orderFor(c)
+	o.Required, o.Preferred, o.WholeNode, o.Alone = p.Required, p.Preferred, p.WholeNodeReservation, alone
+	o.Apart, o.Avoided = p.NodesAtATime(len(s.NodeClaims)) > 1, s.hostsToAvoid(p, c, now)
+	return placeholder.For(o)
+}
+
+// orderFor describes the node of c and its pool.
+func (s *Snapshot) orderFor(c *NodeClaim) placeholder.Order {
 	node := s.Nodes[c.NodeName]
-	return placeholder.For(placeholder.Order{
-		NodePool: s.NodePool.Name, Claim: c.Name, ClaimUID: c.UID, Pods: s.Pods[c.NodeName], Labels: node.Labels,
+	return placeholder.Order{
+		NodePool: s.NodePool.Name, Claim: c.Name, ClaimUID: c.UID, Pods: s.Pods[c.NodeName], Labels: node.Labels, Volumes: s.Volumes,
 		Estimate: c.Allocatable, Actual: node.Allocatable, OfClaim: c.Requirements, OfPool: s.NodePool.Requirements, Taints: s.NodePool.Taints,
-		Required: p.Required, Preferred: p.Preferred, WholeNode: p.WholeNodeReservation,
-		Apart: p.NodesAtATime(len(s.NodeClaims)) > 1, Avoided: s.hostsToAvoid(p, c, now),
-	})
+		IsCommon: func(label string) bool {
+			for name, other := range s.Nodes {
+				if value, ok := other.Labels[label]; ok && name != node.Name && value == node.Labels[label] {
+					return true
+				}
+			}
+			return false
+		},
+	}
 }
 
 // hostsToAvoid returns the hostname labels of the candidate's Node and of the Nodes of the NodeClaims that are due, too.
@@ -71,7 +90,7 @@ func (s *Snapshot) hostsToAvoid(p *Policy, candidate *NodeClaim, now time.Time) 
 }
 
 func podNeedsOldNode(r *Underway) (verdict, Reason) {
-	if p := r.Placeholder; p != nil && p.WaitingPod != "" && (r.isOverdue() || len(r.claimsCreatedDuring(r.start())) == 0) {
+	if p := r.Placeholder; p != nil && p.WaitingPod != "" && (r.isOverdue() || r.NewNodeStalls() || len(r.claimsCreatedDuring(r.start())) == 0) {
 		_, missing := r.SurgeHost()
 		return fail, Reason{Message: fmt.Sprintf("pod %s needs the room of the old node: %s", p.WaitingPod, missing)}
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"golang.org/x/tools/txtar"
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
@@ -448,6 +449,9 @@ func (r *transcriber) printPlaceholder(c *placeholder.Spec) {
 	}
 	for _, q := range c.Preferred {
 		r.printf("    prefers %s %s %s", q.Key, q.Operator, strings.Join(q.Values, ","))
+	}
+	for _, t := range c.Unwelcome {
+		r.printf("    keeps away from the pods %s in %s", metav1.FormatLabelSelector(t.LabelSelector), strings.Join(t.Namespaces, ","))
 	}
 	for _, t := range c.Tolerations {
 		r.printf("    tolerates %s=%s:%s", t.Key, t.Value, t.Effect)

@@ -97,8 +97,8 @@ func TestWhatANodeDoesNotWaitFor(t *testing.T) {
 		t.Errorf("it waits for a budget: %s, %s", ActNames(d.Plan), d.Reason)
 	}
 	w.Budgets, web.OwnerReferences = nil, nil
-	if d := w.Decide(); len(d.Plan) == 0 || d.Plan[0].Act != ActClaimAnchor {
-		t.Errorf("a pod that never ends is waited for: %s", d.Reason)
+	if d := w.Decide(); len(d.Plan) > 0 || !strings.Contains(d.Reason.Message, "Pod default/web-1: no Job or other owner") {
+		t.Errorf("a pod without a controller that never ends must hold up its node, without a cordon: %s, %s", ActNames(d.Plan), d.Reason)
 	}
 	web.Spec.RestartPolicy = corev1.RestartPolicyNever
 	if d := w.Decide(); ActNames(d.Plan) != "awaitPods" || !strings.Contains(d.Plan[0].Facts.Reason, "no Job or other owner") {

@@ -1,0 +1,124 @@
+package placeholder
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/yaml"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+)
+
+func podFrom(t *testing.T, spec string) *corev1.Pod {
+	t.Helper()
+	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "web-1", Labels: map[string]string{"app": "web", "pod-template-hash": "abc"}}}
+	if err := yaml.UnmarshalStrict([]byte("{"+spec+"}"), &pod.Spec); err != nil {
+		t.Fatal(err)
+	}
+	return pod
+}
+
+func affinityTo(alternatives ...string) string {
+	return "affinity: {nodeAffinity: {requiredDuringSchedulingIgnoredDuringExecution: {nodeSelectorTerms: [{matchExpressions: [{" +
+		strings.Join(alternatives, "}]}, {matchExpressions: [{") + "}]}]}}}"
+}
+
+func volumeAt(key, value string) pods.Volume {
+	term := Term{{Key: key, Operator: corev1.NodeSelectorOpIn, Values: []string{value}}}
+	return pods.Volume{Name: "data", Affinity: &corev1.NodeSelector{NodeSelectorTerms: []corev1.NodeSelectorTerm{{MatchExpressions: term}}}}
+}
+
+// TestConstraintsOfPods shows what the placeholder takes over from the pods (N-44), and for which pods no new node can come (N-56).
+func TestConstraintsOfPods(t *testing.T) {
+	const volume, ebsZone = "volumes: [{name: v, persistentVolumeClaim: {claimName: data}}]", "topology.ebs.csi.aws.com/zone"
+	for name, tt := range map[string]struct {
+		spec        string
+		volume      pods.Volume
+		terms, none string
+	}{
+		"nothing":                    {},
+		"its own pool":               {spec: "nodeSelector: {karpenter.sh/nodepool: blue}"},
+		"an instance type, old name": {spec: "nodeSelector: {beta.kubernetes.io/instance-type: large}", terms: "node.kubernetes.io/instance-type In [large]"},
+		"a label of the provider":    {spec: "nodeSelector: {karpenter.k8s.aws/instance-gpu-name: t4}", terms: "karpenter.k8s.aws/instance-gpu-name In [t4]"},
+		"a team":                     {spec: "nodeSelector: {team: web}", terms: "team In [web]"},
+		"not on spot":                {spec: affinityTo("key: karpenter.sh/capacity-type, operator: NotIn, values: [spot]"), terms: "karpenter.sh/capacity-type NotIn [spot]"},
+		"two alternatives":           {spec: affinityTo("key: team, operator: In, values: [a]", "key: team, operator: In, values: [b]"), terms: "team In [a] or team In [b]"},
+		"one possible alternative":   {spec: affinityTo("key: image, operator: In, values: [v1]", "key: team, operator: Exists"), terms: "team Exists []"},
+		"no control plane":           {spec: affinityTo("key: node-role.kubernetes.io/control-plane, operator: DoesNotExist")},
+		"not on some host":           {spec: affinityTo("key: kubernetes.io/hostname, operator: NotIn, values: [x]")},
+		"a discovered feature":       {spec: `nodeSelector: {nvidia.com/gpu.present: "true"}`},
+		"a label that others add":    {spec: "nodeSelector: {common: x}"},
+		"a zonal volume":             {spec: volume, volume: volumeAt(ebsZone, "a"), terms: zoneKey + " In [a]"},
+		"a zone that was removed":    {spec: volume, volume: volumeAt(zoneKey, "c"), none: "its volume data needs " + zoneKey + " In c"},
+		"a local volume":             {spec: volume, volume: volumeAt("topology.topolvm.io/node", "node-a"), none: "its volume data needs topology.topolvm.io/node"},
+		"a label that has changed":   {spec: "nodeSelector: {image: v1}", none: "its nodeSelector needs image In v1"},
+		"a label that was removed":   {spec: "nodeSelector: {removed: x}", none: "its nodeSelector needs removed In x"},
+		"too many processors":        {spec: affinityTo(`key: cpus, operator: Gt, values: ["16"]`), none: "its node affinity needs cpus Gt 16"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			o := Order{
+				NodePool: "blue", Pods: []*corev1.Pod{podFrom(t, tt.spec), podFrom(t, tt.spec)}, Labels: map[string]string{zoneKey: "a", ebsZone: "a"},
+				OfPool:  []Requirement{{zoneKey, "In", []string{"a", "b"}}, {"team", "Exists", nil}, {"image", "In", []string{"v2"}}, {"cpus", "Lt", []string{"9"}}},
+				OfClaim: []Requirement{{"removed", "In", []string{"x"}}}, Volumes: pods.Volumes{{Namespace: "shop", Name: "data"}: tt.volume},
+				IsCommon: func(label string) bool { return label == "common" || label == "removed" },
+			}
+			spec := For(o)
+			var terms []string
+			for _, term := range spec.Terms {
+				terms = append(terms, strings.TrimSuffix(strings.TrimPrefix(fmt.Sprint(term), "[{"), "}]"))
+			}
+			if got := strings.Join(terms, " or "); got != tt.terms {
+				t.Errorf("the placeholder requires %q, want %q", got, tt.terms)
+			}
+			if why := o.WhyNoNewNode(o.Pods[0]); !strings.HasPrefix(why, tt.none) || (why == "") != (tt.none == "") || (why == "") != (spec.Unreserved == nil) {
+				t.Errorf("no new node because %q, want %q; not reserved: %v", why, tt.none, spec.Unreserved)
+			}
+		})
+	}
+	tainted := Order{Taints: []corev1.Taint{{Key: "gpu", Effect: corev1.TaintEffectNoSchedule}}}
+	if tainted.WhyNoNewNode(podFrom(t, "")) == "" || tainted.WhyNoNewNode(podFrom(t, "tolerations: [{key: gpu, operator: Exists}]")) != "" {
+		t.Error("a new taint of the pool must keep exactly those pods away that do not tolerate it")
+	}
+}
+
+// TestNeighbours shows that the placeholder keeps away from the pods that a moving pod avoids, and does not get larger for that (N-44).
+func TestNeighbours(t *testing.T) {
+	const perHost = "topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: web}}"
+	for spec, avoids := range map[string]bool{
+		"containers: [{ports: [{hostPort: 443}]}]":                                                           true,
+		"containers: [{ports: [{containerPort: 443}]}]":                                                      false,
+		"affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [{" + perHost + "}]}}": true,
+		"topologySpreadConstraints: [{whenUnsatisfiable: DoNotSchedule, " + perHost + "}]":                   true,
+		"topologySpreadConstraints: [{whenUnsatisfiable: ScheduleAnyway, " + perHost + "}]":                  false,
+	} {
+		got := For(Order{Pods: []*corev1.Pod{podFrom(t, spec), podFrom(t, spec)}, Estimate: corev1.ResourceList{"cpu": resource.MustParse("2")}})
+		var terms []string
+		for _, term := range got.Unwelcome {
+			terms = append(terms, fmt.Sprint(term.Namespaces, metav1.FormatLabelSelector(term.LabelSelector)))
+		}
+		if want := map[bool]string{true: "[shop]app=web,!pod-template-generation"}[avoids]; strings.Join(terms, " ") != want || len(got.Requests) > 0 {
+			t.Errorf("%s: it avoids %q and requests %v, want %q and nothing", spec, terms, got.Requests, want)
+		}
+	}
+}
+
+// TestOldInstanceType shows when Karpenter is asked for the type of the old node: for what a placeholder cannot request (N-44).
+func TestOldInstanceType(t *testing.T) {
+	plain, network := podFrom(t, ""), podFrom(t, `containers: [{resources: {requests: {vpc.amazonaws.com/pod-eni: "1"}}}]`)
+	stateful := podFrom(t, "volumes: [{name: v, persistentVolumeClaim: {claimName: data}}]")
+	for _, tt := range []struct {
+		pod     *corev1.Pod
+		n       int
+		prefers bool
+	}{{plain, 8, false}, {plain, 30, true}, {stateful, 4, false}, {stateful, 5, true}, {network, 1, true}} {
+		spec := For(Order{Pods: slices.Repeat([]*corev1.Pod{tt.pod}, tt.n), Labels: map[string]string{corev1.LabelInstanceTypeStable: "large"}})
+		if got := spec.Affinity().NodeAffinity.PreferredDuringSchedulingIgnoredDuringExecution; (len(got) > 0) != tt.prefers || len(spec.Requests) > 0 {
+			t.Errorf("%d pods like %v: it prefers %v and requests %v", tt.n, tt.pod.Spec, got, spec.Requests)
+		}
+	}
+}

@@ -1,0 +1,69 @@
+package placeholder
+
+import (
+	"maps"
+	"slices"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+)
+
+// individualLabels differ between the pods of one workload.
+var individualLabels = []string{
+	appsv1.DefaultDeploymentUniqueLabelKey, appsv1.ControllerRevisionHashLabelKey, appsv1.StatefulSetPodNameLabel, appsv1.PodIndexLabel,
+}
+
+// unwelcomePods returns the pods beside which the successor of a pod may not run (N-44). A placeholder cannot have a host port itself (N-45),
+// so it keeps away from the other pods of the workload instead.
+func unwelcomePods(pod *corev1.Pod) (terms []corev1.PodAffinityTerm) {
+	add := func(t corev1.PodAffinityTerm) {
+		if t.LabelSelector == nil || t.TopologyKey != corev1.LabelHostname {
+			return
+		}
+		if len(t.Namespaces) == 0 && t.NamespaceSelector == nil {
+			t.Namespaces = []string{pod.Namespace}
+		}
+		// The API server has added the keys to the selector. Pods of DaemonSets are on every node, so no node would be left.
+		t.MatchLabelKeys, t.MismatchLabelKeys, t.LabelSelector = nil, nil, t.LabelSelector.DeepCopy()
+		t.LabelSelector.MatchExpressions = append(t.LabelSelector.MatchExpressions, noDaemon)
+		terms = append(terms, t)
+	}
+	if a := pod.Spec.Affinity; a != nil && a.PodAntiAffinity != nil {
+		for _, t := range a.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution {
+			add(t)
+		}
+	}
+	for _, c := range pod.Spec.TopologySpreadConstraints {
+		if c.WhenUnsatisfiable == corev1.DoNotSchedule {
+			add(corev1.PodAffinityTerm{TopologyKey: c.TopologyKey, LabelSelector: c.LabelSelector})
+		}
+	}
+	if pods.UsesHostPort(pod) {
+		same := maps.Clone(pod.Labels)
+		maps.DeleteFunc(same, func(key, _ string) bool { return slices.Contains(individualLabels, key) })
+		add(corev1.PodAffinityTerm{TopologyKey: corev1.LabelHostname, LabelSelector: &metav1.LabelSelector{MatchLabels: same}})
+	}
+	return terms
+}
+
+// noDaemon selects all pods but those of DaemonSets.
+var noDaemon = metav1.LabelSelectorRequirement{Key: "pod-template-generation", Operator: metav1.LabelSelectorOpDoesNotExist}
+
+// everyWorkload returns the terms that leave only empty nodes. In kube-system they select only Deployments, because static pods there are on
+// every node and have no label in common.
+func everyWorkload() []corev1.PodAffinityTerm {
+	where := func(r ...metav1.LabelSelectorRequirement) *metav1.LabelSelector {
+		return &metav1.LabelSelector{MatchExpressions: r}
+	}
+	system := []string{metav1.NamespaceSystem}
+	return []corev1.PodAffinityTerm{{
+		TopologyKey: corev1.LabelHostname, LabelSelector: where(noDaemon),
+		NamespaceSelector: where(metav1.LabelSelectorRequirement{Key: corev1.LabelMetadataName, Operator: metav1.LabelSelectorOpNotIn, Values: system}),
+	}, {
+		TopologyKey: corev1.LabelHostname, Namespaces: system,
+		LabelSelector: where(metav1.LabelSelectorRequirement{Key: appsv1.DefaultDeploymentUniqueLabelKey, Operator: metav1.LabelSelectorOpExists}),
+	}}
+}
