@@ -24,6 +24,7 @@ const twoCPUs, eightCPUs = "c-2x-amd64-linux", "c-8x-amd64-linux"
 
 // The new node suits the pods, and is there before the drain. It is the only new one, and no larger than the old one.
 func TestNewNodeSuitsThePods(t *testing.T) {
+	t.Parallel()
 	own := func(pod *corev1.PodTemplateSpec) *metav1.LabelSelector {
 		return &metav1.LabelSelector{MatchLabels: maps.Clone(pod.Labels)}
 	}
