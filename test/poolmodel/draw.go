@@ -178,9 +178,9 @@ func (at everyDayAt) Next(t time.Time) time.Time {
 func DrawClosedPeriod(t *rapid.T, w *World) {
 	switch rapid.IntRange(0, 12).Draw(t, "closed") {
 	case 0:
-		w.NodePool.NoDisruption = []rotation.ClosedPeriod{{Text: "nodes 0"}}
+		w.NodePool.NoDisruption = []rotation.BudgetPeriod{{Text: "nodes 0"}}
 	case 1, 2:
-		w.NodePool.NoDisruption = []rotation.ClosedPeriod{{Text: "nodes 0 at night", Starts: everyDayAt(3 * time.Hour), Lasts: 2 * time.Hour}}
+		w.NodePool.NoDisruption = []rotation.BudgetPeriod{{Text: "nodes 0 at night", Starts: everyDayAt(3 * time.Hour), Lasts: 2 * time.Hour}}
 	}
 }
 

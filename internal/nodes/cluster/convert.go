@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -47,6 +48,7 @@ func NodePoolFrom(p *karpv1.NodePool) rotation.NodePool {
 		Limits:       corev1.ResourceList(p.Spec.Limits),
 		InUse:        p.Status.Resources,
 		NoDisruption: closedPeriods(p.Spec.Disruption.Budgets),
+		NodeBudgets:  nodeBudgets(p.Spec.Disruption.Budgets),
 		KeepsDrifted: slices.ContainsFunc(p.Spec.Disruption.Budgets, func(b karpv1.Budget) bool {
 			return allowsNothing(b) && b.Schedule == nil && (len(b.Reasons) == 0 || slices.Contains(b.Reasons, karpv1.DisruptionReasonDrifted))
 		}),
@@ -66,23 +68,45 @@ func allowsNothing(b karpv1.Budget) bool { return b.Nodes == "0" || b.Nodes == "
 
 // closedPeriods returns the budgets that allow no disruption for any reason (N-38). A budget with reasons is about
 // Karpenter's own work.
-func closedPeriods(budgets []karpv1.Budget) []rotation.ClosedPeriod {
-	var out []rotation.ClosedPeriod
+func closedPeriods(budgets []karpv1.Budget) []rotation.BudgetPeriod {
+	var out []rotation.BudgetPeriod
 	for _, b := range budgets {
-		if len(b.Reasons) > 0 || !allowsNothing(b) {
-			continue
+		if len(b.Reasons) == 0 && allowsNothing(b) {
+			out = append(out, budgetPeriod(b))
 		}
-		p := rotation.ClosedPeriod{Text: fmt.Sprintf("nodes %q", b.Nodes)}
-		if b.Schedule != nil && b.Duration != nil {
-			schedule, err := cron.ParseStandard("TZ=UTC " + *b.Schedule)
-			if err == nil { // else Karpenter allows nothing at any time, too
-				p.Starts, p.Lasts = schedule, b.Duration.Duration
-			}
-			p.Text += fmt.Sprintf(", schedule %q, duration %s", *b.Schedule, b.Duration.Duration)
-		}
-		out = append(out, p)
 	}
 	return out
+}
+
+// nodeBudgets returns the budgets that allow some disruptions for any reason (N-210).
+func nodeBudgets(budgets []karpv1.Budget) []rotation.NodeBudget {
+	var out []rotation.NodeBudget
+	for _, b := range budgets {
+		if len(b.Reasons) > 0 || allowsNothing(b) {
+			continue
+		}
+		budget := rotation.NodeBudget{BudgetPeriod: budgetPeriod(b)}
+		number, isPercent := strings.CutSuffix(b.Nodes, "%")
+		if n, _ := strconv.Atoi(number); isPercent { // the API server has checked it
+			budget.Percent = n
+		} else {
+			budget.Nodes = n
+		}
+		out = append(out, budget)
+	}
+	return out
+}
+
+func budgetPeriod(b karpv1.Budget) rotation.BudgetPeriod {
+	p := rotation.BudgetPeriod{Text: fmt.Sprintf("nodes %q", b.Nodes)}
+	if b.Schedule != nil && b.Duration != nil {
+		schedule, err := cron.ParseStandard("TZ=UTC " + *b.Schedule)
+		if err == nil { // else it is always active: Karpenter allows nothing at any time
+			p.Starts, p.Lasts = schedule, b.Duration.Duration
+		}
+		p.Text += fmt.Sprintf(", schedule %q, duration %s", *b.Schedule, b.Duration.Duration)
+	}
+	return p
 }
 
 // NodeClaimsOf converts those of the NodeClaims that belong to a NodePool.

@@ -311,9 +311,17 @@ func maxUnavailableNote(s *rotation.Snapshot, losses int, now, to time.Time) []s
 	if losses == 0 {
 		return nil
 	}
+	const effect = "%d nodes would expire instead of %d; the pool would have up to %d extra nodes at a time"
+	var notes []string
 	atATime, lost := forecast.SuggestMaxUnavailable(*s, now, to)
-	if atATime == 0 {
-		return nil
+	if atATime > 0 {
+		notes = append(notes, fmt.Sprintf("with surge.maxUnavailable: %d, "+effect, atATime, lost, losses, atATime))
 	}
-	return []string{fmt.Sprintf("with surge.maxUnavailable: %d, %d nodes would expire instead of %d; the pool would have up to %d extra nodes at a time", atATime, lost, losses, atATime)}
+	if lost == 0 {
+		return notes
+	}
+	if atATime, fewer := forecast.SuggestBudget(*s, now, to); atATime > 0 && fewer < lost {
+		notes = append(notes, fmt.Sprintf("with surge.maxUnavailable: %d and as many nodes in spec.disruption.budgets of the NodePool, "+effect, atATime, fewer, losses, atATime))
+	}
+	return notes
 }

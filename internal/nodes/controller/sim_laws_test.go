@@ -306,8 +306,8 @@ func (l *simLaws) ours(w simWrite, pool string) {
 			l.breaks("few pools at a time", "%d rotate", n)
 		}
 		all := poolPerRotation(s.api.get(simPools, pool))
-		if len(all) > simMaxUnavailable && !p.of.lost {
-			l.breaks("few nodes at a time", "%d rotations in NodePool %s, and the policy says %d", len(all), pool, simMaxUnavailable)
+		if len(all) > simAtATime(pool) && !p.of.lost {
+			l.breaks("few nodes at a time", "%d rotations in NodePool %s, and %d are allowed", len(all), pool, simAtATime(pool))
 		}
 		if len(all) > 1 {
 			s.saw("several at a time")
@@ -504,7 +504,7 @@ func (l *simLaws) drain(c *karpv1.NodeClaim, pool string, p *simPass) {
 			going++
 		}
 	}
-	if going >= simMaxUnavailable {
+	if going >= simAtATime(pool) {
 		l.breaks("few nodes go at a time", "NodeClaim %s is deleted while %v still go", c.Name, l.removing)
 	}
 	l.removing[c.Name] = pool
@@ -523,7 +523,7 @@ func (l *simLaws) drain(c *karpv1.NodeClaim, pool string, p *simPass) {
 				leaving++
 			}
 		}
-		if leaving >= simMaxUnavailable && at.Before(c.CreationTimestamp.Add(view.spec.expire-view.spec.grace-2*time.Minute)) {
+		if leaving >= simAtATime(pool) && at.Before(c.CreationTimestamp.Add(view.spec.expire-view.spec.grace-2*time.Minute)) {
 			l.breaks("a drain waits for others", "NodeClaim %s is drained at %s, while %d others leave", c.Name, at.Format(time.RFC3339), leaving)
 		}
 		for _, pod := range p.pods[simNodeName(c.Name)] {

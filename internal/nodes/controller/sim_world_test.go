@@ -21,6 +21,7 @@ import (
 type simSpec struct {
 	name          string
 	nodes, pods   int
+	budget        int           // of the NodePool, in nodes; 0 is none
 	every, lasts  time.Duration // a window opens at every multiple of this; 0 never closes
 	age           time.Duration // 0 is auto, with two chances
 	expire, grace time.Duration
@@ -47,6 +48,14 @@ const simVerify = 4 * time.Minute
 // Then it begins again.
 var simMaxUnavailable = 1
 
+// simAtATime returns how many nodes of a pool may be replaced at a time.
+func simAtATime(pool string) int {
+	if budget := simSpecs[slices.Index(simPoolNames, pool)].budget; budget > 0 {
+		return min(budget, simMaxUnavailable)
+	}
+	return simMaxUnavailable
+}
+
 // simMaxRotations is how many of the three pools may rotate at a time.
 const simMaxRotations = 2
 
@@ -55,7 +64,7 @@ var simSpecs = []simSpec{
 		ready: 5 * time.Minute, failurePause: 5 * time.Minute, backoff: 10 * time.Minute, verify: true, restart: true},
 	{name: "green", nodes: 2, pods: 4, every: time.Hour, lasts: 25 * time.Minute, expire: 4 * time.Hour, grace: 20 * time.Minute,
 		ready: 3 * time.Minute, cooldown: 7 * time.Minute, backoff: 6 * time.Minute, fallback: true, wait: true, drift: true, restart: true},
-	{name: "red", nodes: 3, pods: 6, every: 30 * time.Minute, lasts: 18 * time.Minute, age: time.Hour, expire: 2 * time.Hour, grace: 15 * time.Minute,
+	{name: "red", nodes: 3, pods: 6, budget: 2, every: 30 * time.Minute, lasts: 18 * time.Minute, age: time.Hour, expire: 2 * time.Hour, grace: 15 * time.Minute,
 		ready: 4 * time.Minute, cooldown: time.Minute, failurePause: 3 * time.Minute, backoff: 5 * time.Minute, fallback: true, force: true, verify: true, despite: true},
 }
 
@@ -167,6 +176,9 @@ func newSim(world uint64, seen map[string]int) *sim {
 		p := &karpv1.NodePool{ObjectMeta: metav1.ObjectMeta{Name: x.name, Labels: map[string]string{"pool": x.name}}}
 		p.Spec.Template.Spec.ExpireAfter = karpv1.MustParseNillableDuration(x.expire.String())
 		p.Spec.Template.Spec.TerminationGracePeriod = &metav1.Duration{Duration: x.grace}
+		if x.budget > 0 {
+			p.Spec.Disruption.Budgets = []karpv1.Budget{{Nodes: fmt.Sprint(x.budget)}}
+		}
 		_ = s.api.create("person", simPools, p)
 		for range x.nodes {
 			s.api.now = start.Add(-time.Duration(r.Int64N(int64(x.expire * 3 / 4))))

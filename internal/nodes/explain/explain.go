@@ -129,9 +129,11 @@ func reasonsForClaim(s *rotation.Snapshot, p *rotation.Policy, c *rotation.NodeC
 	}
 	if active != nil {
 		r := rotation.Reason{Code: rotation.ReasonOther, Message: fmt.Sprintf("NodePool %s replaces one node at a time, and NodeClaim %s is being replaced now", s.NodePool.Name, active.NodeClaim)}
-		if most := p.NodesAtATime(len(s.NodeClaims)); most > 1 {
+		limit := s.GroupLimit(p, now)
+		if most := limit.Nodes; most > 1 {
 			r.Message = fmt.Sprintf("NodePool %s replaces at most %d nodes at a time, and these NodeClaims are being replaced now: %s", s.NodePool.Name, most, strings.Join(rotation.ActiveClaims(s.NodePool.Annotations), ", "))
 		}
+		r.Message += limit.Cause()
 		reasons = append(reasons, r)
 	}
 	reasons = append(reasons, temporary...)

@@ -95,8 +95,24 @@ func peakRotations(forecast []ExpectedRotation, takes time.Duration) int {
 // SuggestMaxUnavailable returns the smallest maxUnavailable with which the fewest nodes expire, and how many nodes still expire then. It returns 0
 // if a higher value than that of the policy does not help.
 func SuggestMaxUnavailable(s rotation.Snapshot, from, to time.Time) (atATime, lost int) {
+	if s.Governance.Policy == nil {
+		return 0, 0
+	}
+	return suggestGroupAbove(s.Governance.Policy.NodesAtATime(len(s.NodeClaims)), s, from, to)
+}
+
+// SuggestBudget is SuggestMaxUnavailable for somebody who also raises the disruption budgets of the NodePool to that value (N-210).
+func SuggestBudget(s rotation.Snapshot, from, to time.Time) (atATime, lost int) {
+	if s.Governance.Policy == nil || len(s.NodePool.NodeBudgets) == 0 {
+		return 0, 0
+	}
+	s.NodePool.NodeBudgets = nil
+	return suggestGroupAbove(1, s, from, to)
+}
+
+func suggestGroupAbove(now int, s rotation.Snapshot, from, to time.Time) (atATime, lost int) {
 	p := s.Governance.Policy
-	if p == nil || p.Surgeless {
+	if p.Surgeless {
 		return 0, 0
 	}
 	losses := func(atATime int) int {
@@ -112,7 +128,6 @@ func SuggestMaxUnavailable(s rotation.Snapshot, from, to time.Time) (atATime, lo
 		}
 		return n
 	}
-	now := p.NodesAtATime(len(s.NodeClaims))
 	if lost = losses(rotation.MostRotations); now == rotation.MostRotations || lost >= losses(now) {
 		return 0, lost
 	}

@@ -300,6 +300,11 @@ func newForecast(s rotation.Snapshot, from, to time.Time) *forecast {
 	policy.PreDrainTimeout, policy.DrainDespiteHooks = 0, true
 	policy.MaxUnavailable, policy.MaxUnavailablePercent = policy.NodesAtATime(len(s.NodeClaims)), 0 // a percentage would be of the part that a forecast looks at
 	s.Governance.Policy = &policy
+	size, _ := s.CountForBudgets(from)
+	s.NodePool.NodeBudgets = slices.Clone(s.NodePool.NodeBudgets)
+	for i, b := range s.NodePool.NodeBudgets { // for the same reason
+		s.NodePool.NodeBudgets[i] = rotation.NodeBudget{BudgetPeriod: b.BudgetPeriod, Nodes: b.Allows(size)}
+	}
 	f := &forecast{
 		pool: s, policy: &policy, begin: from, end: to, wake: from, surges: map[string]*simulatedClaim{}, measured: rotation.MeasuredDurations(s.NodePool.Annotations),
 		claims: make(map[string]*simulatedClaim, len(s.NodeClaims)), nodes: maps.Clone(s.Nodes),

@@ -603,6 +603,13 @@ func TestSuggestMaxUnavailable(t *testing.T) {
 	if atATime, lost := SuggestMaxUnavailable(w.CopySnapshot(), w.Now, w.Now.Add(2*Day)); atATime != 4 || lost != 0 {
 		t.Errorf("%d at a time, and %d nodes are lost: want 4 and none", atATime, lost)
 	}
+	w.NodePool.NodeBudgets = []NodeBudget{{Percent: 100/len(w.NodeClaims) + 1}} // two nodes (N-210)
+	if atATime, lost := SuggestMaxUnavailable(w.CopySnapshot(), w.Now, w.Now.Add(2*Day)); atATime != 2 || lost == 0 {
+		t.Errorf("within the budget: %d at a time lose %d", atATime, lost)
+	}
+	if atATime, lost := SuggestBudget(w.CopySnapshot(), w.Now, w.Now.Add(2*Day)); atATime != 4 || lost != 0 {
+		t.Errorf("with a larger budget: %d at a time lose %d", atATime, lost)
+	}
 	if atATime, _ := SuggestMaxUnavailable(NewPoolWithDueNodes(t, 5, 1).CopySnapshot(), w.Now, w.Now.Add(2*Day)); atATime != 0 {
 		t.Errorf("it advises %d, and no node is lost", atATime)
 	}

@@ -198,7 +198,7 @@ func (r *Underway) whyOthersHoldDrain() Reason {
 			return Reason{}
 		}
 	}
-	if other := r.Pool.otherDisruption(r.Old, r.policy.NodesAtATime(r.Pool.countNodesWithoutSurges(r.now))-1); other.Applies() {
+	if other := r.whyGroupIsFull(); other.Applies() {
 		why = other
 	} else if !why.Applies() {
 		why = r.whyGroupHoldsDrain()

@@ -131,6 +131,7 @@ func (s *Snapshot) DecideWrites(now time.Time) Decision {
 	switch {
 	case len(rotations) > 0:
 		d = s.continueRotations(p, rotations, now)
+		d.Wake = EarlierOf(d.Wake, s.NodePool.nextBudgetChange(now))
 	case p == nil:
 		d = s.whyUngoverned()
 	default:

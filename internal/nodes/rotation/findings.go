@@ -125,10 +125,10 @@ func (p *Policy) GroupFindings(pool NodePool, claims []NodeClaim) FindingGroups 
 		if (t.Threshold > 0 || p.ReplaceDrifted) && pool.GracePeriod == nil { // its nodes are rotated, too
 			g.Soundness = []Reason{unboundedDrain}
 		}
-		g.Soundness = append(g.Soundness, p.driftFindings(pool)...)
+		g.Soundness = slices.Concat(g.Soundness, p.driftFindings(pool), p.budgetFindings(pool, claims))
 		return g
 	}
-	g.Soundness = append(p.soundnessFindings(pool, t), p.driftFindings(pool)...)
+	g.Soundness = slices.Concat(p.soundnessFindings(pool, t), p.driftFindings(pool), p.budgetFindings(pool, claims))
 	if len(g.Fatal) == 0 { // else the age threshold may not be positive, and the formulas divide by it
 		g.Throughput = p.throughputFindings(pool, t, claims)
 	}
@@ -311,8 +311,8 @@ func (p *Policy) soundnessFindings(pool NodePool, t Terms) []Reason {
 // throughputFindings returns warnings if more nodes become due than fit into the windows.
 func (p *Policy) throughputFindings(pool NodePool, terms Terms, claims []NodeClaim) []Reason {
 	remedy := "widen the windows or add some"
-	if p.NodesAtATime(pool.nodesInUse()) < MostRotations && !p.Surgeless {
-		remedy = "raise surge.maxUnavailable, " + remedy
+	if p.usualGroupLimit(pool, pool.nodesInUse()).Nodes < MostRotations && !p.Surgeless {
+		remedy = "raise " + p.limitsToRaise(pool) + ", " + remedy
 	}
 	if p.CooldownAfter > 0 {
 		remedy += ", or lower surge.cooldownAfter"

@@ -60,7 +60,7 @@ func (n *NodePool) nodesInUse() int {
 // leaving (N-201). A rotation without a surge does not wait for a group.
 func (s *Snapshot) groupIsOpen(p *Policy, group []*Rotation, now time.Time) bool {
 	isLeaving := func(r *Rotation) bool { return !r.needsPlaceholder || r.announced.Value != "" || r.Mode != ModeSurge }
-	return len(group) == 0 || len(group) < p.NodesAtATime(s.countNodesWithoutSurges(now)) && !slices.ContainsFunc(group, isLeaving)
+	return len(group) == 0 || len(group) < s.GroupLimit(p, now).Nodes && !slices.ContainsFunc(group, isLeaving)
 }
 
 // awaitsSurge reports whether the placeholder still has no node.

@@ -126,7 +126,7 @@ func (p *Policy) ThroughputFor(pool NodePool) Throughput {
 	t := Throughput{TRotEst: addDurations(usual.Surge, usual.Drain)}
 	perRotation := max(addDurations(t.TRotEst, p.CooldownAfter), time.Second)
 	if shortest := p.Measure.ShortestOccurrence; shortest > 0 {
-		t.Capacity = int((shortest-1)/perRotation+1) * p.NodesAtATime(pool.nodesInUse()) // rounded up: the last rotation may end after the window
+		t.Capacity = int((shortest-1)/perRotation+1) * p.usualGroupLimit(pool, pool.nodesInUse()).Nodes // rounded up: the last rotation may end after the window
 	}
 	return t
 }
@@ -261,7 +261,7 @@ func (p *Policy) capacityFormula(pool NodePool, t Throughput) string {
 	if p.Measure.Continuous {
 		shortest += " (always open, counted minute by minute)"
 	}
-	return fmt.Sprintf("%d x ceil(shortest window %s / (t_rot_est %s + cooldownAfter %s))", p.NodesAtATime(pool.nodesInUse()), shortest, t.TRotEst, p.CooldownAfter)
+	return fmt.Sprintf("%d x ceil(shortest window %s / (t_rot_est %s + cooldownAfter %s))", p.usualGroupLimit(pool, pool.nodesInUse()).Nodes, shortest, t.TRotEst, p.CooldownAfter)
 }
 
 const longestDuration = time.Duration(math.MaxInt64)

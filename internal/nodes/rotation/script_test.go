@@ -66,7 +66,7 @@ func (r *transcriber) playPolicy(l *line) error {
 func (r *transcriber) playPool(l *line) error {
 	p := NodePool{Object: r.NewObject(KindNodePool, l.takeWord()), ExpireAfter: new(14 * Day), GracePeriod: new(time.Hour), Static: l.takeFlag("static")}
 	if l.takeFlag("noDisruption") {
-		p.NoDisruption = []ClosedPeriod{{Text: `nodes "0"`}}
+		p.NoDisruption = []BudgetPeriod{{Text: `nodes "0"`}}
 	}
 	p.Limits, p.InUse = l.takeResources("limits."), l.takeResources("used.")
 	if v, ok := l.takeOption("taint"); ok {

@@ -128,7 +128,8 @@ type NodePool struct {
 
 	Static       bool                      // spec.replicas is set (N-31)
 	AutoMode     bool                      // its nodes are those of EKS Auto Mode
-	NoDisruption []ClosedPeriod            // when spec.disruption.budgets allows no disruption for any reason (N-38)
+	NoDisruption []BudgetPeriod            // when spec.disruption.budgets allows no disruption for any reason (N-38)
+	NodeBudgets  []NodeBudget              // the other entries of spec.disruption.budgets without reasons (N-210)
 	KeepsDrifted bool                      // spec.disruption.budgets never lets Karpenter replace drifted nodes (N-131)
 	ExpireAfter  *time.Duration            // spec.template.spec.expireAfter; nil means Never
 	GracePeriod  *time.Duration            // spec.template.spec.terminationGracePeriod; nil is unset
@@ -138,8 +139,8 @@ type NodePool struct {
 	InUse        corev1.ResourceList // status.resources
 }
 
-// ClosedPeriod is a disruption budget of a NodePool that allows no node.
-type ClosedPeriod struct {
+// BudgetPeriod says when a disruption budget of a NodePool is active.
+type BudgetPeriod struct {
 	Text string // the budget, for messages
 
 	// Starts returns the next start of the period after a time. It is nil if the period never ends.
@@ -149,7 +150,7 @@ type ClosedPeriod struct {
 
 // end returns the end of the period that contains now. It returns false if there is none, and the zero time if the period
 // never ends.
-func (c ClosedPeriod) end(now time.Time) (time.Time, bool) {
+func (c BudgetPeriod) end(now time.Time) (time.Time, bool) {
 	if c.Starts == nil {
 		return time.Time{}, true
 	}
@@ -169,7 +170,7 @@ func (c ClosedPeriod) end(now time.Time) (time.Time, bool) {
 }
 
 // nextStart returns when the period begins again, or the zero time if it never ends.
-func (c ClosedPeriod) nextStart(now time.Time) time.Time {
+func (c BudgetPeriod) nextStart(now time.Time) time.Time {
 	if c.Starts == nil {
 		return time.Time{}
 	}

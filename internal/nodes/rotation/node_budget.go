@@ -1,0 +1,130 @@
+package rotation
+
+import (
+	"fmt"
+	"slices"
+	"time"
+)
+
+// NodeBudget is a disruption budget of a NodePool that has no reasons and allows at least one node (N-210).
+type NodeBudget struct {
+	BudgetPeriod
+	Nodes, Percent int // one of them is 0
+}
+
+// defaultBudgetPercent is the budget that Karpenter gives to a NodePool without one.
+const defaultBudgetPercent = 10
+
+// Allows returns how many nodes of a pool of this size may be disrupted. Karpenter rounds a percentage up.
+func (b NodeBudget) Allows(pool int) int { return max(1, b.Nodes, (pool*b.Percent+99)/100) }
+
+// GroupLimit says how many nodes of a pool may be replaced at the same time.
+type GroupLimit struct {
+	Nodes  int
+	Budget *NodeBudget // that makes it fewer than the policy wants; nil if none does
+}
+
+// Cause returns a remark for messages that names the budget, or "" if the policy sets the limit.
+func (l GroupLimit) Cause() string {
+	if l.Budget == nil {
+		return ""
+	}
+	return fmt.Sprintf("; spec.disruption.budgets of the NodePool (%s) limits a group to %d", l.Budget.Text, l.Nodes)
+}
+
+// GroupLimit returns the limit that the policy and the active budgets set now (N-200, N-210). One node is always allowed, because
+// no budget keeps a node from expiring.
+func (s *Snapshot) GroupLimit(p *Policy, now time.Time) GroupLimit {
+	limit := GroupLimit{Nodes: p.NodesAtATime(s.countNodesWithoutSurges(now))}
+	size, broken := s.CountForBudgets(now)
+	for i, b := range s.NodePool.NodeBudgets {
+		if allowed := max(1, b.Allows(size)-broken); allowed < limit.Nodes {
+			if _, active := b.end(now); active {
+				limit = GroupLimit{allowed, &s.NodePool.NodeBudgets[i]}
+			}
+		}
+	}
+	return limit
+}
+
+// CountForBudgets returns the number of nodes that a percentage refers to, and how many broken nodes use up a budget. As in Karpenter,
+// a node that is still starting counts for neither.
+func (s *Snapshot) CountForBudgets(now time.Time) (size, broken int) {
+	for i := range s.NodeClaims {
+		c := &s.NodeClaims[i]
+		if c.Ready {
+			size++
+		}
+		if n, ok := s.Nodes[c.NodeName]; ok && c.Ready && !n.Ready && c.Deleting.IsZero() {
+			broken++
+		}
+	}
+	return min(size, s.countNodesWithoutSurges(now)), broken
+}
+
+// usualGroupLimit returns the limit for a healthy pool of this size. It leaves out budgets with a schedule.
+func (p *Policy) usualGroupLimit(pool NodePool, size int) GroupLimit {
+	limit := GroupLimit{Nodes: p.NodesAtATime(size)}
+	for i, b := range pool.NodeBudgets {
+		if b.Starts == nil && b.Allows(size) < limit.Nodes {
+			limit = GroupLimit{b.Allows(size), &pool.NodeBudgets[i]}
+		}
+	}
+	return limit
+}
+
+// nextBudgetChange returns when a budget with a schedule begins or ends next, or the zero time.
+func (n *NodePool) nextBudgetChange(now time.Time) (next time.Time) {
+	for _, b := range n.NodeBudgets {
+		change, active := b.end(now)
+		if !active {
+			change = b.nextStart(now)
+		}
+		if change.After(now) { // not if the schedule starts again all the time
+			next = EarlierOf(next, change)
+		}
+	}
+	return next
+}
+
+// whyGroupIsFull returns a reason if the drain would be one disruption too many (N-203).
+func (r *Underway) whyGroupIsFull() Reason {
+	limit := r.Pool.GroupLimit(r.policy, r.now)
+	why := r.Pool.otherDisruption(r.Old, limit.Nodes-1)
+	if why.Applies() {
+		why.Message += limit.Cause()
+	}
+	return why
+}
+
+// budgetFindings returns a warning if a budget always makes a group smaller than the policy wants (N-211).
+func (p *Policy) budgetFindings(pool NodePool, claims []NodeClaim) []Reason {
+	size := 0
+	for i := range claims {
+		if claims[i].Deleting.IsZero() {
+			size++
+		}
+	}
+	limit, wanted := p.usualGroupLimit(pool, size), p.NodesAtATime(size)
+	if limit.Budget == nil || size == 0 {
+		return nil
+	}
+	budget := limit.Budget.Text
+	if limit.Budget.Percent == defaultBudgetPercent {
+		budget += ", Karpenter's default"
+	}
+	return []Reason{warning("BudgetLimitsGroup", fmt.Sprintf("raise that budget to %d nodes, give it reasons so that it limits only Karpenter, or lower surge.maxUnavailable", wanted),
+		"surge.maxUnavailable asks for %d nodes at a time, but spec.disruption.budgets of the NodePool (%s) allows %d of %d nodes", wanted, budget, limit.Nodes, size)}
+}
+
+// limitsToRaise names the settings that keep a group from being larger.
+func (p *Policy) limitsToRaise(pool NodePool) string {
+	size := pool.nodesInUse()
+	switch limit := p.usualGroupLimit(pool, size); {
+	case limit.Budget != nil:
+		return "spec.disruption.budgets of the NodePool"
+	case slices.ContainsFunc(pool.NodeBudgets, func(b NodeBudget) bool { return b.Starts == nil && b.Allows(size) == limit.Nodes }):
+		return "surge.maxUnavailable and spec.disruption.budgets of the NodePool"
+	}
+	return "surge.maxUnavailable"
+}
