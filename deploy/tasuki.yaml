@@ -527,6 +527,7 @@ spec:
                     description: |-
                       maxUnavailable is how many nodes of a NodePool are replaced at the same time: a number from 1 to 20, or a
                       percentage of the nodes, rounded down, but at least one node and at most 20. With mode Never it is always 1.
+                      A disruption budget of the NodePool without reasons can lower it.
                     x-kubernetes-int-or-string: true
                     x-kubernetes-validations:
                     - message: write a number from 1 to 20, or a percentage such as
@@ -557,7 +558,8 @@ spec:
                     default: 10m
                     description: |-
                       preDrainTimeout is how long a drain waits until programs have moved what they need off the node. Such a
-                      program puts a hook on the Node: an annotation pre-drain.noderotation.io/<name>.
+                      program puts a hook on the Node: an annotation pre-drain.noderotation.io/<name>. With waitForPods, it is also
+                      how long a node stays cordoned for a PodDisruptionBudget.
                     maxLength: 32
                     type: string
                     x-kubernetes-validations:
@@ -637,15 +639,16 @@ spec:
                     type: object
                   waitForPods:
                     default: {}
-                    description: waitForPods lets long jobs end in peace.
+                    description: waitForPods cordons a node that pods hold up, so
+                      that long jobs can end and database operators can move a primary.
                     properties:
                       enabled:
                         default: false
                         description: enabled turns it on.
                         type: boolean
                       keepCordoned:
-                        description: keepCordoned lets the node wait also while no
-                          window is open. Otherwise it takes pods again then.
+                        description: keepCordoned lets the node wait for jobs also
+                          while no window is open. Otherwise it takes pods again then.
                         type: boolean
                     type: object
                   wholeNodeReservation:

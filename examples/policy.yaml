@@ -63,7 +63,7 @@ spec:
     forcefulFallback:
       enabled: false
 
-    # If a pod may not be evicted, let the node take no new pods until it has ended.
+    # If a pod may not be evicted, let the node take no new pods until it has ended or its operator has moved it.
     waitForPods:
       enabled: false
       keepCordoned: false # also while no window is open

@@ -26,6 +26,7 @@ type Surge struct {
 
 	// maxUnavailable is how many nodes of a NodePool are replaced at the same time: a number from 1 to 20, or a
 	// percentage of the nodes, rounded down, but at least one node and at most 20. With mode Never it is always 1.
+	// A disruption budget of the NodePool without reasons can lower it.
 	//
 	// +optional
 	// +kubebuilder:default=1
@@ -43,7 +44,8 @@ type Surge struct {
 	ReadyTimeout metav1.Duration `json:"readyTimeout,omitzero"`
 
 	// preDrainTimeout is how long a drain waits until programs have moved what they need off the node. Such a
-	// program puts a hook on the Node: an annotation pre-drain.noderotation.io/<name>.
+	// program puts a hook on the Node: an annotation pre-drain.noderotation.io/<name>. With waitForPods, it is also
+	// how long a node stays cordoned for a PodDisruptionBudget.
 	//
 	// +optional
 	// +kubebuilder:default="10m"
@@ -140,7 +142,7 @@ type Surge struct {
 	// +kubebuilder:default={}
 	FinishInWindow FinishInWindow `json:"finishInWindow,omitzero"`
 
-	// waitForPods lets long jobs end in peace.
+	// waitForPods cordons a node that pods hold up, so that long jobs can end and database operators can move a primary.
 	//
 	// +optional
 	// +kubebuilder:default={}
@@ -267,7 +269,8 @@ type FinishInWindow struct {
 
 // WaitForPods cordons a node that is due while pods on it may not be evicted: pods with
 // karpenter.sh/do-not-disrupt, and pods without a controller. The node takes no new pods, and is replaced when
-// these have ended. At most one node of a NodePool waits like this.
+// these have ended. A node that a PodDisruptionBudget holds up is cordoned for preDrainTimeout, and replaced if the
+// budget opens. At most one node of a NodePool waits like this.
 type WaitForPods struct {
 	// enabled turns it on.
 	//
@@ -275,7 +278,7 @@ type WaitForPods struct {
 	// +kubebuilder:default=false
 	Enabled bool `json:"enabled"`
 
-	// keepCordoned lets the node wait also while no window is open. Otherwise it takes pods again then.
+	// keepCordoned lets the node wait for jobs also while no window is open. Otherwise it takes pods again then.
 	//
 	// +optional
 	KeepCordoned bool `json:"keepCordoned,omitempty"`

@@ -234,6 +234,12 @@ func (a *announcer) announceStep(ctx context.Context, pool *metav1.PartialObject
 			a.metrics.duration.WithLabelValues(pool.Name, "surge_wait").Observe(f.SurgeWait.Seconds())
 		}
 	case rotation.ActAwaitPods:
+		if f.ForBudget {
+			l.Info("node takes no new pods, waiting for a PodDisruptionBudget", "nodeclaim", f.NodeClaim, "node", f.Node, "pods", f.Reason, "preDrainTimeout", f.Timeout.String())
+			a.events.record(ctx, pool, corev1.EventTypeNormal, "WaitingForPods", "Rotate",
+				fmt.Sprintf("tasuki cordons node %s for %s, and replaces it if an operator moves what holds it up: %s", f.Node, f.Timeout, f.Reason))
+			break
+		}
 		l.Info("node takes no new pods, waiting for its jobs", "nodeclaim", f.NodeClaim, "node", f.Node, "pods", f.Reason)
 		a.events.record(ctx, pool, corev1.EventTypeNormal, "WaitingForPods", "Rotate",
 			fmt.Sprintf("tasuki keeps new pods away from node %s, and replaces it in the first window after these have ended: %s", f.Node, f.Reason))

@@ -95,6 +95,7 @@ func reasonsForPool(s *rotation.Snapshot, p *rotation.Policy, now time.Time) []r
 	if v.Census[rotation.Eligible] == 0 {
 		r := s.WhyNoCandidate(p, v, now)
 		r.Until = rotation.EarlierOf(r.Until, v.Next)
+		r.Message += waitAdvice(s, p, v.FirstHeldUp(), now)
 		if c != nil && r.Code == rotation.ReasonNoCandidate {
 			r.Numbers = ageNumbers(p, c, now)
 		}
@@ -245,11 +246,19 @@ func standingReason(s *rotation.Snapshot, p *rotation.Policy, c *rotation.NodeCl
 	case rotation.InFlight:
 		r.Message = "it is in state " + c.RotationState() + " without a rotation that owns it: the controller's next pass fails the attempt"
 	case rotation.DrainBlocked, rotation.WorkloadAtRisk:
-		r.Message = s.WhyNotDrain(p, c, now, s.Rotations()...).Message
+		r.Message = s.WhyNotDrain(p, c, now, s.Rotations()...).Message + waitAdvice(s, p, c, now)
 	case rotation.Unreadable:
 		r.Message = err.Error()
 	}
 	return r
+}
+
+// waitAdvice recommends waitForPods if a cordon may free the node of c, which may be nil (N-212).
+func waitAdvice(s *rotation.Snapshot, p *rotation.Policy, c *rotation.NodeClaim, now time.Time) string {
+	if c == nil || p.WaitForPods || !rotation.CordonMayOpenBudget(s.BlockersOf(p, c, now)) {
+		return ""
+	}
+	return "; if an operator moves the pod when its node is cordoned, as for the primary of a database, set surge.waitForPods.enabled in the policy"
 }
 
 // ageNumbers returns the age of a NodeClaim and the age from which it is due.

@@ -19,6 +19,10 @@ type Blocker struct {
 	Owner string `json:"owner,omitempty"` // the workload of a pod
 
 	Ends bool `json:"-"` // a job that must not be evicted, but ends by itself
+
+	// CordonMayEnd marks a blocker that an operator may remove when it sees a cordon, for example by moving the primary of a database.
+	// Only nodes whose blockers all have Ends or CordonMayEnd are cordoned before their rotation.
+	CordonMayEnd bool `json:"-"`
 }
 
 func (b Blocker) String() string {
@@ -94,6 +98,7 @@ func EvictionBlockers(pods []*corev1.Pod, budgets []Budget, now time.Time) []Blo
 		name := b.Namespace + "/" + b.Name
 		if names := protected[name]; len(names) > 0 {
 			fromBudgets = append(fromBudgets, Blocker{Kind: "PodDisruptionBudget", Name: name, Why: fmt.Sprintf("it allows no disruption (%d of %d healthy pods that it wants), and protects %s", b.Healthy, b.Desired, strings.Join(names, ", "))})
+			fromBudgets[len(fromBudgets)-1].CordonMayEnd = b.Healthy >= b.Desired // a cordon heals no pod
 		}
 	}
 	slices.SortFunc(fromBudgets, func(a, b Blocker) int { return strings.Compare(a.Name, b.Name) })

@@ -43,6 +43,7 @@ const (
 	AnnotationDoNotDisruptOwned = prefix + "do-not-disrupt-owned" // "true" if tasuki has set do-not-disrupt
 	AnnotationCordoned          = prefix + "cordoned"             // "true" if tasuki has cordoned the Node
 	AnnotationWaitsForPods      = prefix + "waits-for-pods"       // RFC 3339, since when the Node takes no new pods until its jobs have ended
+	AnnotationBudgetWaitAt      = prefix + "budget-wait-at"       // RFC 3339, when the Node was last cordoned for a PodDisruptionBudget; stays after the cordon
 	AnnotationLeavingAt         = prefix + "leaving-at"           // RFC 3339, when tasuki announced the drain to programs with a hook
 
 	// On Nodes, by programs that have to move something before a drain (docs/nodes/hooks.md).

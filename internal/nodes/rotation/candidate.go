@@ -46,6 +46,14 @@ func (v PoolSurvey) First() *NodeClaim {
 	return v.candidates[0]
 }
 
+// FirstHeldUp returns the most urgent NodeClaim that only its pods exclude, or nil.
+func (v PoolSurvey) FirstHeldUp() *NodeClaim {
+	if len(v.heldUp) == 0 {
+		return nil
+	}
+	return v.heldUp[0]
+}
+
 // SurveyClaims determines the standing of every NodeClaim and selects the candidate: the eligible NodeClaim
 // with the earliest deadline (N-24). While no window is open, only a NodeClaim with a request to rotate now can
 // be the candidate (N-103). The candidate has to get along with the rotations in ahead (N-202).

@@ -135,14 +135,12 @@ func (s *Snapshot) DecideWrites(now time.Time) Decision {
 	case p == nil:
 		d = s.whyUngoverned()
 	default:
-		v := s.SurveyClaims(p, now)
-		if d = s.decideStart(p, v, nil, now); len(d.Plan) == 0 {
-			d.Plan = s.waitSteps(p, v, now)
-		}
+		d = s.startOrWait(p, now)
 	}
 	if len(d.Plan) == 0 {
 		d.Plan = s.endWaits(p, now)
 	}
+	d.Wake = EarlierOf(d.Wake, s.nextBudgetCheck(p, now))
 	for _, budget := range s.NodePool.NoDisruption {
 		d.Wake = EarlierOf(d.Wake, budget.nextStart(now))
 	}

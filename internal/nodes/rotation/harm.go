@@ -22,9 +22,7 @@ func (s *Snapshot) WhyNotDrain(p *Policy, c *NodeClaim, now time.Time, ahead ...
 	if r.Message == "" {
 		return Reason{}
 	}
-	if s.Nodes[c.NodeName].waitsForPods() {
-		r.Message += "; tasuki keeps new pods away from the node, and replaces it in the first window after its jobs have ended"
-	}
+	r.Message += s.describeWait(p, c, now)
 	last, expires := p.LastChance(c, now)
 	switch {
 	case !expires, now.Before(last):

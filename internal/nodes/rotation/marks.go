@@ -43,9 +43,14 @@ func unprotectNode(n Node, claim string) Step {
 	return st
 }
 
-// awaitPods returns the step that keeps new pods away from a node until its jobs have ended.
+// awaitPods returns the step that keeps new pods away from a node until its jobs have ended, or a PodDisruptionBudget allows the drain.
 func awaitPods(n Node, f Facts, now time.Time) Step {
 	st := Step{Act: ActAwaitPods, On: n.Object, Set: map[string]string{AnnotationWaitsForPods: FormatTime(now)}, Facts: f}
+	if f.ForBudget {
+		st.Set[AnnotationBudgetWaitAt] = FormatTime(now)
+	} else {
+		st.Clear = keysPresent(n.Annotations, AnnotationBudgetWaitAt)
+	}
 	if !n.Unschedulable {
 		st.Set[AnnotationCordoned], st.Unschedulable = "true", new(true)
 	}
@@ -65,6 +70,17 @@ func (n Node) protectedFor() string { return n.Annotations[AnnotationSurgeFor] }
 // waitsForPods reports whether the node takes no new pods until its jobs have ended. During a rotation it does not matter.
 func (n Node) waitsForPods() bool {
 	return n.Annotations[AnnotationWaitsForPods] != "" && n.Annotations[AnnotationSurgeFor] == ""
+}
+
+// waitsForBudget reports whether that wait began because of a PodDisruptionBudget.
+func (n Node) waitsForBudget() bool {
+	return n.waitsForPods() && n.Annotations[AnnotationBudgetWaitAt] != ""
+}
+
+// lastBudgetWait returns when the last such wait began. A time that cannot be read counts as long ago, so that the cordon ends.
+func (n Node) lastBudgetWait(now time.Time) time.Time {
+	at, _ := readStamp(n.Annotations, AnnotationBudgetWaitAt).Past(now)
+	return at
 }
 
 // optsOut reports whether somebody other than tasuki has set do-not-disrupt to "true" on the Node (N-23).

@@ -55,6 +55,7 @@ var update = flag.Bool("update", false, "write the transcripts in testdata anew"
 //   - N-170: a-node-waits-for-its-job.
 //   - N-180: a-restart, a-restart-fails and a-restart-and-a-hook.
 //   - N-201: a-group and a-group-loses-a-member.
+//   - N-212, N-213: a-primary-moves-at-a-cordon and budgets-that-no-cordon-opens.
 //   - N-112: governance-lost-and-the-controller-dies.
 //   - N-113: unusable-policy.
 func TestTranscripts(t *testing.T) {

@@ -4,31 +4,44 @@ import (
 	"maps"
 	"slices"
 	"time"
-
-	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 )
 
-// waitSteps returns the step that lets long jobs end in peace (N-170). If only jobs that must not be evicted hold up the nodes that
-// are due, the first of these nodes takes no new pods until its jobs have ended. At most one node of the pool waits like this.
+// startOrWait starts a rotation, or lets a node wait for its pods.
+func (s *Snapshot) startOrWait(p *Policy, now time.Time) Decision {
+	v := s.SurveyClaims(p, now)
+	d := s.decideStart(p, v, nil, now)
+	d.Plan = append(d.Plan, s.waitSteps(p, v, now)...)
+	return d
+}
+
+// waitSteps returns the step that cordons a node which is due and held up: until its jobs have ended (N-170), or so that a
+// PodDisruptionBudget may open (N-212). At most one node of the pool waits like this.
 func (s *Snapshot) waitSteps(p *Policy, v PoolSurvey, now time.Time) []Step {
-	_, open := p.Windows.At(now)
-	waiting := slices.ContainsFunc(slices.Collect(maps.Values(s.Nodes)), Node.waitsForPods)
-	if !p.WaitForPods || !open || waiting || len(v.candidates) > 0 || s.WhyOnHold(p, now).Applies() {
+	if _, open := p.Windows.At(now); !p.WaitForPods || !open || s.WhyOnHold(p, now).Applies() {
 		return nil
 	}
-	for _, c := range v.heldUp {
+	if slices.ContainsFunc(slices.Collect(maps.Values(s.Nodes)), Node.waitsForPods) {
+		return nil
+	}
+	inTurn := slices.SortedStableFunc(slices.Values(v.heldUp), func(a, b *NodeClaim) int { // N-213
+		return s.Nodes[a.NodeName].lastBudgetWait(now).Compare(s.Nodes[b.NodeName].lastBudgetWait(now))
+	})
+	for _, c := range inTurn {
 		n, blockers := s.Nodes[c.NodeName], s.BlockersOf(p, c, now)
-		_, full := s.HeadroomFinding(p, c) // then pods that restart may need this node
-		if full || len(blockers) == 0 || slices.ContainsFunc(blockers, func(b pods.Blocker) bool { return !b.Ends }) {
+		if _, full := s.HeadroomFinding(p, c); full { // then pods that restart may need this node
 			continue
 		}
-		return []Step{awaitPods(n, Facts{NodeClaim: c.Name, Node: c.NodeName, Reason: JoinBlockers(blockers)}, now)}
+		f := Facts{NodeClaim: c.Name, Node: c.NodeName, Reason: JoinBlockers(blockers), ForBudget: CordonMayOpenBudget(blockers), Timeout: p.PreDrainTimeout}
+		if onlyJobs(blockers) && v.First() == nil || f.ForBudget && s.mayWaitForBudget(p, c, v, now) {
+			return []Step{awaitPods(n, f, now)}
+		}
 	}
 	return nil
 }
 
-// endWaits returns the steps that let nodes take pods again that wait for their jobs: when the window closes, unless the policy says
-// otherwise, when somebody has stopped the pool, and when the node is no longer due. Without a policy no node waits.
+// endWaits returns the steps that let nodes take pods again that wait: when the window closes, unless the policy says
+// otherwise, when somebody has stopped the pool, when the node is no longer due, and when a budget has not opened in time.
+// Without a policy no node waits.
 func (s *Snapshot) endWaits(p *Policy, now time.Time) []Step {
 	mayWait := false
 	if p != nil && p.WaitForPods && !s.WhyOnHold(p, now).Applies() {
@@ -41,7 +54,7 @@ func (s *Snapshot) endWaits(p *Policy, now time.Time) []Step {
 		if !n.waitsForPods() {
 			continue
 		}
-		if c := s.ClaimOnNode(name); mayWait && c != nil {
+		if c := s.ClaimOnNode(name); mayWait && c != nil && !s.budgetWaitIsOver(p, c, now) {
 			if standing, _, _ := s.StandingOf(p, c, now); standing == Eligible || standing == DrainBlocked || standing == WorkloadAtRisk {
 				continue
 			}

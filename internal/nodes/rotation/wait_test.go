@@ -84,7 +84,7 @@ func TestWaitingEnds(t *testing.T) {
 	}
 }
 
-// TestWhatANodeDoesNotWaitFor shows that a cordon does not help if a PodDisruptionBudget holds up the drain (N-170). A pod without
+// TestWhatANodeDoesNotWaitFor shows that a cordon does not help if a PodDisruptionBudget lacks healthy pods (N-212). A pod without
 // a controller is waited for, because nothing would start it again.
 func TestWhatANodeDoesNotWaitFor(t *testing.T) {
 	w := PoolWithDueNode(t)
@@ -92,7 +92,7 @@ func TestWhatANodeDoesNotWaitFor(t *testing.T) {
 	web := webPod()
 	web.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
 	w.Pods["node-a"] = []*corev1.Pod{web}
-	w.Budgets = []pods.Budget{{Namespace: "default", Name: "web", Pods: []string{web.Name}, Healthy: 1, Desired: 1}}
+	w.Budgets = []pods.Budget{{Namespace: "default", Name: "web", Pods: []string{web.Name}, Healthy: 1, Desired: 2}}
 	if d := w.Decide(); len(d.Plan) > 0 || d.Reason.Code != DrainBlocked {
 		t.Errorf("it waits for a budget: %s, %s", ActNames(d.Plan), d.Reason)
 	}
