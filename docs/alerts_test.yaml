@@ -9,6 +9,8 @@ tests:
   input_series:
   - {series: 'noderotation_drain_stuck{nodepool="bad"}', values: '0x9 1x50'}
   - {series: 'noderotation_drain_stuck{nodepool="good"}', values: '0x9 1x3 0x50'} # for 4 minutes
+  - {series: 'noderotation_deletion_stuck{nodepool="bad",nodeclaim="bad-a",blocker="PodDisruptionBudget shop/db"}', values: '1x60'}
+  - {series: 'noderotation_deletion_stuck{nodepool="good",nodeclaim="good-a",blocker="Pod shop/job"}', values: '1x5 stale'} # it is gone
   - {series: 'noderotation_retry_count{nodepool="bad"}', values: '3x60'}
   - {series: 'noderotation_retry_count{nodepool="good"}', values: '2x60'}
   - {series: 'noderotation_policy_conflict{nodepool="bad"}', values: '1x60'}
@@ -29,6 +31,14 @@ tests:
         summary: Workloads did not recover from a replacement in NodePool broken
         description: The Event WorkloadsNotRecovered on the NodePool names the pods. The pool is frozen until somebody runs tasuki unfreeze broken.
         runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/runbook.md#workloadsnotrecovered
+  - eval_time: 10m
+    alertname: TasukiDeletionStuck
+    exp_alerts:
+    - exp_labels: {severity: warning, nodepool: bad, nodeclaim: bad-a, blocker: PodDisruptionBudget shop/db}
+      exp_annotations:
+        summary: NodeClaim bad-a is stuck in deletion because of PodDisruptionBudget shop/db
+        description: Nodes of NodePool bad that share a workload or a budget with it wait. Run tasuki explain nodeclaim bad-a.
+        runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/runbook.md#deletionstuck
   - {eval_time: 14m, alertname: TasukiDrainStuck} # not yet
   - eval_time: 15m
     alertname: TasukiDrainStuck
@@ -36,7 +46,7 @@ tests:
     - exp_labels: {severity: warning, nodepool: bad}
       exp_annotations:
         summary: A drain in NodePool bad does not end
-        description: It is past terminationGracePeriod + 2m, and the pool waits for it. The log line "drain is stuck" names the pods that are left on the node.
+        description: It is past terminationGracePeriod + 2m. The log line "drain is stuck" names the pods that are left on the node.
         runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/runbook.md#drain_stuck
   - eval_time: 30m
     alertname: TasukiRetries
@@ -93,7 +103,7 @@ tests:
     - exp_labels: {severity: warning, nodepool: bad, outcome: failure}
       exp_annotations: &failed
         summary: A rotation in NodePool bad ended as failure
-        description: "failure: the surge was not ready in time, all of it was rolled back, and another attempt follows. expired: Karpenter's expiry took the node first."
+        description: "failure: no surge was ready in time, or pods needed the old node. All of it was rolled back, and another attempt follows. expired: Karpenter's expiry took the node first."
         runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/runbook.md#rotationfailed
   - eval_time: 50m
     alertname: TasukiRotationFailed

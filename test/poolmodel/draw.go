@@ -229,6 +229,10 @@ func DrawGroup(t *rapid.T, w *World) {
 		return
 	}
 	w.Governance.Policy.MaxUnavailable = rapid.IntRange(1, 3).Draw(t, "maxUnavailable")
+	w.Governance.Policy.WaitForPods = rapid.Bool().Draw(t, "waitForPods")
+	if rapid.Bool().Draw(t, "one node at night") {
+		w.NodePool.NodeBudgets = []rotation.NodeBudget{{Nodes: 1, BudgetPeriod: rotation.BudgetPeriod{Starts: everyDayAt(3 * time.Hour), Lasts: time.Hour}}}
+	}
 	name := w.NodeClaims[len(w.NodeClaims)-1].Name
 	if w.NodePool.Annotations[rotation.AnnotationActive] == name || rapid.Bool().Draw(t, "one anchor") {
 		return

@@ -20,9 +20,9 @@ func (w *World) violatedLaw(st rotation.Step) string {
 	if st.Act == rotation.ActClaimAnchor {
 		return cmp.Or(
 			violationUnless(active == "", "the pool is anchored on %s", active),
-			violationUnless(suffix == "" || w.Governance.Policy.MaxUnavailable > 1, "the policy allows no group"),
+			violationUnless(suffix == "" || w.Governance.Policy.MaxUnavailable > 1 || w.onlyDrainIsOverdue(), "the policy allows no group"),
 			violationUnless(st.Set[rotation.AnnotationActive+suffix] == st.Facts.NodeClaim, "it must write the anchor"),
-			violationUnless(len(st.Set) == 1 || len(st.Set) == 2 && st.Set[rotation.AnnotationWindowOpened] != "" || st.Set[rotation.AnnotationMode] != "", "with a surge to come, it must write the anchor alone"),
+			violationUnless(len(st.Set) == 1 || len(st.Set) == 2 && st.Set[rotation.AnnotationWindowOpened] != "" || st.Set[rotation.AnnotationMode+suffix] != "", "with a surge to come, it must write the anchor alone"),
 		)
 	}
 	switch st.Act {
@@ -74,6 +74,15 @@ func (w *World) violatedLaw(st rotation.Step) string {
 		return w.LeftoversOf(active)
 	}
 	return ""
+}
+
+// onlyDrainIsOverdue reports whether one rotation is under way, and its drain has taken too long (N-216).
+func (w *World) onlyDrainIsOverdue() bool {
+	all := w.Rotations()
+	if len(all) != 1 || all[0].Old == nil || all[0].Old.Deleting.IsZero() {
+		return false
+	}
+	return w.Now.Sub(all[0].Old.Deleting) >= min(rotation.LongestDrain(all[0].Old.GracePeriod), rotation.LongestDrain(nil))
 }
 
 // waitsForHooks reports whether a hook forbids the drain of a NodeClaim (N-190, N-192).

@@ -16,15 +16,24 @@ groups:
       description: "The Event WorkloadsNotRecovered on the NodePool names the pods. The pool is frozen until somebody runs tasuki unfreeze {{ $labels.nodepool }}."
       runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/runbook.md#workloadsnotrecovered
 
-  # A drain that does not end keeps the whole pool from rotating, on purpose.
+  # Only drains that tasuki began, also if it cannot delete the NodeClaim.
   - alert: TasukiDrainStuck
     expr: max by (nodepool) (noderotation_drain_stuck) == 1
     for: 5m
     labels: {severity: warning}
     annotations:
       summary: "A drain in NodePool {{ $labels.nodepool }} does not end"
-      description: "It is past terminationGracePeriod + 2m, and the pool waits for it. The log line \"drain is stuck\" names the pods that are left on the node."
+      description: "It is past terminationGracePeriod + 2m. The log line \"drain is stuck\" names the pods that are left on the node."
       runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/runbook.md#drain_stuck
+
+  # Whoever deleted the node. The controller has waited already, and the blocker can change, so there is no "for".
+  - alert: TasukiDeletionStuck
+    expr: max by (nodepool, nodeclaim, blocker) (max_over_time(noderotation_deletion_stuck[3m])) == 1
+    labels: {severity: warning}
+    annotations:
+      summary: "NodeClaim {{ $labels.nodeclaim }} is stuck in deletion because of {{ $labels.blocker }}"
+      description: "Nodes of NodePool {{ $labels.nodepool }} that share a workload or a budget with it wait. Run tasuki explain nodeclaim {{ $labels.nodeclaim }}."
+      runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/runbook.md#deletionstuck
 
   # Each attempt counts, so a pool whose first attempt failed and second succeeded shows here, too.
   - alert: TasukiRotationFailed

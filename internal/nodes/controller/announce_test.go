@@ -300,6 +300,28 @@ func TestStuckDrainNamesItsPods(t *testing.T) {
 	}
 }
 
+// The cache has no pods. The metric names the pod all the same, in every pass, until the node is gone (N-214).
+func TestStuckDeletionHasAMetric(t *testing.T) {
+	world := func() []client.Object {
+		a := claim("a", 300*time.Hour, nil)
+		a.DeletionTimestamp, a.Finalizers = &metav1.Time{Time: now.Add(-time.Hour)}, []string{"karpenter.sh/termination"}
+		return []client.Object{webPolicy(), pool(nil), a, node("a", nil)}
+	}
+	r := newReconciler(apiServer(interceptor.Funcs{}, world()...), apiServer(interceptor.Funcs{}, append(world(), pod("last", "node-a", "600m"))...), &eventLog{})
+	stuck := r.announcer.metrics.stuck
+	for pass := range 2 {
+		reconcileOnce(t, r)
+		if testutil.ToFloat64(stuck.WithLabelValues("web", "a", "Pod default/last")) != 1 || testutil.CollectAndCount(stuck) != 1 {
+			t.Fatalf("pass %d: want one series, which names the pod", pass)
+		}
+	}
+	r.Client = apiServer(interceptor.Funcs{}, webPolicy(), pool(nil))
+	r.Live = r.Client
+	if reconcileOnce(t, r); testutil.CollectAndCount(stuck) != 0 {
+		t.Error("the series outlives the node")
+	}
+}
+
 // A webhook refuses to delete the NodeClaim. The gauge rises when the drain should have ended, and the log has the reason.
 func TestRefusedDrainIsLoggedOnce(t *testing.T) {
 	w, log := &writeLog{fail: denyWrite("delete", "a")}, &logLines{}

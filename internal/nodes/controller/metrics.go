@@ -18,6 +18,7 @@ type metrics struct {
 	duration  *prometheus.HistogramVec // phase: surge_wait, drain; seconds
 	gauges    map[string]*prometheus.GaugeVec
 	conflict  *prometheus.GaugeVec
+	stuck     *prometheus.GaugeVec // one series for each node that is stuck
 }
 
 var gaugeHelp = map[string]string{
@@ -59,9 +60,12 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 		conflict: prometheus.NewGaugeVec(prometheus.GaugeOpts{
 			Namespace: ns, Name: "policy_conflict", Help: "1 while RotationPolicies of equal specificity select the pool.",
 		}, []string{"nodepool"}),
+		stuck: prometheus.NewGaugeVec(prometheus.GaugeOpts{
+			Namespace: ns, Name: "deletion_stuck", Help: "1 for each NodeClaim that is stuck in deletion, whoever deleted it. The label blocker names the first pod or PodDisruptionBudget that holds it.",
+		}, []string{"nodepool", "nodeclaim", "blocker"}),
 		gauges: map[string]*prometheus.GaugeVec{},
 	}
-	reg.MustRegister(m.completed, m.fallback, m.missed, m.duration, m.conflict)
+	reg.MustRegister(m.completed, m.fallback, m.missed, m.duration, m.conflict, m.stuck)
 	for name, help := range gaugeHelp {
 		m.gauges[name] = prometheus.NewGaugeVec(prometheus.GaugeOpts{Namespace: ns, Name: name, Help: help}, []string{"nodepool"})
 		reg.MustRegister(m.gauges[name])
@@ -81,6 +85,10 @@ func (m *metrics) setGauges(pool string, d rotation.Decision) {
 		return
 	}
 	m.conflict.WithLabelValues(pool).Set(zeroOrOne(g.Conflict))
+	m.stuck.DeletePartialMatch(prometheus.Labels{"nodepool": pool})
+	for _, n := range g.StuckNodes {
+		m.stuck.WithLabelValues(pool, n.NodeClaim, n.Blocker).Set(1)
+	}
 	m.missed.WithLabelValues(pool)
 	m.fallback.WithLabelValues(pool)
 	for _, o := range []rotation.Outcome{rotation.Success, rotation.Failure, rotation.Gone, rotation.NotRecovered} {
@@ -120,6 +128,7 @@ func (m *metrics) setGauges(pool string, d rotation.Decision) {
 // dropPool removes the gauges of a pool.
 func (m *metrics) dropPool(pool string) {
 	m.conflict.DeleteLabelValues(pool)
+	m.stuck.DeletePartialMatch(prometheus.Labels{"nodepool": pool})
 	for _, g := range m.gauges {
 		g.DeleteLabelValues(pool)
 	}

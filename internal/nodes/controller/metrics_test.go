@@ -212,7 +212,7 @@ func TestDashboard(t *testing.T) {
 func metricNames() (names []string) {
 	m := newMetrics(prometheus.NewRegistry())
 	descs := make(chan *prometheus.Desc, 100)
-	for _, c := range []prometheus.Collector{m.completed, m.fallback, m.missed, m.duration, m.conflict} {
+	for _, c := range []prometheus.Collector{m.completed, m.fallback, m.missed, m.duration, m.conflict, m.stuck} {
 		c.Describe(descs)
 	}
 	for _, g := range m.gauges {
@@ -229,7 +229,7 @@ func metricNames() (names []string) {
 
 func TestReferenceOfTheMetrics(t *testing.T) {
 	m := newMetrics(prometheus.NewRegistry())
-	all := []prometheus.Collector{m.completed, m.missed, m.fallback, m.duration, m.conflict}
+	all := []prometheus.Collector{m.completed, m.missed, m.fallback, m.duration, m.conflict, m.stuck}
 	for _, name := range slices.Sorted(maps.Keys(m.gauges)) {
 		all = append(all, m.gauges[name])
 	}

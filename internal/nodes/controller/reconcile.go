@@ -88,7 +88,7 @@ func (r *PoolReconciler) Reconcile(ctx context.Context, req reconcile.Request) (
 	// The cache has no pods. So it cannot tell what a stuck drain waits for, which pods need the old node, or that another node goes
 	// first because of them.
 	d := rotation.Decide(*cached, now)
-	needsPods := d.Stuck.Applies() || d.Unscheduled.Applies() || d.Reason.Code == rotation.ReasonInsufficientHeadroom
+	needsPods := d.Stuck.Applies() || len(d.Gauges.StuckNodes) > 0 || d.Unscheduled.Applies() || d.Reason.Code == rotation.ReasonInsufficientHeadroom
 	if len(d.Plan) == 0 && !needsPods && r.announcer.knowsWarnings(poolRef(cached), d.Warnings) {
 		r.announcer.announceDecision(ctx, poolRef(cached), d)
 		return sleepUntilNextChange(d, r.Now()), nil

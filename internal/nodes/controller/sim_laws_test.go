@@ -63,6 +63,22 @@ var simSlotKeys = []string{
 	rotation.AnnotationSurgePath, rotation.AnnotationMode, rotation.AnnotationWorkloads, rotation.AnnotationDrainedAt,
 }
 
+// simSlots is the largest group, and one stuck drain.
+const simSlots = 6
+
+// simStuck reports whether the deletion of a NodeClaim, which may be nil, has taken too long (N-214).
+func simStuck(c client.Object, at time.Time) bool {
+	if c == nil || c.GetDeletionTimestamp() == nil {
+		return false
+	}
+	spec := simSpecs[slices.Index(simPoolNames, poolOf(c))]
+	allowed := spec.grace + 2*time.Minute
+	if annotation(c, rotation.AnnotationState) != rotation.StateDraining {
+		allowed = min(allowed, spec.ready+10*time.Minute)
+	}
+	return !at.Before(c.GetDeletionTimestamp().Add(allowed))
+}
+
 // poolWithOneRotation returns a copy of a NodePool that has only its n-th rotation. The annotations have the names of the first rotation.
 func poolWithOneRotation(pool client.Object, n int) client.Object {
 	out := pool.DeepCopyObject().(client.Object)
@@ -76,7 +92,7 @@ func poolWithOneRotation(pool client.Object, n int) client.Object {
 		if ok {
 			a[key] = value
 		}
-		for other := 2; other <= 5; other++ {
+		for other := 2; other <= simSlots; other++ {
 			delete(a, key+"-"+strconv.Itoa(other))
 		}
 	}
@@ -92,7 +108,7 @@ func poolPerRotation(pool client.Object) []client.Object {
 	if known {
 		return all
 	}
-	for n := 1; pool != nil && n <= 5; n++ {
+	for n := 1; pool != nil && n <= simSlots; n++ {
 		if r := poolWithOneRotation(pool, n); annotation(r, rotation.AnnotationActive) != "" {
 			all = append(all, r)
 		}
@@ -274,10 +290,10 @@ func (l *simLaws) ours(w simWrite, pool string) {
 	s, p := l.sim, l.sim.running
 	l.foreign(w)
 	if w.Kind == simPools { // look at the rotation that it is about
-		for n := 1; n <= 5; n++ {
+		for n := 1; n <= simSlots; n++ {
 			before, after := poolWithOneRotation(w.Before, n), poolWithOneRotation(w.After, n)
 			changed := slices.ContainsFunc(simSlotKeys, func(key string) bool { return annotation(before, key) != annotation(after, key) })
-			if changed || n == 5 {
+			if changed || n == simSlots {
 				if !changed {
 					before, after = poolWithOneRotation(w.Before, 1), poolWithOneRotation(w.After, 1)
 				}
@@ -306,7 +322,14 @@ func (l *simLaws) ours(w simWrite, pool string) {
 			l.breaks("few pools at a time", "%d rotate", n)
 		}
 		all := poolPerRotation(s.api.get(simPools, pool))
-		if len(all) > simAtATime(pool) && !p.of.lost {
+		moving := slices.DeleteFunc(slices.Clone(all), func(r client.Object) bool {
+			return simStuck(seenOf(p, simClaims, annotation(r, rotation.AnnotationActive)), p.call.at)
+		})
+		if len(moving) < len(all) {
+			s.saw("a start beside a stuck drain")
+			law.disturbed = true
+		}
+		if (len(moving) > simAtATime(pool) || len(all) > simAtATime(pool)+1) && !p.of.lost {
 			l.breaks("few nodes at a time", "%d rotations in NodePool %s, and %d are allowed", len(all), pool, simAtATime(pool))
 		}
 		if len(all) > 1 {
@@ -447,6 +470,14 @@ func (l *simLaws) start(pool *karpv1.NodePool, name string, surgeless bool, p *s
 	view := viewOf(p, pool)
 	view.elsewhere = 0 // judged when the anchor is written
 	c := view.claim(name)
+	for _, o := range view.claims {
+		if _, looked := p.pods[o.Status.NodeName]; o.DeletionTimestamp != nil && o.Status.NodeName != "" {
+			l.sim.saw("a start beside a stuck node")
+			if !looked {
+				l.breaks(law, "NodeClaim %s is being deleted, and nobody looked what runs on it", o.Name)
+			}
+		}
+	}
 	if why := view.closed(c, at); why != "" {
 		l.breaks(law, "NodePool %s, NodeClaim %s at %s: %s", pool.Name, name, at.Format(time.RFC3339Nano), why)
 		return
@@ -500,7 +531,7 @@ func (l *simLaws) hooks(pool client.Object, p *simPass) {
 func (l *simLaws) drain(c *karpv1.NodeClaim, pool string, p *simPass) {
 	going := 0
 	for other, of := range l.removing {
-		if of == pool && other != c.Name && !l.late[c.Name] {
+		if of == pool && other != c.Name && !l.late[c.Name] && !simStuck(l.sim.api.get(simClaims, other), l.sim.api.now) {
 			going++
 		}
 	}
@@ -519,7 +550,7 @@ func (l *simLaws) drain(c *karpv1.NodeClaim, pool string, p *simPass) {
 		}
 		leaving := 0
 		for _, o := range view.claims {
-			if o.Name != c.Name && (o.DeletionTimestamp != nil || disrupted(view.node(simNodeName(o.Name)))) {
+			if o.Name != c.Name && !simStuck(o, at) && (o.DeletionTimestamp != nil || disrupted(view.node(simNodeName(o.Name)))) {
 				leaving++
 			}
 		}
@@ -938,10 +969,17 @@ func (v *simView) closed(c *karpv1.NodeClaim, at time.Time) string {
 			return g.key + " is " + text
 		}
 	}
+	stuckDrains := 0
 	for _, c := range v.claims {
-		if c.DeletionTimestamp != nil || disrupted(v.node(simNodeName(c.Name))) {
+		if !simStuck(c, at) && (c.DeletionTimestamp != nil || disrupted(v.node(simNodeName(c.Name)))) {
 			return "NodeClaim " + c.Name + " is being disrupted"
 		}
+		if simStuck(c, at) && annotation(c, rotation.AnnotationState) == rotation.StateDraining {
+			stuckDrains++
+		}
+	}
+	if stuckDrains > 1 {
+		return "several drains are stuck"
 	}
 	if v.elsewhere >= simMaxRotations {
 		return "enough other pools rotate"

@@ -56,8 +56,11 @@ func Explain(s rotation.Snapshot, name string, e Evidence, now time.Time) Explan
 		reasons = []rotation.Reason{d.Reason}
 	case x.Rotation != nil && (c == nil || name == x.Rotation.NodeClaim):
 		reasons = []rotation.Reason{why}
+		if c == nil && len(s.WithoutStuck(s.Rotations(), now)) == 0 { // a stuck drain alone does not stop the pool
+			reasons = append(reasons, reasonsForPool(&s, p, now)...)
+		}
 	case c != nil:
-		reasons = reasonsForClaim(&s, p, c, x.Rotation, now)
+		reasons = reasonsForClaim(&s, p, c, now)
 	default:
 		reasons = reasonsForPool(&s, p, now)
 	}
@@ -110,7 +113,8 @@ func reasonsForPool(s *rotation.Snapshot, p *rotation.Policy, now time.Time) []r
 // reasonsForClaim returns why a NodeClaim is not rotated while another one or none is. Reasons that only a
 // change of the policy or the NodePool ends come first. The state of the NodeClaim itself comes before
 // temporary reasons of the pool, because a closed window does not matter to a node that is not due.
-func reasonsForClaim(s *rotation.Snapshot, p *rotation.Policy, c *rotation.NodeClaim, active *Progress, now time.Time) []rotation.Reason {
+func reasonsForClaim(s *rotation.Snapshot, p *rotation.Policy, c *rotation.NodeClaim, now time.Time) []rotation.Reason {
+	ahead := s.WithoutStuck(s.Rotations(), now)
 	var reasons, temporary []rotation.Reason
 	for r := range s.AllReasonsNotToStart(p, c, now) {
 		switch {
@@ -118,18 +122,17 @@ func reasonsForClaim(s *rotation.Snapshot, p *rotation.Policy, c *rotation.NodeC
 			return []rotation.Reason{withNumbers(s, p, r, now)}
 		case r.Code == rotation.ReasonStatic, r.Code == rotation.ReasonInfeasible:
 			reasons = append(reasons, withNumbers(s, p, r, now))
-		case r.Code == rotation.ReasonDisruption && active != nil: // that is the rotation under way, which has its own reason
+		case r.Code == rotation.ReasonDisruption && len(ahead) > 0: // that is the rotation under way, which has its own reason
 		default:
 			temporary = append(temporary, withNumbers(s, p, r, now))
 		}
 	}
-	ahead := s.Rotations()
 	standing, changes, err := s.StandingOf(p, c, now, ahead...)
 	if standing != rotation.Eligible {
 		reasons = append(reasons, standingReason(s, p, c, standing, changes, err, now))
 	}
-	if active != nil {
-		r := rotation.Reason{Code: rotation.ReasonOther, Message: fmt.Sprintf("NodePool %s replaces one node at a time, and NodeClaim %s is being replaced now", s.NodePool.Name, active.NodeClaim)}
+	if len(ahead) > 0 {
+		r := rotation.Reason{Code: rotation.ReasonOther, Message: fmt.Sprintf("NodePool %s replaces one node at a time, and NodeClaim %s is being replaced now", s.NodePool.Name, ahead[0].Claim)}
 		limit := s.GroupLimit(p, now)
 		if most := limit.Nodes; most > 1 {
 			r.Message = fmt.Sprintf("NodePool %s replaces at most %d nodes at a time, and these NodeClaims are being replaced now: %s", s.NodePool.Name, most, strings.Join(rotation.ActiveClaims(s.NodePool.Annotations), ", "))
@@ -194,6 +197,8 @@ func withNumbers(s *rotation.Snapshot, p *rotation.Policy, r rotation.Reason, no
 	case rotation.ReasonFrozen:
 		r.Message += urgency(s, p, now)
 		r.Numbers = []rotation.NamedValue{{Name: "freeze", Value: s.NodePool.Freeze().Value}}
+	case rotation.ReasonDisruption:
+		r.Message += deletionBlockers(s, p, s.ClaimNamed(r.On.Name), now)
 	case rotation.ReasonCooldown:
 		r.Numbers = []rotation.NamedValue{{Name: "last-rotation-at", Value: s.NodePool.LastRotation().Value}, {Name: "cooldownAfter", Value: p.CooldownAfter.String()}}
 	case rotation.ReasonFailurePause:
@@ -242,15 +247,27 @@ func standingReason(s *rotation.Snapshot, p *rotation.Policy, c *rotation.NodeCl
 	case rotation.OptedOut:
 		r.Message = fmt.Sprintf("Node %s carries %s=true, which somebody has put there", c.NodeName, rotation.AnnotationDoNotDisrupt)
 	case rotation.Deleting:
-		r.Message = "it is being deleted since " + rotation.FormatTime(c.Deleting)
+		r.Message = "it is being deleted since " + rotation.FormatTime(c.Deleting) + deletionBlockers(s, p, c, now)
 	case rotation.InFlight:
 		r.Message = "it is in state " + c.RotationState() + " without a rotation that owns it: the controller's next pass fails the attempt"
 	case rotation.DrainBlocked, rotation.WorkloadAtRisk:
-		r.Message = s.WhyNotDrain(p, c, now, s.Rotations()...).Message + waitAdvice(s, p, c, now)
+		r.Message = s.WhyNotDrain(p, c, now, s.WithoutStuck(s.Rotations(), now)...).Message + waitAdvice(s, p, c, now)
 	case rotation.Unreadable:
 		r.Message = err.Error()
 	}
 	return r
+}
+
+// deletionBlockers returns a remark that names what holds up the deletion of c, which may be nil, or "".
+func deletionBlockers(s *rotation.Snapshot, p *rotation.Policy, c *rotation.NodeClaim, now time.Time) string {
+	if c == nil {
+		return ""
+	}
+	blockers := pods.EvictionBlockers(s.PodsHoldingDeletion(c, now), s.Budgets, now)
+	if len(blockers) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("; %s; from %s on, it holds up only nodes that share a workload or a budget with it", rotation.JoinBlockers(blockers), rotation.FormatTime(p.StuckFrom(c)))
 }
 
 // waitAdvice recommends waitForPods if a cordon may free the node of c, which may be nil (N-212).
@@ -448,7 +465,13 @@ func Summarize(s rotation.Snapshot, e Evidence, now time.Time) Overview {
 	if s.LastWriteError != "" {
 		o.Reason, o.Detail = string(rotation.ReasonWriteFailed), s.LastWriteError
 	}
-	o.NeedsPerson = d.Stuck.Applies() || d.Gauges.NotRecovered || slices.Contains(needsPerson, rotation.Code(o.Reason))
+	for _, n := range d.Gauges.StuckNodes {
+		if o.Rotation == nil || o.Rotation.NodeClaim != n.NodeClaim { // else the detail is about it already
+			o.Detail = strings.TrimSuffix(n.Finding.Message+"; "+o.Detail, "; ")
+			break
+		}
+	}
+	o.NeedsPerson = d.Stuck.Applies() || len(d.Gauges.StuckNodes) > 0 || d.Gauges.NotRecovered || slices.Contains(needsPerson, rotation.Code(o.Reason))
 	if p := s.Governance.Policy; p != nil {
 		o.Policy, o.HeldUp = p.Name, heldUpLater(s, "", []rotation.Reason{d.Reason}, now)
 		w, open := p.Windows.At(now)

@@ -285,7 +285,10 @@ func TestExplainDrain(t *testing.T) {
 					t.Errorf("after %s: %s; pods left %v", after, x.Message, f.Pods)
 				}
 			}
-			x := Explain(w.CopySnapshot(), "blue-b", Evidence{}, w.Now)
+			if x := Explain(w.CopySnapshot(), "blue-b", Evidence{}, w.Now); x.Code != NotDue || len(x.Also) > 0 {
+				t.Errorf("the other one, beside a stuck drain: %s, %v", x.Code, x.Also)
+			}
+			x := Explain(w.CopySnapshot(), "blue-b", Evidence{}, ParseTime(t, "2026-06-10T02:00:41Z"))
 			if all := x.Code + x.Also[0].Code; all != "notDueotherInRotation" {
 				t.Errorf("the other one: %s", all)
 			}

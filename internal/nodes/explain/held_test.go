@@ -3,6 +3,7 @@ package explain
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/test/poolmodel"
@@ -24,5 +25,27 @@ func TestWaitForPodsIsRecommended(t *testing.T) {
 				t.Errorf("NodeClaim %q, waitForPods %t: %s", claim, enabled, x.Message)
 			}
 		}
+	}
+}
+
+func TestHeldDeletionIsExplained(t *testing.T) {
+	w := poolWithDatabase(t, 2)
+	w.ClaimNamed("blue-0").GracePeriod = nil
+	w.DeleteClaim("blue-0")
+	stuck, early := w.Now.Add(25*time.Minute), w.Now.Add(16*time.Minute)
+	namesBoth := func(text string) bool {
+		return strings.Contains(text, "default/db") && strings.Contains(text, "default/web-0")
+	}
+	if x := Explain(w.Snapshot, "", Evidence{}, early); !namesBoth(x.Message) || !x.Outlook.Start.Equal(stuck) {
+		t.Errorf("it starts at %s, want %s: %s", x.Outlook.Start, stuck, x.Message)
+	}
+	if Summarize(w.Snapshot, Evidence{}, early).NeedsPerson {
+		t.Error("a deletion that has time left needs a person")
+	}
+	if o := Summarize(w.Snapshot, Evidence{}, stuck); !o.NeedsPerson || !namesBoth(o.Detail) {
+		t.Errorf("needs a person %t: %s", o.NeedsPerson, o.Detail)
+	}
+	if x := Explain(w.Snapshot, "", Evidence{}, stuck); len(x.Findings) == 0 || !namesBoth(x.Findings[0].Message) {
+		t.Errorf("findings %v", x.Findings)
 	}
 }

@@ -127,7 +127,7 @@ func rotationsBeside(f *forecast, all []*forecast) []rotation.RotationElsewhere 
 func (f *forecast) advance(now time.Time) time.Time {
 	for len(f.found) < MaxForecast {
 		f.letKarpenterWork(now)
-		if !now.Before(f.end) && len(f.active()) == 0 {
+		if !now.Before(f.end) && len(f.group(now)) == 0 {
 			break
 		}
 		view, candidateChanges := f.visiblePool(now)
@@ -138,10 +138,11 @@ func (f *forecast) advance(now time.Time) time.Time {
 		if len(d.Plan) > 0 {
 			continue
 		}
-		f.settled = f.settled || d.Active == ""
-		f.waitsForOthers = d.Reason.Code == rotation.ReasonMaxRotations
+		f.settled = f.settled || len(f.group(now)) == 0
+		reasonIsHidden := d.Active != "" && len(f.group(now)) == 0 // the decision is about a stuck drain
+		f.waitsForOthers = reasonIsHidden || d.Reason.Code == rotation.ReasonMaxRotations
 		next := rotation.EarlierOf(d.Wake, f.nextEvent())
-		if d.Reason.Code == rotation.ReasonNoCandidate || d.Reason.Code == rotation.ReasonInsufficientHeadroom { // another NodeClaim may go first
+		if reasonIsHidden || d.Reason.Code == rotation.ReasonNoCandidate || d.Reason.Code == rotation.ReasonInsufficientHeadroom { // another NodeClaim may go first
 			next = rotation.EarlierOf(next, candidateChanges)
 		}
 		return next
@@ -223,6 +224,9 @@ type forecast struct {
 	idle     []*simulatedClaim // not eligible yet; the first that can change first
 	nodes    map[string]rotation.Node
 
+	stuck     []rotation.NodeClaim // some of leaving, see noteStuckClaims
+	stuckTies map[string]bool      // their workloads and PodDisruptionBudgets
+
 	// settled is true once a decision had nothing to write and no rotation was under way. Before that, any
 	// object can have marks from earlier rotations, so that every decision has to see the whole pool.
 	settled bool
@@ -239,6 +243,9 @@ type simulatedClaim struct {
 	idleUntil time.Time       // the earliest time at which it can become eligible
 	readyAt   time.Time       // when the node of a surge becomes ready
 	goneAt    time.Time       // when it disappears; zero if it is not being deleted
+	standing  rotation.Code   // when it was last checked
+	evicted   []*corev1.Pod   // have left its node, while others hold up the deletion
+	ties      []string        // workloads and PodDisruptionBudgets of the pods that have not
 }
 
 // withoutTemporaryProblems returns the snapshot without what passes soon: rotations in other NodePools, and pods elsewhere that are
@@ -423,11 +430,14 @@ func (f *forecast) visiblePool(now time.Time) (s rotation.Snapshot, candidateCha
 			s.Nodes[name] = f.nodes[name]
 		}
 	}
-	for _, c := range f.leaving[:min(len(f.leaving), f.policy.MaxUnavailable)] {
-		show(c)
+	for _, c := range f.leaving {
+		if len(s.NodeClaims) < f.policy.MaxUnavailable && !s.IsStuck(&c.NodeClaim, now) {
+			show(c)
+		}
 	}
-	active := f.active()
-	for _, name := range active {
+	s.NodeClaims = append(s.NodeClaims, f.stuck...)
+	active := f.group(now)
+	for _, name := range f.active() {
 		show(f.claims[name])
 		if surge := f.surges[name]; surge != nil {
 			show(f.claims[surge.Name])
@@ -454,7 +464,7 @@ func (f *forecast) visiblePool(now time.Time) (s rotation.Snapshot, candidateCha
 // standingNow returns whether a NodeClaim can be the candidate, and when that can change.
 func (f *forecast) standingNow(c *simulatedClaim, now time.Time) (rotation.Code, time.Time) {
 	s := f.pool
-	s.Nodes = f.nodes
+	s.Nodes, s.NodeClaims = f.nodes, f.stuck
 	standing, changes, _ := s.StandingOf(f.policy, &c.NodeClaim, now)
 	return standing, changes
 }
@@ -466,7 +476,7 @@ func (f *forecast) nextCandidate(now time.Time) (first *simulatedClaim, changes 
 		c := f.idle[0]
 		f.idle = f.idle[1:]
 		standing, next := f.standingNow(c, now)
-		if standing == rotation.Eligible {
+		if c.standing = standing; standing == rotation.Eligible {
 			f.eligible = insertSorted(f.eligible, c, byDeadline)
 		} else if !next.IsZero() {
 			f.waitUntil(c, next)
@@ -507,7 +517,7 @@ func (f *forecast) nextEvent() time.Time {
 	for _, c := range f.starting {
 		next = rotation.EarlierOf(next, c.readyAt)
 	}
-	if len(f.leaving) > 0 {
+	if len(f.leaving) > 0 && f.leaving[0].goneAt.Before(never) {
 		next = rotation.EarlierOf(next, f.leaving[0].goneAt)
 	}
 	if len(f.fleet) > 0 && f.fleet[0].ExpireAfter != nil {
@@ -541,6 +551,7 @@ func (f *forecast) letKarpenterWork(now time.Time) {
 		}
 		f.removeClaim(drained)
 	}
+	f.noteStuckClaims(now)
 	for len(f.fleet) > 0 && f.fleet[0].ExpireAfter != nil && !now.Before(f.fleet[0].Created.Add(*f.fleet[0].ExpireAfter)) {
 		f.expireClaim(f.fleet[0], now)
 	}
@@ -599,7 +610,11 @@ func (f *forecast) deleteClaim(c *simulatedClaim, now time.Time) {
 	if c.Deleting.IsZero() {
 		c.Deleting = now
 	}
-	c.goneAt = rotation.LaterOf(now, c.Deleting.Add(f.policy.UsualDurations(f.measured, c.GracePeriod).Drain))
+	d := expectDeletion(&f.pool, &c.NodeClaim, f.policy.UsualDurations(f.measured, c.GracePeriod).Drain, now)
+	c.goneAt, c.evicted, f.pool.Pods[c.NodeName] = d.ends, d.evicted, d.staying
+	if c.goneAt.After(f.policy.StuckFrom(&c.NodeClaim)) {
+		c.ties = f.pool.TiesOf(c.NodeName)
+	}
 	f.fleet, f.idle, f.eligible = removeFromList(f.fleet, c), removeFromList(f.idle, c), removeFromList(f.eligible, c)
 	f.leaving = insertSorted(f.leaving, c, func(a, b *simulatedClaim) int {
 		return cmp.Or(a.goneAt.Compare(b.goneAt), strings.Compare(a.Name, b.Name))
@@ -610,7 +625,10 @@ func (f *forecast) deleteClaim(c *simulatedClaim, now time.Time) {
 func (f *forecast) removeClaim(c *simulatedClaim) {
 	for _, name := range c.nodes {
 		if next := c.successor; next != nil && f.claims[next.Name] == next && len(next.nodes) > 0 {
-			f.pool.Pods[next.nodes[0]] = slices.Concat(f.pool.Pods[next.nodes[0]], f.pool.Pods[name])
+			f.pool.Pods[next.nodes[0]] = slices.Concat(f.pool.Pods[next.nodes[0]], f.pool.Pods[name], c.evicted)
+			if next.standing == rotation.Eligible { // its new pods can hold it up
+				f.recheckClaim(next)
+			}
 		}
 		delete(f.nodes, name)
 		delete(f.pool.Pods, name)

@@ -23,7 +23,8 @@ type rehearsal struct {
 	*World
 	from, to  time.Time
 	due       []karpenterEvent
-	heirs     map[string]string // the NodeClaim that gets the pods of another one
+	heirs     map[string]string        // the NodeClaim that gets the pods of another one
+	evicted   map[string][]*corev1.Pod // by NodeClaim
 	started   time.Time
 	rotations []ExpectedRotation
 }
@@ -36,7 +37,7 @@ type karpenterEvent struct {
 }
 
 func slowForecast(t *rapid.T, s Snapshot, from, to time.Time) []ExpectedRotation {
-	r := &rehearsal{World: NewWorld(from), from: from, to: to, started: from, heirs: map[string]string{}}
+	r := &rehearsal{World: NewWorld(from), from: from, to: to, started: from, heirs: map[string]string{}, evicted: map[string][]*corev1.Pod{}}
 	r.Snapshot = CloneSnapshot(withoutTemporaryProblems(s, from))
 	for i := range r.NodeClaims {
 		c := &r.NodeClaims[i]
@@ -55,7 +56,7 @@ func slowForecast(t *rapid.T, s Snapshot, from, to time.Time) []ExpectedRotation
 	}
 	for range 20_000 {
 		r.advanceKarpenter()
-		if !r.Now.Before(to) && r.NodePool.Annotations[AnnotationActive] == "" {
+		if !r.Now.Before(to) && len(r.WithoutStuck(r.Rotations(), r.Now)) == 0 {
 			slices.SortStableFunc(r.rotations, func(a, b ExpectedRotation) int {
 				if !a.Start.Equal(b.Start) {
 					return a.Start.Compare(b.Start)
@@ -113,8 +114,10 @@ func (r *rehearsal) performSteps(t *rapid.T, plan []Step) {
 
 func (r *rehearsal) recordRotation(c *NodeClaim) {
 	o, _ := r.Governance.Policy.Windows.At(r.started)
+	all := r.Rotations()
+	i := slices.IndexFunc(all, func(one *Rotation) bool { return one.Claim == c.Name })
 	r.rotations = append(r.rotations, ExpectedRotation{
-		NodeClaim: c.Name, Created: c.Created, Deadline: c.Deadline(), Start: r.started, Occurrence: o, Mode: r.FirstRotation().Mode,
+		NodeClaim: c.Name, Created: c.Created, Deadline: c.Deadline(), Start: r.started, Occurrence: o, Mode: all[i].Mode,
 	})
 }
 
@@ -123,11 +126,11 @@ func (r *rehearsal) startDrain(c *NodeClaim) {
 	if c.Deleting.IsZero() {
 		c.Deleting = r.Now
 	}
-	at := c.Deleting.Add(r.Governance.Policy.UsualDurations(Durations{}, c.GracePeriod).Drain)
-	if at.Before(r.Now) {
-		at = r.Now
+	d := expectDeletion(&r.Snapshot, c, r.Governance.Policy.UsualDurations(Durations{}, c.GracePeriod).Drain, r.Now)
+	if len(d.evicted) > 0 {
+		r.Pods[c.NodeName], r.evicted[c.Name] = d.staying, d.evicted
 	}
-	r.due = append(r.due, karpenterEvent{at, "ends", c.Name})
+	r.due = append(r.due, karpenterEvent{d.ends, "ends", c.Name})
 }
 
 func (r *rehearsal) launchSurge(c, surge *NodeClaim, asked time.Time) {
@@ -190,7 +193,8 @@ func (r *rehearsal) advanceKarpenter() {
 		switch {
 		case c == nil:
 		case next.what == "ends":
-			pods := r.Pods[c.NodeName]
+			pods := slices.Concat(r.Pods[c.NodeName], r.evicted[c.Name])
+			delete(r.evicted, c.Name)
 			r.FinishDeletion(next.claim)
 			if heir := r.ClaimNamed(r.heirs[next.claim]); heir != nil && heir.NodeName != "" {
 				r.Pods[heir.NodeName] = slices.Concat(r.Pods[heir.NodeName], pods)
@@ -235,7 +239,7 @@ func (r *rehearsal) expireAtDeadline(c *NodeClaim) {
 	if e := r.NodePool.ExpireAfter; e != nil && *e <= 0 {
 		return
 	}
-	if name != r.NodePool.Annotations[AnnotationActive] {
+	if !slices.Contains(ActiveClaims(r.NodePool.Annotations), name) {
 		r.heirs[name] = r.createSuccessor(name, r.Now)
 		r.finishRegistration(r.heirs[name])
 	}

@@ -82,8 +82,8 @@ func (s *Snapshot) describeWait(p *Policy, c *NodeClaim, now time.Time) string {
 	return ""
 }
 
-// watchedClaims returns the NodeClaims whose pods matter although they may not be candidates.
-func (s *Snapshot) watchedClaims() (claims []*NodeClaim) {
+// claimsWaitingForBudget returns the NodeClaims whose pods decide whether a cordon ends.
+func (s *Snapshot) claimsWaitingForBudget() (claims []*NodeClaim) {
 	for i := range s.NodeClaims {
 		if c := &s.NodeClaims[i]; s.Nodes[c.NodeName].waitsForBudget() {
 			claims = append(claims, c)

@@ -59,6 +59,7 @@ func (v PoolSurvey) FirstHeldUp() *NodeClaim {
 // be the candidate (N-103). The candidate has to get along with the rotations in ahead (N-202).
 func (s *Snapshot) SurveyClaims(p *Policy, now time.Time, ahead ...*Rotation) PoolSurvey {
 	v := PoolSurvey{Census: Census{}}
+	ahead = s.WithoutStuck(ahead, now)
 	_, open := p.Windows.At(now)
 	for i := range s.NodeClaims {
 		c := &s.NodeClaims[i]

@@ -23,6 +23,7 @@ var checksBeforeStart = []func(*Snapshot, *Policy, *NodeClaim, time.Time) Reason
 	lastSuccessWasTooRecent,   // the pool rests for cooldownAfter (N-33)
 	lastFailureWasTooRecent,   // the pool rests for failurePause (N-33)
 	anotherNodeIsBeingRemoved, // by anybody, such as Karpenter's consolidation (N-34)
+	tooManyDrainsAreStuck,     // of tasuki itself (N-216)
 	otherPoolsAreRotating,     // as many as the controller or the policy allows (N-39)
 	otherControllerRuns,       // and would act on the same nodes (N-99)
 }
@@ -160,12 +161,12 @@ func pauseAfter(code Code, annotation Stamp, pause time.Duration, now time.Time)
 	return Reason{Code: code, Message: fmt.Sprintf("%s after %s, until %s", pause, FormatTime(last), FormatTime(end)), Until: end}
 }
 
-func anotherNodeIsBeingRemoved(s *Snapshot, p *Policy, _ *NodeClaim, _ time.Time) Reason {
-	if r := s.otherDisruption(nil, 0); r.Applies() || !p.Surgeless {
+func anotherNodeIsBeingRemoved(s *Snapshot, p *Policy, _ *NodeClaim, now time.Time) Reason {
+	if r := s.otherDisruption(nil, 0, now); r.Applies() || !p.Surgeless {
 		return r
 	}
 	for i := range s.NodeClaims { // a broken image must not empty the pool (N-141)
-		if c := &s.NodeClaims[i]; !c.Ready {
+		if c := &s.NodeClaims[i]; !c.Ready && !s.IsStuck(c, now) {
 			return Reason{Code: ReasonDisruption, Message: fmt.Sprintf("NodeClaim %s is not Ready, and this pool replaces nodes without adding one first (surge.mode: Never)", c.Name)}
 		}
 	}
@@ -173,12 +174,12 @@ func anotherNodeIsBeingRemoved(s *Snapshot, p *Policy, _ *NodeClaim, _ time.Time
 }
 
 // otherDisruption returns a reason if more nodes of the pool than tolerated are being disrupted, by tasuki or by anything else. It ignores the
-// node of the given NodeClaim, which may be nil.
-func (s *Snapshot) otherDisruption(ignored *NodeClaim, tolerated int) Reason {
+// node of the given NodeClaim, which may be nil, and nodes that are stuck (N-215).
+func (s *Snapshot) otherDisruption(ignored *NodeClaim, tolerated int, now time.Time) Reason {
 	var deleted *NodeClaim
 	leaving := 0
 	for i := range s.NodeClaims {
-		if c := &s.NodeClaims[i]; !c.Deleting.IsZero() && (ignored == nil || c.Name != ignored.Name) {
+		if c := &s.NodeClaims[i]; !c.Deleting.IsZero() && !s.IsStuck(c, now) && (ignored == nil || c.Name != ignored.Name) {
 			deleted = cmp.Or(deleted, c)
 			leaving++
 		}
@@ -196,7 +197,7 @@ func (s *Snapshot) otherDisruption(ignored *NodeClaim, tolerated int) Reason {
 		return Reason{}
 	}
 	if deleted != nil {
-		return Reason{Code: ReasonDisruption, Message: fmt.Sprintf("NodeClaim %s is being deleted since %s", deleted.Name, FormatTime(deleted.Deleting))}
+		return Reason{Code: ReasonDisruption, On: deleted.Object, Message: fmt.Sprintf("NodeClaim %s is being deleted since %s", deleted.Name, FormatTime(deleted.Deleting))}
 	}
 	name := slices.Min(disrupted)
 	return Reason{Code: ReasonDisruption, Message: fmt.Sprintf("Node %s of NodeClaim %s carries the taint %s", name, s.ClaimOnNode(name).Name, s.Nodes[name].DisruptionTaint())}

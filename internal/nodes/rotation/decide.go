@@ -48,6 +48,7 @@ type Gauges struct {
 	Terms           Terms      // of the NodePool's template
 	Throughput      Throughput // of the NodePool's template; zero if its nodes never expire
 	DrainStuck      bool
+	StuckNodes      []StuckNode   // whoever deleted them (N-214)
 	HookWait        time.Duration // how long the drain has been waiting for hooks
 	ShortLead       int           // number of NodeClaims whose expireAfter is too short for the policy (N-26)
 }
@@ -88,7 +89,8 @@ func Decide(s Snapshot, now time.Time) Decision {
 		d.Gauges.Throughput = p.ThroughputFor(s.NodePool)
 	}
 
-	d.Warnings = slices.Concat(d.Warnings, v.warn, s.uncheckedFindings())
+	d.Gauges.StuckNodes = s.StuckNodes(now)
+	d.Warnings = slices.Concat(d.Warnings, v.warn, stuckFindings(d.Gauges.StuckNodes), s.uncheckedFindings())
 	for _, c := range v.heldUp {
 		w := s.WhyNotDrain(p, c, now)
 		d.Warnings = append(d.Warnings, Reason{Code: "DrainBlocked", Message: w.Message, Remedy: blockedRemedy, On: c.Object, Varies: true, Once: true})
@@ -140,7 +142,7 @@ func (s *Snapshot) DecideWrites(now time.Time) Decision {
 	if len(d.Plan) == 0 {
 		d.Plan = s.endWaits(p, now)
 	}
-	d.Wake = EarlierOf(d.Wake, s.nextBudgetCheck(p, now))
+	d.Wake = EarlierOf(d.Wake, EarlierOf(s.nextBudgetCheck(p, now), s.nextStuck(p, now)))
 	for _, budget := range s.NodePool.NoDisruption {
 		d.Wake = EarlierOf(d.Wake, budget.nextStart(now))
 	}

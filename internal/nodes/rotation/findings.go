@@ -26,7 +26,7 @@ func Examine(s Snapshot, now time.Time) []Reason {
 	if p.Invalid != "" { // findings about the valid part of the policy would mislead
 		return []Reason{{Code: "PolicyInvalid", Severity: Fatal, Message: p.Invalid, Remedy: "correct the field that the message names"}}
 	}
-	fs := s.uncheckedFindings()
+	fs := append(stuckFindings(s.StuckNodes(now)), s.uncheckedFindings()...)
 	if s.NodePool.Static && !p.Surgeless {
 		fs = append(fs, StaticPool)
 	}

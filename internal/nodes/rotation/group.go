@@ -33,12 +33,14 @@ func (p *Policy) NodesAtATime(pool int) int {
 	return max(1, limit)
 }
 
-// countNodesWithoutSurges returns the size of the pool. It does not count a new node while the old node still exists.
+// countNodesWithoutSurges returns the size of the pool. It counts neither a stuck node, nor a new node while the old node still exists.
 func (s *Snapshot) countNodesWithoutSurges(now time.Time) int {
 	var began time.Time
-	replaced, added := 0, 0
+	replaced, added, stuck := 0, 0, 0
 	for i := range s.NodeClaims {
-		if at := s.NodeClaims[i].StartedAt(now); !at.IsZero() {
+		if s.IsStuck(&s.NodeClaims[i], now) {
+			stuck++
+		} else if at := s.NodeClaims[i].StartedAt(now); !at.IsZero() {
 			replaced, began = replaced+1, EarlierOf(began, at)
 		}
 	}
@@ -47,7 +49,7 @@ func (s *Snapshot) countNodesWithoutSurges(now time.Time) int {
 			added++
 		}
 	}
-	return len(s.NodeClaims) - min(replaced, added)
+	return len(s.NodeClaims) - stuck - min(replaced, added)
 }
 
 // nodesInUse returns how many nodes the NodePool reports in its status, or 0 if it reports none.
@@ -58,7 +60,11 @@ func (n *NodePool) nodesInUse() int {
 
 // groupIsOpen reports whether another node may join the rotations under way. It may not if the group is full, or if one of its nodes is already
 // leaving (N-201). A rotation without a surge does not wait for a group.
-func (s *Snapshot) groupIsOpen(p *Policy, group []*Rotation, now time.Time) bool {
+func (s *Snapshot) groupIsOpen(p *Policy, all []*Rotation, now time.Time) bool {
+	if len(all) >= MostRotations {
+		return false
+	}
+	group := s.WithoutStuck(all, now)
 	isLeaving := func(r *Rotation) bool { return !r.needsPlaceholder || r.announced.Value != "" || r.Mode != ModeSurge }
 	return len(group) == 0 || len(group) < s.GroupLimit(p, now).Nodes && !slices.ContainsFunc(group, isLeaving)
 }
@@ -70,6 +76,9 @@ func (r *Rotation) awaitsSurge() bool { return r.needsPlaceholder && r.surge == 
 func (s *Snapshot) startAnother(p *Policy, group []*Rotation, now time.Time) Decision {
 	if !s.groupIsOpen(p, group, now) {
 		return Decision{}
+	}
+	if group = s.WithoutStuck(group, now); len(group) == 0 {
+		return s.startOrWait(p, now)
 	}
 	v := s.SurveyClaims(p, now, group...)
 	if c := v.First(); c != nil && p.MustSkipSurge(c, now) { // it would be drained at once

@@ -17,7 +17,7 @@ import (
 func (s *Snapshot) WhyNotDrain(p *Policy, c *NodeClaim, now time.Time, ahead ...*Rotation) Reason {
 	r := Reason{Code: DrainBlocked}
 	if r.Message, r.Until = JoinBlockers(s.BlockersOf(p, c, now)), s.protectionEnds(c, now); r.Message == "" {
-		r = Reason{Code: WorkloadAtRisk, Message: s.workloadAtRisk(c, ahead...)}
+		r = Reason{Code: WorkloadAtRisk, Message: s.whyWorkloadIsAtRisk(c, now, ahead...)}
 	}
 	if r.Message == "" {
 		return Reason{}

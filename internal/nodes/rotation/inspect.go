@@ -14,7 +14,7 @@ import (
 // the surge node. It is nearly always empty, so the caller rarely has to list pods. Call it again after you have added
 // the pods, until it returns no new node: the pods can exclude a candidate.
 func NodesToInspect(s Snapshot, now time.Time) []string {
-	claims := s.watchedClaims()
+	claims := append(s.claimsWaitingForBudget(), s.stuckClaims(now)...)
 	rotations := s.Rotations()
 	for _, r := range s.Underway(rotations, now) {
 		if r.Old != nil {

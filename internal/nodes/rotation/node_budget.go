@@ -47,7 +47,7 @@ func (s *Snapshot) GroupLimit(p *Policy, now time.Time) GroupLimit {
 	return limit
 }
 
-// CountForBudgets returns the number of nodes that a percentage refers to, and how many broken nodes use up a budget. As in Karpenter,
+// CountForBudgets returns the number of nodes that a percentage refers to, and how many broken or stuck nodes use up a budget. As in Karpenter,
 // a node that is still starting counts for neither.
 func (s *Snapshot) CountForBudgets(now time.Time) (size, broken int) {
 	for i := range s.NodeClaims {
@@ -55,7 +55,7 @@ func (s *Snapshot) CountForBudgets(now time.Time) (size, broken int) {
 		if c.Ready {
 			size++
 		}
-		if n, ok := s.Nodes[c.NodeName]; ok && c.Ready && !n.Ready && c.Deleting.IsZero() {
+		if n, ok := s.Nodes[c.NodeName]; ok && c.Ready && !n.Ready && c.Deleting.IsZero() || s.IsStuck(c, now) {
 			broken++
 		}
 	}
@@ -90,7 +90,7 @@ func (n *NodePool) nextBudgetChange(now time.Time) (next time.Time) {
 // whyGroupIsFull returns a reason if the drain would be one disruption too many (N-203).
 func (r *Underway) whyGroupIsFull() Reason {
 	limit := r.Pool.GroupLimit(r.policy, r.now)
-	why := r.Pool.otherDisruption(r.Old, limit.Nodes-1)
+	why := r.Pool.otherDisruption(r.Old, limit.Nodes-1, r.now)
 	if why.Applies() {
 		why.Message += limit.Cause()
 	}

@@ -17,7 +17,7 @@ type Underway struct {
 // Underway prepares the decisions about the rotations of the pool.
 func (s *Snapshot) Underway(group []*Rotation, now time.Time) (all []*Underway) {
 	for i, r := range group {
-		all = append(all, &Underway{r, s, s.Governance.Policy, slices.Concat(group[:i], group[i+1:]), now})
+		all = append(all, &Underway{r, s, s.Governance.Policy, s.WithoutStuck(slices.Concat(group[:i], group[i+1:]), now), now})
 	}
 	return all
 }
@@ -47,7 +47,7 @@ func (r *Underway) Decide() (d Decision) {
 // newRotation returns a rotation of c that has no anchor yet.
 func (s *Snapshot) newRotation(p *Policy, c *NodeClaim, group []*Rotation, now time.Time) *Underway {
 	r := &Rotation{Claim: c.Name, Old: c, node: c.NodeName, Phase: PhaseSurge, Mode: ModeSurge, slot: 1, announced: s.Nodes[c.NodeName].leavingAt()}
-	for slices.ContainsFunc(group, func(o *Rotation) bool { return o.slot == r.slot }) {
+	for slices.Contains(usedSlots(s.NodePool.Annotations, true), r.slot) {
 		r.slot++
 	}
 	if p.Surgeless {

@@ -283,7 +283,7 @@ func TestFirstFailedCheckIsReason(t *testing.T) {
 		AnnotationFreeze: "2026-06-13T03:00:00Z", AnnotationLastRotation: "2026-06-13T03:00:00Z", AnnotationLastFailure: "2026-06-13T03:05:00Z",
 	}
 	w.AddClaim(NodeClaim{Object: Object{Name: "blue-a"}, Created: w.Now, ExpireAfter: new(14 * Day)})
-	w.DeleteClaim("blue-a")
+	w.ClaimNamed("blue-a").Deleting = ParseTime(t, "2026-06-13T03:00:00Z") // not stuck at any of these times
 	w.Governance.Policy = PolicyOn(t, "Wed,Sat 02:00-06:00 UTC")
 	w.Governance.Policy.Invalid = "the zone is unknown"
 	at := func(s string) func() { return func() { w.Now = ParseTime(t, s) } }

@@ -56,6 +56,7 @@ var update = flag.Bool("update", false, "write the transcripts in testdata anew"
 //   - N-180: a-restart, a-restart-fails and a-restart-and-a-hook.
 //   - N-201: a-group and a-group-loses-a-member.
 //   - N-212, N-213: a-primary-moves-at-a-cordon and budgets-that-no-cordon-opens.
+//   - N-214, N-215: an-expired-node-does-not-go.
 //   - N-112: governance-lost-and-the-controller-dies.
 //   - N-113: unusable-policy.
 func TestTranscripts(t *testing.T) {

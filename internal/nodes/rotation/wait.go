@@ -31,6 +31,9 @@ func (s *Snapshot) waitSteps(p *Policy, v PoolSurvey, now time.Time) []Step {
 		if _, full := s.HeadroomFinding(p, c); full { // then pods that restart may need this node
 			continue
 		}
+		if n.protectedFor() != "" { // the surge node of a stuck drain
+			continue
+		}
 		f := Facts{NodeClaim: c.Name, Node: c.NodeName, Reason: JoinBlockers(blockers), ForBudget: CordonMayOpenBudget(blockers), Timeout: p.PreDrainTimeout}
 		if onlyJobs(blockers) && v.First() == nil || f.ForBudget && s.mayWaitForBudget(p, c, v, now) {
 			return []Step{awaitPods(n, f, now)}

@@ -1,0 +1,84 @@
+package forecast
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+)
+
+// never is the end of a deletion that nothing ends. It is later than any forecast.
+var never = time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)
+
+// deletion is what a forecast expects of a NodeClaim that is being deleted (N-217).
+type deletion struct {
+	ends             time.Time
+	staying, evicted []*corev1.Pod // until the end, and at once
+}
+
+// expectDeletion assumes that nobody helps: what may not be evicted now stays until terminationGracePeriod ends it.
+func expectDeletion(s *rotation.Snapshot, c *rotation.NodeClaim, usual time.Duration, now time.Time) deletion {
+	p := s.Governance.Policy
+	d := deletion{ends: rotation.LaterOf(now, c.Deleting.Add(usual)), staying: s.Pods[c.NodeName]}
+	stuck, forced := s.IsStuck(c, now), never
+	if c.GracePeriod != nil && (!stuck || now.Before(c.Deleting.Add(*c.GracePeriod))) {
+		forced = c.Deleting.Add(*c.GracePeriod)
+	}
+	// In a drain of tasuki, a budget is closed only for the moment, unless tasuki has forced the drain.
+	if !stuck && c.RotationState() == rotation.StateDraining && (!p.ForceBlockedNodes || c.GracePeriod == nil || c.Deleting.Before(now) || len(s.BlockersOf(p, c, now)) == 0) {
+		return d
+	}
+	var held []*corev1.Pod
+	for _, pod := range s.PodsHoldingDeletion(c, now) {
+		if stuck || pod.DeletionTimestamp == nil && len(pods.EvictionBlockers([]*corev1.Pod{pod}, s.Budgets, now)) > 0 {
+			held = append(held, pod)
+			d.ends = rotation.LaterOf(d.ends, rotation.EarlierOf(forced, pods.ProtectedUntil(pod, now)))
+		}
+	}
+	switch {
+	case len(held) > 0:
+		d.staying, d.evicted = held, slices.DeleteFunc(slices.Clone(d.staying), func(pod *corev1.Pod) bool { return slices.Contains(held, pod) })
+	case stuck:
+		d.ends = forced
+	}
+	return d
+}
+
+// group returns the names of the NodeClaims that are being replaced and are not stuck.
+func (f *forecast) group(now time.Time) []string {
+	return slices.DeleteFunc(f.active(), func(name string) bool { return f.claims[name] != nil && f.pool.IsStuck(&f.claims[name].NodeClaim, now) })
+}
+
+// noteStuckClaims keeps those stuck NodeClaims in f.stuck on which a decision can depend: enough to use up a budget, the drains of tasuki,
+// and one for each workload. If their workloads change, so can the standing of other nodes.
+func (f *forecast) noteStuckClaims(now time.Time) {
+	if len(f.stuck) == 0 && len(f.leaving) == 0 {
+		return
+	}
+	before := f.stuckTies
+	f.stuck, f.stuckTies = f.stuck[:0], map[string]bool{}
+	for _, c := range f.leaving {
+		if !f.pool.IsStuck(&c.NodeClaim, now) {
+			continue
+		}
+		known := len(f.stuckTies)
+		for _, tie := range c.ties {
+			f.stuckTies[tie] = true
+		}
+		if len(f.stuckTies) > known || len(f.stuck) < rotation.MostRotations || c.RotationState() == rotation.StateDraining {
+			f.stuck = append(f.stuck, c.NodeClaim)
+		}
+	}
+	if maps.Equal(before, f.stuckTies) {
+		return
+	}
+	for _, c := range f.fleet {
+		if c.standing == rotation.Eligible || c.standing == rotation.WorkloadAtRisk {
+			f.recheckClaim(c)
+		}
+	}
+}

@@ -1,0 +1,147 @@
+package rotation
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+)
+
+// A node that is being deleted stops its pool (N-34), but only until it counts as stuck. From then on it is reported, and holds up only the
+// nodes that share something with it (N-214 to N-217). The time alone decides, because the watch cache has no pods.
+
+// mostStuckDrains is how many stuck drains of tasuki stop a pool. One can be the fault of its pods. A second one suggests that
+// replacing nodes causes it, for example with a broken image.
+const mostStuckDrains = 2
+
+// StuckFrom returns from when c counts as stuck, or the zero time if it is not being deleted. Its pods have the time to get a new node and
+// to move. A drain of tasuki has longer, because it began when nothing was in its way.
+func (p *Policy) StuckFrom(c *NodeClaim) time.Time {
+	if c.Deleting.IsZero() {
+		return time.Time{}
+	}
+	allowed := addDurations(p.ReadyTimeout, p.drainTime(c.GracePeriod))
+	if c.RotationState() == StateDraining {
+		allowed = max(allowed, LongestDrain(nil))
+	}
+	return c.Deleting.Add(min(allowed, LongestDrain(c.GracePeriod)))
+}
+
+// IsStuck reports whether c, which may be nil, is stuck in deletion.
+func (s *Snapshot) IsStuck(c *NodeClaim, now time.Time) bool {
+	p := s.Governance.Policy
+	return c != nil && !c.Deleting.IsZero() && p != nil && !now.Before(p.StuckFrom(c))
+}
+
+// stuckClaims returns the NodeClaims that are stuck, ordered by name.
+func (s *Snapshot) stuckClaims(now time.Time) (stuck []*NodeClaim) {
+	for i := range s.NodeClaims {
+		if c := &s.NodeClaims[i]; s.IsStuck(c, now) {
+			stuck = append(stuck, c)
+		}
+	}
+	slices.SortFunc(stuck, func(a, b *NodeClaim) int { return strings.Compare(a.Name, b.Name) })
+	return stuck
+}
+
+// nextStuck returns when another NodeClaim becomes stuck, or the zero time.
+func (s *Snapshot) nextStuck(p *Policy, now time.Time) (next time.Time) {
+	for i := range s.NodeClaims {
+		if c := &s.NodeClaims[i]; p != nil && !s.IsStuck(c, now) {
+			next = EarlierOf(next, p.StuckFrom(c))
+		}
+	}
+	return next
+}
+
+// WithoutStuck returns the rotations that form the group. A stuck one keeps its anchor, but no other one waits for it.
+func (s *Snapshot) WithoutStuck(all []*Rotation, now time.Time) []*Rotation {
+	return slices.DeleteFunc(slices.Clone(all), func(r *Rotation) bool { return s.IsStuck(r.Old, now) })
+}
+
+func tooManyDrainsAreStuck(s *Snapshot, _ *Policy, _ *NodeClaim, now time.Time) Reason {
+	var ours []string
+	for _, c := range s.stuckClaims(now) {
+		if c.RotationState() == StateDraining {
+			ours = append(ours, c.Name)
+		}
+	}
+	if len(ours) < mostStuckDrains {
+		return Reason{}
+	}
+	return Reason{Code: ReasonDisruption, Message: fmt.Sprintf("tasuki starts no rotation while %d of its drains are stuck: %s", len(ours), listSome(ours, maxBlockersInMessage, ", "))}
+}
+
+// TiesOf names the workloads and PodDisruptionBudgets of the pods that have to leave a node.
+func (s *Snapshot) TiesOf(node string) (ties []string) {
+	for _, pod := range s.PodsToEvict(node) {
+		if w, ok := pods.WorkloadOf(pod); ok {
+			ties = append(ties, w.String())
+		}
+		for _, b := range s.Budgets {
+			if b.Selects(pod) {
+				ties = append(ties, "PodDisruptionBudget "+b.Namespace+"/"+b.Name)
+			}
+		}
+	}
+	slices.Sort(ties)
+	return slices.Compact(ties)
+}
+
+// whyWorkloadIsAtRisk says what c shares with a stuck node (N-215). If there is nothing, it returns workloadAtRisk.
+func (s *Snapshot) whyWorkloadIsAtRisk(c *NodeClaim, now time.Time, ahead ...*Rotation) string {
+	if len(s.Pods[c.NodeName]) == 0 {
+		return s.workloadAtRisk(c, ahead...)
+	}
+	for _, stuck := range s.stuckClaims(now) {
+		theirs := s.TiesOf(stuck.NodeName)
+		for _, tie := range s.TiesOf(c.NodeName) {
+			if slices.Contains(theirs, tie) {
+				return fmt.Sprintf("%s also has a pod on node %s, which is stuck in deletion", tie, stuck.NodeName)
+			}
+		}
+	}
+	return s.workloadAtRisk(c, ahead...)
+}
+
+// PodsHoldingDeletion returns the pods for which Karpenter waits. It respects do-not-disrupt also on those that it would leave on the node.
+func (s *Snapshot) PodsHoldingDeletion(c *NodeClaim, now time.Time) []*corev1.Pod {
+	return slices.DeleteFunc(slices.Clone(s.Pods[c.NodeName]), func(pod *corev1.Pod) bool {
+		return !pods.IsEvicted(pod) && (pods.HasFinished(pod) || !pods.HasDoNotDisrupt(pod, now))
+	})
+}
+
+// StuckNode is a NodeClaim that is stuck in deletion.
+type StuckNode struct {
+	NodeClaim string
+	Blocker   string // kind and name of the first object that holds it
+	Finding   Reason
+}
+
+// StuckNodes returns the nodes that are stuck, and what holds them. It needs the pods of NodesToInspect.
+func (s *Snapshot) StuckNodes(now time.Time) (nodes []StuckNode) {
+	for _, c := range s.stuckClaims(now) {
+		blocker, why := "a finalizer or a volume", "no workload pod is left, so a finalizer or a volume holds it"
+		left := s.PodsHoldingDeletion(c, now)
+		if blockers := pods.EvictionBlockers(left, s.Budgets, now); len(blockers) > 0 {
+			blocker, why = blockers[0].Kind+" "+blockers[0].Name, JoinBlockers(blockers)
+		} else if len(left) > 0 {
+			blocker, why = "Pod "+left[0].Namespace+"/"+left[0].Name, "still on the node: "+s.listPodsLeft(c.NodeName)
+		}
+		f := warning("DeletionStuck", "see docs/nodes/runbook.md#deletionstuck", "NodeClaim %s is being deleted since %s: %s", c.Name, FormatTime(c.Deleting), why)
+		f.On, f.Varies = c.Object, true
+		nodes = append(nodes, StuckNode{c.Name, blocker, f})
+	}
+	return nodes
+}
+
+func stuckFindings(nodes []StuckNode) (findings []Reason) {
+	for _, n := range nodes {
+		findings = append(findings, n.Finding)
+	}
+	return findings
+}
