@@ -3,7 +3,6 @@ package e2e
 import (
 	"encoding/json"
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -86,7 +85,7 @@ func TestDrainIsForcedAfterTheGracePeriod(t *testing.T) {
 }
 
 // Without a terminationGracePeriod such a drain never ends by itself. After 1h 2m tasuki reports it as stuck and names the
-// pod. No other node of the pool is touched meanwhile (N-62, N-63). The test changes the time of the deletion, because it
+// pod. Only then it replaces another node (N-62, N-63, N-216). The test changes the time of the deletion, because it
 // cannot wait for an hour.
 func TestStuckDrainIsReported(t *testing.T) {
 	p := newPool(t, useSharedCluster(t), "stuck-drain", withGracePeriod(nil))
@@ -117,6 +116,9 @@ func TestStuckDrainIsReported(t *testing.T) {
 	})
 	p.checkDrainExplained(claim, web, false)
 	p.checkMetrics(map[string]float64{"drain_stuck": 0})
+	if c := p.getClaim(other); len(rotationMarks(c)) > 0 || c.DeletionTimestamp != nil {
+		t.Errorf("NodeClaim %s was touched: %v", other, rotationMarks(c))
+	}
 	p.moveDeletion(claim, -63*time.Minute)
 	p.waitFor("the report", func() string {
 		if stuck := p.samples(p.metrics)["drain_stuck"]; stuck != 1 {
@@ -127,20 +129,17 @@ func TestStuckDrainIsReported(t *testing.T) {
 	if detail := fmt.Sprint(p.waitLogLine(p.controller, "drain is stuck")["detail"]); !strings.Contains(detail, workloads+"/"+pod) {
 		t.Errorf("the log does not name pod %s/%s: %s", workloads, pod, detail)
 	}
-	time.Sleep(10 * time.Second)
-	if all := p.valuesOf(p.name, activeRotation); !slices.Equal(all, []string{claim}) {
-		t.Errorf("rotations of %v, want %s only", all, claim)
-	}
-	if c := p.getClaim(other); len(rotationMarks(c)) > 0 || c.DeletionTimestamp != nil {
-		t.Errorf("NodeClaim %s was touched: %v", other, rotationMarks(c))
+	p.waitEvent("RotationCompleted")
+	if p.claimExists(other) || !p.claimExists(claim) {
+		t.Errorf("want NodeClaim %s replaced while %s is stuck", other, claim)
 	}
 
 	p.changeBudget(web, 1)
 	p.waitRotated()
 	p.waitSettled(2, 3)
-	p.checkRotated(1)
-	p.waitEvent("RotationCompleted")
-	p.checkMetrics(map[string]float64{"drain_stuck": 0, `completed_total{outcome="success"}`: 1})
+	p.checkNoMarks()
+	p.checkLab()
+	p.checkMetrics(map[string]float64{"drain_stuck": 0, `completed_total{outcome="success"}`: 2})
 	p.waitLogLine(p.controller, "rotation complete")
 }
 

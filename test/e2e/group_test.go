@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
+	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/test/lab"
@@ -22,7 +23,7 @@ var groupNodes = flag.Int("group.nodes", 10, "how many `nodes` TestNodesAreRepla
 func TestNodesAreReplacedInGroups(t *testing.T) {
 	const atATime = 5
 	nodes, c := *groupNodes, useExclusiveCluster(t)
-	p := newPool(t, c, "groups", withNodeClass(t, c, "groups"))
+	p := newPool(t, c, "groups", withNodeClass(t, c, "groups"), func(np *karpv1.NodePool) { np.Spec.Disruption.Budgets = []karpv1.Budget{{Nodes: "100%"}} })
 	var apps []string
 	for i := range nodes / 2 {
 		d := p.deploy(fmt.Sprintf("web-%d", i), 2, cpu("3"), slow)
