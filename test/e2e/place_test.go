@@ -148,7 +148,10 @@ func (p *pool) checkFailsWithoutHarm(began time.Time, claim, words string, repli
 	if why := p.getClaim(claim).Annotations[lastError]; !strings.Contains(why, words) {
 		p.t.Errorf("the attempt failed because %q, want %q", why, words)
 	}
-	p.waitSettled(1, replicas)
+	// KWOK also registers the Node of a NodeClaim that is gone by then, so only the NodeClaims tell.
+	p.waitObject(p.getNodePool(), "one NodeClaim, with all pods", func() bool {
+		return len(p.listClaims()) == 1 && len(p.podsOn(p.getClaim(claim).Status.NodeName)) == replicas
+	})
 	if p.fewestReady(began) == 0 {
 		p.t.Error("the pod was evicted")
 	}

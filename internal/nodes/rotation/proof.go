@@ -102,13 +102,16 @@ func (c *NodeClaim) isForPlaceholder() bool {
 
 // newNodesDoNotFit stops Karpenter, which launches one node after the other if its estimate of their size is too high.
 func newNodesDoNotFit(r *Underway) (verdict, Reason) {
-	if p := r.Placeholder; p != nil && p.NodeName == "" && p.Waiting.Applies() {
-		arrived := slices.DeleteFunc(r.causedClaims(p.Created), func(c *NodeClaim) bool { return !c.Ready })
-		if len(arrived) >= 2*(1+r.othersAwaitingSurge()) {
-			return fail, Reason{Message: fmt.Sprintf("Karpenter has launched %d nodes, and placeholder %s fits none: %s", len(arrived), p.Name, p.Waiting.Message)}
-		}
+	if p := r.Placeholder; p != nil && p.NodeName == "" && p.Waiting.Applies() && r.launchesInVain(p.Created) {
+		return fail, Reason{Message: fmt.Sprintf("Karpenter launches one node after the other, and placeholder %s fits none: %s", p.Name, p.Waiting.Message)}
 	}
 	return goOn, Reason{}
+}
+
+// launchesInVain reports whether two empty nodes have come up since a time for each placeholder that waits.
+func (r *Underway) launchesInVain(since time.Time) bool {
+	arrived := slices.DeleteFunc(r.causedClaims(since), func(c *NodeClaim) bool { return !c.Ready })
+	return r.surge == "" && len(arrived) >= 2*(1+r.othersAwaitingSurge())
 }
 
 // startupTime is how long a new node may be Ready without taking the placeholder, while a pod waits for the old node.

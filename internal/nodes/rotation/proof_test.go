@@ -171,8 +171,10 @@ func TestNodesThatDoNotFit(t *testing.T) {
 			t.Fatalf("after one node the plan is %s", ActNames(d.Plan))
 		}
 		w.RegisterNode("second", "node-2", true)
-		launch("third", "", marker)
-		for range 10 {
+		PerformPlan(t, w)
+		launch("third", "", marker) // Karpenter has not seen yet that the placeholder is gone
+		for range 15 {
+			w.Now = w.Now.Add(time.Second)
 			if err := runUntilStable(w, writes); err != nil {
 				t.Fatal(err)
 			}

@@ -38,7 +38,7 @@ type Rotation struct {
 	Mode        string
 	SurgeClaim  string
 
-	Started, restarted, announced, DrainBegan, DrainEnded Stamp
+	Started, restarted, announced, rolledBack, DrainBegan, DrainEnded Stamp
 
 	state         string // of the NodeClaim
 	rollingBack   bool
@@ -148,6 +148,7 @@ func (s *Snapshot) readRotation(n slot) *Rotation {
 		r.node, r.state, r.SurgeClaim = c.NodeName, c.RotationState(), c.SurgeClaim()
 		r.Started, r.restarted = readStamp(c.Annotations, AnnotationStartedAt), readStamp(c.Annotations, AnnotationRestartedAt)
 		r.announced = s.Nodes[r.node].leavingAt()
+		r.rolledBack = readStamp(c.Annotations, AnnotationRollbackAt)
 		_, r.rollingBack = c.Annotations[AnnotationRollbackAt]
 		r.needsPlaceholder = r.needsPlaceholder && !r.rollingBack && r.restarted.Value == "" && c.Deleting.IsZero()
 	}

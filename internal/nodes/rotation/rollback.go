@@ -29,11 +29,19 @@ func (r *Underway) continueRollback() Decision {
 	return Decision{Plan: slices.Concat([]Step{r.checkClaim()}, r.cleanupSteps(), []Step{r.recordFailure(LaterOf(cmp.Or(failed, r.now), last))})}
 }
 
+// orderTime is how long Karpenter may still create a NodeClaim for a placeholder that is gone.
+const orderTime = 5 * time.Second
+
 // rollBack ends an attempt that fails (N-71) or is taken back (N-78).
 func (r *Underway) rollBack(v verdict, why string) Decision {
 	if v == takeBack {
 		plan, kept := r.undoAttempt("")
 		return Decision{Plan: append(plan, r.forgetAttempt(Facts{NodeClaim: r.Claim, Node: r.node, Reason: why, Kept: kept}), r.removeAnchor(Facts{}))}
+	}
+	// If Karpenter keeps launching nodes, it may be ordering the next one now. So the placeholder goes a moment before the NodeClaims are counted.
+	began, err := r.rolledBack.Past(r.now)
+	if end := cmp.Or(began, r.now).Add(orderTime); err == nil && !r.hasPassed(end) && r.launchesInVain(r.start()) {
+		return Decision{Reason: Reason{Code: ReasonFinishing}, Wake: end, Plan: append(stepIf(r.beginRollback(nil, why), !r.rollingBack), r.deletePlaceholder()...)}
 	}
 	plan, kept := r.undoAttempt(why)
 	plan = append(stepIf(r.stopPool(why), r.restartHasFailed()), plan...)  // first, so that no crash loses it
