@@ -12,7 +12,7 @@ export GOFLAGS += -tags=grpcnotrace
 .DEFAULT_GOAL := build
 .PHONY: help build install simulator demo demo-addresses demo-capture demo-gateway lab lint generate verify alerts image release \
 	test test-short test-all test-rest test-large test-race test-programs test-release test-demos test-benchmarks test-long \
-	bench bench-scale bench-agent bench-seize chaos-capture clean
+	bench bench-outcome bench-scale bench-agent bench-seize chaos-capture clean
 
 help: ## list the targets
 	@sed -n 's/^\([a-z-]*\):[^#]*## /\1\t/p' Makefile | expand -t 15
@@ -51,11 +51,14 @@ lab: ## start a Kubernetes control plane with Karpenter and tasuki, until Ctrl-C
 	$(GO) run ./test/lab/run
 
 # Tests come in two sizes. Those of the LARGE packages are large, except for the SAMPLES. All other tests are small.
-LARGE   := test/e2e test/gateway test/lan test/vpc test/chaos test/page
+LARGE   := test/e2e test/gateway test/lan test/vpc test/chaos test/page test/scheduler
 SAMPLES := ^TestMetricsOfARotation$$
 SMALL    = $(filter-out $(addprefix %/,$(LARGE)),$(shell $(GO) list -e ./...))
 
 BENCHMARKED = $(sort $(dir $(shell grep -rl --include '*_test.go' '^func Benchmark' .)))
+
+# Property tests draw the same cases in every run. 0 draws new ones.
+export RAPID_SEED ?= 1
 
 # This is go test with a summary, which names each skipped test and the reason.
 TEST := $(TOOLS) gotestsum --format standard-quiet -- -vet=off -count=1 -timeout 40m
@@ -96,6 +99,8 @@ test-long: ## run the simulations, chaos and idle tests at full length
 	CGO_ENABLED=1 $(GO) test -race -count=100 -timeout 60m ./internal/addresses/agent -run TestServeChainMobilityCancelsPendingDeprovisionWhenDesiredAgain
 	$(GO) test -count=1 -timeout 60m ./test/chaos -run 'TestChaos$$' -chaos.for 10m
 	$(GO) test -count=1 -timeout 60m ./test/e2e -run TestIdlePoolsAreNotWrittenTo -idle.for 10m
+	$(GO) test -count=1 ./test/scheduler -scheduler.combinations 1000
+	RAPID_SEED=0 RAPID_CHECKS=10000 $(GO) test -count=1 -timeout 60m ./internal/nodes/rotation ./internal/nodes/explain ./internal/nodes/placeholder
 
 test-short: ## run the tests that need no real control plane, etcd, keepalived or browser
 	$(GO) test -short ./...
@@ -138,6 +143,9 @@ release: ## write the files of a release into dist/: make release VERSION=0.1.0
 
 bench: ## run the benchmarks, for benchstat
 	$(GO) test -short -run '^$$' -bench . -benchmem ./internal/...
+
+bench-outcome: ## compare what workloads notice of tasuki, of Karpenter's drift and of expiry
+	$(GO) test ./test/outcome -run '^$$' -bench Outcome -benchtime 1x -timeout 30m $(OUTCOME_FLAGS)
 
 bench-scale: ## measure the controller in large clusters (half an hour)
 	$(GO) test ./test/scale -run '^$$' -bench . -benchtime 1x -timeout 90m $(SCALE_FLAGS)
