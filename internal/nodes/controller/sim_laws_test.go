@@ -770,7 +770,9 @@ func (l *simLaws) startable(pool string, at time.Time) {
 		return
 	}
 	for said := range l.sim.leader.r.announcer.pools[pool].reasons {
-		if said.code == string(rotation.DrainBlocked) { // pods of nodes cause no event: it asks again every minute
+		stuck := slices.ContainsFunc(l.sim.claims(pool), func(c *karpv1.NodeClaim) bool { return simStuck(c, at) })
+		waitsForWorkloads := said.code == string(rotation.WorkloadAtRisk) && (stuck || annotation(o, rotation.AnnotationLastWorkloads) != "") // N-153, N-215
+		if said.code == string(rotation.DrainBlocked) || waitsForWorkloads { // pods of nodes cause no event: it asks again every minute
 			return
 		}
 	}
@@ -781,7 +783,7 @@ func (l *simLaws) startable(pool string, at time.Time) {
 	}
 	for _, c := range v.claims {
 		if v.closed(c, at) == "" && v.eligible(c, at) {
-			l.breaks("no lost wake-up", "NodePool %s could rotate %s at %s, and is asleep", pool, c.Name, at.Format(time.RFC3339Nano))
+			l.breaks("no lost wake-up", "NodePool %s could rotate %s at %s, and is asleep; it has said %v", pool, c.Name, at.Format(time.RFC3339Nano), l.sim.leader.r.announcer.pools[pool].reasons)
 		}
 	}
 }
