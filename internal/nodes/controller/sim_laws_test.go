@@ -598,7 +598,8 @@ func (l *simLaws) reap(c *karpv1.NodeClaim, pool string, p *simPass) {
 	for _, r := range poolPerRotation(seenOf(p, simPools, pool)) {
 		name := annotation(r, rotation.AnnotationActive)
 		candidate := l.sim.api.get(simClaims, name)
-		if annotation(candidate, rotation.AnnotationSurgeClaim) == c.Name || active == "" && annotation(candidate, rotation.AnnotationRollbackAt) != "" {
+		rollsBack := annotation(candidate, rotation.AnnotationRollbackAt) != "" || annotation(seenOf(p, simClaims, name), rotation.AnnotationRollbackAt) != ""
+		if annotation(candidate, rotation.AnnotationSurgeClaim) == c.Name || active == "" && rollsBack {
 			active = name
 		}
 	}
