@@ -31,6 +31,9 @@ func expandAliases(args []string) []string {
 		word, isFlag := strings.CutPrefix(args[i], "-")
 		word = strings.TrimPrefix(word, "-")
 		name, _, hasValue := strings.Cut(word, "=")
+		if args[i] == "--h" {
+			args[i] = "-h"
+		}
 		if !isFlag || len(name) < 2 {
 			continue
 		}

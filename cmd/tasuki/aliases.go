@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -9,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 
 	"github.com/spf13/cobra"
 )
@@ -38,37 +38,25 @@ func newMakeHint(name string, target func(args []string) string) *cobra.Command 
 	}
 }
 
-// agentExitCode is the exit code of a tasuki-agent that has printed its error itself.
-type agentExitCode int
-
-func (c agentExitCode) Error() string {
-	return fmt.Sprintf("tasuki-agent ended with exit code %d", int(c))
-}
-
-// newAgentAlias returns a command that runs the command of the same name in tasuki-agent. That is another process, so that tasuki
+// newAgentAlias returns a command that runs the command of the same name in tasuki-agent. That is another program, so that tasuki
 // links no cloud SDK.
 func newAgentAlias(name string) *cobra.Command {
-	return &cobra.Command{
+	alias := &cobra.Command{
 		Use: name, Short: "Run 'tasuki-agent " + name + "'", Hidden: true, DisableFlagParsing: true,
 		ValidArgsFunction: completeByAgent,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			path, err := findAgent()
-			if err != nil {
-				return err
-			}
-			agent := exec.CommandContext(cmd.Context(), path, append([]string{name}, args...)...)
-			agent.Stdout, agent.Stderr = cmd.OutOrStdout(), cmd.ErrOrStderr()
-			agent.Cancel = func() error { return agent.Process.Signal(os.Interrupt) }
-			err = agent.Run()
-			if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.Exited() {
-				return agentExitCode(exit.ExitCode())
-			}
-			if err != nil {
-				return fmt.Errorf("run %s: %w", path, err)
-			}
-			return nil
-		},
+		RunE:              func(_ *cobra.Command, args []string) error { return becomeAgent(name, args...) },
 	}
+	alias.SetHelpFunc(func(cmd *cobra.Command, _ []string) { cmd.PrintErrln(becomeAgent(name, "--help")) })
+	return alias
+}
+
+// becomeAgent replaces this process, so that signals, pipes and the exit code are those of tasuki-agent. It returns only if that fails.
+func becomeAgent(command string, args ...string) error {
+	path, err := findAgent()
+	if err != nil {
+		return err
+	}
+	return fmt.Errorf("run %s: %w", path, syscall.Exec(path, append([]string{path, command}, args...), os.Environ()))
 }
 
 // completeByAgent asks tasuki-agent, which prints one choice on each line, and then a colon with the directive for the shell.

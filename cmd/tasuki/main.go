@@ -61,9 +61,6 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	if err == nil {
 		return exitOK
 	}
-	if code, ok := errors.AsType[agentExitCode](err); ok {
-		return int(code)
-	}
 	fmt.Fprintf(stderr, "%s: %s\n", programName, useProgramName(root, explainMissingKind(err).Error()))
 	if !parsed || errors.As(err, &cli.UsageError{}) {
 		fmt.Fprintf(stderr, "Run '%s --help' for usage.\n", cmd.CommandPath())

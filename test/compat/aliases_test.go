@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -27,6 +28,25 @@ func TestTasukiFindsTheAgent(t *testing.T) {
 		cmd.Env = append(cmd.Env, "PATH="+tt.path)
 		if r := runCommand(t, cmd); r.code != 1 || !strings.HasPrefix(r.stderr, tt.want) || strings.Count(r.stderr, "\n") != 1 {
 			t.Errorf("%s: %+v, want exit code 1 and one line with %q", name, r, tt.want)
+		}
+	}
+}
+
+// A script that kills tasuki must not leave a command of the agent running.
+func TestAliasKeepsItsProcess(t *testing.T) {
+	v := version{bin: t.TempDir()}
+	must(t, os.WriteFile(filepath.Join(v.bin, "tasuki"), readFile(t, current(t).bin, "tasuki"), 0o700))
+	must(t, os.WriteFile(filepath.Join(v.bin, "tasuki-agent"), []byte("#!/bin/sh\necho $$\n"), 0o700))
+	cmd := v.command(t, "tasuki captures list")
+	if r := runCommand(t, cmd); strings.TrimSpace(r.stdout) != strconv.Itoa(cmd.Process.Pid) {
+		t.Errorf("the agent's command printed %+v, want the process ID %d", r, cmd.Process.Pid)
+	}
+}
+
+func TestAliasesHaveHelp(t *testing.T) {
+	for line, want := range map[string]string{"tasuki help captures": "undrain", "tasuki-agent --h": "--config"} {
+		if out := current(t).mustRun(t, line); !strings.Contains(out, want) {
+			t.Errorf("%s printed %q, want %q", line, out, want)
 		}
 	}
 }
