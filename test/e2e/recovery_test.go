@@ -77,6 +77,20 @@ func TestRefusedSuccessorsFreezeThePool(t *testing.T) {
 	}
 }
 
+// Karpenter does not evict these pods. They end with their node, and Kubernetes shows them as Ready for another minute.
+func TestPodsThatTolerateTheDrainMustComeBack(t *testing.T) {
+	p, namespace := poolWithNamespace(t, "tolerant")
+	d := &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Namespace: p.name, Name: "web"}, Spec: appsv1.DeploymentSpec{Replicas: new(int32(3))}}
+	d.Spec.Selector, d.Spec.Template = p.podsOfApp("web", "3")
+	d.Spec.Template.Spec.Tolerations = append(d.Spec.Template.Spec.Tolerations, corev1.Toleration{Key: "karpenter.sh/disrupted", Operator: corev1.TolerationOpExists})
+	p.create(d)
+	p.waitObject(d, "three ready pods", func() bool { return d.Status.ReadyReplicas == 3 })
+	p.patch(namespace, `{"metadata": {"labels": {"pod-security.kubernetes.io/enforce": "restricted"}}}`)
+	p.changeTemplate("2")
+	p.applyPolicy(onlyDrift, withShortVerification)
+	p.checkFrozenAfterOneNode("2 now, 3 before the drain")
+}
+
 // A StatefulSet with OnDelete keeps two revisions in its status for ever. Its pods do not start on new nodes.
 func TestUpdatedOnDeleteStatefulSetFreezesThePool(t *testing.T) {
 	p, _ := poolWithNamespace(t, "on-delete")

@@ -121,8 +121,8 @@ func measureController(b *testing.B, m benchmark, rest time.Duration) {
 	if refused := requests.refused - before.refused; refused > 0 {
 		b.Errorf("the API server refused %v requests because there were too many", refused)
 	}
-	if most := max(atRest.memory, after.memory); m.memoryLimit > 0 && most > m.memoryLimit {
-		b.Errorf("the controller uses %.0f MB, want at most %.0f MB", most, m.memoryLimit)
+	if m.memoryLimit > 0 && after.peak > m.memoryLimit {
+		b.Errorf("the controller has used %.0f MB, want at most %.0f MB", after.peak, m.memoryLimit)
 	}
 }
 

@@ -295,6 +295,7 @@ func (r *Observer) readTogether(ctx context.Context, reads ...func(context.Conte
 		return nil
 	}
 	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(8) // each answer is in memory whole
 	for _, read := range reads {
 		group.Go(func() error { return read(ctx) })
 	}
@@ -326,7 +327,12 @@ func ListPodsOnNode(ctx context.Context, from client.Reader, node string) ([]*co
 	}
 	pods := make([]*corev1.Pod, len(list.Items))
 	for i := range list.Items {
-		pods[i] = &list.Items[i]
+		pod := &list.Items[i]
+		pod.ManagedFields, pod.Spec.Containers = nil, slices.Clone(pod.Spec.Containers) // with the environment, most of its size
+		for j := range pod.Spec.Containers {
+			pod.Spec.Containers[j].Env = nil
+		}
+		pods[i] = pod
 	}
 	return pods, nil
 }

@@ -37,7 +37,7 @@ func (r *Observer) observeWorkloads(ctx context.Context, s *rotation.Snapshot, a
 		}
 	}
 	for _, namespace := range slices.Sorted(maps.Keys(counted)) {
-		if err := r.eachPod(ctx, func(pod *corev1.Pod) { countPod(counted[namespace], pod) }, client.InNamespace(namespace)); err != nil {
+		if err := r.countPods(ctx, counted[namespace], client.InNamespace(namespace)); err != nil {
 			return err
 		}
 		s.Workloads = append(s.Workloads, counted[namespace]...)
@@ -45,19 +45,36 @@ func (r *Observer) observeWorkloads(ctx context.Context, s *rotation.Snapshot, a
 	return nil
 }
 
-// countPod adds a pod to its workload, if that is one of these (N-152).
-func countPod(workloads []pods.Workload, pod *corev1.Pod) {
-	of, _ := pods.WorkloadOf(pod)
-	i := slices.IndexFunc(workloads, of.Is)
-	if i < 0 || pod.DeletionTimestamp != nil || pods.HasFinished(pod) {
-		return
+// countPods adds each pod to its workload, if that is one of these (N-152).
+func (r *Observer) countPods(ctx context.Context, workloads []pods.Workload, which ...client.ListOption) error {
+	return r.eachPod(ctx, func(pod *corev1.Pod) {
+		of, _ := pods.WorkloadOf(pod)
+		i := slices.IndexFunc(workloads, of.Is)
+		if i < 0 || pod.DeletionTimestamp != nil || pods.HasFinished(pod) {
+			return
+		}
+		w, why := &workloads[i], "its node is gone"
+		if w.Replicas++; !pods.IsReady(pod) {
+			why = pods.WhyNotReady(pod)
+		} else if !r.hasOutlivedNode(ctx, pod) {
+			w.Ready++
+			return
+		}
+		if len(w.NotReady) < maxPodsInReason {
+			w.NotReady = append(w.NotReady, fmt.Sprintf("pod %s: %s", pod.Name, why))
+		}
+	}, which...)
+}
+
+// hasOutlivedNode reports whether Karpenter has left the pod on a node that it has removed. Kubernetes shows such a pod as Ready for another
+// minute. The cache is current enough, because a Node is being deleted for a while before it is gone.
+func (r *Observer) hasOutlivedNode(ctx context.Context, pod *corev1.Pod) bool {
+	if pods.IsEvicted(pod) {
+		return false
 	}
-	w := &workloads[i]
-	if w.Replicas++; pods.IsReady(pod) {
-		w.Ready++
-	} else if len(w.NotReady) < maxPodsInReason {
-		w.NotReady = append(w.NotReady, fmt.Sprintf("pod %s: %s", pod.Name, pods.WhyNotReady(pod)))
-	}
+	var node corev1.Node
+	found, _ := getObject(ctx, r.Cache, client.ObjectKey{Name: pod.Spec.NodeName}, &node)
+	return !found || node.DeletionTimestamp != nil
 }
 
 // readWorkload returns the replicas of a workload, or nil if it does not exist or is of another kind. If fewer are ready than before, it also says
@@ -85,11 +102,12 @@ func (r *Observer) readWorkload(ctx context.Context, w pods.Workload) (*pods.Wor
 	before := w.Ready
 	var minReady, available int32
 	var selector *metav1.LabelSelector
+	var template corev1.Pod
 	refusal := "see the Events of the " + w.Kind
 	switch o := o.(type) {
 	case *appsv1.Deployment:
 		w.Replicas, w.Ready, selector = wantedReplicas(o.Spec.Replicas), int(o.Status.ReadyReplicas), o.Spec.Selector
-		minReady, available = o.Spec.MinReadySeconds, o.Status.AvailableReplicas
+		minReady, available, template.Spec = o.Spec.MinReadySeconds, o.Status.AvailableReplicas, o.Spec.Template.Spec
 		w.UID, w.Version = string(o.UID), o.ResourceVersion
 		w.WantsRestart, w.NoSurge = o.Annotations[rotation.AnnotationRestart] == "true", whyNoSurge(o)
 		w.Restarted, _ = time.Parse(time.RFC3339, o.Spec.Template.Annotations[rotation.AnnotationKubectlRestart])
@@ -97,11 +115,11 @@ func (r *Observer) readWorkload(ctx context.Context, w pods.Workload) (*pods.Wor
 		refusal = cmp.Or(deploymentCondition(o, appsv1.DeploymentReplicaFailure).Message, refusal)
 	case *appsv1.StatefulSet:
 		w.Replicas, w.Ready, selector = wantedReplicas(o.Spec.Replicas), int(o.Status.ReadyReplicas), o.Spec.Selector
-		minReady, available = o.Spec.MinReadySeconds, o.Status.AvailableReplicas
+		minReady, available, template.Spec = o.Spec.MinReadySeconds, o.Status.AvailableReplicas, o.Spec.Template.Spec
 		w.Excused = excusedOfStatefulSet(o)
 	case *appsv1.ReplicaSet:
 		w.Replicas, w.Ready, selector = wantedReplicas(o.Spec.Replicas), int(o.Status.ReadyReplicas), o.Spec.Selector
-		minReady, available = o.Spec.MinReadySeconds, o.Status.AvailableReplicas
+		minReady, available, template.Spec = o.Spec.MinReadySeconds, o.Status.AvailableReplicas, o.Spec.Template.Spec
 		for _, c := range o.Status.Conditions {
 			if c.Type == appsv1.ReplicaSetReplicaFailure {
 				refusal = c.Message
@@ -111,12 +129,19 @@ func (r *Observer) readWorkload(ctx context.Context, w pods.Workload) (*pods.Wor
 	if minReady > 0 {
 		w.MinReady, w.Settling = time.Duration(minReady)*time.Second, w.Ready-int(available)
 	}
-	if w.Ready >= min(before, w.Replicas) {
-		return &w, nil
-	}
 	selected, err := metav1.LabelSelectorAsSelector(selector)
 	if err != nil {
 		return nil, err
+	}
+	if before > 0 && !pods.IsEvicted(&template) { // the status can count pods of the old node
+		counted := []pods.Workload{{Kind: w.Kind, Namespace: w.Namespace, Name: w.Name}}
+		if err := r.countPods(ctx, counted, client.InNamespace(w.Namespace), client.MatchingLabelsSelector{Selector: selected}); err != nil {
+			return nil, err
+		}
+		w.Ready = min(w.Ready, counted[0].Ready)
+	}
+	if w.Ready >= min(before, w.Replicas) {
+		return &w, nil
 	}
 	var list corev1.PodList
 	if err := r.Live.List(ctx, &list, client.InNamespace(w.Namespace), client.MatchingLabelsSelector{Selector: selected}); err != nil {

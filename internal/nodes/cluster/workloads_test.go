@@ -1,10 +1,15 @@
 package cluster
 
 import (
+	"sync"
 	"testing"
 
 	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/yaml"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 )
 
 // Only a rolling update that still replaces old pods excuses missing replicas, and only as many as its strategy allows (N-150).
@@ -47,5 +52,23 @@ func TestExcusedReplicas(t *testing.T) {
 				t.Errorf("%d replicas are excused (%v), want %d", got, err, tt.want)
 			}
 		})
+	}
+}
+
+// A pod that tolerates Karpenter's taint stays Ready for a while after its node is gone (N-150).
+func TestPodCountsOnlyWhileItsNodeExists(t *testing.T) {
+	for node, want := range map[string]int{"there": 1, "gone": 0} {
+		var pod corev1.Pod
+		if err := yaml.UnmarshalStrict([]byte(`
+metadata: {namespace: shop, name: kafka-0, ownerReferences: [{kind: StrimziPodSet, name: kafka, controller: true}]}
+spec: {nodeName: `+node+`, tolerations: [{operator: Exists}]}
+status: {phase: Running, conditions: [{type: Ready, status: "True"}]}`), &pod); err != nil {
+			t.Fatal(err)
+		}
+		objects := objectReader{workloads: &sync.Map{}, Pods: []corev1.Pod{pod}, Nodes: []corev1.Node{{ObjectMeta: metav1.ObjectMeta{Name: "there"}}}}
+		counted := []pods.Workload{{Kind: "StrimziPodSet", Namespace: "shop", Name: "kafka"}}
+		if err := (&Observer{Live: objects, Cache: objects}).countPods(t.Context(), counted); err != nil || counted[0].Ready != want || counted[0].Replicas != 1 {
+			t.Errorf("on node %s: %+v (%v), want %d of 1 ready", node, counted[0], err, want)
+		}
 	}
 }

@@ -54,7 +54,7 @@ Deployment: &workload
   metadata: {name, namespace, uid, annotations: {noderotation.io/}}
   spec:
     <<: {replicas, selector, paused, minReadySeconds, strategy, updateStrategy}
-    template: {metadata: {annotations: {kubectl.kubernetes.io/restartedAt}}}
+    template: {metadata: {annotations: {kubectl.kubernetes.io/restartedAt}}, spec: {tolerations: {key, operator, value, effect}}}
   status: {replicas, readyReplicas, availableReplicas, updatedReplicas, currentReplicas, currentRevision, updateRevision, conditions: {type, status}}
 StatefulSet: *workload
 ReplicaSet: *workload

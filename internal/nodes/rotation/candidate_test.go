@@ -261,6 +261,12 @@ func TestNodesToInspect(t *testing.T) {
 	check("in the window", "node-a")
 	w.Pods["node-a"] = []*corev1.Pod{PodWith(func(p *corev1.Pod) { p.Annotations = AnnotationsOf(AnnotationDoNotDisrupt, "true") })}
 	check("a pod holds up the first node", "node-b", "node-c")
+	w.Pods["node-b"] = slices.Repeat([]*corev1.Pod{RunningPod("small", "cpu", "1m")}, 100)
+	check("the next node is free, and has many pods", "node-b")
+	w.Governance.Policy.WaitForPods = true
+	w.Pods["node-b"] = slices.Repeat([]*corev1.Pod{webPod()}, 100)
+	check("later nodes may have to wait for jobs", "node-b", "node-c")
+	w.Governance.Policy.WaitForPods = false
 	w.Pods = map[string][]*corev1.Pod{}
 	PerformPlan(t, w)
 	check("anchored", "node-a")

@@ -135,9 +135,9 @@ func (s *Snapshot) UnguardedPods() []*corev1.Pod {
 }
 
 func (s *Snapshot) unguardedPodsOn(node string) []*corev1.Pod {
-	return slices.DeleteFunc(s.PodsToEvict(node), func(pod *corev1.Pod) bool {
+	return slices.DeleteFunc(s.podsThatLeave(node), func(pod *corev1.Pod) bool {
 		guarded := slices.ContainsFunc(s.Budgets, func(b pods.Budget) bool { return b.Selects(pod) })
-		return metav1.GetControllerOf(pod) == nil || !pods.IsReady(pod) || pods.CanEnd(pod) || guarded
+		return metav1.GetControllerOf(pod) == nil || !pods.IsReady(pod) || pods.CanEnd(pod) || guarded && pods.IsEvicted(pod)
 	})
 }
 
@@ -146,6 +146,11 @@ func (s *Snapshot) unguardedPodsOn(node string) []*corev1.Pod {
 func (s *Snapshot) isLeaving(n Node) bool {
 	draining := slices.ContainsFunc(s.Elsewhere, func(r RotationElsewhere) bool { return slices.Contains(r.Draining, n.Claim) })
 	return n.Deleting || n.DisruptionTaint() != "" || draining
+}
+
+// podsThatLeave returns PodsToEvict and the pods that tolerate Karpenter's taint. Those end with the node, and no budget protects them.
+func (s *Snapshot) podsThatLeave(node string) []*corev1.Pod {
+	return slices.DeleteFunc(slices.Clone(s.Pods[node]), func(pod *corev1.Pod) bool { return !pods.OccupiesNode(pod) })
 }
 
 // PodsToEvict returns the pods for which the drain of a node waits.

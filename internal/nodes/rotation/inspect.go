@@ -27,8 +27,7 @@ func NodesToInspect(s Snapshot, now time.Time) []string {
 	}
 	if p := s.Governance.Policy; p != nil && s.groupIsOpen(p, rotations, now) {
 		if v := s.SurveyClaims(p, now, rotations...); !s.whyNotStart(p, v.First(), now).Applies() {
-			// Pods can hold up the drains of the first candidates. So each call also asks for the next candidates, about twice as many each time.
-			claims = append(claims, v.candidates[:min(len(v.candidates), len(s.Pods)+1)]...)
+			claims = append(claims, s.candidatesToInspect(p, v.candidates)...)
 		}
 	}
 	var nodes []string
@@ -47,6 +46,22 @@ func NodesToInspect(s Snapshot, now time.Time) []string {
 	return nodes
 }
 
+// podsToLookAhead limits the memory for nodes whose turn has not come. Their pods only give an earlier warning.
+const podsToLookAhead = 100
+
+// candidatesToInspect returns the first candidates. Their pods can hold them up, so each call asks for some more. With waitForPods all
+// are needed, because a node with jobs is cordoned before its turn.
+func (s *Snapshot) candidatesToInspect(p *Policy, candidates []*NodeClaim) []*NodeClaim {
+	read := 0
+	for _, onNode := range s.Pods {
+		read += len(onNode)
+	}
+	if len(candidates) > 0 && s.Pods[candidates[0].NodeName] != nil && read >= podsToLookAhead && !p.WaitForPods {
+		return candidates[:1]
+	}
+	return candidates[:min(len(candidates), len(s.Pods)+1)]
+}
+
 // WorkloadsToInspect returns the workloads whose replicas Decide needs now: before a drain those on the node, and after it
 // the same ones. After a drain, Ready is the number of replicas that were ready before. It needs the pods of NodesToInspect.
 func WorkloadsToInspect(s Snapshot, now time.Time) []pods.Workload {
@@ -60,12 +75,12 @@ func WorkloadsToInspect(s Snapshot, now time.Time) []pods.Workload {
 		if r.Old == nil {
 			found = append(found, r.workloads...)
 		} else if _, missing := r.SurgeHost(); r.state == StatePending && r.Mode == ModeSurge && (missing == "" || r.Phase == PhaseRestart) {
-			moving = append(moving, s.PodsToEvict(r.node)...)
+			moving = append(moving, s.podsThatLeave(r.node)...)
 		}
 	}
 	if s.groupIsOpen(p, rotations, now) {
 		if c := s.SurveyClaims(p, now, rotations...).First(); c != nil && p.MustSkipSurge(c, now) {
-			moving = append(moving, s.PodsToEvict(c.NodeName)...)
+			moving = append(moving, s.podsThatLeave(c.NodeName)...)
 		} else if len(s.RestartNamespaces) > 0 { // a PodDisruptionBudget does not hold up a Deployment that is restarted
 			moving = append(moving, s.PodsWithBudget()...)
 		}

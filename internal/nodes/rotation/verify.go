@@ -46,7 +46,7 @@ func (r *Underway) continueVerify() Decision {
 // workloadsToVerify returns the workloads on the old node. It omits those without a ready replica, because they were broken before the drain.
 func (r *Underway) workloadsToVerify() []pods.Workload {
 	var onNode []pods.Workload
-	for _, pod := range r.Pool.PodsToEvict(r.node) {
+	for _, pod := range r.Pool.podsThatLeave(r.node) {
 		w, _ := pods.WorkloadOf(pod)
 		onNode = append(onNode, w)
 	}
