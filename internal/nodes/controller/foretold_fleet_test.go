@@ -39,7 +39,7 @@ type fleet struct {
 	duds     []bool // of the launches to come; none of those after the last
 	writes   int    // of the controller, from its first anchor on, before it is cut off; negative if it is not
 	agenda   []deed
-	started  map[string]time.Time // when the rotation of a pool began
+	started  map[string]time.Time // when the rotation of a NodeClaim began
 	turns    map[string][]forecast.ExpectedRotation
 	heirs    map[string]string // of NodeClaims: to where their pods go
 	to       time.Time
@@ -147,8 +147,10 @@ func (f *fleet) heard(w simWrite) {
 	}
 	switch o := w.After.(type) {
 	case *karpv1.NodePool:
-		if w.Before.GetAnnotations()[rotation.AnnotationActive] == "" && o.Annotations[rotation.AnnotationActive] != "" {
-			f.started[o.Name] = f.api.now
+		for _, claim := range rotation.ActiveClaims(o.Annotations) {
+			if !isAnchored(w.Before, claim) {
+				f.started[claim] = f.api.now
+			}
 		}
 	case *corev1.Pod:
 		f.agenda = append(f.agenda, deed{f.api.now, "launch", o.Name, o.UID})
@@ -157,18 +159,23 @@ func (f *fleet) heard(w simWrite) {
 			return
 		}
 		pool := f.pool(o.Labels[karpv1.NodePoolLabelKey])
-		if pool.Annotations[rotation.AnnotationActive] == o.Name {
+		if isAnchored(pool, o.Name) {
 			f.turns[pool.Name] = append(f.turns[pool.Name], f.turn(pool, o))
 		}
 		f.goes(o, f.api.now)
 	}
 }
 
+// isAnchored reports whether a NodeClaim is being replaced. Beside a stuck drain, a pool has a second anchor.
+func isAnchored(pool client.Object, claim string) bool {
+	return slices.Contains(rotation.ActiveClaims(pool.GetAnnotations()), claim)
+}
+
 func (f *fleet) turn(pool *karpv1.NodePool, c *karpv1.NodeClaim) forecast.ExpectedRotation {
 	deadline, _ := deadlineOf(c)
-	mode := cmp.Or(pool.Annotations[rotation.AnnotationMode], rotation.ModeSurge)
-	o, _ := f.governs(pool).Windows.At(f.started[pool.Name])
-	return forecast.ExpectedRotation{NodeClaim: c.Name, Created: c.CreationTimestamp.Time, Deadline: deadline, Start: f.started[pool.Name], Occurrence: o, Mode: mode}
+	mode := cmp.Or(annotation(poolForClaim(pool, c.Name), rotation.AnnotationMode), rotation.ModeSurge)
+	o, _ := f.governs(pool).Windows.At(f.started[c.Name])
+	return forecast.ExpectedRotation{NodeClaim: c.Name, Created: c.CreationTimestamp.Time, Deadline: deadline, Start: f.started[c.Name], Occurrence: o, Mode: mode}
 }
 
 func deadlineOf(c *karpv1.NodeClaim) (time.Time, bool) {
@@ -208,6 +215,14 @@ func (f *fleet) estimates(c *karpv1.NodeClaim) (launch, drain time.Duration) {
 // goes plans the end of a NodeClaim that is being deleted since then.
 func (f *fleet) goes(c *karpv1.NodeClaim, since time.Time) {
 	_, drain := f.estimates(c)
+	for _, o := range f.api.objects[simPods] { // only the grace period ends a protected pod
+		if c.Status.NodeName != "" && o.(*corev1.Pod).Spec.NodeName == c.Status.NodeName && o.GetAnnotations()[rotation.AnnotationDoNotDisrupt] != "" {
+			if c.Spec.TerminationGracePeriod == nil {
+				return
+			}
+			drain = max(drain, c.Spec.TerminationGracePeriod.Duration)
+		}
+	}
 	at := since.Add(drain)
 	if at.Before(f.api.now) {
 		at = f.api.now
@@ -216,7 +231,7 @@ func (f *fleet) goes(c *karpv1.NodeClaim, since time.Time) {
 }
 
 // born is a NodeClaim that replaces another one, with a name that plans give it, too.
-func (f *fleet) born(after *karpv1.NodeClaim) *karpv1.NodeClaim {
+func (f *fleet) born(after *karpv1.NodeClaim, asked ...karpv1.NodeSelectorRequirementWithMinValues) *karpv1.NodeClaim {
 	base, generation, _ := strings.Cut(after.Name, "+")
 	n, _ := strconv.Atoi(generation)
 	name := ""
@@ -227,7 +242,7 @@ func (f *fleet) born(after *karpv1.NodeClaim) *karpv1.NodeClaim {
 	pool := f.pool(after.Labels[karpv1.NodePoolLabelKey])
 	c := &karpv1.NodeClaim{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: after.Labels, Finalizers: after.Finalizers}}
 	c.Spec.ExpireAfter, c.Spec.TerminationGracePeriod = pool.Spec.Template.Spec.ExpireAfter, pool.Spec.Template.Spec.TerminationGracePeriod
-	c.Status.Allocatable = after.Status.Allocatable
+	c.Spec.Requirements, c.Status.Allocatable = asked, after.Status.Allocatable
 	_ = f.api.create("karpenter", simClaims, c)
 	return c
 }
@@ -261,11 +276,13 @@ func (f *fleet) surge(name string, asked types.UID) {
 		return
 	}
 	pool, node := f.pool(c.Labels[karpv1.NodePoolLabelKey]), c.Status.NodeName
-	p, _ := f.api.get(simPods, placeholder.Name(pool.Annotations[rotation.AnnotationActive])).(*corev1.Pod)
-	if p != nil && p.UID == asked && c.Name != pool.Annotations[rotation.AnnotationActive] && (p.Spec.NodeName == "" || p.Spec.NodeName == node) {
-		f.api.change("kubelet", simPods, p, func(o client.Object) {
-			o.(*corev1.Pod).Spec.NodeName, o.(*corev1.Pod).Status.Phase = node, corev1.PodRunning
-		})
+	for _, claim := range rotation.ActiveClaims(pool.Annotations) {
+		p, _ := f.api.get(simPods, placeholder.Name(claim)).(*corev1.Pod)
+		if p != nil && p.UID == asked && c.Name != claim && (p.Spec.NodeName == "" || p.Spec.NodeName == node) {
+			f.api.change("kubelet", simPods, p, func(o client.Object) {
+				o.(*corev1.Pod).Spec.NodeName, o.(*corev1.Pod).Status.Phase = node, corev1.PodRunning
+			})
+		}
 	}
 }
 
@@ -324,8 +341,8 @@ func (f *fleet) karpenter() {
 }
 
 // launch makes room for a placeholder that was seen then.
-func (f *fleet) launch(placeholder string, seen time.Time) {
-	p, _ := f.api.get(simPods, placeholder).(*corev1.Pod)
+func (f *fleet) launch(name string, seen time.Time) {
+	p, _ := f.api.get(simPods, name).(*corev1.Pod)
 	if p == nil || p.Status.Phase == corev1.PodRunning {
 		return
 	}
@@ -333,7 +350,7 @@ func (f *fleet) launch(placeholder string, seen time.Time) {
 	if c == nil {
 		return
 	}
-	surge := f.born(c)
+	surge := f.born(c, karpv1.NodeSelectorRequirementWithMinValues{Key: placeholder.Marker, Operator: corev1.NodeSelectorOpDoesNotExist})
 	f.heirs[c.Name] = surge.Name
 	if len(f.duds) > 0 && !f.punctual {
 		dud := f.duds[0]
@@ -358,7 +375,7 @@ func (f *fleet) expire(c *karpv1.NodeClaim) {
 	}
 	f.api.remove("karpenter", simClaims, c, false)
 	f.goes(c, f.api.now)
-	if pool.Annotations[rotation.AnnotationActive] != c.Name {
+	if !isAnchored(pool, c.Name) {
 		f.heirs[c.Name] = f.born(c).Name
 		f.register(f.heirs[c.Name])
 	}
@@ -455,7 +472,11 @@ func (f *fleet) String() string {
 
 // over says that the story of a pool has been told.
 func (f *fleet) over(pool string, to time.Time) bool {
-	return !f.api.now.Before(to) && f.pool(pool).Annotations[rotation.AnnotationActive] == ""
+	return !f.api.now.Before(to) && !slices.ContainsFunc(rotation.ActiveClaims(f.pool(pool).Annotations), func(name string) bool {
+		c, _ := f.api.get(simClaims, name).(*karpv1.NodeClaim)
+		s := rotation.Snapshot{Governance: rotation.Governance{Policy: f.governs(f.pool(pool))}}
+		return c == nil || !s.IsStuck(&cluster.NodeClaimsOf(pool, []karpv1.NodeClaim{*c})[0], f.api.now)
+	})
 }
 
 // settle has everything come true, from now on, that a plan assumes: Karpenter is in time, and
@@ -480,16 +501,15 @@ func (f *fleet) settle(plans []cluster.Plan) {
 			f.goes(c, c.DeletionTimestamp.Time)
 		}
 	}
-	for _, o := range f.api.objects[simPools] {
-		pool := o.(*karpv1.NodePool)
-		f.started[pool.Name] = f.api.now
-		c, _ := f.api.get(simClaims, pool.Annotations[rotation.AnnotationActive]).(*karpv1.NodeClaim)
-		if c == nil {
+	for _, o := range f.api.objects[simClaims] {
+		c, pool := o.(*karpv1.NodeClaim), f.pool(poolOf(o))
+		if !isAnchored(pool, c.Name) {
 			continue
 		}
+		f.started[c.Name] = f.api.now
 		f.heirs[c.Name] = cmp.Or(f.heirs[c.Name], c.Annotations[rotation.AnnotationSurgeClaim])
 		if at, err := time.Parse(time.RFC3339, c.Annotations[rotation.AnnotationStartedAt]); err == nil {
-			f.started[pool.Name] = at
+			f.started[c.Name] = at
 		}
 		if c.DeletionTimestamp != nil && c.Annotations[rotation.AnnotationState] == rotation.StateDraining {
 			f.turns[pool.Name] = append(f.turns[pool.Name], f.turn(pool, c))

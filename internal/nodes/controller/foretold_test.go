@@ -3,6 +3,7 @@ package controller
 import (
 	"cmp"
 	"context"
+	"flag"
 	"fmt"
 	"slices"
 	"testing"
@@ -28,13 +29,12 @@ import (
 // fleets take ten seconds.
 func TestControllerDoesWhatThePlanSays(t *testing.T) {
 	seen := map[string]int{}
-	rounds := 10 // of a hundred
-	if testing.Short() {
-		rounds = 1
+	if checks := flag.Lookup("rapid.checks").Value; !testing.Short() { // several rounds would repeat the fleets of one seed
+		usual := checks.String()
+		_ = checks.Set(usual + "0")
+		defer func() { _ = checks.Set(usual) }()
 	}
-	for range rounds {
-		rapid.Check(t, func(t *rapid.T) { planAndRun(t, seen) })
-	}
+	rapid.Check(t, func(t *rapid.T) { planAndRun(t, seen) })
 	t.Log(seen)
 	for _, want := range []string{"at rest", "anchored pending", "anchored draining", "lost outOfWindow", "lost insufficientHeadroom", "lost frozen", "rotated surge", "rotated forceful-fallback"} {
 		if seen[want] == 0 && !testing.Short() {

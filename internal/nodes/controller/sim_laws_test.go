@@ -773,8 +773,8 @@ func (l *simLaws) startable(pool string, at time.Time) {
 	for said := range l.sim.leader.r.announcer.pools[pool].reasons {
 		stuck := slices.ContainsFunc(l.sim.claims(pool), func(c *karpv1.NodeClaim) bool { return simStuck(c, at) })
 		waitsForWorkloads := said.code == string(rotation.WorkloadAtRisk) && (stuck || annotation(o, rotation.AnnotationLastWorkloads) != "") // N-153, N-215
-		if said.code == string(rotation.DrainBlocked) || waitsForWorkloads { // pods of nodes cause no event: it asks again every minute
-			return
+		if said.code == string(rotation.DrainBlocked) || waitsForWorkloads {
+			return // pods of nodes cause no event: it asks again every minute
 		}
 	}
 	v := simView{pool: o, claims: l.sim.claims(pool), node: l.sim.node, pods: l.sim.pods, elsewhere: l.sim.anchored(pool)}

@@ -625,7 +625,8 @@ func (f *forecast) deleteClaim(c *simulatedClaim, now time.Time) {
 func (f *forecast) removeClaim(c *simulatedClaim) {
 	for _, name := range c.nodes {
 		if next := c.successor; next != nil && f.claims[next.Name] == next && len(next.nodes) > 0 {
-			f.pool.Pods[next.nodes[0]] = slices.Concat(f.pool.Pods[next.nodes[0]], f.pool.Pods[name], c.evicted)
+			moved := slices.DeleteFunc(slices.Concat(f.pool.Pods[name], c.evicted), f.pool.IsStranded)
+			f.pool.Pods[next.nodes[0]] = slices.Concat(f.pool.Pods[next.nodes[0]], moved)
 			if next.standing == rotation.Eligible { // its new pods can hold it up
 				f.recheckClaim(next)
 			}

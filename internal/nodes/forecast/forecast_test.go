@@ -10,6 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"pgregory.net/rapid"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
@@ -644,5 +645,23 @@ func TestForecastOfARecordedRun(t *testing.T) {
 	}
 	if n := rotations(""); n > 52 {
 		t.Errorf("with the default estimates %d rotations are foretold, so that the durations do not matter", n)
+	}
+}
+
+// A pod that can run on no other node does not follow to the successor of its node (N-56).
+func TestStrandedPodHoldsUpOnlyItsOwnNode(t *testing.T) {
+	w := NewPool(t, "2026-06-10T01:59:00Z", "Wed,Sat 02:00-06:00 UTC")
+	w.AddNode("a", 6*Day)
+	pod := RunningPod("local", "cpu", "100m")
+	w.Pods["node-a"] = []*corev1.Pod{pod}
+	w.Stranded = map[types.NamespacedName]string{{Namespace: pod.Namespace, Name: pod.Name}: "its volume is local"}
+	got := Forecast(w.Snapshot, w.Now, w.Now.Add(40*Day))
+	if len(got) < 2 {
+		t.Fatalf("no successor in %+v", got)
+	}
+	for _, fate := range got {
+		if lost := fate.Lost != ""; lost != (fate.NodeClaim == "a") {
+			t.Errorf("%+v: only a may be lost", fate)
+		}
 	}
 }

@@ -29,12 +29,13 @@ func expectDeletion(s *rotation.Snapshot, c *rotation.NodeClaim, usual time.Dura
 		forced = c.Deleting.Add(*c.GracePeriod)
 	}
 	// In a drain of tasuki, a budget is closed only for the moment, unless tasuki has forced the drain.
+	budgets := s.Budgets
 	if !stuck && c.RotationState() == rotation.StateDraining && (!p.ForceBlockedNodes || c.GracePeriod == nil || c.Deleting.Before(now) || len(s.BlockersOf(p, c, now)) == 0) {
-		return d
+		budgets = nil
 	}
 	var held []*corev1.Pod
 	for _, pod := range s.PodsHoldingDeletion(c, now) {
-		if stuck || pod.DeletionTimestamp == nil && len(pods.EvictionBlockers([]*corev1.Pod{pod}, s.Budgets, now)) > 0 {
+		if stuck || pod.DeletionTimestamp == nil && len(pods.EvictionBlockers([]*corev1.Pod{pod}, budgets, now)) > 0 {
 			held = append(held, pod)
 			d.ends = rotation.LaterOf(d.ends, rotation.EarlierOf(forced, pods.ProtectedUntil(pod, now)))
 		}

@@ -26,7 +26,7 @@ func (r *Underway) search() (q Search, due bool) {
 
 // searchFor leaves out stranded pods. They hold up the drain themselves, unless the policy forces it (N-56).
 func (s *Snapshot) searchFor(old, surge string) Search {
-	moving := slices.DeleteFunc(slices.Clone(s.Pods[old]), func(pod *corev1.Pod) bool { return !pods.NeedsPlace(pod) || s.Stranded[keyOf(pod)] != "" })
+	moving := slices.DeleteFunc(slices.Clone(s.Pods[old]), func(pod *corev1.Pod) bool { return !pods.NeedsPlace(pod) || s.IsStranded(pod) })
 	return Search{Moving: moving, Old: old, Surge: surge, pool: s}
 }
 

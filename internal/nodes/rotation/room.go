@@ -71,6 +71,9 @@ func (s *Snapshot) FindStranded() {
 	}
 }
 
+// IsStranded reports whether the pod can run on no other node.
+func (s *Snapshot) IsStranded(pod *corev1.Pod) bool { return s.Stranded[keyOf(pod)] != "" }
+
 func keyOf(pod *corev1.Pod) types.NamespacedName {
 	return types.NamespacedName{Namespace: pod.Namespace, Name: pod.Name}
 }

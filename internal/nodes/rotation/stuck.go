@@ -28,7 +28,10 @@ func (p *Policy) StuckFrom(c *NodeClaim) time.Time {
 	if c.RotationState() == StateDraining {
 		allowed = max(allowed, LongestDrain(nil))
 	}
-	return c.Deleting.Add(min(allowed, LongestDrain(c.GracePeriod)))
+	if c.GracePeriod != nil {
+		allowed = min(allowed, LongestDrain(c.GracePeriod))
+	}
+	return c.Deleting.Add(allowed)
 }
 
 // IsStuck reports whether c, which may be nil, is stuck in deletion.
