@@ -45,6 +45,7 @@ type apiServer struct {
 var resources = map[string]schema.GroupVersionKind{
 	"nodes":                {Version: "v1", Kind: "Node"},
 	"pods":                 {Version: "v1", Kind: "Pod"},
+	"persistentvolumes":    {Version: "v1", Kind: "PersistentVolume"},
 	"nodepools":            {Group: "karpenter.sh", Version: "v1", Kind: "NodePool"},
 	"nodeclaims":           {Group: "karpenter.sh", Version: "v1", Kind: "NodeClaim"},
 	"rotationpolicies":     {Group: "noderotation.io", Version: "v1alpha1", Kind: "RotationPolicy"},

@@ -51,7 +51,8 @@ NodePool and why, the times that follow from it, its findings, the next windows,
 rotated in which window, how long before its deadline, and which node is lost to its expiry. Nothing is written.
 
 Without -f it reads the cluster of the kubeconfig. With -f it reads RotationPolicies, NodePools and, if you have them,
-NodeClaims, Nodes and Pods, as 'kubectl get -o yaml' prints them. It refuses what an API server would refuse.
+NodeClaims, Nodes, Pods, PodDisruptionBudgets, PersistentVolumes and workloads, as 'kubectl get -o yaml' prints them.
+It refuses what an API server would refuse.
 
 Exit codes: 0 no problem; 1 a mistake in the command line or the input, or the cluster cannot be read; 2 a fatal finding: no
 node of that NodePool is rotated; 3 the forecast loses a node to its expiry.`,

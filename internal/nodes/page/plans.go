@@ -159,6 +159,7 @@ var phaseTexts = map[rotation.Phase]string{
 	rotation.PhaseSurge:  "waits for the replacement",
 	rotation.PhaseHooks:  "waits for programs with hooks",
 	rotation.PhaseDrain:  "drains the old node",
+	rotation.PhaseVerify: "waits until the workloads have recovered",
 	rotation.PhaseFinish: "cleans up",
 }
 

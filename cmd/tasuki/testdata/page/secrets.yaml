@@ -77,7 +77,7 @@ spec:
 {"apiVersion": "v1", "kind": "List", "items": [{"apiVersion": "v1", "kind": "Pod",
   "metadata": {"name": "big", "namespace": "shop", "uid": "1", "annotations": {"kubectl.kubernetes.io/last-applied-configuration": "MADE-UP"}},
   "spec": {"nodeName": "web-3", "fieldOfTheFuture": "MADE-UP", "imagePullSecrets": [{"name": "MADE-UP"}],
-    "volumes": [{"name": "MADE-UP", "persistentVolumeClaim": {"claimName": "MADE-UP"}}, {"name": "b", "secret": {"secretName": "MADE-UP"}}],
+    "volumes": [{"name": "MADE-UP", "persistentVolumeClaim": {"claimName": "data"}}, {"name": "b", "secret": {"secretName": "MADE-UP"}}],
     "ephemeralContainers": [{"name": "debug", "args": ["MADE-UP"]}],
     "initContainers": [{"name": "init", "image": "MADE-UP", "args": ["MADE-UP"], "resources": {"requests": {"cpu": "3"}}}],
     "containers": [{"name": "app", "readinessProbe": {"exec": {"command": ["MADE-UP"]}}}]},
@@ -128,3 +128,11 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata: {name: blog, namespace: blog}
 spec: {minAvailable: 1, selector: {matchLabels: {app: blog}}}
+---
+apiVersion: v1
+kind: PersistentVolume
+metadata: {name: data, annotations: {example.com/key: MADE-UP}}
+spec:
+  claimRef: {namespace: shop, name: data}
+  mountOptions: [password=MADE-UP]
+  csi: {driver: example.com, volumeHandle: MADE-UP, volumeAttributes: {key: MADE-UP}}
