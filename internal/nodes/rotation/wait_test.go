@@ -111,6 +111,7 @@ func TestWhatANodeDoesNotWaitFor(t *testing.T) {
 }
 
 // TestSingleReplicaIsRestarted shows that the only pod of a Deployment gets a successor before its node is drained (N-180).
+// If the successor does not come up, the pool stops (N-154).
 func TestSingleReplicaIsRestarted(t *testing.T) {
 	prepare := func() *World {
 		w := rotationOfWeb(t, 1, 1)
