@@ -26,7 +26,7 @@ import (
 // The contract with programs such as tasuki-agent.
 const (
 	leavingAt = "noderotation.io/leaving-at"
-	hook      = "pre-drain.noderotation.io/orders"
+	hook      = "pre-drain.noderotation.io/ledger"
 )
 
 func withPreDrainTimeout(d time.Duration, action v1alpha1.PreDrainTimeoutAction) func(*v1alpha1.RotationPolicy) {
@@ -56,7 +56,7 @@ func (p *pool) waitAnnounced(node string) (at string) {
 }
 
 // checkDrainedAfterHook checks that the NodeClaim was deleted only after its Node had lost the hook.
-func (p *pool) checkDrainedAfterHook(claim, node string) {
+func (p *pool) checkDrainedAfterHook(claim, node, hook string) {
 	p.t.Helper()
 	removed := firstRevision(p, node, func(v lab.Version, n *corev1.Node) bool {
 		return n.Annotations[leavingAt] != "" && n.Annotations[hook] == ""
@@ -76,10 +76,10 @@ func TestDrainWaitsForAHook(t *testing.T) {
 			p, claim, node := newPoolWithHook(t, useSharedCluster(t), name)
 			p.applyPolicy(func(policy *v1alpha1.RotationPolicy) { policy.Spec.Surge.Mode = mode })
 			p.waitAnnounced(node)
-			if x := p.waitExplanation(claim, "awaitingHooks", node, "orders of shop/orders-db"); x.Rotation.Phase != rotation.PhaseHooks || x.Rotation.Until.IsZero() {
+			if x := p.waitExplanation(claim, "awaitingHooks", node, "ledger of shop/orders-db"); x.Rotation.Phase != rotation.PhaseHooks || x.Rotation.Until.IsZero() {
 				t.Errorf("the rotation is %+v", x.Rotation)
 			}
-			if note := p.waitEvent("WaitingForHooks"); !strings.Contains(note, "orders of shop/orders-db") {
+			if note := p.waitEvent("WaitingForHooks"); !strings.Contains(note, "ledger of shop/orders-db") {
 				t.Errorf("WaitingForHooks does not name the hook: %s", note)
 			}
 			p.waitFor("the metric", func() string {
@@ -93,7 +93,7 @@ func TestDrainWaitsForAHook(t *testing.T) {
 			p.waitRotated()
 			p.waitSettled(1, 1)
 			p.checkRotated(1)
-			p.checkDrainedAfterHook(claim, node)
+			p.checkDrainedAfterHook(claim, node, hook)
 			p.checkMetrics(map[string]float64{"hook_wait_seconds": 0, `completed_total{outcome="success"}`: 1})
 		})
 	}
@@ -110,7 +110,7 @@ func TestHookIsNeverRemoved(t *testing.T) {
 		p.waitRolledBack(claim)
 		p.checkRolledBack(began)
 		p.checkNode(p.getNode(node), false, nil)
-		if note := p.waitEvent("RotationFailed"); !strings.Contains(note, "orders of shop/orders-db") {
+		if note := p.waitEvent("RotationFailed"); !strings.Contains(note, "ledger of shop/orders-db") {
 			t.Errorf("RotationFailed does not name the hook: %s", note)
 		}
 	})
@@ -124,7 +124,7 @@ func TestHookIsNeverRemoved(t *testing.T) {
 		if began := parseTime(t, p.valuesOf(p.name, drainingAt)[0]); began.Before(announced.Add(timeout)) {
 			t.Errorf("the drain began at %s, and was announced at %s", clock(began), clock(announced))
 		}
-		if note := p.waitEvent("DrainedDespiteHooks"); !strings.Contains(note, "orders of shop/orders-db") {
+		if note := p.waitEvent("DrainedDespiteHooks"); !strings.Contains(note, "ledger of shop/orders-db") {
 			t.Errorf("DrainedDespiteHooks does not name the hook: %s", note)
 		}
 	})
@@ -146,7 +146,7 @@ func TestControllerIsKilledWhileItWaitsForAHook(t *testing.T) {
 	p.waitSettled(1, 1)
 	p.checkRotated(1)
 	p.checkOneAttempt(claim)
-	p.checkDrainedAfterHook(claim, node)
+	p.checkDrainedAfterHook(claim, node, hook)
 	if all := p.valuesOf(node, leavingAt); !slices.Equal(all, []string{announced}) {
 		t.Errorf("the drain was announced at %v, want once", all)
 	}
@@ -155,6 +155,7 @@ func TestControllerIsKilledWhileItWaitsForAHook(t *testing.T) {
 // The script of docs/nodes/hooks.md looks after the primary of a database with two pods. A budget never allows to evict the primary. The
 // test stands in for Patroni: instead of a command in the pod, it makes the other pod the primary (N-191).
 func TestExampleOfAHookMovesThePrimary(t *testing.T) {
+	const hook = "pre-drain.noderotation.io/orders" // the script removes it from all other nodes, so no other test may use it
 	kubectl, err := exec.LookPath("kubectl")
 	if err != nil {
 		t.Skip("needs kubectl")
@@ -222,7 +223,7 @@ func TestExampleOfAHookMovesThePrimary(t *testing.T) {
 	role(old, "replica")
 	role(next, "master")
 	p.waitRotated()
-	p.checkDrainedAfterHook(claim, old.Spec.NodeName)
+	p.checkDrainedAfterHook(claim, old.Spec.NodeName, hook)
 	if p.getNode(next.Spec.NodeName).Annotations[hook] != workloads+"/orders" {
 		t.Error("the hook has not followed the primary")
 	}
