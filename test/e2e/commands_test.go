@@ -15,14 +15,7 @@ import (
 // answer of the controller (N-121). When the controller is gone, they say so (N-124).
 func TestCommandsKnowTheController(t *testing.T) {
 	c := useExclusiveCluster(t)
-	role := fmt.Sprintf(`{apiVersion: rbac.authorization.k8s.io/v1, kind: Role, metadata: {name: explained, namespace: %s},
-		rules: [{apiGroups: [apps], resources: [deployments], verbs: [patch]}]}`, workloads)
-	binding := fmt.Sprintf(`{apiVersion: rbac.authorization.k8s.io/v1, kind: RoleBinding, metadata: {name: explained, namespace: %s},
-		roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: explained},
-		subjects: [{kind: ServiceAccount, name: %s, namespace: %s}]}`, workloads, lab.ControllerAccount, lab.ControllerNamespace)
-	if err := c.lab.Apply(ctx, []byte(role), []byte(binding)); err != nil {
-		t.Fatal(err)
-	}
+	c.allowRestarts(t)
 	leader := c.startController(t, "", "--restart-namespaces", workloads)
 	p := newPool(t, c, "explained", withExpiry("720h"), withoutDisruption)
 	p.createBudget(p.deploy("web", 1, cpu("3"), slow), 0)
@@ -69,5 +62,36 @@ func TestCommandsKnowTheController(t *testing.T) {
 	p.waitExplanation("", "noController", lab.ControllerNamespace)
 	c.startOnlyController(t, "") // it leaves the old lease as it is
 	p.waitExplanation("", "outOfWindow")
+	p.deletePolicy()
+}
+
+func (c *cluster) allowRestarts(t *testing.T) {
+	t.Helper()
+	role := fmt.Sprintf(`{apiVersion: rbac.authorization.k8s.io/v1, kind: Role, metadata: {name: explained, namespace: %s},
+		rules: [{apiGroups: [apps], resources: [deployments], verbs: [patch]}]}`, workloads)
+	binding := fmt.Sprintf(`{apiVersion: rbac.authorization.k8s.io/v1, kind: RoleBinding, metadata: {name: explained, namespace: %s},
+		roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: explained},
+		subjects: [{kind: ServiceAccount, name: %s, namespace: %s}]}`, workloads, lab.ControllerAccount, lab.ControllerNamespace)
+	if err := c.lab.Apply(ctx, []byte(role), []byte(binding)); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// The restarted pod does not start on the new node. The old one keeps running, and the pool stops (N-154).
+func TestRestartOnABrokenImageFreezesThePool(t *testing.T) {
+	c := useExclusiveCluster(t)
+	c.allowRestarts(t)
+	c.startOnlyController(t, "", "--restart-namespaces", workloads)
+	p := newPool(t, c, "broken-restart")
+	d := p.deploy("web", 1, cpu("3"))
+	p.waitSettled(1, 1)
+	p.annotate(d, map[string]any{"noderotation.io/restart-single-replica": "true"})
+	p.breakNewNodes(poolLabel, p.name)
+	began := p.applyPolicy(withReadyTimeout(45 * time.Second))
+	p.waitExplanation("", "awaitingRestart")
+	p.waitExplanation("", "frozen", "did not become Ready in time")
+	if fewest := p.fewestReady(began); fewest < 1 || !p.claimExists(p.initialClaims[0]) {
+		t.Errorf("%d pods were ready at one time, and the NodeClaims are %v: want the old node and its pod", fewest, p.listClaims())
+	}
 	p.deletePolicy()
 }

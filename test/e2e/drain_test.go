@@ -137,10 +137,14 @@ func TestStuckDrainIsReported(t *testing.T) {
 	p.changeBudget(web, 1)
 	p.waitRotated()
 	p.waitSettled(2, 3)
-	p.checkNoMarks()
-	p.checkLab()
+	p.checkRotated(2)
 	p.checkMetrics(map[string]float64{"drain_stuck": 0, `completed_total{outcome="success"}`: 2})
-	p.waitLogLine(p.controller, "rotation complete")
+	p.waitFor("one log line for each rotation", func() string {
+		if lines := p.logLines(p.controller.LogFile, "rotation complete"); len(lines) != 2 {
+			return fmt.Sprint(lines)
+		}
+		return ""
+	})
 }
 
 // moveDeletion changes the deletionTimestamp of a NodeClaim where no API call can: in etcd.
