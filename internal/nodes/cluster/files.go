@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -157,7 +158,7 @@ func (o Objects) ToFiles() ([]manifest.File, error) {
 		}
 	}
 	byKind := map[string]any{"RotationPolicy": o.Policies, "NodePool": o.NodePools, "NodeClaim": claims, "Node": o.Nodes, "Pod": o.Pods, "PodDisruptionBudget": o.Budgets}
-	for key, w := range o.workloads.Range {
+	for key, w := range cmp.Or(o.workloads, &sync.Map{}).Range {
 		kind := key.(workloadKey).kind
 		others, _ := byKind[kind].([]any)
 		byKind[kind] = append(others, w)
