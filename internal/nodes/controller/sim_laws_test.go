@@ -337,6 +337,9 @@ func (l *simLaws) ours(w simWrite, pool string) {
 			law.writes++
 		} else {
 			*law = poolHistory{writes: 1, disturbed: s.unavailable(pool) > 0}
+			if single, _ := s.singlePods(pool); s.singles != nil && (single == nil || single.Spec.NodeName == "") {
+				law.launches-- // it has lost its node before, and may need one of its own
+			}
 		}
 		law.since = s.api.now
 		law.rotations++
