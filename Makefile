@@ -12,7 +12,7 @@ export GOFLAGS += -tags=grpcnotrace
 .DEFAULT_GOAL := build
 .PHONY: help build install simulator demo demo-addresses demo-capture demo-gateway lab lint generate verify alerts image release \
 	test test-short test-all test-rest test-large test-race test-programs test-release test-demos test-benchmarks test-long \
-	bench bench-outcome bench-scale bench-agent bench-seize chaos-capture clean
+	test-busy-benchmarks test-waiting-benchmarks bench bench-outcome bench-scale bench-agent bench-seize chaos-capture clean
 
 help: ## list the targets
 	@sed -n 's/^\([a-z-]*\):[^#]*## /\1\t/p' Makefile | expand -t 15
@@ -81,13 +81,18 @@ test-race:
 	CGO_ENABLED=1 $(GO) test -vet=off -race -short -timeout 20m ./...
 
 test-programs:
-	@$(MAKE) --no-print-directory -j 3 --output-sync test-demos test-benchmarks test-release demo
+	@$(MAKE) --no-print-directory -j 4 --output-sync test-demos test-benchmarks test-release demo
 
 test-demos: $(if $(filter 0,$(shell id -u)),demo-gateway demo-addresses)
 	@test -n "$^" || echo "Skipped demo-gateway and demo-addresses: network namespaces need root"
 
-test-benchmarks:
-	$(GO) test -vet=off -short -run '^$$' -bench . -benchtime 1x $(filter-out ./test/chaos/,$(BENCHMARKED))
+test-benchmarks: test-busy-benchmarks test-waiting-benchmarks
+
+test-busy-benchmarks:
+	$(GO) test -vet=off -short -run '^$$' -bench . -benchtime 1x $(filter-out ./test/chaos/ ./test/scale/,$(BENCHMARKED))
+
+test-waiting-benchmarks:
+	$(GO) test -vet=off -short -run '^$$' -bench . -benchtime 1x ./test/scale
 	$(GO) test -vet=off -run '^$$' -bench . -benchtime 1x -timeout 20m ./test/chaos -seize.nics 2 -idle.for 15s
 
 test-release:
