@@ -35,12 +35,15 @@ func (h *hosts) checkAnswer(t *testing.T, want answer) error {
 		return fmt.Errorf("%s: exit code %d, was %d", name, got.ExitCode, want.ExitCode)
 	}
 	if findings, ok := got.JSON.([]any); ok && strings.HasSuffix(want.Command, "doctor") {
-		got.JSON = slices.DeleteFunc(findings, func(f any) bool { return slices.Contains(newFindings, f.(map[string]any)["kind"]) })
+		isNew := func(f any) bool { return slices.Contains(newFindings, f.(map[string]any)["kind"]) }
+		if recorded, _ := want.JSON.([]any); !slices.ContainsFunc(recorded, isNew) {
+			got.JSON = slices.DeleteFunc(findings, isNew)
+		}
 	}
 	return compareJSON(name+": $", want.JSON, got.JSON)
 }
 
-// newFindings are true of the fixtures, and no release knew them. All other findings of doctor must be the same.
+// newFindings are true of the fixtures, and no release before b699267 knew them. All other findings of doctor must be the same.
 var newFindings = []any{"notServed", "cannotTakeOver"}
 
 // Of these fields only the type counts: they are sentences for people, or differ each time that an agent starts.

@@ -67,15 +67,17 @@ func sharedCluster(t *testing.T) *cluster {
 
 // kinds says where the API server serves a kind, and where it stores it.
 var kinds = map[string]struct{ apiVersion, etcdPath string }{
-	"ConfigMap":      {"v1", "configmaps"},
-	"Lease":          {"coordination.k8s.io/v1", "leases"},
-	"Node":           {"v1", "minions"},
-	"Pod":            {"v1", "pods"},
-	"Deployment":     {"apps/v1", "deployments"},
-	"ReplicaSet":     {"apps/v1", "replicasets"},
-	"NodePool":       {"karpenter.sh/v1", "karpenter.sh/nodepools"},
-	"NodeClaim":      {"karpenter.sh/v1", "karpenter.sh/nodeclaims"},
-	"RotationPolicy": {"noderotation.io/v1alpha1", "noderotation.io/rotationpolicies"},
+	"ConfigMap":  {"v1", "configmaps"},
+	"Lease":      {"coordination.k8s.io/v1", "leases"},
+	"Node":       {"v1", "minions"},
+	"Pod":        {"v1", "pods"},
+	"Deployment": {"apps/v1", "deployments"},
+	"ReplicaSet": {"apps/v1", "replicasets"},
+	"NodePool":   {"karpenter.sh/v1", "karpenter.sh/nodepools"},
+	"NodeClaim":  {"karpenter.sh/v1", "karpenter.sh/nodeclaims"},
+
+	"PodDisruptionBudget": {"policy/v1", "poddisruptionbudgets"},
+	"RotationPolicy":      {"noderotation.io/v1alpha1", "noderotation.io/rotationpolicies"},
 }
 
 // list returns objects without the fields that mean something only to this API server.

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/yaml"
 
@@ -38,6 +39,7 @@ const (
 	drainNode
 	makePodsReady
 	endJob
+	openBudget
 )
 
 //go:embed testdata/pool.yaml
@@ -87,7 +89,12 @@ func (p pool) create(t *testing.T) {
 			must(t, p.api.Patch(t.Context(), p.read(t).find("Node", name), mergePatch(`{"metadata":{"annotations":{%q:"default/db"}}}`, hook)))
 		case endJob:
 			p.putTemplate(t, "job", "", name, time.Hour)
+		case openBudget:
+			p.putTemplate(t, "budget", name, name, age)
 		}
+	}
+	if p.crowded {
+		p.putTemplate(t, "crowd", "", p.name+"-young", time.Hour)
 	}
 	// The API server adds the defaults of the release.
 	must(t, p.api.Create(t.Context(), p.render(t, "policy", "", "", 0)[0]))
@@ -99,7 +106,7 @@ const hook = "pre-drain.noderotation.io/db"
 type objects []*object
 
 func (p pool) read(t *testing.T) (all objects) {
-	for _, kind := range []string{"Deployment", "ReplicaSet", "Pod", "Node", "NodeClaim", "NodePool", "RotationPolicy"} {
+	for _, kind := range []string{"Deployment", "ReplicaSet", "Pod", "Node", "NodeClaim", "NodePool", "RotationPolicy", "PodDisruptionBudget"} {
 		all = append(all, p.list(t, kind, client.MatchingLabels{"pool": p.name})...)
 	}
 	for _, placeholder := range p.list(t, "Pod", client.InNamespace(lab.ControllerNamespace)) {
@@ -138,6 +145,8 @@ func (p pool) react(t *testing.T, withheld reaction) objects {
 			if withheld != endJob {
 				p.remove(t, o)
 			}
+		case kind == "PodDisruptionBudget" && withheld != openBudget:
+			p.remove(t, o)
 		case kind == "Pod" && textAt(o, "status", "phase") == "Pending" && withheld != makePodsReady:
 			p.markRunning(t, o)
 			p.reportReady(t, all, o.GetLabels()["app"], 1)
@@ -155,16 +164,33 @@ func (p pool) react(t *testing.T, withheld reaction) objects {
 }
 
 func (p pool) servePlaceholder(t *testing.T, pod *object, withheld reaction) {
-	switch node := annotation(pod, "surge-for") + "-new"; {
+	node, misled := annotation(pod, "surge-for")+"-new", p.crowded && annotation(pod, "needs-empty-node") == ""
+	if misled {
+		node = p.name + "-young"
+	}
+	switch {
 	case pod.GetDeletionTimestamp() != nil:
 		p.remove(t, pod)
 	case textAt(pod, "spec", "nodeName") == "":
-		p.putTemplate(t, "node", "", node, 0)
+		if !misled {
+			p.launchNode(t, pod, node)
+		}
 		var typed corev1.Pod
 		typed.Namespace, typed.Name = pod.GetNamespace(), pod.GetName()
 		must(t, p.api.SubResource("binding").Create(t.Context(), &typed, &corev1.Binding{ObjectMeta: typed.ObjectMeta, Target: corev1.ObjectReference{Name: node}}))
-	case textAt(pod, "status", "phase") == "Pending" && withheld != runPlaceholder:
+	case textAt(pod, "status", "phase") == "Pending" && (withheld != runPlaceholder || misled):
 		p.markRunning(t, pod)
+	}
+}
+
+// launchNode adds a node for a placeholder. As with Karpenter, its NodeClaim gets the requirements of the pod.
+func (p pool) launchNode(t *testing.T, pod *object, node string) {
+	terms, _, _ := unstructured.NestedSlice(pod.Object, "spec", "affinity", "nodeAffinity", "requiredDuringSchedulingIgnoredDuringExecution", "nodeSelectorTerms")
+	for _, o := range p.render(t, "node", "", node, 0) {
+		if o.GetKind() == "NodeClaim" && len(terms) > 0 {
+			must(t, unstructured.SetNestedField(o.Object, terms[0].(map[string]any)["matchExpressions"], "spec", "requirements"))
+		}
+		p.put(t, o)
 	}
 }
 

@@ -28,6 +28,7 @@ type phase struct {
 	withheld  reaction
 	reachedBy string // an annotation that tasuki writes in this phase
 	rollsBack bool
+	crowded   bool // the first placeholder runs on a node that has no room for the pod
 }
 
 var phases = map[string]phase{
@@ -40,6 +41,10 @@ var phases = map[string]phase{
 	"waiting-for-pods": {withheld: endJob, reachedBy: "waits-for-pods", surge: "waitForPods: {enabled: true}", needs: "waitForPods:"},
 	"group-surge":      {withheld: runPlaceholder, reachedBy: "active-rotation-2", surge: "maxUnavailable: 2", group: 2, needs: "percentage"},
 	"group-drain":      {withheld: drainNode, reachedBy: "draining-at-2", surge: "maxUnavailable: 2", group: 2, needs: "percentage"},
+
+	"waiting-for-budget": {withheld: openBudget, reachedBy: "budget-wait-at", surge: "waitForPods: {enabled: true}", needs: "prePull:"},
+	"empty-node":         {withheld: runPlaceholder, reachedBy: "needs-empty-node", crowded: true, needs: "prePull:"},
+	"ended":              {reachedBy: "last-workloads", needs: "prePull:"},
 }
 
 // poolOf returns the pool of the fixture testdata/RELEASE/rotation/PHASE.json.
@@ -71,8 +76,19 @@ func TestStoredRotations(t *testing.T) {
 			c.put(t, o)
 		}
 	}
-	status := c.readStatus(t, v)
+	// The commands read the settings of the controller in a policy, so they must see the policies of only one release at a time.
+	keepPoliciesOf := func(dir string) {
+		for fixture, all := range stored {
+			if policy := all.find("RotationPolicy", poolOf(t, fixture).name); strings.HasPrefix(fixture, dir) {
+				c.put(t, policy)
+			} else {
+				c.remove(t, policy)
+			}
+		}
+	}
 	forEachFixture(t, "rotation-status.json", func(t *testing.T, path string) {
+		keepPoliciesOf(filepath.Dir(path))
+		status := c.readStatus(t, v)
 		for _, was := range readJSON[[]poolStatus](t, path) {
 			if diff := cmp.Diff(was, status[was.NodePool], cmpopts.EquateEmpty()); diff != "" {
 				t.Errorf("tasuki status (-release +now):\n%s", diff)
@@ -80,6 +96,7 @@ func TestStoredRotations(t *testing.T) {
 		}
 	})
 
+	keepPoliciesOf("testdata")
 	metrics := c.startController(t, v)
 	forEachFixture(t, "rotation/*.json", func(t *testing.T, fixture string) {
 		p := poolOf(t, fixture)

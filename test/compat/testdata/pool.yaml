@@ -113,7 +113,7 @@ metadata:
   creationTimestamp: "{{.Created}}"
   labels: {pool: {{.Pool}}, app: {{.App}}, pod-template-hash: "1"}
   ownerReferences: [{apiVersion: apps/v1, kind: ReplicaSet, name: {{.App}}-1, uid: replicas-{{.App}}, controller: true}]
-spec: {nodeName: {{.Node}}, containers: {{template "containers"}}}
+spec: {nodeName: {{.Node}}, nodeSelector: {pool: {{.Pool}}}, containers: {{template "containers"}}}
 status: {phase: Running, conditions: [{type: Ready, status: "True"}]}
 {{end}}
 
@@ -129,5 +129,21 @@ metadata:
   annotations: {karpenter.sh/do-not-disrupt: "true"}
   ownerReferences: [{apiVersion: batch/v1, kind: Job, name: {{.Node}}, uid: job-{{.Node}}, controller: true}]
 spec: {nodeName: {{.Node}}, restartPolicy: Never, containers: {{template "containers"}}}
+status: {phase: Running, conditions: [{type: Ready, status: "True"}]}
+{{end}}
+
+{{define "budget"}}
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: {name: {{.App}}, namespace: default, uid: budget-{{.App}}, generation: 1, creationTimestamp: "{{.Created}}", labels: {pool: {{.Pool}}}}
+spec: {minAvailable: 1, selector: {matchLabels: {app: {{.App}}}}}
+status: {observedGeneration: 1, currentHealthy: 1, desiredHealthy: 1, expectedPods: 1, disruptionsAllowed: 0}
+{{end}}
+
+{{define "crowd"}}
+apiVersion: v1
+kind: Pod
+metadata: {name: fills-{{.Node}}, namespace: default, uid: crowd-{{.Node}}, creationTimestamp: "{{.Created}}"}
+spec: {nodeName: {{.Node}}, containers: [{name: app, image: example.com/app, resources: {requests: {cpu: "4"}}}]}
 status: {phase: Running, conditions: [{type: Ready, status: "True"}]}
 {{end}}
