@@ -34,6 +34,14 @@ type Need struct {
 // IsLocal reports whether the host has to have the address itself.
 func (n Need) IsLocal() bool { return n.Active && n.To == capture.DeliverToHost }
 
+// replySource returns the address from which the replies to the clients of an address leave the host.
+func (n Need) replySource(addr netip.Addr) netip.Addr {
+	if n.Public {
+		return n.Primary
+	}
+	return addr
+}
+
 // Findings say for each address what is wrong on the host. Nobody changes them.
 type Findings struct {
 	NoWay   map[netip.Addr]string // an interface or a route is missing that tasuki does not make
@@ -231,15 +239,19 @@ func (k *Keeper) setRoutes(f *Findings) {
 }
 
 func (k *Keeper) checkNICs(f *Findings) {
-	byPrimary := map[netip.Addr][]netip.Addr{}
+	sources := map[netip.Addr][]netip.Addr{} // by the primary address
 	for addr, need := range k.plan {
 		if need.Primary.IsValid() {
-			byPrimary[need.Primary] = append(byPrimary[need.Primary], addr)
+			sources[need.Primary] = append(sources[need.Primary], need.replySource(addr))
 		}
 	}
-	for primary, addrs := range byPrimary {
-		for addr, faults := range k.Host.CheckNIC(primary, addrs) {
-			need := k.plan[addr]
+	for primary, addrs := range sources {
+		bySource := k.Host.CheckNIC(primary, addrs)
+		for addr, need := range k.plan {
+			faults, isChecked := bySource[need.replySource(addr)]
+			if !isChecked || need.Primary != primary {
+				continue
+			}
 			switch {
 			case need.Public:
 				note(f.NoWay, addr, faults.NoDefault)
@@ -252,7 +264,7 @@ func (k *Keeper) checkNICs(f *Findings) {
 			if need.Forwards {
 				note(f.NoWay, addr, faults.NoForwarding)
 			}
-			if note(f.NoWay, addr, faults.Down); need.To == capture.DeliverToHost && (need.Public || !faults.HasOwnRule) {
+			if note(f.NoWay, addr, faults.Down); need.To == capture.DeliverToHost {
 				note(f.Replies, addr, faults.Astray)
 			}
 		}
