@@ -2,6 +2,7 @@ package fakes
 
 import (
 	"encoding/xml"
+	"maps"
 	"net/http"
 	"net/netip"
 	"slices"
@@ -29,6 +30,14 @@ type routeTable struct {
 // AddRouteTable adds a table that has only the local route, and a subnet with clients.
 func (f *EC2) AddRouteTable(id, vpc string) {
 	f.changeByHand(func(s *ec2State) { s.tables[id] = routeTable{vpc: vpc, subnet: "subnet-of-" + id} })
+}
+
+// DeleteRouteTable deletes a table with its routes.
+func (f *EC2) DeleteRouteTable(id string) {
+	f.changeByHand(func(s *ec2State) {
+		delete(s.tables, id)
+		maps.DeleteFunc(s.routes, func(key routeKey, _ string) bool { return key.table == id })
+	})
 }
 
 // UseRouteTable sets which subnet uses a table, and the gateway of its default route. Both can be "".

@@ -30,9 +30,19 @@ func (p *ec2Provider) CheckPaths(ctx context.Context, nic string) (results []pro
 		results = append(results, checkWayToInternet(here.subnet, tables))
 	}
 	for _, pool := range provider.ScopeOf(ctx).Pools {
-		if r := checkUsersOfTables(pool, tables); r.Outcome != "" {
+		usable, _ := usableTables(pool.RouteTables, tables, here)
+		if len(usable) == 0 { // the dry run says why
+			continue
+		}
+		if len(usable) < len(pool.RouteTables) {
+			results = append(results, s.explainWrongTables(ctx, pool, here)...)
+		}
+		if r := checkUsersOfTables(pool, usable, tables); r.Outcome != "" {
 			results = append(results, r)
 		}
+	}
+	for i := range results {
+		results[i] = s.FinishResult(results[i], secrets...)
 	}
 	return results
 }
@@ -56,15 +66,24 @@ func checkWayToInternet(subnet string, tables map[string]routeTable) provider.Re
 	return provider.Resultf(provider.OutcomeRetry, "", "%s: EC2 shows no route table of %s", subject, subnet)
 }
 
-// checkUsersOfTables says which clients the routes of a pool leave out. The result has no outcome if they leave out none, or if a
-// table is not one of this VPC, which the dry run reports.
-func checkUsersOfTables(pool *capture.Pool, tables map[string]routeTable) provider.Result {
-	if len(pool.RouteTables) == 0 || slices.ContainsFunc(pool.RouteTables, func(id string) bool { return tables[id].vpc == "" }) {
-		return provider.Result{}
+// explainWrongTables says which tables of a pool a move leaves out. It reads them by their IDs, because they may be in another VPC.
+func (s *session) explainWrongTables(ctx context.Context, pool *capture.Pool, here *nic) []provider.Result {
+	tables, err := s.readTables(ctx, pool.RouteTables)
+	if err != nil {
+		return []provider.Result{s.UnreadResult(err)}
 	}
+	_, faults := usableTables(pool.RouteTables, tables, here)
+	for i := range faults {
+		faults[i].Message = "only the other tables move, because " + faults[i].Message
+	}
+	return faults
+}
+
+// checkUsersOfTables says which clients the usable tables of a pool leave out. The result has no outcome if they leave out none.
+func checkUsersOfTables(pool *capture.Pool, usable []string, tables map[string]routeTable) provider.Result {
 	isUsed := func(id string) bool { return len(tables[id].users) > 0 }
-	if !slices.ContainsFunc(pool.RouteTables, isUsed) {
-		return provider.Resultf(provider.OutcomePermanent, "", "no subnet or gateway uses %s, so no client reaches the addresses: write the tables of your clients' subnets into routeTables", strings.Join(pool.RouteTables, ", "))
+	if !slices.ContainsFunc(usable, isUsed) {
+		return provider.Resultf(provider.OutcomePermanent, "", "no subnet or gateway uses %s, so no client reaches the addresses: write the tables of your clients' subnets into routeTables", strings.Join(usable, ", "))
 	}
 	others := slices.DeleteFunc(slices.Sorted(maps.Keys(tables)), func(id string) bool { return !isUsed(id) || slices.Contains(pool.RouteTables, id) })
 	if len(others) > 0 {

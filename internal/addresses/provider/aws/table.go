@@ -92,18 +92,32 @@ func parseTable(from types.RouteTable) routeTable {
 // firstText returns the first text that is not empty.
 func firstText(texts ...*string) string { return cmp.Or(aws.ToStringSlice(texts)...) }
 
-// checkTables returns a result if the configuration names a table that cannot lead an address to the NIC.
-func checkTables(way provider.Way, tables map[string]routeTable, here *nic) provider.Result {
-	for _, id := range way.RouteTables {
-		t, exists := tables[id]
-		switch i := slices.IndexFunc(t.ranges, func(p netip.Prefix) bool { return p.Contains(way.Addr) }); {
+// usableTables returns those of some tables that can lead to the NIC, and why each of the others cannot.
+func usableTables(ids []string, tables map[string]routeTable, here *nic) (usable []string, faults []provider.Result) {
+	for _, id := range ids {
+		switch t, exists := tables[id]; {
 		case !exists:
-			return provider.Misconfiguredf("", "route table %s does not exist in this region and account: correct routeTables; aws ec2 describe-route-tables lists them", id)
+			faults = append(faults, provider.Misconfiguredf("", "route table %s does not exist in this region and account: correct routeTables; aws ec2 describe-route-tables lists them", id))
 		case t.vpc != here.vpc:
-			return provider.Resultf(provider.OutcomePermanent, "", "route table %s belongs to %s, and %s to %s: correct routeTables", id, t.vpc, here.id, here.vpc)
-		case i >= 0:
-			return provider.Misconfiguredf("", "%s is inside %s of %s, where EC2 allows no route to one address: choose an address outside of the VPC's ranges, or remove routeTables", way.Addr, t.ranges[i], t.vpc)
+			faults = append(faults, provider.Resultf(provider.OutcomePermanent, "", "route table %s belongs to %s, and %s to %s: correct routeTables", id, t.vpc, here.id, here.vpc))
+		default:
+			usable = append(usable, id)
 		}
 	}
-	return provider.Result{}
+	return usable, faults
+}
+
+// checkTables returns the tables that can lead an address to the NIC, or a result if there is none. A wrong table must not keep the clients
+// of the others from a failover, so only CheckPaths reports it.
+func checkTables(way provider.Way, tables map[string]routeTable, here *nic) ([]string, provider.Result) {
+	usable, faults := usableTables(way.RouteTables, tables, here)
+	if len(usable) == 0 {
+		return nil, cmp.Or(faults...)
+	}
+	for _, id := range usable {
+		if i := slices.IndexFunc(tables[id].ranges, func(p netip.Prefix) bool { return p.Contains(way.Addr) }); i >= 0 {
+			return nil, provider.Misconfiguredf("", "%s is inside %s of %s, where EC2 allows no route to one address: choose an address outside of the VPC's ranges, or remove routeTables", way.Addr, tables[id].ranges[i], here.vpc)
+		}
+	}
+	return usable, provider.Result{}
 }

@@ -51,7 +51,8 @@ func (s *session) readWays(ctx context.Context, here *nic, asked []netip.Addr) (
 
 // addRoutes returns the targets of the routes to an address. The NIC has the address as long as one table sends traffic to it.
 func (n *nic) addRoutes(way provider.Way, tables map[string]routeTable) (targets []string) {
-	for _, id := range way.RouteTables {
+	usable, _ := usableTables(way.RouteTables, tables, n)
+	for _, id := range usable {
 		if target := tables[id].routes[way.Addr].target; target != "" {
 			targets = append(targets, target)
 		}
@@ -60,7 +61,7 @@ func (n *nic) addRoutes(way provider.Way, tables map[string]routeTable) (targets
 		return targets
 	}
 	n.Addresses = append(n.Addresses, way.Addr)
-	for _, id := range way.RouteTables {
+	for _, id := range usable {
 		if target := tables[id].routes[way.Addr].target; target != n.id {
 			n.addLack(way.Addr, target == "", "%s leads to %s", id, cmp.Or(target, "no NIC"))
 		}
