@@ -104,6 +104,15 @@ func (f *EC2) AddNIC(n Interface) {
 	f.changeByHand(func(s *ec2State) { s.nics[n.ID] = n })
 }
 
+// SetSourceCheck switches the source/destination check of a NIC by hand.
+func (f *EC2) SetSourceCheck(id string, on bool) {
+	f.changeByHand(func(s *ec2State) {
+		n := s.nics[id]
+		n.Forwards = !on
+		s.nics[id] = n
+	})
+}
+
 // readState calls a function with the present state, whatever reads show.
 func (f *EC2) readState(read func(*ec2State)) {
 	f.mu.Lock()
