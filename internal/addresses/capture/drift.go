@@ -82,7 +82,8 @@ func (d *decider) takesNothing(k *keyState, drift *Drift) bool {
 	// the holder. With routes or deliver: host, it does not answer then.
 	hasOwnClaims := slices.ContainsFunc(k.pool.Members, func(m Member) bool { return d.Absent.Unheard[m.Node] })
 	hasTakeFrom := slices.ContainsFunc(k.pool.Addresses, func(a Address) bool { return a.Addr == k.key.Address && a.TakeFrom != "" })
-	onlyHolderAnswers := k.pool.Deliver == DeliverToHost || len(k.pool.RouteTables) > 0
+	lacksElasticIP := drift.Kind == DriftIncomplete // somebody else uses it, and each repair would end the same
+	onlyHolderAnswers := len(k.pool.RouteTables) > 0 || k.pool.Deliver == DeliverToHost && !lacksElasticIP
 	return onlyHolderAnswers && !hasOwnClaims && drift.Kind != DriftTwo && (!hasTakeFrom || drift.Kind == DriftMember)
 }
 

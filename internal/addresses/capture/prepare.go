@@ -14,7 +14,8 @@ func (d *decider) prepareForwarding(p *Pool, m *Member, t Target) {
 	nic, isRead := d.NICs[t]
 	isBegun := h.LastClaim().Holder == d.self
 	// A standby asks nobody for an approval, and needs no right to change a NIC that forwards already.
-	mayBegin := d.Policy.AllowsChanges(p.Name) && d.Policy.CheckAction(&Action{Token: Token{Verb: EnableForwarding, Key: key}, Target: t, State: Pending}, d.now).Code == ""
+	mayBegin := d.Policy.AllowsChanges(p.Name) && d.Policy.MaxPerRun > 0 &&
+		d.Policy.CheckAction(&Action{Token: Token{Verb: EnableForwarding, Key: key}, Target: t, State: Pending}, d.now).Code == ""
 	if isBegun && h.MayHave() || mayBegin && (isBegun || isRead && !nic.Forwards) {
 		d.captures[key] = t
 	}
