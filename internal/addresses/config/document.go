@@ -380,6 +380,9 @@ func (d *document) reportLoadError(e *yaml.LoadError) {
 		if strings.HasPrefix(path, "addresses[") && strings.HasSuffix(path, "].address") {
 			advice = cmp.Or(adviceForRange(n.Value), advice)
 		}
+		if strings.Contains(path, ".privateAddresses[") {
+			advice = "write an address with the length of its subnet, such as 10.0.1.50/24"
+		}
 		d.reportAt(line, column, cmp.Or(path, "this"), "is %s: %s", describeNode(n), advice)
 		d.markUnreadable(path, hasFields)
 		return

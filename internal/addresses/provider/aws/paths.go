@@ -18,13 +18,19 @@ func (p *ec2Provider) CheckPaths(ctx context.Context, nic string) (results []pro
 	if s == nil {
 		return []provider.Result{provider.Resultf(provider.OutcomeRetry, failed.Code, subject+"%s", failed.Message)}
 	}
+	defer func() {
+		for i := range results {
+			results[i] = s.FinishResult(results[i], secrets...)
+		}
+	}()
 	var tables map[string]routeTable
 	here, err := s.readNIC(ctx, nic)
 	if err == nil {
 		tables, err = s.findTables(ctx, filtersOf("vpc-id", []string{here.vpc}))
+		results = s.checkWayOut(ctx, here, tables, p.lookUp) // also without the right to read the tables
 	}
 	if err != nil {
-		return []provider.Result{s.FinishResult(provider.Resultf(provider.OutcomeRetry, errorCode(err), subject+"%s", s.Cloud.Explain(err)), secrets...)}
+		return append(results, provider.Resultf(provider.OutcomeRetry, errorCode(err), subject+"%s", s.Cloud.Explain(err)))
 	}
 	if slices.ContainsFunc(slices.Collect(maps.Values(s.ways)), func(w provider.Way) bool { return w.Allocation() != "" }) {
 		results = append(results, checkWayToInternet(here.subnet, tables))
@@ -41,29 +47,22 @@ func (p *ec2Provider) CheckPaths(ctx context.Context, nic string) (results []pro
 			results = append(results, r)
 		}
 	}
-	for i := range results {
-		results[i] = s.FinishResult(results[i], secrets...)
-	}
 	return results
 }
 
 // checkWayToInternet says whether the replies of an Elastic IP can leave a subnet.
 func checkWayToInternet(subnet string, tables map[string]routeTable) provider.Result {
 	const subject = "the way back from the Elastic IP"
-	for _, user := range []string{subnet, mainTable} {
-		for id, t := range tables {
-			switch {
-			case !slices.Contains(t.users, user):
-			case t.internetGateway != "":
-				return provider.Resultf(provider.OutcomeDone, "", "%s: %s leads to %s", subject, id, t.internetGateway)
-			case t.defaultTarget == "", strings.HasPrefix(t.defaultTarget, "nat-"):
-				return provider.Resultf(provider.OutcomePermanent, "", "route table %s of %s has no route to an internet gateway, so clients of the Elastic IP get no replies: add one, or use a public subnet", id, subnet)
-			default: // a firewall may pass the replies on
-				return provider.Resultf(provider.OutcomeRetry, "", "%s: %s leads to %s, which is no internet gateway", subject, id, t.defaultTarget)
-			}
-		}
+	switch id, t := tableOf(subnet, tables); {
+	case id == "":
+		return provider.Resultf(provider.OutcomeRetry, "", "%s: EC2 shows no route table of %s", subject, subnet)
+	case t.internetGateway != "":
+		return provider.Resultf(provider.OutcomeDone, "", "%s: %s leads to %s", subject, id, t.internetGateway)
+	case t.defaultTarget == "", strings.HasPrefix(t.defaultTarget, "nat-"):
+		return provider.Resultf(provider.OutcomePermanent, "", "route table %s of %s has no route to an internet gateway, so clients of the Elastic IP get no replies: add one, or use a public subnet", id, subnet)
+	default: // a firewall may pass the replies on
+		return provider.Resultf(provider.OutcomeRetry, "", "%s: %s leads to %s, which is no internet gateway", subject, id, t.defaultTarget)
 	}
-	return provider.Resultf(provider.OutcomeRetry, "", "%s: EC2 shows no route table of %s", subject, subnet)
 }
 
 // explainWrongTables says which tables of a pool a move leaves out. It reads them by their IDs, because they may be in another VPC.

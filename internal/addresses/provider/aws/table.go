@@ -24,6 +24,9 @@ type routeTable struct {
 	users           []string // its subnets and gateways, and mainTable
 	internetGateway string   // of any route
 	defaultTarget   string   // of the IPv4 default route
+
+	targets            map[netip.Prefix]string // of the routes that work
+	hasGatewayEndpoint bool                    // for S3 or DynamoDB: the table does not say which
 }
 
 // mainTable stands for all subnets that have no table of their own.
@@ -60,7 +63,7 @@ func (s *session) findTables(ctx context.Context, filters []types.Filter) (map[s
 }
 
 func parseTable(from types.RouteTable) routeTable {
-	t := routeTable{vpc: aws.ToString(from.VpcId), routes: map[netip.Addr]route{}}
+	t := routeTable{vpc: aws.ToString(from.VpcId), routes: map[netip.Addr]route{}, targets: map[netip.Prefix]string{}}
 	for _, a := range from.Associations {
 		if aws.ToBool(a.Main) {
 			t.users = append(t.users, mainTable)
@@ -78,8 +81,13 @@ func parseTable(from types.RouteTable) routeTable {
 		if !isBlackhole && aws.ToString(r.DestinationCidrBlock) == "0.0.0.0/0" {
 			t.defaultTarget = target
 		}
-		switch to, err := netip.ParsePrefix(firstText(r.DestinationCidrBlock, r.DestinationIpv6CidrBlock)); {
+		to, err := netip.ParsePrefix(firstText(r.DestinationCidrBlock, r.DestinationIpv6CidrBlock))
+		if err == nil && !isBlackhole {
+			t.targets[to] = target
+		}
+		switch {
 		case err != nil: // a prefix list
+			t.hasGatewayEndpoint = t.hasGatewayEndpoint || strings.HasPrefix(target, "vpce-")
 		case aws.ToString(r.GatewayId) == "local":
 			t.ranges = append(t.ranges, to)
 		case to.IsSingleIP() && !t.routes[to.Addr()].isStatic:
@@ -87,6 +95,29 @@ func parseTable(from types.RouteTable) routeTable {
 		}
 	}
 	return t
+}
+
+// tableOf returns the table that a subnet uses, with its ID. The ID is "" if EC2 shows none.
+func tableOf(subnet string, tables map[string]routeTable) (string, routeTable) {
+	for _, user := range []string{subnet, mainTable} {
+		for id, t := range tables {
+			if slices.Contains(t.users, user) {
+				return id, t
+			}
+		}
+	}
+	return "", routeTable{}
+}
+
+// targetFor returns the target of the most specific route to an address, "" if there is none.
+func (t routeTable) targetFor(a netip.Addr) (target string) {
+	bits := -1
+	for to, next := range t.targets {
+		if to.Contains(a) && to.Bits() > bits {
+			target, bits = next, to.Bits()
+		}
+	}
+	return target
 }
 
 // firstText returns the first text that is not empty.

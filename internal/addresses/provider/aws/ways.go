@@ -36,8 +36,11 @@ func (s *session) readWays(ctx context.Context, here *nic, asked []netip.Addr) (
 		switch e, exists := elastic[way.Allocation()]; {
 		case len(way.RouteTables) > 0:
 			on[a] = here.addRoutes(way, tables)
-		case way.AllocationID != "" && here.associationOf(a) != "":
+		case way.AllocationID != "" && here.elasticIPAt(a).association != "":
 			here.Addresses, on[a] = append(here.Addresses, a), []string{cmp.Or(e.nic, here.id)}
+			if at, want := here.elasticIPAt(a).private, here.privateAddressOf(way); at != want { // privateAddresses has changed
+				here.addLack(a, true, "Elastic IP %s leads to %s, and not to the private address of this pool", way.AllocationID, at)
+			}
 		case way.AllocationID != "" && e.nic != "":
 			on[a] = []string{e.nic}
 		case here.lacksElasticIP(way) && !exists:
