@@ -3,15 +3,9 @@
 package compat
 
 import (
-	"crypto/sha256"
 	"fmt"
-	"io"
-	"net/http"
-	"net/http/httptest"
-	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -27,7 +21,7 @@ type store struct {
 
 // stores has the types of ClaimsStore. The directory belongs to one pair of hosts, and its last element is a unique name.
 var stores = map[string]func(t *testing.T, dir string) store{
-	"sqlite": sqliteStore, "etcd": etcdStore, "s3": s3Store, "kubernetes": kubernetesStore,
+	"sqlite": sqliteStore, "etcd": etcdStore, "s3": s3Store, "azure": azureStore, "oci": ociStore, "kubernetes": kubernetesStore,
 }
 
 func sqliteStore(t *testing.T, dir string) store {
@@ -87,45 +81,5 @@ func kubernetesStore(t *testing.T, dir string) store {
 				c.put(t, o)
 			}
 		},
-	}
-}
-
-func s3Store(t *testing.T, dir string) store {
-	b := &bucket{dir: filepath.Join(dir, "bucket")}
-	server := httptest.NewServer(http.StripPrefix("/claims/tasuki/", b))
-	t.Cleanup(server.Close)
-	must(t, os.Mkdir(b.dir, 0o700))
-	return store{
-		spec:    fmt.Sprintf("{type: s3, s3: {bucket: claims, endpoint: %q}}", server.URL),
-		save:    func(fixture string) { must(t, os.CopyFS(filepath.Join(fixture, "bucket"), os.DirFS(b.dir))) },
-		restore: func(fixture string) { must(t, os.CopyFS(b.dir, os.DirFS(filepath.Join(fixture, "bucket")))) },
-	}
-}
-
-// bucket serves the files of a directory as objects of S3, with conditional writes.
-type bucket struct {
-	mu  sync.Mutex
-	dir string
-}
-
-func (b *bucket) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	refuse := func(status int, code string) { http.Error(w, "<Error><Code>"+code+"</Code></Error>", status) }
-	file := filepath.Join(b.dir, filepath.Base(r.URL.Path))
-	content, err := os.ReadFile(file)
-	exists, etag := err == nil, fmt.Sprintf(`"%x"`, sha256.Sum256(content))
-	switch {
-	case r.Method == http.MethodGet && !exists:
-		refuse(http.StatusNotFound, "NoSuchKey")
-	case r.Method == http.MethodGet:
-		w.Header().Set("ETag", etag)
-		_, _ = w.Write(content)
-	case exists && r.Header.Get("If-Match") != etag:
-		refuse(http.StatusPreconditionFailed, "PreconditionFailed")
-	default:
-		if content, err = io.ReadAll(r.Body); err != nil || os.WriteFile(file, content, 0o600) != nil {
-			refuse(http.StatusInternalServerError, "InternalError")
-		}
 	}
 }
