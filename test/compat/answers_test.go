@@ -34,17 +34,25 @@ func (h *hosts) checkAnswer(t *testing.T, want answer) error {
 	if got.ExitCode != want.ExitCode {
 		return fmt.Errorf("%s: exit code %d, was %d", name, got.ExitCode, want.ExitCode)
 	}
-	if findings, ok := got.JSON.([]any); ok && strings.HasSuffix(want.Command, "doctor") {
-		isNew := func(f any) bool { return slices.Contains(newFindings, f.(map[string]any)["kind"]) }
-		if recorded, _ := want.JSON.([]any); !slices.ContainsFunc(recorded, isNew) {
-			got.JSON = slices.DeleteFunc(findings, isNew)
-		}
+	if recorded, ok := want.JSON.([]any); ok && strings.HasSuffix(want.Command, "doctor") {
+		want.JSON = withLaterFindings(recorded)
 	}
 	return compareJSON(name+": $", want.JSON, got.JSON)
 }
 
-// newFindings are true of the fixtures, and no release before b699267 knew them. All other findings of doctor must be the same.
-var newFindings = []any{"notServed", "cannotTakeOver"}
+// withLaterFindings adds what is true of the fixtures, and what no release before b699267 could find: the only member of the pool "lost"
+// has a NIC that does not exist. The clients of the other pool are served.
+func withLaterFindings(recorded []any) []any {
+	if slices.ContainsFunc(recorded, func(f any) bool { return f.(map[string]any)["kind"] == "notServed" }) {
+		return recorded
+	}
+	finding := func(kind, about, by string) any { return map[string]any{"kind": kind, "about": about, "by": by} }
+	return slices.Concat(
+		[]any{finding("notServed", "lost", "b"), finding("cannotTakeOver", "b", "you")},
+		recorded,
+		[]any{finding("cannotTakeOver", "eni-gone", "you")},
+	)
+}
 
 // Of these fields only the type counts: they are sentences for people, or differ each time that an agent starts.
 var varyingFields = []string{
