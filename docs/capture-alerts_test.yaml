@@ -180,3 +180,47 @@ tests:
         summary: onAcquire or onRelease failed at bad
         description: tasuki-agent doctor on that host shows the end of its output.
         runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/addresses/runbook.md#problems-that-doctor-finds
+
+- name: what no health check shows
+  interval: 1m
+  input_series:
+  - {series: 'tasuki_capture_holder_unreachable{instance="x",pool="bad",domain="d"}', values: '0x9 1x50'}
+  - {series: 'tasuki_capture_holder_unreachable{instance="y",pool="bad",domain="d"}', values: '0x60'}
+  - {series: 'tasuki_capture_holder_unreachable{instance="x",pool="good",domain="d"}', values: '0x60'}
+  - {series: 'tasuki_capture_flapping{instance="x",pool="bad",domain="d"}', values: '0x9 1x50'}
+  - {series: 'tasuki_capture_flapping{instance="y",pool="bad",domain="d"}', values: '0x60'}
+  - {series: 'tasuki_capture_flapping{instance="x",pool="good",domain="d"}', values: '0x60'}
+  - {series: 'tasuki_capture_probe_blocked{instance="x",pool="bad",domain="d"}', values: '0x9 1x50'}
+  - {series: 'tasuki_capture_probe_blocked{instance="y",pool="bad",domain="d"}', values: '0x60'}
+  - {series: 'tasuki_capture_probe_blocked{instance="x",pool="good",domain="d"}', values: '0x60'}
+  alert_rule_test:
+  - eval_time: 10m
+    alertname: TasukiCaptureHolderUnreachable
+  - eval_time: 12m
+    alertname: TasukiCaptureHolderUnreachable
+    exp_alerts:
+    - exp_labels: {severity: critical, pool: bad, domain: d}
+      exp_annotations:
+        summary: The holder of pool bad has stopped answering probes
+        description: Its agent is alive, but its host may be cut off from the clients. tasuki-agent doctor on any member names the drain.
+        runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/addresses/runbook.md#probes-fail
+  - eval_time: 10m
+    alertname: TasukiCaptureFlapping
+  - eval_time: 12m
+    alertname: TasukiCaptureFlapping
+    exp_alerts:
+    - exp_labels: {severity: warning, pool: bad, domain: d}
+      exp_annotations:
+        summary: The addresses of pool bad are flapping
+        description: The service fails on one holder after the other, and each move breaks all connections. Look for overload.
+        runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/addresses/runbook.md#an-address-is-flapping
+  - eval_time: 10m
+    alertname: TasukiCaptureProbeBlocked
+  - eval_time: 26m
+    alertname: TasukiCaptureProbeBlocked
+    exp_alerts:
+    - exp_labels: {severity: warning, pool: bad, domain: d}
+      exp_annotations:
+        summary: The holder of pool bad has never answered a probe
+        description: If its host dies, the failover waits for the lease. Allow TCP port 9481 between the members.
+        runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/addresses/runbook.md#probes-fail

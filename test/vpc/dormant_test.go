@@ -7,11 +7,13 @@ import (
 	"time"
 )
 
+const startsWithAddress = "startsWithAddress: true, "
+
 // beginWithDormantStandby returns a function that waits for onAcquire on a host, and then starts its service as that command would.
 func (r *rig) beginWithDormantStandby() (startOnAcquire func(*Host)) {
 	commands, await := r.recordCommands()
 	r.b.StopService()
-	r.begin(service + commands + pair)
+	r.begin(service + startsWithAddress + commands + pair)
 	return func(h *Host) {
 		await(h, "acquired")
 		h.StartService()
@@ -94,7 +96,7 @@ func startFailsAtFirst(r *rig) {
 	commands, await := r.recordCommands()
 	away := filepath.Join(r.dir, "away")
 	r.b.StopService()
-	r.begin(service + strings.Replace(commands, "echo acquired", "test ! -e "+away+" && echo acquired", 1) + pair)
+	r.begin(service + startsWithAddress + strings.Replace(commands, "echo acquired", "test ! -e "+away+" && echo acquired", 1) + pair)
 	await(r.a, "acquired")
 	r.must(os.WriteFile(away, nil, 0o600))
 	r.a.StopService()

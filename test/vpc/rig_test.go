@@ -33,6 +33,9 @@ type rig struct {
 	apiDown sync.Map    // by NIC: its connections to the API are reset
 	noRole  sync.Map    // by NIC
 	flaky   atomic.Bool // every tenth health check fails
+
+	backendDown atomic.Bool // the health checks of all hosts fail
+	overloaded  atomic.Bool // the health check of the host with the address gets no answer
 }
 
 const (
@@ -81,7 +84,11 @@ func (r *rig) must(err error) {
 // serveHealth answers health checks as long as the web server of a host runs.
 func (r *rig) serveHealth(h *Host) {
 	var checks atomic.Int64
-	r.serve(h.listen("127.0.0.1:8404"), http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	r.serve(h.listen("127.0.0.1:8404"), http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
+		if r.overloaded.Load() && r.hostWithAddress() == h {
+			<-request.Context().Done()
+			return
+		}
 		err := r.tryInNamespace(h.id, func() error {
 			conn, err := net.Dial("tcp", "127.0.0.1:80")
 			if err == nil {
@@ -89,7 +96,7 @@ func (r *rig) serveHealth(h *Host) {
 			}
 			return err
 		})
-		if err != nil || r.flaky.Load() && checks.Add(1)%10 == 0 {
+		if err != nil || r.backendDown.Load() || r.flaky.Load() && checks.Add(1)%10 == 0 {
 			w.WriteHeader(http.StatusServiceUnavailable)
 		}
 	}))

@@ -25,6 +25,7 @@ type faultyStore struct {
 	cut      sync.Map     // by the address of a host
 	lossy    atomic.Bool  // one request in twenty is lost or late
 	readOnly atomic.Bool  // of a bucket
+	slow     atomic.Bool  // a read of a bucket takes 120 to 270 ms
 
 	mu         sync.Mutex
 	dice       *rand.Rand
@@ -110,6 +111,9 @@ func (s *faultyStore) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	isWrite := r.Method == http.MethodPut
+	if s.slow.Load() {
+		time.Sleep(100*time.Millisecond + rand.N(150*time.Millisecond))
+	}
 	if time.Sleep(20 * time.Millisecond); isWrite {
 		time.Sleep(30 * time.Millisecond)
 	}

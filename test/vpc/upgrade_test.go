@@ -22,10 +22,18 @@ func buildRelease(t *testing.T, commit string) string {
 	return filepath.Join(dir, "tasuki-agent")
 }
 
-// An agent of the last release and a new one replace each other, and an upgrade of either moves no address.
+// An agent of a release and a new one replace each other, and an upgrade of either moves no address.
 func TestMixedPair(t *testing.T) {
 	t.Parallel()
-	released := buildRelease(t, "264b255")
+	for _, commit := range []string{"264b255", "b699267"} {
+		t.Run(commit, func(t *testing.T) {
+			t.Parallel()
+			checkMixedPair(t, buildRelease(t, commit))
+		})
+	}
+}
+
+func checkMixedPair(t *testing.T, released string) {
 	for first, store := range []string{"etcd", "s3"} {
 		t.Run(store, func(t *testing.T) {
 			t.Parallel()

@@ -24,6 +24,33 @@ groups:
       description: "Its service, its routes, its rights or its mode prevent it. tasuki-agent doctor on that host says which."
       runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/addresses/runbook.md#nobody-holds-an-address
 
+  - alert: TasukiCaptureHolderUnreachable
+    expr: max by (pool, domain) (tasuki_capture_holder_unreachable) == 1
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: "The holder of pool {{ $labels.pool }} has stopped answering probes"
+      description: "Its agent is alive, but its host may be cut off from the clients. tasuki-agent doctor on any member names the drain."
+      runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/addresses/runbook.md#probes-fail
+
+  - alert: TasukiCaptureFlapping
+    expr: max by (pool, domain) (tasuki_capture_flapping) == 1
+    for: 1m
+    labels: {severity: warning}
+    annotations:
+      summary: "The addresses of pool {{ $labels.pool }} are flapping"
+      description: "The service fails on one holder after the other, and each move breaks all connections. Look for overload."
+      runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/addresses/runbook.md#an-address-is-flapping
+
+  - alert: TasukiCaptureProbeBlocked
+    expr: max by (pool, domain) (tasuki_capture_probe_blocked) == 1
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: "The holder of pool {{ $labels.pool }} has never answered a probe"
+      description: "If its host dies, the failover waits for the lease. Allow TCP port 9481 between the members."
+      runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/addresses/runbook.md#probes-fail
+
   - alert: TasukiCaptureCommandFailed
     expr: max by (instance) (tasuki_capture_failed_commands) > 0
     for: 1m

@@ -92,6 +92,7 @@ type attempt struct {
 	change    provider.Change
 	untouched bool        // tasuki has never changed what the NIC has now
 	proxy     *proxyEntry // only for an assignment on a LAN
+	recheck   *recheck    // only for an assignment that replaces a holder with a fault
 }
 
 // beginAttempt marks an action as running. It returns nil if the action may not run any more.
@@ -218,6 +219,11 @@ func (t *attempt) refuse(ctx context.Context) *result {
 
 // confirm asks the store and the gate once more, right before a cloud gets the change. The answer holds as long as the lease.
 func (t *attempt) confirm(ctx context.Context) (validUntil time.Time, err error) {
+	if t.recheck != nil {
+		if err := t.recheck.refuseIfRecovered(ctx); err != nil {
+			return time.Time{}, err
+		}
+	}
 	if refusal := t.refuse(ctx); refusal != nil {
 		return time.Time{}, errors.New(refusal.Reason)
 	}

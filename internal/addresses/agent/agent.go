@@ -85,18 +85,17 @@ type Agent struct {
 	passFailure    error
 
 	// About this host.
-	self           capture.Host
-	own            map[string]capture.OwnReport // by pool
-	setbacks       map[capture.Key]capture.Setback
-	unread         map[capture.Target]capture.Setback
-	diedOnStandby  map[string]bool      // by pool
-	failedAsHolder map[string]time.Time // by pool: when its service last failed although this host had the addresses
-	journalBlocks  bool                 // passes keep failing because of the journal
-	assessAgain    time.Time            // when its reports change without an event
-	handoverEnds   time.Time
+	self          capture.Host
+	own           map[string]capture.OwnReport // by pool
+	setbacks      map[capture.Key]capture.Setback
+	unread        map[capture.Target]capture.Setback
+	journalBlocks bool      // passes keep failing because of the journal
+	assessAgain   time.Time // when its reports change without an event
+	handoverEnds  time.Time
 
 	// About the other members.
-	storeRead  time.Time // when the last read of the store began
+	storeRead  time.Time     // when the last read of the store began
+	storeTook  time.Duration // how long it took
 	reports    map[string]storedReport
 	memberNICs []capture.MemberNIC
 	reach      map[string]capture.Reach
@@ -109,7 +108,7 @@ func newAgent(node string, c *config.Config, store claims.Store, j Journal, open
 		node: node, store: store, journal: j, openProvider: open, now: time.Now, jitter: addJitter, announcer: announcer, requests: make(chan func()),
 		news: news, health: health.New(announcer.log, news), prober: probe.New(news), traffic: delivery.New(announcer.log, news),
 		commands: addressCommands{log: announcer.log, news: news}, calls: map[providerCall]int{},
-		unread: map[capture.Target]capture.Setback{}, diedOnStandby: map[string]bool{}, reports: map[string]storedReport{}, questions: map[string]*question{},
+		unread: map[capture.Target]capture.Setback{}, reports: map[string]storedReport{}, questions: map[string]*question{},
 		view: capture.NewView(), journalUnsure: true,
 		nics: map[capture.Target]capture.NIC{}, nicReads: map[capture.Target]nicRead{}, claimed: map[capture.Key]bool{}, rates: map[callClass]*rate{},
 	}
@@ -125,7 +124,10 @@ func (a *Agent) useConfig(c *config.Config) {
 	a.written, a.config, a.configProblems = c, c.WithPublishedMembers(a.node, a.storeState.Members), nil
 	a.lan.SetInterfaces(proxyInterfaces(c, a.node))
 	a.health.Use(c, a.node)
-	a.setbacks, a.failedAsHolder = map[capture.Key]capture.Setback{}, map[string]time.Time{} // a person may have mended the cause
+	a.setbacks = map[capture.Key]capture.Setback{} // a person may have mended the cause
+	for pool, f := range a.self.Fitness {
+		a.self.Fitness[pool] = f.Repaired()
+	}
 	a.publishState()
 }
 

@@ -27,6 +27,7 @@ type judge struct {
 	outageSince time.Duration // 0 while clients are served
 	lastChange  time.Duration
 	mayMove     bool
+	moves       int // writes that put an address on a NIC
 }
 
 // grant starts a bound. A write that is under way may have to end, and then a move has up to two.
@@ -90,7 +91,7 @@ func (w *clientWorld) checkClients() {
 		return
 	}
 	for _, h := range w.hosts {
-		if w.happens("law 3"); h.loop != nil && !h.admitsOutage() {
+		if w.happens("law 3"); h.loop != nil && !h.paused && !h.admitsOutage() {
 			w.breaks("law 3: clients have waited since %s, and the doctor of %s does not say so", w.outageSince, h.name)
 		}
 	}

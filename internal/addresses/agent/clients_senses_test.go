@@ -40,6 +40,8 @@ func (h *clientHost) Result(string) (healthy, known bool, problem string) {
 	return h.isHealthy, h.isChecked, "refused"
 }
 
+func (h *clientHost) LastCheck(string) (wavers, refused bool) { return false, false }
+
 func (h *clientHost) IsOwn(a netip.Addr) bool { return a == h.addr }
 
 func (h *clientHost) Probe(_ context.Context, addrs map[string]netip.Addr) map[string]capture.Reach {

@@ -78,7 +78,7 @@ var clientFaults = []clientFault{
 
 func newClientWorld(seed uint64) *clientWorld {
 	draw := rand.New(rand.NewPCG(seed, 1))
-	w := &clientWorld{sim: newSim(2+draw.IntN(2), 1+draw.IntN(4)/3), writes: map[netip.Addr]time.Duration{}, writeTime: 100 * time.Millisecond}
+	w := &clientWorld{sim: newSim(2+draw.IntN(2), 1+draw.IntN(4)/3), writes: map[netip.Addr]time.Duration{}, writeTime: 100 * time.Millisecond, moveTime: fastMove}
 	w.seed, w.calm, w.laws.clientsJudge = seed, true, true
 	w.pcg.Seed(seed, 2)
 	kind := draw.IntN(5)
@@ -94,16 +94,32 @@ func newClientWorld(seed uint64) *clientWorld {
 	return w
 }
 
+// start runs the agents until the first holder has served for a while.
+func (w *clientWorld) start() {
+	w.mayMove = true
+	w.grant(servedAfterFault)
+	for _, h := range w.hosts {
+		h.apply()
+	}
+	w.runUntil(func() bool { return w.clock > 35*time.Second })
+	w.allowed, w.mayMove, w.moves = 0, false, 0
+}
+
+// changeFault begins or ends a fault.
+func (w *clientWorld) changeFault(h *clientHost, f clientFault, by int) {
+	w.note("FAULT %+d at %s: %s", by, h.name, f.name)
+	f.change(h, by)
+	for _, o := range w.hosts {
+		o.apply()
+	}
+}
+
 // planFault lets a fault begin soon. Two of three faults end again.
 func (w *clientWorld) planFault(h *clientHost, f clientFault) {
 	change := func(by int, bound time.Duration) func() {
 		return func() {
-			w.note("FAULT %+d at %s: %s", by, h.name, f.name)
-			w.grant(bound)
-			f.change(h, by)
-			for _, o := range w.hosts {
-				o.apply()
-			}
+			w.grant(bound + w.moveTime - fastMove) // the bounds include the wait for a fast provider
+			w.changeFault(h, f, by)
 		}
 	}
 	w.faults, w.mayMove = append(w.faults, f.name), w.mayMove || !f.harmless
@@ -118,23 +134,21 @@ func (w *clientWorld) planFault(h *clientHost, f clientFault) {
 // simulateClients runs one schedule: a start, a pair of faults, and the time that the laws allow.
 func simulateClients(st *simStage, seed uint64, read bool) *sim {
 	w := newClientWorld(seed)
-	w.read, w.mayMove = read, true
+	w.read = read
 	st.enter(w.sim)
 	defer w.leave()
-	w.grant(servedAfterFault)
-	for _, h := range w.hosts {
-		h.apply()
-	}
-	w.runUntil(func() bool { return w.clock > 35*time.Second })
-	if w.allowed, w.mayMove = 0, false; w.rng.IntN(4) == 0 {
+	if w.start(); w.rng.IntN(4) == 0 {
 		w.writeTime = []time.Duration{2, 10, 30, 45, 120}[w.rng.IntN(5)] * time.Second
+	}
+	if w.writeTime >= 30*time.Second {
+		w.moveTime = slowMove
 	}
 	w.note("WORLD: writes of %s, two %t, site %t, passive %t, firewall %t, priorities %v", w.writeTime, w.twoWrites, w.toSite, w.passive, w.firewall, w.config.priority)
 	first := clientFaults[w.rng.IntN([]int{3, len(clientFaults)}[w.rng.IntN(2)])]
 	w.planFault(w.hosts[0], first)
 	w.planFault(w.hosts[w.rng.IntN(len(w.hosts))], clientFaults[w.rng.IntN(len(clientFaults))])
-	if slices.Contains(w.faults, "the peers are cut off") && slices.Contains(w.faults, "the store is down") {
-		w.mayMove = true // together, they look like a death
+	if slices.Contains(w.faults, "the peers are cut off") && (slices.Contains(w.faults, "the store is down") || len(w.hosts) > 2) {
+		w.mayMove = true // together, they look like a death; and two members that reach each other outvote the holder
 	}
 	w.runUntil(func() bool {
 		isOver := w.isServed() || !w.isServicePossible()
@@ -146,14 +160,23 @@ func simulateClients(st *simStage, seed uint64, read bool) *sim {
 // TestSimulationWithClients judges real agents by what a client sees, under pairs of faults, with slow providers and replaced hosts.
 //
 func TestSimulationWithClients(t *testing.T) {
+	must := []string{"law 2", "law 3", "a write outlasts its attempt"}
+	for _, f := range clientFaults {
+		must = append(must, f.name)
+	}
+	runSchedules(t, simulateClients, 3000, must)
+}
+
+// runSchedules reports the laws that some schedules break, and the events of must that none of them has.
+func runSchedules(t *testing.T, simulate func(st *simStage, seed uint64, read bool) *sim, defaultRuns int, must []string) {
 	if *simSeed != 0 {
-		s := simulateClients(newSimStage(), *simSeed, true)
+		s := simulate(newSimStage(), *simSeed, true)
 		if t.Log("\n" + strings.Join(s.notes, "\n")); s.broken != "" {
 			t.Fatal(s.broken)
 		}
 		return
 	}
-	runs := cmp.Or(*simRuns, 3000)
+	runs := cmp.Or(*simRuns, defaultRuns)
 	if *simRuns == 0 && testing.Short() {
 		runs = 200
 	}
@@ -161,7 +184,7 @@ func TestSimulationWithClients(t *testing.T) {
 	st, seen, broken := newSimStage(), map[string]int{}, map[string][]uint64{}
 	defer st.close()
 	for seed := range uint64(runs) {
-		s := simulateClients(st, seed+1, false)
+		s := simulate(st, seed+1, false)
 		for what, n := range s.seen {
 			seen[what] += n
 		}
@@ -171,10 +194,6 @@ func TestSimulationWithClients(t *testing.T) {
 	}
 	for law, seeds := range broken {
 		t.Errorf("%s is broken in %d of %d schedules; replay one of %v with -sim.seed", law, len(seeds), runs, seeds[:min(len(seeds), 12)])
-	}
-	must := []string{"law 2", "law 3", "a write outlasts its attempt"}
-	for _, f := range clientFaults {
-		must = append(must, f.name)
 	}
 	for _, what := range must {
 		if seen[what] == 0 {

@@ -22,10 +22,12 @@ type clientWorld struct {
 	writes map[netip.Addr]time.Duration // when the provider ends the write that it has accepted
 
 	writeTime time.Duration
-	twoWrites bool // a move removes the address first
+	moveTime  time.Duration // that the provider declares
+	twoWrites bool          // a move removes the address first
 	toSite    bool
 	passive   bool // the service runs only on a host that has the address
 	firewall  bool // no probe gets through
+	overload  bool // the check fails on the host that has the address, although it serves
 
 	judge
 }
@@ -42,7 +44,7 @@ type clientHost struct {
 	kernel *fakeTraffic
 	addr   netip.Addr
 
-	off, noAgent, noService, noTunnel, noStore, noAPI, denied, failing, alone, observes int
+	off, frozen, noAgent, noService, noTunnel, noStore, noAPI, denied, failing, alone, observes int
 
 	isChecked, isHealthy bool            // what its health check says
 	isSilent             bool            // what probes say of it
@@ -131,7 +133,7 @@ func (h *clientHost) apply() {
 	case len(h.procs) > 0:
 		h.crash()
 	}
-	if h.off > 0 {
+	if h.paused = h.frozen > 0; h.off > 0 {
 		h.kernel.local, h.kernel.routes = nil, nil
 	}
 	if h.cut = 0; h.noStore > 0 {
@@ -148,7 +150,7 @@ func (h *clientHost) apply() {
 	}
 	w.after(600*time.Millisecond, h.checkHealth)
 	w.after(time.Second, func() {
-		if isSilent := h.off+h.alone > 0; isSilent != h.isSilent {
+		if isSilent := h.off+h.frozen+h.alone > 0; isSilent != h.isSilent {
 			h.isSilent = isSilent
 			for _, o := range w.hosts {
 				o.wake()
@@ -158,13 +160,15 @@ func (h *clientHost) apply() {
 }
 
 func (h *clientHost) checkHealth() {
-	if healthy := h.noService == 0 && (!h.world.passive || h.serves(simAddr(1))); healthy != h.isHealthy || !h.isChecked {
+	if healthy := h.noService == 0 && !h.isOverloaded() && (!h.world.passive || h.serves(simAddr(1))); healthy != h.isHealthy || !h.isChecked {
 		h.isHealthy, h.isChecked = healthy, true
 		h.noticeHealth()
 	}
 }
 
-func (h *clientHost) couldServe() bool { return h.off+h.noService+h.noTunnel == 0 }
+func (h *clientHost) isOverloaded() bool { return h.world.overload && h.cloud.on[simAddr(1)] == h.nic }
+
+func (h *clientHost) couldServe() bool { return h.off+h.frozen+h.noService+h.noTunnel == 0 }
 
 // serves reports whether a request for an address is answered through this host.
 func (h *clientHost) serves(a netip.Addr) bool {
@@ -176,6 +180,9 @@ func (h *clientHost) sleep(d time.Duration) {
 	h.current.nap = h.clock + d
 	h.pause("sleep")
 }
+
+// MoveTime implements provider.Provider.
+func (h *clientHost) MoveTime() time.Duration { return h.world.moveTime }
 
 // ReadNIC implements provider.Provider.
 func (h *clientHost) ReadNIC(ctx context.Context, nic string, addresses ...netip.Addr) provider.Reading {
@@ -221,6 +228,9 @@ func (h *clientHost) ChangeNIC(_ context.Context, q provider.Change) provider.Re
 		to, then = "", provider.OutcomeAgain
 	}
 	w.checkMove(h, q)
+	if to != "" {
+		w.moves++
+	}
 	w.writes[q.Address] = w.clock + w.writeTime
 	w.after(w.writeTime, func() {
 		w.note("the provider has put %s on %q", q.Address, to)

@@ -23,7 +23,19 @@ func (a *Agent) snapshot() (s *capture.Snapshot, next time.Time) {
 	s = a.localSnapshot()
 	s.Absent, next = a.absentMembers(now)
 	s.Returned, s.Masters, s.Begun, s.Paces, s.LastChoices = a.liveness.Returned, a.lan.MasterTimes(), a.begunInRun, a.limitedRates(now), a.decision.Choices
+	s.LastTroubles, s.MoveTimes = a.decision.Troubles, a.moveTimes()
 	return s, earliest(next, a.assessAgain)
+}
+
+// moveTimes asks the providers of this host how long a move takes.
+func (a *Agent) moveTimes() map[string]time.Duration {
+	times := map[string]time.Duration{}
+	for _, m := range a.config.MembershipsOf(a.node) {
+		if profile, isCloud := a.config.Profiles[m.Capture.ProviderRef]; isCloud {
+			times[m.Capture.ProviderRef] = a.openProvider(profile).MoveTime()
+		}
+	}
+	return times
 }
 
 // localSnapshot returns the part of a snapshot that is not about other members.
@@ -60,7 +72,7 @@ func (a *Agent) memberReports() map[capture.PoolMember]capture.Report {
 
 // absentMembers returns what speaks against each member, and when this changes by itself.
 func (a *Agent) absentMembers(now time.Time) (capture.Absent, time.Time) {
-	absent := capture.Absent{Reports: a.memberReports(), Reach: a.reach, Excused: a.liveness.Excused()}
+	absent := capture.Absent{Reports: a.memberReports(), Reach: a.reach, Probes: a.reportedProbes(), Excused: a.liveness.Excused()}
 	absent.Drained, absent.Forced = a.storeState.Drains()
 	var others []string
 	for i := range a.config.Pools {
@@ -83,5 +95,9 @@ func (a *Agent) absentMembers(now time.Time) (capture.Absent, time.Time) {
 	if len(absent.Excused) > 0 { // a renewal ends this, and leads to no pass
 		next = earliest(next, now.Add(leaseTTL(a.config, a.node)/10))
 	}
-	return absent, earliest(next, a.addUnanswering(absent.Dead))
+	absent.SilentFor = map[string]time.Duration{}
+	for node := range absent.Dead {
+		absent.SilentFor[node] = leaseTTL(a.config, a.node) * 2 / 3 // its next renewal was due after a third
+	}
+	return absent, earliest(next, a.addUnanswering(&absent, now))
 }

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/tasuki-io/tasuki/internal/addresses/capture"
 	"github.com/tasuki-io/tasuki/internal/addresses/claims/sqlite"
@@ -510,3 +511,5 @@ func TestAnAgentThatEndsAnswersForNothing(t *testing.T) {
 	kill()
 	g.answers(false)
 }
+
+func (*gateway) MoveTime() time.Duration { return 0 }

@@ -76,13 +76,16 @@ var (
 	rateDesc     = prometheus.NewDesc(namespace+"_pace", "How many calls per second may begin, of changes or of reads, while a provider throttles a profile.", []string{"provider_ref", "of"}, nil)
 	servedDesc   = prometheus.NewDesc(namespace+"_served", "1 while this node knows that a member has all addresses of a pool, and serves them.", []string{"pool", "domain"}, nil)
 	ableDesc     = prometheus.NewDesc(namespace+"_can_serve", "1 while this node could take the addresses of a pool and serve them.", []string{"pool"}, nil)
+	flappingDesc = prometheus.NewDesc(namespace+"_flapping", "1 while the addresses of a pool keep moving because the service fails on each holder.", []string{"pool", "domain"}, nil)
+	cutDesc      = prometheus.NewDesc(namespace+"_holder_unreachable", "1 while the holder of a pool has stopped answering the probes of a member, although its agent is alive.", []string{"pool", "domain"}, nil)
+	blockedDesc  = prometheus.NewDesc(namespace+"_probe_blocked", "1 while the holder of a pool has never answered the probes of a member, so that a failover waits for the lease.", []string{"pool", "domain"}, nil)
 	commandsDesc = prometheus.NewDesc(namespace+"_failed_commands", "Addresses whose last command of onAcquire or onRelease failed.", nil, nil)
 	openDesc     = prometheus.NewDesc(namespace+"_pending_actions", "Actions that are not over, by state.", []string{"state"}, nil)
 )
 
 // Describe implements prometheus.Collector.
 func (c stateCollector) Describe(to chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{epochDesc, holdsDesc, vrrpDesc, rateDesc, servedDesc, ableDesc, commandsDesc, openDesc} {
+	for _, d := range []*prometheus.Desc{epochDesc, holdsDesc, vrrpDesc, rateDesc, servedDesc, ableDesc, flappingDesc, cutDesc, blockedDesc, commandsDesc, openDesc} {
 		to <- d
 	}
 }
@@ -101,6 +104,10 @@ func (c stateCollector) Collect(to chan<- prometheus.Metric) {
 		if r, isKnown := s.Own[p.Name]; isKnown {
 			send(servedDesc, gauge(len(s.FindOutages(p, m)) == 0), p.Name, string(m.Domain()))
 			send(ableDesc, gauge(r.Change == "" && (r.Service == "" || r.Service == capture.BarDormant)), p.Name)
+			signs := s.FindSigns(p, m)
+			send(flappingDesc, gauge(signs.Flapping), p.Name, string(m.Domain()))
+			send(cutDesc, gauge(signs.HolderUnreachable), p.Name, string(m.Domain()))
+			send(blockedDesc, gauge(signs.ProbeBlocked), p.Name, string(m.Domain()))
 		}
 	}
 	send(commandsDesc, float64(len(s.FailedCommands)))

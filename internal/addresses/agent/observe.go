@@ -15,7 +15,7 @@ func (a *Agent) observe(ctx context.Context) (claims.State, error) {
 	if err != nil {
 		return state, fmt.Errorf("read the claims store: %w", err)
 	}
-	a.storeRead = began
+	a.storeRead, a.storeTook = began, a.now().Sub(began)
 	return state, nil
 }
 

@@ -41,6 +41,7 @@ func (a *Agent) runPass(ctx context.Context) (begun []*attempt, err error) {
 			begun = append(begun, t)
 		}
 	}
+	a.addRechecks(begun)
 	together := map[providerCall]int{}
 	for _, t := range begun {
 		together[callOf(&t.action)]++

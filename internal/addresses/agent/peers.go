@@ -4,9 +4,11 @@ import (
 	"context"
 	"maps"
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/addresses/capture"
+	"github.com/tasuki-io/tasuki/internal/addresses/probe"
 )
 
 // A host that stops answering probes is asked in the claims store whether it is alive. If it does not answer there either, it is dead
@@ -20,16 +22,18 @@ type prober interface {
 
 // question asks a node whether it is alive.
 type question struct {
-	number int64
-	asked  time.Time // when the store had it; zero before
+	number    int64
+	silent    time.Time     // since when the node has not answered probes
+	asked     time.Time     // when the store had it; zero before
+	storeTime time.Duration // of the slowest read or write since then
+	isOverdue bool
 }
 
-// answerTime is enough for an agent that reads a bucket once a second.
-const answerTime = 1400 * time.Millisecond
-
-// probePeers probes the members that may have an address, and prepares a question for those that have gone silent.
+// probePeers probes the members that may have an address, and prepares a question for those that have gone silent. While the way to
+// one of them is cut, it probes all members, to find out which side is cut off.
 func (a *Agent) probePeers(ctx context.Context) {
 	addrs, waitsForLease := map[string]netip.Addr{}, false
+	probesAll := slices.ContainsFunc(slices.Collect(maps.Keys(a.questions)), a.hasAnswered)
 	for p, own := range a.config.MembershipsOf(a.node) {
 		waitsForLease = waitsForLease || p.WaitsForLease
 		for i := range p.Members {
@@ -37,7 +41,7 @@ func (a *Agent) probePeers(ctx context.Context) {
 			if m.Node == a.node || !r.Host.IsValid() || m.Role != capture.RoleCloud || m.Domain() != own.Domain() {
 				continue
 			}
-			if a.questions[m.Node] != nil || r.Pools[p.Name].Placed || a.isHolder(capture.PoolMember{Pool: p.Name, Node: m.Node}) {
+			if probesAll || a.questions[m.Node] != nil || r.Pools[p.Name].Placed || a.isHolder(capture.PoolMember{Pool: p.Name, Node: m.Node}) {
 				addrs[m.Node] = r.Host
 			}
 		}
@@ -46,9 +50,38 @@ func (a *Agent) probePeers(ctx context.Context) {
 	maps.DeleteFunc(a.questions, func(node string, _ *question) bool { return waitsForLease || a.reach[node] != capture.ReachDown })
 	for node, reach := range a.reach {
 		if reach == capture.ReachDown && !waitsForLease && a.questions[node] == nil {
-			a.questions[node] = &question{number: a.now().UnixMilli()}
+			a.questions[node] = &question{number: a.now().UnixMilli(), silent: a.now().Add(-probe.SilentAfter)}
+		}
+		if a.hasAnswered(node) {
+			a.reach[node] = capture.ReachCut
 		}
 	}
+}
+
+func (a *Agent) hasAnswered(node string) bool {
+	q := a.questions[node]
+	return q != nil && a.reports[node].Answers[a.node] == q.number
+}
+
+// probesToReport returns the results that the other members need. While all probes are answered, there are none, and nothing is written.
+func (a *Agent) probesToReport() map[string]capture.Reach {
+	hasCut := slices.Contains(slices.Collect(maps.Values(a.reach)), capture.ReachCut)
+	results := maps.Clone(a.reach)
+	maps.DeleteFunc(results, func(_ string, r capture.Reach) bool {
+		return r == capture.ReachUnknown || r == capture.ReachUp && !hasCut
+	})
+	return results
+}
+
+// reportedProbes returns capture.Absent.Probes.
+func (a *Agent) reportedProbes() map[string]map[string]capture.Reach {
+	probes := map[string]map[string]capture.Reach{}
+	for node, r := range a.reports {
+		if len(r.Probes) > 0 {
+			probes[node] = r.Probes
+		}
+	}
+	return probes
 }
 
 func (a *Agent) questionsAndAnswers() (asks, answers map[string]int64) {
@@ -64,24 +97,27 @@ func (a *Agent) questionsAndAnswers() (asks, answers map[string]int64) {
 	return asks, answers
 }
 
-func (a *Agent) noteAsked() {
+// noteAsked records that the store has all questions, and how long the store has needed in this pass.
+func (a *Agent) noteAsked(writeTook time.Duration) {
 	for _, q := range a.questions {
-		if q.asked.IsZero() {
-			q.asked = a.now()
+		if q.storeTime = max(q.storeTime, a.storeTook); q.asked.IsZero() {
+			q.asked, q.storeTime = a.now(), max(q.storeTime, writeTook)
 		}
 	}
 }
 
 // addUnanswering adds the nodes that have not answered in time to the dead ones. It returns when the next answer is due.
-func (a *Agent) addUnanswering(dead map[string]bool) (next time.Time) {
+func (a *Agent) addUnanswering(absent *capture.Absent, now time.Time) (next time.Time) {
 	for node, q := range a.questions {
-		switch due := q.asked.Add(answerTime); {
-		case q.asked.IsZero() || a.reports[node].Answers[a.node] == q.number:
-		case a.storeRead.Before(due):
-			next = earliest(next, due)
-		default:
-			dead[node] = true
+		if q.asked.IsZero() || a.hasAnswered(node) {
+			continue
 		}
+		due := q.asked.Add(capture.AnswerTime(q.storeTime))
+		if q.isOverdue = q.isOverdue || !a.storeRead.Before(due); !q.isOverdue {
+			next = earliest(next, due)
+			continue
+		}
+		absent.Dead[node], absent.SilentFor[node] = true, now.Sub(q.silent)
 	}
 	return next
 }

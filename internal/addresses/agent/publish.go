@@ -16,7 +16,7 @@ import (
 // publishReport tells the other members whether this host can serve.
 func (a *Agent) publishReport(ctx context.Context) error {
 	before := a.reports[a.node]
-	r := claims.Report{Pools: map[string]capture.Report{}, Host: before.Host}
+	r := claims.Report{Pools: map[string]capture.Report{}, Host: before.Host, Probes: a.probesToReport()}
 	r.Asks, r.Answers = a.questionsAndAnswers()
 	var host netip.Addr
 	for p, m := range a.config.MembershipsOf(a.node) {
@@ -27,6 +27,7 @@ func (a *Agent) publishReport(ctx context.Context) error {
 		}
 	}
 	r.Host = cmp.Or(host, r.Host)
+	began := a.now()
 	if !r.Equal(&before.Report) || before.record.Config != claims.ReportDigest(a.config.Digest) {
 		record := r.Record(a.config.Digest)
 		if err := a.store.SetMember(ctx, claims.ReportKey(a.node), record); err != nil {
@@ -35,7 +36,7 @@ func (a *Agent) publishReport(ctx context.Context) error {
 		a.announcer.announceReports(before.Pools, a.own)
 		a.reports[a.node] = storedReport{r, record}
 	}
-	a.noteAsked()
+	a.noteAsked(a.now().Sub(began))
 	return nil
 }
 

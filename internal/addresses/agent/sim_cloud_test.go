@@ -138,6 +138,9 @@ func (c *simCloud) carryOut() {
 // provider returns the provider of a node, which is the node itself.
 func (n *simNode) provider(provider.Profile) provider.Provider { return n }
 
+// MoveTime implements provider.Provider.
+func (*simNode) MoveTime() time.Duration { return fastMove }
+
 // ChangeNIC implements provider.Provider. A call ends when its time is over.
 func (n *simNode) ChangeNIC(ctx context.Context, q provider.Change) provider.Result {
 	if n.host != nil {

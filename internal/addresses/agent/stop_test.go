@@ -83,6 +83,8 @@ type stubProvider struct {
 	change func(provider.Change) provider.Result
 }
 
+func (stubProvider) MoveTime() time.Duration { return 0 }
+
 func (s stubProvider) ChangeNIC(_ context.Context, c provider.Change) provider.Result {
 	return s.change(c)
 }

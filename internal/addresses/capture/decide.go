@@ -13,6 +13,9 @@ type Decision struct {
 	Drifts   []Drift
 	Contests []Contest
 	Choices  map[Group]Choice
+	Troubles map[Group]Trouble
+	// Replaces has the addresses that this host is about to take from a member with a fault. If that member serves again, it keeps them.
+	Replaces map[Key]Holder
 	// Locate has the addresses for which the next read of a NIC has to find out where they are.
 	Locate map[Target][]netip.Addr
 	// Late says until when a late call of a former holder may still change a NIC of this host.
@@ -61,6 +64,7 @@ func Decide(s *Snapshot, now time.Time) Decision {
 		keys: s.sortedKeys(), decided: map[Key]bool{}, heldOn: map[nicAddress]bool{}, captures: map[Key]Target{},
 		related: map[Key][]Key{}, former: map[netip.Addr][]Key{}, held: map[netip.Addr]bool{}, mayHave: map[Target]bool{}, starting: map[Key]bool{},
 	}
+	d.Troubles, d.Replaces = map[Group]Trouble{}, map[Key]Holder{}
 	isLocal := map[string]bool{} // pools whose addresses need no NIC that forwards
 	isListed := map[Key]bool{}   // without addresses
 	for i := range s.Pools {
@@ -185,7 +189,6 @@ func (d *decider) decidePool(p *Pool, m *Member) {
 		}
 		d.decideKey(k, k.wanted, t)
 	}
-	d.prepareForwarding(p, m, t)
 }
 
 // releaseUnlisted releases addresses that this host has, but that the configuration does not list
@@ -213,7 +216,7 @@ func withoutSelf(holder, self Holder) Holder {
 	return holder
 }
 
-// decideForwarding lets a NIC forward as long as it has captured addresses, or stands by for routes.
+// decideForwarding lets a NIC forward exactly as long as it has captured addresses.
 func (d *decider) decideForwarding() {
 	keys := slices.Clone(d.keys)
 	for k := range d.captures {

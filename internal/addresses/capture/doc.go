@@ -4,8 +4,9 @@
 // Decide is a pure function of a Snapshot and the time. To follow it, read the files in this order:
 //
 //   - decide.go: the steps for each address
-//   - report.go: what a member tells the others
+//   - fitness.go: whether this host can serve; report.go: what it tells the others
 //   - rules.go: who should hold the addresses of a pool; holder.go applies these rules
+//   - price.go: when a fault of the holder is worth a move
 //   - claim.go: when the epoch rises
 //   - gate.go: which actions are stale
 //   - plan.go: which changes this host needs

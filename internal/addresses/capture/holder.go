@@ -30,6 +30,10 @@ type election struct {
 	current *RankedMember  // the holder, nil if it is no member or at the home site
 	others  []RankedMember // that may hold the group, the best first
 	since   time.Time      // see Choice
+
+	trouble  Trouble
+	waits    bool      // a member is missing from others, because a move to it does not pay yet
+	waitEnds time.Time // zero if that depends on the next checks
 }
 
 // chooseHolders decides who should hold each key of a group after this pass.
@@ -49,9 +53,12 @@ func (d *decider) chooseHolders(g Group, keys []*keyState) {
 		if d.Choices[g] = (Choice{rule, e.holder, v.holder, e.since, v.until}); v.until.After(d.now) {
 			d.wakeAt(v.until)
 		}
-		isReady, wouldHarm := e.isReady(v), e.wouldHarm()
+		d.Troubles[g] = e.trouble
+		isReady, wouldHarm, replaced := e.isReady(v), e.wouldHarm(), e.replacedHolder(v)
 		for _, k := range keys {
-			k.wanted, k.wouldHarm = e.holderOf(k, v, isReady), wouldHarm
+			if k.wanted, k.wouldHarm = e.holderOf(k, v, isReady), wouldHarm; replaced != None {
+				d.Replaces[k.key] = replaced
+			}
 		}
 	}
 }
@@ -82,6 +89,8 @@ func (d *decider) newElection(g Group, keys []*keyState) *election {
 	if before, ok := d.LastChoices[g]; ok && before.From == e.holder && before.To != before.From {
 		e.since = before.Since
 	}
+	e.trouble = e.followTrouble(d.LastTroubles[g])
+	e.setAsideEarlySuccessors()
 	return e
 }
 
@@ -119,7 +128,7 @@ func (e *election) holderOf(k *keyState, v *verdict, isReady bool) Holder {
 	from := e.lastHolder(k)
 	i := slices.IndexFunc(e.ranked, func(m RankedMember) bool { return Holder(m.Node) == from })
 	switch {
-	case from == v.holder, v.holder == e.self && e.Host.Unchecked[e.pool.Name]:
+	case from == v.holder, v.holder == e.self && e.Host.Fitness[e.pool.Name].Unchecked:
 		return from
 	case i < 0:
 		return e.holderInContest(k, v.holder)
@@ -143,7 +152,7 @@ func (e *election) isReady(v *verdict) bool {
 // wouldHarm reports whether an assignment would take the addresses from a host that may serve, although this host cannot.
 func (e *election) wouldHarm() bool {
 	own := e.Absent.Reports[PoolMember{e.pool.Name, e.Node}]
-	if own.willServe() && !e.Host.Unchecked[e.pool.Name] {
+	if own.willServe() && !e.Host.Fitness[e.pool.Name].Unchecked {
 		return false
 	}
 	return slices.ContainsFunc(e.ranked, func(m RankedMember) bool {

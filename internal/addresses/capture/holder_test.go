@@ -351,9 +351,9 @@ func TestUnhealthyHolderHandsOver(t *testing.T) {
 		{"its service does not work", "b", []string{"b"}, nil, "a"},
 		{"no service works", "b", []string{"a", "b"}, nil, ""},
 		{"no service works, and it is dead", "b", []string{"a", "b"}, func(s *scene, _ Key) { s.dead = map[string]bool{"b": true} }, ""},
-		{"the same, and onAcquire may start the service", "b", []string{"b"}, func(s *scene, _ Key) {
+		{"the same, and the service starts with the address", "b", []string{"b"}, func(s *scene, _ Key) {
 			s.reports = map[string]Report{"a": {Service: BarDormant}} // as the agent of such a standby reports it
-			s.dead, s.pools[0].OnAcquire = map[string]bool{"b": true}, []string{"/start"}
+			s.dead, s.pools[0].SaysStartsWithAddress = map[string]bool{"b": true}, new(true)
 		}, "a"},
 		{"the other member takes it by itself", "a", []string{"a"}, nil, ""},
 		{"it has just moved to an unhealthy member", "b", []string{"b"}, func(s *scene, k Key) { s.view.SetClaim(k, Claim{3, "b"}, s.now) }, "a"},

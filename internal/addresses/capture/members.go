@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"time"
 )
 
 // Absent is what a host knows about why members cannot hold an address now.
@@ -16,17 +17,10 @@ type Absent struct {
 	Unheard map[string]bool
 	Reach   map[string]Reach
 	Reports map[PoolMember]Report
+
+	SilentFor map[string]time.Duration    // for how long each dead node has been silent, at least
+	Probes    map[string]map[string]Reach // the probes that each node has reported, by that node
 }
-
-// Reach says whether the kernel of another host answers on the network. It does so without an agent.
-type Reach string
-
-// The results of probes.
-const (
-	ReachUnknown Reach = "" // it has never answered: a firewall may be in the way
-	ReachUp      Reach = "answers"
-	ReachDown    Reach = "silent"
-)
 
 // RankedMember is a member of a domain, with the reason why it cannot hold an address.
 type RankedMember struct {
@@ -39,7 +33,8 @@ type RankedMember struct {
 // lastResorts weighs what can be wrong with a member. Each weighs more than all lighter ones together. A member that may get the address
 // soon is better than one that would not serve it.
 var lastResorts = map[Code]int{
-	"": 0, BarLeaving: 1, BarSomeRoutes: 2, BarFailed: 4, BarProvider: 8, BarDormant: 16, BarHealth: 32, BarRoute: 64, BarJournal: 128, BarPolicy: 128,
+	"": 0, BarLeaving: 1, BarSomeRoutes: 2, BarCutOff: 2, BarFailed: 4, BarProvider: 8, BarDormant: 16, BarHealth: 32,
+	BarRoute: 64, BarJournal: 128, BarPolicy: 128,
 }
 
 // weightOf returns the weight of a code. A code of a later release counts as a broken service.
@@ -54,7 +49,12 @@ func (r Report) weight() int { return max(weightOf(r.Service)+weightOf(r.Change)
 
 // willServe reports whether clients can expect answers once the member has the addresses.
 func (r Report) willServe() bool {
-	return r.Service == "" || r.Service == BarSomeRoutes || r.Service == BarDormant
+	return r.Service == "" || r.Service == BarSomeRoutes || r.Service == BarCutOff || r.Service == BarDormant
+}
+
+// ServesAgain reports whether a member that was about to be replaced may keep the addresses.
+func (r Report) ServesAgain() bool {
+	return r.Has == HasAll && !r.Leaving && (r.Service == "" || r.Recovers)
 }
 
 // worst returns the worst thing that a report says.
@@ -100,6 +100,9 @@ func RankMembers(p *Pool, domain Domain, home string, absent Absent) []RankedMem
 			continue
 		}
 		r := RankedMember{Member: m, Report: absent.Reports[PoolMember{p.Name, m.Node}]}
+		if r.Service == "" && absent.isCutOff(p, m) {
+			r.Service = BarCutOff
+		}
 		switch r.LastResort = r.worst(); {
 		case m.Site == home && home != "":
 			r.Bar = BarHome

@@ -26,6 +26,8 @@ type Pool struct {
 	NodeSelector map[string]string `yaml:"nodeSelector"`
 	// RouteTables are route tables of AWS. If there are some, a holder gets each address by a route in all of them (A-165).
 	RouteTables []string `yaml:"routeTables"`
+	// SaysStartsWithAddress is nil if the pool does not say whether its service starts with the address (A-173).
+	SaysStartsWithAddress *bool `yaml:"startsWithAddress"`
 	// WaitsForLease means that the user has set LeaseTTL. Then no member counts as dead before its lease has ended.
 	WaitsForLease bool `yaml:"-"`
 }
@@ -40,7 +42,17 @@ func (p *Pool) MayHold(m *Member, home string) bool {
 
 // StartsWithAddress reports whether the health check of a good member may fail until the member has the addresses.
 func (p *Pool) StartsWithAddress() bool {
-	return p.Health != nil && len(p.OnAcquire) > 0 || len(p.CheckedAddresses()) > 0
+	starts := len(p.OnAcquire) > 0
+	if p.SaysStartsWithAddress != nil {
+		starts = *p.SaysStartsWithAddress
+	}
+	return p.Health != nil && starts || len(p.CheckedAddresses()) > 0
+}
+
+// StartIsGuessed reports whether only onAcquire suggests that the service starts with the address. The command may as well send a message,
+// and then an unhealthy standby is broken (A-173).
+func (p *Pool) StartIsGuessed() bool {
+	return p.SaysStartsWithAddress == nil && p.Health != nil && len(p.OnAcquire) > 0 && len(p.CheckedAddresses()) == 0
 }
 
 // CheckedAddresses returns the addresses of the pool that its health check names.
@@ -90,6 +102,17 @@ type HealthCheck struct {
 	Timeout       time.Duration `yaml:"timeout"`
 	Failures      int           `yaml:"failures"`  // so many in a row make a member unhealthy
 	Successes     int           `yaml:"successes"` // so many in a row make it healthy again
+	// PacedByUser means that the user has chosen how long the service may fail. Then the time of a move does not come on top (A-170).
+	PacedByUser bool `yaml:"-"`
+}
+
+func (h *HealthCheck) isPacedByUser() bool { return h != nil && h.PacedByUser }
+
+func (h *HealthCheck) interval() time.Duration {
+	if h == nil {
+		return 0
+	}
+	return h.Interval
 }
 
 // PoolMember identifies a member of a pool.
@@ -113,18 +136,6 @@ type Address struct {
 	AllocationID     string `yaml:"allocationID"`     // the address is this Elastic IP (A-163)
 	ElasticIP        string `yaml:"elasticIP"`        // the allocation ID of an Elastic IP that leads to this private address (A-164)
 	ReplaceElasticIP bool   `yaml:"replaceElasticIP"` // another Elastic IP that is in the way may lose its association
-	// PrivateAddresses has one address for each subnet of the members. The Elastic IP of AllocationID leads there, and not to the primary address (A-163).
-	PrivateAddresses []netip.Prefix `yaml:"privateAddresses"`
-}
-
-// PrivateAddressFor returns the one of PrivateAddresses that is in the subnet of a primary address. It is zero if there is none.
-func (a *Address) PrivateAddressFor(primary netip.Addr) netip.Addr {
-	for _, p := range a.PrivateAddresses {
-		if p.Contains(primary) {
-			return p.Addr()
-		}
-	}
-	return netip.Addr{}
 }
 
 // Location is the home of an address. Members of this site never hold the address (A-32).

@@ -79,6 +79,7 @@ const (
 	BarDormant    Code = "dormant"       // its service does not work, and may start only when the host has the address
 	BarRoute      Code = "noRoute"       // traffic would not get through the host
 	BarSomeRoutes Code = "routesMissing" // the same for some addresses of the pool, or for some clients
+	BarCutOff     Code = "cutOff"        // most members cannot reach it
 	BarLeaving    Code = "leaving"       // it is shutting down, or its node is about to be removed
 	BarFailed     Code = "attemptsFail"  // the provider has not given it the address
 	BarProvider   Code = "noProvider"    // it cannot read its NIC

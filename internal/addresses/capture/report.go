@@ -14,6 +14,11 @@ type Report struct {
 	Leaving bool `json:"leaving,omitempty"`
 	// ShutsDown means that it is leaving for certain, and soon (A-147). A node with a cordon may stay for long.
 	ShutsDown bool `json:"shutsDown,omitempty"`
+	// Recovers means that it has addresses, and that its service has passed the last check, but does not count as healthy yet (A-171).
+	Recovers bool `json:"recovers,omitempty"`
+	// Stopped means that the port of its health check is closed, and that the user has set the times of the check. A rollout ends a service
+	// like this on one host after the other, and relies on these times (A-172).
+	Stopped bool `json:"stopped,omitempty"`
 
 	Has    Share `json:"has,omitempty"`
 	Lacks  bool  `json:"lacks,omitempty"`  // an address that it holds lacks its Elastic IP or a route
@@ -34,10 +39,11 @@ const (
 	HasAll     Share = "all"
 )
 
+func (s Share) getsTraffic() bool { return s == HasAll || s == HasSome || s == HasUntold }
+
 // Host is what this host knows about itself without the claims store.
 type Host struct {
-	Service      map[string]Code // by pool: see Report
-	Unchecked    map[string]bool // pools whose health check has no result yet
+	Fitness      map[string]Fitness // by pool
 	Leaving      bool
 	ShutsDown    bool
 	JournalFails bool
@@ -64,7 +70,8 @@ func (s *Snapshot) OwnReports(now time.Time) map[string]OwnReport {
 }
 
 func (s *Snapshot) reportOn(p *Pool, m *Member, now time.Time) OwnReport {
-	r := OwnReport{Report: Report{Service: s.Host.Service[p.Name], Leaving: s.Host.Leaving, ShutsDown: s.Host.ShutsDown}}
+	fitness := s.Host.Fitness[p.Name]
+	r := OwnReport{Report: Report{Service: fitness.Service, Stopped: fitness.Stopped, Leaving: s.Host.Leaving, ShutsDown: s.Host.ShutsDown}}
 	t, domain := s.targetOf(m), m.Domain()
 	var keys, held []Key
 	isHalfDone := false // an acquisition has reached only some routes, or not the Elastic IP
@@ -97,6 +104,7 @@ func (s *Snapshot) reportOn(p *Pool, m *Member, now time.Time) OwnReport {
 			}
 		}
 	}
+	r.Recovers = fitness.Recovers && r.Has.getsTraffic()
 	r.Obstacle = s.findObstacle(keys, t, r.Has, now)
 	r.Change = r.Obstacle.Code
 	return r

@@ -18,6 +18,8 @@ const (
 	ByForce        Rule = "forcedDrain"
 	ByNoSuccessor  Rule = "noSuccessor"
 	ByDrain        Rule = "holderDrained"
+	ByRecovered    Rule = "recovered"
+	ByMayRecover   Rule = "mayRecover"
 	ByMayServe     Rule = "mayStillServe"
 	ByDeath        Rule = "holderDead"
 	ByMoving       Rule = "moving"
@@ -40,6 +42,8 @@ var holderRules = []struct {
 	{ByForce, releaseByForce},
 	{ByNoSuccessor, keepWithoutSuccessor},
 	{ByDrain, replaceDrained},
+	{ByRecovered, returnToRecovered},
+	{ByMayRecover, awaitRecovery},
 	{ByMayServe, keepSilentServer},
 	{ByDeath, replaceDead},
 	{ByMoving, finishMove},
@@ -203,12 +207,12 @@ func followAddress(e *election) *verdict {
 	return nil
 }
 
-// restAfterMove is how long a healthy holder keeps an address after a move. Otherwise, a better member whose service fails and recovers again
-// and again would take the address back each time.
+// restAfterMove is how long a healthy holder keeps an address after a move, at least. Otherwise, a better member whose service fails and
+// recovers again and again would take the address back each time.
 const restAfterMove = 30 * time.Second
 
 func restAfterMoving(e *election) *verdict {
-	end := e.lead.Since.Add(restAfterMove)
+	end := later(e.lead.Since.Add(restAfterMove), e.restEnds())
 	if e.pool.Health == nil || e.lead.Claim.Epoch <= 1 || !e.now.Before(end) || preferPriority(e) == nil {
 		return nil
 	}

@@ -4,6 +4,7 @@ import (
 	"net/netip"
 	"slices"
 	"testing"
+	"time"
 )
 
 // each rule decides once. This host is a, and b holds the address unless a case says otherwise.
@@ -13,6 +14,7 @@ func TestRules(t *testing.T) {
 	dead := func(reach Reach, onAcquire ...string) func(*scene, Key) {
 		return func(s *scene, _ Key) {
 			s.dead, s.reach, s.pools[0].OnAcquire = map[string]bool{"b": true}, map[string]Reach{"b": reach}, onAcquire
+			s.pools[0].SaysStartsWithAddress = new(len(onAcquire) > 0)
 		}
 	}
 	drained := func(s *scene, _ Key) { s.drained["b"] = true }
@@ -34,6 +36,11 @@ func TestRules(t *testing.T) {
 		{sick, serves, func(s *scene, _ Key) { s.drained["b"], s.forced["b"] = true, true }, ByForce, "a"},
 		{sick, serves, drained, ByNoSuccessor, "b"},
 		{dormant, serves, drained, ByDrain, "a"},
+		{b: serves, with: func(s *scene, k Key) {
+			s.view.SetClaim(k, Claim{3, "a"}, s.now)
+			s.troubles = map[Group]Trouble{{"p", "home"}: {holder: "b", since: s.now}}
+		}, rule: ByRecovered, to: "b"},
+		{b: Report{Has: HasAll, Service: BarHealth}, with: func(s *scene, _ Key) { s.moveTime = time.Second }, rule: ByMayRecover, to: "b"},
 		{sick, serves, dead(ReachDown), ByMayServe, "b"},
 		{sick, serves, dead(ReachUnknown, "/start"), ByMayServe, "b"},
 		{sick, serves, dead(ReachDown, "/start"), ByDeath, "a"},
@@ -65,7 +72,7 @@ func TestRules(t *testing.T) {
 			tt.with(s, k)
 		}
 		d := s.decide()
-		if c := d.Choices[Group{"p", "home"}]; c.Rule != tt.rule || c.To != tt.to || (len(claimChangesOf(d, k)) == 1) != (tt.to == "a") {
+		if c := d.Choices[Group{"p", "home"}]; c.Rule != tt.rule || c.To != tt.to || (len(claimChangesOf(d, k)) == 1) != (tt.to == "a" || tt.rule == ByRecovered) {
 			t.Errorf("case %d: %+v with %+v, want %s by %s", i, c, d.Plan.ClaimChanges, tt.to, tt.rule)
 		}
 	}

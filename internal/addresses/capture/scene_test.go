@@ -22,8 +22,13 @@ type scene struct {
 	reports   map[string]Report // of the other members of pool p
 	setbacks  map[Key]Setback
 	choices   map[Group]Choice
+	troubles  map[Group]Trouble
+	moveTime  time.Duration
+	probes    map[string]map[string]Reach
 	view      *View
 	nics      map[Target]NIC
+
+	beginsToFail bool // the service of a
 }
 
 const (
@@ -80,8 +85,9 @@ func (s *scene) snapshot() *Snapshot {
 	own := reports[PoolMember{"p", "a"}]
 	snapshot := &Snapshot{
 		Node: "a", Pools: s.pools, Providers: providers, Policy: s.policy, Masters: s.masters, Homes: s.homes, View: s.view, NICs: s.nics, LastChoices: s.choices,
-		Absent: Absent{Drained: s.drained, Forced: s.forced, Dead: s.dead, Unheard: s.unheard, Reach: s.reach, Reports: reports},
-		Host:   Host{Service: map[string]Code{"p": own.Service}, Leaving: own.Leaving, ShutsDown: own.ShutsDown, Setbacks: s.setbacks},
+		MoveTimes: map[string]time.Duration{providerRef: s.moveTime}, LastTroubles: s.troubles,
+		Absent: Absent{Drained: s.drained, Forced: s.forced, Dead: s.dead, Unheard: s.unheard, Reach: s.reach, Reports: reports, Probes: s.probes},
+		Host:   Host{Fitness: map[string]Fitness{"p": {Service: own.Service, BeginsToFail: s.beginsToFail}}, Leaving: own.Leaving, ShutsDown: own.ShutsDown, Setbacks: s.setbacks},
 	}
 	for pool, r := range snapshot.OwnReports(s.now) {
 		reports[PoolMember{pool, "a"}] = r.Report

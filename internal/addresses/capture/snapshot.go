@@ -9,7 +9,8 @@ import (
 type Snapshot struct {
 	Node      string
 	Pools     []Pool
-	Providers map[string]string // by providerRef
+	Providers map[string]string        // by providerRef
+	MoveTimes map[string]time.Duration // how long a move takes, by providerRef
 	Policy    Policy
 	Absent    Absent // its reports include those of this host: see OwnReports
 	Host      Host
@@ -23,8 +24,9 @@ type Snapshot struct {
 
 	*View
 
-	// LastChoices are the choices of the last decision.
-	LastChoices map[Group]Choice
+	// LastChoices and LastTroubles are those of the last decision.
+	LastChoices  map[Group]Choice
+	LastTroubles map[Group]Trouble
 
 	// Begun counts the actions of this run that have started. A run ends when no attempt is running.
 	Begun int

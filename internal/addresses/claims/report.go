@@ -22,6 +22,7 @@ type Report struct {
 	Host       netip.Addr                `json:"host,omitzero"`        // at which the others can probe it
 	Asks       map[string]int64          `json:"asks,omitempty"`       // a number for each node that has stopped answering probes
 	Answers    map[string]int64          `json:"answers,omitempty"`    // the numbers that other nodes have asked this one
+	Probes     map[string]capture.Reach  `json:"probes,omitempty"`     // the results of its probes, as far as they show a problem
 }
 
 const reportPool = "_report"
@@ -46,7 +47,7 @@ func ReportDigest(digest string) string { return cmp.Or(digest, "unknown") }
 // Equal reports whether two reports say the same.
 func (r *Report) Equal(o *Report) bool {
 	return r.Host == o.Host && maps.Equal(r.Pools, o.Pools) && maps.Equal(r.Asks, o.Asks) && maps.Equal(r.Answers, o.Answers) &&
-		slices.Equal(r.FormerNICs, o.FormerNICs)
+		maps.Equal(r.Probes, o.Probes) && slices.Equal(r.FormerNICs, o.FormerNICs)
 }
 
 // ParseReport is the reverse of Record. It returns nil if the record has no valid report. Unknown fields are ignored.

@@ -12,7 +12,8 @@ import (
 // setHealthPace lets a check find a dead service within a second. A user who has set the interval or a count has chosen how long a
 // service may fail, and keeps this time.
 func setHealthPace(d *document, h *capture.HealthCheck) {
-	if d.has("health.interval") || d.has("health.failures") || d.has("health.successes") {
+	setsPace := d.has("health.interval") || d.has("health.failures") || d.has("health.successes")
+	if h.PacedByUser = setsPace || d.has("health.retryInterval"); setsPace {
 		h.RetryInterval = cmp.Or(h.RetryInterval, h.Interval)
 		return
 	}

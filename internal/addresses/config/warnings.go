@@ -64,12 +64,26 @@ func (w *warner) checkPool(d *document, p *capture.Pool) {
 	}
 	shared := w.checkGroups(d, p) || p.NodeSelector != nil
 	w.checkLAN(d, p)
+	w.checkStart(d, p)
 	switch {
 	case w.config.Store.IsShared():
 	case d.has("leaseTTL"):
 		w.warn(d, "leaseTTL", "has no effect between hosts without a ClaimsStore that they share: add one of type kubernetes, s3, azure, oci or etcd")
 	case shared:
 		w.warn(d, "members", "replace each other, but have no ClaimsStore that they share: hosts do not take over from each other: add one of type kubernetes, s3, azure, oci or etcd")
+	}
+}
+
+// checkStart asks whether the service starts with the address, if only the user can know.
+func (w *warner) checkStart(d *document, p *capture.Pool) {
+	switch says := p.SaysStartsWithAddress; {
+	case p.StartIsGuessed():
+		w.warn(d, "onAcquire", "may start the service or not, so it is not known whether an unhealthy standby can take over: write startsWithAddress: true if the service runs only on the holder, and startsWithAddress: false otherwise")
+	case says == nil:
+	case *says && p.Health == nil:
+		w.warn(d, "startsWithAddress", "has no effect without a health check: add health, or remove the field")
+	case !*says && p.StartsWithAddress():
+		w.warn(d, "startsWithAddress", "is false, but has no effect: the health check names %s, so it cannot test a standby: check a local address such as 127.0.0.1", p.CheckedAddresses()[0])
 	}
 }
 

@@ -122,7 +122,7 @@ type Member struct {
 }
 
 // ProbesUnanswered means that a host has never answered a probe.
-const ProbesUnanswered capture.Reach = "unanswered"
+const ProbesUnanswered = capture.ReachNever
 
 // Shown says whether a NIC has an address, and whether it forwards.
 type Shown struct {
@@ -220,7 +220,9 @@ func (s *State) explainAddress(p *capture.Pool, m *capture.Member, addr *capture
 		}
 		described := Member{Node: member.Node, Site: member.Site, Priority: member.Priority, Bar: member.Bar}
 		if reach, isProbed := s.Absent.Reach[member.Node]; isProbed {
-			described.Probes = cmp.Or(reach, ProbesUnanswered)
+			if described.Probes = cmp.Or(reach, ProbesUnanswered); reach == capture.ReachCut {
+				described.Probes = capture.ReachDown
+			}
 		}
 		if obstacle := s.Own[p.Name].Obstacle; member.Node == s.Node && member.Bar == obstacle.Code {
 			described.Until = obstacle.Until

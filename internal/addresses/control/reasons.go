@@ -48,6 +48,8 @@ const (
 	ServiceUnknown     capture.Code = "serviceUnknown"
 	CannotTakeOver     capture.Code = "cannotTakeOver"
 	DrainWaits         capture.Code = "drainWaits"
+	Flapping           capture.Code = "flapping"
+	ProbeBlocked       capture.Code = "probeBlocked"
 	PoolSplit          capture.Code = "poolSplit"
 	InNoPool           capture.Code = "inNoPool"
 	CommandFails       capture.Code = "commandFails"
@@ -76,7 +78,7 @@ var DriftDetails = map[capture.DriftKind]string{
 	capture.DriftTwo:        "this node's NIC has it, and another one too",
 	capture.DriftNotShown:   "this node's NIC does not have it, and it is not known where it is",
 	capture.DriftIncomplete: "only a part of its traffic reaches this node",
-	capture.DriftForwarded:  "it does not forward: on AWS, its source/destination check is on",
+	capture.DriftForwarded:  "it does not forward",
 }
 
 // actionReasons returns a function that lists everything that keeps an unfinished action from beginning. Only actions that the

@@ -14,6 +14,7 @@ type group struct {
 	pool    *capture.Pool
 	home    string
 	choice  capture.Choice
+	trouble capture.Trouble
 	ranked  []capture.RankedMember
 	holders []capture.Holder // more than one if the group is split
 }
@@ -26,7 +27,8 @@ func (s *State) groupsOf(p *capture.Pool, m *capture.Member) (groups []group) {
 		if at < 0 {
 			at, groups = len(groups), append(groups, group{
 				pool: p, home: home.Site, choice: s.Decision.Choices[capture.Group{Pool: p.Name, Home: home.Site}],
-				ranked: capture.RankMembers(p, m.Domain(), home.Site, s.absent()),
+				trouble: s.Decision.Troubles[capture.Group{Pool: p.Name, Home: home.Site}],
+				ranked:  capture.RankMembers(p, m.Domain(), home.Site, s.absent()),
 			})
 		}
 		if holder := s.Store.Claims[keyOf(p, m, &p.Addresses[i])].Holder; !slices.Contains(groups[at].holders, holder) {
@@ -54,6 +56,10 @@ func (s *State) FindOutages(p *capture.Pool, m *capture.Member) (outages []Reaso
 			if why := s.whyNotServed(&g, holder); why.Code != "" {
 				remedy, by := s.nextStep(&g)
 				outages = append(outages, newReason(why.Code, why.Detail, remedy, by, g.choice.Until))
+				break
+			}
+			if why, isUnreachable := s.whyUnreachable(&g, holder); isUnreachable {
+				outages = append(outages, why)
 				break
 			}
 		}
@@ -90,7 +96,7 @@ func (s *State) whyNotServed(g *group, holder capture.Holder) capture.Reason {
 		return capture.Reason{Code: ServiceUnknown, Detail: fmt.Sprintf("clients may not be served: the agent of the holder %s is silent", holder)}
 	case !s.isHeard(m.Node):
 		return notServed("the holder %s is dead", holder)
-	case m.Service != "":
+	case m.Service != "" && m.Service != capture.BarCutOff: // see whyUnreachable
 		return notServed("%s is the holder, and %s", holder, DescribeBar(m.Service))
 	case m.Lacks:
 		return capture.Reason{Code: ServiceUnknown, Detail: fmt.Sprintf("some clients may not be served: an address of %s lacks its Elastic IP or a route", holder)}
@@ -118,6 +124,8 @@ func (s *State) nextStep(g *group) (remedy, by string) {
 		return "run tasuki-agent undrain " + node + ", or repair another member" + rule + ". " + s.describeOthers(g.ranked, node), ByPerson
 	case m != nil && c.To != c.From:
 		return "takes the addresses" + rule, m.Node
+	case c.Rule == capture.ByMayRecover:
+		return fmt.Sprintf("waits whether %s recovers, because a move interrupts the clients, too%s; tasuki-agent drain %[1]s ends the wait. Otherwise the addresses move", c.To, rule), s.Node
 	case c.Rule == capture.ByMoving:
 		return "waits until the provider has moved the addresses, and its service works" + rule, string(c.To)
 	case m == nil || m.Bar == capture.BarDead || m.Service != "" && m.Service != capture.BarDormant || m.Change == capture.BarPolicy:
@@ -137,6 +145,7 @@ func (s *State) findPoolProblems(p *capture.Pool, m *capture.Member) (findings [
 		return findings
 	}
 	for _, g := range s.groupsOf(p, m) {
+		findings = append(findings, s.describeSigns(&g)...)
 		if holders := slices.DeleteFunc(g.holders, func(h capture.Holder) bool { return h == capture.None }); len(holders) > 1 {
 			findings = append(findings, Finding{newReason(PoolSplit, fmt.Sprintf("its addresses have several holders: %s", holders),
 				"takes all of them when it can", g.choice.To.String(), time.Time{}), p.Name})
@@ -155,7 +164,7 @@ func (s *State) findUnfitMembers(p *capture.Pool, own *capture.Member) (findings
 	isTrial := !slices.ContainsFunc(ranked, func(m capture.RankedMember) bool { return m.Change != capture.BarPolicy && s.isHeard(m.Node) })
 	for _, m := range ranked {
 		code, obstacle := m.Change, s.Own[p.Name].Obstacle
-		if m.Node != s.Node && m.Service != capture.BarDormant { // other findings describe the service of this host
+		if m.Node != s.Node && (m.Service != capture.BarDormant || p.StartIsGuessed() && m.Has != capture.HasAll) { // other findings describe the service of this host
 			code = cmp.Or(code, m.Service)
 		}
 		if m.Bar != "" || m.Leaving || code == "" || code == capture.BarPolicy && isTrial {
@@ -163,6 +172,9 @@ func (s *State) findUnfitMembers(p *capture.Pool, own *capture.Member) (findings
 		}
 		r := newReason(CannotTakeOver, fmt.Sprintf("other members of MobilityPool %s come first, because %s", p.Name, DescribeBar(code)),
 			"run tasuki-agent doctor on "+m.Node, ByPerson, time.Time{})
+		if code == capture.BarDormant {
+			r.Remedy = "repair its service, or write startsWithAddress: true in the pool if the service runs only on the holder"
+		}
 		if m.Node == s.Node {
 			r.Detail, r.Remedy = r.Detail+": "+obstacle.Detail, "remove the cause"
 		}

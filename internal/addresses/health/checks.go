@@ -10,6 +10,7 @@ import (
 	"reflect"
 	"slices"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/addresses/capture"
@@ -20,7 +21,7 @@ import (
 // Checks runs the health checks of this host's pools.
 type Checks struct {
 	log         *slog.Logger
-	changed     wake.Signal // a pool has become healthy or unhealthy
+	changed     wake.Signal // a pool has become healthy or unhealthy, or a check has contradicted the one before
 	listChanged wake.Signal
 
 	mu     sync.Mutex
@@ -36,6 +37,7 @@ type check struct {
 	healthy bool
 	streak  int    // results in a row that differ from healthy
 	problem string // of the last failure
+	refused bool   // that was a closed port
 }
 
 // New returns checks that do not run yet.
@@ -129,7 +131,7 @@ func (h *Checks) record(pool string, c *check, err error) {
 	defer h.mu.Unlock()
 	healthy, needed := err == nil, c.spec.Successes
 	if err != nil {
-		c.problem, needed = err.Error(), c.spec.Failures
+		c.problem, c.refused, needed = err.Error(), errors.Is(err, syscall.ECONNREFUSED), c.spec.Failures
 	} else if !c.known {
 		needed = 1
 	}
@@ -138,10 +140,16 @@ func (h *Checks) record(pool string, c *check, err error) {
 		c.problem = ""
 	}
 	if c.known && healthy == c.healthy {
+		if c.streak > 0 {
+			h.changed.Send()
+		}
 		c.streak = 0
 		return
 	}
 	if c.streak++; c.streak < needed {
+		if c.known && c.streak == 1 {
+			h.changed.Send()
+		}
 		return
 	}
 	c.known, c.healthy, c.streak = true, healthy, 0
@@ -151,7 +159,7 @@ func (h *Checks) record(pool string, c *check, err error) {
 	case isElsewhere:
 		h.log.Info("the health check waits until this host has the address that it names", "pool", pool)
 	default:
-		h.log.Warn("the service does not work: its addresses go to a member where it does, if there is one", "pool", pool, "error", err)
+		h.log.Warn("the service does not work: if this lasts, its addresses go to a member where it does", "pool", pool, "error", err)
 	}
 	h.changed.Send()
 }
@@ -166,4 +174,16 @@ func (h *Checks) Result(pool string) (healthy, known bool, problem string) {
 		return true, true, ""
 	}
 	return c.healthy, c.known, c.problem
+}
+
+// LastCheck says whether the last check of a pool contradicts its result, which changes only after several checks, and whether the last
+// failure was a port on which nothing listens.
+func (h *Checks) LastCheck(pool string) (wavers, refused bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	c := h.checks[pool]
+	if c == nil {
+		return false, false
+	}
+	return c.known && c.streak > 0, c.refused
 }

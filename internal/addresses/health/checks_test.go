@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -104,6 +105,31 @@ func TestPrivateCertificate(t *testing.T) {
 		err := checkService(t.Context(), &capture.HealthCheck{HTTP: server.URL, CAFile: caFile})
 		if (err == nil) != (says == "") || err != nil && !strings.Contains(err.Error(), says) {
 			t.Errorf("caFile %q: %v, want %q", caFile, err, says)
+		}
+	}
+}
+
+// the agent hears of each check that contradicts the result, and of the one that confirms it again.
+func TestLastCheck(t *testing.T) {
+	changed := wake.New()
+	h, c := New(slog.New(slog.DiscardHandler), changed), &check{spec: &capture.HealthCheck{Failures: 2, Successes: 3}, known: true, healthy: true}
+	h.checks["web"] = c
+	closed := &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
+	for i, step := range []struct {
+		result                 error
+		wavers, refused, wakes bool
+	}{
+		{nil, false, false, false}, {os.ErrDeadlineExceeded, true, false, true}, {nil, false, false, true},
+		{closed, true, true, true}, {closed, false, true, true}, {closed, false, true, false},
+		{nil, true, true, true}, {nil, true, true, false}, {nil, false, true, true},
+	} {
+		h.record("web", c, step.result)
+		wakes := len(changed) > 0
+		if wakes {
+			<-changed
+		}
+		if wavers, refused := h.LastCheck("web"); wavers != step.wavers || refused != step.refused || wakes != step.wakes {
+			t.Errorf("after result %d: wavers %t, refused %t, wakes %t; want %+v", i+1, wavers, refused, wakes, step)
 		}
 	}
 }

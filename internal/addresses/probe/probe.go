@@ -19,7 +19,11 @@ import (
 )
 
 const (
-	port     = 9481
+	// Port is the TCP port that the members have to allow between each other.
+	Port = 9481
+	// SilentAfter is for how long a host has not answered when it counts as silent.
+	SilentAfter = misses * interval
+
 	interval = 250 * time.Millisecond // also the time for an answer
 	// misses is how many probes in a row make a host silent. Probes are counted, not seconds, because this host may have been paused.
 	misses = 4
@@ -93,6 +97,8 @@ func (p *Prober) record(h *host, missed int) {
 		h.reach = capture.ReachUp
 	case missed == misses && h.reach == capture.ReachUp:
 		h.reach = capture.ReachDown
+	case missed == 2*misses && h.reach == capture.ReachUnknown:
+		h.reach = capture.ReachNever
 	default:
 		return
 	}
@@ -100,7 +106,7 @@ func (p *Prober) record(h *host, missed int) {
 }
 
 func answers(ctx context.Context, addr netip.Addr) bool {
-	conn, err := (&net.Dialer{Timeout: interval}).DialContext(ctx, "tcp", netip.AddrPortFrom(addr, port).String())
+	conn, err := (&net.Dialer{Timeout: interval}).DialContext(ctx, "tcp", netip.AddrPortFrom(addr, Port).String())
 	if err == nil {
 		conn.Close()
 	}

@@ -15,6 +15,7 @@ import (
 func TestResults(t *testing.T) {
 	for story, want := range map[string]capture.Reach{
 		"------": capture.ReachUnknown, "+---+---": capture.ReachUp, "+----": capture.ReachDown, "+-----+": capture.ReachUp,
+		"--------": capture.ReachNever, "--------+": capture.ReachUp, "+--------": capture.ReachDown,
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			p, sent, hosts := New(wake.New()), 0, map[string]netip.Addr{"a": netip.MustParseAddr("127.0.0.1")}

@@ -32,6 +32,9 @@ type Provider interface {
 	ReadNIC(ctx context.Context, nic string, addresses ...netip.Addr) Reading
 	// ChangeNIC makes at most one change, and reports it as done only when the provider shows it.
 	ChangeNIC(ctx context.Context, c Change) Result
+	// MoveTime returns about how long a move interrupts the clients. A fault of the holder has to last so long before it moves an
+	// address. It makes no request.
+	MoveTime() time.Duration
 }
 
 // MaxTogether is how many changes of a NIC a provider makes with one request. Few NICs have more addresses.

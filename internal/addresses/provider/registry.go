@@ -66,6 +66,8 @@ func (u unknownProvider) ChangeNIC(context.Context, Change) Result {
 	return Resultf(OutcomeRefused, "", "profile %s names the provider %q: write one of %s", u.profile.Name, u.profile.Provider, strings.Join(u.known, ", "))
 }
 
+func (unknownProvider) MoveTime() time.Duration { return 0 }
+
 // guarded is a provider whose calls end in time, and whose NICs are left alone while a call for them hangs.
 type guarded struct {
 	registry *Registry
@@ -82,6 +84,9 @@ const (
 	// returnTime is how long a call may take to return after its context has ended.
 	returnTime = margin / 2
 )
+
+// MoveTime implements Provider.
+func (g *guarded) MoveTime() time.Duration { return g.provider.MoveTime() }
 
 // ReadNIC implements Provider.
 func (g *guarded) ReadNIC(ctx context.Context, nic string, addresses ...netip.Addr) Reading {

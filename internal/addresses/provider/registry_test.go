@@ -18,6 +18,8 @@ import (
 // fakeProvider makes changes by a function.
 type fakeProvider func(context.Context, provider.Change) provider.Result
 
+func (fakeProvider) MoveTime() time.Duration { return 0 }
+
 func (f fakeProvider) ChangeNIC(ctx context.Context, c provider.Change) provider.Result {
 	return f(ctx, c)
 }

@@ -4,9 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"net/http"
 	"net/netip"
 	"net/url"
 	"os"
@@ -44,28 +42,13 @@ func DescribeHost(ctx context.Context, p provider.Profile) (*provider.Host, erro
 	if err != nil {
 		return nil, err
 	}
-	host, err := self.readNICs(ctx, id, p.Endpoint)
-	if err != nil {
-		return nil, provider.APIError{Cause: err}
-	}
-	return host, nil
-}
-
-// readNICs asks ARM for the NICs of the machine with an ID.
-func (i *instance) readNICs(ctx context.Context, id *arm.ResourceID, endpoint string) (*provider.Host, error) {
-	client, err := newClient(endpoint)
+	client, err := newClient(p.Endpoint)
 	if err != nil {
 		return nil, err
 	}
-	if err := client.checkIdentity(ctx); err != nil {
-		return nil, errors.New(noIdentity(err).Message)
-	}
 	data, err := client.getResource(ctx, id, url.Values{"api-version": {"2024-07-01"}})
-	if hasStatus(err, http.StatusForbidden) {
-		return nil, fmt.Errorf("allow Microsoft.Compute/virtualMachines/read, or write providerRef and nicRef: %s", messageOf(err))
-	}
 	if err != nil {
-		return nil, errors.New(dialect{}.Explain(err))
+		return nil, fmt.Errorf("read the NICs of this machine: allow Microsoft.Compute/virtualMachines/read, or write providerRef and nicRef: %w", err)
 	}
 	var machine struct {
 		Properties struct {
@@ -75,7 +58,7 @@ func (i *instance) readNICs(ctx context.Context, id *arm.ResourceID, endpoint st
 	if err := json.Unmarshal(data, &machine); err != nil {
 		return nil, fmt.Errorf("ARM shows %s, which cannot be read: %w", id, err)
 	}
-	host := &provider.Host{Profile: provider.Profile{Provider: "azure", Subscription: i.Compute.SubscriptionID, ResourceGroup: i.Compute.ResourceGroupName, Endpoint: endpoint}}
+	host := &provider.Host{Profile: provider.Profile{Provider: "azure", Subscription: self.Compute.SubscriptionID, ResourceGroup: self.Compute.ResourceGroupName, Endpoint: p.Endpoint}}
 	for _, n := range machine.Properties.NetworkProfile.NetworkInterfaces {
 		id, err := arm.ParseResourceID(n.ID)
 		if err != nil {
@@ -83,13 +66,13 @@ func (i *instance) readNICs(ctx context.Context, id *arm.ResourceID, endpoint st
 		}
 		data, err := client.getResource(ctx, id, nil)
 		if err != nil {
-			return nil, errors.New(dialect{}.Explain(err))
+			return nil, err
 		}
 		nic, err := parseNIC(data)
 		if err != nil {
 			return nil, err
 		}
-		host.NICs = append(host.NICs, cloud.NewHostNIC(n.ID, i.networksOf(nic)...))
+		host.NICs = append(host.NICs, cloud.NewHostNIC(n.ID, self.networksOf(nic)...))
 	}
 	return host, nil
 }
