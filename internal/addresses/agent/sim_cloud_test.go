@@ -136,7 +136,7 @@ func (c *simCloud) carryOut() {
 }
 
 // provider returns the provider of a node, which is the node itself.
-func (n *simNode) provider(provider.Profile) provider.Provider { return n }
+func (n *simNode) provider(provider.Profile) provider.Provider { return witnessedProvider{n} }
 
 // MoveTime implements provider.Provider.
 func (*simNode) MoveTime() time.Duration { return fastMove }

@@ -33,6 +33,7 @@ func (d *simDisk) commit(at string, do func() error) error {
 	n.pause(at)
 	if n.one(200) {
 		n.happens("disk fails before")
+		n.diskFailed = true
 		return errSim
 	}
 	if err := do(); err != nil {
@@ -41,6 +42,7 @@ func (d *simDisk) commit(at string, do func() error) error {
 	n.pause(at + "!")
 	if n.one(200) {
 		n.happens("disk fails after")
+		n.diskFailed = true
 		n.note("%s: the disk has done the %s and says that it has not", n.name, at)
 		return errSim
 	}

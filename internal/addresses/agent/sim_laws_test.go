@@ -14,8 +14,9 @@ import (
 // Decide and Gate.
 type simLaws struct {
 	holders      map[simEpoch]capture.Holder
-	clientsJudge bool // the laws of a clientWorld say which takeovers are right
-	backups      bool // the store was once restored
+	facts        map[simRecord]simFacts // of its node, when a record was written
+	clientsJudge bool                   // the laws of a clientWorld say which takeovers are right
+	backups      bool                   // the store was once restored
 }
 
 type simEpoch struct {
@@ -81,7 +82,8 @@ func (s *sim) hadOtherName(k capture.Key) bool {
 }
 
 // checkTakeover checks that a node may take an address from its holder. If the holder is alive, it must be drained, leaving or unable
-// to act, or the pool must be split, or the node must have the address already or a better priority.
+// to act, or the pool must be split, or the node must have the address already or a better priority. What the holder reports
+// excuses nothing: see simFacts.
 func (s *sim) checkTakeover(n *simNode, b capture.ClaimChange, reseed bool) {
 	from := s.find(string(b.From.Holder))
 	if from == nil || from == n || n.host != nil || b.To.Holder != capture.Holder(n.name) || reseed || s.laws.clientsJudge {
@@ -101,15 +103,14 @@ func (s *sim) checkTakeover(n *simNode, b capture.ClaimChange, reseed bool) {
 	if ours == nil || theirs == nil || theirs.Drain || slices.Contains(n.loop.storeState.Drained, from.name) || ours.Priority < theirs.Priority {
 		return
 	}
-	if n.loop.leaving == "" && n.loop.memberReports()[capture.PoolMember{Pool: b.Key.Pool, Node: from.name}].Leaving {
+	switch facts := n.heard[from.name]; {
+	case facts.leaves && !n.toldToLeave:
 		s.happens("taken from a node that leaves")
 		return
-	}
-	if n.loop.reports[from.name].Pools[b.Key.Pool].Change != "" {
+	case facts.hindered:
 		s.happens("taken from a node that cannot act")
 		return
-	}
-	if n.loop.reports[from.name].Pools[b.Key.Pool].Has == capture.HasForeign && n.loop.own[b.Key.Pool].Has == capture.HasAll {
+	case facts.foundTaken && s.cloud.hasBeenOn(b.Key.Address, n.nic):
 		s.happens("claimed where it is")
 		return
 	}

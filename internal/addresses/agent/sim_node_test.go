@@ -47,6 +47,7 @@ type simNode struct {
 	alive     []string        // as the store has told last
 	announcer *announcer
 	until     time.Duration // the lease has not ended, as far as it was told
+	simWitness
 }
 
 // simProc is what a coroutine does for an agent: its passes, or one attempt or look beside them.
@@ -60,6 +61,7 @@ type simProc struct {
 	placing bool           // it is at a LAN, and has to end before a withdrawal
 	try     simTry         // of an attempt
 	read    *capture.Claim // what the store has answered since the attempt began, or since its last call
+	answer  simAnswer      // the last one of the provider
 }
 
 // simThread is a coroutine. It outlives what it does, as it is dear to make.
@@ -100,8 +102,9 @@ type simTry struct {
 
 // simTold is what a job has to say to its agent.
 type simTold struct {
-	do  func(context.Context) error
-	try simTry
+	do     func(context.Context) error
+	try    simTry
+	answer simAnswer
 }
 
 // simCrash ends a coroutine.
@@ -182,6 +185,7 @@ func (n *simNode) up() {
 		return
 	}
 	n.flying, n.begun, n.until = map[simTry]bool{}, 0, 0
+	n.simWitness = simWitness{lastAnswers: map[simSubject]provider.Outcome{}, heard: map[string]simFacts{}}
 	n.start(n.live).isLoop = true
 }
 
@@ -209,6 +213,7 @@ func (n *simNode) live() {
 		}
 		jobs, next := n.loop.makePass(ctx)
 		n.happens("pass")
+		n.diskFailed = n.diskFailed && n.loop.failures > 0
 		n.recheck()
 		for i, work := range jobs {
 			n.loop.unfinished++
@@ -217,7 +222,10 @@ func (n *simNode) live() {
 				try = n.fresh[i]
 				n.flying[try] = true
 			}
-			n.start(func() { n.told = append(n.told, simTold{work(ctx), try}) }).try = try
+			n.start(func() {
+				do := work(ctx)
+				n.told = append(n.told, simTold{do, try, n.current.answer})
+			}).try = try
 		}
 		n.next = next
 		if !next.IsZero() {
@@ -241,6 +249,7 @@ func (n *simNode) live() {
 			n.told = n.told[1:]
 			n.loop.applyResult(ctx, told.do)
 			delete(n.flying, told.try)
+			n.lastAnswers[told.answer.simSubject] = told.answer.outcome
 		}
 	}
 }
@@ -286,7 +295,7 @@ func (n *simNode) ask(do func(context.Context)) {
 }
 
 func (n *simNode) setLeaving(a *Agent) {
-	if a.leaving = ""; n.leaves {
+	if a.leaving, n.toldToLeave = "", n.leaves; n.leaves {
 		a.leaving = "its Node is being deleted"
 	}
 }

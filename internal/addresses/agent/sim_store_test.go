@@ -144,6 +144,7 @@ func (h simHandle) ReadState(context.Context) (claims.State, error) {
 		return claims.State{}, errSim
 	}
 	h.node.alive = state.Alive
+	h.node.hear(state.Members)
 	return state, nil
 }
 
@@ -215,6 +216,7 @@ func (h simHandle) SetMember(_ context.Context, m capture.PoolMember, record cla
 	if h.members[m] = record; record == (claims.Member{}) {
 		delete(h.members, m)
 	}
+	h.laws.facts[simRecord{m, record}] = h.node.facts()
 	if m == claims.ReportKey(m.Node) {
 		h.note("%s reports %s", m.Node, record.NIC)
 	}

@@ -99,7 +99,7 @@ func newSim(nodes, addresses int) *sim {
 	s.store = simStore{sim: s, name: "1", beats: map[string]time.Duration{}}
 	s.store.clear()
 	s.cloud = simCloud{sim: s, on: map[netip.Addr]string{}, forwards: map[string]bool{}}
-	s.laws = simLaws{holders: map[simEpoch]capture.Holder{}}
+	s.laws = simLaws{holders: map[simEpoch]capture.Holder{}, facts: map[simRecord]simFacts{}}
 	for n := range addresses {
 		s.config.addresses = append(s.config.addresses, simAddr(n+1))
 	}
