@@ -93,7 +93,7 @@ test-demos: $(if $(filter 0,$(shell id -u)),demo-gateway demo-addresses)
 test-benchmarks: test-busy-benchmarks test-waiting-benchmarks test-failover-benchmark
 
 test-failover-benchmark:
-	$(GO) test -vet=off -run '^$$' -bench Failover -benchtime 1x ./test/vpc
+	$(GO) test -vet=off -run '^$$' -bench 'Failover/^(shutdown|service|host|restart|requests)$$' -benchtime 1x ./test/vpc
 
 test-busy-benchmarks:
 	$(GO) test -vet=off -short -run '^$$' -bench . -benchtime 1x $(filter-out ./test/chaos/ ./test/scale/ ./test/journey/,$(BENCHMARKED))
@@ -113,7 +113,8 @@ test-karpenters: demo ## replace a node with the newest and the oldest Karpenter
 
 test-long: test-karpenters bench-prepull ## run the simulations, chaos and idle tests at full length
 	$(GO) test -count=1 -timeout 60m ./internal/nodes/controller -run 'TestSimulation$$' -sim.steps 1000000
-	$(GO) test -count=1 -timeout 60m ./internal/addresses/agent -run 'TestSimulation(WithClients)?$$' -sim.runs 100000
+	$(GO) test -count=1 -timeout 60m ./internal/addresses/agent -run 'TestSimulation(WithClients|OfPrices)?$$' -sim.runs 100000
+	$(GO) test -run '^$$' -bench Failover -benchtime 1x -timeout 30m ./test/vpc
 	$(GO) test -count=1 -timeout 60m ./test/vpc -run 'TestNoNeedlessMove|TestSlowAzure' -stable.for 10m -stable.busy -azure.write 2m
 	CGO_ENABLED=1 $(GO) test -race -count=100 -timeout 60m ./internal/addresses/agent -run TestServeChainMobilityCancelsPendingDeprovisionWhenDesiredAgain
 	$(GO) test -count=1 -timeout 60m ./test/chaos -run 'TestChaos$$' -chaos.for 10m
@@ -175,7 +176,7 @@ bench-scale: ## measure the controller in large clusters (half an hour)
 bench-agent: ## measure the agent with a thousand addresses (ten minutes)
 	$(GO) test ./test/chaos -run '^$$' -bench Idle -benchtime 1x -timeout 30m
 
-bench-failover: ## compare the gaps of a failover with those of keepalived (needs root; ten minutes)
+bench-failover: ## compare gaps and needless moves with those of keepalived (needs root; a quarter of an hour)
 	$(GO) test ./test/vpc -run '^$$' -bench Failover -benchtime 1x -timeout 30m -failover.rounds 9
 
 bench-seize: ## measure how fast a thousand addresses of a dead host are taken over

@@ -10,48 +10,103 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/tasuki-io/tasuki/test/fakes"
 )
 
-var failoverRounds = flag.Int("failover.rounds", 1, "how often BenchmarkFailover measures each gap")
+var failoverRounds = flag.Int("failover.rounds", 1, "how often BenchmarkFailover plays each event; from 9 on, it fails if tasuki misses a limit")
 
-// BenchmarkFailover compares the longest gap that a client sees with tasuki and with keepalived, both with their default times.
+// roundsTogether is how many rounds run at the same time.
+const roundsTogether = 3
+
+// contender is a pair of hosts with keepalived, or with tasuki and a claims store.
+type contender struct {
+	name  string
+	store string // "" for keepalived
+	check string // the times of keepalived's script
+}
+
+// The places in contenders.
+const (
+	bareKeepalived = iota
+	calmKeepalived
+	firstTasuki
+)
+
+var contenders = []contender{
+	{name: "keepalived"},
+	{name: "keepalived-2sx3", check: "interval 2\n  fall 3\n  rise 3"}, // as in docs/addresses/keepalived.md
+	{name: "etcd", store: "etcd"},
+	{name: "s3", store: "s3"},
+}
+
+// event is a row of the comparison. It has either a fault that stays, and then the gap counts, or one that passes, and then the moves do.
+type event struct {
+	name   string
+	stays  func(*rig, contender)
+	passes func(*rig)
+
+	limit float64 // for the gap of tasuki, divided by that of the rival; zero if there is none
+	rival int
+
+	blocksProbes bool
+	isSlow       bool // the cloud needs slowMove
+	isLong       bool // it gets roundsTogether rounds at most
+}
+
+const slowMove = 30 * time.Second
+
+func stopService(r *rig, _ contender) { r.a.StopService() }
+func cutPower(r *rig, _ contender)    { r.a.Die() }
+
+var events = []event{
+	{name: "shutdown", limit: 0.3, rival: bareKeepalived, stays: func(r *rig, c contender) {
+		if c.store != "" {
+			r.shutDown(r.a)
+			return
+		}
+		r.a.Agent.Stop()
+		r.a.Die()
+	}},
+	{name: "service", limit: 0.8, rival: calmKeepalived, stays: stopService},
+	{name: "host", limit: 1, rival: bareKeepalived, stays: cutPower},
+	{name: "host-without-probes", stays: cutPower, blocksProbes: true},
+	{name: "slow-service", rival: calmKeepalived, stays: stopService, isSlow: true, isLong: true},
+
+	{name: "restart", passes: func(r *rig) { r.restartService(r.a, 2*time.Second) }},
+	{name: "shared-failure", passes: func(r *rig) { r.failBackend(2 * time.Second) }},
+	{name: "pause", passes: func(r *rig) { r.pause(r.a, 2*time.Second) }},
+	{name: "overload", isLong: true, passes: func(r *rig) {
+		r.overloaded.Store(true)
+		time.Sleep(2 * time.Minute)
+		r.overloaded.Store(false)
+	}},
+	{name: "slow-pause", isSlow: true, isLong: true, passes: func(r *rig) { r.pause(r.a, 5*time.Second) }},
+}
+
+// BenchmarkFailover compares tasuki and keepalived: how long clients wait after a fault that stays, and how often a fault that passes moves the address.
 func BenchmarkFailover(b *testing.B) {
 	if _, err := exec.LookPath("keepalived"); err != nil {
 		b.Skip("needs keepalived")
 	}
-	for _, event := range []string{"shutdown", "service", "host"} {
-		b.Run(event, func(b *testing.B) {
-			systems := []string{"keepalived", "etcd", "s3"}
-			gaps := make([][]float64, len(systems))
-			for round := range *failoverRounds {
-				var measuring sync.WaitGroup
-				for i, system := range systems {
-					r := newRig(b, system, 2, nil)
-					measuring.Go(func() {
-						defer r.Close()
-						// The timers of both programs repeat every two seconds. The rounds cover that time evenly.
-						gaps[i] = append(gaps[i], r.measure(system, event, 2*time.Second*time.Duration(round)/time.Duration(*failoverRounds)).Seconds())
-					})
-				}
-				if measuring.Wait(); b.Failed() {
-					return
-				}
-			}
-			for i, system := range systems {
-				slices.Sort(gaps[i])
-				b.Logf("%-10s %.2f to %.2f s, median %.2f", system, gaps[i][0], slices.Max(gaps[i]), gaps[i][len(gaps[i])/2])
-				if i > 0 {
-					b.ReportMetric(slices.Max(gaps[i])/slices.Max(gaps[0]), system+"/keepalived")
-				}
+	for _, e := range events {
+		b.Run(e.name, func(b *testing.B) {
+			switch results := e.playRounds(b); {
+			case b.Failed():
+			case e.stays != nil:
+				e.reportGaps(b, results)
+			default:
+				reportMoves(b, results)
 			}
 			b.ReportMetric(0, "ns/op")
 		})
 	}
 	b.Run("requests", func(b *testing.B) {
-		r, d := newRig(b, "s3", 2, nil), time.Duration(*failoverRounds)*10*time.Second
+		r, d := newRig(b, "s3", 2, nil), time.Duration(min(*failoverRounds, roundsTogether))*10*time.Second
 		r.begin(service + pair)
 		gets, puts, _ := r.store.counts()
 		time.Sleep(d)
@@ -62,35 +117,149 @@ func BenchmarkFailover(b *testing.B) {
 	})
 }
 
-func (r *rig) measure(system, event string, delay time.Duration) time.Duration {
-	if system == "keepalived" {
-		r.startKeepalived(r.a)
-		r.WaitForHolder(r.a)
-		r.startKeepalived(r.b)
-		time.Sleep(3 * time.Second)
-	} else {
-		r.begin(service + pair)
-	}
-	time.Sleep(delay)
-	r.WaitForHolder(r.a)
-	return r.Watch(func() {
-		switch {
-		case event == "service":
-			r.a.StopService()
-		case event == "host":
-			r.a.Die()
-		case system == "keepalived":
-			r.a.Agent.Stop()
-			r.a.Die()
-		default:
-			r.shutDown(r.a)
-		}
-		r.WaitForHolder(r.b)
-	}).LongestGap
+// outcome is what one round has shown.
+type outcome struct {
+	gap   time.Duration
+	moves int
 }
 
-// startKeepalived sets no time and no priority. The cloud follows a new MASTER at once, without the script that a user would need.
-func (r *rig) startKeepalived(h *Host) {
+// playRounds returns the outcomes of each contender.
+func (e event) playRounds(b *testing.B) [][]outcome {
+	rounds := *failoverRounds
+	if e.isLong {
+		rounds = min(rounds, roundsTogether)
+	}
+	results := make([][]outcome, len(contenders))
+	for i := range results {
+		results[i] = make([]outcome, rounds)
+	}
+	for first := 0; first < rounds && !b.Failed(); first += roundsTogether {
+		var starting, playing sync.WaitGroup
+		starting.Add(1)
+		for round := first; round < min(first+roundsTogether, rounds); round++ {
+			for i, c := range contenders {
+				r, slowDown := e.newRig(b, c)
+				starting.Add(1)
+				playing.Go(func() {
+					defer r.Close()
+					func() {
+						defer starting.Done()
+						r.startContender(c)
+					}()
+					starting.Wait() // the start of another pair would take the processors
+					slowDown()
+					// The timers of both programs repeat every two seconds. The rounds cover that time evenly.
+					period := 2 * time.Second
+					time.Sleep(period - time.Since(r.started)%period + period*time.Duration(round)/time.Duration(rounds))
+					results[i][round] = e.play(r, c)
+				})
+			}
+		}
+		starting.Done()
+		playing.Wait()
+	}
+	return results
+}
+
+// newRig returns the hosts of a contender, and a function that makes the cloud as slow as the event wants it.
+func (e event) newRig(b *testing.B, c contender) (r *pairRig, slowDown func()) {
+	r = &pairRig{}
+	slowDown = func() {}
+	switch {
+	case e.isSlow && c.store != "":
+		arm := fakes.StartARM(b)
+		r.rig, slowDown = newRig(b, c.store, 2, ARM{arm}), func() { arm.SetWriteTime(slowMove / 2) } // a move has two writes
+	case e.isSlow:
+		r.rig, slowDown = newRig(b, c.store, 2, nil), func() { r.moveTime.Store(int64(slowMove)) }
+	default:
+		r.rig = newRig(b, c.store, 2, nil)
+	}
+	if e.blocksProbes {
+		r.closeProbePort("blackhole")
+	}
+	return r, slowDown
+}
+
+// pairRig is the rig of a contender.
+type pairRig struct {
+	*rig
+	started  time.Time    // of the program on a
+	moveTime atomic.Int64 // a time.Duration: how long the cloud needs to follow keepalived
+}
+
+func (r *pairRig) startContender(c contender) {
+	if r.started = time.Now(); c.store != "" {
+		r.begin(service + pair)
+		return
+	}
+	r.startKeepalived(r.a, c.check)
+	r.WaitForHolder(r.a)
+	r.startKeepalived(r.b, c.check)
+	time.Sleep(5 * time.Second)
+	r.WaitForHolder(r.a)
+}
+
+func (e event) play(r *pairRig, c contender) outcome {
+	if e.stays != nil {
+		return outcome{gap: r.Watch(func() {
+			if e.stays(r.rig, c); e.isSlow {
+				time.Sleep(slowMove) // WaitForHolder gives up after a minute
+			}
+			r.WaitForHolder(r.b)
+		}).LongestGap}
+	}
+	return outcome{moves: r.countMoves(func() {
+		e.passes(r.rig)
+		if time.Sleep(6 * time.Second); e.isSlow {
+			time.Sleep(slowMove)
+		}
+	})}
+}
+
+func (e event) reportGaps(b *testing.B, results [][]outcome) {
+	longest := make([]float64, len(contenders))
+	for i, c := range contenders {
+		var gaps []float64
+		for _, o := range results[i] {
+			gaps = append(gaps, o.gap.Seconds())
+		}
+		slices.Sort(gaps)
+		longest[i] = slices.Max(gaps)
+		b.Logf("%-16s %.2f to %.2f s, median %.2f", c.name, gaps[0], longest[i], gaps[len(gaps)/2])
+		if i < firstTasuki {
+			continue
+		}
+		ratio, rival := longest[i]/longest[e.rival], contenders[e.rival].name
+		if b.ReportMetric(ratio, c.name+"/"+rival); e.limit > 0 && ratio > e.limit && *failoverRounds >= 9 {
+			b.Errorf("the gap with %s is %.2f times that of %s, and may be %.1f times", c.name, ratio, rival, e.limit)
+		}
+	}
+}
+
+func reportMoves(b *testing.B, results [][]outcome) {
+	moves := make([]int, len(contenders))
+	for i, c := range contenders {
+		for _, o := range results[i] {
+			moves[i] += o.moves
+		}
+		b.Logf("%-16s %d moves in %d rounds", c.name, moves[i], len(results[i]))
+		if i < firstTasuki {
+			continue
+		}
+		if calmer := slices.Min(moves[:firstTasuki]); moves[i] > calmer && *failoverRounds >= 9 {
+			b.Errorf("the address has moved %d times with %s, and %d times with the calmer keepalived", moves[i], c.name, calmer)
+		}
+		b.ReportMetric(float64(moves[i]), c.name+"-moves")
+	}
+}
+
+// askHealth does what "curl -f" does on the keepalived page, with less processor time.
+const askHealth = `exec 3<>/dev/tcp/127.0.0.1/8404 && printf 'GET /health HTTP/1.0\r\n\r\n' >&3 && read -r _ status _ <&3 && [ "$status" = 200 ]
+`
+
+// startKeepalived sets no priority, and no time but those of the check. The cloud follows a new MASTER without the script that a user
+// would need.
+func (r *pairRig) startKeepalived(h *Host, checkTimes string) {
 	base := filepath.Join(r.dir, "keepalived-"+h.id)
 	r.must(syscall.Mkfifo(base+".fifo", 0o600))
 	fifo, err := os.OpenFile(base+".fifo", os.O_RDWR, 0)
@@ -99,22 +268,24 @@ func (r *rig) startKeepalived(h *Host) {
 	go func() {
 		for lines := bufio.NewScanner(fifo); lines.Scan(); {
 			if strings.Contains(lines.Text(), " MASTER ") {
-				r.ec2.PlaceAddress(h.NIC, Address)
+				time.AfterFunc(time.Duration(r.moveTime.Load()), func() { r.ec2.PlaceAddress(h.NIC, Address) })
 			}
 		}
 	}()
+	r.must(os.WriteFile(base+".sh", []byte(askHealth), 0o600))
 	r.must(os.WriteFile(base+".conf", fmt.Appendf(nil, `global_defs {
   script_user root
-  vrrp_notify_fifo %s.fifo
+  vrrp_notify_fifo %[1]s.fifo
 }
 vrrp_script service {
-  script "/bin/bash -c ': </dev/tcp/127.0.0.1/80'"
+  script "/bin/bash %[1]s.sh"
+  %[2]s
 }
 vrrp_instance web {
   interface eth0
   virtual_router_id 50
   unicast_peer {
-    %s
+    %[3]s
   }
   virtual_ipaddress {
     10.0.1.50/32
@@ -123,6 +294,6 @@ vrrp_instance web {
     service
   }
 }
-`, base, r.without(h)[0].primary), 0o600))
+`, base, checkTimes, r.without(h)[0].primary), 0o600))
 	r.startIn(h, "keepalived", "--dont-fork", "--log-console", "--no-syslog", "--vrrp", "-f", base+".conf", "-p", base+".pid", "-r", base+"-vrrp.pid")
 }
