@@ -2,8 +2,10 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"io"
+	"sync"
 
 	"github.com/spf13/cobra"
 
@@ -21,19 +23,20 @@ func newDoctor() *cobra.Command {
 		Long: `List what is wrong as far as the agent of this host knows, what will be done about it, and by whom: by a node, or by
 you. Each host knows only its own NICs and its own addresses, so ask all of them.
 
-In a cloud, it also checks whether this host could take over: the room on its NIC, and its rights where the cloud has a
+In a cloud, the agent first reads its NICs and routes. If somebody has changed them, it says so and repairs them.
+
+It also checks whether this host could take over: the room on its NIC, and its rights where the cloud has a
 dry run. It lists what it could not check; with -o json, on standard error.
 
 Exit codes: 0 nothing is wrong, 4 something is, 1 no agent answers, 2 a mistake in the command.`,
 		Args: cli.ExactOperands,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			var checks []provider.TakeoverCheck
+			var checking sync.WaitGroup
+			checking.Go(func() { checks = checkTakeover(cmd.Context(), c.client()) }) // both may have to wait for the cloud
 			list, err := c.client().FindProblems(cmd.Context())
-			if err != nil {
+			if checking.Wait(); err != nil {
 				return withExitCode(err)
-			}
-			checks, err := c.client().CheckTakeover(cmd.Context())
-			if err != nil { // the running agent may be older than this command
-				checks = []provider.TakeoverCheck{{NIC: "this host", Unchecked: []string{"rights and room: " + err.Error()}}}
 			}
 			list = append(list, control.ObstaclesOf(checks)...)
 			err = c.printAnswer(cmd.OutOrStdout(), list, func(w io.Writer) {
@@ -62,6 +65,14 @@ Exit codes: 0 nothing is wrong, 4 something is, 1 no agent answers, 2 a mistake 
 			return err
 		},
 	})
+}
+
+func checkTakeover(ctx context.Context, client *control.Client) []provider.TakeoverCheck {
+	checks, err := client.CheckTakeover(ctx)
+	if err != nil { // the running agent may be older than this command
+		return []provider.TakeoverCheck{{NIC: "this host", Unchecked: []string{"rights and room: " + err.Error()}}}
+	}
+	return checks
 }
 
 func printTakeoverChecks(w io.Writer, checks []provider.TakeoverCheck) {

@@ -26,7 +26,7 @@ func newHandover() *cobra.Command {
 tasuki-handover runs this command at each shutdown.
 
 Unlike a drain, a handover ends by itself: when the agent starts again, or after ten minutes. If no other member can serve the
-addresses, the command fails within seconds and the host keeps them.
+addresses, or the next holder waits for an approval, the command fails within seconds and the host keeps them.
 
 ` + exitCodes,
 		Args: cli.ExactOperands,

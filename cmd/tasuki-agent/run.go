@@ -124,8 +124,8 @@ func describeHost(ctx context.Context, p provider.Profile) (*provider.Host, erro
 	var errs []error
 	for range clouds {
 		a := <-answers
-		if a.err == nil {
-			return a.host, nil
+		if a.err == nil || errors.As(a.err, new(provider.APIError)) { // the host is in this cloud, so the others do not matter
+			return a.host, a.err
 		}
 		errs = append(errs, a.err)
 	}

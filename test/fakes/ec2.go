@@ -100,6 +100,10 @@ func (f *EC2) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		f.serveMetadata(w, r)
 		return
 	}
+	if f.IsStranded(machineOf(r)) {
+		resetConnection(w)
+		return
+	}
 	if err := r.ParseForm(); err != nil || r.Method != http.MethodPost {
 		writeXML(w, http.StatusBadRequest, &ec2Error{Code: "InvalidRequest", Message: "The request received was invalid."})
 		return
@@ -400,7 +404,7 @@ type (
 	}
 	ec2Association struct {
 		PublicIP    string `xml:"publicIp"`
-		Allocation  string `xml:"allocationId"`
+		Allocation  string `xml:"allocationId,omitempty"`
 		Association string `xml:"associationId,omitempty"`
 	}
 	ec2Address6 struct {
@@ -471,6 +475,9 @@ func renderInterface(s *ec2State, n *Interface) ec2NIC {
 	out := ec2NIC{ID: n.ID, Subnet: n.Subnet, VPC: n.VPC, Status: "in-use", InterfaceType: "interface", SourceDestCheck: !n.Forwards}
 	for _, a := range n.addresses(false) {
 		item := ec2Address{Address: a.String(), Primary: a == n.Primary}
+		if item.Primary && n.Public.IsValid() {
+			item.Association = &ec2Association{PublicIP: n.Public.String()}
+		}
 		for id, e := range s.elastic {
 			if e.target == (elasticTarget{n.Subnet, a}) {
 				item.Association = &ec2Association{e.public.String(), id, e.association}

@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"encoding/xml"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/netip"
+	"slices"
 )
 
 // elasticIP is an allocation. Each association gets a new ID.
@@ -26,7 +28,10 @@ func AllocationID(public netip.Addr) string { return fmt.Sprintf("eipalloc-%x", 
 
 // AllocateElasticIP adds an Elastic IP, or ends its association.
 func (f *EC2) AllocateElasticIP(public netip.Addr) {
-	f.changeByHand(func(s *ec2State) { s.elastic[AllocationID(public)] = elasticIP{public: public} })
+	f.changeByHand(func(s *ec2State) {
+		s.elastic[AllocationID(public)] = elasticIP{public: public}
+		s.updatePublicAddresses()
+	})
 }
 
 // AssociateElasticIP gives a private address an Elastic IP.
@@ -41,6 +46,12 @@ func (f *EC2) ElasticIPNIC(public netip.Addr) (id string) {
 	return id
 }
 
+// ElasticIPTarget returns the private address that an Elastic IP leads to now. It is zero if there is none.
+func (f *EC2) ElasticIPTarget(public netip.Addr) (private netip.Addr) {
+	f.readState(func(s *ec2State) { private = s.elastic[AllocationID(public)].target.private })
+	return private
+}
+
 func (s *ec2State) nicOf(e elasticIP) string {
 	n, _ := s.findOwner(e.target.subnet, e.target.private)
 	return n.ID
@@ -50,6 +61,7 @@ func (s *ec2State) nicOf(e elasticIP) string {
 func (s *ec2State) associate(e elasticIP) {
 	s.disassociate(e.target)
 	s.elastic[AllocationID(e.public)] = e
+	s.updatePublicAddresses()
 }
 
 func (s *ec2State) disassociate(target elasticTarget) {
@@ -58,6 +70,37 @@ func (s *ec2State) disassociate(target elasticTarget) {
 			s.elastic[id] = elasticIP{public: e.public}
 		}
 	}
+}
+
+func (s *ec2State) hasElasticIP(n *Interface, private netip.Addr) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(s.elastic)), func(e elasticIP) bool { return e.target == elasticTarget{n.Subnet, private} })
+}
+
+// updatePublicAddresses follows "Instance IP addressing" in the EC2 user guide. An Elastic IP on the primary address releases the public
+// address of an instance. When it has left, the instance gets a new one, unless it has several NICs or an Elastic IP on a secondary
+// address. EC2 may need minutes for that, and the fake does not.
+func (s *ec2State) updatePublicAddresses() {
+	for id, n := range s.nics {
+		switch hasElasticIP := func(a netip.Addr) bool { return s.hasElasticIP(&n, a) }; {
+		case hasElasticIP(n.Primary) && n.Public.IsValid():
+			n.Public, n.released = netip.Addr{}, n.Public
+		case hasElasticIP(n.Primary), !n.released.IsValid():
+		case n.HasSiblings || slices.ContainsFunc(n.Secondary, hasElasticIP):
+			n.released = netip.Addr{}
+		default:
+			n.Public, n.released = n.released.Next(), netip.Addr{}
+		}
+		s.nics[id] = n
+	}
+}
+
+// IsStranded reports whether the instance of a NIC needs a public address, and has none. The API does not answer it then.
+func (f *EC2) IsStranded(id string) (stranded bool) {
+	f.readState(func(s *ec2State) {
+		n := s.nics[id]
+		stranded = n.NeedsPublic && !n.Public.IsValid() && !s.hasElasticIP(&n, n.Primary)
+	})
+	return stranded
 }
 
 func (f *EC2) describeElasticIPs(c *Call) (answer, *refusal) {
@@ -102,7 +145,10 @@ func (f *EC2) disassociateAddress(c *Call) (answer, *refusal) {
 	id := c.form.Get("AssociationId")
 	for _, e := range f.world.planned.elastic {
 		if e.association == id {
-			return f.acceptCall(c, func(s *ec2State) { s.disassociate(e.target) }), nil
+			return f.acceptCall(c, func(s *ec2State) {
+				s.disassociate(e.target)
+				s.updatePublicAddresses()
+			}), nil
 		}
 	}
 	return nil, refuse(http.StatusBadRequest, "InvalidAssociationID.NotFound", "The association ID '%s' does not exist", id)

@@ -2,6 +2,7 @@ package fakes
 
 import (
 	"encoding/xml"
+	"maps"
 	"net/http"
 	"net/netip"
 	"slices"
@@ -24,6 +25,7 @@ type routeTable struct {
 	vpc     string
 	subnet  string // that uses it, MainTable, or ""
 	gateway string // of its default route, or ""
+	toS3    bool   // it has a gateway endpoint
 }
 
 // AddRouteTable adds a table that has only the local route, and a subnet with clients.
@@ -31,9 +33,26 @@ func (f *EC2) AddRouteTable(id, vpc string) {
 	f.changeByHand(func(s *ec2State) { s.tables[id] = routeTable{vpc: vpc, subnet: "subnet-of-" + id} })
 }
 
+// DeleteRouteTable deletes a table with its routes.
+func (f *EC2) DeleteRouteTable(id string) {
+	f.changeByHand(func(s *ec2State) {
+		delete(s.tables, id)
+		maps.DeleteFunc(s.routes, func(key routeKey, _ string) bool { return key.table == id })
+	})
+}
+
 // UseRouteTable sets which subnet uses a table, and the gateway of its default route. Both can be "".
 func (f *EC2) UseRouteTable(id, subnet, gateway string) {
-	f.changeByHand(func(s *ec2State) { s.tables[id] = routeTable{s.tables[id].vpc, subnet, gateway} })
+	f.changeByHand(func(s *ec2State) { s.tables[id] = routeTable{vpc: s.tables[id].vpc, subnet: subnet, gateway: gateway} })
+}
+
+// AddGatewayEndpoint gives a table the route of a gateway endpoint for S3.
+func (f *EC2) AddGatewayEndpoint(id string) {
+	f.changeByHand(func(s *ec2State) {
+		t := s.tables[id]
+		t.toS3 = true
+		s.tables[id] = t
+	})
 }
 
 // SetRoute leads an address to a NIC or a transit gateway by hand. The target "" deletes the route.
@@ -54,6 +73,7 @@ func (f *EC2) RouteTarget(table string, to netip.Addr) (target string) {
 type ec2Route struct {
 	To4     string `xml:"destinationCidrBlock,omitempty"`
 	To6     string `xml:"destinationIpv6CidrBlock,omitempty"`
+	ToList  string `xml:"destinationPrefixListId,omitempty"`
 	Gateway string `xml:"gatewayId,omitempty"`
 	NAT     string `xml:"natGatewayId,omitempty"`
 	Transit string `xml:"transitGatewayId,omitempty"`
@@ -67,6 +87,9 @@ func renderRoutes(s *ec2State, table string) []ec2Route {
 		routes = append(routes, ec2Route{To4: "0.0.0.0/0", NAT: gateway, State: "active"})
 	} else if gateway != "" {
 		routes = append(routes, ec2Route{To4: "0.0.0.0/0", Gateway: gateway, State: "active"})
+	}
+	if s.tables[table].toS3 {
+		routes = append(routes, ec2Route{ToList: "pl-1", Gateway: "vpce-1", State: "active"})
 	}
 	for key, target := range s.routes {
 		if key.table != table {

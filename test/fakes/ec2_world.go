@@ -15,6 +15,13 @@ type Interface struct {
 	Secondary       []netip.Addr // of both IP versions
 	Limit           int          // addresses of each IP version; zero is no limit
 	Forwards        bool         // the source/destination check is off
+
+	// Public is the public address that EC2 gave the primary address at launch. An Elastic IP there releases it.
+	Public      netip.Addr
+	HasSiblings bool // its instance has more NICs, so it gets no new Public
+	NeedsPublic bool // its instance reaches the API only through a public address of Primary
+
+	released netip.Addr // the last Public
 }
 
 // addresses returns all addresses of an IP version.
@@ -102,6 +109,15 @@ func (f *EC2) AddNIC(n Interface) {
 		}
 	}
 	f.changeByHand(func(s *ec2State) { s.nics[n.ID] = n })
+}
+
+// SetSourceCheck switches the source/destination check of a NIC by hand.
+func (f *EC2) SetSourceCheck(id string, on bool) {
+	f.changeByHand(func(s *ec2State) {
+		n := s.nics[id]
+		n.Forwards = !on
+		s.nics[id] = n
+	})
 }
 
 // readState calls a function with the present state, whatever reads show.

@@ -55,8 +55,12 @@ func TestDoctorChecksRights(t *testing.T) {
 		wantDoctor(t, h, false, "by a dry run")
 		z.DenyAction(action)
 		wantDoctor(t, h, true, "cannotTakeOver", "lacks ec2:"+action)
-		if slices.ContainsFunc(z.Calls(), func(c fakes.Call) bool { return c.Accepted && c.NIC == h.NIC }) {
-			t.Error("the standby has changed something")
+		changes := slices.DeleteFunc(z.Calls(), func(c fakes.Call) bool { return !c.Accepted || c.NIC != h.NIC })
+		if z.IsRouted && len(changes) > 0 && changes[0].Action == "ModifyNetworkInterfaceAttribute" {
+			changes = changes[1:]
+		}
+		if len(changes) > 0 {
+			t.Errorf("the standby has changed something: %+v", changes)
 		}
 	})
 }

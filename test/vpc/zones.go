@@ -3,6 +3,7 @@ package vpc
 import (
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"github.com/tasuki-io/tasuki/test/fakes"
@@ -68,11 +69,17 @@ func (n *Network) receivingNICs() []string {
 	return nil
 }
 
-// translateTo replaces the Elastic IP by the primary address of a host, as an internet gateway does.
+// translateTo replaces the Elastic IP by its private address on a host, as an internet gateway does.
 func (n *Network) translateTo(h *Host) {
 	action := "ACCEPT"
 	if h != nil {
-		action = "DNAT --to-destination " + h.primary.String()
+		private := n.zones.ElasticIPTarget(n.address)
+		if !slices.Contains(n.zones.NIC(h.NIC).Secondary, private) {
+			private = h.primary
+		} else {
+			n.ip("vpc", fmt.Sprintf("route replace %s via %s dev %s onlink", private, h.primary, h.NIC))
+		}
+		action = "DNAT --to-destination " + private.String()
 	}
 	n.changeNAT(fmt.Sprintf("-R PREROUTING 1 -d %s -j %s", n.address, action))
 }

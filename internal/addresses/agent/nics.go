@@ -187,6 +187,11 @@ func (a *Agent) endRead(t capture.Target, nic capture.NIC, err error) {
 		a.nicReads[t] = nicRead{}
 		return
 	}
+	a.useRead(t, nic)
+}
+
+// useRead makes a read the latest that is known of a NIC.
+func (a *Agent) useRead(t capture.Target, nic capture.NIC) {
 	if nic.Located.IsZero() {
 		nic.Places, nic.Located = a.nics[t].Places, a.nics[t].Located
 	}

@@ -205,6 +205,9 @@ func (f *configFiles) load(ctx context.Context) (*config.Config, error) {
 	if err != nil && !c.HasMember(f.Node) {
 		return c, nil // there is probably nothing to release
 	}
+	if errors.As(err, new(provider.APIError)) {
+		return nil, fmt.Errorf("find the NIC of node %s: %w", f.Node, err)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("the configuration names no provider or no NIC for node %s, and the metadata service of the cloud cannot be read: if this host is in no cloud, set providerRef and nicRef: %w", f.Node, err)
 	}

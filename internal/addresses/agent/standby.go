@@ -35,6 +35,7 @@ func (a *Agent) CheckTakeover(ctx context.Context) []provider.TakeoverCheck {
 	var asking sync.WaitGroup
 	for i, t := range targets {
 		profile := s.Config.ProfileOf(t)
+		profile.Scope.Store = s.Config.Store.Endpoints()
 		asking.Go(func() { checks[i] = provider.CheckTakeover(ctx, a.openProvider(profile), profile, changes[t]) })
 	}
 	asking.Wait()

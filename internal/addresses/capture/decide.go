@@ -189,6 +189,7 @@ func (d *decider) decidePool(p *Pool, m *Member) {
 		}
 		d.decideKey(k, k.wanted, t)
 	}
+	d.prepareForwarding(p, m, t)
 }
 
 // releaseUnlisted releases addresses that this host has, but that the configuration does not list
@@ -216,7 +217,7 @@ func withoutSelf(holder, self Holder) Holder {
 	return holder
 }
 
-// decideForwarding lets a NIC forward exactly as long as it has captured addresses.
+// decideForwarding lets a NIC forward as long as it has captured addresses, or stands by for routes.
 func (d *decider) decideForwarding() {
 	keys := slices.Clone(d.keys)
 	for k := range d.captures {

@@ -62,8 +62,7 @@ func (d *decider) needsRepair(k *keyState) bool {
 	}
 	drift.Key, drift.Epoch, drift.Target = k.key, k.claim.Epoch, k.Acquired.Target
 	drift.Due = k.Acquired.nextRepair()
-	isFree := drift.Kind == DriftNoNIC || d.NICs[drift.Target].Incomplete[k.key.Address].IsFree
-	if isFree || drift.Target.Provider == Linux { // there is no rival to take turns with
+	if d.takesNothing(k, &drift) { // there is no rival to take turns with
 		drift.Due = k.Acquired.At
 	}
 	d.Drifts = append(d.Drifts, drift)
@@ -74,10 +73,45 @@ func (d *decider) needsRepair(k *keyState) bool {
 	return true
 }
 
+// takesNothing reports whether a repair interrupts nobody who may be serving the address.
+func (d *decider) takesNothing(k *keyState, drift *Drift) bool {
+	if drift.Kind == DriftForwarded || drift.Kind == DriftNoNIC || drift.Target.Provider == Linux || d.NICs[drift.Target].Incomplete[k.key.Address].IsFree {
+		return true
+	}
+	// Otherwise, a repair takes the address from a member or from takeFrom. A member that shares the claims knows that it is not
+	// the holder. With routes or deliver: host, it does not answer then.
+	hasOwnClaims := slices.ContainsFunc(k.pool.Members, func(m Member) bool { return d.Absent.Unheard[m.Node] })
+	hasTakeFrom := slices.ContainsFunc(k.pool.Addresses, func(a Address) bool { return a.Addr == k.key.Address && a.TakeFrom != "" })
+	lacksElasticIP := drift.Kind == DriftIncomplete // somebody else uses it, and each repair would end the same
+	onlyHolderAnswers := len(k.pool.RouteTables) > 0 || k.pool.Deliver == DeliverToHost && !lacksElasticIP
+	return onlyHolderAnswers && !hasOwnClaims && drift.Kind != DriftTwo && (!hasTakeFrom || drift.Kind == DriftMember)
+}
+
+// isTrusted reports whether a read that began at some time can show drift. An action for routes ends only when EC2 shows them and
+// the forwarding, and a needless repair writes the same again. So there, every later read counts.
+func (d *decider) isTrusted(k *keyState, read time.Time) bool {
+	t := k.Acquired.Target
+	switch {
+	case read.Sub(k.Acquired.At) >= t.visibleAfter():
+		return true
+	case !read.After(k.Acquired.At):
+		return false
+	case k.pool != nil:
+		return len(k.pool.RouteTables) > 0
+	}
+	return slices.ContainsFunc(d.Pools, func(p Pool) bool {
+		m := d.memberOf(&p)
+		return len(p.RouteTables) > 0 && m != nil && d.targetOf(m) == t
+	})
+}
+
 // findDrift returns what is wrong with an acquired key. The kind is empty if nothing is wrong.
 func (d *decider) findDrift(k *keyState) Drift {
-	nic := d.NICs[k.Acquired.Target]
-	missing := d.providerShows(k.key, k.Acquired, false)
+	nic, seen := d.NICs[k.Acquired.Target]
+	if !seen || !d.isTrusted(k, nic.At) {
+		return Drift{}
+	}
+	missing := !nic.shows(k.key)
 	if !k.key.Address.IsValid() {
 		if missing {
 			return Drift{Kind: DriftForwarded, Seen: nic.At}
@@ -85,7 +119,7 @@ func (d *decider) findDrift(k *keyState) Drift {
 		return Drift{}
 	}
 	places, searched := nic.Places[k.key.Address]
-	searched = searched && nic.Located.Sub(k.Acquired.At) >= k.Acquired.Target.visibleAfter()
+	searched = searched && d.isTrusted(k, nic.Located)
 	var on []string
 	for _, name := range places {
 		if !IsSameNIC(name, k.Acquired.Target.NIC) {
@@ -94,7 +128,7 @@ func (d *decider) findDrift(k *keyState) Drift {
 	}
 	lack, isIncomplete := nic.Incomplete[k.key.Address]
 	switch {
-	case isIncomplete && d.providerShows(k.key, k.Acquired, true):
+	case isIncomplete && !missing:
 		return Drift{Kind: DriftIncomplete, On: lack.Parts, Seen: nic.At}
 	case missing && !searched:
 		return Drift{Kind: DriftNotShown, Seen: nic.At}

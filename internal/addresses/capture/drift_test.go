@@ -157,3 +157,40 @@ func TestRepairsWithoutRivalDoNotWait(t *testing.T) {
 		}
 	}
 }
+
+// somebody undoes each repair after 20 seconds, as terraform apply does.
+func TestRepairsOfRoutesDoNotWait(t *testing.T) {
+	_, k, _ := holding()
+	onMember := NIC{Forwards: true, Places: map[netip.Addr][]string{k.Address: {"eni-b"}}}
+	onGateway := NIC{Forwards: true, Places: map[netip.Addr][]string{k.Address: {"tgw-1"}}}
+	allowGateway := func(n *scene) { n.pools[0].Addresses[0].TakeFrom = "tgw-1" }
+	for name, c := range map[string]struct {
+		shown   NIC
+		prepare func(*scene)
+		want    int
+	}{
+		"nothing is wrong":               {NIC{Forwards: true, Addresses: AddressSet(k.Address)}, func(*scene) {}, 0},
+		"the source check is on":         {NIC{Addresses: AddressSet(k.Address)}, func(*scene) {}, 30},
+		"the routes lead to a member":    {onMember, allowGateway, 30},
+		"the member has its own claims":  {onMember, func(n *scene) { n.unheard = map[string]bool{"b": true} }, 4},
+		"the routes lead to the gateway": {onGateway, allowGateway, 4},
+	} {
+		n, _, nic := holding()
+		n.pools[0].RouteTables = []string{"rtb-1"}
+		c.prepare(n)
+		repairs := 0
+		for range 30 {
+			n.now = n.now.Add(20 * time.Second)
+			c.shown.At, c.shown.Located = n.now, n.now
+			n.nics[nic] = c.shown
+			for _, a := range n.decide().Plan.NewActions {
+				a.State, a.Attempts, a.Updated = Succeeded, 1, n.now
+				n.view.RecordAction(a)
+				repairs++
+			}
+		}
+		if repairs != c.want {
+			t.Errorf("%s: %d repairs in ten minutes, want %d", name, repairs, c.want)
+		}
+	}
+}

@@ -136,6 +136,18 @@ type Address struct {
 	AllocationID     string `yaml:"allocationID"`     // the address is this Elastic IP (A-163)
 	ElasticIP        string `yaml:"elasticIP"`        // the allocation ID of an Elastic IP that leads to this private address (A-164)
 	ReplaceElasticIP bool   `yaml:"replaceElasticIP"` // another Elastic IP that is in the way may lose its association
+	// PrivateAddresses has one address for each subnet of the members. The Elastic IP of AllocationID leads there, and not to the primary address (A-163).
+	PrivateAddresses []netip.Prefix `yaml:"privateAddresses"`
+}
+
+// PrivateAddressFor returns the one of PrivateAddresses that is in the subnet of a primary address. It is zero if there is none.
+func (a *Address) PrivateAddressFor(primary netip.Addr) netip.Addr {
+	for _, p := range a.PrivateAddresses {
+		if p.Contains(primary) {
+			return p.Addr()
+		}
+	}
+	return netip.Addr{}
 }
 
 // Location is the home of an address. Members of this site never hold the address (A-32).

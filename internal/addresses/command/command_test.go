@@ -63,3 +63,38 @@ func await(t *testing.T, what string, is func() bool) {
 		}
 	}
 }
+
+// A-68: an argument may be a token, and the error goes into the log and to doctor.
+func TestErrorHasNoArguments(t *testing.T) {
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	for _, c := range []struct {
+		ctx     context.Context
+		command []string
+		want    string
+	}{
+		{t.Context(), []string{"/bin/sh", "-c", "echo refused; exit 3", "https://hooks.example.com/s3cret"}, "/bin/sh: exit status 3: refused"},
+		{t.Context(), []string{"/no/program", "--token=s3cret"}, "/no/program: "},
+		{ended, []string{"/bin/sleep", "60", "s3cret"}, "/bin/sleep: it did not end in time"},
+	} {
+		if err := Run(c.ctx, c.command); err == nil || !strings.HasPrefix(err.Error(), c.want) || strings.Contains(err.Error(), "s3cret") {
+			t.Errorf("%v, want %q and no argument", err, c.want)
+		}
+	}
+}
+
+// A-68
+func TestCommandGetsNoKeys(t *testing.T) {
+	for _, name := range []string{"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN", "AWS_SECRET_KEY", "AWS_CONTAINER_AUTHORIZATION_TOKEN", "IDENTITY_HEADER"} {
+		t.Setenv(name, "s3cret")
+	}
+	t.Setenv("AWS_REGION", "eu-west-1")
+	file := filepath.Join(t.TempDir(), "environment")
+	if err := Run(t.Context(), []string{"/bin/sh", "-c", `env | grep -e s3cret -e ^AWS_REGION= -e ^TASUKI_POOL= | sort > "$0"`, file}, "TASUKI_POOL=web"); err != nil {
+		t.Fatal(err)
+	}
+	const want = "AWS_REGION=eu-west-1\nTASUKI_POOL=web\n"
+	if got, err := os.ReadFile(file); string(got) != want {
+		t.Errorf("the command gets %q (%v), want %q", got, err, want)
+	}
+}

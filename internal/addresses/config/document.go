@@ -102,7 +102,7 @@ type document struct {
 	fields     map[string]*yaml.Node // by their path below spec, such as "members[2].node"
 	paths      map[position][]string // the fields that begin at a place, the outermost first
 	problems   []problem
-	wrongTypes bool // some values could not be decoded
+	unreadable []string // the paths of the values that could not be decoded
 }
 
 type position struct{ line, column int }
@@ -156,14 +156,18 @@ func invalidTextLine(data []byte) int {
 func decodeDocument(file string, root *yaml.Node) *document {
 	d := &document{file: file, fields: map[string]*yaml.Node{}, paths: map[position][]string{}}
 	expandShortForms(root)
-	d.indexFields("", root)
 	var h header
+	repeated := removeRepeatedFields(root)
+	d.indexFields("", root)
 	err := loadStrict(root, &h)
 	if objectName.matches(h.Metadata.Name) {
 		d.name = h.Metadata.Name
 	}
 	if memberName.matches(h.Kind) {
 		d.kind = h.Kind
+	}
+	for _, key := range repeated {
+		d.reportAt(key.Line, key.Column, "", "field %.100q is there twice: keep one", key.Value)
 	}
 	if d.reportLoadErrors(err); root.Kind != yaml.MappingNode {
 		return d
@@ -174,13 +178,16 @@ func decodeDocument(file string, root *yaml.Node) *document {
 		return d
 	}
 	d.spec = newSpec(h.Kind)
+	if d.reportLoadErrors(loadStrict(&h.Spec, d.spec)); len(d.unreadable) > 0 {
+		d.spec = newSpec(h.Kind)
+		_ = loadStrict(&h.Spec, d.spec) // now with blank entries; the errors are reported
+	}
 	switch spec := d.spec.(type) {
 	case *capture.Pool:
 		spec.Name = h.Metadata.Name
 	case *provider.Profile:
 		spec.Name = h.Metadata.Name
 	}
-	d.reportLoadErrors(loadStrict(&h.Spec, d.spec))
 	return d
 }
 
@@ -289,8 +296,12 @@ func (d *document) where(path string) string {
 	return fmt.Sprintf("%s:%d:%d", d.file, line, column)
 }
 
-// report adds a problem of a field. The text continues the name of the field: "is missing".
+// report adds a problem of a field. The text continues the name of the field: "is missing". A value that could not be decoded has
+// its problem already.
 func (d *document) report(path, format string, args ...any) {
+	if d.isUnreadable(path) {
+		return
+	}
 	line, column := d.place(path)
 	d.reportAt(line, column, path, format, args...)
 }
@@ -318,9 +329,8 @@ func (d *document) fieldName(path string) string {
 
 // The YAML library reports problems with the names of Go types.
 var (
-	unknownField   = regexp.MustCompile(`(?s)^field (.*) not found in type (.*)$`)
-	duplicateField = regexp.MustCompile(`(?s)^(?:mapping key|field) "?(.*?)"? already`)
-	wrongType      = regexp.MustCompile(` into (\S+)`)
+	unknownField = regexp.MustCompile(`(?s)^field (.*) not found in type (.*)$`)
+	wrongType    = regexp.MustCompile(` into (\S+)`)
 )
 
 // expectedValues says what to write when a message of the YAML library has a word.
@@ -357,22 +367,28 @@ func (d *document) reportLoadError(e *yaml.LoadError) {
 		d.reportAt(line, column, "", "there is no field %.100q: %s", m[1], suggestWord(m[1], fieldNames[m[2]]))
 		return
 	}
-	d.wrongTypes = true
-	if m := duplicateField.FindStringSubmatch(e.Message); m != nil {
-		d.reportAt(line, column, "", "field %.100q is there twice: keep one", m[1])
-		return
-	}
 	if paths := d.paths[position{line, column}]; len(paths) > 0 {
 		path := paths[len(paths)-1] // a short form begins where the mapping around it does
 		n := d.fields[path]
 		expected := expectedValues[slices.IndexFunc(expectedValues, func(v struct{ word, value string }) bool { return strings.Contains(e.Message, v.word) })].value
-		if m := wrongType.FindStringSubmatch(e.Message); m != nil && fieldNames[m[1]] != nil {
+		m := wrongType.FindStringSubmatch(e.Message)
+		hasFields := m != nil && fieldNames[m[1]] != nil
+		if hasFields {
 			expected = "its fields, which are " + strings.Join(fieldNames[m[1]], ", ")
 		}
-		d.reportAt(line, column, cmp.Or(path, "this"), "is %s: write %s", describeNode(n), expected)
+		advice := "write " + expected
+		if strings.HasPrefix(path, "addresses[") && strings.HasSuffix(path, "].address") {
+			advice = cmp.Or(adviceForRange(n.Value), advice)
+		}
+		if strings.Contains(path, ".privateAddresses[") {
+			advice = "write an address with the length of its subnet, such as 10.0.1.50/24"
+		}
+		d.reportAt(line, column, cmp.Or(path, "this"), "is %s: %s", describeNode(n), advice)
+		d.markUnreadable(path, hasFields)
 		return
 	}
 	d.report("spec", "is not valid: %q", e.Message)
+	d.markUnreadable("spec", true)
 }
 
 func describeNode(n *yaml.Node) string {

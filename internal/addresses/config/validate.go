@@ -34,8 +34,7 @@ type validator struct {
 	allocations map[string]string // the place of each Elastic IP
 }
 
-// validate returns all problems of the documents. Documents with values of
-// a wrong type are left out, because more problems could follow from these.
+// validate returns all problems of the documents.
 func validate(path string, docs []*document) (problems []problem) {
 	v := validator{
 		profiles: map[string]bool{}, objects: map[string]*document{},
@@ -58,7 +57,7 @@ func validate(path string, docs []*document) (problems []problem) {
 		v.hasStore = v.hasStore || d.kind == kindStore
 	}
 	for _, d := range docs {
-		if d.spec != nil && !d.wrongTypes {
+		if d.spec != nil && !d.isUnreadable("spec") {
 			v.validateObject(d)
 		}
 		problems = append(problems, d.problems...)
@@ -182,6 +181,23 @@ func (v *validator) validateAddress(d *document, p *capture.Pool, at string, a c
 	default:
 		v.addresses[a.Addr] = fmt.Sprintf("%s %s at %s", d.kind, d.name, d.where(path))
 	}
+}
+
+// adviceForRange returns what to do about an address that has a prefix length or an end, "" for other text.
+func adviceForRange(text string) string {
+	const unsupported = "ranges are not supported: tasuki moves single addresses, so it cannot fail over the route of a NAT or VPN pair"
+	prefix, err := netip.ParsePrefix(text)
+	first, _, hasEnd := strings.Cut(text, "-")
+	_, errOfFirst := netip.ParseAddr(strings.TrimSpace(first))
+	switch {
+	case err == nil && prefix.IsSingleIP():
+		return fmt.Sprintf("write %s, without a prefix length", prefix.Addr())
+	case err == nil && prefix != prefix.Masked():
+		return fmt.Sprintf("write %s if you mean this one address; %s", prefix.Addr(), unsupported)
+	case err == nil, hasEnd && errOfFirst == nil:
+		return unsupported + "; list each address, or use another tool for this route"
+	}
+	return ""
 }
 
 func (v *validator) validateMember(d *document, at string, m *capture.Member) {
@@ -401,8 +417,8 @@ func (v *validator) validatePolicy(d *document, p *policy) {
 	var rules []window.Rule
 	for i, w := range p.ExecutionWindow {
 		rule, err := window.ParseRule(w.Timezone, w.Days, w.Start, w.End)
-		if err != nil {
-			d.report(fmt.Sprintf("executionWindow[%d]", i), "is not valid: %v", err)
+		if path := fmt.Sprintf("executionWindow[%d]", i); err != nil && !d.hasUnreadableField(path) {
+			d.report(path, "is not valid: %v", err)
 		}
 		rules = append(rules, rule)
 	}

@@ -41,11 +41,13 @@ func (v *validator) validateWays(d *document, p *capture.Pool) {
 			d.report(path, "%.100q is there twice: keep one", id)
 		}
 	}
-	first := slices.IndexFunc(p.Addresses, func(a capture.Address) bool { return a.AllocationID != "" })
+	leadsToPrimary := func(a capture.Address) bool { return a.AllocationID != "" && len(a.PrivateAddresses) == 0 }
+	first := slices.IndexFunc(p.Addresses, leadsToPrimary)
 	for i, a := range p.Addresses {
 		at := fmt.Sprintf("addresses[%d].", i)
-		if v.validateElasticIP(d, p, at, a); a.AllocationID != "" && i > first {
-			d.report(at+"allocationID", "would displace %s, because both lead to the primary address of the holder: use another pool with other NICs", p.Addresses[first].Addr)
+		v.validatePrivateAddresses(d, at, a)
+		if v.validateElasticIP(d, p, at, a); leadsToPrimary(a) && i > first {
+			d.report(at+"allocationID", "would displace %s, because both lead to the primary address of the holder: write privateAddresses, or use another pool with other NICs", p.Addresses[first].Addr)
 		}
 	}
 	if field := awsFieldOf(p); field != "" {
@@ -81,6 +83,34 @@ func (v *validator) validateElasticIP(d *document, p *capture.Pool, at string, a
 		d.report(path, "%s is there twice, at %s as well: keep one", id, v.allocations[id])
 	default:
 		v.allocations[id] = d.where(path)
+	}
+}
+
+func (v *validator) validatePrivateAddresses(d *document, at string, a capture.Address) {
+	field := at + "privateAddresses"
+	switch {
+	case d.fields[field] == nil:
+		return
+	case a.AllocationID == "":
+		d.report(field, "has no effect without allocationID: remove it")
+	case len(a.PrivateAddresses) == 0:
+		d.report(field, "is empty: write one free address of each subnet of the members, such as [10.0.1.50/24, 10.0.2.50/24], or remove the field")
+	}
+	for i, p := range a.PrivateAddresses {
+		path := fmt.Sprintf("%s[%d]", field, i)
+		first, isTaken := v.addresses[p.Addr()]
+		switch same := slices.IndexFunc(a.PrivateAddresses[:i], p.Overlaps); {
+		case !p.IsValid():
+			d.require(path, false)
+		case !p.Addr().Is4() || p.IsSingleIP() || p == p.Masked():
+			d.report(path, "%s is not an IPv4 address with the length of its subnet: write one such as 10.0.1.50/24", p)
+		case same >= 0:
+			d.report(path, "%s is in the subnet of %s: keep one address for each subnet", p, a.PrivateAddresses[same])
+		case isTaken:
+			d.report(path, "%s is there twice, in %s as well: keep one", p.Addr(), first)
+		default:
+			v.addresses[p.Addr()] = fmt.Sprintf("%s %s at %s", d.kind, d.name, d.where(path))
+		}
 	}
 }
 

@@ -40,9 +40,9 @@ func (c *Client) Status(ctx context.Context) (s Status, err error) {
 	return s, c.get(ctx, "status", nil, &s)
 }
 
-// FindProblems lists what is wrong as far as the agent knows.
+// FindProblems lists what is wrong as far as the agent knows, after it has read its NICs.
 func (c *Client) FindProblems(ctx context.Context) (list []Finding, err error) {
-	return list, c.get(ctx, "doctor", nil, &list)
+	return list, c.get(ctx, "doctor", url.Values{"read": {"true"}}, &list)
 }
 
 // Explain returns everything about an address, once for each domain in which the node may hold it.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"time"
 
 	"github.com/tasuki-io/tasuki/internal/addresses/capture"
 )
@@ -26,16 +27,16 @@ func (s Server) handOver(r *http.Request) (any, error) {
 	}
 	s.logRequest(r, "handover")
 	state := s.Agent.State()
-	return state.describeHandover(state.Node, false), nil
+	return state.describeHandover(state.Node, false, s.Agent.Now()), nil
 }
 
 func (s Server) showHandover(r *http.Request) (any, error) {
 	state := s.Agent.State()
-	return state.describeHandover(cmp.Or(r.URL.Query().Get("node"), state.Node), r.URL.Query().Get("drained") == "true"), nil
+	return state.describeHandover(cmp.Or(r.URL.Query().Get("node"), state.Node), r.URL.Query().Get("drained") == "true", s.Agent.Now()), nil
 }
 
 // describeHandover can answer for every member, from its report.
-func (s *State) describeHandover(node string, isDrained bool) Handover {
+func (s *State) describeHandover(node string, isDrained bool, now time.Time) Handover {
 	h, absent := Handover{Node: node}, s.absent()
 	switch {
 	case s.PassFailure != nil:
@@ -54,9 +55,15 @@ func (s *State) describeHandover(node string, isDrained bool) Handover {
 				h.Outage = why.Detail
 			}
 			own, isHolder := g.member(capture.Holder(node)), slices.Contains(g.holders, capture.Holder(node))
+			approval := s.describeMissingApproval(&g, node, now)
 			switch hasSome, why := isHolder || own.Placed && s.isHeard(node), s.whyNobodyFollows(&g, node); {
 			case hasSome && why != "" && !absent.Forced[node] && !s.hasArrived(&g, node):
 				h.Stuck = why
+			case hasSome && approval != "" && isDrained: // the person who waits for the drain can approve
+				h.Waits = approval
+			case hasSome && approval != "":
+				h.Stuck = approval
+			case hasSome && !isDrained && s.hasArrived(&g, node) && s.onlyPolicyDelaysRelease(p, node):
 			case hasSome:
 				h.Waits = fmt.Sprintf("%s has not released the addresses of MobilityPool %s", node, p.Name)
 			case own.Has == capture.HasUntold && s.isHeard(node) && node != s.Node:
@@ -70,6 +77,41 @@ func (s *State) describeHandover(node string, isDrained bool) Handover {
 		h.Stuck = ""
 	}
 	return h
+}
+
+// beginsWithin is how long a holder that may act needs at most to report that the addresses are coming, or that its calls fail.
+const beginsWithin = 6 * time.Second
+
+// describeMissingApproval says which approval keeps the next holder from taking a group from a node, "" if none does. Reports do not tell,
+// so the policy of this host stands for that of the next holder.
+func (s *State) describeMissingApproval(g *group, node string, now time.Time) string {
+	next := g.member(g.holders[0])
+	if next == nil || next.Node == node || !s.isHeard(next.Node) || next.Has != capture.HasNone && next.Has != capture.HasSome || next.Change != "" {
+		return ""
+	}
+	remedy := fmt.Sprintf("run tasuki-agent actions list there and approve the actions of MobilityPool %s, or let the agents act without approval", g.pool.Name)
+	key := keyOf(g.pool, next.Member, &g.pool.Addresses[0])
+	assign := capture.Action{Token: capture.Token{Verb: capture.Assign, Key: key}, Target: s.Config.TargetOf(next.Member), State: capture.Pending}
+	switch {
+	case s.Config.Policy.CheckAction(&assign, now).Code == capture.RuleRequireApproval:
+		return fmt.Sprintf("an approval on %s is missing: %s", next.Node, remedy)
+	case slices.Contains(s.nodesWithOtherConfig(), next.Node) && now.Sub(s.Addresses[key].Since) > beginsWithin:
+		return fmt.Sprintf("%s has other configuration files and does not begin, so an approval on %[1]s is probably missing: %s", next.Node, remedy)
+	}
+	return ""
+}
+
+// onlyPolicyDelaysRelease reports whether the traffic of a pool has left this host, and its releases wait for a person. They only tidy
+// up, so a shutdown does not wait for them.
+func (s *State) onlyPolicyDelaysRelease(p *capture.Pool, node string) bool {
+	blocked := 0
+	for i := range s.Decision.Waiting {
+		if w := &s.Decision.Waiting[i]; w.Action.Key.Pool == p.Name && w.Code.IsPolicy() && w.Code != capture.RuleMaxPerRun {
+			blocked++
+		}
+	}
+	open := slices.DeleteFunc(slices.Clone(s.Open), func(a capture.Action) bool { return a.Key.Pool != p.Name })
+	return node == s.Node && blocked > 0 && blocked == len(open)
 }
 
 // shouldUndrain reports whether a node that a command has drained is the only way to serve a group that has left it.

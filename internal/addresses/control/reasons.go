@@ -78,7 +78,7 @@ var DriftDetails = map[capture.DriftKind]string{
 	capture.DriftTwo:        "this node's NIC has it, and another one too",
 	capture.DriftNotShown:   "this node's NIC does not have it, and it is not known where it is",
 	capture.DriftIncomplete: "only a part of its traffic reaches this node",
-	capture.DriftForwarded:  "it does not forward",
+	capture.DriftForwarded:  "it does not forward: on AWS, its source/destination check is on",
 }
 
 // actionReasons returns a function that lists everything that keeps an unfinished action from beginning. Only actions that the

@@ -33,6 +33,8 @@ type Agent interface {
 	SetShuttingDown(ctx context.Context, down bool) error
 	// DryRun asks the provider what an action would do.
 	DryRun(context.Context, capture.Action) provider.Result
+	// Inspect reads NICs now. It returns the state with the drift that they show, which the agent then repairs, and the NICs.
+	Inspect(context.Context) (*State, map[capture.Target]capture.NIC)
 	// CheckTakeover asks the provider whether each NIC of this host could get the addresses of its pools.
 	CheckTakeover(context.Context) []provider.TakeoverCheck
 }
@@ -63,10 +65,8 @@ type routes map[string]func(*http.Request) (any, error)
 func (s Server) Handler() http.Handler {
 	mux := http.NewServeMux()
 	all := routes{
-		"GET /v1/status": func(*http.Request) (any, error) { return s.Agent.State().Summarize(s.Agent.Now()), nil },
-		"GET /v1/doctor": func(*http.Request) (any, error) {
-			return s.Agent.State().FindProblems(s.Agent.HasLease(), s.Agent.Now()), nil
-		},
+		"GET /v1/status":    func(*http.Request) (any, error) { return s.Agent.State().Summarize(s.Agent.Now()), nil },
+		"GET /v1/doctor":    s.findProblems,
 		"GET /v1/takeover":  func(r *http.Request) (any, error) { return s.Agent.CheckTakeover(r.Context()), nil },
 		"GET /v1/explain":   s.explainAddress,
 		"GET /v1/actions":   s.listActions,

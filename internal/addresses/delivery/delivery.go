@@ -27,12 +27,21 @@ type Need struct {
 	Foreign  bool        // the host must not have the address on any interface
 	Route    linux.Route // to the site; zero if others install it
 	Primary  netip.Addr  // the primary address of the NIC at which the traffic arrives, if it is known
-	Public   bool        // it is an Elastic IP: its clients are far away, and its replies leave from Primary
+	Public   bool        // it is an Elastic IP: its clients are far away, and its replies leave from Private or Primary
+	Private  netip.Addr  // the secondary address to which an Elastic IP leads; the host has it as long as the Elastic IP
 	Forwards bool        // the kernel has to forward before the host gets the address
 }
 
 // IsLocal reports whether the host has to have the address itself.
 func (n Need) IsLocal() bool { return n.Active && n.To == capture.DeliverToHost }
+
+// replySource returns the address from which the replies to the clients of an address leave the host.
+func (n Need) replySource(addr netip.Addr) netip.Addr {
+	if n.Public {
+		return cmp.Or(n.Private, n.Primary)
+	}
+	return addr
+}
 
 // Findings say for each address what is wrong on the host. Nobody changes them.
 type Findings struct {
@@ -92,6 +101,9 @@ func (k *Keeper) Apply(plan Plan, stays func(netip.Addr) bool) {
 			plan[addr] = before
 		default:
 			k.logFailure(k.Host.RemoveLocalAddress(addr))
+		}
+		if now := plan[addr]; before.IsLocal() && before.Private.IsValid() && (!now.IsLocal() || now.Private != before.Private) {
+			k.logFailure(k.Host.RemoveLocalAddress(before.Private))
 		}
 	}
 	if k.plan == nil || !maps.Equal(plan, k.plan) {
@@ -183,15 +195,18 @@ func (k *Keeper) setAddresses(f *Findings) error {
 	}
 	primaries := map[netip.Addr]netip.Addr{}
 	for addr, need := range k.plan {
-		switch {
-		case need.IsLocal():
-			if primaries[addr] = need.Primary; !present[addr] {
-				note(f.Failed, addr, k.Host.AddLocalAddress(addr))
-			}
-		case need.Foreign && present[addr] && addr != need.Primary:
-			k.logFailure(cmp.Or(k.Host.RemoveLocalAddress(addr), k.Host.RemoveForeignAddress(addr)))
-			if need.Active {
-				f.Copied[addr] = time.Now()
+		for _, local := range []netip.Addr{addr, need.Private} {
+			switch {
+			case !local.IsValid():
+			case need.IsLocal():
+				if primaries[local] = need.Primary; !present[local] {
+					note(f.Failed, addr, k.Host.AddLocalAddress(local))
+				}
+			case need.Foreign && present[local] && local != need.Primary:
+				k.logFailure(cmp.Or(k.Host.RemoveLocalAddress(local), k.Host.RemoveForeignAddress(local)))
+				if need.Active {
+					f.Copied[addr] = time.Now()
+				}
 			}
 		}
 	}
@@ -231,15 +246,19 @@ func (k *Keeper) setRoutes(f *Findings) {
 }
 
 func (k *Keeper) checkNICs(f *Findings) {
-	byPrimary := map[netip.Addr][]netip.Addr{}
+	sources := map[netip.Addr][]netip.Addr{} // by the primary address
 	for addr, need := range k.plan {
 		if need.Primary.IsValid() {
-			byPrimary[need.Primary] = append(byPrimary[need.Primary], addr)
+			sources[need.Primary] = append(sources[need.Primary], need.replySource(addr))
 		}
 	}
-	for primary, addrs := range byPrimary {
-		for addr, faults := range k.Host.CheckNIC(primary, addrs) {
-			need := k.plan[addr]
+	for primary, addrs := range sources {
+		bySource := k.Host.CheckNIC(primary, addrs)
+		for addr, need := range k.plan {
+			faults, isChecked := bySource[need.replySource(addr)]
+			if !isChecked || need.Primary != primary {
+				continue
+			}
 			switch {
 			case need.Public:
 				note(f.NoWay, addr, faults.NoDefault)
@@ -252,7 +271,7 @@ func (k *Keeper) checkNICs(f *Findings) {
 			if need.Forwards {
 				note(f.NoWay, addr, faults.NoForwarding)
 			}
-			if note(f.NoWay, addr, faults.Down); need.To == capture.DeliverToHost && (need.Public || !faults.HasOwnRule) {
+			if note(f.NoWay, addr, faults.Down); need.To == capture.DeliverToHost {
 				note(f.Replies, addr, faults.Astray)
 			}
 		}

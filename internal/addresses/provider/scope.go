@@ -10,7 +10,11 @@ import (
 )
 
 // Scope is what the configuration uses a NIC for. With it, a provider asks only for what the host needs permissions for.
-type Scope struct{ Pools []*capture.Pool }
+type Scope struct {
+	Pools []*capture.Pool
+	// Store has the URLs at which the host reaches the claims store. Only CheckPaths gets them.
+	Store []string
+}
 
 type scopeKey struct{}
 
@@ -40,7 +44,7 @@ type Way struct {
 	RouteTables []string
 }
 
-// CrossesZones reports whether the address belongs to no subnet. It needs no room on a NIC then.
+// CrossesZones reports whether the address belongs to no subnet. It needs no room on a NIC then, except for PrivateAddresses.
 func (w Way) CrossesZones() bool { return w.AllocationID != "" || len(w.RouteTables) > 0 }
 
 // Allocation returns the ID of the Elastic IP that the address is or has, "" for none.

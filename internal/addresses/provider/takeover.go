@@ -94,6 +94,12 @@ func CheckTakeover(ctx context.Context, p Provider, profile Profile, changes []C
 			check.Unchecked = append(check.Unchecked, "the right to switch forwarding on: the cloud has no dry run for it")
 		}
 	}
+	for _, c := range changes {
+		way := ways[c.Address]
+		if private := way.PrivateAddressFor(read.NIC.Primary); private.IsValid() {
+			secondary = append(secondary, private)
+		}
+	}
 	if missing := slices.DeleteFunc(secondary, func(a netip.Addr) bool { return a == read.NIC.Primary || slices.Contains(read.NIC.Addresses, a) }); len(missing) > 0 {
 		has := slices.DeleteFunc(read.NIC.Addresses, func(a netip.Addr) bool { return ways[a].CrossesZones() })
 		check.checkRoom(ctx, p, has, missing)

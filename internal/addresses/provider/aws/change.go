@@ -41,6 +41,8 @@ func (s *session) AssignAddress(ctx context.Context) provider.Result {
 	switch way := s.ways[s.Address]; {
 	case len(way.RouteTables) > 0:
 		return s.assignRoutes(ctx, way)
+	case len(way.PrivateAddresses) > 0:
+		return s.assignBehindPrivateAddress(ctx, way)
 	case way.AllocationID != "":
 		return s.associateElasticIP(ctx, way)
 	case way.ElasticIP != "":
@@ -188,12 +190,16 @@ func (s *session) ReleaseAddress(ctx context.Context) provider.Result {
 // only EC2's refusal does, or another NIC that has it.
 func (s *session) releaseAlone(ctx context.Context) provider.Result {
 	here, err := s.readNIC(ctx, s.NIC)
-	switch {
-	case err != nil:
+	if err != nil {
 		return s.UnreadResult(err)
-	case here.associationOf(s.Address) != "": // also if it has left the configuration
-		return s.disassociateElasticIP(ctx, here.elasticIPOf(here.Primary).allocation)
-	case s.ways[s.Address].AllocationID != "":
+	}
+	way, elastic := s.ways[s.Address], here.elasticIPAt(s.Address)
+	switch private := way.PrivateAddressFor(here.Primary); {
+	case elastic.association != "" && (elastic.private != private || private == here.Primary): // also if it has left the configuration
+		return s.disassociateElasticIP(ctx, elastic.allocation)
+	case private.IsValid() && private != here.Primary:
+		return s.releasePrivateAddress(ctx, private)
+	case way.AllocationID != "":
 		return provider.Result{Outcome: provider.OutcomeAlready}
 	case slices.Contains(here.fixed, s.Address):
 		return provider.Resultf(provider.OutcomePermanent, "", "%s is a primary address of %s, which EC2 does not unassign: take it out of the pool, or delete the NIC", s.Address, s.NIC)

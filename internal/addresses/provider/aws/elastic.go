@@ -39,12 +39,26 @@ func (n *nic) elasticIPOf(private netip.Addr) elasticIP {
 	return elasticIP{}
 }
 
-// associationOf returns the ID by which a public address leads to the primary address of the NIC, "" if it does not.
-func (n *nic) associationOf(public netip.Addr) string {
-	if e := n.elasticIPOf(n.Primary); e.public == public {
-		return e.association
+// elasticIPAt returns the Elastic IP of the NIC that has a public address, or the zero value.
+func (n *nic) elasticIPAt(public netip.Addr) elasticIP {
+	for _, e := range n.elastic {
+		if e.public == public {
+			return e
+		}
 	}
-	return ""
+	return elasticIP{}
+}
+
+// privateAddressOf returns the address of the NIC to which the Elastic IP of a way should lead. It is zero if the way has
+// none for the subnet of the NIC.
+func (n *nic) privateAddressOf(way provider.Way) netip.Addr {
+	switch {
+	case way.ElasticIP != "":
+		return way.Addr
+	case len(way.PrivateAddresses) > 0:
+		return way.PrivateAddressFor(n.Primary)
+	}
+	return n.Primary
 }
 
 // lacksElasticIP reports whether the NIC has a private address without the Elastic IP that belongs to it.
@@ -87,7 +101,7 @@ func (s *session) findElasticIP(ctx context.Context, way provider.Way) (elasticI
 	return e, provider.Result{}
 }
 
-// associateElasticIP leads an Elastic IP to this NIC: to the floating address that it belongs to, or else to the primary one.
+// associateElasticIP leads an Elastic IP to a private address that this NIC has.
 func (s *session) associateElasticIP(ctx context.Context, way provider.Way) provider.Result {
 	release, err := s.TakeTurn(ctx, s.NIC) // until EC2 shows it, or a second Elastic IP would find the same place free
 	if err != nil {
@@ -102,16 +116,14 @@ func (s *session) associateElasticIP(ctx context.Context, way provider.Way) prov
 	if failed.Outcome != "" {
 		return failed
 	}
-	private, follows := here.Primary, false
-	if way.ElasticIP != "" {
-		private, follows = way.Addr, s.DryRun && e.private == way.Addr
-	}
+	private := here.privateAddressOf(way)
 	isHere := e.nic == s.NIC && e.private == private
 	if isHere && s.ReadFirst && !s.DryRun {
 		return provider.Result{Outcome: provider.OutcomeAlready}
 	}
-	if e.association != "" && e.nic != s.NIC && !follows && !s.MayTakeFrom(e.nic) {
-		return provider.Resultf(provider.OutcomeTaken, "", "Elastic IP %s (%s) is on %s, and may not be taken from there: disassociate it, or write takeFrom: %s for %s", e.public, e.allocation, e.nic, e.nic, way.Addr)
+	follows := s.DryRun && way.ElasticIP != "" && e.private == private
+	if r := s.checkOwner(way, e); r.Outcome != "" && !follows {
+		return r
 	}
 	if r := s.checkDisplacement(way, here.elasticIPOf(private)); r.Outcome != "" {
 		return r
@@ -133,6 +145,14 @@ func (s *session) associateElasticIP(ctx context.Context, way provider.Way) prov
 		r.Outcome = provider.OutcomeAlready
 	}
 	return r
+}
+
+// checkOwner returns a result if an Elastic IP is on a NIC from which it may not be taken.
+func (s *session) checkOwner(way provider.Way, e elasticIP) provider.Result {
+	if e.association == "" || e.nic == s.NIC || s.MayTakeFrom(e.nic) {
+		return provider.Result{}
+	}
+	return provider.Resultf(provider.OutcomeTaken, "", "Elastic IP %s (%s) is on %s, and may not be taken from there: disassociate it, or write takeFrom: %s for %s", e.public, e.allocation, e.nic, e.nic, way.Addr)
 }
 
 // codeInTheWay marks the result of an association that would end another one.
@@ -202,5 +222,5 @@ func (s *session) disassociateElasticIP(ctx context.Context, allocation string) 
 	case s.DryRun:
 		return s.dryRunResultOf(request, err)
 	}
-	return s.AwaitEffect(ctx, s.effectOf(request, s.NIC, func(n *nic) bool { return n.associationOf(s.Address) != association }), err)
+	return s.AwaitEffect(ctx, s.effectOf(request, s.NIC, func(n *nic) bool { return n.elasticIPAt(s.Address).association != association }), err)
 }

@@ -19,7 +19,7 @@ func (dialect) Name() string { return "EC2" }
 
 // passing are the codes of refusals that end by themselves: a NIC is being attached, credentials have just expired, or the
 // next read shows what somebody else has just changed.
-var passing = []string{"IncorrectState", "IncorrectInstanceState", "InvalidNetworkInterface.InUse", "ExpiredToken", "Resource.AlreadyAssociated", "RouteAlreadyExists", "InvalidRoute.NotFound"}
+var passing = []string{"IncorrectState", "IncorrectInstanceState", "InvalidNetworkInterface.InUse", "ExpiredToken", "Resource.AlreadyAssociated", "RouteAlreadyExists", "InvalidRoute.NotFound", "InvalidRouteTableID.NotFound"}
 
 func (dialect) Classify(err error) (provider.Outcome, string, bool) {
 	code := errorCode(err)

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -140,7 +141,8 @@ func checkZonesInMoto(t *testing.T, client *ec2.Client, p provider.Provider, vpc
 			}
 		}
 		// No subnet uses the two tables, and the main table has no internet gateway.
-		if paths := p.(provider.PathChecker).CheckPaths(ctx, nics[0]); len(paths) != 1 || paths[0].Outcome != provider.OutcomePermanent {
+		paths := p.(provider.PathChecker).CheckPaths(ctx, nics[0])
+		if paths = slices.DeleteFunc(paths, func(r provider.Result) bool { return strings.HasSuffix(r.Message, "uses no public address") }); len(paths) != 1 || paths[0].Outcome != provider.OutcomePermanent {
 			t.Errorf("the paths of %s are %+v, want one that cannot work", a, paths)
 		}
 		for _, nic := range nics[:len(pool.RouteTables)] {

@@ -21,6 +21,7 @@ type nic struct {
 	provider.NIC
 	fixed   []netip.Addr // the primary addresses, which cannot leave
 	elastic []elasticIP
+	public  netip.Addr // that EC2 gave the primary address at launch
 }
 
 func (n *nic) has(a netip.Addr) bool { return a == n.Primary || slices.Contains(n.Addresses, a) }
@@ -182,6 +183,8 @@ func parseNIC(from *types.NetworkInterface) (*nic, error) {
 			n.elastic = append(n.elastic, parseElasticIP(types.Address{
 				AllocationId: a.AllocationId, AssociationId: a.AssociationId, PublicIp: a.PublicIp, NetworkInterfaceId: &n.id, PrivateIpAddress: p.PrivateIpAddress,
 			}))
+		} else if a != nil && aws.ToBool(p.Primary) {
+			n.public, _ = netip.ParseAddr(aws.ToString(a.PublicIp))
 		}
 		if err := add(p.PrivateIpAddress, p.Primary); err != nil {
 			return nil, err

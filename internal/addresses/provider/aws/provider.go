@@ -5,7 +5,7 @@
 // and the assignment. An IPv6 address cannot be reassigned in one call: it is removed from the NIC that has it, and
 // provider.OutcomeAgain has the gate asked before it is assigned.
 //
-// An address crosses zones as an Elastic IP (elastic.go) or as a route (route.go). There, too, the last call wins.
+// An address crosses zones as an Elastic IP (elastic.go, private.go) or as a route (route.go). There, too, the last call wins.
 package aws
 
 import (
@@ -35,6 +35,7 @@ type ec2Provider struct {
 	subnets sync.Map // of the NICs, which never change
 	batches cloud.Batches[*session]
 	routed  sync.Map // a routeProgress for each address whose move is between two tables
+	lookUp  lookUp   // nil is the resolver of the host
 }
 
 // New returns the provider of a profile. It looks for the identity of the host when it is first called.

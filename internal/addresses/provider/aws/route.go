@@ -16,39 +16,41 @@ import (
 	"github.com/tasuki-io/tasuki/internal/addresses/provider/cloud"
 )
 
-// routeProgress says how many of its tables a change has passed. So the next table need not wait until EC2 shows the one before. After a
+// routeProgress says which tables a change has passed. So the next table need not wait until EC2 shows the one before. After a
 // crash, the tables themselves tell what is left.
 type routeProgress struct {
 	changeID string
-	tables   int
+	passed   []string
 }
 
 // assignRoutes leads an address to this NIC in one more table. It returns OutcomeAgain until it has changed the last one.
 func (s *session) assignRoutes(ctx context.Context, way provider.Way) provider.Result {
-	tables, r := s.prepareRoutes(ctx, way)
+	way, tables, r := s.prepareRoutes(ctx, way)
 	switch {
 	case s.DryRun && r.Outcome == "":
 		return s.rehearseRoutes(ctx, way, tables)
 	case s.DryRun:
 		return r
 	}
-	passed := 0
+	var passed []string
 	if p, ok := s.routed.LoadAndDelete(s.Address); ok && p.(routeProgress).changeID == s.ID {
-		passed = min(p.(routeProgress).tables, len(way.RouteTables))
+		passed = p.(routeProgress).passed
 	}
 	if r.Outcome == "" {
 		r = s.writeNextRoute(ctx, way, tables, passed)
 	}
-	if passed > 0 {
+	if len(passed) > 0 {
 		return afterFirstPart(r)
 	}
 	return r
 }
 
-func (s *session) writeNextRoute(ctx context.Context, way provider.Way, tables map[string]routeTable, passed int) provider.Result {
+func (s *session) writeNextRoute(ctx context.Context, way provider.Way, tables map[string]routeTable, passed []string) provider.Result {
 	// A first attempt also writes what looks right, because EC2 shows late what has left.
-	left := slices.DeleteFunc(slices.Clone(way.RouteTables[passed:]), func(id string) bool { return s.ReadFirst && tables[id].routes[s.Address].target == s.NIC })
-	if len(left) == 0 && passed == 0 {
+	left := slices.DeleteFunc(slices.Clone(way.RouteTables), func(id string) bool {
+		return slices.Contains(passed, id) || s.ReadFirst && tables[id].routes[s.Address].target == s.NIC
+	})
+	if len(left) == 0 && len(passed) == 0 {
 		return provider.Result{Outcome: provider.OutcomeAlready}
 	}
 	var err error
@@ -63,13 +65,14 @@ func (s *session) writeNextRoute(ctx context.Context, way provider.Way, tables m
 			return r
 		}
 	}
-	s.routed.Store(s.Address, routeProgress{s.ID, slices.Index(way.RouteTables, left[0]) + 1})
+	s.routed.Store(s.Address, routeProgress{s.ID, way.RouteTables[:slices.Index(way.RouteTables, left[0])+1]})
 	return provider.Resultf(provider.OutcomeAgain, "", "%s leads %s to %s, and %s does not yet", left[0], s.Address, s.NIC, left[1])
 }
 
-// prepareRoutes reads the tables. The result has an outcome unless all of them may be changed now. The agent switches the
-// source/destination check off at the same time, and the NIC would drop the traffic before that: so it waits for it.
-func (s *session) prepareRoutes(ctx context.Context, way provider.Way) (tables map[string]routeTable, failed provider.Result) {
+// prepareRoutes reads the tables, and returns the way with the usable ones. The result has an outcome unless all of these may be changed now.
+// The agent may be switching the source/destination check off, and the NIC would drop the traffic before that: so it waits for it.
+func (s *session) prepareRoutes(ctx context.Context, way provider.Way) (usable provider.Way, tables map[string]routeTable, failed provider.Result) {
+	usable = way
 	r := s.PollForOutcome(ctx, func() provider.Result {
 		here, err := s.readNIC(ctx, s.NIC)
 		if err == nil {
@@ -78,16 +81,17 @@ func (s *session) prepareRoutes(ctx context.Context, way provider.Way) (tables m
 		if err != nil {
 			return s.UnreadResult(err)
 		}
-		r := cmp.Or(checkTables(way, tables, here), s.checkTargets(ctx, way, tables))
+		usable.RouteTables, failed = checkTables(way, tables, here)
+		r := cmp.Or(failed, s.checkTargets(ctx, usable, tables))
 		if r.Outcome == "" && (here.Forwards || s.DryRun) {
 			r.Outcome = provider.OutcomeDone
 		}
 		return r
 	})
 	if r.Outcome == provider.OutcomeDone {
-		return tables, provider.Result{}
+		return usable, tables, provider.Result{}
 	}
-	return nil, cmp.Or(r, provider.Resultf(provider.OutcomeRetry, "", "%s would drop the traffic of %s, because its source/destination check is on: allow or approve the action %s", s.NIC, s.Address, capture.EnableForwarding))
+	return way, nil, cmp.Or(r, provider.Resultf(provider.OutcomeRetry, "", "%s would drop the traffic of %s, because its source/destination check is on: allow or approve the action %s", s.NIC, s.Address, capture.EnableForwarding))
 }
 
 // checkTargets returns a result if a route belongs to somebody else. A route to a NIC that was deleted belongs to nobody.
@@ -156,7 +160,7 @@ func (s *session) rehearseRoutes(ctx context.Context, way provider.Way, tables m
 	return r
 }
 
-// checkNeedToForward returns a result if a NIC would forward only for routes that cannot exist. So a wrong route table changes nothing.
+// checkNeedToForward returns a result if a NIC would forward only for routes that cannot exist. So a pool without a usable table changes nothing.
 func (s *session) checkNeedToForward(ctx context.Context, here *nic) (r provider.Result) {
 	for _, p := range provider.ScopeOf(ctx).Pools {
 		if p.Deliver == capture.DeliverToHost && len(p.RouteTables) == 0 {
@@ -168,7 +172,7 @@ func (s *session) checkNeedToForward(ctx context.Context, here *nic) (r provider
 			continue
 		}
 		for _, a := range p.Addresses {
-			if r = checkTables(s.ways[a.Addr], tables, here); r.Outcome == "" {
+			if _, r = checkTables(s.ways[a.Addr], tables, here); r.Outcome == "" {
 				return r
 			}
 		}

@@ -24,6 +24,9 @@ type routeTable struct {
 	users           []string // its subnets and gateways, and mainTable
 	internetGateway string   // of any route
 	defaultTarget   string   // of the IPv4 default route
+
+	targets            map[netip.Prefix]string // of the routes that work
+	hasGatewayEndpoint bool                    // for S3 or DynamoDB: the table does not say which
 }
 
 // mainTable stands for all subnets that have no table of their own.
@@ -60,7 +63,7 @@ func (s *session) findTables(ctx context.Context, filters []types.Filter) (map[s
 }
 
 func parseTable(from types.RouteTable) routeTable {
-	t := routeTable{vpc: aws.ToString(from.VpcId), routes: map[netip.Addr]route{}}
+	t := routeTable{vpc: aws.ToString(from.VpcId), routes: map[netip.Addr]route{}, targets: map[netip.Prefix]string{}}
 	for _, a := range from.Associations {
 		if aws.ToBool(a.Main) {
 			t.users = append(t.users, mainTable)
@@ -78,8 +81,13 @@ func parseTable(from types.RouteTable) routeTable {
 		if !isBlackhole && aws.ToString(r.DestinationCidrBlock) == "0.0.0.0/0" {
 			t.defaultTarget = target
 		}
-		switch to, err := netip.ParsePrefix(firstText(r.DestinationCidrBlock, r.DestinationIpv6CidrBlock)); {
+		to, err := netip.ParsePrefix(firstText(r.DestinationCidrBlock, r.DestinationIpv6CidrBlock))
+		if err == nil && !isBlackhole {
+			t.targets[to] = target
+		}
+		switch {
 		case err != nil: // a prefix list
+			t.hasGatewayEndpoint = t.hasGatewayEndpoint || strings.HasPrefix(target, "vpce-")
 		case aws.ToString(r.GatewayId) == "local":
 			t.ranges = append(t.ranges, to)
 		case to.IsSingleIP() && !t.routes[to.Addr()].isStatic:
@@ -89,21 +97,58 @@ func parseTable(from types.RouteTable) routeTable {
 	return t
 }
 
+// tableOf returns the table that a subnet uses, with its ID. The ID is "" if EC2 shows none.
+func tableOf(subnet string, tables map[string]routeTable) (string, routeTable) {
+	for _, user := range []string{subnet, mainTable} {
+		for id, t := range tables {
+			if slices.Contains(t.users, user) {
+				return id, t
+			}
+		}
+	}
+	return "", routeTable{}
+}
+
+// targetFor returns the target of the most specific route to an address, "" if there is none.
+func (t routeTable) targetFor(a netip.Addr) (target string) {
+	bits := -1
+	for to, next := range t.targets {
+		if to.Contains(a) && to.Bits() > bits {
+			target, bits = next, to.Bits()
+		}
+	}
+	return target
+}
+
 // firstText returns the first text that is not empty.
 func firstText(texts ...*string) string { return cmp.Or(aws.ToStringSlice(texts)...) }
 
-// checkTables returns a result if the configuration names a table that cannot lead an address to the NIC.
-func checkTables(way provider.Way, tables map[string]routeTable, here *nic) provider.Result {
-	for _, id := range way.RouteTables {
-		t, exists := tables[id]
-		switch i := slices.IndexFunc(t.ranges, func(p netip.Prefix) bool { return p.Contains(way.Addr) }); {
+// usableTables returns those of some tables that can lead to the NIC, and why each of the others cannot.
+func usableTables(ids []string, tables map[string]routeTable, here *nic) (usable []string, faults []provider.Result) {
+	for _, id := range ids {
+		switch t, exists := tables[id]; {
 		case !exists:
-			return provider.Misconfiguredf("", "route table %s does not exist in this region and account: correct routeTables; aws ec2 describe-route-tables lists them", id)
+			faults = append(faults, provider.Misconfiguredf("", "route table %s does not exist in this region and account: correct routeTables; aws ec2 describe-route-tables lists them", id))
 		case t.vpc != here.vpc:
-			return provider.Resultf(provider.OutcomePermanent, "", "route table %s belongs to %s, and %s to %s: correct routeTables", id, t.vpc, here.id, here.vpc)
-		case i >= 0:
-			return provider.Misconfiguredf("", "%s is inside %s of %s, where EC2 allows no route to one address: choose an address outside of the VPC's ranges, or remove routeTables", way.Addr, t.ranges[i], t.vpc)
+			faults = append(faults, provider.Resultf(provider.OutcomePermanent, "", "route table %s belongs to %s, and %s to %s: correct routeTables", id, t.vpc, here.id, here.vpc))
+		default:
+			usable = append(usable, id)
 		}
 	}
-	return provider.Result{}
+	return usable, faults
+}
+
+// checkTables returns the tables that can lead an address to the NIC, or a result if there is none. A wrong table must not keep the clients
+// of the others from a failover, so only CheckPaths reports it.
+func checkTables(way provider.Way, tables map[string]routeTable, here *nic) ([]string, provider.Result) {
+	usable, faults := usableTables(way.RouteTables, tables, here)
+	if len(usable) == 0 {
+		return nil, cmp.Or(faults...)
+	}
+	for _, id := range usable {
+		if i := slices.IndexFunc(tables[id].ranges, func(p netip.Prefix) bool { return p.Contains(way.Addr) }); i >= 0 {
+			return nil, provider.Misconfiguredf("", "%s is inside %s of %s, where EC2 allows no route to one address: choose an address outside of the VPC's ranges, or remove routeTables", way.Addr, tables[id].ranges[i], here.vpc)
+		}
+	}
+	return usable, provider.Result{}
 }

@@ -36,8 +36,11 @@ func (s *session) readWays(ctx context.Context, here *nic, asked []netip.Addr) (
 		switch e, exists := elastic[way.Allocation()]; {
 		case len(way.RouteTables) > 0:
 			on[a] = here.addRoutes(way, tables)
-		case way.AllocationID != "" && here.associationOf(a) != "":
+		case way.AllocationID != "" && here.elasticIPAt(a).association != "":
 			here.Addresses, on[a] = append(here.Addresses, a), []string{cmp.Or(e.nic, here.id)}
+			if at, want := here.elasticIPAt(a).private, here.privateAddressOf(way); at != want { // privateAddresses has changed
+				here.addLack(a, true, "Elastic IP %s leads to %s, and not to the private address of this pool", way.AllocationID, at)
+			}
 		case way.AllocationID != "" && e.nic != "":
 			on[a] = []string{e.nic}
 		case here.lacksElasticIP(way) && !exists:
@@ -51,7 +54,8 @@ func (s *session) readWays(ctx context.Context, here *nic, asked []netip.Addr) (
 
 // addRoutes returns the targets of the routes to an address. The NIC has the address as long as one table sends traffic to it.
 func (n *nic) addRoutes(way provider.Way, tables map[string]routeTable) (targets []string) {
-	for _, id := range way.RouteTables {
+	usable, _ := usableTables(way.RouteTables, tables, n)
+	for _, id := range usable {
 		if target := tables[id].routes[way.Addr].target; target != "" {
 			targets = append(targets, target)
 		}
@@ -60,7 +64,7 @@ func (n *nic) addRoutes(way provider.Way, tables map[string]routeTable) (targets
 		return targets
 	}
 	n.Addresses = append(n.Addresses, way.Addr)
-	for _, id := range way.RouteTables {
+	for _, id := range usable {
 		if target := tables[id].routes[way.Addr].target; target != n.id {
 			n.addLack(way.Addr, target == "", "%s leads to %s", id, cmp.Or(target, "no NIC"))
 		}

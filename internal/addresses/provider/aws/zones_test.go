@@ -52,8 +52,8 @@ func TestWrongIDsChangeNothing(t *testing.T) {
 		{capture.Address{Addr: publicIP, AllocationID: "eipalloc-bad"}, nil, []string{"eipalloc-bad", "correct the ID"}},
 		{capture.Address{Addr: mobile, ElasticIP: "eipalloc-bad"}, nil, []string{"eipalloc-bad", "correct the ID"}},
 		{capture.Address{Addr: publicIP, AllocationID: fakes.AllocationID(publicIP.Next())}, nil, []string{"203.0.113.8", "correct one"}},
-		{capture.Address{Addr: outside}, []string{"rtb-1", "rtb-bad"}, []string{"rtb-bad", "correct routeTables"}},
-		{capture.Address{Addr: outside}, []string{"rtb-1", "rtb-f"}, []string{"rtb-f", "vpc-far", "correct routeTables"}},
+		{capture.Address{Addr: outside}, []string{"rtb-bad"}, []string{"rtb-bad", "correct routeTables"}},
+		{capture.Address{Addr: outside}, []string{"rtb-f", "rtb-bad"}, []string{"rtb-f", "vpc-far", "correct routeTables"}},
 		{capture.Address{Addr: mobile}, []string{"rtb-1"}, []string{"10.0.0.0/16", "choose an address outside"}},
 	} {
 		h := newZonesHost(t, c.address, c.tables...)
@@ -147,6 +147,38 @@ func TestForeignRouteStays(t *testing.T) {
 	h.Want(h.change(capture.Assign, outside, allow), provider.OutcomeAgain)
 	h.Want(h.change(capture.Assign, outside, allow), provider.OutcomeDone)
 	h.WantOn(outside, "eni-a")
+}
+
+// the clients of the tables that exist do not wait for one that does not, and doctor goes on reporting it.
+func TestWrongTableStopsNoOther(t *testing.T) {
+	for words, tables := range map[string][]string{
+		"rtb-0dead000000000000 does not exist": {"rtb-1", "rtb-2", "rtb-0dead000000000000"},
+		"rtb-bad does not exist":               {"rtb-bad", "rtb-1", "rtb-2"},
+		"rtb-f belongs to vpc-far":             {"rtb-1", "rtb-f", "rtb-2"},
+	} {
+		h := newZonesHost(t, capture.Address{Addr: outside}, tables...)
+		h.wantTakeover(words, "by a dry run", "")
+		h.SetRoute("rtb-1", outside, "eni-b")
+		h.SetRoute("rtb-2", outside, "eni-b")
+		h.Want(h.change(capture.EnableForwarding, netip.Addr{}), provider.OutcomeDone)
+		h.Want(h.change(capture.Assign, outside, mayTake), provider.OutcomeAgain)
+		h.Want(h.change(capture.Assign, outside, mayTake), provider.OutcomeDone)
+		h.WantOn(outside, "eni-a")
+		h.wantLack("eni-a", outside, false) // or the holder would repair it without end
+	}
+}
+
+//
+func TestTableDeletedDuringMove(t *testing.T) {
+	h := newZonesHost(t, capture.Address{Addr: outside}, "rtb-1", "rtb-2", "rtb-3")
+	h.Want(h.change(capture.EnableForwarding, netip.Addr{}), provider.OutcomeDone)
+	h.Want(h.change(capture.Assign, outside), provider.OutcomeAgain)
+	h.DeleteRouteTable("rtb-1")
+	h.Want(h.change(capture.Assign, outside), provider.OutcomeAgain)
+	h.Want(h.change(capture.Assign, outside), provider.OutcomeDone)
+	h.wantLack("eni-a", outside, false)
+	h.AddRouteTable("rtb-1", "vpc-1")
+	h.wantLack("eni-a", outside, true, "rtb-1 leads to no NIC")
 }
 
 func TestFailureAfterFirstTable(t *testing.T) {

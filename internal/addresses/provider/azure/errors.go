@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
+	"net"
 	"net/http"
 	"regexp"
 	"strings"
@@ -60,6 +62,9 @@ func (dialect) Classify(err error) (provider.Outcome, string, bool) {
 
 func (dialect) Explain(err error) string {
 	text := messageOf(err)
+	if isUnreached(err) {
+		return "ARM does not answer: if this lasts, give the subnet of this host a way out, such as a NAT gateway, and let its security group allow the service tag AzureResourceManager: " + text
+	}
 	var answer *azcore.ResponseError
 	if !errors.As(err, &answer) {
 		return text
@@ -80,6 +85,12 @@ func (dialect) Explain(err error) string {
 		return "this cloud does not have version " + apiVersion + " of Microsoft.Network: " + text
 	}
 	return text
+}
+
+// isUnreached reports whether a request ended on the way: no connection came about, or nothing came back.
+func isUnreached(err error) bool {
+	var network net.Error
+	return errors.As(err, &network) && network.Timeout() || errors.As(err, new(*net.OpError)) || errors.Is(err, io.EOF)
 }
 
 var permissions = regexp.MustCompile(`perform action(?:\(s\))? '([^']+)'`)

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"net/http"
 	"net/netip"
 	"net/url"
 	"os"
@@ -42,13 +44,28 @@ func DescribeHost(ctx context.Context, p provider.Profile) (*provider.Host, erro
 	if err != nil {
 		return nil, err
 	}
-	client, err := newClient(p.Endpoint)
+	host, err := self.readNICs(ctx, id, p.Endpoint)
+	if err != nil {
+		return nil, provider.APIError{Cause: err}
+	}
+	return host, nil
+}
+
+// readNICs asks ARM for the NICs of the machine with an ID.
+func (i *instance) readNICs(ctx context.Context, id *arm.ResourceID, endpoint string) (*provider.Host, error) {
+	client, err := newClient(endpoint)
 	if err != nil {
 		return nil, err
 	}
+	if err := client.checkIdentity(ctx); err != nil {
+		return nil, errors.New(noIdentity(err).Message)
+	}
 	data, err := client.getResource(ctx, id, url.Values{"api-version": {"2024-07-01"}})
+	if hasStatus(err, http.StatusForbidden) {
+		return nil, fmt.Errorf("allow Microsoft.Compute/virtualMachines/read, or write providerRef and nicRef: %s", messageOf(err))
+	}
 	if err != nil {
-		return nil, fmt.Errorf("read the NICs of this machine: allow Microsoft.Compute/virtualMachines/read, or write providerRef and nicRef: %w", err)
+		return nil, errors.New(dialect{}.Explain(err))
 	}
 	var machine struct {
 		Properties struct {
@@ -58,7 +75,7 @@ func DescribeHost(ctx context.Context, p provider.Profile) (*provider.Host, erro
 	if err := json.Unmarshal(data, &machine); err != nil {
 		return nil, fmt.Errorf("ARM shows %s, which cannot be read: %w", id, err)
 	}
-	host := &provider.Host{Profile: provider.Profile{Provider: "azure", Subscription: self.Compute.SubscriptionID, ResourceGroup: self.Compute.ResourceGroupName, Endpoint: p.Endpoint}}
+	host := &provider.Host{Profile: provider.Profile{Provider: "azure", Subscription: i.Compute.SubscriptionID, ResourceGroup: i.Compute.ResourceGroupName, Endpoint: endpoint}}
 	for _, n := range machine.Properties.NetworkProfile.NetworkInterfaces {
 		id, err := arm.ParseResourceID(n.ID)
 		if err != nil {
@@ -66,13 +83,13 @@ func DescribeHost(ctx context.Context, p provider.Profile) (*provider.Host, erro
 		}
 		data, err := client.getResource(ctx, id, nil)
 		if err != nil {
-			return nil, err
+			return nil, errors.New(dialect{}.Explain(err))
 		}
 		nic, err := parseNIC(data)
 		if err != nil {
 			return nil, err
 		}
-		host.NICs = append(host.NICs, cloud.NewHostNIC(n.ID, self.networksOf(nic)...))
+		host.NICs = append(host.NICs, cloud.NewHostNIC(n.ID, i.networksOf(nic)...))
 	}
 	return host, nil
 }
