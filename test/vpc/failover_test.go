@@ -20,7 +20,7 @@ import (
 
 var failoverRounds = flag.Int("failover.rounds", 1, "how often BenchmarkFailover plays each event; from 9 on, it fails if tasuki misses a limit")
 
-// roundsTogether is how many rounds run at the same time.
+// roundsTogether is how many rounds run at the same time, unless a gap has a limit: so many clients would slow each other down.
 const roundsTogether = 3
 
 // contender is a pair of hosts with keepalived, or with tasuki and a claims store.
@@ -125,7 +125,10 @@ type outcome struct {
 
 // playRounds returns the outcomes of each contender.
 func (e event) playRounds(b *testing.B) [][]outcome {
-	rounds := *failoverRounds
+	rounds, together := *failoverRounds, roundsTogether
+	if e.limit > 0 {
+		together = 1
+	}
 	if e.isLong {
 		rounds = min(rounds, roundsTogether)
 	}
@@ -133,15 +136,16 @@ func (e event) playRounds(b *testing.B) [][]outcome {
 	for i := range results {
 		results[i] = make([]outcome, rounds)
 	}
-	for first := 0; first < rounds && !b.Failed(); first += roundsTogether {
+	for first := 0; first < rounds; first += together {
 		var starting, playing sync.WaitGroup
+		var rigs []*pairRig
 		starting.Add(1)
-		for round := first; round < min(first+roundsTogether, rounds); round++ {
+		for round := first; round < min(first+together, rounds); round++ {
 			for i, c := range contenders {
 				r, slowDown := e.newRig(b, c)
+				rigs = append(rigs, r)
 				starting.Add(1)
 				playing.Go(func() {
-					defer r.Close()
 					func() {
 						defer starting.Done()
 						r.startContender(c)
@@ -156,7 +160,13 @@ func (e event) playRounds(b *testing.B) [][]outcome {
 			}
 		}
 		starting.Done()
-		playing.Wait()
+		if playing.Wait(); b.Failed() {
+			break // the cleanup prints the logs
+		}
+		for _, r := range rigs {
+			r.Close()
+			r.Hosts = nil // their logs are gone
+		}
 	}
 	return results
 }
