@@ -25,6 +25,9 @@ cluster                apps                 replicasets              get
 cluster                apps                 statefulsets             get
 cluster                core                 persistentvolumes        list
 cluster                storage.k8s.io       csinodes                 get
+cluster                resource.k8s.io      resourceslices           list
+cluster                *                    */scale                  get
+cluster                authorization.k8s.io subjectaccessreviews     create
 cluster                apps                 daemonsets               get
 cluster                events.k8s.io        events                   create patch
 cluster                noderotation.io      rotationpolicies         get list watch

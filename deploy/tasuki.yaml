@@ -896,7 +896,7 @@ rules:
 - apiGroups: [karpenter.sh]
   resources: [nodepools]
   verbs: [get, list, watch, update, patch]
-# Cordon and do-not-disrupt.
+# Cordon, do-not-disrupt, and the mark of nodes that are due.
 - apiGroups: [""]
   resources: [nodes]
   verbs: [get, list, watch, update, patch]
@@ -922,6 +922,17 @@ rules:
 - apiGroups: [apps]
   resources: [daemonsets]
   verbs: [get]
+- apiGroups: [resource.k8s.io]
+  resources: [resourceslices]
+  verbs: [list]
+# Whether an autoscaler has shrunk the workload of an operator. This shows only numbers of replicas.
+- apiGroups: ["*"]
+  resources: ["*/scale"]
+  verbs: [get]
+# Whether a pod with the label of node-rotation-controller has the rights of one.
+- apiGroups: [authorization.k8s.io]
+  resources: [subjectaccessreviews]
+  verbs: [create]
 # Events about cluster-scoped objects, which live in the default namespace.
 - apiGroups: [events.k8s.io]
   resources: [events]

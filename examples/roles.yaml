@@ -29,6 +29,12 @@ rules:
 - apiGroups: [apps]
   resources: [daemonsets]
   verbs: [get]
+- apiGroups: [resource.k8s.io]
+  resources: [resourceslices]
+  verbs: [list]
+- apiGroups: ["*"] # to say whether a workload was scaled down
+  resources: ["*/scale"]
+  verbs: [get]
 - apiGroups: [coordination.k8s.io] # to say whether a controller runs
   resources: [leases]
   resourceNames: [tasuki-controller]

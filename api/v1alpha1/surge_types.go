@@ -5,7 +5,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 )
 
-// Surge says how one node is replaced: a placeholder pod reserves room for the pods of the
+// Surge says how one node is replaced: placeholder pods reserve room for the pods of the
 // old node, and only then is the old node drained.
 type Surge struct {
 	// mode says when the replacement comes. Always: before the old node is drained. Never: after it, for
@@ -296,7 +296,7 @@ type RestartSingleReplicas struct {
 	Enabled bool `json:"enabled"`
 }
 
-// WholeNodeReservation raises the placeholder to what the old node can hold, so that the
+// WholeNodeReservation uses one placeholder as large as the old node, so that the
 // pods find a node that is empty or nearly so. It may cost one more node per rotation.
 type WholeNodeReservation struct {
 	// enabled turns it on.

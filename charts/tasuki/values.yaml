@@ -70,7 +70,7 @@ podDisruptionBudget: # of the controller
 # Placeholder pods reserve room on a new node until the old node is drained.
 placeholder:
   # They run the image of tasuki, so a private cluster needs no second image. They run the image
-  # below if you change it, or if you set useOwnImage to false, as Windows nodes need.
+  # below on Windows nodes, if you change it, or if you set useOwnImage to false.
   useOwnImage: true
   image: registry.k8s.io/pause:3.10 # any image that does nothing
   # For admission policies and sidecar injectors. The pods of prePull get them, too.

@@ -62,3 +62,26 @@ func TestQuotaAndLimitRange(t *testing.T) {
 		return left
 	})
 }
+
+// A quota that was written for one placeholder allows one pod. It stands for all pods then, and the node is replaced (N-241).
+func TestQuotaForOnePlaceholder(t *testing.T) {
+	c := useExclusiveCluster(t)
+	p := newPool(t, c, "one-pod")
+	p.deploy("web", 5, cpu("500m"))
+	p.waitSettled(1, 5)
+	quota := &corev1.ResourceQuota{ObjectMeta: metav1.ObjectMeta{Namespace: lab.ControllerNamespace, Name: p.name}}
+	quota.Spec.Hard = corev1.ResourceList{corev1.ResourcePods: resource.MustParse("1")}
+	p.create(quota)
+	p.waitObject(quota, "the quota to apply", func() bool { return len(quota.Status.Used) > 0 })
+	c.startOnlyController(t, "")
+	p.applyPolicy()
+	p.waitRotated()
+	p.checkRotated(1)
+	if note := p.waitEvent("SinglePlaceholder"); !strings.Contains(note, "exceeded quota") {
+		t.Errorf("the Event does not quote the quota: %s", note)
+	}
+	if all := p.placeholders(); all[len(all)-1].Spec.Containers[0].Resources.Requests.Cpu().MilliValue() != 2500 {
+		t.Errorf("the placeholder requests %v, want the sum of the pods", all[len(all)-1].Spec.Containers[0].Resources.Requests)
+	}
+	p.deletePolicy()
+}

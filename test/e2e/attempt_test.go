@@ -231,7 +231,8 @@ func newPoolWithPreemption(t *testing.T, name string, timeout time.Duration) (p 
 	p.cordonNode(room)
 	delayNewNodes(t, c, name, never)
 
-	p.applyPolicy(withReadyTimeout(timeout))
+	p.requestRotations(claim)
+	p.applyPolicy(withReadyTimeout(timeout), withoutDueNodes)
 	first := p.waitPending(claim, p.getClaim(claim).Status.NodeName)
 	p.bindPod(first, room) // the scheduler does not use a cordoned node
 	p.waitFor("the placeholder on Node "+room, func() string {

@@ -37,6 +37,7 @@ func (p *pool) checkNoMarks() {
 	delete(marks, windowOpenedAt)
 	delete(marks, recentDurations)
 	delete(marks, lastWorkloads)
+	delete(marks, lastDrainAt)
 	if len(marks) > 0 {
 		p.t.Errorf("NodePool %s still has %v", p.name, marks)
 	}
@@ -54,6 +55,9 @@ func (p *pool) checkNoMarks() {
 // checkNode checks whether a node is cordoned, and which annotations of a rotation it has.
 func (p *pool) checkNode(n *corev1.Node, cordoned bool, marks map[string]string) {
 	p.t.Helper()
+	if n.Labels[dueLabel] != "" || slices.ContainsFunc(n.Spec.Taints, func(t corev1.Taint) bool { return t.Key == dueLabel }) {
+		p.t.Errorf("Node %s is still marked as due", n.Name)
+	}
 	if n.Spec.Unschedulable != cordoned || !maps.Equal(rotationMarks(n), marks) {
 		p.t.Errorf("Node %s: cordoned %t, annotations %v: want %t, %v", n.Name, n.Spec.Unschedulable, rotationMarks(n), cordoned, marks)
 	}
@@ -97,8 +101,12 @@ func (p *pool) checkOneSuccess() {
 		p.t.Errorf("successes at %v, failures at %v: want one success", ends, failures)
 	}
 	p.checkPlaceholders(1)
-	done := slices.DeleteFunc(p.writes(time.Time{}), func(w lab.Write) bool { return w.Code >= 300 })
-	if most := mostWrites + 2*p.misplacedPlaceholders(); len(done) > most {
+	done := slices.DeleteFunc(p.writes(time.Time{}), func(w lab.Write) bool { return w.Code >= 300 || isFurtherPlaceholder(w.Name) })
+	var marked []string // as due, in two writes each
+	for _, n := range lab.VersionsOf(p.history, func(n *corev1.Node) bool { return p.ownsNode(n) && n.Labels[dueLabel] != "" }) {
+		marked = append(marked, n.Name)
+	}
+	if most := mostWrites + 2*p.misplacedPlaceholders() + 2*len(distinct(marked)); len(done) > most {
 		p.t.Errorf("%d writes, want at most %d: %v", len(done), most, done)
 	}
 	p.checkEventsOnce("Rotation")
@@ -113,18 +121,27 @@ func (p *pool) checkPlaceholders(want int) {
 }
 
 // misplacedPlaceholders counts the placeholders that the scheduler has put on the candidate's own node, because it had not
-// heard of the cordon yet. Each is replaced, in two writes (N-48).
+// heard of the cordon yet, or likewise on a node that is marked as due. Its set is replaced (N-48).
 func (p *pool) misplacedPlaceholders() int {
-	nodes, misplaced := map[string]string{}, []string{}
+	nodes, misplaced := map[string]string{}, map[string][]string{}
 	for _, c := range lab.VersionsOf(p.history, p.ownsClaim) {
 		nodes[c.Name] = c.Status.NodeName
 	}
+	marked := map[string]bool{}
+	for _, n := range lab.VersionsOf(p.history, p.ownsNode) {
+		marked[n.Name] = marked[n.Name] || n.Labels[dueLabel] != ""
+	}
 	for _, pod := range lab.VersionsOf(p.history, p.ownsPlaceholder) {
-		if pod.Spec.NodeName != "" && pod.Spec.NodeName == nodes[pod.Annotations[surgeFor]] {
-			misplaced = append(misplaced, string(pod.UID))
+		avoids := marked[pod.Spec.NodeName] && pod.Annotations["noderotation.io/insists"] != ""
+		if pod.Spec.NodeName != "" && (pod.Spec.NodeName == nodes[pod.Annotations[surgeFor]] || avoids) {
+			misplaced[pod.Name] = append(misplaced[pod.Name], string(pod.UID))
 		}
 	}
-	return len(distinct(misplaced))
+	sets := 0 // the placeholders of one set have different names
+	for _, uids := range misplaced {
+		sets = max(sets, len(distinct(uids)))
+	}
+	return sets
 }
 
 // checkEventsOnce checks that no Event with such a reason was repeated about the pool or about one of its NodeClaims (N-120).

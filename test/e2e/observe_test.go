@@ -173,8 +173,15 @@ func (p *pool) claimNames() []string {
 	return distinct(names)
 }
 
-// placeholders returns all placeholders that the pool has ever had, as they were created.
+// placeholders returns the first one of each set of placeholders that the pool has ever had.
 func (p *pool) placeholders() []*corev1.Pod {
+	return slices.DeleteFunc(p.allPlaceholders(), func(pod *corev1.Pod) bool { return isFurtherPlaceholder(pod.Name) })
+}
+
+func isFurtherPlaceholder(name string) bool { return strings.HasPrefix(name, "noderotation-room-") }
+
+// allPlaceholders returns all placeholders that the pool has ever had, as they were created.
+func (p *pool) allPlaceholders() []*corev1.Pod {
 	var out []*corev1.Pod
 	for _, pod := range lab.VersionsOf(p.history, p.ownsPlaceholder) {
 		if !slices.ContainsFunc(out, func(o *corev1.Pod) bool { return o.UID == pod.UID }) {

@@ -213,7 +213,7 @@ func TestRotationWithoutTheRightsToCheckPlaces(t *testing.T) {
 	all := role.DeepCopy().Rules
 	t.Cleanup(func() { setRules(all) })
 	setRules(slices.DeleteFunc(role.Rules, func(r rbacv1.PolicyRule) bool {
-		return slices.Contains([]string{"persistentvolumes", "csinodes", "daemonsets"}, r.Resources[0])
+		return slices.Contains([]string{"persistentvolumes", "csinodes", "daemonsets", "resourceslices", "*/scale", "subjectaccessreviews"}, r.Resources[0])
 	}))
 	c.startOnlyController(t, "")
 	p.deploy("db", 1, cpu("1"), p.withVolume(corev1.LabelTopologyZone, zoneA))

@@ -34,6 +34,8 @@ const (
 	lastFailureAt       = "noderotation.io/last-failure-at"
 	recentDurations     = "noderotation.io/recent-durations"
 	lastWorkloads       = "noderotation.io/last-workloads"
+	lastDrainAt         = "noderotation.io/last-drain-at"
+	dueLabel            = "noderotation.io/due"
 	windowOpenedAt      = "noderotation.io/window-opened-at"
 	freezeUntil         = "noderotation.io/freeze"
 	notRecovered        = "noderotation.io/not-recovered"
@@ -274,6 +276,9 @@ func withReadyTimeout(d time.Duration) func(*v1alpha1.RotationPolicy) {
 	return func(policy *v1alpha1.RotationPolicy) { policy.Spec.Surge.ReadyTimeout.Duration = d }
 }
 
+// withoutDueNodes leaves the choice of the node to a request. Rotations avoid nodes that are due (N-47).
+func withoutDueNodes(policy *v1alpha1.RotationPolicy) { policy.Spec.AgeThreshold = "1h" }
+
 func withoutCooldown(policy *v1alpha1.RotationPolicy) { policy.Spec.Surge.CooldownAfter.Duration = 0 }
 
 func withForcefulFallback(policy *v1alpha1.RotationPolicy) {
@@ -401,5 +406,5 @@ func (p *pool) ownsPod(pod *corev1.Pod) bool {
 
 func (p *pool) ownsPlaceholder(pod *corev1.Pod) bool {
 	return pod.Namespace == lab.ControllerNamespace && pod.Spec.NodeSelector[karpv1.NodePoolLabelKey] == p.name &&
-		strings.HasPrefix(pod.Name, "noderotation-surge-")
+		(strings.HasPrefix(pod.Name, "noderotation-surge-") || isFurtherPlaceholder(pod.Name))
 }

@@ -59,7 +59,8 @@ func TestSpareRoomIsUsed(t *testing.T) {
 	p.scale(leaves, 0)
 	p.waitSettled(2, 2)
 
-	p.applyPolicy()
+	p.requestRotations(p.claimNames()[0])
+	p.applyPolicy(withoutDueNodes)
 	p.waitRotated()
 	p.waitSettled(1, 2)
 
@@ -146,9 +147,12 @@ func TestPlaceholderCountsOnlyPodsThatMove(t *testing.T) {
 
 	p.checkRotated(1)
 	p.checkPlaceholders(1)
-	want := map[string]string{"cpu": "1", "memory": "128Mi"}
-	if diff := cmp.Diff(want, quantities(p.placeholders()[0].Spec.Containers[0].Resources.Requests)); diff != "" {
-		t.Errorf("requests of the placeholder (-want +got):\n%s", diff)
+	var got []map[string]string
+	for _, pod := range p.allPlaceholders() {
+		got = append(got, quantities(pod.Spec.Containers[0].Resources.Requests))
+	}
+	if diff := cmp.Diff(slices.Repeat([]map[string]string{{"cpu": "500m", "memory": "64Mi"}}, 2*len(p.placeholders())), got); diff != "" {
+		t.Errorf("requests of the placeholders (-want +got):\n%s", diff)
 	}
 }
 

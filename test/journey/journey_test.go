@@ -83,8 +83,8 @@ func (u user) uninstall() {
 	u.expect(u.command(installPage, "tasuki cleanup --dry-run"), "noderotation-surge-")
 	u.expect("kubectl get nodes", "SchedulingDisabled")
 	u.run("tasuki cleanup; kubectl annotate nodes --all " + hook + "-")
-	// Karpenter copies this requirement into the spec of a NodeClaim, which nobody can change.
-	claims := strings.ReplaceAll(u.run("kubectl get nodeclaims -o yaml"), "- key: noderotation.io/launched-for-placeholder\n", "\n")
+	// Karpenter copies these requirements into the spec of a NodeClaim, which nobody can change.
+	claims := strings.NewReplacer("- key: noderotation.io/launched-for-placeholder\n", "\n", "- key: noderotation.io/due\n", "\n").Replace(u.run("kubectl get nodeclaims -o yaml"))
 	for line := range strings.Lines(claims + "\n" + u.run("kubectl get nodepools,nodes,pods -A -o yaml")) {
 		if strings.Contains(line, "noderotation.io/") || strings.Contains(line, "unschedulable: true") || strings.Contains(line, "do-not-disrupt") {
 			u.Errorf("left after the clean-up: %s", line)

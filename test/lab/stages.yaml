@@ -48,6 +48,8 @@ spec:
     - {key: '.metadata.labels["lab.tasuki.io/slow"]', operator: [[.Operator]], values: ["true"]}
     - {key: .metadata.deletionTimestamp, operator: DoesNotExist}
     - {key: .status.phase, operator: In, values: [Pending]}
+    # A kubelet waits for ever for a ConfigMap that does not exist.
+    - {key: '.spec.volumes.[]?.configMap.name', operator: NotIn, values: [tasuki-never-starts-this-placeholder]}
   delay: [[.ReadyDelay]]
   next:
     statusTemplate: |
@@ -62,6 +64,7 @@ spec:
       {{ range .spec.containers }}
       - name: {{ .name | Quote }}
         image: {{ .image | Quote }}
+        imageID: "sha256:0"
         ready: true
         restartCount: 0
         state: {running: {startedAt: {{ $now | Quote }}}}

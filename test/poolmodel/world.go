@@ -19,6 +19,7 @@ import (
 // Names that the model writes out, so that no change of the implementation changes them unnoticed.
 const (
 	Prefix         = "noderotation.io/"
+	LabelDue       = "noderotation.io/due"
 	TaintDisrupted = "karpenter.sh/disrupted"
 )
 
@@ -89,6 +90,9 @@ func (w *World) RunSteps(plan []rotation.Step, n int) (done []rotation.Step, err
 			expected = v
 		}
 		version, err := w.WriteStep(st, expected)
+		if st.Optional && errors.Is(err, ErrRefused) {
+			continue
+		}
 		if err != nil {
 			return done, err
 		}
@@ -173,6 +177,14 @@ func (w *World) PatchObject(st rotation.Step) (string, error) {
 			changed = n.Unschedulable != *st.Unschedulable
 			n.Unschedulable = *st.Unschedulable
 		}
+		if mark := st.Due; mark != nil {
+			set, unset := map[string]string{LabelDue: "true"}, []string{LabelDue}
+			if mark.Labelled {
+				unset = nil
+			}
+			EditAnnotations(&n.Labels, set, unset)
+			n.Taints = mark.Taints
+		}
 	default:
 		return "", Violation{st, "nothing writes an object of this kind"}
 	}
@@ -235,6 +247,7 @@ func (w *World) recorded(claim, key string) string {
 	return w.NodePool.Annotations[key+suffixOf(w.NodePool.Annotations, claim)]
 }
 
+// createPlaceholder lets the first placeholder of a set stand for all, as if they always moved together.
 func (w *World) createPlaceholder(st rotation.Step) (string, error) {
 	if w.PlaceholderOf(st.Create.SurgeFor) != nil {
 		return "", fmt.Errorf("%w: %s %s/%s: it is there already", ErrRefused, st.Act, st.On.Kind, st.On.Name)
@@ -243,7 +256,7 @@ func (w *World) createPlaceholder(st rotation.Step) (string, error) {
 		return "", Violation{st, why}
 	}
 	w.Created++
-	p := rotation.Placeholder{Object: w.NewObject(rotation.KindPlaceholder, st.Create.Name), SurgeFor: st.Create.SurgeFor, Alone: st.Create.Alone, Created: w.Now.Truncate(time.Second), Phase: corev1.PodPending}
+	p := rotation.Placeholder{Object: w.NewObject(rotation.KindPlaceholder, st.On.Name), SurgeFor: st.Create.SurgeFor, Alone: st.Create.Alone, Insists: st.Create.Insists, Created: w.Now.Truncate(time.Second), Phase: corev1.PodPending}
 	w.Placeholders = append(w.Placeholders, p)
 	return p.Version, nil
 }

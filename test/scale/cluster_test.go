@@ -19,6 +19,9 @@ type clusterSize struct{ pools, nodes, pods int }
 
 func (s clusterSize) poolOf(node int) string { return fmt.Sprintf("pool-%d", node%s.pools) }
 
+// spareOf returns the node that takes the pods of a node: the last one of its pool. It has opted out, so it is the only one that is not due.
+func (s clusterSize) spareOf(node int) int { return node + (s.nodes-1-node)/s.pools*s.pools }
+
 // createCluster creates the objects of a cluster.
 func createCluster(ctx context.Context, c client.Client, s clusterSize) error {
 	err := inParallel(s.pools, func(i int) error { return c.Create(ctx, newNodePool(s.poolOf(i))) })
@@ -36,6 +39,9 @@ func createCluster(ctx context.Context, c client.Client, s clusterSize) error {
 			return err
 		}
 		node := newNode(claim)
+		if s.spareOf(i) == i {
+			node.Annotations = map[string]string{karpv1.DoNotDisruptAnnotationKey: "true"}
+		}
 		ready := node.Status.DeepCopy()
 		if err := c.Create(ctx, node); err != nil {
 			return err

@@ -58,7 +58,8 @@ func playKarpenter(ctx context.Context, config *rest.Config, c client.Client, si
 			}
 		}
 		for _, pod := range pods.Items {
-			if !strings.HasPrefix(pod.Name, "noderotation-surge-") || !isDue(pod.Spec.NodeName, &pod) {
+			waits := pod.Spec.NodeName == "" || strings.HasPrefix(pod.Name, "noderotation-surge-") // only this placeholder starts
+			if !waits || !isDue(pod.Spec.NodeName, &pod) {
 				continue
 			}
 			if err := advancePlaceholder(ctx, c, &pod, size); err != nil {
@@ -84,7 +85,7 @@ func playKarpenter(ctx context.Context, config *rest.Config, c client.Client, si
 	}
 }
 
-// advancePlaceholder binds a placeholder to the next node of its pool, or lets it run if it is bound.
+// advancePlaceholder binds a placeholder to the spare node of its pool, or lets it run if it is bound.
 func advancePlaceholder(ctx context.Context, c client.Client, pod *corev1.Pod, size clusterSize) error {
 	if pod.Spec.NodeName != "" {
 		pod.Status.Phase = corev1.PodRunning
@@ -95,9 +96,7 @@ func advancePlaceholder(ctx context.Context, c client.Client, pod *corev1.Pod, s
 	if err != nil {
 		return fmt.Errorf("placeholder %s belongs to no NodeClaim of this cluster: %w", pod.Name, err)
 	}
-	if node += size.pools; node >= size.nodes {
-		node -= 2 * size.pools
-	}
+	node = size.spareOf(node)
 	return c.SubResource("binding").Create(ctx, pod, &corev1.Binding{Target: corev1.ObjectReference{Kind: "Node", Name: nodeName(node)}})
 }
 

@@ -132,6 +132,7 @@ func NodeClaimFrom(c *karpv1.NodeClaim) rotation.NodeClaim {
 	out := rotation.NodeClaim{
 		Object:       identify(rotation.KindNodeClaim, c),
 		Annotations:  ownAnnotations(c.Annotations),
+		Labels:       c.Labels,
 		Created:      c.CreationTimestamp.Time,
 		Drifted:      driftedSince(c),
 		ExpireAfter:  c.Spec.ExpireAfter.Duration,
@@ -146,6 +147,9 @@ func NodeClaimFrom(c *karpv1.NodeClaim) rotation.NodeClaim {
 	for _, cond := range c.Status.Conditions {
 		if cond.Type == "Ready" {
 			out.Ready = cond.Status == "True"
+		}
+		if cond.Type == karpv1.ConditionTypeInstanceTerminating && cond.Status == metav1.ConditionTrue {
+			out.Terminating = rotation.LaterOf(cond.LastTransitionTime.Time, out.Deleting)
 		}
 	}
 	return out
@@ -203,7 +207,10 @@ func PlaceholderFrom(p *corev1.Pod) rotation.Placeholder {
 		Marked: slices.ContainsFunc(pods.RequiredTerms(p), func(t corev1.NodeSelectorTerm) bool {
 			return slices.ContainsFunc(t.MatchExpressions, func(e corev1.NodeSelectorRequirement) bool { return e.Key == placeholder.Marker })
 		}),
-		AvoidsHosts: placeholder.AvoidsHosts(p),
+		StandsFor:   p.Annotations[rotation.AnnotationStandsFor],
+		Earlier:     p.Annotations[rotation.AnnotationSetSize] == "",
+		Insists:     p.Annotations[rotation.AnnotationInsists] == "true",
+		OS:          p.Spec.NodeSelector[corev1.LabelOSStable],
 		Tolerations: p.Spec.Tolerations,
 		Created:     p.CreationTimestamp.Time,
 		NodeName:    p.Spec.NodeName,
@@ -211,6 +218,7 @@ func PlaceholderFrom(p *corev1.Pod) rotation.Placeholder {
 		Kubelet:     pods.WhyNotStarted(p),
 		Deleting:    p.DeletionTimestamp != nil,
 	}
+	out.SetSize, _ = strconv.Atoi(p.Annotations[rotation.AnnotationSetSize]) // 0 without the annotation
 	for _, cond := range p.Status.Conditions {
 		if cond.Type == corev1.PodScheduled && cond.Status == corev1.ConditionFalse {
 			out.Waiting = rotation.Reason{Code: rotation.Code(cond.Reason), Message: cond.Message}

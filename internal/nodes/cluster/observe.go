@@ -129,7 +129,7 @@ func rotationsElsewhere(except string, pools []karpv1.NodePool, policies []v1alp
 func (r *Observer) ObservePods(ctx context.Context, s *rotation.Snapshot, now time.Time) error {
 	// Somebody can have removed the label of the placeholder, so look for its name, too.
 	for _, one := range s.Rotations() {
-		if one.Placeholder != nil {
+		if s.PlaceholderOf(one.Claim) != nil {
 			continue
 		}
 		var pod corev1.Pod
@@ -182,25 +182,14 @@ func (r *Observer) ObservePods(ctx context.Context, s *rotation.Snapshot, now ti
 	}
 }
 
-// observeOtherController looks for node-rotation-controller, which uses the same API group. Its chart labels the pods.
+// observeOtherController looks for node-rotation-controller, which uses the same API group.
 func (r *Observer) observeOtherController(ctx context.Context, s *rotation.Snapshot) error {
 	if s.OtherController != "" || len(rotation.ActiveClaims(s.NodePool.Annotations)) > 0 {
 		return nil
 	}
 	var err error
-	s.OtherController, err = podOfOtherController(ctx, r.Live)
+	s.OtherController, err = podOfOtherController(ctx, r.Live, r.Namespace)
 	return err
-}
-
-func podOfOtherController(ctx context.Context, from client.Reader) (name string, err error) {
-	var list corev1.PodList
-	err = from.List(ctx, &list, client.MatchingLabels{"app.kubernetes.io/name": "node-rotation-controller"})
-	for _, pod := range list.Items {
-		if !pods.HasFinished(&pod) {
-			name = pod.Namespace + "/" + pod.Name
-		}
-	}
-	return name, err
 }
 
 // karpenterSources are the names under which Karpenter writes Events (N-232).
@@ -214,19 +203,16 @@ func (r *Observer) observeLaunch(ctx context.Context, s *rotation.Snapshot, one 
 		return nil
 	}
 	var events corev1.EventList
-	if err := r.Live.List(ctx, &events, client.InNamespace(r.Namespace), client.MatchingFields{"involvedObject.name": p.Name}); err != nil {
-		return nil // the Events explain, but nothing depends on them alone
+	if err := r.Live.List(ctx, &events, client.InNamespace(r.Namespace), client.MatchingFields{"reason": "FailedScheduling"}); err != nil {
+		return nil // without the Events, the attempt only waits longer
 	}
 	var last time.Time
-	p.Unnoticed = true
 	for _, e := range events.Items {
-		if !slices.Contains(karpenterSources, cmp.Or(e.Source.Component, e.ReportingController)) || string(e.InvolvedObject.UID) != p.UID {
-			continue
-		}
-		p.Unnoticed = false
-		at := e.LastTimestamp.Time
-		if e.Type == corev1.EventTypeWarning && !at.Before(last) {
-			p.Launch, last = "Karpenter says: "+shortenRefusal(e.Message, s.NodePool.Name), at
+		i := slices.IndexFunc(one.Placeholders, func(p *rotation.Placeholder) bool { return p.UID == string(e.InvolvedObject.UID) && p.NodeName == "" })
+		if at := e.LastTimestamp.Time; i >= 0 && slices.Contains(karpenterSources, cmp.Or(e.Source.Component, e.ReportingController)) && !at.Before(last) {
+			p.Launch = ""
+			p, last = one.Placeholders[i], at
+			p.Launch = "Karpenter says: " + shortenRefusal(e.Message, s.NodePool.Name)
 		}
 	}
 	if p.Launch == "" && !one.NewNodeStalls() {

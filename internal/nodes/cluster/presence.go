@@ -98,7 +98,7 @@ func (i *Inspector) SignOfController(ctx context.Context) (string, error) {
 			return fmt.Sprintf("its pod %s/%s is Ready", p.Namespace, p.Name), nil
 		}
 	}
-	if other, err := podOfOtherController(ctx, i.Client); err != nil {
+	if other, err := podOfOtherController(ctx, i.Client, i.Namespace); err != nil {
 		return "", fmt.Errorf("look for node-rotation-controller: %w", err)
 	} else if other != "" {
 		return "node-rotation-controller uses the same marks, and has the pod " + other, nil

@@ -32,9 +32,10 @@ func (r *Observer) observeRoom(ctx context.Context, s *rotation.Snapshot, now ti
 	s.Room = &rotation.Room{
 		Pods: map[string][]*corev1.Pod{}, Peers: map[string][]*corev1.Pod{},
 		AttachLimits: map[string]map[string]int{}, DaemonSets: map[types.NamespacedName]*corev1.PodSpec{},
+		Devices: map[string][]rotation.Devices{}, Asked: map[[2]string]bool{},
 	}
 	var nodes corev1.NodeList
-	if err := errors.Join(r.Cache.List(ctx, &nodes, client.UnsafeDisableDeepCopy), r.observePeers(ctx, s.Room, searches)); err != nil {
+	if err := r.Cache.List(ctx, &nodes, client.UnsafeDisableDeepCopy); err != nil {
 		return err
 	}
 	for i := range nodes.Items {
@@ -42,19 +43,46 @@ func (r *Observer) observeRoom(ctx context.Context, s *rotation.Snapshot, now ti
 			s.Room.Nodes = append(s.Room.Nodes, NodeFrom(n))
 		}
 	}
-	for _, q := range searches {
-		if q.Surge != "" {
-			if err := errors.Join(r.observeHost(ctx, s, q.Surge), r.observeDaemonSets(ctx, s, q)); err != nil {
+	lacksPeers := func(q rotation.Search) bool { return !s.Room.KnowsPeers(q.Moving) }
+	for seen := map[types.NamespacedName]bool{}; ; {
+		if slices.ContainsFunc(searches, lacksPeers) { // the peers can show that no new node would take a pod
+			if err := r.observePeers(ctx, s.Room, searches, seen); err != nil {
+				return err
+			}
+			searches = s.Searches(now)
+			continue
+		}
+		for _, q := range searches {
+			if err := r.observeSearch(ctx, s, q); err != nil {
 				return err
 			}
 		}
-		for _, node := range q.Alternatives() {
-			if err := r.observeHost(ctx, s, node); err != nil {
-				return err
-			}
+		if s.FindStranded(); len(s.Stranded) == 0 {
+			return nil
+		}
+		if searches = s.Searches(now); !slices.ContainsFunc(searches, lacksPeers) { // another node may go first now
+			return nil
 		}
 	}
-	s.FindStranded()
+}
+
+// observeSearch adds the nodes that may take the pods of a search.
+func (r *Observer) observeSearch(ctx context.Context, s *rotation.Snapshot, q rotation.Search) error {
+	for _, node := range q.Surges {
+		if err := r.observeHost(ctx, s, node); err != nil {
+			return err
+		}
+	}
+	if len(q.Surges) > 0 {
+		if err := errors.Join(r.observeDaemonSets(ctx, s, q), r.observeDevices(ctx, s, q)); err != nil {
+			return err
+		}
+	}
+	for _, node := range q.Alternatives() {
+		if err := r.observeHost(ctx, s, node); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 
@@ -103,8 +131,7 @@ func (r *Observer) observeVolumes(ctx context.Context, s *rotation.Snapshot) err
 }
 
 // observePeers adds the pods on other nodes on which the affinity or the spread of a moving pod depends.
-func (r *Observer) observePeers(ctx context.Context, room *rotation.Room, searches []rotation.Search) error {
-	asked, seen := map[[2]string]bool{}, map[types.NamespacedName]bool{}
+func (r *Observer) observePeers(ctx context.Context, room *rotation.Room, searches []rotation.Search, seen map[types.NamespacedName]bool) error {
 	add := func(pod *corev1.Pod) {
 		if key := client.ObjectKeyFromObject(pod); !seen[key] && !pods.HasFinished(pod) {
 			seen[key] = true
@@ -117,8 +144,8 @@ func (r *Observer) observePeers(ctx context.Context, room *rotation.Room, search
 	for _, q := range searches {
 		for _, pod := range q.Moving {
 			for _, peers := range pods.PeersOf(pod) {
-				if key := [2]string{peers.Namespace, peers.Selector.String()}; !asked[key] {
-					asked[key] = true
+				if !room.Asked[peers.Key()] {
+					room.Asked[peers.Key()] = true
 					if err := r.eachPod(ctx, add, client.InNamespace(peers.Namespace), client.MatchingLabelsSelector{Selector: peers.Selector}); err != nil {
 						return err
 					}

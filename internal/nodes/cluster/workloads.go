@@ -37,25 +37,36 @@ func (r *Observer) observeWorkloads(ctx context.Context, s *rotation.Snapshot, a
 		}
 	}
 	for _, namespace := range slices.Sorted(maps.Keys(counted)) {
-		if err := r.countPods(ctx, counted[namespace], client.InNamespace(namespace)); err != nil {
+		owners, err := r.countPods(ctx, counted[namespace], client.InNamespace(namespace))
+		if err != nil {
 			return err
+		}
+		for i := range counted[namespace] {
+			w := &counted[namespace][i]
+			if before := asked[slices.IndexFunc(asked, w.Is)].Ready; w.Replicas < before { // either it was scaled down, or successors are missing
+				if wanted, ok := r.readScale(ctx, namespace, owners[i]); ok && wanted <= w.Replicas {
+					w.Counted = false
+				}
+			}
 		}
 		s.Workloads = append(s.Workloads, counted[namespace]...)
 	}
 	return nil
 }
 
-// countPods adds each pod to its workload, if that is one of these (N-152).
-func (r *Observer) countPods(ctx context.Context, workloads []pods.Workload, which ...client.ListOption) error {
-	return r.eachPod(ctx, func(pod *corev1.Pod) {
+// countPods adds each pod to its workload, if that is one of these (N-152). It returns the owner of each workload that has a pod.
+func (r *Observer) countPods(ctx context.Context, workloads []pods.Workload, which ...client.ListOption) ([]*metav1.OwnerReference, error) {
+	owners := make([]*metav1.OwnerReference, len(workloads))
+	return owners, r.eachPod(ctx, func(pod *corev1.Pod) {
 		of, _ := pods.WorkloadOf(pod)
 		i := slices.IndexFunc(workloads, of.Is)
 		if i < 0 || pod.DeletionTimestamp != nil || pods.HasFinished(pod) {
 			return
 		}
 		w, why := &workloads[i], "its node is gone"
+		owners[i], w.Youngest = metav1.GetControllerOf(pod), rotation.LaterOf(w.Youngest, pod.CreationTimestamp.Time)
 		if w.Replicas++; !pods.IsReady(pod) {
-			why = pods.WhyNotReady(pod)
+			why, w.Down = pods.WhyNotReady(pod), r.appendDown(ctx, w.Down, pod)
 		} else if !r.hasOutlivedNode(ctx, pod) {
 			w.Ready++
 			return
@@ -64,6 +75,14 @@ func (r *Observer) countPods(ctx context.Context, workloads []pods.Workload, whi
 			w.NotReady = append(w.NotReady, fmt.Sprintf("pod %s: %s", pod.Name, why))
 		}
 	}, which...)
+}
+
+// appendDown adds a pod that is not ready, unless it has only ended with its node.
+func (r *Observer) appendDown(ctx context.Context, down []pods.DownPod, pod *corev1.Pod) []pods.DownPod {
+	if pod.Spec.NodeName != "" && r.hasOutlivedNode(ctx, pod) {
+		return down
+	}
+	return append(down, pods.DownPod{Node: pod.Spec.NodeName, Created: pod.CreationTimestamp.Time})
 }
 
 // hasOutlivedNode reports whether Karpenter has left the pod on a node that it has removed. Kubernetes shows such a pod as Ready for another
@@ -135,7 +154,7 @@ func (r *Observer) readWorkload(ctx context.Context, w pods.Workload) (*pods.Wor
 	}
 	if before > 0 && !pods.IsEvicted(&template) { // the status can count pods of the old node
 		counted := []pods.Workload{{Kind: w.Kind, Namespace: w.Namespace, Name: w.Name}}
-		if err := r.countPods(ctx, counted, client.InNamespace(w.Namespace), client.MatchingLabelsSelector{Selector: selected}); err != nil {
+		if _, err := r.countPods(ctx, counted, client.InNamespace(w.Namespace), client.MatchingLabelsSelector{Selector: selected}); err != nil {
 			return nil, err
 		}
 		w.Ready = min(w.Ready, counted[0].Ready)
@@ -149,7 +168,11 @@ func (r *Observer) readWorkload(ctx context.Context, w pods.Workload) (*pods.Wor
 	}
 	existing := slices.DeleteFunc(list.Items, func(pod corev1.Pod) bool { return pod.DeletionTimestamp != nil || !pods.OccupiesNode(&pod) })
 	for i := range existing {
-		if pod := &existing[i]; !pods.IsReady(pod) && len(w.NotReady) < maxPodsInReason {
+		pod := &existing[i]
+		if pods.IsReady(pod) {
+			continue
+		}
+		if w.Down = r.appendDown(ctx, w.Down, pod); len(w.NotReady) < maxPodsInReason {
 			w.NotReady = append(w.NotReady, fmt.Sprintf("pod %s: %s", pod.Name, pods.WhyNotReady(pod)))
 		}
 	}

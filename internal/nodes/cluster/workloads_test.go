@@ -67,7 +67,7 @@ status: {phase: Running, conditions: [{type: Ready, status: "True"}]}`), &pod); 
 		}
 		objects := objectReader{workloads: &sync.Map{}, Pods: []corev1.Pod{pod}, Nodes: []corev1.Node{{ObjectMeta: metav1.ObjectMeta{Name: "there"}}}}
 		counted := []pods.Workload{{Kind: "StrimziPodSet", Namespace: "shop", Name: "kafka"}}
-		if err := (&Observer{Live: objects, Cache: objects}).countPods(t.Context(), counted); err != nil || counted[0].Ready != want || counted[0].Replicas != 1 {
+		if _, err := (&Observer{Live: objects, Cache: objects}).countPods(t.Context(), counted); err != nil || counted[0].Ready != want || counted[0].Replicas != 1 {
 			t.Errorf("on node %s: %+v (%v), want %d of 1 ready", node, counted[0], err, want)
 		}
 	}

@@ -15,9 +15,11 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/log"
 	karpapis "sigs.k8s.io/karpenter/pkg/apis"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
@@ -50,6 +52,14 @@ func (r *PoolReconciler) applyPlan(ctx context.Context, plan []rotation.Step, an
 			}
 		}
 		version, err := r.writeStep(ctx, step)
+		if errors.Is(err, errTooMany) {
+			step = withSinglePlaceholder(step, err)
+			version, err = r.writeStep(ctx, step)
+		}
+		if err != nil && step.Optional {
+			log.FromContext(ctx).V(1).Info("optional write left out", "write", step.String(), "because", err.Error())
+			continue
+		}
 		if err != nil {
 			return fmt.Errorf("%s %s %s: %w", step.Act, step.On.Kind, step.On.Name, classifyError(step, err))
 		}
@@ -80,11 +90,12 @@ func (r *PoolReconciler) writeStep(ctx context.Context, step rotation.Step) (str
 	defer cancel()
 	switch step.Act {
 	case rotation.ActCreatePlaceholder:
-		return r.createPlaceholder(ctx, step)
+		return "", r.createPlaceholders(ctx, step)
 	case rotation.ActPullImage:
-		return r.createPod(ctx, step)
-	case rotation.ActDeletePlaceholder:
-		return "", r.deletePlaceholder(ctx, step.On)
+		_, err := r.createPod(ctx, func() *corev1.Pod { return r.pullPod(step) })
+		return "", err
+	case rotation.ActDeletePlaceholder, rotation.ActFreeSlot:
+		return "", r.deletePlaceholders(ctx, append([]rotation.Object{step.On}, step.Further...))
 	case rotation.ActRestartDeployment:
 		return "", r.restartDeployment(ctx, step)
 	case rotation.ActDeleteNodeClaim, rotation.ActDeleteSurge:
@@ -100,7 +111,7 @@ func (r *PoolReconciler) writeStep(ctx context.Context, step rotation.Step) (str
 	return patchObject(ctx, r.Client, step)
 }
 
-// patchObject writes the annotations and the cordon of a step. The uid and resourceVersion in the patch make the API
+// patchObject writes the annotations, the cordon and the mark of a step. The uid and resourceVersion in the patch make the API
 // server refuse it for any other version of the object.
 func patchObject(ctx context.Context, to client.Writer, step rotation.Step) (newVersion string, err error) {
 	annotations := map[string]any{}
@@ -110,11 +121,20 @@ func patchObject(ctx context.Context, to client.Writer, step rotation.Step) (new
 	for _, k := range step.Clear {
 		annotations[k] = nil
 	}
-	patch := map[string]any{"metadata": map[string]any{
-		"uid": step.On.UID, "resourceVersion": step.On.Version, "annotations": annotations,
-	}}
+	metadata, spec := map[string]any{"uid": step.On.UID, "resourceVersion": step.On.Version, "annotations": annotations}, map[string]any{}
 	if step.Unschedulable != nil {
-		patch["spec"] = map[string]any{"unschedulable": *step.Unschedulable}
+		spec["unschedulable"] = *step.Unschedulable
+	}
+	if mark := step.Due; mark != nil {
+		labels := map[string]any{placeholder.LabelDue: nil}
+		if mark.Labelled {
+			labels[placeholder.LabelDue] = "true"
+		}
+		metadata["labels"], spec["taints"] = labels, mark.Taints
+	}
+	patch := map[string]any{"metadata": metadata}
+	if len(spec) > 0 {
+		patch["spec"] = spec
 	}
 	body, err := json.Marshal(patch)
 	if err != nil {
@@ -151,28 +171,6 @@ func (r *PoolReconciler) refuseIfOccupied(ctx context.Context, node string) erro
 		}
 	}
 	return nil
-}
-
-// deletePlaceholder deletes the pod without a grace period and checks that it is gone. Only then is its room free for
-// the pods of the drained node (N-60).
-func (r *PoolReconciler) deletePlaceholder(ctx context.Context, on rotation.Object) error {
-	pod := &corev1.Pod{}
-	key := client.ObjectKey{Namespace: r.Namespace, Name: on.Name}
-	err := r.Live.Get(ctx, key, pod)
-	if err == nil && pod.DeletionTimestamp == nil { // else a finalizer holds it, and deleting it again does not help
-		err = r.Client.Delete(ctx, pod, client.GracePeriodSeconds(0), client.Preconditions{UID: (*types.UID)(&on.UID)})
-	}
-	if client.IgnoreNotFound(err) != nil {
-		return err
-	}
-	err = r.Live.Get(ctx, key, pod)
-	if apierrors.IsNotFound(err) || err == nil && string(pod.UID) != on.UID {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	return fmt.Errorf("%w: pod %s/%s is still terminating (finalizers %v)", errTerminating, pod.Namespace, pod.Name, pod.Finalizers)
 }
 
 var groupVersionKinds = map[rotation.Kind]schema.GroupVersionKind{

@@ -264,8 +264,8 @@ func TestFailureQuotesWhyThePlaceholderWasRefused(t *testing.T) {
 // N-40, N-45: where the placeholder may run, that it never preempts, and that it meets the restricted Pod Security Standard.
 func TestPlaceholderPod(t *testing.T) {
 	one := corev1.ResourceList{"nvidia.com/gpu": resource.MustParse("1")}
-	spec := &placeholder.Spec{
-		Name: "noderotation-surge-a", NodePool: "web", SurgeFor: "a", ClaimUID: "u",
+	spec := placeholder.Spec{
+		Name: "noderotation-surge-a", StandsFor: "shop/web-1",
 		Requests: one, Limits: one, Tolerations: []corev1.Toleration{{Key: "dedicated", Operator: corev1.TolerationOpEqual, Value: "web", Effect: corev1.TaintEffectNoSchedule}},
 		Required: []corev1.NodeSelectorRequirement{{Key: "zone", Operator: corev1.NodeSelectorOpIn, Values: []string{"a"}}},
 	}
@@ -275,7 +275,7 @@ metadata:
   name: noderotation-surge-a
   namespace: node-rotation-system
   labels: {noderotation.io/placeholder: "true", app.kubernetes.io/name: tasuki-placeholder}
-  annotations: {noderotation.io/surge-for: a}
+  annotations: {noderotation.io/surge-for: a, noderotation.io/placeholders: "2", noderotation.io/stands-for: shop/web-1}
   ownerReferences: [{apiVersion: karpenter.sh/v1, kind: NodeClaim, name: a, uid: u}]
 spec:
   priorityClassName: noderotation-placeholder
@@ -294,8 +294,15 @@ spec:
     resources: {requests: {cpu: "0", memory: "0", nvidia.com/gpu: "1"}, limits: {cpu: 200m, memory: 64Mi, nvidia.com/gpu: "1"}}
     securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
 `, &want)
-	if diff := cmp.Diff(&want, newReconciler(nil, nil, nil).placeholderPod(spec)); diff != "" {
+	set := &placeholder.Set{NodePool: "web", SurgeFor: "a", ClaimUID: "u", Pods: []placeholder.Spec{spec, spec}}
+	if diff := cmp.Diff(&want, newReconciler(nil, nil, nil).placeholderPod(set, 0)); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)
+	}
+	// N-240: the others wait for a ConfigMap that does not exist.
+	parseYAML(t, `{volumes: [{name: never-starts, configMap: {name: tasuki-never-starts-this-placeholder}}]}`, &want.Spec)
+	parseYAML(t, `{volumeMounts: [{name: never-starts, mountPath: /never-starts, readOnly: true}]}`, &want.Spec.Containers[0])
+	if diff := cmp.Diff(&want, newReconciler(nil, nil, nil).placeholderPod(set, 1)); diff != "" {
+		t.Errorf("the second one (-want +got):\n%s", diff)
 	}
 }
 
@@ -303,13 +310,16 @@ spec:
 func TestBoundsOfOneValueAreOnePreference(t *testing.T) {
 	above := corev1.NodeSelectorRequirement{Key: "cpu", Operator: corev1.NodeSelectorOpGt, Values: []string{"3"}}
 	below := corev1.NodeSelectorRequirement{Key: "cpu", Operator: corev1.NodeSelectorOpLt, Values: []string{"9"}}
-	host := corev1.NodeSelectorRequirement{Key: corev1.LabelHostname, Operator: corev1.NodeSelectorOpNotIn, Values: []string{"a"}}
-	a := (&placeholder.Spec{Preferred: []corev1.NodeSelectorRequirement{above, below, host}}).Affinity()
+	rack := corev1.NodeSelectorRequirement{Key: "rack", Operator: corev1.NodeSelectorOpIn, Values: []string{"a"}}
+	a := placeholder.For(placeholder.Order{
+		Preferred: []string{"cpu", "rack"}, Labels: map[string]string{"rack": "a"},
+		OfClaim: []placeholder.Requirement{{Key: "cpu", Operator: "Gt", Values: above.Values}, {Key: "cpu", Operator: "Lt", Values: below.Values}},
+	}).Pods[0].Affinity()
 	var got [][]corev1.NodeSelectorRequirement
 	for _, p := range a.NodeAffinity.PreferredDuringSchedulingIgnoredDuringExecution {
 		got = append(got, p.Preference.MatchExpressions)
 	}
-	if diff := cmp.Diff([][]corev1.NodeSelectorRequirement{{above, below}, {host}}, got); diff != "" {
+	if diff := cmp.Diff([][]corev1.NodeSelectorRequirement{{above, below}, {rack}}, got); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)
 	}
 }

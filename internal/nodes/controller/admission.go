@@ -29,7 +29,7 @@ func (r *PoolReconciler) withoutRefusedPods(ctx context.Context, s *rotation.Sna
 				continue
 			}
 			tried[step.On.Name] = true
-			_, err := r.createPod(asking, step, client.DryRunAll)
+			err := r.tryStep(asking, step)
 			if step.Pull == nil && lacksDryRun(err) { // says nothing about the real placeholder, and nodes would expire
 				continue
 			}
@@ -54,15 +54,33 @@ func (r *PoolReconciler) withoutRefusedPods(ctx context.Context, s *rotation.Sna
 	}
 }
 
-// createPod creates the pod of a step, and returns its resourceVersion. A quota demands requests for CPU and memory, but a LimitRange
+// tryStep creates the pod of a step as a dry run. A dry run uses up no quota, so only the single placeholder shows whether all the room fits
+// into it. If a policy refuses that one, the smaller ones may still pass.
+func (r *PoolReconciler) tryStep(ctx context.Context, step rotation.Step) error {
+	try := func(build func() *corev1.Pod) error {
+		_, err := r.createPod(ctx, build, client.DryRunAll)
+		return err
+	}
+	if step.Pull != nil {
+		return try(func() *corev1.Pod { return r.pullPod(step) })
+	}
+	if step.Create.Single != nil {
+		if err := try(func() *corev1.Pod { return r.placeholderPod(new(step.Create.AsSingle()), 0) }); !isRefusal(err) || isQuotaFull(err) {
+			return err
+		}
+	}
+	return try(func() *corev1.Pod { return r.placeholderPod(step.Create, 0) })
+}
+
+// createPod creates the pod that build returns. A quota demands requests for CPU and memory, but a LimitRange
 // can forbid a request of 0. So the second try leaves such a request to the default of the LimitRange (N-45).
-func (r *PoolReconciler) createPod(ctx context.Context, step rotation.Step, options ...client.CreateOption) (string, error) {
-	pod := r.podOf(step)
+func (r *PoolReconciler) createPod(ctx context.Context, build func() *corev1.Pod, options ...client.CreateOption) (*corev1.Pod, error) {
+	pod := build()
 	err := r.Client.Create(ctx, pod, options...)
 	if !apierrors.IsForbidden(err) {
-		return pod.ResourceVersion, err
+		return pod, err
 	}
-	pod = r.podOf(step)
+	pod = build()
 	resources, differs := pod.Spec.Containers[0].Resources, false
 	for name, request := range resources.Requests {
 		if request.IsZero() && breaksLimitRange(err, name) {
@@ -72,22 +90,9 @@ func (r *PoolReconciler) createPod(ctx context.Context, step rotation.Step, opti
 		}
 	}
 	if !differs {
-		return "", err
+		return pod, err
 	}
-	err = r.Client.Create(ctx, pod, options...)
-	return pod.ResourceVersion, err
-}
-
-// createPlaceholder waits a little for the quota if the placeholder replaces one that was just deleted. The next pass would not know why
-// it has to be different.
-func (r *PoolReconciler) createPlaceholder(ctx context.Context, step rotation.Step) (version string, err error) {
-	mayPass := func(err error) bool { return isQuotaFull(err) && (step.Facts.Ignored || step.Create.Alone) }
-	for pause := 100 * time.Millisecond; ; pause *= 2 {
-		if version, err = r.createPod(ctx, step); !mayPass(err) || pause > 4*time.Second {
-			return version, err
-		}
-		time.Sleep(pause)
-	}
+	return pod, r.Client.Create(ctx, pod, options...)
 }
 
 // isRefusal reports whether admission has refused a pod. A webhook that does not answer causes an internal error.

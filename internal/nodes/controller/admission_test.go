@@ -74,22 +74,18 @@ func TestPlaceholderTakesTheDefaultOfALimitRange(t *testing.T) {
 	}
 }
 
-// The quota still counts the placeholder that was just deleted. The next pass would not know why it was replaced (N-231).
+// The quota still counts the placeholder that was just deleted. The next pass would not know why it was replaced.
 func TestSecondPlaceholderWaitsForTheQuota(t *testing.T) {
-	for _, step := range []rotation.Step{
-		{Act: rotation.ActCreatePlaceholder, Create: &placeholder.Spec{Name: "p"}, Facts: rotation.Facts{Ignored: true}},
-		{Act: rotation.ActCreatePlaceholder, Create: &placeholder.Spec{Name: "p", Alone: true}},
-	} {
-		tries := 0
-		c := apiServer(admitting(func(corev1.ResourceList) error {
-			if tries++; tries < 3 {
-				return overQuota
-			}
-			return nil
-		}))
-		if _, err := newReconciler(c, c, &eventLog{}).writeStep(t.Context(), step); err != nil {
-			t.Error(err)
+	tries := 0
+	c := apiServer(admitting(func(corev1.ResourceList) error {
+		if tries++; tries < 3 {
+			return overQuota
 		}
+		return nil
+	}))
+	step := rotation.Step{Act: rotation.ActCreatePlaceholder, Create: &placeholder.Set{Pods: []placeholder.Spec{{Name: "p"}}}, Facts: rotation.Facts{Again: true}}
+	if _, err := newReconciler(c, c, &eventLog{}).writeStep(t.Context(), step); err != nil {
+		t.Error(err)
 	}
 }
 

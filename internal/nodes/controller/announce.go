@@ -207,15 +207,23 @@ func (a *announcer) announceStep(ctx context.Context, pool *metav1.PartialObject
 		c := st.Create
 		code, message := c.ClampNotice()
 		requests := map[string]string{}
-		for name, q := range c.Requests {
+		for name, q := range c.Requests() {
 			requests[string(name)] = q.String()
 		}
-		l.Info("surge placeholder created", "nodeclaim", f.NodeClaim, "placeholder", c.Name, "requests", requests,
-			"pods", c.Sizing.Pods, "exclusions", c.Avoided, "clamp", code, "wholeNode", c.Sizing.Raised, "droppedRequirements", c.Dropped)
-		if f.Ignored {
-			a.events.record(ctx, pool, corev1.EventTypeNormal, "PlaceholderIgnored", "Rotate",
-				fmt.Sprintf("Karpenter has not reacted to placeholder %s. It is created again without its preference for young nodes, which Karpenter before 1.5 does not accept", c.Name))
-		} else if c.Alone {
+		moving := 0
+		for i := range c.Pods {
+			moving += c.Pods[i].Sizing.Pods
+		}
+		l.Info("surge placeholder created", "nodeclaim", f.NodeClaim, "placeholder", st.On.Name, "placeholders", len(c.Pods), "requests", requests,
+			"pods", moving, "clamp", code, "wholeNode", c.Pods[0].Sizing.Raised, "droppedRequirements", c.Dropped)
+		if f.Refusal != "" {
+			a.events.record(ctx, pool, corev1.EventTypeWarning, "SinglePlaceholder", "Rotate",
+				fmt.Sprintf("One placeholder stands for all pods of NodeClaim %s, so they have to fit on one new node (see docs/nodes/admission.md): %s", f.NodeClaim, f.Refusal))
+		}
+		if f.Relaxed {
+			a.events.record(ctx, pool, corev1.EventTypeNormal, "PlaceholdersRelaxed", "Rotate",
+				fmt.Sprintf("The pods of NodeClaim %s may now move to any node that they can run on, also beside their replicas or to one that is due: %s", f.NodeClaim, f.Reason))
+		} else if c.Alone && f.Reason != "" {
 			a.events.record(ctx, pool, corev1.EventTypeNormal, "SurgeNeedsEmptyNode", "Rotate", fmt.Sprintf("NodeClaim %s is replaced by an empty node, because %s", f.NodeClaim, f.Reason))
 		} else if len(c.Unreserved) > 0 {
 			a.events.record(ctx, pool, corev1.EventTypeWarning, "ConstraintNotReserved", "Rotate",
@@ -334,7 +342,7 @@ func (a *announcer) announceSweep(ctx context.Context, pool string, st rotation.
 	switch st.Act {
 	case rotation.ActDeletePlaceholder:
 		l.Info("sweep: deleted an orphaned placeholder", "placeholder", st.On.Name, "nodeclaim", f.NodeClaim)
-	case rotation.ActUnprotectNode:
+	case rotation.ActUnprotectNode, rotation.ActUnmarkDue:
 		l.Info("sweep: unprotected a node", "node", st.On.Name, "nodeclaim", f.NodeClaim)
 	case rotation.ActFailOrphan:
 		a.metrics.completed.WithLabelValues(pool, string(f.Outcome)).Inc()

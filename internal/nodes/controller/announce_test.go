@@ -31,12 +31,11 @@ import (
 func TestAnnounceStep(t *testing.T) {
 	deadline, opened := now.Add(time.Hour), now.Add(-2*time.Hour)
 	claimA := rotation.Object{Kind: rotation.KindNodeClaim, Name: "a", UID: "a"}
-	placeholder := &placeholder.Spec{
-		Name: "noderotation-surge-a", SurgeFor: claimA.Name, ClaimUID: claimA.UID, Avoided: []string{"host-a"}, Dropped: []string{"team"},
+	placeholder := &placeholder.Set{SurgeFor: claimA.Name, ClaimUID: claimA.UID, Dropped: []string{"team"}, Pods: []placeholder.Spec{{
 		Requests: corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("1")},
 		Sizing:   placeholder.Sizing{Pods: 2, Clamped: true},
 		Clamps:   []placeholder.Clamp{{Resource: corev1.ResourceCPU, Sum: resource.MustParse("2"), Limit: resource.MustParse("1")}},
-	}
+	}}}
 	for _, tt := range []struct {
 		name   string
 		step   rotation.Step
@@ -61,8 +60,8 @@ func TestAnnounceStep(t *testing.T) {
 				"Warning ForcefulFallback web: NodeClaim a is drained without a surge: its deadline 2026-03-04T03:10:00Z is too near for one", "forceful_fallback_total 1",
 		},
 		{
-			"a placeholder", rotation.Step{Act: rotation.ActCreatePlaceholder, Create: placeholder, Facts: rotation.Facts{NodeClaim: "a"}},
-			`"surge placeholder created" "nodeclaim"="a" "placeholder"="noderotation-surge-a" "requests"={"cpu"="1"} "pods"=2 "exclusions"=["host-a"] "clamp"="SurgeClampBandExceeded" "wholeNode"=false "droppedRequirements"=["team"]`,
+			"a placeholder", rotation.Step{Act: rotation.ActCreatePlaceholder, On: rotation.Object{Name: "noderotation-surge-a"}, Create: placeholder, Facts: rotation.Facts{NodeClaim: "a"}},
+			`"surge placeholder created" "nodeclaim"="a" "placeholder"="noderotation-surge-a" "placeholders"=1 "requests"={"cpu"="1"} "pods"=2 "clamp"="SurgeClampBandExceeded" "wholeNode"=false "droppedRequirements"=["team"]`,
 			"Warning SurgeClampBandExceeded a: the placeholder reserves what Karpenter believes a node like this one can hold: cpu 1 of 2 (short by 1, measured band 0)", "",
 		},
 		{
@@ -442,7 +441,7 @@ func TestReasonIsLoggedWhenItChanges(t *testing.T) {
 // The message of the scheduler counts nodes and changes all the time. Only a new reason is logged.
 func TestUnschedulablePlaceholderIsLoggedOnce(t *testing.T) {
 	p := placeholderOn("")
-	p.Status.Phase = corev1.PodPending
+	p.Status.Phase, p.Annotations[rotation.AnnotationSetSize] = corev1.PodPending, "1"
 	live := apiServer(interceptor.Funcs{}, webPolicy(), pool(anchorOn(nil)), claim("a", 300*time.Hour, pendingMarks(time.Minute, nil)), node("a", surgeMarks(map[string]string{rotation.AnnotationCordoned: "true"})), p)
 	r, w := newReconciler(live, live, &eventLog{}), &logLines{}
 	for _, says := range [][2]string{{"Unschedulable", "0/1 nodes"}, {"Unschedulable", "0/2 nodes"}, {"SchedulerError", "no answer"}} {

@@ -156,7 +156,9 @@ func (f *fleet) heard(w simWrite) {
 			}
 		}
 	case *corev1.Pod:
-		f.agenda = append(f.agenda, deed{f.api.now, "launch", o.Name, o.UID})
+		if starts(o) { // the last one of its set
+			f.agenda = append(f.agenda, deed{f.api.now, "launch", o.Name, o.UID})
+		}
 	case *karpv1.NodeClaim:
 		if o.DeletionTimestamp == nil || w.Before.GetDeletionTimestamp() != nil {
 			return
@@ -282,9 +284,13 @@ func (f *fleet) surge(name string, asked types.UID) {
 	for _, claim := range rotation.ActiveClaims(pool.Annotations) {
 		p, _ := f.api.get(simPods, placeholder.Name(claim)).(*corev1.Pod)
 		if p != nil && p.UID == asked && c.Name != claim && (p.Spec.NodeName == "" || p.Spec.NodeName == node) {
-			f.api.change("kubelet", simPods, p, func(o client.Object) {
-				o.(*corev1.Pod).Spec.NodeName, o.(*corev1.Pod).Status.Phase = node, corev1.PodRunning
-			})
+			for _, one := range f.api.objects[simPods] {
+				if annotation(one, rotation.AnnotationSurgeFor) == claim {
+					f.api.change("kubelet", simPods, one, func(o client.Object) {
+						o.(*corev1.Pod).Spec.NodeName, o.(*corev1.Pod).Status.Phase = node, corev1.PodRunning
+					})
+				}
+			}
 		}
 	}
 }
@@ -346,7 +352,7 @@ func (f *fleet) karpenter() {
 // launch makes room for a placeholder that was seen then.
 func (f *fleet) launch(name string, seen time.Time) {
 	p, _ := f.api.get(simPods, name).(*corev1.Pod)
-	if p == nil || p.Status.Phase == corev1.PodRunning {
+	if p == nil || p.Status.Phase == corev1.PodRunning || !starts(p) {
 		return
 	}
 	c, _ := f.api.get(simClaims, p.Annotations[rotation.AnnotationSurgeFor]).(*karpv1.NodeClaim)

@@ -2,6 +2,7 @@ package controller
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	authorizationv1 "k8s.io/api/authorization/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/resource"
@@ -259,28 +261,46 @@ status: {phase: Pending, conditions: [{type: PodScheduled, status: "False", reas
 `, &pod)
 	wantPod := rotation.Placeholder{
 		Object: rotation.Object{Kind: rotation.KindPlaceholder, Name: "noderotation-surge-a"}, NodePool: "blue", SurgeFor: "a", NodeName: "node-b", Phase: corev1.PodPending,
-		Deleting: true, Waiting: rotation.Reason{Code: "Unschedulable", Message: "no room"},
+		Earlier: true, Deleting: true, Waiting: rotation.Reason{Code: "Unschedulable", Message: "no room"},
 	}
 	if diff := cmp.Diff(wantPod, cluster.PlaceholderFrom(&pod)); diff != "" {
 		t.Errorf("placeholder (-want +got):\n%s", diff)
 	}
 }
 
-// While node-rotation-controller runs in the cluster, no rotation starts (N-99).
+// While node-rotation-controller runs in the cluster, no rotation starts. Its label alone proves nothing, because every user can set it (N-99).
 func TestOtherControllerRuns(t *testing.T) {
-	other := pod("node-rotation-controller-1", "node-x", "1")
-	other.Labels = map[string]string{"app.kubernetes.io/name": "node-rotation-controller"}
+	const privileged = "system:serviceaccount:platform:default"
 	for _, tt := range []struct {
-		phase corev1.PodPhase
-		waits bool
-	}{{corev1.PodRunning, true}, {corev1.PodSucceeded, false}} {
+		namespace string
+		phase     corev1.PodPhase
+		mayAsk    bool
+		waits     bool
+	}{
+		{"node-rotation-system", corev1.PodRunning, false, true}, {"node-rotation-system", corev1.PodSucceeded, true, false}, {"kube-system", corev1.PodPending, false, true},
+		{"platform", corev1.PodRunning, true, true}, {"team-a", corev1.PodRunning, true, false}, {"team-a", corev1.PodRunning, false, false},
+	} {
+		other := pod("node-rotation-controller-1", "node-x", "1")
+		other.Namespace, other.Labels = tt.namespace, map[string]string{"app.kubernetes.io/name": "node-rotation-controller"}
+		other.Spec.ServiceAccountName, other.Status.Phase = "default", tt.phase
 		w := &writeLog{}
-		other.Status.Phase = tt.phase
-		live := apiServer(w.hooks(), webPolicy(), pool(nil), claim("a", 300*time.Hour, nil), node("a", nil), other.DeepCopy())
-		r := newReconciler(live, live, &eventLog{})
-		reconcileOnce(t, r)
+		hooks := w.hooks()
+		create := hooks.Create
+		hooks.Create = func(ctx context.Context, c client.WithWatch, o client.Object, opts ...client.CreateOption) error {
+			review, ok := o.(*authorizationv1.SubjectAccessReview)
+			switch {
+			case !ok:
+				return create(ctx, c, o, opts...)
+			case !tt.mayAsk:
+				return apierrors.NewForbidden(authorizationv1.Resource("subjectaccessreviews"), "", errors.New("an older chart"))
+			}
+			review.Status.Allowed = review.Spec.User == privileged
+			return nil
+		}
+		live := apiServer(hooks, webPolicy(), pool(nil), claim("a", 300*time.Hour, nil), node("a", nil), other)
+		reconcileOnce(t, newReconciler(live, live, &eventLog{}))
 		if waits := len(w.made) == 0; waits != tt.waits {
-			t.Errorf("phase %s: wrote %q", tt.phase, w.made)
+			t.Errorf("%+v: wrote %q", tt, w.made)
 		}
 	}
 }

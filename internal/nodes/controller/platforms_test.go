@@ -12,31 +12,46 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
-	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
-// A placeholder loses its preference only if Karpenter says nothing about it (N-231), under either of its names (N-232).
+func waitingPlaceholder() *corev1.Pod {
+	waiting := placeholderOn("")
+	waiting.CreationTimestamp = metav1.NewTime(now)
+	waiting.Status = corev1.PodStatus{Conditions: []corev1.PodCondition{{Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Reason: "Unschedulable"}}}
+	return waiting
+}
+
+// Karpenter before 1.5 ignores the placeholder of an earlier release. It is replaced if no node is launched for it (N-231).
 func TestIgnoredPlaceholderIsReplaced(t *testing.T) {
-	for source, replaced := range map[string]bool{"default-scheduler": true, "karpenter": false, "eks-auto-mode/compute": false} {
-		waiting, events := placeholderOn(""), &eventLog{}
-		spec := placeholder.For(placeholder.Order{Avoided: []string{"host-a"}})
-		waiting.CreationTimestamp, waiting.Spec.Affinity = metav1.NewTime(now), spec.Affinity()
-		waiting.Status = corev1.PodStatus{Conditions: []corev1.PodCondition{{Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Reason: "Unschedulable"}}}
+	waiting := waitingPlaceholder()
+	c := apiServer(interceptor.Funcs{}, webPolicy(), pool(anchorOn(nil)), claim("a", 300*time.Hour, pendingMarks(0, nil)), node("a", nil), waiting)
+	r := newReconciler(c, c, &eventLog{})
+	for _, earlier := range []bool{true, false} {
+		var current corev1.Pod
+		_, err := reconcileFor(t, r, 25*time.Second)
+		if err != nil || c.Get(t.Context(), client.ObjectKeyFromObject(waiting), &current) != nil || cluster.PlaceholderFrom(&current).Earlier != earlier {
+			t.Errorf("after %s the placeholder has %v (%v)", r.Now().Sub(now), current.Annotations, err)
+		}
+	}
+}
+
+// Placeholders give up their wishes only if Karpenter refuses them (N-242), under either of its names (N-232).
+func TestRefusedPlaceholderIsRelaxed(t *testing.T) {
+	for source, relaxed := range map[string]bool{"default-scheduler": false, "karpenter": true, "eks-auto-mode/compute": true} {
+		waiting, events := waitingPlaceholder(), &eventLog{}
+		waiting.Annotations[rotation.AnnotationSetSize], waiting.Annotations[rotation.AnnotationInsists] = "1", "true"
 		c := apiServer(interceptor.Funcs{}, webPolicy(), pool(anchorOn(nil)), claim("a", 300*time.Hour, pendingMarks(0, nil)), node("a", nil), waiting, &corev1.Event{
 			ObjectMeta: metav1.ObjectMeta{Namespace: waiting.Namespace, Name: "e"}, InvolvedObject: corev1.ObjectReference{Name: waiting.Name, UID: waiting.UID},
-			Type: corev1.EventTypeWarning, Source: corev1.EventSource{Component: source}, Message: "Failed to schedule pod, no capacity",
+			Type: corev1.EventTypeWarning, Reason: "FailedScheduling", Source: corev1.EventSource{Component: source}, Message: "Failed to schedule pod, no capacity",
 		})
-		r := newReconciler(c, c, events)
-		for _, want := range []bool{true, !replaced} {
-			var current corev1.Pod
-			_, err := reconcileFor(t, r, 25*time.Second)
-			if err != nil || c.Get(t.Context(), client.ObjectKeyFromObject(waiting), &current) != nil || placeholder.AvoidsHosts(&current) != want {
-				t.Errorf("%s: after %s the affinity is %v (%v)", source, r.Now().Sub(now), current.Spec.Affinity, err)
-			}
+		var current corev1.Pod
+		_, err := reconcileFor(t, newReconciler(c, c, events), 50*time.Second)
+		if err != nil || c.Get(t.Context(), client.ObjectKeyFromObject(waiting), &current) != nil || cluster.PlaceholderFrom(&current).Insists == relaxed {
+			t.Errorf("%s: the placeholder has %v (%v)", source, current.Annotations, err)
 		}
-		_, err := reconcileFor(t, r, 15*time.Minute)
-		if all := strings.Join(events.events, "\n"); strings.Contains(all, "no capacity") == replaced || strings.Contains(all, "PlaceholderIgnored") != replaced {
-			t.Errorf("%s: %s (%v)", source, all, err)
+		if all := strings.Join(events.events, "\n"); strings.Contains(all, "no capacity") != relaxed || strings.Contains(all, "PlaceholdersRelaxed") != relaxed {
+			t.Errorf("%s: %s", source, all)
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
@@ -43,7 +44,7 @@ func (r *PoolReconciler) inheritFromOwnPod(ctx context.Context, name string, own
 		r.group = *cmp.Or(ofContainer.RunAsGroup, ofPod.RunAsGroup, new(int64))
 	}
 	if ownImage && i >= 0 {
-		r.PlaceholderImage, r.placeholderCommand = own.Spec.Containers[i].Image, []string{ownProgram, "--pause"}
+		r.ownImage = own.Spec.Containers[i].Image
 	} else if ownImage {
 		log.FromContext(ctx).Info("preflight: the controller does not find its own pod, so placeholders run another image", "pod", key.String(), "image", r.PlaceholderImage)
 	}
@@ -72,23 +73,51 @@ func resourcesOf(spec *placeholder.Spec) corev1.ResourceRequirements {
 	return corev1.ResourceRequirements{Requests: requests, Limits: limits}
 }
 
-// placeholderPod returns the pod that reserves room on the surge node. It runs nothing and meets the restricted Pod
-// Security Standard (N-45).
-func (r *PoolReconciler) placeholderPod(spec *placeholder.Spec) *corev1.Pod {
+// absentConfigMap is the name of a ConfigMap that does not exist. The kubelet waits for the volumes of a pod before it asks for an address or
+// an image, so a pod that mounts it holds its room and takes neither. The VPC CNI would keep each released address from the successors for
+// 30 seconds (N-240).
+const absentConfigMap = "tasuki-never-starts-this-placeholder"
+
+// placeholderPod returns the i-th pod of a set.
+func (r *PoolReconciler) placeholderPod(set *placeholder.Set, i int) *corev1.Pod {
+	spec := &set.Pods[i]
+	pod := r.inertPod(set, spec)
+	pod.Annotations[rotation.AnnotationSetSize] = strconv.Itoa(len(set.Pods))
+	if spec.StandsFor != "" {
+		pod.Annotations[rotation.AnnotationStandsFor] = spec.StandsFor
+	}
+	if set.Insists {
+		pod.Annotations[rotation.AnnotationInsists] = "true"
+	}
+	if i > 0 {
+		source := corev1.ConfigMapVolumeSource{LocalObjectReference: corev1.LocalObjectReference{Name: absentConfigMap}}
+		pod.Spec.Volumes = []corev1.Volume{{Name: "never-starts", VolumeSource: corev1.VolumeSource{ConfigMap: &source}}}
+		pod.Spec.Containers[0].VolumeMounts = []corev1.VolumeMount{{Name: "never-starts", MountPath: "/never-starts", ReadOnly: true}}
+	}
+	return pod
+}
+
+// inertPod returns a pod that runs nothing and meets the restricted Pod Security Standard (N-45).
+func (r *PoolReconciler) inertPod(set *placeholder.Set, spec *placeholder.Spec) *corev1.Pod {
+	image, command := r.PlaceholderImage, []string(nil)
+	if r.ownImage != "" && set.OS != string(corev1.Windows) { // the controller is built for Linux
+		image, command = r.ownImage, []string{ownProgram, "--pause"}
+	}
 	yes, no, nobody, atOnce := true, false, int64(65535), int64(0)
 	never := corev1.PreemptNever
 	pod := &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{
 			Namespace:   r.Namespace,
 			Name:        spec.Name,
-			Labels:      labels.Merge(r.PlaceholderLabels, labels.Set{pods.LabelPlaceholder: "true", "app.kubernetes.io/name": "tasuki-placeholder"}),
-			Annotations: labels.Merge(r.PlaceholderAnnotations, labels.Set{rotation.AnnotationSurgeFor: spec.SurgeFor}),
+			Labels:      labels.Merge(labels.Merge(r.PlaceholderLabels, spec.Labels), labels.Set{pods.LabelPlaceholder: "true", "app.kubernetes.io/name": "tasuki-placeholder"}),
+			Annotations: labels.Merge(r.PlaceholderAnnotations, labels.Set{rotation.AnnotationSurgeFor: set.SurgeFor}),
 		},
 		Spec: corev1.PodSpec{
 			PriorityClassName:             r.PlaceholderPriorityClass,
 			PreemptionPolicy:              &never,
-			NodeSelector:                  map[string]string{karpv1.NodePoolLabelKey: spec.NodePool},
+			NodeSelector:                  map[string]string{karpv1.NodePoolLabelKey: set.NodePool},
 			Affinity:                      spec.Affinity(),
+			TopologySpreadConstraints:     spec.Spread,
 			Tolerations:                   spec.Tolerations,
 			ImagePullSecrets:              r.pullSecrets,
 			RestartPolicy:                 corev1.RestartPolicyAlways,
@@ -101,8 +130,8 @@ func (r *PoolReconciler) placeholderPod(spec *placeholder.Spec) *corev1.Pod {
 			},
 			Containers: []corev1.Container{{
 				Name:      "pause",
-				Image:     r.PlaceholderImage,
-				Command:   r.placeholderCommand,
+				Image:     image,
+				Command:   command,
 				Resources: resourcesOf(spec),
 				SecurityContext: &corev1.SecurityContext{
 					AllowPrivilegeEscalation: &no, ReadOnlyRootFilesystem: &yes,
@@ -111,12 +140,15 @@ func (r *PoolReconciler) placeholderPod(spec *placeholder.Spec) *corev1.Pod {
 			}},
 		},
 	}
-	if spec.Alone {
+	if set.OS != "" { // EKS gives a Windows pod an address only if it selects the operating system
+		pod.Spec.NodeSelector[corev1.LabelOSStable] = set.OS
+	}
+	if set.Alone {
 		pod.Annotations[rotation.AnnotationAlone] = "true"
 	}
-	if spec.ClaimUID != "" { // so that Kubernetes deletes it with the NodeClaim if nobody else does
+	if set.ClaimUID != "" { // so that Kubernetes deletes it with the NodeClaim if nobody else does
 		pod.OwnerReferences = []metav1.OwnerReference{{
-			APIVersion: groupVersionKinds[rotation.KindNodeClaim].GroupVersion().String(), Kind: string(rotation.KindNodeClaim), Name: spec.SurgeFor, UID: types.UID(spec.ClaimUID),
+			APIVersion: groupVersionKinds[rotation.KindNodeClaim].GroupVersion().String(), Kind: string(rotation.KindNodeClaim), Name: set.SurgeFor, UID: types.UID(set.ClaimUID),
 		}}
 	}
 	return pod
@@ -126,14 +158,11 @@ func (r *PoolReconciler) placeholderPod(spec *placeholder.Spec) *corev1.Pod {
 // anything of its image runs.
 const noProgram = "/dev/null/tasuki-only-pulls-this-image"
 
-// podOf returns the pod that a step creates. A pod that pulls an image is as confined as a placeholder. It requests nothing and has its node
+// pullPod returns the pod that pulls an image. It is as confined as a placeholder. It requests nothing and has its node
 // already, so Karpenter launches none for it.
-func (r *PoolReconciler) podOf(step rotation.Step) *corev1.Pod {
-	if step.Pull == nil {
-		return r.placeholderPod(step.Create)
-	}
+func (r *PoolReconciler) pullPod(step rotation.Step) *corev1.Pod {
 	owner := step.Pull.Beside
-	pod := r.placeholderPod(&placeholder.Spec{Name: step.On.Name, NodePool: owner.NodePool, SurgeFor: owner.SurgeFor, Tolerations: owner.Tolerations})
+	pod := r.inertPod(&placeholder.Set{NodePool: owner.NodePool, SurgeFor: owner.SurgeFor, OS: owner.OS}, &placeholder.Spec{Name: step.On.Name, Tolerations: owner.Tolerations})
 	pod.Labels[pods.LabelPlaceholder] = "pull"
 	pod.OwnerReferences = []metav1.OwnerReference{{APIVersion: "v1", Kind: "Pod", Name: owner.Name, UID: types.UID(owner.UID)}}
 	pod.Spec.NodeName, pod.Spec.Affinity, pod.Spec.RestartPolicy = owner.NodeName, nil, corev1.RestartPolicyNever

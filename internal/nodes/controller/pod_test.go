@@ -9,7 +9,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
 func TestPlaceholderInheritsFromTheControllersPod(t *testing.T) {
@@ -28,7 +30,7 @@ func TestPlaceholderInheritsFromTheControllersPod(t *testing.T) {
 		c := apiServer(interceptor.Funcs{}, own)
 		r := newReconciler(c, c, &eventLog{})
 		err := r.inheritFromOwnPod(t.Context(), tc.host, tc.ownImage)
-		spec := r.placeholderPod(&placeholder.Spec{}).Spec
+		spec := r.placeholderPod(new(placeholder.For(placeholder.Order{})), 0).Spec
 		if got := fmt.Sprintf("%s %v %v", spec.Containers[0].Image, spec.Containers[0].Command, spec.ImagePullSecrets); got != tc.want || err != nil {
 			t.Errorf("%+v: got %s (%v)", tc, got, err)
 		}
@@ -49,7 +51,7 @@ func TestPlaceholderRunsAsTheUserOfTheController(t *testing.T) {
 		c := apiServer(interceptor.Funcs{}, own)
 		r := newReconciler(c, c, &eventLog{})
 		err := r.inheritFromOwnPod(t.Context(), own.Name, false)
-		runs := r.placeholderPod(&placeholder.Spec{}).Spec.SecurityContext
+		runs := r.placeholderPod(new(placeholder.For(placeholder.Order{})), 0).Spec.SecurityContext
 		if got := fmt.Sprintf("%d:%d", *runs.RunAsUser, *runs.RunAsGroup); got != want || err != nil {
 			t.Errorf("%s: got %s (%v), want %s", securityContexts, got, err, want)
 		}
@@ -68,5 +70,21 @@ func TestFailureQuotesTheKubelet(t *testing.T) {
 	_, err := reconcileFor(t, newReconciler(c, c, events), 15*time.Minute)
 	if got, want := fmt.Sprint(events.events), `is Pending on node node-b: ImagePullBackOff: Back-off pulling image "pause"`; !strings.Contains(got, want) {
 		t.Errorf("the Events lack %q: %s (%v)", want, got, err)
+	}
+}
+
+// The image of the controller does not run on Windows, and EKS gives a pod there an address only if it selects the operating system.
+func TestPodsOnWindows(t *testing.T) {
+	r := newReconciler(nil, nil, nil)
+	r.ownImage = "tasuki"
+	for os, image := range map[string]string{"windows": "pause", "linux": "tasuki"} {
+		pod := r.placeholderPod(new(placeholder.For(placeholder.Order{Labels: map[string]string{corev1.LabelOSStable: os}})), 0)
+		pull := r.pullPod(rotation.Step{Pull: &rotation.Pull{Image: "registry.example.com/iis:1", Beside: cluster.PlaceholderFrom(pod)}})
+		if got := pod.Spec.Containers[0]; got.Image != image || (got.Command == nil) != (os == "windows") {
+			t.Errorf("on %s the placeholder runs %s %v", os, got.Image, got.Command)
+		}
+		if pod.Spec.NodeSelector[corev1.LabelOSStable] != os || pull.Spec.NodeSelector[corev1.LabelOSStable] != os {
+			t.Errorf("on %s the pods select %v and %v", os, pod.Spec.NodeSelector, pull.Spec.NodeSelector)
+		}
 	}
 }

@@ -145,7 +145,7 @@ func (r *PoolReconciler) mayRestartIn(ctx context.Context, namespace string) boo
 
 // tryPlaceholder creates a placeholder as a dry run.
 func (r *PoolReconciler) tryPlaceholder(ctx context.Context) error {
-	pod := r.placeholderPod(&placeholder.Spec{Name: placeholder.Name("preflight"), NodePool: "preflight", Requests: leastLimits})
+	pod := r.placeholderPod(&placeholder.Set{NodePool: "preflight", Pods: []placeholder.Spec{{Name: placeholder.Name("preflight"), Requests: leastLimits}}}, 0)
 	err := askUntilAnswered(ctx, func(ctx context.Context) error { return r.Client.Create(ctx, pod.DeepCopy(), client.DryRunAll) })
 	if err != nil && !apierrors.IsAlreadyExists(err) {
 		return fmt.Errorf("preflight: the cluster would not admit a placeholder pod in namespace %s: check that the namespace and the PriorityClass %s exist, and that nothing there forbids the pod: %w",

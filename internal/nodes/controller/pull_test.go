@@ -38,6 +38,7 @@ func newPullingPool(timeout time.Duration, images ...string) *pullingPool {
 		moving := pod(fmt.Sprint("job-", i), "node-a", "1")
 		moving.OwnerReferences = []metav1.OwnerReference{{Kind: "Job", Name: moving.Name, UID: moving.UID, Controller: new(true)}}
 		moving.Spec.InitContainers = []corev1.Container{{Image: image}, {Image: "preloaded", ImagePullPolicy: corev1.PullNever}}
+		moving.Status.InitContainerStatuses = []corev1.ContainerStatus{{Image: image, ImageID: "sha256:1"}}
 		objects = append(objects, moving)
 	}
 	c := apiServer(interceptor.Funcs{Create: func(ctx context.Context, c client.WithWatch, o client.Object, opts ...client.CreateOption) error {

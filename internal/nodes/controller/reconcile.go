@@ -36,9 +36,9 @@ type PoolReconciler struct {
 	PlaceholderPriorityClass                  string
 	PlaceholderLabels, PlaceholderAnnotations map[string]string
 
-	placeholderCommand []string // nil runs the entrypoint of the image
-	pullSecrets        []corev1.LocalObjectReference
-	user, group        int64 // of the controller; 0 if it is root or not known
+	ownImage    string // of the controller, if placeholders on Linux run it instead of PlaceholderImage
+	pullSecrets []corev1.LocalObjectReference
+	user, group int64 // of the controller; 0 if it is root or not known
 
 	Now func() time.Time
 

@@ -27,7 +27,7 @@ func TestRotationStartsWithTheAnchor(t *testing.T) {
 	live := apiServer(w.hooks(), webPolicy(), pool(nil), claim("a", 300*time.Hour, nil), node("a", nil), pod("p1", "node-a", "600m"), pod("p2", "node-a", "600m"))
 	reconcileOnce(t, newReconciler(live, live, s))
 
-	want := []string{"patch web", "patch a", "patch node-a", "create noderotation-surge-a"}
+	want := []string{"patch web", "patch a", "patch node-a", "create noderotation-room-1-a", "create noderotation-surge-a"}
 	if diff := cmp.Diff(want, w.made); diff != "" {
 		t.Errorf("writes (-want +got):\n%s", diff)
 	}
@@ -35,8 +35,8 @@ func TestRotationStartsWithTheAnchor(t *testing.T) {
 	if err := live.Get(t.Context(), client.ObjectKey{Namespace: "node-rotation-system", Name: "noderotation-surge-a"}, &p); err != nil {
 		t.Fatal(err)
 	}
-	if got := p.Spec.Containers[0].Resources.Requests.Cpu().String(); got != "1200m" {
-		t.Errorf("placeholder requests cpu %s, want the sum of both pods, 1200m", got)
+	if got := p.Spec.Containers[0].Resources.Requests.Cpu().String(); got != "600m" {
+		t.Errorf("placeholder requests cpu %s, want that of one pod, 600m", got)
 	}
 	if len(s.events) != 1 || !strings.HasPrefix(s.events[0], "Normal RotationStarted web") {
 		t.Errorf("events %q, want one RotationStarted", s.events)

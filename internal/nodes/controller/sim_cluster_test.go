@@ -12,6 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 )
 
@@ -116,13 +117,29 @@ func (s *sim) evict(by string, p *corev1.Pod) {
 	}
 }
 
+// avoids reports whether a placeholder keeps away from the node because that is due.
+func avoids(p *corev1.Pod, n *corev1.Node) bool {
+	terms := pods.RequiredTerms(p)
+	return n.Labels[placeholder.LabelDue] != "" && len(terms) > 0 &&
+		slices.ContainsFunc(terms[0].MatchExpressions, func(e corev1.NodeSelectorRequirement) bool { return e.Key == placeholder.LabelDue })
+}
+
+// repels reports whether a placeholder keeps away from that of another rotation.
+func repels(p, other *corev1.Pod) bool {
+	return isPlaceholder(p) && p.Spec.Affinity != nil && p.Spec.Affinity.PodAntiAffinity != nil &&
+		isPlaceholder(other) && other.Labels[placeholder.LabelSet] != p.Labels[placeholder.LabelSet]
+}
+
+// starts reports whether a kubelet starts the pod. It waits for ever for a ConfigMap.
+func starts(p *corev1.Pod) bool { return len(p.Spec.Volumes) == 0 }
+
 // fits says whether the scheduler may bind the pod to the node. A stale view does not know
 // of a cordon that is a moment old.
 func (s *sim) fits(p *corev1.Pod, n *corev1.Node, stale bool) bool {
 	switch {
 	case n.Labels[karpv1.NodePoolLabelKey] != p.Spec.NodeSelector[karpv1.NodePoolLabelKey], !nodeReady(n), n.DeletionTimestamp != nil, disrupted(n):
 		return false
-	case isPlaceholder(p) && p.Spec.Affinity != nil && p.Spec.Affinity.PodAntiAffinity != nil && s.hosts(n.Name) > 0:
+	case avoids(p, n) || slices.ContainsFunc(s.pods(n.Name), func(o *corev1.Pod) bool { return repels(p, o) }):
 		return false
 	case n.Spec.Unschedulable && (!stale || s.api.now.Sub(s.cordoned[n.Name]) > 5*time.Second):
 		return false
@@ -150,7 +167,7 @@ func (s *sim) cluster(add adder) {
 			s.schedule(add, p)
 		case s.node(p.Spec.NodeName) == nil:
 			add(s.api.now, 15, "kubelet", "end", p.Name)
-		case p.Status.Phase == corev1.PodPending && (isPlaceholder(p) || !s.broken[p.Spec.NodeSelector[karpv1.NodePoolLabelKey]]):
+		case p.Status.Phase == corev1.PodPending && starts(p) && (isPlaceholder(p) || !s.broken[p.Spec.NodeSelector[karpv1.NodePoolLabelKey]]):
 			add(s.api.now, 20, "kubelet", "run", p.Name)
 		case s.weather && isPlaceholder(p) && p.Status.Phase == corev1.PodRunning:
 			add(s.api.now, 1, "kubelet", "fail", p.Name)

@@ -12,6 +12,7 @@ import (
 	"github.com/go-logr/logr"
 	"github.com/prometheus/client_golang/prometheus"
 	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -372,6 +373,9 @@ func (c simClient) List(_ context.Context, into client.ObjectList, opts ...clien
 func (c simClient) Create(ctx context.Context, o client.Object, opts ...client.CreateOption) error {
 	if isDryRun(opts) {
 		return nil
+	}
+	if c.of.sim.tightQuota && !starts(o.(*corev1.Pod)) {
+		return overQuota
 	}
 	return c.write(ctx, "create", o, func(k simKind) error {
 		return c.of.sim.api.create("controller", k, o.DeepCopyObject().(client.Object))

@@ -4,7 +4,7 @@ import "slices"
 
 // simActs is everything that the controller writes, by what it does.
 var simActs = []string{
-	"claimAnchor", "mark pending", "checkClaim", "protectNode", "createPlaceholder", "recordSurgeClaim", "announceDrain", "recordDraining",
+	"claimAnchor", "mark pending", "checkClaim", "protectNode", "markDue", "unmarkDue", "createPlaceholder", "recordSurgeClaim", "announceDrain", "recordDraining",
 	"mark draining", "deletePlaceholder", "deleteNodeClaim", "beginRollback", "deleteSurge", "unprotectNode", "mark failed", "mark expired",
 	"recordWindow", "judgeWindow", "releaseAnchor", "beginRestart", "restartDeployment",
 }

@@ -155,44 +155,43 @@ func (s *sim) termination(add adder, c *karpv1.NodeClaim, n *corev1.Node) {
 // It plans the pods of nodes that are being deleted as pending, and the placeholder's room as
 // taken.
 func (s *sim) short(pool string) (since time.Time, short bool) {
-	type pendingMarks struct {
-		size  int64
-		at    time.Time
-		apart bool // a placeholder that takes no node with another one
+	type wanted struct {
+		*corev1.Pod
+		at time.Time
 	}
-	apart := func(p *corev1.Pod) bool {
-		return isPlaceholder(p) && p.Spec.Affinity != nil && p.Spec.Affinity.PodAntiAffinity != nil
+	type room struct {
+		node *corev1.Node
+		free int64
+		pods []*corev1.Pod
 	}
-	var free []int64
-	var taken []bool // by such a placeholder
-	var want []pendingMarks
+	var rooms []*room
+	var want []wanted
 	for _, c := range s.claims(pool) {
 		n := s.node(simNodeName(c.Name))
 		switch {
 		case c.DeletionTimestamp != nil:
 			if n != nil {
 				for _, p := range s.pods(n.Name) {
-					want = append(want, pendingMarks{podMilli(p), c.DeletionTimestamp.Time, apart(p)})
+					want = append(want, wanted{p, c.DeletionTimestamp.Time})
 				}
 			}
 		case n == nil:
-			free, taken = append(free, simNodeMilli), append(taken, false)
+			rooms = append(rooms, &room{node: &corev1.Node{}, free: simNodeMilli})
 		case !n.Spec.Unschedulable && !disrupted(n):
-			free, taken = append(free, simNodeMilli-s.used(n.Name)), append(taken, s.hosts(n.Name) > 0)
+			rooms = append(rooms, &room{n, simNodeMilli - s.used(n.Name), s.pods(n.Name)})
 		}
 	}
 	for _, o := range s.api.objects[simPods] {
 		if p := o.(*corev1.Pod); p.Spec.NodeName == "" && p.DeletionTimestamp == nil && p.Spec.NodeSelector[karpv1.NodePoolLabelKey] == pool {
-			want = append(want, pendingMarks{podMilli(p), p.CreationTimestamp.Time, apart(p)})
+			want = append(want, wanted{p, p.CreationTimestamp.Time})
 		}
 	}
-	slices.SortStableFunc(want, func(a, b pendingMarks) int { return int(b.size - a.size) })
+	slices.SortStableFunc(want, func(a, b wanted) int { return int(podMilli(b.Pod) - podMilli(a.Pod)) })
 next:
 	for _, w := range want {
-		for i := range free {
-			if free[i] >= w.size && !(w.apart && taken[i]) {
-				free[i] -= w.size
-				taken[i] = taken[i] || w.apart
+		for _, r := range rooms {
+			if r.free >= podMilli(w.Pod) && !avoids(w.Pod, r.node) && !slices.ContainsFunc(r.pods, func(o *corev1.Pod) bool { return repels(w.Pod, o) }) {
+				r.free, r.pods = r.free-podMilli(w.Pod), append(r.pods, w.Pod)
 				continue next
 			}
 		}
@@ -258,7 +257,9 @@ func (s *sim) karpenterDoes(verb, on, with string) bool {
 	case verb == "disrupt" && n != nil && !disrupted(n):
 		editNode(func(n *corev1.Node) { n.Spec.Taints = append(n.Spec.Taints, simDisrupted) })
 	case verb == "untaint" && disrupted(n) && c.DeletionTimestamp == nil:
-		editNode(func(n *corev1.Node) { n.Spec.Taints = nil })
+		editNode(func(n *corev1.Node) {
+			n.Spec.Taints = slices.DeleteFunc(slices.Clone(n.Spec.Taints), func(t corev1.Taint) bool { return t == simDisrupted })
+		})
 	case verb == "drain" && n != nil && c.DeletionTimestamp != nil:
 		if !disrupted(n) {
 			editNode(func(n *corev1.Node) { n.Spec.Taints = append(n.Spec.Taints, simDisrupted) })

@@ -47,6 +47,7 @@ type poolHistory struct {
 	writes, launches int
 	announced        int // drains, to programs with a hook
 	restarts         int
+	surges           int // nodes that were protected for their room
 	disturbed        bool
 }
 
@@ -176,7 +177,9 @@ func annotation(o client.Object, key string) string {
 func (l *simLaws) observe(w simWrite) {
 	pool := poolOf(w.Of())
 	if w.By == "controller" {
-		l.pools[pool].writes++
+		if !dependsOnSize(w) {
+			l.pools[pool].writes++
+		}
 		l.ours(w, pool)
 	} else if n, ok := w.After.(*corev1.Node); ok {
 		before, _ := w.Before.(*corev1.Node)
@@ -199,6 +202,11 @@ func (l *simLaws) observe(w simWrite) {
 	if w.Kind != simPolicies {
 		l.surgeReady(pool)
 	}
+}
+
+// dependsOnSize reports whether a rotation makes this write once for each further pod, or for each node that is due (N-94).
+func dependsOnSize(w simWrite) bool {
+	return w.Kind == simPods && !starts(w.Of().(*corev1.Pod)) || w.Kind == simNodes && act(w) == "markDue" || w.Kind == simNodes && act(w) == "unmarkDue"
 }
 
 // owners remembers whose a cordon and a protection are.
@@ -247,6 +255,10 @@ func act(w simWrite) string {
 			return "deleteNodeClaim"
 		}
 		return "deleteSurge"
+	case w.Kind == simNodes && gains(rotation.AnnotationAvoidedFor):
+		return "markDue"
+	case w.Kind == simNodes && loses(rotation.AnnotationAvoidedFor):
+		return "unmarkDue"
 	case w.Kind == simNodes && gains(rotation.AnnotationWaitsForPods):
 		return "awaitPods"
 	case w.Kind == simNodes && gains(rotation.AnnotationLeavingAt):
@@ -359,6 +371,10 @@ func (l *simLaws) ours(w simWrite, pool string) {
 		}
 	case "mark " + rotation.StateDraining:
 		l.late[w.After.GetName()] = p.of.lost
+	case "protectNode":
+		if !w.After.(*corev1.Node).Spec.Unschedulable {
+			law.surges++
+		}
 	case "beginRestart":
 		l.beginRestart(w.After, pool)
 	case "beginRollback":
@@ -436,6 +452,9 @@ func (l *simLaws) foreign(w simWrite) {
 		return
 	}
 	before := w.Before.(*corev1.Node)
+	if disrupted(before) != disrupted(n) {
+		l.breaks("what is an operator's stays", "the taints of node %s change from %v to %v", n.Name, before.Spec.Taints, n.Spec.Taints)
+	}
 	if before.Spec.Unschedulable && !n.Spec.Unschedulable && l.cordon[n.Name] != "controller" {
 		l.breaks("what is an operator's stays", "node %s is uncordoned", n.Name)
 	}
@@ -660,7 +679,7 @@ func (l *simLaws) release(w simWrite, pool string, p *simPass) {
 			break
 		}
 		l.sim.saw("undisturbed success")
-		if law.writes > 14*law.rotations+law.announced+2*law.restarts {
+		if law.writes > 14*law.rotations+law.announced+2*law.restarts+2*max(0, law.surges-law.rotations) {
 			l.breaks("few writes", "%d rotations, the last of %s, took %d", law.rotations, claim, law.writes)
 		}
 		most := law.provisioned
@@ -736,6 +755,10 @@ func (l *simLaws) strays(pool string) {
 	}
 	waiting := 0
 	for _, o := range s.api.objects[simNodes] {
+		tainted := slices.ContainsFunc(o.(*corev1.Node).Spec.Taints, func(t corev1.Taint) bool { return t.Key == "noderotation.io/due" })
+		if poolOf(o) == pool && (tainted || o.GetLabels()["noderotation.io/due"] != "") && poolForClaim(p, annotation(o, rotation.AnnotationAvoidedFor)) == nil {
+			l.breaks(law, "node %s is marked as due, and the anchor is %q", o.GetName(), active)
+		}
 		if poolOf(o) != pool || poolForClaim(p, o.GetOwnerReferences()[0].Name) != nil {
 			continue
 		}

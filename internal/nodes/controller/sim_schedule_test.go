@@ -24,6 +24,7 @@ import (
 //	lease take 3                       another incarnation leads; its lists miss the last three writes
 //	lease take 1 NodePool              ... of this kind only
 //	api down
+//	quota tight                        from now on, the cluster takes only one placeholder for each rotation
 //	clock +30s
 //	karpenter register blue-7
 //	person cordon n-blue-7
@@ -235,6 +236,9 @@ func (s *sim) try(m move) bool {
 		return true
 	case "end":
 		s.laws.end(s.mustGo)
+		return true
+	case "quota":
+		s.tightQuota = true
 		return true
 	case "api":
 		s.outage = verb == "down"

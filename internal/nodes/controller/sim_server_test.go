@@ -146,16 +146,18 @@ func replaced(list []client.Object, w simWrite) []client.Object {
 	return next
 }
 
-// patch applies a JSON merge patch of annotations and spec.unschedulable.
+// patch applies a JSON merge patch of annotations, labels, taints and spec.unschedulable.
 func (s *simServer) patch(by string, k simKind, name string, body []byte) (client.Object, error) {
 	var p struct {
 		Metadata struct {
 			UID             types.UID          `json:"uid"`
 			ResourceVersion string             `json:"resourceVersion"`
 			Annotations     map[string]*string `json:"annotations"`
+			Labels          map[string]*string `json:"labels"`
 		} `json:"metadata"`
 		Spec struct {
-			Unschedulable *bool `json:"unschedulable"`
+			Unschedulable *bool           `json:"unschedulable"`
+			Taints        json.RawMessage `json:"taints"`
 		} `json:"spec"`
 	}
 	if err := json.Unmarshal(body, &p); err != nil {
@@ -187,7 +189,16 @@ func (s *simServer) patch(by string, k simKind, name string, body []byte) (clien
 	return s.change(by, k, o, func(o client.Object) {
 		o.SetAnnotations(annotations)
 		if n, ok := o.(*corev1.Node); ok {
-			n.Spec.Unschedulable = cordon
+			n.Spec.Unschedulable, n.Labels = cordon, maps.Clone(n.Labels)
+			for key, v := range p.Metadata.Labels {
+				if delete(n.Labels, key); v != nil {
+					n.Labels[key] = *v
+				}
+			}
+			if p.Spec.Taints != nil {
+				n.Spec.Taints = nil
+				_ = json.Unmarshal(p.Spec.Taints, &n.Spec.Taints) // the controller has written them from the same type
+			}
 		}
 	}), nil
 }

@@ -145,6 +145,7 @@ type sim struct {
 	cordoned           map[string]time.Time
 	broken             map[string]bool          // pools whose new pods do not start
 	singles            map[string]simDeployment // by pool; nil in a world without restarts
+	tightQuota         bool                     // the cluster takes only one placeholder for each rotation
 	weather            bool                     // faults and people; fair when false
 	outage             bool                     // the API server answers nobody
 	fair               time.Time                // since when nothing is in the way
@@ -159,7 +160,7 @@ func (s *sim) saw(what string) { s.seen[what]++ }
 // newSim builds the world with this number: the same pools, nodes of other ages.
 func newSim(world uint64, seen map[string]int) *sim {
 	r := rand.New(rand.NewPCG(world, 1))
-	s := &sim{cordoned: map[string]time.Time{}, broken: map[string]bool{}, seen: seen, weather: true}
+	s := &sim{cordoned: map[string]time.Time{}, broken: map[string]bool{}, seen: seen, weather: true, tightQuota: world/1_000_000%7 == 3}
 	clear(simRotations)
 	if world >= simRestartWorlds {
 		s.singles = map[string]simDeployment{}

@@ -53,8 +53,8 @@ func apiServer(hooks interceptor.Funcs, objects ...client.Object) client.WithWat
 		WithIndex(&corev1.Pod{}, "spec.nodeName", func(o client.Object) []string {
 			return []string{o.(*corev1.Pod).Spec.NodeName}
 		}).
-		WithIndex(&corev1.Event{}, "involvedObject.name", func(o client.Object) []string {
-			return []string{o.(*corev1.Event).InvolvedObject.Name}
+		WithIndex(&corev1.Event{}, "reason", func(o client.Object) []string {
+			return []string{o.(*corev1.Event).Reason}
 		}).
 		WithInterceptorFuncs(hooks).WithStatusSubresource(&v1alpha1.RotationPolicy{}).WithObjects(objects...).Build()
 }

@@ -58,7 +58,7 @@ func (c Condition) String() string {
 func describeRotation(r *rotation.Underway, d rotation.Decision, e Evidence, now time.Time) *Progress {
 	out := &Progress{NodeClaim: r.Claim, Phase: rotation.PhaseFinish, Mode: r.Mode, Surge: r.SurgeClaim, WaitsFor: d.Reason.Message, Pods: []string{}, Blockers: []pods.Blocker{}}
 	c, p := r.Old, r.Pool.Governance.Policy
-	if c == nil && d.Reason.Code == rotation.ReasonVerifying {
+	if d.Reason.Code == rotation.ReasonVerifying {
 		out.Phase, out.Until = rotation.PhaseVerify, d.Reason.Until
 		out.Since, _ = r.DrainEnded.Past(now)
 		return out

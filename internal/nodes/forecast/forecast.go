@@ -269,7 +269,7 @@ type simulatedClaim struct {
 // not ready. Every NodeClaim that is not due yet gets a Ready node, except for the surge of a rotation under way. Without
 // this, the forecast would report a node that is just starting as lost.
 func withoutTemporaryProblems(s rotation.Snapshot, now time.Time) rotation.Snapshot {
-	s.Elsewhere, s.Replicas, s.Room = nil, nil, nil
+	s.Elsewhere, s.Replicas, s.Room, s.OnlyTimes = nil, nil, nil, true
 	s.Workloads, s.NodeClaims, s.Nodes = slices.Clone(s.Workloads), slices.Clone(s.NodeClaims), maps.Clone(s.Nodes)
 	for i := range s.Workloads {
 		s.Workloads[i].Ready, s.Workloads[i].Settling = s.Workloads[i].Replicas, 0
@@ -455,6 +455,9 @@ func (f *forecast) visiblePool(now time.Time) (s rotation.Snapshot, candidateCha
 		}
 	}
 	s.NodeClaims = append(s.NodeClaims, f.stuck...)
+	for _, p := range s.Placeholders {
+		show(f.claims[f.nodes[p.NodeName].Claim])
+	}
 	active := f.group(now)
 	for _, name := range f.active() {
 		show(f.claims[name])
@@ -721,9 +724,11 @@ func (f *forecast) makeNodeReady(c *simulatedClaim) {
 	n.Ready = true
 	f.nodes[n.Name] = n
 	for _, r := range f.pool.Rotations() {
-		p := r.Placeholder
-		if p != nil && (p.NodeName == "" || p.NodeName == n.Name) && f.surges[r.Claim] == c {
-			p.NodeName, p.Phase, p.Waiting = n.Name, corev1.PodRunning, rotation.Reason{}
+		if p := r.Placeholder; p == nil || p.NodeName != "" && !slices.ContainsFunc(r.Placeholders, func(p *rotation.Placeholder) bool { return p.NodeName == n.Name }) || f.surges[r.Claim] != c {
+			continue
+		}
+		for _, p := range r.Placeholders {
+			p.NodeName, p.Phase, p.Waiting = cmp.Or(p.NodeName, n.Name), corev1.PodRunning, rotation.Reason{}
 		}
 	}
 }
@@ -740,7 +745,9 @@ func (f *forecast) applyStep(st rotation.Step, now time.Time) {
 		c := f.claims[st.Create.SurgeFor]
 		f.launchSurge(c, f.claims[c.SurgeClaim()], now, now)
 	case st.Act == rotation.ActDeletePlaceholder:
-		f.pool.Placeholders = slices.DeleteFunc(slices.Clone(f.pool.Placeholders), func(p rotation.Placeholder) bool { return p.Name == st.On.Name })
+		f.pool.Placeholders = slices.DeleteFunc(slices.Clone(f.pool.Placeholders), func(p rotation.Placeholder) bool {
+			return p.Name == st.On.Name || slices.Contains(st.Further, p.Object)
+		})
 	case st.Act == rotation.ActDeleteNodeClaim:
 		f.recordRotation(c)
 		f.deleteClaim(c, now)

@@ -1,7 +1,6 @@
 package placeholder
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"reflect"
@@ -28,26 +27,21 @@ type Term = []corev1.NodeSelectorRequirement
 type constraint struct {
 	source string // such as "its nodeSelector"
 	terms  []corev1.NodeSelectorTerm
+	volume bool
 }
 
 func (o *Order) constraintsOf(pod *corev1.Pod) (all []constraint) {
 	for _, key := range slices.Sorted(maps.Keys(pod.Spec.NodeSelector)) {
 		term := Term{{Key: key, Operator: corev1.NodeSelectorOpIn, Values: []string{pod.Spec.NodeSelector[key]}}}
-		all = append(all, constraint{"its nodeSelector", []corev1.NodeSelectorTerm{{MatchExpressions: term}}})
+		all = append(all, constraint{"its nodeSelector", []corev1.NodeSelectorTerm{{MatchExpressions: term}}, false})
 	}
 	if terms := pods.RequiredTerms(pod); len(terms) > 0 {
-		all = append(all, constraint{"its node affinity", terms})
+		all = append(all, constraint{"its node affinity", terms, false})
 	}
 	for _, v := range o.Volumes.TopologyOf(pod) {
-		all = append(all, constraint{"its volume " + v.Name, v.Affinity.NodeSelectorTerms})
+		all = append(all, constraint{"its volume " + v.Name, v.Affinity.NodeSelectorTerms, true})
 	}
 	return all
-}
-
-// WhyNoNewNode says which constraint keeps the pod from every node that the NodePool can launch, or returns "".
-func (o *Order) WhyNoNewNode(pod *corev1.Pod) string {
-	_, why := o.narrow([]Term{nil}, pod)
-	return why
 }
 
 // mostTerms limits the alternatives of a placeholder, because those of different pods multiply.
@@ -66,7 +60,7 @@ func (o *Order) narrow(alternatives []Term, pod *corev1.Pod) (narrowed []Term, w
 		for _, base := range narrowed {
 			var extended []Term
 			for _, term := range c.terms {
-				if both, missing := o.extend(base, term); missing != "" {
+				if both, missing := o.extendBy(base, term, c.volume); missing != "" {
 					unmet = missing
 				} else if extended = append(extended, both); len(both) == len(base) { // base meets the constraint already
 					extended = []Term{base}
@@ -85,9 +79,13 @@ func (o *Order) narrow(alternatives []Term, pod *corev1.Pod) (narrowed []Term, w
 
 // extend adds a term to base. If no new node can meet both, it returns the requirement that is too much.
 func (o *Order) extend(base Term, term corev1.NodeSelectorTerm) (both Term, unmet string) {
+	return o.extendBy(base, term, false)
+}
+
+func (o *Order) extendBy(base Term, term corev1.NodeSelectorTerm, ofVolume bool) (both Term, unmet string) {
 	both = slices.Clone(base)
 	for _, e := range slices.Concat(term.MatchExpressions, term.MatchFields) {
-		e.Key = o.standardKey(e.Key)
+		e = o.standardize(e)
 		excludes := e.Operator == corev1.NodeSelectorOpNotIn || e.Operator == corev1.NodeSelectorOpDoesNotExist
 		possible := true
 		switch {
@@ -96,7 +94,7 @@ func (o *Order) extend(base Term, term corev1.NodeSelectorTerm) (both Term, unme
 		case e.Key == corev1.LabelHostname, e.Key == metav1.ObjectNameField:
 			possible = e.Operator != corev1.NodeSelectorOpIn
 		case !o.karpenterKnows(e.Key): // it would launch nothing for the placeholder; the check before the drain waits for such a label
-			possible = excludes || o.arrivesLater(e.Key)
+			possible = excludes || o.arrivesLater(e.Key, ofVolume)
 		case !slices.ContainsFunc(both, func(have corev1.NodeSelectorRequirement) bool { return reflect.DeepEqual(have, e) }):
 			both = append(both, e)
 			possible = o.permits(e.Key, both)
@@ -106,40 +104,6 @@ func (o *Order) extend(base Term, term corev1.NodeSelectorTerm) (both Term, unme
 		}
 	}
 	return both, ""
-}
-
-// standardKey returns the label that Karpenter uses instead of an old name, or of the name that a storage driver has for the zone.
-func (o *Order) standardKey(key string) string {
-	if strings.HasSuffix(key, "/zone") && !o.karpenterKnows(key) && o.Labels[key] == o.Labels[corev1.LabelTopologyZone] {
-		return corev1.LabelTopologyZone
-	}
-	return cmp.Or(karpv1.NormalizedLabels[key], key)
-}
-
-// providerPrefixes begin the labels by which the providers of Karpenter describe instance types.
-var providerPrefixes = []string{
-	"karpenter.k8s.", "karpenter.azure.com/sku-", "karpenter.kwok.sh/instance-", "eks.amazonaws.com/instance-", "topology.k8s.aws/zone-id",
-}
-
-// laterPrefixes begin labels that the platform, Node Feature Discovery or the GPU operator give to a node.
-var laterPrefixes = []string{"karpenter.", "eks.amazonaws.com/", "kubernetes.azure.com/", "feature.node.kubernetes.io/", "nvidia.com/"}
-
-func hasPrefixOf(key string, prefixes []string) bool {
-	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
-}
-
-func mentions(rs []Requirement, key string) bool {
-	return slices.ContainsFunc(rs, func(r Requirement) bool { return r.Key == key })
-}
-
-// karpenterKnows reports whether Karpenter can choose a node by this label.
-func (o *Order) karpenterKnows(key string) bool {
-	return karpv1.WellKnownLabels.Has(key) || mentions(o.OfPool, key) || hasPrefixOf(key, providerPrefixes)
-}
-
-// arrivesLater reports whether something else than the NodePool has given this label to the old node, and will probably do it again.
-func (o *Order) arrivesLater(key string) bool {
-	return hasPrefixOf(key, laterPrefixes) || !mentions(o.OfClaim, key) && o.IsCommon != nil && o.IsCommon(key)
 }
 
 // permits reports whether the NodePool can launch a node that meets all requirements of the term for this key.

@@ -2,6 +2,7 @@ package placeholder
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -36,10 +37,12 @@ func volumeAt(key, value string) pods.Volume {
 // TestConstraintsOfPods shows what the placeholder takes over from the pods (N-44), and for which pods no new node can come (N-56).
 func TestConstraintsOfPods(t *testing.T) {
 	const volume, ebsZone = "volumes: [{name: v, persistentVolumeClaim: {claimName: data}}]", "topology.ebs.csi.aws.com/zone"
+	const priority, azureZone = "kubernetes.azure.com/priority", "topology.disk.csi.azure.com/zone"
 	for name, tt := range map[string]struct {
 		spec        string
 		volume      pods.Volume
 		terms, none string
+		otherType   string // of another node of the pool, if it differs
 	}{
 		"nothing":                    {},
 		"its own pool":               {spec: "nodeSelector: {karpenter.sh/nodepool: blue}"},
@@ -51,7 +54,10 @@ func TestConstraintsOfPods(t *testing.T) {
 		"one possible alternative":   {spec: affinityTo("key: image, operator: In, values: [v1]", "key: team, operator: Exists"), terms: "team Exists []"},
 		"no control plane":           {spec: affinityTo("key: node-role.kubernetes.io/control-plane, operator: DoesNotExist")},
 		"not on some host":           {spec: affinityTo("key: kubernetes.io/hostname, operator: NotIn, values: [x]")},
-		"a discovered feature":       {spec: `nodeSelector: {nvidia.com/gpu.present: "true"}`},
+		"a discovered feature":       {spec: `nodeSelector: {nvidia.com/gpu.present: "true"}`, otherType: "without-gpu"},
+		"a label of this node alone": {spec: "nodeSelector: {by-hand: x}", none: "its nodeSelector needs by-hand In x"},
+		"the priority of AKS":        {spec: "nodeSelector: {" + priority + ": regular}", terms: priority + " In [regular]"},
+		"a disk without a zone":      {spec: volume, volume: volumeAt(azureZone, ""), terms: zoneKey + " In [a]"},
 		"a label that others add":    {spec: "nodeSelector: {common: x}"},
 		"a zonal volume":             {spec: volume, volume: volumeAt(ebsZone, "a"), terms: zoneKey + " In [a]"},
 		"a zone that was removed":    {spec: volume, volume: volumeAt(zoneKey, "c"), none: "its volume data needs " + zoneKey + " In c"},
@@ -64,10 +70,14 @@ func TestConstraintsOfPods(t *testing.T) {
 			o := Order{
 				NodePool: "blue", Pods: []*corev1.Pod{podFrom(t, tt.spec), podFrom(t, tt.spec)}, Labels: map[string]string{zoneKey: "a", ebsZone: "a"},
 				OfPool:  []Requirement{{zoneKey, "In", []string{"a", "b"}}, {"team", "Exists", nil}, {"image", "In", []string{"v2"}}, {"cpus", "Lt", []string{"9"}}},
-				OfClaim: []Requirement{{"removed", "In", []string{"x"}}}, Volumes: pods.Volumes{{Namespace: "shop", Name: "data"}: tt.volume},
-				IsCommon: func(label string) bool { return label == "common" || label == "removed" },
+				OfClaim: []Requirement{{"removed", "In", []string{"x"}}, {priority, "In", []string{"regular"}}}, Volumes: pods.Volumes{{Namespace: "shop", Name: "data"}: tt.volume},
+				Others:      slices.Values([]map[string]string{{"common": "x", "removed": "x", "topology.topolvm.io/node": "node-b", corev1.LabelInstanceTypeStable: tt.otherType}}),
+				ClaimLabels: map[string]string{"karpenter.k8s.aws/instance-gpu-name": "t4", priority: "regular", "removed": "x"},
 			}
-			spec := For(o)
+			maps.Copy(o.Labels, o.ClaimLabels)
+			maps.Copy(o.Labels, map[string]string{"common": "x", "by-hand": "x", "nvidia.com/gpu.present": "true", "topology.topolvm.io/node": "node-a", azureZone: ""})
+			set := For(o)
+			spec := set.Pods[0]
 			var terms []string
 			for _, term := range spec.Terms {
 				terms = append(terms, strings.TrimSuffix(strings.TrimPrefix(fmt.Sprint(term), "[{"), "}]"))
@@ -75,50 +85,60 @@ func TestConstraintsOfPods(t *testing.T) {
 			if got := strings.Join(terms, " or "); got != tt.terms {
 				t.Errorf("the placeholder requires %q, want %q", got, tt.terms)
 			}
-			if why := o.WhyNoNewNode(o.Pods[0]); !strings.HasPrefix(why, tt.none) || (why == "") != (tt.none == "") || (why == "") != (spec.Unreserved == nil) {
-				t.Errorf("no new node because %q, want %q; not reserved: %v", why, tt.none, spec.Unreserved)
+			if why := o.whyNoNewNode(o.Pods[0], nil); !strings.HasPrefix(why, tt.none) || (why == "") != (tt.none == "") || (why == "") != (set.Unreserved == nil) {
+				t.Errorf("no new node because %q, want %q; not reserved: %v", why, tt.none, set.Unreserved)
 			}
 		})
 	}
 	tainted := Order{Taints: []corev1.Taint{{Key: "gpu", Effect: corev1.TaintEffectNoSchedule}}}
-	if tainted.WhyNoNewNode(podFrom(t, "")) == "" || tainted.WhyNoNewNode(podFrom(t, "tolerations: [{key: gpu, operator: Exists}]")) != "" {
+	if tainted.whyNoNewNode(podFrom(t, ""), nil) == "" || tainted.whyNoNewNode(podFrom(t, "tolerations: [{key: gpu, operator: Exists}]"), nil) != "" {
 		t.Error("a new taint of the pool must keep exactly those pods away that do not tolerate it")
 	}
 }
 
-// TestNeighbours shows that the placeholder keeps away from the pods that a moving pod avoids, and does not get larger for that (N-44).
+// TestNeighbours shows that the placeholder keeps away from the pods that a moving pod avoids, and does not get larger for that (N-44). What the
+// pod only prefers, it gives up when Karpenter cannot launch a node (N-242).
 func TestNeighbours(t *testing.T) {
 	const perHost = "topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: web}}"
-	for spec, avoids := range map[string]bool{
-		"containers: [{ports: [{hostPort: 443}]}]":                                                           true,
-		"containers: [{ports: [{containerPort: 443}]}]":                                                      false,
-		"affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [{" + perHost + "}]}}": true,
-		"topologySpreadConstraints: [{whenUnsatisfiable: DoNotSchedule, " + perHost + "}]":                   true,
-		"topologySpreadConstraints: [{whenUnsatisfiable: ScheduleAnyway, " + perHost + "}]":                  false,
+	for spec, want := range map[string]struct{ avoids, always bool }{
+		"containers: [{ports: [{hostPort: 443}]}]":                                                                               {true, true},
+		"containers: [{ports: [{containerPort: 443}]}]":                                                                          {},
+		"affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [{" + perHost + "}]}}":                     {true, true},
+		"topologySpreadConstraints: [{whenUnsatisfiable: DoNotSchedule, " + perHost + "}]":                                       {true, true},
+		"topologySpreadConstraints: [{whenUnsatisfiable: ScheduleAnyway, " + perHost + "}]":                                      {avoids: true},
+		"affinity: {podAntiAffinity: {preferredDuringSchedulingIgnoredDuringExecution: [{podAffinityTerm: {" + perHost + "}}]}}": {avoids: true},
 	} {
-		got := For(Order{Pods: []*corev1.Pod{podFrom(t, spec), podFrom(t, spec)}, Estimate: corev1.ResourceList{"cpu": resource.MustParse("2")}})
-		var terms []string
-		for _, term := range got.Unwelcome {
-			terms = append(terms, fmt.Sprint(term.Namespaces, metav1.FormatLabelSelector(term.LabelSelector)))
-		}
-		if want := map[bool]string{true: "[shop]app=web,!pod-template-generation"}[avoids]; strings.Join(terms, " ") != want || len(got.Requests) > 0 {
-			t.Errorf("%s: it avoids %q and requests %v, want %q and nothing", spec, terms, got.Requests, want)
+		for relaxed, avoids := range map[bool]bool{false: want.avoids, true: want.always} {
+			set := For(Order{Pods: []*corev1.Pod{podFrom(t, spec), podFrom(t, spec)}, Estimate: corev1.ResourceList{"cpu": resource.MustParse("2")}, Relaxed: relaxed})
+			for _, got := range append(set.Pods, *set.Single) {
+				var terms []string
+				for _, term := range got.Unwelcome {
+					terms = append(terms, fmt.Sprint(term.Namespaces, metav1.FormatLabelSelector(term.LabelSelector)))
+				}
+				wanted := map[bool]string{true: "[shop]app=web,!noderotation.io/placeholder,!pod-template-generation"}[avoids]
+				if strings.Join(terms, " ") != wanted || len(got.Requests) > 0 || set.Insists != (avoids && !want.always) {
+					t.Errorf("%s, relaxed %t: it avoids %q, requests %v and insists: %t; want %q and nothing", spec, relaxed, terms, got.Requests, set.Insists, wanted)
+				}
+			}
 		}
 	}
 }
 
-// TestOldInstanceType shows when Karpenter is asked for the type of the old node: for what a placeholder cannot request (N-44).
+// TestOldInstanceType shows when Karpenter is asked for the type of the old node: only for what a placeholder cannot request (N-44, N-54, N-244).
 func TestOldInstanceType(t *testing.T) {
 	plain, network := podFrom(t, ""), podFrom(t, `containers: [{resources: {requests: {vpc.amazonaws.com/pod-eni: "1"}}}]`)
-	stateful := podFrom(t, "volumes: [{name: v, persistentVolumeClaim: {claimName: data}}]")
-	for _, tt := range []struct {
-		pod     *corev1.Pod
-		n       int
-		prefers bool
-	}{{plain, 8, false}, {plain, 30, true}, {stateful, 4, false}, {stateful, 5, true}, {network, 1, true}} {
-		spec := For(Order{Pods: slices.Repeat([]*corev1.Pod{tt.pod}, tt.n), Labels: map[string]string{corev1.LabelInstanceTypeStable: "large"}})
-		if got := spec.Affinity().NodeAffinity.PreferredDuringSchedulingIgnoredDuringExecution; (len(got) > 0) != tt.prefers || len(spec.Requests) > 0 {
-			t.Errorf("%d pods like %v: it prefers %v and requests %v", tt.n, tt.pod.Spec, got, spec.Requests)
+	device := podFrom(t, "resourceClaims: [{name: gpu}]")
+	for i, tt := range []struct {
+		pod               *corev1.Pod
+		alone, relaxed    bool
+		prefers, requires bool
+	}{
+		{pod: plain}, {pod: network, prefers: true}, {pod: plain, alone: true, requires: true}, {pod: plain, alone: true, relaxed: true},
+		{pod: device, requires: true}, {pod: device, relaxed: true, requires: true},
+	} {
+		set := For(Order{Pods: slices.Repeat([]*corev1.Pod{tt.pod}, 30), Labels: map[string]string{corev1.LabelInstanceTypeStable: "large"}, Alone: tt.alone, Relaxed: tt.relaxed})
+		if spec := set.Pods[0]; (len(spec.Preferred) > 0) != tt.prefers || (len(spec.Required) > 0) != tt.requires || len(spec.Requests) > 0 || len(set.Pods) != 30 {
+			t.Errorf("case %d: %d placeholders prefer %v, require %v and request %v", i, len(set.Pods), spec.Preferred, spec.Required, spec.Requests)
 		}
 	}
 }

@@ -17,8 +17,9 @@ var individualLabels = []string{
 }
 
 // unwelcomePods returns the pods beside which the successor of a pod may not run (N-44). A placeholder cannot have a host port itself (N-45),
-// so it keeps away from the other pods of the workload instead.
-func unwelcomePods(pod *corev1.Pod) (terms []corev1.PodAffinityTerm) {
+// so it keeps away from the other pods of the workload instead. With preferences, it also returns the pods that the pod only prefers to avoid:
+// the scheduler would put a placeholder beside them instead of waiting for a new node.
+func unwelcomePods(pod *corev1.Pod, preferences bool) (terms []corev1.PodAffinityTerm) {
 	add := func(t corev1.PodAffinityTerm) {
 		if t.LabelSelector == nil || t.TopologyKey != corev1.LabelHostname {
 			return
@@ -28,16 +29,21 @@ func unwelcomePods(pod *corev1.Pod) (terms []corev1.PodAffinityTerm) {
 		}
 		// The API server has added the keys to the selector. Pods of DaemonSets are on every node, so no node would be left.
 		t.MatchLabelKeys, t.MismatchLabelKeys, t.LabelSelector = nil, nil, t.LabelSelector.DeepCopy()
-		t.LabelSelector.MatchExpressions = append(t.LabelSelector.MatchExpressions, noDaemon)
+		t.LabelSelector.MatchExpressions = append(t.LabelSelector.MatchExpressions, noDaemon, noPlaceholder)
 		terms = append(terms, t)
 	}
 	if a := pod.Spec.Affinity; a != nil && a.PodAntiAffinity != nil {
 		for _, t := range a.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution {
 			add(t)
 		}
+		for _, t := range a.PodAntiAffinity.PreferredDuringSchedulingIgnoredDuringExecution {
+			if preferences {
+				add(t.PodAffinityTerm)
+			}
+		}
 	}
 	for _, c := range pod.Spec.TopologySpreadConstraints {
-		if c.WhenUnsatisfiable == corev1.DoNotSchedule {
+		if preferences || c.WhenUnsatisfiable == corev1.DoNotSchedule {
 			add(corev1.PodAffinityTerm{TopologyKey: c.TopologyKey, LabelSelector: c.LabelSelector})
 		}
 	}
@@ -48,6 +54,32 @@ func unwelcomePods(pod *corev1.Pod) (terms []corev1.PodAffinityTerm) {
 	}
 	return terms
 }
+
+// preferredTopologyKeys returns the labels, other than the host name, over which the pod prefers to be spread.
+func preferredTopologyKeys(pod *corev1.Pod) (keys []string) {
+	if a := pod.Spec.Affinity; a != nil && a.PodAntiAffinity != nil {
+		for _, t := range a.PodAntiAffinity.PreferredDuringSchedulingIgnoredDuringExecution {
+			keys = append(keys, t.PodAffinityTerm.TopologyKey)
+		}
+	}
+	for _, c := range pod.Spec.TopologySpreadConstraints {
+		if c.WhenUnsatisfiable == corev1.ScheduleAnyway {
+			keys = append(keys, c.TopologyKey)
+		}
+	}
+	return slices.DeleteFunc(keys, func(key string) bool { return key == corev1.LabelHostname })
+}
+
+// otherPlaceholders returns the term for the placeholders of other rotations (N-204).
+func otherPlaceholders(set string) corev1.PodAffinityTerm {
+	return corev1.PodAffinityTerm{TopologyKey: corev1.LabelHostname, LabelSelector: &metav1.LabelSelector{
+		MatchLabels:      map[string]string{pods.LabelPlaceholder: "true"},
+		MatchExpressions: []metav1.LabelSelectorRequirement{{Key: LabelSet, Operator: metav1.LabelSelectorOpNotIn, Values: []string{set}}},
+	}}
+}
+
+// noPlaceholder selects all pods but those of tasuki.
+var noPlaceholder = metav1.LabelSelectorRequirement{Key: pods.LabelPlaceholder, Operator: metav1.LabelSelectorOpDoesNotExist}
 
 // noDaemon selects all pods but those of DaemonSets.
 var noDaemon = metav1.LabelSelectorRequirement{Key: "pod-template-generation", Operator: metav1.LabelSelectorOpDoesNotExist}
@@ -60,7 +92,7 @@ func everyWorkload() []corev1.PodAffinityTerm {
 	}
 	system := []string{metav1.NamespaceSystem}
 	return []corev1.PodAffinityTerm{{
-		TopologyKey: corev1.LabelHostname, LabelSelector: where(noDaemon),
+		TopologyKey: corev1.LabelHostname, LabelSelector: where(noDaemon, noPlaceholder),
 		NamespaceSelector: where(metav1.LabelSelectorRequirement{Key: corev1.LabelMetadataName, Operator: metav1.LabelSelectorOpNotIn, Values: system}),
 	}, {
 		TopologyKey: corev1.LabelHostname, Namespaces: system,

@@ -1,211 +1,197 @@
-// Package placeholder describes the pod that reserves room for the pods of a node: its size, and where it may run. It does no I/O.
+// Package placeholder describes the pods that reserve room for the pods of a node. Each moving pod gets a placeholder with its requests and
+// constraints, so that the scheduler and Karpenter do the packing. The package does no I/O.
 package placeholder
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"iter"
 	"reflect"
 	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 )
 
-const placeholderPrefix = "noderotation-surge-"
+const (
+	placeholderPrefix = "noderotation-surge-"
 
-// Name returns the name of the placeholder pod for the rotation of a NodeClaim. If the name would be too
-// long for a pod, its end is replaced by a hash.
-func Name(claim string) string {
+	// FurtherPrefix begins the names of all placeholders of a rotation but the first.
+	FurtherPrefix = "noderotation-room-"
+)
+
+// Name returns the name of the first placeholder for the rotation of a NodeClaim.
+func Name(claim string) string { return podName(placeholderPrefix, claim) }
+
+// podName replaces the end of a name by a hash if the name would be too long for a pod.
+func podName(prefix, claim string) string {
 	const longest = 253
-	name := placeholderPrefix + claim
+	name := prefix + claim
 	if len(name) <= longest {
 		return name
 	}
-	sum := sha256.Sum256([]byte(claim))
-	tail := "-" + hex.EncodeToString(sum[:8])
+	tail := "-" + shortHash(claim)
 	return strings.TrimRight(name[:longest-len(tail)], "-.") + tail
 }
 
-// Spec describes the placeholder pod to create (N-40 to N-47).
-type Spec struct {
-	Name     string
+func shortHash(text string) string {
+	sum := sha256.Sum256([]byte(text))
+	return hex.EncodeToString(sum[:8])
+}
+
+// Set describes the placeholders of one rotation (N-40 to N-47).
+type Set struct {
 	NodePool string
 	SurgeFor string // name of the NodeClaim that is being replaced
 	ClaimUID string // of the same NodeClaim
+	OS       string // of its node; empty if the node does not say
 
-	Requests    corev1.ResourceList
-	Limits      corev1.ResourceList // only for resources for which the API server demands limits
-	Tolerations []corev1.Toleration
-	Required    []corev1.NodeSelectorRequirement
-	Preferred   []corev1.NodeSelectorRequirement
-	Apart       bool // not on a node with another placeholder
+	// Pods begins with the largest placeholder. Only that one starts: the others need neither an address nor an image (N-240).
+	Pods []Spec
+	// Single reserves all the room with one pod, for a cluster that refuses Pods (N-241). It is nil if Pods has one element.
+	Single *Spec
 
-	Terms     []Term                   // of the pods that move; the node has to meet one of them, beside Required
-	Unwelcome []corev1.PodAffinityTerm // pods beside which they may not run
-	LikeOld   Term                     // the instance type of the old node, if Karpenter should try it first
-	Alone     bool                     // on an empty node of this type (N-54)
+	Alone   bool // they ask for empty nodes (N-54)
+	Insists bool // they require something that Order.Relaxed gives up
 
-	Sizing     Sizing
-	Clamps     []Clamp  // resources of which less is reserved than the pods request, by name
-	Avoided    []string // hostnames that the placeholder avoids if it can
 	Dropped    []string // keys of matchNodeRequirements whose values the NodePool no longer allows
-	Unreserved []string // pods whose constraints the placeholder does not have, and why
+	Unreserved []string // pods that no new node would take, and why
 }
 
-// Order says for which node a placeholder is needed, and what the policy wants.
+// AsSingle returns the set with Single instead of its pods.
+func (s Set) AsSingle() Set {
+	s.Pods, s.Single = []Spec{*s.Single}, nil
+	return s
+}
+
+// Requests returns what the placeholders request together.
+func (s *Set) Requests() corev1.ResourceList {
+	sum := corev1.ResourceList{}
+	for i := range s.Pods {
+		pods.AddResources(sum, s.Pods[i].Requests)
+	}
+	return sum
+}
+
+// Order says for which node placeholders are needed, and what the policy wants.
 type Order struct {
 	NodePool, Claim, ClaimUID string
 
 	Pods             []*corev1.Pod       // on the old node
 	Labels           map[string]string   // of the old node
+	ClaimLabels      map[string]string   // of its NodeClaim: those that Karpenter has given to the node
 	Estimate, Actual corev1.ResourceList // status.allocatable of its NodeClaim and of its Node
 	OfClaim, OfPool  []Requirement
 	Taints           []corev1.Taint // of the NodePool
+	NodeTaints       []corev1.Taint // of the old node
 	Volumes          pods.Volumes
-	IsCommon         func(label string) bool // whether another node of the pool has the value of the old one
+	Others           iter.Seq[map[string]string] // the labels of the other nodes of the pool; may be nil
 
-	Required, Preferred     []string // the keys of matchNodeRequirements
-	WholeNode, Apart, Alone bool
-	Avoided                 []string // only a preference, because Karpenter launches no node for a pod that requires something of the hostname
+	// Hosts are the nodes of the cluster that stay, with the pods on which the topology of the moving pods depends. Without
+	// KnowsHosts, each pod keeps its domains.
+	Hosts      []pods.Host
+	KnowsHosts bool
+
+	Required, Preferred []string // the keys of matchNodeRequirements
+	WholeNode           bool
+	Apart               bool // not on a node with a placeholder of another rotation
+	AvoidsDue           bool // not on a node with the label LabelDue
+	Alone               bool // on empty nodes of the old instance type
+
+	// Relaxed gives up what is only desirable, because Karpenter can launch no node for it (N-242).
+	Relaxed bool
 }
 
-// For returns the placeholder for an order.
-func For(o Order) Spec {
-	z := Size(smallerOf(o.Estimate, o.Actual), o.Pods, o.WholeNode)
-	spec := Spec{
-		Name: Name(o.Claim), NodePool: o.NodePool, SurgeFor: o.Claim, ClaimUID: o.ClaimUID,
-		Sizing: z, Requests: z.Requests, Clamps: clampsOf(z, o), Apart: o.Apart, Alone: o.Alone, Avoided: o.Avoided,
+// For returns the placeholders for an order.
+func For(o Order) Set {
+	o.Alone = o.Alone || slices.ContainsFunc(o.moving(), pods.UsesDevices)
+	set := o.build()
+	if !o.Relaxed {
+		o.Relaxed = true
+		set.Insists = !reflect.DeepEqual(set.Pods, o.build().Pods)
 	}
-	for _, name := range sortedNames(spec.Requests) {
-		if needsLimits(name) {
-			if spec.Limits == nil {
-				spec.Limits = corev1.ResourceList{}
-			}
-			spec.Limits[name] = spec.Requests[name]
+	return set
+}
+
+func (o *Order) moving() []*corev1.Pod {
+	return slices.DeleteFunc(slices.Clone(o.Pods), func(pod *corev1.Pod) bool { return !pods.NeedsNewNode(pod) })
+}
+
+func (o *Order) build() Set {
+	set := Set{NodePool: o.NodePool, SurgeFor: o.Claim, ClaimUID: o.ClaimUID, Alone: o.Alone}
+	if like, _ := requirementsLike(corev1.LabelOSStable, *o); len(like) == 1 && len(like[0].Values) == 1 {
+		set.OS = like[0].Values[0]
+	}
+	_, set.Dropped = copyRequirements(slices.Concat(o.Required, o.Preferred), *o)
+	domains := o.chooseDomains()
+	reserved := slices.DeleteFunc(o.moving(), func(pod *corev1.Pod) bool {
+		why := o.whyNoNewNode(pod, domains)
+		if why != "" {
+			set.Unreserved = append(set.Unreserved, fmt.Sprintf("pod %s: %s", pods.KeyOf(pod), why))
 		}
+		return why != ""
+	})
+	together := reserved // the pods that a placeholder for a whole node stands for
+	if o.WholeNode {
+		together = slices.DeleteFunc(slices.Clone(reserved), func(pod *corev1.Pod) bool { return o.changesDomain(domains[pods.KeyOf(pod)]) })
 	}
-	for _, t := range o.Taints {
-		spec.Tolerations = append(spec.Tolerations, corev1.Toleration{
-			Key: t.Key, Operator: corev1.TolerationOpEqual, Value: t.Value, Effect: t.Effect,
-		})
+	rest := reserved
+	if o.WholeNode && len(together) > 0 || len(reserved) == 0 {
+		set.Pods = []Spec{o.specFor(together, domains, o.WholeNode)}
+		rest = slices.DeleteFunc(slices.Clone(reserved), func(pod *corev1.Pod) bool { return slices.Contains(together, pod) })
 	}
-	var dropped []string
-	spec.Required, spec.Dropped = copyRequirements(o.Required, o)
-	spec.Preferred, dropped = copyRequirements(o.Preferred, o)
-	spec.Dropped = append(spec.Dropped, dropped...)
-	spec.carryConstraints(&o)
-	if len(spec.Avoided) > 0 {
-		spec.Preferred = append(spec.Preferred, corev1.NodeSelectorRequirement{
-			Key: corev1.LabelHostname, Operator: corev1.NodeSelectorOpNotIn, Values: spec.Avoided,
-		})
+	for _, group := range pods.Tied(rest) {
+		set.Pods = append(set.Pods, o.specFor(group, domains, o.WholeNode))
 	}
-	return spec
+	slices.SortStableFunc(set.Pods, func(a, b Spec) int {
+		return cmp.Or(b.Requests.Cpu().Cmp(*a.Requests.Cpu()), b.Requests.Memory().Cmp(*a.Requests.Memory()))
+	})
+	for i := range set.Pods {
+		set.Pods[i].Name = podName(fmt.Sprintf("%s%d-", FurtherPrefix, i), o.Claim)
+	}
+	set.Pods[0].Name = Name(o.Claim)
+	if len(set.Pods) > 1 {
+		single := o.specFor(reserved, domains, o.WholeNode)
+		single.Name, set.Single = Name(o.Claim), &single
+	}
+	return set
 }
 
-// A placeholder is one pod without volumes. Nearly every instance type has room for this many pods and volumes; for more, it has to be the right one.
-const fewPods, fewVolumes = 8, 4
-
-// carryConstraints adds what the pods that move require of their node (N-44).
-func (spec *Spec) carryConstraints(o *Order) {
-	terms, slots, volumes := []Term{spec.Required}, 0, 0
+// WithoutNewNode returns the moving pods that no node of the NodePool could take, and why (N-56).
+func (o *Order) WithoutNewNode() map[types.NamespacedName]string {
+	var found map[types.NamespacedName]string
+	domains := o.chooseDomains()
 	for _, pod := range o.Pods {
-		if !pods.HasFinished(pod) {
-			slots, volumes = slots+1, volumes+len(pods.ClaimsOf(pod))
-		}
-		if !pods.NeedsNewNode(pod) {
+		if !pods.OccupiesNode(pod) {
 			continue
 		}
-		var why string
-		if terms, why = o.narrow(terms, pod); why != "" {
-			spec.Unreserved = append(spec.Unreserved, fmt.Sprintf("pod %s/%s: %s", pod.Namespace, pod.Name, why))
-		}
-		for _, t := range unwelcomePods(pod) {
-			if !slices.ContainsFunc(spec.Unwelcome, func(have corev1.PodAffinityTerm) bool { return reflect.DeepEqual(have, t) }) {
-				spec.Unwelcome = append(spec.Unwelcome, t)
+		if why := o.whyNoNewNode(pod, domains); why != "" {
+			if found == nil {
+				found = map[types.NamespacedName]string{}
 			}
+			found[pods.KeyOf(pod)] = why
 		}
 	}
-	for _, term := range terms {
-		if len(term) > len(spec.Required) {
-			spec.Terms = append(spec.Terms, term[len(spec.Required):])
-		}
-	}
-	if o.Alone || slots > fewPods || volumes > fewVolumes || spec.Sizing.NeedsInterfaces {
-		spec.LikeOld, _ = copyRequirements([]string{corev1.LabelInstanceTypeStable}, *o)
-	}
+	return found
 }
 
-// needsLimits reports whether the API server demands limits equal to the requests. It does for extended resources,
-// such as GPUs, and for huge pages.
-func needsLimits(name corev1.ResourceName) bool {
-	n := string(name)
-	if strings.HasPrefix(n, corev1.ResourceHugePagesPrefix) {
-		return true
+func (o *Order) whyNoNewNode(pod *corev1.Pod, domains podDomains) string {
+	if _, why := o.narrow([]Term{nil}, pod); why != "" {
+		return why
 	}
-	return strings.Contains(n, "/") && !strings.HasPrefix(n, "kubernetes.io/") && !strings.HasPrefix(n, "requests.")
+	if why := domains[pods.KeyOf(pod)].Why; why != "" {
+		return fmt.Sprintf("%s, and NodePool %s launches no such node", why, o.NodePool)
+	}
+	if !pods.UsesDevices(pod) {
+		return ""
+	}
+	if like, known := requirementsLike(corev1.LabelInstanceTypeStable, *o); known && len(like) == 0 {
+		return fmt.Sprintf("it has a ResourceClaim, so it needs another %s, and NodePool %s launches no such node", o.Labels[corev1.LabelInstanceTypeStable], o.NodePool)
+	}
+	return ""
 }
-
-// Affinity returns the affinity of the pod.
-func (spec *Spec) Affinity() *corev1.Affinity {
-	always, unwelcome := append(slices.Clone(spec.Required), corev1.NodeSelectorRequirement{Key: Marker, Operator: corev1.NodeSelectorOpDoesNotExist}), spec.Unwelcome
-	if spec.Alone {
-		always, unwelcome = append(always, spec.LikeOld...), append(everyWorkload(), unwelcome...)
-	}
-	var terms []corev1.NodeSelectorTerm
-	for _, term := range spec.Terms {
-		terms = append(terms, corev1.NodeSelectorTerm{MatchExpressions: slices.Concat(always, term)})
-	}
-	if terms == nil {
-		terms = []corev1.NodeSelectorTerm{{MatchExpressions: always}}
-	}
-	a := &corev1.NodeAffinity{RequiredDuringSchedulingIgnoredDuringExecution: &corev1.NodeSelector{NodeSelectorTerms: terms}}
-	var preferred []corev1.PreferredSchedulingTerm
-	for i, p := range spec.Preferred {
-		if i > 0 && p.Key == spec.Preferred[i-1].Key { // the lower and the upper bound of one value
-			last := &preferred[len(preferred)-1].Preference
-			last.MatchExpressions = append(last.MatchExpressions, p)
-			continue
-		}
-		preferred = append(preferred, corev1.PreferredSchedulingTerm{
-			Weight: 100, Preference: corev1.NodeSelectorTerm{MatchExpressions: []corev1.NodeSelectorRequirement{p}},
-		})
-	}
-	if len(spec.LikeOld) > 0 && !spec.Alone { // Karpenter heeds only the first preference, and the next one if that fails
-		first := slices.Clone(spec.LikeOld)
-		if len(preferred) > 0 {
-			first = append(first, preferred[0].Preference.MatchExpressions...)
-		}
-		preferred = slices.Insert(preferred, 0, corev1.PreferredSchedulingTerm{Weight: 100, Preference: corev1.NodeSelectorTerm{MatchExpressions: first}})
-	}
-	a.PreferredDuringSchedulingIgnoredDuringExecution = preferred
-	affinity := &corev1.Affinity{NodeAffinity: a}
-	if spec.Apart {
-		unwelcome = append(slices.Clone(unwelcome), corev1.PodAffinityTerm{
-			TopologyKey: corev1.LabelHostname, LabelSelector: &metav1.LabelSelector{MatchLabels: map[string]string{pods.LabelPlaceholder: "true"}},
-		})
-	}
-	if len(unwelcome) > 0 {
-		affinity.PodAntiAffinity = &corev1.PodAntiAffinity{RequiredDuringSchedulingIgnoredDuringExecution: unwelcome}
-	}
-	return affinity
-}
-
-// AvoidsHosts reports whether a placeholder has the preference for Spec.Avoided.
-func AvoidsHosts(pod *corev1.Pod) bool {
-	a := pod.Spec.Affinity
-	return a != nil && a.NodeAffinity != nil && slices.ContainsFunc(a.NodeAffinity.PreferredDuringSchedulingIgnoredDuringExecution,
-		func(t corev1.PreferredSchedulingTerm) bool {
-			return slices.ContainsFunc(t.Preference.MatchExpressions, isAboutHost)
-		})
-}
-
-// AvoidNoHosts removes this preference.
-func (spec *Spec) AvoidNoHosts() {
-	spec.Avoided, spec.Preferred = nil, slices.DeleteFunc(spec.Preferred, isAboutHost)
-}
-
-func isAboutHost(r corev1.NodeSelectorRequirement) bool { return r.Key == corev1.LabelHostname }

@@ -53,7 +53,10 @@ func Size(estimate corev1.ResourceList, onNode []*corev1.Pod, whole bool) Sizing
 		}
 	}
 	if whole && z.Pods > 0 {
-		for _, name := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory} {
+		requested := slices.DeleteFunc(slices.Clone(names), func(name corev1.ResourceName) bool {
+			return name != corev1.ResourceEphemeralStorage && !isExtended(name)
+		})
+		for _, name := range append(requested, corev1.ResourceCPU, corev1.ResourceMemory) {
 			limit, ok := z.capacityFor(estimate, name)
 			if limit = withMargin(name, limit); ok && limit.Cmp(z.Requests[name]) > 0 {
 				z.Requests[name] = limit
@@ -74,8 +77,11 @@ func Size(estimate corev1.ResourceList, onNode []*corev1.Pod, whole bool) Sizing
 const podInterfaces corev1.ResourceName = "vpc.amazonaws.com/pod-eni"
 
 // withMargin returns 85 % of a quantity. Karpenter counts DaemonSets that only might run on a node, and on AWS it takes 7.5 % off the memory of
-// a type that it has not seen with a new image.
+// a type that it has not seen with a new image. The number of GPUs and other devices is exact, so it needs no margin.
 func withMargin(name corev1.ResourceName, q resource.Quantity) resource.Quantity {
+	if isExtended(name) {
+		return q
+	}
 	if name == corev1.ResourceCPU {
 		return *resource.NewMilliQuantity(q.MilliValue()*85/100, resource.DecimalSI)
 	}
@@ -171,7 +177,16 @@ func clampsOf(z Sizing, o Order) []Clamp {
 
 // ClampNotice returns the reason and the message of the Event about clamped requests, or empty strings if nothing was
 // clamped. Every reason except SurgeClamped is a warning.
-func (spec *Spec) ClampNotice() (code, message string) {
+func (s *Set) ClampNotice() (code, message string) {
+	for i := range s.Pods {
+		if code, message = s.Pods[i].clampNotice(); code != "" {
+			break
+		}
+	}
+	return code, message
+}
+
+func (spec *Spec) clampNotice() (code, message string) {
 	z := spec.Sizing
 	if name := z.Refused; name != "" {
 		sum, overhead := z.Sum[name], z.Overhead[name]

@@ -69,8 +69,8 @@ func TestSizePlaceholder(t *testing.T) {
 
 		{"whole node: cpu and memory are raised even if the pods request only cpu", true, ResourceList("cpu", "4", "memory", "8Gi", "ephemeral-storage", "20Gi"),
 			[]*corev1.Pod{RunningPod("a", "cpu", "1"), exporter}, "for 1 pods: requests cpu=3230m memory=6878Mi; a whole node"},
-		{"whole node: no other resource is raised", true, ResourceList("cpu", "4", "memory", "8Gi", "nvidia.com/gpu", "2"),
-			[]*corev1.Pod{RunningPod("a", "nvidia.com/gpu", "1")}, "for 1 pods: requests cpu=3400m memory=6963Mi nvidia.com/gpu=1; a whole node"},
+		{"whole node: GPUs and storage that the pods request", true, ResourceList("cpu", "4", "memory", "8Gi", "nvidia.com/gpu", "2", "ephemeral-storage", "20Gi", "example.com/fpga", "1"),
+			[]*corev1.Pod{RunningPod("a", "nvidia.com/gpu", "1", "ephemeral-storage", "1Gi")}, "for 1 pods: requests cpu=3400m ephemeral-storage=17Gi memory=6963Mi nvidia.com/gpu=2; a whole node"},
 		{"whole node: pods without requests", true, ResourceList("cpu", "4", "memory", "8Gi"),
 			[]*corev1.Pod{RunningPod("a")}, "for 1 pods: requests cpu=3400m memory=6963Mi; a whole node"},
 		{"whole node: no pod to move", true, ResourceList("cpu", "4", "memory", "8Gi"), []*corev1.Pod{exporter}, "for 0 pods: requests "},

@@ -1,6 +1,7 @@
 package pods
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -19,6 +20,9 @@ type Blocker struct {
 	Owner string `json:"owner,omitempty"` // the workload of a pod
 
 	Ends bool `json:"-"` // a job that must not be evicted, but ends by itself
+
+	// NeverStarts marks a job that does not end because it does not start.
+	NeverStarts bool `json:"-"`
 
 	// CordonMayEnd marks a blocker that an operator may remove when it sees a cordon, for example by moving the primary of a database.
 	// Only nodes whose blockers all have Ends or CordonMayEnd are cordoned before their rotation.
@@ -82,8 +86,13 @@ func EvictionBlockers(pods []*corev1.Pod, budgets []Budget, now time.Time) []Blo
 		switch {
 		case pod.DeletionTimestamp != nil && len(pod.Finalizers) > 0:
 			block("it terminates, and its finalizers hold it: " + strings.Join(pod.Finalizers, ", "))
+			fromPods[len(fromPods)-1].Ends = IsShuttingDown(pod, now) // a Job has a finalizer on each of its pods
 		case pod.DeletionTimestamp != nil:
 			block("it terminates, and has until " + pod.DeletionTimestamp.UTC().Format(time.RFC3339))
+			fromPods[len(fromPods)-1].Ends = true
+		case HasDoNotDisrupt(pod, now) && NeverStarts(pod, now):
+			block(fmt.Sprintf("it carries %s=%s, and has never started: %s", doNotDisrupt, pod.Annotations[doNotDisrupt], WhyNotReady(pod)))
+			fromPods[len(fromPods)-1].NeverStarts = true
 		case HasDoNotDisrupt(pod, now):
 			block(fmt.Sprintf("it carries %s=%s, so Karpenter does not evict it", doNotDisrupt, pod.Annotations[doNotDisrupt]))
 			fromPods[len(fromPods)-1].Ends = CanEnd(pod) || !ProtectedUntil(pod, now).IsZero()
@@ -103,6 +112,29 @@ func EvictionBlockers(pods []*corev1.Pod, budgets []Budget, now time.Time) []Blo
 	}
 	slices.SortFunc(fromBudgets, func(a, b Blocker) int { return strings.Compare(a.Name, b.Name) })
 	return append(fromBudgets, fromPods...)
+}
+
+// startTime is how long a pod may take to start without an error from the kubelet.
+const startTime = 10 * time.Minute
+
+// NeverStarts reports whether no container of a pod on a node runs, and the kubelet reports an error or has had enough time.
+func NeverStarts(pod *corev1.Pod, now time.Time) bool {
+	statuses := slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses)
+	if pod.Status.Phase != corev1.PodPending || slices.ContainsFunc(statuses, func(c corev1.ContainerStatus) bool { return c.State.Running != nil }) {
+		return false
+	}
+	fails := slices.ContainsFunc(statuses, func(c corev1.ContainerStatus) bool {
+		w := c.State.Waiting
+		return w != nil && (slices.Contains(failedPull, w.Reason) && !strings.Contains(w.Message, pullThrottled) || slices.Contains(afterPull, w.Reason))
+	})
+	since := cmp.Or(pod.Status.StartTime, &pod.CreationTimestamp).Time
+	return fails || !since.IsZero() && now.Sub(since) >= startTime
+}
+
+// IsShuttingDown reports whether the pod was deleted and its containers may still run. As in Karpenter, they have a minute more than their
+// grace period.
+func IsShuttingDown(pod *corev1.Pod, now time.Time) bool {
+	return pod.DeletionTimestamp != nil && !HasFinished(pod) && now.Before(pod.DeletionTimestamp.Add(time.Minute))
 }
 
 // HasDoNotDisrupt reports whether the pod asks Karpenter not to evict it. The value of the annotation is

@@ -249,18 +249,27 @@ func (m *mover) checkAffinity(s *site) string {
 }
 
 func (m *mover) checkSpread(s *site) string {
-	for i, rule := range m.spreads {
-		d, ok := s.domain(rule.TopologyKey)
-		if !ok {
-			return "it needs a node with the label " + rule.TopologyKey
+	for i := range m.spreads {
+		if why := m.breaksSpread(i, s); why != "" {
+			return why
 		}
-		skew := m.around.skews[i][d]
-		if rule.pods.Matches(labels.Set(m.Labels)) {
-			skew++
-		}
-		if skew > int(rule.MaxSkew) {
-			return fmt.Sprintf("the skew over %s would be %d, and maxSkew is %d", rule.TopologyKey, skew, rule.MaxSkew)
-		}
+	}
+	return ""
+}
+
+// breaksSpread says how the pod would break one of its spread rules on the node, or returns "".
+func (m *mover) breaksSpread(i int, s *site) string {
+	rule := m.spreads[i]
+	d, ok := s.domain(rule.TopologyKey)
+	if !ok {
+		return "it needs a node with the label " + rule.TopologyKey
+	}
+	skew := m.around.skews[i][d]
+	if rule.pods.Matches(labels.Set(m.Labels)) {
+		skew++
+	}
+	if skew > int(rule.MaxSkew) {
+		return fmt.Sprintf("the skew over %s would be %d, and maxSkew is %d", rule.TopologyKey, skew, rule.MaxSkew)
 	}
 	return ""
 }

@@ -16,6 +16,8 @@ type Host struct {
 	Open bool
 	// AttachLimits is the number of volumes that the node can have, by CSI driver.
 	AttachLimits map[string]int
+	// Reserved names the moving pods whose placeholders are on the node, with their namespace. They try it first.
+	Reserved []string
 }
 
 // Unplaced is a pod whose successor has no place.
@@ -42,11 +44,17 @@ const searchSteps = 100_000
 // its other hosts. So a placement that is found is valid, but a very tight one can be missed.
 func Place(moving []*corev1.Pod, hosts []Host, v Volumes) []Unplaced {
 	l := newLayout(moving, hosts, v)
+	for _, m := range l.movers {
+		m.start = max(0, slices.IndexFunc(m.sites, func(s *site) bool { return slices.Contains(s.Reserved, KeyOf(m.Pod).String()) }))
+	}
 	best := l.try()
 	l.steps = 0
 	for _, m := range l.movers {
-		chosen := 0
-		for m.start = 1; m.start < len(m.sites) && len(best) > 0 && l.steps < searchSteps; m.start++ {
+		chosen := m.start
+		for m.start = 0; m.start < len(m.sites) && len(best) > 0 && l.steps < searchSteps; m.start++ {
+			if m.start == chosen {
+				continue
+			}
 			if left := l.try(); len(left) < len(best) {
 				best, chosen = left, m.start
 			}
@@ -107,15 +115,12 @@ const (
 func newLayout(moving []*corev1.Pod, hosts []Host, v Volumes) *layout {
 	l := &layout{}
 	moves := map[types.NamespacedName]bool{}
-	key := func(pod *corev1.Pod) types.NamespacedName {
-		return types.NamespacedName{Namespace: pod.Namespace, Name: pod.Name}
-	}
 	counts := func(pod *corev1.Pod) bool {
-		return !moves[key(pod)] && !HasFinished(pod) && pod.Labels[LabelPlaceholder] == ""
+		return !moves[KeyOf(pod)] && !HasFinished(pod) && pod.Labels[LabelPlaceholder] == ""
 	}
 	for _, pod := range moving {
 		if counts(pod) {
-			moves[key(pod)] = true
+			moves[KeyOf(pod)] = true
 			l.movers = append(l.movers, &mover{tenant: l.newTenant(pod, v), nodeRules: nodeRulesOf(pod, v), affinity: affinityOf(pod), spreads: spreadRulesOf(pod)})
 		}
 	}

@@ -8,20 +8,55 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// ImagesToPull returns the images that the successors of the pods need after a drain, sorted and each once.
+// ImagesToPull returns the images that the successors of the pods need after a drain, sorted and each once. It returns only images that
+// the node has given to these pods. Otherwise a pod could name a private image, and start from the cache after tasuki has pulled it (N-223).
 func ImagesToPull(onNode []*corev1.Pod) (images []string) {
 	for _, pod := range onNode {
 		if !NeedsNewNode(pod) || metav1.GetControllerOf(pod) == nil {
 			continue
 		}
 		for _, c := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
-			if c.Image != "" && c.ImagePullPolicy != corev1.PullNever { // a plan from files keeps no images
-				images = append(images, c.Image)
+			if image := givenImage(pod, c); image != "" && c.ImagePullPolicy != corev1.PullNever {
+				images = append(images, image)
 			}
 		}
 	}
 	slices.Sort(images)
 	return slices.Compact(images)
+}
+
+// givenImage returns a name of the image that the container has got, or "". The name in the spec alone proves nothing, because the owner of a pod can
+// change it while the old container still runs. A runtime may also report another name of the same image. The digest is right in both cases.
+func givenImage(pod *corev1.Pod, c corev1.Container) string {
+	statuses := slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses)
+	i := slices.IndexFunc(statuses, func(s corev1.ContainerStatus) bool { return s.Name == c.Name && s.ImageID != "" })
+	if i < 0 {
+		return ""
+	}
+	id := strings.TrimPrefix(statuses[i].ImageID, "docker-pullable://")
+	_, digest, hasDigest := strings.Cut(id, "@")
+	switch {
+	case fullName(statuses[i].Image) == fullName(c.Image), hasDigest && strings.HasSuffix(c.Image, "@"+digest):
+		return c.Image
+	case hasDigest:
+		return id
+	}
+	return ""
+}
+
+// fullName returns the name of an image with the registry and the tag that a runtime assumes.
+func fullName(image string) string {
+	registry, path, hasPath := strings.Cut(image, "/")
+	if !hasPath || !strings.ContainsAny(registry, ".:") && registry != "localhost" {
+		registry, path = "docker.io", image
+	}
+	if registry == "docker.io" && !strings.Contains(path, "/") {
+		path = "library/" + path
+	}
+	if !strings.Contains(path, ":") {
+		path += ":latest"
+	}
+	return registry + "/" + path
 }
 
 // The reasons for which the kubelet lets a container wait: after it has got the image, and because it has not.

@@ -71,6 +71,10 @@ func NeedsPlace(pod *corev1.Pod) bool {
 	return OccupiesNode(pod) && metav1.GetControllerOf(pod) != nil && (pod.DeletionTimestamp == nil || OwnedBy(pod, "StatefulSet")) && CanJudge(pod)
 }
 
+// UsesDevices reports whether the pod gets devices through Dynamic Resource Allocation. A placeholder cannot ask for them, because
+// a ResourceClaim belongs to a namespace.
+func UsesDevices(pod *corev1.Pod) bool { return len(pod.Spec.ResourceClaims) > 0 }
+
 // UsesHostPort reports whether the pod takes a port of its node.
 func UsesHostPort(pod *corev1.Pod) bool { return len(portsOnHost(pod)) > 0 }
 

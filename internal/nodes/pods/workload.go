@@ -23,16 +23,38 @@ type Workload struct {
 	Ready    int      // ready replicas
 	NotReady []string // some of the pods that are not ready, and why; only if fewer are ready than before the drain
 
+	// Down lists the pods that are not ready, under the same condition as NotReady.
+	Down []DownPod
+
 	MinReady time.Duration // how long a pod has to be ready until it is available
 	Settling int           // how many of Ready are not available yet
 
 	// Counted is set if the owner itself was not read. Replicas is then the number of its pods.
 	Counted bool
+	// Youngest is when the last of these pods was created.
+	Youngest time.Time
+}
+
+// DownPod is a pod that is not ready.
+type DownPod struct {
+	Node    string // empty if it has none
+	Created time.Time
 }
 
 // Needs returns how many replicas must be back after a drain: as many as were ready before, or as many as it wants by now. A rolling update
 // excuses some of them, but never the last one (N-150).
 func (w Workload) Needs(before int) int { return min(before, w.Replicas, max(1, w.Replicas-w.Excused)) }
+
+// NeedsDespite returns Needs without the pods that are down for a reason of their own. They never excuse the last replica.
+func (w Workload) NeedsDespite(before int, isBystander func(DownPod) bool) int {
+	possible := w.Replicas
+	for _, pod := range w.Down {
+		if isBystander(pod) {
+			possible--
+		}
+	}
+	return min(w.Needs(before), max(1, possible))
+}
 
 func (w Workload) String() string { return fmt.Sprintf("%s %s/%s", w.Kind, w.Namespace, w.Name) }
 

@@ -23,6 +23,7 @@ const (
 	AnnotationLastFailure   = prefix + "last-failure-at"       // RFC 3339
 	AnnotationDurations     = prefix + "recent-durations"      // surge and drain of the last rotations, such as "34s/44s 31s/50s"
 	AnnotationLastWorkloads = prefix + "last-workloads"        // the workloads of the last rotation or group; the next drain waits for them (N-153)
+	AnnotationLastDrain     = prefix + "last-drain-at"         // RFC 3339, when the drain of these workloads began
 	AnnotationWindowOpened  = prefix + "window-opened-at"      // RFC 3339, when tasuki saw the window open with a node that is due
 	AnnotationFreeze        = prefix + "freeze"                // RFC 3339, written by operators
 	AnnotationNotRecovered  = prefix + "not-recovered"         // freezes the pool until somebody unfreezes it: which workloads did not recover (N-151)
@@ -46,11 +47,17 @@ const (
 	AnnotationBudgetWaitAt      = prefix + "budget-wait-at"       // RFC 3339, when the Node was last cordoned for a PodDisruptionBudget; stays after the cordon
 	AnnotationLeavingAt         = prefix + "leaving-at"           // RFC 3339, when tasuki announced the drain to programs with a hook
 
+	// On other Nodes that are due, beside the label and the taint `noderotation.io/due`.
+	AnnotationAvoidedFor = prefix + "avoided-for" // name of the NodeClaim that is being replaced
+
 	// On Nodes, by programs that have to move something before a drain (docs/nodes/hooks.md).
 	AnnotationHookPrefix = "pre-drain.noderotation.io/" // followed by a name: a hook, whose value says who owns it
 
 	// On a placeholder, beside surge-for.
-	AnnotationAlone = prefix + "needs-empty-node" // "true" if the pods had no place on the node of an earlier placeholder
+	AnnotationAlone     = prefix + "needs-empty-node" // "true" if the pods had no place on the node of an earlier placeholder
+	AnnotationSetSize   = prefix + "placeholders"     // how many placeholders were created together
+	AnnotationStandsFor = prefix + "stands-for"       // namespace and name of the moving pod
+	AnnotationInsists   = prefix + "insists"          // "true" if they require something that is only desirable
 
 	// On Deployments.
 	AnnotationRestart        = prefix + "restart-single-replica"   // "true", written by their owners

@@ -18,6 +18,7 @@ var checksBeforeDrain = []func(*Underway) (verdict, Reason){
 	surgeCameTooLate,     // long after readyTimeout (N-70)
 	daemonSetIsNotReady,  // on the surge node (N-55)
 	podHasNoPlace,        // on the nodes that are Ready now (N-53)
+	devicesAreMissing,    // for pods with a ResourceClaim (N-244)
 	imagesAreMissing,     // on the surge node, for prePull (N-220)
 	othersHoldDrain,      // pods, other disruptions or the group (N-27, N-65, N-201)
 	hooksAreLeft,         // their programs are asked last, when nothing else is in the way (N-190)
@@ -75,14 +76,15 @@ func (r *Underway) continueAttempt() Decision {
 	case ReasonAwaitingSurge:
 		return r.continueSurge(d)
 	}
-	if r.needsEmptyNode(why.Code) && !r.othersDrain() {
-		d.Plan = append(append(d.Plan, r.deletePlaceholder()...), r.createPlaceholder(why.Message))
+	if r.needsEmptyNode(why) && !r.othersDrain() {
+		d.Plan = append(d.Plan, r.createPlaceholders(request{alone: true, why: why.Message})...)
 		return d
 	}
 	if v == wait {
 		d.Plan, d.Wake = append(d.Plan, r.recordSurgeClaim()...), EarlierOf(d.Wake, r.now.Add(drainRetryDelay))
 	}
-	if host, _ := r.SurgeHost(); host.Name != "" {
+	hosts, _ := r.SurgeHosts()
+	for _, host := range hosts {
 		d.Plan = append(d.Plan, stepIf(protectNode(host, r.Claim, false))...)
 	}
 	restart, warnings := r.Pool.singleReplicas(r.policy, r.Old)

@@ -70,7 +70,7 @@ func (s *Snapshot) lookUpBudgets(node string) nodeBudgets {
 
 func (s *Snapshot) positionsOfBudgets(pod *corev1.Pod) (positions []int) {
 	if s.BudgetIndex != nil {
-		return s.BudgetIndex.byPod[keyOf(pod)]
+		return s.BudgetIndex.byPod[pods.KeyOf(pod)]
 	}
 	for i := range s.Budgets {
 		if s.Budgets[i].Selects(pod) {

@@ -82,10 +82,10 @@ func (s *Snapshot) describeWait(p *Policy, c *NodeClaim, now time.Time) string {
 	return ""
 }
 
-// claimsWaitingForBudget returns the NodeClaims whose pods decide whether a cordon ends.
-func (s *Snapshot) claimsWaitingForBudget() (claims []*NodeClaim) {
+// claimsWaitingForPods returns the NodeClaims whose pods decide whether a cordon ends.
+func (s *Snapshot) claimsWaitingForPods() (claims []*NodeClaim) {
 	for i := range s.NodeClaims {
-		if c := &s.NodeClaims[i]; s.Nodes[c.NodeName].waitsForBudget() {
+		if c := &s.NodeClaims[i]; s.Nodes[c.NodeName].waitsForPods() {
 			claims = append(claims, c)
 		}
 	}

@@ -76,7 +76,7 @@ func (s *Snapshot) SurveyClaims(p *Policy, now time.Time, ahead ...*Rotation) Po
 			v.warn = append(v.warn, Reason{Code: "AnnotationInvalid", Message: fmt.Sprintf("NodeClaim %s: %v", c.Name, err)})
 		}
 		switch {
-		case slices.ContainsFunc(ahead, func(o *Rotation) bool { return o.surge != "" && o.surge == c.NodeName }): // it takes over from another one
+		case slices.ContainsFunc(ahead, func(o *Rotation) bool { return slices.Contains(o.hosts, c.NodeName) }): // it takes over from another one
 		case standing == Eligible && (open || requested):
 			v.candidates = append(v.candidates, c)
 		case standing == DrainBlocked, standing == WorkloadAtRisk:

@@ -166,7 +166,7 @@ func anotherNodeIsBeingRemoved(s *Snapshot, p *Policy, _ *NodeClaim, now time.Ti
 		return r
 	}
 	for i := range s.NodeClaims { // a broken image must not empty the pool (N-141)
-		if c := &s.NodeClaims[i]; !c.Ready && !s.IsStuck(c, now) {
+		if c := &s.NodeClaims[i]; !c.Ready && !s.IsStuck(c, now) && !c.isShuttingDown() {
 			return Reason{Code: ReasonDisruption, Message: fmt.Sprintf("NodeClaim %s is not Ready, and this pool replaces nodes without adding one first (surge.mode: Never)", c.Name)}
 		}
 	}
@@ -174,12 +174,12 @@ func anotherNodeIsBeingRemoved(s *Snapshot, p *Policy, _ *NodeClaim, now time.Ti
 }
 
 // otherDisruption returns a reason if more nodes of the pool than tolerated are being disrupted, by tasuki or by anything else. It ignores the
-// node of the given NodeClaim, which may be nil, and nodes that are stuck (N-215).
+// node of the given NodeClaim, which may be nil, nodes that are stuck (N-215), and instances that shut down.
 func (s *Snapshot) otherDisruption(ignored *NodeClaim, tolerated int, now time.Time) Reason {
 	var deleted *NodeClaim
 	leaving := 0
 	for i := range s.NodeClaims {
-		if c := &s.NodeClaims[i]; !c.Deleting.IsZero() && !s.IsStuck(c, now) && (ignored == nil || c.Name != ignored.Name) {
+		if c := &s.NodeClaims[i]; !c.Deleting.IsZero() && !s.IsStuck(c, now) && !c.isShuttingDown() && (ignored == nil || c.Name != ignored.Name) {
 			deleted = cmp.Or(deleted, c)
 			leaving++
 		}

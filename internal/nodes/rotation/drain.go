@@ -12,6 +12,9 @@ func (r *Underway) continueDrain() Decision {
 	if r.state != StateDraining { // without a surge, the anchor has recorded the drain
 		return r.beginDrain(Decision{})
 	}
+	if r.oldIsGone() {
+		return r.continueVerify()
+	}
 	d := Decision{Reason: Reason{Code: ReasonAwaitingDrain}}
 	d.Plan = slices.Concat(stepIf(r.recordDraining(r.facts()), !r.drainRecorded), r.deleteClaim(r.facts()))
 	if r.Old.Deleting.IsZero() {
@@ -20,7 +23,7 @@ func (r *Underway) continueDrain() Decision {
 	d.Reason.Message = fmt.Sprintf("Karpenter drains node %s since %s", r.node, FormatTime(r.Old.Deleting))
 	bound := r.Old.Deleting.Add(LongestDrain(r.Old.GracePeriod))
 	if r.now.Before(bound) {
-		d.Wake = bound
+		d.Wake = EarlierOf(bound, r.Old.countsAsGoneAt())
 		return d
 	}
 	d.Stuck = Reason{
@@ -32,6 +35,25 @@ func (r *Underway) continueDrain() Decision {
 	}
 	d.Reason.Message = fmt.Sprintf("%s and should have ended by %s: %s", d.Reason.Message, FormatTime(bound), d.Stuck)
 	return d
+}
+
+// isShuttingDown reports whether the node is empty and the cloud shuts its instance down, which takes many minutes for some types. As in
+// Karpenter, it is no longer a disruption (N-34).
+func (c *NodeClaim) isShuttingDown() bool { return !c.Terminating.IsZero() }
+
+// shutdownTime is how long a rotation waits for its old instance. If that goes quickly, the rotation ends with a clean pool.
+const shutdownTime = 30 * time.Second
+
+func (c *NodeClaim) countsAsGoneAt() time.Time {
+	if !c.isShuttingDown() {
+		return time.Time{}
+	}
+	return c.Terminating.Add(shutdownTime)
+}
+
+// oldIsGone reports whether the drain is over although the NodeClaim still exists (N-64).
+func (r *Underway) oldIsGone() bool {
+	return r.Old != nil && r.drainRecorded && r.state == StateDraining && r.hasPassed(r.Old.countsAsGoneAt())
 }
 
 // beginDrain adds the steps that record the drain, delete the placeholder and then delete the NodeClaim, in this order (N-60).

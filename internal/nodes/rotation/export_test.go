@@ -49,15 +49,16 @@ func (p *Policy) ThroughputFindings(pool NodePool, terms Terms, claims []NodeCla
 func (r *Underway) DeletableSurge() (surge *NodeClaim, kept string) { return r.deletableSurge() }
 
 func (s *Snapshot) WorkloadAtRisk(c *NodeClaim, ahead ...*Rotation) string {
-	return s.workloadAtRisk(c, ahead...)
+	return s.workloadAtRisk(c, time.Time{}, ahead...)
 }
 
 func (s *Snapshot) JudgeWindow(p *Policy, v PoolSurvey, now time.Time) (step Step, next time.Time) {
 	return s.judgeWindow(p, v, now)
 }
 
-func (s *Snapshot) PlaceholderFor(p *Policy, c *NodeClaim, now time.Time) placeholder.Spec {
-	return s.placeholderFor(p, c, false, now)
+func (s *Snapshot) PlaceholderFor(p *Policy, c *NodeClaim, now time.Time) placeholder.Set {
+	plan := s.newRotation(p, c, nil, now).createPlaceholders(request{})
+	return *plan[len(plan)-1].Create
 }
 
 func (r *Underway) RemoveAnchor(f Facts) Step { return r.removeAnchor(f) }

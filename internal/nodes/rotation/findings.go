@@ -27,6 +27,9 @@ func Examine(s Snapshot, now time.Time) []Reason {
 		return []Reason{{Code: "PolicyInvalid", Severity: Fatal, Message: p.Invalid, Remedy: "correct the field that the message names"}}
 	}
 	fs := append(stuckFindings(s.StuckNodes(now)), s.uncheckedFindings()...)
+	if why := s.whyLastWorkloadsAreDown(now); why != "" && len(ActiveClaims(s.NodePool.Annotations)) == 0 {
+		fs = append(fs, warning("WorkloadDownAgain", "until then, each node waits for its last window, and is replaced later than a forecast shows", "%s", why))
+	}
 	if s.NodePool.Static && !p.Surgeless {
 		fs = append(fs, StaticPool)
 	}

@@ -48,13 +48,5 @@ func (r *Underway) unprotectNodes() (plan []Step) {
 			plan = append(plan, unprotectNode(n, r.Claim))
 		}
 	}
-	return plan
-}
-
-// deletePlaceholder returns the step that deletes the placeholder, if there is one.
-func (r *Rotation) deletePlaceholder() []Step {
-	if r.Placeholder == nil {
-		return nil
-	}
-	return []Step{{Act: ActDeletePlaceholder, On: r.Placeholder.Object, Facts: Facts{NodeClaim: r.Claim}}}
+	return append(plan, r.unmarkDue()...)
 }

@@ -38,7 +38,7 @@ func (s *Snapshot) countNodesWithoutSurges(now time.Time) int {
 	var began time.Time
 	replaced, added, stuck := 0, 0, 0
 	for i := range s.NodeClaims {
-		if s.IsStuck(&s.NodeClaims[i], now) {
+		if s.IsStuck(&s.NodeClaims[i], now) || s.NodeClaims[i].isShuttingDown() {
 			stuck++
 		} else if at := s.NodeClaims[i].StartedAt(now); !at.IsZero() {
 			replaced, began = replaced+1, EarlierOf(began, at)
@@ -69,8 +69,8 @@ func (s *Snapshot) groupIsOpen(p *Policy, all []*Rotation, now time.Time) bool {
 	return len(group) == 0 || len(group) < s.GroupLimit(p, now).Nodes && !slices.ContainsFunc(group, isLeaving)
 }
 
-// awaitsSurge reports whether the placeholder still has no node.
-func (r *Rotation) awaitsSurge() bool { return r.needsPlaceholder && r.surge == "" }
+// awaitsSurge reports whether a placeholder still has no node.
+func (r *Rotation) awaitsSurge() bool { return r.needsPlaceholder && !r.placed }
 
 // startAnother adds a node to the group if all checks pass.
 func (s *Snapshot) startAnother(p *Policy, group []*Rotation, now time.Time) Decision {
@@ -140,7 +140,7 @@ func (r *Underway) rotationsAhead() []*Rotation {
 // otherUserOfClaim returns the NodeClaim of another rotation that uses this NodeClaim, as its old node or as its surge, or "".
 func (r *Underway) otherUserOfClaim(c *NodeClaim) string {
 	for _, o := range r.others {
-		if o.SurgeClaim == c.Name || c.NodeName != "" && (c.NodeName == o.node || c.NodeName == o.surge) {
+		if o.SurgeClaim == c.Name || c.NodeName != "" && (c.NodeName == o.node || slices.Contains(o.hosts, c.NodeName)) {
 			return o.Claim
 		}
 	}
@@ -151,7 +151,7 @@ func (r *Underway) otherUserOfClaim(c *NodeClaim) string {
 // being drained or rolled back owns it. Otherwise, the one with the lower slot owns it.
 func (r *Underway) otherOwnerOfNode(node string) string {
 	for _, o := range r.others {
-		if node != "" && (node == o.node || node == o.surge && (!o.needsPlaceholder || o.slot < r.slot)) {
+		if node != "" && (node == o.node || slices.Contains(o.hosts, node) && (!o.needsPlaceholder || o.slot < r.slot)) {
 			return o.Claim
 		}
 	}

@@ -103,7 +103,7 @@ func TestGroupKeepsSurgesApart(t *testing.T) {
 		}
 	}
 	w.Placeholders[1].NodeName, w.Placeholders[1].Phase = "node-0", corev1.PodRunning
-	if d := w.Decide(); ActNames(d.Plan) != "deletePlaceholder createPlaceholder" || !d.Plan[1].Create.Apart {
+	if d := w.Decide(); ActNames(d.Plan) != "deletePlaceholder createPlaceholder" || len(d.Plan[1].Create.Pods[0].Unwelcome) != 1 {
 		t.Errorf("the plan for a placeholder on the node of another candidate is %s", ActNames(d.Plan))
 	}
 }

@@ -62,13 +62,14 @@ func (s *Snapshot) BlockersOf(p *Policy, c *NodeClaim, now time.Time) []pods.Blo
 	var active []*corev1.Pod
 	var alone []pods.Blocker
 	for _, pod := range s.Pods[c.NodeName] {
-		if why := s.Stranded[keyOf(pod)]; why != "" {
+		if why := s.Stranded[pods.KeyOf(pod)]; why != "" {
 			owner, _ := pods.WorkloadOf(pod)
-			alone = append(alone, pods.Blocker{Kind: "Pod", Name: keyOf(pod).String(), Owner: owner.String(), Why: why})
+			alone = append(alone, pods.Blocker{Kind: "Pod", Name: pods.KeyOf(pod).String(), Owner: owner.String(), Why: why})
 		}
 		protected := pods.HasDoNotDisrupt(pod, now)
 		// Karpenter respects do-not-disrupt on every pod, also on those that it would leave on the node.
-		if pod.DeletionTimestamp != nil || pods.HasFinished(pod) || !protected && !pods.IsEvicted(pod) {
+		// A protected pod may still save its work while it shuts down.
+		if pod.DeletionTimestamp != nil && !(protected && pods.IsShuttingDown(pod, now)) || pods.HasFinished(pod) || !protected && !pods.IsEvicted(pod) {
 			continue
 		}
 		if _, why, wanted := s.RestartFor(p, pod); wanted && why == "" && !protected {
@@ -77,6 +78,14 @@ func (s *Snapshot) BlockersOf(p *Policy, c *NodeClaim, now time.Time) []pods.Blo
 		active = append(active, pod)
 		if p.WaitForPods && !protected && metav1.GetControllerOf(pod) == nil {
 			alone = append(alone, pods.Blocker{Kind: "Pod", Name: pod.Namespace + "/" + pod.Name, Why: "no Job or other owner would start it again, so tasuki waits until it ends", Ends: pods.CanEnd(pod)})
+			if b := &alone[len(alone)-1]; pods.NeverStarts(pod, now) {
+				b.Why, b.Ends, b.NeverStarts = "it has no owner, and has never started: "+pods.WhyNotReady(pod), false, true
+			}
+		}
+	}
+	if p.Surgeless && !s.NodePool.Static { // N-244
+		for _, pod := range s.PodsWithDevices(c.NodeName) {
+			alone = append(alone, pods.Blocker{Kind: "Pod", Name: pods.KeyOf(pod).String(), Why: "it has a ResourceClaim, so Karpenter may launch no node for it after a drain without a surge"})
 		}
 	}
 	// A hook moves the pods of its owner, so their PodDisruptionBudget decides only after that (N-191).
@@ -97,11 +106,11 @@ func (s *Snapshot) protectionEnds(c *NodeClaim, now time.Time) (ends time.Time) 
 
 // workloadAtRisk says which workload must not lose its pods on the node of c now, or returns "". It is about workloads
 // with other pods. If a PodDisruptionBudget selects the pod, that decides instead.
-func (s *Snapshot) workloadAtRisk(c *NodeClaim, ahead ...*Rotation) string {
+func (s *Snapshot) workloadAtRisk(c *NodeClaim, now time.Time, ahead ...*Rotation) string {
 	if why := s.sharedBudget(c, ahead); why != "" {
 		return why
 	}
-	if why := s.whyLastWorkloadsAreDown(); why != "" && len(ahead) == 0 { // else the drains of the group may be the cause
+	if why := s.whyLastWorkloadsAreDown(now); why != "" && len(ahead) == 0 { // else the drains of the group may be the cause
 		return why
 	}
 	if len(s.Replicas) == 0 {

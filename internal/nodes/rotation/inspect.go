@@ -14,14 +14,15 @@ import (
 // the surge node. It is nearly always empty, so the caller rarely has to list pods. Call it again after you have added
 // the pods, until it returns no new node: the pods can exclude a candidate.
 func NodesToInspect(s Snapshot, now time.Time) []string {
-	claims := append(s.claimsWaitingForBudget(), s.stuckClaims(now)...)
+	claims := append(s.claimsWaitingForPods(), s.stuckClaims(now)...)
 	rotations := s.Rotations()
 	for _, r := range s.Underway(rotations, now) {
 		if r.Old != nil {
 			claims = append(claims, r.Old, s.ClaimNamed(r.SurgeClaim))
 			claims = append(claims, r.causedClaims(r.Started.At)...)
-			if r.Placeholder != nil {
-				claims = append(claims, s.ClaimOnNode(r.Placeholder.NodeName))
+			claims = append(claims, r.placeholderClaim())
+			for _, host := range r.hosts {
+				claims = append(claims, s.ClaimOnNode(host))
 			}
 		}
 	}
@@ -72,7 +73,7 @@ func WorkloadsToInspect(s Snapshot, now time.Time) []pods.Workload {
 	var found []pods.Workload
 	var moving []*corev1.Pod
 	for _, r := range s.Underway(rotations, now) {
-		if r.Old == nil {
+		if r.Old == nil || r.oldIsGone() {
 			found = append(found, r.workloads...)
 		} else if _, missing := r.SurgeHost(); r.state == StatePending && r.Mode == ModeSurge && (missing == "" || r.Phase == PhaseRestart) {
 			moving = append(moving, s.podsThatLeave(r.node)...)

@@ -52,6 +52,9 @@ func (s *Snapshot) GroupLimit(p *Policy, now time.Time) GroupLimit {
 func (s *Snapshot) CountForBudgets(now time.Time) (size, broken int) {
 	for i := range s.NodeClaims {
 		c := &s.NodeClaims[i]
+		if c.isShuttingDown() {
+			continue
+		}
 		if c.Ready {
 			size++
 		}

@@ -20,7 +20,7 @@ func TestPlaceholderLimits(t *testing.T) {
 	w.NodePool.Name = "blue"
 	w.AddClaim(NodeClaim{Object: Object{Name: "blue-a"}, NodeName: "node-a", Ready: true})
 	w.Pods["node-a"] = []*corev1.Pod{RunningPod("train", "cpu", "2", "memory", "1Gi", "ephemeral-storage", "1Gi", "nvidia.com/gpu", "1", "hugepages-2Mi", "64Mi")}
-	spec := w.PlaceholderFor(&Policy{}, w.ClaimNamed("blue-a"), w.Now)
+	spec := w.PlaceholderFor(&Policy{}, w.ClaimNamed("blue-a"), w.Now).Pods[0]
 	if diff := cmp.Diff(ResourceList("nvidia.com/gpu", "1", "hugepages-2Mi", "64Mi"), spec.Limits); diff != "" {
 		t.Errorf("limits (-want +got):\n%s", diff)
 	}
@@ -30,7 +30,7 @@ func TestPlaceholderLimits(t *testing.T) {
 		}
 	}
 	w.Pods["node-a"] = []*corev1.Pod{RunningPod("web", "cpu", "2")}
-	if spec = w.PlaceholderFor(&Policy{}, w.ClaimNamed("blue-a"), w.Now); spec.Limits != nil {
+	if spec = w.PlaceholderFor(&Policy{}, w.ClaimNamed("blue-a"), w.Now).Pods[0]; spec.Limits != nil {
 		t.Errorf("cpu needs no limit: %v", spec.Limits)
 	}
 }
@@ -100,51 +100,71 @@ func TestPlaceholderFor(t *testing.T) {
 		w.AddClaim(NodeClaim{Object: Object{Name: name}, NodeName: "node-" + name, Ready: true})
 	}
 	w.ChangeNode("node-a", func(n *Node) { n.Labels[zoneKey] = "z1"; n.Labels["rack"] = "7"; n.Labels["team"] = "db" })
-	w.ChangeNode("node-d", func(n *Node) { delete(n.Labels, corev1.LabelHostname) })
-	w.Pods["node-a"] = []*corev1.Pod{RunningPod("web", "cpu", "1")}
+	tolerant, other := RunningPod("web", "cpu", "1"), RunningPod("batch", "cpu", "2")
+	tolerant.Spec.Tolerations = []corev1.Toleration{{Operator: corev1.TolerationOpExists}}
+	w.Pods["node-a"] = []*corev1.Pod{tolerant, other}
 	w.ClaimNamed("b").Created = w.Now // all others are due
 	p := &Policy{AgeThreshold: time.Hour, Required: []string{zoneKey, "team"}, Preferred: []string{"rack", "team"}}
 
 	got := w.PlaceholderFor(p, w.ClaimNamed("a"), w.Now)
-	want := placeholder.Spec{
-		Name: "noderotation-surge-a", NodePool: "blue", SurgeFor: "a", ClaimUID: w.ClaimNamed("a").UID,
-		Requests:    ResourceList("cpu", "1"),
-		Tolerations: []corev1.Toleration{{Key: "dedicated", Operator: corev1.TolerationOpEqual, Value: "web", Effect: corev1.TaintEffectNoSchedule}},
-		Required:    []corev1.NodeSelectorRequirement{{Key: zoneKey, Operator: "In", Values: []string{"z1"}}},
-		Preferred: []corev1.NodeSelectorRequirement{
-			{Key: "rack", Operator: "In", Values: []string{"7"}},
-			{Key: corev1.LabelHostname, Operator: "NotIn", Values: []string{"node-a", "node-c"}},
-		},
-		Sizing:     placeholder.Sizing{Pods: 1, Sum: ResourceList("cpu", "1"), Overhead: ResourceList(), Requests: ResourceList("cpu", "1")},
-		Avoided:    []string{"node-a", "node-c"},
+	want := placeholder.Set{
+		NodePool: "blue", SurgeFor: "a", ClaimUID: w.ClaimNamed("a").UID, Insists: true,
+		Pods: []placeholder.Spec{{
+			Name: "noderotation-surge-a", StandsFor: "default/web", Labels: got.Pods[0].Labels,
+			Requests:    ResourceList("cpu", "1"),
+			Tolerations: []corev1.Toleration{{Key: "dedicated", Operator: corev1.TolerationOpEqual, Value: "web", Effect: corev1.TaintEffectNoSchedule}},
+			Required:    []corev1.NodeSelectorRequirement{{Key: zoneKey, Operator: "In", Values: []string{"z1"}}, {Key: "noderotation.io/due", Operator: "DoesNotExist"}},
+			Preferred: []corev1.PreferredSchedulingTerm{{
+				Weight: 100, Preference: corev1.NodeSelectorTerm{MatchExpressions: []corev1.NodeSelectorRequirement{{Key: "rack", Operator: "In", Values: []string{"7"}}}},
+			}},
+			Sizing: placeholder.Sizing{Pods: 1, Sum: ResourceList("cpu", "1"), Overhead: ResourceList(), Requests: ResourceList("cpu", "1")},
+		}},
 		Dropped:    []string{"team", "team"},
-		Unreserved: []string{"pod default/web: it does not tolerate the taint dedicated=web:NoSchedule of new nodes of NodePool blue"},
+		Unreserved: []string{"pod default/batch: it does not tolerate the taint dedicated=web:NoSchedule of new nodes of NodePool blue"},
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)
 	}
-	if got = w.PlaceholderFor(&Policy{}, w.ClaimNamed("d"), w.Now); got.Preferred != nil || got.Avoided != nil {
-		t.Errorf("a node without a hostname label cannot be avoided: %+v", got)
+	if got = w.PlaceholderFor(p, w.ClaimNamed("d"), w.Now); got.Insists || len(got.Pods) != 1 {
+		t.Errorf("an empty node must not ask for a young one: %+v", got)
 	}
 }
 
-// TestPlaceholderAvoidsDueNodes shows that the placeholder avoids nodes that are due themselves,
-// Ready or not (N-47).
-func TestPlaceholderAvoidsDueNodes(t *testing.T) {
+// TestDueNodesAreMarked shows which nodes a rotation marks as due: also one that is not Ready, but none that is young or stays (N-47). The marks
+// go with the rotation, and the taints of others stay.
+func TestDueNodesAreMarked(t *testing.T) {
 	w := NewPool(t, "2026-06-10T02:00:00Z", "Wed,Sat 02:00-06:00 UTC")
 	w.NodePool.GracePeriod = new(Day)
 	for name, c := range map[string]NodeClaim{
 		"due":      {Created: w.Now.Add(-8 * Day), Ready: true},
 		"later":    {Created: w.Now.Add(-7 * Day), Ready: true},
 		"notready": {Created: w.Now.Add(-7 * Day)},
+		"optedout": {Created: w.Now.Add(-7 * Day), Ready: true},
 		"young":    {Created: w.Now.Add(-Day), Ready: true},
 	} {
 		c.Name, c.NodeName, c.ExpireAfter = name, "node-"+name, new(14*Day)
 		w.AddClaim(c)
 	}
-	d := w.Decide()
-	spec := d.Plan[len(d.Plan)-1].Create
-	if diff := cmp.Diff([]string{"node-due", "node-later", "node-notready"}, spec.Avoided); diff != "" {
+	foreign := corev1.Taint{Key: "example.com/slow-disk", Effect: corev1.TaintEffectPreferNoSchedule}
+	w.ChangeNode("node-later", func(n *Node) { n.Taints = []corev1.Taint{foreign} })
+	w.ChangeNode("node-optedout", func(n *Node) { n.Annotations = map[string]string{AnnotationDoNotDisrupt: "true"} })
+	marked := func() (names []string) {
+		for name, n := range w.Nodes {
+			tainted := slices.Contains(n.Taints, corev1.Taint{Key: "noderotation.io/due", Effect: corev1.TaintEffectPreferNoSchedule})
+			if tainted != (n.Labels["noderotation.io/due"] != "") {
+				t.Errorf("node %s has the labels %v and the taints %v", name, n.Labels, n.Taints)
+			} else if tainted {
+				names = append(names, name)
+			}
+		}
+		return slices.Sorted(slices.Values(names))
+	}
+	PerformPlan(t, w)
+	if diff := cmp.Diff([]string{"node-later", "node-notready"}, marked()); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)
+	}
+	w.Now = w.Now.Add(20 * time.Minute)
+	if PerformPlan(t, w); marked() != nil || !slices.Equal(w.Nodes["node-later"].Taints, []corev1.Taint{foreign}) {
+		t.Errorf("after the rollback %v are marked, and node-later has %v", marked(), w.Nodes["node-later"].Taints)
 	}
 }

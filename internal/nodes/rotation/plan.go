@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 )
 
@@ -18,7 +20,10 @@ const (
 	ActMarkPending        Act = "markPending"        // NodeClaim: begin an attempt
 	ActCheckClaim         Act = "checkClaim"         // NodeClaim: no change, but refused if the object has changed
 	ActProtectNode        Act = "protectNode"        // Node: set do-not-disrupt, and cordon the candidate's Node
-	ActCreatePlaceholder  Act = "createPlaceholder"  // Pod
+	ActCreatePlaceholder  Act = "createPlaceholder"  // Pods: all of one rotation
+	ActMarkDue            Act = "markDue"            // Node that is due, too: keep the moving pods away from it
+	ActUnmarkDue          Act = "unmarkDue"          // Node
+	ActFreeSlot           Act = "freeSlot"           // Pod: delete one placeholder, so that a full node can pull images
 	ActPullImage          Act = "pullImage"          // Pod: create it, so that the surge node pulls an image
 	ActBeginRestart       Act = "beginRestart"       // NodeClaim: from now on no placeholder is needed
 	ActRestartDeployment  Act = "restartDeployment"  // Deployment with one replica: its new pod starts on another node
@@ -28,7 +33,7 @@ const (
 	ActRecordDraining     Act = "recordDraining"     // NodePool: record the drain; from now on the rotation counts as a success
 	ActMarkDraining       Act = "markDraining"       // NodeClaim
 	ActRecordDrained      Act = "recordDrained"      // NodePool: the node is gone, but its workloads have not recovered
-	ActDeletePlaceholder  Act = "deletePlaceholder"  // Pod: delete it and check that it is gone
+	ActDeletePlaceholder  Act = "deletePlaceholder"  // Pods: delete them and check that they are gone
 	ActDeleteNodeClaim    Act = "deleteNodeClaim"    // NodeClaim: Karpenter drains the node
 	ActStopPool           Act = "stopPool"           // NodePool: freeze it, because a restarted Deployment did not come up
 	ActBeginRollback      Act = "beginRollback"      // NodeClaim: from now on the attempt can only be rolled back
@@ -53,15 +58,25 @@ type Step struct {
 	Set   map[string]string // annotations to set
 	Clear []string          // annotations to remove
 
-	Unschedulable *bool             // new value of spec.unschedulable of a Node; nil leaves it unchanged
-	Create        *placeholder.Spec // only for ActCreatePlaceholder
-	Pull          *Pull             // only for ActPullImage
+	Unschedulable *bool            // new value of spec.unschedulable of a Node; nil leaves it unchanged
+	Create        *placeholder.Set // only for ActCreatePlaceholder
+	Further       []Object         // the other pods of an ActDeletePlaceholder
+	Due           *DueMark         // only for ActMarkDue and ActUnmarkDue
+	Pull          *Pull            // only for ActPullImage
 
 	// Empty names the nodes that must not run any workload (see OccupiesNode), or the step is refused. Only
 	// ActDeleteSurge uses it, because a pod may arrive after the decision.
 	Empty []string
 
+	Optional bool // the plan goes on if this step fails
+
 	Facts Facts // what to announce after the write has succeeded
+}
+
+// DueMark is the new state of the label placeholder.LabelDue on a Node, and all taints of the Node.
+type DueMark struct {
+	Labelled bool
+	Taints   []corev1.Taint
 }
 
 // Facts are the values for Events, metrics and log lines about a step. Each Act sets only some of them.
@@ -74,7 +89,9 @@ type Facts struct {
 	Kept         string // why a rollback did not delete the surge node
 	Workload     string // that is restarted
 	Hooks        string // that are left on the Node
-	Ignored      bool   // Karpenter has not reacted to the placeholder before this one
+	Again        bool   // the placeholders replace others
+	Relaxed      bool   // Karpenter could launch no node for those
+	Refusal      string // why one placeholder stands for all pods
 	ForBudget    bool   // the Node is cordoned so that a PodDisruptionBudget may allow its drain
 	SurgeNode    string
 	SurgePath    string

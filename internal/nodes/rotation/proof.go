@@ -20,14 +20,18 @@ func (r *Underway) search() (q Search, due bool) {
 	if r.Phase != PhaseSurge && r.Phase != PhaseRestart && r.Phase != PhaseHooks {
 		return Search{}, false
 	}
-	host, _ := r.SurgeHost()
-	return r.Pool.searchFor(r.node, host.Name), !host.Allocatable.Pods().IsZero()
+	hosts, _ := r.SurgeHosts()
+	var names []string
+	for _, host := range hosts {
+		names = append(names, host.Name)
+	}
+	return r.Pool.searchFor(r.node, names), len(hosts) > 0 && !hosts[0].Allocatable.Pods().IsZero()
 }
 
 // searchFor leaves out stranded pods. They hold up the drain themselves, unless the policy forces it (N-56).
-func (s *Snapshot) searchFor(old, surge string) Search {
+func (s *Snapshot) searchFor(old string, surges []string) Search {
 	moving := slices.DeleteFunc(slices.Clone(s.Pods[old]), func(pod *corev1.Pod) bool { return !pods.NeedsPlace(pod) || s.IsStranded(pod) })
-	return Search{Moving: moving, Old: old, Surge: surge, pool: s}
+	return Search{Moving: moving, Old: old, Surges: surges, pool: s}
 }
 
 func podHasNoPlace(r *Underway) (verdict, Reason) {
@@ -37,13 +41,13 @@ func podHasNoPlace(r *Underway) (verdict, Reason) {
 	}
 	alternatives := q.Alternatives()
 	for _, o := range r.others { // each has its own surge node, but all share the other nodes
-		if len(alternatives) > 0 && o.surge != "" {
-			q.Moving = append(q.Moving, podsOf(r.Pool.searchFor(o.node, o.surge).unplaced(nil))...)
+		if len(alternatives) > 0 && len(o.hosts) > 0 && !o.awaitsSurge() {
+			q.Moving = append(q.Moving, podsOf(r.Pool.searchFor(o.node, o.hosts).unplaced(nil))...)
 		}
 	}
 	var parts []string
 	for _, u := range q.unplaced(alternatives) {
-		parts = append(parts, fmt.Sprintf("pod %s would have no place: %s", keyOf(u.Pod), u.Why))
+		parts = append(parts, fmt.Sprintf("pod %s would have no place: %s", pods.KeyOf(u.Pod), u.Why))
 	}
 	if len(parts) == 0 {
 		return goOn, Reason{}
@@ -57,35 +61,46 @@ func daemonSetIsNotReady(r *Underway) (verdict, Reason) {
 		return goOn, Reason{}
 	}
 	var parts []string
-	for _, old := range r.Pool.Pods[q.Old] {
-		set, _ := pods.WorkloadOf(old)
-		if set.Kind != "DaemonSet" || !pods.IsReady(old) || old.DeletionTimestamp != nil {
-			continue
-		}
-		successors := slices.DeleteFunc(slices.Clone(r.Pool.Pods[q.Surge]), func(pod *corev1.Pod) bool { of, _ := pods.WorkloadOf(pod); return !of.Is(set) })
-		template := r.Pool.Room.DaemonSets[types.NamespacedName{Namespace: set.Namespace, Name: set.Name}]
-		switch {
-		case slices.ContainsFunc(successors, pods.IsReady):
-		case len(successors) > 0:
-			parts = append(parts, fmt.Sprintf("%s is not Ready on node %s: pod %s: %s", set, q.Surge, successors[0].Name, pods.WhyNotReady(successors[0])))
-		case template != nil && pods.SuitsAny([]*corev1.Pod{{Spec: *template}}, nil)(r.Pool.Nodes[q.Surge].object()):
-			parts = append(parts, fmt.Sprintf("%s has no pod on node %s", set, q.Surge))
+	var first Node // on which one is missing
+	for _, host := range q.Surges {
+		if parts = append(parts, r.Pool.missingDaemonSets(q.Old, host)...); len(parts) > 0 && first.Name == "" {
+			first = r.Pool.Nodes[host]
 		}
 	}
 	if len(parts) == 0 {
 		return goOn, Reason{}
 	}
-	return r.waitUntil(r.deadline(), fail, Reason{Code: ReasonAwaitingDaemonSets, Message: listSome(parts, maxBlockersInMessage, "; ")})
+	return r.waitUntil(r.deadline(), fail, Reason{Code: ReasonAwaitingDaemonSets, Message: listSome(parts, maxBlockersInMessage, "; "), On: first.Object})
 }
 
-// needsEmptyNode reports whether the attempt gives up its surge node for an empty one (N-54). It does so once. The DaemonSets of a new node get
+// missingDaemonSets names the DaemonSets that are Ready on the old node, belong on the host, and are not Ready there.
+func (s *Snapshot) missingDaemonSets(old, host string) (parts []string) {
+	for _, pod := range s.Pods[old] {
+		set, _ := pods.WorkloadOf(pod)
+		if set.Kind != "DaemonSet" || !pods.IsReady(pod) || pod.DeletionTimestamp != nil {
+			continue
+		}
+		successors := slices.DeleteFunc(slices.Clone(s.Pods[host]), func(pod *corev1.Pod) bool { of, _ := pods.WorkloadOf(pod); return !of.Is(set) })
+		template := s.Room.DaemonSets[types.NamespacedName{Namespace: set.Namespace, Name: set.Name}]
+		switch {
+		case slices.ContainsFunc(successors, pods.IsReady):
+		case len(successors) > 0:
+			parts = append(parts, fmt.Sprintf("%s is not Ready on node %s: pod %s: %s", set, host, successors[0].Name, pods.WhyNotReady(successors[0])))
+		case template != nil && pods.SuitsAny([]*corev1.Pod{{Spec: *template}}, nil)(s.Nodes[host].object()):
+			parts = append(parts, fmt.Sprintf("%s has no pod on node %s", set, host))
+		}
+	}
+	return parts
+}
+
+// needsEmptyNode reports whether the attempt gives up its surge nodes for empty ones (N-54). It does so once. The DaemonSets of a new node get
 // time to start, but those of an older node have had it.
-func (r *Underway) needsEmptyNode(why Code) bool {
+func (r *Underway) needsEmptyNode(why Reason) bool {
 	if r.Phase == PhaseRestart || r.Placeholder == nil || r.Placeholder.Alone {
 		return false
 	}
-	host, _ := r.SurgeHost()
-	return why == ReasonNoPlace || why == ReasonAwaitingDaemonSets && r.Pool.surgePath(host, r.start().Add(-r.policy.provisioningTime())) == PathAbsorbed
+	return why.Code == ReasonNoPlace ||
+		why.Code == ReasonAwaitingDaemonSets && r.Pool.surgePath(r.Pool.Nodes[why.On.Name], r.start().Add(-r.policy.provisioningTime())) == PathAbsorbed
 }
 
 // causedClaims returns the NodeClaims that Karpenter has created for a placeholder since a time, if they are empty and no other rotation uses them.
@@ -108,10 +123,19 @@ func newNodesDoNotFit(r *Underway) (verdict, Reason) {
 	return goOn, Reason{}
 }
 
-// launchesInVain reports whether two empty nodes have come up since a time for each placeholder that waits.
+// bindTime is how long the scheduler may take to try a pod again when a node has come up. By default it waits for at most 10 seconds.
+const bindTime = 15 * time.Second
+
+// launchesInVain reports whether two nodes without a placeholder have come up since a time for each rotation that waits. Karpenter
+// launches several nodes together if the placeholders need them, so such nodes count only when the scheduler has had its time.
 func (r *Underway) launchesInVain(since time.Time) bool {
-	arrived := slices.DeleteFunc(r.causedClaims(since), func(c *NodeClaim) bool { return !c.Ready })
-	return r.surge == "" && len(arrived) >= 2*(1+r.othersAwaitingSurge())
+	arrived := slices.DeleteFunc(r.causedClaims(since), func(c *NodeClaim) bool { return !c.Ready || slices.Contains(r.hosts, c.NodeName) })
+	ignored := slices.DeleteFunc(slices.Clone(arrived), func(c *NodeClaim) bool {
+		return !r.hasPassed(LaterOf(c.Created, r.Pool.Nodes[c.NodeName].ReadySince).Add(bindTime))
+	})
+	waiting := 1 + r.othersAwaitingSurge()
+	return !r.placed && (len(r.hosts) == 0 || len(r.Placeholders) > 0) &&
+		(len(arrived) >= 2*waiting*max(1, r.unscheduledPlaceholders()) || len(ignored) >= 2*waiting)
 }
 
 // startupTime is how long a new node may be Ready without taking the placeholder, while a pod waits for the old node.
@@ -121,7 +145,7 @@ const startupTime = 30 * time.Second
 func (r *Underway) NewNodeStalls() bool {
 	return slices.ContainsFunc(r.causedClaims(r.start()), func(c *NodeClaim) bool {
 		n := r.Pool.Nodes[c.NodeName]
-		return n.Ready && r.hasPassed(n.ReadySince.Add(startupTime))
+		return n.Ready && !slices.Contains(r.hosts, n.Name) && r.hasPassed(n.ReadySince.Add(startupTime))
 	})
 }
 

@@ -34,22 +34,82 @@ const (
 
 // pullProgress says how far the images of a rotation are.
 type pullProgress struct {
+	hosts []hostPulls
+	next  []Step
+	free  int // how many more pulls may begin
+	began time.Time
+}
+
+// hostPulls says how far one surge node is.
+type hostPulls struct {
+	node    string
 	images  int
 	waiting []string // the images that can still arrive
 	failed  []string // the others that are missing, each with the reason
 	next    []Step
-	began   time.Time
 }
 
 func (r *Underway) surveyPulls() (p pullProgress) {
 	if r.policy.PullTimeout == 0 || r.Phase != PhaseSurge || r.Placeholder == nil {
 		return p
 	}
-	onSurge, free := r.Pool.Pods[r.Placeholder.NodeName], pullsAtATime
-	p.began = r.now
-	for _, image := range pods.ImagesToPull(r.Pool.Pods[r.node]) {
-		p.images++
-		name := fmt.Sprintf("%s%.8x", pullPrefix, sha256.Sum256([]byte(r.Placeholder.UID+image)))
+	p.began, p.free = r.now, pullsAtATime
+	for _, host := range r.hosts {
+		p.hosts = append(p.hosts, r.surveyHost(host, &p))
+	}
+	for _, h := range p.hosts {
+		next := h.next[:min(len(h.next), max(0, p.free))]
+		if slots, known := r.freeSlots(h.node); known && len(next) > slots {
+			next = r.stepsOnFullNode(h, next, slots)
+		}
+		p.next, p.free = append(p.next, next...), p.free-len(next)
+	}
+	return p
+}
+
+// freeSlots returns how many more pods a node takes, and whether it says so.
+func (r *Underway) freeSlots(node string) (int, bool) {
+	allocatable := r.Pool.Nodes[node].Allocatable
+	running := slices.DeleteFunc(slices.Clone(r.Pool.Pods[node]), pods.HasFinished)
+	return int(allocatable.Pods().Value()) - len(running), !allocatable.Pods().IsZero()
+}
+
+// stepsOnFullNode lets the pulls take turns. If placeholders have all slots of the node, one of them gives way (N-224).
+func (r *Underway) stepsOnFullNode(h hostPulls, next []Step, slots int) []Step {
+	own := r.placeholdersOn(h.node)
+	isPulling := func(pod *corev1.Pod) bool { return strings.HasPrefix(pod.Name, pullPrefix) && !pods.HasFinished(pod) }
+	switch {
+	case slots > 0:
+		return next[:slots]
+	case slices.ContainsFunc(r.Pool.Pods[h.node], isPulling):
+		return nil
+	case len(own) > 1 && r.missingPlaceholders() < len(r.hosts):
+		return []Step{{Act: ActFreeSlot, On: own[len(own)-1].Object, Facts: r.facts()}}
+	}
+	return next // the kubelet refuses them, and says why
+}
+
+// imagesFor returns the images that a surge node pulls. Any successor may land on a new node. An older one pulls only the images of the pods
+// whose placeholders it has, because there can be many such nodes.
+func (r *Underway) imagesFor(host string) []string {
+	moving := r.Pool.Pods[r.node]
+	own := r.placeholdersOn(host)
+	if len(r.hosts) > 1 && r.Pool.surgePath(r.Pool.Nodes[host], r.start()) == PathAbsorbed {
+		moving = slices.DeleteFunc(slices.Clone(moving), func(pod *corev1.Pod) bool {
+			return !slices.ContainsFunc(own, func(p *Placeholder) bool { return p.StandsFor == "" || p.StandsFor == pods.KeyOf(pod).String() })
+		})
+	}
+	return pods.ImagesToPull(moving)
+}
+
+func (r *Underway) surveyHost(host string, p *pullProgress) hostPulls {
+	h, onSurge, beside := hostPulls{node: host}, r.Pool.Pods[host], r.placeholdersOn(host)
+	if len(beside) == 0 {
+		return h
+	}
+	for _, image := range r.imagesFor(host) {
+		h.images++
+		name := fmt.Sprintf("%s%.8x", pullPrefix, sha256.Sum256([]byte(beside[0].UID+image)))
 		refusal := r.Pool.RefusedPods[name]
 		failure := refusal.Message
 		if i := slices.IndexFunc(onSurge, func(pod *corev1.Pod) bool { return pod.Name == name }); i >= 0 {
@@ -59,24 +119,23 @@ func (r *Underway) surveyPulls() (p pullProgress) {
 			case pulled:
 				continue
 			case why == "":
-				free--
+				p.free--
 			case pods.HasFinished(onSurge[i]), r.hasPassed(EarlierOf(created.Add(pullRetries), r.pullsEnd(created))):
 				failure = why
 			}
-		} else if refusal.QuotaFull && slices.ContainsFunc(onSurge, r.givesQuotaBack) {
+		} else if refusal.QuotaFull && slices.ContainsFunc(r.hosts, func(n string) bool { return slices.ContainsFunc(r.Pool.Pods[n], r.givesQuotaBack) }) {
 			failure = ""
-			free--
+			p.free--
 		} else if failure == "" {
-			p.next = append(p.next, Step{Act: ActPullImage, On: Object{Kind: KindPlaceholder, Name: name}, Pull: &Pull{image, *r.Placeholder}, Facts: r.facts()})
+			h.next = append(h.next, Step{Act: ActPullImage, On: Object{Kind: KindPlaceholder, Name: name}, Pull: &Pull{image, *beside[0]}, Facts: r.facts()})
 		}
 		if failure == "" {
-			p.waiting = append(p.waiting, image)
+			h.waiting = append(h.waiting, image)
 		} else {
-			p.failed = append(p.failed, fmt.Sprintf("%s (%s)", image, shortenFailure(failure)))
+			h.failed = append(h.failed, fmt.Sprintf("%s (%s)", image, shortenFailure(failure)))
 		}
 	}
-	p.next = p.next[:min(len(p.next), max(0, free))]
-	return p
+	return h
 }
 
 // givesQuotaBack reports whether a pod pulls an image, or has just done so. A pod whose pull fails does not end.
@@ -126,23 +185,25 @@ func (r *Underway) timeAfterPulls() (longest time.Duration) {
 
 func imagesAreMissing(r *Underway) (verdict, Reason) {
 	p := r.surveyPulls()
-	if len(p.waiting) == 0 {
+	i := slices.IndexFunc(p.hosts, func(h hostPulls) bool { return len(h.waiting) > 0 })
+	if i < 0 {
 		return goOn, Reason{}
 	}
-	end := r.pullsEnd(p.began)
+	h, end := p.hosts[i], r.pullsEnd(p.began)
 	return r.waitUntil(end, goOn, Reason{Code: ReasonAwaitingImages, Until: end, Message: fmt.Sprintf("node %s has %d of %d images, and pulls %s",
-		r.Placeholder.NodeName, p.images-len(p.waiting)-len(p.failed), p.images, listSome(p.waiting, maxBlockersInMessage, ", "))})
+		h.node, h.images-len(h.waiting)-len(h.failed), h.images, listSome(h.waiting, maxBlockersInMessage, ", "))})
 }
 
 // pullWarnings names each image that is missing when the wait is over.
 func (r *Underway) pullWarnings() (warnings []Reason) {
-	p := r.surveyPulls()
-	for _, image := range p.waiting {
-		p.failed = append(p.failed, image+" (the time is over)")
-	}
-	for _, image := range p.failed {
-		warnings = append(warnings, Reason{Code: "ImageNotPulled", On: r.Old.Object, Remedy: "the rotation goes on, and the pods pull it themselves",
-			Message: fmt.Sprintf("node %s has not pulled %s", r.Placeholder.NodeName, image)})
+	for _, h := range r.surveyPulls().hosts {
+		for _, image := range h.waiting {
+			h.failed = append(h.failed, image+" (the time is over)")
+		}
+		for _, image := range h.failed {
+			warnings = append(warnings, Reason{Code: "ImageNotPulled", On: r.Old.Object, Remedy: "the rotation goes on, and the pods pull it themselves",
+				Message: fmt.Sprintf("node %s has not pulled %s", h.node, image)})
+		}
 	}
 	return warnings
 }

@@ -8,8 +8,6 @@ import (
 	"strings"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
-
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 )
 
@@ -31,12 +29,13 @@ const (
 
 // Rotation is the record of a rotation under way.
 type Rotation struct {
-	Claim       string     // the name of the NodeClaim that is replaced
-	Old         *NodeClaim // this NodeClaim; nil if it is gone
-	Placeholder *Placeholder
-	Phase       Phase
-	Mode        string
-	SurgeClaim  string
+	Claim        string     // the name of the NodeClaim that is replaced
+	Old          *NodeClaim // this NodeClaim; nil if it is gone
+	Placeholders []*Placeholder
+	Placeholder  *Placeholder // the one of them that is furthest behind
+	Phase        Phase
+	Mode         string
+	SurgeClaim   string
 
 	Started, restarted, announced, rolledBack, DrainBegan, DrainEnded Stamp
 
@@ -47,9 +46,10 @@ type Rotation struct {
 	surgePath     string
 	workloads     []pods.Workload // with their ready replicas before the drain
 
-	slot  slot
-	node  string // the old Node
-	surge string // the node that takes over; empty until the placeholder has one
+	slot   slot
+	node   string   // the old Node
+	hosts  []string // the nodes that take over, as far as they are known; the youngest first
+	placed bool     // each placeholder has such a node
 
 	// needsPlaceholder is false when the old node is being drained, or the rotation is rolled back. No new placeholder may then take the room of
 	// the pods that move.
@@ -143,7 +143,7 @@ func (s *Snapshot) readRotation(n slot) *Rotation {
 	if r.Mode != ModeFallback && r.Mode != ModeSurgeless {
 		r.Mode = ModeSurge
 	}
-	r.Old, r.Placeholder, r.needsPlaceholder = s.ClaimNamed(r.Claim), s.PlaceholderOf(r.Claim), !r.drainRecorded
+	r.Old, r.Placeholders, r.needsPlaceholder = s.ClaimNamed(r.Claim), s.placeholdersOf(r.Claim), !r.drainRecorded
 	if c := r.Old; c != nil {
 		r.node, r.state, r.SurgeClaim = c.NodeName, c.RotationState(), c.SurgeClaim()
 		r.Started, r.restarted = readStamp(c.Annotations, AnnotationStartedAt), readStamp(c.Annotations, AnnotationRestartedAt)
@@ -152,12 +152,8 @@ func (s *Snapshot) readRotation(n slot) *Rotation {
 		_, r.rollingBack = c.Annotations[AnnotationRollbackAt]
 		r.needsPlaceholder = r.needsPlaceholder && !r.rollingBack && r.restarted.Value == "" && c.Deleting.IsZero()
 	}
-	if p := r.Placeholder; p != nil && !p.Deleting && p.Phase != corev1.PodFailed && p.Phase != corev1.PodSucceeded && p.NodeName != r.node {
-		r.surge = p.NodeName
-	}
-	if surge := s.ClaimNamed(r.SurgeClaim); surge != nil && r.surge == "" && !r.needsPlaceholder {
-		r.surge = surge.NodeName
-	}
+	r.Placeholder = r.furthestBehind()
+	r.findHosts(s)
 	r.Phase = r.recordedPhase()
 	return r
 }
@@ -293,6 +289,9 @@ func (n *NodePool) lastWorkloads() []pods.Workload {
 	return readWorkloads(n.Annotations[AnnotationLastWorkloads])
 }
 
+// lastDrain returns when the drain of lastWorkloads began, or the zero time if that is not recorded.
+func (n *NodePool) lastDrain() time.Time { return readStamp(n.Annotations, AnnotationLastDrain).At }
+
 // stopPool returns the step that freezes the pool until somebody unfreezes it.
 func (r *Underway) stopPool(why string) Step {
 	return Step{Act: ActStopPool, On: r.Pool.NodePool.Object, Set: map[string]string{AnnotationNotRecovered: why}, Facts: Facts{NodeClaim: r.Claim, Reason: why}}
@@ -329,8 +328,13 @@ func (r *Underway) recordOutcome(f Facts, timed bool) Step {
 	}
 	if text := formatWorkloads(r.workloadsToRemember()); text != "" && f.Outcome == Success {
 		step.Set[AnnotationLastWorkloads] = text
+		if began, _ := r.DrainBegan.Past(r.now); began.IsZero() {
+			step.Clear = append(step.Clear, keysPresent(r.Pool.NodePool.Annotations, AnnotationLastDrain)...)
+		} else if !r.followsOthers() {
+			step.Set[AnnotationLastDrain] = FormatTime(began)
+		}
 	} else { // after a freeze, a person decides when the pool goes on
-		step.Clear = append(step.Clear, keysPresent(r.Pool.NodePool.Annotations, AnnotationLastWorkloads)...)
+		step.Clear = append(step.Clear, keysPresent(r.Pool.NodePool.Annotations, AnnotationLastWorkloads, AnnotationLastDrain)...)
 	}
 	if timed {
 		step.Set[AnnotationDurations] = rememberDurations(r.Pool.NodePool.Annotations, Durations{f.SurgeWait, f.Drain})
@@ -353,14 +357,17 @@ func (r *Underway) markPending() Step {
 // withSurgeClaim lets a step also record the NodeClaim of the surge node, if that is new. A rollback needs this record to know
 // what it may delete after the placeholder is gone.
 func (r *Underway) withSurgeClaim(step Step) Step {
-	if surge := r.placeholderClaim(); surge != nil && surge.Name != r.SurgeClaim && r.otherOwnerOfNode(surge.NodeName) == "" && r.Phase != PhaseRestart {
+	if surge := r.placeholderClaim(); surge != nil && r.unscheduledPlaceholders() == 0 && surge.Name != r.SurgeClaim && r.otherOwnerOfNode(surge.NodeName) == "" && r.Phase != PhaseRestart {
 		step.Set[AnnotationSurgeClaim] = surge.Name
 	}
 	return step
 }
 
 func (r *Underway) recordSurgeClaim() []Step {
-	step := r.withSurgeClaim(Step{Act: ActRecordSurgeClaim, On: r.Old.Object, Set: map[string]string{}, Facts: Facts{NodeClaim: r.Claim, SurgeNode: r.surge}})
+	step := r.withSurgeClaim(Step{Act: ActRecordSurgeClaim, On: r.Old.Object, Set: map[string]string{}, Facts: Facts{NodeClaim: r.Claim}})
+	if len(r.hosts) > 0 {
+		step.Facts.SurgeNode = r.hosts[0]
+	}
 	return stepIf(step, step.ChangesAnything())
 }
 

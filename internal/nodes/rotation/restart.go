@@ -95,17 +95,24 @@ func (s *Snapshot) singleReplicas(p *Policy, c *NodeClaim) (restart []pods.Workl
 // restartRetries is how long a restart is written again if it is missing. Something else may remove it again and again.
 const restartRetries = time.Minute
 
-// recordedSurge returns the surge node that the NodeClaim names. If it can no longer take over, unusable says why.
-func (r *Underway) recordedSurge() (host Node, unusable string) {
+// recordedSurges returns the surge node that the NodeClaim names, and the other protected nodes that still take pods. If the first one can no
+// longer take over, unusable says why. For the others, the check for a place decides.
+func (r *Underway) recordedSurges() (hosts []Node, unusable string) {
 	surge := r.Pool.ClaimNamed(r.SurgeClaim)
 	if surge == nil {
-		return Node{}, "the new node is gone"
+		return nil, "the new node is gone"
 	}
 	host, ok := r.Pool.Nodes[surge.NodeName]
 	if !ok {
-		return Node{}, "the new node is gone"
+		return nil, "the new node is gone"
 	}
-	return host, r.Pool.whyUnusable(host, surge)
+	hosts = []Node{host}
+	for _, name := range r.hosts {
+		if n, ok := r.Pool.Nodes[name]; ok && name != host.Name && r.Pool.whyUnusable(n, r.Pool.ClaimOnNode(name)) == "" {
+			hosts = append(hosts, n)
+		}
+	}
+	return hosts, r.Pool.whyUnusable(host, surge)
 }
 
 // restartHasFailed reports whether a new pod had a node and the whole readyTimeout, and did not become Ready. The next new node would

@@ -150,6 +150,9 @@ func (r *transcriber) playPod(l *line) error {
 		return fmt.Errorf("there is no node %q", node)
 	}
 	pod.Spec.NodeName = node
+	for _, taint := range r.NodePool.Taints {
+		pod.Spec.Tolerations = append(pod.Spec.Tolerations, corev1.Toleration{Key: taint.Key, Operator: corev1.TolerationOpExists})
+	}
 	if v, ok := l.takeOption("owner"); ok {
 		pod.OwnerReferences = []metav1.OwnerReference{{Kind: v}}
 	}

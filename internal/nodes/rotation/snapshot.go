@@ -62,6 +62,9 @@ type Snapshot struct {
 	// BudgetsUnread is set if the user of a command may not read PodDisruptionBudgets.
 	BudgetsUnread bool
 
+	// OnlyTimes is set by forecasts. They need to know when placeholders are created, but not what these ask for.
+	OnlyTimes bool
+
 	// BudgetIndex only makes decisions faster. It can be nil.
 	BudgetIndex *BudgetIndex
 }
@@ -190,8 +193,10 @@ func (c BudgetPeriod) nextStart(now time.Time) time.Time {
 type NodeClaim struct {
 	Object
 	Annotations map[string]string
+	Labels      map[string]string
 
 	Created      time.Time
+	Terminating  time.Time      // since when the node is drained and the cloud shuts the instance down; zero before that
 	Drifted      time.Time      // since when it differs from the template of the NodePool; zero if it does not
 	Deleting     time.Time      // deletionTimestamp; zero if it is not being deleted
 	ExpireAfter  *time.Duration // nil means Never
@@ -215,42 +220,6 @@ type Node struct {
 	Ready         bool
 	ReadySince    time.Time
 	Deleting      bool
-}
-
-// Placeholder holds the fields of a placeholder pod that a decision needs.
-type Placeholder struct {
-	Object
-	NodePool string // the only pool in which it may run
-	SurgeFor string // name of the NodeClaim that is being replaced
-
-	Marked bool // it requires placeholder.Marker; those of older controllers do not
-	Alone  bool // it asks for an empty node (N-54)
-
-	AvoidsHosts bool // it prefers nodes that are not due (N-47)
-	Unnoticed   bool // its Events were read, and none is from Karpenter
-
-	Tolerations []corev1.Toleration
-
-	Created  time.Time
-	NodeName string // empty until bound
-	Phase    corev1.PodPhase
-	Deleting bool
-	Waiting  Reason // why the scheduler cannot bind the pod
-	Kubelet  string // why the kubelet does not start the pod
-	Launch   string // why Karpenter launches no node for the pod
-
-	// WaitingPod names a workload pod that could run only on the cordoned node. It is read only after Karpenter has refused to launch
-	// a node for the placeholder, or while a new node stalls.
-	WaitingPod string
-}
-
-// PlaceholderOf returns the placeholder of the rotation of a NodeClaim, or nil.
-func (s *Snapshot) PlaceholderOf(claim string) *Placeholder {
-	name := placeholder.Name(claim)
-	if i := slices.IndexFunc(s.Placeholders, func(p Placeholder) bool { return p.Name == name }); i >= 0 {
-		return &s.Placeholders[i]
-	}
-	return nil
 }
 
 // ClaimNamed returns the NodeClaim of this name, or nil.

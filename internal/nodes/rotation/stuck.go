@@ -69,7 +69,7 @@ func (s *Snapshot) WithoutStuck(all []*Rotation, now time.Time) []*Rotation {
 func tooManyDrainsAreStuck(s *Snapshot, _ *Policy, _ *NodeClaim, now time.Time) Reason {
 	var ours []string
 	for _, c := range s.stuckClaims(now) {
-		if c.RotationState() == StateDraining {
+		if c.RotationState() == StateDraining && !c.isShuttingDown() {
 			ours = append(ours, c.Name)
 		}
 	}
@@ -98,7 +98,7 @@ func (s *Snapshot) TiesOf(node string) (ties []string) {
 // whyWorkloadIsAtRisk says what c shares with a stuck node (N-215). If there is nothing, it returns workloadAtRisk.
 func (s *Snapshot) whyWorkloadIsAtRisk(c *NodeClaim, now time.Time, ahead ...*Rotation) string {
 	if len(s.Pods[c.NodeName]) == 0 {
-		return s.workloadAtRisk(c, ahead...)
+		return s.workloadAtRisk(c, now, ahead...)
 	}
 	for _, stuck := range s.stuckClaims(now) {
 		theirs := s.TiesOf(stuck.NodeName)
@@ -108,7 +108,7 @@ func (s *Snapshot) whyWorkloadIsAtRisk(c *NodeClaim, now time.Time, ahead ...*Ro
 			}
 		}
 	}
-	return s.workloadAtRisk(c, ahead...)
+	return s.workloadAtRisk(c, now, ahead...)
 }
 
 // PodsHoldingDeletion returns the pods for which Karpenter waits. It respects do-not-disrupt also on those that it would leave on the node.

@@ -12,20 +12,16 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 )
 
-// continueSurge reserves room with a placeholder, and replaces a placeholder that is of no use.
+// continueSurge reserves room with placeholders, and replaces them if they are of no use.
 func (r *Underway) continueSurge(d Decision) Decision {
-	if r.karpenterIgnoresPlaceholder() && !r.othersDrain() {
-		spec := r.Pool.placeholderFor(r.policy, r.Old, r.Placeholder.Alone, r.now)
-		spec.AvoidNoHosts()
-		again := Step{Act: ActCreatePlaceholder, On: Object{Kind: KindPlaceholder, Name: spec.Name}, Create: &spec, Facts: r.facts()}
-		again.Facts.Ignored = true
-		d.Plan = append(append(d.Plan, r.deletePlaceholder()...), again)
-		return d
-	}
 	if p := r.Placeholder; p != nil {
-		// The first placeholder is replaced at once. Later ones wait for as long as the attempt has taken so far,
+		if p.NodeName == "" && p.Launch != "" && p.Insists && !p.Deleting && !r.othersDrain() {
+			d.Plan = append(d.Plan, r.createPlaceholders(request{alone: p.Alone, relaxed: true, why: p.Launch})...)
+			return d
+		}
+		// The first placeholders are replaced at once. Later ones wait for as long as the attempt has taken so far,
 		// up to a limit, because the cause will probably not disappear within a second.
-		unusable, retryAt := r.placeholderUnusable(p), p.Created.Add(min(p.Created.Sub(r.start()), placeholderRetryDelay))
+		unusable, retryAt := r.placeholdersUnusable(), p.Created.Add(min(p.Created.Sub(r.start()), placeholderRetryDelay))
 		if !unusable || r.now.Before(retryAt) {
 			d.Plan = append(d.Plan, r.recordSurgeClaim()...)
 			if unusable {
@@ -36,77 +32,19 @@ func (r *Underway) continueSurge(d Decision) Decision {
 			return d
 		}
 	}
-	d.Plan, d.Reason.Message = append(d.Plan, r.deletePlaceholder()...), ""
+	d.Reason.Message = ""
 	if r.othersDrain() { // a placeholder could take the room of their pods (N-201)
+		d.Plan = append(d.Plan, r.deletePlaceholder()...)
 		d.Reason = Reason{Code: ReasonAwaitingGroup, Message: "other nodes of the group are being drained, and their pods need the room first"}
 		d.Wake = EarlierOf(d.Wake, r.now.Add(drainRetryDelay))
 		return d
 	}
-	d.Plan = append(d.Plan, r.createPlaceholder(""))
+	d.Plan = append(d.Plan, r.createPlaceholders(request{})...)
 	return d
 }
 
 // noticeTime is how long Karpenter may take to react to a pod. By default it collects pods for up to 10 seconds.
 const noticeTime = 30 * time.Second
-
-// karpenterIgnoresPlaceholder reports what Karpenter before 1.5 does to a pod with a preference about host names (N-231). A placeholder that
-// fits on no existing node can do without it.
-func (r *Underway) karpenterIgnoresPlaceholder() bool {
-	p := r.Placeholder
-	return p != nil && p.Unnoticed && p.AvoidsHosts && p.NodeName == "" && p.Waiting.Applies() && !p.Deleting &&
-		r.hasPassed(p.Created.Add(noticeTime)) && len(r.causedClaims(p.Created)) == 0
-}
-
-// createPlaceholder returns the step that creates the placeholder. If there is a reason, it asks for an empty node.
-func (r *Underway) createPlaceholder(whyAlone string) Step {
-	spec := r.Pool.placeholderFor(r.policy, r.Old, whyAlone != "", r.now)
-	return Step{Act: ActCreatePlaceholder, On: Object{Kind: KindPlaceholder, Name: spec.Name}, Create: &spec, Facts: Facts{NodeClaim: r.Claim, Node: r.node, Reason: whyAlone}}
-}
-
-// placeholderFor returns the placeholder for the rotation of c.
-func (s *Snapshot) placeholderFor(p *Policy, c *NodeClaim, alone bool, now time.Time) placeholder.Spec {
-	o := s.orderFor(c)
-	o.Required, o.Preferred, o.WholeNode, o.Alone = p.Required, p.Preferred, p.WholeNodeReservation, alone
-	o.Apart, o.Avoided = p.NodesAtATime(len(s.NodeClaims)) > 1, s.hostsToAvoid(p, c, now)
-	return placeholder.For(o)
-}
-
-// orderFor describes the node of c and its pool.
-func (s *Snapshot) orderFor(c *NodeClaim) placeholder.Order {
-	node := s.Nodes[c.NodeName]
-	return placeholder.Order{
-		NodePool: s.NodePool.Name, Claim: c.Name, ClaimUID: c.UID, Pods: s.Pods[c.NodeName], Labels: node.Labels, Volumes: s.Volumes,
-		Estimate: c.Allocatable, Actual: node.Allocatable, OfClaim: c.Requirements, OfPool: s.NodePool.Requirements, Taints: s.NodePool.Taints,
-		IsCommon: func(label string) bool {
-			for name, other := range s.Nodes {
-				if value, ok := other.Labels[label]; ok && name != node.Name && value == node.Labels[label] {
-					return true
-				}
-			}
-			return false
-		},
-	}
-}
-
-// hostsToAvoid returns the hostname labels of the candidate's Node and of the Nodes of the NodeClaims that are due, too.
-func (s *Snapshot) hostsToAvoid(p *Policy, candidate *NodeClaim, now time.Time) []string {
-	var pastDue []*NodeClaim
-	for i := range s.NodeClaims {
-		if due, ok := p.DueAfter(&s.NodeClaims[i]); ok && now.After(due) {
-			pastDue = append(pastDue, &s.NodeClaims[i])
-		}
-	}
-	slices.SortFunc(pastDue, func(a, b *NodeClaim) int { return strings.Compare(a.Name, b.Name) })
-	var hosts []string
-	seen := map[string]bool{"": true}
-	for _, c := range append([]*NodeClaim{candidate}, pastDue...) {
-		if h := s.Nodes[c.NodeName].Labels[corev1.LabelHostname]; !seen[h] {
-			seen[h] = true
-			hosts = append(hosts, h)
-		}
-	}
-	return hosts
-}
 
 func placeholderIsRefused(r *Underway) (verdict, Reason) {
 	if why := r.Pool.whyPlaceholderRefused(r.Claim); why != "" {
@@ -158,11 +96,15 @@ func surgeCameTooLate(r *Underway) (verdict, Reason) {
 // placeholderRetryDelay is the longest wait before an unusable placeholder is replaced.
 const placeholderRetryDelay = 30 * time.Second
 
-// placeholderUnusable reports whether a new placeholder is needed (N-48). A placeholder can run on the node of a
-// candidate if the scheduler had not yet seen the cordon.
-func (r *Underway) placeholderUnusable(p *Placeholder) bool {
-	misplaced := p.NodeName != "" && (p.NodeName == r.node || r.otherOwnerOfNode(p.NodeName) != "")
-	return !p.Deleting && (p.Phase == corev1.PodFailed || p.Phase == corev1.PodSucceeded || misplaced)
+// placeholdersUnusable reports whether new placeholders are needed (N-48). A placeholder can run on the node of a
+// candidate if the scheduler had not yet seen the cordon, and likewise on a node that is marked as due.
+// Karpenter before 1.5 ignores those of earlier releases (N-231).
+func (r *Underway) placeholdersUnusable() bool {
+	return !r.Placeholder.Deleting && (r.setIsIncomplete() || slices.ContainsFunc(r.Placeholders, func(p *Placeholder) bool {
+		misplaced := p.NodeName != "" && (p.NodeName == r.node || r.otherOwnerOfNode(p.NodeName) != "" || r.avoids(p.NodeName))
+		ignored := p.Earlier && p.NodeName == "" && p.Waiting.Applies() && r.hasPassed(p.Created.Add(noticeTime)) && len(r.causedClaims(p.Created)) == 0
+		return p.hasEnded() || misplaced || ignored
+	}))
 }
 
 // reportUnscheduled adds to d why the placeholder is not scheduled. It warns only when a new node should have been
@@ -179,19 +121,28 @@ func (r *Underway) reportUnscheduled(d Decision) Decision {
 	return d
 }
 
-// SurgeHost returns the surge node if it is ready to take over from the candidate (N-49). Otherwise it returns what is
-// missing. A rotation without a surge misses nothing.
+// SurgeHost returns the youngest of the SurgeHosts, or what is missing.
 func (r *Underway) SurgeHost() (host Node, missing string) {
+	hosts, missing := r.SurgeHosts()
+	if len(hosts) > 0 {
+		host = hosts[0]
+	}
+	return host, missing
+}
+
+// SurgeHosts returns the surge nodes if all are ready to take over from the candidate (N-49). Otherwise it returns what is
+// missing. A rotation without a surge misses nothing.
+func (r *Underway) SurgeHosts() (hosts []Node, missing string) {
 	p := r.Placeholder
 	switch {
 	case r.Mode != ModeSurge:
-		return Node{}, ""
+		return nil, ""
 	case r.Phase == PhaseRestart:
-		return r.recordedSurge()
+		return r.recordedSurges()
 	case p == nil:
-		return Node{}, "there is no placeholder"
+		return nil, "there is no placeholder"
 	case p.Deleting:
-		return Node{}, fmt.Sprintf("placeholder %s is being deleted", p.Name)
+		return nil, fmt.Sprintf("placeholder %s is being deleted", p.Name)
 	case p.NodeName == "":
 		missing = fmt.Sprintf("placeholder %s is not scheduled", p.Name)
 		for _, why := range []string{p.Waiting.Message, p.Launch} {
@@ -199,27 +150,42 @@ func (r *Underway) SurgeHost() (host Node, missing string) {
 				missing += ": " + why
 			}
 		}
-		return Node{}, missing
+		return nil, missing
 	case p.NodeName == r.node:
-		return Node{}, fmt.Sprintf("placeholder %s is on the candidate's own node %s", p.Name, p.NodeName)
-	case p.Phase != corev1.PodRunning:
-		return Node{}, strings.TrimSuffix(fmt.Sprintf("placeholder %s is %s on node %s: %s", p.Name, p.Phase, p.NodeName, p.Kubelet), ": ")
+		return nil, fmt.Sprintf("placeholder %s is on the candidate's own node %s", p.Name, p.NodeName)
+	case p.hasEnded(), p.starts() && p.Phase != corev1.PodRunning:
+		return nil, strings.TrimSuffix(fmt.Sprintf("placeholder %s is %s on node %s: %s", p.Name, p.Phase, p.NodeName, p.Kubelet), ": ")
+	case r.setIsIncomplete():
+		return nil, fmt.Sprintf("only %d of %d placeholders exist", len(r.Placeholders), p.SetSize)
 	}
-	n, ok := r.Pool.Nodes[p.NodeName]
-	claim := r.Pool.ClaimOnNode(p.NodeName)
-	switch {
+	for _, name := range r.hosts {
+		if missing = r.whyNoHost(name); missing != "" {
+			return nil, missing
+		}
+		hosts = append(hosts, r.Pool.Nodes[name])
+	}
+	return hosts, ""
+}
+
+// whyNoHost says why the node of a placeholder cannot take over pods now, or returns "".
+func (r *Underway) whyNoHost(name string) string {
+	n, ok := r.Pool.Nodes[name]
+	claim := r.Pool.ClaimOnNode(name)
+	switch other := r.otherOwnerOfNode(name); {
 	case n.Claim == r.Claim, claim != nil && claim.Name == r.Claim:
-		return Node{}, fmt.Sprintf("placeholder %s is on node %s, which is the candidate's own, too", p.Name, p.NodeName)
+		return fmt.Sprintf("placeholder %s is on node %s, which is the candidate's own, too", r.placeholdersOn(name)[0].Name, name)
 	case !ok:
-		return Node{}, fmt.Sprintf("node %s is not a node of NodePool %s", p.NodeName, r.Pool.NodePool.Name)
+		return fmt.Sprintf("node %s is not a node of NodePool %s", name, r.Pool.NodePool.Name)
+	case other != "":
+		return fmt.Sprintf("node %s belongs to the rotation of NodeClaim %s", name, other)
+	case r.avoids(name):
+		return fmt.Sprintf("node %s is due itself", name)
 	}
-	if other := r.otherOwnerOfNode(n.Name); other != "" {
-		return Node{}, fmt.Sprintf("node %s belongs to the rotation of NodeClaim %s", n.Name, other)
-	}
-	if missing = r.Pool.whyUnusable(n, claim); missing != "" {
-		return Node{}, missing
-	}
-	return n, ""
+	return r.Pool.whyUnusable(n, claim)
+}
+
+func (r *Rotation) placeholdersOn(node string) []*Placeholder {
+	return slices.DeleteFunc(slices.Clone(r.Placeholders), func(p *Placeholder) bool { return p.NodeName != node })
 }
 
 // whyUnusable says why the node of a NodeClaim, which may be nil, cannot take over pods now, or returns "".
@@ -250,16 +216,14 @@ func (s *Snapshot) surgePath(host Node, start time.Time) string {
 	return PathAbsorbed
 }
 
-// placeholderClaim returns the NodeClaim of the node to which the placeholder is bound, or nil. It never
-// returns the candidate.
-func (r *Underway) placeholderClaim() *NodeClaim {
-	if r.Placeholder == nil {
-		return nil
+// placeholderClaim returns the youngest NodeClaim to whose node a placeholder is bound, or nil. It never returns the candidate.
+func (r *Underway) placeholderClaim() (youngest *NodeClaim) {
+	for _, p := range r.Placeholders {
+		if c := r.Pool.ClaimOnNode(p.NodeName); c != nil && c.Name != r.Claim && (youngest == nil || c.Created.After(youngest.Created)) {
+			youngest = c
+		}
 	}
-	if surge := r.Pool.ClaimOnNode(r.Placeholder.NodeName); surge != nil && surge.Name != r.Claim {
-		return surge
-	}
-	return nil
+	return youngest
 }
 
 // claimsCreatedDuring returns the other NodeClaims that were created during the attempt on the candidate that began at
@@ -269,7 +233,7 @@ func (r *Underway) claimsCreatedDuring(start time.Time) []*NodeClaim {
 	for i := range r.Pool.NodeClaims {
 		o := &r.Pool.NodeClaims[i]
 		ofOther := slices.ContainsFunc(r.others, func(other *Rotation) bool {
-			return other.SurgeClaim == o.Name || other.surge != "" && other.surge == o.NodeName
+			return other.SurgeClaim == o.Name || slices.Contains(other.hosts, o.NodeName)
 		})
 		if o.Name != r.Claim && o.CreatedDuring(start) && o.Deleting.IsZero() && !ofOther {
 			created = append(created, o)

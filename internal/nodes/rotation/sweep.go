@@ -33,7 +33,9 @@ type Remains struct {
 func (s *Snapshot) sweepSteps(group []*Rotation, now time.Time) []Step {
 	left := Remains{NodePools: []NodePool{s.NodePool}, NodeClaims: s.NodeClaims}
 	for _, p := range s.Placeholders {
-		if !p.Deleting && !slices.ContainsFunc(group, func(r *Rotation) bool { return r.Placeholder != nil && r.Placeholder.Name == p.Name }) {
+		if !p.Deleting && !slices.ContainsFunc(group, func(r *Rotation) bool {
+			return slices.ContainsFunc(r.Placeholders, func(own *Placeholder) bool { return own.Name == p.Name })
+		}) {
 			left.Placeholders = append(left.Placeholders, p)
 		}
 	}
@@ -59,6 +61,9 @@ func SweepSteps(anchors Anchors, left Remains, now time.Time) []Step {
 		}
 	}
 	for _, n := range left.Nodes {
+		if owner := n.avoidedFor(); owner != "" && !anchors[owner] {
+			steps = append(steps, unmarkDue(n))
+		}
 		candidate := n.protectedFor()
 		// Its NodePool decides about a node that waits for its jobs.
 		waits := n.waitsForPods() && slices.ContainsFunc(left.NodePools, func(p NodePool) bool { return p.Name == n.Labels[labelNodePool] })

@@ -441,25 +441,33 @@ func (r *transcriber) printDetails(st Step) {
 	}
 }
 
-func (r *transcriber) printPlaceholder(c *placeholder.Spec) {
-	r.printf("    %s", DescribeSizing(c.Sizing, c.Limits))
-	if code, message := c.ClampNotice(); code != "" {
-		r.printf("    %s: %s", code, message)
+func (r *transcriber) printPlaceholder(set *placeholder.Set) {
+	for i := range set.Pods {
+		c := &set.Pods[i]
+		r.printf("    %s", DescribeSizing(c.Sizing, c.Limits))
+		if code, message := set.ClampNotice(); code != "" && i == 0 {
+			r.printf("    %s: %s", code, message)
+		}
+		for _, q := range c.Required {
+			r.printf("    %s", strings.TrimSpace(fmt.Sprintf("requires %s %s %s", q.Key, q.Operator, strings.Join(q.Values, ","))))
+		}
+		for _, p := range c.Preferred {
+			for _, q := range p.Preference.MatchExpressions {
+				r.printf("    prefers %s %s %s", q.Key, q.Operator, strings.Join(q.Values, ","))
+			}
+		}
+		for _, t := range c.Unwelcome {
+			r.printf("    keeps away from the pods %s", strings.TrimSuffix(metav1.FormatLabelSelector(t.LabelSelector)+" in "+strings.Join(t.Namespaces, ","), " in "))
+		}
+		for _, t := range c.Tolerations {
+			r.printf("    tolerates %s=%s:%s", t.Key, t.Value, t.Effect)
+		}
 	}
-	for _, q := range c.Required {
-		r.printf("    requires %s %s %s", q.Key, q.Operator, strings.Join(q.Values, ","))
-	}
-	for _, q := range c.Preferred {
-		r.printf("    prefers %s %s %s", q.Key, q.Operator, strings.Join(q.Values, ","))
-	}
-	for _, t := range c.Unwelcome {
-		r.printf("    keeps away from the pods %s in %s", metav1.FormatLabelSelector(t.LabelSelector), strings.Join(t.Namespaces, ","))
-	}
-	for _, t := range c.Tolerations {
-		r.printf("    tolerates %s=%s:%s", t.Key, t.Value, t.Effect)
-	}
-	for _, key := range c.Dropped {
+	for _, key := range set.Dropped {
 		r.printf("    drops %s: the pool permits no such node", key)
+	}
+	for _, why := range set.Unreserved {
+		r.printf("    no placeholder for %s", why)
 	}
 }
 

@@ -20,7 +20,11 @@ func UninstallSteps(left Remains) (steps []Step) {
 		steps = append(steps, stepIf(st, len(st.Clear) > 0)...)
 	}
 	for _, n := range left.Nodes {
-		removeOurs(unprotectNode(n, ""), n.Annotations)
+		st := unprotectNode(n, "")
+		if n.avoidedFor() != "" {
+			st.Due = unmarkDue(n).Due
+		}
+		removeOurs(st, n.Annotations)
 	}
 	for _, c := range left.NodeClaims {
 		removeOurs(Step{Act: ActForgetAttempt, On: c.Object}, c.Annotations)

@@ -31,7 +31,7 @@ func (r *Underway) continueVerify() Decision {
 		f.Outcome, f.Reason = NotRecovered, missing
 	}
 	for _, step := range r.unprotectNodes() {
-		if r.Pool.Nodes[step.On.Name].Claim != r.Claim { // not the old Node
+		if step.Act == ActUnprotectNode && r.Pool.Nodes[step.On.Name].Claim != r.Claim { // not the old Node
 			f.SurgeNode = step.On.Name
 		}
 	}
@@ -58,7 +58,7 @@ func (r *Underway) workloadsToVerify() []pods.Workload {
 // othersMoveWorkloads reports whether another node of the group that is being drained shares a workload with the old node.
 func (r *Underway) othersMoveWorkloads() bool {
 	return slices.ContainsFunc(r.others, func(o *Rotation) bool {
-		return o.node != "" && slices.ContainsFunc(o.workloads, func(w pods.Workload) bool { return slices.ContainsFunc(r.workloads, w.Is) })
+		return o.node != "" && !o.Old.isShuttingDown() && slices.ContainsFunc(o.workloads, func(w pods.Workload) bool { return slices.ContainsFunc(r.workloads, w.Is) })
 	})
 }
 
@@ -77,12 +77,14 @@ func (r *Underway) whyNotRecovered(drained time.Time) string {
 	}
 	for _, before := range r.workloads {
 		w := r.Pool.workloadNow(before)
-		// A workload that gets smaller with each drain is not being scaled down: its new pods are refused, or its operator is down.
-		shrinks := slices.ContainsFunc(r.Pool.NodePool.lastWorkloads(), func(last pods.Workload) bool { return last.Is(before) && last.Ready > before.Ready })
+		// A workload that gets smaller with each drain and has created no pod since is not being scaled down: its new pods are refused, or
+		// its operator is down.
+		shrinks := slices.ContainsFunc(r.Pool.NodePool.lastWorkloads(), func(last pods.Workload) bool { return last.Is(before) && last.Ready > before.Ready }) &&
+			(w.Youngest.Before(r.DrainBegan.At) || r.DrainBegan.At.IsZero())
 		if w.Counted && r.policy.Verify != nil && (shrinks || !r.hasPassed(drained.Add(min(successorTime, *r.policy.Verify)))) {
 			w.Replicas = max(w.Replicas, before.Ready)
 		}
-		if w.Ready-w.Settling < w.Needs(before.Ready) {
+		if w.Ready-w.Settling < w.NeedsDespite(before.Ready, func(pod pods.DownPod) bool { return pod.Created.Before(r.DrainBegan.At) }) {
 			missing = append(missing, describeMissing(w, before))
 		}
 	}
@@ -118,19 +120,36 @@ func describeMissing(w, before pods.Workload) string {
 
 // workloadsToRemember returns the workloads of this rotation, and of those of its group that have ended since its drain began.
 func (r *Underway) workloadsToRemember() []pods.Workload {
-	if pool := &r.Pool.NodePool; pool.LastRotation().At.After(r.DrainBegan.At) {
-		return append(slices.DeleteFunc(pool.lastWorkloads(), func(w pods.Workload) bool { return slices.ContainsFunc(r.workloads, w.Is) }), r.workloads...)
+	if r.followsOthers() {
+		return append(slices.DeleteFunc(r.Pool.NodePool.lastWorkloads(), func(w pods.Workload) bool { return slices.ContainsFunc(r.workloads, w.Is) }), r.workloads...)
 	}
 	return r.workloads
 }
 
-// whyLastWorkloadsAreDown says which workload of the last drain has lost replicas again, or returns "" (N-153).
-func (s *Snapshot) whyLastWorkloadsAreDown() string {
+// followsOthers reports whether another rotation of the group has ended since the drain began.
+func (r *Underway) followsOthers() bool {
+	return r.Pool.NodePool.LastRotation().At.After(r.DrainBegan.At)
+}
+
+// whyLastWorkloadsAreDown says which workload of the last drain has lost replicas again, or returns "" (N-153). A pod says nothing about
+// the replacement if it is older than the drain, or runs on a node of another pool or on one that is still to be replaced.
+func (s *Snapshot) whyLastWorkloadsAreDown(now time.Time) string {
+	isBystander := func(pod pods.DownPod) bool {
+		if pod.Node == "" || pod.Created.Before(s.NodePool.lastDrain()) {
+			return pod.Created.Before(s.NodePool.lastDrain())
+		}
+		c := s.ClaimOnNode(pod.Node)
+		if c == nil {
+			return true
+		}
+		due, rotates := s.Governance.Policy.DueAfter(c)
+		return rotates && now.After(due)
+	}
 	if !slices.ContainsFunc(s.Workloads, func(w pods.Workload) bool { return w.Ready < w.Replicas }) || s.Governance.Policy.Verify == nil {
 		return ""
 	}
 	for _, before := range s.NodePool.lastWorkloads() {
-		if w := s.workloadNow(before); w.Ready < w.Needs(before.Ready) {
+		if w := s.workloadNow(before); w.Ready < w.NeedsDespite(before.Ready, isBystander) {
 			return fmt.Sprintf("a workload of the last replaced node is down again: %s; repair it, or go on with kubectl annotate nodepool %s %s-",
 				describeMissing(w, before), s.NodePool.Name, AnnotationLastWorkloads)
 		}

@@ -33,6 +33,8 @@ func rotationOfWeb(t T, ready, replicas int) *World {
 
 // TestWorkloadsRecoverAfterADrain shows how a rotation ends if the workloads of the node recover late, or never (N-150, N-151).
 func TestWorkloadsRecoverAfterADrain(t *testing.T) {
+	began := PendingRotation(t).Now
+	bystander, successor := pods.DownPod{Node: "node-x", Created: began.Add(-Day)}, pods.DownPod{Node: "node-b", Created: began.Add(time.Second)}
 	for name, tt := range map[string]struct {
 		before, replicas int // of the Deployment
 		after            []pods.Workload
@@ -45,6 +47,9 @@ func TestWorkloadsRecoverAfterADrain(t *testing.T) {
 		"more is missing than a rollout may take": {4, 4, []pods.Workload{{Replicas: 4, Ready: 2, Excused: 1}}, true},
 		"a rollout took its share before":         {3, 4, []pods.Workload{{Replicas: 4, Ready: 2, Excused: 1}}, true},
 		"a rollout takes the last pod":            {1, 1, []pods.Workload{{Replicas: 1, Ready: 0, Excused: 1}}, true},
+		"an old replica fails elsewhere":          {3, 3, []pods.Workload{{Replicas: 3, Ready: 2, Down: []pods.DownPod{bystander}}}, false},
+		"a successor fails":                       {3, 3, []pods.Workload{{Replicas: 3, Ready: 2, Down: []pods.DownPod{successor}}}, true},
+		"both fail":                               {3, 3, []pods.Workload{{Replicas: 3, Ready: 1, Down: []pods.DownPod{bystander, successor}}}, true},
 		"it was scaled to zero":                   {3, 3, []pods.Workload{{Replicas: 0, Ready: 0}}, false},
 		"it was deleted":                          {3, 3, nil, false},
 		"it was broken before":                    {0, 3, []pods.Workload{{Replicas: 3, Ready: 0}}, false},

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 )
 
 // startOrWait starts a rotation, or lets a node wait for its pods.
@@ -57,7 +59,7 @@ func (s *Snapshot) endWaits(p *Policy, now time.Time) []Step {
 		if !n.waitsForPods() {
 			continue
 		}
-		if c := s.ClaimOnNode(name); mayWait && c != nil && !s.budgetWaitIsOver(p, c, now) {
+		if c := s.ClaimOnNode(name); mayWait && c != nil && !s.budgetWaitIsOver(p, c, now) && !s.waitsInVain(p, c, now) {
 			if standing, _, _ := s.StandingOf(p, c, now); standing == Eligible || standing == DrainBlocked || standing == WorkloadAtRisk {
 				continue
 			}
@@ -65,4 +67,9 @@ func (s *Snapshot) endWaits(p *Policy, now time.Time) []Step {
 		steps = append(steps, unprotectNode(n, n.Claim))
 	}
 	return steps
+}
+
+// waitsInVain reports whether a protected pod on the node of c never starts, and so never ends. The node must not keep the turn (N-170).
+func (s *Snapshot) waitsInVain(p *Policy, c *NodeClaim, now time.Time) bool {
+	return slices.ContainsFunc(s.BlockersOf(p, c, now), func(b pods.Blocker) bool { return b.NeverStarts })
 }

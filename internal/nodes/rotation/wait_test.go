@@ -6,6 +6,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
@@ -44,6 +45,44 @@ func TestNodeWaitsForItsJobs(t *testing.T) {
 	PerformPlan(t, w)
 	if n := w.Nodes["node-a"]; n.Unschedulable || n.WaitsForPods() {
 		t.Errorf("after the rollback the node has %v, cordoned %t", n.Annotations, n.Unschedulable)
+	}
+}
+
+// A protected pod that never starts does not keep the only turn of the pool. One that is still starting or terminating does (N-170).
+func TestWhichJobKeepsTheTurn(t *testing.T) {
+	waiting := func(reason string) func(*World, *corev1.Pod) {
+		return func(w *World, job *corev1.Pod) {
+			job.CreationTimestamp, job.Status.Phase = metav1.NewTime(w.Now), corev1.PodPending
+			job.Status.ContainerStatuses = []corev1.ContainerStatus{{State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: reason}}}}
+		}
+	}
+	for name, tt := range map[string]struct {
+		change func(*World, *corev1.Pod)
+		waits  string
+	}{
+		"it has no image": {waiting("ImagePullBackOff"), "node-b"},
+		"it is starting":  {waiting("ContainerCreating"), "node-a"},
+		"its volume never comes": {func(w *World, job *corev1.Pod) {
+			waiting("ContainerCreating")(w, job)
+			job.CreationTimestamp.Time = w.Now.Add(-time.Hour)
+		}, "node-b"},
+		"it saves its work": {func(w *World, job *corev1.Pod) { job.DeletionTimestamp = new(metav1.NewTime(w.Now.Add(time.Hour))) }, "node-a"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := poolWithJobs(t)
+			PerformPlan(t, w)
+			tt.change(w, w.Pods["node-a"][0])
+			PerformPlan(t, w)
+			PerformPlan(t, w)
+			for name, n := range w.Nodes {
+				if n.Unschedulable != (name == tt.waits) {
+					t.Errorf("%s is cordoned: %t", name, n.Unschedulable)
+				}
+			}
+			if d := w.Decide(); len(d.Plan) > 0 || d.Active != "" {
+				t.Errorf("it goes on with %q in the rotation of %q", ActNames(d.Plan), d.Active)
+			}
+		})
 	}
 }
 

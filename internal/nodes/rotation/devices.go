@@ -1,0 +1,66 @@
+package rotation
+
+import (
+	"fmt"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+)
+
+// No placeholder can hold a device, and by default Karpenter launches no node for a pod with a ResourceClaim. Such pods fitted their old node,
+// so they have a place on a node of the same type on which all devices are there and free (N-244).
+
+// PodsWithDevices returns the pods of a node that have a ResourceClaim, and that their owners create again.
+func (s *Snapshot) PodsWithDevices(node string) []*corev1.Pod {
+	return slices.DeleteFunc(slices.Clone(s.Pods[node]), func(pod *corev1.Pod) bool {
+		return !pods.UsesDevices(pod) || !pods.NeedsNewNode(pod) || metav1.GetControllerOf(pod) == nil
+	})
+}
+
+func devicesAreMissing(r *Underway) (verdict, Reason) {
+	q, due := r.search()
+	needy := slices.DeleteFunc(r.Pool.PodsWithDevices(r.node), r.Pool.IsStranded)
+	if !due || r.Pool.Room == nil || len(needy) == 0 {
+		return goOn, Reason{}
+	}
+	why := ""
+	for _, host := range slices.Backward(q.Surges) {
+		if why = r.Pool.whyNoDevices(r.node, host); why == "" {
+			return goOn, Reason{}
+		}
+	}
+	return r.waitUntil(r.deadline(), fail, Reason{Code: ReasonNoPlace, Message: fmt.Sprintf("pod %s would have no free device: %s", pods.KeyOf(needy[0]), why)})
+}
+
+// whyNoDevices says why a node may not have the devices of the old one free, or returns "".
+func (s *Snapshot) whyNoDevices(old, host string) string {
+	if wanted := s.Nodes[old].Labels[corev1.LabelInstanceTypeStable]; s.Nodes[host].Labels[corev1.LabelInstanceTypeStable] != wanted {
+		return fmt.Sprintf("node %s is not of the type %s", host, wanted)
+	}
+	for _, pod := range s.Pods[host] {
+		if pods.UsesDevices(pod) && pods.OccupiesNode(pod) {
+			return fmt.Sprintf("pod %s uses those of node %s", pods.KeyOf(pod), host)
+		}
+	}
+	for _, d := range s.Room.Devices[old] {
+		published := 0
+		for _, other := range s.Room.Devices[host] {
+			if other.Driver == d.Driver {
+				published = other.Count
+			}
+		}
+		if published < d.Count {
+			return fmt.Sprintf("driver %s publishes %d devices for node %s, and %d for the old node", d.Driver, published, host, d.Count)
+		}
+	}
+	return ""
+}
+
+// Devices says how many devices a driver publishes for a node.
+type Devices struct {
+	Driver string
+	Count  int
+}

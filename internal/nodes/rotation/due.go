@@ -1,0 +1,81 @@
+package rotation
+
+import (
+	"maps"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
+)
+
+// A pod that moves to a node that is due has to move again, and may meet other replicas there. So a rotation marks these nodes (N-47): the
+// label keeps placeholders away, and the taint makes the scheduler prefer other nodes for the successors. No mark is needed for safety, so
+// a write that fails stops nothing.
+
+// mostAvoided limits the writes of one rotation in a large pool.
+const mostAvoided = 100
+
+// nodesToAvoid returns the other nodes that are due and take pods, the most urgent ones first. A node that has opted out stays, so it is none of them.
+func (r *Underway) nodesToAvoid() (nodes []Node) {
+	var due []*NodeClaim
+	for i := range r.Pool.NodeClaims {
+		c := &r.Pool.NodeClaims[i]
+		n, registered := r.Pool.Nodes[c.NodeName]
+		after, rotates := r.policy.DueAfter(c)
+		isDue := rotates && (r.now.After(after) || c.requestedRotation() != "")
+		// With an ageThreshold below the time that a node needs to start, the surge node itself is due.
+		if isDue && registered && c.Name != r.Claim && !c.CreatedDuring(r.start()) && c.Deleting.IsZero() && !n.Unschedulable && !n.optsOut() && r.otherUserOfClaim(c) == "" {
+			due = append(due, c)
+		}
+	}
+	slices.SortFunc(due, CompareDeadlines)
+	for _, c := range due[:min(len(due), mostAvoided)] {
+		nodes = append(nodes, r.Pool.Nodes[c.NodeName])
+	}
+	return nodes
+}
+
+// avoids reports whether the placeholders should not be on a node, because it is marked.
+func (r *Underway) avoids(node string) bool {
+	return r.Placeholder.Insists && r.Pool.Nodes[node].Labels[placeholder.LabelDue] != ""
+}
+
+func (r *Underway) markDue(nodes []Node) (plan []Step) {
+	for _, n := range nodes {
+		if n.avoidedFor() == "" {
+			taints := append(withoutDueTaint(n.Taints), corev1.Taint{Key: placeholder.LabelDue, Effect: corev1.TaintEffectPreferNoSchedule})
+			plan = append(plan, Step{
+				Act: ActMarkDue, On: n.Object, Set: map[string]string{AnnotationAvoidedFor: r.Claim}, Due: &DueMark{Labelled: true, Taints: taints},
+				Optional: true, Facts: Facts{NodeClaim: r.Claim, Node: n.Name},
+			})
+		}
+	}
+	return plan
+}
+
+// unmarkDue returns the steps that remove the marks of this rotation. If one fails, the sweep repeats it.
+func (r *Underway) unmarkDue() (plan []Step) {
+	for _, name := range slices.Sorted(maps.Keys(r.Pool.Nodes)) {
+		if n := r.Pool.Nodes[name]; n.avoidedFor() == r.Claim {
+			step := unmarkDue(n)
+			step.Optional = true
+			plan = append(plan, step)
+		}
+	}
+	return plan
+}
+
+func unmarkDue(n Node) Step {
+	return Step{
+		Act: ActUnmarkDue, On: n.Object, Clear: []string{AnnotationAvoidedFor}, Due: &DueMark{Taints: withoutDueTaint(n.Taints)},
+		Facts: Facts{NodeClaim: n.avoidedFor(), Node: n.Name},
+	}
+}
+
+// avoidedFor returns the NodeClaim whose rotation has marked the node as due, or "".
+func (n Node) avoidedFor() string { return n.Annotations[AnnotationAvoidedFor] }
+
+func withoutDueTaint(taints []corev1.Taint) []corev1.Taint {
+	return slices.DeleteFunc(slices.Clone(taints), func(t corev1.Taint) bool { return t.Key == placeholder.LabelDue })
+}
