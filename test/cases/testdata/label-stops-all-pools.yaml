@@ -1,0 +1,5 @@
+apiVersion: v1
+kind: Pod
+metadata: {name: leftover, namespace: team-a, labels: {app.kubernetes.io/name: node-rotation-controller}}
+spec:
+  containers: [{name: c, image: pause}]
