@@ -12,7 +12,7 @@ export GOFLAGS += -tags=grpcnotrace
 .DEFAULT_GOAL := build
 .PHONY: help build install simulator demo demo-addresses demo-capture demo-gateway lab lint generate verify alerts image release \
 	test test-short test-all test-rest test-large test-journey test-karpenters test-race test-programs test-release test-demos test-benchmarks test-long \
-	test-busy-benchmarks test-waiting-benchmarks test-failover-benchmark bench bench-outcome bench-prepull bench-scale bench-agent bench-failover bench-seize chaos-capture clean
+	test-busy-benchmarks test-waiting-benchmarks test-failover-benchmark bench bench-outcome bench-twins bench-prepull bench-scale bench-agent bench-failover bench-seize chaos-capture clean
 
 help: ## list the targets
 	@sed -n 's/^\([a-z-]*\):[^#]*## /\1\t/p' Makefile | expand -t 17
@@ -51,7 +51,7 @@ lab: ## start a Kubernetes control plane with Karpenter and tasuki, until Ctrl-C
 	$(GO) run ./test/lab/run
 
 # Tests come in two sizes. Those of the LARGE packages are large, except for the SAMPLES. All other tests are small.
-LARGE   := test/e2e test/gateway test/lan test/vpc test/chaos test/page test/scheduler test/journey
+LARGE   := test/e2e test/gateway test/lan test/vpc test/chaos test/page test/scheduler test/journey test/cases test/twins
 SAMPLES := ^TestMetricsOfARotation$$
 SMALL    = $(filter-out $(addprefix %/,$(LARGE)),$(shell $(GO) list -e ./...))
 
@@ -111,7 +111,7 @@ OLDEST_KARPENTER := v1.0.8
 test-karpenters: demo ## replace a node with the newest and the oldest Karpenter
 	$(GO) run ./test/demo/nodes -karpenter $(OLDEST_KARPENTER)
 
-test-long: test-karpenters bench-prepull ## run the simulations, chaos and idle tests at full length
+test-long: test-karpenters bench-prepull bench-twins ## run the simulations, chaos and idle tests at full length
 	$(GO) test -count=1 -timeout 60m ./internal/nodes/controller -run 'TestSimulation$$' -sim.steps 1000000
 	$(GO) test -count=1 -timeout 60m ./internal/addresses/agent -run 'TestSimulation(WithClients|OfPrices)?$$' -sim.runs 100000
 	$(GO) test -run '^$$' -bench Failover -benchtime 1x -timeout 30m ./test/vpc
@@ -166,6 +166,9 @@ bench: ## run the benchmarks, for benchstat
 
 bench-outcome: ## compare what workloads notice of tasuki, of Karpenter's drift and of expiry
 	$(GO) test ./test/outcome -run '^$$' -bench Outcome -benchtime 1x -timeout 30m $(OUTCOME_FLAGS)
+
+bench-twins: ## let tasuki and Karpenter's drift replace the nodes of random clusters (half an hour)
+	$(GO) test ./test/twins -run '^$$' -bench Twins -benchtime 1x -timeout 120m $(TWINS_FLAGS)
 
 bench-prepull: ## compare prePull with Karpenter's drift, on real kubelets and a slow registry (needs root)
 	$(GO) test ./test/journey -v -run '^$$' -bench PrePull -benchtime 1x -timeout 30m

@@ -1,0 +1,176 @@
+// Package twins lets Karpenter judge tasuki on clusters that nobody chose. Each cluster runs as two equal NodePools: tasuki replaces the nodes
+// of one, and Karpenter's drift those of the other.
+package twins
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"sigs.k8s.io/yaml"
+)
+
+var (
+	seed     = flag.Uint64("twins.seed", 1, "draws the clusters and the spot prices")
+	clusters = flag.Int("twins.clusters", 150, "how many clusters the benchmark draws")
+	together = flag.Int("twins.together", 10, "how many clusters share a lab")
+	file     = flag.String("twins.file", "", "run the cluster in this file instead, as a failure has printed it")
+	shrink   = flag.Bool("twins.shrink", true, "after a failure, look for a smaller cluster that repeats it")
+	labs     = flag.Int("twins.labs", 2, "how many labs run at the same time")
+	cache    = flag.String("twins.cache", "", "folder that keeps the results of drift, so that a second run needs half the time")
+	logs     = flag.String("twins.logs", "", "folder in which to keep the logs of the controller and of Karpenter")
+)
+
+// The goals, for the sum of all clusters.
+const leastAtFirstAttempt, mostCost = 0.98, 1.03
+
+// pair holds the results of the twins of a cluster.
+type pair struct {
+	cluster
+	tasuki, drift result
+}
+
+func (c cluster) String() string {
+	text, _ := yaml.Marshal(c) // it has only plain fields
+	return string(text)
+}
+
+// faults says in what tasuki was worse than drift for the nodes or the pods.
+func (p pair) faults() (faults []string) {
+	for at := range p.Nodes {
+		if p.drift.Replaced[at] && !p.tasuki.Replaced[at] {
+			faults = append(faults, fmt.Sprintf("node %d stays (%s)", at, p.tasuki.Failures[at]))
+		}
+	}
+	for i, w := range p.Workloads {
+		if p.tasuki.Fewest[i] < p.drift.Fewest[i] {
+			faults = append(faults, fmt.Sprintf("%s had %d ready pods, and %d with drift", w.Name, p.tasuki.Fewest[i], p.drift.Fewest[i]))
+		}
+	}
+	return faults
+}
+
+// totals sums up pairs. Nodes count if drift has replaced them.
+type totals struct {
+	nodes, replaced, atFirstAttempt int
+	workloads, worse, better        int
+	empty, driftEmpty               int
+	pods, moves, driftMoves         int
+	cost, driftCost                 float64
+}
+
+func sum(pairs []pair) (t totals) {
+	count := func(n *int, counts bool) {
+		if counts {
+			*n++
+		}
+	}
+	for _, p := range pairs {
+		for at, byDrift := range p.drift.Replaced {
+			count(&t.nodes, byDrift)
+			count(&t.replaced, byDrift && p.tasuki.Replaced[at])
+			count(&t.atFirstAttempt, byDrift && p.tasuki.Replaced[at] && p.tasuki.Failures[at] == "")
+		}
+		for i, w := range p.Workloads {
+			t.workloads, t.pods = t.workloads+1, t.pods+len(w.On)
+			count(&t.worse, p.tasuki.Fewest[i] < p.drift.Fewest[i])
+			count(&t.better, p.tasuki.Fewest[i] > p.drift.Fewest[i])
+		}
+		t.moves, t.driftMoves = t.moves+p.tasuki.Moves, t.driftMoves+p.drift.Moves
+		t.empty, t.driftEmpty = t.empty+p.tasuki.Empty, t.driftEmpty+p.drift.Empty
+		t.cost, t.driftCost = t.cost+p.tasuki.Cost, t.driftCost+p.drift.Cost
+	}
+	return t
+}
+
+func (t totals) String() string {
+	return fmt.Sprintf("drift replaced %d nodes; tasuki replaced %d of them, %d at the first attempt\n"+
+		"of %d workloads, %d had fewer ready pods than with drift, and %d had more\n"+
+		"%d pods moved %d times, and %d times with drift\n%d nodes are empty, and %d with drift\nthe others cost %.3f times as much as with drift",
+		t.nodes, t.replaced, t.atFirstAttempt, t.workloads, t.worse, t.better, t.pods, t.moves, t.driftMoves, t.empty, t.driftEmpty, t.cost/t.driftCost)
+}
+
+// printDifferences prints a line for each cluster whose twins differ.
+func printDifferences(pairs []pair) {
+	for _, p := range pairs {
+		differences := p.faults()
+		for at, why := range p.tasuki.Failures {
+			if why != "" && p.tasuki.Replaced[at] {
+				differences = append(differences, fmt.Sprintf("node %d needed another attempt (%s)", at, why))
+			}
+		}
+		if ratio := p.tasuki.Cost / p.drift.Cost; ratio > mostCost || ratio < 1/mostCost {
+			differences = append(differences, fmt.Sprintf("cost %.3f for %v, and %.3f with drift for %v", p.tasuki.Cost, p.tasuki.Nodes, p.drift.Cost, p.drift.Nodes))
+		}
+		if len(differences) > 0 {
+			fmt.Printf("%s: %s\n", p.Name, strings.Join(differences, "; "))
+		}
+	}
+}
+
+// reportFault fails with the first cluster that has a fault, without the workloads that it does not need for that.
+func reportFault(t testing.TB, catalog []instanceType, pairs []pair) {
+	firstFaulty := func(pairs []pair) int {
+		return slices.IndexFunc(pairs, func(p pair) bool { return len(p.faults()) > 0 })
+	}
+	i := firstFaulty(pairs)
+	if i < 0 {
+		return
+	}
+	smallest := pairs[i]
+	for *shrink && len(smallest.smaller()) > 0 {
+		smaller := compare(t, catalog, smallest.smaller())
+		if i = firstFaulty(smaller); i < 0 {
+			break
+		}
+		smallest = smaller[i]
+	}
+	t.Fail()
+	fmt.Printf("\n%s\nTo repeat it, save this cluster as FILE, and run: make bench-twins TWINS_FLAGS='-twins.seed %d -twins.file FILE'\n\n%s\n",
+		strings.Join(smallest.faults(), "; "), *seed, smallest.cluster)
+}
+
+func drawClusters(catalog []instanceType, n int) (all []cluster) {
+	for i := range n {
+		all = append(all, drawCluster(catalog, *seed, i))
+	}
+	return all
+}
+
+// BenchmarkTwins compares many clusters, and fails if tasuki misses a goal.
+func BenchmarkTwins(b *testing.B) {
+	if testing.Short() {
+		b.Skip("needs a lab")
+	}
+	catalog := drawCatalog(*seed)
+	all := drawClusters(catalog, *clusters)
+	if *file != "" {
+		text, err := os.ReadFile(*file)
+		must(b, err)
+		all = make([]cluster, 1)
+		must(b, yaml.UnmarshalStrict(text, &all[0]))
+	}
+	pairs := compare(b, catalog, all)
+	t := sum(pairs)
+	fmt.Printf("\n%d clusters of seed %d:\n%s\n", len(pairs), *seed, t)
+	if float64(t.atFirstAttempt) < leastAtFirstAttempt*float64(t.nodes) || t.cost > mostCost*t.driftCost {
+		b.Errorf("the goals are %.0f%% at the first attempt, and at most %.2f times the cost", 100*leastAtFirstAttempt, mostCost)
+	}
+	reportFault(b, catalog, pairs)
+}
+
+// TestTwins is the short form. The cost of so few clusters depends on single choices of the scheduler, so only the benchmark judges it.
+func TestTwins(t *testing.T) {
+	if testing.Short() {
+		t.Skip("needs a lab")
+	}
+	catalog := drawCatalog(*seed)
+	pairs := compare(t, catalog, drawClusters(catalog, 6))
+	if total := sum(pairs); total.nodes == 0 || total.atFirstAttempt < total.nodes {
+		t.Error(total)
+	}
+	reportFault(t, catalog, pairs)
+}
