@@ -37,26 +37,47 @@ func must(b *testing.B, err error) {
 	}
 }
 
-// BenchmarkOutcome gives each kind of workload three equal pools in one lab, changes them, and prints a table.
+// BenchmarkOutcome gives each kind of workload three equal pools, changes them, and prints a table.
+//
+// The pools of tasuki have a lab of their own. When Karpenter replaces a drifted node, it also launches nodes for the pending pods of all
+// other pools, even if its provisioner has just done that. In one lab, that second node would count against tasuki.
 func BenchmarkOutcome(b *testing.B) {
 	if testing.Short() {
 		b.Skip("needs a lab")
 	}
 	selected := selectTwins(b)
-	r := startRun(b)
-	r.populate(selected)
+	withTasuki, alone := startRun(b, "tasuki"), startRun(b, "karpenter")
+	withTasuki.startController()
+	runOf := map[method]*run{byTasuki: withTasuki, byDrift: alone, byExpiry: alone}
+	for _, t := range selected {
+		for _, p := range t.all() {
+			runOf[p.Method].pools = append(runOf[p.Method].pools, p)
+		}
+	}
+	runs := []*run{withTasuki, alone}
+	for _, r := range runs {
+		r.populate()
+	}
+	for _, r := range runs {
+		r.waitForPods()
+	}
 	for _, t := range selected {
 		time.Sleep(stagger)
 		for _, p := range t.all() {
-			r.change(p)
+			runOf[p.Method].change(p)
 		}
 	}
 	time.Sleep(*span)
-	must(b, r.lab.CheckProcesses())
-	must(b, r.history.Gap())
+	var late time.Duration
+	for _, r := range runs {
+		must(b, r.lab.CheckProcesses())
+		must(b, r.history.Gap())
+		late = max(late, lateness(r.history.Versions(), selected[0].tasuki.changed))
+	}
 
-	versions := r.history.Versions()
-	of := func(p *pool) result { return measure(versions, p, p.changed, p.changed.Add(*span)) }
+	of := func(p *pool) result {
+		return measure(runOf[p.Method].history.Versions(), p, p.changed, p.changed.Add(*span))
+	}
 	fmt.Printf("\nEach cell: tasuki / Karpenter's drift / expiry. Pods start in %s. +: pods were still missing after %s.\n\n%s\n", *podStart, *span, tableHead)
 	for _, t := range selected {
 		row := row{t.tasuki.kind, of(t.tasuki), of(t.drift), of(t.expiry)}
@@ -65,7 +86,6 @@ func BenchmarkOutcome(b *testing.B) {
 			b.Fail()
 		}
 	}
-	late := lateness(versions, selected[0].tasuki.changed)
 	fmt.Printf("\nThis machine made the start of a pod up to %.2f s longer.\n", late.Seconds())
 	if late.Seconds() > (goal-1)/2*podStart.Seconds() {
 		fmt.Println("That can decide a close row. Use an idle machine, fewer -outcome.kinds or a longer -outcome.start.")
@@ -88,16 +108,17 @@ func selectTwins(b *testing.B) (selected []twins) {
 	return selected
 }
 
-// run is a lab with the controller.
+// run is a lab with some of the pools.
 type run struct {
 	b         *testing.B
 	lab       *lab.Lab
 	client    client.WithWatch
 	history   *lab.History
 	manifests *template.Template
+	pools     []*pool
 }
 
-func startRun(b *testing.B) *run {
+func startRun(b *testing.B, name string) *run {
 	log.SetLogger(logr.Discard())
 	r, ctx := &run{b: b}, b.Context()
 	types, err := filepath.Abs("testdata/instance_types.json")
@@ -110,7 +131,7 @@ func startRun(b *testing.B) *run {
 	})
 	must(b, err)
 	b.Cleanup(func() { must(b, r.lab.Close()) })
-	b.Cleanup(r.keepLogs)
+	b.Cleanup(func() { r.keepLogs(name) })
 	config, err := r.lab.AdminConfig()
 	must(b, err)
 	r.client, err = client.NewWithWatch(config, client.Options{})
@@ -118,6 +139,11 @@ func startRun(b *testing.B) *run {
 	r.history, err = lab.RecordHistory(ctx, r.client)
 	must(b, err)
 	playKubelet(b, config)
+	return r
+}
+
+func (r *run) startController() {
+	b, ctx := r.b, r.b.Context()
 	must(b, r.lab.InstallController(ctx))
 	controller, err := r.lab.StartController(ctx, "", "--max-rotations", "0", "--leader-elect=false")
 	must(b, err)
@@ -129,10 +155,9 @@ func startRun(b *testing.B) *run {
 			controller.Kill()
 		}
 	})
-	return r
 }
 
-func (r *run) keepLogs() {
+func (r *run) keepLogs(prefix string) {
 	if *logs == "" {
 		return
 	}
@@ -140,7 +165,7 @@ func (r *run) keepLogs() {
 	for _, path := range append(r.lab.ControllerLogs(), r.lab.ComponentLog(lab.Karpenter)) {
 		text, err := os.ReadFile(path)
 		must(r.b, err)
-		must(r.b, os.WriteFile(filepath.Join(*logs, filepath.Base(path)), text, 0o644))
+		must(r.b, os.WriteFile(filepath.Join(*logs, prefix+"-"+filepath.Base(path)), text, 0o644))
 	}
 }
 
@@ -154,17 +179,17 @@ func (r *run) apply(name string, pools ...*pool) {
 	must(r.b, r.lab.Apply(r.b.Context(), text.Bytes()))
 }
 
-// populate returns when all pods are Ready. The pods come before their pools, so that Karpenter sees all at once and buys the
-// same nodes for twins.
-func (r *run) populate(selected []twins) {
-	var pools []*pool
-	for _, t := range selected {
-		pools = append(pools, t.all()...)
-	}
+// populate creates the pods before their pools, so that Karpenter sees all at once and buys the same nodes for twins.
+func (r *run) populate() {
 	r.apply("cluster", &pool{})
-	r.apply("workload", pools...)
+	r.apply("workload", r.pools...)
 	time.Sleep(stagger)
-	r.apply("pool", pools...)
+	r.apply("pool", r.pools...)
+}
+
+// waitForPods returns when all pods are Ready.
+func (r *run) waitForPods() {
+	pools := r.pools
 	deadline := time.Now().Add(5 * time.Minute)
 	for len(pools) > 0 {
 		p, now := pools[0], time.Now()
