@@ -139,12 +139,12 @@ func startRun(b *testing.B, name string) *run {
 	r.history, err = lab.RecordHistory(ctx, r.client)
 	must(b, err)
 	playKubelet(b, config)
+	must(b, r.lab.InstallController(ctx))
 	return r
 }
 
 func (r *run) startController() {
 	b, ctx := r.b, r.b.Context()
-	must(b, r.lab.InstallController(ctx))
 	controller, err := r.lab.StartController(ctx, "", "--max-rotations", "0", "--leader-elect=false")
 	must(b, err)
 	b.Cleanup(func() {
