@@ -87,6 +87,17 @@ var cases = map[string]func(*pool){
 		p.expectNodes(small, small, "lab-small spot", "lab-small spot")
 		p.expectReady(3)
 	},
+	"one-way-anti-affinity-size": func(p *pool) {
+		p.start(1, "web")
+		p.start(2)
+		p.replace(corev1.LabelInstanceTypeStable, "lab-small", "lab-large")
+		p.expectNodes(small, small)
+	},
+	"shared-host-port": func(p *pool) {
+		p.start(2)
+		p.replace(corev1.LabelInstanceTypeStable, "lab-small", "lab-large")
+		p.expectNodes(small, small)
+	},
 	"zone-skew-after-scale-in":    zoneSkewAfterScaleIn,
 	"autoscaled-operator-freezes": autoscaledOperator,
 	"one-sick-replica-stops-pool": oneSickReplica,

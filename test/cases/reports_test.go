@@ -1,10 +1,13 @@
 package cases
 
 import (
+	"flag"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
 )
+
+var long = flag.Bool("cases.reports", false, "also run the cases that public reports have suggested")
 
 // reports are named after their files. A link names the public report that suggested the case.
 var reports = map[string]func(*pool){
@@ -83,8 +86,8 @@ var reports = map[string]func(*pool){
 const medium = "lab-medium on-demand"
 
 func TestReports(t *testing.T) {
-	if testing.Short() {
-		t.Skip("needs a lab")
+	if !*long {
+		t.Skip("left to make test-long")
 	}
 	c := startCluster(t)
 	for name, play := range reports {

@@ -127,13 +127,14 @@ func TestNeighbours(t *testing.T) {
 // TestOldInstanceType shows when Karpenter is asked for the type of the old node: only for what a placeholder cannot request (N-44, N-54, N-244).
 func TestOldInstanceType(t *testing.T) {
 	plain, network := podFrom(t, ""), podFrom(t, `containers: [{resources: {requests: {vpc.amazonaws.com/pod-eni: "1"}}}]`)
-	device := podFrom(t, "resourceClaims: [{name: gpu}]")
+	device, volume := podFrom(t, "resourceClaims: [{name: gpu}]"), podFrom(t, "volumes: [{name: v, persistentVolumeClaim: {claimName: data}}]")
 	for i, tt := range []struct {
 		pod               *corev1.Pod
 		alone, relaxed    bool
 		prefers, requires bool
 	}{
-		{pod: plain}, {pod: network, prefers: true}, {pod: plain, alone: true, requires: true}, {pod: plain, alone: true, relaxed: true},
+		{pod: plain}, {pod: network, prefers: true}, {pod: plain, alone: true},
+		{pod: volume}, {pod: volume, alone: true, requires: true}, {pod: volume, alone: true, relaxed: true},
 		{pod: device, requires: true}, {pod: device, relaxed: true, requires: true},
 	} {
 		set := For(Order{Pods: slices.Repeat([]*corev1.Pod{tt.pod}, 30), Labels: map[string]string{corev1.LabelInstanceTypeStable: "large"}, Alone: tt.alone, Relaxed: tt.relaxed})

@@ -101,7 +101,7 @@ type Order struct {
 	WholeNode           bool
 	Apart               bool // not on a node with a placeholder of another rotation
 	AvoidsDue           bool // not on a node with the label LabelDue
-	Alone               bool // on empty nodes of the old instance type
+	Alone               bool // on empty nodes
 
 	// Relaxed gives up what is only desirable, because Karpenter can launch no node for it (N-242).
 	Relaxed bool

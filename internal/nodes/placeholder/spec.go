@@ -92,7 +92,9 @@ func (o *Order) requiredFor(group []*corev1.Pod, domains podDomains) (required T
 			keys = append(keys, preferredTopologyKeys(pod)...)
 		}
 	}
-	if o.Alone && !o.Relaxed || slices.ContainsFunc(group, pods.UsesDevices) {
+	// Only the type says how many volumes a node takes, and how many pods if one placeholder stands for several (N-54).
+	needsSlots := len(group) > 1 || len(group) == 1 && len(pods.ClaimsOf(group[0])) > 0
+	if o.Alone && needsSlots && !o.Relaxed || slices.ContainsFunc(group, pods.UsesDevices) {
 		keys = append(keys, corev1.LabelInstanceTypeStable)
 	}
 	for _, key := range slices.Sorted(maps.Keys(chosen)) {
