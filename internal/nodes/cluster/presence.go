@@ -98,10 +98,11 @@ func (i *Inspector) SignOfController(ctx context.Context) (string, error) {
 			return fmt.Sprintf("its pod %s/%s is Ready", p.Namespace, p.Name), nil
 		}
 	}
-	if other, err := podOfOtherController(ctx, i.Client, i.Namespace); err != nil {
+	// The label is enough here: a person reads the refusal, and may lack the right to ask what the pod may do.
+	if others, err := labelledPods(ctx, i.Client); err != nil {
 		return "", fmt.Errorf("look for node-rotation-controller: %w", err)
-	} else if other != "" {
-		return "node-rotation-controller uses the same marks, and has the pod " + other, nil
+	} else if len(others) > 0 {
+		return "node-rotation-controller uses the same marks, and has the pod " + client.ObjectKeyFromObject(&others[0]).String(), nil
 	}
 	var lease coordinationv1.Lease
 	key := client.ObjectKey{Namespace: i.Namespace, Name: LeaseName}

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"slices"
 
 	authorizationv1 "k8s.io/api/authorization/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -13,18 +14,25 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 )
 
+// labelledPods returns the unfinished pods that have the label of node-rotation-controller.
+func labelledPods(ctx context.Context, from client.Reader) ([]corev1.Pod, error) {
+	var list corev1.PodList
+	err := from.List(ctx, &list, client.MatchingLabels{"app.kubernetes.io/name": "node-rotation-controller"})
+	return slices.DeleteFunc(list.Items, func(pod corev1.Pod) bool { return pods.HasFinished(&pod) }), err
+}
+
 // podOfOtherController returns a pod of node-rotation-controller, or "". Its chart labels the pods, but so can every user of a namespace.
 // So the pod must also be in a namespace of administrators, or have the right to delete NodeClaims (N-99).
 func podOfOtherController(ctx context.Context, from client.Reader, ownNamespace string) (string, error) {
-	var list corev1.PodList
-	if err := from.List(ctx, &list, client.MatchingLabels{"app.kubernetes.io/name": "node-rotation-controller"}); err != nil {
+	labelled, err := labelledPods(ctx, from)
+	if err != nil {
 		return "", err
 	}
 	asked := map[string]bool{}
-	for i := range list.Items {
-		pod := &list.Items[i]
+	for i := range labelled {
+		pod := &labelled[i]
 		user := "system:serviceaccount:" + pod.Namespace + ":" + pod.Spec.ServiceAccountName
-		if pods.HasFinished(pod) || asked[user] {
+		if asked[user] {
 			continue
 		}
 		asked[user] = true
