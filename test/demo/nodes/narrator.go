@@ -67,11 +67,11 @@ func (n *narrator) describePod(before lab.Version, known bool, v lab.Version, po
 	case isPlaceholder(pod) && v.Deleted && pod.Spec.NodeName == "":
 		return "the placeholder has got no node, and is deleted"
 	case isPlaceholder(pod) && v.Deleted:
-		return "the placeholder is gone: its room is free for the pods"
+		return "the placeholders are gone: their room is free for the pods"
 	case isPlaceholder(pod) && !known:
-		return "a placeholder reserves room for the pods of the old node"
+		return "placeholders reserve room for the pods of the old node"
 	case isPlaceholder(pod) && isReady && !wasReady:
-		return "the placeholder runs on node " + shortName(pod.Spec.NodeName)
+		return "the first placeholder runs on node " + shortName(pod.Spec.NodeName)
 	case isPlaceholder(pod) || pod.Labels["app"] != "web":
 		return ""
 	case isReady && !wasReady:

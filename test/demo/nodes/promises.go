@@ -18,7 +18,7 @@ const (
 	lastRotationAt = "noderotation.io/last-rotation-at"
 	surgeFor       = "noderotation.io/surge-for"
 
-	mostWrites = 13 // of the controller in one rotation
+	mostWrites = 13 + 2*(replicas-1) // of the controller in one rotation; each further placeholder adds two (N-94)
 )
 
 // state is what the versions of all objects add up to.

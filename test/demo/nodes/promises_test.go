@@ -53,7 +53,7 @@ func TestBrokenPromises(t *testing.T) {
 			t.Errorf("want %q, got %q", want, got)
 		}
 	}
-	if broken := brokenPromises(nil, make([]lab.Write, mostWrites+1)); !strings.Contains(strings.Join(broken, "\n"), "14 API writes") {
+	if broken := brokenPromises(nil, make([]lab.Write, mostWrites+1)); !strings.Contains(strings.Join(broken, "\n"), "20 API writes") {
 		t.Errorf("too many writes are not reported: %q", broken)
 	}
 }

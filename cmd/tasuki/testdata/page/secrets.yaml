@@ -95,7 +95,7 @@ status: {phase: Running, conditions: [{type: Ready, status: "True", message: MAD
 ---
 apiVersion: v1
 kind: Pod
-metadata: {name: noderotation-surge-api-1, namespace: node-rotation-system, labels: {noderotation.io/placeholder: "true"}, annotations: {noderotation.io/surge-for: api-1}}
+metadata: {name: noderotation-surge-api-1, namespace: node-rotation-system, labels: {noderotation.io/placeholder: "true"}, annotations: {noderotation.io/surge-for: api-1, noderotation.io/placeholders: "1"}}
 spec: {nodeSelector: {karpenter.sh/nodepool: api}, containers: [{name: pause, env: [{name: INJECTED, value: MADE-UP}]}]}
 status: {phase: Pending, conditions: [{type: PodScheduled, status: "False", reason: Unschedulable, message: no room}]}
 ---
