@@ -72,11 +72,12 @@ test-all: test test-rest ## run all tests
 
 test-rest: test-large test-journey test-race test-programs ## run what test-all adds to test
 
-# The labs of test/e2e keep two cores busy. The clients of test/vpc lose requests if they get no processor. The other packages mostly wait.
+# The labs of test/e2e, test/cases and test/twins keep two cores busy. The clients of test/vpc lose requests if they get no processor. The other packages mostly wait.
 test-large:
 	@$(TEST) -skip '$(SAMPLES)' ./test/e2e
+	@$(TEST) -p 2 ./test/cases ./test/twins
 	@$(TEST) ./test/vpc
-	@$(TEST) -p 3 $(addprefix ./,$(filter-out test/e2e test/vpc test/journey,$(LARGE)))
+	@$(TEST) -p 3 $(addprefix ./,$(filter-out test/e2e test/cases test/twins test/vpc test/journey,$(LARGE)))
 
 test-journey: ## follow the manual on real kubelets (needs root)
 	@$(subst standard-quiet,standard-verbose,$(TEST)) ./test/journey
@@ -105,13 +106,15 @@ test-waiting-benchmarks:
 test-release:
 	cd tools/release && $(GO) test -count=1 -v ./...
 
-# The newest Karpenter that the README names is that of the lab.
+# The version of the lab lies between these two.
 OLDEST_KARPENTER := v1.0.8
+NEWEST_KARPENTER := v1.15.2
 
 test-karpenters: demo ## replace a node with the newest and the oldest Karpenter
+	$(GO) run ./test/demo/nodes -karpenter $(NEWEST_KARPENTER)
 	$(GO) run ./test/demo/nodes -karpenter $(OLDEST_KARPENTER)
 
-test-long: test-karpenters bench-prepull bench-twins ## run the simulations, chaos and idle tests at full length
+test-long: test-karpenters bench-prepull ## run the simulations, chaos and idle tests at full length
 	$(GO) test -count=1 -timeout 60m ./internal/nodes/controller -run 'TestSimulation$$' -sim.steps 1000000
 	$(GO) test -count=1 -timeout 60m ./internal/addresses/agent -run 'TestSimulation(WithClients|OfPrices)?$$' -sim.runs 100000
 	$(GO) test -run '^$$' -bench Failover -benchtime 1x -timeout 30m ./test/vpc
@@ -119,8 +122,10 @@ test-long: test-karpenters bench-prepull bench-twins ## run the simulations, cha
 	CGO_ENABLED=1 $(GO) test -race -count=100 -timeout 60m ./internal/addresses/agent -run TestServeChainMobilityCancelsPendingDeprovisionWhenDesiredAgain
 	$(GO) test -count=1 -timeout 60m ./test/chaos -run 'TestChaos$$' -chaos.for 10m
 	$(GO) test -count=1 -timeout 60m ./test/e2e -run TestIdlePoolsAreNotWrittenTo -idle.for 10m
+	$(GO) test -count=1 ./test/cases -run TestReports -cases.reports
 	$(GO) test -count=1 ./test/scheduler -scheduler.combinations 1000
 	RAPID_SEED=0 RAPID_CHECKS=10000 $(GO) test -count=1 -timeout 60m ./internal/nodes/rotation ./internal/nodes/explain ./internal/nodes/placeholder
+	$(MAKE) --no-print-directory bench-twins
 
 test-short: ## run the tests that need no real control plane, etcd, keepalived or browser
 	$(GO) test -short ./...

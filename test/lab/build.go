@@ -89,7 +89,7 @@ func runGo(ctx context.Context, dir string, args ...string) (string, error) {
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
 	output, err := cmd.Output()
 	if err != nil {
-		return "", fmt.Errorf("%s in %s: %w\n%s", cmd, dir, err, &messages)
+		return string(output), fmt.Errorf("%s in %s: %w\n%s", cmd, dir, err, &messages)
 	}
 	return string(output), nil
 }

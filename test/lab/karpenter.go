@@ -1,10 +1,15 @@
 package lab
 
 import (
+	"archive/zip"
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
+	goversion "go/version"
 	"os"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"strings"
 
@@ -27,15 +32,10 @@ func (l *Lab) buildKarpenter(ctx context.Context) (release karpenterRelease, err
 			kwokapis.KWOKNodeClassCRD,
 		}}, nil
 	}
-	module := "sigs.k8s.io/karpenter@" + version
-	if _, err := runGo(ctx, l.dir, "mod", "download", module); err != nil {
+	source, err := l.unpackKarpenter(ctx, version)
+	if err != nil {
 		return release, fmt.Errorf("get Karpenter %q, which must be a tag such as v1.0.8: %w", version, err)
 	}
-	source, err := runGo(ctx, l.dir, "list", "-m", "-f", "{{.Dir}}", module)
-	if err != nil {
-		return release, err
-	}
-	source = strings.TrimSpace(source)
 	files, _ := filepath.Glob(filepath.Join(source, "*/apis/crds/*.yaml")) // the pattern is valid
 	for _, file := range files {
 		crd, err := os.ReadFile(file)
@@ -59,4 +59,33 @@ func (l *Lab) buildKarpenter(ctx context.Context) (release karpenterRelease, err
 		return release, err
 	}
 	return release, os.Rename(release.program+".partial", release.program)
+}
+
+// unpackKarpenter returns a folder with the source of a version. Karpenter requires the newest patch release of Go, which a machine may be
+// unable to get. Patch releases add nothing to the language, so the copy asks only for the Go that runs.
+func (l *Lab) unpackKarpenter(ctx context.Context, tag string) (string, error) {
+	name := "sigs.k8s.io/karpenter@" + tag
+	var module struct{ Zip string }
+	answer, refusal := runGo(ctx, l.dir, "mod", "download", "-json", name)
+	if err := json.Unmarshal([]byte(answer), &module); err != nil || module.Zip == "" {
+		return "", errors.Join(refusal, errors.New(answer))
+	}
+	archive, err := zip.OpenReader(module.Zip)
+	if err != nil {
+		return "", err
+	}
+	defer archive.Close()
+	if err := os.CopyFS(l.dir, archive); err != nil {
+		return "", err
+	}
+	source := filepath.Join(l.dir, name)
+	text, err := os.ReadFile(filepath.Join(source, "go.mod"))
+	if err != nil {
+		return "", err
+	}
+	line := regexp.MustCompile(`(?m)^go ` + regexp.QuoteMeta(strings.TrimPrefix(goversion.Lang(runtime.Version()), "go")) + `\.\d+$`)
+	if needed := strings.ReplaceAll(string(line.Find(text)), " ", ""); goversion.Compare(needed, runtime.Version()) > 0 {
+		err = os.WriteFile(filepath.Join(source, "go.mod"), line.ReplaceAll(text, []byte(strings.Replace(runtime.Version(), "go", "go ", 1))), 0o644)
+	}
+	return source, err
 }
