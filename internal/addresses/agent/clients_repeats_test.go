@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -13,6 +14,7 @@ type polledCheck struct {
 	known, healthy bool
 	streak         int
 	hangs          bool // a check of a broken service ends with its timeout
+	refused        bool // the last failure was a closed port. An overloaded service keeps its port open
 }
 
 func (c *polledCheck) Result(string) (healthy, known bool, problem string) {
@@ -20,7 +22,7 @@ func (c *polledCheck) Result(string) (healthy, known bool, problem string) {
 }
 
 func (c *polledCheck) LastCheck(string) (wavers, refused bool) {
-	return c.known && c.streak > 0, !c.hangs
+	return c.known && c.streak > 0, c.refused
 }
 
 func (c *polledCheck) poll() {
@@ -28,8 +30,12 @@ func (c *polledCheck) poll() {
 	if !passes && c.hangs {
 		takes = time.Second
 	}
+	isClosed := c.noService > 0 && !c.hangs
 	c.world.after(takes, func() {
 		before, pause := *c, 400*time.Millisecond
+		if !passes {
+			c.refused = isClosed
+		}
 		if c.streak++; c.known && passes == c.healthy {
 			c.streak = 0
 		} else if c.streak == 3 || passes && !c.known {
@@ -143,6 +149,63 @@ func TestFlappingDelaysNoDrainAndNoDeadHost(t *testing.T) {
 			w.planChange(0, 1, change, 1)
 			if w.watchClient(2*fastMove + noticedWithin); !w.hosts[0].serves(simAddr(1)) {
 				t.Error("the other host does not serve yet")
+			}
+		})
+	}
+}
+
+// watchOutage runs the world until the client gets answers again, and returns for how long it got none.
+func (w *clientWorld) watchOutage() time.Duration {
+	down := w.watchClient(5 * time.Second)
+	for !w.isServed() && down < 10*time.Minute && w.broken == "" {
+		down += w.watchClient(5 * time.Second)
+	}
+	return down
+}
+
+// only the primary of a database passes the check.
+func TestSwitchoversAreNotFlapping(t *testing.T) {
+	for _, move := range []time.Duration{fastMove, slowMove} {
+		for _, hangs := range []bool{false, true} {
+			t.Run(fmt.Sprintf("move %s, hangs %t", move, hangs), func(t *testing.T) {
+				w := newPolledPair(t, move, hangs)
+				w.planChange(0, 1, stopService, 1)
+				w.watchClient(10 * time.Second)
+				for i := range 4 {
+					w.planChange(0, i%2, stopService, 1)
+					w.planChange(time.Second, 1-i%2, stopService, -1)
+					down := w.watchOutage()
+					if t.Logf("switchover %d costs %s", i+1, down); down > 2*move+noticedWithin+3*time.Second {
+						t.Errorf("switchover %d costs more than a single fault", i+1)
+					}
+					if w.hosts[0].finds(control.Flapping) || w.hosts[1].finds(control.Flapping) {
+						t.Errorf("switchover %d counts as flapping", i+1)
+					}
+					w.watchClient(30 * time.Second)
+				}
+			})
+		}
+	}
+}
+
+// a closed port shortens the rest.
+func TestServiceDiesAfterOverload(t *testing.T) {
+	for _, move := range []time.Duration{fastMove, slowMove} {
+		t.Run(move.String(), func(t *testing.T) {
+			w := newPolledPair(t, move, false)
+			overload := func(_ *clientHost, by int) { w.overload = by > 0 }
+			w.planChange(0, 0, overload, 1)
+			for i := 0; w.moves < 3 && i < 200; i++ {
+				w.watchClient(5 * time.Second)
+			}
+			w.planChange(0, 0, overload, -1)
+			if w.watchClient(move + 10*time.Second); w.moves != 3 {
+				t.Fatalf("the overload has caused %d moves, want 3", w.moves)
+			}
+			w.planChange(0, 1, stopService, 1)
+			down := w.watchOutage()
+			if t.Logf("the dead service costs %s", down); down > max(move, 15*time.Second)+move+noticedWithin {
+				t.Error("the rest has kept the address on a dead service")
 			}
 		})
 	}

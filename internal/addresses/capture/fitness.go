@@ -58,7 +58,7 @@ func (s *Snapshot) AssessFitness(p *Pool, m *Member, seen Symptoms, now time.Tim
 	}
 	f.Unchecked, f.wasServing = !seen.Checked, seen.Checked && f.Service == ""
 	f.BeginsToFail, f.Recovers = seen.Wavers && seen.Healthy, seen.Wavers && f.Service == BarHealth
-	f.Stopped = seen.Refused && f.Service == BarHealth && p.Health.isPacedByUser()
+	f.Stopped = seen.Refused && f.Service == BarHealth
 	return f
 }
 

@@ -115,6 +115,14 @@ func (h *HealthCheck) interval() time.Duration {
 	return h.Interval
 }
 
+// recoveryTime returns how long a service that works again still counts as unhealthy.
+func (h *HealthCheck) recoveryTime() time.Duration {
+	if h == nil {
+		return 0
+	}
+	return time.Duration(h.Successes) * h.Interval
+}
+
 // PoolMember identifies a member of a pool.
 type PoolMember struct{ Pool, Node string }
 

@@ -23,24 +23,32 @@ type Trouble struct {
 	counts    bool                 // that fault may repeat, so the move will be one of the Moves
 	left      []Holder             // the members from which the Moves have led away
 	recovered map[string]time.Time // when each member's last failure ended; zero while it lasts
+
+	stillFails Holder    // has failed ever since the last move left it, while its successor has served
+	stopped    time.Time // since when the holder's port has been closed; zero while it is open
 }
+
+// loadDrains is how long a service may need to recover after the clients that overloaded it have left.
+const loadDrains = 10 * time.Second
 
 // followTrouble returns the trouble of the last decision, brought up to date.
 func (e *election) followTrouble(t Trouble) Trouble {
-	if e.now.Sub(t.LastMove) > failureCounts {
-		t.Moves, t.LastMove, t.Flapping, t.left = 0, time.Time{}, false, nil
+	// A fault that stays behind on the former holder does not follow the addresses, so the last move has helped.
+	hasHelped := t.stillFails != None && e.now.Sub(t.LastMove) > loadDrains+e.pool.Health.recoveryTime()
+	if hasHelped || e.now.Sub(t.LastMove) > failureCounts {
+		t.Moves, t.LastMove, t.Flapping, t.left, t.stillFails = 0, time.Time{}, false, nil, None
 	}
 	if t.holder != e.holder {
 		if t.former, t.counts = t.holder, t.mayRepeat; t.since.IsZero() || e.Absent.Drained[string(t.holder)] {
 			t.former = None
 		}
-		t.holder, t.since = e.holder, time.Time{}
+		t.holder, t.since, t.stopped, t.stillFails = e.holder, time.Time{}, time.Time{}, None
 	}
 	c := e.current
 	if c != nil && t.former != None && c.Has.getsTraffic() {
 		if t.counts {
 			t.Moves, t.LastMove, t.left = t.Moves+1, e.now, append(slices.Clone(t.left), t.former)
-			t.Flapping = t.Flapping || t.Moves > 2
+			t.Flapping, t.stillFails = t.Flapping || t.Moves > 2, t.former
 		}
 		t.former = None
 	}
@@ -54,9 +62,20 @@ func (e *election) followTrouble(t Trouble) Trouble {
 	default:
 		t.since, t.isSilent = earlier(t.since, e.now), false
 	}
-	t.mayRepeat = !t.since.IsZero() && !t.isSilent && !c.Stopped
+	fails := !t.since.IsZero() && !t.isSilent
+	if t.stopped = earlier(t.stopped, e.now); !fails || !c.Stopped || c.Recovers {
+		t.stopped = time.Time{}
+	}
+	t.mayRepeat = fails && (!c.Stopped || !e.pool.Health.isPacedByUser()) // a rollout relies on the times that the user has set
+	if !t.since.IsZero() || !e.isUnhealthy(t.stillFails) {
+		t.stillFails = None
+	}
 	t.recovered = e.followRecoveries(&t)
 	return t
+}
+
+func (e *election) isUnhealthy(member Holder) bool {
+	return slices.ContainsFunc(e.ranked, func(m RankedMember) bool { return Holder(m.Node) == member && m.Service == BarHealth })
 }
 
 // wouldServeIfRecovered reports whether a holder has addresses, or gets them. Otherwise, waiting would spare the clients nothing. A host
@@ -144,9 +163,14 @@ func (e *election) paysFrom(m *RankedMember) time.Time {
 }
 
 // restEnds returns when the addresses may go back to a member that they have left because of its service. Each such move makes the rest four
-// times as long.
+// times as long. A port that stays closed for longer than a restart ends the rest, because the clients have nothing to lose.
 func (e *election) restEnds() time.Time {
-	return e.trouble.LastMove.Add(min(e.moveTime()<<(2*min(e.trouble.Moves, 8)), PassingFault))
+	t := &e.trouble
+	end := t.LastMove.Add(min(e.moveTime()<<(2*min(t.Moves, 8)), PassingFault))
+	if t.stopped.IsZero() {
+		return end
+	}
+	return earlier(end, t.stopped.Add(serviceStarts))
 }
 
 func (e *election) moveTime() time.Duration { return e.MoveTimes[e.target.ProviderRef] }

@@ -56,6 +56,7 @@ func TestWhenAMovePays(t *testing.T) {
 	const never = -1
 	fails, works := service("b", BarHealth), service("b", "")
 	passesOnce := reports("b", func(r *Report) { r.Recovers = true })
+	closed := func(is bool) func(*scene) { return reports("b", func(r *Report) { r.Stopped = is }) }
 	paced := func(s *scene) { s.pools[0].Health.PacedByUser = true }
 	doubt := func(is bool) func(*scene) { return func(s *scene) { s.beginsToFail = is } }
 	hook := together(func(s *scene) { s.pools[0].OnAcquire = []string{"/notify"} }, service("a", BarDormant))
@@ -103,6 +104,8 @@ func TestWhenAMovePays(t *testing.T) {
 		"it has moved, and the host dies":    {story{0: together(moved(2, "a"), silence(ReachDown))}, 10},
 		"it has moved, and a has priority":   {story{0: together(moved(2, "a"), func(s *scene) { s.pools[0].Members[1].Priority = 1 })}, 160},
 		"it has moved, and a rollout comes":  {story{0: together(moved(2, "a"), fails, paced, reports("b", func(r *Report) { r.Stopped = true }))}, 0},
+		"it has moved, and the port closes":  {story{0: together(moved(2, "a"), fails), 30: closed(true)}, 45},
+		"it has moved, and it restarts":      {story{0: together(moved(2, "a"), fails), 30: closed(true), 44: closed(false)}, 160},
 		"a guess, and a restart":             {story{0: together(hook, fails), 24: works}, never},
 		"a guess, and a dead service":        {story{0: together(hook, fails)}, 25},
 		"a guess, and a dead host":           {story{0: together(hook, silence(ReachDown))}, 10},

@@ -16,8 +16,7 @@ type Report struct {
 	ShutsDown bool `json:"shutsDown,omitempty"`
 	// Recovers means that it has addresses, and that its service has passed the last check, but does not count as healthy yet (A-171).
 	Recovers bool `json:"recovers,omitempty"`
-	// Stopped means that the port of its health check is closed, and that the user has set the times of the check. A rollout ends a service
-	// like this on one host after the other, and relies on these times (A-172).
+	// Stopped means that the port of its health check is closed. Unlike an overloaded service, it answers no client (A-172).
 	Stopped bool `json:"stopped,omitempty"`
 
 	Has    Share `json:"has,omitempty"`
