@@ -210,3 +210,31 @@ func TestServiceDiesAfterOverload(t *testing.T) {
 		})
 	}
 }
+
+// outages add up.
+func TestCrashLoops(t *testing.T) {
+	const s, total = time.Second, 5 * time.Minute
+	for name, tt := range map[string]struct {
+		move, down, up time.Duration
+		isShared       bool
+		moves          int
+		maxDown        time.Duration
+	}{
+		"a fast provider":         {move: fastMove, down: 2 * s, up: s, moves: 1, maxDown: 25 * s},
+		"a slow provider":         {move: slowMove, down: 30 * s, up: 3 * s, moves: 1, maxDown: 3*slowMove + 15*s},
+		"restarts that are apart": {move: fastMove, down: 2 * s, up: 3 * s, maxDown: total},
+		"shared, fast provider":   {move: fastMove, down: 2 * s, up: s, isShared: true, maxDown: total},
+		"shared, slow provider":   {move: slowMove, down: 30 * s, up: 3 * s, isShared: true, maxDown: total},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newPolledPair(t, tt.move, false)
+			if w.planCrashLoop(0, tt.down, tt.up, total); tt.isShared {
+				w.planCrashLoop(1, tt.down, tt.up, total)
+			}
+			down := w.watchClient(total)
+			if t.Logf("%d moves and %s without an answer", w.moves, down); w.moves != tt.moves || down > tt.maxDown {
+				t.Errorf("want %d and at most %s", tt.moves, tt.maxDown)
+			}
+		})
+	}
+}

@@ -26,6 +26,15 @@ type Trouble struct {
 
 	stillFails Holder    // has failed ever since the last move left it, while its successor has served
 	stopped    time.Time // since when the holder's port has been closed; zero while it is open
+	outages    outages
+}
+
+// outages adds up the recent faults of a holder, so that a crash loop is replaced although no single fault pays for a move.
+type outages struct {
+	of    Holder
+	sum   time.Duration // the time without service, less two thirds of the time with it
+	at    time.Time     // when sum was right
+	grows bool          // the holder fails, and another member would do better
 }
 
 // loadDrains is how long a service may need to recover after the clients that overloaded it have left.
@@ -70,9 +79,28 @@ func (e *election) followTrouble(t Trouble) Trouble {
 	if !t.since.IsZero() || !e.isUnhealthy(t.stillFails) {
 		t.stillFails = None
 	}
-	t.recovered = e.followRecoveries(&t)
+	t.recovered, t.outages = e.followRecoveries(&t), e.followOutages(t.outages, fails)
 	return t
 }
+
+// followOutages brings the sum up to date. It stays with the member that has the addresses, so a claim that is given back does not reset it.
+func (e *election) followOutages(o outages, holderFails bool) outages {
+	c := e.current
+	switch passed := e.now.Sub(o.at); {
+	case o.of != e.holder && c != nil && c.Has.getsTraffic():
+		o = outages{of: e.holder}
+	case o.grows:
+		o.sum = min(o.sum+passed, e.outageLimit())
+	default: // more slowly than it grows, because the checks miss the beginning of each outage
+		o.sum = max(o.sum-passed*2/3, 0)
+	}
+	o.at = e.now
+	o.grows = holderFails && o.of == e.holder && !c.Recovers && c.Service != BarDormant && len(e.othersThat(e.couldReplace)) > 0
+	return o
+}
+
+// outageLimit returns the sum of outages at which a move pays. Two faults that are each shorter than a move stay below it.
+func (e *election) outageLimit() time.Duration { return 2 * e.moveTime() }
 
 func (e *election) isUnhealthy(member Holder) bool {
 	return slices.ContainsFunc(e.ranked, func(m RankedMember) bool { return Holder(m.Node) == member && m.Service == BarHealth })
@@ -148,6 +176,8 @@ func (e *election) paysFrom(m *RankedMember) time.Time {
 		case e.Absent.Reach[e.current.Node] != ReachDown:
 			from = from.Add(PassingFault)
 		}
+	} else if t.outages.grows {
+		from = earlier(from, e.now.Add(e.outageLimit()-t.outages.sum))
 	}
 	if t.isSilent {
 		return from
