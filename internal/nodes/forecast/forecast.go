@@ -274,6 +274,10 @@ func withoutTemporaryProblems(s rotation.Snapshot, now time.Time) rotation.Snaps
 	for i := range s.Workloads {
 		s.Workloads[i].Ready, s.Workloads[i].Settling = s.Workloads[i].Replicas, 0
 	}
+	s.Placeholders = slices.Clone(s.Placeholders)
+	for i := range s.Placeholders {
+		s.Placeholders[i].Earlier = false // Karpenter launches one node, also if they have to be replaced first
+	}
 	assumeRestarts(&s)
 	if s.Nodes == nil {
 		s.Nodes = map[string]rotation.Node{}
@@ -401,7 +405,7 @@ func (f *forecast) resumeRotation(r *rotation.Underway, now time.Time) {
 	if surge := f.claims[c.SurgeClaim()]; surge != nil {
 		c.successor, f.surges[c.Name] = surge, surge
 	}
-	if p := r.Placeholder; p != nil {
+	if p := r.Pool.PlaceholderOf(r.Claim); p != nil { // without the first one, the set is created again
 		var surge *simulatedClaim
 		if expected := r.ExpectedSurge(); expected != nil {
 			surge = f.claims[expected.Name]
