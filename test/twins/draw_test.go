@@ -85,6 +85,7 @@ func drawCluster(catalog []instanceType, seed uint64, n int) cluster {
 		d.scaleIn()
 		if d.cluster = d.withoutEmpty(); len(d.Nodes) > 0 && len(d.Nodes) <= mostNodes {
 			d.After = d.drawChange()
+			d.drawAges()
 			return d.cluster
 		}
 	}
@@ -211,6 +212,19 @@ func (d *drawer) scaleIn() {
 	for i := range d.Workloads {
 		if w := &d.Workloads[i]; !w.Volume && d.IntN(4) == 0 {
 			w.On = slices.DeleteFunc(w.On, func(int) bool { return d.IntN(3) == 0 })
+		}
+	}
+}
+
+// drawAges puts the nodes into the order in which they are created, and so replaced. It has nothing to do with the order in which they were filled.
+func (d *drawer) drawAges() {
+	places, filled := d.Perm(len(d.Nodes)), slices.Clone(d.Nodes)
+	for at, n := range filled {
+		d.Nodes[places[at]] = n
+	}
+	for _, w := range d.Workloads {
+		for i, at := range w.On {
+			w.On[i] = places[at]
 		}
 	}
 }

@@ -111,6 +111,7 @@ type result struct {
 	Moves    int      // of all pods
 	Cost     float64  // of the nodes that have pods at the end
 	Nodes    []string // these nodes
+	Zones    []string // of these nodes
 	Empty    int      // the other nodes, which Karpenter would remove by default
 }
 
@@ -127,7 +128,7 @@ func (o *observer) resultOf(catalog []instanceType, p pool) (r result) {
 		switch l := o.claims[name].Labels; {
 		case l[karpv1.NodePoolLabelKey] != p.name():
 		case used.Has(o.claims[name].Status.NodeName):
-			r.Cost += priceOf(catalog, l)
+			r.Cost, r.Zones = r.Cost+priceOf(catalog, l), append(r.Zones, l[corev1.LabelTopologyZone])
 			r.Nodes = append(r.Nodes, l[corev1.LabelInstanceTypeStable]+"/"+strings.TrimPrefix(l[corev1.LabelTopologyZone], "test-zone-")+"/"+l[karpv1.CapacityTypeLabelKey])
 		default:
 			r.Empty++

@@ -53,6 +53,22 @@ func (p pair) faults() (faults []string) {
 	return faults
 }
 
+// driftLeftZone reports whether drift has given up a zone of the old nodes, and tasuki has kept it.
+func (p pair) driftLeftZone() bool {
+	return slices.ContainsFunc(p.Nodes, func(n node) bool {
+		return slices.Contains(p.tasuki.Zones, n.Zone) && !slices.Contains(p.drift.Zones, n.Zone)
+	})
+}
+
+// printZoneCosts shows how much of the difference in cost is the price of keeping the zone.
+func printZoneCosts(pairs []pair) {
+	left := slices.DeleteFunc(slices.Clone(pairs), func(p pair) bool { return !p.driftLeftZone() })
+	if others := slices.DeleteFunc(slices.Clone(pairs), pair.driftLeftZone); len(left) > 0 && len(others) > 0 {
+		fmt.Printf("drift gave up a zone in %d pools; these cost %.3f times as much, and the other %d pools %.3f times\n",
+			len(left), sum(left).costRatio(), len(others), sum(others).costRatio())
+	}
+}
+
 // totals sums up pairs. Nodes count if drift has replaced them.
 type totals struct {
 	nodes, replaced, atFirstAttempt int
@@ -86,11 +102,13 @@ func sum(pairs []pair) (t totals) {
 	return t
 }
 
+func (t totals) costRatio() float64 { return t.cost / t.driftCost }
+
 func (t totals) String() string {
 	return fmt.Sprintf("drift replaced %d nodes; tasuki replaced %d of them, %d at the first attempt\n"+
 		"of %d workloads, %d had fewer ready pods than with drift, and %d had more\n"+
 		"%d pods moved %d times, and %d times with drift\n%d nodes are empty, and %d with drift\nthe others cost %.3f times as much as with drift",
-		t.nodes, t.replaced, t.atFirstAttempt, t.workloads, t.worse, t.better, t.pods, t.moves, t.driftMoves, t.empty, t.driftEmpty, t.cost/t.driftCost)
+		t.nodes, t.replaced, t.atFirstAttempt, t.workloads, t.worse, t.better, t.pods, t.moves, t.driftMoves, t.empty, t.driftEmpty, t.costRatio())
 }
 
 // printDifferences prints a line for each cluster whose twins differ.
@@ -104,6 +122,9 @@ func printDifferences(pairs []pair) {
 		}
 		if ratio := p.tasuki.Cost / p.drift.Cost; ratio > mostCost || ratio < 1/mostCost {
 			differences = append(differences, fmt.Sprintf("cost %.3f for %v, and %.3f with drift for %v", p.tasuki.Cost, p.tasuki.Nodes, p.drift.Cost, p.drift.Nodes))
+		}
+		if len(differences) > 0 && p.driftLeftZone() {
+			differences = append(differences, "drift gave up a zone")
 		}
 		if len(differences) > 0 {
 			fmt.Printf("%s: %s\n", p.Name, strings.Join(differences, "; "))
@@ -156,6 +177,7 @@ func BenchmarkTwins(b *testing.B) {
 	pairs := compare(b, catalog, all)
 	t := sum(pairs)
 	fmt.Printf("\n%d clusters of seed %d:\n%s\n", len(pairs), *seed, t)
+	printZoneCosts(pairs)
 	if float64(t.atFirstAttempt) < leastAtFirstAttempt*float64(t.nodes) || t.cost > mostCost*t.driftCost {
 		b.Errorf("the goals are %.0f%% at the first attempt, and at most %.2f times the cost", 100*leastAtFirstAttempt, mostCost)
 	}
