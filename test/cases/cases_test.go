@@ -98,6 +98,12 @@ var cases = map[string]func(*pool){
 		p.replace(corev1.LabelInstanceTypeStable, "lab-small", "lab-large")
 		p.expectNodes(small, small)
 	},
+	"group-of-shared-nodes": func(p *pool) {
+		p.start(15)
+		p.expectNodes(slices.Repeat([]string{small}, 5)...)
+		p.replace("")
+		p.expectNodes(slices.Repeat([]string{small}, 5)...)
+	},
 	"zone-skew-after-scale-in":    zoneSkewAfterScaleIn,
 	"autoscaled-operator-freezes": autoscaledOperator,
 	"one-sick-replica-stops-pool": oneSickReplica,

@@ -130,6 +130,11 @@ func repels(p, other *corev1.Pod) bool {
 		isPlaceholder(other) && other.Labels[placeholder.LabelSet] != p.Labels[placeholder.LabelSet]
 }
 
+// attracts reports whether a placeholder prefers the node of another one. That weighs more than the free room of a node.
+func attracts(p, other *corev1.Pod) bool {
+	return p.Spec.Affinity != nil && p.Spec.Affinity.PodAffinity != nil && other.Labels[placeholder.LabelSet] == p.Labels[placeholder.LabelSet]
+}
+
 // starts reports whether a kubelet starts the pod. It waits for ever for a ConfigMap.
 func starts(p *corev1.Pod) bool { return len(p.Spec.Volumes) == 0 }
 
@@ -179,7 +184,7 @@ func (s *sim) cluster(add adder) {
 }
 
 func (s *sim) schedule(add adder, p *corev1.Pod) {
-	found := false
+	var found, preferred []string
 	var giveWay string
 	for _, o := range s.api.objects[simNodes] {
 		n := o.(*corev1.Node)
@@ -188,8 +193,9 @@ func (s *sim) schedule(add adder, p *corev1.Pod) {
 		}
 		free := simNodeMilli - s.used(n.Name)
 		if free >= podMilli(p) {
-			found = true
-			add(s.api.now, 20, "scheduler", "bind", p.Name, n.Name)
+			if found = append(found, n.Name); slices.ContainsFunc(s.pods(n.Name), func(o *corev1.Pod) bool { return attracts(p, o) }) {
+				preferred = append(preferred, n.Name)
+			}
 		} else if !isPlaceholder(p) {
 			for _, q := range s.pods(n.Name) {
 				if isPlaceholder(q) && q.DeletionTimestamp == nil && free+podMilli(q) >= podMilli(p) {
@@ -198,7 +204,13 @@ func (s *sim) schedule(add adder, p *corev1.Pod) {
 			}
 		}
 	}
-	if found {
+	if len(preferred) > 0 {
+		found = preferred
+	}
+	for _, node := range found {
+		add(s.api.now, 20, "scheduler", "bind", p.Name, node)
+	}
+	if len(found) > 0 {
 		return
 	}
 	if giveWay != "" {

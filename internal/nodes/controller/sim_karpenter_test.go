@@ -189,7 +189,10 @@ func (s *sim) short(pool string) (since time.Time, short bool) {
 	slices.SortStableFunc(want, func(a, b wanted) int { return int(podMilli(b.Pod) - podMilli(a.Pod)) })
 next:
 	for _, w := range want {
-		for _, r := range rooms {
+		preferred := slices.DeleteFunc(slices.Clone(rooms), func(r *room) bool {
+			return !slices.ContainsFunc(r.pods, func(o *corev1.Pod) bool { return attracts(w.Pod, o) })
+		})
+		for _, r := range append(preferred, rooms...) { // Karpenter gives up a preference only if it cannot be met
 			if r.free >= podMilli(w.Pod) && !avoids(w.Pod, r.node) && !slices.ContainsFunc(r.pods, func(o *corev1.Pod) bool { return repels(w.Pod, o) }) {
 				r.free, r.pods = r.free-podMilli(w.Pod), append(r.pods, w.Pod)
 				continue next

@@ -48,7 +48,6 @@ type poolHistory struct {
 	announced        int // drains, to programs with a hook
 	restarts         int
 	surges           int // nodes that were protected for their room
-	midBinding       int // launches while only some placeholders of a rotation were bound
 	disturbed        bool
 }
 
@@ -192,9 +191,6 @@ func (l *simLaws) observe(w simWrite) {
 	if w.Kind == simClaims {
 		if w.Before == nil {
 			l.pools[pool].launches++
-			if l.setIsPartlyBound(pool) {
-				l.pools[pool].midBinding++
-			}
 		}
 		if w.After == nil {
 			delete(l.removing, w.Before.GetName())
@@ -206,21 +202,6 @@ func (l *simLaws) observe(w simWrite) {
 	if w.Kind != simPolicies {
 		l.surgeReady(pool)
 	}
-}
-
-// setIsPartlyBound reports whether some placeholders of a rotation have a node, and others wait for one.
-func (l *simLaws) setIsPartlyBound(pool string) bool {
-	bound := map[string]bool{}
-	for _, o := range l.sim.api.objects[simPods] {
-		if p := o.(*corev1.Pod); isPlaceholder(p) && poolOf(p) == pool {
-			claim, is := annotation(p, rotation.AnnotationSurgeFor), p.Spec.NodeName != ""
-			if other, seen := bound[claim]; seen && other != is {
-				return true
-			}
-			bound[claim] = is
-		}
-	}
-	return false
 }
 
 // dependsOnSize reports whether a rotation makes this write once for each further pod, or for each node that is due (N-94).
@@ -703,7 +684,7 @@ func (l *simLaws) release(w simWrite, pool string, p *simPass) {
 		}
 		most := law.provisioned
 		if law.rotations > 1 { // a rotation can use a node that Karpenter launched for another rotation
-			most = max(law.rotations, law.surges) + law.midBinding // N-204
+			most = law.rotations
 		}
 		if law.launches > most {
 			l.breaks("one extra NodeClaim", "%d rotations, %d with a new node, the last of %s (%s), launched %d", law.rotations, law.provisioned, claim, path, law.launches)

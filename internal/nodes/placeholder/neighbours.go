@@ -78,6 +78,12 @@ func otherPlaceholders(set string) corev1.PodAffinityTerm {
 	}}
 }
 
+// ownPlaceholders returns the term for the placeholders of one rotation. Without a preference for them, the scheduler would spread a set over the
+// new nodes of a whole group, and Karpenter would launch more for the other sets (N-204).
+func ownPlaceholders(set string) corev1.PodAffinityTerm {
+	return corev1.PodAffinityTerm{TopologyKey: corev1.LabelHostname, LabelSelector: &metav1.LabelSelector{MatchLabels: map[string]string{LabelSet: set}}}
+}
+
 // noPlaceholder selects all pods but those of tasuki.
 var noPlaceholder = metav1.LabelSelectorRequirement{Key: pods.LabelPlaceholder, Operator: metav1.LabelSelectorOpDoesNotExist}
 

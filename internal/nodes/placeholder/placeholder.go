@@ -153,6 +153,7 @@ func (o *Order) build() Set {
 	})
 	for i := range set.Pods {
 		set.Pods[i].Name = podName(fmt.Sprintf("%s%d-", FurtherPrefix, i), o.Claim)
+		set.Pods[i].Together = o.Apart && len(set.Pods) > 1
 	}
 	set.Pods[0].Name = Name(o.Claim)
 	if len(set.Pods) > 1 {

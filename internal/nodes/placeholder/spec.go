@@ -37,6 +37,7 @@ type Spec struct {
 	Preferred []corev1.PreferredSchedulingTerm
 	Unwelcome []corev1.PodAffinityTerm // pods beside which it may not run
 	Spread    []corev1.TopologySpreadConstraint
+	Together  bool // it prefers the nodes of the other placeholders of its set
 
 	Sizing Sizing
 	Clamps []Clamp // resources of which less is reserved than the pods request, by name
@@ -187,6 +188,11 @@ func (spec *Spec) Affinity() *corev1.Affinity {
 	}}
 	if len(spec.Unwelcome) > 0 {
 		affinity.PodAntiAffinity = &corev1.PodAntiAffinity{RequiredDuringSchedulingIgnoredDuringExecution: spec.Unwelcome}
+	}
+	if spec.Together {
+		affinity.PodAffinity = &corev1.PodAffinity{PreferredDuringSchedulingIgnoredDuringExecution: []corev1.WeightedPodAffinityTerm{
+			{Weight: 100, PodAffinityTerm: ownPlaceholders(spec.Labels[LabelSet])},
+		}}
 	}
 	return affinity
 }
