@@ -184,8 +184,8 @@ bench-scale: ## measure the controller in large clusters (half an hour)
 bench-agent: ## measure the agent with a thousand addresses (ten minutes)
 	$(GO) test ./test/chaos -run '^$$' -bench Idle -benchtime 1x -timeout 30m
 
-bench-failover: ## compare gaps and needless moves with those of keepalived (needs root; a quarter of an hour)
-	$(GO) test ./test/vpc -run '^$$' -bench Failover -benchtime 1x -timeout 30m -failover.rounds 9
+bench-failover: ## compare gaps and needless moves with those of keepalived (needs root; 22 minutes)
+	$(GO) test ./test/vpc -run '^$$' -bench Failover -benchtime 1x -timeout 45m -failover.rounds 9
 
 bench-seize: ## measure how fast a thousand addresses of a dead host are taken over
 	$(GO) test ./test/chaos -run '^$$' -bench Seize -benchtime 1x -timeout 30m
