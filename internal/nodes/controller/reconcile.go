@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -49,30 +48,6 @@ type PoolReconciler struct {
 	turns      turns
 }
 
-// turns lets NodePools begin to rotate or to drain one after the other. Each decides on what it has observed after the one
-// before. Otherwise two could begin together, because neither sees the other (N-39).
-type turns struct {
-	busy  sync.Mutex
-	taken atomic.Int64
-}
-
-// take begins a turn. It returns false if another NodePool has one, or has ended one since the caller read taken.
-func (t *turns) take(since int64) bool {
-	if !t.busy.TryLock() {
-		return false
-	}
-	if t.taken.Load() != since {
-		t.busy.Unlock()
-		return false
-	}
-	return true
-}
-
-func (t *turns) end() {
-	t.taken.Add(1)
-	t.busy.Unlock()
-}
-
 // Reconcile makes one pass over the NodePool.
 func (r *PoolReconciler) Reconcile(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
 	if r.firstSweep != nil {
@@ -82,6 +57,7 @@ func (r *PoolReconciler) Reconcile(ctx context.Context, req reconcile.Request) (
 			return reconcile.Result{}, ctx.Err()
 		}
 	}
+	defer r.turns.endPass(req.Name)
 	now := r.Now()
 	cached, err := r.ObservePool(ctx, r.Client, req.Name, now)
 	if err != nil {
@@ -107,7 +83,7 @@ func (r *PoolReconciler) Reconcile(ctx context.Context, req reconcile.Request) (
 
 // reconcileLive observes the NodePool at the API server, decides, acts and announces.
 func (r *PoolReconciler) reconcileLive(ctx context.Context, name string) (reconcile.Result, error) {
-	now, turn := r.Now(), r.turns.taken.Load()
+	now, turn := r.Now(), r.turns.count()
 	s, err := r.ObservePool(ctx, r.Live, name, now)
 	if err != nil {
 		return reconcile.Result{}, err
@@ -149,7 +125,7 @@ func (r *PoolReconciler) reconcileLive(ctx context.Context, name string) (reconc
 	hasTurn := false
 	takeTurn := func(plan []rotation.Step) bool {
 		if !hasTurn && needsTurn(s, plan) {
-			hasTurn = r.turns.take(turn)
+			hasTurn = r.turns.take(name, turn)
 			return hasTurn
 		}
 		return true
