@@ -104,6 +104,11 @@ var cases = map[string]func(*pool){
 		p.replace("")
 		p.expectNodes(slices.Repeat([]string{small}, 5)...)
 	},
+	"spread-of-one-replica": func(p *pool) {
+		p.start(3)
+		p.replace(karpv1.CapacityTypeLabelKey, karpv1.CapacityTypeOnDemand, karpv1.CapacityTypeSpot)
+		p.expectNodes("lab-small spot")
+	},
 	"zone-skew-after-scale-in":    zoneSkewAfterScaleIn,
 	"autoscaled-operator-freezes": autoscaledOperator,
 	"one-sick-replica-stops-pool": oneSickReplica,

@@ -31,7 +31,7 @@ func (o *Order) chooseDomains() podDomains {
 		}
 		return kept
 	}
-	return pods.ChooseDomains(o.moving(), o.Hosts, pods.NewNodes{Old: o.Labels, Values: o.valuesOf, Suit: func(pod *corev1.Pod, labels map[string]string) bool {
+	return pods.ChooseDomains(o.moving(), o.Hosts, pods.NewNodes{Old: o.Labels, Values: o.valuesOf, Shared: o.Apart, Suit: func(pod *corev1.Pod, labels map[string]string) bool {
 		base, unmet := o.extend(nil, termFor(labels))
 		_, why := o.narrow([]Term{base}, pod)
 		return unmet == "" && why == ""

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/types"
 )
 
@@ -15,11 +16,12 @@ type NewNodes struct {
 	Old    map[string]string         // the labels of the old node
 	Values func(key string) []string // the values that a new node can have for a label
 	Suit   func(pod *corev1.Pod, labels map[string]string) bool
+	Shared bool // pods of other nodes may choose their domains at the same time
 }
 
 // Domain says where the successor of a pod may run.
 type Domain struct {
-	Labels map[string]string // a value for each of its TopologyKeys
+	Labels map[string]string // a value for each of its TopologyKeys; none if it may run anywhere
 	Why    string            // set if no new node is in such a domain
 }
 
@@ -74,13 +76,27 @@ func ChooseDomains(moving []*corev1.Pod, hosts []Host, n NewNodes) map[types.Nam
 	}
 	chosen := map[types.NamespacedName]Domain{}
 	for _, m := range l.movers {
-		if own := TopologyKeys(m.Pod); len(own) > 0 && m.site != nil {
+		if own := TopologyKeys(m.Pod); len(own) > 0 && m.site != nil && !n.Shared && l.isFree(m, sites) {
+			chosen[KeyOf(m.Pod)] = Domain{}
+		} else if len(own) > 0 && m.site != nil {
 			chosen[KeyOf(m.Pod)] = Domain{Labels: labelsAt(m.site, own)}
 		} else if len(own) > 0 {
 			chosen[KeyOf(m.Pod)] = Domain{Why: "its spread or affinity allows it only in another " + strings.Join(own, " or ")}
 		}
 	}
 	return chosen
+}
+
+// isFree reports whether the spread of a pod allows it on all these sites, wherever the other pods move. To tie it to its old domain would
+// tie the pods beside it, too: for example to on-demand nodes.
+func (l *layout) isFree(m *mover, sites []*site) bool {
+	counts := func(a, b *mover) bool {
+		return len(a.affinity)+len(a.antiAffinity) > 0 && len(TopologyKeys(a.Pod)) > 0 || a != b && a.Namespace == b.Namespace &&
+			slices.ContainsFunc(a.spreads, func(r spreadRule) bool { return r.pods.Matches(labels.Set(b.Labels)) })
+	}
+	// Nothing else has changed what the pod saw when it chose its site.
+	return !slices.ContainsFunc(l.movers, func(o *mover) bool { return counts(m, o) || counts(o, m) }) &&
+		!slices.ContainsFunc(sites, func(s *site) bool { return !m.allowsDomain(s, nil) })
 }
 
 // KeyOf returns the namespace and name of a pod.
