@@ -5,6 +5,11 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
+	"github.com/tasuki-io/tasuki/test/lab"
 )
 
 func TestJourney(t *testing.T) {
@@ -62,6 +67,7 @@ func (u user) upgradeDuringRotation() {
 	u.run(u.replace(u.block(installPage, "NEW_TAG"), "NEW_TAG", "next"))
 	u.waitForController()
 	u.expect("kubectl -n node-rotation-system get deployment tasuki-controller -o wide", "tasuki:next")
+	u.checkFurtherPlaceholders()
 	u.run("kubectl annotate node " + node + " " + hook + "-")
 	u.waitForRotation("api", node)
 	u.waitForPods("api", 2)
@@ -69,6 +75,22 @@ func (u user) upgradeDuringRotation() {
 	u.Log(seen)
 	if seen.failed > 0 {
 		u.Error("requests failed during the rotation")
+	}
+}
+
+// checkFurtherPlaceholders shows that a kubelet has accepted them, and has given them neither an address nor a container (N-240).
+func (u user) checkFurtherPlaceholders() {
+	accepted := 0
+	for _, pod := range lab.VersionsOf(u.history, func(p *corev1.Pod) bool { return strings.HasPrefix(p.Name, placeholder.FurtherPrefix) }) {
+		if pod.Status.StartTime != nil {
+			accepted++
+		}
+		if pod.Status.PodIP != "" || pod.Status.Phase == corev1.PodRunning {
+			u.Errorf("placeholder %s is %s, with the address %q", pod.Name, pod.Status.Phase, pod.Status.PodIP)
+		}
+	}
+	if accepted == 0 {
+		u.Error("no kubelet has accepted a further placeholder")
 	}
 }
 
