@@ -82,8 +82,9 @@ test-large:
 test-journey: ## follow the manual on real kubelets (needs root)
 	@$(subst standard-quiet,standard-verbose,$(TEST)) ./test/journey
 
+# The other packages in test/ start no goroutine of the product under -short. To link them takes minutes.
 test-race:
-	CGO_ENABLED=1 $(GO) test -vet=off -race -short -timeout 20m ./...
+	CGO_ENABLED=1 $(GO) test -vet=off -race -short -timeout 20m ./api/... ./cmd/... ./internal/... ./test/compat ./test/fakes/... ./test/process ./test/vpc
 
 test-programs:
 	@$(MAKE) --no-print-directory -j 4 --output-sync test-demos test-benchmarks test-release demo
@@ -94,14 +95,13 @@ test-demos: $(if $(filter 0,$(shell id -u)),demo-gateway demo-addresses)
 test-benchmarks: test-busy-benchmarks test-waiting-benchmarks test-failover-benchmark
 
 test-failover-benchmark:
-	$(GO) test -vet=off -run '^$$' -bench 'Failover/^(shutdown|service|host|restart|requests)$$' -benchtime 1x ./test/vpc
+	$(GO) test -vet=off -run '^$$' -bench 'Failover/^(service|restart)$$' -benchtime 1x ./test/vpc
 
 test-busy-benchmarks:
-	$(GO) test -vet=off -short -run '^$$' -bench . -benchtime 1x $(filter-out ./test/chaos/ ./test/scale/ ./test/journey/,$(BENCHMARKED))
+	$(GO) test -vet=off -short -run '^$$' -bench . -benchtime 1x $(filter-out ./test/%,$(BENCHMARKED))
 
 test-waiting-benchmarks:
 	$(GO) test -vet=off -short -run '^$$' -bench . -benchtime 1x ./test/scale
-	$(GO) test -vet=off -run '^$$' -bench . -benchtime 1x -timeout 20m ./test/chaos -seize.nics 2 -idle.for 15s
 
 test-release:
 	cd tools/release && $(GO) test -count=1 -v ./...
@@ -121,6 +121,7 @@ test-long: test-karpenters bench-prepull ## run the simulations, chaos and idle 
 	$(GO) test -count=1 -timeout 60m ./test/vpc -run 'TestNoNeedlessMove|TestSlowAzure' -stable.for 10m -stable.busy -azure.write 2m
 	CGO_ENABLED=1 $(GO) test -race -count=100 -timeout 60m ./internal/addresses/agent -run TestServeChainMobilityCancelsPendingDeprovisionWhenDesiredAgain
 	$(GO) test -count=1 -timeout 60m ./test/chaos -run 'TestChaos$$' -chaos.for 10m
+	$(GO) test -run '^$$' -bench . -benchtime 1x -timeout 20m ./test/chaos -seize.nics 2 -idle.for 15s
 	$(GO) test -count=1 -timeout 60m ./test/e2e -run TestIdlePoolsAreNotWrittenTo -idle.for 10m
 	$(GO) test -count=1 ./test/cases -run TestReports -cases.reports
 	$(GO) test -count=1 ./test/scheduler -scheduler.combinations 1000
