@@ -3,6 +3,7 @@ package controller
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -79,6 +80,33 @@ func TestExplainNamesPodsOutsideWindows(t *testing.T) {
 	}
 	if o := ofPool.Outlook; o != nil && !o.Start.IsZero() {
 		t.Errorf("of the pool a start is foretold: %+v", o)
+	}
+}
+
+// A pod with a device needs another node of its type (N-244). The commands name it before its window if the pool has none.
+func TestCommandsNameAPodWithoutADevice(t *testing.T) {
+	saturdays := webPolicy()
+	saturdays.Spec.MaintenanceWindows[0].Days = []v1alpha1.Weekday{"Sat"}
+	model, old := pod("model", "node-a", "1"), node("a", nil)
+	model.OwnerReferences = []metav1.OwnerReference{{Kind: "StatefulSet", Name: "model", Controller: new(true)}}
+	model.Spec.ResourceClaims = []corev1.PodResourceClaim{{Name: "gpu"}}
+	old.Labels[corev1.LabelInstanceTypeStable] = "g5"
+	for allowed, isHeld := range map[string]bool{"g5": false, "g6": true} {
+		gpus := pool(nil)
+		gpus.Spec.Template.Spec.Requirements = []karpv1.NodeSelectorRequirementWithMinValues{{Key: corev1.LabelInstanceTypeStable, Operator: "In", Values: []string{allowed}}}
+		inspector := newInspector(apiServer(readOnly(t), saturdays, gpus, claim("a", 300*time.Hour, nil), old, model))
+		inspector.LookAhead = true
+		rows, err := inspector.Overviews(t.Context(), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if text := fmt.Sprint(rows[0].HeldUp); strings.Contains(text, "default/model of StatefulSet default/model: no other node can take it: it has a ResourceClaim") != isHeld {
+			t.Errorf("the pool launches %s, and status shows %s", allowed, text)
+		}
+		x, err := inspector.Explain(t.Context(), "web", "a")
+		if err != nil || (x.Outlook.Lost == string(rotation.DrainBlocked)) != isHeld {
+			t.Errorf("the pool launches %s, and the forecast is %+v (%v)", allowed, x.Outlook, err)
+		}
 	}
 }
 
