@@ -145,7 +145,7 @@ generate: ## write the generated code, manifests and reference pages
 	$(TOOLS) controller-gen crd paths=./api/... output:crd:dir=charts/tasuki/crds
 	$(HELM) template tasuki charts/tasuki -n node-rotation-system --include-crds --set namespace.create=true > deploy/tasuki.yaml
 	$(HELM) template tasuki-agent charts/tasuki -n tasuki-agent --set controller.enabled=false,agent.enabled=true,agent.configMap=tasuki-agent,agent.useKubernetes=true > deploy/agent.yaml
-	$(GO) test -count=1 -short -run '^Test(Reference|Picture)' ./internal/reference ./internal/nodes/controller \
+	$(GO) test -count=1 -short -run '^Test(Reference|Picture)' ./internal/reference ./internal/nodes/reason ./internal/nodes/controller \
 		./internal/addresses/agent ./cmd/... -reference.write
 
 verify: generate ## check that generated files are committed, modules are tidy and the chart is valid

@@ -16,6 +16,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/cli"
 	"github.com/tasuki-io/tasuki/internal/human"
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -106,7 +107,7 @@ func writeStatusTable(out io.Writer, overviews []explain.Overview, now time.Time
 	}
 	poolsOf, details := map[string][]string{}, []string{}
 	for _, o := range overviews {
-		if o.Detail == "" || o.Reason == string(rotation.ReasonOutOfWindow) { // the column WINDOW says that
+		if o.Detail == "" || o.Reason == string(reason.OutOfWindow) { // the column WINDOW says that
 			continue
 		}
 		detail := o.Reason + ": " + o.Detail
@@ -147,8 +148,8 @@ func dueCount(c rotation.Census) string {
 	for _, n := range c {
 		all += n
 	}
-	text := fmt.Sprintf("%d of %d", c[rotation.Eligible], all)
-	if n := c[rotation.Backoff]; n > 0 {
+	text := fmt.Sprintf("%d of %d", c[reason.Eligible], all)
+	if n := c[reason.Backoff]; n > 0 {
 		text += fmt.Sprintf(", %d in backoff", n)
 	}
 	return text

@@ -10,6 +10,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/cli"
 	"github.com/tasuki-io/tasuki/internal/human"
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -150,7 +151,7 @@ func writeForecast(out io.Writer, p cluster.Plan, layout string) {
 	unchanged, never := 0, 0
 	for _, l := range p.Lives {
 		switch {
-		case l.Rotation == nil && l.Standing == rotation.Never:
+		case l.Rotation == nil && l.Standing == reason.Never:
 			never++
 		case l.Rotation == nil:
 			unchanged++

@@ -17,6 +17,8 @@ import (
 	"testing"
 
 	"sigs.k8s.io/yaml"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 )
 
 const (
@@ -74,6 +76,9 @@ var noCode = []string{
 // it does not say.
 func TestRunbookExplainsEveryWord(t *testing.T) {
 	words := map[string]bool{}
+	for _, r := range reason.Table() {
+		words[string(r.Code)] = true
+	}
 	for _, dir := range []string{"internal/nodes/rotation", "internal/nodes/pods", "internal/nodes/placeholder", "internal/nodes/explain", "internal/nodes/cluster", "internal/nodes/controller"} {
 		for text, kind := range literals(t, dir) {
 			if kind == "Code" || code.MatchString(text) && !slices.Contains(noCode, text) {

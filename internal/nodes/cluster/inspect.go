@@ -13,6 +13,7 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -137,7 +138,7 @@ func (i *Inspector) Overviews(ctx context.Context, names []string) ([]explain.Ov
 	for _, s := range snapshots {
 		o := explain.Summarize(*s, evidenceFor(s, objects.NodeClaims), i.Now())
 		if why != "" && (o.Policy != "" || o.Rotation != nil) {
-			o.Reason, o.Detail, o.NeedsPerson, o.Wake = string(rotation.ReasonNoController), why, true, time.Time{}
+			o.Reason, o.Detail, o.NeedsPerson, o.Wake = string(reason.NoController), why, true, time.Time{}
 			waitForController(o.Rotation, o.OtherRotations)
 		}
 		out = append(out, o)

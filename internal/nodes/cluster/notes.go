@@ -7,6 +7,7 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/internal/human"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -28,10 +29,10 @@ func lossNotes(s *rotation.Snapshot, plan Plan) (notes []string) {
 	loses := func(why rotation.Code) bool {
 		return slices.ContainsFunc(plan.Forecast, func(t PlanTurn) bool { return t.Lost == string(why) })
 	}
-	if loses(rotation.ReasonOutOfWindow) {
+	if loses(reason.OutOfWindow) {
 		notes = append(notes, "nodes that are lost as outOfWindow got no turn before their last window closed: tasuki init finds settings or hours that fit")
 	}
-	if !loses(rotation.DrainBlocked) {
+	if !loses(reason.DrainBlocked) {
 		return notes
 	}
 	var jobs, budgets bool

@@ -14,6 +14,7 @@ import (
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -68,9 +69,9 @@ func explainWithoutController(x *explain.Explanation, why string) {
 	reasons := append([]rotation.Reason{x.Reason}, x.Also...)
 	isAboutRotation := x.Rotation != nil && (x.NodeClaim == "" || x.NodeClaim == x.Rotation.NodeClaim)
 	x.Also = slices.DeleteFunc(reasons, func(r rotation.Reason) bool {
-		return isAboutRotation || r.Code == rotation.Eligible || r.Code == rotation.InFlight
+		return isAboutRotation || r.Code == reason.Eligible || r.Code == reason.InFlight
 	})
-	x.Reason = rotation.Reason{Code: rotation.ReasonNoController, Message: why}
+	x.Reason = rotation.Reason{Code: reason.NoController, Message: why}
 	if x.Outlook != nil {
 		x.Outlook.Start, x.Outlook.Mode = time.Time{}, ""
 	}

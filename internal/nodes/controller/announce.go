@@ -16,6 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/log"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -128,7 +129,7 @@ func reasonStatements(d rotation.Decision) map[statement]bool {
 	}
 	if d.Active == "" && d.Reason.Applies() {
 		said := statement{code: string(d.Reason.Code)}
-		if d.Reason.Code == rotation.ReasonNoCandidate || d.Reason.Code == rotation.ReasonFrozen {
+		if d.Reason.Code == reason.NoCandidate || d.Reason.Code == reason.Frozen {
 			said.message = d.Reason.Message
 		}
 		out[said] = true

@@ -27,6 +27,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -500,7 +501,7 @@ func (f *fleet) settle(plans []cluster.Plan) {
 	}
 	for _, p := range plans {
 		for _, l := range p.Lives {
-			if l.Standing == rotation.NotDue && !surges[l.NodeClaim] {
+			if l.Standing == reason.NotDue && !surges[l.NodeClaim] {
 				f.register(l.NodeClaim)
 			}
 		}

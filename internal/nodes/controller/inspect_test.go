@@ -21,6 +21,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -54,11 +55,11 @@ func TestExplainReadsPodsUnderALimit(t *testing.T) {
 	saturdays.Spec.MaintenanceWindows[0].Days = []v1alpha1.Weekday{"Sat"}
 	server := apiServer(readOnly(t), saturdays, limited, claim("a", 48*time.Hour, nil), node("a", nil), claim("b", 25*time.Hour, nil), node("b", nil), pod("web-1", "node-a", "3"))
 	x, err := newInspector(server).Explain(t.Context(), "web", "b")
-	if err != nil || x.Code != rotation.ReasonOutOfWindow || x.Outlook == nil || x.Outlook.Lost == "" {
+	if err != nil || x.Code != reason.OutOfWindow || x.Outlook == nil || x.Outlook.Lost == "" {
 		t.Errorf("%v, %s: %s, outlook %+v", err, x.Code, x.Message, x.Outlook)
 	}
 	x, err = newInspector(server).Explain(t.Context(), "web", "")
-	if err != nil || len(x.Also) != 1 || x.Also[0].Code != rotation.ReasonInsufficientHeadroom {
+	if err != nil || len(x.Also) != 1 || x.Also[0].Code != reason.InsufficientHeadroom {
 		t.Errorf("%v, of the pool: %+v", err, x)
 	}
 }
@@ -71,11 +72,11 @@ func TestExplainNamesPodsOutsideWindows(t *testing.T) {
 	job.Annotations = map[string]string{karpv1.DoNotDisruptAnnotationKey: "true"}
 	server := apiServer(readOnly(t), saturdays, pool(nil), claim("a", 300*time.Hour, nil), node("a", nil), job)
 	ofPool, err := newInspector(server).Explain(t.Context(), "web", "")
-	if err != nil || !slices.ContainsFunc(ofPool.Also, func(r rotation.Reason) bool { return r.Code == rotation.DrainBlocked }) {
+	if err != nil || !slices.ContainsFunc(ofPool.Also, func(r rotation.Reason) bool { return r.Code == reason.DrainBlocked }) {
 		t.Errorf("%v, of the pool: %s, also %+v", err, ofPool.Code, ofPool.Also)
 	}
 	ofClaim, err := newInspector(server).Explain(t.Context(), "web", "a")
-	if err != nil || ofClaim.Outlook == nil || ofClaim.Outlook.Lost != string(rotation.DrainBlocked) {
+	if err != nil || ofClaim.Outlook == nil || ofClaim.Outlook.Lost != string(reason.DrainBlocked) {
 		t.Errorf("%v, of the claim: %+v", err, ofClaim.Outlook)
 	}
 	if o := ofPool.Outlook; o != nil && !o.Start.IsZero() {
@@ -104,7 +105,7 @@ func TestCommandsNameAPodWithoutADevice(t *testing.T) {
 			t.Errorf("the pool launches %s, and status shows %s", allowed, text)
 		}
 		x, err := inspector.Explain(t.Context(), "web", "a")
-		if err != nil || (x.Outlook.Lost == string(rotation.DrainBlocked)) != isHeld {
+		if err != nil || (x.Outlook.Lost == string(reason.DrainBlocked)) != isHeld {
 			t.Errorf("the pool launches %s, and the forecast is %+v (%v)", allowed, x.Outlook, err)
 		}
 	}
@@ -151,7 +152,7 @@ func TestExplainNamesTheBudgetOfADrain(t *testing.T) {
 		t.Errorf("without the right to read budgets it is held by %s", got)
 	}
 	all, err := newInspector(server).Overviews(t.Context(), nil)
-	if err != nil || len(all) != 1 || all[0].Rotation == nil || all[0].Reason != string(rotation.ReasonAwaitingDrain) {
+	if err != nil || len(all) != 1 || all[0].Rotation == nil || all[0].Reason != string(reason.AwaitingDrain) {
 		t.Errorf("%v, %+v", err, all)
 	}
 }

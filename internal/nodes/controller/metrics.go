@@ -6,6 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -95,7 +96,7 @@ func (m *metrics) setGauges(pool string, d rotation.Decision) {
 		m.completed.WithLabelValues(pool, string(o))
 	}
 	chances := float64(g.Terms.Chances)
-	if d.Reason.Code == rotation.ReasonInfeasible { // then nothing starts, whatever the formula says
+	if d.Reason.Code == reason.Infeasible { // then nothing starts, whatever the formula says
 		chances = 0
 	}
 	freeze := unixOrZero(g.FreezeUntil)
@@ -103,8 +104,8 @@ func (m *metrics) setGauges(pool string, d rotation.Decision) {
 		freeze = math.Inf(1)
 	}
 	for name, v := range map[string]float64{
-		"candidates":              float64(g.Census[rotation.Eligible]),
-		"in_backoff":              float64(g.Census[rotation.Backoff]),
+		"candidates":              float64(g.Census[reason.Eligible]),
+		"in_backoff":              float64(g.Census[reason.Backoff]),
 		"in_progress":             float64(g.InProgress),
 		"window_active":           zeroOrOne(g.WindowOpen),
 		"freeze_until_timestamp":  freeze,

@@ -19,6 +19,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/reference"
 )
@@ -28,7 +29,7 @@ func TestMetricsOfAPool(t *testing.T) {
 	m := newMetrics(reg)
 	d := rotation.Decision{Gauges: rotation.Gauges{
 		Governed: true, InProgress: 1, WindowOpen: true, DrainStuck: true, FreezeUntil: now, NextDeadline: now, NotRecovered: true, Retries: 3, ShortLead: 4, Period: 5 * time.Second,
-		Census:     rotation.Census{rotation.Eligible: 1, rotation.Backoff: 2, rotation.NotDue: 9},
+		Census:     rotation.Census{reason.Eligible: 1, reason.Backoff: 2, reason.NotDue: 9},
 		Terms:      rotation.Terms{Threshold: 6 * time.Second, Chances: 7, TRot: 8 * time.Second},
 		Throughput: rotation.Throughput{Capacity: 10, TRotEst: 11 * time.Second},
 	}}
@@ -103,7 +104,7 @@ noderotation_workloads_not_recovered{nodepool="web"} 1
 		t.Errorf("metrics (-want +got):\n%s", diff)
 	}
 
-	d.Reason.Code = rotation.ReasonInfeasible
+	d.Reason.Code = reason.Infeasible
 	d.Gauges.FreezeUntil, d.Gauges.FreezeOpenEnded = time.Time{}, true
 	m.setGauges("web", d)
 	for name, want := range map[string]string{"rotation_chances": "0", "freeze_until_timestamp": "+Inf"} {

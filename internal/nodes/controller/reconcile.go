@@ -14,6 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -70,7 +71,7 @@ func (r *PoolReconciler) Reconcile(ctx context.Context, req reconcile.Request) (
 	// The cache has no pods. So it cannot tell what a stuck drain waits for, which pods need the old node, or that another node goes
 	// first because of them.
 	d := rotation.Decide(*cached, now)
-	needsPods := d.Stuck.Applies() || len(d.Gauges.StuckNodes) > 0 || d.Unscheduled.Applies() || d.Reason.Code == rotation.ReasonInsufficientHeadroom
+	needsPods := d.Stuck.Applies() || len(d.Gauges.StuckNodes) > 0 || d.Unscheduled.Applies() || d.Reason.Code == reason.InsufficientHeadroom
 	if p := cached.Governance.Policy; p != nil && p.PullTimeout > 0 && len(cached.Placeholders) > 0 {
 		needsPods = true // nor which images are missing
 	}
@@ -99,7 +100,7 @@ func (r *PoolReconciler) reconcileLive(ctx context.Context, name string) (reconc
 	}
 	d := rotation.Decide(*s, now)
 	pool := poolRef(s)
-	if d.Reason.Code == rotation.ReasonSweeping {
+	if d.Reason.Code == reason.Sweeping {
 		if r.sweepStrays(ctx, pool, d.Plan) {
 			return reconcile.Result{RequeueAfter: nextPassDelay}, nil
 		}
@@ -111,7 +112,7 @@ func (r *PoolReconciler) reconcileLive(ctx context.Context, name string) (reconc
 	}
 	r.announcer.announceDecision(ctx, pool, d)
 	if len(d.Plan) == 0 {
-		if d.Reason.Code == rotation.ReasonWriteFailed { // the commands read it in the status of the policy
+		if d.Reason.Code == reason.WriteFailed { // the commands read it in the status of the policy
 			r.lastErrors.Store(name, d.Reason.Message)
 		} else if d.Active == "" {
 			r.lastErrors.Delete(name)

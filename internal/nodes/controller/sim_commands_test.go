@@ -16,6 +16,7 @@ import (
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -79,10 +80,10 @@ func (l *simLaws) sameReason(of *incarnation, pool string) {
 	}
 	s.Unswept = true // the commands look past strays
 	d := rotation.Decide(*s, at)
-	want := cmp.Or(d.Reason.Code, rotation.ReasonFinishing)
+	want := cmp.Or(d.Reason.Code, reason.Finishing)
 	switch {
 	case rows[0].Rotation == nil && d.Active != "": // it begins now
-		want = rotation.Eligible
+		want = reason.Eligible
 	case rows[0].Rotation != nil && rows[0].Rotation.NodeClaim != d.Active: // the commands speak of the first one of a group
 		want = rotation.Code(explain.Summarize(*s, explain.Evidence{}, at).Reason)
 	}

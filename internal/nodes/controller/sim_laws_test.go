@@ -14,6 +14,7 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -798,8 +799,8 @@ func (l *simLaws) startable(pool string, at time.Time) {
 	}
 	for said := range l.sim.leader.r.announcer.pools[pool].reasons {
 		stuck := slices.ContainsFunc(l.sim.claims(pool), func(c *karpv1.NodeClaim) bool { return simStuck(c, at) })
-		waitsForWorkloads := said.code == string(rotation.WorkloadAtRisk) && (stuck || annotation(o, rotation.AnnotationLastWorkloads) != "") // N-153, N-215
-		if said.code == string(rotation.DrainBlocked) || waitsForWorkloads {
+		waitsForWorkloads := said.code == string(reason.WorkloadAtRisk) && (stuck || annotation(o, rotation.AnnotationLastWorkloads) != "") // N-153, N-215
+		if said.code == string(reason.DrainBlocked) || waitsForWorkloads {
 			return // pods of nodes cause no event: it asks again every minute
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/window"
 )
@@ -35,7 +36,7 @@ type Explanation struct {
 }
 
 // startsSoon is the answer if there is no reason not to start.
-var startsSoon = rotation.Reason{Code: rotation.Eligible, Message: "nothing is in the way: the controller begins within a minute, if it runs"}
+var startsSoon = rotation.Reason{Code: reason.Eligible, Message: "nothing is in the way: the controller begins within a minute, if it runs"}
 
 // Explain answers for a NodeClaim, or for the NodePool if name is empty. It uses the same checks as Decide,
 // so the first reason for a NodePool is the one that the controller reports (N-121). Unlike Decide it
@@ -65,7 +66,7 @@ func Explain(s rotation.Snapshot, name string, e Evidence, now time.Time) Explan
 		reasons = reasonsForPool(&s, p, now)
 	}
 	if s.LastWriteError != "" { // nothing else can end before that does
-		reasons = append([]rotation.Reason{{Code: rotation.ReasonWriteFailed, Message: s.LastWriteError}}, reasons...)
+		reasons = append([]rotation.Reason{{Code: reason.WriteFailed, Message: s.LastWriteError}}, reasons...)
 	}
 	if len(reasons) == 0 {
 		reasons = []rotation.Reason{startsSoon}
@@ -90,16 +91,16 @@ func reasonsForPool(s *rotation.Snapshot, p *rotation.Policy, now time.Time) []r
 	var reasons []rotation.Reason
 	for r := range s.AllReasonsNotToStart(p, v.First(), now) {
 		reasons = append(reasons, withNumbers(s, p, r, now))
-		if r.Code == rotation.ReasonPolicyInvalid { // reasons from the valid part of the policy would mislead
+		if r.Code == reason.PolicyInvalid { // reasons from the valid part of the policy would mislead
 			return reasons
 		}
 	}
 	c := nextCandidate(s, p, now)
-	if v.Census[rotation.Eligible] == 0 {
+	if v.Census[reason.Eligible] == 0 {
 		r := s.WhyNoCandidate(p, v, now)
 		r.Until = rotation.EarlierOf(r.Until, v.Next)
 		r.Message += waitAdvice(s, p, v.FirstHeldUp(), now)
-		if c != nil && r.Code == rotation.ReasonNoCandidate {
+		if c != nil && r.Code == reason.NoCandidate {
 			r.Numbers = ageNumbers(p, c, now)
 		}
 		return append(reasons, r)
@@ -118,21 +119,21 @@ func reasonsForClaim(s *rotation.Snapshot, p *rotation.Policy, c *rotation.NodeC
 	var reasons, temporary []rotation.Reason
 	for r := range s.AllReasonsNotToStart(p, c, now) {
 		switch {
-		case r.Code == rotation.ReasonPolicyInvalid:
+		case r.Code == reason.PolicyInvalid:
 			return []rotation.Reason{withNumbers(s, p, r, now)}
-		case r.Code == rotation.ReasonStatic, r.Code == rotation.ReasonInfeasible:
+		case r.Code.Lasts() != reason.Passes:
 			reasons = append(reasons, withNumbers(s, p, r, now))
-		case r.Code == rotation.ReasonDisruption && len(ahead) > 0: // that is the rotation under way, which has its own reason
+		case r.Code == reason.Disruption && len(ahead) > 0: // that is the rotation under way, which has its own reason
 		default:
 			temporary = append(temporary, withNumbers(s, p, r, now))
 		}
 	}
 	standing, changes, err := s.StandingOf(p, c, now, ahead...)
-	if standing != rotation.Eligible {
+	if standing != reason.Eligible {
 		reasons = append(reasons, standingReason(s, p, c, standing, changes, err, now))
 	}
 	if len(ahead) > 0 {
-		r := rotation.Reason{Code: rotation.ReasonOther, Message: fmt.Sprintf("NodePool %s replaces one node at a time, and NodeClaim %s is being replaced now", s.NodePool.Name, ahead[0].Claim)}
+		r := rotation.Reason{Code: reason.OtherInRotation, Message: fmt.Sprintf("NodePool %s replaces one node at a time, and NodeClaim %s is being replaced now", s.NodePool.Name, ahead[0].Claim)}
 		limit := s.GroupLimit(p, now)
 		if most := limit.Nodes; most > 1 {
 			r.Message = fmt.Sprintf("NodePool %s replaces at most %d nodes at a time, and these NodeClaims are being replaced now: %s", s.NodePool.Name, most, strings.Join(rotation.ActiveClaims(s.NodePool.Annotations), ", "))
@@ -141,7 +142,7 @@ func reasonsForClaim(s *rotation.Snapshot, p *rotation.Policy, c *rotation.NodeC
 		reasons = append(reasons, r)
 	}
 	reasons = append(reasons, temporary...)
-	if standing != rotation.Eligible {
+	if standing != reason.Eligible {
 		return reasons
 	}
 	first := s.SurveyClaims(p, now, ahead...).First()
@@ -149,7 +150,7 @@ func reasonsForClaim(s *rotation.Snapshot, p *rotation.Policy, c *rotation.NodeC
 		first = nextCandidate(s, p, now, ahead...)
 	}
 	if first != nil && rotation.CompareDeadlines(first, c) < 0 {
-		reasons = append(reasons, rotation.Reason{Code: rotation.ReasonNotFirst, Message: fmt.Sprintf("NodeClaim %s goes first, with %s", first.Name, describeDeadline(first))})
+		reasons = append(reasons, rotation.Reason{Code: reason.NotFirst, Message: fmt.Sprintf("NodeClaim %s goes first, with %s", first.Name, describeDeadline(first))})
 	}
 	return append(reasons, headroomReasons(s, p, c, now)...)
 }
@@ -162,7 +163,7 @@ func nextCandidate(s *rotation.Snapshot, p *rotation.Policy, now time.Time, ahea
 		c := &s.NodeClaims[i]
 		standing, changes, _ := s.StandingOf(p, c, now, ahead...)
 		switch {
-		case standing == rotation.Eligible:
+		case standing == reason.Eligible:
 			if eligible == nil || rotation.CompareDeadlines(c, eligible) < 0 {
 				eligible = c
 			}
@@ -181,9 +182,9 @@ func nextCandidate(s *rotation.Snapshot, p *rotation.Policy, now time.Time, ahea
 // withNumbers adds the values that a reason not to start follows from.
 func withNumbers(s *rotation.Snapshot, p *rotation.Policy, r rotation.Reason, now time.Time) rotation.Reason {
 	switch r.Code {
-	case rotation.ReasonInfeasible:
+	case reason.Infeasible:
 		r.Numbers = p.Arithmetic(s.NodePool)
-	case rotation.ReasonOutOfWindow:
+	case reason.OutOfWindow:
 		if next, ok := p.Windows.Next(r.Until.Add(-1)); ok && !r.Until.IsZero() {
 			end := "further notice"
 			if !next.End.IsZero() {
@@ -194,14 +195,14 @@ func withNumbers(s *rotation.Snapshot, p *rotation.Policy, r rotation.Reason, no
 		if r.Message == "" {
 			r.Message = "no window opens in the next 400 days"
 		}
-	case rotation.ReasonFrozen:
+	case reason.Frozen:
 		r.Message += urgency(s, p, now)
 		r.Numbers = []rotation.NamedValue{{Name: "freeze", Value: s.NodePool.Freeze().Value}}
-	case rotation.ReasonDisruption:
+	case reason.Disruption:
 		r.Message += deletionBlockers(s, p, s.ClaimNamed(r.On.Name), now)
-	case rotation.ReasonCooldown:
+	case reason.Cooldown:
 		r.Numbers = []rotation.NamedValue{{Name: "last-rotation-at", Value: s.NodePool.LastRotation().Value}, {Name: "cooldownAfter", Value: p.CooldownAfter.String()}}
-	case rotation.ReasonFailurePause:
+	case reason.FailurePause:
 		r.Numbers = []rotation.NamedValue{{Name: "last-failure-at", Value: s.NodePool.LastFailure().Value}, {Name: "failurePause", Value: p.FailurePause.String()}}
 	}
 	return r
@@ -224,10 +225,10 @@ func urgency(s *rotation.Snapshot, p *rotation.Policy, now time.Time) string {
 func standingReason(s *rotation.Snapshot, p *rotation.Policy, c *rotation.NodeClaim, standing rotation.Code, changes time.Time, err error, now time.Time) rotation.Reason {
 	r := rotation.Reason{Code: standing, Until: changes}
 	switch standing {
-	case rotation.NotDue:
+	case reason.NotDue:
 		r.Message = fmt.Sprintf("it is %s old, and due past %s", now.Sub(c.Created).Truncate(time.Second), p.TermsOf(c).Threshold)
 		r.Numbers = ageNumbers(p, c, now)
-	case rotation.Backoff:
+	case reason.Backoff:
 		failed, _ := c.FailedAt().Past(now) // with an error the standing would be Unreadable
 		r.Message = fmt.Sprintf("attempt %d failed at %s, and the next one may start at %s", c.RetryCount(), rotation.FormatTime(failed), rotation.FormatTime(changes))
 		if why := c.LastError(); why != "" {
@@ -237,22 +238,22 @@ func standingReason(s *rotation.Snapshot, p *rotation.Policy, c *rotation.NodeCl
 			{Name: "failed-at", Value: rotation.FormatTime(failed)}, {Name: "retry-count", Value: strconv.Itoa(c.RetryCount())},
 			{Name: "backoff", Value: changes.Sub(failed).String(), Formula: fmt.Sprintf("retryBackoff %s, doubled with each failure to at most %d times, within the window", p.RetryBackoff, 1<<(rotation.BackoffSteps-1))},
 		}
-	case rotation.Never, rotation.Expired:
+	case reason.Never, reason.Expired:
 		r.Message = rotation.NeverRotated[standing]
-	case rotation.NotReady:
+	case reason.NotReady:
 		r.Message = "it is not Ready, and left to Karpenter's repair or expiry"
 		if _, registered := s.Nodes[c.NodeName]; !registered {
 			r.Message = "its Node has not registered"
 		}
-	case rotation.OptedOut:
+	case reason.OptedOut:
 		r.Message = fmt.Sprintf("Node %s carries %s=true, which somebody has put there", c.NodeName, rotation.AnnotationDoNotDisrupt)
-	case rotation.Deleting:
+	case reason.Deleting:
 		r.Message = "it is being deleted since " + rotation.FormatTime(c.Deleting) + deletionBlockers(s, p, c, now)
-	case rotation.InFlight:
+	case reason.InFlight:
 		r.Message = "it is in state " + c.RotationState() + " without a rotation that owns it: the controller's next pass fails the attempt"
-	case rotation.DrainBlocked, rotation.WorkloadAtRisk:
+	case reason.DrainBlocked, reason.WorkloadAtRisk:
 		r.Message = s.WhyNotDrain(p, c, now, s.WithoutStuck(s.Rotations(), now)...).Message + waitAdvice(s, p, c, now)
-	case rotation.Unreadable:
+	case reason.Unreadable:
 		r.Message = err.Error()
 	}
 	return r
@@ -298,7 +299,7 @@ func headroomReasons(s *rotation.Snapshot, p *rotation.Policy, c *rotation.NodeC
 	if !short || p.MustSkipSurge(c, now) {
 		return nil
 	}
-	return []rotation.Reason{{Code: rotation.ReasonInsufficientHeadroom, Message: f.String(), Numbers: f.Numbers}}
+	return []rotation.Reason{{Code: reason.InsufficientHeadroom, Message: f.String(), Numbers: f.Numbers}}
 }
 
 // Outlook says when a NodeClaim is due, when it expires, and when it is expected to be rotated.
@@ -342,7 +343,7 @@ func outlook(s *rotation.Snapshot, p *rotation.Policy, c *rotation.NodeClaim, re
 	o.Latest = o.Deadline.Add(-t.TRot)
 	from := rotation.LaterOf(now, o.Due)
 	for _, r := range reasons {
-		if r.Code != rotation.ReasonOutOfWindow {
+		if r.Code != reason.OutOfWindow {
 			from = rotation.LaterOf(from, r.Until.Truncate(time.Second)) // NotDue ends a nanosecond after Due
 		}
 	}
@@ -394,7 +395,7 @@ func HeldUpNodes(s rotation.Snapshot, now, to time.Time) []HeldUpNode {
 
 // heldUpLater returns those of HeldUpNodes in the next 30 days that the reasons do not cover. If name is not empty, it looks only at that NodeClaim.
 func heldUpLater(s rotation.Snapshot, name string, reasons []rotation.Reason, now time.Time) (held []HeldUpNode) {
-	covered := slices.ContainsFunc(reasons, func(r rotation.Reason) bool { return r.Code == rotation.DrainBlocked })
+	covered := slices.ContainsFunc(reasons, func(r rotation.Reason) bool { return r.Code == reason.DrainBlocked })
 	for _, n := range HeldUpNodes(s, now, now.AddDate(0, 0, 30)) {
 		if (name == "" || n.NodeClaim == name) && (!covered || name == "" && n.Due.After(now)) {
 			held = append(held, n)
@@ -435,11 +436,6 @@ type Result struct {
 	At      time.Time        `json:"at"`
 }
 
-// needsPerson are the reasons that do not end by themselves.
-var needsPerson = []rotation.Code{
-	rotation.ReasonWriteFailed, rotation.ReasonOtherController, rotation.ReasonPolicyConflict, rotation.ReasonPolicyInvalid, rotation.ReasonInfeasible, rotation.ReasonInsufficientHeadroom, rotation.DrainBlocked,
-}
-
 // Summarize returns the overview of a NodePool.
 func Summarize(s rotation.Snapshot, e Evidence, now time.Time) Overview {
 	s.Unswept = true // as in Explain
@@ -456,14 +452,14 @@ func Summarize(s rotation.Snapshot, e Evidence, now time.Time) Overview {
 	switch {
 	case o.Rotation != nil:
 		o.Reason, o.Detail = string(why.Code), why.Message
-	case d.Reason.Code == rotation.ReasonAwaitingSurge, d.Reason.Code == rotation.ReasonAwaitingHooks, d.Reason.Code == rotation.ReasonAwaitingDrain: // the next pass begins this rotation
+	case d.Active != "" && d.Reason.Code.Scope() == reason.OfRotation: // the next pass begins this rotation
 		o.Reason, o.Detail = string(startsSoon.Code), startsSoon.Message
 	}
-	if d.Reason.Code == rotation.ReasonFrozen && o.Rotation == nil {
+	if d.Reason.Code == reason.Frozen && o.Rotation == nil {
 		o.Detail += urgency(&s, s.Governance.Policy, now)
 	}
 	if s.LastWriteError != "" {
-		o.Reason, o.Detail = string(rotation.ReasonWriteFailed), s.LastWriteError
+		o.Reason, o.Detail = string(reason.WriteFailed), s.LastWriteError
 	}
 	for _, n := range d.Gauges.StuckNodes {
 		if o.Rotation == nil || o.Rotation.NodeClaim != n.NodeClaim { // else the detail is about it already
@@ -471,7 +467,7 @@ func Summarize(s rotation.Snapshot, e Evidence, now time.Time) Overview {
 			break
 		}
 	}
-	o.NeedsPerson = d.Stuck.Applies() || len(d.Gauges.StuckNodes) > 0 || d.Gauges.NotRecovered || slices.Contains(needsPerson, rotation.Code(o.Reason))
+	o.NeedsPerson = d.Stuck.Applies() || len(d.Gauges.StuckNodes) > 0 || d.Gauges.NotRecovered || rotation.Code(o.Reason).NeedsPerson()
 	if p := s.Governance.Policy; p != nil {
 		o.Policy, o.HeldUp = p.Name, heldUpLater(s, "", []rotation.Reason{d.Reason}, now)
 		w, open := p.Windows.At(now)

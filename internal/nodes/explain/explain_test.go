@@ -11,6 +11,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
@@ -187,9 +188,9 @@ func TestExplainAgreesWithDecide(t *testing.T) {
 		want := string(d.Reason.Code)
 		switch {
 		case begins != "":
-			want = string(Eligible)
+			want = string(reason.Eligible)
 		case d.Reason.Code == "":
-			want = string(ReasonFinishing)
+			want = string(reason.Finishing)
 		}
 		if x := Explain(w.CopySnapshot(), "", Evidence{}, w.Now); string(x.Code) != want {
 			t.Fatalf("for the pool, Explain gives %s (%s) and Decide %s (%s)", x.Code, x.Message, want, d.Reason.Message)
@@ -200,10 +201,10 @@ func TestExplainAgreesWithDecide(t *testing.T) {
 		for i := range s.NodeClaims {
 			name := s.NodeClaims[i].Name
 			x := Explain(w.CopySnapshot(), name, Evidence{}, w.Now)
-			if free := x.Code == Eligible; free != (name == begins) {
+			if free := x.Code == reason.Eligible; free != (name == begins) {
 				t.Fatalf("for NodeClaim %s, Explain gives %s (%s), but Decide begins with %q", name, x.Code, x.Message, begins)
 			}
-			if x.Message == "" && x.Code != ReasonAwaitingDrain {
+			if x.Message == "" && x.Code != reason.AwaitingDrain {
 				t.Fatalf("for NodeClaim %s, Explain gives %s without a message", name, x.Code)
 			}
 		}
@@ -285,7 +286,7 @@ func TestExplainDrain(t *testing.T) {
 					t.Errorf("after %s: %s; pods left %v", after, x.Message, f.Pods)
 				}
 			}
-			if x := Explain(w.CopySnapshot(), "blue-b", Evidence{}, w.Now); x.Code != NotDue || len(x.Also) > 0 {
+			if x := Explain(w.CopySnapshot(), "blue-b", Evidence{}, w.Now); x.Code != reason.NotDue || len(x.Also) > 0 {
 				t.Errorf("the other one, beside a stuck drain: %s, %v", x.Code, x.Also)
 			}
 			x := Explain(w.CopySnapshot(), "blue-b", Evidence{}, ParseTime(t, "2026-06-10T02:00:41Z"))
@@ -321,7 +322,7 @@ func TestExplainEndOfDrain(t *testing.T) {
 func TestSummarize(t *testing.T) {
 	w := PoolOutsideWindow(t)
 	o := Summarize(w.CopySnapshot(), Evidence{}, w.Now)
-	if o.WindowOpen || FormatTime(o.Window.Start) != "2026-06-13T02:00:00Z" || o.Last != nil || FormatTime(o.Wake) != "2026-06-13T02:00:00Z" || o.Census[Eligible] != 1 {
+	if o.WindowOpen || FormatTime(o.Window.Start) != "2026-06-13T02:00:00Z" || o.Last != nil || FormatTime(o.Wake) != "2026-06-13T02:00:00Z" || o.Census[reason.Eligible] != 1 {
 		t.Errorf("%+v", o)
 	}
 	w.AnnotatePool(AnnotationLastRotation, "2026-06-06T03:00:00Z")
@@ -352,10 +353,10 @@ func TestExplainGroup(t *testing.T) {
 	w.Budgets = []pods.Budget{{Namespace: "default", Name: "web", Pods: []string{"web-0", "web-2"}, Allowed: 1, Healthy: 2, Desired: 1}}
 	StartGroup(t, w)
 	x := Explain(w.CopySnapshot(), "blue-1", Evidence{}, w.Now)
-	if x.Rotation == nil || x.Rotation.NodeClaim != "blue-1" || len(x.OtherRotations) != 1 || x.OtherRotations[0].NodeClaim != "blue-0" || x.Code != ReasonAwaitingSurge {
+	if x.Rotation == nil || x.Rotation.NodeClaim != "blue-1" || len(x.OtherRotations) != 1 || x.OtherRotations[0].NodeClaim != "blue-0" || x.Code != reason.AwaitingSurge {
 		t.Errorf("%s, rotation %+v, others %+v", x.Code, x.Rotation, x.OtherRotations)
 	}
-	if x = Explain(w.CopySnapshot(), "blue-2", Evidence{}, w.Now); x.Code != WorkloadAtRisk || !strings.Contains(x.Message, "default/web") {
+	if x = Explain(w.CopySnapshot(), "blue-2", Evidence{}, w.Now); x.Code != reason.WorkloadAtRisk || !strings.Contains(x.Message, "default/web") {
 		t.Errorf("the third node waits for %s: %s", x.Code, x.Message)
 	}
 	if o := Summarize(w.CopySnapshot(), Evidence{}, w.Now); o.Rotation == nil || len(o.OtherRotations) != 1 {

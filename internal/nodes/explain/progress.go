@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -58,7 +59,7 @@ func (c Condition) String() string {
 func describeRotation(r *rotation.Underway, d rotation.Decision, e Evidence, now time.Time) *Progress {
 	out := &Progress{NodeClaim: r.Claim, Phase: rotation.PhaseFinish, Mode: r.Mode, Surge: r.SurgeClaim, WaitsFor: d.Reason.Message, Pods: []string{}, Blockers: []pods.Blocker{}}
 	c, p := r.Old, r.Pool.Governance.Policy
-	if d.Reason.Code == rotation.ReasonVerifying {
+	if d.Reason.Code == reason.Verifying {
 		out.Phase, out.Until = rotation.PhaseVerify, d.Reason.Until
 		out.Since, _ = r.DrainEnded.Past(now)
 		return out
@@ -71,14 +72,14 @@ func describeRotation(r *rotation.Underway, d rotation.Decision, e Evidence, now
 	}
 	out.Node = c.NodeName
 	switch d.Reason.Code {
-	case rotation.ReasonAwaitingHooks:
+	case reason.AwaitingHooks:
 		out.Phase, out.Since, out.Until = rotation.PhaseHooks, d.Reason.Since, d.Reason.Until
-	case rotation.ReasonAwaitingImages:
+	case reason.AwaitingImages:
 		out.describeSurge(r, e, now)
 		out.Until = d.Reason.Until
-	case rotation.ReasonAwaitingDrain:
+	case reason.AwaitingDrain:
 		out.describeDrain(r, e, now)
-	case "", rotation.ReasonFinishing:
+	case "", reason.Finishing:
 		out.WaitsFor = "the attempt has ended; tasuki removes what it has left"
 	default:
 		out.describeSurge(r, e, now)
@@ -199,8 +200,8 @@ func (r *Progress) reason(d rotation.Decision) rotation.Reason {
 	out := rotation.Reason{Code: d.Reason.Code, Message: r.WaitsFor, Until: r.Until}
 	switch {
 	case !d.Reason.Applies():
-		out.Code = rotation.ReasonFinishing
-	case d.Reason.Code == rotation.ReasonFrozen, d.Reason.Code == rotation.ReasonDisruptionBudget:
+		out.Code = reason.Finishing
+	case d.Reason.Code == reason.Frozen, d.Reason.Code == reason.DisruptionBudget:
 		out.Message = fmt.Sprintf("%s; the surge is held, and given up at %s", d.Reason.Message, rotation.FormatTime(r.Until))
 	}
 	if r.Phase == rotation.PhaseVerify && !r.Until.IsZero() {

@@ -7,6 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -24,11 +25,11 @@ func TestProgress(t *testing.T) {
 		reason      Code
 		want        *Progress
 	}{
-		"surge":             {anchor, started, ReasonAwaitingSurge, &Progress{NodeClaim: "a", Surge: "b", Mode: ModeSurge, Phase: PhaseSurge, Since: at, Until: at.Add(time.Minute)}},
-		"frozen":            {anchor, started, ReasonFrozen, &Progress{NodeClaim: "a", Surge: "b", Mode: ModeSurge, Phase: PhaseSurge, Since: at, Until: at.Add(time.Minute)}},
-		"unreadable start":  {anchor, unreadable, ReasonAwaitingSurge, &Progress{NodeClaim: "a", Mode: ModeSurge, Phase: PhaseSurge, Since: now, Until: now.Add(time.Minute)}},
-		"drain":             {draining, started, ReasonAwaitingDrain, &Progress{NodeClaim: "a", Surge: "b", Mode: ModeSurge, Phase: PhaseDrain, Since: at}},
-		"drain by fallback": {fallback, nil, ReasonAwaitingDrain, &Progress{NodeClaim: "a", Mode: ModeFallback, Phase: PhaseDrain, Since: at}},
+		"surge":             {anchor, started, reason.AwaitingSurge, &Progress{NodeClaim: "a", Surge: "b", Mode: ModeSurge, Phase: PhaseSurge, Since: at, Until: at.Add(time.Minute)}},
+		"frozen":            {anchor, started, reason.Frozen, &Progress{NodeClaim: "a", Surge: "b", Mode: ModeSurge, Phase: PhaseSurge, Since: at, Until: at.Add(time.Minute)}},
+		"unreadable start":  {anchor, unreadable, reason.AwaitingSurge, &Progress{NodeClaim: "a", Mode: ModeSurge, Phase: PhaseSurge, Since: now, Until: now.Add(time.Minute)}},
+		"drain":             {draining, started, reason.AwaitingDrain, &Progress{NodeClaim: "a", Surge: "b", Mode: ModeSurge, Phase: PhaseDrain, Since: at}},
+		"drain by fallback": {fallback, nil, reason.AwaitingDrain, &Progress{NodeClaim: "a", Mode: ModeFallback, Phase: PhaseDrain, Since: at}},
 		"rollback":          {anchor, started, "", &Progress{NodeClaim: "a", Surge: "b", Mode: ModeSurge, Phase: PhaseFinish}},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/window"
 )
@@ -156,9 +157,9 @@ func (f *forecast) advance(now time.Time) time.Time {
 		}
 		f.settled = f.settled || len(f.group(now)) == 0
 		reasonIsHidden := d.Active != "" && len(f.group(now)) == 0 // the decision is about a stuck drain
-		f.waitsForOthers = reasonIsHidden || d.Reason.Code == rotation.ReasonMaxRotations
+		f.waitsForOthers = reasonIsHidden || d.Reason.Code == reason.MaxRotations
 		next := rotation.EarlierOf(d.Wake, f.nextEvent())
-		if reasonIsHidden || d.Reason.Code == rotation.ReasonNoCandidate || d.Reason.Code == rotation.ReasonInsufficientHeadroom { // another NodeClaim may go first
+		if reasonIsHidden || d.Reason.Code.Scope() == reason.OfCandidate { // another NodeClaim may go first
 			next = rotation.EarlierOf(next, candidateChanges)
 		}
 		return next
@@ -290,7 +291,7 @@ func withoutTemporaryProblems(s rotation.Snapshot, now time.Time) rotation.Snaps
 	}
 	for i := range s.NodeClaims {
 		c := &s.NodeClaims[i]
-		if standing, _, _ := s.StandingOf(s.Governance.Policy, c, now); standing != rotation.NotDue || slices.Contains(surges, c) {
+		if standing, _, _ := s.StandingOf(s.Governance.Policy, c, now); standing != reason.NotDue || slices.Contains(surges, c) {
 			continue
 		}
 		if c.Ready = true; c.NodeName == "" {
@@ -502,7 +503,7 @@ func (f *forecast) nextCandidate(now time.Time) (first *simulatedClaim, changes 
 		c := f.idle[0]
 		f.idle = f.idle[1:]
 		standing, next := f.standingNow(c, now)
-		if c.standing = standing; standing == rotation.Eligible {
+		if c.standing = standing; standing == reason.Eligible {
 			f.eligible = insertSorted(f.eligible, c, byDeadline)
 		} else if !next.IsZero() {
 			f.waitUntil(c, next)
@@ -602,7 +603,7 @@ func (f *forecast) expireClaim(c *simulatedClaim, why string, now time.Time) {
 
 // whyNotRotated returns the code of the reason why a NodeClaim was not rotated before its deadline.
 func (f *forecast) whyNotRotated(c *simulatedClaim, now time.Time) string {
-	if standing, _ := f.standingNow(c, now); standing != rotation.Eligible {
+	if standing, _ := f.standingNow(c, now); standing != reason.Eligible {
 		return string(standing)
 	}
 	view, _ := f.visiblePool(now)
@@ -615,20 +616,20 @@ func (f *forecast) whyNotRotated(c *simulatedClaim, now time.Time) string {
 func reasonForLoss(s *rotation.Snapshot, d rotation.Decision, c *rotation.NodeClaim, start, deadline time.Time) string {
 	switch {
 	case !d.Reason.Applies() || len(d.Plan) > 0 && d.Plan[0].Act == rotation.ActClaimAnchor:
-		return string(rotation.Eligible)
-	case d.Reason.Code != rotation.ReasonOutOfWindow:
+		return string(reason.Eligible)
+	case d.Reason.Code != reason.OutOfWindow:
 		return string(d.Reason.Code)
 	}
 	p := s.Governance.Policy
 	due, _ := p.DueAfter(c)
 	windows := p.Windows.Between(rotation.LaterOf(due, start), deadline)
 	if len(windows) == 0 {
-		return string(rotation.ExpiresBeforeWindow)
+		return string(reason.ExpiresBeforeWindow)
 	}
 	lastMoment := rotation.EarlierOf(windows[len(windows)-1].End, deadline).Add(-1)
-	why := rotation.ReasonOutOfWindow
+	why := reason.OutOfWindow
 	if _, short := s.HeadroomFinding(p, c); short && !p.Surgeless {
-		why = rotation.ReasonInsufficientHeadroom
+		why = reason.InsufficientHeadroom
 	}
 	return string(cmp.Or(s.WhyOnHold(p, lastMoment).Code, why))
 }
@@ -659,7 +660,7 @@ func (f *forecast) removeClaim(c *simulatedClaim) {
 		if next := c.successor; next != nil && f.claims[next.Name] == next && len(next.nodes) > 0 {
 			moved := slices.DeleteFunc(slices.Concat(f.pool.Pods[name], c.evicted), f.pool.IsStranded)
 			f.pool.Pods[next.nodes[0]] = slices.Concat(f.pool.Pods[next.nodes[0]], moved)
-			if next.standing == rotation.Eligible { // its new pods can hold it up
+			if next.standing == reason.Eligible { // its new pods can hold it up
 				f.recheckClaim(next)
 			}
 		}

@@ -14,6 +14,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
@@ -229,7 +230,7 @@ func (r *rehearsal) expireAtDeadline(c *NodeClaim) {
 	name, deadline := c.Name, c.Created.Add(*c.ExpireAfter)
 	if deadline.Before(r.to) {
 		lost := ExpectedRotation{NodeClaim: name, Created: c.Created, Deadline: deadline, Start: deadline}
-		if standing, _, _ := r.StandingOf(r.Governance.Policy, c, r.Now); standing != Eligible {
+		if standing, _, _ := r.StandingOf(r.Governance.Policy, c, r.Now); standing != reason.Eligible {
 			lost.Lost = string(standing)
 		} else {
 			lost.Lost = reasonForLoss(&r.Snapshot, r.DecideWrites(r.Now), c, r.from, r.Now) // DecideWrites ignores missed windows
@@ -468,17 +469,17 @@ func TestForecastLosses(t *testing.T) {
 		{"the pods move to the replacement, which needs as much headroom", func(w *World) {
 			w.NodePool.Limits, w.NodePool.InUse = ResourceList("cpu", "6"), ResourceList("cpu", "4")
 			w.Pods["node-00000"] = []*corev1.Pod{RunningPod("web", "cpu", "3")}
-		}, 60, ReasonInsufficientHeadroom, 4},
+		}, 60, reason.InsufficientHeadroom, 4},
 		{"it expires when its rotation would begin", func(w *World) {
 			w.ClaimNamed("blue-00000").Created = w.Now.Add(-14 * Day)
-		}, 7, Eligible, 1},
+		}, 7, reason.Eligible, 1},
 		{"it expires when another rotation ends", func(w *World) {
 			w.AnnotatePool(AnnotationActive, "gone", AnnotationActiveState, StateDraining)
 			w.ClaimNamed("blue-00000").Created = w.Now.Add(-14 * Day)
-		}, 7, Eligible, 1},
+		}, 7, reason.Eligible, 1},
 		{"every node expires as soon as it is created", func(w *World) {
 			w.NodePool.ExpireAfter, w.ClaimNamed("blue-00000").ExpireAfter = new(time.Duration(0)), new(time.Duration(0))
-		}, 60, ReasonInfeasible, 1},
+		}, 60, reason.Infeasible, 1},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			w := PoolOfNodes(t, 1, 1, 0)
@@ -507,7 +508,7 @@ func TestForecastEqualDeadlines(t *testing.T) {
 	for _, entry := range Forecast(w.Snapshot, w.Now, w.Now.Add(Day+1)) {
 		lost[entry.NodeClaim] = entry.Lost
 	}
-	if lost["blue-b"] != string(ReasonInsufficientHeadroom) || lost["blue-a"] != string(ReasonDisruption) {
+	if lost["blue-b"] != string(reason.InsufficientHeadroom) || lost["blue-a"] != string(reason.Disruption) {
 		t.Errorf("lost: %v", lost)
 	}
 }
@@ -578,7 +579,7 @@ func TestForecastWhileWorkloadsRecover(t *testing.T) {
 	DrainGroup(t, w)
 	w.FinishDeletion("blue-0")
 	w.Workloads[0].Ready = 0
-	if d := w.Decide(); d.Reason.Code != ReasonVerifying {
+	if d := w.Decide(); d.Reason.Code != reason.Verifying {
 		t.Fatalf("%s: %s", d.Reason.Code, d.Reason.Message)
 	}
 	if found := Forecast(w.CopySnapshot(), w.Now, w.Now.Add(Day)); len(found) != 1 || found[0].NodeClaim != "blue-1" {

@@ -3,6 +3,7 @@ package forecast
 import (
 	"time"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -27,11 +28,11 @@ func (f *forecast) nextHardCap() time.Time {
 // enforceHardCap deletes the nodes that are too old for EKS Auto Mode.
 func (f *forecast) enforceHardCap(now time.Time) {
 	for len(f.capped) > 0 && !now.Before(f.nextHardCap()) {
-		c, why := f.capped[0], rotation.HardCap
-		if standing, _ := f.standingNow(c, now); standing != rotation.Eligible && standing != rotation.NotDue && standing != rotation.Never {
+		c, why := f.capped[0], reason.HardCap
+		if standing, _ := f.standingNow(c, now); standing != reason.Eligible && standing != reason.NotDue && standing != reason.Never {
 			why = standing
 		} else if len(f.policy.Windows.Between(f.begin, now)) == 0 {
-			why = rotation.ExpiresBeforeWindow
+			why = reason.ExpiresBeforeWindow
 		}
 		f.expireClaim(c, string(why), now)
 	}

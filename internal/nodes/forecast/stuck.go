@@ -8,6 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -78,7 +79,7 @@ func (f *forecast) noteStuckClaims(now time.Time) {
 		return
 	}
 	for _, c := range f.fleet {
-		if c.standing == rotation.Eligible || c.standing == rotation.WorkloadAtRisk {
+		if c.standing == reason.Eligible || c.standing == reason.WorkloadAtRisk {
 			f.recheckClaim(c)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
 	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -182,7 +183,7 @@ func TestTenThousandNodes(t *testing.T) {
 	plans, from, to := plansOf(t, policy, nodePool)
 	p := &plans[0]
 	for i := range 10_000 {
-		p.Lives = append(p.Lives, forecast.Lifetime{NodeClaim: fmt.Sprintf("api-%05d", i), Created: from.AddDate(0, 0, -3), Due: to, Deadline: to.AddDate(0, 0, 1), Standing: rotation.NotDue})
+		p.Lives = append(p.Lives, forecast.Lifetime{NodeClaim: fmt.Sprintf("api-%05d", i), Created: from.AddDate(0, 0, -3), Due: to, Deadline: to.AddDate(0, 0, 1), Standing: reason.NotDue})
 		p.Findings = append(p.Findings, rotation.Finding{Code: "ShortLead", Severity: rotation.Warn, Message: fmt.Sprint(i)})
 	}
 	var all strings.Builder

@@ -10,6 +10,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/human"
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -233,7 +234,7 @@ func nodeRows(p cluster.Plan, t timeline) []nodeRow {
 			n.Threshold = human.Duration(l.Due.Sub(l.Created))
 		}
 		switch turn := l.Rotation; {
-		case turn == nil && l.Standing == rotation.Never:
+		case turn == nil && l.Standing == reason.Never:
 			n.How = "never expires, and stays"
 		case turn == nil:
 			n.How = "not in this time: " + string(cmp.Or(l.Standing, "unborn"))

@@ -8,13 +8,14 @@ import (
 	"strings"
 
 	"github.com/tasuki-io/tasuki/internal/human"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
 // obstacle returns the finding because of which even the gentlest settings start no rotation, if there is one.
 func (s search) obstacle(pool *rotation.Snapshot) rotation.Reason {
 	for _, f := range rotation.Preview(*s.candidates(pool)[0].applyTo(pool), s.from) {
-		if f.Severity == rotation.Fatal || f.Code == "BudgetAllowsNothing" || f.Code == "TemplateOptsOut" {
+		if f.Severity == rotation.Fatal || f.Code.Scope() == reason.Obstacle {
 			return f
 		}
 	}
@@ -24,7 +25,7 @@ func (s search) obstacle(pool *rotation.Snapshot) rotation.Reason {
 // whyLeftOut returns the obstacle of a pool and its remedy. otherHours is empty if no hours help.
 func (s search) whyLeftOut(pool *rotation.Snapshot, otherHours string) string {
 	f, p, n := s.obstacle(pool), pool.Governance.Policy, pool.NodePool
-	if f.Code != "ANonPositive" {
+	if f.Code != reason.ANonPositive {
 		return strings.TrimSuffix(describe(f)+"; "+otherHours, "; ")
 	}
 	return fmt.Sprintf("its nodes expire after %s, but windows start up to %s apart and a rotation can take %s; %s",
@@ -51,19 +52,19 @@ func (s search) advise(c choice, otherHours string) (notes []string) {
 			byReason[t.Lost] = append(byReason[t.Lost], t.NodeClaim)
 		}
 	}
-	for _, reason := range slices.Sorted(maps.Keys(byReason)) {
-		remedy := "see docs/nodes/runbook.md#" + strings.ToLower(reason)
-		if rotation.Code(reason) == rotation.ExpiresBeforeWindow {
+	for _, why := range slices.Sorted(maps.Keys(byReason)) {
+		remedy := "see docs/nodes/runbook.md#" + strings.ToLower(why)
+		if rotation.Code(why) == reason.ExpiresBeforeWindow {
 			remedy = "apply the policy, then run tasuki rotate NODE --now"
 		}
-		notes = append(notes, fmt.Sprintf("%s will expire first (%s); %s", human.Some(byReason[reason], 3), reason, remedy))
+		notes = append(notes, fmt.Sprintf("%s will expire first (%s); %s", human.Some(byReason[why], 3), why, remedy))
 	}
 	if s.count(c.turns).crowded > 0 && c.alone.crowded > 0 {
 		notes = append(notes, s.remediesForCrowding(c, otherHours)...)
 	}
 	var codes []string
 	for _, f := range rotation.Preview(*c.settings.applyTo(c.pool), s.from) {
-		if f.Code == "InsufficientHeadroom" || f.Code == "HardCapExceeded" {
+		if f.Code.NeedsPerson() {
 			notes = append(notes, describe(f))
 		} else if !slices.Contains(codes, string(f.Code)) {
 			codes = append(codes, string(f.Code))

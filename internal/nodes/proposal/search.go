@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -32,11 +33,11 @@ type losses struct {
 
 func (l losses) fewerThan(o losses) bool { return cmp.Or(l.soon-o.soon, l.all-o.all) < 0 }
 
-// ownReasons are the reasons for a loss that do not depend on how fast other nodes are replaced.
-var ownReasons = []rotation.Code{rotation.ExpiresBeforeWindow, rotation.DrainBlocked, rotation.OptedOut, rotation.NotReady}
-
+// isCrowdedOut reports whether a node is lost for a reason that depends on how fast other nodes are replaced.
 func isCrowdedOut(t forecast.ExpectedRotation) bool {
-	return t.Lost != "" && !slices.Contains(ownReasons, rotation.Code(t.Lost))
+	why := reason.Code(t.Lost)
+	isOwn := why.Lasts() != reason.Passes && (why.Scope() == reason.OfNode || why.Scope() == reason.OfPods)
+	return why != "" && !isOwn
 }
 
 func byName(a, b *rotation.Snapshot) int { return cmp.Compare(a.NodePool.Name, b.NodePool.Name) }
@@ -92,7 +93,7 @@ func (s search) keepUp(c choice) choice {
 	with := c.settings
 	for _, with.group = range groupSizes(c.pool) {
 		findings := with.applyTo(c.pool).Governance.Policy.Findings(c.pool.NodePool, c.pool.NodeClaims)
-		if with.group < c.settings.group || slices.ContainsFunc(findings, func(f rotation.Reason) bool { return f.Code == "ThroughputBelowArrival" }) {
+		if with.group < c.settings.group || slices.ContainsFunc(findings, func(f rotation.Reason) bool { return f.Code == reason.ThroughputBelowArrival }) {
 			continue
 		}
 		if with == c.settings {

@@ -1,6 +1,10 @@
 package rotation
 
-import "time"
+import (
+	"time"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+)
 
 // checksBeforeDrain decide about an attempt in every phase before the drain. They run in this order, and the first one that does not say goOn
 // decides.
@@ -40,7 +44,7 @@ func (r *Underway) judgeAttempt() (verdict, Reason) {
 		switch v, why := check(r); {
 		case v == fail && r.Pool.WhyOnHold(r.policy, r.now).Applies(): // N-78
 			return takeBack, r.Pool.WhyOnHold(r.policy, r.now)
-		case v == wait && r.Mode != ModeSurge && why.Code != ReasonAwaitingHooks: // no surge node is lost (N-193)
+		case v == wait && r.Mode != ModeSurge && why.Code != reason.AwaitingHooks: // no surge node is lost (N-193)
 			return takeBack, why
 		case v != goOn:
 			return v, why
@@ -70,10 +74,10 @@ func (r *Underway) continueAttempt() Decision {
 		d.Plan = append(d.Plan, stepIf(protectNode(n, r.Claim, true))...)
 	}
 	switch why.Code {
-	case ReasonFrozen, ReasonDisruptionBudget: // neither a placeholder nor a drain (N-101)
+	case reason.Frozen, reason.DisruptionBudget: // neither a placeholder nor a drain (N-101)
 		d.Plan = append(d.Plan, r.recordSurgeClaim()...)
 		return d
-	case ReasonAwaitingSurge:
+	case reason.AwaitingSurge:
 		return r.continueSurge(d)
 	}
 	if r.needsEmptyNode(why) && !r.othersDrain() {
@@ -91,15 +95,15 @@ func (r *Underway) continueAttempt() Decision {
 	if v == goOn && r.Phase != PhaseRestart {
 		d.Warnings = warnings
 	}
-	if v == goOn || why.Code == ReasonAwaitingHooks {
+	if v == goOn || why.Code == reason.AwaitingHooks {
 		d.Warnings = append(d.Warnings, r.pullWarnings()...)
 	}
 	switch {
-	case why.Code == ReasonAwaitingImages:
+	case why.Code == reason.AwaitingImages:
 		d.Plan = append(d.Plan, r.surveyPulls().next...)
-	case why.Code == ReasonAwaitingRestart, v == goOn && len(restart) > 0:
+	case why.Code == reason.AwaitingRestart, v == goOn && len(restart) > 0:
 		return r.continueRestart(d, restart)
-	case why.Code == ReasonAwaitingHooks:
+	case why.Code == reason.AwaitingHooks:
 		return r.continueHooks(d)
 	case v == goOn:
 		return r.beginDrain(d)
@@ -169,7 +173,7 @@ func poolIsOnHold(r *Underway) (verdict, Reason) {
 
 func laterStartIsBetter(r *Underway) (verdict, Reason) {
 	why := r.whyOthersHoldDrain()
-	hasOwnEnd := why.Code == DrainBlocked || why.Code == ReasonAwaitingGroup
+	hasOwnEnd := why.Code == reason.DrainBlocked || why.Code == reason.AwaitingGroup
 	if why.Applies() && (r.Mode != ModeSurge || !hasOwnEnd && r.isOverdue() && r.hasLaterWindow()) {
 		return takeBack, why
 	}
@@ -178,14 +182,14 @@ func laterStartIsBetter(r *Underway) (verdict, Reason) {
 
 func windowClosesTooEarly(r *Underway) (verdict, Reason) {
 	if latest := r.mustDrainBy(); r.hasPassed(latest) {
-		return fail, Reason{Code: ReasonOutOfWindow, Message: "the window closes too early for the drain, which had to begin by " + FormatTime(latest)}
+		return fail, Reason{Code: reason.OutOfWindow, Message: "the window closes too early for the drain, which had to begin by " + FormatTime(latest)}
 	}
 	return goOn, Reason{}
 }
 
 func othersHoldDrain(r *Underway) (verdict, Reason) {
 	why := r.whyOthersHoldDrain()
-	if why.Code == DrainBlocked {
+	if why.Code == reason.DrainBlocked {
 		return r.waitUntil(r.deadline(), fail, why)
 	}
 	return r.waitUntil(time.Time{}, wait, why)
@@ -195,10 +199,10 @@ func othersHoldDrain(r *Underway) (verdict, Reason) {
 // pods that may not be evicted still do.
 func (r *Underway) whyOthersHoldDrain() Reason {
 	why := r.Pool.WhyNotDrain(r.policy, r.Old, r.now, r.rotationsAhead()...)
-	if why.Code == DrainBlocked && r.othersDrain() { // their evictions may have used up the PodDisruptionBudget
-		why.Code = WorkloadAtRisk
+	if why.Code == reason.DrainBlocked && r.othersDrain() { // their evictions may have used up the PodDisruptionBudget
+		why.Code = reason.WorkloadAtRisk
 	}
-	if why.Code == DrainBlocked {
+	if why.Code == reason.DrainBlocked {
 		return why
 	}
 	var latest time.Time

@@ -1,6 +1,10 @@
 package rotation
 
-import "time"
+import (
+	"time"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+)
 
 // The findings that only NodePools of EKS Auto Mode have (N-232). docs/nodes/auto-mode.md explains them.
 
@@ -14,7 +18,7 @@ func builtInFindings(pool NodePool) []Reason {
 	if !pool.isBuiltIn() {
 		return nil
 	}
-	return []Reason{warning("BuiltInNodePool", ownPoolRemedy,
+	return []Reason{warning(reason.BuiltInNodePool, ownPoolRemedy,
 		"EKS manages this NodePool, and may remove the annotations in which tasuki keeps a rotation and a freeze")}
 }
 
@@ -23,7 +27,7 @@ func weeklyImages(pool NodePool) Reason {
 	if pool.isBuiltIn() {
 		remedy = ownPoolRemedy
 	}
-	return warning("DriftOutsideWindows", remedy, "EKS Auto Mode releases a machine image about once a week, and then replaces the nodes at any hour")
+	return warning(reason.DriftOutsideWindows, remedy, "EKS Auto Mode releases a machine image about once a week, and then replaces the nodes at any hour")
 }
 
 // HardCapOf returns when EKS Auto Mode ends a node that has not expired by then, or the zero time. Only forecasts use it.

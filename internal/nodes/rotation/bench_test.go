@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
@@ -17,7 +18,7 @@ func TestWaitingForSurgeIgnoresPods(t *testing.T) {
 		w := PoolOfNodes(t, 3, 1, pods)
 		w.BeginAttempt()
 		s := w.CopySnapshot()
-		if d := Decide(s, w.Now); d.Reason.Code != ReasonAwaitingSurge || len(d.Plan) > 0 {
+		if d := Decide(s, w.Now); d.Reason.Code != reason.AwaitingSurge || len(d.Plan) > 0 {
 			t.Fatalf("%s: %s", d.Reason, ActNames(d.Plan))
 		}
 		return testing.AllocsPerRun(10, func() { Decide(s, w.Now) })

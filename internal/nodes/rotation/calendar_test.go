@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/window"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
@@ -52,7 +53,7 @@ func TestExclusions(t *testing.T) {
 		t.Errorf("the findings are %v", findings)
 	}
 	w.Now = ParseTime(t, "2026-12-26T03:00:00Z") // a Saturday
-	if d := w.Decide(); d.Reason.Code != ReasonOutOfWindow || !strings.Contains(d.Reason.Message, "2026-12-23 to 2027-01-03 (holidays)") {
+	if d := w.Decide(); d.Reason.Code != reason.OutOfWindow || !strings.Contains(d.Reason.Message, "2026-12-23 to 2027-01-03 (holidays)") {
 		t.Errorf("in the holidays it says %s", d.Reason)
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 )
 
 // Census counts the NodeClaims of a pool by their standing, for example Eligible or NotDue.
@@ -77,9 +79,9 @@ func (s *Snapshot) SurveyClaims(p *Policy, now time.Time, ahead ...*Rotation) Po
 		}
 		switch {
 		case slices.ContainsFunc(ahead, func(o *Rotation) bool { return slices.Contains(o.hosts, c.NodeName) }): // it takes over from another one
-		case standing == Eligible && (open || requested):
+		case standing == reason.Eligible && (open || requested):
 			v.candidates = append(v.candidates, c)
-		case standing == DrainBlocked, standing == WorkloadAtRisk:
+		case standing.Scope() == reason.OfPods:
 			v.heldUp = append(v.heldUp, c)
 		}
 	}
@@ -108,34 +110,34 @@ func (s *Snapshot) StandingOf(p *Policy, c *NodeClaim, now time.Time, ahead ...*
 	node, registered := s.Nodes[c.NodeName]
 	switch {
 	case !c.Deleting.IsZero():
-		return Deleting, time.Time{}, nil
+		return reason.Deleting, time.Time{}, nil
 	case c.RotationState() == StateExpired:
-		return Expired, time.Time{}, nil
+		return reason.Expired, time.Time{}, nil
 	case c.RotationState() == StatePending, c.RotationState() == StateDraining:
-		return InFlight, time.Time{}, nil
+		return reason.InFlight, time.Time{}, nil
 	case !rotates:
-		return Never, time.Time{}, nil
+		return reason.Never, time.Time{}, nil
 	case !now.After(due) && c.requestedRotation() == "":
-		return NotDue, due.Add(1), nil // a node is due only after this time
+		return reason.NotDue, due.Add(1), nil // a node is due only after this time
 	case !c.Ready || !registered:
-		return NotReady, time.Time{}, nil
+		return reason.NotReady, time.Time{}, nil
 	case node.optsOut():
-		return OptedOut, time.Time{}, nil
+		return reason.OptedOut, time.Time{}, nil
 	case c.RotationState() == "":
 		r := s.WhyNotDrain(p, c, now, ahead...)
-		return cmp.Or(r.Code, Eligible), r.Until, nil
+		return cmp.Or(r.Code, reason.Eligible), r.Until, nil
 	case c.RotationState() == StateFailed:
 		failed, err := c.FailedAt().Past(now)
 		if err != nil {
-			return Unreadable, readableFrom(err), err
+			return reason.Unreadable, readableFrom(err), err
 		}
 		if until := failed.Add(p.retryWait(failed, c.RetryCount(), now)); now.Before(until) {
-			return Backoff, until, nil
+			return reason.Backoff, until, nil
 		}
 		r := s.WhyNotDrain(p, c, now, ahead...)
-		return cmp.Or(r.Code, Eligible), r.Until, nil
+		return cmp.Or(r.Code, reason.Eligible), r.Until, nil
 	}
-	return Unreadable, time.Time{}, c.unknownStateError()
+	return reason.Unreadable, time.Time{}, c.unknownStateError()
 }
 
 // DueAfter returns the time after which the NodeClaim is due (N-20, N-130). It returns false if the NodeClaim is never due,
@@ -248,6 +250,6 @@ func LaterOf(a, b time.Time) time.Time {
 
 // NeverRotated says why a NodeClaim with one of these standings is never a candidate.
 var NeverRotated = map[Code]string{
-	Never:   "its expireAfter is Never, and the policy has no ageThreshold",
-	Expired: "Karpenter's expiry took it before its surge was ready",
+	reason.Never:   "its expireAfter is Never, and the policy has no ageThreshold",
+	reason.Expired: "Karpenter's expiry took it before its surge was ready",
 }

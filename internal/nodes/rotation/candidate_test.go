@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
@@ -65,27 +66,27 @@ func TestStandingOfNodeClaim(t *testing.T) {
 		changes time.Time
 		fails   bool
 	}{
-		{name: "due", claim: NodeClaim{Created: due, Ready: true}, want: Eligible},
-		{name: "at its threshold it is not yet due", claim: NodeClaim{Created: now.Add(-threshold), Ready: true}, want: NotDue, changes: now.Add(1)},
-		{name: "a nanosecond after its threshold it is due", claim: NodeClaim{Created: now.Add(-threshold - 1), Ready: true}, want: Eligible},
-		{name: "young", claim: NodeClaim{Created: now, Ready: true}, want: NotDue, changes: now.Add(threshold + 1)},
-		{name: "not Ready", claim: NodeClaim{Created: due}, want: NotReady},
-		{name: "without a Node", claim: NodeClaim{Created: due, Ready: true, NodeName: "elsewhere"}, want: NotReady},
-		{name: "being deleted", claim: NodeClaim{Created: due, Ready: true, Deleting: now}, want: Deleting},
-		{name: "pending", claim: NodeClaim{Created: due, Ready: true, Annotations: AnnotationsOf(AnnotationState, StatePending)}, want: InFlight},
-		{name: "draining", claim: NodeClaim{Created: due, Ready: true, Annotations: AnnotationsOf(AnnotationState, StateDraining)}, want: InFlight},
-		{name: "expired", claim: NodeClaim{Created: due, Ready: true, Annotations: AnnotationsOf(AnnotationState, StateExpired)}, want: Expired},
-		{name: "opted out", claim: NodeClaim{Created: due, Ready: true}, node: func(n *Node) { n.Annotations = AnnotationsOf(AnnotationDoNotDisrupt, "true") }, want: OptedOut},
-		{name: "do-not-disrupt=True protects nothing", claim: NodeClaim{Created: due, Ready: true}, node: func(n *Node) { n.Annotations = AnnotationsOf(AnnotationDoNotDisrupt, "True") }, want: Eligible},
+		{name: "due", claim: NodeClaim{Created: due, Ready: true}, want: reason.Eligible},
+		{name: "at its threshold it is not yet due", claim: NodeClaim{Created: now.Add(-threshold), Ready: true}, want: reason.NotDue, changes: now.Add(1)},
+		{name: "a nanosecond after its threshold it is due", claim: NodeClaim{Created: now.Add(-threshold - 1), Ready: true}, want: reason.Eligible},
+		{name: "young", claim: NodeClaim{Created: now, Ready: true}, want: reason.NotDue, changes: now.Add(threshold + 1)},
+		{name: "not Ready", claim: NodeClaim{Created: due}, want: reason.NotReady},
+		{name: "without a Node", claim: NodeClaim{Created: due, Ready: true, NodeName: "elsewhere"}, want: reason.NotReady},
+		{name: "being deleted", claim: NodeClaim{Created: due, Ready: true, Deleting: now}, want: reason.Deleting},
+		{name: "pending", claim: NodeClaim{Created: due, Ready: true, Annotations: AnnotationsOf(AnnotationState, StatePending)}, want: reason.InFlight},
+		{name: "draining", claim: NodeClaim{Created: due, Ready: true, Annotations: AnnotationsOf(AnnotationState, StateDraining)}, want: reason.InFlight},
+		{name: "expired", claim: NodeClaim{Created: due, Ready: true, Annotations: AnnotationsOf(AnnotationState, StateExpired)}, want: reason.Expired},
+		{name: "opted out", claim: NodeClaim{Created: due, Ready: true}, node: func(n *Node) { n.Annotations = AnnotationsOf(AnnotationDoNotDisrupt, "true") }, want: reason.OptedOut},
+		{name: "do-not-disrupt=True protects nothing", claim: NodeClaim{Created: due, Ready: true}, node: func(n *Node) { n.Annotations = AnnotationsOf(AnnotationDoNotDisrupt, "True") }, want: reason.Eligible},
 		{name: "protected by tasuki", claim: NodeClaim{Created: due, Ready: true}, node: func(n *Node) {
 			n.Annotations = AnnotationsOf(AnnotationDoNotDisrupt, "true", AnnotationDoNotDisruptOwned, "true")
-		}, want: Eligible},
-		{name: "cordoned", claim: NodeClaim{Created: due, Ready: true}, node: func(n *Node) { n.Unschedulable = true }, want: Eligible},
+		}, want: reason.Eligible},
+		{name: "cordoned", claim: NodeClaim{Created: due, Ready: true}, node: func(n *Node) { n.Unschedulable = true }, want: reason.Eligible},
 		{name: "in backoff", claim: NodeClaim{Created: due, Ready: true, Annotations: AnnotationsOf(AnnotationState, StateFailed, AnnotationFailedAt, FormatTime(now.Add(-29*time.Minute)), AnnotationRetryCount, "1")},
-			want: Backoff, changes: now.Add(time.Minute)},
-		{name: "after its backoff", claim: NodeClaim{Created: due, Ready: true, Annotations: AnnotationsOf(AnnotationState, StateFailed, AnnotationFailedAt, FormatTime(now.Add(-30*time.Minute)), AnnotationRetryCount, "1")}, want: Eligible},
-		{name: "failed-at is unreadable", claim: NodeClaim{Created: due, Ready: true, Annotations: AnnotationsOf(AnnotationState, StateFailed, AnnotationFailedAt, "x")}, want: Unreadable, fails: true},
-		{name: "the state is unknown", claim: NodeClaim{Created: due, Ready: true, Annotations: AnnotationsOf(AnnotationState, "Pending")}, want: Unreadable, fails: true},
+			want: reason.Backoff, changes: now.Add(time.Minute)},
+		{name: "after its backoff", claim: NodeClaim{Created: due, Ready: true, Annotations: AnnotationsOf(AnnotationState, StateFailed, AnnotationFailedAt, FormatTime(now.Add(-30*time.Minute)), AnnotationRetryCount, "1")}, want: reason.Eligible},
+		{name: "failed-at is unreadable", claim: NodeClaim{Created: due, Ready: true, Annotations: AnnotationsOf(AnnotationState, StateFailed, AnnotationFailedAt, "x")}, want: reason.Unreadable, fails: true},
+		{name: "the state is unknown", claim: NodeClaim{Created: due, Ready: true, Annotations: AnnotationsOf(AnnotationState, "Pending")}, want: reason.Unreadable, fails: true},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			w := NewWorld(now)
@@ -109,13 +110,13 @@ func TestStandingOfNodeClaim(t *testing.T) {
 		})
 	}
 	c := NodeClaim{Object: Object{Name: "x"}, Created: due}
-	if got, _, _ := (&Snapshot{}).StandingOf(PolicyOn(t, twiceWeekly), &c, now); got != Never {
+	if got, _, _ := (&Snapshot{}).StandingOf(PolicyOn(t, twiceWeekly), &c, now); got != reason.Never {
 		t.Errorf("without expireAfter: %s", got)
 	}
 }
 
 func TestCensusString(t *testing.T) {
-	if got, want := (Census{NotDue: 3, Eligible: 1, Backoff: 0}).String(), "eligible=1 notDue=3"; got != want {
+	if got, want := (Census{reason.NotDue: 3, reason.Eligible: 1, reason.Backoff: 0}).String(), "eligible=1 notDue=3"; got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
 	if got, want := (Census{}).String(), "no NodeClaim"; got != want {
@@ -228,7 +229,7 @@ func TestWakeWhenEarlierDeadlineIsDue(t *testing.T) {
 	}
 	w.Pods["node-0"] = []*corev1.Pod{RunningPod("web", "cpu", "1")}
 	d := w.Decide()
-	if d.Reason.Code != ReasonInsufficientHeadroom || !d.Wake.Equal(w.Now.Add(time.Hour+1)) {
+	if d.Reason.Code != reason.InsufficientHeadroom || !d.Wake.Equal(w.Now.Add(time.Hour+1)) {
 		t.Fatalf("%s, wake in %s", d.Reason, d.Wake.Sub(w.Now))
 	}
 	w.NodePool.Limits = nil
@@ -306,13 +307,13 @@ func TestFutureTimesAreUnreadable(t *testing.T) {
 		plan  string
 		says  Code
 	}{
-		{"failed-at keeps the claim from being chosen", PoolWithDueNode, failed, "", ReasonNoCandidate},
+		{"failed-at keeps the claim from being chosen", PoolWithDueNode, failed, "", reason.NoCandidate},
 		{"last-rotation-at keeps rotations from starting", PoolWithDueNode, func(w *World) {
 			w.AnnotatePool(AnnotationLastRotation, future, AnnotationWindowOpened, FormatTime(w.Now))
-		}, "", ReasonCooldown},
+		}, "", reason.Cooldown},
 		{"last-failure-at keeps rotations from starting", PoolWithDueNode, func(w *World) {
 			w.AnnotatePool(AnnotationLastFailure, future, AnnotationWindowOpened, FormatTime(w.Now))
-		}, "", ReasonFailurePause},
+		}, "", reason.FailurePause},
 		{"started-at ends the attempt", PendingRotation, func(w *World) {
 			w.AnnotateClaim("blue-a", AnnotationStartedAt, future, AnnotationSurgeClaim, "blue-b")
 		}, "beginRollback deletePlaceholder unprotectNode markFailed releaseAnchor", ""},
@@ -377,15 +378,15 @@ func TestRetryPassesAllChecks(t *testing.T) {
 		fail  func(*World)
 	}{
 		{"", func(*World) {}},
-		{ReasonStatic, func(w *World) { w.NodePool.Static = true }},
-		{ReasonInfeasible, func(w *World) { w.NodePool.ExpireAfter = new(Day) }},
-		{ReasonOutOfWindow, func(w *World) { w.Now = ParseTime(t, "2026-06-10T06:00:00Z") }},
-		{ReasonFrozen, annotate(AnnotationFreeze, "2026-06-11T00:00:00Z")},
-		{ReasonCooldown, annotate(AnnotationLastRotation, "2026-06-10T02:55:00Z")},
-		{ReasonFailurePause, annotate(AnnotationLastFailure, "2026-06-10T02:55:00Z")},
-		{ReasonDisruption, func(w *World) { w.DeleteClaim("blue-c") }},
-		{ReasonInsufficientHeadroom, func(w *World) { w.NodePool.Limits = ResourceList("nodes", "0") }},
-		{Backoff, func(w *World) { w.Now = ParseTime(t, "2026-06-10T02:44:59Z") }},
+		{reason.Static, func(w *World) { w.NodePool.Static = true }},
+		{reason.Infeasible, func(w *World) { w.NodePool.ExpireAfter = new(Day) }},
+		{reason.OutOfWindow, func(w *World) { w.Now = ParseTime(t, "2026-06-10T06:00:00Z") }},
+		{reason.Frozen, annotate(AnnotationFreeze, "2026-06-11T00:00:00Z")},
+		{reason.Cooldown, annotate(AnnotationLastRotation, "2026-06-10T02:55:00Z")},
+		{reason.FailurePause, annotate(AnnotationLastFailure, "2026-06-10T02:55:00Z")},
+		{reason.Disruption, func(w *World) { w.DeleteClaim("blue-c") }},
+		{reason.InsufficientHeadroom, func(w *World) { w.NodePool.Limits = ResourceList("nodes", "0") }},
+		{reason.Backoff, func(w *World) { w.Now = ParseTime(t, "2026-06-10T02:44:59Z") }},
 	} {
 		t.Run("check "+string(tt.check), func(t *testing.T) {
 			w := PoolWithDueNode(t)

@@ -7,12 +7,13 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 )
 
 // checksBeforeStart decide whether a rotation may start now. They run in this order, and users see the first
 // reason that applies (N-30). The last two checks of N-30, noCandidate and insufficientHeadroom, need the
-// candidate and are in decide.go. A reason that does not end by itself also belongs into the lists of lasting
-// reasons in requests.go and in package explain.
+// candidate and are in decide.go.
 var checksBeforeStart = []func(*Snapshot, *Policy, *NodeClaim, time.Time) Reason{
 	policyIsInvalid,           // the policy has a field that cannot be used (N-113)
 	poolHasFixedSize,          // Karpenter would not add a node for the placeholder (N-31)
@@ -52,14 +53,14 @@ func policyIsInvalid(_ *Snapshot, p *Policy, _ *NodeClaim, _ time.Time) Reason {
 	if p.Invalid == "" {
 		return Reason{}
 	}
-	return Reason{Code: ReasonPolicyInvalid, Message: p.Invalid}
+	return Reason{Code: reason.PolicyInvalid, Message: p.Invalid}
 }
 
 func poolHasFixedSize(s *Snapshot, p *Policy, _ *NodeClaim, _ time.Time) Reason {
 	if !s.NodePool.Static || p.Surgeless { // N-142
 		return Reason{}
 	}
-	return Reason{Code: ReasonStatic, Message: StaticPool.Message}
+	return Reason{Code: reason.Static, Message: StaticPool.Message}
 }
 
 func policyCannotWork(s *Snapshot, p *Policy, _ *NodeClaim, _ time.Time) Reason {
@@ -67,11 +68,11 @@ func policyCannotWork(s *Snapshot, p *Policy, _ *NodeClaim, _ time.Time) Reason 
 	if len(fatal) == 0 {
 		return Reason{}
 	}
-	return Reason{Code: ReasonInfeasible, Message: string(fatal[0].Code) + ": " + fatal[0].String()}
+	return Reason{Code: reason.Infeasible, Message: string(fatal[0].Code) + ": " + fatal[0].String()}
 }
 
 func windowIsClosed(_ *Snapshot, p *Policy, candidate *NodeClaim, now time.Time) Reason {
-	r := Reason{Code: ReasonOutOfWindow}
+	r := Reason{Code: reason.OutOfWindow}
 	o, open := p.Windows.At(now)
 	switch {
 	case candidate != nil && candidate.requestedRotation() == RequestNow:
@@ -113,33 +114,33 @@ func poolIsFrozen(s *Snapshot, _ *Policy, _ *NodeClaim, now time.Time) Reason {
 		if s.NodePool.LastFailure().At.After(s.NodePool.LastRotation().At) {
 			what = "workloads did not start on a new node"
 		}
-		return Reason{Code: ReasonFrozen, Message: fmt.Sprintf("%s: %s; repair them, then run tasuki unfreeze %s", what, why, s.NodePool.Name)}
+		return Reason{Code: reason.Frozen, Message: fmt.Sprintf("%s: %s; repair them, then run tasuki unfreeze %s", what, why, s.NodePool.Name)}
 	}
 	freeze := s.NodePool.Freeze()
 	if freeze.Err != nil {
-		return Reason{Code: ReasonFrozen, Message: freeze.Err.Error()}
+		return Reason{Code: reason.Frozen, Message: freeze.Err.Error()}
 	}
 	if !now.Before(freeze.At) {
 		return Reason{}
 	}
-	return Reason{Code: ReasonFrozen, Message: "frozen until " + FormatTime(freeze.At), Until: freeze.At}
+	return Reason{Code: reason.Frozen, Message: "frozen until " + FormatTime(freeze.At), Until: freeze.At}
 }
 
 func budgetAllowsNoDisruption(s *Snapshot, _ *Policy, _ *NodeClaim, now time.Time) Reason {
 	for _, budget := range s.NodePool.NoDisruption {
 		if end, closed := budget.end(now); closed {
-			return Reason{Code: ReasonDisruptionBudget, Message: "spec.disruption.budgets of the NodePool allows no disruption: " + budget.Text, Until: end}
+			return Reason{Code: reason.DisruptionBudget, Message: "spec.disruption.budgets of the NodePool allows no disruption: " + budget.Text, Until: end}
 		}
 	}
 	return Reason{}
 }
 
 func lastSuccessWasTooRecent(s *Snapshot, p *Policy, _ *NodeClaim, now time.Time) Reason {
-	return pauseAfter(ReasonCooldown, s.NodePool.LastRotation(), p.CooldownAfter, now)
+	return pauseAfter(reason.Cooldown, s.NodePool.LastRotation(), p.CooldownAfter, now)
 }
 
 func lastFailureWasTooRecent(s *Snapshot, p *Policy, _ *NodeClaim, now time.Time) Reason {
-	r := pauseAfter(ReasonFailurePause, s.NodePool.LastFailure(), p.FailurePause, now)
+	r := pauseAfter(reason.FailurePause, s.NodePool.LastFailure(), p.FailurePause, now)
 	for i := range s.NodeClaims {
 		if c := &s.NodeClaims[i]; r.Applies() && c.LastError() != "" && c.FailedAt().Value == s.NodePool.LastFailure().Value {
 			r.Message += fmt.Sprintf("; NodeClaim %s failed because %s", c.Name, c.LastError())
@@ -167,7 +168,7 @@ func anotherNodeIsBeingRemoved(s *Snapshot, p *Policy, _ *NodeClaim, now time.Ti
 	}
 	for i := range s.NodeClaims { // a broken image must not empty the pool (N-141)
 		if c := &s.NodeClaims[i]; !c.Ready && !s.IsStuck(c, now) && !c.isShuttingDown() {
-			return Reason{Code: ReasonDisruption, Message: fmt.Sprintf("NodeClaim %s is not Ready, and this pool replaces nodes without adding one first (surge.mode: Never)", c.Name)}
+			return Reason{Code: reason.Disruption, Message: fmt.Sprintf("NodeClaim %s is not Ready, and this pool replaces nodes without adding one first (surge.mode: Never)", c.Name)}
 		}
 	}
 	return Reason{}
@@ -197,17 +198,17 @@ func (s *Snapshot) otherDisruption(ignored *NodeClaim, tolerated int, now time.T
 		return Reason{}
 	}
 	if deleted != nil {
-		return Reason{Code: ReasonDisruption, On: deleted.Object, Message: fmt.Sprintf("NodeClaim %s is being deleted since %s", deleted.Name, FormatTime(deleted.Deleting))}
+		return Reason{Code: reason.Disruption, On: deleted.Object, Message: fmt.Sprintf("NodeClaim %s is being deleted since %s", deleted.Name, FormatTime(deleted.Deleting))}
 	}
 	name := slices.Min(disrupted)
-	return Reason{Code: ReasonDisruption, Message: fmt.Sprintf("Node %s of NodeClaim %s carries the taint %s", name, s.ClaimOnNode(name).Name, s.Nodes[name].DisruptionTaint())}
+	return Reason{Code: reason.Disruption, Message: fmt.Sprintf("Node %s of NodeClaim %s carries the taint %s", name, s.ClaimOnNode(name).Name, s.Nodes[name].DisruptionTaint())}
 }
 
 func otherControllerRuns(s *Snapshot, _ *Policy, _ *NodeClaim, _ time.Time) Reason {
 	if s.OtherController == "" {
 		return Reason{}
 	}
-	return Reason{Code: ReasonOtherController, Message: fmt.Sprintf("pod %s of node-rotation-controller runs in this cluster: uninstall one of the two controllers", s.OtherController)}
+	return Reason{Code: reason.OtherController, Message: fmt.Sprintf("pod %s of node-rotation-controller runs in this cluster: uninstall one of the two controllers", s.OtherController)}
 }
 
 func otherPoolsAreRotating(s *Snapshot, p *Policy, _ *NodeClaim, now time.Time) Reason {
@@ -232,7 +233,7 @@ func otherPoolsAreRotating(s *Snapshot, p *Policy, _ *NodeClaim, now time.Time) 
 	default:
 		return Reason{}
 	}
-	return Reason{Code: ReasonMaxRotations, Until: until, Message: fmt.Sprintf("%s allows %d NodePools to rotate at the same time (maxRotations), and these rotate now: %s", who, limit, strings.Join(all, ", "))}
+	return Reason{Code: reason.MaxRotations, Until: until, Message: fmt.Sprintf("%s allows %d NodePools to rotate at the same time (maxRotations), and these rotate now: %s", who, limit, strings.Join(all, ", "))}
 }
 
 // WhyOnHold returns how people have stopped the pool: with a freeze (N-101), or with a disruption budget that allows nothing

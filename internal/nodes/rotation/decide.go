@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 )
 
 // Decision says what to do with a NodePool now.
@@ -122,7 +124,7 @@ func Decide(s Snapshot, now time.Time) Decision {
 func (s *Snapshot) DecideWrites(now time.Time) Decision {
 	rotations := s.Rotations()
 	if strays := s.sweepSteps(rotations, now); len(strays) > 0 && !s.Unswept {
-		d := Decision{Reason: Reason{Code: ReasonSweeping}, Plan: strays}
+		d := Decision{Reason: Reason{Code: reason.Sweeping}, Plan: strays}
 		if len(rotations) > 0 {
 			d.Active = rotations[0].Claim
 		}
@@ -162,7 +164,7 @@ func (s *Snapshot) continueRotations(p *Policy, rotations []*Rotation, now time.
 		if len(d.Plan) > 0 {
 			return d
 		}
-		if d.Reason.Code == ReasonAwaitingHooks {
+		if d.Reason.Code == reason.AwaitingHooks {
 			d.hooksSince = d.Reason.Since
 		}
 		d.Wake, d.hooksSince = EarlierOf(all.Wake, d.Wake), EarlierOf(all.hooksSince, d.hooksSince)
@@ -188,9 +190,9 @@ func (s *Snapshot) decideStart(p *Policy, v PoolSurvey, group []*Rotation, now t
 	if r := s.whyNotStart(p, c, now); r.Applies() {
 		d := Decision{Reason: r, Wake: r.Until}
 		switch {
-		case r.Code == ReasonOutOfWindow:
+		case r.Code == reason.OutOfWindow:
 			d.Wake = EarlierOf(d.Wake, v.nextRequested)
-		case r.Code == ReasonStatic:
+		case r.Code == reason.Static:
 			w := StaticPool
 			w.Once = true
 			d.Warnings = []Reason{w}
@@ -205,7 +207,7 @@ func (s *Snapshot) decideStart(p *Policy, v PoolSurvey, group []*Rotation, now t
 	r := s.newRotation(p, c, group, now)
 	d := r.begin(Facts{
 		NodeClaim: c.Name, Node: c.NodeName, Mode: r.Mode, Age: now.Sub(c.Created),
-		Eligible: v.Census[Eligible], Deadline: c.Deadline(), Drifted: p.isDueToDrift(c),
+		Eligible: v.Census[reason.Eligible], Deadline: c.Deadline(), Drifted: p.isDueToDrift(c),
 		Requested: c.requestedRotation(), RequestedBy: c.Annotations[AnnotationRequestedBy],
 	})
 	if len(v.refused) > 0 {
@@ -221,8 +223,8 @@ func (s *Snapshot) decideStart(p *Policy, v PoolSurvey, group []*Rotation, now t
 // WhyNoCandidate returns why no node can be replaced now. If only their pods exclude the nodes that are due, it says so of the
 // first of them.
 func (s *Snapshot) WhyNoCandidate(p *Policy, v PoolSurvey, now time.Time) Reason {
-	if len(v.heldUp) == 0 || v.Census[Eligible] > 0 {
-		return Reason{Code: ReasonNoCandidate, Message: v.Census.String()}
+	if len(v.heldUp) == 0 || v.Census[reason.Eligible] > 0 {
+		return Reason{Code: reason.NoCandidate, Message: v.Census.String()}
 	}
 	first := v.heldUp[0]
 	r := s.WhyNotDrain(p, first, now)
@@ -237,7 +239,7 @@ func (s *Snapshot) WhyNoCandidate(p *Policy, v PoolSurvey, now time.Time) Reason
 func (s *Snapshot) whyUngoverned() Decision {
 	if names := s.Governance.Conflict; len(names) > 0 {
 		f := conflictFinding(names)
-		return Decision{Reason: Reason{Code: ReasonPolicyConflict, Message: f.String()}, Warnings: []Reason{f}}
+		return Decision{Reason: Reason{Code: reason.PolicyConflict, Message: f.String()}, Warnings: []Reason{f}}
 	}
-	return Decision{Reason: Reason{Code: ReasonUngoverned, Message: "no RotationPolicy selects this NodePool"}}
+	return Decision{Reason: Reason{Code: reason.Ungoverned, Message: "no RotationPolicy selects this NodePool"}}
 }

@@ -8,6 +8,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 )
 
 // No placeholder can hold a device, and by default Karpenter launches no node for a pod with a ResourceClaim. Such pods fitted their old node,
@@ -32,7 +33,7 @@ func devicesAreMissing(r *Underway) (verdict, Reason) {
 			return goOn, Reason{}
 		}
 	}
-	return r.waitUntil(r.deadline(), fail, Reason{Code: ReasonNoPlace, Message: fmt.Sprintf("pod %s would have no free device: %s", pods.KeyOf(needy[0]), why)})
+	return r.waitUntil(r.deadline(), fail, Reason{Code: reason.NoPlace, Message: fmt.Sprintf("pod %s would have no free device: %s", pods.KeyOf(needy[0]), why)})
 }
 
 // whyNoDevices says why a node may not have the devices of the old one free, or returns "".

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 )
 
 // continueDrain repeats the steps of beginDrain that are not done yet and then waits for Karpenter. It never rolls
@@ -15,7 +17,7 @@ func (r *Underway) continueDrain() Decision {
 	if r.oldIsGone() {
 		return r.continueVerify()
 	}
-	d := Decision{Reason: Reason{Code: ReasonAwaitingDrain}}
+	d := Decision{Reason: Reason{Code: reason.AwaitingDrain}}
 	d.Plan = slices.Concat(stepIf(r.recordDraining(r.facts()), !r.drainRecorded), r.deleteClaim(r.facts()))
 	if r.Old.Deleting.IsZero() {
 		return r.reportBlockedDeletion(d)
@@ -27,7 +29,7 @@ func (r *Underway) continueDrain() Decision {
 		return d
 	}
 	d.Stuck = Reason{
-		Code: ReasonAwaitingDrain, Since: bound,
+		Code: reason.AwaitingDrain, Since: bound,
 		Message: "no workload pod is left on the node; look for finalizers on the Node and the NodeClaim, and for volumes that do not detach",
 	}
 	if left := r.Pool.listPodsLeft(r.node); left != "" {
@@ -69,7 +71,7 @@ func (r *Underway) beginDrain(d Decision) Decision {
 		f.SurgeNode, f.SurgeWait, f.SurgePath = host.Name, max(0, r.now.Sub(r.start()).Truncate(time.Second)), r.Pool.surgePath(host, start)
 	}
 	d.Plan = slices.Concat(d.Plan, stepIf(r.recordDraining(f), !r.drainRecorded), []Step{r.markDraining(f)}, r.deleteClaim(f))
-	d.Reason = Reason{Code: ReasonAwaitingDrain}
+	d.Reason = Reason{Code: reason.AwaitingDrain}
 	return d
 }
 
@@ -87,7 +89,7 @@ func (r *Underway) reportBlockedDeletion(d Decision) Decision {
 	if err != nil || at.IsZero() || r.now.Before(bound) {
 		return d
 	}
-	d.Stuck = Reason{Code: ReasonAwaitingDrain, Since: bound, Message: "its deletion is not let through; look for webhooks and admission policies on NodeClaims"}
+	d.Stuck = Reason{Code: reason.AwaitingDrain, Since: bound, Message: "its deletion is not let through; look for webhooks and admission policies on NodeClaims"}
 	switch {
 	case r.Placeholder != nil:
 		d.Stuck.Message = fmt.Sprintf("its placeholder %s does not go; look for finalizers on the pod", r.Placeholder.Name)

@@ -11,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 )
 
 // Examine returns all findings about a NodePool and its policy. A start checks the same things but ends
@@ -28,7 +29,7 @@ func Examine(s Snapshot, now time.Time) []Reason {
 	}
 	fs := append(stuckFindings(s.StuckNodes(now)), s.uncheckedFindings()...)
 	if why := s.whyLastWorkloadsAreDown(now); why != "" && len(ActiveClaims(s.NodePool.Annotations)) == 0 {
-		fs = append(fs, warning("WorkloadDownAgain", "until then, each node waits for its last window, and is replaced later than a forecast shows", "%s", why))
+		fs = append(fs, warning(reason.WorkloadDownAgain, "until then, each node waits for its last window, and is replaced later than a forecast shows", "%s", why))
 	}
 	if s.NodePool.Static && !p.Surgeless {
 		fs = append(fs, StaticPool)
@@ -102,7 +103,7 @@ func (p *Policy) exclusionFindings(claims []NodeClaim, now time.Time) []Reason {
 	if len(lost) == 0 {
 		return nil
 	}
-	return []Reason{warning("NoWindowBeforeExpiry", "replace them before that with tasuki rotate NODE --now, or let the exclusion begin later",
+	return []Reason{warning(reason.NoWindowBeforeExpiry, "replace them before that with tasuki rotate NODE --now, or let the exclusion begin later",
 		"the policy excludes %s, and no window opens before these nodes expire: %s", why, listSome(lost, maxBlockersInMessage, ", "))}
 }
 
@@ -147,7 +148,7 @@ func (p *Policy) driftFindings(pool NodePool) []Reason {
 	if !p.ReplaceDrifted || pool.KeepsDrifted {
 		return nil
 	}
-	return []Reason{warning("DriftOutsideWindows", `add {nodes: "0", reasons: [Drifted]} to spec.disruption.budgets of the NodePool, beside an entry such as {nodes: "10%"}`,
+	return []Reason{warning(reason.DriftOutsideWindows, `add {nodes: "0", reasons: [Drifted]} to spec.disruption.budgets of the NodePool, beside an entry such as {nodes: "10%"}`,
 		"the policy replaces drifted nodes in its windows, but Karpenter can also replace them at any other time")}
 }
 
@@ -158,10 +159,10 @@ func closedBudgetFindings(pool NodePool) []Reason {
 		return nil
 	}
 	if b := pool.NoDisruption[i]; b.Invalid != "" {
-		return []Reason{warning("BudgetAllowsNothing", "correct the schedule; its week runs from sun to sat, so a weekend is sat,sun",
+		return []Reason{warning(reason.BudgetAllowsNothing, "correct the schedule; its week runs from sun to sat, so a weekend is sat,sun",
 			"the disruption budget with %s has an invalid schedule (%s), so it stops every rotation, and nodes still expire", b.Text, b.Invalid)}
 	}
-	return []Reason{warning("BudgetAllowsNothing", "give that budget reasons, so that it stops only Karpenter, or a schedule",
+	return []Reason{warning(reason.BudgetAllowsNothing, "give that budget reasons, so that it stops only Karpenter, or a schedule",
 		"the disruption budget with %s stops every rotation, and nodes still expire", pool.NoDisruption[i].Text)}
 }
 
@@ -178,14 +179,14 @@ func (p *Policy) fatalFindings(pool NodePool) []Reason {
 	}
 	period := p.Measure.Period
 	if period == 0 {
-		fatal("NoWindows", "add an entry to maintenanceWindows",
+		fatal(reason.NoWindows, "add an entry to maintenanceWindows",
 			"the maintenance windows never open in the next 400 days")
 	}
 	if p.MinChances < 1 {
-		fatal("KBelowOne", "set minRotationChances to 2 or more", "minRotationChances is %d", p.MinChances)
+		fatal(reason.KBelowOne, "set minRotationChances to 2 or more", "minRotationChances is %d", p.MinChances)
 	}
 	if p.AgeThreshold < 0 {
-		fatal("OverrideNonPositive", "set ageThreshold to auto or to a positive duration",
+		fatal(reason.OverrideNonPositive, "set ageThreshold to auto or to a positive duration",
 			"ageThreshold is %s", p.AgeThreshold)
 	}
 	t := p.TermsFor(pool.ExpireAfter, pool.GracePeriod)
@@ -193,12 +194,12 @@ func (p *Policy) fatalFindings(pool NodePool) []Reason {
 		return fs
 	}
 	if p.AgeThreshold == 0 && t.Threshold <= 0 {
-		fatal("ANonPositive", p.remedyForAge(pool, t, p.MinChances),
+		fatal(reason.ANonPositive, p.remedyForAge(pool, t, p.MinChances),
 			"ageThreshold = expireAfter %s - (%d x window period %s + t_rot %s) = %s, which is not positive",
 			pool.ExpireAfter, p.MinChances, period, t.TRot, t.Threshold)
 	}
 	if p.AgeThreshold > 0 && t.Chances < 1 {
-		fatal("OverrideGBelowOne", p.remedyForAge(pool, t, p.MinChances),
+		fatal(reason.OverrideGBelowOne, p.remedyForAge(pool, t, p.MinChances),
 			"ageThreshold %s leaves floor((expireAfter %s - t_rot %s - %s) / window period %s) = %d whole window periods before the deadline",
 			p.AgeThreshold, pool.ExpireAfter, t.TRot, p.AgeThreshold, period, t.Chances)
 	}
@@ -302,7 +303,7 @@ func readableUnit(d time.Duration) time.Duration {
 	return time.Hour
 }
 
-var unboundedDrain = warning("TGPUnset", "set terminationGracePeriod in the NodePool's template, longer than your longest job ("+DriftWarning+")",
+var unboundedDrain = warning(reason.TGPUnset, "set terminationGracePeriod in the NodePool's template, longer than your longest job ("+DriftWarning+")",
 	"terminationGracePeriod is not set: nothing bounds a drain, and it is counted as %s", unsetGracePeriod)
 
 // maxNodeAge is how old a node of EKS Auto Mode can get, including its drain.
@@ -317,11 +318,11 @@ func (p *Policy) soundnessFindings(pool NodePool, t Terms) []Reason {
 		}
 	}
 	period := p.Measure.Period
-	warnIf(p.MinChances == 1, "KBelowTwo", p.remedyForAge(pool, t, 2),
+	warnIf(p.MinChances == 1, reason.KBelowTwo, p.remedyForAge(pool, t, 2),
 		"minRotationChances is 1: a node that misses its window has no second one before its deadline")
-	warnIf(0 < t.Threshold && t.Threshold < period, "AVeryAggressive", p.remedyForAge(pool, t, p.MinChances),
+	warnIf(0 < t.Threshold && t.Threshold < period, reason.AVeryAggressive, p.remedyForAge(pool, t, p.MinChances),
 		"ageThreshold %s is below the window period %s: a new node can be due again in the very next window", t.Threshold, period)
-	warnIf(p.AgeThreshold > 0 && 1 <= t.Chances && t.Chances < p.MinChances, "OverrideGBelowK", p.remedyForAge(pool, t, p.MinChances),
+	warnIf(p.AgeThreshold > 0 && 1 <= t.Chances && t.Chances < p.MinChances, reason.OverrideGBelowK, p.remedyForAge(pool, t, p.MinChances),
 		"ageThreshold %s leaves floor((expireAfter %s - t_rot %s - %s) / window period %s) = %d whole window periods before the deadline, fewer than minRotationChances %d",
 		p.AgeThreshold, pool.ExpireAfter, t.TRot, p.AgeThreshold, period, t.Chances, p.MinChances)
 	if pool.GracePeriod == nil {
@@ -329,23 +330,23 @@ func (p *Policy) soundnessFindings(pool NodePool, t Terms) []Reason {
 	}
 	gracePeriod := gracePeriodOrDefault(pool.GracePeriod)
 	age := addDurations(*pool.ExpireAfter, gracePeriod)
-	warnIf(pool.AutoMode && age > maxNodeAge, "HardCapExceeded", fmt.Sprintf("keep the sum at %s or less", time.Duration(maxNodeAge)),
+	warnIf(pool.AutoMode && age > maxNodeAge, reason.HardCapExceeded, fmt.Sprintf("keep the sum at %s or less", time.Duration(maxNodeAge)),
 		"expireAfter %s + terminationGracePeriod %s = %s, beyond the %s after which EKS Auto Mode ends a node by force",
 		pool.ExpireAfter, gracePeriod, age, time.Duration(maxNodeAge))
-	warnIf(p.RetryBackoff < p.ReadyTimeout, "RetryBackoffShort", "set retryBackoff to readyTimeout or more",
+	warnIf(p.RetryBackoff < p.ReadyTimeout, reason.RetryBackoffShort, "set retryBackoff to readyTimeout or more",
 		"retryBackoff %s is below readyTimeout %s: a node is tried again sooner than an attempt takes to fail", p.RetryBackoff, p.ReadyTimeout)
 	if d := p.DrainEstimate; d != nil && pool.GracePeriod != nil {
-		warnIf(*d > *pool.GracePeriod, "DrainEstimateAboveTGP", "lower drainEstimate",
+		warnIf(*d > *pool.GracePeriod, reason.DrainEstimateAboveTGP, "lower drainEstimate",
 			"drainEstimate %s is above terminationGracePeriod %s, at which Karpenter ends the drain: it is taken as %s", d, pool.GracePeriod, pool.GracePeriod)
 	}
 	if d := p.ProvisioningEstimate; d != nil {
-		warnIf(*d > p.ReadyTimeout, "ProvisioningEstimateAboveReadyTimeout", "lower provisioningEstimate or raise readyTimeout",
+		warnIf(*d > p.ReadyTimeout, reason.ProvisioningEstimateAboveReadyTimeout, "lower provisioningEstimate or raise readyTimeout",
 			"provisioningEstimate %s is above readyTimeout %s, at which the attempt ends: it is taken as %s", d, p.ReadyTimeout, p.ReadyTimeout)
 	}
 	estimate := addDurations(p.surgeTime(), p.drainTime(pool.GracePeriod))
-	warnIf(p.FinishInWindow && !p.Measure.Continuous && p.Measure.ShortestOccurrence < estimate, "WindowTooShort", "make the windows longer, lower drainEstimate, or switch finishInWindow off",
+	warnIf(p.FinishInWindow && !p.Measure.Continuous && p.Measure.ShortestOccurrence < estimate, reason.WindowTooShort, "make the windows longer, lower drainEstimate, or switch finishInWindow off",
 		"the shortest window is open for %s, and provisioningEstimate + drainEstimate = %s: with finishInWindow none starts in it", p.Measure.ShortestOccurrence, estimate)
-	warnIf(!slices.Contains(p.Required, corev1.LabelTopologyZone), "ZoneNotRequired", "add "+corev1.LabelTopologyZone+" to matchNodeRequirements.required",
+	warnIf(!slices.Contains(p.Required, corev1.LabelTopologyZone), reason.ZoneNotRequired, "add "+corev1.LabelTopologyZone+" to matchNodeRequirements.required",
 		"matchNodeRequirements.required is without %s: the replacement may come up in another zone than the volumes of the pods", corev1.LabelTopologyZone)
 	return fs
 }
@@ -363,7 +364,7 @@ func (p *Policy) throughputFindings(pool NodePool, terms Terms, claims []NodeCla
 	t, m := p.ThroughputFor(pool), p.Measure
 	n, burst := countDeadlines(claims, m.Period)
 	if arrivals := math.Round(10*float64(n)*float64(m.Period)/float64(terms.Threshold)) / 10; float64(t.Capacity) < arrivals {
-		fs = append(fs, warning("ThroughputBelowArrival", remedy,
+		fs = append(fs, warning(reason.ThroughputBelowArrival, remedy,
 			"C = %s = %d rotations per window, but %d nodes x window period %s / ageThreshold %s = %.1f become due in that time",
 			p.capacityFormula(pool, t), t.Capacity, n, m.Period, terms.Threshold, arrivals))
 	}
@@ -375,12 +376,12 @@ func (p *Policy) throughputFindings(pool NodePool, terms Terms, claims []NodeCla
 		} else if p.AgeThreshold == 0 && addDurations(*pool.ExpireAfter, -terms.TRot) >= multiplyDuration(m.Period, chances+1) {
 			more = fmt.Sprintf(", or set minRotationChances to %d", chances)
 		}
-		fs = append(fs, warning("ThroughputBurstShortfall", remedy+more,
+		fs = append(fs, warning(reason.ThroughputBurstShortfall, remedy+more,
 			"%d nodes have their deadlines within one window period %s, but minRotationChances %d x C %d = %d rotations fit before it (C = %s)",
 			burst, m.Period, p.MinChances, t.Capacity, possible, p.capacityFormula(pool, t)))
 	}
 	if perRotation := addDurations(t.TRotEst, p.CooldownAfter); m.ShortestGap > 0 && perRotation > m.ShortestGap {
-		fs = append(fs, warning("RotationSpansNextWindow", "move the windows apart, or lower surge.cooldownAfter",
+		fs = append(fs, warning(reason.RotationSpansNextWindow, "move the windows apart, or lower surge.cooldownAfter",
 			"t_rot_est %s + cooldownAfter %s = %s is longer than the shortest gap between windows %s: a rotation that starts late takes from the next window, which then does not hold %d",
 			t.TRotEst, p.CooldownAfter, perRotation, m.ShortestGap, t.Capacity))
 	}
@@ -468,7 +469,7 @@ func (p *Policy) whyLeadIsShort(expireAfter *time.Duration, t Terms) string {
 
 // StaticPool is the finding about a NodePool with a fixed number of nodes (N-31).
 var StaticPool = Reason{
-	Code: "StaticNodePool", Severity: Fatal,
+	Code: reason.StaticNodePool, Severity: Fatal,
 	Message: "spec.replicas is set: Karpenter keeps the number of nodes fixed, so no surge can come up in this NodePool, and its nodes are left to expire",
 	Remedy:  "set surge.mode to Never in the RotationPolicy, so that the old node goes first, or take this NodePool out of its selector",
 }
@@ -496,7 +497,7 @@ func (s *Snapshot) HeadroomFinding(p *Policy, c *NodeClaim, group ...*Rotation) 
 	if fits {
 		return Reason{}, false
 	}
-	f = warning("InsufficientHeadroom", "raise the limit",
+	f = warning(reason.NoHeadroom, "raise the limit",
 		"the surge for NodeClaim %s wants %s of %s, of which spec.limits of NodePool %s (%s) leaves %s",
 		c.Name, lack.Want.String(), lack.Resource, s.NodePool.Name, lack.Limit.String(), lack.Remaining.String())
 	used := inUse[lack.Resource]

@@ -10,6 +10,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 )
 
 // With maxUnavailable, the nodes of a pool are replaced in groups (docs/adr/0015-replace-nodes-in-groups.md). First, each node of the group
@@ -105,7 +106,7 @@ func (s *Snapshot) inUseWithSurges(group []*Rotation) corev1.ResourceList {
 func (r *Underway) whyGroupHoldsDrain() Reason {
 	for _, o := range r.others {
 		if o.awaitsSurge() {
-			return Reason{Code: ReasonAwaitingGroup, Message: fmt.Sprintf("NodeClaim %s of the same group has no new node yet", o.Claim)}
+			return Reason{Code: reason.AwaitingGroup, Message: fmt.Sprintf("NodeClaim %s of the same group has no new node yet", o.Claim)}
 		}
 	}
 	return Reason{}

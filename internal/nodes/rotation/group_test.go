@@ -11,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
@@ -45,7 +46,7 @@ func TestGroupDrainsTogether(t *testing.T) {
 	StartGroup(t, w)
 	w.SurgeFor("blue-0")
 	StartGroup(t, w)
-	if d := w.Decide(); d.Reason.Code != ReasonAwaitingGroup || !strings.Contains(d.Reason.Message, "blue-1") {
+	if d := w.Decide(); d.Reason.Code != reason.AwaitingGroup || !strings.Contains(d.Reason.Message, "blue-1") {
 		t.Errorf("the first one waits for %s: %s", d.Reason.Code, d.Reason.Message)
 	}
 	w.Governance.Policy.MaxUnavailable = 1

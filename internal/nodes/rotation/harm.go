@@ -10,14 +10,15 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 )
 
 // WhyNotDrain returns why a drain of c would do harm now: a pod may not be evicted (N-27), or a workload has too few other
 // ready pods (N-29). Such a node is left for later as long as it has another chance. The pods of the rotations in ahead move first.
 func (s *Snapshot) WhyNotDrain(p *Policy, c *NodeClaim, now time.Time, ahead ...*Rotation) Reason {
-	r := Reason{Code: DrainBlocked}
+	r := Reason{Code: reason.DrainBlocked}
 	if r.Message, r.Until = JoinBlockers(s.BlockersOf(p, c, now)), s.protectionEnds(c, now); r.Message == "" {
-		r = Reason{Code: WorkloadAtRisk, Message: s.whyWorkloadIsAtRisk(c, now, ahead...)}
+		r = Reason{Code: reason.WorkloadAtRisk, Message: s.whyWorkloadIsAtRisk(c, now, ahead...)}
 	}
 	if r.Message == "" {
 		return Reason{}
@@ -27,8 +28,8 @@ func (s *Snapshot) WhyNotDrain(p *Policy, c *NodeClaim, now time.Time, ahead ...
 	switch {
 	case !expires, now.Before(last):
 		r.Until = EarlierOf(r.Until, last)
-	case r.Code == WorkloadAtRisk && len(ahead) > 0: // the nodes of a group must not take a workload down together
-	case r.Code == WorkloadAtRisk:
+	case r.Code == reason.WorkloadAtRisk && len(ahead) > 0: // the nodes of a group must not take a workload down together
+	case r.Code == reason.WorkloadAtRisk:
 		return Reason{}
 	case !p.ForceBlockedNodes:
 		r.Message += "; this is the last chance before the node expires, and the policy does not force it (surge.forceBlockedNodes)"

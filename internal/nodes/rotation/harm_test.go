@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
@@ -25,8 +26,8 @@ func TestStuckDrainsLeaveRoomForOthers(t *testing.T) {
 	}
 	w.Elsewhere = []RotationElsewhere{r}
 	d := w.Decide()
-	if stuck := w.Now.Add(time.Hour + 2*time.Minute); d.Reason.Code != ReasonMaxRotations || !d.Wake.Equal(stuck) {
-		t.Fatalf("%s, wake at %s: want %s until the drain is stuck at %s", d.Reason.Code, d.Wake, ReasonMaxRotations, stuck)
+	if stuck := w.Now.Add(time.Hour + 2*time.Minute); d.Reason.Code != reason.MaxRotations || !d.Wake.Equal(stuck) {
+		t.Fatalf("%s, wake at %s: want %s until the drain is stuck at %s", d.Reason.Code, d.Wake, reason.MaxRotations, stuck)
 	}
 	w.Now = d.Wake
 	if d := w.Decide(); len(d.Plan) == 0 {

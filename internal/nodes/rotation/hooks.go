@@ -3,6 +3,8 @@ package rotation
 import (
 	"fmt"
 	"time"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 )
 
 // A program that has to move something off a node before its drain, such as the primary of a database, puts a hook on the Node: an
@@ -27,7 +29,7 @@ func hooksAreLeft(r *Underway) (verdict, Reason) {
 		return fail, Reason{Message: fmt.Sprintf("these hooks were left on node %s after %s: %s", r.node, r.policy.PreDrainTimeout, hooks)}
 	}
 	since, _ := r.announced.Past(r.now)
-	return wait, Reason{Code: ReasonAwaitingHooks, Since: since, Until: end, Message: fmt.Sprintf("node %s is leaving, and these hooks are left on it: %s", r.node, hooks)}
+	return wait, Reason{Code: reason.AwaitingHooks, Since: since, Until: end, Message: fmt.Sprintf("node %s is leaving, and these hooks are left on it: %s", r.node, hooks)}
 }
 
 // hooksEnd returns until when the drain waits for hooks. It returns the zero time if the drain was not announced, or if

@@ -1,6 +1,10 @@
 package rotation
 
-import "time"
+import (
+	"time"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+)
 
 // judgeWindow finds out whether a window closed without a successful rotation although a node was due (N-15).
 // It returns the step to write now. If there is none, it returns when to ask again, or the zero time.
@@ -11,7 +15,7 @@ import "time"
 func (s *Snapshot) judgeWindow(p *Policy, v PoolSurvey, now time.Time) (step Step, next time.Time) {
 	opened, err := readStamp(s.NodePool.Annotations, AnnotationWindowOpened).Past(now)
 	recorded := err != nil || !opened.IsZero()
-	waiting := v.Census[Eligible] + v.Census[Backoff]
+	waiting := v.Census[reason.Eligible] + v.Census[reason.Backoff]
 	onHold := s.WhyOnHold(p, now)
 	o, open := p.Windows.At(now)
 	switch {
@@ -36,7 +40,7 @@ func (s *Snapshot) judgeWindow(p *Policy, v PoolSurvey, now time.Time) (step Ste
 	// If the record cannot be read, opened is zero and nothing is reported.
 	if waiting > 0 && !onHold.Applies() && last.Before(opened) {
 		done.Act = ActReportMissedWindow
-		done.Facts = Facts{WindowOpened: opened, Eligible: v.Census[Eligible], InBackoff: v.Census[Backoff]}
+		done.Facts = Facts{WindowOpened: opened, Eligible: v.Census[reason.Eligible], InBackoff: v.Census[reason.Backoff]}
 	}
 	return done, time.Time{}
 }

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 )
 
 // NodeBudget is a disruption budget of a NodePool that has no reasons and allows at least one node (N-210).
@@ -116,7 +118,7 @@ func (p *Policy) budgetFindings(pool NodePool, claims []NodeClaim) []Reason {
 	if limit.Budget.Percent == defaultBudgetPercent {
 		budget += ", Karpenter's default"
 	}
-	return []Reason{warning("BudgetLimitsGroup", fmt.Sprintf("raise that budget to %d nodes, give it reasons so that it limits only Karpenter, or lower surge.maxUnavailable", wanted),
+	return []Reason{warning(reason.BudgetLimitsGroup, fmt.Sprintf("raise that budget to %d nodes, give it reasons so that it limits only Karpenter, or lower surge.maxUnavailable", wanted),
 		"surge.maxUnavailable asks for %d nodes at a time, but spec.disruption.budgets of the NodePool (%s) allows %d of %d nodes", wanted, budget, limit.Nodes, size)}
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
@@ -98,7 +99,7 @@ func TestDueByTermsOfNodeClaim(t *testing.T) {
 		t.Errorf("a longer grace period of its own makes it due earlier: %+v", d)
 	}
 	w.ClaimNamed("blue-a").ExpireAfter = new(30 * Day)
-	if d := w.Decide(); d.Reason.Code != ReasonNoCandidate {
+	if d := w.Decide(); d.Reason.Code != reason.NoCandidate {
 		t.Errorf("a later expireAfter of its own makes it due later: %+v", d)
 	}
 }
@@ -115,7 +116,7 @@ func TestGauges(t *testing.T) {
 		w.AddClaim(c)
 	}
 	want := Gauges{
-		Governed: true, Census: Census{Eligible: 1, NotDue: 1, Backoff: 1}, WindowOpen: true,
+		Governed: true, Census: Census{reason.Eligible: 1, reason.NotDue: 1, reason.Backoff: 1}, WindowOpen: true,
 		FreezeUntil: ParseTime(t, "2026-06-11T00:00:00Z"), Retries: 3, Period: 4 * Day, NextDeadline: w.Now.Add(8 * Day),
 		Terms: w.Governance.Policy.TermsFor(new(14*Day), new(time.Hour)), Throughput: Throughput{15 * time.Minute, 10},
 	}

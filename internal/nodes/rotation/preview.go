@@ -8,6 +8,8 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 )
 
 const headroomRemedy = "raise the limit, or set surge.mode to Never"
@@ -26,11 +28,11 @@ func Preview(s Snapshot, now time.Time) []Reason {
 	add(p.CoveredWindowsFinding(pool, now))
 	add(s.fullPoolFinding(p))
 	if pool.OptsOut {
-		add(warning("TemplateOptsOut", "remove the annotation from the template ("+DriftWarning+") and from the Nodes; a disruption budget with reasons stops only Karpenter",
+		add(warning(reason.TemplateOptsOut, "remove the annotation from the template ("+DriftWarning+") and from the Nodes; a disruption budget with reasons stops only Karpenter",
 			"spec.template of the NodePool gives %s=true to every new node, so tasuki replaces none of them", AnnotationDoNotDisrupt))
 	}
 	if pool.AutoMode && pool.ExpireAfter == nil && (p.AgeThreshold == 0 || addDurations(p.AgeThreshold, p.Measure.Period) > maxNodeAge) {
-		add(warning("HardCapExceeded", fmt.Sprintf("keep expireAfter + terminationGracePeriod at %s or less (%s)", maxNodeAge, DriftWarning),
+		add(warning(reason.HardCapExceeded, fmt.Sprintf("keep expireAfter + terminationGracePeriod at %s or less (%s)", maxNodeAge, DriftWarning),
 			"expireAfter is Never, but EKS Auto Mode ends a node by force after %s", maxNodeAge))
 	}
 	return fs
@@ -62,7 +64,7 @@ func (p *Policy) CoveredWindowsFinding(pool NodePool, now time.Time) Reason {
 	if len(budgets) == 0 {
 		return Reason{}
 	}
-	return warning("BudgetAllowsNothing", "give that budget reasons, such as [Drifted, Empty, Underutilized], so that it stops only Karpenter, or move the windows",
+	return warning(reason.BudgetAllowsNothing, "give that budget reasons, such as [Drifted, Empty, Underutilized], so that it stops only Karpenter, or move the windows",
 		"every window is closed by the disruption budget with %s; its schedule is in UTC, and nodes still expire", strings.Join(budgets, " or that with "))
 }
 
@@ -77,7 +79,7 @@ func (s *Snapshot) fullPoolFinding(p *Policy) Reason {
 		limit, used := pool.Limits[name], pool.InUse[name]
 		needed := !used.IsZero() || name == corev1.ResourceCPU || name == corev1.ResourceMemory // a limit of 0 GPUs stops no other node
 		if needed && used.Cmp(limit) >= 0 {
-			return warning("InsufficientHeadroom", headroomRemedy,
+			return warning(reason.NoHeadroom, headroomRemedy,
 				"spec.limits.%s of NodePool %s is %s and %s are in use, so no node can be added; the forecast needs the pods to show which nodes this stops", name, pool.Name, &limit, &used)
 		}
 	}

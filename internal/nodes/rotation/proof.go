@@ -10,6 +10,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 )
 
 // A placeholder that runs does not show that the pods of the old node can run. These checks do, directly before the drain.
@@ -52,7 +53,7 @@ func podHasNoPlace(r *Underway) (verdict, Reason) {
 	if len(parts) == 0 {
 		return goOn, Reason{}
 	}
-	return r.waitUntil(r.deadline(), fail, Reason{Code: ReasonNoPlace, Message: listSome(parts, maxBlockersInMessage, "; ")})
+	return r.waitUntil(r.deadline(), fail, Reason{Code: reason.NoPlace, Message: listSome(parts, maxBlockersInMessage, "; ")})
 }
 
 func daemonSetIsNotReady(r *Underway) (verdict, Reason) {
@@ -70,7 +71,7 @@ func daemonSetIsNotReady(r *Underway) (verdict, Reason) {
 	if len(parts) == 0 {
 		return goOn, Reason{}
 	}
-	return r.waitUntil(r.deadline(), fail, Reason{Code: ReasonAwaitingDaemonSets, Message: listSome(parts, maxBlockersInMessage, "; "), On: first.Object})
+	return r.waitUntil(r.deadline(), fail, Reason{Code: reason.AwaitingDaemonSets, Message: listSome(parts, maxBlockersInMessage, "; "), On: first.Object})
 }
 
 // missingDaemonSets names the DaemonSets that are Ready on the old node, belong on the host, and are not Ready there.
@@ -99,8 +100,8 @@ func (r *Underway) needsEmptyNode(why Reason) bool {
 	if r.Phase == PhaseRestart || r.Placeholder == nil || r.Placeholder.Alone {
 		return false
 	}
-	return why.Code == ReasonNoPlace ||
-		why.Code == ReasonAwaitingDaemonSets && r.Pool.surgePath(r.Pool.Nodes[why.On.Name], r.start().Add(-r.policy.provisioningTime())) == PathAbsorbed
+	return why.Code == reason.NoPlace ||
+		why.Code == reason.AwaitingDaemonSets && r.Pool.surgePath(r.Pool.Nodes[why.On.Name], r.start().Add(-r.policy.provisioningTime())) == PathAbsorbed
 }
 
 // causedClaims returns the NodeClaims that Karpenter has created for a placeholder since a time, if they are empty and no other rotation uses them.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
@@ -57,7 +58,7 @@ func TestPodsNeedAPlace(t *testing.T) {
 		t.Fatalf("a place is missing, and the plan is %s", ActNames(d.Plan))
 	}
 	w.BindPlaceholder("node-b", corev1.PodRunning)
-	if d := PerformPlan(t, w); d.Reason.Code != ReasonNoPlace || ActNames(d.Plan) != "recordSurgeClaim protectNode" {
+	if d := PerformPlan(t, w); d.Reason.Code != reason.NoPlace || ActNames(d.Plan) != "recordSurgeClaim protectNode" {
 		t.Fatalf("the empty node is too small, too: %s, %s", d.Reason, ActNames(d.Plan))
 	}
 	w.Now = w.Now.Add(15 * time.Minute)

@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
@@ -52,11 +53,11 @@ func TestPlanLeavesNothingToDo(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := DrawWorld(t)
 		first := w.Decide()
-		if first.Reason.Code == ReasonSweeping { // leftovers are removed before anything is decided
+		if first.Reason.Code == reason.Sweeping { // leftovers are removed before anything is decided
 			if _, err := w.RunSteps(first.Plan, -1); err != nil {
 				t.Fatal(err)
 			}
-			if first = w.Decide(); first.Reason.Code == ReasonSweeping {
+			if first = w.Decide(); first.Reason.Code == reason.Sweeping {
 				t.Fatalf("it sweeps again: %q", ActNames(first.Plan))
 			}
 		}

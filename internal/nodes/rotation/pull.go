@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 )
 
 // With prePull, the surge node pulls the images of the moving pods before the drain (N-220). Each image gets a pod of its own: the kubelet
@@ -190,7 +191,7 @@ func imagesAreMissing(r *Underway) (verdict, Reason) {
 		return goOn, Reason{}
 	}
 	h, end := p.hosts[i], r.pullsEnd(p.began)
-	return r.waitUntil(end, goOn, Reason{Code: ReasonAwaitingImages, Until: end, Message: fmt.Sprintf("node %s has %d of %d images, and pulls %s",
+	return r.waitUntil(end, goOn, Reason{Code: reason.AwaitingImages, Until: end, Message: fmt.Sprintf("node %s has %d of %d images, and pulls %s",
 		h.node, h.images-len(h.waiting)-len(h.failed), h.images, listSome(h.waiting, maxBlockersInMessage, ", "))})
 }
 

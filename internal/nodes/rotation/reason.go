@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 )
 
 // Reason says why something does not happen: a rotation does not start or go on, a NodeClaim is not
@@ -48,67 +49,8 @@ const (
 	Warn  Severity = "warn"
 )
 
-// Code identifies a reason. Codes never change, because people search and alert on them.
-type Code string
-
-// Codes of the checks before a start, in their order (N-30).
-const (
-	ReasonUngoverned           Code = "ungoverned"
-	ReasonPolicyConflict       Code = "policyConflict"
-	ReasonPolicyInvalid        Code = "policyInvalid"
-	ReasonStatic               Code = "static"
-	ReasonInfeasible           Code = "infeasible"
-	ReasonOutOfWindow          Code = "outOfWindow"
-	ReasonFrozen               Code = "frozen"
-	ReasonDisruptionBudget     Code = "disruptionBudget"
-	ReasonCooldown             Code = "cooldownAfterSuccess"
-	ReasonFailurePause         Code = "failurePause"
-	ReasonDisruption           Code = "disruptionInProgress"
-	ReasonMaxRotations         Code = "maxRotations"
-	ReasonOtherController      Code = "otherController"
-	ReasonNoCandidate          Code = "noCandidate"
-	ReasonInsufficientHeadroom Code = "insufficientHeadroom"
-)
-
-// Codes of a rotation under way, and of a pass that only removes marks without an anchor.
-const (
-	ReasonSweeping           Code = "sweeping"
-	ReasonAwaitingSurge      Code = "awaitingSurge"      // the placeholder does not run on a suitable node yet
-	ReasonNoPlace            Code = "noPlace"            // a pod of the old node would fit on no other node
-	ReasonAwaitingDaemonSets Code = "awaitingDaemonSets" // a DaemonSet of the old node is not Ready on the new one
-	ReasonAwaitingImages     Code = "awaitingImages"     // the surge node pulls the images of the moving pods
-	ReasonAwaitingGroup      Code = "awaitingGroup"      // another node of the group has no replacement yet, or is being drained first
-	ReasonAwaitingHooks      Code = "awaitingHooks"      // programs still have to move something off the old node
-	ReasonAwaitingRestart    Code = "awaitingRestart"    // the new pod of a Deployment with one replica is not Ready yet
-	ReasonAwaitingDrain      Code = "awaitingDrain"      // Karpenter drains the old node
-	ReasonVerifying          Code = "verifying"          // the workloads have not recovered from the drain yet
-	ReasonFinishing          Code = "finishing"          // the rotation has ended and is being cleaned up
-	ReasonWriteFailed        Code = "writeFailed"        // the controller cannot write, for example because of a missing right
-	ReasonNoController       Code = "noController"       // only the commands say it
-)
-
-// Codes of a single NodeClaim. Only an Eligible NodeClaim can become the candidate. A NodeClaim in Backoff is due, but
-// waits after a failed attempt.
-const (
-	Eligible       Code = "eligible"
-	Backoff        Code = "inBackoff"
-	NotDue         Code = "notDue"
-	Never          Code = "neverExpires"
-	NotReady       Code = "notReady"
-	OptedOut       Code = "optedOut"
-	DrainBlocked   Code = "drainBlocked"   // a pod may not be evicted
-	WorkloadAtRisk Code = "workloadAtRisk" // too few other pods of a workload are ready
-	Deleting       Code = "deleting"
-	InFlight       Code = "inFlight" // pending or draining
-	Expired        Code = "expired"
-	Unreadable     Code = "unreadable" // an annotation that cannot be read
-
-	ExpiresBeforeWindow Code = "expiresBeforeWindow" // only in forecasts: no window opens any more before its deadline
-	HardCap             Code = "hardCap"             // only in forecasts: EKS Auto Mode ends the node before its rotation
-
-	ReasonOther    Code = "otherInRotation" // another NodeClaim of the pool is being rotated
-	ReasonNotFirst Code = "notFirst"        // another NodeClaim has an earlier deadline
-)
+// Code identifies a reason. Package reason has the table of all.
+type Code = reason.Code
 
 // Finding is the JSON form of a Reason with a Severity, as the commands plan and explain print it.
 type Finding struct {

@@ -7,6 +7,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 )
 
 // A person can ask for the rotation of one node. The request is an annotation on its NodeClaim and holds
@@ -58,10 +60,10 @@ func RequestRotation(s Snapshot, name, request, by string, now time.Time) (Step,
 		return Step{}, fmt.Errorf("NodePool %s is not governed, and none of its nodes is rotated: %s", pool, s.whyUngoverned().Reason.Message)
 	}
 	for r := range s.AllReasonsNotToStart(p, c, now) {
-		switch r.Code {
-		case ReasonPolicyInvalid, ReasonStatic, ReasonInfeasible, ReasonOtherController:
+		switch {
+		case r.Code.Lasts() != reason.Passes:
 			return Step{}, fmt.Errorf("no node of NodePool %s is rotated (%s): %s", pool, r.Code, r.Message)
-		case ReasonFrozen:
+		case r.Code == reason.Frozen:
 			return Step{}, fmt.Errorf("NodePool %s is frozen (%s): end that with tasuki unfreeze %s, or ask again when it is over", pool, r.Message, pool)
 		}
 	}
@@ -69,10 +71,10 @@ func RequestRotation(s Snapshot, name, request, by string, now time.Time) (Step,
 	requested.Annotations = map[string]string{}
 	maps.Copy(requested.Annotations, c.Annotations)
 	requested.Annotations[AnnotationRequested] = request
-	switch standing, _, err := s.StandingOf(p, &requested, now); standing {
-	case Never, Expired:
+	switch standing, _, err := s.StandingOf(p, &requested, now); {
+	case standing.Lasts() == reason.ForGood:
 		return Step{}, fmt.Errorf("NodeClaim %s is never rotated (%s): %s", name, standing, NeverRotated[standing])
-	case Unreadable:
+	case err != nil:
 		return Step{}, fmt.Errorf("NodeClaim %s cannot be judged: %w", name, err)
 	}
 	if earlier := c.requestedRotation(); earlier == request || earlier == RequestNow {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
@@ -22,25 +23,25 @@ func TestRequestSkipsAgeAndWindow(t *testing.T) {
 		want  Code
 		start string
 	}{
-		"now, outside of a window":               {"now", func(*World) {}, ReasonAwaitingSurge, "young"},
-		"for a window, outside of one":           {"true", func(*World) {}, ReasonOutOfWindow, ""},
-		"for a window, inside of one":            {"true", func(w *World) { open(w); w.DeleteClaim("old"); w.FinishDeletion("old") }, ReasonAwaitingSurge, "young"},
-		"the earliest deadline still goes first": {"now", open, ReasonAwaitingSurge, "old"},
-		"an unreadable request":                  {"please", func(*World) {}, ReasonOutOfWindow, ""},
-		"a freeze":                               {"now", func(w *World) { w.AnnotatePool(AnnotationFreeze, FormatTime(w.Now.Add(time.Hour))) }, ReasonFrozen, ""},
-		"a cooldown":                             {"now", func(w *World) { w.AnnotatePool(AnnotationLastRotation, FormatTime(w.Now)) }, ReasonCooldown, ""},
-		"a failure":                              {"now", func(w *World) { w.AnnotatePool(AnnotationLastFailure, FormatTime(w.Now)) }, ReasonFailurePause, ""},
-		"a node that is being deleted":           {"now", func(w *World) { w.ClaimNamed("old").Deleting = w.Now }, ReasonDisruption, ""},
-		"the limits":                             {"now", func(w *World) { w.NodePool.Limits = ResourceList("nodes", "0") }, ReasonInsufficientHeadroom, ""},
+		"now, outside of a window":               {"now", func(*World) {}, reason.AwaitingSurge, "young"},
+		"for a window, outside of one":           {"true", func(*World) {}, reason.OutOfWindow, ""},
+		"for a window, inside of one":            {"true", func(w *World) { open(w); w.DeleteClaim("old"); w.FinishDeletion("old") }, reason.AwaitingSurge, "young"},
+		"the earliest deadline still goes first": {"now", open, reason.AwaitingSurge, "old"},
+		"an unreadable request":                  {"please", func(*World) {}, reason.OutOfWindow, ""},
+		"a freeze":                               {"now", func(w *World) { w.AnnotatePool(AnnotationFreeze, FormatTime(w.Now.Add(time.Hour))) }, reason.Frozen, ""},
+		"a cooldown":                             {"now", func(w *World) { w.AnnotatePool(AnnotationLastRotation, FormatTime(w.Now)) }, reason.Cooldown, ""},
+		"a failure":                              {"now", func(w *World) { w.AnnotatePool(AnnotationLastFailure, FormatTime(w.Now)) }, reason.FailurePause, ""},
+		"a node that is being deleted":           {"now", func(w *World) { w.ClaimNamed("old").Deleting = w.Now }, reason.Disruption, ""},
+		"the limits":                             {"now", func(w *World) { w.NodePool.Limits = ResourceList("nodes", "0") }, reason.InsufficientHeadroom, ""},
 		"an operator's do-not-disrupt": {"now", func(w *World) {
 			w.ChangeNode("node-young", func(n *Node) { n.Annotations = map[string]string{AnnotationDoNotDisrupt: "true"} })
-		}, ReasonOutOfWindow, ""},
-		"a node that is not ready":     {"now", func(w *World) { w.ClaimNamed("young").Ready = false }, ReasonOutOfWindow, ""},
-		"a claim that does not expire": {"now", func(w *World) { w.ClaimNamed("young").ExpireAfter = nil }, ReasonOutOfWindow, ""},
-		"an infeasible policy":         {"now", func(w *World) { w.NodePool.ExpireAfter = new(2 * Day) }, ReasonInfeasible, ""},
+		}, reason.OutOfWindow, ""},
+		"a node that is not ready":     {"now", func(w *World) { w.ClaimNamed("young").Ready = false }, reason.OutOfWindow, ""},
+		"a claim that does not expire": {"now", func(w *World) { w.ClaimNamed("young").ExpireAfter = nil }, reason.OutOfWindow, ""},
+		"an infeasible policy":         {"now", func(w *World) { w.NodePool.ExpireAfter = new(2 * Day) }, reason.Infeasible, ""},
 		"the backoff of a failure": {"now", func(w *World) {
 			w.MarkFailed("young", w.Now.Add(-time.Minute))
-		}, ReasonOutOfWindow, ""},
+		}, reason.OutOfWindow, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := PoolOutsideWindow(t)
@@ -71,7 +72,7 @@ func TestRequestWakesAfterBackoff(t *testing.T) {
 	w.AnnotateClaim("young", AnnotationRequested, RequestNow, AnnotationRequestedBy, "mei")
 	w.MarkFailed("young", w.Now)
 	d := w.Decide()
-	if d.Reason.Code != ReasonOutOfWindow || d.Wake.Sub(w.Now) > time.Hour {
+	if d.Reason.Code != reason.OutOfWindow || d.Wake.Sub(w.Now) > time.Hour {
 		t.Fatalf("%s, wake in %s", d.Reason, d.Wake.Sub(w.Now))
 	}
 	w.Now = d.Wake

@@ -8,6 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 )
 
 // A Deployment with one replica would be down while its pod moves. If its owner or the policy wants that, tasuki restarts it
@@ -17,7 +18,7 @@ import (
 func (r *Underway) continueRestart(d Decision, restart []pods.Workload) Decision {
 	began := r.restarted.At
 	if r.Phase != PhaseRestart {
-		began, d.Reason, d.Plan = r.now.Truncate(time.Second), Reason{Code: ReasonAwaitingRestart}, append(d.Plan, r.markRestarted())
+		began, d.Reason, d.Plan = r.now.Truncate(time.Second), Reason{Code: reason.AwaitingRestart}, append(d.Plan, r.markRestarted())
 	}
 	d.Plan = append(d.Plan, r.deletePlaceholder()...)
 	for _, w := range restart {
@@ -46,7 +47,7 @@ func restartIsUnderWay(r *Underway) (verdict, Reason) {
 	case r.isOverdue():
 		return fail, Reason{Message: fmt.Sprintf("%s was restarted, and its new pod did not become Ready in time", restart[0])}
 	default:
-		return wait, Reason{Code: ReasonAwaitingRestart, Until: r.deadline(), Message: fmt.Sprintf("tasuki restarts %s, whose old pod runs until the new one is Ready", restart[0])}
+		return wait, Reason{Code: reason.AwaitingRestart, Until: r.deadline(), Message: fmt.Sprintf("tasuki restarts %s, whose old pod runs until the new one is Ready", restart[0])}
 	}
 }
 

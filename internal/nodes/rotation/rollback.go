@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 )
 
 // continueRollback continues after a crash in the middle of a rollback, and keeps what that has recorded: an attempt without an error is taken
@@ -21,7 +22,7 @@ func (r *Underway) continueRollback() Decision {
 	standing, _, _ := r.Pool.StandingOf(r.policy, r.Old, r.now, r.rotationsAhead()...)
 	_, short := r.Pool.HeadroomFinding(r.policy, r.Old)
 	// A drain that was recorded by the failed attempt must not count for the next one.
-	if !r.drainRecorded && standing == Eligible && !r.Pool.whyNotStart(r.policy, r.Old, r.now).Applies() && (r.Mode != ModeSurge || !short) {
+	if !r.drainRecorded && standing == reason.Eligible && !r.Pool.whyNotStart(r.policy, r.Old, r.now).Applies() && (r.Mode != ModeSurge || !short) {
 		return r.continueAttempt()
 	}
 	failed, _ := r.Old.FailedAt().Past(r.now)
@@ -41,7 +42,7 @@ func (r *Underway) rollBack(v verdict, why string) Decision {
 	// If Karpenter keeps launching nodes, it may be ordering the next one now. So the placeholder goes a moment before the NodeClaims are counted.
 	began, err := r.rolledBack.Past(r.now)
 	if end := cmp.Or(began, r.now).Add(orderTime); err == nil && !r.hasPassed(end) && r.launchesInVain(r.start()) {
-		return Decision{Reason: Reason{Code: ReasonFinishing}, Wake: end, Plan: append(stepIf(r.beginRollback(nil, why), !r.rollingBack), r.deletePlaceholder()...)}
+		return Decision{Reason: Reason{Code: reason.Finishing}, Wake: end, Plan: append(stepIf(r.beginRollback(nil, why), !r.rollingBack), r.deletePlaceholder()...)}
 	}
 	plan, kept := r.undoAttempt(why)
 	plan = append(stepIf(r.stopPool(why), r.restartHasFailed()), plan...)  // first, so that no crash loses it

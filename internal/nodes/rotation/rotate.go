@@ -3,6 +3,8 @@ package rotation
 import (
 	"slices"
 	"time"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 )
 
 // Underway is a rotation together with all that a decision about it depends on.
@@ -62,10 +64,10 @@ func (s *Snapshot) newRotation(p *Policy, c *NodeClaim, group []*Rotation, now t
 func (r *Underway) begin(f Facts) Decision {
 	if lack, short := r.Pool.HeadroomFinding(r.policy, r.Old, r.others...); short && r.Mode == ModeSurge {
 		lack.Varies = true
-		return Decision{Reason: Reason{Code: ReasonInsufficientHeadroom, Message: lack.String()}, Warnings: []Reason{lack}}
+		return Decision{Reason: Reason{Code: reason.InsufficientHeadroom, Message: lack.String()}, Warnings: []Reason{lack}}
 	}
 	v, why := r.judgeAttempt()
-	if why.Code == ReasonWriteFailed {
+	if why.Code == reason.WriteFailed {
 		return Decision{Reason: why, Warnings: []Reason{refusalWarning(why.Message)}}
 	}
 	if v >= takeBack {

@@ -8,6 +8,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
@@ -131,7 +132,7 @@ func TestWakeForFallbackWithoutHeadroom(t *testing.T) {
 	w.NodePool.Annotations = map[string]string{AnnotationWindowOpened: FormatTime(w.Now)}
 	w.ClaimNamed("blue-a").Created = w.Now.Add(77*time.Minute + 20*time.Second - 14*Day)
 	d := w.Decide()
-	if turns := w.Now.Add(20*time.Second + 1); d.Reason.Code != ReasonInsufficientHeadroom || !d.Wake.Equal(turns) {
+	if turns := w.Now.Add(20*time.Second + 1); d.Reason.Code != reason.InsufficientHeadroom || !d.Wake.Equal(turns) {
 		t.Fatalf("%s, wakes at %s; want insufficientHeadroom until %s", d.Reason, d.Wake, turns)
 	}
 	w.Now = d.Wake
@@ -183,12 +184,12 @@ func TestFallbackUsesTermsOfNodeClaim(t *testing.T) {
 	w.Governance.Policy.ForcefulFallback = true
 	w.ClaimNamed("blue-a").Created = w.Now.Add(-335 * time.Hour)
 	w.Now = ParseTime(t, "2026-06-10T01:59:59Z")
-	if d := w.Decide(); d.Reason.Code != ReasonOutOfWindow || len(d.Plan) > 0 {
+	if d := w.Decide(); d.Reason.Code != reason.OutOfWindow || len(d.Plan) > 0 {
 		t.Errorf("before the window: %s %s", d.Reason, ActNames(d.Plan))
 	}
 	w.Now = ParseTime(t, "2026-06-10T02:00:00Z")
 	w.ClaimNamed("blue-a").ExpireAfter = nil
-	if d := w.Decide(); d.Reason.Code != ReasonNoCandidate {
+	if d := w.Decide(); d.Reason.Code != reason.NoCandidate {
 		t.Errorf("a claim that never expires: %s %s", d.Reason, ActNames(d.Plan))
 	}
 }

@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 )
 
 // A node that is being deleted stops its pool (N-34), but only until it counts as stuck. From then on it is reported, and holds up only the
@@ -76,7 +77,7 @@ func tooManyDrainsAreStuck(s *Snapshot, _ *Policy, _ *NodeClaim, now time.Time) 
 	if len(ours) < mostStuckDrains {
 		return Reason{}
 	}
-	return Reason{Code: ReasonDisruption, Message: fmt.Sprintf("tasuki starts no rotation while %d of its drains are stuck: %s", len(ours), listSome(ours, maxBlockersInMessage, ", "))}
+	return Reason{Code: reason.Disruption, Message: fmt.Sprintf("tasuki starts no rotation while %d of its drains are stuck: %s", len(ours), listSome(ours, maxBlockersInMessage, ", "))}
 }
 
 // TiesOf names the workloads and PodDisruptionBudgets of the pods that have to leave a node.

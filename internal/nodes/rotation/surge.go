@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 )
 
 // continueSurge reserves room with placeholders, and replaces them if they are of no use.
@@ -35,7 +36,7 @@ func (r *Underway) continueSurge(d Decision) Decision {
 	d.Reason.Message = ""
 	if r.othersDrain() { // a placeholder could take the room of their pods (N-201)
 		d.Plan = append(d.Plan, r.deletePlaceholder()...)
-		d.Reason = Reason{Code: ReasonAwaitingGroup, Message: "other nodes of the group are being drained, and their pods need the room first"}
+		d.Reason = Reason{Code: reason.AwaitingGroup, Message: "other nodes of the group are being drained, and their pods need the room first"}
 		d.Wake = EarlierOf(d.Wake, r.now.Add(drainRetryDelay))
 		return d
 	}
@@ -48,7 +49,7 @@ const noticeTime = 30 * time.Second
 
 func placeholderIsRefused(r *Underway) (verdict, Reason) {
 	if why := r.Pool.whyPlaceholderRefused(r.Claim); why != "" {
-		return takeBack, Reason{Code: ReasonWriteFailed, Message: why}
+		return takeBack, Reason{Code: reason.WriteFailed, Message: why}
 	}
 	return goOn, Reason{}
 }
@@ -80,7 +81,7 @@ func surgeIsNotReady(r *Underway) (verdict, Reason) {
 	if r.Placeholder == nil {
 		missing = cmp.Or(r.Pool.LastWriteError, missing)
 	}
-	return r.waitUntil(r.deadline(), fail, Reason{Code: ReasonAwaitingSurge, Message: missing})
+	return r.waitUntil(r.deadline(), fail, Reason{Code: reason.AwaitingSurge, Message: missing})
 }
 
 // surgeCameTooLate accepts a surge that may have been ready in time although the controller notices it late, because the cache was old or

@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
@@ -49,7 +50,7 @@ func TestSurgeReadiness(t *testing.T) {
 			w := PendingRotation(t)
 			tt.edit(w)
 			d := w.Decide()
-			if d.Reason.Code != ReasonAwaitingSurge || d.Reason.Message != tt.want {
+			if d.Reason.Code != reason.AwaitingSurge || d.Reason.Message != tt.want {
 				t.Errorf("%s: %q, want %q", d.Reason, d.Reason.Message, tt.want)
 			}
 			if got := ActNames(d.Plan); got != "" && got != string(ActRecordSurgeClaim) {
@@ -251,17 +252,17 @@ func TestAnotherNodeIsBeingRemoved(t *testing.T) {
 		want Code
 	}{
 		{"none", func(*World) {}, ""},
-		{"a claim is being deleted", func(w *World) { w.DeleteClaim("blue-b") }, ReasonDisruption},
-		{"the candidate is being deleted", func(w *World) { w.DeleteClaim("blue-a") }, ReasonDisruption},
+		{"a claim is being deleted", func(w *World) { w.DeleteClaim("blue-b") }, reason.Disruption},
+		{"the candidate is being deleted", func(w *World) { w.DeleteClaim("blue-a") }, reason.Disruption},
 		{"a node is tainted", func(w *World) {
 			w.ChangeNode("node-b", func(n *Node) { n.Taints = []corev1.Taint{{Key: TaintDisrupted}} })
-		}, ReasonDisruption},
+		}, reason.Disruption},
 		{"a node has another taint", func(w *World) {
 			w.ChangeNode("node-b", func(n *Node) { n.Taints = []corev1.Taint{{Key: "karpenter.sh/unregistered"}} })
 		}, ""},
 		{"the other node of a claim is tainted", func(w *World) {
 			w.Nodes["node-b2"] = Node{Object: w.NewObject(KindNode, "node-b2"), Claim: "blue-b", Taints: []corev1.Taint{{Key: TaintDisrupted}}}
-		}, ReasonDisruption},
+		}, reason.Disruption},
 		{"a claim has no node yet", func(w *World) { w.AddClaim(NodeClaim{Object: Object{Name: "blue-c"}}) }, ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -292,19 +293,19 @@ func TestFirstFailedCheckIsReason(t *testing.T) {
 		want  Code
 		opens string // when the check passes without a change in the cluster
 	}{
-		{func() {}, ReasonPolicyInvalid, ""},
-		{func() { w.Governance.Policy.Invalid = "" }, ReasonStatic, ""},
-		{func() { w.NodePool.Static = false }, ReasonInfeasible, ""},
-		{func() { w.NodePool.ExpireAfter = new(14 * Day) }, ReasonOutOfWindow, "2026-06-13T02:00:00Z"},
-		{at("2026-06-13T02:00:00Z"), ReasonFrozen, "2026-06-13T03:00:00Z"},
-		{at("2026-06-13T03:00:00Z"), ReasonCooldown, "2026-06-13T03:10:00Z"},
-		{at("2026-06-13T03:10:00Z"), ReasonFailurePause, "2026-06-13T03:15:00Z"},
-		{at("2026-06-13T03:15:00Z"), ReasonDisruption, ""},
-		{func() { w.FinishDeletion("blue-a") }, ReasonNoCandidate, ""},
+		{func() {}, reason.PolicyInvalid, ""},
+		{func() { w.Governance.Policy.Invalid = "" }, reason.Static, ""},
+		{func() { w.NodePool.Static = false }, reason.Infeasible, ""},
+		{func() { w.NodePool.ExpireAfter = new(14 * Day) }, reason.OutOfWindow, "2026-06-13T02:00:00Z"},
+		{at("2026-06-13T02:00:00Z"), reason.Frozen, "2026-06-13T03:00:00Z"},
+		{at("2026-06-13T03:00:00Z"), reason.Cooldown, "2026-06-13T03:10:00Z"},
+		{at("2026-06-13T03:10:00Z"), reason.FailurePause, "2026-06-13T03:15:00Z"},
+		{at("2026-06-13T03:15:00Z"), reason.Disruption, ""},
+		{func() { w.FinishDeletion("blue-a") }, reason.NoCandidate, ""},
 		{func() {
 			w.AddNode("blue-b", 9*Day)
-		}, ReasonInsufficientHeadroom, ""},
-		{func() { w.NodePool.Limits = nil }, ReasonAwaitingSurge, ""},
+		}, reason.InsufficientHeadroom, ""},
+		{func() { w.NodePool.Limits = nil }, reason.AwaitingSurge, ""},
 	} {
 		step.open()
 		d := w.Decide()
@@ -383,7 +384,7 @@ func TestReportedRetryTime(t *testing.T) {
 	}
 	w.FinishDeletion("blue-b")
 	w.Now = until.Add(-1)
-	if d := w.Decide(); d.Reason.Code != ReasonNoCandidate || !d.Wake.Equal(until) {
+	if d := w.Decide(); d.Reason.Code != reason.NoCandidate || !d.Wake.Equal(until) {
 		t.Errorf("a moment before: %s, wake at %s", d.Reason, d.Wake)
 	}
 	w.Now = until

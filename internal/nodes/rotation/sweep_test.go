@@ -6,6 +6,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
@@ -82,11 +83,11 @@ func TestStrayPlaceholderIsDeletedFirst(t *testing.T) {
 	s := w.CopySnapshot()
 	s.Placeholders = []Placeholder{stray}
 	d := Decide(s, w.Now)
-	if d.Reason.Code != ReasonSweeping || ActNames(d.Plan) != string(ActDeletePlaceholder) || d.Plan[0].On != stray.Object {
+	if d.Reason.Code != reason.Sweeping || ActNames(d.Plan) != string(ActDeletePlaceholder) || d.Plan[0].On != stray.Object {
 		t.Errorf("%s: %q, want the stray deleted", d.Reason, ActNames(d.Plan))
 	}
 	s.Placeholders[0].Deleting = true
-	if d := Decide(s, w.Now); d.Reason.Code == ReasonSweeping {
+	if d := Decide(s, w.Now); d.Reason.Code == reason.Sweeping {
 		t.Errorf("it waits for a stray that a finalizer keeps: %q", ActNames(d.Plan))
 	}
 }
@@ -103,7 +104,7 @@ func TestAnchorReplacesLeftovers(t *testing.T) {
 		}
 		left := map[string]string{AnnotationActiveState: StateDraining, AnnotationDrainingAt: "2026-06-01T00:00:00Z", AnnotationSurgePath: PathAbsorbed, AnnotationMode: ModeFallback}
 		EditAnnotations(&w.NodePool.Annotations, left, nil)
-		if d := w.Decide(); d.Reason.Code != ReasonSweeping {
+		if d := w.Decide(); d.Reason.Code != reason.Sweeping {
 			t.Fatalf("%s, want the leftovers swept", d.Reason)
 		}
 		w.Unswept = true

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 )
 
 // continueVerify ends the rotation of a NodeClaim that was drained, when its workloads have recovered (N-64). If they do not, it freezes the
@@ -16,7 +17,7 @@ func (r *Underway) continueVerify() Decision {
 	f := Facts{NodeClaim: r.Claim, Outcome: Success, Mode: r.Mode, SurgePath: r.surgePath}
 	drained, unreadable := r.DrainEnded.Past(r.now)
 	if missing := r.whyNotRecovered(cmp.Or(drained, r.now)); missing != "" && unreadable == nil {
-		d := Decision{Reason: Reason{Code: ReasonVerifying, Message: missing}}
+		d := Decision{Reason: Reason{Code: reason.Verifying, Message: missing}}
 		switch {
 		case r.othersMoveWorkloads(): // the time to recover begins when they are gone, too
 			d.Plan = stepIf(r.forgetDrained(f), !drained.IsZero())

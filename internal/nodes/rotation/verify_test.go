@@ -10,6 +10,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
@@ -76,7 +77,7 @@ func TestWorkloadsRecoverAfterADrain(t *testing.T) {
 				}
 				return
 			}
-			if got := ActNames(d.Plan); got != "recordDrained" || d.Reason.Code != ReasonVerifying {
+			if got := ActNames(d.Plan); got != "recordDrained" || d.Reason.Code != reason.Verifying {
 				t.Fatalf("plan %s, reason %s", got, d.Reason.Code)
 			}
 			if asked := WorkloadsToInspect(w.Snapshot, w.Now); len(asked) != 1 || asked[0].Ready != tt.before {
@@ -93,7 +94,7 @@ func TestWorkloadsRecoverAfterADrain(t *testing.T) {
 			}
 			w.AddNode("blue-c", 9*Day)
 			w.Now = w.Now.Add(24 * time.Hour * 3).Add(time.Hour) // in the next window
-			if d := w.Decide(); len(d.Plan) > 0 && d.Plan[0].Act == ActClaimAnchor || PoolIsFrozen(&w.Snapshot, nil, nil, w.Now).Code != ReasonFrozen {
+			if d := w.Decide(); len(d.Plan) > 0 && d.Plan[0].Act == ActClaimAnchor || PoolIsFrozen(&w.Snapshot, nil, nil, w.Now).Code != reason.Frozen {
 				t.Errorf("a pool whose workloads did not recover starts again: %s", ActNames(d.Plan))
 			}
 			step, _ := UnfreezePool(w.NodePool)
@@ -127,7 +128,7 @@ func TestReplacementAfterTheDrain(t *testing.T) {
 	}
 	ended := *w
 	ended.NodePool.Annotations = nil
-	if d := ended.Decide(); d.Reason.Code != ReasonDisruption || !strings.Contains(d.Reason.Message, "without adding one first") {
+	if d := ended.Decide(); d.Reason.Code != reason.Disruption || !strings.Contains(d.Reason.Message, "without adding one first") {
 		t.Errorf("the next node goes although the new one is not Ready: %s", d.Reason)
 	}
 	w.RegisterNode("blue-b", "node-b", true)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 )
 
 // startOrWait starts a rotation, or lets a node wait for its pods.
@@ -60,7 +61,7 @@ func (s *Snapshot) endWaits(p *Policy, now time.Time) []Step {
 			continue
 		}
 		if c := s.ClaimOnNode(name); mayWait && c != nil && !s.budgetWaitIsOver(p, c, now) && !s.waitsInVain(p, c, now) {
-			if standing, _, _ := s.StandingOf(p, c, now); standing == Eligible || standing == DrainBlocked || standing == WorkloadAtRisk {
+			if standing, _, _ := s.StandingOf(p, c, now); standing == reason.Eligible || standing.Scope() == reason.OfPods {
 				continue
 			}
 		}

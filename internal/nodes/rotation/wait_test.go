@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
@@ -132,7 +133,7 @@ func TestWhatANodeDoesNotWaitFor(t *testing.T) {
 	web.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
 	w.Pods["node-a"] = []*corev1.Pod{web}
 	w.Budgets = []pods.Budget{{Namespace: "default", Name: "web", Pods: []string{web.Name}, Healthy: 1, Desired: 2}}
-	if d := w.Decide(); len(d.Plan) > 0 || d.Reason.Code != DrainBlocked {
+	if d := w.Decide(); len(d.Plan) > 0 || d.Reason.Code != reason.DrainBlocked {
 		t.Errorf("it waits for a budget: %s, %s", ActNames(d.Plan), d.Reason)
 	}
 	w.Budgets, web.OwnerReferences = nil, nil
@@ -161,7 +162,7 @@ func TestSingleReplicaIsRestarted(t *testing.T) {
 	if d := PerformPlan(t, w); !strings.HasSuffix(ActNames(d.Plan), "beginRestart deletePlaceholder restartDeployment") {
 		t.Fatalf("the plan is %s", ActNames(d.Plan))
 	}
-	if d := w.Decide(); len(d.Plan) > 0 || d.Reason.Code != ReasonAwaitingRestart {
+	if d := w.Decide(); len(d.Plan) > 0 || d.Reason.Code != reason.AwaitingRestart {
 		t.Fatalf("it goes on with %s, because %s", ActNames(d.Plan), d.Reason)
 	}
 	if late := *w; true {
@@ -183,7 +184,7 @@ func TestSingleReplicaIsRestarted(t *testing.T) {
 	web.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
 	w.Pods["node-a"] = []*corev1.Pod{web}
 	w.Budgets = []pods.Budget{{Namespace: "default", Name: "web", Pods: []string{web.Name}, Healthy: 1, Desired: 1}}
-	if d := w.Decide(); d.Reason.Code != DrainBlocked {
+	if d := w.Decide(); d.Reason.Code != reason.DrainBlocked {
 		t.Errorf("before the Deployment is known, the reason is %s", d.Reason)
 	}
 	if asked := WorkloadsToInspect(w.Snapshot, w.Now); len(asked) != 1 {

@@ -1,0 +1,64 @@
+// Package reason has the one table of the words with which tasuki says why a node is not replaced, and of its findings. Code that treats
+// some of them alike asks this table. The tables of the runbook are generated from it.
+package reason
+
+import "slices"
+
+// Code identifies a reason. Codes never change, because people search and alert on them.
+type Code string
+
+// Scope says what a reason is about.
+type Scope int
+
+const (
+	OfPool      Scope = iota + 1 // no rotation starts, whichever node is next
+	OfCandidate                  // none starts with the node that is next now
+	OfNode                       // one NodeClaim
+	OfPods                       // a node that is due, and that only its pods hold up
+	OfRotation                   // a rotation under way
+
+	Fatal    // a finding: no rotation can start
+	Obstacle // a finding: the policy is sound, but the NodePool lets nothing be replaced
+	Warning  // any other finding
+)
+
+// Span says how long a reason lasts.
+type Span int
+
+const (
+	Passes       Span = iota // with time, or when other nodes are done
+	UntilChanged             // until somebody changes an object
+	ForGood                  // as long as the node exists
+)
+
+// Row is what is known about a code.
+type Row struct {
+	Code        Code
+	Scope       Scope
+	Lasts       Span
+	NeedsPerson bool // the commands point it out
+
+	Meaning, Remedy string // Markdown, with links that start in docs/nodes
+}
+
+var (
+	table  []Row
+	byCode = map[Code]Row{}
+)
+
+func define(r Row) Code {
+	table, byCode[r.Code] = append(table, r), r
+	return r.Code
+}
+
+// Table returns all rows, in the order in which they are defined.
+func Table() []Row { return slices.Clone(table) }
+
+// Scope returns what the reason is about, or 0 for a code that only Events have.
+func (c Code) Scope() Scope { return byCode[c].Scope }
+
+// Lasts returns how long the reason stays.
+func (c Code) Lasts() Span { return byCode[c].Lasts }
+
+// NeedsPerson reports whether somebody should look at it.
+func (c Code) NeedsPerson() bool { return byCode[c].NeedsPerson }

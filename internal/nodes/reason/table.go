@@ -1,0 +1,363 @@
+package reason
+
+// Why no rotation starts, in the order of the checks (N-30).
+var (
+	Ungoverned = define(Row{
+		Code: "ungoverned", Scope: OfPool, Lasts: UntilChanged,
+		Meaning: "No policy selects the NodePool.",
+		Remedy:  "Nothing, if you want this. Otherwise add it to `nodePoolSelector.names` of a policy, or give it the labels that a policy selects.",
+	})
+	PolicyConflict = define(Row{
+		Code: "policyConflict", Scope: OfPool, Lasts: UntilChanged, NeedsPerson: true,
+		Meaning: "Two policies with the same number of constraints select the NodePool.",
+		Remedy:  "`kubectl get rotationpolicies` shows their names. Add a constraint to one of them.",
+	})
+	PolicyInvalid = define(Row{
+		Code: "policyInvalid", Scope: OfPool, Lasts: UntilChanged, NeedsPerson: true,
+		Meaning: "The controller cannot use the policy, for example because it does not know the time zone.",
+		Remedy:  "Correct the field that the message names, or install a newer version.",
+	})
+	Static = define(Row{
+		Code: "static", Scope: OfPool, Lasts: UntilChanged,
+		Meaning: "The NodePool has `spec.replicas`, so Karpenter adds no node for a replacement.",
+		Remedy:  "Set `surge.mode: Never` in the policy, so that [the old node goes first](workloads.md#pools-without-a-spare-node), or do not select this NodePool.",
+	})
+	Infeasible = define(Row{
+		Code: "infeasible", Scope: OfPool, Lasts: UntilChanged, NeedsPerson: true,
+		Meaning: "There is a fatal [finding](#findings).",
+		Remedy:  "See the finding.",
+	})
+	OutOfWindow = define(Row{
+		Code: "outOfWindow", Scope: OfPool,
+		Meaning: "No window is open. The detail says when the next one opens.",
+		Remedy:  "Wait. Nodes still expire until then. `tasuki plan` shows which. If a forecast loses a node with this word, its windows closed before its turn came: [`tasuki init`](init.md) finds settings or hours that fit.",
+	})
+	Frozen = define(Row{
+		Code: "frozen", Scope: OfPool,
+		Meaning: "Somebody has [frozen](guide.md#freeze-a-nodepool) the pool, or tasuki has, because [workloads did not recover](#workloadsnotrecovered).",
+		Remedy:  "If a person froze it, wait or run `tasuki unfreeze`. If workloads did not recover, repair them first. This freeze never ends by itself.",
+	})
+	DisruptionBudget = define(Row{
+		Code: "disruptionBudget", Scope: OfPool,
+		Meaning: "`spec.disruption.budgets` of the NodePool has an entry with `nodes: \"0\"` and without `reasons`. It stops Karpenter and tasuki. Nodes still expire.",
+		Remedy:  "Wait until it ends, or remove it. To stop only Karpenter's own replacements, add `reasons` to the entry.",
+	})
+	Cooldown = define(Row{
+		Code: "cooldownAfterSuccess", Scope: OfPool,
+		Meaning: "The pool rests for `cooldownAfter` after a rotation.",
+		Remedy:  "Wait.",
+	})
+	FailurePause = define(Row{
+		Code: "failurePause", Scope: OfPool,
+		Meaning: "The pool rests for `failurePause` after a failed attempt.",
+		Remedy:  "Wait. See [RotationFailed](#rotationfailed).",
+	})
+	Disruption = define(Row{
+		Code: "disruptionInProgress", Scope: OfPool,
+		Meaning: "Another node of the pool is being removed, by tasuki, Karpenter or a person. In a pool with `surge.mode: Never`, also: a node is not Ready.",
+		Remedy:  "Wait. If drains are stuck, see [DeletionStuck](#deletionstuck). Or repair the node that is not Ready.",
+	})
+	MaxRotations = define(Row{
+		Code: "maxRotations", Scope: OfPool,
+		Meaning: "Other NodePools are being rotated, as many as the controller or the policy allows.",
+		Remedy:  "Wait. If nodes expire because of this, raise `controller.maxRotations` in the chart or `maxRotations` in the policy. `tasuki plan` shows what that changes.",
+	})
+	OtherController = define(Row{
+		Code: "otherController", Scope: OfPool, Lasts: UntilChanged, NeedsPerson: true,
+		Meaning: "node-rotation-controller runs in the same cluster. It writes the same annotations.",
+		Remedy:  "[Uninstall it](migrate.md), or tasuki.",
+	})
+	NoCandidate = define(Row{
+		Code: "noCandidate", Scope: OfCandidate,
+		Meaning: "No node can be replaced now. The detail counts the nodes by the words in the next table.",
+		Remedy:  "See there.",
+	})
+	InsufficientHeadroom = define(Row{
+		Code: "insufficientHeadroom", Scope: OfCandidate, Lasts: UntilChanged, NeedsPerson: true,
+		Meaning: "`spec.limits` of the NodePool leaves no room for a replacement.",
+		Remedy:  "Raise the limit that the message names. It needs room for one more node. If that is not possible, let [the old node go first](workloads.md#pools-without-a-spare-node).",
+	})
+)
+
+// The standings of a single NodeClaim. Only an Eligible one can become the candidate.
+var (
+	Eligible = define(Row{
+		Code: "eligible", Scope: OfNode,
+		Meaning: "It can be replaced now. For a node that a forecast loses: its turn comes too late.",
+		Remedy:  "For a lost node, add hours or raise `surge.maxUnavailable`.",
+	})
+	NotDue = define(Row{
+		Code: "notDue", Scope: OfNode,
+		Meaning: "It is too young.",
+		Remedy:  "Wait.",
+	})
+	Backoff = define(Row{
+		Code: "inBackoff", Scope: OfNode,
+		Meaning: "An attempt failed, and it waits for the next one.",
+		Remedy:  "See [RotationFailed](#rotationfailed).",
+	})
+	Never = define(Row{
+		Code: "neverExpires", Scope: OfNode, Lasts: ForGood,
+		Meaning: "Its NodeClaim has `expireAfter: Never`.",
+		Remedy:  "To replace it at some age, set `ageThreshold` in the policy.",
+	})
+	NotReady = define(Row{
+		Code: "notReady", Scope: OfNode, Lasts: UntilChanged,
+		Meaning: "tasuki leaves it to Karpenter.",
+		Remedy:  "Repair the node.",
+	})
+	ExpiresBeforeWindow = define(Row{
+		Code: "expiresBeforeWindow", Scope: OfNode, Lasts: UntilChanged,
+		Meaning: "Only in a forecast: the node expires before the next window opens.",
+		Remedy:  "Replace it now with `tasuki rotate --now`, or accept it.",
+	})
+	HardCap = define(Row{
+		Code: "hardCap", Scope: OfNode,
+		Meaning: "Only in a forecast: [EKS Auto Mode](auto-mode.md) ends the node after 21 days, before its rotation.",
+		Remedy:  "Lower `expireAfter`, or make nodes due earlier with `minRotationChances` or `ageThreshold`.",
+	})
+	OptedOut = define(Row{
+		Code: "optedOut", Scope: OfNode, Lasts: UntilChanged,
+		Meaning: "Somebody has set `karpenter.sh/do-not-disrupt=true` on the Node.",
+		Remedy:  "Remove it before the node expires.",
+	})
+	DrainBlocked = define(Row{
+		Code: "drainBlocked", Scope: OfPods, Lasts: UntilChanged, NeedsPerson: true,
+		Meaning: "A pod on it may not be evicted: it has `karpenter.sh/do-not-disrupt`, its PodDisruptionBudget allows no eviction, or its long grace period would make Karpenter delete it past that budget. Or it [could run on no other node](workloads.md#a-place-for-every-pod). With `waitForPods`, this is also a pod without an owner that would start it again. tasuki replaces it later, or never if the pod stays.",
+		Remedy:  "If the detail says that tasuki keeps new pods away, wait. Otherwise ask the owner of the pod. See [below](#pods-that-hold-up-a-node).",
+	})
+	WorkloadAtRisk = define(Row{
+		Code: "workloadAtRisk", Scope: OfPods,
+		Meaning: "A workload without a PodDisruptionBudget has too few ready pods on other nodes, or loses pods on another node now. Or a workload of the last replaced node is down again. Or the node shares a workload or a budget with a node that is [stuck](#deletionstuck).",
+		Remedy:  "Wait. If it lasts for hours, look why the other pods of the workload are not ready.",
+	})
+	Deleting = define(Row{
+		Code: "deleting", Scope: OfNode,
+		Meaning: "It is being removed.",
+		Remedy:  "Wait.",
+	})
+	InFlight = define(Row{
+		Code: "inFlight", Scope: OfNode,
+		Meaning: "It is being replaced.",
+		Remedy:  "Wait.",
+	})
+	Expired = define(Row{
+		Code: "expired", Scope: OfNode, Lasts: ForGood,
+		Meaning: "Karpenter expired it before its replacement was ready.",
+		Remedy:  "Wait.",
+	})
+	Unreadable = define(Row{
+		Code: "unreadable", Scope: OfNode, Lasts: UntilChanged,
+		Meaning: "One of its annotations has a wrong value.",
+		Remedy:  "See [AnnotationInvalid](#annotationinvalid).",
+	})
+	OtherInRotation = define(Row{
+		Code: "otherInRotation", Scope: OfNode,
+		Meaning: "Only in `tasuki explain`: another node of the pool is being replaced.",
+		Remedy:  "Wait.",
+	})
+	NotFirst = define(Row{
+		Code: "notFirst", Scope: OfNode,
+		Meaning: "Only in `tasuki explain`: another node has an earlier deadline.",
+		Remedy:  "Wait.",
+	})
+)
+
+// Why a rotation under way does not go on.
+var (
+	AwaitingSurge = define(Row{
+		Code: "awaitingSurge", Scope: OfRotation,
+		Meaning: "tasuki waits for the replacement, at most for `readyTimeout`.",
+	})
+	NoPlace = define(Row{
+		Code: "noPlace", Scope: OfRotation,
+		Meaning: "A pod of the old node would fit on no other node. The detail names it and its constraint. tasuki asks for an empty node once, and gives up after `readyTimeout`.",
+	})
+	AwaitingDaemonSets = define(Row{
+		Code: "awaitingDaemonSets", Scope: OfRotation,
+		Meaning: "A DaemonSet that is Ready on the old node is not Ready on the new one. If that lasts, look at its pod: the new machine image may be broken.",
+	})
+	AwaitingImages = define(Row{
+		Code: "awaitingImages", Scope: OfRotation,
+		Meaning: "The new node [pulls the images](prepull.md) of the pods, at most for `prePull.timeout`.",
+	})
+	AwaitingGroup = define(Row{
+		Code: "awaitingGroup", Scope: OfRotation,
+		Meaning: "Several nodes are replaced [at the same time](guide.md#replace-several-nodes-at-a-time). This node waits for its group: another node has no replacement yet, or is being drained first.",
+	})
+	AwaitingHooks = define(Row{
+		Code: "awaitingHooks", Scope: OfRotation,
+		Meaning: "The replacement is ready. tasuki waits until programs have moved something off the old node and removed their [hooks](hooks.md), at most for `preDrainTimeout`. The detail names the hooks and their owners.",
+	})
+	AwaitingRestart = define(Row{
+		Code: "awaitingRestart", Scope: OfRotation,
+		Meaning: "A Deployment with one replica was [restarted](workloads.md#single-replicas), and its new pod is not Ready yet. The old pod still runs. After `readyTimeout`, the attempt fails, the old pod stays, and tasuki [freezes the pool](#workloadsnotrecovered).",
+	})
+	AwaitingDrain = define(Row{
+		Code: "awaitingDrain", Scope: OfRotation,
+		Meaning: "Karpenter drains the old node.",
+	})
+	Verifying = define(Row{
+		Code: "verifying", Scope: OfRotation,
+		Meaning: "The old node is gone, and its workloads have fewer ready replicas than before. If they do not recover within `surge.verify.timeout`, tasuki [freezes the pool](#workloadsnotrecovered).",
+	})
+	NoController = define(Row{
+		Code: "noController", Scope: OfRotation, Lasts: UntilChanged, NeedsPerson: true,
+		Meaning: "No controller runs, so no rotation starts or continues. Karpenter still finishes a drain and expires nodes. [Look at its pods](#absent), or [install it](install.md).",
+	})
+	WriteFailed = define(Row{
+		Code: "writeFailed", Scope: OfRotation, Lasts: UntilChanged, NeedsPerson: true,
+		Meaning: "The controller cannot write, mostly because a right is missing or a webhook refuses the write. Before a start, it can also be a [refused placeholder](#placeholderrefused). The detail quotes the error. Install the roles of this release, or ask the owner of the webhook.",
+	})
+	Finishing = define(Row{
+		Code: "finishing", Scope: OfRotation,
+		Meaning: "The rotation has ended, and tasuki cleans up.",
+	})
+	Sweeping = define(Row{
+		Code: "sweeping", Scope: OfRotation,
+		Meaning: "tasuki removes marks that belong to no rotation. It logs each one as `sweep: ...`.",
+	})
+)
+
+// The findings with which nothing is rotated.
+var (
+	NoWindows = define(Row{
+		Code: "NoWindows", Scope: Fatal,
+		Meaning: "No window opens in the next 400 days.",
+		Remedy:  "Add a window.",
+	})
+	KBelowOne = define(Row{
+		Code: "KBelowOne", Scope: Fatal,
+		Meaning: "`minRotationChances` is less than 1.",
+		Remedy:  "Set it to 2.",
+	})
+	ANonPositive = define(Row{
+		Code: "ANonPositive", Scope: Fatal,
+		Meaning: "`expireAfter` is too short for so many window periods and one rotation.",
+		Remedy:  "The finding says which `expireAfter`, which `terminationGracePeriod`, which windows or which `minRotationChances` are enough. Whole days in a row are one window: end each day earlier, for example at 23:00.",
+	})
+	OverrideNonPositive = define(Row{
+		Code: "OverrideNonPositive", Scope: Fatal,
+		Meaning: "`ageThreshold` is not positive.",
+		Remedy:  "Set it to `auto`.",
+	})
+	OverrideGBelowOne = define(Row{
+		Code: "OverrideGBelowOne", Scope: Fatal,
+		Meaning: "`ageThreshold` leaves less than one window period before the deadline.",
+		Remedy:  "Set it to `auto`.",
+	})
+	StaticNodePool = define(Row{
+		Code: "StaticNodePool", Scope: Fatal,
+		Meaning: "The NodePool has `spec.replicas`.",
+		Remedy:  "See [static](#static).",
+	})
+)
+
+// The other findings.
+var (
+	KBelowTwo = define(Row{
+		Code: "KBelowTwo", Scope: Warning,
+		Meaning: "`minRotationChances` is 1, so a missed window has no second chance.",
+		Remedy:  "Set it to 2. If `expireAfter` is too short for that, the finding says what else to change.",
+	})
+	AVeryAggressive = define(Row{
+		Code: "AVeryAggressive", Scope: Warning,
+		Meaning: "Nodes are due after less than one window period. Nearly every window replaces every node.",
+		Remedy:  "The finding says which `expireAfter` or which windows are enough.",
+	})
+	OverrideGBelowK = define(Row{
+		Code: "OverrideGBelowK", Scope: Warning,
+		Meaning: "`ageThreshold` leaves fewer windows than `minRotationChances`.",
+		Remedy:  "Set it to `auto`.",
+	})
+	TGPUnset = define(Row{
+		Code: "TGPUnset", Scope: Warning,
+		Meaning: "`terminationGracePeriod` is not set, so a drain can take forever.",
+		Remedy:  "Set it in the template of the NodePool.",
+	})
+	HardCapExceeded = define(Row{
+		Code: "HardCapExceeded", Scope: Warning, NeedsPerson: true,
+		Meaning: "`expireAfter` + `terminationGracePeriod` is more than the 21 days after which EKS Auto Mode removes a node. `tasuki plan` and `tasuki init` also report `Never`.",
+		Remedy:  "Lower one of them.",
+	})
+	RetryBackoffShort = define(Row{
+		Code: "RetryBackoffShort", Scope: Warning,
+		Meaning: "`retryBackoff` is shorter than `readyTimeout`.",
+		Remedy:  "Raise it.",
+	})
+	DrainEstimateAboveTGP = define(Row{
+		Code: "DrainEstimateAboveTGP", Scope: Warning,
+		Meaning: "`drainEstimate` is longer than `terminationGracePeriod`, which counts instead.",
+		Remedy:  "Lower it.",
+	})
+	ProvisioningEstimateAboveReadyTimeout = define(Row{
+		Code: "ProvisioningEstimateAboveReadyTimeout", Scope: Warning,
+		Meaning: "`provisioningEstimate` is longer than `readyTimeout`, which counts instead.",
+		Remedy:  "Lower it.",
+	})
+	WindowTooShort = define(Row{
+		Code: "WindowTooShort", Scope: Warning,
+		Meaning: "The policy sets `finishInWindow`, and a rotation takes longer than the shortest window. None starts in it.",
+		Remedy:  "Make the windows longer, lower `drainEstimate`, or switch `finishInWindow` off.",
+	})
+	DriftOutsideWindows = define(Row{
+		Code: "DriftOutsideWindows", Scope: Warning,
+		Meaning: "The policy replaces drifted nodes in its windows, but Karpenter may do so at any time. In [EKS Auto Mode](auto-mode.md) this happens about weekly, with any policy.",
+		Remedy:  "Add a [budget](images.md#leave-new-images-to-tasuki) to the NodePool.",
+	})
+	BuiltInNodePool = define(Row{
+		Code: "BuiltInNodePool", Scope: Warning,
+		Meaning: "EKS Auto Mode manages this NodePool, and may remove the annotations of tasuki.",
+		Remedy:  "Use [a NodePool of your own](auto-mode.md).",
+	})
+	BudgetAllowsNothing = define(Row{
+		Code: "BudgetAllowsNothing", Scope: Obstacle,
+		Meaning: "A [disruption budget](#disruptionbudget) stops every rotation at all times, because its schedule is missing or invalid. `tasuki plan` and `tasuki init` also report schedules that cover every window of the next year. Nodes still expire.",
+		Remedy:  "Give it `reasons`, or a valid schedule that leaves the windows free. Schedules are in UTC.",
+	})
+	TemplateOptsOut = define(Row{
+		Code: "TemplateOptsOut", Scope: Obstacle,
+		Meaning: "Only in `tasuki plan` and `tasuki init`: the template of the NodePool has `karpenter.sh/do-not-disrupt=true`, so tasuki replaces no new node.",
+		Remedy:  "Remove it from the template and the Nodes. To stop only Karpenter, use a budget with `reasons`.",
+	})
+	BudgetLimitsGroup = define(Row{
+		Code: "BudgetLimitsGroup", Scope: Warning,
+		Meaning: "An entry of `spec.disruption.budgets` of the NodePool allows fewer nodes at a time than `surge.maxUnavailable`. Karpenter's default is 10%.",
+		Remedy:  "Raise the budget, or give it `reasons` so that it limits only Karpenter. Or lower `maxUnavailable`.",
+	})
+	WorkloadDownAgain = define(Row{
+		Code: "WorkloadDownAgain", Scope: Warning,
+		Meaning: "A workload of the last replaced node has lost replicas again. Each node waits for its last window.",
+		Remedy:  "Repair the pods that it names. If the new node is not the cause, run the command in the message.",
+	})
+	NoWindowBeforeExpiry = define(Row{
+		Code: "NoWindowBeforeExpiry", Scope: Warning,
+		Meaning: "Because of `exclude`, no window opens before some nodes expire.",
+		Remedy:  "Replace them now with `tasuki rotate NODE --now`, or let the exclusion begin later.",
+	})
+	ZoneNotRequired = define(Row{
+		Code: "ZoneNotRequired", Scope: Warning,
+		Meaning: "The replacement can be in another zone than the volumes of the pods.",
+		Remedy:  "Add `topology.kubernetes.io/zone` to `required`.",
+	})
+	ThroughputBelowArrival = define(Row{
+		Code: "ThroughputBelowArrival", Scope: Warning,
+		Meaning: "More nodes become due than a window can hold.",
+		Remedy:  "[Replace several nodes at a time](guide.md#replace-several-nodes-at-a-time), make the windows longer, add windows, or lower `cooldownAfter`.",
+	})
+	ThroughputBurstShortfall = define(Row{
+		Code: "ThroughputBurstShortfall", Scope: Warning,
+		Meaning: "Too many nodes have nearly the same age.",
+		Remedy:  "The same, or raise `minRotationChances`. You can also replace some nodes by hand earlier.",
+	})
+	RotationSpansNextWindow = define(Row{
+		Code: "RotationSpansNextWindow", Scope: Warning,
+		Meaning: "A late rotation can last into the next window.",
+		Remedy:  "Move the windows apart, or lower `cooldownAfter`.",
+	})
+	NoHeadroom = define(Row{
+		Code: "InsufficientHeadroom", Scope: Warning, NeedsPerson: true,
+		Meaning: "`spec.limits` of the NodePool leaves no room for a replacement.",
+		Remedy:  "See [insufficientHeadroom](#insufficientheadroom).",
+	})
+)
