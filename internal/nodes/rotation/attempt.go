@@ -1,31 +1,43 @@
 package rotation
 
 import (
+	"slices"
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 )
 
-// checksBeforeDrain decide about an attempt in every phase before the drain. They run in this order, and the first one that does not say goOn
-// decides.
-var checksBeforeDrain = []func(*Underway) (verdict, Reason){
-	recordIsUnreadable,   // then the attempt would have no end (N-37)
-	placeholderIsRefused, // in a dry run, before the cordon (N-230)
-	podNeedsOldNode,      // which is cordoned, and no new node comes (N-52)
-	newNodesDoNotFit,     // Karpenter would launch more and more of them (N-59)
-	surgeIsLost,          // after a restart, when no placeholder asks for another one (N-180)
-	poolIsOnHold,         // because of a freeze or a disruption budget (N-38, N-101)
-	surgeIsNotReady,      // the placeholder does not run on a suitable node (N-49, N-70)
-	restartIsUnderWay,    // the old pod of a Deployment with one replica still runs (N-180)
-	laterStartIsBetter,   // than to wait for others any longer (N-65, N-193)
-	windowClosesTooEarly, // for finishInWindow (N-66)
-	surgeCameTooLate,     // long after readyTimeout (N-70)
-	daemonSetIsNotReady,  // on the surge node (N-55)
-	podHasNoPlace,        // on the nodes that are Ready now (N-53)
-	devicesAreMissing,    // for pods with a ResourceClaim (N-244)
-	imagesAreMissing,     // on the surge node, for prePull (N-220)
-	othersHoldDrain,      // pods, other disruptions or the group (N-27, N-65, N-201)
-	hooksAreLeft,         // their programs are asked last, when nothing else is in the way (N-190)
+// stage is one thing that has to be in order before a drain.
+type stage struct {
+	check func(*Underway) (verdict, Reason)
+
+	// writes adds to a decision what the stage does while its check says wait. It is nil if the check never does.
+	writes func(*Underway, Decision) Decision
+
+	warning      func(why string) Reason // about a rotation that the check does not let begin; may be nil
+	withoutSurge bool                    // a rotation without a surge waits here, too
+}
+
+// stagesBeforeDrain decide about an attempt in every phase before the drain. Their checks run in this order, and the first one that does not
+// say goOn decides.
+var stagesBeforeDrain = []stage{
+	{check: recordIsUnreadable},                                                  // then the attempt would have no end (N-37)
+	{check: placeholderIsRefused, warning: refusalWarning},                       // in a dry run, before the cordon (N-230)
+	{check: podNeedsOldNode},                                                     // which is cordoned, and no new node comes (N-52)
+	{check: newNodesDoNotFit},                                                    // Karpenter would launch more and more of them (N-59)
+	{check: surgeIsLost},                                                         // after a restart, when no placeholder asks for another one (N-180)
+	{check: poolIsOnHold, writes: (*Underway).holdStill},                         // because of a freeze or a disruption budget (N-38, N-101)
+	{check: surgeIsNotReady, writes: (*Underway).continueSurge},                  // the placeholder does not run on a suitable node (N-49, N-70)
+	{check: restartIsUnderWay, writes: (*Underway).awaitRestart},                 // the old pod of a Deployment with one replica still runs (N-180)
+	{check: laterStartIsBetter},                                                  // than to wait for others any longer (N-65, N-193)
+	{check: windowClosesTooEarly},                                                // for finishInWindow (N-66)
+	{check: surgeCameTooLate},                                                    // long after readyTimeout (N-70)
+	{check: daemonSetIsNotReady, writes: (*Underway).awaitDaemons},               // on the surge node (N-55)
+	{check: podHasNoPlace, writes: (*Underway).askForEmptyNode},                  // on the nodes that are Ready now (N-53)
+	{check: devicesAreMissing, writes: (*Underway).askForEmptyNode},              // for pods with a ResourceClaim (N-244)
+	{check: imagesAreMissing, writes: (*Underway).continuePulls},                 // on the surge node, for prePull (N-220)
+	{check: othersHoldDrain, writes: (*Underway).keepRoom},                       // pods, other disruptions or the group (N-27, N-65, N-201)
+	{check: hooksAreLeft, writes: (*Underway).continueHooks, withoutSurge: true}, // their programs are asked last, when nothing else is in the way (N-190)
 }
 
 // verdict is what a check says about an attempt.
@@ -38,25 +50,25 @@ const (
 	fail
 )
 
-// judgeAttempt runs checksBeforeDrain.
-func (r *Underway) judgeAttempt() (verdict, Reason) {
-	for _, check := range checksBeforeDrain {
-		switch v, why := check(r); {
+// judgeAttempt returns the stage in which the attempt is, and what its check says.
+func (r *Underway) judgeAttempt() (stage, verdict, Reason) {
+	for _, st := range stagesBeforeDrain {
+		switch v, why := st.check(r); {
 		case v == fail && r.Pool.WhyOnHold(r.policy, r.now).Applies(): // N-78
-			return takeBack, r.Pool.WhyOnHold(r.policy, r.now)
-		case v == wait && r.Mode != ModeSurge && why.Code != reason.AwaitingHooks: // no surge node is lost (N-193)
-			return takeBack, why
+			return st, takeBack, r.Pool.WhyOnHold(r.policy, r.now)
+		case v == wait && r.Mode != ModeSurge && !st.withoutSurge: // no surge node is lost (N-193)
+			return st, takeBack, why
 		case v != goOn:
-			return v, why
+			return st, v, why
 		}
 	}
-	return goOn, Reason{}
+	return stage{writes: (*Underway).handOver}, goOn, Reason{}
 }
 
 // continueAttempt does what all phases before the drain have in common: it runs the checks, and keeps the old Node protected (N-50). Then it
-// adds the writes of the phase that the attempt waits in, or begins the next one.
+// adds the writes of the stage that the attempt waits in, or begins the next phase.
 func (r *Underway) continueAttempt() Decision {
-	v, why := r.judgeAttempt()
+	st, v, why := r.judgeAttempt()
 	switch {
 	case v >= takeBack && r.state != StatePending: // nothing is to be taken back
 		return r.endRotation(Facts{})
@@ -73,42 +85,40 @@ func (r *Underway) continueAttempt() Decision {
 	if n, ok := r.Pool.Nodes[r.node]; ok {
 		d.Plan = append(d.Plan, stepIf(protectNode(n, r.Claim, true))...)
 	}
-	switch why.Code {
-	case reason.Frozen, reason.DisruptionBudget: // neither a placeholder nor a drain (N-101)
-		d.Plan = append(d.Plan, r.recordSurgeClaim()...)
-		return d
-	case reason.AwaitingSurge:
-		return r.continueSurge(d)
-	}
-	if r.needsEmptyNode(why) && !r.othersDrain() {
-		d.Plan = append(d.Plan, r.createPlaceholders(request{alone: true, why: why.Message})...)
-		return d
-	}
-	if v == wait {
-		d.Plan, d.Wake = append(d.Plan, r.recordSurgeClaim()...), EarlierOf(d.Wake, r.now.Add(drainRetryDelay))
-	}
+	return st.writes(r, d)
+}
+
+// holdStill writes neither a placeholder nor a drain (N-101).
+func (r *Underway) holdStill(d Decision) Decision {
+	d.Plan = append(d.Plan, r.recordSurgeClaim()...)
+	return d
+}
+
+// keepRoom records and protects a surge that is ready, while the drain waits.
+func (r *Underway) keepRoom(d Decision) Decision {
+	d.Plan, d.Wake = slices.Concat(d.Plan, r.recordSurgeClaim(), r.protectHosts()), EarlierOf(d.Wake, r.now.Add(drainRetryDelay))
+	return d
+}
+
+func (r *Underway) protectHosts() (plan []Step) {
 	hosts, _ := r.SurgeHosts()
 	for _, host := range hosts {
-		d.Plan = append(d.Plan, stepIf(protectNode(host, r.Claim, false))...)
+		plan = append(plan, stepIf(protectNode(host, r.Claim, false))...)
 	}
+	return plan
+}
+
+// handOver begins the restarts or the drain, when no stage has anything against it.
+func (r *Underway) handOver(d Decision) Decision {
+	d.Plan = append(d.Plan, r.protectHosts()...)
 	restart, warnings := r.Pool.singleReplicas(r.policy, r.Old)
-	if v == goOn && r.Phase != PhaseRestart {
+	if r.Phase != PhaseRestart {
 		d.Warnings = warnings
 	}
-	if v == goOn || why.Code == reason.AwaitingHooks {
-		d.Warnings = append(d.Warnings, r.pullWarnings()...)
-	}
-	switch {
-	case why.Code == reason.AwaitingImages:
-		d.Plan = append(d.Plan, r.surveyPulls().next...)
-	case why.Code == reason.AwaitingRestart, v == goOn && len(restart) > 0:
+	if d.Warnings = append(d.Warnings, r.pullWarnings()...); len(restart) > 0 {
 		return r.continueRestart(d, restart)
-	case why.Code == reason.AwaitingHooks:
-		return r.continueHooks(d)
-	case v == goOn:
-		return r.beginDrain(d)
 	}
-	return d
+	return r.beginDrain(d)
 }
 
 // groupMargin is how long before its latest drain a node of a group stops waiting for its surge. The other nodes then still have time for their

@@ -12,7 +12,7 @@
 //   - harm.go: whether a drain would do harm now
 //   - record.go: a rotation with its phase, and its annotations; marks.go has those of Nodes
 //   - rotate.go: how a rotation begins, and which phase continues it
-//   - attempt.go: the checks of all phases before the drain
+//   - attempt.go: the stages before the drain, each with its check and its writes
 //   - room.go and proof.go: whether the pods of a node have a place elsewhere
 //   - surge.go, restart.go, hooks.go, drain.go, verify.go, rollback.go and finish.go: one phase each
 //   - missed_window.go and sweep.go: what happens outside of a rotation

@@ -13,7 +13,8 @@ import (
 
 // continueHooks announces the drain if the programs with hooks do not know it yet.
 func (r *Underway) continueHooks(d Decision) Decision {
-	n := r.Pool.Nodes[r.node]
+	d, n := r.keepRoom(d), r.Pool.Nodes[r.node]
+	d.Warnings = r.pullWarnings()
 	f := Facts{NodeClaim: r.Claim, Node: r.node, Hooks: n.listHooks(), Timeout: r.policy.PreDrainTimeout}
 	d.Plan = append(d.Plan, stepIf(announceDrain(n, f, r.now), r.hooksEnd().IsZero())...)
 	return d

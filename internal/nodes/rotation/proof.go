@@ -94,14 +94,21 @@ func (s *Snapshot) missingDaemonSets(old, host string) (parts []string) {
 	return parts
 }
 
-// needsEmptyNode reports whether the attempt gives up its surge nodes for empty ones (N-54). It does so once. The DaemonSets of a new node get
-// time to start, but those of an older node have had it.
-func (r *Underway) needsEmptyNode(why Reason) bool {
-	if r.Phase == PhaseRestart || r.Placeholder == nil || r.Placeholder.Alone {
-		return false
+// askForEmptyNode gives up the surge nodes for empty ones (N-54). It does so once.
+func (r *Underway) askForEmptyNode(d Decision) Decision {
+	if r.Phase == PhaseRestart || r.Placeholder == nil || r.Placeholder.Alone || r.othersDrain() {
+		return r.keepRoom(d)
 	}
-	return why.Code == reason.NoPlace ||
-		why.Code == reason.AwaitingDaemonSets && r.Pool.surgePath(r.Pool.Nodes[why.On.Name], r.start().Add(-r.policy.provisioningTime())) == PathAbsorbed
+	d.Plan = append(d.Plan, r.createPlaceholders(request{alone: true, why: d.Reason.Message})...)
+	return d
+}
+
+// awaitDaemons gives the DaemonSets of a new node time to start. Those of an older node have had it.
+func (r *Underway) awaitDaemons(d Decision) Decision {
+	if r.Pool.surgePath(r.Pool.Nodes[d.Reason.On.Name], r.start().Add(-r.policy.provisioningTime())) == PathAbsorbed {
+		return r.askForEmptyNode(d)
+	}
+	return r.keepRoom(d)
 }
 
 // causedClaims returns the NodeClaims that Karpenter has created for a placeholder since a time, if they are empty and no other rotation uses them.

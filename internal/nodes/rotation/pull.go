@@ -195,6 +195,12 @@ func imagesAreMissing(r *Underway) (verdict, Reason) {
 		h.node, h.images-len(h.waiting)-len(h.failed), h.images, listSome(h.waiting, maxBlockersInMessage, ", "))})
 }
 
+func (r *Underway) continuePulls(d Decision) Decision {
+	d = r.keepRoom(d)
+	d.Plan = append(d.Plan, r.surveyPulls().next...)
+	return d
+}
+
 // pullWarnings names each image that is missing when the wait is over.
 func (r *Underway) pullWarnings() (warnings []Reason) {
 	for _, h := range r.surveyPulls().hosts {

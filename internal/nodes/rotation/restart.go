@@ -32,6 +32,11 @@ func (r *Underway) continueRestart(d Decision, restart []pods.Workload) Decision
 	return d
 }
 
+func (r *Underway) awaitRestart(d Decision) Decision {
+	restart, _ := r.Pool.singleReplicas(r.policy, r.Old)
+	return r.continueRestart(r.keepRoom(d), restart)
+}
+
 func surgeIsLost(r *Underway) (verdict, Reason) {
 	if _, missing := r.SurgeHost(); r.Phase == PhaseRestart && missing != "" {
 		return fail, Reason{Message: missing}

@@ -66,9 +66,9 @@ func (r *Underway) begin(f Facts) Decision {
 		lack.Varies = true
 		return Decision{Reason: Reason{Code: reason.InsufficientHeadroom, Message: lack.String()}, Warnings: []Reason{lack}}
 	}
-	v, why := r.judgeAttempt()
-	if why.Code == reason.WriteFailed {
-		return Decision{Reason: why, Warnings: []Reason{refusalWarning(why.Message)}}
+	st, v, why := r.judgeAttempt()
+	if v >= takeBack && st.warning != nil {
+		return Decision{Reason: why, Warnings: []Reason{st.warning(why.Message)}}
 	}
 	if v >= takeBack {
 		return Decision{Reason: why}
