@@ -11,8 +11,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/tasuki-io/tasuki/internal/cli"
-	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/controller"
+	"github.com/tasuki-io/tasuki/internal/nodes/report"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -51,7 +51,7 @@ You need the rights to list and patch these objects, to list and delete pods, an
 }
 
 // awaitEndOfController outlasts the lease, which a controller cannot give back after an uninstall has taken its rights.
-func awaitEndOfController(ctx context.Context, inspector *cluster.Inspector) error {
+func awaitEndOfController(ctx context.Context, inspector *report.Inspector) error {
 	for end := time.Now().Add(20 * time.Second); ; time.Sleep(500 * time.Millisecond) {
 		sign, err := inspector.SignOfController(ctx)
 		if sign == "" {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/controller"
+	"github.com/tasuki-io/tasuki/internal/nodes/report"
 )
 
 // N-233: all marks of tasuki go, and those of others stay.
@@ -69,7 +70,7 @@ func TestCleanupWaitsForTheController(t *testing.T) {
 				Spec:       coordinationv1.LeaseSpec{RenewTime: new(metav1.NowMicro()), LeaseDurationSeconds: &seconds},
 			}).Build()
 			began := time.Now()
-			if err := awaitEndOfController(t.Context(), &cluster.Inspector{Client: c, Namespace: "tasuki", Now: time.Now}); !errors.Is(err, want) || time.Since(began) < 15*time.Second {
+			if err := awaitEndOfController(t.Context(), &report.Inspector{Client: c, Namespace: "tasuki", Now: time.Now}); !errors.Is(err, want) || time.Since(began) < 15*time.Second {
 				t.Errorf("a lease of %d s: %v after %s", seconds, err, time.Since(began))
 			}
 		})
@@ -82,7 +83,7 @@ func TestCleanupLeavesOtherPrograms(t *testing.T) {
 		c := fake.NewClientBuilder().WithScheme(controller.Scheme()).WithObjects(&corev1.Pod{ObjectMeta: metav1.ObjectMeta{
 			Namespace: "other", Name: "c", Labels: map[string]string{"app.kubernetes.io/name": "node-rotation-controller", "noderotation.io/placeholder": "false"},
 		}}).Build()
-		if err := awaitEndOfController(t.Context(), &cluster.Inspector{Client: c, Namespace: "tasuki", Now: time.Now}); !errors.Is(err, errRefused) {
+		if err := awaitEndOfController(t.Context(), &report.Inspector{Client: c, Namespace: "tasuki", Now: time.Now}); !errors.Is(err, errRefused) {
 			t.Errorf("got %v, want a refusal", err)
 		}
 		if steps, err := controller.FindMarks(t.Context(), c); err != nil || len(steps) > 0 {

@@ -23,6 +23,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/cli"
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/controller"
+	"github.com/tasuki-io/tasuki/internal/nodes/report"
 )
 
 // clusterFlags are the flags that say which cluster a command asks. They are those of kubectl.
@@ -92,9 +93,9 @@ func (c *clusterFlags) newClient() (client.Client, error) {
 	return client.New(config, client.Options{Scheme: controller.Scheme()})
 }
 
-func (c *clusterFlags) newInspector() (*cluster.Inspector, client.Client, error) {
+func (c *clusterFlags) newInspector() (*report.Inspector, client.Client, error) {
 	from, err := c.newClient()
-	return &cluster.Inspector{Client: from, Namespace: c.namespace, Now: time.Now}, from, err
+	return &report.Inspector{Client: from, Namespace: c.namespace, Now: time.Now}, from, err
 }
 
 // explainMissingKind adds what to do to the error of a cluster without Karpenter or tasuki.

@@ -11,7 +11,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/report"
 )
 
 // runOnText runs a command for the objects of a text, as of 2026-12-01.
@@ -60,7 +60,7 @@ func TestInitPrintsAGoodPolicy(t *testing.T) {
 		}
 		plan := func(policy string) (fatal bool, lost int) {
 			_, out, errs := runOnText(t, objects+policy, "plan", "-o", "json")
-			var plans []cluster.Plan
+			var plans []report.Plan
 			if err := json.Unmarshal([]byte(out), &plans); err != nil || plans[0].Policy == nil {
 				r.Fatalf("%s\n%s", errs, policy)
 			}

@@ -17,8 +17,8 @@ import (
 
 	"github.com/tasuki-io/tasuki/deploy"
 	"github.com/tasuki-io/tasuki/internal/cli"
-	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
+	"github.com/tasuki-io/tasuki/internal/nodes/report"
 )
 
 // inputFlags say from which objects and from which time a forecast starts.
@@ -67,13 +67,13 @@ func refuseFileAsPool(pools []string) error {
 
 // planInput is what plans are made from.
 type planInput struct {
-	objects cluster.Objects
+	objects report.Objects
 	files   []manifest.File // for a page; empty if the objects are from a cluster
 	source  string          // for people
 	notes   []string
 }
 
-var manifestReader = sync.OnceValues(func() (*manifest.Reader, error) { return manifest.NewReader(cluster.ManifestKinds(deploy.CRD())...) })
+var manifestReader = sync.OnceValues(func() (*manifest.Reader, error) { return manifest.NewReader(report.ManifestKinds(deploy.CRD())...) })
 
 // read reads the files, or the cluster if there are none.
 func (f *inputFlags) read(cmd *cobra.Command, forPage bool) (planInput, error) {
@@ -87,7 +87,7 @@ func (f *inputFlags) read(cmd *cobra.Command, forPage bool) (planInput, error) {
 	if f.beforeInstall {
 		from = optionalPolicies{from}
 	}
-	objects, err := cluster.ReadCluster(cmd.Context(), from) // without progress, which would overwrite the prompt of a login
+	objects, err := report.ReadCluster(cmd.Context(), from) // without progress, which would overwrite the prompt of a login
 	return planInput{objects: objects, source: "the cluster"}, err
 }
 
@@ -112,7 +112,7 @@ func (f *inputFlags) readFiles(cmd *cobra.Command, forPage bool) (in planInput, 
 		return in, err
 	}
 	skipped := read.Notes()
-	if in.objects, in.notes, err = cluster.ObjectsFromManifests(read.Objects); err != nil {
+	if in.objects, in.notes, err = report.ObjectsFromManifests(read.Objects); err != nil {
 		return in, err
 	}
 	in.source, in.notes = strings.Join(f.files, ", "), append(skipped, in.notes...)

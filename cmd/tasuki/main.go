@@ -20,7 +20,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/build"
 	"github.com/tasuki-io/tasuki/internal/cli"
-	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/report"
 )
 
 // Exit codes of all commands but plan.
@@ -68,7 +68,7 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	switch {
 	case errors.As(err, &withCode):
 		return withCode.code
-	case errors.Is(err, cluster.ErrNotFound):
+	case errors.Is(err, report.ErrNotFound):
 		return exitUsage
 	case errors.Is(err, errRefused):
 		return exitRefused

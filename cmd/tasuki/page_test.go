@@ -11,9 +11,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/tasuki-io/tasuki/deploy"
-	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
 	"github.com/tasuki-io/tasuki/internal/nodes/page"
+	"github.com/tasuki-io/tasuki/internal/nodes/report"
 )
 
 var editableText = regexp.MustCompile(`(?s)<textarea [^>]*>(.*?)</textarea>`)
@@ -64,7 +64,7 @@ func TestPageHasOnlyWhatAPlanNeeds(t *testing.T) {
 // serveFile serves the objects of a file with their defaults, and returns the kubeconfig.
 func serveFile(t *testing.T, file string) string {
 	t.Helper()
-	reader, err := manifest.NewReader(cluster.ManifestKinds(deploy.CRD())...)
+	reader, err := manifest.NewReader(report.ManifestKinds(deploy.CRD())...)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,11 +11,11 @@ import (
 	"github.com/tasuki-io/tasuki/internal/build"
 	"github.com/tasuki-io/tasuki/internal/cli"
 	"github.com/tasuki-io/tasuki/internal/human"
-	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
 	"github.com/tasuki-io/tasuki/internal/nodes/page"
 	"github.com/tasuki-io/tasuki/internal/nodes/page/simulator"
+	"github.com/tasuki-io/tasuki/internal/nodes/report"
 )
 
 // Exit codes of plan.
@@ -107,7 +107,7 @@ func (p *planCommand) run(cmd *cobra.Command, pools []string) error {
 	if err != nil {
 		return err
 	}
-	switch text, fatal := cluster.SummarizeProblems(plans); {
+	switch text, fatal := report.SummarizeProblems(plans); {
 	case fatal:
 		return exitCodeError{exitPlanFatal, errors.New(text)}
 	case text != "":
@@ -154,12 +154,12 @@ func writePage(out io.Writer, in planInput, p page.Page) error {
 }
 
 // shareableFiles returns the objects of a cluster as files without secrets.
-func shareableFiles(objects cluster.Objects) ([]manifest.File, error) {
+func shareableFiles(objects report.Objects) ([]manifest.File, error) {
 	files, err := objects.ToFiles()
 	if err != nil {
 		return nil, err
 	}
-	kinds := cluster.ManifestKinds(nil)
+	kinds := report.ManifestKinds(nil)
 	for i := range kinds {
 		kinds[i].Definition = nil // the cluster has accepted the objects, and its rules can be newer
 	}

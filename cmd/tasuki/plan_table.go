@@ -9,20 +9,20 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/cli"
 	"github.com/tasuki-io/tasuki/internal/human"
-	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/report"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
 // writePlans writes plans for people: the verdict, what needs a person, the schedules, and then the formulas.
-func writePlans(w io.Writer, plans []cluster.Plan, from, to time.Time) error {
+func writePlans(w io.Writer, plans []report.Plan, from, to time.Time) error {
 	out := bufio.NewWriter(w) // its Flush returns the first error of all writes
-	verdict, _ := cluster.Verdict(plans)
+	verdict, _ := report.Verdict(plans)
 	printf(out, "%s\n", verdict)
 	if len(plans) > 1 {
 		writePlanSummary(out, plans)
 	}
-	if !slices.ContainsFunc(plans, cluster.Plan.NeedsPerson) && slices.ContainsFunc(plans, func(p cluster.Plan) bool { return p.Policy != nil }) {
+	if !slices.ContainsFunc(plans, report.Plan.NeedsPerson) && slices.ContainsFunc(plans, func(p report.Plan) bool { return p.Policy != nil }) {
 		printf(out, "\n  No findings.\n")
 	}
 	for _, p := range plans {
@@ -40,7 +40,7 @@ func writePlans(w io.Writer, plans []cluster.Plan, from, to time.Time) error {
 	return out.Flush()
 }
 
-func writeProblems(out io.Writer, p cluster.Plan, from, to time.Time) {
+func writeProblems(out io.Writer, p report.Plan, from, to time.Time) {
 	printf(out, "\nNodePool %s needs a person\n", p.NodePool)
 	if p.NotRecovered != "" {
 		printf(out, "  Frozen until somebody runs tasuki unfreeze %s: %s\n", p.NodePool, p.NotRecovered)
@@ -54,7 +54,7 @@ func writeProblems(out io.Writer, p cluster.Plan, from, to time.Time) {
 	writeHeldUp(out, p.HeldUp, p.Zone, layout)
 }
 
-func writeSchedule(out io.Writer, p cluster.Plan, from, to time.Time) {
+func writeSchedule(out io.Writer, p report.Plan, from, to time.Time) {
 	printf(out, "\nNodePool %s\n  Policy: %s\n", p.NodePool, p.Choice)
 	if p.Policy == nil {
 		return
@@ -86,7 +86,7 @@ func writeFormulas(out io.Writer, title string, numbers []rotation.NamedValue) {
 }
 
 // writePlanSummary writes one row for each NodePool.
-func writePlanSummary(out io.Writer, plans []cluster.Plan) {
+func writePlanSummary(out io.Writer, plans []report.Plan) {
 	w := cli.NewTable(out)
 	fmt.Fprintln(w, "\nNODEPOOL\tPOLICY\tNODES\tROTATED\tLOST\tSUMMARY")
 	for _, p := range plans {
@@ -117,7 +117,7 @@ func describeZone(zone *time.Location, from, to time.Time) (name, layout string)
 	return name, layout
 }
 
-func writeFindings(out io.Writer, p cluster.Plan) {
+func writeFindings(out io.Writer, p report.Plan) {
 	count := map[string]int{}
 	for _, f := range p.Findings {
 		if count[f.Code]++; count[f.Code] <= maxFindingsInTable {
@@ -132,7 +132,7 @@ func writeFindings(out io.Writer, p cluster.Plan) {
 	}
 }
 
-func writeWindows(out io.Writer, p cluster.Plan, layout string) {
+func writeWindows(out io.Writer, p report.Plan, layout string) {
 	if len(p.Occurrences) == 0 {
 		printf(out, "\n  No window opens in this time.\n")
 		return
@@ -146,7 +146,7 @@ func writeWindows(out io.Writer, p cluster.Plan, layout string) {
 	}
 }
 
-func writeForecast(out io.Writer, p cluster.Plan, layout string) {
+func writeForecast(out io.Writer, p report.Plan, layout string) {
 	rotated, lost := p.CountTurns()
 	unchanged, never := 0, 0
 	for _, l := range p.Lives {

@@ -4,8 +4,8 @@ import (
 	"io"
 	"testing"
 
-	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
+	"github.com/tasuki-io/tasuki/internal/nodes/report"
 	"github.com/tasuki-io/tasuki/internal/reference"
 )
 
@@ -13,7 +13,7 @@ func TestReferenceOfTheCommands(t *testing.T) {
 	root := newRootCommand(io.Discard, io.Discard)
 	reference.Keep(t, "nodes/reference/tasuki.md", reference.Page("Commands of tasuki", "cmd/tasuki")+reference.CommandPages(root))
 	reference.KeepSchemas(t, root, map[string]any{
-		"tasuki plan":              []cluster.Plan{},
+		"tasuki plan":              []report.Plan{},
 		"tasuki explain nodepool":  explain.Explanation{},
 		"tasuki explain nodeclaim": explain.Explanation{},
 		"tasuki status":            []explain.Overview{},

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/cli"
-	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/page"
+	"github.com/tasuki-io/tasuki/internal/nodes/report"
 )
 
 const (
@@ -26,7 +26,7 @@ const (
 
 // planServer serves the plans of a cluster as web pages. It reads the cluster only when a page asks.
 type planServer struct {
-	readCluster func(ctx context.Context) (cluster.Objects, error)
+	readCluster func(ctx context.Context) (report.Objects, error)
 	days        int
 	now         func() time.Time
 
@@ -38,7 +38,7 @@ type planServer struct {
 type clusterPlans struct {
 	at    time.Time
 	in    planInput
-	plans []cluster.Plan
+	plans []report.Plan
 	err   error
 }
 

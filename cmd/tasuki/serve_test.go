@@ -16,15 +16,15 @@ import (
 
 	"github.com/tasuki-io/tasuki/deploy"
 	"github.com/tasuki-io/tasuki/internal/cli"
-	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
+	"github.com/tasuki-io/tasuki/internal/nodes/report"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
 // examplePool is a NodePool in rotation.
-func examplePool(t *testing.T) cluster.Objects {
+func examplePool(t *testing.T) report.Objects {
 	t.Helper()
-	reader, err := manifest.NewReader(cluster.ManifestKinds(deploy.CRD())...)
+	reader, err := manifest.NewReader(report.ManifestKinds(deploy.CRD())...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -32,7 +32,7 @@ func examplePool(t *testing.T) cluster.Objects {
 	if err != nil {
 		t.Fatal(err)
 	}
-	objects, _, err := cluster.ObjectsFromManifests(read)
+	objects, _, err := report.ObjectsFromManifests(read)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -63,13 +63,13 @@ func TestPagesOfACluster(t *testing.T) {
 	objects := examplePool(t)
 	now := time.Date(2026, 12, 1, 2, 30, 0, 0, time.UTC)
 	reads, failing := 0, false
-	h := (&planServer{days: 30, now: func() time.Time { return now }, readCluster: func(ctx context.Context) (cluster.Objects, error) {
+	h := (&planServer{days: 30, now: func() time.Time { return now }, readCluster: func(ctx context.Context) (report.Objects, error) {
 		reads++
 		if _, bounded := ctx.Deadline(); !bounded {
 			t.Error("nothing bounds a read of the cluster")
 		}
 		if failing {
-			return cluster.Objects{}, errors.New("no route to host")
+			return report.Objects{}, errors.New("no route to host")
 		}
 		return objects, nil
 	}}).handler()
@@ -103,7 +103,7 @@ func TestPagesOfACluster(t *testing.T) {
 
 // Nobody reads the cluster through another name, and nothing but the pages is there.
 func TestPagesAreForThisMachine(t *testing.T) {
-	h := (&planServer{days: 30, now: time.Now, readCluster: func(context.Context) (cluster.Objects, error) { return cluster.Objects{}, nil }}).handler()
+	h := (&planServer{days: 30, now: time.Now, readCluster: func(context.Context) (report.Objects, error) { return report.Objects{}, nil }}).handler()
 	for _, c := range []struct {
 		method, path, host string
 		want               int
@@ -130,7 +130,7 @@ func TestServePages(t *testing.T) {
 	ended := make(chan error)
 	objects := examplePool(t)
 	go func() {
-		read := func(context.Context) (cluster.Objects, error) { return objects, nil }
+		read := func(context.Context) (report.Objects, error) { return objects, nil }
 		ended <- (&planServer{readCluster: read, days: 30, now: time.Now}).run(ctx, "127.0.0.1:0", out)
 	}()
 	line, err := bufio.NewReader(said).ReadString('\n')

@@ -17,8 +17,8 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/internal/cli"
-	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
+	"github.com/tasuki-io/tasuki/internal/nodes/report"
 )
 
 func newStatusCommand() *cobra.Command {
@@ -66,7 +66,7 @@ Exit codes: 0 shown, or interrupted; 1 the cluster cannot be read; 2 a mistake i
 				cmd.SetContext(ctx)
 			}
 			if serve != "" {
-				read := func(ctx context.Context) (cluster.Objects, error) { return cluster.ReadCluster(ctx, from) }
+				read := func(ctx context.Context) (report.Objects, error) { return report.ReadCluster(ctx, from) }
 				return (&planServer{readCluster: read, days: defaultPlanDays, now: time.Now}).run(cmd.Context(), serve, cmd.OutOrStdout())
 			}
 			inspector.LookAhead = !watch
@@ -92,7 +92,7 @@ Exit codes: 0 shown, or interrupted; 1 the cluster cannot be read; 2 a mistake i
 var watchInterval = 2 * time.Second
 
 // watchStatus shows the NodePools until ctx ends.
-func watchStatus(ctx context.Context, out io.Writer, inspector *cluster.Inspector, pools []string) error {
+func watchStatus(ctx context.Context, out io.Writer, inspector *report.Inspector, pools []string) error {
 	onTerminal := cli.IsTerminal(out)
 	var overviews []explain.Overview
 	var printed map[string]string

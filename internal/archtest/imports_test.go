@@ -31,6 +31,9 @@ var notInCore = []string{
 	"k8s.io/client-go/", "sigs.k8s.io/controller-runtime/", module + "internal/build",
 }
 
+// notInController lists what would only make the controller larger.
+var notInController = []string{module + "internal/nodes/report", "github.com/google/cel-go/", "cel.dev/", "k8s.io/apiserver/"}
+
 // clockFunctions are the functions of package time that read the clock or wait for it.
 var clockFunctions = []string{"After", "AfterFunc", "NewTicker", "NewTimer", "Now", "Since", "Sleep", "Tick", "Until"}
 
@@ -71,6 +74,9 @@ func TestImports(t *testing.T) {
 		}
 		if strings.HasPrefix(dir, "cmd/") && slices.Contains(p.Deps, "testing") {
 			t.Errorf("%s links package testing: a shipped program contains no test code", dir)
+		}
+		if i := slices.IndexFunc(p.Deps, func(dep string) bool { return hasAnyPrefix(dep, notInController) }); i >= 0 && dir == "cmd/tasuki-controller" {
+			t.Errorf("%s links %s, which only the commands need", dir, p.Deps[i])
 		}
 		if len(p.GoFiles) > 0 && p.Doc == "" {
 			t.Errorf("%s has no package comment: say in one sentence what the package is for", dir)

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/deploy"
-	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
+	"github.com/tasuki-io/tasuki/internal/nodes/report"
 )
 
 // node is one of the NodePool of the examples, born at noon of a Sunday.
@@ -34,7 +34,7 @@ func read(t *testing.T, file string) string {
 
 // The life of a node under examples/policy.yaml, as tasuki plan has it.
 func TestPictureOfALife(t *testing.T) {
-	reader, err := manifest.NewReader(cluster.ManifestKinds(deploy.CRD())...)
+	reader, err := manifest.NewReader(report.ManifestKinds(deploy.CRD())...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -46,7 +46,7 @@ func TestPictureOfALife(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	all, _, err := cluster.ObjectsFromManifests(objects)
+	all, _, err := report.ObjectsFromManifests(objects)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -27,8 +27,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/log/zap"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
-	observed "github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/controller"
+	"github.com/tasuki-io/tasuki/internal/nodes/report"
 	"github.com/tasuki-io/tasuki/test/lab"
 	"github.com/tasuki-io/tasuki/test/process"
 )
@@ -38,7 +38,7 @@ type cluster struct {
 	lab       *lab.Lab
 	client    client.WithWatch // as the lab's administrator
 	history   *lab.History
-	inspector *observed.Inspector // as a user who may only read
+	inspector *report.Inspector // as a user who may only read
 
 	controller *process.Process // of the shared cluster
 	metrics    string           // the address of its metrics
@@ -183,7 +183,7 @@ func startSharedCluster() (*cluster, error) {
 }
 
 // newInspector asks for explanations as a user who has the role of examples/roles.yaml and no other.
-func newInspector(l *lab.Lab, admin *rest.Config) (*observed.Inspector, error) {
+func newInspector(l *lab.Lab, admin *rest.Config) (*report.Inspector, error) {
 	roles, err := os.ReadFile("../../examples/roles.yaml")
 	if err != nil {
 		return nil, err
@@ -198,7 +198,7 @@ func newInspector(l *lab.Lab, admin *rest.Config) (*observed.Inspector, error) {
 	config := rest.CopyConfig(admin)
 	config.Impersonate = rest.ImpersonationConfig{UserName: user}
 	c, err := client.New(config, client.Options{Scheme: controller.Scheme()})
-	return &observed.Inspector{Client: c, Namespace: lab.ControllerNamespace, Now: time.Now}, err
+	return &report.Inspector{Client: c, Namespace: lab.ControllerNamespace, Now: time.Now}, err
 }
 
 // startController starts a controller for this test, which needs an exclusive cluster. The kubeconfig may be empty, or

@@ -16,8 +16,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/tasuki-io/tasuki/internal/human"
-	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/page"
+	"github.com/tasuki-io/tasuki/internal/nodes/report"
 )
 
 var planFiles = []string{"-f", "testdata/policy.yaml", "-f", "testdata/cluster.yaml"}
@@ -48,7 +48,7 @@ const readPage = `[...document.querySelectorAll('.pool')].map((pool) => ({
 func contentFromJSON(t *testing.T, args ...string) []pageContent {
 	t.Helper()
 	out, _ := runPlan(t, append(args, "-o", "json")...)
-	var plans []cluster.Plan
+	var plans []report.Plan
 	if err := json.Unmarshal([]byte(out), &plans); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
@@ -293,7 +293,7 @@ func TestLivePage(t *testing.T) {
 	var asked, down atomic.Int32
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		name := fmt.Sprintf("api-%d", asked.Load())
-		plans := []cluster.Plan{{NodePool: name, Zone: time.UTC}}
+		plans := []report.Plan{{NodePool: name, Zone: time.UTC}}
 		var err error
 		switch {
 		case r.URL.Path != "/"+page.Fragment:

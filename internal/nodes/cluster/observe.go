@@ -7,9 +7,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -41,32 +41,42 @@ type Observer struct {
 	RestartNamespaces []string // in which Deployments with one replica may be restarted (N-180)
 
 	SequentialReads bool         // for simulations, which cannot follow goroutines, and to get the same error each time
-	ReadPolicy      policyReader // nil is ReadPolicy
+	ReadPolicy      PolicyReader // nil is ReadPolicy
 
-	forCommand bool      // reads for a person, who may have fewer rights than the controller
-	workloads  *sync.Map // of a command; gets the workloads that are read
+	ForCommand bool                               // reads for a person, who may have fewer rights than the controller
+	Keep       func(kind string, o client.Object) // of a command; gets the workloads and volumes that are read
 }
 
-var onlyPlaceholders = client.MatchingLabels{pods.LabelPlaceholder: "true"}
+// Lists are the objects from which a snapshot begins.
+type Lists struct {
+	Policies   []v1alpha1.RotationPolicy
+	NodePools  []karpv1.NodePool
+	NodeClaims []karpv1.NodeClaim
+	Nodes      []corev1.Node
+	Pods       []corev1.Pod // at least the placeholders
+}
+
+// OnlyPlaceholders selects the placeholders among the pods.
+var OnlyPlaceholders = client.MatchingLabels{pods.LabelPlaceholder: "true"}
 
 // ObservePool reads a NodePool and what belongs to it, without the pods of its nodes. It returns nil if the NodePool does
 // not exist.
 func (r *Observer) ObservePool(ctx context.Context, from client.Reader, name string, now time.Time) (*rotation.Snapshot, error) {
-	o, err := r.readObjects(ctx, from, client.MatchingLabels{karpv1.NodePoolLabelKey: name}, client.InNamespace(r.Namespace), onlyPlaceholders)
+	o, err := r.ReadLists(ctx, from, client.MatchingLabels{karpv1.NodePoolLabelKey: name}, client.InNamespace(r.Namespace), OnlyPlaceholders)
 	if err != nil {
 		return nil, fmt.Errorf("observe NodePool %s: %w", name, err)
 	}
 	// The NodePool must be read last. A mark is always written after the anchor that owns it. So every mark that was read
 	// above has its anchor in what is read now, unless its rotation has ended.
 	var pool karpv1.NodePool
-	if found, err := getObject(ctx, from, client.ObjectKey{Name: name}, &pool); err != nil || !found {
+	if found, err := GetObject(ctx, from, client.ObjectKey{Name: name}, &pool); err != nil || !found {
 		return nil, err
 	}
-	return r.newSnapshot(&pool, o, now), nil
+	return r.NewSnapshot(&pool, o, now), nil
 }
 
-// readObjects reads all policies and NodePools, the NodeClaims and Nodes with these labels, and these pods.
-func (r *Observer) readObjects(ctx context.Context, from client.Reader, ofPool client.MatchingLabels, which ...client.ListOption) (Objects, error) {
+// ReadLists reads all policies and NodePools, the NodeClaims and Nodes with these labels, and these pods.
+func (r *Observer) ReadLists(ctx context.Context, from client.Reader, ofPool client.MatchingLabels, which ...client.ListOption) (Lists, error) {
 	var (
 		claims   karpv1.NodeClaimList
 		nodes    corev1.NodeList
@@ -81,11 +91,11 @@ func (r *Observer) readObjects(ctx context.Context, from client.Reader, ofPool c
 		func(ctx context.Context) error { return from.List(ctx, &policies) },
 		func(ctx context.Context) error { return from.List(ctx, &pools) },
 	)
-	return Objects{Policies: policies.Items, NodePools: pools.Items, NodeClaims: claims.Items, Nodes: nodes.Items, Pods: podList.Items, live: from, workloads: &sync.Map{}}, err
+	return Lists{Policies: policies.Items, NodePools: pools.Items, NodeClaims: claims.Items, Nodes: nodes.Items, Pods: podList.Items}, err
 }
 
-// newSnapshot returns what the objects say about a NodePool, without the pods on its nodes.
-func (r *Observer) newSnapshot(pool *karpv1.NodePool, o Objects, now time.Time) *rotation.Snapshot {
+// NewSnapshot returns what the objects say about a NodePool, without the pods on its nodes.
+func (r *Observer) NewSnapshot(pool *karpv1.NodePool, o Lists, now time.Time) *rotation.Snapshot {
 	s := &rotation.Snapshot{
 		NodePool: NodePoolFrom(pool), NodeClaims: NodeClaimsOf(pool.Name, o.NodeClaims),
 		Nodes: map[string]rotation.Node{}, Pods: map[string][]*corev1.Pod{},
@@ -134,15 +144,15 @@ func (r *Observer) ObservePods(ctx context.Context, s *rotation.Snapshot, now ti
 		}
 		var pod corev1.Pod
 		name := placeholder.Name(one.Claim)
-		found, err := getObject(ctx, r.Live, client.ObjectKey{Namespace: r.Namespace, Name: name}, &pod)
-		if err != nil && !(r.forCommand && apierrors.IsForbidden(err)) {
+		found, err := GetObject(ctx, r.Live, client.ObjectKey{Namespace: r.Namespace, Name: name}, &pod)
+		if err != nil && !(r.ForCommand && apierrors.IsForbidden(err)) {
 			return err
 		}
 		if found && pod.Spec.NodeSelector[karpv1.NodePoolLabelKey] == s.NodePool.Name {
 			s.Placeholders = append(s.Placeholders, PlaceholderFrom(&pod))
 		}
 	}
-	if r.forCommand { // people want to know it also while nothing else could start
+	if r.ForCommand { // people want to know it also while nothing else could start
 		if err := r.observeOtherController(ctx, s); err != nil {
 			return err
 		}
@@ -161,7 +171,7 @@ func (r *Observer) ObservePods(ctx context.Context, s *rotation.Snapshot, now ti
 		pods := make([][]*corev1.Pod, len(nodes))
 		reads := []func(context.Context) error{func(ctx context.Context) error {
 			err := r.Live.List(ctx, &budgets)
-			if s.BudgetsUnread = r.forCommand && apierrors.IsForbidden(err); s.BudgetsUnread {
+			if s.BudgetsUnread = r.ForCommand && apierrors.IsForbidden(err); s.BudgetsUnread {
 				return nil
 			}
 			return err
@@ -176,10 +186,30 @@ func (r *Observer) ObservePods(ctx context.Context, s *rotation.Snapshot, now ti
 			s.Pods[node] = pods[i]
 		}
 		s.Budgets = budgetsOf(budgets.Items, s.Pods)
-		if err := errors.Join(r.observeReplicas(ctx, s), r.observeRoom(ctx, s, now)); err != nil {
+		if err := errors.Join(r.ObserveReplicas(ctx, s), r.observeRoom(ctx, s, now)); err != nil {
 			return err
 		}
 	}
+}
+
+// ObserveOtherNodes adds what the controller reads only when it is the turn of a node. A forecast needs it for all nodes.
+func (r *Observer) ObserveOtherNodes(ctx context.Context, s *rotation.Snapshot, all []corev1.Pod, budgets []policyv1.PodDisruptionBudget, now time.Time) error {
+	inspected := maps.Clone(s.Pods)
+	for i := range all {
+		node := all[i].Spec.NodeName
+		if _, ofPool := s.Nodes[node]; ofPool && inspected[node] == nil {
+			s.Pods[node] = append(s.Pods[node], &all[i])
+		}
+	}
+	s.Budgets = budgetsOf(budgets, s.Pods)
+	if err := r.observeRoom(ctx, s, now); err != nil {
+		return err
+	}
+	later := *s
+	later.NodePool.Annotations = nil // after the rotations under way
+	return r.observeWorkloads(ctx, s, slices.DeleteFunc(rotation.WorkloadsToInspect(later, now), func(w pods.Workload) bool {
+		return slices.ContainsFunc(s.Workloads, w.Is)
+	}))
 }
 
 // observeOtherController looks for node-rotation-controller, which uses the same API group.
@@ -342,8 +372,8 @@ func ListPodsOnNode(ctx context.Context, from client.Reader, node string) ([]*co
 	return pods, nil
 }
 
-// getObject reads one object and reports whether it exists.
-func getObject(ctx context.Context, from client.Reader, key client.ObjectKey, into client.Object) (found bool, err error) {
+// GetObject reads one object and reports whether it exists.
+func GetObject(ctx context.Context, from client.Reader, key client.ObjectKey, into client.Object) (found bool, err error) {
 	if len(content.IsPathSegmentName(key.Name)) > 0 {
 		return false, nil // somebody wrote this name into an annotation; no object can have it
 	}

@@ -16,11 +16,11 @@ import (
 	"github.com/tasuki-io/tasuki/internal/window"
 )
 
-// policyReader is ReadPolicy, or a faster equivalent of it in simulations.
-type policyReader func(p *v1alpha1.RotationPolicy, now time.Time) *rotation.Policy
+// PolicyReader is ReadPolicy, or a faster equivalent of it in simulations.
+type PolicyReader func(p *v1alpha1.RotationPolicy, now time.Time) *rotation.Policy
 
-// matchingPolicies returns the policies that select a NodePool, the most specific first.
-func matchingPolicies(pool metav1.Object, all []v1alpha1.RotationPolicy) []*v1alpha1.RotationPolicy {
+// MatchingPolicies returns the policies that select a NodePool, the most specific first.
+func MatchingPolicies(pool metav1.Object, all []v1alpha1.RotationPolicy) []*v1alpha1.RotationPolicy {
 	var out []*v1alpha1.RotationPolicy
 	for i := range all {
 		if all[i].Spec.NodePoolSelector.Selects(pool) {
@@ -36,7 +36,7 @@ func matchingPolicies(pool metav1.Object, all []v1alpha1.RotationPolicy) []*v1al
 // MostSpecificPolicies returns the matching policies with the highest specificity. If it is one, it governs the NodePool
 // (N-110); if there are several, none does (N-111).
 func MostSpecificPolicies(pool metav1.Object, all []v1alpha1.RotationPolicy) []*v1alpha1.RotationPolicy {
-	matching := matchingPolicies(pool, all)
+	matching := MatchingPolicies(pool, all)
 	for i, p := range matching {
 		if p.Spec.NodePoolSelector.Specificity() < matching[0].Spec.NodePoolSelector.Specificity() {
 			return matching[:i]
@@ -46,7 +46,7 @@ func MostSpecificPolicies(pool metav1.Object, all []v1alpha1.RotationPolicy) []*
 }
 
 // GoverningPolicy returns the policy that governs a NodePool, or the names of those that tie.
-func GoverningPolicy(pool metav1.Object, all []v1alpha1.RotationPolicy, now time.Time, read policyReader) rotation.Governance {
+func GoverningPolicy(pool metav1.Object, all []v1alpha1.RotationPolicy, now time.Time, read PolicyReader) rotation.Governance {
 	if read == nil {
 		read = ReadPolicy
 	}

@@ -22,8 +22,8 @@ import (
 // revisionLabels have the same value on the pods of one owner. They only make a list shorter: without one, the whole namespace is read.
 var revisionLabels = []string{appsv1.DefaultDeploymentUniqueLabelKey, appsv1.ControllerRevisionHashLabelKey, "rollouts-pod-template-hash"}
 
-// observeReplicas adds the other pods of the workloads that no PodDisruptionBudget protects.
-func (r *Observer) observeReplicas(ctx context.Context, s *rotation.Snapshot) error {
+// ObserveReplicas adds the other pods of the workloads that no PodDisruptionBudget protects.
+func (r *Observer) ObserveReplicas(ctx context.Context, s *rotation.Snapshot) error {
 	type group struct{ namespace, label string }
 	values, groupOf := map[group][]string{}, map[types.UID]group{}
 	for _, pod := range s.UnguardedPods() {
@@ -57,7 +57,7 @@ func (r *Observer) observeReplicas(ctx context.Context, s *rotation.Snapshot) er
 			continue
 		}
 		var node corev1.Node
-		found, err := getObject(ctx, r.Cache, client.ObjectKey{Name: replica.Node.Name}, &node)
+		found, err := GetObject(ctx, r.Cache, client.ObjectKey{Name: replica.Node.Name}, &node)
 		if err != nil {
 			return err
 		}

@@ -14,8 +14,8 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 )
 
-// labelledPods returns the unfinished pods that have the label of node-rotation-controller.
-func labelledPods(ctx context.Context, from client.Reader) ([]corev1.Pod, error) {
+// LabelledPods returns the unfinished pods that have the label of node-rotation-controller.
+func LabelledPods(ctx context.Context, from client.Reader) ([]corev1.Pod, error) {
 	var list corev1.PodList
 	err := from.List(ctx, &list, client.MatchingLabels{"app.kubernetes.io/name": "node-rotation-controller"})
 	return slices.DeleteFunc(list.Items, func(pod corev1.Pod) bool { return pods.HasFinished(&pod) }), err
@@ -24,7 +24,7 @@ func labelledPods(ctx context.Context, from client.Reader) ([]corev1.Pod, error)
 // podOfOtherController returns a pod of node-rotation-controller, or "". Its chart labels the pods, but so can every user of a namespace.
 // So the pod must also be in a namespace of administrators, or have the right to delete NodeClaims (N-99).
 func podOfOtherController(ctx context.Context, from client.Reader, ownNamespace string) (string, error) {
-	labelled, err := labelledPods(ctx, from)
+	labelled, err := LabelledPods(ctx, from)
 	if err != nil {
 		return "", err
 	}

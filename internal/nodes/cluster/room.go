@@ -99,8 +99,8 @@ func withoutRight(s *rotation.Snapshot, err error, unchecked string) error {
 
 // keep remembers an object that a command has read, for the page of a plan.
 func (r *Observer) keep(kind string, o client.Object) {
-	if r.forCommand {
-		r.workloads.Store(workloadKey{kind, client.ObjectKeyFromObject(o)}, o)
+	if r.Keep != nil {
+		r.Keep(kind, o)
 	}
 }
 
@@ -165,7 +165,7 @@ func (r *Observer) observeHost(ctx context.Context, s *rotation.Snapshot, node s
 		return err
 	}
 	var drivers storagev1.CSINode
-	_, err = getObject(ctx, r.Live, client.ObjectKey{Name: node}, &drivers)
+	_, err = GetObject(ctx, r.Live, client.ObjectKey{Name: node}, &drivers)
 	s.Room.AttachLimits[node] = map[string]int{}
 	for _, d := range drivers.Spec.Drivers {
 		if d.Allocatable != nil && d.Allocatable.Count != nil {
@@ -184,7 +184,7 @@ func (r *Observer) observeDaemonSets(ctx context.Context, s *rotation.Snapshot, 
 			continue
 		}
 		var set appsv1.DaemonSet
-		found, err := getObject(ctx, r.Live, key, &set)
+		found, err := GetObject(ctx, r.Live, key, &set)
 		if err != nil {
 			return withoutRight(s, err, "which DaemonSets have no pod on a new node (get daemonsets)")
 		}

@@ -92,7 +92,7 @@ func (r *Observer) hasOutlivedNode(ctx context.Context, pod *corev1.Pod) bool {
 		return false
 	}
 	var node corev1.Node
-	found, _ := getObject(ctx, r.Cache, client.ObjectKey{Name: pod.Spec.NodeName}, &node)
+	found, _ := GetObject(ctx, r.Cache, client.ObjectKey{Name: pod.Spec.NodeName}, &node)
 	return !found || node.DeletionTimestamp != nil
 }
 
@@ -110,8 +110,8 @@ func (r *Observer) readWorkload(ctx context.Context, w pods.Workload) (*pods.Wor
 	default:
 		return nil, nil
 	}
-	found, err := getObject(ctx, r.Live, client.ObjectKey{Namespace: w.Namespace, Name: w.Name}, o)
-	if r.forCommand && apierrors.IsForbidden(err) {
+	found, err := GetObject(ctx, r.Live, client.ObjectKey{Namespace: w.Namespace, Name: w.Name}, o)
+	if r.ForCommand && apierrors.IsForbidden(err) {
 		return nil, nil
 	}
 	if !found {

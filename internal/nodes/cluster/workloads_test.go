@@ -1,12 +1,12 @@
 package cluster
 
 import (
-	"sync"
 	"testing"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 	"sigs.k8s.io/yaml"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
@@ -65,7 +65,7 @@ spec: {nodeName: `+node+`, tolerations: [{operator: Exists}]}
 status: {phase: Running, conditions: [{type: Ready, status: "True"}]}`), &pod); err != nil {
 			t.Fatal(err)
 		}
-		objects := objectReader{workloads: &sync.Map{}, Pods: []corev1.Pod{pod}, Nodes: []corev1.Node{{ObjectMeta: metav1.ObjectMeta{Name: "there"}}}}
+		objects := fake.NewClientBuilder().WithObjects(&pod, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "there"}}).Build()
 		counted := []pods.Workload{{Kind: "StrimziPodSet", Namespace: "shop", Name: "kafka"}}
 		if _, err := (&Observer{Live: objects, Cache: objects}).countPods(t.Context(), counted); err != nil || counted[0].Ready != want || counted[0].Replicas != 1 {
 			t.Errorf("on node %s: %+v (%v), want %d of 1 ready", node, counted[0], err, want)

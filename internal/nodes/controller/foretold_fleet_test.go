@@ -28,6 +28,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/report"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -491,7 +492,7 @@ func (f *fleet) over(pool string, to time.Time) bool {
 
 // settle has everything come true, from now on, that a plan assumes: Karpenter is in time, and
 // what is not Ready yet, and not due, will be.
-func (f *fleet) settle(plans []cluster.Plan) {
+func (f *fleet) settle(plans []report.Plan) {
 	f.punctual, f.agenda, f.turns, f.heirs = true, nil, map[string][]forecast.ExpectedRotation{}, map[string]string{}
 	surges := map[string]bool{}
 	for _, o := range f.api.objects[simPods] {
@@ -560,9 +561,9 @@ func (f *fleet) awaited(p *corev1.Pod) string {
 }
 
 // photo is what a plan is made of.
-func (f *fleet) photo() cluster.Objects {
-	o, _ := cluster.ReadCluster(context.Background(), fleetClient{fleet: f}) // its reads do not fail
-	for i := range o.NodePools {                                             // this Karpenter takes as long as the policy estimates, and not as long as before
+func (f *fleet) photo() report.Objects {
+	o, _ := report.ReadCluster(context.Background(), fleetClient{fleet: f}) // its reads do not fail
+	for i := range o.NodePools {                                            // this Karpenter takes as long as the policy estimates, and not as long as before
 		o.NodePools[i].Annotations = maps.Clone(o.NodePools[i].Annotations)
 		delete(o.NodePools[i].Annotations, rotation.AnnotationDurations)
 	}

@@ -20,13 +20,13 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
-	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/report"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
-func newInspector(c client.Client) *cluster.Inspector {
-	return &cluster.Inspector{Client: c, Namespace: "node-rotation-system", Now: func() time.Time { return now }}
+func newInspector(c client.Client) *report.Inspector {
+	return &report.Inspector{Client: c, Namespace: "node-rotation-system", Now: func() time.Time { return now }}
 }
 
 // readOnly fails the test if something is written.
@@ -167,7 +167,7 @@ func TestInspectMissingObjects(t *testing.T) {
 		"some pools": func() error { _, err := q.Overviews(t.Context(), []string{"web"}); return err },
 		"its freeze": func() error { _, err := q.NodePool(t.Context(), "web"); return err },
 	} {
-		if err := ask(); !errors.Is(err, cluster.ErrNotFound) {
+		if err := ask(); !errors.Is(err, report.ErrNotFound) {
 			t.Errorf("%s: %v", what, err)
 		}
 	}

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/deploy"
-	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
+	"github.com/tasuki-io/tasuki/internal/nodes/report"
 )
 
 // BenchmarkPlan is what tasuki plan -f does with 2,000 NodeClaims, as kubectl prints them, and 90 days. The windows are too
@@ -40,9 +40,9 @@ spec:
 	})
 }
 
-func objectsIn(t testing.TB, text string) cluster.Objects {
+func objectsIn(t testing.TB, text string) report.Objects {
 	t.Helper()
-	r, err := manifest.NewReader(cluster.ManifestKinds(deploy.CRD())...)
+	r, err := manifest.NewReader(report.ManifestKinds(deploy.CRD())...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -50,7 +50,7 @@ func objectsIn(t testing.TB, text string) cluster.Objects {
 	if err != nil {
 		t.Fatal(err)
 	}
-	o, _, err := cluster.ObjectsFromManifests(read)
+	o, _, err := report.ObjectsFromManifests(read)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/tasuki-io/tasuki/deploy"
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
+	"github.com/tasuki-io/tasuki/internal/nodes/report"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -36,7 +37,7 @@ func TestPlanCluster(t *testing.T) {
 			return nil
 		},
 	}, webPolicy(), limited, claim("a", 48*time.Hour, nil), node("a", nil), claim("b", 12*time.Hour, nil), node("b", nil), stray)
-	o, err := cluster.ReadCluster(context.Background(), server)
+	o, err := report.ReadCluster(context.Background(), server)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -51,7 +52,7 @@ func TestPlanCluster(t *testing.T) {
 		t.Fatalf("plans: %+v", plans)
 	}
 	from := now // an open window that does not close has the edges of the plan
-	want := []cluster.PlanTurn{{NodeClaim: "a", Occurrence: &from, Margin: "288h0m0s"}, {NodeClaim: "b", Occurrence: &from, Margin: "312h0m0s"}}
+	want := []report.PlanTurn{{NodeClaim: "a", Occurrence: &from, Margin: "288h0m0s"}, {NodeClaim: "b", Occurrence: &from, Margin: "312h0m0s"}}
 	if diff := cmp.Diff(want, plans[0].Forecast); diff != "" {
 		t.Errorf("forecast (-want +got):\n%s", diff)
 	}
@@ -61,7 +62,7 @@ func TestPlanCluster(t *testing.T) {
 }
 
 func TestNodeClaimWithoutAge(t *testing.T) {
-	r, err := manifest.NewReader(cluster.ManifestKinds(deploy.CRD())...)
+	r, err := manifest.NewReader(report.ManifestKinds(deploy.CRD())...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -75,7 +76,7 @@ spec:
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, _, err = cluster.ObjectsFromManifests(read)
+	_, _, err = report.ObjectsFromManifests(read)
 	want := "claims.yaml: document 1, line 1: NodeClaim a: metadata.creationTimestamp is missing, and with it the age of the node"
 	if err == nil || err.Error() != want {
 		t.Errorf("error is %v, want %s", err, want)
@@ -89,12 +90,12 @@ func TestWhatFilesLeaveOut(t *testing.T) {
 	sick := claim("sick", time.Hour, nil)
 	sick.StatusConditions().SetFalse("Ready", "Sick", "")
 	sick.Status.Capacity = corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("4")}
-	read := func(more ...any) cluster.Objects {
+	read := func(more ...any) report.Objects {
 		var objects []manifest.Object
 		for _, v := range append(more, pool(nil), bare.DeepCopy(), sick.DeepCopy()) {
 			objects = append(objects, manifest.Object{Value: v})
 		}
-		o, notes, err := cluster.ObjectsFromManifests(objects)
+		o, notes, err := report.ObjectsFromManifests(objects)
 		if err != nil || len(notes) > 0 {
 			t.Fatalf("%v, notes %q", err, notes)
 		}
@@ -134,7 +135,7 @@ func TestYAMLLeadsToTheSamePlan(t *testing.T) {
 	server := apiServer(interceptor.Funcs{}, webPolicy(), limited, claim("a", 300*time.Hour, nil), node("a", nil),
 		claim("b", 290*time.Hour, map[string]string{rotation.AnnotationState: rotation.StateFailed, rotation.AnnotationFailedAt: "2026-03-04T02:00:00Z"}), node("b", map[string]string{karpv1.DoNotDisruptAnnotationKey: "true"}),
 		sick, node("c", nil), busy, daemon)
-	o, err := cluster.ReadCluster(context.Background(), server)
+	o, err := report.ReadCluster(context.Background(), server)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -146,7 +147,7 @@ func TestYAMLLeadsToTheSamePlan(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r, err := manifest.NewReader(cluster.ManifestKinds(deploy.CRD())...)
+	r, err := manifest.NewReader(report.ManifestKinds(deploy.CRD())...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -154,7 +155,7 @@ func TestYAMLLeadsToTheSamePlan(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	again, notes, err := cluster.ObjectsFromManifests(read)
+	again, notes, err := report.ObjectsFromManifests(read)
 	if err != nil || len(notes) > 0 {
 		t.Fatalf("%v, notes %q", err, notes)
 	}

@@ -16,7 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
-	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/report"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -140,7 +140,7 @@ func TestImagesLeaveTimeForHooks(t *testing.T) {
 func TestCommandsShowThePulls(t *testing.T) {
 	p := newPullingPool(0, "good1", "slow1")
 	reconcileOnce(t, p.PoolReconciler)
-	x, err := (&cluster.Inspector{Client: p.Client, Namespace: p.Namespace, Now: p.Now}).Explain(t.Context(), "web", "")
+	x, err := (&report.Inspector{Client: p.Client, Namespace: p.Namespace, Now: p.Now}).Explain(t.Context(), "web", "")
 	if err != nil || x.Code != "awaitingImages" || x.Rotation.WaitsFor != "node node-b has 1 of 2 images, and pulls slow1" || !x.Rotation.Until.Equal(now.Add(5*time.Minute)) {
 		t.Errorf("%s: %+v (%v)", x.Code, x.Rotation, err)
 	}
@@ -152,7 +152,7 @@ func TestForecastCountsThePulls(t *testing.T) {
 		policy, moving := webPolicy(), pod("job", "node-a", "1")
 		policy.Spec.PrePull.Enabled, moving.Spec.Containers[0].Image = enabled, "job"
 		moving.OwnerReferences = []metav1.OwnerReference{{Kind: "Job", Name: "job", Controller: new(true)}}
-		o, err := cluster.ReadCluster(t.Context(), apiServer(interceptor.Funcs{}, policy, pool(nil), moving,
+		o, err := report.ReadCluster(t.Context(), apiServer(interceptor.Funcs{}, policy, pool(nil), moving,
 			claim("a", 50*time.Hour, nil), node("a", nil), claim("b", 40*time.Hour, nil), node("b", nil)))
 		if err != nil {
 			t.Fatal(err)

@@ -14,9 +14,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
-	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/report"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -71,7 +71,7 @@ func (l *simLaws) sameReason(of *incarnation, pool string) {
 	if err == nil {
 		err = observer.ObservePods(ctx, s, at)
 	}
-	inspector := cluster.Inspector{Client: server, Namespace: "elsewhere", Now: func() time.Time { return at }, ReadPolicy: simReadPolicy}
+	inspector := report.Inspector{Client: server, Namespace: "elsewhere", Now: func() time.Time { return at }, ReadPolicy: simReadPolicy}
 	rows, statusErr := inspector.Overviews(ctx, []string{pool})
 	x, explainErr := inspector.Explain(ctx, pool, "")
 	if err := errors.Join(err, statusErr, explainErr); err != nil {

@@ -50,7 +50,7 @@ func TestSimulation(t *testing.T) {
 		steps += r.run(s, simWeather)
 		worlds++
 		if s.laws.broken != "" {
-			report(t, world, s)
+			reportBreach(t, world, s)
 			return
 		}
 		s.close()
@@ -68,7 +68,7 @@ func TestSimulation(t *testing.T) {
 	}
 }
 
-func report(t *testing.T, world uint64, s *sim) {
+func reportBreach(t *testing.T, world uint64, s *sim) {
 	lines := s.lines
 	tail := lines[max(0, len(lines)-25):]
 	var b strings.Builder

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/report"
 )
 
 // month is a month of the calendar, in the time zone of the windows.
@@ -26,7 +26,7 @@ type day struct {
 }
 
 // planMonths returns the calendar of a plan.
-func planMonths(p cluster.Plan, from, to time.Time) []month {
+func planMonths(p report.Plan, from, to time.Time) []month {
 	if p.Policy == nil {
 		return nil
 	}
@@ -77,7 +77,7 @@ func startOfDay(y int, m time.Month, d int, zone *time.Location) time.Time {
 }
 
 // openingOnDay returns the part of an occurrence that lies on a day, as 02:00 and 06:00.
-func openingOnDay(o cluster.PlanOccurrence, start, end time.Time, zone *time.Location) (from, to string) {
+func openingOnDay(o report.PlanOccurrence, start, end time.Time, zone *time.Location) (from, to string) {
 	const clock = "15:04"
 	from, to = "00:00", "24:00"
 	if o.Start.After(start) {

@@ -16,13 +16,13 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/human"
-	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
+	"github.com/tasuki-io/tasuki/internal/nodes/report"
 )
 
 // Page is a web page with plans.
 type Page struct {
-	Plans    []cluster.Plan
+	Plans    []report.Plan
 	From, To time.Time
 	Source   string // of the objects, for people
 	Notes    []string

@@ -10,11 +10,11 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
 	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/report"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -62,7 +62,7 @@ func request(texts ...string) Request {
 }
 
 // plansOf is what files come to in ten days from 2026-12-01.
-func plansOf(t *testing.T, texts ...string) (plans []cluster.Plan, from, to time.Time) {
+func plansOf(t *testing.T, texts ...string) (plans []report.Plan, from, to time.Time) {
 	t.Helper()
 	r, err := manifestReader()
 	if err != nil {
@@ -76,7 +76,7 @@ func plansOf(t *testing.T, texts ...string) (plans []cluster.Plan, from, to time
 	if err != nil {
 		t.Fatal(err)
 	}
-	o, _, err := cluster.ObjectsFromManifests(read)
+	o, _, err := report.ObjectsFromManifests(read)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -103,7 +103,7 @@ func TestWhatIsFoundIsText(t *testing.T) {
 	const evil = `</textarea></script><img src=x onerror="alert(1)">`
 	from := time.Date(2026, 12, 1, 0, 0, 0, 0, time.UTC)
 	name := evil
-	p := cluster.Plan{
+	p := report.Plan{
 		NodePool: evil, Policy: &name, Zone: time.UTC, Reason: rotation.Reason{Code: rotation.Code(evil), Message: evil}, Choice: evil,
 		Findings:   []rotation.Finding{{Code: evil, Severity: rotation.Fatal, Message: evil, Remedy: evil}},
 		Arithmetic: []rotation.NamedValue{{Name: evil, Value: evil, Formula: evil}},
@@ -111,7 +111,7 @@ func TestWhatIsFoundIsText(t *testing.T) {
 		Active:     []explain.Progress{{NodeClaim: evil, Surge: evil, Mode: evil}},
 	}
 	out := write(t, Page{
-		Plans: []cluster.Plan{p}, From: from, To: from.AddDate(0, 0, 10), Source: evil, Notes: []string{evil}, Version: evil, Pools: []string{evil},
+		Plans: []report.Plan{p}, From: from, To: from.AddDate(0, 0, 10), Source: evil, Notes: []string{evil}, Version: evil, Pools: []string{evil},
 		Files: []manifest.File{{Name: evil, Text: fmt.Appendf(nil, "kind: Pod\nmetadata: {name: %q}", evil)}}, Simulator: Simulator{Exec: "", Wasm: "AAAA"},
 	})
 	if strings.Contains(out, "<img") {

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/human"
-	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/report"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -51,7 +51,7 @@ type verdict struct {
 
 // poolView has the values of pools.html.
 type poolView struct {
-	cluster.Plan
+	report.Plan
 	ID      string
 	Verdict verdict
 	Active  []progressView
@@ -63,11 +63,11 @@ type poolView struct {
 
 // problemView has the values of problems.html.
 type problemView struct {
-	cluster.Plan
+	report.Plan
 	More []string // notes about what is left out
 }
 
-func newProblemView(p cluster.Plan) problemView {
+func newProblemView(p report.Plan) problemView {
 	out := problemView{Plan: p}
 	leaveOut := func(what string, all int) {
 		if all > maxFindings {
@@ -124,7 +124,7 @@ func zoneName(zone *time.Location) string {
 }
 
 // WritePlans writes the part of the page that shows plans.
-func WritePlans(w io.Writer, plans []cluster.Plan, from, to time.Time) error {
+func WritePlans(w io.Writer, plans []report.Plan, from, to time.Time) error {
 	v, err := newPlansView(plans, from, to)
 	if err != nil {
 		return err
@@ -132,12 +132,12 @@ func WritePlans(w io.Writer, plans []cluster.Plan, from, to time.Time) error {
 	return html.ExecuteTemplate(w, "plans.html", v)
 }
 
-func newPlansView(plans []cluster.Plan, from, to time.Time) (plansView, error) {
+func newPlansView(plans []report.Plan, from, to time.Time) (plansView, error) {
 	v := plansView{From: from, To: to, Zone: time.UTC}
-	if len(plans) > 0 && !slices.ContainsFunc(plans, func(p cluster.Plan) bool { return p.Zone.String() != plans[0].Zone.String() }) {
+	if len(plans) > 0 && !slices.ContainsFunc(plans, func(p report.Plan) bool { return p.Zone.String() != plans[0].Zone.String() }) {
 		v.Zone = plans[0].Zone
 	}
-	text, severity := cluster.Verdict(plans)
+	text, severity := report.Verdict(plans)
 	v.Verdict, v.Timeline = verdict{cmp.Or(string(severity), "ok"), text}, timeline{from, to}.view(plans, v.Zone)
 	var pools []poolView
 	var problems []problemView
@@ -167,7 +167,7 @@ func newPlansView(plans []cluster.Plan, from, to time.Time) (plansView, error) {
 	return v, err
 }
 
-func newPoolView(p cluster.Plan, id string, from, to time.Time) (poolView, error) {
+func newPoolView(p report.Plan, id string, from, to time.Time) (poolView, error) {
 	out := poolView{Plan: p, ID: id, Verdict: summarizePlan(p)}
 	for _, r := range p.Active {
 		out.Active = append(out.Active, progressView{r, phaseTexts[r.Phase], newTimestamp(r.Since, p.Zone)})
@@ -191,12 +191,12 @@ var phaseTexts = map[rotation.Phase]string{
 	rotation.PhaseFinish: "cleans up",
 }
 
-func summarizePlan(p cluster.Plan) verdict {
+func summarizePlan(p report.Plan) verdict {
 	text, severity := p.Summary()
 	return verdict{cmp.Or(string(severity), "ok"), text}
 }
 
-func windowRows(p cluster.Plan) []windowRow {
+func windowRows(p report.Plan) []windowRow {
 	started := map[int64]int{}
 	for _, t := range p.Forecast {
 		if t.Occurrence != nil {
@@ -223,7 +223,7 @@ type nodeRow struct {
 }
 
 // nodeRows returns the lost nodes, then the rotated ones in the order of their rotations, then the others.
-func nodeRows(p cluster.Plan, t timeline) []nodeRow {
+func nodeRows(p report.Plan, t timeline) []nodeRow {
 	var out []nodeRow
 	for _, l := range p.Lives {
 		n := nodeRow{Name: l.NodeClaim, Due: newTimestamp(l.Due, p.Zone), Deadline: newTimestamp(l.Deadline, p.Zone), Bar: t.barFor(l)}

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/deploy"
-	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
+	"github.com/tasuki-io/tasuki/internal/nodes/report"
 )
 
 // Request is a question of a page to its simulator.
@@ -36,7 +36,7 @@ type Answer struct {
 const MaxDays = 400
 
 // manifestReader is made only once, because it takes long to compile the rules of the kinds.
-var manifestReader = sync.OnceValues(func() (*manifest.Reader, error) { return manifest.NewReader(cluster.ManifestKinds(deploy.CRD())...) })
+var manifestReader = sync.OnceValues(func() (*manifest.Reader, error) { return manifest.NewReader(report.ManifestKinds(deploy.CRD())...) })
 
 // Simulate plans for the files of a request.
 func Simulate(r Request) Answer {
@@ -67,7 +67,7 @@ func planRequest(r Request) (html, verdict string, err error) {
 	if err != nil {
 		return "", "", err
 	}
-	objects, notes, err := cluster.ObjectsFromManifests(read.Objects)
+	objects, notes, err := report.ObjectsFromManifests(read.Objects)
 	if err != nil {
 		return "", "", err
 	}
@@ -86,7 +86,7 @@ func planRequest(r Request) (html, verdict string, err error) {
 		}
 	}
 	sentences := []string{"Nothing is lost, and no finding is fatal."}
-	if text, _ := cluster.SummarizeProblems(plans); text != "" {
+	if text, _ := report.SummarizeProblems(plans); text != "" {
 		sentences[0] = text + "."
 	}
 	for _, n := range append(read.Notes(), notes...) {

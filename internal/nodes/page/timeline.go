@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
+	"github.com/tasuki-io/tasuki/internal/nodes/report"
 )
 
 const (
@@ -34,7 +34,7 @@ type timelinePool struct {
 	Nodes                      []nodeRow
 }
 
-func (c timeline) view(plans []cluster.Plan, zone *time.Location) (v timelineView) {
+func (c timeline) view(plans []report.Plan, zone *time.Location) (v timelineView) {
 	from, step := c.From.In(zone), 1+(int(c.To.Sub(c.From).Hours()/24)-1)/timelineDates
 	for n := 1; ; n += step {
 		day := startOfDay(from.Year(), from.Month(), from.Day()+n, zone)
@@ -44,7 +44,7 @@ func (c timeline) view(plans []cluster.Plan, zone *time.Location) (v timelineVie
 		v.Dates = append(v.Dates, timelineDate{float64(100*c.position(day)) / timelineWidth, day.Format("Mon 2 Jan")})
 		v.Grid += fmt.Sprintf("M%d 0v20", c.position(day))
 	}
-	plans = slices.DeleteFunc(slices.Clone(plans), func(p cluster.Plan) bool { return p.Policy == nil })
+	plans = slices.DeleteFunc(slices.Clone(plans), func(p report.Plan) bool { return p.Policy == nil })
 	for _, p := range plans {
 		pool := c.poolRow(p)
 		if most := timelineNodes / len(plans); len(pool.Nodes) > most {
@@ -55,7 +55,7 @@ func (c timeline) view(plans []cluster.Plan, zone *time.Location) (v timelineVie
 	return v
 }
 
-func (c timeline) poolRow(p cluster.Plan) timelinePool {
+func (c timeline) poolRow(p report.Plan) timelinePool {
 	var windows, rotations, losses []string
 	for _, o := range p.Occurrences {
 		left := max(0, c.position(o.Start))

@@ -1,9 +1,10 @@
-package cluster
+// Package report has what only the commands need: it reads a whole cluster or files, and makes plans, proposals and overviews of them. The
+// controller does not link it.
+package report
 
 import (
 	"cmp"
 	"context"
-	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -15,7 +16,7 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
-	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -41,7 +42,7 @@ type workloadKey struct {
 
 // ReadCluster reads the objects of a cluster, with all pods and PodDisruptionBudgets.
 func ReadCluster(ctx context.Context, from client.Reader) (Objects, error) {
-	o, err := (&Observer{SequentialReads: true}).readObjects(ctx, from, nil)
+	o, err := readObjects(ctx, from)
 	if err != nil {
 		return Objects{}, err
 	}
@@ -54,17 +55,17 @@ func ReadCluster(ctx context.Context, from client.Reader) (Objects, error) {
 }
 
 // snapshots returns the snapshots of these NodePools, or of all if there are no names, in the order of their names.
-func (o Objects) snapshots(ctx context.Context, r *Observer, names []string, now time.Time) ([]*rotation.Snapshot, error) {
+func (o Objects) snapshots(ctx context.Context, r *cluster.Observer, names []string, now time.Time) ([]*rotation.Snapshot, error) {
 	var out []*rotation.Snapshot
 	for i := range o.NodePools {
 		pool := &o.NodePools[i]
 		if len(names) > 0 && !slices.Contains(names, pool.Name) {
 			continue
 		}
-		s := r.newSnapshot(pool, o, now)
+		s := r.NewSnapshot(pool, o.lists(), now)
 		err := r.ObservePods(ctx, s, now)
 		if err == nil && o.hasAllPods {
-			err = o.addOtherNodes(ctx, r, s, now)
+			s.BudgetsUnread, err = o.budgetsUnread, r.ObserveOtherNodes(ctx, s, o.Pods, o.Budgets, now)
 		}
 		if err != nil {
 			return nil, err
@@ -86,22 +87,18 @@ func (o Objects) checkNames(names []string) error {
 	return nil
 }
 
-// addOtherNodes adds what the controller reads only when it is the turn of a node. A forecast needs it for all nodes.
-func (o Objects) addOtherNodes(ctx context.Context, r *Observer, s *rotation.Snapshot, now time.Time) error {
-	inspected := maps.Clone(s.Pods)
-	for i := range o.Pods {
-		node := o.Pods[i].Spec.NodeName
-		if _, ofPool := s.Nodes[node]; ofPool && inspected[node] == nil {
-			s.Pods[node] = append(s.Pods[node], &o.Pods[i])
-		}
-	}
-	s.Budgets, s.BudgetsUnread = budgetsOf(o.Budgets, s.Pods), o.budgetsUnread
-	if err := r.observeRoom(ctx, s, now); err != nil {
-		return err
-	}
-	later := *s
-	later.NodePool.Annotations = nil // after the rotations under way
-	return r.observeWorkloads(ctx, s, slices.DeleteFunc(rotation.WorkloadsToInspect(later, now), func(w pods.Workload) bool {
-		return slices.ContainsFunc(s.Workloads, w.Is)
-	}))
+// lists returns those of the objects from which a snapshot begins.
+func (o Objects) lists() cluster.Lists {
+	return cluster.Lists{Policies: o.Policies, NodePools: o.NodePools, NodeClaims: o.NodeClaims, Nodes: o.Nodes, Pods: o.Pods}
+}
+
+// readObjects reads the policies, NodePools, NodeClaims and Nodes of a cluster, and these pods.
+func readObjects(ctx context.Context, from client.Reader, which ...client.ListOption) (Objects, error) {
+	l, err := (&cluster.Observer{SequentialReads: true}).ReadLists(ctx, from, nil, which...)
+	return Objects{Policies: l.Policies, NodePools: l.NodePools, NodeClaims: l.NodeClaims, Nodes: l.Nodes, Pods: l.Pods, live: from, workloads: &sync.Map{}}, err
+}
+
+// keep remembers an object that was read, for the page of a plan.
+func (o Objects) keep(kind string, read client.Object) {
+	o.workloads.Store(workloadKey{kind, client.ObjectKeyFromObject(read)}, read)
 }

@@ -1,4 +1,4 @@
-package cluster
+package report
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/proposal"
 )
 
@@ -25,7 +26,7 @@ func (o Objects) Propose(ctx context.Context, draft v1alpha1.RotationPolicy, hou
 	if len(chosen) == 0 {
 		return proposal.Proposal{}, errors.New("every NodePool has a policy already: name those that should get a new one")
 	}
-	r, observer := proposal.Request{Hours: hours, Now: now}, o.observer(DefaultNamespace)
+	r, observer := proposal.Request{Hours: hours, Now: now}, o.observer(cluster.DefaultNamespace)
 	draft.Name, draft.Spec.NodePoolSelector.Names = "(new)", chosen
 	policies := []v1alpha1.RotationPolicy{draft}
 	for _, p := range o.Policies {
@@ -65,7 +66,7 @@ func (o Objects) poolsToPropose(names []string) (chosen, notes []string) {
 	}
 	for i := range o.NodePools {
 		pool := &o.NodePools[i]
-		if has := PolicyNames(MostSpecificPolicies(pool, o.Policies)); len(has) > 0 {
+		if has := cluster.PolicyNames(cluster.MostSpecificPolicies(pool, o.Policies)); len(has) > 0 {
 			notes = append(notes, fmt.Sprintf("NodePool %s keeps RotationPolicy %s: name the pool to get a new one", pool.Name, strings.Join(has, ", ")))
 		} else {
 			chosen = append(chosen, pool.Name)

@@ -1,4 +1,4 @@
-package cluster
+package report
 
 import (
 	"cmp"
@@ -28,6 +28,7 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 )
@@ -109,7 +110,7 @@ func ObjectsFromManifests(read []manifest.Object) (o Objects, notes []string, er
 	}
 	for i := range o.Policies {
 		p := o.Policies[i : i+1]
-		if len(o.NodePools) > 0 && !slices.ContainsFunc(o.NodePools, func(pool karpv1.NodePool) bool { return len(matchingPolicies(&pool, p)) > 0 }) {
+		if len(o.NodePools) > 0 && !slices.ContainsFunc(o.NodePools, func(pool karpv1.NodePool) bool { return len(cluster.MatchingPolicies(&pool, p)) > 0 }) {
 			what := "metadata.labels"
 			if len(p[0].Spec.NodePoolSelector.Names) > 0 {
 				what = "name and labels"

@@ -1,4 +1,4 @@
-package cluster
+package report
 
 import (
 	"cmp"
@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
 	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
@@ -153,7 +154,7 @@ func SummarizeProblems(plans []Plan) (text string, fatal bool) {
 
 // PlanPools forecasts these NodePools, or all if there are no names, in the order of their names.
 func (o Objects) PlanPools(ctx context.Context, names []string, now, to time.Time) ([]Plan, error) {
-	snapshots, err := o.snapshots(ctx, o.observer(DefaultNamespace), nil, now)
+	snapshots, err := o.snapshots(ctx, o.observer(cluster.DefaultNamespace), nil, now)
 	if err != nil {
 		return nil, err
 	}
@@ -176,7 +177,7 @@ func (o Objects) PlanPools(ctx context.Context, names []string, now, to time.Tim
 	for i := range plans {
 		for _, p := range o.NodePools {
 			if p.Name == plans[i].NodePool {
-				plans[i].Choice = explainChoice(matchingPolicies(&p, o.Policies), plans[i].Policy)
+				plans[i].Choice = explainChoice(cluster.MatchingPolicies(&p, o.Policies), plans[i].Policy)
 			}
 		}
 	}

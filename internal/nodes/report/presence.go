@@ -1,4 +1,4 @@
-package cluster
+package report
 
 import (
 	"cmp"
@@ -12,37 +12,28 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
-// LeaseName is the name of the controller's lease.
-const LeaseName = "tasuki-controller"
-
 // maxSilence is how long a controller may give no sign of life. A standby takes over in half of this time.
 const maxSilence = 30 * time.Second
-
-// ChartPods returns the pods of the controller that the chart has installed, in any namespace.
-func ChartPods(ctx context.Context, from client.Reader) ([]corev1.Pod, error) {
-	var list corev1.PodList
-	err := from.List(ctx, &list, client.MatchingLabels{"app.kubernetes.io/name": "tasuki", "app.kubernetes.io/component": "controller"})
-	return list.Items, err
-}
 
 // whyNoController returns what shows that no controller runs (N-124). It returns "" if one runs, or if the user cannot find out.
 func (i *Inspector) whyNoController(ctx context.Context, o Objects) string {
 	isOld := func(t time.Time) bool { return i.Now().Sub(t) > maxSilence }
 	var lease coordinationv1.Lease
-	key := client.ObjectKey{Namespace: i.observer(o).Namespace, Name: LeaseName}
-	_, leaseErr := getObject(ctx, i.Client, key, &lease)
+	key := client.ObjectKey{Namespace: i.observer(o).Namespace, Name: cluster.LeaseName}
+	_, leaseErr := cluster.GetObject(ctx, i.Client, key, &lease)
 	renewed := lease.Spec.RenewTime
 	if renewed != nil && !isOld(renewed.Time) {
 		return ""
 	}
 	// A Ready pod outweighs an old lease, because the clock of this machine can be wrong.
-	replicas, err := ChartPods(ctx, i.Client)
+	replicas, err := cluster.ChartPods(ctx, i.Client)
 	if err != nil || slices.ContainsFunc(replicas, func(p corev1.Pod) bool { return pods.IsReady(&p) }) {
 		return ""
 	}
@@ -90,7 +81,7 @@ func waitForController(first *explain.Progress, others []explain.Progress) {
 
 // SignOfController returns what shows that a controller still runs, or "". It needs no RotationPolicy.
 func (i *Inspector) SignOfController(ctx context.Context) (string, error) {
-	replicas, err := ChartPods(ctx, i.Client)
+	replicas, err := cluster.ChartPods(ctx, i.Client)
 	if err != nil {
 		return "", fmt.Errorf("look for the pods of the controller: %w", err)
 	}
@@ -100,14 +91,14 @@ func (i *Inspector) SignOfController(ctx context.Context) (string, error) {
 		}
 	}
 	// The label is enough here: a person reads the refusal, and may lack the right to ask what the pod may do.
-	if others, err := labelledPods(ctx, i.Client); err != nil {
+	if others, err := cluster.LabelledPods(ctx, i.Client); err != nil {
 		return "", fmt.Errorf("look for node-rotation-controller: %w", err)
 	} else if len(others) > 0 {
 		return "node-rotation-controller uses the same marks, and has the pod " + client.ObjectKeyFromObject(&others[0]).String(), nil
 	}
 	var lease coordinationv1.Lease
-	key := client.ObjectKey{Namespace: i.Namespace, Name: LeaseName}
-	_, err = getObject(ctx, i.Client, key, &lease)
+	key := client.ObjectKey{Namespace: i.Namespace, Name: cluster.LeaseName}
+	_, err = cluster.GetObject(ctx, i.Client, key, &lease)
 	if s := lease.Spec; s.RenewTime != nil && s.LeaseDurationSeconds != nil && i.Now().Sub(s.RenewTime.Time).Seconds() < float64(*s.LeaseDurationSeconds) {
 		return fmt.Sprintf("it holds the lease %s", key), nil
 	}

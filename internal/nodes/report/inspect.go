@@ -1,4 +1,4 @@
-package cluster
+package report
 
 import (
 	"context"
@@ -12,6 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
@@ -23,8 +24,8 @@ type Inspector struct {
 	Namespace string        // of the controller, unless it has published that
 	Now       func() time.Time
 
-	LookAhead  bool         // Overviews reads all pods, to show which ones will hold up a node
-	ReadPolicy policyReader // nil is ReadPolicy
+	LookAhead  bool                 // Overviews reads all pods, to show which ones will hold up a node
+	ReadPolicy cluster.PolicyReader // nil is ReadPolicy
 }
 
 // ErrNotFound is returned, wrapped, when an object that the caller has named does not exist.
@@ -43,7 +44,7 @@ func (i *Inspector) FindClaim(ctx context.Context, name string) (claim, pool str
 	if errors.Is(err, ErrNotFound) {
 		var n corev1.Node
 		if i.get(ctx, "Node", name, &n) == nil {
-			if claim = NodeFrom(&n).Claim; claim == "" {
+			if claim = cluster.NodeFrom(&n).Claim; claim == "" {
 				return "", "", fmt.Errorf("there is no NodeClaim for Node %s: Karpenter did not create it, and nothing rotates it", name)
 			}
 			err = i.get(ctx, "NodeClaim", claim, &c)
@@ -64,7 +65,7 @@ func (i *Inspector) FindClaim(ctx context.Context, name string) (claim, pool str
 func (i *Inspector) NodePool(ctx context.Context, name string) (rotation.NodePool, error) {
 	var pool karpv1.NodePool
 	err := i.get(ctx, "NodePool", name, &pool)
-	return NodePoolFrom(&pool), err
+	return cluster.NodePoolFrom(&pool), err
 }
 
 func (i *Inspector) get(ctx context.Context, kind, name string, into client.Object) error {
@@ -91,7 +92,7 @@ func (i *Inspector) snapshots(ctx context.Context, names []string) ([]*rotation.
 	if i.LookAhead {
 		objects, err = ReadCluster(ctx, i.Client)
 	} else {
-		objects, err = (&Observer{SequentialReads: true}).readObjects(ctx, i.Client, nil, onlyPlaceholders)
+		objects, err = readObjects(ctx, i.Client, cluster.OnlyPlaceholders)
 	}
 	if err != nil {
 		return nil, Objects{}, err
@@ -110,7 +111,7 @@ func (i *Inspector) Explain(ctx context.Context, pool, claim string) (explain.Ex
 	r, now := i.observer(objects), i.Now()
 	snapshots, err := objects.snapshots(ctx, r, []string{pool}, now)
 	if err == nil {
-		err = r.observeReplicas(ctx, snapshots[0])
+		err = r.ObserveReplicas(ctx, snapshots[0])
 	}
 	if err != nil {
 		return explain.Explanation{}, err
@@ -122,7 +123,7 @@ func (i *Inspector) Explain(ctx context.Context, pool, claim string) (explain.Ex
 	return x, nil
 }
 
-func (i *Inspector) observer(o Objects) *Observer {
+func (i *Inspector) observer(o Objects) *cluster.Observer {
 	r := o.observer(i.Namespace)
 	r.ReadPolicy = i.ReadPolicy
 	return r

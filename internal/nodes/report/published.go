@@ -1,4 +1,4 @@
-package cluster
+package report
 
 import (
 	"slices"
@@ -8,14 +8,9 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
-
-// DefaultMaxRotations is how many NodePools rotate at the same time if nobody says otherwise.
-const DefaultMaxRotations = 3
-
-// DefaultNamespace is that of the controller if nobody says otherwise.
-const DefaultNamespace = "node-rotation-system"
 
 // published returns a status into which the controller has written its settings, or the defaults. Controller is nil if the controller or
 // the CustomResourceDefinition is older than that field.
@@ -25,13 +20,13 @@ func (o Objects) published() v1alpha1.RotationPolicyStatus {
 			return s
 		}
 	}
-	return v1alpha1.RotationPolicyStatus{MaxRotations: DefaultMaxRotations}
+	return v1alpha1.RotationPolicyStatus{MaxRotations: cluster.DefaultMaxRotations}
 }
 
 // observer returns an Observer with the settings of the controller. It uses namespace unless the controller names its own.
-func (o Objects) observer(namespace string) *Observer {
+func (o Objects) observer(namespace string) *cluster.Observer {
 	status := o.published()
-	r := &Observer{Live: o.live, Cache: objectReader(o), Namespace: namespace, MaxRotations: int(status.MaxRotations), forCommand: true, workloads: o.workloads}
+	r := &cluster.Observer{Live: o.live, Cache: objectReader(o), Namespace: namespace, MaxRotations: int(status.MaxRotations), ForCommand: true, Keep: o.keep}
 	if c := status.Controller; c != nil {
 		r.Namespace, r.RestartNamespaces = c.Namespace, c.RestartNamespaces
 	}
@@ -40,7 +35,7 @@ func (o Objects) observer(namespace string) *Observer {
 
 // writeError returns why the controller could not write for a NodePool, as it says in the status of the policy.
 func (o Objects) writeError(pool *karpv1.NodePool, s *rotation.Snapshot, now time.Time) string {
-	top := MostSpecificPolicies(pool, o.Policies)
+	top := cluster.MostSpecificPolicies(pool, o.Policies)
 	if len(top) != 1 {
 		return ""
 	}

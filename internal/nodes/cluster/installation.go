@@ -1,0 +1,24 @@
+package cluster
+
+import (
+	"context"
+
+	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+)
+
+// DefaultMaxRotations is how many NodePools rotate at the same time if nobody says otherwise.
+const DefaultMaxRotations = 3
+
+// DefaultNamespace is that of the controller if nobody says otherwise.
+const DefaultNamespace = "node-rotation-system"
+
+// LeaseName is the name of the controller's lease.
+const LeaseName = "tasuki-controller"
+
+// ChartPods returns the pods of the controller that the chart has installed, in any namespace.
+func ChartPods(ctx context.Context, from client.Reader) ([]corev1.Pod, error) {
+	var list corev1.PodList
+	err := from.List(ctx, &list, client.MatchingLabels{"app.kubernetes.io/name": "tasuki", "app.kubernetes.io/component": "controller"})
+	return list.Items, err
+}
