@@ -173,7 +173,7 @@ bench: ## run the benchmarks, for benchstat
 bench-outcome: ## compare what workloads notice of tasuki, of Karpenter's drift and of expiry
 	$(GO) test ./test/outcome -run '^$$' -bench Outcome -benchtime 1x -timeout 30m $(OUTCOME_FLAGS)
 
-bench-twins: ## let tasuki and Karpenter's drift replace the nodes of random clusters (half an hour)
+bench-twins: ## let tasuki and Karpenter's drift replace the nodes of random clusters (40 minutes)
 	$(GO) test ./test/twins -run '^$$' -bench Twins -benchtime 1x -timeout 120m $(TWINS_FLAGS)
 
 bench-prepull: ## compare prePull with Karpenter's drift, on real kubelets and a slow registry (needs root)

@@ -46,11 +46,26 @@ func (p pair) faults() (faults []string) {
 		}
 	}
 	for i, w := range p.Workloads {
-		if p.tasuki.Fewest[i] < p.drift.Fewest[i] {
+		if p.isWorse(i) {
 			faults = append(faults, fmt.Sprintf("%s had %d ready pods, and %d with drift", w.Name, p.tasuki.Fewest[i], p.drift.Fewest[i]))
 		}
 	}
 	return faults
+}
+
+// isWorse reports whether a workload had fewer ready pods than with drift. Karpenter drains the same old nodes in both twins, and may evict
+// as many pods at once. On a busy machine a successor can be ready before the last of these evictions, which is luck and no merit of a twin.
+func (p pair) isWorse(i int) bool {
+	w, atOnce := p.Workloads[i], 0
+	for at, replaced := range p.drift.Replaced {
+		if replaced {
+			atOnce = max(atOnce, w.replicasOn(at))
+		}
+	}
+	if w.Budget > 0 {
+		atOnce = min(atOnce, w.Budget)
+	}
+	return p.tasuki.Fewest[i] < min(p.drift.Fewest[i], len(w.On)-atOnce)
 }
 
 // driftLeftZone reports whether drift has given up a zone of the old nodes, and tasuki has kept it.
@@ -73,6 +88,7 @@ func printZoneCosts(pairs []pair) {
 type totals struct {
 	nodes, replaced, atFirstAttempt int
 	workloads, worse, better        int
+	unlucky                         int
 	empty, driftEmpty               int
 	pods, moves, driftMoves         int
 	cost, driftCost                 float64
@@ -92,7 +108,8 @@ func sum(pairs []pair) (t totals) {
 		}
 		for i, w := range p.Workloads {
 			t.workloads, t.pods = t.workloads+1, t.pods+len(w.On)
-			count(&t.worse, p.tasuki.Fewest[i] < p.drift.Fewest[i])
+			count(&t.worse, p.isWorse(i))
+			count(&t.unlucky, p.tasuki.Fewest[i] < p.drift.Fewest[i] && !p.isWorse(i))
 			count(&t.better, p.tasuki.Fewest[i] > p.drift.Fewest[i])
 		}
 		t.moves, t.driftMoves = t.moves+p.tasuki.Moves, t.driftMoves+p.drift.Moves
@@ -106,9 +123,9 @@ func (t totals) costRatio() float64 { return t.cost / t.driftCost }
 
 func (t totals) String() string {
 	return fmt.Sprintf("drift replaced %d nodes; tasuki replaced %d of them, %d at the first attempt\n"+
-		"of %d workloads, %d had fewer ready pods than with drift, and %d had more\n"+
+		"of %d workloads, %d had fewer ready pods than with drift, %d others only because drift evicted slowly, and %d had more\n"+
 		"%d pods moved %d times, and %d times with drift\n%d nodes are empty, and %d with drift\nthe others cost %.3f times as much as with drift",
-		t.nodes, t.replaced, t.atFirstAttempt, t.workloads, t.worse, t.better, t.pods, t.moves, t.driftMoves, t.empty, t.driftEmpty, t.costRatio())
+		t.nodes, t.replaced, t.atFirstAttempt, t.workloads, t.worse, t.unlucky, t.better, t.pods, t.moves, t.driftMoves, t.empty, t.driftEmpty, t.costRatio())
 }
 
 // printDifferences prints a line for each cluster whose twins differ.
@@ -195,4 +212,26 @@ func TestTwins(t *testing.T) {
 		t.Error(total)
 	}
 	reportFault(t, catalog, pairs)
+}
+
+// A node has seven of ten replicas.
+func TestWhatCountsAsWorse(t *testing.T) {
+	for name, tt := range map[string]struct {
+		budget, tasuki, drift int
+		worse                 bool
+	}{
+		"both lose the node":                 {0, 3, 3, false},
+		"drift has evicted slowly":           {0, 3, 4, false},
+		"tasuki has gathered replicas":       {0, 2, 3, true},
+		"so has drift":                       {0, 2, 2, false},
+		"tasuki has lost more than a budget": {2, 7, 8, true},
+	} {
+		p := pair{
+			cluster: cluster{Workloads: []workload{{Budget: tt.budget, On: []int{0, 0, 0, 0, 0, 0, 0, 1, 1, 1}}}},
+			tasuki:  result{Fewest: []int{tt.tasuki}}, drift: result{Fewest: []int{tt.drift}, Replaced: []bool{true, true}},
+		}
+		if p.isWorse(0) != tt.worse {
+			t.Errorf("%s: it counts as worse: %t", name, !tt.worse)
+		}
+	}
 }
