@@ -191,3 +191,15 @@ func TestNodesThatDoNotFit(t *testing.T) {
 		}
 	}
 }
+
+// TestWaitingPodGetsTheOldNodeFirst shows that no moment has a pod without a place and without a node on its way (N-52).
+func TestWaitingPodGetsTheOldNodeFirst(t *testing.T) {
+	w := PoolWithDueNode(t)
+	PerformPlan(t, w)
+	w.AddNode("blue-b", 0)
+	w.ClaimNamed("blue-b").Requirements = []placeholder.Requirement{{Key: placeholder.Marker, Operator: "DoesNotExist"}}
+	w.FirstPlaceholder().WaitingPod, w.Now = "default/web-2", w.Now.Add(time.Minute)
+	if got := ActNames(PerformPlan(t, w).Plan); !strings.HasPrefix(got, "beginRollback deletePlaceholder unprotectNode deleteSurge markFailed") {
+		t.Errorf("the plan is %s", got)
+	}
+}

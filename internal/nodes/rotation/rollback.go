@@ -61,10 +61,16 @@ func (r *Underway) undoAttempt(reason string) (plan []Step, kept string) {
 		surge, kept = r.deletableSurge()
 	}
 	plan = append([]Step{r.beginRollback(surge, reason)}, r.deletePlaceholder()...)
+	release := r.unprotectNodes()
+	// A pod that waits gets the old node back first. Karpenter would launch a node for it as soon as the new one is gone (N-52).
+	if i := slices.IndexFunc(release, func(st Step) bool { return st.On.Name == r.node }); i >= 0 && r.Placeholder != nil && r.Placeholder.WaitingPod != "" {
+		plan = append(plan, release[i])
+		release = slices.Delete(release, i, i+1)
+	}
 	for _, surge := range r.withSpareClaims(surge) {
 		plan = append(plan, Step{Act: ActDeleteSurge, On: surge.Object, Empty: r.Pool.nodesOfClaim(surge), Facts: Facts{NodeClaim: r.Claim, SurgeNode: surge.NodeName}})
 	}
-	return append(plan, r.unprotectNodes()...), kept
+	return append(plan, release...), kept
 }
 
 // withSpareClaims returns the surge, unless it is nil, and all other empty NodeClaims that the attempt has caused (N-73). The youngest ones stay
