@@ -178,7 +178,7 @@ func TestNodesThatAreTooSmallEndTheAttempt(t *testing.T) {
 		matchConstraints: {objectSelector: {matchLabels: {karpenter.sh/nodepool: %[1]s}}, resourceRules: [{apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [nodes]}]},
 		mutations: [{patchType: JSONPatch, jsonPatch: {expression: "[JSONPatch{op: 'replace', path: '/status/allocatable/cpu', value: '3790m'}]"}}]}}`, p.name)
 	p.applyYAML(`{apiVersion: admissionregistration.k8s.io/v1, kind: MutatingAdmissionPolicyBinding, metadata: {name: %[1]s}, spec: {policyName: %[1]s}}`, p.name)
-	delayNewNodes(t, c, p.name, 5*time.Second)
+	delayNewNodes(t, c, p.name, 15*time.Second) // on a busy machine, a pass can take longer than a faster start
 	p.checkFailsWithoutHarm(p.applyPolicy(), p.claimNames()[0], "fits none", 1)
 	if names := p.claimNames(); len(names) > 4 { // Karpenter can order a third one before the placeholder is gone
 		t.Errorf("NodeClaims ever: %v", names)
