@@ -145,9 +145,16 @@ func TestCases(t *testing.T) {
 	}
 }
 
+// start creates the NodePool when the scheduler has seen all pods, so that Karpenter plans for them together.
 func (p *pool) start(pods int, except ...string) {
 	p.t.Helper()
-	p.apply(except...)
+	p.create(false, except)
+	for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(time.Second) { // if they never come, awaitPods says so
+		if all := p.pods(); len(all) >= pods && !slices.ContainsFunc(all, func(pod corev1.Pod) bool { return len(pod.Status.Conditions) == 0 }) {
+			break
+		}
+	}
+	p.create(true, except)
 	p.awaitPods(pods)
 }
 

@@ -48,7 +48,9 @@ func startCluster(t *testing.T) *cluster {
 	c := &cluster{types: filepath.Join(t.TempDir(), "types.json")}
 	text, err := os.ReadFile("testdata/instance-types.json")
 	must(t, errors.Join(err, os.WriteFile(c.types, text, 0o600)))
-	c.lab, err = lab.Start(t.Context(), lab.Options{PodReadyDelay: 4 * time.Second, KarpenterEnv: map[string]string{"INSTANCE_TYPES_FILE_PATH": c.types}})
+	// The cases expect exact nodes. All of them share two cores, and a pause among the pods of one must not end Karpenter's batch.
+	env := map[string]string{"INSTANCE_TYPES_FILE_PATH": c.types, "BATCH_IDLE_DURATION": "3s", "BATCH_MAX_DURATION": "15s"}
+	c.lab, err = lab.Start(t.Context(), lab.Options{PodReadyDelay: 4 * time.Second, KarpenterEnv: env})
 	must(t, err)
 	t.Cleanup(func() { must(t, c.lab.Close()) })
 	config, err := c.lab.AdminConfig()
@@ -109,16 +111,22 @@ func (c *cluster) load(t *testing.T, file string) *pool {
 	return p
 }
 
-// apply creates the objects of the file, except those with these names. The NodePool comes last, so that Karpenter sees all pods at once.
+// apply creates the objects of the file, except those with these names.
 func (p *pool) apply(except ...string) {
 	p.t.Helper()
-	for _, pools := range []bool{false, true} {
-		for _, o := range p.objects {
-			if !slices.Contains(except, o.GetName()) && (o.GetKind() == "NodePool") == pools {
-				must(p.t, client.IgnoreAlreadyExists(p.client.Create(p.t.Context(), o.DeepCopy())))
-			}
+	p.create(false, except)
+	time.Sleep(time.Second)
+	p.create(true, except)
+	time.Sleep(time.Second)
+}
+
+// create creates either the NodePool or the other objects.
+func (p *pool) create(pools bool, except []string) {
+	p.t.Helper()
+	for _, o := range p.objects {
+		if !slices.Contains(except, o.GetName()) && (o.GetKind() == "NodePool") == pools {
+			must(p.t, client.IgnoreAlreadyExists(p.client.Create(p.t.Context(), o.DeepCopy())))
 		}
-		time.Sleep(time.Second)
 	}
 }
 
