@@ -148,7 +148,7 @@ func dueCount(c rotation.Census) string {
 	for _, n := range c {
 		all += n
 	}
-	text := fmt.Sprintf("%d of %d", c[reason.Eligible], all)
+	text := fmt.Sprintf("%d of %d", c.Candidates(), all)
 	if n := c[reason.Backoff]; n > 0 {
 		text += fmt.Sprintf(", %d in backoff", n)
 	}

@@ -31,6 +31,7 @@ func shortKey(key string) string { return strings.TrimPrefix(key, Prefix) }
 // Snapshot is what a fresh read shows.
 type World struct {
 	rotation.Snapshot
+	Cluster
 	Now time.Time
 
 	Stuck    bool            // the placeholder has a finalizer that keeps it after its deletion
@@ -55,12 +56,23 @@ func (u Violation) Error() string { return fmt.Sprintf("UNLAWFUL: %s: %s", u.ste
 
 func NewWorld(now time.Time) *World {
 	w := &World{Now: now}
-	w.Nodes, w.Pods = map[string]rotation.Node{}, map[string][]*corev1.Pod{}
+	w.Nodes, w.Pods, w.Reads = map[string]rotation.Node{}, map[string][]*corev1.Pod{}, w.Tables()
 	return w
 }
 
 // CopySnapshot returns a Snapshot that later writes do not change.
-func (w *World) CopySnapshot() rotation.Snapshot { return CloneSnapshot(w.Snapshot) }
+func (w *World) CopySnapshot() rotation.Snapshot {
+	s := CloneSnapshot(w.Snapshot)
+	s.Reads = new(w.Clone()).Tables()
+	return s
+}
+
+// Copy returns a World that changes on its own.
+func (w *World) Copy() *World {
+	out := &World{Snapshot: CloneSnapshot(w.Snapshot), Cluster: w.Clone(), Now: w.Now, Versions: w.Versions}
+	out.Reads = out.Tables()
+	return out
+}
 
 // NewObject returns the identity of a new object.
 func (w *World) NewObject(kind rotation.Kind, name string) rotation.Object {
@@ -379,6 +391,7 @@ func (w *World) ListOutcomes() []rotation.Outcome {
 	return os
 }
 
+// CloneSnapshot copies all but the Reads.
 func CloneSnapshot(s rotation.Snapshot) rotation.Snapshot {
 	s.NodePool.Annotations = maps.Clone(s.NodePool.Annotations)
 	s.NodePool.Requirements = slices.Clone(s.NodePool.Requirements)
@@ -405,14 +418,7 @@ func CloneSnapshot(s rotation.Snapshot) rotation.Snapshot {
 		n.Labels, n.Annotations, n.Taints = maps.Clone(n.Labels), maps.Clone(n.Annotations), slices.Clone(n.Taints)
 		s.Nodes[name] = n
 	}
-	s.Placeholders, s.Workloads = slices.Clone(s.Placeholders), slices.Clone(s.Workloads)
-	cloned := make(map[string][]*corev1.Pod, len(s.Pods))
-	for node, on := range s.Pods {
-		for _, pod := range on {
-			cloned[node] = append(cloned[node], pod.DeepCopy())
-		}
-	}
-	s.Pods = cloned
+	s.Placeholders = slices.Clone(s.Placeholders)
 	return s
 }
 

@@ -12,24 +12,14 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
-// observeDevices adds how many devices the old node and the surge nodes have, if a moving pod uses one (N-244).
-func (r *Observer) observeDevices(ctx context.Context, s *rotation.Snapshot, q rotation.Search) error {
-	if len(s.PodsWithDevices(q.Old)) == 0 {
-		return nil
+// readDevices returns how many devices a node has (N-244).
+func (r *Reading) readDevices(ctx context.Context, node rotation.DevicesOf) ([]rotation.Devices, error) {
+	var list resourcev1.ResourceSliceList
+	err := r.Live.List(ctx, &list, client.MatchingFields{resourcev1.ResourceSliceSelectorNodeName: string(node)})
+	if meta.IsNoMatchError(err) { // before Kubernetes 1.34; the DaemonSet of the driver is the only sign then
+		return nil, nil
 	}
-	found := map[string][]rotation.Devices{}
-	for _, node := range append([]string{q.Old}, q.Surges...) {
-		var list resourcev1.ResourceSliceList
-		err := r.Live.List(ctx, &list, client.MatchingFields{resourcev1.ResourceSliceSelectorNodeName: node})
-		if meta.IsNoMatchError(err) { // before Kubernetes 1.34; the DaemonSet of the driver is the only sign then
-			return nil
-		} else if err != nil {
-			return withoutRight(s, err, "whether a new node has its devices (list resourceslices)")
-		}
-		found[node] = countDevices(list.Items)
-	}
-	maps.Copy(s.Room.Devices, found)
-	return nil
+	return countDevices(list.Items), r.withoutRight(err, "whether a new node has its devices (list resourceslices)")
 }
 
 // countDevices counts only the newest generation of each pool, because a driver replaces its slices one after the other.

@@ -3,15 +3,15 @@ package cluster
 import (
 	"cmp"
 	"context"
-	"errors"
+	"maps"
 	"slices"
-	"time"
+	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	storagev1 "k8s.io/api/storage/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
@@ -20,81 +20,31 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
-// observeRoom adds what shows whether the pods of the inspected nodes can run elsewhere (N-53 to N-56).
-func (r *Observer) observeRoom(ctx context.Context, s *rotation.Snapshot, now time.Time) error {
-	if err := r.observeVolumes(ctx, s); err != nil {
-		return err
-	}
-	searches := s.Searches(now)
-	if len(searches) == 0 {
+// These reads show whether the pods of a node can run elsewhere (N-53 to N-56).
+
+// readNodesOutside reads the nodes that are not of the pool, once.
+func (r *Reading) readNodesOutside(ctx context.Context) error {
+	if r.others != nil {
 		return nil
 	}
-	s.Room = &rotation.Room{
-		Pods: map[string][]*corev1.Pod{}, Peers: map[string][]*corev1.Pod{},
-		AttachLimits: map[string]map[string]int{}, DaemonSets: map[types.NamespacedName]*corev1.PodSpec{},
-		Devices: map[string][]rotation.Devices{}, Asked: map[[2]string]bool{},
-	}
 	var nodes corev1.NodeList
-	if err := r.Cache.List(ctx, &nodes, client.UnsafeDisableDeepCopy); err != nil {
+	if err := WithoutCopies(r.Cache).List(ctx, &nodes); err != nil {
 		return err
 	}
+	r.others = map[string]rotation.Node{}
 	for i := range nodes.Items {
-		if n := &nodes.Items[i]; n.Labels[karpv1.NodePoolLabelKey] != s.NodePool.Name {
-			s.Room.Nodes = append(s.Room.Nodes, NodeFrom(n))
-		}
-	}
-	lacksPeers := func(q rotation.Search) bool { return !s.Room.KnowsPeers(q.Moving) }
-	for seen := map[types.NamespacedName]bool{}; ; {
-		if slices.ContainsFunc(searches, lacksPeers) { // the peers can show that no new node would take a pod
-			if err := r.observePeers(ctx, s.Room, searches, seen); err != nil {
-				return err
-			}
-			searches = s.Searches(now)
-			continue
-		}
-		for _, q := range searches {
-			if err := r.observeSearch(ctx, s, q); err != nil {
-				return err
-			}
-		}
-		if s.FindStranded(); len(s.Stranded) == 0 {
-			return nil
-		}
-		if searches = s.Searches(now); !slices.ContainsFunc(searches, lacksPeers) { // another node may go first now
-			return nil
-		}
-	}
-}
-
-// observeSearch adds the nodes that may take the pods of a search.
-func (r *Observer) observeSearch(ctx context.Context, s *rotation.Snapshot, q rotation.Search) error {
-	for _, node := range q.Surges {
-		if err := r.observeHost(ctx, s, node); err != nil {
-			return err
-		}
-	}
-	if len(q.Surges) > 0 {
-		if err := errors.Join(r.observeDaemonSets(ctx, s, q), r.observeDevices(ctx, s, q)); err != nil {
-			return err
-		}
-	}
-	for _, node := range q.Alternatives() {
-		if err := r.observeHost(ctx, s, node); err != nil {
-			return err
+		if _, ofPool := r.s.Nodes[nodes.Items[i].Name]; !ofPool {
+			r.others[nodes.Items[i].Name] = NodeFrom(&nodes.Items[i])
 		}
 	}
 	return nil
 }
 
-// withoutRight returns nil if a right is missing, and notes what cannot be checked then. Older charts do not grant these rights (N-58).
-func withoutRight(s *rotation.Snapshot, err error, unchecked string) error {
-	if !apierrors.IsForbidden(err) {
-		return err
-	}
-	if !slices.Contains(s.Unchecked, unchecked) {
-		s.Unchecked = append(s.Unchecked, unchecked)
-	}
-	return nil
+func (r *Reading) readOtherNodes(ctx context.Context, _ rotation.OtherNodes) ([]rotation.Node, error) {
+	err := r.readNodesOutside(ctx)
+	nodes := slices.SortedFunc(maps.Values(r.others), func(a, b rotation.Node) int { return strings.Compare(a.Name, b.Name) })
+	// The cache can still have a node that the pool has lost.
+	return slices.DeleteFunc(nodes, func(n rotation.Node) bool { return n.Labels[karpv1.NodePoolLabelKey] == r.s.NodePool.Name }), err
 }
 
 // keep remembers an object that a command has read, for the page of a plan.
@@ -104,93 +54,54 @@ func (r *Observer) keep(kind string, o client.Object) {
 	}
 }
 
-// observeVolumes reads the PersistentVolumes once, as soon as an inspected pod has a claim.
-func (r *Observer) observeVolumes(ctx context.Context, s *rotation.Snapshot) error {
-	needed := false
-	for _, onNode := range s.Pods {
-		needed = needed || slices.ContainsFunc(onNode, func(pod *corev1.Pod) bool { return len(pods.ClaimsOf(pod)) > 0 })
-	}
-	if !needed || s.Volumes != nil {
-		return nil
-	}
-	s.Volumes = pods.Volumes{}
-	for next := ""; ; {
-		var page corev1.PersistentVolumeList
-		err := r.Live.List(ctx, &page, client.Limit(pageSize), client.Continue(next))
+func (r *Reading) readVolumes(ctx context.Context, _ rotation.AllVolumes) (pods.Volumes, error) {
+	volumes := pods.Volumes{}
+	err := EachPage(ctx, r.Live, func(page *corev1.PersistentVolumeList) {
 		for i := range page.Items {
 			// A released volume still names its claim, and a new claim can have the same name.
 			if v := &page.Items[i]; v.Spec.ClaimRef != nil && cmp.Or(v.Status.Phase, corev1.VolumeBound) == corev1.VolumeBound {
-				s.Volumes[types.NamespacedName{Namespace: v.Spec.ClaimRef.Namespace, Name: v.Spec.ClaimRef.Name}] = pods.VolumeFrom(v)
+				volumes[types.NamespacedName{Namespace: v.Spec.ClaimRef.Namespace, Name: v.Spec.ClaimRef.Name}] = pods.VolumeFrom(v)
 				r.keep("PersistentVolume", v)
 			}
 		}
-		if next = page.Continue; next == "" || err != nil {
-			return withoutRight(s, err, "where the volumes of pods are (list persistentvolumes)")
-		}
-	}
+	})
+	return volumes, r.withoutRight(err, "where the volumes of pods are (list persistentvolumes)")
 }
 
-// observePeers adds the pods on other nodes on which the affinity or the spread of a moving pod depends.
-func (r *Observer) observePeers(ctx context.Context, room *rotation.Room, searches []rotation.Search, seen map[types.NamespacedName]bool) error {
-	add := func(pod *corev1.Pod) {
-		if key := client.ObjectKeyFromObject(pod); !seen[key] && !pods.HasFinished(pod) {
-			seen[key] = true
-			room.Peers[pod.Spec.NodeName] = append(room.Peers[pod.Spec.NodeName], &corev1.Pod{
+// readPeers returns the pods on which the affinity or the spread of a moving pod depends.
+func (r *Reading) readPeers(ctx context.Context, key rotation.PeersIn) (peers []*corev1.Pod, err error) {
+	selector, err := labels.Parse(key.Selector)
+	if err != nil {
+		return nil, err
+	}
+	err = r.podSource().EachPod(ctx, key.Namespace, selector, func(pod *corev1.Pod) {
+		if !pods.HasFinished(pod) {
+			peers = append(peers, &corev1.Pod{
 				ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: pod.Name, Labels: pod.Labels, DeletionTimestamp: pod.DeletionTimestamp},
-				Spec:       corev1.PodSpec{Affinity: pod.Spec.Affinity},
+				Spec:       corev1.PodSpec{NodeName: pod.Spec.NodeName, Affinity: pod.Spec.Affinity},
 			})
 		}
-	}
-	for _, q := range searches {
-		for _, pod := range q.Moving {
-			for _, peers := range pods.PeersOf(pod) {
-				if !room.Asked[peers.Key()] {
-					room.Asked[peers.Key()] = true
-					if err := r.eachPod(ctx, add, client.InNamespace(peers.Namespace), client.MatchingLabelsSelector{Selector: peers.Selector}); err != nil {
-						return err
-					}
-				}
-			}
-		}
-	}
-	return nil
+	})
+	return peers, err
 }
 
-// observeHost adds the pods of a node that may take others, and how many volumes it can have.
-func (r *Observer) observeHost(ctx context.Context, s *rotation.Snapshot, node string) (err error) {
-	if s.Pods[node] == nil && s.Room.Pods[node] == nil {
-		s.Room.Pods[node], err = ListPodsOnNode(ctx, r.Live, node)
-	}
-	if err != nil || len(s.Volumes) == 0 || s.Room.AttachLimits[node] != nil {
-		return err
-	}
+func (r *Reading) readAttachLimits(ctx context.Context, node rotation.AttachLimitsOf) (map[string]int, error) {
 	var drivers storagev1.CSINode
-	_, err = GetObject(ctx, r.Live, client.ObjectKey{Name: node}, &drivers)
-	s.Room.AttachLimits[node] = map[string]int{}
+	_, err := GetObject(ctx, r.Live, client.ObjectKey{Name: string(node)}, &drivers)
+	limits := map[string]int{}
 	for _, d := range drivers.Spec.Drivers {
 		if d.Allocatable != nil && d.Allocatable.Count != nil {
-			s.Room.AttachLimits[node][d.Name] = int(*d.Allocatable.Count)
+			limits[d.Name] = int(*d.Allocatable.Count)
 		}
 	}
-	return withoutRight(s, err, "how many volumes a node can have (get csinodes)")
+	return limits, r.withoutRight(err, "how many volumes a node can have (get csinodes)")
 }
 
-// observeDaemonSets adds the templates of the DaemonSets on the old node.
-func (r *Observer) observeDaemonSets(ctx context.Context, s *rotation.Snapshot, q rotation.Search) error {
-	for _, pod := range s.Pods[q.Old] {
-		of, _ := pods.WorkloadOf(pod)
-		key := client.ObjectKey{Namespace: of.Namespace, Name: of.Name}
-		if of.Kind != "DaemonSet" || s.Room.DaemonSets[key] != nil {
-			continue
-		}
-		var set appsv1.DaemonSet
-		found, err := GetObject(ctx, r.Live, key, &set)
-		if err != nil {
-			return withoutRight(s, err, "which DaemonSets have no pod on a new node (get daemonsets)")
-		}
-		if found && set.DeletionTimestamp == nil {
-			s.Room.DaemonSets[key] = &set.Spec.Template.Spec
-		}
+func (r *Reading) readDaemonSet(ctx context.Context, key rotation.DaemonSetNamed) (*corev1.PodSpec, error) {
+	var set appsv1.DaemonSet
+	found, err := GetObject(ctx, r.Live, client.ObjectKey(key), &set)
+	if !found || set.DeletionTimestamp != nil {
+		return nil, r.withoutRight(err, "which DaemonSets have no pod on a new node (get daemonsets)")
 	}
-	return nil
+	return &set.Spec.Template.Spec, nil
 }

@@ -12,6 +12,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -19,45 +20,52 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
-// observeWorkloads adds the workloads that a rotation has to leave as it found them.
-func (r *Observer) observeWorkloads(ctx context.Context, s *rotation.Snapshot, asked []pods.Workload) error {
+// readWorkloads adds the workloads that a rotation has to leave as it found them.
+func (r *Reading) readWorkloads(ctx context.Context, asked []rotation.WorkloadNamed) error {
+	named := func(key rotation.WorkloadNamed) pods.Workload {
+		return pods.Workload{Kind: key.Kind, Namespace: key.Namespace, Name: key.Name, Ready: key.ReadyBefore}
+	}
 	found, reads := make([]*pods.Workload, len(asked)), []func(context.Context) error{}
-	for i, w := range asked {
-		reads = append(reads, func(ctx context.Context) (err error) { found[i], err = r.readWorkload(ctx, w); return err })
+	for i, key := range asked {
+		reads = append(reads, func(ctx context.Context) (err error) { found[i], err = r.readWorkload(ctx, named(key)); return err })
 	}
 	if err := r.readTogether(ctx, reads...); err != nil {
 		return err
 	}
 	counted := map[string][]pods.Workload{} // by namespace
 	for i, w := range asked {
-		if found[i] != nil {
-			s.Workloads = append(s.Workloads, *found[i])
-		} else if w.Kind != "Deployment" && w.Kind != "ReplicaSet" { // operators have kinds of the name StatefulSet, too
+		if found[i] == nil && w.Kind != "Deployment" && w.Kind != "ReplicaSet" { // operators have kinds of the name StatefulSet, too
 			counted[w.Namespace] = append(counted[w.Namespace], pods.Workload{Kind: w.Kind, Namespace: w.Namespace, Name: w.Name, Counted: true})
 		}
 	}
 	for _, namespace := range slices.Sorted(maps.Keys(counted)) {
-		owners, err := r.countPods(ctx, counted[namespace], client.InNamespace(namespace))
+		owners, err := r.countPods(ctx, counted[namespace], namespace, labels.Everything())
 		if err != nil {
 			return err
 		}
-		for i := range counted[namespace] {
-			w := &counted[namespace][i]
-			if before := asked[slices.IndexFunc(asked, w.Is)].Ready; w.Replicas < before { // either it was scaled down, or successors are missing
-				if wanted, ok := r.readScale(ctx, namespace, owners[i]); ok && wanted <= w.Replicas {
+		for i, key := range asked {
+			j := slices.IndexFunc(counted[namespace], named(key).Is)
+			if j < 0 {
+				continue
+			}
+			w := counted[namespace][j]
+			if found[i] = &w; w.Replicas < key.ReadyBefore { // either it was scaled down, or successors are missing
+				if wanted, ok := r.readScale(ctx, namespace, owners[j]); ok && wanted <= w.Replicas {
 					w.Counted = false
 				}
 			}
 		}
-		s.Workloads = append(s.Workloads, counted[namespace]...)
+	}
+	for i, key := range asked {
+		r.s.Reads.Workloads.Set(key, found[i])
 	}
 	return nil
 }
 
 // countPods adds each pod to its workload, if that is one of these (N-152). It returns the owner of each workload that has a pod.
-func (r *Observer) countPods(ctx context.Context, workloads []pods.Workload, which ...client.ListOption) ([]*metav1.OwnerReference, error) {
+func (r *Observer) countPods(ctx context.Context, workloads []pods.Workload, namespace string, selector labels.Selector) ([]*metav1.OwnerReference, error) {
 	owners := make([]*metav1.OwnerReference, len(workloads))
-	return owners, r.eachPod(ctx, func(pod *corev1.Pod) {
+	return owners, r.podSource().EachPod(ctx, namespace, selector, func(pod *corev1.Pod) {
 		of, _ := pods.WorkloadOf(pod)
 		i := slices.IndexFunc(workloads, of.Is)
 		if i < 0 || pod.DeletionTimestamp != nil || pods.HasFinished(pod) {
@@ -74,7 +82,7 @@ func (r *Observer) countPods(ctx context.Context, workloads []pods.Workload, whi
 		if len(w.NotReady) < maxPodsInReason {
 			w.NotReady = append(w.NotReady, fmt.Sprintf("pod %s: %s", pod.Name, why))
 		}
-	}, which...)
+	})
 }
 
 // appendDown adds a pod that is not ready, unless it has only ended with its node.
@@ -154,7 +162,7 @@ func (r *Observer) readWorkload(ctx context.Context, w pods.Workload) (*pods.Wor
 	}
 	if before > 0 && !pods.IsEvicted(&template) { // the status can count pods of the old node
 		counted := []pods.Workload{{Kind: w.Kind, Namespace: w.Namespace, Name: w.Name}}
-		if _, err := r.countPods(ctx, counted, client.InNamespace(w.Namespace), client.MatchingLabelsSelector{Selector: selected}); err != nil {
+		if _, err := r.countPods(ctx, counted, w.Namespace, selected); err != nil {
 			return nil, err
 		}
 		w.Ready = min(w.Ready, counted[0].Ready)
@@ -162,22 +170,23 @@ func (r *Observer) readWorkload(ctx context.Context, w pods.Workload) (*pods.Wor
 	if w.Ready >= min(before, w.Replicas) {
 		return &w, nil
 	}
-	var list corev1.PodList
-	if err := r.Live.List(ctx, &list, client.InNamespace(w.Namespace), client.MatchingLabelsSelector{Selector: selected}); err != nil {
-		return nil, err
-	}
-	existing := slices.DeleteFunc(list.Items, func(pod corev1.Pod) bool { return pod.DeletionTimestamp != nil || !pods.OccupiesNode(&pod) })
-	for i := range existing {
-		pod := &existing[i]
-		if pods.IsReady(pod) {
-			continue
+	existing := 0
+	err = r.podSource().EachPod(ctx, w.Namespace, selected, func(pod *corev1.Pod) {
+		if pod.DeletionTimestamp != nil || !pods.OccupiesNode(pod) {
+			return
+		}
+		if existing++; pods.IsReady(pod) {
+			return
 		}
 		if w.Down = r.appendDown(ctx, w.Down, pod); len(w.NotReady) < maxPodsInReason {
 			w.NotReady = append(w.NotReady, fmt.Sprintf("pod %s: %s", pod.Name, pods.WhyNotReady(pod)))
 		}
+	})
+	if err != nil {
+		return nil, err
 	}
-	if len(existing) < w.Replicas {
-		w.NotReady = append(w.NotReady, fmt.Sprintf("%d of %d pods exist: %s", len(existing), w.Replicas, refusal))
+	if existing < w.Replicas {
+		w.NotReady = append(w.NotReady, fmt.Sprintf("%d of %d pods exist: %s", existing, w.Replicas, refusal))
 	}
 	return &w, nil
 }

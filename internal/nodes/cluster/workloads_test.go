@@ -3,6 +3,8 @@ package cluster
 import (
 	"testing"
 
+	"k8s.io/apimachinery/pkg/labels"
+
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -67,7 +69,7 @@ status: {phase: Running, conditions: [{type: Ready, status: "True"}]}`), &pod); 
 		}
 		objects := fake.NewClientBuilder().WithObjects(&pod, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "there"}}).Build()
 		counted := []pods.Workload{{Kind: "StrimziPodSet", Namespace: "shop", Name: "kafka"}}
-		if _, err := (&Observer{Live: objects, Cache: objects}).countPods(t.Context(), counted); err != nil || counted[0].Ready != want || counted[0].Replicas != 1 {
+		if _, err := (&Observer{Live: objects, Cache: objects}).countPods(t.Context(), counted, "", labels.Everything()); err != nil || counted[0].Ready != want || counted[0].Replicas != 1 {
 			t.Errorf("on node %s: %+v (%v), want %d of 1 ready", node, counted[0], err, want)
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -17,7 +16,7 @@ import (
 
 // withoutRefusedPods creates the pods of a decision as a dry run, and decides again while the cluster refuses one. So a quota or an
 // admission policy costs no cordon (N-230), and an image that it forbids costs no time (N-221).
-func (r *PoolReconciler) withoutRefusedPods(ctx context.Context, s *rotation.Snapshot, d rotation.Decision, now time.Time) (rotation.Decision, error) {
+func (r *PoolReconciler) withoutRefusedPods(ctx context.Context, s *rotation.Snapshot, d rotation.Decision, decide decider) (rotation.Decision, error) {
 	asking, cancel := context.WithTimeout(ctx, stepTimeout) // for all pods together, because the snapshot gets old
 	defer cancel()
 	s.RefusedPods = map[string]rotation.PodRefusal{}
@@ -45,12 +44,10 @@ func (r *PoolReconciler) withoutRefusedPods(ctx context.Context, s *rotation.Sna
 		if len(s.RefusedPods) == known {
 			return d, nil
 		}
-		if startsAttempt(d.Plan) { // another node may go first now
-			if err := r.ObservePods(ctx, s, now); err != nil {
-				return d, err
-			}
+		var err error
+		if d, err = decide(); err != nil {
+			return d, err
 		}
-		d = rotation.Decide(*s, now)
 	}
 }
 

@@ -430,10 +430,11 @@ func (f *fleet) run(t *rapid.T, to time.Time) bool {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if err := r.ObservePods(ctx, s, f.api.now); err != nil {
+			d, err := r.NewReading(s, f.api.now).Decide(ctx, rotation.Decide)
+			if err != nil {
 				t.Fatal(err)
 			}
-			sooner(rotation.Decide(*s, f.api.now).Wake) // the controller is taken at its word
+			sooner(d.Wake) // the controller is taken at its word
 			for _, o := range f.api.objects[simClaims] {
 				c := o.(*karpv1.NodeClaim)
 				if deadline, expires := deadlineOf(c); expires && c.DeletionTimestamp == nil && c.Labels[karpv1.NodePoolLabelKey] == name {

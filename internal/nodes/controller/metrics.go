@@ -104,7 +104,7 @@ func (m *metrics) setGauges(pool string, d rotation.Decision) {
 		freeze = math.Inf(1)
 	}
 	for name, v := range map[string]float64{
-		"candidates":              float64(g.Census[reason.Eligible]),
+		"candidates":              float64(g.Census.Candidates()),
 		"in_backoff":              float64(g.Census[reason.Backoff]),
 		"in_progress":             float64(g.InProgress),
 		"window_active":           zeroOrOne(g.WindowOpen),

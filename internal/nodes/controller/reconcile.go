@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -47,7 +48,11 @@ type PoolReconciler struct {
 	announcer  *announcer
 	lastErrors sync.Map // NodePool name -> why its last plan failed
 	turns      turns
+	verdicts   keptVerdicts
 }
+
+// decider decides about a snapshot again after it has changed.
+type decider func() (rotation.Decision, error)
 
 // Reconcile makes one pass over the NodePool.
 func (r *PoolReconciler) Reconcile(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
@@ -60,55 +65,80 @@ func (r *PoolReconciler) Reconcile(ctx context.Context, req reconcile.Request) (
 	}
 	defer r.turns.endPass(req.Name)
 	now := r.Now()
-	cached, err := r.ObservePool(ctx, r.Client, req.Name, now)
+	cached, err := r.ObservePool(ctx, cluster.WithoutCopies(r.Client), req.Name, now)
 	if err != nil {
 		return reconcile.Result{}, err
 	}
 	if cached == nil {
 		r.announcer.forgetPool(req.Name)
+		r.verdicts.forget(req.Name)
 		return reconcile.Result{}, r.sweepDeletedPool(ctx, req.Name)
 	}
-	// The cache has no pods. So it cannot tell what a stuck drain waits for, which pods need the old node, or that another node goes
-	// first because of them.
+	cached.Verdicts = r.verdicts.of(req.Name, now)
 	d := rotation.Decide(*cached, now)
-	needsPods := d.Stuck.Applies() || len(d.Gauges.StuckNodes) > 0 || d.Unscheduled.Applies() || d.Reason.Code == reason.InsufficientHeadroom
-	if p := cached.Governance.Policy; p != nil && p.PullTimeout > 0 && len(cached.Placeholders) > 0 {
-		needsPods = true // nor which images are missing
+	// In a large pool, the Nodes cost more than the pods that a decision needs. So they are read again only if there is something to write.
+	if len(d.Needs) > 0 && len(cached.NodeClaims) > cmp.Or(r.NodesAtOnce, cluster.DefaultNodesAtOnce) {
+		if d, err = r.decide(ctx, r.NewReading(cached, now), cached); err != nil {
+			return afterFailedRead(err)
+		}
 	}
-	if len(d.Plan) == 0 && !needsPods && r.announcer.knowsWarnings(poolRef(cached), d.Warnings) {
+	if len(d.Plan) == 0 && len(d.Needs) == 0 && r.announcer.knowsWarnings(poolRef(cached), d.Warnings) {
 		r.announcer.announceDecision(ctx, poolRef(cached), d)
 		return sleepUntilNextChange(d, r.Now()), nil
 	}
-	return r.reconcileLive(ctx, req.Name)
+	return r.reconcileLive(ctx, req.Name, cached.Verdicts)
+}
+
+// decide reads what the decision asks for, and remembers the verdicts. A plan does not wait until all stuck nodes are read.
+func (r *PoolReconciler) decide(ctx context.Context, reading *cluster.Reading, s *rotation.Snapshot) (rotation.Decision, error) {
+	d, err := reading.Decide(ctx, rotation.Decide)
+	r.verdicts.keep(s.NodePool.Name, s.Verdicts, err == nil, r.Now())
+	if errors.Is(err, cluster.ErrUnfinished) && len(d.Plan) > 0 {
+		return d, nil
+	}
+	return d, err
+}
+
+// afterFailedRead lets the next pass go on if this one has read as much as it may (N-251).
+func afterFailedRead(err error) (reconcile.Result, error) {
+	if errors.Is(err, cluster.ErrUnfinished) {
+		return reconcile.Result{RequeueAfter: nextPassDelay}, nil
+	}
+	return reconcile.Result{}, err
 }
 
 // reconcileLive observes the NodePool at the API server, decides, acts and announces.
-func (r *PoolReconciler) reconcileLive(ctx context.Context, name string) (reconcile.Result, error) {
+func (r *PoolReconciler) reconcileLive(ctx context.Context, name string, verdicts map[string]*rotation.Verdict) (reconcile.Result, error) {
 	now, turn := r.Now(), r.turns.count()
-	s, err := r.ObservePool(ctx, r.Live, name, now)
+	s, err := r.ObservePool(ctx, cluster.InPages(r.Live), name, now)
 	if err != nil {
 		return reconcile.Result{}, err
 	}
 	if s == nil { // the deletion reaches the cache soon
 		return reconcile.Result{RequeueAfter: nextPassDelay}, nil
 	}
-	if err := r.ObservePods(ctx, s, now); err != nil {
+	if err := r.FindPlaceholders(ctx, s); err != nil {
 		return reconcile.Result{}, err
 	}
 	if text, ok := r.lastErrors.Load(name); ok {
 		s.LastWriteError = text.(string)
 	}
-	d := rotation.Decide(*s, now)
-	pool := poolRef(s)
-	if d.Reason.Code == reason.Sweeping {
+	s.Verdicts = verdicts
+	reading, pool := r.NewReading(s, now), poolRef(s)
+	decide := func() (rotation.Decision, error) { return r.decide(ctx, reading, s) }
+	d, err := decide()
+	if err == nil && d.Reason.Code == reason.Sweeping {
 		if r.sweepStrays(ctx, pool, d.Plan) {
 			return reconcile.Result{RequeueAfter: nextPassDelay}, nil
 		}
 		s.Unswept = true // nothing could be removed, so decide without the strays
-		d = rotation.Decide(*s, now)
+		d, err = decide()
 	}
-	if d, err = r.withoutRefusedPods(ctx, s, d, now); err != nil {
-		return reconcile.Result{}, err
+	if err == nil {
+		d, err = r.withoutRefusedPods(ctx, s, d, decide)
+	}
+	if err != nil {
+		return afterFailedRead(err)
 	}
 	r.announcer.announceDecision(ctx, pool, d)
 	if len(d.Plan) == 0 {
@@ -141,7 +171,7 @@ func (r *PoolReconciler) reconcileLive(ctx context.Context, name string) (reconc
 	}
 	err = r.applyPlan(ctx, d.Plan, func(st rotation.Step) { r.announcer.announceStep(ctx, pool, st) })
 	r.rememberError(name, err)
-	if err != nil && !errors.Is(err, errOutdated) && r.continueOtherRotations(ctx, s, d.Active, now, takeTurn) {
+	if err != nil && !errors.Is(err, errOutdated) && r.continueOtherRotations(ctx, s, d.Active, decide, takeTurn) {
 		return reconcile.Result{RequeueAfter: nextPassDelay}, nil
 	}
 	switch {
@@ -158,15 +188,15 @@ func (r *PoolReconciler) reconcileLive(ctx context.Context, name string) (reconc
 
 // continueOtherRotations carries out the plans of the other rotations of a NodePool after the plan for one rotation has failed. It reports whether
 // it wrote something.
-func (r *PoolReconciler) continueOtherRotations(ctx context.Context, s *rotation.Snapshot, failed string, now time.Time, takeTurn func([]rotation.Step) bool) (written bool) {
+func (r *PoolReconciler) continueOtherRotations(ctx context.Context, s *rotation.Snapshot, failed string, decide decider, takeTurn func([]rotation.Step) bool) (written bool) {
 	for len(s.Stalled)+1 < len(rotation.ActiveClaims(s.NodePool.Annotations)) && ctx.Err() == nil {
 		s.Stalled = append(s.Stalled, failed)
-		d := rotation.Decide(*s, now)
-		if len(d.Plan) == 0 || !takeTurn(d.Plan) {
+		d, err := decide()
+		if err != nil || len(d.Plan) == 0 || !takeTurn(d.Plan) {
 			return false
 		}
 		failed = d.Active
-		err := r.applyPlan(ctx, d.Plan, func(st rotation.Step) { written = true; r.announcer.announceStep(ctx, poolRef(s), st) })
+		err = r.applyPlan(ctx, d.Plan, func(st rotation.Step) { written = true; r.announcer.announceStep(ctx, poolRef(s), st) })
 		if err == nil {
 			return written
 		}
@@ -197,7 +227,7 @@ func needsTurn(s *rotation.Snapshot, plan []rotation.Step) bool {
 	p := s.Governance.Policy
 	limited := s.MaxRotations > 0 || p != nil && p.MaxRotations > 0
 	startsDrain := slices.ContainsFunc(plan, func(st rotation.Step) bool { return st.Act == rotation.ActMarkDraining })
-	return limited && startsAttempt(plan) || len(s.Replicas) > 0 && startsDrain
+	return limited && startsAttempt(plan) || s.Reads.Replicas.Len() > 0 && startsDrain
 }
 
 // sleepUntilNextChange returns the pause until the decision can change by itself.

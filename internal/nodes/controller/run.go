@@ -162,10 +162,10 @@ func cacheOptions(namespace string) cache.Options {
 
 // dropUnreadFields removes the largest fields that no decision reads before an object enters the cache.
 func dropUnreadFields(o any) (any, error) {
-	if n, ok := o.(*corev1.Node); ok {
-		n.Status.Images = nil
+	if object, ok := o.(client.Object); ok {
+		cluster.Trim(object)
 	}
-	return cache.TransformStripManagedFields()(o)
+	return o, nil
 }
 
 // fillCaches makes a standby fill its caches before it leads, and report ready only when they are filled.

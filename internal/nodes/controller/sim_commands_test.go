@@ -68,8 +68,11 @@ func (l *simLaws) sameReason(of *incarnation, pool string) {
 	observer := of.r.Observer
 	observer.Live, observer.Cache = server, server
 	s, err := observer.ObservePool(ctx, server, pool, at)
-	if err == nil {
-		err = observer.ObservePods(ctx, s, at)
+	var d rotation.Decision
+	var first string // the reason of the first rotation of a group
+	if observer.NodesAtOnce = 0; err == nil {
+		s.Unswept = true // the commands look past strays
+		err = observer.NewReading(s, at).Answer(ctx, func() { d, first = rotation.Decide(*s, at), explain.Summarize(*s, explain.Evidence{}, at).Reason })
 	}
 	inspector := report.Inspector{Client: server, Namespace: "elsewhere", Now: func() time.Time { return at }, ReadPolicy: simReadPolicy}
 	rows, statusErr := inspector.Overviews(ctx, []string{pool})
@@ -78,14 +81,12 @@ func (l *simLaws) sameReason(of *incarnation, pool string) {
 		l.breaks(law, "%v", err)
 		return
 	}
-	s.Unswept = true // the commands look past strays
-	d := rotation.Decide(*s, at)
 	want := cmp.Or(d.Reason.Code, reason.Finishing)
 	switch {
 	case rows[0].Rotation == nil && d.Active != "": // it begins now
 		want = reason.Eligible
 	case rows[0].Rotation != nil && rows[0].Rotation.NodeClaim != d.Active: // the commands speak of the first one of a group
-		want = rotation.Code(explain.Summarize(*s, explain.Evidence{}, at).Reason)
+		want = rotation.Code(first)
 	}
 	l.sim.saw("commands say " + string(want))
 	if rows[0].Reason != string(want) || x.Code != want {

@@ -43,7 +43,7 @@ func (r *statusReconciler) Reconcile(ctx context.Context, req reconcile.Request)
 	var pools karpv1.NodePoolList
 	var claims karpv1.NodeClaimList
 	for _, list := range []client.ObjectList{&policies, &pools, &claims} {
-		if err := r.Client.List(ctx, list); err != nil {
+		if err := cluster.WithoutCopies(r.Client).List(ctx, list); err != nil {
 			return reconcile.Result{}, err
 		}
 	}

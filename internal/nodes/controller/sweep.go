@@ -45,7 +45,7 @@ func (s *sweeper) NeedLeaderElection() bool { return true }
 
 // sweep removes the strays of one NodePool, or of all if pool is empty.
 func (r *PoolReconciler) sweep(ctx context.Context, pool string) error {
-	left, poolOf, err := r.listMarked(ctx, r.Live, pool)
+	left, poolOf, err := r.listMarked(ctx, cluster.InPages(r.Live), pool)
 	if err != nil {
 		return err
 	}
@@ -73,7 +73,7 @@ func (r *PoolReconciler) sweep(ctx context.Context, pool string) error {
 // sweepDeletedPool removes what a rotation has left of a NodePool that no longer exists. If it was deleted with
 // --cascade=orphan, its nodes stay, and they would stay cordoned.
 func (r *PoolReconciler) sweepDeletedPool(ctx context.Context, pool string) error {
-	cached, _, err := r.listMarked(ctx, r.Client, pool)
+	cached, _, err := r.listMarked(ctx, cluster.WithoutCopies(r.Client), pool)
 	if err != nil || len(rotation.SweepSteps(nil, cached, r.Now())) == 0 {
 		return err
 	}

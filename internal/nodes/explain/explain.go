@@ -252,7 +252,7 @@ func standingReason(s *rotation.Snapshot, p *rotation.Policy, c *rotation.NodeCl
 	case reason.InFlight:
 		r.Message = "it is in state " + c.RotationState() + " without a rotation that owns it: the controller's next pass fails the attempt"
 	case reason.DrainBlocked, reason.WorkloadAtRisk:
-		r.Message = s.WhyNotDrain(p, c, now, s.WithoutStuck(s.Rotations(), now)...).Message + waitAdvice(s, p, c, now)
+		r.Message = s.WhyHeldUp(p, c, now, s.WithoutStuck(s.Rotations(), now)...).Message + waitAdvice(s, p, c, now)
 	case reason.Unreadable:
 		r.Message = err.Error()
 	}
@@ -264,7 +264,7 @@ func deletionBlockers(s *rotation.Snapshot, p *rotation.Policy, c *rotation.Node
 	if c == nil {
 		return ""
 	}
-	blockers := pods.EvictionBlockers(s.PodsHoldingDeletion(c, now), s.Budgets, now)
+	blockers := pods.EvictionBlockers(s.PodsHoldingDeletion(c, now), s.BudgetsOn(c.NodeName), now)
 	if len(blockers) == 0 {
 		return ""
 	}
@@ -378,7 +378,7 @@ type HeldUpNode struct {
 }
 
 // HeldUpNodes returns the nodes that are due before a time, and that their pods would hold up now. Their owners can be asked
-// early.
+// early. It leaves out nodes that are not read.
 func HeldUpNodes(s rotation.Snapshot, now, to time.Time) []HeldUpNode {
 	held := []HeldUpNode{}
 	for _, c := range slices.SortedFunc(slices.Values(s.NodeClaims), func(a, b rotation.NodeClaim) int { return rotation.CompareDeadlines(&a, &b) }) {
@@ -386,7 +386,8 @@ func HeldUpNodes(s rotation.Snapshot, now, to time.Time) []HeldUpNode {
 		if !rotates || due.After(to) || !c.Deleting.IsZero() {
 			continue
 		}
-		if blockers := s.BlockersOf(s.Governance.Policy, &c, now); len(blockers) > 0 {
+		var blockers []pods.Blocker
+		if s.Knows(func() { blockers = s.BlockersOf(s.Governance.Policy, &c, now) }) && len(blockers) > 0 {
 			held = append(held, HeldUpNode{c.Name, c.NodeName, due, blockers})
 		}
 	}

@@ -181,7 +181,7 @@ func (r *Progress) describeDrain(of *rotation.Underway, e Evidence, now time.Tim
 	for _, pod := range left {
 		r.Pods = append(r.Pods, pod.Namespace+"/"+pod.Name)
 	}
-	r.Blockers = append(r.Blockers, pods.EvictionBlockers(left, s.Budgets, now)...)
+	r.Blockers = append(r.Blockers, pods.EvictionBlockers(left, s.BudgetsOn(c.NodeName), now)...)
 	if s.BudgetsUnread {
 		r.Blockers = append(r.Blockers, pods.Blocker{Kind: "PodDisruptionBudget", Name: "*", Why: "you may not read PodDisruptionBudgets, so tasuki cannot say whether they are in the way"})
 	}

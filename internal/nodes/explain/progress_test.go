@@ -33,7 +33,7 @@ func TestProgress(t *testing.T) {
 		"rollback":          {anchor, started, "", &Progress{NodeClaim: "a", Surge: "b", Mode: ModeSurge, Phase: PhaseFinish}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := Snapshot{NodePool: NodePool{Annotations: c.pool}, NodeClaims: []NodeClaim{{Object: Object{Name: "a"}, Annotations: c.claim}}}
+			s := Snapshot{Reads: NothingElse(), NodePool: NodePool{Annotations: c.pool}, NodeClaims: []NodeClaim{{Object: Object{Name: "a"}, Annotations: c.claim}}}
 			s.Governance.Policy = &Policy{ReadyTimeout: time.Minute}
 			got := describeRotation(s.Underway(s.Rotations(), now)[0], Decision{Reason: Reason{Code: c.reason}}, Evidence{}, now)
 			if diff := cmp.Diff(c.want, got, cmpopts.IgnoreFields(Progress{}, "WaitsFor", "Pods", "Blockers")); diff != "" {

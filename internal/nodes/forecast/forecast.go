@@ -13,6 +13,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/window"
@@ -83,6 +84,9 @@ func playPools(pools []*rotation.Snapshot, from, to time.Time, stop func(int, Ex
 		if s.Governance.Policy != nil {
 			forecasts[i] = newForecast(withoutTemporaryProblems(*s, from), from, to)
 		}
+	}
+	if slices.ContainsFunc(pools, (*rotation.Snapshot).Lacks) { // the caller will ask again
+		clear(forecasts)
 	}
 	for {
 		var f *forecast // the one that has something to do next
@@ -241,6 +245,7 @@ type forecast struct {
 	eligible []*simulatedClaim // the next candidate first
 	idle     []*simulatedClaim // not eligible yet; the first that can change first
 	nodes    map[string]rotation.Node
+	pods     map[rotation.PodsOn]*pods.OnNode
 
 	stuck     []rotation.NodeClaim // some of leaving, see noteStuckClaims
 	stuckTies map[string]bool      // their workloads and PodDisruptionBudgets
@@ -262,7 +267,7 @@ type simulatedClaim struct {
 	readyAt   time.Time       // when the node of a surge becomes ready
 	goneAt    time.Time       // when it disappears; zero if it is not being deleted
 	standing  rotation.Code   // when it was last checked
-	evicted   []*corev1.Pod   // have left its node, while others hold up the deletion
+	evicted   *pods.OnNode    // have left its node, while others hold up the deletion
 	ties      []string        // workloads and PodDisruptionBudgets of the pods that have not
 }
 
@@ -270,16 +275,13 @@ type simulatedClaim struct {
 // not ready. Every NodeClaim that is not due yet gets a Ready node, except for the surge of a rotation under way. Without
 // this, the forecast would report a node that is just starting as lost.
 func withoutTemporaryProblems(s rotation.Snapshot, now time.Time) rotation.Snapshot {
-	s.Elsewhere, s.Replicas, s.Room, s.OnlyTimes = nil, nil, nil, true
-	s.Workloads, s.NodeClaims, s.Nodes = slices.Clone(s.Workloads), slices.Clone(s.NodeClaims), maps.Clone(s.Nodes)
-	for i := range s.Workloads {
-		s.Workloads[i].Ready, s.Workloads[i].Settling = s.Workloads[i].Replicas, 0
-	}
+	s.Reads, s.Verdicts, s.RestartNamespaces = lastingReads(&s), nil, nil
+	s.Elsewhere, s.OnlyTimes = nil, true
+	s.NodeClaims, s.Nodes = slices.Clone(s.NodeClaims), maps.Clone(s.Nodes)
 	s.Placeholders = slices.Clone(s.Placeholders)
 	for i := range s.Placeholders {
 		s.Placeholders[i].Earlier = false // Karpenter launches one node, also if they have to be replaced first
 	}
-	assumeRestarts(&s)
 	if s.Nodes == nil {
 		s.Nodes = map[string]rotation.Node{}
 	}
@@ -304,21 +306,6 @@ func withoutTemporaryProblems(s rotation.Snapshot, now time.Time) rotation.Snaps
 	return s
 }
 
-// assumeRestarts lets the pods that would be restarted move with the drain, and frees them from their PodDisruptionBudgets (N-180). No
-// Deployment would answer a restart in a forecast.
-func assumeRestarts(s *rotation.Snapshot) {
-	s.Budgets = slices.Clone(s.Budgets)
-	for _, pod := range s.PodsWithBudget() {
-		_, why, wanted := s.RestartFor(s.Governance.Policy, pod)
-		for i, b := range s.Budgets {
-			if wanted && why == "" && b.Selects(pod) {
-				s.Budgets[i].Pods = slices.DeleteFunc(slices.Clone(b.Pods), func(name string) bool { return name == pod.Name })
-			}
-		}
-	}
-	s.RestartNamespaces = nil
-}
-
 func readyNode(name, claim string) rotation.Node {
 	return rotation.Node{Object: rotation.Object{Kind: rotation.KindNode, Name: name, UID: name}, Claim: claim, Ready: true}
 }
@@ -329,7 +316,7 @@ func newForecast(s rotation.Snapshot, from, to time.Time) *forecast {
 	policy.PullTimeout = 0 // the time of a surge includes its images
 	policy.PreDrainTimeout, policy.DrainDespiteHooks = 0, true
 	policy.MaxUnavailable, policy.MaxUnavailablePercent = policy.NodesAtATime(len(s.NodeClaims)), 0 // a percentage would be of the part that a forecast looks at
-	s.Governance.Policy, s.BudgetIndex = &policy, rotation.IndexBudgets(s.Budgets)
+	s.Governance.Policy = &policy
 	size, _ := s.CountForBudgets(from)
 	s.NodePool.NodeBudgets = slices.Clone(s.NodePool.NodeBudgets)
 	for i, b := range s.NodePool.NodeBudgets { // for the same reason
@@ -340,13 +327,14 @@ func newForecast(s rotation.Snapshot, from, to time.Time) *forecast {
 		claims: make(map[string]*simulatedClaim, len(s.NodeClaims)), nodes: maps.Clone(s.Nodes),
 	}
 	f.pool.NodePool.Annotations = maps.Clone(s.NodePool.Annotations)
-	f.pool.NodeClaims, f.pool.Nodes, f.pool.Pods = nil, nil, map[string][]*corev1.Pod{}
+	f.pool.NodeClaims, f.pool.Nodes, f.pods = nil, nil, make(map[rotation.PodsOn]*pods.OnNode, len(s.Nodes))
+	f.pool.Reads.Pods = lookUpIn(f.pods)
 	nodesOf := map[string][]string{}
 	for _, name := range slices.Sorted(maps.Keys(f.nodes)) {
 		n := f.nodes[name]
 		n.Annotations = maps.Clone(n.Annotations)
 		f.nodes[name] = n
-		f.pool.Pods[name] = s.Pods[name]
+		f.pods[rotation.PodsOn(name)] = s.OnNode(name)
 		nodesOf[n.Claim] = append(nodesOf[n.Claim], name)
 	}
 	for i := range s.NodeClaims {
@@ -643,7 +631,7 @@ func (f *forecast) deleteClaim(c *simulatedClaim, now time.Time) {
 		c.Deleting = now
 	}
 	d := expectDeletion(&f.pool, &c.NodeClaim, f.policy.UsualDurations(f.measured, c.GracePeriod).Drain, now)
-	c.goneAt, c.evicted, f.pool.Pods[c.NodeName] = d.ends, d.evicted, d.staying
+	c.goneAt, c.evicted, f.pods[rotation.PodsOn(c.NodeName)] = d.ends, d.evicted, d.staying
 	if c.goneAt.After(f.policy.StuckFrom(&c.NodeClaim)) {
 		c.ties = f.pool.TiesOf(c.NodeName)
 	}
@@ -658,14 +646,15 @@ func (f *forecast) deleteClaim(c *simulatedClaim, now time.Time) {
 func (f *forecast) removeClaim(c *simulatedClaim) {
 	for _, name := range c.nodes {
 		if next := c.successor; next != nil && f.claims[next.Name] == next && len(next.nodes) > 0 {
-			moved := slices.DeleteFunc(slices.Concat(f.pool.Pods[name], c.evicted), f.pool.IsStranded)
-			f.pool.Pods[next.nodes[0]] = slices.Concat(f.pool.Pods[next.nodes[0]], moved)
+			stranded, _ := f.pool.Reads.Stranded.Peek(rotation.PodsOn(name))
+			moved := f.pool.OnNode(name).With(c.evicted).Without(stranded.Has)
+			f.pods[rotation.PodsOn(next.nodes[0])] = f.pool.OnNode(next.nodes[0]).With(moved)
 			if next.standing == reason.Eligible { // its new pods can hold it up
 				f.recheckClaim(next)
 			}
 		}
 		delete(f.nodes, name)
-		delete(f.pool.Pods, name)
+		delete(f.pods, rotation.PodsOn(name))
 	}
 	delete(f.claims, c.Name)
 	f.leaving = removeFromList(f.leaving, c)

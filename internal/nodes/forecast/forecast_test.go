@@ -10,7 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/types"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"pgregory.net/rapid"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
@@ -41,6 +41,15 @@ type karpenterEvent struct {
 func slowForecast(t *rapid.T, s Snapshot, from, to time.Time) []ExpectedRotation {
 	r := &rehearsal{World: NewWorld(from), from: from, to: to, started: from, heirs: map[string]string{}, evicted: map[string][]*corev1.Pod{}}
 	r.Snapshot = CloneSnapshot(withoutTemporaryProblems(s, from))
+	for node := range r.Nodes {
+		r.Pods[node] = r.PodsOn(node)
+		for _, b := range r.BudgetsOn(node) { // the model gives each of them all its pods
+			if !slices.ContainsFunc(r.Budgets, func(other pods.Budget) bool { return other.Name == b.Name }) {
+				r.Budgets = append(r.Budgets, b)
+			}
+		}
+	}
+	r.Reads.Pods = r.Tables().Pods
 	for i := range r.NodeClaims {
 		c := &r.NodeClaims[i]
 		disrupted := r.Nodes[c.NodeName].DisruptionTaint() != ""
@@ -129,8 +138,8 @@ func (r *rehearsal) startDrain(c *NodeClaim) {
 		c.Deleting = r.Now
 	}
 	d := expectDeletion(&r.Snapshot, c, r.Governance.Policy.UsualDurations(Durations{}, c.GracePeriod).Drain, r.Now)
-	if len(d.evicted) > 0 {
-		r.Pods[c.NodeName], r.evicted[c.Name] = d.staying, d.evicted
+	if len(d.evicted.Pods) > 0 {
+		r.Pods[c.NodeName], r.evicted[c.Name] = d.staying.Pods, d.evicted.Pods
 	}
 	r.due = append(r.due, karpenterEvent{d.ends, "ends", c.Name})
 }
@@ -341,7 +350,7 @@ func largePool(t testing.TB, now time.Time, windows string, nodes int) Snapshot 
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := Snapshot{Governance: Governance{Policy: p}, Nodes: map[string]Node{}, NodePool: NodePool{
+	s := Snapshot{Governance: Governance{Policy: p}, Reads: NothingElse(), Nodes: map[string]Node{}, NodePool: NodePool{
 		Object: Object{Kind: KindNodePool, Name: "blue"}, ExpireAfter: new(14 * Day), GracePeriod: new(time.Hour),
 	}}
 	for i := range nodes {
@@ -655,7 +664,8 @@ func TestStrandedPodHoldsUpOnlyItsOwnNode(t *testing.T) {
 	w.AddNode("a", 6*Day)
 	pod := RunningPod("local", "cpu", "100m")
 	w.Pods["node-a"] = []*corev1.Pod{pod}
-	w.Stranded = map[types.NamespacedName]string{{Namespace: pod.Namespace, Name: pod.Name}: "its volume is local"}
+	pod.OwnerReferences = []metav1.OwnerReference{{Kind: "StatefulSet", Name: "local", Controller: new(true)}}
+	pod.Spec.NodeSelector = map[string]string{corev1.LabelHostname: "node-a"}
 	got := Forecast(w.Snapshot, w.Now, w.Now.Add(40*Day))
 	if len(got) < 2 {
 		t.Fatalf("no successor in %+v", got)

@@ -18,13 +18,13 @@ var never = time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)
 // deletion is what a forecast expects of a NodeClaim that is being deleted (N-217).
 type deletion struct {
 	ends             time.Time
-	staying, evicted []*corev1.Pod // until the end, and at once
+	staying, evicted *pods.OnNode // until the end, and at once
 }
 
 // expectDeletion assumes that nobody helps: what may not be evicted now stays until terminationGracePeriod ends it.
 func expectDeletion(s *rotation.Snapshot, c *rotation.NodeClaim, usual time.Duration, now time.Time) deletion {
 	p := s.Governance.Policy
-	d := deletion{ends: rotation.LaterOf(now, c.Deleting.Add(usual)), staying: s.Pods[c.NodeName]}
+	d := deletion{ends: rotation.LaterOf(now, c.Deleting.Add(usual)), staying: s.OnNode(c.NodeName), evicted: s.OnNode("")}
 	stuck, forced := s.IsStuck(c, now), never
 	if c.GracePeriod != nil && (!stuck || now.Before(c.Deleting.Add(*c.GracePeriod))) {
 		forced = c.Deleting.Add(*c.GracePeriod)
@@ -43,7 +43,7 @@ func expectDeletion(s *rotation.Snapshot, c *rotation.NodeClaim, usual time.Dura
 	}
 	switch {
 	case len(held) > 0:
-		d.staying, d.evicted = held, slices.DeleteFunc(slices.Clone(d.staying), func(pod *corev1.Pod) bool { return slices.Contains(held, pod) })
+		d.staying, d.evicted = pods.NewOnNode(held, d.staying.Budgets), d.staying.Without(func(pod *corev1.Pod) bool { return slices.Contains(held, pod) })
 	case stuck:
 		d.ends = forced
 	}

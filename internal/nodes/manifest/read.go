@@ -231,7 +231,7 @@ func collect(outcomes []*outcome) (Input, error) {
 // decodeValues comes last. The parser makes much garbage, and each collection would have to walk through all values so far.
 func decodeValues(objects []Object) error {
 	errs := make([]error, len(objects))
-	var seen replicas
+	var seen Replicas
 	do, wait := startWorkers()
 	for i := range objects {
 		do(func() {
@@ -240,7 +240,7 @@ func decodeValues(objects []Object) error {
 			errs[i], o.json = kjson.UnmarshalCaseSensitivePreserveInts(o.json, o.Value), nil
 			o.Value.(schema.ObjectKind).SetGroupVersionKind(schema.FromAPIVersionAndKind(o.kind.APIVersion, o.Kind))
 			if pod, ok := o.Value.(*corev1.Pod); ok {
-				seen.share(pod)
+				seen.Share(pod)
 			}
 		})
 	}

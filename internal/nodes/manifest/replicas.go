@@ -7,11 +7,11 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// replicas remembers the first pod of each owner. Most of the memory of a pod is the same in all replicas.
-type replicas struct{ first sync.Map }
+// Replicas remembers the first pod of each owner. Most of the memory of a pod is the same in all replicas.
+type Replicas struct{ first sync.Map }
 
-// share lets a pod use the memory of an earlier replica wherever both are equal.
-func (r *replicas) share(pod *corev1.Pod) {
+// Share lets a pod use the memory of an earlier replica wherever both are equal.
+func (r *Replicas) Share(pod *corev1.Pod) {
 	if len(pod.OwnerReferences) == 0 {
 		return
 	}
@@ -21,14 +21,17 @@ func (r *replicas) share(pod *corev1.Pod) {
 	}
 	first := value.(*corev1.Pod)
 	shareIfEqual(&pod.Labels, first.Labels)
+	shareIfEqual(&pod.Annotations, first.Annotations)
 	shareIfEqual(&pod.OwnerReferences, first.OwnerReferences)
 	shareIfEqual(&pod.Spec.Affinity, first.Spec.Affinity)
 	shareIfEqual(&pod.Spec.Containers, first.Spec.Containers)
 	shareIfEqual(&pod.Spec.InitContainers, first.Spec.InitContainers)
 	shareIfEqual(&pod.Spec.Tolerations, first.Spec.Tolerations)
+	shareIfEqual(&pod.Spec.TopologySpreadConstraints, first.Spec.TopologySpreadConstraints)
 	shareIfEqual(&pod.Spec.Volumes, first.Spec.Volumes)
 	shareIfEqual(&pod.Status.Conditions, first.Status.Conditions)
 	shareIfEqual(&pod.Status.ContainerStatuses, first.Status.ContainerStatuses)
+	shareIfEqual(&pod.Status.InitContainerStatuses, first.Status.InitContainerStatuses)
 }
 
 func shareIfEqual[T any](own *T, other T) {

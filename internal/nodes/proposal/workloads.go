@@ -10,7 +10,6 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/human"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
-	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
 // heldUpNotes returns one note for each workload that would hold up a drain now, with the option that helps.
@@ -19,7 +18,7 @@ func heldUpNotes(choices []choice, now time.Time) (notes []string) {
 	for _, c := range choices {
 		for _, claim := range c.pool.NodeClaims {
 			for _, b := range c.pool.BlockersOf(c.pool.Governance.Policy, &claim, now) {
-				who, option := optionFor(b, c.pool, c.pool.Pods[claim.NodeName], now)
+				who, option := optionFor(b, c.pool.OnNode(claim.NodeName), now)
 				advice[who], nodes[who] = fmt.Sprintf("%s %s: %s; %s", b.Kind, b.Name, b.Why, option), append(nodes[who], claim.Name)
 			}
 		}
@@ -33,15 +32,15 @@ func heldUpNotes(choices []choice, now time.Time) (notes []string) {
 const forceOption = "set surge.forceBlockedNodes.enabled, and a terminationGracePeriod in the NodePool, to end the pod in the last window"
 
 // optionFor returns the workload behind a blocker, and what lets its node go.
-func optionFor(b pods.Blocker, pool *rotation.Snapshot, onNode []*corev1.Pod, now time.Time) (who, option string) {
+func optionFor(b pods.Blocker, onNode *pods.OnNode, now time.Time) (who, option string) {
 	var budget pods.Budget
-	for _, other := range pool.Budgets {
+	for _, other := range onNode.Budgets {
 		if b.Kind == "PodDisruptionBudget" && b.Name == other.Namespace+"/"+other.Name {
 			budget = other
 		}
 	}
 	pod := &corev1.Pod{}
-	for _, other := range onNode {
+	for _, other := range onNode.Pods {
 		if budget.Selects(other) || b.Kind == "Pod" && b.Name == other.Namespace+"/"+other.Name {
 			pod = other
 		}

@@ -121,6 +121,11 @@ var (
 		Meaning: "Somebody has set `karpenter.sh/do-not-disrupt=true` on the Node.",
 		Remedy:  "Remove it before the node expires.",
 	})
+	NotRead = define(Row{
+		Code: "notRead", Scope: OfNode,
+		Meaning: "It is due, and its pods were not read, because its turn has not come. The controller and `tasuki status --watch` read only what they need.",
+		Remedy:  "Nothing. `tasuki status` without `--watch` reads the pods of all nodes.",
+	})
 	DrainBlocked = define(Row{
 		Code: "drainBlocked", Scope: OfPods, Lasts: UntilChanged, NeedsPerson: true,
 		Meaning: "A pod on it may not be evicted: it has `karpenter.sh/do-not-disrupt`, its PodDisruptionBudget allows no eviction, or its long grace period would make Karpenter delete it past that budget. Or it [could run on no other node](workloads.md#a-place-for-every-pod). With `waitForPods`, this is also a pod without an owner that would start it again. tasuki replaces it later, or never if the pod stays.",

@@ -20,7 +20,6 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -92,8 +91,9 @@ func ObjectsFromManifests(read []manifest.Object) (o Objects, notes []string, er
 		}
 	}
 	o.fillGaps()
+	o.index = newPodIndex(o.Pods, o.Budgets)
 	o.fillBudgetStatus()
-	o.live, o.hasAllPods = objectReader(o), true
+	o.live = objectReader(o)
 	ignored := map[string]int{}
 	for i := range o.NodeClaims {
 		pool := o.NodeClaims[i].Labels[karpv1.NodePoolLabelKey]
@@ -217,11 +217,9 @@ func (o objectReader) Get(_ context.Context, key client.ObjectKey, into client.O
 	return nil
 }
 
-// List reads Nodes, pods, PersistentVolumes or PodDisruptionBudgets. Other lists are empty.
+// List reads Nodes, PersistentVolumes, or pods by their labels. Other lists are empty.
 func (o objectReader) List(_ context.Context, into client.ObjectList, opts ...client.ListOption) error {
 	switch list := into.(type) {
-	case *policyv1.PodDisruptionBudgetList:
-		list.Items = o.Budgets
 	case *corev1.NodeList:
 		list.Items = o.Nodes
 	case *corev1.PersistentVolumeList:
@@ -231,11 +229,9 @@ func (o objectReader) List(_ context.Context, into client.ObjectList, opts ...cl
 			}
 		}
 	case *corev1.PodList:
-		want := (&client.ListOptions{LabelSelector: labels.Everything(), FieldSelector: fields.Everything()}).ApplyOptions(opts)
-		node, byNode := want.FieldSelector.RequiresExactMatch("spec.nodeName")
+		want := (&client.ListOptions{LabelSelector: labels.Everything()}).ApplyOptions(opts)
 		for i := range o.Pods {
-			p := &o.Pods[i]
-			if (!byNode || p.Spec.NodeName == node) && (want.Namespace == "" || p.Namespace == want.Namespace) && want.LabelSelector.Matches(labels.Set(p.Labels)) {
+			if p := &o.Pods[i]; (want.Namespace == "" || p.Namespace == want.Namespace) && want.LabelSelector.Matches(labels.Set(p.Labels)) {
 				list.Items = append(list.Items, *p)
 			}
 		}

@@ -76,17 +76,17 @@ func (i *Inspector) get(ctx context.Context, kind, name string, into client.Obje
 	return err
 }
 
-// Snapshot returns what the controller would decide on now.
-func (i *Inspector) Snapshot(ctx context.Context, pool string) (*rotation.Snapshot, error) {
-	snapshots, _, err := i.snapshots(ctx, []string{pool})
+// Snapshot returns a NodePool and what belongs to it. Without LookAhead, no pods of its nodes are read.
+func (i *Inspector) Snapshot(ctx context.Context, name string) (*rotation.Snapshot, error) {
+	pools, _, err := i.pools(ctx, []string{name})
 	if err != nil {
 		return nil, err
 	}
-	return snapshots[0], nil
+	return pools[0].Snapshot, nil
 }
 
-// snapshots returns the snapshots of these NodePools, or of all if there are no names, in the order of their names.
-func (i *Inspector) snapshots(ctx context.Context, names []string) ([]*rotation.Snapshot, Objects, error) {
+// pools returns these NodePools, or all if there are no names, in the order of their names.
+func (i *Inspector) pools(ctx context.Context, names []string) ([]pool, Objects, error) {
 	var objects Objects
 	var err error
 	if i.LookAhead {
@@ -97,8 +97,8 @@ func (i *Inspector) snapshots(ctx context.Context, names []string) ([]*rotation.
 	if err != nil {
 		return nil, Objects{}, err
 	}
-	snapshots, err := objects.snapshots(ctx, i.observer(objects), names, i.Now())
-	return snapshots, objects, err
+	pools, err := objects.pools(ctx, i.observer(objects), names, i.Now())
+	return pools, objects, err
 }
 
 // Explain says why a NodePool or, if claim is not empty, one of its NodeClaims is not rotating, and when it will. It reads the pods of
@@ -108,15 +108,16 @@ func (i *Inspector) Explain(ctx context.Context, pool, claim string) (explain.Ex
 	if err != nil {
 		return explain.Explanation{}, err
 	}
-	r, now := i.observer(objects), i.Now()
-	snapshots, err := objects.snapshots(ctx, r, []string{pool}, now)
+	var x explain.Explanation
+	now := i.Now()
+	pools, err := objects.pools(ctx, i.observer(objects), []string{pool}, now)
 	if err == nil {
-		err = r.ObserveReplicas(ctx, snapshots[0])
+		s := pools[0].Snapshot
+		err = answer(ctx, pools, func() { x = explain.Explain(*s, claim, evidenceFor(s, objects.NodeClaims), now) })
 	}
 	if err != nil {
 		return explain.Explanation{}, err
 	}
-	x := explain.Explain(*snapshots[0], claim, evidenceFor(snapshots[0], objects.NodeClaims), now)
 	if why := i.whyNoController(ctx, objects); why != "" && (x.Policy != "" || x.Rotation != nil) {
 		explainWithoutController(&x, why)
 	}
@@ -131,13 +132,17 @@ func (i *Inspector) observer(o Objects) *cluster.Observer {
 
 // Overviews returns one row for each of these NodePools, or for all if there are no names, in the order of their names.
 func (i *Inspector) Overviews(ctx context.Context, names []string) ([]explain.Overview, error) {
-	snapshots, objects, err := i.snapshots(ctx, names)
+	pools, objects, err := i.pools(ctx, names)
 	if err != nil {
 		return nil, err
 	}
 	out, why := []explain.Overview{}, i.whyNoController(ctx, objects)
-	for _, s := range snapshots {
-		o := explain.Summarize(*s, evidenceFor(s, objects.NodeClaims), i.Now())
+	for _, p := range pools {
+		var o explain.Overview
+		s, now := p.Snapshot, i.Now()
+		if err := p.reading.Answer(ctx, func() { o = explain.Summarize(*s, evidenceFor(s, objects.NodeClaims), now) }); err != nil {
+			return nil, err
+		}
 		if why != "" && (o.Policy != "" || o.Rotation != nil) {
 			o.Reason, o.Detail, o.NeedsPerson, o.Wake = string(reason.NoController), why, true, time.Time{}
 			waitForController(o.Rotation, o.OtherRotations)

@@ -45,8 +45,18 @@ func lossNotes(s *rotation.Snapshot, plan Plan) (notes []string) {
 	if p.WaitForPods && (jobs || budgets) {
 		notes = append(notes, "surge.waitForPods is on, but the forecast cannot know when a job ends or a budget opens: a drainBlocked node is replaced if that happens before its last window closes")
 	}
-	if p.RestartSingleReplicas && budgets && (len(s.RestartNamespaces) == 0 || len(s.Workloads) == 0) {
+	if p.RestartSingleReplicas && budgets && (len(s.RestartNamespaces) == 0 || !hasWorkloads(s)) {
 		notes = append(notes, "surge.restartSingleReplicas is on, but the forecast needs the Deployments, and controller.restartNamespaces from the status of the policy: apply it, then run tasuki plan on the cluster")
 	}
 	return notes
+}
+
+// hasWorkloads reports whether one of the workloads that were asked for exists.
+func hasWorkloads(s *rotation.Snapshot) bool {
+	for _, w := range s.Reads.Workloads.All() {
+		if w != nil {
+			return true
+		}
+	}
+	return false
 }

@@ -3,11 +3,9 @@
 package report
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"sync"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
@@ -17,7 +15,6 @@ import (
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
-	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
 // Objects are the Kubernetes objects of a plan, read from a cluster or from files.
@@ -29,10 +26,9 @@ type Objects struct {
 	Pods       []corev1.Pod // at least the placeholders
 	Budgets    []policyv1.PodDisruptionBudget
 
-	live          client.Reader // for what only some decisions need
-	workloads     *sync.Map     // by workloadKey; those of the files, or those that were read so far
-	hasAllPods    bool
-	budgetsUnread bool // because of a missing right
+	live      client.Reader // for what only some decisions need
+	workloads *sync.Map     // by workloadKey; those of the files, or those that were read so far
+	index     *podIndex     // nil if Pods has only the placeholders
 }
 
 type workloadKey struct {
@@ -46,35 +42,16 @@ func ReadCluster(ctx context.Context, from client.Reader) (Objects, error) {
 	if err != nil {
 		return Objects{}, err
 	}
-	var budgets policyv1.PodDisruptionBudgetList
-	if err = from.List(ctx, &budgets); apierrors.IsForbidden(err) {
-		o.budgetsUnread, err = true, nil
+	err = cluster.EachPage(ctx, from, func(page *policyv1.PodDisruptionBudgetList) {
+		for _, b := range page.Items {
+			cluster.Trim(&b)
+			o.Budgets = append(o.Budgets, b)
+		}
+	})
+	if o.index = newPodIndex(o.Pods, o.Budgets); apierrors.IsForbidden(err) {
+		o.index.budgetsError, err = err, nil
 	}
-	o.Budgets, o.hasAllPods = budgets.Items, true
 	return o, err
-}
-
-// snapshots returns the snapshots of these NodePools, or of all if there are no names, in the order of their names.
-func (o Objects) snapshots(ctx context.Context, r *cluster.Observer, names []string, now time.Time) ([]*rotation.Snapshot, error) {
-	var out []*rotation.Snapshot
-	for i := range o.NodePools {
-		pool := &o.NodePools[i]
-		if len(names) > 0 && !slices.Contains(names, pool.Name) {
-			continue
-		}
-		s := r.NewSnapshot(pool, o.lists(), now)
-		err := r.ObservePods(ctx, s, now)
-		if err == nil && o.hasAllPods {
-			s.BudgetsUnread, err = o.budgetsUnread, r.ObserveOtherNodes(ctx, s, o.Pods, o.Budgets, now)
-		}
-		if err != nil {
-			return nil, err
-		}
-		s.LastWriteError = o.writeError(pool, s, now)
-		out = append(out, s)
-	}
-	slices.SortFunc(out, func(a, b *rotation.Snapshot) int { return cmp.Compare(a.NodePool.Name, b.NodePool.Name) })
-	return out, o.checkNames(names)
 }
 
 // checkNames returns an error if one of the NodePools does not exist.
@@ -94,7 +71,7 @@ func (o Objects) lists() cluster.Lists {
 
 // readObjects reads the policies, NodePools, NodeClaims and Nodes of a cluster, and these pods.
 func readObjects(ctx context.Context, from client.Reader, which ...client.ListOption) (Objects, error) {
-	l, err := (&cluster.Observer{SequentialReads: true}).ReadLists(ctx, from, nil, which...)
+	l, err := (&cluster.Observer{SequentialReads: true}).ReadLists(ctx, allPodsReader{cluster.InPages(from)}, nil, which...)
 	return Objects{Policies: l.Policies, NodePools: l.NodePools, NodeClaims: l.NodeClaims, Nodes: l.Nodes, Pods: l.Pods, live: from, workloads: &sync.Map{}}, err
 }
 

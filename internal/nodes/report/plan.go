@@ -154,25 +154,29 @@ func SummarizeProblems(plans []Plan) (text string, fatal bool) {
 
 // PlanPools forecasts these NodePools, or all if there are no names, in the order of their names.
 func (o Objects) PlanPools(ctx context.Context, names []string, now, to time.Time) ([]Plan, error) {
-	snapshots, err := o.snapshots(ctx, o.observer(cluster.DefaultNamespace), nil, now)
+	pools, err := o.pools(ctx, o.observer(cluster.DefaultNamespace), nil, now)
 	if err != nil {
 		return nil, err
 	}
 	if err := o.checkNames(names); err != nil {
 		return nil, errors.New(err.Error()) // the exit code of ErrNotFound would mean a fatal finding
 	}
-	for _, s := range snapshots {
-		s.OtherController = "" // people plan before they replace it
-	}
+	snapshots := snapshotsToPlan(pools)
 	if len(snapshots) == 0 {
 		return nil, errors.New("there is no NodePool to plan for")
 	}
 	var plans []Plan
-	turns := forecast.ForecastPools(snapshots, now, to)
-	for i, s := range snapshots {
-		if len(names) == 0 || slices.Contains(names, s.NodePool.Name) {
-			plans = append(plans, planPool(s, turns[i], len(snapshots) > 1, now, to))
+	err = answer(ctx, pools, func() {
+		plans = nil
+		turns := forecast.ForecastPools(snapshots, now, to)
+		for i, s := range snapshots {
+			if len(names) == 0 || slices.Contains(names, s.NodePool.Name) {
+				plans = append(plans, planPool(s, turns[i], len(snapshots) > 1, now, to))
+			}
 		}
+	})
+	if err != nil {
+		return nil, err
 	}
 	for i := range plans {
 		for _, p := range o.NodePools {

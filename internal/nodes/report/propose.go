@@ -40,24 +40,24 @@ func (o Objects) Propose(ctx context.Context, draft v1alpha1.RotationPolicy, hou
 		policies, r.Taken = append(policies, *p), append(r.Taken, p.Name)
 	}
 	o.Policies = policies
-	snapshots, err := o.snapshots(ctx, observer, nil, now)
+	pools, err := o.pools(ctx, observer, nil, now)
 	if err != nil {
 		return proposal.Proposal{}, err
 	}
-	for _, s := range snapshots {
-		s.OtherController = "" // as in PlanPools
+	for _, s := range snapshotsToPlan(pools) {
 		if slices.Contains(chosen, s.NodePool.Name) {
 			r.Pools = append(r.Pools, s)
 		} else {
 			r.Others = append(r.Others, s)
 		}
 	}
-	if o.budgetsUnread || len(o.Pods) == 0 {
+	if o.index == nil || o.index.budgetsError != nil || len(o.Pods) == 0 {
 		notes = append(notes, "without pods and PodDisruptionBudgets, it is not known which workloads will hold up a node")
 	}
-	out := proposal.Propose(r)
+	var out proposal.Proposal
+	err = answer(ctx, pools, func() { out = proposal.Propose(r) })
 	out.Notes = append(out.Notes, notes...)
-	return out, nil
+	return out, err
 }
 
 func (o Objects) poolsToPropose(names []string) (chosen, notes []string) {

@@ -27,6 +27,9 @@ func (o Objects) published() v1alpha1.RotationPolicyStatus {
 func (o Objects) observer(namespace string) *cluster.Observer {
 	status := o.published()
 	r := &cluster.Observer{Live: o.live, Cache: objectReader(o), Namespace: namespace, MaxRotations: int(status.MaxRotations), ForCommand: true, Keep: o.keep}
+	if o.index != nil {
+		r.AllPods = o.index
+	}
 	if c := status.Controller; c != nil {
 		r.Namespace, r.RestartNamespaces = c.Namespace, c.RestartNamespaces
 	}

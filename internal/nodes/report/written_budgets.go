@@ -6,7 +6,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
@@ -19,7 +18,7 @@ func (o *Objects) fillBudgetStatus() {
 		if s := b.Status; b.UID != "" || s.ObservedGeneration != 0 || s.DisruptionsAllowed != 0 || s.CurrentHealthy != 0 || s.DesiredHealthy != 0 {
 			continue
 		}
-		healthy := countSelected(b, o.Pods)
+		healthy := countSelected(b, o.index)
 		desired, err := intstr.GetScaledValueFromIntOrPercent(cmp.Or(b.Spec.MaxUnavailable, b.Spec.MinAvailable), healthy, true)
 		if err != nil { // without a valid number, Kubernetes allows no eviction either
 			continue
@@ -33,15 +32,15 @@ func (o *Objects) fillBudgetStatus() {
 	}
 }
 
-func countSelected(b *policyv1.PodDisruptionBudget, all []corev1.Pod) (n int) {
+func countSelected(b *policyv1.PodDisruptionBudget, all *podIndex) (n int) {
 	selector, err := metav1.LabelSelectorAsSelector(b.Spec.Selector)
 	if err != nil {
 		return 0
 	}
-	for i := range all {
-		if pod := &all[i]; pod.Namespace == b.Namespace && pod.DeletionTimestamp == nil && !pods.HasFinished(pod) && selector.Matches(labels.Set(pod.Labels)) {
+	all.each(b.Namespace, selector, func(pod *corev1.Pod) {
+		if pod.Namespace == b.Namespace && pod.DeletionTimestamp == nil && !pods.HasFinished(pod) {
 			n++
 		}
-	}
+	})
 	return n
 }

@@ -81,13 +81,3 @@ func (s *Snapshot) describeWait(p *Policy, c *NodeClaim, now time.Time) string {
 	}
 	return ""
 }
-
-// claimsWaitingForPods returns the NodeClaims whose pods decide whether a cordon ends.
-func (s *Snapshot) claimsWaitingForPods() (claims []*NodeClaim) {
-	for i := range s.NodeClaims {
-		if c := &s.NodeClaims[i]; s.Nodes[c.NodeName].waitsForPods() {
-			claims = append(claims, c)
-		}
-	}
-	return claims
-}

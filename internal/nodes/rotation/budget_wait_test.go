@@ -46,7 +46,7 @@ func TestWhenANodeIsCordonedForABudget(t *testing.T) {
 			if StartGroup(t, w); w.Nodes["node-0"].Unschedulable != tt.cordoned {
 				t.Errorf("want cordoned %t: %v", tt.cordoned, w.ListMarks())
 			}
-			if tt.cordoned && !slices.Contains(NodesToInspect(w.Snapshot, w.Now), "node-0") {
+			if tt.cordoned && !slices.Contains(w.NodesAsked(), "node-0") {
 				t.Error("nobody looks at its pods")
 			}
 		})

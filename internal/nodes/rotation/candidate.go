@@ -13,6 +13,9 @@ import (
 // Census counts the NodeClaims of a pool by their standing, for example Eligible or NotDue.
 type Census map[Code]int
 
+// Candidates returns how many nodes are due, and not known to be held up.
+func (c Census) Candidates() int { return c[reason.Eligible] + c[reason.NotRead] }
+
 // String returns the counts in a fixed order, for example "eligible=1 notDue=3".
 func (c Census) String() string {
 	var parts []string
@@ -31,7 +34,8 @@ func (c Census) String() string {
 // PoolSurvey is the result of SurveyClaims.
 type PoolSurvey struct {
 	Census        Census
-	candidates    []*NodeClaim // that can be replaced now; the first one is the candidate
+	candidates    []*NodeClaim // that can be replaced now, or are not read; the first one is the candidate
+	unread        map[*NodeClaim]bool
 	heldUp        []*NodeClaim // that only their pods exclude
 	refused       []*NodeClaim // that let others go first, because the cluster refuses their placeholder
 	Next          time.Time    // when the standing of a NodeClaim changes next; zero if no such time is known
@@ -59,14 +63,18 @@ func (v PoolSurvey) FirstHeldUp() *NodeClaim {
 
 // SurveyClaims determines the standing of every NodeClaim and selects the candidate: the eligible NodeClaim
 // with the earliest deadline (N-24). While no window is open, only a NodeClaim with a request to rotate now can
-// be the candidate (N-103). The candidate has to get along with the rotations in ahead (N-202).
+// be the candidate (N-103). The candidate has to get along with the rotations in ahead (N-202). It asks for
+// nothing: a node whose pods would have to be read is NotRead.
 func (s *Snapshot) SurveyClaims(p *Policy, now time.Time, ahead ...*Rotation) PoolSurvey {
 	v := PoolSurvey{Census: Census{}}
 	ahead = s.WithoutStuck(ahead, now)
 	_, open := p.Windows.At(now)
 	for i := range s.NodeClaims {
 		c := &s.NodeClaims[i]
-		standing, changes, err := s.StandingOf(p, c, now, ahead...)
+		var standing Code
+		var changes time.Time
+		var err error
+		s.Knows(func() { standing, changes, err = s.StandingOf(p, c, now, ahead...) })
 		v.Census[standing]++
 		v.Next = EarlierOf(v.Next, changes)
 		requested := c.requestedRotation() == RequestNow
@@ -81,6 +89,11 @@ func (s *Snapshot) SurveyClaims(p *Policy, now time.Time, ahead ...*Rotation) Po
 		case slices.ContainsFunc(ahead, func(o *Rotation) bool { return slices.Contains(o.hosts, c.NodeName) }): // it takes over from another one
 		case standing == reason.Eligible && (open || requested):
 			v.candidates = append(v.candidates, c)
+		case standing == reason.NotRead && (open || requested):
+			if v.unread == nil {
+				v.unread = map[*NodeClaim]bool{}
+			}
+			v.candidates, v.unread[c] = append(v.candidates, c), true
 		case standing.Scope() == reason.OfPods:
 			v.heldUp = append(v.heldUp, c)
 		}
@@ -124,7 +137,7 @@ func (s *Snapshot) StandingOf(p *Policy, c *NodeClaim, now time.Time, ahead ...*
 	case node.optsOut():
 		return reason.OptedOut, time.Time{}, nil
 	case c.RotationState() == "":
-		r := s.WhyNotDrain(p, c, now, ahead...)
+		r := s.WhyHeldUp(p, c, now, ahead...)
 		return cmp.Or(r.Code, reason.Eligible), r.Until, nil
 	case c.RotationState() == StateFailed:
 		failed, err := c.FailedAt().Past(now)
@@ -134,7 +147,7 @@ func (s *Snapshot) StandingOf(p *Policy, c *NodeClaim, now time.Time, ahead ...*
 		if until := failed.Add(p.retryWait(failed, c.RetryCount(), now)); now.Before(until) {
 			return reason.Backoff, until, nil
 		}
-		r := s.WhyNotDrain(p, c, now, ahead...)
+		r := s.WhyHeldUp(p, c, now, ahead...)
 		return cmp.Or(r.Code, reason.Eligible), r.Until, nil
 	}
 	return reason.Unreadable, time.Time{}, c.unknownStateError()

@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
@@ -110,7 +109,7 @@ func TestStandingOfNodeClaim(t *testing.T) {
 		})
 	}
 	c := NodeClaim{Object: Object{Name: "x"}, Created: due}
-	if got, _, _ := (&Snapshot{}).StandingOf(PolicyOn(t, twiceWeekly), &c, now); got != reason.Never {
+	if got, _, _ := (&Snapshot{Reads: NothingElse()}).StandingOf(PolicyOn(t, twiceWeekly), &c, now); got != reason.Never {
 		t.Errorf("without expireAfter: %s", got)
 	}
 }
@@ -241,45 +240,6 @@ func TestWakeWhenEarlierDeadlineIsDue(t *testing.T) {
 	if d = w.Decide(); d.Active != "blue-1" {
 		t.Errorf("at the wake-up: %+v", d)
 	}
-}
-
-func TestNodesToInspect(t *testing.T) {
-	w := NewPool(t, "2026-06-10T01:59:00Z", "Wed,Sat 02:00-06:00 UTC")
-	for _, name := range []string{"a", "b", "c"} {
-		w.AddNode(name, 6*Day)
-	}
-	check := func(when string, want ...string) {
-		t.Helper()
-		if diff := cmp.Diff(want, NodesToInspect(w.CopySnapshot(), w.Now)); diff != "" {
-			t.Errorf("%s (-want +got):\n%s", when, diff)
-		}
-	}
-	check("before the window")
-	w.Now = w.Now.Add(time.Minute)
-	w.NodePool.Annotations = map[string]string{AnnotationFreeze: FormatTime(w.Now.Add(time.Hour))}
-	check("frozen in the window")
-	w.NodePool.Annotations = nil
-	check("in the window", "node-a")
-	w.Pods["node-a"] = []*corev1.Pod{PodWith(func(p *corev1.Pod) { p.Annotations = AnnotationsOf(AnnotationDoNotDisrupt, "true") })}
-	check("a pod holds up the first node", "node-b", "node-c")
-	w.Pods["node-b"] = slices.Repeat([]*corev1.Pod{RunningPod("small", "cpu", "1m")}, 100)
-	check("the next node is free, and has many pods", "node-b")
-	w.Governance.Policy.WaitForPods = true
-	w.Pods["node-b"] = slices.Repeat([]*corev1.Pod{webPod()}, 100)
-	check("later nodes may have to wait for jobs", "node-b", "node-c")
-	w.Governance.Policy.WaitForPods = false
-	w.Pods = map[string][]*corev1.Pod{}
-	PerformPlan(t, w)
-	check("anchored", "node-a")
-	w.BindPlaceholder("node-b", corev1.PodPending)
-	check("the placeholder is bound", "node-a", "node-b")
-	PerformPlan(t, w)
-	w.BindPlaceholder("node-c", corev1.PodPending)
-	check("recorded on one host, bound to another", "node-a", "node-b", "node-c")
-	w.FinishDeletion("a")
-	check("the claim is gone")
-	w.NodePool.Annotations, w.Governance = nil, Governance{}
-	check("ungoverned")
 }
 
 // TestFutureTimesAreUnreadable shows that a time in the future counts as unreadable, and never

@@ -29,8 +29,7 @@ var checksBeforeStart = []func(*Snapshot, *Policy, *NodeClaim, time.Time) Reason
 	otherControllerRuns,       // and would act on the same nodes (N-99)
 }
 
-// whyNotStart returns the first reason why a rotation may not start now. Only windowIsClosed reads the
-// candidate, which may be nil.
+// whyNotStart returns the first reason why a rotation may not start now. The candidate may be nil.
 func (s *Snapshot) whyNotStart(p *Policy, candidate *NodeClaim, now time.Time) Reason {
 	for r := range s.AllReasonsNotToStart(p, candidate, now) {
 		return r
@@ -204,11 +203,18 @@ func (s *Snapshot) otherDisruption(ignored *NodeClaim, tolerated int, now time.T
 	return Reason{Code: reason.Disruption, Message: fmt.Sprintf("Node %s of NodeClaim %s carries the taint %s", name, s.ClaimOnNode(name).Name, s.Nodes[name].DisruptionTaint())}
 }
 
-func otherControllerRuns(s *Snapshot, _ *Policy, _ *NodeClaim, _ time.Time) Reason {
-	if s.OtherController == "" {
+// otherControllerRuns asks for the pods of the cluster only when a rotation could start.
+func otherControllerRuns(s *Snapshot, _ *Policy, candidate *NodeClaim, _ time.Time) Reason {
+	pod, _ := s.Reads.OtherController.Peek(OtherController{})
+	if len(ActiveClaims(s.NodePool.Annotations)) > 0 {
+		pod = ""
+	} else if candidate != nil {
+		pod = s.OtherControllerPod()
+	}
+	if pod == "" {
 		return Reason{}
 	}
-	return Reason{Code: reason.OtherController, Message: fmt.Sprintf("pod %s of node-rotation-controller runs in this cluster: uninstall one of the two controllers", s.OtherController)}
+	return Reason{Code: reason.OtherController, Message: fmt.Sprintf("pod %s of node-rotation-controller runs in this cluster: uninstall one of the two controllers", pod)}
 }
 
 func otherPoolsAreRotating(s *Snapshot, p *Policy, _ *NodeClaim, now time.Time) Reason {

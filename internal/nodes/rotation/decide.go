@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/known"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 )
 
@@ -15,13 +16,15 @@ type Decision struct {
 	// Plan lists the writes to perform now, in order. The caller stops at the first one that is refused (N-92).
 	Plan []Step
 
+	// Needs lists what has to be read. Without a plan, nothing else of the decision counts then. With one, only stuck nodes are missing.
+	Needs known.Needs
+
 	Reason Reason // why nothing more is written now
 
 	// Unscheduled is the scheduler's message while the placeholder does not fit on any node.
 	Unscheduled Reason
 
-	// Stuck says what a drain waits for if it takes too long (N-63). It is only complete if the snapshot
-	// contains the pods of the node.
+	// Stuck says what a drain waits for if it takes too long (N-63).
 	Stuck Reason
 
 	// Wake is when to decide again even if nothing has happened; zero if only an event can change the decision.
@@ -58,6 +61,15 @@ type Gauges struct {
 // Decide returns what to do with the pool now.
 func Decide(s Snapshot, now time.Time) Decision {
 	d := s.DecideWrites(now)
+	if len(d.Needs) == 0 {
+		needs := s.Ask(func() { d = s.addPoolState(d, now) })
+		d.Needs = slices.Clone(needs)
+	}
+	return d
+}
+
+// addPoolState adds the gauges, the warnings and the step about a missed window.
+func (s *Snapshot) addPoolState(d Decision, now time.Time) Decision {
 	p := s.Governance.Policy
 	if p == nil {
 		d.Gauges.Conflict = len(s.Governance.Conflict) > 0
@@ -94,7 +106,7 @@ func Decide(s Snapshot, now time.Time) Decision {
 	d.Gauges.StuckNodes = s.StuckNodes(now)
 	d.Warnings = slices.Concat(d.Warnings, v.warn, stuckFindings(d.Gauges.StuckNodes), s.uncheckedFindings())
 	for _, c := range v.heldUp {
-		w := s.WhyNotDrain(p, c, now)
+		w := s.WhyHeldUp(p, c, now)
 		d.Warnings = append(d.Warnings, Reason{Code: "DrainBlocked", Message: w.Message, Remedy: blockedRemedy, On: c.Object, Varies: true, Once: true})
 	}
 	if p.Invalid != "" { // findings about the valid part of the policy would mislead
@@ -121,7 +133,14 @@ func Decide(s Snapshot, now time.Time) Decision {
 
 // DecideWrites removes strays, continues the rotations under way, or starts a new one if all checks pass. It is Decide without gauges, findings and
 // missed windows.
-func (s *Snapshot) DecideWrites(now time.Time) Decision {
+func (s *Snapshot) DecideWrites(now time.Time) (d Decision) {
+	if needs := s.Ask(func() { d = s.nextWrites(now) }); len(needs) > 0 { // no check can pass on what it has not seen (N-250)
+		return Decision{Needs: slices.Clone(needs), Reason: Reason{Code: reason.NotRead}}
+	}
+	return d
+}
+
+func (s *Snapshot) nextWrites(now time.Time) Decision {
 	rotations := s.Rotations()
 	if strays := s.sweepSteps(rotations, now); len(strays) > 0 && !s.Unswept {
 		d := Decision{Reason: Reason{Code: reason.Sweeping}, Plan: strays}
@@ -142,7 +161,7 @@ func (s *Snapshot) DecideWrites(now time.Time) Decision {
 		d = s.startOrWait(p, now)
 	}
 	if len(d.Plan) == 0 {
-		d.Plan = s.endWaits(p, now)
+		d.Plan = waitingForPods{s, p, now}.writes()
 	}
 	d.Wake = EarlierOf(d.Wake, EarlierOf(s.nextBudgetCheck(p, now), s.nextStuck(p, now)))
 	for _, budget := range s.NodePool.NoDisruption {
@@ -161,7 +180,7 @@ func (s *Snapshot) continueRotations(p *Policy, rotations []*Rotation, now time.
 			d.Plan = nil
 		}
 		d.Warnings = append(all.Warnings, d.Warnings...)
-		if len(d.Plan) > 0 {
+		if len(d.Plan) > 0 && !s.Lacks() { // else the others ask now, too
 			return d
 		}
 		if d.Reason.Code == reason.AwaitingHooks {
@@ -173,7 +192,7 @@ func (s *Snapshot) continueRotations(p *Policy, rotations []*Rotation, now time.
 		}
 		all.Warnings, all.Wake, all.hooksSince = d.Warnings, d.Wake, d.hooksSince
 	}
-	if p == nil || len(s.Stalled) > 0 {
+	if p == nil || len(s.Stalled) > 0 || s.Lacks() { // the rotations under way are served first
 		return all
 	}
 	d := s.startAnother(p, rotations, now)
@@ -207,7 +226,7 @@ func (s *Snapshot) decideStart(p *Policy, v PoolSurvey, group []*Rotation, now t
 	r := s.newRotation(p, c, group, now)
 	d := r.begin(Facts{
 		NodeClaim: c.Name, Node: c.NodeName, Mode: r.Mode, Age: now.Sub(c.Created),
-		Eligible: v.Census[reason.Eligible], Deadline: c.Deadline(), Drifted: p.isDueToDrift(c),
+		Eligible: v.Census.Candidates(), Deadline: c.Deadline(), Drifted: p.isDueToDrift(c),
 		Requested: c.requestedRotation(), RequestedBy: c.Annotations[AnnotationRequestedBy],
 	})
 	if len(v.refused) > 0 {
@@ -223,11 +242,11 @@ func (s *Snapshot) decideStart(p *Policy, v PoolSurvey, group []*Rotation, now t
 // WhyNoCandidate returns why no node can be replaced now. If only their pods exclude the nodes that are due, it says so of the
 // first of them.
 func (s *Snapshot) WhyNoCandidate(p *Policy, v PoolSurvey, now time.Time) Reason {
-	if len(v.heldUp) == 0 || v.Census[reason.Eligible] > 0 {
+	if len(v.heldUp) == 0 || v.Census.Candidates() > 0 {
 		return Reason{Code: reason.NoCandidate, Message: v.Census.String()}
 	}
 	first := v.heldUp[0]
-	r := s.WhyNotDrain(p, first, now)
+	r := s.WhyHeldUp(p, first, now)
 	r.Message = fmt.Sprintf("NodeClaim %s: %s", first.Name, r.Message)
 	if more := len(v.heldUp) - 1; more > 0 {
 		r.Message += fmt.Sprintf("; and %d more nodes are held up", more)

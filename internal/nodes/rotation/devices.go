@@ -16,15 +16,18 @@ import (
 
 // PodsWithDevices returns the pods of a node that have a ResourceClaim, and that their owners create again.
 func (s *Snapshot) PodsWithDevices(node string) []*corev1.Pod {
-	return slices.DeleteFunc(slices.Clone(s.Pods[node]), func(pod *corev1.Pod) bool {
+	return slices.DeleteFunc(slices.Clone(s.PodsOn(node)), func(pod *corev1.Pod) bool {
 		return !pods.UsesDevices(pod) || !pods.NeedsNewNode(pod) || metav1.GetControllerOf(pod) == nil
 	})
 }
 
 func devicesAreMissing(r *Underway) (verdict, Reason) {
 	q, due := r.search()
-	needy := slices.DeleteFunc(r.Pool.PodsWithDevices(r.node), r.Pool.IsStranded)
-	if !due || r.Pool.Room == nil || len(needy) == 0 {
+	if !due {
+		return goOn, Reason{}
+	}
+	needy := slices.DeleteFunc(r.Pool.PodsWithDevices(r.node), r.Pool.StrandedOn(r.Old).Has)
+	if len(needy) == 0 {
 		return goOn, Reason{}
 	}
 	why := ""
@@ -41,14 +44,14 @@ func (s *Snapshot) whyNoDevices(old, host string) string {
 	if wanted := s.Nodes[old].Labels[corev1.LabelInstanceTypeStable]; s.Nodes[host].Labels[corev1.LabelInstanceTypeStable] != wanted {
 		return fmt.Sprintf("node %s is not of the type %s", host, wanted)
 	}
-	for _, pod := range s.Pods[host] {
+	for _, pod := range s.PodsOn(host) {
 		if pods.UsesDevices(pod) && pods.OccupiesNode(pod) {
 			return fmt.Sprintf("pod %s uses those of node %s", pods.KeyOf(pod), host)
 		}
 	}
-	for _, d := range s.Room.Devices[old] {
+	for _, d := range s.Reads.Devices.Get(DevicesOf(old), s.needs) {
 		published := 0
-		for _, other := range s.Room.Devices[host] {
+		for _, other := range s.Reads.Devices.Get(DevicesOf(host), s.needs) {
 			if other.Driver == d.Driver {
 				published = other.Count
 			}

@@ -18,7 +18,7 @@ func (r *Underway) continueDrain() Decision {
 		return r.continueVerify()
 	}
 	d := Decision{Reason: Reason{Code: reason.AwaitingDrain}}
-	d.Plan = slices.Concat(stepIf(r.recordDraining(r.facts()), !r.drainRecorded), r.deleteClaim(r.facts()))
+	d.Plan = slices.Concat(r.recordDrainOnce(r.facts()), r.deleteClaim(r.facts()))
 	if r.Old.Deleting.IsZero() {
 		return r.reportBlockedDeletion(d)
 	}
@@ -70,9 +70,16 @@ func (r *Underway) beginDrain(d Decision) Decision {
 		}
 		f.SurgeNode, f.SurgeWait, f.SurgePath = host.Name, max(0, r.now.Sub(r.start()).Truncate(time.Second)), r.Pool.surgePath(host, start)
 	}
-	d.Plan = slices.Concat(d.Plan, stepIf(r.recordDraining(f), !r.drainRecorded), []Step{r.markDraining(f)}, r.deleteClaim(f))
+	d.Plan = slices.Concat(d.Plan, r.recordDrainOnce(f), []Step{r.markDraining(f)}, r.deleteClaim(f))
 	d.Reason = Reason{Code: reason.AwaitingDrain}
 	return d
+}
+
+func (r *Underway) recordDrainOnce(f Facts) []Step {
+	if r.drainRecorded {
+		return nil
+	}
+	return []Step{r.recordDraining(f)}
 }
 
 // deleteClaim returns the steps that free the room of the placeholder and begin the drain. It also reports the hooks that are ignored.

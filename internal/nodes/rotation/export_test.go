@@ -27,6 +27,7 @@ var (
 	AddDurations              = addDurations
 	MultiplyDuration          = multiplyDuration
 	AnotherNodeIsBeingRemoved = anotherNodeIsBeingRemoved
+	NeedsOldNode              = needsOldNode
 	PoolIsFrozen              = poolIsFrozen
 )
 

@@ -493,7 +493,7 @@ func (s *Snapshot) HeadroomFinding(p *Policy, c *NodeClaim, group ...*Rotation) 
 		return Reason{}, false
 	}
 	inUse := s.inUseWithSurges(group)
-	lack, fits := placeholder.CheckLimits(s.NodePool.Limits, inUse, placeholder.Size(c.Allocatable, s.Pods[c.NodeName], p.WholeNodeReservation))
+	lack, fits := placeholder.CheckLimits(s.NodePool.Limits, inUse, placeholder.Size(c.Allocatable, s.PodsOn(c.NodeName), p.WholeNodeReservation))
 	if fits {
 		return Reason{}, false
 	}

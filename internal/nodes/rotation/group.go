@@ -82,6 +82,9 @@ func (s *Snapshot) startAnother(p *Policy, group []*Rotation, now time.Time) Dec
 		return s.startOrWait(p, now)
 	}
 	v := s.SurveyClaims(p, now, group...)
+	if s.askAboutCandidates(p, v, group, now) {
+		return Decision{}
+	}
 	if c := v.First(); c != nil && p.MustSkipSurge(c, now) { // it would be drained at once
 		return Decision{}
 	}
@@ -114,19 +117,23 @@ func (r *Underway) whyGroupHoldsDrain() Reason {
 
 // sharedBudget returns why a PodDisruptionBudget prevents the drain of c together with other nodes of its group, or "" (N-202).
 func (s *Snapshot) sharedBudget(c *NodeClaim, others []*Rotation) string {
-	own, evictions := s.lookUpBudgets(c.NodeName), make([]map[int]int, len(others))
-	for j, o := range others {
-		evictions[j] = s.lookUpBudgets(o.node).evictions
+	own := s.OnNode(c.NodeName)
+	if len(own.Budgets) == 0 || len(others) == 0 {
+		return ""
 	}
-	for _, i := range own.positions {
-		b := &s.Budgets[i]
+	onOthers := make([]*pods.OnNode, len(others))
+	for j, o := range others {
+		onOthers[j] = s.OnNode(o.node)
+	}
+	for i := range own.Budgets {
+		b := &own.Budgets[i]
 		theirs, node := 0, ""
 		for j, o := range others {
-			if n := evictions[j][i]; n > 0 {
+			if n := onOthers[j].Evictions(b); n > 0 {
 				theirs, node = theirs+n, o.node
 			}
 		}
-		if theirs > 0 && b.Allowed <= theirs && own.evictions[i] > 0 {
+		if theirs > 0 && b.Allowed <= theirs && own.Evictions(b) > 0 {
 			return fmt.Sprintf("PodDisruptionBudget %s/%s allows only %d evictions, and node %s, which also has pods of this budget, is replaced first", b.Namespace, b.Name, b.Allowed, node)
 		}
 	}

@@ -180,6 +180,7 @@ func TestGroupRecoversTogether(t *testing.T) {
 	for _, pods := range w.Pods {
 		pods[0].OwnerReferences[0].Name = "web"
 	}
+	w.Budgets = []pods.Budget{{Namespace: "default", Name: "web", Pods: []string{"web-0", "web-1", "web-2"}, Allowed: 2}} // else they form no group
 	w.Governance.Policy.PreDrainTimeout = time.Hour
 	const hook = AnnotationHookPrefix + "database"
 	w.ChangeNode("node-1", func(n *Node) { EditAnnotations(&n.Annotations, map[string]string{hook: "it moves"}, nil) })

@@ -2,7 +2,6 @@ package rotation
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -62,8 +61,9 @@ func (p *Policy) LastChance(c *NodeClaim, now time.Time) (start time.Time, expir
 func (s *Snapshot) BlockersOf(p *Policy, c *NodeClaim, now time.Time) []pods.Blocker {
 	var active []*corev1.Pod
 	var alone []pods.Blocker
-	for _, pod := range s.Pods[c.NodeName] {
-		if why := s.Stranded[pods.KeyOf(pod)]; why != "" {
+	on, stranded := s.OnNode(c.NodeName), s.StrandedOn(c)
+	for _, pod := range on.Pods {
+		if why := stranded.Why[pods.KeyOf(pod)]; why != "" {
 			owner, _ := pods.WorkloadOf(pod)
 			alone = append(alone, pods.Blocker{Kind: "Pod", Name: pods.KeyOf(pod).String(), Owner: owner.String(), Why: why})
 		}
@@ -73,7 +73,7 @@ func (s *Snapshot) BlockersOf(p *Policy, c *NodeClaim, now time.Time) []pods.Blo
 		if pod.DeletionTimestamp != nil && !(protected && pods.IsShuttingDown(pod, now)) || pods.HasFinished(pod) || !protected && !pods.IsEvicted(pod) {
 			continue
 		}
-		if _, why, wanted := s.RestartFor(p, pod); wanted && why == "" && !protected {
+		if !protected && s.EscapesBudgets(p, pod, on.Budgets) {
 			continue // it is not evicted, so no PodDisruptionBudget matters
 		}
 		active = append(active, pod)
@@ -91,13 +91,13 @@ func (s *Snapshot) BlockersOf(p *Policy, c *NodeClaim, now time.Time) []pods.Blo
 	}
 	// A hook moves the pods of its owner, so their PodDisruptionBudget decides only after that (N-191).
 	node := s.Nodes[c.NodeName]
-	budgets := slices.DeleteFunc(slices.Clone(s.BudgetsOn(c.NodeName)), func(b pods.Budget) bool { return node.hasHookFrom(b.Namespace) })
+	budgets := slices.DeleteFunc(slices.Clone(on.Budgets), func(b pods.Budget) bool { return node.hasHookFrom(b.Namespace) })
 	return slices.Concat(pods.EvictionBlockers(active, budgets, now), pods.BypassedBudgets(active, budgets, c.GracePeriod), alone)
 }
 
 // protectionEnds returns when the first do-not-disrupt on the node of c ends by itself, or the zero time.
 func (s *Snapshot) protectionEnds(c *NodeClaim, now time.Time) (ends time.Time) {
-	for _, pod := range s.Pods[c.NodeName] {
+	for _, pod := range s.PodsOn(c.NodeName) {
 		if pod.DeletionTimestamp == nil && !pods.HasFinished(pod) {
 			ends = EarlierOf(ends, pods.ProtectedUntil(pod, now))
 		}
@@ -111,21 +111,33 @@ func (s *Snapshot) workloadAtRisk(c *NodeClaim, now time.Time, ahead ...*Rotatio
 	if why := s.sharedBudget(c, ahead); why != "" {
 		return why
 	}
-	if why := s.whyLastWorkloadsAreDown(now); why != "" && len(ahead) == 0 { // else the drains of the group may be the cause
-		return why
+	if len(ahead) == 0 { // else the drains of the group may be the cause
+		if why := s.whyLastWorkloadsAreDown(now); why != "" {
+			return why
+		}
 	}
-	if len(s.Replicas) == 0 {
+	unguarded := s.OnNode(c.NodeName).Unguarded
+	if s.OnlyTimes || len(unguarded) == 0 {
 		return ""
 	}
-	for _, pod := range s.unguardedPodsOn(c.NodeName) {
-		owner, others, ready := metav1.GetControllerOf(pod), 0, 0
+	const leaving = "%s has another pod on node %s, which is being drained, and no PodDisruptionBudget"
+	for _, o := range ahead { // these pods are read already, and the replicas of a workload can be thousands
+		for _, theirs := range s.PodsOn(o.node) {
+			if i := slices.IndexFunc(unguarded, pods.HasOwnerOf(theirs)); i >= 0 && o.node != c.NodeName && !pods.HasFinished(theirs) {
+				workload, _ := pods.WorkloadOf(unguarded[i])
+				return fmt.Sprintf(leaving, workload, o.node)
+			}
+		}
+	}
+	for _, pod := range unguarded {
+		others, ready := 0, 0
 		workload, _ := pods.WorkloadOf(pod)
-		for _, r := range s.Replicas {
-			if r.Owner != string(owner.UID) || r.Node.Name == c.NodeName {
+		for _, r := range s.replicasOf(pod) {
+			if r.Node.Name == c.NodeName {
 				continue
 			}
 			if s.isLeaving(r.Node) || slices.ContainsFunc(ahead, func(o *Rotation) bool { return o.node != "" && o.node == r.Node.Name }) {
-				return fmt.Sprintf("%s has another pod on node %s, which is being drained, and no PodDisruptionBudget", workload, r.Node.Name)
+				return fmt.Sprintf(leaving, workload, r.Node.Name)
 			}
 			others++
 			if r.Ready {
@@ -139,22 +151,6 @@ func (s *Snapshot) workloadAtRisk(c *NodeClaim, now time.Time, ahead ...*Rotatio
 	return ""
 }
 
-// UnguardedPods returns those of Pods whose workload no PodDisruptionBudget protects.
-func (s *Snapshot) UnguardedPods() []*corev1.Pod {
-	var unguarded []*corev1.Pod
-	for _, node := range slices.Sorted(maps.Keys(s.Pods)) {
-		unguarded = append(unguarded, s.unguardedPodsOn(node)...)
-	}
-	return unguarded
-}
-
-func (s *Snapshot) unguardedPodsOn(node string) []*corev1.Pod {
-	return slices.DeleteFunc(s.podsThatLeave(node), func(pod *corev1.Pod) bool {
-		guarded := slices.ContainsFunc(s.Budgets, func(b pods.Budget) bool { return b.Selects(pod) })
-		return metav1.GetControllerOf(pod) == nil || !pods.IsReady(pod) || pods.CanEnd(pod) || guarded && pods.IsEvicted(pod)
-	})
-}
-
 // isLeaving reports whether a node of any NodePool is being drained. Karpenter taints the node a moment after its NodeClaim
 // was deleted.
 func (s *Snapshot) isLeaving(n Node) bool {
@@ -164,13 +160,13 @@ func (s *Snapshot) isLeaving(n Node) bool {
 
 // podsThatLeave returns PodsToEvict and the pods that tolerate Karpenter's taint. Those end with the node, and no budget protects them.
 func (s *Snapshot) podsThatLeave(node string) []*corev1.Pod {
-	return slices.DeleteFunc(slices.Clone(s.Pods[node]), func(pod *corev1.Pod) bool { return !pods.OccupiesNode(pod) })
+	return slices.DeleteFunc(slices.Clone(s.PodsOn(node)), func(pod *corev1.Pod) bool { return !pods.OccupiesNode(pod) })
 }
 
 // PodsToEvict returns the pods for which the drain of a node waits.
 func (s *Snapshot) PodsToEvict(node string) []*corev1.Pod {
 	var left []*corev1.Pod
-	for _, pod := range s.Pods[node] {
+	for _, pod := range s.PodsOn(node) {
 		if pods.IsEvicted(pod) {
 			left = append(left, pod)
 		}

@@ -15,7 +15,7 @@ import (
 func (s *Snapshot) judgeWindow(p *Policy, v PoolSurvey, now time.Time) (step Step, next time.Time) {
 	opened, err := readStamp(s.NodePool.Annotations, AnnotationWindowOpened).Past(now)
 	recorded := err != nil || !opened.IsZero()
-	waiting := v.Census[reason.Eligible] + v.Census[reason.Backoff]
+	waiting := v.Census.Candidates() + v.Census[reason.Backoff]
 	onHold := s.WhyOnHold(p, now)
 	o, open := p.Windows.At(now)
 	switch {
@@ -40,7 +40,7 @@ func (s *Snapshot) judgeWindow(p *Policy, v PoolSurvey, now time.Time) (step Ste
 	// If the record cannot be read, opened is zero and nothing is reported.
 	if waiting > 0 && !onHold.Applies() && last.Before(opened) {
 		done.Act = ActReportMissedWindow
-		done.Facts = Facts{WindowOpened: opened, Eligible: v.Census[reason.Eligible], InBackoff: v.Census[reason.Backoff]}
+		done.Facts = Facts{WindowOpened: opened, Eligible: v.Census.Candidates(), InBackoff: v.Census[reason.Backoff]}
 	}
 	return done, time.Time{}
 }

@@ -72,7 +72,7 @@ func (p *Policy) CoveredWindowsFinding(pool NodePool, now time.Time) Reason {
 func (s *Snapshot) fullPoolFinding(p *Policy) Reason {
 	pool := s.NodePool
 	rotates := pool.ExpireAfter != nil || p.AgeThreshold > 0 || p.ReplaceDrifted
-	if c := s.EarliestDeadline(); !rotates || p.Surgeless || pool.Static || len(ActiveClaims(pool.Annotations)) > 0 || c != nil && len(s.Pods[c.NodeName]) > 0 {
+	if c := s.EarliestDeadline(); !rotates || p.Surgeless || pool.Static || len(ActiveClaims(pool.Annotations)) > 0 || c != nil && len(s.PodsOn(c.NodeName)) > 0 {
 		return Reason{}
 	}
 	for _, name := range slices.Sorted(maps.Keys(pool.Limits)) {

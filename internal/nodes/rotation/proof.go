@@ -6,7 +6,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
@@ -18,7 +17,7 @@ import (
 // search returns the search for the pods of the old node. It is due if the surge is ready and the drain has not begun. A Node from a file may
 // not say how large it is, and then nobody can tell.
 func (r *Underway) search() (q Search, due bool) {
-	if r.Phase != PhaseSurge && r.Phase != PhaseRestart && r.Phase != PhaseHooks {
+	if r.Phase != PhaseSurge && r.Phase != PhaseRestart && r.Phase != PhaseHooks || r.Pool.OnlyTimes {
 		return Search{}, false
 	}
 	hosts, _ := r.SurgeHosts()
@@ -26,18 +25,22 @@ func (r *Underway) search() (q Search, due bool) {
 	for _, host := range hosts {
 		names = append(names, host.Name)
 	}
-	return r.Pool.searchFor(r.node, names), len(hosts) > 0 && !hosts[0].Allocatable.Pods().IsZero()
+	if len(hosts) == 0 || hosts[0].Allocatable.Pods().IsZero() {
+		return Search{}, false
+	}
+	return r.Pool.searchFor(r.node, names), true
 }
 
 // searchFor leaves out stranded pods. They hold up the drain themselves, unless the policy forces it (N-56).
 func (s *Snapshot) searchFor(old string, surges []string) Search {
-	moving := slices.DeleteFunc(slices.Clone(s.Pods[old]), func(pod *corev1.Pod) bool { return !pods.NeedsPlace(pod) || s.IsStranded(pod) })
+	stranded := s.StrandedOn(s.ClaimOnNode(old))
+	moving := slices.DeleteFunc(slices.Clone(s.PodsOn(old)), func(pod *corev1.Pod) bool { return !pods.NeedsPlace(pod) || stranded.Has(pod) })
 	return Search{Moving: moving, Old: old, Surges: surges, pool: s}
 }
 
 func podHasNoPlace(r *Underway) (verdict, Reason) {
 	q, due := r.search()
-	if !due || r.Pool.Room == nil {
+	if !due {
 		return goOn, Reason{}
 	}
 	alternatives := q.Alternatives()
@@ -58,7 +61,7 @@ func podHasNoPlace(r *Underway) (verdict, Reason) {
 
 func daemonSetIsNotReady(r *Underway) (verdict, Reason) {
 	q, due := r.search()
-	if !due || r.Pool.Room == nil {
+	if !due {
 		return goOn, Reason{}
 	}
 	var parts []string
@@ -76,22 +79,27 @@ func daemonSetIsNotReady(r *Underway) (verdict, Reason) {
 
 // missingDaemonSets names the DaemonSets that are Ready on the old node, belong on the host, and are not Ready there.
 func (s *Snapshot) missingDaemonSets(old, host string) (parts []string) {
-	for _, pod := range s.Pods[old] {
+	for _, pod := range s.PodsOn(old) {
 		set, _ := pods.WorkloadOf(pod)
 		if set.Kind != "DaemonSet" || !pods.IsReady(pod) || pod.DeletionTimestamp != nil {
 			continue
 		}
-		successors := slices.DeleteFunc(slices.Clone(s.Pods[host]), func(pod *corev1.Pod) bool { of, _ := pods.WorkloadOf(pod); return !of.Is(set) })
-		template := s.Room.DaemonSets[types.NamespacedName{Namespace: set.Namespace, Name: set.Name}]
+		successors := slices.DeleteFunc(slices.Clone(s.PodsOn(host)), func(pod *corev1.Pod) bool { of, _ := pods.WorkloadOf(pod); return !of.Is(set) })
 		switch {
 		case slices.ContainsFunc(successors, pods.IsReady):
 		case len(successors) > 0:
 			parts = append(parts, fmt.Sprintf("%s is not Ready on node %s: pod %s: %s", set, host, successors[0].Name, pods.WhyNotReady(successors[0])))
-		case template != nil && pods.SuitsAny([]*corev1.Pod{{Spec: *template}}, nil)(s.Nodes[host].object()):
+		case s.belongsOn(set, host):
 			parts = append(parts, fmt.Sprintf("%s has no pod on node %s", set, host))
 		}
 	}
 	return parts
+}
+
+// belongsOn reports whether the template of a DaemonSet allows the node.
+func (s *Snapshot) belongsOn(set pods.Workload, node string) bool {
+	template := s.Reads.DaemonSets.Get(DaemonSetNamed{Namespace: set.Namespace, Name: set.Name}, s.needs)
+	return template != nil && pods.SuitsAny([]*corev1.Pod{{Spec: *template}}, nil)(s.Nodes[node].object())
 }
 
 // askForEmptyNode gives up the surge nodes for empty ones (N-54). It does so once.
@@ -114,8 +122,8 @@ func (r *Underway) awaitDaemons(d Decision) Decision {
 // causedClaims returns the NodeClaims that Karpenter has created for a placeholder since a time, if they are empty and no other rotation uses them.
 func (r *Underway) causedClaims(since time.Time) []*NodeClaim {
 	return slices.DeleteFunc(r.claimsCreatedDuring(since), func(c *NodeClaim) bool {
-		occupied := slices.ContainsFunc(r.Pool.nodesOfClaim(c), func(node string) bool { return slices.ContainsFunc(r.Pool.Pods[node], pods.OccupiesNode) })
-		return !c.isForPlaceholder() || occupied || r.otherUserOfClaim(c) != ""
+		isOccupied := func(node string) bool { return slices.ContainsFunc(r.Pool.PodsOn(node), pods.OccupiesNode) }
+		return !c.isForPlaceholder() || r.otherUserOfClaim(c) != "" || slices.ContainsFunc(r.Pool.nodesOfClaim(c), isOccupied)
 	})
 }
 
@@ -161,5 +169,5 @@ func (r *Underway) NewNodeStalls() bool {
 func (r *Underway) FitsOldNode(pod *corev1.Pod) bool {
 	node := r.Pool.Nodes[r.node].object()
 	node.Spec = corev1.NodeSpec{}
-	return len(pods.Place([]*corev1.Pod{pod}, []pods.Host{{Node: node, Pods: r.Pool.Pods[r.node], Open: true}}, r.Pool.Volumes)) == 0
+	return len(pods.Place([]*corev1.Pod{pod}, []pods.Host{{Node: node, Pods: r.Pool.PodsOn(r.node), Open: true}}, r.Pool.volumesFor([]*corev1.Pod{pod}))) == 0
 }

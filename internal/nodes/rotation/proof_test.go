@@ -1,7 +1,6 @@
 package rotation_test
 
 import (
-	"cmp"
 	"fmt"
 	"strings"
 	"testing"
@@ -9,7 +8,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
@@ -30,7 +28,6 @@ func readyPods(kind, owner string, n int) (all []*corev1.Pod) {
 }
 
 func setSlots(w *World, node string, slots int) {
-	w.Room = cmp.Or(w.Room, &Room{})
 	w.ChangeNode(node, func(n *Node) { n.Allocatable = ResourceList("cpu", "4", "pods", fmt.Sprint(slots)) })
 }
 
@@ -101,7 +98,7 @@ func TestDaemonSetsComeFirst(t *testing.T) {
 		w := PendingRotation(t)
 		setSlots(w, "node-b", 10)
 		w.Pods["node-a"], w.Pods["node-b"] = tt.old, tt.surge
-		w.Room.DaemonSets = map[types.NamespacedName]*corev1.PodSpec{{Namespace: "default", Name: "logs"}: tt.template}
+		w.DaemonSets = map[DaemonSetNamed]*corev1.PodSpec{{Namespace: "default", Name: "logs"}: tt.template}
 		if d := w.Decide(); drains(d) == tt.waits || strings.Contains(d.Reason.Message, "DaemonSet default/logs") != tt.waits {
 			t.Errorf("%s: %s, %s", name, ActNames(d.Plan), d.Reason)
 		}
@@ -119,11 +116,10 @@ func TestStrandedPodHoldsItsNode(t *testing.T) {
 		w.AddNode("blue-c", Day)
 		w.Nodes["node-c"].Labels[zoneKey] = "b"
 		setSlots(w, "node-c", 1)
-		if w.FindStranded(); w.Decide().Active != "blue-a" {
+		if w.Decide().Active != "blue-a" {
 			t.Errorf("another node can take the pod: %s", w.Decide().Reason)
 		}
 		w.Pods["node-c"] = readyPods("ReplicaSet", "web", 1)
-		w.FindStranded()
 		if d := w.Decide(); len(d.Plan) > 0 || !strings.Contains(d.Reason.Message, "db-0 of StatefulSet default/db: no other node can take it: its nodeSelector needs") {
 			t.Errorf("that node is full: %s, %s", ActNames(d.Plan), d.Reason)
 		}

@@ -20,17 +20,18 @@ func TestDecideIsDeterministic(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := DrawWorld(t)
 		DrawGroup(t, w)
-		s := w.CopySnapshot()
+		own := w.Copy()
+		s := own.Snapshot
 		first := Decide(s, w.Now)
-		focus := NodesToInspect(s, w.Now)
-		if !reflect.DeepEqual(s, w.CopySnapshot()) {
+		focus, before := w.NodesAsked(), w.CopySnapshot()
+		if s.Reads, before.Reads = (Reads{}), (Reads{}); !reflect.DeepEqual(s, before) || !reflect.DeepEqual(own.Clone(), w.Clone()) {
 			t.Fatal("the snapshot has changed")
 		}
 		for range 3 {
 			if again := Decide(w.CopySnapshot(), w.Now); !reflect.DeepEqual(first, again) {
 				t.Fatalf("a second decision differs:\n%s", cmp.Diff(describeDecision(first), describeDecision(again)))
 			}
-			if again := NodesToInspect(w.CopySnapshot(), w.Now); !reflect.DeepEqual(focus, again) {
+			if again := w.NodesAsked(); !reflect.DeepEqual(focus, again) {
 				t.Fatalf("the nodes to inspect are %v, and then %v", focus, again)
 			}
 		}
@@ -89,7 +90,7 @@ func TestInterruptedPlanResumes(t *testing.T) {
 		if last := w.NodePool.LastFailure().At; len(plan) == 0 || last.After(w.Now) {
 			return // an interrupted plan does not correct a last-failure-at in the future
 		}
-		whole := &World{Snapshot: w.CopySnapshot(), Now: w.Now, Versions: w.Versions}
+		whole := w.Copy()
 		if err := runUntilStable(whole, -1); err != nil {
 			t.Fatal(err)
 		}
@@ -219,7 +220,7 @@ func FuzzAnnotations(f *testing.F) {
 		})
 		w.Now = w.Now.Add(time.Duration(later))
 		for range 4 {
-			NodesToInspect(w.CopySnapshot(), w.Now)
+			w.DecideOnDemand(nil)
 			if _, err := w.RunSteps(w.Decide().Plan, -1); errors.As(err, &Violation{}) {
 				t.Fatal(err)
 			}

@@ -71,7 +71,7 @@ func (r *Underway) surveyPulls() (p pullProgress) {
 // freeSlots returns how many more pods a node takes, and whether it says so.
 func (r *Underway) freeSlots(node string) (int, bool) {
 	allocatable := r.Pool.Nodes[node].Allocatable
-	running := slices.DeleteFunc(slices.Clone(r.Pool.Pods[node]), pods.HasFinished)
+	running := slices.DeleteFunc(slices.Clone(r.Pool.PodsOn(node)), pods.HasFinished)
 	return int(allocatable.Pods().Value()) - len(running), !allocatable.Pods().IsZero()
 }
 
@@ -82,7 +82,7 @@ func (r *Underway) stepsOnFullNode(h hostPulls, next []Step, slots int) []Step {
 	switch {
 	case slots > 0:
 		return next[:slots]
-	case slices.ContainsFunc(r.Pool.Pods[h.node], isPulling):
+	case slices.ContainsFunc(r.Pool.PodsOn(h.node), isPulling):
 		return nil
 	case len(own) > 1 && r.missingPlaceholders() < len(r.hosts):
 		return []Step{{Act: ActFreeSlot, On: own[len(own)-1].Object, Facts: r.facts()}}
@@ -93,7 +93,7 @@ func (r *Underway) stepsOnFullNode(h hostPulls, next []Step, slots int) []Step {
 // imagesFor returns the images that a surge node pulls. Any successor may land on a new node. An older one pulls only the images of the pods
 // whose placeholders it has, because there can be many such nodes.
 func (r *Underway) imagesFor(host string) []string {
-	moving := r.Pool.Pods[r.node]
+	moving := r.Pool.PodsOn(r.node)
 	own := r.placeholdersOn(host)
 	if len(r.hosts) > 1 && r.Pool.surgePath(r.Pool.Nodes[host], r.start()) == PathAbsorbed {
 		moving = slices.DeleteFunc(slices.Clone(moving), func(pod *corev1.Pod) bool {
@@ -104,7 +104,7 @@ func (r *Underway) imagesFor(host string) []string {
 }
 
 func (r *Underway) surveyHost(host string, p *pullProgress) hostPulls {
-	h, onSurge, beside := hostPulls{node: host}, r.Pool.Pods[host], r.placeholdersOn(host)
+	h, onSurge, beside := hostPulls{node: host}, r.Pool.PodsOn(host), r.placeholdersOn(host)
 	if len(beside) == 0 {
 		return h
 	}
@@ -124,7 +124,7 @@ func (r *Underway) surveyHost(host string, p *pullProgress) hostPulls {
 			case pods.HasFinished(onSurge[i]), r.hasPassed(EarlierOf(created.Add(pullRetries), r.pullsEnd(created))):
 				failure = why
 			}
-		} else if refusal.QuotaFull && slices.ContainsFunc(r.hosts, func(n string) bool { return slices.ContainsFunc(r.Pool.Pods[n], r.givesQuotaBack) }) {
+		} else if refusal.QuotaFull && slices.ContainsFunc(r.hosts, func(n string) bool { return slices.ContainsFunc(r.Pool.PodsOn(n), r.givesQuotaBack) }) {
 			failure = ""
 			p.free--
 		} else if failure == "" {

@@ -71,7 +71,10 @@ func RequestRotation(s Snapshot, name, request, by string, now time.Time) (Step,
 	requested.Annotations = map[string]string{}
 	maps.Copy(requested.Annotations, c.Annotations)
 	requested.Annotations[AnnotationRequested] = request
-	switch standing, _, err := s.StandingOf(p, &requested, now); {
+	var standing Code
+	var err error
+	s.Knows(func() { standing, _, err = s.StandingOf(p, &requested, now) }) // its pods can leave until then
+	switch {
 	case standing.Lasts() == reason.ForGood:
 		return Step{}, fmt.Errorf("NodeClaim %s is never rotated (%s): %s", name, standing, NeverRotated[standing])
 	case err != nil:

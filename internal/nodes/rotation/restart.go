@@ -46,8 +46,11 @@ func surgeIsLost(r *Underway) (verdict, Reason) {
 
 // restartIsUnderWay waits until the pods of the restarted Deployments have left the old node. After readyTimeout they stay where they are.
 func restartIsUnderWay(r *Underway) (verdict, Reason) {
+	if r.Phase != PhaseRestart {
+		return goOn, Reason{}
+	}
 	switch restart, _ := r.Pool.singleReplicas(r.policy, r.Old); {
-	case r.Phase != PhaseRestart || len(restart) == 0:
+	case len(restart) == 0:
 		return goOn, Reason{}
 	case r.isOverdue():
 		return fail, Reason{Message: fmt.Sprintf("%s was restarted, and its new pod did not become Ready in time", restart[0])}
@@ -59,16 +62,11 @@ func restartIsUnderWay(r *Underway) (verdict, Reason) {
 // RestartFor returns the Deployment that has to be restarted instead of evicting the pod. It returns false if nobody wants that. If
 // it is not possible, why says so.
 func (s *Snapshot) RestartFor(p *Policy, pod *corev1.Pod) (w pods.Workload, why string, wanted bool) {
-	if len(s.Workloads) == 0 {
-		return pods.Workload{}, "", false
-	}
 	of, _ := pods.WorkloadOf(pod)
-	i := slices.IndexFunc(s.Workloads, of.Is)
-	if i < 0 || pod.DeletionTimestamp != nil {
+	if of.Kind != "Deployment" || pod.DeletionTimestamp != nil || p.Surgeless || p.Verify == nil && len(s.RestartNamespaces) == 0 {
 		return pods.Workload{}, "", false
 	}
-	w = s.Workloads[i]
-	if w.Kind != "Deployment" || w.Replicas != 1 || w.Ready == 0 || !w.WantsRestart && !p.RestartSingleReplicas || p.Surgeless {
+	if w, _ = s.workloadNow(of); w.Replicas != 1 || w.Ready == 0 || !w.WantsRestart && !p.RestartSingleReplicas {
 		return pods.Workload{}, "", false
 	}
 	switch {
@@ -80,6 +78,15 @@ func (s *Snapshot) RestartFor(p *Policy, pod *corev1.Pod) (w pods.Workload, why 
 		why = w.NoSurge
 	}
 	return w, why, true
+}
+
+// EscapesBudgets reports whether one of the budgets selects the pod, and does not matter because the pod is restarted and not evicted.
+func (s *Snapshot) EscapesBudgets(p *Policy, pod *corev1.Pod, budgets []pods.Budget) bool {
+	if !slices.Contains(s.RestartNamespaces, pod.Namespace) || !slices.ContainsFunc(budgets, func(b pods.Budget) bool { return b.Selects(pod) }) {
+		return false
+	}
+	_, why, wanted := s.RestartFor(p, pod)
+	return wanted && why == ""
 }
 
 // singleReplicas returns the Deployments with one replica that still run on the node of c and have to be restarted. It also
@@ -124,8 +131,11 @@ func (r *Underway) recordedSurges() (hosts []Node, unusable string) {
 // restartHasFailed reports whether a new pod had a node and the whole readyTimeout, and did not become Ready. The next new node would
 // probably be as broken (N-154).
 func (r *Underway) restartHasFailed() bool {
+	if r.Phase != PhaseRestart {
+		return false
+	}
 	restart, _ := r.Pool.singleReplicas(r.policy, r.Old)
 	_, missing := r.SurgeHost()
-	return r.Phase == PhaseRestart && len(restart) > 0 && missing == "" && r.policy.Verify != nil && r.restarted.Err == nil &&
+	return len(restart) > 0 && missing == "" && r.policy.Verify != nil && r.restarted.Err == nil &&
 		r.hasPassed(r.restarted.At.Add(r.policy.ReadyTimeout))
 }

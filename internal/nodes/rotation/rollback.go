@@ -123,7 +123,7 @@ func (r *Underway) deletableSurge() (surge *NodeClaim, kept string) {
 		return nil, fmt.Sprintf("NodeClaim %s was created for other pods: it stays", surge.Name)
 	}
 	for _, node := range r.Pool.nodesOfClaim(surge) {
-		for _, pod := range r.Pool.Pods[node] {
+		for _, pod := range r.Pool.PodsOn(node) {
 			if pods.OccupiesNode(pod) {
 				return nil, fmt.Sprintf("surge node %s already runs %s/%s: it stays", node, pod.Namespace, pod.Name)
 			}

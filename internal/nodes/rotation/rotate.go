@@ -20,6 +20,7 @@ type Underway struct {
 func (s *Snapshot) Underway(group []*Rotation, now time.Time) (all []*Underway) {
 	for i, r := range group {
 		all = append(all, &Underway{r, s, s.Governance.Policy, s.WithoutStuck(slices.Concat(group[:i], group[i+1:]), now), now})
+		all[i].addLaunch()
 	}
 	return all
 }

@@ -71,7 +71,7 @@ func TestListPodsLeft(t *testing.T) {
 		{"many", many, "default/p00, default/p01, default/p02, default/p03, default/p04, default/p05, default/p06, default/p07, default/p08, default/p09, and 2 more"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			s := Snapshot{Pods: map[string][]*corev1.Pod{"node-a": tt.pods}}
+			s := Snapshot{Reads: (&Cluster{Pods: map[string][]*corev1.Pod{"node-a": tt.pods}}).Tables()}
 			if got := s.ListPodsLeft("node-a"); got != tt.want {
 				t.Errorf("%q, want %q", got, tt.want)
 			}

@@ -5,10 +5,9 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/known"
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
-	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 )
 
 // Snapshot is the input of one decision: a NodePool and everything that belongs to it.
@@ -38,23 +37,11 @@ type Snapshot struct {
 	Elsewhere    []RotationElsewhere
 	MaxRotations int
 
-	// OtherController names a running pod of node-rotation-controller, which would write the same annotations. It is read only
-	// before a rotation.
-	OtherController string
+	Reads     Reads               // what is read only when a decision asks for it
+	Verdicts  map[string]*Verdict // by NodeClaim, see KeepVerdicts; may be nil
+	Unchecked []string            // what could not be read because of a missing right
 
-	// Pods holds the pods of the nodes that NodesToInspect names, by node. A node without an entry counts as empty.
-	// Without any pods, the decision only shows whether there is something to do.
-	Pods     map[string][]*corev1.Pod
-	Budgets  []pods.Budget // the PodDisruptionBudgets that select one of these pods
-	Replicas []Replica     // all pods of the workloads that UnguardedPods returns
-
-	// Workloads holds those that WorkloadsToInspect names. One that no longer exists is left out.
-	Workloads []pods.Workload
-
-	Volumes   pods.Volumes                    // of the cluster; read only if one of Pods has a claim
-	Room      *Room                           // without it, every pod is taken to have a place
-	Stranded  map[types.NamespacedName]string // which of Pods can run on no other node, and why
-	Unchecked []string                        // what could not be read because of a missing right
+	needs *known.Needs // of the decision that is being made
 
 	// RestartNamespaces are those in which the controller may restart Deployments.
 	RestartNamespaces []string
@@ -64,9 +51,6 @@ type Snapshot struct {
 
 	// OnlyTimes is set by forecasts. They need to know when placeholders are created, but not what these ask for.
 	OnlyTimes bool
-
-	// BudgetIndex only makes decisions faster. It can be nil.
-	BudgetIndex *BudgetIndex
 }
 
 // RotationElsewhere is another NodePool that is being rotated.
@@ -96,13 +80,6 @@ func RotationIn(pool NodePool, policy string) (RotationElsewhere, bool) {
 		r.StuckAt = time.Time{}
 	}
 	return r, len(all) > 0
-}
-
-// Replica is one pod of a workload that runs several.
-type Replica struct {
-	Owner string // UID of the controller of the pod, such as a ReplicaSet
-	Ready bool
-	Node  Node // without a name if the pod has none yet
 }
 
 // Governance says which RotationPolicy governs the pool (N-110). If both fields are empty, no policy selects it.

@@ -86,7 +86,7 @@ func (s *Snapshot) TiesOf(node string) (ties []string) {
 		if w, ok := pods.WorkloadOf(pod); ok {
 			ties = append(ties, w.String())
 		}
-		for _, b := range s.Budgets {
+		for _, b := range s.BudgetsOn(node) {
 			if b.Selects(pod) {
 				ties = append(ties, "PodDisruptionBudget "+b.Namespace+"/"+b.Name)
 			}
@@ -98,12 +98,21 @@ func (s *Snapshot) TiesOf(node string) (ties []string) {
 
 // whyWorkloadIsAtRisk says what c shares with a stuck node (N-215). If there is nothing, it returns workloadAtRisk.
 func (s *Snapshot) whyWorkloadIsAtRisk(c *NodeClaim, now time.Time, ahead ...*Rotation) string {
-	if len(s.Pods[c.NodeName]) == 0 {
+	if len(s.PodsOn(c.NodeName)) == 0 {
 		return s.workloadAtRisk(c, now, ahead...)
 	}
-	for _, stuck := range s.stuckClaims(now) {
-		theirs := s.TiesOf(stuck.NodeName)
-		for _, tie := range s.TiesOf(c.NodeName) {
+	var own []string
+	for i, stuck := range s.stuckClaims(now) {
+		if i == 0 {
+			own = s.TiesOf(c.NodeName)
+		}
+		var theirs []string
+		if v, kept := s.keptVerdict(stuck, now, nil); kept {
+			theirs = v.ties
+		} else {
+			theirs = s.TiesOf(stuck.NodeName)
+		}
+		for _, tie := range own {
 			if slices.Contains(theirs, tie) {
 				return fmt.Sprintf("%s also has a pod on node %s, which is stuck in deletion", tie, stuck.NodeName)
 			}
@@ -114,7 +123,7 @@ func (s *Snapshot) whyWorkloadIsAtRisk(c *NodeClaim, now time.Time, ahead ...*Ro
 
 // PodsHoldingDeletion returns the pods for which Karpenter waits. It respects do-not-disrupt also on those that it would leave on the node.
 func (s *Snapshot) PodsHoldingDeletion(c *NodeClaim, now time.Time) []*corev1.Pod {
-	return slices.DeleteFunc(slices.Clone(s.Pods[c.NodeName]), func(pod *corev1.Pod) bool {
+	return slices.DeleteFunc(slices.Clone(s.PodsOn(c.NodeName)), func(pod *corev1.Pod) bool {
 		return !pods.IsEvicted(pod) && (pods.HasFinished(pod) || !pods.HasDoNotDisrupt(pod, now))
 	})
 }
@@ -126,21 +135,30 @@ type StuckNode struct {
 	Finding   Reason
 }
 
-// StuckNodes returns the nodes that are stuck, and what holds them. It needs the pods of NodesToInspect.
+// StuckNodes returns the nodes that are stuck, and what holds them.
 func (s *Snapshot) StuckNodes(now time.Time) (nodes []StuckNode) {
 	for _, c := range s.stuckClaims(now) {
-		blocker, why := "a finalizer or a volume", "no workload pod is left, so a finalizer or a volume holds it"
-		left := s.PodsHoldingDeletion(c, now)
-		if blockers := pods.EvictionBlockers(left, s.Budgets, now); len(blockers) > 0 {
-			blocker, why = blockers[0].Kind+" "+blockers[0].Name, JoinBlockers(blockers)
-		} else if len(left) > 0 {
-			blocker, why = "Pod "+left[0].Namespace+"/"+left[0].Name, "still on the node: "+s.listPodsLeft(c.NodeName)
+		var node StuckNode
+		if v, kept := s.keptVerdict(c, now, nil); kept {
+			nodes = append(nodes, v.stuck)
+		} else if len(s.Ask(func() { node = s.describeStuck(c, now) })) == 0 {
+			nodes = append(nodes, node)
 		}
-		f := warning("DeletionStuck", "see docs/nodes/runbook.md#deletionstuck", "NodeClaim %s is being deleted since %s: %s", c.Name, FormatTime(c.Deleting), why)
-		f.On, f.Varies = c.Object, true
-		nodes = append(nodes, StuckNode{c.Name, blocker, f})
 	}
 	return nodes
+}
+
+func (s *Snapshot) describeStuck(c *NodeClaim, now time.Time) StuckNode {
+	blocker, why := "a finalizer or a volume", "no workload pod is left, so a finalizer or a volume holds it"
+	left := s.PodsHoldingDeletion(c, now)
+	if blockers := pods.EvictionBlockers(left, s.BudgetsOn(c.NodeName), now); len(blockers) > 0 {
+		blocker, why = blockers[0].Kind+" "+blockers[0].Name, JoinBlockers(blockers)
+	} else if len(left) > 0 {
+		blocker, why = "Pod "+left[0].Namespace+"/"+left[0].Name, "still on the node: "+s.listPodsLeft(c.NodeName)
+	}
+	f := warning("DeletionStuck", "see docs/nodes/runbook.md#deletionstuck", "NodeClaim %s is being deleted since %s: %s", c.Name, FormatTime(c.Deleting), why)
+	f.On, f.Varies = c.Object, true
+	return StuckNode{c.Name, blocker, f}
 }
 
 func stuckFindings(nodes []StuckNode) (findings []Reason) {

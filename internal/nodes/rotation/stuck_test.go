@@ -38,7 +38,7 @@ func TestStuckNode(t *testing.T) {
 			if (len(stuck) > 0) != (tt.blocker != "") || len(stuck) > 0 && !strings.Contains(stuck[0].Blocker, tt.blocker) {
 				t.Errorf("stuck: %v, want %q", stuck, tt.blocker)
 			}
-			if asked := NodesToInspect(w.Snapshot, w.Now); slices.Contains(asked, "node-0") != (len(stuck) > 0) {
+			if asked := w.NodesAsked(); slices.Contains(asked, "node-0") != (len(stuck) > 0) {
 				t.Errorf("it reads the pods of %v", asked)
 			}
 			if drained := DrainGroup(t, w); (len(drained) > 0) != tt.goesOn {

@@ -129,8 +129,10 @@ func hideSurgeNode(w *World) {
 func TestSurgeOfOwnedNode(t *testing.T) {
 	w := PendingRotation(t)
 	hideSurgeNode(w)
-	if diff := cmp.Diff([]string{"node-a", "node-b"}, NodesToInspect(w.CopySnapshot(), w.Now)); diff != "" {
-		t.Errorf("nodes to inspect (-want +got):\n%s", diff)
+	late := w.Copy()
+	late.AnnotateClaim("blue-a", AnnotationSurgeClaim, "blue-b")
+	if late.Now = late.Now.Add(time.Hour); !slices.Contains(late.NodesAsked(), "node-b") {
+		t.Errorf("a rollback asks only for %v", late.NodesAsked())
 	}
 	w.BindPlaceholder("node-b", corev1.PodPending)
 	PerformPlan(t, w)
@@ -462,7 +464,7 @@ func TestSurgeWithTwoNodes(t *testing.T) {
 	w.Nodes["node-b2"] = Node{Object: w.NewObject(KindNode, "node-b2"), Ready: true, Claim: "blue-b", Labels: map[string]string{LabelNodePool: "blue"}}
 	w.AnnotateClaim("blue-a", AnnotationSurgeClaim, "blue-b")
 	w.Now = w.Now.Add(20 * time.Minute)
-	if diff := cmp.Diff([]string{"node-a", "node-b", "node-b2"}, NodesToInspect(w.CopySnapshot(), w.Now)); diff != "" {
+	if diff := cmp.Diff([]string{"node-b", "node-b2"}, w.NodesAsked()); diff != "" {
 		t.Errorf("nodes to inspect (-want +got):\n%s", diff)
 	}
 	plan := w.Decide().Plan

@@ -46,14 +46,18 @@ func (r *Underway) continueVerify() Decision {
 
 // workloadsToVerify returns the workloads on the old node. It omits those without a ready replica, because they were broken before the drain.
 func (r *Underway) workloadsToVerify() []pods.Workload {
-	var onNode []pods.Workload
-	for _, pod := range r.Pool.podsThatLeave(r.node) {
-		w, _ := pods.WorkloadOf(pod)
-		onNode = append(onNode, w)
+	if r.policy.Verify == nil {
+		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(r.Pool.Workloads), func(w pods.Workload) bool {
-		return r.policy.Verify == nil || w.Ready == 0 || !slices.ContainsFunc(onNode, w.Is)
-	})
+	var found []pods.Workload
+	for _, pod := range r.Pool.podsThatLeave(r.node) {
+		if of, owned := pods.WorkloadOf(pod); owned && !pods.CanEnd(pod) && !slices.ContainsFunc(found, of.Is) {
+			if w, _ := r.Pool.workloadNow(of); w.Ready > 0 {
+				found = append(found, w)
+			}
+		}
+	}
+	return found
 }
 
 // othersMoveWorkloads reports whether another node of the group that is being drained shares a workload with the old node.
@@ -77,7 +81,10 @@ func (r *Underway) whyNotRecovered(drained time.Time) string {
 		missing = r.whyNotReplaced(drained)
 	}
 	for _, before := range r.workloads {
-		w := r.Pool.workloadNow(before)
+		if r.policy.Verify == nil { // it was switched off since the drain began
+			break
+		}
+		w, _ := r.Pool.workloadNow(before)
 		// A workload that gets smaller with each drain and has created no pod since is not being scaled down: its new pods are refused, or
 		// its operator is down.
 		shrinks := slices.ContainsFunc(r.Pool.NodePool.lastWorkloads(), func(last pods.Workload) bool { return last.Is(before) && last.Ready > before.Ready }) &&
@@ -95,17 +102,10 @@ func (r *Underway) whyNotRecovered(drained time.Time) string {
 // settlingTime returns the longest minReadySeconds of the workloads. They get this much more time.
 func (r *Underway) settlingTime() (longest time.Duration) {
 	for _, before := range r.workloads {
-		longest = max(longest, r.Pool.workloadNow(before).MinReady)
+		w, _ := r.Pool.workloadNow(before)
+		longest = max(longest, w.MinReady)
 	}
 	return longest
-}
-
-// workloadNow returns the state of a workload. One that was deleted wants no replica.
-func (s *Snapshot) workloadNow(w pods.Workload) pods.Workload {
-	if i := slices.IndexFunc(s.Workloads, w.Is); i >= 0 {
-		return s.Workloads[i]
-	}
-	return pods.Workload{}
 }
 
 func describeMissing(w, before pods.Workload) string {
@@ -146,11 +146,11 @@ func (s *Snapshot) whyLastWorkloadsAreDown(now time.Time) string {
 		due, rotates := s.Governance.Policy.DueAfter(c)
 		return rotates && now.After(due)
 	}
-	if !slices.ContainsFunc(s.Workloads, func(w pods.Workload) bool { return w.Ready < w.Replicas }) || s.Governance.Policy.Verify == nil {
+	if p := s.Governance.Policy; p == nil || p.Verify == nil {
 		return ""
 	}
 	for _, before := range s.NodePool.lastWorkloads() {
-		if w := s.workloadNow(before); w.Ready < w.NeedsDespite(before.Ready, isBystander) {
+		if w, _ := s.workloadNow(before); w.Ready < w.NeedsDespite(before.Ready, isBystander) {
 			return fmt.Sprintf("a workload of the last replaced node is down again: %s; repair it, or go on with kubectl annotate nodepool %s %s-",
 				describeMissing(w, before), s.NodePool.Name, AnnotationLastWorkloads)
 		}

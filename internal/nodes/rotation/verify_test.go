@@ -59,7 +59,7 @@ func TestWorkloadsRecoverAfterADrain(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := rotationOfWeb(t, tt.before, tt.replicas)
-			if asked := WorkloadsToInspect(w.Snapshot, w.Now); len(asked) != 1 || asked[0].String() != "Deployment default/web" {
+			if asked := w.WorkloadsAsked(); len(asked) != 1 || asked[0].String() != "Deployment default/web" {
 				t.Fatalf("before the drain it asks for %v", asked)
 			}
 			PerformPlan(t, w)
@@ -80,7 +80,7 @@ func TestWorkloadsRecoverAfterADrain(t *testing.T) {
 			if got := ActNames(d.Plan); got != "recordDrained" || d.Reason.Code != reason.Verifying {
 				t.Fatalf("plan %s, reason %s", got, d.Reason.Code)
 			}
-			if asked := WorkloadsToInspect(w.Snapshot, w.Now); len(asked) != 1 || asked[0].Ready != tt.before {
+			if asked := w.WorkloadsAsked(); len(asked) != 1 || asked[0].Ready != tt.before {
 				t.Errorf("after the drain it asks for %v", asked)
 			}
 			w.Now = w.Now.Add(10*time.Minute - time.Second)
@@ -197,7 +197,7 @@ func TestRecoveryOfAnyWorkload(t *testing.T) {
 			job := webPod()
 			job.OwnerReferences[0].Kind, job.Spec.RestartPolicy = "EphemeralRunner", corev1.RestartPolicyNever
 			w.Pods["node-a"][0].OwnerReferences[0].Kind, w.Pods["node-a"] = "StrimziPodSet", append(w.Pods["node-a"], job)
-			if w.Workloads = WorkloadsToInspect(w.Snapshot, w.Now); len(w.Workloads) != 1 || w.Workloads[0].Kind != "StrimziPodSet" {
+			if w.Workloads = w.WorkloadsAsked(); len(w.Workloads) != 1 || w.Workloads[0].Kind != "StrimziPodSet" {
 				t.Fatalf("it asks for %v", w.Workloads)
 			}
 			w.Workloads[0].Replicas, w.Workloads[0].Ready = 3, 3

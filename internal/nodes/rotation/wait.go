@@ -3,69 +3,113 @@ package rotation
 import (
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 )
 
+// waitingForPods is the stage before a rotation. A node that is due and held up is cordoned: until its jobs have ended (N-170), or so that a
+// PodDisruptionBudget may open (N-212). At most one node of the pool is in it. It has no anchor: marks on the Node are its record.
+type waitingForPods struct {
+	pool   *Snapshot
+	policy *Policy // nil if none governs the pool
+	now    time.Time
+}
+
+// waitCause says what a cordon could achieve on a node that is held up.
+type waitCause int
+
+const (
+	nothingToWaitFor waitCause = iota
+	jobsEnd
+	budgetMayOpen
+)
+
+func (s *Snapshot) causeToWait(p *Policy, c *NodeClaim, now time.Time) waitCause {
+	if v, ok := s.keptVerdict(c, now, nil); ok {
+		return v.wait
+	}
+	blockers := s.BlockersOf(p, c, now)
+	switch _, full := s.HeadroomFinding(p, c); {
+	case full: // then pods that restart may need this node
+		return nothingToWaitFor
+	case onlyJobs(blockers):
+		return jobsEnd
+	case CordonMayOpenBudget(blockers):
+		return budgetMayOpen
+	}
+	return nothingToWaitFor
+}
+
 // startOrWait starts a rotation, or lets a node wait for its pods.
 func (s *Snapshot) startOrWait(p *Policy, now time.Time) Decision {
 	v := s.SurveyClaims(p, now)
+	if s.askAboutCandidates(p, v, nil, now) {
+		return Decision{}
+	}
 	d := s.decideStart(p, v, nil, now)
-	d.Plan = append(d.Plan, s.waitSteps(p, v, now)...)
+	d.Plan = append(d.Plan, waitingForPods{s, p, now}.begin(v)...)
 	return d
 }
 
-// waitSteps returns the step that cordons a node which is due and held up: until its jobs have ended (N-170), or so that a
-// PodDisruptionBudget may open (N-212). At most one node of the pool waits like this.
-func (s *Snapshot) waitSteps(p *Policy, v PoolSurvey, now time.Time) []Step {
-	if _, open := p.Windows.At(now); !p.WaitForPods || !open || s.WhyOnHold(p, now).Applies() {
-		return nil
-	}
-	if slices.ContainsFunc(slices.Collect(maps.Values(s.Nodes)), Node.waitsForPods) {
+// begin returns the step with which the next node enters the stage, if one may.
+func (w waitingForPods) begin(v PoolSurvey) []Step {
+	s, p, now := w.pool, w.policy, w.now
+	if _, open := p.Windows.At(now); !p.WaitForPods || !open || s.WhyOnHold(p, now).Applies() || len(w.nodes()) > 0 {
 		return nil
 	}
 	inTurn := slices.SortedStableFunc(slices.Values(v.heldUp), func(a, b *NodeClaim) int { // N-213
 		return s.Nodes[a.NodeName].lastBudgetWait(now).Compare(s.Nodes[b.NodeName].lastBudgetWait(now))
 	})
 	for _, c := range inTurn {
-		n, blockers := s.Nodes[c.NodeName], s.BlockersOf(p, c, now)
-		if _, full := s.HeadroomFinding(p, c); full { // then pods that restart may need this node
-			continue
-		}
+		n, cause := s.Nodes[c.NodeName], s.causeToWait(p, c, now)
 		if n.protectedFor() != "" { // the surge node of a stuck drain
 			continue
 		}
-		f := Facts{NodeClaim: c.Name, Node: c.NodeName, Reason: JoinBlockers(blockers), ForBudget: CordonMayOpenBudget(blockers), Timeout: p.PreDrainTimeout}
-		if onlyJobs(blockers) && v.First() == nil || f.ForBudget && s.mayWaitForBudget(p, c, v, now) {
+		if cause == jobsEnd && v.First() == nil || cause == budgetMayOpen && s.mayWaitForBudget(p, c, v, now) {
+			f := Facts{NodeClaim: c.Name, Node: c.NodeName, Reason: JoinBlockers(s.BlockersOf(p, c, now)), ForBudget: cause == budgetMayOpen, Timeout: p.PreDrainTimeout}
 			return []Step{awaitPods(n, f, now)}
 		}
 	}
 	return nil
 }
 
-// endWaits returns the steps that let nodes take pods again that wait: when the window closes, unless the policy says
-// otherwise, when somebody has stopped the pool, when the node is no longer due, and when a budget has not opened in time.
-// Without a policy no node waits.
-func (s *Snapshot) endWaits(p *Policy, now time.Time) []Step {
-	mayWait := false
-	if p != nil && p.WaitForPods && !s.WhyOnHold(p, now).Applies() {
-		_, open := p.Windows.At(now)
-		mayWait = open || p.KeepCordoned
+// nodes returns the nodes that are in the stage, ordered by name.
+func (w waitingForPods) nodes() (waiting []Node) {
+	for n := range maps.Values(w.pool.Nodes) {
+		if n.waitsForPods() {
+			waiting = append(waiting, n)
+		}
 	}
-	var steps []Step
-	for _, name := range slices.Sorted(maps.Keys(s.Nodes)) {
-		n := s.Nodes[name]
-		if !n.waitsForPods() {
-			continue
+	slices.SortFunc(waiting, func(a, b Node) int { return strings.Compare(a.Name, b.Name) })
+	return waiting
+}
+
+// check says whether a node waits on. It does not when the window closes, unless the policy says otherwise, when somebody has stopped the
+// pool, when the node is no longer due, and when a budget has not opened in time. Without a policy no node waits.
+func (w waitingForPods) check(n Node) verdict {
+	s, p, now := w.pool, w.policy, w.now
+	if p == nil || !p.WaitForPods || s.WhyOnHold(p, now).Applies() {
+		return takeBack
+	}
+	c := s.ClaimOnNode(n.Name)
+	if _, open := p.Windows.At(now); !open && !p.KeepCordoned || c == nil || s.budgetWaitIsOver(p, c, now) || s.waitsInVain(p, c, now) {
+		return takeBack
+	}
+	if standing, _, _ := s.StandingOf(p, c, now); standing == reason.Eligible || standing.Scope() == reason.OfPods {
+		return wait
+	}
+	return takeBack
+}
+
+// writes returns the steps that let nodes take pods again whose wait is over.
+func (w waitingForPods) writes() (steps []Step) {
+	for _, n := range w.nodes() {
+		if w.check(n) == takeBack {
+			steps = append(steps, unprotectNode(n, n.Claim))
 		}
-		if c := s.ClaimOnNode(name); mayWait && c != nil && !s.budgetWaitIsOver(p, c, now) && !s.waitsInVain(p, c, now) {
-			if standing, _, _ := s.StandingOf(p, c, now); standing == reason.Eligible || standing.Scope() == reason.OfPods {
-				continue
-			}
-		}
-		steps = append(steps, unprotectNode(n, n.Claim))
 	}
 	return steps
 }

@@ -187,7 +187,7 @@ func TestSingleReplicaIsRestarted(t *testing.T) {
 	if d := w.Decide(); d.Reason.Code != reason.DrainBlocked {
 		t.Errorf("before the Deployment is known, the reason is %s", d.Reason)
 	}
-	if asked := WorkloadsToInspect(w.Snapshot, w.Now); len(asked) != 1 {
+	if asked := w.WorkloadsAsked(); len(asked) != 1 {
 		t.Errorf("it asks for %v", asked)
 	}
 	w.Workloads = []pods.Workload{{Kind: "Deployment", Namespace: "default", Name: "web", Replicas: 1, Ready: 1}}

@@ -1,0 +1,158 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/known"
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+)
+
+// DefaultNodesAtOnce is how many nodes are read before the pods of those that are held up give way to verdicts (N-251).
+const DefaultNodesAtOnce = 50
+
+// roundsPerPass is how often that happens in one pass of the controller.
+const roundsPerPass = 5
+
+// ErrUnfinished says that a pass has read as much as it may. The verdicts in the snapshot let the next one go on from there.
+var ErrUnfinished = errors.New("more nodes have to be read")
+
+// Reading reads what the decisions about one snapshot ask for (N-250).
+type Reading struct {
+	*Observer
+	s   *rotation.Snapshot
+	now time.Time
+
+	budgets *budgetIndex
+	others  map[string]rotation.Node // by name
+	judged  int                      // nodes whose pods have given way to a verdict
+}
+
+// NewReading begins to read for a snapshot from NewSnapshot.
+func (r *Observer) NewReading(s *rotation.Snapshot, now time.Time) *Reading {
+	return &Reading{Observer: r, s: s, now: now}
+}
+
+// Answer runs use until it has all that it asks for, so only its last run counts. For a command it never returns ErrUnfinished.
+func (r *Reading) Answer(ctx context.Context, use func()) error {
+	atOnce := cmp.Or(r.NodesAtOnce, DefaultNodesAtOnce)
+	for {
+		needs := r.s.Ask(use)
+		if len(needs) == 0 {
+			return nil
+		}
+		nodes := known.Of[rotation.PodsOn](needs)
+		if r.AllPods == nil && len(nodes) > 0 && r.s.Reads.Pods.Len()+len(nodes) > atOnce {
+			if r.judged += r.s.KeepVerdicts(r.now); r.judged >= roundsPerPass*atOnce && !r.ForCommand {
+				return ErrUnfinished
+			}
+			nodes = nodes[:min(len(nodes), atOnce)]
+		}
+		if err := r.read(ctx, nodes, needs); err != nil {
+			return err
+		}
+	}
+}
+
+// Decide returns the decision of decide when it lacks nothing. With ErrUnfinished, it can still have a plan.
+func (r *Reading) Decide(ctx context.Context, decide func(rotation.Snapshot, time.Time) rotation.Decision) (d rotation.Decision, err error) {
+	err = r.Answer(ctx, func() { d = decide(*r.s, r.now) })
+	if len(r.s.Verdicts) > 0 { // so that the next pass does not read the last nodes again
+		r.s.KeepVerdicts(r.now)
+	}
+	return d, err
+}
+
+// read adds the pods of the nodes, and all other needs.
+func (r *Reading) read(ctx context.Context, nodes []rotation.PodsOn, needs known.Needs) error {
+	t := &r.s.Reads
+	reads := []func() error{
+		func() error { return r.readNodes(ctx, nodes) },
+		func() error { return r.readReplicas(ctx, known.Of[rotation.ReplicasOf](needs)) },
+		func() error { return r.readWorkloads(ctx, known.Of[rotation.WorkloadNamed](needs)) },
+		func() error { return r.readRefusals(ctx, known.Of[rotation.RefusalOf](needs)) },
+		func() error { return fill(ctx, needs, t.Volumes, r.readVolumes) },
+		func() error { return fill(ctx, needs, t.OtherNodes, r.readOtherNodes) },
+		func() error { return fill(ctx, needs, t.Peers, r.readPeers) },
+		func() error { return fill(ctx, needs, t.AttachLimits, r.readAttachLimits) },
+		func() error { return fill(ctx, needs, t.DaemonSets, r.readDaemonSet) },
+		func() error { return fill(ctx, needs, t.Devices, r.readDevices) },
+		func() error { return fill(ctx, needs, t.Unschedulable, r.readUnschedulable) },
+		func() error { return fill(ctx, needs, t.OtherController, r.readOtherController) },
+	}
+	before := t.Count()
+	for _, read := range reads {
+		if err := read(); err != nil {
+			return err
+		}
+	}
+	if t.Count() == before { // else Answer would not end
+		return fmt.Errorf("nothing reads %T, which the decision needs", needs[0])
+	}
+	return nil
+}
+
+// fill reads the needs of one table, one after the other.
+func fill[K comparable, V any](ctx context.Context, needs known.Needs, table known.Table[K, V], read func(context.Context, K) (V, error)) error {
+	for _, key := range known.Of[K](needs) {
+		value, err := read(ctx, key)
+		if err != nil {
+			return err
+		}
+		table.Set(key, value)
+	}
+	return nil
+}
+
+// readNodes adds the pods of nodes. With the first ones it reads all PodDisruptionBudgets.
+func (r *Reading) readNodes(ctx context.Context, nodes []rotation.PodsOn) error {
+	found, budgets := make([][]*corev1.Pod, len(nodes)), r.budgets
+	var reads []func(context.Context) error
+	if budgets == nil && len(nodes) > 0 {
+		budgets = &budgetIndex{byLabel: map[Label][]int{}}
+		reads = append(reads, func(ctx context.Context) error {
+			err := r.podSource().EachBudget(ctx, budgets.add)
+			if r.ForCommand && apierrors.IsForbidden(err) {
+				r.s.BudgetsUnread, err = true, nil
+			}
+			return err
+		})
+	}
+	for i, node := range nodes {
+		reads = append(reads, func(ctx context.Context) (err error) {
+			found[i], err = r.podSource().OnNode(ctx, string(node))
+			return err
+		})
+	}
+	if err := r.readTogether(ctx, reads...); err != nil {
+		return err
+	}
+	r.budgets = budgets
+	for i, node := range nodes {
+		r.s.Reads.Pods.Set(node, pods.NewOnNode(found[i], budgets.selecting(found[i])))
+	}
+	return nil
+}
+
+func (r *Reading) readOtherController(ctx context.Context, _ rotation.OtherController) (string, error) {
+	return podOfOtherController(ctx, r.Live, r.Namespace)
+}
+
+// withoutRight returns nil if a right is missing, and notes what cannot be checked then. Older charts do not grant these rights (N-58).
+func (r *Reading) withoutRight(err error, unchecked string) error {
+	if !apierrors.IsForbidden(err) {
+		return err
+	}
+	if !slices.Contains(r.s.Unchecked, unchecked) {
+		r.s.Unchecked = append(r.s.Unchecked, unchecked)
+	}
+	return nil
+}

@@ -1,0 +1,90 @@
+package cluster
+
+import (
+	"maps"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/selection"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+)
+
+// Label is a label in a namespace. It is the key of the indexes of pods and budgets.
+type Label struct{ Namespace, Key, Value string }
+
+// LabelsFor returns labels of which each pod that the selector selects has exactly one, so that fewest is as small as possible. It returns
+// nil if the selector requires no value.
+func LabelsFor(namespace string, selector labels.Selector, count func(Label) int) (best []Label) {
+	requirements, _ := selector.Requirements()
+	fewest := 0
+	for _, r := range requirements {
+		if op := r.Operator(); op != selection.Equals && op != selection.DoubleEquals && op != selection.In {
+			continue
+		}
+		var found []Label
+		n := 0
+		for _, value := range r.Values().List() {
+			found = append(found, Label{namespace, r.Key(), value})
+			n += count(found[len(found)-1])
+		}
+		if best == nil || n < fewest {
+			best, fewest = found, n
+		}
+	}
+	return best
+}
+
+// budgetIndex finds the PodDisruptionBudgets of a pod without trying all of them.
+type budgetIndex struct {
+	budgets   []pods.Budget
+	selectors []labels.Selector
+	byLabel   map[Label][]int // without a key: the budgets of the namespace that require no label
+}
+
+func (x *budgetIndex) add(b *policyv1.PodDisruptionBudget) {
+	selector, err := metav1.LabelSelectorAsSelector(b.Spec.Selector)
+	if err != nil { // the API server accepts no such budget
+		return
+	}
+	keys := LabelsFor(b.Namespace, selector, func(l Label) int { return len(x.byLabel[l]) })
+	if keys == nil {
+		keys = []Label{{Namespace: b.Namespace}}
+	}
+	for _, key := range keys {
+		x.byLabel[key] = append(x.byLabel[key], len(x.budgets))
+	}
+	x.selectors, x.budgets = append(x.selectors, selector), append(x.budgets, pods.Budget{
+		Namespace: b.Namespace, Name: b.Name,
+		Allowed: int(b.Status.DisruptionsAllowed), Healthy: int(b.Status.CurrentHealthy), Desired: int(b.Status.DesiredHealthy),
+		Unhealthy: b.Spec.UnhealthyPodEvictionPolicy != nil && *b.Spec.UnhealthyPodEvictionPolicy == policyv1.AlwaysAllow,
+		Stale:     b.Status.ObservedGeneration < b.Generation,
+	})
+}
+
+// selecting returns the budgets that select at least one of the pods.
+func (x *budgetIndex) selecting(some []*corev1.Pod) (found []pods.Budget) {
+	selected := map[int][]string{}
+	for _, pod := range some {
+		try := func(key Label) {
+			for _, i := range x.byLabel[key] {
+				if x.selectors[i].Matches(labels.Set(pod.Labels)) {
+					selected[i] = append(selected[i], pod.Name)
+				}
+			}
+		}
+		try(Label{Namespace: pod.Namespace})
+		for key, value := range pod.Labels {
+			try(Label{pod.Namespace, key, value})
+		}
+	}
+	for _, i := range slices.Sorted(maps.Keys(selected)) {
+		b := x.budgets[i]
+		b.Pods = selected[i]
+		found = append(found, b)
+	}
+	return found
+}

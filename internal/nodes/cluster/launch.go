@@ -1,0 +1,54 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+)
+
+// karpenterSources are the names under which Karpenter writes Events (N-232).
+var karpenterSources = []string{"karpenter", "eks-auto-mode/compute"}
+
+// readRefusals adds what Karpenter last said about placeholders.
+func (r *Reading) readRefusals(ctx context.Context, asked []rotation.RefusalOf) error {
+	if len(asked) == 0 {
+		return nil
+	}
+	said := map[rotation.RefusalOf]rotation.LaunchRefusal{}
+	_ = EachPage(ctx, r.Live, func(page *corev1.EventList) { // without the Events, the attempt only waits longer
+		for _, e := range page.Items {
+			of, at := rotation.RefusalOf(e.InvolvedObject.UID), e.LastTimestamp.Time
+			if slices.Contains(asked, of) && slices.Contains(karpenterSources, cmp.Or(e.Source.Component, e.ReportingController)) && !at.Before(said[of].At) {
+				said[of] = rotation.LaunchRefusal{Message: "Karpenter says: " + shortenRefusal(e.Message, r.s.NodePool.Name), At: at}
+			}
+		}
+	}, client.InNamespace(r.Namespace), client.MatchingFields{"reason": "FailedScheduling"})
+	for _, of := range asked {
+		r.s.Reads.Refusals.Set(of, said[of])
+	}
+	return nil
+}
+
+func (r *Reading) readUnschedulable(ctx context.Context, _ rotation.UnschedulablePods) ([]*corev1.Pod, error) {
+	return r.podSource().OnNode(ctx, "")
+}
+
+// shortenRefusal leaves out what Karpenter says about all other NodePools, in which the placeholder may not run.
+func shortenRefusal(message, pool string) string {
+	parts := strings.Split(message, "; ")
+	first, _, _ := strings.Cut(parts[0], ", ")
+	parts[0] = strings.TrimPrefix(parts[0], first+", ")
+	parts = slices.DeleteFunc(parts, func(part string) bool { return strings.Contains(part, "key "+karpv1.NodePoolLabelKey) })
+	if len(parts) == 0 {
+		return fmt.Sprintf("%s, as it does not use NodePool %s now: see the Events and conditions of the NodePool", first, pool)
+	}
+	return first + ", " + strings.Join(parts, "; ")
+}

@@ -1,0 +1,59 @@
+package cluster
+
+import (
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+)
+
+// Trim removes the large fields of an object that no decision reads. It changes no slice or map, because others may share them.
+func Trim(o client.Object) {
+	o.SetManagedFields(nil)
+	if n, ok := o.(*corev1.Node); ok {
+		ready := slices.DeleteFunc(slices.Clone(n.Status.Conditions), func(c corev1.NodeCondition) bool { return c.Type != corev1.NodeReady })
+		n.Status = corev1.NodeStatus{Allocatable: n.Status.Allocatable, Conditions: slices.Clone(ready)}
+	}
+}
+
+// TrimPod does the same for a pod of a workload. It also removes the environment and the arguments, which can hold secrets.
+func TrimPod(pod *corev1.Pod) {
+	Trim(pod)
+	mirror, isMirror := pod.Annotations[corev1.MirrorPodAnnotationKey]
+	if pod.Annotations = ownAnnotations(pod.Annotations); isMirror {
+		pod.Annotations[corev1.MirrorPodAnnotationKey] = mirror
+	}
+	if len(pod.Annotations) == 0 {
+		pod.Annotations = nil
+	}
+	pod.Spec.Containers, pod.Spec.InitContainers = trimContainers(pod.Spec.Containers), trimContainers(pod.Spec.InitContainers)
+	pod.Status.ContainerStatuses, pod.Status.InitContainerStatuses = trimStatuses(pod.Status.ContainerStatuses), trimStatuses(pod.Status.InitContainerStatuses)
+	var volumes []corev1.Volume
+	for _, v := range pod.Spec.Volumes {
+		if v.Projected == nil && v.ConfigMap == nil && v.Secret == nil && v.DownwardAPI == nil {
+			volumes = append(volumes, v)
+		}
+	}
+	pod.Spec.Volumes, pod.Spec.SecurityContext, pod.Status.PodIPs, pod.Status.HostIPs = volumes, nil, nil, nil
+}
+
+func trimContainers(all []corev1.Container) []corev1.Container {
+	all = slices.Clone(all)
+	for i := range all {
+		c := &all[i]
+		c.Env, c.EnvFrom, c.Command, c.Args, c.VolumeMounts = nil, nil, nil, nil, nil
+		c.LivenessProbe, c.ReadinessProbe, c.StartupProbe, c.Lifecycle, c.SecurityContext = nil, nil, nil, nil, nil
+	}
+	return all
+}
+
+func trimStatuses(all []corev1.ContainerStatus) []corev1.ContainerStatus {
+	all = slices.Clone(all)
+	for i := range all {
+		c := &all[i]
+		if c.ContainerID, c.VolumeMounts, c.User = "", nil, nil; c.State.Running != nil {
+			c.State.Running = &corev1.ContainerStateRunning{} // without the time, replicas have equal statuses
+		}
+	}
+	return all
+}

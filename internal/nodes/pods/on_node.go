@@ -1,0 +1,113 @@
+package pods
+
+import (
+	"cmp"
+	"slices"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+)
+
+// OnNode holds the pods of one node, and what follows from them at any time. It never changes.
+type OnNode struct {
+	Pods    []*corev1.Pod
+	Budgets []Budget // that select one of the pods
+
+	// Unguarded are the ready pods that leave in a drain, and whose workload no budget protects.
+	Unguarded []*corev1.Pod
+
+	evictions map[types.NamespacedName]int
+}
+
+// NewOnNode keeps those of the budgets that select one of the pods.
+func NewOnNode(onNode []*corev1.Pod, budgets []Budget) *OnNode {
+	n := &OnNode{Pods: onNode, evictions: map[types.NamespacedName]int{}}
+	guarded := make([]bool, len(onNode))
+	for _, b := range budgets {
+		selects := false
+		for i, pod := range onNode {
+			if !b.Selects(pod) {
+				continue
+			}
+			selects, guarded[i] = true, IsEvicted(pod)
+			if guarded[i] && pod.DeletionTimestamp == nil {
+				n.evictions[b.key()]++
+			}
+		}
+		if selects {
+			n.Budgets = append(n.Budgets, b)
+		}
+	}
+	for i, pod := range onNode {
+		if OccupiesNode(pod) && OwnerOf(pod) != "" && IsReady(pod) && !CanEnd(pod) && !guarded[i] {
+			n.Unguarded = append(n.Unguarded, pod)
+		}
+	}
+	return n
+}
+
+func (b *Budget) key() types.NamespacedName {
+	return types.NamespacedName{Namespace: b.Namespace, Name: b.Name}
+}
+
+// Evictions returns how many pods of a budget a drain has to evict.
+func (n *OnNode) Evictions(b *Budget) int { return n.evictions[b.key()] }
+
+// Without returns the node without some of its pods.
+func (n *OnNode) Without(leaves func(*corev1.Pod) bool) *OnNode {
+	if !slices.ContainsFunc(n.Pods, leaves) {
+		return n
+	}
+	return NewOnNode(slices.DeleteFunc(slices.Clone(n.Pods), leaves), n.Budgets)
+}
+
+// With returns the node with the pods of another one.
+func (n *OnNode) With(other *OnNode) *OnNode {
+	if len(n.Pods) == 0 {
+		return other
+	}
+	if len(other.Pods) == 0 {
+		return n
+	}
+	budgets := slices.Clone(n.Budgets)
+	for _, b := range other.Budgets {
+		if i := slices.IndexFunc(budgets, func(own Budget) bool { return own.key() == b.key() }); i >= 0 {
+			budgets[i].Pods = slices.Concat(budgets[i].Pods, b.Pods)
+		} else {
+			budgets = append(budgets, b)
+		}
+	}
+	return NewOnNode(slices.Concat(n.Pods, other.Pods), budgets)
+}
+
+// OwnerOf returns the UID of the controller of a pod, or "".
+func OwnerOf(pod *corev1.Pod) string {
+	if owner := metav1.GetControllerOfNoCopy(pod); owner != nil {
+		return cmp.Or(string(owner.UID), owner.Kind+"/"+owner.Name) // a file may leave out the UID
+	}
+	return ""
+}
+
+// HasOwnerOf returns a function that reports whether a pod has the same controller as this one.
+func HasOwnerOf(pod *corev1.Pod) func(*corev1.Pod) bool {
+	owner := metav1.GetControllerOfNoCopy(pod)
+	return func(other *corev1.Pod) bool {
+		theirs := metav1.GetControllerOfNoCopy(other)
+		return owner != nil && theirs != nil && owner.UID == theirs.UID && owner.Name == theirs.Name && pod.Namespace == other.Namespace
+	}
+}
+
+// revisionLabels have the same value on the pods of one owner.
+var revisionLabels = []string{appsv1.DefaultDeploymentUniqueLabelKey, appsv1.ControllerRevisionHashLabelKey, "rollouts-pod-template-hash"}
+
+// RevisionOf returns a label that all pods of the same owner have, if there is one. It only makes a list shorter.
+func RevisionOf(pod *corev1.Pod) (label, value string) {
+	for _, label := range revisionLabels {
+		if value := pod.Labels[label]; value != "" {
+			return label, value
+		}
+	}
+	return "", ""
+}

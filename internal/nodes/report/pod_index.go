@@ -1,0 +1,105 @@
+package report
+
+import (
+	"context"
+	"slices"
+	"sync"
+
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	"k8s.io/apimachinery/pkg/labels"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
+)
+
+// allPodsReader lists pods page by page, and keeps only what a decision reads of them.
+type allPodsReader struct{ client.Reader }
+
+func (r allPodsReader) List(ctx context.Context, into client.ObjectList, which ...client.ListOption) error {
+	all, ok := into.(*corev1.PodList)
+	if !ok {
+		return r.Reader.List(ctx, into, which...)
+	}
+	var seen manifest.Replicas
+	return cluster.EachPage(ctx, r.Reader, func(page *corev1.PodList) {
+		if more := page.RemainingItemCount; more != nil {
+			all.Items = slices.Grow(all.Items, len(page.Items)+int(*more))
+		}
+		for _, pod := range page.Items {
+			cluster.TrimPod(&pod)
+			seen.Share(&pod)
+			all.Items = append(all.Items, pod)
+		}
+	}, which...)
+}
+
+// podIndex is the cluster.PodSource of a command that has all pods.
+type podIndex struct {
+	pods         []corev1.Pod
+	budgets      []policyv1.PodDisruptionBudget
+	budgetsError error // a missing right
+
+	byNode  map[string][]*corev1.Pod
+	byLabel func() map[cluster.Label][]int32 // positions in pods; without a key, all of the namespace
+}
+
+func newPodIndex(all []corev1.Pod, budgets []policyv1.PodDisruptionBudget) *podIndex {
+	x := &podIndex{pods: all, budgets: budgets, byNode: map[string][]*corev1.Pod{}}
+	for i := range all {
+		x.byNode[all[i].Spec.NodeName] = append(x.byNode[all[i].Spec.NodeName], &all[i])
+	}
+	x.byLabel = sync.OnceValue(func() map[cluster.Label][]int32 {
+		found := map[cluster.Label][]int32{}
+		for i := range all {
+			add := func(l cluster.Label) { found[l] = append(found[l], int32(i)) }
+			add(cluster.Label{Namespace: all[i].Namespace})
+			for key, value := range all[i].Labels {
+				add(cluster.Label{Namespace: all[i].Namespace, Key: key, Value: value})
+			}
+		}
+		return found
+	})
+	return x
+}
+
+func (x *podIndex) OnNode(_ context.Context, node string) ([]*corev1.Pod, error) {
+	return x.byNode[node], nil
+}
+
+func (x *podIndex) EachPod(_ context.Context, namespace string, selector labels.Selector, use func(*corev1.Pod)) error {
+	x.each(namespace, selector, use)
+	return nil
+}
+
+func (x *podIndex) each(namespace string, selector labels.Selector, use func(*corev1.Pod)) {
+	try := func(i int) {
+		if selector.Matches(labels.Set(x.pods[i].Labels)) {
+			use(&x.pods[i])
+		}
+	}
+	if namespace == "" {
+		for i := range x.pods {
+			try(i)
+		}
+		return
+	}
+	byLabel := x.byLabel()
+	keys := cluster.LabelsFor(namespace, selector, func(l cluster.Label) int { return len(byLabel[l]) })
+	if keys == nil {
+		keys = []cluster.Label{{Namespace: namespace}}
+	}
+	for _, key := range keys {
+		for _, i := range byLabel[key] {
+			try(int(i))
+		}
+	}
+}
+
+func (x *podIndex) EachBudget(_ context.Context, use func(*policyv1.PodDisruptionBudget)) error {
+	for i := range x.budgets {
+		use(&x.budgets[i])
+	}
+	return x.budgetsError
+}

@@ -1,0 +1,141 @@
+package rotation
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+)
+
+// The pods of thousands of nodes do not fit into memory. So a node that is held up or stuck can be known by its Verdict alone (N-251). An old
+// verdict only lets a node wait longer: whatever is written to a node rests on its pods.
+
+// Verdict is what is left of the pods of a node that is held up or stuck.
+type Verdict struct {
+	version string   // of the NodeClaim
+	beside  []string // the rotations under way, if it is held up only beside them
+
+	held Reason
+	wait waitCause
+
+	stuck StuckNode
+	ties  []string
+}
+
+// keptVerdict returns the verdict about c, if it still applies and the pods are not read.
+func (s *Snapshot) keptVerdict(c *NodeClaim, now time.Time, ahead []*Rotation) (*Verdict, bool) {
+	v, ok := s.Verdicts[c.Name]
+	if !ok || v.version != c.Version || s.Reads.Pods.Has(PodsOn(c.NodeName)) {
+		return nil, false
+	}
+	return v, v.applies(now, ahead)
+}
+
+func (v *Verdict) applies(now time.Time, ahead []*Rotation) bool {
+	hasEnded := func(claim string) bool {
+		return !slices.ContainsFunc(ahead, func(r *Rotation) bool { return r.Claim == claim })
+	}
+	return (v.held.Until.IsZero() || now.Before(v.held.Until)) && !slices.ContainsFunc(v.beside, hasEnded)
+}
+
+// WhyHeldUp returns WhyNotDrain, or the verdict about c. It returns NotRead if it has to ask for something.
+func (s *Snapshot) WhyHeldUp(p *Policy, c *NodeClaim, now time.Time, ahead ...*Rotation) (why Reason) {
+	if v, ok := s.keptVerdict(c, now, ahead); ok {
+		return v.held
+	}
+	lacking := s.Ask(func() {
+		if s.OnNode(c.NodeName); s.Reads.Pods.Has(PodsOn(c.NodeName)) {
+			why = s.WhyNotDrain(p, c, now, ahead...)
+		}
+	})
+	if len(lacking) > 0 {
+		return Reason{Code: reason.NotRead}
+	}
+	return why
+}
+
+// KeepVerdicts replaces the pods of the nodes that are held up or stuck by verdicts, and returns how many these are. It keeps the pods that a
+// decision has asked for in spite of a verdict.
+func (s *Snapshot) KeepVerdicts(now time.Time) (added int) {
+	p, ahead := s.Governance.Policy, s.WithoutStuck(s.Rotations(), now)
+	if p == nil {
+		return 0
+	}
+	verdicts := map[string]*Verdict{}
+	maps.Copy(verdicts, s.Verdicts)
+	var done []PodsOn
+	for i := range s.NodeClaims {
+		c := &s.NodeClaims[i]
+		var v Verdict
+		var found bool
+		if !s.Reads.Pods.Has(PodsOn(c.NodeName)) || !s.Knows(func() { v, found = s.judge(p, c, now, ahead) }) {
+			continue
+		}
+		old, had := verdicts[c.Name]
+		if delete(verdicts, c.Name); !found || !v.applies(now, ahead) {
+			continue
+		}
+		if verdicts[c.Name] = &v; !had || old.version != c.Version || !old.applies(now, ahead) {
+			done = append(done, PodsOn(c.NodeName))
+		}
+	}
+	for _, node := range done { // only now, because a verdict can depend on the pods of other nodes
+		s.Reads.Pods.Forget(node)
+		s.Reads.Stranded.Forget(node)
+	}
+	s.Verdicts = verdicts
+	return len(done)
+}
+
+// judge returns the verdict about a node, if it is held up or stuck.
+func (s *Snapshot) judge(p *Policy, c *NodeClaim, now time.Time, ahead []*Rotation) (Verdict, bool) {
+	v := Verdict{version: c.Version}
+	if s.IsStuck(c, now) {
+		v.stuck, v.ties = s.describeStuck(c, now), s.TiesOf(c.NodeName)
+		return v, true
+	}
+	if standing, _, _ := s.StandingOf(p, c, now, ahead...); standing.Scope() != reason.OfPods {
+		return v, false
+	}
+	if v.held = s.WhyNotDrain(p, c, now); !v.held.Applies() {
+		v.held = s.WhyNotDrain(p, c, now, ahead...)
+		for _, r := range ahead {
+			v.beside = append(v.beside, r.Claim)
+		}
+	}
+	v.wait = s.causeToWait(p, c, now)
+	return v, true
+}
+
+// mostAskedAtOnce is how many nodes a decision asks for while it looks for a candidate.
+const mostAskedAtOnce = 50
+
+// podsToLookAhead and nodesToLookAhead limit the reads for nodes whose turn has not come. Their pods only give an earlier warning.
+const podsToLookAhead, nodesToLookAhead = 100, 20
+
+// askAboutCandidates asks for what the first candidates lack, and reports whether the decision has to wait for it. Their pods can hold them
+// up, so it asks for more of them each time.
+func (s *Snapshot) askAboutCandidates(p *Policy, v PoolSurvey, ahead []*Rotation, now time.Time) bool {
+	if v.Census[reason.NotRead] == 0 || s.whyNotStart(p, v.First(), now).Applies() {
+		return false
+	}
+	podsRead := 0
+	for _, on := range s.Reads.Pods.All() {
+		podsRead += len(on.Pods)
+	}
+	judged := len(v.heldUp) + v.Census[reason.Eligible]
+	wanted := min(judged+1, mostAskedAtOnce)
+	if len(v.candidates) > 0 && !v.unread[v.First()] {
+		if wanted = min(wanted, nodesToLookAhead-judged); podsRead >= podsToLookAhead {
+			return false
+		}
+	}
+	for _, c := range v.candidates {
+		if v.unread[c] && wanted > 0 {
+			s.WhyHeldUp(p, c, now, ahead...)
+			wanted--
+		}
+	}
+	return s.Lacks()
+}

@@ -1,0 +1,100 @@
+package poolmodel
+
+import (
+	"maps"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/known"
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+)
+
+// Cluster holds what a decision has to ask for.
+type Cluster struct {
+	Pods       map[string][]*corev1.Pod // by node
+	Budgets    []pods.Budget
+	Replicas   []rotation.Replica
+	Workloads  []pods.Workload
+	DaemonSets map[rotation.DaemonSetNamed]*corev1.PodSpec
+}
+
+// Clone returns a Cluster that later changes do not reach.
+func (c *Cluster) Clone() Cluster {
+	out := Cluster{map[string][]*corev1.Pod{}, slices.Clone(c.Budgets), slices.Clone(c.Replicas), slices.Clone(c.Workloads), maps.Clone(c.DaemonSets)}
+	for node, on := range c.Pods {
+		for _, pod := range on {
+			out.Pods[node] = append(out.Pods[node], pod.DeepCopy())
+		}
+	}
+	return out
+}
+
+// Tables returns Reads that lack nothing, and follow later changes.
+func (c *Cluster) Tables() rotation.Reads {
+	reads := rotation.NothingElse()
+	reads.Pods = known.Complete(func(node rotation.PodsOn) *pods.OnNode { return pods.NewOnNode(c.Pods[string(node)], c.Budgets) })
+	reads.DaemonSets = known.Complete(func(key rotation.DaemonSetNamed) *corev1.PodSpec { return c.DaemonSets[key] })
+	reads.Replicas = known.Complete(func(key rotation.ReplicasOf) []rotation.Replica {
+		return slices.DeleteFunc(slices.Clone(c.Replicas), func(r rotation.Replica) bool { return r.Owner != key.Owner })
+	})
+	reads.Workloads = known.Complete(func(key rotation.WorkloadNamed) *pods.Workload {
+		if i := slices.IndexFunc(c.Workloads, pods.Workload{Kind: key.Kind, Namespace: key.Namespace, Name: key.Name}.Is); i >= 0 {
+			return new(c.Workloads[i])
+		}
+		return nil
+	})
+	return reads
+}
+
+// DecideOnDemand decides as the controller does: it begins with nothing, and gets only what it asks for. After each round it calls between,
+// which may be nil. It returns the last decision, and all that was asked for.
+func (w *World) DecideOnDemand(between func(*rotation.Snapshot)) (d rotation.Decision, asked known.Needs) {
+	s := w.CopySnapshot()
+	all, t := s.Reads, rotation.NothingRead()
+	for s.Reads = t; ; {
+		if d = rotation.Decide(s, w.Now); len(d.Needs) == 0 {
+			return d, asked
+		}
+		if asked = append(asked, d.Needs...); between != nil {
+			between(&s)
+		}
+		copyNeeds(d.Needs, all.Pods, t.Pods)
+		copyNeeds(d.Needs, all.Replicas, t.Replicas)
+		copyNeeds(d.Needs, all.Workloads, t.Workloads)
+		copyNeeds(d.Needs, all.Volumes, t.Volumes)
+		copyNeeds(d.Needs, all.OtherNodes, t.OtherNodes)
+		copyNeeds(d.Needs, all.Peers, t.Peers)
+		copyNeeds(d.Needs, all.AttachLimits, t.AttachLimits)
+		copyNeeds(d.Needs, all.DaemonSets, t.DaemonSets)
+		copyNeeds(d.Needs, all.Devices, t.Devices)
+		copyNeeds(d.Needs, all.Refusals, t.Refusals)
+		copyNeeds(d.Needs, all.Unschedulable, t.Unschedulable)
+		copyNeeds(d.Needs, all.OtherController, t.OtherController)
+	}
+}
+
+func copyNeeds[K comparable, V any](needs known.Needs, from, to known.Table[K, V]) {
+	for _, key := range known.Of[K](needs) {
+		to.Set(key, from.Get(key, nil))
+	}
+}
+
+// NodesAsked returns the nodes whose pods the decision asks for, in that order.
+func (w *World) NodesAsked() (nodes []string) {
+	_, asked := w.DecideOnDemand(nil)
+	for _, node := range known.Of[rotation.PodsOn](asked) {
+		nodes = append(nodes, string(node))
+	}
+	return nodes
+}
+
+// WorkloadsAsked returns the workloads that the decision asks for.
+func (w *World) WorkloadsAsked() (all []pods.Workload) {
+	_, asked := w.DecideOnDemand(nil)
+	for _, key := range known.Of[rotation.WorkloadNamed](asked) {
+		all = append(all, pods.Workload{Kind: key.Kind, Namespace: key.Namespace, Name: key.Name, Ready: key.ReadyBefore})
+	}
+	return all
+}
