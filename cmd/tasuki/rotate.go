@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/cli"
 	"github.com/tasuki-io/tasuki/internal/nodes/controller"
+	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -67,6 +69,10 @@ func requestRotation(cmd *cobra.Command, cluster *clusterFlags, name, request st
 	}
 	user := whoAmI.Status.UserInfo.Username
 	step, err := rotation.RequestRotation(*s, claim, request, user, time.Now())
+	if e, ok := errors.AsType[rotation.CannotStartError](err); ok {
+		e.Why = finding.WithAdvice(s, e.Why)
+		err = e
+	}
 	if err != nil {
 		return fmt.Errorf("%w: %w", errRefused, err)
 	}

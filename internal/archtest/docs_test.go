@@ -79,7 +79,7 @@ func TestRunbookExplainsEveryWord(t *testing.T) {
 	for _, r := range reason.Table() {
 		words[string(r.Code)] = true
 	}
-	for _, dir := range []string{"internal/nodes/rotation", "internal/nodes/pods", "internal/nodes/placeholder", "internal/nodes/explain", "internal/nodes/cluster", "internal/nodes/report", "internal/nodes/controller"} {
+	for _, dir := range []string{"internal/nodes/rotation", "internal/nodes/finding", "internal/nodes/pods", "internal/nodes/placeholder", "internal/nodes/explain", "internal/nodes/cluster", "internal/nodes/report", "internal/nodes/controller"} {
 		for text, kind := range literals(t, dir) {
 			if kind == "Code" || code.MatchString(text) && !slices.Contains(noCode, text) {
 				words[text] = true

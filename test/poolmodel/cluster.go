@@ -6,6 +6,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/known"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
@@ -54,7 +55,7 @@ func (w *World) DecideOnDemand(between func(*rotation.Snapshot)) (d rotation.Dec
 	s := w.CopySnapshot()
 	all, t := s.Reads, rotation.NothingRead()
 	for s.Reads = t; ; {
-		if d = rotation.Decide(s, w.Now); len(d.Needs) == 0 {
+		if d = finding.Decide(s, w.Now); len(d.Needs) == 0 {
 			return d, asked
 		}
 		if asked = append(asked, d.Needs...); between != nil {

@@ -13,6 +13,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -87,7 +88,7 @@ func (w *World) BumpVersion(o *rotation.Object) {
 }
 
 // Decide looks at the world as it is now.
-func (w *World) Decide() rotation.Decision { return rotation.Decide(w.CopySnapshot(), w.Now) }
+func (w *World) Decide() rotation.Decision { return finding.Decide(w.CopySnapshot(), w.Now) }
 
 // RunSteps performs the first n steps of a plan, or all if n is negative, and stops at the first
 // error. A step that writes an object again expects the version that the earlier write returned.

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,11 +15,12 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
-// DefaultNodesAtOnce is how many nodes are read before the pods of those that are held up give way to verdicts (N-251).
-const DefaultNodesAtOnce = 50
+// The pods of so many nodes are read before those that are held up give way to verdicts (N-251). A small pool needs less memory with fewer, and
+// a large one fewer decisions with more.
+const fewestNodesAtOnce, MostNodesAtOnce = 8, 50
 
-// roundsPerPass is how often that happens in one pass of the controller.
-const roundsPerPass = 5
+// verdictsPerPass is after how many new verdicts a pass of the controller ends.
+const verdictsPerPass = 250
 
 // ErrUnfinished says that a pass has read as much as it may. The verdicts in the snapshot let the next one go on from there.
 var ErrUnfinished = errors.New("more nodes have to be read")
@@ -43,7 +43,10 @@ func (r *Observer) NewReading(s *rotation.Snapshot, now time.Time) *Reading {
 
 // Answer runs use until it has all that it asks for, so only its last run counts. For a command it never returns ErrUnfinished.
 func (r *Reading) Answer(ctx context.Context, use func()) error {
-	atOnce := cmp.Or(r.NodesAtOnce, DefaultNodesAtOnce)
+	atOnce, perPass := min(max(len(r.s.NodeClaims)/40, fewestNodesAtOnce), MostNodesAtOnce), verdictsPerPass
+	if r.NodesAtOnce > 0 {
+		atOnce, perPass = r.NodesAtOnce, r.NodesAtOnce
+	}
 	for {
 		needs := r.s.Ask(use)
 		if len(needs) == 0 {
@@ -51,7 +54,7 @@ func (r *Reading) Answer(ctx context.Context, use func()) error {
 		}
 		nodes := known.Of[rotation.PodsOn](needs)
 		if r.AllPods == nil && len(nodes) > 0 && r.s.Reads.Pods.Len()+len(nodes) > atOnce {
-			if r.judged += r.s.KeepVerdicts(r.now); r.judged >= roundsPerPass*atOnce && !r.ForCommand {
+			if r.judged += r.s.KeepVerdicts(r.now); r.judged >= perPass && !r.ForCommand {
 				return ErrUnfinished
 			}
 			nodes = nodes[:min(len(nodes), atOnce)]

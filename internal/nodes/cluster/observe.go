@@ -30,7 +30,7 @@ type Observer struct {
 	RestartNamespaces []string // in which Deployments with one replica may be restarted (N-180)
 
 	AllPods     PodSource // of a command that has read them all; nil asks Live
-	NodesAtOnce int       // 0 is DefaultNodesAtOnce
+	NodesAtOnce int       // for simulations: replaces the limits of N-251, unless it is 0
 
 	SequentialReads bool         // for simulations, which cannot follow goroutines, and to get the same error each time
 	ReadPolicy      PolicyReader // nil is ReadPolicy

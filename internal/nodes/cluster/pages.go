@@ -9,8 +9,8 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 )
 
-// pageSize is how many objects of a long list are in memory at a time.
-const pageSize = 250
+// pageSize is how many objects of a long list are in memory at a time. A Node is as large as three pods.
+const pageSize, nodesPerPage = 100, 40
 
 // EachPage reads a list page by page. use must copy what it keeps, or the whole page stays in memory.
 func EachPage[L any, P interface {
@@ -19,7 +19,7 @@ func EachPage[L any, P interface {
 }](ctx context.Context, from client.Reader, use func(P), which ...client.ListOption) error {
 	for next := ""; ; {
 		page := P(new(L))
-		if err := from.List(ctx, page, slices.Concat(which, []client.ListOption{client.Limit(pageSize), client.Continue(next)})...); err != nil {
+		if err := from.List(ctx, page, slices.Concat([]client.ListOption{client.Limit(pageSize), client.Continue(next)}, which)...); err != nil {
 			return err
 		}
 		use(page)
@@ -37,7 +37,7 @@ type pagedReader struct{ client.Reader }
 func (r pagedReader) List(ctx context.Context, into client.ObjectList, which ...client.ListOption) error {
 	switch all := into.(type) {
 	case *corev1.NodeList:
-		return EachPage(ctx, r.Reader, func(page *corev1.NodeList) { all.Items = appendTrimmed(all.Items, page.Items) }, which...)
+		return EachPage(ctx, r.Reader, func(page *corev1.NodeList) { all.Items = appendTrimmed(all.Items, page.Items) }, append(slices.Clip(which), client.Limit(nodesPerPage))...)
 	case *karpv1.NodeClaimList:
 		return EachPage(ctx, r.Reader, func(page *karpv1.NodeClaimList) { all.Items = appendTrimmed(all.Items, page.Items) }, which...)
 	}

@@ -28,6 +28,7 @@ func TrimPod(pod *corev1.Pod) {
 	}
 	pod.Spec.Containers, pod.Spec.InitContainers = trimContainers(pod.Spec.Containers), trimContainers(pod.Spec.InitContainers)
 	pod.Status.ContainerStatuses, pod.Status.InitContainerStatuses = trimStatuses(pod.Status.ContainerStatuses), trimStatuses(pod.Status.InitContainerStatuses)
+	pod.Status.Conditions = trimConditions(pod.Status.Conditions)
 	var volumes []corev1.Volume
 	for _, v := range pod.Spec.Volumes {
 		if v.Projected == nil && v.ConfigMap == nil && v.Secret == nil && v.DownwardAPI == nil {
@@ -35,6 +36,20 @@ func TrimPod(pod *corev1.Pod) {
 		}
 	}
 	pod.Spec.Volumes, pod.Spec.SecurityContext, pod.Status.PodIPs, pod.Status.HostIPs = volumes, nil, nil, nil
+}
+
+// trimConditions keeps little of the usual conditions while they hold, so that replicas have equal ones.
+func trimConditions(all []corev1.PodCondition) (kept []corev1.PodCondition) {
+	usual := []corev1.PodConditionType{corev1.PodScheduled, corev1.PodReadyToStartContainers, corev1.PodInitialized, corev1.ContainersReady}
+	for _, c := range all {
+		switch holds := c.Status == corev1.ConditionTrue; {
+		case holds && c.Type == corev1.PodReady:
+			kept = append(kept, corev1.PodCondition{Type: c.Type, Status: c.Status})
+		case !holds || !slices.Contains(usual, c.Type):
+			kept = append(kept, c)
+		}
+	}
+	return kept
 }
 
 func trimContainers(all []corev1.Container) []corev1.Container {

@@ -2,7 +2,7 @@
 // runs from top to bottom through four steps:
 //
 //	(observe)     cluster.Observer reads the NodePool and what belongs to it into a rotation.Snapshot
-//	(decide)      rotation.Decide returns the next writes, or the reason why there are none
+//	(decide)      rotation.Decide returns the next writes, the reason why there are none, or what has to be read first
 //	act.go        write one step after the other, each only to the version that the decision was based on
 //	announce.go   write Events, log lines and metrics for what was really written
 //

@@ -25,6 +25,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
@@ -430,7 +431,7 @@ func (f *fleet) run(t *rapid.T, to time.Time) bool {
 			if err != nil {
 				t.Fatal(err)
 			}
-			d, err := r.NewReading(s, f.api.now).Decide(ctx, rotation.Decide)
+			d, err := r.NewReading(s, f.api.now).Decide(ctx, finding.Decide)
 			if err != nil {
 				t.Fatal(err)
 			}

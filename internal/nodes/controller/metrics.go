@@ -23,7 +23,7 @@ type metrics struct {
 }
 
 var gaugeHelp = map[string]string{
-	"candidates":              "NodeClaims that are eligible for rotation now.",
+	"candidates":              "NodeClaims that are eligible for rotation now, or due and not read yet.",
 	"in_backoff":              "NodeClaims past their threshold that only their retry backoff holds.",
 	"in_progress":             "Rotations under way.",
 	"window_active":           "1 while a maintenance window is open.",

@@ -12,6 +12,7 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -78,7 +79,7 @@ func TestFindingsInAutoMode(t *testing.T) {
 		}
 		daily.Spec.AgeThreshold, daily.Spec.MaintenanceWindows[0].End = "auto", "04:00"
 		var codes []string
-		for _, f := range cluster.ReadPolicy(daily, now).Findings(cluster.NodePoolFrom(np), nil) {
+		for _, f := range finding.OfPolicy(cluster.ReadPolicy(daily, now), cluster.NodePoolFrom(np), nil) {
 			codes = append(codes, string(f.Code))
 		}
 		if got := strings.Join(codes, " "); got != tc.want {

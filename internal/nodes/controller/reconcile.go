@@ -15,6 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
@@ -75,9 +76,9 @@ func (r *PoolReconciler) Reconcile(ctx context.Context, req reconcile.Request) (
 		return reconcile.Result{}, r.sweepDeletedPool(ctx, req.Name)
 	}
 	cached.Verdicts = r.verdicts.of(req.Name, now)
-	d := rotation.Decide(*cached, now)
+	d := finding.Decide(*cached, now)
 	// In a large pool, the Nodes cost more than the pods that a decision needs. So they are read again only if there is something to write.
-	if len(d.Needs) > 0 && len(cached.NodeClaims) > cmp.Or(r.NodesAtOnce, cluster.DefaultNodesAtOnce) {
+	if len(d.Needs) > 0 && len(cached.NodeClaims) > cmp.Or(r.NodesAtOnce, cluster.MostNodesAtOnce) {
 		if d, err = r.decide(ctx, r.NewReading(cached, now), cached); err != nil {
 			return afterFailedRead(err)
 		}
@@ -91,7 +92,7 @@ func (r *PoolReconciler) Reconcile(ctx context.Context, req reconcile.Request) (
 
 // decide reads what the decision asks for, and remembers the verdicts. A plan does not wait until all stuck nodes are read.
 func (r *PoolReconciler) decide(ctx context.Context, reading *cluster.Reading, s *rotation.Snapshot) (rotation.Decision, error) {
-	d, err := reading.Decide(ctx, rotation.Decide)
+	d, err := reading.Decide(ctx, finding.Decide)
 	r.verdicts.keep(s.NodePool.Name, s.Verdicts, err == nil, r.Now())
 	if errors.Is(err, cluster.ErrUnfinished) && len(d.Plan) > 0 {
 		return d, nil

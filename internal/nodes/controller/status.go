@@ -23,6 +23,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -138,12 +139,12 @@ func policyStatus(p *v1alpha1.RotationPolicy, all []v1alpha1.RotationPolicy, poo
 // policyFindings collects the findings of a policy on all NodePools that it governs.
 type policyFindings struct {
 	policy      *rotation.Policy
-	unusable    string               // the first reason why nothing can rotate
-	general     []rotation.Code      // codes that hold for every NodePool and are not repeated for each
-	byCondition map[string][]finding // condition type -> findings
+	unusable    string                    // the first reason why nothing can rotate
+	general     []rotation.Code           // codes that hold for every NodePool and are not repeated for each
+	byCondition map[string][]shownFinding // condition type -> findings
 }
 
-type finding struct{ code, text string }
+type shownFinding struct{ code, text string }
 
 // findingConditions are the types of the conditions that show findings, and their message if there is none.
 var findingConditions = []struct{ condition, allWell string }{
@@ -155,8 +156,8 @@ var findingConditions = []struct{ condition, allWell string }{
 
 // newPolicyFindings returns the findings that hold for every NodePool.
 func newPolicyFindings(p *rotation.Policy) *policyFindings {
-	out := &policyFindings{policy: p, unusable: p.Invalid, byCondition: map[string][]finding{}}
-	for _, f := range p.GroupFindings(rotation.NodePool{}, nil).Fatal {
+	out := &policyFindings{policy: p, unusable: p.Invalid, byCondition: map[string][]shownFinding{}}
+	for _, f := range finding.InGroups(p, rotation.NodePool{}, nil).Fatal {
 		out.add(v1alpha1.ConditionFeasible, f, "")
 		out.general = append(out.general, f.Code)
 	}
@@ -168,7 +169,7 @@ func (fs *policyFindings) add(condition string, f rotation.Reason, where string)
 		return
 	}
 	text := fmt.Sprintf("%s%s: %s", where, f.Code, f)
-	fs.byCondition[condition] = append(fs.byCondition[condition], finding{string(f.Code), text})
+	fs.byCondition[condition] = append(fs.byCondition[condition], shownFinding{string(f.Code), text})
 	if condition == v1alpha1.ConditionFeasible && f.Code != rotation.StaticPool.Code {
 		fs.unusable = cmp.Or(fs.unusable, text)
 	}
@@ -177,13 +178,13 @@ func (fs *policyFindings) add(condition string, f rotation.Reason, where string)
 // addPool adds the findings of the policy on a NodePool that it governs.
 func (fs *policyFindings) addPool(pool *karpv1.NodePool, all []karpv1.NodeClaim, now time.Time) {
 	p, claims := cluster.NodePoolFrom(pool), cluster.NodeClaimsOf(pool.Name, all)
-	groups := fs.policy.GroupFindings(p, p.ClaimsWithoutSurge(claims, now))
+	groups := finding.InGroups(fs.policy, p, p.ClaimsWithoutSurge(claims, now))
 	if p.Static && !fs.policy.Surgeless {
 		groups.Fatal = append(groups.Fatal, rotation.StaticPool)
 	}
 	for condition, findings := range map[string][]rotation.Reason{
 		v1alpha1.ConditionFeasible: groups.Fatal, v1alpha1.ConditionSound: groups.Soundness,
-		v1alpha1.ConditionThroughputSufficient: groups.Throughput, v1alpha1.ConditionLeadSufficient: fs.policy.ShortLeads(p, claims),
+		v1alpha1.ConditionThroughputSufficient: groups.Throughput, v1alpha1.ConditionLeadSufficient: finding.ShortLeads(fs.policy, p, claims),
 	} {
 		for _, f := range findings {
 			fs.add(condition, f, "NodePool "+pool.Name+": ")

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
@@ -43,11 +44,11 @@ var startsSoon = rotation.Reason{Code: reason.Eligible, Message: "nothing is in 
 // returns all reasons.
 func Explain(s rotation.Snapshot, name string, e Evidence, now time.Time) Explanation {
 	s.Unswept = true // marks without an anchor do not hide the reasons
-	d := rotation.Decide(s, now)
+	d := finding.Decide(s, now)
 	x := Explanation{NodePool: s.NodePool.Name, NodeClaim: name, Also: []rotation.Reason{}, Findings: []rotation.Finding{}}
 	var why rotation.Reason // of x.Rotation
 	x.Rotation, why, x.OtherRotations = activeRotations(&s, name, e, now)
-	for _, f := range rotation.Examine(s, now) {
+	for _, f := range finding.Examine(s, now) {
 		x.Findings = append(x.Findings, f.Finding())
 	}
 	p, c := s.Governance.Policy, s.ClaimNamed(name)
@@ -183,7 +184,8 @@ func nextCandidate(s *rotation.Snapshot, p *rotation.Policy, now time.Time, ahea
 func withNumbers(s *rotation.Snapshot, p *rotation.Policy, r rotation.Reason, now time.Time) rotation.Reason {
 	switch r.Code {
 	case reason.Infeasible:
-		r.Numbers = p.Arithmetic(s.NodePool)
+		r = finding.WithAdvice(s, r)
+		r.Numbers = finding.Arithmetic(p, s.NodePool)
 	case reason.OutOfWindow:
 		if next, ok := p.Windows.Next(r.Until.Add(-1)); ok && !r.Until.IsZero() {
 			end := "further notice"
@@ -288,7 +290,7 @@ func ageNumbers(p *rotation.Policy, c *rotation.NodeClaim, now time.Time) []rota
 	t := p.TermsOf(c)
 	return []rotation.NamedValue{
 		{Name: "age of " + c.Name, Value: now.Sub(c.Created).Truncate(time.Second).String()},
-		{Name: "ageThreshold (A)", Value: t.Threshold.String(), Formula: p.ThresholdFormula(c.ExpireAfter, t)},
+		{Name: "ageThreshold (A)", Value: t.Threshold.String(), Formula: finding.ThresholdFormula(p, c.ExpireAfter, t)},
 		{Name: "due past", Value: rotation.FormatTime(due)},
 	}
 }
@@ -440,7 +442,7 @@ type Result struct {
 // Summarize returns the overview of a NodePool.
 func Summarize(s rotation.Snapshot, e Evidence, now time.Time) Overview {
 	s.Unswept = true // as in Explain
-	d := rotation.Decide(s, now)
+	d := finding.Decide(s, now)
 	o := Overview{
 		NodePool: s.NodePool.Name, Reason: string(d.Reason.Code), Detail: d.Reason.Message, WindowOpen: d.Gauges.WindowOpen, Frozen: d.Gauges.FreezeUntil,
 		Census: d.Gauges.Census, Last: lastResult(&s, now), Wake: d.Wake,

@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"pgregory.net/rapid"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
@@ -178,7 +179,7 @@ func TestExplainAgreesWithDecide(t *testing.T) {
 		w := DrawWorld(t)
 		s := w.CopySnapshot()
 		s.Unswept = true
-		d := Decide(s, w.Now)
+		d := finding.Decide(s, w.Now)
 		begins := ""
 		for _, st := range d.Plan {
 			if st.Act == ActClaimAnchor {

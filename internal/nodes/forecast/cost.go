@@ -3,9 +3,11 @@ package forecast
 import (
 	"fmt"
 	"math"
+	"slices"
 	"sort"
 	"time"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -70,8 +72,8 @@ func EstimateCost(s rotation.Snapshot, forecast []ExpectedRotation, from, to tim
 		offer("minRotationChances 1", "a node has no second window", once, pool)
 	}
 	longer := pool
-	longer.ExpireAfter = new(pool.LongerLife())
-	offer(fmt.Sprintf("expireAfter %s", longer.ExpireAfter), rotation.DriftWarning, *p, longer)
+	longer.ExpireAfter = new(finding.LongerLife(pool))
+	offer(fmt.Sprintf("expireAfter %s", longer.ExpireAfter), finding.DriftWarning, *p, longer)
 	return c
 }
 
@@ -103,11 +105,16 @@ func SuggestMaxUnavailable(s rotation.Snapshot, from, to time.Time) (atATime, lo
 
 // SuggestBudget is SuggestMaxUnavailable for somebody who also raises the disruption budgets of the NodePool to that value (N-210).
 func SuggestBudget(s rotation.Snapshot, from, to time.Time) (atATime, lost int) {
-	if s.Governance.Policy == nil || len(s.NodePool.NodeBudgets) == 0 {
+	if s.Governance.Policy == nil || !BudgetsLimitGroups(&s) {
 		return 0, 0
 	}
 	s.NodePool.NodeBudgets = nil
 	return suggestGroupAbove(1, s, from, to)
+}
+
+// BudgetsLimitGroups reports whether a disruption budget of the NodePool allows fewer nodes than the largest group has.
+func BudgetsLimitGroups(s *rotation.Snapshot) bool {
+	return slices.ContainsFunc(s.NodePool.NodeBudgets, func(b rotation.NodeBudget) bool { return b.Allows(len(s.NodeClaims)) < rotation.MostRotations })
 }
 
 func suggestGroupAbove(now int, s rotation.Snapshot, from, to time.Time) (atATime, lost int) {
@@ -137,6 +144,9 @@ func suggestGroupAbove(now int, s rotation.Snapshot, from, to time.Time) (atATim
 	}
 	if lost = losses(rotation.MostRotations); lost >= before {
 		return 0, lost
+	}
+	if lost > 0 && losses(rotation.MostRotations-1) > lost { // usual in a pool that is far too large
+		return rotation.MostRotations, lost
 	}
 	return now + 1 + sort.Search(rotation.MostRotations-now-1, func(i int) bool { return losses(now+1+i) <= lost }), lost
 }

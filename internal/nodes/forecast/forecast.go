@@ -123,11 +123,16 @@ func playPools(pools []*rotation.Snapshot, from, to time.Time, stop func(int, Ex
 			continue
 		}
 		found[i] = f.found
-		slices.SortStableFunc(f.found, func(a, b ExpectedRotation) int {
-			return cmp.Or(a.Start.Compare(b.Start), strings.Compare(a.NodeClaim, b.NodeClaim))
-		})
+		SortByStart(f.found)
 	}
 	return found
+}
+
+// SortByStart puts entries into the order of a forecast.
+func SortByStart(turns []ExpectedRotation) {
+	slices.SortStableFunc(turns, func(a, b ExpectedRotation) int {
+		return cmp.Or(a.Start.Compare(b.Start), strings.Compare(a.NodeClaim, b.NodeClaim))
+	})
 }
 
 func rotationsBeside(f *forecast, all []*forecast) []rotation.RotationElsewhere {
@@ -159,8 +164,9 @@ func (f *forecast) advance(now time.Time) time.Time {
 		if len(d.Plan) > 0 {
 			continue
 		}
-		f.settled = f.settled || len(f.group(now)) == 0
-		reasonIsHidden := d.Active != "" && len(f.group(now)) == 0 // the decision is about a stuck drain
+		group := f.group(now)
+		f.settled = f.settled || !slices.ContainsFunc(group, func(name string) bool { return slices.Contains(f.resumed, name) })
+		reasonIsHidden := d.Active != "" && len(group) == 0 // the decision is about a stuck drain
 		f.waitsForOthers = reasonIsHidden || d.Reason.Code == reason.MaxRotations
 		next := rotation.EarlierOf(d.Wake, f.nextEvent())
 		if reasonIsHidden || d.Reason.Code.Scope() == reason.OfCandidate { // another NodeClaim may go first
@@ -250,9 +256,14 @@ type forecast struct {
 	stuck     []rotation.NodeClaim // some of leaving, see noteStuckClaims
 	stuckTies map[string]bool      // their workloads and PodDisruptionBudgets
 
-	// settled is true once a decision had nothing to write and no rotation was under way. Before that, any
+	// settled is true once a decision had nothing to write and the resumed rotations were over. Before that, any
 	// object can have marks from earlier rotations, so that every decision has to see the whole pool.
 	settled bool
+	resumed []string // the NodeClaims that were being replaced when the forecast began
+
+	view       int // counts the calls of visiblePool, which uses this memory again
+	viewNodes  map[string]rotation.Node
+	viewClaims []rotation.NodeClaim
 
 	surges map[string]*simulatedClaim // the new node of each rotation under way, by the name of the old NodeClaim
 	found  []ExpectedRotation
@@ -266,6 +277,7 @@ type simulatedClaim struct {
 	idleUntil time.Time       // the earliest time at which it can become eligible
 	readyAt   time.Time       // when the node of a surge becomes ready
 	goneAt    time.Time       // when it disappears; zero if it is not being deleted
+	shownIn   int             // the last view that has it
 	standing  rotation.Code   // when it was last checked
 	evicted   *pods.OnNode    // have left its node, while others hold up the deletion
 	ties      []string        // workloads and PodDisruptionBudgets of the pods that have not
@@ -324,7 +336,7 @@ func newForecast(s rotation.Snapshot, from, to time.Time) *forecast {
 	}
 	f := &forecast{
 		pool: s, policy: &policy, begin: from, end: to, wake: from, surges: map[string]*simulatedClaim{}, measured: rotation.MeasuredDurations(s.NodePool.Annotations),
-		claims: make(map[string]*simulatedClaim, len(s.NodeClaims)), nodes: maps.Clone(s.Nodes),
+		claims: make(map[string]*simulatedClaim, len(s.NodeClaims)), nodes: maps.Clone(s.Nodes), viewNodes: map[string]rotation.Node{},
 	}
 	f.pool.NodePool.Annotations = maps.Clone(s.NodePool.Annotations)
 	f.pool.NodeClaims, f.pool.Nodes, f.pods = nil, nil, make(map[rotation.PodsOn]*pods.OnNode, len(s.Nodes))
@@ -345,7 +357,7 @@ func newForecast(s rotation.Snapshot, from, to time.Time) *forecast {
 		}
 		f.addClaim(c, from)
 	}
-	f.pool.Placeholders = slices.Clone(s.Placeholders)
+	f.pool.Placeholders, f.resumed = slices.Clone(s.Placeholders), f.active()
 	for _, r := range s.Underway(s.Rotations(), from) {
 		f.resumeRotation(r, from)
 	}
@@ -422,7 +434,7 @@ func (f *forecast) recordRotation(c *simulatedClaim) {
 
 // visiblePool returns the part of the pool on which a decision can depend, which keeps a forecast of
 // thousands of nodes fast: the rotation under way or the next candidate, and one NodeClaim that is
-// being deleted. It also returns when another NodeClaim can become eligible.
+// being deleted. It also returns when another NodeClaim can become eligible. The next call overwrites the result.
 func (f *forecast) visiblePool(now time.Time) (s rotation.Snapshot, candidateChanges time.Time) {
 	s = f.pool
 	if !f.settled {
@@ -432,11 +444,15 @@ func (f *forecast) visiblePool(now time.Time) (s rotation.Snapshot, candidateCha
 		}
 		return s, f.policy.TooLateFrom(s.SurveyClaims(f.policy, now).First(), now)
 	}
-	s.Nodes = map[string]rotation.Node{}
+	f.view++
+	clear(f.viewNodes)
+	s.Nodes, s.NodeClaims = f.viewNodes, f.viewClaims[:0]
+	defer func() { f.viewClaims = s.NodeClaims }()
 	show := func(c *simulatedClaim) {
-		if c == nil || s.ClaimNamed(c.Name) != nil {
+		if c == nil || c.shownIn == f.view {
 			return
 		}
+		c.shownIn = f.view
 		s.NodeClaims = append(s.NodeClaims, c.NodeClaim)
 		for _, name := range c.nodes {
 			s.Nodes[name] = f.nodes[name]
@@ -448,6 +464,9 @@ func (f *forecast) visiblePool(now time.Time) (s rotation.Snapshot, candidateCha
 		}
 	}
 	s.NodeClaims = append(s.NodeClaims, f.stuck...)
+	for i := range f.stuck {
+		f.claims[f.stuck[i].Name].shownIn = f.view
+	}
 	for _, p := range s.Placeholders {
 		show(f.claims[f.nodes[p.NodeName].Claim])
 	}

@@ -34,6 +34,9 @@ func expectDeletion(s *rotation.Snapshot, c *rotation.NodeClaim, usual time.Dura
 	if !stuck && c.RotationState() == rotation.StateDraining && (!p.ForceBlockedNodes || c.GracePeriod == nil || c.Deleting.Before(now) || len(s.BlockersOf(p, c, now)) == 0) {
 		budgets = nil
 	}
+	if !stuck && len(d.staying.MayBlock(nil)) == 0 {
+		return d
+	}
 	var held []*corev1.Pod
 	for _, pod := range s.PodsHoldingDeletion(c, now) {
 		if stuck || pod.DeletionTimestamp == nil && len(pods.EvictionBlockers([]*corev1.Pod{pod}, budgets, now)) > 0 {

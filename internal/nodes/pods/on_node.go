@@ -2,7 +2,11 @@ package pods
 
 import (
 	"cmp"
+	"hash/maphash"
+	"iter"
+	"math"
 	"slices"
+	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -18,31 +22,52 @@ type OnNode struct {
 	// Unguarded are the ready pods that leave in a drain, and whose workload no budget protects.
 	Unguarded []*corev1.Pod
 
-	evictions map[types.NamespacedName]int
+	doubtful     []*corev1.Pod // see MayBlock
+	longestGrace time.Duration
+	evictions    []eviction // sorted
 }
+
+// eviction says how many pods of a budget a drain has to evict.
+type eviction struct {
+	hash   uint64 // of the name, which is slow to compare
+	budget int    // position in Budgets
+	pods   int
+}
+
+var hashSeed = maphash.MakeSeed()
 
 // NewOnNode keeps those of the budgets that select one of the pods.
 func NewOnNode(onNode []*corev1.Pod, budgets []Budget) *OnNode {
-	n := &OnNode{Pods: onNode, evictions: map[types.NamespacedName]int{}}
-	guarded := make([]bool, len(onNode))
+	n := &OnNode{Pods: onNode}
+	selecting, closed := make([]int, len(onNode)), make([]bool, len(onNode))
 	for _, b := range budgets {
-		selects := false
+		selects, e := false, eviction{hash: maphash.Comparable(hashSeed, b.key()), budget: len(n.Budgets)}
 		for i, pod := range onNode {
 			if !b.Selects(pod) {
 				continue
 			}
-			selects, guarded[i] = true, IsEvicted(pod)
-			if guarded[i] && pod.DeletionTimestamp == nil {
-				n.evictions[b.key()]++
+			selects, selecting[i], closed[i] = true, selecting[i]+1, closed[i] || b.blocksEviction(pod)
+			if IsEvicted(pod) && pod.DeletionTimestamp == nil {
+				e.pods++
 			}
 		}
 		if selects {
 			n.Budgets = append(n.Budgets, b)
 		}
+		if e.pods > 0 {
+			n.evictions = append(n.evictions, e)
+		}
 	}
+	slices.SortFunc(n.evictions, func(a, b eviction) int { return cmp.Compare(a.hash, b.hash) })
 	for i, pod := range onNode {
-		if OccupiesNode(pod) && OwnerOf(pod) != "" && IsReady(pod) && !CanEnd(pod) && !guarded[i] {
+		if OccupiesNode(pod) && OwnerOf(pod) != "" && IsReady(pod) && !CanEnd(pod) && (selecting[i] == 0 || !IsEvicted(pod)) {
 			n.Unguarded = append(n.Unguarded, pod)
+		}
+		if closed[i] || selecting[i] > 1 || pod.Annotations[doNotDisrupt] != "" || pod.DeletionTimestamp != nil || OwnerOf(pod) == "" {
+			n.doubtful = append(n.doubtful, pod)
+		}
+		if own := pod.Spec.TerminationGracePeriodSeconds; own != nil && selecting[i] > 0 {
+			n.longestGrace = max(n.longestGrace, time.Duration(min(*own, math.MaxInt32))*time.Second)
 		}
 	}
 	return n
@@ -52,8 +77,34 @@ func (b *Budget) key() types.NamespacedName {
 	return types.NamespacedName{Namespace: b.Namespace, Name: b.Name}
 }
 
-// Evictions returns how many pods of a budget a drain has to evict.
-func (n *OnNode) Evictions(b *Budget) int { return n.evictions[b.key()] }
+// MayBlock leaves out the pods about which EvictionBlockers and BypassedBudgets have nothing to say at any time, unless they have no owner. A
+// forecast asks this thousands of times.
+func (n *OnNode) MayBlock(graceOfNode *time.Duration) []*corev1.Pod {
+	if graceOfNode != nil && n.longestGrace >= *graceOfNode {
+		return n.Pods
+	}
+	return n.doubtful
+}
+
+// SharedEvictions yields the budgets of which both nodes have pods to evict: the position in Budgets, and how many pods the other node has.
+func (n *OnNode) SharedEvictions(other *OnNode) iter.Seq2[int, int] {
+	return func(yield func(int, int) bool) {
+		rest := other.evictions
+		for _, own := range n.evictions {
+			for len(rest) > 0 && rest[0].hash < own.hash {
+				rest = rest[1:]
+			}
+			for _, theirs := range rest {
+				if theirs.hash != own.hash {
+					break
+				}
+				if n.Budgets[own.budget].key() == other.Budgets[theirs.budget].key() && !yield(own.budget, theirs.pods) {
+					return
+				}
+			}
+		}
+	}
+}
 
 // Without returns the node without some of its pods.
 func (n *OnNode) Without(leaves func(*corev1.Pod) bool) *OnNode {

@@ -8,13 +8,15 @@ import (
 	"strings"
 
 	"github.com/tasuki-io/tasuki/internal/human"
+	"github.com/tasuki-io/tasuki/internal/nodes/finding"
+	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
 // obstacle returns the finding because of which even the gentlest settings start no rotation, if there is one.
 func (s search) obstacle(pool *rotation.Snapshot) rotation.Reason {
-	for _, f := range rotation.Preview(*s.candidates(pool)[0].applyTo(pool), s.from) {
+	for _, f := range finding.Preview(*s.candidates(pool)[0].applyTo(pool), s.from) {
 		if f.Severity == rotation.Fatal || f.Code.Scope() == reason.Obstacle {
 			return f
 		}
@@ -63,7 +65,7 @@ func (s search) advise(c choice, otherHours string) (notes []string) {
 		notes = append(notes, s.remediesForCrowding(c, otherHours)...)
 	}
 	var codes []string
-	for _, f := range rotation.Preview(*c.settings.applyTo(c.pool), s.from) {
+	for _, f := range finding.Preview(*c.settings.applyTo(c.pool), s.from) {
 		if f.Code.NeedsPerson() {
 			notes = append(notes, describe(f))
 		} else if !slices.Contains(codes, string(f.Code)) {
@@ -81,7 +83,7 @@ func (s search) remediesForCrowding(c choice, otherHours string) (notes []string
 		notes = append(notes, "its nodes do not fit into these hours; "+otherHours)
 	}
 	free := *c.pool
-	if free.NodePool.NodeBudgets = nil; s.fits(&free) {
+	if free.NodePool.NodeBudgets = nil; forecast.BudgetsLimitGroups(c.pool) && s.fits(&free) {
 		with := s.fastest(&free)
 		for _, with.group = range groupSizes(&free) {
 			if s.givesTurns(with.applyTo(&free)) {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
@@ -32,6 +33,10 @@ type losses struct {
 }
 
 func (l losses) fewerThan(o losses) bool { return cmp.Or(l.soon-o.soon, l.all-o.all) < 0 }
+
+func (l losses) plus(o losses) losses {
+	return losses{l.soon + o.soon, l.all + o.all, l.crowded + o.crowded}
+}
 
 // isCrowdedOut reports whether a node is lost for a reason that depends on how fast other nodes are replaced.
 func isCrowdedOut(t forecast.ExpectedRotation) bool {
@@ -72,9 +77,12 @@ func (s search) try(pool *rotation.Snapshot, with settings) choice {
 	return choice{pool, with, turns, s.count(turns)}
 }
 
-// chooseAlone returns the gentlest settings with the fewest losses. It tries all of them if the pool is too large for its
+// chooseAlone returns the gentlest settings with the fewest losses. It tries all of them if a small pool is too large for its
 // windows, because a faster setting is not always better then.
 func (s search) chooseAlone(pool *rotation.Snapshot) choice {
+	if isLarge(pool) {
+		return s.keepUp(s.bisect(pool))
+	}
 	all := s.candidates(pool)
 	best := s.try(pool, all[0])
 	for _, next := range all[1:] {
@@ -92,7 +100,7 @@ func (s search) chooseAlone(pool *rotation.Snapshot) choice {
 func (s search) keepUp(c choice) choice {
 	with := c.settings
 	for _, with.group = range groupSizes(c.pool) {
-		findings := with.applyTo(c.pool).Governance.Policy.Findings(c.pool.NodePool, c.pool.NodeClaims)
+		findings := finding.OfPolicy(with.applyTo(c.pool).Governance.Policy, c.pool.NodePool, c.pool.NodeClaims)
 		if with.group < c.settings.group || slices.ContainsFunc(findings, func(f rotation.Reason) bool { return f.Code == reason.ThroughputBelowArrival }) {
 			continue
 		}

@@ -47,13 +47,13 @@ func (w widerHours) notes() []string {
 // findWiderHours returns other hours if they help a pool that is left out or crowded.
 func (s search) findWiderHours(pools []*rotation.Snapshot, choices []choice) widerHours {
 	w, needed, nodes := widerHours{ownNote: len(pools) > 1}, false, 0
-	always := []Hours{{zone: s.hours[0].zone, days: everyDay, length: day}}
+	always := s.always()
 	for _, pool := range pools {
 		switch i := slices.IndexFunc(choices, func(c choice) bool { return c.pool == pool }); {
 		case i >= 0 && s.count(choices[i].turns).crowded == 0:
 		case i >= 0 && choices[i].alone.crowded == 0:
 			needed, w.ownNote = true, true
-		case s.fits(s.withHours(pool, always)):
+		case s.fits(s.withHours(s.samples([]*rotation.Snapshot{pool}, 1)[0], always)):
 			needed = true
 		default:
 			w.hopeless = append(w.hopeless, pool.NodePool.Name)
@@ -65,9 +65,18 @@ func (s search) findWiderHours(pools []*rotation.Snapshot, choices []choice) wid
 	for _, pool := range slices.Concat(pools, s.others) {
 		nodes += len(pool.NodeClaims)
 	}
-	works := func(first ...Hours) bool { return s.workTogether(pools, w.hopeless, slices.Concat(first, s.hours[1:])) }
-	found := widen(s.hours[0], searchEffort/max(1, nodes), works)
-	if found == nil && works(always...) {
+	works := func(pools []*rotation.Snapshot) func(...Hours) bool {
+		return func(first ...Hours) bool { return s.workTogether(pools, w.hopeless, slices.Concat(first, s.hours[1:])) }
+	}
+	var found []Hours
+	for _, caution := range []float64{1.05, 1.25, 1.6, 2.5} {
+		found = widen(s.hours[0], searchEffort/max(1, nodes), works(s.samples(pools, caution)))
+		if found == nil || !slices.ContainsFunc(pools, isLarge) || works(pools)(found...) {
+			break
+		}
+		found = nil
+	}
+	if found == nil && works(pools)(always...) {
 		found = always
 	}
 	if found != nil {
@@ -76,6 +85,10 @@ func (s search) findWiderHours(pools []*rotation.Snapshot, choices []choice) wid
 		}
 	}
 	return w
+}
+
+func (s search) always() []Hours {
+	return []Hours{{zone: s.hours[0].zone, days: everyDay, length: day}}
 }
 
 // workTogether reports whether the hours give a turn to the nodes of all pools except the hopeless ones.

@@ -12,6 +12,7 @@ import (
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
+	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
@@ -217,7 +218,7 @@ func planPool(s *rotation.Snapshot, turns []forecast.ExpectedRotation, shared bo
 		Turns: turns, Zone: time.UTC,
 	}
 	out.Lives = forecast.Lifetimes(*s, out.Turns, now)
-	d := rotation.Decide(*s, now)
+	d := finding.Decide(*s, now)
 	out.Active = explain.DescribeRotations(s, explain.Evidence{}, now)
 	out.FrozenUntil, out.NotRecovered = d.Gauges.FreezeUntil, s.NodePool.NotRecovered()
 	if len(out.Active) > 0 || len(d.Plan) == 0 {
@@ -229,14 +230,14 @@ func planPool(s *rotation.Snapshot, turns []forecast.ExpectedRotation, shared bo
 	if g := s.NodePool.GracePeriod; g != nil {
 		out.TerminationGracePeriod = new(g.String())
 	}
-	for _, f := range rotation.Preview(*s, now) {
+	for _, f := range finding.Preview(*s, now) {
 		out.Findings = append(out.Findings, f.Finding())
 	}
 	var period time.Duration
 	var terms rotation.Terms
 	var through rotation.Throughput
 	if p := s.Governance.Policy; p != nil {
-		out.Policy, out.Arithmetic, out.Zone = &p.Name, p.Arithmetic(s.NodePool), p.Windows.Zone()
+		out.Policy, out.Arithmetic, out.Zone = &p.Name, finding.Arithmetic(p, s.NodePool), p.Windows.Zone()
 		period, terms = p.Measure.Period, p.TermsFor(s.NodePool.ExpireAfter, s.NodePool.GracePeriod)
 		if terms.Expires {
 			through = p.ThroughputFor(s.NodePool)

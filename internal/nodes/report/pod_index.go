@@ -32,7 +32,7 @@ func (r allPodsReader) List(ctx context.Context, into client.ObjectList, which .
 			seen.Share(&pod)
 			all.Items = append(all.Items, pod)
 		}
-	}, which...)
+	}, append(slices.Clip(which), client.Limit(500))...) // as kubectl does
 }
 
 // podIndex is the cluster.PodSource of a command that has all pods.

@@ -42,7 +42,7 @@ func (p *Policy) nextBudgetWait(n Node, now time.Time) time.Time {
 	if last.IsZero() {
 		return last
 	}
-	pause := max(time.Minute, multiplyDuration(p.RetryBackoff, 1<<(BackoffSteps-1)))
+	pause := max(time.Minute, MultiplyDuration(p.RetryBackoff, 1<<(BackoffSteps-1)))
 	next, _ := p.Windows.Next(last)
 	return EarlierOf(next.Start, p.budgetWaitEnds(n, now).Add(pause))
 }

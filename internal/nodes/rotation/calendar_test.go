@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/window"
@@ -48,7 +49,7 @@ func TestExclusions(t *testing.T) {
 	w.AddNode("blue-late", 5*Day)
 	w.AddNode("blue-young", time.Hour)
 	w.ClaimNamed("blue-young").ExpireAfter = new(30 * Day)
-	findings := Examine(w.Snapshot, w.Now)
+	findings := finding.Examine(w.Snapshot, w.Now)
 	if len(findings) != 1 || findings[0].Code != "NoWindowBeforeExpiry" || !strings.HasSuffix(findings[0].Message, "expire: blue-late at 2026-12-29T12:00:00Z") {
 		t.Errorf("the findings are %v", findings)
 	}

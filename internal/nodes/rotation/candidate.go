@@ -82,7 +82,7 @@ func (s *Snapshot) SurveyClaims(p *Policy, now time.Time, ahead ...*Rotation) Po
 			v.nextRequested = EarlierOf(v.nextRequested, changes)
 		}
 		v.retries = max(v.retries, c.RetryCount())
-		if err := cmp.Or(err, c.retryCountError(), c.requestError()); err != nil {
+		if err := cmp.Or(err, c.RetryCountError(), c.requestError()); err != nil {
 			v.warn = append(v.warn, Reason{Code: "AnnotationInvalid", Message: fmt.Sprintf("NodeClaim %s: %v", c.Name, err)})
 		}
 		switch {
@@ -169,7 +169,7 @@ func (p *Policy) DueAfter(c *NodeClaim) (time.Time, bool) {
 // dueEarlierForExclusions returns an earlier time than due if excluded dates leave the NodeClaim fewer than K windows (N-161).
 func (p *Policy) dueEarlierForExclusions(c *NodeClaim, due time.Time) time.Time {
 	latest := c.Deadline().Add(-p.TermsOf(c).TRot)
-	if c.ExpireAfter == nil || p.excludedBetween(due, latest) == "" {
+	if c.ExpireAfter == nil || p.ExcludedBetween(due, latest) == "" {
 		return due
 	}
 	if p.Measure.Continuous { // some days are needed to replace all nodes that expire during the exclusion
@@ -177,7 +177,7 @@ func (p *Policy) dueEarlierForExclusions(c *NodeClaim, due time.Time) time.Time 
 		earlier := due
 		for _, e := range p.Windows.Exclusions() {
 			if e.Start.Before(latest) && earlier.Before(e.End) {
-				earlier = EarlierOf(earlier, e.Start.Add(-multiplyDuration(day, p.MinChances)))
+				earlier = EarlierOf(earlier, e.Start.Add(-MultiplyDuration(day, p.MinChances)))
 			}
 		}
 		return EarlierOf(due, LaterOf(earlier, c.Created.Add(day)))
@@ -232,13 +232,13 @@ func CompareDeadlines(a, b *NodeClaim) int {
 // the window in which the attempt failed, it returns the longest shorter step that ends inside (N-76).
 func (p *Policy) retryWait(failed time.Time, n int, now time.Time) time.Duration {
 	step := min(max(n, 1), BackoffSteps) - 1
-	full := multiplyDuration(p.RetryBackoff, 1<<step)
+	full := MultiplyDuration(p.RetryBackoff, 1<<step)
 	o, _ := p.Windows.At(now)
 	if !o.Contains(failed) {
 		return full
 	}
 	for ; step >= 0; step-- {
-		if wait := multiplyDuration(p.RetryBackoff, 1<<step); failed.Add(wait).Before(o.End) {
+		if wait := MultiplyDuration(p.RetryBackoff, 1<<step); failed.Add(wait).Before(o.End) {
 			return wait
 		}
 	}

@@ -63,11 +63,11 @@ func poolHasFixedSize(s *Snapshot, p *Policy, _ *NodeClaim, _ time.Time) Reason 
 }
 
 func policyCannotWork(s *Snapshot, p *Policy, _ *NodeClaim, _ time.Time) Reason {
-	fatal := p.fatalFindings(s.NodePool)
+	fatal := p.FatalFindings(s.NodePool)
 	if len(fatal) == 0 {
 		return Reason{}
 	}
-	return Reason{Code: reason.Infeasible, Message: string(fatal[0].Code) + ": " + fatal[0].String()}
+	return Reason{Code: reason.Infeasible, Message: string(fatal[0].Code) + ": " + fatal[0].Message}
 }
 
 func windowIsClosed(_ *Snapshot, p *Policy, candidate *NodeClaim, now time.Time) Reason {
@@ -88,14 +88,14 @@ func windowIsClosed(_ *Snapshot, p *Policy, candidate *NodeClaim, now time.Time)
 	if next, ok := p.Windows.Next(now); ok {
 		r.Until, r.Message = next.Start, "the next window opens at "+FormatTime(next.Start)
 	}
-	if dates := p.excludedBetween(now, now.Add(1)); dates != "" {
+	if dates := p.ExcludedBetween(now, now.Add(1)); dates != "" {
 		r.Message = fmt.Sprintf("the policy excludes %s; %s", dates, r.Message)
 	}
 	return r
 }
 
-// excludedBetween returns the first dates between two times on which the policy keeps its windows closed, or "".
-func (p *Policy) excludedBetween(from, to time.Time) string {
+// ExcludedBetween returns the first dates between two times on which the policy keeps its windows closed, or "".
+func (p *Policy) ExcludedBetween(from, to time.Time) string {
 	dates := ""
 	for _, e := range p.Windows.Exclusions() {
 		if e.Start.Before(to) && from.Before(e.End) {
@@ -127,7 +127,7 @@ func poolIsFrozen(s *Snapshot, _ *Policy, _ *NodeClaim, now time.Time) Reason {
 
 func budgetAllowsNoDisruption(s *Snapshot, _ *Policy, _ *NodeClaim, now time.Time) Reason {
 	for _, budget := range s.NodePool.NoDisruption {
-		if end, closed := budget.end(now); closed {
+		if end, closed := budget.End(now); closed {
 			return Reason{Code: reason.DisruptionBudget, Message: "spec.disruption.budgets of the NodePool allows no disruption: " + budget.Text, Until: end}
 		}
 	}

@@ -55,7 +55,7 @@ type Gauges struct {
 	DrainStuck      bool
 	StuckNodes      []StuckNode   // whoever deleted them (N-214)
 	HookWait        time.Duration // how long the drain has been waiting for hooks
-	ShortLead       int           // number of NodeClaims whose expireAfter is too short for the policy (N-26)
+	ShortLead       int           // number of NodeClaims whose expireAfter is too short for the policy (N-26); set by package finding
 }
 
 // Decide returns what to do with the pool now.
@@ -104,34 +104,18 @@ func (s *Snapshot) addPoolState(d Decision, now time.Time) Decision {
 	}
 
 	d.Gauges.StuckNodes = s.StuckNodes(now)
-	d.Warnings = slices.Concat(d.Warnings, v.warn, stuckFindings(d.Gauges.StuckNodes), s.uncheckedFindings())
+	d.Warnings = slices.Concat(d.Warnings, v.warn, StuckFindings(d.Gauges.StuckNodes), s.UncheckedFindings())
 	for _, c := range v.heldUp {
 		w := s.WhyHeldUp(p, c, now)
 		d.Warnings = append(d.Warnings, Reason{Code: "DrainBlocked", Message: w.Message, Remedy: blockedRemedy, On: c.Object, Varies: true, Once: true})
 	}
-	if p.Invalid != "" { // findings about the valid part of the policy would mislead
+	if p.Invalid != "" {
 		d.Warnings = append(d.Warnings, Reason{Code: "PolicyInvalid", Message: p.Invalid})
-		return d
-	}
-	fatal := false
-	for _, f := range p.Findings(s.NodePool, s.NodePool.ClaimsWithoutSurge(s.NodeClaims, now)) {
-		f.Varies = true
-		d.Warnings = append(d.Warnings, f)
-		fatal = fatal || f.Severity == Fatal
-	}
-	short := p.shortLeads(s.NodePool, s.NodeClaims)
-	d.Gauges.ShortLead = len(short)
-	if !fatal { // a fatal finding is about the same problem and has the better remedy
-		d.Warnings = append(d.Warnings, short...)
-		for _, f := range p.exclusionFindings(s.NodeClaims, now) {
-			f.Varies = true
-			d.Warnings = append(d.Warnings, f)
-		}
 	}
 	return d
 }
 
-// DecideWrites removes strays, continues the rotations under way, or starts a new one if all checks pass. It is Decide without gauges, findings and
+// DecideWrites removes strays, continues the rotations under way, or starts a new one if all checks pass. It is Decide without gauges, warnings and
 // missed windows.
 func (s *Snapshot) DecideWrites(now time.Time) (d Decision) {
 	if needs := s.Ask(func() { d = s.nextWrites(now) }); len(needs) > 0 { // no check can pass on what it has not seen (N-250)
@@ -257,7 +241,7 @@ func (s *Snapshot) WhyNoCandidate(p *Policy, v PoolSurvey, now time.Time) Reason
 // whyUngoverned starts nothing, because no policy or more than one governs the pool (N-111).
 func (s *Snapshot) whyUngoverned() Decision {
 	if names := s.Governance.Conflict; len(names) > 0 {
-		f := conflictFinding(names)
+		f := ConflictFinding(names)
 		return Decision{Reason: Reason{Code: reason.PolicyConflict, Message: f.String()}, Warnings: []Reason{f}}
 	}
 	return Decision{Reason: Reason{Code: reason.Ungoverned, Message: "no RotationPolicy selects this NodePool"}}

@@ -1,15 +1,17 @@
 // Package rotation decides what happens next to the nodes of one NodePool. [Decide] takes a [Snapshot] and
 // the time. It returns the writes to perform, the reason why nothing more can be written now, and the time at
-// which to ask again. The rules (N-10, N-11, ...) are explained in docs/nodes/design.md.
+// which to ask again, or else what it has to read first. The rules (N-10, N-11, ...) are explained in docs/nodes/design.md.
 //
 // The package does no I/O and reads no clock, so the same input always gives the same decision.
 //
 // Read the files in this order:
 //
 //   - decide.go: Decide, the entry point
-//   - checks.go: why a rotation may not start yet
+//   - reads.go and verdicts.go: what a decision asks for, and what is kept of it
+//   - checks.go and obstacles.go: why a rotation may not start yet
 //   - candidate.go: which node is replaced next, and why the others are not
 //   - harm.go: whether a drain would do harm now
+//   - wait.go: the stage in which a node waits for its pods
 //   - record.go: a rotation with its phase, and its annotations; marks.go has those of Nodes
 //   - rotate.go: how a rotation begins, and which phase continues it
 //   - attempt.go: the stages before the drain, each with its check and its writes

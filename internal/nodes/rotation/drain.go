@@ -114,5 +114,5 @@ func (s *Snapshot) listPodsLeft(node string) string {
 		left = append(left, pod.Namespace+"/"+pod.Name)
 	}
 	slices.Sort(left)
-	return listSome(left, 10, ", ")
+	return ListSome(left, 10, ", ")
 }

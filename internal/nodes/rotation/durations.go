@@ -61,7 +61,7 @@ func median(all []time.Duration) time.Duration {
 // forecasts and findings use it. What finishInWindow allows depends on the policy alone, because every second drain takes longer
 // than the median.
 func (p *Policy) UsualDurations(measured Durations, gracePeriod *time.Duration) Durations {
-	usual := Durations{p.surgeTime(), p.drainTime(gracePeriod)}
+	usual := Durations{p.SurgeTime(), p.DrainTime(gracePeriod)}
 	if p.ProvisioningEstimate == nil && measured != (Durations{}) {
 		usual.Surge = min(measured.Surge, p.ReadyTimeout)
 	}
@@ -71,4 +71,9 @@ func (p *Policy) UsualDurations(measured Durations, gracePeriod *time.Duration) 
 		}
 	}
 	return usual
+}
+
+// HasMeasuredDurations reports whether a NodePool with these annotations remembers a rotation.
+func HasMeasuredDurations(annotations map[string]string) bool {
+	return len(readDurations(annotations)) > 0
 }

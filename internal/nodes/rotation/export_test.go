@@ -24,8 +24,6 @@ var (
 	RememberDurations         = rememberDurations
 	ProtectNode               = protectNode
 	UnprotectNode             = unprotectNode
-	AddDurations              = addDurations
-	MultiplyDuration          = multiplyDuration
 	AnotherNodeIsBeingRemoved = anotherNodeIsBeingRemoved
 	NeedsOldNode              = needsOldNode
 	PoolIsFrozen              = poolIsFrozen
@@ -37,15 +35,7 @@ func (p *Policy) RetryWait(failed time.Time, n int, now time.Time) time.Duration
 	return p.retryWait(failed, n, now)
 }
 
-func (c *NodeClaim) RetryCountError() error { return c.retryCountError() }
-
 func (n Node) ListHooks() string { return n.listHooks() }
-
-func (p *Policy) FatalFindings(pool NodePool) []Reason { return p.fatalFindings(pool) }
-
-func (p *Policy) ThroughputFindings(pool NodePool, terms Terms, claims []NodeClaim) []Reason {
-	return p.throughputFindings(pool, terms, claims)
-}
 
 func (r *Underway) DeletableSurge() (surge *NodeClaim, kept string) { return r.deletableSurge() }
 

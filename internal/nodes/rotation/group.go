@@ -53,8 +53,8 @@ func (s *Snapshot) countNodesWithoutSurges(now time.Time) int {
 	return len(s.NodeClaims) - stuck - min(replaced, added)
 }
 
-// nodesInUse returns how many nodes the NodePool reports in its status, or 0 if it reports none.
-func (n *NodePool) nodesInUse() int {
+// NodesInUse returns how many nodes the NodePool reports in its status, or 0 if it reports none.
+func (n *NodePool) NodesInUse() int {
 	nodes := n.InUse[placeholder.ResourceNodes]
 	return int(nodes.Value())
 }
@@ -121,20 +121,22 @@ func (s *Snapshot) sharedBudget(c *NodeClaim, others []*Rotation) string {
 	if len(own.Budgets) == 0 || len(others) == 0 {
 		return ""
 	}
-	onOthers := make([]*pods.OnNode, len(others))
-	for j, o := range others {
-		onOthers[j] = s.OnNode(o.node)
+	type shared struct {
+		evictions int
+		node      string
+	}
+	var byBudget map[int]shared
+	for _, o := range others {
+		for i, n := range own.SharedEvictions(s.OnNode(o.node)) {
+			if byBudget == nil {
+				byBudget = map[int]shared{}
+			}
+			byBudget[i] = shared{byBudget[i].evictions + n, o.node}
+		}
 	}
 	for i := range own.Budgets {
-		b := &own.Budgets[i]
-		theirs, node := 0, ""
-		for j, o := range others {
-			if n := onOthers[j].Evictions(b); n > 0 {
-				theirs, node = theirs+n, o.node
-			}
-		}
-		if theirs > 0 && b.Allowed <= theirs && own.Evictions(b) > 0 {
-			return fmt.Sprintf("PodDisruptionBudget %s/%s allows only %d evictions, and node %s, which also has pods of this budget, is replaced first", b.Namespace, b.Name, b.Allowed, node)
+		if b, theirs := &own.Budgets[i], byBudget[i]; theirs.evictions > 0 && b.Allowed <= theirs.evictions {
+			return fmt.Sprintf("PodDisruptionBudget %s/%s allows only %d evictions, and node %s, which also has pods of this budget, is replaced first", b.Namespace, b.Name, b.Allowed, theirs.node)
 		}
 	}
 	return ""

@@ -62,7 +62,11 @@ func (s *Snapshot) BlockersOf(p *Policy, c *NodeClaim, now time.Time) []pods.Blo
 	var active []*corev1.Pod
 	var alone []pods.Blocker
 	on, stranded := s.OnNode(c.NodeName), s.StrandedOn(c)
-	for _, pod := range on.Pods {
+	doubtful := on.MayBlock(c.GracePeriod)
+	if len(stranded.Why) > 0 {
+		doubtful = on.Pods
+	}
+	for _, pod := range doubtful {
 		if why := stranded.Why[pods.KeyOf(pod)]; why != "" {
 			owner, _ := pods.WorkloadOf(pod)
 			alone = append(alone, pods.Blocker{Kind: "Pod", Name: pods.KeyOf(pod).String(), Owner: owner.String(), Why: why})
@@ -89,6 +93,9 @@ func (s *Snapshot) BlockersOf(p *Policy, c *NodeClaim, now time.Time) []pods.Blo
 			alone = append(alone, pods.Blocker{Kind: "Pod", Name: pods.KeyOf(pod).String(), Why: "it has a ResourceClaim, so Karpenter may launch no node for it after a drain without a surge"})
 		}
 	}
+	if len(active) == 0 {
+		return alone
+	}
 	// A hook moves the pods of its owner, so their PodDisruptionBudget decides only after that (N-191).
 	node := s.Nodes[c.NodeName]
 	budgets := slices.DeleteFunc(slices.Clone(on.Budgets), func(b pods.Budget) bool { return node.hasHookFrom(b.Namespace) })
@@ -97,7 +104,7 @@ func (s *Snapshot) BlockersOf(p *Policy, c *NodeClaim, now time.Time) []pods.Blo
 
 // protectionEnds returns when the first do-not-disrupt on the node of c ends by itself, or the zero time.
 func (s *Snapshot) protectionEnds(c *NodeClaim, now time.Time) (ends time.Time) {
-	for _, pod := range s.PodsOn(c.NodeName) {
+	for _, pod := range s.OnNode(c.NodeName).MayBlock(nil) {
 		if pod.DeletionTimestamp == nil && !pods.HasFinished(pod) {
 			ends = EarlierOf(ends, pods.ProtectedUntil(pod, now))
 		}
@@ -112,7 +119,7 @@ func (s *Snapshot) workloadAtRisk(c *NodeClaim, now time.Time, ahead ...*Rotatio
 		return why
 	}
 	if len(ahead) == 0 { // else the drains of the group may be the cause
-		if why := s.whyLastWorkloadsAreDown(now); why != "" {
+		if why := s.WhyLastWorkloadsAreDown(now); why != "" {
 			return why
 		}
 	}

@@ -2,10 +2,7 @@ package rotation
 
 import (
 	"fmt"
-	"slices"
 	"time"
-
-	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 )
 
 // NodeBudget is a disruption budget of a NodePool that has no reasons and allows at least one node (N-210).
@@ -13,9 +10,6 @@ type NodeBudget struct {
 	BudgetPeriod
 	Nodes, Percent int // one of them is 0
 }
-
-// defaultBudgetPercent is the budget that Karpenter gives to a NodePool without one.
-const defaultBudgetPercent = 10
 
 // Allows returns how many nodes of a pool of this size may be disrupted. Karpenter rounds a percentage up.
 func (b NodeBudget) Allows(pool int) int { return max(1, b.Nodes, (pool*b.Percent+99)/100) }
@@ -41,7 +35,7 @@ func (s *Snapshot) GroupLimit(p *Policy, now time.Time) GroupLimit {
 	size, broken := s.CountForBudgets(now)
 	for i, b := range s.NodePool.NodeBudgets {
 		if allowed := max(1, b.Allows(size)-broken); allowed < limit.Nodes {
-			if _, active := b.end(now); active {
+			if _, active := b.End(now); active {
 				limit = GroupLimit{allowed, &s.NodePool.NodeBudgets[i]}
 			}
 		}
@@ -67,8 +61,8 @@ func (s *Snapshot) CountForBudgets(now time.Time) (size, broken int) {
 	return min(size, s.countNodesWithoutSurges(now)), broken
 }
 
-// usualGroupLimit returns the limit for a healthy pool of this size. It leaves out budgets with a schedule.
-func (p *Policy) usualGroupLimit(pool NodePool, size int) GroupLimit {
+// UsualGroupLimit returns the limit for a healthy pool of this size. It leaves out budgets with a schedule.
+func (p *Policy) UsualGroupLimit(pool NodePool, size int) GroupLimit {
 	limit := GroupLimit{Nodes: p.NodesAtATime(size)}
 	for i, b := range pool.NodeBudgets {
 		if b.Starts == nil && b.Allows(size) < limit.Nodes {
@@ -81,7 +75,7 @@ func (p *Policy) usualGroupLimit(pool NodePool, size int) GroupLimit {
 // nextBudgetChange returns when a budget with a schedule begins or ends next, or the zero time.
 func (n *NodePool) nextBudgetChange(now time.Time) (next time.Time) {
 	for _, b := range n.NodeBudgets {
-		change, active := b.end(now)
+		change, active := b.End(now)
 		if !active {
 			change = b.nextStart(now)
 		}
@@ -100,36 +94,4 @@ func (r *Underway) whyGroupIsFull() Reason {
 		why.Message += limit.Cause()
 	}
 	return why
-}
-
-// budgetFindings returns a warning if a budget always makes a group smaller than the policy wants (N-211).
-func (p *Policy) budgetFindings(pool NodePool, claims []NodeClaim) []Reason {
-	size := 0
-	for i := range claims {
-		if claims[i].Deleting.IsZero() {
-			size++
-		}
-	}
-	limit, wanted := p.usualGroupLimit(pool, size), p.NodesAtATime(size)
-	if limit.Budget == nil || size == 0 {
-		return nil
-	}
-	budget := limit.Budget.Text
-	if limit.Budget.Percent == defaultBudgetPercent {
-		budget += ", Karpenter's default"
-	}
-	return []Reason{warning(reason.BudgetLimitsGroup, fmt.Sprintf("raise that budget to %d nodes, give it reasons so that it limits only Karpenter, or lower surge.maxUnavailable", wanted),
-		"surge.maxUnavailable asks for %d nodes at a time, but spec.disruption.budgets of the NodePool (%s) allows %d of %d nodes", wanted, budget, limit.Nodes, size)}
-}
-
-// limitsToRaise names the settings that keep a group from being larger.
-func (p *Policy) limitsToRaise(pool NodePool) string {
-	size := pool.nodesInUse()
-	switch limit := p.usualGroupLimit(pool, size); {
-	case limit.Budget != nil:
-		return "spec.disruption.budgets of the NodePool"
-	case slices.ContainsFunc(pool.NodeBudgets, func(b NodeBudget) bool { return b.Starts == nil && b.Allows(size) == limit.Nodes }):
-		return "surge.maxUnavailable and spec.disruption.budgets of the NodePool"
-	}
-	return "surge.maxUnavailable"
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/robfig/cron/v3"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
@@ -45,7 +46,7 @@ func TestBudgetsLimitAGroup(t *testing.T) {
 			for _, c := range w.NodeClaims[tt.nodes-tt.broken:] {
 				w.ChangeNode(c.NodeName, func(n *Node) { n.Ready = false })
 			}
-			found := slices.DeleteFunc(Examine(w.Snapshot, w.Now), func(f Reason) bool { return f.Code != "BudgetLimitsGroup" })
+			found := slices.DeleteFunc(finding.Examine(w.Snapshot, w.Now), func(f Reason) bool { return f.Code != "BudgetLimitsGroup" })
 			if (len(found) > 0) != (tt.finding != "") || len(found) > 0 && !strings.Contains(found[0].Message, tt.finding) {
 				t.Errorf("findings %v, want %q", found, tt.finding)
 			}

@@ -1,7 +1,6 @@
 package rotation
 
 import (
-	"fmt"
 	"math"
 	"time"
 
@@ -58,10 +57,10 @@ type Policy struct {
 }
 
 const (
-	// deadlineBuffer is the reserve for the controller's own work in a rotation.
-	deadlineBuffer = 2 * time.Minute
-	// unsetGracePeriod is used in formulas if a NodeClaim has no terminationGracePeriod.
-	unsetGracePeriod = time.Hour
+	// DeadlineBuffer is the reserve for the controller's own work in a rotation.
+	DeadlineBuffer = 2 * time.Minute
+	// UnsetGracePeriod is used in formulas if a NodeClaim has no terminationGracePeriod.
+	UnsetGracePeriod = time.Hour
 	// BackoffSteps limits the wait after a failure to retryBackoff x 1, 2, 4, 8 (N-75).
 	BackoffSteps = 4
 
@@ -84,7 +83,7 @@ func (p *Policy) TermsFor(expireAfter, gracePeriod *time.Duration) Terms {
 	if expireAfter == nil && p.AgeThreshold <= 0 {
 		return Terms{}
 	}
-	t := Terms{Expires: expireAfter != nil, TRot: addDurations(p.ReadyTimeout, addDurations(gracePeriodOrDefault(gracePeriod), deadlineBuffer))}
+	t := Terms{Expires: expireAfter != nil, TRot: AddDurations(p.ReadyTimeout, AddDurations(GracePeriodOrDefault(gracePeriod), DeadlineBuffer))}
 	if !t.Expires {
 		t.Threshold = p.AgeThreshold
 		return t
@@ -93,16 +92,16 @@ func (p *Policy) TermsFor(expireAfter, gracePeriod *time.Duration) Terms {
 	if t.Threshold == 0 {
 		t.Threshold = p.derivedThreshold(*expireAfter, t.TRot)
 	}
-	t.LeadTime = addDurations(*expireAfter, -t.Threshold)
+	t.LeadTime = AddDurations(*expireAfter, -t.Threshold)
 	if p.Measure.Period > 0 {
-		t.Chances = floorDiv(addDurations(addDurations(*expireAfter, -t.TRot), -t.Threshold), p.Measure.Period)
+		t.Chances = floorDiv(AddDurations(AddDurations(*expireAfter, -t.TRot), -t.Threshold), p.Measure.Period)
 	}
 	return t
 }
 
 // derivedThreshold returns the age threshold for "auto": A = E - (K x P + t_rot).
 func (p *Policy) derivedThreshold(expireAfter, tRot time.Duration) time.Duration {
-	return addDurations(expireAfter, -addDurations(multiplyDuration(p.Measure.Period, p.MinChances), tRot))
+	return AddDurations(expireAfter, -AddDurations(MultiplyDuration(p.Measure.Period, p.MinChances), tRot))
 }
 
 // TermsOf returns the terms of a NodeClaim. An explicit ageThreshold can leave no chance to a NodeClaim
@@ -111,7 +110,7 @@ func (p *Policy) TermsOf(c *NodeClaim) Terms {
 	t := p.TermsFor(c.ExpireAfter, c.GracePeriod)
 	if t.Expires && p.AgeThreshold != 0 && t.Chances < 1 {
 		t.Threshold = min(t.Threshold, p.derivedThreshold(*c.ExpireAfter, t.TRot))
-		t.LeadTime = addDurations(*c.ExpireAfter, -t.Threshold)
+		t.LeadTime = AddDurations(*c.ExpireAfter, -t.Threshold)
 	}
 	return t
 }
@@ -126,10 +125,10 @@ type Throughput struct {
 // ThroughputFor returns the throughput for new nodes of a NodePool.
 func (p *Policy) ThroughputFor(pool NodePool) Throughput {
 	usual := p.UsualDurations(MeasuredDurations(pool.Annotations), pool.GracePeriod)
-	t := Throughput{TRotEst: addDurations(usual.Surge, usual.Drain)}
-	perRotation := max(addDurations(t.TRotEst, p.CooldownAfter), time.Second)
+	t := Throughput{TRotEst: AddDurations(usual.Surge, usual.Drain)}
+	perRotation := max(AddDurations(t.TRotEst, p.CooldownAfter), time.Second)
 	if shortest := p.Measure.ShortestOccurrence; shortest > 0 {
-		t.Capacity = int((shortest-1)/perRotation+1) * p.usualGroupLimit(pool, pool.nodesInUse()).Nodes // rounded up: the last rotation may end after the window
+		t.Capacity = int((shortest-1)/perRotation+1) * p.UsualGroupLimit(pool, pool.NodesInUse()).Nodes // rounded up: the last rotation may end after the window
 	}
 	return t
 }
@@ -142,14 +141,14 @@ func (p *Policy) provisioningTime() time.Duration {
 	return min(defaultProvisioningEstimate, p.ReadyTimeout)
 }
 
-// surgeTime returns how long a new node and its images usually take (N-222).
-func (p *Policy) surgeTime() time.Duration {
-	return min(addDurations(p.provisioningTime(), p.PullEstimate), p.ReadyTimeout)
+// SurgeTime returns how long a new node and its images usually take (N-222).
+func (p *Policy) SurgeTime() time.Duration {
+	return min(AddDurations(p.provisioningTime(), p.PullEstimate), p.ReadyTimeout)
 }
 
 // latestStart returns when a rotation of c has to start so that it is expected to end inside the window.
 func (p *Policy) latestStart(o window.Occurrence, c *NodeClaim) time.Time {
-	return o.End.Add(-addDurations(p.surgeTime(), p.drainTime(c.GracePeriod)))
+	return o.End.Add(-AddDurations(p.SurgeTime(), p.DrainTime(c.GracePeriod)))
 }
 
 // IsTooLate reports whether the rotation of c is expected to end after the open window although the policy does not want that
@@ -178,11 +177,11 @@ func (p *Policy) mustDrainBy(c *NodeClaim, start time.Time) time.Time {
 	if !p.FinishInWindow || !open || o.End.IsZero() || c.requestedRotation() == RequestNow {
 		return time.Time{}
 	}
-	return o.End.Add(-p.drainTime(c.GracePeriod))
+	return o.End.Add(-p.DrainTime(c.GracePeriod))
 }
 
-// drainTime returns how long a drain usually takes. After the grace period Karpenter ends it by force.
-func (p *Policy) drainTime(gracePeriod *time.Duration) time.Duration {
+// DrainTime returns how long a drain usually takes. After the grace period Karpenter ends it by force.
+func (p *Policy) DrainTime(gracePeriod *time.Duration) time.Duration {
 	drain := defaultDrainEstimate
 	if p.DrainEstimate != nil {
 		drain = *p.DrainEstimate
@@ -200,86 +199,11 @@ type NamedValue struct {
 	Formula string `json:"how,omitempty"` // the formula with its values; empty if the value was not calculated
 }
 
-// Arithmetic returns all values that the policy gives for a NodePool. Each formula uses only values that
-// come before it.
-func (p *Policy) Arithmetic(pool NodePool) []NamedValue {
-	expireAfter, gracePeriod, m := "Never", "not set", p.Measure
-	if pool.ExpireAfter != nil {
-		expireAfter = pool.ExpireAfter.String()
-	}
-	if pool.GracePeriod != nil {
-		gracePeriod = pool.GracePeriod.String()
-	}
-	periodText := "the longest time from the start of a window to that of the next"
-	if m.Continuous {
-		periodText = "always open: how often the controller looks"
-	} else if m.ClockChange {
-		periodText += "; the clocks change in between"
-	}
-	sums := []NamedValue{
-		{"expireAfter (E)", expireAfter, ""},
-		{"terminationGracePeriod (tGP)", gracePeriod, ""},
-		{"window period (P)", m.Period.String(), periodText},
-	}
-	t := p.TermsFor(pool.ExpireAfter, pool.GracePeriod)
-	if !t.Expires {
-		return sums
-	}
-	c := p.ThroughputFor(pool)
-	counted, usual := "", p.UsualDurations(MeasuredDurations(pool.Annotations), pool.GracePeriod)
-	if pool.GracePeriod == nil {
-		counted = ", as it is not set,"
-	}
-	surgeFrom, drainFrom := "provisioningEstimate", "drainEstimate"
-	if p.PullEstimate > 0 {
-		surgeFrom += " with prePull"
-	}
-	if len(readDurations(pool.Annotations)) > 0 {
-		if p.ProvisioningEstimate == nil {
-			surgeFrom = "median of the last surges"
-		}
-		if p.DrainEstimate == nil {
-			drainFrom = "median of the last drains"
-		}
-	}
-	sums = append(sums,
-		NamedValue{"rotation, at most (t_rot)", t.TRot.String(), fmt.Sprintf("readyTimeout %s + terminationGracePeriod%s %s + %s", p.ReadyTimeout, counted, gracePeriodOrDefault(pool.GracePeriod), time.Duration(deadlineBuffer))},
-		NamedValue{"rotation, usually (t_rot_est)", c.TRotEst.String(), fmt.Sprintf("%s %s + %s %s", surgeFrom, usual.Surge, drainFrom, usual.Drain)},
-		NamedValue{"ageThreshold (A)", t.Threshold.String(), p.ThresholdFormula(pool.ExpireAfter, t)},
-	)
-	if len(p.fatalFindings(pool)) > 0 { // nothing is ever due
-		return sums
-	}
-	return append(sums,
-		NamedValue{"lead time", t.LeadTime.String(), fmt.Sprintf("E %s - A %s", pool.ExpireAfter, t.Threshold)},
-		NamedValue{"chances (G)", fmt.Sprint(t.Chances), fmt.Sprintf("floor((E %s - t_rot %s - A %s) / P %s)", pool.ExpireAfter, t.TRot, t.Threshold, m.Period)},
-		NamedValue{"rotations per window (C)", fmt.Sprint(c.Capacity), p.capacityFormula(pool, c)},
-	)
-}
-
-// ThresholdFormula returns the formula of an age threshold with its values.
-func (p *Policy) ThresholdFormula(expireAfter *time.Duration, t Terms) string {
-	if p.AgeThreshold != 0 && t.Threshold == p.AgeThreshold {
-		return "as the policy says"
-	}
-	return fmt.Sprintf("E %s - (minRotationChances %d x P %s + t_rot %s)", expireAfter, p.MinChances, p.Measure.Period, t.TRot)
-}
-
-// capacityFormula returns the formula of C with its values. Its first factor is the number of nodes that are replaced
-// at the same time (N-36).
-func (p *Policy) capacityFormula(pool NodePool, t Throughput) string {
-	shortest := p.Measure.ShortestOccurrence.String()
-	if p.Measure.Continuous {
-		shortest += " (always open, counted minute by minute)"
-	}
-	return fmt.Sprintf("%d x ceil(shortest window %s / (t_rot_est %s + cooldownAfter %s))", p.usualGroupLimit(pool, pool.nodesInUse()).Nodes, shortest, t.TRotEst, p.CooldownAfter)
-}
-
 const longestDuration = time.Duration(math.MaxInt64)
 
-// addDurations returns a + b. A sum that would overflow becomes the longest duration, because a policy
+// AddDurations returns a + b. A sum that would overflow becomes the longest duration, because a policy
 // may contain any duration.
-func addDurations(a, b time.Duration) time.Duration {
+func AddDurations(a, b time.Duration) time.Duration {
 	switch {
 	case b > 0 && a > longestDuration-b:
 		return longestDuration
@@ -289,24 +213,24 @@ func addDurations(a, b time.Duration) time.Duration {
 	return a + b
 }
 
-// multiplyDuration returns d x n for a d that is not negative, or the longest duration if that overflows.
-func multiplyDuration(d time.Duration, n int) time.Duration {
+// MultiplyDuration returns d x n for a d that is not negative, or the longest duration if that overflows.
+func MultiplyDuration(d time.Duration, n int) time.Duration {
 	if d > 0 && n > 0 && time.Duration(n) > longestDuration/d {
 		return longestDuration
 	}
 	return d * time.Duration(n)
 }
 
-func gracePeriodOrDefault(d *time.Duration) time.Duration {
+func GracePeriodOrDefault(d *time.Duration) time.Duration {
 	if d == nil {
-		return unsetGracePeriod
+		return UnsetGracePeriod
 	}
 	return *d
 }
 
 // LongestDrain returns after which time a drain counts as stuck (N-63).
 func LongestDrain(gracePeriod *time.Duration) time.Duration {
-	return addDurations(gracePeriodOrDefault(gracePeriod), deadlineBuffer)
+	return AddDurations(GracePeriodOrDefault(gracePeriod), DeadlineBuffer)
 }
 
 // floorDiv returns a / b, rounded down also if a is negative.
@@ -326,16 +250,5 @@ func (p *Policy) MustSkipSurge(c *NodeClaim, now time.Time) bool {
 
 // fallbackLead is t_rot with at most one hour for the drain. With a grace period of a day, a surge still has time on the last day.
 func (p *Policy) fallbackLead(c *NodeClaim) time.Duration {
-	return addDurations(p.ReadyTimeout, min(LongestDrain(c.GracePeriod), LongestDrain(nil)))
-}
-
-// LongerLife returns twice the expireAfter of the pool, or the most that its platform allows.
-func (n *NodePool) LongerLife() time.Duration {
-	if n.isBuiltIn() {
-		return *n.ExpireAfter
-	}
-	if n.AutoMode {
-		return min(multiplyDuration(*n.ExpireAfter, 2), addDurations(maxNodeAge, -gracePeriodOrDefault(n.GracePeriod)))
-	}
-	return multiplyDuration(*n.ExpireAfter, 2)
+	return AddDurations(p.ReadyTimeout, min(LongestDrain(c.GracePeriod), LongestDrain(nil)))
 }

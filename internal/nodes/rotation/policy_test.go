@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
@@ -179,7 +180,7 @@ func TestDurationsDoNotOverflow(t *testing.T) {
 		t.Errorf("t_rot %s, A %s, G %d", terms.TRot, terms.Threshold, terms.Chances)
 	}
 	codes := map[string]bool{}
-	for _, f := range p.Findings(w.NodePool, nil) {
+	for _, f := range finding.OfPolicy(p, w.NodePool, nil) {
 		codes[string(f.Code)] = true
 	}
 	if !codes["HardCapExceeded"] || !codes["ANonPositive"] {

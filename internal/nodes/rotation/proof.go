@@ -56,7 +56,7 @@ func podHasNoPlace(r *Underway) (verdict, Reason) {
 	if len(parts) == 0 {
 		return goOn, Reason{}
 	}
-	return r.waitUntil(r.deadline(), fail, Reason{Code: reason.NoPlace, Message: listSome(parts, maxBlockersInMessage, "; ")})
+	return r.waitUntil(r.deadline(), fail, Reason{Code: reason.NoPlace, Message: ListSome(parts, MaxBlockersInMessage, "; ")})
 }
 
 func daemonSetIsNotReady(r *Underway) (verdict, Reason) {
@@ -74,7 +74,7 @@ func daemonSetIsNotReady(r *Underway) (verdict, Reason) {
 	if len(parts) == 0 {
 		return goOn, Reason{}
 	}
-	return r.waitUntil(r.deadline(), fail, Reason{Code: reason.AwaitingDaemonSets, Message: listSome(parts, maxBlockersInMessage, "; "), On: first.Object})
+	return r.waitUntil(r.deadline(), fail, Reason{Code: reason.AwaitingDaemonSets, Message: ListSome(parts, MaxBlockersInMessage, "; "), On: first.Object})
 }
 
 // missingDaemonSets names the DaemonSets that are Ready on the old node, belong on the host, and are not Ready there.

@@ -168,7 +168,7 @@ func shortenFailure(message string) string {
 func (r *Underway) pullsEnd(began time.Time) time.Time {
 	end := EarlierOf(began.Add(r.policy.PullTimeout), r.deadline())
 	if latest := EarlierOf(r.mustDrainBy(), r.Old.Deadline()); !latest.IsZero() {
-		end = EarlierOf(end, latest.Add(-deadlineBuffer-r.timeAfterPulls()))
+		end = EarlierOf(end, latest.Add(-DeadlineBuffer-r.timeAfterPulls()))
 	}
 	return end
 }
@@ -192,7 +192,7 @@ func imagesAreMissing(r *Underway) (verdict, Reason) {
 	}
 	h, end := p.hosts[i], r.pullsEnd(p.began)
 	return r.waitUntil(end, goOn, Reason{Code: reason.AwaitingImages, Until: end, Message: fmt.Sprintf("node %s has %d of %d images, and pulls %s",
-		h.node, h.images-len(h.waiting)-len(h.failed), h.images, listSome(h.waiting, maxBlockersInMessage, ", "))})
+		h.node, h.images-len(h.waiting)-len(h.failed), h.images, ListSome(h.waiting, MaxBlockersInMessage, ", "))})
 }
 
 func (r *Underway) continuePulls(d Decision) Decision {

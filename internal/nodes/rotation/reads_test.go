@@ -124,3 +124,26 @@ func TestOldVerdicts(t *testing.T) {
 		}
 	}
 }
+
+// A node that shares a workload with the group needs no replicas for its verdict. The verdict ends with the group.
+func TestVerdictBesideAGroup(t *testing.T) {
+	w := NewPoolWithDueNodes(t, 3, 2)
+	w.Pods["node-1"][0].OwnerReferences, w.Pods["node-2"][0].OwnerReferences = w.Pods["node-0"][0].OwnerReferences, w.Pods["node-0"][0].OwnerReferences
+	if group := StartGroup(t, w); len(group) != 1 {
+		t.Fatalf("the group is %v", group)
+	}
+	s := w.CopySnapshot()
+	s.Reads = NothingRead()
+	for node := range w.Nodes {
+		s.Reads.Pods.Set(PodsOn(node), w.OnNode(node))
+	}
+	if added := s.KeepVerdicts(w.Now); added != 2 {
+		t.Errorf("%d verdicts, want 2", added)
+	}
+	p, c := s.Governance.Policy, s.ClaimNamed("blue-1")
+	var beside, alone Code
+	s.Ask(func() { beside, alone = s.WhyHeldUp(p, c, w.Now, s.Rotations()...).Code, s.WhyHeldUp(p, c, w.Now).Code })
+	if beside != reason.WorkloadAtRisk || alone != reason.NotRead {
+		t.Errorf("beside the group it is %s, and alone %s", beside, alone)
+	}
+}

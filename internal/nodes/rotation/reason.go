@@ -65,8 +65,8 @@ func (r Reason) Finding() Finding {
 	return Finding{Code: string(r.Code), Severity: r.Severity, Message: r.Message, Remedy: r.Remedy}
 }
 
-// listSome returns the first items and says how many more there are, so that a reason stays readable in one line.
-func listSome[T any](items []T, most int, separator string) string {
+// ListSome returns the first items and says how many more there are, so that a reason stays readable in one line.
+func ListSome[T any](items []T, most int, separator string) string {
 	var parts []string
 	for _, item := range items[:min(len(items), most)] {
 		parts = append(parts, fmt.Sprint(item))
@@ -77,9 +77,9 @@ func listSome[T any](items []T, most int, separator string) string {
 	return strings.Join(parts, separator)
 }
 
-const maxBlockersInMessage = 3
+const MaxBlockersInMessage = 3
 
 // JoinBlockers returns some of the blockers for a message.
 func JoinBlockers(blockers []pods.Blocker) string {
-	return listSome(blockers, maxBlockersInMessage, "; ")
+	return ListSome(blockers, MaxBlockersInMessage, "; ")
 }

@@ -76,8 +76,22 @@ func (n slot) key(documented string) string {
 	if n == 1 {
 		return documented
 	}
+	if keys := numberedKeys[documented]; int(n) < len(keys) {
+		return keys[n]
+	}
 	return documented + "-" + strconv.Itoa(int(n))
 }
+
+// numberedKeys holds the keys of each slot, because a forecast needs them millions of times.
+var numberedKeys = func() map[string][]string {
+	all := map[string][]string{}
+	for _, documented := range anchorSet {
+		for n := range MostRotations + 1 {
+			all[documented] = append(all[documented], documented+"-"+strconv.Itoa(n))
+		}
+	}
+	return all
+}()
 
 // keysIn returns those annotations of a NodePool that belong to the slot.
 func (n slot) keysIn(annotations map[string]string) (keys []string) {
@@ -196,14 +210,14 @@ const mostRetries = 1_000_000
 // RetryCount returns the number of failed attempts. If the annotation cannot be read, it returns the number
 // with the longest wait, so that the mistake does not lead to an earlier start (N-37).
 func (c *NodeClaim) RetryCount() int {
-	if c.retryCountError() != nil {
+	if c.RetryCountError() != nil {
 		return BackoffSteps
 	}
 	n, _ := strconv.Atoi(c.Annotations[AnnotationRetryCount]) // 0 without the annotation
 	return min(n, mostRetries)
 }
 
-func (c *NodeClaim) retryCountError() error {
+func (c *NodeClaim) RetryCountError() error {
 	v := c.Annotations[AnnotationRetryCount]
 	if v == "" {
 		return nil

@@ -62,7 +62,7 @@ func RequestRotation(s Snapshot, name, request, by string, now time.Time) (Step,
 	for r := range s.AllReasonsNotToStart(p, c, now) {
 		switch {
 		case r.Code.Lasts() != reason.Passes:
-			return Step{}, fmt.Errorf("no node of NodePool %s is rotated (%s): %s", pool, r.Code, r.Message)
+			return Step{}, CannotStartError{pool, r}
 		case r.Code == reason.Frozen:
 			return Step{}, fmt.Errorf("NodePool %s is frozen (%s): end that with tasuki unfreeze %s, or ask again when it is over", pool, r.Message, pool)
 		}
@@ -85,6 +85,16 @@ func RequestRotation(s Snapshot, name, request, by string, now time.Time) (Step,
 			name, shortKey(AnnotationRequested), earlier, cmp.Or(c.Annotations[AnnotationRequestedBy], "somebody"), name, AnnotationRequested)
 	}
 	return Step{On: c.Object, Set: map[string]string{AnnotationRequested: request, AnnotationRequestedBy: by}}, nil
+}
+
+// CannotStartError says why no node of a NodePool is rotated until somebody changes something.
+type CannotStartError struct {
+	NodePool string
+	Why      Reason
+}
+
+func (e CannotStartError) Error() string {
+	return fmt.Sprintf("no node of NodePool %s is rotated (%s): %s", e.NodePool, e.Why.Code, e.Why.Message)
 }
 
 // ErrShortens is returned, wrapped, when a new freeze would end before the current one.

@@ -63,7 +63,7 @@ func restartIsUnderWay(r *Underway) (verdict, Reason) {
 // it is not possible, why says so.
 func (s *Snapshot) RestartFor(p *Policy, pod *corev1.Pod) (w pods.Workload, why string, wanted bool) {
 	of, _ := pods.WorkloadOf(pod)
-	if of.Kind != "Deployment" || pod.DeletionTimestamp != nil || p.Surgeless || p.Verify == nil && len(s.RestartNamespaces) == 0 {
+	if of.Kind != "Deployment" || pod.DeletionTimestamp != nil || !s.readsDeployments(p) {
 		return pods.Workload{}, "", false
 	}
 	if w, _ = s.workloadNow(of); w.Replicas != 1 || w.Ready == 0 || !w.WantsRestart && !p.RestartSingleReplicas {
@@ -80,6 +80,11 @@ func (s *Snapshot) RestartFor(p *Policy, pod *corev1.Pod) (w pods.Workload, why 
 	return w, why, true
 }
 
+// readsDeployments reports whether restarts are looked at. If none is allowed, a warning is not worth reads that nothing else needs.
+func (s *Snapshot) readsDeployments(p *Policy) bool {
+	return !p.Surgeless && (p.Verify != nil || len(s.RestartNamespaces) > 0)
+}
+
 // EscapesBudgets reports whether one of the budgets selects the pod, and does not matter because the pod is restarted and not evicted.
 func (s *Snapshot) EscapesBudgets(p *Policy, pod *corev1.Pod, budgets []pods.Budget) bool {
 	if !slices.Contains(s.RestartNamespaces, pod.Namespace) || !slices.ContainsFunc(budgets, func(b pods.Budget) bool { return b.Selects(pod) }) {
@@ -92,6 +97,9 @@ func (s *Snapshot) EscapesBudgets(p *Policy, pod *corev1.Pod, budgets []pods.Bud
 // singleReplicas returns the Deployments with one replica that still run on the node of c and have to be restarted. It also
 // returns a warning for each one that has to be evicted although somebody wants it restarted.
 func (s *Snapshot) singleReplicas(p *Policy, c *NodeClaim) (restart []pods.Workload, warnings []Reason) {
+	if !s.readsDeployments(p) {
+		return nil, nil
+	}
 	for _, pod := range s.PodsToEvict(c.NodeName) {
 		switch w, why, wanted := s.RestartFor(p, pod); {
 		case !wanted:

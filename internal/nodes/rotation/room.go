@@ -196,8 +196,8 @@ func (n Node) object() *corev1.Node {
 	}
 }
 
-// uncheckedFindings returns a warning if rights are missing for some checks (N-58).
-func (s *Snapshot) uncheckedFindings() []Reason {
+// UncheckedFindings returns a warning if rights are missing for some checks (N-58).
+func (s *Snapshot) UncheckedFindings() []Reason {
 	if len(s.Unchecked) == 0 {
 		return nil
 	}

@@ -136,9 +136,9 @@ type BudgetPeriod struct {
 	Lasts  time.Duration
 }
 
-// end returns the end of the period that contains now. It returns false if there is none, and the zero time if the period
+// End returns the end of the period that contains now. It returns false if there is none, and the zero time if the period
 // never ends.
-func (c BudgetPeriod) end(now time.Time) (time.Time, bool) {
+func (c BudgetPeriod) End(now time.Time) (time.Time, bool) {
 	if c.Starts == nil {
 		return time.Time{}, true
 	}

@@ -25,7 +25,7 @@ func (p *Policy) StuckFrom(c *NodeClaim) time.Time {
 	if c.Deleting.IsZero() {
 		return time.Time{}
 	}
-	allowed := addDurations(p.ReadyTimeout, p.drainTime(c.GracePeriod))
+	allowed := AddDurations(p.ReadyTimeout, p.DrainTime(c.GracePeriod))
 	if c.RotationState() == StateDraining {
 		allowed = max(allowed, LongestDrain(nil))
 	}
@@ -44,7 +44,7 @@ func (s *Snapshot) IsStuck(c *NodeClaim, now time.Time) bool {
 // stuckClaims returns the NodeClaims that are stuck, ordered by name.
 func (s *Snapshot) stuckClaims(now time.Time) (stuck []*NodeClaim) {
 	for i := range s.NodeClaims {
-		if c := &s.NodeClaims[i]; s.IsStuck(c, now) {
+		if c := &s.NodeClaims[i]; !c.Deleting.IsZero() && s.IsStuck(c, now) { // this runs for each node of the pool
 			stuck = append(stuck, c)
 		}
 	}
@@ -77,7 +77,7 @@ func tooManyDrainsAreStuck(s *Snapshot, _ *Policy, _ *NodeClaim, now time.Time) 
 	if len(ours) < mostStuckDrains {
 		return Reason{}
 	}
-	return Reason{Code: reason.Disruption, Message: fmt.Sprintf("tasuki starts no rotation while %d of its drains are stuck: %s", len(ours), listSome(ours, maxBlockersInMessage, ", "))}
+	return Reason{Code: reason.Disruption, Message: fmt.Sprintf("tasuki starts no rotation while %d of its drains are stuck: %s", len(ours), ListSome(ours, MaxBlockersInMessage, ", "))}
 }
 
 // TiesOf names the workloads and PodDisruptionBudgets of the pods that have to leave a node.
@@ -161,7 +161,7 @@ func (s *Snapshot) describeStuck(c *NodeClaim, now time.Time) StuckNode {
 	return StuckNode{c.Name, blocker, f}
 }
 
-func stuckFindings(nodes []StuckNode) (findings []Reason) {
+func StuckFindings(nodes []StuckNode) (findings []Reason) {
 	for _, n := range nodes {
 		findings = append(findings, n.Finding)
 	}

@@ -87,7 +87,7 @@ func surgeIsNotReady(r *Underway) (verdict, Reason) {
 // surgeCameTooLate accepts a surge that may have been ready in time although the controller notices it late, because the cache was old or
 // the controller did not run. While the hand-over waits, its Node is protected.
 func surgeCameTooLate(r *Underway) (verdict, Reason) {
-	if host, _ := r.SurgeHost(); r.Mode != ModeSurge || host.protectedFor() == r.Claim || !r.hasPassed(r.deadline().Add(deadlineBuffer)) {
+	if host, _ := r.SurgeHost(); r.Mode != ModeSurge || host.protectedFor() == r.Claim || !r.hasPassed(r.deadline().Add(DeadlineBuffer)) {
 		return goOn, Reason{}
 	}
 	_, hooks := hooksAreLeft(r)

@@ -18,6 +18,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
@@ -346,7 +347,7 @@ func (r *transcriber) playAct(l *line) error {
 		if r.stale == nil {
 			return errors.New("there is nothing to remember")
 		}
-		d = Decide(*r.stale, r.Now)
+		d = finding.Decide(*r.stale, r.Now)
 	}
 	if word := l.takeWord(); word != "" {
 		var err error

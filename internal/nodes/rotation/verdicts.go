@@ -14,7 +14,7 @@ import (
 // Verdict is what is left of the pods of a node that is held up or stuck.
 type Verdict struct {
 	version string   // of the NodeClaim
-	beside  []string // the rotations under way, if it is held up only beside them
+	beside  []string // the rotations under way, if it may be held up only beside them
 
 	held Reason
 	wait waitCause
@@ -98,8 +98,7 @@ func (s *Snapshot) judge(p *Policy, c *NodeClaim, now time.Time, ahead []*Rotati
 	if standing, _, _ := s.StandingOf(p, c, now, ahead...); standing.Scope() != reason.OfPods {
 		return v, false
 	}
-	if v.held = s.WhyNotDrain(p, c, now); !v.held.Applies() {
-		v.held = s.WhyNotDrain(p, c, now, ahead...)
+	if v.held = s.WhyNotDrain(p, c, now, ahead...); v.held.Code != reason.DrainBlocked {
 		for _, r := range ahead {
 			v.beside = append(v.beside, r.Claim)
 		}

@@ -96,7 +96,7 @@ func (r *Underway) whyNotRecovered(drained time.Time) string {
 			missing = append(missing, describeMissing(w, before))
 		}
 	}
-	return listSome(missing, maxBlockersInMessage, "; ")
+	return ListSome(missing, MaxBlockersInMessage, "; ")
 }
 
 // settlingTime returns the longest minReadySeconds of the workloads. They get this much more time.
@@ -132,9 +132,9 @@ func (r *Underway) followsOthers() bool {
 	return r.Pool.NodePool.LastRotation().At.After(r.DrainBegan.At)
 }
 
-// whyLastWorkloadsAreDown says which workload of the last drain has lost replicas again, or returns "" (N-153). A pod says nothing about
+// WhyLastWorkloadsAreDown says which workload of the last drain has lost replicas again, or returns "" (N-153). A pod says nothing about
 // the replacement if it is older than the drain, or runs on a node of another pool or on one that is still to be replaced.
-func (s *Snapshot) whyLastWorkloadsAreDown(now time.Time) string {
+func (s *Snapshot) WhyLastWorkloadsAreDown(now time.Time) string {
 	isBystander := func(pod pods.DownPod) bool {
 		if pod.Node == "" || pod.Created.Before(s.NodePool.lastDrain()) {
 			return pod.Created.Before(s.NodePool.lastDrain())

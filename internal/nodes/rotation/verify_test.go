@@ -8,6 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
@@ -166,12 +167,12 @@ func TestDriftedNodesAreDue(t *testing.T) {
 	if w.Now = w.Now.Add(-time.Minute); len(w.Decide().Plan) > 0 {
 		t.Error("a drifted node is replaced before the window opens")
 	}
-	findings := w.Governance.Policy.Findings(w.NodePool, nil)
+	findings := finding.OfPolicy(w.Governance.Policy, w.NodePool, nil)
 	if last := findings[len(findings)-1]; last.Code != "DriftOutsideWindows" { // N-131
 		t.Errorf("the findings are %v", findings)
 	}
 	w.NodePool.KeepsDrifted = true
-	if findings := w.Governance.Policy.Findings(w.NodePool, nil); len(findings) > 0 {
+	if findings := finding.OfPolicy(w.Governance.Policy, w.NodePool, nil); len(findings) > 0 {
 		t.Errorf("with a budget for drifted nodes the findings are %v", findings)
 	}
 }

@@ -1,8 +1,9 @@
-package rotation_test
+package finding_test
 
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -11,9 +12,16 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
+
+const twiceWeekly = "Wed,Sat 02:00-06:00 Asia/Tokyo"
+
+func splitWindows(s string) []string {
+	return slices.DeleteFunc(strings.Split(s, "; "), func(entry string) bool { return entry == "" })
+}
 
 // findingCase is a policy and a pool with the findings about them. The policy opens twice a week
 // unless windows says otherwise.
@@ -52,7 +60,7 @@ func checkFindings(t *testing.T, find func(*Policy, NodePool) []Reason, cases []
 
 // TestFatalFindings shows the fatal findings (N-32), and the closest policies that have none.
 func TestFatalFindings(t *testing.T) {
-	checkFindings(t, (*Policy).FatalFindings, []findingCase{
+	checkFindings(t, finding.FatalFindings, []findingCase{
 		{name: "the worked example is feasible"},
 		{
 			name: "NoWindows", windows: "none",
@@ -120,7 +128,7 @@ func TestFatalFindings(t *testing.T) {
 // TestWarnings shows each warning at the value at which it begins, and none one step before.
 func TestWarnings(t *testing.T) {
 	minutes := func(n int) *time.Duration { return new(time.Duration(n) * time.Minute) }
-	checkFindings(t, func(p *Policy, pool NodePool) []Reason { return p.Findings(pool, nil) }, []findingCase{
+	checkFindings(t, func(p *Policy, pool NodePool) []Reason { return finding.OfPolicy(p, pool, nil) }, []findingCase{
 		{name: "the worked example gives no reason to worry"},
 		{
 			name: "KBelowTwo", edit: func(p *Policy) { p.MinChances = 1 },
@@ -318,7 +326,7 @@ func TestBurstShortfall(t *testing.T) {
 		{"none", nil, false},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			fs := p.ThroughputFindings(pool, p.TermsFor(pool.ExpireAfter, pool.GracePeriod), tt.claims)
+			fs := finding.ThroughputFindings(p, pool, p.TermsFor(pool.ExpireAfter, pool.GracePeriod), tt.claims)
 			if got := len(fs) == 1 && fs[0].Code == "ThroughputBurstShortfall"; got != tt.warns || len(fs) > 1 {
 				t.Errorf("found %+v, want the shortfall %t", fs, tt.warns)
 			}
@@ -334,7 +342,7 @@ func TestThroughputBelowArrival(t *testing.T) {
 	var claims []NodeClaim
 	for n := 1; n <= 5; n++ {
 		claims = append(claims, NodeClaim{Created: ParseTime(t, "2026-06-10T00:00:00Z").Add(time.Duration(n) * 5 * Day), ExpireAfter: pool.ExpireAfter})
-		fs := p.ThroughputFindings(pool, p.TermsFor(pool.ExpireAfter, pool.GracePeriod), claims)
+		fs := finding.ThroughputFindings(p, pool, p.TermsFor(pool.ExpireAfter, pool.GracePeriod), claims)
 		if n < 5 {
 			if len(fs) > 0 {
 				t.Errorf("%d nodes: %+v", n, fs)
@@ -403,7 +411,7 @@ func TestRemediesWork(t *testing.T) {
 			GracePeriod: new(time.Duration(rapid.SampledFrom([]int{1, 1, 24, 400}).Draw(t, "grace")) * time.Hour), AutoMode: rapid.Bool().Draw(t, "auto mode"),
 		}
 		remedies := func() string {
-			for _, f := range p.Findings(pool, nil) {
+			for _, f := range finding.OfPolicy(p, pool, nil) {
 				switch f.Code {
 				case "ANonPositive", "AVeryAggressive", "KBelowTwo", "OverrideGBelowOne", "OverrideGBelowK":
 					return f.Remedy

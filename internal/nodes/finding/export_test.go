@@ -1,0 +1,6 @@
+package finding
+
+var (
+	FatalFindings      = fatalFindings
+	ThroughputFindings = throughputFindings
+)

@@ -1,0 +1,96 @@
+// Package finding says what is unwise about a policy and a NodePool, and what to change. No write depends on it. It does no I/O and reads no
+// clock.
+package finding
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+)
+
+// Decide returns rotation.Decide with the findings as further warnings, and with advice in its reason.
+func Decide(s rotation.Snapshot, now time.Time) rotation.Decision {
+	d, p := rotation.Decide(s, now), s.Governance.Policy
+	if p == nil || p.Invalid != "" || !d.Gauges.Governed { // findings about the valid part of a policy would mislead
+		return d
+	}
+	d.Reason = WithAdvice(&s, d.Reason)
+	fatal := false
+	for _, f := range OfPolicy(p, s.NodePool, s.NodePool.ClaimsWithoutSurge(s.NodeClaims, now)) {
+		f.Varies = true
+		d.Warnings = append(d.Warnings, f)
+		fatal = fatal || f.Severity == rotation.Fatal
+	}
+	short := shortLeads(p, s.NodePool, s.NodeClaims)
+	d.Gauges.ShortLead = len(short)
+	if !fatal { // a fatal finding is about the same problem and has the better remedy
+		d.Warnings = append(d.Warnings, short...)
+		for _, f := range exclusionFindings(p, s.NodeClaims, now) {
+			f.Varies = true
+			d.Warnings = append(d.Warnings, f)
+		}
+	}
+	return d
+}
+
+// Examine returns all findings about a NodePool and its policy. A start checks the same things but ends
+// at the first problem.
+func Examine(s rotation.Snapshot, now time.Time) []rotation.Reason {
+	if names := s.Governance.Conflict; len(names) > 0 {
+		return []rotation.Reason{rotation.ConflictFinding(names)}
+	}
+	p := s.Governance.Policy
+	if p == nil {
+		return nil
+	}
+	if p.Invalid != "" { // findings about the valid part of the policy would mislead
+		return []rotation.Reason{{Code: "PolicyInvalid", Severity: rotation.Fatal, Message: p.Invalid, Remedy: "correct the field that the message names"}}
+	}
+	fs := append(rotation.StuckFindings(s.StuckNodes(now)), s.UncheckedFindings()...)
+	if why := s.WhyLastWorkloadsAreDown(now); why != "" && len(rotation.ActiveClaims(s.NodePool.Annotations)) == 0 {
+		fs = append(fs, warning(reason.WorkloadDownAgain, "until then, each node waits for its last window, and is replaced later than a forecast shows", "%s", why))
+	}
+	if s.NodePool.Static && !p.Surgeless {
+		fs = append(fs, rotation.StaticPool)
+	}
+	if err := s.NodePool.Freeze().Err; err != nil { // freezes the pool without end (N-100)
+		fs = append(fs, rotation.AnnotationFinding("FreezeInvalid", rotation.Fatal, err))
+	}
+	fs = append(fs, OfPolicy(p, s.NodePool, s.NodePool.ClaimsWithoutSurge(s.NodeClaims, now))...)
+	fatal := slices.ContainsFunc(fs, func(f rotation.Reason) bool { return f.Severity == rotation.Fatal })
+	if c := s.EarliestDeadline(); c != nil && len(rotation.ActiveClaims(s.NodePool.Annotations)) == 0 && !p.Surgeless {
+		if f, short := s.HeadroomFinding(p, c); short {
+			f.Remedy = headroomRemedy
+			fs = append(fs, f)
+		}
+	}
+	for _, stamp := range []rotation.Stamp{s.NodePool.LastRotation(), s.NodePool.LastFailure()} {
+		if _, err := stamp.Past(now); err != nil {
+			fs = append(fs, rotation.AnnotationFinding("AnnotationInvalid", rotation.Warn, err))
+		}
+	}
+	for i := range s.NodeClaims {
+		c := &s.NodeClaims[i]
+		_, _, err := s.StandingOf(p, c, now)
+		if err == nil {
+			err = c.RetryCountError()
+		}
+		if err != nil {
+			f := rotation.AnnotationFinding("AnnotationInvalid", rotation.Warn, err)
+			f.Message = "NodeClaim " + c.Name + ": " + f.Message
+			fs = append(fs, f)
+		}
+	}
+	if !fatal { // a fatal finding is about the same problem and has the better remedy
+		fs = append(fs, ShortLeads(p, s.NodePool, s.NodeClaims)...)
+		fs = append(fs, exclusionFindings(p, s.NodeClaims, now)...)
+	}
+	return fs
+}
+
+func warning(code rotation.Code, remedy, format string, args ...any) rotation.Reason {
+	return rotation.Reason{Code: code, Severity: rotation.Warn, Message: fmt.Sprintf(format, args...), Remedy: remedy}
+}

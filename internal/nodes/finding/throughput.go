@@ -1,0 +1,103 @@
+package finding
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+)
+
+// throughputFindings returns warnings if more nodes become due than fit into the windows.
+func throughputFindings(p *rotation.Policy, pool rotation.NodePool, terms rotation.Terms, claims []rotation.NodeClaim) []rotation.Reason {
+	remedy := "widen the windows or add some"
+	if p.UsualGroupLimit(pool, pool.NodesInUse()).Nodes < rotation.MostRotations && !p.Surgeless {
+		remedy = "raise " + limitsToRaise(p, pool) + ", " + remedy
+	}
+	if p.CooldownAfter > 0 {
+		remedy += ", or lower surge.cooldownAfter"
+	}
+	var fs []rotation.Reason
+	t, m := p.ThroughputFor(pool), p.Measure
+	n, burst := countDeadlines(claims, m.Period)
+	if arrivals := math.Round(10*float64(n)*float64(m.Period)/float64(terms.Threshold)) / 10; float64(t.Capacity) < arrivals {
+		fs = append(fs, warning(reason.ThroughputBelowArrival, remedy,
+			"C = %s = %d rotations per window, but %d nodes x window period %s / ageThreshold %s = %.1f become due in that time",
+			capacityFormula(p, pool, t), t.Capacity, n, m.Period, terms.Threshold, arrivals))
+	}
+	if possible := p.MinChances * t.Capacity; possible < burst {
+		more := ""
+		chances := (burst + t.Capacity - 1) / t.Capacity
+		if m.Continuous && p.AgeThreshold == 0 {
+			more = ", or set ageThreshold some days below expireAfter"
+		} else if p.AgeThreshold == 0 && rotation.AddDurations(*pool.ExpireAfter, -terms.TRot) >= rotation.MultiplyDuration(m.Period, chances+1) {
+			more = fmt.Sprintf(", or set minRotationChances to %d", chances)
+		}
+		fs = append(fs, warning(reason.ThroughputBurstShortfall, remedy+more,
+			"%d nodes have their deadlines within one window period %s, but minRotationChances %d x C %d = %d rotations fit before it (C = %s)",
+			burst, m.Period, p.MinChances, t.Capacity, possible, capacityFormula(p, pool, t)))
+	}
+	if perRotation := rotation.AddDurations(t.TRotEst, p.CooldownAfter); m.ShortestGap > 0 && perRotation > m.ShortestGap {
+		fs = append(fs, warning(reason.RotationSpansNextWindow, "move the windows apart, or lower surge.cooldownAfter",
+			"t_rot_est %s + cooldownAfter %s = %s is longer than the shortest gap between windows %s: a rotation that starts late takes from the next window, which then does not hold %d",
+			t.TRotEst, p.CooldownAfter, perRotation, m.ShortestGap, t.Capacity))
+	}
+	return fs
+}
+
+// countDeadlines returns how many NodeClaims expire, and the largest number of deadlines within one
+// window period. Nodes that were created together have to be rotated in the same few windows.
+func countDeadlines(claims []rotation.NodeClaim, period time.Duration) (all, burst int) {
+	var deadlines []time.Time
+	for i := range claims {
+		if c := &claims[i]; c.ExpireAfter != nil && c.Deleting.IsZero() {
+			deadlines = append(deadlines, c.Created.Add(*c.ExpireAfter))
+		}
+	}
+	slices.SortFunc(deadlines, time.Time.Compare)
+	first := 0
+	for last := range deadlines {
+		for deadlines[last].Sub(deadlines[first]) >= period {
+			first++
+		}
+		burst = max(burst, last-first+1)
+	}
+	return len(deadlines), burst
+}
+
+// budgetFindings returns a warning if a budget always makes a group smaller than the policy wants (N-211).
+func budgetFindings(p *rotation.Policy, pool rotation.NodePool, claims []rotation.NodeClaim) []rotation.Reason {
+	size := 0
+	for i := range claims {
+		if claims[i].Deleting.IsZero() {
+			size++
+		}
+	}
+	limit, wanted := p.UsualGroupLimit(pool, size), p.NodesAtATime(size)
+	if limit.Budget == nil || size == 0 {
+		return nil
+	}
+	budget := limit.Budget.Text
+	if limit.Budget.Percent == defaultBudgetPercent {
+		budget += ", Karpenter's default"
+	}
+	return []rotation.Reason{warning(reason.BudgetLimitsGroup, fmt.Sprintf("raise that budget to %d nodes, give it reasons so that it limits only Karpenter, or lower surge.maxUnavailable", wanted),
+		"surge.maxUnavailable asks for %d nodes at a time, but spec.disruption.budgets of the NodePool (%s) allows %d of %d nodes", wanted, budget, limit.Nodes, size)}
+}
+
+// limitsToRaise names the settings that keep a group from being larger.
+func limitsToRaise(p *rotation.Policy, pool rotation.NodePool) string {
+	size := pool.NodesInUse()
+	switch limit := p.UsualGroupLimit(pool, size); {
+	case limit.Budget != nil:
+		return "spec.disruption.budgets of the NodePool"
+	case slices.ContainsFunc(pool.NodeBudgets, func(b rotation.NodeBudget) bool { return b.Starts == nil && b.Allows(size) == limit.Nodes }):
+		return "surge.maxUnavailable and spec.disruption.budgets of the NodePool"
+	}
+	return "surge.maxUnavailable"
+}
+
+// defaultBudgetPercent is the budget that Karpenter gives to a NodePool without one.
+const defaultBudgetPercent = 10
