@@ -278,6 +278,9 @@ func (p *pool) placeholdersDeletedByOthers() int {
 	if n < 1 {
 		p.t.Error("the controller has deleted every placeholder itself")
 	}
+	if n > 3 { // the victim, and successors that the scheduler hits before it hears of the first deletion
+		p.t.Errorf("others have deleted %d placeholders in one preemption", n)
+	}
 	return n
 }
 

@@ -16,7 +16,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 )
 
-func isPlaceholder(p *corev1.Pod) bool { return p.Labels[pods.LabelPlaceholder] != "" }
+func isPlaceholder(p *corev1.Pod) bool { return p.Labels[pods.LabelPlaceholder] == "true" }
 
 func podMilli(p *corev1.Pod) int64 { return p.Spec.Containers[0].Resources.Requests.Cpu().MilliValue() }
 
@@ -26,11 +26,11 @@ func nodeReady(n *corev1.Node) bool {
 	})
 }
 
-// pods are those bound to a node.
+// pods are those bound to a node, without furniture.
 func (s *sim) pods(node string) []*corev1.Pod {
 	var out []*corev1.Pod
 	for _, o := range s.api.objects[simPods] {
-		if p := o.(*corev1.Pod); p.Spec.NodeName == node {
+		if p := o.(*corev1.Pod); p.Spec.NodeName == node && !isFurniture(p) {
 			out = append(out, p)
 		}
 	}
@@ -63,7 +63,7 @@ func (s *sim) unavailable(pool string) int {
 	count := 0
 	for _, o := range s.api.objects[simPods] {
 		p := o.(*corev1.Pod)
-		if !isPlaceholder(p) && !isSingle(p) && p.Spec.NodeSelector[karpv1.NodePoolLabelKey] == pool && (p.Status.Phase != corev1.PodRunning || p.DeletionTimestamp != nil) {
+		if !isPlaceholder(p) && !isSingle(p) && !isFurniture(p) && p.Spec.NodeSelector[karpv1.NodePoolLabelKey] == pool && (p.Status.Phase != corev1.PodRunning || p.DeletionTimestamp != nil) {
 			count++
 		}
 	}
@@ -71,7 +71,7 @@ func (s *sim) unavailable(pool string) int {
 }
 
 // workload creates a pod of a pool's ReplicaSet.
-func (s *sim) workload(pool string) *corev1.Pod {
+func (s *sim) workload(pool string, withPort bool) *corev1.Pod {
 	s.replicas++
 	p := &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{
@@ -85,6 +85,12 @@ func (s *sim) workload(pool string) *corev1.Pod {
 			}}},
 		},
 	}
+	if s.furnished {
+		p.Spec.Containers[0].Image = simImage
+	}
+	if withPort {
+		p.Spec.Containers[0].Ports = []corev1.ContainerPort{{ContainerPort: 80, HostPort: 80}}
+	}
 	if pool == "green" { // its pods may end, and its policy waits for those that must not be evicted
 		p.Spec.RestartPolicy = corev1.RestartPolicyOnFailure
 	}
@@ -97,7 +103,7 @@ func (s *sim) statefulSet(pool string) appsv1.StatefulSet {
 	set := appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: pool}}
 	set.Spec.Replicas = new(int32)
 	for _, o := range s.api.objects[simPods] {
-		if p := o.(*corev1.Pod); !isPlaceholder(p) && !isSingle(p) && p.Spec.NodeSelector[karpv1.NodePoolLabelKey] == pool {
+		if p := o.(*corev1.Pod); !isPlaceholder(p) && !isSingle(p) && !isFurniture(p) && p.Spec.NodeSelector[karpv1.NodePoolLabelKey] == pool {
 			*set.Spec.Replicas++
 		}
 	}
@@ -113,7 +119,7 @@ func (s *sim) evict(by string, p *corev1.Pod) {
 	}
 	s.api.end(by, simPods, p)
 	if !isPlaceholder(p) && !isSingle(p) {
-		s.workload(p.Spec.NodeSelector[karpv1.NodePoolLabelKey])
+		s.workload(p.Spec.NodeSelector[karpv1.NodePoolLabelKey], hasPort(p))
 	}
 }
 
@@ -144,7 +150,7 @@ func (s *sim) fits(p *corev1.Pod, n *corev1.Node, stale bool) bool {
 	switch {
 	case n.Labels[karpv1.NodePoolLabelKey] != p.Spec.NodeSelector[karpv1.NodePoolLabelKey], !nodeReady(n), n.DeletionTimestamp != nil, disrupted(n):
 		return false
-	case avoids(p, n) || slices.ContainsFunc(s.pods(n.Name), func(o *corev1.Pod) bool { return repels(p, o) }):
+	case avoids(p, n) || slices.ContainsFunc(s.pods(n.Name), func(o *corev1.Pod) bool { return repels(p, o) || collides(p, o) }):
 		return false
 	case n.Spec.Unschedulable && (!stale || s.api.now.Sub(s.cordoned[n.Name]) > 5*time.Second):
 		return false
@@ -165,6 +171,7 @@ func (s *sim) cluster(add adder) {
 	for _, o := range s.api.objects[simPods] {
 		p := o.(*corev1.Pod)
 		switch {
+		case isFurniture(p):
 		case p.DeletionTimestamp != nil && len(p.Finalizers) == 0:
 			add(s.api.now, 15, "kubelet", "end", p.Name)
 		case p.DeletionTimestamp != nil:
@@ -268,6 +275,9 @@ func (s *sim) clusterDoes(verb, on, with string) bool {
 		return true
 	case "run":
 		return p.Spec.NodeName != "" && p.Status.Phase == corev1.PodPending && edit("kubelet", func(p *corev1.Pod) {
+			if c := p.Spec.Containers[0]; c.Image == simImage {
+				p.Status.ContainerStatuses = []corev1.ContainerStatus{{Name: c.Name, Image: simImage, ImageID: simImage}}
+			}
 			if p.Status.Phase = corev1.PodRunning; isSingle(p) {
 				p.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
 			}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
+	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/report"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
@@ -32,6 +33,8 @@ func (r simCommandReader) Get(_ context.Context, key client.ObjectKey, into clie
 		*into = s.deployment(strings.TrimPrefix(key.Name, "single-"))
 	case *appsv1.StatefulSet:
 		*into = s.statefulSet(key.Name)
+	case *appsv1.DaemonSet:
+		*into = simDaemonSet()
 	default:
 		return (&simCache{kind: kindOf(into), objects: s.api.objects[kindOf(into)]}).get(key, into)
 	}
@@ -72,7 +75,7 @@ func (l *simLaws) sameReason(of *incarnation, pool string) {
 	var first string // the reason of the first rotation of a group
 	if observer.NodesAtOnce = 0; err == nil {
 		s.Unswept = true // the commands look past strays
-		err = observer.NewReading(s, at).Answer(ctx, func() { d, first = rotation.Decide(*s, at), explain.Summarize(*s, explain.Evidence{}, at).Reason })
+		err = observer.NewReading(s, at).Answer(ctx, func() { d, first = finding.Decide(*s, at), explain.Summarize(*s, explain.Evidence{}, at).Reason })
 	}
 	inspector := report.Inspector{Client: server, Namespace: "elsewhere", Now: func() time.Time { return at }, ReadPolicy: simReadPolicy}
 	rows, statusErr := inspector.Overviews(ctx, []string{pool})

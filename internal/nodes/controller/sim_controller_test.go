@@ -48,22 +48,23 @@ type incarnation struct {
 // simPass is one run of Reconcile or of the sweep. It runs only while the schedule resumes it,
 // and is blocked in an API call otherwise.
 type simPass struct {
-	of      *incarnation
-	pool    string
-	on      *simThread
-	call    simCall
-	fate    fate
-	result  reconcile.Result
-	err     error
-	cancel  context.CancelFunc
-	decided time.Time                 // the last time it asked for the time
-	saw     [simKinds][]client.Object // what the API server said last
-	looked  [simKinds]bool
-	pods    map[string][]client.Object // ... when asked for the pods on a node
-	began   int                        // the resourceVersion of the server at its start
-	current bool
-	writes  int
-	trouble bool // a call of it failed
+	of           *incarnation
+	pool         string
+	on           *simThread
+	call         simCall
+	fate         fate
+	result       reconcile.Result
+	err          error
+	cancel       context.CancelFunc
+	decided      time.Time                 // the last time it asked for the time
+	saw          [simKinds][]client.Object // what the API server said last
+	looked       [simKinds]bool
+	pods         map[string][]client.Object // ... when asked for the pods on a node
+	placeholders []client.Object            // ... when asked for those
+	began        int                        // the resourceVersion of the server at its start
+	current      bool
+	writes       int
+	trouble      bool // a call of it failed
 }
 
 // simCall is a call that is on its way to the API server.
@@ -112,6 +113,9 @@ func (s *sim) lead(missing int, of string) {
 			return s.api.now
 		},
 		announcer: newAnnouncer(i, newMetrics(prometheus.NewRegistry())),
+	}
+	if s.furnished {
+		i.r.NodesAtOnce = 2
 	}
 	if s.singles != nil {
 		i.r.RestartNamespaces = []string{"default"}
@@ -307,6 +311,9 @@ func (r simReader) Get(ctx context.Context, key client.ObjectKey, into client.Ob
 	if set, ok := into.(*appsv1.StatefulSet); ok {
 		return r.of.call(ctx, simCall{what: "get StatefulSet " + key.Name, do: func() error { *set = r.of.sim.statefulSet(key.Name); return nil }})
 	}
+	if set, ok := into.(*appsv1.DaemonSet); ok {
+		return r.of.call(ctx, simCall{what: "get DaemonSet " + key.Name, do: func() error { *set = simDaemonSet(); return nil }})
+	}
 	k, s := kindOf(into), r.of.sim
 	return r.of.call(ctx, simCall{what: "get " + k.String() + " " + key.Name, do: func() error {
 		p := s.running
@@ -348,6 +355,8 @@ func (r simReader) List(ctx context.Context, into client.ObjectList, opts ...cli
 			p.saw[k], p.looked[k] = s.api.objects[k], true
 			if node := nodeAsked(opts); node != "" {
 				p.pods[node] = s.api.objects[k]
+			} else if k == simPods && !p.looked[simPolicies] { // the policies are listed next
+				p.placeholders = s.api.objects[k]
 			}
 		}
 		list(s.api.objects[k], into, opts)

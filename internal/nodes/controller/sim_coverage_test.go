@@ -6,13 +6,14 @@ import "slices"
 var simActs = []string{
 	"claimAnchor", "mark pending", "checkClaim", "protectNode", "markDue", "unmarkDue", "createPlaceholder", "recordSurgeClaim", "announceDrain", "recordDraining",
 	"mark draining", "deletePlaceholder", "deleteNodeClaim", "beginRollback", "deleteSurge", "unprotectNode", "mark failed", "mark expired",
-	"recordWindow", "judgeWindow", "releaseAnchor", "beginRestart", "restartDeployment",
+	"recordWindow", "judgeWindow", "releaseAnchor", "beginRestart", "restartDeployment", "pullImage",
 }
 
 // simCommon is what a simulation of the default length has to come to.
 var simCommon = append(slices.DeleteFunc(slices.Clone(simActs), func(act string) bool { return act == "checkClaim" || act == "deleteSurge" || act == "mark expired" }),
 	"outcome success", "outcome failure", "success provisioned", "success absorbed", "undisturbed success", "several at a time",
 	"commands say eligible", "commands say awaitingSurge", "commands say awaitingRestart", "commands say outOfWindow",
+	"a DaemonSet before a drain", "an image before a drain", "a host port before a drain", "an empty node is asked for", "others delete a placeholder",
 	"drained after a hook", "drained after a restart", "kills", "calls refused", "outage", "leader changes", "conflict",
 )
 
@@ -25,6 +26,7 @@ var simMust = func() []string {
 		"kills", "calls refused", "outage", "leader changes", "writes of a leader that was", "conflict",
 		"preemption", "bound to a node just cordoned", "karpenter disrupt", "karpenter expire",
 		"event WindowMissed", "event WorkloadsNotRecovered", "event GovernanceLost", "event ForcefulFallback", "event FreezeInvalid", "event AnnotationInvalid",
+		"person pin", "event ImageNotPulled", "commands say awaitingDaemonSets", "commands say awaitingImages",
 		"person cordon", "person protect", "person freeze", "person withdraw", "person rival", "person edit", "person static",
 		"person limit", "person break", "several at a time", "drained despite a hook", "drained after a hook", "a hook fails an attempt", "a hook without a surge", "person odd", "person guard", "forced", "requested true", "requested now", "person unanchor", "person delete", "person hold",
 	}

@@ -193,7 +193,7 @@ next:
 			return !slices.ContainsFunc(r.pods, func(o *corev1.Pod) bool { return attracts(w.Pod, o) })
 		})
 		for _, r := range append(preferred, rooms...) { // Karpenter gives up a preference only if it cannot be met
-			if r.free >= podMilli(w.Pod) && !avoids(w.Pod, r.node) && !slices.ContainsFunc(r.pods, func(o *corev1.Pod) bool { return repels(w.Pod, o) }) {
+			if r.free >= podMilli(w.Pod) && !avoids(w.Pod, r.node) && !slices.ContainsFunc(r.pods, func(o *corev1.Pod) bool { return repels(w.Pod, o) || collides(w.Pod, o) }) {
 				r.free, r.pods = r.free-podMilli(w.Pod), append(r.pods, w.Pod)
 				continue next
 			}

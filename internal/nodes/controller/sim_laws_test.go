@@ -21,21 +21,22 @@ import (
 // simLaws watch every write and say which promise it breaks. They know the annotations by
 // name and nothing else of the core.
 type simLaws struct {
-	sim      *sim
-	broken   string
-	fate     fate // of the call that is being made
-	counts   []*metrics
-	expected map[outcomeOf]float64
-	recount  bool
-	passes   int // that have ended
-	pools    map[string]*poolHistory
-	claims   map[string]*claimHistory // under rotation
-	cordon   map[string]string        // who cordoned a node
-	protect  map[string]string        // who put do-not-disrupt on a node
-	ready    map[string]bool          // claims whose surge truly was ready in their attempt
-	removing map[string]string        // claims that we delete, and their pool
-	restarts map[string]bool          // recorded and not yet written, by pool and time
-	late     map[string]bool          // placeholders and drains from a controller that is no longer the leader
+	sim       *sim
+	broken    string
+	fate      fate // of the call that is being made
+	counts    []*metrics
+	expected  map[outcomeOf]float64
+	recount   bool
+	passes    int // that have ended
+	pools     map[string]*poolHistory
+	claims    map[string]*claimHistory // under rotation
+	cordon    map[string]string        // who cordoned a node
+	protect   map[string]string        // who put do-not-disrupt on a node
+	ready     map[string]bool          // claims whose surge truly was ready in their attempt
+	removing  map[string]string        // claims that we delete, and their pool
+	restarts  map[string]bool          // recorded and not yet written, by pool and time
+	spareSets map[string]int           // how many more sets of placeholders an attempt may create
+	late      map[string]bool          // placeholders and drains from a controller that is no longer the leader
 }
 
 type outcomeOf struct{ pool, outcome string }
@@ -133,7 +134,7 @@ func newLaws(s *sim) *simLaws {
 	l := &simLaws{
 		sim: s, expected: map[outcomeOf]float64{}, pools: map[string]*poolHistory{}, claims: map[string]*claimHistory{},
 		cordon: map[string]string{}, protect: map[string]string{}, ready: map[string]bool{},
-		removing: map[string]string{}, late: map[string]bool{}, restarts: map[string]bool{},
+		removing: map[string]string{}, late: map[string]bool{}, restarts: map[string]bool{}, spareSets: map[string]int{},
 	}
 	for _, name := range simPoolNames {
 		l.pools[name] = &poolHistory{disturbed: true}
@@ -177,6 +178,7 @@ func annotation(o client.Object, key string) string {
 // observe is told of every write.
 func (l *simLaws) observe(w simWrite) {
 	pool := poolOf(w.Of())
+	l.fewPlaceholders(w)
 	if w.By == "controller" {
 		if !dependsOnSize(w) {
 			l.pools[pool].writes++
@@ -192,6 +194,10 @@ func (l *simLaws) observe(w simWrite) {
 	if w.Kind == simClaims {
 		if w.Before == nil {
 			l.pools[pool].launches++
+			// The scheduler places one pod at a time, so other successors can fill the only node with a free port.
+			if slices.ContainsFunc(l.sim.pods(""), func(p *corev1.Pod) bool { return hasPort(p) && poolOf(p) == pool }) {
+				l.disturb(pool)
+			}
 		}
 		if w.After == nil {
 			delete(l.removing, w.Before.GetName())
@@ -205,9 +211,9 @@ func (l *simLaws) observe(w simWrite) {
 	}
 }
 
-// dependsOnSize reports whether a rotation makes this write once for each further pod, or for each node that is due (N-94).
+// dependsOnSize reports whether a rotation makes this write once for each further pod or image, or for each node that is due (N-94).
 func dependsOnSize(w simWrite) bool {
-	return w.Kind == simPods && !starts(w.Of().(*corev1.Pod)) || w.Kind == simNodes && act(w) == "markDue" || w.Kind == simNodes && act(w) == "unmarkDue"
+	return w.Kind == simPods && (!starts(w.Of().(*corev1.Pod)) || isPull(w.Of().(*corev1.Pod))) || w.Kind == simNodes && act(w) == "markDue" || w.Kind == simNodes && act(w) == "unmarkDue"
 }
 
 // owners remembers whose a cordon and a protection are.
@@ -247,6 +253,8 @@ func act(w simWrite) string {
 	loses := func(k string) bool { return annotation(w.Before, k) != "" && annotation(w.After, k) == "" }
 	before, after := annotation(w.Before, rotation.AnnotationState), annotation(w.After, rotation.AnnotationState)
 	switch {
+	case w.Kind == simPods && w.Before == nil && isPull(w.After.(*corev1.Pod)):
+		return "pullImage"
 	case w.Kind == simPods && w.Before == nil:
 		return "createPlaceholder"
 	case w.Kind == simPods:
@@ -363,6 +371,7 @@ func (l *simLaws) ours(w simWrite, pool string) {
 		}
 	case "mark " + rotation.StatePending:
 		delete(l.ready, w.After.GetName())
+		l.spareSets[w.After.GetName()] = 2
 		if was := annotation(w.Before, rotation.AnnotationStartedAt); was != "" && annotation(w.Before, rotation.AnnotationState) == rotation.StatePending {
 			l.breaks("started-at is stamped once", "NodeClaim %s had %s, and now %s", w.After.GetName(), was, annotation(w.After, rotation.AnnotationStartedAt))
 		}
@@ -394,6 +403,9 @@ func (l *simLaws) ours(w simWrite, pool string) {
 		of(annotation(w.After, rotation.AnnotationActive)).drainedBy = p
 		if annotation(w.After, rotation.AnnotationDrainingAt) != annotation(w.Before, rotation.AnnotationDrainingAt) { // not written anew
 			l.hooks(w.After, p)
+			if s.furnished && annotation(w.After, rotation.AnnotationMode) == "" {
+				l.surgeIsFurnished(annotation(w.After, rotation.AnnotationActive), pool, p)
+			}
 		}
 	case "deleteNodeClaim":
 		l.drain(w.Before.(*karpv1.NodeClaim), pool, p)
@@ -413,6 +425,10 @@ func (l *simLaws) ours(w simWrite, pool string) {
 			l.breaks("room for the pods that move", "nobody looked what runs on node %s", node)
 		}
 		l.late[w.After.GetName()] = p.of.lost
+		if isAlone(w.After.(*corev1.Pod)) {
+			s.saw("an empty node is asked for")
+			law.disturbed = true
+		}
 	case "releaseAnchor":
 		l.release(w, pool, p)
 	}
@@ -643,7 +659,7 @@ func (l *simLaws) reap(c *karpv1.NodeClaim, pool string, p *simPass) {
 		l.breaks(law, "nobody looked what runs on NodeClaim %s", c.Name)
 	}
 	for _, o := range pods {
-		if pod := o.(*corev1.Pod); pod.Spec.NodeName == node && !isPlaceholder(pod) {
+		if pod := o.(*corev1.Pod); pod.Spec.NodeName == node && !isPlaceholder(pod) && !isFurniture(pod) {
 			l.breaks(law, "NodeClaim %s runs %s", c.Name, pod.Name)
 		}
 	}
@@ -875,7 +891,7 @@ func (s *sim) anchored(except string) int {
 
 // blocked says whether a pod keeps the claim from being drained: until its last chance, or for ever.
 func (v *simView) blocked(c *karpv1.NodeClaim, at time.Time) bool {
-	if !slices.ContainsFunc(v.pods(simNodeName(c.Name)), guarded) {
+	if !slices.ContainsFunc(v.pods(simNodeName(c.Name)), func(p *corev1.Pod) bool { return guarded(p) || isPinned(p) }) {
 		return false
 	}
 	latest := c.CreationTimestamp.Add(v.spec.expire - v.spec.bound())
@@ -891,15 +907,7 @@ func viewOf(p *simPass, pool *karpv1.NodePool) simView {
 	v := simView{pool: pool, node: func(name string) *corev1.Node {
 		n, _ := seenOf(p, simNodes, name).(*corev1.Node)
 		return n
-	}, pods: func(node string) []*corev1.Pod {
-		var on []*corev1.Pod
-		for _, o := range p.pods[node] {
-			if pod := o.(*corev1.Pod); pod.Spec.NodeName == node {
-				on = append(on, pod)
-			}
-		}
-		return on
-	}}
+	}, pods: p.podsSeen}
 	for _, o := range p.saw[simClaims] {
 		if poolOf(o) == pool.Name {
 			v.claims = append(v.claims, o.(*karpv1.NodeClaim))

@@ -135,7 +135,15 @@ func (s *sim) people(add adder) {
 		}
 	}
 	for _, o := range s.api.objects[simPods] {
-		if p := o.(*corev1.Pod); isPlaceholder(p) && len(p.Finalizers) == 0 {
+		p := o.(*corev1.Pod)
+		if isPinned(p) {
+			add(now, 2, "person", "unpin", p.Name)
+		} else if hasPort(p) && p.Spec.NodeName != "" {
+			add(now, 1, "person", "pin", p.Name)
+		}
+		if isFurniture(p) {
+			continue
+		} else if isPlaceholder(p) && len(p.Finalizers) == 0 {
 			add(now, 2, "person", "hold", p.Name)
 		} else if isPlaceholder(p) {
 			add(now, 6, "person", "let-go", p.Name)
@@ -207,6 +215,16 @@ func (s *sim) personDoes(verb, on, with string) bool {
 		return annotate(simNodes, node, rotation.AnnotationDoNotDisrupt, "")
 	case "guard":
 		return annotate(simPods, s.api.get(simPods, on), rotation.AnnotationDoNotDisrupt, "true")
+	case "pin", "unpin": // as if it had been created with that nodeSelector
+		p, ok := s.api.get(simPods, on).(*corev1.Pod)
+		if ok {
+			s.api.change(by, simPods, p, func(o client.Object) {
+				if delete(o.(*corev1.Pod).Spec.NodeSelector, corev1.LabelHostname); verb == "pin" {
+					o.(*corev1.Pod).Spec.NodeSelector[corev1.LabelHostname] = p.Spec.NodeName
+				}
+			})
+		}
+		return ok
 	case "unguard":
 		return annotate(simPods, s.api.get(simPods, on), rotation.AnnotationDoNotDisrupt, "")
 	case "freeze":
@@ -286,7 +304,7 @@ func (s *sim) putRight() {
 		var undo []move
 		add := func(_ time.Time, _ int, words ...string) {
 			switch m := moveOf(words); m[1] {
-			case "uncordon", "unprotect", "thaw", "restore", "unrival", "dynamic", "unlimit", "tidy", "let-go", "mend", "unguard", "repair", "unfreeze":
+			case "uncordon", "unprotect", "thaw", "restore", "unrival", "dynamic", "unlimit", "tidy", "let-go", "mend", "unguard", "unpin", "repair", "unfreeze":
 				undo = append(undo, m)
 			}
 		}

@@ -20,7 +20,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
-// simRestartWorlds is the first world in which each pool also runs a Deployment with one replica (N-180). The policy asks for the restart
+// From simRestartWorlds to simFurnishedWorlds, and likewise after those, each pool also runs a Deployment with one replica (N-180). The policy asks for the restart
 // in blue and green, and the owner in red. That of blue has a PodDisruptionBudget that never allows an eviction.
 const simRestartWorlds = 5_000_000
 

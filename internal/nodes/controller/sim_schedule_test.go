@@ -87,6 +87,7 @@ func (r *random) next(s *sim) move {
 		}
 		s.addProgramMoves(add)
 		s.addDeploymentMoves(add)
+		s.addFurnitureMoves(add)
 	}
 	if !s.weather { // a pass from before can still freeze a pool, and somebody looks at it
 		for _, name := range simPoolNames {
@@ -268,6 +269,8 @@ func (s *sim) try(m move) bool {
 		return !s.outage && s.clusterDoes(verb, on, with)
 	case "deployment":
 		return !s.outage && s.deploymentDoes(verb, on)
+	case "furniture":
+		return !s.outage && s.furnitureDoes(verb, on)
 	case "program":
 		return !s.outage && s.personDoes(verb, on, with)
 	case "person":

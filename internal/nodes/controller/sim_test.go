@@ -20,7 +20,7 @@ var (
 )
 
 // simWeather is how many moves of bad weather a world sees before it comes to rest.
-const simWeather = 2500
+const simWeather = 5000
 
 func TestSimulation(t *testing.T) {
 	want := *simSteps
@@ -43,7 +43,7 @@ func TestSimulation(t *testing.T) {
 	for world := *simSeed; steps < want || steps < 2*want && len(missed(must, seen)) > 0; world++ {
 		world := world
 		if world < 1_000_000 {
-			world += world * 7 % 10 * 1_000_000
+			world += world * 7 % 20 * 1_000_000
 		}
 		s := newSim(world, seen)
 		r := &random{Rand: rand.New(rand.NewPCG(world, 2))}

@@ -48,6 +48,9 @@ const simVerify = 4 * time.Minute
 // Then it begins again.
 var simMaxUnavailable = 1
 
+// simPrePull is prePull.enabled of all policies.
+var simPrePull bool
+
 // simAtATime returns how many nodes of a pool may be replaced at a time.
 func simAtATime(pool string) int {
 	if budget := simSpecs[slices.Index(simPoolNames, pool)].budget; budget > 0 {
@@ -100,6 +103,7 @@ func (x simSpec) policy() *v1alpha1.RotationPolicy {
 	p.Spec.Surge.Verify = v1alpha1.Verify{Enabled: x.verify, Timeout: metav1.Duration{Duration: simVerify}}
 	p.Spec.Surge.MaxUnavailable = intstr.FromInt(simMaxUnavailable)
 	p.Spec.Surge.PreDrainTimeout.Duration = simPreDrain
+	p.Spec.PrePull = v1alpha1.PrePull{Enabled: simPrePull, Timeout: metav1.Duration{Duration: simPull}}
 	if x.despite {
 		p.Spec.Surge.OnPreDrainTimeout = v1alpha1.TimeoutDrain
 	}
@@ -145,6 +149,7 @@ type sim struct {
 	cordoned           map[string]time.Time
 	broken             map[string]bool          // pools whose new pods do not start
 	singles            map[string]simDeployment // by pool; nil in a world without restarts
+	furnished          bool                     // see simFurnishedWorlds
 	tightQuota         bool                     // the cluster takes only one placeholder for each rotation
 	weather            bool                     // faults and people; fair when false
 	outage             bool                     // the API server answers nobody
@@ -162,7 +167,8 @@ func newSim(world uint64, seen map[string]int) *sim {
 	r := rand.New(rand.NewPCG(world, 1))
 	s := &sim{cordoned: map[string]time.Time{}, broken: map[string]bool{}, seen: seen, weather: true, tightQuota: world/1_000_000%7 == 3}
 	clear(simRotations)
-	if world >= simRestartWorlds {
+	s.furnished, simPrePull = world >= simFurnishedWorlds, world >= simFurnishedWorlds
+	if world%simFurnishedWorlds >= simRestartWorlds {
 		s.singles = map[string]simDeployment{}
 	}
 	simMaxUnavailable = 1 + int(world/1_000_000)%5
@@ -191,7 +197,7 @@ func newSim(world uint64, seen map[string]int) *sim {
 		}
 		s.api.now = start
 		for i := range x.pods {
-			w := s.workload(x.name)
+			w := s.workload(x.name, s.furnished && i < 2)
 			s.clusterDoes("bind", w.Name, simNodeName(fmt.Sprintf("%s-%d", x.name, s.launches-i%x.nodes)))
 			s.clusterDoes("run", w.Name, "")
 		}
@@ -212,7 +218,7 @@ func newSim(world uint64, seen map[string]int) *sim {
 var simMeasured = map[string]*rotation.Policy{}
 
 func simReadPolicy(p *v1alpha1.RotationPolicy, _ time.Time) *rotation.Policy {
-	key := fmt.Sprintf("%s@%d/%d", p.Name, p.Generation, simMaxUnavailable)
+	key := fmt.Sprintf("%s@%d/%d/%t", p.Name, p.Generation, simMaxUnavailable, simPrePull)
 	if simMeasured[key] == nil {
 		simMeasured[key] = cluster.ReadPolicy(p, now)
 	}
