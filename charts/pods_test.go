@@ -14,6 +14,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 )
@@ -69,6 +70,10 @@ func TestControllerPod(t *testing.T) {
 	}
 	if diff := cmp.Diff(restricted, c.SecurityContext); diff != "" || len(spec.Containers) != 1 {
 		t.Errorf("security context (-want +got):\n%s", diff)
+	}
+	fromLimit := &corev1.EnvVarSource{ResourceFieldRef: &corev1.ResourceFieldSelector{Resource: "limits.memory", Divisor: resource.MustParse("1")}}
+	if diff := cmp.Diff([]corev1.EnvVar{{Name: "GOMEMLIMIT", ValueFrom: fromLimit}}, c.Env); diff != "" {
+		t.Errorf("environment (-want +got):\n%s", diff)
 	}
 	probes := map[string]string{}
 	for name, probe := range map[string]*corev1.Probe{"startup": c.StartupProbe, "liveness": c.LivenessProbe, "readiness": c.ReadinessProbe} {

@@ -1075,6 +1075,11 @@ spec:
         - --max-rotations=3
         - --log-format=json
         - --placeholder-own-image
+        # Near its limit, the controller collects garbage more often.
+        env:
+        - name: GOMEMLIMIT
+          valueFrom:
+            resourceFieldRef: {resource: limits.memory, divisor: "1"}
         ports:
         - {name: metrics, containerPort: 8080}
         - {name: health, containerPort: 8081}

@@ -57,6 +57,13 @@ spec:
         {{- end }}
         {{- end }}
         {{- end }}
+        {{- if dig "limits" "memory" "" (.resources | default dict) }}
+        # Near its limit, the controller collects garbage more often.
+        env:
+        - name: GOMEMLIMIT
+          valueFrom:
+            resourceFieldRef: {resource: limits.memory, divisor: "1"}
+        {{- end }}
         ports:
         {{- if $.Values.metrics.enabled }}
         - {name: metrics, containerPort: 8080}
