@@ -46,6 +46,10 @@ func createCluster(ctx context.Context, c client.Client, s clusterSize) error {
 		if err := c.Create(ctx, node); err != nil {
 			return err
 		}
+		node.Spec.Taints = nil // the API server has added not-ready
+		if err := c.Update(ctx, node); err != nil {
+			return err
+		}
 		node.Status = *ready
 		return c.Status().Update(ctx, node)
 	})
@@ -130,11 +134,15 @@ func newNodeClaim(i int, pool string) *karpv1.NodeClaim {
 }
 
 func nodeLabels(name, pool string) map[string]string {
-	return map[string]string{
+	labels := map[string]string{
 		karpv1.NodePoolLabelKey: pool, karpv1.CapacityTypeLabelKey: karpv1.CapacityTypeOnDemand,
 		corev1.LabelHostname: name, corev1.LabelTopologyZone: "test-zone-a", corev1.LabelArchStable: "amd64",
 		corev1.LabelOSStable: "linux", corev1.LabelInstanceTypeStable: "m-32x-amd64-linux",
 	}
+	for i := range 23 { // as many as the provider for AWS adds
+		labels[fmt.Sprintf("karpenter.k8s.aws/instance-property-%d", i)] = "value"
+	}
+	return labels
 }
 
 func nodeCapacity() corev1.ResourceList {
@@ -144,7 +152,7 @@ func nodeCapacity() corev1.ResourceList {
 	}
 }
 
-// newNode returns the Node of a NodeClaim, with a status as large as that of a kubelet.
+// newNode returns the Node of a NodeClaim, with a status as large as that of a kubelet. The API server stores 16 KB.
 func newNode(claim *karpv1.NodeClaim) *corev1.Node {
 	n := &corev1.Node{
 		ObjectMeta: metav1.ObjectMeta{
@@ -166,7 +174,10 @@ func newNode(claim *karpv1.NodeClaim) *corev1.Node {
 	}
 	for i := range 50 {
 		n.Status.Images = append(n.Status.Images, corev1.ContainerImage{
-			Names: []string{fmt.Sprintf("registry.example.com/team/application-%d@sha256:%064d", i, i)}, SizeBytes: 1 << 28,
+			Names: []string{
+				fmt.Sprintf("123456789012.registry.eu-central-1.example.com/team/application-%d@sha256:%064d", i, i),
+				fmt.Sprintf("123456789012.registry.eu-central-1.example.com/team/application-%d:v1.2.3-%016d", i, i),
+			}, SizeBytes: 1 << 28,
 		})
 	}
 	return n

@@ -15,6 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/test/lab"
 )
 
@@ -48,12 +49,12 @@ func playKarpenter(ctx context.Context, config *rest.Config, c client.Client, si
 		due[step] = time.Time{}
 		return true
 	}
-	for rotated := 0; ; time.Sleep(10 * time.Millisecond) {
+	for rotated := 0; ; time.Sleep(50 * time.Millisecond) {
 		var pods corev1.PodList
 		var claims karpv1.NodeClaimList
 		var pools karpv1.NodePoolList
 		for _, list := range []client.ObjectList{&pods, &claims, &pools} {
-			if err := reader.List(ctx, list); err != nil {
+			if err := cluster.WithoutCopies(reader).List(ctx, list); err != nil {
 				return fmt.Errorf("%d of %d pools have replaced a node: %w", rotated, size.pools, err)
 			}
 		}

@@ -54,6 +54,7 @@ func countRequests(b *testing.B, metrics string) (counts requestCounts) {
 // usage is what a process uses: resident memory in MB of 10^6 bytes, and CPU time since its start.
 type usage struct {
 	memory, peak float64
+	read         float64 // MB, nearly all from the API server
 	cpu          time.Duration
 }
 
@@ -73,6 +74,13 @@ func readUsage(b *testing.B, p *process.Process) (u usage) {
 		} else if n, _ := fmt.Sscanf(line, "VmHWM: %f", &kibibytes); n == 1 {
 			u.peak = kibibytes * 1024 / 1e6
 		}
+	}
+	transfers, err := os.ReadFile(fmt.Sprintf("/proc/%d/io", p.PID()))
+	if err == nil {
+		_, err = fmt.Sscanf(string(transfers), "rchar: %f", &u.read)
+	}
+	if u.read /= 1e6; err != nil {
+		b.Fatal(err)
 	}
 	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", p.PID()))
 	if err != nil {

@@ -68,18 +68,7 @@ func measureController(b *testing.B, m benchmark, rest time.Duration) {
 	b.Cleanup(controller.Stop)
 	b.ReportMetric(time.Since(begun).Seconds(), "s-to-ready")
 
-	policy := &v1alpha1.RotationPolicy{
-		ObjectMeta: metav1.ObjectMeta{Name: "scale"},
-		Spec: v1alpha1.RotationPolicySpec{
-			NodePoolSelector:   v1alpha1.NodePoolSelector{MatchLabels: map[string]v1alpha1.LabelValue{"team": "scale"}},
-			AgeThreshold:       "1s",
-			MinRotationChances: 1,
-			Surge: v1alpha1.Surge{
-				ReadyTimeout: metav1.Duration{Duration: time.Hour}, CooldownAfter: metav1.Duration{Duration: time.Hour},
-				RetryBackoff: metav1.Duration{Duration: time.Hour},
-			},
-		},
-	}
+	policy := newPolicy()
 	openWindow(policy, time.Now().Add(12*time.Hour))
 	if err := c.Create(ctx, policy); err != nil {
 		b.Fatal(err)
@@ -160,6 +149,22 @@ func startCluster(b *testing.B, size clusterSize) (*lab.Lab, *rest.Config, clien
 		b.Fatal(err)
 	}
 	return l, config, c
+}
+
+// newPolicy returns a policy without windows, under which all nodes are due and one of each pool is replaced.
+func newPolicy() *v1alpha1.RotationPolicy {
+	return &v1alpha1.RotationPolicy{
+		ObjectMeta: metav1.ObjectMeta{Name: "scale"},
+		Spec: v1alpha1.RotationPolicySpec{
+			NodePoolSelector:   v1alpha1.NodePoolSelector{MatchLabels: map[string]v1alpha1.LabelValue{"team": "scale"}},
+			AgeThreshold:       "1s",
+			MinRotationChances: 1,
+			Surge: v1alpha1.Surge{
+				ReadyTimeout: metav1.Duration{Duration: time.Hour}, CooldownAfter: metav1.Duration{Duration: time.Hour},
+				RetryBackoff: metav1.Duration{Duration: time.Hour},
+			},
+		},
+	}
 }
 
 // openWindow makes the window open at this minute, for an hour.
