@@ -158,7 +158,7 @@ func (r *Observer) readTogether(ctx context.Context, reads ...func(context.Conte
 		return nil
 	}
 	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(8) // each answer is in memory whole
+	group.SetLimit(5) // each answer is in memory whole
 	for _, read := range reads {
 		group.Go(func() error { return read(ctx) })
 	}
