@@ -46,6 +46,7 @@ func NodePoolFrom(p *karpv1.NodePool) rotation.NodePool {
 		Static:       p.Spec.Replicas != nil,
 		AutoMode:     t.NodeClassRef != nil && t.NodeClassRef.Group == "eks.amazonaws.com",
 		OptsOut:      p.Spec.Template.Annotations[karpv1.DoNotDisruptAnnotationKey] == "true",
+		MinValues:    slices.ContainsFunc(t.Requirements, func(r karpv1.NodeSelectorRequirementWithMinValues) bool { return r.MinValues != nil }),
 		ExpireAfter:  t.ExpireAfter.Duration,
 		Requirements: requirementsFrom(t.Requirements),
 		Taints:       t.Taints,

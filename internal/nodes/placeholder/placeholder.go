@@ -105,6 +105,10 @@ type Order struct {
 
 	// Relaxed gives up what is only desirable, because Karpenter can launch no node for it (N-242).
 	Relaxed bool
+
+	// Karpenter counts minValues among the instance types that a pod allows, so it can refuse a zone in which it launches nodes for other pods.
+	// MinValues says that the NodePool has some, and AnyZone that Karpenter has refused for this reason.
+	MinValues, AnyZone bool
 }
 
 // For returns the placeholders for an order.
@@ -112,7 +116,7 @@ func For(o Order) Set {
 	o.Alone = o.Alone || slices.ContainsFunc(o.moving(), pods.UsesDevices)
 	set := o.build()
 	if !o.Relaxed {
-		o.Relaxed = true
+		o.Relaxed, o.AnyZone = true, o.MinValues
 		set.Insists = !reflect.DeepEqual(set.Pods, o.build().Pods)
 	}
 	return set

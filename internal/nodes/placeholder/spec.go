@@ -87,6 +87,10 @@ func (o *Order) specFor(group []*corev1.Pod, domains podDomains, whole bool) Spe
 // requiredFor returns the domains of the pods, and what the policy and the order require in the labels that these leave open.
 func (o *Order) requiredFor(group []*corev1.Pod, domains podDomains) (required Term) {
 	chosen, keys := map[string]string{}, slices.Clone(o.Required)
+	if o.AnyZone && len(group) > 0 {
+		keys = slices.DeleteFunc(keys, func(key string) bool { return key == corev1.LabelTopologyZone })
+	}
+	ofPolicy := len(keys)
 	for _, pod := range slices.Backward(group) { // if they differ, the first pod wins
 		maps.Copy(chosen, domains[pods.KeyOf(pod)].Labels)
 		if !o.Relaxed {
@@ -104,7 +108,7 @@ func (o *Order) requiredFor(group []*corev1.Pod, domains podDomains) (required T
 		}
 	}
 	for i, key := range keys {
-		mayRequire := i < len(o.Required) || o.karpenterKnows(key)
+		mayRequire := i < ofPolicy || o.karpenterKnows(key)
 		if mayRequire && !slices.ContainsFunc(required, func(r corev1.NodeSelectorRequirement) bool { return r.Key == key }) {
 			like, _ := requirementsLike(key, *o)
 			required = append(required, like...)
@@ -126,6 +130,10 @@ func (o *Order) preferredFor(group []*corev1.Pod, z Sizing) (preferred []corev1.
 	}
 	if z.NeedsInterfaces { // which a placeholder cannot request
 		like, _ := copyRequirements(append([]string{corev1.LabelInstanceTypeStable}, o.Preferred[:min(1, len(o.Preferred))]...), *o)
+		add(100, like)
+	}
+	if o.AnyZone && len(group) > 0 && slices.Contains(o.Required, corev1.LabelTopologyZone) {
+		like, _ := requirementsLike(corev1.LabelTopologyZone, *o)
 		add(100, like)
 	}
 	for _, key := range o.Preferred {

@@ -168,3 +168,26 @@ func TestDueNodesAreMarked(t *testing.T) {
 		t.Errorf("after the rollback %v are marked, and node-later has %v", marked(), w.Nodes["node-later"].Taints)
 	}
 }
+
+// The zone gives way only if the minValues of the NodePool rule it out (N-242).
+func TestZoneYieldsToMinValues(t *testing.T) {
+	for refusal, keeps := range map[string]bool{
+		"minValues requirement is not met for label(s) (label(s)=[family])": false,
+		"no instance type has the required offering":                        true,
+	} {
+		w := PoolWithDueNode(t)
+		w.NodePool.MinValues, w.Governance.Policy.Required = true, []string{zoneKey}
+		w.Nodes["node-a"].Labels[zoneKey], w.Pods["node-a"] = "b", []*corev1.Pod{webPod()}
+		PerformPlan(t, w)
+		w.FirstPlaceholder().Launch = "Karpenter says: Failed to schedule pod, " + refusal
+		plan := w.Decide().Plan
+		if ActNames(plan) != "deletePlaceholder createPlaceholder" {
+			t.Fatalf("after %q the plan is %s", refusal, ActNames(plan))
+		}
+		spec := plan[1].Create.Pods[0]
+		requires := slices.ContainsFunc(spec.Required, func(r corev1.NodeSelectorRequirement) bool { return r.Key == zoneKey })
+		if requires != keeps || !keeps && spec.Preferred[0].Preference.MatchExpressions[0].Key != zoneKey || plan[1].Create.Insists {
+			t.Errorf("after %q it requires %v, and prefers %v", refusal, spec.Required, spec.Preferred)
+		}
+	}
+}
