@@ -37,7 +37,8 @@ type incarnation struct {
 	caches [simKinds]simCache
 	queue  map[string]time.Time // when a pool is due for a pass
 	fails  map[string]int
-	passes map[string]*simPass // in flight, by pool; "" is the sweep
+	passes map[string]*simPass  // in flight, by pool; "" is the sweep
+	looked map[string]time.Time // when it last read the pods of a node
 	ctx    context.Context
 	cancel context.CancelFunc
 	swept  bool
@@ -92,7 +93,7 @@ func (s *sim) lead(missing int, of string) {
 	s.incarnations++
 	i := &incarnation{
 		name: fmt.Sprintf("c%d", s.incarnations), sim: s,
-		queue: map[string]time.Time{}, fails: map[string]int{}, passes: map[string]*simPass{},
+		queue: map[string]time.Time{}, fails: map[string]int{}, passes: map[string]*simPass{}, looked: map[string]time.Time{},
 	}
 	if s.leader != nil && !s.leader.dead {
 		s.leader.lost = true
@@ -354,7 +355,7 @@ func (r simReader) List(ctx context.Context, into client.ObjectList, opts ...cli
 		if p := s.running; p != nil {
 			p.saw[k], p.looked[k] = s.api.objects[k], true
 			if node := nodeAsked(opts); node != "" {
-				p.pods[node] = s.api.objects[k]
+				p.pods[node], r.of.looked[node] = s.api.objects[k], s.api.now
 			} else if k == simPods && !p.looked[simPolicies] { // the policies are listed next
 				p.placeholders = s.api.objects[k]
 			}

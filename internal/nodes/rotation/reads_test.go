@@ -105,7 +105,8 @@ func TestOldVerdicts(t *testing.T) {
 		asks   bool
 	}{
 		"nothing has changed":        {func(*World) {}, false},
-		"the NodeClaim has changed":  {func(w *World) { w.BumpVersion(&w.NodeClaims[0].Object) }, true},
+		"Karpenter has noted a pod":  {func(w *World) { w.BumpVersion(&w.NodeClaims[0].Object) }, false},
+		"somebody asks for it":       {func(w *World) { w.AnnotateClaim("blue-a", AnnotationRequested, RequestNow) }, true},
 		"its last window has opened": {func(w *World) { w.Now = w.Now.Add(7 * Day) }, true},
 		"the node would be cordoned": {func(w *World) { w.Governance.Policy.WaitForPods = true }, true},
 	} {

@@ -8,13 +8,13 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 )
 
-// The pods of thousands of nodes do not fit into memory. So a node that is held up or stuck can be known by its Verdict alone (N-251). An old
-// verdict only lets a node wait longer: whatever is written to a node rests on its pods.
+// The pods of thousands of nodes do not fit into memory. So a node that is held up or stuck can be known by its Verdict alone (N-251).
+// Whatever is written to a node rests on its own pods, and never on its verdict.
 
 // Verdict is what is left of the pods of a node that is held up or stuck.
 type Verdict struct {
-	version string   // of the NodeClaim
-	beside  []string // the rotations under way, if it may be held up only beside them
+	about  subject
+	beside []string // the rotations under way, if it may be held up only beside them
 
 	held Reason
 	wait waitCause
@@ -23,10 +23,20 @@ type Verdict struct {
 	ties  []string
 }
 
+// subject is what a verdict depends on in its NodeClaim. The resourceVersion would not do: Karpenter changes it whenever a pod comes or goes.
+type subject struct {
+	uid, state, request string
+	deleting            bool
+}
+
+func (c *NodeClaim) subject() subject {
+	return subject{c.UID, c.RotationState(), c.requestedRotation(), !c.Deleting.IsZero()}
+}
+
 // keptVerdict returns the verdict about c, if it still applies and the pods are not read.
 func (s *Snapshot) keptVerdict(c *NodeClaim, now time.Time, ahead []*Rotation) (*Verdict, bool) {
 	v, ok := s.Verdicts[c.Name]
-	if !ok || v.version != c.Version || s.Reads.Pods.Has(PodsOn(c.NodeName)) {
+	if !ok || v.about != c.subject() || s.Reads.Pods.Has(PodsOn(c.NodeName)) {
 		return nil, false
 	}
 	return v, v.applies(now, ahead)
@@ -76,7 +86,7 @@ func (s *Snapshot) KeepVerdicts(now time.Time) (added int) {
 		if delete(verdicts, c.Name); !found || !v.applies(now, ahead) {
 			continue
 		}
-		if verdicts[c.Name] = &v; !had || old.version != c.Version || !old.applies(now, ahead) {
+		if verdicts[c.Name] = &v; !had || old.about != c.subject() || !old.applies(now, ahead) {
 			done = append(done, PodsOn(c.NodeName))
 		}
 	}
@@ -90,7 +100,7 @@ func (s *Snapshot) KeepVerdicts(now time.Time) (added int) {
 
 // judge returns the verdict about a node, if it is held up or stuck.
 func (s *Snapshot) judge(p *Policy, c *NodeClaim, now time.Time, ahead []*Rotation) (Verdict, bool) {
-	v := Verdict{version: c.Version}
+	v := Verdict{about: c.subject()}
 	if s.IsStuck(c, now) {
 		v.stuck, v.ties = s.describeStuck(c, now), s.TiesOf(c.NodeName)
 		return v, true
