@@ -146,7 +146,7 @@ func managedFields(fields int, managers ...string) (entries []metav1.ManagedFiel
 	for _, manager := range managers {
 		entries = append(entries, metav1.ManagedFieldsEntry{
 			Manager: manager, Operation: metav1.ManagedFieldsOperationUpdate, APIVersion: "v1", FieldsType: "FieldsV1",
-			FieldsV1: &metav1.FieldsV1{Raw: []byte(`{"f:metadata":{"f:annotations":{` + strings.Join(owned, ",") + `}}}`)},
+			FieldsV1: metav1.NewFieldsV1(`{"f:metadata":{"f:annotations":{` + strings.Join(owned, ",") + `}}}`),
 		})
 	}
 	return entries

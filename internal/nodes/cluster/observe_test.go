@@ -2,10 +2,7 @@ package cluster
 
 import (
 	"testing"
-	"time"
 )
-
-var now = time.Date(2026, 3, 4, 2, 10, 0, 0, time.UTC)
 
 // Karpenter explains for each NodePool why a pod does not fit. The placeholder may run in only one of them.
 func TestRefusalOfKarpenter(t *testing.T) {

@@ -56,7 +56,7 @@ type PoolReconciler struct {
 type decider func() (rotation.Decision, error)
 
 // Reconcile makes one pass over the NodePool.
-func (r *PoolReconciler) Reconcile(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
+func (r *PoolReconciler) Reconcile(ctx context.Context, req reconcile.Request) (result reconcile.Result, err error) {
 	if r.firstSweep != nil {
 		select {
 		case <-r.firstSweep:
@@ -75,7 +75,10 @@ func (r *PoolReconciler) Reconcile(ctx context.Context, req reconcile.Request) (
 		r.verdicts.forget(req.Name)
 		return reconcile.Result{}, r.sweepDeletedPool(ctx, req.Name)
 	}
-	cached.Verdicts = r.verdicts.of(req.Name, now)
+	kept := r.verdicts.of(req.Name, now)
+	if cached.Verdicts = kept.byClaim; len(kept.byClaim) > 0 && !kept.until.IsZero() { // what has started this pass may have outdated them
+		defer func() { result.RequeueAfter = min(result.RequeueAfter, max(nextPassDelay, kept.until.Sub(r.Now()))) }()
+	}
 	d := finding.Decide(*cached, now)
 	// In a large pool, the Nodes cost more than the pods that a decision needs. So they are read again only if there is something to write.
 	if len(d.Needs) > 0 && len(cached.NodeClaims) > cmp.Or(r.NodesAtOnce, cluster.MostNodesAtOnce) {

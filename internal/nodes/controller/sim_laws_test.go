@@ -817,8 +817,9 @@ func (l *simLaws) startable(pool string, at time.Time) {
 	}
 	for said := range l.sim.leader.r.announcer.pools[pool].reasons {
 		stuck := slices.ContainsFunc(l.sim.claims(pool), func(c *karpv1.NodeClaim) bool { return simStuck(c, at) })
-		waitsForWorkloads := said.code == string(reason.WorkloadAtRisk) && (stuck || annotation(o, rotation.AnnotationLastWorkloads) != "") // N-153, N-215
-		if said.code == string(reason.DrainBlocked) || waitsForWorkloads {
+		waitsForWorkloads := said.code == string(reason.WorkloadAtRisk) && (stuck || annotation(o, rotation.AnnotationLastWorkloads) != "")           // N-153, N-215
+		renewsVerdicts := l.sim.furnished && said.code == string(reason.WorkloadAtRisk) && l.sim.leader.queue[pool].Sub(l.sim.api.now) <= time.Second // N-251
+		if said.code == string(reason.DrainBlocked) || waitsForWorkloads || renewsVerdicts {
 			return // pods of nodes cause no event: it asks again every minute
 		}
 	}

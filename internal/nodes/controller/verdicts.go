@@ -19,18 +19,18 @@ type poolVerdicts struct {
 }
 
 // of returns the verdicts of a NodePool, unless their time is over.
-func (k *keptVerdicts) of(pool string, now time.Time) map[string]*rotation.Verdict {
+func (k *keptVerdicts) of(pool string, now time.Time) poolVerdicts {
 	kept := k.load(pool)
 	if !kept.until.IsZero() && !now.Before(kept.until) {
 		k.forget(pool)
-		return nil
+		return poolVerdicts{}
 	}
-	return kept.byClaim
+	return kept
 }
 
 func (k *keptVerdicts) keep(pool string, verdicts map[string]*rotation.Verdict, decided bool, now time.Time) {
 	kept := poolVerdicts{verdicts, k.load(pool).until}
-	if decided && kept.until.IsZero() {
+	if decided && kept.until.IsZero() && len(verdicts) > 0 {
 		kept.until = now.Add(time.Duration(len(verdicts)) * verdictLife)
 	}
 	k.byPool.Store(pool, kept)

@@ -64,23 +64,23 @@ func TestFatalFindings(t *testing.T) {
 		{name: "the worked example is feasible"},
 		{
 			name: "NoWindows", windows: "none",
-			want: []Finding{{"NoWindows", Fatal, "the maintenance windows never open in the next 400 days", "add an entry to maintenanceWindows"}},
+			want: []Finding{{Code: "NoWindows", Severity: Fatal, Message: "the maintenance windows never open in the next 400 days", Remedy: "add an entry to maintenanceWindows"}},
 		},
 		{
 			name: "KBelowOne", edit: func(p *Policy) { p.MinChances = 0 },
-			want: []Finding{{"KBelowOne", Fatal, "minRotationChances is 0", "set minRotationChances to 2 or more"}},
+			want: []Finding{{Code: "KBelowOne", Severity: Fatal, Message: "minRotationChances is 0", Remedy: "set minRotationChances to 2 or more"}},
 		},
 		{
 			name: "ANonPositive", windows: "Sat 02:00-06:00 Asia/Tokyo",
-			want: []Finding{{"ANonPositive", Fatal,
-				"ageThreshold = expireAfter 336h0m0s - (2 x window period 168h0m0s + t_rot 1h17m0s) = -1h17m0s, which is not positive",
-				"raise expireAfter to 506h0m0s (existing nodes then drift: see docs/nodes/images.md first) or let windows start at most 111h0m0s apart; or set minRotationChances to 1, which leaves a node no second window"}},
+			want: []Finding{{Code: "ANonPositive", Severity: Fatal,
+				Message: "ageThreshold = expireAfter 336h0m0s - (2 x window period 168h0m0s + t_rot 1h17m0s) = -1h17m0s, which is not positive",
+				Remedy:  "raise expireAfter to 506h0m0s (existing nodes then drift: see docs/nodes/images.md first) or let windows start at most 111h0m0s apart; or set minRotationChances to 1, which leaves a node no second window"}},
 		},
 		{
 			name: "ANonPositive because whole days that touch are one window", windows: "Mon,Tue,Wed,Thu,Fri 00:00-24:00 UTC",
-			want: []Finding{{"ANonPositive", Fatal,
-				"ageThreshold = expireAfter 336h0m0s - (2 x window period 168h0m0s + t_rot 1h17m0s) = -1h17m0s, which is not positive",
-				"raise expireAfter to 506h0m0s (existing nodes then drift: see docs/nodes/images.md first) or let windows start at most 111h0m0s apart; or set minRotationChances to 1, which leaves a node no second window; days that touch are one window, here of at least 120h0m0s, and the window period 168h0m0s runs from its start to that of the next: end each day before the next begins, such as at 23:00, for a window a day"}},
+			want: []Finding{{Code: "ANonPositive", Severity: Fatal,
+				Message: "ageThreshold = expireAfter 336h0m0s - (2 x window period 168h0m0s + t_rot 1h17m0s) = -1h17m0s, which is not positive",
+				Remedy:  "raise expireAfter to 506h0m0s (existing nodes then drift: see docs/nodes/images.md first) or let windows start at most 111h0m0s apart; or set minRotationChances to 1, which leaves a node no second window; days that touch are one window, here of at least 120h0m0s, and the window period 168h0m0s runs from its start to that of the next: end each day before the next begins, such as at 23:00, for a window a day"}},
 		},
 		{
 			name: "whole days that end an hour earlier are separate windows", windows: "Mon,Tue,Wed,Thu,Fri 00:00-23:00 UTC",
@@ -88,9 +88,9 @@ func TestFatalFindings(t *testing.T) {
 		{
 			name: "ANonPositive at exactly zero", windows: "Sat 02:00-06:00 Asia/Tokyo",
 			pool: NodePool{ExpireAfter: new(14*Day + 77*time.Minute), GracePeriod: new(time.Hour)},
-			want: []Finding{{"ANonPositive", Fatal,
-				"ageThreshold = expireAfter 337h17m0s - (2 x window period 168h0m0s + t_rot 1h17m0s) = 0s, which is not positive",
-				"raise expireAfter to 506h0m0s (existing nodes then drift: see docs/nodes/images.md first) or let windows start at most 112h0m0s apart; or set minRotationChances to 1, which leaves a node no second window"}},
+			want: []Finding{{Code: "ANonPositive", Severity: Fatal,
+				Message: "ageThreshold = expireAfter 337h17m0s - (2 x window period 168h0m0s + t_rot 1h17m0s) = 0s, which is not positive",
+				Remedy:  "raise expireAfter to 506h0m0s (existing nodes then drift: see docs/nodes/images.md first) or let windows start at most 112h0m0s apart; or set minRotationChances to 1, which leaves a node no second window"}},
 		},
 		{
 			name: "a minute above zero is feasible", windows: "Sat 02:00-06:00 Asia/Tokyo",
@@ -98,13 +98,13 @@ func TestFatalFindings(t *testing.T) {
 		},
 		{
 			name: "OverrideNonPositive", edit: func(p *Policy) { p.AgeThreshold = -time.Hour },
-			want: []Finding{{"OverrideNonPositive", Fatal, "ageThreshold is -1h0m0s", "set ageThreshold to auto or to a positive duration"}},
+			want: []Finding{{Code: "OverrideNonPositive", Severity: Fatal, Message: "ageThreshold is -1h0m0s", Remedy: "set ageThreshold to auto or to a positive duration"}},
 		},
 		{
 			name: "OverrideGBelowOne", edit: func(p *Policy) { p.AgeThreshold = 11 * Day },
-			want: []Finding{{"OverrideGBelowOne", Fatal,
-				"ageThreshold 264h0m0s leaves floor((expireAfter 336h0m0s - t_rot 1h17m0s - 264h0m0s) / window period 96h0m0s) = 0 whole window periods before the deadline",
-				"set ageThreshold to auto; or set ageThreshold to at most 238h0m0s, which leaves a node one window"}},
+			want: []Finding{{Code: "OverrideGBelowOne", Severity: Fatal,
+				Message: "ageThreshold 264h0m0s leaves floor((expireAfter 336h0m0s - t_rot 1h17m0s - 264h0m0s) / window period 96h0m0s) = 0 whole window periods before the deadline",
+				Remedy:  "set ageThreshold to auto; or set ageThreshold to at most 238h0m0s, which leaves a node one window"}},
 		},
 		{
 			name: "an override that keeps one chance is not fatal", edit: func(p *Policy) { p.AgeThreshold = 9 * Day },
@@ -118,8 +118,8 @@ func TestFatalFindings(t *testing.T) {
 		{
 			name: "all findings are returned at once", windows: "none", edit: func(p *Policy) { p.MinChances = -1 },
 			want: []Finding{
-				{"NoWindows", Fatal, "the maintenance windows never open in the next 400 days", "add an entry to maintenanceWindows"},
-				{"KBelowOne", Fatal, "minRotationChances is -1", "set minRotationChances to 2 or more"},
+				{Code: "NoWindows", Severity: Fatal, Message: "the maintenance windows never open in the next 400 days", Remedy: "add an entry to maintenanceWindows"},
+				{Code: "KBelowOne", Severity: Fatal, Message: "minRotationChances is -1", Remedy: "set minRotationChances to 2 or more"},
 			},
 		},
 	})
@@ -132,76 +132,76 @@ func TestWarnings(t *testing.T) {
 		{name: "the worked example gives no reason to worry"},
 		{
 			name: "KBelowTwo", edit: func(p *Policy) { p.MinChances = 1 },
-			want: []Finding{{"KBelowTwo", Warn, "minRotationChances is 1: a node that misses its window has no second one before its deadline", "set minRotationChances to 2"}},
+			want: []Finding{{Code: "KBelowTwo", Severity: Warn, Message: "minRotationChances is 1: a node that misses its window has no second one before its deadline", Remedy: "set minRotationChances to 2"}},
 		},
 		{
 			name: "AVeryAggressive", pool: NodePool{ExpireAfter: new(12*Day + 76*time.Minute), GracePeriod: minutes(60)},
-			want: []Finding{{"AVeryAggressive", Warn, "ageThreshold 95h59m0s is below the window period 96h0m0s: a new node can be due again in the very next window",
-				"raise expireAfter to 290h0m0s (existing nodes then drift: see docs/nodes/images.md first) or let windows start at most 95h0m0s apart"}},
+			want: []Finding{{Code: "AVeryAggressive", Severity: Warn, Message: "ageThreshold 95h59m0s is below the window period 96h0m0s: a new node can be due again in the very next window",
+				Remedy: "raise expireAfter to 290h0m0s (existing nodes then drift: see docs/nodes/images.md first) or let windows start at most 95h0m0s apart"}},
 		},
 		{name: "a threshold of one period is not aggressive", pool: NodePool{ExpireAfter: new(12*Day + 77*time.Minute), GracePeriod: minutes(60)}},
 		{
 			name: "OverrideGBelowK", edit: func(p *Policy) { p.AgeThreshold = 9 * Day },
-			want: []Finding{{"OverrideGBelowK", Warn,
-				"ageThreshold 216h0m0s leaves floor((expireAfter 336h0m0s - t_rot 1h17m0s - 216h0m0s) / window period 96h0m0s) = 1 whole window periods before the deadline, fewer than minRotationChances 2",
-				"set ageThreshold to auto"}},
+			want: []Finding{{Code: "OverrideGBelowK", Severity: Warn,
+				Message: "ageThreshold 216h0m0s leaves floor((expireAfter 336h0m0s - t_rot 1h17m0s - 216h0m0s) / window period 96h0m0s) = 1 whole window periods before the deadline, fewer than minRotationChances 2",
+				Remedy:  "set ageThreshold to auto"}},
 		},
 		{name: "an override with as many chances", edit: func(p *Policy) { p.AgeThreshold = 5 * Day }},
 		{
 			name: "TGPUnset", pool: NodePool{ExpireAfter: new(14 * Day)},
-			want: []Finding{{"TGPUnset", Warn, "terminationGracePeriod is not set: nothing bounds a drain, and it is counted as 1h0m0s", "set terminationGracePeriod in the NodePool's template, longer than your longest job (existing nodes then drift: see docs/nodes/images.md first)"}},
+			want: []Finding{{Code: "TGPUnset", Severity: Warn, Message: "terminationGracePeriod is not set: nothing bounds a drain, and it is counted as 1h0m0s", Remedy: "set terminationGracePeriod in the NodePool's template, longer than your longest job (existing nodes then drift: see docs/nodes/images.md first)"}},
 		},
 		{
 			name: "HardCapExceeded", pool: NodePool{AutoMode: true, KeepsDrifted: true, ExpireAfter: new(21*Day - 59*time.Minute), GracePeriod: minutes(60)},
-			want: []Finding{{"HardCapExceeded", Warn,
-				"expireAfter 503h1m0s + terminationGracePeriod 1h0m0s = 504h1m0s, beyond the 504h0m0s after which EKS Auto Mode ends a node by force",
-				"keep the sum at 504h0m0s or less"}},
+			want: []Finding{{Code: "HardCapExceeded", Severity: Warn,
+				Message: "expireAfter 503h1m0s + terminationGracePeriod 1h0m0s = 504h1m0s, beyond the 504h0m0s after which EKS Auto Mode ends a node by force",
+				Remedy:  "keep the sum at 504h0m0s or less"}},
 		},
 		{name: "at the hard cap exactly", pool: NodePool{AutoMode: true, KeepsDrifted: true, ExpireAfter: new(21*Day - time.Hour), GracePeriod: minutes(60)}},
 		{name: "nodes that are not those of EKS Auto Mode have no hard cap", pool: NodePool{ExpireAfter: new(30 * Day), GracePeriod: minutes(60)}},
 		{
 			name: "RetryBackoffShort", edit: func(p *Policy) { p.RetryBackoff = 14 * time.Minute },
-			want: []Finding{{"RetryBackoffShort", Warn, "retryBackoff 14m0s is below readyTimeout 15m0s: a node is tried again sooner than an attempt takes to fail", "set retryBackoff to readyTimeout or more"}},
+			want: []Finding{{Code: "RetryBackoffShort", Severity: Warn, Message: "retryBackoff 14m0s is below readyTimeout 15m0s: a node is tried again sooner than an attempt takes to fail", Remedy: "set retryBackoff to readyTimeout or more"}},
 		},
 		{name: "a backoff of one attempt", edit: func(p *Policy) { p.RetryBackoff = 15 * time.Minute }},
 		{
 			name: "DrainEstimateAboveTGP", edit: func(p *Policy) { p.DrainEstimate = minutes(61) },
-			want: []Finding{{"DrainEstimateAboveTGP", Warn,
-				"drainEstimate 1h1m0s is above terminationGracePeriod 1h0m0s, at which Karpenter ends the drain: it is taken as 1h0m0s", "lower drainEstimate"}},
+			want: []Finding{{Code: "DrainEstimateAboveTGP", Severity: Warn,
+				Message: "drainEstimate 1h1m0s is above terminationGracePeriod 1h0m0s, at which Karpenter ends the drain: it is taken as 1h0m0s", Remedy: "lower drainEstimate"}},
 		},
 		{name: "a drain estimate of the whole grace period", edit: func(p *Policy) { p.DrainEstimate = minutes(60) }},
 		{
 			name: "ProvisioningEstimateAboveReadyTimeout", edit: func(p *Policy) { p.ProvisioningEstimate = minutes(16) },
-			want: []Finding{{"ProvisioningEstimateAboveReadyTimeout", Warn,
-				"provisioningEstimate 16m0s is above readyTimeout 15m0s, at which the attempt ends: it is taken as 15m0s", "lower provisioningEstimate or raise readyTimeout"}},
+			want: []Finding{{Code: "ProvisioningEstimateAboveReadyTimeout", Severity: Warn,
+				Message: "provisioningEstimate 16m0s is above readyTimeout 15m0s, at which the attempt ends: it is taken as 15m0s", Remedy: "lower provisioningEstimate or raise readyTimeout"}},
 		},
 		{name: "a provisioning estimate of the whole timeout", edit: func(p *Policy) { p.ProvisioningEstimate = minutes(15) }},
 		{
 			name: "ZoneNotRequired", edit: func(p *Policy) { p.Required = []string{"kubernetes.io/arch"} },
-			want: []Finding{{"ZoneNotRequired", Warn,
-				"matchNodeRequirements.required is without topology.kubernetes.io/zone: the replacement may come up in another zone than the volumes of the pods",
-				"add topology.kubernetes.io/zone to matchNodeRequirements.required"}},
+			want: []Finding{{Code: "ZoneNotRequired", Severity: Warn,
+				Message: "matchNodeRequirements.required is without topology.kubernetes.io/zone: the replacement may come up in another zone than the volumes of the pods",
+				Remedy:  "add topology.kubernetes.io/zone to matchNodeRequirements.required"}},
 		},
 		{
 			name: "WindowTooShort", windows: "Wed,Sat 02:00-02:10 UTC", edit: func(p *Policy) { p.FinishInWindow = true },
-			want: []Finding{{"WindowTooShort", Warn,
-				"the shortest window is open for 10m0s, and provisioningEstimate + drainEstimate = 15m0s: with finishInWindow none starts in it",
-				"make the windows longer, lower drainEstimate, or switch finishInWindow off"}},
+			want: []Finding{{Code: "WindowTooShort", Severity: Warn,
+				Message: "the shortest window is open for 10m0s, and provisioningEstimate + drainEstimate = 15m0s: with finishInWindow none starts in it",
+				Remedy:  "make the windows longer, lower drainEstimate, or switch finishInWindow off"}},
 		},
 		{
 			name: "RotationSpansNextWindow", windows: "Wed,Sat 02:00-02:30 UTC; Wed,Sat 02:54-06:00 UTC",
-			want: []Finding{{"RotationSpansNextWindow", Warn,
-				"t_rot_est 15m0s + cooldownAfter 10m0s = 25m0s is longer than the shortest gap between windows 24m0s: a rotation that starts late takes from the next window, which then does not hold 2",
-				"move the windows apart, or lower surge.cooldownAfter"}},
+			want: []Finding{{Code: "RotationSpansNextWindow", Severity: Warn,
+				Message: "t_rot_est 15m0s + cooldownAfter 10m0s = 25m0s is longer than the shortest gap between windows 24m0s: a rotation that starts late takes from the next window, which then does not hold 2",
+				Remedy:  "move the windows apart, or lower surge.cooldownAfter"}},
 		},
 		{name: "a gap of one rotation", windows: "Wed,Sat 02:00-02:30 UTC; Wed,Sat 02:55-06:00 UTC"},
 		{name: "a window that never closes has no gap to span", windows: "daily 00:00-24:00 UTC"},
 		{
 			name: "a fatal finding hides only the warnings about throughput", windows: "Sat 02:00-02:10 UTC; Sat 02:20-02:30 UTC", edit: func(p *Policy) { p.RetryBackoff = time.Minute },
 			want: []Finding{
-				{"ANonPositive", Fatal, "ageThreshold = expireAfter 336h0m0s - (2 x window period 167h40m0s + t_rot 1h17m0s) = -37m0s, which is not positive",
-					"raise expireAfter to 505h0m0s (existing nodes then drift: see docs/nodes/images.md first) or let windows start at most 111h0m0s apart; or set minRotationChances to 1, which leaves a node no second window"},
-				{"RetryBackoffShort", Warn, "retryBackoff 1m0s is below readyTimeout 15m0s: a node is tried again sooner than an attempt takes to fail", "set retryBackoff to readyTimeout or more"},
+				{Code: "ANonPositive", Severity: Fatal, Message: "ageThreshold = expireAfter 336h0m0s - (2 x window period 167h40m0s + t_rot 1h17m0s) = -37m0s, which is not positive",
+					Remedy: "raise expireAfter to 505h0m0s (existing nodes then drift: see docs/nodes/images.md first) or let windows start at most 111h0m0s apart; or set minRotationChances to 1, which leaves a node no second window"},
+				{Code: "RetryBackoffShort", Severity: Warn, Message: "retryBackoff 1m0s is below readyTimeout 15m0s: a node is tried again sooner than an attempt takes to fail", Remedy: "set retryBackoff to readyTimeout or more"},
 			},
 		},
 		{name: "expireAfter Never", edit: func(p *Policy) { p.MinChances = 1 }, pool: NodePool{GracePeriod: minutes(60)}},
@@ -266,20 +266,20 @@ func TestThroughput(t *testing.T) {
 		grace   *time.Duration
 		want    Throughput
 	}{
-		{"the worked example", twiceWeekly, nil, minutes(60), Throughput{15 * time.Minute, 10}},
-		{"a grace period of 24h changes nothing", twiceWeekly, nil, minutes(24 * 60), Throughput{15 * time.Minute, 10}},
-		{"a grace period below the default estimate", twiceWeekly, nil, minutes(5), Throughput{10 * time.Minute, 12}},
-		{"no grace period", twiceWeekly, nil, nil, Throughput{15 * time.Minute, 10}},
-		{"a readyTimeout below the default estimate", twiceWeekly, func(p *Policy) { p.ReadyTimeout = time.Minute }, minutes(60), Throughput{11 * time.Minute, 12}},
-		{"the estimates of the operator", twiceWeekly, func(p *Policy) { p.DrainEstimate, p.ProvisioningEstimate = minutes(30), minutes(10) }, minutes(60), Throughput{40 * time.Minute, 5}},
-		{"estimates above the grace period and the readyTimeout", twiceWeekly, func(p *Policy) { p.DrainEstimate, p.ProvisioningEstimate = minutes(90), minutes(20) }, minutes(60), Throughput{75 * time.Minute, 3}},
-		{"an estimate without a grace period", twiceWeekly, func(p *Policy) { p.DrainEstimate = minutes(90) }, nil, Throughput{95 * time.Minute, 3}},
-		{"the shortest window counts", "Wed 02:00-06:00 UTC; Sat 02:00-02:30 UTC", nil, minutes(60), Throughput{15 * time.Minute, 2}},
-		{"a short window has time for one start", "Wed 02:00-02:01 UTC", nil, minutes(60), Throughput{15 * time.Minute, 1}},
-		{"a window with time for exactly two", "Wed 02:00-02:50 UTC", nil, minutes(60), Throughput{15 * time.Minute, 2}},
-		{"no cooldown", twiceWeekly, func(p *Policy) { p.CooldownAfter = 0 }, minutes(60), Throughput{15 * time.Minute, 16}},
-		{"a window that never closes", "daily 00:00-24:00 UTC", nil, minutes(60), Throughput{15 * time.Minute, 1}},
-		{"without windows", "", nil, minutes(60), Throughput{15 * time.Minute, 0}},
+		{"the worked example", twiceWeekly, nil, minutes(60), Throughput{TRotEst: 15 * time.Minute, Capacity: 10}},
+		{"a grace period of 24h changes nothing", twiceWeekly, nil, minutes(24 * 60), Throughput{TRotEst: 15 * time.Minute, Capacity: 10}},
+		{"a grace period below the default estimate", twiceWeekly, nil, minutes(5), Throughput{TRotEst: 10 * time.Minute, Capacity: 12}},
+		{"no grace period", twiceWeekly, nil, nil, Throughput{TRotEst: 15 * time.Minute, Capacity: 10}},
+		{"a readyTimeout below the default estimate", twiceWeekly, func(p *Policy) { p.ReadyTimeout = time.Minute }, minutes(60), Throughput{TRotEst: 11 * time.Minute, Capacity: 12}},
+		{"the estimates of the operator", twiceWeekly, func(p *Policy) { p.DrainEstimate, p.ProvisioningEstimate = minutes(30), minutes(10) }, minutes(60), Throughput{TRotEst: 40 * time.Minute, Capacity: 5}},
+		{"estimates above the grace period and the readyTimeout", twiceWeekly, func(p *Policy) { p.DrainEstimate, p.ProvisioningEstimate = minutes(90), minutes(20) }, minutes(60), Throughput{TRotEst: 75 * time.Minute, Capacity: 3}},
+		{"an estimate without a grace period", twiceWeekly, func(p *Policy) { p.DrainEstimate = minutes(90) }, nil, Throughput{TRotEst: 95 * time.Minute, Capacity: 3}},
+		{"the shortest window counts", "Wed 02:00-06:00 UTC; Sat 02:00-02:30 UTC", nil, minutes(60), Throughput{TRotEst: 15 * time.Minute, Capacity: 2}},
+		{"a short window has time for one start", "Wed 02:00-02:01 UTC", nil, minutes(60), Throughput{TRotEst: 15 * time.Minute, Capacity: 1}},
+		{"a window with time for exactly two", "Wed 02:00-02:50 UTC", nil, minutes(60), Throughput{TRotEst: 15 * time.Minute, Capacity: 2}},
+		{"no cooldown", twiceWeekly, func(p *Policy) { p.CooldownAfter = 0 }, minutes(60), Throughput{TRotEst: 15 * time.Minute, Capacity: 16}},
+		{"a window that never closes", "daily 00:00-24:00 UTC", nil, minutes(60), Throughput{TRotEst: 15 * time.Minute, Capacity: 1}},
+		{"without windows", "", nil, minutes(60), Throughput{TRotEst: 15 * time.Minute, Capacity: 0}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			p := PolicyOn(t, splitWindows(tt.windows)...)
@@ -349,9 +349,9 @@ func TestThroughputBelowArrival(t *testing.T) {
 			}
 			continue
 		}
-		want := []Finding{{"ThroughputBelowArrival", Warn,
-			"C = 1 x ceil(shortest window 50m0s / (t_rot_est 15m0s + cooldownAfter 10m0s)) = 2 rotations per window, but 5 nodes x window period 168h0m0s / ageThreshold 336h0m0s = 2.5 become due in that time",
-			"raise surge.maxUnavailable, widen the windows or add some, or lower surge.cooldownAfter"}}
+		want := []Finding{{Code: "ThroughputBelowArrival", Severity: Warn,
+			Message: "C = 1 x ceil(shortest window 50m0s / (t_rot_est 15m0s + cooldownAfter 10m0s)) = 2 rotations per window, but 5 nodes x window period 168h0m0s / ageThreshold 336h0m0s = 2.5 become due in that time",
+			Remedy:  "raise surge.maxUnavailable, widen the windows or add some, or lower surge.cooldownAfter"}}
 		if diff := cmp.Diff(want, findingsOf(fs)); diff != "" {
 			t.Errorf("-want +got:\n%s", diff)
 		}
