@@ -57,6 +57,7 @@ type poolHistory struct {
 type claimHistory struct {
 	anchored  *simPass // the pass that wrote the anchor
 	rv        int      // the resourceVersion of the anchor
+	fallback  bool     // the anchor said so; somebody may remove it while the deletion is on its way
 	drainedBy *simPass // the pass that recorded the drain
 }
 
@@ -364,7 +365,7 @@ func (l *simLaws) ours(w simWrite, pool string) {
 		}
 		law.since = s.api.now
 		law.rotations++
-		*of(annotation(w.After, rotation.AnnotationActive)) = claimHistory{anchored: p, rv: w.RV}
+		*of(annotation(w.After, rotation.AnnotationActive)) = claimHistory{anchored: p, rv: w.RV, fallback: annotation(w.After, rotation.AnnotationMode) != ""}
 		l.start(w.Before.(*karpv1.NodePool), annotation(w.After, rotation.AnnotationActive), annotation(w.After, rotation.AnnotationMode) != "", p, p.call.at)
 		if annotation(w.After, rotation.AnnotationActiveState) != "" {
 			l.hooks(w.After, p)
@@ -539,6 +540,9 @@ func (l *simLaws) start(pool *karpv1.NodePool, name string, surgeless bool, p *s
 		return
 	}
 	for _, o := range view.claims {
+		if node := o.Status.NodeName; l.sim.furnished && p.pods[node] == nil && !p.of.looked[node].IsZero() {
+			continue // an earlier pass has left a verdict (N-251)
+		}
 		if c != nil && o.CreationTimestamp.Before(&c.CreationTimestamp) && view.closed(o, at) == "" && view.eligible(o, at) {
 			l.breaks("the earliest deadline goes first", "NodeClaim %s before %s", name, o.Name)
 		}
@@ -604,7 +608,7 @@ func (l *simLaws) drain(c *karpv1.NodeClaim, pool string, p *simPass) {
 			}
 		}
 	}
-	fallback := annotation(poolForClaim(l.sim.api.get(simPools, pool), c.Name), rotation.AnnotationMode) != ""
+	fallback := law.fallback
 	if law.drainedBy == p && !fallback {
 		l.singleStaysUp(c, view.pods(simNodeName(c.Name)))
 	}
