@@ -63,7 +63,7 @@ func (st Stranded) Has(pod *corev1.Pod) bool { return st.Why[pods.KeyOf(pod)] !=
 //
 // It asks for the peers only if a domain is abandoned. Otherwise they matter so rarely that they are read when the node gets its placeholders.
 func (s *Snapshot) StrandedOn(c *NodeClaim) (st Stranded) {
-	if c == nil || !c.Deleting.IsZero() {
+	if c == nil || !c.Deleting.IsZero() || len(s.PodsOn(c.NodeName)) == 0 {
 		return st
 	}
 	knowsPeers := func(tied []*corev1.Pod) bool { return len(tied) > 0 && s.Knows(func() { s.peersOf(tied) }) }
