@@ -166,7 +166,7 @@ func (r *random) calls(s *sim, i *incarnation, add adder, weight int) {
 		if !s.outage {
 			add(s.api.now, weight, i.name, "go", pool)
 		}
-		if s.weather && p.call.restarts { // few attempts get so far in bad weather
+		if p.call.restarts && (s.weather || s.api.rv%16 == 0) { // few attempts get so far in bad weather
 			add(s.api.now, weight/2, i.name, "go", pool, string(lost))
 		}
 		if s.weather && (s.outage || r.IntN(6) == 0) {
