@@ -83,7 +83,13 @@ func (a *announcer) announceDecision(ctx context.Context, pool *metav1.PartialOb
 		if len(d.Plan) > 0 { // then the decision gives no reasons
 			known.warnings, known.reasons = union(known.warnings, setOf(warnings)), union(known.reasons, reasons)
 		} else {
-			known.warnings, known.reasons = setOf(warnings), reasons
+			still := setOf(warnings)
+			for said := range known.warnings { // only some passes of a rotation read what a missing right hides
+				if said.code == "ChecksIncomplete" && d.Active != "" {
+					still[said] = true
+				}
+			}
+			known.warnings, known.reasons = still, reasons
 		}
 	})
 	for i, w := range d.Warnings {
