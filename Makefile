@@ -116,6 +116,7 @@ test-karpenters: demo ## replace a node with the newest and the oldest Karpenter
 
 test-long: test-karpenters bench-prepull ## run the simulations, chaos and idle tests at full length
 	$(GO) test -count=1 -timeout 60m ./internal/nodes/controller -run 'TestSimulation$$' -sim.steps 1000000
+	$(GO) test -count=1 -timeout 60m ./internal/nodes/controller -run JudgesTheForecast -judge.clusters 1000
 	$(GO) test -count=1 -timeout 60m ./internal/addresses/agent -run 'TestSimulation(WithClients|OfPrices)?$$' -sim.runs 100000
 	$(GO) test -run '^$$' -bench Failover -benchtime 1x -timeout 30m ./test/vpc
 	$(GO) test -count=1 -timeout 60m ./test/vpc -run 'TestNoNeedlessMove|TestSlowAzure' -stable.for 10m -stable.busy -azure.write 2m

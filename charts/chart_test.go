@@ -34,6 +34,8 @@ cluster                noderotation.io      rotationpolicies         get list wa
 cluster                noderotation.io      rotationpolicies/status  get patch update
 node-rotation-system   core                 pods                     create delete
 node-rotation-system   core                 events                   list
+node-rotation-system   core                 configmaps               create
+node-rotation-system   core                 configmaps:tasuki-history get update
 node-rotation-system   coordination.k8s.io  leases                   create get update
 `
 
@@ -42,15 +44,15 @@ func TestRights(t *testing.T) {
 	got := map[string][]string{} // scope, group and resource -> verbs
 	grant := func(scope string, rules []rbacv1.PolicyRule) {
 		for _, rule := range rules {
-			if len(rule.ResourceNames) > 0 || len(rule.NonResourceURLs) > 0 {
-				t.Errorf("%s: the table does not cover resourceNames or nonResourceURLs: %v", scope, rule)
+			if len(rule.NonResourceURLs) > 0 {
+				t.Errorf("%s: the table does not cover nonResourceURLs: %v", scope, rule)
 			}
 			for _, group := range rule.APIGroups {
 				if group == "" {
 					group = "core"
 				}
 				for _, resource := range rule.Resources {
-					key := strings.Join([]string{scope, group, resource}, " ")
+					key := strings.Join([]string{scope, group, strings.Join(append([]string{resource}, rule.ResourceNames...), ":")}, " ")
 					got[key] = append(got[key], rule.Verbs...)
 				}
 			}

@@ -515,7 +515,8 @@ spec:
                         - kubernetes.io/arch
                         description: |-
                           required are the labels without whose value there is no replacement. Without
-                          topology.kubernetes.io/zone a pod with a zonal volume may be left without a node. With
+                          topology.kubernetes.io/zone a pod with a zonal volume may be left without a node. The zone
+                          is given up only if it has too few instance types for the minValues of the NodePool. With
                           karpenter.sh/capacity-type a spot node is replaced only by a spot node, and an on-demand node never
                           goes back to spot.
                         items:
@@ -981,6 +982,14 @@ rules:
 - apiGroups: [""]
   resources: [events]
   verbs: [list]
+# The record that tasuki history reads. The right to create cannot be limited to a name.
+- apiGroups: [""]
+  resources: [configmaps]
+  verbs: [create]
+- apiGroups: [""]
+  resources: [configmaps]
+  resourceNames: [tasuki-history]
+  verbs: [get, update]
 # Leader election.
 - apiGroups: [coordination.k8s.io]
   resources: [leases]

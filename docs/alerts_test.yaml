@@ -222,3 +222,28 @@ tests:
         summary: No tasuki-controller reports a governed NodePool
         description: It does not run, does not lead, is not scraped, or no policy selects a NodePool. Nodes are left to expire.
         runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/runbook.md#absent
+
+- name: expiries
+  interval: 1m
+  input_series:
+  - {series: 'noderotation_nodes_expired_total{nodepool="bad"}', values: '0x129 1x90'}
+  - {series: 'noderotation_nodes_expired_total{nodepool="restarted"}', values: '_x10 1x210'} # counted before the first scrape
+  - {series: 'noderotation_nodes_expired_total{nodepool="good"}', values: '0x220'}
+  alert_rule_test:
+  - eval_time: 15m
+    alertname: TasukiNodeExpired
+    exp_alerts:
+    - exp_labels: {severity: warning, nodepool: restarted}
+      exp_annotations:
+        summary: Karpenter has expired a node of NodePool restarted before tasuki replaced it
+        description: Its pods moved without reserved room. tasuki history restarted says why it was not replaced.
+        runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/runbook.md#nodeexpired
+  - eval_time: 135m
+    alertname: TasukiNodeExpired
+    exp_alerts:
+    - exp_labels: {severity: warning, nodepool: bad}
+      exp_annotations:
+        summary: Karpenter has expired a node of NodePool bad before tasuki replaced it
+        description: Its pods moved without reserved room. tasuki history bad says why it was not replaced.
+        runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/runbook.md#nodeexpired
+  - {eval_time: 200m, alertname: TasukiNodeExpired}

@@ -2,7 +2,7 @@
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
-  name: tasuki-reader # tasuki plan, explain, status
+  name: tasuki-reader # tasuki plan, explain, status, history
 rules:
 - apiGroups: [karpenter.sh]
   resources: [nodepools, nodeclaims]
@@ -34,6 +34,10 @@ rules:
   verbs: [list]
 - apiGroups: ["*"] # to say whether a workload was scaled down
   resources: ["*/scale"]
+  verbs: [get]
+- apiGroups: [""] # past rotations and expiries
+  resources: [configmaps]
+  resourceNames: [tasuki-history]
   verbs: [get]
 - apiGroups: [coordination.k8s.io] # to say whether a controller runs
   resources: [leases]

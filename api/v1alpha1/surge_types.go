@@ -208,7 +208,8 @@ type Verify struct {
 // +kubebuilder:validation:XValidation:rule="!has(self.required) || !has(self.preferred) || !self.preferred.exists(k, k in self.required)",fieldPath=".preferred",messageExpression="self.preferred.filter(k, k in self.required)[0] + ' is in required too: remove it from one of the two'",message="a key is either required or preferred: remove it from one of the two"
 type MatchNodeRequirements struct {
 	// required are the labels without whose value there is no replacement. Without
-	// topology.kubernetes.io/zone a pod with a zonal volume may be left without a node. With
+	// topology.kubernetes.io/zone a pod with a zonal volume may be left without a node. The zone
+	// is given up only if it has too few instance types for the minValues of the NodePool. With
 	// karpenter.sh/capacity-type a spot node is replaced only by a spot node, and an on-demand node never
 	// goes back to spot.
 	//

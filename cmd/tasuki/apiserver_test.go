@@ -15,7 +15,6 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/tasuki-io/tasuki/internal/nodes/controller"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -28,6 +27,8 @@ import (
 	utilyaml "k8s.io/apimachinery/pkg/util/yaml"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/controller"
 )
 
 // apiServer serves objects on the wire: what tasuki's commands ask of a cluster, by a fake of
@@ -45,6 +46,7 @@ type apiServer struct {
 var resources = map[string]schema.GroupVersionKind{
 	"nodes":                {Version: "v1", Kind: "Node"},
 	"pods":                 {Version: "v1", Kind: "Pod"},
+	"configmaps":           {Version: "v1", Kind: "ConfigMap"},
 	"persistentvolumes":    {Version: "v1", Kind: "PersistentVolume"},
 	"nodepools":            {Group: "karpenter.sh", Version: "v1", Kind: "NodePool"},
 	"nodeclaims":           {Group: "karpenter.sh", Version: "v1", Kind: "NodeClaim"},
@@ -277,7 +279,7 @@ func resourcesOf(group, version string) metav1.APIResourceList {
 	for name, gvk := range resources {
 		if gvk.GroupVersion() == gv {
 			l.APIResources = append(l.APIResources, metav1.APIResource{
-				Name: name, Kind: gvk.Kind, Namespaced: name == "pods" || name == "poddisruptionbudgets" || name == "deployments" || name == "leases", Verbs: metav1.Verbs{"get", "list", "watch", "patch", "create"},
+				Name: name, Kind: gvk.Kind, Namespaced: name == "pods" || name == "poddisruptionbudgets" || name == "deployments" || name == "leases" || name == "configmaps", Verbs: metav1.Verbs{"get", "list", "watch", "patch", "create"},
 			})
 		}
 	}

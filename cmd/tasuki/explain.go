@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"io"
 	"time"
 
@@ -13,9 +14,14 @@ import (
 func newExplainCommand() *cobra.Command {
 	var cluster clusterFlags
 	var format outputFormat
+	var timezone string
 	explain := func(cmd *cobra.Command, pool, claim string) error {
 		if err := format.check(); err != nil {
 			return err
+		}
+		zone, err := parseZone(timezone)
+		if err != nil {
+			return cli.UsageError{Err: err}
 		}
 		inspector, _, err := cluster.newInspector()
 		if err != nil {
@@ -30,6 +36,7 @@ func newExplainCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
+		x.Zone = cmp.Or(zone, x.Zone)
 		return format.write(cmd.OutOrStdout(), x, func(out io.Writer) error { return writeExplanation(out, x, time.Now()) })
 	}
 	cmd := &cobra.Command{
@@ -68,6 +75,7 @@ Exit codes: 0 answered, 1 the cluster cannot be read, 2 a mistake in the command
 	for _, sub := range cmd.Commands() {
 		cluster.addTo(sub)
 		cluster.addNamespaceTo(sub)
+		addZoneFlag(sub, &timezone)
 		format.addTo(sub, "table", "json", "yaml")
 	}
 	return cmd

@@ -8,83 +8,144 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
+	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/cli"
 	"github.com/tasuki-io/tasuki/internal/nodes/controller"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
 func newFreezeCommand() *cobra.Command {
-	var cluster clusterFlags
+	var which poolChoice
 	var until string
 	var shorten bool
 	cmd := &cobra.Command{
 		Use:   "freeze NODEPOOL --until TIME|DURATION",
 		Short: "Start no rotation in a NodePool until a time",
 		Long: `Start no rotation in a NodePool until a time. A drain that has begun continues. Karpenter's expiry is not stopped. A longer
-freeze, or one that cannot be read and so does not end, is shortened only with --shorten.
+freeze, or one that cannot be read and so does not end, is shortened only with --shorten. With --all, such a freeze stays.
 
-You need the rights to get and patch NodePools.
+A date is the last day of the freeze, in the time zone of the pool's windows.
+
+You need the rights to get and patch NodePools. With --all or a date, you have to list NodePools or RotationPolicies, too.
 
 ` + exitCodes,
 		Example: `  tasuki freeze api --until 12h
-  tasuki freeze api --until 2026-12-27T00:00:00Z`,
-		Args:              cli.ExactOperands,
-		ValidArgsFunction: cluster.completeNames(&karpv1.NodePoolList{}, 1),
+  tasuki freeze api --until 2026-12-27T00:00:00Z
+  tasuki freeze --all --until 2027-01-03
+  tasuki freeze --all --until 3d`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			now := time.Now()
-			end, err := parseTimeOrDuration(until, now)
-			if err != nil {
-				return cli.UsageError{Err: err}
+			end, ok := parseMoment(until)
+			if until == "" {
+				return cli.UsageError{Err: errors.New("--until is missing: when does the freeze end?")}
+			} else if !ok {
+				return cli.UsageError{Err: fmt.Errorf("--until %q: write a time such as 2026-12-27T00:00:00Z, a date such as 2026-12-27, or a duration such as 12h or 3d", until)}
 			}
-			return changeFreeze(cmd, &cluster, args[0], func(pool rotation.NodePool) (rotation.Step, string, error) {
-				return rotation.FreezePool(pool, end, shorten, now)
+			return which.change(cmd, args, end.isDate, func(pool rotation.NodePool, zone *time.Location) (rotation.Step, string, error) {
+				step, before, err := rotation.FreezePool(pool, end.ahead(now, zone), shorten, now)
+				if which.all && errors.Is(err, rotation.ErrShortens) {
+					err = nil
+				}
+				return step, before, err
 			})
 		},
 	}
-	cluster.addTo(cmd)
-	cmd.Flags().StringVar(&until, "until", "", "when it ends, as 2026-12-27T00:00:00Z, or how long it lasts, as 12h")
+	which.addTo(cmd)
+	cmd.Flags().StringVar(&until, "until", "", "when it ends, as 2026-12-27T00:00:00Z or 2026-12-27, or how long it lasts, as 12h or 3d")
 	cmd.Flags().BoolVar(&shorten, "shorten", false, "also if the NodePool is frozen for longer")
 	return cmd
 }
 
 func newUnfreezeCommand() *cobra.Command {
-	var cluster clusterFlags
+	var which poolChoice
 	cmd := &cobra.Command{
 		Use:   "unfreeze NODEPOOL",
 		Short: "End the freeze of a NodePool",
 		Long: `End the freeze of a NodePool. Rotations may start again at once. If tasuki has frozen the NodePool because workloads did not
-recover, a freeze by a person stays: run the command again to end it, too.
+recover, a freeze by a person stays: run the command again to end it, too. --all ends only the freezes of people.
 
 You need the rights to get and patch NodePools.
 
 ` + exitCodes,
-		Example:           "  tasuki unfreeze api",
-		Args:              cli.ExactOperands,
-		ValidArgsFunction: cluster.completeNames(&karpv1.NodePoolList{}, 1),
+		Example: `  tasuki unfreeze api
+  tasuki unfreeze --all`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return changeFreeze(cmd, &cluster, args[0], func(pool rotation.NodePool) (rotation.Step, string, error) {
+			return which.change(cmd, args, false, func(pool rotation.NodePool, _ *time.Location) (rotation.Step, string, error) {
+				if why := pool.NotRecovered(); why != "" && which.all {
+					printf(cmd.OutOrStdout(), "NodePool %s stays frozen until you unfreeze it by name, because workloads did not recover: %s\n", pool.Name, why)
+					delete(pool.Annotations, rotation.AnnotationNotRecovered)
+				}
 				step, before := rotation.UnfreezePool(pool)
 				return step, before, nil
 			})
 		},
 	}
-	cluster.addTo(cmd)
+	which.addTo(cmd)
 	return cmd
 }
 
+// poolChoice is the NodePool that a command names, or all of them.
+type poolChoice struct {
+	cluster clusterFlags
+	all     bool
+}
+
+func (c *poolChoice) addTo(cmd *cobra.Command) {
+	c.cluster.addTo(cmd)
+	cmd.Flags().BoolVar(&c.all, "all", false, "all NodePools, instead of a name")
+	cmd.ValidArgsFunction = c.cluster.completeNames(&karpv1.NodePoolList{}, 1)
+	cmd.Args = func(cmd *cobra.Command, args []string) error {
+		if !c.all {
+			return cli.ExactOperands(cmd, args)
+		} else if len(args) > 0 {
+			return fmt.Errorf("unexpected argument %q: give either a NodePool or --all", args[0])
+		}
+		return nil
+	}
+}
+
+// freezeChange returns the write for a NodePool whose windows are in a time zone, and the freeze that it has.
+type freezeChange func(rotation.NodePool, *time.Location) (step rotation.Step, before string, err error)
+
+// change changes the freeze of each NodePool. One that fails does not stop the others.
+func (c *poolChoice) change(cmd *cobra.Command, names []string, needsZone bool, change freezeChange) error {
+	ctx := cmd.Context()
+	inspector, to, err := c.cluster.newInspector()
+	var pools karpv1.NodePoolList
+	var policies v1alpha1.RotationPolicyList
+	if err == nil && c.all {
+		err = to.List(ctx, &pools)
+	}
+	if err == nil && needsZone {
+		err = optionalPolicies{to}.List(ctx, &policies)
+	}
+	if err != nil {
+		return err
+	}
+	for _, p := range pools.Items {
+		names = append(names, p.Name)
+	}
+	if len(names) == 0 {
+		fmt.Fprintln(cmd.OutOrStdout(), "There is no NodePool in this cluster.")
+	}
+	var errs []error
+	for _, name := range names {
+		pool, zone, err := inspector.NodePoolInZone(ctx, name, policies.Items)
+		if err == nil {
+			err = changeFreeze(cmd, to, pool, zone, change)
+		}
+		errs = append(errs, err)
+	}
+	return errors.Join(errs...)
+}
+
 // changeFreeze writes what change returns for the NodePool, and prints the freeze before and after.
-func changeFreeze(cmd *cobra.Command, cluster *clusterFlags, name string, change func(rotation.NodePool) (rotation.Step, string, error)) error {
-	inspector, to, err := cluster.newInspector()
-	if err != nil {
-		return err
-	}
-	pool, err := inspector.NodePool(cmd.Context(), name)
-	if err != nil {
-		return err
-	}
-	step, before, err := change(pool)
+func changeFreeze(cmd *cobra.Command, to client.Writer, pool rotation.NodePool, zone *time.Location, change freezeChange) error {
+	name := pool.Name
+	step, before, err := change(pool, zone)
 	switch {
 	case errors.Is(err, rotation.ErrShortens):
 		return fmt.Errorf("%w: %w: --shorten does it all the same", errRefused, err)
@@ -103,18 +164,4 @@ func changeFreeze(cmd *cobra.Command, cluster *clusterFlags, name string, change
 	}
 	fmt.Fprintf(cmd.OutOrStdout(), "NodePool %s: freeze %s -> %s\n", name, before, cmp.Or(after, "none"))
 	return nil
-}
-
-func parseTimeOrDuration(text string, now time.Time) (time.Time, error) {
-	if text == "" {
-		return time.Time{}, errors.New("--until is missing: when does the freeze end?")
-	}
-	if d, err := time.ParseDuration(text); err == nil {
-		return now.Add(d), nil
-	}
-	at, err := time.Parse(time.RFC3339, text)
-	if err != nil {
-		return time.Time{}, fmt.Errorf("--until %q: write a time such as 2026-12-27T00:00:00Z, or a duration such as 12h (3 days are 72h)", text)
-	}
-	return at, nil
 }

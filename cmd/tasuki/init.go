@@ -24,6 +24,7 @@ type initCommand struct {
 	input    inputFlags
 	windows  []string
 	timezone string
+	maxAge   string
 }
 
 func newInitCommand() *cobra.Command {
@@ -32,28 +33,32 @@ func newInitCommand() *cobra.Command {
 		Use:   "init [NODEPOOL...]",
 		Short: "Print a policy for your NodePools and your hours",
 		Long: `Print a RotationPolicy for the NodePools that you name, or for all that have none. It has the gentlest settings with which
-the forecast loses the fewest nodes. NodePools that need different settings get a policy each. Nothing is written.
+the forecast loses the fewest nodes. NodePools that need different settings get a policy each. If a NodePool that you name
+has a policy, you get that policy with the new hours. A comment says how long nodes will live. Nothing is written.
 
 Notes on standard error list the workloads that will hold up a node. If the hours cannot work, a note names the smallest change
 that does. It reads the cluster or files, as tasuki plan does.
 
 Exit codes: 0 no problem; 1 a mistake in the command line or the input, or the cluster cannot be read; 2 a NodePool is left out,
-because no policy with these hours works; 3 the policy is printed, but the forecast loses a node to its expiry.`,
+because no policy with these hours works; 3 the policy is printed, but a node will expire, or get older than --max-age.`,
 		Example: `  tasuki init --window "Sat 02:00-06:00" --timezone Asia/Tokyo > policy.yaml
-  tasuki init api --window "mon-fri 22:00-4:00" --timezone Europe/Berlin -f nodepool.yaml`,
+  tasuki init api --window "mon-fri 22:00-4:00" --timezone Europe/Berlin -f nodepool.yaml
+  tasuki init api --window "Wed,Sun 0-8" --timezone UTC --max-age 21d`,
 		Annotations: map[string]string{usageExitCode: fmt.Sprint(exitPlanInput)},
 		RunE:        c.run,
 	}
 	c.input.addTo(cmd)
 	cmd.Flags().StringArrayVar(&c.windows, "window", nil, "days and `hours` in which a replacement may start, as \"Wed,Sat 02:00-06:00\"; may be repeated")
 	cmd.Flags().StringVar(&c.timezone, "timezone", "", "time `zone` of the hours, as Asia/Tokyo or UTC")
+	cmd.Flags().StringVar(&c.maxAge, "max-age", "", "`age` before which every node is replaced, as 30d; nodes with expireAfter Never stay without it")
 	return cmd
 }
 
 func (c *initCommand) run(cmd *cobra.Command, pools []string) error {
 	now, timeErr := c.input.check()
 	hours, err := c.parseHours()
-	if err := errors.Join(timeErr, err, refuseFileAsPool(pools)); err != nil {
+	maxAge, ageErr := c.parseMaxAge()
+	if err := errors.Join(timeErr, err, ageErr, refuseFileAsPool(pools)); err != nil {
 		return cli.UsageError{Err: err}
 	}
 	writeNotes(cmd.ErrOrStderr(), zoneNotes(c.timezone))
@@ -75,7 +80,7 @@ func (c *initCommand) run(cmd *cobra.Command, pools []string) error {
 		return err
 	}
 	stop := cli.ShowProgress(cmd.ErrOrStderr(), func() string { return "trying settings" })
-	p, err := in.objects.Propose(cmd.Context(), *draft[0].Value.(*v1alpha1.RotationPolicy), hours, pools, now)
+	p, err := in.objects.Propose(cmd.Context(), *draft[0].Value.(*v1alpha1.RotationPolicy), hours, pools, maxAge, now)
 	if stop(); err != nil {
 		return err
 	}
@@ -87,8 +92,23 @@ func (c *initCommand) run(cmd *cobra.Command, pools []string) error {
 		return exitCodeError{exitPlanFatal, fmt.Errorf("no policy was printed for NodePool %s", strings.Join(p.LeftOut, ", "))}
 	case p.Lost > 0:
 		return exitCodeError{exitPlanLoses, fmt.Errorf("the policy was printed, but its forecast loses %s in %d days", human.Count(p.Lost, "node"), p.Days)}
+	case len(p.Gaps) > 0:
+		return exitCodeError{exitPlanLoses, fmt.Errorf("the policy was printed, but the nodes of NodePool %s expire in a gap between windows", strings.Join(p.Gaps, ", "))}
+	case len(p.TooOld) > 0:
+		return exitCodeError{exitPlanLoses, fmt.Errorf("the policy was printed, but nodes of NodePool %s get older than --max-age", strings.Join(p.TooOld, ", "))}
 	}
 	return nil
+}
+
+func (c *initCommand) parseMaxAge() (time.Duration, error) {
+	if c.maxAge == "" {
+		return 0, nil
+	}
+	age, ok := parseDuration(c.maxAge)
+	if !ok || age < time.Hour || age > 365*24*time.Hour {
+		return 0, fmt.Errorf("--max-age %q: write a duration from 1h to 365d, such as 30d, 4w or 720h", c.maxAge)
+	}
+	return age, nil
 }
 
 func (c *initCommand) parseHours() (all []proposal.Hours, err error) {

@@ -15,8 +15,10 @@ import (
 	"github.com/spf13/cobra"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
+	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/deploy"
 	"github.com/tasuki-io/tasuki/internal/cli"
+	"github.com/tasuki-io/tasuki/internal/human"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
 	"github.com/tasuki-io/tasuki/internal/nodes/report"
 )
@@ -75,6 +77,40 @@ type planInput struct {
 
 var manifestReader = sync.OnceValues(func() (*manifest.Reader, error) { return manifest.NewReader(report.ManifestKinds(deploy.CRD())...) })
 
+// readWithPolicies is read, as if the policies of these files were applied. It reads them first, because their mistakes need no cluster.
+func (f *inputFlags) readWithPolicies(cmd *cobra.Command, files []string, forPage bool) (planInput, error) {
+	if len(files) == 0 {
+		return f.read(cmd, forPage)
+	}
+	if slices.Contains(files, "-") && slices.Contains(f.files, "-") {
+		return planInput{}, cli.UsageError{Err: errors.New("--policy and -f both read standard input: give one of them a file")}
+	}
+	reader, err := manifestReader()
+	if err != nil {
+		return planInput{}, err
+	}
+	read, err := reader.Read(files, cmd.InOrStdin())
+	if err != nil {
+		return planInput{}, err
+	}
+	var policies []v1alpha1.RotationPolicy
+	for _, o := range read {
+		if p, ok := o.Value.(*v1alpha1.RotationPolicy); ok {
+			policies = append(policies, *p)
+		}
+	}
+	if len(policies) == 0 {
+		return planInput{}, fmt.Errorf("--policy %s: there is no RotationPolicy in it: tasuki init writes one", strings.Join(files, ", "))
+	}
+	f.beforeInstall = true
+	in, err := f.read(cmd, false)
+	in.objects, in.source = in.objects.WithPolicies(policies), in.source+" with "+strings.Join(files, ", ")
+	if others := len(read) - len(policies); others > 0 {
+		in.notes = append(in.notes, fmt.Sprintf("--policy reads only RotationPolicies, and skips %s", human.Count(others, "other object")))
+	}
+	return in, err
+}
+
 // read reads the files, or the cluster if there are none.
 func (f *inputFlags) read(cmd *cobra.Command, forPage bool) (planInput, error) {
 	if len(f.files) > 0 {
@@ -117,7 +153,7 @@ func (f *inputFlags) readFiles(cmd *cobra.Command, forPage bool) (in planInput, 
 	}
 	in.source, in.notes = strings.Join(f.files, ", "), append(skipped, in.notes...)
 	if len(in.objects.NodePools) == 0 {
-		return in, fmt.Errorf("there is no NodePool to plan for in %s: add the output of 'kubectl get nodepools,nodeclaims,nodes -o yaml', or -R for subdirectories", in.source)
+		return in, fmt.Errorf("there is no NodePool to plan for in %s: write --policy instead of -f to plan on your cluster, add a file with the NodePools, or -R for subdirectories", in.source)
 	}
 	return in, nil
 }

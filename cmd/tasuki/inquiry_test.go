@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -90,7 +91,10 @@ func siteCluster(ts *testscript.TestScript, _ bool, files []string) {
 func siteExits(ts *testscript.TestScript, _ bool, args []string) {
 	want, err := strconv.Atoi(args[0])
 	ts.Check(err)
-	args = args[1:]
+	args = slices.Clone(args[1:])
+	if i := slices.Index(args, "--policy"); i >= 0 {
+		args[i+1] = ts.MkAbs(args[i+1])
+	}
 	if s := siteOf(ts); s.server != nil {
 		args = append(args, "--kubeconfig", s.kubeconfig)
 	}

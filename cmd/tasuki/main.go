@@ -91,8 +91,8 @@ func newRootCommand(stdout, stderr io.Writer) *cobra.Command {
 		Short: "Replace Karpenter nodes inside maintenance windows",
 		Long: `Replace the nodes of a Karpenter cluster inside maintenance windows.
 
-init, plan, status, explain, rotate and freeze ask a cluster. Floating IP addresses are the
-work of tasuki-agent, which has commands of its own.`,
+init, plan, status, explain, history, rotate and freeze ask a cluster. Floating IP addresses
+are the work of tasuki-agent, which has commands of its own.`,
 		Example: `  tasuki plan -f policy.yaml -f nodepool.yaml
   tasuki status`,
 		Annotations:   map[string]string{cobra.CommandDisplayNameAnnotation: programName},
@@ -102,7 +102,7 @@ work of tasuki-agent, which has commands of its own.`,
 		SilenceErrors: true,
 	}
 	cli.AddVersionFlag(root, programName+" "+build.Version())
-	root.AddCommand(newInitCommand(), newPlanCommand(), newStatusCommand(), newExplainCommand(), newRotateCommand(), newFreezeCommand(), newUnfreezeCommand(), newCleanupCommand(), &cobra.Command{
+	root.AddCommand(newInitCommand(), newPlanCommand(), newStatusCommand(), newExplainCommand(), newHistoryCommand(), newRotateCommand(), newFreezeCommand(), newUnfreezeCommand(), newCleanupCommand(), &cobra.Command{
 		Use: "version", Short: "Print the version", Args: cli.ExactOperands, Example: "  tasuki version",
 		Run: func(cmd *cobra.Command, _ []string) { fmt.Fprintln(cmd.OutOrStdout(), programName, build.Version()) },
 	})

@@ -80,9 +80,12 @@ func writeStatusTable(out io.Writer, overviews []explain.Overview, now time.Time
 		return err
 	}
 	w := cli.NewTable(out)
-	fmt.Fprintln(w, "NODEPOOL\tPOLICY\tWINDOW\tDUE\tON THE ROTATION\tLAST\tSTATE\tNEXT")
+	fmt.Fprintln(w, "NODEPOOL\tPOLICY\tWINDOW\tDUE\tON THE ROTATION\tLAST\tSTATE\tNEXT\tOLDEST")
 	for _, o := range overviews {
-		rotating, last, next := "-", "-", "-"
+		rotating, last, next, oldest := "-", "-", "-", "-"
+		if o.Oldest != nil {
+			oldest = duration.HumanDuration(time.Duration(o.Oldest.AgeSeconds) * time.Second)
+		}
 		if o.Rotation != nil {
 			var all []string
 			for _, r := range append([]explain.Progress{*o.Rotation}, o.OtherRotations...) {
@@ -100,7 +103,7 @@ func writeStatusTable(out io.Writer, overviews []explain.Overview, now time.Time
 		if !o.Wake.IsZero() {
 			next = "in " + duration.HumanDuration(max(0, o.Wake.Sub(now)))
 		}
-		printf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", o.NodePool, cmp.Or(o.Policy, "-"), windowState(o, now), dueCount(o.Census), rotating, last, o.Reason, next)
+		printf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", o.NodePool, cmp.Or(o.Policy, "-"), windowState(o, now), dueCount(o.Census), rotating, last, o.Reason, next, oldest)
 	}
 	if err := w.Flush(); err != nil {
 		return err
@@ -163,54 +166,6 @@ const (
 	maxTurnsInTable    = 50
 )
 
-// writeExplanation writes an explanation for people, in the time zone of this machine.
-func writeExplanation(out io.Writer, x explain.Explanation, now time.Time) error {
-	w := cli.NewTable(out)
-	about, policy := "NodePool "+x.NodePool, "which no RotationPolicy governs"
-	if x.NodeClaim != "" {
-		about = fmt.Sprintf("NodeClaim %s of %s", x.NodeClaim, about)
-	}
-	if x.Policy != "" {
-		policy = "governed by RotationPolicy " + x.Policy
-	}
-	printf(w, "%s, %s\n\n  %s: %s\n", about, policy, x.Code, x.Message)
-	if !x.Until.IsZero() {
-		printf(w, "  until\t%s\n", formatTimeAndDistance(x.Until, now))
-	}
-	writeNumbers(w, x.Numbers)
-	printf(w, "  see\tdocs/nodes/runbook.md#%s\n", strings.ToLower(string(x.Code)))
-	for i, b := range x.Also {
-		if i == 0 {
-			printf(w, "\n  Also in the way:\n")
-		}
-		until := ""
-		if !b.Until.IsZero() {
-			until = ", until " + formatTimeAndDistance(b.Until, now)
-		}
-		printf(w, "  %s\t%s%s\n", b.Code, b.Message, until)
-	}
-	if x.Rotation != nil {
-		writeRotation(w, x.Rotation, now)
-		for i := range x.OtherRotations {
-			writeRotation(w, &x.OtherRotations[i], now)
-		}
-	}
-	if x.Outlook != nil {
-		writeOutlook(w, x.Outlook, now)
-	}
-	if err := w.Flush(); err != nil {
-		return err
-	}
-	writeHeldUp(out, x.HeldUp, time.UTC, time.RFC3339)
-	if len(x.Findings) > 0 {
-		printf(out, "\n  Findings:\n")
-		for _, f := range x.Findings {
-			printf(out, "  %s %s: %s\n      to change that: %s\n", f.Severity, f.Code, f.Message, f.Remedy)
-		}
-	}
-	return nil
-}
-
 // writeNumbers writes values with the formulas that they come from.
 func writeNumbers(w io.Writer, numbers []rotation.NamedValue) {
 	for _, n := range numbers {
@@ -219,91 +174,6 @@ func writeNumbers(w io.Writer, numbers []rotation.NamedValue) {
 		} else {
 			printf(w, "  %s\t%s\t= %s\n", n.Name, n.Value, n.Formula)
 		}
-	}
-}
-
-func writeRotation(w io.Writer, r *explain.Progress, now time.Time) {
-	printf(w, "\n  On the rotation: NodeClaim %s\n", r.NodeClaim)
-	printf(w, "  node\t%s\n  phase\t%s, mode %s\n", cmp.Or(r.Node, "-"), r.Phase, r.Mode)
-	printf(w, "  since\t%s\n", formatTimeAndDistance(r.Since, now))
-	switch {
-	case !r.Until.IsZero() && r.Phase == rotation.PhaseDrain:
-		printf(w, "  pods killed\t%s\n", formatTimeAndDistance(r.Until, now))
-	case !r.Until.IsZero() && r.Phase == rotation.PhaseVerify:
-		printf(w, "  else frozen\t%s\n", formatTimeAndDistance(r.Until, now))
-	case !r.Until.IsZero() && r.Phase == rotation.PhaseHooks:
-		printf(w, "  waits until\t%s\n", formatTimeAndDistance(r.Until, now))
-	case !r.Until.IsZero():
-		printf(w, "  given up\t%s\n", formatTimeAndDistance(r.Until, now))
-	case r.Phase == rotation.PhaseDrain && !r.StuckAt.IsZero():
-		printf(w, "  pods killed\tnever: the NodeClaim has no terminationGracePeriod\n")
-	}
-	if !r.StuckAt.IsZero() {
-		printf(w, "  stuck\t%s\n", formatTimeAndDistance(r.StuckAt, now))
-	}
-	printf(w, "  waits for\t%s\n", r.WaitsFor)
-	label := "held by"
-	for _, h := range r.Blockers {
-		printf(w, "  %s\t%s\n", label, h)
-		label = ""
-	}
-	if n := len(r.Pods); n > 0 {
-		more := ""
-		if n > maxPodsInTable {
-			more = fmt.Sprintf(" and %d more", n-maxPodsInTable)
-		}
-		printf(w, "  pods left\t%s%s\n", strings.Join(r.Pods[:min(n, maxPodsInTable)], ", "), more)
-	}
-}
-
-func writeOutlook(w io.Writer, o *explain.Outlook, now time.Time) {
-	printf(w, "\n  When: NodeClaim %s\n", o.NodeClaim)
-	switch {
-	case o.Lost != "":
-		printf(w, "  forecast\tLOST: it expires first, and %s keeps it from rotating until then\n", o.Lost)
-	case !o.Start.IsZero():
-		printf(w, "  forecast\tits rotation starts at %s (%s)\n", formatTimeAndDistance(o.Start, now), o.Mode)
-	}
-	if !o.Drifted.IsZero() {
-		printf(w, "  drifted\t%s\n", formatTimeAndDistance(o.Drifted, now))
-	}
-	if !o.Due.IsZero() {
-		printf(w, "  due past\t%s\n", formatTimeAndDistance(o.Due, now))
-	}
-	if o.Deadline.IsZero() {
-		printf(w, "  deadline\tnone: it never expires\n")
-		return
-	}
-	printf(w, "  in time\tif it starts by %s\n", formatTimeAndDistance(o.Latest, now))
-	printf(w, "  deadline\t%s\n", formatTimeAndDistance(o.Deadline, now))
-	printf(w, "  chances\t%d\n", o.Chances)
-	label := "windows"
-	for _, win := range o.Windows {
-		text := formatLocalTime(win.Start) + " until " + formatLocalTime(win.End)
-		switch {
-		case win.Start.IsZero() && win.End.IsZero():
-			text = "always open"
-		case win.End.IsZero():
-			text = "from " + formatLocalTime(win.Start) + " on"
-		case win.Start.IsZero():
-			text = "until " + formatLocalTime(win.End)
-		}
-		printf(w, "  %s\t%s\n", label, text)
-		label = ""
-	}
-}
-
-func formatLocalTime(t time.Time) string { return t.Local().Format("2006-01-02 15:04 MST") }
-
-// formatTimeAndDistance returns a local time, and how far away it is.
-func formatTimeAndDistance(t, now time.Time) string {
-	switch d := t.Sub(now); {
-	case t.IsZero():
-		return "-"
-	case d < 0:
-		return fmt.Sprintf("%s, %s ago", formatLocalTime(t), duration.HumanDuration(-d))
-	default:
-		return fmt.Sprintf("%s, in %s", formatLocalTime(t), duration.HumanDuration(d))
 	}
 }
 

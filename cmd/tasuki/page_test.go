@@ -42,14 +42,16 @@ func TestPageHasOnlyWhatAPlanNeeds(t *testing.T) {
 			for _, m := range editableText.FindAllStringSubmatch(whole, -1) {
 				embedded += html.UnescapeString(m[1]) + "---\n"
 			}
-			if diff := cmp.Diff(plan("json", "", source...), plan("json", embedded, "-f", "-")); diff != "" {
+			unseen := regexp.MustCompile(`"unseen": \[[^]]*\]`) // only a cluster can say that a pool has no pods
+			if diff := cmp.Diff(unseen.ReplaceAllString(plan("json", "", source...), ""), unseen.ReplaceAllString(plan("json", embedded, "-f", "-"), "")); diff != "" {
 				t.Errorf("plans (-of the input +of the page):\n%s", diff)
 			}
 			if plans := plan("json", "", source...); !strings.Contains(plans, "shop/db") || strings.Contains(plans, "blog/blog") {
 				t.Errorf("only the budget of the pod that is not restarted holds up a node:\n%s", plans)
 			}
+			noPods := regexp.MustCompile(` The input has no pods of NodePool api, and pods can hold up a node\.`)
 			shown := regexp.MustCompile(`(?s)<div id="plans".*<section id="simulator"`).FindString
-			if diff := cmp.Diff(shown(whole), shown(plan("html", embedded, "-f", "-"))); diff != "" {
+			if diff := cmp.Diff(noPods.ReplaceAllString(shown(whole), ""), noPods.ReplaceAllString(shown(plan("html", embedded, "-f", "-")), "")); diff != "" {
 				t.Errorf("pages (-of the input +of the page):\n%s", diff)
 			}
 			for _, want := range []string{"drainBlocked", "Headroom", "no room"} {

@@ -34,6 +34,7 @@ type planCommand struct {
 	format   outputFormat
 	days     int
 	timezone string
+	policies []string
 }
 
 func newPlanCommand() *cobra.Command {
@@ -45,23 +46,24 @@ func newPlanCommand() *cobra.Command {
 what needs a person, and the schedule: which node is replaced in which window, and which node expires first. Cost and formulas
 come last. Nothing is written.
 
-Without -f it reads the cluster of the kubeconfig. With -f it reads RotationPolicies, NodePools and, if you have them,
+Without -f it reads the cluster of the kubeconfig. --policy adds the policies of a file, as if you had applied them. With -f it reads RotationPolicies, NodePools and, if you have them,
 NodeClaims, Nodes, Pods, PodDisruptionBudgets, PersistentVolumes and workloads, as 'kubectl get -o yaml' prints them.
 It skips other kinds, and refuses what an API server would refuse. The limit is 1 GiB.
 
 Exit codes: 0 no problem; 1 a mistake in the command line or the input, or the cluster cannot be read; 2 a fatal finding: no
-node of that NodePool is rotated; 3 the forecast loses a node to its expiry.`,
+node of that NodePool is rotated; 3 a node will expire before its rotation.`,
 		Example: `  tasuki plan
+  tasuki plan --policy policy.yaml
   tasuki plan api --days 90 --tz Local
   tasuki plan -f policy.yaml -f nodepool.yaml
   tasuki plan -f policy.yaml -f nodepool.yaml -f nodeclaims.yaml --at 2026-12-01T00:00:00Z
-  kubectl get nodepools,nodeclaims -o yaml | tasuki plan -f policy.yaml -f - -o json
   tasuki plan -o html > plan.html                # and edit the policy in it`,
 		Annotations: map[string]string{usageExitCode: fmt.Sprint(exitPlanInput)},
 		RunE:        p.run,
 	}
 	p.input.addTo(cmd)
 	p.format.addTo(cmd, "table", "json", "yaml", "html")
+	cmd.Flags().StringArrayVarP(&p.policies, "policy", "p", nil, "`file` with policies that replace those of the same name, - for stdin; may be repeated")
 	cmd.Flags().IntVar(&p.days, "days", defaultPlanDays, "how many days to plan for, at most 400")
 	cmd.Flags().StringVar(&p.timezone, "tz", "", "time `zone` of the table and the page, as Asia/Tokyo, UTC or Local (default: that of the policy's windows, UTC if they have several)")
 	return cmd
@@ -72,7 +74,7 @@ func (p *planCommand) run(cmd *cobra.Command, pools []string) error {
 	if err := errors.Join(err, refuseFileAsPool(pools)); err != nil {
 		return cli.UsageError{Err: err}
 	}
-	in, err := p.input.read(cmd, p.format.value == "html")
+	in, err := p.input.readWithPolicies(cmd, p.policies, p.format.value == "html")
 	in.notes = append(in.notes, in.objects.UnknownNameNotes()...)
 	notes := in.notes
 	defer func() { writeNotes(cmd.ErrOrStderr(), notes) }() // after the answer
@@ -127,12 +129,20 @@ func (p *planCommand) checkFlags() (now time.Time, zone *time.Location, err erro
 	if now, err = p.input.check(); err != nil {
 		return now, nil, err
 	}
-	if p.timezone != "" {
-		if zone, err = time.LoadLocation(p.timezone); err != nil {
-			return now, nil, fmt.Errorf("--tz %q is no time zone that is known here: write a name such as Asia/Tokyo, or UTC, or Local for that of this machine%s", p.timezone, suggestZone(p.timezone))
-		}
+	zone, err = parseZone(p.timezone)
+	return now, zone, err
+}
+
+// parseZone returns the time zone of the flag --tz, or nil if that is empty.
+func parseZone(name string) (*time.Location, error) {
+	if name == "" {
+		return nil, nil
 	}
-	return now, zone, nil
+	zone, err := time.LoadLocation(name)
+	if err != nil {
+		return nil, fmt.Errorf("--tz %q is no time zone that is known here: write a name such as Asia/Tokyo, or UTC, or Local for that of this machine%s", name, suggestZone(name))
+	}
+	return zone, nil
 }
 
 // readSimulator is replaced in tests, because the simulator would fill their output.

@@ -49,6 +49,9 @@ func writeProblems(out io.Writer, p report.Plan, from, to time.Time) {
 		printf(out, "  Lost: %s\n", p.LostNodes())
 		printf(out, "  Karpenter deletes a lost node at its deadline, before a replacement is ready. docs/nodes/runbook.md#why-no-rotation-starts\n  explains the words. To replace a node earlier: tasuki rotate NODE --now\n")
 	}
+	for _, line := range p.Doubts() {
+		printf(out, "  %s\n", human.Times(p.Zone, line))
+	}
 	writeFindings(out, p)
 	_, layout := describeZone(p.Zone, from, to)
 	writeHeldUp(out, p.HeldUp, p.Zone, layout)
@@ -121,7 +124,7 @@ func writeFindings(out io.Writer, p report.Plan) {
 	count := map[string]int{}
 	for _, f := range p.Findings {
 		if count[f.Code]++; count[f.Code] <= maxFindingsInTable {
-			printf(out, "  %s %s: %s\n      to change that: %s\n", f.Severity, f.Code, human.Formula(f.Message), human.Advice(f.Remedy))
+			printf(out, "  %s %s: %s\n      to change that: %s\n", f.Severity, f.Code, inZone(p.Zone, f.Message), human.Advice(f.Remedy))
 		}
 	}
 	for _, f := range p.Findings {
@@ -174,7 +177,7 @@ func writeForecast(out io.Writer, p report.Plan, layout string) {
 	w := cli.NewTable(out)
 	fmt.Fprintln(w, "  NODECLAIM\tSTART\tDEADLINE\tMARGIN\tHOW")
 	shown, more := map[bool]int{}, 0 // lost or not
-	for _, t := range p.Turns {
+	for i, t := range p.Turns {
 		if shown[t.Lost != ""]++; shown[t.Lost != ""] > maxTurnsInTable {
 			more++
 			continue
@@ -182,6 +185,8 @@ func writeForecast(out io.Writer, p report.Plan, layout string) {
 		how, start := t.How(), t.Start.In(p.Zone).Format(layout)
 		if t.Lost != "" {
 			how, start = "LOST: "+t.Lost, "-"
+		} else if risk := p.Forecast[i].AtRisk; risk != "" {
+			how = "AT RISK: " + risk
 		}
 		deadline, margin := t.Deadline.In(p.Zone).Format(layout), human.Duration(t.Margin().Round(time.Second))
 		if t.Deadline.IsZero() {

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
+	"github.com/tasuki-io/tasuki/internal/nodes/history"
 	"github.com/tasuki-io/tasuki/internal/nodes/report"
 	"github.com/tasuki-io/tasuki/internal/reference"
 )
@@ -16,6 +17,7 @@ func TestReferenceOfTheCommands(t *testing.T) {
 		"tasuki plan":              []report.Plan{},
 		"tasuki explain nodepool":  explain.Explanation{},
 		"tasuki explain nodeclaim": explain.Explanation{},
+		"tasuki history":           []history.Entry{},
 		"tasuki status":            []explain.Overview{},
 	})
 }

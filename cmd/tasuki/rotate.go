@@ -2,12 +2,14 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
 	authenticationv1 "k8s.io/api/authentication/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/internal/cli"
@@ -21,7 +23,7 @@ func newRotateCommand() *cobra.Command {
 	outsideWindows := false
 	cmd := &cobra.Command{
 		Use:   "rotate NODE",
-		Short: "Ask for the rotation of one node",
+		Short: "Ask for the rotation of one node, or of a whole NodePool",
 		Long: `Ask the controller to rotate one node in the next window, whatever its age. Give the name of the Node or of its NodeClaim. With --now it may also rotate outside windows. All
 other checks stay the same. The request is an annotation on the NodeClaim with your name in the cluster. It holds for one
 attempt, and the log and the Event of the start quote it.
@@ -32,21 +34,43 @@ You need the rights of tasuki explain, and the right to patch NodeClaims.
 
 ` + exitCodes,
 		Example: `  tasuki rotate node-a
-  tasuki rotate api-x7k2p --now`,
+  tasuki rotate api-x7k2p --now
+  tasuki rotate nodepool api`,
 		Args:              cli.ExactOperands,
 		ValidArgsFunction: cluster.completeNames(&karpv1.NodeClaimList{}, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			request := rotation.RequestWindow
-			if outsideWindows {
-				request = rotation.RequestNow
-			}
-			return requestRotation(cmd, &cluster, args[0], request)
+			return requestRotation(cmd, &cluster, args[0], requestFor(outsideWindows))
 		},
 	}
 	cluster.addTo(cmd)
 	cluster.addNamespaceTo(cmd)
 	cmd.Flags().BoolVar(&outsideWindows, "now", false, "also outside windows")
+	cmd.AddCommand(newRotatePoolCommand())
 	return cmd
+}
+
+func requestFor(outsideWindows bool) string {
+	if outsideWindows {
+		return rotation.RequestNow
+	}
+	return rotation.RequestWindow
+}
+
+func whoAsks(ctx context.Context, c client.Client) (string, error) {
+	var whoAmI authenticationv1.SelfSubjectReview
+	if err := c.Create(ctx, &whoAmI); err != nil {
+		return "", fmt.Errorf("ask the cluster who is asking, for the controller to quote: %w", err)
+	}
+	return whoAmI.Status.UserInfo.Username, nil
+}
+
+// refusal returns the error of a request that could not take effect, with advice.
+func refusal(s *rotation.Snapshot, err error) error {
+	if e, ok := errors.AsType[rotation.CannotStartError](err); ok {
+		e.Why = finding.WithAdvice(s, e.Why)
+		err = e
+	}
+	return fmt.Errorf("%w: %w", errRefused, err)
 }
 
 func requestRotation(cmd *cobra.Command, cluster *clusterFlags, name, request string) error {
@@ -57,24 +81,22 @@ func requestRotation(cmd *cobra.Command, cluster *clusterFlags, name, request st
 	}
 	claim, pool, err := inspector.FindClaim(ctx, name)
 	if err != nil {
+		if _, noPool := inspector.NodePool(ctx, name); noPool == nil {
+			err = fmt.Errorf("%w: for all nodes of that NodePool, write tasuki rotate nodepool %s", err, name)
+		}
 		return err
 	}
 	s, err := inspector.Snapshot(ctx, pool)
 	if err != nil {
 		return err
 	}
-	var whoAmI authenticationv1.SelfSubjectReview
-	if err := to.Create(ctx, &whoAmI); err != nil {
-		return fmt.Errorf("ask the cluster who is asking, for the controller to quote: %w", err)
-	}
-	user := whoAmI.Status.UserInfo.Username
-	step, err := rotation.RequestRotation(*s, claim, request, user, time.Now())
-	if e, ok := errors.AsType[rotation.CannotStartError](err); ok {
-		e.Why = finding.WithAdvice(s, e.Why)
-		err = e
-	}
+	user, err := whoAsks(ctx, to)
 	if err != nil {
-		return fmt.Errorf("%w: %w", errRefused, err)
+		return err
+	}
+	step, err := rotation.RequestRotation(*s, claim, request, user, time.Now())
+	if err != nil {
+		return refusal(s, err)
 	}
 	if err := controller.WriteAnnotations(ctx, to, step); err != nil {
 		return err

@@ -38,7 +38,7 @@ func scriptExits(ts *testscript.TestScript, _ bool, args []string) {
 	for i, a := range line {
 		if a == "-" {
 			stdin = strings.NewReader(ts.ReadFile("stdin.yaml"))
-		} else if i > 0 && line[i-1] == "-f" {
+		} else if i > 0 && (line[i-1] == "-f" || line[i-1] == "--policy") {
 			line[i] = ts.MkAbs(a)
 		}
 	}

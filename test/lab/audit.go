@@ -28,10 +28,10 @@ func (w Write) String() string {
 	return fmt.Sprintf("%s %s %s %s/%s %s/%s %d", w.Time.Format("15:04:05.000"), w.User, w.Verb, w.Resource, w.Subresource, w.Namespace, w.Name, w.Code)
 }
 
-// IsPartOfRotation reports whether the write can belong to a rotation: it is about no Event, no lease and no status of a
-// policy.
+// IsPartOfRotation reports whether the write can belong to a rotation: it is about no Event, no lease, no history and no
+// status of a policy.
 func (w Write) IsPartOfRotation() bool {
-	return w.Resource != "events" && w.Resource != "leases" && w.Resource != "rotationpolicies"
+	return w.Resource != "events" && w.Resource != "leases" && w.Resource != "configmaps" && w.Resource != "rotationpolicies"
 }
 
 // Writes returns the writes of one user, or of all if it is empty, in the order of their answers. The API server logs a

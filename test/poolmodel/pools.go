@@ -9,6 +9,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
@@ -222,7 +223,7 @@ func groupPod(i int) *corev1.Pod {
 	pod := RunningPod(fmt.Sprintf("web-%d", i), "cpu", "600m")
 	pod.Namespace, pod.Spec.NodeName = "default", fmt.Sprintf("node-%d", i)
 	pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
-	pod.OwnerReferences = []metav1.OwnerReference{{Kind: "StatefulSet", Name: fmt.Sprintf("web-%d", i), UID: "web", Controller: new(true)}}
+	pod.OwnerReferences = []metav1.OwnerReference{{Kind: "StatefulSet", Name: fmt.Sprintf("web-%d", i), UID: types.UID(fmt.Sprintf("web-%d", i)), Controller: new(true)}}
 	return pod
 }
 

@@ -35,6 +35,16 @@ groups:
       description: "Nodes of NodePool {{ $labels.nodepool }} that share a workload or a budget with it wait. Run tasuki explain nodeclaim {{ $labels.nodeclaim }}."
       runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/runbook.md#deletionstuck
 
+  # What tasuki exists to prevent. It is over when the alert fires, so nobody has to get up. The second
+  # half is for a controller that counts an expiry before its first scrape.
+  - alert: TasukiNodeExpired
+    expr: sum by (nodepool) (increase(noderotation_nodes_expired_total[1h])) > 0 or sum by (nodepool) (noderotation_nodes_expired_total > 0 unless last_over_time(noderotation_nodes_expired_total[1h] offset 1h))
+    labels: {severity: warning}
+    annotations:
+      summary: "Karpenter has expired a node of NodePool {{ $labels.nodepool }} before tasuki replaced it"
+      description: "Its pods moved without reserved room. tasuki history {{ $labels.nodepool }} says why it was not replaced."
+      runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/runbook.md#nodeexpired
+
   # Each attempt counts, so a pool whose first attempt failed and second succeeded shows here, too.
   - alert: TasukiRotationFailed
     expr: sum by (nodepool, outcome) (increase(noderotation_completed_total{outcome=~"failure|expired"}[1h])) > 0

@@ -93,6 +93,14 @@ rules:
 - apiGroups: [""]
   resources: [events]
   verbs: [list]
+# The record that tasuki history reads. The right to create cannot be limited to a name.
+- apiGroups: [""]
+  resources: [configmaps]
+  verbs: [create]
+- apiGroups: [""]
+  resources: [configmaps]
+  resourceNames: [tasuki-history]
+  verbs: [get, update]
 # Leader election.
 - apiGroups: [coordination.k8s.io]
   resources: [leases]

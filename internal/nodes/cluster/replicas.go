@@ -39,7 +39,7 @@ func (r *Reading) readReplicas(ctx context.Context, asked []rotation.ReplicasOf)
 			owner := pods.OwnerOf(pod)
 			if others, wanted := byOwner[owner]; wanted && !pods.HasFinished(pod) {
 				replica := rotation.Replica{Owner: owner, Ready: pod.DeletionTimestamp == nil && pods.IsReady(pod)}
-				replica.Node.Name = pod.Spec.NodeName
+				replica.Node.Name, replica.Broken = pod.Spec.NodeName, pods.IsBroken(pod, r.now)
 				byOwner[owner] = append(others, replica)
 			}
 		})

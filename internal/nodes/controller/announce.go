@@ -16,6 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/log"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
@@ -25,6 +26,7 @@ import (
 type announcer struct {
 	events  eventRecorder
 	metrics *metrics
+	history *historyWriter
 
 	mu    sync.Mutex
 	pools map[string]announced // by NodePool
@@ -41,6 +43,7 @@ type announced struct {
 	warnings map[statement]bool // that the last decision gave
 	forever  map[statement]bool // warnings that are given once in the life of an object
 	clamp    statement          // about the size of the placeholder, in this attempt
+	inWindow finding.ReasonInWindow
 }
 
 // statement identifies something that was said. It is new if any field differs.
@@ -80,6 +83,9 @@ func (a *announcer) announceDecision(ctx context.Context, pool *metav1.PartialOb
 	}
 	before := a.update(pool.Name, func(known *announced) {
 		known.forever = union(known.forever, forever)
+		if d.Gauges.WindowOpen && d.Reason.Applies() {
+			known.inWindow = finding.ReasonInWindow{Reason: d.Reason, Window: d.Gauges.Window}
+		}
 		if len(d.Plan) > 0 { // then the decision gives no reasons
 			known.warnings, known.reasons = union(known.warnings, setOf(warnings)), union(known.reasons, reasons)
 		} else {
@@ -179,6 +185,7 @@ func union(a, b map[statement]bool) map[statement]bool {
 // announceStep announces one successful write of a rotation.
 func (a *announcer) announceStep(ctx context.Context, pool *metav1.PartialObjectMetadata, st rotation.Step) {
 	l, f := log.FromContext(ctx), st.Facts
+	a.history.addStep(pool.Name, st)
 	switch st.Act {
 	case rotation.ActClaimAnchor:
 		deadline := formatTime(f.Deadline)
@@ -352,6 +359,7 @@ func (a *announcer) announceSweep(ctx context.Context, pool string, st rotation.
 	case rotation.ActUnprotectNode, rotation.ActUnmarkDue:
 		l.Info("sweep: unprotected a node", "node", st.On.Name, "nodeclaim", f.NodeClaim)
 	case rotation.ActFailOrphan:
+		a.history.addStep(pool, st)
 		a.metrics.completed.WithLabelValues(pool, string(f.Outcome)).Inc()
 		l.Info("sweep: failed an orphaned attempt", "nodeclaim", f.NodeClaim, "reason", f.Reason)
 		a.events.record(ctx, objectRef(st.On), corev1.EventTypeWarning, "RotationFailed", "Sweep", "Found in "+f.Reason+": the attempt counts as failed")

@@ -63,7 +63,7 @@ func (f *fleet) readPolicy(p *v1alpha1.RotationPolicy, now time.Time) *rotation.
 // deed is something that Karpenter is about to do.
 type deed struct {
 	at       time.Time
-	what, on string    // launch for a placeholder; surge, end: a NodeClaim
+	what, on string    // launch for a placeholder; surge, replace, end: a NodeClaim
 	asked    types.UID // surge: the placeholder
 }
 
@@ -169,6 +169,9 @@ func (f *fleet) heard(w simWrite) {
 		pool := f.pool(o.Labels[karpv1.NodePoolLabelKey])
 		if isAnchored(pool, o.Name) {
 			f.turns[pool.Name] = append(f.turns[pool.Name], f.turn(pool, o))
+			if f.turn(pool, o).Mode == rotation.ModeFallback { // its pods need a node
+				f.agenda = append(f.agenda, deed{f.api.now, "replace", o.Name, ""})
+			}
 		}
 		f.goes(o, f.api.now)
 	}
@@ -336,6 +339,8 @@ func (f *fleet) karpenter() {
 			f.launch(d.on, f.api.now)
 		case "surge":
 			f.surge(d.on, d.asked)
+		case "replace":
+			f.replace(d.on)
 		case "end":
 			f.end(d.on)
 		}
@@ -380,6 +385,14 @@ func (f *fleet) launch(name string, seen time.Time) {
 	f.agenda = append(f.agenda, deed{at, "surge", surge.Name, p.UID})
 }
 
+// replace launches a node for the pods of a NodeClaim that is drained without a surge.
+func (f *fleet) replace(name string) {
+	c := f.api.get(simClaims, name).(*karpv1.NodeClaim)
+	launch, _ := f.estimates(c)
+	f.heirs[name] = f.born(c).Name
+	f.agenda = append(f.agenda, deed{f.api.now.Add(launch), "surge", f.heirs[name], ""})
+}
+
 func (f *fleet) expire(c *karpv1.NodeClaim) {
 	pool := f.pool(c.Labels[karpv1.NodePoolLabelKey])
 	if deadline, _ := deadlineOf(c); deadline.Before(f.to) {
@@ -410,7 +423,7 @@ func (f *fleet) run(t *rapid.T, to time.Time) bool {
 		for _, o := range f.api.objects[simPools] {
 			name := o.GetName()
 			for passes := 0; !f.over(name, to); passes++ {
-				rv := f.api.rv
+				rv, anchors := f.api.rv, rotation.ActiveClaims(f.pool(name).Annotations)
 				_, err := r.Reconcile(ctx, reconcile.Request{NamespacedName: types.NamespacedName{Name: name}})
 				if f.writes == 0 {
 					return true
@@ -421,7 +434,10 @@ func (f *fleet) run(t *rapid.T, to time.Time) bool {
 				if rv == f.api.rv {
 					break
 				}
-				f.karpenter()
+				if f.karpenter(); len(rotation.ActiveClaims(f.pool(name).Annotations)) < len(anchors) { // the controller pauses, and other pools hear of it
+					active = true
+					break
+				}
 			}
 			if f.over(name, to) {
 				continue

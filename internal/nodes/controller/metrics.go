@@ -16,6 +16,7 @@ type metrics struct {
 	completed *prometheus.CounterVec // outcome: success, failure, expired, notRecovered
 	fallback  *prometheus.CounterVec
 	missed    *prometheus.CounterVec
+	expired   *prometheus.CounterVec
 	duration  *prometheus.HistogramVec // phase: surge_wait, drain; seconds
 	gauges    map[string]*prometheus.GaugeVec
 	conflict  *prometheus.GaugeVec
@@ -38,6 +39,7 @@ var gaugeHelp = map[string]string{
 	"hook_wait_seconds":       "How long a drain has been waiting for the hooks on its Node; 0 if none does.",
 	"drain_stuck":             "1 while a drain is past terminationGracePeriod and a buffer.",
 	"next_deadline_timestamp": "Unix seconds at which Karpenter deletes the next NodeClaim because of its age; 0 if none expires.",
+	"oldest_node_age_seconds": "Age of the oldest NodeClaim, also if it is being deleted; 0 if there is none. It is up to a minute behind.",
 	"workloads_not_recovered": "1 while the pool is frozen because workloads did not recover from a replacement.",
 	"retry_count":             "Highest number of failed attempts on a NodeClaim of the pool.",
 }
@@ -58,6 +60,9 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 		missed: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Namespace: ns, Name: "window_missed_total", Help: "Maintenance windows that closed on a NodeClaim that should have been rotated, without a rotation.",
 		}, []string{"nodepool"}),
+		expired: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Namespace: ns, Name: "nodes_expired_total", Help: "Nodes that Karpenter expired before tasuki had replaced them.",
+		}, []string{"nodepool"}),
 		conflict: prometheus.NewGaugeVec(prometheus.GaugeOpts{
 			Namespace: ns, Name: "policy_conflict", Help: "1 while RotationPolicies of equal specificity select the pool.",
 		}, []string{"nodepool"}),
@@ -66,7 +71,7 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 		}, []string{"nodepool", "nodeclaim", "blocker"}),
 		gauges: map[string]*prometheus.GaugeVec{},
 	}
-	reg.MustRegister(m.completed, m.fallback, m.missed, m.duration, m.conflict, m.stuck)
+	reg.MustRegister(m.completed, m.fallback, m.missed, m.expired, m.duration, m.conflict, m.stuck)
 	for name, help := range gaugeHelp {
 		m.gauges[name] = prometheus.NewGaugeVec(prometheus.GaugeOpts{Namespace: ns, Name: name, Help: help}, []string{"nodepool"})
 		reg.MustRegister(m.gauges[name])
@@ -82,6 +87,7 @@ func (m *metrics) setGauges(pool string, d rotation.Decision) {
 		m.dropPool(pool)
 		if g.Conflict {
 			m.conflict.WithLabelValues(pool).Set(1)
+			m.expired.WithLabelValues(pool)
 		}
 		return
 	}
@@ -91,6 +97,7 @@ func (m *metrics) setGauges(pool string, d rotation.Decision) {
 		m.stuck.WithLabelValues(pool, n.NodeClaim, n.Blocker).Set(1)
 	}
 	m.missed.WithLabelValues(pool)
+	m.expired.WithLabelValues(pool)
 	m.fallback.WithLabelValues(pool)
 	for _, o := range []rotation.Outcome{rotation.Success, rotation.Failure, rotation.Gone, rotation.NotRecovered} {
 		m.completed.WithLabelValues(pool, string(o))
@@ -119,6 +126,7 @@ func (m *metrics) setGauges(pool string, d rotation.Decision) {
 		"hook_wait_seconds":       g.HookWait.Seconds(),
 		"drain_stuck":             zeroOrOne(g.DrainStuck),
 		"next_deadline_timestamp": unixOrZero(g.NextDeadline),
+		"oldest_node_age_seconds": g.OldestAge.Seconds(),
 		"workloads_not_recovered": zeroOrOne(g.NotRecovered),
 		"retry_count":             float64(g.Retries),
 	} {

@@ -28,7 +28,7 @@ func TestMetricsOfAPool(t *testing.T) {
 	reg := prometheus.NewRegistry()
 	m := newMetrics(reg)
 	d := rotation.Decision{Gauges: rotation.Gauges{
-		Governed: true, InProgress: 1, WindowOpen: true, DrainStuck: true, FreezeUntil: now, NextDeadline: now, NotRecovered: true, Retries: 3, ShortLead: 4, Period: 5 * time.Second,
+		Governed: true, InProgress: 1, WindowOpen: true, DrainStuck: true, FreezeUntil: now, NextDeadline: now, NotRecovered: true, Retries: 3, ShortLead: 4, Period: 5 * time.Second, OldestAge: 12 * time.Second,
 		Census:     rotation.Census{reason.Eligible: 1, reason.Backoff: 2, reason.NotDue: 9},
 		Terms:      rotation.Terms{Threshold: 6 * time.Second, Chances: 7, TRot: 8 * time.Second},
 		Throughput: rotation.Throughput{Capacity: 10, TRotEst: 11 * time.Second},
@@ -77,6 +77,10 @@ noderotation_in_backoff{nodepool="web"} 2
 noderotation_in_progress{nodepool="web"} 1
 # TYPE noderotation_next_deadline_timestamp gauge
 noderotation_next_deadline_timestamp{nodepool="web"} 1.7725902e+09
+# TYPE noderotation_nodes_expired_total counter
+noderotation_nodes_expired_total{nodepool="web"} 0
+# TYPE noderotation_oldest_node_age_seconds gauge
+noderotation_oldest_node_age_seconds{nodepool="web"} 12
 # TYPE noderotation_policy_conflict gauge
 noderotation_policy_conflict{nodepool="web"} 0
 # TYPE noderotation_retry_count gauge
@@ -213,7 +217,7 @@ func TestDashboard(t *testing.T) {
 func metricNames() (names []string) {
 	m := newMetrics(prometheus.NewRegistry())
 	descs := make(chan *prometheus.Desc, 100)
-	for _, c := range []prometheus.Collector{m.completed, m.fallback, m.missed, m.duration, m.conflict, m.stuck} {
+	for _, c := range []prometheus.Collector{m.completed, m.fallback, m.missed, m.expired, m.duration, m.conflict, m.stuck} {
 		c.Describe(descs)
 	}
 	for _, g := range m.gauges {

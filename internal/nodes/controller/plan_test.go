@@ -161,6 +161,7 @@ func TestYAMLLeadsToTheSamePlan(t *testing.T) {
 	}
 	want, _ := o.PlanPools(context.Background(), nil, now, now.AddDate(0, 0, 20))
 	got, _ := again.PlanPools(context.Background(), nil, now, now.AddDate(0, 0, 20))
+	want[0].Unseen = []report.Unseen{report.UnseenBudgets} // only a cluster can say that it has none
 	if diff := cmp.Diff(want, got, cmp.Comparer(func(a, b *time.Location) bool { return a.String() == b.String() })); diff != "" {
 		t.Errorf("plans (-of the cluster +of what is written):\n%s", diff)
 	}

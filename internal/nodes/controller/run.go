@@ -128,6 +128,8 @@ func Run(ctx context.Context, config *rest.Config, o Options) error {
 	firstSweep := make(chan struct{})
 	r.Client, r.Cache, r.firstSweep = mgr.GetClient(), mgr.GetClient(), firstSweep
 	r.announcer = newAnnouncer(eventWriter{mgr.GetClient(), host}, newMetrics(ctrlmetrics.Registry))
+	r.announcer.history = newHistoryWriter(direct, o.Namespace)
+	defer r.announcer.history.flush(ctx) // the last steps
 	if o.LeaderElect {
 		r.checkLease = lease.check
 	}
@@ -138,6 +140,10 @@ func Run(ctx context.Context, config *rest.Config, o Options) error {
 		r.setup,
 		(&statusReconciler{Client: mgr.GetClient(), Now: time.Now, MaxRotations: o.MaxRotations, Settings: settings, writeErrors: &r.lastErrors}).setup,
 		func(mgr ctrl.Manager) error { return mgr.Add(&sweeper{r, firstSweep}) },
+		func(mgr ctrl.Manager) error { return mgr.Add(r.announcer.history) },
+		func(mgr ctrl.Manager) error {
+			return mgr.Add(&expiryWatcher{PoolReconciler: r, informers: mgr.GetCache()})
+		},
 		func(mgr ctrl.Manager) error { return mgr.AddHealthzCheck("ping", healthz.Ping) },
 		func(mgr ctrl.Manager) error { return fillCaches(ctx, mgr) },
 	} {

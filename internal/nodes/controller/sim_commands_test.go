@@ -9,6 +9,7 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	coordinationv1 "k8s.io/api/coordination/v1"
+	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -29,6 +30,7 @@ func (r simCommandReader) Get(_ context.Context, key client.ObjectKey, into clie
 	switch into := into.(type) {
 	case *coordinationv1.Lease:
 		into.Spec.RenewTime = &metav1.MicroTime{Time: s.api.now}
+	case *corev1.ConfigMap: // an empty history
 	case *appsv1.Deployment:
 		*into = s.deployment(strings.TrimPrefix(key.Name, "single-"))
 	case *appsv1.StatefulSet:

@@ -34,6 +34,8 @@ type Explanation struct {
 	HeldUp []HeldUpNode `json:"heldUp,omitempty"` // nodes that are not due yet or wait for a window, and that their pods would hold up
 
 	Findings []rotation.Finding `json:"findings"`
+
+	Zone *time.Location `json:"-"` // of the windows; UTC if they have several, or there is no policy
 }
 
 // startsSoon is the answer if there is no reason not to start.
@@ -45,7 +47,7 @@ var startsSoon = rotation.Reason{Code: reason.Eligible, Message: "nothing is in 
 func Explain(s rotation.Snapshot, name string, e Evidence, now time.Time) Explanation {
 	s.Unswept = true // marks without an anchor do not hide the reasons
 	d := finding.Decide(s, now)
-	x := Explanation{NodePool: s.NodePool.Name, NodeClaim: name, Also: []rotation.Reason{}, Findings: []rotation.Finding{}}
+	x := Explanation{NodePool: s.NodePool.Name, NodeClaim: name, Also: []rotation.Reason{}, Findings: []rotation.Finding{}, Zone: time.UTC}
 	var why rotation.Reason // of x.Rotation
 	x.Rotation, why, x.OtherRotations = activeRotations(&s, name, e, now)
 	for _, f := range finding.Examine(s, now) {
@@ -76,7 +78,7 @@ func Explain(s rotation.Snapshot, name string, e Evidence, now time.Time) Explan
 	if p == nil {
 		return x
 	}
-	x.Policy, x.HeldUp = p.Name, heldUpLater(s, name, reasons, now)
+	x.Policy, x.Zone, x.HeldUp = p.Name, p.Windows.Zone(), heldUpLater(s, name, reasons, now)
 	if c == nil {
 		c = nextCandidate(&s, p, now)
 	}
@@ -321,6 +323,8 @@ type Outlook struct {
 	Start time.Time `json:"start,omitzero"` // when the forecast starts its rotation
 	Mode  string    `json:"mode,omitempty"` // of that rotation
 	Lost  string    `json:"lost,omitempty"` // the reason, if the forecast does not rotate it before it expires
+
+	AtRisk string `json:"atRisk,omitempty"` // why that rotation may not happen
 }
 
 // Window is one opening of a maintenance window. A start or end that is not known is omitted.
@@ -364,7 +368,7 @@ func outlook(s *rotation.Snapshot, p *rotation.Policy, c *rotation.NodeClaim, re
 			continue
 		}
 		if o.Lost = r.Lost; r.Lost == "" {
-			o.Start, o.Mode = r.Start, r.Mode
+			o.Start, o.Mode, o.AtRisk = r.Start, r.Mode, finding.RiskOf(c, now).Message
 		}
 		break
 	}
@@ -389,7 +393,7 @@ func HeldUpNodes(s rotation.Snapshot, now, to time.Time) []HeldUpNode {
 			continue
 		}
 		var blockers []pods.Blocker
-		if s.Knows(func() { blockers = s.BlockersOf(s.Governance.Policy, &c, now) }) && len(blockers) > 0 {
+		if s.Knows(func() { blockers = pods.Lasting(s.BlockersOf(s.Governance.Policy, &c, now)) }) && len(blockers) > 0 {
 			held = append(held, HeldUpNode{c.Name, c.NodeName, due, blockers})
 		}
 	}
@@ -422,6 +426,7 @@ type Overview struct {
 	Census   rotation.Census `json:"census"`   // the number of NodeClaims by their reason
 	Rotation *Progress       `json:"rotation"` // the first one under way
 	Last     *Result         `json:"last"`
+	Oldest   *OldestNode     `json:"oldest"` // null if the pool has no NodeClaim
 
 	OtherRotations []Progress `json:"otherRotations"` // under way at the same time
 
@@ -433,9 +438,16 @@ type Overview struct {
 	Wake time.Time `json:"wake,omitzero"` // when this answer can change by itself
 }
 
-// Result is how the last rotation of a NodePool ended.
+// OldestNode is the oldest node of a NodePool, also if it is being deleted.
+type OldestNode struct {
+	NodeClaim  string    `json:"nodeClaim"`
+	Created    time.Time `json:"created"`
+	AgeSeconds int64     `json:"ageSeconds"`
+}
+
+// Result is how the last rotation of a NodePool ended, or its last expiry if that is later.
 type Result struct {
-	Outcome rotation.Outcome `json:"outcome"` // success, failure or notRecovered
+	Outcome rotation.Outcome `json:"outcome"` // success, failure, notRecovered or expired
 	At      time.Time        `json:"at"`
 }
 
@@ -449,6 +461,9 @@ func Summarize(s rotation.Snapshot, e Evidence, now time.Time) Overview {
 	}
 	var why rotation.Reason
 	o.Rotation, why, o.OtherRotations = activeRotations(&s, "", e, now)
+	if c := s.Oldest(); c != nil {
+		o.Oldest = &OldestNode{c.Name, c.Created, int64(max(0, now.Sub(c.Created)).Seconds())}
+	}
 	if o.Census == nil {
 		o.Census = rotation.Census{}
 	}
@@ -470,7 +485,8 @@ func Summarize(s rotation.Snapshot, e Evidence, now time.Time) Overview {
 			break
 		}
 	}
-	o.NeedsPerson = d.Stuck.Applies() || len(d.Gauges.StuckNodes) > 0 || d.Gauges.NotRecovered || rotation.Code(o.Reason).NeedsPerson()
+	passes := o.Reason == string(reason.DrainBlocked) && (d.Reason.Passes || why.Passes)
+	o.NeedsPerson = d.Stuck.Applies() || len(d.Gauges.StuckNodes) > 0 || d.Gauges.NotRecovered || rotation.Code(o.Reason).NeedsPerson() && !passes
 	if p := s.Governance.Policy; p != nil {
 		o.Policy, o.HeldUp = p.Name, heldUpLater(s, "", []rotation.Reason{d.Reason}, now)
 		w, open := p.Windows.At(now)

@@ -28,7 +28,7 @@ func Decide(s rotation.Snapshot, now time.Time) rotation.Decision {
 	d.Gauges.ShortLead = len(short)
 	if !fatal { // a fatal finding is about the same problem and has the better remedy
 		d.Warnings = append(d.Warnings, short...)
-		for _, f := range exclusionFindings(p, s.NodeClaims, now) {
+		for _, f := range append(GapFindings(p, s.NodePool, now), exclusionFindings(p, s.NodeClaims, now)...) {
 			f.Varies = true
 			d.Warnings = append(d.Warnings, f)
 		}
@@ -51,7 +51,7 @@ func Examine(s rotation.Snapshot, now time.Time) []rotation.Reason {
 	}
 	fs := append(rotation.StuckFindings(s.StuckNodes(now)), s.UncheckedFindings()...)
 	if why := s.WhyLastWorkloadsAreDown(now); why != "" && len(rotation.ActiveClaims(s.NodePool.Annotations)) == 0 {
-		fs = append(fs, warning(reason.WorkloadDownAgain, "until then, each node waits for its last window, and is replaced later than a forecast shows", "%s", why))
+		fs = append(fs, warning(reason.WorkloadDownAgain, "until then, each node waits for its last window, and one that never expires stays", "%s", why))
 	}
 	if s.NodePool.Static && !p.Surgeless {
 		fs = append(fs, rotation.StaticPool)
@@ -86,9 +86,9 @@ func Examine(s rotation.Snapshot, now time.Time) []rotation.Reason {
 	}
 	if !fatal { // a fatal finding is about the same problem and has the better remedy
 		fs = append(fs, ShortLeads(p, s.NodePool, s.NodeClaims)...)
-		fs = append(fs, exclusionFindings(p, s.NodeClaims, now)...)
+		fs = slices.Concat(fs, GapFindings(p, s.NodePool, now), exclusionFindings(p, s.NodeClaims, now))
 	}
-	return fs
+	return append(fs, failureFindings(&s, now)...)
 }
 
 func warning(code rotation.Code, remedy, format string, args ...any) rotation.Reason {

@@ -54,6 +54,9 @@ func InGroups(p *rotation.Policy, pool rotation.NodePool, claims []rotation.Node
 			g.Soundness = []rotation.Reason{unboundedDrain}
 		}
 		g.Soundness = slices.Concat(g.Soundness, closedBudgetFindings(pool), driftFindings(p, pool), builtInFindings(pool), budgetFindings(p, pool, claims))
+		if t.Threshold > 0 && len(g.Fatal) == 0 {
+			g.Throughput = backlogFindings(p, pool, t, claims)
+		}
 		return g
 	}
 	g.Soundness = slices.Concat(soundnessFindings(p, pool, t), closedBudgetFindings(pool), driftFindings(p, pool), builtInFindings(pool), budgetFindings(p, pool, claims))

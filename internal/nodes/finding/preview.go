@@ -28,6 +28,7 @@ func Preview(s rotation.Snapshot, now time.Time) []rotation.Reason {
 	}
 	add(CoveredWindowsFinding(p, pool, now))
 	add(fullPoolFinding(&s, p))
+	add(sharedWorkloadFinding(&s, p))
 	if pool.OptsOut {
 		add(warning(reason.TemplateOptsOut, "remove the annotation from the template ("+DriftWarning+") and from the Nodes; a disruption budget with reasons stops only Karpenter",
 			"spec.template of the NodePool gives %s=true to every new node, so tasuki replaces none of them", rotation.AnnotationDoNotDisrupt))

@@ -10,8 +10,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
-// throughputFindings returns warnings if more nodes become due than fit into the windows.
-func throughputFindings(p *rotation.Policy, pool rotation.NodePool, terms rotation.Terms, claims []rotation.NodeClaim) []rotation.Reason {
+func remedyForThroughput(p *rotation.Policy, pool rotation.NodePool) string {
 	remedy := "widen the windows or add some"
 	if p.UsualGroupLimit(pool, pool.NodesInUse()).Nodes < rotation.MostRotations && !p.Surgeless {
 		remedy = "raise " + limitsToRaise(p, pool) + ", " + remedy
@@ -19,13 +18,44 @@ func throughputFindings(p *rotation.Policy, pool rotation.NodePool, terms rotati
 	if p.CooldownAfter > 0 {
 		remedy += ", or lower surge.cooldownAfter"
 	}
+	return remedy
+}
+
+// backlogFindings returns a warning if the windows cannot keep the nodes near ageThreshold. It is for pools to which the formula with C does not
+// apply: their nodes never expire, or their windows never close.
+func backlogFindings(p *rotation.Policy, pool rotation.NodePool, terms rotation.Terms, claims []rotation.NodeClaim) []rotation.Reason {
+	t, n := p.ThroughputFor(pool), len(slices.DeleteFunc(slices.Clone(claims), func(c rotation.NodeClaim) bool { return !c.Deleting.IsZero() }))
+	if len(claims) == 0 {
+		n = pool.NodesInUse()
+	}
+	rotations, each := t.Capacity, p.Measure.Period
+	if p.Measure.Continuous {
+		rotations, each = p.UsualGroupLimit(pool, n).Nodes, rotation.AddDurations(t.TRotEst, p.CooldownAfter)
+	} else if pool.NodesInUse() == 0 {
+		rotations = t.Capacity / p.UsualGroupLimit(pool, 0).Nodes * p.UsualGroupLimit(pool, n).Nodes
+	}
+	round := rotation.MultiplyDuration(each, n) / time.Duration(max(1, rotations))
+	if n <= rotations || round <= max(terms.Threshold, day) {
+		return nil
+	}
+	return []rotation.Reason{warning(reason.ThroughputBelowArrival, remedyForThroughput(p, pool),
+		"%d rotations in %s cannot keep %d nodes near ageThreshold %s: one round takes up to %s", rotations, each, n, terms.Threshold, roundUp(round))}
+}
+
+// throughputFindings returns warnings if more nodes become due than fit into the windows.
+func throughputFindings(p *rotation.Policy, pool rotation.NodePool, terms rotation.Terms, claims []rotation.NodeClaim) []rotation.Reason {
 	var fs []rotation.Reason
-	t, m := p.ThroughputFor(pool), p.Measure
+	t, m, remedy := p.ThroughputFor(pool), p.Measure, remedyForThroughput(p, pool)
 	n, burst := countDeadlines(claims, m.Period)
+	if len(claims) == 0 {
+		n = pool.NodesInUse()
+	}
 	if arrivals := math.Round(10*float64(n)*float64(m.Period)/float64(terms.Threshold)) / 10; float64(t.Capacity) < arrivals {
 		fs = append(fs, warning(reason.ThroughputBelowArrival, remedy,
 			"C = %s = %d rotations per window, but %d nodes x window period %s / ageThreshold %s = %.1f become due in that time",
 			capacityFormula(p, pool, t), t.Capacity, n, m.Period, terms.Threshold, arrivals))
+	} else if m.Continuous {
+		fs = backlogFindings(p, pool, terms, claims)
 	}
 	if possible := p.MinChances * t.Capacity; possible < burst {
 		more := ""

@@ -17,7 +17,9 @@ type Cost struct {
 	ByExpiry     int     `json:"byExpiry"`     // how many expiry alone would replace
 	ExtraHours   float64 `json:"extraHours"`   // in which both the old and the new node run
 	PeakNodes    int     `json:"peakNodes"`    // the most extra nodes at the same time
-	NodeLifetime string  `json:"nodeLifetime"` // how old nodes get with this policy
+	NodeLifetime string  `json:"nodeLifetime"` // how old nodes get with this policy, on average
+
+	LongestLifetime string `json:"longestLifetime,omitempty"` // how old the oldest of them gets
 
 	Choices []CostChoice `json:"choices"` // other settings, and how old nodes get with them
 }
@@ -30,16 +32,18 @@ type CostChoice struct {
 }
 
 // EstimateCost returns the cost of a forecast, or nil if no rotation can start.
-func EstimateCost(s rotation.Snapshot, forecast []ExpectedRotation, from, to time.Time) *Cost {
+// The ages are those of longer, which is the same forecast or one that goes on for longer.
+func EstimateCost(s rotation.Snapshot, forecast, longer []ExpectedRotation, from, to time.Time) *Cost {
 	p, pool := s.Governance.Policy, s.NodePool
 	if p == nil || !p.CanStart(pool) {
 		return nil
 	}
-	lifetime := usualLifetime(p, pool, from)
+	ages := AgesIn(&s, longer, from)
+	lifetime := ages.Usual
 	if lifetime == 0 { // never rotated
 		return nil
 	}
-	c := &Cost{Replaced: len(forecast), NodeLifetime: lifetime.String(), Choices: []CostChoice{}}
+	c := &Cost{Replaced: len(forecast), NodeLifetime: lifetime.String(), LongestLifetime: ages.Longest.String(), Choices: []CostChoice{}}
 	rotated := 0
 	for _, r := range forecast {
 		if r.Lost == "" {
@@ -62,7 +66,7 @@ func EstimateCost(s rotation.Snapshot, forecast []ExpectedRotation, from, to tim
 		return c
 	}
 	offer := func(setting, drawback string, p rotation.Policy, pool rotation.NodePool) {
-		if longer := usualLifetime(&p, pool, from); p.CanStart(pool) && longer > lifetime {
+		if longer := usualLifetime(&p, pool, from); p.CanStart(pool) && longer > max(lifetime, usualLifetime(s.Governance.Policy, s.NodePool, from)) {
 			c.Choices = append(c.Choices, CostChoice{setting, longer.String(), drawback})
 		}
 	}
@@ -71,9 +75,9 @@ func EstimateCost(s rotation.Snapshot, forecast []ExpectedRotation, from, to tim
 		once.MinChances = 1
 		offer("minRotationChances 1", "a node has no second window", once, pool)
 	}
-	longer := pool
-	longer.ExpireAfter = new(finding.LongerLife(pool))
-	offer(fmt.Sprintf("expireAfter %s", longer.ExpireAfter), finding.DriftWarning, *p, longer)
+	lasting := pool
+	lasting.ExpireAfter = new(finding.LongerLife(pool))
+	offer(fmt.Sprintf("expireAfter %s", lasting.ExpireAfter), finding.DriftWarning, *p, lasting)
 	return c
 }
 
@@ -151,31 +155,6 @@ func suggestGroupAbove(now int, s rotation.Snapshot, from, to time.Time) (atATim
 	return now + 1 + sort.Search(rotation.MostRotations-now-1, func(i int) bool { return losses(now+1+i) <= lost }), lost
 }
 
-// usualLifetime returns how old nodes of the pool get if each one is replaced in the first window after it has become due. It
-// returns 0 if none is ever due.
-func usualLifetime(p *rotation.Policy, pool rotation.NodePool, from time.Time) time.Duration {
-	const generations = 20
-	born := from
-	if o, ok := p.Windows.Next(from); ok { // nodes are born in windows
-		born = o.Start
-	}
-	first := born
-	for range generations {
-		c := rotation.NodeClaim{Created: born, ExpireAfter: pool.ExpireAfter, GracePeriod: pool.GracePeriod}
-		due, rotates := p.DueAfter(&c)
-		if !rotates {
-			return 0
-		}
-		if _, open := p.Windows.At(due); !open {
-			if o, ok := p.Windows.Next(due); ok {
-				due = o.Start
-			}
-		}
-		born = rotation.EarlierOf(due, endOfLife(&pool, &c))
-	}
-	return (born.Sub(first) / generations).Truncate(time.Minute)
-}
-
 // Rows returns the cost for tables. There are none if c is nil.
 func (c *Cost) Rows() []rotation.NamedValue {
 	if c == nil {
@@ -185,7 +164,7 @@ func (c *Cost) Rows() []rotation.NamedValue {
 		{Name: "nodes replaced in this time", Value: fmt.Sprintf("%d (expiry alone would replace %d)", c.Replaced, c.ByExpiry)},
 		{Name: "extra node hours", Value: fmt.Sprintf("%g (old and new nodes run side by side)", c.ExtraHours)},
 		{Name: "extra nodes at the peak", Value: fmt.Sprint(c.PeakNodes)},
-		{Name: "age at replacement", Value: formatAge(c.NodeLifetime) + " on average"},
+		{Name: "age at replacement", Value: formatAge(c.NodeLifetime) + " on average, at most " + formatAge(c.LongestLifetime)},
 	}
 	for _, choice := range c.Choices {
 		rows = append(rows, rotation.NamedValue{Name: "or with " + choice.Setting, Value: fmt.Sprintf("%s (%s)", formatAge(choice.NodeLifetime), choice.Drawback)})

@@ -79,36 +79,31 @@ func Foresees(pools []*rotation.Snapshot, from, to time.Time, matches func(pool 
 
 // playPools returns the forecasts, or nil as soon as stop returns true.
 func playPools(pools []*rotation.Snapshot, from, to time.Time, stop func(int, ExpectedRotation) bool) [][]ExpectedRotation {
-	forecasts := make([]*forecast, len(pools))
+	forecasts, shared, down := make([]*forecast, len(pools)), newReplicas(pools), countRecovering(pools, from)
 	for i, s := range pools {
 		if s.Governance.Policy != nil {
-			forecasts[i] = newForecast(withoutTemporaryProblems(*s, from), from, to)
+			forecasts[i] = newForecast(withoutTemporaryProblems(*s, down, from), shared, from, to)
 		}
 	}
 	if slices.ContainsFunc(pools, (*rotation.Snapshot).Lacks) { // the caller will ask again
 		clear(forecasts)
 	}
-	for {
-		var f *forecast // the one that has something to do next
-		for _, other := range forecasts {
-			if other != nil && !other.wake.IsZero() && (f == nil || other.wake.Before(f.wake)) {
-				f = other
-			}
-		}
-		if f == nil {
+	for last, now := -1, from; ; {
+		if last = nextToPlay(forecasts, last, now); last < 0 {
 			break
 		}
-		now := f.wake
+		f := forecasts[last]
+		now = f.wake
 		before, wasActive := rotation.RotationIn(f.pool.NodePool, "")
 		f.pool.Elsewhere = rotationsBeside(f, forecasts)
-		known := len(f.found)
+		known, departures := len(f.found), shared.departures
 		f.wake = f.advance(now)
 		for _, r := range f.found[known:] {
-			if stop(slices.Index(forecasts, f), r) {
+			if stop(last, r) {
 				return nil
 			}
 		}
-		if after, active := rotation.RotationIn(f.pool.NodePool, ""); reflect.DeepEqual(after, before) && active == wasActive {
+		if after, active := rotation.RotationIn(f.pool.NodePool, ""); reflect.DeepEqual(after, before) && active == wasActive && departures == shared.departures {
 			continue
 		}
 		for _, other := range forecasts { // another rotation may begin now
@@ -126,6 +121,24 @@ func playPools(pools []*rotation.Snapshot, from, to time.Time, stop func(int, Ex
 		SortByStart(f.found)
 	}
 	return found
+}
+
+// nextToPlay returns the position of the forecast that has something to do next, or -1. Within one instant they take turns, so a pool that waits
+// goes before the one that has just ended a rotation. The controller does that, too, because it pauses after a write.
+func nextToPlay(forecasts []*forecast, last int, now time.Time) int {
+	next := -1
+	for i, f := range forecasts {
+		if f == nil || f.wake.IsZero() {
+			continue
+		}
+		if i > last && f.wake.Equal(now) {
+			return i
+		}
+		if next < 0 || f.wake.Before(forecasts[next].wake) {
+			next = i
+		}
+	}
+	return next
 }
 
 // SortByStart puts entries into the order of a forecast.
@@ -161,15 +174,17 @@ func (f *forecast) advance(now time.Time) time.Time {
 		for _, step := range d.Plan {
 			f.applyStep(step, now)
 		}
-		if len(d.Plan) > 0 {
+		if len(d.Plan) > 0 && d.Plan[len(d.Plan)-1].Act == rotation.ActReleaseAnchor { // another pool may take the turn
+			return now
+		} else if len(d.Plan) > 0 {
 			continue
 		}
 		group := f.group(now)
 		f.settled = f.settled || !slices.ContainsFunc(group, func(name string) bool { return slices.Contains(f.resumed, name) })
 		reasonIsHidden := d.Active != "" && len(group) == 0 // the decision is about a stuck drain
-		f.waitsForOthers = reasonIsHidden || d.Reason.Code == reason.MaxRotations
+		f.waitsForOthers = reasonIsHidden || d.Reason.Code == reason.MaxRotations || len(f.replicas.leaving) > 0
 		next := rotation.EarlierOf(d.Wake, f.nextEvent())
-		if reasonIsHidden || d.Reason.Code.Scope() == reason.OfCandidate { // another NodeClaim may go first
+		if scope := d.Reason.Code.Scope(); reasonIsHidden || scope == reason.OfCandidate || scope == reason.OfPods { // another NodeClaim may go first
 			next = rotation.EarlierOf(next, candidateChanges)
 		}
 		return next
@@ -198,7 +213,7 @@ func Lifetimes(s rotation.Snapshot, expected []ExpectedRotation, now time.Time) 
 	}
 	starts := p.CanStart(s.NodePool)
 	lifetimeOf := func(c *rotation.NodeClaim) Lifetime {
-		l := Lifetime{NodeClaim: c.Name, Created: c.Created, Deadline: endOfLife(&s.NodePool, c)}
+		l := Lifetime{NodeClaim: c.Name, Created: c.Created, Deadline: s.NodePool.EndOfLife(c)}
 		if due, rotates := p.DueAfter(c); rotates && starts {
 			l.Due = due
 		}
@@ -252,6 +267,8 @@ type forecast struct {
 	idle     []*simulatedClaim // not eligible yet; the first that can change first
 	nodes    map[string]rotation.Node
 	pods     map[rotation.PodsOn]*pods.OnNode
+	replicas *replicas // of all pools
+	groups   int       // counts the ends of rotations
 
 	stuck     []rotation.NodeClaim // some of leaving, see noteStuckClaims
 	stuckTies map[string]bool      // their workloads and PodDisruptionBudgets
@@ -278,16 +295,17 @@ type simulatedClaim struct {
 	readyAt   time.Time       // when the node of a surge becomes ready
 	goneAt    time.Time       // when it disappears; zero if it is not being deleted
 	shownIn   int             // the last view that has it
+	meets     turn            // in which it has been found to meet another drain
 	standing  rotation.Code   // when it was last checked
 	evicted   *pods.OnNode    // have left its node, while others hold up the deletion
 	ties      []string        // workloads and PodDisruptionBudgets of the pods that have not
 }
 
-// withoutTemporaryProblems returns the snapshot without what passes soon: rotations in other NodePools, and pods elsewhere that are
-// not ready. Every NodeClaim that is not due yet gets a Ready node, except for the surge of a rotation under way. Without
+// withoutTemporaryProblems returns the snapshot without what passes soon: rotations in other NodePools, and pods that have just
+// become unready. Every NodeClaim that is not due yet gets a Ready node, except for the surge of a rotation under way. Without
 // this, the forecast would report a node that is just starting as lost.
-func withoutTemporaryProblems(s rotation.Snapshot, now time.Time) rotation.Snapshot {
-	s.Reads, s.Verdicts, s.RestartNamespaces = lastingReads(&s), nil, nil
+func withoutTemporaryProblems(s rotation.Snapshot, down recovering, now time.Time) rotation.Snapshot {
+	s.Reads, s.Verdicts, s.RestartNamespaces = lastingReads(&s, down, now), nil, nil
 	s.Elsewhere, s.OnlyTimes = nil, true
 	s.NodeClaims, s.Nodes = slices.Clone(s.NodeClaims), maps.Clone(s.Nodes)
 	s.Placeholders = slices.Clone(s.Placeholders)
@@ -322,9 +340,11 @@ func readyNode(name, claim string) rotation.Node {
 	return rotation.Node{Object: rotation.Object{Kind: rotation.KindNode, Name: name, UID: name}, Claim: claim, Ready: true}
 }
 
-func newForecast(s rotation.Snapshot, from, to time.Time) *forecast {
+func newForecast(s rotation.Snapshot, shared *replicas, from, to time.Time) *forecast {
 	policy := *s.Governance.Policy
-	policy.Verify = nil    // the workloads always recover
+	if s.WhyLastWorkloadsAreDown(from) == "" { // else applyStep does this when the hold has ended
+		policy.Verify = nil // the workloads always recover
+	}
 	policy.PullTimeout = 0 // the time of a surge includes its images
 	policy.PreDrainTimeout, policy.DrainDespiteHooks = 0, true
 	policy.MaxUnavailable, policy.MaxUnavailablePercent = policy.NodesAtATime(len(s.NodeClaims)), 0 // a percentage would be of the part that a forecast looks at
@@ -335,12 +355,12 @@ func newForecast(s rotation.Snapshot, from, to time.Time) *forecast {
 		s.NodePool.NodeBudgets[i] = rotation.NodeBudget{BudgetPeriod: b.BudgetPeriod, Nodes: b.Allows(size)}
 	}
 	f := &forecast{
-		pool: s, policy: &policy, begin: from, end: to, wake: from, surges: map[string]*simulatedClaim{}, measured: rotation.MeasuredDurations(s.NodePool.Annotations),
+		pool: s, policy: &policy, replicas: shared, begin: from, end: to, wake: from, surges: map[string]*simulatedClaim{}, measured: rotation.MeasuredDurations(s.NodePool.Annotations),
 		claims: make(map[string]*simulatedClaim, len(s.NodeClaims)), nodes: maps.Clone(s.Nodes), viewNodes: map[string]rotation.Node{},
 	}
 	f.pool.NodePool.Annotations = maps.Clone(s.NodePool.Annotations)
 	f.pool.NodeClaims, f.pool.Nodes, f.pods = nil, nil, make(map[rotation.PodsOn]*pods.OnNode, len(s.Nodes))
-	f.pool.Reads.Pods = lookUpIn(f.pods)
+	f.pool.Reads.Pods, f.pool.Reads.Replicas = lookUpIn(f.pods), shared.now
 	nodesOf := map[string][]string{}
 	for _, name := range slices.Sorted(maps.Keys(f.nodes)) {
 		n := f.nodes[name]
@@ -428,7 +448,7 @@ func (f *forecast) recordRotation(c *simulatedClaim) {
 		}
 	}
 	f.found = append(f.found, ExpectedRotation{
-		NodeClaim: c.Name, Created: c.Created, Deadline: endOfLife(&f.pool.NodePool, &c.NodeClaim), Start: c.started, Occurrence: o, Mode: mode, Drifted: !c.Drifted.IsZero(),
+		NodeClaim: c.Name, Created: c.Created, Deadline: f.pool.NodePool.EndOfLife(&c.NodeClaim), Start: c.started, Occurrence: o, Mode: mode, Drifted: !c.Drifted.IsZero(),
 	})
 }
 
@@ -487,10 +507,8 @@ func (f *forecast) visiblePool(now time.Time) (s rotation.Snapshot, candidateCha
 	}
 	candidate, candidateChanges := f.nextCandidate(now)
 	show(candidate)
-	if len(active) > 0 { // some nodes may not join the group
-		for _, c := range f.eligible[:min(len(f.eligible), rotation.MostRotations)] {
-			show(c)
-		}
+	if len(active) > 0 || len(f.replicas.leaving) > 0 {
+		show(f.firstThatGetsAlong(&s, now))
 	}
 	return s, candidateChanges
 }
@@ -498,7 +516,7 @@ func (f *forecast) visiblePool(now time.Time) (s rotation.Snapshot, candidateCha
 // standingNow returns whether a NodeClaim can be the candidate, and when that can change.
 func (f *forecast) standingNow(c *simulatedClaim, now time.Time) (rotation.Code, time.Time) {
 	s := f.pool
-	s.Nodes, s.NodeClaims = f.nodes, f.stuck
+	s.Nodes, s.NodeClaims, s.Reads.Replicas = f.nodes, f.stuck, f.replicas.lasting
 	standing, changes, _ := s.StandingOf(f.policy, &c.NodeClaim, now)
 	return standing, changes
 }
@@ -594,7 +612,7 @@ func (f *forecast) letKarpenterWork(now time.Time) {
 
 // expireClaim deletes a NodeClaim at its deadline. Karpenter launches a successor for its pods.
 func (f *forecast) expireClaim(c *simulatedClaim, why string, now time.Time) {
-	if deadline := endOfLife(&f.pool.NodePool, &c.NodeClaim); deadline.Before(f.end) {
+	if deadline := f.pool.NodePool.EndOfLife(&c.NodeClaim); deadline.Before(f.end) {
 		f.found = append(f.found, ExpectedRotation{NodeClaim: c.Name, Created: c.Created, Deadline: deadline, Start: deadline, Lost: why})
 	}
 	f.deleteClaim(c, now)
@@ -605,6 +623,7 @@ func (f *forecast) expireClaim(c *simulatedClaim, why string, now time.Time) {
 		c.successor = f.newSuccessor(c, now)
 		f.makeNodeReady(c.successor)
 		f.addClaim(c.successor, now)
+		f.moveEvicted(c)
 	}
 }
 
@@ -651,6 +670,8 @@ func (f *forecast) deleteClaim(c *simulatedClaim, now time.Time) {
 	}
 	d := expectDeletion(&f.pool, &c.NodeClaim, f.policy.UsualDurations(f.measured, c.GracePeriod).Drain, now)
 	c.goneAt, c.evicted, f.pods[rotation.PodsOn(c.NodeName)] = d.ends, d.evicted, d.staying
+	f.replicas.beginLeaving(c.NodeName, d.staying)
+	f.moveEvicted(c)
 	if c.goneAt.After(f.policy.StuckFrom(&c.NodeClaim)) {
 		c.ties = f.pool.TiesOf(c.NodeName)
 	}
@@ -664,14 +685,8 @@ func (f *forecast) deleteClaim(c *simulatedClaim, now time.Time) {
 // removeClaim removes a drained NodeClaim. Its pods move to its successor.
 func (f *forecast) removeClaim(c *simulatedClaim) {
 	for _, name := range c.nodes {
-		if next := c.successor; next != nil && f.claims[next.Name] == next && len(next.nodes) > 0 {
-			stranded, _ := f.pool.Reads.Stranded.Peek(rotation.PodsOn(name))
-			moved := f.pool.OnNode(name).With(c.evicted).Without(stranded.Has)
-			f.pods[rotation.PodsOn(next.nodes[0])] = f.pool.OnNode(next.nodes[0]).With(moved)
-			if next.standing == reason.Eligible { // its new pods can hold it up
-				f.recheckClaim(next)
-			}
-		}
+		f.replicas.endLeaving(name, f.pool.OnNode(name))
+		f.movePods(c, name, f.pool.OnNode(name).With(c.evicted))
 		delete(f.nodes, name)
 		delete(f.pods, rotation.PodsOn(name))
 	}
@@ -764,7 +779,7 @@ func (f *forecast) applyStep(st rotation.Step, now time.Time) {
 	case st.Act == rotation.ActDeleteNodeClaim:
 		f.recordRotation(c)
 		f.deleteClaim(c, now)
-		if f.found[len(f.found)-1].Mode == rotation.ModeSurgeless { // Karpenter launches a node for the pods when they are evicted
+		if f.found[len(f.found)-1].Mode != rotation.ModeSurge { // Karpenter launches a node for the pods when they are evicted
 			c.successor = f.newSuccessor(c, now)
 			f.surges[c.Name] = c.successor
 			f.addClaim(c.successor, now)
@@ -780,6 +795,8 @@ func (f *forecast) applyStep(st rotation.Step, now time.Time) {
 		}
 		if st.Act == rotation.ActReleaseAnchor {
 			delete(f.surges, st.Facts.NodeClaim)
+			f.groups++
+			f.endHold(now)
 		}
 	case st.On.Kind == rotation.KindNodeClaim:
 		applyAnnotations(&c.Annotations, st)

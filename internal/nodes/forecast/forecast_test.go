@@ -40,7 +40,7 @@ type karpenterEvent struct {
 
 func slowForecast(t *rapid.T, s Snapshot, from, to time.Time) []ExpectedRotation {
 	r := &rehearsal{World: NewWorld(from), from: from, to: to, started: from, heirs: map[string]string{}, evicted: map[string][]*corev1.Pod{}}
-	r.Snapshot = CloneSnapshot(withoutTemporaryProblems(s, from))
+	r.Snapshot = CloneSnapshot(withoutTemporaryProblems(s, nil, from))
 	for node := range r.Nodes {
 		r.Pods[node] = r.PodsOn(node)
 		for _, b := range r.BudgetsOn(node) { // the model gives each of them all its pods

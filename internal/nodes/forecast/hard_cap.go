@@ -4,13 +4,7 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
-	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
-
-// endOfLife returns when a node is deleted if nobody rotates it, or the zero time.
-func endOfLife(pool *rotation.NodePool, c *rotation.NodeClaim) time.Time {
-	return rotation.EarlierOf(c.Deadline(), pool.HardCapOf(c))
-}
 
 func (f *forecast) noteHardCap(c *simulatedClaim) {
 	if !f.pool.NodePool.HardCapOf(&c.NodeClaim).IsZero() {

@@ -2,17 +2,22 @@ package forecast
 
 import (
 	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/known"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
-// lastingReads asks for all that a forecast goes by: the pods of each node, and which of them are stranded.
-func lastingReads(s *rotation.Snapshot) rotation.Reads {
+// lastingReads asks for all that a forecast goes by: the pods of each node, which of them are stranded, and the workloads that
+// hold the pool (N-153).
+func lastingReads(s *rotation.Snapshot, down recovering, now time.Time) rotation.Reads {
 	onNode, stranded := make(map[rotation.PodsOn]*pods.OnNode, len(s.Nodes)), map[rotation.PodsOn]rotation.Stranded{}
 	for name := range s.Nodes {
-		onNode[rotation.PodsOn(name)] = assumeRestarts(s, s.OnNode(name))
+		onNode[rotation.PodsOn(name)] = down.assumeRecovery(assumeRestarts(s, s.OnNode(name)), now)
 	}
 	for i := range s.NodeClaims {
 		if why := s.StrandedOn(&s.NodeClaims[i]).Why; len(why) > 0 {
@@ -21,6 +26,16 @@ func lastingReads(s *rotation.Snapshot) rotation.Reads {
 	}
 	reads := rotation.NothingElse()
 	reads.Pods, reads.Stranded = lookUpIn(onNode), lookUpIn(stranded)
+	if s.WhyLastWorkloadsAreDown(now) != "" {
+		last := s.Reads.Workloads
+		reads.Workloads = known.Complete(func(key rotation.WorkloadNamed) *pods.Workload {
+			w, _ := last.Peek(key)
+			if w == nil || key.ReadyBefore == 0 {
+				return nil
+			}
+			return &pods.Workload{Kind: w.Kind, Namespace: w.Namespace, Name: w.Name, Replicas: w.Replicas, Ready: w.Ready} // no later node excuses it
+		})
+	}
 	if s.Reads.OtherController.Has(rotation.OtherController{}) {
 		reads.OtherController = s.Reads.OtherController
 	}
@@ -29,6 +44,55 @@ func lastingReads(s *rotation.Snapshot) rotation.Reads {
 
 func lookUpIn[V any](byNode map[rotation.PodsOn]V) known.Table[rotation.PodsOn, V] {
 	return known.Complete(func(node rotation.PodsOn) V { return byNode[node] })
+}
+
+// recovers reports whether a pod is down only for a moment (N-260).
+func recovers(pod *corev1.Pod, now time.Time) bool {
+	return !pods.IsReady(pod) && pod.DeletionTimestamp == nil && pods.OccupiesNode(pod) && pods.OwnerOf(pod) != "" && !pods.IsBroken(pod, now)
+}
+
+// recovering counts such pods by their PodDisruptionBudget.
+type recovering map[types.NamespacedName]int
+
+func countRecovering(pools []*rotation.Snapshot, now time.Time) recovering {
+	count := recovering{}
+	for _, s := range pools {
+		for _, on := range s.Reads.Pods.All() {
+			for _, pod := range on.Pods {
+				if !recovers(pod, now) {
+					continue
+				}
+				for _, b := range on.Budgets {
+					if b.Selects(pod) {
+						count[types.NamespacedName{Namespace: b.Namespace, Name: b.Name}]++
+					}
+				}
+			}
+		}
+	}
+	return count
+}
+
+// assumeRecovery makes the pods Ready that are down only for a moment, and lets their budgets know.
+func (r recovering) assumeRecovery(on *pods.OnNode, now time.Time) *pods.OnNode {
+	back := func(b pods.Budget) int { return r[types.NamespacedName{Namespace: b.Namespace, Name: b.Name}] }
+	changes := func(b pods.Budget) bool { return b.IsRecovering(now) || b.Allowed > 0 && back(b) > 0 }
+	if !slices.ContainsFunc(on.Pods, func(pod *corev1.Pod) bool { return recovers(pod, now) }) && !slices.ContainsFunc(on.Budgets, changes) {
+		return on
+	}
+	all, budgets := slices.Clone(on.Pods), slices.Clone(on.Budgets)
+	for i, pod := range all {
+		if recovers(pod, now) {
+			all[i] = new(*pod)
+			all[i].Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
+		}
+	}
+	for i, b := range budgets {
+		if changes(b) {
+			budgets[i] = b.Recovered(back(b))
+		}
+	}
+	return pods.NewOnNode(all, budgets)
 }
 
 // assumeRestarts lets the pods that would be restarted move with the drain, and frees them from their PodDisruptionBudgets (N-180). No

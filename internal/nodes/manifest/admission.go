@@ -1,6 +1,7 @@
 package manifest
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -39,10 +40,15 @@ type admission struct {
 type problem struct{ path, text string }
 
 // newAdmission returns the checks of one version in a CustomResourceDefinition.
-func newAdmission(definition []byte, version string) (*admission, error) {
+func newAdmission(definition []byte, version string, amend func(*apiextensionsv1.JSONSchemaProps)) (*admission, error) {
 	var v1 apiextensionsv1.CustomResourceDefinition
 	if err := yaml.UnmarshalStrict(definition, &v1); err != nil {
 		return nil, fmt.Errorf("read a CustomResourceDefinition: %w", err)
+	}
+	for _, v := range v1.Spec.Versions {
+		if amend != nil && v.Schema != nil {
+			amend(v.Schema.OpenAPIV3Schema)
+		}
 	}
 	apiextensionsv1.SetDefaults_CustomResourceDefinition(&v1)
 	apiextensionsv1.SetDefaults_CustomResourceDefinitionSpec(&v1.Spec)
@@ -129,25 +135,62 @@ func (a *admission) validate(object map[string]any) (problems []problem) {
 	errs = append(errs, apivalidation.ValidateAnnotations(meta.GetAnnotations(), field.NewPath("metadata", "annotations"))...)
 	slices.SortStableFunc(errs, func(a, b *field.Error) int { return strings.Compare(a.Field, b.Field) })
 	for _, err := range errs {
-		problems = append(problems, problem{err.Field, explainError(err.ErrorBody(), valueAt(object, err.Field))})
+		path := a.itemThatFails(object, err)
+		p := problem{path, explainError(err, valueAt(object, path))}
+		if !slices.ContainsFunc(problems, func(known problem) bool { return known == p || known.path == path && path != err.Field }) {
+			problems = append(problems, p)
+		}
 	}
 	return problems
 }
 
+// itemThatFails returns the path of an error. If a rule about a whole list has failed, it is the path of the first item that fails it alone.
+func (a *admission) itemThatFails(object map[string]any, err *field.Error) string {
+	items, isList := valueAt(object, err.Field).([]any)
+	dot := strings.LastIndexByte(err.Field, '.')
+	if !isList || dot < 0 || err.Type != field.ErrorTypeInvalid {
+		return err.Field
+	}
+	parent, _ := valueAt(object, err.Field[:dot]).(map[string]any)
+	failsWith := func(some []any) bool {
+		parent[err.Field[dot+1:]] = some
+		defer func() { parent[err.Field[dot+1:]] = items }()
+		errs, _ := a.rules.Validate(context.Background(), nil, a.structural, object, nil, celconfig.RuntimeCELCostBudget)
+		return slices.ContainsFunc(errs, func(e *field.Error) bool { return e.Field == err.Field && e.Detail == err.Detail })
+	}
+	if parent == nil || failsWith([]any{}) {
+		return err.Field
+	}
+	for i := range items[:min(len(items), maxMistakes)] {
+		if failsWith(items[i : i+1]) {
+			return fmt.Sprintf("%s[%d]", err.Field, i)
+		}
+	}
+	return err.Field
+}
+
 var (
 	failedRule = regexp.MustCompile(`^"\w+": (.+) evaluating rule: (.+)$`)
+	missingKey = regexp.MustCompile(`^no such key: (\w+)$`)
+	wrongType  = regexp.MustCompile(`must be of type ([\w,]+): "\w+"$`)
 	inDays     = regexp.MustCompile(`^([0-9]{1,5})\s?(d|days?|w|weeks?)$`)
 )
 
 // explainError returns an error of the API server with the value where it shows only the type, and with the hours of a duration
 // that was written in days or weeks.
-func explainError(text string, value any) string {
-	text = strings.TrimPrefix(text, "Invalid value: ")
-	if m := failedRule.FindStringSubmatch(text); m != nil && value != nil {
-		text = fmt.Sprintf("%q: %s: %s", fmt.Sprint(value), m[1], m[2])
+func explainError(err *field.Error, value any) string {
+	text := strings.TrimPrefix(err.ErrorBody(), "Invalid value: ")
+	shown := showValue(value)
+	if _, showsValue := err.BadValue.(string); err.Type == field.ErrorTypeInvalid && !showsValue && !isScalar(value) {
+		text = err.Detail
 	}
-	if _, isNumber := value.(int64); isNumber && strings.Contains(text, "must be of type string") {
-		text += fmt.Sprintf(`; write text in quotes: "%d"`, value)
+	if m := failedRule.FindStringSubmatch(text); m != nil && missingKey.MatchString(m[1]) {
+		text = fmt.Sprintf("%s is missing: %s", missingKey.FindStringSubmatch(m[1])[1], m[2])
+	} else if m != nil && value != nil {
+		text = fmt.Sprintf("%s: %s: %s", shown, m[1], m[2])
+	}
+	if m := wrongType.FindStringSubmatch(text); m != nil {
+		text = explainType(m[1], value)
 	}
 	if strings.HasSuffix(text, "should match '^(([0-9]+(s|m|h))+|Never)$'") {
 		text = fmt.Sprintf("%q: write either a duration in h, m or s, such as 720h, or Never", value)
@@ -164,6 +207,45 @@ func explainError(text string, value any) string {
 		text += "; " + renderFirst
 	}
 	return text
+}
+
+// inQuotes stands for the value as the file has it, in quotes. YAML reads N, on and 1.10 as something else than text.
+const inQuotes = "\x00"
+
+var typeNames = map[string]string{
+	"string": "text", "integer": "a whole number", "number": "a number", "boolean": "true or false", "array": "a list, such as [a, b]", "object": "a mapping of fields",
+	"integer,string": "a whole number or text",
+}
+
+// explainType says what to write instead of a value of the wrong type.
+func explainType(wanted string, value any) string {
+	if strings.Contains(wanted, "string") && isScalar(value) {
+		return fmt.Sprintf("YAML reads this as %s and not as text: write %s in quotes", showValue(value), inQuotes)
+	}
+	return fmt.Sprintf("this is %s: write %s", showValue(value), cmp.Or(typeNames[wanted], wanted))
+}
+
+func isScalar(value any) bool {
+	switch value.(type) {
+	case nil, []any, map[string]any:
+		return false
+	}
+	return true
+}
+
+// showValue returns a value for a message.
+func showValue(value any) string {
+	switch v := value.(type) {
+	case nil:
+		return "empty"
+	case []any:
+		return "a list"
+	case map[string]any:
+		return "a mapping"
+	case string:
+		return strconv.Quote(v)
+	}
+	return fmt.Sprint(value)
 }
 
 func stringOf(v any) string {

@@ -1,7 +1,9 @@
 package manifest
 
 import (
+	"cmp"
 	"encoding/json"
+	"reflect"
 	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -18,10 +20,10 @@ var movedFields = map[string]string{
 // check returns an item as an object without its Value, or what is wrong with it.
 func (r *Reader) check(it item, k *Kind) (Object, []error) {
 	o := Object{Kind: k.Kind, kind: k, place: it.placeOf(""), json: it.json}
-	var problems []problem
+	var problems, broken []problem
 	var err error
 	if k.Definition != nil {
-		if problems, err = r.admit(&o); err != nil {
+		if problems, broken, err = r.admit(&o); err != nil {
 			return o, []error{o.place.errorf("%v", err)}
 		}
 	}
@@ -35,6 +37,13 @@ func (r *Reader) check(it item, k *Kind) (Object, []error) {
 	o.Name = value.GetName()
 	if k.Definition == nil { // the custom kinds belong to no namespace
 		o.namespace = value.GetNamespace()
+	}
+	if err == nil && k.Foreign && wasPrinted(value) {
+		for _, p := range broken {
+			o.Newer = append(o.Newer, it.describe(p))
+		}
+	} else {
+		problems = append(problems, broken...)
 	}
 	if err == nil && o.Name == "" {
 		problems = []problem{{"metadata", "name is missing"}}
@@ -51,7 +60,7 @@ func (r *Reader) check(it item, k *Kind) (Object, []error) {
 	}
 	var errs []error
 	for _, p := range problems[:min(len(problems), maxMistakes+1)] {
-		errs = append(errs, it.placeOf(p.path).errorf("%s: %s", strings.TrimSpace(o.Kind+" "+o.Name), strings.TrimPrefix(p.path+": "+p.text, ": ")))
+		errs = append(errs, it.placeOf(p.path).errorf("%s: %s", strings.TrimSpace(o.Kind+" "+o.Name), it.describe(p)))
 	}
 	if len(errs) > 0 {
 		return o, errs
@@ -68,14 +77,23 @@ func (r *Reader) check(it item, k *Kind) (Object, []error) {
 	return o, nil
 }
 
+// describe returns a problem with its path.
+func (it item) describe(p problem) string {
+	if strings.Contains(p.text, inQuotes) {
+		p.text = strings.Replace(p.text, inQuotes, it.quoted(p.path), 1)
+	}
+	return strings.TrimPrefix(p.path+": "+p.text, ": ")
+}
+
 // wasPrinted reports whether an object comes from a cluster. Only an API server sets the UID.
 func wasPrinted(o metav1.Object) bool { return o.GetUID() != "" }
 
-// admit gives an object of a custom kind its defaults, and returns the rules that it breaks.
-func (r *Reader) admit(o *Object) (problems []problem, err error) {
+// admit gives an object of a custom kind its defaults. It returns the typing errors of an object that a cluster printed, and the rules that the
+// object breaks.
+func (r *Reader) admit(o *Object) (mistyped, broken []problem, err error) {
 	var u unstructured.Unstructured
 	if err := kjson.UnmarshalCaseSensitivePreserveInts(o.json, &u.Object); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	u.SetAPIVersion(o.kind.APIVersion)
 	u.SetKind(o.Kind)
@@ -83,15 +101,16 @@ func (r *Reader) admit(o *Object) (problems []problem, err error) {
 		o.kind.Default(u.Object)
 	}
 	a := r.admission[o.Kind]
-	var mistyped []problem
 	switch o.Unknown, mistyped = a.fillIn(u.Object); {
 	case !wasPrinted(&u):
-		problems = a.validate(u.Object)
-	case !o.kind.Generated: // a person may have edited it
-		problems = append(mistyped, a.validate(u.Object)...)
+		mistyped, broken = nil, a.validate(u.Object) // each unknown field is an error
+	case o.kind.Generated:
+		mistyped = nil
+	default: // a person may have edited it
+		broken = a.validate(u.Object)
 	}
 	o.json, err = json.Marshal(u.Object)
-	return problems, err
+	return mistyped, broken, err
 }
 
 // decodingProblem returns an error of the decoder with its field, if it names one.
@@ -100,9 +119,11 @@ func decodingProblem(err error) problem {
 	if !ok {
 		return problem{"", err.Error()}
 	}
-	remedy := "write a value of type " + e.Type.String()
-	if e.Type.Name() == "string" {
-		remedy = "write text in quotes"
+	remedy := "write " + cmp.Or(typeNames[jsonTypes[e.Type.Kind()]], "a whole number")
+	if e.Type.Kind() == reflect.String && e.Value != "array" && e.Value != "object" {
+		remedy = "write it in quotes"
 	}
 	return problem{e.Field, "has a value of type " + e.Value + ": " + remedy}
 }
+
+var jsonTypes = map[reflect.Kind]string{reflect.String: "string", reflect.Bool: "boolean", reflect.Slice: "array", reflect.Map: "object", reflect.Struct: "object"}

@@ -50,7 +50,7 @@ PersistentVolume:
 PodDisruptionBudget:
   metadata: {name, namespace, uid, generation}
   spec: {selector, minAvailable, maxUnavailable, unhealthyPodEvictionPolicy}
-  status: {observedGeneration, disruptionsAllowed, currentHealthy, desiredHealthy}
+  status: {observedGeneration, disruptionsAllowed, currentHealthy, desiredHealthy, expectedPods, conditions: {type, status, lastTransitionTime}}
 Deployment: &workload
   metadata: {name, namespace, uid, annotations: {noderotation.io/}}
   spec:

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"golang.org/x/text/unicode/norm"
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 
 	"github.com/tasuki-io/tasuki/internal/human"
 )
@@ -21,6 +22,12 @@ type Kind struct {
 
 	// Generated says that people do not edit these objects. If a cluster printed one, the rules are not checked again.
 	Generated bool
+
+	// Foreign says that a cluster can have a newer definition. An object that a cluster printed is then read if it can be.
+	Foreign bool
+
+	// Amend changes the schema of the definition. It can be nil.
+	Amend func(*apiextensionsv1.JSONSchemaProps)
 
 	New func() any // returns a pointer to the Go type
 }

@@ -60,6 +60,19 @@ func (it item) placeOf(path string) place {
 	if it.path == "" && path == "" {
 		return it.in.placeOfLine(firstContentLine(it.in.text))
 	}
+	_, line := it.nodeAt(path)
+	return it.in.placeOfLine(line)
+}
+
+// quoted returns the value at a path as the file has it, in quotes. If that is not known, it returns "it".
+func (it item) quoted(path string) string {
+	if node, _ := it.nodeAt(path); node.Kind == yamlv4.ScalarNode {
+		return strconv.Quote(node.Value)
+	}
+	return "it"
+}
+
+func (it item) nodeAt(path string) (*yamlv4.Node, int) {
 	node := it.in.tree()
 	line := node.Line
 	for _, step := range pathStep.FindAllString(it.path+"."+path, -1) {
@@ -69,7 +82,7 @@ func (it item) placeOf(path string) place {
 		}
 		node, line = next, at
 	}
-	return it.in.placeOfLine(line)
+	return node, line
 }
 
 // childOf returns a member of a mapping or an item of a sequence, and the line on which it begins.

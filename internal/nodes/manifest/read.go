@@ -31,6 +31,9 @@ type Object struct {
 	// Unknown are the fields that a cluster printed and the Go type does not have. A person's file is refused for them.
 	Unknown []string
 
+	// Newer lists the values that a cluster printed and the definition does not allow, each with its path.
+	Newer []string
+
 	kind      *Kind
 	namespace string
 	place     place
@@ -61,7 +64,7 @@ func NewReader(kinds ...Kind) (*Reader, error) {
 			continue
 		}
 		_, version, _ := strings.Cut(k.APIVersion, "/")
-		a, err := newAdmission(k.Definition, version)
+		a, err := newAdmission(k.Definition, version, k.Amend)
 		if err != nil {
 			return nil, err
 		}

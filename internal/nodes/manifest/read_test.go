@@ -128,7 +128,7 @@ func TestRefuses(t *testing.T) {
 		"two flow objects":     {"{kind: A}\n{kind: B}\n", "stdin: document 1, line 1: text follows the end of this document: write --- on a line of its own between two objects"},
 		"half a dump":          {"apiVersion: v1\nitems:\n- {apiVersion: v1, kind: Node, metadata: {name: a}}\n", "stdin: document 1, line 1: the list has no kind: check that the file is complete, or add kind: List"},
 		"a template":           {node + "spec:\n  podCIDR: {{ .Values.net }}\n", "stdin: document 1, line 5: this is not YAML: invalid map key: if this is a template, render it first, for example with helm template or envsubst"},
-		"a number for text":    {node + "spec: {podCIDR: 5}\n", "stdin: document 1, line 4: Node a: spec.podCIDR: has a value of type number: write text in quotes"},
+		"a number for text":    {node + "spec: {podCIDR: 5}\n", "stdin: document 1, line 4: Node a: spec.podCIDR: has a value of type number: write it in quotes"},
 		"an item of a list":    {"apiVersion: v1\nkind: List\nitems:\n- apiVersion: v1\n  kind: Node\n  metadata: {name: a}\n  speck: {}\n", "stdin: document 1, line 7: Node a: speck: unknown field"},
 		"no name":              {"apiVersion: v1\nkind: Node\nmetadata: {generateName: a}\n", "stdin: document 1, line 3: Node: metadata: name is missing"},
 		"no object":            {"- a\n- b\n", "stdin: document 1, line 1: this is not a Kubernetes object, but a list of 2: it has neither apiVersion nor kind: leave the file out"},

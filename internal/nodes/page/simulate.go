@@ -3,6 +3,7 @@ package page
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -88,6 +89,8 @@ func planRequest(r Request) (html, verdict string, err error) {
 	sentences := []string{"Nothing is lost, and no finding is fatal."}
 	if text, _ := report.SummarizeProblems(plans); text != "" {
 		sentences[0] = text + "."
+	} else if slices.ContainsFunc(plans, func(p report.Plan) bool { return p.Stopped != nil || len(p.AtRisk) > 0 }) {
+		sentences[0], _ = report.Verdict(plans)
 	}
 	for _, n := range append(read.Notes(), notes...) {
 		sentences = append(sentences, n+".")

@@ -24,6 +24,9 @@ type Blocker struct {
 	// NeverStarts marks a job that does not end because it does not start.
 	NeverStarts bool `json:"-"`
 
+	// Passes marks a budget that is closed only until a pod is back.
+	Passes bool `json:"-"`
+
 	// CordonMayEnd marks a blocker that an operator may remove when it sees a cordon, for example by moving the primary of a database.
 	// Only nodes whose blockers all have Ends or CordonMayEnd are cordoned before their rotation.
 	CordonMayEnd bool `json:"-"`
@@ -46,6 +49,30 @@ type Budget struct {
 	Desired   int      // status.desiredHealthy
 	Unhealthy bool     // unhealthyPodEvictionPolicy is AlwaysAllow
 	Stale     bool     // status.observedGeneration is not the current generation
+
+	Expected    int       // status.expectedPods
+	ClosedSince time.Time // zero if it is open, or the status does not say
+}
+
+// RecoveryTime is how long a pod may be down until it counts as broken.
+const RecoveryTime = 30 * time.Minute
+
+// IsRecovering reports whether the budget allows no eviction only because pods are missing that are about to come back, as after a drain or
+// during a rolling update (N-260).
+func (b Budget) IsRecovering(now time.Time) bool {
+	return (b.Stale || b.Allowed <= 0) && b.Expected > b.Desired && (b.ClosedSince.IsZero() || now.Sub(b.ClosedSince) < RecoveryTime)
+}
+
+// Recovered returns the budget as it is when so many of its pods are back. It allows at least one eviction.
+func (b Budget) Recovered(back int) Budget {
+	b.Healthy = max(min(b.Expected, b.Healthy+back), b.Healthy, b.Desired+1)
+	b.Allowed, b.Stale, b.ClosedSince = max(b.Allowed, b.Healthy-b.Desired), false, time.Time{}
+	return b
+}
+
+// Lasting returns the blockers without those that pass by themselves in a moment.
+func Lasting(all []Blocker) []Blocker {
+	return slices.DeleteFunc(slices.Clone(all), func(b Blocker) bool { return b.Passes })
 }
 
 // Selects reports whether the budget is about the pod.
@@ -108,6 +135,7 @@ func EvictionBlockers(pods []*corev1.Pod, budgets []Budget, now time.Time) []Blo
 		if names := protected[name]; len(names) > 0 {
 			fromBudgets = append(fromBudgets, Blocker{Kind: "PodDisruptionBudget", Name: name, Why: fmt.Sprintf("it allows no disruption (%d of %d healthy pods that it wants), and protects %s", b.Healthy, b.Desired, strings.Join(names, ", "))})
 			fromBudgets[len(fromBudgets)-1].CordonMayEnd = b.Healthy >= b.Desired // a cordon heals no pod
+			fromBudgets[len(fromBudgets)-1].Passes = b.IsRecovering(now)
 		}
 	}
 	slices.SortFunc(fromBudgets, func(a, b Blocker) int { return strings.Compare(a.Name, b.Name) })

@@ -25,6 +25,14 @@ type OnNode struct {
 	doubtful     []*corev1.Pod // see MayBlock
 	longestGrace time.Duration
 	evictions    []eviction // sorted
+	owners       []ownedPod // one for each owner; sorted
+}
+
+// ownedPod is a pod that stands for its owner on a node. It is unguarded if one of the owner's is.
+type ownedPod struct {
+	hash      uint64
+	pod       *corev1.Pod
+	unguarded bool
 }
 
 // eviction says how many pods of a budget a drain has to evict.
@@ -60,8 +68,11 @@ func NewOnNode(onNode []*corev1.Pod, budgets []Budget) *OnNode {
 	}
 	slices.SortFunc(n.evictions, func(a, b eviction) int { return cmp.Compare(a.hash, b.hash) })
 	for i, pod := range onNode {
-		if OccupiesNode(pod) && OwnerOf(pod) != "" && IsReady(pod) && !CanEnd(pod) && (selecting[i] == 0 || !IsEvicted(pod)) {
-			n.Unguarded = append(n.Unguarded, pod)
+		if owner := OwnerOf(pod); owner != "" && OccupiesNode(pod) {
+			owned := ownedPod{maphash.Comparable(hashSeed, [2]string{pod.Namespace, owner}), pod, IsReady(pod) && !CanEnd(pod) && (selecting[i] == 0 || !IsEvicted(pod))}
+			if n.addOwner(owned); owned.unguarded {
+				n.Unguarded = append(n.Unguarded, pod)
+			}
 		}
 		if closed[i] || selecting[i] > 1 || pod.Annotations[doNotDisrupt] != "" || pod.DeletionTimestamp != nil || OwnerOf(pod) == "" {
 			n.doubtful = append(n.doubtful, pod)
@@ -71,6 +82,29 @@ func NewOnNode(onNode []*corev1.Pod, budgets []Budget) *OnNode {
 		}
 	}
 	return n
+}
+
+func (n *OnNode) addOwner(p ownedPod) {
+	i, known := slices.BinarySearchFunc(n.owners, p.hash, func(o ownedPod, hash uint64) int { return cmp.Compare(o.hash, hash) })
+	if !known {
+		n.owners = slices.Insert(n.owners, i, p)
+	} else if !n.owners[i].unguarded {
+		n.owners[i] = p
+	}
+}
+
+// SharedUnguarded returns the first by name of the unguarded pods whose owner also has a pod on the other node, or nil.
+func (n *OnNode) SharedUnguarded(other *OnNode) (first *corev1.Pod) {
+	rest := other.owners
+	for _, own := range n.owners {
+		for len(rest) > 0 && rest[0].hash < own.hash {
+			rest = rest[1:]
+		}
+		if own.unguarded && len(rest) > 0 && rest[0].hash == own.hash && (first == nil || own.pod.Name < first.Name) {
+			first = own.pod
+		}
+	}
+	return first
 }
 
 func (b *Budget) key() types.NamespacedName {
@@ -139,15 +173,6 @@ func OwnerOf(pod *corev1.Pod) string {
 		return cmp.Or(string(owner.UID), owner.Kind+"/"+owner.Name) // a file may leave out the UID
 	}
 	return ""
-}
-
-// HasOwnerOf returns a function that reports whether a pod has the same controller as this one.
-func HasOwnerOf(pod *corev1.Pod) func(*corev1.Pod) bool {
-	owner := metav1.GetControllerOfNoCopy(pod)
-	return func(other *corev1.Pod) bool {
-		theirs := metav1.GetControllerOfNoCopy(other)
-		return owner != nil && theirs != nil && owner.UID == theirs.UID && owner.Name == theirs.Name && pod.Namespace == other.Namespace
-	}
 }
 
 // revisionLabels have the same value on the pods of one owner.

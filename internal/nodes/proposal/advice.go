@@ -25,9 +25,13 @@ func (s search) obstacle(pool *rotation.Snapshot) rotation.Reason {
 }
 
 // whyLeftOut returns the obstacle of a pool and its remedy. otherHours is empty if no hours help.
-func (s search) whyLeftOut(pool *rotation.Snapshot, otherHours string) string {
+func (s search) whyLeftOut(pool *rotation.Snapshot, byMaxAge bool, otherHours string) string {
 	f, p, n := s.obstacle(pool), pool.Governance.Policy, pool.NodePool
-	if f.Code != reason.ANonPositive {
+	if f.Code == reason.ANonPositive && byMaxAge {
+		return fmt.Sprintf("--max-age is %s, but windows start up to %s apart and a rotation can take %s; %s", human.Duration(*n.ExpireAfter),
+			human.Duration(p.Measure.Period), human.Duration(p.TermsFor(n.ExpireAfter, n.GracePeriod).TRot), cmp.Or(otherHours, "raise --max-age"))
+	}
+	if f.Code != reason.ANonPositive || s.keeps(pool) {
 		return strings.TrimSuffix(describe(f)+"; "+otherHours, "; ")
 	}
 	return fmt.Sprintf("its nodes expire after %s, but windows start up to %s apart and a rotation can take %s; %s",
@@ -41,12 +45,12 @@ func describe(f rotation.Reason) string {
 
 // advise says which nodes a choice still loses, and what would save them.
 func (s search) advise(c choice, otherHours string) (notes []string) {
-	if c.pool.NodePool.ExpireAfter == nil && !c.pool.NodePool.AutoMode {
+	if c.pool.NodePool.ExpireAfter == nil && !c.pool.NodePool.AutoMode && c.settings.applyTo(c.pool).Governance.Policy.AgeThreshold == 0 {
 		which := "its nodes"
 		if c.pool.EarliestDeadline() != nil {
 			which = "nodes with an expireAfter of their own are replaced once; its new nodes"
 		}
-		notes = append(notes, which+" never expire, so they stay; to replace them at an age, give the pool a policy with ageThreshold")
+		notes = append(notes, which+" never expire, so they stay; say how old they may get, for example with --max-age 30d")
 	}
 	byReason := map[string][]string{}
 	for _, t := range c.turns {
@@ -81,6 +85,12 @@ func (s search) advise(c choice, otherHours string) (notes []string) {
 func (s search) remediesForCrowding(c choice, otherHours string) (notes []string) {
 	if otherHours != "" {
 		notes = append(notes, "its nodes do not fit into these hours; "+otherHours)
+	}
+	if s.keeps(c.pool) {
+		if atATime, lost := forecast.SuggestMaxUnavailable(*c.pool, s.from, s.to); atATime > 0 {
+			notes = append(notes, fmt.Sprintf("to keep the hours, set surge.maxUnavailable to %d; %s would expire then", atATime, human.Count(lost, "node")))
+		}
+		return notes
 	}
 	free := *c.pool
 	if free.NodePool.NodeBudgets = nil; forecast.BudgetsLimitGroups(c.pool) && s.fits(&free) {

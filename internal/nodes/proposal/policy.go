@@ -4,8 +4,10 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/tasuki-io/tasuki/internal/human"
+	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
 )
 
 // Policy is a RotationPolicy to print.
@@ -15,6 +17,10 @@ type Policy struct {
 
 	hours    []Hours
 	settings settings
+	ages     []forecast.Ages // of each pool
+
+	kept          Kept          // nil for a new policy
+	keptThreshold time.Duration // replaces its ageThreshold, unless it is 0
 }
 
 // Draft returns a policy that has the hours, and defaults for everything else.
@@ -25,6 +31,14 @@ func Draft(hours []Hours) Policy {
 // YAML returns the policy with a comment on each choice. Names are quoted, because YAML reads a NodePool named "on" as true.
 func (p Policy) YAML() string {
 	var out strings.Builder
+	for i, a := range p.ages {
+		if a.Usual > 0 {
+			fmt.Fprintf(&out, "# Nodes of %s will live %s on average, and at most %s.\n", p.Pools[i], human.Duration(a.Usual), human.Duration(a.Longest))
+		}
+	}
+	if p.kept != nil {
+		return out.String() + p.keptYAML()
+	}
 	line := func(comment, format string, args ...any) {
 		fmt.Fprintf(&out, "%-27s # %s\n", fmt.Sprintf(format, args...), comment)
 	}
@@ -44,7 +58,7 @@ func (p Policy) YAML() string {
 	}
 	line(why, "  minRotationChances: %d", s.chances)
 	if s.ageThreshold > 0 {
-		line("nodes are due this early, so that all of them get a turn", "  ageThreshold: %s", human.Setting(s.ageThreshold))
+		line("nodes are due this early, so that all of them get a turn in time", "  ageThreshold: %s", human.Setting(s.ageThreshold))
 	}
 	out.WriteString("  surge:\n")
 	line("nodes of a NodePool that are replaced at a time", "    maxUnavailable: %d", s.group)

@@ -3,19 +3,24 @@
 package proposal
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
 
+	"github.com/tasuki-io/tasuki/internal/human"
+	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
 // Request says for what policies are wanted.
 type Request struct {
 	Hours  []Hours
-	Pools  []*rotation.Snapshot // each governed by the policy of Draft
+	Pools  []*rotation.Snapshot // each governed by the policy of Draft, or by one of Kept with the new hours
 	Others []*rotation.Snapshot // keep their policies, and share the limit of rotations at a time
 	Taken  []string             // names of existing policies
+	Kept   map[string]Kept      // by name
+	MaxAge time.Duration        // of a node at the end of its rotation; 0 is no limit
 	Now    time.Time
 }
 
@@ -28,6 +33,8 @@ type Proposal struct {
 	Days          int // of the forecast
 	Nodes         int // NodeClaims of the pools that get a policy
 	Rotated, Lost int
+	TooOld        []string // NodePools whose nodes get older than MaxAge
+	Gaps          []string // NodePools whose nodes expire between two windows
 }
 
 // maxNames is how many NodePools a selector can name.
@@ -35,8 +42,16 @@ const maxNames = 64
 
 // Propose returns one policy for all NodePools that need the same settings.
 func Propose(r Request) Proposal {
-	out := Proposal{Days: forecastDays(r.Pools)}
-	s := search{hours: r.Hours, from: r.Now, to: r.Now.AddDate(0, 0, out.Days), others: r.Others}
+	actual := map[string]*rotation.Snapshot{}
+	r.Pools = slices.Clone(r.Pools)
+	thresholds := r.limitKept()
+	for i, pool := range r.Pools {
+		if actual[pool.NodePool.Name] = pool; r.Kept[pool.Governance.Policy.Name] == nil {
+			r.Pools[i] = expiringAt(r.MaxAge, pool, r.Now)
+		}
+	}
+	out := Proposal{Days: forecastDays(r.Pools, r.MaxAge)}
+	s := search{hours: r.Hours, from: r.Now, to: r.Now.AddDate(0, 0, out.Days), others: r.Others, kept: r.Kept}
 	var choices []choice
 	for _, pool := range r.Pools {
 		if s.obstacle(pool).Applies() {
@@ -50,9 +65,10 @@ func Propose(r Request) Proposal {
 	wider := s.findWiderHours(r.Pools, choices)
 	for _, pool := range r.Pools {
 		if name := pool.NodePool.Name; slices.Contains(out.LeftOut, name) {
-			out.Notes = append(out.Notes, fmt.Sprintf("NodePool %s is left out: %s", name, s.whyLeftOut(pool, wider.adviceFor(name))))
+			out.Notes = append(out.Notes, fmt.Sprintf("NodePool %s is left out: %s", name, s.whyLeftOut(pool, pool != actual[name], wider.adviceFor(name))))
 		}
 	}
+	choices = s.withActualPools(choices, actual)
 	for _, c := range choices {
 		name, lost := c.pool.NodePool.Name, s.count(c.turns).all
 		out.Nodes += len(c.pool.NodeClaims)
@@ -60,13 +76,32 @@ func Propose(r Request) Proposal {
 		for _, note := range s.advise(c, wider.adviceFor(name)) {
 			out.Notes = append(out.Notes, fmt.Sprintf("NodePool %s: %s", name, note))
 		}
-		if i := slices.IndexFunc(out.Policies, func(p Policy) bool { return p.settings == c.settings && len(p.Pools) < maxNames }); i >= 0 {
-			out.Policies[i].Pools = append(out.Policies[i].Pools, name)
-			continue
+		if len(finding.GapFindings(c.settings.applyTo(c.pool).Governance.Policy, c.pool.NodePool, r.Now)) > 0 {
+			out.Gaps = append(out.Gaps, name)
 		}
-		policy := Policy{Name: freeName(name, taken), Pools: []string{name}, hours: r.Hours, settings: c.settings}
-		out.Policies, taken = append(out.Policies, policy), append(taken, policy.Name)
+		ages := s.agesOf(c)
+		if r.MaxAge > 0 && ages.Longest > r.MaxAge {
+			out.TooOld = append(out.TooOld, name)
+			out.Notes = append(out.Notes, fmt.Sprintf("NodePool %s: its nodes get up to %s old, more than --max-age; %s", name, human.Duration(ages.Longest),
+				cmp.Or(wider.adviceFor(name), "add hours, or replace more nodes at a time")))
+		}
+		governing := c.pool.Governance.Policy.Name
+		i := slices.IndexFunc(out.Policies, func(p Policy) bool {
+			return p.settings == c.settings && (c.settings.kept && p.Name == governing || !c.settings.kept && len(p.Pools) < maxNames)
+		})
+		if i < 0 {
+			policy := Policy{Name: freeName(name, taken), hours: r.Hours, settings: c.settings, kept: r.Kept[governing], keptThreshold: thresholds[governing]}
+			if c.settings.kept {
+				policy.Name = governing
+			}
+			i, out.Policies, taken = len(out.Policies), append(out.Policies, policy), append(taken, policy.Name)
+		}
+		out.Policies[i].Pools, out.Policies[i].ages = append(out.Policies[i].Pools, name), append(out.Policies[i].ages, ages)
 	}
+	// A policy that exists governs its pools together, so it is not printed if its new hours stop one of them.
+	out.Policies = slices.DeleteFunc(out.Policies, func(p Policy) bool {
+		return p.kept != nil && slices.ContainsFunc(out.LeftOut, func(name string) bool { return actual[name].Governance.Policy.Name == p.Name })
+	})
 	out.Notes = slices.Concat(out.Notes, s.waitingNotes(choices), wider.notes(), heldUpNotes(choices, r.Now))
 	return out
 }
@@ -75,8 +110,8 @@ func Propose(r Request) Proposal {
 const soonDays = 30
 
 // forecastDays returns a time in which today's nodes and their replacements reach their deadlines.
-func forecastDays(pools []*rotation.Snapshot) int {
-	days := soonDays
+func forecastDays(pools []*rotation.Snapshot, maxAge time.Duration) int {
+	days := max(soonDays, 2*int(maxAge/day))
 	for _, pool := range pools {
 		if e := pool.NodePool.ExpireAfter; e != nil {
 			days = max(days, 2*int(*e/day))

@@ -16,6 +16,13 @@ type search struct {
 	hours    []Hours
 	from, to time.Time
 	others   []*rotation.Snapshot
+	kept     map[string]Kept // by the name of the policy
+}
+
+// keeps reports whether the pool has a policy whose settings stay.
+func (s search) keeps(pool *rotation.Snapshot) bool {
+	_, kept := s.kept[pool.Governance.Policy.Name]
+	return kept
 }
 
 // choice is a pool with settings, and its forecast.
@@ -80,6 +87,9 @@ func (s search) try(pool *rotation.Snapshot, with settings) choice {
 // chooseAlone returns the gentlest settings with the fewest losses. It tries all of them if a small pool is too large for its
 // windows, because a faster setting is not always better then.
 func (s search) chooseAlone(pool *rotation.Snapshot) choice {
+	if s.keeps(pool) {
+		return s.try(pool, s.candidates(pool)[0])
+	}
 	if isLarge(pool) {
 		return s.keepUp(s.bisect(pool))
 	}

@@ -14,14 +14,19 @@ type settings struct {
 	group        int
 	haste        int // 0 keeps the default of cooldownAfter; else it counts through shortCooldowns
 	surgeless    bool
+	kept         bool // the pool has a policy, of which at most ageThreshold changes
 }
+
+const longestThreshold, mostChances = 8760 * time.Hour, 1000 // that a policy can have
 
 var shortCooldowns = []time.Duration{3 * time.Minute, 0}
 
 // applyTo returns the pool with these settings in its policy.
 func (s settings) applyTo(pool *rotation.Snapshot) *rotation.Snapshot {
 	out, p := *pool, *pool.Governance.Policy
-	p.MinChances, p.AgeThreshold, p.MaxUnavailable, p.Surgeless = s.chances, s.ageThreshold, s.group, s.surgeless
+	if !s.kept {
+		p.MinChances, p.AgeThreshold, p.MaxUnavailable, p.Surgeless = s.chances, s.ageThreshold, s.group, s.surgeless
+	}
 	if s.haste > 0 {
 		p.CooldownAfter = shortCooldowns[s.haste-1]
 	}
@@ -31,6 +36,9 @@ func (s settings) applyTo(pool *rotation.Snapshot) *rotation.Snapshot {
 
 // candidates returns the settings to try, the gentlest first. An earlier age comes last, because it moves all pods more often.
 func (s search) candidates(pool *rotation.Snapshot) (all []settings) {
+	if s.keeps(pool) {
+		return s.ages(pool)
+	}
 	for _, c := range s.ages(pool) {
 		c.surgeless = pool.NodePool.Static
 		for c.haste = range 1 + len(shortCooldowns) {
@@ -56,8 +64,10 @@ func (s search) fastAtUsualAge(pool *rotation.Snapshot) settings {
 
 // ages returns the settings that say when a node is due, the latest first.
 func (s search) ages(pool *rotation.Snapshot) (all []settings) {
-	const longestThreshold, mostChances = 8760 * time.Hour, 1000 // that a policy can have
 	p, n := pool.Governance.Policy, pool.NodePool
+	if s.keeps(pool) {
+		return []settings{{kept: true}}
+	}
 	if n.ExpireAfter == nil {
 		return []settings{{chances: 2}}
 	}

@@ -17,7 +17,7 @@ func heldUpNotes(choices []choice, now time.Time) (notes []string) {
 	advice, nodes := map[string]string{}, map[string][]string{} // by workload
 	for _, c := range choices {
 		for _, claim := range c.pool.NodeClaims {
-			for _, b := range c.pool.BlockersOf(c.pool.Governance.Policy, &claim, now) {
+			for _, b := range pods.Lasting(c.pool.BlockersOf(c.pool.Governance.Policy, &claim, now)) {
 				who, option := optionFor(b, c.pool.OnNode(claim.NodeName), now)
 				advice[who], nodes[who] = fmt.Sprintf("%s %s: %s; %s", b.Kind, b.Name, b.Why, option), append(nodes[who], claim.Name)
 			}

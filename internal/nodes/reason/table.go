@@ -99,7 +99,7 @@ var (
 	Never = define(Row{
 		Code: "neverExpires", Scope: OfNode, Lasts: ForGood,
 		Meaning: "Its NodeClaim has `expireAfter: Never`.",
-		Remedy:  "To replace it at some age, set `ageThreshold` in the policy.",
+		Remedy:  "To replace it at some age, set `ageThreshold` in the policy. To replace it once, run `tasuki rotate`.",
 	})
 	NotReady = define(Row{
 		Code: "notReady", Scope: OfNode, Lasts: UntilChanged,
@@ -108,12 +108,12 @@ var (
 	})
 	ExpiresBeforeWindow = define(Row{
 		Code: "expiresBeforeWindow", Scope: OfNode, Lasts: UntilChanged,
-		Meaning: "Only in a forecast: the node expires before the next window opens.",
+		Meaning: "Only in a forecast or about an expiry: the node expires before the next window opens.",
 		Remedy:  "Replace it now with `tasuki rotate --now`, or accept it.",
 	})
 	HardCap = define(Row{
 		Code: "hardCap", Scope: OfNode,
-		Meaning: "Only in a forecast: [EKS Auto Mode](auto-mode.md) ends the node after 21 days, before its rotation.",
+		Meaning: "Only in a forecast or about an expiry: [EKS Auto Mode](auto-mode.md) ends the node after 21 days, before its rotation.",
 		Remedy:  "Lower `expireAfter`, or make nodes due earlier with `minRotationChances` or `ageThreshold`.",
 	})
 	OptedOut = define(Row{
@@ -330,6 +330,11 @@ var (
 		Meaning: "An entry of `spec.disruption.budgets` of the NodePool allows fewer nodes at a time than `surge.maxUnavailable`. Karpenter's default is 10%.",
 		Remedy:  "Raise the budget, or give it `reasons` so that it limits only Karpenter. Or lower `maxUnavailable`.",
 	})
+	GroupsLimitedByWorkload = define(Row{
+		Code: "GroupsLimitedByWorkload", Scope: Warning,
+		Meaning: "Only in `tasuki plan` and `tasuki init`: a workload without a PodDisruptionBudget has pods on most nodes. These go one at a time, whatever `surge.maxUnavailable` says.",
+		Remedy:  "Give the workload a PodDisruptionBudget.",
+	})
 	WorkloadDownAgain = define(Row{
 		Code: "WorkloadDownAgain", Scope: Warning,
 		Meaning: "A workload of the last replaced node has lost replicas again. Each node waits for its last window.",
@@ -340,6 +345,16 @@ var (
 		Meaning: "Because of `exclude`, no window opens before some nodes expire.",
 		Remedy:  "Replace them now with `tasuki rotate NODE --now`, or let the exclusion begin later.",
 	})
+	GapLongerThanLife = define(Row{
+		Code: "GapLongerThanLife", Scope: Warning, NeedsPerson: true,
+		Meaning: "Excluded dates or a disruption budget close the windows for longer than a node lives. Even a node from the last window before them expires.",
+		Remedy:  "Leave a window open in between, or raise `expireAfter` in time. `tasuki plan` exits with 3 until then.",
+	})
+	AttemptsKeepFailing = define(Row{
+		Code: "AttemptsKeepFailing", Scope: Warning, NeedsPerson: true,
+		Meaning: "Only in the commands: two or more attempts for a node have failed. The forecast assumes that the next one works, so it shows the node as at risk.",
+		Remedy:  "Repair the cause that the message quotes. See [RotationFailed](#rotationfailed).",
+	})
 	ZoneNotRequired = define(Row{
 		Code: "ZoneNotRequired", Scope: Warning,
 		Meaning: "The replacement can be in another zone than the volumes of the pods.",
@@ -347,7 +362,7 @@ var (
 	})
 	ThroughputBelowArrival = define(Row{
 		Code: "ThroughputBelowArrival", Scope: Warning,
-		Meaning: "More nodes become due than a window can hold.",
+		Meaning: "More nodes become due than a window can hold. They expire, or get much older than `ageThreshold`.",
 		Remedy:  "[Replace several nodes at a time](guide.md#replace-several-nodes-at-a-time), make the windows longer, add windows, or lower `cooldownAfter`.",
 	})
 	ThroughputBurstShortfall = define(Row{

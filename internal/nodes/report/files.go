@@ -16,6 +16,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -38,7 +39,7 @@ func ManifestKinds(policyDefinition []byte) []manifest.Kind {
 	const karpenter = karpapis.Group + "/v1"
 	return []manifest.Kind{
 		{APIVersion: v1alpha1.GroupVersion.String(), Kind: "RotationPolicy", Definition: policyDefinition, New: func() any { return &v1alpha1.RotationPolicy{} }},
-		{APIVersion: karpenter, Kind: "NodePool", Definition: karpapis.NodePoolCRD, Default: defaultAutoMode, New: func() any { return &karpv1.NodePool{} }},
+		{APIVersion: karpenter, Kind: "NodePool", Definition: karpapis.NodePoolCRD, Default: defaultAutoMode, Foreign: true, Amend: amendNodePool, New: func() any { return &karpv1.NodePool{} }},
 		{APIVersion: karpenter, Kind: "NodeClaim", Definition: karpapis.NodeClaimCRD, Generated: true, New: func() any { return &karpv1.NodeClaim{} }},
 		{APIVersion: "v1", Kind: "Node", New: func() any { return &corev1.Node{} }},
 		{APIVersion: "v1", Kind: "Pod", New: func() any { return &corev1.Pod{} }},
@@ -48,6 +49,15 @@ func ManifestKinds(policyDefinition []byte) []manifest.Kind {
 		{APIVersion: "apps/v1", Kind: "StatefulSet", New: func() any { return &appsv1.StatefulSet{} }},
 		{APIVersion: "apps/v1", Kind: "ReplicaSet", New: func() any { return &appsv1.ReplicaSet{} }},
 	}
+}
+
+// amendNodePool adds what Karpenter 1.15 allows to the definition of the version that tasuki is built with.
+func amendNodePool(schema *apiextensionsv1.JSONSchemaProps) {
+	disruption := schema.Properties["spec"].Properties["disruption"]
+	reasons := disruption.Properties["budgets"].Items.Schema.Properties["reasons"].Items.Schema
+	reasons.Enum = append(reasons.Enum, apiextensionsv1.JSON{Raw: []byte(`"Unhealthy"`)})
+	disruption.Required = slices.DeleteFunc(disruption.Required, func(name string) bool { return name == "consolidateAfter" })
+	schema.Properties["spec"].Properties["disruption"] = disruption
 }
 
 // defaultAutoMode sets the expireAfter that a NodePool gets in EKS Auto Mode, which is shorter than Karpenter's.
@@ -61,7 +71,7 @@ func defaultAutoMode(pool map[string]any) {
 
 var listIndex = regexp.MustCompile(`\[\d+\]`)
 
-// ObjectsFromManifests returns the objects of files. What the files leave out is assumed to be well: a NodeClaim without a status
+// ObjectsFromManifests returns the objects of files. What the files leave out is assumed to be well: a NodeClaim or a pod without a status
 // is Ready, and if there are no Nodes at all, each NodeClaim has one. The notes say which objects are ignored.
 func ObjectsFromManifests(read []manifest.Object) (o Objects, notes []string, err error) {
 	unknown := map[string]bool{}
@@ -69,6 +79,9 @@ func ObjectsFromManifests(read []manifest.Object) (o Objects, notes []string, er
 	for _, r := range read {
 		for _, field := range r.Unknown {
 			unknown[r.Kind+" "+listIndex.ReplaceAllString(field, "[]")] = true
+		}
+		for _, value := range r.Newer {
+			notes = append(notes, fmt.Sprintf("%s: %s %s is read although this version would refuse it, because a cluster has printed it: %s", r.Place(), r.Kind, r.Name, value))
 		}
 		switch v := r.Value.(type) {
 		case *v1alpha1.RotationPolicy:
@@ -93,7 +106,7 @@ func ObjectsFromManifests(read []manifest.Object) (o Objects, notes []string, er
 	o.fillGaps()
 	o.index = newPodIndex(o.Pods, o.Budgets)
 	o.fillBudgetStatus()
-	o.live = objectReader(o)
+	o.live, o.fromFiles = objectReader(o), true
 	ignored := map[string]int{}
 	for i := range o.NodeClaims {
 		pool := o.NodeClaims[i].Labels[karpv1.NodePoolLabelKey]
@@ -145,6 +158,11 @@ func (o *Objects) fillGaps() {
 				ObjectMeta: metav1.ObjectMeta{Name: c.Status.NodeName, Labels: map[string]string{karpv1.NodePoolLabelKey: pool}, Annotations: ofTemplate[pool]},
 				Status:     corev1.NodeStatus{Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}}},
 			})
+		}
+	}
+	for i := range o.Pods {
+		if p := &o.Pods[i]; p.UID == "" && len(p.Status.Conditions) == 0 && p.Spec.NodeName != "" && (p.Status.Phase == "" || p.Status.Phase == corev1.PodRunning) {
+			p.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
 		}
 	}
 	for i := range o.NodePools {

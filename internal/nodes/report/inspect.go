@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
+	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
@@ -66,6 +68,27 @@ func (i *Inspector) NodePool(ctx context.Context, name string) (rotation.NodePoo
 	var pool karpv1.NodePool
 	err := i.get(ctx, "NodePool", name, &pool)
 	return cluster.NodePoolFrom(&pool), err
+}
+
+// NodePoolInZone reads one NodePool, and returns the time zone of its windows. That is UTC if they have several, or the pool has no policy.
+func (i *Inspector) NodePoolInZone(ctx context.Context, name string, policies []v1alpha1.RotationPolicy) (rotation.NodePool, *time.Location, error) {
+	var pool karpv1.NodePool
+	err := i.get(ctx, "NodePool", name, &pool)
+	return cluster.NodePoolFrom(&pool), commonZone([]karpv1.NodePool{pool}, policies, i.Now()), err
+}
+
+func commonZone(pools []karpv1.NodePool, policies []v1alpha1.RotationPolicy, now time.Time) *time.Location {
+	var zone *time.Location
+	for i := range pools {
+		if p := cluster.GoverningPolicy(&pools[i], policies, now, nil).Policy; p == nil {
+			continue
+		} else if own := p.Windows.Zone(); zone == nil {
+			zone = own
+		} else if own.String() != zone.String() {
+			return time.UTC
+		}
+	}
+	return cmp.Or(zone, time.UTC)
 }
 
 func (i *Inspector) get(ctx context.Context, kind, name string, into client.Object) error {
@@ -137,6 +160,7 @@ func (i *Inspector) Overviews(ctx context.Context, names []string) ([]explain.Ov
 		return nil, err
 	}
 	out, why := []explain.Overview{}, i.whyNoController(ctx, objects)
+	past, _ := i.readHistory(ctx, objects) // the table is right without it, except for expiries
 	for _, p := range pools {
 		var o explain.Overview
 		s, now := p.Snapshot, i.Now()
@@ -147,6 +171,7 @@ func (i *Inspector) Overviews(ctx context.Context, names []string) ([]explain.Ov
 			o.Reason, o.Detail, o.NeedsPerson, o.Wake = string(reason.NoController), why, true, time.Time{}
 			waitForController(o.Rotation, o.OtherRotations)
 		}
+		addLastExpiry(&o, past.Entries)
 		out = append(out, o)
 	}
 	return out, nil

@@ -6,6 +6,7 @@ import (
 
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
+	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/human"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
@@ -14,14 +15,17 @@ import (
 // UnknownNameNotes returns a note for each policy that names NodePools which are not among the objects.
 func (o Objects) UnknownNameNotes() (notes []string) {
 	for _, p := range o.Policies {
-		unknown := slices.DeleteFunc(slices.Clone(p.Spec.NodePoolSelector.Names), func(name string) bool {
-			return slices.ContainsFunc(o.NodePools, func(pool karpv1.NodePool) bool { return pool.Name == name })
-		})
-		if len(unknown) > 0 && len(o.NodePools) > 0 {
+		if unknown := o.unknownNames(&p); len(unknown) > 0 && len(o.NodePools) > 0 {
 			notes = append(notes, fmt.Sprintf("RotationPolicy %s names NodePool %s, which was not found: check spec.nodePoolSelector.names", p.Name, human.Some(unknown, maxNamesInNote)))
 		}
 	}
 	return notes
+}
+
+func (o Objects) unknownNames(p *v1alpha1.RotationPolicy) []string {
+	return slices.DeleteFunc(slices.Clone(p.Spec.NodePoolSelector.Names), func(name string) bool {
+		return slices.ContainsFunc(o.NodePools, func(pool karpv1.NodePool) bool { return pool.Name == name })
+	})
 }
 
 // lossNotes explains the losses whose code alone would mislead.

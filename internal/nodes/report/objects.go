@@ -28,7 +28,8 @@ type Objects struct {
 
 	live      client.Reader // for what only some decisions need
 	workloads *sync.Map     // by workloadKey; those of the files, or those that were read so far
-	index     *podIndex     // nil if Pods has only the placeholders
+	fromFiles bool
+	index     *podIndex // nil if Pods has only the placeholders
 }
 
 type workloadKey struct {
@@ -52,6 +53,19 @@ func ReadCluster(ctx context.Context, from client.Reader) (Objects, error) {
 		o.index.budgetsError, err = err, nil
 	}
 	return o, err
+}
+
+// WithPolicies returns the objects as they are after these policies have been applied: each replaces the one of its name.
+func (o Objects) WithPolicies(applied []v1alpha1.RotationPolicy) Objects {
+	o.Policies = slices.Clone(o.Policies)
+	for _, p := range applied {
+		if i := slices.IndexFunc(o.Policies, func(old v1alpha1.RotationPolicy) bool { return old.Name == p.Name }); i >= 0 {
+			o.Policies[i].Spec = p.Spec
+		} else {
+			o.Policies = append(o.Policies, p)
+		}
+	}
+	return o
 }
 
 // checkNames returns an error if one of the NodePools does not exist.

@@ -53,6 +53,13 @@ type Plan struct {
 	// Nodes that are due in this time, and that their pods would hold up now.
 	HeldUp []explain.HeldUpNode `json:"heldUp"`
 
+	// What stops all rotations, and does not end by itself in this time. Omitted if nothing does.
+	Stopped *rotation.Reason `json:"stopped,omitempty"`
+	// Nodes that are not lost in this time, and that the plan still cannot promise.
+	AtRisk []NodeAtRisk `json:"atRisk"`
+	// What the plan has not seen, and assumes to be well: nodes, pods or budgets.
+	Unseen []Unseen `json:"unseen"`
+
 	Cost        *forecast.Cost     `json:"cost"` // null if no rotation can start
 	Findings    []rotation.Finding `json:"findings"`
 	Occurrences []PlanOccurrence   `json:"occurrences"` // within the time that is planned
@@ -60,6 +67,8 @@ type Plan struct {
 
 	// For tables and pages.
 	Nodes      int                         `json:"-"` // NodeClaims now
+	Idle       []string                    `json:"-"` // policies of the input whose selector fits nothing, as sentences
+	TooOld     string                      `json:"-"` // how much older than ageThreshold nodes get that never expire; empty if they stay near it
 	Choice     string                      `json:"-"` // which policy governs, and why
 	Notes      []string                    `json:"-"` // surprises that are not findings
 	Arithmetic []rotation.NamedValue       `json:"-"`
@@ -85,6 +94,8 @@ type PlanTurn struct {
 	Drifted bool `json:"drifted,omitempty"` // it differs from its NodePool or from the machine image
 
 	Lost string `json:"lost,omitempty"` // what keeps it from being rotated before it expires
+
+	AtRisk string `json:"atRisk,omitempty"` // the reason why this rotation may not happen; atRisk of the plan has the detail
 }
 
 // HasFatalFinding reports whether no rotation can start in the NodePool.
@@ -108,6 +119,14 @@ func (p Plan) Summary() (text string, severity rotation.Severity) {
 		return "No policy governs it", rotation.Warn
 	case lost > 0:
 		text, severity = fmt.Sprintf("%d lost to expiry, %d rotated", lost, rotated), rotation.Fatal
+	case p.gap() != "":
+		text, severity = "Its nodes expire between two windows: see the findings", rotation.Fatal
+	case p.Stopped != nil:
+		text, severity = "Stopped: "+string(p.Stopped.Code), rotation.Warn
+	case len(p.AtRisk) > 0:
+		text, severity = fmt.Sprintf("%d at risk, %d rotated", len(p.AtRisk), rotated), rotation.Warn
+	case p.TooOld != "":
+		text, severity = "Its nodes get much older than ageThreshold", rotation.Warn
 	case rotated == 1:
 		text = "Its one rotation is in time"
 	case rotated > 0:
@@ -140,7 +159,7 @@ func SummarizeProblems(plans []Plan) (text string, fatal bool) {
 		if p.HasFatalFinding() {
 			stopped = append(stopped, p.NodePool)
 		}
-		if p.LosesNodes() {
+		if p.LosesNodes() || p.gap() != "" {
 			losing = append(losing, p.NodePool)
 		}
 	}
@@ -170,9 +189,11 @@ func (o Objects) PlanPools(ctx context.Context, names []string, now, to time.Tim
 	err = answer(ctx, pools, func() {
 		plans = nil
 		turns := forecast.ForecastPools(snapshots, now, to)
+		further, otherwise := lookFurther(snapshots, turns, now, to), lostInAnotherOrder(snapshots, now, to)
 		for i, s := range snapshots {
 			if len(names) == 0 || slices.Contains(names, s.NodePool.Name) {
-				plans = append(plans, planPool(s, turns[i], len(snapshots) > 1, now, to))
+				plans = append(plans, planPool(s, turns[i], outlook{further[i], otherwise}, len(snapshots) > 1, now, to))
+				plans[len(plans)-1].Unseen = o.unseen(s)
 			}
 		}
 	})
@@ -180,6 +201,9 @@ func (o Objects) PlanPools(ctx context.Context, names []string, now, to time.Tim
 		return nil, err
 	}
 	for i := range plans {
+		if len(names) == 0 {
+			plans[i].Idle = o.idlePolicies()
+		}
 		for _, p := range o.NodePools {
 			if p.Name == plans[i].NodePool {
 				plans[i].Choice = explainChoice(cluster.MatchingPolicies(&p, o.Policies), plans[i].Policy)
@@ -212,10 +236,10 @@ func explainChoice(matching []*v1alpha1.RotationPolicy, governing *string) strin
 	return fmt.Sprintf("%s, with the most constraints of those that select this NodePool: %s", *governing, strings.Join(all, ", "))
 }
 
-func planPool(s *rotation.Snapshot, turns []forecast.ExpectedRotation, shared bool, now, to time.Time) Plan {
+func planPool(s *rotation.Snapshot, turns []forecast.ExpectedRotation, o outlook, shared bool, now, to time.Time) Plan {
 	out := Plan{
 		NodePool: s.NodePool.Name, Nodes: len(s.NodeClaims), ExpireAfter: "Never", Occurrences: []PlanOccurrence{}, Findings: []rotation.Finding{}, Forecast: []PlanTurn{}, HeldUp: []explain.HeldUpNode{},
-		Turns: turns, Zone: time.UTC,
+		AtRisk: []NodeAtRisk{}, Turns: turns, Zone: time.UTC,
 	}
 	out.Lives = forecast.Lifetimes(*s, out.Turns, now)
 	d := finding.Decide(*s, now)
@@ -242,8 +266,9 @@ func planPool(s *rotation.Snapshot, turns []forecast.ExpectedRotation, shared bo
 		if terms.Expires {
 			through = p.ThroughputFor(s.NodePool)
 		}
-		out.Notes, out.Cost = planNotes(s, through, now), forecast.EstimateCost(*s, turns, now, to)
+		out.Notes, out.Cost = planNotes(s, through, now), forecast.EstimateCost(*s, turns, o.further, now, to)
 		out.HeldUp, out.DriftEnds = explain.HeldUpNodes(*s, now, to), driftEnds(s, turns)
+		out.addRisks(s, o, now, to)
 		for _, w := range p.Windows.Between(now, to) {
 			out.Occurrences = append(out.Occurrences, PlanOccurrence{cmp.Or(w.Start, now).UTC(), cmp.Or(w.End, to).UTC()})
 		}
@@ -254,8 +279,12 @@ func planPool(s *rotation.Snapshot, turns []forecast.ExpectedRotation, shared bo
 	}
 	out.LeadTime, out.AgeThreshold = terms.LeadTime.String(), terms.Threshold.String()
 	out.Chances, out.Capacity = terms.Chances, through.Capacity
+	risks := map[string]string{}
+	for _, r := range out.AtRisk {
+		risks[r.NodeClaim] = r.Reason
+	}
 	for _, t := range out.Turns {
-		turn := PlanTurn{NodeClaim: t.NodeClaim, Drifted: t.Drifted, Lost: t.Lost}
+		turn := PlanTurn{NodeClaim: t.NodeClaim, Drifted: t.Drifted, Lost: t.Lost, AtRisk: risks[t.NodeClaim]}
 		if !t.Deadline.IsZero() {
 			turn.Margin = t.Margin().Round(time.Second).String()
 		}

@@ -14,8 +14,8 @@ import (
 )
 
 // Propose finds policies for these NodePools, or for all without a policy if there are no names. The draft is proposal.Draft of
-// the hours, with the defaults of the API server.
-func (o Objects) Propose(ctx context.Context, draft v1alpha1.RotationPolicy, hours []proposal.Hours, names []string, now time.Time) (proposal.Proposal, error) {
+// the hours, with the defaults of the API server. A pool that has a policy keeps it, with the new hours.
+func (o Objects) Propose(ctx context.Context, draft v1alpha1.RotationPolicy, hours []proposal.Hours, names []string, maxAge time.Duration, now time.Time) (proposal.Proposal, error) {
 	if err := o.checkNames(names); err != nil {
 		return proposal.Proposal{}, errors.New(err.Error()) // as in PlanPools
 	}
@@ -24,29 +24,29 @@ func (o Objects) Propose(ctx context.Context, draft v1alpha1.RotationPolicy, hou
 		return proposal.Proposal{}, errors.New("there is no NodePool to write a policy for")
 	}
 	if len(chosen) == 0 {
-		return proposal.Proposal{}, errors.New("every NodePool has a policy already: name those that should get a new one")
+		return proposal.Proposal{}, errors.New("every NodePool has a policy already: name those whose policy should get the new hours")
 	}
-	r, observer := proposal.Request{Hours: hours, Now: now}, o.observer(cluster.DefaultNamespace)
-	draft.Name, draft.Spec.NodePoolSelector.Names = "(new)", chosen
-	policies := []v1alpha1.RotationPolicy{draft}
+	r, observer := proposal.Request{Hours: hours, MaxAge: maxAge, Now: now, Kept: map[string]proposal.Kept{}}, o.observer(cluster.DefaultNamespace)
+	o.Policies = slices.Clone(o.Policies)
 	for _, p := range o.Policies {
-		p := p.DeepCopy()
-		for i, name := range p.Spec.NodePoolSelector.Names {
-			if slices.Contains(chosen, name) {
-				p.Spec.NodePoolSelector.Names[i] = "" // without any name, it would select all
-				notes = append(notes, fmt.Sprintf("RotationPolicy %s names NodePool %s, too: remove the name there, or delete that policy", p.Name, name))
-			}
-		}
-		policies, r.Taken = append(policies, *p), append(r.Taken, p.Name)
+		r.Taken = append(r.Taken, p.Name)
 	}
-	o.Policies = policies
+	without, err := o.changeHours(draft.Spec, chosen, r.Kept)
+	if err != nil {
+		return proposal.Proposal{}, err
+	}
+	if draft.Name, draft.Spec.NodePoolSelector.Names = "(new)", without; len(without) > 0 {
+		o.Policies = append(o.Policies, draft)
+	}
 	pools, err := o.pools(ctx, observer, nil, now)
 	if err != nil {
 		return proposal.Proposal{}, err
 	}
 	for _, s := range snapshotsToPlan(pools) {
-		if slices.Contains(chosen, s.NodePool.Name) {
+		if p := s.Governance.Policy; slices.Contains(chosen, s.NodePool.Name) {
 			r.Pools = append(r.Pools, s)
+		} else if p != nil && r.Kept[p.Name] != nil {
+			r.Pools, notes = append(r.Pools, s), append(notes, fmt.Sprintf("RotationPolicy %s also governs NodePool %s, which gets the new hours, too", p.Name, s.NodePool.Name))
 		} else {
 			r.Others = append(r.Others, s)
 		}
@@ -60,6 +60,26 @@ func (o Objects) Propose(ctx context.Context, draft v1alpha1.RotationPolicy, hou
 	return out, err
 }
 
+// changeHours gives the hours of the draft to the policies of these pools, and adds them to kept. It returns the pools without a policy.
+func (o Objects) changeHours(draft v1alpha1.RotationPolicySpec, pools []string, kept map[string]proposal.Kept) (without []string, err error) {
+	for i := range o.NodePools {
+		pool := &o.NodePools[i]
+		switch has := cluster.MostSpecificPolicies(pool, o.Policies); {
+		case !slices.Contains(pools, pool.Name):
+		case len(has) == 0:
+			without = append(without, pool.Name)
+		case len(has) > 1:
+			return nil, fmt.Errorf("RotationPolicies %s tie for NodePool %s: narrow one of their selectors first", strings.Join(cluster.PolicyNames(has), " and "), pool.Name)
+		default:
+			has[0].Spec.MaintenanceWindows = draft.MaintenanceWindows
+			if kept[has[0].Name], err = proposal.Keep(has[0], draft); err != nil {
+				return nil, fmt.Errorf("RotationPolicy %s: %w", has[0].Name, err)
+			}
+		}
+	}
+	return without, nil
+}
+
 func (o Objects) poolsToPropose(names []string) (chosen, notes []string) {
 	if len(names) > 0 {
 		return names, nil
@@ -67,7 +87,7 @@ func (o Objects) poolsToPropose(names []string) (chosen, notes []string) {
 	for i := range o.NodePools {
 		pool := &o.NodePools[i]
 		if has := cluster.PolicyNames(cluster.MostSpecificPolicies(pool, o.Policies)); len(has) > 0 {
-			notes = append(notes, fmt.Sprintf("NodePool %s keeps RotationPolicy %s: name the pool to get a new one", pool.Name, strings.Join(has, ", ")))
+			notes = append(notes, fmt.Sprintf("NodePool %s keeps RotationPolicy %s: name the pool to give that policy the new hours", pool.Name, strings.Join(has, ", ")))
 		} else {
 			chosen = append(chosen, pool.Name)
 		}

@@ -1,47 +1,143 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/tasuki-io/tasuki/internal/human"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
-// Verdict returns the result of all plans in a sentence or two. The severity is empty if all is well.
+// Verdict returns the result of all plans, and what they have not seen. The severity is empty only if the result is a promise (N-261).
 func Verdict(plans []Plan) (string, rotation.Severity) {
-	var stopped []string
-	var governed, nodes, rotated, lost int
-	for _, p := range plans {
-		if p.HasFatalFinding() {
-			stopped = append(stopped, p.NodePool)
-		}
-		if p.Policy != nil {
-			r, l := p.CountTurns()
-			governed, nodes, rotated, lost = governed+1, nodes+p.Nodes, rotated+r, lost+l
-		}
+	governed := slices.DeleteFunc(slices.Clone(plans), func(p Plan) bool { return p.Policy == nil })
+	if stopped := poolsWhere(plans, Plan.HasFatalFinding); stopped != "" {
+		return fmt.Sprintf("No node of NodePool %s can be replaced.", stopped), rotation.Fatal
 	}
-	text := fmt.Sprintf("Every node is replaced before it expires: %s.", human.Count(rotated, "rotation"))
-	switch {
-	case len(stopped) > 0:
-		return fmt.Sprintf("No node of NodePool %s can be replaced.", human.Some(stopped, maxNamesInNote)), rotation.Fatal
-	case lost > 0:
-		return fmt.Sprintf("%s will expire without a replacement; %d will be replaced in time.", human.Count(lost, "node"), rotated), rotation.Fatal
-	case governed == 0:
+	if len(governed) == 0 {
 		return "No policy selects a NodePool, so no node is replaced. tasuki init writes a policy.", rotation.Warn
-	case nodes == 0:
-		text = "There are no NodeClaims, so only the settings were checked."
+	}
+	sentences, severity := problemsOf(governed)
+	doubts := doubtsAbout(plans, governed)
+	if len(sentences) == 0 {
+		sentences = []string{promiseOf(governed)}
+	}
+	if len(doubts) > 0 || poolsWhere(governed, Plan.hasNodes) == "" {
+		severity = cmp.Or(severity, rotation.Warn)
+	}
+	return strings.Join(append(sentences, doubts...), " "), severity
+}
+
+// poolsWhere names the first NodePools whose plans match. It is empty if none does.
+func poolsWhere(plans []Plan, match func(Plan) bool) string {
+	var names []string
+	for _, p := range plans {
+		if match(p) {
+			names = append(names, p.NodePool)
+		}
+	}
+	return human.Some(names, maxNamesInNote)
+}
+
+func (p Plan) hasNodes() bool { return p.Nodes > 0 }
+
+// promiseOf returns the verdict about plans without a problem.
+func promiseOf(plans []Plan) string {
+	rotated := 0
+	for _, p := range plans {
+		n, _ := p.CountTurns()
+		rotated += n
+	}
+	switch {
+	case poolsWhere(plans, Plan.hasNodes) == "":
+		return "There are no NodeClaims, so only the settings were checked."
 	case rotated == 0:
-		text = "No node is replaced or expires in this time."
+		return "No node is replaced or expires in this time."
 	}
-	if others := len(plans) - governed; others > 0 {
-		return fmt.Sprintf("%s This leaves out %s without a policy.", text, human.Count(others, "NodePool")), rotation.Warn
+	return fmt.Sprintf("Every node is replaced before it expires: %s.", human.Count(rotated, "rotation"))
+}
+
+// problemsOf returns a sentence for each kind of problem in the plans, the worst first.
+func problemsOf(plans []Plan) (sentences []string, severity rotation.Severity) {
+	add := func(s rotation.Severity, format string, args ...any) {
+		sentences, severity = append(sentences, fmt.Sprintf(format, args...)), cmp.Or(severity, s)
 	}
-	return text, ""
+	var inTime, lost int
+	var atRisk []string
+	for _, p := range plans {
+		for _, t := range p.Forecast {
+			if t.Lost != "" {
+				lost++
+			} else if t.AtRisk == "" && p.Stopped == nil {
+				inTime++
+			}
+		}
+		for _, r := range p.AtRisk {
+			atRisk = append(atRisk, fmt.Sprintf("%s (%s)", r.NodeClaim, r.Reason))
+		}
+	}
+	if lost > 0 {
+		add(rotation.Fatal, "%s will expire without a replacement; %d will be replaced in time.", human.Count(lost, "node"), inTime)
+	}
+	if pools := poolsWhere(plans, func(p Plan) bool { return p.gap() != "" && !p.LosesNodes() }); pools != "" {
+		add(rotation.Fatal, "The nodes of NodePool %s will expire in a gap between windows that is longer than their life.", pools)
+	}
+	if pools := poolsWhere(plans, func(p Plan) bool { return p.Stopped != nil }); pools != "" {
+		add(rotation.Warn, "NodePool %s is stopped, and does not go on by itself in this time.", pools)
+	}
+	if len(atRisk) > 0 {
+		add(rotation.Warn, "%s at risk: %s.", human.Count(len(atRisk), "node"), human.Some(atRisk, 3))
+	}
+	if i := slices.IndexFunc(plans, func(p Plan) bool { return p.TooOld != "" }); i >= 0 {
+		add(rotation.Warn, "The nodes of NodePool %s %s.", plans[i].NodePool, plans[i].TooOld)
+	}
+	return sentences, severity
+}
+
+// doubtsAbout returns a sentence for each thing that the plans have not seen.
+func doubtsAbout(all, governed []Plan) (sentences []string) {
+	lacking := func(what Unseen) string {
+		return poolsWhere(governed, func(p Plan) bool { return slices.Contains(p.Unseen, what) })
+	}
+	if others := len(all) - len(governed); others > 0 {
+		sentences = append(sentences, fmt.Sprintf("This leaves out %s without a policy.", human.Count(others, "NodePool")))
+	}
+	if pools := lacking(UnseenNodes); pools != "" && poolsWhere(governed, Plan.hasNodes) != "" {
+		sentences = append(sentences, fmt.Sprintf("NodePool %s has no NodeClaims, so only its settings were checked.", pools))
+	}
+	if pools := lacking(UnseenPods); pools != "" {
+		sentences = append(sentences, fmt.Sprintf("The input has no pods of NodePool %s, and pods can hold up a node.", pools))
+	}
+	if lacking(UnseenBudgets) != "" {
+		sentences = append(sentences, "The plan has seen no PodDisruptionBudgets, which can hold up a node.")
+	}
+	return append(sentences, all[0].Idle[:min(len(all[0].Idle), maxNamesInNote)]...)
 }
 
 // NeedsPerson reports whether the plan shows something that somebody should change or decide.
 func (p Plan) NeedsPerson() bool {
-	return len(p.Findings) > 0 || len(p.HeldUp) > 0 || p.NotRecovered != "" || p.LosesNodes()
+	return len(p.Findings) > 0 || len(p.HeldUp) > 0 || p.NotRecovered != "" || p.LosesNodes() || p.Stopped != nil || len(p.AtRisk) > 0 || p.TooOld != ""
+}
+
+// Doubts returns a line for each reason why the plan promises less than its schedule shows. It leaves out what has a finding.
+func (p Plan) Doubts() (lines []string) {
+	if why := p.Stopped; why != nil && p.NotRecovered == "" && why.Code != reason.WorkloadAtRisk {
+		lines = append(lines, fmt.Sprintf("Stopped (%s): %s", why.Code, why.Message))
+	}
+	others := slices.DeleteFunc(slices.Clone(p.AtRisk), func(r NodeAtRisk) bool { return r.Reason == string(reason.AttemptsKeepFailing) })
+	for _, r := range others[:min(len(others), maxNamesInNote)] {
+		lines = append(lines, fmt.Sprintf("At risk: %s (%s): %s", r.NodeClaim, r.Reason, r.Detail))
+	}
+	if more := len(others) - maxNamesInNote; more > 0 {
+		lines = append(lines, fmt.Sprintf("At risk: %d more; -o json has them all", more))
+	}
+	if p.TooOld != "" {
+		lines = append(lines, "Its nodes "+p.TooOld+": too few of them fit into a window")
+	}
+	return lines
 }
 
 // LostNodes names the first nodes that expire before their rotation, each with the reason. It is empty if there are none.

@@ -28,6 +28,7 @@ func (o *Objects) fillBudgetStatus() {
 		}
 		b.Status = policyv1.PodDisruptionBudgetStatus{
 			ObservedGeneration: b.Generation, CurrentHealthy: int32(healthy), DesiredHealthy: int32(desired), DisruptionsAllowed: int32(max(0, healthy-desired)),
+			ExpectedPods: int32(healthy),
 		}
 	}
 }

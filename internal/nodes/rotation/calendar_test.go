@@ -50,7 +50,7 @@ func TestExclusions(t *testing.T) {
 	w.AddNode("blue-young", time.Hour)
 	w.ClaimNamed("blue-young").ExpireAfter = new(30 * Day)
 	findings := finding.Examine(w.Snapshot, w.Now)
-	if len(findings) != 1 || findings[0].Code != "NoWindowBeforeExpiry" || !strings.HasSuffix(findings[0].Message, "expire: blue-late at 2026-12-29T12:00:00Z") {
+	if len(findings) != 2 || findings[0].Code != reason.GapLongerThanLife || findings[1].Code != "NoWindowBeforeExpiry" || !strings.HasSuffix(findings[1].Message, "expire: blue-late at 2026-12-29T12:00:00Z") {
 		t.Errorf("the findings are %v", findings)
 	}
 	w.Now = ParseTime(t, "2026-12-26T03:00:00Z") // a Saturday

@@ -128,7 +128,7 @@ func (s *Snapshot) StandingOf(p *Policy, c *NodeClaim, now time.Time, ahead ...*
 		return reason.Expired, time.Time{}, nil
 	case c.RotationState() == StatePending, c.RotationState() == StateDraining:
 		return reason.InFlight, time.Time{}, nil
-	case !rotates:
+	case !rotates && c.requestedRotation() == "":
 		return reason.Never, time.Time{}, nil
 	case !now.After(due) && c.requestedRotation() == "":
 		return reason.NotDue, due.Add(1), nil // a node is due only after this time

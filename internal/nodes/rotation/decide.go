@@ -7,6 +7,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/known"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/window"
 )
 
 // Decision says what to do with a NodePool now.
@@ -43,12 +44,14 @@ type Gauges struct {
 	InProgress  int // number of rotations under way
 	Census      Census
 	WindowOpen  bool
-	FreezeUntil time.Time // zero if the pool is not frozen
+	Window      window.Occurrence // that is open
+	FreezeUntil time.Time         // zero if the pool is not frozen
 
-	FreezeOpenEnded bool      // the pool is frozen until somebody ends that
-	NotRecovered    bool      // it is frozen because workloads did not recover (N-151)
-	Retries         int       // the highest retry-count in the pool
-	NextDeadline    time.Time // of all nodes; zero if none expires
+	FreezeOpenEnded bool          // the pool is frozen until somebody ends that
+	NotRecovered    bool          // it is frozen because workloads did not recover (N-151)
+	Retries         int           // the highest retry-count in the pool
+	NextDeadline    time.Time     // of all nodes; zero if none expires
+	OldestAge       time.Duration // of all nodes
 	Period          time.Duration
 	Terms           Terms      // of the NodePool's template
 	Throughput      Throughput // of the NodePool's template; zero if its nodes never expire
@@ -92,9 +95,12 @@ func (s *Snapshot) addPoolState(d Decision, now time.Time) Decision {
 		freezeUntil = time.Time{}
 	}
 	d.Gauges = Gauges{
-		Governed: true, InProgress: len(ActiveClaims(s.NodePool.Annotations)), Census: v.Census, WindowOpen: open,
+		Governed: true, InProgress: len(ActiveClaims(s.NodePool.Annotations)), Census: v.Census, WindowOpen: open, Window: o,
 		FreezeUntil: freezeUntil, FreezeOpenEnded: err != nil || notRecovered, NotRecovered: notRecovered, Retries: v.retries, DrainStuck: d.Stuck.Applies(),
 		NextDeadline: s.nextDeadline(), Period: p.Measure.Period, Terms: p.TermsFor(s.NodePool.ExpireAfter, s.NodePool.GracePeriod),
+	}
+	if c := s.Oldest(); c != nil {
+		d.Gauges.OldestAge = max(0, now.Sub(c.Created).Truncate(time.Second))
 	}
 	if !d.hooksSince.IsZero() {
 		d.Gauges.HookWait = max(0, now.Sub(d.hooksSince))
@@ -107,6 +113,9 @@ func (s *Snapshot) addPoolState(d Decision, now time.Time) Decision {
 	d.Warnings = slices.Concat(d.Warnings, v.warn, StuckFindings(d.Gauges.StuckNodes), s.UncheckedFindings())
 	for _, c := range v.heldUp {
 		w := s.WhyHeldUp(p, c, now)
+		if w.Passes || w.Code == reason.WorkloadAtRisk && d.Gauges.InProgress+len(s.Elsewhere) > 0 && len(d.Gauges.StuckNodes) == 0 { // nobody has to act (N-260)
+			continue
+		}
 		d.Warnings = append(d.Warnings, Reason{Code: "DrainBlocked", Message: w.Message, Remedy: blockedRemedy, On: c.Object, Varies: true, Once: true})
 	}
 	if p.Invalid != "" {
@@ -233,6 +242,7 @@ func (s *Snapshot) WhyNoCandidate(p *Policy, v PoolSurvey, now time.Time) Reason
 	r := s.WhyHeldUp(p, first, now)
 	r.Message = fmt.Sprintf("NodeClaim %s: %s", first.Name, r.Message)
 	if more := len(v.heldUp) - 1; more > 0 {
+		r.Passes = !slices.ContainsFunc(v.heldUp, func(c *NodeClaim) bool { return !s.WhyHeldUp(p, c, now).Passes })
 		r.Message += fmt.Sprintf("; and %d more nodes are held up", more)
 	}
 	return r

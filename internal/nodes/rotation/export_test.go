@@ -39,10 +39,6 @@ func (n Node) ListHooks() string { return n.listHooks() }
 
 func (r *Underway) DeletableSurge() (surge *NodeClaim, kept string) { return r.deletableSurge() }
 
-func (s *Snapshot) WorkloadAtRisk(c *NodeClaim, ahead ...*Rotation) string {
-	return s.workloadAtRisk(c, time.Time{}, ahead...)
-}
-
 func (s *Snapshot) JudgeWindow(p *Policy, v PoolSurvey, now time.Time) (step Step, next time.Time) {
 	return s.judgeWindow(p, v, now)
 }

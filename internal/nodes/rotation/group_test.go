@@ -79,6 +79,7 @@ func TestGroupRespectsWorkloadsWithoutBudget(t *testing.T) {
 	w := NewPoolWithDueNodes(t, 3, 3)
 	w.Pods["node-2"] = nil
 	for i := range 2 {
+		w.Pods[fmt.Sprintf("node-%d", i)][0].OwnerReferences[0].UID = "web"
 		w.Replicas = append(w.Replicas, Replica{Owner: "web", Ready: true, Node: w.Nodes[fmt.Sprintf("node-%d", i)]})
 	}
 	if diff := cmp.Diff([]string{"blue-0", "blue-2"}, StartGroup(t, w)); diff != "" {
@@ -115,6 +116,7 @@ func TestGroupInTheLastWindow(t *testing.T) {
 	w := NewPoolWithDueNodes(t, 3, 3)
 	for i := range w.NodeClaims {
 		w.NodeClaims[i].Created = w.Now.Add(-14*Day + 6*time.Hour + time.Duration(i)*time.Minute)
+		w.Pods[fmt.Sprintf("node-%d", i)][0].OwnerReferences[0].UID = "web"
 		w.Replicas = append(w.Replicas, Replica{Owner: "web", Ready: true, Node: w.Nodes[fmt.Sprintf("node-%d", i)]})
 	}
 	if drained := DrainGroup(t, w); !slices.Equal(drained, []string{"blue-0"}) {

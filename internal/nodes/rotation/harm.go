@@ -15,8 +15,9 @@ import (
 // WhyNotDrain returns why a drain of c would do harm now: a pod may not be evicted (N-27), or a workload has too few other
 // ready pods (N-29). Such a node is left for later as long as it has another chance. The pods of the rotations in ahead move first.
 func (s *Snapshot) WhyNotDrain(p *Policy, c *NodeClaim, now time.Time, ahead ...*Rotation) Reason {
-	r := Reason{Code: reason.DrainBlocked}
-	if r.Message, r.Until = JoinBlockers(s.BlockersOf(p, c, now)), s.protectionEnds(c, now); r.Message == "" {
+	blockers := s.BlockersOf(p, c, now)
+	r := Reason{Code: reason.DrainBlocked, Passes: len(pods.Lasting(blockers)) == 0}
+	if r.Message, r.Until = JoinBlockers(blockers), s.protectionEnds(c, now); r.Message == "" {
 		r = Reason{Code: reason.WorkloadAtRisk, Message: s.whyWorkloadIsAtRisk(c, now, ahead...)}
 	}
 	if r.Message == "" {
@@ -30,6 +31,7 @@ func (s *Snapshot) WhyNotDrain(p *Policy, c *NodeClaim, now time.Time, ahead ...
 	case r.Code == reason.WorkloadAtRisk && len(ahead) > 0: // the nodes of a group must not take a workload down together
 	case r.Code == reason.WorkloadAtRisk:
 		return Reason{}
+	case !p.ForceBlockedNodes && r.Passes:
 	case !p.ForceBlockedNodes:
 		r.Message += "; this is the last chance before the node expires, and the policy does not force it (surge.forceBlockedNodes)"
 	case c.GracePeriod == nil:
@@ -112,9 +114,9 @@ func (s *Snapshot) protectionEnds(c *NodeClaim, now time.Time) (ends time.Time) 
 	return ends
 }
 
-// workloadAtRisk says which workload must not lose its pods on the node of c now, or returns "". It is about workloads
+// WorkloadAtRisk says which workload must not lose its pods on the node of c now, or returns "". It is about workloads
 // with other pods. If a PodDisruptionBudget selects the pod, that decides instead.
-func (s *Snapshot) workloadAtRisk(c *NodeClaim, now time.Time, ahead ...*Rotation) string {
+func (s *Snapshot) WorkloadAtRisk(c *NodeClaim, now time.Time, ahead ...*Rotation) string {
 	if why := s.sharedBudget(c, ahead); why != "" {
 		return why
 	}
@@ -123,28 +125,24 @@ func (s *Snapshot) workloadAtRisk(c *NodeClaim, now time.Time, ahead ...*Rotatio
 			return why
 		}
 	}
-	unguarded := s.OnNode(c.NodeName).Unguarded
-	if s.OnlyTimes || len(unguarded) == 0 {
+	own := s.OnNode(c.NodeName)
+	if len(own.Unguarded) == 0 {
 		return ""
 	}
 	const leaving = "%s has another pod on node %s, which is being drained, and no PodDisruptionBudget"
 	for _, o := range ahead { // these pods are read already, and the replicas of a workload can be thousands
-		for _, theirs := range s.PodsOn(o.node) {
-			if i := slices.IndexFunc(unguarded, pods.HasOwnerOf(theirs)); i >= 0 && o.node != c.NodeName && !pods.HasFinished(theirs) {
-				workload, _ := pods.WorkloadOf(unguarded[i])
-				return fmt.Sprintf(leaving, workload, o.node)
-			}
+		if pod := own.SharedUnguarded(s.OnNode(o.node)); pod != nil && o.node != c.NodeName {
+			return fmt.Sprintf(leaving, workloadOf(pod), o.node)
 		}
 	}
-	for _, pod := range unguarded {
+	for _, pod := range own.Unguarded {
 		others, ready := 0, 0
-		workload, _ := pods.WorkloadOf(pod)
 		for _, r := range s.replicasOf(pod) {
 			if r.Node.Name == c.NodeName {
 				continue
 			}
 			if s.isLeaving(r.Node) || slices.ContainsFunc(ahead, func(o *Rotation) bool { return o.node != "" && o.node == r.Node.Name }) {
-				return fmt.Sprintf(leaving, workload, r.Node.Name)
+				return fmt.Sprintf(leaving, workloadOf(pod), r.Node.Name)
 			}
 			others++
 			if r.Ready {
@@ -152,10 +150,15 @@ func (s *Snapshot) workloadAtRisk(c *NodeClaim, now time.Time, ahead ...*Rotatio
 			}
 		}
 		if unready := others - ready; 4*unready > others { // a Deployment allows a quarter, too, unless it says otherwise
-			return fmt.Sprintf("%s has %d of %d other pods ready, and no PodDisruptionBudget", workload, ready, others)
+			return fmt.Sprintf("%s has %d of %d other pods ready, and no PodDisruptionBudget", workloadOf(pod), ready, others)
 		}
 	}
 	return ""
+}
+
+func workloadOf(pod *corev1.Pod) pods.Workload {
+	w, _ := pods.WorkloadOf(pod)
+	return w
 }
 
 // isLeaving reports whether a node of any NodePool is being drained. Karpenter taints the node a moment after its NodeClaim

@@ -11,6 +11,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/window"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
 
@@ -119,6 +120,7 @@ func TestGauges(t *testing.T) {
 	want := Gauges{
 		Governed: true, Census: Census{reason.Eligible: 1, reason.NotDue: 1, reason.Backoff: 1}, WindowOpen: true,
 		FreezeUntil: ParseTime(t, "2026-06-11T00:00:00Z"), Retries: 3, Period: 4 * Day, NextDeadline: w.Now.Add(8 * Day),
+		OldestAge: 6 * Day, Window: window.Occurrence{Start: w.Now, End: w.Now.Add(4 * time.Hour)},
 		Terms: w.Governance.Policy.TermsFor(new(14*Day), new(time.Hour)), Throughput: Throughput{15 * time.Minute, 10},
 	}
 	if diff := cmp.Diff(want, w.Decide().Gauges); diff != "" {

@@ -87,9 +87,10 @@ type (
 
 // Replica is one pod of a workload that runs several.
 type Replica struct {
-	Owner string // UID of the controller of the pod, such as a ReplicaSet
-	Ready bool
-	Node  Node // without a name if the pod has none yet
+	Owner  string // UID of the controller of the pod, such as a ReplicaSet
+	Ready  bool
+	Broken bool // it has been down for pods.RecoveryTime
+	Node   Node // without a name if the pod has none yet
 }
 
 // LaunchRefusal is what Karpenter last said about a placeholder. It is zero if Karpenter said nothing.

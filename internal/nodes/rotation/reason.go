@@ -24,6 +24,9 @@ type Reason struct {
 	// Severity is set if somebody has to correct something. It makes the reason a finding.
 	Severity Severity `json:"-"`
 
+	// Passes is set if the reason ends by itself in a moment, although its Code can need a person.
+	Passes bool `json:"-"`
+
 	// Varies is set if the message contains values that change while the reason stays the same.
 	Varies bool `json:"-"`
 	// Once is set if the reason is announced only once in the life of its object.

@@ -35,6 +35,11 @@ func (c *NodeClaim) requestedRotation() string {
 	return ""
 }
 
+// IsRequested reports whether somebody has asked for the rotation of the NodeClaim, at least as urgently as request.
+func (c *NodeClaim) IsRequested(request string) bool {
+	return c.requestedRotation() == request || c.requestedRotation() == RequestNow
+}
+
 // requestError returns an error if there is a request that cannot be read.
 func (c *NodeClaim) requestError() error {
 	v := c.Annotations[AnnotationRequested]
@@ -56,16 +61,9 @@ func RequestRotation(s Snapshot, name, request, by string, now time.Time) (Step,
 		return Step{}, fmt.Errorf("NodeClaim %s is being deleted since %s: there is nothing left to rotate", name, FormatTime(c.Deleting))
 	case slices.Contains(ActiveClaims(s.NodePool.Annotations), name):
 		return Step{}, fmt.Errorf("NodeClaim %s is being replaced already", name)
-	case p == nil:
-		return Step{}, fmt.Errorf("NodePool %s is not governed, and none of its nodes is rotated: %s", pool, s.whyUngoverned().Reason.Message)
 	}
-	for r := range s.AllReasonsNotToStart(p, c, now) {
-		switch {
-		case r.Code.Lasts() != reason.Passes:
-			return Step{}, CannotStartError{pool, r}
-		case r.Code == reason.Frozen:
-			return Step{}, fmt.Errorf("NodePool %s is frozen (%s): end that with tasuki unfreeze %s, or ask again when it is over", pool, r.Message, pool)
-		}
+	if err := s.CheckRequests(now); err != nil {
+		return Step{}, err
 	}
 	requested := *c
 	requested.Annotations = map[string]string{}
@@ -80,11 +78,28 @@ func RequestRotation(s Snapshot, name, request, by string, now time.Time) (Step,
 	case err != nil:
 		return Step{}, fmt.Errorf("NodeClaim %s cannot be judged: %w", name, err)
 	}
-	if earlier := c.requestedRotation(); earlier == request || earlier == RequestNow {
+	if earlier := c.requestedRotation(); c.IsRequested(request) {
 		return Step{}, fmt.Errorf("NodeClaim %s is already requested (%s=%s, by %s): kubectl annotate nodeclaim %s %s- takes that back",
 			name, shortKey(AnnotationRequested), earlier, cmp.Or(c.Annotations[AnnotationRequestedBy], "somebody"), name, AnnotationRequested)
 	}
 	return Step{On: c.Object, Set: map[string]string{AnnotationRequested: request, AnnotationRequestedBy: by}}, nil
+}
+
+// CheckRequests returns an error if no request for a node of the pool could take effect.
+func (s *Snapshot) CheckRequests(now time.Time) error {
+	p, pool := s.Governance.Policy, s.NodePool.Name
+	if p == nil {
+		return fmt.Errorf("NodePool %s is not governed, and none of its nodes is rotated: %s", pool, s.whyUngoverned().Reason.Message)
+	}
+	for r := range s.AllReasonsNotToStart(p, nil, now) {
+		switch {
+		case r.Code.Lasts() != reason.Passes:
+			return CannotStartError{pool, r}
+		case r.Code == reason.Frozen:
+			return fmt.Errorf("NodePool %s is frozen (%s): end that with tasuki unfreeze %s, or ask again when it is over", pool, r.Message, pool)
+		}
+	}
+	return nil
 }
 
 // CannotStartError says why no node of a NodePool is rotated until somebody changes something.

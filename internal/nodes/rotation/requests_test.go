@@ -37,7 +37,7 @@ func TestRequestSkipsAgeAndWindow(t *testing.T) {
 			w.ChangeNode("node-young", func(n *Node) { n.Annotations = map[string]string{AnnotationDoNotDisrupt: "true"} })
 		}, reason.OutOfWindow, ""},
 		"a node that is not ready":     {"now", func(w *World) { w.ClaimNamed("young").Ready = false }, reason.OutOfWindow, ""},
-		"a claim that does not expire": {"now", func(w *World) { w.ClaimNamed("young").ExpireAfter = nil }, reason.OutOfWindow, ""},
+		"a claim that does not expire": {"now", func(w *World) { w.ClaimNamed("young").ExpireAfter = nil }, reason.AwaitingSurge, "young"},
 		"an infeasible policy":         {"now", func(w *World) { w.NodePool.ExpireAfter = new(2 * Day) }, reason.Infeasible, ""},
 		"the backoff of a failure": {"now", func(w *World) {
 			w.MarkFailed("young", w.Now.Add(-time.Minute))
@@ -142,7 +142,6 @@ func TestRequestRotation(t *testing.T) {
 		{"frozen", RequestWindow, func(w *World) { w.AnnotatePool(AnnotationFreeze, "2026-06-11T00:00:00Z") }, "NodePool blue is frozen (frozen until 2026-06-11T00:00:00Z): end that with tasuki unfreeze blue, or ask again"},
 		{"frozen with an unreadable time", RequestNow, func(w *World) { w.AnnotatePool(AnnotationFreeze, "tomorrow") }, `"tomorrow"`},
 		{"frozen until now", RequestNow, func(w *World) { w.AnnotatePool(AnnotationFreeze, FormatTime(w.Now)) }, ""},
-		{"it never expires", RequestNow, func(w *World) { w.ClaimNamed("young").ExpireAfter = nil }, "never rotated (neverExpires)"},
 		{"it has expired", RequestNow, annotated(AnnotationState, StateExpired), "never rotated (expired)"},
 		{"unknown state", RequestNow, annotated(AnnotationState, "paused"), `"paused"`},
 		{"already requested", RequestWindow, annotated(AnnotationRequested, "true", AnnotationRequestedBy, "mei"), "already requested (rotate-requested=true, by mei)"},
@@ -226,4 +225,21 @@ func errorText(err error) string {
 		return ""
 	}
 	return err.Error()
+}
+
+// A security notice is about nodes that never expire, too (N-103).
+func TestRequestReplacesANodeThatNeverExpires(t *testing.T) {
+	w := NewPoolWithDueNodes(t, 2, 1)
+	w.NodePool.ExpireAfter, w.NodeClaims[0].ExpireAfter, w.NodeClaims[1].ExpireAfter = nil, nil, nil
+	if group := StartGroup(t, w); len(group) > 0 {
+		t.Fatalf("%v is replaced without a request", group)
+	}
+	step, err := RequestRotation(w.CopySnapshot(), "blue-1", RequestWindow, "ops", w.Now)
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.ClaimNamed("blue-1").Annotations = step.Set
+	if group := StartGroup(t, w); len(group) != 1 || group[0] != "blue-1" {
+		t.Errorf("%v is replaced, want blue-1", group)
+	}
 }

@@ -1,6 +1,7 @@
 package rotation
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -208,6 +209,16 @@ func (s *Snapshot) ClaimNamed(name string) *NodeClaim {
 		}
 	}
 	return nil
+}
+
+// Oldest returns the oldest NodeClaim, or nil.
+func (s *Snapshot) Oldest() (oldest *NodeClaim) {
+	for i := range s.NodeClaims {
+		if c := &s.NodeClaims[i]; oldest == nil || cmp.Or(c.Created.Compare(oldest.Created), cmp.Compare(c.Name, oldest.Name)) < 0 {
+			oldest = c
+		}
+	}
+	return oldest
 }
 
 // ClaimOnNode returns the NodeClaim of a node, or nil. Karpenter sets the owner of the Node a moment before it sets

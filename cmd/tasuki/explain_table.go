@@ -1,0 +1,174 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/tasuki-io/tasuki/internal/cli"
+	"github.com/tasuki-io/tasuki/internal/human"
+	"github.com/tasuki-io/tasuki/internal/nodes/explain"
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+)
+
+// writeExplanation writes an explanation for people, with the times and durations of a plan.
+func writeExplanation(out io.Writer, x explain.Explanation, now time.Time) error {
+	clock := wallClock{now, x.Zone}
+	zone, layout := describeZone(x.Zone, now, now)
+	w := cli.NewTable(out)
+	about, policy := "NodePool "+x.NodePool, "which no RotationPolicy governs"
+	if x.NodeClaim != "" {
+		about = fmt.Sprintf("NodeClaim %s of %s", x.NodeClaim, about)
+	}
+	if x.Policy != "" {
+		policy = "governed by RotationPolicy " + x.Policy
+	}
+	printf(w, "%s, %s\nTimes are those of %s\n\n  %s: %s\n", about, policy, zone, x.Code, inZone(x.Zone, x.Message))
+	if !x.Until.IsZero() {
+		printf(w, "  until\t%s\n", clock.withDistance(x.Until))
+	}
+	writeNumbers(w, readableNumbers(x.Zone, x.Numbers))
+	printf(w, "  see\tdocs/nodes/runbook.md#%s\n", strings.ToLower(string(x.Code)))
+	for i, b := range x.Also {
+		if i == 0 {
+			printf(w, "\n  Also in the way:\n")
+		}
+		until := ""
+		if !b.Until.IsZero() {
+			until = ", until " + clock.withDistance(b.Until)
+		}
+		printf(w, "  %s\t%s%s\n", b.Code, inZone(x.Zone, b.Message), until)
+	}
+	if x.Rotation != nil {
+		writeRotation(w, x.Rotation, clock)
+		for i := range x.OtherRotations {
+			writeRotation(w, &x.OtherRotations[i], clock)
+		}
+	}
+	if x.Outlook != nil {
+		writeOutlook(w, x.Outlook, clock)
+	}
+	if err := w.Flush(); err != nil {
+		return err
+	}
+	writeHeldUp(out, x.HeldUp, x.Zone, layout)
+	if len(x.Findings) > 0 {
+		printf(out, "\n  Findings:\n")
+		for _, f := range x.Findings {
+			printf(out, "  %s %s: %s\n      to change that: %s\n", f.Severity, f.Code, human.Times(x.Zone, human.Formula(f.Message)), human.Advice(f.Remedy))
+		}
+	}
+	return nil
+}
+
+func writeRotation(w io.Writer, r *explain.Progress, clock wallClock) {
+	printf(w, "\n  On the rotation: NodeClaim %s\n", r.NodeClaim)
+	printf(w, "  node\t%s\n  phase\t%s, mode %s\n", cmp.Or(r.Node, "-"), r.Phase, r.Mode)
+	printf(w, "  since\t%s\n", clock.withDistance(r.Since))
+	switch {
+	case !r.Until.IsZero() && r.Phase == rotation.PhaseDrain:
+		printf(w, "  pods killed\t%s\n", clock.withDistance(r.Until))
+	case !r.Until.IsZero() && r.Phase == rotation.PhaseVerify:
+		printf(w, "  else frozen\t%s\n", clock.withDistance(r.Until))
+	case !r.Until.IsZero() && r.Phase == rotation.PhaseHooks:
+		printf(w, "  waits until\t%s\n", clock.withDistance(r.Until))
+	case !r.Until.IsZero():
+		printf(w, "  given up\t%s\n", clock.withDistance(r.Until))
+	case r.Phase == rotation.PhaseDrain && !r.StuckAt.IsZero():
+		printf(w, "  pods killed\tnever: the NodeClaim has no terminationGracePeriod\n")
+	}
+	if !r.StuckAt.IsZero() {
+		printf(w, "  stuck\t%s\n", clock.withDistance(r.StuckAt))
+	}
+	printf(w, "  waits for\t%s\n", inZone(clock.zone, r.WaitsFor))
+	label := "held by"
+	for _, h := range r.Blockers {
+		printf(w, "  %s\t%s\n", label, h)
+		label = ""
+	}
+	if n := len(r.Pods); n > 0 {
+		more := ""
+		if n > maxPodsInTable {
+			more = fmt.Sprintf(" and %d more", n-maxPodsInTable)
+		}
+		printf(w, "  pods left\t%s%s\n", strings.Join(r.Pods[:min(n, maxPodsInTable)], ", "), more)
+	}
+}
+
+func writeOutlook(w io.Writer, o *explain.Outlook, clock wallClock) {
+	printf(w, "\n  When: NodeClaim %s\n", o.NodeClaim)
+	switch {
+	case o.Lost != "":
+		printf(w, "  forecast\tLOST: it expires first, and %s keeps it from rotating until then\n", o.Lost)
+	case !o.Start.IsZero():
+		printf(w, "  forecast\tits rotation starts at %s (%s)\n", clock.withDistance(o.Start), o.Mode)
+	}
+	if o.AtRisk != "" {
+		printf(w, "  AT RISK\t%s\n", inZone(clock.zone, o.AtRisk))
+	}
+	if !o.Drifted.IsZero() {
+		printf(w, "  drifted\t%s\n", clock.withDistance(o.Drifted))
+	}
+	if !o.Due.IsZero() {
+		printf(w, "  due past\t%s\n", clock.withDistance(o.Due))
+	}
+	if o.Deadline.IsZero() {
+		printf(w, "  deadline\tnone: it never expires\n")
+		return
+	}
+	printf(w, "  in time\tif it starts by %s\n", clock.withDistance(o.Latest))
+	printf(w, "  deadline\t%s\n", clock.withDistance(o.Deadline))
+	printf(w, "  chances\t%d\n", o.Chances)
+	label := "windows"
+	for _, win := range o.Windows {
+		text := clock.format(win.Start) + " until " + clock.format(win.End)
+		switch {
+		case win.Start.IsZero() && win.End.IsZero():
+			text = "always open"
+		case win.End.IsZero():
+			text = "from " + clock.format(win.Start) + " on"
+		case win.Start.IsZero():
+			text = "until " + clock.format(win.End)
+		}
+		printf(w, "  %s\t%s\n", label, text)
+		label = ""
+	}
+}
+
+// wallClock shows times in a zone.
+type wallClock struct {
+	now  time.Time
+	zone *time.Location
+}
+
+// format returns a time. It has its offset to UTC if the clocks change between now and then.
+func (c wallClock) format(t time.Time) string {
+	_, layout := describeZone(c.zone, rotation.EarlierOf(c.now, t), rotation.LaterOf(c.now, t))
+	return t.In(c.zone).Format(layout)
+}
+
+// withDistance returns a time, and how far away it is.
+func (c wallClock) withDistance(t time.Time) string {
+	switch d := t.Sub(c.now).Round(time.Second); {
+	case t.IsZero():
+		return "-"
+	case d < 0:
+		return fmt.Sprintf("%s, %s ago", c.format(t), human.Duration(-d))
+	default:
+		return fmt.Sprintf("%s, in %s", c.format(t), human.Duration(d))
+	}
+}
+
+// inZone rewrites the times and durations of a message for people.
+func inZone(zone *time.Location, text string) string {
+	return human.Times(zone, human.Formula(" "+text))[1:]
+}
+
+func readableNumbers(zone *time.Location, numbers []rotation.NamedValue) (out []rotation.NamedValue) {
+	for _, n := range numbers {
+		out = append(out, rotation.NamedValue{Name: n.Name, Value: inZone(zone, human.Durations(n.Value)), Formula: human.Formula(n.Formula)})
+	}
+	return out
+}

@@ -1,0 +1,104 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
+
+	"github.com/tasuki-io/tasuki/internal/cli"
+	"github.com/tasuki-io/tasuki/internal/human"
+	"github.com/tasuki-io/tasuki/internal/nodes/history"
+)
+
+// historyCommand has the flags of tasuki history.
+type historyCommand struct {
+	cluster         clusterFlags
+	format          outputFormat
+	since, timezone string
+}
+
+func newHistoryCommand() *cobra.Command {
+	var c historyCommand
+	cmd := &cobra.Command{
+		Use:   "history [NODEPOOL...]",
+		Short: "Show the past rotations and expiries",
+		Long: fmt.Sprintf(`Show each attempt to replace a node, and each node that Karpenter expired first: the time, the node, its age, its successor,
+the duration and the outcome. The newest is last. The controller keeps the last %d attempts and %d expiries of the cluster in
+the ConfigMap %s of its namespace. Nothing is written.
+
+You need the rights to list NodePools and RotationPolicies, and to get that ConfigMap.
+
+Exit codes: 0 shown, 1 the cluster cannot be read, 2 a mistake in the command or in what it names.`, history.MostRotations, history.MostExpiries, history.ConfigMap),
+		Example: `  tasuki history --since 12h
+  tasuki history api --since 2026-12-01
+  tasuki history -o json | jq '.[] | select(.outcome == "expired")'`,
+		ValidArgsFunction: c.cluster.completeNames(&karpv1.NodePoolList{}, 0),
+		RunE:              c.run,
+	}
+	c.cluster.addTo(cmd)
+	c.cluster.addNamespaceTo(cmd)
+	c.format.addTo(cmd, "table", "json", "yaml")
+	cmd.Flags().StringVar(&c.since, "since", "", "only what began since a `time`, as 12h, 7d, 2026-12-01 or 2026-12-01T18:00:00Z (default: all)")
+	addZoneFlag(cmd, &c.timezone)
+	return cmd
+}
+
+func (c *historyCommand) run(cmd *cobra.Command, pools []string) error {
+	if err := c.format.check(); err != nil {
+		return err
+	}
+	zone, err := parseZone(c.timezone)
+	since, ok := parseMoment(c.since)
+	if c.since != "" && (!ok || since.distance < 0) {
+		err = fmt.Errorf("--since %q: write a duration such as 12h or 7d, a date such as 2026-12-01, or a time such as 2026-12-01T18:00:00Z", c.since)
+	}
+	if err != nil {
+		return cli.UsageError{Err: err}
+	}
+	inspector, _, err := c.cluster.newInspector()
+	if err != nil {
+		return err
+	}
+	h, err := inspector.History(cmd.Context(), pools)
+	if err != nil {
+		return err
+	}
+	if zone = cmp.Or(zone, h.Zone); c.since != "" {
+		from := since.ago(time.Now(), zone)
+		h.Entries = slices.DeleteFunc(h.Entries, func(e history.Entry) bool { return e.Time.Before(from) })
+	}
+	defer writeNotes(cmd.ErrOrStderr(), h.Notes)
+	return c.format.write(cmd.OutOrStdout(), h.Entries, func(out io.Writer) error { return writeHistory(out, h.Entries, zone) })
+}
+
+func addZoneFlag(cmd *cobra.Command, name *string) {
+	cmd.Flags().StringVar(name, "tz", "", "time `zone` of the table, as Asia/Tokyo, UTC or Local (default: that of the policy's windows, UTC if they have several)")
+}
+
+func writeHistory(out io.Writer, entries []history.Entry, zone *time.Location) error {
+	if len(entries) == 0 {
+		_, err := fmt.Fprintln(out, "No rotation and no expiry is on record for this time.")
+		return err
+	}
+	name, layout := describeZone(zone, entries[0].Time, entries[len(entries)-1].Time)
+	printf(out, "Times are those of %s\n", name)
+	w := cli.NewTable(out)
+	fmt.Fprintln(w, "TIME\tNODEPOOL\tNODE\tAGE\tSUCCESSOR\tDURATION\tOUTCOME")
+	for _, e := range entries {
+		outcome := string(e.Outcome)
+		if e.Reason != "" {
+			outcome += " (" + e.Reason + ")"
+		}
+		if e.Detail != "" {
+			outcome += ": " + inZone(zone, e.Detail)
+		}
+		printf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", e.Time.In(zone).Format(layout), e.NodePool, cmp.Or(e.Node, e.NodeClaim),
+			cmp.Or(human.Durations(e.Age), "-"), cmp.Or(e.Successor, "-"), cmp.Or(human.Durations(e.Duration), "-"), outcome)
+	}
+	return w.Flush()
+}

@@ -1,0 +1,132 @@
+package controller
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	toolscache "k8s.io/client-go/tools/cache"
+	"sigs.k8s.io/controller-runtime/pkg/cache"
+	"sigs.k8s.io/controller-runtime/pkg/log"
+	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/finding"
+	"github.com/tasuki-io/tasuki/internal/nodes/history"
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+)
+
+// expiryWatcher announces the nodes of governed pools that Karpenter expires (N-270). It follows the watch and not the passes, because an
+// empty node can be gone before the next pass.
+type expiryWatcher struct {
+	*PoolReconciler
+	informers cache.Informers
+
+	mu      sync.Mutex
+	deleted map[string][]deletedClaim // by NodePool
+	wake    chan struct{}
+}
+
+// deletedClaim is a NodeClaim as it was before somebody deleted it.
+type deletedClaim struct {
+	rotation.NodeClaim
+	at    time.Time
+	found bool // it was being deleted already when this leader began, so the one before may have announced it
+}
+
+// Start watches until ctx ends. Only the leader runs it.
+func (w *expiryWatcher) Start(ctx context.Context) error {
+	w.deleted, w.wake = map[string][]deletedClaim{}, make(chan struct{}, 1)
+	claims, err := w.informers.GetInformer(ctx, &karpv1.NodeClaim{})
+	if err == nil {
+		_, err = claims.AddEventHandler(toolscache.ResourceEventHandlerDetailedFuncs{
+			AddFunc:    func(o any, _ bool) { w.note(nil, o) },
+			UpdateFunc: w.note,
+		})
+	}
+	for err == nil && ctx.Err() == nil {
+		select {
+		case <-ctx.Done():
+		case <-w.wake:
+			w.mu.Lock()
+			deleted := w.deleted
+			w.deleted = map[string][]deletedClaim{}
+			w.mu.Unlock()
+			for pool, claims := range deleted {
+				w.announceExpiries(log.IntoContext(ctx, log.FromContext(ctx).WithValues("nodepool", pool)), pool, claims)
+			}
+		}
+	}
+	if ctx.Err() != nil {
+		return nil
+	}
+	return err
+}
+
+// note keeps a NodeClaim whose deletion has begun. Karpenter's finalizer makes that an update. before is nil if the NodeClaim is new to the watch.
+func (w *expiryWatcher) note(before, after any) {
+	old, _ := before.(*karpv1.NodeClaim)
+	c, _ := after.(*karpv1.NodeClaim)
+	if c == nil || c.DeletionTimestamp == nil || old != nil && old.DeletionTimestamp != nil {
+		return
+	}
+	d := deletedClaim{NodeClaim: cluster.NodeClaimFrom(c), at: c.DeletionTimestamp.Time, found: old == nil}
+	d.Deleting, d.Terminating = time.Time{}, time.Time{}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	pool := c.Labels[karpv1.NodePoolLabelKey]
+	w.deleted[pool] = append(w.deleted[pool], d)
+	select {
+	case w.wake <- struct{}{}:
+	default:
+	}
+}
+
+func (w *expiryWatcher) announceExpiries(ctx context.Context, pool string, deleted []deletedClaim) {
+	now := w.Now()
+	s, err := w.ObservePool(ctx, cluster.WithoutCopies(w.Client), pool, now)
+	if err != nil {
+		log.FromContext(ctx).Error(err, "cannot tell whether deleted nodes have expired")
+	}
+	if s == nil || s.Governance.Policy == nil && len(s.Governance.Conflict) == 0 {
+		return
+	}
+	reading, inWindow := w.NewReading(s, now), w.announcer.lastReasonInWindow(pool)
+	for _, d := range deleted {
+		end := s.NodePool.EndOfLife(&d.NodeClaim)
+		if end.IsZero() || d.at.Before(end.Truncate(time.Second)) || d.RotationState() == rotation.StateDraining {
+			continue
+		}
+		var why rotation.Reason
+		if err := reading.Answer(ctx, func() { why = finding.WhyExpired(s, &d.NodeClaim, inWindow) }); err != nil {
+			why.Message += fmt.Sprintf("; its pods cannot be read: %v", err)
+		}
+		s.Reads.Pods.Forget(rotation.PodsOn(d.NodeName))
+		e := history.Entry{
+			Time: d.at, NodePool: pool, NodeClaim: d.Name, Node: d.NodeName, Age: d.at.Sub(d.Created).String(),
+			Outcome: history.Expired, Reason: string(why.Code), Detail: why.Message,
+		}
+		announce := func() { w.announcer.announceExpiry(ctx, s, e) }
+		if d.found {
+			w.announcer.history.add(history.Change{Entry: e}, announce)
+		} else {
+			announce()
+			w.announcer.history.add(history.Change{Entry: e}, nil)
+		}
+	}
+}
+
+func (a *announcer) announceExpiry(ctx context.Context, s *rotation.Snapshot, e history.Entry) {
+	a.metrics.expired.WithLabelValues(e.NodePool).Inc()
+	log.FromContext(ctx).Info("node expired before it was replaced", "nodeclaim", e.NodeClaim, "node", e.Node, "age", e.Age, "reason", e.Reason, "detail", e.Detail)
+	a.events.record(ctx, poolRef(s), corev1.EventTypeWarning, "NodeExpired", "Evaluate",
+		fmt.Sprintf("Karpenter has expired NodeClaim %s on node %s at the age of %s. tasuki had not replaced it (%s): %s", e.NodeClaim, e.Node, e.Age, e.Reason, e.Detail))
+}
+
+func (a *announcer) lastReasonInWindow(pool string) finding.ReasonInWindow {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.pools[pool].inWindow
+}

@@ -1,0 +1,170 @@
+package controller
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/log"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/history"
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+)
+
+// historyPause is the least time between two writes of the history, so that a group needs few of them.
+const historyPause = time.Second
+
+// historyWriter adds changes to the history in the background, because no rotation may wait for it (N-271). A nil writer drops them.
+type historyWriter struct {
+	client    client.Client // reads from the API server
+	namespace string
+
+	mu      sync.Mutex
+	pending []pendingChange
+	wake    chan struct{}
+
+	writing sync.Mutex
+	failed  string // the last error, which is logged once
+}
+
+type pendingChange struct {
+	history.Change
+	ifNew func() // called after the write, unless the history had it already; may be nil
+}
+
+func newHistoryWriter(c client.Client, namespace string) *historyWriter {
+	return &historyWriter{client: c, namespace: namespace, wake: make(chan struct{}, 1)}
+}
+
+func (w *historyWriter) add(c history.Change, ifNew func()) {
+	if w == nil {
+		return
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if len(w.pending) < 3*history.MostRotations+history.MostExpiries { // the history would drop more, too
+		w.pending = append(w.pending, pendingChange{c, ifNew})
+	}
+	w.askForWrite()
+}
+
+func (w *historyWriter) askForWrite() {
+	select {
+	case w.wake <- struct{}{}:
+	default:
+	}
+}
+
+// Start writes until ctx ends.
+func (w *historyWriter) Start(ctx context.Context) error {
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-w.wake:
+		}
+		pause := historyPause
+		if !w.flush(ctx) {
+			pause = 10 * historyPause
+			w.askForWrite()
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(pause):
+		}
+	}
+}
+
+// flush writes the pending changes, also if ctx has ended. It returns false if they have to be written again.
+func (w *historyWriter) flush(ctx context.Context) bool {
+	w.writing.Lock()
+	defer w.writing.Unlock()
+	w.mu.Lock()
+	changes := slices.Clone(w.pending)
+	w.mu.Unlock()
+	if len(changes) == 0 {
+		return true
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
+	defer cancel()
+	err := w.write(ctx, changes)
+	if err != nil && err.Error() != w.failed {
+		w.failed = err.Error()
+		log.FromContext(ctx).Info("the history is not written; rotations go on without it", "configmap", history.ConfigMap, "because", w.failed)
+	}
+	if err != nil && !apierrors.IsForbidden(err) { // an older chart does not grant the right
+		return false
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.pending = slices.Clone(w.pending[len(changes):])
+	return true
+}
+
+func (w *historyWriter) write(ctx context.Context, changes []pendingChange) error {
+	var stored corev1.ConfigMap
+	exists, err := cluster.GetObject(ctx, w.client, client.ObjectKey{Namespace: w.namespace, Name: history.ConfigMap}, &stored)
+	if err != nil {
+		return err
+	}
+	all, _ := history.Parse(stored.Data[history.Key])
+	var news []pendingChange
+	for _, c := range changes {
+		var isNew bool
+		if all, isNew = history.Apply(all, c.Change); isNew {
+			news = append(news, c)
+		}
+	}
+	if len(news) == 0 {
+		return nil
+	}
+	if stored.Data == nil {
+		stored.Data = map[string]string{}
+	}
+	if stored.Data[history.Key] = history.Format(all); exists {
+		err = w.client.Update(ctx, &stored)
+	} else {
+		stored.Namespace, stored.Name, stored.Labels = w.namespace, history.ConfigMap, map[string]string{"app.kubernetes.io/managed-by": controllerName}
+		err = w.client.Create(ctx, &stored)
+	}
+	for _, c := range news {
+		if err == nil && c.ifNew != nil {
+			c.ifNew()
+		}
+	}
+	return err
+}
+
+// addStep adds what a successful write of a rotation means for the history.
+func (w *historyWriter) addStep(pool string, st rotation.Step) {
+	if w == nil {
+		return
+	}
+	f := st.Facts
+	c := history.Change{Entry: history.Entry{Time: time.Now(), NodePool: pool, NodeClaim: f.NodeClaim, Node: f.Node, Detail: f.Reason}}
+	switch st.Act {
+	case rotation.ActClaimAnchor:
+		c.Begins, c.Outcome, c.Age = true, history.Running, f.Age.Round(time.Second).String()
+	case rotation.ActMarkDraining:
+		c.Outcome, c.Successor = history.Running, f.SurgeNode
+	case rotation.ActMarkFailed, rotation.ActFailOrphan:
+		c.Outcome = history.Failure
+	case rotation.ActForgetAttempt:
+		c.Outcome = history.TakenBack
+	case rotation.ActReleaseAnchor:
+		c.Outcome, c.Successor = historyOutcomes[f.Outcome], f.SurgeNode
+	}
+	if c.Outcome != "" {
+		w.add(c, nil)
+	}
+}
+
+// historyOutcomes says what the end of a rotation means for an attempt that is still running.
+var historyOutcomes = map[rotation.Outcome]history.Outcome{
+	rotation.Success: history.Success, rotation.NotRecovered: history.NotRecovered, rotation.Gone: history.Interrupted, "": history.TakenBack,
+}

@@ -1,0 +1,72 @@
+package finding
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/window"
+)
+
+// ReasonInWindow is the last reason that the controller gave for a pool while a window was open.
+type ReasonInWindow struct {
+	rotation.Reason
+	Window window.Occurrence
+}
+
+// WhyExpired returns why a node of a governed pool was not replaced before its deadline (N-270). c is as it was just before that.
+func WhyExpired(s *rotation.Snapshot, c *rotation.NodeClaim, seen ReasonInWindow) rotation.Reason {
+	because := func(code rotation.Code, format string, args ...any) rotation.Reason {
+		return rotation.Reason{Code: code, Message: fmt.Sprintf(format, args...)}
+	}
+	p, deadline := s.Governance.Policy, s.NodePool.EndOfLife(c)
+	if p == nil {
+		return because(reason.PolicyConflict, "%s", rotation.ConflictFinding(s.Governance.Conflict).Message)
+	}
+	if !p.CanStart(s.NodePool) {
+		for r := range s.AllReasonsNotToStart(p, c, deadline) {
+			return r
+		}
+	}
+	due, rotates := p.DueAfter(c)
+	windows := p.Windows.Between(rotation.LaterOf(due, c.Created), deadline)
+	switch state := c.RotationState(); {
+	case state == rotation.StatePending || state == rotation.StateExpired:
+		return because(reason.InFlight, "its rotation had begun, but not its drain")
+	case state == rotation.StateFailed:
+		return because(reason.Backoff, "attempt %d failed at %s: %s", c.RetryCount(), c.FailedAt().Value, cmp.Or(c.LastError(), "the Event RotationFailed has the cause"))
+	case !rotates || due.After(deadline):
+		return because(reason.HardCap, "EKS Auto Mode has ended it before it was due")
+	case len(windows) == 0:
+		return because(reason.ExpiresBeforeWindow, "no window was open between %s, when it became due, and its deadline", rotation.FormatTime(rotation.LaterOf(due, c.Created)))
+	}
+	last := windows[len(windows)-1]
+	closed := rotation.EarlierOf(last.End, deadline)
+	if seen.Window != last {
+		seen.Reason = s.WhyOnHold(p, closed.Add(-1))
+	}
+	ofPool := seen.Code.Scope() == reason.OfPool && seen.Code != reason.Cooldown && seen.Code != reason.OutOfWindow || seen.Code == reason.WriteFailed
+	if ofPool {
+		return seen.Reason
+	}
+	if _, exists := s.Nodes[c.NodeName]; exists || !c.Ready {
+		switch standing, _, _ := s.StandingOf(p, c, deadline); standing {
+		case reason.NotReady:
+			return because(standing, "it was not Ready")
+		case reason.OptedOut:
+			return because(standing, "its Node had %s=true", rotation.AnnotationDoNotDisrupt)
+		}
+	}
+	if blockers := pods.Lasting(s.BlockersOf(p, c, deadline)); len(blockers) > 0 {
+		return because(reason.DrainBlocked, "%s", rotation.JoinBlockers(blockers))
+	}
+	switch scope := seen.Code.Scope(); {
+	case scope == reason.OfPods || seen.Code == reason.InsufficientHeadroom:
+		return seen.Reason
+	case !seen.Applies():
+		return because(reason.OutOfWindow, "its last window ended at %s; this controller did not govern the pool then, so it does not know more", rotation.FormatTime(closed))
+	}
+	return because(reason.OutOfWindow, "its last window ended at %s, before its turn came; the pool was in the state %s", rotation.FormatTime(closed), seen.Code)
+}

@@ -1,0 +1,143 @@
+package forecast
+
+import (
+	"slices"
+	"time"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/known"
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+)
+
+// replicas follows the workloads without a budget through the forecasts of all pools. It keeps only what can hold up a drain (N-29): pods
+// on nodes that are leaving, and the pods of workloads with a broken replica.
+type replicas struct {
+	leaving, broken map[owner][]rotation.Replica
+	departures      int // counts the nodes that have left
+
+	// now has both kinds of pods. lasting has only the second, because a node keeps its standing while drains come and go.
+	now, lasting known.Table[rotation.ReplicasOf, []rotation.Replica]
+}
+
+type owner struct{ namespace, uid string }
+
+func newReplicas(pools []*rotation.Snapshot) *replicas {
+	r := &replicas{leaving: map[owner][]rotation.Replica{}, broken: map[owner][]rotation.Replica{}}
+	for _, s := range pools {
+		for key, all := range s.Reads.Replicas.All() {
+			if !slices.ContainsFunc(all, func(one rotation.Replica) bool { return one.Broken }) {
+				continue
+			}
+			kept := make([]rotation.Replica, len(all))
+			for i, one := range all {
+				kept[i].Ready, kept[i].Node.Name = !one.Broken, one.Node.Name
+			}
+			r.broken[owner{key.Namespace, key.Owner}] = kept
+		}
+	}
+	r.lasting = known.Complete(func(key rotation.ReplicasOf) []rotation.Replica { return r.broken[owner{key.Namespace, key.Owner}] })
+	r.now = known.Complete(func(key rotation.ReplicasOf) []rotation.Replica {
+		if leaving := r.leaving[owner{key.Namespace, key.Owner}]; len(leaving) > 0 {
+			return leaving
+		}
+		return r.broken[owner{key.Namespace, key.Owner}]
+	})
+	return r
+}
+
+func (r *replicas) beginLeaving(node string, on *pods.OnNode) {
+	for _, pod := range on.Unguarded {
+		of, one := owner{pod.Namespace, pods.OwnerOf(pod)}, rotation.Replica{}
+		one.Node.Name, one.Node.Deleting = node, true
+		r.leaving[of] = append(r.leaving[of], one)
+	}
+}
+
+func (r *replicas) endLeaving(node string, on *pods.OnNode) {
+	for _, pod := range on.Unguarded {
+		of := owner{pod.Namespace, pods.OwnerOf(pod)}
+		if r.leaving[of] = slices.DeleteFunc(r.leaving[of], func(one rotation.Replica) bool { return one.Node.Name == node }); len(r.leaving[of]) == 0 {
+			delete(r.leaving, of)
+		}
+	}
+	r.departures += min(1, len(on.Unguarded))
+}
+
+// move notes that the pods of a node are on another one. A broken replica stays broken.
+func (r *replicas) move(from, to string) {
+	for _, all := range r.broken {
+		for i := range all {
+			if all[i].Node.Name == from {
+				all[i].Node.Name = to
+			}
+		}
+	}
+}
+
+// movePods puts pods of a node of c on its successor, and reports whether that has a node.
+func (f *forecast) movePods(c *simulatedClaim, node string, moving *pods.OnNode) bool {
+	next := c.successor
+	if next == nil || f.claims[next.Name] != next || len(next.nodes) == 0 {
+		return false
+	}
+	stranded, _ := f.pool.Reads.Stranded.Peek(rotation.PodsOn(node))
+	f.pods[rotation.PodsOn(next.nodes[0])] = f.pool.OnNode(next.nodes[0]).With(moving.Without(stranded.Has))
+	f.replicas.move(node, next.nodes[0])
+	if next.standing == reason.Eligible { // its new pods can hold it up
+		f.recheckClaim(next)
+	}
+	return true
+}
+
+// moveEvicted moves the pods that do not wait for those that hold up the deletion of c.
+func (f *forecast) moveEvicted(c *simulatedClaim) {
+	if len(c.evicted.Pods) > 0 && f.movePods(c, c.NodeName, c.evicted) {
+		c.evicted = f.pool.OnNode("")
+	}
+}
+
+// turn is a time in which drains only begin, and none ends.
+type turn struct{ groups, departures int }
+
+// mostTried is how many eligible nodes a forecast tries for a place in a group. The controller tries all.
+const mostTried = 100
+
+// firstThatGetsAlong returns the first eligible NodeClaim that may be drained beside the nodes that are leaving now (N-202), or nil.
+func (f *forecast) firstThatGetsAlong(view *rotation.Snapshot, now time.Time) *simulatedClaim {
+	ahead := view.WithoutStuck(view.Rotations(), now)
+	if slices.ContainsFunc(ahead, func(r *rotation.Rotation) bool { return r.Phase != rotation.PhaseSurge }) { // no node joins (N-201)
+		return nil
+	}
+	current := turn{f.groups + 1, f.replicas.departures}
+	for _, c := range f.eligible[:min(len(f.eligible), mostTried)] {
+		switch {
+		case c.meets == current, f.policy.IsTooLate(&c.NodeClaim, now):
+		case view.WorkloadAtRisk(&c.NodeClaim, now, ahead...) != "" && (len(ahead) > 0 || view.WhyNotDrain(f.policy, &c.NodeClaim, now).Applies()):
+			c.meets = current
+		case !f.isSurge(c):
+			return c
+		}
+	}
+	return nil
+}
+
+func (f *forecast) isSurge(c *simulatedClaim) bool {
+	for _, surge := range f.surges {
+		if surge == c {
+			return true
+		}
+	}
+	return false
+}
+
+// endHold lets all nodes go when a rotation has ended the wait for the workloads of the one before (N-153).
+func (f *forecast) endHold(now time.Time) {
+	if f.policy.Verify == nil || f.pool.WhyLastWorkloadsAreDown(now) != "" {
+		return
+	}
+	f.policy.Verify = nil
+	for _, c := range f.fleet {
+		f.recheckClaim(c)
+	}
+}

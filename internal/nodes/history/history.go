@@ -1,0 +1,127 @@
+// Package history is the record of rotations and expiries that people read. Nothing is decided by it (N-271). It does no I/O and reads no clock.
+package history
+
+import (
+	"cmp"
+	"encoding/json"
+	"slices"
+	"strings"
+	"time"
+)
+
+// The history is one key of a ConfigMap in the namespace of the controller, with one Entry in each line. Another format would get another key.
+const (
+	ConfigMap = "tasuki-history"
+	Key       = "entries-1.jsonl"
+)
+
+// The bounds of the history. Expiries have their own, so that rotations do not push them out.
+const (
+	MostRotations = 1000
+	MostExpiries  = 500
+
+	mostBytes     = 900 << 10 // a ConfigMap holds 1 MiB
+	longestDetail = 300
+)
+
+// Outcome says how a rotation or a node has ended.
+type Outcome string
+
+// The outcomes.
+const (
+	Running      Outcome = "running"
+	Success      Outcome = "success"
+	Failure      Outcome = "failure"
+	NotRecovered Outcome = "notRecovered" // the node was replaced, but its workloads did not come back
+	TakenBack    Outcome = "takenBack"    // the attempt ended without a fault, for example because of a freeze
+	Interrupted  Outcome = "interrupted"  // somebody else deleted the node first
+	Unknown      Outcome = "unknown"      // the end was not recorded
+	Expired      Outcome = "expired"      // Karpenter has deleted the node because of its age
+)
+
+// Entry is one attempt to replace a node, or one expiry. Durations are Go durations.
+type Entry struct {
+	Time      time.Time `json:"time"` // when the attempt began, or the node expired
+	NodePool  string    `json:"nodePool"`
+	NodeClaim string    `json:"nodeClaim"`
+	Node      string    `json:"node,omitempty"`
+	Age       string    `json:"age,omitempty"`       // of the node at that time
+	Successor string    `json:"successor,omitempty"` // the node that took over; the youngest, if there were several
+	Duration  string    `json:"duration,omitempty"`  // of an attempt that has ended
+	Outcome   Outcome   `json:"outcome"`             // running, success, failure, notRecovered, takenBack, interrupted, unknown or expired
+	Reason    string    `json:"reason,omitempty"`    // of an expiry: why tasuki had not replaced the node, as a word of the runbook
+	Detail    string    `json:"detail,omitempty"`
+}
+
+// Change is news for the history: an Entry that is Running or Expired, or the successor or the end of the attempt on a NodeClaim.
+type Change struct {
+	Entry
+	Begins bool
+}
+
+// Apply returns the entries with the change, and whether it was new. To apply a change twice does no harm.
+func Apply(all []Entry, c Change) ([]Entry, bool) {
+	c.Time, c.Detail = c.Time.UTC().Truncate(time.Second), strings.ToValidUTF8(c.Detail[:min(len(c.Detail), longestDetail)], "")
+	last := -1
+	for i, e := range all {
+		if e.NodeClaim != c.NodeClaim || (e.Outcome == Expired) != (c.Outcome == Expired) {
+			continue
+		}
+		if last = i; e.Outcome == Expired || c.Begins && e.Time.Equal(c.Time) {
+			return all, false
+		}
+	}
+	isOpen := last >= 0 && all[last].Outcome == Running
+	switch {
+	case last >= 0 && c.Time.Before(all[last].Time): // about an earlier attempt
+		return all, false
+	case c.Begins && isOpen:
+		all[last].Outcome = Unknown
+	case isOpen:
+		e := &all[last]
+		if e.Outcome, e.Successor, e.Detail = c.Outcome, cmp.Or(e.Successor, c.Successor), c.Detail; c.Outcome != Running {
+			e.Duration = max(0, c.Time.Sub(e.Time)).String()
+		}
+		return all, true
+	case c.Begins, c.Outcome == Expired:
+	case c.Outcome == Running, c.Outcome == TakenBack, last >= 0 && all[last].Outcome == c.Outcome && !all[last].end().Before(c.Time):
+		return all, false
+	}
+	return append(all, c.Entry), true
+}
+
+func (e Entry) end() time.Time {
+	d, _ := time.ParseDuration(e.Duration)
+	return e.Time.Add(d)
+}
+
+// Format returns the newest entries that the bounds allow, as the ConfigMap holds them.
+func Format(all []Entry) string {
+	var lines []string
+	left, size := map[bool]int{false: MostRotations, true: MostExpiries}, 0
+	for _, e := range slices.Backward(all) {
+		if left[e.Outcome == Expired]--; left[e.Outcome == Expired] < 0 {
+			continue
+		}
+		line, _ := json.Marshal(e) // of texts and a time of the clock
+		if size += len(line) + 1; size > mostBytes {
+			break
+		}
+		lines = append(lines, string(line)+"\n")
+	}
+	slices.Reverse(lines)
+	return strings.Join(lines, "")
+}
+
+// Parse returns what Format has written, and the number of lines that cannot be read.
+func Parse(text string) (all []Entry, unreadable int) {
+	for line := range strings.Lines(text) {
+		var e Entry
+		if err := json.Unmarshal([]byte(line), &e); err != nil || e.NodeClaim == "" {
+			unreadable++
+		} else {
+			all = append(all, e)
+		}
+	}
+	return all, unreadable
+}

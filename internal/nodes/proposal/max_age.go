@@ -1,0 +1,96 @@
+package proposal
+
+import (
+	"slices"
+	"time"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+)
+
+func isLimitedBy(maxAge time.Duration, pool *rotation.Snapshot) bool {
+	return maxAge > 0 && (pool.NodePool.ExpireAfter == nil || maxAge < *pool.NodePool.ExpireAfter)
+}
+
+// expiringAt returns the pool as if its nodes expired at an age, so that the search for settings that lose no node keeps them below it. Nodes
+// that are nearly that old already get half of that time.
+func expiringAt(maxAge time.Duration, pool *rotation.Snapshot, now time.Time) *rotation.Snapshot {
+	if !isLimitedBy(maxAge, pool) {
+		return pool
+	}
+	out := *pool
+	out.NodePool.ExpireAfter, out.NodeClaims = &maxAge, slices.Clone(pool.NodeClaims)
+	for i := range out.NodeClaims {
+		c := &out.NodeClaims[i]
+		if life := max(maxAge, now.Sub(c.Created)+maxAge/2); c.ExpireAfter == nil || life < *c.ExpireAfter {
+			c.ExpireAfter = &life
+		}
+	}
+	return &out
+}
+
+// readableThreshold returns a value for ageThreshold that is not later.
+func readableThreshold(d time.Duration) time.Duration {
+	if d >= 10*time.Hour {
+		d = d.Truncate(time.Hour)
+	}
+	return min(longestThreshold, max(time.Minute, d.Truncate(time.Minute)))
+}
+
+// withActualPools turns the choices for pools of expiringAt into settings with an ageThreshold, and plays them on the pools as they are.
+func (s search) withActualPools(choices []choice, actual map[string]*rotation.Snapshot) []choice {
+	changed := false
+	for i, c := range choices {
+		pool := actual[c.pool.NodePool.Name]
+		if pool == c.pool {
+			continue
+		}
+		n, with := c.pool.NodePool, c.settings
+		with.ageThreshold, with.chances = readableThreshold(c.settings.applyTo(c.pool).Governance.Policy.TermsFor(n.ExpireAfter, n.GracePeriod).Threshold), 2
+		if t := with.applyTo(pool).Governance.Policy.TermsFor(pool.NodePool.ExpireAfter, n.GracePeriod); t.Expires && t.Chances < 2 {
+			with.chances = 1
+		}
+		choices[i], changed = s.try(pool, with), true
+	}
+	if changed && len(choices)+len(s.others) > 1 {
+		choices, _ = s.playTogether(choices)
+	}
+	return choices
+}
+
+// limitKept gives each existing policy the ageThreshold that MaxAge needs on all its pools, and returns these by the name of the policy.
+func (r Request) limitKept() map[string]time.Duration {
+	thresholds := map[string]time.Duration{}
+	for _, pool := range r.Pools {
+		p := *pool.Governance.Policy
+		if r.Kept[p.Name] == nil || !isLimitedBy(r.MaxAge, pool) {
+			continue
+		}
+		if p.AgeThreshold = 0; p.TermsFor(&r.MaxAge, pool.NodePool.GracePeriod).Threshold < p.Measure.Period {
+			p.MinChances = 1
+		}
+		latest := p.TermsFor(&r.MaxAge, pool.NodePool.GracePeriod).Threshold
+		if p.Measure.Continuous { // as in ages
+			latest = latest / 4 * 3
+		}
+		if latest = readableThreshold(max(latest, min(day, r.MaxAge/2))); thresholds[p.Name] == 0 || latest < thresholds[p.Name] {
+			thresholds[p.Name] = latest
+		}
+	}
+	for i, pool := range r.Pools {
+		if out, p := *pool, *pool.Governance.Policy; thresholds[p.Name] > 0 {
+			p.AgeThreshold, out.Governance.Policy = thresholds[p.Name], &p
+			r.Pools[i] = &out
+		}
+	}
+	return thresholds
+}
+
+// agesOf returns how old nodes get with a choice. If nodes that never expire fall behind, only a longer forecast shows that.
+func (s search) agesOf(c choice) forecast.Ages {
+	pool, turns := c.settings.applyTo(c.pool), c.turns
+	if pool.NodePool.ExpireAfter == nil && forecast.IsBehind(pool.Governance.Policy, forecast.Lifetimes(*pool, turns, s.from), s.from, s.to) {
+		turns = forecast.Further([]*rotation.Snapshot{pool}, s.from)[0]
+	}
+	return forecast.AgesIn(pool, turns, s.from)
+}

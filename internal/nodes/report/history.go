@@ -1,0 +1,95 @@
+package report
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
+
+	"github.com/tasuki-io/tasuki/api/v1alpha1"
+	"github.com/tasuki-io/tasuki/internal/human"
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/explain"
+	"github.com/tasuki-io/tasuki/internal/nodes/history"
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+)
+
+// History is what the controller has recorded.
+type History struct {
+	Entries []history.Entry // the oldest first
+	Zone    *time.Location  // of the windows; UTC if they have several
+	Notes   []string
+}
+
+// History returns the entries about these NodePools, or about all if there are no names.
+func (i *Inspector) History(ctx context.Context, names []string) (History, error) {
+	var policies v1alpha1.RotationPolicyList
+	var pools karpv1.NodePoolList
+	for _, list := range []client.ObjectList{&pools, &policies} {
+		if err := i.Client.List(ctx, list); err != nil {
+			return History{}, err
+		}
+	}
+	objects := Objects{Policies: policies.Items, NodePools: pools.Items}
+	h, err := i.readHistory(ctx, objects)
+	if err != nil {
+		return History{}, err
+	}
+	for _, name := range names { // the history outlives a NodePool
+		if err := objects.checkNames([]string{name}); err != nil && !slices.ContainsFunc(h.Entries, func(e history.Entry) bool { return e.NodePool == name }) {
+			return History{}, err
+		}
+	}
+	pools.Items = slices.DeleteFunc(pools.Items, func(p karpv1.NodePool) bool { return len(names) > 0 && !slices.Contains(names, p.Name) })
+	if len(h.Entries) >= history.MostExpiries {
+		h.Notes = append(h.Notes, fmt.Sprintf("the history keeps the last %d rotations and %d expiries of the cluster", history.MostRotations, history.MostExpiries))
+	}
+	h.Entries = slices.DeleteFunc(h.Entries, func(e history.Entry) bool {
+		return len(names) > 0 && !slices.Contains(names, e.NodePool)
+	})
+	anchors := rotation.Anchors{}
+	for n := range pools.Items {
+		for _, claim := range rotation.ActiveClaims(pools.Items[n].Annotations) {
+			anchors[claim] = true
+		}
+	}
+	for n, e := range h.Entries {
+		if e.Outcome == history.Running && !anchors[e.NodeClaim] && i.Now().Sub(e.Time) > time.Minute {
+			h.Entries[n].Outcome = history.Unknown
+		}
+	}
+	slices.SortStableFunc(h.Entries, func(a, b history.Entry) int { return a.Time.Compare(b.Time) })
+	h.Zone = commonZone(pools.Items, policies.Items, i.Now())
+	return h, nil
+}
+
+func (i *Inspector) readHistory(ctx context.Context, o Objects) (History, error) {
+	var stored corev1.ConfigMap
+	key := client.ObjectKey{Namespace: i.observer(o).Namespace, Name: history.ConfigMap}
+	exists, err := cluster.GetObject(ctx, i.Client, key, &stored)
+	if apierrors.IsForbidden(err) {
+		return History{}, fmt.Errorf("you may not read the ConfigMap %s: ask for the role tasuki-reader of this release (examples/roles.yaml): %w", key, err)
+	}
+	entries, unreadable := history.Parse(stored.Data[history.Key])
+	h := History{Entries: append([]history.Entry{}, entries...)}
+	if !exists {
+		h.Notes = append(h.Notes, fmt.Sprintf("there is no ConfigMap %s: the controller creates it at the first rotation or expiry, if it has the rights of this release", key))
+	} else if unreadable > 0 {
+		h.Notes = append(h.Notes, fmt.Sprintf("%s of the ConfigMap %s cannot be read", human.Count(unreadable, "line"), key))
+	}
+	return h, err
+}
+
+// addLastExpiry makes an expiry the last result of a pool if nothing has ended since.
+func addLastExpiry(o *explain.Overview, past []history.Entry) {
+	for _, e := range past {
+		if e.NodePool == o.NodePool && e.Outcome == history.Expired && (o.Last == nil || e.Time.After(o.Last.At)) {
+			o.Last = &explain.Result{Outcome: rotation.Gone, At: e.Time}
+		}
+	}
+}

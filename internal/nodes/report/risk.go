@@ -1,0 +1,151 @@
+package report
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
+
+	"github.com/tasuki-io/tasuki/internal/human"
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/finding"
+	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+)
+
+// NodeAtRisk is a node that a plan cannot promise to replace.
+type NodeAtRisk struct {
+	NodeClaim string `json:"nodeClaim"`
+	Reason    string `json:"reason"` // a word of the runbook
+	Detail    string `json:"detail"`
+}
+
+// Unseen is a kind of object that a plan goes by, and that was not in its input.
+type Unseen string
+
+// The kinds that a plan can lack.
+const (
+	UnseenNodes   Unseen = "nodes"
+	UnseenPods    Unseen = "pods"
+	UnseenBudgets Unseen = "budgets"
+)
+
+// lookFurther returns a longer forecast for each pool that is behind, and the given one for the others.
+func lookFurther(pools []*rotation.Snapshot, turns [][]forecast.ExpectedRotation, now, to time.Time) [][]forecast.ExpectedRotation {
+	var behind []*rotation.Snapshot
+	for i, s := range pools {
+		if forecast.IsBehind(s.Governance.Policy, forecast.Lifetimes(*s, turns[i], now), now, to) {
+			behind = append(behind, s)
+		}
+	}
+	further := slices.Clone(turns)
+	for i, longer := range forecast.Further(behind, now) {
+		if at := slices.Index(pools, behind[i]); len(longer) > len(turns[at]) {
+			further[at] = longer
+		}
+	}
+	return further
+}
+
+// lostInAnotherOrder returns the nodes that are lost if NodePools that want a turn at the same moment get it in the reverse order. Nobody can
+// tell which order the controller will have.
+func lostInAnotherOrder(pools []*rotation.Snapshot, now, to time.Time) map[string]bool {
+	governed := slices.DeleteFunc(slices.Clone(pools), func(s *rotation.Snapshot) bool { return s.Governance.Policy == nil })
+	lost := map[string]bool{}
+	if len(governed) > 1 {
+		slices.Reverse(governed)
+		for _, t := range slices.Concat(forecast.ForecastPools(governed, now, to)...) {
+			lost[t.NodeClaim] = t.Lost != ""
+		}
+	}
+	return lost
+}
+
+// outlook is what other forecasts than that of a plan say about a pool.
+type outlook struct {
+	further   []forecast.ExpectedRotation // see lookFurther
+	otherwise map[string]bool             // see lostInAnotherOrder
+}
+
+// addRisks adds what the schedule of a plan does not show (N-261).
+func (p *Plan) addRisks(s *rotation.Snapshot, o outlook, now, to time.Time) {
+	policy, further := s.Governance.Policy, o.further
+	if why := finding.WhyStopped(s, now, to); why.Applies() {
+		p.Stopped = &why
+	}
+	later, claims := map[string]forecast.ExpectedRotation{}, map[string]*rotation.NodeClaim{}
+	for _, t := range further {
+		later[t.NodeClaim] = t
+	}
+	for i := range s.NodeClaims {
+		claims[s.NodeClaims[i].Name] = &s.NodeClaims[i]
+	}
+	for _, l := range p.Lives {
+		c := claims[l.NodeClaim]
+		if o.otherwise[l.NodeClaim] && (l.Rotation == nil || l.Rotation.Lost == "") {
+			p.AtRisk = append(p.AtRisk, NodeAtRisk{l.NodeClaim, string(reason.MaxRotations), "it expires if another NodePool gets its turn first"})
+			continue
+		}
+		if c == nil || !c.Deleting.IsZero() || l.Due.IsZero() || l.Rotation != nil && l.Rotation.Lost != "" {
+			continue
+		}
+		risk := finding.RiskOf(c, now)
+		switch end, ends := later[c.Name]; {
+		case risk.Applies() || l.Rotation != nil:
+		case end.Lost != "":
+			risk = rotation.Reason{Code: rotation.Code(end.Lost), Message: fmt.Sprintf("the forecast loses it at %s, after the end of this plan", rotation.FormatTime(end.Deadline))}
+		case !ends && p.Stopped == nil && l.MissesWindow(policy, now, to):
+			standing, _, _ := s.StandingOf(policy, c, to)
+			risk = rotation.Reason{Code: standing, Message: "it is due, and the forecast does not replace it"}
+		}
+		if risk.Applies() {
+			p.AtRisk = append(p.AtRisk, NodeAtRisk{c.Name, string(risk.Code), risk.Message})
+		}
+	}
+	ages := forecast.AgesIn(s, further, now)
+	if s.NodePool.ExpireAfter == nil && policy.AgeThreshold > 0 && ages.Usual > policy.AgeThreshold+policy.Measure.Period+24*time.Hour {
+		p.TooOld = fmt.Sprintf("get %s old, although ageThreshold is %s", human.Duration(ages.Usual.Round(time.Hour)), human.Duration(policy.AgeThreshold))
+	}
+}
+
+// gap returns the message of the finding that every node expires between two windows, or "".
+func (p Plan) gap() string {
+	for _, f := range p.Findings {
+		if f.Code == string(reason.GapLongerThanLife) {
+			return f.Message
+		}
+	}
+	return ""
+}
+
+// unseen returns what the input lacks about a pool. A cluster shows all that it has, except what the user may not read.
+func (o Objects) unseen(s *rotation.Snapshot) []Unseen {
+	hasPods := false
+	for node := range s.Nodes {
+		hasPods = hasPods || o.index != nil && len(o.index.byNode[node]) > 0
+	}
+	switch {
+	case len(s.NodeClaims) == 0:
+		return []Unseen{UnseenNodes}
+	case o.fromFiles && !hasPods:
+		return []Unseen{UnseenPods}
+	case o.fromFiles && len(o.Budgets) == 0, s.BudgetsUnread:
+		return []Unseen{UnseenBudgets}
+	}
+	return []Unseen{}
+}
+
+// idlePolicies returns a sentence for each policy that selects no NodePool, or names one that does not exist.
+func (o Objects) idlePolicies() (sentences []string) {
+	for i, p := range o.Policies {
+		switch unknown := o.unknownNames(&p); {
+		case !slices.ContainsFunc(o.NodePools, func(pool karpv1.NodePool) bool { return len(cluster.MatchingPolicies(&pool, o.Policies[i:i+1])) > 0 }):
+			sentences = append(sentences, fmt.Sprintf("The selector of RotationPolicy %s fits no NodePool.", p.Name))
+		case len(unknown) > 0:
+			sentences = append(sentences, fmt.Sprintf("RotationPolicy %s names NodePool %s, which was not found.", p.Name, human.Some(unknown, maxNamesInNote)))
+		}
+	}
+	return sentences
+}
