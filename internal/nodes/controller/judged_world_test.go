@@ -1,0 +1,379 @@
+package controller
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/go-logr/logr"
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/log"
+	"sigs.k8s.io/controller-runtime/pkg/reconcile"
+	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/finding"
+	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+)
+
+// How long things take in a judged cluster. A launch and a drain take as long as a plan assumes without estimates.
+const (
+	judgedLaunch   = 5 * time.Minute
+	judgedDrain    = 10 * time.Minute
+	judgedPodStart = 20 * time.Second
+)
+
+// judged is a cluster without faults in which the real controller plays some weeks. It has what a forecast does not model: pods are evicted
+// one by one as their budgets allow, successors need time to start, and the controller sees no change of a pod before its next pass.
+type judged struct {
+	*fleet
+	workloads []*judgedWorkload
+	events    []judgedEvent
+	endings   map[string]ending // by NodeClaim
+	podNumber int
+}
+
+// judgedWorkload is a Deployment.
+type judgedWorkload struct {
+	name           string
+	maxUnavailable int // of its PodDisruptionBudget; negative without one
+	protected      bool
+	replicas       int
+	closedSince    time.Time
+}
+
+// judgedBroken is the label of a replica that is never ready. Its successor has it, too.
+const judgedBroken = "broken"
+
+type judgedEvent struct {
+	at time.Time
+	do func()
+}
+
+// ending is how a NodeClaim has ended.
+type ending struct {
+	created, at time.Time
+	lost        bool
+}
+
+func (j *judged) after(d time.Duration, do func()) {
+	j.events = append(j.events, judgedEvent{j.api.now.Add(d), do})
+}
+
+func (j *judged) workloadOf(p *corev1.Pod) *judgedWorkload {
+	return j.workloads[slices.IndexFunc(j.workloads, func(w *judgedWorkload) bool { return w.name == p.Labels["app"] })]
+}
+
+func (j *judged) podsWhere(match func(*corev1.Pod) bool) (found []*corev1.Pod) {
+	for _, o := range j.api.objects[simPods] {
+		if p := o.(*corev1.Pod); !isPlaceholder(p) && match(p) {
+			found = append(found, p)
+		}
+	}
+	return found
+}
+
+func (j *judged) readyOf(w *judgedWorkload) int {
+	return len(j.podsWhere(func(p *corev1.Pod) bool { return p.Labels["app"] == w.name && pods.IsReady(p) }))
+}
+
+// createPod adds a replica, which is not ready yet.
+func (j *judged) createPod(w *judgedWorkload, node string, broken bool) *corev1.Pod {
+	j.podNumber++
+	p := pod(fmt.Sprintf("%s-%d", w.name, j.podNumber), node, "100m")
+	p.Labels = map[string]string{"app": w.name, appsv1.DefaultDeploymentUniqueLabelKey: w.name}
+	p.OwnerReferences = []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "ReplicaSet", Name: w.name + "-" + w.name, UID: types.UID(w.name), Controller: new(true)}}
+	if w.protected {
+		p.Annotations = map[string]string{rotation.AnnotationDoNotDisrupt: "true"}
+	}
+	if broken {
+		p.Labels[judgedBroken] = "true"
+	}
+	_ = j.api.create("workload", simPods, p)
+	return p
+}
+
+func (j *judged) startPod(name, node string) {
+	p := j.api.get(simPods, name)
+	if p == nil {
+		return
+	}
+	j.api.change("kubelet", simPods, p, func(o client.Object) {
+		p := o.(*corev1.Pod)
+		if p.Spec.NodeName, p.Status.Phase = node, corev1.PodRunning; p.Labels[judgedBroken] == "" {
+			p.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
+		}
+	})
+	j.noteBudgets()
+}
+
+func (j *judged) allowed(w *judgedWorkload) int {
+	return max(0, j.readyOf(w)-max(0, w.replicas-w.maxUnavailable))
+}
+
+func (j *judged) noteBudgets() {
+	for _, w := range j.workloads {
+		if w.maxUnavailable < 0 || j.allowed(w) > 0 {
+			w.closedSince = time.Time{}
+		} else if w.closedSince.IsZero() {
+			w.closedSince = j.api.now
+		}
+	}
+}
+
+// mayEvict is the rule of the Eviction API.
+func (j *judged) mayEvict(p *corev1.Pod) bool {
+	w := j.workloadOf(p)
+	desired := w.replicas - w.maxUnavailable
+	return w.maxUnavailable < 0 || j.allowed(w) > 0 || !pods.IsReady(p) && desired > 0 && j.readyOf(w) >= desired
+}
+
+// move ends a pod. Its successor starts on the node that has taken over, when that is up.
+func (j *judged) move(p *corev1.Pod) {
+	j.api.end("karpenter", simPods, p)
+	next := j.createPod(j.workloadOf(p), "", p.Labels[judgedBroken] != "")
+	j.noteBudgets()
+	var bind func()
+	bind = func() {
+		heir := j.heirs[p.Spec.NodeName]
+		for j.endings[heir] != (ending{}) {
+			heir = j.heirs[heir]
+		}
+		if j.api.get(simNodes, heir) == nil {
+			j.after(time.Minute, bind)
+			return
+		}
+		j.api.change("scheduler", simPods, j.api.get(simPods, next.Name), func(o client.Object) { o.(*corev1.Pod).Spec.NodeName = heir })
+		j.after(judgedPodStart, func() { j.startPod(next.Name, heir) })
+	}
+	bind()
+}
+
+// bringUp gives a NodeClaim its Node.
+func (j *judged) bringUp(name string) {
+	j.register(name)
+	if n := j.api.get(simNodes, name); n != nil {
+		j.api.change("kubelet", simNodes, n, func(o client.Object) {
+			n := o.(*corev1.Node)
+			n.Labels[corev1.LabelHostname], n.Status.Allocatable = name, j.api.get(simClaims, name).(*karpv1.NodeClaim).Status.Allocatable
+		})
+	}
+}
+
+func (j *judged) launchAfter(old *karpv1.NodeClaim, then func(name string), asked ...karpv1.NodeSelectorRequirementWithMinValues) {
+	c := j.born(old, asked...)
+	j.heirs[old.Name] = c.Name
+	j.after(judgedLaunch, func() { j.bringUp(c.Name); then(c.Name) })
+}
+
+// drain is what Karpenter does with a NodeClaim that is being deleted.
+func (j *judged) drain(c *karpv1.NodeClaim) {
+	began := j.api.now
+	if n := j.api.get(simNodes, c.Name); n != nil {
+		j.api.change("karpenter", simNodes, n, func(o client.Object) { n := o.(*corev1.Node); n.Spec.Taints = append(n.Spec.Taints, simDisrupted) })
+	}
+	var step func()
+	step = func() {
+		grace := c.Spec.TerminationGracePeriod
+		left, waits := 0, false
+		for _, p := range j.podsWhere(func(p *corev1.Pod) bool { return p.Spec.NodeName == c.Name }) {
+			if w := j.workloadOf(p); grace != nil && !j.api.now.Before(began.Add(grace.Duration)) || !w.protected && j.mayEvict(p) {
+				j.move(p)
+			} else {
+				left, waits = left+1, waits || !w.protected && j.api.now.Sub(began) < time.Hour
+			}
+		}
+		switch {
+		case left == 0:
+			j.after(max(0, began.Add(judgedDrain).Sub(j.api.now)), func() { j.end(c.Name) })
+		case waits:
+			j.after(judgedPodStart+time.Second, step)
+		case grace != nil:
+			j.after(began.Add(grace.Duration).Sub(j.api.now), step)
+		}
+	}
+	step()
+}
+
+// heard lets Karpenter answer a write of the controller.
+func (j *judged) heard(w simWrite) {
+	if w.By != "controller" {
+		return
+	}
+	switch o := w.After.(type) {
+	case *karpv1.NodePool:
+		for _, claim := range rotation.ActiveClaims(o.Annotations) {
+			if !isAnchored(w.Before, claim) {
+				j.started[claim] = j.api.now
+			}
+		}
+	case *corev1.Pod:
+		if old, _ := j.api.get(simClaims, o.Annotations[rotation.AnnotationSurgeFor]).(*karpv1.NodeClaim); old != nil && starts(o) {
+			marker := karpv1.NodeSelectorRequirementWithMinValues{Key: placeholder.Marker, Operator: corev1.NodeSelectorOpDoesNotExist}
+			j.after(0, func() { j.launchAfter(old, func(name string) { j.surge(name, o.UID) }, marker) })
+		}
+	case *karpv1.NodeClaim:
+		if o.DeletionTimestamp == nil || w.Before.GetDeletionTimestamp() != nil {
+			return
+		}
+		if o.Annotations[rotation.AnnotationState] == rotation.StateDraining {
+			j.endings[o.Name] = ending{created: o.CreationTimestamp.Time, at: j.started[o.Name]}
+			j.after(0, func() { j.replaceIfNeeded(o) })
+		}
+		j.after(0, func() { j.drain(o) })
+	}
+}
+
+// replaceIfNeeded launches a node for the pods of one that goes without a surge.
+func (j *judged) replaceIfNeeded(c *karpv1.NodeClaim) {
+	if heir := j.api.get(simClaims, j.heirs[c.Name]); heir == nil || heir.GetDeletionTimestamp() != nil {
+		j.launchAfter(c, func(string) {})
+	}
+}
+
+// work does all that is due. It returns when something is due next.
+func (j *judged) work() (next time.Time) {
+	for _, o := range j.api.objects[simClaims] {
+		c := o.(*karpv1.NodeClaim)
+		if deadline, expires := deadlineOf(c); expires && c.DeletionTimestamp == nil && !j.api.now.Before(deadline) {
+			j.endings[c.Name] = ending{created: c.CreationTimestamp.Time, at: deadline, lost: true}
+			j.api.remove("karpenter", simClaims, c, false)
+			j.replaceIfNeeded(c)
+			j.drain(c)
+		}
+	}
+	for {
+		i := slices.IndexFunc(j.events, func(e judgedEvent) bool { return !e.at.After(j.api.now) })
+		if i < 0 {
+			break
+		}
+		do := j.events[i].do
+		j.events = slices.Delete(j.events, i, i+1)
+		do()
+	}
+	for _, e := range j.events {
+		next = rotation.EarlierOf(next, e.at)
+	}
+	for _, o := range j.api.objects[simClaims] {
+		if deadline, expires := deadlineOf(o.(*karpv1.NodeClaim)); expires && o.GetDeletionTimestamp() == nil {
+			next = rotation.EarlierOf(next, deadline)
+		}
+	}
+	return next
+}
+
+// watchedVersion changes with each object that the controller watches, but not with the pods of workloads.
+func (j *judged) watchedVersion() int {
+	return len(j.api.history[simPools]) + len(j.api.history[simClaims]) + len(j.api.history[simNodes])
+}
+
+// play lets the controller work until a time. It passes when it has asked to, after a change that it watches, and a minute after any other.
+func (j *judged) play(t *testing.T, to time.Time) {
+	t.Helper()
+	r, ctx := j.controller(), log.IntoContext(context.Background(), logr.Discard())
+	r.Client, r.Live, r.Cache = j.client(), j.client(), j.client()
+	wake, seen, seenAll := map[string]time.Time{}, -1, 0
+	for round := 0; j.api.now.Before(to); round++ {
+		if round > 200_000 {
+			t.Fatalf("no end at %s:\n%s", j.api.now, j)
+		}
+		next := j.work()
+		changed, written := seen != j.watchedVersion(), j.api.rv
+		seen = j.watchedVersion()
+		for _, o := range j.api.objects[simPools] {
+			name := o.GetName()
+			if changed || !wake[name].IsZero() && !wake[name].After(j.api.now) {
+				wake[name] = j.pass(ctx, t, r, name)
+			} else if seenAll != written {
+				wake[name] = rotation.EarlierOf(wake[name], j.api.now.Add(idleInterval))
+			}
+			next = rotation.EarlierOf(next, wake[name])
+		}
+		if seenAll = j.api.rv; j.api.rv != written {
+			seen = -1
+			continue
+		}
+		j.api.now = rotation.EarlierOf(next, to)
+	}
+}
+
+// pass reconciles a pool, and returns when its decision can change without an event.
+func (j *judged) pass(ctx context.Context, t *testing.T, r *PoolReconciler, pool string) time.Time {
+	t.Helper()
+	written := j.api.rv
+	result, err := r.Reconcile(ctx, reconcile.Request{NamespacedName: types.NamespacedName{Name: pool}})
+	if err != nil {
+		t.Fatalf("%s at %s: %v", pool, j.api.now, err)
+	}
+	if j.api.rv != written || result.RequeueAfter < idleInterval {
+		return j.api.now.Add(result.RequeueAfter)
+	}
+	s, err := r.ObservePool(ctx, r.Live, pool, j.api.now)
+	if err != nil {
+		t.Fatal(err)
+	}
+	d, err := r.NewReading(s, j.api.now).Decide(ctx, finding.Decide)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return d.Wake // the idle passes until then would find nothing
+}
+
+// judgedClient adds the Deployments and PodDisruptionBudgets to the client of a fleet.
+type judgedClient struct {
+	fleetClient
+	j *judged
+}
+
+func (j *judged) client() judgedClient { return judgedClient{fleetClient{fleet: j.fleet}, j} }
+
+func (c judgedClient) Get(ctx context.Context, key client.ObjectKey, into client.Object, opts ...client.GetOption) error {
+	d, isDeployment := into.(*appsv1.Deployment)
+	if !isDeployment {
+		return c.fleetClient.Get(ctx, key, into, opts...)
+	}
+	w := c.j.workloadOf(&corev1.Pod{ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{"app": key.Name}}})
+	d.Namespace, d.Name = key.Namespace, key.Name
+	d.Spec = appsv1.DeploymentSpec{Replicas: new(int32(w.replicas)), Selector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": w.name}}}
+	d.Status.ReadyReplicas = int32(c.j.readyOf(w))
+	return nil
+}
+
+func (c judgedClient) List(ctx context.Context, into client.ObjectList, opts ...client.ListOption) error {
+	budgets, ofBudgets := into.(*policyv1.PodDisruptionBudgetList)
+	if !ofBudgets {
+		return c.fleetClient.List(ctx, into, opts...)
+	}
+	for _, w := range c.j.workloads {
+		if w.maxUnavailable < 0 {
+			continue
+		}
+		b := policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: w.name}}
+		b.Spec.Selector = &metav1.LabelSelector{MatchLabels: map[string]string{"app": w.name}}
+		b.Status = policyv1.PodDisruptionBudgetStatus{
+			DisruptionsAllowed: int32(c.j.allowed(w)), CurrentHealthy: int32(c.j.readyOf(w)), DesiredHealthy: int32(max(0, w.replicas-w.maxUnavailable)), ExpectedPods: int32(w.replicas),
+		}
+		if !w.closedSince.IsZero() {
+			b.Status.Conditions = []metav1.Condition{{Type: policyv1.DisruptionAllowedCondition, Status: metav1.ConditionFalse, LastTransitionTime: metav1.NewTime(w.closedSince)}}
+		}
+		budgets.Items = append(budgets.Items, b)
+	}
+	return nil
+}
+
+// story returns the endings of all NodeClaims, for people.
+func (j *judged) story() (lines []string) {
+	for _, name := range slices.SortedFunc(maps.Keys(j.endings), func(a, b string) int { return j.endings[a].at.Compare(j.endings[b].at) }) {
+		lines = append(lines, fmt.Sprintf("%s %s lost=%t", j.endings[name].at.UTC().Format(time.DateTime), name, j.endings[name].lost))
+	}
+	return lines
+}

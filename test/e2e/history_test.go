@@ -1,0 +1,73 @@
+package e2e
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/history"
+)
+
+// waitHistory waits until the history of the pool has entries with these outcomes, and returns them.
+func (p *pool) waitHistory(outcomes ...history.Outcome) (entries []history.Entry) {
+	p.t.Helper()
+	p.waitFor(fmt.Sprint("a history of ", outcomes), func() string {
+		h, err := p.inspector.History(ctx, []string{p.name})
+		var got []history.Outcome
+		for _, e := range h.Entries {
+			got = append(got, e.Outcome)
+		}
+		if entries = h.Entries; err != nil || fmt.Sprint(got) != fmt.Sprint(outcomes) {
+			return fmt.Sprintf("%+v, %v", entries, err)
+		}
+		return ""
+	})
+	return entries
+}
+
+// Karpenter expires a node outside the windows (N-270). A pool without a policy is none of our business.
+func TestExpiryIsOnRecord(t *testing.T) {
+	c := useSharedCluster(t)
+	p, other := newPool(t, c, "on-record", withoutDisruption, withExpiry("45s")), newPool(t, c, "off-record", withoutDisruption, withExpiry("45s"))
+	opens := time.Now().Add(3 * time.Hour).Truncate(time.Minute)
+	p.applyPolicy(withWindow(opens, opens.Add(time.Hour)))
+	for _, pool := range []*pool{p, other} {
+		pool.deploy("web", 1, cpu("1"))
+		pool.waitFor("a NodeClaim", func() string { return strings.Repeat("none", max(0, 1-len(pool.listClaims()))) })
+		pool.changeNodePool(func(np *karpv1.NodePool) { withExpiry("720h")(np) })
+	}
+	old := p.claimNames()[0]
+	if note := p.waitEvent("NodeExpired"); !strings.Contains(note, old) || !strings.Contains(note, "expiresBeforeWindow") {
+		t.Errorf("the Event says: %s", note)
+	}
+	p.checkMetrics(map[string]float64{"noderotation_nodes_expired_total": 1})
+	if e := p.waitHistory(history.Expired)[0]; e.NodeClaim != old || e.Node == "" || e.Reason != "expiresBeforeWindow" {
+		t.Errorf("the history has %+v", e)
+	}
+	if all, err := p.inspector.Overviews(ctx, []string{p.name}); err != nil || all[0].Last == nil || all[0].Last.Outcome != "expired" {
+		t.Errorf("status has %+v, %v", all, err)
+	}
+	first := other.claimNames()[0]
+	other.waitFor("the end of the node without a policy", func() string { return map[bool]string{true: "it exists"}[other.claimExists(first)] })
+	other.waitHistory()
+}
+
+// The entry of a rotation is whole although another controller ends it (N-271).
+func TestHistorySurvivesARestart(t *testing.T) {
+	c := useExclusiveCluster(t)
+	first := c.startOnlyController(t, "")
+	p, claim, node := newPoolWithPod(t, c, "remembered")
+	p.applyPolicy()
+	p.waitPending(claim, node)
+	first.Stop()
+	c.startOnlyController(t, "")
+	p.waitRotated()
+	e := p.waitHistory(history.Success)[0]
+	if e.NodeClaim != claim || e.Node != node || e.Successor != p.listNodes()[0].Name || e.Age == "" || e.Duration == "" {
+		t.Errorf("the history has %+v", e)
+	}
+	p.deletePolicy()
+}
