@@ -12,7 +12,7 @@ export GOFLAGS += -tags=grpcnotrace
 .DEFAULT_GOAL := build
 .PHONY: help build install simulator demo demo-addresses demo-capture demo-gateway lab lint generate verify alerts image release \
 	test test-short test-all test-rest test-large test-journey test-karpenters test-race test-programs test-release test-demos test-benchmarks test-long \
-	test-busy-benchmarks test-waiting-benchmarks test-failover-benchmark bench bench-outcome bench-twins bench-prepull bench-scale bench-agent bench-failover bench-seize chaos-capture clean
+	test-busy-benchmarks test-waiting-benchmarks test-failover-benchmark bench bench-outcome bench-large-pool bench-twins bench-prepull bench-scale bench-agent bench-failover bench-seize chaos-capture clean
 
 help: ## list the targets
 	@sed -n 's/^\([a-z-]*\):[^#]*## /\1\t/p' Makefile | expand -t 17
@@ -66,7 +66,7 @@ TEST := $(TOOLS) gotestsum --format standard-quiet -- -vet=off -count=1 -timeout
 test: ## run the small tests, with a real rotation and real moves of an address
 	@$(TEST) -p 3 $(SMALL)
 	@$(TEST) -run '$(SAMPLES)' ./test/e2e
-	@echo 'Left to "make test-all": the large tests in $(LARGE), the race detector, demos, benchmarks and the release.'
+	@echo 'Left to "make test-all": the large tests in $(LARGE), the race detector, demos and the release.'
 
 test-all: test test-rest ## run all tests
 
@@ -87,7 +87,7 @@ test-race:
 	CGO_ENABLED=1 $(GO) test -vet=off -race -short -timeout 20m ./api/... ./cmd/... ./internal/... ./test/compat ./test/fakes/... ./test/process ./test/vpc
 
 test-programs:
-	@$(MAKE) --no-print-directory -j 4 --output-sync test-demos test-benchmarks test-release demo
+	@$(MAKE) --no-print-directory -j 4 --output-sync test-demos test-release demo
 
 test-demos: $(if $(filter 0,$(shell id -u)),demo-gateway demo-addresses)
 	@test -n "$^" || echo "Skipped demo-gateway and demo-addresses: network namespaces need root"
@@ -114,7 +114,7 @@ test-karpenters: demo ## replace a node with the newest and the oldest Karpenter
 	$(GO) run ./test/demo/nodes -karpenter $(NEWEST_KARPENTER)
 	$(GO) run ./test/demo/nodes -karpenter $(OLDEST_KARPENTER)
 
-test-long: test-karpenters bench-prepull ## run the simulations, chaos and idle tests at full length
+test-long: test-karpenters test-benchmarks bench-prepull ## run each benchmark once, and the simulations, chaos and idle tests at full length
 	$(GO) test -count=1 -timeout 60m ./internal/nodes/controller -run 'TestSimulation$$' -sim.steps 1000000
 	$(GO) test -count=1 -timeout 60m ./internal/nodes/controller -run JudgesTheForecast -judge.clusters 1000
 	$(GO) test -count=1 -timeout 60m ./internal/addresses/agent -run 'TestSimulation(WithClients|OfPrices)?$$' -sim.runs 100000
@@ -173,6 +173,9 @@ bench: ## run the benchmarks, for benchstat
 
 bench-outcome: ## compare what workloads notice of tasuki, of Karpenter's drift and of expiry
 	$(GO) test ./test/outcome -run '^$$' -bench Outcome -benchtime 1x -timeout 30m $(OUTCOME_FLAGS)
+
+bench-large-pool: ## replace 40 nodes with a paced drain, beside Karpenter's drift (15 minutes)
+	$(GO) test ./test/outcome -run '^$$' -bench LargePool -benchtime 1x -timeout 40m $(OUTCOME_FLAGS)
 
 bench-twins: ## let tasuki and Karpenter's drift replace the nodes of random clusters (40 minutes)
 	$(GO) test ./test/twins -run '^$$' -bench Twins -benchtime 1x -timeout 120m $(TWINS_FLAGS)

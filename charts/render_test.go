@@ -103,6 +103,7 @@ var settings = []struct{ values, object, path, want string }{
 	{`controller: {replicas: 3}`, controller, "{.spec.replicas}", "3"},
 	{`controller: {maxRotations: 0}`, controller, container + "args[6]}", "--max-rotations=0"},
 	{`controller: {restartNamespaces: [a, b]}`, controller, container + "args[7]}", "--restart-namespaces=a,b"},
+	{`controller: {allowEvictions: true}`, "ClusterRole tasuki-controller", `{.rules[?(@.resources[0]=="pods/eviction")].verbs}`, `["create"]`},
 	{`controller: {restartNamespaces: [a]}`, "Role tasuki-controller-restart", "{.metadata.namespace} {.rules[*].verbs}", `a ["patch"]`},
 	{`controller: {logFormat: text}`, controller, container + "args[7]}", "--log-format=text"},
 	{`controller: {resources: {requests: {cpu: 100m}}}`, controller, container + "resources.requests.cpu}", "100m"},

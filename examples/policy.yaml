@@ -58,6 +58,12 @@ spec:
       - kubernetes.io/arch
       preferred: [] # given up when capacity is short
 
+    # Evict the pods in steps, and stop if their successors do not start. This needs
+    # controller.allowEvictions in the chart.
+    pacedDrain:
+      enabled: false
+      timeout: 30m # then Karpenter drains the rest
+
     # Drain a node that can no longer be replaced in time inside the window, without a
     # replacement, instead of leaving it to expire at any hour.
     forcefulFallback:

@@ -85,6 +85,9 @@ type ControllerSettings struct {
 	// restartNamespaces are those in which it may restart Deployments with one replica.
 	RestartNamespaces []string `json:"restartNamespaces,omitempty"`
 
+	// mayEvict is true if it has the right that a paced drain needs.
+	MayEvict bool `json:"mayEvict,omitempty"`
+
 	// leaderElect is true if it renews its lease while it runs.
 	LeaderElect bool `json:"leaderElect,omitempty"`
 

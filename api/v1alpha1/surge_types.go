@@ -24,6 +24,12 @@ type Surge struct {
 	// +kubebuilder:default={}
 	Verify Verify `json:"verify,omitzero"`
 
+	// pacedDrain moves the pods of a node in steps, and stops if their successors do not start.
+	//
+	// +optional
+	// +kubebuilder:default={}
+	PacedDrain PacedDrain `json:"pacedDrain,omitzero"`
+
 	// maxUnavailable is how many nodes of a NodePool are replaced at the same time: a number from 1 to 20, or a
 	// percentage of the nodes, rounded down, but at least one node and at most 20. With mode Never it is always 1.
 	// A disruption budget of the NodePool without reasons can lower it.
@@ -194,6 +200,26 @@ type Verify struct {
 	//
 	// +optional
 	// +kubebuilder:default="10m"
+	// +kubebuilder:validation:Type=string
+	// +kubebuilder:validation:MaxLength=32
+	// +kubebuilder:validation:XValidation:rule="self.matches('^([0-9]{1,5}([.][0-9]{1,3})?[hms]|[0-9]{1,5}ms)+$') && duration(self) > duration('0s') && duration(self) <= duration('8760h')",message="write a duration longer than 0 and at most 8760h, such as 15m, 1h30m or 1.5h"
+	Timeout metav1.Duration `json:"timeout,omitzero"`
+}
+
+// PacedDrain lets tasuki evict the pods itself, before it deletes the NodeClaim. A workload without a
+// PodDisruptionBudget misses at most a quarter of its pods, or one, at a time. Nodes that share a workload can then
+// be replaced together. It needs controller.allowEvictions of the chart, and has no effect with mode Never.
+type PacedDrain struct {
+	// enabled turns it on.
+	//
+	// +optional
+	// +kubebuilder:default=false
+	Enabled bool `json:"enabled"`
+
+	// timeout is how long tasuki evicts the pods of one node. Karpenter's drain takes the rest.
+	//
+	// +optional
+	// +kubebuilder:default="30m"
 	// +kubebuilder:validation:Type=string
 	// +kubebuilder:validation:MaxLength=32
 	// +kubebuilder:validation:XValidation:rule="self.matches('^([0-9]{1,5}([.][0-9]{1,3})?[hms]|[0-9]{1,5}ms)+$') && duration(self) > duration('0s') && duration(self) <= duration('8760h')",message="write a duration longer than 0 and at most 8760h, such as 15m, 1h30m or 1.5h"

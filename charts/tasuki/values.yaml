@@ -35,6 +35,8 @@ controller:
   # Namespaces in which the controller may restart Deployments with one replica instead of evicting their pod
   # (docs/nodes/workloads.md). It gets the right to patch all Deployments there, and with it to run any pod.
   restartNamespaces: []
+  # The right to evict pods in all namespaces, which surge.pacedDrain needs (docs/nodes/paced-drain.md).
+  allowEvictions: false
   # This is enough for hundreds of nodes. With thousands, raise the memory limit
   # (docs/nodes/performance.md). There is no CPU limit, because it would only slow the controller.
   resources:

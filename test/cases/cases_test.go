@@ -113,6 +113,7 @@ var cases = map[string]func(*pool){
 	"autoscaled-operator-freezes": autoscaledOperator,
 	"one-sick-replica-stops-pool": oneSickReplica,
 	"instance-shuts-down":         instanceShutsDown,
+	"storage-agent-budget":        storageAgentBudget,
 	"dra-device":                  podsWithDevices,
 }
 

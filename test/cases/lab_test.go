@@ -59,7 +59,7 @@ func startCluster(t *testing.T) *cluster {
 	must(t, err)
 	c.client = watcher
 	c.history, err = lab.RecordHistory(t.Context(), watcher)
-	must(t, errors.Join(err, c.lab.InstallController(t.Context())))
+	must(t, errors.Join(err, c.lab.InstallController(t.Context()), c.lab.AllowEvictions(t.Context())))
 	controller, err := c.lab.StartController(t.Context(), "", "--max-rotations", "0", "--leader-elect=false")
 	must(t, err)
 	t.Cleanup(controller.Kill)

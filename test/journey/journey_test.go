@@ -18,12 +18,14 @@ func TestJourney(t *testing.T) {
 	u.install()
 	u.waitForPods("api", 2)
 	u.expect(u.block(readme, "tasuki init"), "api-", "surge") // before the other NodePools exist, which bring their own policies
-	var parts sync.WaitGroup                                  // t.Parallel would run only one part for each core
+	u.run(u.command(pacePage, "helm upgrade"))
+	var parts sync.WaitGroup // t.Parallel would run only one part for each core
 	parts.Go(func() { t.Run("gateway", func(t *testing.T) { u.in(t).followGatewayPage() }) })
 	parts.Go(func() {
 		t.Run("upgrade during a rotation", func(t *testing.T) { u.in(t).upgradeDuringRotation() })
 		t.Run("private images", func(t *testing.T) { u.in(t).pullPrivateImages() })
 	})
+	parts.Go(func() { t.Run("paced drain", func(t *testing.T) { u.in(t).paceWithoutBudget() }) })
 	parts.Wait()
 	if !t.Failed() {
 		t.Run("uninstall", func(t *testing.T) { u.in(t).uninstall() })

@@ -18,6 +18,7 @@ type service struct {
 	InitImage  string // the repository of an init container
 	PullSecret string
 	PrePull    string // this field of its policy, in YAML; empty for no policy
+	Paced      bool   // it has no budget, and its policy a paced drain
 }
 
 func (u user) deploy(s service) {

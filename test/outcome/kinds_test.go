@@ -50,6 +50,7 @@ var kinds = []kind{
 	{name: "removed-zone", nodes: 1, Replicas: 1, CPU: "1200m", Volume: true, removesZone: true},
 	{name: "broken-image-operator", nodes: 2, Replicas: 2, CPU: "1200m", Requirement: onlySmall, Operator: true, breaksImage: true, survivors: 1},
 	{name: "broken-image-daemonset", nodes: 1, Replicas: 2, CPU: "500m", DaemonSet: true, breaksImage: true, survivors: 2},
+	{name: "crashing-successor", nodes: 1, Replicas: 8, CPU: "100m", breaksImage: true},
 	{name: "many-small-pods", nodes: 1, Replicas: 24, CPU: "10m"},
 }
 
@@ -58,6 +59,7 @@ type method string
 
 const (
 	byTasuki method = "tasuki"
+	byPace   method = "paced"
 	byDrift  method = "drift"
 	byExpiry method = "expiry"
 )
@@ -67,12 +69,15 @@ type pool struct {
 	kind
 	Method  method
 	changed time.Time // zero before the change
+
+	NodeBudget string // of the NodePool; "" is 10%
+	Host       *pool  // whose nodes the pods use; nil if it has its own
 }
 
 // twins are the pools of one kind.
-type twins struct{ tasuki, drift, expiry *pool }
+type twins struct{ tasuki, paced, drift, expiry *pool }
 
-func (t twins) all() []*pool { return []*pool{t.tasuki, t.drift, t.expiry} }
+func (t twins) all() []*pool { return []*pool{t.tasuki, t.paced, t.drift, t.expiry} }
 
 // Name is that of the NodePool and of the namespace.
 func (p *pool) Name() string { return p.name + "-" + string(p.Method) }

@@ -37,7 +37,7 @@ func must(b *testing.B, err error) {
 	}
 }
 
-// BenchmarkOutcome gives each kind of workload three equal pools, changes them, and prints a table.
+// BenchmarkOutcome gives each kind of workload four equal pools, changes them, and prints a table.
 //
 // The pools of tasuki have a lab of their own. When Karpenter replaces a drifted node, it also launches nodes for the pending pods of all
 // other pools, even if its provisioner has just done that. In one lab, that second node would count against tasuki.
@@ -48,7 +48,7 @@ func BenchmarkOutcome(b *testing.B) {
 	selected := selectTwins(b)
 	withTasuki, alone := startRun(b, "tasuki"), startRun(b, "karpenter")
 	withTasuki.startController()
-	runOf := map[method]*run{byTasuki: withTasuki, byDrift: alone, byExpiry: alone}
+	runOf := map[method]*run{byTasuki: withTasuki, byPace: withTasuki, byDrift: alone, byExpiry: alone}
 	for _, t := range selected {
 		for _, p := range t.all() {
 			runOf[p.Method].pools = append(runOf[p.Method].pools, p)
@@ -78,9 +78,9 @@ func BenchmarkOutcome(b *testing.B) {
 	of := func(p *pool) result {
 		return measure(runOf[p.Method].history.Versions(), p, p.changed, p.changed.Add(*span))
 	}
-	fmt.Printf("\nEach cell: tasuki / Karpenter's drift / expiry. Pods start in %s. +: pods were still missing after %s.\n\n%s\n", *podStart, *span, tableHead)
+	fmt.Printf("\nEach cell: tasuki / with a paced drain / Karpenter's drift / expiry. Pods start in %s. +: pods were still missing after %s.\n\n%s\n", *podStart, *span, tableHead)
 	for _, t := range selected {
-		row := row{t.tasuki.kind, of(t.tasuki), of(t.drift), of(t.expiry)}
+		row := row{t.tasuki.kind, of(t.tasuki), of(t.paced), of(t.drift), of(t.expiry)}
 		fmt.Println(row)
 		if row.misses() != "" {
 			b.Fail()
@@ -99,7 +99,7 @@ func selectTwins(b *testing.B) (selected []twins) {
 	for _, k := range kinds {
 		names = append(names, k.name)
 		if pattern.MatchString(k.name) {
-			selected = append(selected, twins{&pool{kind: k, Method: byTasuki}, &pool{kind: k, Method: byDrift}, &pool{kind: k, Method: byExpiry}})
+			selected = append(selected, twins{&pool{kind: k, Method: byTasuki}, &pool{kind: k, Method: byPace}, &pool{kind: k, Method: byDrift}, &pool{kind: k, Method: byExpiry}})
 		}
 	}
 	if len(selected) == 0 {
@@ -140,6 +140,7 @@ func startRun(b *testing.B, name string) *run {
 	must(b, err)
 	playKubelet(b, config)
 	must(b, r.lab.InstallController(ctx))
+	must(b, r.lab.AllowEvictions(ctx))
 	return r
 }
 

@@ -85,11 +85,19 @@ func lateness(versions []lab.Version, from time.Time) (worst time.Duration) {
 // row compares the methods for one kind.
 type row struct {
 	kind
-	tasuki, drift, expiry result
+	tasuki, paced, drift, expiry result
 }
 
 // goal is how many times worse than Karpenter's drift tasuki may be.
 const goal = 1.1
+
+// step returns how many pods a paced drain may take at a time.
+func (k kind) step() int {
+	if k.Budget {
+		return 1
+	}
+	return max(1, k.Replicas/4)
+}
 
 // misses says in what the row misses the goal.
 func (r row) misses() string {
@@ -104,6 +112,9 @@ func (r row) misses() string {
 		{"pods lost", r.tasuki.fewest < r.survivors},
 		{"launches", float64(r.tasuki.launched) > goal*float64(r.drift.launched)},
 		{"old nodes stay", r.drift.last >= r.Replicas && r.tasuki.replaced < r.drift.replaced},
+		{"paced: more than a step", r.Replicas-r.paced.fewest > r.step()},
+		{"paced: launches", float64(r.paced.launched) > goal*float64(r.drift.launched)},
+		{"paced: old nodes stay", r.drift.last >= r.Replicas && r.paced.replaced < r.drift.replaced},
 	} {
 		if c.missed {
 			misses = append(misses, c.what)
@@ -126,9 +137,11 @@ func (r row) String() string {
 	if misses := r.misses(); misses != "" {
 		verdict = "missed: " + misses
 	}
-	t, d, e := r.tasuki, r.drift, r.expiry
-	return fmt.Sprintf("| %s | %d | %d | %s / %s / %s | %d / %d / %d | %d / %d / %d | %d / %d / %d | %s |", r.name, r.Replicas, r.nodes,
-		seconds(t), seconds(d), seconds(e), t.fewest, d.fewest, e.fewest, t.launched, d.launched, e.launched, t.replaced, d.replaced, e.replaced, verdict)
+	cell := func(show func(result) any) string {
+		return fmt.Sprintf("%v / %v / %v / %v", show(r.tasuki), show(r.paced), show(r.drift), show(r.expiry))
+	}
+	return fmt.Sprintf("| %s | %d | %d | %s | %s | %s | %s | %s |", r.name, r.Replicas, r.nodes, cell(func(of result) any { return seconds(of) }),
+		cell(func(of result) any { return of.fewest }), cell(func(of result) any { return of.launched }), cell(func(of result) any { return of.replaced }), verdict)
 }
 
 func TestMeasure(t *testing.T) {
@@ -167,10 +180,13 @@ func TestGoal(t *testing.T) {
 		{func(r *row) { r.tasuki.launched = 2 }, "launches"},
 		{func(r *row) { r.tasuki.replaced = 0 }, "old nodes stay"},
 		{func(r *row) { r.tasuki.replaced, r.drift.last = 0, 1 }, ""},
+		{func(r *row) { r.paced.fewest = 0 }, "paced: more than a step"},
+		{func(r *row) { r.paced.launched = 2 }, "paced: launches"},
+		{func(r *row) { r.paced.replaced = 0 }, "paced: old nodes stay"},
 		{func(r *row) { r.drift.replaced = 0 }, "drift did not finish"},
 	} {
 		same := result{missing: 100 * time.Second, fewest: 1, last: 2, replaced: 1, launched: 1}
-		r := row{kind: kind{nodes: 1, Replicas: 2}, tasuki: same, drift: same}
+		r := row{kind: kind{nodes: 1, Replicas: 2}, tasuki: same, paced: same, drift: same}
 		if tt.change(&r); r.misses() != tt.want {
 			t.Errorf("case %d misses %q, want %q", i, r.misses(), tt.want)
 		}

@@ -578,6 +578,28 @@ spec:
                     x-kubernetes-validations:
                     - message: write RollBack or Drain
                       rule: self in ['RollBack', 'Drain']
+                  pacedDrain:
+                    default: {}
+                    description: pacedDrain moves the pods of a node in steps, and
+                      stops if their successors do not start.
+                    properties:
+                      enabled:
+                        default: false
+                        description: enabled turns it on.
+                        type: boolean
+                      timeout:
+                        default: 30m
+                        description: timeout is how long tasuki evicts the pods of
+                          one node. Karpenter's drain takes the rest.
+                        maxLength: 32
+                        type: string
+                        x-kubernetes-validations:
+                        - message: write a duration longer than 0 and at most 8760h,
+                            such as 15m, 1h30m or 1.5h
+                          rule: self.matches('^([0-9]{1,5}([.][0-9]{1,3})?[hms]|[0-9]{1,5}ms)+$')
+                            && duration(self) > duration('0s') && duration(self) <=
+                            duration('8760h')
+                    type: object
                   preDrainTimeout:
                     default: 10m
                     description: |-
@@ -768,6 +790,10 @@ spec:
                   leaderElect:
                     description: leaderElect is true if it renews its lease while
                       it runs.
+                    type: boolean
+                  mayEvict:
+                    description: mayEvict is true if it has the right that a paced
+                      drain needs.
                     type: boolean
                   namespace:
                     description: namespace is that of its placeholders and its lease.

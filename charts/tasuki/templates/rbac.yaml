@@ -1,6 +1,6 @@
 {{- if .Values.controller.enabled }}
 # Everything the controller may do, right by right. It cannot create a NodeClaim: only
-# Karpenter launches nodes. It reads no Secret and touches no pod outside its namespace.
+# Karpenter launches nodes. It reads no Secret and, without allowEvictions, touches no pod outside its namespace.
 # A test compares this file with a table; widen both or neither.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -28,6 +28,12 @@ rules:
 - apiGroups: [policy]
   resources: [poddisruptionbudgets]
   verbs: [list]
+{{- if .Values.controller.allowEvictions }}
+# The paced drain.
+- apiGroups: [""]
+  resources: [pods/eviction]
+  verbs: [create]
+{{- end }}
 # Whether the workloads of a node have recovered from its replacement.
 - apiGroups: [apps]
   resources: [deployments, replicasets, statefulsets]

@@ -29,6 +29,9 @@ type Observer struct {
 	MaxRotations      int      // in all NodePools at the same time; 0 means no limit (N-39)
 	RestartNamespaces []string // in which Deployments with one replica may be restarted (N-180)
 
+	// MayEvict reports whether the controller has the right for a paced drain. It is asked only if a policy wants one. nil means yes.
+	MayEvict func() bool
+
 	AllPods     PodSource // of a command that has read them all; nil asks Live
 	NodesAtOnce int       // for simulations: replaces the limits of N-251, unless it is 0
 
@@ -103,6 +106,10 @@ func (r *Observer) NewSnapshot(pool *karpv1.NodePool, o Lists, now time.Time) *r
 		}
 	}
 	s.Governance = GoverningPolicy(pool, o.Policies, now, r.ReadPolicy)
+	if p := s.Governance.Policy; p != nil && p.PaceTimeout > 0 && r.MayEvict != nil && !r.MayEvict() {
+		s.Governance.Policy = p.WithoutPace()
+		s.Governance.Policy.PaceRefused = true
+	}
 	s.Elsewhere, s.MaxRotations = rotationsElsewhere(pool.Name, o.NodePools, o.Policies), r.MaxRotations
 	s.RestartNamespaces = r.RestartNamespaces
 	return s

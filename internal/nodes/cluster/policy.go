@@ -108,6 +108,9 @@ func ReadPolicy(p *v1alpha1.RotationPolicy, now time.Time) *rotation.Policy {
 		out.PullTimeout = cmp.Or(pull.Timeout.Duration, 5*time.Minute)
 		out.PullEstimate = min(out.PullTimeout, time.Minute)
 	}
+	if s.PacedDrain.Enabled && !out.Surgeless {
+		out.PaceTimeout = cmp.Or(s.PacedDrain.Timeout.Duration, 30*time.Minute)
+	}
 	if s.Verify.Enabled {
 		out.Verify = &s.Verify.Timeout.Duration
 	}

@@ -1,10 +1,14 @@
 package cluster
 
 import (
+	"bytes"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 )
 
 // Trim removes the large fields of an object that no decision reads. It changes no slice or map, because others may share them.
@@ -18,10 +22,14 @@ func Trim(o client.Object) {
 
 // TrimPod does the same for a pod of a workload. It also removes the environment and the arguments, which can hold secrets.
 func TrimPod(pod *corev1.Pod) {
+	createdOnNode := slices.ContainsFunc(pod.ManagedFields, setsNodeName)
 	Trim(pod)
 	mirror, isMirror := pod.Annotations[corev1.MirrorPodAnnotationKey]
 	if pod.Annotations = ownAnnotations(pod.Annotations); isMirror {
 		pod.Annotations[corev1.MirrorPodAnnotationKey] = mirror
+	}
+	if createdOnNode {
+		metav1.SetMetaDataAnnotation(&pod.ObjectMeta, pods.CreatedOnNode, "true")
 	}
 	if len(pod.Annotations) == 0 {
 		pod.Annotations = nil
@@ -36,6 +44,11 @@ func TrimPod(pod *corev1.Pod) {
 		}
 	}
 	pod.Spec.Volumes, pod.Spec.SecurityContext, pod.Status.PodIPs, pod.Status.HostIPs = volumes, nil, nil, nil
+}
+
+// setsNodeName reports whether a client has written spec.nodeName. A binding by the scheduler leaves no such entry.
+func setsNodeName(e metav1.ManagedFieldsEntry) bool {
+	return e.FieldsV1 != nil && bytes.Contains(e.FieldsV1.Raw, []byte(`"f:nodeName"`))
 }
 
 // trimConditions keeps little of the usual conditions while they hold, so that replicas have equal ones.

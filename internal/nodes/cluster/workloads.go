@@ -27,7 +27,10 @@ func (r *Reading) readWorkloads(ctx context.Context, asked []rotation.WorkloadNa
 	}
 	found, reads := make([]*pods.Workload, len(asked)), []func(context.Context) error{}
 	for i, key := range asked {
-		reads = append(reads, func(ctx context.Context) (err error) { found[i], err = r.readWorkload(ctx, named(key)); return err })
+		reads = append(reads, func(ctx context.Context) (err error) {
+			found[i], err = r.readWorkload(ctx, named(key), key.WithMembers)
+			return err
+		})
 	}
 	if err := r.readTogether(ctx, reads...); err != nil {
 		return err
@@ -52,6 +55,11 @@ func (r *Reading) readWorkloads(ctx context.Context, asked []rotation.WorkloadNa
 			if found[i] = &w; w.Replicas < key.ReadyBefore { // either it was scaled down, or successors are missing
 				if wanted, ok := r.readScale(ctx, namespace, owners[j]); ok && wanted <= w.Replicas {
 					w.Counted = false
+				}
+			}
+			if key.WithMembers {
+				if err := r.readMembers(ctx, &w, labels.Everything()); err != nil {
+					return err
 				}
 			}
 		}
@@ -85,6 +93,15 @@ func (r *Observer) countPods(ctx context.Context, workloads []pods.Workload, nam
 	})
 }
 
+// readMembers adds the pods of a workload. Its status would not do for a paced drain, because it shows an eviction only a moment later.
+func (r *Observer) readMembers(ctx context.Context, w *pods.Workload, selector labels.Selector) error {
+	return r.podSource().EachPod(ctx, w.Namespace, selector, func(pod *corev1.Pod) {
+		if of, _ := pods.WorkloadOf(pod); of.Is(*w) && !pods.HasFinished(pod) {
+			w.Members = append(w.Members, pods.MemberFrom(pod))
+		}
+	})
+}
+
 // appendDown adds a pod that is not ready, unless it has only ended with its node.
 func (r *Observer) appendDown(ctx context.Context, down []pods.DownPod, pod *corev1.Pod) []pods.DownPod {
 	if pod.Spec.NodeName != "" && r.hasOutlivedNode(ctx, pod) {
@@ -106,7 +123,7 @@ func (r *Observer) hasOutlivedNode(ctx context.Context, pod *corev1.Pod) bool {
 
 // readWorkload returns the replicas of a workload, or nil if it does not exist or is of another kind. If fewer are ready than before, it also says
 // which pods are not.
-func (r *Observer) readWorkload(ctx context.Context, w pods.Workload) (*pods.Workload, error) {
+func (r *Observer) readWorkload(ctx context.Context, w pods.Workload, withMembers bool) (*pods.Workload, error) {
 	var o client.Object
 	switch w.Kind {
 	case "Deployment":
@@ -159,6 +176,9 @@ func (r *Observer) readWorkload(ctx context.Context, w pods.Workload) (*pods.Wor
 	selected, err := metav1.LabelSelectorAsSelector(selector)
 	if err != nil {
 		return nil, err
+	}
+	if withMembers {
+		return &w, r.readMembers(ctx, &w, selected)
 	}
 	if before > 0 && !pods.IsEvicted(&template) { // the status can count pods of the old node
 		counted := []pods.Workload{{Kind: w.Kind, Namespace: w.Namespace, Name: w.Name}}

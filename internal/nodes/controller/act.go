@@ -56,6 +56,10 @@ func (r *PoolReconciler) applyPlan(ctx context.Context, plan []rotation.Step, an
 			step = withSinglePlaceholder(step, err)
 			version, err = r.writeStep(ctx, step)
 		}
+		if err != nil && step.Act == rotation.ActEvictPod && !apierrors.IsNotFound(err) {
+			log.FromContext(ctx).Info("eviction refused", "nodeclaim", step.Facts.NodeClaim, "pod", step.On.Name, "because", err.Error())
+			continue
+		}
 		if err != nil && step.Optional {
 			log.FromContext(ctx).V(1).Info("optional write left out", "write", step.String(), "because", err.Error())
 			continue
@@ -98,6 +102,8 @@ func (r *PoolReconciler) writeStep(ctx context.Context, step rotation.Step) (str
 		return "", r.deletePlaceholders(ctx, append([]rotation.Object{step.On}, step.Further...))
 	case rotation.ActRestartDeployment:
 		return "", r.restartDeployment(ctx, step)
+	case rotation.ActEvictPod:
+		return "", r.evictPod(ctx, step.On)
 	case rotation.ActDeleteNodeClaim, rotation.ActDeleteSurge:
 		for _, node := range step.Empty {
 			if err := r.refuseIfOccupied(ctx, node); err != nil {

@@ -255,11 +255,16 @@ func (a *announcer) announceStep(ctx context.Context, pool *metav1.PartialObject
 		}
 	case rotation.ActPullImage:
 		l.Info("surge node pulls an image", "nodeclaim", f.NodeClaim, "surgeNode", st.Pull.Beside.NodeName, "image", st.Pull.Image, "pod", st.On.Name)
-	case rotation.ActRecordDraining:
+	case rotation.ActRecordDraining, rotation.ActBeginPace:
 		if f.SurgeNode != "" {
 			l.Info("surge node ready", "nodeclaim", f.NodeClaim, "surgeNode", f.SurgeNode, "surgeWait", f.SurgeWait.String(), "surgePath", f.SurgePath)
 			a.metrics.duration.WithLabelValues(pool.Name, "surge_wait").Observe(f.SurgeWait.Seconds())
 		}
+		if st.Act == rotation.ActBeginPace {
+			l.Info("paced drain started", "nodeclaim", f.NodeClaim, "node", f.Node, "timeout", f.Timeout.String())
+		}
+	case rotation.ActEvictPod:
+		l.Info("pod evicted", "nodeclaim", f.NodeClaim, "node", f.Node, "pod", st.On.Name)
 	case rotation.ActAwaitPods:
 		if f.ForBudget {
 			l.Info("node takes no new pods, waiting for a PodDisruptionBudget", "nodeclaim", f.NodeClaim, "node", f.Node, "pods", f.Reason, "preDrainTimeout", f.Timeout.String())
@@ -283,6 +288,11 @@ func (a *announcer) announceStep(ctx context.Context, pool *metav1.PartialObject
 			l = l.WithValues("hooks", f.Hooks)
 			a.events.record(ctx, pool, corev1.EventTypeWarning, "DrainedDespiteHooks", "Rotate",
 				fmt.Sprintf("Node %s is drained although these hooks are left on it: %s", f.Node, f.Hooks))
+		}
+		if f.Unpaced != "" {
+			l = l.WithValues("unpaced", f.Unpaced)
+			a.events.record(ctx, pool, corev1.EventTypeWarning, "PaceTimedOut", "Rotate",
+				fmt.Sprintf("The time for the paced drain of node %s is over, and Karpenter evicts these pods at once: %s", f.Node, f.Unpaced))
 		}
 		l.Info("drain started", "nodeclaim", f.NodeClaim, "node", f.Node, "mode", f.Mode)
 	case rotation.ActDeleteSurge:

@@ -100,6 +100,11 @@ func (w *historyWriter) flush(ctx context.Context) bool {
 	if err != nil && !apierrors.IsForbidden(err) { // an older chart does not grant the right
 		return false
 	}
+	for _, c := range changes {
+		if err != nil && c.ifNew != nil { // twice is better than never
+			c.ifNew()
+		}
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.pending = slices.Clone(w.pending[len(changes):])
@@ -150,7 +155,7 @@ func (w *historyWriter) addStep(pool string, st rotation.Step) {
 	switch st.Act {
 	case rotation.ActClaimAnchor:
 		c.Begins, c.Outcome, c.Age = true, history.Running, f.Age.Round(time.Second).String()
-	case rotation.ActMarkDraining:
+	case rotation.ActBeginPace, rotation.ActMarkDraining:
 		c.Outcome, c.Successor = history.Running, f.SurgeNode
 	case rotation.ActMarkFailed, rotation.ActFailOrphan:
 		c.Outcome = history.Failure

@@ -66,6 +66,7 @@ func (j *judged) drawPolicy(r *rand.Rand, pool string) *v1alpha1.RotationPolicy 
 	s.CooldownAfter.Duration = oneOf(r, 10*time.Minute, 10*time.Minute, 0)
 	s.Verify = v1alpha1.Verify{Enabled: true, Timeout: metav1.Duration{Duration: 10 * time.Minute}}
 	s.FinishInWindow.Enabled, s.ForceBlockedNodes.Enabled, s.ForcefulFallback.Enabled = r.IntN(6) == 0, r.IntN(4) == 0, r.IntN(6) == 0
+	s.PacedDrain.Enabled = r.IntN(3) == 0
 	p.Status = v1alpha1.RotationPolicyStatus{ObservedGeneration: 1, MaxRotations: int32(j.maxRotations)}
 	return p
 }
@@ -90,10 +91,11 @@ func (j *judged) drawPool(r *rand.Rand, name string) (nodes []string) {
 	}
 	_ = j.api.create("person", simPools, p)
 	oldest, spread := time.Duration(1+r.IntN(13*24))*time.Hour, oneOf(r, time.Minute, 48*time.Hour, 300*time.Hour)
+	zones := []string{"a", "b", "c"}[:oneOf(r, 1, 3)]
 	for i := range 1 + r.IntN(10) {
 		j.api.now = start.Add(-oldest + time.Duration(r.Int64N(int64(min(spread, oldest)))))
 		c := &karpv1.NodeClaim{ObjectMeta: metav1.ObjectMeta{
-			Name: fmt.Sprintf("%s-%d", name, i), Labels: map[string]string{karpv1.NodePoolLabelKey: name}, Finalizers: []string{"karpenter.sh/termination"},
+			Name: fmt.Sprintf("%s-%d", name, i), Labels: map[string]string{karpv1.NodePoolLabelKey: name, corev1.LabelTopologyZone: oneOf(r, zones...)}, Finalizers: []string{"karpenter.sh/termination"},
 		}}
 		c.Spec.ExpireAfter, c.Spec.TerminationGracePeriod = template.ExpireAfter, template.TerminationGracePeriod
 		c.Status.Allocatable = corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("16"), corev1.ResourcePods: resource.MustParse("110")}

@@ -181,6 +181,12 @@ func (j *judged) drain(c *karpv1.NodeClaim) {
 	if n := j.api.get(simNodes, c.Name); n != nil {
 		j.api.change("karpenter", simNodes, n, func(o client.Object) { n := o.(*corev1.Node); n.Spec.Taints = append(n.Spec.Taints, simDisrupted) })
 	}
+	end := began.Add(judgedDrain)
+	for _, pool := range poolPerRotation(j.pool(poolOf(c))) { // the pace is part of that time
+		if paced, err := time.Parse(time.RFC3339, annotation(pool, rotation.AnnotationPacedAt)); err == nil && annotation(pool, rotation.AnnotationActive) == c.Name {
+			end = paced.Add(judgedDrain)
+		}
+	}
 	var step func()
 	step = func() {
 		grace := c.Spec.TerminationGracePeriod
@@ -194,7 +200,7 @@ func (j *judged) drain(c *karpv1.NodeClaim) {
 		}
 		switch {
 		case left == 0:
-			j.after(max(0, began.Add(judgedDrain).Sub(j.api.now)), func() { j.end(c.Name) })
+			j.after(max(0, end.Sub(j.api.now)), func() { j.end(c.Name) })
 		case waits:
 			j.after(judgedPodStart+time.Second, step)
 		case grace != nil:
@@ -335,6 +341,17 @@ type judgedClient struct {
 }
 
 func (j *judged) client() judgedClient { return judgedClient{fleetClient{fleet: j.fleet}, j} }
+
+func (c judgedClient) SubResource(string) client.SubResourceClient {
+	return evictions{evict: func(_ context.Context, name string, _ *policyv1.Eviction) error {
+		p := c.j.api.get(simPods, name).(*corev1.Pod)
+		if !c.j.mayEvict(p) {
+			return errBudgetClosed
+		}
+		c.j.move(p)
+		return nil
+	}}
+}
 
 func (c judgedClient) Get(ctx context.Context, key client.ObjectKey, into client.Object, opts ...client.GetOption) error {
 	d, isDeployment := into.(*appsv1.Deployment)

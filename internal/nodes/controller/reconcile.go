@@ -231,7 +231,8 @@ func needsTurn(s *rotation.Snapshot, plan []rotation.Step) bool {
 	p := s.Governance.Policy
 	limited := s.MaxRotations > 0 || p != nil && p.MaxRotations > 0
 	startsDrain := slices.ContainsFunc(plan, func(st rotation.Step) bool { return st.Act == rotation.ActMarkDraining })
-	return limited && startsAttempt(plan) || s.Reads.Replicas.Len() > 0 && startsDrain
+	evicts := slices.ContainsFunc(plan, func(st rotation.Step) bool { return st.Act == rotation.ActEvictPod })
+	return evicts || limited && startsAttempt(plan) || s.Reads.Replicas.Len() > 0 && startsDrain
 }
 
 // sleepUntilNextChange returns the pause until the decision can change by itself.

@@ -107,6 +107,9 @@ func Run(ctx context.Context, config *rest.Config, o Options) error {
 	if err := r.checkCluster(ctx); err != nil {
 		return err
 	}
+	evictions := &evictionRight{client: direct}
+	r.MayEvict = evictions.isGranted
+	r.MayEvict() // for the status of the policies
 	lease, err := newLeaderLease(config, o.Namespace, host)
 	if err != nil {
 		return fmt.Errorf("set up leader election: %w", err)
@@ -138,7 +141,7 @@ func Run(ctx context.Context, config *rest.Config, o Options) error {
 	settings.FromChart = slices.ContainsFunc(replicas, func(p corev1.Pod) bool { return p.Name == host })
 	for _, setup := range []func(ctrl.Manager) error{
 		r.setup,
-		(&statusReconciler{Client: mgr.GetClient(), Now: time.Now, MaxRotations: o.MaxRotations, Settings: settings, writeErrors: &r.lastErrors}).setup,
+		(&statusReconciler{Client: mgr.GetClient(), Now: time.Now, MaxRotations: o.MaxRotations, Settings: settings, writeErrors: &r.lastErrors, evictions: evictions}).setup,
 		func(mgr ctrl.Manager) error { return mgr.Add(&sweeper{r, firstSweep}) },
 		func(mgr ctrl.Manager) error { return mgr.Add(r.announcer.history) },
 		func(mgr ctrl.Manager) error {

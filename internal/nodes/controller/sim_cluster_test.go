@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
@@ -88,6 +89,9 @@ func (s *sim) workload(pool string, withPort bool) *corev1.Pod {
 	if s.furnished {
 		p.Spec.Containers[0].Image = simImage
 	}
+	if simPaced {
+		p.Labels, p.OwnerReferences[0].UID = map[string]string{"web": pool}, types.UID("web-"+pool)
+	}
 	if withPort {
 		p.Spec.Containers[0].Ports = []corev1.ContainerPort{{ContainerPort: 80, HostPort: 80}}
 	}
@@ -101,7 +105,9 @@ func (s *sim) workload(pool string, withPort bool) *corev1.Pod {
 // statefulSet is the workload of a pool, as the API server shows it now.
 func (s *sim) statefulSet(pool string) appsv1.StatefulSet {
 	set := appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: pool}}
-	set.Spec.Replicas = new(int32)
+	if set.Spec.Replicas = new(int32); simPaced {
+		set.Spec.Selector = &metav1.LabelSelector{MatchLabels: map[string]string{"web": pool}}
+	}
 	for _, o := range s.api.objects[simPods] {
 		if p := o.(*corev1.Pod); !isPlaceholder(p) && !isSingle(p) && !isFurniture(p) && p.Spec.NodeSelector[karpv1.NodePoolLabelKey] == pool {
 			*set.Spec.Replicas++
@@ -119,7 +125,7 @@ func (s *sim) evict(by string, p *corev1.Pod) {
 	}
 	s.api.end(by, simPods, p)
 	if !isPlaceholder(p) && !isSingle(p) {
-		s.workload(p.Spec.NodeSelector[karpv1.NodePoolLabelKey], hasPort(p))
+		s.laws.evicted[s.workload(p.Spec.NodeSelector[karpv1.NodePoolLabelKey], hasPort(p)).Name] = s.laws.evicted[p.Name]
 	}
 }
 
@@ -278,7 +284,7 @@ func (s *sim) clusterDoes(verb, on, with string) bool {
 			if c := p.Spec.Containers[0]; c.Image == simImage {
 				p.Status.ContainerStatuses = []corev1.ContainerStatus{{Name: c.Name, Image: simImage, ImageID: simImage}}
 			}
-			if p.Status.Phase = corev1.PodRunning; isSingle(p) {
+			if p.Status.Phase = corev1.PodRunning; isSingle(p) || simPaced && !isPlaceholder(p) {
 				p.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
 			}
 		})

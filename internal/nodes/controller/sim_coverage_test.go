@@ -6,7 +6,7 @@ import "slices"
 var simActs = []string{
 	"claimAnchor", "mark pending", "checkClaim", "protectNode", "markDue", "unmarkDue", "createPlaceholder", "recordSurgeClaim", "announceDrain", "recordDraining",
 	"mark draining", "deletePlaceholder", "deleteNodeClaim", "beginRollback", "deleteSurge", "unprotectNode", "mark failed", "mark expired",
-	"recordWindow", "judgeWindow", "releaseAnchor", "beginRestart", "restartDeployment", "pullImage",
+	"recordWindow", "judgeWindow", "releaseAnchor", "beginRestart", "restartDeployment", "pullImage", "recordPace", "beginPace", "markStep", "evictPod",
 }
 
 // simCommon is what a simulation of the default length has to come to.
@@ -26,6 +26,7 @@ var simMust = func() []string {
 		"kills", "calls refused", "outage", "leader changes", "writes of a leader that was", "conflict",
 		"preemption", "bound to a node just cordoned", "karpenter disrupt", "karpenter expire",
 		"event WindowMissed", "event WorkloadsNotRecovered", "event GovernanceLost", "event ForcefulFallback", "event FreezeInvalid", "event AnnotationInvalid",
+		"a pace stops its pool", "a pace is taken back", "two paces at a time", "event PaceTimedOut", "commands say pacing",
 		"person pin", "event ImageNotPulled", "commands say awaitingDaemonSets", "commands say awaitingImages",
 		"person cordon", "person protect", "person freeze", "person withdraw", "person rival", "person edit", "person static",
 		"person limit", "person break", "several at a time", "drained despite a hook", "drained after a hook", "a hook fails an attempt", "a hook without a surge", "person odd", "person guard", "forced", "requested true", "requested now", "person unanchor", "person delete", "person hold",

@@ -36,6 +36,7 @@ type simLaws struct {
 	removing  map[string]string        // claims that we delete, and their pool
 	restarts  map[string]bool          // recorded and not yet written, by pool and time
 	spareSets map[string]int           // how many more sets of placeholders an attempt may create
+	evicted   map[string]string        // ready pods that we have evicted, and their successors: the NodeClaim of the pace
 	late      map[string]bool          // placeholders and drains from a controller that is no longer the leader
 }
 
@@ -49,6 +50,7 @@ type poolHistory struct {
 	writes, launches int
 	announced        int // drains, to programs with a hook
 	restarts         int
+	paceWrites       int
 	surges           int // nodes that were protected for their room
 	disturbed        bool
 }
@@ -64,7 +66,7 @@ type claimHistory struct {
 // simSlotKeys are the annotations on the NodePool of its first rotation. The same annotations of the second rotation end with -2.
 var simSlotKeys = []string{
 	rotation.AnnotationActive, rotation.AnnotationActiveState, rotation.AnnotationDrainingAt, rotation.AnnotationSurgeWait,
-	rotation.AnnotationSurgePath, rotation.AnnotationMode, rotation.AnnotationWorkloads, rotation.AnnotationDrainedAt,
+	rotation.AnnotationSurgePath, rotation.AnnotationMode, rotation.AnnotationWorkloads, rotation.AnnotationDrainedAt, rotation.AnnotationPacedAt,
 }
 
 // simSlots is the largest group, and one stuck drain.
@@ -135,7 +137,7 @@ func newLaws(s *sim) *simLaws {
 	l := &simLaws{
 		sim: s, expected: map[outcomeOf]float64{}, pools: map[string]*poolHistory{}, claims: map[string]*claimHistory{},
 		cordon: map[string]string{}, protect: map[string]string{}, ready: map[string]bool{},
-		removing: map[string]string{}, late: map[string]bool{}, restarts: map[string]bool{}, spareSets: map[string]int{},
+		removing: map[string]string{}, late: map[string]bool{}, restarts: map[string]bool{}, spareSets: map[string]int{}, evicted: map[string]string{},
 	}
 	for _, name := range simPoolNames {
 		l.pools[name] = &poolHistory{disturbed: true}
@@ -252,12 +254,15 @@ func (l *simLaws) surgeReady(pool string) {
 func act(w simWrite) string {
 	gains := func(k string) bool { return annotation(w.Before, k) == "" && annotation(w.After, k) != "" }
 	loses := func(k string) bool { return annotation(w.Before, k) != "" && annotation(w.After, k) == "" }
+	changes := func(k string) bool { return annotation(w.Before, k) != annotation(w.After, k) }
 	before, after := annotation(w.Before, rotation.AnnotationState), annotation(w.After, rotation.AnnotationState)
 	switch {
 	case w.Kind == simPods && w.Before == nil && isPull(w.After.(*corev1.Pod)):
 		return "pullImage"
 	case w.Kind == simPods && w.Before == nil:
 		return "createPlaceholder"
+	case w.Kind == simPods && !isPlaceholder(w.Before.(*corev1.Pod)) && !isPull(w.Before.(*corev1.Pod)):
+		return "evictPod"
 	case w.Kind == simPods:
 		return "deletePlaceholder"
 	case w.Kind == simClaims && w.After.GetDeletionTimestamp() != nil && w.Before.GetDeletionTimestamp() == nil:
@@ -287,6 +292,8 @@ func act(w simWrite) string {
 		return "recordDraining"
 	case w.Kind == simPools && gains(rotation.AnnotationDrainedAt):
 		return "recordDrained"
+	case w.Kind == simPools && annotation(w.After, rotation.AnnotationPacedAt) != "" && slices.ContainsFunc(simSlotKeys, changes) && !loses(rotation.AnnotationDrainedAt):
+		return "recordPace"
 	case w.Kind == simPools && loses(rotation.AnnotationWindowOpened):
 		return "judgeWindow"
 	case w.Kind == simPools && annotation(w.After, rotation.AnnotationWindowOpened) != annotation(w.Before, rotation.AnnotationWindowOpened):
@@ -295,6 +302,10 @@ func act(w simWrite) string {
 		return "clearOrphan"
 	case before == after && gains(rotation.AnnotationRollbackAt):
 		return "beginRollback"
+	case before == after && gains(rotation.AnnotationEvictedAt):
+		return "beginPace"
+	case before == after && changes(rotation.AnnotationEvictedAt):
+		return "markStep"
 	case before == after && gains(rotation.AnnotationRestartedAt):
 		return "beginRestart"
 	case before == after && annotation(w.After, rotation.AnnotationSurgeClaim) != annotation(w.Before, rotation.AnnotationSurgeClaim):
@@ -338,6 +349,7 @@ func (l *simLaws) ours(w simWrite, pool string) {
 	if claim := annotation(w.Before, rotation.AnnotationSurgeFor); p.pool == "" && claim != "" && poolForClaim(s.api.get(simPools, pool), claim) != nil && of(claim).rv <= p.began {
 		l.breaks("a sweep takes nothing from a rotation", "%s %s of %s", did, w.Before.GetName(), claim)
 	}
+	l.pace(w, did, pool)
 	switch did {
 	case "claimAnchor":
 		if n := s.anchored(""); n > simMaxRotations && !p.of.lost {
@@ -404,7 +416,7 @@ func (l *simLaws) ours(w simWrite, pool string) {
 		of(annotation(w.After, rotation.AnnotationActive)).drainedBy = p
 		if annotation(w.After, rotation.AnnotationDrainingAt) != annotation(w.Before, rotation.AnnotationDrainingAt) { // not written anew
 			l.hooks(w.After, p)
-			if s.furnished && annotation(w.After, rotation.AnnotationMode) == "" {
+			if s.furnished && !simPaced && annotation(w.After, rotation.AnnotationMode) == "" {
 				l.surgeIsFurnished(annotation(w.After, rotation.AnnotationActive), pool, p)
 			}
 		}
@@ -511,7 +523,7 @@ func (l *simLaws) start(pool *karpv1.NodePool, name string, surgeless bool, p *s
 	view.elsewhere = 0 // judged when the anchor is written
 	c := view.claim(name)
 	for _, o := range view.claims {
-		if _, looked := p.pods[o.Status.NodeName]; o.DeletionTimestamp != nil && o.Status.NodeName != "" {
+		if _, looked := p.pods[o.Status.NodeName]; o.DeletionTimestamp != nil && o.Status.NodeName != "" && (!view.own(o.Name) || simStuck(o, p.decided)) {
 			l.sim.saw("a start beside a stuck node")
 			// It may keep a verdict from the time in which the node was stuck (N-251). A node without pods shares nothing with it.
 			keeps := l.sim.furnished && (simStuck(o, p.of.looked[o.Status.NodeName]) || len(view.pods(simNodeName(name))) == 0)
@@ -543,7 +555,7 @@ func (l *simLaws) start(pool *karpv1.NodePool, name string, surgeless bool, p *s
 		if node := o.Status.NodeName; l.sim.furnished && p.pods[node] == nil && !p.of.looked[node].IsZero() {
 			continue // an earlier pass has left a verdict (N-251)
 		}
-		if c != nil && o.CreationTimestamp.Before(&c.CreationTimestamp) && view.closed(o, at) == "" && view.eligible(o, at) {
+		if c != nil && !p.sawDown && o.CreationTimestamp.Before(&c.CreationTimestamp) && view.closed(o, at) == "" && view.eligible(o, at) {
 			l.breaks("the earliest deadline goes first", "NodeClaim %s before %s", name, o.Name)
 		}
 	}
@@ -593,14 +605,8 @@ func (l *simLaws) drain(c *karpv1.NodeClaim, pool string, p *simPass) {
 		if view.blocked(c, at) {
 			l.breaks("no protected pod is killed", "NodeClaim %s is drained at %s, and has other chances", c.Name, at.Format(time.RFC3339))
 		}
-		leaving := 0
-		for _, o := range view.claims {
-			if o.Name != c.Name && !simStuck(o, at) && (o.DeletionTimestamp != nil || disrupted(view.node(simNodeName(o.Name)))) {
-				leaving++
-			}
-		}
-		if leaving >= simAtATime(pool) && at.Before(c.CreationTimestamp.Add(view.spec.expire-view.spec.grace-2*time.Minute)) {
-			l.breaks("a drain waits for others", "NodeClaim %s is drained at %s, while %d others leave", c.Name, at.Format(time.RFC3339), leaving)
+		if annotation(c, rotation.AnnotationEvictedAt) == "" { // else its drain began with the pace
+			l.waitsForOthers(c, view, at)
 		}
 		for _, pod := range p.pods[simNodeName(c.Name)] {
 			if guarded(pod.(*corev1.Pod)) && pod.(*corev1.Pod).Spec.NodeName == simNodeName(c.Name) {
@@ -622,6 +628,19 @@ func (l *simLaws) drain(c *karpv1.NodeClaim, pool string, p *simPass) {
 		if isPlaceholder(o.(*corev1.Pod)) && annotation(o, rotation.AnnotationSurgeFor) == c.Name && !l.late[o.GetName()] {
 			l.breaks("release, then drain", "NodeClaim %s is deleted while its placeholder %s is there", c.Name, o.GetName())
 		}
+	}
+}
+
+// waitsForOthers judges the moment at which pods begin to leave a node.
+func (l *simLaws) waitsForOthers(c *karpv1.NodeClaim, view simView, at time.Time) {
+	leaving := 0
+	for _, o := range view.claims {
+		if o.Name != c.Name && !simStuck(o, at) && (o.DeletionTimestamp != nil || disrupted(view.node(simNodeName(o.Name))) || isPacing(o) && view.own(o.Name)) {
+			leaving++
+		}
+	}
+	if leaving >= simAtATime(view.pool.Name) && at.Before(c.CreationTimestamp.Add(view.spec.expire-view.spec.grace-2*time.Minute)) {
+		l.breaks("a drain waits for others", "NodeClaim %s is drained at %s, while %d others leave", c.Name, at.Format(time.RFC3339), leaving)
 	}
 }
 
@@ -702,7 +721,7 @@ func (l *simLaws) release(w simWrite, pool string, p *simPass) {
 			break
 		}
 		l.sim.saw("undisturbed success")
-		if law.writes > 14*law.rotations+law.announced+2*law.restarts+2*max(0, law.surges-law.rotations) {
+		if law.writes > 14*law.rotations+law.paceWrites+law.announced+2*law.restarts+2*max(0, law.surges-law.rotations) {
 			l.breaks("few writes", "%d rotations, the last of %s, took %d", law.rotations, claim, law.writes)
 		}
 		most := law.provisioned
@@ -713,7 +732,7 @@ func (l *simLaws) release(w simWrite, pool string, p *simPass) {
 			l.breaks("one extra NodeClaim", "%d rotations, %d with a new node, the last of %s (%s), launched %d", law.rotations, law.provisioned, claim, path, law.launches)
 		}
 	}
-	for _, key := range []string{rotation.AnnotationActiveState, rotation.AnnotationDrainingAt, rotation.AnnotationMode, rotation.AnnotationSurgeWait, rotation.AnnotationSurgePath, rotation.AnnotationWorkloads, rotation.AnnotationDrainedAt} {
+	for _, key := range []string{rotation.AnnotationActiveState, rotation.AnnotationDrainingAt, rotation.AnnotationMode, rotation.AnnotationSurgeWait, rotation.AnnotationSurgePath, rotation.AnnotationWorkloads, rotation.AnnotationDrainedAt, rotation.AnnotationPacedAt} {
 		if annotation(w.After, key) != "" {
 			l.breaks("no mark outlives its rotation", "NodePool %s keeps %s", pool, key)
 		}
@@ -779,7 +798,8 @@ func (l *simLaws) strays(pool string) {
 	waiting := 0
 	for _, o := range s.api.objects[simNodes] {
 		tainted := slices.ContainsFunc(o.(*corev1.Node).Spec.Taints, func(t corev1.Taint) bool { return t.Key == "noderotation.io/due" })
-		if poolOf(o) == pool && (tainted || o.GetLabels()["noderotation.io/due"] != "") && poolForClaim(p, annotation(o, rotation.AnnotationAvoidedFor)) == nil {
+		if poolOf(o) == pool && (tainted || o.GetLabels()["noderotation.io/due"] != "") && poolForClaim(p, annotation(o, rotation.AnnotationAvoidedFor)) == nil &&
+			(active == "" || annotation(o, rotation.AnnotationAvoidedFor) != "NodePool/"+pool) {
 			l.breaks(law, "node %s is marked as due, and the anchor is %q", o.GetName(), active)
 		}
 		if poolOf(o) != pool || poolForClaim(p, o.GetOwnerReferences()[0].Name) != nil {
@@ -821,8 +841,8 @@ func (l *simLaws) startable(pool string, at time.Time) {
 	}
 	for said := range l.sim.leader.r.announcer.pools[pool].reasons {
 		stuck := slices.ContainsFunc(l.sim.claims(pool), func(c *karpv1.NodeClaim) bool { return simStuck(c, at) })
-		waitsForWorkloads := said.code == string(reason.WorkloadAtRisk) && (stuck || annotation(o, rotation.AnnotationLastWorkloads) != "")           // N-153, N-215
-		renewsVerdicts := l.sim.furnished && said.code == string(reason.WorkloadAtRisk) && l.sim.leader.queue[pool].Sub(l.sim.api.now) <= time.Second // N-251
+		waitsForWorkloads := said.code == string(reason.WorkloadAtRisk) && (stuck || simPaced || annotation(o, rotation.AnnotationLastWorkloads) != "") // N-153, N-215
+		renewsVerdicts := l.sim.furnished && said.code == string(reason.WorkloadAtRisk) && l.sim.leader.queue[pool].Sub(l.sim.api.now) <= time.Second   // N-251
 		if said.code == string(reason.DrainBlocked) || waitsForWorkloads || renewsVerdicts {
 			return // pods of nodes cause no event: it asks again every minute
 		}
@@ -873,7 +893,8 @@ type simView struct {
 	policy *v1alpha1.RotationPolicy // nil when none governs
 
 	pods      func(node string) []*corev1.Pod
-	elsewhere int // other pools that rotate
+	elsewhere int                     // other pools that rotate
+	own       func(claim string) bool // it is being replaced with a paced drain; may be nil
 }
 
 // anchored counts the pools that rotate, without one. A stuck drain does not count.
@@ -915,6 +936,7 @@ func viewOf(p *simPass, pool *karpv1.NodePool) simView {
 		n, _ := seenOf(p, simNodes, name).(*corev1.Node)
 		return n
 	}, pods: p.podsSeen}
+	v.own = func(claim string) bool { return simPaced && poolForClaim(seenOf(p, simPools, pool.Name), claim) != nil }
 	for _, o := range p.saw[simClaims] {
 		if poolOf(o) == pool.Name {
 			v.claims = append(v.claims, o.(*karpv1.NodeClaim))
@@ -1016,7 +1038,7 @@ func (v *simView) closed(c *karpv1.NodeClaim, at time.Time) string {
 	}
 	stuckDrains := 0
 	for _, c := range v.claims {
-		if !simStuck(c, at) && (c.DeletionTimestamp != nil || disrupted(v.node(simNodeName(c.Name)))) {
+		if !simStuck(c, at) && (v.own == nil || !v.own(c.Name)) && (c.DeletionTimestamp != nil || disrupted(v.node(simNodeName(c.Name)))) {
 			return "NodeClaim " + c.Name + " is being disrupted"
 		}
 		if simStuck(c, at) && annotation(c, rotation.AnnotationState) == rotation.StateDraining {

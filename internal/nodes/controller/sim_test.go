@@ -42,7 +42,9 @@ func TestSimulation(t *testing.T) {
 	}
 	for world := *simSeed; steps < want || steps < 2*want && len(missed(must, seen)) > 0; world++ {
 		world := world
-		if world < 1_000_000 {
+		if world < 1_000_000 && world%3 == 0 {
+			world += world*7%20*1_000_000 + simPacedWorlds
+		} else if world < 1_000_000 {
 			world += world * 7 % 20 * 1_000_000
 		}
 		s := newSim(world, seen)

@@ -104,6 +104,7 @@ func (x simSpec) policy() *v1alpha1.RotationPolicy {
 	p.Spec.Surge.MaxUnavailable = intstr.FromInt(simMaxUnavailable)
 	p.Spec.Surge.PreDrainTimeout.Duration = simPreDrain
 	p.Spec.PrePull = v1alpha1.PrePull{Enabled: simPrePull, Timeout: metav1.Duration{Duration: simPull}}
+	p.Spec.Surge.PacedDrain = v1alpha1.PacedDrain{Enabled: simPaced, Timeout: metav1.Duration{Duration: simPace}}
 	if x.despite {
 		p.Spec.Surge.OnPreDrainTimeout = v1alpha1.TimeoutDrain
 	}
@@ -167,7 +168,8 @@ func newSim(world uint64, seen map[string]int) *sim {
 	r := rand.New(rand.NewPCG(world, 1))
 	s := &sim{cordoned: map[string]time.Time{}, broken: map[string]bool{}, seen: seen, weather: true, tightQuota: world/1_000_000%7 == 3}
 	clear(simRotations)
-	s.furnished, simPrePull = world >= simFurnishedWorlds, world >= simFurnishedWorlds
+	s.furnished, simPaced = world%simPacedWorlds >= simFurnishedWorlds, world >= simPacedWorlds
+	simPrePull = s.furnished
 	if world%simFurnishedWorlds >= simRestartWorlds {
 		s.singles = map[string]simDeployment{}
 	}
@@ -218,7 +220,7 @@ func newSim(world uint64, seen map[string]int) *sim {
 var simMeasured = map[string]*rotation.Policy{}
 
 func simReadPolicy(p *v1alpha1.RotationPolicy, _ time.Time) *rotation.Policy {
-	key := fmt.Sprintf("%s@%d/%d/%t", p.Name, p.Generation, simMaxUnavailable, simPrePull)
+	key := fmt.Sprintf("%s@%d/%d/%t/%t", p.Name, p.Generation, simMaxUnavailable, simPrePull, simPaced)
 	if simMeasured[key] == nil {
 		simMeasured[key] = cluster.ReadPolicy(p, now)
 	}

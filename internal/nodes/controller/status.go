@@ -34,8 +34,9 @@ type statusReconciler struct {
 	Now           func() time.Time
 	MaxRotations  int
 	Settings      *v1alpha1.ControllerSettings
-	writeErrors   *sync.Map // NodePool name -> why the last plan for it failed
-	oldDefinition bool      // the API server drops the fields that its CustomResourceDefinition does not have yet
+	writeErrors   *sync.Map      // NodePool name -> why the last plan for it failed
+	evictions     *evictionRight // nil leaves Settings as they are
+	oldDefinition bool           // the API server drops the fields that its CustomResourceDefinition does not have yet
 }
 
 // Reconcile writes the status of one policy if it has changed.
@@ -55,6 +56,12 @@ func (r *statusReconciler) Reconcile(ctx context.Context, req reconcile.Request)
 	policy := policies.Items[i].DeepCopy()
 	status := policyStatus(policy, policies.Items, pools.Items, claims.Items, r.Now())
 	status.MaxRotations, status.Controller = int32(r.MaxRotations), r.Settings.DeepCopy()
+	if r.evictions != nil {
+		if policy.Spec.Surge.PacedDrain.Enabled {
+			r.evictions.isGranted()
+		}
+		status.Controller.MayEvict = r.evictions.lastAnswer()
+	}
 	r.addWriteErrors(&status, policy, policies.Items, pools.Items)
 	again := reconcile.Result{RequeueAfter: idleInterval} // a write error causes no event
 	if r.oldDefinition {                                  // what cannot be stored is no reason to write

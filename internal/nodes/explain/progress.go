@@ -77,6 +77,12 @@ func describeRotation(r *rotation.Underway, d rotation.Decision, e Evidence, now
 	case reason.AwaitingImages:
 		out.describeSurge(r, e, now)
 		out.Until = d.Reason.Until
+	case reason.Pacing:
+		out.Phase, out.Until = rotation.PhaseDrain, d.Reason.Until
+		out.Since, _ = r.PaceBegan.Past(now)
+		for _, pod := range r.Pool.PodsToEvict(c.NodeName) {
+			out.Pods = append(out.Pods, pods.KeyOf(pod).String())
+		}
 	case reason.AwaitingDrain:
 		out.describeDrain(r, e, now)
 	case "", reason.Finishing:

@@ -49,7 +49,7 @@ func Examine(s rotation.Snapshot, now time.Time) []rotation.Reason {
 	if p.Invalid != "" { // findings about the valid part of the policy would mislead
 		return []rotation.Reason{{Code: "PolicyInvalid", Severity: rotation.Fatal, Message: p.Invalid, Remedy: "correct the field that the message names"}}
 	}
-	fs := append(rotation.StuckFindings(s.StuckNodes(now)), s.UncheckedFindings()...)
+	fs := slices.Concat(rotation.StuckFindings(s.StuckNodes(now)), s.UncheckedFindings(), p.PaceFindings())
 	if why := s.WhyLastWorkloadsAreDown(now); why != "" && len(rotation.ActiveClaims(s.NodePool.Annotations)) == 0 {
 		fs = append(fs, warning(reason.WorkloadDownAgain, "until then, each node waits for its last window, and one that never expires stays", "%s", why))
 	}

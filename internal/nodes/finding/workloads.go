@@ -37,7 +37,7 @@ func unguardedWorkloads(s *rotation.Snapshot) []spread {
 func sharedWorkloadFinding(s *rotation.Snapshot, p *rotation.Policy) rotation.Reason {
 	size := len(s.NodeClaims)
 	wanted := p.UsualGroupLimit(s.NodePool, size).Nodes
-	if wanted < 2 {
+	if wanted < 2 || p.PaceTimeout > 0 {
 		return rotation.Reason{}
 	}
 	var names []string
@@ -49,7 +49,7 @@ func sharedWorkloadFinding(s *rotation.Snapshot, p *rotation.Policy) rotation.Re
 	if len(names) == 0 {
 		return rotation.Reason{}
 	}
-	return warning(reason.GroupsLimitedByWorkload, "give each a PodDisruptionBudget",
+	return warning(reason.GroupsLimitedByWorkload, "give each a PodDisruptionBudget, or "+PaceOption,
 		"surge.maxUnavailable asks for %d of %d nodes at a time, but nodes go one at a time if they share a workload without a PodDisruptionBudget: %s",
 		wanted, size, rotation.ListSome(names, rotation.MaxBlockersInMessage, ", "))
 }

@@ -184,7 +184,7 @@ func (f *forecast) advance(now time.Time) time.Time {
 		reasonIsHidden := d.Active != "" && len(group) == 0 // the decision is about a stuck drain
 		f.waitsForOthers = reasonIsHidden || d.Reason.Code == reason.MaxRotations || len(f.replicas.leaving) > 0
 		next := rotation.EarlierOf(d.Wake, f.nextEvent())
-		if scope := d.Reason.Code.Scope(); reasonIsHidden || scope == reason.OfCandidate || scope == reason.OfPods { // another NodeClaim may go first
+		if scope := d.Reason.Code.Scope(); d.Active != "" || scope == reason.OfCandidate || scope == reason.OfPods { // another NodeClaim may go first, or join the group
 			next = rotation.EarlierOf(next, candidateChanges)
 		}
 		return next
@@ -371,7 +371,7 @@ func newForecast(s rotation.Snapshot, shared *replicas, from, to time.Time) *for
 	}
 	for i := range s.NodeClaims {
 		c := &simulatedClaim{NodeClaim: s.NodeClaims[i], nodes: nodesOf[s.NodeClaims[i].Name]}
-		c.Annotations = maps.Clone(c.Annotations)
+		c.Annotations, c.Labels = maps.Clone(c.Annotations), map[string]string{corev1.LabelTopologyZone: s.ZoneOf(&c.NodeClaim)}
 		if _, exists := f.nodes[c.NodeName]; exists && !slices.Contains(c.nodes, c.NodeName) {
 			c.nodes = append(c.nodes, c.NodeName)
 		}
@@ -712,7 +712,7 @@ func (f *forecast) newSuccessor(of *simulatedClaim, now time.Time) *simulatedCla
 	name, pool := successorName(of.Name, func(name string) bool { return f.claims[name] != nil }), f.pool.NodePool
 	return &simulatedClaim{NodeClaim: rotation.NodeClaim{
 		Object: rotation.Object{Kind: rotation.KindNodeClaim, Name: name, UID: name}, Created: now.Truncate(time.Second),
-		ExpireAfter: pool.ExpireAfter, GracePeriod: pool.GracePeriod, Requirements: pool.Requirements, Allocatable: of.Allocatable,
+		ExpireAfter: pool.ExpireAfter, GracePeriod: pool.GracePeriod, Requirements: pool.Requirements, Allocatable: of.Allocatable, Labels: of.Labels,
 	}}
 }
 

@@ -96,14 +96,15 @@ func (r recovering) assumeRecovery(on *pods.OnNode, now time.Time) *pods.OnNode 
 }
 
 // assumeRestarts lets the pods that would be restarted move with the drain, and frees them from their PodDisruptionBudgets (N-180). No
-// Deployment would answer a restart in a forecast.
+// Deployment would answer a restart in a forecast. The budgets that a paced drain opens go, too (N-284).
 func assumeRestarts(s *rotation.Snapshot, on *pods.OnNode) *pods.OnNode {
-	if len(s.RestartNamespaces) == 0 {
+	paced := s.Governance.Policy.PaceTimeout > 0
+	if len(s.RestartNamespaces) == 0 && (!paced || !slices.ContainsFunc(on.Pods, on.WaitsForOthers)) {
 		return on
 	}
 	budgets := slices.Clone(on.Budgets)
 	for _, pod := range on.Pods {
-		if !pods.IsEvicted(pod) || !s.EscapesBudgets(s.Governance.Policy, pod, on.Budgets) {
+		if !pods.IsEvicted(pod) || !s.EscapesBudgets(s.Governance.Policy, pod, on.Budgets) && !(paced && on.WaitsForOthers(pod)) {
 			continue
 		}
 		for i, b := range budgets {

@@ -1,6 +1,7 @@
 package forecast
 
 import (
+	"iter"
 	"slices"
 	"time"
 
@@ -31,7 +32,7 @@ func newReplicas(pools []*rotation.Snapshot) *replicas {
 			}
 			kept := make([]rotation.Replica, len(all))
 			for i, one := range all {
-				kept[i].Ready, kept[i].Node.Name = !one.Broken, one.Node.Name
+				kept[i].Ready, kept[i].Broken, kept[i].Node.Name = !one.Broken, one.Broken, one.Node.Name
 			}
 			r.broken[owner{key.Namespace, key.Owner}] = kept
 		}
@@ -106,20 +107,42 @@ const mostTried = 100
 // firstThatGetsAlong returns the first eligible NodeClaim that may be drained beside the nodes that are leaving now (N-202), or nil.
 func (f *forecast) firstThatGetsAlong(view *rotation.Snapshot, now time.Time) *simulatedClaim {
 	ahead := view.WithoutStuck(view.Rotations(), now)
-	if slices.ContainsFunc(ahead, func(r *rotation.Rotation) bool { return r.Phase != rotation.PhaseSurge }) { // no node joins (N-201)
+	if f.policy.PaceTimeout == 0 && slices.ContainsFunc(ahead, func(r *rotation.Rotation) bool { return r.Phase != rotation.PhaseSurge }) { // no node joins (N-201)
 		return nil
 	}
-	current := turn{f.groups + 1, f.replicas.departures}
-	for _, c := range f.eligible[:min(len(f.eligible), mostTried)] {
+	current, tried, judged := turn{f.groups + 1, f.replicas.departures}, 0, false
+	for _, c := range f.eligible {
+		if view.IsInOtherZone(&c.NodeClaim, ahead) {
+			if !judged {
+				view.MixZones, judged = f.policy.DeadlinesPress(f.eligibleInTime(now), now), true
+			}
+			if !view.MixZones {
+				continue
+			}
+		}
+		if tried++; tried > mostTried {
+			break
+		}
 		switch {
 		case c.meets == current, f.policy.IsTooLate(&c.NodeClaim, now):
-		case view.WorkloadAtRisk(&c.NodeClaim, now, ahead...) != "" && (len(ahead) > 0 || view.WhyNotDrain(f.policy, &c.NodeClaim, now).Applies()):
+		case view.WorkloadAtRisk(f.policy, &c.NodeClaim, now, ahead...) != "" && (len(ahead) > 0 || view.WhyNotDrain(f.policy, &c.NodeClaim, now).Applies()):
 			c.meets = current
 		case !f.isSurge(c):
 			return c
 		}
 	}
 	return nil
+}
+
+// eligibleInTime yields the nodes that may start now, by deadline.
+func (f *forecast) eligibleInTime(now time.Time) iter.Seq[*rotation.NodeClaim] {
+	return func(yield func(*rotation.NodeClaim) bool) {
+		for _, c := range f.eligible {
+			if !f.policy.IsTooLate(&c.NodeClaim, now) && !yield(&c.NodeClaim) {
+				return
+			}
+		}
+	}
 }
 
 func (f *forecast) isSurge(c *simulatedClaim) bool {

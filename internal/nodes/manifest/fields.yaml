@@ -15,7 +15,7 @@ NodePool:
     template: {metadata: {labels, annotations: {karpenter.sh/do-not-disrupt}}, spec: {expireAfter, terminationGracePeriod, nodeClassRef, requirements, taints}}
   status: {resources}
 NodeClaim:
-  metadata: {<<: *metadata, labels: {karpenter.sh/nodepool}}
+  metadata: {<<: *metadata, labels: {karpenter.sh/nodepool, topology.kubernetes.io/zone}}
   spec: {expireAfter, terminationGracePeriod, nodeClassRef, requirements}
   status: {nodeName, allocatable, capacity, conditions: {type, status, lastTransitionTime}}
 Node:

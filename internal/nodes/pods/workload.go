@@ -33,6 +33,8 @@ type Workload struct {
 	Counted bool
 	// Youngest is when the last of these pods was created.
 	Youngest time.Time
+
+	Members []Member // its pods; only for a paced drain
 }
 
 // DownPod is a pod that is not ready.

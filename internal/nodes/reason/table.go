@@ -198,6 +198,10 @@ var (
 		Code: "awaitingRestart", Scope: OfRotation,
 		Meaning: "A Deployment with one replica was [restarted](workloads.md#single-replicas), and its new pod is not Ready yet. The old pod still runs. After `readyTimeout`, the attempt fails, the old pod stays, and tasuki [freezes the pool](#workloadsnotrecovered).",
 	})
+	Pacing = define(Row{
+		Code: "pacing", Scope: OfRotation,
+		Meaning: "tasuki [evicts the pods in steps](paced-drain.md). The detail names the workload or the budget for which the next step waits.",
+	})
 	AwaitingDrain = define(Row{
 		Code: "awaitingDrain", Scope: OfRotation,
 		Meaning: "Karpenter drains the old node.",
@@ -333,7 +337,12 @@ var (
 	GroupsLimitedByWorkload = define(Row{
 		Code: "GroupsLimitedByWorkload", Scope: Warning,
 		Meaning: "Only in `tasuki plan` and `tasuki init`: a workload without a PodDisruptionBudget has pods on most nodes. These go one at a time, whatever `surge.maxUnavailable` says.",
-		Remedy:  "Give the workload a PodDisruptionBudget.",
+		Remedy:  "Give the workload a PodDisruptionBudget, or use the [paced drain](paced-drain.md).",
+	})
+	EvictionNotAllowed = define(Row{
+		Code: "EvictionNotAllowed", Scope: Warning,
+		Meaning: "The policy asks for a [paced drain](paced-drain.md), but the controller may not evict pods. Karpenter drains each node at once.",
+		Remedy:  "Set `controller.allowEvictions` of the chart to `true`.",
 	})
 	WorkloadDownAgain = define(Row{
 		Code: "WorkloadDownAgain", Scope: Warning,

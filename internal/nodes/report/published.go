@@ -32,6 +32,7 @@ func (o Objects) observer(namespace string) *cluster.Observer {
 	}
 	if c := status.Controller; c != nil {
 		r.Namespace, r.RestartNamespaces = c.Namespace, c.RestartNamespaces
+		r.MayEvict = func() bool { return c.MayEvict }
 	}
 	return r
 }

@@ -19,6 +19,8 @@ const (
 	AnnotationMode          = prefix + "rotation-mode"         // "forceful-fallback" or "surgeless"; absent for a rotation with a surge
 	AnnotationWorkloads     = prefix + "workloads"             // ready replicas before the drain, such as "Deployment/shop/web=3"
 	AnnotationDrainedAt     = prefix + "drained-at"            // RFC 3339, written only if the workloads do not recover at once
+	AnnotationPacedAt       = prefix + "paced-at"              // RFC 3339, when tasuki began to evict the pods itself
+	AnnotationSuccesses     = prefix + "paced-successes"       // how many paced drains in a row have succeeded (N-286)
 	AnnotationLastRotation  = prefix + "last-rotation-at"      // RFC 3339
 	AnnotationLastFailure   = prefix + "last-failure-at"       // RFC 3339
 	AnnotationDurations     = prefix + "recent-durations"      // surge and drain of the last rotations, such as "34s/44s 31s/50s"
@@ -36,6 +38,8 @@ const (
 	AnnotationSurgeClaim  = prefix + "surge-claim"  // name of the surge node's NodeClaim
 	AnnotationRollbackAt  = prefix + "rollback-at"  // RFC 3339, when a rollback began
 	AnnotationRestartedAt = prefix + "restarted-at" // RFC 3339, when Deployments with one replica were restarted
+	AnnotationEvictedAt   = prefix + "evicted-at"   // RFC 3339, the last step of a paced drain, or its start
+	AnnotationEvicted     = prefix + "evicted"      // namespace and name of the first pod of that step
 	AnnotationLastError   = prefix + "last-error"   // why the last attempt failed
 
 	// On the protected Nodes.
@@ -48,7 +52,7 @@ const (
 	AnnotationLeavingAt         = prefix + "leaving-at"           // RFC 3339, when tasuki announced the drain to programs with a hook
 
 	// On other Nodes that are due, beside the label and the taint `noderotation.io/due`.
-	AnnotationAvoidedFor = prefix + "avoided-for" // name of the NodeClaim that is being replaced
+	AnnotationAvoidedFor = prefix + "avoided-for" // name of the NodeClaim that is being replaced, or "NodePool/" and a name
 
 	// On Nodes, by programs that have to move something before a drain (docs/nodes/hooks.md).
 	AnnotationHookPrefix = "pre-drain.noderotation.io/" // followed by a name: a hook, whose value says who owns it

@@ -52,7 +52,11 @@ const (
 
 // judgeAttempt returns the stage in which the attempt is, and what its check says.
 func (r *Underway) judgeAttempt() (stage, verdict, Reason) {
-	for _, st := range stagesBeforeDrain {
+	stages := stagesBeforeDrain
+	if r.Phase == PhasePace {
+		stages = stagesOfPace
+	}
+	for _, st := range stages {
 		switch v, why := st.check(r); {
 		case v == fail && r.Pool.WhyOnHold(r.policy, r.now).Applies(): // N-78
 			return st, takeBack, r.Pool.WhyOnHold(r.policy, r.now)
@@ -108,15 +112,20 @@ func (r *Underway) protectHosts() (plan []Step) {
 	return plan
 }
 
-// handOver begins the restarts or the drain, when no stage has anything against it.
+// handOver begins the restarts, the paced drain or Karpenter's drain, when no stage has anything against it.
 func (r *Underway) handOver(d Decision) Decision {
-	d.Plan = append(d.Plan, r.protectHosts()...)
+	if d.Plan = append(d.Plan, r.protectHosts()...); r.Phase == PhasePace {
+		return r.beginDrain(d)
+	}
 	restart, warnings := r.Pool.singleReplicas(r.policy, r.Old)
 	if r.Phase != PhaseRestart {
 		d.Warnings = warnings
 	}
 	if d.Warnings = append(d.Warnings, r.pullWarnings()...); len(restart) > 0 {
 		return r.continueRestart(d, restart)
+	}
+	if r.policy.PaceTimeout > 0 {
+		return r.beginPace(d)
 	}
 	return r.beginDrain(d)
 }
@@ -141,10 +150,13 @@ func (r *Underway) mustDrainBy() time.Time { return r.policy.mustDrainBy(r.Old, 
 // deadline returns when the time of the attempt is over. A restart has readyTimeout once more, and hooks have their own time.
 func (r *Underway) deadline() time.Time {
 	latest := r.mustDrainBy()
+	if r.Phase == PhasePace {
+		return r.lastHandOver()
+	}
 	if r.Mode != ModeSurge {
 		return latest
 	}
-	if _, missing := r.SurgeHost(); missing != "" && len(r.others) > 0 && !latest.IsZero() {
+	if _, missing := r.SurgeHost(); missing != "" && len(r.others) > 0 && r.policy.PaceTimeout == 0 && !latest.IsZero() {
 		latest = latest.Add(-groupMargin)
 	}
 	return EarlierOf(LaterOf(LaterOf(r.start(), r.restarted.At).Add(r.policy.ReadyTimeout), r.hooksEnd()), latest)
@@ -170,6 +182,9 @@ func recordIsUnreadable(r *Underway) (verdict, Reason) {
 	_, err := r.Started.Past(r.now)
 	if err == nil && r.Phase == PhaseRestart {
 		_, err = r.restarted.Past(r.now)
+	}
+	if err == nil && r.Phase == PhasePace {
+		_, err = r.lastStep.Past(r.now)
 	}
 	if err == nil || r.state != StatePending {
 		return goOn, Reason{}

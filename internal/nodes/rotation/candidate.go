@@ -104,6 +104,7 @@ func (s *Snapshot) SurveyClaims(p *Policy, now time.Time, ahead ...*Rotation) Po
 	}
 	slices.SortFunc(v.candidates, CompareDeadlines)
 	slices.SortFunc(v.heldUp, CompareDeadlines)
+	v.candidates = s.keepZone(p, v.candidates, ahead, now)
 	// Neither must a node that is too large for the quota (N-230). Beside other rotations, a full quota only limits the group.
 	if n := len(s.RefusedPods); n > 0 && n <= maxRefusedNodes && len(ahead) == 0 {
 		if i := slices.IndexFunc(v.candidates, func(c *NodeClaim) bool { return s.whyPlaceholderRefused(c.Name) == "" }); i > 0 {

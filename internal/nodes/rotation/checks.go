@@ -162,7 +162,11 @@ func pauseAfter(code Code, annotation Stamp, pause time.Duration, now time.Time)
 }
 
 func anotherNodeIsBeingRemoved(s *Snapshot, p *Policy, _ *NodeClaim, now time.Time) Reason {
-	if r := s.otherDisruption(nil, 0, now); r.Applies() || !p.Surgeless {
+	var own []string
+	if p.PaceTimeout > 0 { // these count towards maxUnavailable instead (N-285)
+		own = ActiveClaims(s.NodePool.Annotations)
+	}
+	if r := s.otherDisruption(own, 0, now); r.Applies() || !p.Surgeless {
 		return r
 	}
 	for i := range s.NodeClaims { // a broken image must not empty the pool (N-141)
@@ -174,12 +178,12 @@ func anotherNodeIsBeingRemoved(s *Snapshot, p *Policy, _ *NodeClaim, now time.Ti
 }
 
 // otherDisruption returns a reason if more nodes of the pool than tolerated are being disrupted, by tasuki or by anything else. It ignores the
-// node of the given NodeClaim, which may be nil, nodes that are stuck (N-215), and instances that shut down.
-func (s *Snapshot) otherDisruption(ignored *NodeClaim, tolerated int, now time.Time) Reason {
+// nodes of the given NodeClaims, nodes that are stuck (N-215), and instances that shut down.
+func (s *Snapshot) otherDisruption(ignored []string, tolerated int, now time.Time) Reason {
 	var deleted *NodeClaim
 	leaving := 0
 	for i := range s.NodeClaims {
-		if c := &s.NodeClaims[i]; !c.Deleting.IsZero() && !s.IsStuck(c, now) && !c.isShuttingDown() && (ignored == nil || c.Name != ignored.Name) {
+		if c := &s.NodeClaims[i]; !c.Deleting.IsZero() && !s.IsStuck(c, now) && !c.isShuttingDown() && !slices.Contains(ignored, c.Name) {
 			deleted = cmp.Or(deleted, c)
 			leaving++
 		}
@@ -189,7 +193,7 @@ func (s *Snapshot) otherDisruption(ignored *NodeClaim, tolerated int, now time.T
 		if n.DisruptionTaint() == "" {
 			continue
 		}
-		if c := s.ClaimOnNode(name); c != nil && c.Deleting.IsZero() && (ignored == nil || c.Name != ignored.Name) {
+		if c := s.ClaimOnNode(name); c != nil && c.Deleting.IsZero() && !slices.Contains(ignored, c.Name) {
 			disrupted = append(disrupted, name)
 		}
 	}

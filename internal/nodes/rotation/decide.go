@@ -110,7 +110,7 @@ func (s *Snapshot) addPoolState(d Decision, now time.Time) Decision {
 	}
 
 	d.Gauges.StuckNodes = s.StuckNodes(now)
-	d.Warnings = slices.Concat(d.Warnings, v.warn, StuckFindings(d.Gauges.StuckNodes), s.UncheckedFindings())
+	d.Warnings = slices.Concat(d.Warnings, v.warn, StuckFindings(d.Gauges.StuckNodes), s.UncheckedFindings(), p.PaceFindings())
 	for _, c := range v.heldUp {
 		w := s.WhyHeldUp(p, c, now)
 		if w.Passes || w.Code == reason.WorkloadAtRisk && d.Gauges.InProgress+len(s.Elsewhere) > 0 && len(d.Gauges.StuckNodes) == 0 { // nobody has to act (N-260)
@@ -167,7 +167,7 @@ func (s *Snapshot) nextWrites(now time.Time) Decision {
 // follow after this plan has been written. If there is no plan, it returns the decision about the first rotation with a problem.
 func (s *Snapshot) continueRotations(p *Policy, rotations []*Rotation, now time.Time) Decision {
 	var all Decision
-	for i, r := range s.Underway(rotations, now) {
+	for i, r := range s.Underway(oldestPaceFirst(rotations), now) {
 		d := r.Decide()
 		if slices.Contains(s.Stalled, d.Active) {
 			d.Plan = nil

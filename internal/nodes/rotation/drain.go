@@ -60,6 +60,18 @@ func (r *Underway) oldIsGone() bool {
 
 // beginDrain adds the steps that record the drain, delete the placeholder and then delete the NodeClaim, in this order (N-60).
 func (r *Underway) beginDrain(d Decision) Decision {
+	f := r.surgeFacts()
+	recorded := f
+	if r.Phase == PhasePace { // the NodePool has the rest since the pace began
+		f.Unpaced, recorded = r.listUnpaced(), r.facts()
+	}
+	d.Plan = slices.Concat(d.Plan, r.recordDrainOnce(recorded), []Step{r.markDraining(f)}, r.deleteClaim(f))
+	d.Reason = Reason{Code: reason.AwaitingDrain}
+	return d
+}
+
+// surgeFacts describes the surge at the moment when it takes over.
+func (r *Underway) surgeFacts() Facts {
 	f := Facts{NodeClaim: r.Claim, Node: r.node, Mode: r.Mode}
 	if host, _ := r.SurgeHost(); r.Mode == ModeSurge {
 		// The API server sets the creation times, and its clock may be behind ours. If the placeholder seems
@@ -70,9 +82,7 @@ func (r *Underway) beginDrain(d Decision) Decision {
 		}
 		f.SurgeNode, f.SurgeWait, f.SurgePath = host.Name, max(0, r.now.Sub(r.start()).Truncate(time.Second)), r.Pool.surgePath(host, start)
 	}
-	d.Plan = slices.Concat(d.Plan, r.recordDrainOnce(f), []Step{r.markDraining(f)}, r.deleteClaim(f))
-	d.Reason = Reason{Code: reason.AwaitingDrain}
-	return d
+	return f
 }
 
 func (r *Underway) recordDrainOnce(f Facts) []Step {

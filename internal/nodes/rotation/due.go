@@ -41,12 +41,19 @@ func (r *Underway) avoids(node string) bool {
 	return r.Placeholder.Insists && r.Pool.Nodes[node].Labels[placeholder.LabelDue] != ""
 }
 
+// poolAsOwner is the owner of marks that stay until the last rotation of a NodePool ends. No NodeClaim can have this name.
+func poolAsOwner(pool string) string { return string(KindNodePool) + "/" + pool }
+
 func (r *Underway) markDue(nodes []Node) (plan []Step) {
+	owner := r.Claim
+	if r.policy.PaceTimeout > 0 { // rotations overlap, and each would take the marks from the next
+		owner = poolAsOwner(r.Pool.NodePool.Name)
+	}
 	for _, n := range nodes {
 		if n.avoidedFor() == "" {
 			taints := append(withoutDueTaint(n.Taints), corev1.Taint{Key: placeholder.LabelDue, Effect: corev1.TaintEffectPreferNoSchedule})
 			plan = append(plan, Step{
-				Act: ActMarkDue, On: n.Object, Set: map[string]string{AnnotationAvoidedFor: r.Claim}, Due: &DueMark{Labelled: true, Taints: taints},
+				Act: ActMarkDue, On: n.Object, Set: map[string]string{AnnotationAvoidedFor: owner}, Due: &DueMark{Labelled: true, Taints: taints},
 				Optional: true, Facts: Facts{NodeClaim: r.Claim, Node: n.Name},
 			})
 		}
@@ -54,10 +61,29 @@ func (r *Underway) markDue(nodes []Node) (plan []Step) {
 	return plan
 }
 
+// releaseRoom returns the steps that delete the placeholders. With a paced drain, other rotations create theirs while the pods move. So first the
+// label keeps these away from the surge nodes (N-285).
+func (r *Underway) releaseRoom() (plan []Step) {
+	hosts, _ := r.SurgeHosts()
+	for _, n := range hosts {
+		if r.policy.PaceTimeout > 0 && r.policy.NodesAtATime(len(r.Pool.NodeClaims)) > 1 && n.avoidedFor() == "" && !r.Pool.OnlyTimes {
+			plan = append(plan, Step{
+				Act: ActMarkDue, On: n.Object, Set: map[string]string{AnnotationAvoidedFor: r.Claim}, Due: &DueMark{Labelled: true, Taints: n.Taints},
+				Facts: Facts{NodeClaim: r.Claim, Node: n.Name},
+			})
+		}
+	}
+	return append(plan, r.deletePlaceholder()...)
+}
+
 // unmarkDue returns the steps that remove the marks of this rotation. If one fails, the sweep repeats it.
 func (r *Underway) unmarkDue() (plan []Step) {
+	owners := []string{r.Claim}
+	if len(ActiveClaims(r.Pool.NodePool.Annotations)) <= 1 {
+		owners = append(owners, poolAsOwner(r.Pool.NodePool.Name))
+	}
 	for _, name := range slices.Sorted(maps.Keys(r.Pool.Nodes)) {
-		if n := r.Pool.Nodes[name]; n.avoidedFor() == r.Claim {
+		if n := r.Pool.Nodes[name]; slices.Contains(owners, n.avoidedFor()) {
 			step := unmarkDue(n)
 			step.Optional = true
 			plan = append(plan, step)

@@ -14,11 +14,15 @@ import (
 )
 
 // With maxUnavailable, the nodes of a pool are replaced in groups (docs/adr/0015-replace-nodes-in-groups.md). First, each node of the group
-// gets its surge. Then all of them are drained. The next group starts when they are gone.
+// gets its surge. Then all of them are drained. The next group starts when they are gone. With a paced drain, each node goes on by itself,
+// and the next one takes its place (N-285).
 
-// othersDrain reports whether another node of the group is being drained, or its rotation is rolled back.
+// othersDrain reports whether another node of the group is being drained, or its rotation is rolled back. With a paced drain, only a node
+// without a surge counts, because a label keeps the room of the others.
 func (r *Underway) othersDrain() bool {
-	return slices.ContainsFunc(r.others, func(o *Rotation) bool { return !o.needsPlaceholder && o.node != "" })
+	return slices.ContainsFunc(r.others, func(o *Rotation) bool {
+		return !o.needsPlaceholder && o.node != "" && (r.policy.PaceTimeout == 0 || o.Mode != ModeSurge)
+	})
 }
 
 // NodesAtATime returns how many nodes of a pool may be replaced at the same time (N-200). The argument is the number of its nodes, or 0 if that
@@ -66,7 +70,9 @@ func (s *Snapshot) groupIsOpen(p *Policy, all []*Rotation, now time.Time) bool {
 		return false
 	}
 	group := s.WithoutStuck(all, now)
-	isLeaving := func(r *Rotation) bool { return !r.needsPlaceholder || r.announced.Value != "" || r.Mode != ModeSurge }
+	isLeaving := func(r *Rotation) bool {
+		return r.Mode != ModeSurge || p.PaceTimeout == 0 && (!r.needsPlaceholder || r.announced.Value != "")
+	}
 	return len(group) == 0 || len(group) < s.GroupLimit(p, now).Nodes && !slices.ContainsFunc(group, isLeaving)
 }
 
@@ -108,7 +114,7 @@ func (s *Snapshot) inUseWithSurges(group []*Rotation) corev1.ResourceList {
 // node could take the room of the pods that move (N-201).
 func (r *Underway) whyGroupHoldsDrain() Reason {
 	for _, o := range r.others {
-		if o.awaitsSurge() {
+		if o.awaitsSurge() && r.policy.PaceTimeout == 0 {
 			return Reason{Code: reason.AwaitingGroup, Message: fmt.Sprintf("NodeClaim %s of the same group has no new node yet", o.Claim)}
 		}
 	}

@@ -16,9 +16,12 @@ import (
 // ready pods (N-29). Such a node is left for later as long as it has another chance. The pods of the rotations in ahead move first.
 func (s *Snapshot) WhyNotDrain(p *Policy, c *NodeClaim, now time.Time, ahead ...*Rotation) Reason {
 	blockers := s.BlockersOf(p, c, now)
+	if len(blockers) > 0 && p.Paces(c, now) && s.podsMoveBeside(ahead) { // they keep the budgets closed most of the time
+		blockers = pods.Lasting(blockers)
+	}
 	r := Reason{Code: reason.DrainBlocked, Passes: len(pods.Lasting(blockers)) == 0}
 	if r.Message, r.Until = JoinBlockers(blockers), s.protectionEnds(c, now); r.Message == "" {
-		r = Reason{Code: reason.WorkloadAtRisk, Message: s.whyWorkloadIsAtRisk(c, now, ahead...)}
+		r = Reason{Code: reason.WorkloadAtRisk, Message: s.whyWorkloadIsAtRisk(p, c, now, ahead...)}
 	}
 	if r.Message == "" {
 		return Reason{}
@@ -64,7 +67,11 @@ func (s *Snapshot) BlockersOf(p *Policy, c *NodeClaim, now time.Time) []pods.Blo
 	var active []*corev1.Pod
 	var alone []pods.Blocker
 	on, stranded := s.OnNode(c.NodeName), s.StrandedOn(c)
-	doubtful := on.MayBlock(c.GracePeriod)
+	paced, grace := p.Paces(c, now), c.GracePeriod
+	if paced { // then no pod is deleted without an eviction
+		grace = nil
+	}
+	doubtful := on.MayBlock(grace)
 	if len(stranded.Why) > 0 {
 		doubtful = on.Pods
 	}
@@ -81,6 +88,9 @@ func (s *Snapshot) BlockersOf(p *Policy, c *NodeClaim, now time.Time) []pods.Blo
 		}
 		if !protected && s.EscapesBudgets(p, pod, on.Budgets) {
 			continue // it is not evicted, so no PodDisruptionBudget matters
+		}
+		if !protected && paced && on.WaitsForOthers(pod) {
+			continue // its budget decides when they have moved (N-284)
 		}
 		active = append(active, pod)
 		if p.WaitForPods && !protected && metav1.GetControllerOf(pod) == nil {
@@ -101,7 +111,7 @@ func (s *Snapshot) BlockersOf(p *Policy, c *NodeClaim, now time.Time) []pods.Blo
 	// A hook moves the pods of its owner, so their PodDisruptionBudget decides only after that (N-191).
 	node := s.Nodes[c.NodeName]
 	budgets := slices.DeleteFunc(slices.Clone(on.Budgets), func(b pods.Budget) bool { return node.hasHookFrom(b.Namespace) })
-	return slices.Concat(pods.EvictionBlockers(active, budgets, now), pods.BypassedBudgets(active, budgets, c.GracePeriod), alone)
+	return slices.Concat(pods.EvictionBlockers(active, budgets, now), pods.BypassedBudgets(active, budgets, grace), alone)
 }
 
 // protectionEnds returns when the first do-not-disrupt on the node of c ends by itself, or the zero time.
@@ -116,14 +126,44 @@ func (s *Snapshot) protectionEnds(c *NodeClaim, now time.Time) (ends time.Time) 
 
 // WorkloadAtRisk says which workload must not lose its pods on the node of c now, or returns "". It is about workloads
 // with other pods. If a PodDisruptionBudget selects the pod, that decides instead.
-func (s *Snapshot) WorkloadAtRisk(c *NodeClaim, now time.Time, ahead ...*Rotation) string {
-	if why := s.sharedBudget(c, ahead); why != "" {
-		return why
-	}
-	if len(ahead) == 0 { // else the drains of the group may be the cause
+func (s *Snapshot) WorkloadAtRisk(p *Policy, c *NodeClaim, now time.Time, ahead ...*Rotation) string {
+	if !s.podsMoveBeside(ahead) && !c.isPaced() { // else these drains may be the cause
 		if why := s.WhyLastWorkloadsAreDown(now); why != "" {
 			return why
 		}
+	}
+	own := s.OnNode(c.NodeName)
+	isUp := func(r Replica) bool { return r.Ready }
+	if !p.Paces(c, now) {
+		if why := s.whyDrainsCollide(c, ahead); why != "" {
+			return why
+		}
+	} else if s.podsMoveBeside(ahead) { // the pace waits for the pods that are on their way
+		isUp = func(r Replica) bool { return !r.Broken }
+	} else {
+		isUp = func(r Replica) bool { return r.Ready || s.isLeaving(r.Node) }
+	}
+	for _, pod := range own.Unguarded {
+		others, ready := 0, 0
+		for _, r := range s.replicasOf(pod) {
+			if r.Node.Name == c.NodeName {
+				continue
+			}
+			if others++; isUp(r) {
+				ready++
+			}
+		}
+		if unready := others - ready; 4*unready > others { // a Deployment allows a quarter, too, unless it says otherwise
+			return fmt.Sprintf("%s has %d of %d other pods ready, and no PodDisruptionBudget", workloadOf(pod), ready, others)
+		}
+	}
+	return ""
+}
+
+// whyDrainsCollide says which budget or workload c shares with a node that is leaving, or returns "". Karpenter would evict the pods of both at once.
+func (s *Snapshot) whyDrainsCollide(c *NodeClaim, ahead []*Rotation) string {
+	if why := s.sharedBudget(c, ahead); why != "" {
+		return why
 	}
 	own := s.OnNode(c.NodeName)
 	if len(own.Unguarded) == 0 {
@@ -135,25 +175,24 @@ func (s *Snapshot) WorkloadAtRisk(c *NodeClaim, now time.Time, ahead ...*Rotatio
 			return fmt.Sprintf(leaving, workloadOf(pod), o.node)
 		}
 	}
+	isDrained := func(n Node) bool {
+		isPaced := func(r RotationElsewhere) bool { return slices.Contains(r.Paced, n.Claim) }
+		return s.isLeaving(n) || slices.ContainsFunc(ahead, func(o *Rotation) bool { return o.node != "" && o.node == n.Name }) ||
+			!c.isPaced() && slices.ContainsFunc(s.Elsewhere, isPaced) // two paced nodes would wait for each other
+	}
 	for _, pod := range own.Unguarded {
-		others, ready := 0, 0
 		for _, r := range s.replicasOf(pod) {
-			if r.Node.Name == c.NodeName {
-				continue
-			}
-			if s.isLeaving(r.Node) || slices.ContainsFunc(ahead, func(o *Rotation) bool { return o.node != "" && o.node == r.Node.Name }) {
+			if r.Node.Name != c.NodeName && isDrained(r.Node) {
 				return fmt.Sprintf(leaving, workloadOf(pod), r.Node.Name)
 			}
-			others++
-			if r.Ready {
-				ready++
-			}
-		}
-		if unready := others - ready; 4*unready > others { // a Deployment allows a quarter, too, unless it says otherwise
-			return fmt.Sprintf("%s has %d of %d other pods ready, and no PodDisruptionBudget", workloadOf(pod), ready, others)
 		}
 	}
 	return ""
+}
+
+// podsMoveBeside reports whether there are rotations ahead, or paced drains in other pools.
+func (s *Snapshot) podsMoveBeside(ahead []*Rotation) bool {
+	return len(ahead) > 0 || slices.ContainsFunc(s.Elsewhere, func(r RotationElsewhere) bool { return len(r.Paced) > 0 })
 }
 
 func workloadOf(pod *corev1.Pod) pods.Workload {

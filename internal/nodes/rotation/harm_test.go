@@ -96,7 +96,7 @@ func TestWorkloadNeedsOtherReadyPods(t *testing.T) {
 		for i := range tt.ready + tt.unready {
 			w.Replicas = append(w.Replicas, Replica{Owner: "web", Ready: i < tt.ready, Node: Node{Object: Object{Name: fmt.Sprint("elsewhere-", i)}}})
 		}
-		if waits := w.WorkloadAtRisk(w.ClaimNamed("blue-a"), w.Now) != ""; waits != tt.waits {
+		if waits := w.WorkloadAtRisk(w.Governance.Policy, w.ClaimNamed("blue-a"), w.Now) != ""; waits != tt.waits {
 			t.Errorf("%d ready and %d other pods: it waits %t", tt.ready, tt.unready, waits)
 		}
 	}

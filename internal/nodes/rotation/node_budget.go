@@ -3,6 +3,8 @@ package rotation
 import (
 	"fmt"
 	"time"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 )
 
 // NodeBudget is a disruption budget of a NodePool that has no reasons and allows at least one node (N-210).
@@ -32,6 +34,9 @@ func (l GroupLimit) Cause() string {
 // no budget keeps a node from expiring.
 func (s *Snapshot) GroupLimit(p *Policy, now time.Time) GroupLimit {
 	limit := GroupLimit{Nodes: p.NodesAtATime(s.countNodesWithoutSurges(now))}
+	if p.PaceTimeout > 0 { // a broken image reaches few nodes (N-286)
+		limit.Nodes = min(limit.Nodes, 1+s.NodePool.pacedSuccesses(p, now))
+	}
 	size, broken := s.CountForBudgets(now)
 	for i, b := range s.NodePool.NodeBudgets {
 		if allowed := max(1, b.Allows(size)-broken); allowed < limit.Nodes {
@@ -89,7 +94,16 @@ func (n *NodePool) nextBudgetChange(now time.Time) (next time.Time) {
 // whyGroupIsFull returns a reason if the drain would be one disruption too many (N-203).
 func (r *Underway) whyGroupIsFull() Reason {
 	limit := r.Pool.GroupLimit(r.policy, r.now)
-	why := r.Pool.otherDisruption(r.Old, limit.Nodes-1, r.now)
+	tolerated := limit.Nodes - 1
+	for _, o := range r.others {
+		if o.Phase != PhasePace {
+			continue
+		}
+		if tolerated--; tolerated < 0 {
+			return Reason{Code: reason.Disruption, Message: fmt.Sprintf("tasuki moves the pods of NodeClaim %s%s", o.Claim, limit.Cause())}
+		}
+	}
+	why := r.Pool.otherDisruption([]string{r.Claim}, tolerated, r.now)
 	if why.Applies() {
 		why.Message += limit.Cause()
 	}

@@ -19,7 +19,8 @@ func (r *Underway) createPlaceholders(q request) []Step {
 	var plan []Step
 	if !r.Pool.OnlyTimes {
 		due := r.nodesToAvoid()
-		set, plan = r.Pool.placeholdersFor(r.policy, r.Old, q, len(due) > 0), r.markDue(due)
+		avoids := len(due) > 0 || r.policy.PaceTimeout > 0 && len(r.others) > 0 // see releaseRoom
+		set, plan = r.Pool.placeholdersFor(r.policy, r.Old, q, avoids), r.markDue(due)
 	}
 	f := Facts{NodeClaim: r.Claim, Node: r.node, Reason: q.why, Relaxed: q.relaxed, Again: len(r.Placeholders) > 0}
 	return append(append(plan, r.deletePlaceholder()...),

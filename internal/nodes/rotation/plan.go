@@ -29,13 +29,17 @@ const (
 	ActRestartDeployment  Act = "restartDeployment"  // Deployment with one replica: its new pod starts on another node
 	ActAwaitPods          Act = "awaitPods"          // Node: cordon it until its jobs have ended; no rotation is under way
 	ActAnnounceDrain      Act = "announceDrain"      // Node: tell the programs with a hook that it is leaving
+	ActRecordPace         Act = "recordPace"         // NodePool: record the workloads before a paced drain
+	ActBeginPace          Act = "beginPace"          // NodeClaim: from now on no placeholder is needed
+	ActMarkStep           Act = "markStep"           // NodeClaim: evictions follow
+	ActEvictPod           Act = "evictPod"           // Pod of a workload
 	ActRecordSurgeClaim   Act = "recordSurgeClaim"   // NodeClaim: record which NodeClaim takes over
 	ActRecordDraining     Act = "recordDraining"     // NodePool: record the drain; from now on the rotation counts as a success
 	ActMarkDraining       Act = "markDraining"       // NodeClaim
 	ActRecordDrained      Act = "recordDrained"      // NodePool: the node is gone, but its workloads have not recovered
 	ActDeletePlaceholder  Act = "deletePlaceholder"  // Pods: delete them and check that they are gone
 	ActDeleteNodeClaim    Act = "deleteNodeClaim"    // NodeClaim: Karpenter drains the node
-	ActStopPool           Act = "stopPool"           // NodePool: freeze it, because a restarted Deployment did not come up
+	ActStopPool           Act = "stopPool"           // NodePool: freeze it, because a new pod did not come up
 	ActBeginRollback      Act = "beginRollback"      // NodeClaim: from now on the attempt can only be rolled back
 	ActDeleteSurge        Act = "deleteSurge"        // NodeClaim of the surge node, in a rollback
 	ActUnprotectNode      Act = "unprotectNode"      // Node: remove only what tasuki has set
@@ -88,6 +92,7 @@ type Facts struct {
 	Reason       string // why the attempt has failed
 	Kept         string // why a rollback did not delete the surge node
 	Workload     string // that is restarted
+	Unpaced      string // the pods that a paced drain had no time for
 	Hooks        string // that are left on the Node
 	Again        bool   // the placeholders replace others
 	Relaxed      bool   // Karpenter could launch no node for those
@@ -107,7 +112,7 @@ type Facts struct {
 	Deadline     time.Time
 	RetryCount   int
 	BackoffUntil time.Time
-	Timeout      time.Duration // readyTimeout, or preDrainTimeout
+	Timeout      time.Duration // readyTimeout, preDrainTimeout, or that of a paced drain
 }
 
 // Outcome says how a rotation ended. It is a label of the metric completed_total.

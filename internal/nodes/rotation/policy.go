@@ -40,6 +40,9 @@ type Policy struct {
 	MaxUnavailable        int // nodes of a pool that are replaced at a time (N-200)
 	MaxUnavailablePercent int // the same, as a share of the pool
 
+	PaceTimeout time.Duration // how long tasuki evicts the pods of a node itself (N-280); 0 without a paced drain
+	PaceRefused bool          // the policy asks for one, but the controller may not evict pods
+
 	PullTimeout  time.Duration // how long a drain waits for images (N-221); 0 without prePull
 	PullEstimate time.Duration // how long that is expected to take
 
@@ -148,7 +151,11 @@ func (p *Policy) SurgeTime() time.Duration {
 
 // latestStart returns when a rotation of c has to start so that it is expected to end inside the window.
 func (p *Policy) latestStart(o window.Occurrence, c *NodeClaim) time.Time {
-	return o.End.Add(-AddDurations(p.SurgeTime(), p.DrainTime(c.GracePeriod)))
+	needed := AddDurations(p.SurgeTime(), p.DrainTime(c.GracePeriod))
+	if p.PaceTimeout > 0 { // else the last node would leave no time to the pace (N-283)
+		needed = AddDurations(needed, min(p.PaceTimeout, p.DrainTime(c.GracePeriod)))
+	}
+	return o.End.Add(-needed)
 }
 
 // IsTooLate reports whether the rotation of c is expected to end after the open window although the policy does not want that
@@ -251,4 +258,16 @@ func (p *Policy) MustSkipSurge(c *NodeClaim, now time.Time) bool {
 // fallbackLead is t_rot with at most one hour for the drain. With a grace period of a day, a surge still has time on the last day.
 func (p *Policy) fallbackLead(c *NodeClaim) time.Duration {
 	return AddDurations(p.ReadyTimeout, min(LongestDrain(c.GracePeriod), LongestDrain(nil)))
+}
+
+// Paces reports whether a rotation of c that starts now has a paced drain.
+func (p *Policy) Paces(c *NodeClaim, now time.Time) bool {
+	return p.PaceTimeout > 0 && !p.MustSkipSurge(c, now)
+}
+
+// WithoutPace returns a copy of the policy that leaves the whole drain to Karpenter.
+func (p *Policy) WithoutPace() *Policy {
+	plain := *p
+	plain.PaceTimeout = 0
+	return &plain
 }

@@ -79,6 +79,7 @@ type (
 	WorkloadNamed struct {
 		Kind, Namespace, Name string
 		ReadyBefore           int
+		WithMembers           bool // it lists all pods instead
 	}
 
 	// PeersIn asks for the pods that a selector selects. The namespace "" means all.
@@ -154,7 +155,7 @@ func (s *Snapshot) volumesFor(some []*corev1.Pod) pods.Volumes {
 // workloadNow returns the state of a workload, and whether it exists. One that was deleted wants no replica. Ready is of the time before
 // the drain, or 0.
 func (s *Snapshot) workloadNow(before pods.Workload) (pods.Workload, bool) {
-	if w := s.Reads.Workloads.Get(WorkloadNamed{before.Kind, before.Namespace, before.Name, before.Ready}, s.needs); w != nil {
+	if w := s.Reads.Workloads.Get(WorkloadNamed{before.Kind, before.Namespace, before.Name, before.Ready, false}, s.needs); w != nil {
 		return *w, true
 	}
 	return pods.Workload{}, false

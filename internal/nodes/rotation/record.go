@@ -21,6 +21,7 @@ const (
 	PhaseSurge    Phase = "surge"    // waits until the surge is ready
 	PhaseRestart  Phase = "restart"  // waits until Deployments with one replica have left the old node
 	PhaseHooks    Phase = "hooks"    // waits until programs have moved something off the old node
+	PhasePace     Phase = "pace"     // tasuki evicts the pods in steps
 	PhaseDrain    Phase = "drain"    // Karpenter drains the old node
 	PhaseVerify   Phase = "verify"   // waits until the workloads have recovered
 	PhaseRollback Phase = "rollback" // undoes an attempt, instead of the drain
@@ -38,6 +39,8 @@ type Rotation struct {
 	SurgeClaim   string
 
 	Started, restarted, announced, rolledBack, DrainBegan, DrainEnded Stamp
+
+	PaceBegan, lastStep Stamp
 
 	state         string // of the NodeClaim
 	rollingBack   bool
@@ -59,11 +62,16 @@ type Rotation struct {
 // anchorSet lists the annotations of the NodePool that are removed when a rotation ends. The anchor is first.
 var anchorSet = []string{
 	AnnotationActive, AnnotationActiveState, AnnotationDrainingAt, AnnotationSurgeWait, AnnotationSurgePath, AnnotationMode,
-	AnnotationWorkloads, AnnotationDrainedAt,
+	AnnotationWorkloads, AnnotationDrainedAt, AnnotationPacedAt,
 }
 
 // attemptSet lists the annotations of the NodeClaim that are removed when an attempt ends.
 var attemptSet = []string{AnnotationStartedAt, AnnotationSurgeClaim, AnnotationRollbackAt, AnnotationRestartedAt}
+
+// attemptKeys returns attemptSet, and what a paced drain has added.
+func (c *NodeClaim) attemptKeys() []string {
+	return slices.Concat(attemptSet, keysPresent(c.Annotations, AnnotationEvictedAt, AnnotationEvicted))
+}
 
 // MostRotations is how many nodes of a NodePool can be replaced at the same time.
 const MostRotations = 20
@@ -151,7 +159,7 @@ func (s *Snapshot) readRotation(n slot) *Rotation {
 	r := &Rotation{
 		slot: n, Claim: a[n.key(AnnotationActive)], Mode: a[n.key(AnnotationMode)], drainRecorded: a[n.key(AnnotationActiveState)] == StateDraining,
 		DrainBegan: readStamp(a, n.key(AnnotationDrainingAt)), DrainEnded: readStamp(a, n.key(AnnotationDrainedAt)),
-		surgePath: a[n.key(AnnotationSurgePath)], workloads: readWorkloads(a[n.key(AnnotationWorkloads)]),
+		surgePath: a[n.key(AnnotationSurgePath)], workloads: readWorkloads(a[n.key(AnnotationWorkloads)]), PaceBegan: readStamp(a, n.key(AnnotationPacedAt)),
 	}
 	r.surgeWait, _ = time.ParseDuration(a[n.key(AnnotationSurgeWait)]) // it does not change the outcome
 	if r.Mode != ModeFallback && r.Mode != ModeSurgeless {
@@ -161,10 +169,10 @@ func (s *Snapshot) readRotation(n slot) *Rotation {
 	if c := r.Old; c != nil {
 		r.node, r.state, r.SurgeClaim = c.NodeName, c.RotationState(), c.SurgeClaim()
 		r.Started, r.restarted = readStamp(c.Annotations, AnnotationStartedAt), readStamp(c.Annotations, AnnotationRestartedAt)
-		r.announced = s.Nodes[r.node].leavingAt()
+		r.announced, r.lastStep = s.Nodes[r.node].leavingAt(), readStamp(c.Annotations, AnnotationEvictedAt)
 		r.rolledBack = readStamp(c.Annotations, AnnotationRollbackAt)
 		_, r.rollingBack = c.Annotations[AnnotationRollbackAt]
-		r.needsPlaceholder = r.needsPlaceholder && !r.rollingBack && r.restarted.Value == "" && c.Deleting.IsZero()
+		r.needsPlaceholder = r.needsPlaceholder && !r.rollingBack && r.restarted.Value == "" && r.lastStep.Value == "" && c.Deleting.IsZero()
 	}
 	r.Placeholder = r.furthestBehind()
 	r.findHosts(s)
@@ -183,6 +191,8 @@ func (r *Rotation) recordedPhase() Phase {
 		return PhaseFinish
 	case r.state == StateFailed, r.state == StatePending && r.rollingBack:
 		return PhaseRollback
+	case r.state == StatePending && r.Mode == ModeSurge && r.lastStep.Value != "":
+		return PhasePace
 	case r.state == StatePending && r.Mode == ModeSurge && r.restarted.Value != "":
 		return PhaseRestart // also while it waits for a hook that has appeared since
 	case r.Mode != ModeSurge, r.announced.Value != "":
@@ -283,6 +293,54 @@ func (r *Underway) recordDraining(f Facts) Step {
 	return Step{Act: ActRecordDraining, On: r.Pool.NodePool.Object, Set: set, Facts: f}
 }
 
+// recordPace returns the steps that record what the pods have to come back to, and then begin the phase.
+func (r *Underway) recordPace(f Facts, workloads []pods.Workload) []Step {
+	pool := Step{Act: ActRecordPace, On: r.Pool.NodePool.Object, Set: map[string]string{}, Facts: f}
+	for documented, value := range map[string]string{
+		AnnotationPacedAt: FormatTime(r.now), AnnotationSurgeWait: f.SurgeWait.String(), AnnotationSurgePath: f.SurgePath, AnnotationWorkloads: formatWorkloads(workloads),
+	} {
+		if key := r.slot.key(documented); value != "" && value != r.Pool.NodePool.Annotations[key] { // a crash can have come between the two steps
+			pool.Set[key] = value
+		}
+	}
+	claim := r.withSurgeClaim(r.markClaim(ActBeginPace, AnnotationEvictedAt, FormatTime(r.now)))
+	claim.Facts = f
+	return append(stepIf(pool, len(pool.Set) > 0), claim)
+}
+
+// markStep returns the write before the evictions of a step. They are not conditional on the rotation, but this is.
+func (r *Underway) markStep(firstPod string) Step {
+	step := r.markClaim(ActMarkStep, AnnotationEvictedAt, FormatTime(r.now))
+	step.Set[AnnotationEvicted] = firstPod
+	return step
+}
+
+// isPaced reports whether tasuki has begun to evict the pods of the NodeClaim.
+func (c *NodeClaim) isPaced() bool { return c.Annotations[AnnotationEvictedAt] != "" }
+
+// lastEvicted returns the first pod of the last step, or "" before the first step.
+func (r *Rotation) lastEvicted() string { return r.Old.Annotations[AnnotationEvicted] }
+
+// podsLeftFrom returns when the first pods of the old node may have left.
+func (r *Rotation) podsLeftFrom() Stamp {
+	if r.PaceBegan.Value != "" {
+		return r.PaceBegan
+	}
+	return r.DrainBegan
+}
+
+// successesLast is how long after its cooldown a pool keeps its width. The next window may bring another image.
+const successesLast = time.Hour
+
+// pacedSuccesses returns how many paced drains in a row have just succeeded. What cannot be read counts as none.
+func (n *NodePool) pacedSuccesses(p *Policy, now time.Time) int {
+	count, _ := strconv.Atoi(n.Annotations[AnnotationSuccesses])
+	if count <= 0 || !now.Before(n.LastRotation().At.Add(p.CooldownAfter).Add(successesLast)) {
+		return 0
+	}
+	return min(count, MostRotations)
+}
+
 func (r *Underway) recordWorkloads(set map[string]string) {
 	if text := formatWorkloads(r.workloadsToVerify()); text != "" {
 		set[r.slot.key(AnnotationWorkloads)] = text
@@ -330,6 +388,7 @@ func (r *Underway) removeAnchor(f Facts) Step {
 func (r *Underway) recordFailure(at time.Time) Step {
 	step := r.removeAnchor(Facts{})
 	step.Set = map[string]string{AnnotationLastFailure: FormatTime(at)}
+	step.Clear = append(step.Clear, keysPresent(r.Pool.NodePool.Annotations, AnnotationSuccesses)...)
 	return step
 }
 
@@ -340,9 +399,14 @@ func (r *Underway) recordOutcome(f Facts, timed bool) Step {
 	if f.Outcome == NotRecovered {
 		step.Set[AnnotationNotRecovered] = f.Reason
 	}
+	if f.Outcome == Success && r.PaceBegan.Value != "" {
+		step.Set[AnnotationSuccesses] = strconv.Itoa(r.Pool.NodePool.pacedSuccesses(r.policy, r.now) + 1)
+	} else {
+		step.Clear = append(step.Clear, keysPresent(r.Pool.NodePool.Annotations, AnnotationSuccesses)...)
+	}
 	if text := formatWorkloads(r.workloadsToRemember()); text != "" && f.Outcome == Success {
 		step.Set[AnnotationLastWorkloads] = text
-		if began, _ := r.DrainBegan.Past(r.now); began.IsZero() {
+		if began, _ := r.podsLeftFrom().Past(r.now); began.IsZero() {
 			step.Clear = append(step.Clear, keysPresent(r.Pool.NodePool.Annotations, AnnotationLastDrain)...)
 		} else if !r.followsOthers() {
 			step.Set[AnnotationLastDrain] = FormatTime(began)
@@ -371,7 +435,7 @@ func (r *Underway) markPending() Step {
 // withSurgeClaim lets a step also record the NodeClaim of the surge node, if that is new. A rollback needs this record to know
 // what it may delete after the placeholder is gone.
 func (r *Underway) withSurgeClaim(step Step) Step {
-	if surge := r.placeholderClaim(); surge != nil && r.unscheduledPlaceholders() == 0 && surge.Name != r.SurgeClaim && r.otherOwnerOfNode(surge.NodeName) == "" && r.Phase != PhaseRestart {
+	if surge := r.placeholderClaim(); surge != nil && r.unscheduledPlaceholders() == 0 && surge.Name != r.SurgeClaim && r.otherOwnerOfNode(surge.NodeName) == "" && !r.hasReleasedRoom() {
 		step.Set[AnnotationSurgeClaim] = surge.Name
 	}
 	return step
@@ -392,13 +456,13 @@ func (r *Underway) markRestarted() Step {
 func (r *Underway) markDraining(f Facts) Step {
 	step := r.withSurgeClaim(r.markClaim(ActMarkDraining, AnnotationState, StateDraining))
 	if step.Facts = f; r.Mode != ModeSurge {
-		step.Clear = keysPresent(r.Old.Annotations, attemptSet...)
+		step.Clear = keysPresent(r.Old.Annotations, r.Old.attemptKeys()...)
 	}
 	return step
 }
 
 func (r *Rotation) markExpired() Step {
-	return r.markClaim(ActMarkExpired, AnnotationState, StateExpired, attemptSet...)
+	return r.markClaim(ActMarkExpired, AnnotationState, StateExpired, r.Old.attemptKeys()...)
 }
 
 // checkClaim returns a step that writes the state of the NodeClaim again. It changes nothing, but it is refused if the NodeClaim has
@@ -427,14 +491,14 @@ func (r *Underway) beginRollback(surge *NodeClaim, reason string) Step {
 
 func (r *Underway) markFailed(f Facts) Step {
 	return Step{
-		Act: ActMarkFailed, On: r.Old.Object, Facts: f, Clear: slices.Concat(attemptSet, keysPresent(r.Old.Annotations, requestSet...)),
+		Act: ActMarkFailed, On: r.Old.Object, Facts: f, Clear: slices.Concat(r.Old.attemptKeys(), keysPresent(r.Old.Annotations, requestSet...)),
 		Set: map[string]string{AnnotationState: StateFailed, AnnotationFailedAt: FormatTime(r.now), AnnotationRetryCount: strconv.Itoa(f.RetryCount)},
 	}
 }
 
 // forgetAttempt returns the step that ends an attempt as if it had not begun. Only the number of earlier failures stays.
 func (r *Rotation) forgetAttempt(f Facts) Step {
-	keys := slices.Concat([]string{AnnotationState, AnnotationLastError}, attemptSet, keysPresent(r.Old.Annotations, requestSet...))
+	keys := slices.Concat([]string{AnnotationState, AnnotationLastError}, r.Old.attemptKeys(), keysPresent(r.Old.Annotations, requestSet...))
 	return Step{Act: ActForgetAttempt, On: r.Old.Object, Clear: keys, Facts: f}
 }
 
@@ -443,7 +507,7 @@ func failOrphan(c *NodeClaim, now time.Time) Step {
 	return Step{
 		Act: ActFailOrphan, On: c.Object,
 		Set:   map[string]string{AnnotationState: StateFailed, AnnotationFailedAt: FormatTime(now)},
-		Clear: keysPresent(c.Annotations, slices.Concat(attemptSet, requestSet)...),
+		Clear: keysPresent(c.Annotations, slices.Concat(c.attemptKeys(), requestSet)...),
 		Facts: Facts{NodeClaim: c.Name, Node: c.NodeName, Outcome: Failure, Reason: "state " + c.RotationState() + " without a rotation that owns it"},
 	}
 }

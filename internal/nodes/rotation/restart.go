@@ -20,7 +20,7 @@ func (r *Underway) continueRestart(d Decision, restart []pods.Workload) Decision
 	if r.Phase != PhaseRestart {
 		began, d.Reason, d.Plan = r.now.Truncate(time.Second), Reason{Code: reason.AwaitingRestart}, append(d.Plan, r.markRestarted())
 	}
-	d.Plan = append(d.Plan, r.deletePlaceholder()...)
+	d.Plan = append(d.Plan, r.releaseRoom()...)
 	for _, w := range restart {
 		if w.Restarted.Before(began) && r.now.Before(began.Add(restartRetries)) { // also after a crash, or if the Deployment has changed meanwhile
 			d.Plan = append(d.Plan, Step{
@@ -38,7 +38,7 @@ func (r *Underway) awaitRestart(d Decision) Decision {
 }
 
 func surgeIsLost(r *Underway) (verdict, Reason) {
-	if _, missing := r.SurgeHost(); r.Phase == PhaseRestart && missing != "" {
+	if _, missing := r.SurgeHost(); r.hasReleasedRoom() && missing != "" {
 		return fail, Reason{Message: missing}
 	}
 	return goOn, Reason{}
@@ -115,6 +115,9 @@ func (s *Snapshot) singleReplicas(p *Policy, c *NodeClaim) (restart []pods.Workl
 
 // restartRetries is how long a restart is written again if it is missing. Something else may remove it again and again.
 const restartRetries = time.Minute
+
+// hasReleasedRoom reports whether pods move although the attempt can still be rolled back. It has no placeholders then.
+func (r *Rotation) hasReleasedRoom() bool { return r.Phase == PhaseRestart || r.Phase == PhasePace }
 
 // recordedSurges returns the surge node that the NodeClaim names, and the other protected nodes that still take pods. If the first one can no
 // longer take over, unusable says why. For the others, the check for a place decides.

@@ -22,7 +22,7 @@ func (r *Underway) continueRollback() Decision {
 	standing, _, _ := r.Pool.StandingOf(r.policy, r.Old, r.now, r.rotationsAhead()...)
 	_, short := r.Pool.HeadroomFinding(r.policy, r.Old)
 	// A drain that was recorded by the failed attempt must not count for the next one.
-	if !r.drainRecorded && standing == reason.Eligible && !r.Pool.whyNotStart(r.policy, r.Old, r.now).Applies() && (r.Mode != ModeSurge || !short) {
+	if !r.drainRecorded && r.PaceBegan.Value == "" && standing == reason.Eligible && !r.Pool.whyNotStart(r.policy, r.Old, r.now).Applies() && (r.Mode != ModeSurge || !short) {
 		return r.continueAttempt()
 	}
 	failed, _ := r.Old.FailedAt().Past(r.now)
@@ -45,8 +45,8 @@ func (r *Underway) rollBack(v verdict, why string) Decision {
 		return Decision{Reason: Reason{Code: reason.Finishing}, Wake: end, Plan: append(stepIf(r.beginRollback(nil, why), !r.rollingBack), r.deletePlaceholder()...)}
 	}
 	plan, kept := r.undoAttempt(why)
-	plan = append(stepIf(r.stopPool(why), r.restartHasFailed()), plan...)  // first, so that no crash loses it
-	retries, at := r.Old.RetryCount()+1, r.now.UTC().Truncate(time.Second) // as the annotation will show it
+	plan = append(stepIf(r.stopPool(why), r.restartHasFailed() || r.lateSuccessors() != ""), plan...) // first, so that no crash loses it
+	retries, at := r.Old.RetryCount()+1, r.now.UTC().Truncate(time.Second)                            // as the annotation will show it
 	return Decision{Plan: append(plan, r.markFailed(Facts{
 		NodeClaim: r.Claim, Node: r.node, Outcome: Failure, Reason: why, Kept: kept, Timeout: r.policy.ReadyTimeout,
 		RetryCount: retries, BackoffUntil: at.Add(r.policy.retryWait(at, retries, r.now)),

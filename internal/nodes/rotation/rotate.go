@@ -40,7 +40,7 @@ func (r *Underway) Decide() (d Decision) {
 		d = r.continueFinish()
 	case r.state == "" && r.Pool.whyNotStart(r.policy, r.Old, r.now).Applies(): // the attempt has not begun, or was taken back (N-78)
 		d = r.endRotation(Facts{})
-	default: // surge, restart and hooks
+	default: // surge, restart, hooks and pace
 		d = r.continueAttempt()
 	}
 	d.Active = r.Claim

@@ -9,6 +9,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/known"
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 )
 
 // Snapshot is the input of one decision: a NodePool and everything that belongs to it.
@@ -52,6 +53,9 @@ type Snapshot struct {
 
 	// OnlyTimes is set by forecasts. They need to know when placeholders are created, but not what these ask for.
 	OnlyTimes bool
+
+	// MixZones is set by forecasts, which show only some of the nodes, if DeadlinesPress says so of all.
+	MixZones bool
 }
 
 // RotationElsewhere is another NodePool that is being rotated.
@@ -59,6 +63,9 @@ type RotationElsewhere struct {
 	NodePool string
 	Policy   string   // that governs the NodePool
 	Draining []string // the NodeClaims that are being drained
+
+	Paced  []string        // the NodeClaims whose pods tasuki evicts in steps
+	Moving []pods.Workload // their workloads, with the ready replicas before that
 
 	// StuckAt is when all drains of the NodePool count as stuck. From then on, the NodePool does not count for maxRotations. It is zero until
 	// every rotation is being drained.
@@ -73,6 +80,8 @@ func RotationIn(pool NodePool, policy string) (RotationElsewhere, bool) {
 	for _, one := range all {
 		if one.drainRecorded {
 			r.Draining = append(r.Draining, one.Claim)
+		} else if one.PaceBegan.Value != "" {
+			r.Paced, r.Moving = append(r.Paced, one.Claim), append(r.Moving, one.workloads...)
 		}
 		working = working || !one.drainRecorded || one.DrainBegan.At.IsZero()
 		r.StuckAt = LaterOf(r.StuckAt, one.DrainBegan.At.Add(LongestDrain(pool.GracePeriod)))
@@ -92,7 +101,7 @@ type Governance struct {
 // Object identifies one version of an API object.
 type Object struct {
 	Kind    Kind
-	Name    string // of a Deployment with its namespace
+	Name    string // of a Deployment or the pod of a workload with its namespace
 	UID     string
 	Version string // resourceVersion
 }
@@ -105,6 +114,7 @@ const (
 	KindNodeClaim   Kind = "NodeClaim"
 	KindNode        Kind = "Node"
 	KindPlaceholder Kind = "Pod"
+	KindPod         Kind = "Pod"
 	KindDeployment  Kind = "Deployment"
 )
 

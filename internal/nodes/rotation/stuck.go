@@ -97,9 +97,9 @@ func (s *Snapshot) TiesOf(node string) (ties []string) {
 }
 
 // whyWorkloadIsAtRisk says what c shares with a stuck node (N-215). If there is nothing, it returns WorkloadAtRisk.
-func (s *Snapshot) whyWorkloadIsAtRisk(c *NodeClaim, now time.Time, ahead ...*Rotation) string {
+func (s *Snapshot) whyWorkloadIsAtRisk(p *Policy, c *NodeClaim, now time.Time, ahead ...*Rotation) string {
 	if len(s.PodsOn(c.NodeName)) == 0 {
-		return s.WorkloadAtRisk(c, now, ahead...)
+		return s.WorkloadAtRisk(p, c, now, ahead...)
 	}
 	var own []string
 	for i, stuck := range s.stuckClaims(now) {
@@ -118,7 +118,7 @@ func (s *Snapshot) whyWorkloadIsAtRisk(c *NodeClaim, now time.Time, ahead ...*Ro
 			}
 		}
 	}
-	return s.WorkloadAtRisk(c, now, ahead...)
+	return s.WorkloadAtRisk(p, c, now, ahead...)
 }
 
 // PodsHoldingDeletion returns the pods for which Karpenter waits. It respects do-not-disrupt also on those that it would leave on the node.

@@ -138,7 +138,7 @@ func (r *Underway) SurgeHosts() (hosts []Node, missing string) {
 	switch {
 	case r.Mode != ModeSurge:
 		return nil, ""
-	case r.Phase == PhaseRestart:
+	case r.hasReleasedRoom():
 		return r.recordedSurges()
 	case p == nil:
 		return nil, "there is no placeholder"

@@ -15,7 +15,7 @@ func AnchorsOf(pools []NodePool) Anchors {
 	a := Anchors{}
 	for i := range pools {
 		for _, name := range ActiveClaims(pools[i].Annotations) {
-			a[name] = true
+			a[name], a[poolAsOwner(pools[i].Name)] = true, true
 		}
 	}
 	return a

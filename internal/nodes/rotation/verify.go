@@ -37,7 +37,7 @@ func (r *Underway) continueVerify() Decision {
 		}
 	}
 	// Durations that cannot be read are left out. They do not change the outcome.
-	began, _ := r.DrainBegan.Past(r.now)
+	began, _ := r.podsLeftFrom().Past(r.now)
 	if f.SurgeWait = max(0, r.surgeWait); !began.IsZero() {
 		f.Drain = max(0, cmp.Or(drained, r.now).Sub(began))
 	}
@@ -77,6 +77,7 @@ const successorTime = 2 * time.Minute
 // whyNotRecovered says what is still missing after a drain that ended at the given time, or returns "" (N-150, N-152).
 func (r *Underway) whyNotRecovered(drained time.Time) string {
 	var missing []string
+	began := r.podsLeftFrom().At
 	if r.Mode == ModeSurgeless {
 		missing = r.whyNotReplaced(drained)
 	}
@@ -84,15 +85,18 @@ func (r *Underway) whyNotRecovered(drained time.Time) string {
 		if r.policy.Verify == nil { // it was switched off since the drain began
 			break
 		}
+		if _, paced := r.pacedByOthers(before); paced { // they never let it come to rest, and stop if a successor is late (N-282)
+			continue
+		}
 		w, _ := r.Pool.workloadNow(before)
 		// A workload that gets smaller with each drain and has created no pod since is not being scaled down: its new pods are refused, or
 		// its operator is down.
 		shrinks := slices.ContainsFunc(r.Pool.NodePool.lastWorkloads(), func(last pods.Workload) bool { return last.Is(before) && last.Ready > before.Ready }) &&
-			(w.Youngest.Before(r.DrainBegan.At) || r.DrainBegan.At.IsZero())
+			(w.Youngest.Before(began) || began.IsZero())
 		if w.Counted && r.policy.Verify != nil && (shrinks || !r.hasPassed(drained.Add(min(successorTime, *r.policy.Verify)))) {
 			w.Replicas = max(w.Replicas, before.Ready)
 		}
-		if w.Ready-w.Settling < w.NeedsDespite(before.Ready, func(pod pods.DownPod) bool { return pod.Created.Before(r.DrainBegan.At) }) {
+		if w.Ready-w.Settling < w.NeedsDespite(before.Ready, func(pod pods.DownPod) bool { return pod.Created.Before(began) }) {
 			missing = append(missing, describeMissing(w, before))
 		}
 	}
@@ -127,9 +131,9 @@ func (r *Underway) workloadsToRemember() []pods.Workload {
 	return r.workloads
 }
 
-// followsOthers reports whether another rotation of the group has ended since the drain began.
+// followsOthers reports whether another rotation of the group has ended since the drain began. Paced drains form no group that ends.
 func (r *Underway) followsOthers() bool {
-	return r.Pool.NodePool.LastRotation().At.After(r.DrainBegan.At)
+	return r.PaceBegan.Value == "" && r.Pool.NodePool.LastRotation().At.After(r.DrainBegan.At)
 }
 
 // WhyLastWorkloadsAreDown says which workload of the last drain has lost replicas again, or returns "" (N-153). A pod says nothing about

@@ -1,0 +1,64 @@
+package controller
+
+import (
+	"context"
+	"strings"
+	"sync"
+	"time"
+
+	authorizationv1 "k8s.io/api/authorization/v1"
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+)
+
+// evictionTimeout keeps the client from waiting for a PodDisruptionBudget, which it would do for ten seconds at a time.
+const evictionTimeout = 5 * time.Second
+
+// evictPod asks the Eviction API to end a pod. The UID protects the successor of a StatefulSet's pod, which has the same name.
+func (r *PoolReconciler) evictPod(ctx context.Context, on rotation.Object) error {
+	ctx, cancel := context.WithTimeout(ctx, evictionTimeout)
+	defer cancel()
+	pod := &corev1.Pod{}
+	pod.Namespace, pod.Name, _ = strings.Cut(on.Name, "/")
+	return r.Client.SubResource("eviction").Create(ctx, pod, &policyv1.Eviction{
+		ObjectMeta: pod.ObjectMeta, DeleteOptions: &metav1.DeleteOptions{Preconditions: metav1.NewUIDPreconditions(on.UID)},
+	})
+}
+
+// evictionRight knows whether the controller may evict pods in all namespaces. The chart can grant that without a restart.
+type evictionRight struct {
+	client client.Client
+
+	mu      sync.Mutex
+	asked   time.Time
+	allowed bool
+}
+
+// isGranted asks the API server at most every idleInterval. If it gets no answer, the last one stands.
+func (e *evictionRight) isGranted() bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if time.Since(e.asked) < idleInterval {
+		return e.allowed
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), evictionTimeout)
+	defer cancel()
+	review := authorizationv1.SelfSubjectAccessReview{Spec: authorizationv1.SelfSubjectAccessReviewSpec{
+		ResourceAttributes: &authorizationv1.ResourceAttributes{Resource: "pods", Subresource: "eviction", Verb: "create"},
+	}}
+	if e.client.Create(ctx, &review) == nil {
+		e.asked, e.allowed = time.Now(), review.Status.Allowed
+	}
+	return e.allowed
+}
+
+// lastAnswer asks nothing, so that a cluster without a paced drain stays quiet.
+func (e *evictionRight) lastAnswer() bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.allowed
+}

@@ -1,0 +1,142 @@
+package controller
+
+import (
+	"context"
+	"slices"
+	"strconv"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+)
+
+// simPacedWorlds is the first world with a paced drain. From there on, the kinds of the earlier worlds repeat, and their pods report that they are Ready.
+const simPacedWorlds = 20_000_000
+
+// simPaced is surge.pacedDrain.enabled of all policies, and simPace its timeout.
+var simPaced bool
+
+const simPace = 5 * time.Minute
+
+// evictions is the Eviction API of a model.
+type evictions struct {
+	client.SubResourceClient
+	evict func(ctx context.Context, name string, e *policyv1.Eviction) error
+}
+
+func (e evictions) Create(ctx context.Context, pod, eviction client.Object, _ ...client.SubResourceCreateOption) error {
+	return e.evict(ctx, pod.GetName(), eviction.(*policyv1.Eviction))
+}
+
+var errBudgetClosed = apierrors.NewTooManyRequests("Cannot evict pod as it would violate the pod's disruption budget.", 0)
+
+func (c simClient) SubResource(string) client.SubResourceClient {
+	s := c.of.sim
+	return evictions{evict: func(ctx context.Context, name string, e *policyv1.Eviction) error {
+		return c.of.call(ctx, simCall{what: "evict Pod " + name, write: true, do: func() error {
+			o := s.api.get(simPods, name)
+			if err := precondition(simPods, name, o, e.DeleteOptions.Preconditions.UID, nil); err != nil {
+				return err
+			}
+			if p := o.(*corev1.Pod); isSingle(p) && poolOf(p) == "blue" && p.Status.Phase == corev1.PodRunning && s.budgets()[0].Status.DisruptionsAllowed == 0 {
+				return errBudgetClosed
+			}
+			s.api.remove("controller", simPods, o, false)
+			return nil
+		}})
+	}}
+}
+
+func isPacing(c client.Object) bool {
+	return annotation(c, rotation.AnnotationEvictedAt) != "" && annotation(c, rotation.AnnotationState) == rotation.StatePending &&
+		annotation(c, rotation.AnnotationRollbackAt) == "" && c.GetDeletionTimestamp() == nil
+}
+
+// pace judges a write of ours by the rules of the paced drain.
+func (l *simLaws) pace(w simWrite, did, pool string) {
+	s, p := l.sim, l.sim.running
+	if slices.Contains([]string{"recordPace", "beginPace", "markStep", "evictPod"}, did) {
+		if l.pools[pool].paceWrites++; !simPaced {
+			l.breaks("the pace is off by default", "%s %s", did, w.Of().GetName())
+		}
+	}
+	switch did {
+	case "claimAnchor":
+		now := s.api.get(simPools, pool)
+		successes, _ := strconv.Atoi(annotation(now, rotation.AnnotationSuccesses))
+		moving := slices.DeleteFunc(slices.Clone(poolPerRotation(now)), func(r client.Object) bool {
+			return simStuck(seenOf(p, simClaims, annotation(r, rotation.AnnotationActive)), p.call.at)
+		})
+		if simPaced && len(moving) > 1+successes {
+			l.breaks("a pace widens after successes", "%d rotations in NodePool %s after %d", len(moving), pool, successes)
+		}
+	case "beginPace":
+		l.beginPace(w.Before.(*karpv1.NodeClaim), pool, p)
+	case "evictPod":
+		l.evict(w.Before.(*corev1.Pod), pool, p)
+	case "forgetAttempt":
+		if annotation(w.Before, rotation.AnnotationEvicted) != "" {
+			s.saw("a pace is taken back")
+		}
+	}
+	stops := w.Kind == simPools && did != "releaseAnchor" && annotation(w.After, rotation.AnnotationNotRecovered) != annotation(w.Before, rotation.AnnotationNotRecovered)
+	if stops && simPaced && s.singles == nil {
+		if s.saw("a pace stops its pool"); !p.sawDown {
+			l.breaks("a pool is frozen only if its workload does not recover", "all pods of NodePool %s ran", pool)
+		}
+	}
+}
+
+func (l *simLaws) beginPace(c *karpv1.NodeClaim, pool string, p *simPass) {
+	seen := poolForClaim(seenOf(p, simPools, pool), c.Name).(*karpv1.NodePool)
+	view := viewOf(p, seen)
+	l.hooks(seen, p)
+	l.waitsForOthers(c, view, p.decided)
+	if l.sim.furnished {
+		l.surgeIsFurnished(c.Name, pool, p)
+	}
+	if !l.ready[c.Name] {
+		l.breaks("no drain without its surge", "the pace of NodeClaim %s begins, and no surge of it was ever ready", c.Name)
+	}
+	if view.blocked(c, p.decided) {
+		l.breaks("no protected pod is killed", "the pace of NodeClaim %s begins, and it has other chances", c.Name)
+	}
+	if slices.ContainsFunc(view.claims, func(o *karpv1.NodeClaim) bool { return isPacing(o) }) {
+		l.sim.saw("two paces at a time")
+	}
+}
+
+// evict judges an eviction. The pod is judged as the pass saw it, and the step by what really is missing.
+func (l *simLaws) evict(pod *corev1.Pod, pool string, p *simPass) {
+	s, node := l.sim, pod.Spec.NodeName
+	claim := seenOf(p, simNodes, node).GetOwnerReferences()[0].Name
+	told := p.podsSeen(node)[slices.IndexFunc(p.podsSeen(node), func(o *corev1.Pod) bool { return o.UID == pod.UID })]
+	if !isPacing(seenOf(p, simClaims, claim)) {
+		l.breaks("only a pace evicts", "pod %s on node %s", pod.Name, node)
+	}
+	if guarded(told) || isPinned(told) || isFurniture(told) {
+		l.breaks("no protected pod is killed", "pod %s is evicted", pod.Name)
+	}
+	if isSingle(told) && told.Status.Phase == corev1.PodRunning {
+		l.breaks("a single replica stays up", "pod %s is evicted", pod.Name)
+	}
+	if isSingle(told) || told.Status.Phase != corev1.PodRunning || pod.Spec.RestartPolicy != "" || p.of.lost {
+		return
+	}
+	l.evicted[pod.Name] = claim
+	missing := 0
+	for _, o := range s.api.objects[simPods] {
+		other := o.(*corev1.Pod)
+		if poolOf(other) == pool && (other.DeletionTimestamp != nil || other.Status.Phase != corev1.PodRunning) && isPacing(s.api.get(simClaims, l.evicted[other.Name])) {
+			missing++
+		}
+	}
+	if replicas := int(*s.statefulSet(pool).Spec.Replicas); missing > max(1, replicas/4) {
+		l.breaks("a workload misses one step", "%d of %d pods in NodePool %s are missing because of evictions", missing, replicas, pool)
+	}
+}

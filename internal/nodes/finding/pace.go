@@ -1,0 +1,67 @@
+package finding
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+)
+
+// PaceOption says how to turn the paced drain on.
+const PaceOption = "set surge.pacedDrain.enabled, and controller.allowEvictions of the chart"
+
+// PaceAdvice names the workloads that a paced drain would help, once for each pool, or returns "" for a pool. Replicas in all of the pools count.
+func PaceAdvice(pools []*rotation.Snapshot, now time.Time) []string {
+	type workload struct{ kind, namespace, name string }
+	replicas, most := map[workload]int{}, make([]map[workload]int, len(pools))
+	for i, s := range pools {
+		most[i] = map[workload]int{}
+		for _, on := range s.Reads.Pods.All() {
+			here := map[workload]int{}
+			for _, pod := range on.Unguarded {
+				if w, _ := pods.WorkloadOf(pod); pods.IsPaced(pod) {
+					key := workload{w.Kind, w.Namespace, w.Name}
+					here[key]++
+					replicas[key]++
+					most[i][key] = max(most[i][key], here[key])
+				}
+			}
+		}
+	}
+	advice := make([]string, len(pools))
+	for i, s := range pools {
+		if p := s.Governance.Policy; p == nil || p.PaceTimeout > 0 || p.PaceRefused || p.Surgeless {
+			continue
+		}
+		var names []string
+		for w, n := range most[i] {
+			if n > pods.PaceStep(replicas[w]) {
+				names = append(names, fmt.Sprintf("%s %s/%s (%d of %d pods on one node)", w.kind, w.namespace, w.name, n, replicas[w]))
+			}
+		}
+		slices.Sort(names)
+		if names = append(budgetsOfNodes(s, now), names...); len(names) > 0 {
+			advice[i] = fmt.Sprintf("a paced drain would help %s: %s (docs/nodes/paced-drain.md)", rotation.ListSome(names, rotation.MaxBlockersInMessage, ", "), PaceOption)
+		}
+	}
+	return advice
+}
+
+// budgetsOfNodes names the closed budgets that may open when the other pods of their node have moved.
+func budgetsOfNodes(s *rotation.Snapshot, now time.Time) []string {
+	found := map[string]bool{}
+	for _, on := range s.Reads.Pods.All() {
+		own := slices.DeleteFunc(slices.Clone(on.MayBlock(nil)), func(pod *corev1.Pod) bool { return !pods.IsEvicted(pod) || !on.WaitsForOthers(pod) })
+		for _, b := range pods.Lasting(pods.EvictionBlockers(own, on.Budgets, now)) {
+			if b.Kind == "PodDisruptionBudget" {
+				found[b.Kind+" "+b.Name+" (of a pod that belongs to its node)"] = true
+			}
+		}
+	}
+	return slices.Sorted(maps.Keys(found))
+}

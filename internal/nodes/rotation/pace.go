@@ -1,0 +1,183 @@
+package rotation
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+)
+
+// In a paced drain, tasuki evicts the pods itself and deletes the NodeClaim last (N-280). Until then the attempt can be rolled back.
+// pace_step.go chooses the pods, and pace_workloads.go counts their successors.
+
+// stagesOfPace take the place of stagesBeforeDrain.
+var stagesOfPace = []stage{
+	{check: recordIsUnreadable},
+	{check: successorIsLate}, // the new node may be broken (N-282)
+	{check: surgeIsLost},
+	{check: paceIsOnHold},        // because of a freeze or a disruption budget (N-283)
+	{check: restartHasBecomeDue}, // the next attempt begins with it (N-180)
+	{check: hookHasAppeared, writes: (*Underway).continueHooks},
+	{check: podsAreMoving, writes: (*Underway).continuePace},
+	{check: restIsHeldUp, writes: (*Underway).continuePace}, // what is left for Karpenter's drain
+}
+
+// beginPace records the phase and frees the room. The first evictions follow in the next pass.
+func (r *Underway) beginPace(d Decision) Decision {
+	f := r.surgeFacts()
+	f.Timeout = r.policy.PaceTimeout
+	d.Plan, d.Reason = slices.Concat(d.Plan, r.recordPace(f, r.workloadsToPace()), r.releaseRoom()), Reason{Code: reason.Pacing}
+	return d
+}
+
+// mustHandOverBy returns when Karpenter's drain has to begin because of the window or the expiry, or the zero time.
+func (r *Underway) mustHandOverBy() time.Time {
+	if r.Old.ExpireAfter == nil {
+		return r.mustDrainBy()
+	}
+	return EarlierOf(r.mustDrainBy(), r.Old.Deadline().Add(-DeadlineBuffer))
+}
+
+// paceEnd returns until when tasuki evicts pods (N-283). If nobody can tell when it began, that time is over.
+func (r *Underway) paceEnd() time.Time {
+	began, _ := r.PaceBegan.Past(r.now)
+	if began.IsZero() {
+		return r.lastStep.At
+	}
+	return EarlierOf(began.Add(r.policy.PaceTimeout), r.mustHandOverBy())
+}
+
+// lastHandOver returns until when Karpenter's drain waits for the successors of the last step, and for what holds up the other pods.
+func (r *Underway) lastHandOver() time.Time {
+	end := LaterOf(r.paceEnd(), r.lastStep.At).Add(r.policy.ReadyTimeout)
+	if r.policy.Verify != nil {
+		end = end.Add(*r.policy.Verify)
+	}
+	return EarlierOf(end, r.mustHandOverBy())
+}
+
+func successorIsLate(r *Underway) (verdict, Reason) {
+	if why := r.lateSuccessors(); why != "" {
+		return fail, Reason{Message: why}
+	}
+	return goOn, Reason{}
+}
+
+// paceIsOnHold does not wait as poolIsOnHold does. The old node keeps its other pods, and should not stay cordoned.
+func paceIsOnHold(r *Underway) (verdict, Reason) {
+	if why := r.Pool.WhyOnHold(r.policy, r.now); why.Applies() {
+		return takeBack, why
+	}
+	return goOn, Reason{}
+}
+
+func restartHasBecomeDue(r *Underway) (verdict, Reason) {
+	if len(r.Pool.RestartNamespaces) == 0 {
+		return goOn, Reason{}
+	}
+	if restart, _ := r.Pool.singleReplicas(r.policy, r.Old); len(restart) > 0 {
+		return takeBack, Reason{Message: restart[0].String() + " has to be restarted first"}
+	}
+	return goOn, Reason{}
+}
+
+func hookHasAppeared(r *Underway) (verdict, Reason) {
+	v, why := hooksAreLeft(r)
+	if v == wait && r.hasPassed(r.mustDrainBy()) {
+		return takeBack, why
+	}
+	return v, why
+}
+
+func podsAreMoving(r *Underway) (verdict, Reason) {
+	if r.Pool.OnlyTimes || r.isOverdue() { // for a forecast, the pace is part of the drain
+		return goOn, Reason{}
+	}
+	why := cmp.Or(r.missingSuccessors(), r.nextStep().waitsFor)
+	if why == "" {
+		return goOn, Reason{}
+	}
+	if end := r.paceEnd(); !r.hasPassed(end) {
+		return wait, Reason{Code: reason.Pacing, Message: why, Until: end}
+	}
+	return wait, Reason{Code: reason.Pacing, Message: why, Until: r.deadline()}
+}
+
+// restIsHeldUp applies the rules of a drain without a pace to the pods that are left.
+func restIsHeldUp(r *Underway) (verdict, Reason) {
+	s, p := r.Pool, r.policy.WithoutPace()
+	stays := func(pod *corev1.Pod) bool { return pod.DeletionTimestamp == nil }
+	if s.OnlyTimes || !slices.ContainsFunc(s.podsThatLeave(r.node), stays) && len(s.BlockersOf(p, r.Old, r.now)) == 0 {
+		return goOn, Reason{}
+	}
+	draining := slices.DeleteFunc(slices.Clone(r.others), func(o *Rotation) bool { return !o.drainRecorded })
+	why := s.WhyNotDrain(p, r.Old, r.now, draining...)
+	if why.Passes { // Karpenter waits for the budget, too
+		why = Reason{Message: s.WorkloadAtRisk(p, r.Old, r.now, draining...)}
+	}
+	expires := r.Old.ExpireAfter != nil && r.hasPassed(r.Old.Deadline().Add(-LongestDrain(r.Old.GracePeriod)))
+	if why.Message == "" || expires && why.Code != reason.DrainBlocked {
+		return goOn, Reason{}
+	}
+	then := fail
+	if r.hasPassed(r.mustDrainBy()) { // the next window goes on with the rest
+		then = takeBack
+	}
+	return r.waitUntil(r.deadline(), then, Reason{Code: reason.Pacing, Message: "the pods that are left cannot go yet: " + why.Message, Until: r.deadline()})
+}
+
+// continuePace evicts the pods of the next step. Their successors cause no event, so it looks again soon, and less often if they take long.
+func (r *Underway) continuePace(d Decision) Decision {
+	d.Plan = slices.Concat(d.Plan, r.protectHosts(), r.releaseRoom())
+	d.Wake = EarlierOf(d.Wake, r.now.Add(min(max(r.now.Sub(r.lastStep.At)/20, time.Second), drainRetryDelay)))
+	next := r.nextStep()
+	if len(next.pods) == 0 {
+		return d
+	}
+	first, pause := pods.KeyOf(next.pods[0]).String(), time.Second // the annotation has whole seconds
+	if first == r.lastEvicted() {
+		pause, d.Reason.Message = drainRetryDelay, "the eviction of pod "+first+" was refused; the log of the controller says why"
+	}
+	if due := r.lastStep.At.Add(pause); !r.hasPassed(due) {
+		d.Wake = EarlierOf(d.Wake, due)
+		return d
+	}
+	d.Plan = append(d.Plan, r.markStep(first))
+	for _, pod := range next.pods {
+		d.Plan = append(d.Plan, Step{Act: ActEvictPod, On: Object{Kind: KindPod, Name: pods.KeyOf(pod).String(), UID: string(pod.UID)}, Optional: true, Facts: r.facts()})
+	}
+	return d
+}
+
+// listUnpaced names the pods that the pace would have moved with more time, or returns "".
+func (r *Underway) listUnpaced() string {
+	if r.Pool.OnlyTimes {
+		return ""
+	}
+	var names []string
+	for _, pod := range r.podsToPace() {
+		names = append(names, pods.KeyOf(pod).String())
+	}
+	return ListSome(names, MaxBlockersInMessage, ", ")
+}
+
+// oldestPaceFirst orders the rotations so that one node gets empty before the next, if they compete for the steps of a workload.
+func oldestPaceFirst(group []*Rotation) []*Rotation {
+	if !slices.ContainsFunc(group, func(r *Rotation) bool { return r.Phase == PhasePace }) {
+		return group
+	}
+	return slices.SortedStableFunc(slices.Values(group), func(a, b *Rotation) int { return a.PaceBegan.At.Compare(b.PaceBegan.At) })
+}
+
+// PaceFindings returns a warning if the policy asks for a paced drain in vain.
+func (p *Policy) PaceFindings() []Reason {
+	if !p.PaceRefused {
+		return nil
+	}
+	return []Reason{warning(reason.EvictionNotAllowed, "set controller.allowEvictions of the chart to true",
+		"RotationPolicy %s has surge.pacedDrain, but the controller may not evict pods, so Karpenter drains each node at once", p.Name)}
+}

@@ -1,0 +1,229 @@
+package rotation_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	. "github.com/tasuki-io/tasuki/test/poolmodel"
+)
+
+// pacedPool is a pool with a paced drain, whose StatefulSets replace an evicted pod at once.
+type pacedPool struct {
+	*World
+	t *testing.T
+}
+
+func newPacedPool(t *testing.T, nodes, atATime int) pacedPool {
+	w := NewPoolWithDueNodes(t, nodes, atATime)
+	clear(w.Pods)
+	w.Governance.Policy.PaceTimeout, w.Governance.Policy.Verify, w.Governance.Policy.CooldownAfter = 30*time.Minute, new(10*time.Minute), 0
+	return pacedPool{w, t}
+}
+
+// add gives a workload one ready pod on each of these nodes.
+func (p pacedPool) add(name string, nodes ...int) (added []*corev1.Pod) {
+	w := pods.Workload{Kind: "StatefulSet", Namespace: "default", Name: name, Replicas: len(nodes), Ready: len(nodes)}
+	for i, n := range nodes {
+		pod := RunningPod(fmt.Sprint(name, "-", i), "cpu", "1m")
+		pod.Spec.NodeName, pod.Status.Conditions = fmt.Sprint("node-", n), []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
+		pod.OwnerReferences = []metav1.OwnerReference{{Kind: w.Kind, Name: name, UID: types.UID(name), Controller: new(true)}}
+		p.Pods[pod.Spec.NodeName], w.Members, added = append(p.Pods[pod.Spec.NodeName], pod), append(w.Members, pods.MemberFrom(pod)), append(added, pod)
+	}
+	p.Workloads = append(p.Workloads, w)
+	return added
+}
+
+func (p pacedPool) eachMember(do func(*pods.Member)) {
+	for i := range p.Workloads {
+		p.Workloads[i].Members = slices.Clone(p.Workloads[i].Members)
+		for j := range p.Workloads[i].Members {
+			do(&p.Workloads[i].Members[j])
+		}
+	}
+}
+
+// run lets the controller work for some seconds, gives each placeholder a node, and returns the pods that were evicted.
+func (p pacedPool) run() (evicted string) {
+	p.t.Helper()
+	for range 30 {
+		plan := p.Decide().Plan
+		evictions := slices.DeleteFunc(slices.Clone(plan), func(st Step) bool { return st.Act != ActEvictPod })
+		if _, err := p.RunSteps(plan, len(plan)-len(evictions)); err != nil {
+			p.t.Fatal(err)
+		}
+		for _, st := range evictions {
+			name := strings.TrimPrefix(st.On.Name, "default/")
+			p.Pods[st.Facts.Node] = slices.DeleteFunc(p.Pods[st.Facts.Node], func(pod *corev1.Pod) bool { return pod.Name == name })
+			p.eachMember(func(m *pods.Member) {
+				if m.Name == name {
+					*m = pods.Member{Name: name, Node: "node-" + st.Facts.NodeClaim + "-new", Created: p.Now, Since: p.Now, Why: "CrashLoopBackOff"}
+				}
+			})
+			evicted += " " + name
+		}
+		for _, r := range p.Rotations() {
+			if r.Placeholder != nil && r.Placeholder.NodeName == "" {
+				p.SurgeFor(r.Claim)
+			}
+		}
+		p.Now = p.Now.Add(time.Second)
+	}
+	return strings.TrimSpace(evicted)
+}
+
+func (p pacedPool) startSuccessors() {
+	p.eachMember(func(m *pods.Member) {
+		if m.Why != "" {
+			m.Ready, m.Since, m.Why = true, p.Now, ""
+		}
+	})
+}
+
+func (p pacedPool) expectSteps(steps ...string) {
+	p.t.Helper()
+	for i, want := range steps {
+		if got := p.run(); got != want || p.isDrained("blue-0") && i < len(steps)-1 {
+			p.t.Fatalf("step %d evicts %q, want %q; the NodeClaim is deleted: %t; the reason is %v", i, got, want, p.isDrained("blue-0"), p.Decide().Reason)
+		}
+		p.startSuccessors()
+	}
+}
+
+func (p pacedPool) isDrained(claim string) bool { return !p.ClaimNamed(claim).Deleting.IsZero() }
+
+func TestOrderOfAPacedDrain(t *testing.T) {
+	p := newPacedPool(t, 2, 1)
+	p.add("web", 0, 0, 0, 0, 0, 1, 1, 1)
+	p.add("guarded", 0, 0, 0)
+	p.Budgets = []pods.Budget{{Namespace: "default", Name: "guarded", Pods: []string{"guarded-0", "guarded-1", "guarded-2"}, Allowed: 3, Healthy: 3, Expected: 3}}
+	p.add("one", 0)
+	p.add("other", 0)
+	p.add("dns", 0, 1)[0].Spec.PriorityClassName = "system-cluster-critical"
+	p.add("stays", 0)[0].Spec.Tolerations = []corev1.Toleration{{Operator: corev1.TolerationOpExists}}
+	p.expectSteps("guarded-0 guarded-1 guarded-2 web-0 web-1", "web-2 web-3", "web-4", "one-0 other-0", "dns-0", "")
+	if !p.isDrained("blue-0") {
+		t.Error("the NodeClaim is not deleted at the end")
+	}
+}
+
+func TestOneSingleReplicaGoesFirst(t *testing.T) {
+	p := newPacedPool(t, 1, 1)
+	for _, name := range []string{"a", "b", "c"} {
+		p.add(name, 0)
+	}
+	p.expectSteps("a-0", "b-0 c-0", "")
+}
+
+func TestPaceWaitsForMinReadySeconds(t *testing.T) {
+	p := newPacedPool(t, 1, 1)
+	p.add("web", 0, 0)
+	p.Workloads[0].MinReady = 45 * time.Second
+	p.expectSteps("web-0", "", "web-1")
+}
+
+func TestReplicaThatWasDownDoesNotUseUpTheStep(t *testing.T) {
+	p := newPacedPool(t, 2, 1)
+	p.add("web", 0, 1, 1, 1, 1, 1)
+	p.Workloads[0].Members[5].Ready = false
+	p.expectSteps("web-0", "")
+	if !p.isDrained("blue-0") {
+		t.Errorf("the pace waits for a replica on another node: %v", p.Decide().Reason)
+	}
+}
+
+func TestHowAPaceEnds(t *testing.T) {
+	for name, tt := range map[string]struct {
+		event                   func(pacedPool)
+		drained, failed, frozen bool
+	}{
+		"a successor is late":  {event: func(p pacedPool) { p.Now = p.Now.Add(10 * time.Minute) }, failed: true, frozen: true},
+		"somebody freezes":     {event: func(p pacedPool) { p.AnnotatePool(AnnotationFreeze, FormatTime(p.Now.Add(Day))) }},
+		"the new node is lost": {event: func(p pacedPool) { p.FinishDeletion("blue-0-new") }, failed: true},
+		"the time is over":     {event: func(p pacedPool) { p.startSuccessors(); p.Now = p.Now.Add(30 * time.Minute) }, drained: true},
+		"the right is gone":    {event: func(p pacedPool) { p.startSuccessors(); p.Governance.Policy.PaceTimeout = 0 }, drained: true},
+		"the node expires":     {event: func(p pacedPool) { p.ClaimNamed("blue-0").ExpireAfter = new(7*Day + 2*time.Minute) }, drained: true},
+		"the time is over before a successor is late": {failed: true, frozen: true, event: func(p pacedPool) {
+			p.Governance.Policy.PaceTimeout = time.Second
+			p.run()
+			p.Now = p.Now.Add(10 * time.Minute)
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := newPacedPool(t, 1, 1)
+			p.add("web", 0, 0, 0)
+			if got := p.run(); got != "web-0" {
+				t.Fatalf("the first step evicts %q", got)
+			}
+			tt.event(p)
+			evicted := p.run()
+			failed, frozen := p.ClaimNamed("blue-0").RotationState() == StateFailed, strings.Contains(p.NodePool.NotRecovered(), "CrashLoopBackOff")
+			if evicted != "" || p.isDrained("blue-0") != tt.drained || p.Nodes["node-0"].Unschedulable != tt.drained || failed != tt.failed || frozen != tt.frozen {
+				t.Errorf("it evicts %q, and leaves %s", evicted, strings.Join(p.ListMarks(), "\n"))
+			}
+		})
+	}
+}
+
+func TestFinishInWindowEndsThePace(t *testing.T) {
+	p := newPacedPool(t, 1, 1)
+	p.add("web", 0, 0, 0)
+	p.Governance.Policy.FinishInWindow, p.Now = true, ParseTime(t, "2026-06-10T05:35:00Z")
+	p.expectSteps("web-0")
+	p.Now = ParseTime(t, "2026-06-10T05:50:00Z")
+	if evicted := p.run(); evicted != "" || !p.isDrained("blue-0") {
+		t.Errorf("ten minutes before the end it evicts %q, and says %v", evicted, p.Decide().Reason)
+	}
+}
+
+func TestBudgetOfAPodThatBelongsToItsNode(t *testing.T) {
+	for _, opens := range []bool{true, false} {
+		p := newPacedPool(t, 1, 1)
+		p.add("db", 0)
+		p.add("agent", 0)[0].Labels = map[string]string{"longhorn.io/node": "node-0"}
+		p.Budgets = []pods.Budget{{Namespace: "default", Name: "agent", Pods: []string{"agent-0"}, Healthy: 1, Desired: 1, Expected: 1}}
+		p.expectSteps("db-0", "", "")
+		if opens {
+			p.Budgets = nil
+		} else {
+			p.Now = p.Now.Add(time.Hour)
+		}
+		if p.run(); p.isDrained("blue-0") != opens || p.Nodes["node-0"].Unschedulable != opens {
+			t.Errorf("the budget opens: %t, and that leaves %s", opens, p.ListMarks())
+		}
+	}
+}
+
+// Three nodes share one workload, whose step is one pod.
+func TestPacedPoolWidensAndSharesTheStep(t *testing.T) {
+	p := newPacedPool(t, 5, 2)
+	p.add("web", 0, 1, 1, 2, 3)
+	active := func(want ...string) {
+		t.Helper()
+		if got := slices.Sorted(slices.Values(ActiveClaims(p.NodePool.Annotations))); !slices.Equal(got, want) {
+			t.Fatalf("the rotations are %v, want %v", got, want)
+		}
+	}
+	p.expectSteps("web-0", "")
+	active("blue-0")
+	p.FinishDeletion("blue-0")
+	for _, want := range []string{"web-1", "web-2", "web-3"} {
+		if got := p.run(); got != want {
+			t.Fatalf("it evicts %q, want %q", got, want)
+		}
+		active("blue-1", "blue-2")
+		p.startSuccessors()
+	}
+	p.run()
+	p.FinishDeletion("blue-1")
+	p.run()
+	active("blue-2", "blue-3") // the place is filled while blue-2 is still being drained
+}

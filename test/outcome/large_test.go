@@ -1,0 +1,97 @@
+package outcome
+
+import (
+	"fmt"
+	"testing"
+	"time"
+)
+
+// largeSizes are the replicas of the Deployments in the large pool. Each size comes with and without a budget, and four pods fill a node.
+var largeSizes = []int{4, 8, 12, 16, 40}
+
+const (
+	largeNodes = 40
+	largeGoal  = 1.25 // how many times as long as Karpenter's drift tasuki may take
+)
+
+// largePool is a NodePool whose nodes share all workloads.
+type largePool struct {
+	*run
+	nodes     *pool
+	workloads []*pool
+	took      time.Duration // until all old nodes were gone and all pods were ready; 0 before that
+}
+
+func startLargePool(r *run, m method) *largePool {
+	l := &largePool{run: r, nodes: &pool{kind: kind{name: "large", nodes: largeNodes, Requirement: onlySmall}, Method: m, NodeBudget: "4"}}
+	for _, size := range largeSizes {
+		for _, budget := range []bool{false, true} {
+			k := kind{name: fmt.Sprintf("app%d", len(l.workloads)), Replicas: size, CPU: "450m", Budget: budget}
+			l.workloads = append(l.workloads, &pool{kind: k, Method: m, Host: l.nodes})
+		}
+	}
+	r.apply("cluster", l.nodes)
+	r.apply("workload", l.workloads...)
+	time.Sleep(2 * stagger)
+	r.apply("pool", l.nodes)
+	return l
+}
+
+func (l *largePool) isReady(now time.Time) bool {
+	for _, w := range l.workloads {
+		if measure(l.history.Versions(), w, now, now).last < w.Replicas {
+			return false
+		}
+	}
+	return true
+}
+
+func (l *largePool) result(of *pool) result {
+	return measure(l.history.Versions(), of, l.nodes.changed, time.Now())
+}
+
+// BenchmarkLargePool replaces twin pools with the same disruption budget: one with a paced drain, one with Karpenter's drift.
+func BenchmarkLargePool(b *testing.B) {
+	if testing.Short() {
+		b.Skip("needs a lab")
+	}
+	paced, drift := startLargePool(startRun(b, "tasuki"), byPace), startLargePool(startRun(b, "karpenter"), byDrift)
+	paced.startController()
+	await := func(what string, limit time.Duration, done func(now time.Time) bool) {
+		for end := time.Now().Add(limit); !done(time.Now()); time.Sleep(2 * time.Second) {
+			if time.Now().After(end) {
+				b.Fatalf("no %s within %s", what, limit)
+			}
+		}
+	}
+	await("ready pods", 5*time.Minute, func(now time.Time) bool { return paced.isReady(now) && drift.isReady(now) })
+	paced.change(paced.nodes)
+	drift.change(drift.nodes)
+	await("replacement", 25*time.Minute, func(now time.Time) bool {
+		for _, l := range []*largePool{paced, drift} {
+			if nodes := l.result(l.nodes); l.took == 0 && nodes.replaced >= nodes.old && l.isReady(now) {
+				l.took = now.Sub(l.nodes.changed)
+			}
+		}
+		return paced.took > 0 && drift.took > 0
+	})
+
+	p, d, ratio := paced.result(paced.nodes), drift.result(drift.nodes), paced.took.Seconds()/drift.took.Seconds()
+	fmt.Printf("\nEach pair: paced drain / Karpenter's drift. Old nodes %d / %d, launched %d / %d, seconds %.0f / %.0f: %.2f times as long.\n\n",
+		p.old, d.old, p.launched, d.launched, paced.took.Seconds(), drift.took.Seconds(), ratio)
+	fmt.Println("| replicas | budget | fewest ready pods | seconds of missing replicas |\n|---|---|---|---|")
+	for i, w := range paced.workloads {
+		p, d := paced.result(w), drift.result(drift.workloads[i])
+		fmt.Printf("| %d | %t | %d / %d | %.0f / %.0f |\n", w.Replicas, w.Budget, p.fewest, d.fewest, p.missing.Seconds(), d.missing.Seconds())
+		if p.fewest < d.fewest || w.Replicas-p.fewest > w.step() {
+			b.Errorf("%s had %d ready pods, its twin %d, and its step is %d", w.Name(), p.fewest, d.fewest, w.step())
+		}
+	}
+	for _, l := range []*largePool{paced, drift} {
+		must(b, l.lab.CheckProcesses())
+		must(b, l.history.Gap())
+	}
+	if p.old < largeNodes || ratio > largeGoal {
+		b.Errorf("want at least %d nodes in at most %.2f times as long", largeNodes, largeGoal)
+	}
+}
