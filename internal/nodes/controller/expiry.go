@@ -7,6 +7,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/wait"
 	toolscache "k8s.io/client-go/tools/cache"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/log"
@@ -86,10 +87,13 @@ func (w *expiryWatcher) note(before, after any) {
 
 func (w *expiryWatcher) announceExpiries(ctx context.Context, pool string, deleted []deletedClaim) {
 	now := w.Now()
-	s, err := w.ObservePool(ctx, cluster.WithoutCopies(w.Client), pool, now)
-	if err != nil {
-		log.FromContext(ctx).Error(err, "cannot tell whether deleted nodes have expired")
-	}
+	var s *rotation.Snapshot
+	_ = wait.PollUntilContextCancel(ctx, time.Second, true, func(ctx context.Context) (done bool, err error) {
+		if s, err = w.ObservePool(ctx, cluster.WithoutCopies(w.Client), pool, now); err != nil {
+			log.FromContext(ctx).Error(err, "cannot tell yet whether deleted nodes have expired")
+		}
+		return err == nil, nil
+	})
 	if s == nil || s.Governance.Policy == nil && len(s.Governance.Conflict) == 0 {
 		return
 	}

@@ -3,6 +3,7 @@ package finding
 import (
 	"cmp"
 	"fmt"
+	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
@@ -35,7 +36,7 @@ func WhyExpired(s *rotation.Snapshot, c *rotation.NodeClaim, seen ReasonInWindow
 	switch state := c.RotationState(); {
 	case state == rotation.StatePending || state == rotation.StateExpired:
 		return because(reason.InFlight, "its rotation had begun, but not its drain")
-	case state == rotation.StateFailed:
+	case state == rotation.StateFailed && !isHeldSince(s, c.FailedAt().At, windows, deadline):
 		return because(reason.Backoff, "attempt %d failed at %s: %s", c.RetryCount(), c.FailedAt().Value, cmp.Or(c.LastError(), "the Event RotationFailed has the cause"))
 	case !rotates || due.After(deadline):
 		return because(reason.HardCap, "EKS Auto Mode has ended it before it was due")
@@ -69,4 +70,13 @@ func WhyExpired(s *rotation.Snapshot, c *rotation.NodeClaim, seen ReasonInWindow
 		return because(reason.OutOfWindow, "its last window ended at %s; this controller did not govern the pool then, so it does not know more", rotation.FormatTime(closed))
 	}
 	return because(reason.OutOfWindow, "its last window ended at %s, before its turn came; the pool was in the state %s", rotation.FormatTime(closed), seen.Code)
+}
+
+// isHeldSince reports whether a freeze or a disruption budget has closed the last of the windows, and that one opened after a time.
+func isHeldSince(s *rotation.Snapshot, t time.Time, windows []window.Occurrence, deadline time.Time) bool {
+	if len(windows) == 0 {
+		return false
+	}
+	last := windows[len(windows)-1]
+	return t.Before(last.Start) && s.WhyOnHold(s.Governance.Policy, rotation.EarlierOf(last.End, deadline).Add(-1)).Applies()
 }

@@ -85,7 +85,7 @@ func closedBudgetFindings(pool rotation.NodePool) []rotation.Reason {
 		return nil
 	}
 	if b := pool.NoDisruption[i]; b.Invalid != "" {
-		return []rotation.Reason{warning(reason.BudgetAllowsNothing, "correct the schedule; its week runs from sun to sat, so a weekend is sat,sun",
+		return []rotation.Reason{warning(reason.BudgetAllowsNothing, "correct the schedule; it is in UTC and takes no time zone, and its week runs from sun to sat, so a weekend is sat,sun",
 			"the disruption budget with %s has an invalid schedule (%s), so it stops every rotation, and nodes still expire", b.Text, b.Invalid)}
 	}
 	return []rotation.Reason{warning(reason.BudgetAllowsNothing, "give that budget reasons, so that it stops only Karpenter, or a schedule",

@@ -1,6 +1,7 @@
 package forecast
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -25,6 +26,42 @@ func AgesIn(s *rotation.Snapshot, turns []ExpectedRotation, from time.Time) (a A
 	}
 	a.Usual = time.Duration(hours / n * float64(time.Hour)).Round(time.Minute)
 	return a
+}
+
+// Today says what becomes of the nodes that exist at the start of a forecast.
+type Today struct {
+	Oldest time.Duration // the highest age at which one is replaced or expires
+	Stay   int           // how many never expire, and are neither replaced nor still to become due
+}
+
+// TodayIn returns that for a forecast which goes at least until to.
+func TodayIn(s *rotation.Snapshot, turns []ExpectedRotation, from, to time.Time) (t Today) {
+	ends := map[string]time.Time{}
+	for _, r := range turns {
+		ends[r.NodeClaim] = r.Start
+	}
+	p := s.Governance.Policy
+	for i := range s.NodeClaims {
+		c := &s.NodeClaims[i]
+		due, rotates := p.DueAfter(c)
+		if end, ok := ends[c.Name]; ok {
+			t.Oldest = max(t.Oldest, end.Sub(c.Created).Round(time.Minute))
+		} else if c.Deleting.IsZero() && s.NodePool.EndOfLife(c).IsZero() && (!rotates || (Lifetime{Due: due}).MissesWindow(p, from, to)) {
+			t.Stay++
+		}
+	}
+	return t
+}
+
+// Beside returns what the ages of new nodes hide about today's, as the end of a sentence. It is empty if they hide nothing.
+func (t Today) Beside(longest time.Duration, format func(time.Duration) string) string {
+	switch {
+	case t.Stay > 0:
+		return fmt.Sprintf("; but %d of today's nodes are not replaced, and never expire", t.Stay)
+	case t.Oldest > longest && format(t.Oldest) != format(longest):
+		return "; today's nodes up to " + format(t.Oldest)
+	}
+	return ""
 }
 
 // usualLifetime returns how old nodes of the pool get if each one is replaced in the first window after it has become due. It

@@ -22,6 +22,8 @@ type Cost struct {
 	LongestLifetime string `json:"longestLifetime,omitempty"` // how old the oldest of them gets
 
 	Choices []CostChoice `json:"choices"` // other settings, and how old nodes get with them
+
+	today Today
 }
 
 // CostChoice is a setting that makes nodes live longer.
@@ -35,7 +37,7 @@ type CostChoice struct {
 // The ages are those of longer, which is the same forecast or one that goes on for longer.
 func EstimateCost(s rotation.Snapshot, forecast, longer []ExpectedRotation, from, to time.Time) *Cost {
 	p, pool := s.Governance.Policy, s.NodePool
-	if p == nil || !p.CanStart(pool) {
+	if p == nil || !p.CanStart(pool) || pool.OptsOut || finding.CoveredWindowsFinding(p, pool, from).Applies() {
 		return nil
 	}
 	ages := AgesIn(&s, longer, from)
@@ -43,7 +45,7 @@ func EstimateCost(s rotation.Snapshot, forecast, longer []ExpectedRotation, from
 	if lifetime == 0 { // never rotated
 		return nil
 	}
-	c := &Cost{Replaced: len(forecast), NodeLifetime: lifetime.String(), LongestLifetime: ages.Longest.String(), Choices: []CostChoice{}}
+	c := &Cost{Replaced: len(forecast), NodeLifetime: lifetime.String(), LongestLifetime: ages.Longest.String(), Choices: []CostChoice{}, today: TodayIn(&s, longer, from, to)}
 	rotated := 0
 	for _, r := range forecast {
 		if r.Lost == "" {
@@ -54,13 +56,17 @@ func EstimateCost(s rotation.Snapshot, forecast, longer []ExpectedRotation, from
 		c.PeakNodes = peakRotations(forecast, p.ThroughputFor(pool).TRotEst)
 		c.ExtraHours = math.Round(10*float64(rotated)*p.ThroughputFor(pool).TRotEst.Hours()) / 10
 	}
-	if pool.ExpireAfter == nil {
-		return c
-	}
 	for i := range s.NodeClaims {
-		if d := s.NodeClaims[i].Deadline(); !d.IsZero() && d.Before(to) && *pool.ExpireAfter > 0 {
+		switch d := s.NodeClaims[i].Deadline(); {
+		case d.IsZero() || !d.Before(to):
+		case pool.ExpireAfter == nil:
+			c.ByExpiry++
+		case *pool.ExpireAfter > 0:
 			c.ByExpiry += 1 + int(to.Sub(rotation.LaterOf(d, from)) / *pool.ExpireAfter)
 		}
+	}
+	if pool.ExpireAfter == nil {
+		return c
 	}
 	if p.AgeThreshold != 0 { // it alone decides
 		return c
@@ -160,11 +166,13 @@ func (c *Cost) Rows() []rotation.NamedValue {
 	if c == nil {
 		return nil
 	}
+	longest, _ := time.ParseDuration(c.LongestLifetime)
+	today := c.today.Beside(longest, func(d time.Duration) string { return formatAge(d.String()) })
 	rows := []rotation.NamedValue{
 		{Name: "nodes replaced in this time", Value: fmt.Sprintf("%d (expiry alone would replace %d)", c.Replaced, c.ByExpiry)},
 		{Name: "extra node hours", Value: fmt.Sprintf("%g (old and new nodes run side by side)", c.ExtraHours)},
 		{Name: "extra nodes at the peak", Value: fmt.Sprint(c.PeakNodes)},
-		{Name: "age at replacement", Value: formatAge(c.NodeLifetime) + " on average, at most " + formatAge(c.LongestLifetime)},
+		{Name: "age at replacement", Value: formatAge(c.NodeLifetime) + " on average, at most " + formatAge(c.LongestLifetime) + today},
 	}
 	for _, choice := range c.Choices {
 		rows = append(rows, rotation.NamedValue{Name: "or with " + choice.Setting, Value: fmt.Sprintf("%s (%s)", formatAge(choice.NodeLifetime), choice.Drawback)})

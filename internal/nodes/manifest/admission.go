@@ -255,10 +255,13 @@ func stringOf(v any) string {
 
 // valueAt returns the value at a path of an object, nil if there is none.
 func valueAt(value any, path string) any {
-	for _, step := range pathStep.FindAllString(path, -1) {
-		step = strings.Trim(step, "[]")
+	for steps := pathStep.FindAllString(path, -1); len(steps) > 0; steps = steps[1:] {
+		step := strings.Trim(steps[0], "[]")
 		switch v := value.(type) {
 		case map[string]any:
+			if dotted, ok := v[strings.Join(steps, ".")]; ok { // the key of a label or an annotation
+				return dotted
+			}
 			value = v[step]
 		case []any:
 			i, err := strconv.Atoi(step)

@@ -75,8 +75,11 @@ func (it item) quoted(path string) string {
 func (it item) nodeAt(path string) (*yamlv4.Node, int) {
 	node := it.in.tree()
 	line := node.Line
-	for _, step := range pathStep.FindAllString(it.path+"."+path, -1) {
-		next, at := childOf(node, strings.Trim(step, "[]"))
+	for steps := pathStep.FindAllString(it.path+"."+path, -1); len(steps) > 0; steps = steps[1:] {
+		if dotted, at := childOf(node, strings.Join(steps, ".")); dotted != nil { // the key of a label or an annotation
+			return dotted, at
+		}
+		next, at := childOf(node, strings.Trim(steps[0], "[]"))
 		if next == nil {
 			break
 		}

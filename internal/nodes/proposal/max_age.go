@@ -9,7 +9,17 @@ import (
 )
 
 func isLimitedBy(maxAge time.Duration, pool *rotation.Snapshot) bool {
-	return maxAge > 0 && (pool.NodePool.ExpireAfter == nil || maxAge < *pool.NodePool.ExpireAfter)
+	exceeds := func(life *time.Duration) bool { return life == nil || maxAge < *life }
+	// A NodeClaim keeps the expireAfter with which it was created.
+	return maxAge > 0 && (exceeds(pool.NodePool.ExpireAfter) || slices.ContainsFunc(pool.NodeClaims, func(c rotation.NodeClaim) bool { return exceeds(c.ExpireAfter) }))
+}
+
+// lifeWithin returns how long a new node of the pool may live.
+func lifeWithin(maxAge time.Duration, pool *rotation.Snapshot) *time.Duration {
+	if e := pool.NodePool.ExpireAfter; e != nil && *e < maxAge {
+		return e
+	}
+	return &maxAge
 }
 
 // expiringAt returns the pool as if its nodes expired at an age, so that the search for settings that lose no node keeps them below it. Nodes
@@ -19,7 +29,7 @@ func expiringAt(maxAge time.Duration, pool *rotation.Snapshot, now time.Time) *r
 		return pool
 	}
 	out := *pool
-	out.NodePool.ExpireAfter, out.NodeClaims = &maxAge, slices.Clone(pool.NodeClaims)
+	out.NodePool.ExpireAfter, out.NodeClaims = lifeWithin(maxAge, pool), slices.Clone(pool.NodeClaims)
 	for i := range out.NodeClaims {
 		c := &out.NodeClaims[i]
 		if life := max(maxAge, now.Sub(c.Created)+maxAge/2); c.ExpireAfter == nil || life < *c.ExpireAfter {
@@ -66,14 +76,15 @@ func (r Request) limitKept() map[string]time.Duration {
 		if r.Kept[p.Name] == nil || !isLimitedBy(r.MaxAge, pool) {
 			continue
 		}
-		if p.AgeThreshold = 0; p.TermsFor(&r.MaxAge, pool.NodePool.GracePeriod).Threshold < p.Measure.Period {
+		if p.AgeThreshold = 0; p.TermsFor(lifeWithin(r.MaxAge, pool), pool.NodePool.GracePeriod).Threshold < p.Measure.Period {
 			p.MinChances = 1
 		}
-		latest := p.TermsFor(&r.MaxAge, pool.NodePool.GracePeriod).Threshold
+		latest := p.TermsFor(lifeWithin(r.MaxAge, pool), pool.NodePool.GracePeriod).Threshold
 		if p.Measure.Continuous { // as in ages
 			latest = latest / 4 * 3
 		}
-		if latest = readableThreshold(max(latest, min(day, r.MaxAge/2))); thresholds[p.Name] == 0 || latest < thresholds[p.Name] {
+		latest = readableThreshold(max(latest, min(day, r.MaxAge/2)))
+		if own := pool.Governance.Policy.AgeThreshold; (own <= 0 || latest < own) && (thresholds[p.Name] == 0 || latest < thresholds[p.Name]) { // a stricter one stays
 			thresholds[p.Name] = latest
 		}
 	}
@@ -87,10 +98,10 @@ func (r Request) limitKept() map[string]time.Duration {
 }
 
 // agesOf returns how old nodes get with a choice. If nodes that never expire fall behind, only a longer forecast shows that.
-func (s search) agesOf(c choice) forecast.Ages {
+func (s search) agesOf(c choice) (forecast.Ages, forecast.Today) {
 	pool, turns := c.settings.applyTo(c.pool), c.turns
 	if pool.NodePool.ExpireAfter == nil && forecast.IsBehind(pool.Governance.Policy, forecast.Lifetimes(*pool, turns, s.from), s.from, s.to) {
 		turns = forecast.Further([]*rotation.Snapshot{pool}, s.from)[0]
 	}
-	return forecast.AgesIn(pool, turns, s.from)
+	return forecast.AgesIn(pool, turns, s.from), forecast.TodayIn(pool, turns, s.from, s.to)
 }

@@ -9,7 +9,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/tasuki-io/tasuki/internal/human"
+	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
 // heldUpNotes returns one note for each workload that would hold up a drain now, with the option that helps.
@@ -25,6 +27,20 @@ func heldUpNotes(choices []choice, now time.Time) (notes []string) {
 	}
 	for _, who := range slices.Sorted(maps.Keys(advice)) {
 		notes = append(notes, fmt.Sprintf("%s holds up %s: %s", who, human.Count(len(slices.Compact(nodes[who])), "node"), advice[who]))
+	}
+	return notes
+}
+
+// paceNotes recommends the paced drain for each pool in which it helps.
+func paceNotes(choices []choice, now time.Time) (notes []string) {
+	var pools []*rotation.Snapshot
+	for _, c := range choices {
+		pools = append(pools, c.pool)
+	}
+	for i, advice := range finding.PaceAdvice(pools, now) {
+		if advice != "" {
+			notes = append(notes, "in NodePool "+pools[i].NodePool.Name+", "+advice)
+		}
 	}
 	return notes
 }
@@ -54,6 +70,8 @@ func optionFor(b pods.Blocker, onNode *pods.OnNode, now time.Time) (who, option 
 		return who, "set surge.waitForPods.enabled, so that the node takes no new pods until this one has ended"
 	case b.Kind == "Pod" && pods.HasDoNotDisrupt(pod, now):
 		return who, "remove the annotation, or " + forceOption
+	case b.CordonMayEnd && onNode.WaitsForOthers(pod):
+		return who, finding.PaceOption + ", if the budget opens when the other pods have left"
 	case b.CordonMayEnd && owner.Kind == "Deployment" && budget.Healthy == 1 && len(pods.ClaimsOf(pod)) == 0:
 		return who, fmt.Sprintf("add a replica, or set surge.restartSingleReplicas.enabled and add %s to controller.restartNamespaces of the chart", pod.Namespace)
 	case b.CordonMayEnd && owned && !slices.Contains([]string{"Deployment", "ReplicaSet", "StatefulSet"}, owner.Kind):

@@ -123,6 +123,8 @@ func (p Plan) Summary() (text string, severity rotation.Severity) {
 		text, severity = "Its nodes expire between two windows: see the findings", rotation.Fatal
 	case p.Stopped != nil:
 		text, severity = "Stopped: "+string(p.Stopped.Code), rotation.Warn
+	case p.replacesNone():
+		text, severity = "Its nodes are left to their expiry: see the findings", rotation.Warn
 	case len(p.AtRisk) > 0:
 		text, severity = fmt.Sprintf("%d at risk, %d rotated", len(p.AtRisk), rotated), rotation.Warn
 	case p.TooOld != "":
@@ -190,10 +192,14 @@ func (o Objects) PlanPools(ctx context.Context, names []string, now, to time.Tim
 		plans = nil
 		turns := forecast.ForecastPools(snapshots, now, to)
 		further, otherwise := lookFurther(snapshots, turns, now, to), lostInAnotherOrder(snapshots, now, to)
+		advice := finding.PaceAdvice(snapshots, now)
 		for i, s := range snapshots {
 			if len(names) == 0 || slices.Contains(names, s.NodePool.Name) {
 				plans = append(plans, planPool(s, turns[i], outlook{further[i], otherwise}, len(snapshots) > 1, now, to))
-				plans[len(plans)-1].Unseen = o.unseen(s)
+				plan := &plans[len(plans)-1]
+				if plan.Unseen = o.unseen(s); advice[i] != "" {
+					plan.Notes = append(plan.Notes, advice[i])
+				}
 			}
 		}
 	})

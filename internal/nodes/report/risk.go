@@ -11,6 +11,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
@@ -36,7 +37,7 @@ const (
 func lookFurther(pools []*rotation.Snapshot, turns [][]forecast.ExpectedRotation, now, to time.Time) [][]forecast.ExpectedRotation {
 	var behind []*rotation.Snapshot
 	for i, s := range pools {
-		if forecast.IsBehind(s.Governance.Policy, forecast.Lifetimes(*s, turns[i], now), now, to) {
+		if forecast.IsBehind(s.Governance.Policy, forecast.Lifetimes(*s, turns[i], now), now, to) || isBlockedForGood(s, now) {
 			behind = append(behind, s)
 		}
 	}
@@ -47,6 +48,17 @@ func lookFurther(pools []*rotation.Snapshot, turns [][]forecast.ExpectedRotation
 		}
 	}
 	return further
+}
+
+// isBlockedForGood reports whether a pod holds up a node, due or not, and is no job that ends by itself.
+func isBlockedForGood(s *rotation.Snapshot, now time.Time) bool {
+	p := s.Governance.Policy
+	for i := range s.NodeClaims {
+		if p != nil && slices.ContainsFunc(s.BlockersOf(p, &s.NodeClaims[i], now), func(b pods.Blocker) bool { return !b.Passes && !b.Ends }) {
+			return true
+		}
+	}
+	return false
 }
 
 // lostInAnotherOrder returns the nodes that are lost if NodePools that want a turn at the same moment get it in the reverse order. Nobody can
@@ -118,6 +130,16 @@ func (p Plan) gap() string {
 		}
 	}
 	return ""
+}
+
+// hasFinding reports whether the plan has a finding with one of the codes.
+func (p Plan) hasFinding(codes ...rotation.Code) bool {
+	return slices.ContainsFunc(p.Findings, func(f rotation.Finding) bool { return slices.Contains(codes, rotation.Code(f.Code)) })
+}
+
+// replacesNone reports whether the settings of the NodePool leave each new node to its expiry.
+func (p Plan) replacesNone() bool {
+	return p.ExpireAfter != "Never" && p.hasFinding(reason.BudgetAllowsNothing, reason.TemplateOptsOut)
 }
 
 // unseen returns what the input lacks about a pool. A cluster shows all that it has, except what the user may not read.

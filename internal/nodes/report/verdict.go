@@ -18,7 +18,11 @@ func Verdict(plans []Plan) (string, rotation.Severity) {
 		return fmt.Sprintf("No node of NodePool %s can be replaced.", stopped), rotation.Fatal
 	}
 	if len(governed) == 0 {
-		return "No policy selects a NodePool, so no node is replaced. tasuki init writes a policy.", rotation.Warn
+		remedy := []string{"tasuki init writes a policy."}
+		if len(plans) > 0 && len(plans[0].Idle) > 0 {
+			remedy = plans[0].Idle[:min(len(plans[0].Idle), maxNamesInNote)]
+		}
+		return "No policy selects a NodePool, so no node is replaced. " + strings.Join(remedy, " "), rotation.Warn
 	}
 	sentences, severity := problemsOf(governed)
 	doubts := doubtsAbout(plans, governed)
@@ -84,6 +88,12 @@ func problemsOf(plans []Plan) (sentences []string, severity rotation.Severity) {
 	}
 	if pools := poolsWhere(plans, func(p Plan) bool { return p.gap() != "" && !p.LosesNodes() }); pools != "" {
 		add(rotation.Fatal, "The nodes of NodePool %s will expire in a gap between windows that is longer than their life.", pools)
+	}
+	if pools := poolsWhere(plans, func(p Plan) bool { return p.replacesNone() && p.Stopped == nil && p.gap() == "" && !p.LosesNodes() }); pools != "" {
+		add(rotation.Warn, "The settings of NodePool %s leave its nodes to their expiry.", pools)
+	}
+	if pools := poolsWhere(plans, func(p Plan) bool { return p.hasFinding("DeletionStuck") }); pools != "" {
+		add(rotation.Warn, "A node of NodePool %s is stuck in deletion.", pools)
 	}
 	if pools := poolsWhere(plans, func(p Plan) bool { return p.Stopped != nil }); pools != "" {
 		add(rotation.Warn, "NodePool %s is stopped, and does not go on by itself in this time.", pools)
