@@ -47,7 +47,7 @@ spec:
 
     # Derived if left out:
     # failurePause: 10m         # pause of the NodePool after a failure: the longer of 10m and cooldownAfter
-    # drainEstimate: 10m        # for warnings about throughput only: terminationGracePeriod, at most 10m
+    # drainEstimate: 10m        # for forecasts and finishInWindow: terminationGracePeriod, at most 10m
     # provisioningEstimate: 5m  # for warnings about throughput only: readyTimeout, at most 5m
 
     # Labels whose value the replacement shares with the old node. Without the zone, a pod

@@ -21,6 +21,7 @@ jobs:
     steps:
     - uses: actions/checkout@v7
       with:
+        fetch-depth: 0 # tests build earlier releases
         persist-credentials: false
     - name: Let git read the files of another user
       run: git config --global --add safe.directory "$GITHUB_WORKSPACE"

@@ -17,7 +17,14 @@ jobs:
     steps:
     - uses: actions/checkout@v7
       with:
+        fetch-depth: 0 # tests build earlier releases
         persist-credentials: false
     - name: Let git read the files of another user
       run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-    - run: make test-long
+    - uses: mamba-org/setup-micromamba@v2
+      with:
+        micromamba-binary-path: /usr/local/bin/micromamba
+        init-shell: none
+        generate-run-shell: false
+    - run: . .ci/programs && install_programs && make test-long
+      shell: bash

@@ -57,7 +57,7 @@ func TestAgainstMoto(t *testing.T) {
 			break
 		}
 		if time.Now().After(end) || server.ExitState() != "" {
-			t.Skipf("moto_server does not start: %v\n%s", err, server.LogTail())
+			t.Fatalf("moto_server does not start: %v\n%s", err, server.LogTail())
 		}
 	}
 	subnet, err := client.CreateSubnet(t.Context(), &ec2.CreateSubnetInput{VpcId: vpc.Vpc.VpcId, CidrBlock: aws.String("10.0.1.0/24")})
