@@ -160,7 +160,7 @@ func (r *Observer) readWorkload(ctx context.Context, w pods.Workload, withMember
 	case *appsv1.StatefulSet:
 		w.Replicas, w.Ready, selector = wantedReplicas(o.Spec.Replicas), int(o.Status.ReadyReplicas), o.Spec.Selector
 		minReady, available, template.Spec = o.Spec.MinReadySeconds, o.Status.AvailableReplicas, o.Spec.Template.Spec
-		w.Excused = excusedOfStatefulSet(o)
+		w.Excused, w.Ordered = excusedOfStatefulSet(o), o.Spec.PodManagementPolicy == appsv1.OrderedReadyPodManagement
 	case *appsv1.ReplicaSet:
 		w.Replicas, w.Ready, selector = wantedReplicas(o.Spec.Replicas), int(o.Status.ReadyReplicas), o.Spec.Selector
 		minReady, available, template.Spec = o.Spec.MinReadySeconds, o.Status.AvailableReplicas, o.Spec.Template.Spec

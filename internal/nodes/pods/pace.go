@@ -1,10 +1,12 @@
 package pods
 
 import (
+	"math"
 	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
 )
 
 // Member is one pod of a workload, as a paced drain counts it.
@@ -12,9 +14,10 @@ type Member struct {
 	Name, Node  string
 	Created     time.Time
 	Terminating bool
-	Ready       bool      // and not terminating
-	Since       time.Time // when Ready last changed
-	Why         string    // it is not ready
+	Ready       bool          // and not terminating
+	Since       time.Time     // when Ready last changed
+	Grace       time.Duration // how long it may take to shut down
+	Why         string        // it is not ready
 }
 
 // MemberFrom returns what a paced drain needs to know of a pod.
@@ -24,6 +27,9 @@ func MemberFrom(pod *corev1.Pod) Member {
 		if c.Type == corev1.PodReady && c.LastTransitionTime.After(m.Since) {
 			m.Since = c.LastTransitionTime.Time
 		}
+	}
+	if seconds := pod.Spec.TerminationGracePeriodSeconds; seconds != nil {
+		m.Grace = time.Duration(min(*seconds, math.MaxInt32)) * time.Second
 	}
 	if m.Ready = !m.Terminating && IsReady(pod); !m.Ready && !m.Terminating {
 		m.Why = WhyNotReady(pod)
@@ -58,7 +64,31 @@ func BelongsToNode(pod *corev1.Pod) bool {
 
 // IsPaced reports whether a paced drain moves the pod, if nothing protects it.
 func IsPaced(pod *corev1.Pod) bool {
-	return IsEvicted(pod) && pod.DeletionTimestamp == nil && !BelongsToNode(pod)
+	return IsEvicted(pod) && pod.DeletionTimestamp == nil && !BelongsToNode(pod) && !needsNeighbour(pod)
+}
+
+// needsNeighbour reports whether the pod can run only on the node of another one. Its successor would wait for the cordoned node.
+func needsNeighbour(pod *corev1.Pod) bool {
+	a := pod.Spec.Affinity
+	return a != nil && a.PodAffinity != nil && slices.ContainsFunc(a.PodAffinity.RequiredDuringSchedulingIgnoredDuringExecution,
+		func(t corev1.PodAffinityTerm) bool { return t.TopologyKey == corev1.LabelHostname })
+}
+
+// SharesDisk returns a function that reports whether a pod shares a volume with another pod of its node, and only one node can attach that.
+func SharesDisk(onNode []*corev1.Pod, volumesFor func([]*corev1.Pod) Volumes) func(*corev1.Pod) bool {
+	users := map[types.NamespacedName]int{}
+	for _, pod := range onNode {
+		for _, claim := range ClaimsOf(pod) {
+			if !HasFinished(pod) {
+				users[claim]++
+			}
+		}
+	}
+	return func(pod *corev1.Pod) bool {
+		return slices.ContainsFunc(ClaimsOf(pod), func(claim types.NamespacedName) bool {
+			return users[claim] > 1 && volumesFor([]*corev1.Pod{pod})[claim].OneNode
+		})
+	}
 }
 
 // IsCritical reports whether Karpenter evicts the pod only after the others have left.

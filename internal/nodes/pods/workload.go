@@ -34,6 +34,7 @@ type Workload struct {
 	// Youngest is when the last of these pods was created.
 	Youngest time.Time
 
+	Ordered bool     // a StatefulSet that creates a pod only when those before it are ready
 	Members []Member // its pods; only for a paced drain
 }
 

@@ -69,6 +69,7 @@ func (s *Snapshot) SurveyClaims(p *Policy, now time.Time, ahead ...*Rotation) Po
 	v := PoolSurvey{Census: Census{}}
 	ahead = s.WithoutStuck(ahead, now)
 	_, open := p.Windows.At(now)
+	var afterGroup []*NodeClaim
 	for i := range s.NodeClaims {
 		c := &s.NodeClaims[i]
 		var standing Code
@@ -95,7 +96,9 @@ func (s *Snapshot) SurveyClaims(p *Policy, now time.Time, ahead ...*Rotation) Po
 			}
 			v.candidates, v.unread[c] = append(v.candidates, c), true
 		case standing.Scope() == reason.OfPods:
-			v.heldUp = append(v.heldUp, c)
+			if v.heldUp = append(v.heldUp, c); standing == reason.WorkloadAtRisk && len(ahead) > 0 && !p.IsTooLate(c, now) {
+				afterGroup = append(afterGroup, c)
+			}
 		}
 	}
 	// A node that would not finish in this window must not keep others from it.
@@ -104,7 +107,7 @@ func (s *Snapshot) SurveyClaims(p *Policy, now time.Time, ahead ...*Rotation) Po
 	}
 	slices.SortFunc(v.candidates, CompareDeadlines)
 	slices.SortFunc(v.heldUp, CompareDeadlines)
-	v.candidates = s.keepZone(p, v.candidates, ahead, now)
+	v.candidates = s.keepZone(p, v.candidates, afterGroup, ahead, now)
 	// Neither must a node that is too large for the quota (N-230). Beside other rotations, a full quota only limits the group.
 	if n := len(s.RefusedPods); n > 0 && n <= maxRefusedNodes && len(ahead) == 0 {
 		if i := slices.IndexFunc(v.candidates, func(c *NodeClaim) bool { return s.whyPlaceholderRefused(c.Name) == "" }); i > 0 {

@@ -94,7 +94,13 @@ func hookHasAppeared(r *Underway) (verdict, Reason) {
 }
 
 func podsAreMoving(r *Underway) (verdict, Reason) {
-	if r.Pool.OnlyTimes || r.isOverdue() { // for a forecast, the pace is part of the drain
+	if r.Pool.OnlyTimes || r.hasPassed(r.mustHandOverBy()) { // for a forecast, the pace is part of the drain
+		return goOn, Reason{}
+	}
+	if r.isOverdue() {
+		if why := r.failingSuccessors(); why != "" {
+			return fail, Reason{Message: why}
+		}
 		return goOn, Reason{}
 	}
 	why := cmp.Or(r.missingSuccessors(), r.nextStep().waitsFor)

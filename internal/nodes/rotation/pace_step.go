@@ -28,11 +28,12 @@ type paceStep struct {
 }
 
 // podsToPace returns the pods that the pace still has to move, by name. It leaves to Karpenter what may not be evicted or has no other place, and
-// what has come to the node in spite of the cordon, because that would come back.
+// what has come to the node in spite of the cordon, because that would come back. Pods that share a disk can only move together.
 func (r *Underway) podsToPace() (left []*corev1.Pod) {
 	on, stranded := r.Pool.OnNode(r.node), r.Pool.StrandedOn(r.Old)
+	sharesDisk := pods.SharesDisk(on.Pods, r.Pool.volumesFor)
 	for _, pod := range on.Pods {
-		if pods.IsPaced(pod) && !stranded.Has(pod) && !pod.CreationTimestamp.After(r.PaceBegan.At) &&
+		if pods.IsPaced(pod) && !stranded.Has(pod) && !sharesDisk(pod) && !pod.CreationTimestamp.After(r.PaceBegan.At) &&
 			len(pods.Lasting(pods.EvictionBlockers([]*corev1.Pod{pod}, on.Budgets, r.now))) == 0 {
 			left = append(left, pod)
 		}
@@ -48,7 +49,7 @@ func (r *Underway) tierOf(pod *corev1.Pod) tier {
 	if pods.IsCritical(pod) {
 		t = criticalReplicas
 	}
-	if w, ok := r.followPod(pod); !ok || w.wants() < 2 || !pods.IsReady(pod) {
+	if w, ok := r.followPod(pod); !ok || w.wants() < 2 || !pods.IsReady(pod) && !w.Ordered { // an ordered workload waits for such a pod
 		t++
 	}
 	return t
@@ -91,11 +92,19 @@ func (r *Underway) whyTierWaits(t tier) string {
 	return r.missingSuccessors()
 }
 
-// oneFirst returns only one single replica, unless an earlier step has shown that pods start on the new node.
-func (r *Underway) oneFirst(all []*corev1.Pod) []*corev1.Pod {
-	i := slices.IndexFunc(all, func(pod *corev1.Pod) bool { w, ok := r.followPod(pod); return ok && w.before > 0 })
-	if i >= 0 && (r.lastEvicted() == "" || r.lastEvicted() == pods.KeyOf(all[i]).String()) {
-		return all[i : i+1]
+// oneFirst returns only one single replica, unless an earlier step has shown that pods start on the new node. One whose eviction was refused does
+// not count.
+func (r *Underway) oneFirst(all []*corev1.Pod) (step []*corev1.Pod) {
+	isRefused := func(pod *corev1.Pod) bool { return pods.KeyOf(pod).String() == r.lastEvicted() }
+	if i := slices.IndexFunc(all, isRefused); i >= 0 {
+		step = []*corev1.Pod{all[i]}
+	} else if r.lastEvicted() != "" {
+		return all
+	}
+	for _, pod := range all {
+		if w, ok := r.followPod(pod); ok && w.before > 0 && !isRefused(pod) {
+			return append(step, pod)
+		}
 	}
 	return all
 }
@@ -115,7 +124,7 @@ func (r *Underway) takeAllowed(all []*corev1.Pod) (step paceStep) {
 				spare[w.String()] = w.spare(leaving)
 			}
 			if spare[w.String()]--; spare[w.String()] < 0 {
-				why = fmt.Sprintf("%s may miss %d of %d pods, and has %d available", w, pods.PaceStep(w.wants()), w.wants(), w.available(leaving))
+				why = fmt.Sprintf("the next step of %s waits, because %d of its %d pods are available", w, w.available(leaving), w.wants())
 			}
 		}
 		if why == "" {

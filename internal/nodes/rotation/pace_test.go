@@ -145,12 +145,17 @@ func TestHowAPaceEnds(t *testing.T) {
 		event                   func(pacedPool)
 		drained, failed, frozen bool
 	}{
-		"a successor is late":  {event: func(p pacedPool) { p.Now = p.Now.Add(10 * time.Minute) }, failed: true, frozen: true},
-		"somebody freezes":     {event: func(p pacedPool) { p.AnnotatePool(AnnotationFreeze, FormatTime(p.Now.Add(Day))) }},
-		"the new node is lost": {event: func(p pacedPool) { p.FinishDeletion("blue-0-new") }, failed: true},
-		"the time is over":     {event: func(p pacedPool) { p.startSuccessors(); p.Now = p.Now.Add(30 * time.Minute) }, drained: true},
-		"the right is gone":    {event: func(p pacedPool) { p.startSuccessors(); p.Governance.Policy.PaceTimeout = 0 }, drained: true},
-		"the node expires":     {event: func(p pacedPool) { p.ClaimNamed("blue-0").ExpireAfter = new(7*Day + 2*time.Minute) }, drained: true},
+		"a successor is late": {event: func(p pacedPool) { p.Now = p.Now.Add(10 * time.Minute) }, failed: true, frozen: true},
+		"a successor flaps": {failed: true, frozen: true, event: func(p pacedPool) {
+			p.Now = p.Now.Add(10 * time.Minute)
+			p.eachMember(func(m *pods.Member) { m.Since = p.Now })
+		}},
+		"it fails without verify": {failed: true, event: func(p pacedPool) { p.Governance.Policy.Verify, p.Now = nil, p.Now.Add(time.Hour) }},
+		"somebody freezes":        {event: func(p pacedPool) { p.AnnotatePool(AnnotationFreeze, FormatTime(p.Now.Add(Day))) }},
+		"the new node is lost":    {event: func(p pacedPool) { p.FinishDeletion("blue-0-new") }, failed: true},
+		"the time is over":        {event: func(p pacedPool) { p.startSuccessors(); p.Now = p.Now.Add(30 * time.Minute) }, drained: true},
+		"the right is gone":       {event: func(p pacedPool) { p.startSuccessors(); p.Governance.Policy.PaceTimeout = 0 }, drained: true},
+		"the node expires":        {event: func(p pacedPool) { p.ClaimNamed("blue-0").ExpireAfter = new(7*Day + 2*time.Minute) }, drained: true},
 		"the time is over before a successor is late": {failed: true, frozen: true, event: func(p pacedPool) {
 			p.Governance.Policy.PaceTimeout = time.Second
 			p.run()
@@ -226,4 +231,49 @@ func TestPacedPoolWidensAndSharesTheStep(t *testing.T) {
 	p.FinishDeletion("blue-1")
 	p.run()
 	active("blue-2", "blue-3") // the place is filled while blue-2 is still being drained
+}
+
+// The step of two pods would allow both nodes at once, which is more than Karpenter's drift takes.
+func TestPodsOfAWorkloadLeaveOneNodeAtATime(t *testing.T) {
+	p := newPacedPool(t, 5, 2)
+	p.AnnotatePool(AnnotationSuccesses, "1", AnnotationLastRotation, FormatTime(p.Now))
+	p.add("web", 0, 1, 2, 2, 3, 3, 4, 4)
+	p.expectSteps("web-0", "web-1")
+}
+
+func TestPodsThatCanOnlyMoveTogetherAreLeftToKarpenter(t *testing.T) {
+	p := newPacedPool(t, 1, 1)
+	beside := &corev1.PodAffinity{RequiredDuringSchedulingIgnoredDuringExecution: []corev1.PodAffinityTerm{{TopologyKey: corev1.LabelHostname}}}
+	for _, pod := range p.add("beside", 0, 0) {
+		pod.Spec.Affinity = &corev1.Affinity{PodAffinity: beside}
+	}
+	volumes := pods.Volumes{}
+	for name, mode := range map[string]corev1.PersistentVolumeAccessMode{"disk": corev1.ReadWriteOnce, "nfs": corev1.ReadWriteMany} {
+		volumes[types.NamespacedName{Namespace: "default", Name: name}] = pods.VolumeFrom(&corev1.PersistentVolume{
+			Spec: corev1.PersistentVolumeSpec{AccessModes: []corev1.PersistentVolumeAccessMode{mode}},
+		})
+		for _, pod := range p.add(name, 0, 0) {
+			pod.Spec.Volumes = []corev1.Volume{{VolumeSource: corev1.VolumeSource{PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: name}}}}
+		}
+	}
+	p.Volumes = volumes
+	p.expectSteps("nfs-0", "nfs-1", "")
+	if !p.isDrained("blue-0") {
+		t.Errorf("the NodeClaim is not deleted: %v", p.Decide().Reason)
+	}
+}
+
+func TestOrderedWorkloadLosesItsUnreadyPodFirst(t *testing.T) {
+	p := newPacedPool(t, 1, 1)
+	p.add("db", 0, 0, 0)[0].Status.Conditions = nil
+	p.Workloads[0].Ordered, p.Workloads[0].Members[0].Ready = true, false
+	p.expectSteps("db-0", "db-1", "db-2")
+}
+
+// A quota keeps the workload below what it wants.
+func TestPodsThatNeverExistedDoNotUseUpTheStep(t *testing.T) {
+	p := newPacedPool(t, 1, 1)
+	p.add("web", 0, 0, 0, 0)
+	p.Workloads[0].Replicas = 40
+	p.expectSteps("web-0", "web-1", "web-2", "web-3")
 }

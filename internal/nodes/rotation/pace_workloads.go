@@ -113,15 +113,23 @@ func (w followed) uncreated() int {
 	return max(0, w.wants()-w.count(func(m pods.Member) bool { return !m.Terminating }))
 }
 
-// spare returns how many more ready pods may be evicted now (N-281). Replicas that were down before the pace do not use up the step, but the
+// spare returns how many more ready pods may be evicted now (N-281). Replicas that were missing before the pace do not use up the step, but the
 // last available one never goes.
 func (w followed) spare(leaving map[string]bool) int {
+	r := w.of
+	if w.Ordered && w.count(func(m pods.Member) bool { return m.Ready }) < w.wants() { // it would create no successor until then
+		return 0
+	}
+	// Its pods leave one node at a time. So it never misses more than in Karpenter's drain of that node.
+	old := w.count(func(m pods.Member) bool { return w.isDown(m) && r.hasPassed(m.Created.Add(pods.RecoveryTime)) })
+	if _, shared := r.pacedByOthers(w.Workload); shared && w.available(nil) < w.needs(old) {
+		return 0
+	}
 	sick := w.count(func(m pods.Member) bool {
-		return !m.Ready && !m.Terminating && (m.Created.Before(w.of.PaceBegan.At) || w.of.hasPassed(m.Since.Add(pods.RecoveryTime)))
+		return !m.Ready && !m.Terminating && (m.Created.Before(r.PaceBegan.At) || r.hasPassed(m.Since.Add(pods.RecoveryTime)))
 	})
-	available := w.available(leaving)
-	missing := w.wants() - available - min(sick, max(0, w.wants()-w.before))
-	return min(pods.PaceStep(w.wants())-max(0, missing), available-1)
+	size, available := w.wants()-min(sick+w.uncreated(), max(0, w.wants()-w.before)), w.available(leaving)
+	return min(pods.PaceStep(size)-max(0, size-available), available-1)
 }
 
 // needs returns how many replicas have to be available if so many are down for other reasons. As in verify, they never excuse the last one.
@@ -156,6 +164,12 @@ func (w followed) isChanging(last time.Duration) bool {
 
 // isLate reports whether the workload stays short of replicas even if all pods come up that still have time.
 func (w followed) isLate(timeout time.Duration) bool {
+	// A successor that fails again and again is always young. Then the time since the last step decides.
+	r, allowed := w.of, timeout+w.MinReady+w.shutdownTime()
+	fails := slices.ContainsFunc(w.Members, func(m pods.Member) bool { return w.isDown(m) && slices.Contains(r.hosts, m.Node) })
+	if fails && r.hasPassed(r.lastStep.At.Add(allowed)) && w.lacksSuccessors() {
+		return true
+	}
 	coming := w.count(func(m pods.Member) bool {
 		return w.isDown(m) && !w.isBystander(m) && (m.Ready || !w.of.hasPassed(m.Since.Add(timeout)))
 	})
@@ -163,6 +177,16 @@ func (w followed) isLate(timeout time.Duration) bool {
 		coming += w.uncreated()
 	}
 	return w.available(nil)+coming < w.needs(w.count(w.isBystander))
+}
+
+// shutdownTime returns how long the owner may wait for an evicted pod before it creates the successor.
+func (w followed) shutdownTime() (longest time.Duration) {
+	for _, m := range w.Members {
+		if w.Kind != "Deployment" && w.Kind != "ReplicaSet" {
+			longest = max(longest, m.Grace)
+		}
+	}
+	return longest
 }
 
 func (w followed) describe() string {
@@ -193,6 +217,13 @@ func (r *Underway) missingSuccessors() string {
 		return ""
 	}
 	return r.describeWorkloads(followed.lacksSuccessors)
+}
+
+// failingSuccessors is missingSuccessors without the workloads whose evicted pods still shut down.
+func (r *Underway) failingSuccessors() string {
+	return r.describeWorkloads(func(w followed) bool {
+		return r.lastEvicted() != "" && w.lacksSuccessors() && !slices.ContainsFunc(w.Members, func(m pods.Member) bool { return m.Terminating })
+	})
 }
 
 // lateSuccessors says which successors have not become ready within the timeout of verify, or returns "" (N-282).

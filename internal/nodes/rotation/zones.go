@@ -32,10 +32,13 @@ func (s *Snapshot) IsInOtherZone(c *NodeClaim, group []*Rotation) bool {
 	return other
 }
 
-// keepZone returns the candidates that may join the group. They are ordered by deadline.
-func (s *Snapshot) keepZone(p *Policy, candidates []*NodeClaim, group []*Rotation, now time.Time) []*NodeClaim {
+// keepZone returns the candidates that may join the group. The nodes that can only go after it need their time, too.
+func (s *Snapshot) keepZone(p *Policy, candidates, afterGroup []*NodeClaim, group []*Rotation, now time.Time) []*NodeClaim {
 	isElsewhere := func(c *NodeClaim) bool { return s.IsInOtherZone(c, group) }
-	if s.MixZones || len(group) == 0 || !slices.ContainsFunc(candidates, isElsewhere) || p.DeadlinesPress(slices.Values(candidates), now) {
+	if s.MixZones || len(group) == 0 || !slices.ContainsFunc(candidates, isElsewhere) {
+		return candidates
+	}
+	if due := slices.SortedFunc(slices.Values(slices.Concat(candidates, afterGroup)), CompareDeadlines); p.DeadlinesPress(slices.Values(due), now) {
 		return candidates
 	}
 	return slices.DeleteFunc(candidates, isElsewhere)
