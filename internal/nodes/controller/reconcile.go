@@ -49,6 +49,7 @@ type PoolReconciler struct {
 	announcer  *announcer
 	lastErrors sync.Map // NodePool name -> why its last plan failed
 	turns      turns
+	steps      stepTurns
 	verdicts   keptVerdicts
 }
 
@@ -113,7 +114,7 @@ func afterFailedRead(err error) (reconcile.Result, error) {
 
 // reconcileLive observes the NodePool at the API server, decides, acts and announces.
 func (r *PoolReconciler) reconcileLive(ctx context.Context, name string, verdicts map[string]*rotation.Verdict) (reconcile.Result, error) {
-	now, turn := r.Now(), r.turns.count()
+	now, turn, step := r.Now(), r.turns.count(), r.steps.count()
 	s, err := r.ObservePool(ctx, cluster.InPages(r.Live), name, now)
 	if err != nil {
 		return reconcile.Result{}, err
@@ -158,7 +159,11 @@ func (r *PoolReconciler) reconcileLive(ctx context.Context, name string, verdict
 		return reconcile.Result{RequeueAfter: time.Millisecond}, nil
 	}
 	hasTurn := false
+	defer r.steps.end(name)
 	takeTurn := func(plan []rotation.Step) bool {
+		if !r.steps.take(name, plan, step) {
+			return false
+		}
 		if !hasTurn && needsTurn(s, plan) {
 			hasTurn = r.turns.take(name, turn)
 			return hasTurn
@@ -230,9 +235,10 @@ func startsAttempt(plan []rotation.Step) bool {
 func needsTurn(s *rotation.Snapshot, plan []rotation.Step) bool {
 	p := s.Governance.Policy
 	limited := s.MaxRotations > 0 || p != nil && p.MaxRotations > 0
-	startsDrain := slices.ContainsFunc(plan, func(st rotation.Step) bool { return st.Act == rotation.ActMarkDraining })
-	evicts := slices.ContainsFunc(plan, func(st rotation.Step) bool { return st.Act == rotation.ActEvictPod })
-	return evicts || limited && startsAttempt(plan) || s.Reads.Replicas.Len() > 0 && startsDrain
+	startsDrain := slices.ContainsFunc(plan, func(st rotation.Step) bool {
+		return st.Act == rotation.ActMarkDraining || st.Act == rotation.ActBeginPace
+	})
+	return limited && startsAttempt(plan) || s.Reads.Replicas.Len() > 0 && startsDrain
 }
 
 // sleepUntilNextChange returns the pause until the decision can change by itself.

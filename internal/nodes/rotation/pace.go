@@ -154,7 +154,11 @@ func (r *Underway) continuePace(d Decision) Decision {
 	}
 	d.Plan = append(d.Plan, r.markStep(first))
 	for _, pod := range next.pods {
-		d.Plan = append(d.Plan, Step{Act: ActEvictPod, On: Object{Kind: KindPod, Name: pods.KeyOf(pod).String(), UID: string(pod.UID)}, Optional: true, Facts: r.facts()})
+		step := Step{Act: ActEvictPod, On: Object{Kind: KindPod, Name: pods.KeyOf(pod).String(), UID: string(pod.UID)}, Optional: true, Facts: r.facts()}
+		if w, ok := r.followPod(pod); ok {
+			step.Facts.Workload = w.String()
+		}
+		d.Plan = append(d.Plan, step)
 	}
 	return d
 }

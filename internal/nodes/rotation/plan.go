@@ -91,7 +91,7 @@ type Facts struct {
 	Mode         string // ModeSurge or ModeFallback
 	Reason       string // why the attempt has failed
 	Kept         string // why a rollback did not delete the surge node
-	Workload     string // that is restarted
+	Workload     string // that is restarted, or loses a pod
 	Unpaced      string // the pods that a paced drain had no time for
 	Hooks        string // that are left on the Node
 	Again        bool   // the placeholders replace others
