@@ -174,7 +174,7 @@ bench: ## run the benchmarks, for benchstat
 bench-outcome: ## compare what workloads notice of tasuki, of Karpenter's drift and of expiry
 	$(GO) test ./test/outcome -run '^$$' -bench Outcome -benchtime 1x -timeout 30m $(OUTCOME_FLAGS)
 
-bench-large-pool: ## replace 40 nodes with a paced drain, beside Karpenter's drift (15 minutes)
+bench-large-pool: ## replace 40 nodes with a paced drain, beside Karpenter's drift (25 minutes)
 	$(GO) test ./test/outcome -run '^$$' -bench LargePool -benchtime 1x -timeout 40m $(OUTCOME_FLAGS)
 
 bench-twins: ## let tasuki and Karpenter's drift replace the nodes of random clusters (40 minutes)

@@ -171,6 +171,9 @@ func (f *forecast) advance(now time.Time) time.Time {
 		}
 		view, candidateChanges := f.visiblePool(now)
 		d := view.DecideWrites(now)
+		if f.policy.PaceTimeout > 0 && !now.Before(f.end) && len(d.Plan) > 0 && d.Plan[0].Act == rotation.ActClaimAnchor {
+			d.Plan = nil // paced rotations overlap, so a busy pool would never be without one
+		}
 		for _, step := range d.Plan {
 			f.applyStep(step, now)
 		}
