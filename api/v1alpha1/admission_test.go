@@ -439,6 +439,7 @@ surge:
   maxUnavailable: 1
   readyTimeout: 15m
   preDrainTimeout: 10m
+  pacedDrain: {enabled: false, timeout: 30m}
   onPreDrainTimeout: RollBack
   cooldownAfter: 10m
   retryBackoff: 30m
