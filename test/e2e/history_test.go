@@ -43,7 +43,7 @@ func TestExpiryIsOnRecord(t *testing.T) {
 	if note := p.waitEvent("NodeExpired"); !strings.Contains(note, old) || !strings.Contains(note, "expiresBeforeWindow") {
 		t.Errorf("the Event says: %s", note)
 	}
-	p.checkMetrics(map[string]float64{"noderotation_nodes_expired_total": 1})
+	p.checkMetrics(map[string]float64{"nodes_expired_total": 1})
 	if e := p.waitHistory(history.Expired)[0]; e.NodeClaim != old || e.Node == "" || e.Reason != "expiresBeforeWindow" {
 		t.Errorf("the history has %+v", e)
 	}

@@ -329,7 +329,7 @@ func TestMetricsOfARotation(t *testing.T) {
 
 	counters := map[string]float64{
 		`completed_total{outcome="success"}`: 1, `completed_total{outcome="failure"}`: 0, `completed_total{outcome="expired"}`: 0, `completed_total{outcome="notRecovered"}`: 0,
-		"forceful_fallback_total": 0, "window_missed_total": 0,
+		"forceful_fallback_total": 0, "window_missed_total": 0, "nodes_expired_total": 0,
 		`duration_seconds_count{phase="surge_wait"}`: 1, `duration_seconds_count{phase="drain"}`: 1,
 	}
 	all := map[string]float64{
@@ -350,6 +350,7 @@ func TestMetricsOfARotation(t *testing.T) {
 		}
 		return ""
 	})
+	all[oldestAge] = time.Since(began).Seconds() + 15
 	p.checkAllMetrics(all)
 	samples := p.samples(p.metrics)
 	for _, phase := range []string{"surge_wait", "drain"} {
@@ -367,11 +368,17 @@ func TestMetricsOfARotation(t *testing.T) {
 	p.checkAllMetrics(counters)
 }
 
+// oldestAge grows while a test waits, so checkAllMetrics takes it as an upper limit.
+const oldestAge = "oldest_node_age_seconds"
+
 // checkAllMetrics waits until these are all samples about the pool but the sums and buckets of durations.
 func (p *pool) checkAllMetrics(want map[string]float64) {
 	p.t.Helper()
 	p.waitWithin(15*time.Second, "metrics of NodePool "+p.name, func() string {
 		got := p.samples(p.metrics)
+		if age := got[oldestAge]; 0 < age && age <= want[oldestAge] {
+			got[oldestAge] = want[oldestAge]
+		}
 		maps.DeleteFunc(got, func(name string, _ float64) bool {
 			return strings.HasPrefix(name, "duration_seconds_sum") || strings.HasPrefix(name, "duration_seconds_bucket")
 		})

@@ -48,7 +48,7 @@ func TrimPod(pod *corev1.Pod) {
 
 // setsNodeName reports whether a client has written spec.nodeName. A binding by the scheduler leaves no such entry.
 func setsNodeName(e metav1.ManagedFieldsEntry) bool {
-	return e.FieldsV1 != nil && bytes.Contains(e.FieldsV1.Raw, []byte(`"f:nodeName"`))
+	return e.FieldsV1 != nil && bytes.Contains(e.FieldsV1.GetRawBytes(), []byte(`"f:nodeName"`))
 }
 
 // trimConditions keeps little of the usual conditions while they hold, so that replicas have equal ones.

@@ -79,8 +79,8 @@ func (r *Reader) check(it item, k *Kind) (Object, []error) {
 
 // describe returns a problem with its path.
 func (it item) describe(p problem) string {
-	if strings.Contains(p.text, inQuotes) {
-		p.text = strings.Replace(p.text, inQuotes, it.quoted(p.path), 1)
+	if before, after, found := strings.Cut(p.text, inQuotes); found {
+		p.text = before + it.quoted(p.path) + after
 	}
 	return strings.TrimPrefix(p.path+": "+p.text, ": ")
 }

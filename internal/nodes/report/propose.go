@@ -72,7 +72,7 @@ func (o Objects) changeHours(draft v1alpha1.RotationPolicySpec, pools []string, 
 			return nil, fmt.Errorf("RotationPolicies %s tie for NodePool %s: narrow one of their selectors first", strings.Join(cluster.PolicyNames(has), " and "), pool.Name)
 		default:
 			has[0].Spec.MaintenanceWindows = draft.MaintenanceWindows
-			if kept[has[0].Name], err = proposal.Keep(has[0], draft); err != nil {
+			if kept[has[0].Name], err = keepPolicy(has[0], draft); err != nil {
 				return nil, fmt.Errorf("RotationPolicy %s: %w", has[0].Name, err)
 			}
 		}

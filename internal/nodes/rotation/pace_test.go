@@ -100,6 +100,7 @@ func (p pacedPool) expectSteps(steps ...string) {
 
 func (p pacedPool) isDrained(claim string) bool { return !p.ClaimNamed(claim).Deleting.IsZero() }
 
+// The pods leave in steps, and the NodeClaim goes last (N-280, N-281).
 func TestOrderOfAPacedDrain(t *testing.T) {
 	p := newPacedPool(t, 2, 1)
 	p.add("web", 0, 0, 0, 0, 0, 1, 1, 1)
@@ -140,6 +141,7 @@ func TestReplicaThatWasDownDoesNotUseUpTheStep(t *testing.T) {
 	}
 }
 
+// Each event comes after the first step (N-282, N-283).
 func TestHowAPaceEnds(t *testing.T) {
 	for name, tt := range map[string]struct {
 		event                   func(pacedPool)
@@ -207,7 +209,7 @@ func TestBudgetOfAPodThatBelongsToItsNode(t *testing.T) {
 	}
 }
 
-// Three nodes share one workload, whose step is one pod.
+// Three nodes share one workload, whose step is one pod (N-285, N-286).
 func TestPacedPoolWidensAndSharesTheStep(t *testing.T) {
 	p := newPacedPool(t, 5, 2)
 	p.add("web", 0, 1, 1, 2, 3)
@@ -276,4 +278,19 @@ func TestPodsThatNeverExistedDoNotUseUpTheStep(t *testing.T) {
 	p.add("web", 0, 0, 0, 0)
 	p.Workloads[0].Replicas = 40
 	p.expectSteps("web-0", "web-1", "web-2", "web-3")
+}
+
+// A group stays in one zone, unless a node would miss its last window (N-287).
+func TestGroupKeepsItsZone(t *testing.T) {
+	for now, want := range map[string]string{"2026-06-10T02:00:00Z": "blue-0 blue-2", "2026-06-13T05:30:00Z": "blue-0 blue-1"} {
+		w := NewPoolWithDueNodes(t, 4, 2)
+		for i := range w.NodeClaims {
+			w.NodeClaims[i].Labels = map[string]string{corev1.LabelTopologyZone: fmt.Sprint("zone-", i%2)}
+			w.NodeClaims[i].ExpireAfter = new(12 * Day)
+		}
+		w.Now = ParseTime(t, now)
+		if got := strings.Join(StartGroup(t, w), " "); got != want {
+			t.Errorf("at %s the group is %q, want %q", now, got, want)
+		}
+	}
 }
