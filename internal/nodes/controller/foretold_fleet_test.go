@@ -403,6 +403,22 @@ func (f *fleet) expire(c *karpv1.NodeClaim) {
 	if !isAnchored(pool, c.Name) {
 		f.heirs[c.Name] = f.born(c).Name
 		f.register(f.heirs[c.Name])
+		f.evictBesideProtected(c, f.heirs[c.Name])
+	}
+}
+
+// evictBesideProtected moves the pods that do not wait for a protected one, which can keep its node for ever.
+func (f *fleet) evictBesideProtected(c *karpv1.NodeClaim, heir string) {
+	onNode := slices.DeleteFunc(slices.Clone(f.api.objects[simPods]), func(o client.Object) bool {
+		return c.Status.NodeName == "" || o.(*corev1.Pod).Spec.NodeName != c.Status.NodeName
+	})
+	isProtected := func(o client.Object) bool { return annotation(o, rotation.AnnotationDoNotDisrupt) != "" }
+	if !slices.ContainsFunc(onNode, isProtected) {
+		return
+	}
+	for _, o := range slices.DeleteFunc(onNode, isProtected) {
+		f.api.end("karpenter", simPods, o)
+		_ = f.api.create("workload", simPods, pod(o.GetName(), heir, "1500m"))
 	}
 }
 

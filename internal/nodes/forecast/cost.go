@@ -23,7 +23,7 @@ type Cost struct {
 
 	Choices []CostChoice `json:"choices"` // other settings, and how old nodes get with them
 
-	today Today
+	Today Today `json:"-"`
 }
 
 // CostChoice is a setting that makes nodes live longer.
@@ -45,7 +45,7 @@ func EstimateCost(s rotation.Snapshot, forecast, longer []ExpectedRotation, from
 	if lifetime == 0 { // never rotated
 		return nil
 	}
-	c := &Cost{Replaced: len(forecast), NodeLifetime: lifetime.String(), LongestLifetime: ages.Longest.String(), Choices: []CostChoice{}, today: TodayIn(&s, longer, from, to)}
+	c := &Cost{Replaced: len(forecast), NodeLifetime: lifetime.String(), LongestLifetime: ages.Longest.String(), Choices: []CostChoice{}, Today: TodayIn(&s, longer, from, to)}
 	rotated := 0
 	for _, r := range forecast {
 		if r.Lost == "" {
@@ -167,7 +167,7 @@ func (c *Cost) Rows() []rotation.NamedValue {
 		return nil
 	}
 	longest, _ := time.ParseDuration(c.LongestLifetime)
-	today := c.today.Beside(longest, func(d time.Duration) string { return formatAge(d.String()) })
+	today := c.Today.Beside(longest, func(d time.Duration) string { return formatAge(d.String()) })
 	rows := []rotation.NamedValue{
 		{Name: "nodes replaced in this time", Value: fmt.Sprintf("%d (expiry alone would replace %d)", c.Replaced, c.ByExpiry)},
 		{Name: "extra node hours", Value: fmt.Sprintf("%g (old and new nodes run side by side)", c.ExtraHours)},
