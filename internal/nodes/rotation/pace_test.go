@@ -198,6 +198,9 @@ func TestBudgetOfAPodThatBelongsToItsNode(t *testing.T) {
 		p.add("agent", 0)[0].Labels = map[string]string{"longhorn.io/node": "node-0"}
 		p.Budgets = []pods.Budget{{Namespace: "default", Name: "agent", Pods: []string{"agent-0"}, Healthy: 1, Desired: 1, Expected: 1}}
 		p.expectSteps("db-0", "", "")
+		if got := p.NodePool.Annotations[AnnotationWorkloads]; got != "StatefulSet/default/db=1" {
+			t.Errorf("these have to come back: %s", got)
+		}
 		if opens {
 			p.Budgets = nil
 		} else {

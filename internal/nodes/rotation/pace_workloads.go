@@ -45,6 +45,9 @@ func (r *Underway) workloadsToPace() (found []pods.Workload) {
 		return nil
 	}
 	for _, pod := range r.Pool.podsThatLeave(r.node) {
+		if pods.BelongsToNode(pod) { // it gets no successor
+			continue
+		}
 		w, ok := r.followPod(pod)
 		if !ok || slices.ContainsFunc(found, w.Is) {
 			continue
