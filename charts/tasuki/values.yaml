@@ -35,7 +35,7 @@ controller:
   # Namespaces in which the controller may restart Deployments with one replica instead of evicting their pod
   # (docs/nodes/workloads.md). It gets the right to patch all Deployments there, and with it to run any pod.
   restartNamespaces: []
-  # The right to evict pods in all namespaces, which surge.pacedDrain needs (docs/nodes/paced-drain.md).
+  # The right to evict pods in all namespaces, which surge.pacedDrain needs (docs/nodes/workloads.md#paced-drain).
   allowEvictions: false
   # This is enough for hundreds of nodes. With thousands, raise the memory limit
   # (docs/nodes/performance.md). There is no CPU limit, because it would only slow the controller.

@@ -21,7 +21,7 @@ func TestReferenceOfTheAnnotations(t *testing.T) {
 	out, n := Page("Annotations and labels", "internal/nodes/rotation"), 0
 	out += `The state of a rotation is annotations on the objects themselves; there is no other store. tasuki sets no finalizer, and
 takes back only what carries its marks. Times are RFC 3339 in UTC, durations Go's. An operator writes
-` + "`noderotation.io/freeze` and `noderotation.io/rotate-requested`" + `, best by [tasuki freeze and tasuki rotate](../commands.md), and
+` + "`noderotation.io/freeze` and `noderotation.io/rotate-requested`" + `, best by [tasuki freeze and tasuki rotate](../runbook.md#commands-for-a-running-cluster), and
 ` + "`karpenter.sh/do-not-disrupt`" + `; the others are the controller's.
 `
 	for _, name := range slices.Insert(files, 1, "../nodes/pods/pods.go") {

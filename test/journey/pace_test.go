@@ -7,7 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-const pacePage = "docs/nodes/paced-drain.md"
+const pacePage = "docs/nodes/workloads.md"
 
 // paceWithoutBudget replaces the node of a service whose three replicas have no budget. No request fails.
 func (u user) paceWithoutBudget() {

@@ -46,7 +46,7 @@ func PaceAdvice(pools []*rotation.Snapshot, now time.Time) []string {
 		}
 		slices.Sort(names)
 		if names = append(budgetsOfNodes(s, now), names...); len(names) > 0 {
-			advice[i] = fmt.Sprintf("a paced drain would help %s: %s (docs/nodes/paced-drain.md)", rotation.ListSome(names, rotation.MaxBlockersInMessage, ", "), PaceOption)
+			advice[i] = fmt.Sprintf("a paced drain would help %s: %s (docs/nodes/workloads.md#paced-drain)", rotation.ListSome(names, rotation.MaxBlockersInMessage, ", "), PaceOption)
 		}
 	}
 	return advice

@@ -30,7 +30,7 @@ var (
 	OutOfWindow = define(Row{
 		Code: "outOfWindow", Scope: OfPool,
 		Meaning: "No window is open. The detail says when the next one opens.",
-		Remedy:  "Wait. Nodes still expire until then. `tasuki plan` shows which. If a forecast loses a node with this word, its windows closed before its turn came: [`tasuki init`](init.md) finds settings or hours that fit.",
+		Remedy:  "Wait. Nodes still expire until then. `tasuki plan` shows which. If a forecast loses a node with this word, its windows closed before its turn came: [`tasuki init`](guide.md#get-a-first-policy) finds settings or hours that fit.",
 	})
 	Frozen = define(Row{
 		Code: "frozen", Scope: OfPool,
@@ -184,7 +184,7 @@ var (
 	})
 	AwaitingImages = define(Row{
 		Code: "awaitingImages", Scope: OfRotation,
-		Meaning: "The new node [pulls the images](prepull.md) of the pods, at most for `prePull.timeout`.",
+		Meaning: "The new node [pulls the images](workloads.md#pull-images-before-the-drain) of the pods, at most for `prePull.timeout`.",
 	})
 	AwaitingGroup = define(Row{
 		Code: "awaitingGroup", Scope: OfRotation,
@@ -200,7 +200,7 @@ var (
 	})
 	Pacing = define(Row{
 		Code: "pacing", Scope: OfRotation,
-		Meaning: "tasuki [evicts the pods in steps](paced-drain.md). The detail names the workload or the budget for which the next step waits.",
+		Meaning: "tasuki [evicts the pods in steps](workloads.md#paced-drain). The detail names the workload or the budget for which the next step waits.",
 	})
 	AwaitingDrain = define(Row{
 		Code: "awaitingDrain", Scope: OfRotation,
@@ -337,11 +337,11 @@ var (
 	GroupsLimitedByWorkload = define(Row{
 		Code: "GroupsLimitedByWorkload", Scope: Warning,
 		Meaning: "Only in `tasuki plan` and `tasuki init`: a workload without a PodDisruptionBudget has pods on most nodes. These go one at a time, whatever `surge.maxUnavailable` says.",
-		Remedy:  "Give the workload a PodDisruptionBudget, or use the [paced drain](paced-drain.md).",
+		Remedy:  "Give the workload a PodDisruptionBudget, or use the [paced drain](workloads.md#paced-drain).",
 	})
 	EvictionNotAllowed = define(Row{
 		Code: "EvictionNotAllowed", Scope: Warning,
-		Meaning: "The policy asks for a [paced drain](paced-drain.md), but the controller may not evict pods. Karpenter drains each node at once.",
+		Meaning: "The policy asks for a [paced drain](workloads.md#paced-drain), but the controller may not evict pods. Karpenter drains each node at once.",
 		Remedy:  "Set `controller.allowEvictions` of the chart to `true`.",
 	})
 	WorkloadDownAgain = define(Row{
