@@ -22,7 +22,7 @@ spec:
 
   # Dates without replacements. Nodes that would expire then are replaced earlier.
   # exclude:
-  # - {from: 2026-12-23, to: 2027-01-03, reason: holidays}
+  # - {from: 2026-12-23, to: 2026-12-27, reason: holidays}
 
   # Why a node is replaced. Add Drift to replace nodes with an old machine image, too
   # (docs/nodes/images.md).
@@ -47,8 +47,10 @@ spec:
 
     # Derived if left out:
     # failurePause: 10m         # pause of the NodePool after a failure: the longer of 10m and cooldownAfter
-    # drainEstimate: 10m        # for forecasts and finishInWindow: terminationGracePeriod, at most 10m
-    # provisioningEstimate: 5m  # for warnings about throughput only: readyTimeout, at most 5m
+    # Forecasts and finishInWindow use these two. Left out, forecasts use the median of the pool's
+    # last rotations. finishInWindow, and a pool without rotations, then use:
+    # drainEstimate: 10m        # terminationGracePeriod, at most 10m
+    # provisioningEstimate: 5m  # readyTimeout, at most 5m
 
     # Labels whose value the replacement shares with the old node. Without the zone, a pod
     # with a zonal volume may find no node to run on.
