@@ -60,8 +60,11 @@ BENCHMARKED = $(sort $(dir $(shell grep -rl --include '*_test.go' '^func Benchma
 # Property tests draw the same cases in every run. 0 draws new ones.
 export RAPID_SEED ?= 1
 
+# CI sets FAIL_ON_SKIP=1. Then a skipped test fails the run, unless test/skips/allowed.yaml allows it. test-race skips on purpose.
+CHECK_SKIPS := $(if $(FAIL_ON_SKIP),$(GO) run ./test/skips)
+
 # This is go test with a summary, which names each skipped test and the reason.
-TEST := $(TOOLS) gotestsum --format standard-quiet -- -vet=off -count=1 -timeout 40m
+TEST := $(TOOLS) gotestsum --format standard-quiet $(if $(FAIL_ON_SKIP),--raw-command -- $(CHECK_SKIPS) -json $(GO) test,--) -vet=off -count=1 -timeout 40m
 
 test: ## run the small tests, with a real rotation and real moves of an address
 	@$(TEST) -p 3 $(SMALL)
@@ -90,21 +93,21 @@ test-programs:
 	@$(MAKE) --no-print-directory -j 4 --output-sync test-demos test-release demo
 
 test-demos: $(if $(filter 0,$(shell id -u)),demo-gateway demo-addresses)
-	@test -n "$^" || echo "Skipped demo-gateway and demo-addresses: network namespaces need root"
+	@test -n "$^" || { echo "Skipped demo-gateway and demo-addresses: network namespaces need root"; test -z "$(FAIL_ON_SKIP)"; }
 
 test-benchmarks: test-busy-benchmarks test-waiting-benchmarks test-failover-benchmark
 
 test-failover-benchmark:
-	$(GO) test -vet=off -run '^$$' -bench 'Failover/^(service|restart)$$' -benchtime 1x ./test/vpc
+	$(CHECK_SKIPS) $(GO) test -vet=off -run '^$$' -bench 'Failover/^(service|restart)$$' -benchtime 1x ./test/vpc
 
 test-busy-benchmarks:
-	$(GO) test -vet=off -short -run '^$$' -bench . -benchtime 1x $(filter-out ./test/%,$(BENCHMARKED))
+	$(CHECK_SKIPS) $(GO) test -vet=off -short -run '^$$' -bench . -benchtime 1x $(filter-out ./test/%,$(BENCHMARKED))
 
 test-waiting-benchmarks:
-	$(GO) test -vet=off -short -run '^$$' -bench . -benchtime 1x ./test/scale
+	$(CHECK_SKIPS) $(GO) test -vet=off -short -run '^$$' -bench . -benchtime 1x ./test/scale
 
 test-release:
-	cd tools/release && $(GO) test -count=1 -v ./...
+	$(CHECK_SKIPS) $(GO) -C tools/release test -count=1 -v ./...
 
 # The version of the lab lies between these two.
 OLDEST_KARPENTER := v1.0.8
@@ -115,18 +118,18 @@ test-karpenters: demo ## replace a node with the newest and the oldest Karpenter
 	$(GO) run ./test/demo/nodes -karpenter $(OLDEST_KARPENTER)
 
 test-long: test-karpenters test-benchmarks bench-prepull ## run each benchmark once, and the simulations, chaos and idle tests at full length
-	$(GO) test -count=1 -timeout 60m ./internal/nodes/controller -run 'TestSimulation$$' -sim.steps 1000000
-	$(GO) test -count=1 -timeout 60m ./internal/nodes/controller -run JudgesTheForecast -judge.clusters 1000
-	$(GO) test -count=1 -timeout 60m ./internal/addresses/agent -run 'TestSimulation(WithClients|OfPrices)?$$' -sim.runs 100000
-	$(GO) test -run '^$$' -bench Failover -benchtime 1x -timeout 30m ./test/vpc
-	$(GO) test -count=1 -timeout 60m ./test/vpc -run 'TestNoNeedlessMove|TestSlowAzure' -stable.for 10m -stable.busy -azure.write 2m
-	CGO_ENABLED=1 $(GO) test -race -count=100 -timeout 60m ./internal/addresses/agent -run TestServeChainMobilityCancelsPendingDeprovisionWhenDesiredAgain
-	$(GO) test -count=1 -timeout 60m ./test/chaos -run 'TestChaos$$' -chaos.for 10m
-	$(GO) test -run '^$$' -bench . -benchtime 1x -timeout 20m ./test/chaos -seize.nics 2 -idle.for 15s
-	$(GO) test -count=1 -timeout 60m ./test/e2e -run TestIdlePoolsAreNotWrittenTo -idle.for 10m
-	$(GO) test -count=1 ./test/cases -run TestReports -cases.reports
-	$(GO) test -count=1 ./test/scheduler -scheduler.combinations 1000
-	RAPID_SEED=0 RAPID_CHECKS=10000 $(GO) test -count=1 -timeout 60m ./internal/nodes/rotation ./internal/nodes/explain ./internal/nodes/placeholder
+	$(TEST) -timeout 60m ./internal/nodes/controller -run 'TestSimulation$$' -sim.steps 1000000
+	$(TEST) -timeout 60m ./internal/nodes/controller -run JudgesTheForecast -judge.clusters 1000
+	$(TEST) -timeout 60m ./internal/addresses/agent -run 'TestSimulation(WithClients|OfPrices)?$$' -sim.runs 100000
+	$(CHECK_SKIPS) $(GO) test -run '^$$' -bench Failover -benchtime 1x -timeout 30m ./test/vpc
+	$(TEST) -timeout 60m ./test/vpc -run 'TestNoNeedlessMove|TestSlowAzure' -stable.for 10m -stable.busy -azure.write 2m
+	CGO_ENABLED=1 $(TEST) -race -count=100 -timeout 60m ./internal/addresses/agent -run TestServeChainMobilityCancelsPendingDeprovisionWhenDesiredAgain
+	$(TEST) -timeout 60m ./test/chaos -run 'TestChaos$$' -chaos.for 10m
+	$(CHECK_SKIPS) $(GO) test -run '^$$' -bench . -benchtime 1x -timeout 20m ./test/chaos -seize.nics 2 -idle.for 15s
+	$(TEST) -timeout 60m ./test/e2e -run TestIdlePoolsAreNotWrittenTo -idle.for 10m
+	$(TEST) ./test/cases -run TestReports -cases.reports
+	$(TEST) ./test/scheduler -scheduler.combinations 1000
+	RAPID_SEED=0 RAPID_CHECKS=10000 $(TEST) -timeout 60m ./internal/nodes/rotation ./internal/nodes/explain ./internal/nodes/placeholder
 	$(MAKE) --no-print-directory bench-twins
 
 test-short: ## run the tests that need no real control plane, etcd, keepalived or browser
@@ -178,10 +181,10 @@ bench-large-pool: ## replace 40 nodes with a paced drain, beside Karpenter's dri
 	$(GO) test ./test/outcome -run '^$$' -bench LargePool -benchtime 1x -timeout 40m $(OUTCOME_FLAGS)
 
 bench-twins: ## let tasuki and Karpenter's drift replace the nodes of random clusters (40 minutes)
-	$(GO) test ./test/twins -run '^$$' -bench Twins -benchtime 1x -timeout 120m $(TWINS_FLAGS)
+	$(CHECK_SKIPS) $(GO) test ./test/twins -run '^$$' -bench Twins -benchtime 1x -timeout 120m $(TWINS_FLAGS)
 
 bench-prepull: ## compare prePull with Karpenter's drift, on real kubelets and a slow registry (needs root)
-	$(GO) test ./test/journey -v -run '^$$' -bench PrePull -benchtime 1x -timeout 30m
+	$(CHECK_SKIPS) $(GO) test ./test/journey -v -run '^$$' -bench PrePull -benchtime 1x -timeout 30m
 
 bench-scale: ## measure the controller and the commands in large clusters (45 minutes)
 	$(GO) test ./test/scale -run '^$$' -bench . -benchtime 1x -timeout 90m $(SCALE_FLAGS)

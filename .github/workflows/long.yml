@@ -26,5 +26,5 @@ jobs:
         micromamba-binary-path: /usr/local/bin/micromamba
         init-shell: none
         generate-run-shell: false
-    - run: . .ci/programs && install_programs && make test-long
+    - run: . .ci/programs && install_programs && make test-long FAIL_ON_SKIP=1
       shell: bash
