@@ -23,6 +23,7 @@ import (
 
 const (
 	runbook = "../../docs/nodes/runbook.md"
+	reasons = "../../docs/nodes/reference/reasons.md"
 	alerts  = "../../charts/tasuki/files/alerts.yaml"
 )
 
@@ -72,8 +73,8 @@ var noCode = []string{
 	"VolumesDetached",
 }
 
-// Whatever tasuki may say has an anchor in the runbook, and the runbook explains nothing that
-// it does not say.
+// Each word that tasuki may say has a row in the reference, and an anchor in the runbook, to which programs link.
+// The reference explains no other word.
 func TestRunbookExplainsEveryWord(t *testing.T) {
 	words := map[string]bool{}
 	for _, r := range reason.Table() {
@@ -86,22 +87,25 @@ func TestRunbookExplainsEveryWord(t *testing.T) {
 			}
 		}
 	}
-	for _, m := range regexp.MustCompile(`(?m)^\tReason\w+\s+= "(\w+)"`).FindAllStringSubmatch(contents(t, "../../api/v1alpha1/status_types.go"), -1) {
+	for _, m := range regexp.MustCompile(`(?m)^(?:\t|const )Reason\w+\s+= "(\w+)"`).FindAllStringSubmatch(contents(t, "../../api/v1alpha1/status_types.go"), -1) {
 		words[m[1]] = true
 	}
 	if len(words) < 50 {
 		t.Fatalf("found %d words only: %v", len(words), slices.Sorted(maps.Keys(words)))
 	}
-	text := contents(t, runbook)
-	known := anchors(text)
+	text := contents(t, reasons)
+	known, indexed := anchors(text), anchors(contents(t, runbook))
 	for word := range words {
 		if !known[strings.ToLower(word)] || !strings.Contains(text, "`"+word+"`") {
-			t.Errorf("%s: nothing explains `%s` under the anchor %s", runbook, word, strings.ToLower(word))
+			t.Errorf("%s: nothing explains `%s` under the anchor %s: add it to internal/nodes/reason, and run make generate", reasons, word, strings.ToLower(word))
+		}
+		if !indexed[strings.ToLower(word)] {
+			t.Errorf("%s has no anchor %s", runbook, strings.ToLower(word))
 		}
 	}
 	for _, row := range regexp.MustCompile(`(?m)^\| (?:<a id="[a-z_-]+"></a>)+`+"`([A-Za-z]+)`").FindAllStringSubmatch(text, -1) {
 		if !words[row[1]] {
-			t.Errorf("%s explains %s, which nothing says", runbook, row[1])
+			t.Errorf("%s explains %s, which nothing says", reasons, row[1])
 		}
 	}
 }

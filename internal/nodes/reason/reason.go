@@ -1,5 +1,5 @@
 // Package reason has the one table of the words with which tasuki says why a node is not replaced, and of its findings. Code that treats
-// some of them alike asks this table. The tables of the runbook are generated from it.
+// some of them alike asks this table. docs/nodes/reference/reasons.md is generated from it.
 package reason
 
 import "slices"
@@ -38,7 +38,7 @@ type Row struct {
 	Lasts       Span
 	NeedsPerson bool // the commands point it out
 
-	Meaning, Remedy string // Markdown, with links that start in docs/nodes
+	Meaning, Remedy string // Markdown; links start in docs/nodes, and a bare #anchor is on the generated page
 }
 
 var (

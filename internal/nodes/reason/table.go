@@ -55,7 +55,7 @@ var (
 	Disruption = define(Row{
 		Code: "disruptionInProgress", Scope: OfPool,
 		Meaning: "Another node of the pool is being removed, by tasuki, Karpenter or a person. In a pool with `surge.mode: Never`, also: a node is not Ready.",
-		Remedy:  "Wait. If drains are stuck, see [DeletionStuck](#deletionstuck). Or repair the node that is not Ready.",
+		Remedy:  "Wait. If drains are stuck, see [DeletionStuck](runbook.md#deletionstuck). Or repair the node that is not Ready.",
 	})
 	MaxRotations = define(Row{
 		Code: "maxRotations", Scope: OfPool,
@@ -69,8 +69,8 @@ var (
 	})
 	NoCandidate = define(Row{
 		Code: "noCandidate", Scope: OfCandidate,
-		Meaning: "No node can be replaced now. The detail counts the nodes by the words in the next table.",
-		Remedy:  "See there.",
+		Meaning: "No node can be replaced now. The detail counts the nodes by their [reasons](#why-a-node-is-not-replaced).",
+		Remedy:  "Look up those reasons.",
 	})
 	InsufficientHeadroom = define(Row{
 		Code: "insufficientHeadroom", Scope: OfCandidate, Lasts: UntilChanged, NeedsPerson: true,
@@ -129,11 +129,11 @@ var (
 	DrainBlocked = define(Row{
 		Code: "drainBlocked", Scope: OfPods, Lasts: UntilChanged, NeedsPerson: true,
 		Meaning: "A pod on it may not be evicted: it has `karpenter.sh/do-not-disrupt`, its PodDisruptionBudget allows no eviction, or its long grace period would make Karpenter delete it past that budget. Or it [could run on no other node](workloads.md#a-place-for-every-pod). With `waitForPods`, this is also a pod without an owner that would start it again. tasuki replaces it later, or never if the pod stays.",
-		Remedy:  "If the detail says that tasuki keeps new pods away, wait. Otherwise ask the owner of the pod. See [below](#pods-that-hold-up-a-node).",
+		Remedy:  "If the detail says that tasuki keeps new pods away, wait. Otherwise ask the owner of the pod. See [your choices](runbook.md#pods-that-hold-up-a-node).",
 	})
 	WorkloadAtRisk = define(Row{
 		Code: "workloadAtRisk", Scope: OfPods,
-		Meaning: "A workload without a PodDisruptionBudget has too few ready pods on other nodes, or loses pods on another node now. Or a workload of the last replaced node is down again. Or the node shares a workload or a budget with a node that is [stuck](#deletionstuck).",
+		Meaning: "A workload without a PodDisruptionBudget has too few ready pods on other nodes, or loses pods on another node now. Or a workload of the last replaced node is down again. Or the node shares a workload or a budget with a node that is [stuck](runbook.md#deletionstuck).",
 		Remedy:  "Wait. If it lasts for hours, look why the other pods of the workload are not ready.",
 	})
 	Deleting = define(Row{
@@ -212,7 +212,7 @@ var (
 	})
 	NoController = define(Row{
 		Code: "noController", Scope: OfRotation, Lasts: UntilChanged, NeedsPerson: true,
-		Meaning: "No controller runs, so no rotation starts or continues. Karpenter still finishes a drain and expires nodes. [Look at its pods](#absent), or [install it](install.md).",
+		Meaning: "No controller runs, so no rotation starts or continues. Karpenter still finishes a drain and expires nodes. [Look at its pods](runbook.md#absent), or [install it](install.md).",
 	})
 	WriteFailed = define(Row{
 		Code: "writeFailed", Scope: OfRotation, Lasts: UntilChanged, NeedsPerson: true,
@@ -377,7 +377,7 @@ var (
 	ThroughputBurstShortfall = define(Row{
 		Code: "ThroughputBurstShortfall", Scope: Warning,
 		Meaning: "Too many nodes have nearly the same age.",
-		Remedy:  "The same, or raise `minRotationChances`. You can also replace some nodes by hand earlier.",
+		Remedy:  "As for [ThroughputBelowArrival](#throughputbelowarrival), or raise `minRotationChances`. You can also replace some nodes by hand earlier.",
 	})
 	RotationSpansNextWindow = define(Row{
 		Code: "RotationSpansNextWindow", Scope: Warning,
