@@ -21,7 +21,7 @@ type announcer struct {
 	contested    bool
 }
 
-// Where the gate refused an action.
+// The metric `tasuki_capture_fenced_total` says where the gate refused an action.
 const (
 	atImport    = "import"    // it was planned, and not written to the journal (A-22)
 	atSweep     = "sweep"     // it was waiting in the journal (A-23)

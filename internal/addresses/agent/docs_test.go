@@ -21,16 +21,17 @@ import (
 
 const (
 	runbook = "../../../docs/addresses/runbook.md"
+	reasons = "../../../docs/addresses/reference/reasons.md"
 	alerts  = "../../../charts/tasuki/files/capture-alerts.yaml"
 )
 
-// People search the runbook for the words of status, explain, doctor and the metrics' labels.
-func TestRunbookExplainsEveryWord(t *testing.T) {
-	text := contents(t, runbook)
+// People search the reference for the words of status, explain, doctor and the metrics' labels.
+func TestEveryWordIsExplained(t *testing.T) {
+	text := contents(t, reasons)
 	n := 0
 	explained := func(word string) {
-		if n++; !strings.Contains(text, "`"+word+"`") {
-			t.Errorf("%s does not explain `%s`", runbook, word)
+		if n++; !strings.Contains(text, "\n| `"+word+"` |") {
+			t.Errorf("%s does not explain `%s`: see reasonSections, and run make generate", reasons, word)
 		}
 	}
 	for _, dir := range []string{".", "../control", "../capture", "../provider"} {
@@ -55,21 +56,29 @@ func TestRunbookExplainsEveryWord(t *testing.T) {
 	}
 }
 
-// Every alert is about metrics that there are, has all its parts, a test, and a link that leads
-// somewhere.
-func TestCaptureAlerts(t *testing.T) {
-	var file struct {
-		Groups []struct {
-			Name  string
-			Rules []struct {
-				Alert, Expr, For    string
-				Labels, Annotations map[string]string
-			}
+// alertFile is a file of Prometheus rules.
+type alertFile struct {
+	Groups []struct {
+		Name  string
+		Rules []struct {
+			Alert, Expr, For    string
+			Labels, Annotations map[string]string
 		}
 	}
+}
+
+func readAlerts(t *testing.T) (file alertFile) {
+	t.Helper()
 	if err := yaml.UnmarshalStrict([]byte(contents(t, alerts)), &file); err != nil {
 		t.Fatal(err)
 	}
+	return file
+}
+
+// Every alert is about metrics that there are, has all its parts, a test, and a link that leads
+// somewhere.
+func TestCaptureAlerts(t *testing.T) {
+	file := readAlerts(t)
 	tested, known, n := contents(t, "../../../docs/capture-alerts_test.yaml"), metricNames(), 0
 	for _, m := range regexp.MustCompile(`(?m)^#+ (.+)$`).FindAllStringSubmatch(contents(t, runbook), -1) {
 		known = append(known, "#"+strings.ReplaceAll(strings.ToLower(m[1]), " ", "-"))
@@ -128,7 +137,7 @@ func sources(t *testing.T, dir string) (files []*ast.File) {
 		if strings.HasSuffix(name, "_test.go") {
 			continue
 		}
-		file, err := parser.ParseFile(token.NewFileSet(), name, nil, 0)
+		file, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.ParseComments)
 		if err != nil {
 			t.Fatal(err)
 		}

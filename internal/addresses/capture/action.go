@@ -54,15 +54,15 @@ func (t Target) forwardingKey() Key {
 // State is the state of an action in the journal.
 type State string
 
-// The states.
+// An action in the journal has one of these states. See docs/addresses/design.md#actions-in-the-journal.
 const (
-	Pending    State = "pending"
-	Approved   State = "approved"
-	Running    State = "running"
-	Succeeded  State = "succeeded"
-	Failed     State = "failed" // tried again
-	Skipped    State = "skipped"
-	RolledBack State = "rolledBack"
+	Pending    State = "pending"    // it is planned
+	Approved   State = "approved"   // it may begin
+	Running    State = "running"    // an attempt is under way
+	Succeeded  State = "succeeded"  // the provider shows the result
+	Failed     State = "failed"     // it will be tried again
+	Skipped    State = "skipped"    // the gate has refused it
+	RolledBack State = "rolledBack" // a person has undone it
 )
 
 // IsOpen reports whether the provider may still be called for the action.

@@ -87,11 +87,11 @@ type ClaimChange struct {
 // Cause says why an epoch rises.
 type Cause string
 
-// The causes.
+// The log line `holder changed` names one of these causes.
 const (
-	CauseFirst  Cause = "first"  // the key was never claimed
-	CauseHolder Cause = "holder" // the holder changes
-	CauseReseed Cause = "reseed" // the store knows less than this host
+	CauseFirst  Cause = "first"  // the address was never claimed before
+	CauseHolder Cause = "holder" // another member should hold the address
+	CauseReseed Cause = "reseed" // the store has lost epochs that this host knows
 )
 
 // changeClaim raises the epoch if this host gains or loses the key. A change between two other hosts is

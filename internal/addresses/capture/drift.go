@@ -26,15 +26,28 @@ type Lack struct {
 // DriftKind says where the address is.
 type DriftKind string
 
-// The kinds of drift.
+// Drift means that the provider does not show what the holder has done. `tasuki-agent doctor` says which kind it is.
 const (
-	DriftNoNIC      DriftKind = "onNoNIC"      // no NIC of the subnet has the address
-	DriftForeign    DriftKind = "onForeignNIC" // a NIC of no member has it
-	DriftMember     DriftKind = "onMemberNIC"  // another member has it, for example after a late call
-	DriftTwo        DriftKind = "onTwoNICs"    // this host has it, and another NIC, too
-	DriftNotShown   DriftKind = "notShown"     // this host does not have it, and nobody knows where it is
-	DriftIncomplete DriftKind = "incomplete"   // this host has it, but without its Elastic IP or some of its routes
-	DriftForwarded  DriftKind = "notForwarding"
+	// DriftNoNIC means that no NIC of the subnet has the address. Remedy: Nothing: this host assigns it again.
+	DriftNoNIC DriftKind = "onNoNIC"
+	// DriftForeign means that a NIC that belongs to no member has the address. Remedy: Take the address away from that NIC, or allow the
+	// move with `takeFrom`.
+	DriftForeign DriftKind = "onForeignNIC"
+	// DriftMember means that the NIC of another member has the address, for example after a late call. Remedy: Nothing: this host takes it
+	// back.
+	DriftMember DriftKind = "onMemberNIC"
+	// DriftTwo means that this host has the address, and a second NIC has it, too. Remedy: On OCI, delete the second address object.
+	// Elsewhere, this host repairs it.
+	DriftTwo DriftKind = "onTwoNICs"
+	// DriftNotShown means that the NIC of this host does not have the address, and its place is unknown. Remedy: Nothing: this host
+	// assigns it again.
+	DriftNotShown DriftKind = "notShown"
+	// DriftIncomplete means that this host has the address, but its Elastic IP or a route is missing or leads elsewhere. Remedy: Nothing,
+	// unless it leads to a target outside of the pool. See docs/addresses/zones.md#if-somebody-else-has-it.
+	DriftIncomplete DriftKind = "incomplete"
+	// DriftForwarded means that somebody switched forwarding off. On AWS, the source/destination check is on. Remedy: Nothing: the host
+	// with that NIC repairs it at once.
+	DriftForwarded DriftKind = "notForwarding"
 )
 
 // visibleAfter is how long a cloud may take to show a change (A-80).

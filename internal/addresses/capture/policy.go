@@ -12,16 +12,26 @@ import (
 // Policy is the spec of a ProviderActionPolicy. The zero value executes nothing, because an
 // empty list allows nothing (A-110).
 type Policy struct {
-	Enabled         bool `yaml:"enabled"`
-	DryRunOnly      bool `yaml:"dryRunOnly"`
+	// Enabled must be `true`, or the agent does nothing, and does not even read from the provider. Default: `false`.
+	Enabled bool `yaml:"enabled"`
+	// DryRunOnly allows only `tasuki-agent actions execute --dry-run`. Default: `true`.
+	DryRunOnly bool `yaml:"dryRunOnly"`
+	// RequireApproval makes each action wait until a person approves it. Default: `true`.
 	RequireApproval bool `yaml:"requireApproval"`
 
-	Providers    []string       `yaml:"allowedProviders"`
-	ProviderRefs []string       `yaml:"allowedProviderRefs"`
-	Verbs        []Verb         `yaml:"allowedActions"`
-	CIDRs        []netip.Prefix `yaml:"allowedCIDRs"`
+	// Providers are the providers that the agent may use: `aws`, `azure`, `oci`, or `linux` for `proxy-arp`.
+	Providers []string `yaml:"allowedProviders"`
+	// ProviderRefs are the names of the profiles that the agent may use. `linux` needs none.
+	ProviderRefs []string `yaml:"allowedProviderRefs"`
+	// Verbs are the allowed changes: `assign-secondary-ip`, `unassign-secondary-ip`, `ensure-forwarding-enabled`,
+	// `ensure-forwarding-disabled`.
+	Verbs []Verb `yaml:"allowedActions"`
+	// CIDRs are the networks whose addresses the agent may move.
+	CIDRs []netip.Prefix `yaml:"allowedCIDRs"`
 
-	MaxPerRun int              `yaml:"maxActionsPerRun"` // how many actions one pass may start
+	// MaxPerRun is how many actions may start together, 0 to 1000000. Default: `0`.
+	MaxPerRun int `yaml:"maxActionsPerRun"`
+	// AllowUndo allows `tasuki-agent actions rollback`. Default: `false`.
 	AllowUndo bool             `yaml:"allowUndo"`
 	Window    *window.Schedule `yaml:"-"` // when actions may start; nil means always
 

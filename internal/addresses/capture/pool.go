@@ -10,23 +10,50 @@ import (
 
 // Pool is the spec of a MobilityPool: addresses that move between its members.
 type Pool struct {
-	Name      string        `yaml:"-"`
-	Prefix    netip.Prefix  `yaml:"prefix"`
-	Addresses []Address     `yaml:"addresses"` // sorted, without duplicates
-	Mode      Mode          `yaml:"mode"`
-	Deliver   Delivery      `yaml:"deliver"`
-	Sites     []Site        `yaml:"sites"`
-	Health    *HealthCheck  `yaml:"health"`                  // nil if the members have no service that is checked
-	OnAcquire []string      `yaml:"onAcquire"`               // the command to run when the host has got an address
-	OnRelease []string      `yaml:"onRelease"`               // the command to run when it has lost one
-	Hold      time.Duration `yaml:"deprovisionHoldDuration"` // how long an address stays when nobody is to hold it
-	LeaseTTL  time.Duration `yaml:"leaseTTL"`
-	Members   []Member      `yaml:"members"`
-	// NodeSelector replaces Members: all Kubernetes Nodes with these labels are members, and each joins by itself.
+	Name string `yaml:"-"`
+	// Prefix is a network that contains all addresses, such as `10.0.0.0/24`. It protects against typing mistakes.
+	Prefix netip.Prefix `yaml:"prefix"`
+	// Addresses are IPv4 or IPv6 addresses, without a prefix length. An entry is an address, or an object with the fields below. An
+	// address belongs to one pool. To release all addresses, keep a pool without any.
+	//
+	// After loading, they are sorted and have no duplicates.
+	Addresses []Address `yaml:"addresses"`
+	// Mode is `observe` (only say what the agent would do), `approve` (a person approves each change) or `automatic`. Do not combine it
+	// with a ProviderActionPolicy. Default: `observe`.
+	Mode Mode `yaml:"mode"`
+	// Deliver is `host` (the holder has the address, for a service that runs there) or `site` (the holder forwards the traffic to another
+	// site). Default: the agent changes nothing on the host.
+	Deliver Delivery `yaml:"deliver"`
+	// Sites are the ways to the home sites, for `deliver: site`. The agent installs a route while the host holds an address of the site.
+	// Default: you install the routes.
+	Sites []Site `yaml:"sites"`
+	// Health is the check of the service that uses the addresses. Write one of `http`, `tcp` and `command`. See
+	// docs/addresses/configuration.md#health.
+	//
+	// It is nil if the pool has no check.
+	Health *HealthCheck `yaml:"health"`
+	// OnAcquire is the command to run when this host has got an address. See docs/addresses/configuration.md#commands.
+	OnAcquire []string `yaml:"onAcquire"`
+	// OnRelease is the command to run when this host has lost an address.
+	OnRelease []string `yaml:"onRelease"`
+	// Hold is how long a host keeps an address that no member should hold anymore, `0s` to `1h`. Default: `10s`.
+	Hold time.Duration `yaml:"deprovisionHoldDuration"`
+	// LeaseTTL is how long a silent host counts as alive, `1s` to `1h`. Safety does not depend on it. Leave it out to let probes find a
+	// dead host sooner. See docs/addresses/design.md#when-something-fails. Default: `10s`.
+	LeaseTTL time.Duration `yaml:"leaseTTL"`
+	// Members are the hosts that can hold the addresses.
+	Members []Member `yaml:"members"`
+	// NodeSelector replaces `members`: all Kubernetes Nodes with these labels are members, and join by themselves. It needs `deliver:
+	// host`. See docs/addresses/gateway.md.
 	NodeSelector map[string]string `yaml:"nodeSelector"`
-	// RouteTables are route tables of AWS. If there are some, a holder gets each address by a route in all of them (A-165).
+	// RouteTables are the IDs of the AWS route tables that lead all addresses of the pool to the holder (A-165). Do not combine them with
+	// Elastic IPs. See docs/addresses/zones.md#a-route-across-zones.
 	RouteTables []string `yaml:"routeTables"`
-	// SaysStartsWithAddress is nil if the pool does not say whether its service starts with the address (A-173).
+	// SaysStartsWithAddress is `true` if the service runs only on the host with the addresses, so that a good standby fails its check.
+	// Write `true` or `false` if you have `health` and `onAcquire` (A-173). See
+	// docs/addresses/design.md#services-that-start-with-the-address. Default: a careful guess.
+	//
+	// It is nil if the pool does not say.
 	SaysStartsWithAddress *bool `yaml:"startsWithAddress"`
 	// WaitsForLease means that the user has set LeaseTTL. Then no member counts as dead before its lease has ended.
 	WaitsForLease bool `yaml:"-"`
@@ -86,22 +113,37 @@ const (
 
 // Site says how a holder reaches the addresses whose home site it is.
 type Site struct {
-	Name   string     `yaml:"name"`
-	Via    netip.Addr `yaml:"via"`
-	Device string     `yaml:"device"`
+	// Name is the name of a home site. Required.
+	Name string `yaml:"name"`
+	// Via is the next router on the way to the site. Write `via`, `device` or both.
+	Via netip.Addr `yaml:"via"`
+	// Device is the interface of a tunnel to the site.
+	Device string `yaml:"device"`
 }
 
 // HealthCheck finds out whether the service of a member works. Exactly one of HTTP, TCP and Command is set.
 type HealthCheck struct {
-	HTTP          string        `yaml:"http"`
-	TCP           string        `yaml:"tcp"`
-	Command       []string      `yaml:"command"`
-	Interval      time.Duration `yaml:"interval"`
-	RetryInterval time.Duration `yaml:"retryInterval"` // after a failure of a service that worked
-	CAFile        string        `yaml:"caFile"`        // for an HTTP check with https
-	Timeout       time.Duration `yaml:"timeout"`
-	Failures      int           `yaml:"failures"`  // so many in a row make a member unhealthy
-	Successes     int           `yaml:"successes"` // so many in a row make it healthy again
+	// HTTP is a URL that must answer with a status below 400.
+	HTTP string `yaml:"http"`
+	// TCP is a host and port that must accept a connection.
+	TCP string `yaml:"tcp"`
+	// Command is a program with arguments that must exit with 0, such as `[/usr/bin/systemctl, is-active, haproxy]`.
+	Command []string `yaml:"command"`
+	// Interval is the time between two checks, `100ms` to `1h`. Default: `400ms`; `1s` for a command; `2s` if you set `failures` or
+	// `successes`.
+	Interval time.Duration `yaml:"interval"`
+	// RetryInterval is the time between the checks that confirm a failure, `10ms` to `1h`. Default: `100ms`; the `interval` if you set
+	// `interval`, `failures` or `successes`.
+	RetryInterval time.Duration `yaml:"retryInterval"`
+	// CAFile is a PEM file with the certificate of an `https` service or of its CA. The certificate must name the host of the URL.
+	// Default: the CAs of the system.
+	CAFile string `yaml:"caFile"`
+	// Timeout is the limit for one check, `10ms` to `1m`. Default: `1s`.
+	Timeout time.Duration `yaml:"timeout"`
+	// Failures is how many failed checks in a row make the host unhealthy, 1 to 1000. Default: `3`.
+	Failures int `yaml:"failures"`
+	// Successes is how many successful checks in a row make the host healthy again, 1 to 1000. Default: `3`.
+	Successes int `yaml:"successes"`
 	// PacedByUser means that the user has chosen how long the service may fail. Then the time of a move does not come on top (A-170).
 	PacedByUser bool `yaml:"-"`
 }
@@ -135,16 +177,22 @@ type MemberNIC struct {
 
 // Address is a floating IP address and its home.
 type Address struct {
+	// Addr is the address. Required.
 	Addr  netip.Addr `yaml:"address"`
 	Owner Location   `yaml:"owner"`
-	// TakeFrom is a NIC outside of the pool from which the members may take the address (A-65).
+	// TakeFrom is a NIC outside of the pool that has the address now, and from which the members may take it (A-65). For the first
+	// assignment, this can also be the NIC of a member.
 	TakeFrom string `yaml:"takeFrom"`
 
-	// AWS only.
-	AllocationID     string `yaml:"allocationID"`     // the address is this Elastic IP (A-163)
-	ElasticIP        string `yaml:"elasticIP"`        // the allocation ID of an Elastic IP that leads to this private address (A-164)
-	ReplaceElasticIP bool   `yaml:"replaceElasticIP"` // another Elastic IP that is in the way may lose its association
-	// PrivateAddresses has one address for each subnet of the members. The Elastic IP of AllocationID leads there, and not to the primary address (A-163).
+	// AllocationID says that the address is the Elastic IP with this ID, and moves between zones of AWS (A-163). It needs `deliver: host`.
+	// Without `privateAddresses`, a pool can have one. See docs/addresses/zones.md#an-elastic-ip-across-zones.
+	AllocationID string `yaml:"allocationID"`
+	// ElasticIP is the allocation ID of an Elastic IP of AWS. The holder keeps it associated with this private address (A-164).
+	ElasticIP string `yaml:"elasticIP"`
+	// ReplaceElasticIP allows the holder to displace another Elastic IP that is in the way. Default: `false`.
+	ReplaceElasticIP bool `yaml:"replaceElasticIP"`
+	// PrivateAddresses has one free address of each subnet of the members, such as `[10.0.1.50/24, 10.0.2.50/24]`. The Elastic IP of
+	// `allocationID` leads there, so the holder keeps its own public address (A-163). Default: the primary address.
 	PrivateAddresses []netip.Prefix `yaml:"privateAddresses"`
 }
 
@@ -160,7 +208,10 @@ func (a *Address) PrivateAddressFor(primary netip.Addr) netip.Addr {
 
 // Location is the home of an address. Members of this site never hold the address (A-32).
 type Location struct {
+	// Node is the server that has the address at the home site. It is only for information.
 	Node string `yaml:"node"`
+	// Site is the home site, where the server with this address is. Members at this site never hold the address. Default: required, but
+	// not allowed with `deliver: host`.
 	Site string `yaml:"site"`
 }
 
@@ -184,9 +235,12 @@ const (
 
 // Member is a host of a pool.
 type Member struct {
-	Node        string `yaml:"node"`
-	Site        string `yaml:"site"`
-	Role        Role   `yaml:"role"`
+	// Node is the name of the host: its hostname, or the `--node` of its agent. Required.
+	Node string `yaml:"node"`
+	// Site is the site of the host. Default: required, except with `deliver: host`.
+	Site string `yaml:"site"`
+	// Role is `cloud`, or `onprem` for a host on a LAN. Default: `cloud`; required on a LAN.
+	Role        Role `yaml:"role"`
 	Placement   `yaml:"placement"`
 	Maintenance `yaml:"maintenance"`
 	Capture     Capture `yaml:"capture"`
@@ -194,32 +248,44 @@ type Member struct {
 
 // Placement names the group of members that replace each other.
 type Placement struct {
-	Group    string `yaml:"group"`
-	Priority int    `yaml:"priority"` // the lowest number wins (A-30)
+	// Group names hosts that replace each other: one of them holds each address. They must have the same `role`, `capture.type` and
+	// `providerRef`. On a LAN, `priority` and `drain` need a group. Default: the members in one cloud form a group.
+	Group string `yaml:"group"`
+	// Priority ranks the members, 0 to 1000000. The lowest number wins (A-30). Hosts with the same priority do not take addresses from
+	// each other. Default: `0`.
+	Priority int `yaml:"priority"`
 }
 
 // Maintenance is what an operator has planned for a member.
 type Maintenance struct {
+	// Drain moves all addresses to another member that can serve. If all members have it, they release the addresses. Default: `false`.
 	Drain bool `yaml:"drain"`
 }
 
 // Capture says where and how a member captures addresses.
 type Capture struct {
+	// Method is `provider-secondary-ip` for role `cloud`, or `proxy-arp` for role `onprem`. Default: `provider-secondary-ip`; required on
+	// a LAN.
 	Method Method `yaml:"type"`
 
-	// SecondaryIP only.
+	// ProviderRef is the name of a CloudProviderProfile. Only in a cloud. Default: the only profile, or the cloud of the host.
 	ProviderRef string `yaml:"providerRef"`
-	NIC         string `yaml:"nicRef"`
+	// NIC is the ID of the NIC, as the provider writes it. A NIC belongs to one host. Only in a cloud. Default: the NIC whose subnet has
+	// the addresses; across zones, the primary NIC.
+	NIC string `yaml:"nicRef"`
 
-	// ProxyARP only.
-	Interface     string `yaml:"interface"`
-	GratuitousARP bool   `yaml:"gratuitousARP"`
+	// Interface is the network interface that answers. Only on a LAN. Default: required on a LAN.
+	Interface string `yaml:"interface"`
+	// GratuitousARP announces the address at the start and every 5 seconds. Only on a LAN. Default: `false`.
+	GratuitousARP bool `yaml:"gratuitousARP"`
 	ActiveWhen    `yaml:"activeWhen"`
 }
 
 // ActiveWhen names the VRRP instance that must be MASTER before a member answers.
 type ActiveWhen struct {
-	Type     string `yaml:"type"`
+	// Type is `vrrp-master`: the host answers only while keepalived is MASTER. Only on a LAN. Default: required in a group.
+	Type string `yaml:"type"`
+	// Instance is the name of the VRRP instance in `keepalived.conf`. Default: required with `activeWhen`.
 	Instance string `yaml:"instance"`
 }
 

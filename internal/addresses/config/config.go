@@ -29,6 +29,9 @@ type Config struct {
 
 // ClaimsStore is the spec of a ClaimsStore. The zero value is the claims file of this host.
 type ClaimsStore struct {
+	// Type is `s3`, `azure`, `oci`, `kubernetes`, `etcd`, or `sqlite` for the local file. Default: the one whose field is there.
+	//
+	// Of the next fields, only that of the type is not nil.
 	Type       string              `yaml:"type"`
 	Etcd       *etcd.Options       `yaml:"etcd"` // nil unless this is the type; so are the next ones
 	Kubernetes *kubernetes.Options `yaml:"kubernetes"`

@@ -10,7 +10,7 @@ import (
 
 func readDocs(t *testing.T) string {
 	t.Helper()
-	text, err := os.ReadFile("../../../docs/addresses/configuration.md")
+	text, err := os.ReadFile("../../../docs/addresses/reference/fields.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -29,13 +29,13 @@ func TestDocsListAllFields(t *testing.T) {
 		for _, name := range regexp.MustCompile(`\w+`).FindAllString(m[1], -1) {
 			listed = append(listed, name)
 			if !slices.Contains(known, name) {
-				t.Errorf("docs/addresses/configuration.md lists %s, which is not a field", name)
+				t.Errorf("docs/addresses/reference/fields.md lists %s, which is not a field", name)
 			}
 		}
 	}
 	for _, name := range known {
 		if !slices.Contains(listed, name) {
-			t.Errorf("docs/addresses/configuration.md does not list %s", name)
+			t.Errorf("docs/addresses/reference/fields.md does not list %s", name)
 		}
 	}
 	if len(known) < 40 {
@@ -74,7 +74,7 @@ metadata: {name: shared}
 spec: {type: etcd, etcd: {endpoints: ["https://etcd-1:2379"], timeout: 5s}}
 `
 
-// The limits and defaults in docs/addresses/configuration.md are the real ones.
+// The limits and defaults in docs/addresses/reference/fields.md are the real ones.
 func TestDocsHaveTheLimits(t *testing.T) {
 	for field, outside := range map[string][2]string{ // the nearest values below and above
 		"deprovisionHoldDuration": {"-1ns", "1h0m0.001s"},
@@ -85,7 +85,7 @@ func TestDocsHaveTheLimits(t *testing.T) {
 	} {
 		row := regexp.MustCompile("(?m)^\\| `[^`]*" + regexp.QuoteMeta(field) + "` \\| .*?`?([0-9][0-9a-z]*)`? to `?([0-9][0-9a-z]*)`?.* \\| `([^`]+)`").FindStringSubmatch(readDocs(t))
 		if row == nil {
-			t.Errorf("docs/addresses/configuration.md has no limits of %s", field)
+			t.Errorf("docs/addresses/reference/fields.md has no limits of %s", field)
 			continue
 		}
 		name := field[strings.LastIndex(field, ".")+1:]

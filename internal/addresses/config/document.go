@@ -52,15 +52,20 @@ type metadata struct {
 
 // policy is the spec of a ProviderActionPolicy.
 type policy struct {
-	capture.Policy  `yaml:",inline"`
+	capture.Policy `yaml:",inline"`
+	// ExecutionWindow says when actions may start. A failover outside the window waits for it. Default: always.
 	ExecutionWindow []windowRule `yaml:"executionWindow"`
 }
 
 type windowRule struct {
-	Timezone string   `yaml:"timezone"`
-	Days     []string `yaml:"days"`
-	Start    string   `yaml:"start"`
-	End      string   `yaml:"end"`
+	// Timezone is an IANA time zone, such as `Asia/Tokyo`. Required.
+	Timezone string `yaml:"timezone"`
+	// Days are the days on which the window starts: `Mon` to `Sun`. Required.
+	Days []string `yaml:"days"`
+	// Start is a time from `"00:00"` to `"23:59"`. Required.
+	Start string `yaml:"start"`
+	// End is a time from `"00:00"` to `"24:00"`. A time before `start` means the next day. Required.
+	End string `yaml:"end"`
 }
 
 // DefaultLeaseTTL is the leaseTTL of a pool that does not set it.

@@ -73,14 +73,15 @@ type AddressStatus struct {
 // Phase says in one word how a node stands to an address.
 type Phase string
 
-// The phases.
+// `status` and `explain` show one of these states for each address. In their tables, HOLDER is the host that should have the address,
+// EPOCH counts how often that has changed, and LIVES AT is the home site.
 const (
-	PhaseHeld      Phase = "held"      // this node holds it, and the provider confirmed it
-	PhaseAcquiring Phase = "acquiring" // this node is its holder, but does not have it yet
-	PhaseReleasing Phase = "releasing" // this node is no longer its holder, but may still have it
-	PhaseElsewhere Phase = "elsewhere" // another node is its holder
-	PhaseNone      Phase = "none"      // it has no holder
-	PhaseUnknown   Phase = "unknown"   // the epoch is unknown, so nothing is done
+	PhaseHeld      Phase = "held"      // this host has the address, and the provider has confirmed it
+	PhaseAcquiring Phase = "acquiring" // this host is the holder, but does not have the address yet
+	PhaseReleasing Phase = "releasing" // this host is no longer the holder, but may still have the address
+	PhaseElsewhere Phase = "elsewhere" // another host is the holder
+	PhaseNone      Phase = "none"      // nobody is the holder
+	PhaseUnknown   Phase = "unknown"   // the epoch is not known, so nothing happens
 )
 
 // Residence is where an address lives.

@@ -26,35 +26,71 @@ func newReason(code capture.Code, detail, remedy, by string, until time.Time) Re
 // ByPerson marks a reason that no agent can end.
 const ByPerson = "you"
 
-// Codes of reasons that only the agent knows. docs/addresses/runbook.md explains all codes.
+// `tasuki-agent doctor` reports these problems. Each line also says who repairs the problem: a host, or you.
 const (
-	PassFails          capture.Code = "passFails"
-	ConfigRefused      capture.Code = "configRefused"
-	NoLease            capture.Code = "noLease"
+	// NotServed means that clients get no answer. Remedy: Do what the line says. See docs/addresses/runbook.md#clients-get-no-answer.
+	NotServed capture.Code = "notServed"
+	// ServiceUnknown means that this member cannot know whether clients get an answer. Remedy: Try the address yourself.
+	ServiceUnknown capture.Code = "serviceUnknown"
+	// CannotTakeOver means that a member is passed over, the cloud would refuse a takeover by this host, clients would not reach it, a
+	// route table is missing, or the host would lose its way out. Remedy: Do what the message says, or look up the word of the member on
+	// this page.
+	CannotTakeOver capture.Code = "cannotTakeOver"
+	// Flapping means that the addresses move again and again. Remedy: Find the cause that follows them. See
+	// docs/addresses/runbook.md#an-address-is-flapping.
+	Flapping capture.Code = "flapping"
+	// ProbeBlocked means that the holder has never answered a probe. Remedy: Allow TCP port 9481 between the members.
+	ProbeBlocked capture.Code = "probeBlocked"
+	// DrainWaits means that a drained holder has no successor. Remedy: Repair a member, or drain with `--force`.
+	DrainWaits capture.Code = "drainWaits"
+	// PoolSplit means that the addresses of a pool have several holders. Remedy: Nothing: the best of them takes all addresses.
+	PoolSplit capture.Code = "poolSplit"
+	// InNoPool means that no member has the name of this host. Remedy: Correct `--node` or the pool.
+	InNoPool capture.Code = "inNoPool"
+	// CommandFails means that a program is missing, or `onAcquire` or `onRelease` failed. Remedy: Correct it. A restart of the agent runs
+	// it again. See docs/addresses/configuration.md#commands.
+	CommandFails capture.Code = "commandFails"
+	// AddressCopied means that another tool has put a forwarded address on this host, and the agent removes it. Remedy: Stop that tool.
+	// See docs/addresses/site.md#images-that-configure-secondary-addresses.
+	AddressCopied capture.Code = "addressCopied"
+	// RepliesAstray means that replies would leave through another NIC. Remedy: Add the routing rule that is shown.
+	RepliesAstray capture.Code = "repliesAstray"
+	// Contested means that two live members take the address from each other. Remedy: Give both the same configuration.
+	Contested capture.Code = "contested"
+	// NotTakenOver means that the next holder should have taken the address a minute ago, and has not. Remedy: Run `doctor` on that host.
+	// The address stays on this one.
+	NotTakenOver capture.Code = "notTakenOver"
+	// ServiceFails means that the health check of this host fails. Remedy: Repair the service. Until then, its addresses are on a host
+	// where it works, if there is one.
+	ServiceFails capture.Code = "serviceFails"
+	// ConfigDiffers means that another host uses other configuration files. Remedy: Give all hosts the same files.
+	ConfigDiffers capture.Code = "configDiffers"
+	// NoHolder means that no host has the address. Remedy: Run `tasuki-agent explain ADDRESS` to see why each member cannot hold it.
+	NoHolder capture.Code = "noHolder"
+	// ReleaseFails means that an old address cannot be released. Remedy: Change what the reason says. This host tries again.
+	ReleaseFails capture.Code = "releaseFails"
+	// ActionFails means that an assignment or a forwarding change fails. Remedy: Change what the reason says. This host tries again.
+	ActionFails capture.Code = "actionFails"
+	// AwaitsApproval means that an action waits for approval. Remedy: Run the command that is shown.
+	AwaitsApproval capture.Code = "awaitsApproval"
+	// PolicyForbids means that the policy does not allow an action. Remedy: Change the settings that are shown.
+	PolicyForbids capture.Code = "policyForbids"
+	// MemberWithoutLease means that another member is silent. Remedy: Start it and its agent. Other members take its addresses if they can
+	// serve.
 	MemberWithoutLease capture.Code = "memberWithoutLease"
-	EpochUnknown       capture.Code = "epochUnknown"
-	ReleaseFails       capture.Code = "releaseFails"
-	ActionFails        capture.Code = "actionFails"
-	AwaitsApproval     capture.Code = "awaitsApproval"
-	PolicyForbids      capture.Code = "policyForbids"
-	NICNotRead         capture.Code = "nicNotSeen"
-	NICReadOld         capture.Code = "lookStale"
-	Contested          capture.Code = "contested"
-	NotTakenOver       capture.Code = "notTakenOver"
-	ServiceFails       capture.Code = "serviceFails"
-	ConfigDiffers      capture.Code = "configDiffers"
-	NoHolder           capture.Code = "noHolder"
-	NotServed          capture.Code = "notServed"
-	ServiceUnknown     capture.Code = "serviceUnknown"
-	CannotTakeOver     capture.Code = "cannotTakeOver"
-	DrainWaits         capture.Code = "drainWaits"
-	Flapping           capture.Code = "flapping"
-	ProbeBlocked       capture.Code = "probeBlocked"
-	PoolSplit          capture.Code = "poolSplit"
-	InNoPool           capture.Code = "inNoPool"
-	CommandFails       capture.Code = "commandFails"
-	AddressCopied      capture.Code = "addressCopied"
-	RepliesAstray      capture.Code = "repliesAstray"
+	// NoLease means that the lease of this host may have ended. Remedy: Nothing: this host renews it, and starts nothing until then.
+	NoLease capture.Code = "noLease"
+	// EpochUnknown means that the claims store has lost epochs that this host remembers. Remedy: Nothing: this host raises the epochs.
+	EpochUnknown capture.Code = "epochUnknown"
+	// NICNotRead means that a NIC cannot be read. Remedy: Add the missing permission, or allow the provider in the policy.
+	NICNotRead capture.Code = "nicNotSeen"
+	// NICReadOld means that a NIC was not read for three minutes. Remedy: Nothing. If it stays, see `passFails`.
+	NICReadOld capture.Code = "lookStale"
+	// PassFails means that the agent cannot read or write the claims store or its journal. Remedy: See
+	// docs/addresses/runbook.md#when-something-fails.
+	PassFails capture.Code = "passFails"
+	// ConfigRefused means that the files on disk are invalid. Remedy: Correct them.
+	ConfigRefused capture.Code = "configRefused"
 )
 
 // waitDetails say what an action waits for.

@@ -46,13 +46,21 @@ const MaxLocated = 1000
 // Profile is a CloudProviderProfile: where the provider is. It holds no credentials: the host's own cloud identity
 // is used.
 type Profile struct {
-	Name          string `yaml:"-"`
-	Provider      string `yaml:"provider"` // aws, azure, oci, or linux: this host itself
-	Region        string `yaml:"region"`
-	Subscription  string `yaml:"subscription"`
+	Name string `yaml:"-"`
+	// Provider is `aws`, `azure` or `oci`. Required.
+	//
+	// The agent itself also uses linux, for this host.
+	Provider string `yaml:"provider"`
+	// Region is the region, only for `aws` and `oci`. Default: required for these.
+	Region string `yaml:"region"`
+	// Subscription is the subscription, only for `azure`. Default: required for `azure`.
+	Subscription string `yaml:"subscription"`
+	// ResourceGroup is the resource group, only for `azure`. Default: required for `azure`.
 	ResourceGroup string `yaml:"resourceGroup"`
-	Compartment   string `yaml:"compartment"`
-	Endpoint      string `yaml:"endpoint"` // overrides that of the provider's API, for sovereign clouds and tests
+	// Compartment is the compartment, only for `oci`. Default: required for `oci`.
+	Compartment string `yaml:"compartment"`
+	// Endpoint replaces the URL of the provider's API, for sovereign clouds and tests.
+	Endpoint string `yaml:"endpoint"`
 
 	Scope *Scope `yaml:"-"` // of the NIC that the calls are about; nil in the configuration
 }
@@ -135,16 +143,16 @@ type NIC struct {
 // Outcome says how a call ended.
 type Outcome string
 
-// The outcomes.
+// An attempt ends with one of these results. The metrics say `unasked` if the provider was not called.
 const (
-	OutcomeDone      Outcome = "done"      // done, and the provider shows it
-	OutcomeAlready   Outcome = "already"   // it was so before; nothing was changed
-	OutcomeAgain     Outcome = "again"     // the first of two changes is done: ask the gate, then call again
-	OutcomePending   Outcome = "pending"   // the provider is still carrying out an operation that it has accepted: call again at once
-	OutcomeThrottled Outcome = "throttled" // the provider refused it for now, because it gets too many requests
+	OutcomeDone      Outcome = "done"      // the provider shows the result
+	OutcomeAlready   Outcome = "already"   // nothing had to be changed
+	OutcomeAgain     Outcome = "again"     // the first of two changes is done; the agent asks the gate, then calls again
+	OutcomePending   Outcome = "pending"   // the provider is still working, on Azure for up to minutes; the agent calls again at once
+	OutcomeThrottled Outcome = "throttled" // the provider gets too many requests, and asks to wait; this is not a failure
 	OutcomeRetry     Outcome = "retry"     // it failed, but may succeed the next time
-	OutcomePermanent Outcome = "permanent" // it fails until a person changes something
+	OutcomePermanent Outcome = "permanent" // it fails until a person changes something; the reason says what
 	OutcomeTaken     Outcome = "taken"     // another NIC has the address, and it may not be taken from there
-	OutcomeUnknown   Outcome = "unknown"   // the provider did not answer: the change may still happen
-	OutcomeRefused   Outcome = "refused"   // the request is invalid, and the provider was not asked
+	OutcomeUnknown   Outcome = "unknown"   // the provider did not answer, so the change may still happen; the next attempt reads first
+	OutcomeRefused   Outcome = "refused"   // the request is invalid, and the provider was not asked; the reason says what to change
 )

@@ -18,10 +18,15 @@ import (
 
 // Options say where the claims are.
 type Options struct {
-	Account   string `yaml:"account"`
+	// Account is the name of the storage account. Default: required without `endpoint`.
+	Account string `yaml:"account"`
+	// Container is the name of the container. Required.
 	Container string `yaml:"container"`
-	Prefix    string `yaml:"prefix"`   // of all blobs; tasuki/ by default
-	Endpoint  string `yaml:"endpoint"` // URL of the account, in place of its name
+	// Prefix is the start of the names of all objects. It ends with `/`. Default: `tasuki/`.
+	Prefix string `yaml:"prefix"`
+	// Endpoint is the URL of the account, in place of `account`, such as `https://myclaims.blob.core.usgovcloudapi.net`. Default: the
+	// public cloud.
+	Endpoint string `yaml:"endpoint"`
 }
 
 const apiVersion = "2021-08-06"

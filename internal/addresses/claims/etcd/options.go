@@ -14,17 +14,25 @@ import (
 // Options say which cluster has the claims, and how to log in. The configuration of the agent checks them, except for the
 // files. Files are read again for each connection.
 type Options struct {
-	Endpoints []string `yaml:"endpoints"` // client URLs of all members, all http or all https
+	// Endpoints are the client URLs of all members, such as `https://etcd-1:2379`: all `http` or all `https`. Required.
+	Endpoints []string `yaml:"endpoints"`
 
-	CA   string `yaml:"caFile"`   // PEM file; the CAs of the system by default
-	Cert string `yaml:"certFile"` // PEM file with the client certificate, if the cluster requires one
-	Key  string `yaml:"keyFile"`
+	// CA is the absolute path of the CA certificate (PEM). Default: the CAs of the system.
+	CA string `yaml:"caFile"`
+	// Cert is the absolute path of the client certificate (PEM), if etcd asks for one.
+	Cert string `yaml:"certFile"`
+	// Key is the absolute path of the key of `certFile`.
+	Key string `yaml:"keyFile"`
 
-	User         string `yaml:"username"`
+	// User is the login, if etcd asks for one.
+	User string `yaml:"username"`
+	// PasswordFile is the absolute path of a file with the password of `username`.
 	PasswordFile string `yaml:"passwordFile"`
 
-	Prefix  string        `yaml:"prefix"`  // of all keys, /tasuki/ by default
-	Timeout time.Duration `yaml:"timeout"` // for one call, 5 s by default
+	// Prefix is the start of all keys. It begins and ends with `/`. Default: `/tasuki/`.
+	Prefix string `yaml:"prefix"`
+	// Timeout is the limit for one call, `100ms` to `1m`. Default: `5s`.
+	Timeout time.Duration `yaml:"timeout"`
 
 	// Agent identifies the agent that renews the lease of a node. It survives a restart, so that
 	// only the same agent continues the lease.

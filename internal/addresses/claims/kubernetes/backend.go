@@ -31,8 +31,10 @@ import (
 
 // Options say where the claims are.
 type Options struct {
-	Namespace string `yaml:"namespace"` // that of the agent's pod by default
-	Name      string `yaml:"name"`      // of the ConfigMap; tasuki-claims by default
+	// Namespace is the namespace of the ConfigMap and the Leases. Default: the namespace of the agent's pod.
+	Namespace string `yaml:"namespace"`
+	// Name is the name of the ConfigMap. Default: `tasuki-claims`.
+	Name string `yaml:"name"`
 }
 
 // storeLabel is on each Lease. Its value is the name of the store.

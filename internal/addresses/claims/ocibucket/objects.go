@@ -19,11 +19,16 @@ import (
 
 // Options say where the claims are.
 type Options struct {
-	Bucket    string `yaml:"bucket"`
-	Prefix    string `yaml:"prefix"`    // of all objects; tasuki/ by default
-	Namespace string `yaml:"namespace"` // that of this host's tenancy by default
-	Region    string `yaml:"region"`    // that of this host by default
-	Endpoint  string `yaml:"endpoint"`  // URL of Object Storage, in place of the region
+	// Bucket is the name of the bucket. Required.
+	Bucket string `yaml:"bucket"`
+	// Prefix is the start of the names of all objects. It ends with `/`. Default: `tasuki/`.
+	Prefix string `yaml:"prefix"`
+	// Namespace is the Object Storage namespace of the bucket. Default: that of the host's tenancy.
+	Namespace string `yaml:"namespace"`
+	// Region is the region of the bucket. Default: the region of the host.
+	Region string `yaml:"region"`
+	// Endpoint is the URL of Object Storage, in place of `region`. Default: that of the region.
+	Endpoint string `yaml:"endpoint"`
 }
 
 type objects struct {

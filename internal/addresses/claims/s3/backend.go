@@ -23,10 +23,14 @@ import (
 
 // Options say where the claims are.
 type Options struct {
-	Bucket   string `yaml:"bucket"`
-	Prefix   string `yaml:"prefix"`   // of all objects; tasuki/ by default
-	Region   string `yaml:"region"`   // that of this host by default
-	Endpoint string `yaml:"endpoint"` // URL of a compatible service; Amazon S3 by default
+	// Bucket is the name of the bucket. Required.
+	Bucket string `yaml:"bucket"`
+	// Prefix is the start of the names of all objects. It ends with `/`. Default: `tasuki/`.
+	Prefix string `yaml:"prefix"`
+	// Region is the region of the bucket. Default: the region of the host; `us-east-1` with an `endpoint`.
+	Region string `yaml:"region"`
+	// Endpoint is the URL of a compatible service, such as `https://s3.example.com`. Default: Amazon S3.
+	Endpoint string `yaml:"endpoint"`
 }
 
 type backend struct {
