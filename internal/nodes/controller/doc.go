@@ -8,5 +8,5 @@
 //
 // reconcile.go ties them together. It decides on the watch cache first, which costs nothing. If something is to be
 // written, it observes and decides again on the API server itself, so an old cache can delay a rotation but never start,
-// repeat or end one (N-93, docs/adr/0003-read-before-write.md).
+// repeat or end one (N-93, decision 3 in docs/adr/README.md).
 package controller

@@ -13,7 +13,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 )
 
-// With maxUnavailable, the nodes of a pool are replaced in groups (docs/adr/0015-replace-nodes-in-groups.md). First, each node of the group
+// With maxUnavailable, the nodes of a pool are replaced in groups (decision 15 in docs/adr/README.md). First, each node of the group
 // gets its surge. Then all of them are drained. The next group starts when they are gone. With a paced drain, each node goes on by itself,
 // and the next one takes its place (N-285).
 
