@@ -109,7 +109,7 @@ tests:
     - exp_labels: {severity: warning, instance: bad}
       exp_annotations:
         summary: An address or the forwarding of bad was changed by other hands
-        description: The agent has repaired it. The log line "the provider does not show what was done" names the address, the NIC and, as drift and on, where the address was.
+        description: The agent repairs it, unless the address is on a NIC of somebody else. The log line "the provider does not show what was done" names the address, the NIC and, as drift and on, where the address was.
         runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/addresses/runbook.md#when-something-fails
   - {eval_time: 9m, alertname: TasukiCaptureFencedLate} # not yet
   - eval_time: 15m
@@ -127,7 +127,7 @@ tests:
     - exp_labels: {severity: critical, instance: bad, job: tasuki-agent}
       exp_annotations:
         summary: The agent at bad does not answer
-        description: What its host holds it keeps, and hands nothing over. If the host is dead, drain it through another agent.
+        description: "With a shared claims store, another host takes its addresses. Without one, the host keeps them: if it is dead, drain it through another agent."
         runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/addresses/runbook.md#when-something-fails
   - {eval_time: 30m, alertname: TasukiCaptureAbsent} # not yet
 - name: no agent at all

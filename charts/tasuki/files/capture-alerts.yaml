@@ -131,7 +131,7 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: "An address or the forwarding of {{ $labels.instance }} was changed by other hands"
-      description: "The agent has repaired it. The log line \"the provider does not show what was done\" names the address, the NIC and, as drift and on, where the address was."
+      description: "The agent repairs it, unless the address is on a NIC of somebody else. The log line \"the provider does not show what was done\" names the address, the NIC and, as drift and on, where the address was."
       runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/addresses/runbook.md#when-something-fails
 
   # A refusal at the sweep or at the import is how a handover works; at the execution it was close.
@@ -149,7 +149,7 @@ groups:
     labels: {severity: critical}
     annotations:
       summary: "The agent at {{ $labels.instance }} does not answer"
-      description: "What its host holds it keeps, and hands nothing over. If the host is dead, drain it through another agent."
+      description: "With a shared claims store, another host takes its addresses. Without one, the host keeps them: if it is dead, drain it through another agent."
       runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/addresses/runbook.md#when-something-fails
 
   # Without an agent nothing of the above can fire.
