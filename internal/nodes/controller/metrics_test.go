@@ -234,7 +234,7 @@ func metricNames() (names []string) {
 
 func TestReferenceOfTheMetrics(t *testing.T) {
 	m := newMetrics(prometheus.NewRegistry())
-	all := []prometheus.Collector{m.completed, m.missed, m.fallback, m.duration, m.conflict, m.stuck}
+	all := []prometheus.Collector{m.completed, m.expired, m.missed, m.fallback, m.duration, m.conflict, m.stuck}
 	for _, name := range slices.Sorted(maps.Keys(m.gauges)) {
 		all = append(all, m.gauges[name])
 	}
