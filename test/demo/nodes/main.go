@@ -10,12 +10,14 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"strings"
 	"syscall"
 	"time"
 
 	"k8s.io/client-go/kubernetes/scheme"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/story"
 	"github.com/tasuki-io/tasuki/test/lab"
 	"github.com/tasuki-io/tasuki/test/process"
 )
@@ -62,7 +64,7 @@ func runDemo(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	d := demo{lab: l, history: history, narrator: narrator{latest: map[string]lab.Version{}}}
+	d := demo{lab: l, history: history, narrator: story.Narrator{Out: os.Stdout, IsWorkload: isWorkload, NodeName: shortName}}
 
 	fmt.Printf("\nFour pods fill a node. A budget lets one of them be away at a time.\n\n")
 	if err := l.Apply(ctx, workload); err != nil {
@@ -102,7 +104,7 @@ type demo struct {
 	lab        *lab.Lab
 	history    *lab.History
 	controller *process.Process
-	narrator   narrator
+	narrator   story.Narrator
 	told       int // versions that the narrator has seen
 }
 
@@ -113,9 +115,7 @@ func (d *demo) narrateUntil(ctx context.Context, wanted func(state) bool) error 
 	for {
 		versions := d.history.Versions()
 		for _, v := range versions[d.told:] {
-			if sentence := d.narrator.describeChange(v); sentence != "" {
-				fmt.Printf("%s  %s\n", v.Seen.Format("15:04:05"), sentence)
-			}
+			d.narrator.Tell(story.Change{Object: v.Object, Seen: v.Seen, Deleted: v.Deleted})
 		}
 		d.told = len(versions)
 		if wanted(summarize(versions)) {
@@ -130,4 +130,10 @@ func (d *demo) narrateUntil(ctx context.Context, wanted func(state) bool) error 
 		case <-time.After(200 * time.Millisecond):
 		}
 	}
+}
+
+// shortName shortens a name such as kwok-web-7rtmq-buffaloslime-1-poh8cd8pow-2643547456.
+func shortName(node string) string {
+	parts := strings.Split(node, "-")
+	return strings.Join(parts[:min(len(parts), 3)], "-")
 }

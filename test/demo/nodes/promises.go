@@ -60,7 +60,7 @@ func summarize(versions []lab.Version) state {
 			if isPlaceholder(o) {
 				s.surgeReady = s.surgeReady || o.Status.Phase == corev1.PodRunning && o.Spec.NodeName != s.nodes[s.candidate]
 				s.recordMarks("placeholder "+o.Name, v.Deleted, o.Annotations, false)
-			} else if o.Labels["app"] == "web" {
+			} else if isWorkload(o) {
 				s.recordPod(o, v.Deleted)
 			}
 		}
@@ -84,6 +84,8 @@ func (s *state) recordPod(pod *corev1.Pod, deleted bool) {
 		s.mostAway = max(s.mostAway, replicas-s.readyPods)
 	}
 }
+
+func isWorkload(pod *corev1.Pod) bool { return pod.Labels["app"] == "web" }
 
 func isPlaceholder(pod *corev1.Pod) bool { return strings.HasPrefix(pod.Name, "noderotation-surge-") }
 
