@@ -446,7 +446,7 @@ func TestPoliciesOfTwoValuesFiles(t *testing.T) {
 // The notes name objects that there are.
 func TestNotes(t *testing.T) {
 	for values, want := range map[string][]string{
-		"controller.replicas=2":             {"rollout status deployment/tasuki-controller", "examples/policy.yaml", "enforce=restricted"},
+		"controller.replicas=2":             {"rollout status deployment/tasuki-controller", "tasuki try NODEPOOL", "tasuki init", "tasuki plan --policy", "enforce=restricted"},
 		"agent.enabled=true,agent.config=x": {"exec daemonset/tasuki-agent", "enforce=privileged"},
 		"namespace.create=true":             {"kubectl get rotationpolicies"},
 		"policies.api.nodePoolSelector.matchLabels.workload=api,policies.api.maintenanceWindows[0].start=x": {"kubectl get rotationpolicies"},
@@ -461,7 +461,7 @@ func TestNotes(t *testing.T) {
 				t.Errorf("%s: the notes lack %q:\n%s", values, words, notes)
 			}
 		}
-		if strings.Contains(notes, "examples/policy.yaml") == strings.Contains(values, "policies.") {
+		if strings.Contains(notes, "tasuki init") == strings.Contains(values, "policies.") {
 			t.Errorf("%s: the notes must show how to write a policy if there is none:\n%s", values, notes)
 		}
 		if strings.Contains(notes, "enforce=") == strings.Contains(values, "namespace.create") {

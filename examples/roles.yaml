@@ -52,3 +52,33 @@ rules:
 - apiGroups: [karpenter.sh]
   resources: [nodepools, nodeclaims]
   verbs: [patch]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: tasuki-try # with tasuki-reader: tasuki try. It can launch nodes and run pods, so it is nearly an administrator.
+rules:
+- apiGroups: [karpenter.sh]
+  resources: [nodepools]
+  verbs: [watch, create, patch, delete]
+- apiGroups: [karpenter.sh]
+  resources: [nodeclaims]
+  verbs: [watch, patch, delete]
+- apiGroups: [noderotation.io]
+  resources: [rotationpolicies]
+  verbs: [create, delete]
+- apiGroups: [""]
+  resources: [nodes]
+  verbs: [watch, patch]
+- apiGroups: [""]
+  resources: [pods, events]
+  verbs: [list, watch]
+- apiGroups: [apps]
+  resources: [deployments]
+  verbs: [list, create, delete]
+- apiGroups: [policy]
+  resources: [poddisruptionbudgets]
+  verbs: [create, delete]
+- apiGroups: [coordination.k8s.io]
+  resources: [leases]
+  verbs: [get, list, create, patch, delete]

@@ -13,6 +13,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -79,7 +80,7 @@ func (c *clusterFlags) loadingRules() *clientcmd.ClientConfigLoadingRules {
 	return rules
 }
 
-func (c *clusterFlags) newClient() (client.Client, error) {
+func (c *clusterFlags) restConfig() (*rest.Config, error) {
 	config, err := clientcmd.NewNonInteractiveDeferredLoadingClientConfig(c.loadingRules(), &c.overrides).ClientConfig()
 	if clientcmd.IsEmptyConfig(err) {
 		return nil, errors.New("find the cluster: there is no kubeconfig: set $KUBECONFIG, or give --kubeconfig (tasuki plan -f reads files and needs no cluster)")
@@ -90,6 +91,14 @@ func (c *clusterFlags) newClient() (client.Client, error) {
 	config.QPS, config.Burst = 50, 100
 	// The API server names the owner of a field after the program. Flux removes what belongs to one whose name begins with kubectl.
 	config.UserAgent = "tasuki/" + build.Version()
+	return config, nil
+}
+
+func (c *clusterFlags) newClient() (client.Client, error) {
+	config, err := c.restConfig()
+	if err != nil {
+		return nil, err
+	}
 	return client.New(config, client.Options{Scheme: controller.Scheme()})
 }
 

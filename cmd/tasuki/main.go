@@ -91,7 +91,7 @@ func newRootCommand(stdout, stderr io.Writer) *cobra.Command {
 		Short: "Replace Karpenter nodes inside maintenance windows",
 		Long: `Replace the nodes of a Karpenter cluster inside maintenance windows.
 
-init, plan, status, explain, history, rotate and freeze ask a cluster. Floating IP addresses
+try, init, plan, status, explain, history, rotate and freeze ask a cluster. Floating IP addresses
 are the work of tasuki-agent, which has commands of its own.`,
 		Example: `  tasuki plan -f policy.yaml -f nodepool.yaml
   tasuki status`,
@@ -102,7 +102,7 @@ are the work of tasuki-agent, which has commands of its own.`,
 		SilenceErrors: true,
 	}
 	cli.AddVersionFlag(root, programName+" "+build.Version())
-	root.AddCommand(newInitCommand(), newPlanCommand(), newStatusCommand(), newExplainCommand(), newHistoryCommand(), newRotateCommand(), newFreezeCommand(), newUnfreezeCommand(), newCleanupCommand(), &cobra.Command{
+	root.AddCommand(newTryCommand(), newInitCommand(), newPlanCommand(), newStatusCommand(), newExplainCommand(), newHistoryCommand(), newRotateCommand(), newFreezeCommand(), newUnfreezeCommand(), newCleanupCommand(), &cobra.Command{
 		Use: "version", Short: "Print the version", Args: cli.ExactOperands, Example: "  tasuki version",
 		Run: func(cmd *cobra.Command, _ []string) { fmt.Fprintln(cmd.OutOrStdout(), programName, build.Version()) },
 	})

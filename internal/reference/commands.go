@@ -229,7 +229,8 @@ func CheckDocumentedCommands(t *testing.T, program string, root func() *cobra.Co
 	code := regexp.MustCompile("(?m)^ {4,}(.*)|`([^`\n]+)`")
 	shown := regexp.MustCompile(`(?:^|[|;&] )(?:bin/|kubectl )?` + program + ` ([a-z][^\\|#>;&]*)`)
 	checked := 0
-	for _, file := range append(documents, "../../README.md", "../../README.ja.md") {
+	for _, file := range append(documents, "../../README.md", "../../README.ja.md", "../../docs/nodes/reference/reasons.md",
+		"../../docs/addresses/reference/reasons.md", "../../charts/tasuki/templates/NOTES.txt") {
 		text, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)

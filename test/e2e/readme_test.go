@@ -42,7 +42,7 @@ func TestReadme(t *testing.T) {
 		}
 	}
 	for _, command := range commands {
-		run(command[1])
+		run(strings.Replace(command[1], "try NODEPOOL", "try api --dry-run", 1)) // test/journey runs the trial
 		_, frozen := p.getNodePool().Annotations[freezeUntil]
 		if want := strings.HasSuffix(command[1], "freeze=2099-01-01T00:00:00Z"); frozen != want {
 			t.Errorf("after %s the NodePool is frozen: %t", command[1], frozen)

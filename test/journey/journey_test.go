@@ -17,6 +17,7 @@ func TestJourney(t *testing.T) {
 	u.deploy(service{Name: "api", Replicas: 2})
 	u.install()
 	u.waitForPods("api", 2)
+	t.Run("try", func(t *testing.T) { u.in(t).tryOnScratchPool() })
 	u.expect(u.block(readme, "tasuki init"), "api-", "surge") // before the other NodePools exist, which bring their own policies
 	u.run(u.command(pacePage, "helm upgrade"))
 	var parts sync.WaitGroup // t.Parallel would run only one part for each core

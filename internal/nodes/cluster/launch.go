@@ -17,6 +17,11 @@ import (
 // karpenterSources are the names under which Karpenter writes Events (N-232).
 var karpenterSources = []string{"karpenter", "eks-auto-mode/compute"}
 
+// IsFromKarpenter reports whether Karpenter has written an Event.
+func IsFromKarpenter(e *corev1.Event) bool {
+	return slices.Contains(karpenterSources, cmp.Or(e.Source.Component, e.ReportingController))
+}
+
 // readRefusals adds what Karpenter last said about placeholders.
 func (r *Reading) readRefusals(ctx context.Context, asked []rotation.RefusalOf) error {
 	if len(asked) == 0 {
@@ -26,8 +31,8 @@ func (r *Reading) readRefusals(ctx context.Context, asked []rotation.RefusalOf) 
 	_ = EachPage(ctx, r.Live, func(page *corev1.EventList) { // without the Events, the attempt only waits longer
 		for _, e := range page.Items {
 			of, at := rotation.RefusalOf(e.InvolvedObject.UID), e.LastTimestamp.Time
-			if slices.Contains(asked, of) && slices.Contains(karpenterSources, cmp.Or(e.Source.Component, e.ReportingController)) && !at.Before(said[of].At) {
-				said[of] = rotation.LaunchRefusal{Message: "Karpenter says: " + shortenRefusal(e.Message, r.s.NodePool.Name), At: at}
+			if slices.Contains(asked, of) && IsFromKarpenter(&e) && !at.Before(said[of].At) {
+				said[of] = rotation.LaunchRefusal{Message: "Karpenter says: " + ShortenRefusal(e.Message, r.s.NodePool.Name), At: at}
 			}
 		}
 	}, client.InNamespace(r.Namespace), client.MatchingFields{"reason": "FailedScheduling"})
@@ -41,8 +46,8 @@ func (r *Reading) readUnschedulable(ctx context.Context, _ rotation.Unschedulabl
 	return r.podSource().OnNode(ctx, "")
 }
 
-// shortenRefusal leaves out what Karpenter says about all other NodePools, in which the placeholder may not run.
-func shortenRefusal(message, pool string) string {
+// ShortenRefusal leaves out what Karpenter says about all other NodePools, in which the placeholder may not run.
+func ShortenRefusal(message, pool string) string {
 	parts := strings.Split(message, "; ")
 	first, _, _ := strings.Cut(parts[0], ", ")
 	parts[0] = strings.TrimPrefix(parts[0], first+", ")

@@ -12,7 +12,7 @@ func TestRefusalOfKarpenter(t *testing.T) {
 		"Failed to schedule pod, " + other + "; " + other:                                                       "Failed to schedule pod, as it does not use NodePool web now: see the Events and conditions of the NodePool",
 		"Failed to schedule pod, no nodepools found":                                                            "Failed to schedule pod, no nodepools found",
 	} {
-		if got := shortenRefusal(message, "web"); got != want {
+		if got := ShortenRefusal(message, "web"); got != want {
 			t.Errorf("%q becomes %q, want %q", message, got, want)
 		}
 	}

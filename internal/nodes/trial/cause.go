@@ -1,0 +1,93 @@
+package trial
+
+import (
+	"errors"
+	"regexp"
+	"time"
+)
+
+// cause is a kind of reason for which a step fails.
+type cause struct {
+	name, remedy string
+	lastsFor     time.Duration // how long it has to last before a step gives up; 0 waits for the timeout of the step
+}
+
+const atOnce = time.Nanosecond
+
+var (
+	noController = &cause{"no controller", "Install the chart, or repair its pods: kubectl get pods -A -l app.kubernetes.io/name=tasuki. Their logs name what they lack.", 45 * time.Second}
+	missingRight = &cause{"a missing right", "Run the trial as an administrator, or with the role tasuki-try of examples/roles.yaml.", atOnce}
+	// The controller does not start without its rights, so this one was taken away later.
+	controllerRight = &cause{"a missing right of the controller", "Apply the roles of the chart again, with helm upgrade.", 10 * time.Second}
+	admission       = &cause{"admission", "Let the policy or webhook that is named allow it. docs/nodes/admission.md lists what tasuki needs.", 10 * time.Second}
+	quota           = &cause{"a quota", "Raise the ResourceQuota or the LimitRange in the namespace of the controller. docs/nodes/admission.md says by how much.", 10 * time.Second}
+	imagePull       = &cause{"an image that cannot be pulled", "Check image.repository, image.tag and imagePullSecrets of the chart, and that the nodes of this NodePool reach the registry.", 45 * time.Second}
+	crash           = &cause{"a container that does not run", "Read its log with kubectl logs. The image has to be built for the architecture of the node.", time.Minute}
+	cpuLimit        = &cause{"the limit of the scratch pool", "The instance types of this NodePool are large. Allow three of them with --cpu-limit.", 30 * time.Second}
+	noNode          = &cause{"Karpenter launches no node", "Check the conditions of the NodePool and its node class, the log of Karpenter, and the quota and capacity of your cloud.", 3 * time.Minute}
+	notStarted      = &cause{"the rotation does not start", "docs/nodes/runbook.md#why-no-rotation-starts explains the word.", 0}
+	cannotStart     = &cause{notStarted.name, notStarted.remedy, 30 * time.Second}
+	writeFails      = &cause{"a write of the controller fails", "docs/nodes/runbook.md#writefailed says what to check.", time.Minute}
+	attemptFailed   = &cause{"the attempt has failed", "docs/nodes/runbook.md#rotationfailed says what to check.", atOnce}
+	foreignPod      = &cause{"one of your pods runs on a scratch node", "It tolerates the taint " + Label + ". Try again when no such pod is about to start.", atOnce}
+	podStays        = &cause{foreignPod.name, "The node costs money until they have left. Delete them or wait for their end, and then run: tasuki try --cleanup", atOnce}
+	notRemoved      = &cause{"something is left", "Nodes that are left cost money. Repair the cause, and then run: tasuki try --cleanup", atOnce}
+	disturbed       = &cause{"something else has changed the scratch pool", "A spot interruption does this, and so does a program that deletes unknown objects. Try again.", 10 * time.Second}
+	tooSlow         = &cause{"a timeout", "If your nodes need longer, give a longer --timeout.", 0}
+	broken          = &cause{"the controller has not done what it should", "Please open an issue with the report.", atOnce}
+	interruption    = &cause{"an interruption", "Run it again when you want.", atOnce}
+)
+
+// failure is why a step fails, or would fail if it stayed so.
+type failure struct {
+	cause  *cause
+	detail string
+}
+
+func (f *failure) Error() string { return f.cause.name + ": " + f.detail + "\n" + f.cause.remedy }
+
+func hasCause(err error, c *cause) bool {
+	f, ok := errors.AsType[*failure](err)
+	return ok && f.cause == c
+}
+
+// refusals recognise the answers of the API server by their text. They have one status code, and often arrive quoted in a condition or an Event.
+var refusals = []struct {
+	cause *cause
+	text  *regexp.Regexp
+}{
+	{quota, regexp.MustCompile(`(exceeded|failed) quota|usage per (Container|Pod)|limit to request ratio`)},
+	{admission, regexp.MustCompile(` denied (the )?request|violates PodSecurity|failed calling webhook|security context constraint`)},
+	{controllerRight, regexp.MustCompile(`tasuki-controller" cannot \w+ resource`)},
+	{missingRight, regexp.MustCompile(` cannot \w+ resource`)},
+	{noController, regexp.MustCompile(`namespaces "[^"]*" not found`)},
+}
+
+// causeOfRefusal returns the cause that an answer of the API server names, or the other one.
+func causeOfRefusal(answer string, other *cause) *cause {
+	for _, r := range refusals {
+		if r.text.MatchString(answer) {
+			return r.cause
+		}
+	}
+	return other
+}
+
+// refused adds the cause and the remedy to an error of the API server, if it is a refusal.
+func refused(err error) error {
+	if err == nil {
+		return nil
+	}
+	if c := causeOfRefusal(err.Error(), nil); c != nil {
+		return &failure{c, err.Error()}
+	}
+	return err
+}
+
+// remedyOf returns the last line of the text of a failure, or "".
+func remedyOf(err error) string {
+	if f, ok := errors.AsType[*failure](err); ok {
+		return f.cause.remedy
+	}
+	return ""
+}

@@ -1,0 +1,223 @@
+package trial
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	coordinationv1 "k8s.io/api/coordination/v1"
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
+
+	"github.com/tasuki-io/tasuki/api/v1alpha1"
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/story"
+)
+
+// leastRemovalTime lets a cloud terminate its instances also if the user has given a short timeout.
+const leastRemovalTime = 5 * time.Minute
+
+// RemoveLeftovers removes the objects of trials that were killed, and returns the number of these trials. It leaves trials that still run.
+func RemoveLeftovers(ctx context.Context, c client.Client, out io.Writer, timeout time.Duration, dryRun bool) (found int, err error) {
+	objects, err := listOwn(ctx, c, client.HasLabels{Label},
+		&appsv1.DeploymentList{}, &policyv1.PodDisruptionBudgetList{}, &karpv1.NodePoolList{}, &v1alpha1.RotationPolicyList{}, &coordinationv1.LeaseList{})
+	if err != nil {
+		return 0, refused(fmt.Errorf("look for earlier trials: %w", err))
+	}
+	namespaces := map[string]string{} // by trial
+	for _, o := range objects {
+		namespaces[o.GetName()] = cmp.Or(namespaces[o.GetName()], o.GetNamespace())
+	}
+	names := slices.Sorted(maps.Keys(namespaces))
+	runs, failures := make([]bool, len(names)), make([]error, len(names))
+	var asking sync.WaitGroup
+	for i, name := range names {
+		fmt.Fprintf(out, "The cluster has objects of the trial %s.\n", name)
+		if namespaces[name] != "" {
+			asking.Go(func() {
+				runs[i], failures[i] = isRenewed(ctx, c, client.ObjectKey{Namespace: namespaces[name], Name: name})
+			})
+		}
+	}
+	asking.Wait()
+	if err := errors.Join(failures...); err != nil {
+		return 0, refused(fmt.Errorf("ask whether a trial still runs: %w", err))
+	}
+	for i, name := range names {
+		if runs[i] {
+			fmt.Fprintf(out, "The trial %s still runs, and removes its objects itself.\n\n", name)
+			continue
+		}
+		if found++; dryRun {
+			fmt.Fprintf(out, "The trial %s has ended. Without --dry-run, its objects are removed.\n\n", name)
+			continue
+		}
+		failures = append(failures, removeTrial(ctx, c, out, name, namespaces[name], timeout))
+		fmt.Fprintln(out)
+	}
+	return found, errors.Join(failures...)
+}
+
+// listOwn returns the objects that trials have created. The label alone is no proof, because people copy objects with their labels.
+func listOwn(ctx context.Context, c client.Reader, which client.ListOption, lists ...client.ObjectList) ([]client.Object, error) {
+	all, err := list(ctx, c, which, lists...)
+	return slices.DeleteFunc(all, func(o client.Object) bool {
+		return !strings.HasPrefix(o.GetName(), NamePrefix) || o.GetLabels()[Label] != o.GetName()
+	}), err
+}
+
+func list(ctx context.Context, c client.Reader, which client.ListOption, lists ...client.ObjectList) (all []client.Object, err error) {
+	for _, l := range lists {
+		if err := c.List(ctx, l, which); err != nil && !meta.IsNoMatchError(err) { // somebody has uninstalled tasuki since
+			return nil, err
+		}
+		_ = meta.EachListItem(l, func(o runtime.Object) error {
+			all = append(all, o.(client.Object))
+			return nil
+		})
+	}
+	return all, nil
+}
+
+// removal removes one trial. It keeps no state that the next run would need.
+type removal struct {
+	client          client.Client
+	out             io.Writer
+	name, namespace string // the namespace is empty if nothing of the trial is left in it
+}
+
+// removeTrial returns when nothing of a trial is left. It outlasts errors of the API server until the timeout.
+func removeTrial(ctx context.Context, c client.Client, out io.Writer, name, namespace string, timeout time.Duration) error {
+	r, began, told := removal{c, out, name, namespace}, time.Now(), false
+	for {
+		err := within(ctx, r.advance)
+		switch {
+		case err == nil:
+			story.Say(out, time.Now(), "nothing of "+name+" is left")
+			return nil
+		case hasCause(err, podStays):
+			return err
+		case hasCause(refused(err), missingRight), time.Since(began) > max(timeout, leastRemovalTime), !sleep(ctx, time.Second):
+			return &failure{notRemoved, fmt.Sprintf("%s is not removed: %v", name, err)}
+		case !told && time.Since(began) > quietWait:
+			told = true
+			story.Say(out, time.Now(), "waiting: "+err.Error())
+		}
+	}
+}
+
+// advance deletes what can go now, and returns what is left as an error. The policy and the Lease go last: while there are nodes, no other policy
+// may govern them, and the next run has to find the trial.
+func (r removal) advance(ctx context.Context) error {
+	ofPool := client.MatchingLabels{karpv1.NodePoolLabelKey: r.name}
+	if err := r.deleteOwn(ctx, &appsv1.DeploymentList{}, &policyv1.PodDisruptionBudgetList{}); err != nil {
+		return err
+	}
+	var claims karpv1.NodeClaimList
+	if err := r.client.List(ctx, &claims, ofPool); err != nil {
+		return err
+	}
+	var free []client.Object
+	var foreign []string
+	for i := range claims.Items {
+		names, err := foreignPods(ctx, r.client, claims.Items[i].Status.NodeName, r.name)
+		if err != nil {
+			return err
+		}
+		if foreign = append(foreign, names...); len(names) == 0 {
+			free = append(free, &claims.Items[i])
+		}
+	}
+	if len(foreign) > 0 {
+		return r.keepPoolFor(ctx, foreign, free)
+	}
+	if err := r.deleteOwn(ctx, &karpv1.NodePoolList{}); err != nil {
+		return err
+	}
+	if err := r.delete(ctx, free); err != nil {
+		return err
+	}
+	left, err := list(ctx, r.client, ofPool, &karpv1.NodeClaimList{}, &corev1.NodeList{})
+	if err == nil && len(left) == 0 && r.namespace != "" {
+		left, err = list(ctx, r.client, client.InNamespace(r.namespace), &corev1.PodList{})
+		left = slices.DeleteFunc(left, func(o client.Object) bool { return !belongsToTrial(o.(*corev1.Pod), r.name) })
+	}
+	if err != nil {
+		return err
+	}
+	if len(left) > 0 {
+		return fmt.Errorf("%s is still there", describe(r.client, left[0]))
+	}
+	return r.deleteOwn(ctx, &v1alpha1.RotationPolicyList{}, &coordinationv1.LeaseList{})
+}
+
+// keepPoolFor spares the pods of the user. Nothing rotates or launches a node any more, and Karpenter removes a node when its pods have left.
+func (r removal) keepPoolFor(ctx context.Context, foreign []string, free []client.Object) error {
+	pools, err := listOwn(ctx, r.client, client.MatchingLabels{Label: r.name}, &karpv1.NodePoolList{})
+	if err != nil {
+		return err
+	}
+	if len(pools) == 0 { // the pod came after the deletion, and Karpenter evicts it
+		return fmt.Errorf("pod %s is still on a scratch node", foreign[0])
+	}
+	patch := fmt.Sprintf(`{"metadata":{"annotations":{%q:"2099-01-01T00:00:00Z"}},"spec":{"limits":{"cpu":"0"},"disruption":{"consolidateAfter":"0s"}}}`, rotation.AnnotationFreeze)
+	if err := r.client.Patch(ctx, pools[0], client.RawPatch(types.MergePatchType, []byte(patch))); err != nil {
+		return err
+	}
+	if err := r.delete(ctx, free); err != nil {
+		return err
+	}
+	return &failure{podStays, fmt.Sprintf("NodePool %s and its policy stay, so that these pods are not evicted: %s", r.name, strings.Join(foreign, ", "))}
+}
+
+func (r removal) deleteOwn(ctx context.Context, lists ...client.ObjectList) error {
+	objects, err := listOwn(ctx, r.client, client.MatchingLabels{Label: r.name}, lists...)
+	if err != nil {
+		return err
+	}
+	return r.delete(ctx, objects)
+}
+
+func (r removal) delete(ctx context.Context, objects []client.Object) error {
+	for _, o := range objects {
+		if o.GetDeletionTimestamp() != nil {
+			continue
+		}
+		if err := r.client.Delete(ctx, o, client.Preconditions{UID: new(o.GetUID())}); err == nil {
+			story.Say(r.out, time.Now(), describe(r.client, o)+" is deleted")
+		} else if client.IgnoreNotFound(err) != nil {
+			return fmt.Errorf("delete %s: %w", describe(r.client, o), err)
+		}
+	}
+	return nil
+}
+
+// foreignPods returns the pods of the user that the removal of a scratch node would evict. They tolerate every taint.
+func foreignPods(ctx context.Context, c client.Reader, node, trial string) (names []string, err error) {
+	if node == "" {
+		return nil, nil
+	}
+	var all corev1.PodList
+	err = c.List(ctx, &all, client.MatchingFields{"spec.nodeName": node})
+	for i := range all.Items {
+		pod := &all.Items[i]
+		if pods.OccupiesNode(pod) && pod.DeletionTimestamp == nil && !belongsToTrial(pod, trial) {
+			names = append(names, client.ObjectKeyFromObject(pod).String())
+		}
+	}
+	return names, err
+}

@@ -1,0 +1,131 @@
+// Package trial proves an installed controller on a user's cluster. It replaces one node of a scratch NodePool, forces one rollback, removes
+// what it has created, and writes a report.
+package trial
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/util/rand"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
+	"sigs.k8s.io/yaml"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/report"
+)
+
+// Options are the choices of the user.
+type Options struct {
+	Namespace string        // of the controller, if the cluster does not show it
+	Timeout   time.Duration // of each step
+	CPULimit  int64         // of the scratch pool; 0 derives it from the nodes of the original
+}
+
+// Trial is one run, from its plan to its report.
+type Trial struct {
+	client  client.WithWatch
+	out     io.Writer
+	options Options
+
+	name, original string
+	installation   installation
+	scratch        scratch
+
+	world *world // nil until the trial runs
+	steps []stepResult
+}
+
+// Plan reads the cluster and returns a trial for a copy of a NodePool. It writes nothing.
+func Plan(ctx context.Context, c client.WithWatch, out io.Writer, nodePool string, o Options) (*Trial, error) {
+	if _, err := (&report.Inspector{Client: c}).NodePool(ctx, nodePool); err != nil {
+		return nil, refused(err)
+	}
+	from := source{pool: &karpv1.NodePool{}}
+	var claims karpv1.NodeClaimList
+	if err := c.Get(ctx, client.ObjectKey{Name: nodePool}, from.pool); err != nil {
+		return nil, refused(err)
+	}
+	if err := c.List(ctx, &claims, client.MatchingLabels{karpv1.NodePoolLabelKey: nodePool}); err != nil {
+		return nil, refused(err)
+	}
+	from.claims = claims.Items
+	in, err := readInstallation(ctx, c, o.Namespace)
+	if err != nil {
+		return nil, refused(err)
+	}
+	name := NamePrefix + rand.String(5)
+	return &Trial{client: c, out: out, options: o, name: name, original: nodePool, installation: in, scratch: newScratch(name, from, in, o)}, nil
+}
+
+// Describe says what the trial will create and do.
+func (t *Trial) Describe() {
+	cpus := t.scratch.pool.Spec.Limits[corev1.ResourceCPU]
+	fmt.Fprintf(t.out, `The trial creates these objects, all named %[1]s:
+
+  a NodePool        a copy of %[2]s, with the taint %[3]s and a limit of %[4]s CPUs
+  a RotationPolicy  for this NodePool alone
+  a Deployment      two pods that do nothing, with a PodDisruptionBudget and a Lease, in the namespace %[5]s
+
+It replaces one node, forces one rollback, and removes everything. Your own NodePools, nodes and pods stay as they are.
+Nodes cost money: it usually launches three, for a few minutes each. If you use the alerts of the chart, the rollback fires TasukiRotationFailed.
+`, t.name, t.original, Label, cpus.String(), t.installation.namespace)
+}
+
+// PrintObjects prints what the trial would create, as YAML.
+func (t *Trial) PrintObjects() error {
+	for _, o := range t.scratch.objects() {
+		kind, err := t.client.GroupVersionKindFor(o)
+		if err != nil {
+			return err
+		}
+		fields, err := runtime.DefaultUnstructuredConverter.ToUnstructured(o)
+		if err != nil {
+			return err
+		}
+		fields["apiVersion"], fields["kind"] = kind.GroupVersion().String(), kind.Kind
+		delete(fields, "status")
+		text, err := yaml.Marshal(fields)
+		if err != nil {
+			return err
+		}
+		fmt.Fprintf(t.out, "---\n%s", text)
+	}
+	return nil
+}
+
+// Check returns an error if the user lacks a right, or if the cluster would refuse one of the objects. It creates nothing.
+func (t *Trial) Check(ctx context.Context) error {
+	return t.record("check rights and admission", func() error {
+		if err := checkRights(ctx, t.client, t.installation.namespace); err != nil {
+			return err
+		}
+		template := t.scratch.deployment.Spec.Template
+		pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: t.name, Namespace: t.installation.namespace, Labels: template.Labels, Annotations: template.Annotations}, Spec: template.Spec}
+		for _, o := range append(t.scratch.objects(), pod) {
+			err := t.client.Create(ctx, o.DeepCopyObject().(client.Object), client.DryRunAll)
+			if err == nil || strings.HasSuffix(err.Error(), "does not support dry run") {
+				continue
+			}
+			if err = refused(fmt.Errorf("create %s as a dry run: %w", describe(t.client, o), err)); o != pod || !hasCause(err, missingRight) { // a ReplicaSet creates the real pods
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// describe returns the kind and the name of an object.
+func describe(c client.Client, o client.Object) string {
+	kind, err := c.GroupVersionKindFor(o)
+	if err != nil {
+		kind = schema.GroupVersionKind{Kind: "object"}
+	}
+	return kind.Kind + " " + strings.TrimPrefix(client.ObjectKeyFromObject(o).String(), "/")
+}

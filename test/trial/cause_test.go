@@ -1,0 +1,136 @@
+package trial
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	rbacv1 "k8s.io/api/rbac/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
+
+	"github.com/tasuki-io/tasuki/test/lab"
+)
+
+func (c *cluster) expectNoNode(t *testing.T, trial string) {
+	t.Helper()
+	for range lab.VersionsOf(c.history, func(p *karpv1.NodePool) bool { return p.Name == trial }) {
+		t.Fatal("the trial has created its pool, although it could not pass")
+	}
+}
+
+func TestNoController(t *testing.T) {
+	c := useCluster(t)
+	c.controller.Stop()
+	c.controller = nil
+	run := c.try(t, "", "general-purpose", "--yes", "--timeout", "4s")
+	run.expect(1, "nothing of", `find the controller +\w+ +failed: no controller`, "Install the chart")
+	c.expectNoNode(t, run.name())
+}
+
+func TestUserLacksRights(t *testing.T) {
+	c := useCluster(t)
+	out := c.try(t, "", "general-purpose", "--yes", "--kubeconfig", c.lab.Kubeconfig(), "--as", "arn:aws:iam::123456789012:role/reader").
+		expect(1, "a missing right: you may not watch, create, patch, delete nodepools", "delete leases", "the role tasuki-try")
+	if strings.Contains(out, "is created") {
+		t.Error("the trial has begun")
+	}
+}
+
+func TestControllerLacksARight(t *testing.T) {
+	c := useCluster(t)
+	var role rbacv1.ClusterRole
+	must(t, c.client.Get(t.Context(), client.ObjectKey{Name: lab.ControllerAccount}, &role))
+	reduced := role.DeepCopy()
+	for i, rule := range reduced.Rules {
+		if rule.Resources[0] == "nodes" {
+			reduced.Rules[i].Verbs = []string{"get", "list", "watch"}
+		}
+	}
+	must(t, c.client.Update(t.Context(), reduced))
+	defer func() {
+		reduced.Rules = role.Rules
+		must(t, c.client.Update(context.Background(), reduced))
+	}()
+	c.try(t, "", "general-purpose", "--yes").expect(1, `replace a node +\w+ +failed: a missing right of the controller: .*cannot patch resource "nodes"`, "helm upgrade")
+}
+
+// refuse returns an admission policy against the pods for which a CEL expression is true.
+func refuse(name, expression string) []string {
+	return []string{
+		fmt.Sprintf(`{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingAdmissionPolicy, metadata: {name: %s}, spec: {
+			matchConstraints: {resourceRules: [{apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [pods]}]},
+			validations: [{expression: "!(%s)", message: "ask ops@example.com about account 123456789012"}]}}`, name, expression),
+		fmt.Sprintf(`{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingAdmissionPolicyBinding, metadata: {name: %[1]s}, spec: {policyName: %[1]s, validationActions: [Deny]}}`, name),
+	}
+}
+
+// waitUntilPodsAre waits until the API server applies a new rule.
+func (c *cluster) waitUntilPodsAre(t *testing.T, refused bool, name string) {
+	t.Helper()
+	eventually(t, "the API server knows the rule", func() bool {
+		pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: "default"}, Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "a", Image: "a"}}}}
+		err := c.client.Create(context.Background(), pod, client.DryRunAll)
+		return refused == (err != nil && strings.Contains(err.Error(), "denied request"))
+	})
+}
+
+func TestAdmissionRefuses(t *testing.T) {
+	c := useCluster(t)
+	for prefix, step := range map[string]string{"tasuki-try-": "check rights and admission", "noderotation-": "replace a node"} {
+		t.Run(step, func(t *testing.T) {
+			t.Cleanup(func() { c.waitUntilPodsAre(t, false, prefix+"a") })
+			c.applyForTest(t, refuse("no-pods", "object.metadata.name.startsWith('"+prefix+"')")...)
+			c.waitUntilPodsAre(t, true, prefix+"a")
+			out := c.try(t, "", "general-purpose", "--yes", "--kubeconfig", c.lab.Kubeconfig()).
+				expect(1, step+` +\w+ +failed: admission: .*no-pods`, "ops@example.com about account 123456789012", "docs/nodes/admission.md")
+			if report := reportIn(t, out); strings.Contains(report, "ops@") || strings.Contains(report, "123456789012") {
+				t.Errorf("the report has a mail address or an account:\n%s", report)
+			}
+		})
+	}
+}
+
+func TestQuotaIsFull(t *testing.T) {
+	c := useCluster(t)
+	for most, step := range map[int]string{1: "start two replicas", 2: "replace a node"} {
+		t.Run(step, func(t *testing.T) {
+			c.applyForTest(t, fmt.Sprintf(`{apiVersion: v1, kind: ResourceQuota, metadata: {name: few, namespace: %s}, spec: {hard: {pods: "%d"}}}`, lab.ControllerNamespace, most))
+			c.try(t, "", "general-purpose", "--yes").expect(1, step+` +\w+ +failed: a quota: .*exceeded quota: few`, "Raise the ResourceQuota")
+		})
+	}
+}
+
+func TestKarpenterLaunchesNoNode(t *testing.T) {
+	c := useCluster(t)
+	for name, run := range map[string]struct{ args, says []string }{
+		"no node class":      {[]string{"no-class", "--timeout", "15s"}, []string{"failed: Karpenter launches no node: .*NodeClass"}},
+		"no room for one":    {[]string{"large", "--cpu-limit", "4"}, []string{`start two replicas +\w+ +failed: the limit of the scratch pool`, "--cpu-limit"}},
+		"no room for second": {[]string{"large", "--cpu-limit", "8"}, []string{`replace a node +\w+ +failed: the limit of the scratch pool`, "--cpu-limit"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c.try(t, "y\n", run.args...).expect(1, run.says...)
+		})
+	}
+}
+
+// A pod that tolerates every taint lands on the new node. It is not evicted, and the pool is removed when it has gone.
+func TestPodOfTheUserOnAScratchNode(t *testing.T) {
+	c := useCluster(t)
+	run := c.tryUntil(t, []string{"tasuki replaces the node"})
+	node := strings.Fields(run.readUntil("joins the cluster"))[2]
+	c.applyForTest(t, `{apiVersion: v1, kind: Pod, metadata: {name: job, namespace: default}, spec: {
+		nodeName: `+node+`, tolerations: [{operator: Exists}], containers: [{name: job, image: example.com/job}]}}`)
+	run.expect(1, "one of your pods runs on a scratch node: pod default/job", "so that these pods are not evicted: default/job", "tasuki try --cleanup")
+	c.try(t, "", "--cleanup").expect(1, "not evicted: default/job")
+	var job corev1.Pod
+	if err := c.client.Get(t.Context(), client.ObjectKey{Namespace: "default", Name: "job"}, &job); err != nil || job.DeletionTimestamp != nil {
+		t.Fatalf("the pod is evicted: %v", err)
+	}
+	must(t, c.client.Delete(t.Context(), &job))
+	c.try(t, "", "--cleanup").expect(0, "nothing of "+run.name()+" is left")
+}
