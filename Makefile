@@ -51,7 +51,7 @@ lab: ## start a Kubernetes control plane with Karpenter and tasuki, until Ctrl-C
 	$(GO) run ./test/lab/run
 
 # Tests come in two sizes. Those of the LARGE packages are large, except for the SAMPLES. All other tests are small.
-LARGE   := test/e2e test/gateway test/lan test/vpc test/chaos test/page test/scheduler test/journey test/cases test/twins test/trial
+LARGE   := test/e2e test/trial test/gateway test/lan test/vpc test/chaos test/page test/scheduler test/journey test/cases test/twins
 SAMPLES := ^TestMetricsOfARotation$$
 SMALL    = $(filter-out $(addprefix %/,$(LARGE)),$(shell $(GO) list -e ./...))
 

@@ -69,7 +69,7 @@ rules:
   verbs: [create, delete]
 - apiGroups: [""]
   resources: [nodes]
-  verbs: [watch, patch]
+  verbs: [watch, patch, delete]
 - apiGroups: [""]
   resources: [pods, events]
   verbs: [list, watch]

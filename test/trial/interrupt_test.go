@@ -13,6 +13,7 @@ var moments = map[string][]string{
 	"pool":                {`NodePool \S+ is created`},
 	"deployment":          {`Deployment \S+ is created`},
 	"first launch":        {"Karpenter launches"},
+	"first node":          {"joins the cluster"},
 	"request":             {"tasuki replaces the node"},
 	"placeholders":        {"placeholders reserve room"},
 	"drain":               {"Karpenter drains its node"},

@@ -85,12 +85,17 @@ func list(ctx context.Context, c client.Reader, which client.ListOption, lists .
 		if err := c.List(ctx, l, which); err != nil && !meta.IsNoMatchError(err) { // somebody has uninstalled tasuki since
 			return nil, err
 		}
-		_ = meta.EachListItem(l, func(o runtime.Object) error {
-			all = append(all, o.(client.Object))
-			return nil
-		})
+		all = append(all, objectsOf(l)...)
 	}
 	return all, nil
+}
+
+func objectsOf(l client.ObjectList) (all []client.Object) {
+	_ = meta.EachListItem(l, func(o runtime.Object) error { // each ObjectList has items
+		all = append(all, o.(client.Object))
+		return nil
+	})
+	return all
 }
 
 // removal removes one trial. It keeps no state that the next run would need.
@@ -123,62 +128,64 @@ func removeTrial(ctx context.Context, c client.Client, out io.Writer, name, name
 // advance deletes what can go now, and returns what is left as an error. The policy and the Lease go last: while there are nodes, no other policy
 // may govern them, and the next run has to find the trial.
 func (r removal) advance(ctx context.Context) error {
-	ofPool := client.MatchingLabels{karpv1.NodePoolLabelKey: r.name}
 	if err := r.deleteOwn(ctx, &appsv1.DeploymentList{}, &policyv1.PodDisruptionBudgetList{}); err != nil {
 		return err
 	}
 	var claims karpv1.NodeClaimList
-	if err := r.client.List(ctx, &claims, ofPool); err != nil {
+	var nodes corev1.NodeList
+	ofPool := client.MatchingLabels{karpv1.NodePoolLabelKey: r.name}
+	pools, err := listOwn(ctx, r.client, client.MatchingLabels{Label: r.name}, &karpv1.NodePoolList{})
+	if err = errors.Join(err, r.client.List(ctx, &claims, ofPool), r.client.List(ctx, &nodes, ofPool)); err != nil {
 		return err
 	}
-	var free []client.Object
-	var foreign []string
-	for i := range claims.Items {
-		names, err := foreignPods(ctx, r.client, claims.Items[i].Status.NodeName, r.name)
-		if err != nil {
+	if len(pools) > 0 {
+		if err := r.spareForeignPods(ctx, pools[0], claims.Items, nodes.Items); err != nil {
 			return err
 		}
-		if foreign = append(foreign, names...); len(names) == 0 {
-			free = append(free, &claims.Items[i])
+	}
+	// Nodes go last. One that had not registered with Karpenter outlives its NodeClaim and its instance.
+	next := append(pools, objectsOf(&claims)...)
+	if len(next) == 0 {
+		next = objectsOf(&nodes)
+	}
+	if err := r.delete(ctx, next); err != nil {
+		return err
+	}
+	if len(next) == 0 && r.namespace != "" {
+		if next, err = list(ctx, r.client, client.InNamespace(r.namespace), &corev1.PodList{}); err != nil {
+			return err
 		}
+		next = slices.DeleteFunc(next, func(o client.Object) bool { return !belongsToTrial(o.(*corev1.Pod), r.name) })
 	}
-	if len(foreign) > 0 {
-		return r.keepPoolFor(ctx, foreign, free)
-	}
-	if err := r.deleteOwn(ctx, &karpv1.NodePoolList{}); err != nil {
-		return err
-	}
-	if err := r.delete(ctx, free); err != nil {
-		return err
-	}
-	left, err := list(ctx, r.client, ofPool, &karpv1.NodeClaimList{}, &corev1.NodeList{})
-	if err == nil && len(left) == 0 && r.namespace != "" {
-		left, err = list(ctx, r.client, client.InNamespace(r.namespace), &corev1.PodList{})
-		left = slices.DeleteFunc(left, func(o client.Object) bool { return !belongsToTrial(o.(*corev1.Pod), r.name) })
-	}
-	if err != nil {
-		return err
-	}
-	if len(left) > 0 {
-		return fmt.Errorf("%s is still there", describe(r.client, left[0]))
+	if len(next) > 0 {
+		return fmt.Errorf("%s is still there", describe(r.client, next[0]))
 	}
 	return r.deleteOwn(ctx, &v1alpha1.RotationPolicyList{}, &coordinationv1.LeaseList{})
 }
 
-// keepPoolFor spares the pods of the user. Nothing rotates or launches a node any more, and Karpenter removes a node when its pods have left.
-func (r removal) keepPoolFor(ctx context.Context, foreign []string, free []client.Object) error {
-	pools, err := listOwn(ctx, r.client, client.MatchingLabels{Label: r.name}, &karpv1.NodePoolList{})
-	if err != nil {
-		return err
+// spareForeignPods returns a failure if the pool has to stay for pods of the user. Then nothing rotates or launches a node any more, the other
+// nodes are deleted, and Karpenter removes each of these when its pods have left.
+func (r removal) spareForeignPods(ctx context.Context, pool client.Object, claims []karpv1.NodeClaim, nodes []corev1.Node) error {
+	var foreign []string
+	for i := range nodes {
+		names, err := foreignPods(ctx, r.client, nodes[i].Name, r.name)
+		if err != nil {
+			return err
+		}
+		if foreign = append(foreign, names...); len(names) > 0 { // a NodeClaim learns the ID and the name of its node late
+			claims = slices.DeleteFunc(slices.Clone(claims), func(c karpv1.NodeClaim) bool {
+				return c.Status.ProviderID == "" || nodes[i].Spec.ProviderID == "" || c.Status.ProviderID == nodes[i].Spec.ProviderID
+			})
+		}
 	}
-	if len(pools) == 0 { // the pod came after the deletion, and Karpenter evicts it
-		return fmt.Errorf("pod %s is still on a scratch node", foreign[0])
+	if len(foreign) == 0 {
+		return nil
 	}
 	patch := fmt.Sprintf(`{"metadata":{"annotations":{%q:"2099-01-01T00:00:00Z"}},"spec":{"limits":{"cpu":"0"},"disruption":{"consolidateAfter":"0s"}}}`, rotation.AnnotationFreeze)
-	if err := r.client.Patch(ctx, pools[0], client.RawPatch(types.MergePatchType, []byte(patch))); err != nil {
+	if err := r.client.Patch(ctx, pool, client.RawPatch(types.MergePatchType, []byte(patch))); err != nil {
 		return err
 	}
-	if err := r.delete(ctx, free); err != nil {
+	if err := r.delete(ctx, objectsOf(&karpv1.NodeClaimList{Items: claims})); err != nil {
 		return err
 	}
 	return &failure{podStays, fmt.Sprintf("NodePool %s and its policy stay, so that these pods are not evicted: %s", r.name, strings.Join(foreign, ", "))}
@@ -208,9 +215,6 @@ func (r removal) delete(ctx context.Context, objects []client.Object) error {
 
 // foreignPods returns the pods of the user that the removal of a scratch node would evict. They tolerate every taint.
 func foreignPods(ctx context.Context, c client.Reader, node, trial string) (names []string, err error) {
-	if node == "" {
-		return nil, nil
-	}
 	var all corev1.PodList
 	err = c.List(ctx, &all, client.MatchingFields{"spec.nodeName": node})
 	for i := range all.Items {

@@ -21,7 +21,7 @@ var rights = []right{
 	{group: "karpenter.sh", resource: "nodepools", everywhere: []string{"get", "list", "watch", "create", "patch", "delete"}},
 	{group: "karpenter.sh", resource: "nodeclaims", everywhere: []string{"list", "watch", "patch", "delete"}},
 	{group: "noderotation.io", resource: "rotationpolicies", everywhere: []string{"get", "list", "create", "delete"}},
-	{resource: "nodes", everywhere: []string{"list", "watch", "patch"}},
+	{resource: "nodes", everywhere: []string{"list", "watch", "patch", "delete"}},
 	{resource: "pods", everywhere: []string{"list"}, inNamespace: []string{"watch"}},
 	{resource: "events", everywhere: []string{"list"}},
 	{group: "apps", resource: "deployments", everywhere: []string{"list"}, inNamespace: []string{"get", "create", "delete"}},
