@@ -25,7 +25,8 @@ func boot(spec string) error {
 			return err
 		}
 	}
-	if err := errors.Join(unix.Sethostname([]byte(s.Name)), setIPv4("ip_forward", "1")); err != nil {
+	const longestHostName = 64 // the names of Karpenter's KWOK provider can be longer
+	if err := errors.Join(unix.Sethostname([]byte(s.Name[:min(len(s.Name), longestHostName)])), setIPv4("ip_forward", "1")); err != nil {
 		return err
 	}
 	return s.runPrograms()
@@ -106,8 +107,8 @@ func (s Spec) runPrograms() error {
 		}
 	}
 	if err := errors.Join(
-		start("kubelet", "--config=kubelet.yaml", "--kubeconfig="+s.KubeletKubeconfig, "--node-ip="+s.Address.String()),
-		start("kube-proxy", "--kubeconfig="+s.ProxyKubeconfig, "--cluster-cidr=10.244.0.0/16", "--bind-address="+s.Address.String(), "--oom-score-adj=0",
+		start("kubelet", "--config=kubelet.yaml", "--hostname-override="+s.Name, "--kubeconfig="+s.KubeletKubeconfig, "--node-ip="+s.Address.String()),
+		start("kube-proxy", "--hostname-override="+s.Name, "--kubeconfig="+s.ProxyKubeconfig, "--cluster-cidr=10.244.0.0/16", "--bind-address="+s.Address.String(), "--oom-score-adj=0",
 			// The zeros leave the computer's settings of conntrack alone.
 			"--conntrack-max-per-core=0", "--conntrack-tcp-timeout-established=0", "--conntrack-tcp-timeout-close-wait=0"),
 	); err != nil {
