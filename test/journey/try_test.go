@@ -11,7 +11,7 @@ import (
 func (u user) tryOnScratchPool() {
 	const inventory = "kubectl get nodepools,nodeclaims,nodes,rotationpolicies -o name; kubectl -n node-rotation-system get deployments,pdb,leases,pods -o name"
 	before, stopClient := u.run(inventory), u.startClient(u.urlOf("api"))
-	command := "echo y | " + u.replace(u.command(readme, "tasuki try"), "NODEPOOL", "api")
+	command := "echo y | " + u.replace(u.command(readme, "tasuki try"), "NODEPOOL", "api --timeout 3m") // a failure has to explain itself before the shell is ended
 
 	u.lab.SetPullRule("tasuki", lab.PullRule{Password: "unknown"})
 	out, err := u.try(command)

@@ -104,6 +104,11 @@ func (w *world) whyNodeIsNotReady() *failure {
 					f.detail += ": " + known.Message
 				}
 			}
+			for _, known := range cmp.Or(w.nodes[c.Status.NodeName], &corev1.Node{}).Status.Conditions {
+				if known.Type == corev1.NodeReady && known.Status != corev1.ConditionTrue {
+					f.detail += ": " + cmp.Or(known.Message, known.Reason)
+				}
+			}
 			return f
 		}
 	}
