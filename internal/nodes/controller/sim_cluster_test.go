@@ -267,6 +267,7 @@ func (s *sim) clusterDoes(verb, on, with string) bool {
 		if n.Spec.Unschedulable {
 			s.saw("bound to a node just cordoned")
 		}
+		s.laws.successorTakesRoom(p, n)
 		return edit("scheduler", func(p *corev1.Pod) { p.Spec.NodeName, p.Status.Conditions = with, nil })
 	case "refuse":
 		return p.Spec.NodeName == "" && edit("scheduler", func(p *corev1.Pod) {

@@ -71,11 +71,11 @@ type simPass struct {
 
 // simCall is a call that is on its way to the API server.
 type simCall struct {
-	what     string
-	write    bool
-	restarts bool      // it records or makes a restart
-	at       time.Time // when it was sent
-	do       func() error
+	what  string
+	write bool
+	rare  bool      // few attempts get so far, for example to a restart
+	at    time.Time // when it was sent
+	do    func() error
 }
 
 // fate is what becomes of a call.
@@ -419,10 +419,11 @@ func (c simClient) Patch(ctx context.Context, o client.Object, patch client.Patc
 		return err
 	}
 	if d, ok := o.(*appsv1.Deployment); ok {
-		return c.of.call(ctx, simCall{what: "patch Deployment " + d.Name, write: true, restarts: true, do: func() error { return c.of.sim.patchDeployment(d.Name, body) }})
+		return c.of.call(ctx, simCall{what: "patch Deployment " + d.Name, write: true, rare: true, do: func() error { return c.of.sim.patchDeployment(d.Name, body) }})
 	}
-	k, restarts := kindOf(o), strings.Contains(string(body), rotation.AnnotationRestartedAt+`":"`)
-	return c.of.call(ctx, simCall{what: "patch " + k.String() + " " + o.GetName(), write: true, restarts: restarts, do: func() error {
+	sets := func(key string) bool { return strings.Contains(string(body), key+`":"`) }
+	k, rare := kindOf(o), sets(rotation.AnnotationRestartedAt) || simPaced && (sets(rotation.AnnotationPacedAt) || sets(rotation.AnnotationLeavingAt))
+	return c.of.call(ctx, simCall{what: "patch " + k.String() + " " + o.GetName(), write: true, rare: rare, do: func() error {
 		rv := c.of.sim.api.rv
 		after, err := c.of.sim.api.patch("controller", k, o.GetName(), body)
 		if err != nil {

@@ -38,7 +38,7 @@ var errBudgetClosed = apierrors.NewTooManyRequests("Cannot evict pod as it would
 func (c simClient) SubResource(string) client.SubResourceClient {
 	s := c.of.sim
 	return evictions{evict: func(ctx context.Context, name string, e *policyv1.Eviction) error {
-		return c.of.call(ctx, simCall{what: "evict Pod " + name, write: true, do: func() error {
+		return c.of.call(ctx, simCall{what: "evict Pod " + name, write: true, rare: true, do: func() error {
 			o := s.api.get(simPods, name)
 			if err := precondition(simPods, name, o, e.DeleteOptions.Preconditions.UID, nil); err != nil {
 				return err
@@ -55,6 +55,23 @@ func (c simClient) SubResource(string) client.SubResourceClient {
 func isPacing(c client.Object) bool {
 	return annotation(c, rotation.AnnotationEvictedAt) != "" && annotation(c, rotation.AnnotationState) == rotation.StatePending &&
 		annotation(c, rotation.AnnotationRollbackAt) == "" && c.GetDeletionTimestamp() == nil
+}
+
+// addBrokenSuccessors breaks one pool of a world while its pace runs, for long enough to stop it. Bad weather rarely lets a pace get so far.
+func (r *random) addBrokenSuccessors(s *sim, add adder) {
+	if !simPaced || s.weather || s.singles != nil {
+		return
+	}
+	for _, x := range simSpecs {
+		if s.broken[x.name] {
+			if r.repairAt.IsZero() {
+				r.repairAt = s.api.now.Add(2 * simPace)
+			}
+			add(r.repairAt, 100, "person", "repair", x.name)
+		} else if x.verify && r.repairAt.IsZero() && slices.ContainsFunc(s.claims(x.name), func(c *karpv1.NodeClaim) bool { return isPacing(c) }) {
+			add(s.api.now, 2, "person", "break", x.name)
+		}
+	}
 }
 
 // pace judges a write of ours by the rules of the paced drain.
@@ -88,6 +105,26 @@ func (l *simLaws) pace(w simWrite, did, pool string) {
 	if stops && simPaced && s.singles == nil {
 		if s.saw("a pace stops its pool"); !p.sawDown {
 			l.breaks("a pool is frozen only if its workload does not recover", "all pods of NodePool %s ran", pool)
+		}
+	}
+}
+
+// successorTakesRoom allows one more NodeClaim if a pod moves onto a new node while the placeholders of another rotation arrive there (N-285).
+func (l *simLaws) successorTakesRoom(pod *corev1.Pod, node *corev1.Node) {
+	if !simPaced || isPlaceholder(pod) {
+		return
+	}
+	arrived, waiting := map[string]bool{}, map[string]bool{} // by rotation
+	for _, o := range l.sim.api.objects[simPods] {
+		if p, rotationOf := o.(*corev1.Pod), annotation(o, rotation.AnnotationSurgeFor); isPlaceholder(p) {
+			arrived[rotationOf] = arrived[rotationOf] || p.Spec.NodeName == node.Name
+			waiting[rotationOf] = waiting[rotationOf] || p.Spec.NodeName == ""
+		}
+	}
+	for claim := range arrived {
+		if arrived[claim] && waiting[claim] {
+			l.pools[poolOf(node)].launches--
+			return
 		}
 	}
 }

@@ -49,8 +49,9 @@ type choice struct {
 // random makes up a schedule as it goes.
 type random struct {
 	*rand.Rand
-	stalled [simKinds]bool // watches that deliver nothing for now
-	choices []choice
+	stalled  [simKinds]bool // watches that deliver nothing for now
+	repairAt time.Time      // of the pool that addBrokenSuccessors has broken
+	choices  []choice
 }
 
 // next picks a move. When nothing can happen now, time goes on to whatever is next.
@@ -88,6 +89,7 @@ func (r *random) next(s *sim) move {
 		s.addProgramMoves(add)
 		s.addDeploymentMoves(add)
 		s.addFurnitureMoves(add)
+		r.addBrokenSuccessors(s, add)
 	}
 	if !s.weather { // a pass from before can still freeze a pool, and somebody looks at it
 		for _, name := range simPoolNames {
@@ -166,7 +168,7 @@ func (r *random) calls(s *sim, i *incarnation, add adder, weight int) {
 		if !s.outage {
 			add(s.api.now, weight, i.name, "go", pool)
 		}
-		if p.call.restarts && (s.weather || s.api.rv%16 == 0) { // few attempts get so far in bad weather
+		if p.call.rare && (s.weather || s.api.rv%16 == 0) { // few attempts get so far in bad weather
 			add(s.api.now, weight/2, i.name, "go", pool, string(lost))
 		}
 		if s.weather && (s.outage || r.IntN(6) == 0) {
