@@ -186,7 +186,7 @@ bench-twins: ## let tasuki and Karpenter's drift replace the nodes of random clu
 bench-prepull: ## compare prePull with Karpenter's drift, on real kubelets and a slow registry (needs root)
 	$(CHECK_SKIPS) $(GO) test ./test/journey -v -run '^$$' -bench PrePull -benchtime 1x -timeout 30m
 
-bench-scale: ## measure the controller and the commands in large clusters (45 minutes)
+bench-scale: ## measure the controller and the commands in large clusters (35 minutes)
 	$(GO) test ./test/scale -run '^$$' -bench . -benchtime 1x -timeout 90m $(SCALE_FLAGS)
 
 bench-agent: ## measure the agent with a thousand addresses (ten minutes)
