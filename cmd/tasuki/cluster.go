@@ -117,7 +117,7 @@ func explainMissingKind(err error) error {
 	case errors.As(err, &noKind) && noKind.GroupKind.Group == karpapis.Group, errors.As(err, &noResource) && noResource.PartialResource.Group == karpapis.Group:
 		return fmt.Errorf("this cluster has no Karpenter that serves %s/v1: %w", karpapis.Group, err)
 	}
-	return fmt.Errorf("tasuki is not installed in this cluster (kubectl apply -k deploy does it; tasuki plan -f plans without): %w", err)
+	return fmt.Errorf("tasuki is not installed in this cluster (install its Helm chart; tasuki plan -f plans without): %w", err)
 }
 
 // completionTimeout is short, because a person waits for the completion.
