@@ -76,6 +76,9 @@ rules:
 - apiGroups: [apps]
   resources: [deployments]
   verbs: [list, create, delete]
+- apiGroups: [apps] # to name those that the taint keeps off the scratch nodes
+  resources: [daemonsets]
+  verbs: [list]
 - apiGroups: [policy]
   resources: [poddisruptionbudgets]
   verbs: [create, delete]

@@ -59,6 +59,7 @@ You need the rights of an administrator, or the roles tasuki-reader and tasuki-t
 	cmd.Flags().BoolVar(&f.cleanUp, "cleanup", false, "only remove what killed trials have left; needs no NODEPOOL")
 	cmd.Flags().DurationVar(&f.options.Timeout, "timeout", 15*time.Minute, "how long each step may take")
 	cmd.Flags().Int64Var(&f.options.CPULimit, "cpu-limit", 0, "limit of the scratch pool in CPUs (default: three of the smallest nodes of NODEPOOL, at least 16)")
+	cmd.Flags().StringToStringVar(&f.options.Labels, "label", nil, "a label for all objects of the trial, as `key=value`, if an admission policy asks for it")
 	return cmd
 }
 

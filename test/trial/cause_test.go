@@ -6,9 +6,11 @@ import (
 	"strings"
 	"testing"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
@@ -99,23 +101,42 @@ func TestQuotaIsFull(t *testing.T) {
 	for most, step := range map[int]string{1: "start two replicas", 2: "replace a node"} {
 		t.Run(step, func(t *testing.T) {
 			c.applyForTest(t, fmt.Sprintf(`{apiVersion: v1, kind: ResourceQuota, metadata: {name: few, namespace: %s}, spec: {hard: {pods: "%d"}}}`, lab.ControllerNamespace, most))
-			c.try(t, "", "general-purpose", "--yes").expect(1, step+` +\w+ +failed: a quota: .*exceeded quota: few`, "Raise the ResourceQuota")
+			c.try(t, "", "general-purpose", "--yes").expect(1, step+` +\w+ +failed: a quota: .*exceeded quota: few`, "Change the ResourceQuota")
 		})
 	}
 }
 
 func TestKarpenterLaunchesNoNode(t *testing.T) {
 	c := useCluster(t)
+	c.applyForTest(t, `{apiVersion: admissionregistration.k8s.io/v1, kind: MutatingAdmissionPolicy, metadata: {name: select}, spec: {reinvocationPolicy: Never,
+		matchConstraints: {objectSelector: {matchLabels: {select: "true"}}, resourceRules: [{apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [pods]}]},
+		mutations: [{patchType: JSONPatch, jsonPatch: {expression: "[JSONPatch{op: 'add', path: '/spec/nodeSelector/workload', value: 'payments'}]"}}]}}`,
+		`{apiVersion: admissionregistration.k8s.io/v1, kind: MutatingAdmissionPolicyBinding, metadata: {name: select}, spec: {policyName: select}}`)
+	eventually(t, "the API server adds the selector", func() bool {
+		pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "a", Namespace: "default", Labels: map[string]string{"select": "true"}},
+			Spec: corev1.PodSpec{NodeSelector: map[string]string{"a": "b"}, Containers: []corev1.Container{{Name: "a", Image: "a"}}}}
+		return c.client.Create(t.Context(), pod, client.DryRunAll) == nil && pod.Spec.NodeSelector["workload"] != ""
+	})
 	for name, run := range map[string]struct{ args, says []string }{
-		"no node class":      {[]string{"no-class", "--timeout", "15s"}, []string{"failed: Karpenter launches no node: .*NodeClass"}},
-		"no room for one":    {[]string{"large", "--cpu-limit", "4"}, []string{`start two replicas +\w+ +failed: the limit of the scratch pool`, "--cpu-limit"}},
-		"no room for second": {[]string{"large", "--cpu-limit", "8"}, []string{`replace a node +\w+ +failed: the limit of the scratch pool`, "--cpu-limit"}},
+		"no node class":       {[]string{"no-class", "--timeout", "15s"}, []string{"failed: Karpenter launches no node: .*NodeClass"}},
+		"a startup taint":     {[]string{"storage", "--timeout", "30s"}, []string{"Note: .*default/storage", "Go on", "failed: a startup taint stays: .*default/storage", "tolerate the taint"}},
+		"a selector is added": {[]string{"general-purpose", "--label", "select=true"}, []string{`failed: no node of the pool suits the pod: Karpenter says: Failed to schedule pod, incompatible requirements, label "workload"`}},
+		"no room for one":     {[]string{"large", "--cpu-limit", "4"}, []string{`start two replicas +\w+ +failed: the limit of the scratch pool`, "--cpu-limit"}},
+		"no room for second":  {[]string{"large", "--cpu-limit", "8"}, []string{`replace a node +\w+ +failed: the limit of the scratch pool`, "--cpu-limit"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c.try(t, "y\n", run.args...).expect(1, run.says...)
 		})
 	}
+}
+
+func TestSomebodyScalesTheReplicasDown(t *testing.T) {
+	c := useCluster(t)
+	run := c.tryUntil(t, []string{"tasuki starts to replace"})
+	deployment := &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Namespace: lab.ControllerNamespace, Name: run.name()}}
+	must(t, c.client.Patch(t.Context(), deployment, client.RawPatch(types.MergePatchType, []byte(`{"spec": {"replicas": 0}}`))))
+	run.expect(1, "failed: something else has changed the scratch pool: Deployment .* was scaled to 0")
 }
 
 // A pod that tolerates every taint lands on the new node. It is not evicted, and the pool is removed when it has gone.

@@ -10,6 +10,7 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -28,7 +29,7 @@ func (t *Trial) whyNoController(ctx context.Context) *failure {
 	controllers, err := cluster.ChartPods(ctx, t.client)
 	switch {
 	case err != nil:
-		return &failure{tooSlow, "the API server does not answer: " + err.Error()}
+		return &failure{noAnswer, err.Error()}
 	case len(controllers) == 0:
 		return &failure{noController, "the policy gets no status, and no pod has the labels of the controller"}
 	case slices.ContainsFunc(controllers, func(p corev1.Pod) bool { return pods.IsReady(&p) }):
@@ -61,10 +62,15 @@ func whyNotRunning(pod *corev1.Pod) *failure {
 // whyPodsWait returns why a replica or a placeholder is not ready.
 func (t *Trial) whyPodsWait(ctx context.Context) *failure {
 	var deployment appsv1.Deployment
-	if err := t.client.Get(ctx, client.ObjectKeyFromObject(t.scratch.deployment), &deployment); client.IgnoreNotFound(err) != nil {
-		return &failure{tooSlow, "the API server does not answer: " + err.Error()}
-	} else if err != nil || t.client.Get(ctx, client.ObjectKey{Name: t.name}, &karpv1.NodePool{}) != nil {
-		return &failure{disturbed, "the Deployment or the NodePool " + t.name + " is gone"}
+	for _, o := range []client.Object{&karpv1.NodePool{}, &deployment} {
+		if err := t.client.Get(ctx, client.ObjectKeyFromObject(t.scratch.deployment), o); apierrors.IsNotFound(err) {
+			return &failure{disturbed, err.Error()}
+		} else if err != nil {
+			return &failure{noAnswer, err.Error()}
+		}
+	}
+	if wanted := *deployment.Spec.Replicas; wanted != replicas {
+		return &failure{disturbed, fmt.Sprintf("Deployment %s was scaled to %d", t.name, wanted)}
 	}
 	for _, c := range deployment.Status.Conditions {
 		if c.Type == appsv1.DeploymentReplicaFailure && c.Status == corev1.ConditionTrue {
@@ -85,67 +91,7 @@ func (t *Trial) whyPodsWait(ctx context.Context) *failure {
 	if i := slices.IndexFunc(all, t.world.isReplica); i >= 0 {
 		return &failure{tooSlow, fmt.Sprintf("pod %s is not ready: %s", all[i].Name, pods.WhyNotReady(all[i]))}
 	}
-	return cmp.Or(t.world.whyNodeIsNotReady(), &failure{tooSlow, "the step has not ended"})
-}
-
-// whyNodeIsNotReady returns the first condition that a new NodeClaim lacks, or nil.
-func (w *world) whyNodeIsNotReady() *failure {
-	for _, c := range inOrder(w.claims) {
-		for _, lacking := range []string{karpv1.ConditionTypeLaunched, karpv1.ConditionTypeRegistered, karpv1.ConditionTypeInitialized} {
-			if w.isLeaving(c.Name) || isTrue(c, lacking) {
-				continue
-			}
-			f := &failure{tooSlow, fmt.Sprintf("NodeClaim %s is not %s yet", c.Name, lacking)}
-			if lacking == karpv1.ConditionTypeLaunched {
-				f.cause = noNode
-			}
-			for _, known := range c.Status.Conditions {
-				if known.Type == lacking && known.Message != "" {
-					f.detail += ": " + known.Message
-				}
-			}
-			for _, known := range cmp.Or(w.nodes[c.Status.NodeName], &corev1.Node{}).Status.Conditions {
-				if known.Type == corev1.NodeReady && known.Status != corev1.ConditionTrue {
-					f.detail += ": " + cmp.Or(known.Message, known.Reason)
-				}
-			}
-			return f
-		}
-	}
-	return nil
-}
-
-// whyNoNode quotes Karpenter. It deletes a NodeClaim for which the cloud has no capacity or no quota, so only an Event tells of that.
-func (t *Trial) whyNoNode(ctx context.Context, pod *corev1.Pod) *failure {
-	starting := t.world.whyNodeIsNotReady()
-	if starting != nil && starting.cause != noNode {
-		return starting
-	}
-	for _, e := range slices.Backward(t.readEvents(ctx, metav1.NamespaceDefault, "InsufficientCapacityError")) {
-		return &failure{noNode, e.Message}
-	}
-	if starting != nil {
-		return starting
-	}
-	var pool karpv1.NodePool
-	if t.client.Get(ctx, client.ObjectKey{Name: t.name}, &pool) == nil {
-		for _, c := range pool.Status.Conditions {
-			if c.Status == metav1.ConditionFalse && c.Type != "Ready" {
-				return &failure{noNode, fmt.Sprintf("NodePool %s is not %s: %s", t.name, c.Type, c.Message)}
-			}
-		}
-	}
-	for _, e := range slices.Backward(t.readEvents(ctx, pod.Namespace, "FailedScheduling")) {
-		if e.InvolvedObject.UID != pod.UID || !cluster.IsFromKarpenter(&e) {
-			continue
-		}
-		said := "Karpenter says: " + cluster.ShortenRefusal(e.Message, t.name)
-		if strings.Contains(said, "exceed limits") && strings.Contains(said, t.name) {
-			return &failure{cpuLimit, said}
-		}
-		return &failure{noNode, said}
-	}
-	return &failure{noNode, fmt.Sprintf("pod %s has no node, and Karpenter says nothing about it", pod.Name)}
+	return cmp.Or(t.whyNodeIsNotReady(), &failure{tooSlow, "the step has not ended"})
 }
 
 // explainInterval is long because an explanation reads the pods of the whole cluster.
@@ -166,7 +112,7 @@ func (t *Trial) diagnoseRotation(claim string) diagnosis {
 			return f
 		}
 		f := t.whyPodsWait(ctx)
-		if f.cause != tooSlow || w.whyNodeIsNotReady() != nil {
+		if f.cause != tooSlow || t.whyNodeIsNotReady() != nil {
 			return f
 		}
 		if !w.isRotating() && w.isLeaving(claim) && len(w.readyReplicas()) == replicas {
@@ -182,16 +128,18 @@ func (t *Trial) diagnoseRotation(claim string) diagnosis {
 // whyWritesFail returns what the controller says in the status of the policy about a refused write, or nil.
 func (t *Trial) whyWritesFail(ctx context.Context) *failure {
 	var policy v1alpha1.RotationPolicy
-	if err := t.client.Get(ctx, client.ObjectKey{Name: t.name}, &policy); err != nil && client.IgnoreNotFound(err) == nil {
+	if err := t.client.Get(ctx, client.ObjectKey{Name: t.name}, &policy); apierrors.IsNotFound(err) {
 		return &failure{disturbed, "RotationPolicy " + t.name + " is gone"}
 	}
 	if ready := meta.FindStatusCondition(policy.Status.Conditions, v1alpha1.ConditionReady); ready != nil && ready.Reason == v1alpha1.ReasonWriteFailed {
 		return &failure{causeOfRefusal(ready.Message, writeFails), ready.Message}
 	}
-	if !t.world.isRotating() { // the status follows within a minute, but the Event at once
-		for _, e := range slices.Backward(t.readEvents(ctx, metav1.NamespaceDefault, "PlaceholderRefused")) {
-			return &failure{causeOfRefusal(e.Message, admission), e.Message}
-		}
+	if t.world.isRotating() {
+		return nil
+	}
+	if events := t.readEvents(ctx, metav1.NamespaceDefault, "PlaceholderRefused"); len(events) > 0 { // the status follows only within a minute
+		last := events[len(events)-1].Message
+		return &failure{causeOfRefusal(last, admission), last}
 	}
 	return nil
 }
@@ -202,7 +150,7 @@ func (t *Trial) explain(ctx context.Context) *failure {
 	if err != nil {
 		return nil
 	}
-	f := &failure{notStarted, fmt.Sprintf("%s: %s", x.Code, x.Message)}
+	f := &failure{notStarted, fmt.Sprintf("%s: %s (docs/nodes/runbook.md#%s)", x.Code, x.Message, strings.ToLower(string(x.Code)))}
 	switch {
 	case x.Code == reason.NoController:
 		f.cause = noController

@@ -29,6 +29,7 @@ var private = []struct {
 	pattern    *regexp.Regexp
 	substitute string
 }{
+	{regexp.MustCompile(`( denied (the )?request): .*`), "$1: <text of the policy>"}, // people write anything there
 	{regexp.MustCompile(`(?i)\b(bearer|basic) +[\w.~+/=-]{8,}`), "$1 <secret>"},
 	{regexp.MustCompile(`(?i)([\w-]*(?:password|passwd|secret|token|signature|credential|api[_-]?key|access[_-]?key)[\w-]*\\?"?(?:=|: *|":))\\?"?[^\s"&,;\\]+`), "$1<secret>"},
 	{regexp.MustCompile(`\b[a-z][a-z0-9+]*://[^\s"'\\]+`), "<url>"},
@@ -38,6 +39,7 @@ var private = []struct {
 	{regexp.MustCompile(`\bocid1\.[\w.-]+`), "<resource>"},
 	{regexp.MustCompile(`\bprojects/[^\s"',\\]+`), "<resource>"},
 	{regexp.MustCompile(`(?i)\b(user|client|subscription|resource group|cluster|project) (\\?["'])[^"'\\]+\\?["']`), "$1 <name>"},
+	{regexp.MustCompile(`(?i)\b(role|profile|cluster) \w+[-_][\w-]+`), "$1 <name>"},
 	{regexp.MustCompile(`[\w.+-]+@[\w-]+(\.[\w-]+)+`), "<mail>"},
 	{regexp.MustCompile(`(?i)\b[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}\b`), "<id>"},
 	{regexp.MustCompile(`\b[a-z]+-([0-9a-f]{17}|[0-9a-f]{8})\b([^-]|$)`), "<id>$2"}, // instances, subnets and images of AWS
@@ -47,12 +49,13 @@ var private = []struct {
 }
 
 var (
-	// host is a host name, with the path of an image or the name of a label after it.
-	host = regexp.MustCompile(`(?i)\b(?:[a-z0-9][a-z0-9-]*\.)+(?:[a-z]{2}|com|net|org|dev|app|cloud|internal|local|corp|lan|svc|gov|edu|tech|example)\b(?::\d+)?(?:/[\w./:@-]*\w)?`)
-	// publicHost matches the labels and webhooks of well-known programs, and the pages of the manual.
-	publicHost = regexp.MustCompile(`^(?:[a-z0-9-]+\.)*(?:kubernetes\.io|k8s\.io|karpenter\.sh|kwok\.sh|noderotation\.io|gatekeeper\.sh|kyverno\.svc|cilium\.io)(?:/|$)|` +
-		`^(?:eks\.amazonaws|karpenter\.azure|kubernetes\.azure)\.com(?:/|$)|^[a-z-]+\.md$`)
-	accountID = regexp.MustCompile(`(^|\D)\d{12}(\D|$)`)
+	// host is a name with dots, with the path of an image or the name of a label after it.
+	host = regexp.MustCompile(`(?i)\b(?:[a-z0-9][a-z0-9-]*\.)+[a-z]{2,}\b(?::\d+)?(?:/[\w./:@-]*\w)?`)
+	// publicHost matches the labels and webhooks of well-known programs, the pages of the manual, fields, and instance types.
+	publicHost = regexp.MustCompile(`^(?:[a-z0-9-]+\.)*(?:kubernetes\.io|k8s\.io|karpenter\.sh|kwok\.sh|noderotation\.io|gatekeeper\.sh|kyverno\.svc|cilium\.io|k8s\.aws|csi\.aws\.com|csi\.azure\.com)(?:/|$)|` +
+		`^(?:eks\.amazonaws|karpenter\.azure|kubernetes\.azure)\.com(?:/|$)|^[a-z-]+\.md$|` +
+		`^(?:spec|status|metadata|surge|limits|requests)\.[A-Za-z.]+$|^[a-z]+\d[a-z0-9-]*\.(?:nano|micro|small|medium|x?large|metal)$`)
+	accountID = regexp.MustCompile(`(^|\D)\d{4}-?\d{4}-?\d{4}(\D|$)`)
 	longWord  = regexp.MustCompile(`[\w+/=.-]{32,}`)
 	// A token mixes capitals and digits, or is a long hexadecimal number. The names of objects and labels are neither.
 	looksRandom = regexp.MustCompile(`[A-Z][A-Za-z]*\d.*[A-Z]|[0-9a-f]{32}`)

@@ -35,7 +35,7 @@ func (t *Trial) PrintReport(ctx context.Context, kubernetesVersion string) {
 	}
 	r := newRedactor(t.privateNames())
 	class := t.scratch.pool.Spec.Template.Spec.NodeClassRef
-	fmt.Fprintf(t.out, "\nHere is a report without account IDs, addresses and secrets. Please read it, and paste it into an issue, whatever the result:\n%s\n\n", newIssueURL)
+	fmt.Fprintf(t.out, "\nHere is a report, with account IDs, addresses and secrets removed by patterns. Please read it, and paste it into an issue, whatever the result:\n%s\n\n", newIssueURL)
 	fmt.Fprintln(t.out, "----- report of tasuki try -----")
 	table := cli.NewTable(t.out)
 	for _, row := range [][2]string{
@@ -98,6 +98,9 @@ func (t *Trial) printEvents(ctx context.Context, r redactor) {
 	for _, e := range events {
 		if e.Type == corev1.EventTypeNormal && strings.HasPrefix(e.Message, transition) {
 			e.Message = ""
+		}
+		if e.Reason == "FailedScheduling" {
+			e.Message = aboutPool(e.Message, t.name)
 		}
 		object := e.InvolvedObject.Kind + " " + r.redact(e.InvolvedObject.Name)
 		fmt.Fprintf(table, "%s\t%s %s\t%s\t%s\n", timeOf(e).Sub(first).Round(time.Second), e.Type, r.redact(e.Reason), object, r.redact(e.Message))

@@ -58,10 +58,11 @@ type source struct {
 
 func newScratch(name string, from source, in installation, o Options) scratch {
 	own := func() map[string]string { return map[string]string{Label: name} }
-	inCluster := func() metav1.ObjectMeta { return metav1.ObjectMeta{Name: name, Labels: own()} }
+	inCluster := func() metav1.ObjectMeta { return metav1.ObjectMeta{Name: name, Labels: labels.Merge(o.Labels, own())} }
 	inNamespace := func() metav1.ObjectMeta {
-		return metav1.ObjectMeta{Name: name, Namespace: in.namespace, Labels: own()}
+		return metav1.ObjectMeta{Name: name, Namespace: in.namespace, Labels: labels.Merge(o.Labels, own())}
 	}
+	in.podLabels = labels.Merge(in.podLabels, o.Labels)
 	// The labels and annotations of the original stay behind. With them, Argo CD, Helm, EKS or AKS would take the copy for their own.
 	pool := &karpv1.NodePool{ObjectMeta: inCluster(), Spec: scratchPoolSpec(name, from, o.CPULimit)}
 	return scratch{
@@ -91,7 +92,7 @@ func scratchPoolSpec(name string, from source, cpuLimit int64) karpv1.NodePoolSp
 		return key == rotation.AnnotationDoNotDisrupt || strings.HasPrefix(key, rotation.AnnotationHookPrefix)
 	})
 	template.Spec.Taints = slices.DeleteFunc(template.Spec.Taints, func(t corev1.Taint) bool { return t.Key == Label })
-	template.Spec.Taints = append(template.Spec.Taints, corev1.Taint{Key: Label, Value: name, Effect: corev1.TaintEffectNoSchedule})
+	template.Spec.Taints = append(template.Spec.Taints, scratchTaint(name))
 	least := leastLife + cmp.Or(template.Spec.TerminationGracePeriod, &metav1.Duration{}).Duration
 	if life := template.Spec.ExpireAfter.Duration; life != nil && *life < least {
 		template.Spec.ExpireAfter = karpv1.NillableDuration{Duration: &least}
@@ -107,6 +108,10 @@ func scratchPoolSpec(name string, from source, cpuLimit int64) karpv1.NodePoolSp
 			Budgets: []karpv1.Budget{{Nodes: "0", Reasons: []karpv1.DisruptionReason{karpv1.DisruptionReasonDrifted}}},
 		},
 	}
+}
+
+func scratchTaint(name string) corev1.Taint {
+	return corev1.Taint{Key: Label, Value: name, Effect: corev1.TaintEffectNoSchedule}
 }
 
 // fewestCPUs returns the size of the smallest node of the pool, or 0 if it has none.

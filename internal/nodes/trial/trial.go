@@ -23,9 +23,10 @@ import (
 
 // Options are the choices of the user.
 type Options struct {
-	Namespace string        // of the controller, if the cluster does not show it
-	Timeout   time.Duration // of each step
-	CPULimit  int64         // of the scratch pool; 0 derives it from the nodes of the original
+	Namespace string            // of the controller, if the cluster does not show it
+	Timeout   time.Duration     // of each step
+	Labels    map[string]string // of all objects, for admission policies that ask for them
+	CPULimit  int64             // of the scratch pool; 0 derives it from the nodes of the original
 }
 
 // Trial is one run, from its plan to its report.
@@ -37,6 +38,7 @@ type Trial struct {
 	name, original string
 	installation   installation
 	scratch        scratch
+	keptOff        []string // see keptOffDaemonSets
 
 	world *world // nil until the trial runs
 	steps []stepResult
@@ -61,7 +63,9 @@ func Plan(ctx context.Context, c client.WithWatch, out io.Writer, nodePool strin
 		return nil, refused(err)
 	}
 	name := NamePrefix + rand.String(5)
-	return &Trial{client: c, out: out, options: o, name: name, original: nodePool, installation: in, scratch: newScratch(name, from, in, o)}, nil
+	t := &Trial{client: c, out: out, options: o, name: name, original: nodePool, installation: in, scratch: newScratch(name, from, in, o)}
+	t.keptOff = keptOffDaemonSets(ctx, c, t.scratch.pool)
+	return t, nil
 }
 
 // Describe says what the trial will create and do.
@@ -76,6 +80,9 @@ func (t *Trial) Describe() {
 It replaces one node, forces one rollback, and removes everything. Your own NodePools, nodes and pods stay as they are.
 Nodes cost money: it usually launches three, for a few minutes each. If you use the alerts of the chart, the rollback fires TasukiRotationFailed.
 `, t.name, t.original, Label, cpus.String(), t.installation.namespace)
+	if note := t.describeKeptOff(); note != "" {
+		fmt.Fprintf(t.out, "\nNote: %s\nIf a node needs one of them to start, add this toleration first. Otherwise the trial fails.\n", note)
+	}
 }
 
 // PrintObjects prints what the trial would create, as YAML.

@@ -94,6 +94,30 @@ spec:
       nodeClassRef: {group: karpenter.kwok.sh, kind: KWOKNodeClass, name: missing}
       requirements: [{key: kubernetes.io/os, operator: Exists}]
 ---
+# The DaemonSet that would remove the startup taint tolerates only the taints of its own pool.
+apiVersion: karpenter.sh/v1
+kind: NodePool
+metadata: {name: storage}
+spec:
+  template:
+    spec:
+      taints: [{key: storage, effect: NoSchedule}]
+      startupTaints: [{key: efs.csi.aws.com/agent-not-ready, effect: NoSchedule}]
+      nodeClassRef: {group: karpenter.kwok.sh, kind: KWOKNodeClass, name: default}
+      requirements: [{key: kubernetes.io/os, operator: Exists}]
+---
+apiVersion: apps/v1
+kind: DaemonSet
+metadata: {name: storage, namespace: default}
+spec:
+  selector: {matchLabels: {app: storage}}
+  template:
+    metadata: {labels: {app: storage}}
+    spec:
+      nodeSelector: {karpenter.sh/nodepool: storage}
+      tolerations: [{key: storage, operator: Exists}, {key: efs.csi.aws.com/agent-not-ready, operator: Exists}]
+      containers: [{name: storage, image: example.com/storage}]
+---
 # Two policies select all pools and tie. One of them closes all windows of the cluster.
 apiVersion: noderotation.io/v1alpha1
 kind: RotationPolicy
