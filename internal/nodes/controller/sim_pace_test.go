@@ -57,8 +57,9 @@ func isPacing(c client.Object) bool {
 		annotation(c, rotation.AnnotationRollbackAt) == "" && c.GetDeletionTimestamp() == nil
 }
 
-// addBrokenSuccessors breaks one pool of a world while its pace runs, for long enough to stop it. Bad weather rarely lets a pace get so far.
-func (r *random) addBrokenSuccessors(s *sim, add adder) {
+// addTroubleForPaces breaks one pool of a world while its pace runs, for long enough to stop it, and freezes one. Bad weather rarely lets a
+// pace get so far.
+func (r *random) addTroubleForPaces(s *sim, add adder) {
 	if !simPaced || s.weather || s.singles != nil {
 		return
 	}
@@ -70,6 +71,10 @@ func (r *random) addBrokenSuccessors(s *sim, add adder) {
 			add(r.repairAt, 100, "person", "repair", x.name)
 		} else if x.verify && r.repairAt.IsZero() && slices.ContainsFunc(s.claims(x.name), func(c *karpv1.NodeClaim) bool { return isPacing(c) }) {
 			add(s.api.now, 2, "person", "break", x.name)
+		}
+		isUnderWay := func(c *karpv1.NodeClaim) bool { return isPacing(c) && annotation(c, rotation.AnnotationEvicted) != "" }
+		if r.hasFrozen = r.hasFrozen || annotation(s.api.get(simPools, x.name), rotation.AnnotationFreeze) != ""; !r.hasFrozen && !s.broken[x.name] && slices.ContainsFunc(s.claims(x.name), isUnderWay) {
+			add(s.api.now, 1, "person", "freeze", x.name, "20m")
 		}
 	}
 }

@@ -49,9 +49,10 @@ type choice struct {
 // random makes up a schedule as it goes.
 type random struct {
 	*rand.Rand
-	stalled  [simKinds]bool // watches that deliver nothing for now
-	repairAt time.Time      // of the pool that addBrokenSuccessors has broken
-	choices  []choice
+	stalled   [simKinds]bool // watches that deliver nothing for now
+	repairAt  time.Time      // of the pool that addTroubleForPaces has broken
+	hasFrozen bool
+	choices   []choice
 }
 
 // next picks a move. When nothing can happen now, time goes on to whatever is next.
@@ -89,7 +90,7 @@ func (r *random) next(s *sim) move {
 		s.addProgramMoves(add)
 		s.addDeploymentMoves(add)
 		s.addFurnitureMoves(add)
-		r.addBrokenSuccessors(s, add)
+		r.addTroubleForPaces(s, add)
 	}
 	if !s.weather { // a pass from before can still freeze a pool, and somebody looks at it
 		for _, name := range simPoolNames {
