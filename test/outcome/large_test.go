@@ -71,6 +71,7 @@ func BenchmarkLargePool(b *testing.B) {
 		for _, l := range []*largePool{paced, drift} {
 			if nodes := l.result(l.nodes); l.took == 0 && nodes.replaced >= nodes.old && l.isReady(now) {
 				l.took = now.Sub(l.nodes.changed)
+				fmt.Printf("%s: done after %.0f s\n", l.nodes.Name(), l.took.Seconds()) // shows which twin is late if the time runs out
 			}
 		}
 		return paced.took > 0 && drift.took > 0
