@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
 // largeSizes are the replicas of the Deployments in the large pool. Each size comes with and without a budget, and four pods fill a node.
@@ -50,6 +52,16 @@ func (l *largePool) result(of *pool) result {
 	return measure(l.history.Versions(), of, l.nodes.changed, time.Now())
 }
 
+// failedAttempt returns why an attempt has failed, or "". The pause after it would only show as a benchmark that runs out of time.
+func (l *largePool) failedAttempt() string {
+	for _, v := range l.history.Versions() {
+		if why := v.Object.GetAnnotations()[rotation.AnnotationLastError]; why != "" {
+			return fmt.Sprintf("the attempt on NodeClaim %s has failed: %s", v.Object.GetName(), why)
+		}
+	}
+	return ""
+}
+
 // BenchmarkLargePool replaces twin pools with the same disruption budget: one with a paced drain, one with Karpenter's drift.
 func BenchmarkLargePool(b *testing.B) {
 	if testing.Short() {
@@ -68,6 +80,9 @@ func BenchmarkLargePool(b *testing.B) {
 	paced.change(paced.nodes)
 	drift.change(drift.nodes)
 	await("replacement", 25*time.Minute, func(now time.Time) bool {
+		if why := paced.failedAttempt(); why != "" {
+			b.Fatal(why)
+		}
 		for _, l := range []*largePool{paced, drift} {
 			if nodes := l.result(l.nodes); l.took == 0 && nodes.replaced >= nodes.old && l.isReady(now) {
 				l.took = now.Sub(l.nodes.changed)

@@ -20,11 +20,15 @@ type Cluster struct {
 	Workloads  []pods.Workload
 	DaemonSets map[rotation.DaemonSetNamed]*corev1.PodSpec
 	Volumes    pods.Volumes
+	Refusals   map[rotation.RefusalOf]rotation.LaunchRefusal
 }
 
 // Clone returns a Cluster that later changes do not reach.
 func (c *Cluster) Clone() Cluster {
-	out := Cluster{map[string][]*corev1.Pod{}, slices.Clone(c.Budgets), slices.Clone(c.Replicas), slices.Clone(c.Workloads), maps.Clone(c.DaemonSets), maps.Clone(c.Volumes)}
+	out := Cluster{
+		map[string][]*corev1.Pod{}, slices.Clone(c.Budgets), slices.Clone(c.Replicas), slices.Clone(c.Workloads), maps.Clone(c.DaemonSets),
+		maps.Clone(c.Volumes), maps.Clone(c.Refusals),
+	}
 	for node, on := range c.Pods {
 		for _, pod := range on {
 			out.Pods[node] = append(out.Pods[node], pod.DeepCopy())
@@ -39,6 +43,7 @@ func (c *Cluster) Tables() rotation.Reads {
 	reads.Pods = known.Complete(func(node rotation.PodsOn) *pods.OnNode { return pods.NewOnNode(c.Pods[string(node)], c.Budgets) })
 	reads.DaemonSets = known.Complete(func(key rotation.DaemonSetNamed) *corev1.PodSpec { return c.DaemonSets[key] })
 	reads.Volumes = known.Complete(func(rotation.AllVolumes) pods.Volumes { return c.Volumes })
+	reads.Refusals = known.Complete(func(of rotation.RefusalOf) rotation.LaunchRefusal { return c.Refusals[of] })
 	reads.Replicas = known.Complete(func(key rotation.ReplicasOf) []rotation.Replica {
 		return slices.DeleteFunc(slices.Clone(c.Replicas), func(r rotation.Replica) bool { return r.Owner != key.Owner })
 	})

@@ -63,8 +63,8 @@ func (n *NodePool) NodesInUse() int {
 	return int(nodes.Value())
 }
 
-// groupIsOpen reports whether another node may join the rotations under way. It may not if the group is full, or if one of its nodes is already
-// leaving (N-201). A rotation without a surge does not wait for a group.
+// groupIsOpen reports whether another node may join the rotations under way. It may not if the group is full, if one of its nodes is already
+// leaving (N-201), or if one is passed over (N-288). A rotation without a surge does not wait for a group.
 func (s *Snapshot) groupIsOpen(p *Policy, all []*Rotation, now time.Time) bool {
 	if len(all) >= MostRotations {
 		return false
@@ -73,7 +73,20 @@ func (s *Snapshot) groupIsOpen(p *Policy, all []*Rotation, now time.Time) bool {
 	isLeaving := func(r *Rotation) bool {
 		return r.Mode != ModeSurge || p.PaceTimeout == 0 && (!r.needsPlaceholder || r.announced.Value != "")
 	}
-	return len(group) == 0 || len(group) < s.GroupLimit(p, now).Nodes && !slices.ContainsFunc(group, isLeaving)
+	return len(group) == 0 || len(group) < s.GroupLimit(p, now).Nodes && !slices.ContainsFunc(group, isLeaving) &&
+		!slices.ContainsFunc(s.Underway(group, now), (*Underway).isPassedOver)
+}
+
+// isPassedOver reports whether a third of the attempt is over, and its new nodes have gone to others. The scheduler tries a pod less often the
+// longer it has waited, so the youngest placeholder wins each new node. That ends only when no more of them come.
+func (r *Underway) isPassedOver() bool {
+	if !r.awaitsSurge() || r.Old == nil || r.Placeholder == nil || r.Placeholder.Launch != "" {
+		return false
+	}
+	start := r.start()
+	return r.hasPassed(start.Add(r.deadline().Sub(start)/3)) && slices.ContainsFunc(r.Pool.NodeClaims, func(c NodeClaim) bool {
+		return c.CreatedDuring(start) && c.Ready && !slices.Contains(r.hosts, c.NodeName)
+	})
 }
 
 // awaitsSurge reports whether a placeholder still has no node.
