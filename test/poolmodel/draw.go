@@ -40,7 +40,7 @@ func DrawWorld(t *rapid.T) *World {
 	for i := range rapid.IntRange(0, 2).Draw(t, "replicas") {
 		w.Replicas = append(w.Replicas, rotation.Replica{
 			Owner: "web-1", Ready: rapid.Bool().Draw(t, "replica ready"),
-			Node: rotation.Node{Object: rotation.Object{Name: fmt.Sprintf("green-%d", i)}, Deleting: rapid.IntRange(0, 4).Draw(t, "leaving") == 0},
+			Node: rotation.NodeBrief{Name: fmt.Sprintf("green-%d", i), Leaving: rapid.IntRange(0, 4).Draw(t, "leaving") == 0},
 		})
 	}
 	w.MaxRotations = rapid.IntRange(0, 2).Draw(t, "maxRotations")

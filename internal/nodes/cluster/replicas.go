@@ -68,7 +68,7 @@ func (r *Reading) addNodes(ctx context.Context, replicas []rotation.Replica) err
 			node, found = r.others[name]
 		}
 		if found {
-			replicas[i].Node = node
+			replicas[i].Node = node.Brief()
 		}
 	}
 	return nil

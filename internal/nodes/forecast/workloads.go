@@ -50,7 +50,7 @@ func newReplicas(pools []*rotation.Snapshot) *replicas {
 func (r *replicas) beginLeaving(node string, on *pods.OnNode) {
 	for _, pod := range on.Unguarded {
 		of, one := owner{pod.Namespace, pods.OwnerOf(pod)}, rotation.Replica{}
-		one.Node.Name, one.Node.Deleting = node, true
+		one.Node.Name, one.Node.Leaving = node, true
 		r.leaving[of] = append(r.leaving[of], one)
 	}
 }

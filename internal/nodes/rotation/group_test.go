@@ -80,7 +80,7 @@ func TestGroupRespectsWorkloadsWithoutBudget(t *testing.T) {
 	w.Pods["node-2"] = nil
 	for i := range 2 {
 		w.Pods[fmt.Sprintf("node-%d", i)][0].OwnerReferences[0].UID = "web"
-		w.Replicas = append(w.Replicas, Replica{Owner: "web", Ready: true, Node: w.Nodes[fmt.Sprintf("node-%d", i)]})
+		w.Replicas = append(w.Replicas, Replica{Owner: "web", Ready: true, Node: w.Nodes[fmt.Sprintf("node-%d", i)].Brief()})
 	}
 	if diff := cmp.Diff([]string{"blue-0", "blue-2"}, StartGroup(t, w)); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)
@@ -117,7 +117,7 @@ func TestGroupInTheLastWindow(t *testing.T) {
 	for i := range w.NodeClaims {
 		w.NodeClaims[i].Created = w.Now.Add(-14*Day + 6*time.Hour + time.Duration(i)*time.Minute)
 		w.Pods[fmt.Sprintf("node-%d", i)][0].OwnerReferences[0].UID = "web"
-		w.Replicas = append(w.Replicas, Replica{Owner: "web", Ready: true, Node: w.Nodes[fmt.Sprintf("node-%d", i)]})
+		w.Replicas = append(w.Replicas, Replica{Owner: "web", Ready: true, Node: w.Nodes[fmt.Sprintf("node-%d", i)].Brief()})
 	}
 	if drained := DrainGroup(t, w); !slices.Equal(drained, []string{"blue-0"}) {
 		t.Errorf("the drains of %v begin together", drained)

@@ -175,7 +175,7 @@ func (s *Snapshot) whyDrainsCollide(c *NodeClaim, ahead []*Rotation) string {
 			return fmt.Sprintf(leaving, workloadOf(pod), o.node)
 		}
 	}
-	isDrained := func(n Node) bool {
+	isDrained := func(n NodeBrief) bool {
 		isPaced := func(r RotationElsewhere) bool { return slices.Contains(r.Paced, n.Claim) }
 		return s.isLeaving(n) || slices.ContainsFunc(ahead, func(o *Rotation) bool { return o.node != "" && o.node == n.Name }) ||
 			!c.isPaced() && slices.ContainsFunc(s.Elsewhere, isPaced) // two paced nodes would wait for each other
@@ -202,9 +202,9 @@ func workloadOf(pod *corev1.Pod) pods.Workload {
 
 // isLeaving reports whether a node of any NodePool is being drained. Karpenter taints the node a moment after its NodeClaim
 // was deleted.
-func (s *Snapshot) isLeaving(n Node) bool {
+func (s *Snapshot) isLeaving(n NodeBrief) bool {
 	draining := slices.ContainsFunc(s.Elsewhere, func(r RotationElsewhere) bool { return slices.Contains(r.Draining, n.Claim) })
-	return n.Deleting || n.DisruptionTaint() != "" || draining
+	return n.Leaving || draining
 }
 
 // podsThatLeave returns PodsToEvict and the pods that tolerate Karpenter's taint. Those end with the node, and no budget protects them.

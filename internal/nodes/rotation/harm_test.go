@@ -94,7 +94,7 @@ func TestWorkloadNeedsOtherReadyPods(t *testing.T) {
 		pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
 		pod.Spec.NodeName = "node-a"
 		for i := range tt.ready + tt.unready {
-			w.Replicas = append(w.Replicas, Replica{Owner: "web", Ready: i < tt.ready, Node: Node{Object: Object{Name: fmt.Sprint("elsewhere-", i)}}})
+			w.Replicas = append(w.Replicas, Replica{Owner: "web", Ready: i < tt.ready, Node: NodeBrief{Name: fmt.Sprint("elsewhere-", i)}})
 		}
 		if waits := w.WorkloadAtRisk(w.Governance.Policy, w.ClaimNamed("blue-a"), w.Now) != ""; waits != tt.waits {
 			t.Errorf("%d ready and %d other pods: it waits %t", tt.ready, tt.unready, waits)

@@ -139,7 +139,7 @@ func (r *Underway) takeAllowed(all []*corev1.Pod) (step paceStep) {
 func (r *Underway) leavingNodes() map[string]bool {
 	leaving := map[string]bool{}
 	for n := range r.Pool.allNodes {
-		if r.Pool.isLeaving(n) && n.Name != r.node {
+		if r.Pool.isLeaving(n.Brief()) && n.Name != r.node {
 			leaving[n.Name] = true
 		}
 	}

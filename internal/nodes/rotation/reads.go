@@ -90,8 +90,19 @@ type (
 type Replica struct {
 	Owner  string // UID of the controller of the pod, such as a ReplicaSet
 	Ready  bool
-	Broken bool // it has been down for pods.RecoveryTime
-	Node   Node // without a name if the pod has none yet
+	Broken bool      // it has been down for pods.RecoveryTime
+	Node   NodeBrief // without a name if the pod has none yet
+}
+
+// NodeBrief is enough to tell whether a Node is leaving. A Replica keeps no more, because each pool has its own copy of all replicas of its workloads.
+type NodeBrief struct {
+	Name, Claim string
+	Leaving     bool // it is being deleted, or Karpenter has tainted it
+}
+
+// Brief returns the node as a NodeBrief.
+func (n Node) Brief() NodeBrief {
+	return NodeBrief{Name: n.Name, Claim: n.Claim, Leaving: n.Deleting || n.DisruptionTaint() != ""}
 }
 
 // LaunchRefusal is what Karpenter last said about a placeholder. It is zero if Karpenter said nothing.

@@ -123,7 +123,7 @@ func (q Search) Alternatives() (names []string) {
 	var found []Node
 	for n := range s.allNodes {
 		reserved := n.protectedFor() != "" || slices.ContainsFunc(s.Placeholders, func(p Placeholder) bool { return p.NodeName == n.Name })
-		if n.Name != q.Old && !slices.Contains(q.Surges, n.Name) && !reserved && s.whyUnusable(n, nil) == "" && !s.isLeaving(n) && suits(n.object()) {
+		if n.Name != q.Old && !slices.Contains(q.Surges, n.Name) && !reserved && s.whyUnusable(n, nil) == "" && !s.isLeaving(n.Brief()) && suits(n.object()) {
 			found = append(found, n)
 		}
 	}
@@ -164,7 +164,7 @@ func (q Search) unplaced(others []string) []pods.Unplaced {
 func (s *Snapshot) closedHosts(moving []*corev1.Pod, except func(name string) bool) (hosts []pods.Host) {
 	peers := s.peersOf(moving)
 	for n := range s.allNodes {
-		if !except(n.Name) && !s.isLeaving(n) {
+		if !except(n.Name) && !s.isLeaving(n.Brief()) {
 			hosts = append(hosts, pods.Host{Node: n.object(), Pods: peers[n.Name]})
 		}
 	}

@@ -233,7 +233,7 @@ func (r *transcriber) playElsewhere(l *line) error {
 	}
 	if v, ok := l.takeOption("replica"); ok {
 		node := Node{Object: Object{Name: "green-1"}, Deleting: l.takeFlag("draining")}
-		r.Replicas = []Replica{{Owner: v, Node: node, Ready: !l.takeFlag("notReady")}}
+		r.Replicas = []Replica{{Owner: v, Node: node.Brief(), Ready: !l.takeFlag("notReady")}}
 	}
 	return nil
 }
