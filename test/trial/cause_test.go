@@ -96,6 +96,23 @@ func TestAdmissionRefuses(t *testing.T) {
 	}
 }
 
+func TestAdmissionAsksForALabelOnNodePools(t *testing.T) {
+	c := useCluster(t)
+	var original karpv1.NodePool
+	must(t, c.client.Get(t.Context(), client.ObjectKey{Name: "general-purpose"}, &original))
+	isRefused := func() bool {
+		return c.client.Create(context.Background(), &karpv1.NodePool{ObjectMeta: metav1.ObjectMeta{Name: "a"}, Spec: original.Spec}, client.DryRunAll) != nil
+	}
+	t.Cleanup(func() { eventually(t, "the API server forgets the rule", func() bool { return !isRefused() }) })
+	c.applyForTest(t, `{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingAdmissionPolicy, metadata: {name: owner}, spec: {
+		matchConstraints: {resourceRules: [{apiGroups: [karpenter.sh], apiVersions: [v1], operations: [CREATE], resources: [nodepools]}]},
+		validations: [{expression: "has(object.metadata.labels) && 'owner' in object.metadata.labels"}]}}`,
+		`{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingAdmissionPolicyBinding, metadata: {name: owner}, spec: {policyName: owner, validationActions: [Deny]}}`)
+	eventually(t, "the API server knows the rule", isRefused)
+	c.try(t, "", "general-purpose", "--yes").expect(1, `check rights and admission +\w+ +failed: admission: .*NodePool`, "give --label")
+	c.try(t, "", "general-purpose", "--dry-run", "--label", "owner=platform").expect(0, "Nothing is created", "owner: platform")
+}
+
 func TestQuotaIsFull(t *testing.T) {
 	c := useCluster(t)
 	for most, step := range map[int]string{1: "start two replicas", 2: "replace a node"} {

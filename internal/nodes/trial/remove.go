@@ -66,7 +66,7 @@ func RemoveLeftovers(ctx context.Context, c client.Client, out io.Writer, timeou
 			fmt.Fprintf(out, "The trial %s has ended. Without --dry-run, its objects are removed.\n\n", name)
 			continue
 		}
-		failures = append(failures, removeTrial(ctx, c, out, name, namespaces[name], timeout))
+		failures = append(failures, removal{client: c, out: out, name: name, namespace: namespaces[name]}.run(ctx, timeout))
 		fmt.Fprintln(out)
 	}
 	return found, errors.Join(failures...)
@@ -103,24 +103,25 @@ type removal struct {
 	client          client.Client
 	out             io.Writer
 	name, namespace string // the namespace is empty if nothing of the trial is left in it
+	world           *world // learns of the nodes that came while it did not watch; nil for an earlier trial
 }
 
-// removeTrial returns when nothing of a trial is left. It outlasts errors of the API server until the timeout.
-func removeTrial(ctx context.Context, c client.Client, out io.Writer, name, namespace string, timeout time.Duration) error {
-	r, began, told := removal{c, out, name, namespace}, time.Now(), false
+// run returns when nothing of a trial is left. It outlasts errors of the API server until the timeout.
+func (r removal) run(ctx context.Context, timeout time.Duration) error {
+	began, told := time.Now(), false
 	for {
 		err := within(ctx, r.advance)
 		switch {
 		case err == nil:
-			story.Say(out, time.Now(), "nothing of "+name+" is left")
+			story.Say(r.out, time.Now(), "nothing of "+r.name+" is left")
 			return nil
 		case hasCause(err, podStays):
 			return err
 		case hasCause(refused(err), missingRight), time.Since(began) > max(timeout, leastRemovalTime), !sleep(ctx, time.Second):
-			return &failure{notRemoved, fmt.Sprintf("%s is not removed: %v", name, err)}
+			return &failure{notRemoved, fmt.Sprintf("%s is not removed: %v", r.name, err)}
 		case !told && time.Since(began) > quietWait:
 			told = true
-			story.Say(out, time.Now(), "waiting: "+err.Error())
+			story.Say(r.out, time.Now(), "waiting: "+err.Error())
 		}
 	}
 }
@@ -137,6 +138,9 @@ func (r removal) advance(ctx context.Context) error {
 	pools, err := listOwn(ctx, r.client, client.MatchingLabels{Label: r.name}, &karpv1.NodePoolList{})
 	if err = errors.Join(err, r.client.List(ctx, &claims, ofPool), r.client.List(ctx, &nodes, ofPool)); err != nil {
 		return err
+	}
+	if r.world != nil {
+		r.world.remember(append(objectsOf(&claims), objectsOf(&nodes)...)...)
 	}
 	if len(pools) > 0 {
 		if err := r.spareForeignPods(ctx, pools[0], claims.Items, nodes.Items); err != nil {

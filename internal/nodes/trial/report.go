@@ -136,18 +136,19 @@ func (w *world) pastClaims() (claims []*karpv1.NodeClaim) {
 	return claims
 }
 
+// describeNodes also counts an instance that never joined the cluster, because it is on the bill.
 func (w *world) describeNodes() string {
 	var kinds []string
-	launched := 0
+	launched := len(slices.DeleteFunc(w.pastClaims(), func(c *karpv1.NodeClaim) bool { return c.Status.ProviderID == "" }))
 	for _, o := range w.past {
 		if n, ok := o.(*corev1.Node); ok {
-			launched++
 			kinds = append(kinds, strings.Join(strings.Fields(strings.Join([]string{
 				n.Labels[corev1.LabelInstanceTypeStable], n.Labels[karpv1.CapacityTypeLabelKey], n.Status.NodeInfo.OSImage, n.Status.NodeInfo.KubeletVersion,
 			}, " ")), " "))
 		}
 	}
 	slices.Sort(kinds)
+	launched = max(launched, len(kinds))
 	return strings.TrimSuffix(fmt.Sprintf("%d launched: %s", launched, human.Line(strings.Join(slices.Compact(kinds), "; "))), ": ")
 }
 

@@ -71,7 +71,7 @@ func (t *Trial) Run(ctx context.Context) error {
 	}
 	fmt.Fprintf(t.out, "\nThe trial removes what it has created. If this is cut short, run: tasuki try --cleanup\n\n")
 	return errors.Join(failed, t.record("remove everything", func() error {
-		return removeTrial(lasting, t.client, t.out, t.name, t.installation.namespace, t.options.Timeout)
+		return removal{client: t.client, out: t.out, name: t.name, namespace: t.installation.namespace, world: t.world}.run(lasting, t.options.Timeout)
 	}))
 }
 

@@ -97,8 +97,15 @@ func (w *world) apply(c story.Change) {
 		store(w.pods, o, c.Deleted)
 		w.fewestReady = min(w.fewestReady, len(w.readyReplicas()))
 	}
-	w.past[string(c.Object.GetUID())] = c.Object
+	w.remember(c.Object)
 	w.narrator.Tell(c)
+}
+
+// remember keeps objects for the report.
+func (w *world) remember(objects ...client.Object) {
+	for _, o := range objects {
+		w.past[string(o.GetUID())] = o
+	}
 }
 
 func store[T client.Object](into map[string]T, o T, deleted bool) {
