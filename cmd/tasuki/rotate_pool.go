@@ -84,7 +84,11 @@ func (r *poolRequest) run(cmd *cobra.Command, cluster *clusterFlags) error {
 	printf(out, "NodePool %s: rotate-requested %s for %s, by %s; %d were requested or leaving already\n", r.pool, r.request, human.Count(len(r.written), "node"), r.user, len(r.under))
 	if len(r.written)+len(r.under) > 0 {
 		printf(out, "See when each one goes: %s plan %s\n", programName, r.pool)
-		printf(out, "After a failed attempt, ask again with --created-before %s\n", rotation.FormatTime(r.before))
+		flags := "--created-before " + rotation.FormatTime(r.before)
+		if r.request == rotation.RequestNow {
+			flags = "--now " + flags
+		}
+		printf(out, "After a failed attempt, ask again with %s\n", flags)
 	}
 	var errs []error
 	for _, name := range slices.Sorted(maps.Keys(r.failed)) {
