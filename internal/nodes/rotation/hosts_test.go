@@ -106,3 +106,19 @@ func TestPullsOnSeveralNodes(t *testing.T) {
 		t.Errorf("with a free slot the plan is %s, and pulls on %v", ActNames(plan), pulling(plan))
 	}
 }
+
+// The same cluster gives the same reads. Else the simulation could not replay a schedule.
+func TestSurgeNodesAreReadInOneOrder(t *testing.T) {
+	w := rotationOnTwoNodes(t)
+	setSlots(w, "node-b", 10)
+	setSlots(w, "node-c", 10)
+	first := w.NodesAsked()
+	if !slices.Contains(first, "node-b") || !slices.Contains(first, "node-c") {
+		t.Fatalf("it reads only %v", first)
+	}
+	for range 100 {
+		if again := w.NodesAsked(); !slices.Equal(first, again) {
+			t.Fatalf("it reads %v, and then %v", first, again)
+		}
+	}
+}

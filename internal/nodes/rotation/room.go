@@ -142,9 +142,13 @@ func (q Search) unplaced(others []string) []pods.Unplaced {
 	hosts, volumes := make([]pods.Host, len(open)), s.volumesFor(q.Moving)
 	for n := range s.allNodes {
 		if i := slices.Index(open, n.Name); i >= 0 {
-			hosts[i] = pods.Host{Node: n.object(), Open: true, Pods: s.PodsOn(n.Name)}
-			if len(volumes) > 0 {
-				hosts[i].AttachLimits = s.Reads.AttachLimits.Get(AttachLimitsOf(n.Name), s.needs)
+			hosts[i] = pods.Host{Node: n.object(), Open: true}
+		}
+	}
+	for i, name := range open { // allNodes has no order, and the reads need one
+		if hosts[i].Open {
+			if hosts[i].Pods = s.PodsOn(name); len(volumes) > 0 {
+				hosts[i].AttachLimits = s.Reads.AttachLimits.Get(AttachLimitsOf(name), s.needs)
 			}
 		}
 	}
