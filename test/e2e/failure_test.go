@@ -440,11 +440,16 @@ func TestAPIServerIsDownForAMinute(t *testing.T) {
 	pending.waitPlaceholder()
 	begun := time.Now()
 	c.lab.StopComponent(lab.APIServer)
+	// KWOK gets new watches. Unlike a kubelet, it never starts a pod that it hears of while its watch of Leases still backs off.
+	c.lab.StopComponent(lab.KWOK)
 	time.Sleep(time.Minute)
 	if err := c.lab.StartComponent(ctx, lab.APIServer); err != nil {
 		t.Fatal(err)
 	}
 	down := time.Since(begun)
+	if err := c.lab.StartComponent(ctx, lab.KWOK); err != nil {
+		t.Fatal(err)
+	}
 	resumeKarpenter()
 	draining.waitFor("the components of the lab", func() string {
 		if err := c.lab.CheckHealth(ctx); err != nil {
