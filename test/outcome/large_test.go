@@ -5,6 +5,9 @@ import (
 	"testing"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
+
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -52,6 +55,22 @@ func (l *largePool) result(of *pool) result {
 	return measure(l.history.Versions(), of, l.nodes.changed, time.Now())
 }
 
+// mostOnOneNode returns how many pods of a workload Karpenter's drain of one old node would evict, were there no budget. The scheduler packs
+// each twin differently.
+func (l *largePool) mostOnOneNode(w *pool) (most int) {
+	nodeOf, count := map[types.UID]string{}, map[string]int{}
+	for _, v := range l.history.Versions() {
+		if pod, ok := v.Object.(*corev1.Pod); ok && pod.Namespace == w.Name() && v.Seen.Before(l.nodes.changed) {
+			nodeOf[pod.UID] = pod.Spec.NodeName
+		}
+	}
+	for _, node := range nodeOf {
+		count[node]++
+		most = max(most, count[node])
+	}
+	return most
+}
+
 // failedAttempt returns why an attempt has failed, or "". The pause after it would only show as a benchmark that runs out of time.
 func (l *largePool) failedAttempt() string {
 	for _, v := range l.history.Versions() {
@@ -95,12 +114,14 @@ func BenchmarkLargePool(b *testing.B) {
 	p, d, ratio := paced.result(paced.nodes), drift.result(drift.nodes), paced.took.Seconds()/drift.took.Seconds()
 	fmt.Printf("\nEach pair: paced drain / Karpenter's drift. Old nodes %d / %d, launched %d / %d, seconds %.0f / %.0f: %.2f times as long.\n\n",
 		p.old, d.old, p.launched, d.launched, paced.took.Seconds(), drift.took.Seconds(), ratio)
-	fmt.Println("| replicas | budget | fewest ready pods | seconds of missing replicas |\n|---|---|---|---|")
+	fmt.Println("| replicas | budget | most on one node | fewest ready pods | seconds of missing replicas |\n|---|---|---|---|---|")
 	for i, w := range paced.workloads {
 		p, d := paced.result(w), drift.result(drift.workloads[i])
-		fmt.Printf("| %d | %t | %d / %d | %.0f / %.0f |\n", w.Replicas, w.Budget, p.fewest, d.fewest, p.missing.Seconds(), d.missing.Seconds())
-		if p.fewest < d.fewest || w.Replicas-p.fewest > w.step() {
-			b.Errorf("%s had %d ready pods, its twin %d, and its step is %d", w.Name(), p.fewest, d.fewest, w.step())
+		together := paced.mostOnOneNode(w)
+		fmt.Printf("| %d | %t | %d / %d | %d / %d | %.0f / %.0f |\n", w.Replicas, w.Budget, together, drift.mostOnOneNode(drift.workloads[i]),
+			p.fewest, d.fewest, p.missing.Seconds(), d.missing.Seconds())
+		if missed := w.Replicas - p.fewest; missed > min(together, w.step()) {
+			b.Errorf("%s missed %d pods, but one node had at most %d, and its step is %d", w.Name(), missed, together, w.step())
 		}
 	}
 	for _, l := range []*largePool{paced, drift} {
