@@ -68,6 +68,8 @@ func writeRotation(w io.Writer, r *explain.Progress, clock wallClock) {
 	printf(w, "  node\t%s\n  phase\t%s, mode %s\n", cmp.Or(r.Node, "-"), r.Phase, r.Mode)
 	printf(w, "  since\t%s\n", clock.withDistance(r.Since))
 	switch {
+	case !r.Until.IsZero() && r.Phase == rotation.PhaseDrain && r.StuckAt.IsZero(): // a paced drain, before Karpenter's
+		printf(w, "  pace ends\t%s\n", clock.withDistance(r.Until))
 	case !r.Until.IsZero() && r.Phase == rotation.PhaseDrain:
 		printf(w, "  pods killed\t%s\n", clock.withDistance(r.Until))
 	case !r.Until.IsZero() && r.Phase == rotation.PhaseVerify:

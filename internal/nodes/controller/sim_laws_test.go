@@ -673,6 +673,7 @@ func (l *simLaws) reap(c *karpv1.NodeClaim, pool string, p *simPass) {
 	candidate := seenOf(p, simClaims, active)
 	started, err := time.Parse(time.RFC3339, annotation(candidate, rotation.AnnotationStartedAt))
 	switch {
+	case isDeadLaunch(c, pool, p):
 	case err != nil || c.CreationTimestamp.Time.Before(started):
 		l.breaks(law, "NodeClaim %s is older than the attempt on %s", c.Name, active)
 	case annotation(l.sim.api.get(simClaims, active), rotation.AnnotationState) == rotation.StateDraining:

@@ -12,6 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -181,4 +182,11 @@ func (l *simLaws) evict(pod *corev1.Pod, pool string, p *simPass) {
 	if replicas := int(*s.statefulSet(pool).Spec.Replicas); missing > max(1, replicas/4) {
 		l.breaks("a workload misses one step", "%d of %d pods in NodePool %s are missing because of evictions", missing, replicas, pool)
 	}
+}
+
+// isDeadLaunch reports whether a NodeClaim for a placeholder has had no Node for the readyTimeout of its pool (N-289).
+func isDeadLaunch(c *karpv1.NodeClaim, pool string, p *simPass) bool {
+	spec := simSpecs[slices.IndexFunc(simSpecs[:], func(x simSpec) bool { return x.name == pool })]
+	marked := slices.ContainsFunc(c.Spec.Requirements, func(r karpv1.NodeSelectorRequirementWithMinValues) bool { return r.Key == placeholder.Marker })
+	return marked && seenOf(p, simNodes, simNodeName(c.Name)) == nil && p.call.at.Sub(c.CreationTimestamp.Time) >= spec.ready
 }

@@ -3,6 +3,7 @@ package explain
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -139,9 +140,9 @@ func (r *Progress) describeSurge(of *rotation.Underway, e Evidence, now time.Tim
 		r.Blockers = append(r.Blockers, e.startupBlockers(host)...)
 		return
 	}
-	launched := false
+	launched, late := false, of.LateLaunches()
 	for i := range s.NodeClaims {
-		if o := &s.NodeClaims[i]; o.Name != c.Name && o.CreatedDuring(r.Since) && o.Deleting.IsZero() {
+		if o := &s.NodeClaims[i]; o.Name != c.Name && o.CreatedDuring(r.Since) && o.Deleting.IsZero() || slices.Contains(late, o) {
 			launched = true
 			r.Blockers = append(r.Blockers, e.startupBlockers(o)...)
 		}

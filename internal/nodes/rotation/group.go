@@ -80,7 +80,7 @@ func (s *Snapshot) groupIsOpen(p *Policy, all []*Rotation, now time.Time) bool {
 // isPassedOver reports whether a third of the attempt is over, and its new nodes have gone to others. The scheduler tries a pod less often the
 // longer it has waited, so the youngest placeholder wins each new node. That ends only when no more of them come.
 func (r *Underway) isPassedOver() bool {
-	if !r.awaitsSurge() || r.Old == nil || r.Placeholder == nil || r.Placeholder.Launch != "" {
+	if !r.awaitsSurge() || r.Old == nil || r.Placeholder == nil || r.Placeholder.Launch != "" || len(r.LateLaunches()) > 0 {
 		return false
 	}
 	start := r.start()

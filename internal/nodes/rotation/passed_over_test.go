@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -19,12 +20,14 @@ type rollingPool struct {
 	atATime       int
 	youngestFirst bool   // as the scheduler does, whose back-off grows with each try
 	refused       string // the NodeClaim for whose placeholder Karpenter launches nothing
+	dead          string // the NodeClaim whose new node never registers
 }
 
 // rolled is what has happened in a rollingPool.
 type rolled struct {
 	failed      []string
 	longestIdle time.Duration // of a free place in the group, while nodes were due
+	explained   bool          // a rotation has said that it holds the group
 }
 
 func (m rollingPool) roll(t *testing.T, span time.Duration) (got rolled) {
@@ -44,7 +47,7 @@ func (m rollingPool) roll(t *testing.T, span time.Duration) (got rolled) {
 			for _, st := range plan {
 				switch claim := st.Facts.NodeClaim; {
 				case st.Act == ActCreatePlaceholder && claim != m.refused:
-					w.AddClaim(NodeClaim{Object: Object{Name: "for-" + claim}, Created: w.Now, ExpireAfter: new(14 * Day), GracePeriod: new(time.Hour)})
+					w.AddClaim(NodeClaim{Object: Object{Name: "for-" + claim}, Created: w.Now, ExpireAfter: new(14 * Day), GracePeriod: new(time.Hour), Requirements: forPlaceholder})
 				case st.Act == ActDeleteNodeClaim: // drains differ, so that the rotations do not stay in step
 					ends[st.On.Name], drains = w.Now.Add(m.drain+time.Duration(drains%m.atATime)*m.launch/time.Duration(m.atATime)), drains+1
 				case st.Act == ActMarkFailed:
@@ -54,6 +57,9 @@ func (m rollingPool) roll(t *testing.T, span time.Duration) (got rolled) {
 		}
 		if idle += tick; len(ActiveClaims(w.NodePool.Annotations)) == m.atATime {
 			idle = 0
+		}
+		if why := w.Decide().Reason.Message; strings.Contains(why, "no further node starts") {
+			got.explained = true
 		}
 		got.longestIdle = max(got.longestIdle, idle)
 		for claim, at := range ends {
@@ -87,10 +93,10 @@ func (m rollingPool) bringUpNodes(w *World) {
 		slices.Reverse(waiting)
 	}
 	for _, c := range w.NodeClaims {
-		if c.NodeName == "" && len(waiting) > 0 && !w.Now.Before(c.Created.Add(m.launch)) {
+		if c.NodeName == "" && c.Name != "for-"+m.dead && len(waiting) > 0 && !w.Now.Before(c.Created.Add(m.launch)) {
 			w.RegisterNode(c.Name, "node-"+c.Name, true)
 			waiting[0].NodeName, waiting[0].Phase, waiting[0].Waiting = "node-"+c.Name, corev1.PodRunning, Reason{}
-			waiting = waiting[1:]
+			w.Pods["node-"+c.Name], waiting = []*corev1.Pod{RunningPod("successor-" + c.Name)}, waiting[1:]
 		}
 	}
 }
@@ -118,5 +124,13 @@ func TestGroupDoesNotWaitInVain(t *testing.T) {
 		if got := m.roll(t, span); len(got.failed) > 0 || got.longestIdle > 0 {
 			t.Errorf("%+v: the attempts on %v have failed, and a place was free for %s", m, got.failed, got.longestIdle)
 		}
+	}
+}
+
+// No wait brings a node that never registers. The group says why it waits, and goes on after half of readyTimeout (N-289).
+func TestGroupGoesOnBesideADeadLaunch(t *testing.T) {
+	m := rollingPool{launch: time.Minute, drain: 30 * time.Second, atATime: 4, youngestFirst: true, dead: "blue-0"}
+	if got := m.roll(t, 14*time.Minute); got.longestIdle > 3*time.Minute || !got.explained {
+		t.Errorf("a place was free for %s, and a rotation said why: %t", got.longestIdle, got.explained)
 	}
 }

@@ -67,7 +67,7 @@ func (r *Underway) undoAttempt(reason string) (plan []Step, kept string) {
 		plan = append(plan, release[i])
 		release = slices.Delete(release, i, i+1)
 	}
-	for _, surge := range r.withSpareClaims(surge) {
+	for _, surge := range append(r.withSpareClaims(surge), r.deadLaunches()...) {
 		plan = append(plan, Step{Act: ActDeleteSurge, On: surge.Object, Empty: r.Pool.nodesOfClaim(surge), Facts: Facts{NodeClaim: r.Claim, SurgeNode: surge.NodeName}})
 	}
 	return append(plan, release...), kept
