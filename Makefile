@@ -12,7 +12,7 @@ export GOFLAGS += -tags=grpcnotrace
 .DEFAULT_GOAL := build
 .PHONY: help build install simulator demo demo-addresses demo-capture demo-gateway lab lint generate verify alerts image release \
 	test test-short test-all test-rest test-large test-journey test-karpenters test-race test-programs test-release test-demos test-benchmarks test-long \
-	test-busy-benchmarks test-waiting-benchmarks test-failover-benchmark bench bench-outcome bench-large-pool bench-twins bench-prepull bench-scale bench-agent bench-failover bench-seize chaos-capture clean
+	test-busy-benchmarks test-waiting-benchmarks test-failover-benchmark bench bench-outcome bench-large-pool bench-adverse-pools bench-twins bench-prepull bench-scale bench-agent bench-failover bench-seize chaos-capture clean
 
 help: ## list the targets
 	@sed -n 's/^\([a-z-]*\):[^#]*## /\1\t/p' Makefile | expand -t 17
@@ -179,6 +179,9 @@ bench-outcome: ## compare what workloads notice of tasuki, of Karpenter's drift 
 
 bench-large-pool: ## replace 40 nodes with a paced drain, beside Karpenter's drift (25 minutes)
 	$(GO) test ./test/outcome -run '^$$' -bench LargePool -benchtime 1x -timeout 40m $(OUTCOME_FLAGS)
+
+bench-adverse-pools: ## replace paced pools whose new nodes are slow, dead, or taken by other pods (ten minutes)
+	$(GO) test ./test/outcome -run '^$$' -bench AdversePools -benchtime 1x -timeout 30m $(OUTCOME_FLAGS)
 
 bench-twins: ## let tasuki and Karpenter's drift replace the nodes of random clusters (40 minutes)
 	$(CHECK_SKIPS) $(GO) test ./test/twins -run '^$$' -bench Twins -benchtime 1x -timeout 120m $(TWINS_FLAGS)
