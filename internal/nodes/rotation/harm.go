@@ -1,6 +1,7 @@
 package rotation
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -135,7 +136,7 @@ func (s *Snapshot) WorkloadAtRisk(p *Policy, c *NodeClaim, now time.Time, ahead 
 	own := s.OnNode(c.NodeName)
 	isUp := func(r Replica) bool { return r.Ready }
 	if !p.Paces(c, now) {
-		if why := s.whyDrainsCollide(c, ahead); why != "" {
+		if why := cmp.Or(s.whyDrainsCollide(c, ahead), s.whySuccessorIsMissing(own, now)); why != "" {
 			return why
 		}
 	} else if s.podsMoveBeside(ahead) { // the pace waits for the pods that are on their way
@@ -184,6 +185,26 @@ func (s *Snapshot) whyDrainsCollide(c *NodeClaim, ahead []*Rotation) string {
 		for _, r := range s.replicasOf(pod) {
 			if r.Node.Name != c.NodeName && isDrained(r.Node) {
 				return fmt.Sprintf(leaving, workloadOf(pod), r.Node.Name)
+			}
+		}
+	}
+	return ""
+}
+
+// whySuccessorIsMissing says which workload has fewer pods than before a drain in another pool, or returns "". A pod can be gone before its
+// owner has created the next one, and then no replica shows that drain.
+func (s *Snapshot) whySuccessorIsMissing(own *pods.OnNode, now time.Time) string {
+	for _, other := range s.Elsewhere {
+		if len(other.Evicted) == 0 || !other.StuckAt.IsZero() && !now.Before(other.StuckAt) {
+			continue
+		}
+		for _, pod := range own.Unguarded {
+			i := slices.IndexFunc(other.Evicted, workloadOf(pod).Is)
+			if i < 0 {
+				continue
+			}
+			if n := len(s.replicasOf(pod)); n > 0 && n < other.Evicted[i].Ready { // a forecast lists none
+				return fmt.Sprintf("%s lacks a pod since a drain in NodePool %s, and has no PodDisruptionBudget", workloadOf(pod), other.NodePool)
 			}
 		}
 	}

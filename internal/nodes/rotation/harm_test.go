@@ -101,3 +101,41 @@ func TestWorkloadNeedsOtherReadyPods(t *testing.T) {
 		}
 	}
 }
+
+// Between the end of an evicted pod and the creation of its successor, only the record of the other pool shows that a pod is missing (N-29).
+func TestWorkloadLacksThePodOfADrainElsewhere(t *testing.T) {
+	for name, tt := range map[string]struct {
+		recorded string
+		ago      time.Duration
+		replicas int
+		ended    bool
+		waits    bool
+	}{
+		"one of two is missing":   {"StatefulSet/default/web=2", time.Second, 1, false, true},
+		"one of three is missing": {"StatefulSet/default/web=3", time.Second, 2, false, true},
+		"it is back":              {"StatefulSet/default/web=2", time.Second, 2, false, false},
+		"another workload":        {"StatefulSet/default/db=2", time.Second, 1, false, false},
+		"the drain has ended":     {"StatefulSet/default/web=2", time.Minute, 1, true, false},
+		"the drain is stuck":      {"StatefulSet/default/web=2", 3 * time.Hour, 1, false, false},
+	} {
+		w := PoolWithDueNode(t)
+		pod := w.Pods["node-a"][0]
+		pod.OwnerReferences = []metav1.OwnerReference{{Kind: "StatefulSet", Name: "web", UID: "web", Controller: new(true)}}
+		pod.Namespace, pod.Spec.NodeName = "default", "node-a"
+		pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
+		for _, node := range []string{"node-a", "third"}[:tt.replicas] {
+			w.Replicas = append(w.Replicas, Replica{Owner: "web", Ready: true, Node: NodeBrief{Name: node}})
+		}
+		green := NodePool{Object: Object{Name: "green"}, Annotations: map[string]string{
+			AnnotationActive: "green-1", AnnotationActiveState: StateDraining, AnnotationDrainingAt: FormatTime(w.Now.Add(-tt.ago)), AnnotationWorkloads: tt.recorded,
+		}}
+		if tt.ended {
+			green.Annotations[AnnotationDrainedAt] = FormatTime(w.Now)
+		}
+		elsewhere, _ := RotationIn(green, "")
+		w.Elsewhere = []RotationElsewhere{elsewhere}
+		if why := w.WorkloadAtRisk(w.Governance.Policy, w.ClaimNamed("blue-a"), w.Now); (why != "") != tt.waits {
+			t.Errorf("%s: it waits because %q", name, why)
+		}
+	}
+}

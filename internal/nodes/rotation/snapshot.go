@@ -61,8 +61,9 @@ type Snapshot struct {
 // RotationElsewhere is another NodePool that is being rotated.
 type RotationElsewhere struct {
 	NodePool string
-	Policy   string   // that governs the NodePool
-	Draining []string // the NodeClaims that are being drained
+	Policy   string          // that governs the NodePool
+	Draining []string        // the NodeClaims that are being drained
+	Evicted  []pods.Workload // their workloads, with the ready replicas before that, until the drain has ended
 
 	Paced  []string        // the NodeClaims whose pods tasuki evicts in steps
 	Moving []pods.Workload // their workloads, with the ready replicas before that
@@ -79,7 +80,9 @@ func RotationIn(pool NodePool, policy string) (RotationElsewhere, bool) {
 	working := false // at least one rotation has no drain that can be stuck
 	for _, one := range all {
 		if one.drainRecorded {
-			r.Draining = append(r.Draining, one.Claim)
+			if r.Draining = append(r.Draining, one.Claim); one.DrainEnded.Value == "" {
+				r.Evicted = append(r.Evicted, one.workloads...)
+			}
 		} else if one.PaceBegan.Value != "" {
 			r.Paced, r.Moving = append(r.Paced, one.Claim), append(r.Moving, one.workloads...)
 		}
