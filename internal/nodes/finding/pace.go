@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -50,6 +51,24 @@ func PaceAdvice(pools []*rotation.Snapshot, now time.Time) []string {
 		}
 	}
 	return advice
+}
+
+// groupFindings returns a warning if a rotation of a paced group has no time to wait for a second node (N-288). The default estimate
+// says nothing about the pool, so it does not count.
+func groupFindings(p *rotation.Policy, pool rotation.NodePool, claims []rotation.NodeClaim) []rotation.Reason {
+	launch, source := rotation.MeasuredDurations(pool.Annotations).Surge, "as measured"
+	if p.ProvisioningEstimate != nil {
+		launch, source = *p.ProvisioningEstimate, "by provisioningEstimate"
+	}
+	if p.PaceTimeout == 0 || p.NodesAtATime(len(claims)) == 1 || launch <= p.ReadyTimeout/2 {
+		return nil
+	}
+	w := warning(reason.ReadyTimeoutShortForGroups,
+		fmt.Sprintf("raise readyTimeout to %s or more, or set maxUnavailable to 1", rotation.AddDurations(launch, launch)),
+		"a new node takes %s %s, more than half of readyTimeout %s: with a paced drain of several nodes at a time, an attempt can fail when another one takes its node",
+		launch, source, p.ReadyTimeout)
+	w.Varies = p.ProvisioningEstimate == nil
+	return []rotation.Reason{w}
 }
 
 // budgetsOfNodes names the closed budgets that may open when the other pods of their node have moved.

@@ -49,17 +49,18 @@ func OfPolicy(p *rotation.Policy, pool rotation.NodePool, claims []rotation.Node
 func InGroups(p *rotation.Policy, pool rotation.NodePool, claims []rotation.NodeClaim) Groups {
 	g := Groups{Fatal: fatalFindings(p, pool)}
 	t := p.TermsFor(pool.ExpireAfter, pool.GracePeriod)
+	always := slices.Concat(closedBudgetFindings(pool), driftFindings(p, pool), builtInFindings(pool), budgetFindings(p, pool, claims), groupFindings(p, pool, claims))
 	if !t.Expires {
 		if (t.Threshold > 0 || p.ReplaceDrifted) && pool.GracePeriod == nil { // its nodes are rotated, too
 			g.Soundness = []rotation.Reason{unboundedDrain}
 		}
-		g.Soundness = slices.Concat(g.Soundness, closedBudgetFindings(pool), driftFindings(p, pool), builtInFindings(pool), budgetFindings(p, pool, claims))
+		g.Soundness = slices.Concat(g.Soundness, always)
 		if t.Threshold > 0 && len(g.Fatal) == 0 {
 			g.Throughput = backlogFindings(p, pool, t, claims)
 		}
 		return g
 	}
-	g.Soundness = slices.Concat(soundnessFindings(p, pool, t), closedBudgetFindings(pool), driftFindings(p, pool), builtInFindings(pool), budgetFindings(p, pool, claims))
+	g.Soundness = slices.Concat(soundnessFindings(p, pool, t), always)
 	if len(g.Fatal) == 0 { // else the age threshold may not be positive, and the formulas divide by it
 		g.Throughput = throughputFindings(p, pool, t, claims)
 	}

@@ -304,6 +304,11 @@ var (
 		Meaning: "`provisioningEstimate` is longer than `readyTimeout`, which counts instead.",
 		Remedy:  "Lower it.",
 	})
+	ReadyTimeoutShortForGroups = define(Row{
+		Code: "ReadyTimeoutShortForGroups", Scope: Warning,
+		Meaning: "A paced drain replaces several nodes at a time, and a new node takes more than half of `readyTimeout`, by `provisioningEstimate` or as measured. An attempt can fail when another one takes its node.",
+		Remedy:  "Raise `readyTimeout`, or set `maxUnavailable` to 1.",
+	})
 	WindowTooShort = define(Row{
 		Code: "WindowTooShort", Scope: Warning,
 		Meaning: "The policy sets `finishInWindow`, and a rotation takes longer than the shortest window. None starts in it.",

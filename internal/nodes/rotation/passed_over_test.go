@@ -17,6 +17,7 @@ import (
 // rollingPool is a paced pool in which each rotation makes Karpenter launch a node, and any placeholder that waits can take it.
 type rollingPool struct {
 	launch, drain time.Duration
+	readyTimeout  time.Duration // 0 is the default
 	atATime       int
 	youngestFirst bool   // as the scheduler does, whose back-off grows with each try
 	refused       string // the NodeClaim for whose placeholder Karpenter launches nothing
@@ -34,6 +35,7 @@ func (m rollingPool) roll(t *testing.T, span time.Duration) (got rolled) {
 	const tick = 10 * time.Second
 	w := newPacedPool(t, 12*m.atATime, m.atATime).World
 	w.AnnotatePool(AnnotationSuccesses, fmt.Sprint(m.atATime), AnnotationLastRotation, FormatTime(w.Now))
+	w.Governance.Policy.ReadyTimeout = cmp.Or(m.readyTimeout, w.Governance.Policy.ReadyTimeout)
 	var idle time.Duration
 	drains := 0
 	ends := map[string]time.Time{}
@@ -101,12 +103,13 @@ func (m rollingPool) bringUpNodes(w *World) {
 	}
 }
 
-// Later rotations take the new nodes, one after the other. The first one still gets a node within its 15 minutes (N-288).
+// Later rotations take the new nodes, one after the other. The first one still gets a node within readyTimeout (N-288).
 func TestNoRotationIsPassedOverUntilItFails(t *testing.T) {
 	for _, m := range []rollingPool{
 		{launch: 160 * time.Second, drain: 80 * time.Second, atATime: 4},
 		{launch: 3 * time.Minute, drain: 50 * time.Second, atATime: 6},
 		{launch: 7 * time.Minute, drain: time.Minute, atATime: 4},
+		{launch: 10 * time.Minute, drain: time.Minute, atATime: 4, readyTimeout: 20 * time.Minute}, // as ReadyTimeoutShortForGroups advises
 	} {
 		m.youngestFirst = true
 		if got := m.roll(t, 6*m.launch+8*time.Minute); len(got.failed) > 0 {
