@@ -13,7 +13,7 @@ import (
 var gatewayURL = "http://" + floatingAddress.String() + ":443"
 
 // followGatewayPage does all that the page says, except for what it says to AWS.
-func (u user) followGatewayPage() {
+func (u user) followGatewayPage(hasRotated func()) {
 	ec2, cloudValues := u.startCloud()
 	u.setUpGateway(cloudValues)
 
@@ -21,6 +21,7 @@ func (u user) followGatewayPage() {
 		u.run("tasuki rotate --now " + holder)
 		u.waitForRotation("gateway", holder)
 	})
+	hasRotated()
 	u.moveAddress("kubectl drain", func(holder string) {
 		u.run(u.replace(u.block(gatewayPage, "kubectl drain NODE"), "NODE", holder))
 	})

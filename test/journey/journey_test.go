@@ -20,14 +20,20 @@ func TestJourney(t *testing.T) {
 	t.Run("try", func(t *testing.T) { u.in(t).tryOnScratchPool() })
 	u.expect(u.block(readme, "tasuki init"), "api-", "surge") // before the other NodePools exist, which bring their own policies
 	u.run(u.command(pacePage, "helm upgrade"))
-	var parts sync.WaitGroup // t.Parallel would run only one part for each core
-	parts.Go(func() { t.Run("gateway", func(t *testing.T) { u.in(t).followGatewayPage() }) })
+	var parts, rotations sync.WaitGroup // t.Parallel would run only one part for each core
+	rotations.Go(func() { t.Run("paced drain", func(t *testing.T) { u.in(t).paceWithoutBudget() }) })
+	rotations.Add(1)
+	parts.Go(func() {
+		gatewayHasRotated := sync.OnceFunc(rotations.Done)
+		defer gatewayHasRotated()
+		t.Run("gateway", func(t *testing.T) { u.in(t).followGatewayPage(gatewayHasRotated) })
+	})
 	parts.Go(func() {
 		t.Run("upgrade during a rotation", func(t *testing.T) { u.in(t).upgradeDuringRotation() })
-		t.Run("private images", func(t *testing.T) { u.in(t).pullPrivateImages() })
+		t.Run("private images", func(t *testing.T) { u.in(t).pullPrivateImages(&rotations) })
 	})
-	parts.Go(func() { t.Run("paced drain", func(t *testing.T) { u.in(t).paceWithoutBudget() }) })
 	parts.Wait()
+	rotations.Wait()
 	if !t.Failed() {
 		t.Run("uninstall", func(t *testing.T) { u.in(t).uninstall() })
 	}

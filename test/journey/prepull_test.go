@@ -3,6 +3,7 @@ package journey
 import (
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -11,23 +12,23 @@ import (
 	"github.com/tasuki-io/tasuki/test/lab"
 )
 
-// pullPrivateImages rotates a node after the registry has begun to ask for a password. The pull secret of the chart opens the images
-// of the placeholder and of the service, but not that of its init container. The rotation is left before its drain.
-func (u user) pullPrivateImages() {
+// pullPrivateImages rotates a node after the registry has begun to ask for a password, and adds a pull secret to the chart when the status
+// says so. It opens the images of the placeholder and of the service, but not that of its init container. The rotation is left before its drain.
+// All placeholders have one image, so it is locked only when the other rotations are over.
+func (u user) pullPrivateImages(otherRotations *sync.WaitGroup) {
 	u.run(`for n in default node-rotation-system; do
 		kubectl -n $n create secret docker-registry login --docker-server registry.example.com --docker-username u --docker-password open; done`)
 	u.must(u.lab.PushImage(u.Context(), lab.Image{Repository: "locked", Programs: []string{"true"}, Entrypoint: []string{"true"}}))
 	u.lab.SetPullRule("shop", lab.PullRule{Password: "open"})
 	u.deploy(service{Name: "shop", Replicas: 1, InitImage: "locked", PullSecret: "login", PrePull: "{enabled: true}"})
-	u.run("helm upgrade tasuki charts/tasuki -n node-rotation-system --reset-then-reuse-values --set 'imagePullSecrets[0].name=login'")
-	u.waitForController()
 	node := u.waitForPods("shop", 1)[0].Spec.NodeName
 	u.lab.SetPullRule("locked", lab.PullRule{Password: "another"})
-	u.lab.SetPullRule("tasuki:next", lab.PullRule{Password: "another"})
+	otherRotations.Wait()
+	u.lab.SetPullRule("tasuki:next", lab.PullRule{Password: "open"})
 
 	u.rotateWithHook(node)
 	u.waitForStatus("401 Unauthorized") // the kubelet says this about the placeholder
-	u.lab.SetPullRule("tasuki:next", lab.PullRule{Password: "open"})
+	u.run("helm upgrade tasuki charts/tasuki -n node-rotation-system --reset-then-reuse-values --set 'imagePullSecrets[0].name=login'")
 	u.waitForStatus("1 of 2 images")
 	u.waitForHook(node)
 	warnings := u.run("kubectl get events -A --field-selector type=Warning,reason=ImageNotPulled")

@@ -211,6 +211,7 @@ func PlaceholderFrom(p *corev1.Pod) rotation.Placeholder {
 		StandsFor:   p.Annotations[rotation.AnnotationStandsFor],
 		Earlier:     p.Annotations[rotation.AnnotationSetSize] == "",
 		Insists:     p.Annotations[rotation.AnnotationInsists] == "true",
+		Settings:    p.Annotations[rotation.AnnotationSettings],
 		OS:          p.Spec.NodeSelector[corev1.LabelOSStable],
 		Tolerations: p.Spec.Tolerations,
 		Created:     p.CreationTimestamp.Time,

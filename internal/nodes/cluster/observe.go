@@ -29,6 +29,8 @@ type Observer struct {
 	MaxRotations      int      // in all NodePools at the same time; 0 means no limit (N-39)
 	RestartNamespaces []string // in which Deployments with one replica may be restarted (N-180)
 
+	PlaceholderSettings string // see rotation.Snapshot
+
 	// MayEvict reports whether the controller has the right for a paced drain. It is asked only if a policy wants one. nil means yes.
 	MayEvict func() bool
 
@@ -111,7 +113,7 @@ func (r *Observer) NewSnapshot(pool *karpv1.NodePool, o Lists, now time.Time) *r
 		s.Governance.Policy.PaceRefused = true
 	}
 	s.Elsewhere, s.MaxRotations = rotationsElsewhere(pool.Name, o.NodePools, o.Policies), r.MaxRotations
-	s.RestartNamespaces = r.RestartNamespaces
+	s.RestartNamespaces, s.PlaceholderSettings = r.RestartNamespaces, r.PlaceholderSettings
 	return s
 }
 

@@ -3,6 +3,7 @@ package controller
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"maps"
 	"slices"
@@ -48,7 +49,15 @@ func (r *PoolReconciler) inheritFromOwnPod(ctx context.Context, name string, own
 	} else if ownImage {
 		log.FromContext(ctx).Info("preflight: the controller does not find its own pod, so placeholders run another image", "pod", key.String(), "image", r.PlaceholderImage)
 	}
+	r.PlaceholderSettings = r.hashOfSettings()
 	return nil
+}
+
+// hashOfSettings lets a controller recognize the placeholders of one that was set up differently (N-48). Their fields would not show
+// that, because admission webhooks change them.
+func (r *PoolReconciler) hashOfSettings() string {
+	settings := fmt.Appendln(nil, r.PlaceholderImage, r.ownImage, r.pullSecrets, r.user, r.group, r.PlaceholderLabels, r.PlaceholderAnnotations)
+	return fmt.Sprintf("%.8x", sha256.Sum256(settings))
 }
 
 // leastLimits are enough to start a container that does nothing.
@@ -88,6 +97,9 @@ func (r *PoolReconciler) placeholderPod(set *placeholder.Set, i int) *corev1.Pod
 	}
 	if set.Insists {
 		pod.Annotations[rotation.AnnotationInsists] = "true"
+	}
+	if i == 0 && r.PlaceholderSettings != "" {
+		pod.Annotations[rotation.AnnotationSettings] = r.PlaceholderSettings
 	}
 	if i > 0 {
 		source := corev1.ConfigMapVolumeSource{LocalObjectReference: corev1.LocalObjectReference{Name: absentConfigMap}}

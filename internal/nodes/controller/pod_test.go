@@ -2,11 +2,13 @@ package controller
 
 import (
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
@@ -70,6 +72,57 @@ func TestFailureQuotesTheKubelet(t *testing.T) {
 	_, err := reconcileFor(t, newReconciler(c, c, events), 15*time.Minute)
 	if got, want := fmt.Sprint(events.events), `is Pending on node node-b: ImagePullBackOff: Back-off pulling image "pause"`; !strings.Contains(got, want) {
 		t.Errorf("the Events lack %q: %s (%v)", want, got, err)
+	}
+}
+
+// A person corrects the chart while a placeholder does not start. The new controller replaces it, and leaves all others alone (N-48).
+func TestCorrectedChartReachesARotationUnderWay(t *testing.T) {
+	addSecret := func(own *corev1.Pod, _ *PoolReconciler) {
+		own.Spec.ImagePullSecrets = []corev1.LocalObjectReference{{Name: "login"}}
+	}
+	noPull := waitingFor("ImagePullBackOff", "401 Unauthorized")
+	for name, tc := range map[string]struct {
+		correct  func(*corev1.Pod, *PoolReconciler)
+		status   corev1.PodStatus
+		replaced bool
+	}{
+		"a pull secret": {addSecret, noPull, true},
+		"a mirror":      {func(own *corev1.Pod, _ *PoolReconciler) { own.Spec.Containers[0].Image = "mirror/tasuki:1" }, waitingFor("ErrImagePull", "i/o timeout"), true},
+		"no sidecar": {func(_ *corev1.Pod, r *PoolReconciler) {
+			r.PlaceholderLabels = map[string]string{"sidecar.istio.io/inject": "false"}
+		},
+			waitingFor("CrashLoopBackOff", "container=istio-validation"), true},
+		"only a restart":      {func(*corev1.Pod, *PoolReconciler) {}, noPull, false},
+		"a pull that is slow": {addSecret, waitingFor("ContainerCreating", ""), false},
+		"no status yet":       {addSecret, corev1.PodStatus{Phase: corev1.PodPending}, false},
+	} {
+		own := &corev1.Pod{Spec: corev1.PodSpec{Containers: []corev1.Container{{Image: "tasuki:1", Command: []string{"/tasuki-controller"}}}}}
+		own.Namespace, own.Name = "node-rotation-system", "controller-1"
+		start := func(r *PoolReconciler) {
+			r.Live = apiServer(interceptor.Funcs{}, own.DeepCopy())
+			if err := r.inheritFromOwnPod(t.Context(), own.Name, true); err != nil {
+				t.Fatal(err)
+			}
+		}
+		before := newReconciler(nil, nil, nil)
+		start(before)
+		objects := poolWithReadySurge()
+		stuck := objects[len(objects)-1].(*corev1.Pod)
+		maps.Copy(stuck.Annotations, before.placeholderPod(new(placeholder.For(placeholder.Order{Claim: "a"})), 0).Annotations)
+		stuck.Spec.Containers[0].Image, stuck.Status = "rewritten-by-a-webhook", tc.status
+
+		c := apiServer(interceptor.Funcs{}, objects...)
+		after := newReconciler(c, c, &eventLog{})
+		tc.correct(own, after)
+		start(after)
+		after.Live = c
+		var current corev1.Pod
+		if _, err := reconcileFor(t, after, time.Minute); err != nil || c.Get(t.Context(), client.ObjectKeyFromObject(stuck), &current) != nil {
+			t.Fatalf("%s: there is no placeholder (%v)", name, err)
+		}
+		if image := current.Spec.Containers[0].Image; (image == own.Spec.Containers[0].Image) != tc.replaced {
+			t.Errorf("%s: the placeholder has the image %s", name, image)
+		}
 	}
 }
 

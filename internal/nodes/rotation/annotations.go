@@ -62,6 +62,7 @@ const (
 	AnnotationSetSize   = prefix + "placeholders"     // how many placeholders were created together
 	AnnotationStandsFor = prefix + "stands-for"       // namespace and name of the moving pod
 	AnnotationInsists   = prefix + "insists"          // "true" if they require something that is only desirable
+	AnnotationSettings  = prefix + "settings"         // a hash of what the controller adds: image, pull secrets, user, labels and annotations
 
 	// On Deployments.
 	AnnotationRestart        = prefix + "restart-single-replica"   // "true", written by their owners

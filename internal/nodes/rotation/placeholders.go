@@ -24,6 +24,7 @@ type Placeholder struct {
 	Alone   bool // it asks for an empty node (N-54)
 	Insists bool // it requires something that is only desirable (N-242)
 
+	Settings    string // of the controller that has created it, see Snapshot.PlaceholderSettings
 	OS          string // that it selects
 	Tolerations []corev1.Toleration
 
@@ -42,6 +43,12 @@ type Placeholder struct {
 
 // starts reports whether the kubelet is meant to run the placeholder. The others of its set only have to be bound (N-240).
 func (p *Placeholder) starts() bool { return !strings.HasPrefix(p.Name, placeholder.FurtherPrefix) }
+
+// failsToStart reports whether the kubelet has tried to start the placeholder, and is not merely busy with it.
+func (p *Placeholder) failsToStart() bool {
+	why, _, _ := strings.Cut(p.Kubelet, ":")
+	return p.starts() && p.Phase == corev1.PodPending && !slices.Contains([]string{"", "ContainerCreating", "PodInitializing"}, why)
+}
 
 func (p *Placeholder) hasEnded() bool {
 	return p.Phase == corev1.PodFailed || p.Phase == corev1.PodSucceeded

@@ -22,6 +22,9 @@ type Snapshot struct {
 
 	Placeholders []Placeholder // of the pool, also those without a rotation
 
+	// PlaceholderSettings identifies what the controller would add to a new placeholder, such as the image. Commands leave it empty.
+	PlaceholderSettings string
+
 	// Unswept makes Decide ignore strays. The caller sets it after it failed to remove them.
 	Unswept bool
 

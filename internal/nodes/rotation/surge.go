@@ -99,12 +99,13 @@ const placeholderRetryDelay = 30 * time.Second
 
 // placeholdersUnusable reports whether new placeholders are needed (N-48). A placeholder can run on the node of a
 // candidate if the scheduler had not yet seen the cordon, and likewise on a node that is marked as due.
-// Karpenter before 1.5 ignores those of earlier releases (N-231).
+// Karpenter before 1.5 ignores those of earlier releases (N-231). A person may have corrected the chart since a placeholder was created.
 func (r *Underway) placeholdersUnusable() bool {
 	return !r.Placeholder.Deleting && (r.setIsIncomplete() || slices.ContainsFunc(r.Placeholders, func(p *Placeholder) bool {
 		misplaced := p.NodeName != "" && (p.NodeName == r.node || r.otherOwnerOfNode(p.NodeName) != "" || r.avoids(p.NodeName))
 		ignored := p.Earlier && p.NodeName == "" && p.Waiting.Applies() && r.hasPassed(p.Created.Add(noticeTime)) && len(r.causedClaims(p.Created)) == 0
-		return p.hasEnded() || misplaced || ignored
+		outdated := p.failsToStart() && r.Pool.PlaceholderSettings != "" && p.Settings != r.Pool.PlaceholderSettings
+		return p.hasEnded() || misplaced || ignored || outdated
 	}))
 }
 
