@@ -147,7 +147,7 @@ func NodeClaimFrom(c *karpv1.NodeClaim) rotation.NodeClaim {
 	}
 	for _, cond := range c.Status.Conditions {
 		if cond.Type == "Ready" {
-			out.Ready = cond.Status == "True"
+			out.Ready, out.ReadySince = cond.Status == "True", cond.LastTransitionTime.Time
 		}
 		if cond.Type == karpv1.ConditionTypeInstanceTerminating && cond.Status == metav1.ConditionTrue {
 			out.Terminating = rotation.LaterOf(cond.LastTransitionTime.Time, out.Deleting)

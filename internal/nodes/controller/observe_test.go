@@ -208,13 +208,14 @@ spec:
 status:
   nodeName: node-a
   allocatable: {cpu: 3900m}
-  conditions: [{type: Initialized, status: "False"}, {type: Ready, status: "True"}]
+  conditions: [{type: Initialized, status: "False"}, {type: Ready, status: "True", lastTransitionTime: "2026-06-01T00:02:00Z"}]
 `, &c)
 	wantClaim := rotation.NodeClaim{
 		Object: rotation.Object{Kind: rotation.KindNodeClaim, Name: "blue-a", UID: "u2", Version: "8"}, Annotations: map[string]string{"noderotation.io/state": "pending"},
 		Created: time.Date(2026, 6, 1, 0, 0, 0, 0, time.UTC), Deleting: died, GracePeriod: &hour,
 		Requirements: []placeholder.Requirement{{Key: "cpu", Operator: "Gt", Values: []string{"3"}}},
 		NodeName:     "node-a", Ready: true, Allocatable: corev1.ResourceList{"cpu": resource.MustParse("3900m")},
+		ReadySince: time.Date(2026, 6, 1, 0, 2, 0, 0, time.UTC),
 	}
 	got := cluster.NodeClaimFrom(&c)
 	got.Created, got.Deleting = got.Created.UTC(), got.Deleting.UTC()

@@ -139,15 +139,18 @@ func newNodesDoNotFit(r *Underway) (verdict, Reason) {
 	return goOn, Reason{}
 }
 
-// bindTime is how long the scheduler may take to try a pod again when a node has come up. By default it waits for at most 10 seconds.
+// bindTime is how long the scheduler may take to try a pod again when a NodeClaim has become Ready. By default it waits for at most 10 seconds.
 const bindTime = 15 * time.Second
 
 // launchesInVain reports whether two nodes without a placeholder have come up since a time for each rotation that waits. Karpenter
-// launches several nodes together if the placeholders need them, so such nodes count only when the scheduler has had its time.
+// launches several nodes together if the placeholders need them, so such nodes count only when the scheduler has had its time, and Karpenter
+// has launched another one since. A busy scheduler can take longer, but then Karpenter still counts on them.
 func (r *Underway) launchesInVain(since time.Time) bool {
-	arrived := slices.DeleteFunc(r.causedClaims(since), func(c *NodeClaim) bool { return !c.Ready || slices.Contains(r.hosts, c.NodeName) })
+	caused := r.causedClaims(since)
+	arrived := slices.DeleteFunc(slices.Clone(caused), func(c *NodeClaim) bool { return !c.Ready || slices.Contains(r.hosts, c.NodeName) })
 	ignored := slices.DeleteFunc(slices.Clone(arrived), func(c *NodeClaim) bool {
-		return !r.hasPassed(LaterOf(c.Created, r.Pool.Nodes[c.NodeName].ReadySince).Add(bindTime))
+		ready := LaterOf(c.Created, c.ReadySince)
+		return !r.hasPassed(ready.Add(bindTime)) || !slices.ContainsFunc(caused, func(next *NodeClaim) bool { return next.Created.After(ready) })
 	})
 	waiting := 1 + r.othersAwaitingSurge()
 	return !r.placed && (len(r.hosts) == 0 || len(r.Placeholders) > 0) &&

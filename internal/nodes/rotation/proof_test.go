@@ -188,6 +188,36 @@ func TestNodesThatDoNotFit(t *testing.T) {
 	}
 }
 
+// Two placeholders need two nodes, whose startup taints go a minute after they are Ready. The time of the scheduler begins only then. It may
+// take longer, for as long as Karpenter launches nothing more (N-59).
+func TestNodesThatCameTogetherWaitForTheScheduler(t *testing.T) {
+	for _, tt := range []struct {
+		idle           time.Duration
+		another, fails bool
+	}{{0, false, false}, {5 * time.Minute, false, false}, {10 * time.Second, true, false}, {20 * time.Second, true, true}} {
+		w := PoolWithDueNode(t)
+		PerformPlan(t, w)
+		first := w.FirstPlaceholder()
+		first.Marked, first.SetSize, first.Waiting = true, 2, Reason{Code: "Unschedulable", Message: "2 node(s) had untolerated taint(s)"}
+		second := *first
+		second.Name = placeholder.FurtherPrefix + "1"
+		w.Placeholders = append(w.Placeholders, second)
+		for _, name := range []string{"one", "two"} {
+			w.AddClaim(NodeClaim{Object: Object{Name: name}, Created: w.Now, Requirements: forPlaceholder, ReadySince: w.Now.Add(2 * time.Minute)})
+			w.RegisterNode(name, "node-"+name, true)
+			n := w.Nodes["node-"+name]
+			n.ReadySince = w.Now.Add(time.Minute)
+			w.Nodes[n.Name] = n
+		}
+		if w.Now = w.Now.Add(2*time.Minute + tt.idle); tt.another {
+			w.AddClaim(NodeClaim{Object: Object{Name: "three"}, Created: w.Now, Requirements: forPlaceholder})
+		}
+		if got := ActNames(w.Decide().Plan); strings.Contains(got, "beginRollback") != tt.fails {
+			t.Errorf("%+v: the plan is %q", tt, got)
+		}
+	}
+}
+
 // TestWaitingPodGetsTheOldNodeFirst shows that no moment has a pod without a place and without a node on its way (N-52).
 func TestWaitingPodGetsTheOldNodeFirst(t *testing.T) {
 	w := PoolWithDueNode(t)

@@ -199,6 +199,7 @@ type NodeClaim struct {
 	Requirements []placeholder.Requirement
 	NodeName     string // empty until the Node has registered
 	Ready        bool
+	ReadySince   time.Time           // later than that of its Node, by the time for startup taints and devices
 	Allocatable  corev1.ResourceList // status.allocatable, which Karpenter estimates
 }
 
