@@ -180,6 +180,7 @@ func NodeFrom(n *corev1.Node) rotation.Node {
 		Object:        identify(rotation.KindNode, n),
 		Labels:        n.Labels,
 		Annotations:   ownAnnotations(n.Annotations),
+		Created:       n.CreationTimestamp.Time,
 		Taints:        n.Spec.Taints,
 		Allocatable:   n.Status.Allocatable,
 		Unschedulable: n.Spec.Unschedulable,

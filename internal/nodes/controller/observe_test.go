@@ -232,6 +232,7 @@ func TestReadNodeAndPlaceholder(t *testing.T) {
 	parseYAML(t, `
 metadata:
   name: node-a
+  creationTimestamp: "2026-06-01T00:01:00Z"
   labels: {karpenter.sh/nodepool: blue}
   annotations: {karpenter.sh/do-not-disrupt: "true", noderotation.io/cordoned: "true", example.com/rack: "7"}
   ownerReferences: [{apiVersion: v1, kind: Other, name: x, uid: u}, {apiVersion: karpenter.sh/v1, kind: NodeClaim, name: blue-a, uid: u}]
@@ -242,6 +243,7 @@ status: {allocatable: {cpu: "4"}, conditions: [{type: MemoryPressure, status: "F
 		Object: rotation.Object{Kind: rotation.KindNode, Name: "node-a"}, Labels: map[string]string{"karpenter.sh/nodepool": "blue"},
 		Annotations: map[string]string{"karpenter.sh/do-not-disrupt": "true", "noderotation.io/cordoned": "true"},
 		Claim:       "blue-a", Taints: n.Spec.Taints, Allocatable: corev1.ResourceList{"cpu": resource.MustParse("4")}, Unschedulable: true, Ready: true,
+		Created: time.Date(2026, 6, 1, 0, 1, 0, 0, time.UTC),
 	}
 	if diff := cmp.Diff(want, cluster.NodeFrom(&n)); diff != "" {
 		t.Errorf("Node (-want +got):\n%s", diff)

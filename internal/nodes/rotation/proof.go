@@ -149,8 +149,9 @@ func (r *Underway) launchesInVain(since time.Time) bool {
 	caused := r.causedClaims(since)
 	arrived := slices.DeleteFunc(slices.Clone(caused), func(c *NodeClaim) bool { return !c.Ready || slices.Contains(r.hosts, c.NodeName) })
 	ignored := slices.DeleteFunc(slices.Clone(arrived), func(c *NodeClaim) bool {
-		ready := LaterOf(c.Created, c.ReadySince)
-		return !r.hasPassed(ready.Add(bindTime)) || !slices.ContainsFunc(caused, func(next *NodeClaim) bool { return next.Created.After(ready) })
+		registered := LaterOf(c.Created, r.Pool.Nodes[c.NodeName].Created) // since then, Karpenter knows its size
+		return !r.hasPassed(LaterOf(registered, c.ReadySince).Add(bindTime)) ||
+			!slices.ContainsFunc(caused, func(next *NodeClaim) bool { return next.Created.After(registered) })
 	})
 	waiting := 1 + r.othersAwaitingSurge()
 	return !r.placed && (len(r.hosts) == 0 || len(r.Placeholders) > 0) &&

@@ -192,9 +192,13 @@ func TestNodesThatDoNotFit(t *testing.T) {
 // take longer, for as long as Karpenter launches nothing more (N-59).
 func TestNodesThatCameTogetherWaitForTheScheduler(t *testing.T) {
 	for _, tt := range []struct {
-		idle           time.Duration
-		another, fails bool
-	}{{0, false, false}, {5 * time.Minute, false, false}, {10 * time.Second, true, false}, {20 * time.Second, true, true}} {
+		idle  time.Duration // since the taints have gone
+		third time.Duration // when Karpenter has launched one more node; the others register after 40 seconds
+		fails bool
+	}{
+		{0, 0, false}, {5 * time.Minute, 0, false}, {5 * time.Minute, 10 * time.Second, false},
+		{10 * time.Second, 45 * time.Second, false}, {20 * time.Second, 45 * time.Second, true},
+	} {
 		w := PoolWithDueNode(t)
 		PerformPlan(t, w)
 		first := w.FirstPlaceholder()
@@ -206,12 +210,13 @@ func TestNodesThatCameTogetherWaitForTheScheduler(t *testing.T) {
 			w.AddClaim(NodeClaim{Object: Object{Name: name}, Created: w.Now, Requirements: forPlaceholder, ReadySince: w.Now.Add(2 * time.Minute)})
 			w.RegisterNode(name, "node-"+name, true)
 			n := w.Nodes["node-"+name]
-			n.ReadySince = w.Now.Add(time.Minute)
+			n.Created, n.ReadySince = w.Now.Add(40*time.Second), w.Now.Add(time.Minute)
 			w.Nodes[n.Name] = n
 		}
-		if w.Now = w.Now.Add(2*time.Minute + tt.idle); tt.another {
-			w.AddClaim(NodeClaim{Object: Object{Name: "three"}, Created: w.Now, Requirements: forPlaceholder})
+		if tt.third > 0 {
+			w.AddClaim(NodeClaim{Object: Object{Name: "three"}, Created: w.Now.Add(tt.third), Requirements: forPlaceholder})
 		}
+		w.Now = w.Now.Add(2*time.Minute + tt.idle)
 		if got := ActNames(w.Decide().Plan); strings.Contains(got, "beginRollback") != tt.fails {
 			t.Errorf("%+v: the plan is %q", tt, got)
 		}

@@ -209,6 +209,7 @@ type Node struct {
 	Labels      map[string]string
 	Annotations map[string]string
 
+	Created       time.Time
 	Claim         string // name of the NodeClaim that owns it; set before NodeClaim.NodeName
 	Taints        []corev1.Taint
 	Allocatable   corev1.ResourceList // status.allocatable
