@@ -53,22 +53,43 @@ func PaceAdvice(pools []*rotation.Snapshot, now time.Time) []string {
 	return advice
 }
 
-// groupFindings returns a warning if a rotation of a paced group has no time to wait for a second node (N-288). The default estimate
-// says nothing about the pool, so it does not count.
+// groupFindings returns a warning if a rotation of a paced group has no time to wait for a second node (N-288).
 func groupFindings(p *rotation.Policy, pool rotation.NodePool, claims []rotation.NodeClaim) []rotation.Reason {
-	launch, source := rotation.MeasuredDurations(pool.Annotations).Surge, "as measured"
+	if p.PaceTimeout == 0 || p.UsualGroupLimit(pool, len(claims)).Nodes == 1 {
+		return nil
+	}
+	launch, source := usualLaunch(claims, p.ReadyTimeout), "as the NodeClaims show"
 	if p.ProvisioningEstimate != nil {
 		launch, source = *p.ProvisioningEstimate, "by provisioningEstimate"
 	}
-	if p.PaceTimeout == 0 || p.NodesAtATime(len(claims)) == 1 || launch <= p.ReadyTimeout/2 {
+	if launch <= p.ReadyTimeout/2 {
 		return nil
 	}
-	w := warning(reason.ReadyTimeoutShortForGroups,
-		fmt.Sprintf("raise readyTimeout to %s or more, or set maxUnavailable to 1", rotation.AddDurations(launch, launch)),
+	enough, fields := rotation.AddDurations(launch, launch).Truncate(time.Minute)+time.Minute, "readyTimeout"
+	if enough > p.RetryBackoff {
+		fields += " and retryBackoff"
+	}
+	w := warning(reason.ReadyTimeoutShortForGroups, fmt.Sprintf("raise %s to %s, or set maxUnavailable to 1", fields, enough),
 		"a new node takes %s %s, more than half of readyTimeout %s: with a paced drain of several nodes at a time, an attempt can fail when another one takes its node",
 		launch, source, p.ReadyTimeout)
 	w.Varies = p.ProvisioningEstimate == nil
 	return []rotation.Reason{w}
+}
+
+// usualLaunch returns the median time that the NodeClaims took to become Ready, or 0. The measured surges would also count hooks and pulls.
+// Times above the limit are left out: a NodeClaim may be much older than its conditions.
+func usualLaunch(claims []rotation.NodeClaim, limit time.Duration) time.Duration {
+	var all []time.Duration
+	for i := range claims {
+		if c := &claims[i]; c.Ready && !c.ReadySince.Before(c.Created) && c.ReadySince.Sub(c.Created) <= limit {
+			all = append(all, c.ReadySince.Sub(c.Created))
+		}
+	}
+	if len(all) == 0 {
+		return 0
+	}
+	slices.Sort(all)
+	return all[(len(all)-1)/2]
 }
 
 // budgetsOfNodes names the closed budgets that may open when the other pods of their node have moved.

@@ -306,7 +306,7 @@ var (
 	})
 	ReadyTimeoutShortForGroups = define(Row{
 		Code: "ReadyTimeoutShortForGroups", Scope: Warning,
-		Meaning: "A paced drain replaces several nodes at a time, and a new node takes more than half of `readyTimeout`, by `provisioningEstimate` or as measured. An attempt can fail when another one takes its node.",
+		Meaning: "A paced drain replaces several nodes at a time, and a new node takes more than half of `readyTimeout`, by `provisioningEstimate` or as the NodeClaims show. An attempt can fail when another one takes its node.",
 		Remedy:  "Raise `readyTimeout`, or set `maxUnavailable` to 1.",
 	})
 	WindowTooShort = define(Row{
