@@ -226,6 +226,9 @@ func PlaceholderFrom(p *corev1.Pod) rotation.Placeholder {
 		if cond.Type == corev1.PodScheduled && cond.Status == corev1.ConditionFalse {
 			out.Waiting = rotation.Reason{Code: rotation.Code(cond.Reason), Message: cond.Message}
 		}
+		if cond.Type == corev1.PodInitialized && out.Kubelet == "PodInitializing" && cond.Message != "" { // it names the injected container
+			out.Kubelet += ": " + cond.Message
+		}
 	}
 	return out
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
@@ -75,26 +76,38 @@ func TestFailureQuotesTheKubelet(t *testing.T) {
 	}
 }
 
+func TestReasonNamesAnInjectedInitContainer(t *testing.T) {
+	stuck := corev1.Pod{Status: waitingFor("PodInitializing", "")}
+	stuck.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodInitialized, Status: corev1.ConditionFalse, Message: "containers with incomplete status: [vault-agent-init]"}}
+	if got := cluster.PlaceholderFrom(&stuck).Kubelet; got != "PodInitializing: containers with incomplete status: [vault-agent-init]" {
+		t.Errorf("the kubelet says %q", got)
+	}
+}
+
 // A person corrects the chart while a placeholder does not start. The new controller replaces it, and leaves all others alone (N-48).
 func TestCorrectedChartReachesARotationUnderWay(t *testing.T) {
 	addSecret := func(own *corev1.Pod, _ *PoolReconciler) {
 		own.Spec.ImagePullSecrets = []corev1.LocalObjectReference{{Name: "login"}}
+	}
+	useMirror := func(own *corev1.Pod, _ *PoolReconciler) { own.Spec.Containers[0].Image = "mirror/tasuki:1" }
+	optOut := func(_ *corev1.Pod, r *PoolReconciler) {
+		r.PlaceholderLabels = map[string]string{"sidecar.istio.io/inject": "false"}
 	}
 	noPull := waitingFor("ImagePullBackOff", "401 Unauthorized")
 	for name, tc := range map[string]struct {
 		correct  func(*corev1.Pod, *PoolReconciler)
 		status   corev1.PodStatus
 		replaced bool
+		later    time.Duration // than 50 seconds after the placeholder was created, the test looks
 	}{
-		"a pull secret": {addSecret, noPull, true},
-		"a mirror":      {func(own *corev1.Pod, _ *PoolReconciler) { own.Spec.Containers[0].Image = "mirror/tasuki:1" }, waitingFor("ErrImagePull", "i/o timeout"), true},
-		"no sidecar": {func(_ *corev1.Pod, r *PoolReconciler) {
-			r.PlaceholderLabels = map[string]string{"sidecar.istio.io/inject": "false"}
-		},
-			waitingFor("CrashLoopBackOff", "container=istio-validation"), true},
-		"only a restart":      {func(*corev1.Pod, *PoolReconciler) {}, noPull, false},
-		"a pull that is slow": {addSecret, waitingFor("ContainerCreating", ""), false},
-		"no status yet":       {addSecret, corev1.PodStatus{Phase: corev1.PodPending}, false},
+		"a pull secret":            {addSecret, noPull, true, 0},
+		"a mirror":                 {useMirror, waitingFor("ErrImagePull", "i/o timeout"), true, 0},
+		"a sidecar that crashes":   {optOut, waitingFor("CrashLoopBackOff", "container=istio-validation"), true, 0},
+		"a volume that hangs":      {optOut, waitingFor("ContainerCreating", ""), true, time.Minute},
+		"an init container hangs":  {optOut, waitingFor("PodInitializing", ""), true, time.Minute},
+		"only a restart":           {func(*corev1.Pod, *PoolReconciler) {}, noPull, false, 5 * time.Minute},
+		"a pull that is under way": {addSecret, waitingFor("ContainerCreating", ""), false, 0},
+		"no status yet":            {addSecret, corev1.PodStatus{Phase: corev1.PodPending}, false, 0},
 	} {
 		own := &corev1.Pod{Spec: corev1.PodSpec{Containers: []corev1.Container{{Image: "tasuki:1", Command: []string{"/tasuki-controller"}}}}}
 		own.Namespace, own.Name = "node-rotation-system", "controller-1"
@@ -110,6 +123,7 @@ func TestCorrectedChartReachesARotationUnderWay(t *testing.T) {
 		stuck := objects[len(objects)-1].(*corev1.Pod)
 		maps.Copy(stuck.Annotations, before.placeholderPod(new(placeholder.For(placeholder.Order{Claim: "a"})), 0).Annotations)
 		stuck.Spec.Containers[0].Image, stuck.Status = "rewritten-by-a-webhook", tc.status
+		stuck.CreationTimestamp = metav1.NewTime(now.Add(-30 * time.Second))
 
 		c := apiServer(interceptor.Funcs{}, objects...)
 		after := newReconciler(c, c, &eventLog{})
@@ -117,7 +131,7 @@ func TestCorrectedChartReachesARotationUnderWay(t *testing.T) {
 		start(after)
 		after.Live = c
 		var current corev1.Pod
-		if _, err := reconcileFor(t, after, time.Minute); err != nil || c.Get(t.Context(), client.ObjectKeyFromObject(stuck), &current) != nil {
+		if _, err := reconcileFor(t, after, 20*time.Second+tc.later); err != nil || c.Get(t.Context(), client.ObjectKeyFromObject(stuck), &current) != nil {
 			t.Fatalf("%s: there is no placeholder (%v)", name, err)
 		}
 		if image := current.Spec.Containers[0].Image; (image == own.Spec.Containers[0].Image) != tc.replaced {

@@ -212,6 +212,9 @@ func claim(name string, age time.Duration, annotations map[string]string) *karpv
 	for _, cond := range []string{"Launched", "Registered", "Initialized"} {
 		c.StatusConditions().SetTrue(cond)
 	}
+	for i := range c.Status.Conditions { // they have the time of the real clock
+		c.Status.Conditions[i].LastTransitionTime = c.CreationTimestamp
+	}
 	return c
 }
 

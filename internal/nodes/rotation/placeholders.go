@@ -44,10 +44,18 @@ type Placeholder struct {
 // starts reports whether the kubelet is meant to run the placeholder. The others of its set only have to be bound (N-240).
 func (p *Placeholder) starts() bool { return !strings.HasPrefix(p.Name, placeholder.FurtherPrefix) }
 
-// failsToStart reports whether the kubelet has tried to start the placeholder, and is not merely busy with it.
-func (p *Placeholder) failsToStart() bool {
+// startTime is how long a placeholder may take to start on a node that is ready for it.
+const startTime = time.Minute
+
+// failsToStart reports whether the kubelet names an error, or takes too long. It names none for a volume or an init container that hangs.
+func (r *Underway) failsToStart(p *Placeholder) bool {
+	c := r.Pool.ClaimOnNode(p.NodeName)
+	if !p.starts() || p.Phase != corev1.PodPending || c == nil {
+		return false
+	}
 	why, _, _ := strings.Cut(p.Kubelet, ":")
-	return p.starts() && p.Phase == corev1.PodPending && !slices.Contains([]string{"", "ContainerCreating", "PodInitializing"}, why)
+	isBusy := slices.Contains([]string{"", "ContainerCreating", "PodInitializing"}, why)
+	return !isBusy || c.Ready && r.hasPassed(LaterOf(p.Created, c.ReadySince).Add(startTime))
 }
 
 func (p *Placeholder) hasEnded() bool {
