@@ -92,6 +92,8 @@ func measureController(b *testing.B, m benchmark, rest time.Duration) {
 	}
 	after, requests := readUsage(b, controller), countRequests(b, metrics)
 
+	// A benchmark that fails prints no metrics.
+	b.Logf("%.0f MB at rest, %s of CPU time, %.0f reads, %.0f writes", atRest.memory, after.cpu-atRest.cpu, requests.reads-before.reads, requests.writes-before.writes)
 	b.ReportMetric(atRest.memory, "MB-rest")
 	b.ReportMetric(after.memory, "MB-rotating")
 	b.ReportMetric(after.peak, "MB-peak")

@@ -44,6 +44,28 @@ func (r pagedReader) List(ctx context.Context, into client.ObjectList, which ...
 	return r.Reader.List(ctx, into, which...)
 }
 
+// PoolInPages is InPages for a pass over one NodePool. Of a list of placeholders, it keeps only those of this pool: no label says
+// which they are, so the API server sends those of all pools.
+func PoolInPages(live client.Reader, pool string) client.Reader {
+	return poolReader{InPages(live), pool}
+}
+
+type poolReader struct {
+	client.Reader
+	pool string
+}
+
+func (r poolReader) List(ctx context.Context, into client.ObjectList, which ...client.ListOption) error {
+	all, isPods := into.(*corev1.PodList)
+	if !isPods {
+		return r.Reader.List(ctx, into, which...)
+	}
+	ofOtherPool := func(p corev1.Pod) bool { return p.Spec.NodeSelector[karpv1.NodePoolLabelKey] != r.pool }
+	return EachPage(ctx, r.Reader, func(page *corev1.PodList) {
+		all.Items = appendTrimmed(all.Items, slices.DeleteFunc(page.Items, ofOtherPool))
+	}, which...)
+}
+
 func appendTrimmed[T any, P interface {
 	*T
 	client.Object

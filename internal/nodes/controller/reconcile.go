@@ -115,7 +115,7 @@ func afterFailedRead(err error) (reconcile.Result, error) {
 // reconcileLive observes the NodePool at the API server, decides, acts and announces.
 func (r *PoolReconciler) reconcileLive(ctx context.Context, name string, verdicts map[string]*rotation.Verdict) (reconcile.Result, error) {
 	now, turn, step := r.Now(), r.turns.count(), r.steps.count()
-	s, err := r.ObservePool(ctx, cluster.InPages(r.Live), name, now)
+	s, err := r.ObservePool(ctx, cluster.PoolInPages(r.Live, name), name, now)
 	if err != nil {
 		return reconcile.Result{}, err
 	}
