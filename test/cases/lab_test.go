@@ -48,8 +48,9 @@ func startCluster(t *testing.T) *cluster {
 	c := &cluster{types: filepath.Join(t.TempDir(), "types.json")}
 	text, err := os.ReadFile("testdata/instance-types.json")
 	must(t, errors.Join(err, os.WriteFile(c.types, text, 0o600)))
-	// The cases expect exact nodes. All of them share two cores, and a pause among the pods of one must not end Karpenter's batch.
-	env := map[string]string{"INSTANCE_TYPES_FILE_PATH": c.types, "BATCH_IDLE_DURATION": "3s", "BATCH_MAX_DURATION": "15s"}
+	// The cases expect exact nodes, so Karpenter must see the pods of each in one batch. They share two cores, and a pause among the pods
+	// must not end it. Nor must its maximum: there is one batch for the whole cluster, which another case may have begun long before.
+	env := map[string]string{"INSTANCE_TYPES_FILE_PATH": c.types, "BATCH_IDLE_DURATION": "3s", "BATCH_MAX_DURATION": "2m"}
 	c.lab, err = lab.Start(t.Context(), lab.Options{PodReadyDelay: 4 * time.Second, KarpenterEnv: env})
 	must(t, err)
 	t.Cleanup(func() { must(t, c.lab.Close()) })
@@ -235,6 +236,9 @@ func (p *pool) describeNodes() (nodes []string) {
 func (p *pool) expectNodes(want ...string) {
 	p.t.Helper()
 	if got := p.describeNodes(); !slices.Equal(got, want) {
+		for _, c := range p.claims() {
+			p.t.Logf("Karpenter launched %s at %s for %s pods", c.Name, c.CreationTimestamp.Format(time.TimeOnly), c.Spec.Resources.Requests.Pods())
+		}
 		p.t.Fatalf("the pool has the nodes %q, want %q", got, want)
 	}
 }
