@@ -146,7 +146,7 @@ func (c *cluster) inventory(t *testing.T) map[string]string {
 		must(t, c.client.List(context.Background(), list))
 		must(t, meta.EachListItem(list, func(item runtime.Object) error {
 			o := item.(client.Object)
-			if o.GetLabels()["app"] == "logs" || o.GetNamespace() == corev1.NamespaceNodeLease {
+			if app := o.GetLabels()["app"]; app == "logs" || app == "payroll" || o.GetNamespace() == corev1.NamespaceNodeLease {
 				return nil
 			}
 			state := fmt.Sprintf("%s, generation %d, deleted: %t", o.GetUID(), o.GetGeneration(), o.GetDeletionTimestamp() != nil)

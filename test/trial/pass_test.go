@@ -25,6 +25,9 @@ func TestTrialPasses(t *testing.T) {
 			if report := reportIn(t, out); strings.Contains(report, "kwok-"+name) || strings.Contains(report, "127.0.0.1") {
 				t.Errorf("the report names a node or the cluster:\n%s", report)
 			}
+			if strings.Contains(out, "not Ready on") {
+				t.Error("a healthy DaemonSet gets a note")
+			}
 			if strings.Contains(out, "FailedDraining") {
 				t.Error("a healthy drain looks like a failure")
 			}

@@ -28,6 +28,27 @@ func TestNodeIsStuck(t *testing.T) {
 		t.Parallel()
 		c.try(t, "", "stuck", "--yes", "--timeout", "30s").expect(1, "failed: the instance does not join the cluster", "security groups")
 	})
+	t.Run("it stays NotReady", func(t *testing.T) {
+		t.Parallel()
+		c.applyForTest(t, `{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingAdmissionPolicy, metadata: {name: not-ready}, spec: {validations: [{expression: "false"}],
+			matchConstraints: {objectSelector: {matchLabels: {case: not-ready}}, resourceRules: [{apiGroups: ["*"], apiVersions: [v1], operations: [UPDATE], resources: [nodes/status, configmaps]}]}}}`,
+			`{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingAdmissionPolicyBinding, metadata: {name: not-ready}, spec: {policyName: not-ready, validationActions: [Deny]}}`,
+			`{apiVersion: v1, kind: ConfigMap, metadata: {name: not-ready, namespace: default, labels: {case: not-ready}}}`, poolOfCase("not-ready"))
+		eventually(t, "the API server knows the rule", func() bool {
+			return c.client.Update(t.Context(), &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "not-ready", Namespace: "default"}}, client.DryRunAll) != nil
+		})
+		c.try(t, "", "not-ready", "--yes", "--timeout", "30s").expect(1, "failed: the node does not become Ready", "network plugin")
+	})
+	t.Run("a DaemonSet does not start on it", func(t *testing.T) {
+		t.Parallel()
+		c.applyForTest(t, poolOfCase("daemon"), `{apiVersion: apps/v1, kind: DaemonSet, metadata: {name: payroll, namespace: default}, spec: {selector: {matchLabels: {app: payroll}},
+			template: {metadata: {labels: {app: payroll}}, spec: {nodeSelector: {case: daemon}, tolerations: [{operator: Exists}], containers: [{name: a, image: a}],
+			volumes: [{name: a, persistentVolumeClaim: {claimName: absent}}]}}}}`)
+		out := c.try(t, "", "daemon", "--yes").expect(0, `DaemonSet default/payroll: .*"absent" not found`, "DaemonSets +1 not Ready")
+		if report := reportIn(t, out); strings.Contains(report, "payroll") {
+			t.Errorf("the report names the DaemonSet:\n%s", report)
+		}
+	})
 	t.Run("its pods get no address", func(t *testing.T) {
 		t.Parallel()
 		run := c.try(t, "", "general-purpose", "--yes", "--timeout", "30s", "--label", "stuck=true")
@@ -63,10 +84,15 @@ func (c *cluster) addPoolWithTaint(t *testing.T, name, taint string) {
 		matchConstraints: {objectSelector: {matchLabels: {case: NAME}}, resourceRules: [{apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [nodes]}]},
 		mutations: [{patchType: JSONPatch, jsonPatch: {expression: "[JSONPatch{op: 'add', path: '/spec/taints/-', value: {'key': 'TAINT', 'value': 'true', 'effect': 'NoSchedule'}}]"}}]}}`),
 		fill(`{apiVersion: admissionregistration.k8s.io/v1, kind: MutatingAdmissionPolicyBinding, metadata: {name: NAME}, spec: {policyName: NAME}}`),
-		fill(`{apiVersion: karpenter.sh/v1, kind: NodePool, metadata: {name: NAME}, spec: {template: {metadata: {labels: {case: NAME}}, spec: {taints: [{key: NAME, effect: NoSchedule}],
-		nodeClassRef: {group: karpenter.kwok.sh, kind: KWOKNodeClass, name: default}, requirements: [{key: kubernetes.io/os, operator: Exists}]}}}}`))
+		poolOfCase(name))
 	eventually(t, "the API server adds the taint", func() bool {
 		node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "a", Labels: map[string]string{"case": name}}}
 		return c.client.Create(t.Context(), node, client.DryRunAll) == nil && strings.Contains(fmt.Sprint(node.Spec.Taints), taint)
 	})
+}
+
+// poolOfCase returns a NodePool whose nodes have its name as a taint, and in the label "case".
+func poolOfCase(name string) string {
+	return fmt.Sprintf(`{apiVersion: karpenter.sh/v1, kind: NodePool, metadata: {name: %[1]s}, spec: {template: {metadata: {labels: {case: %[1]s}}, spec: {taints: [{key: %[1]s, effect: NoSchedule}],
+		nodeClassRef: {group: karpenter.kwok.sh, kind: KWOKNodeClass, name: default}, requirements: [{key: kubernetes.io/os, operator: Exists}]}}}}`, name)
 }

@@ -36,7 +36,7 @@ var (
 	noAnswer        = &cause{"the API server does not answer", "Check your connection and your login, and try again.", 0}
 	notStarted      = &cause{"the rotation does not start", "The link says what to do.", 0}
 	cannotStart     = &cause{notStarted.name, notStarted.remedy, 30 * time.Second}
-	writeFails      = &cause{"a write of the controller fails", "docs/nodes/runbook.md#writefailed says what to check.", time.Minute}
+	writeFails      = &cause{"a request of the controller fails", "docs/nodes/runbook.md#writefailed says what to check.", time.Minute}
 	attemptFailed   = &cause{"the attempt has failed", "docs/nodes/runbook.md#rotationfailed says what to check.", atOnce}
 	foreignPod      = &cause{"one of your pods runs on a scratch node", "It tolerates the taint " + Label + ". Try again when no such pod is about to start.", atOnce}
 	podStays        = &cause{foreignPod.name, "The node costs money. Let these pods end, or cordon the node and delete them. Then run: tasuki try --cleanup", atOnce}
@@ -44,6 +44,7 @@ var (
 	jobStays        = &cause{podStays.name, podStays.remedy, longestJob}
 	waitingPod      = &cause{"pods of yours would move into the scratch pool", "They wait for a node, and tolerate the taint " + Label + ". Give them room or scale them down, and try again.", atOnce}
 	notJoined       = &cause{"the instance does not join the cluster", "Check the role of the nodes and its access to the cluster, their subnet and their security groups. If they are only slow, give a longer --timeout.", 0}
+	notReady        = &cause{"the node does not become Ready", "Often the network plugin does not run there, or does not tolerate the taint " + Label + ". If your nodes are only slow, give a longer --timeout.", 0}
 	podNotStarted   = &cause{"the kubelet does not start a pod", "Repair what it names. Often the subnet has no free address, or the network plugin does not tolerate the taint " + Label + ".", 0}
 	notRemoved      = &cause{"something is left", "Nodes that are left cost money. Repair the cause, and then run: tasuki try --cleanup", atOnce}
 	disturbed       = &cause{"something else has changed the scratch pool", "A spot interruption does this, and so does a program that deletes or scales down unknown objects. Try again.", 10 * time.Second}

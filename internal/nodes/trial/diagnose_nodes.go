@@ -37,6 +37,9 @@ func (t *Trial) whyNodeIsNotReady() *failure {
 				if known.Type == lacking && known.Message != "" {
 					f.detail += ": " + known.Message
 				}
+				if known.Type == lacking && known.Reason == "NodeNotReady" {
+					f.cause = notReady
+				}
 				if known.Type == lacking && known.Reason == "StartupTaintsExist" {
 					f.cause, f.detail = startupTaint, strings.TrimSpace(f.detail+". "+t.describeKeptOff())
 				}

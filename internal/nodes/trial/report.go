@@ -48,6 +48,9 @@ func (t *Trial) PrintReport(ctx context.Context, kubernetesVersion string) {
 	} {
 		fmt.Fprintf(table, "%s\t%s\n", row[0], row[1])
 	}
+	if t.unreadyDaemons > 0 {
+		fmt.Fprintf(table, "DaemonSets\t%d not Ready on a new node: see the note above the report\n", t.unreadyDaemons)
+	}
 	_ = table.Flush() // nobody reads the output any more
 	fmt.Fprintln(table, "\nSTEP\tTIME\tRESULT")
 	for _, s := range t.steps {

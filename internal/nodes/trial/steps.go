@@ -173,6 +173,7 @@ func (t *Trial) rollBack(ctx context.Context) error {
 		newNode = "the new node was kept for a job of yours"
 	}
 	story.Say(t.out, time.Now(), "passed: the old node takes pods again, no replica has moved, and "+newNode)
+	t.noteDaemonSets(ctx, old.Status.NodeName) // it has had the most time
 	return nil
 }
 

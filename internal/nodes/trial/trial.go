@@ -43,6 +43,8 @@ type Trial struct {
 
 	world *world // nil until the trial runs
 	steps []stepResult
+
+	unreadyDaemons int // how many DaemonSets noteDaemonSets has named
 }
 
 // Plan reads the cluster and returns a trial for a copy of a NodePool. It writes nothing.
