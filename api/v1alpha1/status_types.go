@@ -31,7 +31,7 @@ const (
 	ReasonInvalid = "Invalid"
 	// ReasonConflict: another policy with as many constraints selects the same NodePool.
 	ReasonConflict = "Conflict"
-	// ReasonWriteFailed: the controller cannot write what a rotation needs, for example because of a missing right.
+	// ReasonWriteFailed: the controller cannot read or write what a rotation needs, for example because of a missing right.
 	ReasonWriteFailed = "WriteFailed"
 )
 
@@ -63,7 +63,7 @@ type RotationPolicyStatus struct {
 	// +optional
 	Controller *ControllerSettings `json:"controller,omitempty"`
 
-	// writeFailedNodePools are the NodePools for which the last write has failed. The condition Ready says why.
+	// writeFailedNodePools are the NodePools for which the last write has failed, or reads keep failing. The condition Ready says why.
 	//
 	// +optional
 	WriteFailedNodePools []string `json:"writeFailedNodePools,omitempty"`

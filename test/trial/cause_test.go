@@ -3,6 +3,7 @@ package trial
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -43,21 +44,27 @@ func TestUserLacksRights(t *testing.T) {
 }
 
 func TestControllerLacksARight(t *testing.T) {
-	c := useCluster(t)
-	var role rbacv1.ClusterRole
-	must(t, c.client.Get(t.Context(), client.ObjectKey{Name: lab.ControllerAccount}, &role))
-	reduced := role.DeepCopy()
-	for i, rule := range reduced.Rules {
-		if rule.Resources[0] == "nodes" {
-			reduced.Rules[i].Verbs = []string{"get", "list", "watch"}
-		}
+	for resource, verb := range map[string]string{"nodes": "patch", "pods": "list"} {
+		t.Run(resource, func(t *testing.T) {
+			c := useCluster(t)
+			var role rbacv1.ClusterRole
+			must(t, c.client.Get(t.Context(), client.ObjectKey{Name: lab.ControllerAccount}, &role))
+			reduced := role.DeepCopy()
+			for i, rule := range reduced.Rules {
+				if rule.Resources[0] == resource {
+					reduced.Rules[i].Verbs[slices.Index(rule.Verbs, verb)] = "get"
+				}
+			}
+			run := c.try(t, "", "general-purpose", "--yes")
+			run.readUntil("the controller has written the status") // it would not start without the right
+			must(t, c.client.Update(t.Context(), reduced))
+			defer func() {
+				reduced.Rules = role.Rules
+				must(t, c.client.Update(context.Background(), reduced))
+			}()
+			run.expect(1, fmt.Sprintf(`replace a node +\w+ +failed: a missing right of the controller: .*cannot %s resource %q`, verb, resource), "helm upgrade")
+		})
 	}
-	must(t, c.client.Update(t.Context(), reduced))
-	defer func() {
-		reduced.Rules = role.Rules
-		must(t, c.client.Update(context.Background(), reduced))
-	}()
-	c.try(t, "", "general-purpose", "--yes").expect(1, `replace a node +\w+ +failed: a missing right of the controller: .*cannot patch resource "nodes"`, "helm upgrade")
 }
 
 // refuse returns an admission policy against the pods for which a CEL expression is true.

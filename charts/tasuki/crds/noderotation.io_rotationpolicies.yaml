@@ -829,7 +829,8 @@ spec:
                 type: integer
               writeFailedNodePools:
                 description: writeFailedNodePools are the NodePools for which the
-                  last write has failed. The condition Ready says why.
+                  last write has failed, or reads keep failing. The condition Ready
+                  says why.
                 items:
                   type: string
                 type: array

@@ -106,19 +106,11 @@ func (m *metrics) setGauges(pool string, d rotation.Decision) {
 	if d.Reason.Code == reason.Infeasible { // then nothing starts, whatever the formula says
 		chances = 0
 	}
-	freeze := unixOrZero(g.FreezeUntil)
-	if g.FreezeOpenEnded {
-		freeze = math.Inf(1)
-	}
+	m.setWaitGauges(pool, g)
 	for name, v := range map[string]float64{
-		"candidates":              float64(g.Census.Candidates()),
-		"in_backoff":              float64(g.Census[reason.Backoff]),
 		"in_progress":             float64(g.InProgress),
-		"window_active":           zeroOrOne(g.WindowOpen),
-		"freeze_until_timestamp":  freeze,
 		"age_threshold_seconds":   g.Terms.Threshold.Seconds(),
 		"rotation_chances":        chances,
-		"window_period_seconds":   g.Period.Seconds(),
 		"t_rot_bound_seconds":     g.Terms.TRot.Seconds(),
 		"throughput_capacity":     float64(g.Throughput.Capacity),
 		"t_rot_estimate_seconds":  g.Throughput.TRotEst.Seconds(),
@@ -129,6 +121,26 @@ func (m *metrics) setGauges(pool string, d rotation.Decision) {
 		"oldest_node_age_seconds": g.OldestAge.Seconds(),
 		"workloads_not_recovered": zeroOrOne(g.NotRecovered),
 		"retry_count":             float64(g.Retries),
+	} {
+		m.gauges[name].WithLabelValues(pool).Set(v)
+	}
+}
+
+// setWaitGauges sets the gauges by which alerts notice that due nodes are not replaced.
+func (m *metrics) setWaitGauges(pool string, g rotation.Gauges) {
+	if !g.Governed {
+		return
+	}
+	freeze := unixOrZero(g.FreezeUntil)
+	if g.FreezeOpenEnded {
+		freeze = math.Inf(1)
+	}
+	for name, v := range map[string]float64{
+		"candidates":             float64(g.Census.Candidates()),
+		"in_backoff":             float64(g.Census[reason.Backoff]),
+		"window_active":          zeroOrOne(g.WindowOpen),
+		"freeze_until_timestamp": freeze,
+		"window_period_seconds":  g.Period.Seconds(),
 	} {
 		m.gauges[name].WithLabelValues(pool).Set(v)
 	}

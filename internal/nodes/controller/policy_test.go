@@ -7,7 +7,6 @@ import (
 	"reflect"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -331,8 +330,9 @@ func TestStatusPublishesSettings(t *testing.T) {
 			return c.SubResource(sub).Update(ctx, o, opts...)
 		}}, webPolicy(), pool(nil))
 		settings := &v1alpha1.ControllerSettings{Namespace: "ops", RestartNamespaces: []string{"shop"}}
-		r := &statusReconciler{Client: live, Now: func() time.Time { return now }, Settings: settings, writeErrors: &sync.Map{}}
-		r.writeErrors.Store("web", "forbidden")
+		pools := &PoolReconciler{}
+		pools.lastErrors.Store("web", "forbidden")
+		r := &statusReconciler{Client: live, Now: func() time.Time { return now }, Settings: settings, whyPoolFails: pools.whyPoolFails}
 		for range 3 {
 			if _, err := r.Reconcile(t.Context(), requestFor("web")[0]); err != nil {
 				t.Fatal(err)

@@ -48,6 +48,7 @@ type PoolReconciler struct {
 	firstSweep <-chan struct{} // closed when the sweep of a new leader is over; nil does not wait for it
 	announcer  *announcer
 	lastErrors sync.Map // NodePool name -> why its last plan failed
+	failures   failedPasses
 	turns      turns
 	steps      stepTurns
 	verdicts   keptVerdicts
@@ -66,6 +67,7 @@ func (r *PoolReconciler) Reconcile(ctx context.Context, req reconcile.Request) (
 		}
 	}
 	defer r.turns.endPass(req.Name)
+	defer func() { r.failures.record(req.Name, err, r.Now()) }()
 	now := r.Now()
 	cached, err := r.ObservePool(ctx, cluster.WithoutCopies(r.Client), req.Name, now)
 	if err != nil {
@@ -79,6 +81,10 @@ func (r *PoolReconciler) Reconcile(ctx context.Context, req reconcile.Request) (
 	kept := r.verdicts.of(req.Name, now)
 	if cached.Verdicts = kept.byClaim; len(kept.byClaim) > 0 && !kept.until.IsZero() { // what has started this pass may have outdated them
 		defer func() { result.RequeueAfter = min(result.RequeueAfter, max(nextPassDelay, kept.until.Sub(r.Now()))) }()
+	}
+	if r.failures.lasting(req.Name) != "" { // alerts must not rest on the last good pass, and only the API server can show that the fault is over
+		r.announcer.metrics.setWaitGauges(req.Name, cached.GaugesSoFar(now))
+		return r.reconcileLive(ctx, req.Name, cached.Verdicts)
 	}
 	d := finding.Decide(*cached, now)
 	// In a large pool, the Nodes cost more than the pods that a decision needs. So they are read again only if there is something to write.

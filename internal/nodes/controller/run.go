@@ -141,7 +141,7 @@ func Run(ctx context.Context, config *rest.Config, o Options) error {
 	settings.FromChart = slices.ContainsFunc(replicas, func(p corev1.Pod) bool { return p.Name == host })
 	for _, setup := range []func(ctrl.Manager) error{
 		r.setup,
-		(&statusReconciler{Client: mgr.GetClient(), Now: time.Now, MaxRotations: o.MaxRotations, Settings: settings, writeErrors: &r.lastErrors, evictions: evictions}).setup,
+		(&statusReconciler{Client: mgr.GetClient(), Now: time.Now, MaxRotations: o.MaxRotations, Settings: settings, whyPoolFails: r.whyPoolFails, evictions: evictions}).setup,
 		func(mgr ctrl.Manager) error { return mgr.Add(&sweeper{r, firstSweep}) },
 		func(mgr ctrl.Manager) error { return mgr.Add(r.announcer.history) },
 		func(mgr ctrl.Manager) error {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/equality"
@@ -34,7 +33,7 @@ type statusReconciler struct {
 	Now           func() time.Time
 	MaxRotations  int
 	Settings      *v1alpha1.ControllerSettings
-	writeErrors   *sync.Map      // NodePool name -> why the last plan for it failed
+	whyPoolFails  func(pool string) string
 	evictions     *evictionRight // nil leaves Settings as they are
 	oldDefinition bool           // the API server drops the fields that its CustomResourceDefinition does not have yet
 }
@@ -79,15 +78,15 @@ func (r *statusReconciler) Reconcile(ctx context.Context, req reconcile.Request)
 	return again, client.IgnoreNotFound(err)
 }
 
-// addWriteErrors makes a policy not Ready if the last write for a NodePool that it governs has failed.
+// addWriteErrors makes a policy not Ready if the last write for a NodePool that it governs has failed, or if its reads keep failing.
 func (r *statusReconciler) addWriteErrors(status *v1alpha1.RotationPolicyStatus, p *v1alpha1.RotationPolicy, all []v1alpha1.RotationPolicy, pools []karpv1.NodePool) {
-	if r.writeErrors == nil || !meta.IsStatusConditionTrue(status.Conditions, v1alpha1.ConditionReady) {
+	if r.whyPoolFails == nil || !meta.IsStatusConditionTrue(status.Conditions, v1alpha1.ConditionReady) {
 		return
 	}
 	var failed []string
 	for i := range pools {
 		top := cluster.MostSpecificPolicies(&pools[i], all)
-		if why, ok := r.writeErrors.Load(pools[i].Name); ok && len(top) == 1 && top[0].Name == p.Name {
+		if why := r.whyPoolFails(pools[i].Name); why != "" && len(top) == 1 && top[0].Name == p.Name {
 			failed = append(failed, fmt.Sprintf("NodePool %s: %s", pools[i].Name, why))
 			status.WriteFailedNodePools = append(status.WriteFailedNodePools, pools[i].Name)
 		}

@@ -190,7 +190,7 @@ func Conditions() []Notice {
 		},
 		{
 			Code: "WriteFailed", On: "`Ready` is False",
-			Meaning: "The controller cannot write for a NodePool of this policy. See [writeFailed](#writefailed).",
+			Meaning: "The controller cannot read or write for a NodePool of this policy. See [writeFailed](#writefailed).",
 		},
 		{
 			Code: "NoFindings", On: "any other is True",

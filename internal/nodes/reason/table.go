@@ -216,7 +216,7 @@ var (
 	})
 	WriteFailed = define(Row{
 		Code: "writeFailed", Scope: OfRotation, Lasts: UntilChanged, NeedsPerson: true,
-		Meaning: "The controller cannot write, mostly because a right is missing or a webhook refuses the write. Before a start, it can also be a [refused placeholder](#placeholderrefused). The detail quotes the error. Install the roles of this release, or ask the owner of the webhook.",
+		Meaning: "The controller cannot write, or its reads have failed for 20 seconds. Mostly a right is missing, or a webhook refuses the write. Before a start, it can also be a [refused placeholder](#placeholderrefused). The detail quotes the error. Install the roles of this release, or ask the owner of the webhook.",
 	})
 	Finishing = define(Row{
 		Code: "finishing", Scope: OfRotation,

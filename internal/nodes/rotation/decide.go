@@ -71,6 +71,12 @@ func Decide(s Snapshot, now time.Time) Decision {
 	return d
 }
 
+// GaugesSoFar returns the gauges without further reads. A due node whose pods are not read counts as a candidate.
+func (s *Snapshot) GaugesSoFar(now time.Time) (g Gauges) {
+	s.Ask(func() { g = s.addPoolState(Decision{}, now).Gauges })
+	return g
+}
+
 // addPoolState adds the gauges, the warnings and the step about a missed window.
 func (s *Snapshot) addPoolState(d Decision, now time.Time) Decision {
 	p := s.Governance.Policy
