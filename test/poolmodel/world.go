@@ -137,6 +137,13 @@ func (w *World) WriteStep(st rotation.Step, expected string) (version string, er
 		}
 		return "", nil
 	}
+	if st.Act == rotation.ActEvictPod {
+		if !w.Nodes[st.Facts.Node].Unschedulable {
+			return "", Violation{st, "the successor could start on the old node"}
+		}
+		w.Pods[st.Facts.Node] = slices.DeleteFunc(w.Pods[st.Facts.Node], func(pod *corev1.Pod) bool { return pod.Namespace+"/"+pod.Name == st.On.Name })
+		return "", nil
+	}
 	o := w.FindObject(st.On)
 	switch {
 	case o == nil:

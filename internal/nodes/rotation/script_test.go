@@ -56,7 +56,7 @@ func (r *transcriber) playPolicy(l *line) error {
 	r.Governance = Governance{Policy: p}
 	return errors.Join(
 		l.readDuration("ageThreshold", &p.AgeThreshold), l.readDuration("readyTimeout", &p.ReadyTimeout),
-		l.readDuration("preDrainTimeout", &p.PreDrainTimeout),
+		l.readDuration("preDrainTimeout", &p.PreDrainTimeout), l.readDuration("pace", &p.PaceTimeout),
 		l.readDuration("cooldownAfter", &p.CooldownAfter), l.readDuration("failurePause", &p.FailurePause),
 		l.readDuration("retryBackoff", &p.RetryBackoff), l.readOptionalDuration("verify", "unset", &p.Verify), l.readNumber("maxUnavailable", &p.MaxUnavailable),
 		l.readOptionalDuration("drainEstimate", "unset", &p.DrainEstimate), l.readOptionalDuration("provisioningEstimate", "unset", &p.ProvisioningEstimate),

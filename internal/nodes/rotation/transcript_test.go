@@ -60,6 +60,7 @@ var update = flag.Bool("update", false, "write the transcripts in testdata anew"
 //   - N-214, N-215: an-expired-node-does-not-go.
 //   - N-112: governance-lost-and-the-controller-dies.
 //   - N-113: unusable-policy.
+//   - N-280 to N-286: those that begin with a-pace.
 func TestTranscripts(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.txtar")
 	if err != nil || len(files) == 0 {
@@ -117,6 +118,7 @@ type transcriber struct {
 	last   Decision
 	stale  *Snapshot
 	writes int
+	owners []*owner
 }
 
 // transcribe plays a script and returns its transcript.
@@ -294,6 +296,7 @@ func (r *transcriber) playLine(l *line) error {
 		"cordon":   r.playOnNode(func(n *Node) { n.Unschedulable = true }),
 		"uncordon": r.playOnNode(func(n *Node) { n.Unschedulable = false }),
 		"annotate": r.playAnnotate, "unannotate": r.playUnannotate, "placeholder": r.playPlaceholder,
+		"replicas": r.playReplicas, "successor": r.playSuccessor, "start": r.playStart, "up": r.playOnPod(true), "down": r.playOnPod(false),
 		"remember": r.playRemember, "decide": r.playDecide, "act": r.playAct, "show": r.playShow,
 	}
 	play, ok := verbs[l.verb]
@@ -303,6 +306,7 @@ func (r *transcriber) playLine(l *line) error {
 	if err := play(l); err != nil {
 		return err
 	}
+	r.runOwners()
 	return l.checkAllUsed()
 }
 
@@ -435,6 +439,8 @@ func (r *transcriber) printDetails(st Step) {
 		r.printf("    success: surge %s %s, waited %s; drained in %s", f.SurgeNode, f.SurgePath, f.SurgeWait, f.Drain)
 	case f.Outcome == Gone:
 		r.printf("    expired")
+	case st.Act == ActMarkDraining && f.Unpaced != "":
+		r.printf("    no time for: %s", f.Unpaced)
 	case st.Act == ActDeleteNodeClaim && f.Hooks != "":
 		r.printf("    despite the hooks: %s", f.Hooks)
 	case st.Act == ActReleaseAnchor && f.Reason != "":
