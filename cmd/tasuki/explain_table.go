@@ -11,6 +11,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/human"
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 // writeExplanation writes an explanation for people, with the times and durations of a plan.
@@ -147,7 +148,7 @@ type wallClock struct {
 
 // format returns a time. It has its offset to UTC if the clocks change between now and then.
 func (c wallClock) format(t time.Time) string {
-	_, layout := describeZone(c.zone, rotation.EarlierOf(c.now, t), rotation.LaterOf(c.now, t))
+	_, layout := describeZone(c.zone, times.EarlierOf(c.now, t), times.LaterOf(c.now, t))
 	return t.In(c.zone).Format(layout)
 }
 

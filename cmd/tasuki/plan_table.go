@@ -12,6 +12,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/report"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 // writePlans writes plans for people: the verdict, what needs a person, the schedules, and then the formulas.
@@ -66,7 +67,7 @@ func writeSchedule(out io.Writer, p report.Plan, from, to time.Time) {
 		printf(out, "  Frozen until %s\n", p.FrozenUntil.In(p.Zone).Format("Mon 2006-01-02 15:04 -07:00"))
 	}
 	for _, t := range p.Turns {
-		to = rotation.LaterOf(to, t.Deadline)
+		to = times.LaterOf(to, t.Deadline)
 	}
 	zone, layout := describeZone(p.Zone, from, to)
 	printf(out, "  Times are those of %s\n", zone)

@@ -16,6 +16,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/human"
 	"github.com/tasuki-io/tasuki/internal/nodes/controller"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 func newRotatePoolCommand() *cobra.Command {
@@ -84,7 +85,7 @@ func (r *poolRequest) run(cmd *cobra.Command, cluster *clusterFlags) error {
 	printf(out, "NodePool %s: rotate-requested %s for %s, by %s; %d were requested or leaving already\n", r.pool, r.request, human.Count(len(r.written), "node"), r.user, len(r.under))
 	if len(r.written)+len(r.under) > 0 {
 		printf(out, "See when each one goes: %s plan %s\n", programName, r.pool)
-		flags := "--created-before " + rotation.FormatTime(r.before)
+		flags := "--created-before " + times.FormatTime(r.before)
 		if r.request == rotation.RequestNow {
 			flags = "--now " + flags
 		}

@@ -16,6 +16,7 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 var (
@@ -82,7 +83,7 @@ func (a *adversePool) skipRamp() {
 	pool := &karpv1.NodePool{}
 	pool.Name = a.nodes.Name()
 	patch := fmt.Appendf(nil, `{"metadata": {"annotations": {%q: "3", %q: %q}}}`,
-		rotation.AnnotationSuccesses, rotation.AnnotationLastRotation, rotation.FormatTime(time.Now()))
+		rotation.AnnotationSuccesses, rotation.AnnotationLastRotation, times.FormatTime(time.Now()))
 	must(a.b, a.client.Patch(a.b.Context(), pool, client.RawPatch(types.MergePatchType, patch)))
 }
 

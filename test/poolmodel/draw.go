@@ -14,6 +14,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 // DrawWorld draws a pool in any state, reached or unreachable: what a person with kubectl,
@@ -81,7 +82,7 @@ func DrawStamps(t *rapid.T, now time.Time, keys ...string) map[string]string {
 	for _, k := range keys {
 		switch rapid.IntRange(0, 6).Draw(t, shortKey(k)) {
 		case 0, 1:
-			a[k] = rotation.FormatTime(now.Add(time.Duration(rapid.IntRange(-300, 60).Draw(t, shortKey(k)+" minutes")) * time.Minute))
+			a[k] = times.FormatTime(now.Add(time.Duration(rapid.IntRange(-300, 60).Draw(t, shortKey(k)+" minutes")) * time.Minute))
 		case 2:
 			a[k] = rapid.SampledFrom([]string{"", "noon", "2026-06-10"}).Draw(t, shortKey(k)+" nonsense")
 		}
@@ -205,7 +206,7 @@ func drawAnchor(t *rapid.T, w *World) {
 	w.AnnotatePool(rotation.AnnotationActive, active)
 	if rapid.IntRange(0, 3).Draw(t, "mirror") == 0 {
 		EditAnnotations(&w.NodePool.Annotations, map[string]string{
-			rotation.AnnotationActiveState: rotation.StateDraining, rotation.AnnotationDrainingAt: rotation.FormatTime(w.Now.Add(-time.Minute)), rotation.AnnotationSurgeWait: "40s", rotation.AnnotationSurgePath: rotation.PathAbsorbed,
+			rotation.AnnotationActiveState: rotation.StateDraining, rotation.AnnotationDrainingAt: times.FormatTime(w.Now.Add(-time.Minute)), rotation.AnnotationSurgeWait: "40s", rotation.AnnotationSurgePath: rotation.PathAbsorbed,
 		}, nil)
 	}
 	if rapid.IntRange(0, 5).Draw(t, "mode") == 0 {

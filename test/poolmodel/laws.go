@@ -10,6 +10,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/terms"
 )
 
 // violatedLaw returns the law of a rotation that the step would break now, or "".
@@ -82,7 +83,7 @@ func (w *World) onlyDrainIsOverdue() bool {
 	if len(all) != 1 || all[0].Old == nil || all[0].Old.Deleting.IsZero() {
 		return false
 	}
-	return w.Now.Sub(all[0].Old.Deleting) >= min(rotation.LongestDrain(all[0].Old.GracePeriod), rotation.LongestDrain(nil))
+	return w.Now.Sub(all[0].Old.Deleting) >= min(terms.LongestDrain(all[0].Old.GracePeriod), terms.LongestDrain(nil))
 }
 
 // waitsForHooks reports whether a hook forbids the drain of a NodeClaim (N-190, N-192).

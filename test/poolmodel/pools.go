@@ -13,6 +13,8 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/terms"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	"github.com/tasuki-io/tasuki/internal/window"
 )
 
@@ -22,8 +24,8 @@ const Day = 24 * time.Hour
 // 02:00-06:00 Asia/Tokyo".
 func NewPolicy(from time.Time, windows ...string) (*rotation.Policy, error) {
 	p := &rotation.Policy{
-		Name: "nightly", MinChances: 2,
-		ReadyTimeout: 15 * time.Minute, CooldownAfter: 10 * time.Minute, FailurePause: 10 * time.Minute, RetryBackoff: 30 * time.Minute, PreDrainTimeout: 10 * time.Minute,
+		Name: "nightly", PreDrainTimeout: 10 * time.Minute,
+		Settings: terms.Settings{MinChances: 2, ReadyTimeout: 15 * time.Minute, CooldownAfter: 10 * time.Minute, FailurePause: 10 * time.Minute, RetryBackoff: 30 * time.Minute},
 		Required: []string{corev1.LabelTopologyZone, corev1.LabelArchStable, "karpenter.sh/capacity-type"},
 	}
 	var rules []window.Rule
@@ -182,13 +184,13 @@ func (w *World) AnnotateClaim(name string, pairs ...string) {
 
 // MarkFailed marks a NodeClaim whose first attempt failed at this instant.
 func (w *World) MarkFailed(claim string, at time.Time) {
-	w.AnnotateClaim(claim, rotation.AnnotationState, rotation.StateFailed, rotation.AnnotationFailedAt, rotation.FormatTime(at), rotation.AnnotationRetryCount, "1")
+	w.AnnotateClaim(claim, rotation.AnnotationState, rotation.StateFailed, rotation.AnnotationFailedAt, times.FormatTime(at), rotation.AnnotationRetryCount, "1")
 }
 
 // BeginAttempt marks the first NodeClaim as being rotated and waiting for its surge node.
 func (w *World) BeginAttempt() {
 	w.AnnotatePool(rotation.AnnotationActive, "blue-00000")
-	w.AnnotateClaim("blue-00000", rotation.AnnotationState, rotation.StatePending, rotation.AnnotationStartedAt, rotation.FormatTime(w.Now))
+	w.AnnotateClaim("blue-00000", rotation.AnnotationState, rotation.StatePending, rotation.AnnotationStartedAt, times.FormatTime(w.Now))
 	w.ChangeNode("node-00000", func(n *rotation.Node) {
 		n.Unschedulable = true
 		n.Annotations = map[string]string{

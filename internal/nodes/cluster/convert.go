@@ -17,6 +17,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 func identify(kind rotation.Kind, o client.Object) rotation.Object {
@@ -150,7 +151,7 @@ func NodeClaimFrom(c *karpv1.NodeClaim) rotation.NodeClaim {
 			out.Ready, out.ReadySince = cond.Status == "True", cond.LastTransitionTime.Time
 		}
 		if cond.Type == karpv1.ConditionTypeInstanceTerminating && cond.Status == metav1.ConditionTrue {
-			out.Terminating = rotation.LaterOf(cond.LastTransitionTime.Time, out.Deleting)
+			out.Terminating = times.LaterOf(cond.LastTransitionTime.Time, out.Deleting)
 		}
 	}
 	return out
@@ -160,7 +161,7 @@ func NodeClaimFrom(c *karpv1.NodeClaim) rotation.NodeClaim {
 func driftedSince(c *karpv1.NodeClaim) time.Time {
 	for _, cond := range c.Status.Conditions {
 		if cond.Type == karpv1.ConditionTypeDrifted && cond.Status == metav1.ConditionTrue {
-			return rotation.LaterOf(cond.LastTransitionTime.Time, c.CreationTimestamp.Time)
+			return times.LaterOf(cond.LastTransitionTime.Time, c.CreationTimestamp.Time)
 		}
 	}
 	return time.Time{}

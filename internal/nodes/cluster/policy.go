@@ -13,6 +13,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/terms"
 	"github.com/tasuki-io/tasuki/internal/window"
 )
 
@@ -74,17 +75,18 @@ func PolicyNames(policies []*v1alpha1.RotationPolicy) []string {
 func ReadPolicy(p *v1alpha1.RotationPolicy, now time.Time) *rotation.Policy {
 	s := p.Spec.Surge
 	out := &rotation.Policy{
-		Name:          p.Name,
-		MinChances:    int(p.Spec.MinRotationChances),
-		ReadyTimeout:  s.ReadyTimeout.Duration,
-		CooldownAfter: s.CooldownAfter.Duration,
-		FailurePause:  max(10*time.Minute, s.CooldownAfter.Duration),
-		RetryBackoff:  s.RetryBackoff.Duration,
+		Name: p.Name,
+		Settings: terms.Settings{
+			MinChances:    int(p.Spec.MinRotationChances),
+			ReadyTimeout:  s.ReadyTimeout.Duration,
+			CooldownAfter: s.CooldownAfter.Duration,
+			FailurePause:  max(10*time.Minute, s.CooldownAfter.Duration),
+			RetryBackoff:  s.RetryBackoff.Duration,
 
-		DrainEstimate:        durationOrNil(s.DrainEstimate),
-		ProvisioningEstimate: durationOrNil(s.ProvisioningEstimate),
-
-		ReplaceDrifted:        slices.Contains(p.Spec.Reasons, v1alpha1.ReasonDrift),
+			DrainEstimate:        durationOrNil(s.DrainEstimate),
+			ProvisioningEstimate: durationOrNil(s.ProvisioningEstimate),
+			ReplaceDrifted:       slices.Contains(p.Spec.Reasons, v1alpha1.ReasonDrift),
+		},
 		PreDrainTimeout:       s.PreDrainTimeout.Duration,
 		DrainDespiteHooks:     s.OnPreDrainTimeout == v1alpha1.TimeoutDrain,
 		Surgeless:             s.Mode == v1alpha1.SurgeNever,

@@ -18,6 +18,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 // readWorkloads adds the workloads that a rotation has to leave as it found them.
@@ -80,7 +81,7 @@ func (r *Observer) countPods(ctx context.Context, workloads []pods.Workload, nam
 			return
 		}
 		w, why := &workloads[i], "its node is gone"
-		owners[i], w.Youngest = metav1.GetControllerOf(pod), rotation.LaterOf(w.Youngest, pod.CreationTimestamp.Time)
+		owners[i], w.Youngest = metav1.GetControllerOf(pod), times.LaterOf(w.Youngest, pod.CreationTimestamp.Time)
 		if w.Replicas++; !pods.IsReady(pod) {
 			why, w.Down = pods.WhyNotReady(pod), r.appendDown(ctx, w.Down, pod)
 		} else if !r.hasOutlivedNode(ctx, pod) {

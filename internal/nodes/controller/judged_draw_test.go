@@ -14,6 +14,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 // judgedWindows are short, so that the order and the size of groups decide which nodes get a turn.
@@ -81,7 +82,7 @@ func (j *judged) drawPool(r *rand.Rand, name string) (nodes []string) {
 	template.TerminationGracePeriod = oneOf(r, &metav1.Duration{Duration: time.Hour}, &metav1.Duration{Duration: time.Hour}, &metav1.Duration{Duration: 24 * time.Hour}, nil)
 	switch r.IntN(16) {
 	case 0:
-		p.Annotations = map[string]string{rotation.AnnotationFreeze: rotation.FormatTime(start.Add(time.Duration(r.IntN(10*24)) * time.Hour))}
+		p.Annotations = map[string]string{rotation.AnnotationFreeze: times.FormatTime(start.Add(time.Duration(r.IntN(10*24)) * time.Hour))}
 	case 1:
 		p.Annotations = map[string]string{rotation.AnnotationNotRecovered: "a workload is down"}
 	case 2:

@@ -23,6 +23,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 // How long things take in a judged cluster. A launch and a drain take as long as a plan assumes without estimates.
@@ -267,11 +268,11 @@ func (j *judged) work() (next time.Time) {
 		do()
 	}
 	for _, e := range j.events {
-		next = rotation.EarlierOf(next, e.at)
+		next = times.EarlierOf(next, e.at)
 	}
 	for _, o := range j.api.objects[simClaims] {
 		if deadline, expires := deadlineOf(o.(*karpv1.NodeClaim)); expires && o.GetDeletionTimestamp() == nil {
-			next = rotation.EarlierOf(next, deadline)
+			next = times.EarlierOf(next, deadline)
 		}
 	}
 	return next
@@ -300,15 +301,15 @@ func (j *judged) play(t *testing.T, to time.Time) {
 			if changed || !wake[name].IsZero() && !wake[name].After(j.api.now) {
 				wake[name] = j.pass(ctx, t, r, name)
 			} else if seenAll != written {
-				wake[name] = rotation.EarlierOf(wake[name], j.api.now.Add(idleInterval))
+				wake[name] = times.EarlierOf(wake[name], j.api.now.Add(idleInterval))
 			}
-			next = rotation.EarlierOf(next, wake[name])
+			next = times.EarlierOf(next, wake[name])
 		}
 		if seenAll = j.api.rv; j.api.rv != written {
 			seen = -1
 			continue
 		}
-		j.api.now = rotation.EarlierOf(next, to)
+		j.api.now = times.EarlierOf(next, to)
 	}
 }
 

@@ -21,6 +21,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/terms"
 	"github.com/tasuki-io/tasuki/internal/reference"
 )
 
@@ -30,7 +31,7 @@ func TestMetricsOfAPool(t *testing.T) {
 	d := rotation.Decision{Gauges: rotation.Gauges{
 		Governed: true, InProgress: 1, WindowOpen: true, DrainStuck: true, FreezeUntil: now, NextDeadline: now, NotRecovered: true, Retries: 3, ShortLead: 4, Period: 5 * time.Second, OldestAge: 12 * time.Second,
 		Census:     rotation.Census{reason.Eligible: 1, reason.Backoff: 2, reason.NotDue: 9},
-		Terms:      rotation.Terms{Threshold: 6 * time.Second, Chances: 7, TRot: 8 * time.Second},
+		Terms:      terms.Terms{Threshold: 6 * time.Second, Chances: 7, TRot: 8 * time.Second},
 		Throughput: rotation.Throughput{Capacity: 10, TRotEst: 11 * time.Second},
 	}}
 	m.setGauges("web", d)

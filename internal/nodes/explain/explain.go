@@ -13,6 +13,8 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/terms"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	"github.com/tasuki-io/tasuki/internal/window"
 )
 
@@ -101,7 +103,7 @@ func reasonsForPool(s *rotation.Snapshot, p *rotation.Policy, now time.Time) []r
 	c := nextCandidate(s, p, now)
 	if v.Census[reason.Eligible] == 0 {
 		r := s.WhyNoCandidate(p, v, now)
-		r.Until = rotation.EarlierOf(r.Until, v.Next)
+		r.Until = times.EarlierOf(r.Until, v.Next)
 		r.Message += waitAdvice(s, p, v.FirstHeldUp(), now)
 		if c != nil && r.Code == reason.NoCandidate {
 			r.Numbers = ageNumbers(p, c, now)
@@ -192,9 +194,9 @@ func withNumbers(s *rotation.Snapshot, p *rotation.Policy, r rotation.Reason, no
 		if next, ok := p.Windows.Next(r.Until.Add(-1)); ok && !r.Until.IsZero() {
 			end := "further notice"
 			if !next.End.IsZero() {
-				end = rotation.FormatTime(next.End)
+				end = times.FormatTime(next.End)
 			}
-			r.Numbers = []rotation.NamedValue{{Name: "next window", Value: rotation.FormatTime(next.Start) + " until " + end}}
+			r.Numbers = []rotation.NamedValue{{Name: "next window", Value: times.FormatTime(next.Start) + " until " + end}}
 		}
 		if r.Message == "" {
 			r.Message = "no window opens in the next 400 days"
@@ -218,9 +220,9 @@ func urgency(s *rotation.Snapshot, p *rotation.Policy, now time.Time) string {
 	if p == nil || c == nil {
 		return ""
 	}
-	text := fmt.Sprintf("; Karpenter deletes NodeClaim %s at %s", c.Name, rotation.FormatTime(c.Deadline()))
-	if last, _ := p.LastChance(c, now); now.Before(last) {
-		return text + ": to replace it before, unfreeze by " + rotation.FormatTime(last)
+	text := fmt.Sprintf("; Karpenter deletes NodeClaim %s at %s", c.Name, times.FormatTime(c.Deadline()))
+	if last, _ := p.LastChance(c.Life(), now); now.Before(last) {
+		return text + ": to replace it before, unfreeze by " + times.FormatTime(last)
 	}
 	return text + ", and no window opens before that"
 }
@@ -230,17 +232,17 @@ func standingReason(s *rotation.Snapshot, p *rotation.Policy, c *rotation.NodeCl
 	r := rotation.Reason{Code: standing, Until: changes}
 	switch standing {
 	case reason.NotDue:
-		r.Message = fmt.Sprintf("it is %s old, and due past %s", now.Sub(c.Created).Truncate(time.Second), p.TermsOf(c).Threshold)
+		r.Message = fmt.Sprintf("it is %s old, and due past %s", now.Sub(c.Created).Truncate(time.Second), p.TermsOf(c.Life()).Threshold)
 		r.Numbers = ageNumbers(p, c, now)
 	case reason.Backoff:
 		failed, _ := c.FailedAt().Past(now) // with an error the standing would be Unreadable
-		r.Message = fmt.Sprintf("attempt %d failed at %s, and the next one may start at %s", c.RetryCount(), rotation.FormatTime(failed), rotation.FormatTime(changes))
+		r.Message = fmt.Sprintf("attempt %d failed at %s, and the next one may start at %s", c.RetryCount(), times.FormatTime(failed), times.FormatTime(changes))
 		if why := c.LastError(); why != "" {
 			r.Message += "; it failed because " + why
 		}
 		r.Numbers = []rotation.NamedValue{
-			{Name: "failed-at", Value: rotation.FormatTime(failed)}, {Name: "retry-count", Value: strconv.Itoa(c.RetryCount())},
-			{Name: "backoff", Value: changes.Sub(failed).String(), Formula: fmt.Sprintf("retryBackoff %s, doubled with each failure to at most %d times, within the window", p.RetryBackoff, 1<<(rotation.BackoffSteps-1))},
+			{Name: "failed-at", Value: times.FormatTime(failed)}, {Name: "retry-count", Value: strconv.Itoa(c.RetryCount())},
+			{Name: "backoff", Value: changes.Sub(failed).String(), Formula: fmt.Sprintf("retryBackoff %s, doubled with each failure to at most %d times, within the window", p.RetryBackoff, 1<<(terms.BackoffSteps-1))},
 		}
 	case reason.Never, reason.Expired:
 		r.Message = rotation.NeverRotated[standing]
@@ -252,7 +254,7 @@ func standingReason(s *rotation.Snapshot, p *rotation.Policy, c *rotation.NodeCl
 	case reason.OptedOut:
 		r.Message = fmt.Sprintf("Node %s carries %s=true, which somebody has put there", c.NodeName, rotation.AnnotationDoNotDisrupt)
 	case reason.Deleting:
-		r.Message = "it is being deleted since " + rotation.FormatTime(c.Deleting) + deletionBlockers(s, p, c, now)
+		r.Message = "it is being deleted since " + times.FormatTime(c.Deleting) + deletionBlockers(s, p, c, now)
 	case reason.InFlight:
 		r.Message = "it is in state " + c.RotationState() + " without a rotation that owns it: the controller's next pass fails the attempt"
 	case reason.DrainBlocked, reason.WorkloadAtRisk:
@@ -272,7 +274,7 @@ func deletionBlockers(s *rotation.Snapshot, p *rotation.Policy, c *rotation.Node
 	if len(blockers) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("; %s; from %s on, it holds up only nodes that share a workload or a budget with it", rotation.JoinBlockers(blockers), rotation.FormatTime(p.StuckFrom(c)))
+	return fmt.Sprintf("; %s; from %s on, it holds up only nodes that share a workload or a budget with it", rotation.JoinBlockers(blockers), times.FormatTime(p.StuckFrom(c)))
 }
 
 // waitAdvice recommends waitForPods if a cordon may free the node of c, which may be nil (N-212).
@@ -285,15 +287,15 @@ func waitAdvice(s *rotation.Snapshot, p *rotation.Policy, c *rotation.NodeClaim,
 
 // ageNumbers returns the age of a NodeClaim and the age from which it is due.
 func ageNumbers(p *rotation.Policy, c *rotation.NodeClaim, now time.Time) []rotation.NamedValue {
-	due, rotates := p.DueAfter(c)
+	due, rotates := p.DueAfter(c.Life())
 	if !rotates {
 		return nil
 	}
-	t := p.TermsOf(c)
+	t := p.TermsOf(c.Life())
 	return []rotation.NamedValue{
 		{Name: "age of " + c.Name, Value: now.Sub(c.Created).Truncate(time.Second).String()},
 		{Name: "ageThreshold (A)", Value: t.Threshold.String(), Formula: finding.ThresholdFormula(p, c.ExpireAfter, t)},
-		{Name: "due past", Value: rotation.FormatTime(due)},
+		{Name: "due past", Value: times.FormatTime(due)},
 	}
 }
 
@@ -337,9 +339,9 @@ const maxWindowsInOutlook = 3
 
 func outlook(s *rotation.Snapshot, p *rotation.Policy, c *rotation.NodeClaim, reasons []rotation.Reason, now time.Time) *Outlook {
 	o := &Outlook{NodeClaim: c.Name, Node: c.NodeName, Created: c.Created, Drifted: c.Drifted, Windows: []Window{}}
-	t := p.TermsOf(c)
+	t := p.TermsOf(c.Life())
 	starts := p.CanStart(s.NodePool)
-	if due, rotates := p.DueAfter(c); rotates && starts {
+	if due, rotates := p.DueAfter(c.Life()); rotates && starts {
 		o.Due = due
 	}
 	if !t.Expires {
@@ -347,10 +349,10 @@ func outlook(s *rotation.Snapshot, p *rotation.Policy, c *rotation.NodeClaim, re
 	}
 	o.Deadline = c.Deadline()
 	o.Latest = o.Deadline.Add(-t.TRot)
-	from := rotation.LaterOf(now, o.Due)
+	from := times.LaterOf(now, o.Due)
 	for _, r := range reasons {
 		if r.Code != reason.OutOfWindow {
-			from = rotation.LaterOf(from, r.Until.Truncate(time.Second)) // NotDue ends a nanosecond after Due
+			from = times.LaterOf(from, r.Until.Truncate(time.Second)) // NotDue ends a nanosecond after Due
 		}
 	}
 	if c.Deleting.IsZero() && starts {
@@ -363,7 +365,7 @@ func outlook(s *rotation.Snapshot, p *rotation.Policy, c *rotation.NodeClaim, re
 			o.Chances = max(0, int(o.Latest.Sub(from)/window.Tick))
 		}
 	}
-	for _, r := range forecast.Forecast(*s, now, rotation.LaterOf(now, o.Deadline).Add(time.Second)) {
+	for _, r := range forecast.Forecast(*s, now, times.LaterOf(now, o.Deadline).Add(time.Second)) {
 		if r.NodeClaim != c.Name {
 			continue
 		}
@@ -388,7 +390,7 @@ type HeldUpNode struct {
 func HeldUpNodes(s rotation.Snapshot, now, to time.Time) []HeldUpNode {
 	held := []HeldUpNode{}
 	for _, c := range slices.SortedFunc(slices.Values(s.NodeClaims), func(a, b rotation.NodeClaim) int { return rotation.CompareDeadlines(&a, &b) }) {
-		due, rotates := s.Governance.Policy.DueAfter(&c)
+		due, rotates := s.Governance.Policy.DueAfter(c.Life())
 		if !rotates || due.After(to) || !c.Deleting.IsZero() {
 			continue
 		}
@@ -519,5 +521,5 @@ func describeDeadline(c *rotation.NodeClaim) string {
 	if c.ExpireAfter == nil {
 		return "no deadline"
 	}
-	return "the deadline " + rotation.FormatTime(c.Deadline())
+	return "the deadline " + times.FormatTime(c.Deadline())
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
 
@@ -27,7 +28,7 @@ func TestExplainReasons(t *testing.T) {
 			EditAnnotations(&w.ClaimNamed("old").Annotations, AnnotationsOf(pairs...), nil)
 		}
 	}
-	ago := func(d time.Duration) string { return FormatTime(ParseTime(t, "2026-06-13T02:00:00Z").Add(-d)) }
+	ago := func(d time.Duration) string { return times.FormatTime(ParseTime(t, "2026-06-13T02:00:00Z").Add(-d)) }
 	for _, tt := range []struct {
 		name   string
 		of     string // the NodeClaim, or the pool
@@ -129,7 +130,7 @@ due past: 2026-06-15T10:43:00Z ()`)
 	w.Now = ParseTime(t, "2026-06-13T02:00:00Z")
 	w.NodePool.Limits, w.NodePool.InUse = ResourceList("nodes", "2"), ResourceList("nodes", "2")
 	expect("", "resource: nodes ()\nwanted for old: 1 ()\nremaining: 0 (limit 2 - in use 2)")
-	w.AnnotatePool(AnnotationLastRotation, FormatTime(w.Now))
+	w.AnnotatePool(AnnotationLastRotation, times.FormatTime(w.Now))
 	expect("", "last-rotation-at: 2026-06-13T02:00:00Z ()\ncooldownAfter: 10m0s ()")
 	w.AnnotatePool(AnnotationFreeze, "2026-06-14T00:00:00Z")
 	expect("", "freeze: 2026-06-14T00:00:00Z ()")
@@ -225,7 +226,7 @@ func TestExplainSurge(t *testing.T) {
 
 	x := answer("blue-a", Evidence{})
 	f := x.Rotation
-	if x.Code != "awaitingSurge" || f == nil || f.Phase != PhaseSurge || FormatTime(f.Since) != "2026-06-10T02:00:00Z" || FormatTime(f.Until) != "2026-06-10T02:15:00Z" {
+	if x.Code != "awaitingSurge" || f == nil || f.Phase != PhaseSurge || times.FormatTime(f.Since) != "2026-06-10T02:00:00Z" || times.FormatTime(f.Until) != "2026-06-10T02:15:00Z" {
 		t.Fatalf("%s, %+v", x.Code, f)
 	}
 	for _, want := range []string{"0/2 nodes are available", "Karpenter has created no NodeClaim since 2026-06-10T02:00:00Z"} {
@@ -277,7 +278,7 @@ func TestExplainDrain(t *testing.T) {
 				w.Now = ParseTime(t, "2026-06-10T02:00:40Z").Add(after)
 				x := Explain(w.CopySnapshot(), "blue-a", Evidence{}, w.Now)
 				f := x.Rotation
-				if x.Code != "awaitingDrain" || f == nil || f.Phase != PhaseDrain || FormatTime(f.Since) != "2026-06-10T02:00:40Z" || formatTimeOr(f.Until, "") != tt.until || FormatTime(f.StuckAt) != tt.stuck {
+				if x.Code != "awaitingDrain" || f == nil || f.Phase != PhaseDrain || times.FormatTime(f.Since) != "2026-06-10T02:00:40Z" || formatTimeOr(f.Until, "") != tt.until || times.FormatTime(f.StuckAt) != tt.stuck {
 					t.Fatalf("after %s: %s, %+v", after, x.Code, f)
 				}
 				if len(f.Blockers) != 1 || f.Blockers[0].Kind != "PodDisruptionBudget" || f.Blockers[0].Name != "default/web" {
@@ -323,16 +324,16 @@ func TestExplainEndOfDrain(t *testing.T) {
 func TestSummarize(t *testing.T) {
 	w := PoolOutsideWindow(t)
 	o := Summarize(w.CopySnapshot(), Evidence{}, w.Now)
-	if o.WindowOpen || FormatTime(o.Window.Start) != "2026-06-13T02:00:00Z" || o.Last != nil || FormatTime(o.Wake) != "2026-06-13T02:00:00Z" || o.Census[reason.Eligible] != 1 {
+	if o.WindowOpen || times.FormatTime(o.Window.Start) != "2026-06-13T02:00:00Z" || o.Last != nil || times.FormatTime(o.Wake) != "2026-06-13T02:00:00Z" || o.Census[reason.Eligible] != 1 {
 		t.Errorf("%+v", o)
 	}
 	w.AnnotatePool(AnnotationLastRotation, "2026-06-06T03:00:00Z")
 	w.AnnotatePool(AnnotationLastFailure, "2026-06-10T03:00:00Z")
-	if l := Summarize(w.CopySnapshot(), Evidence{}, w.Now).Last; l == nil || l.Outcome != Failure || FormatTime(l.At) != "2026-06-10T03:00:00Z" {
+	if l := Summarize(w.CopySnapshot(), Evidence{}, w.Now).Last; l == nil || l.Outcome != Failure || times.FormatTime(l.At) != "2026-06-10T03:00:00Z" {
 		t.Errorf("last %+v", l)
 	}
 	w.Now = ParseTime(t, "2026-06-13T02:00:00Z")
-	if o := Summarize(w.CopySnapshot(), Evidence{}, w.Now); !o.WindowOpen || FormatTime(o.Window.End) != "2026-06-13T06:00:00Z" || o.Reason != "eligible" {
+	if o := Summarize(w.CopySnapshot(), Evidence{}, w.Now); !o.WindowOpen || times.FormatTime(o.Window.End) != "2026-06-13T06:00:00Z" || o.Reason != "eligible" {
 		t.Errorf("%+v", o)
 	}
 	w.Governance = Governance{}
@@ -345,7 +346,7 @@ func formatTimeOr(t time.Time, otherwise string) string {
 	if t.IsZero() {
 		return otherwise
 	}
-	return FormatTime(t)
+	return times.FormatTime(t)
 }
 
 // TestExplainGroup shows that an explanation has every rotation under way, and says why another node does not join them.

@@ -10,6 +10,8 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/terms"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 // Progress tells people how far a Rotation has come. The comments of the fields that are
@@ -148,7 +150,7 @@ func (r *Progress) describeSurge(of *rotation.Underway, e Evidence, now time.Tim
 		}
 	}
 	if !launched && pod.NodeName == "" {
-		why := "Karpenter has created no NodeClaim since " + rotation.FormatTime(r.Since)
+		why := "Karpenter has created no NodeClaim since " + times.FormatTime(r.Since)
 		if pod.Launch != "" {
 			why += ": " + pod.Launch
 		}
@@ -180,7 +182,7 @@ func (r *Progress) describeDrain(of *rotation.Underway, e Evidence, now time.Tim
 		}
 		return
 	}
-	r.StuckAt = c.Deleting.Add(rotation.LongestDrain(c.GracePeriod))
+	r.StuckAt = c.Deleting.Add(terms.LongestDrain(c.GracePeriod))
 	if c.GracePeriod != nil {
 		r.Until = c.Deleting.Add(*c.GracePeriod)
 	}
@@ -209,7 +211,7 @@ func (r *Progress) reason(d rotation.Decision) rotation.Reason {
 	case !d.Reason.Applies():
 		out.Code = reason.Finishing
 	case d.Reason.Code == reason.Frozen, d.Reason.Code == reason.DisruptionBudget:
-		out.Message = fmt.Sprintf("%s; the surge is held, and given up at %s", d.Reason.Message, rotation.FormatTime(r.Until))
+		out.Message = fmt.Sprintf("%s; the surge is held, and given up at %s", d.Reason.Message, times.FormatTime(r.Until))
 	}
 	if r.Phase == rotation.PhaseVerify && !r.Until.IsZero() {
 		out.Message += "; if they do not recover by then, tasuki freezes the pool"

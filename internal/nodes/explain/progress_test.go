@@ -9,17 +9,19 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/terms"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 // TestProgress shows that the phase follows from the decision, and its start from the annotations.
 func TestProgress(t *testing.T) {
 	at := time.Date(2026, 6, 10, 2, 0, 0, 0, time.UTC)
 	now := at.Add(time.Hour)
-	started := map[string]string{AnnotationState: StatePending, AnnotationStartedAt: FormatTime(at), AnnotationSurgeClaim: "b"}
+	started := map[string]string{AnnotationState: StatePending, AnnotationStartedAt: times.FormatTime(at), AnnotationSurgeClaim: "b"}
 	unreadable := map[string]string{AnnotationState: StatePending, AnnotationStartedAt: "noon"}
 	anchor := map[string]string{AnnotationActive: "a"}
-	draining := map[string]string{AnnotationActive: "a", AnnotationActiveState: StateDraining, AnnotationDrainingAt: FormatTime(at)}
-	fallback := map[string]string{AnnotationActive: "a", AnnotationActiveState: StateDraining, AnnotationDrainingAt: FormatTime(at), AnnotationMode: ModeFallback}
+	draining := map[string]string{AnnotationActive: "a", AnnotationActiveState: StateDraining, AnnotationDrainingAt: times.FormatTime(at)}
+	fallback := map[string]string{AnnotationActive: "a", AnnotationActiveState: StateDraining, AnnotationDrainingAt: times.FormatTime(at), AnnotationMode: ModeFallback}
 	for name, c := range map[string]struct {
 		pool, claim map[string]string
 		reason      Code
@@ -34,7 +36,7 @@ func TestProgress(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := Snapshot{Reads: NothingElse(), NodePool: NodePool{Annotations: c.pool}, NodeClaims: []NodeClaim{{Object: Object{Name: "a"}, Annotations: c.claim}}}
-			s.Governance.Policy = &Policy{ReadyTimeout: time.Minute}
+			s.Governance.Policy = &Policy{Settings: terms.Settings{ReadyTimeout: time.Minute}}
 			got := describeRotation(s.Underway(s.Rotations(), now)[0], Decision{Reason: Reason{Code: c.reason}}, Evidence{}, now)
 			if diff := cmp.Diff(c.want, got, cmpopts.IgnoreFields(Progress{}, "WaitsFor", "Pods", "Blockers")); diff != "" {
 				t.Errorf("rotation (-want +got):\n%s", diff)

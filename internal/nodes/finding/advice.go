@@ -7,6 +7,8 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/terms"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 // WithAdvice adds to a reason not to start what to change, if the policy cannot work.
@@ -37,9 +39,9 @@ func fatalFindings(p *rotation.Policy, pool rotation.NodePool) []rotation.Reason
 
 // remedyForAge returns what to change so that a node gets older than one window period and then still has so many chances. It
 // never advises a single chance, except if nothing would be rotated otherwise.
-func remedyForAge(p *rotation.Policy, pool rotation.NodePool, t rotation.Terms, wanted int) string {
-	room := rotation.AddDurations(*pool.ExpireAfter, -t.TRot) // for the age threshold and the chances
-	fits := func(chances int) bool { return room >= rotation.MultiplyDuration(p.Measure.Period, chances+1) }
+func remedyForAge(p *rotation.Policy, pool rotation.NodePool, t terms.Terms, wanted int) string {
+	room := times.AddDurations(*pool.ExpireAfter, -t.TRot) // for the age threshold and the chances
+	fits := func(chances int) bool { return room >= times.MultiplyDuration(p.Measure.Period, chances+1) }
 	chances := wanted
 	for chances > 2 && !fits(chances) {
 		chances--
@@ -56,7 +58,7 @@ func remedyForAge(p *rotation.Policy, pool rotation.NodePool, t rotation.Terms, 
 		steps = append(steps, "set ageThreshold to auto")
 	}
 	remedy := strings.Join(steps, ", and ")
-	if highest := roundDown(rotation.AddDurations(room, -p.Measure.Period)); p.AgeThreshold > 0 && t.Chances < 1 && highest > 0 {
+	if highest := roundDown(times.AddDurations(room, -p.Measure.Period)); p.AgeThreshold > 0 && t.Chances < 1 && highest > 0 {
 		remedy += fmt.Sprintf("; or set ageThreshold to at most %s, which leaves a node one window", highest)
 	}
 	switch {
@@ -78,13 +80,13 @@ func remedyForAge(p *rotation.Policy, pool rotation.NodePool, t rotation.Terms, 
 }
 
 // remedyForRoom returns how to make expireAfter longer or the window period shorter, for so many chances.
-func remedyForRoom(p *rotation.Policy, pool rotation.NodePool, t rotation.Terms, chances int) string {
+func remedyForRoom(p *rotation.Policy, pool rotation.NodePool, t terms.Terms, chances int) string {
 	var changes []string
-	life := roundUp(rotation.AddDurations(rotation.MultiplyDuration(p.Measure.Period, chances+1), t.TRot))
-	if !pool.AutoMode || !isBuiltIn(pool) && rotation.AddDurations(life, rotation.GracePeriodOrDefault(pool.GracePeriod)) <= rotation.MaxNodeAge {
+	life := roundUp(times.AddDurations(times.MultiplyDuration(p.Measure.Period, chances+1), t.TRot))
+	if !pool.AutoMode || !isBuiltIn(pool) && times.AddDurations(life, terms.GracePeriodOrDefault(pool.GracePeriod)) <= rotation.MaxNodeAge {
 		changes = append(changes, fmt.Sprintf("raise expireAfter to %s (%s)", life, DriftWarning))
 	}
-	if apart := roundDown(rotation.AddDurations(*pool.ExpireAfter, -t.TRot) / time.Duration(chances+1)); apart > 0 {
+	if apart := roundDown(times.AddDurations(*pool.ExpireAfter, -t.TRot) / time.Duration(chances+1)); apart > 0 {
 		changes = append(changes, fmt.Sprintf("let windows start at most %s apart", apart))
 	}
 	if lower := remedyForGracePeriod(p, pool, t, chances); lower != "" {
@@ -97,12 +99,12 @@ func remedyForRoom(p *rotation.Policy, pool rotation.NodePool, t rotation.Terms,
 }
 
 // remedyForGracePeriod returns a lower terminationGracePeriod if it is the reason why so many chances do not fit, or "".
-func remedyForGracePeriod(p *rotation.Policy, pool rotation.NodePool, t rotation.Terms, chances int) string {
+func remedyForGracePeriod(p *rotation.Policy, pool rotation.NodePool, t terms.Terms, chances int) string {
 	if pool.GracePeriod == nil || isBuiltIn(pool) {
 		return ""
 	}
-	room := rotation.AddDurations(*pool.ExpireAfter, *pool.GracePeriod-t.TRot) // if a drain took no time
-	if most := roundDown(rotation.AddDurations(room, -rotation.MultiplyDuration(p.Measure.Period, chances+1))); most >= time.Hour {
+	room := times.AddDurations(*pool.ExpireAfter, *pool.GracePeriod-t.TRot) // if a drain took no time
+	if most := roundDown(times.AddDurations(room, -times.MultiplyDuration(p.Measure.Period, chances+1))); most >= time.Hour {
 		return fmt.Sprintf("lower terminationGracePeriod to at most %s (%s)", most, DriftWarning)
 	}
 	if share := roundDown(room / time.Duration(chances+2)); share > 0 && t.TRot >= *pool.ExpireAfter { // no windows alone would do
@@ -117,7 +119,7 @@ const DriftWarning = "existing nodes then drift: see docs/nodes/images.md first"
 // roundUp returns a duration that is easy to read and not shorter.
 func roundUp(d time.Duration) time.Duration {
 	if down := roundDown(d); down < d {
-		return rotation.AddDurations(down, readableUnit(d))
+		return times.AddDurations(down, readableUnit(d))
 	}
 	return d
 }
@@ -138,7 +140,7 @@ func LongerLife(n rotation.NodePool) time.Duration {
 		return *n.ExpireAfter
 	}
 	if n.AutoMode {
-		return min(rotation.MultiplyDuration(*n.ExpireAfter, 2), rotation.AddDurations(rotation.MaxNodeAge, -rotation.GracePeriodOrDefault(n.GracePeriod)))
+		return min(times.MultiplyDuration(*n.ExpireAfter, 2), times.AddDurations(rotation.MaxNodeAge, -terms.GracePeriodOrDefault(n.GracePeriod)))
 	}
-	return rotation.MultiplyDuration(*n.ExpireAfter, 2)
+	return times.MultiplyDuration(*n.ExpireAfter, 2)
 }

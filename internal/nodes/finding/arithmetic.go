@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/terms"
 )
 
 // Arithmetic returns all values that the policy gives for a NodePool. Each formula uses only values that
@@ -50,7 +51,7 @@ func Arithmetic(p *rotation.Policy, pool rotation.NodePool) []rotation.NamedValu
 		}
 	}
 	sums = append(sums,
-		rotation.NamedValue{Name: "rotation, at most (t_rot)", Value: t.TRot.String(), Formula: fmt.Sprintf("readyTimeout %s + terminationGracePeriod%s %s + %s", p.ReadyTimeout, counted, rotation.GracePeriodOrDefault(pool.GracePeriod), time.Duration(rotation.DeadlineBuffer))},
+		rotation.NamedValue{Name: "rotation, at most (t_rot)", Value: t.TRot.String(), Formula: fmt.Sprintf("readyTimeout %s + terminationGracePeriod%s %s + %s", p.ReadyTimeout, counted, terms.GracePeriodOrDefault(pool.GracePeriod), time.Duration(terms.DeadlineBuffer))},
 		rotation.NamedValue{Name: "rotation, usually (t_rot_est)", Value: c.TRotEst.String(), Formula: fmt.Sprintf("%s %s + %s %s", surgeFrom, usual.Surge, drainFrom, usual.Drain)},
 		rotation.NamedValue{Name: "ageThreshold (A)", Value: t.Threshold.String(), Formula: ThresholdFormula(p, pool.ExpireAfter, t)},
 	)
@@ -65,7 +66,7 @@ func Arithmetic(p *rotation.Policy, pool rotation.NodePool) []rotation.NamedValu
 }
 
 // ThresholdFormula returns the formula of an age threshold with its values.
-func ThresholdFormula(p *rotation.Policy, expireAfter *time.Duration, t rotation.Terms) string {
+func ThresholdFormula(p *rotation.Policy, expireAfter *time.Duration, t terms.Terms) string {
 	if p.AgeThreshold != 0 && t.Threshold == p.AgeThreshold {
 		return "as the policy says"
 	}

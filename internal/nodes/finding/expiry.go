@@ -8,6 +8,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	"github.com/tasuki-io/tasuki/internal/window"
 )
 
@@ -31,8 +32,8 @@ func WhyExpired(s *rotation.Snapshot, c *rotation.NodeClaim, seen ReasonInWindow
 			return r
 		}
 	}
-	due, rotates := p.DueAfter(c)
-	windows := p.Windows.Between(rotation.LaterOf(due, c.Created), deadline)
+	due, rotates := p.DueAfter(c.Life())
+	windows := p.Windows.Between(times.LaterOf(due, c.Created), deadline)
 	switch state := c.RotationState(); {
 	case state == rotation.StatePending || state == rotation.StateExpired:
 		return because(reason.InFlight, "its rotation had begun, but not its drain")
@@ -41,10 +42,10 @@ func WhyExpired(s *rotation.Snapshot, c *rotation.NodeClaim, seen ReasonInWindow
 	case !rotates || due.After(deadline):
 		return because(reason.HardCap, "EKS Auto Mode has ended it before it was due")
 	case len(windows) == 0:
-		return because(reason.ExpiresBeforeWindow, "no window was open between %s, when it became due, and its deadline", rotation.FormatTime(rotation.LaterOf(due, c.Created)))
+		return because(reason.ExpiresBeforeWindow, "no window was open between %s, when it became due, and its deadline", times.FormatTime(times.LaterOf(due, c.Created)))
 	}
 	last := windows[len(windows)-1]
-	closed := rotation.EarlierOf(last.End, deadline)
+	closed := times.EarlierOf(last.End, deadline)
 	if seen.Window != last {
 		seen.Reason = s.WhyOnHold(p, closed.Add(-1))
 	}
@@ -67,9 +68,9 @@ func WhyExpired(s *rotation.Snapshot, c *rotation.NodeClaim, seen ReasonInWindow
 	case scope == reason.OfPods || seen.Code == reason.InsufficientHeadroom:
 		return seen.Reason
 	case !seen.Applies():
-		return because(reason.OutOfWindow, "its last window ended at %s; this controller did not govern the pool then, so it does not know more", rotation.FormatTime(closed))
+		return because(reason.OutOfWindow, "its last window ended at %s; this controller did not govern the pool then, so it does not know more", times.FormatTime(closed))
 	}
-	return because(reason.OutOfWindow, "its last window ended at %s, before its turn came; the pool was in the state %s", rotation.FormatTime(closed), seen.Code)
+	return because(reason.OutOfWindow, "its last window ended at %s, before its turn came; the pool was in the state %s", times.FormatTime(closed), seen.Code)
 }
 
 // isHeldSince reports whether a freeze or a disruption budget has closed the last of the windows, and that one opened after a time.
@@ -78,5 +79,5 @@ func isHeldSince(s *rotation.Snapshot, t time.Time, windows []window.Occurrence,
 		return false
 	}
 	last := windows[len(windows)-1]
-	return t.Before(last.Start) && s.WhyOnHold(s.Governance.Policy, rotation.EarlierOf(last.End, deadline).Add(-1)).Applies()
+	return t.Before(last.Start) && s.WhyOnHold(s.Governance.Policy, times.EarlierOf(last.End, deadline).Add(-1)).Applies()
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	"github.com/tasuki-io/tasuki/internal/window"
 )
 
@@ -33,12 +34,12 @@ func GapFindings(p *rotation.Policy, pool rotation.NodePool, now time.Time) []ro
 			continue
 		}
 		remedy := "leave a window open in between"
-		if longer := roundUp(rotation.AddDurations(next.Sub(born), p.TermsFor(&life, pool.GracePeriod).TRot)); !pool.AutoMode {
+		if longer := roundUp(times.AddDurations(next.Sub(born), p.TermsFor(&life, pool.GracePeriod).TRot)); !pool.AutoMode {
 			remedy += fmt.Sprintf(", or raise expireAfter to %s before then (%s)", longer, DriftWarning)
 		}
 		return []rotation.Reason{warning(reason.GapLongerThanLife, remedy,
 			"%s lie between the window at %s and the next one at %s, because %s, but nodes live %s: they expire in between",
-			next.Sub(born), rotation.FormatTime(born), rotation.FormatTime(next), c.cause, life)}
+			next.Sub(born), times.FormatTime(born), times.FormatTime(next), c.cause, life)}
 	}
 	return nil
 }
@@ -73,7 +74,7 @@ func closedUntil(pool rotation.NodePool, t time.Time) time.Time {
 	until := t
 	for _, b := range pool.NoDisruption {
 		if end, closed := b.End(t); closed {
-			until = rotation.LaterOf(until, end)
+			until = times.LaterOf(until, end)
 		}
 	}
 	return until
@@ -85,7 +86,7 @@ func lastBirthBefore(p *rotation.Policy, pool rotation.NodePool, t time.Time) ti
 	windows := p.Windows.Between(t.Add(-p.Measure.Period-day), t)
 	for _, o := range slices.Backward(windows) {
 		if p.Measure.Continuous { // a node is replaced again when it is a day old (N-161)
-			return rotation.EarlierOf(o.End, t).Add(-day)
+			return times.EarlierOf(o.End, t).Add(-day)
 		}
 		if closedUntil(pool, o.Start).Before(o.End) {
 			return o.Start

@@ -11,6 +11,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 // PaceOption says how to turn the paced drain on.
@@ -65,7 +66,7 @@ func groupFindings(p *rotation.Policy, pool rotation.NodePool, claims []rotation
 	if launch <= p.ReadyTimeout/2 {
 		return nil
 	}
-	enough, fields := rotation.AddDurations(launch, launch).Truncate(time.Minute)+time.Minute, "readyTimeout"
+	enough, fields := times.AddDurations(launch, launch).Truncate(time.Minute)+time.Minute, "readyTimeout"
 	if enough > p.RetryBackoff {
 		fields += " and retryBackoff"
 	}

@@ -9,6 +9,8 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/terms"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 // exclusionFindings returns a warning if excluded dates leave nodes without a window before they expire (N-162).
@@ -17,10 +19,10 @@ func exclusionFindings(p *rotation.Policy, claims []rotation.NodeClaim, now time
 	var why string
 	for i := range claims {
 		c := &claims[i]
-		from, latest := rotation.LaterOf(now, c.Created), c.Deadline().Add(-p.TermsOf(c).TRot)
+		from, latest := times.LaterOf(now, c.Created), c.Deadline().Add(-p.TermsOf(c.Life()).TRot)
 		dates := p.ExcludedBetween(from, latest)
 		if dates != "" && c.Deleting.IsZero() && len(p.Windows.Between(from, latest)) == 0 {
-			lost, why = append(lost, fmt.Sprintf("%s at %s", c.Name, rotation.FormatTime(c.Deadline()))), dates
+			lost, why = append(lost, fmt.Sprintf("%s at %s", c.Name, times.FormatTime(c.Deadline()))), dates
 		}
 	}
 	if len(lost) == 0 {
@@ -94,10 +96,10 @@ func closedBudgetFindings(pool rotation.NodePool) []rotation.Reason {
 }
 
 var unboundedDrain = warning(reason.TGPUnset, "set terminationGracePeriod in the NodePool's template, longer than your longest job ("+DriftWarning+")",
-	"terminationGracePeriod is not set: nothing bounds a drain, and it is counted as %s", rotation.UnsetGracePeriod)
+	"terminationGracePeriod is not set: nothing bounds a drain, and it is counted as %s", terms.UnsetGracePeriod)
 
 // soundnessFindings returns warnings about settings that work, but with a risk.
-func soundnessFindings(p *rotation.Policy, pool rotation.NodePool, t rotation.Terms) []rotation.Reason {
+func soundnessFindings(p *rotation.Policy, pool rotation.NodePool, t terms.Terms) []rotation.Reason {
 	var fs []rotation.Reason
 	warnIf := func(applies bool, code rotation.Code, remedy, format string, args ...any) {
 		if applies {
@@ -115,8 +117,8 @@ func soundnessFindings(p *rotation.Policy, pool rotation.NodePool, t rotation.Te
 	if pool.GracePeriod == nil {
 		fs = append(fs, unboundedDrain)
 	}
-	gracePeriod := rotation.GracePeriodOrDefault(pool.GracePeriod)
-	age := rotation.AddDurations(*pool.ExpireAfter, gracePeriod)
+	gracePeriod := terms.GracePeriodOrDefault(pool.GracePeriod)
+	age := times.AddDurations(*pool.ExpireAfter, gracePeriod)
 	warnIf(pool.AutoMode && age > rotation.MaxNodeAge, reason.HardCapExceeded, fmt.Sprintf("keep the sum at %s or less", time.Duration(rotation.MaxNodeAge)),
 		"expireAfter %s + terminationGracePeriod %s = %s, beyond the %s after which EKS Auto Mode ends a node by force",
 		pool.ExpireAfter, gracePeriod, age, time.Duration(rotation.MaxNodeAge))
@@ -130,7 +132,7 @@ func soundnessFindings(p *rotation.Policy, pool rotation.NodePool, t rotation.Te
 		warnIf(*d > p.ReadyTimeout, reason.ProvisioningEstimateAboveReadyTimeout, "lower provisioningEstimate or raise readyTimeout",
 			"provisioningEstimate %s is above readyTimeout %s, at which the attempt ends: it is taken as %s", d, p.ReadyTimeout, p.ReadyTimeout)
 	}
-	estimate := rotation.AddDurations(p.SurgeTime(), p.DrainTime(pool.GracePeriod))
+	estimate := times.AddDurations(p.SurgeTime(), p.DrainTime(pool.GracePeriod))
 	warnIf(p.FinishInWindow && !p.Measure.Continuous && p.Measure.ShortestOccurrence < estimate, reason.WindowTooShort, "make the windows longer, lower drainEstimate, or switch finishInWindow off",
 		"the shortest window is open for %s, and provisioningEstimate + drainEstimate = %s: with finishInWindow none starts in it", p.Measure.ShortestOccurrence, estimate)
 	warnIf(!slices.Contains(p.Required, corev1.LabelTopologyZone), reason.ZoneNotRequired, "add "+corev1.LabelTopologyZone+" to matchNodeRequirements.required",

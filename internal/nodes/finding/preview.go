@@ -11,6 +11,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 const headroomRemedy = "raise the limit, or set surge.mode to Never"
@@ -33,7 +34,7 @@ func Preview(s rotation.Snapshot, now time.Time) []rotation.Reason {
 		add(warning(reason.TemplateOptsOut, "remove the annotation from the template ("+DriftWarning+") and from the Nodes; a disruption budget with reasons stops only Karpenter",
 			"spec.template of the NodePool gives %s=true to every new node, so tasuki replaces none of them", rotation.AnnotationDoNotDisrupt))
 	}
-	if pool.AutoMode && pool.ExpireAfter == nil && (p.AgeThreshold == 0 || rotation.AddDurations(p.AgeThreshold, p.Measure.Period) > rotation.MaxNodeAge) {
+	if pool.AutoMode && pool.ExpireAfter == nil && (p.AgeThreshold == 0 || times.AddDurations(p.AgeThreshold, p.Measure.Period) > rotation.MaxNodeAge) {
 		add(warning(reason.HardCapExceeded, fmt.Sprintf("keep expireAfter + terminationGracePeriod at %s or less (%s)", rotation.MaxNodeAge, DriftWarning),
 			"expireAfter is Never, but EKS Auto Mode ends a node by force after %s", rotation.MaxNodeAge))
 	}
@@ -48,11 +49,11 @@ func CoveredWindowsFinding(p *rotation.Policy, pool rotation.NodePool, now time.
 	var budgets []string
 	at, horizon := now, now.AddDate(1, 0, 0)
 	for _, o := range p.Windows.Between(now, horizon) {
-		for at = rotation.LaterOf(at, o.Start); at.Before(rotation.EarlierOf(o.End, horizon)); {
+		for at = times.LaterOf(at, o.Start); at.Before(times.EarlierOf(o.End, horizon)); {
 			before := at
 			for _, b := range pool.NoDisruption {
 				if end, closed := b.End(before); closed {
-					at = rotation.LaterOf(at, rotation.EarlierOf(end, horizon))
+					at = times.LaterOf(at, times.EarlierOf(end, horizon))
 					if !slices.Contains(budgets, b.Text) {
 						budgets = append(budgets, b.Text)
 					}

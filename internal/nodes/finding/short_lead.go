@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/terms"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 // ShortLeads returns a warning for every NodeClaim whose own expireAfter is too short for the policy. The
@@ -27,9 +29,9 @@ func shortLeads(p *rotation.Policy, pool rotation.NodePool, claims []rotation.No
 	var fs []rotation.Reason
 	for i := range claims {
 		c := &claims[i]
-		if why := whyLeadIsShort(p, c.ExpireAfter, p.TermsOf(c)); why != "" && c.Deleting.IsZero() {
+		if why := whyLeadIsShort(p, c.ExpireAfter, p.TermsOf(c.Life())); why != "" && c.Deleting.IsZero() {
 			f := warning("ShortLead", remedy,
-				"%s: whether the node is rotated before its deadline %s is not sure", why, rotation.FormatTime(c.Created.Add(*c.ExpireAfter)))
+				"%s: whether the node is rotated before its deadline %s is not sure", why, times.FormatTime(c.Created.Add(*c.ExpireAfter)))
 			f.On = c.Object
 			fs = append(fs, f)
 		}
@@ -38,7 +40,7 @@ func shortLeads(p *rotation.Policy, pool rotation.NodePool, claims []rotation.No
 }
 
 // whyLeadIsShort returns why this expireAfter is too short for the policy (N-26), or "" if it is not.
-func whyLeadIsShort(p *rotation.Policy, expireAfter *time.Duration, t rotation.Terms) string {
+func whyLeadIsShort(p *rotation.Policy, expireAfter *time.Duration, t terms.Terms) string {
 	switch {
 	case !t.Expires:
 		return ""

@@ -8,6 +8,8 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/terms"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 func remedyForThroughput(p *rotation.Policy, pool rotation.NodePool) string {
@@ -23,18 +25,18 @@ func remedyForThroughput(p *rotation.Policy, pool rotation.NodePool) string {
 
 // backlogFindings returns a warning if the windows cannot keep the nodes near ageThreshold. It is for pools to which the formula with C does not
 // apply: their nodes never expire, or their windows never close.
-func backlogFindings(p *rotation.Policy, pool rotation.NodePool, terms rotation.Terms, claims []rotation.NodeClaim) []rotation.Reason {
+func backlogFindings(p *rotation.Policy, pool rotation.NodePool, terms terms.Terms, claims []rotation.NodeClaim) []rotation.Reason {
 	t, n := p.ThroughputFor(pool), len(slices.DeleteFunc(slices.Clone(claims), func(c rotation.NodeClaim) bool { return !c.Deleting.IsZero() }))
 	if len(claims) == 0 {
 		n = pool.NodesInUse()
 	}
 	rotations, each := t.Capacity, p.Measure.Period
 	if p.Measure.Continuous {
-		rotations, each = p.UsualGroupLimit(pool, n).Nodes, rotation.AddDurations(t.TRotEst, p.CooldownAfter)
+		rotations, each = p.UsualGroupLimit(pool, n).Nodes, times.AddDurations(t.TRotEst, p.CooldownAfter)
 	} else if pool.NodesInUse() == 0 {
 		rotations = t.Capacity / p.UsualGroupLimit(pool, 0).Nodes * p.UsualGroupLimit(pool, n).Nodes
 	}
-	round := rotation.MultiplyDuration(each, n) / time.Duration(max(1, rotations))
+	round := times.MultiplyDuration(each, n) / time.Duration(max(1, rotations))
 	if n <= rotations || round <= max(terms.Threshold, day) {
 		return nil
 	}
@@ -43,7 +45,7 @@ func backlogFindings(p *rotation.Policy, pool rotation.NodePool, terms rotation.
 }
 
 // throughputFindings returns warnings if more nodes become due than fit into the windows.
-func throughputFindings(p *rotation.Policy, pool rotation.NodePool, terms rotation.Terms, claims []rotation.NodeClaim) []rotation.Reason {
+func throughputFindings(p *rotation.Policy, pool rotation.NodePool, terms terms.Terms, claims []rotation.NodeClaim) []rotation.Reason {
 	var fs []rotation.Reason
 	t, m, remedy := p.ThroughputFor(pool), p.Measure, remedyForThroughput(p, pool)
 	n, burst := countDeadlines(claims, m.Period)
@@ -62,14 +64,14 @@ func throughputFindings(p *rotation.Policy, pool rotation.NodePool, terms rotati
 		chances := (burst + t.Capacity - 1) / t.Capacity
 		if m.Continuous && p.AgeThreshold == 0 {
 			more = ", or set ageThreshold some days below expireAfter"
-		} else if p.AgeThreshold == 0 && rotation.AddDurations(*pool.ExpireAfter, -terms.TRot) >= rotation.MultiplyDuration(m.Period, chances+1) {
+		} else if p.AgeThreshold == 0 && times.AddDurations(*pool.ExpireAfter, -terms.TRot) >= times.MultiplyDuration(m.Period, chances+1) {
 			more = fmt.Sprintf(", or set minRotationChances to %d", chances)
 		}
 		fs = append(fs, warning(reason.ThroughputBurstShortfall, remedy+more,
 			"%d nodes have their deadlines within one window period %s, but minRotationChances %d x C %d = %d rotations fit before it (C = %s)",
 			burst, m.Period, p.MinChances, t.Capacity, possible, capacityFormula(p, pool, t)))
 	}
-	if perRotation := rotation.AddDurations(t.TRotEst, p.CooldownAfter); m.ShortestGap > 0 && perRotation > m.ShortestGap {
+	if perRotation := times.AddDurations(t.TRotEst, p.CooldownAfter); m.ShortestGap > 0 && perRotation > m.ShortestGap {
 		fs = append(fs, warning(reason.RotationSpansNextWindow, "move the windows apart, or lower surge.cooldownAfter",
 			"t_rot_est %s + cooldownAfter %s = %s is longer than the shortest gap between windows %s: a rotation that starts late takes from the next window, which then does not hold %d",
 			t.TRotEst, p.CooldownAfter, perRotation, m.ShortestGap, t.Capacity))

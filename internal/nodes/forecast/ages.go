@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 // Ages says how old the nodes of a pool are when their rotation starts, or when they expire. Both are 0 if no node is ever replaced.
@@ -43,7 +44,7 @@ func TodayIn(s *rotation.Snapshot, turns []ExpectedRotation, from, to time.Time)
 	p := s.Governance.Policy
 	for i := range s.NodeClaims {
 		c := &s.NodeClaims[i]
-		due, rotates := p.DueAfter(c)
+		due, rotates := p.DueAfter(c.Life())
 		if end, ok := ends[c.Name]; ok {
 			t.Oldest = max(t.Oldest, end.Sub(c.Created).Round(time.Minute))
 		} else if c.Deleting.IsZero() && s.NodePool.EndOfLife(c).IsZero() && (!rotates || (Lifetime{Due: due}).MissesWindow(p, from, to)) {
@@ -75,7 +76,7 @@ func usualLifetime(p *rotation.Policy, pool rotation.NodePool, from time.Time) t
 	first := born
 	for range generations {
 		c := rotation.NodeClaim{Created: born, ExpireAfter: pool.ExpireAfter, GracePeriod: pool.GracePeriod}
-		due, rotates := p.DueAfter(&c)
+		due, rotates := p.DueAfter(c.Life())
 		if !rotates {
 			return 0
 		}
@@ -84,7 +85,7 @@ func usualLifetime(p *rotation.Policy, pool rotation.NodePool, from time.Time) t
 				due = o.Start
 			}
 		}
-		born = rotation.EarlierOf(due, pool.EndOfLife(&c))
+		born = times.EarlierOf(due, pool.EndOfLife(&c))
 	}
 	return (born.Sub(first) / generations).Truncate(time.Minute)
 }
@@ -102,7 +103,7 @@ func (l Lifetime) MissesWindow(p *rotation.Policy, from, to time.Time) bool {
 	if l.Rotation != nil {
 		to = l.Rotation.Start
 	}
-	due := rotation.LaterOf(l.Due, from)
+	due := times.LaterOf(l.Due, from)
 	if p.Measure.Continuous {
 		return due.Add(24 * time.Hour).Before(to)
 	}
@@ -119,16 +120,16 @@ func Further(pools []*rotation.Snapshot, from time.Time) [][]ExpectedRotation {
 	nodes, lastDeadline, to := 0, from, from
 	for _, s := range pools {
 		for i := range s.NodeClaims {
-			lastDeadline = rotation.LaterOf(lastDeadline, s.NodePool.EndOfLife(&s.NodeClaims[i]))
+			lastDeadline = times.LaterOf(lastDeadline, s.NodePool.EndOfLife(&s.NodeClaims[i]))
 		}
 		life := longestForecast
 		if e := s.NodePool.ExpireAfter; e != nil {
 			life = min(life, *e)
 		}
-		nodes, to = nodes+len(s.NodeClaims), rotation.LaterOf(to, lastDeadline.Add(life))
+		nodes, to = nodes+len(s.NodeClaims), times.LaterOf(to, lastDeadline.Add(life))
 	}
 	found, n := make([][]ExpectedRotation, len(pools)), 0
-	Foresees(pools, from, rotation.EarlierOf(to, from.Add(longestForecast)), func(pool int, r ExpectedRotation) bool {
+	Foresees(pools, from, times.EarlierOf(to, from.Add(longestForecast)), func(pool int, r ExpectedRotation) bool {
 		found[pool], n = append(found[pool], r), n+1
 		return n >= 3*nodes && r.Start.After(lastDeadline)
 	})

@@ -9,6 +9,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 // Cost is what a policy costs a NodePool in the time of a forecast. Durations are Go durations.
@@ -62,7 +63,7 @@ func EstimateCost(s rotation.Snapshot, forecast, longer []ExpectedRotation, from
 		case pool.ExpireAfter == nil:
 			c.ByExpiry++
 		case *pool.ExpireAfter > 0:
-			c.ByExpiry += 1 + int(to.Sub(rotation.LaterOf(d, from)) / *pool.ExpireAfter)
+			c.ByExpiry += 1 + int(to.Sub(times.LaterOf(d, from)) / *pool.ExpireAfter)
 		}
 	}
 	if pool.ExpireAfter == nil {

@@ -16,6 +16,8 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/terms"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	"github.com/tasuki-io/tasuki/internal/window"
 )
 
@@ -186,9 +188,9 @@ func (f *forecast) advance(now time.Time) time.Time {
 		f.settled = f.settled || !slices.ContainsFunc(group, func(name string) bool { return slices.Contains(f.resumed, name) })
 		reasonIsHidden := d.Active != "" && len(group) == 0 // the decision is about a stuck drain
 		f.waitsForOthers = reasonIsHidden || d.Reason.Code == reason.MaxRotations || len(f.replicas.leaving) > 0
-		next := rotation.EarlierOf(d.Wake, f.nextEvent())
+		next := times.EarlierOf(d.Wake, f.nextEvent())
 		if scope := d.Reason.Code.Scope(); d.Active != "" || scope == reason.OfCandidate || scope == reason.OfPods { // another NodeClaim may go first, or join the group
-			next = rotation.EarlierOf(next, candidateChanges)
+			next = times.EarlierOf(next, candidateChanges)
 		}
 		return next
 	}
@@ -217,7 +219,7 @@ func Lifetimes(s rotation.Snapshot, expected []ExpectedRotation, now time.Time) 
 	starts := p.CanStart(s.NodePool)
 	lifetimeOf := func(c *rotation.NodeClaim) Lifetime {
 		l := Lifetime{NodeClaim: c.Name, Created: c.Created, Deadline: s.NodePool.EndOfLife(c)}
-		if due, rotates := p.DueAfter(c); rotates && starts {
+		if due, rotates := p.DueAfter(c.Life()); rotates && starts {
 			l.Due = due
 		}
 		return l
@@ -256,7 +258,7 @@ type forecast struct {
 	policy *rotation.Policy
 
 	begin, end time.Time
-	measured   rotation.Durations // before the forecast
+	measured   terms.Durations // before the forecast
 
 	wake           time.Time // when something happens next; zero if nothing does
 	waitsForOthers bool      // rotations in other NodePools keep it from starting one
@@ -397,7 +399,7 @@ func (f *forecast) addClaim(c *simulatedClaim, now time.Time) {
 	f.recheckClaim(c)
 	disrupted := slices.ContainsFunc(c.nodes, func(name string) bool { return f.nodes[name].DisruptionTaint() != "" })
 	if !c.Deleting.IsZero() || disrupted && !slices.Contains(f.active(), c.Name) { // Karpenter deletes a NodeClaim after it has tainted the node
-		f.deleteClaim(c, rotation.LaterOf(c.Deleting, now))
+		f.deleteClaim(c, times.LaterOf(c.Deleting, now))
 	}
 }
 
@@ -547,7 +549,7 @@ func (f *forecast) nextCandidate(now time.Time) (first *simulatedClaim, changes 
 		changes = f.idle[0].idleUntil
 	}
 	if first != nil { // the next one can take less time
-		changes = rotation.EarlierOf(changes, f.policy.TooLateFrom(&first.NodeClaim, now))
+		changes = times.EarlierOf(changes, f.policy.TooLateFrom(&first.NodeClaim, now))
 	}
 	return first, changes
 }
@@ -570,13 +572,13 @@ func (f *forecast) waitUntil(c *simulatedClaim, at time.Time) {
 func (f *forecast) nextEvent() time.Time {
 	next := f.nextHardCap()
 	for _, c := range f.starting {
-		next = rotation.EarlierOf(next, c.readyAt)
+		next = times.EarlierOf(next, c.readyAt)
 	}
 	if len(f.leaving) > 0 && f.leaving[0].goneAt.Before(never) {
-		next = rotation.EarlierOf(next, f.leaving[0].goneAt)
+		next = times.EarlierOf(next, f.leaving[0].goneAt)
 	}
 	if len(f.fleet) > 0 && f.fleet[0].ExpireAfter != nil {
-		next = rotation.EarlierOf(next, f.fleet[0].Created.Add(*f.fleet[0].ExpireAfter))
+		next = times.EarlierOf(next, f.fleet[0].Created.Add(*f.fleet[0].ExpireAfter))
 	}
 	return next
 }
@@ -650,12 +652,12 @@ func reasonForLoss(s *rotation.Snapshot, d rotation.Decision, c *rotation.NodeCl
 		return string(d.Reason.Code)
 	}
 	p := s.Governance.Policy
-	due, _ := p.DueAfter(c)
-	windows := p.Windows.Between(rotation.LaterOf(due, start), deadline)
+	due, _ := p.DueAfter(c.Life())
+	windows := p.Windows.Between(times.LaterOf(due, start), deadline)
 	if len(windows) == 0 {
 		return string(reason.ExpiresBeforeWindow)
 	}
-	lastMoment := rotation.EarlierOf(windows[len(windows)-1].End, deadline).Add(-1)
+	lastMoment := times.EarlierOf(windows[len(windows)-1].End, deadline).Add(-1)
 	why := reason.OutOfWindow
 	if _, short := s.HeadroomFinding(p, c); short && !p.Surgeless {
 		why = reason.InsufficientHeadroom
@@ -723,20 +725,20 @@ func (f *forecast) newSuccessor(of *simulatedClaim, now time.Time) *simulatedCla
 // NodeClaim surge if that can still take over from c, and else creates one.
 func (f *forecast) launchSurge(c, surge *simulatedClaim, asked, now time.Time) {
 	if surge == nil || surge == c || !surge.Deleting.IsZero() {
-		surge = f.newSuccessor(c, rotation.LaterOf(asked, c.StartedAt(now)))
+		surge = f.newSuccessor(c, times.LaterOf(asked, c.StartedAt(now)))
 		f.addClaim(surge, now)
 	}
 	c.successor, f.surges[c.Name] = surge, surge
-	readyAt := rotation.LaterOf(now, asked.Add(f.policy.UsualDurations(f.measured, c.GracePeriod).Surge))
+	readyAt := times.LaterOf(now, asked.Add(f.policy.UsualDurations(f.measured, c.GracePeriod).Surge))
 	// An estimate as long as readyTimeout means that the surge is just in time.
 	if start := c.StartedAt(now); !start.IsZero() {
-		readyAt = rotation.LaterOf(now, rotation.EarlierOf(readyAt, start.Add(f.policy.ReadyTimeout-time.Second)))
+		readyAt = times.LaterOf(now, times.EarlierOf(readyAt, start.Add(f.policy.ReadyTimeout-time.Second)))
 	}
 	if !slices.Contains(f.starting, surge) {
 		f.starting = append(f.starting, surge)
 		surge.readyAt = readyAt
 	}
-	surge.readyAt = rotation.EarlierOf(surge.readyAt, readyAt)
+	surge.readyAt = times.EarlierOf(surge.readyAt, readyAt)
 }
 
 // makeNodeReady gives a NodeClaim a Ready node, on which a waiting placeholder starts.

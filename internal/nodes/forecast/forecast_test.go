@@ -16,6 +16,8 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/terms"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
 
@@ -78,7 +80,7 @@ func slowForecast(t *rapid.T, s Snapshot, from, to time.Time) []ExpectedRotation
 		}
 		d := r.Decide()
 		if len(d.Plan) == 0 {
-			next := EarlierOf(d.Wake, r.nextEvent())
+			next := times.EarlierOf(d.Wake, r.nextEvent())
 			if next.IsZero() {
 				next = to
 			}
@@ -93,7 +95,7 @@ func slowForecast(t *rapid.T, s Snapshot, from, to time.Time) []ExpectedRotation
 		}
 		r.performSteps(t, d.Plan)
 	}
-	t.Fatalf("no end at %s", FormatTime(r.Now))
+	t.Fatalf("no end at %s", times.FormatTime(r.Now))
 	return nil
 }
 
@@ -111,7 +113,7 @@ func (r *rehearsal) performSteps(t *rapid.T, plan []Step) {
 			st.On = *o
 		}
 		if _, err := r.WriteStep(st, st.On.Version); err != nil {
-			t.Fatalf("%s at %s: %v", st, FormatTime(r.Now), err)
+			t.Fatalf("%s at %s: %v", st, times.FormatTime(r.Now), err)
 		}
 		switch c := r.ClaimNamed(st.On.Name); st.Act {
 		case ActCreatePlaceholder:
@@ -137,7 +139,7 @@ func (r *rehearsal) startDrain(c *NodeClaim) {
 	if c.Deleting.IsZero() {
 		c.Deleting = r.Now
 	}
-	d := expectDeletion(&r.Snapshot, c, r.Governance.Policy.UsualDurations(Durations{}, c.GracePeriod).Drain, r.Now)
+	d := expectDeletion(&r.Snapshot, c, r.Governance.Policy.UsualDurations(terms.Durations{}, c.GracePeriod).Drain, r.Now)
 	if len(d.evicted.Pods) > 0 {
 		r.Pods[c.NodeName], r.evicted[c.Name] = d.staying.Pods, d.evicted.Pods
 	}
@@ -154,7 +156,7 @@ func (r *rehearsal) launchSurge(c, surge *NodeClaim, asked time.Time) {
 	}
 	r.heirs[c.Name] = surge.Name
 	p := r.Governance.Policy
-	at := asked.Add(p.UsualDurations(Durations{}, nil).Surge)
+	at := asked.Add(p.UsualDurations(terms.Durations{}, nil).Surge)
 	if start := c.StartedAt(r.Now); !start.IsZero() && at.After(start.Add(p.ReadyTimeout-time.Second)) {
 		at = start.Add(p.ReadyTimeout - time.Second)
 	}
@@ -184,11 +186,11 @@ func (r *rehearsal) finishRegistration(name string) {
 func (r *rehearsal) nextEvent() time.Time {
 	var next time.Time
 	for _, c := range r.due {
-		next = EarlierOf(next, c.at)
+		next = times.EarlierOf(next, c.at)
 	}
 	for i := range r.NodeClaims {
 		if c := &r.NodeClaims[i]; c.ExpireAfter != nil && c.Deleting.IsZero() {
-			next = EarlierOf(next, c.Created.Add(*c.ExpireAfter))
+			next = times.EarlierOf(next, c.Created.Add(*c.ExpireAfter))
 		}
 	}
 	return next
@@ -418,7 +420,7 @@ func TestForecastStart(t *testing.T) {
 		}, 20 * time.Minute},
 		{"when it becomes due", func(w *World) {
 			c := w.ClaimNamed("blue-a")
-			due, _ := w.Governance.Policy.DueAfter(c)
+			due, _ := w.Governance.Policy.DueAfter(c.Life())
 			c.Created = c.Created.Add(w.Now.Sub(due) + 2*time.Hour)
 		}, 2*time.Hour + 1},
 	} {
@@ -427,7 +429,7 @@ func TestForecastStart(t *testing.T) {
 			tt.with(w)
 			rotations := Forecast(w.Snapshot, w.Now, w.Now.Add(Day))
 			if len(rotations) == 0 || rotations[0].NodeClaim != "blue-a" || !rotations[0].Start.Equal(w.Now.Add(tt.wait)) {
-				t.Errorf("at %s the forecast is %+v, want blue-a after %s", FormatTime(w.Now), rotations, tt.wait)
+				t.Errorf("at %s the forecast is %+v, want blue-a after %s", times.FormatTime(w.Now), rotations, tt.wait)
 			}
 		})
 	}
@@ -439,7 +441,7 @@ func TestForecastDuringAttempt(t *testing.T) {
 	for name, with := range map[string]func(*World){
 		"the surge has not registered": func(*World) {},
 		"it is given up, and the placeholder gone": func(w *World) {
-			w.AnnotateClaim("blue-00000", AnnotationRollbackAt, FormatTime(w.Now), AnnotationSurgeClaim, "blue-00000+1")
+			w.AnnotateClaim("blue-00000", AnnotationRollbackAt, times.FormatTime(w.Now), AnnotationSurgeClaim, "blue-00000+1")
 			w.Placeholders = nil
 		},
 		"it has expired, and the placeholder is still there": func(w *World) {

@@ -10,6 +10,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 // never is the end of a deletion that nothing ends. It is later than any forecast.
@@ -24,7 +25,7 @@ type deletion struct {
 // expectDeletion assumes that nobody helps: what may not be evicted now stays until terminationGracePeriod ends it.
 func expectDeletion(s *rotation.Snapshot, c *rotation.NodeClaim, usual time.Duration, now time.Time) deletion {
 	p := s.Governance.Policy
-	d := deletion{ends: rotation.LaterOf(now, c.Deleting.Add(usual)), staying: s.OnNode(c.NodeName), evicted: s.OnNode("")}
+	d := deletion{ends: times.LaterOf(now, c.Deleting.Add(usual)), staying: s.OnNode(c.NodeName), evicted: s.OnNode("")}
 	stuck, forced := s.IsStuck(c, now), never
 	if c.GracePeriod != nil && (!stuck || now.Before(c.Deleting.Add(*c.GracePeriod))) {
 		forced = c.Deleting.Add(*c.GracePeriod)
@@ -41,7 +42,7 @@ func expectDeletion(s *rotation.Snapshot, c *rotation.NodeClaim, usual time.Dura
 	for _, pod := range s.PodsHoldingDeletion(c, now) {
 		if stuck || pod.DeletionTimestamp == nil && len(pods.EvictionBlockers([]*corev1.Pod{pod}, budgets, now)) > 0 {
 			held = append(held, pod)
-			d.ends = rotation.LaterOf(d.ends, rotation.EarlierOf(forced, pods.ProtectedUntil(pod, now)))
+			d.ends = times.LaterOf(d.ends, times.EarlierOf(forced, pods.ProtectedUntil(pod, now)))
 		}
 	}
 	switch {

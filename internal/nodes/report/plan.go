@@ -15,6 +15,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/terms"
 )
 
 // Plan is the forecast for one NodePool. Durations are Go durations. Values that follow from the policy are zero if no policy
@@ -264,7 +265,7 @@ func planPool(s *rotation.Snapshot, turns []forecast.ExpectedRotation, o outlook
 		out.Findings = append(out.Findings, f.Finding())
 	}
 	var period time.Duration
-	var terms rotation.Terms
+	var terms terms.Terms
 	var through rotation.Throughput
 	if p := s.Governance.Policy; p != nil {
 		out.Policy, out.Arithmetic, out.Zone = &p.Name, finding.Arithmetic(p, s.NodePool), p.Windows.Zone()

@@ -14,6 +14,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 // NodeAtRisk is a node that a plan cannot promise to replace.
@@ -107,7 +108,7 @@ func (p *Plan) addRisks(s *rotation.Snapshot, o outlook, now, to time.Time) {
 		switch end, ends := later[c.Name]; {
 		case risk.Applies() || l.Rotation != nil:
 		case end.Lost != "":
-			risk = rotation.Reason{Code: rotation.Code(end.Lost), Message: fmt.Sprintf("the forecast loses it at %s, after the end of this plan", rotation.FormatTime(end.Deadline))}
+			risk = rotation.Reason{Code: rotation.Code(end.Lost), Message: fmt.Sprintf("the forecast loses it at %s, after the end of this plan", times.FormatTime(end.Deadline))}
 		case !ends && p.Stopped == nil && l.MissesWindow(policy, now, to):
 			standing, _, _ := s.StandingOf(policy, c, to)
 			risk = rotation.Reason{Code: standing, Message: "it is due, and the forecast does not replace it"}

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 // The annotations hold the whole state of a rotation (N-90). There is no other store.
@@ -99,9 +101,6 @@ const (
 	ModeSurgeless = "surgeless" // without a surge, because the policy says so (N-140)
 )
 
-// FormatTime returns t as annotations and messages show it: in UTC and whole seconds.
-func FormatTime(t time.Time) string { return t.UTC().Truncate(time.Second).Format(time.RFC3339) }
-
 // Stamp is an annotation that holds a time. After an error the caller must not start a rotation (N-37).
 type Stamp struct {
 	Key, Value string
@@ -139,7 +138,7 @@ const clockSkew = 2 * time.Minute
 // Past returns the time of a past event. A time in the future is an error too, because either the annotation or the clock is wrong.
 func (s Stamp) Past(now time.Time) (time.Time, error) {
 	if from := s.At.Add(-clockSkew); now.Before(from) {
-		return time.Time{}, annotationError{s.Key, FormatTime(s.At), ", which is yet to come", "correct it, remove it, or set the clock of the controller", from}
+		return time.Time{}, annotationError{s.Key, times.FormatTime(s.At), ", which is yet to come", "correct it, remove it, or set the clock of the controller", from}
 	}
 	return s.At, s.Err
 }

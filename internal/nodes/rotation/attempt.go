@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/terms"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 // stage is one thing that has to be in order before a drain.
@@ -85,7 +87,7 @@ func (r *Underway) continueAttempt() Decision {
 	if !r.isOverdue() {
 		d.Wake = r.deadline()
 	}
-	d.Wake = EarlierOf(d.Wake, why.Until)
+	d.Wake = times.EarlierOf(d.Wake, why.Until)
 	if n, ok := r.Pool.Nodes[r.node]; ok {
 		d.Plan = append(d.Plan, stepIf(protectNode(n, r.Claim, true))...)
 	}
@@ -100,7 +102,7 @@ func (r *Underway) holdStill(d Decision) Decision {
 
 // keepRoom records and protects a surge that is ready, while the drain waits.
 func (r *Underway) keepRoom(d Decision) Decision {
-	d.Plan, d.Wake = slices.Concat(d.Plan, r.recordSurgeClaim(), r.protectHosts()), EarlierOf(d.Wake, r.now.Add(drainRetryDelay))
+	d.Plan, d.Wake = slices.Concat(d.Plan, r.recordSurgeClaim(), r.protectHosts()), times.EarlierOf(d.Wake, r.now.Add(drainRetryDelay))
 	return d
 }
 
@@ -159,13 +161,12 @@ func (r *Underway) deadline() time.Time {
 	if _, missing := r.SurgeHost(); missing != "" && len(r.others) > 0 && r.policy.PaceTimeout == 0 && !latest.IsZero() {
 		latest = latest.Add(-groupMargin)
 	}
-	return EarlierOf(LaterOf(LaterOf(r.start(), r.restarted.At).Add(r.policy.ReadyTimeout), r.hooksEnd()), latest)
+	return times.EarlierOf(times.LaterOf(times.LaterOf(r.start(), r.restarted.At).Add(r.policy.ReadyTimeout), r.hooksEnd()), latest)
 }
 
 func (r *Underway) isOverdue() bool { return r.hasPassed(r.deadline()) }
 
-// hasPassed reports whether it is t or later. The zero time means "never".
-func (r *Underway) hasPassed(t time.Time) bool { return !t.IsZero() && !r.now.Before(t) }
+func (r *Underway) hasPassed(t time.Time) bool { return times.HasPassed(t, r.now) }
 
 // waitUntil returns goOn if there is no reason. Otherwise the attempt waits until the end, and then gets the given verdict.
 func (r *Underway) waitUntil(end time.Time, then verdict, why Reason) (verdict, Reason) {
@@ -207,7 +208,7 @@ func laterStartIsBetter(r *Underway) (verdict, Reason) {
 
 func windowClosesTooEarly(r *Underway) (verdict, Reason) {
 	if latest := r.mustDrainBy(); r.hasPassed(latest) {
-		return fail, Reason{Code: reason.OutOfWindow, Message: "the window closes too early for the drain, which had to begin by " + FormatTime(latest)}
+		return fail, Reason{Code: reason.OutOfWindow, Message: "the window closes too early for the drain, which had to begin by " + times.FormatTime(latest)}
 	}
 	return goOn, Reason{}
 }
@@ -232,7 +233,7 @@ func (r *Underway) whyOthersHoldDrain() Reason {
 	}
 	var latest time.Time
 	if r.Old.ExpireAfter != nil {
-		if latest = r.Old.Deadline().Add(-LongestDrain(r.Old.GracePeriod)); !r.now.Before(latest) {
+		if latest = r.Old.Deadline().Add(-terms.LongestDrain(r.Old.GracePeriod)); !r.now.Before(latest) {
 			return Reason{}
 		}
 	}
@@ -242,7 +243,7 @@ func (r *Underway) whyOthersHoldDrain() Reason {
 		why = r.whyGroupHoldsDrain()
 	}
 	if why.Applies() {
-		why.Until = EarlierOf(why.Until, latest)
+		why.Until = times.EarlierOf(why.Until, latest)
 	}
 	return why
 }
@@ -250,7 +251,7 @@ func (r *Underway) whyOthersHoldDrain() Reason {
 // hasLaterWindow reports whether the window of the attempt on the candidate is over, and another one opens before the candidate expires. In a window that
 // never closes, an attempt has readyTimeout.
 func (r *Underway) hasLaterWindow() bool {
-	last, expires := r.policy.LastChance(r.Old, r.now)
+	last, expires := r.policy.LastChance(r.Old.Life(), r.now)
 	over := windowIsClosed(r.Pool, r.policy, r.Old, r.now).Applies() || r.policy.Measure.Continuous && !r.now.Before(r.Old.StartedAt(r.now).Add(r.policy.ReadyTimeout))
 	return over && (!expires || r.now.Before(last))
 }

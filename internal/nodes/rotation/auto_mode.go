@@ -2,6 +2,8 @@ package rotation
 
 import (
 	"time"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 // MaxNodeAge is how old a node of EKS Auto Mode can get, including its drain.
@@ -16,4 +18,6 @@ func (n *NodePool) HardCapOf(c *NodeClaim) time.Time {
 }
 
 // EndOfLife returns when a node is deleted if nobody rotates it, or the zero time.
-func (n *NodePool) EndOfLife(c *NodeClaim) time.Time { return EarlierOf(c.Deadline(), n.HardCapOf(c)) }
+func (n *NodePool) EndOfLife(c *NodeClaim) time.Time {
+	return times.EarlierOf(c.Deadline(), n.HardCapOf(c))
+}

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/terms"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 // Some operators move the primary of a database when its node is cordoned. Until then its PodDisruptionBudget allows no eviction. tasuki
@@ -28,7 +30,7 @@ func (s *Snapshot) mayWaitForBudget(p *Policy, c *NodeClaim, v PoolSurvey, now t
 	if now.Before(p.nextBudgetWait(s.Nodes[c.NodeName], now)) || s.whyNotStart(p, c, now).Applies() {
 		return false
 	}
-	last, expires := p.LastChance(c, now)
+	last, expires := p.LastChance(c.Life(), now)
 	return v.First() == nil || expires && !now.Before(last) && CompareDeadlines(c, v.First()) < 0
 }
 
@@ -42,9 +44,9 @@ func (p *Policy) nextBudgetWait(n Node, now time.Time) time.Time {
 	if last.IsZero() {
 		return last
 	}
-	pause := max(time.Minute, MultiplyDuration(p.RetryBackoff, 1<<(BackoffSteps-1)))
+	pause := max(time.Minute, times.MultiplyDuration(p.RetryBackoff, 1<<(terms.BackoffSteps-1)))
 	next, _ := p.Windows.Next(last)
-	return EarlierOf(next.Start, p.budgetWaitEnds(n, now).Add(pause))
+	return times.EarlierOf(next.Start, p.budgetWaitEnds(n, now).Add(pause))
 }
 
 // budgetWaitIsOver reports whether the node of c has had its time. If the budget has opened and jobs are left, it waits for them (N-170).
@@ -61,9 +63,9 @@ func (s *Snapshot) nextBudgetCheck(p *Policy, now time.Time) (next time.Time) {
 	}
 	for _, n := range s.Nodes {
 		if end := p.budgetWaitEnds(n, now); n.waitsForBudget() && now.Before(end) {
-			next = EarlierOf(next, EarlierOf(end, now.Add(drainRetryDelay)))
+			next = times.EarlierOf(next, times.EarlierOf(end, now.Add(drainRetryDelay)))
 		} else if again := p.nextBudgetWait(n, now); now.Before(again) {
-			next = EarlierOf(next, again)
+			next = times.EarlierOf(next, again)
 		}
 	}
 	return next
@@ -73,11 +75,11 @@ func (s *Snapshot) nextBudgetCheck(p *Policy, now time.Time) (next time.Time) {
 func (s *Snapshot) describeWait(p *Policy, c *NodeClaim, now time.Time) string {
 	switch n := s.Nodes[c.NodeName]; {
 	case n.waitsForBudget() && !onlyJobs(s.BlockersOf(p, c, now)):
-		return fmt.Sprintf("; tasuki keeps new pods away from the node until %s, so that an operator can move what the budget protects", FormatTime(p.budgetWaitEnds(n, now)))
+		return fmt.Sprintf("; tasuki keeps new pods away from the node until %s, so that an operator can move what the budget protects", times.FormatTime(p.budgetWaitEnds(n, now)))
 	case n.waitsForPods():
 		return "; tasuki keeps new pods away from the node, and replaces it in the first window after its jobs have ended"
 	case p.WaitForPods && now.Before(p.nextBudgetWait(n, now)):
-		return fmt.Sprintf("; a cordon at %s did not free the node, and tasuki does not try again before %s", FormatTime(n.lastBudgetWait(now)), FormatTime(p.nextBudgetWait(n, now)))
+		return fmt.Sprintf("; a cordon at %s did not free the node, and tasuki does not try again before %s", times.FormatTime(n.lastBudgetWait(now)), times.FormatTime(p.nextBudgetWait(n, now)))
 	}
 	return ""
 }

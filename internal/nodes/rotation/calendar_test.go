@@ -8,6 +8,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	"github.com/tasuki-io/tasuki/internal/window"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
@@ -35,12 +36,12 @@ func TestExclusions(t *testing.T) {
 		{"2027-01-06T02:30:00Z", ""},
 	} {
 		c := &NodeClaim{Created: ParseTime(t, tt.created), ExpireAfter: new(14 * Day), GracePeriod: new(time.Hour)}
-		want, _ := usual.DueAfter(c)
+		want, _ := usual.DueAfter(c.Life())
 		if tt.due != "" {
 			want = ParseTime(t, tt.due)
 		}
-		if got, _ := p.DueAfter(c); !got.Equal(want) {
-			t.Errorf("created at %s, it is due at %s, want %s", tt.created, FormatTime(got), FormatTime(want))
+		if got, _ := p.DueAfter(c.Life()); !got.Equal(want) {
+			t.Errorf("created at %s, it is due at %s, want %s", tt.created, times.FormatTime(got), times.FormatTime(want))
 		}
 	}
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 // Census counts the NodeClaims of a pool by their standing, for example Eligible or NotDue.
@@ -77,10 +78,10 @@ func (s *Snapshot) SurveyClaims(p *Policy, now time.Time, ahead ...*Rotation) Po
 		var err error
 		s.Knows(func() { standing, changes, err = s.StandingOf(p, c, now, ahead...) })
 		v.Census[standing]++
-		v.Next = EarlierOf(v.Next, changes)
+		v.Next = times.EarlierOf(v.Next, changes)
 		requested := c.requestedRotation() == RequestNow
 		if requested {
-			v.nextRequested = EarlierOf(v.nextRequested, changes)
+			v.nextRequested = times.EarlierOf(v.nextRequested, changes)
 		}
 		v.retries = max(v.retries, c.RetryCount())
 		if err := cmp.Or(err, c.RetryCountError(), c.requestError()); err != nil {
@@ -123,7 +124,7 @@ const maxRefusedNodes = 10
 // StandingOf returns whether a NodeClaim can be the candidate, or why not. It also returns when this answer
 // changes without an event; the time is zero if it does not.
 func (s *Snapshot) StandingOf(p *Policy, c *NodeClaim, now time.Time, ahead ...*Rotation) (Code, time.Time, error) {
-	due, rotates := p.DueAfter(c)
+	due, rotates := p.DueAfter(c.Life())
 	node, registered := s.Nodes[c.NodeName]
 	switch {
 	case !c.Deleting.IsZero():
@@ -148,73 +149,13 @@ func (s *Snapshot) StandingOf(p *Policy, c *NodeClaim, now time.Time, ahead ...*
 		if err != nil {
 			return reason.Unreadable, readableFrom(err), err
 		}
-		if until := failed.Add(p.retryWait(failed, c.RetryCount(), now)); now.Before(until) {
+		if until := failed.Add(p.RetryWait(failed, c.RetryCount(), now)); now.Before(until) {
 			return reason.Backoff, until, nil
 		}
 		r := s.WhyHeldUp(p, c, now, ahead...)
 		return cmp.Or(r.Code, reason.Eligible), r.Until, nil
 	}
 	return reason.Unreadable, time.Time{}, c.unknownStateError()
-}
-
-// DueAfter returns the time after which the NodeClaim is due (N-20, N-130). It returns false if the NodeClaim is never due,
-// because it never expires and the policy sets no age (N-21).
-func (p *Policy) DueAfter(c *NodeClaim) (time.Time, bool) {
-	t := p.TermsOf(c)
-	due, rotates := p.dueEarlierForExclusions(c, c.Created.Add(t.Threshold)), t.Expires || t.Threshold > 0
-	if p.ReplaceDrifted && !c.Drifted.IsZero() {
-		if drifted := LaterOf(c.Drifted, p.endOfBirthWindow(c)); !rotates || drifted.Before(due) {
-			return drifted, true
-		}
-	}
-	return due, rotates
-}
-
-// dueEarlierForExclusions returns an earlier time than due if excluded dates leave the NodeClaim fewer than K windows (N-161).
-func (p *Policy) dueEarlierForExclusions(c *NodeClaim, due time.Time) time.Time {
-	latest := c.Deadline().Add(-p.TermsOf(c).TRot)
-	if c.ExpireAfter == nil || p.ExcludedBetween(due, latest) == "" {
-		return due
-	}
-	if p.Measure.Continuous { // some days are needed to replace all nodes that expire during the exclusion
-		const day = 24 * time.Hour
-		earlier := due
-		for _, e := range p.Windows.Exclusions() {
-			if e.Start.Before(latest) && earlier.Before(e.End) {
-				earlier = EarlierOf(earlier, e.Start.Add(-MultiplyDuration(day, p.MinChances)))
-			}
-		}
-		return EarlierOf(due, LaterOf(earlier, c.Created.Add(day)))
-	}
-	if len(p.Windows.Between(due, latest)) >= p.MinChances {
-		return due
-	}
-	windows := p.Windows.Between(p.endOfBirthWindow(c), latest)
-	if len(windows) == 0 {
-		return due
-	}
-	return EarlierOf(due, windows[max(0, len(windows)-p.MinChances)].Start)
-}
-
-// endOfBirthWindow returns the end of the window in which the NodeClaim was created, or its creation time if no window was open or
-// the window never ends. A replacement in that window would gain nothing, and could go on for ever.
-func (p *Policy) endOfBirthWindow(c *NodeClaim) time.Time {
-	o, _ := p.Windows.At(c.Created)
-	return LaterOf(c.Created, o.End)
-}
-
-// isDueToDrift reports whether the NodeClaim is due earlier because it has drifted.
-func (p *Policy) isDueToDrift(c *NodeClaim) bool {
-	due, rotates := p.DueAfter(c)
-	return rotates && !c.Drifted.IsZero() && due.Equal(LaterOf(c.Drifted, p.endOfBirthWindow(c)))
-}
-
-// Deadline returns when Karpenter deletes the NodeClaim, or the zero time if it never does.
-func (c *NodeClaim) Deadline() time.Time {
-	if c.ExpireAfter == nil {
-		return time.Time{}
-	}
-	return c.Created.Add(*c.ExpireAfter)
 }
 
 // CompareDeadlines orders NodeClaims by deadline, then by creation time, then by name (N-24). NodeClaims that
@@ -230,39 +171,6 @@ func CompareDeadlines(a, b *NodeClaim) int {
 		return 1
 	}
 	return cmp.Or(byDeadline, a.Created.Compare(b.Created), strings.Compare(a.Name, b.Name))
-}
-
-// retryWait returns how long a NodeClaim waits after its n-th failure (N-75). If the full wait would end after
-// the window in which the attempt failed, it returns the longest shorter step that ends inside (N-76).
-func (p *Policy) retryWait(failed time.Time, n int, now time.Time) time.Duration {
-	step := min(max(n, 1), BackoffSteps) - 1
-	full := MultiplyDuration(p.RetryBackoff, 1<<step)
-	o, _ := p.Windows.At(now)
-	if !o.Contains(failed) {
-		return full
-	}
-	for ; step >= 0; step-- {
-		if wait := MultiplyDuration(p.RetryBackoff, 1<<step); failed.Add(wait).Before(o.End) {
-			return wait
-		}
-	}
-	return full
-}
-
-// EarlierOf returns the earlier of two times. A zero time means "never".
-func EarlierOf(a, b time.Time) time.Time {
-	if a.IsZero() || (!b.IsZero() && b.Before(a)) {
-		return b
-	}
-	return a
-}
-
-// LaterOf returns the later of two times.
-func LaterOf(a, b time.Time) time.Time {
-	if a.Before(b) {
-		return b
-	}
-	return a
 }
 
 // NeverRotated says why a NodeClaim with one of these standings is never a candidate.

@@ -13,6 +13,8 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/terms"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
 
@@ -81,9 +83,9 @@ func TestStandingOfNodeClaim(t *testing.T) {
 			n.Annotations = AnnotationsOf(AnnotationDoNotDisrupt, "true", AnnotationDoNotDisruptOwned, "true")
 		}, want: reason.Eligible},
 		{name: "cordoned", claim: NodeClaim{Created: due, Ready: true}, node: func(n *Node) { n.Unschedulable = true }, want: reason.Eligible},
-		{name: "in backoff", claim: NodeClaim{Created: due, Ready: true, Annotations: AnnotationsOf(AnnotationState, StateFailed, AnnotationFailedAt, FormatTime(now.Add(-29*time.Minute)), AnnotationRetryCount, "1")},
+		{name: "in backoff", claim: NodeClaim{Created: due, Ready: true, Annotations: AnnotationsOf(AnnotationState, StateFailed, AnnotationFailedAt, times.FormatTime(now.Add(-29*time.Minute)), AnnotationRetryCount, "1")},
 			want: reason.Backoff, changes: now.Add(time.Minute)},
-		{name: "after its backoff", claim: NodeClaim{Created: due, Ready: true, Annotations: AnnotationsOf(AnnotationState, StateFailed, AnnotationFailedAt, FormatTime(now.Add(-30*time.Minute)), AnnotationRetryCount, "1")}, want: reason.Eligible},
+		{name: "after its backoff", claim: NodeClaim{Created: due, Ready: true, Annotations: AnnotationsOf(AnnotationState, StateFailed, AnnotationFailedAt, times.FormatTime(now.Add(-30*time.Minute)), AnnotationRetryCount, "1")}, want: reason.Eligible},
 		{name: "failed-at is unreadable", claim: NodeClaim{Created: due, Ready: true, Annotations: AnnotationsOf(AnnotationState, StateFailed, AnnotationFailedAt, "x")}, want: reason.Unreadable, fails: true},
 		{name: "the state is unknown", claim: NodeClaim{Created: due, Ready: true, Annotations: AnnotationsOf(AnnotationState, "Pending")}, want: reason.Unreadable, fails: true},
 	} {
@@ -176,12 +178,12 @@ func TestRetryWait(t *testing.T) {
 }
 
 func TestRetryCount(t *testing.T) {
-	for v, want := range map[string]int{"": 0, "0": 0, "3": 3, "12": 12, "-1": BackoffSteps, "many": BackoffSteps, "1.5": BackoffSteps} {
+	for v, want := range map[string]int{"": 0, "0": 0, "3": 3, "12": 12, "-1": terms.BackoffSteps, "many": terms.BackoffSteps, "1.5": terms.BackoffSteps} {
 		c := NodeClaim{Annotations: map[string]string{AnnotationRetryCount: v}}
 		if got := c.RetryCount(); got != want {
 			t.Errorf("%q reads as %d, want %d", v, got, want)
 		}
-		if invalid := c.RetryCountError() != nil; invalid != (want == BackoffSteps) {
+		if invalid := c.RetryCountError() != nil; invalid != (want == terms.BackoffSteps) {
 			t.Errorf("%q: %v", v, c.RetryCountError())
 		}
 	}
@@ -189,7 +191,7 @@ func TestRetryCount(t *testing.T) {
 
 func TestTimeAnnotations(t *testing.T) {
 	tokyo := time.FixedZone("JST", 9*60*60)
-	if got, want := FormatTime(time.Date(2026, 6, 10, 11, 0, 0, 999, tokyo)), "2026-06-10T02:00:00Z"; got != want {
+	if got, want := times.FormatTime(time.Date(2026, 6, 10, 11, 0, 0, 999, tokyo)), "2026-06-10T02:00:00Z"; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
 	at, err := ReadStamp(map[string]string{"k": "2026-06-10T11:00:00+09:00"}, "k").Past(ParseTime(t, "2026-06-11T00:00:00Z"))
@@ -206,7 +208,7 @@ func TestTimeAnnotations(t *testing.T) {
 
 func TestEarlierOf(t *testing.T) {
 	a, b := time.Unix(1, 0), time.Unix(2, 0)
-	for i, got := range []time.Time{EarlierOf(a, b), EarlierOf(b, a), EarlierOf(a, time.Time{}), EarlierOf(time.Time{}, a)} {
+	for i, got := range []time.Time{times.EarlierOf(a, b), times.EarlierOf(b, a), times.EarlierOf(a, time.Time{}), times.EarlierOf(time.Time{}, a)} {
 		if !got.Equal(a) {
 			t.Errorf("case %d: %s", i, got)
 		}
@@ -247,7 +249,7 @@ func TestWakeWhenEarlierDeadlineIsDue(t *testing.T) {
 func TestFutureTimesAreUnreadable(t *testing.T) {
 	now := ParseTime(t, "2026-06-10T03:00:00Z")
 	for ahead, believed := range map[time.Duration]bool{-time.Hour: true, 0: true, ClockSkew: true, ClockSkew + time.Second: false} {
-		at, err := ReadStamp(map[string]string{"k": FormatTime(now.Add(ahead))}, "k").Past(now)
+		at, err := ReadStamp(map[string]string{"k": times.FormatTime(now.Add(ahead))}, "k").Past(now)
 		if believed != (err == nil) || believed == at.IsZero() {
 			t.Errorf("%s ahead: %s, %v", ahead, at, err)
 		}
@@ -269,10 +271,10 @@ func TestFutureTimesAreUnreadable(t *testing.T) {
 	}{
 		{"failed-at keeps the claim from being chosen", PoolWithDueNode, failed, "", reason.NoCandidate},
 		{"last-rotation-at keeps rotations from starting", PoolWithDueNode, func(w *World) {
-			w.AnnotatePool(AnnotationLastRotation, future, AnnotationWindowOpened, FormatTime(w.Now))
+			w.AnnotatePool(AnnotationLastRotation, future, AnnotationWindowOpened, times.FormatTime(w.Now))
 		}, "", reason.Cooldown},
 		{"last-failure-at keeps rotations from starting", PoolWithDueNode, func(w *World) {
-			w.AnnotatePool(AnnotationLastFailure, future, AnnotationWindowOpened, FormatTime(w.Now))
+			w.AnnotatePool(AnnotationLastFailure, future, AnnotationWindowOpened, times.FormatTime(w.Now))
 		}, "", reason.FailurePause},
 		{"started-at ends the attempt", PendingRotation, func(w *World) {
 			w.AnnotateClaim("blue-a", AnnotationStartedAt, future, AnnotationSurgeClaim, "blue-b")
@@ -281,7 +283,7 @@ func TestFutureTimesAreUnreadable(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			w := tt.World(t)
 			tt.edit(w)
-			w.AnnotatePool(AnnotationWindowOpened, FormatTime(w.Now))
+			w.AnnotatePool(AnnotationWindowOpened, times.FormatTime(w.Now))
 			d := w.Decide()
 			if ActNames(d.Plan) != tt.plan || d.Reason.Code != tt.says {
 				t.Fatalf("%s: %q, want %s: %q", d.Reason, ActNames(d.Plan), tt.says, tt.plan)
@@ -303,12 +305,12 @@ func TestFutureTimesAreUnreadable(t *testing.T) {
 	w.AnnotatePool(AnnotationActive, "blue-a", AnnotationLastFailure, future)
 	failed(w)
 	PerformPlan(t, w)
-	if got := w.NodePool.Annotations[AnnotationLastFailure]; got != FormatTime(w.Now) {
+	if got := w.NodePool.Annotations[AnnotationLastFailure]; got != times.FormatTime(w.Now) {
 		t.Errorf("released from a failed claim, the pool pauses from %s", got)
 	}
 	w = PoolWithDueNode(t)
 	w.AnnotatePool(AnnotationWindowOpened, future)
-	if got := PerformPlan(t, w).Plan[0].Set[AnnotationWindowOpened]; got != FormatTime(w.Now) {
+	if got := PerformPlan(t, w).Plan[0].Set[AnnotationWindowOpened]; got != times.FormatTime(w.Now) {
 		t.Errorf("a window-opened-at in the future is replaced by %q", got)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 // checksBeforeStart decide whether a rotation may start now. They run in this order, and users see the first
@@ -79,30 +80,19 @@ func windowIsClosed(_ *Snapshot, p *Policy, candidate *NodeClaim, now time.Time)
 	case open && (candidate == nil || !p.IsTooLate(candidate, now)):
 		return Reason{}
 	case open: // N-66
-		r.Message = fmt.Sprintf("the window closes at %s, before a rotation is expected to end", FormatTime(o.End))
+		r.Message = fmt.Sprintf("the window closes at %s, before a rotation is expected to end", times.FormatTime(o.End))
 		if next, ok := p.Windows.Next(now); ok {
 			r.Until = next.Start
 		}
 		return r
 	}
 	if next, ok := p.Windows.Next(now); ok {
-		r.Until, r.Message = next.Start, "the next window opens at "+FormatTime(next.Start)
+		r.Until, r.Message = next.Start, "the next window opens at "+times.FormatTime(next.Start)
 	}
 	if dates := p.ExcludedBetween(now, now.Add(1)); dates != "" {
 		r.Message = fmt.Sprintf("the policy excludes %s; %s", dates, r.Message)
 	}
 	return r
-}
-
-// ExcludedBetween returns the first dates between two times on which the policy keeps its windows closed, or "".
-func (p *Policy) ExcludedBetween(from, to time.Time) string {
-	dates := ""
-	for _, e := range p.Windows.Exclusions() {
-		if e.Start.Before(to) && from.Before(e.End) {
-			dates = e.Dates.String()
-		}
-	}
-	return dates
 }
 
 // poolIsFrozen also returns a reason if the annotation cannot be read: a typing error must not end a freeze
@@ -122,7 +112,7 @@ func poolIsFrozen(s *Snapshot, _ *Policy, _ *NodeClaim, now time.Time) Reason {
 	if !now.Before(freeze.At) {
 		return Reason{}
 	}
-	return Reason{Code: reason.Frozen, Message: "frozen until " + FormatTime(freeze.At), Until: freeze.At}
+	return Reason{Code: reason.Frozen, Message: "frozen until " + times.FormatTime(freeze.At), Until: freeze.At}
 }
 
 func budgetAllowsNoDisruption(s *Snapshot, _ *Policy, _ *NodeClaim, now time.Time) Reason {
@@ -158,7 +148,7 @@ func pauseAfter(code Code, annotation Stamp, pause time.Duration, now time.Time)
 	if last.IsZero() || !now.Before(end) {
 		return Reason{}
 	}
-	return Reason{Code: code, Message: fmt.Sprintf("%s after %s, until %s", pause, FormatTime(last), FormatTime(end)), Until: end}
+	return Reason{Code: code, Message: fmt.Sprintf("%s after %s, until %s", pause, times.FormatTime(last), times.FormatTime(end)), Until: end}
 }
 
 func anotherNodeIsBeingRemoved(s *Snapshot, p *Policy, _ *NodeClaim, now time.Time) Reason {
@@ -201,7 +191,7 @@ func (s *Snapshot) otherDisruption(ignored []string, tolerated int, now time.Tim
 		return Reason{}
 	}
 	if deleted != nil {
-		return Reason{Code: reason.Disruption, On: deleted.Object, Message: fmt.Sprintf("NodeClaim %s is being deleted since %s", deleted.Name, FormatTime(deleted.Deleting))}
+		return Reason{Code: reason.Disruption, On: deleted.Object, Message: fmt.Sprintf("NodeClaim %s is being deleted since %s", deleted.Name, times.FormatTime(deleted.Deleting))}
 	}
 	name := slices.Min(disrupted)
 	return Reason{Code: reason.Disruption, Message: fmt.Sprintf("Node %s of NodeClaim %s carries the taint %s", name, s.ClaimOnNode(name).Name, s.Nodes[name].DisruptionTaint())}
@@ -228,7 +218,7 @@ func otherPoolsAreRotating(s *Snapshot, p *Policy, _ *NodeClaim, now time.Time) 
 		if !r.StuckAt.IsZero() && !now.Before(r.StuckAt) {
 			continue
 		}
-		until = EarlierOf(until, r.StuckAt)
+		until = times.EarlierOf(until, r.StuckAt)
 		all = append(all, r.NodePool)
 		if r.Policy == p.Name {
 			ofPolicy = append(ofPolicy, r.NodePool)

@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
 
@@ -213,8 +214,8 @@ func TestCrashesDuringDisturbances(t *testing.T) {
 		"the policies conflict": func(w *World) { w.Governance = Governance{Conflict: []string{"a", "b"}} },
 		"time runs out":         func(w *World) { w.Now = w.Now.Add(16 * time.Minute) },
 		"the window closes":     func(w *World) { w.Now = ParseTime(t, "2026-06-10T06:00:00Z") },
-		"a freeze":              func(w *World) { w.AnnotatePool(AnnotationFreeze, FormatTime(w.Now.Add(20*time.Minute))) },
-		"a long freeze":         func(w *World) { w.AnnotatePool(AnnotationFreeze, FormatTime(w.Now.Add(9999*time.Hour))) },
+		"a freeze":              func(w *World) { w.AnnotatePool(AnnotationFreeze, times.FormatTime(w.Now.Add(20*time.Minute))) },
+		"a long freeze":         func(w *World) { w.AnnotatePool(AnnotationFreeze, times.FormatTime(w.Now.Add(9999*time.Hour))) },
 		"an unreadable freeze": func(w *World) {
 			w.AnnotatePool(AnnotationFreeze, "?")
 		},

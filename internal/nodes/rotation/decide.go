@@ -7,6 +7,8 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/known"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/terms"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	"github.com/tasuki-io/tasuki/internal/window"
 )
 
@@ -53,8 +55,8 @@ type Gauges struct {
 	NextDeadline    time.Time     // of all nodes; zero if none expires
 	OldestAge       time.Duration // of all nodes
 	Period          time.Duration
-	Terms           Terms      // of the NodePool's template
-	Throughput      Throughput // of the NodePool's template; zero if its nodes never expire
+	Terms           terms.Terms // of the NodePool's template
+	Throughput      Throughput  // of the NodePool's template; zero if its nodes never expire
 	DrainStuck      bool
 	StuckNodes      []StuckNode   // whoever deleted them (N-214)
 	HookWait        time.Duration // how long the drain has been waiting for hooks
@@ -87,10 +89,10 @@ func (s *Snapshot) addPoolState(d Decision, now time.Time) Decision {
 	v := s.SurveyClaims(p, now)
 	o, open := p.Windows.At(now)
 	if open {
-		d.Wake = EarlierOf(EarlierOf(d.Wake, o.End), p.TooLateFrom(v.First(), now))
+		d.Wake = times.EarlierOf(times.EarlierOf(d.Wake, o.End), p.TooLateFrom(v.First(), now))
 	}
 	windowStep, next := s.judgeWindow(p, v, now)
-	d.Plan, d.Wake = prependWindowStep(windowStep, d.Plan), EarlierOf(d.Wake, next)
+	d.Plan, d.Wake = prependWindowStep(windowStep, d.Plan), times.EarlierOf(d.Wake, next)
 
 	freezeUntil, err := s.NodePool.Freeze().At, s.NodePool.Freeze().Err
 	notRecovered := s.NodePool.NotRecovered() != ""
@@ -153,7 +155,7 @@ func (s *Snapshot) nextWrites(now time.Time) Decision {
 	switch {
 	case len(rotations) > 0:
 		d = s.continueRotations(p, rotations, now)
-		d.Wake = EarlierOf(d.Wake, s.NodePool.nextBudgetChange(now))
+		d.Wake = times.EarlierOf(d.Wake, s.NodePool.nextBudgetChange(now))
 	case p == nil:
 		d = s.whyUngoverned()
 	default:
@@ -162,9 +164,9 @@ func (s *Snapshot) nextWrites(now time.Time) Decision {
 	if len(d.Plan) == 0 {
 		d.Plan = waitingForPods{s, p, now}.writes()
 	}
-	d.Wake = EarlierOf(d.Wake, EarlierOf(s.nextBudgetCheck(p, now), s.nextStuck(p, now)))
+	d.Wake = times.EarlierOf(d.Wake, times.EarlierOf(s.nextBudgetCheck(p, now), s.nextStuck(p, now)))
 	for _, budget := range s.NodePool.NoDisruption {
-		d.Wake = EarlierOf(d.Wake, budget.nextStart(now))
+		d.Wake = times.EarlierOf(d.Wake, budget.nextStart(now))
 	}
 	return d
 }
@@ -185,7 +187,7 @@ func (s *Snapshot) continueRotations(p *Policy, rotations []*Rotation, now time.
 		if d.Reason.Code == reason.AwaitingHooks {
 			d.hooksSince = d.Reason.Since
 		}
-		d.Wake, d.hooksSince = EarlierOf(all.Wake, d.Wake), EarlierOf(all.hooksSince, d.hooksSince)
+		d.Wake, d.hooksSince = times.EarlierOf(all.Wake, d.Wake), times.EarlierOf(all.hooksSince, d.hooksSince)
 		if i == 0 || d.Stuck.Applies() && !all.Stuck.Applies() || d.Unscheduled.Applies() && !all.Unscheduled.Applies() && !all.Stuck.Applies() {
 			all = d
 		}
@@ -198,7 +200,7 @@ func (s *Snapshot) continueRotations(p *Policy, rotations []*Rotation, now time.
 	if len(d.Plan) > 0 {
 		return d
 	}
-	all.Wake = EarlierOf(all.Wake, d.Wake)
+	all.Wake = times.EarlierOf(all.Wake, d.Wake)
 	return all
 }
 
@@ -209,7 +211,7 @@ func (s *Snapshot) decideStart(p *Policy, v PoolSurvey, group []*Rotation, now t
 		d := Decision{Reason: r, Wake: r.Until}
 		switch {
 		case r.Code == reason.OutOfWindow:
-			d.Wake = EarlierOf(d.Wake, v.nextRequested)
+			d.Wake = times.EarlierOf(d.Wake, v.nextRequested)
 		case r.Code == reason.Static:
 			w := StaticPool
 			w.Once = true
@@ -225,16 +227,16 @@ func (s *Snapshot) decideStart(p *Policy, v PoolSurvey, group []*Rotation, now t
 	r := s.newRotation(p, c, group, now)
 	d := r.begin(Facts{
 		NodeClaim: c.Name, Node: c.NodeName, Mode: r.Mode, Age: now.Sub(c.Created),
-		Eligible: v.Census.Candidates(), Deadline: c.Deadline(), Drifted: p.isDueToDrift(c),
+		Eligible: v.Census.Candidates(), Deadline: c.Deadline(), Drifted: p.IsDueToDrift(c.Life()),
 		Requested: c.requestedRotation(), RequestedBy: c.Annotations[AnnotationRequestedBy],
 	})
 	if len(v.refused) > 0 {
 		d.Warnings = append(d.Warnings, refusalWarning(s.whyPlaceholderRefused(v.refused[0].Name)))
 	}
 	if r.Mode == ModeSurge && p.ForcefulFallback && c.ExpireAfter != nil {
-		d.Wake = EarlierOf(d.Wake, c.Deadline().Add(1-p.fallbackLead(c))) // the fallback applies from then on
+		d.Wake = times.EarlierOf(d.Wake, c.Deadline().Add(1-p.fallbackLead(c))) // the fallback applies from then on
 	}
-	d.Wake = EarlierOf(d.Wake, v.Next) // another NodeClaim may become the candidate
+	d.Wake = times.EarlierOf(d.Wake, v.Next) // another NodeClaim may become the candidate
 	return d
 }
 

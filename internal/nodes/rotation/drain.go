@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/terms"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 // continueDrain repeats the steps of beginDrain that are not done yet and then waits for Karpenter. It never rolls
@@ -22,10 +24,10 @@ func (r *Underway) continueDrain() Decision {
 	if r.Old.Deleting.IsZero() {
 		return r.reportBlockedDeletion(d)
 	}
-	d.Reason.Message = fmt.Sprintf("Karpenter drains node %s since %s", r.node, FormatTime(r.Old.Deleting))
-	bound := r.Old.Deleting.Add(LongestDrain(r.Old.GracePeriod))
+	d.Reason.Message = fmt.Sprintf("Karpenter drains node %s since %s", r.node, times.FormatTime(r.Old.Deleting))
+	bound := r.Old.Deleting.Add(terms.LongestDrain(r.Old.GracePeriod))
 	if r.now.Before(bound) {
-		d.Wake = EarlierOf(bound, r.Old.countsAsGoneAt())
+		d.Wake = times.EarlierOf(bound, r.Old.countsAsGoneAt())
 		return d
 	}
 	d.Stuck = Reason{
@@ -35,7 +37,7 @@ func (r *Underway) continueDrain() Decision {
 	if left := r.Pool.listPodsLeft(r.node); left != "" {
 		d.Stuck.Message = "still on the node: " + left + "; look at their PodDisruptionBudgets and finalizers, or set terminationGracePeriod to bound a drain"
 	}
-	d.Reason.Message = fmt.Sprintf("%s and should have ended by %s: %s", d.Reason.Message, FormatTime(bound), d.Stuck)
+	d.Reason.Message = fmt.Sprintf("%s and should have ended by %s: %s", d.Reason.Message, times.FormatTime(bound), d.Stuck)
 	return d
 }
 
@@ -78,7 +80,7 @@ func (r *Underway) surgeFacts() Facts {
 		// to be older than the attempt, its creation time counts as the start.
 		start := r.start()
 		if r.Placeholder != nil {
-			start = EarlierOf(start, r.Placeholder.Created)
+			start = times.EarlierOf(start, r.Placeholder.Created)
 		}
 		f.SurgeNode, f.SurgeWait, f.SurgePath = host.Name, max(0, r.now.Sub(r.start()).Truncate(time.Second)), r.Pool.surgePath(host, start)
 	}
@@ -102,7 +104,7 @@ func (r *Underway) deleteClaim(f Facts) []Step {
 // placeholder or an admission webhook can cause this.
 func (r *Underway) reportBlockedDeletion(d Decision) Decision {
 	at, err := r.DrainBegan.Past(r.now)
-	bound := at.Add(LongestDrain(r.Old.GracePeriod))
+	bound := at.Add(terms.LongestDrain(r.Old.GracePeriod))
 	if err != nil || at.IsZero() || r.now.Before(bound) {
 		return d
 	}
@@ -113,7 +115,7 @@ func (r *Underway) reportBlockedDeletion(d Decision) Decision {
 	case r.Pool.LastWriteError != "":
 		d.Stuck.Message += ": " + r.Pool.LastWriteError
 	}
-	d.Reason.Message = fmt.Sprintf("NodeClaim %s was to be drained from %s on: %s", r.Claim, FormatTime(at), d.Stuck)
+	d.Reason.Message = fmt.Sprintf("NodeClaim %s was to be drained from %s on: %s", r.Claim, times.FormatTime(at), d.Stuck)
 	return d
 }
 

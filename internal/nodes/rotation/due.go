@@ -22,7 +22,7 @@ func (r *Underway) nodesToAvoid() (nodes []Node) {
 	for i := range r.Pool.NodeClaims {
 		c := &r.Pool.NodeClaims[i]
 		n, registered := r.Pool.Nodes[c.NodeName]
-		after, rotates := r.policy.DueAfter(c)
+		after, rotates := r.policy.DueAfter(c.Life())
 		isDue := rotates && r.now.After(after) || c.requestedRotation() != ""
 		// With an ageThreshold below the time that a node needs to start, the surge node itself is due.
 		if isDue && registered && c.Name != r.Claim && !c.CreatedDuring(r.start()) && c.Deleting.IsZero() && !n.Unschedulable && !n.optsOut() && r.otherUserOfClaim(c) == "" {

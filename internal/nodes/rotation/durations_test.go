@@ -6,22 +6,23 @@ import (
 	"time"
 
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/terms"
 )
 
 func TestRecentDurations(t *testing.T) {
 	a := map[string]string{}
 	for i := range 12 {
-		a[AnnotationDurations] = RememberDurations(a, Durations{time.Duration(i) * time.Minute, time.Duration(20-i) * time.Second})
+		a[AnnotationDurations] = RememberDurations(a, terms.Durations{time.Duration(i) * time.Minute, time.Duration(20-i) * time.Second})
 	}
 	if n := len(strings.Fields(a[AnnotationDurations])); n != MostDurations {
 		t.Errorf("%d durations are kept: %s", n, a[AnnotationDurations])
 	}
-	if got, want := MeasuredDurations(a), (Durations{7 * time.Minute, 13 * time.Second}); got != want {
+	if got, want := MeasuredDurations(a), (terms.Durations{7 * time.Minute, 13 * time.Second}); got != want {
 		t.Errorf("medians are %v, want %v", got, want)
 	}
 	// What people write by mistake is left out.
 	a[AnnotationDurations] = "soon 34s -1m/4s 1m/ 34s/44s"
-	if got, want := MeasuredDurations(a), (Durations{34 * time.Second, 44 * time.Second}); got != want {
+	if got, want := MeasuredDurations(a), (terms.Durations{34 * time.Second, 44 * time.Second}); got != want {
 		t.Errorf("medians are %v, want %v", got, want)
 	}
 }

@@ -31,10 +31,6 @@ var (
 
 func (v PoolSurvey) Candidates() []*NodeClaim { return v.candidates }
 
-func (p *Policy) RetryWait(failed time.Time, n int, now time.Time) time.Duration {
-	return p.retryWait(failed, n, now)
-}
-
 func (n Node) ListHooks() string { return n.listHooks() }
 
 func (r *Underway) DeletableSurge() (surge *NodeClaim, kept string) { return r.deletableSurge() }

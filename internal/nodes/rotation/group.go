@@ -11,6 +11,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 // With maxUnavailable, the nodes of a pool are replaced in groups (decision 15 in docs/adr/README.md). First, each node of the group
@@ -46,7 +47,7 @@ func (s *Snapshot) countNodesWithoutSurges(now time.Time) int {
 		if s.IsStuck(&s.NodeClaims[i], now) || s.NodeClaims[i].isShuttingDown() {
 			stuck++
 		} else if at := s.NodeClaims[i].StartedAt(now); !at.IsZero() {
-			replaced, began = replaced+1, EarlierOf(began, at)
+			replaced, began = replaced+1, times.EarlierOf(began, at)
 		}
 	}
 	for i := range s.NodeClaims {

@@ -13,6 +13,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
 
@@ -147,7 +148,7 @@ func TestGroupIsClosedAfterTheAnnouncement(t *testing.T) {
 	StartGroup(t, w)
 	w.Governance.Policy.MaxUnavailable = 3
 	node := w.Nodes["node-0"]
-	node.Annotations[AnnotationLeavingAt] = FormatTime(w.Now)
+	node.Annotations[AnnotationLeavingAt] = times.FormatTime(w.Now)
 	if claims := StartGroup(t, w); len(claims) != 2 {
 		t.Errorf("the group is %v", claims)
 	}

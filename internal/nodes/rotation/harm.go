@@ -11,6 +11,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 // WhyNotDrain returns why a drain of c would do harm now: a pod may not be evicted (N-27), or a workload has too few other
@@ -28,10 +29,10 @@ func (s *Snapshot) WhyNotDrain(p *Policy, c *NodeClaim, now time.Time, ahead ...
 		return Reason{}
 	}
 	r.Message += s.describeWait(p, c, now)
-	last, expires := p.LastChance(c, now)
+	last, expires := p.LastChance(c.Life(), now)
 	switch {
 	case !expires, now.Before(last):
-		r.Until = EarlierOf(r.Until, last)
+		r.Until = times.EarlierOf(r.Until, last)
 	case r.Code == reason.WorkloadAtRisk && len(ahead) > 0: // the nodes of a group must not take a workload down together
 	case r.Code == reason.WorkloadAtRisk:
 		return Reason{}
@@ -44,22 +45,6 @@ func (s *Snapshot) WhyNotDrain(p *Policy, c *NodeClaim, now time.Time, ahead ...
 		return Reason{}
 	}
 	return r
-}
-
-// LastChance returns the start of the last window in which c can be replaced before it expires. Once that window is over, it
-// returns the zero time, so that every time is after it. It returns false if c never expires.
-func (p *Policy) LastChance(c *NodeClaim, now time.Time) (start time.Time, expires bool) {
-	if c.ExpireAfter == nil {
-		return time.Time{}, false
-	}
-	latest := c.Deadline().Add(-p.TermsOf(c).TRot)
-	if _, open := p.Windows.At(latest.Add(-1)); open && p.Measure.Continuous { // each period of such a window counts as a chance
-		return latest.Add(-p.Measure.Period), true
-	}
-	if windows := p.Windows.Between(now, latest); len(windows) > 0 {
-		start = windows[len(windows)-1].Start
-	}
-	return start, true
 }
 
 // BlockersOf returns which pods on the node of c may not be evicted now, and which PodDisruptionBudgets say so. If the policy
@@ -119,7 +104,7 @@ func (s *Snapshot) BlockersOf(p *Policy, c *NodeClaim, now time.Time) []pods.Blo
 func (s *Snapshot) protectionEnds(c *NodeClaim, now time.Time) (ends time.Time) {
 	for _, pod := range s.OnNode(c.NodeName).MayBlock(nil) {
 		if pod.DeletionTimestamp == nil && !pods.HasFinished(pod) {
-			ends = EarlierOf(ends, pods.ProtectedUntil(pod, now))
+			ends = times.EarlierOf(ends, pods.ProtectedUntil(pod, now))
 		}
 	}
 	return ends

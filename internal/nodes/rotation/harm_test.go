@@ -11,6 +11,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
 
@@ -19,7 +20,7 @@ func TestStuckDrainsLeaveRoomForOthers(t *testing.T) {
 	w := PoolWithDueNode(t)
 	w.MaxRotations = 1
 	elsewhere := NodePool{Object: Object{Name: "green"}, GracePeriod: new(time.Hour), Annotations: AnnotationsOf(
-		AnnotationActive, "green-a", AnnotationActiveState, StateDraining, AnnotationDrainingAt, FormatTime(w.Now))}
+		AnnotationActive, "green-a", AnnotationActiveState, StateDraining, AnnotationDrainingAt, times.FormatTime(w.Now))}
 	r, active := RotationIn(elsewhere, "nightly")
 	if !active || len(r.Draining) != 1 || r.Draining[0] != "green-a" {
 		t.Fatalf("%+v, under way %t", r, active)
@@ -52,8 +53,8 @@ func TestLastChance(t *testing.T) {
 				t.Fatal(err)
 			}
 			c := &NodeClaim{Created: ParseTime(t, tt.created), ExpireAfter: new(14 * Day), GracePeriod: new(time.Hour)}
-			if got, expires := p.LastChance(c, ParseTime(t, tt.at)); !expires || FormatTime(got) != tt.want {
-				t.Errorf("it is %s, want %s", FormatTime(got), tt.want)
+			if got, expires := p.LastChance(c.Life(), ParseTime(t, tt.at)); !expires || times.FormatTime(got) != tt.want {
+				t.Errorf("it is %s, want %s", times.FormatTime(got), tt.want)
 			}
 		})
 	}
@@ -127,10 +128,10 @@ func TestWorkloadLacksThePodOfADrainElsewhere(t *testing.T) {
 			w.Replicas = append(w.Replicas, Replica{Owner: "web", Ready: true, Node: NodeBrief{Name: node}})
 		}
 		green := NodePool{Object: Object{Name: "green"}, Annotations: map[string]string{
-			AnnotationActive: "green-1", AnnotationActiveState: StateDraining, AnnotationDrainingAt: FormatTime(w.Now.Add(-tt.ago)), AnnotationWorkloads: tt.recorded,
+			AnnotationActive: "green-1", AnnotationActiveState: StateDraining, AnnotationDrainingAt: times.FormatTime(w.Now.Add(-tt.ago)), AnnotationWorkloads: tt.recorded,
 		}}
 		if tt.ended {
-			green.Annotations[AnnotationDrainedAt] = FormatTime(w.Now)
+			green.Annotations[AnnotationDrainedAt] = times.FormatTime(w.Now)
 		}
 		elsewhere, _ := RotationIn(green, "")
 		w.Elsewhere = []RotationElsewhere{elsewhere}

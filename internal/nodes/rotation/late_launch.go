@@ -3,6 +3,8 @@ package rotation
 import (
 	"fmt"
 	"time"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 // Karpenter counts on a NodeClaim for 15 minutes, also if its node never registers. One placeholder gets no node for that long, and in a group it
@@ -43,7 +45,7 @@ func (r *Underway) deadLaunches() (found []*NodeClaim) {
 // whyNoNodeComes returns what the scheduler's message about a placeholder leaves out, as the end of a sentence.
 func (r *Underway) whyNoNodeComes() string {
 	if late := r.LateLaunches(); len(late) > 0 {
-		return fmt.Sprintf("; Karpenter counts on NodeClaim %s from %s, whose node has not registered", late[0].Name, FormatTime(late[0].Created))
+		return fmt.Sprintf("; Karpenter counts on NodeClaim %s from %s, whose node has not registered", late[0].Name, times.FormatTime(late[0].Created))
 	}
 	if r.policy.PaceTimeout > 0 && !r.isOverdue() && r.isPassedOver() {
 		return "; new nodes have gone to other pods, so no further node starts to rotate until this one has its own"

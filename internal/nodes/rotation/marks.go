@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 // protectNode returns the step that protects a node during the rotation of a NodeClaim (N-50), and with cordon also
@@ -45,9 +47,9 @@ func unprotectNode(n Node, claim string) Step {
 
 // awaitPods returns the step that keeps new pods away from a node until its jobs have ended, or a PodDisruptionBudget allows the drain.
 func awaitPods(n Node, f Facts, now time.Time) Step {
-	st := Step{Act: ActAwaitPods, On: n.Object, Set: map[string]string{AnnotationWaitsForPods: FormatTime(now)}, Facts: f}
+	st := Step{Act: ActAwaitPods, On: n.Object, Set: map[string]string{AnnotationWaitsForPods: times.FormatTime(now)}, Facts: f}
 	if f.ForBudget {
-		st.Set[AnnotationBudgetWaitAt] = FormatTime(now)
+		st.Set[AnnotationBudgetWaitAt] = times.FormatTime(now)
 	} else {
 		st.Clear = keysPresent(n.Annotations, AnnotationBudgetWaitAt)
 	}
@@ -59,7 +61,7 @@ func awaitPods(n Node, f Facts, now time.Time) Step {
 
 // announceDrain returns the step that tells the programs with hooks that the node is leaving (N-190).
 func announceDrain(n Node, f Facts, now time.Time) Step {
-	return Step{Act: ActAnnounceDrain, On: n.Object, Set: map[string]string{AnnotationLeavingAt: FormatTime(now)}, Facts: f}
+	return Step{Act: ActAnnounceDrain, On: n.Object, Set: map[string]string{AnnotationLeavingAt: times.FormatTime(now)}, Facts: f}
 }
 
 func (n Node) leavingAt() Stamp { return readStamp(n.Annotations, AnnotationLeavingAt) }

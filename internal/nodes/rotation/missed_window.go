@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 // judgeWindow finds out whether a window closed without a successful rotation although a node was due (N-15).
@@ -31,7 +32,7 @@ func (s *Snapshot) judgeWindow(p *Policy, v PoolSurvey, now time.Time) (step Ste
 	case open && onHold.Applies():
 		return Step{}, onHold.Until
 	case open:
-		return Step{Act: ActRecordWindow, On: s.NodePool.Object, Set: map[string]string{AnnotationWindowOpened: FormatTime(now)}}, time.Time{}
+		return Step{Act: ActRecordWindow, On: s.NodePool.Object, Set: map[string]string{AnnotationWindowOpened: times.FormatTime(now)}}, time.Time{}
 	case err == nil && len(ActiveClaims(s.NodePool.Annotations)) > 0:
 		return Step{}, time.Time{} // the rotation under way may still succeed
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
 
@@ -64,7 +65,7 @@ func TestJudgeWindow(t *testing.T) {
 					t.Errorf("facts (-want +got):\n%s", diff)
 				}
 			}
-			if tt.want == ActRecordWindow && st.Set[AnnotationWindowOpened] != FormatTime(ParseTime(t, tt.now)) {
+			if tt.want == ActRecordWindow && st.Set[AnnotationWindowOpened] != times.FormatTime(ParseTime(t, tt.now)) {
 				t.Errorf("stamped %v", st.Set)
 			}
 		})
@@ -86,7 +87,7 @@ func TestWakeToRecordWindow(t *testing.T) {
 		t.Errorf("%s, wake in %s; want it just past the threshold", ActNames(d.Plan), d.Wake.Sub(w.Now))
 	}
 	w.Now = w.Now.Add(1)
-	w.AnnotatePool(AnnotationFreeze, FormatTime(w.Now.Truncate(time.Second).Add(time.Minute)))
+	w.AnnotatePool(AnnotationFreeze, times.FormatTime(w.Now.Truncate(time.Second).Add(time.Minute)))
 	d := w.Decide()
 	if len(d.Plan) > 0 || !d.Wake.Equal(w.Now.Truncate(time.Second).Add(time.Minute)) {
 		t.Errorf("%s, wake in %s; want it at the end of the freeze", ActNames(d.Plan), d.Wake.Sub(w.Now))

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 // NodeBudget is a disruption budget of a NodePool that has no reasons and allows at least one node (N-210).
@@ -85,7 +86,7 @@ func (n *NodePool) nextBudgetChange(now time.Time) (next time.Time) {
 			change = b.nextStart(now)
 		}
 		if change.After(now) { // not if the schedule starts again all the time
-			next = EarlierOf(next, change)
+			next = times.EarlierOf(next, change)
 		}
 	}
 	return next

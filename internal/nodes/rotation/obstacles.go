@@ -8,6 +8,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 // EarliestDeadline returns the NodeClaim that expires first, without those that are being deleted.
@@ -74,7 +75,7 @@ func (p *NodePool) ClaimsWithoutSurge(claims []NodeClaim, now time.Time) []NodeC
 	var start time.Time // of the first attempt
 	for i := range claims {
 		if c := &claims[i]; slices.Contains(active, c.Name) && c.Deleting.IsZero() {
-			start = EarlierOf(start, c.StartedAt(now))
+			start = times.EarlierOf(start, c.StartedAt(now))
 		}
 	}
 	if start.IsZero() {

@@ -9,6 +9,8 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/terms"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 // In a paced drain, tasuki evicts the pods itself and deletes the NodeClaim last (N-280). Until then the attempt can be rolled back.
@@ -39,7 +41,7 @@ func (r *Underway) mustHandOverBy() time.Time {
 	if r.Old.ExpireAfter == nil {
 		return r.mustDrainBy()
 	}
-	return EarlierOf(r.mustDrainBy(), r.Old.Deadline().Add(-DeadlineBuffer))
+	return times.EarlierOf(r.mustDrainBy(), r.Old.Deadline().Add(-terms.DeadlineBuffer))
 }
 
 // paceEnd returns until when tasuki evicts pods (N-283). If nobody can tell when it began, that time is over.
@@ -48,16 +50,16 @@ func (r *Underway) paceEnd() time.Time {
 	if began.IsZero() {
 		return r.lastStep.At
 	}
-	return EarlierOf(began.Add(r.policy.PaceTimeout), r.mustHandOverBy())
+	return times.EarlierOf(began.Add(r.policy.PaceTimeout), r.mustHandOverBy())
 }
 
 // lastHandOver returns until when Karpenter's drain waits for the successors of the last step, and for what holds up the other pods.
 func (r *Underway) lastHandOver() time.Time {
-	end := LaterOf(r.paceEnd(), r.lastStep.At).Add(r.policy.ReadyTimeout)
+	end := times.LaterOf(r.paceEnd(), r.lastStep.At).Add(r.policy.ReadyTimeout)
 	if r.policy.Verify != nil {
 		end = end.Add(*r.policy.Verify)
 	}
-	return EarlierOf(end, r.mustHandOverBy())
+	return times.EarlierOf(end, r.mustHandOverBy())
 }
 
 func successorIsLate(r *Underway) (verdict, Reason) {
@@ -125,7 +127,7 @@ func restIsHeldUp(r *Underway) (verdict, Reason) {
 	if why.Passes { // Karpenter waits for the budget, too
 		why = Reason{Message: s.WorkloadAtRisk(p, r.Old, r.now, draining...)}
 	}
-	expires := r.Old.ExpireAfter != nil && r.hasPassed(r.Old.Deadline().Add(-LongestDrain(r.Old.GracePeriod)))
+	expires := r.Old.ExpireAfter != nil && r.hasPassed(r.Old.Deadline().Add(-terms.LongestDrain(r.Old.GracePeriod)))
 	if why.Message == "" || expires && why.Code != reason.DrainBlocked {
 		return goOn, Reason{}
 	}
@@ -139,7 +141,7 @@ func restIsHeldUp(r *Underway) (verdict, Reason) {
 // continuePace evicts the pods of the next step. Their successors cause no event, so it looks again soon, and less often if they take long.
 func (r *Underway) continuePace(d Decision) Decision {
 	d.Plan = slices.Concat(d.Plan, r.protectHosts(), r.releaseRoom())
-	d.Wake = EarlierOf(d.Wake, r.now.Add(min(max(r.now.Sub(r.lastStep.At)/20, time.Second), drainRetryDelay)))
+	d.Wake = times.EarlierOf(d.Wake, r.now.Add(min(max(r.now.Sub(r.lastStep.At)/20, time.Second), drainRetryDelay)))
 	next := r.nextStep()
 	if len(next.pods) == 0 {
 		return d
@@ -149,7 +151,7 @@ func (r *Underway) continuePace(d Decision) Decision {
 		pause, d.Reason.Message = drainRetryDelay, "the eviction of pod "+first+" was refused; the log of the controller says why"
 	}
 	if due := r.lastStep.At.Add(pause); !r.hasPassed(due) {
-		d.Wake = EarlierOf(d.Wake, due)
+		d.Wake = times.EarlierOf(d.Wake, due)
 		return d
 	}
 	d.Plan = append(d.Plan, r.markStep(first))

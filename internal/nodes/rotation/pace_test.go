@@ -13,6 +13,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
 
@@ -153,7 +154,7 @@ func TestHowAPaceEnds(t *testing.T) {
 			p.eachMember(func(m *pods.Member) { m.Since = p.Now })
 		}},
 		"it fails without verify": {failed: true, event: func(p pacedPool) { p.Governance.Policy.Verify, p.Now = nil, p.Now.Add(time.Hour) }},
-		"somebody freezes":        {event: func(p pacedPool) { p.AnnotatePool(AnnotationFreeze, FormatTime(p.Now.Add(Day))) }},
+		"somebody freezes":        {event: func(p pacedPool) { p.AnnotatePool(AnnotationFreeze, times.FormatTime(p.Now.Add(Day))) }},
 		"the new node is lost":    {event: func(p pacedPool) { p.FinishDeletion("blue-0-new") }, failed: true},
 		"the time is over":        {event: func(p pacedPool) { p.startSuccessors(); p.Now = p.Now.Add(30 * time.Minute) }, drained: true},
 		"the right is gone":       {event: func(p pacedPool) { p.startSuccessors(); p.Governance.Policy.PaceTimeout = 0 }, drained: true},
@@ -241,7 +242,7 @@ func TestPacedPoolWidensAndSharesTheStep(t *testing.T) {
 // The step of two pods would allow both nodes at once, which is more than Karpenter's drift takes.
 func TestPodsOfAWorkloadLeaveOneNodeAtATime(t *testing.T) {
 	p := newPacedPool(t, 5, 2)
-	p.AnnotatePool(AnnotationSuccesses, "1", AnnotationLastRotation, FormatTime(p.Now))
+	p.AnnotatePool(AnnotationSuccesses, "1", AnnotationLastRotation, times.FormatTime(p.Now))
 	p.add("web", 0, 1, 2, 2, 3, 3, 4, 4)
 	p.expectSteps("web-0", "web-1")
 }

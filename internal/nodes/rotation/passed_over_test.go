@@ -11,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
 
@@ -34,7 +35,7 @@ type rolled struct {
 func (m rollingPool) roll(t *testing.T, span time.Duration) (got rolled) {
 	const tick = 10 * time.Second
 	w := newPacedPool(t, 12*m.atATime, m.atATime).World
-	w.AnnotatePool(AnnotationSuccesses, fmt.Sprint(m.atATime), AnnotationLastRotation, FormatTime(w.Now))
+	w.AnnotatePool(AnnotationSuccesses, fmt.Sprint(m.atATime), AnnotationLastRotation, times.FormatTime(w.Now))
 	w.Governance.Policy.ReadyTimeout = cmp.Or(m.readyTimeout, w.Governance.Policy.ReadyTimeout)
 	var idle time.Duration
 	drains := 0

@@ -10,6 +10,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/terms"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
 
@@ -104,7 +105,7 @@ func TestPlaceholderFor(t *testing.T) {
 	tolerant.Spec.Tolerations = []corev1.Toleration{{Operator: corev1.TolerationOpExists}}
 	w.Pods["node-a"] = []*corev1.Pod{tolerant, other}
 	w.ClaimNamed("b").Created = w.Now // all others are due
-	p := &Policy{AgeThreshold: time.Hour, Required: []string{zoneKey, "team"}, Preferred: []string{"rack", "team"}}
+	p := &Policy{Settings: terms.Settings{AgeThreshold: time.Hour}, Required: []string{zoneKey, "team"}, Preferred: []string{"rack", "team"}}
 
 	got := w.PlaceholderFor(p, w.ClaimNamed("a"), w.Now)
 	want := placeholder.Set{

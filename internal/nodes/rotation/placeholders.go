@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 // Placeholder holds the fields of a placeholder pod that a decision needs.
@@ -55,7 +56,7 @@ func (r *Underway) failsToStart(p *Placeholder) bool {
 	}
 	why, _, _ := strings.Cut(p.Kubelet, ":")
 	isBusy := slices.Contains([]string{"", "ContainerCreating", "PodInitializing"}, why)
-	return !isBusy || c.Ready && r.hasPassed(LaterOf(p.Created, c.ReadySince).Add(startTime))
+	return !isBusy || c.Ready && r.hasPassed(times.LaterOf(p.Created, c.ReadySince).Add(startTime))
 }
 
 func (p *Placeholder) hasEnded() bool {

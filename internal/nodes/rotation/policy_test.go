@@ -11,6 +11,8 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/terms"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	"github.com/tasuki-io/tasuki/internal/window"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
@@ -25,46 +27,46 @@ func TestTerms(t *testing.T) {
 		edit        func(*Policy)
 		expire      *time.Duration
 		gracePeriod *time.Duration
-		want        Terms
+		want        terms.Terms
 	}{
 		{
 			name: "Wed and Sat, a grace period of 1h", windows: twiceWeekly, expire: new(14 * Day), gracePeriod: new(time.Hour),
-			want: Terms{Expires: true, TRot: hours(1) + 17*time.Minute, LeadTime: 8*Day + hours(1) + 17*time.Minute,
+			want: terms.Terms{Expires: true, TRot: hours(1) + 17*time.Minute, LeadTime: 8*Day + hours(1) + 17*time.Minute,
 				Threshold: 14*Day - (8*Day + hours(1) + 17*time.Minute), Chances: 2},
 		},
 		{
 			name: "a grace period of 24h costs a day of age", windows: twiceWeekly, expire: new(14 * Day), gracePeriod: new(Day),
-			want: Terms{Expires: true, TRot: hours(24) + 17*time.Minute, LeadTime: 9*Day + 17*time.Minute,
+			want: terms.Terms{Expires: true, TRot: hours(24) + 17*time.Minute, LeadTime: 9*Day + 17*time.Minute,
 				Threshold: 5*Day - 17*time.Minute, Chances: 2},
 		},
 		{
 			name: "an unset grace period counts as 1h", windows: twiceWeekly, expire: new(14 * Day),
-			want: Terms{Expires: true, TRot: hours(1) + 17*time.Minute, LeadTime: 8*Day + hours(1) + 17*time.Minute,
+			want: terms.Terms{Expires: true, TRot: hours(1) + 17*time.Minute, LeadTime: 8*Day + hours(1) + 17*time.Minute,
 				Threshold: 14*Day - (8*Day + hours(1) + 17*time.Minute), Chances: 2},
 		},
 		{
 			name: "a weekly window leaves no time", windows: "Sat 02:00-06:00 Asia/Tokyo", expire: new(14 * Day), gracePeriod: new(time.Hour),
-			want: Terms{Expires: true, TRot: hours(1) + 17*time.Minute, LeadTime: 14*Day + hours(1) + 17*time.Minute,
+			want: terms.Terms{Expires: true, TRot: hours(1) + 17*time.Minute, LeadTime: 14*Day + hours(1) + 17*time.Minute,
 				Threshold: -(hours(1) + 17*time.Minute), Chances: 2},
 		},
 		{
 			name: "an override counts whole periods", windows: twiceWeekly, expire: new(14 * Day), gracePeriod: new(time.Hour),
 			edit: func(p *Policy) { p.AgeThreshold = 5 * Day },
-			want: Terms{Expires: true, TRot: hours(1) + 17*time.Minute, LeadTime: 9 * Day, Threshold: 5 * Day, Chances: 2},
+			want: terms.Terms{Expires: true, TRot: hours(1) + 17*time.Minute, LeadTime: 9 * Day, Threshold: 5 * Day, Chances: 2},
 		},
 		{
 			name: "an override that is a minute late for a second chance", windows: twiceWeekly, expire: new(14 * Day), gracePeriod: new(time.Hour),
 			edit: func(p *Policy) { p.AgeThreshold = 6*Day - 76*time.Minute },
-			want: Terms{Expires: true, TRot: hours(1) + 17*time.Minute, LeadTime: 8*Day + 76*time.Minute, Threshold: 6*Day - 76*time.Minute, Chances: 1},
+			want: terms.Terms{Expires: true, TRot: hours(1) + 17*time.Minute, LeadTime: 8*Day + 76*time.Minute, Threshold: 6*Day - 76*time.Minute, Chances: 1},
 		},
 		{
 			name: "an override beyond the deadline", windows: twiceWeekly, expire: new(14 * Day), gracePeriod: new(time.Hour),
 			edit: func(p *Policy) { p.AgeThreshold = 14 * Day },
-			want: Terms{Expires: true, TRot: hours(1) + 17*time.Minute, Threshold: 14 * Day, Chances: -1},
+			want: terms.Terms{Expires: true, TRot: hours(1) + 17*time.Minute, Threshold: 14 * Day, Chances: -1},
 		},
 		{
 			name: "no windows", expire: new(14 * Day), gracePeriod: new(time.Hour),
-			want: Terms{Expires: true, TRot: hours(1) + 17*time.Minute, LeadTime: hours(1) + 17*time.Minute, Threshold: 14*Day - hours(1) - 17*time.Minute},
+			want: terms.Terms{Expires: true, TRot: hours(1) + 17*time.Minute, LeadTime: hours(1) + 17*time.Minute, Threshold: 14*Day - hours(1) - 17*time.Minute},
 		},
 		{name: "Never", windows: twiceWeekly, gracePeriod: new(time.Hour)},
 	} {
@@ -131,7 +133,7 @@ func TestGauges(t *testing.T) {
 		t.Errorf("after the window and the freeze: %+v", g)
 	}
 	w.NodePool.ExpireAfter = nil
-	if g := w.Decide().Gauges; g.Terms != (Terms{}) || g.Throughput != (Throughput{}) {
+	if g := w.Decide().Gauges; g.Terms != (terms.Terms{}) || g.Throughput != (Throughput{}) {
 		t.Errorf("Never reads as zero: %+v", g)
 	}
 	w.Governance = Governance{Conflict: []string{"a", "b"}}
@@ -156,7 +158,7 @@ func TestThresholdAboveExpireAfter(t *testing.T) {
 			t.Errorf("fallback %t: %s %s: %s, %d short leads", fallback, d.Reason, d.Reason.Message, ActNames(d.Plan), d.Gauges.ShortLead)
 		}
 	}
-	if due, _ := w.Governance.Policy.DueAfter(&NodeClaim{Created: w.Now, ExpireAfter: new(15 * Day), GracePeriod: new(time.Hour)}); !due.Equal(w.Now.Add(10 * Day)) {
+	if due, _ := w.Governance.Policy.DueAfter(terms.Life{Created: w.Now, ExpireAfter: new(15 * Day), GracePeriod: new(time.Hour)}); !due.Equal(w.Now.Add(10 * Day)) {
 		t.Errorf("a claim of 15 days is due after %s", due.Sub(w.Now))
 	}
 }
@@ -165,12 +167,12 @@ func TestThresholdAboveExpireAfter(t *testing.T) {
 // does not overflow.
 func TestDurationsDoNotOverflow(t *testing.T) {
 	const most = time.Duration(math.MaxInt64)
-	for i, got := range []time.Duration{AddDurations(most, 1), AddDurations(most-1, 1), AddDurations(1, most), MultiplyDuration(most/2, 3), -AddDurations(-most, -1), -AddDurations(-most+1, -1), MultiplyDuration(1, math.MaxInt)} {
+	for i, got := range []time.Duration{times.AddDurations(most, 1), times.AddDurations(most-1, 1), times.AddDurations(1, most), times.MultiplyDuration(most/2, 3), -times.AddDurations(-most, -1), -times.AddDurations(-most+1, -1), times.MultiplyDuration(1, math.MaxInt)} {
 		if got != most {
 			t.Errorf("case %d: %s", i, got)
 		}
 	}
-	if AddDurations(time.Minute, -time.Hour) != -59*time.Minute || AddDurations(-most, most) != 0 || MultiplyDuration(time.Minute, 3) != 3*time.Minute || MultiplyDuration(0, 3) != 0 {
+	if times.AddDurations(time.Minute, -time.Hour) != -59*time.Minute || times.AddDurations(-most, most) != 0 || times.MultiplyDuration(time.Minute, 3) != 3*time.Minute || times.MultiplyDuration(0, 3) != 0 {
 		t.Error("the sum or product of small durations is wrong")
 	}
 	w := PoolWithDueNode(t)

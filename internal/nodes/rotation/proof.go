@@ -10,6 +10,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 // A placeholder that runs does not show that the pods of the old node can run. These checks do, directly before the drain.
@@ -113,7 +114,7 @@ func (r *Underway) askForEmptyNode(d Decision) Decision {
 
 // awaitDaemons gives the DaemonSets of a new node time to start. Those of an older node have had it.
 func (r *Underway) awaitDaemons(d Decision) Decision {
-	if r.Pool.surgePath(r.Pool.Nodes[d.Reason.On.Name], r.start().Add(-r.policy.provisioningTime())) == PathAbsorbed {
+	if r.Pool.surgePath(r.Pool.Nodes[d.Reason.On.Name], r.start().Add(-r.policy.ProvisioningTime())) == PathAbsorbed {
 		return r.askForEmptyNode(d)
 	}
 	return r.keepRoom(d)
@@ -149,8 +150,8 @@ func (r *Underway) launchesInVain(since time.Time) bool {
 	caused := r.causedClaims(since)
 	arrived := slices.DeleteFunc(slices.Clone(caused), func(c *NodeClaim) bool { return !c.Ready || slices.Contains(r.hosts, c.NodeName) })
 	ignored := slices.DeleteFunc(slices.Clone(arrived), func(c *NodeClaim) bool {
-		registered := LaterOf(c.Created, r.Pool.Nodes[c.NodeName].Created) // since then, Karpenter knows its size
-		return !r.hasPassed(LaterOf(registered, c.ReadySince).Add(bindTime)) ||
+		registered := times.LaterOf(c.Created, r.Pool.Nodes[c.NodeName].Created) // since then, Karpenter knows its size
+		return !r.hasPassed(times.LaterOf(registered, c.ReadySince).Add(bindTime)) ||
 			!slices.ContainsFunc(caused, func(next *NodeClaim) bool { return next.Created.After(registered) })
 	})
 	waiting := 1 + r.othersAwaitingSurge()

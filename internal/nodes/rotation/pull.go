@@ -11,6 +11,8 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/terms"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 // With prePull, the surge node pulls the images of the moving pods before the drain (N-220). Each image gets a pod of its own: the kubelet
@@ -115,13 +117,13 @@ func (r *Underway) surveyHost(host string, p *pullProgress) hostPulls {
 		failure := refusal.Message
 		if i := slices.IndexFunc(onSurge, func(pod *corev1.Pod) bool { return pod.Name == name }); i >= 0 {
 			created := onSurge[i].CreationTimestamp.Time
-			p.began = EarlierOf(p.began, created)
+			p.began = times.EarlierOf(p.began, created)
 			switch pulled, why := pods.PullResult(onSurge[i], PullContainer); {
 			case pulled:
 				continue
 			case why == "":
 				p.free--
-			case pods.HasFinished(onSurge[i]), r.hasPassed(EarlierOf(created.Add(pullRetries), r.pullsEnd(created))):
+			case pods.HasFinished(onSurge[i]), r.hasPassed(times.EarlierOf(created.Add(pullRetries), r.pullsEnd(created))):
 				failure = why
 			}
 		} else if refusal.QuotaFull && slices.ContainsFunc(r.hosts, func(n string) bool { return slices.ContainsFunc(r.Pool.PodsOn(n), r.givesQuotaBack) }) {
@@ -148,7 +150,7 @@ func (r *Underway) givesQuotaBack(pod *corev1.Pod) bool {
 	ended := pod.CreationTimestamp.Time
 	for _, c := range pod.Status.ContainerStatuses {
 		if c.State.Terminated != nil {
-			ended = LaterOf(ended, c.State.Terminated.FinishedAt.Time)
+			ended = times.LaterOf(ended, c.State.Terminated.FinishedAt.Time)
 		}
 	}
 	return !pulled && failure == "" || !r.hasPassed(ended.Add(quotaDelay))
@@ -166,9 +168,9 @@ func shortenFailure(message string) string {
 
 // pullsEnd returns when the drain stops waiting for images. They must cost neither the attempt, nor the window, nor the node (N-221).
 func (r *Underway) pullsEnd(began time.Time) time.Time {
-	end := EarlierOf(began.Add(r.policy.PullTimeout), r.deadline())
-	if latest := EarlierOf(r.mustDrainBy(), r.Old.Deadline()); !latest.IsZero() {
-		end = EarlierOf(end, latest.Add(-DeadlineBuffer-r.timeAfterPulls()))
+	end := times.EarlierOf(began.Add(r.policy.PullTimeout), r.deadline())
+	if latest := times.EarlierOf(r.mustDrainBy(), r.Old.Deadline()); !latest.IsZero() {
+		end = times.EarlierOf(end, latest.Add(-terms.DeadlineBuffer-r.timeAfterPulls()))
 	}
 	return end
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
 
@@ -35,7 +36,7 @@ func TestWhichNodesAreAskedFor(t *testing.T) {
 	many := slices.Repeat([]*corev1.Pod{webPod()}, 100)
 	check("before the window")
 	w.Now = w.Now.Add(time.Minute)
-	w.NodePool.Annotations = map[string]string{AnnotationFreeze: FormatTime(w.Now.Add(time.Hour))}
+	w.NodePool.Annotations = map[string]string{AnnotationFreeze: times.FormatTime(w.Now.Add(time.Hour))}
 	check("frozen in the window")
 	w.NodePool.Annotations = nil
 	check("few pods, which cost little and give early warnings", "node-a", "node-b", "node-c", "node-d")

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/terms"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 // This file alone reads and writes what a rotation stores on its NodePool and its NodeClaim. marks.go does the same for Nodes.
@@ -221,7 +223,7 @@ const mostRetries = 1_000_000
 // with the longest wait, so that the mistake does not lead to an earlier start (N-37).
 func (c *NodeClaim) RetryCount() int {
 	if c.RetryCountError() != nil {
-		return BackoffSteps
+		return terms.BackoffSteps
 	}
 	n, _ := strconv.Atoi(c.Annotations[AnnotationRetryCount]) // 0 without the annotation
 	return min(n, mostRetries)
@@ -281,7 +283,7 @@ func (r *Underway) claimAnchor(f Facts, drains bool) Step {
 func (r *Underway) recordDraining(f Facts) Step {
 	set := map[string]string{r.slot.key(AnnotationActiveState): StateDraining}
 	if r.Phase != PhaseDrain {
-		set[r.slot.key(AnnotationDrainingAt)] = FormatTime(r.now)
+		set[r.slot.key(AnnotationDrainingAt)] = times.FormatTime(r.now)
 	}
 	if f.SurgeNode != "" {
 		set[r.slot.key(AnnotationSurgeWait)] = f.SurgeWait.String()
@@ -297,20 +299,20 @@ func (r *Underway) recordDraining(f Facts) Step {
 func (r *Underway) recordPace(f Facts, workloads []pods.Workload) []Step {
 	pool := Step{Act: ActRecordPace, On: r.Pool.NodePool.Object, Set: map[string]string{}, Facts: f}
 	for documented, value := range map[string]string{
-		AnnotationPacedAt: FormatTime(r.now), AnnotationSurgeWait: f.SurgeWait.String(), AnnotationSurgePath: f.SurgePath, AnnotationWorkloads: formatWorkloads(workloads),
+		AnnotationPacedAt: times.FormatTime(r.now), AnnotationSurgeWait: f.SurgeWait.String(), AnnotationSurgePath: f.SurgePath, AnnotationWorkloads: formatWorkloads(workloads),
 	} {
 		if key := r.slot.key(documented); value != "" && value != r.Pool.NodePool.Annotations[key] { // a crash can have come between the two steps
 			pool.Set[key] = value
 		}
 	}
-	claim := r.withSurgeClaim(r.markClaim(ActBeginPace, AnnotationEvictedAt, FormatTime(r.now)))
+	claim := r.withSurgeClaim(r.markClaim(ActBeginPace, AnnotationEvictedAt, times.FormatTime(r.now)))
 	claim.Facts = f
 	return append(stepIf(pool, len(pool.Set) > 0), claim)
 }
 
 // markStep returns the write before the evictions of a step. They are not conditional on the rotation, but this is.
 func (r *Underway) markStep(firstPod string) Step {
-	step := r.markClaim(ActMarkStep, AnnotationEvictedAt, FormatTime(r.now))
+	step := r.markClaim(ActMarkStep, AnnotationEvictedAt, times.FormatTime(r.now))
 	step.Set[AnnotationEvicted] = firstPod
 	return step
 }
@@ -371,7 +373,7 @@ func (r *Underway) stopPool(why string) Step {
 
 // recordDrained returns the step that begins the time to recover.
 func (r *Underway) recordDrained(f Facts) Step {
-	return Step{Act: ActRecordDrained, On: r.Pool.NodePool.Object, Set: map[string]string{r.DrainEnded.Key: FormatTime(r.now)}, Facts: f}
+	return Step{Act: ActRecordDrained, On: r.Pool.NodePool.Object, Set: map[string]string{r.DrainEnded.Key: times.FormatTime(r.now)}, Facts: f}
 }
 
 func (r *Underway) forgetDrained(f Facts) Step {
@@ -387,7 +389,7 @@ func (r *Underway) removeAnchor(f Facts) Step {
 // recordFailure returns the step that ends the rotation after an attempt has failed at the given time.
 func (r *Underway) recordFailure(at time.Time) Step {
 	step := r.removeAnchor(Facts{})
-	step.Set = map[string]string{AnnotationLastFailure: FormatTime(at)}
+	step.Set = map[string]string{AnnotationLastFailure: times.FormatTime(at)}
 	step.Clear = append(step.Clear, keysPresent(r.Pool.NodePool.Annotations, AnnotationSuccesses)...)
 	return step
 }
@@ -395,7 +397,7 @@ func (r *Underway) recordFailure(at time.Time) Step {
 // recordOutcome returns the step that ends the rotation after its drain. With timed, forecasts learn from its durations.
 func (r *Underway) recordOutcome(f Facts, timed bool) Step {
 	step := r.removeAnchor(f)
-	step.Set = map[string]string{AnnotationLastRotation: FormatTime(r.now)}
+	step.Set = map[string]string{AnnotationLastRotation: times.FormatTime(r.now)}
 	if f.Outcome == NotRecovered {
 		step.Set[AnnotationNotRecovered] = f.Reason
 	}
@@ -409,13 +411,13 @@ func (r *Underway) recordOutcome(f Facts, timed bool) Step {
 		if began, _ := r.podsLeftFrom().Past(r.now); began.IsZero() {
 			step.Clear = append(step.Clear, keysPresent(r.Pool.NodePool.Annotations, AnnotationLastDrain)...)
 		} else if !r.followsOthers() {
-			step.Set[AnnotationLastDrain] = FormatTime(began)
+			step.Set[AnnotationLastDrain] = times.FormatTime(began)
 		}
 	} else { // after a freeze, a person decides when the pool goes on
 		step.Clear = append(step.Clear, keysPresent(r.Pool.NodePool.Annotations, AnnotationLastWorkloads, AnnotationLastDrain)...)
 	}
 	if timed {
-		step.Set[AnnotationDurations] = rememberDurations(r.Pool.NodePool.Annotations, Durations{f.SurgeWait, f.Drain})
+		step.Set[AnnotationDurations] = rememberDurations(r.Pool.NodePool.Annotations, terms.Durations{Surge: f.SurgeWait, Drain: f.Drain})
 	}
 	return step
 }
@@ -428,7 +430,7 @@ func (r *Rotation) markClaim(act Act, key, value string, others ...string) Step 
 // markPending returns the step that begins an attempt.
 func (r *Underway) markPending() Step {
 	step := r.markClaim(ActMarkPending, AnnotationState, StatePending, AnnotationLastError)
-	step.Set[AnnotationStartedAt] = FormatTime(r.now)
+	step.Set[AnnotationStartedAt] = times.FormatTime(r.now)
 	return step
 }
 
@@ -450,7 +452,7 @@ func (r *Underway) recordSurgeClaim() []Step {
 }
 
 func (r *Underway) markRestarted() Step {
-	return r.withSurgeClaim(r.markClaim(ActBeginRestart, AnnotationRestartedAt, FormatTime(r.now)))
+	return r.withSurgeClaim(r.markClaim(ActBeginRestart, AnnotationRestartedAt, times.FormatTime(r.now)))
 }
 
 func (r *Underway) markDraining(f Facts) Step {
@@ -479,7 +481,7 @@ func (r *Underway) beginRollback(surge *NodeClaim, reason string) Step {
 	if r.rollingBack {
 		return r.checkClaim()
 	}
-	step := r.markClaim(ActBeginRollback, AnnotationRollbackAt, FormatTime(r.now))
+	step := r.markClaim(ActBeginRollback, AnnotationRollbackAt, times.FormatTime(r.now))
 	if reason != "" {
 		step.Set[AnnotationLastError] = reason
 	}
@@ -492,7 +494,7 @@ func (r *Underway) beginRollback(surge *NodeClaim, reason string) Step {
 func (r *Underway) markFailed(f Facts) Step {
 	return Step{
 		Act: ActMarkFailed, On: r.Old.Object, Facts: f, Clear: slices.Concat(r.Old.attemptKeys(), keysPresent(r.Old.Annotations, requestSet...)),
-		Set: map[string]string{AnnotationState: StateFailed, AnnotationFailedAt: FormatTime(r.now), AnnotationRetryCount: strconv.Itoa(f.RetryCount)},
+		Set: map[string]string{AnnotationState: StateFailed, AnnotationFailedAt: times.FormatTime(r.now), AnnotationRetryCount: strconv.Itoa(f.RetryCount)},
 	}
 }
 
@@ -506,7 +508,7 @@ func (r *Rotation) forgetAttempt(f Facts) Step {
 func failOrphan(c *NodeClaim, now time.Time) Step {
 	return Step{
 		Act: ActFailOrphan, On: c.Object,
-		Set:   map[string]string{AnnotationState: StateFailed, AnnotationFailedAt: FormatTime(now)},
+		Set:   map[string]string{AnnotationState: StateFailed, AnnotationFailedAt: times.FormatTime(now)},
 		Clear: keysPresent(c.Annotations, slices.Concat(c.attemptKeys(), requestSet)...),
 		Facts: Facts{NodeClaim: c.Name, Node: c.NodeName, Outcome: Failure, Reason: "state " + c.RotationState() + " without a rotation that owns it"},
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 // A person can ask for the rotation of one node. The request is an annotation on its NodeClaim and holds
@@ -58,7 +59,7 @@ func RequestRotation(s Snapshot, name, request, by string, now time.Time) (Step,
 	case c == nil:
 		return Step{}, fmt.Errorf("there is no NodeClaim %s in NodePool %s", name, pool)
 	case !c.Deleting.IsZero():
-		return Step{}, fmt.Errorf("NodeClaim %s is being deleted since %s: there is nothing left to rotate", name, FormatTime(c.Deleting))
+		return Step{}, fmt.Errorf("NodeClaim %s is being deleted since %s: there is nothing left to rotate", name, times.FormatTime(c.Deleting))
 	case slices.Contains(ActiveClaims(s.NodePool.Annotations), name):
 		return Step{}, fmt.Errorf("NodeClaim %s is being replaced already", name)
 	}
@@ -123,7 +124,7 @@ var ErrShortens = errors.New("that would shorten the freeze")
 func FreezePool(pool NodePool, until time.Time, shorten bool, now time.Time) (step Step, before string, err error) {
 	until = until.UTC().Truncate(time.Second)
 	if !now.Before(until) {
-		return Step{}, "", fmt.Errorf("%s is not after now, %s: a freeze until then is none", FormatTime(until), FormatTime(now))
+		return Step{}, "", fmt.Errorf("%s is not after now, %s: a freeze until then is none", times.FormatTime(until), times.FormatTime(now))
 	}
 	before = currentFreeze(pool)
 	end, err := pool.Freeze().At, pool.Freeze().Err
@@ -131,11 +132,11 @@ func FreezePool(pool NodePool, until time.Time, shorten bool, now time.Time) (st
 	case err != nil && !shorten:
 		return Step{}, before, fmt.Errorf("%w: NodePool %s is frozen without an end, as its freeze %q cannot be read", ErrShortens, pool.Name, before)
 	case err == nil && until.Before(end) && !shorten:
-		return Step{}, before, fmt.Errorf("%w: NodePool %s is frozen until %s", ErrShortens, pool.Name, FormatTime(end))
+		return Step{}, before, fmt.Errorf("%w: NodePool %s is frozen until %s", ErrShortens, pool.Name, times.FormatTime(end))
 	case err == nil && until.Equal(end):
 		return Step{}, before, nil
 	}
-	return Step{On: pool.Object, Set: map[string]string{AnnotationFreeze: FormatTime(until)}}, before, nil
+	return Step{On: pool.Object, Set: map[string]string{AnnotationFreeze: times.FormatTime(until)}}, before, nil
 }
 
 // UnfreezePool returns the step that ends the freeze of a NodePool, and the freeze that it had, "none" if it

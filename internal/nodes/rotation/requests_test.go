@@ -10,6 +10,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
 
@@ -28,9 +29,9 @@ func TestRequestSkipsAgeAndWindow(t *testing.T) {
 		"for a window, inside of one":            {"true", func(w *World) { open(w); w.DeleteClaim("old"); w.FinishDeletion("old") }, reason.AwaitingSurge, "young"},
 		"the earliest deadline still goes first": {"now", open, reason.AwaitingSurge, "old"},
 		"an unreadable request":                  {"please", func(*World) {}, reason.OutOfWindow, ""},
-		"a freeze":                               {"now", func(w *World) { w.AnnotatePool(AnnotationFreeze, FormatTime(w.Now.Add(time.Hour))) }, reason.Frozen, ""},
-		"a cooldown":                             {"now", func(w *World) { w.AnnotatePool(AnnotationLastRotation, FormatTime(w.Now)) }, reason.Cooldown, ""},
-		"a failure":                              {"now", func(w *World) { w.AnnotatePool(AnnotationLastFailure, FormatTime(w.Now)) }, reason.FailurePause, ""},
+		"a freeze":                               {"now", func(w *World) { w.AnnotatePool(AnnotationFreeze, times.FormatTime(w.Now.Add(time.Hour))) }, reason.Frozen, ""},
+		"a cooldown":                             {"now", func(w *World) { w.AnnotatePool(AnnotationLastRotation, times.FormatTime(w.Now)) }, reason.Cooldown, ""},
+		"a failure":                              {"now", func(w *World) { w.AnnotatePool(AnnotationLastFailure, times.FormatTime(w.Now)) }, reason.FailurePause, ""},
 		"a node that is being deleted":           {"now", func(w *World) { w.ClaimNamed("old").Deleting = w.Now }, reason.Disruption, ""},
 		"the limits":                             {"now", func(w *World) { w.NodePool.Limits = ResourceList("nodes", "0") }, reason.InsufficientHeadroom, ""},
 		"an operator's do-not-disrupt": {"now", func(w *World) {
@@ -126,7 +127,7 @@ func TestRequestRotation(t *testing.T) {
 	}{
 		{"in the next window", RequestWindow, func(*World) {}, ""},
 		{"now", RequestNow, func(*World) {}, ""},
-		{"in a cooldown", RequestNow, func(w *World) { w.AnnotatePool(AnnotationLastRotation, FormatTime(w.Now)) }, ""},
+		{"in a cooldown", RequestNow, func(w *World) { w.AnnotatePool(AnnotationLastRotation, times.FormatTime(w.Now)) }, ""},
 		{"in a backoff", RequestNow, annotated(AnnotationState, StateFailed, AnnotationFailedAt, "2026-06-10T11:59:00Z"), ""},
 		{"for a protected node", RequestNow, func(w *World) {
 			w.ChangeNode("node-young", func(n *Node) { n.Annotations = AnnotationsOf(AnnotationDoNotDisrupt, "true") })
@@ -141,7 +142,7 @@ func TestRequestRotation(t *testing.T) {
 		{"an unreadable policy", RequestNow, func(w *World) { w.Governance.Policy.Invalid = "the zone is unknown" }, "(policyInvalid): the zone is unknown"},
 		{"frozen", RequestWindow, func(w *World) { w.AnnotatePool(AnnotationFreeze, "2026-06-11T00:00:00Z") }, "NodePool blue is frozen (frozen until 2026-06-11T00:00:00Z): end that with tasuki unfreeze blue, or ask again"},
 		{"frozen with an unreadable time", RequestNow, func(w *World) { w.AnnotatePool(AnnotationFreeze, "tomorrow") }, `"tomorrow"`},
-		{"frozen until now", RequestNow, func(w *World) { w.AnnotatePool(AnnotationFreeze, FormatTime(w.Now)) }, ""},
+		{"frozen until now", RequestNow, func(w *World) { w.AnnotatePool(AnnotationFreeze, times.FormatTime(w.Now)) }, ""},
 		{"it has expired", RequestNow, annotated(AnnotationState, StateExpired), "never rotated (expired)"},
 		{"unknown state", RequestNow, annotated(AnnotationState, "paused"), `"paused"`},
 		{"already requested", RequestWindow, annotated(AnnotationRequested, "true", AnnotationRequestedBy, "mei"), "already requested (rotate-requested=true, by mei)"},
@@ -191,7 +192,7 @@ func TestFreezePool(t *testing.T) {
 		{"shorter on purpose", late, early, true, early, ""},
 		{"an unreadable freeze", "tomorrow", late, false, "", `frozen without an end, as its freeze "tomorrow" cannot be read`},
 		{"an unreadable freeze, shortened on purpose", "tomorrow", late, true, late, ""},
-		{"until now", "", FormatTime(now), false, "", "is not after now"},
+		{"until now", "", times.FormatTime(now), false, "", "is not after now"},
 		{"until a time in the past", "", "2026-06-09T00:00:00Z", true, "", "is not after now"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

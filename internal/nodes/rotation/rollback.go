@@ -9,6 +9,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 // continueRollback continues after a crash in the middle of a rollback, and keeps what that has recorded: an attempt without an error is taken
@@ -27,7 +28,7 @@ func (r *Underway) continueRollback() Decision {
 	}
 	failed, _ := r.Old.FailedAt().Past(r.now)
 	last, _ := r.Pool.NodePool.LastFailure().Past(r.now)
-	return Decision{Plan: slices.Concat([]Step{r.checkClaim()}, r.cleanupSteps(), []Step{r.recordFailure(LaterOf(cmp.Or(failed, r.now), last))})}
+	return Decision{Plan: slices.Concat([]Step{r.checkClaim()}, r.cleanupSteps(), []Step{r.recordFailure(times.LaterOf(cmp.Or(failed, r.now), last))})}
 }
 
 // orderTime is how long Karpenter may still create a NodeClaim for a placeholder that is gone.
@@ -49,7 +50,7 @@ func (r *Underway) rollBack(v verdict, why string) Decision {
 	retries, at := r.Old.RetryCount()+1, r.now.UTC().Truncate(time.Second)                            // as the annotation will show it
 	return Decision{Plan: append(plan, r.markFailed(Facts{
 		NodeClaim: r.Claim, Node: r.node, Outcome: Failure, Reason: why, Kept: kept, Timeout: r.policy.ReadyTimeout,
-		RetryCount: retries, BackoffUntil: at.Add(r.policy.retryWait(at, retries, r.now)),
+		RetryCount: retries, BackoffUntil: at.Add(r.policy.RetryWait(at, retries, r.now)),
 	}), r.recordFailure(r.now))}
 }
 
@@ -145,7 +146,7 @@ func (r *Underway) launchingSurge(start time.Time) (surge *NodeClaim, kept strin
 	needed := r.othersAwaitingSurge()
 	switch {
 	case len(launching) > needed+1:
-		return nil, fmt.Sprintf("%d NodeClaims without a Node were created since %s, and none is proven to be the surge: they are left to Karpenter", len(launching), FormatTime(start))
+		return nil, fmt.Sprintf("%d NodeClaims without a Node were created since %s, and none is proven to be the surge: they are left to Karpenter", len(launching), times.FormatTime(start))
 	case len(launching) == needed+1:
 		return slices.MinFunc(launching, func(a, b *NodeClaim) int {
 			return cmp.Or(a.Created.Compare(b.Created), strings.Compare(a.Name, b.Name))

@@ -10,6 +10,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
 
@@ -129,7 +130,7 @@ func TestWakeForFallbackWithoutHeadroom(t *testing.T) {
 	w := PoolWithDueNode(t)
 	w.Governance.Policy.ForcefulFallback = true
 	w.NodePool.Limits = ResourceList("nodes", "0")
-	w.NodePool.Annotations = map[string]string{AnnotationWindowOpened: FormatTime(w.Now)}
+	w.NodePool.Annotations = map[string]string{AnnotationWindowOpened: times.FormatTime(w.Now)}
 	w.ClaimNamed("blue-a").Created = w.Now.Add(77*time.Minute + 20*time.Second - 14*Day)
 	d := w.Decide()
 	if turns := w.Now.Add(20*time.Second + 1); d.Reason.Code != reason.InsufficientHeadroom || !d.Wake.Equal(turns) {

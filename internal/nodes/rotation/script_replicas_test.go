@@ -14,6 +14,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
 
@@ -132,7 +133,7 @@ func (r *transcriber) runOwners() {
 		r.Replicas = slices.DeleteFunc(r.Replicas, func(one Replica) bool { return one.Owner == w.Name })
 		for _, pod := range r.podsOf(o) {
 			m := pods.MemberFrom(pod)
-			w.Members, w.Youngest = append(w.Members, m), LaterOf(w.Youngest, m.Created)
+			w.Members, w.Youngest = append(w.Members, m), times.LaterOf(w.Youngest, m.Created)
 			r.Replicas = append(r.Replicas, Replica{Owner: w.Name, Ready: m.Ready, Broken: pods.IsBroken(pod, r.Now), Node: r.Nodes[m.Node].Brief()})
 			if !m.Ready {
 				w.Down, w.NotReady = append(w.Down, pods.DownPod{Node: m.Node, Created: m.Created}), append(w.NotReady, "pod "+m.Name+": "+m.Why)

@@ -10,6 +10,8 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/known"
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/terms"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 // Snapshot is the input of one decision: a NodePool and everything that belongs to it.
@@ -90,7 +92,7 @@ func RotationIn(pool NodePool, policy string) (RotationElsewhere, bool) {
 			r.Paced, r.Moving = append(r.Paced, one.Claim), append(r.Moving, one.workloads...)
 		}
 		working = working || !one.drainRecorded || one.DrainBegan.At.IsZero()
-		r.StuckAt = LaterOf(r.StuckAt, one.DrainBegan.At.Add(LongestDrain(pool.GracePeriod)))
+		r.StuckAt = times.LaterOf(r.StuckAt, one.DrainBegan.At.Add(terms.LongestDrain(pool.GracePeriod)))
 	}
 	if working {
 		r.StuckAt = time.Time{}
@@ -202,6 +204,14 @@ type NodeClaim struct {
 	ReadySince   time.Time           // later than that of its Node, by the time for startup taints and devices
 	Allocatable  corev1.ResourceList // status.allocatable, which Karpenter estimates
 }
+
+// Life returns what the terms of the NodeClaim depend on.
+func (c *NodeClaim) Life() terms.Life {
+	return terms.Life{Created: c.Created, Drifted: c.Drifted, ExpireAfter: c.ExpireAfter, GracePeriod: c.GracePeriod}
+}
+
+// Deadline returns when Karpenter deletes the NodeClaim, or the zero time if it never does.
+func (c *NodeClaim) Deadline() time.Time { return c.Life().Deadline() }
 
 // Node holds the fields of a Node that a decision needs.
 type Node struct {

@@ -10,6 +10,8 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/terms"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 // A node that is being deleted stops its pool (N-34), but only until it counts as stuck. From then on it is reported, and holds up only the
@@ -25,12 +27,12 @@ func (p *Policy) StuckFrom(c *NodeClaim) time.Time {
 	if c.Deleting.IsZero() {
 		return time.Time{}
 	}
-	allowed := AddDurations(p.ReadyTimeout, p.DrainTime(c.GracePeriod))
+	allowed := times.AddDurations(p.ReadyTimeout, p.DrainTime(c.GracePeriod))
 	if c.RotationState() == StateDraining {
-		allowed = max(allowed, LongestDrain(nil))
+		allowed = max(allowed, terms.LongestDrain(nil))
 	}
 	if c.GracePeriod != nil {
-		allowed = min(allowed, LongestDrain(c.GracePeriod))
+		allowed = min(allowed, terms.LongestDrain(c.GracePeriod))
 	}
 	return c.Deleting.Add(allowed)
 }
@@ -56,7 +58,7 @@ func (s *Snapshot) stuckClaims(now time.Time) (stuck []*NodeClaim) {
 func (s *Snapshot) nextStuck(p *Policy, now time.Time) (next time.Time) {
 	for i := range s.NodeClaims {
 		if c := &s.NodeClaims[i]; p != nil && !s.IsStuck(c, now) {
-			next = EarlierOf(next, p.StuckFrom(c))
+			next = times.EarlierOf(next, p.StuckFrom(c))
 		}
 	}
 	return next
@@ -156,7 +158,7 @@ func (s *Snapshot) describeStuck(c *NodeClaim, now time.Time) StuckNode {
 	} else if len(left) > 0 {
 		blocker, why = "Pod "+left[0].Namespace+"/"+left[0].Name, "still on the node: "+s.listPodsLeft(c.NodeName)
 	}
-	f := warning("DeletionStuck", "see docs/nodes/runbook.md#deletionstuck", "NodeClaim %s is being deleted since %s: %s", c.Name, FormatTime(c.Deleting), why)
+	f := warning("DeletionStuck", "see docs/nodes/runbook.md#deletionstuck", "NodeClaim %s is being deleted since %s: %s", c.Name, times.FormatTime(c.Deleting), why)
 	f.On, f.Varies = c.Object, true
 	return StuckNode{c.Name, blocker, f}
 }

@@ -11,6 +11,8 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/terms"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 // continueSurge reserves room with placeholders, and replaces them if they are of no use.
@@ -26,7 +28,7 @@ func (r *Underway) continueSurge(d Decision) Decision {
 		if !unusable || r.now.Before(retryAt) {
 			d.Plan = append(d.Plan, r.recordSurgeClaim()...)
 			if unusable {
-				d.Wake = EarlierOf(d.Wake, retryAt)
+				d.Wake = times.EarlierOf(d.Wake, retryAt)
 			} else if p.NodeName == "" && p.Waiting.Applies() {
 				return r.reportUnscheduled(d)
 			}
@@ -37,7 +39,7 @@ func (r *Underway) continueSurge(d Decision) Decision {
 	if r.othersDrain() { // a placeholder could take the room of their pods (N-201)
 		d.Plan = append(d.Plan, r.deletePlaceholder()...)
 		d.Reason = Reason{Code: reason.AwaitingGroup, Message: "other nodes of the group are being drained, and their pods need the room first"}
-		d.Wake = EarlierOf(d.Wake, r.now.Add(drainRetryDelay))
+		d.Wake = times.EarlierOf(d.Wake, r.now.Add(drainRetryDelay))
 		return d
 	}
 	d.Plan = append(d.Plan, r.createPlaceholders(request{})...)
@@ -87,7 +89,7 @@ func surgeIsNotReady(r *Underway) (verdict, Reason) {
 // surgeCameTooLate accepts a surge that may have been ready in time although the controller notices it late, because the cache was old or
 // the controller did not run. While the hand-over waits, its Node is protected.
 func surgeCameTooLate(r *Underway) (verdict, Reason) {
-	if host, _ := r.SurgeHost(); r.Mode != ModeSurge || host.protectedFor() == r.Claim || !r.hasPassed(r.deadline().Add(DeadlineBuffer)) {
+	if host, _ := r.SurgeHost(); r.Mode != ModeSurge || host.protectedFor() == r.Claim || !r.hasPassed(r.deadline().Add(terms.DeadlineBuffer)) {
 		return goOn, Reason{}
 	}
 	_, hooks := hooksAreLeft(r)
@@ -113,13 +115,13 @@ func (r *Underway) placeholdersUnusable() bool {
 // there by now, because at first a placeholder often fits nowhere.
 func (r *Underway) reportUnscheduled(d Decision) Decision {
 	d.Unscheduled = r.Placeholder.Waiting
-	d.Wake = EarlierOf(d.Wake, r.now.Add(drainRetryDelay)) // a pod that needs the cordoned node causes no event
-	if r.now.Before(r.start().Add(r.policy.provisioningTime())) {
+	d.Wake = times.EarlierOf(d.Wake, r.now.Add(drainRetryDelay)) // a pod that needs the cordoned node causes no event
+	if r.now.Before(r.start().Add(r.policy.ProvisioningTime())) {
 		return d
 	}
 	d.Warnings = append(d.Warnings, Reason{On: r.Old.Object, Code: "SurgeUnschedulable", Varies: true, Message: fmt.Sprintf(
 		"placeholder %s fits no node yet (%s: %s), and none has come up within %s: its own Events say why Karpenter launches none; the attempt ends at %s",
-		r.Placeholder.Name, d.Unscheduled.Code, d.Unscheduled.Message, r.policy.provisioningTime(), FormatTime(r.start().Add(r.policy.ReadyTimeout)))})
+		r.Placeholder.Name, d.Unscheduled.Code, d.Unscheduled.Message, r.policy.ProvisioningTime(), times.FormatTime(r.start().Add(r.policy.ReadyTimeout)))})
 	return d
 }
 
@@ -258,7 +260,7 @@ func (r *Underway) ExpectedSurge() *NodeClaim {
 	if r.Placeholder.NodeName != "" {
 		return r.placeholderClaim()
 	}
-	created := r.claimsCreatedDuring(EarlierOf(r.Old.StartedAt(r.now), r.Placeholder.Created))
+	created := r.claimsCreatedDuring(times.EarlierOf(r.Old.StartedAt(r.now), r.Placeholder.Created))
 	launching := slices.DeleteFunc(created, r.Pool.hasNode)
 	if len(launching) == 0 {
 		return nil

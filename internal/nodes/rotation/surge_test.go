@@ -12,6 +12,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
 
@@ -79,7 +80,9 @@ func TestSurgeReadiness(t *testing.T) {
 // clock of the controller is ahead, and when the placeholder was created again.
 func TestSurgePath(t *testing.T) {
 	for name, prepare := range map[string]func(*World){
-		"clock ahead":   func(w *World) { w.AnnotateClaim("blue-a", AnnotationStartedAt, FormatTime(w.Now.Add(time.Minute))) },
+		"clock ahead": func(w *World) {
+			w.AnnotateClaim("blue-a", AnnotationStartedAt, times.FormatTime(w.Now.Add(time.Minute)))
+		},
 		"created again": func(w *World) { w.FirstPlaceholder().Created = w.Now.Add(time.Minute) },
 	} {
 		w := PendingRotation(t)
@@ -327,7 +330,7 @@ func TestFirstFailedCheckIsReason(t *testing.T) {
 func TestZeroCooldown(t *testing.T) {
 	w := PendingRotation(t)
 	w.Governance.Policy.CooldownAfter = 0
-	w.NodePool.Annotations = map[string]string{AnnotationLastRotation: FormatTime(w.Now)}
+	w.NodePool.Annotations = map[string]string{AnnotationLastRotation: times.FormatTime(w.Now)}
 	if g := w.WhyNotStart(w.Governance.Policy, nil, w.Now); g.Applies() {
 		t.Errorf("closed: %s %s", g.Code, g.Message)
 	}
@@ -420,7 +423,7 @@ func TestAttemptWritesItsStart(t *testing.T) {
 		},
 		"left by an earlier attempt": func() *World {
 			w := PoolWithDueNode(t)
-			w.AnnotateClaim("blue-a", AnnotationStartedAt, FormatTime(w.Now.Add(-Day)))
+			w.AnnotateClaim("blue-a", AnnotationStartedAt, times.FormatTime(w.Now.Add(-Day)))
 			return w
 		},
 	} {
@@ -428,7 +431,7 @@ func TestAttemptWritesItsStart(t *testing.T) {
 			w := prepare()
 			d := w.Decide()
 			for _, st := range d.Plan {
-				if st.Act == ActMarkPending && st.Set[AnnotationStartedAt] == FormatTime(w.Now) {
+				if st.Act == ActMarkPending && st.Set[AnnotationStartedAt] == times.FormatTime(w.Now) {
 					return
 				}
 			}
@@ -441,7 +444,7 @@ func TestAttemptWritesItsStart(t *testing.T) {
 // controller was set back.
 func TestDurationsAreNotNegative(t *testing.T) {
 	w := PendingRotation(t)
-	w.AnnotateClaim("blue-a", AnnotationStartedAt, FormatTime(w.Now.Add(time.Minute)))
+	w.AnnotateClaim("blue-a", AnnotationStartedAt, times.FormatTime(w.Now.Add(time.Minute)))
 	PerformPlan(t, w)
 	if got := w.NodePool.Annotations[AnnotationSurgeWait]; got != "0s" {
 		t.Errorf("surge-wait is %q", got)

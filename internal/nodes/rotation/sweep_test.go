@@ -8,6 +8,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
 
@@ -111,9 +112,9 @@ func TestAnchorReplacesLeftovers(t *testing.T) {
 		if _, err := w.RunSteps(w.Decide().Plan, 1); err != nil {
 			t.Fatal(err)
 		}
-		want := map[string]string{AnnotationActive: "blue-a", AnnotationWindowOpened: FormatTime(w.Now)}
+		want := map[string]string{AnnotationActive: "blue-a", AnnotationWindowOpened: times.FormatTime(w.Now)}
 		if fallback {
-			want[AnnotationMode], want[AnnotationActiveState], want[AnnotationDrainingAt] = ModeFallback, StateDraining, FormatTime(w.Now)
+			want[AnnotationMode], want[AnnotationActiveState], want[AnnotationDrainingAt] = ModeFallback, StateDraining, times.FormatTime(w.Now)
 		}
 		if diff := cmp.Diff(want, w.NodePool.Annotations); diff != "" {
 			t.Errorf("fallback %t (-want +got):\n%s", fallback, diff)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 // continueVerify ends the rotation of a NodeClaim that was drained, when its workloads have recovered (N-64). If they do not, it freezes the
@@ -26,7 +27,7 @@ func (r *Underway) continueVerify() Decision {
 		case r.policy.Verify != nil: // else it waits only for Karpenter, which has launchTime
 			d.Reason.Until = drained.Add(*r.policy.Verify).Add(r.settlingTime())
 		}
-		if d.Wake = EarlierOf(r.now.Add(drainRetryDelay), d.Reason.Until); !r.hasPassed(d.Reason.Until) {
+		if d.Wake = times.EarlierOf(r.now.Add(drainRetryDelay), d.Reason.Until); !r.hasPassed(d.Reason.Until) {
 			return d
 		}
 		f.Outcome, f.Reason = NotRecovered, missing
@@ -147,7 +148,7 @@ func (s *Snapshot) WhyLastWorkloadsAreDown(now time.Time) string {
 		if c == nil {
 			return true
 		}
-		due, rotates := s.Governance.Policy.DueAfter(c)
+		due, rotates := s.Governance.Policy.DueAfter(c.Life())
 		return rotates && now.After(due)
 	}
 	if p := s.Governance.Policy; p == nil || p.Verify == nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
 
@@ -103,7 +104,7 @@ func TestWaitingEnds(t *testing.T) {
 			w.NodePool.Limits, w.NodePool.InUse = ResourceList("nodes", "2"), ResourceList("nodes", "2")
 		}, false},
 		"no policy governs the pool":      {func(w *World) { w.Governance.Policy = nil }, true},
-		"the pool rests after a rotation": {func(w *World) { w.AnnotatePool(AnnotationLastRotation, FormatTime(w.Now)) }, false},
+		"the pool rests after a rotation": {func(w *World) { w.AnnotatePool(AnnotationLastRotation, times.FormatTime(w.Now)) }, false},
 		"another node with jobs has become more urgent": {func(w *World) {
 			w.AddNode("blue-c", 7*Day)
 			w.Pods["node-c"] = w.Pods["node-b"]

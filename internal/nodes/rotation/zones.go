@@ -7,6 +7,8 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 // A workload that is spread over zones survives the loss of one. So the nodes that are replaced together are in one zone (N-287).
@@ -50,11 +52,11 @@ func (p *Policy) DeadlinesPress(due iter.Seq[*NodeClaim], now time.Time) bool {
 	o, _ := p.Windows.At(now)
 	start := now
 	for c := range due {
-		if last, expires := p.LastChance(c, now); !expires || now.Before(last) {
+		if last, expires := p.LastChance(c.Life(), now); !expires || now.Before(last) {
 			return false
 		}
 		start = start.Add(p.SurgeTime()).Add(p.DrainTime(c.GracePeriod)).Add(p.CooldownAfter)
-		if !start.Before(EarlierOf(o.End, c.Deadline().Add(-p.TermsOf(c).TRot))) || p.IsTooLate(c, start) {
+		if !start.Before(times.EarlierOf(o.End, c.Deadline().Add(-p.TermsOf(c.Life()).TRot))) || p.IsTooLate(c, start) {
 			return true
 		}
 	}
