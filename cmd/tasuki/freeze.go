@@ -14,6 +14,7 @@ import (
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/cli"
 	"github.com/tasuki-io/tasuki/internal/nodes/controller"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -76,7 +77,7 @@ You need the rights to get and patch NodePools.
 			return which.change(cmd, args, false, func(pool rotation.NodePool, _ *time.Location) (rotation.Step, string, error) {
 				if why := pool.NotRecovered(); why != "" && which.all {
 					printf(cmd.OutOrStdout(), "NodePool %s stays frozen until you unfreeze it by name, because workloads did not recover: %s\n", pool.Name, why)
-					delete(pool.Annotations, rotation.AnnotationNotRecovered)
+					delete(pool.Annotations, record.AnnotationNotRecovered)
 				}
 				step, before := rotation.UnfreezePool(pool)
 				return step, before, nil
@@ -158,9 +159,9 @@ func changeFreeze(cmd *cobra.Command, to client.Writer, pool rotation.NodePool, 
 	if err := controller.WriteAnnotations(cmd.Context(), to, step); err != nil {
 		return err
 	}
-	after := step.Set[rotation.AnnotationFreeze]
-	if after == "" && !slices.Contains(step.Clear, rotation.AnnotationFreeze) {
-		after = pool.Annotations[rotation.AnnotationFreeze] // it stays
+	after := step.Set[record.AnnotationFreeze]
+	if after == "" && !slices.Contains(step.Clear, record.AnnotationFreeze) {
+		after = pool.Annotations[record.AnnotationFreeze] // it stays
 	}
 	fmt.Fprintf(cmd.OutOrStdout(), "NodePool %s: freeze %s -> %s\n", name, before, cmp.Or(after, "none"))
 	return nil

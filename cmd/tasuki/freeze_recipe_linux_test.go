@@ -17,7 +17,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
-	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 )
 
 type fakeAlert struct {
@@ -99,7 +99,7 @@ func TestFreezeWhileAlertsFire(t *testing.T) {
 			}
 			defer cluster.Close()
 			if tt.before != "" {
-				cluster.annotate(t, &karpv1.NodePool{ObjectMeta: metav1.ObjectMeta{Name: "api"}}, rotation.AnnotationFreeze+"="+tt.before)
+				cluster.annotate(t, &karpv1.NodePool{ObjectMeta: metav1.ObjectMeta{Name: "api"}}, record.AnnotationFreeze+"="+tt.before)
 			}
 			alertmanager := httptest.NewServer(tt.alertmanager)
 			defer alertmanager.Close()
@@ -124,7 +124,7 @@ func TestFreezeWhileAlertsFire(t *testing.T) {
 				if err := cluster.store.Get(t.Context(), client.ObjectKey{Name: name}, &pool); err != nil {
 					t.Fatal(err)
 				}
-				got := pool.Annotations[rotation.AnnotationFreeze]
+				got := pool.Annotations[record.AnnotationFreeze]
 				end, _ := time.Parse(time.RFC3339, got)
 				if set := end.Add(-10 * time.Minute); !set.Before(began) && !set.After(time.Now()) {
 					got = renewed

@@ -15,6 +15,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/cli"
 	"github.com/tasuki-io/tasuki/internal/nodes/controller"
 	"github.com/tasuki-io/tasuki/internal/nodes/finding"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -51,9 +52,9 @@ You need the rights of tasuki explain, and the right to patch NodeClaims.
 
 func requestFor(outsideWindows bool) string {
 	if outsideWindows {
-		return rotation.RequestNow
+		return record.RequestNow
 	}
-	return rotation.RequestWindow
+	return record.RequestWindow
 }
 
 func whoAsks(ctx context.Context, c client.Client) (string, error) {
@@ -104,7 +105,7 @@ func requestRotation(cmd *cobra.Command, cluster *clusterFlags, name, request st
 	before := ""
 	for i := range s.NodeClaims {
 		if s.NodeClaims[i].Name == claim {
-			before = s.NodeClaims[i].Annotations[rotation.AnnotationRequested]
+			before = s.NodeClaims[i].Annotations[record.AnnotationRequested]
 		}
 	}
 	next := ""

@@ -15,6 +15,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/cli"
 	"github.com/tasuki-io/tasuki/internal/human"
 	"github.com/tasuki-io/tasuki/internal/nodes/controller"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
@@ -86,7 +87,7 @@ func (r *poolRequest) run(cmd *cobra.Command, cluster *clusterFlags) error {
 	if len(r.written)+len(r.under) > 0 {
 		printf(out, "See when each one goes: %s plan %s\n", programName, r.pool)
 		flags := "--created-before " + times.FormatTime(r.before)
-		if r.request == rotation.RequestNow {
+		if r.request == record.RequestNow {
 			flags = "--now " + flags
 		}
 		printf(out, "After a failed attempt, ask again with %s\n", flags)
@@ -103,7 +104,7 @@ func (r *poolRequest) run(cmd *cobra.Command, cluster *clusterFlags) error {
 
 func (r *poolRequest) mark(ctx context.Context, to client.Writer, s *rotation.Snapshot) {
 	r.failed = map[string]error{}
-	active := rotation.ActiveClaims(s.NodePool.Annotations)
+	active := record.ActiveClaims(s.NodePool.Annotations)
 	for i := range s.NodeClaims {
 		switch c := &s.NodeClaims[i]; {
 		case !c.Created.Before(r.before), r.written[c.Name]:

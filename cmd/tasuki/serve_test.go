@@ -17,8 +17,8 @@ import (
 	"github.com/tasuki-io/tasuki/deploy"
 	"github.com/tasuki-io/tasuki/internal/cli"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/report"
-	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
 // examplePool is a NodePool in rotation.
@@ -37,11 +37,11 @@ func examplePool(t *testing.T) report.Objects {
 		t.Fatal(err)
 	}
 	objects.NodePools[0].Annotations = map[string]string{
-		rotation.AnnotationActive: "api-a", rotation.AnnotationActiveState: rotation.StateDraining, rotation.AnnotationDrainingAt: "2026-12-01T02:10:00Z",
+		record.AnnotationActive: "api-a", record.AnnotationActiveState: record.StateDraining, record.AnnotationDrainingAt: "2026-12-01T02:10:00Z",
 	}
 	objects.NodeClaims = append(objects.NodeClaims, karpv1.NodeClaim{ObjectMeta: metav1.ObjectMeta{
 		Name: "api-a", Labels: map[string]string{karpv1.NodePoolLabelKey: objects.NodePools[0].Name},
-		Annotations:       map[string]string{rotation.AnnotationState: rotation.StateDraining},
+		Annotations:       map[string]string{record.AnnotationState: record.StateDraining},
 		CreationTimestamp: metav1.Date(2026, 11, 20, 2, 0, 0, 0, time.UTC),
 		DeletionTimestamp: new(metav1.Date(2026, 12, 1, 2, 10, 0, 0, time.UTC)),
 	}})

@@ -17,10 +17,10 @@ func TestOneFileKnowsTheRecord(t *testing.T) {
 	var users []string
 	for _, file := range files {
 		if !strings.HasSuffix(file, "_test.go") && key.MatchString(contents(t, file)) {
-			users = append(users, filepath.Base(file))
+			users = append(users, strings.TrimPrefix(filepath.ToSlash(file), "../nodes/"))
 		}
 	}
-	if got := strings.Join(users, " "); got != "annotations.go record.go" {
-		t.Errorf("the annotations of a rotation appear in %s: only annotations.go names them, and only record.go uses them", got)
+	if got := strings.Join(users, " "); got != "record/annotations.go record/slot.go rotation/record.go" {
+		t.Errorf("the annotations of a rotation appear in %s: only package record reads them, and only rotation/record.go writes them", got)
 	}
 }

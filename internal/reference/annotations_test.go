@@ -12,13 +12,13 @@ import (
 	"testing"
 )
 
-// What rotations write on objects, as package rotation has it.
+// What rotations write on objects, as package record has it.
 func TestReferenceOfTheAnnotations(t *testing.T) {
-	files, err := filepath.Glob("../nodes/rotation/*.go")
+	files, err := filepath.Glob("../nodes/record/*.go")
 	if err != nil {
 		t.Fatal(err)
 	}
-	out, n := Page("Annotations and labels", "internal/nodes/rotation"), 0
+	out, n := Page("Annotations and labels", "internal/nodes/record"), 0
 	out += `The state of a rotation is annotations on the objects themselves; there is no other store. tasuki sets no finalizer, and
 takes back only what carries its marks. Times are RFC 3339 in UTC, durations Go's. An operator writes
 ` + "`noderotation.io/freeze` and `noderotation.io/rotate-requested`" + `, best by [tasuki freeze and tasuki rotate](../runbook.md#commands-for-a-running-cluster), and
@@ -74,7 +74,7 @@ func value(t *testing.T, e ast.Expr) string {
 			return text
 		}
 	case *ast.BinaryExpr:
-		if x, ok := e.X.(*ast.Ident); ok && x.Name == "prefix" {
+		if x, ok := e.X.(*ast.Ident); ok && x.Name == "Prefix" {
 			return "noderotation.io/" + value(t, e.Y)
 		}
 	}

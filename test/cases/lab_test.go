@@ -24,7 +24,7 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 	"sigs.k8s.io/yaml"
 
-	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/test/lab"
 )
 
@@ -221,7 +221,7 @@ func (p *pool) awaitReplacement() {
 	p.t.Helper()
 	p.await("replacement", func() bool {
 		marks := p.nodePool().Annotations
-		return len(p.oldClaims()) == 0 && len(rotation.ActiveClaims(marks)) == 0 && marks["noderotation.io/not-recovered"] == ""
+		return len(p.oldClaims()) == 0 && len(record.ActiveClaims(marks)) == 0 && marks["noderotation.io/not-recovered"] == ""
 	})
 }
 

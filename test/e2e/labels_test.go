@@ -13,7 +13,7 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
-	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/test/lab"
 )
 
@@ -60,7 +60,7 @@ func TestSurgeNodesMayNotBeMarked(t *testing.T) {
 		if slices.ContainsFunc(p.initialClaims, p.claimExists) {
 			return fmt.Sprintf("%v are gone", p.goneClaims())
 		}
-		if active := rotation.ActiveClaims(p.getNodePool().Annotations); len(active) > 0 {
+		if active := record.ActiveClaims(p.getNodePool().Annotations); len(active) > 0 {
 			return fmt.Sprintf("the rotations of %v have not ended", active)
 		}
 		return ""

@@ -15,7 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
-	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
@@ -83,7 +83,7 @@ func (a *adversePool) skipRamp() {
 	pool := &karpv1.NodePool{}
 	pool.Name = a.nodes.Name()
 	patch := fmt.Appendf(nil, `{"metadata": {"annotations": {%q: "3", %q: %q}}}`,
-		rotation.AnnotationSuccesses, rotation.AnnotationLastRotation, times.FormatTime(time.Now()))
+		record.AnnotationSuccesses, record.AnnotationLastRotation, times.FormatTime(time.Now()))
 	must(a.b, a.client.Patch(a.b.Context(), pool, client.RawPatch(types.MergePatchType, patch)))
 }
 
@@ -126,7 +126,7 @@ func (a *adversePool) observe() (failed []string) {
 		switch o := v.Object.(type) {
 		case *karpv1.NodePool:
 			if o.Name == a.nodes.Name() {
-				a.group = len(rotation.ActiveClaims(o.Annotations))
+				a.group = len(record.ActiveClaims(o.Annotations))
 			}
 		case *karpv1.NodeClaim:
 			if o.Labels[karpv1.NodePoolLabelKey] != a.nodes.Name() {
@@ -138,7 +138,7 @@ func (a *adversePool) observe() (failed []string) {
 			if o.Status.ProviderID != "" && o.Labels["example.com/image"] == "v2" {
 				launched[o.Name] = true
 			}
-			if why := o.Annotations[rotation.AnnotationLastError]; why != "" && !slices.Contains(failed, o.Name+": "+why) {
+			if why := o.Annotations[record.AnnotationLastError]; why != "" && !slices.Contains(failed, o.Name+": "+why) {
 				failed = append(failed, o.Name+": "+why)
 			}
 		}
@@ -151,10 +151,10 @@ func (a *adversePool) observe() (failed []string) {
 		if c.Labels["example.com/image"] == "v1" {
 			old++
 		}
-		switch state := c.Annotations[rotation.AnnotationState]; {
+		switch state := c.Annotations[record.AnnotationState]; {
 		case c.Status.NodeName == "":
 			starting = append(starting, name)
-		case state == "draining" || state == "pending" && c.Annotations[rotation.AnnotationEvictedAt] != "":
+		case state == "draining" || state == "pending" && c.Annotations[record.AnnotationEvictedAt] != "":
 			moving = append(moving, name)
 		case state == "pending":
 			waiting = append(waiting, name)

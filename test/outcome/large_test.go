@@ -8,7 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 
-	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 )
 
 // largeSizes are the replicas of the Deployments in the large pool. Each size comes with and without a budget, and four pods fill a node.
@@ -74,7 +74,7 @@ func (l *largePool) mostOnOneNode(w *pool) (most int) {
 // failedAttempt returns why an attempt has failed, or "". The pause after it would only show as a benchmark that runs out of time.
 func (l *largePool) failedAttempt() string {
 	for _, v := range l.history.Versions() {
-		if why := v.Object.GetAnnotations()[rotation.AnnotationLastError]; why != "" {
+		if why := v.Object.GetAnnotations()[record.AnnotationLastError]; why != "" {
 			return fmt.Sprintf("the attempt on NodeClaim %s has failed: %s", v.Object.GetName(), why)
 		}
 	}

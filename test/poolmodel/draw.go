@@ -13,6 +13,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
@@ -27,7 +28,7 @@ func DrawWorld(t *rapid.T) *World {
 		Object: w.NewObject(rotation.KindNodePool, "blue"), GracePeriod: new(time.Hour), ExpireAfter: new(14 * Day),
 		Static: rapid.IntRange(0, 9).Draw(t, "static") == 0,
 		Limits: ResourceList("cpu", "4"), InUse: ResourceList("cpu", rapid.SampledFrom([]string{"0", "3500m"}).Draw(t, "in use")),
-		Annotations: DrawStamps(t, w.Now, rotation.AnnotationFreeze, rotation.AnnotationLastRotation, rotation.AnnotationLastFailure, rotation.AnnotationWindowOpened),
+		Annotations: DrawStamps(t, w.Now, record.AnnotationFreeze, record.AnnotationLastRotation, record.AnnotationLastFailure, record.AnnotationWindowOpened),
 	}
 	names := []string{"blue-a", "blue-b", "blue-c"}
 	for _, name := range names[:rapid.IntRange(1, 3).Draw(t, "claims")] {
@@ -95,19 +96,19 @@ func drawClaim(t *rapid.T, w *World, name string, names []string) {
 		Object: rotation.Object{Name: name}, GracePeriod: new(time.Hour), Ready: rapid.IntRange(0, 4).Draw(t, "ready") > 0,
 		Created:     w.Now.Add(-time.Duration(rapid.IntRange(0, 15*24).Draw(t, "age")) * time.Hour).Truncate(time.Second),
 		ExpireAfter: rapid.SampledFrom([]*time.Duration{new(14 * Day), new(14 * Day), new(12 * Day), nil}).Draw(t, "expireAfter"),
-		Annotations: DrawStamps(t, w.Now, rotation.AnnotationStartedAt, rotation.AnnotationFailedAt),
+		Annotations: DrawStamps(t, w.Now, record.AnnotationStartedAt, record.AnnotationFailedAt),
 	}
 	if rapid.IntRange(0, 9).Draw(t, "deleting") == 0 {
 		c.Deleting = w.Now.Add(-time.Minute)
 	}
-	if s := rapid.SampledFrom([]string{"", "", "", rotation.StatePending, rotation.StatePending, rotation.StateDraining, rotation.StateFailed, rotation.StateExpired, "paused"}).Draw(t, "state"); s != "" {
-		c.Annotations[rotation.AnnotationState] = s
+	if s := rapid.SampledFrom([]string{"", "", "", record.StatePending, record.StatePending, record.StateDraining, record.StateFailed, record.StateExpired, "paused"}).Draw(t, "state"); s != "" {
+		c.Annotations[record.AnnotationState] = s
 	}
 	if r := rapid.SampledFrom([]string{"", "1", "4", "many", strconv.Itoa(1 << 62)}).Draw(t, "retries"); r != "" {
-		c.Annotations[rotation.AnnotationRetryCount] = r
+		c.Annotations[record.AnnotationRetryCount] = r
 	}
 	if rapid.IntRange(0, 3).Draw(t, "surge claim") == 0 {
-		c.Annotations[rotation.AnnotationSurgeClaim] = rapid.SampledFrom(append(names, "gone")).Draw(t, "surge claim")
+		c.Annotations[record.AnnotationSurgeClaim] = rapid.SampledFrom(append(names, "gone")).Draw(t, "surge claim")
 	}
 	if rapid.IntRange(0, 5).Draw(t, "registered") > 0 {
 		c.NodeName = "node-" + name
@@ -124,7 +125,7 @@ func drawClaim(t *rapid.T, w *World, name string, names []string) {
 			n.Taints = []corev1.Taint{{Key: TaintDisrupted}}
 		}
 		n.Annotations = DrawMarkers(t, names)
-		maps.Copy(n.Annotations, DrawStamps(t, w.Now, rotation.AnnotationLeavingAt))
+		maps.Copy(n.Annotations, DrawStamps(t, w.Now, record.AnnotationLeavingAt))
 	})
 	DrawPods(t, w, c.NodeName)
 }
@@ -136,9 +137,9 @@ func DrawPods(t *rapid.T, w *World, node string) {
 		pod.Spec.NodeName = node
 		switch rapid.IntRange(0, 9).Draw(t, "pod") {
 		case 0:
-			pod.Annotations = map[string]string{rotation.AnnotationDoNotDisrupt: "true"}
+			pod.Annotations = map[string]string{record.AnnotationDoNotDisrupt: "true"}
 		case 1:
-			pod.Annotations = map[string]string{rotation.AnnotationDoNotDisrupt: "90h"}
+			pod.Annotations = map[string]string{record.AnnotationDoNotDisrupt: "90h"}
 			pod.Status.StartTime = &metav1.Time{Time: w.Now.Add(-time.Duration(rapid.IntRange(0, 95).Draw(t, "started")) * time.Hour)}
 		case 2, 3:
 			pod.OwnerReferences = []metav1.OwnerReference{{Kind: "ReplicaSet", Name: "web-1", UID: "web-1", Controller: new(true)}}
@@ -191,8 +192,8 @@ func DrawMarkers(t *rapid.T, names []string) map[string]string {
 		key    string
 		values []string
 	}{
-		{rotation.AnnotationDoNotDisrupt, []string{"true", "true", "false"}}, {rotation.AnnotationDoNotDisruptOwned, []string{"true", "true", "yes"}},
-		{rotation.AnnotationCordoned, []string{"true", "true", "yes"}}, {rotation.AnnotationSurgeFor, names}, {rotation.AnnotationHookPrefix + "db", []string{"", "default/db"}},
+		{record.AnnotationDoNotDisrupt, []string{"true", "true", "false"}}, {record.AnnotationDoNotDisruptOwned, []string{"true", "true", "yes"}},
+		{record.AnnotationCordoned, []string{"true", "true", "yes"}}, {record.AnnotationSurgeFor, names}, {record.AnnotationHookPrefix + "db", []string{"", "default/db"}},
 	} {
 		if rapid.IntRange(0, 2).Draw(t, shortKey(m.key)) == 0 {
 			a[m.key] = rapid.SampledFrom(m.values).Draw(t, shortKey(m.key)+" value")
@@ -203,14 +204,14 @@ func DrawMarkers(t *rapid.T, names []string) map[string]string {
 
 func drawAnchor(t *rapid.T, w *World) {
 	active := rapid.SampledFrom([]string{"blue-a", "blue-a", "blue-a", "blue-b", "gone"}).Draw(t, "active")
-	w.AnnotatePool(rotation.AnnotationActive, active)
+	w.AnnotatePool(record.AnnotationActive, active)
 	if rapid.IntRange(0, 3).Draw(t, "mirror") == 0 {
 		EditAnnotations(&w.NodePool.Annotations, map[string]string{
-			rotation.AnnotationActiveState: rotation.StateDraining, rotation.AnnotationDrainingAt: times.FormatTime(w.Now.Add(-time.Minute)), rotation.AnnotationSurgeWait: "40s", rotation.AnnotationSurgePath: rotation.PathAbsorbed,
+			record.AnnotationActiveState: record.StateDraining, record.AnnotationDrainingAt: times.FormatTime(w.Now.Add(-time.Minute)), record.AnnotationSurgeWait: "40s", record.AnnotationSurgePath: record.PathAbsorbed,
 		}, nil)
 	}
 	if rapid.IntRange(0, 5).Draw(t, "mode") == 0 {
-		w.AnnotatePool(rotation.AnnotationMode, rapid.SampledFrom([]string{rotation.ModeFallback, rotation.ModeSurgeless}).Draw(t, "mode"))
+		w.AnnotatePool(record.AnnotationMode, rapid.SampledFrom([]string{record.ModeFallback, record.ModeSurgeless}).Draw(t, "mode"))
 		return
 	}
 	if rapid.IntRange(0, 2).Draw(t, "placeholder") == 0 {
@@ -235,10 +236,10 @@ func DrawGroup(t *rapid.T, w *World) {
 		w.NodePool.NodeBudgets = []rotation.NodeBudget{{Nodes: 1, BudgetPeriod: rotation.BudgetPeriod{Starts: everyDayAt(3 * time.Hour), Lasts: time.Hour}}}
 	}
 	name := w.NodeClaims[len(w.NodeClaims)-1].Name
-	if w.NodePool.Annotations[rotation.AnnotationActive] == name || rapid.Bool().Draw(t, "one anchor") {
+	if w.NodePool.Annotations[record.AnnotationActive] == name || rapid.Bool().Draw(t, "one anchor") {
 		return
 	}
-	w.AnnotatePool(rotation.AnnotationActive+"-2", name)
+	w.AnnotatePool(record.AnnotationActive+"-2", name)
 	if rapid.Bool().Draw(t, "second placeholder") {
 		w.Placeholders = append(w.Placeholders, rotation.Placeholder{
 			Object: w.NewObject(rotation.KindPlaceholder, placeholder.Name(name)), SurgeFor: name, Phase: corev1.PodRunning,

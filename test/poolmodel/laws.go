@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/terms"
 )
@@ -17,13 +18,13 @@ import (
 func (w *World) violatedLaw(st rotation.Step) string {
 	pool := w.NodePool.Annotations
 	suffix := cmp.Or(suffixOf(st.Set, st.Facts.NodeClaim), suffixOf(pool, st.Facts.NodeClaim))
-	active := pool[rotation.AnnotationActive+suffix]
+	active := pool[record.AnnotationActive+suffix]
 	if st.Act == rotation.ActClaimAnchor {
 		return cmp.Or(
 			violationUnless(active == "", "the pool is anchored on %s", active),
 			violationUnless(suffix == "" || w.Governance.Policy.MaxUnavailable > 1 || w.onlyDrainIsOverdue(), "the policy allows no group"),
-			violationUnless(st.Set[rotation.AnnotationActive+suffix] == st.Facts.NodeClaim, "it must write the anchor"),
-			violationUnless(len(st.Set) == 1 || len(st.Set) == 2 && st.Set[rotation.AnnotationWindowOpened] != "" || st.Set[rotation.AnnotationMode+suffix] != "", "with a surge to come, it must write the anchor alone"),
+			violationUnless(st.Set[record.AnnotationActive+suffix] == st.Facts.NodeClaim, "it must write the anchor"),
+			violationUnless(len(st.Set) == 1 || len(st.Set) == 2 && st.Set[record.AnnotationWindowOpened] != "" || st.Set[record.AnnotationMode+suffix] != "", "with a surge to come, it must write the anchor alone"),
 		)
 	}
 	switch st.Act {
@@ -49,14 +50,14 @@ func (w *World) violatedLaw(st rotation.Step) string {
 		n, there := w.Nodes[c.NodeName]
 		return cmp.Or(violationUnless(!there || n.Unschedulable, "the candidate is not cordoned"))
 	case rotation.ActRecordDraining:
-		_, again := pool[rotation.AnnotationDrainingAt+suffix]
-		_, stamps := st.Set[rotation.AnnotationDrainingAt+suffix]
+		_, again := pool[record.AnnotationDrainingAt+suffix]
+		_, stamps := st.Set[record.AnnotationDrainingAt+suffix]
 		return cmp.Or(violationUnless(!again || !stamps, "draining-at is written once"), violationUnless(!stamps || !w.waitsForHooks(c), "the node has a hook"))
 	case rotation.ActAnnounceDrain:
-		announced, _ := w.pastTime(w.Nodes[st.On.Name].Annotations, rotation.AnnotationLeavingAt)
+		announced, _ := w.pastTime(w.Nodes[st.On.Name].Annotations, record.AnnotationLeavingAt)
 		return cmp.Or(
 			violationUnless(hasHook(w.Nodes[st.On.Name]), "nobody has to know it"),
-			violationUnless(len(st.Set) > 0 && st.Set[rotation.AnnotationLeavingAt] != "", "it announces nothing"),
+			violationUnless(len(st.Set) > 0 && st.Set[record.AnnotationLeavingAt] != "", "it announces nothing"),
 			violationUnless(announced.IsZero(), "it is announced already"),
 			violatedProtectionLaw(st, w.Nodes[st.On.Name]),
 		)
@@ -90,13 +91,13 @@ func (w *World) onlyDrainIsOverdue() bool {
 func (w *World) waitsForHooks(c *rotation.NodeClaim) bool {
 	p := w.Governance.Policy
 	n := w.Nodes[c.NodeName]
-	announced, err := w.pastTime(n.Annotations, rotation.AnnotationLeavingAt)
+	announced, err := w.pastTime(n.Annotations, record.AnnotationLeavingAt)
 	over := err == nil && !announced.IsZero() && !w.Now.Before(announced.Add(p.PreDrainTimeout))
-	return hasHook(n) && !(over && (p.DrainDespiteHooks || w.recorded(c.Name, rotation.AnnotationMode) == rotation.ModeFallback))
+	return hasHook(n) && !(over && (p.DrainDespiteHooks || w.recorded(c.Name, record.AnnotationMode) == record.ModeFallback))
 }
 
 func (w *World) violatedWindowLaw(st rotation.Step) string {
-	opened, err := w.pastTime(w.NodePool.Annotations, rotation.AnnotationWindowOpened)
+	opened, err := w.pastTime(w.NodePool.Annotations, record.AnnotationWindowOpened)
 	if st.Act == rotation.ActRecordWindow {
 		return cmp.Or(
 			violationUnless(err != nil || opened.IsZero(), "it is stamped already"),
@@ -104,9 +105,9 @@ func (w *World) violatedWindowLaw(st rotation.Step) string {
 		)
 	}
 	return cmp.Or(
-		violationUnless(err != nil || w.NodePool.Annotations[rotation.AnnotationActive] == "", "a rotation may still succeed"),
+		violationUnless(err != nil || w.NodePool.Annotations[record.AnnotationActive] == "", "a rotation may still succeed"),
 		violationUnless(st.Act == rotation.ActClearWindow || err == nil && !opened.IsZero(), "nothing says when it opened"),
-		violationUnless(len(st.Set) == 0 && slices.Equal(st.Clear, []string{rotation.AnnotationWindowOpened}), "it writes something else"),
+		violationUnless(len(st.Set) == 0 && slices.Equal(st.Clear, []string{record.AnnotationWindowOpened}), "it writes something else"),
 	)
 }
 
@@ -115,33 +116,33 @@ func (w *World) violatedClaimLaw(st rotation.Step, c *rotation.NodeClaim) string
 	switch st.Act {
 	case rotation.ActMarkPending:
 		return cmp.Or(
-			violationUnless(state == "" || state == rotation.StatePending || state == rotation.StateFailed, "from %q", state),
-			violationUnless(state != rotation.StatePending || c.Annotations[rotation.AnnotationStartedAt] == "", "started-at is written once"),
+			violationUnless(state == "" || state == record.StatePending || state == record.StateFailed, "from %q", state),
+			violationUnless(state != record.StatePending || c.Annotations[record.AnnotationStartedAt] == "", "started-at is written once"),
 			violationUnless(c.Deleting.IsZero(), "the claim is being deleted"),
 		)
 	case rotation.ActRecordSurgeClaim:
-		host := w.ClaimNamed(st.Set[rotation.AnnotationSurgeClaim])
+		host := w.ClaimNamed(st.Set[record.AnnotationSurgeClaim])
 		return cmp.Or(violationUnless(host != nil && host.Name != c.Name, "the surge claim is not another claim of the pool"))
 	case rotation.ActBeginRollback:
-		return cmp.Or(violationUnless(state == rotation.StatePending, "from %q", state))
+		return cmp.Or(violationUnless(state == record.StatePending, "from %q", state))
 	case rotation.ActMarkDraining:
 		return cmp.Or(
-			violationUnless(c.Annotations[rotation.AnnotationRollbackAt] == "", "the attempt is given up"),
-			violationUnless(state == rotation.StatePending || state == "" || state == rotation.StateFailed, "from %q", state),
-			violationUnless(w.recorded(c.Name, rotation.AnnotationActiveState) == rotation.StateDraining, "the pool has to say draining first"),
+			violationUnless(c.Annotations[record.AnnotationRollbackAt] == "", "the attempt is given up"),
+			violationUnless(state == record.StatePending || state == "" || state == record.StateFailed, "from %q", state),
+			violationUnless(w.recorded(c.Name, record.AnnotationActiveState) == record.StateDraining, "the pool has to say draining first"),
 		)
 	case rotation.ActDeleteNodeClaim:
 		return cmp.Or(
 			violationUnless(w.PlaceholderOf(c.Name) == nil, "the placeholder is still there"),
-			violationUnless(state == rotation.StateDraining, "the claim is %q", state),
-			violationUnless(w.recorded(c.Name, rotation.AnnotationActiveState) == rotation.StateDraining, "the pool does not say draining"),
+			violationUnless(state == record.StateDraining, "the claim is %q", state),
+			violationUnless(w.recorded(c.Name, record.AnnotationActiveState) == record.StateDraining, "the pool does not say draining"),
 			violationUnless(c.Deleting.IsZero(), "it is being deleted already"),
 		)
 	case rotation.ActMarkFailed:
-		return cmp.Or(violationUnless(state == rotation.StatePending, "from %q", state), w.LeftoversOf(c.Name))
+		return cmp.Or(violationUnless(state == record.StatePending, "from %q", state), w.LeftoversOf(c.Name))
 	case rotation.ActMarkExpired:
 		return cmp.Or(
-			violationUnless(state == "" || state == rotation.StatePending || state == rotation.StateFailed, "from %q", state),
+			violationUnless(state == "" || state == record.StatePending || state == record.StateFailed, "from %q", state),
 			violationUnless(!c.Deleting.IsZero(), "nobody deletes the claim"),
 		)
 	case rotation.ActForgetAttempt:
@@ -151,29 +152,29 @@ func (w *World) violatedClaimLaw(st rotation.Step, c *rotation.NodeClaim) string
 }
 
 func violatedProtectionLaw(st rotation.Step, n rotation.Node) string {
-	_, protects := st.Set[rotation.AnnotationDoNotDisrupt]
-	_, owns := st.Set[rotation.AnnotationDoNotDisruptOwned]
-	_, cordons := st.Set[rotation.AnnotationCordoned]
-	ours := n.Annotations[rotation.AnnotationDoNotDisruptOwned] == "true"
+	_, protects := st.Set[record.AnnotationDoNotDisrupt]
+	_, owns := st.Set[record.AnnotationDoNotDisruptOwned]
+	_, cordons := st.Set[record.AnnotationCordoned]
+	ours := n.Annotations[record.AnnotationDoNotDisruptOwned] == "true"
 	return cmp.Or(
-		violationUnless(!protects || n.Annotations[rotation.AnnotationDoNotDisrupt] != "true", "do-not-disrupt is already there"),
+		violationUnless(!protects || n.Annotations[record.AnnotationDoNotDisrupt] != "true", "do-not-disrupt is already there"),
 		violationUnless(!protects || owns || ours, "do-not-disrupt without its owner"),
 		violationUnless(!owns || protects, "it takes an operator's do-not-disrupt for its own"),
 		violationUnless(!cordons || !n.Unschedulable, "it takes an operator's cordon for its own"),
-		violationUnless(st.Unschedulable == nil || cordons || n.Annotations[rotation.AnnotationCordoned] == "true", "a cordon without its owner"),
+		violationUnless(st.Unschedulable == nil || cordons || n.Annotations[record.AnnotationCordoned] == "true", "a cordon without its owner"),
 	)
 }
 
 func violatedReleaseLaw(st rotation.Step, n rotation.Node, active string) string {
 	mine := func(marker string) bool { return n.Annotations[marker] == "true" }
 	for _, k := range st.Clear {
-		if !strings.HasPrefix(k, Prefix) && (k != rotation.AnnotationDoNotDisrupt || !mine(rotation.AnnotationDoNotDisruptOwned)) {
+		if !strings.HasPrefix(k, Prefix) && (k != record.AnnotationDoNotDisrupt || !mine(record.AnnotationDoNotDisruptOwned)) {
 			return "it removes an operator's " + k
 		}
 	}
 	return cmp.Or(
-		violationUnless(n.Annotations[rotation.AnnotationSurgeFor] == active, "the node belongs to %q", n.Annotations[rotation.AnnotationSurgeFor]),
-		violationUnless(st.Unschedulable == nil || mine(rotation.AnnotationCordoned), "it undoes an operator's cordon"),
+		violationUnless(n.Annotations[record.AnnotationSurgeFor] == active, "the node belongs to %q", n.Annotations[record.AnnotationSurgeFor]),
+		violationUnless(st.Unschedulable == nil || mine(record.AnnotationCordoned), "it undoes an operator's cordon"),
 		violationUnless(len(st.Set) == 0, "it sets something"),
 	)
 }
@@ -186,7 +187,7 @@ func (w *World) violatedDeletionLaw(st rotation.Step, c *rotation.NodeClaim) str
 		}
 	}
 	return cmp.Or(
-		violationUnless(c.Annotations[rotation.AnnotationRollbackAt] != "", "the attempt is not given up"),
+		violationUnless(c.Annotations[record.AnnotationRollbackAt] != "", "the attempt is not given up"),
 		violationUnless(surge.Name != c.Name, "it is the candidate"),
 		violationUnless(!start.IsZero() && !surge.Created.Before(start), "it was there before the attempt"),
 		violationUnless(surge.Deleting.IsZero(), "it is being deleted already"),
@@ -199,7 +200,7 @@ func (w *World) LeftoversOf(claim string) string {
 		return "the placeholder is still there"
 	}
 	for _, name := range slices.Sorted(maps.Keys(w.Nodes)) {
-		if w.Nodes[name].Annotations[rotation.AnnotationSurgeFor] == claim {
+		if w.Nodes[name].Annotations[record.AnnotationSurgeFor] == claim {
 			return "node " + name + " is still protected"
 		}
 	}
@@ -215,17 +216,17 @@ func violationUnless(holds bool, format string, args ...any) string {
 
 // anchorSet lists what belongs to an anchor.
 var anchorSet = []string{
-	rotation.AnnotationActive, rotation.AnnotationActiveState, rotation.AnnotationDrainingAt, rotation.AnnotationSurgeWait,
-	rotation.AnnotationSurgePath, rotation.AnnotationMode, rotation.AnnotationWorkloads, rotation.AnnotationDrainedAt,
+	record.AnnotationActive, record.AnnotationActiveState, record.AnnotationDrainingAt, record.AnnotationSurgeWait,
+	record.AnnotationSurgePath, record.AnnotationMode, record.AnnotationWorkloads, record.AnnotationDrainedAt,
 }
 
 func hasHook(n rotation.Node) bool {
-	return slices.ContainsFunc(slices.Collect(maps.Keys(n.Annotations)), func(key string) bool { return strings.HasPrefix(key, rotation.AnnotationHookPrefix) })
+	return slices.ContainsFunc(slices.Collect(maps.Keys(n.Annotations)), func(key string) bool { return strings.HasPrefix(key, record.AnnotationHookPrefix) })
 }
 
 // pastTime returns the time of a past event in an annotation, or the zero time if there is none.
 func (w *World) pastTime(annotations map[string]string, key string) (time.Time, error) {
-	var s rotation.Stamp
+	var s record.Stamp
 	if value, ok := annotations[key]; ok {
 		s.At, s.Err = time.Parse(time.RFC3339, value)
 	}

@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/terms"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
@@ -184,17 +185,17 @@ func (w *World) AnnotateClaim(name string, pairs ...string) {
 
 // MarkFailed marks a NodeClaim whose first attempt failed at this instant.
 func (w *World) MarkFailed(claim string, at time.Time) {
-	w.AnnotateClaim(claim, rotation.AnnotationState, rotation.StateFailed, rotation.AnnotationFailedAt, times.FormatTime(at), rotation.AnnotationRetryCount, "1")
+	w.AnnotateClaim(claim, record.AnnotationState, record.StateFailed, record.AnnotationFailedAt, times.FormatTime(at), record.AnnotationRetryCount, "1")
 }
 
 // BeginAttempt marks the first NodeClaim as being rotated and waiting for its surge node.
 func (w *World) BeginAttempt() {
-	w.AnnotatePool(rotation.AnnotationActive, "blue-00000")
-	w.AnnotateClaim("blue-00000", rotation.AnnotationState, rotation.StatePending, rotation.AnnotationStartedAt, times.FormatTime(w.Now))
+	w.AnnotatePool(record.AnnotationActive, "blue-00000")
+	w.AnnotateClaim("blue-00000", record.AnnotationState, record.StatePending, record.AnnotationStartedAt, times.FormatTime(w.Now))
 	w.ChangeNode("node-00000", func(n *rotation.Node) {
 		n.Unschedulable = true
 		n.Annotations = map[string]string{
-			rotation.AnnotationSurgeFor: "blue-00000", rotation.AnnotationDoNotDisrupt: "true", rotation.AnnotationDoNotDisruptOwned: "true", rotation.AnnotationCordoned: "true",
+			record.AnnotationSurgeFor: "blue-00000", record.AnnotationDoNotDisrupt: "true", record.AnnotationDoNotDisruptOwned: "true", record.AnnotationCordoned: "true",
 		}
 	})
 	w.Placeholders = []rotation.Placeholder{{Object: w.NewObject(rotation.KindPlaceholder, placeholder.Name("blue-00000")), SurgeFor: "blue-00000", NodePool: "blue", Created: w.Now}}
@@ -234,7 +235,7 @@ func StartGroup(t *testing.T, w *World) []string {
 	t.Helper()
 	for range 40 {
 		if len(PerformPlan(t, w).Plan) == 0 {
-			return rotation.ActiveClaims(w.NodePool.Annotations)
+			return record.ActiveClaims(w.NodePool.Annotations)
 		}
 	}
 	t.Fatal("it never comes to rest")

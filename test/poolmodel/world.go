@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/finding"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -132,7 +133,7 @@ func (w *World) WriteStep(st rotation.Step, expected string) (version string, er
 		}
 		for i := range w.Workloads {
 			if w.Workloads[i].Namespace+"/"+w.Workloads[i].Name == st.On.Name {
-				w.Workloads[i].Restarted, _ = time.Parse(time.RFC3339, st.Set[rotation.AnnotationKubectlRestart])
+				w.Workloads[i].Restarted, _ = time.Parse(time.RFC3339, st.Set[record.AnnotationKubectlRestart])
 			}
 		}
 		return "", nil
@@ -254,8 +255,8 @@ func (w *World) RemovePlaceholder(claim string) {
 
 // suffixOf returns how the annotations of the rotation of a NodeClaim end, such as "-2".
 func suffixOf(annotations map[string]string, claim string) string {
-	for n := 2; n <= rotation.MostRotations && claim != ""; n++ {
-		if suffix := "-" + strconv.Itoa(n); annotations[rotation.AnnotationActive+suffix] == claim {
+	for n := 2; n <= record.MostRotations && claim != ""; n++ {
+		if suffix := "-" + strconv.Itoa(n); annotations[record.AnnotationActive+suffix] == claim {
 			return suffix
 		}
 	}

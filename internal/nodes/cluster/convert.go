@@ -16,6 +16,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
@@ -28,7 +29,7 @@ func identify(kind rotation.Kind, o client.Object) rotation.Object {
 func ownAnnotations(annotations map[string]string) map[string]string {
 	out := map[string]string{}
 	for k, v := range annotations {
-		if k == karpv1.DoNotDisruptAnnotationKey || strings.HasPrefix(k, "noderotation.io/") || strings.HasPrefix(k, rotation.AnnotationHookPrefix) {
+		if k == karpv1.DoNotDisruptAnnotationKey || strings.HasPrefix(k, "noderotation.io/") || strings.HasPrefix(k, record.AnnotationHookPrefix) {
 			out[k] = v
 		}
 	}
@@ -214,15 +215,15 @@ func PlaceholderFrom(p *corev1.Pod) rotation.Placeholder {
 	out := rotation.Placeholder{
 		Object:   identify(rotation.KindPlaceholder, p),
 		NodePool: p.Spec.NodeSelector[karpv1.NodePoolLabelKey],
-		SurgeFor: p.Annotations[rotation.AnnotationSurgeFor],
-		Alone:    p.Annotations[rotation.AnnotationAlone] == "true",
+		SurgeFor: p.Annotations[record.AnnotationSurgeFor],
+		Alone:    p.Annotations[record.AnnotationAlone] == "true",
 		Marked: slices.ContainsFunc(pods.RequiredTerms(p), func(t corev1.NodeSelectorTerm) bool {
 			return slices.ContainsFunc(t.MatchExpressions, func(e corev1.NodeSelectorRequirement) bool { return e.Key == placeholder.Marker })
 		}),
-		StandsFor:   p.Annotations[rotation.AnnotationStandsFor],
-		Earlier:     p.Annotations[rotation.AnnotationSetSize] == "",
-		Insists:     p.Annotations[rotation.AnnotationInsists] == "true",
-		Settings:    p.Annotations[rotation.AnnotationSettings],
+		StandsFor:   p.Annotations[record.AnnotationStandsFor],
+		Earlier:     p.Annotations[record.AnnotationSetSize] == "",
+		Insists:     p.Annotations[record.AnnotationInsists] == "true",
+		Settings:    p.Annotations[record.AnnotationSettings],
 		OS:          p.Spec.NodeSelector[corev1.LabelOSStable],
 		Tolerations: p.Spec.Tolerations,
 		Created:     p.CreationTimestamp.Time,
@@ -231,7 +232,7 @@ func PlaceholderFrom(p *corev1.Pod) rotation.Placeholder {
 		Kubelet:     pods.WhyNotStarted(p),
 		Deleting:    p.DeletionTimestamp != nil,
 	}
-	out.SetSize, _ = strconv.Atoi(p.Annotations[rotation.AnnotationSetSize]) // 0 without the annotation
+	out.SetSize, _ = strconv.Atoi(p.Annotations[record.AnnotationSetSize]) // 0 without the annotation
 	for _, cond := range p.Status.Conditions {
 		if cond.Type == corev1.PodScheduled && cond.Status == corev1.ConditionFalse {
 			out.Waiting = rotation.Reason{Code: rotation.Code(cond.Reason), Message: cond.Message}

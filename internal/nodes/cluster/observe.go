@@ -17,6 +17,7 @@ import (
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -122,7 +123,7 @@ func rotationsElsewhere(except string, pools []karpv1.NodePool, policies []v1alp
 	var out []rotation.RotationElsewhere
 	for i := range pools {
 		p := &pools[i]
-		if p.Name == except || len(rotation.ActiveClaims(p.Annotations)) == 0 {
+		if p.Name == except || len(record.ActiveClaims(p.Annotations)) == 0 {
 			continue
 		}
 		policy := ""

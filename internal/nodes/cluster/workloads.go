@@ -17,6 +17,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
@@ -154,8 +155,8 @@ func (r *Observer) readWorkload(ctx context.Context, w pods.Workload, withMember
 		w.Replicas, w.Ready, selector = wantedReplicas(o.Spec.Replicas), int(o.Status.ReadyReplicas), o.Spec.Selector
 		minReady, available, template.Spec = o.Spec.MinReadySeconds, o.Status.AvailableReplicas, o.Spec.Template.Spec
 		w.UID, w.Version = string(o.UID), o.ResourceVersion
-		w.WantsRestart, w.NoSurge = o.Annotations[rotation.AnnotationRestart] == "true", whyNoSurge(o)
-		w.Restarted, _ = time.Parse(time.RFC3339, o.Spec.Template.Annotations[rotation.AnnotationKubectlRestart])
+		w.WantsRestart, w.NoSurge = o.Annotations[record.AnnotationRestart] == "true", whyNoSurge(o)
+		w.Restarted, _ = time.Parse(time.RFC3339, o.Spec.Template.Annotations[record.AnnotationKubectlRestart])
 		w.Excused = excusedOfDeployment(o)
 		refusal = cmp.Or(deploymentCondition(o, appsv1.DeploymentReplicaFailure).Message, refusal)
 	case *appsv1.StatefulSet:

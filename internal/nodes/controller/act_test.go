@@ -21,6 +21,7 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -42,7 +43,7 @@ func TestNodeClaimIsDeletedOnlyInDecidedVersion(t *testing.T) {
 	on := rotation.Object{Kind: rotation.KindNodeClaim, Name: "a", UID: "a", Version: "999"}
 	marked := ""
 	err := newReconciler(live, live, &eventLog{}).applyPlan(t.Context(), []rotation.Step{
-		{Act: rotation.ActMarkDraining, On: on, Set: map[string]string{rotation.AnnotationState: rotation.StateDraining}},
+		{Act: rotation.ActMarkDraining, On: on, Set: map[string]string{record.AnnotationState: record.StateDraining}},
 		{Act: rotation.ActDeleteNodeClaim, On: on},
 	}, func(st rotation.Step) {
 		var c karpv1.NodeClaim
@@ -68,7 +69,7 @@ func TestWriteIsValidForOneVersion(t *testing.T) {
 	r := newReconciler(live, live, &eventLog{})
 	step := rotation.Step{
 		Act: rotation.ActClaimAnchor, On: rotation.Object{Kind: rotation.KindNodePool, Name: "web", UID: "pool", Version: "1"},
-		Set: map[string]string{rotation.AnnotationActive: "a"},
+		Set: map[string]string{record.AnnotationActive: "a"},
 	}
 	err := r.applyPlan(t.Context(), []rotation.Step{step}, func(rotation.Step) { t.Error("announced a refused step") })
 	if !errors.Is(err, errOutdated) {
@@ -164,8 +165,8 @@ func TestRollbackKeepsNodeWithNewPod(t *testing.T) {
 		return c.Create(ctx, pod("api", "node-b", "1"))
 	}
 	objects := poolWithReadySurge()
-	objects[1] = pool(anchorOn(map[string]string{rotation.AnnotationFreeze: now.Add(time.Hour).Format(time.RFC3339)}))
-	objects[2] = claim("a", 300*time.Hour, pendingMarks(20*time.Minute, map[string]string{rotation.AnnotationSurgeClaim: "b"}))
+	objects[1] = pool(anchorOn(map[string]string{record.AnnotationFreeze: now.Add(time.Hour).Format(time.RFC3339)}))
+	objects[2] = claim("a", 300*time.Hour, pendingMarks(20*time.Minute, map[string]string{record.AnnotationSurgeClaim: "b"}))
 	objects[4] = claim("b", 19*time.Minute, nil)
 	live := apiServer(hooks, objects...)
 	r := newReconciler(live, live, s)

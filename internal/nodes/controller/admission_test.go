@@ -15,6 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -52,7 +53,7 @@ func TestRefusedPlaceholderLetsOthersGoFirst(t *testing.T) {
 		reconcileOnce(t, newReconciler(c, c, events))
 		np := pool(nil)
 		err := c.Get(t.Context(), client.ObjectKeyFromObject(np), np)
-		if started := strings.Join(rotation.ActiveClaims(np.Annotations), " "); err != nil || started != tc.starts ||
+		if started := strings.Join(record.ActiveClaims(np.Annotations), " "); err != nil || started != tc.starts ||
 			strings.Contains(fmt.Sprint(events.events), "PlaceholderRefused") != tc.warns {
 			t.Errorf("nodes with %s CPUs: %q has started (%v): %v", tc.cpus, started, err, events.events)
 		}
@@ -121,7 +122,7 @@ func TestAnswersToTheDryRun(t *testing.T) {
 			t.Fatal(err)
 		}
 		why, _ := r.lastErrors.Load(np.Name)
-		started, warned := len(rotation.ActiveClaims(np.Annotations)) > 0, strings.Contains(fmt.Sprint(events.events), "PlaceholderRefused")
+		started, warned := len(record.ActiveClaims(np.Annotations)) > 0, strings.Contains(fmt.Sprint(events.events), "PlaceholderRefused")
 		if started != tc.starts || warned != tc.warns || strings.Contains(fmt.Sprint(why), tc.answer.Error()) == tc.starts {
 			t.Errorf("%v: started %t, the status says %v, the Events %v (%v)", tc.answer, started, why, events.events, err)
 		}

@@ -18,6 +18,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -195,7 +196,7 @@ func (a *announcer) announceStep(ctx context.Context, pool *metav1.PartialObject
 		}
 		if f.Requested != "" {
 			l = l.WithValues("requested", f.Requested, "requestedBy", f.RequestedBy)
-			when := map[string]string{rotation.RequestWindow: "in a window", rotation.RequestNow: "now"}[f.Requested]
+			when := map[string]string{record.RequestWindow: "in a window", record.RequestNow: "now"}[f.Requested]
 			asked = fmt.Sprintf(", as %s asked to %s", cmp.Or(f.RequestedBy, "somebody"), when)
 		}
 		if f.Drifted {
@@ -203,10 +204,10 @@ func (a *announcer) announceStep(ctx context.Context, pool *metav1.PartialObject
 			which = "which has drifted, and " + which
 		}
 		l.Info("rotation candidate selected", "nodeclaim", f.NodeClaim, "age", f.Age.Round(time.Second).String(),
-			"eligible", f.Eligible, "deadline", deadline, "surgeless", f.Mode == rotation.ModeFallback)
+			"eligible", f.Eligible, "deadline", deadline, "surgeless", f.Mode == record.ModeFallback)
 		a.events.record(ctx, pool, corev1.EventTypeNormal, "RotationStarted", "Rotate",
 			fmt.Sprintf("Rotating NodeClaim %s on node %s, %s%s", f.NodeClaim, f.Node, which, asked))
-		if f.Mode == rotation.ModeFallback {
+		if f.Mode == record.ModeFallback {
 			a.metrics.fallback.WithLabelValues(pool.Name).Inc()
 			a.events.record(ctx, pool, corev1.EventTypeWarning, "ForcefulFallback", "Rotate",
 				fmt.Sprintf("NodeClaim %s is drained without a surge: its deadline %s is too near for one", f.NodeClaim, deadline))

@@ -24,6 +24,7 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -44,17 +45,17 @@ func TestAnnounceStep(t *testing.T) {
 		metric string // what is no longer zero
 	}{
 		{
-			"a start", rotation.Step{Act: rotation.ActClaimAnchor, Facts: rotation.Facts{NodeClaim: "a", Node: "node-a", Mode: rotation.ModeSurge, Age: 300 * time.Hour, Eligible: 3, Deadline: deadline}},
+			"a start", rotation.Step{Act: rotation.ActClaimAnchor, Facts: rotation.Facts{NodeClaim: "a", Node: "node-a", Mode: record.ModeSurge, Age: 300 * time.Hour, Eligible: 3, Deadline: deadline}},
 			`"rotation candidate selected" "nodeclaim"="a" "age"="300h0m0s" "eligible"=3 "deadline"="2026-03-04T03:10:00Z" "surgeless"=false`,
 			"Normal RotationStarted web: Rotating NodeClaim a on node node-a, whose deadline is 2026-03-04T03:10:00Z", "",
 		},
 		{
-			"a start that was asked for", rotation.Step{Act: rotation.ActClaimAnchor, Facts: rotation.Facts{NodeClaim: "a", Node: "node-a", Mode: rotation.ModeSurge, Age: time.Hour, Eligible: 1, Deadline: deadline, Requested: rotation.RequestNow, RequestedBy: "mei"}},
+			"a start that was asked for", rotation.Step{Act: rotation.ActClaimAnchor, Facts: rotation.Facts{NodeClaim: "a", Node: "node-a", Mode: record.ModeSurge, Age: time.Hour, Eligible: 1, Deadline: deadline, Requested: record.RequestNow, RequestedBy: "mei"}},
 			`"rotation candidate selected" "requested"="now" "requestedBy"="mei" "nodeclaim"="a" "age"="1h0m0s" "eligible"=1 "deadline"="2026-03-04T03:10:00Z" "surgeless"=false`,
 			"Normal RotationStarted web: Rotating NodeClaim a on node node-a, whose deadline is 2026-03-04T03:10:00Z, as mei asked to now", "",
 		},
 		{
-			"a start without a surge", rotation.Step{Act: rotation.ActClaimAnchor, Facts: rotation.Facts{NodeClaim: "a", Node: "node-a", Mode: rotation.ModeFallback, Age: time.Hour, Eligible: 1, Deadline: deadline}},
+			"a start without a surge", rotation.Step{Act: rotation.ActClaimAnchor, Facts: rotation.Facts{NodeClaim: "a", Node: "node-a", Mode: record.ModeFallback, Age: time.Hour, Eligible: 1, Deadline: deadline}},
 			`"rotation candidate selected" "nodeclaim"="a" "age"="1h0m0s" "eligible"=1 "deadline"="2026-03-04T03:10:00Z" "surgeless"=true`,
 			"Normal RotationStarted web: Rotating NodeClaim a on node node-a, whose deadline is 2026-03-04T03:10:00Z; " +
 				"Warning ForcefulFallback web: NodeClaim a is drained without a surge: its deadline 2026-03-04T03:10:00Z is too near for one", "forceful_fallback_total 1",
@@ -70,7 +71,7 @@ func TestAnnounceStep(t *testing.T) {
 		},
 		{"a mirror that was lost", rotation.Step{Act: rotation.ActRecordDraining, Facts: rotation.Facts{NodeClaim: "a", Node: "node-a"}}, "", "", ""},
 		{
-			"a drain", rotation.Step{Act: rotation.ActDeleteNodeClaim, Facts: rotation.Facts{NodeClaim: "a", Node: "node-a", Mode: rotation.ModeSurge}},
+			"a drain", rotation.Step{Act: rotation.ActDeleteNodeClaim, Facts: rotation.Facts{NodeClaim: "a", Node: "node-a", Mode: record.ModeSurge}},
 			`"drain started" "nodeclaim"="a" "node"="node-a" "mode"="surge"`, "", "",
 		},
 		{
@@ -79,7 +80,7 @@ func TestAnnounceStep(t *testing.T) {
 			"Normal WaitingForHooks web: Node node-a is leaving, and its drain waits at most 10m0s until these hooks are removed: db of shop/orders", "",
 		},
 		{
-			"a drain despite a hook", rotation.Step{Act: rotation.ActDeleteNodeClaim, Facts: rotation.Facts{NodeClaim: "a", Node: "node-a", Mode: rotation.ModeSurge, Hooks: "db of shop/orders"}},
+			"a drain despite a hook", rotation.Step{Act: rotation.ActDeleteNodeClaim, Facts: rotation.Facts{NodeClaim: "a", Node: "node-a", Mode: record.ModeSurge, Hooks: "db of shop/orders"}},
 			`"drain started" "hooks"="db of shop/orders" "nodeclaim"="a" "node"="node-a" "mode"="surge"`,
 			"Warning DrainedDespiteHooks web: Node node-a is drained although these hooks are left on it: db of shop/orders", "",
 		},
@@ -90,12 +91,12 @@ func TestAnnounceStep(t *testing.T) {
 				"Warning RotationFailed a: Attempt 2 has failed and is rolled back: no node. The next one may start from 2026-03-04T03:10:00Z. node-c stays", "completed_total failure 1",
 		},
 		{
-			"a success", rotation.Step{Act: rotation.ActReleaseAnchor, Facts: rotation.Facts{NodeClaim: "a", Outcome: rotation.Success, Mode: rotation.ModeSurge, SurgeNode: "node-b", SurgePath: "absorbed", SurgeWait: 40 * time.Second, Drain: 3 * time.Minute}},
+			"a success", rotation.Step{Act: rotation.ActReleaseAnchor, Facts: rotation.Facts{NodeClaim: "a", Outcome: rotation.Success, Mode: record.ModeSurge, SurgeNode: "node-b", SurgePath: "absorbed", SurgeWait: 40 * time.Second, Drain: 3 * time.Minute}},
 			`"rotation complete" "nodeclaim"="a" "mode"="surge" "drain"="3m0s" "surgeNode"="node-b" "surgeWait"="40s" "surgePath"="absorbed" "total"="3m40s"`,
 			"Normal RotationCompleted web: Rotated NodeClaim a (mode surge, surgePath absorbed) in 3m40s", "completed_total success 1, duration_seconds drain 180",
 		},
 		{
-			"a success whose drain nobody can time", rotation.Step{Act: rotation.ActReleaseAnchor, Facts: rotation.Facts{NodeClaim: "a", Outcome: rotation.Success, Mode: rotation.ModeSurge}},
+			"a success whose drain nobody can time", rotation.Step{Act: rotation.ActReleaseAnchor, Facts: rotation.Facts{NodeClaim: "a", Outcome: rotation.Success, Mode: record.ModeSurge}},
 			`"rotation complete" "nodeclaim"="a" "mode"="surge" "drain"="0s" "surgeNode"="" "surgeWait"="0s" "surgePath"="" "total"="0s"`,
 			"Normal RotationCompleted web: Rotated NodeClaim a (mode surge) in 0s", "completed_total success 1",
 		},
@@ -275,10 +276,10 @@ func TestStaticPoolIsWarnedOfOnce(t *testing.T) {
 // N-63: the log says what a stuck drain waits for. The pods are read from the API server, because the cache has none.
 func TestStuckDrainNamesItsPods(t *testing.T) {
 	world := func() []client.Object {
-		a := claim("a", 300*time.Hour, pendingMarks(2*time.Hour, map[string]string{rotation.AnnotationState: rotation.StateDraining}))
+		a := claim("a", 300*time.Hour, pendingMarks(2*time.Hour, map[string]string{record.AnnotationState: record.StateDraining}))
 		a.Spec.TerminationGracePeriod = nil
 		a.DeletionTimestamp, a.Finalizers = &metav1.Time{Time: now.Add(-62 * time.Minute)}, []string{"karpenter.sh/termination"}
-		return []client.Object{webPolicy(), pool(anchorOn(map[string]string{rotation.AnnotationActiveState: "draining"})), a, node("a", surgeMarks(nil))}
+		return []client.Object{webPolicy(), pool(anchorOn(map[string]string{record.AnnotationActiveState: "draining"})), a, node("a", surgeMarks(nil))}
 	}
 	w, s := &writeLog{}, &eventLog{}
 	live := apiServer(w.hooks(), append(world(), pod("last", "node-a", "600m"))...)
@@ -355,7 +356,7 @@ func TestRefusedDrainIsLoggedOnce(t *testing.T) {
 func TestMissedWindowIsAnnouncedOnce(t *testing.T) {
 	p, w, s := webPolicy(), &writeLog{}, &eventLog{}
 	p.Spec.MaintenanceWindows[0].End = "02:00"
-	stamped := map[string]string{rotation.AnnotationWindowOpened: now.Add(-time.Hour).Format(time.RFC3339)}
+	stamped := map[string]string{record.AnnotationWindowOpened: now.Add(-time.Hour).Format(time.RFC3339)}
 	world := func() []client.Object {
 		return []client.Object{p, pool(maps.Clone(stamped)), claim("a", 300*time.Hour, nil), node("a", nil)}
 	}
@@ -401,14 +402,14 @@ func TestShortLeadIsWarnedOfOnce(t *testing.T) {
 // Somebody replaces a freeze that cannot be read by another one.
 func TestWarningWithOtherTextIsNew(t *testing.T) {
 	s := &eventLog{}
-	live := apiServer(interceptor.Funcs{}, webPolicy(), pool(map[string]string{rotation.AnnotationFreeze: "tomorrow"}), claim("a", time.Hour, nil), node("a", nil))
+	live := apiServer(interceptor.Funcs{}, webPolicy(), pool(map[string]string{record.AnnotationFreeze: "tomorrow"}), claim("a", time.Hour, nil), node("a", nil))
 	r := newReconciler(live, live, s)
 	reconcileOnce(t, r)
 	var p karpv1.NodePool
 	if err := live.Get(t.Context(), client.ObjectKey{Name: "web"}, &p); err != nil {
 		t.Fatal(err)
 	}
-	p.Annotations[rotation.AnnotationFreeze] = "on monday"
+	p.Annotations[record.AnnotationFreeze] = "on monday"
 	if err := live.Update(t.Context(), &p); err != nil {
 		t.Fatal(err)
 	}
@@ -441,8 +442,8 @@ func TestReasonIsLoggedWhenItChanges(t *testing.T) {
 // The message of the scheduler counts nodes and changes all the time. Only a new reason is logged.
 func TestUnschedulablePlaceholderIsLoggedOnce(t *testing.T) {
 	p := placeholderOn("")
-	p.Status.Phase, p.Annotations[rotation.AnnotationSetSize] = corev1.PodPending, "1"
-	live := apiServer(interceptor.Funcs{}, webPolicy(), pool(anchorOn(nil)), claim("a", 300*time.Hour, pendingMarks(time.Minute, nil)), node("a", surgeMarks(map[string]string{rotation.AnnotationCordoned: "true"})), p)
+	p.Status.Phase, p.Annotations[record.AnnotationSetSize] = corev1.PodPending, "1"
+	live := apiServer(interceptor.Funcs{}, webPolicy(), pool(anchorOn(nil)), claim("a", 300*time.Hour, pendingMarks(time.Minute, nil)), node("a", surgeMarks(map[string]string{record.AnnotationCordoned: "true"})), p)
 	r, w := newReconciler(live, live, &eventLog{}), &logLines{}
 	for _, says := range [][2]string{{"Unschedulable", "0/1 nodes"}, {"Unschedulable", "0/2 nodes"}, {"SchedulerError", "no answer"}} {
 		p.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Reason: says[0], Message: says[1]}}

@@ -16,6 +16,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/history"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -100,7 +101,7 @@ func (w *expiryWatcher) announceExpiries(ctx context.Context, pool string, delet
 	reading, inWindow := w.NewReading(s, now), w.announcer.lastReasonInWindow(pool)
 	for _, d := range deleted {
 		end := s.NodePool.EndOfLife(&d.NodeClaim)
-		if end.IsZero() || d.at.Before(end.Truncate(time.Second)) || d.RotationState() == rotation.StateDraining {
+		if end.IsZero() || d.at.Before(end.Truncate(time.Second)) || d.RotationState() == record.StateDraining {
 			continue
 		}
 		var why rotation.Reason

@@ -29,6 +29,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/report"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
@@ -153,7 +154,7 @@ func (f *fleet) heard(w simWrite) {
 	}
 	switch o := w.After.(type) {
 	case *karpv1.NodePool:
-		for _, claim := range rotation.ActiveClaims(o.Annotations) {
+		for _, claim := range record.ActiveClaims(o.Annotations) {
 			if !isAnchored(w.Before, claim) {
 				f.started[claim] = f.api.now
 			}
@@ -169,7 +170,7 @@ func (f *fleet) heard(w simWrite) {
 		pool := f.pool(o.Labels[karpv1.NodePoolLabelKey])
 		if isAnchored(pool, o.Name) {
 			f.turns[pool.Name] = append(f.turns[pool.Name], f.turn(pool, o))
-			if f.turn(pool, o).Mode == rotation.ModeFallback { // its pods need a node
+			if f.turn(pool, o).Mode == record.ModeFallback { // its pods need a node
 				f.agenda = append(f.agenda, deed{f.api.now, "replace", o.Name, ""})
 			}
 		}
@@ -179,12 +180,12 @@ func (f *fleet) heard(w simWrite) {
 
 // isAnchored reports whether a NodeClaim is being replaced. Beside a stuck drain, a pool has a second anchor.
 func isAnchored(pool client.Object, claim string) bool {
-	return slices.Contains(rotation.ActiveClaims(pool.GetAnnotations()), claim)
+	return slices.Contains(record.ActiveClaims(pool.GetAnnotations()), claim)
 }
 
 func (f *fleet) turn(pool *karpv1.NodePool, c *karpv1.NodeClaim) forecast.ExpectedRotation {
 	deadline, _ := deadlineOf(c)
-	mode := cmp.Or(annotation(poolForClaim(pool, c.Name), rotation.AnnotationMode), rotation.ModeSurge)
+	mode := cmp.Or(annotation(poolForClaim(pool, c.Name), record.AnnotationMode), record.ModeSurge)
 	o, _ := f.governs(pool).Windows.At(f.started[c.Name])
 	return forecast.ExpectedRotation{NodeClaim: c.Name, Created: c.CreationTimestamp.Time, Deadline: deadline, Start: f.started[c.Name], Occurrence: o, Mode: mode}
 }
@@ -227,7 +228,7 @@ func (f *fleet) estimates(c *karpv1.NodeClaim) (launch, drain time.Duration) {
 func (f *fleet) goes(c *karpv1.NodeClaim, since time.Time) {
 	_, drain := f.estimates(c)
 	for _, o := range f.api.objects[simPods] { // only the grace period ends a protected pod
-		if c.Status.NodeName != "" && o.(*corev1.Pod).Spec.NodeName == c.Status.NodeName && o.GetAnnotations()[rotation.AnnotationDoNotDisrupt] != "" {
+		if c.Status.NodeName != "" && o.(*corev1.Pod).Spec.NodeName == c.Status.NodeName && o.GetAnnotations()[record.AnnotationDoNotDisrupt] != "" {
 			if c.Spec.TerminationGracePeriod == nil {
 				return
 			}
@@ -287,11 +288,11 @@ func (f *fleet) surge(name string, asked types.UID) {
 		return
 	}
 	pool, node := f.pool(c.Labels[karpv1.NodePoolLabelKey]), c.Status.NodeName
-	for _, claim := range rotation.ActiveClaims(pool.Annotations) {
+	for _, claim := range record.ActiveClaims(pool.Annotations) {
 		p, _ := f.api.get(simPods, placeholder.Name(claim)).(*corev1.Pod)
 		if p != nil && p.UID == asked && c.Name != claim && (p.Spec.NodeName == "" || p.Spec.NodeName == node) {
 			for _, one := range f.api.objects[simPods] {
-				if annotation(one, rotation.AnnotationSurgeFor) == claim {
+				if annotation(one, record.AnnotationSurgeFor) == claim {
 					f.api.change("kubelet", simPods, one, func(o client.Object) {
 						o.(*corev1.Pod).Spec.NodeName, o.(*corev1.Pod).Status.Phase = node, corev1.PodRunning
 					})
@@ -363,7 +364,7 @@ func (f *fleet) launch(name string, seen time.Time) {
 	if p == nil || p.Status.Phase == corev1.PodRunning || !starts(p) {
 		return
 	}
-	c, _ := f.api.get(simClaims, p.Annotations[rotation.AnnotationSurgeFor]).(*karpv1.NodeClaim)
+	c, _ := f.api.get(simClaims, p.Annotations[record.AnnotationSurgeFor]).(*karpv1.NodeClaim)
 	if c == nil {
 		return
 	}
@@ -377,7 +378,7 @@ func (f *fleet) launch(name string, seen time.Time) {
 	}
 	launch, _ := f.estimates(c)
 	at := seen.Add(launch)
-	if start, err := time.Parse(time.RFC3339, c.Annotations[rotation.AnnotationStartedAt]); err == nil { // an estimate is never too late
+	if start, err := time.Parse(time.RFC3339, c.Annotations[record.AnnotationStartedAt]); err == nil { // an estimate is never too late
 		if last := start.Add(f.governs(f.pool(c.Labels[karpv1.NodePoolLabelKey])).ReadyTimeout - time.Second); at.After(last) {
 			at = last
 		}
@@ -412,7 +413,7 @@ func (f *fleet) evictBesideProtected(c *karpv1.NodeClaim, heir string) {
 	onNode := slices.DeleteFunc(slices.Clone(f.api.objects[simPods]), func(o client.Object) bool {
 		return c.Status.NodeName == "" || o.(*corev1.Pod).Spec.NodeName != c.Status.NodeName
 	})
-	isProtected := func(o client.Object) bool { return annotation(o, rotation.AnnotationDoNotDisrupt) != "" }
+	isProtected := func(o client.Object) bool { return annotation(o, record.AnnotationDoNotDisrupt) != "" }
 	if !slices.ContainsFunc(onNode, isProtected) {
 		return
 	}
@@ -439,7 +440,7 @@ func (f *fleet) run(t *rapid.T, to time.Time) bool {
 		for _, o := range f.api.objects[simPools] {
 			name := o.GetName()
 			for passes := 0; !f.over(name, to); passes++ {
-				rv, anchors := f.api.rv, rotation.ActiveClaims(f.pool(name).Annotations)
+				rv, anchors := f.api.rv, record.ActiveClaims(f.pool(name).Annotations)
 				_, err := r.Reconcile(ctx, reconcile.Request{NamespacedName: types.NamespacedName{Name: name}})
 				if f.writes == 0 {
 					return true
@@ -450,7 +451,7 @@ func (f *fleet) run(t *rapid.T, to time.Time) bool {
 				if rv == f.api.rv {
 					break
 				}
-				if f.karpenter(); len(rotation.ActiveClaims(f.pool(name).Annotations)) < len(anchors) { // the controller pauses, and other pools hear of it
+				if f.karpenter(); len(record.ActiveClaims(f.pool(name).Annotations)) < len(anchors) { // the controller pauses, and other pools hear of it
 					active = true
 					break
 				}
@@ -517,7 +518,7 @@ func (f *fleet) String() string {
 
 // over says that the story of a pool has been told.
 func (f *fleet) over(pool string, to time.Time) bool {
-	return !f.api.now.Before(to) && !slices.ContainsFunc(rotation.ActiveClaims(f.pool(pool).Annotations), func(name string) bool {
+	return !f.api.now.Before(to) && !slices.ContainsFunc(record.ActiveClaims(f.pool(pool).Annotations), func(name string) bool {
 		c, _ := f.api.get(simClaims, name).(*karpv1.NodeClaim)
 		s := rotation.Snapshot{Governance: rotation.Governance{Policy: f.governs(f.pool(pool))}}
 		return c == nil || !s.IsStuck(&cluster.NodeClaimsOf(pool, []karpv1.NodeClaim{*c})[0], f.api.now)
@@ -552,11 +553,11 @@ func (f *fleet) settle(plans []report.Plan) {
 			continue
 		}
 		f.started[c.Name] = f.api.now
-		f.heirs[c.Name] = cmp.Or(f.heirs[c.Name], c.Annotations[rotation.AnnotationSurgeClaim])
-		if at, err := time.Parse(time.RFC3339, c.Annotations[rotation.AnnotationStartedAt]); err == nil {
+		f.heirs[c.Name] = cmp.Or(f.heirs[c.Name], c.Annotations[record.AnnotationSurgeClaim])
+		if at, err := time.Parse(time.RFC3339, c.Annotations[record.AnnotationStartedAt]); err == nil {
 			f.started[c.Name] = at
 		}
-		if c.DeletionTimestamp != nil && c.Annotations[rotation.AnnotationState] == rotation.StateDraining {
+		if c.DeletionTimestamp != nil && c.Annotations[record.AnnotationState] == record.StateDraining {
 			f.turns[pool.Name] = append(f.turns[pool.Name], f.turn(pool, c))
 		}
 	}
@@ -565,7 +566,7 @@ func (f *fleet) settle(plans []report.Plan) {
 // awaited is the NodeClaim that makes room for a placeholder, which comes up when it should, or
 // now if that has passed.
 func (f *fleet) awaited(p *corev1.Pod) string {
-	c, _ := f.api.get(simClaims, p.Annotations[rotation.AnnotationSurgeFor]).(*karpv1.NodeClaim)
+	c, _ := f.api.get(simClaims, p.Annotations[record.AnnotationSurgeFor]).(*karpv1.NodeClaim)
 	if c == nil {
 		return ""
 	}
@@ -599,7 +600,7 @@ func (f *fleet) photo() report.Objects {
 	o, _ := report.ReadCluster(context.Background(), fleetClient{fleet: f}) // its reads do not fail
 	for i := range o.NodePools {                                            // this Karpenter takes as long as the policy estimates, and not as long as before
 		o.NodePools[i].Annotations = maps.Clone(o.NodePools[i].Annotations)
-		delete(o.NodePools[i].Annotations, rotation.AnnotationDurations)
+		delete(o.NodePools[i].Annotations, record.AnnotationDurations)
 	}
 	return o
 }

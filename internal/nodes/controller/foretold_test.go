@@ -19,6 +19,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -60,10 +61,10 @@ func planAndRun(t *rapid.T, seen map[string]int) {
 	then := f.String()
 	for _, o := range f.api.objects[simPools] {
 		phase := "at rest"
-		if name := o.GetAnnotations()[rotation.AnnotationActive]; name != "" {
+		if name := o.GetAnnotations()[record.AnnotationActive]; name != "" {
 			phase = "anchored"
 			if c := f.api.get(simClaims, name); c != nil {
-				phase += " " + c.GetAnnotations()[rotation.AnnotationState]
+				phase += " " + c.GetAnnotations()[record.AnnotationState]
 			} else {
 				phase += " gone"
 			}
@@ -172,9 +173,9 @@ func drawForetold(t *rapid.T) *fleet {
 		}
 		switch rapid.IntRange(0, 7).Draw(t, "freeze") {
 		case 0:
-			p.Annotations = map[string]string{rotation.AnnotationFreeze: start.Add(minutes(5*24*60, "until")).Format(time.RFC3339)}
+			p.Annotations = map[string]string{record.AnnotationFreeze: start.Add(minutes(5*24*60, "until")).Format(time.RFC3339)}
 		case 1:
-			p.Annotations = map[string]string{rotation.AnnotationFreeze: "friday"}
+			p.Annotations = map[string]string{record.AnnotationFreeze: "friday"}
 		}
 		_ = f.api.create("person", simPools, p)
 		for i := range rapid.IntRange(0, 5).Draw(t, "claims") {
@@ -196,7 +197,7 @@ func drawForetold(t *rapid.T) *fleet {
 			switch rapid.IntRange(0, 9).Draw(t, "node") {
 			case 0:
 				f.api.change("person", simNodes, n, func(o client.Object) {
-					o.SetAnnotations(map[string]string{rotation.AnnotationDoNotDisrupt: "true"})
+					o.SetAnnotations(map[string]string{record.AnnotationDoNotDisrupt: "true"})
 				})
 			case 1:
 				f.api.change("karpenter", simNodes, n, func(o client.Object) { o.(*corev1.Node).Status.Conditions = nil })
@@ -205,7 +206,7 @@ func drawForetold(t *rapid.T) *fleet {
 			for j := range rapid.IntRange(0, 2).Draw(t, "pods") {
 				w := pod(fmt.Sprintf("web-%s-%d", c.Name, j), c.Name, "1500m")
 				if rapid.IntRange(0, 5).Draw(t, "protected") == 0 {
-					w.Annotations = map[string]string{rotation.AnnotationDoNotDisrupt: "true"}
+					w.Annotations = map[string]string{record.AnnotationDoNotDisrupt: "true"}
 				}
 				_ = f.api.create("workload", simPods, w)
 				f.api.change("kubelet", simPods, w, func(o client.Object) { o.(*corev1.Pod).Status.Phase = corev1.PodRunning })

@@ -21,6 +21,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/report"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
@@ -112,7 +113,7 @@ func TestCommandsNameAPodWithoutADevice(t *testing.T) {
 }
 
 func TestExplainNamesTheBudgetOfADrain(t *testing.T) {
-	drains := claim("a", 48*time.Hour, map[string]string{rotation.AnnotationState: rotation.StateDraining})
+	drains := claim("a", 48*time.Hour, map[string]string{record.AnnotationState: record.StateDraining})
 	drains.DeletionTimestamp, drains.Finalizers = &metav1.Time{Time: now.Add(-time.Minute)}, []string{"karpenter.sh/termination"}
 	held := pod("web-1", "node-a", "1")
 	held.Labels = map[string]string{"app": "web"}
@@ -130,7 +131,7 @@ func TestExplainNamesTheBudgetOfADrain(t *testing.T) {
 		}
 		return c.List(ctx, l, opts...)
 	}
-	server := apiServer(hooks, webPolicy(), pool(anchorOn(map[string]string{rotation.AnnotationActiveState: rotation.StateDraining})), drains, node("a", nil), held,
+	server := apiServer(hooks, webPolicy(), pool(anchorOn(map[string]string{record.AnnotationActiveState: record.StateDraining})), drains, node("a", nil), held,
 		budget("default", "web", "web"), budget("default", "api", "api"), budget("other", "web", "web"))
 	explain := func() string {
 		t.Helper()
@@ -190,7 +191,7 @@ func TestWriteAnnotationsForOneVersion(t *testing.T) {
 		t.Fatal(err)
 	}
 	var after karpv1.NodePool
-	if err := server.Get(t.Context(), client.ObjectKey{Name: "web"}, &after); err != nil || after.Annotations[rotation.AnnotationFreeze] != "2026-03-04T03:10:00Z" {
+	if err := server.Get(t.Context(), client.ObjectKey{Name: "web"}, &after); err != nil || after.Annotations[record.AnnotationFreeze] != "2026-03-04T03:10:00Z" {
 		t.Errorf("%v, %v", err, after.Annotations)
 	}
 	if err := WriteAnnotations(t.Context(), server, step); err == nil || err.Error() != "NodePool web has changed meanwhile, and nothing is written: run this again" {

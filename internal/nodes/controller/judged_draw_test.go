@@ -13,6 +13,7 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
@@ -82,9 +83,9 @@ func (j *judged) drawPool(r *rand.Rand, name string) (nodes []string) {
 	template.TerminationGracePeriod = oneOf(r, &metav1.Duration{Duration: time.Hour}, &metav1.Duration{Duration: time.Hour}, &metav1.Duration{Duration: 24 * time.Hour}, nil)
 	switch r.IntN(16) {
 	case 0:
-		p.Annotations = map[string]string{rotation.AnnotationFreeze: times.FormatTime(start.Add(time.Duration(r.IntN(10*24)) * time.Hour))}
+		p.Annotations = map[string]string{record.AnnotationFreeze: times.FormatTime(start.Add(time.Duration(r.IntN(10*24)) * time.Hour))}
 	case 1:
-		p.Annotations = map[string]string{rotation.AnnotationNotRecovered: "a workload is down"}
+		p.Annotations = map[string]string{record.AnnotationNotRecovered: "a workload is down"}
 	case 2:
 		p.Spec.Disruption.Budgets = []karpv1.Budget{{Nodes: "0", Schedule: new("0 0 * * sat"), Duration: &metav1.Duration{Duration: 48 * time.Hour}}}
 	case 3, 4:

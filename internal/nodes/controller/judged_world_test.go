@@ -22,7 +22,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
-	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
@@ -94,7 +94,7 @@ func (j *judged) createPod(w *judgedWorkload, node string, broken bool) *corev1.
 	p.Labels = map[string]string{"app": w.name, appsv1.DefaultDeploymentUniqueLabelKey: w.name}
 	p.OwnerReferences = []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "ReplicaSet", Name: w.name + "-" + w.name, UID: types.UID(w.name), Controller: new(true)}}
 	if w.protected {
-		p.Annotations = map[string]string{rotation.AnnotationDoNotDisrupt: "true"}
+		p.Annotations = map[string]string{record.AnnotationDoNotDisrupt: "true"}
 	}
 	if broken {
 		p.Labels[judgedBroken] = "true"
@@ -184,7 +184,7 @@ func (j *judged) drain(c *karpv1.NodeClaim) {
 	}
 	end := began.Add(judgedDrain)
 	for _, pool := range poolPerRotation(j.pool(poolOf(c))) { // the pace is part of that time
-		if paced, err := time.Parse(time.RFC3339, annotation(pool, rotation.AnnotationPacedAt)); err == nil && annotation(pool, rotation.AnnotationActive) == c.Name {
+		if paced, err := time.Parse(time.RFC3339, annotation(pool, record.AnnotationPacedAt)); err == nil && annotation(pool, record.AnnotationActive) == c.Name {
 			end = paced.Add(judgedDrain)
 		}
 	}
@@ -218,13 +218,13 @@ func (j *judged) heard(w simWrite) {
 	}
 	switch o := w.After.(type) {
 	case *karpv1.NodePool:
-		for _, claim := range rotation.ActiveClaims(o.Annotations) {
+		for _, claim := range record.ActiveClaims(o.Annotations) {
 			if !isAnchored(w.Before, claim) {
 				j.started[claim] = j.api.now
 			}
 		}
 	case *corev1.Pod:
-		if old, _ := j.api.get(simClaims, o.Annotations[rotation.AnnotationSurgeFor]).(*karpv1.NodeClaim); old != nil && starts(o) {
+		if old, _ := j.api.get(simClaims, o.Annotations[record.AnnotationSurgeFor]).(*karpv1.NodeClaim); old != nil && starts(o) {
 			marker := karpv1.NodeSelectorRequirementWithMinValues{Key: placeholder.Marker, Operator: corev1.NodeSelectorOpDoesNotExist}
 			j.after(0, func() { j.launchAfter(old, func(name string) { j.surge(name, o.UID) }, marker) })
 		}
@@ -232,7 +232,7 @@ func (j *judged) heard(w simWrite) {
 		if o.DeletionTimestamp == nil || w.Before.GetDeletionTimestamp() != nil {
 			return
 		}
-		if o.Annotations[rotation.AnnotationState] == rotation.StateDraining {
+		if o.Annotations[record.AnnotationState] == record.StateDraining {
 			j.endings[o.Name] = ending{created: o.CreationTimestamp.Time, at: j.started[o.Name]}
 			j.after(0, func() { j.replaceIfNeeded(o) })
 		}

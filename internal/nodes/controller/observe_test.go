@@ -23,6 +23,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -47,15 +48,15 @@ func TestNodePoolIsReadLast(t *testing.T) {
 	}}, webPolicy(), pool(nil), claim("a", 300*time.Hour, nil), node("a", nil))
 	reconcileOnce(t, newReconciler(apiServer(interceptor.Funcs{}, webPolicy(), pool(nil), claim("a", 300*time.Hour, nil), node("a", nil)), live, &eventLog{}))
 	var c karpv1.NodeClaim
-	if err := live.Get(t.Context(), client.ObjectKey{Name: "a"}, &c); err != nil || c.Annotations[rotation.AnnotationState] != rotation.StatePending {
-		t.Errorf("%v: the rotation of the other leader is %q", err, c.Annotations[rotation.AnnotationState])
+	if err := live.Get(t.Context(), client.ObjectKey{Name: "a"}, &c); err != nil || c.Annotations[record.AnnotationState] != record.StatePending {
+		t.Errorf("%v: the rotation of the other leader is %q", err, c.Annotations[record.AnnotationState])
 	}
 }
 
 // The pool rotates b. A running placeholder of a does not make the surge for b ready.
 func TestPlaceholderOfEndedRotationIsStray(t *testing.T) {
 	w := &writeLog{}
-	live := apiServer(w.hooks(), webPolicy(), pool(map[string]string{rotation.AnnotationActive: "b"}),
+	live := apiServer(w.hooks(), webPolicy(), pool(map[string]string{record.AnnotationActive: "b"}),
 		claim("b", 300*time.Hour, pendingMarks(time.Minute, nil)), node("b", nil), claim("c", time.Second, nil), node("c", nil), placeholderOn("node-c"))
 	reconcileOnce(t, newReconciler(live, live, &eventLog{}))
 	if diff := cmp.Diff([]string{"delete noderotation-surge-a"}, w.made); diff != "" {
@@ -98,7 +99,7 @@ func TestRotationContinuesWhenAKindIsNotServed(t *testing.T) {
 		return c.List(ctx, l, opts...)
 	}
 	world := []client.Object{
-		webPolicy(), pool(anchorOn(map[string]string{rotation.AnnotationActiveState: rotation.StateDraining})),
+		webPolicy(), pool(anchorOn(map[string]string{record.AnnotationActiveState: record.StateDraining})),
 		claim("b", 30*time.Second, nil), node("b", surgeMarks(nil)),
 	}
 	r := newReconciler(apiServer(interceptor.Funcs{}, world...), apiServer(hooks, world...), s)
@@ -117,7 +118,7 @@ func TestInvalidAnchorIsRemoved(t *testing.T) {
 		}
 		return c.Get(ctx, key, o, opts...)
 	}
-	live := apiServer(hooks, webPolicy(), pool(map[string]string{rotation.AnnotationActive: "a/b"}))
+	live := apiServer(hooks, webPolicy(), pool(map[string]string{record.AnnotationActive: "a/b"}))
 	reconcileOnce(t, newReconciler(live, live, &eventLog{}))
 	if diff := cmp.Diff([]string{"patch web"}, w.made); diff != "" {
 		t.Errorf("writes (-want +got):\n%s", diff)
@@ -130,14 +131,14 @@ func TestPlaceholderWithoutLabelIsFound(t *testing.T) {
 	p := placeholderOn("")
 	p.Labels, p.Status.Phase = nil, corev1.PodPending
 	live := apiServer(w.hooks(), webPolicy(), pool(anchorOn(nil)),
-		claim("a", 300*time.Hour, pendingMarks(time.Minute, nil)), node("a", surgeMarks(map[string]string{rotation.AnnotationCordoned: "true"})), p)
+		claim("a", 300*time.Hour, pendingMarks(time.Minute, nil)), node("a", surgeMarks(map[string]string{record.AnnotationCordoned: "true"})), p)
 	r := newReconciler(live, live, s)
 	if passes, err := reconcileFor(t, r, time.Minute); err != nil || passes > 3 || strings.Contains(strings.Join(w.made, " "), "create") {
 		t.Errorf("%d passes in a minute, writes %q, %v", passes, w.made, err)
 	}
 	reconcileFor(t, r, 15*time.Minute)
 	var np karpv1.NodePool
-	if err := live.Get(t.Context(), client.ObjectKey{Name: "web"}, &np); err != nil || np.Annotations[rotation.AnnotationActive] != "" {
+	if err := live.Get(t.Context(), client.ObjectKey{Name: "web"}, &np); err != nil || np.Annotations[record.AnnotationActive] != "" {
 		t.Fatalf("%v: the rotation has not ended: %v", err, np.Annotations)
 	}
 	if err := live.Get(t.Context(), client.ObjectKeyFromObject(p), &corev1.Pod{}); !apierrors.IsNotFound(err) {

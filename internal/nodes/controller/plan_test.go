@@ -16,8 +16,8 @@ import (
 	"github.com/tasuki-io/tasuki/deploy"
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/report"
-	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
 // A cluster is planned without a write. Pods that are not placeholders are not taken for placeholders.
@@ -133,7 +133,7 @@ func TestYAMLLeadsToTheSamePlan(t *testing.T) {
 	sick := claim("c", 300*time.Hour, nil)
 	sick.StatusConditions().SetFalse("Ready", "Sick", "")
 	server := apiServer(interceptor.Funcs{}, webPolicy(), limited, claim("a", 300*time.Hour, nil), node("a", nil),
-		claim("b", 290*time.Hour, map[string]string{rotation.AnnotationState: rotation.StateFailed, rotation.AnnotationFailedAt: "2026-03-04T02:00:00Z"}), node("b", map[string]string{karpv1.DoNotDisruptAnnotationKey: "true"}),
+		claim("b", 290*time.Hour, map[string]string{record.AnnotationState: record.StateFailed, record.AnnotationFailedAt: "2026-03-04T02:00:00Z"}), node("b", map[string]string{karpv1.DoNotDisruptAnnotationKey: "true"}),
 		sick, node("c", nil), busy, daemon)
 	o, err := report.ReadCluster(context.Background(), server)
 	if err != nil {

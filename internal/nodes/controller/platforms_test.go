@@ -13,7 +13,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/finding"
-	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 )
 
 func waitingPlaceholder() *corev1.Pod {
@@ -41,7 +41,7 @@ func TestIgnoredPlaceholderIsReplaced(t *testing.T) {
 func TestRefusedPlaceholderIsRelaxed(t *testing.T) {
 	for source, relaxed := range map[string]bool{"default-scheduler": false, "karpenter": true, "eks-auto-mode/compute": true} {
 		waiting, events := waitingPlaceholder(), &eventLog{}
-		waiting.Annotations[rotation.AnnotationSetSize], waiting.Annotations[rotation.AnnotationInsists] = "1", "true"
+		waiting.Annotations[record.AnnotationSetSize], waiting.Annotations[record.AnnotationInsists] = "1", "true"
 		c := apiServer(interceptor.Funcs{}, webPolicy(), pool(anchorOn(nil)), claim("a", 300*time.Hour, pendingMarks(0, nil)), node("a", nil), waiting, &corev1.Event{
 			ObjectMeta: metav1.ObjectMeta{Namespace: waiting.Namespace, Name: "e"}, InvolvedObject: corev1.ObjectReference{Name: waiting.Name, UID: waiting.UID},
 			Type: corev1.EventTypeWarning, Reason: "FailedScheduling", Source: corev1.EventSource{Component: source}, Message: "Failed to schedule pod, no capacity",

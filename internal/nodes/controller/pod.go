@@ -20,6 +20,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -91,15 +92,15 @@ const absentConfigMap = "tasuki-never-starts-this-placeholder"
 func (r *PoolReconciler) placeholderPod(set *placeholder.Set, i int) *corev1.Pod {
 	spec := &set.Pods[i]
 	pod := r.inertPod(set, spec)
-	pod.Annotations[rotation.AnnotationSetSize] = strconv.Itoa(len(set.Pods))
+	pod.Annotations[record.AnnotationSetSize] = strconv.Itoa(len(set.Pods))
 	if spec.StandsFor != "" {
-		pod.Annotations[rotation.AnnotationStandsFor] = spec.StandsFor
+		pod.Annotations[record.AnnotationStandsFor] = spec.StandsFor
 	}
 	if set.Insists {
-		pod.Annotations[rotation.AnnotationInsists] = "true"
+		pod.Annotations[record.AnnotationInsists] = "true"
 	}
 	if i == 0 && r.PlaceholderSettings != "" {
-		pod.Annotations[rotation.AnnotationSettings] = r.PlaceholderSettings
+		pod.Annotations[record.AnnotationSettings] = r.PlaceholderSettings
 	}
 	if i > 0 {
 		source := corev1.ConfigMapVolumeSource{LocalObjectReference: corev1.LocalObjectReference{Name: absentConfigMap}}
@@ -122,7 +123,7 @@ func (r *PoolReconciler) inertPod(set *placeholder.Set, spec *placeholder.Spec) 
 			Namespace:   r.Namespace,
 			Name:        spec.Name,
 			Labels:      labels.Merge(labels.Merge(r.PlaceholderLabels, spec.Labels), labels.Set{pods.LabelPlaceholder: "true", "app.kubernetes.io/name": "tasuki-placeholder"}),
-			Annotations: labels.Merge(r.PlaceholderAnnotations, labels.Set{rotation.AnnotationSurgeFor: set.SurgeFor}),
+			Annotations: labels.Merge(r.PlaceholderAnnotations, labels.Set{record.AnnotationSurgeFor: set.SurgeFor}),
 		},
 		Spec: corev1.PodSpec{
 			PriorityClassName:             r.PlaceholderPriorityClass,
@@ -157,7 +158,7 @@ func (r *PoolReconciler) inertPod(set *placeholder.Set, spec *placeholder.Spec) 
 		pod.Spec.NodeSelector[corev1.LabelOSStable] = set.OS
 	}
 	if set.Alone {
-		pod.Annotations[rotation.AnnotationAlone] = "true"
+		pod.Annotations[record.AnnotationAlone] = "true"
 	}
 	if set.ClaimUID != "" { // so that Kubernetes deletes it with the NodeClaim if nobody else does
 		pod.OwnerReferences = []metav1.OwnerReference{{

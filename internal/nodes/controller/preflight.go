@@ -25,7 +25,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
-	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 )
 
 // preflightTimeout is the longest time to wait for an API server that does not answer.
@@ -75,7 +75,7 @@ func (r *PoolReconciler) checkCluster(ctx context.Context) error {
 	var pools karpv1.NodePoolList
 	if listErr := r.Live.List(ctx, &pools); listErr == nil {
 		for i := range pools.Items {
-			if len(rotation.ActiveClaims(pools.Items[i].Annotations)) > 0 {
+			if len(record.ActiveClaims(pools.Items[i].Annotations)) > 0 {
 				log.FromContext(ctx).Error(err, "preflight: starting all the same, as a rotation is under way", "nodepool", pools.Items[i].Name)
 				return nil
 			}

@@ -16,8 +16,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/report"
-	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
 // pullingPool is a rotation with a ready surge. The name of an image says what becomes of its pull.
@@ -126,12 +126,12 @@ func TestImagesLeaveTimeForHooks(t *testing.T) {
 		p, old, n := newPullingPool(0, "slow1"), claim("a", 0, nil), node("a", nil)
 		err := errors.Join(p.Live.Get(t.Context(), client.ObjectKeyFromObject(old), old), p.Live.Get(t.Context(), client.ObjectKeyFromObject(n), n))
 		old.Spec.ExpireAfter.Duration, old.Spec.ExpireAfter.Raw = new(300*time.Hour+left), nil
-		n.Annotations[rotation.AnnotationHookPrefix+"db"] = "switch over"
+		n.Annotations[record.AnnotationHookPrefix+"db"] = "switch over"
 		if err := errors.Join(err, p.Client.Update(t.Context(), old), p.Client.Update(t.Context(), n)); err != nil {
 			t.Fatal(err)
 		}
 		_, err = reconcileFor(t, p.PoolReconciler, 10*time.Second)
-		if err := errors.Join(err, p.Live.Get(t.Context(), client.ObjectKeyFromObject(n), n)); err != nil || (n.Annotations[rotation.AnnotationLeavingAt] != "") != announced {
+		if err := errors.Join(err, p.Live.Get(t.Context(), client.ObjectKeyFromObject(n), n)); err != nil || (n.Annotations[record.AnnotationLeavingAt] != "") != announced {
 			t.Errorf("%s before the deadline: %v %v (%v)", left, n.Annotations, p.events, err)
 		}
 	}

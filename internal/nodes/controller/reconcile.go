@@ -17,6 +17,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -204,7 +205,7 @@ func (r *PoolReconciler) reconcileLive(ctx context.Context, name string, verdict
 // continueOtherRotations carries out the plans of the other rotations of a NodePool after the plan for one rotation has failed. It reports whether
 // it wrote something.
 func (r *PoolReconciler) continueOtherRotations(ctx context.Context, s *rotation.Snapshot, failed string, decide decider, takeTurn func([]rotation.Step) bool) (written bool) {
-	for len(s.Stalled)+1 < len(rotation.ActiveClaims(s.NodePool.Annotations)) && ctx.Err() == nil {
+	for len(s.Stalled)+1 < len(record.ActiveClaims(s.NodePool.Annotations)) && ctx.Err() == nil {
 		s.Stalled = append(s.Stalled, failed)
 		d, err := decide()
 		if err != nil || len(d.Plan) == 0 || !takeTurn(d.Plan) {

@@ -18,6 +18,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -61,8 +62,8 @@ func TestOldCacheDoesNotRollBack(t *testing.T) {
 	w, s := &writeLog{}, &eventLog{}
 	old := pendingMarks(16*time.Minute, nil)
 	cache := apiServer(interceptor.Funcs{}, webPolicy(), pool(anchorOn(nil)), claim("a", 300*time.Hour, old), node("a", surgeMarks(nil)))
-	live := apiServer(w.hooks(), webPolicy(), pool(anchorOn(map[string]string{rotation.AnnotationActiveState: "draining"})),
-		claim("a", 300*time.Hour, pendingMarks(16*time.Minute, map[string]string{rotation.AnnotationState: "draining"})), node("a", surgeMarks(nil)))
+	live := apiServer(w.hooks(), webPolicy(), pool(anchorOn(map[string]string{record.AnnotationActiveState: "draining"})),
+		claim("a", 300*time.Hour, pendingMarks(16*time.Minute, map[string]string{record.AnnotationState: "draining"})), node("a", surgeMarks(nil)))
 	reconcileOnce(t, newReconciler(cache, live, s))
 
 	if diff := cmp.Diff([]string{"delete a"}, w.made); diff != "" {
@@ -77,7 +78,7 @@ func TestOldCacheDoesNotRollBack(t *testing.T) {
 func TestOldCacheStartsNoSecondRotation(t *testing.T) {
 	w, s := &writeLog{}, &eventLog{}
 	cache := apiServer(interceptor.Funcs{}, webPolicy(), pool(nil), claim("a", 300*time.Hour, nil), node("a", nil), claim("b", 290*time.Hour, nil), node("b", nil))
-	finished := pool(map[string]string{rotation.AnnotationLastRotation: now.Add(-time.Second).Format(time.RFC3339)})
+	finished := pool(map[string]string{record.AnnotationLastRotation: now.Add(-time.Second).Format(time.RFC3339)})
 	live := apiServer(w.hooks(), webPolicy(), finished, claim("b", 290*time.Hour, nil), node("b", nil))
 	reconcileOnce(t, newReconciler(cache, live, s))
 
@@ -110,8 +111,8 @@ func TestOldCacheRepeatsNoWarning(t *testing.T) {
 func TestCompletionIsAnnouncedOnce(t *testing.T) {
 	w, s := &writeLog{}, &eventLog{}
 	draining := anchorOn(map[string]string{
-		rotation.AnnotationActiveState: "draining", rotation.AnnotationDrainingAt: now.Add(-time.Minute).Format(time.RFC3339),
-		rotation.AnnotationSurgeWait: "40s", rotation.AnnotationSurgePath: "provisioned",
+		record.AnnotationActiveState: "draining", record.AnnotationDrainingAt: now.Add(-time.Minute).Format(time.RFC3339),
+		record.AnnotationSurgeWait: "40s", record.AnnotationSurgePath: "provisioned",
 	})
 	stale := apiServer(interceptor.Funcs{}, webPolicy(), pool(draining), claim("b", time.Hour, nil), node("b", surgeMarks(nil)))
 	live := apiServer(w.hooks(), webPolicy(), pool(draining), claim("b", time.Hour, nil), node("b", surgeMarks(nil)))
@@ -160,7 +161,7 @@ func TestIdlePoolWakesAtItsThreshold(t *testing.T) {
 // N-122: what stays the same is not repeated.
 func TestWarningIsNotRepeated(t *testing.T) {
 	s := &eventLog{}
-	frozen := pool(map[string]string{rotation.AnnotationFreeze: "tomorrow"})
+	frozen := pool(map[string]string{record.AnnotationFreeze: "tomorrow"})
 	live := apiServer(interceptor.Funcs{}, webPolicy(), frozen, claim("a", 300*time.Hour, nil), node("a", nil))
 	r := newReconciler(live, live, s)
 	reconcileOnce(t, r)
@@ -212,8 +213,8 @@ func TestRotationContinuesAfterAnOutage(t *testing.T) {
 		return c.Get(ctx, key, o, opts...)
 	}
 	world := func() []client.Object {
-		return []client.Object{webPolicy(), pool(anchorOn(map[string]string{rotation.AnnotationActiveState: "draining"})),
-			claim("a", 300*time.Hour, pendingMarks(time.Minute, map[string]string{rotation.AnnotationState: rotation.StateDraining})), node("a", surgeMarks(nil))}
+		return []client.Object{webPolicy(), pool(anchorOn(map[string]string{record.AnnotationActiveState: "draining"})),
+			claim("a", 300*time.Hour, pendingMarks(time.Minute, map[string]string{record.AnnotationState: record.StateDraining})), node("a", surgeMarks(nil))}
 	}
 	r := newReconciler(apiServer(interceptor.Funcs{}, world()...), apiServer(hooks, world()...), s)
 	away = true
@@ -234,7 +235,7 @@ func TestRotationContinuesAfterAnOutage(t *testing.T) {
 
 // The API server takes 20 seconds for a pass, and the cooldown ends in this time.
 func TestSlowPassDoesNotOversleep(t *testing.T) {
-	last := map[string]string{rotation.AnnotationLastRotation: now.Add(10*time.Second - 10*time.Minute).Format(time.RFC3339)}
+	last := map[string]string{record.AnnotationLastRotation: now.Add(10*time.Second - 10*time.Minute).Format(time.RFC3339)}
 	live := apiServer(interceptor.Funcs{}, webPolicy(), pool(last), claim("a", 300*time.Hour, nil), node("a", nil))
 	r := newReconciler(live, live, &eventLog{})
 	asked := now.Add(-20 * time.Second)

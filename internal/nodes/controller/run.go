@@ -45,6 +45,7 @@ import (
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -236,7 +237,7 @@ var (
 	})
 	anchorChanges = changesIn(func(p *karpv1.NodePool) any {
 		seen, _ := rotation.RotationIn(cluster.NodePoolFrom(p), "")
-		return []any{seen, len(rotation.ActiveClaims(p.Annotations))}
+		return []any{seen, len(record.ActiveClaims(p.Annotations))}
 	})
 	claimChanges = changesIn(func(c *karpv1.NodeClaim) any {
 		v := cluster.NodeClaimFrom(c)

@@ -26,6 +26,7 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -148,7 +149,7 @@ func TestSlowPoolDelaysNoOther(t *testing.T) {
 		}
 		var begun []string
 		for i := range claims.Items {
-			if c := &claims.Items[i]; c.Annotations[rotation.AnnotationState] == rotation.StatePending {
+			if c := &claims.Items[i]; c.Annotations[record.AnnotationState] == record.StatePending {
 				begun = append(begun, c.Labels[karpv1.NodePoolLabelKey])
 			}
 		}

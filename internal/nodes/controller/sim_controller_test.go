@@ -23,7 +23,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
-	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 )
 
 var errDead = errors.New("this incarnation is dead")
@@ -422,7 +422,7 @@ func (c simClient) Patch(ctx context.Context, o client.Object, patch client.Patc
 		return c.of.call(ctx, simCall{what: "patch Deployment " + d.Name, write: true, rare: true, do: func() error { return c.of.sim.patchDeployment(d.Name, body) }})
 	}
 	sets := func(key string) bool { return strings.Contains(string(body), key+`":"`) }
-	k, rare := kindOf(o), sets(rotation.AnnotationRestartedAt) || simPaced && (sets(rotation.AnnotationPacedAt) || sets(rotation.AnnotationEvictedAt) || sets(rotation.AnnotationLeavingAt))
+	k, rare := kindOf(o), sets(record.AnnotationRestartedAt) || simPaced && (sets(record.AnnotationPacedAt) || sets(record.AnnotationEvictedAt) || sets(record.AnnotationLeavingAt))
 	return c.of.call(ctx, simCall{what: "patch " + k.String() + " " + o.GetName(), write: true, rare: rare, do: func() error {
 		rv := c.of.sim.api.rv
 		after, err := c.of.sim.api.patch("controller", k, o.GetName(), body)

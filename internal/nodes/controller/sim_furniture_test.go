@@ -11,6 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -35,7 +36,7 @@ func hasPort(p *corev1.Pod) bool { return len(p.Spec.Containers[0].Ports) > 0 }
 // isPinned reports whether only its own node can run a pod.
 func isPinned(p *corev1.Pod) bool { return p.Spec.NodeSelector[corev1.LabelHostname] != "" }
 
-func isAlone(p *corev1.Pod) bool { return annotation(p, rotation.AnnotationAlone) != "" }
+func isAlone(p *corev1.Pod) bool { return annotation(p, record.AnnotationAlone) != "" }
 
 // collides reports whether a pod cannot come to the node of another one, although there is room.
 func collides(p, other *corev1.Pod) bool {
@@ -125,7 +126,7 @@ func (l *simLaws) surgeIsFurnished(claim, pool string, p *simPass) {
 		}
 		placed = placed || !slices.ContainsFunc(on, hasPort)
 		if !slices.ContainsFunc(on, func(pod *corev1.Pod) bool {
-			return isPlaceholder(pod) && annotation(pod, rotation.AnnotationSurgeFor) == claim && slices.ContainsFunc(p.placeholders, sameAs(pod))
+			return isPlaceholder(pod) && annotation(pod, record.AnnotationSurgeFor) == claim && slices.ContainsFunc(p.placeholders, sameAs(pod))
 		}) {
 			continue
 		}
@@ -149,12 +150,12 @@ func sameAs(pod *corev1.Pod) func(client.Object) bool {
 // imagesCameFirst finds a drain that begins while its surge node still pulls, although there is time.
 func (l *simLaws) imagesCameFirst(claim, pool string, onSurge []*corev1.Pod, p *simPass) {
 	c, spec := seenOf(p, simClaims, claim), simSpecs[slices.Index(simPoolNames, pool)]
-	started, _ := time.Parse(time.RFC3339, annotation(c, rotation.AnnotationStartedAt))
-	hurries := !p.decided.Before(started.Add(simPull)) || annotation(c, rotation.AnnotationRestartedAt) != "" ||
-		annotation(seenOf(p, simNodes, simNodeName(claim)), rotation.AnnotationLeavingAt) != "" ||
+	started, _ := time.Parse(time.RFC3339, annotation(c, record.AnnotationStartedAt))
+	hurries := !p.decided.Before(started.Add(simPull)) || annotation(c, record.AnnotationRestartedAt) != "" ||
+		annotation(seenOf(p, simNodes, simNodeName(claim)), record.AnnotationLeavingAt) != "" ||
 		c.GetCreationTimestamp().Add(spec.expire).Sub(p.decided) < 2*time.Minute+simPreDrain+spec.ready
 	for _, pod := range onSurge {
-		if !isPull(pod) || annotation(pod, rotation.AnnotationSurgeFor) != claim || !slices.ContainsFunc(onSurge, func(o *corev1.Pod) bool { return o.UID == pod.OwnerReferences[0].UID }) {
+		if !isPull(pod) || annotation(pod, record.AnnotationSurgeFor) != claim || !slices.ContainsFunc(onSurge, func(o *corev1.Pod) bool { return o.UID == pod.OwnerReferences[0].UID }) {
 			continue
 		}
 		if l.sim.saw("an image before a drain"); len(pod.Status.ContainerStatuses) == 0 && !hurries {
@@ -172,7 +173,7 @@ func (l *simLaws) fewPlaceholders(w simWrite) {
 	if pod == nil || !isPlaceholder(pod) {
 		return
 	}
-	claim := annotation(pod, rotation.AnnotationSurgeFor)
+	claim := annotation(pod, record.AnnotationSurgeFor)
 	switch {
 	case w.By == "controller" && before == nil && starts(pod):
 		if l.spareSets[claim]--; l.spareSets[claim] < 0 && !l.sim.running.of.lost {
@@ -189,5 +190,5 @@ func (l *simLaws) fewPlaceholders(w simWrite) {
 // isTaken reports whether the node of a placeholder is cordoned, or serves another rotation.
 func (s *sim) isTaken(p *corev1.Pod) bool {
 	n := s.node(p.Spec.NodeName)
-	return n.Spec.Unschedulable || annotation(n, rotation.AnnotationSurgeFor) != ""
+	return n.Spec.Unschedulable || annotation(n, record.AnnotationSurgeFor) != ""
 }

@@ -13,7 +13,7 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
-	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 )
 
 const (
@@ -102,7 +102,7 @@ func (s *sim) lifecycle(add adder, c *karpv1.NodeClaim, all int) {
 		add(s.api.now, 10, "karpenter", "untaint", c.Name)
 	} else if s.weather && s.api.rv%4 == 0 {
 		weight := 1
-		if a := s.api.get(simPools, c.Labels[karpv1.NodePoolLabelKey]).GetAnnotations(); a[rotation.AnnotationActive] != "" && a[rotation.AnnotationActiveState] == "" {
+		if a := s.api.get(simPools, c.Labels[karpv1.NodePoolLabelKey]).GetAnnotations(); a[record.AnnotationActive] != "" && a[record.AnnotationActiveState] == "" {
 			weight = 4 // a surge is on its way, and its hand-over has to wait
 		}
 		add(s.api.now, weight, "karpenter", "disrupt", c.Name)

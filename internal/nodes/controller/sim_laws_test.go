@@ -15,7 +15,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
-	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 )
 
 // simLaws watch every write and say which promise it breaks. They know the annotations by
@@ -65,8 +65,8 @@ type claimHistory struct {
 
 // simSlotKeys are the annotations on the NodePool of its first rotation. The same annotations of the second rotation end with -2.
 var simSlotKeys = []string{
-	rotation.AnnotationActive, rotation.AnnotationActiveState, rotation.AnnotationDrainingAt, rotation.AnnotationSurgeWait,
-	rotation.AnnotationSurgePath, rotation.AnnotationMode, rotation.AnnotationWorkloads, rotation.AnnotationDrainedAt, rotation.AnnotationPacedAt,
+	record.AnnotationActive, record.AnnotationActiveState, record.AnnotationDrainingAt, record.AnnotationSurgeWait,
+	record.AnnotationSurgePath, record.AnnotationMode, record.AnnotationWorkloads, record.AnnotationDrainedAt, record.AnnotationPacedAt,
 }
 
 // simSlots is the largest group, and one stuck drain.
@@ -79,7 +79,7 @@ func simStuck(c client.Object, at time.Time) bool {
 	}
 	spec := simSpecs[slices.Index(simPoolNames, poolOf(c))]
 	allowed := spec.grace + 2*time.Minute
-	if annotation(c, rotation.AnnotationState) != rotation.StateDraining {
+	if annotation(c, record.AnnotationState) != record.StateDraining {
 		allowed = min(allowed, spec.ready+10*time.Minute)
 	}
 	return !at.Before(c.GetDeletionTimestamp().Add(allowed))
@@ -115,7 +115,7 @@ func poolPerRotation(pool client.Object) []client.Object {
 		return all
 	}
 	for n := 1; pool != nil && n <= simSlots; n++ {
-		if r := poolWithOneRotation(pool, n); annotation(r, rotation.AnnotationActive) != "" {
+		if r := poolWithOneRotation(pool, n); annotation(r, record.AnnotationActive) != "" {
 			all = append(all, r)
 		}
 	}
@@ -126,7 +126,7 @@ func poolPerRotation(pool client.Object) []client.Object {
 // poolForClaim returns the copy for the rotation of this NodeClaim, or nil if it has none.
 func poolForClaim(pool client.Object, claim string) client.Object {
 	for _, r := range poolPerRotation(pool) {
-		if annotation(r, rotation.AnnotationActive) == claim {
+		if annotation(r, record.AnnotationActive) == claim {
 			return r
 		}
 	}
@@ -221,11 +221,11 @@ func dependsOnSize(w simWrite) bool {
 
 // owners remembers whose a cordon and a protection are.
 func (l *simLaws) owners(n, before *corev1.Node, by string) {
-	was, protected := before != nil && before.Spec.Unschedulable, annotation(n, rotation.AnnotationDoNotDisrupt)
+	was, protected := before != nil && before.Spec.Unschedulable, annotation(n, record.AnnotationDoNotDisrupt)
 	if n.Spec.Unschedulable && !was {
 		l.cordon[n.Name] = by
 	}
-	if protected == "true" && (before == nil || annotation(before, rotation.AnnotationDoNotDisrupt) != "true") {
+	if protected == "true" && (before == nil || annotation(before, record.AnnotationDoNotDisrupt) != "true") {
 		l.protect[n.Name] = by
 	}
 }
@@ -236,7 +236,7 @@ func (l *simLaws) surgeReady(pool string) {
 	p := s.api.get(simPools, pool)
 	for _, o := range s.api.objects[simPods] {
 		pod := o.(*corev1.Pod)
-		active := annotation(pod, rotation.AnnotationSurgeFor)
+		active := annotation(pod, record.AnnotationSurgeFor)
 		if !isPlaceholder(pod) || poolForClaim(p, active) == nil || pod.DeletionTimestamp != nil || pod.Status.Phase != corev1.PodRunning {
 			continue
 		}
@@ -255,7 +255,7 @@ func act(w simWrite) string {
 	gains := func(k string) bool { return annotation(w.Before, k) == "" && annotation(w.After, k) != "" }
 	loses := func(k string) bool { return annotation(w.Before, k) != "" && annotation(w.After, k) == "" }
 	changes := func(k string) bool { return annotation(w.Before, k) != annotation(w.After, k) }
-	before, after := annotation(w.Before, rotation.AnnotationState), annotation(w.After, rotation.AnnotationState)
+	before, after := annotation(w.Before, record.AnnotationState), annotation(w.After, record.AnnotationState)
 	switch {
 	case w.Kind == simPods && w.Before == nil && isPull(w.After.(*corev1.Pod)):
 		return "pullImage"
@@ -266,53 +266,53 @@ func act(w simWrite) string {
 	case w.Kind == simPods:
 		return "deletePlaceholder"
 	case w.Kind == simClaims && w.After.GetDeletionTimestamp() != nil && w.Before.GetDeletionTimestamp() == nil:
-		if before == rotation.StateDraining {
+		if before == record.StateDraining {
 			return "deleteNodeClaim"
 		}
 		return "deleteSurge"
-	case w.Kind == simNodes && gains(rotation.AnnotationAvoidedFor):
+	case w.Kind == simNodes && gains(record.AnnotationAvoidedFor):
 		return "markDue"
-	case w.Kind == simNodes && loses(rotation.AnnotationAvoidedFor):
+	case w.Kind == simNodes && loses(record.AnnotationAvoidedFor):
 		return "unmarkDue"
-	case w.Kind == simNodes && gains(rotation.AnnotationWaitsForPods):
+	case w.Kind == simNodes && gains(record.AnnotationWaitsForPods):
 		return "awaitPods"
-	case w.Kind == simNodes && gains(rotation.AnnotationLeavingAt):
+	case w.Kind == simNodes && gains(record.AnnotationLeavingAt):
 		return "announceDrain"
-	case w.Kind == simNodes && gains(rotation.AnnotationSurgeFor):
+	case w.Kind == simNodes && gains(record.AnnotationSurgeFor):
 		return "protectNode"
 	case w.Kind == simNodes && len(w.After.GetAnnotations()) < len(w.Before.GetAnnotations()):
 		return "unprotectNode"
 	case w.Kind == simNodes:
 		return "protectNode"
-	case w.Kind == simPools && gains(rotation.AnnotationActive):
+	case w.Kind == simPools && gains(record.AnnotationActive):
 		return "claimAnchor"
-	case w.Kind == simPools && loses(rotation.AnnotationActive):
+	case w.Kind == simPools && loses(record.AnnotationActive):
 		return "releaseAnchor"
-	case w.Kind == simPools && gains(rotation.AnnotationActiveState):
+	case w.Kind == simPools && gains(record.AnnotationActiveState):
 		return "recordDraining"
-	case w.Kind == simPools && gains(rotation.AnnotationDrainedAt):
+	case w.Kind == simPools && gains(record.AnnotationDrainedAt):
 		return "recordDrained"
-	case w.Kind == simPools && annotation(w.After, rotation.AnnotationPacedAt) != "" && slices.ContainsFunc(simSlotKeys, changes) && !loses(rotation.AnnotationDrainedAt):
+	case w.Kind == simPools && annotation(w.After, record.AnnotationPacedAt) != "" && slices.ContainsFunc(simSlotKeys, changes) && !loses(record.AnnotationDrainedAt):
 		return "recordPace"
-	case w.Kind == simPools && loses(rotation.AnnotationWindowOpened):
+	case w.Kind == simPools && loses(record.AnnotationWindowOpened):
 		return "judgeWindow"
-	case w.Kind == simPools && annotation(w.After, rotation.AnnotationWindowOpened) != annotation(w.Before, rotation.AnnotationWindowOpened):
+	case w.Kind == simPools && annotation(w.After, record.AnnotationWindowOpened) != annotation(w.Before, record.AnnotationWindowOpened):
 		return "recordWindow"
 	case w.Kind == simPools:
 		return "clearOrphan"
-	case before == after && gains(rotation.AnnotationRollbackAt):
+	case before == after && gains(record.AnnotationRollbackAt):
 		return "beginRollback"
-	case before == after && gains(rotation.AnnotationEvictedAt):
+	case before == after && gains(record.AnnotationEvictedAt):
 		return "beginPace"
-	case before == after && changes(rotation.AnnotationEvictedAt):
+	case before == after && changes(record.AnnotationEvictedAt):
 		return "markStep"
-	case before == after && gains(rotation.AnnotationRestartedAt):
+	case before == after && gains(record.AnnotationRestartedAt):
 		return "beginRestart"
-	case before == after && annotation(w.After, rotation.AnnotationSurgeClaim) != annotation(w.Before, rotation.AnnotationSurgeClaim):
+	case before == after && annotation(w.After, record.AnnotationSurgeClaim) != annotation(w.Before, record.AnnotationSurgeClaim):
 		return "recordSurgeClaim"
 	case after == "":
 		return "forgetAttempt"
-	case after == rotation.StateFailed && annotation(w.Before, rotation.AnnotationRetryCount) == annotation(w.After, rotation.AnnotationRetryCount):
+	case after == record.StateFailed && annotation(w.Before, record.AnnotationRetryCount) == annotation(w.After, record.AnnotationRetryCount):
 		return "failOrphan"
 	}
 	return "mark " + after
@@ -346,7 +346,7 @@ func (l *simLaws) ours(w simWrite, pool string) {
 		}
 		return l.claims[claim]
 	}
-	if claim := annotation(w.Before, rotation.AnnotationSurgeFor); p.pool == "" && claim != "" && poolForClaim(s.api.get(simPools, pool), claim) != nil && of(claim).rv <= p.began {
+	if claim := annotation(w.Before, record.AnnotationSurgeFor); p.pool == "" && claim != "" && poolForClaim(s.api.get(simPools, pool), claim) != nil && of(claim).rv <= p.began {
 		l.breaks("a sweep takes nothing from a rotation", "%s %s of %s", did, w.Before.GetName(), claim)
 	}
 	l.pace(w, did, pool)
@@ -357,7 +357,7 @@ func (l *simLaws) ours(w simWrite, pool string) {
 		}
 		all := poolPerRotation(s.api.get(simPools, pool))
 		moving := slices.DeleteFunc(slices.Clone(all), func(r client.Object) bool {
-			return simStuck(seenOf(p, simClaims, annotation(r, rotation.AnnotationActive)), p.call.at)
+			return simStuck(seenOf(p, simClaims, annotation(r, record.AnnotationActive)), p.call.at)
 		})
 		if len(moving) < len(all) {
 			s.saw("a start beside a stuck drain")
@@ -377,22 +377,22 @@ func (l *simLaws) ours(w simWrite, pool string) {
 		}
 		law.since = s.api.now
 		law.rotations++
-		*of(annotation(w.After, rotation.AnnotationActive)) = claimHistory{anchored: p, rv: w.RV, fallback: annotation(w.After, rotation.AnnotationMode) != ""}
-		l.start(w.Before.(*karpv1.NodePool), annotation(w.After, rotation.AnnotationActive), annotation(w.After, rotation.AnnotationMode) != "", p, p.call.at)
-		if annotation(w.After, rotation.AnnotationActiveState) != "" {
+		*of(annotation(w.After, record.AnnotationActive)) = claimHistory{anchored: p, rv: w.RV, fallback: annotation(w.After, record.AnnotationMode) != ""}
+		l.start(w.Before.(*karpv1.NodePool), annotation(w.After, record.AnnotationActive), annotation(w.After, record.AnnotationMode) != "", p, p.call.at)
+		if annotation(w.After, record.AnnotationActiveState) != "" {
 			l.hooks(w.After, p)
 		}
-	case "mark " + rotation.StatePending:
+	case "mark " + record.StatePending:
 		delete(l.ready, w.After.GetName())
 		l.spareSets[w.After.GetName()] = 2
-		if was := annotation(w.Before, rotation.AnnotationStartedAt); was != "" && annotation(w.Before, rotation.AnnotationState) == rotation.StatePending {
-			l.breaks("started-at is stamped once", "NodeClaim %s had %s, and now %s", w.After.GetName(), was, annotation(w.After, rotation.AnnotationStartedAt))
+		if was := annotation(w.Before, record.AnnotationStartedAt); was != "" && annotation(w.Before, record.AnnotationState) == record.StatePending {
+			l.breaks("started-at is stamped once", "NodeClaim %s had %s, and now %s", w.After.GetName(), was, annotation(w.After, record.AnnotationStartedAt))
 		}
-		if o := seenOf(p, simPools, pool); of(w.After.GetName()).anchored != p && o != nil && annotation(w.Before, rotation.AnnotationState) == rotation.StateFailed {
+		if o := seenOf(p, simPools, pool); of(w.After.GetName()).anchored != p && o != nil && annotation(w.Before, record.AnnotationState) == record.StateFailed {
 			s.saw("retry under the old anchor")
 			l.start(poolForClaim(o, w.After.GetName()).(*karpv1.NodePool), w.After.GetName(), false, p, p.decided)
 		}
-	case "mark " + rotation.StateDraining:
+	case "mark " + record.StateDraining:
 		l.late[w.After.GetName()] = p.of.lost
 	case "protectNode":
 		if !w.After.(*corev1.Node).Spec.Unschedulable {
@@ -401,7 +401,7 @@ func (l *simLaws) ours(w simWrite, pool string) {
 	case "beginRestart":
 		l.beginRestart(w.After, pool)
 	case "beginRollback":
-		if annotation(w.Before, rotation.AnnotationRestartedAt) != "" {
+		if annotation(w.Before, record.AnnotationRestartedAt) != "" {
 			s.saw("a restart is rolled back")
 		}
 	case "announceDrain":
@@ -409,32 +409,32 @@ func (l *simLaws) ours(w simWrite, pool string) {
 		if annotation(seenOf(p, simNodes, w.After.GetName()), simHook) == "" {
 			l.breaks("only a hook costs a write", "node %s has none", w.After.GetName())
 		}
-		if annotation(s.api.get(simPools, pool), rotation.AnnotationMode) != "" {
+		if annotation(s.api.get(simPools, pool), record.AnnotationMode) != "" {
 			s.saw("a hook without a surge")
 		}
 	case "recordDraining":
-		of(annotation(w.After, rotation.AnnotationActive)).drainedBy = p
-		if annotation(w.After, rotation.AnnotationDrainingAt) != annotation(w.Before, rotation.AnnotationDrainingAt) { // not written anew
+		of(annotation(w.After, record.AnnotationActive)).drainedBy = p
+		if annotation(w.After, record.AnnotationDrainingAt) != annotation(w.Before, record.AnnotationDrainingAt) { // not written anew
 			l.hooks(w.After, p)
-			if s.furnished && !simPaced && annotation(w.After, rotation.AnnotationMode) == "" {
-				l.surgeIsFurnished(annotation(w.After, rotation.AnnotationActive), pool, p)
+			if s.furnished && !simPaced && annotation(w.After, record.AnnotationMode) == "" {
+				l.surgeIsFurnished(annotation(w.After, record.AnnotationActive), pool, p)
 			}
 		}
 	case "deleteNodeClaim":
 		l.drain(w.Before.(*karpv1.NodeClaim), pool, p)
 	case "deleteSurge":
 		l.reap(w.Before.(*karpv1.NodeClaim), pool, p)
-	case "mark " + rotation.StateFailed, "failOrphan":
+	case "mark " + record.StateFailed, "failOrphan":
 		l.ended(pool, "failure")
-		if strings.Contains(annotation(w.Before, rotation.AnnotationLastError), "hooks were left") {
+		if strings.Contains(annotation(w.Before, record.AnnotationLastError), "hooks were left") {
 			s.saw("a hook fails an attempt")
 		}
-	case "mark " + rotation.StateExpired:
+	case "mark " + record.StateExpired:
 		if w.Before.GetDeletionTimestamp() == nil {
 			l.breaks("expired is Karpenter's word", "nobody deletes NodeClaim %s", w.Before.GetName())
 		}
 	case "createPlaceholder":
-		if node := simNodeName(annotation(w.After, rotation.AnnotationSurgeFor)); p.pods[node] == nil && seenOf(p, simNodes, node) != nil {
+		if node := simNodeName(annotation(w.After, record.AnnotationSurgeFor)); p.pods[node] == nil && seenOf(p, simNodes, node) != nil {
 			l.breaks("room for the pods that move", "nobody looked what runs on node %s", node)
 		}
 		l.late[w.After.GetName()] = p.of.lost
@@ -445,8 +445,8 @@ func (l *simLaws) ours(w simWrite, pool string) {
 	case "releaseAnchor":
 		l.release(w, pool, p)
 	}
-	if was := annotation(w.Before, rotation.AnnotationState); w.Kind == simClaims && was == rotation.StateExpired && annotation(w.After, rotation.AnnotationState) != was {
-		l.breaks("expired is terminal", "NodeClaim %s is now %q", w.Before.GetName(), annotation(w.After, rotation.AnnotationState))
+	if was := annotation(w.Before, record.AnnotationState); w.Kind == simClaims && was == record.StateExpired && annotation(w.After, record.AnnotationState) != was {
+		l.breaks("expired is terminal", "NodeClaim %s is now %q", w.Before.GetName(), annotation(w.After, record.AnnotationState))
 	}
 }
 
@@ -471,7 +471,7 @@ func (l *simLaws) foreign(w simWrite) {
 		keys[k] = true
 	}
 	for k := range keys {
-		if k == rotation.AnnotationFreeze || !strings.HasPrefix(k, "noderotation.io/") && k != rotation.AnnotationDoNotDisrupt {
+		if k == record.AnnotationFreeze || !strings.HasPrefix(k, "noderotation.io/") && k != record.AnnotationDoNotDisrupt {
 			if annotation(w.Before, k) != annotation(w.After, k) {
 				l.breaks("what is an operator's stays", "%s of %s changes from %q to %q", k, w.After.GetName(), annotation(w.Before, k), annotation(w.After, k))
 			}
@@ -488,7 +488,7 @@ func (l *simLaws) foreign(w simWrite) {
 	if before.Spec.Unschedulable && !n.Spec.Unschedulable && l.cordon[n.Name] != "controller" {
 		l.breaks("what is an operator's stays", "node %s is uncordoned", n.Name)
 	}
-	if k := rotation.AnnotationDoNotDisrupt; annotation(before, k) == "true" && annotation(n, k) != "true" && l.protect[n.Name] != "controller" {
+	if k := record.AnnotationDoNotDisrupt; annotation(before, k) == "true" && annotation(n, k) != "true" && l.protect[n.Name] != "controller" {
 		l.breaks("what is an operator's stays", "node %s loses its protection", n.Name)
 	}
 	l.owners(n, before, "controller")
@@ -501,7 +501,7 @@ func (l *simLaws) changedNothing(k simKind, body []byte) {
 		Metadata struct{ Annotations map[string]any }
 	}
 	_ = json.Unmarshal(body, &p)
-	if k == simClaims && len(p.Metadata.Annotations) == 1 && p.Metadata.Annotations[rotation.AnnotationState] != nil {
+	if k == simClaims && len(p.Metadata.Annotations) == 1 && p.Metadata.Annotations[record.AnnotationState] != nil {
 		l.made("checkClaim")
 		return
 	}
@@ -543,12 +543,12 @@ func (l *simLaws) start(pool *karpv1.NodePool, name string, surgeless bool, p *s
 		l.breaks(law, "NodeClaim %s is not eligible at %s: annotations %v", name, at.Format(time.RFC3339), c.Annotations)
 	case surgeless && (!view.spec.fallback || c.CreationTimestamp.Add(view.spec.expire).Sub(at) >= view.spec.bound()):
 		l.breaks(law, "NodeClaim %s is drained without a surge, and there is time for one", name)
-	case !surgeless && view.spec.fallback && view.policy.Spec.Surge.ForcefulFallback.Enabled && annotation(pool, rotation.AnnotationActive) == "" && c.CreationTimestamp.Add(view.spec.expire).Sub(at) < view.spec.bound():
+	case !surgeless && view.spec.fallback && view.policy.Spec.Surge.ForcefulFallback.Enabled && annotation(pool, record.AnnotationActive) == "" && c.CreationTimestamp.Add(view.spec.expire).Sub(at) < view.spec.bound():
 		l.breaks(law, "NodeClaim %s has no time for a surge, and gets one", name)
 	case !surgeless && !view.headroom():
 		l.breaks(law, "NodePool %s has no room for a surge", pool.Name)
 	}
-	if annotation(pool, rotation.AnnotationActive) != "" || len(poolPerRotation(seenOf(p, simPools, pool.Name))) > 0 {
+	if annotation(pool, record.AnnotationActive) != "" || len(poolPerRotation(seenOf(p, simPools, pool.Name))) > 0 {
 		return
 	}
 	for _, o := range view.claims {
@@ -562,15 +562,15 @@ func (l *simLaws) start(pool *karpv1.NodePool, name string, surgeless bool, p *s
 	if surgeless {
 		l.sim.saw("fallback")
 	}
-	if asked := annotation(c, rotation.AnnotationRequested); asked != "" {
+	if asked := annotation(c, record.AnnotationRequested); asked != "" {
 		l.sim.saw("requested " + asked)
 	}
 }
 
 // hooks judges the record of a drain by what its pass was told of the Node.
 func (l *simLaws) hooks(pool client.Object, p *simPass) {
-	n := seenOf(p, simNodes, simNodeName(annotation(pool, rotation.AnnotationActive)))
-	announced, err := time.Parse(time.RFC3339, annotation(n, rotation.AnnotationLeavingAt))
+	n := seenOf(p, simNodes, simNodeName(annotation(pool, record.AnnotationActive)))
+	announced, err := time.Parse(time.RFC3339, annotation(n, record.AnnotationLeavingAt))
 	if annotation(n, simHook) == "" {
 		if err == nil {
 			l.sim.saw("drained after a hook")
@@ -578,7 +578,7 @@ func (l *simLaws) hooks(pool client.Object, p *simPass) {
 		return
 	}
 	l.sim.saw("drained despite a hook")
-	despite := simSpecs[slices.Index(simPoolNames, pool.GetName())].despite || annotation(pool, rotation.AnnotationMode) == rotation.ModeFallback
+	despite := simSpecs[slices.Index(simPoolNames, pool.GetName())].despite || annotation(pool, record.AnnotationMode) == record.ModeFallback
 	if err != nil || p.decided.Before(announced.Add(simPreDrain)) || !despite {
 		l.breaks("a hook holds up a drain", "node %s is drained at %s, and leaves since %s", n.GetName(), p.decided, announced)
 	}
@@ -605,7 +605,7 @@ func (l *simLaws) drain(c *karpv1.NodeClaim, pool string, p *simPass) {
 		if view.blocked(c, at) {
 			l.breaks("no protected pod is killed", "NodeClaim %s is drained at %s, and has other chances", c.Name, at.Format(time.RFC3339))
 		}
-		if annotation(c, rotation.AnnotationEvictedAt) == "" { // else its drain began with the pace
+		if annotation(c, record.AnnotationEvictedAt) == "" { // else its drain began with the pace
 			l.waitsForOthers(c, view, at)
 		}
 		for _, pod := range p.pods[simNodeName(c.Name)] {
@@ -625,7 +625,7 @@ func (l *simLaws) drain(c *karpv1.NodeClaim, pool string, p *simPass) {
 		l.breaks("only the anchored claim is drained", "NodeClaim %s", c.Name)
 	}
 	for _, o := range l.sim.api.objects[simPods] {
-		if isPlaceholder(o.(*corev1.Pod)) && annotation(o, rotation.AnnotationSurgeFor) == c.Name && !l.late[o.GetName()] {
+		if isPlaceholder(o.(*corev1.Pod)) && annotation(o, record.AnnotationSurgeFor) == c.Name && !l.late[o.GetName()] {
 			l.breaks("release, then drain", "NodeClaim %s is deleted while its placeholder %s is there", c.Name, o.GetName())
 		}
 	}
@@ -649,21 +649,21 @@ func (l *simLaws) reap(c *karpv1.NodeClaim, pool string, p *simPass) {
 	const law = "only a surge is reaped"
 	l.removing[c.Name] = pool
 	for _, r := range poolPerRotation(l.sim.api.get(simPools, pool)) {
-		name := annotation(r, rotation.AnnotationActive)
+		name := annotation(r, record.AnnotationActive)
 		candidate := l.sim.api.get(simClaims, name)
 		switch {
 		case name == c.Name:
 			l.breaks(law, "NodeClaim %s is a candidate", c.Name)
-		case annotation(candidate, rotation.AnnotationRollbackAt) == "" && annotation(candidate, rotation.AnnotationSurgeClaim) == c.Name:
+		case annotation(candidate, record.AnnotationRollbackAt) == "" && annotation(candidate, record.AnnotationSurgeClaim) == c.Name:
 			l.breaks(law, "NodeClaim %s belongs to the rotation of %s", c.Name, name)
 		}
 	}
 	active := "" // whose attempt ends; the next leader can have finished it since
 	for _, r := range poolPerRotation(seenOf(p, simPools, pool)) {
-		name := annotation(r, rotation.AnnotationActive)
+		name := annotation(r, record.AnnotationActive)
 		candidate := l.sim.api.get(simClaims, name)
-		rollsBack := annotation(candidate, rotation.AnnotationRollbackAt) != "" || annotation(seenOf(p, simClaims, name), rotation.AnnotationRollbackAt) != ""
-		if annotation(candidate, rotation.AnnotationSurgeClaim) == c.Name || active == "" && rollsBack {
+		rollsBack := annotation(candidate, record.AnnotationRollbackAt) != "" || annotation(seenOf(p, simClaims, name), record.AnnotationRollbackAt) != ""
+		if annotation(candidate, record.AnnotationSurgeClaim) == c.Name || active == "" && rollsBack {
 			active = name
 		}
 	}
@@ -671,12 +671,12 @@ func (l *simLaws) reap(c *karpv1.NodeClaim, pool string, p *simPass) {
 		l.sim.saw("late deleteSurge")
 	}
 	candidate := seenOf(p, simClaims, active)
-	started, err := time.Parse(time.RFC3339, annotation(candidate, rotation.AnnotationStartedAt))
+	started, err := time.Parse(time.RFC3339, annotation(candidate, record.AnnotationStartedAt))
 	switch {
 	case isDeadLaunch(c, pool, p):
 	case err != nil || c.CreationTimestamp.Time.Before(started):
 		l.breaks(law, "NodeClaim %s is older than the attempt on %s", c.Name, active)
-	case annotation(l.sim.api.get(simClaims, active), rotation.AnnotationState) == rotation.StateDraining:
+	case annotation(l.sim.api.get(simClaims, active), record.AnnotationState) == record.StateDraining:
 		l.breaks(law, "NodeClaim %s holds the pods of %s, which is draining", c.Name, active)
 	}
 	node := simNodeName(c.Name)
@@ -693,7 +693,7 @@ func (l *simLaws) reap(c *karpv1.NodeClaim, pool string, p *simPass) {
 
 // release judges the end of a rotation, and says how it has to be counted.
 func (l *simLaws) release(w simWrite, pool string, p *simPass) {
-	claim := annotation(w.Before, rotation.AnnotationActive)
+	claim := annotation(w.Before, record.AnnotationActive)
 	law := l.pools[pool]
 	c := seenOf(p, simClaims, claim)
 	governed := viewOf(p, w.Before.(*karpv1.NodePool)).policy != nil
@@ -701,20 +701,20 @@ func (l *simLaws) release(w simWrite, pool string, p *simPass) {
 	switch {
 	case !governed:
 		l.sim.saw("governance lost")
-	case c != nil && c.GetDeletionTimestamp() != nil && slices.Contains([]string{"", rotation.StatePending, rotation.StateFailed, rotation.StateExpired}, annotation(c, rotation.AnnotationState)),
-		c == nil && annotation(w.Before, rotation.AnnotationActiveState) != rotation.StateDraining:
+	case c != nil && c.GetDeletionTimestamp() != nil && slices.Contains([]string{"", record.StatePending, record.StateFailed, record.StateExpired}, annotation(c, record.AnnotationState)),
+		c == nil && annotation(w.Before, record.AnnotationActiveState) != record.StateDraining:
 		l.ended(pool, "expired")
-	case c == nil && annotation(w.After, rotation.AnnotationNotRecovered) != annotation(w.Before, rotation.AnnotationNotRecovered):
+	case c == nil && annotation(w.After, record.AnnotationNotRecovered) != annotation(w.Before, record.AnnotationNotRecovered):
 		l.ended(pool, "notRecovered")
-		drained, err := time.Parse(time.RFC3339, annotation(w.Before, rotation.AnnotationDrainedAt))
+		drained, err := time.Parse(time.RFC3339, annotation(w.Before, record.AnnotationDrainedAt))
 		if !simSpecs[slices.Index(simPoolNames, pool)].verify || err != nil || p.decided.Before(drained.Add(simVerify)) {
 			l.breaks("a pool is frozen only if its workload does not recover", "NodePool %s, drained at %s, now %s", pool, drained, p.decided)
 		}
 	case c == nil:
 		l.ended(pool, "success")
-		path := annotation(w.Before, rotation.AnnotationSurgePath)
+		path := annotation(w.Before, record.AnnotationSurgePath)
 		l.sim.saw("success " + path)
-		if path == rotation.PathProvisioned {
+		if path == record.PathProvisioned {
 			law.provisioned++
 		}
 		if law.disturbed || path == "" || len(poolPerRotation(l.sim.api.get(simPools, pool))) > 0 { // judged at the end of the last one
@@ -733,7 +733,7 @@ func (l *simLaws) release(w simWrite, pool string, p *simPass) {
 			l.breaks("one extra NodeClaim", "%d rotations, %d with a new node, the last of %s (%s), launched %d", law.rotations, law.provisioned, claim, path, law.launches)
 		}
 	}
-	for _, key := range []string{rotation.AnnotationActiveState, rotation.AnnotationDrainingAt, rotation.AnnotationMode, rotation.AnnotationSurgeWait, rotation.AnnotationSurgePath, rotation.AnnotationWorkloads, rotation.AnnotationDrainedAt, rotation.AnnotationPacedAt} {
+	for _, key := range []string{record.AnnotationActiveState, record.AnnotationDrainingAt, record.AnnotationMode, record.AnnotationSurgeWait, record.AnnotationSurgePath, record.AnnotationWorkloads, record.AnnotationDrainedAt, record.AnnotationPacedAt} {
 		if annotation(w.After, key) != "" {
 			l.breaks("no mark outlives its rotation", "NodePool %s keeps %s", pool, key)
 		}
@@ -789,24 +789,24 @@ func (l *simLaws) strays(pool string) {
 	p := s.api.get(simPools, pool)
 	active := "" // the first one
 	if all := poolPerRotation(p); len(all) > 0 {
-		active = annotation(all[0], rotation.AnnotationActive)
+		active = annotation(all[0], record.AnnotationActive)
 	}
 	for _, o := range s.api.objects[simPods] {
-		if pod := o.(*corev1.Pod); isPlaceholder(pod) && poolOf(pod) == pool && pod.DeletionTimestamp == nil && poolForClaim(p, annotation(pod, rotation.AnnotationSurgeFor)) == nil {
+		if pod := o.(*corev1.Pod); isPlaceholder(pod) && poolOf(pod) == pool && pod.DeletionTimestamp == nil && poolForClaim(p, annotation(pod, record.AnnotationSurgeFor)) == nil {
 			l.breaks(law, "placeholder %s, and the anchor is %q", pod.Name, active)
 		}
 	}
 	waiting := 0
 	for _, o := range s.api.objects[simNodes] {
 		tainted := slices.ContainsFunc(o.(*corev1.Node).Spec.Taints, func(t corev1.Taint) bool { return t.Key == "noderotation.io/due" })
-		if poolOf(o) == pool && (tainted || o.GetLabels()["noderotation.io/due"] != "") && poolForClaim(p, annotation(o, rotation.AnnotationAvoidedFor)) == nil &&
-			(active == "" || annotation(o, rotation.AnnotationAvoidedFor) != "NodePool/"+pool) {
+		if poolOf(o) == pool && (tainted || o.GetLabels()["noderotation.io/due"] != "") && poolForClaim(p, annotation(o, record.AnnotationAvoidedFor)) == nil &&
+			(active == "" || annotation(o, record.AnnotationAvoidedFor) != "NodePool/"+pool) {
 			l.breaks(law, "node %s is marked as due, and the anchor is %q", o.GetName(), active)
 		}
 		if poolOf(o) != pool || poolForClaim(p, o.GetOwnerReferences()[0].Name) != nil {
 			continue
 		}
-		if annotation(o, rotation.AnnotationWaitsForPods) != "" && annotation(o, rotation.AnnotationSurgeFor) == "" {
+		if annotation(o, record.AnnotationWaitsForPods) != "" && annotation(o, record.AnnotationSurgeFor) == "" {
 			v := simView{pool: p.(*karpv1.NodePool)}
 			v.rule(s.api.objects[simPolicies])
 			if _, _, open := v.spec.occurrence(s.api.now); active == "" && (!open || v.policy == nil) {
@@ -817,19 +817,19 @@ func (l *simLaws) strays(pool string) {
 			}
 			continue
 		}
-		for _, k := range []string{rotation.AnnotationSurgeFor, rotation.AnnotationLeavingAt, rotation.AnnotationCordoned, rotation.AnnotationDoNotDisruptOwned} {
-			if annotation(o, k) != "" && poolForClaim(p, annotation(o, rotation.AnnotationSurgeFor)) == nil {
+		for _, k := range []string{record.AnnotationSurgeFor, record.AnnotationLeavingAt, record.AnnotationCordoned, record.AnnotationDoNotDisruptOwned} {
+			if annotation(o, k) != "" && poolForClaim(p, annotation(o, record.AnnotationSurgeFor)) == nil {
 				l.breaks(law, "node %s has %s, and the anchor is %q", o.GetName(), k, active)
 			}
 		}
 	}
 	for _, c := range s.claims(pool) {
-		state := annotation(c, rotation.AnnotationState)
-		if poolForClaim(p, c.Name) == nil && c.DeletionTimestamp == nil && (state == rotation.StatePending || state == rotation.StateDraining) {
+		state := annotation(c, record.AnnotationState)
+		if poolForClaim(p, c.Name) == nil && c.DeletionTimestamp == nil && (state == record.StatePending || state == record.StateDraining) {
 			l.breaks(law, "NodeClaim %s is %s, and the anchor is %q", c.Name, state, active)
 		}
 	}
-	if active == "" && annotation(p, rotation.AnnotationActiveState)+annotation(p, rotation.AnnotationDrainingAt)+annotation(p, rotation.AnnotationMode) != "" {
+	if active == "" && annotation(p, record.AnnotationActiveState)+annotation(p, record.AnnotationDrainingAt)+annotation(p, record.AnnotationMode) != "" {
 		l.breaks(law, "NodePool %s keeps %v", pool, p.GetAnnotations())
 	}
 }
@@ -842,8 +842,8 @@ func (l *simLaws) startable(pool string, at time.Time) {
 	}
 	for said := range l.sim.leader.r.announcer.pools[pool].reasons {
 		stuck := slices.ContainsFunc(l.sim.claims(pool), func(c *karpv1.NodeClaim) bool { return simStuck(c, at) })
-		waitsForWorkloads := said.code == string(reason.WorkloadAtRisk) && (stuck || simPaced || annotation(o, rotation.AnnotationLastWorkloads) != "") // N-153, N-215
-		renewsVerdicts := l.sim.furnished && said.code == string(reason.WorkloadAtRisk) && l.sim.leader.queue[pool].Sub(l.sim.api.now) <= time.Second   // N-251
+		waitsForWorkloads := said.code == string(reason.WorkloadAtRisk) && (stuck || simPaced || annotation(o, record.AnnotationLastWorkloads) != "") // N-153, N-215
+		renewsVerdicts := l.sim.furnished && said.code == string(reason.WorkloadAtRisk) && l.sim.leader.queue[pool].Sub(l.sim.api.now) <= time.Second // N-251
 		if said.code == string(reason.DrainBlocked) || waitsForWorkloads || renewsVerdicts {
 			return // pods of nodes cause no event: it asks again every minute
 		}
@@ -907,9 +907,9 @@ func (s *sim) anchored(except string) int {
 			continue
 		}
 		for _, r := range poolPerRotation(pool) {
-			began, err := time.Parse(time.RFC3339, annotation(r, rotation.AnnotationDrainingAt))
+			began, err := time.Parse(time.RFC3339, annotation(r, record.AnnotationDrainingAt))
 			stuck := err == nil && !s.api.now.Before(began.Add(simSpecs[i].grace+2*time.Minute))
-			if annotation(r, rotation.AnnotationActiveState) != rotation.StateDraining || !stuck {
+			if annotation(r, record.AnnotationActiveState) != record.StateDraining || !stuck {
 				n++
 				break
 			}
@@ -1011,10 +1011,10 @@ func (v *simView) closed(c *karpv1.NodeClaim, at time.Time) string {
 	if spoiled(v.policy) {
 		return "the policy cannot be used"
 	}
-	if _, _, open := v.spec.occurrence(at); !open && (c == nil || annotation(c, rotation.AnnotationRequested) != "now") {
+	if _, _, open := v.spec.occurrence(at); !open && (c == nil || annotation(c, record.AnnotationRequested) != "now") {
 		return "outside of the window"
 	}
-	if annotation(v.pool, rotation.AnnotationNotRecovered) != "" {
+	if annotation(v.pool, record.AnnotationNotRecovered) != "" {
 		return "workloads did not recover"
 	}
 	surge := v.policy.Spec.Surge
@@ -1026,7 +1026,7 @@ func (v *simView) closed(c *karpv1.NodeClaim, at time.Time) string {
 		key   string
 		shuts time.Duration
 	}{
-		{rotation.AnnotationFreeze, 0}, {rotation.AnnotationLastRotation, surge.CooldownAfter.Duration}, {rotation.AnnotationLastFailure, pause},
+		{record.AnnotationFreeze, 0}, {record.AnnotationLastRotation, surge.CooldownAfter.Duration}, {record.AnnotationLastFailure, pause},
 	} {
 		text := annotation(v.pool, g.key)
 		if text == "" {
@@ -1042,7 +1042,7 @@ func (v *simView) closed(c *karpv1.NodeClaim, at time.Time) string {
 		if !simStuck(c, at) && (v.own == nil || !v.own(c.Name)) && (c.DeletionTimestamp != nil || disrupted(v.node(simNodeName(c.Name)))) {
 			return "NodeClaim " + c.Name + " is being disrupted"
 		}
-		if simStuck(c, at) && annotation(c, rotation.AnnotationState) == rotation.StateDraining {
+		if simStuck(c, at) && annotation(c, record.AnnotationState) == record.StateDraining {
 			stuckDrains++
 		}
 	}
@@ -1061,7 +1061,7 @@ func (v *simView) eligible(c *karpv1.NodeClaim, at time.Time) bool {
 	if n == nil || !readyClaim(c) || c.DeletionTimestamp != nil {
 		return false
 	}
-	asked := annotation(c, rotation.AnnotationRequested)
+	asked := annotation(c, record.AnnotationRequested)
 	drifted := driftedSince(c)
 	if _, end, open := v.spec.occurrence(c.CreationTimestamp.Time); open && !drifted.IsZero() && end.After(drifted) {
 		drifted = end // a node that drifts in the window in which it came up waits for the next one
@@ -1070,14 +1070,14 @@ func (v *simView) eligible(c *karpv1.NodeClaim, at time.Time) bool {
 	if !due && asked != "true" && asked != "now" {
 		return false
 	}
-	if annotation(n, rotation.AnnotationDoNotDisrupt) == "true" && annotation(n, rotation.AnnotationDoNotDisruptOwned) != "true" || v.blocked(c, at) {
+	if annotation(n, record.AnnotationDoNotDisrupt) == "true" && annotation(n, record.AnnotationDoNotDisruptOwned) != "true" || v.blocked(c, at) {
 		return false
 	}
-	switch annotation(c, rotation.AnnotationState) {
+	switch annotation(c, record.AnnotationState) {
 	case "":
 		return true
-	case rotation.StateFailed:
-		text := annotation(c, rotation.AnnotationFailedAt)
+	case record.StateFailed:
+		text := annotation(c, record.AnnotationFailedAt)
 		failed, err := time.Parse(time.RFC3339, text)
 		return text == "" || err == nil && !at.Before(failed.Add(v.wait(c, failed, at)))
 	}
@@ -1088,7 +1088,7 @@ func (v *simView) eligible(c *karpv1.NodeClaim, at time.Time) bool {
 // and less if only that falls into the window in which it failed.
 func (v *simView) wait(c *karpv1.NodeClaim, failed, at time.Time) time.Duration {
 	times := 1
-	if text := annotation(c, rotation.AnnotationRetryCount); text != "" {
+	if text := annotation(c, record.AnnotationRetryCount); text != "" {
 		n, err := strconv.Atoi(text)
 		if err != nil {
 			n = 4

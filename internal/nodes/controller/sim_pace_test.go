@@ -13,7 +13,7 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
-	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 )
 
 // simPacedWorlds is the first world with a paced drain. From there on, the kinds of the earlier worlds repeat, and their pods report that they are Ready.
@@ -54,8 +54,8 @@ func (c simClient) SubResource(string) client.SubResourceClient {
 }
 
 func isPacing(c client.Object) bool {
-	return annotation(c, rotation.AnnotationEvictedAt) != "" && annotation(c, rotation.AnnotationState) == rotation.StatePending &&
-		annotation(c, rotation.AnnotationRollbackAt) == "" && c.GetDeletionTimestamp() == nil
+	return annotation(c, record.AnnotationEvictedAt) != "" && annotation(c, record.AnnotationState) == record.StatePending &&
+		annotation(c, record.AnnotationRollbackAt) == "" && c.GetDeletionTimestamp() == nil
 }
 
 // addTroubleForPaces breaks one pool of a world while its pace runs, for long enough to stop it, and freezes one. Bad weather rarely lets a
@@ -73,8 +73,8 @@ func (r *random) addTroubleForPaces(s *sim, add adder) {
 		} else if x.verify && r.repairAt.IsZero() && slices.ContainsFunc(s.claims(x.name), func(c *karpv1.NodeClaim) bool { return isPacing(c) }) {
 			add(s.api.now, 2, "person", "break", x.name)
 		}
-		isUnderWay := func(c *karpv1.NodeClaim) bool { return isPacing(c) && annotation(c, rotation.AnnotationEvicted) != "" }
-		if r.hasFrozen = r.hasFrozen || annotation(s.api.get(simPools, x.name), rotation.AnnotationFreeze) != ""; !r.hasFrozen && !s.broken[x.name] && slices.ContainsFunc(s.claims(x.name), isUnderWay) {
+		isUnderWay := func(c *karpv1.NodeClaim) bool { return isPacing(c) && annotation(c, record.AnnotationEvicted) != "" }
+		if r.hasFrozen = r.hasFrozen || annotation(s.api.get(simPools, x.name), record.AnnotationFreeze) != ""; !r.hasFrozen && !s.broken[x.name] && slices.ContainsFunc(s.claims(x.name), isUnderWay) {
 			add(s.api.now, 1, "person", "freeze", x.name, "20m")
 		}
 	}
@@ -91,9 +91,9 @@ func (l *simLaws) pace(w simWrite, did, pool string) {
 	switch did {
 	case "claimAnchor":
 		now := s.api.get(simPools, pool)
-		successes, _ := strconv.Atoi(annotation(now, rotation.AnnotationSuccesses))
+		successes, _ := strconv.Atoi(annotation(now, record.AnnotationSuccesses))
 		moving := slices.DeleteFunc(slices.Clone(poolPerRotation(now)), func(r client.Object) bool {
-			return simStuck(seenOf(p, simClaims, annotation(r, rotation.AnnotationActive)), p.call.at)
+			return simStuck(seenOf(p, simClaims, annotation(r, record.AnnotationActive)), p.call.at)
 		})
 		if simPaced && len(moving) > 1+successes {
 			l.breaks("a pace widens after successes", "%d rotations in NodePool %s after %d", len(moving), pool, successes)
@@ -103,11 +103,11 @@ func (l *simLaws) pace(w simWrite, did, pool string) {
 	case "evictPod":
 		l.evict(w.Before.(*corev1.Pod), pool, p)
 	case "forgetAttempt":
-		if annotation(w.Before, rotation.AnnotationEvicted) != "" {
+		if annotation(w.Before, record.AnnotationEvicted) != "" {
 			s.saw("a pace is taken back")
 		}
 	}
-	stops := w.Kind == simPools && did != "releaseAnchor" && annotation(w.After, rotation.AnnotationNotRecovered) != annotation(w.Before, rotation.AnnotationNotRecovered)
+	stops := w.Kind == simPools && did != "releaseAnchor" && annotation(w.After, record.AnnotationNotRecovered) != annotation(w.Before, record.AnnotationNotRecovered)
 	if stops && simPaced && s.singles == nil {
 		if s.saw("a pace stops its pool"); !p.sawDown {
 			l.breaks("a pool is frozen only if its workload does not recover", "all pods of NodePool %s ran", pool)
@@ -122,7 +122,7 @@ func (l *simLaws) successorTakesRoom(pod *corev1.Pod, node *corev1.Node) {
 	}
 	arrived, waiting := map[string]bool{}, map[string]bool{} // by rotation
 	for _, o := range l.sim.api.objects[simPods] {
-		if p, rotationOf := o.(*corev1.Pod), annotation(o, rotation.AnnotationSurgeFor); isPlaceholder(p) {
+		if p, rotationOf := o.(*corev1.Pod), annotation(o, record.AnnotationSurgeFor); isPlaceholder(p) {
 			arrived[rotationOf] = arrived[rotationOf] || p.Spec.NodeName == node.Name
 			waiting[rotationOf] = waiting[rotationOf] || p.Spec.NodeName == ""
 		}

@@ -12,7 +12,7 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
-	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 )
 
 // simFinalizer is what a person puts on a placeholder, so that it does not go.
@@ -20,22 +20,22 @@ const simFinalizer = "simulation/held"
 
 // simOdd are annotations that somebody may have typed.
 var simOdd = map[string][]string{
-	"NodeClaim": {rotation.AnnotationStartedAt, rotation.AnnotationFailedAt, rotation.AnnotationRetryCount, rotation.AnnotationState, rotation.AnnotationRequested},
-	"NodePool":  {rotation.AnnotationLastRotation, rotation.AnnotationLastFailure, rotation.AnnotationWindowOpened, rotation.AnnotationDrainingAt},
+	"NodeClaim": {record.AnnotationStartedAt, record.AnnotationFailedAt, record.AnnotationRetryCount, record.AnnotationState, record.AnnotationRequested},
+	"NodePool":  {record.AnnotationLastRotation, record.AnnotationLastFailure, record.AnnotationWindowOpened, record.AnnotationDrainingAt},
 }
 
 func guarded(p *corev1.Pod) bool {
-	return p.Annotations[rotation.AnnotationDoNotDisrupt] == "true" && p.DeletionTimestamp == nil
+	return p.Annotations[record.AnnotationDoNotDisrupt] == "true" && p.DeletionTimestamp == nil
 }
 
 // simHook is the hook of a program that has to move something before a drain.
-const simHook = rotation.AnnotationHookPrefix + "db"
+const simHook = record.AnnotationHookPrefix + "db"
 
 // addProgramMoves adds the next moves of programs that have to move something off a node before its drain. They put hooks on some of the nodes. After the
 // controller has announced a drain, they remove them, but sometimes too late.
 func (s *sim) addProgramMoves(add adder) {
 	for _, o := range s.api.objects[simNodes] {
-		leaving := annotation(o, rotation.AnnotationLeavingAt) != ""
+		leaving := annotation(o, record.AnnotationLeavingAt) != ""
 		switch name := o.GetName(); {
 		case !strings.ContainsAny(name[len(name)-1:], "0247"):
 		case annotation(o, simHook) == "" && (s.weather || !leaving):
@@ -58,7 +58,7 @@ func (s *sim) people(add adder) {
 		} else if s.laws.cordon[n.Name] == "person" {
 			add(now, 2, "person", "uncordon", n.Name)
 		}
-		switch n.Annotations[rotation.AnnotationDoNotDisrupt] {
+		switch n.Annotations[record.AnnotationDoNotDisrupt] {
 		case "":
 			add(now, 1, "person", "protect", n.Name)
 		case "true":
@@ -72,7 +72,7 @@ func (s *sim) people(add adder) {
 		if !ok {
 			continue
 		}
-		if p.Annotations[rotation.AnnotationNotRecovered] != "" {
+		if p.Annotations[record.AnnotationNotRecovered] != "" {
 			add(now, 6, "person", "unfreeze", p.Name)
 		}
 		if s.broken[p.Name] {
@@ -81,10 +81,10 @@ func (s *sim) people(add adder) {
 			add(now, 1, "person", "break", p.Name)
 		}
 		rare := 1
-		if p.Annotations[rotation.AnnotationActive] != "" { // a rotation to disturb
+		if p.Annotations[record.AnnotationActive] != "" { // a rotation to disturb
 			rare = 2
 		}
-		switch p.Annotations[rotation.AnnotationFreeze] {
+		switch p.Annotations[record.AnnotationFreeze] {
 		case "":
 			add(now, 1, "person", "freeze", p.Name, "20m")
 			add(now, 1, "person", "freeze", p.Name, "garbage")
@@ -115,7 +115,7 @@ func (s *sim) people(add adder) {
 		} else {
 			add(now, 4, "person", "unlimit", p.Name)
 		}
-		if p.Annotations[rotation.AnnotationActive] != "" {
+		if p.Annotations[record.AnnotationActive] != "" {
 			add(now, 1, "person", "unanchor", p.Name)
 		}
 		s.oddities(add, simPools, p)
@@ -125,9 +125,9 @@ func (s *sim) people(add adder) {
 			s.oddities(add, simClaims, o)
 			switch s.api.rv % 7 {
 			case 0:
-				add(now, 1, "person", "request", o.GetName(), rotation.RequestNow)
+				add(now, 1, "person", "request", o.GetName(), record.RequestNow)
 			case 1:
-				add(now, 1, "person", "request", o.GetName(), rotation.RequestWindow)
+				add(now, 1, "person", "request", o.GetName(), record.RequestWindow)
 			}
 			if s.api.rv%5 == 0 {
 				add(now, 1, "person", "delete", o.GetName())
@@ -206,15 +206,15 @@ func (s *sim) personDoes(verb, on, with string) bool {
 		s.api.change(by, simNodes, node, func(o client.Object) { o.(*corev1.Node).Spec.Unschedulable = verb == "cordon" })
 		return true
 	case "protect":
-		return annotate(simNodes, node, rotation.AnnotationDoNotDisrupt, "true")
+		return annotate(simNodes, node, record.AnnotationDoNotDisrupt, "true")
 	case "hook":
 		return annotate(simNodes, node, simHook, "owner")
 	case "unhook":
 		return annotate(simNodes, node, simHook, "")
 	case "unprotect":
-		return annotate(simNodes, node, rotation.AnnotationDoNotDisrupt, "")
+		return annotate(simNodes, node, record.AnnotationDoNotDisrupt, "")
 	case "guard":
-		return annotate(simPods, s.api.get(simPods, on), rotation.AnnotationDoNotDisrupt, "true")
+		return annotate(simPods, s.api.get(simPods, on), record.AnnotationDoNotDisrupt, "true")
 	case "pin", "unpin": // as if it had been created with that nodeSelector
 		p, ok := s.api.get(simPods, on).(*corev1.Pod)
 		if ok {
@@ -226,20 +226,20 @@ func (s *sim) personDoes(verb, on, with string) bool {
 		}
 		return ok
 	case "unguard":
-		return annotate(simPods, s.api.get(simPods, on), rotation.AnnotationDoNotDisrupt, "")
+		return annotate(simPods, s.api.get(simPods, on), record.AnnotationDoNotDisrupt, "")
 	case "freeze":
 		if d, err := time.ParseDuration(with); err == nil {
 			with = s.api.now.Add(d).UTC().Format(time.RFC3339)
 		}
-		return annotate(simPools, pool, rotation.AnnotationFreeze, with)
+		return annotate(simPools, pool, record.AnnotationFreeze, with)
 	case "request":
-		return annotate(simClaims, s.api.get(simClaims, on), rotation.AnnotationRequested, with)
+		return annotate(simClaims, s.api.get(simClaims, on), record.AnnotationRequested, with)
 	case "thaw":
-		return annotate(simPools, pool, rotation.AnnotationFreeze, "")
+		return annotate(simPools, pool, record.AnnotationFreeze, "")
 	case "unfreeze":
-		return annotate(simPools, pool, rotation.AnnotationNotRecovered, "")
+		return annotate(simPools, pool, record.AnnotationNotRecovered, "")
 	case "unanchor":
-		return annotate(simPools, pool, rotation.AnnotationActive, "")
+		return annotate(simPools, pool, record.AnnotationActive, "")
 	case "odd", "tidy":
 		k, o := simPools, pool
 		if o == nil {

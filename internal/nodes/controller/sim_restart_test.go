@@ -17,7 +17,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
-	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 )
 
 // From simRestartWorlds to simFurnishedWorlds, and likewise after those, each pool also runs a Deployment with one replica (N-180). The policy asks for the restart
@@ -66,10 +66,10 @@ func (s *sim) createSingle(pool string) *corev1.Pod {
 func (s *sim) deployment(pool string) appsv1.Deployment {
 	d := appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "single-" + pool, UID: "single"}}
 	if pool == "red" {
-		d.Annotations = map[string]string{rotation.AnnotationRestart: "true"}
+		d.Annotations = map[string]string{record.AnnotationRestart: "true"}
 	}
 	d.Spec.Replicas, d.Spec.Selector = new(int32(1)), &metav1.LabelSelector{MatchLabels: map[string]string{"single": pool}}
-	d.Spec.Template.Annotations = map[string]string{rotation.AnnotationKubectlRestart: s.singles[pool].restartedAt}
+	d.Spec.Template.Annotations = map[string]string{record.AnnotationKubectlRestart: s.singles[pool].restartedAt}
 	current, all := s.singlePods(pool)
 	if current != nil {
 		all, d.Status.UpdatedReplicas = append(all, current), 1
@@ -131,7 +131,7 @@ func (s *sim) patchDeployment(name string, body []byte) error {
 	if patch.ResourceVersion != "" && patch.ResourceVersion != s.deployment(pool).ResourceVersion {
 		return apierrors.NewConflict(appsv1.Resource("deployments"), name, errors.New("the object has been modified"))
 	}
-	at := patch.Spec.Template.Annotations[rotation.AnnotationKubectlRestart]
+	at := patch.Spec.Template.Annotations[record.AnnotationKubectlRestart]
 	s.laws.restart(pool, at)
 	s.singles[pool] = simDeployment{s.singles[pool].revision + 1, at}
 	s.api.rv++
@@ -151,7 +151,7 @@ func (l *simLaws) restart(pool, at string) {
 
 // beginRestart judges the record of a restart.
 func (l *simLaws) beginRestart(c client.Object, pool string) {
-	l.restarts[pool+" "+annotation(c, rotation.AnnotationRestartedAt)] = true
+	l.restarts[pool+" "+annotation(c, record.AnnotationRestartedAt)] = true
 	l.pools[pool].restarts++
 	if !l.ready[c.GetName()] {
 		l.breaks("no restart without its surge", "no surge of NodeClaim %s was ever ready", c.GetName())
@@ -160,7 +160,7 @@ func (l *simLaws) beginRestart(c client.Object, pool string) {
 
 // singleStaysUp judges a drain with a surge by the pods that its pass was told of, and that still run.
 func (l *simLaws) singleStaysUp(c *karpv1.NodeClaim, told []*corev1.Pod) {
-	if annotation(c, rotation.AnnotationRestartedAt) != "" {
+	if annotation(c, record.AnnotationRestartedAt) != "" {
 		l.sim.saw("drained after a restart")
 	}
 	for _, p := range told {
@@ -173,7 +173,7 @@ func (l *simLaws) singleStaysUp(c *karpv1.NodeClaim, told []*corev1.Pod) {
 // staysCordoned finds an old node that takes pods while its Deployments are restarted. The new pod could start on it.
 func (l *simLaws) staysCordoned(pool string) {
 	for _, c := range l.sim.claims(pool) {
-		restarts := annotation(c, rotation.AnnotationState) == rotation.StatePending && annotation(c, rotation.AnnotationRestartedAt) != ""
+		restarts := annotation(c, record.AnnotationState) == record.StatePending && annotation(c, record.AnnotationRestartedAt) != ""
 		if n := l.sim.node(c.Status.NodeName); restarts && c.DeletionTimestamp == nil && n != nil && !n.Spec.Unschedulable {
 			l.breaks("the old node stays cordoned", "node %s takes pods during a restart", n.Name)
 		}

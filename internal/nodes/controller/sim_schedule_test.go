@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 )
 
 // A move is one line of a schedule: who, does what, to what, with what.
@@ -94,7 +94,7 @@ func (r *random) next(s *sim) move {
 	}
 	if !s.weather { // a pass from before can still freeze a pool, and somebody looks at it
 		for _, name := range simPoolNames {
-			if annotation(s.api.get(simPools, name), rotation.AnnotationNotRecovered) != "" {
+			if annotation(s.api.get(simPools, name), record.AnnotationNotRecovered) != "" {
 				add(s.api.now, 20, "person", "unfreeze", name)
 			}
 		}
@@ -404,7 +404,7 @@ func (l *simLaws) end(overdue []string) {
 	}
 	for _, pool := range simPoolNames {
 		p := l.sim.api.get(simPools, pool)
-		if active := annotation(p, rotation.AnnotationActive); active != "" && l.sim.api.now.Sub(l.pools[pool].since) > 2*time.Hour {
+		if active := annotation(p, record.AnnotationActive); active != "" && l.sim.api.now.Sub(l.pools[pool].since) > 2*time.Hour {
 			l.breaks("every anchor is released", "NodePool %s is anchored on %s since %s", pool, active, l.pools[pool].since)
 		}
 	}

@@ -23,6 +23,7 @@ import (
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/finding"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -119,7 +120,7 @@ func policyStatus(p *v1alpha1.RotationPolicy, all []v1alpha1.RotationPolicy, poo
 			continue
 		}
 		out.MatchedNodePools++
-		if len(rotation.ActiveClaims(pool.Annotations)) > 0 {
+		if len(record.ActiveClaims(pool.Annotations)) > 0 {
 			out.RotatingNodePools++
 		}
 		found.addPool(pool, claims, now)
@@ -237,7 +238,7 @@ func (r *statusReconciler) setup(mgr ctrl.Manager) error {
 		Watches(&v1alpha1.RotationPolicy{}, everyPolicy, builder.WithPredicates(predicate.GenerationChangedPredicate{})).
 		Watches(&karpv1.NodePool{}, everyPolicy, builder.WithPredicates(changesIn(func(p *karpv1.NodePool) any {
 			v := cluster.NodePoolFrom(p)
-			return []any{p.Labels, len(rotation.ActiveClaims(p.Annotations)) > 0, v.ExpireAfter, v.GracePeriod, v.Static}
+			return []any{p.Labels, len(record.ActiveClaims(p.Annotations)) > 0, v.ExpireAfter, v.GracePeriod, v.Static}
 		}))).
 		Watches(&karpv1.NodeClaim{}, everyPolicy, builder.WithPredicates(changesIn(func(c *karpv1.NodeClaim) any {
 			v := cluster.NodeClaimFrom(c)

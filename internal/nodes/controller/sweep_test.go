@@ -19,15 +19,15 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
-	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 )
 
 // poolWithStrays returns an idle pool on which a rotation of a has left all of its marks.
 func poolWithStrays() []client.Object {
-	old := node("a", surgeMarks(map[string]string{rotation.AnnotationCordoned: "true"}))
+	old := node("a", surgeMarks(map[string]string{record.AnnotationCordoned: "true"}))
 	old.Spec.Unschedulable = true
 	return []client.Object{
-		pool(map[string]string{rotation.AnnotationActiveState: "draining"}),
+		pool(map[string]string{record.AnnotationActiveState: "draining"}),
 		claim("a", 300*time.Hour, pendingMarks(time.Hour, nil)), old,
 		claim("b", time.Hour, nil), node("b", surgeMarks(nil)), placeholderOn("node-b"),
 	}
@@ -74,7 +74,7 @@ func TestSweepSparesRotationUnknownToTheCache(t *testing.T) {
 	w, s := &writeLog{}, &eventLog{}
 	cache := apiServer(interceptor.Funcs{}, poolWithStrays()...)
 	world := poolWithStrays()
-	world[0] = pool(anchorOn(map[string]string{rotation.AnnotationActiveState: "draining"}))
+	world[0] = pool(anchorOn(map[string]string{record.AnnotationActiveState: "draining"}))
 	sweep(t, newReconciler(cache, apiServer(w.hooks(), world...), s))
 	if len(w.made) > 0 || len(s.events) > 0 {
 		t.Errorf("wrote %q and said %q on an anchored pool", w.made, s.events)
@@ -83,7 +83,7 @@ func TestSweepSparesRotationUnknownToTheCache(t *testing.T) {
 
 func TestSweepReadsTheAPIServer(t *testing.T) {
 	w, s := &writeLog{}, &eventLog{}
-	live := apiServer(w.hooks(), pool(nil), claim("a", 300*time.Hour, map[string]string{rotation.AnnotationState: rotation.StateExpired}), node("a", nil), node("b", nil))
+	live := apiServer(w.hooks(), pool(nil), claim("a", 300*time.Hour, map[string]string{record.AnnotationState: record.StateExpired}), node("a", nil), node("b", nil))
 	sweep(t, newReconciler(apiServer(interceptor.Funcs{}, poolWithStrays()...), live, s))
 	if len(w.made) > 0 || len(s.events) > 0 {
 		t.Errorf("wrote %q and said %q by what a cache remembered", w.made, s.events)
@@ -167,9 +167,9 @@ func TestPassesBeginAfterAFailedSweep(t *testing.T) {
 // The NodePool is deleted with --cascade=orphan during a rotation, and its nodes stay. Marks of other pools are not touched.
 func TestStraysOfDeletedPoolAreRemoved(t *testing.T) {
 	w, s := &writeLog{}, &eventLog{}
-	n := node("a", surgeMarks(map[string]string{rotation.AnnotationCordoned: "true"}))
+	n := node("a", surgeMarks(map[string]string{record.AnnotationCordoned: "true"}))
 	n.Spec.Unschedulable = true
-	other, theirs := node("o", map[string]string{rotation.AnnotationSurgeFor: "o"}), placeholderOn("")
+	other, theirs := node("o", map[string]string{record.AnnotationSurgeFor: "o"}), placeholderOn("")
 	other.Labels[karpv1.NodePoolLabelKey], theirs.Name, theirs.UID = "api", "noderotation-surge-o", "o"
 	theirs.Spec.NodeSelector[karpv1.NodePoolLabelKey] = "api"
 	live := apiServer(w.hooks(), webPolicy(), claim("a", 300*time.Hour, pendingMarks(time.Minute, nil)), n, placeholderOn(""), other, theirs)
@@ -199,11 +199,11 @@ func TestPoolMissingFromTheCacheIsNotSwept(t *testing.T) {
 func TestStrayThatCannotBeRemovedDoesNotStopThePool(t *testing.T) {
 	w := &writeLog{fail: denyWrite("patch", "node-y")}
 	stray := func(of string) client.Object {
-		n := node(of, map[string]string{rotation.AnnotationCordoned: "true"})
+		n := node(of, map[string]string{record.AnnotationCordoned: "true"})
 		n.Spec.Unschedulable = true
 		return n
 	}
-	live := apiServer(w.hooks(), webPolicy(), pool(anchorOn(map[string]string{rotation.AnnotationActiveState: "draining"})),
+	live := apiServer(w.hooks(), webPolicy(), pool(anchorOn(map[string]string{record.AnnotationActiveState: "draining"})),
 		claim("b", time.Hour, nil), node("b", surgeMarks(nil)), claim("y", time.Hour, nil), stray("y"), claim("z", time.Hour, nil), stray("z"))
 	r := newReconciler(live, live, &eventLog{})
 	for range 3 {

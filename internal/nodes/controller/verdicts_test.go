@@ -14,7 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
-	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 )
 
 // Each pass reads a bounded number of nodes, and the next one goes on from there, although Karpenter changes their NodeClaims (N-251).
@@ -29,7 +29,7 @@ func TestSearchGoesOnInTheNextPass(t *testing.T) {
 		if on := nodeAsked(opts); on != "" && on != "node-free" {
 			reads.Add(1)
 			protected := pod("on-"+on, on, "1")
-			protected.Annotations = map[string]string{rotation.AnnotationDoNotDisrupt: "true"}
+			protected.Annotations = map[string]string{record.AnnotationDoNotDisrupt: "true"}
 			into.(*corev1.PodList).Items = []corev1.Pod{*protected}
 			return nil
 		}
@@ -52,7 +52,7 @@ func TestSearchGoesOnInTheNextPass(t *testing.T) {
 		if err := live.Get(t.Context(), client.ObjectKey{Name: "web"}, &p); err != nil {
 			t.Fatal(err)
 		}
-		return p.Annotations[rotation.AnnotationActive]
+		return p.Annotations[record.AnnotationActive]
 	}
 	if anchor := pass(); anchor != "" || reads.Load() > 300 {
 		t.Errorf("the first pass reads %d nodes, and replaces %q", reads.Load(), anchor)

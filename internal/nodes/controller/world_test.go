@@ -31,7 +31,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
-	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 )
 
 // now is a Wednesday. The window of the test policy is always open.
@@ -243,7 +243,7 @@ func placeholderOn(on string) *corev1.Pod {
 	p := pod(placeholder.Name("a"), on, "1")
 	p.Namespace = "node-rotation-system"
 	p.Labels = map[string]string{pods.LabelPlaceholder: "true"}
-	p.Annotations = map[string]string{rotation.AnnotationSurgeFor: "a"}
+	p.Annotations = map[string]string{record.AnnotationSurgeFor: "a"}
 	p.Spec.NodeSelector = map[string]string{karpv1.NodePoolLabelKey: "web"}
 	return p
 }
@@ -251,7 +251,7 @@ func placeholderOn(on string) *corev1.Pod {
 func poolWithReadySurge() []client.Object {
 	return []client.Object{
 		webPolicy(), pool(anchorOn(nil)),
-		claim("a", 300*time.Hour, pendingMarks(time.Minute, nil)), node("a", surgeMarks(map[string]string{rotation.AnnotationCordoned: "true"})),
+		claim("a", 300*time.Hour, pendingMarks(time.Minute, nil)), node("a", surgeMarks(map[string]string{record.AnnotationCordoned: "true"})),
 		claim("b", 30*time.Second, nil), node("b", nil), placeholderOn("node-b"),
 	}
 }
@@ -280,21 +280,21 @@ func webPolicy() *v1alpha1.RotationPolicy { return policy("web", map[string]stri
 // pendingMarks returns the annotations of a NodeClaim whose attempt began the given time ago.
 func pendingMarks(ago time.Duration, more map[string]string) map[string]string {
 	a := map[string]string{
-		rotation.AnnotationState: rotation.StatePending, rotation.AnnotationStartedAt: now.Add(-ago).Format(time.RFC3339),
+		record.AnnotationState: record.StatePending, record.AnnotationStartedAt: now.Add(-ago).Format(time.RFC3339),
 	}
 	maps.Copy(a, more)
 	return a
 }
 
 func anchorOn(more map[string]string) map[string]string {
-	a := map[string]string{rotation.AnnotationActive: "a"}
+	a := map[string]string{record.AnnotationActive: "a"}
 	maps.Copy(a, more)
 	return a
 }
 
 func surgeMarks(more map[string]string) map[string]string {
 	a := map[string]string{
-		rotation.AnnotationSurgeFor: "a", rotation.AnnotationDoNotDisrupt: "true", rotation.AnnotationDoNotDisruptOwned: "true",
+		record.AnnotationSurgeFor: "a", record.AnnotationDoNotDisrupt: "true", record.AnnotationDoNotDisruptOwned: "true",
 	}
 	maps.Copy(a, more)
 	return a

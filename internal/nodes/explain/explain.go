@@ -12,6 +12,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/terms"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
@@ -141,7 +142,7 @@ func reasonsForClaim(s *rotation.Snapshot, p *rotation.Policy, c *rotation.NodeC
 		r := rotation.Reason{Code: reason.OtherInRotation, Message: fmt.Sprintf("NodePool %s replaces one node at a time, and NodeClaim %s is being replaced now", s.NodePool.Name, ahead[0].Claim)}
 		limit := s.GroupLimit(p, now)
 		if most := limit.Nodes; most > 1 {
-			r.Message = fmt.Sprintf("NodePool %s replaces at most %d nodes at a time, and these NodeClaims are being replaced now: %s", s.NodePool.Name, most, strings.Join(rotation.ActiveClaims(s.NodePool.Annotations), ", "))
+			r.Message = fmt.Sprintf("NodePool %s replaces at most %d nodes at a time, and these NodeClaims are being replaced now: %s", s.NodePool.Name, most, strings.Join(record.ActiveClaims(s.NodePool.Annotations), ", "))
 		}
 		r.Message += limit.Cause()
 		reasons = append(reasons, r)
@@ -252,7 +253,7 @@ func standingReason(s *rotation.Snapshot, p *rotation.Policy, c *rotation.NodeCl
 			r.Message = "its Node has not registered"
 		}
 	case reason.OptedOut:
-		r.Message = fmt.Sprintf("Node %s carries %s=true, which somebody has put there", c.NodeName, rotation.AnnotationDoNotDisrupt)
+		r.Message = fmt.Sprintf("Node %s carries %s=true, which somebody has put there", c.NodeName, record.AnnotationDoNotDisrupt)
 	case reason.Deleting:
 		r.Message = "it is being deleted since " + times.FormatTime(c.Deleting) + deletionBlockers(s, p, c, now)
 	case reason.InFlight:

@@ -13,6 +13,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
@@ -44,10 +45,10 @@ func TestExplainReasons(t *testing.T) {
 		{"the pool has an eligible node", "", open, "eligible", "the controller begins within a minute", ""},
 		{"another node goes first", "young", func(w *World) { open(w); w.ClaimNamed("young").Created = w.Now.Add(-7 * Day) }, "notFirst", "NodeClaim old goes first, with the deadline 2026-06-14T12:00:00Z", ""},
 		{"another node will go first in the next window", "young", func(w *World) { w.ClaimNamed("young").Created = w.Now.Add(-7 * Day) }, "outOfWindow notFirst", "the next window opens", "2026-06-13T02:00:00Z"},
-		{"an unreadable freeze", "old", func(w *World) { open(w); w.AnnotatePool(AnnotationFreeze, "tomorrow") }, "frozen", `"tomorrow", which is not an RFC 3339 time`, ""},
-		{"a freeze in a closed window", "", func(w *World) { w.AnnotatePool(AnnotationFreeze, "2026-06-20T00:00:00Z") }, "outOfWindow frozen", "the next window", "2026-06-13T02:00:00Z"},
-		{"a cooldown", "old", func(w *World) { open(w); w.AnnotatePool(AnnotationLastRotation, ago(time.Minute)) }, "cooldownAfterSuccess", "10m0s after 2026-06-13T01:59:00Z", "2026-06-13T02:09:00Z"},
-		{"a pause after a failure", "", func(w *World) { open(w); w.AnnotatePool(AnnotationLastFailure, ago(time.Minute)) }, "failurePause", "10m0s after 2026-06-13T01:59:00Z", "2026-06-13T02:09:00Z"},
+		{"an unreadable freeze", "old", func(w *World) { open(w); w.AnnotatePool(record.AnnotationFreeze, "tomorrow") }, "frozen", `"tomorrow", which is not an RFC 3339 time`, ""},
+		{"a freeze in a closed window", "", func(w *World) { w.AnnotatePool(record.AnnotationFreeze, "2026-06-20T00:00:00Z") }, "outOfWindow frozen", "the next window", "2026-06-13T02:00:00Z"},
+		{"a cooldown", "old", func(w *World) { open(w); w.AnnotatePool(record.AnnotationLastRotation, ago(time.Minute)) }, "cooldownAfterSuccess", "10m0s after 2026-06-13T01:59:00Z", "2026-06-13T02:09:00Z"},
+		{"a pause after a failure", "", func(w *World) { open(w); w.AnnotatePool(record.AnnotationLastFailure, ago(time.Minute)) }, "failurePause", "10m0s after 2026-06-13T01:59:00Z", "2026-06-13T02:09:00Z"},
 		{"another node is being deleted", "old", func(w *World) { open(w); w.ClaimNamed("young").Deleting = w.Now }, "disruptionInProgress", "NodeClaim young is being deleted since 2026-06-13T02:00:00Z", ""},
 		{"Karpenter is about to delete another", "", func(w *World) {
 			open(w)
@@ -70,7 +71,7 @@ func TestExplainReasons(t *testing.T) {
 		}, "eligible", "", ""},
 		{"an operator protects it", "old", func(w *World) {
 			open(w)
-			w.ChangeNode("node-old", func(n *Node) { n.Annotations = map[string]string{AnnotationDoNotDisrupt: "true"} })
+			w.ChangeNode("node-old", func(n *Node) { n.Annotations = map[string]string{record.AnnotationDoNotDisrupt: "true"} })
 		}, "optedOut", "Node node-old carries karpenter.sh/do-not-disrupt=true", ""},
 		{"a static pool, asked about a node", "young", func(w *World) { w.NodePool.Static = true }, "static notDue outOfWindow", "spec.replicas is set", ""},
 		{"a static pool", "", func(w *World) { open(w); w.NodePool.Static = true }, "static", "spec.replicas is set", ""},
@@ -81,11 +82,11 @@ func TestExplainReasons(t *testing.T) {
 		{"two policies conflict", "", func(w *World) { w.Governance = Governance{Conflict: []string{"a", "b"}} }, "policyConflict", "RotationPolicies [a b]", ""},
 		{"not Ready", "old", func(w *World) { open(w); w.ClaimNamed("old").Ready = false }, "notReady", "left to Karpenter's repair", ""},
 		{"not registered", "old", func(w *World) { open(w); w.ClaimNamed("old").NodeName = "" }, "notReady", "its Node has not registered", ""},
-		{"in backoff", "old", claimOf(AnnotationState, StateFailed, AnnotationFailedAt, ago(time.Minute), AnnotationRetryCount, "2"), "inBackoff",
+		{"in backoff", "old", claimOf(record.AnnotationState, record.StateFailed, record.AnnotationFailedAt, ago(time.Minute), record.AnnotationRetryCount, "2"), "inBackoff",
 			"attempt 2 failed at 2026-06-13T01:59:00Z, and the next one may start at 2026-06-13T02:59:00Z", "2026-06-13T02:59:00Z"},
-		{"expired", "old", claimOf(AnnotationState, StateExpired), "expired", "Karpenter's expiry took it", ""},
-		{"unreadable", "old", claimOf(AnnotationState, "paused"), "unreadable", `is "paused"`, ""},
-		{"pending without an anchor", "old", claimOf(AnnotationState, StatePending), "inFlight", "without a rotation that owns it", ""},
+		{"expired", "old", claimOf(record.AnnotationState, record.StateExpired), "expired", "Karpenter's expiry took it", ""},
+		{"unreadable", "old", claimOf(record.AnnotationState, "paused"), "unreadable", `is "paused"`, ""},
+		{"pending without an anchor", "old", claimOf(record.AnnotationState, record.StatePending), "inFlight", "without a rotation that owns it", ""},
 		{"being deleted", "old", func(w *World) { open(w); w.ClaimNamed("old").Deleting = w.Now }, "deleting disruptionInProgress", "it is being deleted since 2026-06-13T02:00:00Z", ""},
 		{"no candidate", "", func(w *World) { open(w); w.ClaimNamed("old").Ready = false }, "noCandidate", "notDue=1 notReady=1", "2026-06-15T10:43:00Z"},
 	} {
@@ -130,9 +131,9 @@ due past: 2026-06-15T10:43:00Z ()`)
 	w.Now = ParseTime(t, "2026-06-13T02:00:00Z")
 	w.NodePool.Limits, w.NodePool.InUse = ResourceList("nodes", "2"), ResourceList("nodes", "2")
 	expect("", "resource: nodes ()\nwanted for old: 1 ()\nremaining: 0 (limit 2 - in use 2)")
-	w.AnnotatePool(AnnotationLastRotation, times.FormatTime(w.Now))
+	w.AnnotatePool(record.AnnotationLastRotation, times.FormatTime(w.Now))
 	expect("", "last-rotation-at: 2026-06-13T02:00:00Z ()\ncooldownAfter: 10m0s ()")
-	w.AnnotatePool(AnnotationFreeze, "2026-06-14T00:00:00Z")
+	w.AnnotatePool(record.AnnotationFreeze, "2026-06-14T00:00:00Z")
 	expect("", "freeze: 2026-06-14T00:00:00Z ()")
 }
 
@@ -150,8 +151,8 @@ func TestExplainOutlook(t *testing.T) {
 		{"one window is left", "old", func(*World) {}, "old", 1, "2026-06-13T02:00:00Z", ""},
 		{"the next rotation of the pool", "", func(*World) {}, "old", 1, "2026-06-13T02:00:00Z", ""},
 		{"two windows are left when it is due", "young", func(*World) {}, "young", 2, "2026-06-17T02:00:00Z", ""},
-		{"frozen during the last window", "old", func(w *World) { w.AnnotatePool(AnnotationFreeze, "2026-06-13T06:00:00Z") }, "old", 0, "", "frozen"},
-		{"an unreadable freeze", "old", func(w *World) { w.AnnotatePool(AnnotationFreeze, "tomorrow") }, "old", 1, "", "frozen"},
+		{"frozen during the last window", "old", func(w *World) { w.AnnotatePool(record.AnnotationFreeze, "2026-06-13T06:00:00Z") }, "old", 0, "", "frozen"},
+		{"an unreadable freeze", "old", func(w *World) { w.AnnotatePool(record.AnnotationFreeze, "tomorrow") }, "old", 1, "", "frozen"},
 		{"always open", "old", func(w *World) { w.Governance.Policy = PolicyOn(t, "daily 00:00-24:00 UTC") }, "old", 2, "2026-06-14T10:41:00Z", ""},
 		{"in the last window, but too late for a whole rotation", "old", func(w *World) { w.ClaimNamed("old").Created = w.Now.Add(3*Day - 9*time.Hour - 14*Day) }, "old", 0, "2026-06-13T02:00:00Z", ""},
 	} {
@@ -245,7 +246,7 @@ func TestExplainSurge(t *testing.T) {
 	if x := answer("blue-c", Evidence{}); x.Code != "notDue" || len(x.Also) == 0 || x.Also[0].Code != "otherInRotation" {
 		t.Errorf("the surge itself: %+v", x.Reason)
 	}
-	EditAnnotations(&w.NodePool.Annotations, AnnotationsOf(AnnotationFreeze, "2026-06-10T03:00:00Z"), nil)
+	EditAnnotations(&w.NodePool.Annotations, AnnotationsOf(record.AnnotationFreeze, "2026-06-10T03:00:00Z"), nil)
 	if x := answer("blue-a", Evidence{}); x.Code != "frozen" || !strings.Contains(x.Message, "given up at 2026-06-10T02:15:00Z") {
 		t.Errorf("frozen: %+v", x.Reason)
 	}
@@ -327,8 +328,8 @@ func TestSummarize(t *testing.T) {
 	if o.WindowOpen || times.FormatTime(o.Window.Start) != "2026-06-13T02:00:00Z" || o.Last != nil || times.FormatTime(o.Wake) != "2026-06-13T02:00:00Z" || o.Census[reason.Eligible] != 1 {
 		t.Errorf("%+v", o)
 	}
-	w.AnnotatePool(AnnotationLastRotation, "2026-06-06T03:00:00Z")
-	w.AnnotatePool(AnnotationLastFailure, "2026-06-10T03:00:00Z")
+	w.AnnotatePool(record.AnnotationLastRotation, "2026-06-06T03:00:00Z")
+	w.AnnotatePool(record.AnnotationLastFailure, "2026-06-10T03:00:00Z")
 	if l := Summarize(w.CopySnapshot(), Evidence{}, w.Now).Last; l == nil || l.Outcome != Failure || times.FormatTime(l.At) != "2026-06-10T03:00:00Z" {
 		t.Errorf("last %+v", l)
 	}

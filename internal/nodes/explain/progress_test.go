@@ -8,6 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/terms"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
@@ -17,22 +18,22 @@ import (
 func TestProgress(t *testing.T) {
 	at := time.Date(2026, 6, 10, 2, 0, 0, 0, time.UTC)
 	now := at.Add(time.Hour)
-	started := map[string]string{AnnotationState: StatePending, AnnotationStartedAt: times.FormatTime(at), AnnotationSurgeClaim: "b"}
-	unreadable := map[string]string{AnnotationState: StatePending, AnnotationStartedAt: "noon"}
-	anchor := map[string]string{AnnotationActive: "a"}
-	draining := map[string]string{AnnotationActive: "a", AnnotationActiveState: StateDraining, AnnotationDrainingAt: times.FormatTime(at)}
-	fallback := map[string]string{AnnotationActive: "a", AnnotationActiveState: StateDraining, AnnotationDrainingAt: times.FormatTime(at), AnnotationMode: ModeFallback}
+	started := map[string]string{record.AnnotationState: record.StatePending, record.AnnotationStartedAt: times.FormatTime(at), record.AnnotationSurgeClaim: "b"}
+	unreadable := map[string]string{record.AnnotationState: record.StatePending, record.AnnotationStartedAt: "noon"}
+	anchor := map[string]string{record.AnnotationActive: "a"}
+	draining := map[string]string{record.AnnotationActive: "a", record.AnnotationActiveState: record.StateDraining, record.AnnotationDrainingAt: times.FormatTime(at)}
+	fallback := map[string]string{record.AnnotationActive: "a", record.AnnotationActiveState: record.StateDraining, record.AnnotationDrainingAt: times.FormatTime(at), record.AnnotationMode: record.ModeFallback}
 	for name, c := range map[string]struct {
 		pool, claim map[string]string
 		reason      Code
 		want        *Progress
 	}{
-		"surge":             {anchor, started, reason.AwaitingSurge, &Progress{NodeClaim: "a", Surge: "b", Mode: ModeSurge, Phase: PhaseSurge, Since: at, Until: at.Add(time.Minute)}},
-		"frozen":            {anchor, started, reason.Frozen, &Progress{NodeClaim: "a", Surge: "b", Mode: ModeSurge, Phase: PhaseSurge, Since: at, Until: at.Add(time.Minute)}},
-		"unreadable start":  {anchor, unreadable, reason.AwaitingSurge, &Progress{NodeClaim: "a", Mode: ModeSurge, Phase: PhaseSurge, Since: now, Until: now.Add(time.Minute)}},
-		"drain":             {draining, started, reason.AwaitingDrain, &Progress{NodeClaim: "a", Surge: "b", Mode: ModeSurge, Phase: PhaseDrain, Since: at}},
-		"drain by fallback": {fallback, nil, reason.AwaitingDrain, &Progress{NodeClaim: "a", Mode: ModeFallback, Phase: PhaseDrain, Since: at}},
-		"rollback":          {anchor, started, "", &Progress{NodeClaim: "a", Surge: "b", Mode: ModeSurge, Phase: PhaseFinish}},
+		"surge":             {anchor, started, reason.AwaitingSurge, &Progress{NodeClaim: "a", Surge: "b", Mode: record.ModeSurge, Phase: PhaseSurge, Since: at, Until: at.Add(time.Minute)}},
+		"frozen":            {anchor, started, reason.Frozen, &Progress{NodeClaim: "a", Surge: "b", Mode: record.ModeSurge, Phase: PhaseSurge, Since: at, Until: at.Add(time.Minute)}},
+		"unreadable start":  {anchor, unreadable, reason.AwaitingSurge, &Progress{NodeClaim: "a", Mode: record.ModeSurge, Phase: PhaseSurge, Since: now, Until: now.Add(time.Minute)}},
+		"drain":             {draining, started, reason.AwaitingDrain, &Progress{NodeClaim: "a", Surge: "b", Mode: record.ModeSurge, Phase: PhaseDrain, Since: at}},
+		"drain by fallback": {fallback, nil, reason.AwaitingDrain, &Progress{NodeClaim: "a", Mode: record.ModeFallback, Phase: PhaseDrain, Since: at}},
+		"rollback":          {anchor, started, "", &Progress{NodeClaim: "a", Surge: "b", Mode: record.ModeSurge, Phase: PhaseFinish}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := Snapshot{Reads: NothingElse(), NodePool: NodePool{Annotations: c.pool}, NodeClaims: []NodeClaim{{Object: Object{Name: "a"}, Annotations: c.claim}}}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/terms"
 )
@@ -34,7 +35,7 @@ func Arithmetic(p *rotation.Policy, pool rotation.NodePool) []rotation.NamedValu
 		return sums
 	}
 	c := p.ThroughputFor(pool)
-	counted, usual := "", p.UsualDurations(rotation.MeasuredDurations(pool.Annotations), pool.GracePeriod)
+	counted, usual := "", p.UsualDurations(record.MeasuredDurations(pool.Annotations), pool.GracePeriod)
 	if pool.GracePeriod == nil {
 		counted = ", as it is not set,"
 	}
@@ -42,7 +43,7 @@ func Arithmetic(p *rotation.Policy, pool rotation.NodePool) []rotation.NamedValu
 	if p.PullEstimate > 0 {
 		surgeFrom += " with prePull"
 	}
-	if rotation.HasMeasuredDurations(pool.Annotations) {
+	if record.HasMeasuredDurations(pool.Annotations) {
 		if p.ProvisioningEstimate == nil {
 			surgeFrom = "median of the last surges"
 		}

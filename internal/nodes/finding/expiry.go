@@ -7,6 +7,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	"github.com/tasuki-io/tasuki/internal/window"
@@ -35,9 +36,9 @@ func WhyExpired(s *rotation.Snapshot, c *rotation.NodeClaim, seen ReasonInWindow
 	due, rotates := p.DueAfter(c.Life())
 	windows := p.Windows.Between(times.LaterOf(due, c.Created), deadline)
 	switch state := c.RotationState(); {
-	case state == rotation.StatePending || state == rotation.StateExpired:
+	case state == record.StatePending || state == record.StateExpired:
 		return because(reason.InFlight, "its rotation had begun, but not its drain")
-	case state == rotation.StateFailed && !isHeldSince(s, c.FailedAt().At, windows, deadline):
+	case state == record.StateFailed && !isHeldSince(s, c.FailedAt().At, windows, deadline):
 		return because(reason.Backoff, "attempt %d failed at %s: %s", c.RetryCount(), c.FailedAt().Value, cmp.Or(c.LastError(), "the Event RotationFailed has the cause"))
 	case !rotates || due.After(deadline):
 		return because(reason.HardCap, "EKS Auto Mode has ended it before it was due")
@@ -58,7 +59,7 @@ func WhyExpired(s *rotation.Snapshot, c *rotation.NodeClaim, seen ReasonInWindow
 		case reason.NotReady:
 			return because(standing, "it was not Ready")
 		case reason.OptedOut:
-			return because(standing, "its Node had %s=true", rotation.AnnotationDoNotDisrupt)
+			return because(standing, "its Node had %s=true", record.AnnotationDoNotDisrupt)
 		}
 	}
 	if blockers := pods.Lasting(s.BlockersOf(p, c, deadline)); len(blockers) > 0 {

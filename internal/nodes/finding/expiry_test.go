@@ -7,6 +7,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/test/poolmodel"
 )
@@ -33,14 +34,14 @@ func TestWhyExpired(t *testing.T) {
 			w.Governance = rotation.Governance{Conflict: []string{"a", "b"}}
 		},
 		"frozen: frozen until 2099": func(w *world, _ *finding.ReasonInWindow) {
-			w.NodePool.Annotations = map[string]string{rotation.AnnotationFreeze: "2099-01-01T00:00:00Z"}
+			w.NodePool.Annotations = map[string]string{record.AnnotationFreeze: "2099-01-01T00:00:00Z"}
 		},
 		"drainBlocked: Pod default/web-0": func(w *world, _ *finding.ReasonInWindow) {
-			w.Pods["node-0"][0].Annotations = map[string]string{rotation.AnnotationDoNotDisrupt: "true"}
+			w.Pods["node-0"][0].Annotations = map[string]string{record.AnnotationDoNotDisrupt: "true"}
 		},
 		"inBackoff: attempt 3 failed at 2026-06-13T05:00:00Z: no capacity": func(w *world, _ *finding.ReasonInWindow) {
 			w.NodeClaims[0].Annotations = map[string]string{
-				rotation.AnnotationState: rotation.StateFailed, rotation.AnnotationRetryCount: "3", rotation.AnnotationFailedAt: "2026-06-13T05:00:00Z", rotation.AnnotationLastError: "no capacity",
+				record.AnnotationState: record.StateFailed, record.AnnotationRetryCount: "3", record.AnnotationFailedAt: "2026-06-13T05:00:00Z", record.AnnotationLastError: "no capacity",
 			}
 		},
 	} {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -50,7 +51,7 @@ func Examine(s rotation.Snapshot, now time.Time) []rotation.Reason {
 		return []rotation.Reason{{Code: "PolicyInvalid", Severity: rotation.Fatal, Message: p.Invalid, Remedy: "correct the field that the message names"}}
 	}
 	fs := slices.Concat(rotation.StuckFindings(s.StuckNodes(now)), s.UncheckedFindings(), p.PaceFindings())
-	if why := s.WhyLastWorkloadsAreDown(now); why != "" && len(rotation.ActiveClaims(s.NodePool.Annotations)) == 0 {
+	if why := s.WhyLastWorkloadsAreDown(now); why != "" && len(record.ActiveClaims(s.NodePool.Annotations)) == 0 {
 		fs = append(fs, warning(reason.WorkloadDownAgain, "until then, each node waits for its last window, and one that never expires stays", "%s", why))
 	}
 	if s.NodePool.Static && !p.Surgeless {
@@ -61,13 +62,13 @@ func Examine(s rotation.Snapshot, now time.Time) []rotation.Reason {
 	}
 	fs = append(fs, OfPolicy(p, s.NodePool, s.NodePool.ClaimsWithoutSurge(s.NodeClaims, now))...)
 	fatal := slices.ContainsFunc(fs, func(f rotation.Reason) bool { return f.Severity == rotation.Fatal })
-	if c := s.EarliestDeadline(); c != nil && len(rotation.ActiveClaims(s.NodePool.Annotations)) == 0 && !p.Surgeless {
+	if c := s.EarliestDeadline(); c != nil && len(record.ActiveClaims(s.NodePool.Annotations)) == 0 && !p.Surgeless {
 		if f, short := s.HeadroomFinding(p, c); short {
 			f.Remedy = headroomRemedy
 			fs = append(fs, f)
 		}
 	}
-	for _, stamp := range []rotation.Stamp{s.NodePool.LastRotation(), s.NodePool.LastFailure()} {
+	for _, stamp := range []record.Stamp{s.NodePool.LastRotation(), s.NodePool.LastFailure()} {
 		if _, err := stamp.Past(now); err != nil {
 			fs = append(fs, rotation.AnnotationFinding("AnnotationInvalid", rotation.Warn, err))
 		}

@@ -13,6 +13,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/finding"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
@@ -374,8 +375,8 @@ func TestThroughputIgnoresSurge(t *testing.T) {
 		}
 		return codes
 	}
-	w.NodePool.Annotations = map[string]string{AnnotationActive: "blue-0"}
-	w.ClaimNamed("blue-0").Annotations = map[string]string{AnnotationState: StatePending, AnnotationStartedAt: times.FormatTime(w.Now)}
+	w.NodePool.Annotations = map[string]string{record.AnnotationActive: "blue-0"}
+	w.ClaimNamed("blue-0").Annotations = map[string]string{record.AnnotationState: record.StatePending, record.AnnotationStartedAt: times.FormatTime(w.Now)}
 	surge := NodeClaim{Object: Object{Name: "blue-s"}, Created: w.Now.Add(time.Minute), ExpireAfter: w.NodePool.ExpireAfter, GracePeriod: new(time.Hour)}
 	w.Now = w.Now.Add(2 * time.Minute)
 	w.AddClaim(surge)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
@@ -29,7 +30,7 @@ func TestSlowLaunchesInAPacedGroup(t *testing.T) {
 		"one slow launch":         {minutes: []time.Duration{14, 2}},
 		"younger conditions":      {minutes: []time.Duration{5000, 7000, 2}},
 		"slow hooks": {minutes: []time.Duration{2, 2}, edit: func(_ *Policy, n *NodePool) {
-			n.Annotations = map[string]string{AnnotationDurations: "9m0s/1m0s"}
+			n.Annotations = map[string]string{record.AnnotationDurations: "9m0s/1m0s"}
 		}},
 		"the remedy":           {edit: func(p *Policy, _ *NodePool) { p.ReadyTimeout = 19 * time.Minute }, minutes: slow},
 		"one node at a time":   {edit: func(p *Policy, _ *NodePool) { p.MaxUnavailable = 1 }, minutes: slow},

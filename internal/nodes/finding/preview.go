@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
@@ -32,7 +33,7 @@ func Preview(s rotation.Snapshot, now time.Time) []rotation.Reason {
 	add(sharedWorkloadFinding(&s, p))
 	if pool.OptsOut {
 		add(warning(reason.TemplateOptsOut, "remove the annotation from the template ("+DriftWarning+") and from the Nodes; a disruption budget with reasons stops only Karpenter",
-			"spec.template of the NodePool gives %s=true to every new node, so tasuki replaces none of them", rotation.AnnotationDoNotDisrupt))
+			"spec.template of the NodePool gives %s=true to every new node, so tasuki replaces none of them", record.AnnotationDoNotDisrupt))
 	}
 	if pool.AutoMode && pool.ExpireAfter == nil && (p.AgeThreshold == 0 || times.AddDurations(p.AgeThreshold, p.Measure.Period) > rotation.MaxNodeAge) {
 		add(warning(reason.HardCapExceeded, fmt.Sprintf("keep expireAfter + terminationGracePeriod at %s or less (%s)", rotation.MaxNodeAge, DriftWarning),
@@ -75,7 +76,7 @@ func CoveredWindowsFinding(p *rotation.Policy, pool rotation.NodePool, now time.
 func fullPoolFinding(s *rotation.Snapshot, p *rotation.Policy) rotation.Reason {
 	pool := s.NodePool
 	rotates := pool.ExpireAfter != nil || p.AgeThreshold > 0 || p.ReplaceDrifted
-	if c := s.EarliestDeadline(); !rotates || p.Surgeless || pool.Static || len(rotation.ActiveClaims(pool.Annotations)) > 0 || c != nil && len(s.PodsOn(c.NodeName)) > 0 {
+	if c := s.EarliestDeadline(); !rotates || p.Surgeless || pool.Static || len(record.ActiveClaims(pool.Annotations)) > 0 || c != nil && len(s.PodsOn(c.NodeName)) > 0 {
 		return rotation.Reason{}
 	}
 	for _, name := range slices.Sorted(maps.Keys(pool.Limits)) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -17,7 +18,7 @@ const failuresToDoubt = 2
 // will (N-261).
 func RiskOf(c *rotation.NodeClaim, now time.Time) rotation.Reason {
 	switch {
-	case !c.Deleting.IsZero() || c.RotationState() == rotation.StateDraining:
+	case !c.Deleting.IsZero() || c.RotationState() == record.StateDraining:
 	case c.RetryCount() >= failuresToDoubt && c.RetryCountError() == nil:
 		return rotation.Reason{Code: reason.AttemptsKeepFailing, Message: fmt.Sprintf("%d attempts have failed: %s", c.RetryCount(), cmp.Or(c.LastError(), "tasuki history has the causes"))}
 	case !c.Ready && now.Sub(c.Created) >= pods.RecoveryTime:
@@ -47,7 +48,7 @@ func WhyStopped(s *rotation.Snapshot, now, until time.Time) rotation.Reason {
 			return r
 		}
 	}
-	if why := s.WhyLastWorkloadsAreDown(now); why != "" && len(rotation.ActiveClaims(s.NodePool.Annotations)) == 0 {
+	if why := s.WhyLastWorkloadsAreDown(now); why != "" && len(record.ActiveClaims(s.NodePool.Annotations)) == 0 {
 		return rotation.Reason{Code: reason.WorkloadAtRisk, Message: why}
 	}
 	return rotation.Reason{}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/terms"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
@@ -14,7 +15,7 @@ import (
 
 func remedyForThroughput(p *rotation.Policy, pool rotation.NodePool) string {
 	remedy := "widen the windows or add some"
-	if p.UsualGroupLimit(pool, pool.NodesInUse()).Nodes < rotation.MostRotations && !p.Surgeless {
+	if p.UsualGroupLimit(pool, pool.NodesInUse()).Nodes < record.MostRotations && !p.Surgeless {
 		remedy = "raise " + limitsToRaise(p, pool) + ", " + remedy
 	}
 	if p.CooldownAfter > 0 {

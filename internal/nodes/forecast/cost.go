@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/finding"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
@@ -125,7 +126,7 @@ func SuggestBudget(s rotation.Snapshot, from, to time.Time) (atATime, lost int) 
 
 // BudgetsLimitGroups reports whether a disruption budget of the NodePool allows fewer nodes than the largest group has.
 func BudgetsLimitGroups(s *rotation.Snapshot) bool {
-	return slices.ContainsFunc(s.NodePool.NodeBudgets, func(b rotation.NodeBudget) bool { return b.Allows(len(s.NodeClaims)) < rotation.MostRotations })
+	return slices.ContainsFunc(s.NodePool.NodeBudgets, func(b rotation.NodeBudget) bool { return b.Allows(len(s.NodeClaims)) < record.MostRotations })
 }
 
 func suggestGroupAbove(now int, s rotation.Snapshot, from, to time.Time) (atATime, lost int) {
@@ -147,19 +148,19 @@ func suggestGroupAbove(now int, s rotation.Snapshot, from, to time.Time) (atATim
 		return n
 	}
 	before := losses(now)
-	if before == 0 || now == rotation.MostRotations {
+	if before == 0 || now == record.MostRotations {
 		return 0, before
 	}
 	if losses(now+1) == 0 { // the forecast of a large group takes much longer
 		return now + 1, 0
 	}
-	if lost = losses(rotation.MostRotations); lost >= before {
+	if lost = losses(record.MostRotations); lost >= before {
 		return 0, lost
 	}
-	if lost > 0 && losses(rotation.MostRotations-1) > lost { // usual in a pool that is far too large
-		return rotation.MostRotations, lost
+	if lost > 0 && losses(record.MostRotations-1) > lost { // usual in a pool that is far too large
+		return record.MostRotations, lost
 	}
-	return now + 1 + sort.Search(rotation.MostRotations-now-1, func(i int) bool { return losses(now+1+i) <= lost }), lost
+	return now + 1 + sort.Search(record.MostRotations-now-1, func(i int) bool { return losses(now+1+i) <= lost }), lost
 }
 
 // Rows returns the cost for tables. There are none if c is nil.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/terms"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
@@ -360,7 +361,7 @@ func newForecast(s rotation.Snapshot, shared *replicas, from, to time.Time) *for
 		s.NodePool.NodeBudgets[i] = rotation.NodeBudget{BudgetPeriod: b.BudgetPeriod, Nodes: b.Allows(size)}
 	}
 	f := &forecast{
-		pool: s, policy: &policy, replicas: shared, begin: from, end: to, wake: from, surges: map[string]*simulatedClaim{}, measured: rotation.MeasuredDurations(s.NodePool.Annotations),
+		pool: s, policy: &policy, replicas: shared, begin: from, end: to, wake: from, surges: map[string]*simulatedClaim{}, measured: record.MeasuredDurations(s.NodePool.Annotations),
 		claims: make(map[string]*simulatedClaim, len(s.NodeClaims)), nodes: maps.Clone(s.Nodes), viewNodes: map[string]rotation.Node{},
 	}
 	f.pool.NodePool.Annotations = maps.Clone(s.NodePool.Annotations)
@@ -390,7 +391,7 @@ func newForecast(s rotation.Snapshot, shared *replicas, from, to time.Time) *for
 }
 
 // active returns the names of the NodeClaims that are being replaced.
-func (f *forecast) active() []string { return rotation.ActiveClaims(f.pool.NodePool.Annotations) }
+func (f *forecast) active() []string { return record.ActiveClaims(f.pool.NodePool.Annotations) }
 
 func (f *forecast) addClaim(c *simulatedClaim, now time.Time) {
 	f.claims[c.Name] = c
@@ -438,7 +439,7 @@ func (f *forecast) resumeRotation(r *rotation.Underway, now time.Time) {
 		}
 		f.launchSurge(c, surge, p.Created, now)
 	}
-	if !c.Deleting.IsZero() && c.RotationState() == rotation.StateDraining {
+	if !c.Deleting.IsZero() && c.RotationState() == record.StateDraining {
 		f.recordRotation(c)
 	}
 }
@@ -446,7 +447,7 @@ func (f *forecast) resumeRotation(r *rotation.Underway, now time.Time) {
 // recordRotation notes that the rotation under way replaces this NodeClaim.
 func (f *forecast) recordRotation(c *simulatedClaim) {
 	o, _ := f.policy.Windows.At(c.started)
-	mode := rotation.ModeSurge
+	mode := record.ModeSurge
 	for _, r := range f.pool.Rotations() {
 		if r.Claim == c.Name {
 			mode = r.Mode
@@ -747,7 +748,7 @@ func (f *forecast) makeNodeReady(c *simulatedClaim) {
 		c.NodeName, c.nodes = c.Name, []string{c.Name}
 		n := readyNode(c.Name, c.Name)
 		if f.pool.NodePool.OptsOut {
-			n.Annotations = map[string]string{rotation.AnnotationDoNotDisrupt: "true"}
+			n.Annotations = map[string]string{record.AnnotationDoNotDisrupt: "true"}
 		}
 		f.nodes[c.Name] = n
 	}
@@ -784,7 +785,7 @@ func (f *forecast) applyStep(st rotation.Step, now time.Time) {
 	case st.Act == rotation.ActDeleteNodeClaim:
 		f.recordRotation(c)
 		f.deleteClaim(c, now)
-		if f.found[len(f.found)-1].Mode != rotation.ModeSurge { // Karpenter launches a node for the pods when they are evicted
+		if f.found[len(f.found)-1].Mode != record.ModeSurge { // Karpenter launches a node for the pods when they are evicted
 			c.successor = f.newSuccessor(c, now)
 			f.surges[c.Name] = c.successor
 			f.addClaim(c.successor, now)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/terms"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
@@ -55,11 +56,11 @@ func slowForecast(t *rapid.T, s Snapshot, from, to time.Time) []ExpectedRotation
 	for i := range r.NodeClaims {
 		c := &r.NodeClaims[i]
 		disrupted := r.Nodes[c.NodeName].DisruptionTaint() != ""
-		if !c.Deleting.IsZero() || disrupted && c.Name != r.NodePool.Annotations[AnnotationActive] {
+		if !c.Deleting.IsZero() || disrupted && c.Name != r.NodePool.Annotations[record.AnnotationActive] {
 			r.startDrain(c)
 		}
 	}
-	if c := r.ClaimNamed(r.NodePool.Annotations[AnnotationActive]); c != nil {
+	if c := r.ClaimNamed(r.NodePool.Annotations[record.AnnotationActive]); c != nil {
 		if start := c.StartedAt(from); !start.IsZero() {
 			r.started = start
 		}
@@ -118,7 +119,7 @@ func (r *rehearsal) performSteps(t *rapid.T, plan []Step) {
 		switch c := r.ClaimNamed(st.On.Name); st.Act {
 		case ActCreatePlaceholder:
 			c := r.ClaimNamed(st.Create.SurgeFor)
-			r.launchSurge(c, r.ClaimNamed(c.Annotations[AnnotationSurgeClaim]), r.Now)
+			r.launchSurge(c, r.ClaimNamed(c.Annotations[record.AnnotationSurgeClaim]), r.Now)
 		case ActDeleteNodeClaim, ActDeleteSurge:
 			r.startDrain(c)
 		}
@@ -252,7 +253,7 @@ func (r *rehearsal) expireAtDeadline(c *NodeClaim) {
 	if e := r.NodePool.ExpireAfter; e != nil && *e <= 0 {
 		return
 	}
-	if !slices.Contains(ActiveClaims(r.NodePool.Annotations), name) {
+	if !slices.Contains(record.ActiveClaims(r.NodePool.Annotations), name) {
 		r.heirs[name] = r.createSuccessor(name, r.Now)
 		r.finishRegistration(r.heirs[name])
 	}
@@ -274,7 +275,7 @@ func drawFleet(t *rapid.T) (Snapshot, time.Time) {
 	w.NodePool = NodePool{
 		Object: w.NewObject(KindNodePool, "blue"), GracePeriod: rapid.SampledFrom(graces).Draw(t, "grace"), ExpireAfter: rapid.SampledFrom(lives).Draw(t, "life"),
 		Static:      rapid.IntRange(0, 19).Draw(t, "static") == 0,
-		Annotations: DrawStamps(t, w.Now, AnnotationFreeze, AnnotationLastRotation, AnnotationLastFailure, AnnotationWindowOpened),
+		Annotations: DrawStamps(t, w.Now, record.AnnotationFreeze, record.AnnotationLastRotation, record.AnnotationLastFailure, record.AnnotationWindowOpened),
 	}
 	DrawClosedPeriod(t, w)
 	if rapid.IntRange(0, 9).Draw(t, "limited") == 0 {
@@ -292,21 +293,21 @@ func drawFleet(t *rapid.T) (Snapshot, time.Time) {
 		if rapid.IntRange(0, 9).Draw(t, "deleting") == 0 {
 			c.Deleting = w.Now.Add(-time.Duration(rapid.IntRange(0, 30).Draw(t, "since")) * time.Minute)
 		}
-		if s := rapid.SampledFrom([]string{"", "", "", "", StateFailed, StateExpired, StatePending, "paused"}).Draw(t, "state"); s != "" {
-			c.Annotations = DrawStamps(t, w.Now, AnnotationFailedAt)
-			c.Annotations[AnnotationState] = s
-			c.Annotations[AnnotationRetryCount] = rapid.SampledFrom([]string{"1", "3", "many"}).Draw(t, "retries")
+		if s := rapid.SampledFrom([]string{"", "", "", "", record.StateFailed, record.StateExpired, record.StatePending, "paused"}).Draw(t, "state"); s != "" {
+			c.Annotations = DrawStamps(t, w.Now, record.AnnotationFailedAt)
+			c.Annotations[record.AnnotationState] = s
+			c.Annotations[record.AnnotationRetryCount] = rapid.SampledFrom([]string{"1", "3", "many"}).Draw(t, "retries")
 		}
 		w.AddClaim(c)
 		if c.NodeName != "" {
 			w.ChangeNode(c.NodeName, func(n *Node) {
 				switch rapid.IntRange(0, 11).Draw(t, "node") {
 				case 0:
-					n.Annotations = map[string]string{AnnotationDoNotDisrupt: "true"}
+					n.Annotations = map[string]string{record.AnnotationDoNotDisrupt: "true"}
 				case 1:
 					n.Taints = []corev1.Taint{{Key: TaintDisrupted, Effect: corev1.TaintEffectNoSchedule}}
 				case 2:
-					n.Annotations = map[string]string{AnnotationSurgeFor: "gone", AnnotationCordoned: "true"}
+					n.Annotations = map[string]string{record.AnnotationSurgeFor: "gone", record.AnnotationCordoned: "true"}
 					n.Unschedulable = true
 				}
 			})
@@ -441,12 +442,12 @@ func TestForecastDuringAttempt(t *testing.T) {
 	for name, with := range map[string]func(*World){
 		"the surge has not registered": func(*World) {},
 		"it is given up, and the placeholder gone": func(w *World) {
-			w.AnnotateClaim("blue-00000", AnnotationRollbackAt, times.FormatTime(w.Now), AnnotationSurgeClaim, "blue-00000+1")
+			w.AnnotateClaim("blue-00000", record.AnnotationRollbackAt, times.FormatTime(w.Now), record.AnnotationSurgeClaim, "blue-00000+1")
 			w.Placeholders = nil
 		},
 		"it has expired, and the placeholder is still there": func(w *World) {
 			c := w.ClaimNamed("blue-00000")
-			EditAnnotations(&c.Annotations, map[string]string{AnnotationState: StateExpired}, []string{AnnotationStartedAt})
+			EditAnnotations(&c.Annotations, map[string]string{record.AnnotationState: record.StateExpired}, []string{record.AnnotationStartedAt})
 			c.Deleting = w.Now
 		},
 	} {
@@ -485,7 +486,7 @@ func TestForecastLosses(t *testing.T) {
 			w.ClaimNamed("blue-00000").Created = w.Now.Add(-14 * Day)
 		}, 7, reason.Eligible, 1},
 		{"it expires when another rotation ends", func(w *World) {
-			w.AnnotatePool(AnnotationActive, "gone", AnnotationActiveState, StateDraining)
+			w.AnnotatePool(record.AnnotationActive, "gone", record.AnnotationActiveState, record.StateDraining)
 			w.ClaimNamed("blue-00000").Created = w.Now.Add(-14 * Day)
 		}, 7, reason.Eligible, 1},
 		{"every node expires as soon as it is created", func(w *World) {
@@ -644,7 +645,7 @@ func TestForecastOfARecordedRun(t *testing.T) {
 		w.NodePool.ExpireAfter, w.NodePool.GracePeriod = new(132*time.Minute), new(5*time.Minute)
 		p := w.Governance.Policy
 		p.ReadyTimeout, p.RetryBackoff, p.CooldownAfter = 5*time.Minute, 5*time.Minute, 2*time.Minute
-		w.AnnotatePool(AnnotationDurations, durations)
+		w.AnnotatePool(record.AnnotationDurations, durations)
 		for i := range 5 {
 			w.AddNode(fmt.Sprint("blue-", i), time.Duration(i)*26*time.Minute)
 			c := &w.NodeClaims[i]

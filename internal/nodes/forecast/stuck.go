@@ -9,6 +9,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
@@ -32,7 +33,7 @@ func expectDeletion(s *rotation.Snapshot, c *rotation.NodeClaim, usual time.Dura
 	}
 	// In a drain of tasuki, a budget is closed only for the moment, unless tasuki has forced the drain.
 	budgets := s.BudgetsOn(c.NodeName)
-	if !stuck && c.RotationState() == rotation.StateDraining && (!p.ForceBlockedNodes || c.GracePeriod == nil || c.Deleting.Before(now) || len(s.BlockersOf(p, c, now)) == 0) {
+	if !stuck && c.RotationState() == record.StateDraining && (!p.ForceBlockedNodes || c.GracePeriod == nil || c.Deleting.Before(now) || len(s.BlockersOf(p, c, now)) == 0) {
 		budgets = nil
 	}
 	if !stuck && len(d.staying.MayBlock(nil)) == 0 {
@@ -75,7 +76,7 @@ func (f *forecast) noteStuckClaims(now time.Time) {
 		for _, tie := range c.ties {
 			f.stuckTies[tie] = true
 		}
-		if len(f.stuckTies) > known || len(f.stuck) < rotation.MostRotations || c.RotationState() == rotation.StateDraining {
+		if len(f.stuckTies) > known || len(f.stuck) < record.MostRotations || c.RotationState() == record.StateDraining {
 			f.stuck = append(f.stuck, c.NodeClaim)
 		}
 	}

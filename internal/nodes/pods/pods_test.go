@@ -9,7 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
-	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
 
@@ -87,13 +87,13 @@ func TestEvictionHolds(t *testing.T) {
 		{"a pending pod", func(p *corev1.Pod) { p.Status.Phase = corev1.PodPending }, []pods.Budget{with(never, func(b *pods.Budget) { b.Healthy = 0 })}, ""},
 		{"two budgets", ready, []pods.Budget{with(never, func(b *pods.Budget) { b.Allowed = 1 }), with(never, func(b *pods.Budget) { b.Name, b.Allowed = "other", 1 })},
 			"Pod default/pod: PodDisruptionBudgets default/never and default/other select it"},
-		{"do-not-disrupt", func(p *corev1.Pod) { p.Annotations = AnnotationsOf(AnnotationDoNotDisrupt, "true") }, nil, "Pod default/pod: it carries karpenter.sh/do-not-disrupt=true"},
-		{"do-not-disrupt=false", func(p *corev1.Pod) { p.Annotations = AnnotationsOf(AnnotationDoNotDisrupt, "false") }, nil, ""},
+		{"do-not-disrupt", func(p *corev1.Pod) { p.Annotations = AnnotationsOf(record.AnnotationDoNotDisrupt, "true") }, nil, "Pod default/pod: it carries karpenter.sh/do-not-disrupt=true"},
+		{"do-not-disrupt=false", func(p *corev1.Pod) { p.Annotations = AnnotationsOf(record.AnnotationDoNotDisrupt, "false") }, nil, ""},
 		{"do-not-disrupt for a time", func(p *corev1.Pod) {
-			p.Annotations, p.Status.StartTime = AnnotationsOf(AnnotationDoNotDisrupt, "1h"), &metav1.Time{Time: now.Add(-time.Hour + 1)}
+			p.Annotations, p.Status.StartTime = AnnotationsOf(record.AnnotationDoNotDisrupt, "1h"), &metav1.Time{Time: now.Add(-time.Hour + 1)}
 		}, nil, "Pod default/pod: it carries"},
 		{"do-not-disrupt for a time that has passed", func(p *corev1.Pod) {
-			p.Annotations, p.Status.StartTime = AnnotationsOf(AnnotationDoNotDisrupt, "1h"), &metav1.Time{Time: now.Add(-time.Hour)}
+			p.Annotations, p.Status.StartTime = AnnotationsOf(record.AnnotationDoNotDisrupt, "1h"), &metav1.Time{Time: now.Add(-time.Hour)}
 		}, nil, ""},
 		{"a terminating pod", func(p *corev1.Pod) { p.DeletionTimestamp = &metav1.Time{Time: now} }, []pods.Budget{never}, "Pod default/pod: it terminates, and has until 2026-06-10T02:00:00Z"},
 		{"a terminating pod with a finalizer", func(p *corev1.Pod) {

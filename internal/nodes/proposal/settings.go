@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -95,7 +96,7 @@ func (s search) ages(pool *rotation.Snapshot) (all []settings) {
 // groupSizes returns values of maxUnavailable up to the highest that the pool and its budgets allow.
 func groupSizes(pool *rotation.Snapshot) []int {
 	nodes := len(pool.NodeClaims)
-	most := (&rotation.Policy{MaxUnavailable: rotation.MostRotations, Surgeless: pool.NodePool.Static}).NodesAtATime(max(1, nodes))
+	most := (&rotation.Policy{MaxUnavailable: record.MostRotations, Surgeless: pool.NodePool.Static}).NodesAtATime(max(1, nodes))
 	for _, b := range pool.NodePool.NodeBudgets {
 		if b.Starts == nil {
 			most = min(most, b.Allows(nodes))

@@ -16,6 +16,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
 	"github.com/tasuki-io/tasuki/internal/nodes/history"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -54,7 +55,7 @@ func (i *Inspector) History(ctx context.Context, names []string) (History, error
 	})
 	anchors := rotation.Anchors{}
 	for n := range pools.Items {
-		for _, claim := range rotation.ActiveClaims(pools.Items[n].Annotations) {
+		for _, claim := range record.ActiveClaims(pools.Items[n].Annotations) {
 			anchors[claim] = true
 		}
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -180,7 +181,7 @@ func (i *Inspector) Overviews(ctx context.Context, names []string) ([]explain.Ov
 // evidenceFor returns the conditions that the NodeClaims of a NodePool with a rotation under way do not meet.
 func evidenceFor(s *rotation.Snapshot, claims []karpv1.NodeClaim) explain.Evidence {
 	e := explain.Evidence{Conditions: map[string][]explain.Condition{}}
-	if len(rotation.ActiveClaims(s.NodePool.Annotations)) == 0 {
+	if len(record.ActiveClaims(s.NodePool.Annotations)) == 0 {
 		return e
 	}
 	for _, c := range claims {

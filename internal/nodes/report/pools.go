@@ -8,6 +8,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/known"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -35,7 +36,7 @@ func (o Objects) pools(ctx context.Context, r *cluster.Observer, names []string,
 		}
 		var writeError string
 		err := p.reading.Answer(ctx, func() {
-			if len(rotation.ActiveClaims(of.Annotations)) == 0 { // people want to know it also while nothing else could start
+			if len(record.ActiveClaims(of.Annotations)) == 0 { // people want to know it also while nothing else could start
 				s.OtherControllerPod()
 			}
 			if o.index != nil {

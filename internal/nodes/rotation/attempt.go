@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/terms"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
@@ -62,7 +63,7 @@ func (r *Underway) judgeAttempt() (stage, verdict, Reason) {
 		switch v, why := st.check(r); {
 		case v == fail && r.Pool.WhyOnHold(r.policy, r.now).Applies(): // N-78
 			return st, takeBack, r.Pool.WhyOnHold(r.policy, r.now)
-		case v == wait && r.Mode != ModeSurge && !st.withoutSurge: // no surge node is lost (N-193)
+		case v == wait && r.Mode != record.ModeSurge && !st.withoutSurge: // no surge node is lost (N-193)
 			return st, takeBack, why
 		case v != goOn:
 			return st, v, why
@@ -76,14 +77,14 @@ func (r *Underway) judgeAttempt() (stage, verdict, Reason) {
 func (r *Underway) continueAttempt() Decision {
 	st, v, why := r.judgeAttempt()
 	switch {
-	case v >= takeBack && r.state != StatePending: // nothing is to be taken back
+	case v >= takeBack && r.state != record.StatePending: // nothing is to be taken back
 		return r.endRotation(Facts{})
 	case v >= takeBack:
 		return r.rollBack(v, why.Message)
-	case v == goOn && r.Mode != ModeSurge:
+	case v == goOn && r.Mode != record.ModeSurge:
 		return r.beginDrain(Decision{})
 	}
-	d := Decision{Reason: why, Wake: r.mustDrainBy(), Plan: stepIf(r.markPending(), r.state != StatePending || r.Started.At.IsZero())}
+	d := Decision{Reason: why, Wake: r.mustDrainBy(), Plan: stepIf(r.markPending(), r.state != record.StatePending || r.Started.At.IsZero())}
 	if !r.isOverdue() {
 		d.Wake = r.deadline()
 	}
@@ -141,7 +142,7 @@ const drainRetryDelay = 10 * time.Second
 
 // start returns when the attempt began, or what the annotation will show if it begins now.
 func (r *Underway) start() time.Time {
-	if r.state != StatePending || r.Started.At.IsZero() {
+	if r.state != record.StatePending || r.Started.At.IsZero() {
 		return r.now.Truncate(time.Second)
 	}
 	return r.Started.At
@@ -155,7 +156,7 @@ func (r *Underway) deadline() time.Time {
 	if r.Phase == PhasePace {
 		return r.lastHandOver()
 	}
-	if r.Mode != ModeSurge {
+	if r.Mode != record.ModeSurge {
 		return latest
 	}
 	if _, missing := r.SurgeHost(); missing != "" && len(r.others) > 0 && r.policy.PaceTimeout == 0 && !latest.IsZero() {
@@ -187,7 +188,7 @@ func recordIsUnreadable(r *Underway) (verdict, Reason) {
 	if err == nil && r.Phase == PhasePace {
 		_, err = r.lastStep.Past(r.now)
 	}
-	if err == nil || r.state != StatePending {
+	if err == nil || r.state != record.StatePending {
 		return goOn, Reason{}
 	}
 	return fail, Reason{Message: err.Error()}
@@ -200,7 +201,7 @@ func poolIsOnHold(r *Underway) (verdict, Reason) {
 func laterStartIsBetter(r *Underway) (verdict, Reason) {
 	why := r.whyOthersHoldDrain()
 	hasOwnEnd := why.Code == reason.DrainBlocked || why.Code == reason.AwaitingGroup
-	if why.Applies() && (r.Mode != ModeSurge || !hasOwnEnd && r.isOverdue() && r.hasLaterWindow()) {
+	if why.Applies() && (r.Mode != record.ModeSurge || !hasOwnEnd && r.isOverdue() && r.hasLaterWindow()) {
 		return takeBack, why
 	}
 	return goOn, Reason{}

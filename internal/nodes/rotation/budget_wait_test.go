@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
-	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
@@ -28,7 +28,7 @@ func TestWhenANodeIsCordonedForABudget(t *testing.T) {
 	}{
 		"it is the only one that is due": {1, func(*World) {}, true},
 		"without waitForPods":            {1, func(w *World) { w.Governance.Policy.WaitForPods = false }, false},
-		"no rotation could follow":       {1, func(w *World) { w.AnnotatePool(AnnotationLastRotation, times.FormatTime(w.Now)) }, false},
+		"no rotation could follow":       {1, func(w *World) { w.AnnotatePool(record.AnnotationLastRotation, times.FormatTime(w.Now)) }, false},
 		"another node can go":            {2, func(*World) {}, false},
 		"but this is its last window":    {2, func(w *World) { w.ClaimNamed("blue-0").Created = w.Now.Add(-13 * Day) }, true},
 		"it also has a job":              {1, addJob, true},

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
@@ -79,7 +80,7 @@ func (s *Snapshot) SurveyClaims(p *Policy, now time.Time, ahead ...*Rotation) Po
 		s.Knows(func() { standing, changes, err = s.StandingOf(p, c, now, ahead...) })
 		v.Census[standing]++
 		v.Next = times.EarlierOf(v.Next, changes)
-		requested := c.requestedRotation() == RequestNow
+		requested := c.requestedRotation() == record.RequestNow
 		if requested {
 			v.nextRequested = times.EarlierOf(v.nextRequested, changes)
 		}
@@ -129,9 +130,9 @@ func (s *Snapshot) StandingOf(p *Policy, c *NodeClaim, now time.Time, ahead ...*
 	switch {
 	case !c.Deleting.IsZero():
 		return reason.Deleting, time.Time{}, nil
-	case c.RotationState() == StateExpired:
+	case c.RotationState() == record.StateExpired:
 		return reason.Expired, time.Time{}, nil
-	case c.RotationState() == StatePending, c.RotationState() == StateDraining:
+	case c.RotationState() == record.StatePending, c.RotationState() == record.StateDraining:
 		return reason.InFlight, time.Time{}, nil
 	case !rotates && c.requestedRotation() == "":
 		return reason.Never, time.Time{}, nil
@@ -144,10 +145,10 @@ func (s *Snapshot) StandingOf(p *Policy, c *NodeClaim, now time.Time, ahead ...*
 	case c.RotationState() == "":
 		r := s.WhyHeldUp(p, c, now, ahead...)
 		return cmp.Or(r.Code, reason.Eligible), r.Until, nil
-	case c.RotationState() == StateFailed:
+	case c.RotationState() == record.StateFailed:
 		failed, err := c.FailedAt().Past(now)
 		if err != nil {
-			return reason.Unreadable, readableFrom(err), err
+			return reason.Unreadable, record.ReadableFrom(err), err
 		}
 		if until := failed.Add(p.RetryWait(failed, c.RetryCount(), now)); now.Before(until) {
 			return reason.Backoff, until, nil

@@ -12,6 +12,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/terms"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
@@ -74,20 +75,20 @@ func TestStandingOfNodeClaim(t *testing.T) {
 		{name: "not Ready", claim: NodeClaim{Created: due}, want: reason.NotReady},
 		{name: "without a Node", claim: NodeClaim{Created: due, Ready: true, NodeName: "elsewhere"}, want: reason.NotReady},
 		{name: "being deleted", claim: NodeClaim{Created: due, Ready: true, Deleting: now}, want: reason.Deleting},
-		{name: "pending", claim: NodeClaim{Created: due, Ready: true, Annotations: AnnotationsOf(AnnotationState, StatePending)}, want: reason.InFlight},
-		{name: "draining", claim: NodeClaim{Created: due, Ready: true, Annotations: AnnotationsOf(AnnotationState, StateDraining)}, want: reason.InFlight},
-		{name: "expired", claim: NodeClaim{Created: due, Ready: true, Annotations: AnnotationsOf(AnnotationState, StateExpired)}, want: reason.Expired},
-		{name: "opted out", claim: NodeClaim{Created: due, Ready: true}, node: func(n *Node) { n.Annotations = AnnotationsOf(AnnotationDoNotDisrupt, "true") }, want: reason.OptedOut},
-		{name: "do-not-disrupt=True protects nothing", claim: NodeClaim{Created: due, Ready: true}, node: func(n *Node) { n.Annotations = AnnotationsOf(AnnotationDoNotDisrupt, "True") }, want: reason.Eligible},
+		{name: "pending", claim: NodeClaim{Created: due, Ready: true, Annotations: AnnotationsOf(record.AnnotationState, record.StatePending)}, want: reason.InFlight},
+		{name: "draining", claim: NodeClaim{Created: due, Ready: true, Annotations: AnnotationsOf(record.AnnotationState, record.StateDraining)}, want: reason.InFlight},
+		{name: "expired", claim: NodeClaim{Created: due, Ready: true, Annotations: AnnotationsOf(record.AnnotationState, record.StateExpired)}, want: reason.Expired},
+		{name: "opted out", claim: NodeClaim{Created: due, Ready: true}, node: func(n *Node) { n.Annotations = AnnotationsOf(record.AnnotationDoNotDisrupt, "true") }, want: reason.OptedOut},
+		{name: "do-not-disrupt=True protects nothing", claim: NodeClaim{Created: due, Ready: true}, node: func(n *Node) { n.Annotations = AnnotationsOf(record.AnnotationDoNotDisrupt, "True") }, want: reason.Eligible},
 		{name: "protected by tasuki", claim: NodeClaim{Created: due, Ready: true}, node: func(n *Node) {
-			n.Annotations = AnnotationsOf(AnnotationDoNotDisrupt, "true", AnnotationDoNotDisruptOwned, "true")
+			n.Annotations = AnnotationsOf(record.AnnotationDoNotDisrupt, "true", record.AnnotationDoNotDisruptOwned, "true")
 		}, want: reason.Eligible},
 		{name: "cordoned", claim: NodeClaim{Created: due, Ready: true}, node: func(n *Node) { n.Unschedulable = true }, want: reason.Eligible},
-		{name: "in backoff", claim: NodeClaim{Created: due, Ready: true, Annotations: AnnotationsOf(AnnotationState, StateFailed, AnnotationFailedAt, times.FormatTime(now.Add(-29*time.Minute)), AnnotationRetryCount, "1")},
+		{name: "in backoff", claim: NodeClaim{Created: due, Ready: true, Annotations: AnnotationsOf(record.AnnotationState, record.StateFailed, record.AnnotationFailedAt, times.FormatTime(now.Add(-29*time.Minute)), record.AnnotationRetryCount, "1")},
 			want: reason.Backoff, changes: now.Add(time.Minute)},
-		{name: "after its backoff", claim: NodeClaim{Created: due, Ready: true, Annotations: AnnotationsOf(AnnotationState, StateFailed, AnnotationFailedAt, times.FormatTime(now.Add(-30*time.Minute)), AnnotationRetryCount, "1")}, want: reason.Eligible},
-		{name: "failed-at is unreadable", claim: NodeClaim{Created: due, Ready: true, Annotations: AnnotationsOf(AnnotationState, StateFailed, AnnotationFailedAt, "x")}, want: reason.Unreadable, fails: true},
-		{name: "the state is unknown", claim: NodeClaim{Created: due, Ready: true, Annotations: AnnotationsOf(AnnotationState, "Pending")}, want: reason.Unreadable, fails: true},
+		{name: "after its backoff", claim: NodeClaim{Created: due, Ready: true, Annotations: AnnotationsOf(record.AnnotationState, record.StateFailed, record.AnnotationFailedAt, times.FormatTime(now.Add(-30*time.Minute)), record.AnnotationRetryCount, "1")}, want: reason.Eligible},
+		{name: "failed-at is unreadable", claim: NodeClaim{Created: due, Ready: true, Annotations: AnnotationsOf(record.AnnotationState, record.StateFailed, record.AnnotationFailedAt, "x")}, want: reason.Unreadable, fails: true},
+		{name: "the state is unknown", claim: NodeClaim{Created: due, Ready: true, Annotations: AnnotationsOf(record.AnnotationState, "Pending")}, want: reason.Unreadable, fails: true},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			w := NewWorld(now)
@@ -179,7 +180,7 @@ func TestRetryWait(t *testing.T) {
 
 func TestRetryCount(t *testing.T) {
 	for v, want := range map[string]int{"": 0, "0": 0, "3": 3, "12": 12, "-1": terms.BackoffSteps, "many": terms.BackoffSteps, "1.5": terms.BackoffSteps} {
-		c := NodeClaim{Annotations: map[string]string{AnnotationRetryCount: v}}
+		c := NodeClaim{Annotations: map[string]string{record.AnnotationRetryCount: v}}
 		if got := c.RetryCount(); got != want {
 			t.Errorf("%q reads as %d, want %d", v, got, want)
 		}
@@ -194,14 +195,14 @@ func TestTimeAnnotations(t *testing.T) {
 	if got, want := times.FormatTime(time.Date(2026, 6, 10, 11, 0, 0, 999, tokyo)), "2026-06-10T02:00:00Z"; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
-	at, err := ReadStamp(map[string]string{"k": "2026-06-10T11:00:00+09:00"}, "k").Past(ParseTime(t, "2026-06-11T00:00:00Z"))
+	at, err := record.ReadStamp(map[string]string{"k": "2026-06-10T11:00:00+09:00"}, "k").Past(ParseTime(t, "2026-06-11T00:00:00Z"))
 	if err != nil || !at.Equal(ParseTime(t, "2026-06-10T02:00:00Z")) {
 		t.Errorf("%s, %v", at, err)
 	}
-	if at, err = ReadStamp(nil, "k").Past(ParseTime(t, "2026-06-11T00:00:00Z")); err != nil || !at.IsZero() {
+	if at, err = record.ReadStamp(nil, "k").Past(ParseTime(t, "2026-06-11T00:00:00Z")); err != nil || !at.IsZero() {
 		t.Errorf("a missing stamp: %s, %v", at, err)
 	}
-	if _, err = ReadStamp(map[string]string{"k": ""}, "k").Past(ParseTime(t, "2026-06-11T00:00:00Z")); err == nil {
+	if _, err = record.ReadStamp(map[string]string{"k": ""}, "k").Past(ParseTime(t, "2026-06-11T00:00:00Z")); err == nil {
 		t.Error("an empty stamp was read")
 	}
 }
@@ -248,12 +249,12 @@ func TestWakeWhenEarlierDeadlineIsDue(t *testing.T) {
 // leads to an earlier start (N-37). The clocks of two machines may differ a little.
 func TestFutureTimesAreUnreadable(t *testing.T) {
 	now := ParseTime(t, "2026-06-10T03:00:00Z")
-	for ahead, believed := range map[time.Duration]bool{-time.Hour: true, 0: true, ClockSkew: true, ClockSkew + time.Second: false} {
-		at, err := ReadStamp(map[string]string{"k": times.FormatTime(now.Add(ahead))}, "k").Past(now)
+	for ahead, believed := range map[time.Duration]bool{-time.Hour: true, 0: true, record.ClockSkew: true, record.ClockSkew + time.Second: false} {
+		at, err := record.ReadStamp(map[string]string{"k": times.FormatTime(now.Add(ahead))}, "k").Past(now)
 		if believed != (err == nil) || believed == at.IsZero() {
 			t.Errorf("%s ahead: %s, %v", ahead, at, err)
 		}
-		if until := ReadableFrom(err); !believed && !until.Equal(now.Add(ahead-ClockSkew)) {
+		if until := record.ReadableFrom(err); !believed && !until.Equal(now.Add(ahead-record.ClockSkew)) {
 			t.Errorf("%s ahead: readable at %s", ahead, until)
 		}
 	}
@@ -271,19 +272,19 @@ func TestFutureTimesAreUnreadable(t *testing.T) {
 	}{
 		{"failed-at keeps the claim from being chosen", PoolWithDueNode, failed, "", reason.NoCandidate},
 		{"last-rotation-at keeps rotations from starting", PoolWithDueNode, func(w *World) {
-			w.AnnotatePool(AnnotationLastRotation, future, AnnotationWindowOpened, times.FormatTime(w.Now))
+			w.AnnotatePool(record.AnnotationLastRotation, future, record.AnnotationWindowOpened, times.FormatTime(w.Now))
 		}, "", reason.Cooldown},
 		{"last-failure-at keeps rotations from starting", PoolWithDueNode, func(w *World) {
-			w.AnnotatePool(AnnotationLastFailure, future, AnnotationWindowOpened, times.FormatTime(w.Now))
+			w.AnnotatePool(record.AnnotationLastFailure, future, record.AnnotationWindowOpened, times.FormatTime(w.Now))
 		}, "", reason.FailurePause},
 		{"started-at ends the attempt", PendingRotation, func(w *World) {
-			w.AnnotateClaim("blue-a", AnnotationStartedAt, future, AnnotationSurgeClaim, "blue-b")
+			w.AnnotateClaim("blue-a", record.AnnotationStartedAt, future, record.AnnotationSurgeClaim, "blue-b")
 		}, "beginRollback deletePlaceholder unprotectNode markFailed releaseAnchor", ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			w := tt.World(t)
 			tt.edit(w)
-			w.AnnotatePool(AnnotationWindowOpened, times.FormatTime(w.Now))
+			w.AnnotatePool(record.AnnotationWindowOpened, times.FormatTime(w.Now))
 			d := w.Decide()
 			if ActNames(d.Plan) != tt.plan || d.Reason.Code != tt.says {
 				t.Fatalf("%s: %q, want %s: %q", d.Reason, ActNames(d.Plan), tt.says, tt.plan)
@@ -302,15 +303,15 @@ func TestFutureTimesAreUnreadable(t *testing.T) {
 	}
 
 	w := PoolWithDueNode(t)
-	w.AnnotatePool(AnnotationActive, "blue-a", AnnotationLastFailure, future)
+	w.AnnotatePool(record.AnnotationActive, "blue-a", record.AnnotationLastFailure, future)
 	failed(w)
 	PerformPlan(t, w)
-	if got := w.NodePool.Annotations[AnnotationLastFailure]; got != times.FormatTime(w.Now) {
+	if got := w.NodePool.Annotations[record.AnnotationLastFailure]; got != times.FormatTime(w.Now) {
 		t.Errorf("released from a failed claim, the pool pauses from %s", got)
 	}
 	w = PoolWithDueNode(t)
-	w.AnnotatePool(AnnotationWindowOpened, future)
-	if got := PerformPlan(t, w).Plan[0].Set[AnnotationWindowOpened]; got != times.FormatTime(w.Now) {
+	w.AnnotatePool(record.AnnotationWindowOpened, future)
+	if got := PerformPlan(t, w).Plan[0].Set[record.AnnotationWindowOpened]; got != times.FormatTime(w.Now) {
 		t.Errorf("a window-opened-at in the future is replaced by %q", got)
 	}
 }
@@ -320,11 +321,11 @@ func TestFutureTimesAreUnreadable(t *testing.T) {
 func TestRetryCountDoesNotOverflow(t *testing.T) {
 	w := PendingRotation(t)
 	w.Placeholders = nil
-	w.AnnotateClaim("blue-a", AnnotationRetryCount, strconv.Itoa(math.MaxInt))
+	w.AnnotateClaim("blue-a", record.AnnotationRetryCount, strconv.Itoa(math.MaxInt))
 	w.Now = w.Now.Add(20 * time.Minute)
 	PerformPlan(t, w)
 	c := w.ClaimNamed("blue-a")
-	if err := c.RetryCountError(); err != nil || c.RotationState() != StateFailed || c.RetryCount() != MostRetries {
+	if err := c.RetryCountError(); err != nil || c.RotationState() != record.StateFailed || c.RetryCount() != MostRetries {
 		t.Errorf("%v: %v", err, c.Annotations)
 	}
 }
@@ -343,9 +344,9 @@ func TestRetryPassesAllChecks(t *testing.T) {
 		{reason.Static, func(w *World) { w.NodePool.Static = true }},
 		{reason.Infeasible, func(w *World) { w.NodePool.ExpireAfter = new(Day) }},
 		{reason.OutOfWindow, func(w *World) { w.Now = ParseTime(t, "2026-06-10T06:00:00Z") }},
-		{reason.Frozen, annotate(AnnotationFreeze, "2026-06-11T00:00:00Z")},
-		{reason.Cooldown, annotate(AnnotationLastRotation, "2026-06-10T02:55:00Z")},
-		{reason.FailurePause, annotate(AnnotationLastFailure, "2026-06-10T02:55:00Z")},
+		{reason.Frozen, annotate(record.AnnotationFreeze, "2026-06-11T00:00:00Z")},
+		{reason.Cooldown, annotate(record.AnnotationLastRotation, "2026-06-10T02:55:00Z")},
+		{reason.FailurePause, annotate(record.AnnotationLastFailure, "2026-06-10T02:55:00Z")},
 		{reason.Disruption, func(w *World) { w.DeleteClaim("blue-c") }},
 		{reason.InsufficientHeadroom, func(w *World) { w.NodePool.Limits = ResourceList("nodes", "0") }},
 		{reason.Backoff, func(w *World) { w.Now = ParseTime(t, "2026-06-10T02:44:59Z") }},
@@ -354,7 +355,7 @@ func TestRetryPassesAllChecks(t *testing.T) {
 			w := PoolWithDueNode(t)
 			w.AddNode("blue-c", 0)
 			w.MarkFailed("blue-a", ParseTime(t, "2026-06-10T02:15:00Z"))
-			w.AnnotatePool(AnnotationActive, "blue-a", AnnotationWindowOpened, "2026-06-10T02:00:00Z")
+			w.AnnotatePool(record.AnnotationActive, "blue-a", record.AnnotationWindowOpened, "2026-06-10T02:00:00Z")
 			w.Now = ParseTime(t, "2026-06-10T03:00:00Z")
 			tt.fail(w)
 			want := "checkClaim releaseAnchor"
@@ -384,7 +385,7 @@ func TestFailedTransitionIsCleared(t *testing.T) {
 	until(ActRecordDraining)
 	w.ChangeNode("node-b", func(n *Node) { n.Ready = false })
 	w.Now = w.Now.Add(20 * time.Minute)
-	for w.ClaimNamed("blue-a").RotationState() != StateFailed {
+	for w.ClaimNamed("blue-a").RotationState() != record.StateFailed {
 		d := w.Decide()
 		n := 1 + slices.IndexFunc(d.Plan, func(st Step) bool { return st.Act == ActMarkFailed })
 		if n == 0 {
@@ -399,7 +400,7 @@ func TestFailedTransitionIsCleared(t *testing.T) {
 	if got, want := ActNames(PerformPlan(t, w).Plan), "checkClaim releaseAnchor"; got != want {
 		t.Fatalf("an hour later: %s, want %s", got, want)
 	}
-	if got := w.NodePool.Annotations[AnnotationDrainingAt]; got != "" {
+	if got := w.NodePool.Annotations[record.AnnotationDrainingAt]; got != "" {
 		t.Errorf("draining-at is still %s", got)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
@@ -75,7 +76,7 @@ func windowIsClosed(_ *Snapshot, p *Policy, candidate *NodeClaim, now time.Time)
 	r := Reason{Code: reason.OutOfWindow}
 	o, open := p.Windows.At(now)
 	switch {
-	case candidate != nil && candidate.requestedRotation() == RequestNow:
+	case candidate != nil && candidate.requestedRotation() == record.RequestNow:
 		return Reason{}
 	case open && (candidate == nil || !p.IsTooLate(candidate, now)):
 		return Reason{}
@@ -139,10 +140,10 @@ func lastFailureWasTooRecent(s *Snapshot, p *Policy, _ *NodeClaim, now time.Time
 }
 
 // pauseAfter returns a reason while less than pause has passed since the time in the annotation.
-func pauseAfter(code Code, annotation Stamp, pause time.Duration, now time.Time) Reason {
+func pauseAfter(code Code, annotation record.Stamp, pause time.Duration, now time.Time) Reason {
 	last, err := annotation.Past(now)
 	if err != nil {
-		return Reason{Code: code, Message: err.Error(), Until: readableFrom(err), Severity: Warn}
+		return Reason{Code: code, Message: err.Error(), Until: record.ReadableFrom(err), Severity: Warn}
 	}
 	end := last.Add(pause)
 	if last.IsZero() || !now.Before(end) {
@@ -154,7 +155,7 @@ func pauseAfter(code Code, annotation Stamp, pause time.Duration, now time.Time)
 func anotherNodeIsBeingRemoved(s *Snapshot, p *Policy, _ *NodeClaim, now time.Time) Reason {
 	var own []string
 	if p.PaceTimeout > 0 { // these count towards maxUnavailable instead (N-285)
-		own = ActiveClaims(s.NodePool.Annotations)
+		own = record.ActiveClaims(s.NodePool.Annotations)
 	}
 	if r := s.otherDisruption(own, 0, now); r.Applies() || !p.Surgeless {
 		return r
@@ -200,7 +201,7 @@ func (s *Snapshot) otherDisruption(ignored []string, tolerated int, now time.Tim
 // otherControllerRuns asks for the pods of the cluster only when a rotation could start.
 func otherControllerRuns(s *Snapshot, _ *Policy, candidate *NodeClaim, _ time.Time) Reason {
 	pod, _ := s.Reads.OtherController.Peek(OtherController{})
-	if len(ActiveClaims(s.NodePool.Annotations)) > 0 {
+	if len(record.ActiveClaims(s.NodePool.Annotations)) > 0 {
 		pod = ""
 	} else if candidate != nil {
 		pod = s.OtherControllerPod()

@@ -11,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"pgregory.net/rapid"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
@@ -21,8 +22,8 @@ import (
 func advanceCluster(w *World) bool {
 	p := w.FirstPlaceholder()
 	switch {
-	case w.Nodes["node-a"].Annotations[AnnotationLeavingAt] != "" && w.Nodes["node-a"].ListHooks() != "":
-		w.ChangeNode("node-a", func(n *Node) { EditAnnotations(&n.Annotations, nil, []string{AnnotationHookPrefix + "db"}) })
+	case w.Nodes["node-a"].Annotations[record.AnnotationLeavingAt] != "" && w.Nodes["node-a"].ListHooks() != "":
+		w.ChangeNode("node-a", func(n *Node) { EditAnnotations(&n.Annotations, nil, []string{record.AnnotationHookPrefix + "db"}) })
 	case p != nil && p.Deleting:
 		w.Placeholders = nil
 	case p != nil && p.NodeName == "" && w.ClaimNamed("blue-b") == nil:
@@ -67,16 +68,16 @@ func runToEnd(w *World, budget func(plan []Step) int) error {
 func checkRotated(w *World) error {
 	var last, started, opened, durations []string
 	for _, st := range w.Receipts {
-		if v, ok := st.Set[AnnotationStartedAt]; ok {
+		if v, ok := st.Set[record.AnnotationStartedAt]; ok {
 			started = append(started, v)
 		}
-		if v, ok := st.Set[AnnotationLastRotation]; ok {
+		if v, ok := st.Set[record.AnnotationLastRotation]; ok {
 			last = append(last, v)
 		}
-		if v, ok := st.Set[AnnotationDurations]; ok {
+		if v, ok := st.Set[record.AnnotationDurations]; ok {
 			durations = append(durations, v)
 		}
-		if v, ok := st.Set[AnnotationWindowOpened]; ok {
+		if v, ok := st.Set[record.AnnotationWindowOpened]; ok {
 			opened = append(opened, v)
 		}
 	}
@@ -146,7 +147,7 @@ func TestCrashAfterEachWrite(t *testing.T) {
 		t.Run(fmt.Sprintf("write %d with a hook", n), func(t *testing.T) {
 			w := PoolWithDueNode(t)
 			w.ChangeNode("node-a", func(node *Node) {
-				EditAnnotations(&node.Annotations, map[string]string{AnnotationHookPrefix + "db": "default/db"}, nil)
+				EditAnnotations(&node.Annotations, map[string]string{record.AnnotationHookPrefix + "db": "default/db"}, nil)
 			})
 			crashAfterWrite(t, w, n, 13)
 		})
@@ -214,10 +215,10 @@ func TestCrashesDuringDisturbances(t *testing.T) {
 		"the policies conflict": func(w *World) { w.Governance = Governance{Conflict: []string{"a", "b"}} },
 		"time runs out":         func(w *World) { w.Now = w.Now.Add(16 * time.Minute) },
 		"the window closes":     func(w *World) { w.Now = ParseTime(t, "2026-06-10T06:00:00Z") },
-		"a freeze":              func(w *World) { w.AnnotatePool(AnnotationFreeze, times.FormatTime(w.Now.Add(20*time.Minute))) },
-		"a long freeze":         func(w *World) { w.AnnotatePool(AnnotationFreeze, times.FormatTime(w.Now.Add(9999*time.Hour))) },
+		"a freeze":              func(w *World) { w.AnnotatePool(record.AnnotationFreeze, times.FormatTime(w.Now.Add(20*time.Minute))) },
+		"a long freeze":         func(w *World) { w.AnnotatePool(record.AnnotationFreeze, times.FormatTime(w.Now.Add(9999*time.Hour))) },
 		"an unreadable freeze": func(w *World) {
-			w.AnnotatePool(AnnotationFreeze, "?")
+			w.AnnotatePool(record.AnnotationFreeze, "?")
 		},
 		"a preemption":       func(w *World) { preemptPlaceholder(w) },
 		"the node expires":   func(w *World) { expireClaim(w, "blue-a") },
@@ -250,7 +251,7 @@ func TestCrashesDuringDisturbances(t *testing.T) {
 		if err := runToEnd(w, func([]Step) int { return -1 }); err != nil {
 			t.Fatal(err)
 		}
-		if active := w.NodePool.Annotations[AnnotationActive]; active != "" {
+		if active := w.NodePool.Annotations[record.AnnotationActive]; active != "" {
 			t.Fatalf("the pool is still anchored: %q", w.ListMarks())
 		}
 		if left := w.LeftoversOf("blue-a"); left != "" {

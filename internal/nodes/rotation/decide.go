@@ -7,6 +7,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/known"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/terms"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	"github.com/tasuki-io/tasuki/internal/window"
@@ -103,7 +104,7 @@ func (s *Snapshot) addPoolState(d Decision, now time.Time) Decision {
 		freezeUntil = time.Time{}
 	}
 	d.Gauges = Gauges{
-		Governed: true, InProgress: len(ActiveClaims(s.NodePool.Annotations)), Census: v.Census, WindowOpen: open, Window: o,
+		Governed: true, InProgress: len(record.ActiveClaims(s.NodePool.Annotations)), Census: v.Census, WindowOpen: open, Window: o,
 		FreezeUntil: freezeUntil, FreezeOpenEnded: err != nil || notRecovered, NotRecovered: notRecovered, Retries: v.retries, DrainStuck: d.Stuck.Applies(),
 		NextDeadline: s.nextDeadline(), Period: p.Measure.Period, Terms: p.TermsFor(s.NodePool.ExpireAfter, s.NodePool.GracePeriod),
 	}
@@ -228,12 +229,12 @@ func (s *Snapshot) decideStart(p *Policy, v PoolSurvey, group []*Rotation, now t
 	d := r.begin(Facts{
 		NodeClaim: c.Name, Node: c.NodeName, Mode: r.Mode, Age: now.Sub(c.Created),
 		Eligible: v.Census.Candidates(), Deadline: c.Deadline(), Drifted: p.IsDueToDrift(c.Life()),
-		Requested: c.requestedRotation(), RequestedBy: c.Annotations[AnnotationRequestedBy],
+		Requested: c.requestedRotation(), RequestedBy: c.Annotations[record.AnnotationRequestedBy],
 	})
 	if len(v.refused) > 0 {
 		d.Warnings = append(d.Warnings, refusalWarning(s.whyPlaceholderRefused(v.refused[0].Name)))
 	}
-	if r.Mode == ModeSurge && p.ForcefulFallback && c.ExpireAfter != nil {
+	if r.Mode == record.ModeSurge && p.ForcefulFallback && c.ExpireAfter != nil {
 		d.Wake = times.EarlierOf(d.Wake, c.Deadline().Add(1-p.fallbackLead(c))) // the fallback applies from then on
 	}
 	d.Wake = times.EarlierOf(d.Wake, v.Next) // another NodeClaim may become the candidate

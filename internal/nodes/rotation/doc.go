@@ -19,6 +19,6 @@
 //   - surge.go, restart.go, hooks.go, drain.go, verify.go, rollback.go and finish.go: one phase each
 //   - missed_window.go and sweep.go: what happens outside of a rotation
 //
-// snapshot.go, annotations.go, plan.go and reason.go define the types that these files use. The transcripts in
+// snapshot.go, plan.go and reason.go define the types that these files use. The transcripts in
 // testdata show complete rotations, write by write.
 package rotation

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/terms"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
@@ -13,7 +14,7 @@ import (
 // continueDrain repeats the steps of beginDrain that are not done yet and then waits for Karpenter. It never rolls
 // back, however long the drain takes (N-62).
 func (r *Underway) continueDrain() Decision {
-	if r.state != StateDraining { // without a surge, the anchor has recorded the drain
+	if r.state != record.StateDraining { // without a surge, the anchor has recorded the drain
 		return r.beginDrain(Decision{})
 	}
 	if r.oldIsGone() {
@@ -57,7 +58,7 @@ func (c *NodeClaim) countsAsGoneAt() time.Time {
 
 // oldIsGone reports whether the drain is over although the NodeClaim still exists (N-64).
 func (r *Underway) oldIsGone() bool {
-	return r.Old != nil && r.drainRecorded && r.state == StateDraining && r.hasPassed(r.Old.countsAsGoneAt())
+	return r.Old != nil && r.drainRecorded && r.state == record.StateDraining && r.hasPassed(r.Old.countsAsGoneAt())
 }
 
 // beginDrain adds the steps that record the drain, delete the placeholder and then delete the NodeClaim, in this order (N-60).
@@ -75,7 +76,7 @@ func (r *Underway) beginDrain(d Decision) Decision {
 // surgeFacts describes the surge at the moment when it takes over.
 func (r *Underway) surgeFacts() Facts {
 	f := Facts{NodeClaim: r.Claim, Node: r.node, Mode: r.Mode}
-	if host, _ := r.SurgeHost(); r.Mode == ModeSurge {
+	if host, _ := r.SurgeHost(); r.Mode == record.ModeSurge {
 		// The API server sets the creation times, and its clock may be behind ours. If the placeholder seems
 		// to be older than the attempt, its creation time counts as the start.
 		start := r.start()

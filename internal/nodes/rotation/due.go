@@ -7,6 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 )
 
 // A pod that moves to a node that is due has to move again, and may meet other replicas there. So a rotation marks these nodes (N-47): the
@@ -53,7 +54,7 @@ func (r *Underway) markDue(nodes []Node) (plan []Step) {
 		if n.avoidedFor() == "" {
 			taints := append(withoutDueTaint(n.Taints), corev1.Taint{Key: placeholder.LabelDue, Effect: corev1.TaintEffectPreferNoSchedule})
 			plan = append(plan, Step{
-				Act: ActMarkDue, On: n.Object, Set: map[string]string{AnnotationAvoidedFor: owner}, Due: &DueMark{Labelled: true, Taints: taints},
+				Act: ActMarkDue, On: n.Object, Set: map[string]string{record.AnnotationAvoidedFor: owner}, Due: &DueMark{Labelled: true, Taints: taints},
 				Optional: true, Facts: Facts{NodeClaim: r.Claim, Node: n.Name},
 			})
 		}
@@ -68,7 +69,7 @@ func (r *Underway) releaseRoom() (plan []Step) {
 	for _, n := range hosts {
 		if r.policy.PaceTimeout > 0 && r.policy.NodesAtATime(len(r.Pool.NodeClaims)) > 1 && n.avoidedFor() == "" && !r.Pool.OnlyTimes {
 			plan = append(plan, Step{
-				Act: ActMarkDue, On: n.Object, Set: map[string]string{AnnotationAvoidedFor: r.Claim}, Due: &DueMark{Labelled: true, Taints: n.Taints},
+				Act: ActMarkDue, On: n.Object, Set: map[string]string{record.AnnotationAvoidedFor: r.Claim}, Due: &DueMark{Labelled: true, Taints: n.Taints},
 				UnlessDenied: true, Facts: Facts{NodeClaim: r.Claim, Node: n.Name},
 			})
 		}
@@ -79,7 +80,7 @@ func (r *Underway) releaseRoom() (plan []Step) {
 // unmarkDue returns the steps that remove the marks of this rotation. If one fails, the sweep repeats it.
 func (r *Underway) unmarkDue() (plan []Step) {
 	owners := []string{r.Claim}
-	if len(ActiveClaims(r.Pool.NodePool.Annotations)) <= 1 {
+	if len(record.ActiveClaims(r.Pool.NodePool.Annotations)) <= 1 {
 		owners = append(owners, poolAsOwner(r.Pool.NodePool.Name))
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.Pool.Nodes)) {
@@ -94,13 +95,13 @@ func (r *Underway) unmarkDue() (plan []Step) {
 
 func unmarkDue(n Node) Step {
 	return Step{
-		Act: ActUnmarkDue, On: n.Object, Clear: []string{AnnotationAvoidedFor}, Due: &DueMark{Taints: withoutDueTaint(n.Taints)},
+		Act: ActUnmarkDue, On: n.Object, Clear: []string{record.AnnotationAvoidedFor}, Due: &DueMark{Taints: withoutDueTaint(n.Taints)},
 		Facts: Facts{NodeClaim: n.avoidedFor(), Node: n.Name},
 	}
 }
 
 // avoidedFor returns the NodeClaim whose rotation has marked the node as due, or "".
-func (n Node) avoidedFor() string { return n.Annotations[AnnotationAvoidedFor] }
+func (n Node) avoidedFor() string { return n.Annotations[record.AnnotationAvoidedFor] }
 
 func withoutDueTaint(taints []corev1.Taint) []corev1.Taint {
 	return slices.DeleteFunc(slices.Clone(taints), func(t corev1.Taint) bool { return t.Key == placeholder.LabelDue })

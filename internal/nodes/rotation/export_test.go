@@ -9,9 +9,7 @@ import (
 // The tests are outside of the package, because the model that they use imports it. They also check these parts.
 
 const (
-	ClockSkew             = clockSkew
 	MostRetries           = mostRetries
-	MostDurations         = mostDurations
 	DrainRetryDelay       = drainRetryDelay
 	TaintRebooting        = taintRebooting
 	LabelNodePool         = labelNodePool
@@ -19,9 +17,6 @@ const (
 )
 
 var (
-	ReadStamp                 = readStamp
-	ReadableFrom              = readableFrom
-	RememberDurations         = rememberDurations
 	ProtectNode               = protectNode
 	UnprotectNode             = unprotectNode
 	AnotherNodeIsBeingRemoved = anotherNodeIsBeingRemoved

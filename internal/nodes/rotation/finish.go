@@ -3,6 +3,8 @@ package rotation
 import (
 	"maps"
 	"slices"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 )
 
 // continueFinish ends a rotation without a drain. Usually Karpenter's expiry has deleted the NodeClaim before the surge was ready (N-80). The state
@@ -10,9 +12,9 @@ import (
 func (r *Underway) continueFinish() Decision {
 	d := r.endRotation(Facts{Outcome: Gone})
 	switch {
-	case r.Old == nil, r.state == StateExpired:
+	case r.Old == nil, r.state == record.StateExpired:
 		return d
-	case r.state == "", r.state == StatePending, r.state == StateFailed:
+	case r.state == "", r.state == record.StatePending, r.state == record.StateFailed:
 		return Decision{Plan: append([]Step{r.markExpired()}, d.Plan...)}
 	}
 	return r.endRotation(Facts{}) // somebody has edited the state
@@ -23,14 +25,14 @@ func (r *Underway) continueFinish() Decision {
 func (r *Underway) leaveUngoverned() Decision {
 	d := r.Pool.whyUngoverned()
 	d.Plan = r.cleanupSteps()
-	if (r.state == StatePending || r.state == StateDraining) && r.Old.Deleting.IsZero() {
-		if r.state == StatePending {
+	if (r.state == record.StatePending || r.state == record.StateDraining) && r.Old.Deleting.IsZero() {
+		if r.state == record.StatePending {
 			d.Plan, _ = r.undoAttempt("")
 		}
 		d.Plan = append(d.Plan, r.forgetAttempt(r.facts()))
 	}
 	release := r.removeAnchor(Facts{Reason: string(d.Reason.Code)})
-	release.Clear = append(release.Clear, keysPresent(r.Pool.NodePool.Annotations, AnnotationWindowOpened)...)
+	release.Clear = append(release.Clear, record.KeysPresent(r.Pool.NodePool.Annotations, record.AnnotationWindowOpened)...)
 	d.Plan = append(d.Plan, release)
 	return d
 }

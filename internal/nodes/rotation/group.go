@@ -11,6 +11,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
@@ -22,14 +23,14 @@ import (
 // without a surge counts, because a label keeps the room of the others.
 func (r *Underway) othersDrain() bool {
 	return slices.ContainsFunc(r.others, func(o *Rotation) bool {
-		return !o.needsPlaceholder && o.node != "" && (r.policy.PaceTimeout == 0 || o.Mode != ModeSurge)
+		return !o.needsPlaceholder && o.node != "" && (r.policy.PaceTimeout == 0 || o.Mode != record.ModeSurge)
 	})
 }
 
 // NodesAtATime returns how many nodes of a pool may be replaced at the same time (N-200). The argument is the number of its nodes, or 0 if that
 // is unknown.
 func (p *Policy) NodesAtATime(pool int) int {
-	limit := min(MostRotations, max(p.MaxUnavailable, pool*p.MaxUnavailablePercent/100))
+	limit := min(record.MostRotations, max(p.MaxUnavailable, pool*p.MaxUnavailablePercent/100))
 	if pool > 0 { // one node is left for new pods
 		limit = min(limit, pool-1)
 	}
@@ -67,12 +68,12 @@ func (n *NodePool) NodesInUse() int {
 // groupIsOpen reports whether another node may join the rotations under way. It may not if the group is full, if one of its nodes is already
 // leaving (N-201), or if one is passed over (N-288). A rotation without a surge does not wait for a group.
 func (s *Snapshot) groupIsOpen(p *Policy, all []*Rotation, now time.Time) bool {
-	if len(all) >= MostRotations {
+	if len(all) >= record.MostRotations {
 		return false
 	}
 	group := s.WithoutStuck(all, now)
 	isLeaving := func(r *Rotation) bool {
-		return r.Mode != ModeSurge || p.PaceTimeout == 0 && (!r.needsPlaceholder || r.announced.Value != "")
+		return r.Mode != record.ModeSurge || p.PaceTimeout == 0 && (!r.needsPlaceholder || r.announced.Value != "")
 	}
 	return len(group) == 0 || len(group) < s.GroupLimit(p, now).Nodes && !slices.ContainsFunc(group, isLeaving) &&
 		!slices.ContainsFunc(s.Underway(group, now), (*Underway).isPassedOver)

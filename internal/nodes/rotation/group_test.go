@@ -12,6 +12,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
@@ -24,7 +25,7 @@ func TestGroupStartsTogether(t *testing.T) {
 		if diff := cmp.Diff(want, StartGroup(t, w)); diff != "" {
 			t.Errorf("%d at a time (-want +got):\n%s", atATime, diff)
 		}
-		if atATime == 3 && (w.NodePool.Annotations[AnnotationActive] != "blue-0" || w.NodePool.Annotations[AnnotationActive+"-3"] != "blue-2") {
+		if atATime == 3 && (w.NodePool.Annotations[record.AnnotationActive] != "blue-0" || w.NodePool.Annotations[record.AnnotationActive+"-3"] != "blue-2") {
 			t.Errorf("the anchors are %v", w.NodePool.Annotations)
 		}
 	}
@@ -137,7 +138,7 @@ func TestGroupVerifiesOwnWorkloads(t *testing.T) {
 		t.Fatalf("only the drains of %v begin", drained)
 	}
 	a := w.NodePool.Annotations
-	if got := []string{a[AnnotationWorkloads], a[AnnotationWorkloads+"-2"]}; !slices.Equal(got, []string{"StatefulSet/default/web-0=1", "StatefulSet/default/web-1=1"}) {
+	if got := []string{a[record.AnnotationWorkloads], a[record.AnnotationWorkloads+"-2"]}; !slices.Equal(got, []string{"StatefulSet/default/web-0=1", "StatefulSet/default/web-1=1"}) {
 		t.Errorf("the rotations have recorded %q", got)
 	}
 }
@@ -148,7 +149,7 @@ func TestGroupIsClosedAfterTheAnnouncement(t *testing.T) {
 	StartGroup(t, w)
 	w.Governance.Policy.MaxUnavailable = 3
 	node := w.Nodes["node-0"]
-	node.Annotations[AnnotationLeavingAt] = times.FormatTime(w.Now)
+	node.Annotations[record.AnnotationLeavingAt] = times.FormatTime(w.Now)
 	if claims := StartGroup(t, w); len(claims) != 2 {
 		t.Errorf("the group is %v", claims)
 	}
@@ -158,8 +159,8 @@ func TestGroupIsClosedAfterTheAnnouncement(t *testing.T) {
 func TestRollbackKeepsTheSurgeOfOthers(t *testing.T) {
 	for name, use := range map[string]func(*World){
 		"it drains": func(w *World) {
-			w.AnnotatePool(AnnotationActiveState+"-2", StateDraining)
-			w.AnnotateClaim("blue-1", AnnotationState, StateDraining, AnnotationSurgeClaim, "blue-0-new")
+			w.AnnotatePool(record.AnnotationActiveState+"-2", record.StateDraining)
+			w.AnnotateClaim("blue-1", record.AnnotationState, record.StateDraining, record.AnnotationSurgeClaim, "blue-0-new")
 			w.RemovePlaceholder("blue-1")
 		},
 		"its placeholder is there": func(w *World) { w.PlaceholderOf("blue-1").NodeName = "node-blue-0-new" },
@@ -185,7 +186,7 @@ func TestGroupRecoversTogether(t *testing.T) {
 	}
 	w.Budgets = []pods.Budget{{Namespace: "default", Name: "web", Pods: []string{"web-0", "web-1", "web-2"}, Allowed: 2}} // else they form no group
 	w.Governance.Policy.PreDrainTimeout = time.Hour
-	const hook = AnnotationHookPrefix + "database"
+	const hook = record.AnnotationHookPrefix + "database"
 	w.ChangeNode("node-1", func(n *Node) { EditAnnotations(&n.Annotations, map[string]string{hook: "it moves"}, nil) })
 	if drained := DrainGroup(t, w); !slices.Equal(drained, []string{"blue-0"}) {
 		t.Fatalf("the drains of %v begin", drained)
@@ -201,7 +202,7 @@ func TestGroupRecoversTogether(t *testing.T) {
 		t.Helper()
 		w.Now = w.Now.Add(wait)
 		BeginDrains(t, w)
-		if _, frozen := w.NodePool.Annotations[AnnotationNotRecovered]; frozen != want {
+		if _, frozen := w.NodePool.Annotations[record.AnnotationNotRecovered]; frozen != want {
 			t.Errorf("%s: the pool is frozen: %t", when, frozen)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
@@ -20,7 +21,7 @@ func TestStuckDrainsLeaveRoomForOthers(t *testing.T) {
 	w := PoolWithDueNode(t)
 	w.MaxRotations = 1
 	elsewhere := NodePool{Object: Object{Name: "green"}, GracePeriod: new(time.Hour), Annotations: AnnotationsOf(
-		AnnotationActive, "green-a", AnnotationActiveState, StateDraining, AnnotationDrainingAt, times.FormatTime(w.Now))}
+		record.AnnotationActive, "green-a", record.AnnotationActiveState, record.StateDraining, record.AnnotationDrainingAt, times.FormatTime(w.Now))}
 	r, active := RotationIn(elsewhere, "nightly")
 	if !active || len(r.Draining) != 1 || r.Draining[0] != "green-a" {
 		t.Fatalf("%+v, under way %t", r, active)
@@ -75,7 +76,7 @@ func TestPodsThatNeedTheOldNode(t *testing.T) {
 		t.Errorf("the plan is %s", got)
 	}
 	want := "pod shop/web-1 needs the room of the old node: placeholder noderotation-surge-blue-a is not scheduled: 0/1 nodes are available: Karpenter says: no instance type fits"
-	if got := w.ClaimNamed("blue-a").Annotations[AnnotationLastError]; got != want {
+	if got := w.ClaimNamed("blue-a").Annotations[record.AnnotationLastError]; got != want {
 		t.Errorf("it failed because %s", got)
 	}
 	if w.Nodes["node-a"].Unschedulable {
@@ -128,10 +129,10 @@ func TestWorkloadLacksThePodOfADrainElsewhere(t *testing.T) {
 			w.Replicas = append(w.Replicas, Replica{Owner: "web", Ready: true, Node: NodeBrief{Name: node}})
 		}
 		green := NodePool{Object: Object{Name: "green"}, Annotations: map[string]string{
-			AnnotationActive: "green-1", AnnotationActiveState: StateDraining, AnnotationDrainingAt: times.FormatTime(w.Now.Add(-tt.ago)), AnnotationWorkloads: tt.recorded,
+			record.AnnotationActive: "green-1", record.AnnotationActiveState: record.StateDraining, record.AnnotationDrainingAt: times.FormatTime(w.Now.Add(-tt.ago)), record.AnnotationWorkloads: tt.recorded,
 		}}
 		if tt.ended {
-			green.Annotations[AnnotationDrainedAt] = times.FormatTime(w.Now)
+			green.Annotations[record.AnnotationDrainedAt] = times.FormatTime(w.Now)
 		}
 		elsewhere, _ := RotationIn(green, "")
 		w.Elsewhere = []RotationElsewhere{elsewhere}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 )
 
 // A program that has to move something off a node before its drain, such as the primary of a database, puts a hook on the Node: an
@@ -24,7 +25,7 @@ func (r *Underway) continueHooks(d Decision) Decision {
 func hooksAreLeft(r *Underway) (verdict, Reason) {
 	hooks, end := r.Pool.Nodes[r.node].listHooks(), r.hooksEnd()
 	switch {
-	case hooks == "", r.hasPassed(end) && (r.policy.DrainDespiteHooks || r.Mode == ModeFallback):
+	case hooks == "", r.hasPassed(end) && (r.policy.DrainDespiteHooks || r.Mode == record.ModeFallback):
 		return goOn, Reason{}
 	case r.hasPassed(end):
 		return fail, Reason{Message: fmt.Sprintf("these hooks were left on node %s after %s: %s", r.node, r.policy.PreDrainTimeout, hooks)}

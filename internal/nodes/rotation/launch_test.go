@@ -8,6 +8,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -16,8 +17,8 @@ func TestNeedsOldNode(t *testing.T) {
 	now := time.Date(2026, 6, 10, 2, 0, 0, 0, time.UTC)
 	began := now.Add(-time.Minute)
 	s := &Snapshot{
-		NodePool:   NodePool{Annotations: map[string]string{AnnotationActive: "a"}},
-		NodeClaims: []NodeClaim{{Object: Object{Name: "a"}, NodeName: "node-a", Annotations: map[string]string{AnnotationStartedAt: began.Format(time.RFC3339)}}},
+		NodePool:   NodePool{Annotations: map[string]string{record.AnnotationActive: "a"}},
+		NodeClaims: []NodeClaim{{Object: Object{Name: "a"}, NodeName: "node-a", Annotations: map[string]string{record.AnnotationStartedAt: began.Format(time.RFC3339)}}},
 		Nodes: map[string]Node{"node-a": {
 			Object: Object{Name: "node-a"}, Labels: map[string]string{"disk": "ssd"},
 			Taints: []corev1.Taint{{Key: corev1.TaintNodeUnschedulable, Effect: corev1.TaintEffectNoSchedule}, {Key: "team", Value: "a", Effect: corev1.TaintEffectNoSchedule}},

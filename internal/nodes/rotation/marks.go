@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
@@ -13,20 +14,20 @@ import (
 // cordons it. It returns false if the node is protected already.
 func protectNode(n Node, claim string, cordon bool) (Step, bool) {
 	set := map[string]string{}
-	if n.Annotations[AnnotationSurgeFor] != claim {
-		set[AnnotationSurgeFor] = claim
+	if n.Annotations[record.AnnotationSurgeFor] != claim {
+		set[record.AnnotationSurgeFor] = claim
 	}
-	if n.Annotations[AnnotationDoNotDisrupt] != "true" {
-		set[AnnotationDoNotDisrupt] = "true"
-		if n.Annotations[AnnotationDoNotDisruptOwned] != "true" {
-			set[AnnotationDoNotDisruptOwned] = "true"
+	if n.Annotations[record.AnnotationDoNotDisrupt] != "true" {
+		set[record.AnnotationDoNotDisrupt] = "true"
+		if n.Annotations[record.AnnotationDoNotDisruptOwned] != "true" {
+			set[record.AnnotationDoNotDisruptOwned] = "true"
 		}
 	}
 	st := Step{Act: ActProtectNode, On: n.Object, Set: set, Facts: Facts{NodeClaim: claim, Node: n.Name}}
 	if cordon && !n.Unschedulable {
 		st.Unschedulable = new(true)
-		if n.Annotations[AnnotationCordoned] != "true" {
-			set[AnnotationCordoned] = "true"
+		if n.Annotations[record.AnnotationCordoned] != "true" {
+			set[record.AnnotationCordoned] = "true"
 		}
 	}
 	return st, len(set) > 0 || st.Unschedulable != nil
@@ -35,11 +36,11 @@ func protectNode(n Node, claim string, cordon bool) (Step, bool) {
 // unprotectNode returns the step that removes what protectNode has set. What was there before stays (N-51).
 func unprotectNode(n Node, claim string) Step {
 	st := Step{Act: ActUnprotectNode, On: n.Object, Facts: Facts{NodeClaim: claim, Node: n.Name}}
-	st.Clear = keysPresent(n.Annotations, AnnotationSurgeFor, AnnotationDoNotDisruptOwned, AnnotationCordoned, AnnotationWaitsForPods, AnnotationLeavingAt)
-	if n.Annotations[AnnotationDoNotDisruptOwned] == "true" {
-		st.Clear = append(st.Clear, keysPresent(n.Annotations, AnnotationDoNotDisrupt)...)
+	st.Clear = record.KeysPresent(n.Annotations, record.AnnotationSurgeFor, record.AnnotationDoNotDisruptOwned, record.AnnotationCordoned, record.AnnotationWaitsForPods, record.AnnotationLeavingAt)
+	if n.Annotations[record.AnnotationDoNotDisruptOwned] == "true" {
+		st.Clear = append(st.Clear, record.KeysPresent(n.Annotations, record.AnnotationDoNotDisrupt)...)
 	}
-	if n.Annotations[AnnotationCordoned] == "true" && n.Unschedulable {
+	if n.Annotations[record.AnnotationCordoned] == "true" && n.Unschedulable {
 		st.Unschedulable = new(false)
 	}
 	return st
@@ -47,54 +48,56 @@ func unprotectNode(n Node, claim string) Step {
 
 // awaitPods returns the step that keeps new pods away from a node until its jobs have ended, or a PodDisruptionBudget allows the drain.
 func awaitPods(n Node, f Facts, now time.Time) Step {
-	st := Step{Act: ActAwaitPods, On: n.Object, Set: map[string]string{AnnotationWaitsForPods: times.FormatTime(now)}, Facts: f}
+	st := Step{Act: ActAwaitPods, On: n.Object, Set: map[string]string{record.AnnotationWaitsForPods: times.FormatTime(now)}, Facts: f}
 	if f.ForBudget {
-		st.Set[AnnotationBudgetWaitAt] = times.FormatTime(now)
+		st.Set[record.AnnotationBudgetWaitAt] = times.FormatTime(now)
 	} else {
-		st.Clear = keysPresent(n.Annotations, AnnotationBudgetWaitAt)
+		st.Clear = record.KeysPresent(n.Annotations, record.AnnotationBudgetWaitAt)
 	}
 	if !n.Unschedulable {
-		st.Set[AnnotationCordoned], st.Unschedulable = "true", new(true)
+		st.Set[record.AnnotationCordoned], st.Unschedulable = "true", new(true)
 	}
 	return st
 }
 
 // announceDrain returns the step that tells the programs with hooks that the node is leaving (N-190).
 func announceDrain(n Node, f Facts, now time.Time) Step {
-	return Step{Act: ActAnnounceDrain, On: n.Object, Set: map[string]string{AnnotationLeavingAt: times.FormatTime(now)}, Facts: f}
+	return Step{Act: ActAnnounceDrain, On: n.Object, Set: map[string]string{record.AnnotationLeavingAt: times.FormatTime(now)}, Facts: f}
 }
 
-func (n Node) leavingAt() Stamp { return readStamp(n.Annotations, AnnotationLeavingAt) }
+func (n Node) leavingAt() record.Stamp {
+	return record.ReadStamp(n.Annotations, record.AnnotationLeavingAt)
+}
 
 // protectedFor returns the NodeClaim whose rotation protects the node, or "".
-func (n Node) protectedFor() string { return n.Annotations[AnnotationSurgeFor] }
+func (n Node) protectedFor() string { return n.Annotations[record.AnnotationSurgeFor] }
 
 // waitsForPods reports whether the node takes no new pods until its jobs have ended. During a rotation it does not matter.
 func (n Node) waitsForPods() bool {
-	return n.Annotations[AnnotationWaitsForPods] != "" && n.Annotations[AnnotationSurgeFor] == ""
+	return n.Annotations[record.AnnotationWaitsForPods] != "" && n.Annotations[record.AnnotationSurgeFor] == ""
 }
 
 // waitsForBudget reports whether that wait began because of a PodDisruptionBudget.
 func (n Node) waitsForBudget() bool {
-	return n.waitsForPods() && n.Annotations[AnnotationBudgetWaitAt] != ""
+	return n.waitsForPods() && n.Annotations[record.AnnotationBudgetWaitAt] != ""
 }
 
 // lastBudgetWait returns when the last such wait began. A time that cannot be read counts as long ago, so that the cordon ends.
 func (n Node) lastBudgetWait(now time.Time) time.Time {
-	at, _ := readStamp(n.Annotations, AnnotationBudgetWaitAt).Past(now)
+	at, _ := record.ReadStamp(n.Annotations, record.AnnotationBudgetWaitAt).Past(now)
 	return at
 }
 
 // optsOut reports whether somebody other than tasuki has set do-not-disrupt to "true" on the Node (N-23).
 func (n *Node) optsOut() bool {
-	return n.Annotations[AnnotationDoNotDisrupt] == "true" && n.Annotations[AnnotationDoNotDisruptOwned] != "true"
+	return n.Annotations[record.AnnotationDoNotDisrupt] == "true" && n.Annotations[record.AnnotationDoNotDisruptOwned] != "true"
 }
 
 // listHooks returns the names and owners of the hooks on the Node, or "" if there is none.
 func (n Node) listHooks() string {
 	var hooks []string
 	for _, key := range slices.Sorted(maps.Keys(n.Annotations)) {
-		name, isHook := strings.CutPrefix(key, AnnotationHookPrefix)
+		name, isHook := strings.CutPrefix(key, record.AnnotationHookPrefix)
 		if owner := n.Annotations[key]; isHook && owner != "" {
 			hooks = append(hooks, name+" of "+owner)
 		} else if isHook {
@@ -107,7 +110,7 @@ func (n Node) listHooks() string {
 // hasHookFrom reports whether a hook on the Node names an owner in this namespace, such as "shop/orders-db".
 func (n Node) hasHookFrom(namespace string) bool {
 	for key, owner := range n.Annotations {
-		if strings.HasPrefix(key, AnnotationHookPrefix) && strings.HasPrefix(owner, namespace+"/") {
+		if strings.HasPrefix(key, record.AnnotationHookPrefix) && strings.HasPrefix(owner, namespace+"/") {
 			return true
 		}
 	}
@@ -116,7 +119,7 @@ func (n Node) hasHookFrom(namespace string) bool {
 
 func hasOurAnnotations(n Node) bool {
 	for key := range n.Annotations {
-		if strings.HasPrefix(key, prefix) {
+		if strings.HasPrefix(key, record.Prefix) {
 			return true
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
@@ -14,7 +15,7 @@ import (
 // NodePool. After the window has closed, the write that removes this record reports the result, so that each
 // window is reported at most once. A window that never closes is not recorded.
 func (s *Snapshot) judgeWindow(p *Policy, v PoolSurvey, now time.Time) (step Step, next time.Time) {
-	opened, err := readStamp(s.NodePool.Annotations, AnnotationWindowOpened).Past(now)
+	opened, err := record.ReadStamp(s.NodePool.Annotations, record.AnnotationWindowOpened).Past(now)
 	recorded := err != nil || !opened.IsZero()
 	waiting := v.Census.Candidates() + v.Census[reason.Backoff]
 	onHold := s.WhyOnHold(p, now)
@@ -32,11 +33,11 @@ func (s *Snapshot) judgeWindow(p *Policy, v PoolSurvey, now time.Time) (step Ste
 	case open && onHold.Applies():
 		return Step{}, onHold.Until
 	case open:
-		return Step{Act: ActRecordWindow, On: s.NodePool.Object, Set: map[string]string{AnnotationWindowOpened: times.FormatTime(now)}}, time.Time{}
-	case err == nil && len(ActiveClaims(s.NodePool.Annotations)) > 0:
+		return Step{Act: ActRecordWindow, On: s.NodePool.Object, Set: map[string]string{record.AnnotationWindowOpened: times.FormatTime(now)}}, time.Time{}
+	case err == nil && len(record.ActiveClaims(s.NodePool.Annotations)) > 0:
 		return Step{}, time.Time{} // the rotation under way may still succeed
 	}
-	done := Step{Act: ActClearWindow, On: s.NodePool.Object, Clear: []string{AnnotationWindowOpened}}
+	done := Step{Act: ActClearWindow, On: s.NodePool.Object, Clear: []string{record.AnnotationWindowOpened}}
 	last, _ := s.NodePool.LastRotation().Past(now)
 	// If the record cannot be read, opened is zero and nothing is reported.
 	if waiting > 0 && !onHold.Applies() && last.Before(opened) {
@@ -53,7 +54,7 @@ func prependWindowStep(step Step, plan []Step) []Step {
 		return plan
 	}
 	if step.Act == ActRecordWindow && len(plan) > 0 && plan[0].Act == ActClaimAnchor {
-		plan[0].Set[AnnotationWindowOpened] = step.Set[AnnotationWindowOpened]
+		plan[0].Set[record.AnnotationWindowOpened] = step.Set[record.AnnotationWindowOpened]
 		return plan
 	}
 	return append([]Step{step}, plan...)

@@ -7,6 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
@@ -27,27 +28,27 @@ func TestJudgeWindow(t *testing.T) {
 		{name: "open, not recorded", now: open, waiting: Census{reason.Eligible: 1}, want: ActRecordWindow},
 		{name: "open, all nodes in backoff", now: open, waiting: Census{reason.Backoff: 1}, want: ActRecordWindow},
 		{name: "open, nothing to rotate", now: open, waiting: Census{reason.NotDue: 3, reason.OptedOut: 1}},
-		{name: "open, already recorded", now: open, annotations: map[string]string{AnnotationWindowOpened: opened}, waiting: Census{reason.Eligible: 1}},
-		{name: "open, unreadable record", now: open, annotations: map[string]string{AnnotationWindowOpened: "noon"}, waiting: Census{reason.Eligible: 1}, want: ActRecordWindow},
-		{name: "open, frozen", now: open, annotations: map[string]string{AnnotationFreeze: "2026-07-01T00:00:00Z"}, waiting: Census{reason.Eligible: 1}},
-		{name: "open, the freeze is over", now: open, annotations: map[string]string{AnnotationFreeze: open}, waiting: Census{reason.Eligible: 1}, want: ActRecordWindow},
+		{name: "open, already recorded", now: open, annotations: map[string]string{record.AnnotationWindowOpened: opened}, waiting: Census{reason.Eligible: 1}},
+		{name: "open, unreadable record", now: open, annotations: map[string]string{record.AnnotationWindowOpened: "noon"}, waiting: Census{reason.Eligible: 1}, want: ActRecordWindow},
+		{name: "open, frozen", now: open, annotations: map[string]string{record.AnnotationFreeze: "2026-07-01T00:00:00Z"}, waiting: Census{reason.Eligible: 1}},
+		{name: "open, the freeze is over", now: open, annotations: map[string]string{record.AnnotationFreeze: open}, waiting: Census{reason.Eligible: 1}, want: ActRecordWindow},
 		{name: "a window that never closes", now: open, waiting: Census{reason.Eligible: 1}, edit: func(p *Policy) { p.Windows = PolicyOn(t, "daily 00:00-24:00 UTC").Windows }},
 		{name: "an invalid policy", now: open, waiting: Census{reason.Eligible: 1}, edit: func(p *Policy) { p.Invalid = "?" }},
 
 		{name: "closed, not recorded", now: closed, waiting: Census{reason.Eligible: 1}},
-		{name: "closed, missed", now: closed, annotations: map[string]string{AnnotationWindowOpened: opened}, waiting: Census{reason.Eligible: 1}, want: ActReportMissedWindow},
-		{name: "a moment before it closes", now: "2026-06-10T05:59:59.999Z", annotations: map[string]string{AnnotationWindowOpened: opened}, waiting: Census{reason.Eligible: 1}},
-		{name: "closed, missed because the attempts failed", now: closed, annotations: map[string]string{AnnotationWindowOpened: opened}, waiting: Census{reason.Backoff: 1}, want: ActReportMissedWindow},
-		{name: "closed, unreadable record", now: closed, annotations: map[string]string{AnnotationWindowOpened: "noon"}, waiting: Census{reason.Eligible: 1}, want: ActClearWindow},
-		{name: "closed, unreadable record during a rotation", now: closed, annotations: map[string]string{AnnotationWindowOpened: "", AnnotationActive: "x"}, waiting: Census{reason.Eligible: 1}, want: ActClearWindow},
-		{name: "closed, during a rotation", now: closed, annotations: map[string]string{AnnotationWindowOpened: opened, AnnotationActive: "x"}, waiting: Census{reason.Eligible: 1}},
-		{name: "closed, frozen", now: closed, annotations: map[string]string{AnnotationWindowOpened: opened, AnnotationFreeze: "2026-07-01T00:00:00Z"}, waiting: Census{reason.Eligible: 1}, want: ActClearWindow},
-		{name: "closed, unreadable freeze", now: closed, annotations: map[string]string{AnnotationWindowOpened: opened, AnnotationFreeze: "x"}, waiting: Census{reason.Eligible: 1}, want: ActClearWindow},
-		{name: "closed, the freeze is over", now: closed, annotations: map[string]string{AnnotationWindowOpened: opened, AnnotationFreeze: closed}, waiting: Census{reason.Eligible: 1}, want: ActReportMissedWindow},
-		{name: "closed, nothing left to rotate", now: closed, annotations: map[string]string{AnnotationWindowOpened: opened}, waiting: Census{reason.OptedOut: 1}, want: ActClearWindow},
-		{name: "closed, a rotation in the first second of the window", now: closed, annotations: map[string]string{AnnotationWindowOpened: opened, AnnotationLastRotation: opened}, waiting: Census{reason.Eligible: 1}, want: ActClearWindow},
-		{name: "closed, a rotation one second before the window", now: closed, annotations: map[string]string{AnnotationWindowOpened: opened, AnnotationLastRotation: "2026-06-10T01:59:59Z"}, waiting: Census{reason.Eligible: 1}, want: ActReportMissedWindow},
-		{name: "closed, unreadable time of the last rotation", now: closed, annotations: map[string]string{AnnotationWindowOpened: opened, AnnotationLastRotation: "x"}, waiting: Census{reason.Eligible: 1}, want: ActReportMissedWindow},
+		{name: "closed, missed", now: closed, annotations: map[string]string{record.AnnotationWindowOpened: opened}, waiting: Census{reason.Eligible: 1}, want: ActReportMissedWindow},
+		{name: "a moment before it closes", now: "2026-06-10T05:59:59.999Z", annotations: map[string]string{record.AnnotationWindowOpened: opened}, waiting: Census{reason.Eligible: 1}},
+		{name: "closed, missed because the attempts failed", now: closed, annotations: map[string]string{record.AnnotationWindowOpened: opened}, waiting: Census{reason.Backoff: 1}, want: ActReportMissedWindow},
+		{name: "closed, unreadable record", now: closed, annotations: map[string]string{record.AnnotationWindowOpened: "noon"}, waiting: Census{reason.Eligible: 1}, want: ActClearWindow},
+		{name: "closed, unreadable record during a rotation", now: closed, annotations: map[string]string{record.AnnotationWindowOpened: "", record.AnnotationActive: "x"}, waiting: Census{reason.Eligible: 1}, want: ActClearWindow},
+		{name: "closed, during a rotation", now: closed, annotations: map[string]string{record.AnnotationWindowOpened: opened, record.AnnotationActive: "x"}, waiting: Census{reason.Eligible: 1}},
+		{name: "closed, frozen", now: closed, annotations: map[string]string{record.AnnotationWindowOpened: opened, record.AnnotationFreeze: "2026-07-01T00:00:00Z"}, waiting: Census{reason.Eligible: 1}, want: ActClearWindow},
+		{name: "closed, unreadable freeze", now: closed, annotations: map[string]string{record.AnnotationWindowOpened: opened, record.AnnotationFreeze: "x"}, waiting: Census{reason.Eligible: 1}, want: ActClearWindow},
+		{name: "closed, the freeze is over", now: closed, annotations: map[string]string{record.AnnotationWindowOpened: opened, record.AnnotationFreeze: closed}, waiting: Census{reason.Eligible: 1}, want: ActReportMissedWindow},
+		{name: "closed, nothing left to rotate", now: closed, annotations: map[string]string{record.AnnotationWindowOpened: opened}, waiting: Census{reason.OptedOut: 1}, want: ActClearWindow},
+		{name: "closed, a rotation in the first second of the window", now: closed, annotations: map[string]string{record.AnnotationWindowOpened: opened, record.AnnotationLastRotation: opened}, waiting: Census{reason.Eligible: 1}, want: ActClearWindow},
+		{name: "closed, a rotation one second before the window", now: closed, annotations: map[string]string{record.AnnotationWindowOpened: opened, record.AnnotationLastRotation: "2026-06-10T01:59:59Z"}, waiting: Census{reason.Eligible: 1}, want: ActReportMissedWindow},
+		{name: "closed, unreadable time of the last rotation", now: closed, annotations: map[string]string{record.AnnotationWindowOpened: opened, record.AnnotationLastRotation: "x"}, waiting: Census{reason.Eligible: 1}, want: ActReportMissedWindow},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			s := Snapshot{NodePool: NodePool{Object: Object{Kind: KindNodePool, Name: "blue"}, Annotations: tt.annotations}}
@@ -65,7 +66,7 @@ func TestJudgeWindow(t *testing.T) {
 					t.Errorf("facts (-want +got):\n%s", diff)
 				}
 			}
-			if tt.want == ActRecordWindow && st.Set[AnnotationWindowOpened] != times.FormatTime(ParseTime(t, tt.now)) {
+			if tt.want == ActRecordWindow && st.Set[record.AnnotationWindowOpened] != times.FormatTime(ParseTime(t, tt.now)) {
 				t.Errorf("stamped %v", st.Set)
 			}
 		})
@@ -87,7 +88,7 @@ func TestWakeToRecordWindow(t *testing.T) {
 		t.Errorf("%s, wake in %s; want it just past the threshold", ActNames(d.Plan), d.Wake.Sub(w.Now))
 	}
 	w.Now = w.Now.Add(1)
-	w.AnnotatePool(AnnotationFreeze, times.FormatTime(w.Now.Truncate(time.Second).Add(time.Minute)))
+	w.AnnotatePool(record.AnnotationFreeze, times.FormatTime(w.Now.Truncate(time.Second).Add(time.Minute)))
 	d := w.Decide()
 	if len(d.Plan) > 0 || !d.Wake.Equal(w.Now.Truncate(time.Second).Add(time.Minute)) {
 		t.Errorf("%s, wake in %s; want it at the end of the freeze", ActNames(d.Plan), d.Wake.Sub(w.Now))

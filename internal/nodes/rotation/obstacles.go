@@ -8,6 +8,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
@@ -71,7 +72,7 @@ func (p *Policy) FatalFindings(pool NodePool) []Reason {
 // ClaimsWithoutSurge returns the NodeClaims without the surges of the rotations under way. The pool has more
 // nodes until the candidates are deleted, and a finding about that number would disappear again.
 func (p *NodePool) ClaimsWithoutSurge(claims []NodeClaim, now time.Time) []NodeClaim {
-	active := ActiveClaims(p.Annotations)
+	active := record.ActiveClaims(p.Annotations)
 	var start time.Time // of the first attempt
 	for i := range claims {
 		if c := &claims[i]; slices.Contains(active, c.Name) && c.Deleting.IsZero() {
@@ -127,8 +128,8 @@ func (s *Snapshot) HeadroomFinding(p *Policy, c *NodeClaim, group ...*Rotation) 
 
 // AnnotationFinding returns the finding about an annotation that cannot be read.
 func AnnotationFinding(code Code, severity Severity, err error) Reason {
-	e, _ := errors.AsType[annotationError](err)
-	return Reason{Code: code, Severity: severity, Message: e.message(), Remedy: e.remedy}
+	e, _ := errors.AsType[record.AnnotationError](err)
+	return Reason{Code: code, Severity: severity, Message: e.Message(), Remedy: e.Remedy}
 }
 
 func warning(code Code, remedy, format string, args ...any) Reason {

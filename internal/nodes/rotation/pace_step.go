@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 )
 
 // tier says when a pod moves in a paced drain (N-281). Karpenter, too, evicts critical pods after all others.
@@ -144,7 +145,7 @@ func (r *Underway) leavingNodes() map[string]bool {
 		}
 	}
 	for i := range r.Pool.NodeClaims {
-		if c := &r.Pool.NodeClaims[i]; c.NodeName != "" && (!c.Deleting.IsZero() || c.RotationState() == StateDraining) {
+		if c := &r.Pool.NodeClaims[i]; c.NodeName != "" && (!c.Deleting.IsZero() || c.RotationState() == record.StateDraining) {
 			leaving[c.NodeName] = true
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
@@ -154,7 +155,7 @@ func TestHowAPaceEnds(t *testing.T) {
 			p.eachMember(func(m *pods.Member) { m.Since = p.Now })
 		}},
 		"it fails without verify": {failed: true, event: func(p pacedPool) { p.Governance.Policy.Verify, p.Now = nil, p.Now.Add(time.Hour) }},
-		"somebody freezes":        {event: func(p pacedPool) { p.AnnotatePool(AnnotationFreeze, times.FormatTime(p.Now.Add(Day))) }},
+		"somebody freezes":        {event: func(p pacedPool) { p.AnnotatePool(record.AnnotationFreeze, times.FormatTime(p.Now.Add(Day))) }},
 		"the new node is lost":    {event: func(p pacedPool) { p.FinishDeletion("blue-0-new") }, failed: true},
 		"the time is over":        {event: func(p pacedPool) { p.startSuccessors(); p.Now = p.Now.Add(30 * time.Minute) }, drained: true},
 		"the right is gone":       {event: func(p pacedPool) { p.startSuccessors(); p.Governance.Policy.PaceTimeout = 0 }, drained: true},
@@ -173,7 +174,7 @@ func TestHowAPaceEnds(t *testing.T) {
 			}
 			tt.event(p)
 			evicted := p.run()
-			failed, frozen := p.ClaimNamed("blue-0").RotationState() == StateFailed, strings.Contains(p.NodePool.NotRecovered(), "CrashLoopBackOff")
+			failed, frozen := p.ClaimNamed("blue-0").RotationState() == record.StateFailed, strings.Contains(p.NodePool.NotRecovered(), "CrashLoopBackOff")
 			if evicted != "" || p.isDrained("blue-0") != tt.drained || p.Nodes["node-0"].Unschedulable != tt.drained || failed != tt.failed || frozen != tt.frozen {
 				t.Errorf("it evicts %q, and leaves %s", evicted, strings.Join(p.ListMarks(), "\n"))
 			}
@@ -199,7 +200,7 @@ func TestBudgetOfAPodThatBelongsToItsNode(t *testing.T) {
 		p.add("agent", 0)[0].Labels = map[string]string{"longhorn.io/node": "node-0"}
 		p.Budgets = []pods.Budget{{Namespace: "default", Name: "agent", Pods: []string{"agent-0"}, Healthy: 1, Desired: 1, Expected: 1}}
 		p.expectSteps("db-0", "", "")
-		if got := p.NodePool.Annotations[AnnotationWorkloads]; got != "StatefulSet/default/db=1" {
+		if got := p.NodePool.Annotations[record.AnnotationWorkloads]; got != "StatefulSet/default/db=1" {
 			t.Errorf("these have to come back: %s", got)
 		}
 		if opens {
@@ -219,7 +220,7 @@ func TestPacedPoolWidensAndSharesTheStep(t *testing.T) {
 	p.add("web", 0, 1, 1, 2, 3)
 	active := func(want ...string) {
 		t.Helper()
-		if got := slices.Sorted(slices.Values(ActiveClaims(p.NodePool.Annotations))); !slices.Equal(got, want) {
+		if got := slices.Sorted(slices.Values(record.ActiveClaims(p.NodePool.Annotations))); !slices.Equal(got, want) {
 			t.Fatalf("the rotations are %v, want %v", got, want)
 		}
 	}
@@ -242,7 +243,7 @@ func TestPacedPoolWidensAndSharesTheStep(t *testing.T) {
 // The step of two pods would allow both nodes at once, which is more than Karpenter's drift takes.
 func TestPodsOfAWorkloadLeaveOneNodeAtATime(t *testing.T) {
 	p := newPacedPool(t, 5, 2)
-	p.AnnotatePool(AnnotationSuccesses, "1", AnnotationLastRotation, times.FormatTime(p.Now))
+	p.AnnotatePool(record.AnnotationSuccesses, "1", record.AnnotationLastRotation, times.FormatTime(p.Now))
 	p.add("web", 0, 1, 2, 2, 3, 3, 4, 4)
 	p.expectSteps("web-0", "web-1")
 }

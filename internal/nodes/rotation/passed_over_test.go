@@ -10,6 +10,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
@@ -35,7 +36,7 @@ type rolled struct {
 func (m rollingPool) roll(t *testing.T, span time.Duration) (got rolled) {
 	const tick = 10 * time.Second
 	w := newPacedPool(t, 12*m.atATime, m.atATime).World
-	w.AnnotatePool(AnnotationSuccesses, fmt.Sprint(m.atATime), AnnotationLastRotation, times.FormatTime(w.Now))
+	w.AnnotatePool(record.AnnotationSuccesses, fmt.Sprint(m.atATime), record.AnnotationLastRotation, times.FormatTime(w.Now))
 	w.Governance.Policy.ReadyTimeout = cmp.Or(m.readyTimeout, w.Governance.Policy.ReadyTimeout)
 	var idle time.Duration
 	drains := 0
@@ -58,7 +59,7 @@ func (m rollingPool) roll(t *testing.T, span time.Duration) (got rolled) {
 				}
 			}
 		}
-		if idle += tick; len(ActiveClaims(w.NodePool.Annotations)) == m.atATime {
+		if idle += tick; len(record.ActiveClaims(w.NodePool.Annotations)) == m.atATime {
 			idle = 0
 		}
 		if why := w.Decide().Reason.Message; strings.Contains(why, "no further node starts") {

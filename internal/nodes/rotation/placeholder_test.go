@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/terms"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
@@ -148,7 +149,7 @@ func TestDueNodesAreMarked(t *testing.T) {
 	}
 	foreign := corev1.Taint{Key: "example.com/slow-disk", Effect: corev1.TaintEffectPreferNoSchedule}
 	w.ChangeNode("node-later", func(n *Node) { n.Taints = []corev1.Taint{foreign} })
-	w.ChangeNode("node-optedout", func(n *Node) { n.Annotations = map[string]string{AnnotationDoNotDisrupt: "true"} })
+	w.ChangeNode("node-optedout", func(n *Node) { n.Annotations = map[string]string{record.AnnotationDoNotDisrupt: "true"} })
 	marked := func() (names []string) {
 		for name, n := range w.Nodes {
 			tainted := slices.Contains(n.Taints, corev1.Taint{Key: "noderotation.io/due", Effect: corev1.TaintEffectPreferNoSchedule})

@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 )
 
 // Act says what a step does.
@@ -144,18 +145,7 @@ func (st Step) String() string {
 	return b.String()
 }
 
-func shortKey(key string) string { return strings.TrimPrefix(key, prefix) }
-
-// keysPresent returns those of the keys that annotations contains.
-func keysPresent(annotations map[string]string, keys ...string) []string {
-	var out []string
-	for _, k := range keys {
-		if _, ok := annotations[k]; ok {
-			out = append(out, k)
-		}
-	}
-	return out
-}
+func shortKey(key string) string { return strings.TrimPrefix(key, record.Prefix) }
 
 // stepIf returns the step if it is needed, and else none.
 func stepIf(step Step, needed bool) []Step {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
@@ -39,17 +40,17 @@ func TestProtectNode(t *testing.T) {
 			step + " karpenter.sh/do-not-disrupt=true do-not-disrupt-owned=true surge-for=blue-a"},
 		{"cordoned by an operator", nodeWith(true), true,
 			step + " karpenter.sh/do-not-disrupt=true do-not-disrupt-owned=true surge-for=blue-a"},
-		{"protected by an operator", nodeWith(true, AnnotationDoNotDisrupt, "true"), true,
+		{"protected by an operator", nodeWith(true, record.AnnotationDoNotDisrupt, "true"), true,
 			step + " surge-for=blue-a"},
-		{"do-not-disrupt=false protects nothing", nodeWith(true, AnnotationDoNotDisrupt, "false"), true,
+		{"do-not-disrupt=false protects nothing", nodeWith(true, record.AnnotationDoNotDisrupt, "false"), true,
 			step + " karpenter.sh/do-not-disrupt=true do-not-disrupt-owned=true surge-for=blue-a"},
-		{"protected in an earlier rotation", nodeWith(true, AnnotationDoNotDisrupt, "true", AnnotationDoNotDisruptOwned, "true", AnnotationSurgeFor, "blue-z"), true,
+		{"protected in an earlier rotation", nodeWith(true, record.AnnotationDoNotDisrupt, "true", record.AnnotationDoNotDisruptOwned, "true", record.AnnotationSurgeFor, "blue-z"), true,
 			step + " surge-for=blue-a"},
-		{"ours, but uncordoned by somebody", nodeWith(false, AnnotationDoNotDisrupt, "true", AnnotationDoNotDisruptOwned, "true", AnnotationSurgeFor, "blue-a", AnnotationCordoned, "true"), true,
+		{"ours, but uncordoned by somebody", nodeWith(false, record.AnnotationDoNotDisrupt, "true", record.AnnotationDoNotDisruptOwned, "true", record.AnnotationSurgeFor, "blue-a", record.AnnotationCordoned, "true"), true,
 			step + " unschedulable=true"},
-		{"ours, but somebody removed do-not-disrupt", nodeWith(true, AnnotationDoNotDisruptOwned, "true", AnnotationSurgeFor, "blue-a", AnnotationCordoned, "true"), true,
+		{"ours, but somebody removed do-not-disrupt", nodeWith(true, record.AnnotationDoNotDisruptOwned, "true", record.AnnotationSurgeFor, "blue-a", record.AnnotationCordoned, "true"), true,
 			step + " karpenter.sh/do-not-disrupt=true"},
-		{"nothing is missing", nodeWith(true, AnnotationDoNotDisrupt, "true", AnnotationDoNotDisruptOwned, "true", AnnotationSurgeFor, "blue-a", AnnotationCordoned, "true"), true, ""},
+		{"nothing is missing", nodeWith(true, record.AnnotationDoNotDisrupt, "true", record.AnnotationDoNotDisruptOwned, "true", record.AnnotationSurgeFor, "blue-a", record.AnnotationCordoned, "true"), true, ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			got, missing := ProtectNode(tt.node, "blue-a", tt.cordon)
@@ -71,17 +72,17 @@ func TestUnprotectNode(t *testing.T) {
 		node Node
 		want string
 	}{
-		{"all marks are ours", nodeWith(true, AnnotationSurgeFor, "blue-a", AnnotationDoNotDisrupt, "true", AnnotationDoNotDisruptOwned, "true", AnnotationCordoned, "true"),
+		{"all marks are ours", nodeWith(true, record.AnnotationSurgeFor, "blue-a", record.AnnotationDoNotDisrupt, "true", record.AnnotationDoNotDisruptOwned, "true", record.AnnotationCordoned, "true"),
 			step + " -surge-for -do-not-disrupt-owned -cordoned -karpenter.sh/do-not-disrupt unschedulable=false"},
-		{"the operator's do-not-disrupt", nodeWith(true, AnnotationSurgeFor, "blue-a", AnnotationDoNotDisrupt, "true", AnnotationCordoned, "true"),
+		{"the operator's do-not-disrupt", nodeWith(true, record.AnnotationSurgeFor, "blue-a", record.AnnotationDoNotDisrupt, "true", record.AnnotationCordoned, "true"),
 			step + " -surge-for -cordoned unschedulable=false"},
-		{"the operator's cordon", nodeWith(true, AnnotationSurgeFor, "blue-a", AnnotationDoNotDisrupt, "true", AnnotationDoNotDisruptOwned, "true"),
+		{"the operator's cordon", nodeWith(true, record.AnnotationSurgeFor, "blue-a", record.AnnotationDoNotDisrupt, "true", record.AnnotationDoNotDisruptOwned, "true"),
 			step + " -surge-for -do-not-disrupt-owned -karpenter.sh/do-not-disrupt"},
-		{"uncordoned by somebody", nodeWith(false, AnnotationSurgeFor, "blue-a", AnnotationCordoned, "true"),
+		{"uncordoned by somebody", nodeWith(false, record.AnnotationSurgeFor, "blue-a", record.AnnotationCordoned, "true"),
 			step + " -surge-for -cordoned"},
-		{"a marker that is not true", nodeWith(true, AnnotationSurgeFor, "blue-a", AnnotationDoNotDisrupt, "true", AnnotationDoNotDisruptOwned, "yes", AnnotationCordoned, "yes"),
+		{"a marker that is not true", nodeWith(true, record.AnnotationSurgeFor, "blue-a", record.AnnotationDoNotDisrupt, "true", record.AnnotationDoNotDisruptOwned, "yes", record.AnnotationCordoned, "yes"),
 			step + " -surge-for -do-not-disrupt-owned -cordoned"},
-		{"other annotations", nodeWith(false, AnnotationSurgeFor, "blue-a", "example.com/rack", "7"),
+		{"other annotations", nodeWith(false, record.AnnotationSurgeFor, "blue-a", "example.com/rack", "7"),
 			step + " -surge-for"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -97,9 +98,9 @@ func TestUnprotectNode(t *testing.T) {
 func TestCleanupSteps(t *testing.T) {
 	w := NewWorld(ParseTime(t, "2026-06-10T02:00:00Z"))
 	for name, of := range map[string]string{"node-c": "blue-a", "node-a": "blue-a", "node-b": "blue-z", "node-d": ""} {
-		w.Nodes[name] = Node{Object: Object{Name: name}, Annotations: map[string]string{AnnotationSurgeFor: of}}
+		w.Nodes[name] = Node{Object: Object{Name: name}, Annotations: map[string]string{record.AnnotationSurgeFor: of}}
 	}
-	w.AnnotatePool(AnnotationActive, "blue-a")
+	w.AnnotatePool(record.AnnotationActive, "blue-a")
 	var released []string
 	for _, st := range w.FirstRotation().CleanupSteps() {
 		released = append(released, st.On.Name)
@@ -111,12 +112,12 @@ func TestCleanupSteps(t *testing.T) {
 
 func TestRemoveAnchor(t *testing.T) {
 	s := Snapshot{NodePool: NodePool{Annotations: map[string]string{
-		AnnotationActive: "blue-a", AnnotationActiveState: "draining", AnnotationDrainingAt: "x", AnnotationSurgeWait: "x",
-		AnnotationSurgePath: "x", AnnotationLastRotation: "x", AnnotationLastFailure: "x", AnnotationFreeze: "x", "example.com/owner": "x",
+		record.AnnotationActive: "blue-a", record.AnnotationActiveState: "draining", record.AnnotationDrainingAt: "x", record.AnnotationSurgeWait: "x",
+		record.AnnotationSurgePath: "x", record.AnnotationLastRotation: "x", record.AnnotationLastFailure: "x", record.AnnotationFreeze: "x", "example.com/owner": "x",
 	}}}
 	got := s.Underway(s.Rotations(), time.Time{})[0].RemoveAnchor(Facts{}).Clear
 	slices.Sort(got)
-	want := []string{AnnotationActive, AnnotationActiveState, AnnotationDrainingAt, AnnotationSurgePath, AnnotationSurgeWait}
+	want := []string{record.AnnotationActive, record.AnnotationActiveState, record.AnnotationDrainingAt, record.AnnotationSurgePath, record.AnnotationSurgeWait}
 	slices.Sort(want)
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)

@@ -3,6 +3,7 @@ package rotation
 import (
 	"time"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/terms"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	"github.com/tasuki-io/tasuki/internal/window"
@@ -55,7 +56,7 @@ type Throughput struct {
 
 // ThroughputFor returns the throughput for new nodes of a NodePool.
 func (p *Policy) ThroughputFor(pool NodePool) Throughput {
-	usual := p.UsualDurations(MeasuredDurations(pool.Annotations), pool.GracePeriod)
+	usual := p.UsualDurations(record.MeasuredDurations(pool.Annotations), pool.GracePeriod)
 	t := Throughput{TRotEst: times.AddDurations(usual.Surge, usual.Drain)}
 	perRotation := max(times.AddDurations(t.TRotEst, p.CooldownAfter), time.Second)
 	if shortest := p.Measure.ShortestOccurrence; shortest > 0 {
@@ -76,7 +77,7 @@ func (p *Policy) latestStart(o window.Occurrence, c *NodeClaim) time.Time {
 // IsTooLate reports whether the rotation of c is expected to end after the open window although the policy does not want that
 // (N-66).
 func (p *Policy) IsTooLate(c *NodeClaim, now time.Time) bool {
-	if !p.FinishInWindow || c.requestedRotation() == RequestNow {
+	if !p.FinishInWindow || c.requestedRotation() == record.RequestNow {
 		return false
 	}
 	o, open := p.Windows.At(now)
@@ -96,7 +97,7 @@ func (p *Policy) TooLateFrom(c *NodeClaim, now time.Time) time.Time {
 // returns the zero time if the policy does not ask for that.
 func (p *Policy) mustDrainBy(c *NodeClaim, start time.Time) time.Time {
 	o, open := p.Windows.At(start)
-	if !p.FinishInWindow || !open || o.End.IsZero() || c.requestedRotation() == RequestNow {
+	if !p.FinishInWindow || !open || o.End.IsZero() || c.requestedRotation() == record.RequestNow {
 		return time.Time{}
 	}
 	return o.End.Add(-p.DrainTime(c.GracePeriod))

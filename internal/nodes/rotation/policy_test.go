@@ -10,6 +10,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/terms"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
@@ -110,11 +111,11 @@ func TestDueByTermsOfNodeClaim(t *testing.T) {
 
 func TestGauges(t *testing.T) {
 	w := NewPool(t, "2026-06-10T02:00:00Z", "Wed,Sat 02:00-06:00 UTC")
-	w.NodePool.Annotations = map[string]string{AnnotationFreeze: "2026-06-11T00:00:00Z"}
+	w.NodePool.Annotations = map[string]string{record.AnnotationFreeze: "2026-06-11T00:00:00Z"}
 	for name, c := range map[string]NodeClaim{
 		"due":     {Created: w.Now.Add(-6 * Day)},
 		"young":   {Created: w.Now},
-		"waiting": {Created: w.Now.Add(-6 * Day), Annotations: map[string]string{AnnotationState: StateFailed, AnnotationFailedAt: "2026-06-10T01:59:00Z", AnnotationRetryCount: "3"}},
+		"waiting": {Created: w.Now.Add(-6 * Day), Annotations: map[string]string{record.AnnotationState: record.StateFailed, record.AnnotationFailedAt: "2026-06-10T01:59:00Z", record.AnnotationRetryCount: "3"}},
 	} {
 		c.Name, c.NodeName, c.Ready, c.ExpireAfter = name, "node-"+name, true, new(14*Day)
 		w.AddClaim(c)

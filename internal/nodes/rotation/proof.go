@@ -10,6 +10,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
@@ -114,7 +115,7 @@ func (r *Underway) askForEmptyNode(d Decision) Decision {
 
 // awaitDaemons gives the DaemonSets of a new node time to start. Those of an older node have had it.
 func (r *Underway) awaitDaemons(d Decision) Decision {
-	if r.Pool.surgePath(r.Pool.Nodes[d.Reason.On.Name], r.start().Add(-r.policy.ProvisioningTime())) == PathAbsorbed {
+	if r.Pool.surgePath(r.Pool.Nodes[d.Reason.On.Name], r.start().Add(-r.policy.ProvisioningTime())) == record.PathAbsorbed {
 		return r.askForEmptyNode(d)
 	}
 	return r.keepRoom(d)

@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
@@ -149,17 +150,17 @@ func TestUnprotectNodeKeepsForeignMarks(t *testing.T) {
 		n := nodeWith(rapid.Bool().Draw(t, "cordoned"))
 		n.Annotations = DrawMarkers(t, names)
 		st := UnprotectNode(n, "blue-a")
-		if st.Unschedulable != nil && n.Annotations[AnnotationCordoned] != "true" {
+		if st.Unschedulable != nil && n.Annotations[record.AnnotationCordoned] != "true" {
 			t.Fatal("it undoes an operator's cordon")
 		}
 		if len(st.Set) > 0 || n.Unschedulable && st.Unschedulable != nil && *st.Unschedulable {
 			t.Fatal("it puts something on the node")
 		}
 		for _, k := range st.Clear {
-			if k == AnnotationDoNotDisrupt && n.Annotations[AnnotationDoNotDisruptOwned] == "true" {
+			if k == record.AnnotationDoNotDisrupt && n.Annotations[record.AnnotationDoNotDisruptOwned] == "true" {
 				continue
 			}
-			if k != AnnotationLeavingAt && k != AnnotationSurgeFor && k != AnnotationDoNotDisruptOwned && k != AnnotationCordoned {
+			if k != record.AnnotationLeavingAt && k != record.AnnotationSurgeFor && k != record.AnnotationDoNotDisruptOwned && k != record.AnnotationCordoned {
 				t.Fatalf("it removes %s", k)
 			}
 		}
@@ -173,12 +174,12 @@ func TestProtectAndUnprotectNode(t *testing.T) {
 		w := NewWorld(time.Now())
 		n := nodeWith(rapid.Bool().Draw(t, "cordoned"), "example.com/rack", "7")
 		if v := rapid.SampledFrom([]string{"", "true", "false", "TRUE"}).Draw(t, "do-not-disrupt"); v != "" {
-			n.Annotations[AnnotationDoNotDisrupt] = v
+			n.Annotations[record.AnnotationDoNotDisrupt] = v
 		}
 		w.Nodes["node-a"] = n
 		want := maps.Clone(n.Annotations)
-		if want[AnnotationDoNotDisrupt] != "true" {
-			delete(want, AnnotationDoNotDisrupt) // any other value protects nothing, so it is replaced
+		if want[record.AnnotationDoNotDisrupt] != "true" {
+			delete(want, record.AnnotationDoNotDisrupt) // any other value protects nothing, so it is replaced
 		}
 		for range rapid.IntRange(1, 3).Draw(t, "passes") {
 			if st, missing := ProtectNode(w.Nodes["node-a"], "blue-a", rapid.Bool().Draw(t, "candidate")); missing {
@@ -212,11 +213,11 @@ func FuzzAnnotations(f *testing.F) {
 				}
 			}
 		}
-		put(&w.NodePool.Annotations, AnnotationFreeze, freeze, AnnotationLastRotation, rotation, AnnotationLastFailure, failure,
-			AnnotationActive, active, AnnotationActiveState, mirror, AnnotationDrainingAt, drainingAt, AnnotationSurgeWait, wait)
-		put(&w.ClaimNamed("blue-a").Annotations, AnnotationState, state, AnnotationStartedAt, started, AnnotationFailedAt, failed, AnnotationRetryCount, retries, AnnotationSurgeClaim, surge)
+		put(&w.NodePool.Annotations, record.AnnotationFreeze, freeze, record.AnnotationLastRotation, rotation, record.AnnotationLastFailure, failure,
+			record.AnnotationActive, active, record.AnnotationActiveState, mirror, record.AnnotationDrainingAt, drainingAt, record.AnnotationSurgeWait, wait)
+		put(&w.ClaimNamed("blue-a").Annotations, record.AnnotationState, state, record.AnnotationStartedAt, started, record.AnnotationFailedAt, failed, record.AnnotationRetryCount, retries, record.AnnotationSurgeClaim, surge)
 		w.ChangeNode("node-a", func(n *Node) {
-			put(&n.Annotations, AnnotationDoNotDisrupt, dnd, AnnotationDoNotDisruptOwned, own, AnnotationCordoned, cordoned, AnnotationSurgeFor, surgeFor)
+			put(&n.Annotations, record.AnnotationDoNotDisrupt, dnd, record.AnnotationDoNotDisruptOwned, own, record.AnnotationCordoned, cordoned, record.AnnotationSurgeFor, surgeFor)
 		})
 		w.Now = w.Now.Add(time.Duration(later))
 		for range 4 {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/terms"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
@@ -97,7 +98,7 @@ func (r *Underway) stepsOnFullNode(h hostPulls, next []Step, slots int) []Step {
 func (r *Underway) imagesFor(host string) []string {
 	moving := r.Pool.PodsOn(r.node)
 	own := r.placeholdersOn(host)
-	if len(r.hosts) > 1 && r.Pool.surgePath(r.Pool.Nodes[host], r.start()) == PathAbsorbed {
+	if len(r.hosts) > 1 && r.Pool.surgePath(r.Pool.Nodes[host], r.start()) == record.PathAbsorbed {
 		moving = slices.DeleteFunc(slices.Clone(moving), func(pod *corev1.Pod) bool {
 			return !slices.ContainsFunc(own, func(p *Placeholder) bool { return p.StandsFor == "" || p.StandsFor == pods.KeyOf(pod).String() })
 		})

@@ -13,13 +13,14 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/known"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
 
 func protectedPod() *corev1.Pod {
-	return PodWith(func(p *corev1.Pod) { p.Annotations = AnnotationsOf(AnnotationDoNotDisrupt, "true") })
+	return PodWith(func(p *corev1.Pod) { p.Annotations = AnnotationsOf(record.AnnotationDoNotDisrupt, "true") })
 }
 
 func TestWhichNodesAreAskedFor(t *testing.T) {
@@ -36,7 +37,7 @@ func TestWhichNodesAreAskedFor(t *testing.T) {
 	many := slices.Repeat([]*corev1.Pod{webPod()}, 100)
 	check("before the window")
 	w.Now = w.Now.Add(time.Minute)
-	w.NodePool.Annotations = map[string]string{AnnotationFreeze: times.FormatTime(w.Now.Add(time.Hour))}
+	w.NodePool.Annotations = map[string]string{record.AnnotationFreeze: times.FormatTime(w.Now.Add(time.Hour))}
 	check("frozen in the window")
 	w.NodePool.Annotations = nil
 	check("few pods, which cost little and give early warnings", "node-a", "node-b", "node-c", "node-d")
@@ -107,7 +108,7 @@ func TestOldVerdicts(t *testing.T) {
 	}{
 		"nothing has changed":        {func(*World) {}, false},
 		"Karpenter has noted a pod":  {func(w *World) { w.BumpVersion(&w.NodeClaims[0].Object) }, false},
-		"somebody asks for it":       {func(w *World) { w.AnnotateClaim("blue-a", AnnotationRequested, RequestNow) }, true},
+		"somebody asks for it":       {func(w *World) { w.AnnotateClaim("blue-a", record.AnnotationRequested, record.RequestNow) }, true},
 		"its last window has opened": {func(w *World) { w.Now = w.Now.Add(7 * Day) }, true},
 		"the node would be cordoned": {func(w *World) { w.Governance.Policy.WaitForPods = true }, true},
 	} {

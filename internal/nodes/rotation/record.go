@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/terms"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
@@ -40,9 +41,9 @@ type Rotation struct {
 	Mode         string
 	SurgeClaim   string
 
-	Started, restarted, announced, rolledBack, DrainBegan, DrainEnded Stamp
+	Started, restarted, announced, rolledBack, DrainBegan, DrainEnded record.Stamp
 
-	PaceBegan, lastStep Stamp
+	PaceBegan, lastStep record.Stamp
 
 	state         string // of the NodeClaim
 	rollingBack   bool
@@ -51,7 +52,7 @@ type Rotation struct {
 	surgePath     string
 	workloads     []pods.Workload // with their ready replicas before the drain
 
-	slot   slot
+	slot   record.Slot
 	node   string   // the old Node
 	hosts  []string // the nodes that take over, as far as they are known; the youngest first
 	placed bool     // each placeholder has such a node
@@ -61,119 +62,40 @@ type Rotation struct {
 	needsPlaceholder bool
 }
 
-// anchorSet lists the annotations of the NodePool that are removed when a rotation ends. The anchor is first.
-var anchorSet = []string{
-	AnnotationActive, AnnotationActiveState, AnnotationDrainingAt, AnnotationSurgeWait, AnnotationSurgePath, AnnotationMode,
-	AnnotationWorkloads, AnnotationDrainedAt, AnnotationPacedAt,
-}
-
 // attemptSet lists the annotations of the NodeClaim that are removed when an attempt ends.
-var attemptSet = []string{AnnotationStartedAt, AnnotationSurgeClaim, AnnotationRollbackAt, AnnotationRestartedAt}
+var attemptSet = []string{record.AnnotationStartedAt, record.AnnotationSurgeClaim, record.AnnotationRollbackAt, record.AnnotationRestartedAt}
 
 // attemptKeys returns attemptSet, and what a paced drain has added.
 func (c *NodeClaim) attemptKeys() []string {
-	return slices.Concat(attemptSet, keysPresent(c.Annotations, AnnotationEvictedAt, AnnotationEvicted))
-}
-
-// MostRotations is how many nodes of a NodePool can be replaced at the same time.
-const MostRotations = 20
-
-// slot numbers the rotations of a NodePool. The first one has the documented annotations, such as active-rotation. Those of the others end
-// with their number, such as active-rotation-2.
-type slot int
-
-func (n slot) key(documented string) string {
-	if n == 1 {
-		return documented
-	}
-	if keys := numberedKeys[documented]; int(n) < len(keys) {
-		return keys[n]
-	}
-	return documented + "-" + strconv.Itoa(int(n))
-}
-
-// numberedKeys holds the keys of each slot, because a forecast needs them millions of times.
-var numberedKeys = func() map[string][]string {
-	all := map[string][]string{}
-	for _, documented := range anchorSet {
-		for n := range MostRotations + 1 {
-			all[documented] = append(all[documented], documented+"-"+strconv.Itoa(n))
-		}
-	}
-	return all
-}()
-
-// keysIn returns those annotations of a NodePool that belong to the slot.
-func (n slot) keysIn(annotations map[string]string) (keys []string) {
-	for _, documented := range anchorSet {
-		keys = append(keys, keysPresent(annotations, n.key(documented))...)
-	}
-	return keys
-}
-
-var slotOfKey = func() map[string]slot {
-	slots := map[string]slot{}
-	for n := slot(1); n <= MostRotations; n++ {
-		for _, documented := range anchorSet {
-			slots[n.key(documented)] = n
-		}
-	}
-	return slots
-}()
-
-// usedSlots returns the slots that have annotations, in their order: either those with an anchor, or those without.
-func usedSlots(annotations map[string]string, anchored bool) (used []slot) {
-	for key := range annotations {
-		if n, ok := slotOfKey[key]; ok && !slices.Contains(used, n) {
-			used = append(used, n)
-		}
-	}
-	slices.Sort(used)
-	return slices.DeleteFunc(used, func(n slot) bool { return (annotations[n.key(AnnotationActive)] == "") == anchored })
-}
-
-// ActiveClaims returns the names of the NodeClaims that are being replaced in a NodePool with these annotations.
-func ActiveClaims(annotations map[string]string) (names []string) {
-	for _, n := range usedSlots(annotations, true) {
-		names = append(names, annotations[n.key(AnnotationActive)])
-	}
-	return names
-}
-
-// keysWithoutAnchor returns the annotations that are left in slots without an anchor.
-func keysWithoutAnchor(annotations map[string]string) (orphaned []string) {
-	for _, n := range usedSlots(annotations, false) {
-		orphaned = append(orphaned, n.keysIn(annotations)...)
-	}
-	return orphaned
+	return slices.Concat(attemptSet, record.KeysPresent(c.Annotations, record.AnnotationEvictedAt, record.AnnotationEvicted))
 }
 
 // Rotations returns the rotations under way in the pool.
 func (s *Snapshot) Rotations() (group []*Rotation) {
-	for _, n := range usedSlots(s.NodePool.Annotations, true) {
+	for _, n := range record.UsedSlots(s.NodePool.Annotations, true) {
 		group = append(group, s.readRotation(n))
 	}
 	return group
 }
 
-func (s *Snapshot) readRotation(n slot) *Rotation {
+func (s *Snapshot) readRotation(n record.Slot) *Rotation {
 	a := s.NodePool.Annotations
 	r := &Rotation{
-		slot: n, Claim: a[n.key(AnnotationActive)], Mode: a[n.key(AnnotationMode)], drainRecorded: a[n.key(AnnotationActiveState)] == StateDraining,
-		DrainBegan: readStamp(a, n.key(AnnotationDrainingAt)), DrainEnded: readStamp(a, n.key(AnnotationDrainedAt)),
-		surgePath: a[n.key(AnnotationSurgePath)], workloads: readWorkloads(a[n.key(AnnotationWorkloads)]), PaceBegan: readStamp(a, n.key(AnnotationPacedAt)),
+		slot: n, Claim: a[n.Key(record.AnnotationActive)], Mode: a[n.Key(record.AnnotationMode)], drainRecorded: a[n.Key(record.AnnotationActiveState)] == record.StateDraining,
+		DrainBegan: record.ReadStamp(a, n.Key(record.AnnotationDrainingAt)), DrainEnded: record.ReadStamp(a, n.Key(record.AnnotationDrainedAt)),
+		surgePath: a[n.Key(record.AnnotationSurgePath)], workloads: readWorkloads(a[n.Key(record.AnnotationWorkloads)]), PaceBegan: record.ReadStamp(a, n.Key(record.AnnotationPacedAt)),
 	}
-	r.surgeWait, _ = time.ParseDuration(a[n.key(AnnotationSurgeWait)]) // it does not change the outcome
-	if r.Mode != ModeFallback && r.Mode != ModeSurgeless {
-		r.Mode = ModeSurge
+	r.surgeWait, _ = time.ParseDuration(a[n.Key(record.AnnotationSurgeWait)]) // it does not change the outcome
+	if r.Mode != record.ModeFallback && r.Mode != record.ModeSurgeless {
+		r.Mode = record.ModeSurge
 	}
 	r.Old, r.Placeholders, r.needsPlaceholder = s.ClaimNamed(r.Claim), s.placeholdersOf(r.Claim), !r.drainRecorded
 	if c := r.Old; c != nil {
 		r.node, r.state, r.SurgeClaim = c.NodeName, c.RotationState(), c.SurgeClaim()
-		r.Started, r.restarted = readStamp(c.Annotations, AnnotationStartedAt), readStamp(c.Annotations, AnnotationRestartedAt)
-		r.announced, r.lastStep = s.Nodes[r.node].leavingAt(), readStamp(c.Annotations, AnnotationEvictedAt)
-		r.rolledBack = readStamp(c.Annotations, AnnotationRollbackAt)
-		_, r.rollingBack = c.Annotations[AnnotationRollbackAt]
+		r.Started, r.restarted = record.ReadStamp(c.Annotations, record.AnnotationStartedAt), record.ReadStamp(c.Annotations, record.AnnotationRestartedAt)
+		r.announced, r.lastStep = s.Nodes[r.node].leavingAt(), record.ReadStamp(c.Annotations, record.AnnotationEvictedAt)
+		r.rolledBack = record.ReadStamp(c.Annotations, record.AnnotationRollbackAt)
+		_, r.rollingBack = c.Annotations[record.AnnotationRollbackAt]
 		r.needsPlaceholder = r.needsPlaceholder && !r.rollingBack && r.restarted.Value == "" && r.lastStep.Value == "" && c.Deleting.IsZero()
 	}
 	r.Placeholder = r.furthestBehind()
@@ -183,21 +105,21 @@ func (s *Snapshot) readRotation(n slot) *Rotation {
 }
 
 func (r *Rotation) recordedPhase() Phase {
-	known := r.state == "" || r.state == StatePending || r.state == StateFailed
+	known := r.state == "" || r.state == record.StatePending || r.state == record.StateFailed
 	switch {
 	case r.Old == nil && r.drainRecorded:
 		return PhaseVerify
-	case r.state == StateDraining, known && r.Mode != ModeSurge && r.drainRecorded:
+	case r.state == record.StateDraining, known && r.Mode != record.ModeSurge && r.drainRecorded:
 		return PhaseDrain
 	case r.Old == nil, !known, !r.Old.Deleting.IsZero():
 		return PhaseFinish
-	case r.state == StateFailed, r.state == StatePending && r.rollingBack:
+	case r.state == record.StateFailed, r.state == record.StatePending && r.rollingBack:
 		return PhaseRollback
-	case r.state == StatePending && r.Mode == ModeSurge && r.lastStep.Value != "":
+	case r.state == record.StatePending && r.Mode == record.ModeSurge && r.lastStep.Value != "":
 		return PhasePace
-	case r.state == StatePending && r.Mode == ModeSurge && r.restarted.Value != "":
+	case r.state == record.StatePending && r.Mode == record.ModeSurge && r.restarted.Value != "":
 		return PhaseRestart // also while it waits for a hook that has appeared since
-	case r.Mode != ModeSurge, r.announced.Value != "":
+	case r.Mode != record.ModeSurge, r.announced.Value != "":
 		return PhaseHooks
 	}
 	return PhaseSurge
@@ -216,6 +138,24 @@ func readWorkloads(text string) []pods.Workload {
 	return found
 }
 
+// Freeze returns until when somebody has frozen the pool.
+func (n *NodePool) Freeze() record.Stamp {
+	return record.ReadStamp(n.Annotations, record.AnnotationFreeze)
+}
+
+// LastRotation returns when the last rotation with a drain ended.
+func (n *NodePool) LastRotation() record.Stamp {
+	return record.ReadStamp(n.Annotations, record.AnnotationLastRotation)
+}
+
+// LastFailure returns when the last attempt failed.
+func (n *NodePool) LastFailure() record.Stamp {
+	return record.ReadStamp(n.Annotations, record.AnnotationLastFailure)
+}
+
+// NotRecovered returns which workloads did not recover from the last replacement, if tasuki has frozen the pool because of that.
+func (n *NodePool) NotRecovered() string { return n.Annotations[record.AnnotationNotRecovered] }
+
 // mostRetries limits the number of failed attempts that is counted, so that the count cannot overflow.
 const mostRetries = 1_000_000
 
@@ -225,72 +165,74 @@ func (c *NodeClaim) RetryCount() int {
 	if c.RetryCountError() != nil {
 		return terms.BackoffSteps
 	}
-	n, _ := strconv.Atoi(c.Annotations[AnnotationRetryCount]) // 0 without the annotation
+	n, _ := strconv.Atoi(c.Annotations[record.AnnotationRetryCount]) // 0 without the annotation
 	return min(n, mostRetries)
 }
 
 func (c *NodeClaim) RetryCountError() error {
-	v := c.Annotations[AnnotationRetryCount]
+	v := c.Annotations[record.AnnotationRetryCount]
 	if v == "" {
 		return nil
 	}
 	if n, err := strconv.Atoi(v); err != nil || n < 0 {
-		return annotationError{key: AnnotationRetryCount, value: v, problem: ", which is not a count", remedy: "correct it or remove it"}
+		return record.AnnotationError{Key: record.AnnotationRetryCount, Value: v, Problem: ", which is not a count", Remedy: "correct it or remove it"}
 	}
 	return nil
 }
 
 // RotationState returns the value of AnnotationState.
-func (c *NodeClaim) RotationState() string { return c.Annotations[AnnotationState] }
+func (c *NodeClaim) RotationState() string { return c.Annotations[record.AnnotationState] }
 
 // StartedAt returns when the attempt began. It returns the zero time if there is no attempt or the annotation
 // cannot be read.
 func (c *NodeClaim) StartedAt(now time.Time) time.Time {
-	t, _ := readStamp(c.Annotations, AnnotationStartedAt).Past(now)
+	t, _ := record.ReadStamp(c.Annotations, record.AnnotationStartedAt).Past(now)
 	return t
 }
 
 func (c *NodeClaim) unknownStateError() error {
-	remedy := fmt.Sprintf("want one of %s, %s, %s, %s, or remove it", StatePending, StateDraining, StateFailed, StateExpired)
-	return annotationError{key: AnnotationState, value: c.RotationState(), remedy: remedy}
+	remedy := fmt.Sprintf("want one of %s, %s, %s, %s, or remove it", record.StatePending, record.StateDraining, record.StateFailed, record.StateExpired)
+	return record.AnnotationError{Key: record.AnnotationState, Value: c.RotationState(), Remedy: remedy}
 }
 
 // SurgeClaim returns the name of the NodeClaim that takes over, or "".
-func (c *NodeClaim) SurgeClaim() string { return c.Annotations[AnnotationSurgeClaim] }
+func (c *NodeClaim) SurgeClaim() string { return c.Annotations[record.AnnotationSurgeClaim] }
 
 // FailedAt returns when the last attempt failed.
-func (c *NodeClaim) FailedAt() Stamp { return readStamp(c.Annotations, AnnotationFailedAt) }
+func (c *NodeClaim) FailedAt() record.Stamp {
+	return record.ReadStamp(c.Annotations, record.AnnotationFailedAt)
+}
 
 // LastError returns why the last attempt failed, or "".
-func (c *NodeClaim) LastError() string { return c.Annotations[AnnotationLastError] }
+func (c *NodeClaim) LastError() string { return c.Annotations[record.AnnotationLastError] }
 
 // claimAnchor returns the step that begins the rotation. It records a mode without a surge in the same write, so that another leader does not
 // create a surge after a crash. With drains, it also records the drain.
 func (r *Underway) claimAnchor(f Facts, drains bool) Step {
-	set := map[string]string{r.slot.key(AnnotationActive): r.Claim}
-	if r.Mode != ModeSurge {
-		set[r.slot.key(AnnotationMode)] = r.Mode
+	set := map[string]string{r.slot.Key(record.AnnotationActive): r.Claim}
+	if r.Mode != record.ModeSurge {
+		set[r.slot.Key(record.AnnotationMode)] = r.Mode
 		r.recordWorkloads(set)
 	}
 	if drains {
 		maps.Copy(set, r.recordDraining(f).Set)
 	}
-	strays := slices.DeleteFunc(r.slot.keysIn(r.Pool.NodePool.Annotations), func(key string) bool { return set[key] != "" }) // the sweep has failed
+	strays := slices.DeleteFunc(r.slot.KeysIn(r.Pool.NodePool.Annotations), func(key string) bool { return set[key] != "" }) // the sweep has failed
 	return Step{Act: ActClaimAnchor, On: r.Pool.NodePool.Object, Set: set, Clear: strays, Facts: f}
 }
 
 // recordDraining returns the step that records the drain on the NodePool. If that record was lost, nobody knows its details any more.
 func (r *Underway) recordDraining(f Facts) Step {
-	set := map[string]string{r.slot.key(AnnotationActiveState): StateDraining}
+	set := map[string]string{r.slot.Key(record.AnnotationActiveState): record.StateDraining}
 	if r.Phase != PhaseDrain {
-		set[r.slot.key(AnnotationDrainingAt)] = times.FormatTime(r.now)
+		set[r.slot.Key(record.AnnotationDrainingAt)] = times.FormatTime(r.now)
 	}
 	if f.SurgeNode != "" {
-		set[r.slot.key(AnnotationSurgeWait)] = f.SurgeWait.String()
+		set[r.slot.Key(record.AnnotationSurgeWait)] = f.SurgeWait.String()
 		r.recordWorkloads(set)
 	}
 	if f.SurgePath != "" {
-		set[r.slot.key(AnnotationSurgePath)] = f.SurgePath
+		set[r.slot.Key(record.AnnotationSurgePath)] = f.SurgePath
 	}
 	return Step{Act: ActRecordDraining, On: r.Pool.NodePool.Object, Set: set, Facts: f}
 }
@@ -299,32 +241,32 @@ func (r *Underway) recordDraining(f Facts) Step {
 func (r *Underway) recordPace(f Facts, workloads []pods.Workload) []Step {
 	pool := Step{Act: ActRecordPace, On: r.Pool.NodePool.Object, Set: map[string]string{}, Facts: f}
 	for documented, value := range map[string]string{
-		AnnotationPacedAt: times.FormatTime(r.now), AnnotationSurgeWait: f.SurgeWait.String(), AnnotationSurgePath: f.SurgePath, AnnotationWorkloads: formatWorkloads(workloads),
+		record.AnnotationPacedAt: times.FormatTime(r.now), record.AnnotationSurgeWait: f.SurgeWait.String(), record.AnnotationSurgePath: f.SurgePath, record.AnnotationWorkloads: formatWorkloads(workloads),
 	} {
-		if key := r.slot.key(documented); value != "" && value != r.Pool.NodePool.Annotations[key] { // a crash can have come between the two steps
+		if key := r.slot.Key(documented); value != "" && value != r.Pool.NodePool.Annotations[key] { // a crash can have come between the two steps
 			pool.Set[key] = value
 		}
 	}
-	claim := r.withSurgeClaim(r.markClaim(ActBeginPace, AnnotationEvictedAt, times.FormatTime(r.now)))
+	claim := r.withSurgeClaim(r.markClaim(ActBeginPace, record.AnnotationEvictedAt, times.FormatTime(r.now)))
 	claim.Facts = f
 	return append(stepIf(pool, len(pool.Set) > 0), claim)
 }
 
 // markStep returns the write before the evictions of a step. They are not conditional on the rotation, but this is.
 func (r *Underway) markStep(firstPod string) Step {
-	step := r.markClaim(ActMarkStep, AnnotationEvictedAt, times.FormatTime(r.now))
-	step.Set[AnnotationEvicted] = firstPod
+	step := r.markClaim(ActMarkStep, record.AnnotationEvictedAt, times.FormatTime(r.now))
+	step.Set[record.AnnotationEvicted] = firstPod
 	return step
 }
 
 // isPaced reports whether tasuki has begun to evict the pods of the NodeClaim.
-func (c *NodeClaim) isPaced() bool { return c.Annotations[AnnotationEvictedAt] != "" }
+func (c *NodeClaim) isPaced() bool { return c.Annotations[record.AnnotationEvictedAt] != "" }
 
 // lastEvicted returns the first pod of the last step, or "" before the first step.
-func (r *Rotation) lastEvicted() string { return r.Old.Annotations[AnnotationEvicted] }
+func (r *Rotation) lastEvicted() string { return r.Old.Annotations[record.AnnotationEvicted] }
 
 // podsLeftFrom returns when the first pods of the old node may have left.
-func (r *Rotation) podsLeftFrom() Stamp {
+func (r *Rotation) podsLeftFrom() record.Stamp {
 	if r.PaceBegan.Value != "" {
 		return r.PaceBegan
 	}
@@ -336,16 +278,16 @@ const successesLast = time.Hour
 
 // pacedSuccesses returns how many paced drains in a row have just succeeded. What cannot be read counts as none.
 func (n *NodePool) pacedSuccesses(p *Policy, now time.Time) int {
-	count, _ := strconv.Atoi(n.Annotations[AnnotationSuccesses])
+	count, _ := strconv.Atoi(n.Annotations[record.AnnotationSuccesses])
 	if count <= 0 || !now.Before(n.LastRotation().At.Add(p.CooldownAfter).Add(successesLast)) {
 		return 0
 	}
-	return min(count, MostRotations)
+	return min(count, record.MostRotations)
 }
 
 func (r *Underway) recordWorkloads(set map[string]string) {
 	if text := formatWorkloads(r.workloadsToVerify()); text != "" {
-		set[r.slot.key(AnnotationWorkloads)] = text
+		set[r.slot.Key(record.AnnotationWorkloads)] = text
 	}
 }
 
@@ -360,15 +302,17 @@ func formatWorkloads(all []pods.Workload) string {
 
 // lastWorkloads returns the workloads of the last rotation or group, with their ready replicas before its drain.
 func (n *NodePool) lastWorkloads() []pods.Workload {
-	return readWorkloads(n.Annotations[AnnotationLastWorkloads])
+	return readWorkloads(n.Annotations[record.AnnotationLastWorkloads])
 }
 
 // lastDrain returns when the drain of lastWorkloads began, or the zero time if that is not recorded.
-func (n *NodePool) lastDrain() time.Time { return readStamp(n.Annotations, AnnotationLastDrain).At }
+func (n *NodePool) lastDrain() time.Time {
+	return record.ReadStamp(n.Annotations, record.AnnotationLastDrain).At
+}
 
 // stopPool returns the step that freezes the pool until somebody unfreezes it.
 func (r *Underway) stopPool(why string) Step {
-	return Step{Act: ActStopPool, On: r.Pool.NodePool.Object, Set: map[string]string{AnnotationNotRecovered: why}, Facts: Facts{NodeClaim: r.Claim, Reason: why}}
+	return Step{Act: ActStopPool, On: r.Pool.NodePool.Object, Set: map[string]string{record.AnnotationNotRecovered: why}, Facts: Facts{NodeClaim: r.Claim, Reason: why}}
 }
 
 // recordDrained returns the step that begins the time to recover.
@@ -383,54 +327,54 @@ func (r *Underway) forgetDrained(f Facts) Step {
 // removeAnchor returns the step that ends the rotation.
 func (r *Underway) removeAnchor(f Facts) Step {
 	f.NodeClaim = r.Claim
-	return Step{Act: ActReleaseAnchor, On: r.Pool.NodePool.Object, Clear: r.slot.keysIn(r.Pool.NodePool.Annotations), Facts: f}
+	return Step{Act: ActReleaseAnchor, On: r.Pool.NodePool.Object, Clear: r.slot.KeysIn(r.Pool.NodePool.Annotations), Facts: f}
 }
 
 // recordFailure returns the step that ends the rotation after an attempt has failed at the given time.
 func (r *Underway) recordFailure(at time.Time) Step {
 	step := r.removeAnchor(Facts{})
-	step.Set = map[string]string{AnnotationLastFailure: times.FormatTime(at)}
-	step.Clear = append(step.Clear, keysPresent(r.Pool.NodePool.Annotations, AnnotationSuccesses)...)
+	step.Set = map[string]string{record.AnnotationLastFailure: times.FormatTime(at)}
+	step.Clear = append(step.Clear, record.KeysPresent(r.Pool.NodePool.Annotations, record.AnnotationSuccesses)...)
 	return step
 }
 
 // recordOutcome returns the step that ends the rotation after its drain. With timed, forecasts learn from its durations.
 func (r *Underway) recordOutcome(f Facts, timed bool) Step {
 	step := r.removeAnchor(f)
-	step.Set = map[string]string{AnnotationLastRotation: times.FormatTime(r.now)}
+	step.Set = map[string]string{record.AnnotationLastRotation: times.FormatTime(r.now)}
 	if f.Outcome == NotRecovered {
-		step.Set[AnnotationNotRecovered] = f.Reason
+		step.Set[record.AnnotationNotRecovered] = f.Reason
 	}
 	if f.Outcome == Success && r.PaceBegan.Value != "" {
-		step.Set[AnnotationSuccesses] = strconv.Itoa(r.Pool.NodePool.pacedSuccesses(r.policy, r.now) + 1)
+		step.Set[record.AnnotationSuccesses] = strconv.Itoa(r.Pool.NodePool.pacedSuccesses(r.policy, r.now) + 1)
 	} else {
-		step.Clear = append(step.Clear, keysPresent(r.Pool.NodePool.Annotations, AnnotationSuccesses)...)
+		step.Clear = append(step.Clear, record.KeysPresent(r.Pool.NodePool.Annotations, record.AnnotationSuccesses)...)
 	}
 	if text := formatWorkloads(r.workloadsToRemember()); text != "" && f.Outcome == Success {
-		step.Set[AnnotationLastWorkloads] = text
+		step.Set[record.AnnotationLastWorkloads] = text
 		if began, _ := r.podsLeftFrom().Past(r.now); began.IsZero() {
-			step.Clear = append(step.Clear, keysPresent(r.Pool.NodePool.Annotations, AnnotationLastDrain)...)
+			step.Clear = append(step.Clear, record.KeysPresent(r.Pool.NodePool.Annotations, record.AnnotationLastDrain)...)
 		} else if !r.followsOthers() {
-			step.Set[AnnotationLastDrain] = times.FormatTime(began)
+			step.Set[record.AnnotationLastDrain] = times.FormatTime(began)
 		}
 	} else { // after a freeze, a person decides when the pool goes on
-		step.Clear = append(step.Clear, keysPresent(r.Pool.NodePool.Annotations, AnnotationLastWorkloads, AnnotationLastDrain)...)
+		step.Clear = append(step.Clear, record.KeysPresent(r.Pool.NodePool.Annotations, record.AnnotationLastWorkloads, record.AnnotationLastDrain)...)
 	}
 	if timed {
-		step.Set[AnnotationDurations] = rememberDurations(r.Pool.NodePool.Annotations, terms.Durations{Surge: f.SurgeWait, Drain: f.Drain})
+		step.Set[record.AnnotationDurations] = record.RememberDurations(r.Pool.NodePool.Annotations, terms.Durations{Surge: f.SurgeWait, Drain: f.Drain})
 	}
 	return step
 }
 
 // markClaim returns a step that sets one annotation of the old NodeClaim, and removes those of others that it has.
 func (r *Rotation) markClaim(act Act, key, value string, others ...string) Step {
-	return Step{Act: act, On: r.Old.Object, Set: map[string]string{key: value}, Clear: keysPresent(r.Old.Annotations, others...), Facts: r.facts()}
+	return Step{Act: act, On: r.Old.Object, Set: map[string]string{key: value}, Clear: record.KeysPresent(r.Old.Annotations, others...), Facts: r.facts()}
 }
 
 // markPending returns the step that begins an attempt.
 func (r *Underway) markPending() Step {
-	step := r.markClaim(ActMarkPending, AnnotationState, StatePending, AnnotationLastError)
-	step.Set[AnnotationStartedAt] = times.FormatTime(r.now)
+	step := r.markClaim(ActMarkPending, record.AnnotationState, record.StatePending, record.AnnotationLastError)
+	step.Set[record.AnnotationStartedAt] = times.FormatTime(r.now)
 	return step
 }
 
@@ -438,7 +382,7 @@ func (r *Underway) markPending() Step {
 // what it may delete after the placeholder is gone.
 func (r *Underway) withSurgeClaim(step Step) Step {
 	if surge := r.placeholderClaim(); surge != nil && r.unscheduledPlaceholders() == 0 && surge.Name != r.SurgeClaim && r.otherOwnerOfNode(surge.NodeName) == "" && !r.hasReleasedRoom() {
-		step.Set[AnnotationSurgeClaim] = surge.Name
+		step.Set[record.AnnotationSurgeClaim] = surge.Name
 	}
 	return step
 }
@@ -452,25 +396,27 @@ func (r *Underway) recordSurgeClaim() []Step {
 }
 
 func (r *Underway) markRestarted() Step {
-	return r.withSurgeClaim(r.markClaim(ActBeginRestart, AnnotationRestartedAt, times.FormatTime(r.now)))
+	return r.withSurgeClaim(r.markClaim(ActBeginRestart, record.AnnotationRestartedAt, times.FormatTime(r.now)))
 }
 
 func (r *Underway) markDraining(f Facts) Step {
-	step := r.withSurgeClaim(r.markClaim(ActMarkDraining, AnnotationState, StateDraining))
-	if step.Facts = f; r.Mode != ModeSurge {
-		step.Clear = keysPresent(r.Old.Annotations, r.Old.attemptKeys()...)
+	step := r.withSurgeClaim(r.markClaim(ActMarkDraining, record.AnnotationState, record.StateDraining))
+	if step.Facts = f; r.Mode != record.ModeSurge {
+		step.Clear = record.KeysPresent(r.Old.Annotations, r.Old.attemptKeys()...)
 	}
 	return step
 }
 
 func (r *Rotation) markExpired() Step {
-	return r.markClaim(ActMarkExpired, AnnotationState, StateExpired, r.Old.attemptKeys()...)
+	return r.markClaim(ActMarkExpired, record.AnnotationState, record.StateExpired, r.Old.attemptKeys()...)
 }
 
 // checkClaim returns a step that writes the state of the NodeClaim again. It changes nothing, but it is refused if the NodeClaim has
 // changed since the snapshot. As the first step of a plan it prevents, for example, that a leader with an old cache
 // deletes the surge node of a drain.
-func (r *Rotation) checkClaim() Step { return r.markClaim(ActCheckClaim, AnnotationState, r.state) }
+func (r *Rotation) checkClaim() Step {
+	return r.markClaim(ActCheckClaim, record.AnnotationState, r.state)
+}
 
 // beginRollback returns a step that records the rollback, the reason of a failure and the surge that it deletes, which may be nil.
 // From then on the attempt can only be rolled back (N-74).
@@ -481,26 +427,26 @@ func (r *Underway) beginRollback(surge *NodeClaim, reason string) Step {
 	if r.rollingBack {
 		return r.checkClaim()
 	}
-	step := r.markClaim(ActBeginRollback, AnnotationRollbackAt, times.FormatTime(r.now))
+	step := r.markClaim(ActBeginRollback, record.AnnotationRollbackAt, times.FormatTime(r.now))
 	if reason != "" {
-		step.Set[AnnotationLastError] = reason
+		step.Set[record.AnnotationLastError] = reason
 	}
 	if surge != nil {
-		step.Set[AnnotationSurgeClaim], step.Facts.SurgeNode = surge.Name, surge.NodeName
+		step.Set[record.AnnotationSurgeClaim], step.Facts.SurgeNode = surge.Name, surge.NodeName
 	}
 	return step
 }
 
 func (r *Underway) markFailed(f Facts) Step {
 	return Step{
-		Act: ActMarkFailed, On: r.Old.Object, Facts: f, Clear: slices.Concat(r.Old.attemptKeys(), keysPresent(r.Old.Annotations, requestSet...)),
-		Set: map[string]string{AnnotationState: StateFailed, AnnotationFailedAt: times.FormatTime(r.now), AnnotationRetryCount: strconv.Itoa(f.RetryCount)},
+		Act: ActMarkFailed, On: r.Old.Object, Facts: f, Clear: slices.Concat(r.Old.attemptKeys(), record.KeysPresent(r.Old.Annotations, requestSet...)),
+		Set: map[string]string{record.AnnotationState: record.StateFailed, record.AnnotationFailedAt: times.FormatTime(r.now), record.AnnotationRetryCount: strconv.Itoa(f.RetryCount)},
 	}
 }
 
 // forgetAttempt returns the step that ends an attempt as if it had not begun. Only the number of earlier failures stays.
 func (r *Rotation) forgetAttempt(f Facts) Step {
-	keys := slices.Concat([]string{AnnotationState, AnnotationLastError}, r.Old.attemptKeys(), keysPresent(r.Old.Annotations, requestSet...))
+	keys := slices.Concat([]string{record.AnnotationState, record.AnnotationLastError}, r.Old.attemptKeys(), record.KeysPresent(r.Old.Annotations, requestSet...))
 	return Step{Act: ActForgetAttempt, On: r.Old.Object, Clear: keys, Facts: f}
 }
 
@@ -508,8 +454,8 @@ func (r *Rotation) forgetAttempt(f Facts) Step {
 func failOrphan(c *NodeClaim, now time.Time) Step {
 	return Step{
 		Act: ActFailOrphan, On: c.Object,
-		Set:   map[string]string{AnnotationState: StateFailed, AnnotationFailedAt: times.FormatTime(now)},
-		Clear: keysPresent(c.Annotations, slices.Concat(c.attemptKeys(), requestSet)...),
+		Set:   map[string]string{record.AnnotationState: record.StateFailed, record.AnnotationFailedAt: times.FormatTime(now)},
+		Clear: record.KeysPresent(c.Annotations, slices.Concat(c.attemptKeys(), requestSet)...),
 		Facts: Facts{NodeClaim: c.Name, Node: c.NodeName, Outcome: Failure, Reason: "state " + c.RotationState() + " without a rotation that owns it"},
 	}
 }

@@ -9,28 +9,16 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
-// A person can ask for the rotation of one node. The request is an annotation on its NodeClaim and holds
-// for one attempt (N-103, N-104).
-const (
-	AnnotationRequested   = prefix + "rotate-requested"    // "true" for the next window, "now" for a rotation also outside windows
-	AnnotationRequestedBy = prefix + "rotate-requested-by" // who asked, for information only
-)
-
-// The values of AnnotationRequested. Both make the node due at any age.
-const (
-	RequestWindow = "true" // rotate in the next window
-	RequestNow    = "now"  // rotate also outside windows
-)
-
 // requestSet are the annotations that are removed when the requested attempt ends.
-var requestSet = []string{AnnotationRequested, AnnotationRequestedBy}
+var requestSet = []string{record.AnnotationRequested, record.AnnotationRequestedBy}
 
 // requestedRotation returns RequestWindow, RequestNow, or "" if there is no request that can be read.
 func (c *NodeClaim) requestedRotation() string {
-	if v := c.Annotations[AnnotationRequested]; v == RequestWindow || v == RequestNow {
+	if v := c.Annotations[record.AnnotationRequested]; v == record.RequestWindow || v == record.RequestNow {
 		return v
 	}
 	return ""
@@ -38,16 +26,16 @@ func (c *NodeClaim) requestedRotation() string {
 
 // IsRequested reports whether somebody has asked for the rotation of the NodeClaim, at least as urgently as request.
 func (c *NodeClaim) IsRequested(request string) bool {
-	return c.requestedRotation() == request || c.requestedRotation() == RequestNow
+	return c.requestedRotation() == request || c.requestedRotation() == record.RequestNow
 }
 
 // requestError returns an error if there is a request that cannot be read.
 func (c *NodeClaim) requestError() error {
-	v := c.Annotations[AnnotationRequested]
+	v := c.Annotations[record.AnnotationRequested]
 	if v == "" || c.requestedRotation() != "" {
 		return nil
 	}
-	return fmt.Errorf("annotation %s is %q: write %q for the next window, %q for now, or remove it", AnnotationRequested, v, RequestWindow, RequestNow)
+	return fmt.Errorf("annotation %s is %q: write %q for the next window, %q for now, or remove it", record.AnnotationRequested, v, record.RequestWindow, record.RequestNow)
 }
 
 // RequestRotation returns the step that requests a rotation, RequestWindow or RequestNow, in the name of a
@@ -60,7 +48,7 @@ func RequestRotation(s Snapshot, name, request, by string, now time.Time) (Step,
 		return Step{}, fmt.Errorf("there is no NodeClaim %s in NodePool %s", name, pool)
 	case !c.Deleting.IsZero():
 		return Step{}, fmt.Errorf("NodeClaim %s is being deleted since %s: there is nothing left to rotate", name, times.FormatTime(c.Deleting))
-	case slices.Contains(ActiveClaims(s.NodePool.Annotations), name):
+	case slices.Contains(record.ActiveClaims(s.NodePool.Annotations), name):
 		return Step{}, fmt.Errorf("NodeClaim %s is being replaced already", name)
 	}
 	if err := s.CheckRequests(now); err != nil {
@@ -69,7 +57,7 @@ func RequestRotation(s Snapshot, name, request, by string, now time.Time) (Step,
 	requested := *c
 	requested.Annotations = map[string]string{}
 	maps.Copy(requested.Annotations, c.Annotations)
-	requested.Annotations[AnnotationRequested] = request
+	requested.Annotations[record.AnnotationRequested] = request
 	var standing Code
 	var err error
 	s.Knows(func() { standing, _, err = s.StandingOf(p, &requested, now) }) // its pods can leave until then
@@ -81,9 +69,9 @@ func RequestRotation(s Snapshot, name, request, by string, now time.Time) (Step,
 	}
 	if earlier := c.requestedRotation(); c.IsRequested(request) {
 		return Step{}, fmt.Errorf("NodeClaim %s is already requested (%s=%s, by %s): kubectl annotate nodeclaim %s %s- takes that back",
-			name, shortKey(AnnotationRequested), earlier, cmp.Or(c.Annotations[AnnotationRequestedBy], "somebody"), name, AnnotationRequested)
+			name, shortKey(record.AnnotationRequested), earlier, cmp.Or(c.Annotations[record.AnnotationRequestedBy], "somebody"), name, record.AnnotationRequested)
 	}
-	return Step{On: c.Object, Set: map[string]string{AnnotationRequested: request, AnnotationRequestedBy: by}}, nil
+	return Step{On: c.Object, Set: map[string]string{record.AnnotationRequested: request, record.AnnotationRequestedBy: by}}, nil
 }
 
 // CheckRequests returns an error if no request for a node of the pool could take effect.
@@ -136,7 +124,7 @@ func FreezePool(pool NodePool, until time.Time, shorten bool, now time.Time) (st
 	case err == nil && until.Equal(end):
 		return Step{}, before, nil
 	}
-	return Step{On: pool.Object, Set: map[string]string{AnnotationFreeze: times.FormatTime(until)}}, before, nil
+	return Step{On: pool.Object, Set: map[string]string{record.AnnotationFreeze: times.FormatTime(until)}}, before, nil
 }
 
 // UnfreezePool returns the step that ends the freeze of a NodePool, and the freeze that it had, "none" if it
@@ -144,14 +132,14 @@ func FreezePool(pool NodePool, until time.Time, shorten bool, now time.Time) (st
 // and what a person wanted stays.
 func UnfreezePool(pool NodePool) (step Step, before string) {
 	if why := pool.NotRecovered(); why != "" {
-		return Step{On: pool.Object, Clear: []string{AnnotationNotRecovered}}, "because workloads did not recover"
+		return Step{On: pool.Object, Clear: []string{record.AnnotationNotRecovered}}, "because workloads did not recover"
 	}
-	return Step{On: pool.Object, Clear: keysPresent(pool.Annotations, AnnotationFreeze)}, currentFreeze(pool)
+	return Step{On: pool.Object, Clear: record.KeysPresent(pool.Annotations, record.AnnotationFreeze)}, currentFreeze(pool)
 }
 
 // currentFreeze returns the value of the freeze annotation, "none" if there is none.
 func currentFreeze(pool NodePool) string {
-	if v, ok := pool.Annotations[AnnotationFreeze]; ok {
+	if v, ok := pool.Annotations[record.AnnotationFreeze]; ok {
 		return v
 	}
 	return "none"

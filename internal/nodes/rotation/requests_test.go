@@ -9,6 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
@@ -29,13 +30,13 @@ func TestRequestSkipsAgeAndWindow(t *testing.T) {
 		"for a window, inside of one":            {"true", func(w *World) { open(w); w.DeleteClaim("old"); w.FinishDeletion("old") }, reason.AwaitingSurge, "young"},
 		"the earliest deadline still goes first": {"now", open, reason.AwaitingSurge, "old"},
 		"an unreadable request":                  {"please", func(*World) {}, reason.OutOfWindow, ""},
-		"a freeze":                               {"now", func(w *World) { w.AnnotatePool(AnnotationFreeze, times.FormatTime(w.Now.Add(time.Hour))) }, reason.Frozen, ""},
-		"a cooldown":                             {"now", func(w *World) { w.AnnotatePool(AnnotationLastRotation, times.FormatTime(w.Now)) }, reason.Cooldown, ""},
-		"a failure":                              {"now", func(w *World) { w.AnnotatePool(AnnotationLastFailure, times.FormatTime(w.Now)) }, reason.FailurePause, ""},
+		"a freeze":                               {"now", func(w *World) { w.AnnotatePool(record.AnnotationFreeze, times.FormatTime(w.Now.Add(time.Hour))) }, reason.Frozen, ""},
+		"a cooldown":                             {"now", func(w *World) { w.AnnotatePool(record.AnnotationLastRotation, times.FormatTime(w.Now)) }, reason.Cooldown, ""},
+		"a failure":                              {"now", func(w *World) { w.AnnotatePool(record.AnnotationLastFailure, times.FormatTime(w.Now)) }, reason.FailurePause, ""},
 		"a node that is being deleted":           {"now", func(w *World) { w.ClaimNamed("old").Deleting = w.Now }, reason.Disruption, ""},
 		"the limits":                             {"now", func(w *World) { w.NodePool.Limits = ResourceList("nodes", "0") }, reason.InsufficientHeadroom, ""},
 		"an operator's do-not-disrupt": {"now", func(w *World) {
-			w.ChangeNode("node-young", func(n *Node) { n.Annotations = map[string]string{AnnotationDoNotDisrupt: "true"} })
+			w.ChangeNode("node-young", func(n *Node) { n.Annotations = map[string]string{record.AnnotationDoNotDisrupt: "true"} })
 		}, reason.OutOfWindow, ""},
 		"a node that is not ready":     {"now", func(w *World) { w.ClaimNamed("young").Ready = false }, reason.OutOfWindow, ""},
 		"a claim that does not expire": {"now", func(w *World) { w.ClaimNamed("young").ExpireAfter = nil }, reason.AwaitingSurge, "young"},
@@ -46,7 +47,7 @@ func TestRequestSkipsAgeAndWindow(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := PoolOutsideWindow(t)
-			w.AnnotateClaim("young", AnnotationRequested, tt.value, AnnotationRequestedBy, "mei")
+			w.AnnotateClaim("young", record.AnnotationRequested, tt.value, record.AnnotationRequestedBy, "mei")
 			tt.given(w)
 			d := w.Decide()
 			if d.Reason.Code != tt.want || d.Active != tt.start {
@@ -70,7 +71,7 @@ func TestRequestSkipsAgeAndWindow(t *testing.T) {
 // that is requested now, even outside of a window.
 func TestRequestWakesAfterBackoff(t *testing.T) {
 	w := PoolOutsideWindow(t)
-	w.AnnotateClaim("young", AnnotationRequested, RequestNow, AnnotationRequestedBy, "mei")
+	w.AnnotateClaim("young", record.AnnotationRequested, record.RequestNow, record.AnnotationRequestedBy, "mei")
 	w.MarkFailed("young", w.Now)
 	d := w.Decide()
 	if d.Reason.Code != reason.OutOfWindow || d.Wake.Sub(w.Now) > time.Hour {
@@ -85,13 +86,13 @@ func TestRequestWakesAfterBackoff(t *testing.T) {
 // TestRequestEndsWithAttempt shows that a request holds for one attempt (N-104).
 func TestRequestEndsWithAttempt(t *testing.T) {
 	w := PoolOutsideWindow(t)
-	w.AnnotateClaim("young", AnnotationRequested, RequestNow, AnnotationRequestedBy, "mei")
+	w.AnnotateClaim("young", record.AnnotationRequested, record.RequestNow, record.AnnotationRequestedBy, "mei")
 	PerformPlan(t, w)
 	w.Now = w.Now.Add(w.Governance.Policy.ReadyTimeout)
-	for w.ClaimNamed("young").RotationState() != StateFailed {
+	for w.ClaimNamed("young").RotationState() != record.StateFailed {
 		PerformPlan(t, w)
 	}
-	if a := w.ClaimNamed("young").Annotations; a[AnnotationRequested]+a[AnnotationRequestedBy] != "" {
+	if a := w.ClaimNamed("young").Annotations; a[record.AnnotationRequested]+a[record.AnnotationRequestedBy] != "" {
 		t.Errorf("the request is still there: %v", a)
 	}
 }
@@ -100,13 +101,13 @@ func TestRequestEndsWithAttempt(t *testing.T) {
 // retried outside of it, and that one that is requested now is.
 func TestRetryOfRequest(t *testing.T) {
 	w := PoolOutsideWindow(t)
-	w.AnnotateClaim("young", AnnotationRequested, RequestWindow, AnnotationRequestedBy, "mei")
+	w.AnnotateClaim("young", record.AnnotationRequested, record.RequestWindow, record.AnnotationRequestedBy, "mei")
 	w.MarkFailed("young", w.Now.Add(-Day))
-	w.AnnotatePool(AnnotationActive, "young")
+	w.AnnotatePool(record.AnnotationActive, "young")
 	if d := w.Decide(); d.Plan[len(d.Plan)-1].Act != ActReleaseAnchor {
 		t.Errorf("outside of the window: %s", ActNames(d.Plan))
 	}
-	w.AnnotateClaim("young", AnnotationRequested, RequestNow, AnnotationRequestedBy, "mei")
+	w.AnnotateClaim("young", record.AnnotationRequested, record.RequestNow, record.AnnotationRequestedBy, "mei")
 	w.MarkFailed("young", w.Now.Add(-Day))
 	if d := w.Decide(); d.Plan[0].Act != ActMarkPending {
 		t.Errorf("asked for now: %s", ActNames(d.Plan))
@@ -125,30 +126,30 @@ func TestRequestRotation(t *testing.T) {
 		given func(*World)
 		want  string // in the error; empty: it is taken
 	}{
-		{"in the next window", RequestWindow, func(*World) {}, ""},
-		{"now", RequestNow, func(*World) {}, ""},
-		{"in a cooldown", RequestNow, func(w *World) { w.AnnotatePool(AnnotationLastRotation, times.FormatTime(w.Now)) }, ""},
-		{"in a backoff", RequestNow, annotated(AnnotationState, StateFailed, AnnotationFailedAt, "2026-06-10T11:59:00Z"), ""},
-		{"for a protected node", RequestNow, func(w *World) {
-			w.ChangeNode("node-young", func(n *Node) { n.Annotations = AnnotationsOf(AnnotationDoNotDisrupt, "true") })
+		{"in the next window", record.RequestWindow, func(*World) {}, ""},
+		{"now", record.RequestNow, func(*World) {}, ""},
+		{"in a cooldown", record.RequestNow, func(w *World) { w.AnnotatePool(record.AnnotationLastRotation, times.FormatTime(w.Now)) }, ""},
+		{"in a backoff", record.RequestNow, annotated(record.AnnotationState, record.StateFailed, record.AnnotationFailedAt, "2026-06-10T11:59:00Z"), ""},
+		{"for a protected node", record.RequestNow, func(w *World) {
+			w.ChangeNode("node-young", func(n *Node) { n.Annotations = AnnotationsOf(record.AnnotationDoNotDisrupt, "true") })
 		}, ""},
-		{"it is being deleted", RequestNow, func(w *World) { w.ClaimNamed("young").Deleting = w.Now }, "NodeClaim young is being deleted since 2026-06-10T12:00:00Z"},
-		{"not a NodeClaim of this pool", RequestNow, func(w *World) { w.DeleteClaim("young"); w.FinishDeletion("young") }, "there is no NodeClaim young in NodePool blue"},
-		{"it is being rotated", RequestNow, func(w *World) { w.AnnotatePool(AnnotationActive, "young") }, "is being replaced already"},
-		{"no policy", RequestNow, func(w *World) { w.Governance = Governance{} }, "NodePool blue is not governed, and none of its nodes is rotated: no RotationPolicy selects"},
-		{"two policies", RequestNow, func(w *World) { w.Governance = Governance{Conflict: []string{"a", "b"}} }, "RotationPolicies [a b]"},
-		{"a static pool", RequestNow, func(w *World) { w.NodePool.Static = true }, "no node of NodePool blue is rotated (static)"},
-		{"an infeasible policy", RequestNow, func(w *World) { w.NodePool.ExpireAfter = new(2 * Day) }, "(infeasible): ANonPositive"},
-		{"an unreadable policy", RequestNow, func(w *World) { w.Governance.Policy.Invalid = "the zone is unknown" }, "(policyInvalid): the zone is unknown"},
-		{"frozen", RequestWindow, func(w *World) { w.AnnotatePool(AnnotationFreeze, "2026-06-11T00:00:00Z") }, "NodePool blue is frozen (frozen until 2026-06-11T00:00:00Z): end that with tasuki unfreeze blue, or ask again"},
-		{"frozen with an unreadable time", RequestNow, func(w *World) { w.AnnotatePool(AnnotationFreeze, "tomorrow") }, `"tomorrow"`},
-		{"frozen until now", RequestNow, func(w *World) { w.AnnotatePool(AnnotationFreeze, times.FormatTime(w.Now)) }, ""},
-		{"it has expired", RequestNow, annotated(AnnotationState, StateExpired), "never rotated (expired)"},
-		{"unknown state", RequestNow, annotated(AnnotationState, "paused"), `"paused"`},
-		{"already requested", RequestWindow, annotated(AnnotationRequested, "true", AnnotationRequestedBy, "mei"), "already requested (rotate-requested=true, by mei)"},
-		{"already requested for now", RequestWindow, annotated(AnnotationRequested, "now"), "already requested (rotate-requested=now, by somebody)"},
-		{"requested for a window, and now at once", RequestNow, annotated(AnnotationRequested, "true"), ""},
-		{"an unreadable request exists", RequestWindow, annotated(AnnotationRequested, "please"), ""},
+		{"it is being deleted", record.RequestNow, func(w *World) { w.ClaimNamed("young").Deleting = w.Now }, "NodeClaim young is being deleted since 2026-06-10T12:00:00Z"},
+		{"not a NodeClaim of this pool", record.RequestNow, func(w *World) { w.DeleteClaim("young"); w.FinishDeletion("young") }, "there is no NodeClaim young in NodePool blue"},
+		{"it is being rotated", record.RequestNow, func(w *World) { w.AnnotatePool(record.AnnotationActive, "young") }, "is being replaced already"},
+		{"no policy", record.RequestNow, func(w *World) { w.Governance = Governance{} }, "NodePool blue is not governed, and none of its nodes is rotated: no RotationPolicy selects"},
+		{"two policies", record.RequestNow, func(w *World) { w.Governance = Governance{Conflict: []string{"a", "b"}} }, "RotationPolicies [a b]"},
+		{"a static pool", record.RequestNow, func(w *World) { w.NodePool.Static = true }, "no node of NodePool blue is rotated (static)"},
+		{"an infeasible policy", record.RequestNow, func(w *World) { w.NodePool.ExpireAfter = new(2 * Day) }, "(infeasible): ANonPositive"},
+		{"an unreadable policy", record.RequestNow, func(w *World) { w.Governance.Policy.Invalid = "the zone is unknown" }, "(policyInvalid): the zone is unknown"},
+		{"frozen", record.RequestWindow, func(w *World) { w.AnnotatePool(record.AnnotationFreeze, "2026-06-11T00:00:00Z") }, "NodePool blue is frozen (frozen until 2026-06-11T00:00:00Z): end that with tasuki unfreeze blue, or ask again"},
+		{"frozen with an unreadable time", record.RequestNow, func(w *World) { w.AnnotatePool(record.AnnotationFreeze, "tomorrow") }, `"tomorrow"`},
+		{"frozen until now", record.RequestNow, func(w *World) { w.AnnotatePool(record.AnnotationFreeze, times.FormatTime(w.Now)) }, ""},
+		{"it has expired", record.RequestNow, annotated(record.AnnotationState, record.StateExpired), "never rotated (expired)"},
+		{"unknown state", record.RequestNow, annotated(record.AnnotationState, "paused"), `"paused"`},
+		{"already requested", record.RequestWindow, annotated(record.AnnotationRequested, "true", record.AnnotationRequestedBy, "mei"), "already requested (rotate-requested=true, by mei)"},
+		{"already requested for now", record.RequestWindow, annotated(record.AnnotationRequested, "now"), "already requested (rotate-requested=now, by somebody)"},
+		{"requested for a window, and now at once", record.RequestNow, annotated(record.AnnotationRequested, "true"), ""},
+		{"an unreadable request exists", record.RequestWindow, annotated(record.AnnotationRequested, "please"), ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			w := PoolOutsideWindow(t)
@@ -163,7 +164,7 @@ func TestRequestRotation(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			want := Step{On: w.ClaimNamed("young").Object, Set: AnnotationsOf(AnnotationRequested, tt.what, AnnotationRequestedBy, "ken")}
+			want := Step{On: w.ClaimNamed("young").Object, Set: AnnotationsOf(record.AnnotationRequested, tt.what, record.AnnotationRequestedBy, "ken")}
 			if diff := cmp.Diff(want, step); diff != "" {
 				t.Errorf("-want +got:\n%s", diff)
 			}
@@ -198,13 +199,13 @@ func TestFreezePool(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			pool := NodePool{Object: Object{Name: "blue", Version: "7"}}
 			if tt.was != "" {
-				pool.Annotations = AnnotationsOf(AnnotationFreeze, tt.was)
+				pool.Annotations = AnnotationsOf(record.AnnotationFreeze, tt.was)
 			}
 			step, was, err := FreezePool(pool, ParseTime(t, tt.until).Add(time.Millisecond), tt.shorten, now)
 			if text := errorText(err); tt.err == "" && err != nil || !strings.Contains(text, tt.err) || errors.Is(err, ErrShortens) != (strings.Contains(tt.err, "frozen")) {
 				t.Fatalf("error %v, want %q", err, tt.err)
 			}
-			if step.Set[AnnotationFreeze] != tt.want || step.ChangesAnything() != (tt.want != "") || tt.want != "" && step.On != pool.Object {
+			if step.Set[record.AnnotationFreeze] != tt.want || step.ChangesAnything() != (tt.want != "") || tt.want != "" && step.On != pool.Object {
 				t.Errorf("it writes %v", step)
 			}
 			if want := map[bool]string{true: "none", false: tt.was}[tt.was == ""]; err == nil && was != want {
@@ -212,8 +213,8 @@ func TestFreezePool(t *testing.T) {
 			}
 		})
 	}
-	pool := NodePool{Annotations: AnnotationsOf(AnnotationFreeze, "tomorrow")}
-	if step, was := UnfreezePool(pool); was != "tomorrow" || len(step.Clear) != 1 || step.Clear[0] != AnnotationFreeze {
+	pool := NodePool{Annotations: AnnotationsOf(record.AnnotationFreeze, "tomorrow")}
+	if step, was := UnfreezePool(pool); was != "tomorrow" || len(step.Clear) != 1 || step.Clear[0] != record.AnnotationFreeze {
 		t.Errorf("unfreeze: %v, it was %q", step, was)
 	}
 	if step, was := UnfreezePool(NodePool{}); was != "none" || step.ChangesAnything() {
@@ -235,7 +236,7 @@ func TestRequestReplacesANodeThatNeverExpires(t *testing.T) {
 	if group := StartGroup(t, w); len(group) > 0 {
 		t.Fatalf("%v is replaced without a request", group)
 	}
-	step, err := RequestRotation(w.CopySnapshot(), "blue-1", RequestWindow, "ops", w.Now)
+	step, err := RequestRotation(w.CopySnapshot(), "blue-1", record.RequestWindow, "ops", w.Now)
 	if err != nil {
 		t.Fatal(err)
 	}

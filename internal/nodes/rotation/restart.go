@@ -9,6 +9,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
@@ -25,7 +26,7 @@ func (r *Underway) continueRestart(d Decision, restart []pods.Workload) Decision
 	for _, w := range restart {
 		if w.Restarted.Before(began) && r.now.Before(began.Add(restartRetries)) { // also after a crash, or if the Deployment has changed meanwhile
 			d.Plan = append(d.Plan, Step{
-				Act: ActRestartDeployment, On: Object{KindDeployment, w.Namespace + "/" + w.Name, w.UID, w.Version}, Set: map[string]string{AnnotationKubectlRestart: times.FormatTime(began)},
+				Act: ActRestartDeployment, On: Object{KindDeployment, w.Namespace + "/" + w.Name, w.UID, w.Version}, Set: map[string]string{record.AnnotationKubectlRestart: times.FormatTime(began)},
 				Facts: Facts{NodeClaim: r.Claim, Node: r.node, Workload: w.String()},
 			})
 		}

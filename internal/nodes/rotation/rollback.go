@@ -9,21 +9,22 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 // continueRollback continues after a crash in the middle of a rollback, and keeps what that has recorded: an attempt without an error is taken
 // back. If the NodeClaim is marked as failed and may be tried again already, the next attempt begins under the same anchor (N-77).
 func (r *Underway) continueRollback() Decision {
-	if why := r.Old.LastError(); r.state == StatePending && why != "" {
+	if why := r.Old.LastError(); r.state == record.StatePending && why != "" {
 		return r.rollBack(fail, why)
-	} else if r.state == StatePending {
+	} else if r.state == record.StatePending {
 		return r.rollBack(takeBack, cmp.Or(r.Pool.WhyOnHold(r.policy, r.now).Message, r.whyOthersHoldDrain().Message, "the drain had to wait"))
 	}
 	standing, _, _ := r.Pool.StandingOf(r.policy, r.Old, r.now, r.rotationsAhead()...)
 	_, short := r.Pool.HeadroomFinding(r.policy, r.Old)
 	// A drain that was recorded by the failed attempt must not count for the next one.
-	if !r.drainRecorded && r.PaceBegan.Value == "" && standing == reason.Eligible && !r.Pool.whyNotStart(r.policy, r.Old, r.now).Applies() && (r.Mode != ModeSurge || !short) {
+	if !r.drainRecorded && r.PaceBegan.Value == "" && standing == reason.Eligible && !r.Pool.whyNotStart(r.policy, r.Old, r.now).Applies() && (r.Mode != record.ModeSurge || !short) {
 		return r.continueAttempt()
 	}
 	failed, _ := r.Old.FailedAt().Past(r.now)
@@ -58,7 +59,7 @@ func (r *Underway) rollBack(v verdict, why string) Decision {
 // surge node, because otherwise Karpenter would create another node for it. If the surge node stays, kept says why.
 func (r *Underway) undoAttempt(reason string) (plan []Step, kept string) {
 	var surge *NodeClaim
-	if r.Mode == ModeSurge {
+	if r.Mode == record.ModeSurge {
 		surge, kept = r.deletableSurge()
 	}
 	plan = append([]Step{r.beginRollback(surge, reason)}, r.deletePlaceholder()...)

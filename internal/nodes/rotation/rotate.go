@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 )
 
 // Underway is a rotation together with all that a decision about it depends on.
@@ -49,21 +50,21 @@ func (r *Underway) Decide() (d Decision) {
 
 // newRotation returns a rotation of c that has no anchor yet.
 func (s *Snapshot) newRotation(p *Policy, c *NodeClaim, group []*Rotation, now time.Time) *Underway {
-	r := &Rotation{Claim: c.Name, Old: c, node: c.NodeName, Phase: PhaseSurge, Mode: ModeSurge, slot: 1, announced: s.Nodes[c.NodeName].leavingAt()}
-	for slices.Contains(usedSlots(s.NodePool.Annotations, true), r.slot) {
+	r := &Rotation{Claim: c.Name, Old: c, node: c.NodeName, Phase: PhaseSurge, Mode: record.ModeSurge, slot: 1, announced: s.Nodes[c.NodeName].leavingAt()}
+	for slices.Contains(record.UsedSlots(s.NodePool.Annotations, true), r.slot) {
 		r.slot++
 	}
 	if p.Surgeless {
-		r.Mode = ModeSurgeless
+		r.Mode = record.ModeSurgeless
 	} else if p.MustSkipSurge(c, now) {
-		r.Mode = ModeFallback
+		r.Mode = record.ModeFallback
 	}
 	return &Underway{r, s, p, group, now}
 }
 
 // begin anchors the pool on the candidate and begins the first attempt, if the limits of the NodePool leave room for the surge (N-35).
 func (r *Underway) begin(f Facts) Decision {
-	if lack, short := r.Pool.HeadroomFinding(r.policy, r.Old, r.others...); short && r.Mode == ModeSurge {
+	if lack, short := r.Pool.HeadroomFinding(r.policy, r.Old, r.others...); short && r.Mode == record.ModeSurge {
 		lack.Varies = true
 		return Decision{Reason: Reason{Code: reason.InsufficientHeadroom, Message: lack.String()}, Warnings: []Reason{lack}}
 	}

@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
@@ -103,7 +104,7 @@ func TestStuckDeletion(t *testing.T) {
 	if d := w.Decide(); !strings.Contains(d.Reason.Message, "its placeholder noderotation-surge-blue-a does not go") {
 		t.Errorf("held by its placeholder, it says %q", d.Reason.Message)
 	}
-	w.AnnotatePool(AnnotationDrainingAt, "x")
+	w.AnnotatePool(record.AnnotationDrainingAt, "x")
 	if d := w.Decide(); d.Gauges.DrainStuck {
 		t.Errorf("stuck without a readable draining-at: %v", d.Stuck)
 	}
@@ -130,7 +131,7 @@ func TestWakeForFallbackWithoutHeadroom(t *testing.T) {
 	w := PoolWithDueNode(t)
 	w.Governance.Policy.ForcefulFallback = true
 	w.NodePool.Limits = ResourceList("nodes", "0")
-	w.NodePool.Annotations = map[string]string{AnnotationWindowOpened: times.FormatTime(w.Now)}
+	w.NodePool.Annotations = map[string]string{record.AnnotationWindowOpened: times.FormatTime(w.Now)}
 	w.ClaimNamed("blue-a").Created = w.Now.Add(77*time.Minute + 20*time.Second - 14*Day)
 	d := w.Decide()
 	if turns := w.Now.Add(20*time.Second + 1); d.Reason.Code != reason.InsufficientHeadroom || !d.Wake.Equal(turns) {
@@ -200,8 +201,8 @@ func TestFallbackUsesTermsOfNodeClaim(t *testing.T) {
 func TestAttemptWithoutStartAndTime(t *testing.T) {
 	w := PoolWithDueNode(t)
 	w.Governance.Policy.FinishInWindow = true
-	w.AnnotatePool(AnnotationActive, "blue-a")
-	w.AnnotateClaim("blue-a", AnnotationState, StatePending)
+	w.AnnotatePool(record.AnnotationActive, "blue-a")
+	w.AnnotateClaim("blue-a", record.AnnotationState, record.StatePending)
 	if got := ActNames(w.Decide().Plan); got != "markPending protectNode createPlaceholder" {
 		t.Errorf("with enough time the plan is %s", got)
 	}

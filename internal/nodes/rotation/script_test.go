@@ -13,6 +13,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
@@ -169,7 +170,7 @@ func (r *transcriber) playPod(l *line) error {
 		pod.Spec.RestartPolicy = corev1.RestartPolicyNever
 	}
 	if l.takeFlag("protected") {
-		pod.Annotations = map[string]string{AnnotationDoNotDisrupt: "true"}
+		pod.Annotations = map[string]string{record.AnnotationDoNotDisrupt: "true"}
 	}
 	if l.takeFlag("hostPort") {
 		defer func() { pod.Spec.Containers[0].Ports = []corev1.ContainerPort{{HostPort: 443}} }()

@@ -292,3 +292,27 @@ type PodRefusal struct {
 	Message   string
 	QuotaFull bool // it can pass when another pod ends
 }
+
+const labelNodePool = "karpenter.sh/nodepool"
+
+// Taints of a node that Karpenter removes, or reboots in place.
+const (
+	taintDisrupted = "karpenter.sh/disrupted"
+	taintRebooting = "karpenter.sh/rebooting"
+)
+
+// DisruptionTaint returns the taint by which Karpenter shows that it disrupts the node, or "".
+func (n Node) DisruptionTaint() string {
+	for _, t := range n.Taints {
+		if t.Key == taintDisrupted || t.Key == taintRebooting {
+			return t.Key
+		}
+	}
+	return ""
+}
+
+// CreatedDuring reports whether the NodeClaim was created during the attempt that began at start. Only then may
+// a rollback delete it (N-72).
+func (c *NodeClaim) CreatedDuring(start time.Time) bool {
+	return !start.IsZero() && !c.Created.Before(start)
+}

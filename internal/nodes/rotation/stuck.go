@@ -10,6 +10,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/terms"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
@@ -28,7 +29,7 @@ func (p *Policy) StuckFrom(c *NodeClaim) time.Time {
 		return time.Time{}
 	}
 	allowed := times.AddDurations(p.ReadyTimeout, p.DrainTime(c.GracePeriod))
-	if c.RotationState() == StateDraining {
+	if c.RotationState() == record.StateDraining {
 		allowed = max(allowed, terms.LongestDrain(nil))
 	}
 	if c.GracePeriod != nil {
@@ -72,7 +73,7 @@ func (s *Snapshot) WithoutStuck(all []*Rotation, now time.Time) []*Rotation {
 func tooManyDrainsAreStuck(s *Snapshot, _ *Policy, _ *NodeClaim, now time.Time) Reason {
 	var ours []string
 	for _, c := range s.stuckClaims(now) {
-		if c.RotationState() == StateDraining && !c.isShuttingDown() {
+		if c.RotationState() == record.StateDraining && !c.isShuttingDown() {
 			ours = append(ours, c.Name)
 		}
 	}

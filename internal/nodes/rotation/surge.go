@@ -11,6 +11,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/terms"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
@@ -89,7 +90,7 @@ func surgeIsNotReady(r *Underway) (verdict, Reason) {
 // surgeCameTooLate accepts a surge that may have been ready in time although the controller notices it late, because the cache was old or
 // the controller did not run. While the hand-over waits, its Node is protected.
 func surgeCameTooLate(r *Underway) (verdict, Reason) {
-	if host, _ := r.SurgeHost(); r.Mode != ModeSurge || host.protectedFor() == r.Claim || !r.hasPassed(r.deadline().Add(terms.DeadlineBuffer)) {
+	if host, _ := r.SurgeHost(); r.Mode != record.ModeSurge || host.protectedFor() == r.Claim || !r.hasPassed(r.deadline().Add(terms.DeadlineBuffer)) {
 		return goOn, Reason{}
 	}
 	_, hooks := hooksAreLeft(r)
@@ -139,7 +140,7 @@ func (r *Underway) SurgeHost() (host Node, missing string) {
 func (r *Underway) SurgeHosts() (hosts []Node, missing string) {
 	p := r.Placeholder
 	switch {
-	case r.Mode != ModeSurge:
+	case r.Mode != record.ModeSurge:
 		return nil, ""
 	case r.hasReleasedRoom():
 		return r.recordedSurges()
@@ -215,9 +216,9 @@ func (s *Snapshot) surgePath(host Node, start time.Time) string {
 	case c == nil || start.IsZero():
 		return ""
 	case c.CreatedDuring(start):
-		return PathProvisioned
+		return record.PathProvisioned
 	}
-	return PathAbsorbed
+	return record.PathAbsorbed
 }
 
 // placeholderClaim returns the youngest NodeClaim to whose node a placeholder is bound, or nil. It never returns the candidate.

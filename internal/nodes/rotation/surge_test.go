@@ -11,6 +11,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
@@ -81,14 +82,14 @@ func TestSurgeReadiness(t *testing.T) {
 func TestSurgePath(t *testing.T) {
 	for name, prepare := range map[string]func(*World){
 		"clock ahead": func(w *World) {
-			w.AnnotateClaim("blue-a", AnnotationStartedAt, times.FormatTime(w.Now.Add(time.Minute)))
+			w.AnnotateClaim("blue-a", record.AnnotationStartedAt, times.FormatTime(w.Now.Add(time.Minute)))
 		},
 		"created again": func(w *World) { w.FirstPlaceholder().Created = w.Now.Add(time.Minute) },
 	} {
 		w := PendingRotation(t)
 		prepare(w)
-		if got := w.Decide().Plan[1].Set[AnnotationSurgePath]; got != PathProvisioned {
-			t.Errorf("%s: %q, want %q", name, got, PathProvisioned)
+		if got := w.Decide().Plan[1].Set[record.AnnotationSurgePath]; got != record.PathProvisioned {
+			t.Errorf("%s: %q, want %q", name, got, record.PathProvisioned)
 		}
 	}
 
@@ -100,9 +101,9 @@ func TestSurgePath(t *testing.T) {
 		start   time.Time
 		want    string
 	}{
-		{"created during the attempt", start.Add(40 * time.Second), start, PathProvisioned},
-		{"created in the first second of the attempt", start, start, PathProvisioned},
-		{"created before the attempt", start.Add(-time.Second), start, PathAbsorbed},
+		{"created during the attempt", start.Add(40 * time.Second), start, record.PathProvisioned},
+		{"created in the first second of the attempt", start, start, record.PathProvisioned},
+		{"created before the attempt", start.Add(-time.Second), start, record.PathAbsorbed},
 		{"unknown start of the attempt", start, time.Time{}, ""},
 	} {
 		w.ClaimNamed("blue-b").Created = tt.created
@@ -115,7 +116,7 @@ func TestSurgePath(t *testing.T) {
 		t.Errorf("a host without a claim: %q", got)
 	}
 	set := w.Decide().Plan[1].Set
-	if _, guessed := set[AnnotationSurgePath]; guessed || set[AnnotationSurgeWait] != "40s" {
+	if _, guessed := set[record.AnnotationSurgePath]; guessed || set[record.AnnotationSurgeWait] != "40s" {
 		t.Errorf("a path that is not known is not written: %v", set)
 	}
 }
@@ -133,27 +134,27 @@ func TestSurgeOfOwnedNode(t *testing.T) {
 	w := PendingRotation(t)
 	hideSurgeNode(w)
 	late := w.Copy()
-	late.AnnotateClaim("blue-a", AnnotationSurgeClaim, "blue-b")
+	late.AnnotateClaim("blue-a", record.AnnotationSurgeClaim, "blue-b")
 	if late.Now = late.Now.Add(time.Hour); !slices.Contains(late.NodesAsked(), "node-b") {
 		t.Errorf("a rollback asks only for %v", late.NodesAsked())
 	}
 	w.BindPlaceholder("node-b", corev1.PodPending)
 	PerformPlan(t, w)
-	if got := w.ClaimNamed("blue-a").Annotations[AnnotationSurgeClaim]; got != "blue-b" {
+	if got := w.ClaimNamed("blue-a").Annotations[record.AnnotationSurgeClaim]; got != "blue-b" {
 		t.Errorf("surge claim %q, want blue-b", got)
 	}
 	w.BindPlaceholder("node-b", corev1.PodRunning)
 	PerformPlan(t, w)
-	if got := w.NodePool.Annotations[AnnotationSurgePath]; got != PathProvisioned {
-		t.Errorf("surge path %q, want %q", got, PathProvisioned)
+	if got := w.NodePool.Annotations[record.AnnotationSurgePath]; got != record.PathProvisioned {
+		t.Errorf("surge path %q, want %q", got, record.PathProvisioned)
 	}
 }
 
 // TestDeletableSurge shows which surge node a rollback may delete (N-72, N-73): one that was
 // provably created for this attempt and runs no workload.
 func TestDeletableSurge(t *testing.T) {
-	record := func(w *World, name string) {
-		w.AnnotateClaim("blue-a", AnnotationSurgeClaim, name)
+	recordSurge := func(w *World, name string) {
+		w.AnnotateClaim("blue-a", record.AnnotationSurgeClaim, name)
 	}
 	unregistered := func(w *World, name string, age time.Duration) {
 		w.AddClaim(NodeClaim{Object: Object{Name: name}, Created: w.Now.Add(-age)})
@@ -164,7 +165,7 @@ func TestDeletableSurge(t *testing.T) {
 		want string
 		why  string
 	}{
-		{"recorded on the candidate", func(w *World) { record(w, "blue-b"); w.Placeholders = nil }, "blue-b", ""},
+		{"recorded on the candidate", func(w *World) { recordSurge(w, "blue-b"); w.Placeholders = nil }, "blue-b", ""},
 		{"runs the placeholder", func(*World) {}, "blue-b", ""},
 		{"created in the first second of the attempt", func(w *World) { w.ClaimNamed("blue-b").Created = ParseTime(t, "2026-06-10T02:00:00Z") }, "blue-b", ""},
 		{"created before the attempt", func(w *World) { w.ClaimNamed("blue-b").Created = ParseTime(t, "2026-06-10T01:59:59Z") }, "", "was there before the attempt"},
@@ -178,7 +179,7 @@ func TestDeletableSurge(t *testing.T) {
 		}, "blue-b", ""},
 		{"the recorded one wins over the one that runs the placeholder", func(w *World) {
 			unregistered(w, "blue-c", 0)
-			record(w, "blue-c")
+			recordSurge(w, "blue-c")
 		}, "blue-c", ""},
 		{"nothing recorded, and one NodeClaim without a Node", func(w *World) {
 			w.Placeholders = nil
@@ -208,20 +209,20 @@ func TestDeletableSurge(t *testing.T) {
 		{"its placeholder is gone", func(w *World) { w.Placeholders = nil }, "", "NodeClaim blue-b was created in the attempt, but its placeholder never came to node node-b: it is left to Karpenter"},
 		{"nothing left to delete", func(w *World) { w.Placeholders = nil; w.DeleteClaim("blue-b") }, "", ""},
 		{"the recorded one is gone, and there is another one", func(w *World) {
-			record(w, "blue-z")
+			recordSurge(w, "blue-z")
 			w.Placeholders = nil
 			unregistered(w, "blue-c", 0)
 		}, "", ""},
 		{"started-at is unreadable", func(w *World) {
-			w.AnnotateClaim("blue-a", AnnotationStartedAt, "x")
+			w.AnnotateClaim("blue-a", record.AnnotationStartedAt, "x")
 		}, "", "whose start cannot be read"},
 		{"started-at is unreadable, and one NodeClaim without a Node", func(w *World) {
 			w.Placeholders = nil
 			unregistered(w, "blue-c", 0)
-			w.AnnotateClaim("blue-a", AnnotationStartedAt, "x")
+			w.AnnotateClaim("blue-a", record.AnnotationStartedAt, "x")
 		}, "", ""},
 		{"the candidate recorded as its own surge", func(w *World) {
-			record(w, "blue-a")
+			recordSurge(w, "blue-a")
 			w.Placeholders = nil
 			w.ClaimNamed("blue-a").Created = w.Now
 		}, "", ""},
@@ -286,7 +287,7 @@ func TestFirstFailedCheckIsReason(t *testing.T) {
 	w := NewWorld(ParseTime(t, "2026-06-10T07:00:00Z"))
 	w.NodePool = NodePool{Object: w.NewObject(KindNodePool, "blue"), Static: true, ExpireAfter: new(Day), GracePeriod: new(time.Hour), Limits: ResourceList("nodes", "0")}
 	w.NodePool.Annotations = map[string]string{
-		AnnotationFreeze: "2026-06-13T03:00:00Z", AnnotationLastRotation: "2026-06-13T03:00:00Z", AnnotationLastFailure: "2026-06-13T03:05:00Z",
+		record.AnnotationFreeze: "2026-06-13T03:00:00Z", record.AnnotationLastRotation: "2026-06-13T03:00:00Z", record.AnnotationLastFailure: "2026-06-13T03:05:00Z",
 	}
 	w.AddClaim(NodeClaim{Object: Object{Name: "blue-a"}, Created: w.Now, ExpireAfter: new(14 * Day)})
 	w.ClaimNamed("blue-a").Deleting = ParseTime(t, "2026-06-13T03:00:00Z") // not stuck at any of these times
@@ -330,7 +331,7 @@ func TestFirstFailedCheckIsReason(t *testing.T) {
 func TestZeroCooldown(t *testing.T) {
 	w := PendingRotation(t)
 	w.Governance.Policy.CooldownAfter = 0
-	w.NodePool.Annotations = map[string]string{AnnotationLastRotation: times.FormatTime(w.Now)}
+	w.NodePool.Annotations = map[string]string{record.AnnotationLastRotation: times.FormatTime(w.Now)}
 	if g := w.WhyNotStart(w.Governance.Policy, nil, w.Now); g.Applies() {
 		t.Errorf("closed: %s %s", g.Code, g.Message)
 	}
@@ -354,19 +355,19 @@ func TestSuccessFacts(t *testing.T) {
 	w.FinishDeletion("blue-a")
 	w.Now = w.Now.Add(3 * time.Minute)
 	last := func() Facts { p := w.Decide().Plan; return p[len(p)-1].Facts }
-	want := Facts{NodeClaim: "blue-a", Outcome: Success, Mode: ModeSurge, SurgeNode: "node-b", SurgePath: PathProvisioned, SurgeWait: 40 * time.Second, Drain: 3 * time.Minute}
+	want := Facts{NodeClaim: "blue-a", Outcome: Success, Mode: record.ModeSurge, SurgeNode: "node-b", SurgePath: record.PathProvisioned, SurgeWait: 40 * time.Second, Drain: 3 * time.Minute}
 	if diff := cmp.Diff(want, last()); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)
 	}
-	EditAnnotations(&w.NodePool.Annotations, map[string]string{AnnotationDrainingAt: "x", AnnotationSurgeWait: "y"}, []string{AnnotationSurgePath})
-	if diff := cmp.Diff(Facts{NodeClaim: "blue-a", Outcome: Success, Mode: ModeSurge, SurgeNode: "node-b"}, last()); diff != "" {
+	EditAnnotations(&w.NodePool.Annotations, map[string]string{record.AnnotationDrainingAt: "x", record.AnnotationSurgeWait: "y"}, []string{record.AnnotationSurgePath})
+	if diff := cmp.Diff(Facts{NodeClaim: "blue-a", Outcome: Success, Mode: record.ModeSurge, SurgeNode: "node-b"}, last()); diff != "" {
 		t.Errorf("unreadable (-want +got):\n%s", diff)
 	}
-	EditAnnotations(&w.NodePool.Annotations, nil, []string{AnnotationDrainingAt})
+	EditAnnotations(&w.NodePool.Annotations, nil, []string{record.AnnotationDrainingAt})
 	if got := last(); got.Drain != 0 {
 		t.Errorf("without draining-at: %s", got.Drain)
 	}
-	w.NodePool.Annotations[AnnotationActiveState] = "Draining"
+	w.NodePool.Annotations[record.AnnotationActiveState] = "Draining"
 	if got := last(); got.Outcome != Gone {
 		t.Errorf("a mirror that does not say draining: %s", got.Outcome)
 	}
@@ -418,12 +419,12 @@ func TestAttemptWritesItsStart(t *testing.T) {
 	for name, prepare := range map[string]func() *World{
 		"removed by somebody": func() *World {
 			w := PendingRotation(t)
-			EditAnnotations(&w.ClaimNamed("blue-a").Annotations, nil, []string{AnnotationStartedAt})
+			EditAnnotations(&w.ClaimNamed("blue-a").Annotations, nil, []string{record.AnnotationStartedAt})
 			return w
 		},
 		"left by an earlier attempt": func() *World {
 			w := PoolWithDueNode(t)
-			w.AnnotateClaim("blue-a", AnnotationStartedAt, times.FormatTime(w.Now.Add(-Day)))
+			w.AnnotateClaim("blue-a", record.AnnotationStartedAt, times.FormatTime(w.Now.Add(-Day)))
 			return w
 		},
 	} {
@@ -431,7 +432,7 @@ func TestAttemptWritesItsStart(t *testing.T) {
 			w := prepare()
 			d := w.Decide()
 			for _, st := range d.Plan {
-				if st.Act == ActMarkPending && st.Set[AnnotationStartedAt] == times.FormatTime(w.Now) {
+				if st.Act == ActMarkPending && st.Set[record.AnnotationStartedAt] == times.FormatTime(w.Now) {
 					return
 				}
 			}
@@ -444,14 +445,14 @@ func TestAttemptWritesItsStart(t *testing.T) {
 // controller was set back.
 func TestDurationsAreNotNegative(t *testing.T) {
 	w := PendingRotation(t)
-	w.AnnotateClaim("blue-a", AnnotationStartedAt, times.FormatTime(w.Now.Add(time.Minute)))
+	w.AnnotateClaim("blue-a", record.AnnotationStartedAt, times.FormatTime(w.Now.Add(time.Minute)))
 	PerformPlan(t, w)
-	if got := w.NodePool.Annotations[AnnotationSurgeWait]; got != "0s" {
+	if got := w.NodePool.Annotations[record.AnnotationSurgeWait]; got != "0s" {
 		t.Errorf("surge-wait is %q", got)
 	}
 	w.FinishDeletion("blue-a")
 	w.Now = w.Now.Add(-time.Minute)
-	w.AnnotatePool(AnnotationSurgeWait, "-1m0s")
+	w.AnnotatePool(record.AnnotationSurgeWait, "-1m0s")
 	d := w.Decide()
 	if f := d.Plan[len(d.Plan)-1].Facts; f.SurgeWait != 0 || f.Drain != 0 {
 		t.Errorf("it reports a surge of %s and a drain of %s", f.SurgeWait, f.Drain)
@@ -465,7 +466,7 @@ func TestSurgeWithTwoNodes(t *testing.T) {
 	hideSurgeNode(w)
 	w.ChangeNode("node-b", func(n *Node) { n.Ready = false })
 	w.Nodes["node-b2"] = Node{Object: w.NewObject(KindNode, "node-b2"), Ready: true, Claim: "blue-b", Labels: map[string]string{LabelNodePool: "blue"}}
-	w.AnnotateClaim("blue-a", AnnotationSurgeClaim, "blue-b")
+	w.AnnotateClaim("blue-a", record.AnnotationSurgeClaim, "blue-b")
 	w.Now = w.Now.Add(20 * time.Minute)
 	if diff := cmp.Diff([]string{"node-b", "node-b2"}, w.NodesAsked()); diff != "" {
 		t.Errorf("nodes to inspect (-want +got):\n%s", diff)

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 )
 
 // Anchors is the set of NodeClaims that are named by the anchor of a NodePool. A sweep does not touch what
@@ -14,7 +16,7 @@ type Anchors map[string]bool
 func AnchorsOf(pools []NodePool) Anchors {
 	a := Anchors{}
 	for i := range pools {
-		for _, name := range ActiveClaims(pools[i].Annotations) {
+		for _, name := range record.ActiveClaims(pools[i].Annotations) {
 			a[name], a[poolAsOwner(pools[i].Name)] = true, true
 		}
 	}
@@ -76,13 +78,13 @@ func SweepSteps(anchors Anchors, left Remains, now time.Time) []Step {
 	}
 	for i := range left.NodeClaims {
 		c := &left.NodeClaims[i]
-		inFlight := c.RotationState() == StatePending || c.RotationState() == StateDraining
+		inFlight := c.RotationState() == record.StatePending || c.RotationState() == record.StateDraining
 		if inFlight && !anchors[c.Name] && c.Deleting.IsZero() {
 			steps = append(steps, failOrphan(c, now))
 		}
 	}
 	for _, p := range left.NodePools {
-		if orphaned := keysWithoutAnchor(p.Annotations); len(orphaned) > 0 {
+		if orphaned := record.KeysWithoutAnchor(p.Annotations); len(orphaned) > 0 {
 			steps = append(steps, Step{Act: ActClearOrphan, On: p.Object, Clear: orphaned})
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
@@ -28,7 +29,7 @@ func TestSweepSteps(t *testing.T) {
 	placeholder := func(for_ string) Remains {
 		return Remains{Placeholders: []Placeholder{{Object: of(KindPlaceholder, "s"), SurgeFor: for_}}}
 	}
-	leaving := claim("blue-z", AnnotationState, StateDraining)
+	leaving := claim("blue-z", record.AnnotationState, record.StateDraining)
 	leaving.NodeClaims[0].Deleting = ParseTime(t, "2026-06-10T01:00:00Z")
 	for _, tt := range []struct {
 		name string
@@ -39,31 +40,31 @@ func TestSweepSteps(t *testing.T) {
 		{"a placeholder of another claim", placeholder("blue-z"), "deletePlaceholder Pod/s"},
 		{"a placeholder without a NodeClaim", placeholder(""), "deletePlaceholder Pod/s"},
 
-		{"a node of the rotation", node("blue-b", false, AnnotationSurgeFor, "blue-a", AnnotationDoNotDisrupt, "true", AnnotationDoNotDisruptOwned, "true"), ""},
-		{"a protected node of another claim", node("blue-z", true, AnnotationSurgeFor, "blue-z", AnnotationDoNotDisrupt, "true", AnnotationDoNotDisruptOwned, "true", AnnotationCordoned, "true"),
+		{"a node of the rotation", node("blue-b", false, record.AnnotationSurgeFor, "blue-a", record.AnnotationDoNotDisrupt, "true", record.AnnotationDoNotDisruptOwned, "true"), ""},
+		{"a protected node of another claim", node("blue-z", true, record.AnnotationSurgeFor, "blue-z", record.AnnotationDoNotDisrupt, "true", record.AnnotationDoNotDisruptOwned, "true", record.AnnotationCordoned, "true"),
 			"unprotectNode Node/n -surge-for -do-not-disrupt-owned -cordoned -karpenter.sh/do-not-disrupt unschedulable=false"},
-		{"only a cordon of ours", node("", true, AnnotationCordoned, "true"), "unprotectNode Node/n -cordoned unschedulable=false"},
+		{"only a cordon of ours", node("", true, record.AnnotationCordoned, "true"), "unprotectNode Node/n -cordoned unschedulable=false"},
 		{"an operator's cordon", node("", true), ""},
-		{"an operator's do-not-disrupt", node("", false, AnnotationDoNotDisrupt, "true"), ""},
-		{"an operator's do-not-disrupt and our surge-for", node("", false, AnnotationDoNotDisrupt, "true", AnnotationSurgeFor, "blue-z"), "unprotectNode Node/n -surge-for"},
-		{"only a do-not-disrupt of ours", node("", false, AnnotationDoNotDisrupt, "true", AnnotationDoNotDisruptOwned, "true"), "unprotectNode Node/n -do-not-disrupt-owned -karpenter.sh/do-not-disrupt"},
-		{"the candidate's node without surge-for", node("blue-a", true, AnnotationCordoned, "true"), ""},
+		{"an operator's do-not-disrupt", node("", false, record.AnnotationDoNotDisrupt, "true"), ""},
+		{"an operator's do-not-disrupt and our surge-for", node("", false, record.AnnotationDoNotDisrupt, "true", record.AnnotationSurgeFor, "blue-z"), "unprotectNode Node/n -surge-for"},
+		{"only a do-not-disrupt of ours", node("", false, record.AnnotationDoNotDisrupt, "true", record.AnnotationDoNotDisruptOwned, "true"), "unprotectNode Node/n -do-not-disrupt-owned -karpenter.sh/do-not-disrupt"},
+		{"the candidate's node without surge-for", node("blue-a", true, record.AnnotationCordoned, "true"), ""},
 
-		{"the claim of the rotation", claim("blue-a", AnnotationState, StatePending), ""},
-		{"a pending claim", claim("blue-z", AnnotationState, StatePending, AnnotationStartedAt, "x", AnnotationSurgeClaim, "y", AnnotationRetryCount, "2", AnnotationRequested, "now"),
+		{"the claim of the rotation", claim("blue-a", record.AnnotationState, record.StatePending), ""},
+		{"a pending claim", claim("blue-z", record.AnnotationState, record.StatePending, record.AnnotationStartedAt, "x", record.AnnotationSurgeClaim, "y", record.AnnotationRetryCount, "2", record.AnnotationRequested, "now"),
 			"failOrphan NodeClaim/blue-z failed-at=2026-06-10T02:00:00Z state=failed -started-at -surge-claim -rotate-requested"},
-		{"a draining claim", claim("blue-z", AnnotationState, StateDraining), "failOrphan NodeClaim/blue-z failed-at=2026-06-10T02:00:00Z state=failed"},
+		{"a draining claim", claim("blue-z", record.AnnotationState, record.StateDraining), "failOrphan NodeClaim/blue-z failed-at=2026-06-10T02:00:00Z state=failed"},
 		{"a draining claim that is being deleted", leaving, ""},
-		{"a failed claim", claim("blue-z", AnnotationState, StateFailed, AnnotationFailedAt, "x", AnnotationRetryCount, "2"), ""},
-		{"an expired claim", claim("blue-z", AnnotationState, StateExpired), ""},
+		{"a failed claim", claim("blue-z", record.AnnotationState, record.StateFailed, record.AnnotationFailedAt, "x", record.AnnotationRetryCount, "2"), ""},
+		{"an expired claim", claim("blue-z", record.AnnotationState, record.StateExpired), ""},
 		{"a claim without annotations", claim("blue-z"), ""},
 
-		{"an anchored pool", pool(AnnotationActive, "blue-a", AnnotationActiveState, StateDraining), ""},
-		{"a state without an anchor", pool(AnnotationActiveState, StateDraining, AnnotationDrainingAt, "x", AnnotationLastRotation, "x"), "clearOrphan NodePool/p -active-rotation-state -draining-at"},
-		{"a pool at rest", pool(AnnotationLastRotation, "x", AnnotationLastFailure, "x", AnnotationFreeze, "x", AnnotationWindowOpened, "x"), ""},
+		{"an anchored pool", pool(record.AnnotationActive, "blue-a", record.AnnotationActiveState, record.StateDraining), ""},
+		{"a state without an anchor", pool(record.AnnotationActiveState, record.StateDraining, record.AnnotationDrainingAt, "x", record.AnnotationLastRotation, "x"), "clearOrphan NodePool/p -active-rotation-state -draining-at"},
+		{"a pool at rest", pool(record.AnnotationLastRotation, "x", record.AnnotationLastFailure, "x", record.AnnotationFreeze, "x", record.AnnotationWindowOpened, "x"), ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			anchors := AnchorsOf([]NodePool{{Annotations: AnnotationsOf(AnnotationActive, "blue-a")}, {Annotations: AnnotationsOf(AnnotationActive, "")}, {}})
+			anchors := AnchorsOf([]NodePool{{Annotations: AnnotationsOf(record.AnnotationActive, "blue-a")}, {Annotations: AnnotationsOf(record.AnnotationActive, "")}, {}})
 			var got string
 			for _, st := range SweepSteps(anchors, tt.left, ParseTime(t, "2026-06-10T02:00:00Z")) {
 				got += st.String()
@@ -103,7 +104,7 @@ func TestAnchorReplacesLeftovers(t *testing.T) {
 		if fallback {
 			w.ClaimNamed("blue-a").Created = w.Now.Add(time.Hour - 14*Day)
 		}
-		left := map[string]string{AnnotationActiveState: StateDraining, AnnotationDrainingAt: "2026-06-01T00:00:00Z", AnnotationSurgePath: PathAbsorbed, AnnotationMode: ModeFallback}
+		left := map[string]string{record.AnnotationActiveState: record.StateDraining, record.AnnotationDrainingAt: "2026-06-01T00:00:00Z", record.AnnotationSurgePath: record.PathAbsorbed, record.AnnotationMode: record.ModeFallback}
 		EditAnnotations(&w.NodePool.Annotations, left, nil)
 		if d := w.Decide(); d.Reason.Code != reason.Sweeping {
 			t.Fatalf("%s, want the leftovers swept", d.Reason)
@@ -112,9 +113,9 @@ func TestAnchorReplacesLeftovers(t *testing.T) {
 		if _, err := w.RunSteps(w.Decide().Plan, 1); err != nil {
 			t.Fatal(err)
 		}
-		want := map[string]string{AnnotationActive: "blue-a", AnnotationWindowOpened: times.FormatTime(w.Now)}
+		want := map[string]string{record.AnnotationActive: "blue-a", record.AnnotationWindowOpened: times.FormatTime(w.Now)}
 		if fallback {
-			want[AnnotationMode], want[AnnotationActiveState], want[AnnotationDrainingAt] = ModeFallback, StateDraining, times.FormatTime(w.Now)
+			want[record.AnnotationMode], want[record.AnnotationActiveState], want[record.AnnotationDrainingAt] = record.ModeFallback, record.StateDraining, times.FormatTime(w.Now)
 		}
 		if diff := cmp.Diff(want, w.NodePool.Annotations); diff != "" {
 			t.Errorf("fallback %t (-want +got):\n%s", fallback, diff)

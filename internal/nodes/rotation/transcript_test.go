@@ -20,6 +20,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
@@ -432,7 +433,7 @@ func (r *transcriber) printDetails(st Step) {
 	case f.Outcome == NotRecovered:
 		r.printf("    not recovered: %s", f.Reason)
 	case f.Outcome == Success && st.Act == ActReleaseAnchor:
-		if f.Mode == ModeFallback {
+		if f.Mode == record.ModeFallback {
 			r.printf("    success: without a surge; drained in %s", f.Drain)
 			break
 		}

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 )
 
 // UninstallSteps returns the steps that remove every mark of tasuki, also those of other versions (N-233). The anchors go last (N-91).
@@ -13,7 +15,7 @@ func UninstallSteps(left Remains) (steps []Step) {
 	}
 	removeOurs := func(st Step, annotations map[string]string) {
 		for _, key := range slices.Sorted(maps.Keys(annotations)) {
-			if (strings.HasPrefix(key, prefix) || key == agentHook) && !slices.Contains(st.Clear, key) {
+			if (strings.HasPrefix(key, record.Prefix) || key == agentHook) && !slices.Contains(st.Clear, key) {
 				st.Clear = append(st.Clear, key)
 			}
 		}
@@ -36,4 +38,4 @@ func UninstallSteps(left Remains) (steps []Step) {
 }
 
 // agentHook is the hook of tasuki-agent. Without a controller, nothing waits for it.
-const agentHook = AnnotationHookPrefix + "floating-address"
+const agentHook = record.AnnotationHookPrefix + "floating-address"

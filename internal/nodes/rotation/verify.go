@@ -9,6 +9,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
@@ -42,7 +43,7 @@ func (r *Underway) continueVerify() Decision {
 	if f.SurgeWait = max(0, r.surgeWait); !began.IsZero() {
 		f.Drain = max(0, cmp.Or(drained, r.now).Sub(began))
 	}
-	return Decision{Plan: append(r.cleanupSteps(), r.recordOutcome(f, r.Mode == ModeSurge && !began.IsZero()))}
+	return Decision{Plan: append(r.cleanupSteps(), r.recordOutcome(f, r.Mode == record.ModeSurge && !began.IsZero()))}
 }
 
 // workloadsToVerify returns the workloads on the old node. It omits those without a ready replica, because they were broken before the drain.
@@ -79,7 +80,7 @@ const successorTime = 2 * time.Minute
 func (r *Underway) whyNotRecovered(drained time.Time) string {
 	var missing []string
 	began := r.podsLeftFrom().At
-	if r.Mode == ModeSurgeless {
+	if r.Mode == record.ModeSurgeless {
 		missing = r.whyNotReplaced(drained)
 	}
 	for _, before := range r.workloads {
@@ -157,7 +158,7 @@ func (s *Snapshot) WhyLastWorkloadsAreDown(now time.Time) string {
 	for _, before := range s.NodePool.lastWorkloads() {
 		if w, _ := s.workloadNow(before); w.Ready < w.NeedsDespite(before.Ready, isBystander) {
 			return fmt.Sprintf("a workload of the last replaced node is down again: %s; repair it, or go on with kubectl annotate nodepool %s %s-",
-				describeMissing(w, before), s.NodePool.Name, AnnotationLastWorkloads)
+				describeMissing(w, before), s.NodePool.Name, record.AnnotationLastWorkloads)
 		}
 	}
 	return ""

@@ -12,6 +12,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
@@ -73,7 +74,7 @@ func TestWorkloadsRecoverAfterADrain(t *testing.T) {
 			}
 			d := PerformPlan(t, w)
 			if !tt.waits {
-				if w.NodePool.Annotations[AnnotationActive] != "" || w.NodePool.NotRecovered() != "" {
+				if w.NodePool.Annotations[record.AnnotationActive] != "" || w.NodePool.NotRecovered() != "" {
 					t.Fatalf("it goes on: %s, %v", ActNames(d.Plan), w.NodePool.Annotations)
 				}
 				return
@@ -114,7 +115,7 @@ func TestReplacementAfterTheDrain(t *testing.T) {
 	w.Governance.Policy.Surgeless, w.Governance.Policy.CooldownAfter, w.Governance.Policy.Verify = true, 0, new(10*time.Minute)
 	w.NodePool.Static, w.NodePool.Limits, w.NodePool.InUse = true, ResourceList("nodes", "2"), ResourceList("nodes", "2")
 	d := PerformPlan(t, w)
-	if got := ActNames(d.Plan); got != "claimAnchor markDraining deleteNodeClaim" || w.NodePool.Annotations[AnnotationMode] != ModeSurgeless {
+	if got := ActNames(d.Plan); got != "claimAnchor markDraining deleteNodeClaim" || w.NodePool.Annotations[record.AnnotationMode] != record.ModeSurgeless {
 		t.Fatalf("the plan is %s, the pool has %v", got, w.NodePool.Annotations)
 	}
 	w.Now = w.Now.Add(time.Minute)
@@ -134,10 +135,10 @@ func TestReplacementAfterTheDrain(t *testing.T) {
 	}
 	w.RegisterNode("blue-b", "node-b", true)
 	PerformPlan(t, w)
-	if w.NodePool.Annotations[AnnotationActive] != "" {
+	if w.NodePool.Annotations[record.AnnotationActive] != "" {
 		t.Errorf("the rotation does not end: %v", w.NodePool.Annotations)
 	}
-	if turns := forecast.Forecast(w.Snapshot, w.Now, w.Now.AddDate(0, 0, 30)); len(turns) < 4 || turns[0].Mode != ModeSurgeless || turns[0].Lost != "" {
+	if turns := forecast.Forecast(w.Snapshot, w.Now, w.Now.AddDate(0, 0, 30)); len(turns) < 4 || turns[0].Mode != record.ModeSurgeless || turns[0].Lost != "" {
 		t.Errorf("the forecast is %+v", turns)
 	}
 }
@@ -202,7 +203,7 @@ func TestRecoveryOfAnyWorkload(t *testing.T) {
 				t.Fatalf("it asks for %v", w.Workloads)
 			}
 			w.Workloads[0].Replicas, w.Workloads[0].Ready = 3, 3
-			w.AnnotatePool(AnnotationLastWorkloads, "StrimziPodSet/default/web-abc="+tt.last)
+			w.AnnotatePool(record.AnnotationLastWorkloads, "StrimziPodSet/default/web-abc="+tt.last)
 			PerformPlan(t, w)
 			w.FinishDeletion("blue-a")
 			tt.after.Kind, tt.after.Namespace, tt.after.Name = "StrimziPodSet", "default", "web-abc"

@@ -10,6 +10,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
@@ -22,7 +23,7 @@ func poolWithJobs(t T) *World {
 	w.Governance.Policy.WaitForPods = true
 	for _, node := range []string{"node-a", "node-b"} {
 		job := RunningPod("job-" + node)
-		job.Annotations, job.Spec.RestartPolicy = map[string]string{AnnotationDoNotDisrupt: "true"}, corev1.RestartPolicyNever
+		job.Annotations, job.Spec.RestartPolicy = map[string]string{record.AnnotationDoNotDisrupt: "true"}, corev1.RestartPolicyNever
 		w.Pods[node] = []*corev1.Pod{job}
 	}
 	return w
@@ -39,7 +40,7 @@ func TestNodeWaitsForItsJobs(t *testing.T) {
 	}
 	w.Pods["node-a"] = nil
 	PerformPlan(t, w)
-	if active := w.NodePool.Annotations[AnnotationActive]; active != "blue-a" {
+	if active := w.NodePool.Annotations[record.AnnotationActive]; active != "blue-a" {
 		t.Fatalf("the job has ended, and the anchor is %q", active)
 	}
 	// The attempt fails, and the node takes pods again.
@@ -97,14 +98,14 @@ func TestWaitingEnds(t *testing.T) {
 	}{
 		"the window closes":                          {closeWindow, true},
 		"it closes, and the policy keeps the cordon": {func(w *World) { closeWindow(w); w.Governance.Policy.KeepCordoned = true }, false},
-		"the pool is frozen":                         {func(w *World) { w.AnnotatePool(AnnotationFreeze, "2026-06-11T00:00:00Z") }, true},
+		"the pool is frozen":                         {func(w *World) { w.AnnotatePool(record.AnnotationFreeze, "2026-06-11T00:00:00Z") }, true},
 		"the policy no longer wants it":              {func(w *World) { w.Governance.Policy.WaitForPods = false }, true},
 		"it is no longer due":                        {func(w *World) { w.ClaimNamed("blue-a").Created = w.Now }, true},
 		"its pool is full": {func(w *World) {
 			w.NodePool.Limits, w.NodePool.InUse = ResourceList("nodes", "2"), ResourceList("nodes", "2")
 		}, false},
 		"no policy governs the pool":      {func(w *World) { w.Governance.Policy = nil }, true},
-		"the pool rests after a rotation": {func(w *World) { w.AnnotatePool(AnnotationLastRotation, times.FormatTime(w.Now)) }, false},
+		"the pool rests after a rotation": {func(w *World) { w.AnnotatePool(record.AnnotationLastRotation, times.FormatTime(w.Now)) }, false},
 		"another node with jobs has become more urgent": {func(w *World) {
 			w.AddNode("blue-c", 7*Day)
 			w.Pods["node-c"] = w.Pods["node-b"]
@@ -168,7 +169,7 @@ func TestSingleReplicaIsRestarted(t *testing.T) {
 	}
 	if late := *w; true {
 		late.Now = w.Now.Add(15 * time.Minute)
-		if d := late.Decide(); !strings.HasPrefix(ActNames(d.Plan), "stopPool beginRollback") || !strings.Contains(d.Plan[1].Set[AnnotationLastError], "did not become Ready in time") {
+		if d := late.Decide(); !strings.HasPrefix(ActNames(d.Plan), "stopPool beginRollback") || !strings.Contains(d.Plan[1].Set[record.AnnotationLastError], "did not become Ready in time") {
 			t.Errorf("the new pod is not Ready in time: %s %v", ActNames(d.Plan), d.Plan[0].Set)
 		}
 	}

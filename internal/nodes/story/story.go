@@ -12,6 +12,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -79,7 +80,7 @@ func describePool(before, pool *karpv1.NodePool) string {
 	if is.Annotations = pool.Annotations; before != nil {
 		was.Annotations = before.Annotations
 	}
-	previous, active := rotation.ActiveClaims(was.Annotations), rotation.ActiveClaims(is.Annotations)
+	previous, active := record.ActiveClaims(was.Annotations), record.ActiveClaims(is.Annotations)
 	switch {
 	case len(active) > 0 && len(previous) == 0:
 		return "tasuki starts to replace NodeClaim " + active[0]
@@ -100,13 +101,13 @@ func (n *Narrator) describeNode(before, node *corev1.Node) string {
 	}
 	gains := func(key string) bool { return before.Annotations[key] == "" && node.Annotations[key] != "" }
 	switch {
-	case gains(rotation.AnnotationSurgeFor) && node.Spec.Unschedulable:
+	case gains(record.AnnotationSurgeFor) && node.Spec.Unschedulable:
 		return fmt.Sprintf("node %s is cordoned and protected from other disruptions", name)
-	case gains(rotation.AnnotationSurgeFor):
+	case gains(record.AnnotationSurgeFor):
 		return fmt.Sprintf("node %s is protected until the rotation ends", name)
-	case gains(rotation.AnnotationLeavingAt):
+	case gains(record.AnnotationLeavingAt):
 		return fmt.Sprintf("the drain of node %s waits for its hooks", name)
-	case before.Annotations[rotation.AnnotationSurgeFor] != "" && node.Annotations[rotation.AnnotationSurgeFor] == "" && node.DeletionTimestamp == nil:
+	case before.Annotations[record.AnnotationSurgeFor] != "" && node.Annotations[record.AnnotationSurgeFor] == "" && node.DeletionTimestamp == nil:
 		return fmt.Sprintf("node %s is an ordinary node again", name)
 	}
 	return ""
@@ -114,7 +115,7 @@ func (n *Narrator) describeNode(before, node *corev1.Node) string {
 
 func (n *Narrator) describePod(before, pod *corev1.Pod, deleted bool) string {
 	wasReady, isReady := before != nil && Serves(before), !deleted && Serves(pod)
-	isFirstPlaceholder := pod.Name == placeholder.Name(pod.Annotations[rotation.AnnotationSurgeFor])
+	isFirstPlaceholder := pod.Name == placeholder.Name(pod.Annotations[record.AnnotationSurgeFor])
 	switch {
 	case isFirstPlaceholder && deleted && pod.Spec.NodeName == "":
 		return "the placeholder has got no node, and is deleted"

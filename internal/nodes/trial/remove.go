@@ -23,7 +23,7 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
-	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/story"
 )
 
@@ -191,7 +191,7 @@ func (r removal) spareForeignPods(ctx context.Context, pool client.Object, claim
 	if len(foreign) == 0 {
 		return nil
 	}
-	patch := fmt.Sprintf(`{"metadata":{"annotations":{%q:"2099-01-01T00:00:00Z"}},"spec":{"limits":{"cpu":"0"},"disruption":{"consolidateAfter":"0s"}}}`, rotation.AnnotationFreeze)
+	patch := fmt.Sprintf(`{"metadata":{"annotations":{%q:"2099-01-01T00:00:00Z"}},"spec":{"limits":{"cpu":"0"},"disruption":{"consolidateAfter":"0s"}}}`, record.AnnotationFreeze)
 	if err := r.client.Patch(ctx, pool, client.RawPatch(types.MergePatchType, []byte(patch))); err != nil {
 		return err
 	}

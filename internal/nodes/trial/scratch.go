@@ -20,7 +20,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
-	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 )
 
 // Label marks each object of a trial. Its value is the name of the trial, which is also the name of each object. It is the key of the taint, too.
@@ -90,7 +90,7 @@ func newScratch(name string, from source, in installation, o Options) scratch {
 func scratchPoolSpec(name string, from source, cpuLimit int64) karpv1.NodePoolSpec {
 	template := *from.pool.Spec.Template.DeepCopy()
 	maps.DeleteFunc(template.Annotations, func(key, _ string) bool {
-		return key == rotation.AnnotationDoNotDisrupt || strings.HasPrefix(key, rotation.AnnotationHookPrefix)
+		return key == record.AnnotationDoNotDisrupt || strings.HasPrefix(key, record.AnnotationHookPrefix)
 	})
 	template.Spec.Taints = slices.DeleteFunc(template.Spec.Taints, func(t corev1.Taint) bool { return t.Key == Label })
 	template.Spec.Taints = append(template.Spec.Taints, scratchTaint(name))

@@ -17,13 +17,13 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
-	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/story"
 )
 
 const (
-	hook   = rotation.AnnotationHookPrefix + "rollback" // forces the rollback, because nobody removes it (N-192)
-	author = "tasuki try"                               // of the hook and of the requests
+	hook   = record.AnnotationHookPrefix + "rollback" // forces the rollback, because nobody removes it (N-192)
+	author = "tasuki try"                             // of the hook and of the requests
 )
 
 // isForced reports whether an attempt has failed because of the hook. The controller names the owners of the hooks that were left.
@@ -182,7 +182,7 @@ func (t *Trial) rotate(ctx context.Context, claim *karpv1.NodeClaim, hasResult f
 	if err := t.awaitFreeNode(ctx, claim.Status.NodeName); err != nil {
 		return err
 	}
-	request := map[string]string{rotation.AnnotationRequested: rotation.RequestNow, rotation.AnnotationRequestedBy: author}
+	request := map[string]string{record.AnnotationRequested: record.RequestNow, record.AnnotationRequestedBy: author}
 	if err := t.annotate(ctx, claim.DeepCopy(), request); err != nil {
 		return err
 	}

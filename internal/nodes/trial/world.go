@@ -16,6 +16,7 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/story"
 )
@@ -138,7 +139,7 @@ func (w *world) hasPlaceholders() bool {
 	return slices.ContainsFunc(inOrder(w.pods), func(p *corev1.Pod) bool { return !w.isReplica(p) })
 }
 
-func (w *world) isRotating() bool { return len(rotation.ActiveClaims(w.pool.Annotations)) > 0 }
+func (w *world) isRotating() bool { return len(record.ActiveClaims(w.pool.Annotations)) > 0 }
 
 // candidate returns the Ready NodeClaim of the first replica, once all replicas are ready. Otherwise it returns nil.
 func (w *world) candidate() *karpv1.NodeClaim {

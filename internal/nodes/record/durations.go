@@ -1,4 +1,4 @@
-package rotation
+package record
 
 import (
 	"fmt"
@@ -12,8 +12,8 @@ import (
 // mostDurations is how many rotations a NodePool remembers. With an odd number one of them is the median.
 const mostDurations = 9
 
-// rememberDurations returns the annotation of the NodePool after one more rotation, the latest first.
-func rememberDurations(annotations map[string]string, d terms.Durations) string {
+// RememberDurations returns the annotation of the NodePool after one more rotation, the latest first.
+func RememberDurations(annotations map[string]string, d terms.Durations) string {
 	all := append([]terms.Durations{d}, readDurations(annotations)...)
 	var words []string
 	for _, d := range all[:min(len(all), mostDurations)] {

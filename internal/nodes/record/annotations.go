@@ -1,0 +1,87 @@
+// Package record reads the annotations in which rotations are stored. Their names and values are released, and never change.
+package record
+
+// The annotations hold the whole state of a rotation (N-90). There is no other store.
+const (
+	Prefix = "noderotation.io/"
+
+	// On the NodePool.
+	AnnotationActive        = Prefix + "active-rotation"       // the anchor: name of the NodeClaim that is being replaced
+	AnnotationActiveState   = Prefix + "active-rotation-state" // "draining", once the drain is recorded
+	AnnotationDrainingAt    = Prefix + "draining-at"           // RFC 3339
+	AnnotationSurgeWait     = Prefix + "surge-wait"            // Go duration
+	AnnotationSurgePath     = Prefix + "surge-path"            // "provisioned" or "absorbed"
+	AnnotationMode          = Prefix + "rotation-mode"         // "forceful-fallback" or "surgeless"; absent for a rotation with a surge
+	AnnotationWorkloads     = Prefix + "workloads"             // ready replicas before the drain, such as "Deployment/shop/web=3"
+	AnnotationDrainedAt     = Prefix + "drained-at"            // RFC 3339, written only if the workloads do not recover at once
+	AnnotationPacedAt       = Prefix + "paced-at"              // RFC 3339, when tasuki began to evict the pods itself
+	AnnotationSuccesses     = Prefix + "paced-successes"       // how many paced drains in a row have succeeded (N-286)
+	AnnotationLastRotation  = Prefix + "last-rotation-at"      // RFC 3339
+	AnnotationLastFailure   = Prefix + "last-failure-at"       // RFC 3339
+	AnnotationDurations     = Prefix + "recent-durations"      // surge and drain of the last rotations, such as "34s/44s 31s/50s"
+	AnnotationLastWorkloads = Prefix + "last-workloads"        // the workloads of the last rotation or group; the next drain waits for them (N-153)
+	AnnotationLastDrain     = Prefix + "last-drain-at"         // RFC 3339, when the drain of these workloads began
+	AnnotationWindowOpened  = Prefix + "window-opened-at"      // RFC 3339, when tasuki saw the window open with a node that is due
+	AnnotationFreeze        = Prefix + "freeze"                // RFC 3339, written by operators
+	AnnotationNotRecovered  = Prefix + "not-recovered"         // freezes the pool until somebody unfreezes it: which workloads did not recover (N-151)
+
+	// On the NodeClaim that is being replaced.
+	AnnotationState       = Prefix + "state"        // pending, draining, failed, expired
+	AnnotationStartedAt   = Prefix + "started-at"   // RFC 3339, start of the attempt
+	AnnotationFailedAt    = Prefix + "failed-at"    // RFC 3339
+	AnnotationRetryCount  = Prefix + "retry-count"  // number of failed attempts
+	AnnotationSurgeClaim  = Prefix + "surge-claim"  // name of the surge node's NodeClaim
+	AnnotationRollbackAt  = Prefix + "rollback-at"  // RFC 3339, when a rollback began
+	AnnotationRestartedAt = Prefix + "restarted-at" // RFC 3339, when Deployments with one replica were restarted
+	AnnotationEvictedAt   = Prefix + "evicted-at"   // RFC 3339, the last step of a paced drain, or its start
+	AnnotationEvicted     = Prefix + "evicted"      // namespace and name of the first pod of that step
+	AnnotationLastError   = Prefix + "last-error"   // why the last attempt failed
+
+	// On the protected Nodes.
+	AnnotationSurgeFor          = Prefix + "surge-for"            // name of the NodeClaim that is being replaced
+	AnnotationDoNotDisrupt      = "karpenter.sh/do-not-disrupt"   // "true"
+	AnnotationDoNotDisruptOwned = Prefix + "do-not-disrupt-owned" // "true" if tasuki has set do-not-disrupt
+	AnnotationCordoned          = Prefix + "cordoned"             // "true" if tasuki has cordoned the Node
+	AnnotationWaitsForPods      = Prefix + "waits-for-pods"       // RFC 3339, since when the Node takes no new pods until its jobs have ended
+	AnnotationBudgetWaitAt      = Prefix + "budget-wait-at"       // RFC 3339, when the Node was last cordoned for a PodDisruptionBudget; stays after the cordon
+	AnnotationLeavingAt         = Prefix + "leaving-at"           // RFC 3339, when tasuki announced the drain to programs with a hook
+
+	// On other Nodes that are due, beside the label and the taint `noderotation.io/due`.
+	AnnotationAvoidedFor = Prefix + "avoided-for" // name of the NodeClaim that is being replaced, or "NodePool/" and a name
+
+	// On Nodes, by programs that have to move something before a drain (docs/nodes/hooks.md).
+	AnnotationHookPrefix = "pre-drain.noderotation.io/" // followed by a name: a hook, whose value says who owns it
+
+	// On a placeholder, beside surge-for.
+	AnnotationAlone     = Prefix + "needs-empty-node" // "true" if the pods had no place on the node of an earlier placeholder
+	AnnotationSetSize   = Prefix + "placeholders"     // how many placeholders were created together
+	AnnotationStandsFor = Prefix + "stands-for"       // namespace and name of the moving pod
+	AnnotationInsists   = Prefix + "insists"          // "true" if they require something that is only desirable
+	AnnotationSettings  = Prefix + "settings"         // a hash of what the controller adds: image, pull secrets, user, labels and annotations
+
+	// On Deployments.
+	AnnotationRestart        = Prefix + "restart-single-replica"   // "true", written by their owners
+	AnnotationKubectlRestart = "kubectl.kubernetes.io/restartedAt" // on the pod template, as kubectl rollout restart writes it
+)
+
+// Values of AnnotationState. A NodeClaim that was never rotated has none.
+const (
+	StatePending  = "pending"
+	StateDraining = "draining"
+	StateFailed   = "failed"
+	StateExpired  = "expired" // never a candidate again (N-80)
+)
+
+// Values of AnnotationSurgePath.
+const (
+	PathProvisioned = "provisioned" // Karpenter created the surge node during the attempt
+	PathAbsorbed    = "absorbed"    // an existing node had enough room
+)
+
+// Modes of a rotation.
+const (
+	ModeSurge    = "surge"
+	ModeFallback = "forceful-fallback" // without a surge, because the deadline is too close (N-81)
+
+	ModeSurgeless = "surgeless" // without a surge, because the policy says so (N-140)
+)

@@ -1,0 +1,27 @@
+package record
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/terms"
+)
+
+func TestRecentDurations(t *testing.T) {
+	a := map[string]string{}
+	for i := range 12 {
+		a[AnnotationDurations] = RememberDurations(a, terms.Durations{Surge: time.Duration(i) * time.Minute, Drain: time.Duration(20-i) * time.Second})
+	}
+	if n := len(strings.Fields(a[AnnotationDurations])); n != mostDurations {
+		t.Errorf("%d durations are kept: %s", n, a[AnnotationDurations])
+	}
+	if got, want := MeasuredDurations(a), (terms.Durations{Surge: 7 * time.Minute, Drain: 13 * time.Second}); got != want {
+		t.Errorf("medians are %v, want %v", got, want)
+	}
+	// What people write by mistake is left out.
+	a[AnnotationDurations] = "soon 34s -1m/4s 1m/ 34s/44s"
+	if got, want := MeasuredDurations(a), (terms.Durations{Surge: 34 * time.Second, Drain: 44 * time.Second}); got != want {
+		t.Errorf("medians are %v, want %v", got, want)
+	}
+}

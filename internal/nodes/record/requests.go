@@ -1,0 +1,14 @@
+package record
+
+// A person can ask for the rotation of one node. The request is an annotation on its NodeClaim and holds
+// for one attempt (N-103, N-104).
+const (
+	AnnotationRequested   = Prefix + "rotate-requested"    // "true" for the next window, "now" for a rotation also outside windows
+	AnnotationRequestedBy = Prefix + "rotate-requested-by" // who asked, for information only
+)
+
+// The values of AnnotationRequested. Both make the node due at any age.
+const (
+	RequestWindow = "true" // rotate in the next window
+	RequestNow    = "now"  // rotate also outside windows
+)
