@@ -8,6 +8,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/known"
+	"github.com/tasuki-io/tasuki/internal/nodes/place"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
@@ -18,7 +19,7 @@ type Cluster struct {
 	Budgets    []pods.Budget
 	Replicas   []rotation.Replica
 	Workloads  []pods.Workload
-	DaemonSets map[rotation.DaemonSetNamed]*corev1.PodSpec
+	DaemonSets map[place.DaemonSetNamed]*corev1.PodSpec
 	Volumes    pods.Volumes
 	Refusals   map[rotation.RefusalOf]rotation.LaunchRefusal
 }
@@ -41,8 +42,8 @@ func (c *Cluster) Clone() Cluster {
 func (c *Cluster) Tables() rotation.Reads {
 	reads := rotation.NothingElse()
 	reads.Pods = known.Complete(func(node rotation.PodsOn) *pods.OnNode { return pods.NewOnNode(c.Pods[string(node)], c.Budgets) })
-	reads.DaemonSets = known.Complete(func(key rotation.DaemonSetNamed) *corev1.PodSpec { return c.DaemonSets[key] })
-	reads.Volumes = known.Complete(func(rotation.AllVolumes) pods.Volumes { return c.Volumes })
+	reads.DaemonSets = known.Complete(func(key place.DaemonSetNamed) *corev1.PodSpec { return c.DaemonSets[key] })
+	reads.Volumes = known.Complete(func(place.AllVolumes) pods.Volumes { return c.Volumes })
 	reads.Refusals = known.Complete(func(of rotation.RefusalOf) rotation.LaunchRefusal { return c.Refusals[of] })
 	reads.Replicas = known.Complete(func(key rotation.ReplicasOf) []rotation.Replica {
 		return slices.DeleteFunc(slices.Clone(c.Replicas), func(r rotation.Replica) bool { return r.Owner != key.Owner })

@@ -9,11 +9,11 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/place"
 )
 
 // readDevices returns how many devices a node has (N-244).
-func (r *Reading) readDevices(ctx context.Context, node rotation.DevicesOf) ([]rotation.Devices, error) {
+func (r *Reading) readDevices(ctx context.Context, node place.DevicesOf) ([]place.Devices, error) {
 	var list resourcev1.ResourceSliceList
 	err := r.Live.List(ctx, &list, client.MatchingFields{resourcev1.ResourceSliceSelectorNodeName: string(node)})
 	if meta.IsNoMatchError(err) { // before Kubernetes 1.34; the DaemonSet of the driver is the only sign then
@@ -23,7 +23,7 @@ func (r *Reading) readDevices(ctx context.Context, node rotation.DevicesOf) ([]r
 }
 
 // countDevices counts only the newest generation of each pool, because a driver replaces its slices one after the other.
-func countDevices(all []resourcev1.ResourceSlice) (devices []rotation.Devices) {
+func countDevices(all []resourcev1.ResourceSlice) (devices []place.Devices) {
 	type pool struct{ driver, name string }
 	newest, counts := map[pool]int64{}, map[string]int{}
 	for i := range all {
@@ -36,7 +36,7 @@ func countDevices(all []resourcev1.ResourceSlice) (devices []rotation.Devices) {
 		}
 	}
 	for _, driver := range slices.Sorted(maps.Keys(counts)) {
-		devices = append(devices, rotation.Devices{Driver: driver, Count: counts[driver]})
+		devices = append(devices, place.Devices{Driver: driver, Count: counts[driver]})
 	}
 	return devices
 }

@@ -16,6 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/place"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
@@ -54,7 +55,7 @@ func (r *Observer) keep(kind string, o client.Object) {
 	}
 }
 
-func (r *Reading) readVolumes(ctx context.Context, _ rotation.AllVolumes) (pods.Volumes, error) {
+func (r *Reading) readVolumes(ctx context.Context, _ place.AllVolumes) (pods.Volumes, error) {
 	volumes := pods.Volumes{}
 	err := EachPage(ctx, r.Live, func(page *corev1.PersistentVolumeList) {
 		for i := range page.Items {
@@ -69,7 +70,7 @@ func (r *Reading) readVolumes(ctx context.Context, _ rotation.AllVolumes) (pods.
 }
 
 // readPeers returns the pods on which the affinity or the spread of a moving pod depends.
-func (r *Reading) readPeers(ctx context.Context, key rotation.PeersIn) (peers []*corev1.Pod, err error) {
+func (r *Reading) readPeers(ctx context.Context, key place.PeersIn) (peers []*corev1.Pod, err error) {
 	selector, err := labels.Parse(key.Selector)
 	if err != nil {
 		return nil, err
@@ -85,7 +86,7 @@ func (r *Reading) readPeers(ctx context.Context, key rotation.PeersIn) (peers []
 	return peers, err
 }
 
-func (r *Reading) readAttachLimits(ctx context.Context, node rotation.AttachLimitsOf) (map[string]int, error) {
+func (r *Reading) readAttachLimits(ctx context.Context, node place.AttachLimitsOf) (map[string]int, error) {
 	var drivers storagev1.CSINode
 	_, err := GetObject(ctx, r.Live, client.ObjectKey{Name: string(node)}, &drivers)
 	limits := map[string]int{}
@@ -97,7 +98,7 @@ func (r *Reading) readAttachLimits(ctx context.Context, node rotation.AttachLimi
 	return limits, r.withoutRight(err, "how many volumes a node can have (get csinodes)")
 }
 
-func (r *Reading) readDaemonSet(ctx context.Context, key rotation.DaemonSetNamed) (*corev1.PodSpec, error) {
+func (r *Reading) readDaemonSet(ctx context.Context, key place.DaemonSetNamed) (*corev1.PodSpec, error) {
 	var set appsv1.DaemonSet
 	found, err := GetObject(ctx, r.Live, client.ObjectKey(key), &set)
 	if !found || set.DeletionTimestamp != nil {

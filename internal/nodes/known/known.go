@@ -28,16 +28,21 @@ type Table[K comparable, V any] struct {
 	rest   func(K) V
 }
 
-// New returns a Table in which nothing is read yet.
-func New[K comparable, V any]() Table[K, V] { return Table[K, V]{values: map[K]V{}} }
+// AnyTable is a pointer to a Table of any kind.
+type AnyTable interface {
+	Reset()
+	SetEmpty()
+	Len() int
+}
+
+// Reset makes the Table ready for values. None is read yet.
+func (t *Table[K, V]) Reset() { *t = Table[K, V]{values: map[K]V{}} }
 
 // Complete returns a Table that lacks nothing, for a model of a cluster.
 func Complete[K comparable, V any](lookUp func(K) V) Table[K, V] { return Table[K, V]{rest: lookUp} }
 
-// Empty returns a Table in which every value is known to be zero.
-func Empty[K comparable, V any]() Table[K, V] {
-	return Complete(func(K) (zero V) { return zero })
-}
+// SetEmpty makes every value known to be zero.
+func (t *Table[K, V]) SetEmpty() { *t = Complete(func(K) (zero V) { return zero }) }
 
 // Get returns a value. If it is not read, Get adds the key to needs and returns zero, and whatever follows from that is void. It panics if
 // needs is nil then, because nobody would learn that.
@@ -66,10 +71,10 @@ func (t Table[K, V]) Has(key K) bool {
 	return read || t.rest != nil
 }
 
-// Set adds a value to a Table from New.
+// Set adds a value to a Table after Reset.
 func (t Table[K, V]) Set(key K, value V) { t.values[key] = value }
 
-// Remember adds a value that can be calculated again, if the Table is from New.
+// Remember adds a value that can be calculated again, if the Table takes values.
 func (t Table[K, V]) Remember(key K, value V) {
 	if t.values != nil {
 		t.values[key] = value

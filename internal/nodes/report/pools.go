@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
-	"github.com/tasuki-io/tasuki/internal/nodes/known"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
@@ -94,7 +93,8 @@ func answer(ctx context.Context, pools []pool, use func()) (err error) {
 // snapshotsToPlan returns the snapshots without node-rotation-controller, because people plan before they replace it.
 func snapshotsToPlan(pools []pool) (all []*rotation.Snapshot) {
 	for _, p := range pools {
-		p.Reads.OtherController, all = known.Empty[rotation.OtherController, string](), append(all, p.Snapshot)
+		p.Reads.OtherController.SetEmpty()
+		all = append(all, p.Snapshot)
 	}
 	return all
 }

@@ -32,39 +32,9 @@ func devicesAreMissing(r *Underway) (verdict, Reason) {
 	}
 	why := ""
 	for _, host := range slices.Backward(q.Surges) {
-		if why = r.Pool.whyNoDevices(r.node, host); why == "" {
+		if why = q.WhyNoDevices(r.Pool.Nodes[r.node].asHost(), r.Pool.Nodes[host].asHost()); why == "" {
 			return goOn, Reason{}
 		}
 	}
 	return r.waitUntil(r.deadline(), fail, Reason{Code: reason.NoPlace, Message: fmt.Sprintf("pod %s would have no free device: %s", pods.KeyOf(needy[0]), why)})
-}
-
-// whyNoDevices says why a node may not have the devices of the old one free, or returns "".
-func (s *Snapshot) whyNoDevices(old, host string) string {
-	if wanted := s.Nodes[old].Labels[corev1.LabelInstanceTypeStable]; s.Nodes[host].Labels[corev1.LabelInstanceTypeStable] != wanted {
-		return fmt.Sprintf("node %s is not of the type %s", host, wanted)
-	}
-	for _, pod := range s.PodsOn(host) {
-		if pods.UsesDevices(pod) && pods.OccupiesNode(pod) {
-			return fmt.Sprintf("pod %s uses those of node %s", pods.KeyOf(pod), host)
-		}
-	}
-	for _, d := range s.Reads.Devices.Get(DevicesOf(old), s.needs) {
-		published := 0
-		for _, other := range s.Reads.Devices.Get(DevicesOf(host), s.needs) {
-			if other.Driver == d.Driver {
-				published = other.Count
-			}
-		}
-		if published < d.Count {
-			return fmt.Sprintf("driver %s publishes %d devices for node %s, and %d for the old node", d.Driver, published, host, d.Count)
-		}
-	}
-	return ""
-}
-
-// Devices says how many devices a driver publishes for a node.
-type Devices struct {
-	Driver string
-	Count  int
 }

@@ -20,7 +20,6 @@ var (
 	ProtectNode               = protectNode
 	UnprotectNode             = unprotectNode
 	AnotherNodeIsBeingRemoved = anotherNodeIsBeingRemoved
-	NeedsOldNode              = needsOldNode
 	PoolIsFrozen              = poolIsFrozen
 )
 

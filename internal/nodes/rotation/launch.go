@@ -1,15 +1,9 @@
 package rotation
 
 import (
-	"slices"
 	"time"
 
-	"github.com/go-logr/logr"
-	corev1 "k8s.io/api/core/v1"
-	scheduling "k8s.io/component-helpers/scheduling/corev1"
-	"k8s.io/component-helpers/scheduling/corev1/nodeaffinity"
-
-	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/place"
 )
 
 // addLaunch adds what Karpenter last said about a placeholder for which it launches no node. If it said something, or if a new node
@@ -31,26 +25,11 @@ func (r *Underway) addLaunch() {
 	}
 	if p.Launch != "" || r.NewNodeStalls() {
 		for _, pod := range s.Reads.Unschedulable.Get(UnschedulablePods{}, s.needs) {
-			if needsOldNode(pod, s.Nodes[r.node], r.Started.At) && (p.Launch != "" || r.FitsOldNode(pod)) {
+			if old := s.Nodes[r.node].asHost(); place.NeedsOldNode(pod, old, r.Started.At) && (p.Launch != "" || s.places().HasRoomFor(old, pod)) {
 				p.WaitingPod = pod.Namespace + "/" + pod.Name
 			}
 		}
 	}
 	own := *r.Rotation // the snapshot stays as it is
 	own.Placeholder, r.Rotation = &p, &own
-}
-
-// needsOldNode reports whether the pod has found no node since the rotation began, and could run on the cordoned one.
-func needsOldNode(pod *corev1.Pod, old Node, began time.Time) bool {
-	waits := slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
-		return c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse && c.Reason == corev1.PodReasonUnschedulable && !c.LastTransitionTime.Time.Before(began)
-	})
-	if began.IsZero() || !waits || pod.Labels[pods.LabelPlaceholder] != "" || pod.DeletionTimestamp != nil {
-		return false
-	}
-	matches, err := nodeaffinity.GetRequiredNodeAffinity(pod).Match(old.object())
-	_, repelled := scheduling.FindMatchingUntoleratedTaint(logr.Discard(), old.Taints, pod.Spec.Tolerations, func(t *corev1.Taint) bool {
-		return t.Key != corev1.TaintNodeUnschedulable && t.Effect != corev1.TaintEffectPreferNoSchedule // the first is our cordon
-	}, true)
-	return err == nil && matches && !repelled
 }

@@ -41,7 +41,7 @@ func (s *Snapshot) placeholdersFor(p *Policy, c *NodeClaim, q request, avoidsDue
 func (s *Snapshot) orderFor(c *NodeClaim) placeholder.Order {
 	node := s.Nodes[c.NodeName]
 	return placeholder.Order{
-		NodePool: s.NodePool.Name, Claim: c.Name, ClaimUID: c.UID, Pods: s.PodsOn(c.NodeName), Volumes: s.volumesFor(s.PodsOn(c.NodeName)),
+		NodePool: s.NodePool.Name, Claim: c.Name, ClaimUID: c.UID, Pods: s.PodsOn(c.NodeName), Volumes: s.places().VolumesFor(s.PodsOn(c.NodeName)),
 		Labels: node.Labels, ClaimLabels: c.Labels, Estimate: c.Allocatable, Actual: node.Allocatable,
 		OfClaim: c.Requirements, OfPool: s.NodePool.Requirements, Taints: s.NodePool.Taints, NodeTaints: node.Taints,
 		Others: func(yield func(map[string]string) bool) {
@@ -58,6 +58,6 @@ func (s *Snapshot) orderFor(c *NodeClaim) placeholder.Order {
 func (s *Snapshot) addHosts(o *placeholder.Order, old string) {
 	tied := podsWithTopology(o.Pods)
 	if o.KnowsHosts = len(tied) > 0; o.KnowsHosts {
-		o.Hosts = s.closedHosts(tied, func(name string) bool { return name == old })
+		o.Hosts = s.places().ClosedHosts(tied, old)
 	}
 }

@@ -32,7 +32,7 @@ type paceStep struct {
 // what has come to the node in spite of the cordon, because that would come back. Pods that share a disk can only move together.
 func (r *Underway) podsToPace() (left []*corev1.Pod) {
 	on, stranded := r.Pool.OnNode(r.node), r.Pool.StrandedOn(r.Old)
-	sharesDisk := pods.SharesDisk(on.Pods, r.Pool.volumesFor)
+	sharesDisk := pods.SharesDisk(on.Pods, r.Pool.places().VolumesFor)
 	for _, pod := range on.Pods {
 		if pods.IsPaced(pod) && !stranded.Has(pod) && !sharesDisk(pod) && !pod.CreationTimestamp.After(r.PaceBegan.At) &&
 			len(pods.Lasting(pods.EvictionBlockers([]*corev1.Pod{pod}, on.Budgets, r.now))) == 0 {

@@ -7,6 +7,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/place"
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
@@ -18,9 +19,9 @@ import (
 
 // search returns the search for the pods of the old node. It is due if the surge is ready and the drain has not begun. A Node from a file may
 // not say how large it is, and then nobody can tell.
-func (r *Underway) search() (q Search, due bool) {
+func (r *Underway) search() (q place.Search, due bool) {
 	if r.Phase != PhaseSurge && r.Phase != PhaseRestart && r.Phase != PhaseHooks || r.Pool.OnlyTimes {
-		return Search{}, false
+		return place.Search{}, false
 	}
 	hosts, _ := r.SurgeHosts()
 	var names []string
@@ -28,16 +29,16 @@ func (r *Underway) search() (q Search, due bool) {
 		names = append(names, host.Name)
 	}
 	if len(hosts) == 0 || hosts[0].Allocatable.Pods().IsZero() {
-		return Search{}, false
+		return place.Search{}, false
 	}
 	return r.Pool.searchFor(r.node, names), true
 }
 
 // searchFor leaves out stranded pods. They hold up the drain themselves, unless the policy forces it (N-56).
-func (s *Snapshot) searchFor(old string, surges []string) Search {
+func (s *Snapshot) searchFor(old string, surges []string) place.Search {
 	stranded := s.StrandedOn(s.ClaimOnNode(old))
 	moving := slices.DeleteFunc(slices.Clone(s.PodsOn(old)), func(pod *corev1.Pod) bool { return !pods.NeedsPlace(pod) || stranded.Has(pod) })
-	return Search{Moving: moving, Old: old, Surges: surges, pool: s}
+	return place.Search{Moving: moving, Old: old, Surges: surges, Cluster: s.places()}
 }
 
 func podHasNoPlace(r *Underway) (verdict, Reason) {
@@ -45,14 +46,15 @@ func podHasNoPlace(r *Underway) (verdict, Reason) {
 	if !due {
 		return goOn, Reason{}
 	}
-	alternatives := q.Alternatives()
-	for _, o := range r.others { // each has its own surge node, but all share the other nodes
-		if len(alternatives) > 0 && len(o.hosts) > 0 && !o.awaitsSurge() {
-			q.Moving = append(q.Moving, podsOf(r.Pool.searchFor(o.node, o.hosts).unplaced(nil))...)
+	rivals := func(yield func(place.Search) bool) {
+		for _, o := range r.others {
+			if len(o.hosts) > 0 && !o.awaitsSurge() && !yield(r.Pool.searchFor(o.node, o.hosts)) {
+				return
+			}
 		}
 	}
 	var parts []string
-	for _, u := range q.unplaced(alternatives) {
+	for _, u := range q.Unplaced(rivals) {
 		parts = append(parts, fmt.Sprintf("pod %s would have no place: %s", pods.KeyOf(u.Pod), u.Why))
 	}
 	if len(parts) == 0 {
@@ -69,7 +71,7 @@ func daemonSetIsNotReady(r *Underway) (verdict, Reason) {
 	var parts []string
 	var first Node // on which one is missing
 	for _, host := range q.Surges {
-		if parts = append(parts, r.Pool.missingDaemonSets(q.Old, host)...); len(parts) > 0 && first.Name == "" {
+		if parts = append(parts, q.MissingDaemonSets(r.Pool.Nodes[q.Old].asHost(), r.Pool.Nodes[host].asHost())...); len(parts) > 0 && first.Name == "" {
 			first = r.Pool.Nodes[host]
 		}
 	}
@@ -77,31 +79,6 @@ func daemonSetIsNotReady(r *Underway) (verdict, Reason) {
 		return goOn, Reason{}
 	}
 	return r.waitUntil(r.deadline(), fail, Reason{Code: reason.AwaitingDaemonSets, Message: ListSome(parts, MaxBlockersInMessage, "; "), On: first.Object})
-}
-
-// missingDaemonSets names the DaemonSets that are Ready on the old node, belong on the host, and are not Ready there.
-func (s *Snapshot) missingDaemonSets(old, host string) (parts []string) {
-	for _, pod := range s.PodsOn(old) {
-		set, _ := pods.WorkloadOf(pod)
-		if set.Kind != "DaemonSet" || !pods.IsReady(pod) || pod.DeletionTimestamp != nil {
-			continue
-		}
-		successors := slices.DeleteFunc(slices.Clone(s.PodsOn(host)), func(pod *corev1.Pod) bool { of, _ := pods.WorkloadOf(pod); return !of.Is(set) })
-		switch {
-		case slices.ContainsFunc(successors, pods.IsReady):
-		case len(successors) > 0:
-			parts = append(parts, fmt.Sprintf("%s is not Ready on node %s: pod %s: %s", set, host, successors[0].Name, pods.WhyNotReady(successors[0])))
-		case s.belongsOn(set, host):
-			parts = append(parts, fmt.Sprintf("%s has no pod on node %s", set, host))
-		}
-	}
-	return parts
-}
-
-// belongsOn reports whether the template of a DaemonSet allows the node.
-func (s *Snapshot) belongsOn(set pods.Workload, node string) bool {
-	template := s.Reads.DaemonSets.Get(DaemonSetNamed{Namespace: set.Namespace, Name: set.Name}, s.needs)
-	return template != nil && pods.SuitsAny([]*corev1.Pod{{Spec: *template}}, nil)(s.Nodes[node].object())
 }
 
 // askForEmptyNode gives up the surge nodes for empty ones (N-54). It does so once.
@@ -169,11 +146,4 @@ func (r *Underway) NewNodeStalls() bool {
 		n := r.Pool.Nodes[c.NodeName]
 		return n.Ready && !slices.Contains(r.hosts, n.Name) && r.hasPassed(n.ReadySince.Add(startupTime))
 	})
-}
-
-// FitsOldNode reports whether the old node has room for one more pod, apart from its cordon and taints.
-func (r *Underway) FitsOldNode(pod *corev1.Pod) bool {
-	node := r.Pool.Nodes[r.node].object()
-	node.Spec = corev1.NodeSpec{}
-	return len(pods.Place([]*corev1.Pod{pod}, []pods.Host{{Node: node, Pods: r.Pool.PodsOn(r.node), Open: true}}, r.Pool.volumesFor([]*corev1.Pod{pod}))) == 0
 }

@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/place"
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
@@ -98,7 +99,7 @@ func TestDaemonSetsComeFirst(t *testing.T) {
 		w := PendingRotation(t)
 		setSlots(w, "node-b", 10)
 		w.Pods["node-a"], w.Pods["node-b"] = tt.old, tt.surge
-		w.DaemonSets = map[DaemonSetNamed]*corev1.PodSpec{{Namespace: "default", Name: "logs"}: tt.template}
+		w.DaemonSets = map[place.DaemonSetNamed]*corev1.PodSpec{{Namespace: "default", Name: "logs"}: tt.template}
 		if d := w.Decide(); drains(d) == tt.waits || strings.Contains(d.Reason.Message, "DaemonSet default/logs") != tt.waits {
 			t.Errorf("%s: %s, %s", name, ActNames(d.Plan), d.Reason)
 		}

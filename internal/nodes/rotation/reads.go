@@ -4,24 +4,21 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/known"
+	"github.com/tasuki-io/tasuki/internal/nodes/place"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 )
 
 // Reads holds what is read only when a decision asks for it (N-250). A check simply gets what it needs. If that is not read, the decision
 // has no plan and lists it in Needs, and the caller reads it and decides again.
 type Reads struct {
+	place.Reads
+
 	Pods            known.Table[PodsOn, *pods.OnNode]
 	Replicas        known.Table[ReplicasOf, []Replica]
 	Workloads       known.Table[WorkloadNamed, *pods.Workload] // nil if it does not exist
-	Volumes         known.Table[AllVolumes, pods.Volumes]
 	OtherNodes      known.Table[OtherNodes, []Node]
-	Peers           known.Table[PeersIn, []*corev1.Pod]
-	AttachLimits    known.Table[AttachLimitsOf, map[string]int]  // by CSI driver
-	DaemonSets      known.Table[DaemonSetNamed, *corev1.PodSpec] // nil if it does not exist or may not be read
-	Devices         known.Table[DevicesOf, []Devices]
 	Refusals        known.Table[RefusalOf, LaunchRefusal]
 	Unschedulable   known.Table[UnschedulablePods, []*corev1.Pod]
 	OtherController known.Table[OtherController, string] // the name of its pod, or ""
@@ -31,43 +28,42 @@ type Reads struct {
 	abandoned known.Table[string, bool] // by label, see isAbandoned
 }
 
-// NothingRead returns the Reads with which a pass begins.
-func NothingRead() Reads {
-	return Reads{
-		known.New[PodsOn, *pods.OnNode](), known.New[ReplicasOf, []Replica](), known.New[WorkloadNamed, *pods.Workload](),
-		known.New[AllVolumes, pods.Volumes](), known.New[OtherNodes, []Node](), known.New[PeersIn, []*corev1.Pod](),
-		known.New[AttachLimitsOf, map[string]int](), known.New[DaemonSetNamed, *corev1.PodSpec](), known.New[DevicesOf, []Devices](),
-		known.New[RefusalOf, LaunchRefusal](), known.New[UnschedulablePods, []*corev1.Pod](), known.New[OtherController, string](),
-		known.New[PodsOn, Stranded](), known.New[string, bool](),
+// tables returns those that somebody has to read.
+func (t *Reads) tables() []known.AnyTable {
+	return []known.AnyTable{
+		&t.Pods, &t.Replicas, &t.Workloads, &t.Volumes, &t.OtherNodes, &t.Peers, &t.AttachLimits, &t.DaemonSets, &t.Devices, &t.Refusals, &t.Unschedulable, &t.OtherController,
 	}
+}
+
+// NothingRead returns the Reads with which a pass begins.
+func NothingRead() (t Reads) {
+	for _, table := range append(t.tables(), &t.Stranded, &t.abandoned) {
+		table.Reset()
+	}
+	return t
 }
 
 // NothingElse returns the Reads of a cluster that has nothing but the pool. A model replaces the tables that it has values for.
-func NothingElse() Reads {
-	return Reads{
-		Pods: known.Empty[PodsOn, *pods.OnNode](), Replicas: known.Empty[ReplicasOf, []Replica](), Workloads: known.Empty[WorkloadNamed, *pods.Workload](),
-		Volumes: known.Empty[AllVolumes, pods.Volumes](), OtherNodes: known.Empty[OtherNodes, []Node](), Peers: known.Empty[PeersIn, []*corev1.Pod](),
-		AttachLimits: known.Empty[AttachLimitsOf, map[string]int](), DaemonSets: known.Empty[DaemonSetNamed, *corev1.PodSpec](),
-		Devices: known.Empty[DevicesOf, []Devices](), Refusals: known.Empty[RefusalOf, LaunchRefusal](),
-		Unschedulable: known.Empty[UnschedulablePods, []*corev1.Pod](), OtherController: known.Empty[OtherController, string](),
+func NothingElse() (t Reads) {
+	for _, table := range t.tables() {
+		table.SetEmpty()
 	}
+	return t
 }
 
 // Count returns how many values are read.
-func (t *Reads) Count() int {
-	return t.Pods.Len() + t.Replicas.Len() + t.Workloads.Len() + t.Volumes.Len() + t.OtherNodes.Len() + t.Peers.Len() + t.AttachLimits.Len() +
-		t.DaemonSets.Len() + t.Devices.Len() + t.Refusals.Len() + t.Unschedulable.Len() + t.OtherController.Len()
+func (t *Reads) Count() (n int) {
+	for _, table := range t.tables() {
+		n += table.Len()
+	}
+	return n
 }
 
 // The keys of Reads.
 type (
-	PodsOn         string               // a node: its pods and their PodDisruptionBudgets
-	AttachLimitsOf string               // a node: how many volumes it can have
-	DevicesOf      string               // a node: how many devices it has
-	RefusalOf      string               // the UID of a placeholder: why Karpenter launches no node for it
-	DaemonSetNamed types.NamespacedName // its template
+	PodsOn    string // a node: its pods and their PodDisruptionBudgets
+	RefusalOf string // the UID of a placeholder: why Karpenter launches no node for it
 
-	AllVolumes        struct{}
 	OtherNodes        struct{} // those of the cluster that are not of the pool
 	UnschedulablePods struct{}
 	OtherController   struct{} // node-rotation-controller, which would write the same annotations
@@ -81,9 +77,6 @@ type (
 		ReadyBefore           int
 		WithMembers           bool // it lists all pods instead
 	}
-
-	// PeersIn asks for the pods that a selector selects. The namespace "" means all.
-	PeersIn struct{ Namespace, Selector string }
 )
 
 // Replica is one pod of a workload that runs several.
@@ -153,16 +146,6 @@ func (s *Snapshot) PodsOn(node string) []*corev1.Pod { return s.OnNode(node).Pod
 // BudgetsOn returns the budgets that select a pod of the node. Do not change the result.
 func (s *Snapshot) BudgetsOn(node string) []pods.Budget { return s.OnNode(node).Budgets }
 
-// volumesFor returns the volumes of the cluster if one of the pods has a claim.
-func (s *Snapshot) volumesFor(some []*corev1.Pod) pods.Volumes {
-	for _, pod := range some {
-		if len(pods.ClaimsOf(pod)) > 0 {
-			return s.Reads.Volumes.Get(AllVolumes{}, s.needs)
-		}
-	}
-	return nil
-}
-
 // workloadNow returns the state of a workload, and whether it exists. One that was deleted wants no replica. Ready is of the time before
 // the drain, or 0.
 func (s *Snapshot) workloadNow(before pods.Workload) (pods.Workload, bool) {
@@ -176,26 +159,6 @@ func (s *Snapshot) replicasOf(pod *corev1.Pod) []Replica {
 	key := ReplicasOf{Namespace: pod.Namespace, Owner: pods.OwnerOf(pod)}
 	key.Label, key.Value = pods.RevisionOf(pod)
 	return s.Reads.Replicas.Get(key, s.needs)
-}
-
-// peersOf returns the pods on which the topology of these pods depends, by node.
-func (s *Snapshot) peersOf(moving []*corev1.Pod) map[string][]*corev1.Pod {
-	byNode, asked, seen := map[string][]*corev1.Pod{}, map[PeersIn]bool{}, map[types.NamespacedName]bool{}
-	for _, pod := range moving {
-		for _, peers := range pods.PeersOf(pod) {
-			key := PeersIn{peers.Namespace, peers.Selector.String()}
-			if asked[key] {
-				continue
-			}
-			asked[key] = true
-			for _, peer := range s.Reads.Peers.Get(key, s.needs) {
-				if !seen[pods.KeyOf(peer)] {
-					seen[pods.KeyOf(peer)], byNode[peer.Spec.NodeName] = true, append(byNode[peer.Spec.NodeName], peer)
-				}
-			}
-		}
-	}
-	return byNode
 }
 
 // OtherControllerPod returns the name of a running pod of node-rotation-controller, or "".

@@ -11,7 +11,6 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/known"
-	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
@@ -64,7 +63,7 @@ func TestUnreadPodsPassNoCheck(t *testing.T) {
 		t.Fatalf("an empty node is not drained: %s", got)
 	}
 	s := w.CopySnapshot()
-	s.Reads.Pods = known.New[PodsOn, *pods.OnNode]()
+	s.Reads.Pods.Reset()
 	if d := Decide(s, w.Now); len(d.Plan) > 0 || d.Reason.Code != reason.NotRead || !slices.Equal(known.Of[PodsOn](d.Needs), []PodsOn{"node-a"}) {
 		t.Errorf("plan %q, reason %s, needs %v", ActNames(d.Plan), d.Reason.Code, d.Needs)
 	}
@@ -115,7 +114,7 @@ func TestOldVerdicts(t *testing.T) {
 		w := PoolWithDueNode(t)
 		w.Pods["node-a"] = poolWithJobs(t).Pods["node-a"]
 		s := w.CopySnapshot()
-		s.Reads.Pods = known.New[PodsOn, *pods.OnNode]()
+		s.Reads.Pods.Reset()
 		s.Reads.Pods.Set("node-a", w.OnNode("node-a"))
 		if added := s.KeepVerdicts(w.Now); added != 1 || s.Reads.Pods.Len() != 0 {
 			t.Fatalf("%d verdicts, and the pods of %d nodes are left", added, s.Reads.Pods.Len())

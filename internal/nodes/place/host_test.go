@@ -1,4 +1,4 @@
-package rotation_test
+package place
 
 import (
 	"testing"
@@ -8,21 +8,15 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
-	"github.com/tasuki-io/tasuki/internal/nodes/record"
-	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
 // Only a pod that the cordon keeps off the old node ends an attempt early (N-52).
 func TestNeedsOldNode(t *testing.T) {
 	now := time.Date(2026, 6, 10, 2, 0, 0, 0, time.UTC)
 	began := now.Add(-time.Minute)
-	s := &Snapshot{
-		NodePool:   NodePool{Annotations: map[string]string{record.AnnotationActive: "a"}},
-		NodeClaims: []NodeClaim{{Object: Object{Name: "a"}, NodeName: "node-a", Annotations: map[string]string{record.AnnotationStartedAt: began.Format(time.RFC3339)}}},
-		Nodes: map[string]Node{"node-a": {
-			Object: Object{Name: "node-a"}, Labels: map[string]string{"disk": "ssd"},
-			Taints: []corev1.Taint{{Key: corev1.TaintNodeUnschedulable, Effect: corev1.TaintEffectNoSchedule}, {Key: "team", Value: "a", Effect: corev1.TaintEffectNoSchedule}},
-		}},
+	old := Node{
+		Name: "node-a", Labels: map[string]string{"disk": "ssd"},
+		Taints: []corev1.Taint{{Key: corev1.TaintNodeUnschedulable, Effect: corev1.TaintEffectNoSchedule}, {Key: "team", Value: "a", Effect: corev1.TaintEffectNoSchedule}},
 	}
 	for name, tt := range map[string]struct {
 		change func(*corev1.Pod)
@@ -41,7 +35,7 @@ func TestNeedsOldNode(t *testing.T) {
 		p.Spec.NodeSelector, p.Spec.Tolerations = map[string]string{"disk": "ssd"}, []corev1.Toleration{{Key: "team", Operator: corev1.TolerationOpExists}}
 		p.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Reason: corev1.PodReasonUnschedulable, LastTransitionTime: metav1.NewTime(now)}}
 		tt.change(p)
-		if got := NeedsOldNode(p, s.Nodes[s.NodeClaims[0].NodeName], s.Rotations()[0].Started.At); got != tt.needs {
+		if got := NeedsOldNode(p, old, began); got != tt.needs {
 			t.Errorf("%s: it needs the old node: %t", name, got)
 		}
 	}
