@@ -11,14 +11,15 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/place"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 )
 
 // Cluster holds what a decision has to ask for.
 type Cluster struct {
 	Pods       map[string][]*corev1.Pod // by node
 	Budgets    []pods.Budget
-	Replicas   []rotation.Replica
-	Workloads  []pods.Workload
+	Replicas   map[string][]workload.Pod // by the UID of their owner
+	Workloads  []workload.State
 	DaemonSets map[place.DaemonSetNamed]*corev1.PodSpec
 	Volumes    pods.Volumes
 	Refusals   map[rotation.RefusalOf]rotation.LaunchRefusal
@@ -27,7 +28,7 @@ type Cluster struct {
 // Clone returns a Cluster that later changes do not reach.
 func (c *Cluster) Clone() Cluster {
 	out := Cluster{
-		map[string][]*corev1.Pod{}, slices.Clone(c.Budgets), slices.Clone(c.Replicas), slices.Clone(c.Workloads), maps.Clone(c.DaemonSets),
+		map[string][]*corev1.Pod{}, slices.Clone(c.Budgets), maps.Clone(c.Replicas), slices.Clone(c.Workloads), maps.Clone(c.DaemonSets),
 		maps.Clone(c.Volumes), maps.Clone(c.Refusals),
 	}
 	for node, on := range c.Pods {
@@ -45,11 +46,9 @@ func (c *Cluster) Tables() rotation.Reads {
 	reads.DaemonSets = known.Complete(func(key place.DaemonSetNamed) *corev1.PodSpec { return c.DaemonSets[key] })
 	reads.Volumes = known.Complete(func(place.AllVolumes) pods.Volumes { return c.Volumes })
 	reads.Refusals = known.Complete(func(of rotation.RefusalOf) rotation.LaunchRefusal { return c.Refusals[of] })
-	reads.Replicas = known.Complete(func(key rotation.ReplicasOf) []rotation.Replica {
-		return slices.DeleteFunc(slices.Clone(c.Replicas), func(r rotation.Replica) bool { return r.Owner != key.Owner })
-	})
-	reads.Workloads = known.Complete(func(key rotation.WorkloadNamed) *pods.Workload {
-		if i := slices.IndexFunc(c.Workloads, pods.Workload{Kind: key.Kind, Namespace: key.Namespace, Name: key.Name}.Is); i >= 0 {
+	reads.Replicas = known.Complete(func(key rotation.ReplicasOf) []workload.Pod { return c.Replicas[key.Owner] })
+	reads.Workloads = known.Complete(func(key rotation.WorkloadNamed) *workload.State {
+		if i := slices.IndexFunc(c.Workloads, func(w workload.State) bool { return w.Workload == key.Workload }); i >= 0 {
 			return new(c.Workloads[i])
 		}
 		return nil
@@ -100,10 +99,23 @@ func (w *World) NodesAsked() (nodes []string) {
 }
 
 // WorkloadsAsked returns the workloads that the decision asks for.
-func (w *World) WorkloadsAsked() (all []pods.Workload) {
+func (w *World) WorkloadsAsked() (all workload.Counts) {
 	_, asked := w.DecideOnDemand(nil)
 	for _, key := range known.Of[rotation.WorkloadNamed](asked) {
-		all = append(all, pods.Workload{Kind: key.Kind, Namespace: key.Namespace, Name: key.Name, Ready: key.ReadyBefore})
+		all = append(all, key.Count)
 	}
 	return all
+}
+
+// AddReplica adds a pod to the other pods of an owner.
+func (c *Cluster) AddReplica(owner string, p workload.Pod) {
+	if c.Replicas == nil {
+		c.Replicas = map[string][]workload.Pod{}
+	}
+	c.Replicas[owner] = append(slices.Clip(c.Replicas[owner]), p)
+}
+
+// NewWorkload returns a workload of the namespace default, without its pods.
+func NewWorkload(kind, name string, replicas, ready int) workload.State {
+	return workload.State{Workload: pods.Workload{Kind: kind, Namespace: "default", Name: name}, Replicas: replicas, Ready: ready}
 }

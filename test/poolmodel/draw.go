@@ -16,6 +16,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
+	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 )
 
 // DrawWorld draws a pool in any state, reached or unreachable: what a person with kubectl,
@@ -40,9 +41,9 @@ func DrawWorld(t *rapid.T) *World {
 	DrawClosedPeriod(t, w)
 	DrawBudget(t, w)
 	for i := range rapid.IntRange(0, 2).Draw(t, "replicas") {
-		w.Replicas = append(w.Replicas, rotation.Replica{
-			Owner: "web-1", Ready: rapid.Bool().Draw(t, "replica ready"),
-			Node: rotation.NodeBrief{Name: fmt.Sprintf("green-%d", i), Leaving: rapid.IntRange(0, 4).Draw(t, "leaving") == 0},
+		w.AddReplica("web-1", workload.Pod{
+			Ready: rapid.Bool().Draw(t, "replica ready"),
+			Node:  workload.Node{Name: fmt.Sprintf("green-%d", i), Leaving: rapid.IntRange(0, 4).Draw(t, "leaving") == 0},
 		})
 	}
 	w.MaxRotations = rapid.IntRange(0, 2).Draw(t, "maxRotations")

@@ -13,6 +13,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 )
 
 // readReplicas adds the pods of some owners, with one list for each namespace and label. Without a label, the whole namespace is read.
@@ -27,7 +28,7 @@ func (r *Reading) readReplicas(ctx context.Context, asked []rotation.ReplicasOf)
 		return cmp.Or(strings.Compare(a.namespace, b.namespace), strings.Compare(a.label, b.label))
 	}) {
 		var values []string
-		byOwner := map[string][]rotation.Replica{}
+		byOwner := map[string][]workload.Pod{}
 		for _, key := range groups[g] {
 			values, byOwner[key.Owner] = append(values, key.Value), nil
 		}
@@ -38,9 +39,7 @@ func (r *Reading) readReplicas(ctx context.Context, asked []rotation.ReplicasOf)
 		err := r.podSource().EachPod(ctx, g.namespace, selector, func(pod *corev1.Pod) {
 			owner := pods.OwnerOf(pod)
 			if others, wanted := byOwner[owner]; wanted && !pods.HasFinished(pod) {
-				replica := rotation.Replica{Owner: owner, Ready: pod.DeletionTimestamp == nil && pods.IsReady(pod)}
-				replica.Node.Name, replica.Broken = pod.Spec.NodeName, pods.IsBroken(pod, r.now)
-				byOwner[owner] = append(others, replica)
+				byOwner[owner] = append(others, workload.PodFrom(pod))
 			}
 		})
 		if err != nil {
@@ -57,7 +56,7 @@ func (r *Reading) readReplicas(ctx context.Context, asked []rotation.ReplicasOf)
 }
 
 // addNodes completes the nodes of replicas, of which only the names are known.
-func (r *Reading) addNodes(ctx context.Context, replicas []rotation.Replica) error {
+func (r *Reading) addNodes(ctx context.Context, replicas []workload.Pod) error {
 	for i := range replicas {
 		name := replicas[i].Node.Name
 		node, found := r.s.Nodes[name]

@@ -3,7 +3,6 @@ package cluster
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -19,103 +18,76 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
-	"github.com/tasuki-io/tasuki/internal/nodes/times"
+	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 )
 
 // readWorkloads adds the workloads that a rotation has to leave as it found them.
 func (r *Reading) readWorkloads(ctx context.Context, asked []rotation.WorkloadNamed) error {
-	named := func(key rotation.WorkloadNamed) pods.Workload {
-		return pods.Workload{Kind: key.Kind, Namespace: key.Namespace, Name: key.Name, Ready: key.ReadyBefore}
-	}
-	found, reads := make([]*pods.Workload, len(asked)), []func(context.Context) error{}
+	found, reads := make([]*workload.State, len(asked)), []func(context.Context) error{}
 	for i, key := range asked {
 		reads = append(reads, func(ctx context.Context) (err error) {
-			found[i], err = r.readWorkload(ctx, named(key), key.WithMembers)
+			found[i], err = r.readWorkload(ctx, key)
 			return err
 		})
 	}
 	if err := r.readTogether(ctx, reads...); err != nil {
 		return err
 	}
-	counted := map[string][]pods.Workload{} // by namespace
-	for i, w := range asked {
-		if found[i] == nil && w.Kind != "Deployment" && w.Kind != "ReplicaSet" { // operators have kinds of the name StatefulSet, too
-			counted[w.Namespace] = append(counted[w.Namespace], pods.Workload{Kind: w.Kind, Namespace: w.Namespace, Name: w.Name, Counted: true})
+	counted := map[string][]*workload.State{} // by namespace
+	for i, key := range asked {
+		if found[i] == nil && key.Kind != "Deployment" && key.Kind != "ReplicaSet" { // operators have kinds of the name StatefulSet, too
+			found[i] = &workload.State{Workload: key.Workload, Counted: true, Refusal: "see the Events of the " + key.Kind}
+			counted[key.Namespace] = append(counted[key.Namespace], found[i])
 		}
 	}
+	owners := map[pods.Workload]*metav1.OwnerReference{}
 	for _, namespace := range slices.Sorted(maps.Keys(counted)) {
-		owners, err := r.countPods(ctx, counted[namespace], namespace, labels.Everything())
+		ofNamespace, err := r.addPods(ctx, labels.Everything(), counted[namespace]...)
 		if err != nil {
 			return err
 		}
-		for i, key := range asked {
-			j := slices.IndexFunc(counted[namespace], named(key).Is)
-			if j < 0 {
-				continue
-			}
-			w := counted[namespace][j]
-			if found[i] = &w; w.Replicas < key.ReadyBefore { // either it was scaled down, or successors are missing
-				if wanted, ok := r.readScale(ctx, namespace, owners[j]); ok && wanted <= w.Replicas {
-					w.Counted = false
-				}
-			}
-			if key.WithMembers {
-				if err := r.readMembers(ctx, &w, labels.Everything()); err != nil {
-					return err
-				}
-			}
-		}
+		maps.Copy(owners, ofNamespace)
 	}
 	for i, key := range asked {
+		if w := found[i]; w != nil && w.Counted && w.Replicas < key.Ready { // either it was scaled down, or successors are missing
+			wanted, ok := r.readScale(ctx, w.Namespace, owners[w.Workload])
+			w.Counted = !ok || wanted > w.Replicas
+		}
 		r.s.Reads.Workloads.Set(key, found[i])
 	}
 	return nil
 }
 
-// countPods adds each pod to its workload, if that is one of these (N-152). It returns the owner of each workload that has a pod.
-func (r *Observer) countPods(ctx context.Context, workloads []pods.Workload, namespace string, selector labels.Selector) ([]*metav1.OwnerReference, error) {
-	owners := make([]*metav1.OwnerReference, len(workloads))
-	return owners, r.podSource().EachPod(ctx, namespace, selector, func(pod *corev1.Pod) {
+// addPods gives some workloads of one namespace their pods, and counts the replicas of those whose owner is not read (N-152). It returns the owner of
+// each workload that has a pod.
+func (r *Observer) addPods(ctx context.Context, selector labels.Selector, workloads ...*workload.State) (map[pods.Workload]*metav1.OwnerReference, error) {
+	owners, found := map[pods.Workload]*metav1.OwnerReference{}, make([][]workload.Pod, len(workloads))
+	err := r.podSource().EachPod(ctx, workloads[0].Namespace, selector, func(pod *corev1.Pod) {
 		of, _ := pods.WorkloadOf(pod)
-		i := slices.IndexFunc(workloads, of.Is)
-		if i < 0 || pod.DeletionTimestamp != nil || pods.HasFinished(pod) {
-			return
-		}
-		w, why := &workloads[i], "its node is gone"
-		owners[i], w.Youngest = metav1.GetControllerOf(pod), times.LaterOf(w.Youngest, pod.CreationTimestamp.Time)
-		if w.Replicas++; !pods.IsReady(pod) {
-			why, w.Down = pods.WhyNotReady(pod), r.appendDown(ctx, w.Down, pod)
-		} else if !r.hasOutlivedNode(ctx, pod) {
-			w.Ready++
-			return
-		}
-		if len(w.NotReady) < maxPodsInReason {
-			w.NotReady = append(w.NotReady, fmt.Sprintf("pod %s: %s", pod.Name, why))
+		for i, w := range workloads {
+			if w.Workload != of || pods.HasFinished(pod) {
+				continue
+			}
+			p := workload.PodFrom(pod)
+			if w.Counted && !p.Terminating {
+				w.Replicas++
+			}
+			if r.hasOutlivedNode(ctx, pod) {
+				p.Ready, p.Terminating, p.Why = false, true, "its node is gone"
+			}
+			owners[of], found[i] = metav1.GetControllerOf(pod), append(found[i], p)
 		}
 	})
-}
-
-// readMembers adds the pods of a workload. Its status would not do for a paced drain, because it shows an eviction only a moment later.
-func (r *Observer) readMembers(ctx context.Context, w *pods.Workload, selector labels.Selector) error {
-	return r.podSource().EachPod(ctx, w.Namespace, selector, func(pod *corev1.Pod) {
-		if of, _ := pods.WorkloadOf(pod); of.Is(*w) && !pods.HasFinished(pod) {
-			w.Members = append(w.Members, pods.MemberFrom(pod))
-		}
-	})
-}
-
-// appendDown adds a pod that is not ready, unless it has only ended with its node.
-func (r *Observer) appendDown(ctx context.Context, down []pods.DownPod, pod *corev1.Pod) []pods.DownPod {
-	if pod.Spec.NodeName != "" && r.hasOutlivedNode(ctx, pod) {
-		return down
+	for i, w := range workloads {
+		w.SetPods(found[i])
 	}
-	return append(down, pods.DownPod{Node: pod.Spec.NodeName, Created: pod.CreationTimestamp.Time})
+	return owners, err
 }
 
 // hasOutlivedNode reports whether Karpenter has left the pod on a node that it has removed. Kubernetes shows such a pod as Ready for another
 // minute. The cache is current enough, because a Node is being deleted for a while before it is gone.
 func (r *Observer) hasOutlivedNode(ctx context.Context, pod *corev1.Pod) bool {
-	if pods.IsEvicted(pod) {
+	if pods.IsEvicted(pod) || pod.Spec.NodeName == "" {
 		return false
 	}
 	var node corev1.Node
@@ -123,9 +95,9 @@ func (r *Observer) hasOutlivedNode(ctx context.Context, pod *corev1.Pod) bool {
 	return !found || node.DeletionTimestamp != nil
 }
 
-// readWorkload returns the replicas of a workload, or nil if it does not exist or is of another kind. If fewer are ready than before, it also says
-// which pods are not.
-func (r *Observer) readWorkload(ctx context.Context, w pods.Workload, withMembers bool) (*pods.Workload, error) {
+// readWorkload returns the replicas of a workload, or nil if it does not exist or is of another kind. It lists the pods only if it has to.
+func (r *Observer) readWorkload(ctx context.Context, key rotation.WorkloadNamed) (*workload.State, error) {
+	w := workload.State{Workload: key.Workload}
 	var o client.Object
 	switch w.Kind {
 	case "Deployment":
@@ -145,7 +117,6 @@ func (r *Observer) readWorkload(ctx context.Context, w pods.Workload, withMember
 		return nil, err
 	}
 	r.keep(w.Kind, o)
-	before := w.Ready
 	var minReady, available int32
 	var selector *metav1.LabelSelector
 	var template corev1.Pod
@@ -172,45 +143,20 @@ func (r *Observer) readWorkload(ctx context.Context, w pods.Workload, withMember
 			}
 		}
 	}
-	if minReady > 0 {
-		w.MinReady, w.Settling = time.Duration(minReady)*time.Second, w.Ready-int(available)
+	if w.MinReady = time.Duration(minReady) * time.Second; minReady == 0 {
+		available = int32(w.Ready)
 	}
-	selected, err := metav1.LabelSelectorAsSelector(selector)
-	if err != nil {
-		return nil, err
-	}
-	if withMembers {
-		return &w, r.readMembers(ctx, &w, selected)
-	}
-	if before > 0 && !pods.IsEvicted(&template) { // the status can count pods of the old node
-		counted := []pods.Workload{{Kind: w.Kind, Namespace: w.Namespace, Name: w.Name}}
-		if _, err := r.countPods(ctx, counted, w.Namespace, selected); err != nil {
-			return nil, err
-		}
-		w.Ready = min(w.Ready, counted[0].Ready)
-	}
-	if w.Ready >= min(before, w.Replicas) {
+	isShort := int(available) < min(key.Ready, w.Replicas)
+	mayCountOldPods := key.Ready > 0 && !pods.IsEvicted(&template) // they stay on a node that is gone
+	if !key.WithPods && !isShort && !mayCountOldPods {
 		return &w, nil
 	}
-	existing := 0
-	err = r.podSource().EachPod(ctx, w.Namespace, selected, func(pod *corev1.Pod) {
-		if pod.DeletionTimestamp != nil || !pods.OccupiesNode(pod) {
-			return
-		}
-		if existing++; pods.IsReady(pod) {
-			return
-		}
-		if w.Down = r.appendDown(ctx, w.Down, pod); len(w.NotReady) < maxPodsInReason {
-			w.NotReady = append(w.NotReady, fmt.Sprintf("pod %s: %s", pod.Name, pods.WhyNotReady(pod)))
-		}
-	})
-	if err != nil {
-		return nil, err
+	selected, err := metav1.LabelSelectorAsSelector(selector)
+	if err == nil {
+		w.Refusal = refusal
+		_, err = r.addPods(ctx, selected, &w)
 	}
-	if existing < w.Replicas {
-		w.NotReady = append(w.NotReady, fmt.Sprintf("%d of %d pods exist: %s", existing, w.Replicas, refusal))
-	}
-	return &w, nil
+	return &w, err
 }
 
 func wantedReplicas(replicas *int32) int { return int(*cmp.Or(replicas, new(int32(1)))) }
@@ -270,6 +216,3 @@ func whyNoSurge(d *appsv1.Deployment) string {
 	}
 	return ""
 }
-
-// maxPodsInReason is how many pods a reason names of each workload.
-const maxPodsInReason = 2

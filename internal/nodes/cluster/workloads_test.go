@@ -11,6 +11,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 )
 
 // Only a rolling update that still replaces old pods excuses missing replicas, and only as many as its strategy allows (N-150).
@@ -67,9 +68,9 @@ status: {phase: Running, conditions: [{type: Ready, status: "True"}]}`), &pod); 
 			t.Fatal(err)
 		}
 		objects := fake.NewClientBuilder().WithObjects(&pod, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "there"}}).Build()
-		counted := []pods.Workload{{Kind: "StrimziPodSet", Namespace: "shop", Name: "kafka"}}
-		if _, err := (&Observer{Live: objects, Cache: objects}).countPods(t.Context(), counted, "", labels.Everything()); err != nil || counted[0].Ready != want || counted[0].Replicas != 1 {
-			t.Errorf("on node %s: %+v (%v), want %d of 1 ready", node, counted[0], err, want)
+		counted := &workload.State{Workload: pods.Workload{Kind: "StrimziPodSet", Namespace: "shop", Name: "kafka"}, Counted: true}
+		if _, err := (&Observer{Live: objects, Cache: objects}).addPods(t.Context(), labels.Everything(), counted); err != nil || counted.Ready != want || counted.Replicas != 1 {
+			t.Errorf("on node %s: %+v (%v), want %d of 1 ready", node, counted, err, want)
 		}
 	}
 }

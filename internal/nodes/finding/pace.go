@@ -12,6 +12,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
+	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 )
 
 // PaceOption says how to turn the paced drain on.
@@ -19,18 +20,16 @@ const PaceOption = "set surge.pacedDrain.enabled, and controller.allowEvictions 
 
 // PaceAdvice names the workloads that a paced drain would help, once for each pool, or returns "" for a pool. Replicas in all of the pools count.
 func PaceAdvice(pools []*rotation.Snapshot, now time.Time) []string {
-	type workload struct{ kind, namespace, name string }
-	replicas, most := map[workload]int{}, make([]map[workload]int, len(pools))
+	replicas, most := map[pods.Workload]int{}, make([]map[pods.Workload]int, len(pools))
 	for i, s := range pools {
-		most[i] = map[workload]int{}
+		most[i] = map[pods.Workload]int{}
 		for _, on := range s.Reads.Pods.All() {
-			here := map[workload]int{}
+			here := map[pods.Workload]int{}
 			for _, pod := range on.Unguarded {
 				if w, _ := pods.WorkloadOf(pod); pods.IsPaced(pod) {
-					key := workload{w.Kind, w.Namespace, w.Name}
-					here[key]++
-					replicas[key]++
-					most[i][key] = max(most[i][key], here[key])
+					here[w]++
+					replicas[w]++
+					most[i][w] = max(most[i][w], here[w])
 				}
 			}
 		}
@@ -42,8 +41,8 @@ func PaceAdvice(pools []*rotation.Snapshot, now time.Time) []string {
 		}
 		var names []string
 		for w, n := range most[i] {
-			if n > pods.PaceStep(replicas[w]) {
-				names = append(names, fmt.Sprintf("%s %s/%s (%d of %d pods on one node)", w.kind, w.namespace, w.name, n, replicas[w]))
+			if n > workload.StepSize(replicas[w]) {
+				names = append(names, fmt.Sprintf("%s (%d of %d pods on one node)", w, n, replicas[w]))
 			}
 		}
 		slices.Sort(names)

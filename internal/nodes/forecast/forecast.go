@@ -82,7 +82,7 @@ func Foresees(pools []*rotation.Snapshot, from, to time.Time, matches func(pool 
 
 // playPools returns the forecasts, or nil as soon as stop returns true.
 func playPools(pools []*rotation.Snapshot, from, to time.Time, stop func(int, ExpectedRotation) bool) [][]ExpectedRotation {
-	forecasts, shared, down := make([]*forecast, len(pools)), newReplicas(pools), countRecovering(pools, from)
+	forecasts, shared, down := make([]*forecast, len(pools)), newReplicas(pools, from), countRecovering(pools, from)
 	for i, s := range pools {
 		if s.Governance.Policy != nil {
 			forecasts[i] = newForecast(withoutTemporaryProblems(*s, down, from), shared, from, to)

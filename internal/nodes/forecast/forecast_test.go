@@ -19,6 +19,7 @@ import (
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/terms"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
+	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
 
@@ -587,7 +588,7 @@ func TestForecastOfTheEndOfAWindow(t *testing.T) {
 func TestForecastWhileWorkloadsRecover(t *testing.T) {
 	w := NewPoolWithDueNodes(t, 2, 1)
 	w.Governance.Policy.Verify = new(10 * time.Minute)
-	w.Workloads = []pods.Workload{{Kind: "StatefulSet", Namespace: "default", Name: "web-0", Replicas: 1, Ready: 1}}
+	w.Workloads = []workload.State{NewWorkload("StatefulSet", "web-0", 1, 1)}
 	DrainGroup(t, w)
 	w.FinishDeletion("blue-0")
 	w.Workloads[0].Ready = 0

@@ -10,6 +10,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/known"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 )
 
 // lastingReads asks for all that a forecast goes by: the pods of each node, which of them are stranded, and the workloads that
@@ -28,12 +29,12 @@ func lastingReads(s *rotation.Snapshot, down recovering, now time.Time) rotation
 	reads.Pods, reads.Stranded = lookUpIn(onNode), lookUpIn(stranded)
 	if s.WhyLastWorkloadsAreDown(now) != "" {
 		last := s.Reads.Workloads
-		reads.Workloads = known.Complete(func(key rotation.WorkloadNamed) *pods.Workload {
+		reads.Workloads = known.Complete(func(key rotation.WorkloadNamed) *workload.State {
 			w, _ := last.Peek(key)
-			if w == nil || key.ReadyBefore == 0 {
+			if w == nil || key.Ready == 0 {
 				return nil
 			}
-			return &pods.Workload{Kind: w.Kind, Namespace: w.Namespace, Name: w.Name, Replicas: w.Replicas, Ready: w.Ready} // no later node excuses it
+			return &workload.State{Workload: w.Workload, Replicas: w.Replicas, Ready: w.Ready} // no later node excuses it
 		})
 	}
 	if s.Reads.OtherController.Has(rotation.OtherController{}) {

@@ -9,36 +9,37 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 )
 
 // replicas follows the workloads without a budget through the forecasts of all pools. It keeps only what can hold up a drain (N-29): pods
 // on nodes that are leaving, and the pods of workloads with a broken replica.
 type replicas struct {
-	leaving, broken map[owner][]rotation.Replica
+	leaving, broken map[owner][]workload.Pod
 	departures      int // counts the nodes that have left
 
 	// now has both kinds of pods. lasting has only the second, because a node keeps its standing while drains come and go.
-	now, lasting known.Table[rotation.ReplicasOf, []rotation.Replica]
+	now, lasting known.Table[rotation.ReplicasOf, []workload.Pod]
 }
 
 type owner struct{ namespace, uid string }
 
-func newReplicas(pools []*rotation.Snapshot) *replicas {
-	r := &replicas{leaving: map[owner][]rotation.Replica{}, broken: map[owner][]rotation.Replica{}}
+func newReplicas(pools []*rotation.Snapshot, now time.Time) *replicas {
+	r := &replicas{leaving: map[owner][]workload.Pod{}, broken: map[owner][]workload.Pod{}}
 	for _, s := range pools {
 		for key, all := range s.Reads.Replicas.All() {
-			if !slices.ContainsFunc(all, func(one rotation.Replica) bool { return one.Broken }) {
+			if !slices.ContainsFunc(all, func(one workload.Pod) bool { return one.IsBroken(now) }) {
 				continue
 			}
-			kept := make([]rotation.Replica, len(all))
+			kept := make([]workload.Pod, len(all))
 			for i, one := range all {
-				kept[i].Ready, kept[i].Broken, kept[i].Node.Name = !one.Broken, one.Broken, one.Node.Name
+				kept[i].Ready, kept[i].Since, kept[i].Node.Name = !one.IsBroken(now), one.Since, one.Node.Name
 			}
 			r.broken[owner{key.Namespace, key.Owner}] = kept
 		}
 	}
-	r.lasting = known.Complete(func(key rotation.ReplicasOf) []rotation.Replica { return r.broken[owner{key.Namespace, key.Owner}] })
-	r.now = known.Complete(func(key rotation.ReplicasOf) []rotation.Replica {
+	r.lasting = known.Complete(func(key rotation.ReplicasOf) []workload.Pod { return r.broken[owner{key.Namespace, key.Owner}] })
+	r.now = known.Complete(func(key rotation.ReplicasOf) []workload.Pod {
 		if leaving := r.leaving[owner{key.Namespace, key.Owner}]; len(leaving) > 0 {
 			return leaving
 		}
@@ -49,7 +50,7 @@ func newReplicas(pools []*rotation.Snapshot) *replicas {
 
 func (r *replicas) beginLeaving(node string, on *pods.OnNode) {
 	for _, pod := range on.Unguarded {
-		of, one := owner{pod.Namespace, pods.OwnerOf(pod)}, rotation.Replica{}
+		of, one := owner{pod.Namespace, pods.OwnerOf(pod)}, workload.Pod{}
 		one.Node.Name, one.Node.Leaving = node, true
 		r.leaving[of] = append(r.leaving[of], one)
 	}
@@ -58,7 +59,7 @@ func (r *replicas) beginLeaving(node string, on *pods.OnNode) {
 func (r *replicas) endLeaving(node string, on *pods.OnNode) {
 	for _, pod := range on.Unguarded {
 		of := owner{pod.Namespace, pods.OwnerOf(pod)}
-		if r.leaving[of] = slices.DeleteFunc(r.leaving[of], func(one rotation.Replica) bool { return one.Node.Name == node }); len(r.leaving[of]) == 0 {
+		if r.leaving[of] = slices.DeleteFunc(r.leaving[of], func(one workload.Pod) bool { return one.Node.Name == node }); len(r.leaving[of]) == 0 {
 			delete(r.leaving, of)
 		}
 	}

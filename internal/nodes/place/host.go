@@ -20,7 +20,7 @@ func (c Cluster) MissingDaemonSets(old, host Node) (parts []string) {
 		if set.Kind != "DaemonSet" || !pods.IsReady(pod) || pod.DeletionTimestamp != nil {
 			continue
 		}
-		successors := slices.DeleteFunc(slices.Clone(c.PodsOn(host.Name)), func(pod *corev1.Pod) bool { of, _ := pods.WorkloadOf(pod); return !of.Is(set) })
+		successors := slices.DeleteFunc(slices.Clone(c.PodsOn(host.Name)), func(pod *corev1.Pod) bool { of, _ := pods.WorkloadOf(pod); return of != set })
 		switch {
 		case slices.ContainsFunc(successors, pods.IsReady):
 		case len(successors) > 0:

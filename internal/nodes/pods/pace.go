@@ -1,49 +1,11 @@
 package pods
 
 import (
-	"math"
 	"slices"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 )
-
-// Member is one pod of a workload, as a paced drain counts it.
-type Member struct {
-	Name, Node  string
-	Created     time.Time
-	Terminating bool
-	Ready       bool          // and not terminating
-	Since       time.Time     // when Ready last changed
-	Grace       time.Duration // how long it may take to shut down
-	Why         string        // it is not ready
-}
-
-// MemberFrom returns what a paced drain needs to know of a pod.
-func MemberFrom(pod *corev1.Pod) Member {
-	m := Member{Name: pod.Name, Node: pod.Spec.NodeName, Created: pod.CreationTimestamp.Time, Since: pod.CreationTimestamp.Time, Terminating: pod.DeletionTimestamp != nil}
-	for _, c := range pod.Status.Conditions {
-		if c.Type == corev1.PodReady && c.LastTransitionTime.After(m.Since) {
-			m.Since = c.LastTransitionTime.Time
-		}
-	}
-	if seconds := pod.Spec.TerminationGracePeriodSeconds; seconds != nil {
-		m.Grace = time.Duration(min(*seconds, math.MaxInt32)) * time.Second
-	}
-	if m.Ready = !m.Terminating && IsReady(pod); !m.Ready && !m.Terminating {
-		m.Why = WhyNotReady(pod)
-	}
-	return m
-}
-
-// IsAvailable reports whether the pod has been ready for the minReadySeconds of its workload.
-func (m Member) IsAvailable(minReady time.Duration, now time.Time) bool {
-	return m.Ready && (minReady == 0 || !now.Before(m.Since.Add(minReady)))
-}
-
-// PaceStep returns how many replicas of a workload without a budget may be missing in a paced drain (N-281).
-func PaceStep(replicas int) int { return max(1, replicas/4) }
 
 // CreatedOnNode is an annotation that exists only in memory. It keeps what the managed fields of a pod say: its owner has chosen its node.
 const CreatedOnNode = "noderotation.io/created-on-node"

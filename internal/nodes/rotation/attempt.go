@@ -51,6 +51,7 @@ const (
 	wait
 	takeBack // roll back, but count no failure (N-78)
 	fail
+	failAndFreeze // a new pod did not come up, and the next new node would probably be as broken (N-154, N-282)
 )
 
 // judgeAttempt returns the stage in which the attempt is, and what its check says.
@@ -61,7 +62,7 @@ func (r *Underway) judgeAttempt() (stage, verdict, Reason) {
 	}
 	for _, st := range stages {
 		switch v, why := st.check(r); {
-		case v == fail && r.Pool.WhyOnHold(r.policy, r.now).Applies(): // N-78
+		case v >= fail && r.Pool.WhyOnHold(r.policy, r.now).Applies(): // N-78
 			return st, takeBack, r.Pool.WhyOnHold(r.policy, r.now)
 		case v == wait && r.Mode != record.ModeSurge && !st.withoutSurge: // no surge node is lost (N-193)
 			return st, takeBack, why

@@ -136,33 +136,6 @@ func (r *Underway) whyGroupHoldsDrain() Reason {
 	return Reason{}
 }
 
-// sharedBudget returns why a PodDisruptionBudget prevents the drain of c together with other nodes of its group, or "" (N-202).
-func (s *Snapshot) sharedBudget(c *NodeClaim, others []*Rotation) string {
-	own := s.OnNode(c.NodeName)
-	if len(own.Budgets) == 0 || len(others) == 0 {
-		return ""
-	}
-	type shared struct {
-		evictions int
-		node      string
-	}
-	var byBudget map[int]shared
-	for _, o := range others {
-		for i, n := range own.SharedEvictions(s.OnNode(o.node)) {
-			if byBudget == nil {
-				byBudget = map[int]shared{}
-			}
-			byBudget[i] = shared{byBudget[i].evictions + n, o.node}
-		}
-	}
-	for i := range own.Budgets {
-		if b, theirs := &own.Budgets[i], byBudget[i]; theirs.evictions > 0 && b.Allowed <= theirs.evictions {
-			return fmt.Sprintf("PodDisruptionBudget %s/%s allows only %d evictions, and node %s, which also has pods of this budget, is replaced first", b.Namespace, b.Name, b.Allowed, theirs.node)
-		}
-	}
-	return ""
-}
-
 // rotationsAhead returns the rotations whose pods move first: those that are being drained or rolled back.
 func (r *Underway) rotationsAhead() []*Rotation {
 	return slices.DeleteFunc(slices.Clone(r.others), func(o *Rotation) bool { return o.needsPlaceholder })

@@ -15,6 +15,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
+	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
 
@@ -82,7 +83,7 @@ func TestGroupRespectsWorkloadsWithoutBudget(t *testing.T) {
 	w.Pods["node-2"] = nil
 	for i := range 2 {
 		w.Pods[fmt.Sprintf("node-%d", i)][0].OwnerReferences[0].UID = "web"
-		w.Replicas = append(w.Replicas, Replica{Owner: "web", Ready: true, Node: w.Nodes[fmt.Sprintf("node-%d", i)].Brief()})
+		w.AddReplica("web", workload.Pod{Ready: true, Node: w.Nodes[fmt.Sprintf("node-%d", i)].Brief()})
 	}
 	if diff := cmp.Diff([]string{"blue-0", "blue-2"}, StartGroup(t, w)); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)
@@ -119,7 +120,7 @@ func TestGroupInTheLastWindow(t *testing.T) {
 	for i := range w.NodeClaims {
 		w.NodeClaims[i].Created = w.Now.Add(-14*Day + 6*time.Hour + time.Duration(i)*time.Minute)
 		w.Pods[fmt.Sprintf("node-%d", i)][0].OwnerReferences[0].UID = "web"
-		w.Replicas = append(w.Replicas, Replica{Owner: "web", Ready: true, Node: w.Nodes[fmt.Sprintf("node-%d", i)].Brief()})
+		w.AddReplica("web", workload.Pod{Ready: true, Node: w.Nodes[fmt.Sprintf("node-%d", i)].Brief()})
 	}
 	if drained := DrainGroup(t, w); !slices.Equal(drained, []string{"blue-0"}) {
 		t.Errorf("the drains of %v begin together", drained)
@@ -132,7 +133,7 @@ func TestGroupVerifiesOwnWorkloads(t *testing.T) {
 	w := NewPoolWithDueNodes(t, 3, 2)
 	w.Governance.Policy.Verify = new(10 * time.Minute)
 	for i := range 2 {
-		w.Workloads = append(w.Workloads, pods.Workload{Kind: "StatefulSet", Namespace: "default", Name: fmt.Sprintf("web-%d", i), Replicas: 1, Ready: 1})
+		w.Workloads = append(w.Workloads, NewWorkload("StatefulSet", fmt.Sprintf("web-%d", i), 1, 1))
 	}
 	if drained := DrainGroup(t, w); len(drained) != 2 {
 		t.Fatalf("only the drains of %v begin", drained)
@@ -180,7 +181,7 @@ func TestRollbackKeepsTheSurgeOfOthers(t *testing.T) {
 func TestGroupRecoversTogether(t *testing.T) {
 	w := NewPoolWithDueNodes(t, 3, 2)
 	w.Governance.Policy.Verify = new(10 * time.Minute)
-	w.Workloads = []pods.Workload{{Kind: "StatefulSet", Namespace: "default", Name: "web", Replicas: 2, Ready: 2}}
+	w.Workloads = []workload.State{NewWorkload("StatefulSet", "web", 2, 2)}
 	for _, pods := range w.Pods {
 		pods[0].OwnerReferences[0].Name = "web"
 	}

@@ -1,7 +1,6 @@
 package rotation
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -12,6 +11,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
+	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 )
 
 // WhyNotDrain returns why a drain of c would do harm now: a pod may not be evicted (N-27), or a workload has too few other
@@ -113,87 +113,43 @@ func (s *Snapshot) protectionEnds(c *NodeClaim, now time.Time) (ends time.Time) 
 // WorkloadAtRisk says which workload must not lose its pods on the node of c now, or returns "". It is about workloads
 // with other pods. If a PodDisruptionBudget selects the pod, that decides instead.
 func (s *Snapshot) WorkloadAtRisk(p *Policy, c *NodeClaim, now time.Time, ahead ...*Rotation) string {
-	if !s.podsMoveBeside(ahead) && !c.isPaced() { // else these drains may be the cause
+	othersMove := s.podsMoveBeside(ahead)
+	if !othersMove && !c.isPaced() { // else these drains may be the cause
 		if why := s.WhyLastWorkloadsAreDown(now); why != "" {
 			return why
 		}
 	}
-	own := s.OnNode(c.NodeName)
-	isUp := func(r Replica) bool { return r.Ready }
-	if !p.Paces(c, now) {
-		if why := cmp.Or(s.whyDrainsCollide(c, ahead), s.whySuccessorIsMissing(own, now)); why != "" {
-			return why
-		}
-	} else if s.podsMoveBeside(ahead) { // the pace waits for the pods that are on their way
-		isUp = func(r Replica) bool { return !r.Broken }
-	} else {
-		isUp = func(r Replica) bool { return r.Ready || s.isLeaving(r.Node) }
-	}
-	for _, pod := range own.Unguarded {
-		others, ready := 0, 0
-		for _, r := range s.replicasOf(pod) {
-			if r.Node.Name == c.NodeName {
-				continue
-			}
-			if others++; isUp(r) {
-				ready++
-			}
-		}
-		if unready := others - ready; 4*unready > others { // a Deployment allows a quarter, too, unless it says otherwise
-			return fmt.Sprintf("%s has %d of %d other pods ready, and no PodDisruptionBudget", workloadOf(pod), ready, others)
-		}
-	}
-	return ""
-}
-
-// whyDrainsCollide says which budget or workload c shares with a node that is leaving, or returns "". Karpenter would evict the pods of both at once.
-func (s *Snapshot) whyDrainsCollide(c *NodeClaim, ahead []*Rotation) string {
-	if why := s.sharedBudget(c, ahead); why != "" {
-		return why
-	}
-	own := s.OnNode(c.NodeName)
-	if len(own.Unguarded) == 0 {
+	d := workload.Departure{Node: c.NodeName, On: s.OnNode(c.NodeName), ReplicasOf: s.replicasOf}
+	if len(d.On.Budgets)+len(d.On.Unguarded) == 0 {
 		return ""
 	}
-	const leaving = "%s has another pod on node %s, which is being drained, and no PodDisruptionBudget"
-	for _, o := range ahead { // these pods are read already, and the replicas of a workload can be thousands
-		if pod := own.SharedUnguarded(s.OnNode(o.node)); pod != nil && o.node != c.NodeName {
-			return fmt.Sprintf(leaving, workloadOf(pod), o.node)
-		}
-	}
-	isDrained := func(n NodeBrief) bool {
-		isPaced := func(r RotationElsewhere) bool { return slices.Contains(r.Paced, n.Claim) }
-		return s.isLeaving(n) || slices.ContainsFunc(ahead, func(o *Rotation) bool { return o.node != "" && o.node == n.Name }) ||
-			!c.isPaced() && slices.ContainsFunc(s.Elsewhere, isPaced) // two paced nodes would wait for each other
-	}
-	for _, pod := range own.Unguarded {
-		for _, r := range s.replicasOf(pod) {
-			if r.Node.Name != c.NodeName && isDrained(r.Node) {
-				return fmt.Sprintf(leaving, workloadOf(pod), r.Node.Name)
+	if p.Paces(c, now) {
+		return d.WhyTooFewAreUp(func(r workload.Pod) bool {
+			if othersMove {
+				return !r.IsBroken(now)
 			}
-		}
+			return s.isLeaving(r.Node)
+		})
 	}
-	return ""
-}
-
-// whySuccessorIsMissing says which workload has fewer pods than before a drain in another pool, or returns "". A pod can be gone before its
-// owner has created the next one, and then no replica shows that drain.
-func (s *Snapshot) whySuccessorIsMissing(own *pods.OnNode, now time.Time) string {
+	for _, o := range ahead {
+		d.Ahead = append(d.Ahead, workload.Neighbour{Node: o.node, On: s.OnNode(o.node)})
+	}
+	isDrained := func(n workload.Node) bool {
+		isPaced := func(r RotationElsewhere) bool { return slices.Contains(r.Paced, n.Claim) }
+		return s.isLeaving(n) || !c.isPaced() && slices.ContainsFunc(s.Elsewhere, isPaced) // two paced nodes would wait for each other
+	}
+	if why := d.WhyNotAtOnce(isDrained); why != "" {
+		return why
+	}
 	for _, other := range s.Elsewhere {
-		if len(other.Evicted) == 0 || !other.StuckAt.IsZero() && !now.Before(other.StuckAt) {
+		if len(other.Evicted) == 0 || times.HasPassed(other.StuckAt, now) {
 			continue
 		}
-		for _, pod := range own.Unguarded {
-			i := slices.IndexFunc(other.Evicted, workloadOf(pod).Is)
-			if i < 0 {
-				continue
-			}
-			if n := len(s.replicasOf(pod)); n > 0 && n < other.Evicted[i].Ready { // a forecast lists none
-				return fmt.Sprintf("%s lacks a pod since a drain in NodePool %s, and has no PodDisruptionBudget", workloadOf(pod), other.NodePool)
-			}
+		if w, found := d.WithoutSuccessor(other.Evicted); found {
+			return fmt.Sprintf("%s lacks a pod since a drain in NodePool %s, and has no PodDisruptionBudget", w, other.NodePool)
 		}
 	}
-	return ""
+	return d.WhyTooFewAreUp(func(workload.Pod) bool { return false })
 }
 
 // podsMoveBeside reports whether there are rotations ahead, or paced drains in other pools.
@@ -201,21 +157,11 @@ func (s *Snapshot) podsMoveBeside(ahead []*Rotation) bool {
 	return len(ahead) > 0 || slices.ContainsFunc(s.Elsewhere, func(r RotationElsewhere) bool { return len(r.Paced) > 0 })
 }
 
-func workloadOf(pod *corev1.Pod) pods.Workload {
-	w, _ := pods.WorkloadOf(pod)
-	return w
-}
-
 // isLeaving reports whether a node of any NodePool is being drained. Karpenter taints the node a moment after its NodeClaim
 // was deleted.
-func (s *Snapshot) isLeaving(n NodeBrief) bool {
+func (s *Snapshot) isLeaving(n workload.Node) bool {
 	draining := slices.ContainsFunc(s.Elsewhere, func(r RotationElsewhere) bool { return slices.Contains(r.Draining, n.Claim) })
 	return n.Leaving || draining
-}
-
-// podsThatLeave returns PodsToEvict and the pods that tolerate Karpenter's taint. Those end with the node, and no budget protects them.
-func (s *Snapshot) podsThatLeave(node string) []*corev1.Pod {
-	return slices.DeleteFunc(slices.Clone(s.PodsOn(node)), func(pod *corev1.Pod) bool { return !pods.OccupiesNode(pod) })
 }
 
 // PodsToEvict returns the pods for which the drain of a node waits.

@@ -13,6 +13,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
+	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
 
@@ -96,7 +97,7 @@ func TestWorkloadNeedsOtherReadyPods(t *testing.T) {
 		pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
 		pod.Spec.NodeName = "node-a"
 		for i := range tt.ready + tt.unready {
-			w.Replicas = append(w.Replicas, Replica{Owner: "web", Ready: i < tt.ready, Node: NodeBrief{Name: fmt.Sprint("elsewhere-", i)}})
+			w.AddReplica("web", workload.Pod{Ready: i < tt.ready, Node: workload.Node{Name: fmt.Sprint("elsewhere-", i)}})
 		}
 		if waits := w.WorkloadAtRisk(w.Governance.Policy, w.ClaimNamed("blue-a"), w.Now) != ""; waits != tt.waits {
 			t.Errorf("%d ready and %d other pods: it waits %t", tt.ready, tt.unready, waits)
@@ -126,7 +127,7 @@ func TestWorkloadLacksThePodOfADrainElsewhere(t *testing.T) {
 		pod.Namespace, pod.Spec.NodeName = "default", "node-a"
 		pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
 		for _, node := range []string{"node-a", "third"}[:tt.replicas] {
-			w.Replicas = append(w.Replicas, Replica{Owner: "web", Ready: true, Node: NodeBrief{Name: node}})
+			w.AddReplica("web", workload.Pod{Ready: true, Node: workload.Node{Name: node}})
 		}
 		green := NodePool{Object: Object{Name: "green"}, Annotations: map[string]string{
 			record.AnnotationActive: "green-1", record.AnnotationActiveState: record.StateDraining, record.AnnotationDrainingAt: times.FormatTime(w.Now.Add(-tt.ago)), record.AnnotationWorkloads: tt.recorded,

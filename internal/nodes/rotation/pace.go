@@ -11,10 +11,11 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/terms"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
+	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 )
 
 // In a paced drain, tasuki evicts the pods itself and deletes the NodeClaim last (N-280). Until then the attempt can be rolled back.
-// pace_step.go chooses the pods, and pace_workloads.go counts their successors.
+// Package workload chooses the pods, and counts their successors.
 
 // stagesOfPace take the place of stagesBeforeDrain.
 var stagesOfPace = []stage{
@@ -32,7 +33,7 @@ var stagesOfPace = []stage{
 func (r *Underway) beginPace(d Decision) Decision {
 	f := r.surgeFacts()
 	f.Timeout = r.policy.PaceTimeout
-	d.Plan, d.Reason = slices.Concat(d.Plan, r.recordPace(f, r.workloadsToPace()), r.releaseRoom()), Reason{Code: reason.Pacing}
+	d.Plan, d.Reason = slices.Concat(d.Plan, r.recordPace(f, r.pace().Open(r.Pool.PodsOn(r.node))), r.releaseRoom()), Reason{Code: reason.Pacing}
 	return d
 }
 
@@ -63,10 +64,29 @@ func (r *Underway) lastHandOver() time.Time {
 }
 
 func successorIsLate(r *Underway) (verdict, Reason) {
-	if why := r.lateSuccessors(); why != "" {
-		return fail, Reason{Message: why}
+	if r.lastEvicted() == "" {
+		return goOn, Reason{}
+	}
+	if late, _ := r.pace().Late(); len(late) > 0 {
+		return failAndFreeze, Reason{Message: joinSome(late)}
 	}
 	return goOn, Reason{}
+}
+
+// nextStep returns the pods that can go now. There are none when the time of the pace is over.
+func (r *Underway) nextStep() workload.Step {
+	if r.hasPassed(r.paceEnd()) {
+		return workload.Step{}
+	}
+	return r.pace().Next()
+}
+
+// missingSuccessors says which successors the pace waits for, or returns "".
+func (r *Underway) missingSuccessors() string {
+	if r.lastEvicted() == "" {
+		return ""
+	}
+	return joinSome(r.pace().Missing())
 }
 
 // paceIsOnHold does not wait as poolIsOnHold does. The old node keeps its other pods, and should not stay cordoned.
@@ -100,12 +120,12 @@ func podsAreMoving(r *Underway) (verdict, Reason) {
 		return goOn, Reason{}
 	}
 	if r.isOverdue() {
-		if why := r.failingSuccessors(); why != "" {
+		if why := joinSome(r.pace().Failing()); why != "" && r.lastEvicted() != "" {
 			return fail, Reason{Message: why}
 		}
 		return goOn, Reason{}
 	}
-	why := cmp.Or(r.missingSuccessors(), r.nextStep().waitsFor)
+	why := cmp.Or(r.missingSuccessors(), joinSome(r.nextStep().WaitsFor))
 	if why == "" {
 		return goOn, Reason{}
 	}
@@ -118,8 +138,8 @@ func podsAreMoving(r *Underway) (verdict, Reason) {
 // restIsHeldUp applies the rules of a drain without a pace to the pods that are left.
 func restIsHeldUp(r *Underway) (verdict, Reason) {
 	s, p := r.Pool, r.policy.WithoutPace()
-	stays := func(pod *corev1.Pod) bool { return pod.DeletionTimestamp == nil }
-	if s.OnlyTimes || !slices.ContainsFunc(s.podsThatLeave(r.node), stays) && len(s.BlockersOf(p, r.Old, r.now)) == 0 {
+	stays := func(pod *corev1.Pod) bool { return pods.OccupiesNode(pod) && pod.DeletionTimestamp == nil }
+	if s.OnlyTimes || !slices.ContainsFunc(s.PodsOn(r.node), stays) && len(s.BlockersOf(p, r.Old, r.now)) == 0 {
 		return goOn, Reason{}
 	}
 	draining := slices.DeleteFunc(slices.Clone(r.others), func(o *Rotation) bool { return !o.drainRecorded })
@@ -143,10 +163,10 @@ func (r *Underway) continuePace(d Decision) Decision {
 	d.Plan = slices.Concat(d.Plan, r.protectHosts(), r.releaseRoom())
 	d.Wake = times.EarlierOf(d.Wake, r.now.Add(min(max(r.now.Sub(r.lastStep.At)/20, time.Second), drainRetryDelay)))
 	next := r.nextStep()
-	if len(next.pods) == 0 {
+	if len(next.Pods) == 0 {
 		return d
 	}
-	first, pause := pods.KeyOf(next.pods[0]).String(), time.Second // the annotation has whole seconds
+	first, pause := pods.KeyOf(next.Pods[0]).String(), time.Second // the annotation has whole seconds
 	if first == r.lastEvicted() {
 		pause, d.Reason.Message = drainRetryDelay, "the eviction of pod "+first+" was refused; the log of the controller says why"
 	}
@@ -155,9 +175,9 @@ func (r *Underway) continuePace(d Decision) Decision {
 		return d
 	}
 	d.Plan = append(d.Plan, r.markStep(first))
-	for _, pod := range next.pods {
+	for _, pod := range next.Pods {
 		step := Step{Act: ActEvictPod, On: Object{Kind: KindPod, Name: pods.KeyOf(pod).String(), UID: string(pod.UID)}, Optional: true, Facts: r.facts()}
-		if w, ok := r.followPod(pod); ok {
+		if w, owned := pods.WorkloadOf(pod); owned && !pods.CanEnd(pod) {
 			step.Facts.Workload = w.String()
 		}
 		d.Plan = append(d.Plan, step)
@@ -171,7 +191,7 @@ func (r *Underway) listUnpaced() string {
 		return ""
 	}
 	var names []string
-	for _, pod := range r.podsToPace() {
+	for _, pod := range r.pace().Left() {
 		names = append(names, pods.KeyOf(pod).String())
 	}
 	return ListSome(names, MaxBlockersInMessage, ", ")

@@ -15,6 +15,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
+	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
 
@@ -33,23 +34,24 @@ func newPacedPool(t *testing.T, nodes, atATime int) pacedPool {
 
 // add gives a workload one ready pod on each of these nodes.
 func (p pacedPool) add(name string, nodes ...int) (added []*corev1.Pod) {
-	w := pods.Workload{Kind: "StatefulSet", Namespace: "default", Name: name, Replicas: len(nodes), Ready: len(nodes)}
+	w := NewWorkload("StatefulSet", name, len(nodes), len(nodes))
 	for i, n := range nodes {
 		pod := RunningPod(fmt.Sprint(name, "-", i), "cpu", "1m")
 		pod.Spec.NodeName, pod.Status.Conditions = fmt.Sprint("node-", n), []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
 		pod.OwnerReferences = []metav1.OwnerReference{{Kind: w.Kind, Name: name, UID: types.UID(name), Controller: new(true)}}
-		p.Pods[pod.Spec.NodeName], w.Members, added = append(p.Pods[pod.Spec.NodeName], pod), append(w.Members, pods.MemberFrom(pod)), append(added, pod)
+		p.Pods[pod.Spec.NodeName], w.Pods, added = append(p.Pods[pod.Spec.NodeName], pod), append(w.Pods, workload.PodFrom(pod)), append(added, pod)
 	}
 	p.Workloads = append(p.Workloads, w)
 	return added
 }
 
-func (p pacedPool) eachMember(do func(*pods.Member)) {
+func (p pacedPool) eachMember(do func(*workload.Pod)) {
 	for i := range p.Workloads {
-		p.Workloads[i].Members = slices.Clone(p.Workloads[i].Members)
-		for j := range p.Workloads[i].Members {
-			do(&p.Workloads[i].Members[j])
+		p.Workloads[i].Pods = slices.Clone(p.Workloads[i].Pods)
+		for j := range p.Workloads[i].Pods {
+			do(&p.Workloads[i].Pods[j])
 		}
+		p.Workloads[i].SetPods(p.Workloads[i].Pods)
 	}
 }
 
@@ -65,9 +67,9 @@ func (p pacedPool) run() (evicted string) {
 		for _, st := range evictions {
 			name := strings.TrimPrefix(st.On.Name, "default/")
 			p.Pods[st.Facts.Node] = slices.DeleteFunc(p.Pods[st.Facts.Node], func(pod *corev1.Pod) bool { return pod.Name == name })
-			p.eachMember(func(m *pods.Member) {
+			p.eachMember(func(m *workload.Pod) {
 				if m.Name == name {
-					*m = pods.Member{Name: name, Node: "node-" + st.Facts.NodeClaim + "-new", Created: p.Now, Since: p.Now, Why: "CrashLoopBackOff"}
+					*m = workload.Pod{Name: name, Node: workload.Node{Name: "node-" + st.Facts.NodeClaim + "-new"}, Created: p.Now, Since: p.Now, Why: "CrashLoopBackOff"}
 				}
 			})
 			evicted += " " + name
@@ -83,7 +85,7 @@ func (p pacedPool) run() (evicted string) {
 }
 
 func (p pacedPool) startSuccessors() {
-	p.eachMember(func(m *pods.Member) {
+	p.eachMember(func(m *workload.Pod) {
 		if m.Why != "" {
 			m.Ready, m.Since, m.Why = true, p.Now, ""
 		}
@@ -136,7 +138,7 @@ func TestPaceWaitsForMinReadySeconds(t *testing.T) {
 func TestReplicaThatWasDownDoesNotUseUpTheStep(t *testing.T) {
 	p := newPacedPool(t, 2, 1)
 	p.add("web", 0, 1, 1, 1, 1, 1)
-	p.Workloads[0].Members[5].Ready = false
+	p.eachMember(func(m *workload.Pod) { m.Ready = m.Name != "web-5" })
 	p.expectSteps("web-0", "")
 	if !p.isDrained("blue-0") {
 		t.Errorf("the pace waits for a replica on another node: %v", p.Decide().Reason)
@@ -152,7 +154,7 @@ func TestHowAPaceEnds(t *testing.T) {
 		"a successor is late": {event: func(p pacedPool) { p.Now = p.Now.Add(10 * time.Minute) }, failed: true, frozen: true},
 		"a successor flaps": {failed: true, frozen: true, event: func(p pacedPool) {
 			p.Now = p.Now.Add(10 * time.Minute)
-			p.eachMember(func(m *pods.Member) { m.Since = p.Now })
+			p.eachMember(func(m *workload.Pod) { m.Since = p.Now })
 		}},
 		"it fails without verify": {failed: true, event: func(p pacedPool) { p.Governance.Policy.Verify, p.Now = nil, p.Now.Add(time.Hour) }},
 		"somebody freezes":        {event: func(p pacedPool) { p.AnnotatePool(record.AnnotationFreeze, times.FormatTime(p.Now.Add(Day))) }},
@@ -273,7 +275,8 @@ func TestPodsThatCanOnlyMoveTogetherAreLeftToKarpenter(t *testing.T) {
 func TestOrderedWorkloadLosesItsUnreadyPodFirst(t *testing.T) {
 	p := newPacedPool(t, 1, 1)
 	p.add("db", 0, 0, 0)[0].Status.Conditions = nil
-	p.Workloads[0].Ordered, p.Workloads[0].Members[0].Ready = true, false
+	p.Workloads[0].Ordered = true
+	p.eachMember(func(m *workload.Pod) { m.Ready = m.Name != "db-0" })
 	p.expectSteps("db-0", "db-1", "db-2")
 }
 

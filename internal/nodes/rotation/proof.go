@@ -60,7 +60,7 @@ func podHasNoPlace(r *Underway) (verdict, Reason) {
 	if len(parts) == 0 {
 		return goOn, Reason{}
 	}
-	return r.waitUntil(r.deadline(), fail, Reason{Code: reason.NoPlace, Message: ListSome(parts, MaxBlockersInMessage, "; ")})
+	return r.waitUntil(r.deadline(), fail, Reason{Code: reason.NoPlace, Message: joinSome(parts)})
 }
 
 func daemonSetIsNotReady(r *Underway) (verdict, Reason) {
@@ -78,7 +78,7 @@ func daemonSetIsNotReady(r *Underway) (verdict, Reason) {
 	if len(parts) == 0 {
 		return goOn, Reason{}
 	}
-	return r.waitUntil(r.deadline(), fail, Reason{Code: reason.AwaitingDaemonSets, Message: ListSome(parts, MaxBlockersInMessage, "; "), On: first.Object})
+	return r.waitUntil(r.deadline(), fail, Reason{Code: reason.AwaitingDaemonSets, Message: joinSome(parts), On: first.Object})
 }
 
 // askForEmptyNode gives up the surge nodes for empty ones (N-54). It does so once.

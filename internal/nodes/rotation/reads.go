@@ -8,6 +8,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/known"
 	"github.com/tasuki-io/tasuki/internal/nodes/place"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 )
 
 // Reads holds what is read only when a decision asks for it (N-250). A check simply gets what it needs. If that is not read, the decision
@@ -16,8 +17,8 @@ type Reads struct {
 	place.Reads
 
 	Pods            known.Table[PodsOn, *pods.OnNode]
-	Replicas        known.Table[ReplicasOf, []Replica]
-	Workloads       known.Table[WorkloadNamed, *pods.Workload] // nil if it does not exist
+	Replicas        known.Table[ReplicasOf, []workload.Pod]
+	Workloads       known.Table[WorkloadNamed, *workload.State] // nil if it does not exist
 	OtherNodes      known.Table[OtherNodes, []Node]
 	Refusals        known.Table[RefusalOf, LaunchRefusal]
 	Unschedulable   known.Table[UnschedulablePods, []*corev1.Pod]
@@ -71,31 +72,16 @@ type (
 	// ReplicasOf asks for the pods of an owner. They all have this value of the label, unless that is "".
 	ReplicasOf struct{ Namespace, Owner, Label, Value string }
 
-	// WorkloadNamed asks for a workload. If fewer replicas are ready than before a drain, the answer says which ones are not.
+	// WorkloadNamed asks for a workload. The answer has its pods if fewer are available than the count says, or WithPods is set.
 	WorkloadNamed struct {
-		Kind, Namespace, Name string
-		ReadyBefore           int
-		WithMembers           bool // it lists all pods instead
+		workload.Count
+		WithPods bool
 	}
 )
 
-// Replica is one pod of a workload that runs several.
-type Replica struct {
-	Owner  string // UID of the controller of the pod, such as a ReplicaSet
-	Ready  bool
-	Broken bool      // it has been down for pods.RecoveryTime
-	Node   NodeBrief // without a name if the pod has none yet
-}
-
-// NodeBrief is enough to tell whether a Node is leaving. A Replica keeps no more, because each pool has its own copy of all replicas of its workloads.
-type NodeBrief struct {
-	Name, Claim string
-	Leaving     bool // it is being deleted, or Karpenter has tainted it
-}
-
-// Brief returns the node as a NodeBrief.
-func (n Node) Brief() NodeBrief {
-	return NodeBrief{Name: n.Name, Claim: n.Claim, Leaving: n.Deleting || n.DisruptionTaint() != ""}
+// Brief returns the node as a pod of a workload knows it.
+func (n Node) Brief() workload.Node {
+	return workload.Node{Name: n.Name, Claim: n.Claim, Leaving: n.Deleting || n.DisruptionTaint() != ""}
 }
 
 // LaunchRefusal is what Karpenter last said about a placeholder. It is zero if Karpenter said nothing.
@@ -146,16 +132,7 @@ func (s *Snapshot) PodsOn(node string) []*corev1.Pod { return s.OnNode(node).Pod
 // BudgetsOn returns the budgets that select a pod of the node. Do not change the result.
 func (s *Snapshot) BudgetsOn(node string) []pods.Budget { return s.OnNode(node).Budgets }
 
-// workloadNow returns the state of a workload, and whether it exists. One that was deleted wants no replica. Ready is of the time before
-// the drain, or 0.
-func (s *Snapshot) workloadNow(before pods.Workload) (pods.Workload, bool) {
-	if w := s.Reads.Workloads.Get(WorkloadNamed{before.Kind, before.Namespace, before.Name, before.Ready, false}, s.needs); w != nil {
-		return *w, true
-	}
-	return pods.Workload{}, false
-}
-
-func (s *Snapshot) replicasOf(pod *corev1.Pod) []Replica {
+func (s *Snapshot) replicasOf(pod *corev1.Pod) []workload.Pod {
 	key := ReplicasOf{Namespace: pod.Namespace, Owner: pods.OwnerOf(pod)}
 	key.Label, key.Value = pods.RevisionOf(pod)
 	return s.Reads.Replicas.Get(key, s.needs)

@@ -86,3 +86,6 @@ const MaxBlockersInMessage = 3
 func JoinBlockers(blockers []pods.Blocker) string {
 	return ListSome(blockers, MaxBlockersInMessage, "; ")
 }
+
+// joinSome returns some of the parts for a message.
+func joinSome(parts []string) string { return ListSome(parts, MaxBlockersInMessage, "; ") }

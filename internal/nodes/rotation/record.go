@@ -5,13 +5,12 @@ import (
 	"maps"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
-	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/terms"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
+	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 )
 
 // This file alone reads and writes what a rotation stores on its NodePool and its NodeClaim. marks.go does the same for Nodes.
@@ -50,7 +49,7 @@ type Rotation struct {
 	drainRecorded bool // on the NodePool: from then on the rotation counts as a success
 	surgeWait     time.Duration
 	surgePath     string
-	workloads     []pods.Workload // with their ready replicas before the drain
+	workloads     workload.Counts // with their ready replicas before the drain
 
 	slot   record.Slot
 	node   string   // the old Node
@@ -83,7 +82,7 @@ func (s *Snapshot) readRotation(n record.Slot) *Rotation {
 	r := &Rotation{
 		slot: n, Claim: a[n.Key(record.AnnotationActive)], Mode: a[n.Key(record.AnnotationMode)], drainRecorded: a[n.Key(record.AnnotationActiveState)] == record.StateDraining,
 		DrainBegan: record.ReadStamp(a, n.Key(record.AnnotationDrainingAt)), DrainEnded: record.ReadStamp(a, n.Key(record.AnnotationDrainedAt)),
-		surgePath: a[n.Key(record.AnnotationSurgePath)], workloads: readWorkloads(a[n.Key(record.AnnotationWorkloads)]), PaceBegan: record.ReadStamp(a, n.Key(record.AnnotationPacedAt)),
+		surgePath: a[n.Key(record.AnnotationSurgePath)], workloads: record.ReadWorkloads(a[n.Key(record.AnnotationWorkloads)]), PaceBegan: record.ReadStamp(a, n.Key(record.AnnotationPacedAt)),
 	}
 	r.surgeWait, _ = time.ParseDuration(a[n.Key(record.AnnotationSurgeWait)]) // it does not change the outcome
 	if r.Mode != record.ModeFallback && r.Mode != record.ModeSurgeless {
@@ -123,19 +122,6 @@ func (r *Rotation) recordedPhase() Phase {
 		return PhaseHooks
 	}
 	return PhaseSurge
-}
-
-// readWorkloads returns what recordWorkloads has written. It leaves out what it cannot read.
-func readWorkloads(text string) []pods.Workload {
-	var found []pods.Workload
-	for _, word := range strings.Fields(text) {
-		name, count, _ := strings.Cut(word, "=")
-		parts := strings.Split(name, "/")
-		if ready, err := strconv.Atoi(count); err == nil && len(parts) == 3 {
-			found = append(found, pods.Workload{Kind: parts[0], Namespace: parts[1], Name: parts[2], Ready: ready})
-		}
-	}
-	return found
 }
 
 // Freeze returns until when somebody has frozen the pool.
@@ -238,10 +224,10 @@ func (r *Underway) recordDraining(f Facts) Step {
 }
 
 // recordPace returns the steps that record what the pods have to come back to, and then begin the phase.
-func (r *Underway) recordPace(f Facts, workloads []pods.Workload) []Step {
+func (r *Underway) recordPace(f Facts, workloads workload.Counts) []Step {
 	pool := Step{Act: ActRecordPace, On: r.Pool.NodePool.Object, Set: map[string]string{}, Facts: f}
 	for documented, value := range map[string]string{
-		record.AnnotationPacedAt: times.FormatTime(r.now), record.AnnotationSurgeWait: f.SurgeWait.String(), record.AnnotationSurgePath: f.SurgePath, record.AnnotationWorkloads: formatWorkloads(workloads),
+		record.AnnotationPacedAt: times.FormatTime(r.now), record.AnnotationSurgeWait: f.SurgeWait.String(), record.AnnotationSurgePath: f.SurgePath, record.AnnotationWorkloads: record.FormatWorkloads(workloads),
 	} {
 		if key := r.slot.Key(documented); value != "" && value != r.Pool.NodePool.Annotations[key] { // a crash can have come between the two steps
 			pool.Set[key] = value
@@ -286,23 +272,17 @@ func (n *NodePool) pacedSuccesses(p *Policy, now time.Time) int {
 }
 
 func (r *Underway) recordWorkloads(set map[string]string) {
-	if text := formatWorkloads(r.workloadsToVerify()); text != "" {
+	if r.policy.Verify == nil {
+		return
+	}
+	if text := record.FormatWorkloads(r.ledger().Open(r.Pool.PodsOn(r.node))); text != "" {
 		set[r.slot.Key(record.AnnotationWorkloads)] = text
 	}
 }
 
-func formatWorkloads(all []pods.Workload) string {
-	var words []string
-	for _, w := range all {
-		words = append(words, fmt.Sprintf("%s/%s/%s=%d", w.Kind, w.Namespace, w.Name, w.Ready))
-	}
-	slices.Sort(words)
-	return strings.Join(words, " ")
-}
-
 // lastWorkloads returns the workloads of the last rotation or group, with their ready replicas before its drain.
-func (n *NodePool) lastWorkloads() []pods.Workload {
-	return readWorkloads(n.Annotations[record.AnnotationLastWorkloads])
+func (n *NodePool) lastWorkloads() workload.Counts {
+	return record.ReadWorkloads(n.Annotations[record.AnnotationLastWorkloads])
 }
 
 // lastDrain returns when the drain of lastWorkloads began, or the zero time if that is not recorded.
@@ -350,7 +330,7 @@ func (r *Underway) recordOutcome(f Facts, timed bool) Step {
 	} else {
 		step.Clear = append(step.Clear, record.KeysPresent(r.Pool.NodePool.Annotations, record.AnnotationSuccesses)...)
 	}
-	if text := formatWorkloads(r.workloadsToRemember()); text != "" && f.Outcome == Success {
+	if text := record.FormatWorkloads(r.workloadsToRemember()); text != "" && f.Outcome == Success {
 		step.Set[record.AnnotationLastWorkloads] = text
 		if began, _ := r.podsLeftFrom().Past(r.now); began.IsZero() {
 			step.Clear = append(step.Clear, record.KeysPresent(r.Pool.NodePool.Annotations, record.AnnotationLastDrain)...)

@@ -1,6 +1,7 @@
 package rotation
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -11,13 +12,14 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
+	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 )
 
 // A Deployment with one replica would be down while its pod moves. If its owner or the policy wants that, tasuki restarts it
 // instead, when the surge is ready and the old node is cordoned (N-180). The new pod then becomes Ready before the old one ends.
 
 // continueRestart makes room for the new pods, and restarts each Deployment that was not restarted since the phase began.
-func (r *Underway) continueRestart(d Decision, restart []pods.Workload) Decision {
+func (r *Underway) continueRestart(d Decision, restart []*workload.State) Decision {
 	began := r.restarted.At
 	if r.Phase != PhaseRestart {
 		began, d.Reason, d.Plan = r.now.Truncate(time.Second), Reason{Code: reason.AwaitingRestart}, append(d.Plan, r.markRestarted())
@@ -46,40 +48,44 @@ func surgeIsLost(r *Underway) (verdict, Reason) {
 	return goOn, Reason{}
 }
 
-// restartIsUnderWay waits until the pods of the restarted Deployments have left the old node. After readyTimeout they stay where they are.
+// restartIsUnderWay waits until the pods of the restarted Deployments have left the old node. If a new pod is not Ready within readyTimeout, the
+// old one stays where it is.
 func restartIsUnderWay(r *Underway) (verdict, Reason) {
 	if r.Phase != PhaseRestart {
 		return goOn, Reason{}
 	}
-	switch restart, _ := r.Pool.singleReplicas(r.policy, r.Old); {
-	case len(restart) == 0:
+	restart, _ := r.Pool.singleReplicas(r.policy, r.Old)
+	if len(restart) == 0 {
 		return goOn, Reason{}
-	case r.isOverdue():
-		return fail, Reason{Message: fmt.Sprintf("%s was restarted, and its new pod did not become Ready in time", restart[0])}
-	default:
-		return wait, Reason{Code: reason.AwaitingRestart, Until: r.deadline(), Message: fmt.Sprintf("tasuki restarts %s, whose old pod runs until the new one is Ready", restart[0])}
 	}
+	w := slices.MinFunc(restart, func(a, b *workload.State) int { return cmp.Compare(a.MinReady, b.MinReady) })
+	late := w.AvailableBy(r.restarted.At, r.policy.ReadyTimeout)
+	end := times.EarlierOf(times.LaterOf(late, r.deadline()), r.mustDrainBy())
+	if !r.hasPassed(end) {
+		return wait, Reason{Code: reason.AwaitingRestart, Until: end, Message: fmt.Sprintf("tasuki restarts %s, whose old pod runs until the new one is Ready", w)}
+	}
+	why := Reason{Message: fmt.Sprintf("%s was restarted, and its new pod did not become Ready in time", w)}
+	if r.policy.Verify != nil && r.hasPassed(late) {
+		return failAndFreeze, why
+	}
+	return fail, why
 }
 
-// RestartFor returns the Deployment that has to be restarted instead of evicting the pod. It returns false if nobody wants that. If
-// it is not possible, why says so.
-func (s *Snapshot) RestartFor(p *Policy, pod *corev1.Pod) (w pods.Workload, why string, wanted bool) {
+// restartFor returns the Deployment that has to be restarted instead of evicting the pod, or nil if nobody wants that. If it is not possible, why
+// says so.
+func (s *Snapshot) restartFor(p *Policy, pod *corev1.Pod) (w *workload.State, why string) {
 	of, _ := pods.WorkloadOf(pod)
 	if of.Kind != "Deployment" || pod.DeletionTimestamp != nil || !s.readsDeployments(p) {
-		return pods.Workload{}, "", false
+		return nil, ""
 	}
-	if w, _ = s.workloadNow(of); w.Replicas != 1 || w.Ready == 0 || !w.WantsRestart && !p.RestartSingleReplicas {
-		return pods.Workload{}, "", false
-	}
+	w = s.reader(false)(workload.Count{Workload: of})
 	switch {
+	case w == nil, w.Replicas != 1, w.Ready == 0, !w.WantsRestart && !p.RestartSingleReplicas:
+		return nil, ""
 	case !slices.Contains(s.RestartNamespaces, w.Namespace):
-		why = "the controller may not restart Deployments in this namespace (controller.restartNamespaces of the chart)"
-	case slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.PersistentVolumeClaim != nil || v.Ephemeral != nil }):
-		why = "two pods may not be able to use its volume at the same time"
-	default:
-		why = w.NoSurge
+		return w, "the controller may not restart Deployments in this namespace (controller.restartNamespaces of the chart)"
 	}
-	return w, why, true
+	return w, w.WhyNoPodFirst(pod)
 }
 
 // readsDeployments reports whether restarts are looked at. If none is allowed, a warning is not worth reads that nothing else needs.
@@ -92,19 +98,19 @@ func (s *Snapshot) EscapesBudgets(p *Policy, pod *corev1.Pod, budgets []pods.Bud
 	if !slices.Contains(s.RestartNamespaces, pod.Namespace) || !slices.ContainsFunc(budgets, func(b pods.Budget) bool { return b.Selects(pod) }) {
 		return false
 	}
-	_, why, wanted := s.RestartFor(p, pod)
-	return wanted && why == ""
+	w, why := s.restartFor(p, pod)
+	return w != nil && why == ""
 }
 
 // singleReplicas returns the Deployments with one replica that still run on the node of c and have to be restarted. It also
 // returns a warning for each one that has to be evicted although somebody wants it restarted.
-func (s *Snapshot) singleReplicas(p *Policy, c *NodeClaim) (restart []pods.Workload, warnings []Reason) {
+func (s *Snapshot) singleReplicas(p *Policy, c *NodeClaim) (restart []*workload.State, warnings []Reason) {
 	if !s.readsDeployments(p) {
 		return nil, nil
 	}
 	for _, pod := range s.PodsToEvict(c.NodeName) {
-		switch w, why, wanted := s.RestartFor(p, pod); {
-		case !wanted:
+		switch w, why := s.restartFor(p, pod); {
+		case w == nil:
 		case why == "":
 			restart = append(restart, w)
 		default:
@@ -139,16 +145,4 @@ func (r *Underway) recordedSurges() (hosts []Node, unusable string) {
 		}
 	}
 	return hosts, r.Pool.whyUnusable(host, surge)
-}
-
-// restartHasFailed reports whether a new pod had a node and the whole readyTimeout, and did not become Ready. The next new node would
-// probably be as broken (N-154).
-func (r *Underway) restartHasFailed() bool {
-	if r.Phase != PhaseRestart {
-		return false
-	}
-	restart, _ := r.Pool.singleReplicas(r.policy, r.Old)
-	_, missing := r.SurgeHost()
-	return len(restart) > 0 && missing == "" && r.policy.Verify != nil && r.restarted.Err == nil &&
-		r.hasPassed(r.restarted.At.Add(r.policy.ReadyTimeout))
 }

@@ -47,8 +47,8 @@ func (r *Underway) rollBack(v verdict, why string) Decision {
 		return Decision{Reason: Reason{Code: reason.Finishing}, Wake: end, Plan: append(stepIf(r.beginRollback(nil, why), !r.rollingBack), r.deletePlaceholder()...)}
 	}
 	plan, kept := r.undoAttempt(why)
-	plan = append(stepIf(r.stopPool(why), r.restartHasFailed() || r.lateSuccessors() != ""), plan...) // first, so that no crash loses it
-	retries, at := r.Old.RetryCount()+1, r.now.UTC().Truncate(time.Second)                            // as the annotation will show it
+	plan = append(stepIf(r.stopPool(why), v == failAndFreeze), plan...)    // first, so that no crash loses it
+	retries, at := r.Old.RetryCount()+1, r.now.UTC().Truncate(time.Second) // as the annotation will show it
 	return Decision{Plan: append(plan, r.markFailed(Facts{
 		NodeClaim: r.Claim, Node: r.node, Outcome: Failure, Reason: why, Kept: kept, Timeout: r.policy.ReadyTimeout,
 		RetryCount: retries, BackoffUntil: at.Add(r.policy.RetryWait(at, retries, r.now)),

@@ -13,14 +13,13 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
-	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
-	"github.com/tasuki-io/tasuki/internal/nodes/times"
+	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
 
 // owner is the controller of a workload whose pods a script follows one by one.
 type owner struct {
-	workload pods.Workload
+	workload workload.State
 	template *corev1.Pod
 	created  int
 }
@@ -40,7 +39,7 @@ func (r *transcriber) playReplicas(l *line) error {
 	if l.takeFlag("critical") {
 		o.template.Spec.PriorityClassName = "system-cluster-critical"
 	}
-	o.workload, _ = pods.WorkloadOf(o.template)
+	o.workload.Workload, _ = pods.WorkloadOf(o.template)
 	o.workload.Counted = byOperator
 	for node := range strings.SplitSeq(nodes, ",") {
 		if _, ok := r.Nodes[node]; !ok {
@@ -130,20 +129,16 @@ func (r *transcriber) runOwners() {
 			r.createPod(o, "").Status.Phase = corev1.PodPending
 		}
 		w := o.workload
-		r.Replicas = slices.DeleteFunc(r.Replicas, func(one Replica) bool { return one.Owner == w.Name })
+		delete(r.Replicas, w.Name)
 		for _, pod := range r.podsOf(o) {
-			m := pods.MemberFrom(pod)
-			w.Members, w.Youngest = append(w.Members, m), times.LaterOf(w.Youngest, m.Created)
-			r.Replicas = append(r.Replicas, Replica{Owner: w.Name, Ready: m.Ready, Broken: pods.IsBroken(pod, r.Now), Node: r.Nodes[m.Node].Brief()})
-			if !m.Ready {
-				w.Down, w.NotReady = append(w.Down, pods.DownPod{Node: m.Node, Created: m.Created}), append(w.NotReady, "pod "+m.Name+": "+m.Why)
-			} else if w.Ready++; !m.IsAvailable(w.MinReady, r.Now) {
-				w.Settling++
-			}
+			p := workload.PodFrom(pod)
+			p.Node = r.Nodes[p.Node.Name].Brief()
+			r.AddReplica(w.Name, p)
 		}
-		if w.Counted {
-			w.Replicas = len(w.Members)
+		w.SetPods(r.Replicas[w.Name])
+		if w.Refusal = "see the Events of the " + w.Kind; w.Counted {
+			w.Replicas = len(w.Pods)
 		}
-		r.Workloads = append(slices.DeleteFunc(r.Workloads, w.Is), w)
+		r.Workloads = append(slices.DeleteFunc(r.Workloads, func(old workload.State) bool { return old.Workload == w.Workload }), w)
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
 
@@ -203,13 +204,17 @@ func (r *transcriber) playEnded(l *line) error {
 // playDeployment adds a Deployment, or changes its replicas.
 func (r *transcriber) playDeployment(l *line) error {
 	name := l.takeWord()
-	i := slices.IndexFunc(r.Workloads, func(w pods.Workload) bool { return w.Name == name })
+	i := slices.IndexFunc(r.Workloads, func(w workload.State) bool { return w.Name == name })
 	if i < 0 {
 		i = len(r.Workloads)
-		r.Workloads = append(r.Workloads, pods.Workload{Kind: "Deployment", Namespace: "default", Name: name})
+		r.Workloads = append(r.Workloads, NewWorkload("Deployment", name, 0, 0))
 	}
 	w := &r.Workloads[i]
-	w.NotReady, l.words = l.words, nil
+	w.Pods = nil
+	if text := l.takeWord(); text != "" {
+		name, why, _ := strings.Cut(strings.TrimPrefix(text, "pod "), ": ")
+		w.Pods = []workload.Pod{{Name: name, Created: r.Now, Why: why}}
+	}
 	return errors.Join(l.readNumber("replicas", &w.Replicas), l.readNumber("ready", &w.Ready))
 }
 
@@ -234,7 +239,7 @@ func (r *transcriber) playElsewhere(l *line) error {
 	}
 	if v, ok := l.takeOption("replica"); ok {
 		node := Node{Object: Object{Name: "green-1"}, Deleting: l.takeFlag("draining")}
-		r.Replicas = []Replica{{Owner: v, Node: node.Brief(), Ready: !l.takeFlag("notReady")}}
+		r.AddReplica(v, workload.Pod{Node: node.Brief(), Ready: !l.takeFlag("notReady")})
 	}
 	return nil
 }

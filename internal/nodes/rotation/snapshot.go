@@ -9,9 +9,9 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/known"
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
-	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/terms"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
+	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 )
 
 // Snapshot is the input of one decision: a NodePool and everything that belongs to it.
@@ -68,10 +68,10 @@ type RotationElsewhere struct {
 	NodePool string
 	Policy   string          // that governs the NodePool
 	Draining []string        // the NodeClaims that are being drained
-	Evicted  []pods.Workload // their workloads, with the ready replicas before that, until the drain has ended
+	Evicted  workload.Counts // their workloads, with the ready replicas before that, until the drain has ended
 
 	Paced  []string        // the NodeClaims whose pods tasuki evicts in steps
-	Moving []pods.Workload // their workloads, with the ready replicas before that
+	Moving workload.Counts // their workloads, with the ready replicas before that
 
 	// StuckAt is when all drains of the NodePool count as stuck. From then on, the NodePool does not count for maxRotations. It is zero until
 	// every rotation is being drained.

@@ -10,10 +10,10 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
-	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
 
@@ -30,34 +30,34 @@ func rotationOfWeb(t T, ready, replicas int) *World {
 	w := PendingRotation(t)
 	w.Governance.Policy.Verify = new(10 * time.Minute)
 	w.Pods["node-a"] = []*corev1.Pod{webPod()}
-	w.Workloads = []pods.Workload{{Kind: "Deployment", Namespace: "default", Name: "web", Replicas: replicas, Ready: ready}}
+	w.Workloads = []workload.State{NewWorkload("Deployment", "web", replicas, ready)}
 	return w
 }
 
 // TestWorkloadsRecoverAfterADrain shows how a rotation ends if the workloads of the node recover late, or never (N-150, N-151).
 func TestWorkloadsRecoverAfterADrain(t *testing.T) {
 	began := PendingRotation(t).Now
-	bystander, successor := pods.DownPod{Node: "node-x", Created: began.Add(-Day)}, pods.DownPod{Node: "node-b", Created: began.Add(time.Second)}
+	bystander, successor := workload.Pod{Node: workload.Node{Name: "node-x"}, Created: began.Add(-Day)}, workload.Pod{Node: workload.Node{Name: "node-b"}, Created: began.Add(time.Second)}
 	for name, tt := range map[string]struct {
 		before, replicas int // of the Deployment
-		after            []pods.Workload
+		after            []workload.State
 		waits            bool
 	}{
-		"at once":                                 {3, 3, []pods.Workload{{Replicas: 3, Ready: 3}}, false},
-		"one replica is missing":                  {3, 3, []pods.Workload{{Replicas: 3, Ready: 2}}, true},
-		"it was scaled down":                      {3, 3, []pods.Workload{{Replicas: 1, Ready: 1}}, false},
-		"a rollout takes what it may":             {4, 4, []pods.Workload{{Replicas: 4, Ready: 3, Excused: 1}}, false},
-		"more is missing than a rollout may take": {4, 4, []pods.Workload{{Replicas: 4, Ready: 2, Excused: 1}}, true},
-		"a rollout took its share before":         {3, 4, []pods.Workload{{Replicas: 4, Ready: 2, Excused: 1}}, true},
-		"a rollout takes the last pod":            {1, 1, []pods.Workload{{Replicas: 1, Ready: 0, Excused: 1}}, true},
-		"an old replica fails elsewhere":          {3, 3, []pods.Workload{{Replicas: 3, Ready: 2, Down: []pods.DownPod{bystander}}}, false},
-		"a successor fails":                       {3, 3, []pods.Workload{{Replicas: 3, Ready: 2, Down: []pods.DownPod{successor}}}, true},
-		"both fail":                               {3, 3, []pods.Workload{{Replicas: 3, Ready: 1, Down: []pods.DownPod{bystander, successor}}}, true},
-		"it was scaled to zero":                   {3, 3, []pods.Workload{{Replicas: 0, Ready: 0}}, false},
+		"at once":                                 {3, 3, []workload.State{{Replicas: 3, Ready: 3}}, false},
+		"one replica is missing":                  {3, 3, []workload.State{{Replicas: 3, Ready: 2}}, true},
+		"it was scaled down":                      {3, 3, []workload.State{{Replicas: 1, Ready: 1}}, false},
+		"a rollout takes what it may":             {4, 4, []workload.State{{Replicas: 4, Ready: 3, Excused: 1}}, false},
+		"more is missing than a rollout may take": {4, 4, []workload.State{{Replicas: 4, Ready: 2, Excused: 1}}, true},
+		"a rollout took its share before":         {3, 4, []workload.State{{Replicas: 4, Ready: 2, Excused: 1}}, true},
+		"a rollout takes the last pod":            {1, 1, []workload.State{{Replicas: 1, Ready: 0, Excused: 1}}, true},
+		"an old replica fails elsewhere":          {3, 3, []workload.State{{Replicas: 3, Ready: 2, Pods: []workload.Pod{bystander}}}, false},
+		"a successor fails":                       {3, 3, []workload.State{{Replicas: 3, Ready: 2, Pods: []workload.Pod{successor}}}, true},
+		"both fail":                               {3, 3, []workload.State{{Replicas: 3, Ready: 1, Pods: []workload.Pod{bystander, successor}}}, true},
+		"it was scaled to zero":                   {3, 3, []workload.State{{Replicas: 0, Ready: 0}}, false},
 		"it was deleted":                          {3, 3, nil, false},
-		"it was broken before":                    {0, 3, []pods.Workload{{Replicas: 3, Ready: 0}}, false},
-		"it was partly broken before":             {1, 3, []pods.Workload{{Replicas: 3, Ready: 1}}, false},
-		"it was partly broken, and worse":         {1, 3, []pods.Workload{{Replicas: 3, Ready: 0}}, true},
+		"it was broken before":                    {0, 3, []workload.State{{Replicas: 3, Ready: 0}}, false},
+		"it was partly broken before":             {1, 3, []workload.State{{Replicas: 3, Ready: 1}}, false},
+		"it was partly broken, and worse":         {1, 3, []workload.State{{Replicas: 3, Ready: 0}}, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := rotationOfWeb(t, tt.before, tt.replicas)
@@ -69,7 +69,8 @@ func TestWorkloadsRecoverAfterADrain(t *testing.T) {
 			w.FinishDeletion("blue-a")
 			w.Workloads = nil
 			for _, after := range tt.after {
-				after.Kind, after.Namespace, after.Name, after.NotReady = "Deployment", "default", "web", []string{"pod web-2: ImagePullBackOff"}
+				after.Kind, after.Namespace, after.Name = "Deployment", "default", "web"
+				after.Pods = append(after.Pods, workload.Pod{Name: "web-2", Created: began, Why: "ImagePullBackOff"})
 				w.Workloads = append(w.Workloads, after)
 			}
 			d := PerformPlan(t, w)
@@ -181,28 +182,29 @@ func TestDriftedNodesAreDue(t *testing.T) {
 // TestRecoveryOfAnyWorkload shows when a rotation ends, and whether it freezes the pool, if an operator owns the pods (N-152) or if they are not
 // available yet (N-150). Three pods were ready before the drain.
 func TestRecoveryOfAnyWorkload(t *testing.T) {
+	flapping := workload.Pod{Ready: true, Created: PendingRotation(t).Now, Since: PendingRotation(t).Now.Add(time.Hour)}
 	for name, tt := range map[string]struct {
-		after  pods.Workload
+		after  workload.State
 		last   string
 		ends   time.Duration
 		frozen bool
 	}{
-		"all are back":                {after: pods.Workload{Counted: true, Replicas: 3, Ready: 3}},
-		"one does not start":          {after: pods.Workload{Counted: true, Replicas: 3, Ready: 2}, ends: 10 * time.Minute, frozen: true},
-		"it was scaled down":          {after: pods.Workload{Counted: true, Replicas: 2, Ready: 2}, last: "3", ends: 2 * time.Minute},
-		"it was deleted":              {after: pods.Workload{Counted: true}, ends: 2 * time.Minute},
-		"it shrinks with every drain": {after: pods.Workload{Counted: true, Replicas: 2, Ready: 2}, last: "4", ends: 10 * time.Minute, frozen: true},
-		"one is never available":      {after: pods.Workload{Replicas: 3, Ready: 3, Settling: 1, MinReady: 15 * time.Minute}, ends: 25 * time.Minute, frozen: true},
+		"all are back":                {after: workload.State{Counted: true, Replicas: 3, Ready: 3}},
+		"one does not start":          {after: workload.State{Counted: true, Replicas: 3, Ready: 2}, ends: 10 * time.Minute, frozen: true},
+		"it was scaled down":          {after: workload.State{Counted: true, Replicas: 2, Ready: 2}, last: "3", ends: 2 * time.Minute},
+		"it was deleted":              {after: workload.State{Counted: true}, ends: 2 * time.Minute},
+		"it shrinks with every drain": {after: workload.State{Counted: true, Replicas: 2, Ready: 2}, last: "4", ends: 10 * time.Minute, frozen: true},
+		"one is never available":      {after: workload.State{Replicas: 3, Ready: 3, Pods: []workload.Pod{flapping}, MinReady: 15 * time.Minute}, ends: 25 * time.Minute, frozen: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := rotationOfWeb(t, 3, 3)
 			job := webPod()
 			job.OwnerReferences[0].Kind, job.Spec.RestartPolicy = "EphemeralRunner", corev1.RestartPolicyNever
 			w.Pods["node-a"][0].OwnerReferences[0].Kind, w.Pods["node-a"] = "StrimziPodSet", append(w.Pods["node-a"], job)
-			if w.Workloads = w.WorkloadsAsked(); len(w.Workloads) != 1 || w.Workloads[0].Kind != "StrimziPodSet" {
-				t.Fatalf("it asks for %v", w.Workloads)
+			if asked := w.WorkloadsAsked(); len(asked) != 1 || asked[0].Kind != "StrimziPodSet" {
+				t.Fatalf("it asks for %v", asked)
 			}
-			w.Workloads[0].Replicas, w.Workloads[0].Ready = 3, 3
+			w.Workloads[0] = NewWorkload("StrimziPodSet", "web-abc", 3, 3)
 			w.AnnotatePool(record.AnnotationLastWorkloads, "StrimziPodSet/default/web-abc="+tt.last)
 			PerformPlan(t, w)
 			w.FinishDeletion("blue-a")

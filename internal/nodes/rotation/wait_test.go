@@ -13,6 +13,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
+	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
 
@@ -192,7 +193,7 @@ func TestSingleReplicaIsRestarted(t *testing.T) {
 	if asked := w.WorkloadsAsked(); len(asked) != 1 {
 		t.Errorf("it asks for %v", asked)
 	}
-	w.Workloads = []pods.Workload{{Kind: "Deployment", Namespace: "default", Name: "web", Replicas: 1, Ready: 1}}
+	w.Workloads = []workload.State{NewWorkload("Deployment", "web", 1, 1)}
 	if d := w.Decide(); len(d.Plan) == 0 || d.Plan[0].Act != ActClaimAnchor {
 		t.Errorf("a Deployment that is restarted holds up its node: %s", d.Reason)
 	}

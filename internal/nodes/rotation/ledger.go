@@ -1,0 +1,103 @@
+package rotation
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
+	"github.com/tasuki-io/tasuki/internal/nodes/workload"
+)
+
+// Package workload judges the workloads of a drain. This file tells it what a rotation knows.
+
+// reader returns how a ledger reads a workload.
+func (s *Snapshot) reader(withPods bool) func(workload.Count) *workload.State {
+	return func(c workload.Count) *workload.State {
+		return s.Reads.Workloads.Get(WorkloadNamed{c, withPods}, s.needs)
+	}
+}
+
+func (r *Underway) ledger() *workload.Ledger {
+	l := &workload.Ledger{
+		Now: r.now, Read: r.Pool.reader(false), Before: r.workloads, Previous: r.Pool.NodePool.lastWorkloads(),
+		Node: r.node, Hosts: r.hosts, Began: r.podsLeftFrom().At, LastStep: r.lastStep.At, Timeout: r.policy.Verify,
+	}
+	for _, name := range r.hosts {
+		if r.Pool.surgePath(r.Pool.Nodes[name], r.Started.At) == record.PathProvisioned {
+			l.NewHosts = append(l.NewHosts, name)
+		}
+	}
+	for _, o := range r.others {
+		if o.Phase == PhasePace {
+			l.Beside = append(l.Beside, o.workloads...)
+		}
+	}
+	for _, pool := range r.Pool.Elsewhere {
+		l.Beside = append(l.Beside, pool.Moving...)
+	}
+	return l
+}
+
+// ledgerAfterDrain leaves out the workloads that paced drains still move. These never come to rest, and the drains stop if a successor is late
+// (N-282). It has no workload if verify was switched off since the drain began.
+func (r *Underway) ledgerAfterDrain(ended time.Time) *workload.Ledger {
+	l := r.ledger()
+	l.LastStep = ended
+	l.Before = slices.DeleteFunc(slices.Clone(l.Before), func(c workload.Count) bool { return l.Timeout == nil || l.Beside.Of(c.Workload) > 0 })
+	return l
+}
+
+// pace leaves to Karpenter the pods that have no other place. Pods that share a disk can only move together.
+func (r *Underway) pace() workload.Pace {
+	l, on, stranded := r.ledger(), r.Pool.OnNode(r.node), r.Pool.StrandedOn(r.Old)
+	l.Read = r.Pool.reader(true)
+	sharesDisk := pods.SharesDisk(on.Pods, r.Pool.places().VolumesFor)
+	stays := func(pod *corev1.Pod) bool { return stranded.Has(pod) || sharesDisk(pod) }
+	return workload.Pace{Ledger: l, On: on, Stays: stays, LastEvicted: r.lastEvicted(), Leaving: r.leavingNodes}
+}
+
+// leavingNodes returns the nodes of all pools that Karpenter drains. Their pods can go at any moment.
+func (r *Underway) leavingNodes() map[string]bool {
+	leaving := map[string]bool{}
+	for n := range r.Pool.allNodes {
+		if r.Pool.isLeaving(n.Brief()) && n.Name != r.node {
+			leaving[n.Name] = true
+		}
+	}
+	for i := range r.Pool.NodeClaims {
+		if c := &r.Pool.NodeClaims[i]; c.NodeName != "" && (!c.Deleting.IsZero() || c.RotationState() == record.StateDraining) {
+			leaving[c.NodeName] = true
+		}
+	}
+	return leaving
+}
+
+// moves reports whether the workload loses pods in this rotation.
+func (r *Rotation) moves(c workload.Count) bool { return r.workloads.Of(c.Workload) > 0 }
+
+// WhyLastWorkloadsAreDown says which workload of the last drain has lost replicas again, or returns "" (N-153). A node says nothing about
+// the replacement if it is of another pool, or is still to be replaced.
+func (s *Snapshot) WhyLastWorkloadsAreDown(now time.Time) string {
+	p := s.Governance.Policy
+	if p == nil || p.Verify == nil {
+		return ""
+	}
+	l := workload.Ledger{Now: now, Read: s.reader(false), Before: s.NodePool.lastWorkloads(), Began: s.NodePool.lastDrain(), IsUnrelated: func(node string) bool {
+		c := s.ClaimOnNode(node)
+		if c == nil {
+			return true
+		}
+		due, rotates := p.DueAfter(c.Life())
+		return rotates && now.After(due)
+	}}
+	missing := l.Missing()
+	if len(missing) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("a workload of the last replaced node is down again: %s; repair it, or go on with kubectl annotate nodepool %s %s-",
+		missing[0], s.NodePool.Name, record.AnnotationLastWorkloads)
+}

@@ -1,0 +1,111 @@
+package workload
+
+import (
+	"fmt"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+)
+
+// Departure says whether the pods of a node may begin to leave. It is asked about every node that is due, so it reads no owner: as in a
+// PodDisruptionBudget, a pod counts when it is ready.
+type Departure struct {
+	Node string
+	On   *pods.OnNode
+
+	Ahead []Neighbour // the nodes of its pool whose pods move first
+
+	ReplicasOf func(*corev1.Pod) []Pod // the pods of the same owner
+}
+
+// Neighbour is another node with its pods.
+type Neighbour struct {
+	Node string
+	On   *pods.OnNode
+}
+
+// WhyNotAtOnce says why the pods may not all go in one step, or returns "" (N-29, N-202). Karpenter would evict them together with those of
+// another node.
+func (d *Departure) WhyNotAtOnce(isDrained func(Node) bool) string {
+	if why := d.sharedBudget(); why != "" || len(d.On.Unguarded) == 0 {
+		return why
+	}
+	const leaving = "%s has another pod on node %s, which is being drained, and no PodDisruptionBudget"
+	for _, o := range d.Ahead { // these pods are read already, and the replicas of a workload can be thousands
+		if pod := d.On.SharedUnguarded(o.On); pod != nil && o.Node != d.Node {
+			return fmt.Sprintf(leaving, workloadOf(pod), o.Node)
+		}
+	}
+	for _, pod := range d.On.Unguarded {
+		for _, r := range d.ReplicasOf(pod) {
+			isAhead := func(o Neighbour) bool { return o.Node != "" && o.Node == r.Node.Name }
+			if r.Node.Name != d.Node && (isDrained(r.Node) || slices.ContainsFunc(d.Ahead, isAhead)) {
+				return fmt.Sprintf(leaving, workloadOf(pod), r.Node.Name)
+			}
+		}
+	}
+	return ""
+}
+
+// sharedBudget returns why a PodDisruptionBudget prevents the drain together with the nodes ahead, or "".
+func (d *Departure) sharedBudget() string {
+	type shared struct {
+		evictions int
+		node      string
+	}
+	var byBudget map[int]shared
+	for _, o := range d.Ahead {
+		for i, n := range d.On.SharedEvictions(o.On) {
+			if byBudget == nil {
+				byBudget = map[int]shared{}
+			}
+			byBudget[i] = shared{byBudget[i].evictions + n, o.Node}
+		}
+	}
+	for i := range d.On.Budgets {
+		if b, theirs := &d.On.Budgets[i], byBudget[i]; theirs.evictions > 0 && b.Allowed <= theirs.evictions {
+			return fmt.Sprintf("PodDisruptionBudget %s/%s allows only %d evictions, and node %s, which also has pods of this budget, is replaced first", b.Namespace, b.Name, b.Allowed, theirs.node)
+		}
+	}
+	return ""
+}
+
+// WithoutSuccessor returns a workload that has fewer pods than before another drain. A pod can be gone before its owner has created the next one, and
+// then no replica shows that drain.
+func (d *Departure) WithoutSuccessor(before Counts) (pods.Workload, bool) {
+	for _, pod := range d.On.Unguarded {
+		if ready := before.Of(workloadOf(pod)); ready > 0 {
+			if n := len(d.ReplicasOf(pod)); n > 0 && n < ready { // a forecast lists none
+				return workloadOf(pod), true
+			}
+		}
+	}
+	return pods.Workload{}, false
+}
+
+// WhyTooFewAreUp says which workload without a budget has more than a quarter of its other pods down, or returns "" (N-29). Pods that are on their
+// way count as up, if the drain will wait for them.
+func (d *Departure) WhyTooFewAreUp(isOnItsWay func(Pod) bool) string {
+	for _, pod := range d.On.Unguarded {
+		others, up := 0, 0
+		for _, r := range d.ReplicasOf(pod) {
+			if r.Node.Name == d.Node {
+				continue
+			}
+			if others++; r.Ready || isOnItsWay(r) {
+				up++
+			}
+		}
+		if down := others - up; 4*down > others { // a Deployment allows a quarter, too, unless it says otherwise
+			return fmt.Sprintf("%s has %d of %d other pods ready, and no PodDisruptionBudget", workloadOf(pod), up, others)
+		}
+	}
+	return ""
+}
+
+func workloadOf(pod *corev1.Pod) pods.Workload {
+	w, _ := pods.WorkloadOf(pod)
+	return w
+}

@@ -1,0 +1,125 @@
+// Package workload answers two questions about the workloads of a node: which pods may leave now, and are they back? Karpenter's drain is one
+// step with all pods, a paced drain is many steps, and a restart is a step that adds a pod first.
+//
+// A [Departure] says whether the pods of a node may begin to leave. From then on, a [Ledger] follows them. Both get what they need as values.
+package workload
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+)
+
+// State is what is known of a workload now.
+type State struct {
+	pods.Workload
+
+	Replicas int           // that it wants
+	Excused  int           // how many of them a rolling update under way may take away
+	Ready    int           // ready replicas
+	MinReady time.Duration // how long a pod has to be ready until it is available
+	Ordered  bool          // a StatefulSet that creates a pod only when those before it are ready
+
+	// Counted is set if the owner itself was not read. Replicas is then the number of its pods.
+	Counted bool
+
+	// Pods can be empty outside of a paced drain, if the status of the owner shows that nothing is missing.
+	Pods    []Pod
+	Refusal string // why the owner does not create a pod, or where to look; only with Pods
+
+	UID, Version string    // only of a Deployment
+	WantsRestart bool      // its owner wants that it is restarted and not evicted (N-180)
+	NoSurge      string    // why a restart would end the old pod before the new one is Ready; empty if it would not
+	Restarted    time.Time // by tasuki or by kubectl
+}
+
+// SetPods replaces what the status of the owner says, which shows a change only a moment later.
+func (s *State) SetPods(all []Pod) {
+	s.Pods = all
+	s.Ready = s.count(func(p Pod) bool { return p.Ready })
+}
+
+func (s *State) count(is func(Pod) bool) (n int) {
+	for _, p := range s.Pods {
+		if is(p) {
+			n++
+		}
+	}
+	return n
+}
+
+// WhyNoPodFirst says why a restart could not add a pod before this one ends, or returns "" (N-180).
+func (s *State) WhyNoPodFirst(pod *corev1.Pod) string {
+	if slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.PersistentVolumeClaim != nil || v.Ephemeral != nil }) {
+		return "two pods may not be able to use its volume at the same time"
+	}
+	return s.NoSurge
+}
+
+// AvailableBy returns when a pod is available that takes the whole timeout to become ready.
+func (s *State) AvailableBy(created time.Time, timeout time.Duration) time.Time {
+	return created.Add(timeout).Add(s.MinReady)
+}
+
+// Pod is one pod of a workload.
+type Pod struct {
+	Name        string
+	Node        Node
+	Created     time.Time
+	Since       time.Time     // when Ready last changed
+	Grace       time.Duration // how long it may take to shut down
+	Why         string        // it is not ready
+	Ready       bool          // and not terminating
+	Terminating bool
+}
+
+// Node is enough to tell whether the node of a pod is leaving. A Pod keeps no more, because each pool has its own copy of the pods of its workloads.
+type Node struct {
+	Name, Claim string // empty if the pod has no node yet
+	Leaving     bool   // it is being deleted, or Karpenter has tainted it
+}
+
+// PodFrom returns what this package needs to know of a pod. Of its node, that is only the name.
+func PodFrom(pod *corev1.Pod) Pod {
+	p := Pod{Name: pod.Name, Node: Node{Name: pod.Spec.NodeName}, Created: pod.CreationTimestamp.Time, Since: pod.CreationTimestamp.Time, Terminating: pod.DeletionTimestamp != nil}
+	for _, c := range pod.Status.Conditions {
+		if c.Type == corev1.PodReady && c.LastTransitionTime.After(p.Since) {
+			p.Since = c.LastTransitionTime.Time
+		}
+	}
+	if seconds := pod.Spec.TerminationGracePeriodSeconds; seconds != nil {
+		p.Grace = time.Duration(min(*seconds, math.MaxInt32)) * time.Second
+	}
+	if p.Ready = !p.Terminating && pods.IsReady(pod); !p.Ready && !p.Terminating {
+		p.Why = pods.WhyNotReady(pod)
+	}
+	return p
+}
+
+// IsBroken reports whether the pod is known not to have been ready for pods.RecoveryTime (N-260).
+func (p Pod) IsBroken(now time.Time) bool {
+	return !p.Ready && !p.Terminating && !p.Since.IsZero() && now.Sub(p.Since) >= pods.RecoveryTime
+}
+
+// Count says how many replicas of a workload were ready before a drain.
+type Count struct {
+	pods.Workload
+	Ready int
+}
+
+// Counts lists workloads that lose pods in a drain. One without a ready replica is not among them.
+type Counts []Count
+
+// Of returns the highest count of a workload, or 0.
+func (all Counts) Of(w pods.Workload) (ready int) {
+	for _, c := range all {
+		if c.Workload == w {
+			ready = max(ready, c.Ready)
+		}
+	}
+	return ready
+}
