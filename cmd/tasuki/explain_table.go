@@ -64,22 +64,28 @@ func writeExplanation(out io.Writer, x explain.Explanation, now time.Time) error
 	return nil
 }
 
+// whatEnds returns the label for the end of a wait.
+func whatEnds(r *explain.Progress) string {
+	switch {
+	case !r.StuckAt.IsZero():
+		return "pods killed"
+	case r.Phase == rotation.PhaseVerify:
+		return "else frozen"
+	case r.GivesUp && r.Phase != rotation.PhaseHooks:
+		return "given up"
+	case r.Phase == rotation.PhaseDrain: // a paced drain, before Karpenter's
+		return "pace ends"
+	}
+	return "waits until"
+}
+
 func writeRotation(w io.Writer, r *explain.Progress, clock wallClock) {
 	printf(w, "\n  On the rotation: NodeClaim %s\n", r.NodeClaim)
 	printf(w, "  node\t%s\n  phase\t%s, mode %s\n", cmp.Or(r.Node, "-"), r.Phase, r.Mode)
 	printf(w, "  since\t%s\n", clock.withDistance(r.Since))
-	switch {
-	case !r.Until.IsZero() && r.Phase == rotation.PhaseDrain && r.StuckAt.IsZero(): // a paced drain, before Karpenter's
-		printf(w, "  pace ends\t%s\n", clock.withDistance(r.Until))
-	case !r.Until.IsZero() && r.Phase == rotation.PhaseDrain:
-		printf(w, "  pods killed\t%s\n", clock.withDistance(r.Until))
-	case !r.Until.IsZero() && r.Phase == rotation.PhaseVerify:
-		printf(w, "  else frozen\t%s\n", clock.withDistance(r.Until))
-	case !r.Until.IsZero() && r.Phase == rotation.PhaseHooks:
-		printf(w, "  waits until\t%s\n", clock.withDistance(r.Until))
-	case !r.Until.IsZero():
-		printf(w, "  given up\t%s\n", clock.withDistance(r.Until))
-	case r.Phase == rotation.PhaseDrain && !r.StuckAt.IsZero():
+	if !r.Until.IsZero() {
+		printf(w, "  %s\t%s\n", whatEnds(r), clock.withDistance(r.Until))
+	} else if !r.StuckAt.IsZero() {
 		printf(w, "  pods killed\tnever: the NodeClaim has no terminationGracePeriod\n")
 	}
 	if !r.StuckAt.IsZero() {

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// TestOneFileKnowsTheRecord keeps the stored form of a rotation in one file. All other code uses the typed record.
+// TestOneFileKnowsTheRecord keeps the stored form of a rotation in one package and one file. All other code uses the typed record.
 func TestOneFileKnowsTheRecord(t *testing.T) {
 	key := regexp.MustCompile(`\bAnnotation(Active|ActiveState|DrainingAt|SurgeWait|SurgePath|Mode|Workloads|DrainedAt|State|StartedAt|FailedAt|RetryCount|SurgeClaim|RollbackAt|RestartedAt|LastError)\b`)
 	files, err := filepath.Glob("../nodes/*/*.go")
@@ -16,11 +16,11 @@ func TestOneFileKnowsTheRecord(t *testing.T) {
 	}
 	var users []string
 	for _, file := range files {
-		if !strings.HasSuffix(file, "_test.go") && key.MatchString(contents(t, file)) {
+		if !strings.HasSuffix(file, "_test.go") && filepath.Base(filepath.Dir(file)) != "record" && key.MatchString(contents(t, file)) {
 			users = append(users, strings.TrimPrefix(filepath.ToSlash(file), "../nodes/"))
 		}
 	}
-	if got := strings.Join(users, " "); got != "record/annotations.go record/slot.go rotation/record.go" {
-		t.Errorf("the annotations of a rotation appear in %s: only package record reads them, and only rotation/record.go writes them", got)
+	if got := strings.Join(users, " "); got != "rotation/record.go" {
+		t.Errorf("the annotations of a rotation appear in %s: outside of package record, only rotation/record.go uses them", got)
 	}
 }

@@ -276,6 +276,9 @@ func (w *World) createPlaceholder(st rotation.Step) (string, error) {
 	if why := w.violatedLaw(st); why != "" {
 		return "", Violation{st, why}
 	}
+	if len(st.Create.Pods) == 0 {
+		return "", Violation{st, "it creates no pod"}
+	}
 	w.Created++
 	p := rotation.Placeholder{Object: w.NewObject(rotation.KindPlaceholder, st.On.Name), SurgeFor: st.Create.SurgeFor, Alone: st.Create.Alone, Insists: st.Create.Insists, Created: w.Now.Truncate(time.Second), Phase: corev1.PodPending}
 	w.Placeholders = append(w.Placeholders, p)

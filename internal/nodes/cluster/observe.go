@@ -109,7 +109,7 @@ func (r *Observer) NewSnapshot(pool *karpv1.NodePool, o Lists, now time.Time) *r
 		}
 	}
 	s.Governance = GoverningPolicy(pool, o.Policies, now, r.ReadPolicy)
-	if p := s.Governance.Policy; p != nil && p.PaceTimeout > 0 && r.MayEvict != nil && !r.MayEvict() {
+	if p := s.Governance.Policy; p != nil && p.Way().Paced && r.MayEvict != nil && !r.MayEvict() {
 		s.Governance.Policy = p.WithoutPace()
 		s.Governance.Policy.PaceRefused = true
 	}

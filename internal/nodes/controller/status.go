@@ -187,7 +187,7 @@ func (fs *policyFindings) addPool(pool *karpv1.NodePool, all []karpv1.NodeClaim,
 	p, claims := cluster.NodePoolFrom(pool), cluster.NodeClaimsOf(pool.Name, all)
 	groups := finding.InGroups(fs.policy, p, p.ClaimsWithoutSurge(claims, now))
 	groups.Soundness = append(finding.GapFindings(fs.policy, p, now), groups.Soundness...)
-	if p.Static && !fs.policy.Surgeless {
+	if p.Static && fs.policy.Way().Surges {
 		groups.Fatal = append(groups.Fatal, rotation.StaticPool)
 	}
 	for condition, findings := range map[string][]rotation.Reason{

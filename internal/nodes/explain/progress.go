@@ -10,7 +10,6 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
-	"github.com/tasuki-io/tasuki/internal/nodes/terms"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
@@ -25,9 +24,10 @@ type Progress struct {
 
 	// When the phase began. Empty in the phase finish.
 	Since time.Time `json:"since,omitzero"`
-	// When the phase ends at the latest: readyTimeout ends a surge, and the terminationGracePeriod of
-	// the NodeClaim ends a drain. Empty if nothing limits the phase.
+	// When the present wait ends if nothing changes. The attempt is then given up or goes on, and the
+	// terminationGracePeriod of the NodeClaim ends a drain. Empty if no time ends the wait.
 	Until   time.Time `json:"until,omitzero"`
+	GivesUp bool      `json:"-"`
 	StuckAt time.Time `json:"stuckAt,omitzero"` // when the drain counts as stuck
 
 	WaitsFor string         `json:"waitsFor"`
@@ -58,40 +58,23 @@ func (c Condition) String() string {
 	return text
 }
 
-// describeRotation describes the rotation. The decision must be the one for this rotation and this time.
+// describeRotation adds to the stage of a rotation what holds it there. The decision must be the one for this rotation and this time.
 func describeRotation(r *rotation.Underway, d rotation.Decision, e Evidence, now time.Time) *Progress {
-	out := &Progress{NodeClaim: r.Claim, Phase: rotation.PhaseFinish, Mode: r.Mode, Surge: r.SurgeClaim, WaitsFor: d.Reason.Message, Pods: []string{}, Blockers: []pods.Blocker{}}
-	c, p := r.Old, r.Pool.Governance.Policy
-	if d.Reason.Code == reason.Verifying {
-		out.Phase, out.Until = rotation.PhaseVerify, d.Reason.Until
-		out.Since, _ = r.DrainEnded.Past(now)
+	out := &Progress{
+		NodeClaim: r.Claim, Mode: r.Mode, Surge: r.SurgeClaim, WaitsFor: d.Reason.Message, Pods: []string{}, Blockers: []pods.Blocker{},
+		Phase: d.Phase, Since: d.Since, Until: d.Until, GivesUp: d.GivesUp, StuckAt: d.StuckAt,
+	}
+	if d.Phase == rotation.PhaseVerify || r.Old == nil || r.Pool.Governance.Policy == nil {
+		out.WaitsFor = cmp.Or(out.WaitsFor, "the NodeClaim is gone; tasuki removes what the rotation has left")
 		return out
 	}
-	if c == nil || p == nil {
-		if out.WaitsFor == "" {
-			out.WaitsFor = "the NodeClaim is gone; tasuki removes what the rotation has left"
-		}
-		return out
-	}
-	out.Node = c.NodeName
-	switch d.Reason.Code {
-	case reason.AwaitingHooks:
-		out.Phase, out.Since, out.Until = rotation.PhaseHooks, d.Reason.Since, d.Reason.Until
-	case reason.AwaitingImages:
-		out.describeSurge(r, e, now)
-		out.Until = d.Reason.Until
-	case reason.Pacing:
-		out.Phase, out.Until = rotation.PhaseDrain, d.Reason.Until
-		out.Since, _ = r.PaceBegan.Past(now)
-		for _, pod := range r.Pool.PodsToEvict(c.NodeName) {
-			out.Pods = append(out.Pods, pods.KeyOf(pod).String())
-		}
-	case reason.AwaitingDrain:
-		out.describeDrain(r, e, now)
-	case "", reason.Finishing:
+	switch out.Node = r.Old.NodeName; d.Phase {
+	case rotation.PhaseSurge:
+		out.describeSurge(r, e)
+	case rotation.PhaseDrain:
+		out.describeDrain(r, d, e, now)
+	case rotation.PhaseFinish:
 		out.WaitsFor = "the attempt has ended; tasuki removes what it has left"
-	default:
-		out.describeSurge(r, e, now)
 	}
 	return out
 }
@@ -124,10 +107,8 @@ func DescribeRotations(s *rotation.Snapshot, e Evidence, now time.Time) []Progre
 	return append([]Progress{*first}, others...)
 }
 
-func (r *Progress) describeSurge(of *rotation.Underway, e Evidence, now time.Time) {
+func (r *Progress) describeSurge(of *rotation.Underway, e Evidence) {
 	s, c := of.Pool, of.Old
-	r.Phase, r.Since = rotation.PhaseSurge, cmp.Or(c.StartedAt(now), now)
-	r.Until = r.Since.Add(s.Governance.Policy.ReadyTimeout)
 	if r.WaitsFor == "" {
 		_, r.WaitsFor = of.SurgeHost()
 	}
@@ -172,23 +153,18 @@ func (e Evidence) startupBlockers(c *rotation.NodeClaim) []pods.Blocker {
 	return []pods.Blocker{{Kind: string(rotation.KindNodeClaim), Name: c.Name, Why: strings.Join(missing, "; ")}}
 }
 
-func (r *Progress) describeDrain(of *rotation.Underway, e Evidence, now time.Time) {
+func (r *Progress) describeDrain(of *rotation.Underway, d rotation.Decision, e Evidence, now time.Time) {
 	s, c := of.Pool, of.Old
-	r.Phase, r.Since = rotation.PhaseDrain, c.Deleting
-	if c.Deleting.IsZero() {
-		r.Since, _ = of.DrainBegan.Past(now)
-		if r.WaitsFor == "" {
-			r.WaitsFor = "the deletion of the NodeClaim is what the controller writes next"
-		}
+	if c.Deleting.IsZero() && d.Reason.Code != reason.Pacing {
+		r.WaitsFor = cmp.Or(r.WaitsFor, "the deletion of the NodeClaim is what the controller writes next")
 		return
-	}
-	r.StuckAt = c.Deleting.Add(terms.LongestDrain(c.GracePeriod))
-	if c.GracePeriod != nil {
-		r.Until = c.Deleting.Add(*c.GracePeriod)
 	}
 	left := s.PodsToEvict(c.NodeName)
 	for _, pod := range left {
 		r.Pods = append(r.Pods, pod.Namespace+"/"+pod.Name)
+	}
+	if c.Deleting.IsZero() { // the reason of a pace names what it waits for
+		return
 	}
 	r.Blockers = append(r.Blockers, pods.EvictionBlockers(left, s.BudgetsOn(c.NodeName), now)...)
 	if s.BudgetsUnread {

@@ -1,45 +1,49 @@
 package explain
 
 import (
+	"maps"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
-	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/terms"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
-// TestProgress shows that the phase follows from the decision, and its start from the annotations.
+// TestProgress shows which phase and which times the stages of a rotation name.
 func TestProgress(t *testing.T) {
 	at := time.Date(2026, 6, 10, 2, 0, 0, 0, time.UTC)
-	now := at.Add(time.Hour)
+	now, end := at.Add(time.Minute), at.Add(15*time.Minute)
 	started := map[string]string{record.AnnotationState: record.StatePending, record.AnnotationStartedAt: times.FormatTime(at), record.AnnotationSurgeClaim: "b"}
 	unreadable := map[string]string{record.AnnotationState: record.StatePending, record.AnnotationStartedAt: "noon"}
+	drained := map[string]string{record.AnnotationState: record.StateDraining, record.AnnotationSurgeClaim: "b"}
 	anchor := map[string]string{record.AnnotationActive: "a"}
+	frozen := map[string]string{record.AnnotationActive: "a", record.AnnotationFreeze: times.FormatTime(at.Add(time.Hour))}
 	draining := map[string]string{record.AnnotationActive: "a", record.AnnotationActiveState: record.StateDraining, record.AnnotationDrainingAt: times.FormatTime(at)}
-	fallback := map[string]string{record.AnnotationActive: "a", record.AnnotationActiveState: record.StateDraining, record.AnnotationDrainingAt: times.FormatTime(at), record.AnnotationMode: record.ModeFallback}
+	fallback := maps.Clone(draining)
+	fallback[record.AnnotationMode] = record.ModeFallback
 	for name, c := range map[string]struct {
 		pool, claim map[string]string
-		reason      Code
-		want        *Progress
+		expireAfter *time.Duration
+		want        Progress
 	}{
-		"surge":             {anchor, started, reason.AwaitingSurge, &Progress{NodeClaim: "a", Surge: "b", Mode: record.ModeSurge, Phase: PhaseSurge, Since: at, Until: at.Add(time.Minute)}},
-		"frozen":            {anchor, started, reason.Frozen, &Progress{NodeClaim: "a", Surge: "b", Mode: record.ModeSurge, Phase: PhaseSurge, Since: at, Until: at.Add(time.Minute)}},
-		"unreadable start":  {anchor, unreadable, reason.AwaitingSurge, &Progress{NodeClaim: "a", Mode: record.ModeSurge, Phase: PhaseSurge, Since: now, Until: now.Add(time.Minute)}},
-		"drain":             {draining, started, reason.AwaitingDrain, &Progress{NodeClaim: "a", Surge: "b", Mode: record.ModeSurge, Phase: PhaseDrain, Since: at}},
-		"drain by fallback": {fallback, nil, reason.AwaitingDrain, &Progress{NodeClaim: "a", Mode: record.ModeFallback, Phase: PhaseDrain, Since: at}},
-		"rollback":          {anchor, started, "", &Progress{NodeClaim: "a", Surge: "b", Mode: record.ModeSurge, Phase: PhaseFinish}},
+		"surge":             {anchor, started, nil, Progress{Surge: "b", Mode: record.ModeSurge, Phase: PhaseSurge, Since: at, Until: end, GivesUp: true}},
+		"frozen":            {frozen, started, nil, Progress{Surge: "b", Mode: record.ModeSurge, Phase: PhaseSurge, Since: at, Until: end, GivesUp: true}},
+		"it expires first":  {anchor, started, new(5 * time.Minute), Progress{Surge: "b", Mode: record.ModeSurge, Phase: PhaseSurge, Since: at, Until: at.Add(5 * time.Minute), GivesUp: true}},
+		"unreadable start":  {anchor, unreadable, nil, Progress{Mode: record.ModeSurge, Phase: PhaseFinish}},
+		"drain":             {draining, drained, nil, Progress{Surge: "b", Mode: record.ModeSurge, Phase: PhaseDrain, Since: at}},
+		"drain by fallback": {fallback, nil, nil, Progress{Mode: record.ModeFallback, Phase: PhaseDrain, Since: at}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := Snapshot{Reads: NothingElse(), NodePool: NodePool{Annotations: c.pool}, NodeClaims: []NodeClaim{{Object: Object{Name: "a"}, Annotations: c.claim}}}
-			s.Governance.Policy = &Policy{Settings: terms.Settings{ReadyTimeout: time.Minute}}
-			got := describeRotation(s.Underway(s.Rotations(), now)[0], Decision{Reason: Reason{Code: c.reason}}, Evidence{}, now)
-			if diff := cmp.Diff(c.want, got, cmpopts.IgnoreFields(Progress{}, "WaitsFor", "Pods", "Blockers")); diff != "" {
+			old := NodeClaim{Object: Object{Name: "a"}, Annotations: c.claim, Created: at, ExpireAfter: c.expireAfter}
+			s := Snapshot{Reads: NothingElse(), NodePool: NodePool{Annotations: c.pool}, NodeClaims: []NodeClaim{old}}
+			s.Governance.Policy = &Policy{Settings: terms.Settings{ReadyTimeout: 15 * time.Minute}}
+			got := DescribeRotations(&s, Evidence{}, now)[0]
+			if diff := cmp.Diff(c.want, got, cmpopts.IgnoreFields(Progress{}, "NodeClaim", "WaitsFor", "Pods", "Blockers")); diff != "" {
 				t.Errorf("rotation (-want +got):\n%s", diff)
 			}
 		})

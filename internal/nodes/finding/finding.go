@@ -54,7 +54,7 @@ func Examine(s rotation.Snapshot, now time.Time) []rotation.Reason {
 	if why := s.WhyLastWorkloadsAreDown(now); why != "" && len(record.ActiveClaims(s.NodePool.Annotations)) == 0 {
 		fs = append(fs, warning(reason.WorkloadDownAgain, "until then, each node waits for its last window, and one that never expires stays", "%s", why))
 	}
-	if s.NodePool.Static && !p.Surgeless {
+	if s.NodePool.Static && p.Way().Surges {
 		fs = append(fs, rotation.StaticPool)
 	}
 	if err := s.NodePool.Freeze().Err; err != nil { // freezes the pool without end (N-100)
@@ -62,7 +62,7 @@ func Examine(s rotation.Snapshot, now time.Time) []rotation.Reason {
 	}
 	fs = append(fs, OfPolicy(p, s.NodePool, s.NodePool.ClaimsWithoutSurge(s.NodeClaims, now))...)
 	fatal := slices.ContainsFunc(fs, func(f rotation.Reason) bool { return f.Severity == rotation.Fatal })
-	if c := s.EarliestDeadline(); c != nil && len(record.ActiveClaims(s.NodePool.Annotations)) == 0 && !p.Surgeless {
+	if c := s.EarliestDeadline(); c != nil && len(record.ActiveClaims(s.NodePool.Annotations)) == 0 && p.Way().Surges {
 		if f, short := s.HeadroomFinding(p, c); short {
 			f.Remedy = headroomRemedy
 			fs = append(fs, f)

@@ -36,7 +36,7 @@ func PaceAdvice(pools []*rotation.Snapshot, now time.Time) []string {
 	}
 	advice := make([]string, len(pools))
 	for i, s := range pools {
-		if p := s.Governance.Policy; p == nil || p.PaceTimeout > 0 || p.PaceRefused || p.Surgeless {
+		if p := s.Governance.Policy; p == nil || p.Way().Paced || p.PaceRefused || !p.Way().Surges {
 			continue
 		}
 		var names []string
@@ -55,7 +55,7 @@ func PaceAdvice(pools []*rotation.Snapshot, now time.Time) []string {
 
 // groupFindings returns a warning if a rotation of a paced group has no time to wait for a second node (N-288).
 func groupFindings(p *rotation.Policy, pool rotation.NodePool, claims []rotation.NodeClaim) []rotation.Reason {
-	if p.PaceTimeout == 0 || p.UsualGroupLimit(pool, len(claims)).Nodes == 1 {
+	if !p.Way().Overlaps || p.UsualGroupLimit(pool, len(claims)).Nodes == 1 {
 		return nil
 	}
 	launch, source := usualLaunch(claims, p.ReadyTimeout), "as the NodeClaims show"

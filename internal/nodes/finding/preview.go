@@ -76,7 +76,7 @@ func CoveredWindowsFinding(p *rotation.Policy, pool rotation.NodePool, now time.
 func fullPoolFinding(s *rotation.Snapshot, p *rotation.Policy) rotation.Reason {
 	pool := s.NodePool
 	rotates := pool.ExpireAfter != nil || p.AgeThreshold > 0 || p.ReplaceDrifted
-	if c := s.EarliestDeadline(); !rotates || p.Surgeless || pool.Static || len(record.ActiveClaims(pool.Annotations)) > 0 || c != nil && len(s.PodsOn(c.NodeName)) > 0 {
+	if c := s.EarliestDeadline(); !rotates || !p.Way().Surges || pool.Static || len(record.ActiveClaims(pool.Annotations)) > 0 || c != nil && len(s.PodsOn(c.NodeName)) > 0 {
 		return rotation.Reason{}
 	}
 	for _, name := range slices.Sorted(maps.Keys(pool.Limits)) {

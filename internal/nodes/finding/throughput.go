@@ -15,7 +15,7 @@ import (
 
 func remedyForThroughput(p *rotation.Policy, pool rotation.NodePool) string {
 	remedy := "widen the windows or add some"
-	if p.UsualGroupLimit(pool, pool.NodesInUse()).Nodes < record.MostRotations && !p.Surgeless {
+	if p.UsualGroupLimit(pool, pool.NodesInUse()).Nodes < record.MostRotations && p.Way().Surges {
 		remedy = "raise " + limitsToRaise(p, pool) + ", " + remedy
 	}
 	if p.CooldownAfter > 0 {

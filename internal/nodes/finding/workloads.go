@@ -37,7 +37,7 @@ func unguardedWorkloads(s *rotation.Snapshot) []spread {
 func sharedWorkloadFinding(s *rotation.Snapshot, p *rotation.Policy) rotation.Reason {
 	size := len(s.NodeClaims)
 	wanted := p.UsualGroupLimit(s.NodePool, size).Nodes
-	if wanted < 2 || p.PaceTimeout > 0 {
+	if wanted < 2 || p.Way().Overlaps {
 		return rotation.Reason{}
 	}
 	var names []string

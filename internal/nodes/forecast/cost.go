@@ -54,7 +54,7 @@ func EstimateCost(s rotation.Snapshot, forecast, longer []ExpectedRotation, from
 			rotated++
 		}
 	}
-	if !p.Surgeless {
+	if p.Way().Surges {
 		c.PeakNodes = peakRotations(forecast, p.ThroughputFor(pool).TRotEst)
 		c.ExtraHours = math.Round(10*float64(rotated)*p.ThroughputFor(pool).TRotEst.Hours()) / 10
 	}
@@ -131,7 +131,7 @@ func BudgetsLimitGroups(s *rotation.Snapshot) bool {
 
 func suggestGroupAbove(now int, s rotation.Snapshot, from, to time.Time) (atATime, lost int) {
 	p := s.Governance.Policy
-	if p.Surgeless {
+	if !p.Way().Surges {
 		return 0, 0
 	}
 	losses := func(atATime int) int {

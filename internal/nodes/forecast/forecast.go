@@ -13,6 +13,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/known"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
@@ -173,8 +174,8 @@ func (f *forecast) advance(now time.Time) time.Time {
 			break
 		}
 		view, candidateChanges := f.visiblePool(now)
-		d := view.DecideWrites(now)
-		if f.policy.PaceTimeout > 0 && !now.Before(f.end) && len(d.Plan) > 0 && d.Plan[0].Act == rotation.ActClaimAnchor {
+		d := view.Outline(now)
+		if f.policy.Way().Overlaps && !now.Before(f.end) && len(d.Plan) > 0 && d.Plan[0].Act == rotation.ActClaimAnchor {
 			d.Plan = nil // paced rotations overlap, so a busy pool would never be without one
 		}
 		for _, step := range d.Plan {
@@ -273,8 +274,9 @@ type forecast struct {
 	idle     []*simulatedClaim // not eligible yet; the first that can change first
 	nodes    map[string]rotation.Node
 	pods     map[rotation.PodsOn]*pods.OnNode
-	replicas *replicas // of all pools
-	groups   int       // counts the ends of rotations
+	emptied  map[rotation.PodsOn]bool // see drainAtOnce
+	replicas *replicas                // of all pools
+	groups   int                      // counts the ends of rotations
 
 	stuck     []rotation.NodeClaim // some of leaving, see noteStuckClaims
 	stuckTies map[string]bool      // their workloads and PodDisruptionBudgets
@@ -312,7 +314,7 @@ type simulatedClaim struct {
 // this, the forecast would report a node that is just starting as lost.
 func withoutTemporaryProblems(s rotation.Snapshot, down recovering, now time.Time) rotation.Snapshot {
 	s.Reads, s.Verdicts, s.RestartNamespaces = lastingReads(&s, down, now), nil, nil
-	s.Elsewhere, s.OnlyTimes = nil, true
+	s.Elsewhere = nil
 	s.NodeClaims, s.Nodes = slices.Clone(s.NodeClaims), maps.Clone(s.Nodes)
 	s.Placeholders = slices.Clone(s.Placeholders)
 	for i := range s.Placeholders {
@@ -363,14 +365,15 @@ func newForecast(s rotation.Snapshot, shared *replicas, from, to time.Time) *for
 	f := &forecast{
 		pool: s, policy: &policy, replicas: shared, begin: from, end: to, wake: from, surges: map[string]*simulatedClaim{}, measured: record.MeasuredDurations(s.NodePool.Annotations),
 		claims: make(map[string]*simulatedClaim, len(s.NodeClaims)), nodes: maps.Clone(s.Nodes), viewNodes: map[string]rotation.Node{},
+		emptied: map[rotation.PodsOn]bool{},
 	}
 	f.pool.NodePool.Annotations = maps.Clone(s.NodePool.Annotations)
 	f.pool.NodeClaims, f.pool.Nodes, f.pods = nil, nil, make(map[rotation.PodsOn]*pods.OnNode, len(s.Nodes))
-	f.pool.Reads.Pods, f.pool.Reads.Replicas = lookUpIn(f.pods), shared.now
+	f.pool.Reads.Pods, f.pool.Reads.Replicas = known.Complete(f.podsOn), shared.now
 	nodesOf := map[string][]string{}
 	for _, name := range slices.Sorted(maps.Keys(f.nodes)) {
 		n := f.nodes[name]
-		n.Annotations = maps.Clone(n.Annotations)
+		n.Annotations, n.Allocatable = maps.Clone(n.Annotations), nil // without a size, a node has a place for every pod
 		f.nodes[name] = n
 		f.pods[rotation.PodsOn(name)] = s.OnNode(name)
 		nodesOf[n.Claim] = append(nodesOf[n.Claim], name)
@@ -397,6 +400,7 @@ func (f *forecast) addClaim(c *simulatedClaim, now time.Time) {
 	f.claims[c.Name] = c
 	f.fleet = insertSorted(f.fleet, c, byDeadline)
 	f.noteHardCap(c)
+	f.drainAtOnce(c)
 	f.recheckClaim(c)
 	disrupted := slices.ContainsFunc(c.nodes, func(name string) bool { return f.nodes[name].DisruptionTaint() != "" })
 	if !c.Deleting.IsZero() || disrupted && !slices.Contains(f.active(), c.Name) { // Karpenter deletes a NodeClaim after it has tainted the node
@@ -444,18 +448,15 @@ func (f *forecast) resumeRotation(r *rotation.Underway, now time.Time) {
 	}
 }
 
-// recordRotation notes that the rotation under way replaces this NodeClaim.
-func (f *forecast) recordRotation(c *simulatedClaim) {
+// recordRotation notes that the rotation under way replaces this NodeClaim, and returns its way.
+func (f *forecast) recordRotation(c *simulatedClaim) rotation.Way {
 	o, _ := f.policy.Windows.At(c.started)
-	mode := record.ModeSurge
-	for _, r := range f.pool.Rotations() {
-		if r.Claim == c.Name {
-			mode = r.Mode
-		}
-	}
+	all := f.pool.Rotations()
+	r := all[slices.IndexFunc(all, func(r *rotation.Rotation) bool { return r.Claim == c.Name })]
 	f.found = append(f.found, ExpectedRotation{
-		NodeClaim: c.Name, Created: c.Created, Deadline: f.pool.NodePool.EndOfLife(&c.NodeClaim), Start: c.started, Occurrence: o, Mode: mode, Drifted: !c.Drifted.IsZero(),
+		NodeClaim: c.Name, Created: c.Created, Deadline: f.pool.NodePool.EndOfLife(&c.NodeClaim), Start: c.started, Occurrence: o, Mode: r.Mode, Drifted: !c.Drifted.IsZero(),
 	})
+	return r.Way
 }
 
 // visiblePool returns the part of the pool on which a decision can depend, which keeps a forecast of
@@ -639,7 +640,7 @@ func (f *forecast) whyNotRotated(c *simulatedClaim, now time.Time) string {
 		return string(standing)
 	}
 	view, _ := f.visiblePool(now)
-	return reasonForLoss(&view, view.DecideWrites(now), &c.NodeClaim, f.begin, now)
+	return reasonForLoss(&view, view.Outline(now), &c.NodeClaim, f.begin, now)
 }
 
 // reasonForLoss returns why an eligible NodeClaim expires, given the decision at its deadline. It returns
@@ -660,10 +661,27 @@ func reasonForLoss(s *rotation.Snapshot, d rotation.Decision, c *rotation.NodeCl
 	}
 	lastMoment := times.EarlierOf(windows[len(windows)-1].End, deadline).Add(-1)
 	why := reason.OutOfWindow
-	if _, short := s.HeadroomFinding(p, c); short && !p.Surgeless {
+	if _, short := s.HeadroomFinding(p, c); short && p.Way().Surges {
 		why = reason.InsufficientHeadroom
 	}
 	return string(cmp.Or(s.WhyOnHold(p, lastMoment).Code, why))
+}
+
+// drainAtOnce takes the place of the steps of a paced drain, whose time is a part of the usual drain. The node looks empty until its NodeClaim is
+// deleted, and then its pods move as in any drain.
+func (f *forecast) drainAtOnce(c *simulatedClaim) {
+	if node := rotation.PodsOn(c.NodeName); c.IsPaced() && c.Deleting.IsZero() {
+		f.emptied[node] = true
+	} else {
+		delete(f.emptied, node)
+	}
+}
+
+func (f *forecast) podsOn(node rotation.PodsOn) *pods.OnNode {
+	if f.emptied[node] {
+		return nil
+	}
+	return f.pods[node]
 }
 
 // deleteClaim begins to delete a NodeClaim, which disappears when its node is drained.
@@ -674,6 +692,7 @@ func (f *forecast) deleteClaim(c *simulatedClaim, now time.Time) {
 	if c.Deleting.IsZero() {
 		c.Deleting = now
 	}
+	f.drainAtOnce(c)
 	d := expectDeletion(&f.pool, &c.NodeClaim, f.policy.UsualDurations(f.measured, c.GracePeriod).Drain, now)
 	c.goneAt, c.evicted, f.pods[rotation.PodsOn(c.NodeName)] = d.ends, d.evicted, d.staying
 	f.replicas.beginLeaving(c.NodeName, d.staying)
@@ -783,9 +802,8 @@ func (f *forecast) applyStep(st rotation.Step, now time.Time) {
 			return p.Name == st.On.Name || slices.Contains(st.Further, p.Object)
 		})
 	case st.Act == rotation.ActDeleteNodeClaim:
-		f.recordRotation(c)
-		f.deleteClaim(c, now)
-		if f.found[len(f.found)-1].Mode != record.ModeSurge { // Karpenter launches a node for the pods when they are evicted
+		way := f.recordRotation(c)
+		if f.deleteClaim(c, now); !way.Surges { // Karpenter launches a node for the pods when they are evicted
 			c.successor = f.newSuccessor(c, now)
 			f.surges[c.Name] = c.successor
 			f.addClaim(c.successor, now)
@@ -806,6 +824,7 @@ func (f *forecast) applyStep(st rotation.Step, now time.Time) {
 		}
 	case st.On.Kind == rotation.KindNodeClaim:
 		applyAnnotations(&c.Annotations, st)
+		f.drainAtOnce(c)
 		f.recheckClaim(c)
 	case st.On.Kind == rotation.KindNode:
 		n := f.nodes[st.On.Name]

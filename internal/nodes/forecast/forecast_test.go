@@ -246,7 +246,7 @@ func (r *rehearsal) expireAtDeadline(c *NodeClaim) {
 		if standing, _, _ := r.StandingOf(r.Governance.Policy, c, r.Now); standing != reason.Eligible {
 			lost.Lost = string(standing)
 		} else {
-			lost.Lost = reasonForLoss(&r.Snapshot, r.DecideWrites(r.Now), c, r.from, r.Now) // DecideWrites ignores missed windows
+			lost.Lost = reasonForLoss(&r.Snapshot, r.Outline(r.Now), c, r.from, r.Now) // Outline ignores missed windows
 		}
 		r.rotations = append(r.rotations, lost)
 	}

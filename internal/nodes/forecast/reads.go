@@ -99,7 +99,7 @@ func (r recovering) assumeRecovery(on *pods.OnNode, now time.Time) *pods.OnNode 
 // assumeRestarts lets the pods that would be restarted move with the drain, and frees them from their PodDisruptionBudgets (N-180). No
 // Deployment would answer a restart in a forecast. The budgets that a paced drain opens go, too (N-284).
 func assumeRestarts(s *rotation.Snapshot, on *pods.OnNode) *pods.OnNode {
-	paced := s.Governance.Policy.PaceTimeout > 0
+	paced := s.Governance.Policy.Way().Paced
 	if len(s.RestartNamespaces) == 0 && (!paced || !slices.ContainsFunc(on.Pods, on.WaitsForOthers)) {
 		return on
 	}

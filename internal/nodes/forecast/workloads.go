@@ -108,7 +108,7 @@ const mostTried = 100
 // firstThatGetsAlong returns the first eligible NodeClaim that may be drained beside the nodes that are leaving now (N-202), or nil.
 func (f *forecast) firstThatGetsAlong(view *rotation.Snapshot, now time.Time) *simulatedClaim {
 	ahead := view.WithoutStuck(view.Rotations(), now)
-	if f.policy.PaceTimeout == 0 && slices.ContainsFunc(ahead, func(r *rotation.Rotation) bool { return r.Phase != rotation.PhaseSurge }) { // no node joins (N-201)
+	if slices.ContainsFunc(ahead, (*rotation.Rotation).ClosesGroup) {
 		return nil
 	}
 	current, tried, judged := turn{f.groups + 1, f.replicas.departures}, 0, false

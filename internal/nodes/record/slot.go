@@ -29,6 +29,11 @@ func (n Slot) Key(documented string) string {
 	return documented + "-" + strconv.Itoa(int(n))
 }
 
+// Claim returns the name of the NodeClaim that the anchor of this slot names, or "".
+func (n Slot) Claim(annotations map[string]string) string {
+	return annotations[n.Key(AnnotationActive)]
+}
+
 // numberedKeys holds the keys of each slot, because a forecast needs them millions of times.
 var numberedKeys = func() map[string][]string {
 	all := map[string][]string{}
@@ -66,13 +71,13 @@ func UsedSlots(annotations map[string]string, anchored bool) (used []Slot) {
 		}
 	}
 	slices.Sort(used)
-	return slices.DeleteFunc(used, func(n Slot) bool { return (annotations[n.Key(AnnotationActive)] == "") == anchored })
+	return slices.DeleteFunc(used, func(n Slot) bool { return (n.Claim(annotations) == "") == anchored })
 }
 
 // ActiveClaims returns the names of the NodeClaims that are being replaced in a NodePool with these annotations.
 func ActiveClaims(annotations map[string]string) (names []string) {
 	for _, n := range UsedSlots(annotations, true) {
-		names = append(names, annotations[n.Key(AnnotationActive)])
+		names = append(names, n.Claim(annotations))
 	}
 	return names
 }

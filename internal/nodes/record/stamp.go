@@ -13,6 +13,7 @@ type Stamp struct {
 	Key, Value string
 	At         time.Time // zero if the annotation is missing or cannot be read
 	Err        error
+	IsSet      bool // the annotation exists
 }
 
 // ReadStamp reads one annotation, which may be missing.
@@ -25,7 +26,7 @@ func ReadStamp(annotations map[string]string, key string) Stamp {
 	if err != nil {
 		err = AnnotationError{Key: key, Value: v, Problem: ", which is not an RFC 3339 time", Remedy: "correct it or remove it"}
 	}
-	return Stamp{key, v, t, err}
+	return Stamp{key, v, t, err, true}
 }
 
 // ClockSkew is the largest accepted difference between the clocks of two controllers.

@@ -1,6 +1,7 @@
 package rotation
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -10,9 +11,10 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
-// stage is one thing that has to be in order before a drain.
+// stage is one thing that has to be in order before Karpenter's drain.
 type stage struct {
-	check func(*Underway) (verdict, Reason)
+	check func(*Underway) answer
+	only  func(*Rotation) bool // which rotations it is about; nil means all
 
 	// writes adds to a decision what the stage does while its check says wait. It is nil if the check never does.
 	writes func(*Underway, Decision) Decision
@@ -21,27 +23,33 @@ type stage struct {
 	withoutSurge bool                    // a rotation without a surge waits here, too
 }
 
-// stagesBeforeDrain decide about an attempt in every phase before the drain. Their checks run in this order, and the first one that does not
-// say goOn decides.
-var stagesBeforeDrain = []stage{
-	{check: recordIsUnreadable},                                                  // then the attempt would have no end (N-37)
-	{check: placeholderIsRefused, warning: refusalWarning},                       // in a dry run, before the cordon (N-230)
-	{check: podNeedsOldNode},                                                     // which is cordoned, and no new node comes (N-52)
-	{check: newNodesDoNotFit},                                                    // Karpenter would launch more and more of them (N-59)
-	{check: surgeIsLost},                                                         // after a restart, when no placeholder asks for another one (N-180)
-	{check: poolIsOnHold, writes: (*Underway).holdStill},                         // because of a freeze or a disruption budget (N-38, N-101)
-	{check: surgeIsNotReady, writes: (*Underway).continueSurge},                  // the placeholder does not run on a suitable node (N-49, N-70)
-	{check: restartIsUnderWay, writes: (*Underway).awaitRestart},                 // the old pod of a Deployment with one replica still runs (N-180)
-	{check: laterStartIsBetter},                                                  // than to wait for others any longer (N-65, N-193)
-	{check: windowClosesTooEarly},                                                // for finishInWindow (N-66)
-	{check: surgeCameTooLate},                                                    // long after readyTimeout (N-70)
-	{check: daemonSetIsNotReady, writes: (*Underway).awaitDaemons},               // on the surge node (N-55)
-	{check: podHasNoPlace, writes: (*Underway).askForEmptyNode},                  // on the nodes that are Ready now (N-53)
-	{check: devicesAreMissing, writes: (*Underway).askForEmptyNode},              // for pods with a ResourceClaim (N-244)
-	{check: imagesAreMissing, writes: (*Underway).continuePulls},                 // on the surge node, for prePull (N-220)
-	{check: othersHoldDrain, writes: (*Underway).keepRoom},                       // pods, other disruptions or the group (N-27, N-65, N-201)
-	{check: hooksAreLeft, writes: (*Underway).continueHooks, withoutSurge: true}, // their programs are asked last, when nothing else is in the way (N-190)
+// stages decide about an attempt, in every way of draining and before each of its steps. Their checks run in this order, and the first one that does
+// not say goOn decides.
+var stages = []stage{
+	{check: recordIsUnreadable},                                                        // then the attempt would have no end (N-37)
+	{check: successorIsLate, only: inSteps},                                            // the new node may be broken (N-282)
+	{check: placeholderIsRefused, warning: refusalWarning},                             // in a dry run, before the cordon (N-230)
+	{check: podNeedsOldNode},                                                           // which is cordoned, and no new node comes (N-52)
+	{check: newNodesDoNotFit},                                                          // Karpenter would launch more and more of them (N-59)
+	{check: surgeIsLost},                                                               // when no placeholder asks for another one (N-180)
+	{check: poolIsOnHold, writes: (*Underway).holdStill},                               // because of a freeze or a disruption budget (N-38, N-101, N-283)
+	{check: surgeIsNotReady, writes: (*Underway).continueSurge},                        // the placeholder does not run on a suitable node (N-49, N-70)
+	{check: restartIsUnderWay, writes: (*Underway).awaitRestart},                       // the old pod of a Deployment with one replica still runs (N-180)
+	{check: laterStartIsBetter, only: beforeSteps},                                     // than to wait for others any longer (N-65, N-193)
+	{check: windowClosesTooEarly, only: beforeSteps},                                   // for finishInWindow (N-66)
+	{check: surgeCameTooLate, only: beforeSteps},                                       // long after readyTimeout (N-70)
+	{check: daemonSetIsNotReady, writes: (*Underway).awaitDaemons},                     // on the surge node (N-55)
+	{check: podHasNoPlace, writes: (*Underway).askForEmptyNode},                        // on the nodes that are Ready now (N-53)
+	{check: devicesAreMissing, only: beforeSteps, writes: (*Underway).askForEmptyNode}, // for pods with a ResourceClaim (N-244)
+	{check: imagesAreMissing, writes: (*Underway).continuePulls},                       // on the surge node, for prePull (N-220)
+	{check: othersHoldDrain, only: beforeSteps, writes: (*Underway).keepRoom},          // pods, other disruptions or the group (N-27, N-65, N-201)
+	{check: hooksAreLeft, writes: (*Underway).continueHooks, withoutSurge: true},       // their programs are asked when nothing else is in the way (N-190)
+	{check: podsAreMoving, only: inSteps, writes: (*Underway).continuePace},            // N-281
+	{check: restIsHeldUp, only: inSteps, writes: (*Underway).continuePace},             // what is left for Karpenter's drain (N-283)
 }
+
+func inSteps(r *Rotation) bool     { return r.State == record.Pacing }
+func beforeSteps(r *Rotation) bool { return !inSteps(r) }
 
 // verdict is what a check says about an attempt.
 type verdict int
@@ -54,42 +62,76 @@ const (
 	failAndFreeze // a new pod did not come up, and the next new node would probably be as broken (N-154, N-282)
 )
 
-// judgeAttempt returns the stage in which the attempt is, and what its check says.
-func (r *Underway) judgeAttempt() (stage, verdict, Reason) {
-	stages := stagesBeforeDrain
-	if r.Phase == PhasePace {
-		stages = stagesOfPace
-	}
-	for _, st := range stages {
-		switch v, why := st.check(r); {
-		case v >= fail && r.Pool.WhyOnHold(r.policy, r.now).Applies(): // N-78
-			return st, takeBack, r.Pool.WhyOnHold(r.policy, r.now)
-		case v == wait && r.Mode != record.ModeSurge && !st.withoutSurge: // no surge node is lost (N-193)
-			return st, takeBack, why
-		case v != goOn:
-			return st, v, why
-		}
-	}
-	return stage{writes: (*Underway).handOver}, goOn, Reason{}
+// answer is the result of a check. The zero answer lets the attempt go on.
+type answer struct {
+	verdict verdict
+	why     Reason
+
+	// If only time passes, the verdict changes to then at the end. The zero time means "never".
+	end  time.Time
+	then verdict
+
+	phase Phase     // of a wait; empty means PhaseSurge, since the attempt began
+	since time.Time // when that phase began
 }
 
-// continueAttempt does what all phases before the drain have in common: it runs the checks, and keeps the old Node protected (N-50). Then it
-// adds the writes of the stage that the attempt waits in, or begins the next phase.
-func (r *Underway) continueAttempt() Decision {
-	st, v, why := r.judgeAttempt()
+// until returns the answer of a check whose verdict changes at the end.
+func (r *Underway) until(end time.Time, before, then verdict, why Reason) answer {
+	if r.hasPassed(end) {
+		return answer{verdict: then, why: why}
+	}
+	return answer{verdict: before, why: why, end: end, then: then}
+}
+
+// waitUntil says goOn if there is no reason. Otherwise the attempt waits until the end, and then gets the given verdict.
+func (r *Underway) waitUntil(end time.Time, then verdict, why Reason) answer {
+	if !why.Applies() {
+		return answer{}
+	}
+	return r.until(end, wait, then, why)
+}
+
+func failBecause(why string) answer { return answer{verdict: fail, why: Reason{Message: why}} }
+
+// judgeAttempt returns the stage in which the attempt is, and what its check says. A wait also ends when an earlier check changes its verdict, or
+// the node expires.
+func (r *Underway) judgeAttempt() (stage, answer) {
+	first := r.until(r.Old.Deadline(), goOn, takeBack, Reason{}) // the answer that ends first
+	for _, st := range stages {
+		if st.only != nil && !st.only(r.Rotation) {
+			continue
+		}
+		a := st.check(r)
+		if !a.end.IsZero() && (first.end.IsZero() || a.end.Before(first.end)) {
+			first = a
+		}
+		switch a.end, a.then = first.end, first.then; {
+		case a.verdict >= fail && r.Pool.WhyOnHold(r.policy, r.now).Applies(): // N-78
+			return st, answer{verdict: takeBack, why: r.Pool.WhyOnHold(r.policy, r.now)}
+		case a.verdict == wait && !r.Way.Surges && !st.withoutSurge: // no surge node is lost (N-193)
+			return st, answer{verdict: takeBack, why: a.why}
+		case a.verdict != goOn:
+			return st, a
+		}
+	}
+	return stage{writes: (*Underway).handOver}, answer{}
+}
+
+// continueAttempt keeps the old Node protected (N-50), unless the attempt has ended. Then it adds the writes of the stage that the attempt waits
+// in, or begins the next part of the drain.
+func (r *Underway) continueAttempt(st stage, a answer) Decision {
 	switch {
-	case v >= takeBack && r.state != record.StatePending: // nothing is to be taken back
+	case a.verdict >= takeBack && !r.State.HasAttempt(): // nothing is to be taken back
 		return r.endRotation(Facts{})
-	case v >= takeBack:
-		return r.rollBack(v, why.Message)
-	case v == goOn && r.Mode != record.ModeSurge:
+	case a.verdict >= takeBack:
+		return r.rollBack(a.verdict, a.why.Message)
+	case a.verdict == goOn && !r.Way.Surges:
 		return r.beginDrain(Decision{})
 	}
-	d := Decision{Reason: why, Wake: r.mustDrainBy(), Plan: stepIf(r.markPending(), r.state != record.StatePending || r.Started.At.IsZero())}
-	if !r.isOverdue() {
-		d.Wake = r.deadline()
+	d := Decision{Reason: a.why, Wake: times.EarlierOf(a.end, a.why.Until), Plan: stepIf(r.markPending(), !r.State.HasAttempt() || r.Started.At.IsZero())}
+	if d.Stage = (Stage{Phase: a.phase, Since: a.since, Until: a.end, GivesUp: a.then >= takeBack}); a.phase == "" {
+		d.Phase, d.Since = PhaseSurge, r.start()
 	}
-	d.Wake = times.EarlierOf(d.Wake, why.Until)
 	if n, ok := r.Pool.Nodes[r.node]; ok {
 		d.Plan = append(d.Plan, stepIf(protectNode(n, r.Claim, true))...)
 	}
@@ -118,17 +160,17 @@ func (r *Underway) protectHosts() (plan []Step) {
 
 // handOver begins the restarts, the paced drain or Karpenter's drain, when no stage has anything against it.
 func (r *Underway) handOver(d Decision) Decision {
-	if d.Plan = append(d.Plan, r.protectHosts()...); r.Phase == PhasePace {
+	if d.Plan = append(d.Plan, r.protectHosts()...); r.State == record.Pacing {
 		return r.beginDrain(d)
 	}
 	restart, warnings := r.Pool.singleReplicas(r.policy, r.Old)
-	if r.Phase != PhaseRestart {
+	if r.State != record.Restarting {
 		d.Warnings = warnings
 	}
 	if d.Warnings = append(d.Warnings, r.pullWarnings()...); len(restart) > 0 {
 		return r.continueRestart(d, restart)
 	}
-	if r.policy.PaceTimeout > 0 {
+	if r.Way.Paced {
 		return r.beginPace(d)
 	}
 	return r.beginDrain(d)
@@ -143,7 +185,7 @@ const drainRetryDelay = 10 * time.Second
 
 // start returns when the attempt began, or what the annotation will show if it begins now.
 func (r *Underway) start() time.Time {
-	if r.state != record.StatePending || r.Started.At.IsZero() {
+	if !r.State.HasAttempt() || r.Started.At.IsZero() {
 		return r.now.Truncate(time.Second)
 	}
 	return r.Started.At
@@ -154,73 +196,67 @@ func (r *Underway) mustDrainBy() time.Time { return r.policy.mustDrainBy(r.Old, 
 // deadline returns when the time of the attempt is over. A restart has readyTimeout once more, and hooks have their own time.
 func (r *Underway) deadline() time.Time {
 	latest := r.mustDrainBy()
-	if r.Phase == PhasePace {
+	if r.State == record.Pacing {
 		return r.lastHandOver()
 	}
-	if r.Mode != record.ModeSurge {
+	if !r.Way.Surges {
 		return latest
 	}
-	if _, missing := r.SurgeHost(); missing != "" && len(r.others) > 0 && r.policy.PaceTimeout == 0 && !latest.IsZero() {
+	isInGroup := len(r.others) > 0 && !r.Way.Overlaps
+	if _, missing := r.SurgeHost(); missing != "" && isInGroup && !latest.IsZero() {
 		latest = latest.Add(-groupMargin)
 	}
-	return times.EarlierOf(times.LaterOf(times.LaterOf(r.start(), r.restarted.At).Add(r.policy.ReadyTimeout), r.hooksEnd()), latest)
+	return times.EarlierOf(times.LaterOf(times.LaterOf(r.start(), r.Restarted.At).Add(r.policy.ReadyTimeout), r.hooksEnd()), latest)
 }
-
-func (r *Underway) isOverdue() bool { return r.hasPassed(r.deadline()) }
 
 func (r *Underway) hasPassed(t time.Time) bool { return times.HasPassed(t, r.now) }
 
-// waitUntil returns goOn if there is no reason. Otherwise the attempt waits until the end, and then gets the given verdict.
-func (r *Underway) waitUntil(end time.Time, then verdict, why Reason) (verdict, Reason) {
-	switch {
-	case !why.Applies():
-		return goOn, why
-	case r.hasPassed(end):
-		return then, why
+func (r *Underway) isOverdue() bool { return r.hasPassed(r.deadline()) }
+
+func recordIsUnreadable(r *Underway) answer {
+	for _, at := range []record.Stamp{r.Started, r.Restarted, r.LastStep} {
+		if _, err := at.Past(r.now); err != nil && r.State.HasAttempt() {
+			return failBecause(err.Error())
+		}
 	}
-	return wait, why
+	return answer{}
 }
 
-func recordIsUnreadable(r *Underway) (verdict, Reason) {
-	_, err := r.Started.Past(r.now)
-	if err == nil && r.Phase == PhaseRestart {
-		_, err = r.restarted.Past(r.now)
+// poolIsOnHold does not wait between steps. The old node keeps its other pods, and should not stay cordoned.
+func poolIsOnHold(r *Underway) answer {
+	end := r.deadline()
+	if inSteps(r.Rotation) {
+		end = r.now
 	}
-	if err == nil && r.Phase == PhasePace {
-		_, err = r.lastStep.Past(r.now)
-	}
-	if err == nil || r.state != record.StatePending {
-		return goOn, Reason{}
-	}
-	return fail, Reason{Message: err.Error()}
+	return r.waitUntil(end, takeBack, r.Pool.WhyOnHold(r.policy, r.now))
 }
 
-func poolIsOnHold(r *Underway) (verdict, Reason) {
-	return r.waitUntil(r.deadline(), takeBack, r.Pool.WhyOnHold(r.policy, r.now))
-}
-
-func laterStartIsBetter(r *Underway) (verdict, Reason) {
+func laterStartIsBetter(r *Underway) answer {
 	why := r.whyOthersHoldDrain()
 	hasOwnEnd := why.Code == reason.DrainBlocked || why.Code == reason.AwaitingGroup
-	if why.Applies() && (r.Mode != record.ModeSurge || !hasOwnEnd && r.isOverdue() && r.hasLaterWindow()) {
-		return takeBack, why
+	switch {
+	case why.Applies() && !r.Way.Surges:
+		return answer{verdict: takeBack, why: why}
+	case why.Applies() && !hasOwnEnd:
+		return r.until(r.leaveToLaterWindowAt(), goOn, takeBack, why)
 	}
-	return goOn, Reason{}
+	return answer{}
 }
 
-func windowClosesTooEarly(r *Underway) (verdict, Reason) {
-	if latest := r.mustDrainBy(); r.hasPassed(latest) {
-		return fail, Reason{Code: reason.OutOfWindow, Message: "the window closes too early for the drain, which had to begin by " + times.FormatTime(latest)}
+func windowClosesTooEarly(r *Underway) answer {
+	latest := r.mustDrainBy()
+	if latest.IsZero() {
+		return answer{}
 	}
-	return goOn, Reason{}
+	return r.until(latest, goOn, fail, Reason{Code: reason.OutOfWindow, Message: "the window closes too early for the drain, which had to begin by " + times.FormatTime(latest)})
 }
 
-func othersHoldDrain(r *Underway) (verdict, Reason) {
+func othersHoldDrain(r *Underway) answer {
 	why := r.whyOthersHoldDrain()
 	if why.Code == reason.DrainBlocked {
 		return r.waitUntil(r.deadline(), fail, why)
 	}
-	return r.waitUntil(time.Time{}, wait, why)
+	return r.waitUntil(why.Until, goOn, why)
 }
 
 // whyOthersHoldDrain returns which pods or other disruptions hold up the drain of the candidate (N-65). Once no time is left before the candidate expires, only
@@ -250,10 +286,18 @@ func (r *Underway) whyOthersHoldDrain() Reason {
 	return why
 }
 
-// hasLaterWindow reports whether the window of the attempt on the candidate is over, and another one opens before the candidate expires. In a window that
-// never closes, an attempt has readyTimeout.
-func (r *Underway) hasLaterWindow() bool {
-	last, expires := r.policy.LastChance(r.Old.Life(), r.now)
-	over := windowIsClosed(r.Pool, r.policy, r.Old, r.now).Applies() || r.policy.Measure.Continuous && !r.now.Before(r.Old.StartedAt(r.now).Add(r.policy.ReadyTimeout))
-	return over && (!expires || r.now.Before(last))
+// leaveToLaterWindowAt returns when both the time of the attempt and its window are over, if another window opens before the candidate expires. Else
+// it returns the zero time. In a window that never closes, only the time of the attempt counts.
+func (r *Underway) leaveToLaterWindowAt() time.Time {
+	isOver := func(t time.Time) bool {
+		return r.policy.Measure.Continuous || windowIsClosed(r.Pool, r.policy, r.Old, t).Applies()
+	}
+	at := times.LaterOf(r.now, r.deadline())
+	if o, _ := r.policy.Windows.At(at); !isOver(at) {
+		at = cmp.Or(r.policy.TooLateFrom(r.Old, at), o.End)
+	}
+	if last, expires := r.policy.LastChance(r.Old.Life(), at); !isOver(at) || expires && !at.Before(last) {
+		return time.Time{}
+	}
+	return at
 }

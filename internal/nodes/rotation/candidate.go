@@ -132,7 +132,7 @@ func (s *Snapshot) StandingOf(p *Policy, c *NodeClaim, now time.Time, ahead ...*
 		return reason.Deleting, time.Time{}, nil
 	case c.RotationState() == record.StateExpired:
 		return reason.Expired, time.Time{}, nil
-	case c.RotationState() == record.StatePending, c.RotationState() == record.StateDraining:
+	case c.isInFlight():
 		return reason.InFlight, time.Time{}, nil
 	case !rotates && c.requestedRotation() == "":
 		return reason.Never, time.Time{}, nil

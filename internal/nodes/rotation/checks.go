@@ -58,7 +58,7 @@ func policyIsInvalid(_ *Snapshot, p *Policy, _ *NodeClaim, _ time.Time) Reason {
 }
 
 func poolHasFixedSize(s *Snapshot, p *Policy, _ *NodeClaim, _ time.Time) Reason {
-	if !s.NodePool.Static || p.Surgeless { // N-142
+	if !s.NodePool.Static || !p.Way().Surges { // N-142
 		return Reason{}
 	}
 	return Reason{Code: reason.Static, Message: StaticPool.Message}
@@ -154,10 +154,10 @@ func pauseAfter(code Code, annotation record.Stamp, pause time.Duration, now tim
 
 func anotherNodeIsBeingRemoved(s *Snapshot, p *Policy, _ *NodeClaim, now time.Time) Reason {
 	var own []string
-	if p.PaceTimeout > 0 { // these count towards maxUnavailable instead (N-285)
+	if p.Way().Overlaps { // these count towards maxUnavailable instead (N-285)
 		own = record.ActiveClaims(s.NodePool.Annotations)
 	}
-	if r := s.otherDisruption(own, 0, now); r.Applies() || !p.Surgeless {
+	if r := s.otherDisruption(own, 0, now); r.Applies() || p.Way().Surges {
 		return r
 	}
 	for i := range s.NodeClaims { // a broken image must not empty the pool (N-141)

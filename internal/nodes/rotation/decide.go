@@ -24,6 +24,7 @@ type Decision struct {
 	Needs known.Needs
 
 	Reason Reason // why nothing more is written now
+	Stage         // of the active rotation
 
 	// Unscheduled is the scheduler's message while the placeholder does not fit on any node.
 	Unscheduled Reason
@@ -35,10 +36,35 @@ type Decision struct {
 	Wake time.Time
 
 	hooksSince time.Time // since when a drain waits for hooks
+	order      *request  // for the placeholders that the plan creates, until they are filled in
 
 	Warnings []Reason // announced as Events of type Warning
 	Gauges   Gauges
 }
+
+// Stage tells people where a rotation is.
+type Stage struct {
+	Phase Phase
+	Since time.Time
+
+	// Until is when the wait ends if nothing changes, or the zero time if no time ends it. With GivesUp, the attempt ends with it.
+	Until   time.Time
+	GivesUp bool
+
+	StuckAt time.Time // when Karpenter's drain counts as stuck
+}
+
+// Phase is a part of a rotation.
+type Phase string
+
+// The phases of a rotation, in their order.
+const (
+	PhaseSurge  Phase = "surge"  // waits until the surge is ready, and restarted Deployments have left the old node
+	PhaseHooks  Phase = "hooks"  // waits until programs have moved something off the old node
+	PhaseDrain  Phase = "drain"  // tasuki evicts the pods in steps, or Karpenter drains the old node
+	PhaseVerify Phase = "verify" // waits until the workloads have recovered
+	PhaseFinish Phase = "finish" // removes the marks of a rotation that succeeded, failed or lost its policy
+)
 
 // Gauges holds the values of a NodePool that are exported as metrics.
 type Gauges struct {
@@ -66,7 +92,7 @@ type Gauges struct {
 
 // Decide returns what to do with the pool now.
 func Decide(s Snapshot, now time.Time) Decision {
-	d := s.DecideWrites(now)
+	d := s.unlessUnread(func() Decision { return fillPlaceholders(s.nextWrites(now)) })
 	if len(d.Needs) == 0 {
 		needs := s.Ask(func() { d = s.addPoolState(d, now) })
 		d.Needs = slices.Clone(needs)
@@ -133,10 +159,14 @@ func (s *Snapshot) addPoolState(d Decision, now time.Time) Decision {
 	return d
 }
 
-// DecideWrites removes strays, continues the rotations under way, or starts a new one if all checks pass. It is Decide without gauges, warnings and
-// missed windows.
-func (s *Snapshot) DecideWrites(now time.Time) (d Decision) {
-	if needs := s.Ask(func() { d = s.nextWrites(now) }); len(needs) > 0 { // no check can pass on what it has not seen (N-250)
+// Outline removes strays, continues the rotations under way, or starts a new one if all checks pass. It says when placeholders are created, but not
+// what they ask for, and has no gauges, warnings and missed windows. A forecast needs no more.
+func (s *Snapshot) Outline(now time.Time) Decision {
+	return s.unlessUnread(func() Decision { return s.nextWrites(now) })
+}
+
+func (s *Snapshot) unlessUnread(decide func() Decision) (d Decision) {
+	if needs := s.Ask(func() { d = decide() }); len(needs) > 0 { // no check can pass on what it has not seen (N-250)
 		return Decision{Needs: slices.Clone(needs), Reason: Reason{Code: reason.NotRead}}
 	}
 	return d
@@ -185,8 +215,8 @@ func (s *Snapshot) continueRotations(p *Policy, rotations []*Rotation, now time.
 		if len(d.Plan) > 0 && !s.Lacks() { // else the others ask now, too
 			return d
 		}
-		if d.Reason.Code == reason.AwaitingHooks {
-			d.hooksSince = d.Reason.Since
+		if d.Phase == PhaseHooks {
+			d.hooksSince = d.Since
 		}
 		d.Wake, d.hooksSince = times.EarlierOf(all.Wake, d.Wake), times.EarlierOf(all.hooksSince, d.hooksSince)
 		if i == 0 || d.Stuck.Applies() && !all.Stuck.Applies() || d.Unscheduled.Applies() && !all.Unscheduled.Applies() && !all.Stuck.Applies() {
@@ -234,8 +264,8 @@ func (s *Snapshot) decideStart(p *Policy, v PoolSurvey, group []*Rotation, now t
 	if len(v.refused) > 0 {
 		d.Warnings = append(d.Warnings, refusalWarning(s.whyPlaceholderRefused(v.refused[0].Name)))
 	}
-	if r.Mode == record.ModeSurge && p.ForcefulFallback && c.ExpireAfter != nil {
-		d.Wake = times.EarlierOf(d.Wake, c.Deadline().Add(1-p.fallbackLead(c))) // the fallback applies from then on
+	if r.Way.Surges {
+		d.Wake = times.EarlierOf(d.Wake, p.fallbackFrom(c))
 	}
 	d.Wake = times.EarlierOf(d.Wake, v.Next) // another NodeClaim may become the candidate
 	return d

@@ -21,19 +21,19 @@ func (s *Snapshot) PodsWithDevices(node string) []*corev1.Pod {
 	})
 }
 
-func devicesAreMissing(r *Underway) (verdict, Reason) {
+func devicesAreMissing(r *Underway) answer {
 	q, due := r.search()
 	if !due {
-		return goOn, Reason{}
+		return answer{}
 	}
 	needy := slices.DeleteFunc(r.Pool.PodsWithDevices(r.node), r.Pool.StrandedOn(r.Old).Has)
 	if len(needy) == 0 {
-		return goOn, Reason{}
+		return answer{}
 	}
 	why := ""
 	for _, host := range slices.Backward(q.Surges) {
 		if why = q.WhyNoDevices(r.Pool.Nodes[r.node].asHost(), r.Pool.Nodes[host].asHost()); why == "" {
-			return goOn, Reason{}
+			return answer{}
 		}
 	}
 	return r.waitUntil(r.deadline(), fail, Reason{Code: reason.NoPlace, Message: fmt.Sprintf("pod %s would have no free device: %s", pods.KeyOf(needy[0]), why)})

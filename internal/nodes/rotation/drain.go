@@ -14,19 +14,19 @@ import (
 // continueDrain repeats the steps of beginDrain that are not done yet and then waits for Karpenter. It never rolls
 // back, however long the drain takes (N-62).
 func (r *Underway) continueDrain() Decision {
-	if r.state != record.StateDraining { // without a surge, the anchor has recorded the drain
+	if r.Old.RotationState() != record.StateDraining { // without a surge, the anchor has recorded the drain
 		return r.beginDrain(Decision{})
 	}
-	if r.oldIsGone() {
+	if r.DrainBegan.IsSet && r.hasPassed(r.Old.countsAsGoneAt()) { // the drain is over although the NodeClaim still exists (N-64)
 		return r.continueVerify()
 	}
-	d := Decision{Reason: Reason{Code: reason.AwaitingDrain}}
+	d := Decision{Reason: Reason{Code: reason.AwaitingDrain}, Stage: r.drainStage()}
 	d.Plan = slices.Concat(r.recordDrainOnce(r.facts()), r.deleteClaim(r.facts()))
 	if r.Old.Deleting.IsZero() {
 		return r.reportBlockedDeletion(d)
 	}
 	d.Reason.Message = fmt.Sprintf("Karpenter drains node %s since %s", r.node, times.FormatTime(r.Old.Deleting))
-	bound := r.Old.Deleting.Add(terms.LongestDrain(r.Old.GracePeriod))
+	bound := d.StuckAt
 	if r.now.Before(bound) {
 		d.Wake = times.EarlierOf(bound, r.Old.countsAsGoneAt())
 		return d
@@ -40,6 +40,19 @@ func (r *Underway) continueDrain() Decision {
 	}
 	d.Reason.Message = fmt.Sprintf("%s and should have ended by %s: %s", d.Reason.Message, times.FormatTime(bound), d.Stuck)
 	return d
+}
+
+// drainStage describes Karpenter's drain. Its times count from the deletion of the NodeClaim.
+func (r *Underway) drainStage() Stage {
+	c, st := r.Old, Stage{Phase: PhaseDrain}
+	if c.Deleting.IsZero() {
+		st.Since, _ = r.DrainBegan.Past(r.now)
+		return st
+	}
+	if st.Since, st.StuckAt = c.Deleting, c.Deleting.Add(terms.LongestDrain(c.GracePeriod)); c.GracePeriod != nil {
+		st.Until = c.Deleting.Add(*c.GracePeriod)
+	}
+	return st
 }
 
 // isShuttingDown reports whether the node is empty and the cloud shuts its instance down, which takes many minutes for some types. As in
@@ -56,27 +69,22 @@ func (c *NodeClaim) countsAsGoneAt() time.Time {
 	return c.Terminating.Add(shutdownTime)
 }
 
-// oldIsGone reports whether the drain is over although the NodeClaim still exists (N-64).
-func (r *Underway) oldIsGone() bool {
-	return r.Old != nil && r.drainRecorded && r.state == record.StateDraining && r.hasPassed(r.Old.countsAsGoneAt())
-}
-
 // beginDrain adds the steps that record the drain, delete the placeholder and then delete the NodeClaim, in this order (N-60).
 func (r *Underway) beginDrain(d Decision) Decision {
 	f := r.surgeFacts()
 	recorded := f
-	if r.Phase == PhasePace { // the NodePool has the rest since the pace began
+	if r.State == record.Pacing { // the NodePool has the rest since the pace began
 		f.Unpaced, recorded = r.listUnpaced(), r.facts()
 	}
 	d.Plan = slices.Concat(d.Plan, r.recordDrainOnce(recorded), []Step{r.markDraining(f)}, r.deleteClaim(f))
-	d.Reason = Reason{Code: reason.AwaitingDrain}
+	d.Reason, d.Stage = Reason{Code: reason.AwaitingDrain}, r.drainStage()
 	return d
 }
 
 // surgeFacts describes the surge at the moment when it takes over.
 func (r *Underway) surgeFacts() Facts {
 	f := Facts{NodeClaim: r.Claim, Node: r.node, Mode: r.Mode}
-	if host, _ := r.SurgeHost(); r.Mode == record.ModeSurge {
+	if host, _ := r.SurgeHost(); r.Way.Surges {
 		// The API server sets the creation times, and its clock may be behind ours. If the placeholder seems
 		// to be older than the attempt, its creation time counts as the start.
 		start := r.start()
@@ -89,7 +97,7 @@ func (r *Underway) surgeFacts() Facts {
 }
 
 func (r *Underway) recordDrainOnce(f Facts) []Step {
-	if r.drainRecorded {
+	if r.DrainBegan.IsSet {
 		return nil
 	}
 	return []Step{r.recordDraining(f)}

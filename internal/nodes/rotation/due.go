@@ -47,7 +47,7 @@ func poolAsOwner(pool string) string { return string(KindNodePool) + "/" + pool 
 
 func (r *Underway) markDue(nodes []Node) (plan []Step) {
 	owner := r.Claim
-	if r.policy.PaceTimeout > 0 { // rotations overlap, and each would take the marks from the next
+	if r.Way.Overlaps { // rotations overlap, and each would take the marks from the next
 		owner = poolAsOwner(r.Pool.NodePool.Name)
 	}
 	for _, n := range nodes {
@@ -67,7 +67,7 @@ func (r *Underway) markDue(nodes []Node) (plan []Step) {
 func (r *Underway) releaseRoom() (plan []Step) {
 	hosts, _ := r.SurgeHosts()
 	for _, n := range hosts {
-		if r.policy.PaceTimeout > 0 && r.policy.NodesAtATime(len(r.Pool.NodeClaims)) > 1 && n.avoidedFor() == "" && !r.Pool.OnlyTimes {
+		if r.Way.Overlaps && r.policy.NodesAtATime(len(r.Pool.NodeClaims)) > 1 && n.avoidedFor() == "" {
 			plan = append(plan, Step{
 				Act: ActMarkDue, On: n.Object, Set: map[string]string{record.AnnotationAvoidedFor: r.Claim}, Due: &DueMark{Labelled: true, Taints: n.Taints},
 				UnlessDenied: true, Facts: Facts{NodeClaim: r.Claim, Node: n.Name},

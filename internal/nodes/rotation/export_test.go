@@ -34,7 +34,7 @@ func (s *Snapshot) JudgeWindow(p *Policy, v PoolSurvey, now time.Time) (step Ste
 }
 
 func (s *Snapshot) PlaceholderFor(p *Policy, c *NodeClaim, now time.Time) placeholder.Set {
-	plan := s.newRotation(p, c, nil, now).createPlaceholders(request{})
+	plan := fillPlaceholders(s.newRotation(p, c, nil, now).createPlaceholders(Decision{}, request{})).Plan
 	return *plan[len(plan)-1].Create
 }
 

@@ -11,10 +11,13 @@ import (
 // is written before the cleanup. The last write reports the outcome, so that it is reported once even if the cleanup is repeated.
 func (r *Underway) continueFinish() Decision {
 	d := r.endRotation(Facts{Outcome: Gone})
-	switch {
-	case r.Old == nil, r.state == record.StateExpired:
+	if r.Old == nil {
 		return d
-	case r.state == "", r.state == record.StatePending, r.state == record.StateFailed:
+	}
+	switch r.Old.RotationState() {
+	case record.StateExpired:
+		return d
+	case "", record.StatePending, record.StateFailed:
 		return Decision{Plan: append([]Step{r.markExpired()}, d.Plan...)}
 	}
 	return r.endRotation(Facts{}) // somebody has edited the state
@@ -25,8 +28,8 @@ func (r *Underway) continueFinish() Decision {
 func (r *Underway) leaveUngoverned() Decision {
 	d := r.Pool.whyUngoverned()
 	d.Plan = r.cleanupSteps()
-	if (r.state == record.StatePending || r.state == record.StateDraining) && r.Old.Deleting.IsZero() {
-		if r.state == record.StatePending {
+	if c := r.Old; c != nil && c.isInFlight() && c.Deleting.IsZero() {
+		if c.RotationState() == record.StatePending {
 			d.Plan, _ = r.undoAttempt("")
 		}
 		d.Plan = append(d.Plan, r.forgetAttempt(r.facts()))

@@ -23,7 +23,7 @@ import (
 // without a surge counts, because a label keeps the room of the others.
 func (r *Underway) othersDrain() bool {
 	return slices.ContainsFunc(r.others, func(o *Rotation) bool {
-		return !o.needsPlaceholder && o.node != "" && (r.policy.PaceTimeout == 0 || o.Mode != record.ModeSurge)
+		return !o.State.KeepsPods() && o.node != "" && !o.Way.Paced
 	})
 }
 
@@ -34,7 +34,7 @@ func (p *Policy) NodesAtATime(pool int) int {
 	if pool > 0 { // one node is left for new pods
 		limit = min(limit, pool-1)
 	}
-	if p.Surgeless {
+	if !p.Way().Surges {
 		return 1
 	}
 	return max(1, limit)
@@ -72,11 +72,13 @@ func (s *Snapshot) groupIsOpen(p *Policy, all []*Rotation, now time.Time) bool {
 		return false
 	}
 	group := s.WithoutStuck(all, now)
-	isLeaving := func(r *Rotation) bool {
-		return r.Mode != record.ModeSurge || p.PaceTimeout == 0 && (!r.needsPlaceholder || r.announced.Value != "")
-	}
-	return len(group) == 0 || len(group) < s.GroupLimit(p, now).Nodes && !slices.ContainsFunc(group, isLeaving) &&
+	return len(group) == 0 || len(group) < s.GroupLimit(p, now).Nodes && !slices.ContainsFunc(group, (*Rotation).ClosesGroup) &&
 		!slices.ContainsFunc(s.Underway(group, now), (*Underway).isPassedOver)
+}
+
+// ClosesGroup reports whether the old node is already leaving, so that no other one may join (N-201).
+func (r *Rotation) ClosesGroup() bool {
+	return !r.Way.Paced && (!r.Way.Surges || r.State >= record.Announced)
 }
 
 // isPassedOver reports whether a third of the attempt is over, and its new nodes have gone to others. The scheduler tries a pod less often the
@@ -92,7 +94,7 @@ func (r *Underway) isPassedOver() bool {
 }
 
 // awaitsSurge reports whether a placeholder still has no node.
-func (r *Rotation) awaitsSurge() bool { return r.needsPlaceholder && !r.placed }
+func (r *Rotation) awaitsSurge() bool { return r.State.KeepsPods() && !r.placed }
 
 // startAnother adds a node to the group if all checks pass.
 func (s *Snapshot) startAnother(p *Policy, group []*Rotation, now time.Time) Decision {
@@ -106,7 +108,7 @@ func (s *Snapshot) startAnother(p *Policy, group []*Rotation, now time.Time) Dec
 	if s.askAboutCandidates(p, v, group, now) {
 		return Decision{}
 	}
-	if c := v.First(); c != nil && p.MustSkipSurge(c, now) { // it would be drained at once
+	if c := v.First(); c != nil && !p.WayFor(c, now).Surges { // it would be drained at once
 		return Decision{}
 	}
 	return s.decideStart(p, v, group, now)
@@ -129,7 +131,7 @@ func (s *Snapshot) inUseWithSurges(group []*Rotation) corev1.ResourceList {
 // node could take the room of the pods that move (N-201).
 func (r *Underway) whyGroupHoldsDrain() Reason {
 	for _, o := range r.others {
-		if o.awaitsSurge() && r.policy.PaceTimeout == 0 {
+		if o.awaitsSurge() && !r.Way.Overlaps {
 			return Reason{Code: reason.AwaitingGroup, Message: fmt.Sprintf("NodeClaim %s of the same group has no new node yet", o.Claim)}
 		}
 	}
@@ -138,7 +140,7 @@ func (r *Underway) whyGroupHoldsDrain() Reason {
 
 // rotationsAhead returns the rotations whose pods move first: those that are being drained or rolled back.
 func (r *Underway) rotationsAhead() []*Rotation {
-	return slices.DeleteFunc(slices.Clone(r.others), func(o *Rotation) bool { return o.needsPlaceholder })
+	return slices.DeleteFunc(slices.Clone(r.others), func(o *Rotation) bool { return o.State.KeepsPods() })
 }
 
 // otherUserOfClaim returns the NodeClaim of another rotation that uses this NodeClaim, as its old node or as its surge, or "".
@@ -155,7 +157,7 @@ func (r *Underway) otherUserOfClaim(c *NodeClaim) string {
 // being drained or rolled back owns it. Otherwise, the one with the lower slot owns it.
 func (r *Underway) otherOwnerOfNode(node string) string {
 	for _, o := range r.others {
-		if node != "" && (node == o.node || slices.Contains(o.hosts, node) && (!o.needsPlaceholder || o.slot < r.slot)) {
+		if node != "" && (node == o.node || slices.Contains(o.hosts, node) && (!o.State.KeepsPods() || o.Slot < r.Slot)) {
 			return o.Claim
 		}
 	}

@@ -18,7 +18,7 @@ import (
 // ready pods (N-29). Such a node is left for later as long as it has another chance. The pods of the rotations in ahead move first.
 func (s *Snapshot) WhyNotDrain(p *Policy, c *NodeClaim, now time.Time, ahead ...*Rotation) Reason {
 	blockers := s.BlockersOf(p, c, now)
-	if len(blockers) > 0 && p.Paces(c, now) && s.podsMoveBeside(ahead) { // they keep the budgets closed most of the time
+	if len(blockers) > 0 && p.WayFor(c, now).Paced && s.podsMoveBeside(ahead) { // they keep the budgets closed most of the time
 		blockers = pods.Lasting(blockers)
 	}
 	r := Reason{Code: reason.DrainBlocked, Passes: len(pods.Lasting(blockers)) == 0}
@@ -53,7 +53,7 @@ func (s *Snapshot) BlockersOf(p *Policy, c *NodeClaim, now time.Time) []pods.Blo
 	var active []*corev1.Pod
 	var alone []pods.Blocker
 	on, stranded := s.OnNode(c.NodeName), s.StrandedOn(c)
-	paced, grace := p.Paces(c, now), c.GracePeriod
+	paced, grace := p.WayFor(c, now).Paced, c.GracePeriod
 	if paced { // then no pod is deleted without an eviction
 		grace = nil
 	}
@@ -86,7 +86,7 @@ func (s *Snapshot) BlockersOf(p *Policy, c *NodeClaim, now time.Time) []pods.Blo
 			}
 		}
 	}
-	if p.Surgeless && !s.NodePool.Static { // N-244
+	if !p.Way().Surges && !s.NodePool.Static { // N-244
 		for _, pod := range s.PodsWithDevices(c.NodeName) {
 			alone = append(alone, pods.Blocker{Kind: "Pod", Name: pods.KeyOf(pod).String(), Why: "it has a ResourceClaim, so Karpenter may launch no node for it after a drain without a surge"})
 		}
@@ -114,7 +114,7 @@ func (s *Snapshot) protectionEnds(c *NodeClaim, now time.Time) (ends time.Time) 
 // with other pods. If a PodDisruptionBudget selects the pod, that decides instead.
 func (s *Snapshot) WorkloadAtRisk(p *Policy, c *NodeClaim, now time.Time, ahead ...*Rotation) string {
 	othersMove := s.podsMoveBeside(ahead)
-	if !othersMove && !c.isPaced() { // else these drains may be the cause
+	if !othersMove && !c.IsPaced() { // else these drains may be the cause
 		if why := s.WhyLastWorkloadsAreDown(now); why != "" {
 			return why
 		}
@@ -123,7 +123,7 @@ func (s *Snapshot) WorkloadAtRisk(p *Policy, c *NodeClaim, now time.Time, ahead 
 	if len(d.On.Budgets)+len(d.On.Unguarded) == 0 {
 		return ""
 	}
-	if p.Paces(c, now) {
+	if p.WayFor(c, now).Paced {
 		return d.WhyTooFewAreUp(func(r workload.Pod) bool {
 			if othersMove {
 				return !r.IsBroken(now)
@@ -136,7 +136,7 @@ func (s *Snapshot) WorkloadAtRisk(p *Policy, c *NodeClaim, now time.Time, ahead 
 	}
 	isDrained := func(n workload.Node) bool {
 		isPaced := func(r RotationElsewhere) bool { return slices.Contains(r.Paced, n.Claim) }
-		return s.isLeaving(n) || !c.isPaced() && slices.ContainsFunc(s.Elsewhere, isPaced) // two paced nodes would wait for each other
+		return s.isLeaving(n) || !c.IsPaced() && slices.ContainsFunc(s.Elsewhere, isPaced) // two paced nodes would wait for each other
 	}
 	if why := d.WhyNotAtOnce(isDrained); why != "" {
 		return why

@@ -1,11 +1,11 @@
 package rotation
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
-	"github.com/tasuki-io/tasuki/internal/nodes/record"
 )
 
 // A program that has to move something off a node before its drain, such as the primary of a database, puts a hook on the Node: an
@@ -22,22 +22,31 @@ func (r *Underway) continueHooks(d Decision) Decision {
 }
 
 // hooksAreLeft waits for the hooks (N-190). After the timeout the policy says whether the attempt fails (N-192).
-func hooksAreLeft(r *Underway) (verdict, Reason) {
-	hooks, end := r.Pool.Nodes[r.node].listHooks(), r.hooksEnd()
-	switch {
-	case hooks == "", r.hasPassed(end) && (r.policy.DrainDespiteHooks || r.Mode == record.ModeFallback):
-		return goOn, Reason{}
-	case r.hasPassed(end):
-		return fail, Reason{Message: fmt.Sprintf("these hooks were left on node %s after %s: %s", r.node, r.policy.PreDrainTimeout, hooks)}
+func hooksAreLeft(r *Underway) answer {
+	hooks, end, then := r.Pool.Nodes[r.node].listHooks(), cmp.Or(r.hooksEnd(), r.now.Truncate(time.Second).Add(r.policy.PreDrainTimeout)), fail
+	if r.policy.DrainDespiteHooks || r.Way.isUrgent {
+		then = goOn
 	}
-	since, _ := r.announced.Past(r.now)
-	return wait, Reason{Code: reason.AwaitingHooks, Since: since, Until: end, Message: fmt.Sprintf("node %s is leaving, and these hooks are left on it: %s", r.node, hooks)}
+	switch {
+	case hooks == "":
+		return answer{}
+	case r.hasPassed(r.hooksEnd()):
+		return answer{verdict: then, why: Reason{Message: fmt.Sprintf("these hooks were left on node %s after %s: %s", r.node, r.policy.PreDrainTimeout, hooks)}}
+	}
+	why := Reason{Code: reason.AwaitingHooks, Until: r.hooksEnd(), Message: fmt.Sprintf("node %s is leaving, and these hooks are left on it: %s", r.node, hooks)}
+	a := answer{verdict: wait, why: why, end: end, then: then}
+	if latest := r.mustDrainBy(); !latest.IsZero() && latest.Before(end) { // the next window goes on with the rest of a pace
+		a = r.waitUntil(latest, takeBack, why)
+	}
+	a.phase = PhaseHooks
+	a.since, _ = r.Announced.Past(r.now)
+	return a
 }
 
 // hooksEnd returns until when the drain waits for hooks. It returns the zero time if the drain was not announced, or if
 // nobody can tell when: then it is announced again.
 func (r *Underway) hooksEnd() time.Time {
-	if announced, _ := r.announced.Past(r.now); !announced.IsZero() {
+	if announced, _ := r.Announced.Past(r.now); !announced.IsZero() {
 		return announced.Add(r.policy.PreDrainTimeout)
 	}
 	return time.Time{}

@@ -47,7 +47,7 @@ func (r *Underway) whyNoNodeComes() string {
 	if late := r.LateLaunches(); len(late) > 0 {
 		return fmt.Sprintf("; Karpenter counts on NodeClaim %s from %s, whose node has not registered", late[0].Name, times.FormatTime(late[0].Created))
 	}
-	if r.policy.PaceTimeout > 0 && !r.isOverdue() && r.isPassedOver() {
+	if r.Way.Overlaps && !r.isOverdue() && r.isPassedOver() {
 		return "; new nodes have gone to other pods, so no further node starts to rotate until this one has its own"
 	}
 	return ""

@@ -23,8 +23,8 @@ func (s *Snapshot) reader(withPods bool) func(workload.Count) *workload.State {
 
 func (r *Underway) ledger() *workload.Ledger {
 	l := &workload.Ledger{
-		Now: r.now, Read: r.Pool.reader(false), Before: r.workloads, Previous: r.Pool.NodePool.lastWorkloads(),
-		Node: r.node, Hosts: r.hosts, Began: r.podsLeftFrom().At, LastStep: r.lastStep.At, Timeout: r.policy.Verify,
+		Now: r.now, Read: r.Pool.reader(false), Before: r.Workloads, Previous: r.Pool.NodePool.lastWorkloads(),
+		Node: r.node, Hosts: r.hosts, Began: r.PodsLeftFrom().At, LastStep: r.LastStep.At, Timeout: r.policy.Verify,
 	}
 	for _, name := range r.hosts {
 		if r.Pool.surgePath(r.Pool.Nodes[name], r.Started.At) == record.PathProvisioned {
@@ -32,8 +32,8 @@ func (r *Underway) ledger() *workload.Ledger {
 		}
 	}
 	for _, o := range r.others {
-		if o.Phase == PhasePace {
-			l.Beside = append(l.Beside, o.workloads...)
+		if o.State == record.Pacing {
+			l.Beside = append(l.Beside, o.Workloads...)
 		}
 	}
 	for _, pool := range r.Pool.Elsewhere {
@@ -57,7 +57,7 @@ func (r *Underway) pace() workload.Pace {
 	l.Read = r.Pool.reader(true)
 	sharesDisk := pods.SharesDisk(on.Pods, r.Pool.places().VolumesFor)
 	stays := func(pod *corev1.Pod) bool { return stranded.Has(pod) || sharesDisk(pod) }
-	return workload.Pace{Ledger: l, On: on, Stays: stays, LastEvicted: r.lastEvicted(), Leaving: r.leavingNodes}
+	return workload.Pace{Ledger: l, On: on, Stays: stays, LastEvicted: r.LastEvicted, Leaving: r.leavingNodes}
 }
 
 // leavingNodes returns the nodes of all pools that Karpenter drains. Their pods can go at any moment.
@@ -77,7 +77,7 @@ func (r *Underway) leavingNodes() map[string]bool {
 }
 
 // moves reports whether the workload loses pods in this rotation.
-func (r *Rotation) moves(c workload.Count) bool { return r.workloads.Of(c.Workload) > 0 }
+func (r *Rotation) moves(c workload.Count) bool { return r.Workloads.Of(c.Workload) > 0 }
 
 // WhyLastWorkloadsAreDown says which workload of the last drain has lost replicas again, or returns "" (N-153). A node says nothing about
 // the replacement if it is of another pool, or is still to be replaced.

@@ -65,10 +65,6 @@ func announceDrain(n Node, f Facts, now time.Time) Step {
 	return Step{Act: ActAnnounceDrain, On: n.Object, Set: map[string]string{record.AnnotationLeavingAt: times.FormatTime(now)}, Facts: f}
 }
 
-func (n Node) leavingAt() record.Stamp {
-	return record.ReadStamp(n.Annotations, record.AnnotationLeavingAt)
-}
-
 // protectedFor returns the NodeClaim whose rotation protects the node, or "".
 func (n Node) protectedFor() string { return n.Annotations[record.AnnotationSurgeFor] }
 

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
@@ -35,7 +36,7 @@ func (l GroupLimit) Cause() string {
 // no budget keeps a node from expiring.
 func (s *Snapshot) GroupLimit(p *Policy, now time.Time) GroupLimit {
 	limit := GroupLimit{Nodes: p.NodesAtATime(s.countNodesWithoutSurges(now))}
-	if p.PaceTimeout > 0 { // a broken image reaches few nodes (N-286)
+	if p.Way().Overlaps { // a broken image reaches few nodes (N-286)
 		limit.Nodes = min(limit.Nodes, 1+s.NodePool.pacedSuccesses(p, now))
 	}
 	size, broken := s.CountForBudgets(now)
@@ -97,7 +98,7 @@ func (r *Underway) whyGroupIsFull() Reason {
 	limit := r.Pool.GroupLimit(r.policy, r.now)
 	tolerated := limit.Nodes - 1
 	for _, o := range r.others {
-		if o.Phase != PhasePace {
+		if o.State != record.Pacing {
 			continue
 		}
 		if tolerated--; tolerated < 0 {

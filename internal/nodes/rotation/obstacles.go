@@ -33,7 +33,7 @@ func (s *Snapshot) nextDeadline() time.Time {
 
 // CanStart reports whether any rotation can start in the NodePool, now or later.
 func (p *Policy) CanStart(pool NodePool) bool {
-	return p.Invalid == "" && (!pool.Static || p.Surgeless) && len(p.FatalFindings(pool)) == 0
+	return p.Invalid == "" && (!pool.Static || !p.Way().Surges) && len(p.FatalFindings(pool)) == 0
 }
 
 // FatalFindings returns the findings that stop every start in the NodePool (N-32). Package finding adds their remedies.

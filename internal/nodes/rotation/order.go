@@ -1,6 +1,7 @@
 package rotation
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
@@ -11,20 +12,31 @@ type request struct {
 	alone   bool // on empty nodes (N-54)
 	relaxed bool // without what is only desirable (N-242)
 	why     string
+	of      *Underway
 }
 
-// createPlaceholders returns the steps that mark the nodes that are due, and replace the placeholders by new ones.
-func (r *Underway) createPlaceholders(q request) []Step {
-	set := placeholder.Set{NodePool: r.Pool.NodePool.Name, SurgeFor: r.Claim}
-	var plan []Step
-	if !r.Pool.OnlyTimes {
-		due := r.nodesToAvoid()
-		avoids := len(due) > 0 || r.policy.PaceTimeout > 0 && len(r.others) > 0 // see releaseRoom
-		set, plan = r.Pool.placeholdersFor(r.policy, r.Old, q, avoids), r.markDue(due)
-	}
+// createPlaceholders adds the steps that replace the placeholders by new ones.
+func (r *Underway) createPlaceholders(d Decision, q request) Decision {
 	f := Facts{NodeClaim: r.Claim, Node: r.node, Reason: q.why, Relaxed: q.relaxed, Again: len(r.Placeholders) > 0}
-	return append(append(plan, r.deletePlaceholder()...),
+	set := placeholder.Set{NodePool: r.Pool.NodePool.Name, SurgeFor: r.Claim}
+	d.Plan = append(append(d.Plan, r.deletePlaceholder()...),
 		Step{Act: ActCreatePlaceholder, On: Object{Kind: KindPlaceholder, Name: placeholder.Name(r.Claim)}, Create: &set, Facts: f})
+	q.of, d.order = r, &q
+	return d
+}
+
+// fillPlaceholders says what the new placeholders of a plan ask for. Before they are replaced, it marks the nodes that are due.
+func fillPlaceholders(d Decision) Decision {
+	i := slices.IndexFunc(d.Plan, func(st Step) bool { return st.Act == ActCreatePlaceholder })
+	if i < 0 {
+		return d
+	}
+	r := d.order.of
+	due := r.nodesToAvoid()
+	avoids := len(due) > 0 || r.Way.Overlaps && len(r.others) > 0 // see releaseRoom
+	*d.Plan[i].Create = r.Pool.placeholdersFor(r.policy, r.Old, *d.order, avoids)
+	d.Plan, d.order = slices.Insert(d.Plan, i-len(r.deletePlaceholder()), r.markDue(due)...), nil
+	return d
 }
 
 // placeholdersFor returns the placeholders for the rotation of c.

@@ -1,7 +1,6 @@
 package rotation
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -9,6 +8,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/terms"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	"github.com/tasuki-io/tasuki/internal/nodes/workload"
@@ -17,23 +17,12 @@ import (
 // In a paced drain, tasuki evicts the pods itself and deletes the NodeClaim last (N-280). Until then the attempt can be rolled back.
 // Package workload chooses the pods, and counts their successors.
 
-// stagesOfPace take the place of stagesBeforeDrain.
-var stagesOfPace = []stage{
-	{check: recordIsUnreadable},
-	{check: successorIsLate}, // the new node may be broken (N-282)
-	{check: surgeIsLost},
-	{check: paceIsOnHold},        // because of a freeze or a disruption budget (N-283)
-	{check: restartHasBecomeDue}, // the next attempt begins with it (N-180)
-	{check: hookHasAppeared, writes: (*Underway).continueHooks},
-	{check: podsAreMoving, writes: (*Underway).continuePace},
-	{check: restIsHeldUp, writes: (*Underway).continuePace}, // what is left for Karpenter's drain
-}
-
 // beginPace records the phase and frees the room. The first evictions follow in the next pass.
 func (r *Underway) beginPace(d Decision) Decision {
 	f := r.surgeFacts()
-	f.Timeout = r.policy.PaceTimeout
+	f.Timeout = r.Way.paceTime
 	d.Plan, d.Reason = slices.Concat(d.Plan, r.recordPace(f, r.pace().Open(r.Pool.PodsOn(r.node))), r.releaseRoom()), Reason{Code: reason.Pacing}
+	d.Stage = Stage{Phase: PhaseDrain}
 	return d
 }
 
@@ -49,28 +38,26 @@ func (r *Underway) mustHandOverBy() time.Time {
 func (r *Underway) paceEnd() time.Time {
 	began, _ := r.PaceBegan.Past(r.now)
 	if began.IsZero() {
-		return r.lastStep.At
+		return r.LastStep.At
 	}
-	return times.EarlierOf(began.Add(r.policy.PaceTimeout), r.mustHandOverBy())
+	return times.EarlierOf(began.Add(r.Way.paceTime), r.mustHandOverBy())
 }
 
 // lastHandOver returns until when Karpenter's drain waits for the successors of the last step, and for what holds up the other pods.
 func (r *Underway) lastHandOver() time.Time {
-	end := times.LaterOf(r.paceEnd(), r.lastStep.At).Add(r.policy.ReadyTimeout)
+	end := times.LaterOf(r.paceEnd(), r.LastStep.At).Add(r.policy.ReadyTimeout)
 	if r.policy.Verify != nil {
 		end = end.Add(*r.policy.Verify)
 	}
 	return times.EarlierOf(end, r.mustHandOverBy())
 }
 
-func successorIsLate(r *Underway) (verdict, Reason) {
-	if r.lastEvicted() == "" {
-		return goOn, Reason{}
+func successorIsLate(r *Underway) answer {
+	if r.LastEvicted == "" {
+		return answer{}
 	}
-	if late, _ := r.pace().Late(); len(late) > 0 {
-		return failAndFreeze, Reason{Message: joinSome(late)}
-	}
-	return goOn, Reason{}
+	late, from := r.pace().Late()
+	return r.until(from, goOn, failAndFreeze, Reason{Message: joinSome(late)})
 }
 
 // nextStep returns the pods that can go now. There are none when the time of the pace is over.
@@ -83,94 +70,76 @@ func (r *Underway) nextStep() workload.Step {
 
 // missingSuccessors says which successors the pace waits for, or returns "".
 func (r *Underway) missingSuccessors() string {
-	if r.lastEvicted() == "" {
+	if r.LastEvicted == "" {
 		return ""
 	}
 	return joinSome(r.pace().Missing())
 }
 
-// paceIsOnHold does not wait as poolIsOnHold does. The old node keeps its other pods, and should not stay cordoned.
-func paceIsOnHold(r *Underway) (verdict, Reason) {
-	if why := r.Pool.WhyOnHold(r.policy, r.now); why.Applies() {
-		return takeBack, why
+// podsAreMoving waits for the steps, and then for their successors. If these do not come, only pods that still shut down excuse that.
+func podsAreMoving(r *Underway) answer {
+	missing := r.missingSuccessors()
+	if missing == "" {
+		return r.waitInSteps(r.paceEnd(), goOn, joinSome(r.nextStep().WaitsFor))
 	}
-	return goOn, Reason{}
+	end, failing := r.deadline(), joinSome(r.pace().Failing())
+	cannotWaitLonger := times.HasPassed(r.mustHandOverBy(), times.LaterOf(end, r.now))
+	switch {
+	case failing == "", cannotWaitLonger:
+		return r.waitInSteps(end, goOn, missing)
+	case r.hasPassed(end):
+		return failBecause(failing)
+	}
+	return r.waitInSteps(end, fail, missing)
 }
 
-func restartHasBecomeDue(r *Underway) (verdict, Reason) {
-	if len(r.Pool.RestartNamespaces) == 0 {
-		return goOn, Reason{}
-	}
-	if restart, _ := r.Pool.singleReplicas(r.policy, r.Old); len(restart) > 0 {
-		return takeBack, Reason{Message: restart[0].String() + " has to be restarted first"}
-	}
-	return goOn, Reason{}
-}
-
-func hookHasAppeared(r *Underway) (verdict, Reason) {
-	v, why := hooksAreLeft(r)
-	if v == wait && r.hasPassed(r.mustDrainBy()) {
-		return takeBack, why
-	}
-	return v, why
-}
-
-func podsAreMoving(r *Underway) (verdict, Reason) {
-	if r.Pool.OnlyTimes || r.hasPassed(r.mustHandOverBy()) { // for a forecast, the pace is part of the drain
-		return goOn, Reason{}
-	}
-	if r.isOverdue() {
-		if why := joinSome(r.pace().Failing()); why != "" && r.lastEvicted() != "" {
-			return fail, Reason{Message: why}
-		}
-		return goOn, Reason{}
-	}
-	why := cmp.Or(r.missingSuccessors(), joinSome(r.nextStep().WaitsFor))
+// waitInSteps is waitUntil for the phase in which pods leave.
+func (r *Underway) waitInSteps(end time.Time, then verdict, why string) answer {
 	if why == "" {
-		return goOn, Reason{}
+		return answer{}
 	}
-	if end := r.paceEnd(); !r.hasPassed(end) {
-		return wait, Reason{Code: reason.Pacing, Message: why, Until: end}
-	}
-	return wait, Reason{Code: reason.Pacing, Message: why, Until: r.deadline()}
+	a := r.waitUntil(end, then, Reason{Code: reason.Pacing, Message: why, Until: end})
+	a.phase = PhaseDrain
+	a.since, _ = r.PaceBegan.Past(r.now)
+	return a
 }
 
 // restIsHeldUp applies the rules of a drain without a pace to the pods that are left.
-func restIsHeldUp(r *Underway) (verdict, Reason) {
+func restIsHeldUp(r *Underway) answer {
 	s, p := r.Pool, r.policy.WithoutPace()
 	stays := func(pod *corev1.Pod) bool { return pods.OccupiesNode(pod) && pod.DeletionTimestamp == nil }
-	if s.OnlyTimes || !slices.ContainsFunc(s.PodsOn(r.node), stays) && len(s.BlockersOf(p, r.Old, r.now)) == 0 {
-		return goOn, Reason{}
+	if !slices.ContainsFunc(s.PodsOn(r.node), stays) && len(s.BlockersOf(p, r.Old, r.now)) == 0 {
+		return answer{}
 	}
-	draining := slices.DeleteFunc(slices.Clone(r.others), func(o *Rotation) bool { return !o.drainRecorded })
+	draining := slices.DeleteFunc(slices.Clone(r.others), func(o *Rotation) bool { return !o.DrainBegan.IsSet })
 	why := s.WhyNotDrain(p, r.Old, r.now, draining...)
 	if why.Passes { // Karpenter waits for the budget, too
 		why = Reason{Message: s.WorkloadAtRisk(p, r.Old, r.now, draining...)}
 	}
 	expires := r.Old.ExpireAfter != nil && r.hasPassed(r.Old.Deadline().Add(-terms.LongestDrain(r.Old.GracePeriod)))
 	if why.Message == "" || expires && why.Code != reason.DrainBlocked {
-		return goOn, Reason{}
+		return answer{}
 	}
-	then := fail
-	if r.hasPassed(r.mustDrainBy()) { // the next window goes on with the rest
+	end, then := r.deadline(), fail
+	if times.HasPassed(r.mustDrainBy(), times.LaterOf(end, r.now)) { // the next window goes on with the rest
 		then = takeBack
 	}
-	return r.waitUntil(r.deadline(), then, Reason{Code: reason.Pacing, Message: "the pods that are left cannot go yet: " + why.Message, Until: r.deadline()})
+	return r.waitInSteps(end, then, "the pods that are left cannot go yet: "+why.Message)
 }
 
 // continuePace evicts the pods of the next step. Their successors cause no event, so it looks again soon, and less often if they take long.
 func (r *Underway) continuePace(d Decision) Decision {
 	d.Plan = slices.Concat(d.Plan, r.protectHosts(), r.releaseRoom())
-	d.Wake = times.EarlierOf(d.Wake, r.now.Add(min(max(r.now.Sub(r.lastStep.At)/20, time.Second), drainRetryDelay)))
+	d.Wake = times.EarlierOf(d.Wake, r.now.Add(min(max(r.now.Sub(r.LastStep.At)/20, time.Second), drainRetryDelay)))
 	next := r.nextStep()
 	if len(next.Pods) == 0 {
 		return d
 	}
 	first, pause := pods.KeyOf(next.Pods[0]).String(), time.Second // the annotation has whole seconds
-	if first == r.lastEvicted() {
+	if first == r.LastEvicted {
 		pause, d.Reason.Message = drainRetryDelay, "the eviction of pod "+first+" was refused; the log of the controller says why"
 	}
-	if due := r.lastStep.At.Add(pause); !r.hasPassed(due) {
+	if due := r.LastStep.At.Add(pause); !r.hasPassed(due) {
 		d.Wake = times.EarlierOf(d.Wake, due)
 		return d
 	}
@@ -187,9 +156,6 @@ func (r *Underway) continuePace(d Decision) Decision {
 
 // listUnpaced names the pods that the pace would have moved with more time, or returns "".
 func (r *Underway) listUnpaced() string {
-	if r.Pool.OnlyTimes {
-		return ""
-	}
 	var names []string
 	for _, pod := range r.pace().Left() {
 		names = append(names, pods.KeyOf(pod).String())
@@ -199,7 +165,7 @@ func (r *Underway) listUnpaced() string {
 
 // oldestPaceFirst orders the rotations so that one node gets empty before the next, if they compete for the steps of a workload.
 func oldestPaceFirst(group []*Rotation) []*Rotation {
-	if !slices.ContainsFunc(group, func(r *Rotation) bool { return r.Phase == PhasePace }) {
+	if !slices.ContainsFunc(group, func(r *Rotation) bool { return r.State == record.Pacing }) {
 		return group
 	}
 	return slices.SortedStableFunc(slices.Values(group), func(a, b *Rotation) int { return a.PaceBegan.At.Compare(b.PaceBegan.At) })

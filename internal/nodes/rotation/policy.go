@@ -67,11 +67,9 @@ func (p *Policy) ThroughputFor(pool NodePool) Throughput {
 
 // latestStart returns when a rotation of c has to start so that it is expected to end inside the window.
 func (p *Policy) latestStart(o window.Occurrence, c *NodeClaim) time.Time {
-	needed := times.AddDurations(p.SurgeTime(), p.DrainTime(c.GracePeriod))
-	if p.PaceTimeout > 0 { // else the last node would leave no time to the pace (N-283)
-		needed = times.AddDurations(needed, min(p.PaceTimeout, p.DrainTime(c.GracePeriod)))
-	}
-	return o.End.Add(-needed)
+	drain := p.DrainTime(c.GracePeriod)
+	pace := min(p.Way().paceTime, drain) // else the last node would leave no time to the pace (N-283)
+	return o.End.Add(-times.AddDurations(times.AddDurations(p.SurgeTime(), drain), pace))
 }
 
 // IsTooLate reports whether the rotation of c is expected to end after the open window although the policy does not want that
@@ -108,27 +106,4 @@ type NamedValue struct {
 	Name    string `json:"name"`
 	Value   string `json:"value"`
 	Formula string `json:"how,omitempty"` // the formula with its values; empty if the value was not calculated
-}
-
-// MustSkipSurge reports whether c has to be drained without a surge, because the policy says so (N-140) or because its
-// deadline is too close (N-81).
-func (p *Policy) MustSkipSurge(c *NodeClaim, now time.Time) bool {
-	return p.Surgeless || p.ForcefulFallback && c.ExpireAfter != nil && c.Deadline().Sub(now) < p.fallbackLead(c)
-}
-
-// fallbackLead is t_rot with at most one hour for the drain. With a grace period of a day, a surge still has time on the last day.
-func (p *Policy) fallbackLead(c *NodeClaim) time.Duration {
-	return times.AddDurations(p.ReadyTimeout, min(terms.LongestDrain(c.GracePeriod), terms.LongestDrain(nil)))
-}
-
-// Paces reports whether a rotation of c that starts now has a paced drain.
-func (p *Policy) Paces(c *NodeClaim, now time.Time) bool {
-	return p.PaceTimeout > 0 && !p.MustSkipSurge(c, now)
-}
-
-// WithoutPace returns a copy of the policy that leaves the whole drain to Karpenter.
-func (p *Policy) WithoutPace() *Policy {
-	plain := *p
-	plain.PaceTimeout = 0
-	return &plain
 }

@@ -20,7 +20,7 @@ import (
 // search returns the search for the pods of the old node. It is due if the surge is ready and the drain has not begun. A Node from a file may
 // not say how large it is, and then nobody can tell.
 func (r *Underway) search() (q place.Search, due bool) {
-	if r.Phase != PhaseSurge && r.Phase != PhaseRestart && r.Phase != PhaseHooks || r.Pool.OnlyTimes {
+	if inSteps(r.Rotation) {
 		return place.Search{}, false
 	}
 	hosts, _ := r.SurgeHosts()
@@ -41,10 +41,10 @@ func (s *Snapshot) searchFor(old string, surges []string) place.Search {
 	return place.Search{Moving: moving, Old: old, Surges: surges, Cluster: s.places()}
 }
 
-func podHasNoPlace(r *Underway) (verdict, Reason) {
+func podHasNoPlace(r *Underway) answer {
 	q, due := r.search()
 	if !due {
-		return goOn, Reason{}
+		return answer{}
 	}
 	rivals := func(yield func(place.Search) bool) {
 		for _, o := range r.others {
@@ -58,15 +58,15 @@ func podHasNoPlace(r *Underway) (verdict, Reason) {
 		parts = append(parts, fmt.Sprintf("pod %s would have no place: %s", pods.KeyOf(u.Pod), u.Why))
 	}
 	if len(parts) == 0 {
-		return goOn, Reason{}
+		return answer{}
 	}
 	return r.waitUntil(r.deadline(), fail, Reason{Code: reason.NoPlace, Message: joinSome(parts)})
 }
 
-func daemonSetIsNotReady(r *Underway) (verdict, Reason) {
+func daemonSetIsNotReady(r *Underway) answer {
 	q, due := r.search()
 	if !due {
-		return goOn, Reason{}
+		return answer{}
 	}
 	var parts []string
 	var first Node // on which one is missing
@@ -76,18 +76,17 @@ func daemonSetIsNotReady(r *Underway) (verdict, Reason) {
 		}
 	}
 	if len(parts) == 0 {
-		return goOn, Reason{}
+		return answer{}
 	}
 	return r.waitUntil(r.deadline(), fail, Reason{Code: reason.AwaitingDaemonSets, Message: joinSome(parts), On: first.Object})
 }
 
 // askForEmptyNode gives up the surge nodes for empty ones (N-54). It does so once.
 func (r *Underway) askForEmptyNode(d Decision) Decision {
-	if r.Phase == PhaseRestart || r.Placeholder == nil || r.Placeholder.Alone || r.othersDrain() {
+	if r.State == record.Restarting || r.Placeholder == nil || r.Placeholder.Alone || r.othersDrain() {
 		return r.keepRoom(d)
 	}
-	d.Plan = append(d.Plan, r.createPlaceholders(request{alone: true, why: d.Reason.Message})...)
-	return d
+	return r.createPlaceholders(d, request{alone: true, why: d.Reason.Message})
 }
 
 // awaitDaemons gives the DaemonSets of a new node time to start. Those of an older node have had it.
@@ -111,11 +110,11 @@ func (c *NodeClaim) isForPlaceholder() bool {
 }
 
 // newNodesDoNotFit stops Karpenter, which launches one node after the other if its estimate of their size is too high.
-func newNodesDoNotFit(r *Underway) (verdict, Reason) {
+func newNodesDoNotFit(r *Underway) answer {
 	if p := r.Placeholder; p != nil && p.NodeName == "" && p.Waiting.Applies() && r.launchesInVain(p.Created) {
-		return fail, Reason{Message: fmt.Sprintf("Karpenter launches one node after the other, and placeholder %s fits none: %s", p.Name, p.Waiting.Message)}
+		return failBecause(fmt.Sprintf("Karpenter launches one node after the other, and placeholder %s fits none: %s", p.Name, p.Waiting.Message))
 	}
-	return goOn, Reason{}
+	return answer{}
 }
 
 // bindTime is how long the scheduler may take to try a pod again when a NodeClaim has become Ready. By default it waits for at most 10 seconds.

@@ -54,7 +54,7 @@ type hostPulls struct {
 }
 
 func (r *Underway) surveyPulls() (p pullProgress) {
-	if r.policy.PullTimeout == 0 || r.Phase != PhaseSurge || r.Placeholder == nil {
+	if r.policy.PullTimeout == 0 || r.State > record.Preparing || r.Placeholder == nil {
 		return p
 	}
 	p.began, p.free = r.now, pullsAtATime
@@ -187,11 +187,11 @@ func (r *Underway) timeAfterPulls() (longest time.Duration) {
 	return longest
 }
 
-func imagesAreMissing(r *Underway) (verdict, Reason) {
+func imagesAreMissing(r *Underway) answer {
 	p := r.surveyPulls()
 	i := slices.IndexFunc(p.hosts, func(h hostPulls) bool { return len(h.waiting) > 0 })
 	if i < 0 {
-		return goOn, Reason{}
+		return answer{}
 	}
 	h, end := p.hosts[i], r.pullsEnd(p.began)
 	return r.waitUntil(end, goOn, Reason{Code: reason.AwaitingImages, Until: end, Message: fmt.Sprintf("node %s has %d of %d images, and pulls %s",

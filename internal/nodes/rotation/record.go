@@ -13,53 +13,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 )
 
-// This file alone reads and writes what a rotation stores on its NodePool and its NodeClaim. marks.go does the same for Nodes.
-
-// Phase is a part of a rotation.
-type Phase string
-
-// The phases of a rotation, in their order. Each one has a file of its name.
-const (
-	PhaseSurge    Phase = "surge"    // waits until the surge is ready
-	PhaseRestart  Phase = "restart"  // waits until Deployments with one replica have left the old node
-	PhaseHooks    Phase = "hooks"    // waits until programs have moved something off the old node
-	PhasePace     Phase = "pace"     // tasuki evicts the pods in steps
-	PhaseDrain    Phase = "drain"    // Karpenter drains the old node
-	PhaseVerify   Phase = "verify"   // waits until the workloads have recovered
-	PhaseRollback Phase = "rollback" // undoes an attempt, instead of the drain
-	PhaseFinish   Phase = "finish"   // removes the marks of a rotation that succeeded, failed or lost its policy
-)
-
-// Rotation is the record of a rotation under way.
-type Rotation struct {
-	Claim        string     // the name of the NodeClaim that is replaced
-	Old          *NodeClaim // this NodeClaim; nil if it is gone
-	Placeholders []*Placeholder
-	Placeholder  *Placeholder // the one of them that is furthest behind
-	Phase        Phase
-	Mode         string
-	SurgeClaim   string
-
-	Started, restarted, announced, rolledBack, DrainBegan, DrainEnded record.Stamp
-
-	PaceBegan, lastStep record.Stamp
-
-	state         string // of the NodeClaim
-	rollingBack   bool
-	drainRecorded bool // on the NodePool: from then on the rotation counts as a success
-	surgeWait     time.Duration
-	surgePath     string
-	workloads     workload.Counts // with their ready replicas before the drain
-
-	slot   record.Slot
-	node   string   // the old Node
-	hosts  []string // the nodes that take over, as far as they are known; the youngest first
-	placed bool     // each placeholder has such a node
-
-	// needsPlaceholder is false when the old node is being drained, or the rotation is rolled back. No new placeholder may then take the room of
-	// the pods that move.
-	needsPlaceholder bool
-}
+// This file alone writes what a rotation stores on its NodePool and its NodeClaim. marks.go does the same for Nodes.
 
 // attemptSet lists the annotations of the NodeClaim that are removed when an attempt ends.
 var attemptSet = []string{record.AnnotationStartedAt, record.AnnotationSurgeClaim, record.AnnotationRollbackAt, record.AnnotationRestartedAt}
@@ -67,61 +21,6 @@ var attemptSet = []string{record.AnnotationStartedAt, record.AnnotationSurgeClai
 // attemptKeys returns attemptSet, and what a paced drain has added.
 func (c *NodeClaim) attemptKeys() []string {
 	return slices.Concat(attemptSet, record.KeysPresent(c.Annotations, record.AnnotationEvictedAt, record.AnnotationEvicted))
-}
-
-// Rotations returns the rotations under way in the pool.
-func (s *Snapshot) Rotations() (group []*Rotation) {
-	for _, n := range record.UsedSlots(s.NodePool.Annotations, true) {
-		group = append(group, s.readRotation(n))
-	}
-	return group
-}
-
-func (s *Snapshot) readRotation(n record.Slot) *Rotation {
-	a := s.NodePool.Annotations
-	r := &Rotation{
-		slot: n, Claim: a[n.Key(record.AnnotationActive)], Mode: a[n.Key(record.AnnotationMode)], drainRecorded: a[n.Key(record.AnnotationActiveState)] == record.StateDraining,
-		DrainBegan: record.ReadStamp(a, n.Key(record.AnnotationDrainingAt)), DrainEnded: record.ReadStamp(a, n.Key(record.AnnotationDrainedAt)),
-		surgePath: a[n.Key(record.AnnotationSurgePath)], workloads: record.ReadWorkloads(a[n.Key(record.AnnotationWorkloads)]), PaceBegan: record.ReadStamp(a, n.Key(record.AnnotationPacedAt)),
-	}
-	r.surgeWait, _ = time.ParseDuration(a[n.Key(record.AnnotationSurgeWait)]) // it does not change the outcome
-	if r.Mode != record.ModeFallback && r.Mode != record.ModeSurgeless {
-		r.Mode = record.ModeSurge
-	}
-	r.Old, r.Placeholders, r.needsPlaceholder = s.ClaimNamed(r.Claim), s.placeholdersOf(r.Claim), !r.drainRecorded
-	if c := r.Old; c != nil {
-		r.node, r.state, r.SurgeClaim = c.NodeName, c.RotationState(), c.SurgeClaim()
-		r.Started, r.restarted = record.ReadStamp(c.Annotations, record.AnnotationStartedAt), record.ReadStamp(c.Annotations, record.AnnotationRestartedAt)
-		r.announced, r.lastStep = s.Nodes[r.node].leavingAt(), record.ReadStamp(c.Annotations, record.AnnotationEvictedAt)
-		r.rolledBack = record.ReadStamp(c.Annotations, record.AnnotationRollbackAt)
-		_, r.rollingBack = c.Annotations[record.AnnotationRollbackAt]
-		r.needsPlaceholder = r.needsPlaceholder && !r.rollingBack && r.restarted.Value == "" && r.lastStep.Value == "" && c.Deleting.IsZero()
-	}
-	r.Placeholder = r.furthestBehind()
-	r.findHosts(s)
-	r.Phase = r.recordedPhase()
-	return r
-}
-
-func (r *Rotation) recordedPhase() Phase {
-	known := r.state == "" || r.state == record.StatePending || r.state == record.StateFailed
-	switch {
-	case r.Old == nil && r.drainRecorded:
-		return PhaseVerify
-	case r.state == record.StateDraining, known && r.Mode != record.ModeSurge && r.drainRecorded:
-		return PhaseDrain
-	case r.Old == nil, !known, !r.Old.Deleting.IsZero():
-		return PhaseFinish
-	case r.state == record.StateFailed, r.state == record.StatePending && r.rollingBack:
-		return PhaseRollback
-	case r.state == record.StatePending && r.Mode == record.ModeSurge && r.lastStep.Value != "":
-		return PhasePace
-	case r.state == record.StatePending && r.Mode == record.ModeSurge && r.restarted.Value != "":
-		return PhaseRestart // also while it waits for a hook that has appeared since
-	case r.Mode != record.ModeSurge, r.announced.Value != "":
-		return PhaseHooks
-	}
-	return PhaseSurge
 }
 
 // Freeze returns until when somebody has frozen the pool.
@@ -169,6 +68,11 @@ func (c *NodeClaim) RetryCountError() error {
 // RotationState returns the value of AnnotationState.
 func (c *NodeClaim) RotationState() string { return c.Annotations[record.AnnotationState] }
 
+// isInFlight reports whether the NodeClaim shows an attempt or a drain.
+func (c *NodeClaim) isInFlight() bool {
+	return c.RotationState() == record.StatePending || c.RotationState() == record.StateDraining
+}
+
 // StartedAt returns when the attempt began. It returns the zero time if there is no attempt or the annotation
 // cannot be read.
 func (c *NodeClaim) StartedAt(now time.Time) time.Time {
@@ -192,33 +96,34 @@ func (c *NodeClaim) FailedAt() record.Stamp {
 // LastError returns why the last attempt failed, or "".
 func (c *NodeClaim) LastError() string { return c.Annotations[record.AnnotationLastError] }
 
-// claimAnchor returns the step that begins the rotation. It records a mode without a surge in the same write, so that another leader does not
-// create a surge after a crash. With drains, it also records the drain.
-func (r *Underway) claimAnchor(f Facts, drains bool) Step {
-	set := map[string]string{r.slot.Key(record.AnnotationActive): r.Claim}
-	if r.Mode != record.ModeSurge {
-		set[r.slot.Key(record.AnnotationMode)] = r.Mode
+// claimAnchor returns a plan that begins the rotation and goes on with the given steps. It records a mode without a surge in the same write, so that
+// another leader does not create a surge after a crash. So it does with a drain that begins at once.
+func (r *Underway) claimAnchor(f Facts, then []Step) []Step {
+	set := map[string]string{r.Slot.Key(record.AnnotationActive): r.Claim}
+	if !r.Way.Surges {
+		set[r.Slot.Key(record.AnnotationMode)] = r.Mode
 		r.recordWorkloads(set)
 	}
-	if drains {
-		maps.Copy(set, r.recordDraining(f).Set)
+	if len(then) > 0 && then[0].Act == ActRecordDraining {
+		maps.Copy(set, then[0].Set)
+		then = then[1:]
 	}
-	strays := slices.DeleteFunc(r.slot.KeysIn(r.Pool.NodePool.Annotations), func(key string) bool { return set[key] != "" }) // the sweep has failed
-	return Step{Act: ActClaimAnchor, On: r.Pool.NodePool.Object, Set: set, Clear: strays, Facts: f}
+	strays := slices.DeleteFunc(r.Slot.KeysIn(r.Pool.NodePool.Annotations), func(key string) bool { return set[key] != "" }) // the sweep has failed
+	return append([]Step{{Act: ActClaimAnchor, On: r.Pool.NodePool.Object, Set: set, Clear: strays, Facts: f}}, then...)
 }
 
 // recordDraining returns the step that records the drain on the NodePool. If that record was lost, nobody knows its details any more.
 func (r *Underway) recordDraining(f Facts) Step {
-	set := map[string]string{r.slot.Key(record.AnnotationActiveState): record.StateDraining}
-	if r.Phase != PhaseDrain {
-		set[r.slot.Key(record.AnnotationDrainingAt)] = times.FormatTime(r.now)
+	set := map[string]string{r.Slot.Key(record.AnnotationActiveState): record.StateDraining}
+	if r.State != record.Draining {
+		set[r.Slot.Key(record.AnnotationDrainingAt)] = times.FormatTime(r.now)
 	}
 	if f.SurgeNode != "" {
-		set[r.slot.Key(record.AnnotationSurgeWait)] = f.SurgeWait.String()
+		set[r.Slot.Key(record.AnnotationSurgeWait)] = f.SurgeWait.String()
 		r.recordWorkloads(set)
 	}
 	if f.SurgePath != "" {
-		set[r.slot.Key(record.AnnotationSurgePath)] = f.SurgePath
+		set[r.Slot.Key(record.AnnotationSurgePath)] = f.SurgePath
 	}
 	return Step{Act: ActRecordDraining, On: r.Pool.NodePool.Object, Set: set, Facts: f}
 }
@@ -229,7 +134,7 @@ func (r *Underway) recordPace(f Facts, workloads workload.Counts) []Step {
 	for documented, value := range map[string]string{
 		record.AnnotationPacedAt: times.FormatTime(r.now), record.AnnotationSurgeWait: f.SurgeWait.String(), record.AnnotationSurgePath: f.SurgePath, record.AnnotationWorkloads: record.FormatWorkloads(workloads),
 	} {
-		if key := r.slot.Key(documented); value != "" && value != r.Pool.NodePool.Annotations[key] { // a crash can have come between the two steps
+		if key := r.Slot.Key(documented); value != "" && value != r.Pool.NodePool.Annotations[key] { // a crash can have come between the two steps
 			pool.Set[key] = value
 		}
 	}
@@ -245,19 +150,8 @@ func (r *Underway) markStep(firstPod string) Step {
 	return step
 }
 
-// isPaced reports whether tasuki has begun to evict the pods of the NodeClaim.
-func (c *NodeClaim) isPaced() bool { return c.Annotations[record.AnnotationEvictedAt] != "" }
-
-// lastEvicted returns the first pod of the last step, or "" before the first step.
-func (r *Rotation) lastEvicted() string { return r.Old.Annotations[record.AnnotationEvicted] }
-
-// podsLeftFrom returns when the first pods of the old node may have left.
-func (r *Rotation) podsLeftFrom() record.Stamp {
-	if r.PaceBegan.Value != "" {
-		return r.PaceBegan
-	}
-	return r.DrainBegan
-}
+// IsPaced reports whether tasuki has begun to evict the pods of the NodeClaim.
+func (c *NodeClaim) IsPaced() bool { return c.Annotations[record.AnnotationEvictedAt] != "" }
 
 // successesLast is how long after its cooldown a pool keeps its width. The next window may bring another image.
 const successesLast = time.Hour
@@ -276,7 +170,7 @@ func (r *Underway) recordWorkloads(set map[string]string) {
 		return
 	}
 	if text := record.FormatWorkloads(r.ledger().Open(r.Pool.PodsOn(r.node))); text != "" {
-		set[r.slot.Key(record.AnnotationWorkloads)] = text
+		set[r.Slot.Key(record.AnnotationWorkloads)] = text
 	}
 }
 
@@ -307,7 +201,7 @@ func (r *Underway) forgetDrained(f Facts) Step {
 // removeAnchor returns the step that ends the rotation.
 func (r *Underway) removeAnchor(f Facts) Step {
 	f.NodeClaim = r.Claim
-	return Step{Act: ActReleaseAnchor, On: r.Pool.NodePool.Object, Clear: r.slot.KeysIn(r.Pool.NodePool.Annotations), Facts: f}
+	return Step{Act: ActReleaseAnchor, On: r.Pool.NodePool.Object, Clear: r.Slot.KeysIn(r.Pool.NodePool.Annotations), Facts: f}
 }
 
 // recordFailure returns the step that ends the rotation after an attempt has failed at the given time.
@@ -325,14 +219,14 @@ func (r *Underway) recordOutcome(f Facts, timed bool) Step {
 	if f.Outcome == NotRecovered {
 		step.Set[record.AnnotationNotRecovered] = f.Reason
 	}
-	if f.Outcome == Success && r.PaceBegan.Value != "" {
+	if f.Outcome == Success && r.PaceBegan.IsSet {
 		step.Set[record.AnnotationSuccesses] = strconv.Itoa(r.Pool.NodePool.pacedSuccesses(r.policy, r.now) + 1)
 	} else {
 		step.Clear = append(step.Clear, record.KeysPresent(r.Pool.NodePool.Annotations, record.AnnotationSuccesses)...)
 	}
 	if text := record.FormatWorkloads(r.workloadsToRemember()); text != "" && f.Outcome == Success {
 		step.Set[record.AnnotationLastWorkloads] = text
-		if began, _ := r.podsLeftFrom().Past(r.now); began.IsZero() {
+		if began, _ := r.PodsLeftFrom().Past(r.now); began.IsZero() {
 			step.Clear = append(step.Clear, record.KeysPresent(r.Pool.NodePool.Annotations, record.AnnotationLastDrain)...)
 		} else if !r.followsOthers() {
 			step.Set[record.AnnotationLastDrain] = times.FormatTime(began)
@@ -381,7 +275,7 @@ func (r *Underway) markRestarted() Step {
 
 func (r *Underway) markDraining(f Facts) Step {
 	step := r.withSurgeClaim(r.markClaim(ActMarkDraining, record.AnnotationState, record.StateDraining))
-	if step.Facts = f; r.Mode != record.ModeSurge {
+	if step.Facts = f; !r.Way.Surges {
 		step.Clear = record.KeysPresent(r.Old.Annotations, r.Old.attemptKeys()...)
 	}
 	return step
@@ -395,7 +289,7 @@ func (r *Rotation) markExpired() Step {
 // changed since the snapshot. As the first step of a plan it prevents, for example, that a leader with an old cache
 // deletes the surge node of a drain.
 func (r *Rotation) checkClaim() Step {
-	return r.markClaim(ActCheckClaim, record.AnnotationState, r.state)
+	return r.markClaim(ActCheckClaim, record.AnnotationState, r.Old.RotationState())
 }
 
 // beginRollback returns a step that records the rollback, the reason of a failure and the surge that it deletes, which may be nil.
@@ -404,7 +298,7 @@ func (r *Rotation) checkClaim() Step {
 // checkClaim would not be enough. A former leader may have sent a write that starts the drain, and that write could
 // still succeed after checkClaim. This step changes the NodeClaim, so the API server refuses the late write.
 func (r *Underway) beginRollback(surge *NodeClaim, reason string) Step {
-	if r.rollingBack {
+	if r.RolledBack.IsSet {
 		return r.checkClaim()
 	}
 	step := r.markClaim(ActBeginRollback, record.AnnotationRollbackAt, times.FormatTime(r.now))

@@ -20,8 +20,8 @@ import (
 
 // continueRestart makes room for the new pods, and restarts each Deployment that was not restarted since the phase began.
 func (r *Underway) continueRestart(d Decision, restart []*workload.State) Decision {
-	began := r.restarted.At
-	if r.Phase != PhaseRestart {
+	began := r.Restarted.At
+	if r.State != record.Restarting {
 		began, d.Reason, d.Plan = r.now.Truncate(time.Second), Reason{Code: reason.AwaitingRestart}, append(d.Plan, r.markRestarted())
 	}
 	d.Plan = append(d.Plan, r.releaseRoom()...)
@@ -41,34 +41,37 @@ func (r *Underway) awaitRestart(d Decision) Decision {
 	return r.continueRestart(r.keepRoom(d), restart)
 }
 
-func surgeIsLost(r *Underway) (verdict, Reason) {
+func surgeIsLost(r *Underway) answer {
 	if _, missing := r.SurgeHost(); r.hasReleasedRoom() && missing != "" {
-		return fail, Reason{Message: missing}
+		return failBecause(missing)
 	}
-	return goOn, Reason{}
+	return answer{}
 }
 
 // restartIsUnderWay waits until the pods of the restarted Deployments have left the old node. If a new pod is not Ready within readyTimeout, the
-// old one stays where it is.
-func restartIsUnderWay(r *Underway) (verdict, Reason) {
-	if r.Phase != PhaseRestart {
-		return goOn, Reason{}
+// old one stays where it is. If a restart becomes due between steps, the next attempt begins with it.
+func restartIsUnderWay(r *Underway) answer {
+	if !r.hasReleasedRoom() || len(r.Pool.RestartNamespaces) == 0 {
+		return answer{}
 	}
 	restart, _ := r.Pool.singleReplicas(r.policy, r.Old)
 	if len(restart) == 0 {
-		return goOn, Reason{}
+		return answer{}
 	}
 	w := slices.MinFunc(restart, func(a, b *workload.State) int { return cmp.Compare(a.MinReady, b.MinReady) })
-	late := w.AvailableBy(r.restarted.At, r.policy.ReadyTimeout)
+	late := w.AvailableBy(r.Restarted.At, r.policy.ReadyTimeout)
 	end := times.EarlierOf(times.LaterOf(late, r.deadline()), r.mustDrainBy())
-	if !r.hasPassed(end) {
-		return wait, Reason{Code: reason.AwaitingRestart, Until: end, Message: fmt.Sprintf("tasuki restarts %s, whose old pod runs until the new one is Ready", w)}
+	switch {
+	case inSteps(r.Rotation):
+		return answer{verdict: takeBack, why: Reason{Message: w.String() + " has to be restarted first"}}
+	case !r.hasPassed(end):
+		return r.waitUntil(end, fail, Reason{Code: reason.AwaitingRestart, Until: end, Message: fmt.Sprintf("tasuki restarts %s, whose old pod runs until the new one is Ready", w)})
 	}
-	why := Reason{Message: fmt.Sprintf("%s was restarted, and its new pod did not become Ready in time", w)}
+	a := failBecause(fmt.Sprintf("%s was restarted, and its new pod did not become Ready in time", w))
 	if r.policy.Verify != nil && r.hasPassed(late) {
-		return failAndFreeze, why
+		a.verdict = failAndFreeze
 	}
-	return fail, why
+	return a
 }
 
 // restartFor returns the Deployment that has to be restarted instead of evicting the pod, or nil if nobody wants that. If it is not possible, why
@@ -90,7 +93,7 @@ func (s *Snapshot) restartFor(p *Policy, pod *corev1.Pod) (w *workload.State, wh
 
 // readsDeployments reports whether restarts are looked at. If none is allowed, a warning is not worth reads that nothing else needs.
 func (s *Snapshot) readsDeployments(p *Policy) bool {
-	return !p.Surgeless && (p.Verify != nil || len(s.RestartNamespaces) > 0)
+	return p.Way().Surges && (p.Verify != nil || len(s.RestartNamespaces) > 0)
 }
 
 // EscapesBudgets reports whether one of the budgets selects the pod, and does not matter because the pod is restarted and not evicted.
@@ -125,7 +128,9 @@ func (s *Snapshot) singleReplicas(p *Policy, c *NodeClaim) (restart []*workload.
 const restartRetries = time.Minute
 
 // hasReleasedRoom reports whether pods move although the attempt can still be rolled back. It has no placeholders then.
-func (r *Rotation) hasReleasedRoom() bool { return r.Phase == PhaseRestart || r.Phase == PhasePace }
+func (r *Rotation) hasReleasedRoom() bool {
+	return r.State == record.Restarting || r.State == record.Pacing
+}
 
 // recordedSurges returns the surge node that the NodeClaim names, and the other protected nodes that still take pods. If the first one can no
 // longer take over, unusable says why. For the others, the check for a place decides.

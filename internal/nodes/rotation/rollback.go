@@ -9,23 +9,25 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
-	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
-// continueRollback continues after a crash in the middle of a rollback, and keeps what that has recorded: an attempt without an error is taken
-// back. If the NodeClaim is marked as failed and may be tried again already, the next attempt begins under the same anchor (N-77).
+// continueRollback continues after a crash in the middle of a rollback, and keeps what that has recorded: an attempt without an error is taken back.
 func (r *Underway) continueRollback() Decision {
-	if why := r.Old.LastError(); r.state == record.StatePending && why != "" {
+	if why := r.Old.LastError(); why != "" {
 		return r.rollBack(fail, why)
-	} else if r.state == record.StatePending {
-		return r.rollBack(takeBack, cmp.Or(r.Pool.WhyOnHold(r.policy, r.now).Message, r.whyOthersHoldDrain().Message, "the drain had to wait"))
 	}
+	return r.rollBack(takeBack, cmp.Or(r.Pool.WhyOnHold(r.policy, r.now).Message, r.whyOthersHoldDrain().Message, "the drain had to wait"))
+}
+
+// retryOrEnd begins the next attempt under the same anchor, if the NodeClaim may be tried again already (N-77).
+func (r *Underway) retryOrEnd() Decision {
 	standing, _, _ := r.Pool.StandingOf(r.policy, r.Old, r.now, r.rotationsAhead()...)
 	_, short := r.Pool.HeadroomFinding(r.policy, r.Old)
-	// A drain that was recorded by the failed attempt must not count for the next one.
-	if !r.drainRecorded && r.PaceBegan.Value == "" && standing == reason.Eligible && !r.Pool.whyNotStart(r.policy, r.Old, r.now).Applies() && (r.Mode != record.ModeSurge || !short) {
-		return r.continueAttempt()
+	showsOldAttempt := r.DrainBegan.IsSet || r.PaceBegan.IsSet // that must not count for the next one
+	lacksRoom := short && r.Way.Surges
+	if !showsOldAttempt && !lacksRoom && standing == reason.Eligible && !r.Pool.whyNotStart(r.policy, r.Old, r.now).Applies() {
+		return r.continueAttempt(r.judgeAttempt())
 	}
 	failed, _ := r.Old.FailedAt().Past(r.now)
 	last, _ := r.Pool.NodePool.LastFailure().Past(r.now)
@@ -42,9 +44,9 @@ func (r *Underway) rollBack(v verdict, why string) Decision {
 		return Decision{Plan: append(plan, r.forgetAttempt(Facts{NodeClaim: r.Claim, Node: r.node, Reason: why, Kept: kept}), r.removeAnchor(Facts{}))}
 	}
 	// If Karpenter keeps launching nodes, it may be ordering the next one now. So the placeholder goes a moment before the NodeClaims are counted.
-	began, err := r.rolledBack.Past(r.now)
+	began, err := r.RolledBack.Past(r.now)
 	if end := cmp.Or(began, r.now).Add(orderTime); err == nil && !r.hasPassed(end) && r.launchesInVain(r.start()) {
-		return Decision{Reason: Reason{Code: reason.Finishing}, Wake: end, Plan: append(stepIf(r.beginRollback(nil, why), !r.rollingBack), r.deletePlaceholder()...)}
+		return Decision{Reason: Reason{Code: reason.Finishing}, Wake: end, Plan: append(stepIf(r.beginRollback(nil, why), !r.RolledBack.IsSet), r.deletePlaceholder()...)}
 	}
 	plan, kept := r.undoAttempt(why)
 	plan = append(stepIf(r.stopPool(why), v == failAndFreeze), plan...)    // first, so that no crash loses it
@@ -59,7 +61,7 @@ func (r *Underway) rollBack(v verdict, why string) Decision {
 // surge node, because otherwise Karpenter would create another node for it. If the surge node stays, kept says why.
 func (r *Underway) undoAttempt(reason string) (plan []Step, kept string) {
 	var surge *NodeClaim
-	if r.Mode == record.ModeSurge {
+	if r.Way.Surges {
 		surge, kept = r.deletableSurge()
 	}
 	plan = append([]Step{r.beginRollback(surge, reason)}, r.deletePlaceholder()...)
@@ -106,7 +108,7 @@ func (r *Underway) deletableSurge() (surge *NodeClaim, kept string) {
 		return nil, "" // the recorded surge node is already gone
 	}
 	marked := r.Placeholder != nil && r.Placeholder.Marked
-	if surge == nil && (marked || r.rollingBack || len(r.causedClaims(start)) > 0) {
+	if surge == nil && (marked || r.RolledBack.IsSet || len(r.causedClaims(start)) > 0) {
 		return nil, "" // withSpareClaims has those of the attempt
 	}
 	if surge == nil {

@@ -1,12 +1,43 @@
 package rotation
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 )
+
+// Rotation is a rotation under way, with the objects that belong to it.
+type Rotation struct {
+	record.Record
+	Way Way
+
+	Old          *NodeClaim // that is replaced; nil if it is gone
+	Placeholders []*Placeholder
+	Placeholder  *Placeholder // the one of them that is furthest behind
+
+	node   string   // the old Node
+	hosts  []string // the nodes that take over, as far as they are known; the youngest first
+	placed bool     // each placeholder has such a node
+}
+
+// Rotations returns the rotations under way in the pool.
+func (s *Snapshot) Rotations() (group []*Rotation) {
+	for _, n := range record.UsedSlots(s.NodePool.Annotations, true) {
+		r, old := &Rotation{Old: s.ClaimNamed(n.Claim(s.NodePool.Annotations))}, record.Old{}
+		if c := r.Old; c != nil {
+			r.node, old = c.NodeName, record.Old{Exists: true, Deleting: !c.Deleting.IsZero(), OfClaim: c.Annotations, OfNode: s.Nodes[c.NodeName].Annotations}
+		}
+		r.Record = record.Read(s.NodePool.Annotations, n, old)
+		r.Way, r.Placeholders = s.Governance.Policy.wayOf(r.Mode), s.placeholdersOf(r.Claim)
+		r.Placeholder = r.furthestBehind()
+		r.findHosts(s)
+		group = append(group, r)
+	}
+	return group
+}
 
 // Underway is a rotation together with all that a decision about it depends on.
 type Underway struct {
@@ -31,53 +62,50 @@ func (r *Underway) Decide() (d Decision) {
 	switch {
 	case r.policy == nil:
 		d = r.leaveUngoverned()
-	case r.Phase == PhaseDrain:
+	case r.State == record.Draining:
 		d = r.continueDrain()
-	case r.Phase == PhaseVerify:
+	case r.State == record.Drained:
 		d = r.continueVerify()
-	case r.Phase == PhaseRollback:
+	case r.State == record.RollingBack:
 		d = r.continueRollback()
-	case r.Phase == PhaseFinish:
+	case r.State == record.Failed:
+		d = r.retryOrEnd()
+	case r.State == record.Abandoned:
 		d = r.continueFinish()
-	case r.state == "" && r.Pool.whyNotStart(r.policy, r.Old, r.now).Applies(): // the attempt has not begun, or was taken back (N-78)
+	case r.State == record.Anchored && r.Pool.whyNotStart(r.policy, r.Old, r.now).Applies(): // also after it was taken back (N-78)
 		d = r.endRotation(Facts{})
-	default: // surge, restart, hooks and pace
-		d = r.continueAttempt()
+	default:
+		d = r.continueAttempt(r.judgeAttempt())
 	}
-	d.Active = r.Claim
+	d.Active, d.Phase = r.Claim, cmp.Or(d.Phase, PhaseFinish)
 	return d
 }
 
 // newRotation returns a rotation of c that has no anchor yet.
 func (s *Snapshot) newRotation(p *Policy, c *NodeClaim, group []*Rotation, now time.Time) *Underway {
-	r := &Rotation{Claim: c.Name, Old: c, node: c.NodeName, Phase: PhaseSurge, Mode: record.ModeSurge, slot: 1, announced: s.Nodes[c.NodeName].leavingAt()}
-	for slices.Contains(record.UsedSlots(s.NodePool.Annotations, true), r.slot) {
-		r.slot++
-	}
-	if p.Surgeless {
-		r.Mode = record.ModeSurgeless
-	} else if p.MustSkipSurge(c, now) {
-		r.Mode = record.ModeFallback
+	r := &Rotation{Old: c, node: c.NodeName, Way: p.WayFor(c, now)}
+	r.Record = record.Record{Slot: 1, Claim: c.Name, Mode: r.Way.mode, Announced: record.ReadStamp(s.Nodes[c.NodeName].Annotations, record.AnnotationLeavingAt)}
+	for r.Slot.Claim(s.NodePool.Annotations) != "" {
+		r.Slot++
 	}
 	return &Underway{r, s, p, group, now}
 }
 
 // begin anchors the pool on the candidate and begins the first attempt, if the limits of the NodePool leave room for the surge (N-35).
 func (r *Underway) begin(f Facts) Decision {
-	if lack, short := r.Pool.HeadroomFinding(r.policy, r.Old, r.others...); short && r.Mode == record.ModeSurge {
+	if lack, short := r.Pool.HeadroomFinding(r.policy, r.Old, r.others...); short && r.Way.Surges {
 		lack.Varies = true
 		return Decision{Reason: Reason{Code: reason.InsufficientHeadroom, Message: lack.String()}, Warnings: []Reason{lack}}
 	}
-	st, v, why := r.judgeAttempt()
-	if v >= takeBack && st.warning != nil {
-		return Decision{Reason: why, Warnings: []Reason{st.warning(why.Message)}}
+	st, a := r.judgeAttempt()
+	if a.verdict >= takeBack && st.warning != nil {
+		return Decision{Reason: a.why, Warnings: []Reason{st.warning(a.why.Message)}}
 	}
-	if v >= takeBack {
-		return Decision{Reason: why}
+	if a.verdict >= takeBack {
+		return Decision{Reason: a.why}
 	}
-	r.drainRecorded = v == goOn
-	d := r.continueAttempt()
-	d.Active, d.Plan = r.Claim, append([]Step{r.claimAnchor(f, r.drainRecorded)}, d.Plan...)
+	d := r.continueAttempt(st, a)
+	d.Active, d.Plan = r.Claim, r.claimAnchor(f, d.Plan)
 	return d
 }
 

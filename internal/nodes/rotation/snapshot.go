@@ -56,9 +56,6 @@ type Snapshot struct {
 	// BudgetsUnread is set if the user of a command may not read PodDisruptionBudgets.
 	BudgetsUnread bool
 
-	// OnlyTimes is set by forecasts. They need to know when placeholders are created, but not what these ask for.
-	OnlyTimes bool
-
 	// MixZones is set by forecasts, which show only some of the nodes, if DeadlinesPress says so of all.
 	MixZones bool
 }
@@ -84,14 +81,14 @@ func RotationIn(pool NodePool, policy string) (RotationElsewhere, bool) {
 	all := (&Snapshot{NodePool: pool}).Rotations()
 	working := false // at least one rotation has no drain that can be stuck
 	for _, one := range all {
-		if one.drainRecorded {
-			if r.Draining = append(r.Draining, one.Claim); one.DrainEnded.Value == "" {
-				r.Evicted = append(r.Evicted, one.workloads...)
+		if one.DrainBegan.IsSet {
+			if r.Draining = append(r.Draining, one.Claim); !one.DrainEnded.IsSet {
+				r.Evicted = append(r.Evicted, one.Workloads...)
 			}
-		} else if one.PaceBegan.Value != "" {
-			r.Paced, r.Moving = append(r.Paced, one.Claim), append(r.Moving, one.workloads...)
+		} else if one.PaceBegan.IsSet {
+			r.Paced, r.Moving = append(r.Paced, one.Claim), append(r.Moving, one.Workloads...)
 		}
-		working = working || !one.drainRecorded || one.DrainBegan.At.IsZero()
+		working = working || one.DrainBegan.At.IsZero()
 		r.StuckAt = times.LaterOf(r.StuckAt, one.DrainBegan.At.Add(terms.LongestDrain(pool.GracePeriod)))
 	}
 	if working {

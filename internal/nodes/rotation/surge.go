@@ -20,8 +20,7 @@ import (
 func (r *Underway) continueSurge(d Decision) Decision {
 	if p := r.Placeholder; p != nil {
 		if p.NodeName == "" && p.Launch != "" && p.Insists && !p.Deleting && !r.othersDrain() {
-			d.Plan = append(d.Plan, r.createPlaceholders(request{alone: p.Alone, relaxed: true, why: p.Launch})...)
-			return d
+			return r.createPlaceholders(d, request{alone: p.Alone, relaxed: true, why: p.Launch})
 		}
 		// The first placeholders are replaced at once. Later ones wait for as long as the attempt has taken so far,
 		// up to a limit, because the cause will probably not disappear within a second.
@@ -43,18 +42,17 @@ func (r *Underway) continueSurge(d Decision) Decision {
 		d.Wake = times.EarlierOf(d.Wake, r.now.Add(drainRetryDelay))
 		return d
 	}
-	d.Plan = append(d.Plan, r.createPlaceholders(request{})...)
-	return d
+	return r.createPlaceholders(d, request{})
 }
 
 // noticeTime is how long Karpenter may take to react to a pod. By default it collects pods for up to 10 seconds.
 const noticeTime = 30 * time.Second
 
-func placeholderIsRefused(r *Underway) (verdict, Reason) {
+func placeholderIsRefused(r *Underway) answer {
 	if why := r.Pool.whyPlaceholderRefused(r.Claim); why != "" {
-		return takeBack, Reason{Code: reason.WriteFailed, Message: why}
+		return answer{verdict: takeBack, why: Reason{Code: reason.WriteFailed, Message: why}}
 	}
-	return goOn, Reason{}
+	return answer{}
 }
 
 func (s *Snapshot) whyPlaceholderRefused(claim string) string {
@@ -68,18 +66,18 @@ func refusalWarning(why string) Reason {
 	return Reason{Code: "PlaceholderRefused", Message: why, Remedy: "see docs/nodes/admission.md", Varies: true}
 }
 
-func podNeedsOldNode(r *Underway) (verdict, Reason) {
+func podNeedsOldNode(r *Underway) answer {
 	if p := r.Placeholder; p != nil && p.WaitingPod != "" && (r.isOverdue() || r.NewNodeStalls() || len(r.claimsCreatedDuring(r.start())) == 0) {
 		_, missing := r.SurgeHost()
-		return fail, Reason{Message: fmt.Sprintf("pod %s needs the room of the old node: %s", p.WaitingPod, missing)}
+		return failBecause(fmt.Sprintf("pod %s needs the room of the old node: %s", p.WaitingPod, missing))
 	}
-	return goOn, Reason{}
+	return answer{}
 }
 
-func surgeIsNotReady(r *Underway) (verdict, Reason) {
+func surgeIsNotReady(r *Underway) answer {
 	_, missing := r.SurgeHost()
 	if missing == "" {
-		return goOn, Reason{}
+		return answer{}
 	}
 	if r.Placeholder == nil {
 		missing = cmp.Or(r.Pool.LastWriteError, missing)
@@ -89,12 +87,11 @@ func surgeIsNotReady(r *Underway) (verdict, Reason) {
 
 // surgeCameTooLate accepts a surge that may have been ready in time although the controller notices it late, because the cache was old or
 // the controller did not run. While the hand-over waits, its Node is protected.
-func surgeCameTooLate(r *Underway) (verdict, Reason) {
-	if host, _ := r.SurgeHost(); r.Mode != record.ModeSurge || host.protectedFor() == r.Claim || !r.hasPassed(r.deadline().Add(terms.DeadlineBuffer)) {
-		return goOn, Reason{}
+func surgeCameTooLate(r *Underway) answer {
+	if host, _ := r.SurgeHost(); !r.Way.Surges || host.protectedFor() == r.Claim || !r.hasPassed(r.deadline().Add(terms.DeadlineBuffer)) {
+		return answer{}
 	}
-	_, hooks := hooksAreLeft(r)
-	return fail, Reason{Message: cmp.Or(r.whyOthersHoldDrain().Message, hooks.Message, "the surge was not accepted in time")}
+	return failBecause(cmp.Or(r.whyOthersHoldDrain().Message, hooksAreLeft(r).why.Message, "the surge was not accepted in time"))
 }
 
 // placeholderRetryDelay is the longest wait before an unusable placeholder is replaced.
@@ -140,7 +137,7 @@ func (r *Underway) SurgeHost() (host Node, missing string) {
 func (r *Underway) SurgeHosts() (hosts []Node, missing string) {
 	p := r.Placeholder
 	switch {
-	case r.Mode != record.ModeSurge:
+	case !r.Way.Surges:
 		return nil, ""
 	case r.hasReleasedRoom():
 		return r.recordedSurges()

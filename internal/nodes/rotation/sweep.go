@@ -78,8 +78,7 @@ func SweepSteps(anchors Anchors, left Remains, now time.Time) []Step {
 	}
 	for i := range left.NodeClaims {
 		c := &left.NodeClaims[i]
-		inFlight := c.RotationState() == record.StatePending || c.RotationState() == record.StateDraining
-		if inFlight && !anchors[c.Name] && c.Deleting.IsZero() {
+		if c.isInFlight() && !anchors[c.Name] && c.Deleting.IsZero() {
 			steps = append(steps, failOrphan(c, now))
 		}
 	}

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
-	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 )
@@ -15,7 +14,7 @@ import (
 // continueVerify ends the rotation of a NodeClaim that was drained, when its workloads have recovered (N-64). If they do not, it freezes the
 // pool (N-151).
 func (r *Underway) continueVerify() Decision {
-	f := Facts{NodeClaim: r.Claim, Outcome: Success, Mode: r.Mode, SurgePath: r.surgePath}
+	f := Facts{NodeClaim: r.Claim, Outcome: Success, Mode: r.Mode, SurgePath: r.SurgePath}
 	drained, unreadable := r.DrainEnded.Past(r.now)
 	l := r.ledgerAfterDrain(cmp.Or(drained, r.now))
 	if missing := joinSome(append(r.whyNotReplaced(l.LastStep), l.Missing()...)); missing != "" && unreadable == nil {
@@ -28,6 +27,7 @@ func (r *Underway) continueVerify() Decision {
 		default: // without verify it waits only for Karpenter, which has launchTime
 			d.Reason.Until = l.RecoveredBy()
 		}
+		d.Stage = Stage{Phase: PhaseVerify, Since: drained, Until: d.Reason.Until}
 		if d.Wake = times.EarlierOf(r.now.Add(drainRetryDelay), d.Reason.Until); !r.hasPassed(d.Reason.Until) {
 			return d
 		}
@@ -39,17 +39,17 @@ func (r *Underway) continueVerify() Decision {
 		}
 	}
 	// Durations that cannot be read are left out. They do not change the outcome.
-	began, _ := r.podsLeftFrom().Past(r.now)
-	if f.SurgeWait = max(0, r.surgeWait); !began.IsZero() {
+	began, _ := r.PodsLeftFrom().Past(r.now)
+	if f.SurgeWait = max(0, r.SurgeWait); !began.IsZero() {
 		f.Drain = max(0, cmp.Or(drained, r.now).Sub(began))
 	}
-	return Decision{Plan: append(r.cleanupSteps(), r.recordOutcome(f, r.Mode == record.ModeSurge && !began.IsZero()))}
+	return Decision{Plan: append(r.cleanupSteps(), r.recordOutcome(f, r.Way.Surges && !began.IsZero()))}
 }
 
 // othersMoveWorkloads reports whether another node of the group that is being drained shares a workload with the old node.
 func (r *Underway) othersMoveWorkloads() bool {
 	return slices.ContainsFunc(r.others, func(o *Rotation) bool {
-		return o.node != "" && !o.Old.isShuttingDown() && slices.ContainsFunc(o.workloads, r.moves)
+		return o.node != "" && !o.Old.isShuttingDown() && slices.ContainsFunc(o.Workloads, r.moves)
 	})
 }
 
@@ -60,14 +60,14 @@ const launchTime = 4 * time.Minute
 // workloadsToRemember returns the workloads of this rotation, and of those of its group that have ended since its drain began.
 func (r *Underway) workloadsToRemember() workload.Counts {
 	if r.followsOthers() {
-		return append(slices.DeleteFunc(r.Pool.NodePool.lastWorkloads(), r.moves), r.workloads...)
+		return append(slices.DeleteFunc(r.Pool.NodePool.lastWorkloads(), r.moves), r.Workloads...)
 	}
-	return r.workloads
+	return r.Workloads
 }
 
 // followsOthers reports whether another rotation of the group has ended since the drain began. Paced drains form no group that ends.
 func (r *Underway) followsOthers() bool {
-	return r.PaceBegan.Value == "" && r.Pool.NodePool.LastRotation().At.After(r.DrainBegan.At)
+	return !r.PaceBegan.IsSet && r.Pool.NodePool.LastRotation().At.After(r.DrainBegan.At)
 }
 
 // whyNotReplaced says why a node that was drained without a surge has no Ready replacement yet (N-141). If Karpenter creates none in
@@ -76,7 +76,7 @@ func (r *Underway) whyNotReplaced(drained time.Time) []string {
 	began, _ := r.DrainBegan.Past(r.now)
 	created := r.claimsCreatedDuring(began)
 	switch {
-	case r.Mode != record.ModeSurgeless, slices.ContainsFunc(created, func(c *NodeClaim) bool { return c.Ready }):
+	case !r.Way.awaitsNewNode, slices.ContainsFunc(created, func(c *NodeClaim) bool { return c.Ready }):
 		return nil
 	case len(created) > 0 && r.policy.Verify != nil:
 		return []string{fmt.Sprintf("NodeClaim %s, which was created since, is not Ready", created[0].Name)}

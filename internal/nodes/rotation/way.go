@@ -1,0 +1,64 @@
+package rotation
+
+import (
+	"time"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
+	"github.com/tasuki-io/tasuki/internal/nodes/terms"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
+)
+
+// Way says how the pods leave a node. Only this file knows which fields of a policy, and which mode of a record, lead to which way.
+type Way struct {
+	Surges bool // room is reserved before a pod leaves
+	Paced  bool // tasuki evicts the pods in steps, before Karpenter gets the rest (N-280)
+
+	// Overlaps is set if each rotation of the pool goes on by itself, and not in a group (N-285).
+	Overlaps bool
+
+	mode          string        // as it is recorded
+	paceTime      time.Duration // 0 if the pace was switched off, also in the middle of one
+	awaitsNewNode bool          // after the drain (N-141)
+	isUrgent      bool          // the node expires soon, so no hook fails the attempt (N-192)
+}
+
+// wayOf returns the way of a rotation with this mode. The policy may be nil.
+func (p *Policy) wayOf(mode string) Way {
+	w := Way{mode: mode, Surges: mode == record.ModeSurge, awaitsNewNode: mode == record.ModeSurgeless, isUrgent: mode == record.ModeFallback}
+	if p != nil && p.PaceTimeout > 0 {
+		w.Paced, w.Overlaps, w.paceTime = w.Surges, true, p.PaceTimeout
+	}
+	return w
+}
+
+// Way returns the way of a node that has enough time.
+func (p *Policy) Way() Way {
+	if p.Surgeless { // N-140
+		return p.wayOf(record.ModeSurgeless)
+	}
+	return p.wayOf(record.ModeSurge)
+}
+
+// WayFor returns the way of a rotation of c that starts now.
+func (p *Policy) WayFor(c *NodeClaim, now time.Time) Way {
+	if times.HasPassed(p.fallbackFrom(c), now) {
+		return p.wayOf(record.ModeFallback)
+	}
+	return p.Way()
+}
+
+// fallbackFrom returns from when c is too close to its deadline for a surge (N-81), or the zero time. The drain counts with at most one hour: with
+// a grace period of a day, a surge still has time on the last day.
+func (p *Policy) fallbackFrom(c *NodeClaim) time.Time {
+	if !p.ForcefulFallback || p.Surgeless || c.ExpireAfter == nil {
+		return time.Time{}
+	}
+	return c.Deadline().Add(1 - times.AddDurations(p.ReadyTimeout, min(terms.LongestDrain(c.GracePeriod), terms.LongestDrain(nil))))
+}
+
+// WithoutPace returns a copy of the policy that leaves the whole drain to Karpenter.
+func (p *Policy) WithoutPace() *Policy {
+	plain := *p
+	plain.PaceTimeout = 0
+	return &plain
+}
