@@ -1,0 +1,61 @@
+package forecast
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+)
+
+// Lifetime is the life of one NodeClaim, from its creation to the end of a forecast.
+type Lifetime struct {
+	NodeClaim string
+	Created   time.Time
+	Due       time.Time     // from then on it may be rotated; zero if it never is
+	Deadline  time.Time     // zero if it never expires
+	Standing  rotation.Code // now; empty for a NodeClaim that does not exist yet
+
+	Rotation *ExpectedRotation // nil if it is neither rotated nor lost in the forecast
+}
+
+// Lifetimes returns the NodeClaims of a forecast in its order, and then all other NodeClaims of the
+// pool, ordered by deadline.
+func Lifetimes(s rotation.Snapshot, expected []ExpectedRotation, now time.Time) []Lifetime {
+	p := s.Governance.Policy
+	if p == nil {
+		return nil
+	}
+	starts := p.CanStart(s.NodePool)
+	lifetimeOf := func(c *rotation.NodeClaim) Lifetime {
+		l := Lifetime{NodeClaim: c.Name, Created: c.Created, Deadline: s.NodePool.EndOfLife(c)}
+		if due, rotates := p.DueAfter(c.Life()); rotates && starts {
+			l.Due = due
+		}
+		return l
+	}
+	existing := make(map[string]*rotation.NodeClaim, len(s.NodeClaims))
+	for i := range s.NodeClaims {
+		existing[s.NodeClaims[i].Name] = &s.NodeClaims[i]
+	}
+	lifetimes := make([]Lifetime, 0, len(expected)+len(existing))
+	for i, r := range expected {
+		c := existing[r.NodeClaim]
+		if c == nil { // created from the template during the forecast
+			c = &rotation.NodeClaim{Object: rotation.Object{Name: r.NodeClaim}, Created: r.Created, ExpireAfter: s.NodePool.ExpireAfter, GracePeriod: s.NodePool.GracePeriod}
+		}
+		l := lifetimeOf(c)
+		l.Rotation = &expected[i]
+		if existing[c.Name] != nil {
+			l.Standing, _, _ = s.StandingOf(p, c, now)
+			delete(existing, c.Name)
+		}
+		lifetimes = append(lifetimes, l)
+	}
+	for _, c := range slices.SortedFunc(maps.Values(existing), rotation.CompareDeadlines) {
+		l := lifetimeOf(c)
+		l.Standing, _, _ = s.StandingOf(p, c, now)
+		lifetimes = append(lifetimes, l)
+	}
+	return lifetimes
+}
