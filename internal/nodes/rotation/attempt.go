@@ -26,26 +26,26 @@ type stage struct {
 // stages decide about an attempt, in every way of draining and before each of its steps. Their checks run in this order, and the first one that does
 // not say goOn decides.
 var stages = []stage{
-	{check: recordIsUnreadable},                                                        // then the attempt would have no end (N-37)
-	{check: successorIsLate, only: inSteps},                                            // the new node may be broken (N-282)
-	{check: placeholderIsRefused, warning: refusalWarning},                             // in a dry run, before the cordon (N-230)
-	{check: podNeedsOldNode},                                                           // which is cordoned, and no new node comes (N-52)
-	{check: newNodesDoNotFit},                                                          // Karpenter would launch more and more of them (N-59)
-	{check: surgeIsLost},                                                               // when no placeholder asks for another one (N-180)
-	{check: poolIsOnHold, writes: (*Underway).holdStill},                               // because of a freeze or a disruption budget (N-38, N-101, N-283)
-	{check: surgeIsNotReady, writes: (*Underway).continueSurge},                        // the placeholder does not run on a suitable node (N-49, N-70)
-	{check: restartIsUnderWay, writes: (*Underway).awaitRestart},                       // the old pod of a Deployment with one replica still runs (N-180)
-	{check: laterStartIsBetter, only: beforeSteps},                                     // than to wait for others any longer (N-65, N-193)
-	{check: windowClosesTooEarly, only: beforeSteps},                                   // for finishInWindow (N-66)
-	{check: surgeCameTooLate, only: beforeSteps},                                       // long after readyTimeout (N-70)
-	{check: daemonSetIsNotReady, writes: (*Underway).awaitDaemons},                     // on the surge node (N-55)
-	{check: podHasNoPlace, writes: (*Underway).askForEmptyNode},                        // on the nodes that are Ready now (N-53)
-	{check: devicesAreMissing, only: beforeSteps, writes: (*Underway).askForEmptyNode}, // for pods with a ResourceClaim (N-244)
-	{check: imagesAreMissing, writes: (*Underway).continuePulls},                       // on the surge node, for prePull (N-220)
-	{check: othersHoldDrain, only: beforeSteps, writes: (*Underway).keepRoom},          // pods, other disruptions or the group (N-27, N-65, N-201)
-	{check: hooksAreLeft, writes: (*Underway).continueHooks, withoutSurge: true},       // their programs are asked when nothing else is in the way (N-190)
-	{check: podsAreMoving, only: inSteps, writes: (*Underway).continuePace},            // N-281
-	{check: restIsHeldUp, only: inSteps, writes: (*Underway).continuePace},             // what is left for Karpenter's drain (N-283)
+	{check: recordIsUnreadable},                                                   // then the attempt would have no end (N-37)
+	{check: successorIsLate, only: inSteps},                                       // the new node may be broken (N-282)
+	{check: placeholderIsRefused, warning: refusalWarning},                        // in a dry run, before the cordon (N-230)
+	{check: podNeedsOldNode},                                                      // which is cordoned, and no new node comes (N-52)
+	{check: newNodesDoNotFit},                                                     // Karpenter would launch more and more of them (N-59)
+	{check: surgeIsLost},                                                          // when no placeholder asks for another one (N-180)
+	{check: poolIsOnHold, writes: (*Underway).holdStill},                          // because of a freeze or a disruption budget (N-38, N-101, N-283)
+	{check: surgeIsNotReady, writes: (*Underway).continueSurge},                   // the placeholder does not run on a suitable node (N-49, N-70)
+	{check: restartIsUnderWay, writes: (*Underway).awaitRestart},                  // the old pod of a Deployment with one replica still runs (N-180)
+	{check: laterStartIsBetter, only: beforeSteps},                                // than to wait for others any longer (N-65, N-193)
+	{check: windowClosesTooEarly, only: beforeSteps},                              // for finishInWindow (N-66)
+	{check: surgeCameTooLate, only: beforeSteps},                                  // long after readyTimeout (N-70)
+	{check: daemonSetIsNotReady, writes: (*Underway).awaitDaemons},                // on the surge node (N-55)
+	{check: podHasNoPlace, writes: (*Underway).askForRoom},                        // on the nodes that are Ready now (N-53)
+	{check: devicesAreMissing, only: beforeSteps, writes: (*Underway).askForRoom}, // for pods with a ResourceClaim (N-244)
+	{check: imagesAreMissing, writes: (*Underway).continuePulls},                  // on the surge node, for prePull (N-220)
+	{check: othersHoldDrain, only: beforeSteps, writes: (*Underway).keepRoom},     // pods, other disruptions or the group (N-27, N-65, N-201)
+	{check: hooksAreLeft, writes: (*Underway).continueHooks, withoutSurge: true},  // their programs are asked when nothing else is in the way (N-190)
+	{check: podsAreMoving, only: inSteps, writes: (*Underway).continuePace},       // N-281
+	{check: restIsHeldUp, only: inSteps, writes: (*Underway).continuePace},        // what is left for Karpenter's drain (N-283)
 }
 
 func inSteps(r *Rotation) bool     { return r.State == record.Pacing }

@@ -121,7 +121,7 @@ func (r *Rotation) findHosts(s *Snapshot) {
 		slices.SortStableFunc(r.hosts, func(a, b string) int { return created[b].Compare(created[a]) })
 	}
 	surge := s.ClaimNamed(r.SurgeClaim)
-	if surge == nil || surge.NodeName == "" || r.placed || r.State.KeepsPods() {
+	if surge == nil || surge.NodeName == "" || r.placed && !inSteps(r) || r.State.KeepsPods() {
 		return
 	}
 	for name, n := range s.Nodes {

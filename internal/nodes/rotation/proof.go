@@ -15,23 +15,29 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
-// A placeholder that runs does not show that the pods of the old node can run. These checks do, directly before the drain.
+// A placeholder that runs does not show that the pods of the old node can run. These checks do, directly before pods leave.
 
-// search returns the search for the pods of the old node. It is due if the surge is ready and the drain has not begun. A Node from a file may
+// search returns the search for the pods of the next step. It is due if the surge is ready, and pods are about to leave. A Node from a file may
 // not say how large it is, and then nobody can tell.
 func (r *Underway) search() (q place.Search, due bool) {
-	if inSteps(r.Rotation) {
-		return place.Search{}, false
-	}
 	hosts, _ := r.SurgeHosts()
+	if len(hosts) == 0 || hosts[0].Allocatable.Pods().IsZero() {
+		return q, false
+	}
 	var names []string
 	for _, host := range hosts {
 		names = append(names, host.Name)
 	}
-	if len(hosts) == 0 || hosts[0].Allocatable.Pods().IsZero() {
-		return place.Search{}, false
+	q = r.Pool.searchFor(r.node, names)
+	if !inSteps(r.Rotation) {
+		return q, true
 	}
-	return r.Pool.searchFor(r.node, names), true
+	step := r.nextStep()
+	isLastStep := len(step.WaitsFor) == 0 && r.missingSuccessors() == "" // Karpenter gets the rest
+	q.Moving = slices.DeleteFunc(q.Moving, func(pod *corev1.Pod) bool {
+		return pod.DeletionTimestamp != nil || !isLastStep && !slices.Contains(step.Pods, pod)
+	})
+	return q, len(q.Moving) > 0
 }
 
 // searchFor leaves out stranded pods. They hold up the drain themselves, unless the policy forces it (N-56).
@@ -81,9 +87,12 @@ func daemonSetIsNotReady(r *Underway) answer {
 	return r.waitUntil(r.deadline(), fail, Reason{Code: reason.AwaitingDaemonSets, Message: joinSome(parts), On: first.Object})
 }
 
-// askForEmptyNode gives up the surge nodes for empty ones (N-54). It does so once.
-func (r *Underway) askForEmptyNode(d Decision) Decision {
-	if r.State == record.Restarting || r.Placeholder == nil || r.Placeholder.Alone || r.othersDrain() {
+// askForRoom gives up the surge nodes for empty ones (N-54). It does so once. Between steps, the pods that are left first get usual placeholders again.
+func (r *Underway) askForRoom(d Decision) Decision {
+	switch {
+	case inSteps(r.Rotation) && (!r.placed || r.placeholdersUnusable()):
+		return r.continueSurge(r.keepRoom(d))
+	case r.State == record.Restarting || r.Placeholder == nil || r.Placeholder.Alone || r.othersDrain():
 		return r.keepRoom(d)
 	}
 	return r.createPlaceholders(d, request{alone: true, why: d.Reason.Message})
@@ -91,8 +100,8 @@ func (r *Underway) askForEmptyNode(d Decision) Decision {
 
 // awaitDaemons gives the DaemonSets of a new node time to start. Those of an older node have had it.
 func (r *Underway) awaitDaemons(d Decision) Decision {
-	if r.Pool.surgePath(r.Pool.Nodes[d.Reason.On.Name], r.start().Add(-r.policy.ProvisioningTime())) == record.PathAbsorbed {
-		return r.askForEmptyNode(d)
+	if r.Pool.surgePath(r.Pool.Nodes[d.Reason.On.Name], r.start().Add(-r.policy.ProvisioningTime())) == record.PathAbsorbed && beforeSteps(r.Rotation) {
+		return r.askForRoom(d)
 	}
 	return r.keepRoom(d)
 }

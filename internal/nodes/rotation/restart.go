@@ -127,7 +127,7 @@ func (s *Snapshot) singleReplicas(p *Policy, c *NodeClaim) (restart []*workload.
 // restartRetries is how long a restart is written again if it is missing. Something else may remove it again and again.
 const restartRetries = time.Minute
 
-// hasReleasedRoom reports whether pods move although the attempt can still be rolled back. It has no placeholders then.
+// hasReleasedRoom reports whether pods move although the attempt can still be rolled back. It has no placeholders then, unless the room is lost.
 func (r *Rotation) hasReleasedRoom() bool {
 	return r.State == record.Restarting || r.State == record.Pacing
 }
@@ -145,7 +145,9 @@ func (r *Underway) recordedSurges() (hosts []Node, unusable string) {
 	}
 	hosts = []Node{host}
 	for _, name := range r.hosts {
-		if n, ok := r.Pool.Nodes[name]; ok && name != host.Name && r.Pool.whyUnusable(n, r.Pool.ClaimOnNode(name)) == "" {
+		n, ok := r.Pool.Nodes[name]
+		isOurs := n.protectedFor() == r.Claim || r.otherOwnerOfNode(name) == ""
+		if ok && isOurs && name != host.Name && r.Pool.whyUnusable(n, r.Pool.ClaimOnNode(name)) == "" {
 			hosts = append(hosts, n)
 		}
 	}

@@ -114,12 +114,16 @@ func (r *Underway) placeholdersUnusable() bool {
 func (r *Underway) reportUnscheduled(d Decision) Decision {
 	d.Unscheduled = r.Placeholder.Waiting
 	d.Wake = times.EarlierOf(d.Wake, r.now.Add(drainRetryDelay)) // a pod that needs the cordoned node causes no event
-	if r.now.Before(r.start().Add(r.policy.ProvisioningTime())) {
+	asked := r.start()
+	if inSteps(r.Rotation) {
+		asked = r.Placeholder.Created
+	}
+	if r.now.Before(asked.Add(r.policy.ProvisioningTime())) {
 		return d
 	}
 	d.Warnings = append(d.Warnings, Reason{On: r.Old.Object, Code: "SurgeUnschedulable", Varies: true, Message: fmt.Sprintf(
 		"placeholder %s fits no node yet (%s: %s), and none has come up within %s: its own Events say why Karpenter launches none; the attempt ends at %s",
-		r.Placeholder.Name, d.Unscheduled.Code, d.Unscheduled.Message, r.policy.ProvisioningTime(), times.FormatTime(r.start().Add(r.policy.ReadyTimeout)))})
+		r.Placeholder.Name, d.Unscheduled.Code, d.Unscheduled.Message, r.policy.ProvisioningTime(), times.FormatTime(d.Until))})
 	return d
 }
 
