@@ -53,13 +53,13 @@ func setsNodeName(e metav1.ManagedFieldsEntry) bool {
 	return e.FieldsV1 != nil && bytes.Contains(e.FieldsV1.GetRawBytes(), []byte(`"f:nodeName"`))
 }
 
-// trimConditions keeps little of the usual conditions while they hold, so that replicas have equal ones.
+// trimConditions keeps little of the usual conditions while they hold. minReadySeconds counts from the time of Ready.
 func trimConditions(all []corev1.PodCondition) (kept []corev1.PodCondition) {
 	usual := []corev1.PodConditionType{corev1.PodScheduled, corev1.PodReadyToStartContainers, corev1.PodInitialized, corev1.ContainersReady}
 	for _, c := range all {
 		switch holds := c.Status == corev1.ConditionTrue; {
 		case holds && c.Type == corev1.PodReady:
-			kept = append(kept, corev1.PodCondition{Type: c.Type, Status: c.Status})
+			kept = append(kept, corev1.PodCondition{Type: c.Type, Status: c.Status, LastTransitionTime: c.LastTransitionTime})
 		case !holds || !slices.Contains(usual, c.Type):
 			kept = append(kept, c)
 		}
