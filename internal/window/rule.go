@@ -2,6 +2,7 @@ package window
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 )
@@ -115,49 +116,23 @@ func parseDays(days []string) (uint8, error) {
 	}
 	var set uint8
 	for _, name := range days {
-		bit, ok := weekdayBit(name)
-		if !ok {
+		day := slices.Index(weekdays[:], name)
+		if day < 0 {
 			return 0, fmt.Errorf(`day %q is not a weekday: write Mon, Tue, Wed, Thu, Fri, Sat or Sun`, name)
 		}
-		if set&bit != 0 {
+		if set&(1<<day) != 0 {
 			return 0, fmt.Errorf(`day %q is listed twice: write each weekday once`, name)
 		}
-		set |= bit
+		set |= 1 << day
 	}
 	return set, nil
 }
 
-func weekdayBit(name string) (uint8, bool) {
-	for i, known := range weekdays {
-		if name == known {
-			return 1 << i, true
-		}
-	}
-	return 0, false
-}
-
 // parseClock returns the minutes after midnight of "HH:MM", "00:00" to "24:00".
 func parseClock(s string) (int64, bool) {
-	if len(s) != len("HH:MM") || s[2] != ':' {
-		return 0, false
+	if s == "24:00" {
+		return dayMinutes, true
 	}
-	hour, ok := parseTwoDigits(s[:2])
-	if !ok {
-		return 0, false
-	}
-	minute, ok := parseTwoDigits(s[3:])
-	if !ok || minute > 59 {
-		return 0, false
-	}
-	total := hour*60 + minute
-	return total, total <= dayMinutes
-}
-
-func parseTwoDigits(s string) (int64, bool) {
-	for _, digit := range []byte(s) {
-		if digit < '0' || digit > '9' {
-			return 0, false
-		}
-	}
-	return int64(s[0]-'0')*10 + int64(s[1]-'0'), true
+	t, err := time.Parse("15:04", s) // also accepts an hour with one digit
+	return int64(t.Hour()*60 + t.Minute()), err == nil && len(s) == len("HH:MM")
 }
