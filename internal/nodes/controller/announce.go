@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -13,6 +12,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	eventsv1 "k8s.io/api/events/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/log"
 
@@ -20,6 +20,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 // announcer writes Events, log lines and metrics: announceStep for each successful write, announceDecision for reasons and
@@ -40,10 +41,10 @@ type eventRecorder interface {
 
 // announced is what was said about a NodePool, so that nothing is repeated (N-122).
 type announced struct {
-	reasons  map[statement]bool // that the last decision gave
-	warnings map[statement]bool // that the last decision gave
-	forever  map[statement]bool // warnings that are given once in the life of an object
-	clamp    statement          // about the size of the placeholder, in this attempt
+	reasons  sets.Set[statement] // that the last decision gave
+	warnings sets.Set[statement] // that the last decision gave
+	forever  sets.Set[statement] // warnings that are given once in the life of an object
+	clamp    statement           // about the size of the placeholder, in this attempt
 	inWindow finding.ReasonInWindow
 }
 
@@ -76,31 +77,31 @@ func (a *announcer) forgetPool(pool string) {
 // announceDecision updates the gauges, and announces the warnings and reasons that the last decision did not give.
 func (a *announcer) announceDecision(ctx context.Context, pool *metav1.PartialObjectMetadata, d rotation.Decision) {
 	a.metrics.setGauges(pool.Name, d)
-	warnings, reasons, forever := warningStatements(pool, d.Warnings), reasonStatements(d), map[statement]bool{}
+	warnings, reasons, forever := warningStatements(pool, d.Warnings), reasonStatements(d), sets.Set[statement]{}
 	for i, w := range d.Warnings {
 		if w.Once {
-			forever[warnings[i]] = true
+			forever.Insert(warnings[i])
 		}
 	}
 	before := a.update(pool.Name, func(known *announced) {
-		known.forever = union(known.forever, forever)
+		known.forever = known.forever.Union(forever)
 		if d.Gauges.WindowOpen && d.Reason.Applies() {
 			known.inWindow = finding.ReasonInWindow{Reason: d.Reason, Window: d.Gauges.Window}
 		}
 		if len(d.Plan) > 0 { // then the decision gives no reasons
-			known.warnings, known.reasons = union(known.warnings, setOf(warnings)), union(known.reasons, reasons)
+			known.warnings, known.reasons = known.warnings.Union(sets.New(warnings...)), known.reasons.Union(reasons)
 		} else {
-			still := setOf(warnings)
+			still := sets.New(warnings...)
 			for said := range known.warnings { // only some passes of a rotation read what a missing right hides
 				if said.code == "ChecksIncomplete" && d.Active != "" {
-					still[said] = true
+					still.Insert(said)
 				}
 			}
 			known.warnings, known.reasons = still, reasons
 		}
 	})
 	for i, w := range d.Warnings {
-		if before.warnings[warnings[i]] || before.forever[warnings[i]] || slices.Contains(warnings[:i], warnings[i]) {
+		if before.warnings.Has(warnings[i]) || before.forever.Has(warnings[i]) || slices.Contains(warnings[:i], warnings[i]) {
 			continue
 		}
 		on := pool
@@ -112,7 +113,7 @@ func (a *announcer) announceDecision(ctx context.Context, pool *metav1.PartialOb
 	l := log.FromContext(ctx)
 	for said := range reasons {
 		switch {
-		case before.reasons[said]:
+		case before.reasons.Has(said):
 		case said.code == codeStuck:
 			l.Info("drain is stuck", "nodeclaim", d.Active, "since", d.Stuck.Since.UTC().Format(time.RFC3339), "detail", d.Reason.Message)
 		case said.code == codeUnschedulable:
@@ -129,23 +130,23 @@ const (
 )
 
 // reasonStatements returns why a decision writes nothing more, without the numbers that change all the time.
-func reasonStatements(d rotation.Decision) map[statement]bool {
-	out := map[statement]bool{}
+func reasonStatements(d rotation.Decision) sets.Set[statement] {
+	out := sets.Set[statement]{}
 	if d.Stuck.Applies() {
-		out[statement{code: codeStuck, message: fmt.Sprint(d.Stuck.Since, d.Stuck.Message)}] = true
+		out.Insert(statement{code: codeStuck, message: fmt.Sprint(d.Stuck.Since, d.Stuck.Message)})
 	}
 	if len(d.Plan) > 0 {
 		return out
 	}
 	if d.Unscheduled.Applies() {
-		out[statement{code: codeUnschedulable, message: string(d.Unscheduled.Code)}] = true
+		out.Insert(statement{code: codeUnschedulable, message: string(d.Unscheduled.Code)})
 	}
 	if d.Active == "" && d.Reason.Applies() {
 		said := statement{code: string(d.Reason.Code)}
 		if d.Reason.Code == reason.NoCandidate || d.Reason.Code == reason.Frozen {
 			said.message = d.Reason.Message
 		}
-		out[said] = true
+		out.Insert(said)
 	}
 	return out
 }
@@ -166,21 +167,7 @@ func warningStatements(pool *metav1.PartialObjectMetadata, warnings []rotation.R
 func (a *announcer) knowsWarnings(pool *metav1.PartialObjectMetadata, warnings []rotation.Reason) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return maps.Equal(setOf(warningStatements(pool, warnings)), a.pools[pool.Name].warnings)
-}
-
-func setOf(all []statement) map[statement]bool {
-	out := map[statement]bool{}
-	for _, s := range all {
-		out[s] = true
-	}
-	return out
-}
-
-func union(a, b map[statement]bool) map[statement]bool {
-	out := maps.Clone(b)
-	maps.Copy(out, a)
-	return out
+	return a.pools[pool.Name].warnings.Equal(sets.New(warningStatements(pool, warnings)...))
 }
 
 // announceStep announces one successful write of a rotation.
@@ -189,7 +176,7 @@ func (a *announcer) announceStep(ctx context.Context, pool *metav1.PartialObject
 	a.history.addStep(pool.Name, st)
 	switch st.Act {
 	case rotation.ActClaimAnchor:
-		deadline := formatTime(f.Deadline)
+		deadline := times.FormatTime(f.Deadline)
 		asked, which := "", "whose deadline is "+deadline
 		if f.Deadline.IsZero() {
 			deadline, which = "", "which never expires"
@@ -300,7 +287,7 @@ func (a *announcer) announceStep(ctx context.Context, pool *metav1.PartialObject
 		l.Info("surge claim reaped", "nodeclaim", f.NodeClaim, "surgeClaim", st.On.Name)
 	case rotation.ActMarkFailed:
 		a.metrics.completed.WithLabelValues(pool.Name, string(f.Outcome)).Inc()
-		next := formatTime(f.BackoffUntil)
+		next := times.FormatTime(f.BackoffUntil)
 		l.Info("rotation attempt failed", "nodeclaim", f.NodeClaim, "reason", f.Reason, "readyTimeout", f.Timeout.String(),
 			"retryCount", f.RetryCount, "backoffUntil", next, "surgeKept", f.Kept)
 		note := fmt.Sprintf("Attempt %d has failed and is rolled back: %s. The next one may start from %s", f.RetryCount, f.Reason, next)
@@ -319,7 +306,7 @@ func (a *announcer) announceStep(ctx context.Context, pool *metav1.PartialObject
 			a.events.record(ctx, pool, corev1.EventTypeNormal, "RotationTakenBack", "RollBack", note)
 		}
 	case rotation.ActReportMissedWindow:
-		opened := formatTime(f.WindowOpened)
+		opened := times.FormatTime(f.WindowOpened)
 		a.metrics.missed.WithLabelValues(pool.Name).Inc()
 		l.Info("maintenance window closed with candidates unrotated", "windowOpenedAt", opened, "eligible", f.Eligible, "inBackoff", f.InBackoff)
 		a.events.record(ctx, pool, corev1.EventTypeWarning, "WindowMissed", "Evaluate",
@@ -378,8 +365,6 @@ func (a *announcer) announceSweep(ctx context.Context, pool string, st rotation.
 		l.Info("sweep: cleared what an ended rotation left on the pool", "annotations", st.Clear)
 	}
 }
-
-func formatTime(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
 // eventWriter writes every Event as an object of its own. The usual recorder joins Events that repeat within minutes and
 // keeps the text of the first. The second rotation of a NodePool would then have the words of the first.
