@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
@@ -46,35 +47,28 @@ var gaugeHelp = map[string]string{
 
 func newMetrics(reg prometheus.Registerer) *metrics {
 	const ns = "noderotation"
+	registered := promauto.With(reg)
+	counter := func(name, help string, labels ...string) *prometheus.CounterVec {
+		return registered.NewCounterVec(prometheus.CounterOpts{Namespace: ns, Name: name, Help: help}, labels)
+	}
+	gauge := func(name, help string, labels ...string) *prometheus.GaugeVec {
+		return registered.NewGaugeVec(prometheus.GaugeOpts{Namespace: ns, Name: name, Help: help}, labels)
+	}
 	m := &metrics{
-		completed: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Namespace: ns, Name: "completed_total", Help: "Rotation attempts that ended, by outcome.",
-		}, []string{"nodepool", "outcome"}),
-		duration: prometheus.NewHistogramVec(prometheus.HistogramOpts{
+		completed: counter("completed_total", "Rotation attempts that ended, by outcome.", "nodepool", "outcome"),
+		duration: registered.NewHistogramVec(prometheus.HistogramOpts{
 			Namespace: ns, Name: "duration_seconds", Help: "Duration of the phases of a rotation.",
 			Buckets: []float64{1, 5, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 14400, 28800, 86400},
 		}, []string{"nodepool", "phase"}),
-		fallback: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Namespace: ns, Name: "forceful_fallback_total", Help: "Rotations started without a surge.",
-		}, []string{"nodepool"}),
-		missed: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Namespace: ns, Name: "window_missed_total", Help: "Maintenance windows that closed on a NodeClaim that should have been rotated, without a rotation.",
-		}, []string{"nodepool"}),
-		expired: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Namespace: ns, Name: "nodes_expired_total", Help: "Nodes that Karpenter expired before tasuki had replaced them.",
-		}, []string{"nodepool"}),
-		conflict: prometheus.NewGaugeVec(prometheus.GaugeOpts{
-			Namespace: ns, Name: "policy_conflict", Help: "1 while RotationPolicies of equal specificity select the pool.",
-		}, []string{"nodepool"}),
-		stuck: prometheus.NewGaugeVec(prometheus.GaugeOpts{
-			Namespace: ns, Name: "deletion_stuck", Help: "1 for each NodeClaim that is stuck in deletion, whoever deleted it. The label blocker names the first pod or PodDisruptionBudget that holds it.",
-		}, []string{"nodepool", "nodeclaim", "blocker"}),
-		gauges: map[string]*prometheus.GaugeVec{},
+		fallback: counter("forceful_fallback_total", "Rotations started without a surge.", "nodepool"),
+		missed:   counter("window_missed_total", "Maintenance windows that closed on a NodeClaim that should have been rotated, without a rotation.", "nodepool"),
+		expired:  counter("nodes_expired_total", "Nodes that Karpenter expired before tasuki had replaced them.", "nodepool"),
+		conflict: gauge("policy_conflict", "1 while RotationPolicies of equal specificity select the pool.", "nodepool"),
+		stuck:    gauge("deletion_stuck", "1 for each NodeClaim that is stuck in deletion, whoever deleted it. The label blocker names the first pod or PodDisruptionBudget that holds it.", "nodepool", "nodeclaim", "blocker"),
+		gauges:   map[string]*prometheus.GaugeVec{},
 	}
-	reg.MustRegister(m.completed, m.fallback, m.missed, m.expired, m.duration, m.conflict, m.stuck)
 	for name, help := range gaugeHelp {
-		m.gauges[name] = prometheus.NewGaugeVec(prometheus.GaugeOpts{Namespace: ns, Name: name, Help: help}, []string{"nodepool"})
-		reg.MustRegister(m.gauges[name])
+		m.gauges[name] = gauge(name, help, "nodepool")
 	}
 	return m
 }
