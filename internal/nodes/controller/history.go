@@ -147,9 +147,6 @@ func (w *historyWriter) write(ctx context.Context, changes []pendingChange) erro
 
 // addStep adds what a successful write of a rotation means for the history.
 func (w *historyWriter) addStep(pool string, st rotation.Step) {
-	if w == nil {
-		return
-	}
 	f := st.Facts
 	c := history.Change{Entry: history.Entry{Time: time.Now(), NodePool: pool, NodeClaim: f.NodeClaim, Node: f.Node, Detail: f.Reason}}
 	switch st.Act {

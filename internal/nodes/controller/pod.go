@@ -116,8 +116,7 @@ func (r *PoolReconciler) inertPod(set *placeholder.Set, spec *placeholder.Spec) 
 	if r.ownImage != "" && set.OS != string(corev1.Windows) { // the controller is built for Linux
 		image, command = r.ownImage, []string{ownProgram, "--pause"}
 	}
-	yes, no, nobody, atOnce := true, false, int64(65535), int64(0)
-	never := corev1.PreemptNever
+	const nobody = 65535
 	pod := &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{
 			Namespace:   r.Namespace,
@@ -127,18 +126,18 @@ func (r *PoolReconciler) inertPod(set *placeholder.Set, spec *placeholder.Spec) 
 		},
 		Spec: corev1.PodSpec{
 			PriorityClassName:             r.PlaceholderPriorityClass,
-			PreemptionPolicy:              &never,
+			PreemptionPolicy:              new(corev1.PreemptNever),
 			NodeSelector:                  map[string]string{karpv1.NodePoolLabelKey: set.NodePool},
 			Affinity:                      spec.Affinity(),
 			TopologySpreadConstraints:     spec.Spread,
 			Tolerations:                   spec.Tolerations,
 			ImagePullSecrets:              r.pullSecrets,
 			RestartPolicy:                 corev1.RestartPolicyAlways,
-			TerminationGracePeriodSeconds: &atOnce,
-			AutomountServiceAccountToken:  &no,
-			EnableServiceLinks:            &no,
+			TerminationGracePeriodSeconds: new(int64(0)),
+			AutomountServiceAccountToken:  new(false),
+			EnableServiceLinks:            new(false),
 			SecurityContext: &corev1.PodSecurityContext{
-				RunAsNonRoot: &yes, RunAsUser: new(cmp.Or(r.user, nobody)), RunAsGroup: new(cmp.Or(r.group, nobody)),
+				RunAsNonRoot: new(true), RunAsUser: new(cmp.Or(r.user, nobody)), RunAsGroup: new(cmp.Or(r.group, nobody)),
 				SeccompProfile: &corev1.SeccompProfile{Type: corev1.SeccompProfileTypeRuntimeDefault},
 			},
 			Containers: []corev1.Container{{
@@ -147,7 +146,7 @@ func (r *PoolReconciler) inertPod(set *placeholder.Set, spec *placeholder.Spec) 
 				Command:   command,
 				Resources: resourcesOf(spec),
 				SecurityContext: &corev1.SecurityContext{
-					AllowPrivilegeEscalation: &no, ReadOnlyRootFilesystem: &yes,
+					AllowPrivilegeEscalation: new(false), ReadOnlyRootFilesystem: new(true),
 					Capabilities: &corev1.Capabilities{Drop: []corev1.Capability{"ALL"}},
 				},
 			}},

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -25,6 +26,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
+	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/util/workqueue"
 	ctrl "sigs.k8s.io/controller-runtime"
@@ -74,14 +76,11 @@ func Scheme() *runtime.Scheme {
 	karpenter := schema.GroupVersion{Group: karpapis.Group, Version: "v1"}
 	metav1.AddToGroupVersion(s, karpenter)
 	s.AddKnownTypes(karpenter, &karpv1.NodePool{}, &karpv1.NodePoolList{}, &karpv1.NodeClaim{}, &karpv1.NodeClaimList{})
-	for _, add := range []func(*runtime.Scheme) error{
+	kinds := runtime.NewSchemeBuilder(
 		appsv1.AddToScheme, corev1.AddToScheme, eventsv1.AddToScheme, v1alpha1.AddToScheme, policyv1.AddToScheme, authenticationv1.AddToScheme, authorizationv1.AddToScheme,
 		coordinationv1.AddToScheme, storagev1.AddToScheme, resourcev1.AddToScheme,
-	} {
-		if err := add(s); err != nil {
-			panic(err) // two kinds have the same name: a mistake in the build
-		}
-	}
+	)
+	utilruntime.Must(kinds.AddToScheme(s)) // fails if two kinds have the same name: a mistake in the build
 	return s
 }
 
@@ -140,20 +139,17 @@ func Run(ctx context.Context, config *rest.Config, o Options) error {
 	replicas, _ := cluster.ChartPods(ctx, direct) // after an error the commands do not go by the pods
 	settings := &v1alpha1.ControllerSettings{Namespace: r.Namespace, RestartNamespaces: r.RestartNamespaces, LeaderElect: o.LeaderElect}
 	settings.FromChart = slices.ContainsFunc(replicas, func(p corev1.Pod) bool { return p.Name == host })
-	for _, setup := range []func(ctrl.Manager) error{
-		r.setup,
-		(&statusReconciler{Client: mgr.GetClient(), Now: time.Now, MaxRotations: o.MaxRotations, Settings: settings, whyPoolFails: r.whyPoolFails, evictions: evictions}).setup,
-		func(mgr ctrl.Manager) error { return mgr.Add(&sweeper{r, firstSweep}) },
-		func(mgr ctrl.Manager) error { return mgr.Add(r.announcer.history) },
-		func(mgr ctrl.Manager) error {
-			return mgr.Add(&expiryWatcher{PoolReconciler: r, informers: mgr.GetCache()})
-		},
-		func(mgr ctrl.Manager) error { return mgr.AddHealthzCheck("ping", healthz.Ping) },
-		func(mgr ctrl.Manager) error { return fillCaches(ctx, mgr) },
-	} {
-		if err := setup(mgr); err != nil {
-			return fmt.Errorf("set up the controller: %w", err)
-		}
+	err = cmp.Or(
+		r.setup(mgr),
+		(&statusReconciler{Client: mgr.GetClient(), Now: time.Now, MaxRotations: o.MaxRotations, Settings: settings, whyPoolFails: r.whyPoolFails, evictions: evictions}).setup(mgr),
+		mgr.Add(&sweeper{r, firstSweep}),
+		mgr.Add(r.announcer.history),
+		mgr.Add(&expiryWatcher{PoolReconciler: r, informers: mgr.GetCache()}),
+		mgr.AddHealthzCheck("ping", healthz.Ping),
+		fillCaches(ctx, mgr),
+	)
+	if err != nil {
+		return fmt.Errorf("set up the controller: %w", err)
 	}
 	return mgr.Start(ctx)
 }
