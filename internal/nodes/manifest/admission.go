@@ -45,29 +45,24 @@ func newAdmission(definition []byte, version string, amend func(*apiextensionsv1
 	if err := yaml.UnmarshalStrict(definition, &v1); err != nil {
 		return nil, fmt.Errorf("read a CustomResourceDefinition: %w", err)
 	}
-	for _, v := range v1.Spec.Versions {
-		if amend != nil && v.Schema != nil {
-			amend(v.Schema.OpenAPIV3Schema)
-		}
+	i := slices.IndexFunc(v1.Spec.Versions, func(v apiextensionsv1.CustomResourceDefinitionVersion) bool { return v.Name == version })
+	if i < 0 || v1.Spec.Versions[i].Schema == nil {
+		return nil, fmt.Errorf("CustomResourceDefinition %s has no schema for %s", v1.Name, version)
 	}
-	apiextensionsv1.SetDefaults_CustomResourceDefinition(&v1)
-	apiextensionsv1.SetDefaults_CustomResourceDefinitionSpec(&v1.Spec)
-	var crd apiextensions.CustomResourceDefinition
-	if err := apiextensionsv1.Convert_v1_CustomResourceDefinition_To_apiextensions_CustomResourceDefinition(&v1, &crd, nil); err != nil {
-		return nil, fmt.Errorf("CustomResourceDefinition %s: %w", v1.Name, err)
+	schema := v1.Spec.Versions[i].Schema.OpenAPIV3Schema
+	if amend != nil {
+		amend(schema)
 	}
-	served, err := apiextensions.GetSchemaForVersion(&crd, version)
+	var served apiextensions.JSONSchemaProps
+	err := apiextensionsv1.Convert_v1_JSONSchemaProps_To_apiextensions_JSONSchemaProps(schema, &served, nil)
 	if err != nil {
 		return nil, fmt.Errorf("CustomResourceDefinition %s: schema of %s: %w", v1.Name, version, err)
 	}
-	if served == nil {
-		return nil, fmt.Errorf("CustomResourceDefinition %s has no schema for %s", v1.Name, version)
-	}
 	a := &admission{}
-	if a.structural, err = structuralschema.NewStructural(served.OpenAPIV3Schema); err != nil {
+	if a.structural, err = structuralschema.NewStructural(&served); err != nil {
 		return nil, fmt.Errorf("CustomResourceDefinition %s is not structural: %w", v1.Name, err)
 	}
-	if a.schema, _, err = validation.NewSchemaValidator(served.OpenAPIV3Schema); err != nil {
+	if a.schema, _, err = validation.NewSchemaValidator(&served); err != nil {
 		return nil, fmt.Errorf("CustomResourceDefinition %s: %w", v1.Name, err)
 	}
 	a.rules = structuralcel.NewValidator(a.structural, true, celconfig.PerCallLimit)
