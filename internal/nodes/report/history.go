@@ -36,7 +36,7 @@ func (i *Inspector) History(ctx context.Context, names []string) (History, error
 			return History{}, err
 		}
 	}
-	objects := Objects{Policies: policies.Items, NodePools: pools.Items}
+	objects := Objects{Lists: cluster.Lists{Policies: policies.Items, NodePools: pools.Items}}
 	h, err := i.readHistory(ctx, objects)
 	if err != nil {
 		return History{}, err

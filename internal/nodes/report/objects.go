@@ -7,7 +7,6 @@ import (
 	"slices"
 	"sync"
 
-	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -19,12 +18,8 @@ import (
 
 // Objects are the Kubernetes objects of a plan, read from a cluster or from files.
 type Objects struct {
-	Policies   []v1alpha1.RotationPolicy
-	NodePools  []karpv1.NodePool
-	NodeClaims []karpv1.NodeClaim
-	Nodes      []corev1.Node
-	Pods       []corev1.Pod // at least the placeholders
-	Budgets    []policyv1.PodDisruptionBudget
+	cluster.Lists
+	Budgets []policyv1.PodDisruptionBudget
 
 	live      client.Reader // for what only some decisions need
 	workloads *sync.Map     // by workloadKey; those of the files, or those that were read so far
@@ -78,15 +73,10 @@ func (o Objects) checkNames(names []string) error {
 	return nil
 }
 
-// lists returns those of the objects from which a snapshot begins.
-func (o Objects) lists() cluster.Lists {
-	return cluster.Lists{Policies: o.Policies, NodePools: o.NodePools, NodeClaims: o.NodeClaims, Nodes: o.Nodes, Pods: o.Pods}
-}
-
 // readObjects reads the policies, NodePools, NodeClaims and Nodes of a cluster, and these pods.
 func readObjects(ctx context.Context, from client.Reader, which ...client.ListOption) (Objects, error) {
 	l, err := (&cluster.Observer{SequentialReads: true}).ReadLists(ctx, allPodsReader{cluster.InPages(from)}, nil, which...)
-	return Objects{Policies: l.Policies, NodePools: l.NodePools, NodeClaims: l.NodeClaims, Nodes: l.Nodes, Pods: l.Pods, live: from, workloads: &sync.Map{}}, err
+	return Objects{Lists: l, live: from, workloads: &sync.Map{}}, err
 }
 
 // keep remembers an object that was read, for the page of a plan.

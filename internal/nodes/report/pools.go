@@ -25,7 +25,7 @@ func (o Objects) pools(ctx context.Context, r *cluster.Observer, names []string,
 		if len(names) > 0 && !slices.Contains(names, of.Name) {
 			continue
 		}
-		s := r.NewSnapshot(of, o.lists(), now)
+		s := r.NewSnapshot(of, o.Lists, now)
 		p := pool{s, r.NewReading(s, now)}
 		if err := r.FindPlaceholders(ctx, s); err != nil {
 			return nil, err
