@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"k8s.io/utils/ptr"
+
 	"github.com/tasuki-io/tasuki/internal/cli"
 	"github.com/tasuki-io/tasuki/internal/human"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
@@ -94,13 +96,9 @@ func writePlanSummary(out io.Writer, plans []report.Plan) {
 	w := cli.NewTable(out)
 	fmt.Fprintln(w, "\nNODEPOOL\tPOLICY\tNODES\tROTATED\tLOST\tSUMMARY")
 	for _, p := range plans {
-		policy := "-"
-		if p.Policy != nil {
-			policy = *p.Policy
-		}
 		text, _ := p.Summary()
 		rotated, lost := p.CountTurns()
-		printf(w, "%s\t%s\t%d\t%d\t%d\t%s\n", p.NodePool, policy, p.Nodes, rotated, lost, text)
+		printf(w, "%s\t%s\t%d\t%d\t%d\t%s\n", p.NodePool, ptr.Deref(p.Policy, "-"), p.Nodes, rotated, lost, text)
 	}
 	_ = w.Flush()
 }

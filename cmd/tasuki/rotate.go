@@ -102,12 +102,7 @@ func requestRotation(cmd *cobra.Command, cluster *clusterFlags, name, request st
 	if err := controller.WriteAnnotations(ctx, to, step); err != nil {
 		return err
 	}
-	before := ""
-	for i := range s.NodeClaims {
-		if s.NodeClaims[i].Name == claim {
-			before = s.NodeClaims[i].Annotations[record.AnnotationRequested]
-		}
-	}
+	before := s.ClaimNamed(claim).Annotations[record.AnnotationRequested]
 	next := ""
 	if x, err := inspector.Explain(ctx, pool, claim); err == nil { // the request is written, whatever comes of this
 		next = fmt.Sprintf("; %s: %s", x.Code, x.Message)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
+	"github.com/tasuki-io/tasuki/internal/human"
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
 	"github.com/tasuki-io/tasuki/internal/nodes/finding"
@@ -341,12 +342,9 @@ func planNotes(s *rotation.Snapshot, through rotation.Throughput, now time.Time)
 	if s.BudgetsUnread {
 		notes = append(notes, "you may not read PodDisruptionBudgets, so the plan does not show which nodes they hold up")
 	}
-	if n := len(future); n > 0 {
+	if len(future) > 0 {
 		slices.Sort(future)
-		names := strings.Join(future[:min(n, maxNamesInNote)], ", ")
-		if n > maxNamesInNote {
-			names += fmt.Sprintf(" and %d more", n-maxNamesInNote)
-		}
+		names := human.Some(future, maxNamesInNote)
 		notes = append(notes, fmt.Sprintf("metadata.creationTimestamp is after %s, the instant that is planned from, of NodeClaim %s: their age counts from it", now.UTC().Format(time.RFC3339), names))
 	}
 	if m := s.Governance.Policy.Measure; !s.Governance.Policy.FinishInWindow && !m.Continuous && 0 < m.ShortestOccurrence && m.ShortestOccurrence < through.TRotEst {
