@@ -18,6 +18,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/human"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
 	"github.com/tasuki-io/tasuki/internal/nodes/report"
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
 // Page is a web page with plans.
@@ -56,7 +57,8 @@ var templates embed.FS
 
 var html = template.Must(template.New("").Funcs(template.FuncMap{
 	"severitySign": severitySign, "timestamp": newTimestamp, "zoneName": zoneName,
-	"times": human.Times, "durations": human.Durations, "formula": human.Formula, "advice": human.Advice,
+	"phaseText": func(p rotation.Phase) string { return phaseTexts[p] },
+	"times":     human.Times, "durations": human.Durations, "formula": human.Formula, "advice": human.Advice,
 }).ParseFS(templates, "*.html"))
 
 // maxEditableSize is the size of the largest file that can be edited. Browsers are slow with larger text fields.

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/human"
-	"github.com/tasuki-io/tasuki/internal/nodes/explain"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/report"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
@@ -30,17 +29,8 @@ type plansView struct {
 	Verdict  verdict
 	Problems pagedList
 	Timeline timelineView
-	Summary  []summaryRow
+	Summary  []poolView
 	Pools    pagedList
-}
-
-// summaryRow is a NodePool in the summary.
-type summaryRow struct {
-	Pool, Policy         string
-	ID                   string
-	Part                 int // of the list of NodePools
-	Nodes, Rotated, Lost int
-	Verdict              verdict
 }
 
 // verdict is the result of a plan in a few words.
@@ -49,12 +39,13 @@ type verdict struct {
 	Text  string
 }
 
-// poolView has the values of pools.html.
+// poolView has the values of pools.html, and of a row in the summary.
 type poolView struct {
 	report.Plan
-	ID      string
-	Verdict verdict
-	Active  []progressView
+	ID            string
+	Part          int // of the list of NodePools
+	Rotated, Lost int
+	Verdict       verdict
 
 	Months  pagedList
 	Windows pagedList
@@ -87,13 +78,6 @@ func newProblemView(p report.Plan) problemView {
 	}
 	leaveOut("Nodes that pods hold up", len(p.HeldUp))
 	return out
-}
-
-// progressView shows a rotation under way.
-type progressView struct {
-	explain.Progress
-	Phase string
-	Since timestamp
 }
 
 // windowRow is one opening of a window.
@@ -139,7 +123,6 @@ func newPlansView(plans []report.Plan, from, to time.Time) (plansView, error) {
 	}
 	text, severity := report.Verdict(plans)
 	v.Verdict, v.Timeline = verdict{cmp.Or(string(severity), "ok"), text}, timeline{from, to}.view(plans, v.Zone)
-	var pools []poolView
 	var problems []problemView
 	for i, p := range plans {
 		p.Zone = v.Zone
@@ -150,28 +133,20 @@ func newPlansView(plans []report.Plan, from, to time.Time) (plansView, error) {
 		if err != nil {
 			return plansView{}, err
 		}
-		pools = append(pools, one)
-		s := summaryRow{Pool: p.NodePool, Policy: "none", ID: one.ID, Part: i / poolsPerPart, Verdict: one.Verdict}
-		if p.Policy != nil {
-			s.Policy = *p.Policy
-		}
-		s.Nodes = p.Nodes
-		s.Rotated, s.Lost = p.CountTurns()
-		v.Summary = append(v.Summary, s)
+		one.Part = i / poolsPerPart
+		v.Summary = append(v.Summary, one)
 	}
 	var err error
 	if v.Problems, err = newPagedList("problems", "NodePools with problems", "problems.html", problems, poolsPerPart); err != nil {
 		return plansView{}, err
 	}
-	v.Pools, err = newPagedList("pools", "NodePools", "pools.html", pools, poolsPerPart)
+	v.Pools, err = newPagedList("pools", "NodePools", "pools.html", v.Summary, poolsPerPart)
 	return v, err
 }
 
 func newPoolView(p report.Plan, id string, from, to time.Time) (poolView, error) {
 	out := poolView{Plan: p, ID: id, Verdict: summarizePlan(p)}
-	for _, r := range p.Active {
-		out.Active = append(out.Active, progressView{r, phaseTexts[r.Phase], newTimestamp(r.Since, p.Zone)})
-	}
+	out.Rotated, out.Lost = p.CountTurns()
 	var err error
 	if out.Months, err = newPagedList(id+"-months", "months", "months.html", planMonths(p, from, to), monthsPerPart); err != nil {
 		return poolView{}, err
