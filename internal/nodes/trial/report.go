@@ -30,9 +30,6 @@ const (
 func (t *Trial) PrintReport(ctx context.Context, kubernetesVersion string) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	if t.world == nil {
-		t.world = newWorld(t.name, t.out)
-	}
 	r := newRedactor(t.privateNames())
 	class := t.scratch.pool.Spec.Template.Spec.NodeClassRef
 	fmt.Fprintf(t.out, "\nHere is a report, with account IDs, addresses and secrets removed by patterns. Please read it, and paste it into an issue, whatever the result:\n%s\n\n", newIssueURL)

@@ -59,17 +59,16 @@ type source struct {
 
 func newScratch(name string, from source, in installation, o Options) scratch {
 	own := func() map[string]string { return map[string]string{Label: name} }
-	inCluster := func() metav1.ObjectMeta { return metav1.ObjectMeta{Name: name, Labels: labels.Merge(o.Labels, own())} }
-	inNamespace := func() metav1.ObjectMeta {
-		return metav1.ObjectMeta{Name: name, Namespace: in.namespace, Labels: labels.Merge(o.Labels, own())}
+	metadata := func(namespace string) metav1.ObjectMeta {
+		return metav1.ObjectMeta{Name: name, Namespace: namespace, Labels: labels.Merge(o.Labels, own())}
 	}
 	in.podLabels = labels.Merge(in.podLabels, o.Labels)
 	// The labels and annotations of the original stay behind. With them, Argo CD, Helm, EKS or AKS would take the copy for their own.
-	pool := &karpv1.NodePool{ObjectMeta: inCluster(), Spec: scratchPoolSpec(name, from, o.CPULimit)}
+	pool := &karpv1.NodePool{ObjectMeta: metadata(""), Spec: scratchPoolSpec(name, from, o.CPULimit)}
 	return scratch{
-		lease: &coordinationv1.Lease{ObjectMeta: inNamespace()},
+		lease: &coordinationv1.Lease{ObjectMeta: metadata(in.namespace)},
 		pool:  pool,
-		policy: &v1alpha1.RotationPolicy{ObjectMeta: inCluster(), Spec: v1alpha1.RotationPolicySpec{
+		policy: &v1alpha1.RotationPolicy{ObjectMeta: metadata(""), Spec: v1alpha1.RotationPolicySpec{
 			NodePoolSelector: v1alpha1.NodePoolSelector{Names: []string{name}},
 			MaintenanceWindows: []v1alpha1.MaintenanceWindow{
 				{Timezone: "UTC", Days: []v1alpha1.Weekday{"Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"}, Start: "00:00", End: "24:00"},
@@ -77,10 +76,10 @@ func newScratch(name string, from source, in installation, o Options) scratch {
 			// The trial gives up before the controller does, while it can still see what is missing.
 			Surge: v1alpha1.Surge{ReadyTimeout: metav1.Duration{Duration: o.Timeout.Round(time.Minute) + time.Minute}, PreDrainTimeout: metav1.Duration{Duration: hookTimeout}},
 		}},
-		budget: &policyv1.PodDisruptionBudget{ObjectMeta: inNamespace(), Spec: policyv1.PodDisruptionBudgetSpec{
+		budget: &policyv1.PodDisruptionBudget{ObjectMeta: metadata(in.namespace), Spec: policyv1.PodDisruptionBudgetSpec{
 			MaxUnavailable: new(intstr.FromInt32(1)), Selector: &metav1.LabelSelector{MatchLabels: own()},
 		}},
-		deployment: &appsv1.Deployment{ObjectMeta: inNamespace(), Spec: appsv1.DeploymentSpec{
+		deployment: &appsv1.Deployment{ObjectMeta: metadata(in.namespace), Spec: appsv1.DeploymentSpec{
 			Replicas: new(int32(replicas)), Selector: &metav1.LabelSelector{MatchLabels: own()}, Template: replicaTemplate(pool, from.operatingSystem(), in),
 		}},
 	}

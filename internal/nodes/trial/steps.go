@@ -50,7 +50,6 @@ func (t *Trial) record(name string, do func() error) error {
 func (t *Trial) Run(ctx context.Context) error {
 	lasting, stop := context.WithCancel(context.WithoutCancel(ctx))
 	defer stop()
-	t.world = newWorld(t.name, t.out)
 	t.world.watch(lasting, t.client, t.installation.namespace)
 	go renewLease(lasting, t.client, client.ObjectKeyFromObject(t.scratch.lease))
 

@@ -41,7 +41,7 @@ type Trial struct {
 	keptOff        []string // see keptOffDaemonSets
 	isStatic       bool     // the original has replicas
 
-	world *world // nil until the trial runs
+	world *world // empty until the trial runs
 	steps []stepResult
 
 	unreadyDaemons int // how many DaemonSets noteDaemonSets has named
@@ -69,6 +69,7 @@ func Plan(ctx context.Context, c client.WithWatch, out io.Writer, nodePool strin
 	t := &Trial{client: c, out: out, options: o, name: name, original: nodePool, installation: in, scratch: newScratch(name, from, in, o)}
 	t.keptOff = keptOffDaemonSets(ctx, c, t.scratch.pool)
 	t.isStatic = from.pool.Spec.Replicas != nil
+	t.world = newWorld(name, out)
 	return t, nil
 }
 

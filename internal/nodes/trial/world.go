@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/awslabs/operatorpkg/status"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -166,10 +167,5 @@ func (w *world) lastError(claim string) string {
 }
 
 func isTrue(c *karpv1.NodeClaim, condition string) bool {
-	for _, known := range c.Status.Conditions {
-		if known.Type == condition {
-			return known.Status == metav1.ConditionTrue
-		}
-	}
-	return false
+	return slices.ContainsFunc(c.Status.Conditions, func(known status.Condition) bool { return known.Type == condition && known.IsTrue() })
 }
