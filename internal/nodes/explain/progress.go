@@ -2,7 +2,6 @@ package explain
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -30,6 +29,7 @@ type Progress struct {
 	GivesUp bool      `json:"-"`
 	StuckAt time.Time `json:"stuckAt,omitzero"` // when the drain counts as stuck
 
+	Code     rotation.Code  `json:"-"` // of the reason why it has not ended
 	WaitsFor string         `json:"waitsFor"`
 	Pods     []string       `json:"pods"` // pods that still have to leave the draining node
 	Blockers []pods.Blocker `json:"holds"`
@@ -62,7 +62,7 @@ func (c Condition) String() string {
 func describeRotation(r *rotation.Underway, d rotation.Decision, e Evidence, now time.Time) *Progress {
 	out := &Progress{
 		NodeClaim: r.Claim, Mode: r.Mode, Surge: r.SurgeClaim, WaitsFor: d.Reason.Message, Pods: []string{}, Blockers: []pods.Blocker{},
-		Phase: d.Phase, Since: d.Since, Until: d.Until, GivesUp: d.GivesUp, StuckAt: d.StuckAt,
+		Code: cmp.Or(d.Reason.Code, reason.Finishing), Phase: d.Phase, Since: d.Since, Until: d.Until, GivesUp: d.GivesUp, StuckAt: d.StuckAt,
 	}
 	if d.Phase == rotation.PhaseVerify || r.Old == nil || r.Pool.Governance.Policy == nil {
 		out.WaitsFor = cmp.Or(out.WaitsFor, "the NodeClaim is gone; tasuki removes what the rotation has left")
@@ -72,7 +72,7 @@ func describeRotation(r *rotation.Underway, d rotation.Decision, e Evidence, now
 	case rotation.PhaseSurge:
 		out.describeSurge(r, e)
 	case rotation.PhaseDrain:
-		out.describeDrain(r, d, e, now)
+		out.describeDrain(r, e, now)
 	case rotation.PhaseFinish:
 		out.WaitsFor = "the attempt has ended; tasuki removes what it has left"
 	}
@@ -82,29 +82,21 @@ func describeRotation(r *rotation.Underway, d rotation.Decision, e Evidence, now
 // activeRotations returns the rotation of a NodeClaim, the reason why it has not ended yet, and all other rotations under way. If the NodeClaim
 // has no rotation, the first rotation of the pool is returned instead.
 func activeRotations(s *rotation.Snapshot, claim string, e Evidence, now time.Time) (first *Progress, why rotation.Reason, others []Progress) {
-	others = []Progress{}
-	for _, r := range s.Underway(s.Rotations(), now) {
-		d := r.Decide()
-		active := describeRotation(r, d, e, now)
-		if first == nil || active.NodeClaim == claim {
-			if first != nil {
-				others = append(others, *first)
-			}
-			first, why = active, active.reason(d)
-			continue
-		}
-		others = append(others, *active)
+	all := DescribeRotations(s, e, now)
+	if len(all) == 0 {
+		return nil, why, []Progress{}
 	}
-	return first, why, others
+	i := max(0, slices.IndexFunc(all, func(r Progress) bool { return r.NodeClaim == claim }))
+	first = new(all[i])
+	return first, first.reason(), slices.Delete(all, i, i+1)
 }
 
 // DescribeRotations describes the rotations under way.
-func DescribeRotations(s *rotation.Snapshot, e Evidence, now time.Time) []Progress {
-	first, _, others := activeRotations(s, "", e, now)
-	if first == nil {
-		return nil
+func DescribeRotations(s *rotation.Snapshot, e Evidence, now time.Time) (all []Progress) {
+	for _, r := range s.Underway(s.Rotations(), now) {
+		all = append(all, *describeRotation(r, r.Decide(), e, now))
 	}
-	return append([]Progress{*first}, others...)
+	return all
 }
 
 func (r *Progress) describeSurge(of *rotation.Underway, e Evidence) {
@@ -153,16 +145,14 @@ func (e Evidence) startupBlockers(c *rotation.NodeClaim) []pods.Blocker {
 	return []pods.Blocker{{Kind: string(rotation.KindNodeClaim), Name: c.Name, Why: strings.Join(missing, "; ")}}
 }
 
-func (r *Progress) describeDrain(of *rotation.Underway, d rotation.Decision, e Evidence, now time.Time) {
+func (r *Progress) describeDrain(of *rotation.Underway, e Evidence, now time.Time) {
 	s, c := of.Pool, of.Old
-	if c.Deleting.IsZero() && d.Reason.Code != reason.Pacing {
+	if c.Deleting.IsZero() && r.Code != reason.Pacing {
 		r.WaitsFor = cmp.Or(r.WaitsFor, "the deletion of the NodeClaim is what the controller writes next")
 		return
 	}
 	left := s.PodsToEvict(c.NodeName)
-	for _, pod := range left {
-		r.Pods = append(r.Pods, pod.Namespace+"/"+pod.Name)
-	}
+	r.Pods = pods.Names(left)
 	if c.Deleting.IsZero() { // the reason of a pace names what it waits for
 		return
 	}
@@ -181,13 +171,10 @@ func (r *Progress) describeDrain(of *rotation.Underway, d rotation.Decision, e E
 }
 
 // reason returns why the rotation has not ended yet.
-func (r *Progress) reason(d rotation.Decision) rotation.Reason {
-	out := rotation.Reason{Code: d.Reason.Code, Message: r.WaitsFor, Until: r.Until}
-	switch {
-	case !d.Reason.Applies():
-		out.Code = reason.Finishing
-	case d.Reason.Code == reason.Frozen, d.Reason.Code == reason.DisruptionBudget:
-		out.Message = fmt.Sprintf("%s; the surge is held, and given up at %s", d.Reason.Message, times.FormatTime(r.Until))
+func (r *Progress) reason() rotation.Reason {
+	out := rotation.Reason{Code: r.Code, Message: r.WaitsFor, Until: r.Until}
+	if r.Code == reason.Frozen || r.Code == reason.DisruptionBudget {
+		out.Message += "; the surge is held, and given up at " + times.FormatTime(r.Until)
 	}
 	if r.Phase == rotation.PhaseVerify && !r.Until.IsZero() {
 		out.Message += "; if they do not recover by then, tasuki freezes the pool"

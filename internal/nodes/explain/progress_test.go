@@ -43,7 +43,7 @@ func TestProgress(t *testing.T) {
 			s := Snapshot{Reads: NothingElse(), NodePool: NodePool{Annotations: c.pool}, NodeClaims: []NodeClaim{old}}
 			s.Governance.Policy = &Policy{Settings: terms.Settings{ReadyTimeout: 15 * time.Minute}}
 			got := DescribeRotations(&s, Evidence{}, now)[0]
-			if diff := cmp.Diff(c.want, got, cmpopts.IgnoreFields(Progress{}, "NodeClaim", "WaitsFor", "Pods", "Blockers")); diff != "" {
+			if diff := cmp.Diff(c.want, got, cmpopts.IgnoreFields(Progress{}, "NodeClaim", "Code", "WaitsFor", "Pods", "Blockers")); diff != "" {
 				t.Errorf("rotation (-want +got):\n%s", diff)
 			}
 		})

@@ -35,7 +35,8 @@ func Arithmetic(p *rotation.Policy, pool rotation.NodePool) []rotation.NamedValu
 		return sums
 	}
 	c := p.ThroughputFor(pool)
-	counted, usual := "", p.UsualDurations(record.MeasuredDurations(pool.Annotations), pool.GracePeriod)
+	measured := record.MeasuredDurations(pool.Annotations)
+	counted, usual := "", p.UsualDurations(measured, pool.GracePeriod)
 	if pool.GracePeriod == nil {
 		counted = ", as it is not set,"
 	}
@@ -43,7 +44,7 @@ func Arithmetic(p *rotation.Policy, pool rotation.NodePool) []rotation.NamedValu
 	if p.PullEstimate > 0 {
 		surgeFrom += " with prePull"
 	}
-	if record.HasMeasuredDurations(pool.Annotations) {
+	if measured != (terms.Durations{}) {
 		if p.ProvisioningEstimate == nil {
 			surgeFrom = "median of the last surges"
 		}

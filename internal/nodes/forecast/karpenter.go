@@ -28,8 +28,8 @@ func (f *forecast) nextEvent() time.Time {
 	if len(f.leaving) > 0 && f.leaving[0].goneAt.Before(never) {
 		next = times.EarlierOf(next, f.leaving[0].goneAt)
 	}
-	if len(f.fleet) > 0 && f.fleet[0].ExpireAfter != nil {
-		next = times.EarlierOf(next, f.fleet[0].Created.Add(*f.fleet[0].ExpireAfter))
+	if len(f.fleet) > 0 {
+		next = times.EarlierOf(next, f.fleet[0].Deadline())
 	}
 	return next
 }

@@ -49,7 +49,7 @@ func lookUpIn[V any](byNode map[rotation.PodsOn]V) known.Table[rotation.PodsOn, 
 
 // recovers reports whether a pod is down only for a moment (N-260).
 func recovers(pod *corev1.Pod, now time.Time) bool {
-	return !pods.IsReady(pod) && pod.DeletionTimestamp == nil && pods.OccupiesNode(pod) && pods.OwnerOf(pod) != "" && !pods.IsBroken(pod, now)
+	return !pods.IsReady(pod) && pod.DeletionTimestamp == nil && pods.OccupiesNode(pod) && pods.OwnerOf(pod) != "" && !workload.PodFrom(pod).IsBroken(now)
 }
 
 // recovering counts such pods by their PodDisruptionBudget.

@@ -71,11 +71,8 @@ func (t Table[K, V]) Has(key K) bool {
 	return read || t.rest != nil
 }
 
-// Set adds a value to a Table after Reset.
-func (t Table[K, V]) Set(key K, value V) { t.values[key] = value }
-
-// Remember adds a value that can be calculated again, if the Table takes values.
-func (t Table[K, V]) Remember(key K, value V) {
+// Set adds a value. A Table takes none before Reset, so that a model keeps nothing that can be calculated again.
+func (t Table[K, V]) Set(key K, value V) {
 	if t.values != nil {
 		t.values[key] = value
 	}

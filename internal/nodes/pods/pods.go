@@ -5,7 +5,6 @@ package pods
 import (
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/go-logr/logr"
 	corev1 "k8s.io/api/core/v1"
@@ -45,17 +44,6 @@ func IsReady(pod *corev1.Pod) bool {
 		}
 	}
 	return false
-}
-
-// IsBroken reports whether a pod is known not to have been Ready for RecoveryTime.
-func IsBroken(pod *corev1.Pod, now time.Time) bool {
-	since := pod.CreationTimestamp.Time
-	for _, c := range pod.Status.Conditions {
-		if c.Type == corev1.PodReady && !c.LastTransitionTime.IsZero() {
-			since = c.LastTransitionTime.Time
-		}
-	}
-	return !IsReady(pod) && pod.DeletionTimestamp == nil && !since.IsZero() && now.Sub(since) >= RecoveryTime
 }
 
 // CanEnd reports whether the pod is a job that ends by itself.

@@ -16,9 +16,6 @@ type Peers struct {
 	Selector  labels.Selector
 }
 
-// Key is the same for equal Peers.
-func (p Peers) Key() [2]string { return [2]string{p.Namespace, p.Selector.String()} }
-
 // PeersOf returns which pods Place must be told about on the hosts that are not open. It cannot know the pods whose own
 // anti-affinity selects this one.
 func PeersOf(pod *corev1.Pod) []Peers {

@@ -27,3 +27,12 @@ func WorkloadOf(pod *corev1.Pod) (Workload, bool) {
 	}
 	return w, true
 }
+
+// Names returns the namespace and name of each pod.
+func Names(some []*corev1.Pod) []string {
+	names := make([]string, len(some))
+	for i, pod := range some {
+		names[i] = KeyOf(pod).String()
+	}
+	return names
+}

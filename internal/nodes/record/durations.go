@@ -52,8 +52,3 @@ func median(all []time.Duration) time.Duration {
 	slices.Sort(all)
 	return all[len(all)/2]
 }
-
-// HasMeasuredDurations reports whether a NodePool with these annotations remembers a rotation.
-func HasMeasuredDurations(annotations map[string]string) bool {
-	return len(readDurations(annotations)) > 0
-}

@@ -142,9 +142,6 @@ func (s *Snapshot) StandingOf(p *Policy, c *NodeClaim, now time.Time, ahead ...*
 		return reason.NotReady, time.Time{}, nil
 	case node.optsOut():
 		return reason.OptedOut, time.Time{}, nil
-	case c.RotationState() == "":
-		r := s.WhyHeldUp(p, c, now, ahead...)
-		return cmp.Or(r.Code, reason.Eligible), r.Until, nil
 	case c.RotationState() == record.StateFailed:
 		failed, err := c.FailedAt().Past(now)
 		if err != nil {
@@ -153,10 +150,11 @@ func (s *Snapshot) StandingOf(p *Policy, c *NodeClaim, now time.Time, ahead ...*
 		if until := failed.Add(p.RetryWait(failed, c.RetryCount(), now)); now.Before(until) {
 			return reason.Backoff, until, nil
 		}
-		r := s.WhyHeldUp(p, c, now, ahead...)
-		return cmp.Or(r.Code, reason.Eligible), r.Until, nil
+	case c.RotationState() != "":
+		return reason.Unreadable, time.Time{}, c.unknownStateError()
 	}
-	return reason.Unreadable, time.Time{}, c.unknownStateError()
+	r := s.WhyHeldUp(p, c, now, ahead...)
+	return cmp.Or(r.Code, reason.Eligible), r.Until, nil
 }
 
 // CompareDeadlines orders NodeClaims by deadline, then by creation time, then by name (N-24). NodeClaims that
@@ -171,7 +169,12 @@ func CompareDeadlines(a, b *NodeClaim) int {
 	case b.ExpireAfter != nil:
 		return 1
 	}
-	return cmp.Or(byDeadline, a.Created.Compare(b.Created), strings.Compare(a.Name, b.Name))
+	return cmp.Or(byDeadline, compareAges(a, b))
+}
+
+// compareAges orders NodeClaims by creation time, then by name.
+func compareAges(a, b *NodeClaim) int {
+	return cmp.Or(a.Created.Compare(b.Created), strings.Compare(a.Name, b.Name))
 }
 
 // NeverRotated says why a NodeClaim with one of these standings is never a candidate.

@@ -132,7 +132,10 @@ func (s *Snapshot) addPoolState(d Decision, now time.Time) Decision {
 	d.Gauges = Gauges{
 		Governed: true, InProgress: len(record.ActiveClaims(s.NodePool.Annotations)), Census: v.Census, WindowOpen: open, Window: o,
 		FreezeUntil: freezeUntil, FreezeOpenEnded: err != nil || notRecovered, NotRecovered: notRecovered, Retries: v.retries, DrainStuck: d.Stuck.Applies(),
-		NextDeadline: s.nextDeadline(), Period: p.Measure.Period, Terms: p.TermsFor(s.NodePool.ExpireAfter, s.NodePool.GracePeriod),
+		Period: p.Measure.Period, Terms: p.TermsFor(s.NodePool.ExpireAfter, s.NodePool.GracePeriod),
+	}
+	if c := s.EarliestDeadline(); c != nil {
+		d.Gauges.NextDeadline = c.Deadline()
 	}
 	if c := s.Oldest(); c != nil {
 		d.Gauges.OldestAge = max(0, now.Sub(c.Created).Truncate(time.Second))

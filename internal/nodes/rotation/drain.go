@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/terms"
@@ -74,7 +75,7 @@ func (r *Underway) beginDrain(d Decision) Decision {
 	f := r.surgeFacts()
 	recorded := f
 	if r.State == record.Pacing { // the NodePool has the rest since the pace began
-		f.Unpaced, recorded = r.listUnpaced(), r.facts()
+		f.Unpaced, recorded = ListSome(pods.Names(r.pace().Left()), MaxBlockersInMessage, ", "), r.facts()
 	}
 	d.Plan = slices.Concat(d.Plan, r.recordDrainOnce(recorded), []Step{r.markDraining(f)}, r.deleteClaim(f))
 	d.Reason, d.Stage = Reason{Code: reason.AwaitingDrain}, r.drainStage()
@@ -130,10 +131,5 @@ func (r *Underway) reportBlockedDeletion(d Decision) Decision {
 
 // listPodsLeft returns the names of the first ten pods of PodsToEvict, and how many more there are.
 func (s *Snapshot) listPodsLeft(node string) string {
-	var left []string
-	for _, pod := range s.PodsToEvict(node) {
-		left = append(left, pod.Namespace+"/"+pod.Name)
-	}
-	slices.Sort(left)
-	return ListSome(left, 10, ", ")
+	return ListSome(slices.Sorted(slices.Values(pods.Names(s.PodsToEvict(node)))), 10, ", ")
 }

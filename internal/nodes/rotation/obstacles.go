@@ -24,13 +24,6 @@ func (s *Snapshot) EarliestDeadline() *NodeClaim {
 	return first
 }
 
-func (s *Snapshot) nextDeadline() time.Time {
-	if c := s.EarliestDeadline(); c != nil {
-		return c.Deadline()
-	}
-	return time.Time{}
-}
-
 // CanStart reports whether any rotation can start in the NodePool, now or later.
 func (p *Policy) CanStart(pool NodePool) bool {
 	return p.Invalid == "" && (!pool.Static || !p.Way().Surges) && len(p.FatalFindings(pool)) == 0

@@ -57,7 +57,7 @@ func successorIsLate(r *Underway) answer {
 		return answer{}
 	}
 	late, from := r.pace().Late()
-	return r.until(from, goOn, failAndFreeze, Reason{Message: joinSome(late)})
+	return r.until(from, goOn, failAndFreeze, Reason{Message: JoinBlockers(late)})
 }
 
 // nextStep returns the pods that can go now. There are none when the time of the pace is over.
@@ -73,16 +73,16 @@ func (r *Underway) missingSuccessors() string {
 	if r.LastEvicted == "" {
 		return ""
 	}
-	return joinSome(r.pace().Missing())
+	return JoinBlockers(r.pace().Missing())
 }
 
 // podsAreMoving waits for the steps, and then for their successors. If these do not come, only pods that still shut down excuse that.
 func podsAreMoving(r *Underway) answer {
 	missing := r.missingSuccessors()
 	if missing == "" {
-		return r.waitInSteps(r.paceEnd(), goOn, joinSome(r.nextStep().WaitsFor))
+		return r.waitInSteps(r.paceEnd(), goOn, JoinBlockers(r.nextStep().WaitsFor))
 	}
-	end, failing := r.deadline(), joinSome(r.pace().Failing())
+	end, failing := r.deadline(), JoinBlockers(r.pace().Failing())
 	cannotWaitLonger := times.HasPassed(r.mustHandOverBy(), times.LaterOf(end, r.now))
 	switch {
 	case failing == "", cannotWaitLonger:
@@ -152,15 +152,6 @@ func (r *Underway) continuePace(d Decision) Decision {
 		d.Plan = append(d.Plan, step)
 	}
 	return d
-}
-
-// listUnpaced names the pods that the pace would have moved with more time, or returns "".
-func (r *Underway) listUnpaced() string {
-	var names []string
-	for _, pod := range r.pace().Left() {
-		names = append(names, pods.KeyOf(pod).String())
-	}
-	return ListSome(names, MaxBlockersInMessage, ", ")
 }
 
 // oldestPaceFirst orders the rotations so that one node gets empty before the next, if they compete for the steps of a workload.

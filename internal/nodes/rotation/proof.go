@@ -66,7 +66,7 @@ func podHasNoPlace(r *Underway) answer {
 	if len(parts) == 0 {
 		return answer{}
 	}
-	return r.waitUntil(r.deadline(), fail, Reason{Code: reason.NoPlace, Message: joinSome(parts)})
+	return r.waitUntil(r.deadline(), fail, Reason{Code: reason.NoPlace, Message: JoinBlockers(parts)})
 }
 
 func daemonSetIsNotReady(r *Underway) answer {
@@ -84,7 +84,7 @@ func daemonSetIsNotReady(r *Underway) answer {
 	if len(parts) == 0 {
 		return answer{}
 	}
-	return r.waitUntil(r.deadline(), fail, Reason{Code: reason.AwaitingDaemonSets, Message: joinSome(parts), On: first.Object})
+	return r.waitUntil(r.deadline(), fail, Reason{Code: reason.AwaitingDaemonSets, Message: JoinBlockers(parts), On: first.Object})
 }
 
 // askForRoom gives up the surge nodes for empty ones (N-54). It does so once. Between steps, the pods that are left first get usual placeholders again.

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 )
 
@@ -82,10 +81,5 @@ func ListSome[T any](items []T, most int, separator string) string {
 
 const MaxBlockersInMessage = 3
 
-// JoinBlockers returns some of the blockers for a message.
-func JoinBlockers(blockers []pods.Blocker) string {
-	return ListSome(blockers, MaxBlockersInMessage, "; ")
-}
-
-// joinSome returns some of the parts for a message.
-func joinSome(parts []string) string { return ListSome(parts, MaxBlockersInMessage, "; ") }
+// JoinBlockers returns some of the things in the way, for a message.
+func JoinBlockers[T any](items []T) string { return ListSome(items, MaxBlockersInMessage, "; ") }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
@@ -81,9 +80,7 @@ func (r *Underway) undoAttempt(reason string) (plan []Step, kept string) {
 // for the rotations of the group that still wait for a node.
 func (r *Underway) withSpareClaims(surge *NodeClaim) []*NodeClaim {
 	spare := slices.DeleteFunc(r.causedClaims(r.Old.StartedAt(r.now)), func(c *NodeClaim) bool { return c == surge })
-	slices.SortFunc(spare, func(a, b *NodeClaim) int {
-		return cmp.Or(a.Created.Compare(b.Created), strings.Compare(a.Name, b.Name))
-	})
+	slices.SortFunc(spare, compareAges)
 	if spare = spare[:max(0, len(spare)-r.othersAwaitingSurge())]; surge != nil {
 		return slices.Insert(spare, 0, surge)
 	}
@@ -151,9 +148,7 @@ func (r *Underway) launchingSurge(start time.Time) (surge *NodeClaim, kept strin
 	case len(launching) > needed+1:
 		return nil, fmt.Sprintf("%d NodeClaims without a Node were created since %s, and none is proven to be the surge: they are left to Karpenter", len(launching), times.FormatTime(start))
 	case len(launching) == needed+1:
-		return slices.MinFunc(launching, func(a, b *NodeClaim) int {
-			return cmp.Or(a.Created.Compare(b.Created), strings.Compare(a.Name, b.Name))
-		}), ""
+		return slices.MinFunc(launching, compareAges), ""
 	case len(launching) > 0:
 		return nil, fmt.Sprintf("NodeClaim %s may be the surge of another node: it stays", launching[0].Name)
 	case len(created) > 0:

@@ -33,7 +33,7 @@ func (s *Snapshot) isAbandoned(pod *corev1.Pod) bool {
 			value, has := n.Labels[key]
 			abandoned = abandoned || has && !placeholder.Allows(s.NodePool.Requirements, key, value)
 		}
-		s.Reads.abandoned.Remember(key, abandoned)
+		s.Reads.abandoned.Set(key, abandoned)
 		return abandoned
 	})
 }
@@ -69,7 +69,7 @@ func (s *Snapshot) StrandedOn(c *NodeClaim) (st Stranded) {
 		st.Why = s.withoutPlace(c, order.WithoutNewNode())
 	})
 	if len(lacking) == 0 {
-		s.Reads.Stranded.Remember(PodsOn(c.NodeName), st)
+		s.Reads.Stranded.Set(PodsOn(c.NodeName), st)
 	}
 	return st
 }

@@ -1,7 +1,6 @@
 package rotation
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -239,7 +238,7 @@ func (s *Snapshot) ClaimNamed(name string) *NodeClaim {
 // Oldest returns the oldest NodeClaim, or nil.
 func (s *Snapshot) Oldest() (oldest *NodeClaim) {
 	for i := range s.NodeClaims {
-		if c := &s.NodeClaims[i]; oldest == nil || cmp.Or(c.Created.Compare(oldest.Created), cmp.Compare(c.Name, oldest.Name)) < 0 {
+		if c := &s.NodeClaims[i]; oldest == nil || compareAges(c, oldest) < 0 {
 			oldest = c
 		}
 	}

@@ -267,7 +267,5 @@ func (r *Underway) ExpectedSurge() *NodeClaim {
 	if len(launching) == 0 {
 		return nil
 	}
-	return slices.MaxFunc(launching, func(a, b *NodeClaim) int {
-		return cmp.Or(a.Created.Compare(b.Created), strings.Compare(a.Name, b.Name))
-	})
+	return slices.MaxFunc(launching, compareAges)
 }

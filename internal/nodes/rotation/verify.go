@@ -17,7 +17,7 @@ func (r *Underway) continueVerify() Decision {
 	f := Facts{NodeClaim: r.Claim, Outcome: Success, Mode: r.Mode, SurgePath: r.SurgePath}
 	drained, unreadable := r.DrainEnded.Past(r.now)
 	l := r.ledgerAfterDrain(cmp.Or(drained, r.now))
-	if missing := joinSome(append(r.whyNotReplaced(l.LastStep), l.Missing()...)); missing != "" && unreadable == nil {
+	if missing := JoinBlockers(append(r.whyNotReplaced(l.LastStep), l.Missing()...)); missing != "" && unreadable == nil {
 		d := Decision{Reason: Reason{Code: reason.Verifying, Message: missing}}
 		switch {
 		case r.othersMoveWorkloads(): // the time to recover begins when they are gone, too
