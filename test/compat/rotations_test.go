@@ -18,18 +18,25 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
 // phase is a point of a rotation at which the controller is upgraded.
 type phase struct {
 	surge     string // fields of the policy
-	group     int    // how many nodes are replaced together, if more than one
+	group     int    // how many nodes are replaced, if more than one
 	needs     string // a word in the CRD of the releases that have this phase
 	withheld  reaction
 	reachedBy string // an annotation that tasuki writes in this phase
 	rollsBack bool
 	crowded   bool // the first placeholder runs on a node that has no room for the pod
+
+	replicas     int  // on each old node, if more than one
+	hasNext      bool // one more node is due, and the cooldown keeps it
+	afterSuccess bool // nothing is withheld from the first rotation
 }
+
+func (p phase) isPaced() bool { return strings.Contains(p.surge, "pacedDrain") }
 
 var phases = map[string]phase{
 	"surge":            {withheld: runPlaceholder, reachedBy: "started-at"},
@@ -45,6 +52,13 @@ var phases = map[string]phase{
 	"waiting-for-budget": {withheld: openBudget, reachedBy: "budget-wait-at", surge: "waitForPods: {enabled: true}", needs: "prePull:"},
 	"empty-node":         {withheld: runPlaceholder, reachedBy: "needs-empty-node", crowded: true, needs: "prePull:"},
 	"ended":              {reachedBy: "last-workloads", needs: "prePull:"},
+
+	"placeholders": {withheld: runPlaceholder, reachedBy: "stands-for", replicas: 3, needs: "pacedDrain:"},
+	"pace":         {withheld: makePodsReady, reachedBy: "evicted", surge: "pacedDrain: {enabled: true}", replicas: 3, hasNext: true, needs: "pacedDrain:"},
+	"group-pace": {
+		withheld: makePodsReady, reachedBy: "paced-at-2", surge: "pacedDrain: {enabled: true}, maxUnavailable: 2, cooldownAfter: 0s",
+		group: 3, afterSuccess: true, needs: "pacedDrain:",
+	},
 }
 
 // poolOf returns the pool of the fixture testdata/RELEASE/rotation/PHASE.json.
@@ -64,10 +78,10 @@ func TestStoredRotations(t *testing.T) {
 	v, c := current(t), sharedCluster(t)
 	c.install(t, v)
 	stored := map[string]objects{}
+	for _, o := range c.readPools(t, client.HasLabels{"pool"}) { // of an earlier run, with -count
+		c.remove(t, o)
+	}
 	for _, fixture := range findFiles(t, "testdata", "*/rotation/*.json") {
-		for _, o := range poolOf(t, fixture).read(t) { // of an earlier run, with -count
-			c.remove(t, o)
-		}
 		stored[fixture] = loadObjects(t, fixture)
 		for _, o := range stored[fixture] {
 			if o.GetKind() == "RotationPolicy" { // a rollback has to go on because of its annotations, not because of the time
@@ -96,6 +110,12 @@ func TestStoredRotations(t *testing.T) {
 		}
 	})
 
+	histories := c.restoreHistories(t)
+	forEachFixture(t, "history/answer.json", func(t *testing.T, path string) {
+		keepPoliciesOf(filepath.Dir(filepath.Dir(path)))
+		must(t, compareJSON("tasuki history: $", histories[path], c.readHistory(t, v, histories[path])))
+	})
+
 	keepPoliciesOf("testdata")
 	metrics := c.startController(t, v)
 	forEachFixture(t, "rotation/*.json", func(t *testing.T, fixture string) {
@@ -115,18 +135,30 @@ func TestStoredRotations(t *testing.T) {
 			return nil
 		})
 	})
-	// All pools go on together, because the controller looks at some things only every few seconds.
-	eventually(t, func() (err error) {
-		for fixture := range stored {
-			p := poolOf(t, fixture)
-			if unfinished := p.checkEnd(p.react(t, withholdNothing)); unfinished != nil {
-				err = errors.Join(err, fmt.Errorf("%s: %w", fixture, unfinished))
-			} else {
-				delete(stored, fixture)
+	// Several pools go on together, because the controller looks at some things only every few seconds. More would only wait for their
+	// turn to drain (N-39), and keep the API server busy. maxWait counts from the last pool that has ended.
+	const together = 12
+	for len(stored) > 0 {
+		waiting := len(stored)
+		eventually(t, func() (err error) {
+			all := c.readPools(t, client.HasLabels{"pool"})
+			for _, fixture := range slices.Sorted(maps.Keys(stored))[:min(together, waiting)] {
+				p := poolOf(t, fixture)
+				if unfinished := p.checkEnd(p.react(t, all, withholdNothing)); unfinished != nil {
+					err = errors.Join(err, fmt.Errorf("%s: %w", fixture, unfinished))
+				} else {
+					delete(stored, fixture)
+				}
 			}
-		}
-		return err
-	})
+			if len(stored) < waiting {
+				return nil
+			}
+			return err
+		})
+	}
+	for _, recorded := range histories {
+		eventually(t, func() error { return checkContinued(recorded, c.readHistory(t, v, recorded)) })
+	}
 }
 
 // checkUndisturbed returns an error if an object was deleted, replaced or restarted, or if one of its annotations has changed.
@@ -147,7 +179,7 @@ func checkUndisturbed(before, after objects) (err error) {
 }
 
 // leftover matches the annotations that must not outlast an attempt.
-var leftover = regexp.MustCompile(`/(active-rotation|drain(ing|ed)-at|surge-(for|wait|path)|workloads|not-recovered|do-not-disrupt|cordoned|leaving-at|waits-for-pods|rollback-at)`)
+var leftover = regexp.MustCompile(`/(active-rotation|drain(ing|ed)-at|surge-(for|wait|path)|workloads|not-recovered|do-not-disrupt|cordoned|leaving-at|waits-for-pods|rollback-at|paced-at|evicted|avoided-for)`)
 
 // checkEnd returns an error unless the rotation has ended as it should, every pod runs, and no mark is left.
 func (p pool) checkEnd(all objects) error {
@@ -160,9 +192,18 @@ func (p pool) checkEnd(all objects) error {
 	if pool := all.find("NodePool", p.name); annotation(pool, outcome) == "" || annotation(pool, otherOutcome) != "" {
 		return fmt.Errorf("the NodePool has %v, want %s and no %s", pool.GetAnnotations(), outcome, otherOutcome)
 	}
+	if got, want := annotation(all.find("NodePool", p.name), "paced-successes"), fmt.Sprint(len(p.oldNodes())); p.isPaced() && got != want {
+		return fmt.Errorf("the NodePool has paced-successes %q, want %s", got, want)
+	}
 	got, want := map[string]bool{}, map[string]bool{"NodeClaim " + p.name + "-young": true}
+	if p.hasNext {
+		want["NodeClaim "+p.name+"-next"] = true
+	}
 	for _, old := range p.oldNodes() {
-		want["NodeClaim "+old+suffix], want["Running pod on-"+old+suffix] = true, true
+		want["NodeClaim "+old+suffix] = true
+		for _, pod := range p.podsOn(old + suffix) {
+			want["Running pod "+pod] = true
+		}
 		if retries := annotation(all.find("NodeClaim", old), "retry-count"); fails && retries != "1" {
 			return fmt.Errorf("%s has retry-count %q, want 1", old, retries)
 		}
@@ -171,6 +212,9 @@ func (p pool) checkEnd(all objects) error {
 		cordoned, _, _ := unstructured.NestedBool(o.Object, "spec", "unschedulable")
 		if cordoned || o.GetDeletionTimestamp() != nil || slices.ContainsFunc(slices.Collect(maps.Keys(o.GetAnnotations())), leftover.MatchString) {
 			return fmt.Errorf("%s %s is cordoned, being deleted or still marked: %v", o.GetKind(), o.GetName(), o.GetAnnotations())
+		}
+		if taints, _, _ := unstructured.NestedSlice(o.Object, "spec", "taints"); len(taints) > 0 || o.GetLabels()["noderotation.io/due"] != "" {
+			return fmt.Errorf("%s %s is still marked as due: taints %v, labels %v", o.GetKind(), o.GetName(), taints, o.GetLabels())
 		}
 		switch o.GetKind() {
 		case "NodeClaim":
@@ -189,15 +233,21 @@ var timestamp = regexp.MustCompile(`\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ`)
 
 // loadObjects reads a fixture as if it had just been written: all its times move by the same amount.
 func loadObjects(t *testing.T, fixture string) (all objects) {
+	must(t, json.Unmarshal(newTimeShift(t, filepath.Dir(fixture))(readFile(t, fixture)), &all))
+	return all
+}
+
+// newTimeShift returns a function that moves each time in a text by the age of the rotations in a directory.
+func newTimeShift(t *testing.T, dir string) func([]byte) []byte {
 	parse := func(text string) time.Time {
 		at, err := time.Parse(time.RFC3339, text)
 		must(t, err)
 		return at
 	}
-	age := time.Since(parse(strings.TrimSpace(string(readFile(t, filepath.Dir(fixture), "recorded-at"))))).Truncate(time.Second)
-	text := timestamp.ReplaceAllStringFunc(string(readFile(t, fixture)), func(at string) string { return parse(at).Add(age).Format(time.RFC3339) })
-	must(t, json.Unmarshal([]byte(text), &all))
-	return all
+	age := time.Since(parse(strings.TrimSpace(string(readFile(t, dir, "recorded-at"))))).Truncate(time.Second)
+	return func(text []byte) []byte {
+		return timestamp.ReplaceAllFunc(text, func(at []byte) []byte { return parse(string(at)).Add(age).AppendFormat(nil, time.RFC3339) })
+	}
 }
 
 func recordRotations(t *testing.T, release version, fixtures string) {
@@ -215,8 +265,9 @@ func recordRotations(t *testing.T, release version, fixtures string) {
 	c.startController(t, release)
 	// The rollback comes last, after its readyTimeout. The other pools have come to rest by then.
 	eventually(t, func() (err error) {
+		all := c.readPools(t, client.HasLabels{"pool"})
 		for _, p := range pools {
-			if !slices.ContainsFunc(p.react(t, p.withheld), func(o *object) bool { return annotation(o, p.reachedBy) != "" }) {
+			if !slices.ContainsFunc(p.react(t, all, p.withheld), func(o *object) bool { return annotation(o, p.reachedBy) != "" }) {
 				err = errors.Join(err, fmt.Errorf("no object of %s has the annotation %s", p.name, p.reachedBy))
 			}
 		}
@@ -229,5 +280,8 @@ func recordRotations(t *testing.T, release version, fixtures string) {
 		statuses = append(statuses, status[pools[fixture].name])
 	}
 	writeJSON(t, statuses, fixtures, "rotation-status.json")
+	if strings.Contains(release.mustRun(t, "tasuki --help"), "\n  history ") {
+		recordHistory(t, release, pools[filepath.Join(fixtures, "rotation", "ended.json")], filepath.Join(fixtures, "history"))
+	}
 	writeFile(t, []byte(time.Now().UTC().Format(time.RFC3339)+"\n"), fixtures, "rotation", "recorded-at")
 }

@@ -76,14 +76,14 @@ status:
   namespace: default
   generation: 1
   creationTimestamp: "{{.Created}}"
-  labels: {pool: {{.Pool}}, app: {{.App}}}
+  labels: {pool: {{.Pool}}, app: {{.Label}}}
 spec:
-  replicas: 1
-  selector: {matchLabels: {app: {{.App}}}}
+  replicas: {{.Replicas}}
+  selector: {matchLabels: {app: {{.Label}}}}
   template:
-    metadata: {labels: {app: {{.App}}}}
+    metadata: {labels: {app: {{.Label}}}}
     spec: {containers: {{template "containers"}}}
-status: {observedGeneration: 1, replicas: 1, updatedReplicas: 1, readyReplicas: 1, availableReplicas: 1}
+status: {observedGeneration: 1, replicas: {{.Replicas}}, updatedReplicas: {{.Replicas}}, readyReplicas: {{.Replicas}}, availableReplicas: {{.Replicas}}}
 {{end}}
 
 {{define "deployment"}}
@@ -111,7 +111,7 @@ metadata:
   namespace: default
   uid: pod-{{.Node}}
   creationTimestamp: "{{.Created}}"
-  labels: {pool: {{.Pool}}, app: {{.App}}, pod-template-hash: "1"}
+  labels: {pool: {{.Pool}}, app: {{.Label}}, pod-template-hash: "1"}
   ownerReferences: [{apiVersion: apps/v1, kind: ReplicaSet, name: {{.App}}-1, uid: replicas-{{.App}}, controller: true}]
 spec: {nodeName: {{.Node}}, nodeSelector: {pool: {{.Pool}}}, containers: {{template "containers"}}}
 status: {phase: Running, conditions: [{type: Ready, status: "True"}]}
@@ -136,7 +136,7 @@ status: {phase: Running, conditions: [{type: Ready, status: "True"}]}
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata: {name: {{.App}}, namespace: default, uid: budget-{{.App}}, generation: 1, creationTimestamp: "{{.Created}}", labels: {pool: {{.Pool}}}}
-spec: {minAvailable: 1, selector: {matchLabels: {app: {{.App}}}}}
+spec: {minAvailable: 1, selector: {matchLabels: {app: {{.Label}}}}}
 status: {observedGeneration: 1, currentHealthy: 1, desiredHealthy: 1, expectedPods: 1, disruptionsAllowed: 0}
 {{end}}
 

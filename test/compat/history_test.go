@@ -1,0 +1,100 @@
+//go:build linux
+
+package compat
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/tasuki-io/tasuki/test/lab"
+)
+
+// history is an answer of "tasuki history -o json".
+type history = []any
+
+func field(entry any, name string) string {
+	text, _ := entry.(map[string]any)[name].(string)
+	return text
+}
+
+func (c *cluster) askHistory(t *testing.T, v version) (all history) {
+	must(t, json.Unmarshal([]byte(v.mustRun(t, "tasuki history -o json --kubeconfig", c.lab.Kubeconfig())), &all))
+	return all
+}
+
+// readHistory returns the entries about the NodePools of a recorded history.
+func (c *cluster) readHistory(t *testing.T, v version, recorded history) history {
+	return slices.DeleteFunc(c.askHistory(t, v), func(entry any) bool {
+		return !slices.ContainsFunc(recorded, func(was any) bool { return field(was, "nodePool") == field(entry, "nodePool") })
+	})
+}
+
+// restoreHistories writes the stored histories, and returns the answers of the releases by their path. The releases share one ConfigMap,
+// because they share the controller.
+func (c *cluster) restoreHistories(t *testing.T) map[string]history {
+	answers, data := map[string]history{}, map[string]string{}
+	for _, path := range findFiles(t, "testdata", "*/history/answer.json") {
+		var answer history
+		var stored objects
+		shift := newTimeShift(t, filepath.Join(path, "../../rotation"))
+		must(t, json.Unmarshal(shift(readFile(t, path)), &answer))
+		must(t, json.Unmarshal(shift(readFile(t, filepath.Dir(path), "configmap.json")), &stored))
+		own, _, _ := unstructured.NestedStringMap(stored[0].Object, "data")
+		for key, lines := range own {
+			data[key] += lines
+		}
+		must(t, unstructured.SetNestedStringMap(stored[0].Object, data, "data"))
+		c.put(t, stored[0])
+		answers[path] = answer
+	}
+	return answers
+}
+
+// checkContinued returns an error unless each attempt that was running has ended in its own entry, and all other entries are unchanged.
+func checkContinued(recorded, now history) (err error) {
+	if len(now) != len(recorded) {
+		return fmt.Errorf("the history has %d entries, had %d: %v", len(now), len(recorded), now)
+	}
+	for i, was := range recorded {
+		want, name := maps.Clone(was.(map[string]any)), "history of "+field(was, "nodeClaim")+": $"
+		if want["outcome"] == "running" {
+			want["outcome"] = "success"
+			if pool := field(was, "nodePool"); phases[pool[:strings.LastIndex(pool, "-")]].rollsBack {
+				want["outcome"] = "failure"
+			}
+			if field(now[i], "duration") == "" {
+				err = errors.Join(err, fmt.Errorf("%s has no duration", name))
+			}
+		}
+		err = errors.Join(err, compareJSON(name, want, now[i]))
+	}
+	return err
+}
+
+// recordHistory lets a node of a pool expire, so that the history has both kinds of entries, and then saves it.
+func recordHistory(t *testing.T, release version, p pool, dir string) {
+	claim := objects(p.render(t, "node", "", p.name+"-expired", 721*time.Hour)).find("NodeClaim", p.name+"-expired")
+	claim.SetDeletionTimestamp(new(metav1.Now()))
+	p.put(t, claim)
+	var answer history
+	eventually(t, func() error {
+		answer = p.askHistory(t, release)
+		if !slices.ContainsFunc(answer, func(entry any) bool { return field(entry, "outcome") == "expired" }) {
+			return fmt.Errorf("the history has no expiry: %v", answer)
+		}
+		return nil
+	})
+	writeJSON(t, answer, dir, "answer.json")
+	writeJSON(t, p.list(t, "ConfigMap", client.InNamespace(lab.ControllerNamespace), client.MatchingFields{"metadata.name": "tasuki-history"}), dir, "configmap.json")
+}
