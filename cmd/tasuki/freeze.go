@@ -15,6 +15,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/cli"
 	"github.com/tasuki-io/tasuki/internal/nodes/controller"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
+	"github.com/tasuki-io/tasuki/internal/nodes/request"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -46,8 +47,8 @@ You need the rights to get and patch NodePools. With --all or a date, you have t
 				return cli.UsageError{Err: fmt.Errorf("--until %q: write a time such as 2026-12-27T00:00:00Z, a date such as 2026-12-27, or a duration such as 12h or 3d", until)}
 			}
 			return which.change(cmd, args, end.isDate, func(pool rotation.NodePool, zone *time.Location) (rotation.Step, string, error) {
-				step, before, err := rotation.FreezePool(pool, end.ahead(now, zone), shorten, now)
-				if which.all && errors.Is(err, rotation.ErrShortens) {
+				step, before, err := request.FreezePool(pool, end.ahead(now, zone), shorten, now)
+				if which.all && errors.Is(err, request.ErrShortens) {
 					err = nil
 				}
 				return step, before, err
@@ -79,7 +80,7 @@ You need the rights to get and patch NodePools.
 					printf(cmd.OutOrStdout(), "NodePool %s stays frozen until you unfreeze it by name, because workloads did not recover: %s\n", pool.Name, why)
 					delete(pool.Annotations, record.AnnotationNotRecovered)
 				}
-				step, before := rotation.UnfreezePool(pool)
+				step, before := request.UnfreezePool(pool)
 				return step, before, nil
 			})
 		},
@@ -148,7 +149,7 @@ func changeFreeze(cmd *cobra.Command, to client.Writer, pool rotation.NodePool, 
 	name := pool.Name
 	step, before, err := change(pool, zone)
 	switch {
-	case errors.Is(err, rotation.ErrShortens):
+	case errors.Is(err, request.ErrShortens):
 		return fmt.Errorf("%w: %w: --shorten does it all the same", errRefused, err)
 	case err != nil:
 		return exitCodeError{exitUsage, err}

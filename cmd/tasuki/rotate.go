@@ -16,6 +16,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/controller"
 	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
+	"github.com/tasuki-io/tasuki/internal/nodes/request"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -67,14 +68,14 @@ func whoAsks(ctx context.Context, c client.Client) (string, error) {
 
 // refusal returns the error of a request that could not take effect, with advice.
 func refusal(s *rotation.Snapshot, err error) error {
-	if e, ok := errors.AsType[rotation.CannotStartError](err); ok {
+	if e, ok := errors.AsType[request.CannotStartError](err); ok {
 		e.Why = finding.WithAdvice(s, e.Why)
 		err = e
 	}
 	return fmt.Errorf("%w: %w", errRefused, err)
 }
 
-func requestRotation(cmd *cobra.Command, cluster *clusterFlags, name, request string) error {
+func requestRotation(cmd *cobra.Command, cluster *clusterFlags, name, urgency string) error {
 	ctx := cmd.Context()
 	inspector, to, err := cluster.newInspector()
 	if err != nil {
@@ -95,7 +96,7 @@ func requestRotation(cmd *cobra.Command, cluster *clusterFlags, name, request st
 	if err != nil {
 		return err
 	}
-	step, err := rotation.RequestRotation(*s, claim, request, user, time.Now())
+	step, err := request.RequestRotation(*s, claim, urgency, user, time.Now())
 	if err != nil {
 		return refusal(s, err)
 	}
@@ -107,6 +108,6 @@ func requestRotation(cmd *cobra.Command, cluster *clusterFlags, name, request st
 	if x, err := inspector.Explain(ctx, pool, claim); err == nil { // the request is written, whatever comes of this
 		next = fmt.Sprintf("; %s: %s", x.Code, x.Message)
 	}
-	fmt.Fprintf(cmd.OutOrStdout(), "NodeClaim %s: rotate-requested %s -> %s, by %s%s\n", claim, cmp.Or(before, "none"), request, user, next)
+	fmt.Fprintf(cmd.OutOrStdout(), "NodeClaim %s: rotate-requested %s -> %s, by %s%s\n", claim, cmp.Or(before, "none"), urgency, user, next)
 	return nil
 }

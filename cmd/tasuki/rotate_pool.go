@@ -16,6 +16,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/human"
 	"github.com/tasuki-io/tasuki/internal/nodes/controller"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
+	"github.com/tasuki-io/tasuki/internal/nodes/request"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
@@ -78,7 +79,7 @@ func (r *poolRequest) run(cmd *cobra.Command, cluster *clusterFlags) error {
 		if err != nil {
 			return err
 		}
-		if err := s.CheckRequests(time.Now()); err != nil {
+		if err := request.CheckRequests(s, time.Now()); err != nil {
 			return refusal(s, err)
 		}
 		r.mark(ctx, to, s)
@@ -108,10 +109,10 @@ func (r *poolRequest) mark(ctx context.Context, to client.Writer, s *rotation.Sn
 	for i := range s.NodeClaims {
 		switch c := &s.NodeClaims[i]; {
 		case !c.Created.Before(r.before), r.written[c.Name]:
-		case c.IsRequested(r.request), !c.Deleting.IsZero(), slices.Contains(active, c.Name):
+		case request.IsRequested(c, r.request), !c.Deleting.IsZero(), slices.Contains(active, c.Name):
 			r.under[c.Name] = true
 		default:
-			step, err := rotation.RequestRotation(*s, c.Name, r.request, r.user, time.Now())
+			step, err := request.RequestRotation(*s, c.Name, r.request, r.user, time.Now())
 			if err != nil {
 				r.failed[c.Name] = refusal(s, err)
 			} else if err := controller.WriteAnnotations(ctx, to, step); err != nil {

@@ -23,7 +23,7 @@ var cores = []string{
 	"internal/window", "internal/nodes/rotation", "internal/nodes/forecast", "internal/addresses/capture",
 	"internal/nodes/pods", "internal/nodes/placeholder", "internal/nodes/explain", "internal/human", "internal/nodes/proposal",
 	"internal/nodes/reason", "internal/nodes/finding", "internal/nodes/known", "internal/nodes/times", "internal/nodes/terms",
-	"internal/nodes/record", "internal/nodes/place", "internal/nodes/workload",
+	"internal/nodes/record", "internal/nodes/place", "internal/nodes/workload", "internal/nodes/request",
 }
 
 // notInCore lists what a core may not import: clients, files, loggers, contexts and goroutines.

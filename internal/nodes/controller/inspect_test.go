@@ -23,6 +23,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/report"
+	"github.com/tasuki-io/tasuki/internal/nodes/request"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -183,7 +184,7 @@ func TestWriteAnnotationsForOneVersion(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	step, _, err := rotation.FreezePool(read, now.Add(time.Hour), false, now)
+	step, _, err := request.FreezePool(read, now.Add(time.Hour), false, now)
 	if err != nil {
 		t.Fatal(err)
 	}

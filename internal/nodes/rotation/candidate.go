@@ -80,7 +80,7 @@ func (s *Snapshot) SurveyClaims(p *Policy, now time.Time, ahead ...*Rotation) Po
 		s.Knows(func() { standing, changes, err = s.StandingOf(p, c, now, ahead...) })
 		v.Census[standing]++
 		v.Next = times.EarlierOf(v.Next, changes)
-		requested := c.requestedRotation() == record.RequestNow
+		requested := c.RequestedRotation() == record.RequestNow
 		if requested {
 			v.nextRequested = times.EarlierOf(v.nextRequested, changes)
 		}
@@ -134,9 +134,9 @@ func (s *Snapshot) StandingOf(p *Policy, c *NodeClaim, now time.Time, ahead ...*
 		return reason.Expired, time.Time{}, nil
 	case c.isInFlight():
 		return reason.InFlight, time.Time{}, nil
-	case !rotates && c.requestedRotation() == "":
+	case !rotates && c.RequestedRotation() == "":
 		return reason.Never, time.Time{}, nil
-	case !now.After(due) && c.requestedRotation() == "":
+	case !now.After(due) && c.RequestedRotation() == "":
 		return reason.NotDue, due.Add(1), nil // a node is due only after this time
 	case !c.Ready || !registered:
 		return reason.NotReady, time.Time{}, nil

@@ -76,7 +76,7 @@ func windowIsClosed(_ *Snapshot, p *Policy, candidate *NodeClaim, now time.Time)
 	r := Reason{Code: reason.OutOfWindow}
 	o, open := p.Windows.At(now)
 	switch {
-	case candidate != nil && candidate.requestedRotation() == record.RequestNow:
+	case candidate != nil && candidate.RequestedRotation() == record.RequestNow:
 		return Reason{}
 	case open && (candidate == nil || !p.IsTooLate(candidate, now)):
 		return Reason{}

@@ -191,7 +191,7 @@ func (s *Snapshot) nextWrites(now time.Time) Decision {
 		d = s.continueRotations(p, rotations, now)
 		d.Wake = times.EarlierOf(d.Wake, s.NodePool.nextBudgetChange(now))
 	case p == nil:
-		d = s.whyUngoverned()
+		d = s.WhyUngoverned()
 	default:
 		d = s.startOrWait(p, now)
 	}
@@ -262,7 +262,7 @@ func (s *Snapshot) decideStart(p *Policy, v PoolSurvey, group []*Rotation, now t
 	d := r.begin(Facts{
 		NodeClaim: c.Name, Node: c.NodeName, Mode: r.Mode, Age: now.Sub(c.Created),
 		Eligible: v.Census.Candidates(), Deadline: c.Deadline(), Drifted: p.IsDueToDrift(c.Life()),
-		Requested: c.requestedRotation(), RequestedBy: c.Annotations[record.AnnotationRequestedBy],
+		Requested: c.RequestedRotation(), RequestedBy: c.Annotations[record.AnnotationRequestedBy],
 	})
 	if len(v.refused) > 0 {
 		d.Warnings = append(d.Warnings, refusalWarning(s.whyPlaceholderRefused(v.refused[0].Name)))
@@ -290,8 +290,8 @@ func (s *Snapshot) WhyNoCandidate(p *Policy, v PoolSurvey, now time.Time) Reason
 	return r
 }
 
-// whyUngoverned starts nothing, because no policy or more than one governs the pool (N-111).
-func (s *Snapshot) whyUngoverned() Decision {
+// WhyUngoverned starts nothing, because no policy or more than one governs the pool (N-111).
+func (s *Snapshot) WhyUngoverned() Decision {
 	if names := s.Governance.Conflict; len(names) > 0 {
 		f := ConflictFinding(names)
 		return Decision{Reason: Reason{Code: reason.PolicyConflict, Message: f.String()}, Warnings: []Reason{f}}

@@ -24,7 +24,7 @@ func (r *Underway) nodesToAvoid() (nodes []Node) {
 		c := &r.Pool.NodeClaims[i]
 		n, registered := r.Pool.Nodes[c.NodeName]
 		after, rotates := r.policy.DueAfter(c.Life())
-		isDue := rotates && r.now.After(after) || c.requestedRotation() != ""
+		isDue := rotates && r.now.After(after) || c.RequestedRotation() != ""
 		// With an ageThreshold below the time that a node needs to start, the surge node itself is due.
 		if isDue && registered && c.Name != r.Claim && !c.CreatedDuring(r.start()) && c.Deleting.IsZero() && !n.Unschedulable && !n.optsOut() && r.otherUserOfClaim(c) == "" {
 			due = append(due, c)

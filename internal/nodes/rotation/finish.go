@@ -26,7 +26,7 @@ func (r *Underway) continueFinish() Decision {
 // leaveUngoverned undoes a rotation whose pool has lost its policy. The anchor is removed last, so that the next pass continues here after a
 // crash (N-112).
 func (r *Underway) leaveUngoverned() Decision {
-	d := r.Pool.whyUngoverned()
+	d := r.Pool.WhyUngoverned()
 	d.Plan = r.cleanupSteps()
 	if c := r.Old; c != nil && c.isInFlight() && c.Deleting.IsZero() {
 		if c.RotationState() == record.StatePending {

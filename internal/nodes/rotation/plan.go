@@ -154,3 +154,8 @@ func stepIf(step Step, needed bool) []Step {
 	}
 	return []Step{step}
 }
+
+// ChangesAnything reports whether the step sets or removes an annotation.
+func (st Step) ChangesAnything() bool {
+	return len(st.Set)+len(st.Clear) > 0
+}

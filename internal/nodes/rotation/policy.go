@@ -75,7 +75,7 @@ func (p *Policy) latestStart(o window.Occurrence, c *NodeClaim) time.Time {
 // IsTooLate reports whether the rotation of c is expected to end after the open window although the policy does not want that
 // (N-66).
 func (p *Policy) IsTooLate(c *NodeClaim, now time.Time) bool {
-	if !p.FinishInWindow || c.requestedRotation() == record.RequestNow {
+	if !p.FinishInWindow || c.RequestedRotation() == record.RequestNow {
 		return false
 	}
 	o, open := p.Windows.At(now)
@@ -95,7 +95,7 @@ func (p *Policy) TooLateFrom(c *NodeClaim, now time.Time) time.Time {
 // returns the zero time if the policy does not ask for that.
 func (p *Policy) mustDrainBy(c *NodeClaim, start time.Time) time.Time {
 	o, open := p.Windows.At(start)
-	if !p.FinishInWindow || !open || o.End.IsZero() || c.requestedRotation() == record.RequestNow {
+	if !p.FinishInWindow || !open || o.End.IsZero() || c.RequestedRotation() == record.RequestNow {
 		return time.Time{}
 	}
 	return o.End.Add(-p.DrainTime(c.GracePeriod))

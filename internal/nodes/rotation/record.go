@@ -333,3 +333,23 @@ func failOrphan(c *NodeClaim, now time.Time) Step {
 		Facts: Facts{NodeClaim: c.Name, Node: c.NodeName, Outcome: Failure, Reason: "state " + c.RotationState() + " without a rotation that owns it"},
 	}
 }
+
+// requestSet are the annotations that are removed when the requested attempt ends.
+var requestSet = []string{record.AnnotationRequested, record.AnnotationRequestedBy}
+
+// RequestedRotation returns RequestWindow, RequestNow, or "" if there is no request that can be read.
+func (c *NodeClaim) RequestedRotation() string {
+	if v := c.Annotations[record.AnnotationRequested]; v == record.RequestWindow || v == record.RequestNow {
+		return v
+	}
+	return ""
+}
+
+// requestError returns an error if there is a request that cannot be read.
+func (c *NodeClaim) requestError() error {
+	v := c.Annotations[record.AnnotationRequested]
+	if v == "" || c.RequestedRotation() != "" {
+		return nil
+	}
+	return fmt.Errorf("annotation %s is %q: write %q for the next window, %q for now, or remove it", record.AnnotationRequested, v, record.RequestWindow, record.RequestNow)
+}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
+	"github.com/tasuki-io/tasuki/internal/nodes/request"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
@@ -154,7 +155,7 @@ func TestRequestRotation(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			w := PoolOutsideWindow(t)
 			tt.given(w)
-			step, err := RequestRotation(w.CopySnapshot(), "young", tt.what, "ken", w.Now)
+			step, err := request.RequestRotation(w.CopySnapshot(), "young", tt.what, "ken", w.Now)
 			if tt.want != "" {
 				if err == nil || !strings.Contains(err.Error(), tt.want) || step.ChangesAnything() {
 					t.Errorf("%v: %v, want %q", step, err, tt.want)
@@ -201,8 +202,8 @@ func TestFreezePool(t *testing.T) {
 			if tt.was != "" {
 				pool.Annotations = AnnotationsOf(record.AnnotationFreeze, tt.was)
 			}
-			step, was, err := FreezePool(pool, ParseTime(t, tt.until).Add(time.Millisecond), tt.shorten, now)
-			if text := errorText(err); tt.err == "" && err != nil || !strings.Contains(text, tt.err) || errors.Is(err, ErrShortens) != (strings.Contains(tt.err, "frozen")) {
+			step, was, err := request.FreezePool(pool, ParseTime(t, tt.until).Add(time.Millisecond), tt.shorten, now)
+			if text := errorText(err); tt.err == "" && err != nil || !strings.Contains(text, tt.err) || errors.Is(err, request.ErrShortens) != (strings.Contains(tt.err, "frozen")) {
 				t.Fatalf("error %v, want %q", err, tt.err)
 			}
 			if step.Set[record.AnnotationFreeze] != tt.want || step.ChangesAnything() != (tt.want != "") || tt.want != "" && step.On != pool.Object {
@@ -214,10 +215,10 @@ func TestFreezePool(t *testing.T) {
 		})
 	}
 	pool := NodePool{Annotations: AnnotationsOf(record.AnnotationFreeze, "tomorrow")}
-	if step, was := UnfreezePool(pool); was != "tomorrow" || len(step.Clear) != 1 || step.Clear[0] != record.AnnotationFreeze {
+	if step, was := request.UnfreezePool(pool); was != "tomorrow" || len(step.Clear) != 1 || step.Clear[0] != record.AnnotationFreeze {
 		t.Errorf("unfreeze: %v, it was %q", step, was)
 	}
-	if step, was := UnfreezePool(NodePool{}); was != "none" || step.ChangesAnything() {
+	if step, was := request.UnfreezePool(NodePool{}); was != "none" || step.ChangesAnything() {
 		t.Errorf("unfreeze: %v, it was %q", step, was)
 	}
 }
@@ -236,7 +237,7 @@ func TestRequestReplacesANodeThatNeverExpires(t *testing.T) {
 	if group := StartGroup(t, w); len(group) > 0 {
 		t.Fatalf("%v is replaced without a request", group)
 	}
-	step, err := RequestRotation(w.CopySnapshot(), "blue-1", record.RequestWindow, "ops", w.Now)
+	step, err := request.RequestRotation(w.CopySnapshot(), "blue-1", record.RequestWindow, "ops", w.Now)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -30,7 +30,7 @@ type subject struct {
 }
 
 func (c *NodeClaim) subject() subject {
-	return subject{c.UID, c.RotationState(), c.requestedRotation(), !c.Deleting.IsZero()}
+	return subject{c.UID, c.RotationState(), c.RequestedRotation(), !c.Deleting.IsZero()}
 }
 
 // keptVerdict returns the verdict about c, if it still applies and the pods are not read.

@@ -12,6 +12,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
+	"github.com/tasuki-io/tasuki/internal/nodes/request"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
@@ -100,7 +101,7 @@ func TestWorkloadsRecoverAfterADrain(t *testing.T) {
 			if d := w.Decide(); len(d.Plan) > 0 && d.Plan[0].Act == ActClaimAnchor || PoolIsFrozen(&w.Snapshot, nil, nil, w.Now).Code != reason.Frozen {
 				t.Errorf("a pool whose workloads did not recover starts again: %s", ActNames(d.Plan))
 			}
-			step, _ := UnfreezePool(w.NodePool)
+			step, _ := request.UnfreezePool(w.NodePool)
 			if _, err := w.RunSteps([]Step{{Act: ActClearOrphan, On: step.On, Clear: step.Clear}}, -1); err != nil || w.NodePool.NotRecovered() != "" {
 				t.Errorf("tasuki unfreeze leaves %v (%v)", w.NodePool.Annotations, err)
 			}
