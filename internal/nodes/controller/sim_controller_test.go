@@ -44,6 +44,9 @@ type incarnation struct {
 	swept  bool
 	lost   bool // another one has the lease
 	dead   bool
+
+	readBy   map[string]*simPass // the pass that last read the pods of a node
+	lastPass map[string]*simPass // that has ended, by pool
 }
 
 // simPass is one run of Reconcile or of the sweep. It runs only while the schedule resumes it,
@@ -67,6 +70,9 @@ type simPass struct {
 	writes       int
 	trouble      bool // a call of it failed
 	sawDown      bool // a pod of the workload of its pool did not run when it listed pods
+
+	moments []simMoment // at which it has read
+	ended   time.Time
 }
 
 // simCall is a call that is on its way to the API server.
@@ -95,6 +101,7 @@ func (s *sim) lead(missing int, of string) {
 	i := &incarnation{
 		name: fmt.Sprintf("c%d", s.incarnations), sim: s,
 		queue: map[string]time.Time{}, fails: map[string]int{}, passes: map[string]*simPass{}, looked: map[string]time.Time{},
+		readBy: map[string]*simPass{}, lastPass: map[string]*simPass{},
 	}
 	if s.leader != nil && !s.leader.dead {
 		s.leader.lost = true
@@ -208,6 +215,7 @@ func (p *simPass) advance(f fate) {
 	}
 	simIdle = append(simIdle, p.on)
 	delete(i.passes, p.pool)
+	p.ended, i.lastPass[p.pool] = s.api.now, p
 	p.cancel()
 	if p.pool == "" {
 		i.swept = true
@@ -271,6 +279,9 @@ func (i *incarnation) call(ctx context.Context, c simCall) error {
 		return apierrors.NewServerTimeout(schema.GroupResource{Resource: c.what}, "call", 1)
 	}
 	i.sim.laws.fate = p.fate
+	if !c.write {
+		p.noteMoment()
+	}
 	err := c.do()
 	switch p.fate {
 	case lost:
@@ -357,7 +368,7 @@ func (r simReader) List(ctx context.Context, into client.ObjectList, opts ...cli
 			p.saw[k], p.looked[k] = s.api.objects[k], true
 			p.sawDown = p.sawDown || simPaced && k == simPods && s.unavailable(p.pool) > 0
 			if node := nodeAsked(opts); node != "" {
-				p.pods[node], r.of.looked[node] = s.api.objects[k], s.api.now
+				p.pods[node], r.of.looked[node], r.of.readBy[node] = s.api.objects[k], s.api.now, p
 			} else if k == simPods && !p.looked[simPolicies] { // the policies are listed next
 				p.placeholders = s.api.objects[k]
 			}

@@ -3,6 +3,7 @@ package controller
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/awslabs/operatorpkg/status"
@@ -24,6 +25,8 @@ const (
 var simDisrupted = corev1.Taint{Key: karpv1.DisruptedTaintKey, Effect: corev1.TaintEffectNoSchedule}
 
 func simNodeName(claim string) string { return "n-" + claim }
+
+func simClaimName(node string) string { return strings.TrimPrefix(node, "n-") }
 
 func (s *sim) claims(pool string) []*karpv1.NodeClaim {
 	var out []*karpv1.NodeClaim

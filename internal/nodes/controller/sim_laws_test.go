@@ -14,7 +14,6 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
-	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 )
 
@@ -840,21 +839,13 @@ func (l *simLaws) startable(pool string, at time.Time) {
 	if !ok || len(poolPerRotation(o)) > 0 {
 		return
 	}
-	for said := range l.sim.leader.r.announcer.pools[pool].reasons {
-		stuck := slices.ContainsFunc(l.sim.claims(pool), func(c *karpv1.NodeClaim) bool { return simStuck(c, at) })
-		waitsForWorkloads := said.code == string(reason.WorkloadAtRisk) && (stuck || simPaced || annotation(o, record.AnnotationLastWorkloads) != "") // N-153, N-215
-		renewsVerdicts := l.sim.furnished && said.code == string(reason.WorkloadAtRisk) && l.sim.leader.queue[pool].Sub(l.sim.api.now) <= time.Second // N-251
-		if said.code == string(reason.DrainBlocked) || waitsForWorkloads || renewsVerdicts {
-			return // pods of nodes cause no event: it asks again every minute
-		}
-	}
 	v := simView{pool: o, claims: l.sim.claims(pool), node: l.sim.node, pods: l.sim.pods, elsewhere: l.sim.anchored(pool)}
 	v.rule(l.sim.api.objects[simPolicies])
 	if !v.headroom() {
 		return
 	}
 	for _, c := range v.claims {
-		if v.closed(c, at) == "" && v.eligible(c, at) {
+		if v.closed(c, at) == "" && v.eligible(c, at) && !l.mayOversleep(v, c, at) {
 			l.breaks("no lost wake-up", "NodePool %s could rotate %s at %s, and is asleep; it has said %v", pool, c.Name, at.Format(time.RFC3339Nano), l.sim.leader.r.announcer.pools[pool].reasons)
 		}
 	}
@@ -923,12 +914,21 @@ func (v *simView) blocked(c *karpv1.NodeClaim, at time.Time) bool {
 	if !slices.ContainsFunc(v.pods(simNodeName(c.Name)), func(p *corev1.Pod) bool { return guarded(p) || isPinned(p) }) {
 		return false
 	}
-	latest := c.CreationTimestamp.Add(v.spec.expire - v.spec.bound())
-	last := latest.Add(-time.Minute)
-	if v.spec.every > 0 {
-		last = latest.Add(-1).Truncate(v.spec.every)
+	return !v.forces(c, at)
+}
+
+// forces reports whether c is drained whatever its pods say (N-28).
+func (v *simView) forces(c *karpv1.NodeClaim, at time.Time) bool {
+	return !at.Before(v.spec.lastWindow(c)) && v.policy.Spec.Surge.ForceBlockedNodes.Enabled
+}
+
+// lastWindow returns when the last window of c opens (N-28).
+func (x simSpec) lastWindow(c client.Object) time.Time {
+	latest := c.GetCreationTimestamp().Add(x.expire - x.bound())
+	if x.every == 0 {
+		return latest.Add(-time.Minute)
 	}
-	return at.Before(last) || !v.policy.Spec.Surge.ForceBlockedNodes.Enabled
+	return latest.Add(-1).Truncate(x.every)
 }
 
 // viewOf is what a pass was told by the API server.
