@@ -551,10 +551,8 @@ func (l *simLaws) start(pool *karpv1.NodePool, name string, surgeless bool, p *s
 		return
 	}
 	for _, o := range view.claims {
-		if node := o.Status.NodeName; l.sim.furnished && p.pods[node] == nil && !p.of.looked[node].IsZero() {
-			continue // an earlier pass has left a verdict (N-251)
-		}
-		if c != nil && !p.sawDown && o.CreationTimestamp.Before(&c.CreationTimestamp) && view.closed(o, at) == "" && view.eligible(o, at) {
+		expiresEarlier := c != nil && o.CreationTimestamp.Before(&c.CreationTimestamp)
+		if expiresEarlier && view.closed(o, at) == "" && view.eligible(o, at) && !l.wasHeldUp(view, o, at, p) {
 			l.breaks("the earliest deadline goes first", "NodeClaim %s before %s", name, o.Name)
 		}
 	}
