@@ -142,6 +142,32 @@ func (l *simLaws) surgeIsFurnished(claim, pool string, p *simPass) {
 	}
 }
 
+// portLosesItsPlace allows one more NodeClaim for a pod with a host port that had a place before the drain (N-53). The scheduler places one pod
+// at a time, so other successors can fill every node on which the port is free. Each such pod excuses one launch.
+func (l *simLaws) portLosesItsPlace(pool string) {
+	s, history := l.sim, l.pools[pool]
+	isSuccessor := func(p *corev1.Pod) bool {
+		return !hasPort(p) && !p.CreationTimestamp.Time.Before(history.since.Truncate(time.Second))
+	}
+	for _, p := range s.pods("") {
+		if !hasPort(p) || poolOf(p) != pool || slices.Contains(history.displaced, p.Name) {
+			continue
+		}
+		var hasPlace, wasDisplaced bool
+		for _, n := range s.api.objects[simNodes] {
+			if s.fits(p, n.(*corev1.Node), false) {
+				hasPlace = hasPlace || simNodeMilli-s.used(n.GetName()) >= podMilli(p)
+				wasDisplaced = wasDisplaced || slices.ContainsFunc(s.moment().podsOn(n.GetName()), isSuccessor)
+			}
+		}
+		if wasDisplaced && !hasPlace {
+			s.saw("a host port loses its place")
+			history.launches, history.displaced = history.launches-1, append(history.displaced, p.Name)
+			return
+		}
+	}
+}
+
 // sameAs returns a function that reports whether an object is this version of the pod.
 func sameAs(pod *corev1.Pod) func(client.Object) bool {
 	return func(o client.Object) bool { return o == client.Object(pod) }

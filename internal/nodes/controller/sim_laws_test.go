@@ -50,7 +50,8 @@ type poolHistory struct {
 	announced        int // drains, to programs with a hook
 	restarts         int
 	paceWrites       int
-	surges           int // nodes that were protected for their room
+	surges           int      // nodes that were protected for their room
+	displaced        []string // pods with a host port that have excused a launch
 	disturbed        bool
 }
 
@@ -196,10 +197,7 @@ func (l *simLaws) observe(w simWrite) {
 	if w.Kind == simClaims {
 		if w.Before == nil {
 			l.pools[pool].launches++
-			// The scheduler places one pod at a time, so other successors can fill the only node with a free port.
-			if slices.ContainsFunc(l.sim.pods(""), func(p *corev1.Pod) bool { return hasPort(p) && poolOf(p) == pool }) {
-				l.disturb(pool)
-			}
+			l.portLosesItsPlace(pool)
 		}
 		if w.After == nil {
 			delete(l.removing, w.Before.GetName())
