@@ -69,7 +69,6 @@ type simPass struct {
 	current      bool
 	writes       int
 	trouble      bool // a call of it failed
-	sawDown      bool // a pod of the workload of its pool did not run when it listed pods
 
 	moments []simMoment // at which it has read
 	ended   time.Time
@@ -366,7 +365,6 @@ func (r simReader) List(ctx context.Context, into client.ObjectList, opts ...cli
 	return r.of.call(ctx, simCall{what: "list " + k.String() + "s", do: func() error {
 		if p := s.running; p != nil {
 			p.saw[k], p.looked[k] = s.api.objects[k], true
-			p.sawDown = p.sawDown || simPaced && k == simPods && s.unavailable(p.pool) > 0
 			if node := nodeAsked(opts); node != "" {
 				p.pods[node], r.of.looked[node], r.of.readBy[node] = s.api.objects[k], s.api.now, p
 			} else if k == simPods && !p.looked[simPolicies] { // the policies are listed next

@@ -36,6 +36,7 @@ type simLaws struct {
 	restarts  map[string]bool          // recorded and not yet written, by pool and time
 	spareSets map[string]int           // how many more sets of placeholders an attempt may create
 	evicted   map[string]string        // ready pods that we have evicted, and their successors: the NodeClaim of the pace
+	successes map[string]simSuccesses  // by pool
 	late      map[string]bool          // placeholders and drains from a controller that is no longer the leader
 }
 
@@ -49,7 +50,7 @@ type poolHistory struct {
 	writes, launches int
 	announced        int // drains, to programs with a hook
 	restarts         int
-	paceWrites       int
+	evictions        int
 	surges           int      // nodes that were protected for their room
 	displaced        []string // pods with a host port that have excused a launch
 	disturbed        bool
@@ -138,6 +139,7 @@ func newLaws(s *sim) *simLaws {
 		sim: s, expected: map[outcomeOf]float64{}, pools: map[string]*poolHistory{}, claims: map[string]*claimHistory{},
 		cordon: map[string]string{}, protect: map[string]string{}, ready: map[string]bool{},
 		removing: map[string]string{}, late: map[string]bool{}, restarts: map[string]bool{}, spareSets: map[string]int{}, evicted: map[string]string{},
+		successes: map[string]simSuccesses{},
 	}
 	for _, name := range simPoolNames {
 		l.pools[name] = &poolHistory{disturbed: true}
@@ -285,6 +287,8 @@ func act(w simWrite) string {
 		return "claimAnchor"
 	case w.Kind == simPools && loses(record.AnnotationActive):
 		return "releaseAnchor"
+	case w.Kind == simPools && changes(record.AnnotationNotRecovered):
+		return "stopPool"
 	case w.Kind == simPools && gains(record.AnnotationActiveState):
 		return "recordDraining"
 	case w.Kind == simPools && gains(record.AnnotationDrainedAt):
@@ -395,6 +399,8 @@ func (l *simLaws) ours(w simWrite, pool string) {
 		if !w.After.(*corev1.Node).Spec.Unschedulable {
 			law.surges++
 		}
+	case "stopPool":
+		l.stop(pool, p)
 	case "beginRestart":
 		l.beginRestart(w.After, pool)
 	case "beginRollback":
@@ -717,7 +723,7 @@ func (l *simLaws) release(w simWrite, pool string, p *simPass) {
 			break
 		}
 		l.sim.saw("undisturbed success")
-		if law.writes > 14*law.rotations+law.paceWrites+law.announced+2*law.restarts+2*max(0, law.surges-law.rotations) {
+		if law.writes > 14*law.rotations+law.paceWrites()+law.announced+2*law.restarts+2*max(0, law.surges-law.rotations) {
 			l.breaks("few writes", "%d rotations, the last of %s, took %d", law.rotations, claim, law.writes)
 		}
 		most := law.provisioned

@@ -3,7 +3,6 @@ package controller
 import (
 	"context"
 	"slices"
-	"strconv"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -83,15 +82,13 @@ func (r *random) addTroubleForPaces(s *sim, add adder) {
 // pace judges a write of ours by the rules of the paced drain.
 func (l *simLaws) pace(w simWrite, did, pool string) {
 	s, p := l.sim, l.sim.running
-	if slices.Contains([]string{"recordPace", "beginPace", "markStep", "evictPod"}, did) {
-		if l.pools[pool].paceWrites++; !simPaced {
-			l.breaks("the pace is off by default", "%s %s", did, w.Of().GetName())
-		}
+	if slices.Contains([]string{"recordPace", "beginPace", "markStep", "evictPod"}, did) && !simPaced {
+		l.breaks("the pace is off by default", "%s %s", did, w.Of().GetName())
 	}
 	switch did {
 	case "claimAnchor":
 		now := s.api.get(simPools, pool)
-		successes, _ := strconv.Atoi(annotation(now, record.AnnotationSuccesses))
+		successes := l.successes[pool].at(p.moments[0].at)
 		moving := slices.DeleteFunc(slices.Clone(poolPerRotation(now)), func(r client.Object) bool {
 			return simStuck(seenOf(p, simClaims, annotation(r, record.AnnotationActive)), p.call.at)
 		})
@@ -100,18 +97,79 @@ func (l *simLaws) pace(w simWrite, did, pool string) {
 		}
 	case "beginPace":
 		l.beginPace(w.Before.(*karpv1.NodeClaim), pool, p)
+	case "releaseAnchor":
+		l.countSuccess(w, pool, p)
 	case "evictPod":
+		l.pools[pool].evictions++
 		l.evict(w.Before.(*corev1.Pod), pool, p)
 	case "forgetAttempt":
 		if annotation(w.Before, record.AnnotationEvicted) != "" {
 			s.saw("a pace is taken back")
 		}
 	}
-	stops := w.Kind == simPools && did != "releaseAnchor" && annotation(w.After, record.AnnotationNotRecovered) != annotation(w.Before, record.AnnotationNotRecovered)
-	if stops && simPaced && s.singles == nil {
-		if s.saw("a pace stops its pool"); !p.sawDown {
-			l.breaks("a pool is frozen only if its workload does not recover", "all pods of NodePool %s ran", pool)
+}
+
+// paceWrites returns how many writes the paces may add: two to begin each, and a step before each eviction (N-280).
+func (h *poolHistory) paceWrites() int {
+	if !simPaced {
+		return 0
+	}
+	return 2*h.rotations + 2*h.evictions
+}
+
+// simSuccesses counts the paced drains of a pool that have succeeded in a row (N-286).
+type simSuccesses struct {
+	count int
+	last  time.Time
+}
+
+// simLongestCooldown is more than any cooldownAfter that editPolicy sets.
+const simLongestCooldown = 15 * time.Minute
+
+func (s simSuccesses) at(t time.Time) int {
+	if t.After(s.last.Add(simLongestCooldown + time.Hour)) {
+		return 0
+	}
+	return s.count
+}
+
+// countSuccess is told of the end of each rotation.
+func (l *simLaws) countSuccess(w simWrite, pool string, p *simPass) {
+	old := seenOf(p, simClaims, annotation(w.Before, record.AnnotationActive))
+	changes := func(key string) bool { return annotation(w.Before, key) != annotation(w.After, key) }
+	switch {
+	case changes(record.AnnotationLastFailure), changes(record.AnnotationNotRecovered):
+		delete(l.successes, pool)
+	case old == nil && annotation(w.Before, record.AnnotationPacedAt) != "":
+		l.successes[pool] = simSuccesses{l.successes[pool].at(p.moments[0].at) + 1, l.sim.api.now}
+	}
+}
+
+// stop judges the freeze of a pool before a drain. A new pod must have had all its time (N-154, N-282).
+func (l *simLaws) stop(pool string, p *simPass) {
+	spec := simSpecs[slices.Index(simPoolNames, pool)]
+	isOver := func(c client.Object, key string, timeout time.Duration) bool {
+		since, err := time.Parse(time.RFC3339, annotation(c, key))
+		return err == nil && !p.decided.Before(since.Add(timeout))
+	}
+	var restartIsLate, successorIsLate bool
+	for _, r := range poolPerRotation(seenOf(p, simPools, pool)) {
+		name := annotation(r, record.AnnotationActive)
+		c := seenOf(p, simClaims, name)
+		restartIsLate = restartIsLate || isOver(c, record.AnnotationRestartedAt, spec.ready) && slices.ContainsFunc(p.podsSeen(simNodeName(name)), isSingle)
+		isLate := func(pod *corev1.Pod) bool {
+			isSuccessor := poolOf(pod) == pool && isDown(pod) && pod.DeletionTimestamp == nil
+			hadItsTime := isOver(c, record.AnnotationEvictedAt, simVerify) || !p.decided.Before(pod.CreationTimestamp.Add(simVerify))
+			return isSuccessor && hadItsTime
 		}
+		hasLatePod := func(m simMoment) bool { return len(m.workloadPods(isLate)) > 0 }
+		successorIsLate = successorIsLate || annotation(c, record.AnnotationEvicted) != "" && slices.ContainsFunc(p.moments, hasLatePod)
+	}
+	if successorIsLate {
+		l.sim.saw("a pace stops its pool")
+	}
+	if !spec.verify || !restartIsLate && !successorIsLate {
+		l.breaks("a pool is frozen only if its workload does not recover", "NodePool %s is frozen at %s, and no new pod has had its time", pool, p.decided)
 	}
 }
 
