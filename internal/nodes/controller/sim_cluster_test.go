@@ -77,7 +77,7 @@ func (s *sim) workload(pool string, withPort bool) *corev1.Pod {
 	p := &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{
 			Namespace: "default", Name: fmt.Sprintf("web-%s-%d", pool, s.replicas),
-			OwnerReferences: []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "StatefulSet", Name: pool, UID: "web", Controller: new(true)}},
+			OwnerReferences: []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "StatefulSet", Name: s.workloadIn(pool), UID: "web", Controller: new(true)}},
 		},
 		Spec: corev1.PodSpec{
 			NodeSelector: map[string]string{karpv1.NodePoolLabelKey: pool},
@@ -89,8 +89,8 @@ func (s *sim) workload(pool string, withPort bool) *corev1.Pod {
 	if s.furnished {
 		p.Spec.Containers[0].Image = simImage
 	}
-	if simPaced {
-		p.Labels, p.OwnerReferences[0].UID = map[string]string{"web": pool}, types.UID("web-"+pool)
+	if name := s.workloadIn(pool); s.reportsReady() {
+		p.Labels, p.OwnerReferences[0].UID = map[string]string{"web": name}, types.UID("web-"+name)
 	}
 	if withPort {
 		p.Spec.Containers[0].Ports = []corev1.ContainerPort{{ContainerPort: 80, HostPort: 80}}
@@ -102,18 +102,14 @@ func (s *sim) workload(pool string, withPort bool) *corev1.Pod {
 	return p
 }
 
-// statefulSet is the workload of a pool, as the API server shows it now.
-func (s *sim) statefulSet(pool string) appsv1.StatefulSet {
-	set := appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: pool}}
-	if set.Spec.Replicas = new(int32); simPaced {
-		set.Spec.Selector = &metav1.LabelSelector{MatchLabels: map[string]string{"web": pool}}
+// statefulSet is a workload with its pods in all pools, as the API server shows it now.
+func (s *sim) statefulSet(name string) appsv1.StatefulSet {
+	set := appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name}}
+	if s.reportsReady() {
+		set.Spec.Selector = &metav1.LabelSelector{MatchLabels: map[string]string{"web": name}}
 	}
-	for _, o := range s.api.objects[simPods] {
-		if p := o.(*corev1.Pod); !isPlaceholder(p) && !isSingle(p) && !isFurniture(p) && p.Spec.NodeSelector[karpv1.NodePoolLabelKey] == pool {
-			*set.Spec.Replicas++
-		}
-	}
-	set.Status.ReadyReplicas = *set.Spec.Replicas - int32(s.unavailable(pool))
+	replicas := s.moment().replicasOf(name)
+	set.Spec.Replicas, set.Status.ReadyReplicas = new(int32(len(replicas))), int32(len(replicas)-countPods(replicas, isDown))
 	return set
 }
 
@@ -285,7 +281,7 @@ func (s *sim) clusterDoes(verb, on, with string) bool {
 			if c := p.Spec.Containers[0]; c.Image == simImage {
 				p.Status.ContainerStatuses = []corev1.ContainerStatus{{Name: c.Name, Image: simImage, ImageID: simImage}}
 			}
-			if p.Status.Phase = corev1.PodRunning; isSingle(p) || simPaced && !isPlaceholder(p) {
+			if p.Status.Phase = corev1.PodRunning; isSingle(p) || s.reportsReady() && !isPlaceholder(p) {
 				p.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
 			}
 		})

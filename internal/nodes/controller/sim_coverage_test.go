@@ -15,6 +15,7 @@ var simCommon = append(slices.DeleteFunc(slices.Clone(simActs), func(act string)
 	"commands say eligible", "commands say awaitingSurge", "commands say awaitingRestart", "commands say outOfWindow",
 	"a DaemonSet before a drain", "an image before a drain", "a host port before a drain", "an empty node is asked for", "others delete a placeholder",
 	"drained after a hook", "drained after a restart", "kills", "calls refused", "outage", "leader changes", "conflict",
+	"a drain of a spanning workload", "two pools pace one workload",
 )
 
 // simMust is what a long simulation has to come to, lest it silently stop testing it.

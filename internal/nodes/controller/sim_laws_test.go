@@ -62,6 +62,8 @@ type claimHistory struct {
 	rv        int      // the resourceVersion of the anchor
 	fallback  bool     // the anchor said so; somebody may remove it while the deletion is on its way
 	drainedBy *simPass // the pass that recorded the drain
+
+	drainedLate bool // that pass was no longer the leader's
 }
 
 // simSlotKeys are the annotations on the NodePool of its first rotation. The same annotations of the second rotation end with -2.
@@ -417,8 +419,10 @@ func (l *simLaws) ours(w simWrite, pool string) {
 		}
 	case "recordDraining":
 		of(annotation(w.After, record.AnnotationActive)).drainedBy = p
+		of(annotation(w.After, record.AnnotationActive)).drainedLate = p.of.lost
 		if annotation(w.After, record.AnnotationDrainingAt) != annotation(w.Before, record.AnnotationDrainingAt) { // not written anew
 			l.hooks(w.After, p)
+			l.keepsReplicas(annotation(w.After, record.AnnotationActive), pool, p)
 			if s.furnished && !simPaced && annotation(w.After, record.AnnotationMode) == "" {
 				l.surgeIsFurnished(annotation(w.After, record.AnnotationActive), pool, p)
 			}

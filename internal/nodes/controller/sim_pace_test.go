@@ -158,7 +158,8 @@ func (l *simLaws) stop(pool string, p *simPass) {
 		c := seenOf(p, simClaims, name)
 		restartIsLate = restartIsLate || isOver(c, record.AnnotationRestartedAt, spec.ready) && slices.ContainsFunc(p.podsSeen(simNodeName(name)), isSingle)
 		isLate := func(pod *corev1.Pod) bool {
-			isSuccessor := poolOf(pod) == pool && isDown(pod) && pod.DeletionTimestamp == nil
+			isOfPool := poolOf(pod) == pool || workloadOf(pod) == l.sim.workloadIn(pool)
+			isSuccessor := isOfPool && isDown(pod) && pod.DeletionTimestamp == nil
 			hadItsTime := isOver(c, record.AnnotationEvictedAt, simVerify) || !p.decided.Before(pod.CreationTimestamp.Add(simVerify))
 			return isSuccessor && hadItsTime
 		}
@@ -230,15 +231,16 @@ func (l *simLaws) evict(pod *corev1.Pod, pool string, p *simPass) {
 		return
 	}
 	l.evicted[pod.Name] = claim
-	missing := 0
-	for _, o := range s.api.objects[simPods] {
-		other := o.(*corev1.Pod)
-		if poolOf(other) == pool && (other.DeletionTimestamp != nil || other.Status.Phase != corev1.PodRunning) && isPacing(s.api.get(simClaims, l.evicted[other.Name])) {
-			missing++
-		}
+	replicas := s.moment().replicasOf(workloadOf(pod))
+	isMissing := func(o *corev1.Pod) bool { return isDown(o) && isPacing(s.api.get(simClaims, l.evicted[o.Name])) }
+	if missing := countPods(replicas, isMissing); missing > max(1, len(replicas)/4) {
+		l.breaks("a workload misses one step", "%d of %d pods of %s are missing because of evictions", missing, len(replicas), workloadOf(pod))
 	}
-	if replicas := int(*s.statefulSet(pool).Spec.Replicas); missing > max(1, replicas/4) {
-		l.breaks("a workload misses one step", "%d of %d pods in NodePool %s are missing because of evictions", missing, replicas, pool)
+	isPacedElsewhere := func(o *corev1.Pod) bool {
+		return poolOf(o) != pool && isPacing(s.api.get(simClaims, simClaimName(o.Spec.NodeName)))
+	}
+	if slices.ContainsFunc(replicas, isPacedElsewhere) {
+		s.saw("two pools pace one workload")
 	}
 }
 

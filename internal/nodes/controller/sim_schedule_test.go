@@ -91,6 +91,7 @@ func (r *random) next(s *sim) move {
 		s.addDeploymentMoves(add)
 		s.addFurnitureMoves(add)
 		r.addTroubleForPaces(s, add)
+		r.addRivalRotations(s, add)
 	}
 	if !s.weather { // a pass from before can still freeze a pool, and somebody looks at it
 		for _, name := range simPoolNames {
@@ -229,6 +230,7 @@ func (s *sim) try(m move) bool {
 		return true
 	case "people":
 		s.weather, s.outage = false, false
+		clear(s.happened)
 		s.putRight()
 		s.laws.disturb("")
 		s.mustGo, s.fair = s.overdue(), s.api.now

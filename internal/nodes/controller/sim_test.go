@@ -41,12 +41,7 @@ func TestSimulation(t *testing.T) {
 		must = simCommon
 	}
 	for world := *simSeed; steps < want || steps < 2*want && len(missed(must, seen)) > 0; world++ {
-		world := world
-		if world < 1_000_000 && world%3 == 0 {
-			world += world*7%20*1_000_000 + simPacedWorlds
-		} else if world < 1_000_000 {
-			world += world * 7 % 20 * 1_000_000
-		}
+		world := withKind(world)
 		s := newSim(world, seen)
 		r := &random{Rand: rand.New(rand.NewPCG(world, 2))}
 		steps += r.run(s, simWeather)
@@ -68,6 +63,21 @@ func TestSimulation(t *testing.T) {
 			t.Logf("%7d  %s", seen[k], k)
 		}
 	}
+}
+
+// withKind spreads the worlds below 1,000,000 over all kinds. A higher number names its kind itself.
+func withKind(n uint64) uint64 {
+	if n >= 1_000_000 {
+		return n
+	}
+	world := n + n*7%20*1_000_000
+	if n%3 == 0 {
+		world += simPacedWorlds
+	}
+	if n%7 == 4 || n%7 == 6 {
+		world += simSpanningWorlds
+	}
+	return world
 }
 
 func reportBreach(t *testing.T, world uint64, s *sim) {

@@ -151,24 +151,30 @@ type sim struct {
 	broken             map[string]bool          // pools whose new pods do not start
 	singles            map[string]simDeployment // by pool; nil in a world without restarts
 	furnished          bool                     // see simFurnishedWorlds
+	spanning           bool                     // see simSpanningWorlds
 	tightQuota         bool                     // the cluster takes only one placeholder for each rotation
 	weather            bool                     // faults and people; fair when false
 	outage             bool                     // the API server answers nobody
 	fair               time.Time                // since when nothing is in the way
 	mustGo             []string                 // claims that have to be rotated before the end
 	seen               map[string]int
+	happened           map[string]int // like seen, but only in this world; it begins again when the weather ends
 	lines              []move
 }
 
 // saw counts a situation.
-func (s *sim) saw(what string) { s.seen[what]++ }
+func (s *sim) saw(what string) {
+	s.seen[what]++
+	s.happened[what]++
+}
 
 // newSim builds the world with this number: the same pools, nodes of other ages.
 func newSim(world uint64, seen map[string]int) *sim {
 	r := rand.New(rand.NewPCG(world, 1))
 	s := &sim{cordoned: map[string]time.Time{}, broken: map[string]bool{}, seen: seen, weather: true, tightQuota: world/1_000_000%7 == 3}
 	clear(simRotations)
-	s.furnished, simPaced = world%simPacedWorlds >= simFurnishedWorlds, world >= simPacedWorlds
+	s.furnished, simPaced = world%simPacedWorlds >= simFurnishedWorlds, world%simSpanningWorlds >= simPacedWorlds
+	s.spanning, s.happened = world >= simSpanningWorlds, map[string]int{}
 	simPrePull = s.furnished
 	if world%simFurnishedWorlds >= simRestartWorlds {
 		s.singles = map[string]simDeployment{}
