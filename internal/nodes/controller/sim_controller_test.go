@@ -23,7 +23,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
-	"github.com/tasuki-io/tasuki/internal/nodes/record"
 )
 
 var errDead = errors.New("this incarnation is dead")
@@ -78,7 +77,7 @@ type simPass struct {
 type simCall struct {
 	what  string
 	write bool
-	rare  bool      // few attempts get so far, for example to a restart
+	rare  string    // the act, if few attempts get so far, for example to a restart
 	at    time.Time // when it was sent
 	do    func() error
 }
@@ -428,11 +427,10 @@ func (c simClient) Patch(ctx context.Context, o client.Object, patch client.Patc
 		return err
 	}
 	if d, ok := o.(*appsv1.Deployment); ok {
-		return c.of.call(ctx, simCall{what: "patch Deployment " + d.Name, write: true, rare: true, do: func() error { return c.of.sim.patchDeployment(d.Name, body) }})
+		return c.of.call(ctx, simCall{what: "patch Deployment " + d.Name, write: true, rare: "restartDeployment", do: func() error { return c.of.sim.patchDeployment(d.Name, body) }})
 	}
-	sets := func(key string) bool { return strings.Contains(string(body), key+`":"`) }
-	k, rare := kindOf(o), sets(record.AnnotationRestartedAt) || simPaced && (sets(record.AnnotationPacedAt) || sets(record.AnnotationEvictedAt) || sets(record.AnnotationLeavingAt))
-	return c.of.call(ctx, simCall{what: "patch " + k.String() + " " + o.GetName(), write: true, rare: rare, do: func() error {
+	k := kindOf(o)
+	return c.of.call(ctx, simCall{what: "patch " + k.String() + " " + o.GetName(), write: true, rare: rareAct(body), do: func() error {
 		rv := c.of.sim.api.rv
 		after, err := c.of.sim.api.patch("controller", k, o.GetName(), body)
 		if err != nil {

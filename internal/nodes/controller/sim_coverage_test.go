@@ -6,7 +6,7 @@ import "slices"
 var simActs = []string{
 	"claimAnchor", "mark pending", "checkClaim", "protectNode", "markDue", "unmarkDue", "createPlaceholder", "recordSurgeClaim", "announceDrain", "recordDraining",
 	"mark draining", "deletePlaceholder", "deleteNodeClaim", "beginRollback", "deleteSurge", "unprotectNode", "mark failed", "mark expired",
-	"recordWindow", "judgeWindow", "releaseAnchor", "beginRestart", "restartDeployment", "pullImage", "recordPace", "beginPace", "markStep", "evictPod",
+	"recordWindow", "judgeWindow", "releaseAnchor", "beginRestart", "restartDeployment", "pullImage", "recordPace", "beginPace", "markStep", "evictPod", "stopPool",
 }
 
 // simCommon is what a simulation of the default length has to come to.
@@ -15,7 +15,8 @@ var simCommon = append(slices.DeleteFunc(slices.Clone(simActs), func(act string)
 	"commands say eligible", "commands say awaitingSurge", "commands say awaitingRestart", "commands say outOfWindow",
 	"a DaemonSet before a drain", "an image before a drain", "a host port before a drain", "an empty node is asked for", "others delete a placeholder",
 	"drained after a hook", "drained after a restart", "kills", "calls refused", "outage", "leader changes", "conflict",
-	"a drain of a spanning workload", "two pools pace one workload",
+	"a drain of a spanning workload", "two pools pace one workload", "a pace stops its pool",
+	"interrupted announceDrain", "interrupted recordPace", "interrupted beginPace", "interrupted markStep", "interrupted evictPod",
 )
 
 // simMust is what a long simulation has to come to, lest it silently stop testing it.

@@ -2,6 +2,7 @@ package controller
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -38,7 +39,7 @@ var errBudgetClosed = apierrors.NewTooManyRequests("Cannot evict pod as it would
 func (c simClient) SubResource(string) client.SubResourceClient {
 	s := c.of.sim
 	return evictions{evict: func(ctx context.Context, name string, e *policyv1.Eviction) error {
-		return c.of.call(ctx, simCall{what: "evict Pod " + name, write: true, rare: true, do: func() error {
+		return c.of.call(ctx, simCall{what: "evict Pod " + name, write: true, rare: "evictPod", do: func() error {
 			o := s.api.get(simPods, name)
 			if err := precondition(simPods, name, o, e.DeleteOptions.Preconditions.UID, nil); err != nil {
 				return err
@@ -57,20 +58,28 @@ func isPacing(c client.Object) bool {
 		annotation(c, record.AnnotationRollbackAt) == "" && c.GetDeletionTimestamp() == nil
 }
 
-// addTroubleForPaces breaks one pool of a world while its pace runs, for long enough to stop it, and freezes one. Bad weather rarely lets a
+// simStops is how often a world tries to make a pace stop its pool.
+const simStops = 3
+
+// simRecovery is how long the pools have between two such tries, so that no node expires because of them.
+const simRecovery = time.Hour
+
+// addTroubleForPaces breaks a pool when its pace begins, for long enough to stop it, and freezes one. Bad weather rarely lets a
 // pace get so far.
 func (r *random) addTroubleForPaces(s *sim, add adder) {
-	if !simPaced || s.weather || s.singles != nil {
+	if !simPaced || s.weather {
 		return
 	}
+	isBeforeFirstStep := func(c *karpv1.NodeClaim) bool { return isPacing(c) && annotation(c, record.AnnotationEvicted) == "" }
+	mayBreak := s.happened["person break"] < simStops && s.api.now.After(r.repairAt.Add(simRecovery))
 	for _, x := range simSpecs {
 		if s.broken[x.name] {
-			if r.repairAt.IsZero() {
-				r.repairAt = s.api.now.Add(2 * simPace)
+			if s.api.now.After(r.repairAt.Add(simRecovery)) {
+				r.repairAt = s.api.now.Add(simVerify + time.Minute)
 			}
 			add(r.repairAt, 100, "person", "repair", x.name)
-		} else if x.verify && r.repairAt.IsZero() && slices.ContainsFunc(s.claims(x.name), func(c *karpv1.NodeClaim) bool { return isPacing(c) }) {
-			add(s.api.now, 2, "person", "break", x.name)
+		} else if x.verify && mayBreak && slices.ContainsFunc(s.claims(x.name), isBeforeFirstStep) {
+			add(s.api.now, 100, "person", "break", x.name)
 		}
 		isUnderWay := func(c *karpv1.NodeClaim) bool { return isPacing(c) && annotation(c, record.AnnotationEvicted) != "" }
 		if r.hasFrozen = r.hasFrozen || annotation(s.api.get(simPools, x.name), record.AnnotationFreeze) != ""; !r.hasFrozen && !s.broken[x.name] && slices.ContainsFunc(s.claims(x.name), isUnderWay) {
@@ -197,6 +206,8 @@ func (l *simLaws) successorTakesRoom(pod *corev1.Pod, node *corev1.Node) {
 func (l *simLaws) beginPace(c *karpv1.NodeClaim, pool string, p *simPass) {
 	seen := poolForClaim(seenOf(p, simPools, pool), c.Name).(*karpv1.NodePool)
 	view := viewOf(p, seen)
+	// Successors that an earlier attempt has left behind were down before this pace (N-281).
+	maps.DeleteFunc(l.evicted, func(_, by string) bool { return by == c.Name })
 	l.hooks(seen, p)
 	l.waitsForOthers(c, view, p.decided)
 	if l.sim.furnished {

@@ -50,7 +50,7 @@ type choice struct {
 type random struct {
 	*rand.Rand
 	stalled   [simKinds]bool // watches that deliver nothing for now
-	repairAt  time.Time      // of the pool that addTroubleForPaces has broken
+	repairAt  time.Time      // of the pool that addTroubleForPaces has broken last
 	hasFrozen bool
 	choices   []choice
 }
@@ -170,9 +170,7 @@ func (r *random) calls(s *sim, i *incarnation, add adder, weight int) {
 		if !s.outage {
 			add(s.api.now, weight, i.name, "go", pool)
 		}
-		if p.call.rare && (s.weather || s.api.rv%16 == 0) { // few attempts get so far in bad weather
-			add(s.api.now, weight/2, i.name, "go", pool, string(lost))
-		}
+		s.addRareFaults(add, weight, p, pool)
 		if s.weather && (s.outage || r.IntN(6) == 0) {
 			add(s.api.now, weight/6, i.name, "go", pool, string(refused))
 			if p.call.write {

@@ -1,0 +1,45 @@
+package controller
+
+import (
+	"strings"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
+)
+
+// rareAct returns the act of a patch if few attempts get so far in bad weather, or "".
+func rareAct(patch []byte) string {
+	sets := func(key string) bool { return strings.Contains(string(patch), `"`+key+`":"`) }
+	switch {
+	case sets(record.AnnotationRestartedAt):
+		return "beginRestart"
+	case sets(record.AnnotationNotRecovered) && !sets(record.AnnotationLastRotation):
+		return "stopPool"
+	case !simPaced:
+		return ""
+	case sets(record.AnnotationLeavingAt):
+		return "announceDrain"
+	case sets(record.AnnotationPacedAt):
+		return "recordPace"
+	case sets(record.AnnotationEvicted):
+		return "markStep"
+	case sets(record.AnnotationEvictedAt):
+		return "beginPace"
+	}
+	return ""
+}
+
+// simInterruptions is how often a world interrupts each rare act in fair weather before it leaves that to chance.
+const simInterruptions = 2
+
+// addRareFaults lets the answer to a rare write get lost, or the controller die of it. The first ones of each act are
+// interrupted almost surely, so the coverage does not depend on the random sequence.
+func (s *sim) addRareFaults(add adder, weight int, p *simPass, pool string) {
+	switch {
+	case p.call.rare == "":
+	case !s.weather && s.happened["interrupted "+p.call.rare] < simInterruptions:
+		add(s.api.now, 4*weight, p.of.name, "go", pool, string(lost))
+		add(s.api.now, 2*weight, p.of.name, "go", pool, string(killed))
+	case s.weather || s.api.rv%16 == 0:
+		add(s.api.now, weight/2, p.of.name, "go", pool, string(lost))
+	}
+}
