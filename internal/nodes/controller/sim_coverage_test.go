@@ -29,6 +29,7 @@ var simMust = func() []string {
 		"preemption", "bound to a node just cordoned", "karpenter disrupt", "karpenter expire",
 		"event WindowMissed", "event WorkloadsNotRecovered", "event GovernanceLost", "event ForcefulFallback", "event FreezeInvalid", "event AnnotationInvalid",
 		"a pace stops its pool", "a pace is taken back", "two paces at a time", "event PaceTimedOut", "commands say pacing",
+		"a node waits for the last workload", "a node waits for other replicas", "a host port loses its place",
 		"person pin", "event ImageNotPulled", "commands say awaitingDaemonSets", "commands say awaitingImages",
 		"person cordon", "person protect", "person freeze", "person withdraw", "person rival", "person edit", "person static",
 		"person limit", "person break", "several at a time", "drained despite a hook", "drained after a hook", "a hook fails an attempt", "a hook without a surge", "person odd", "person guard", "forced", "requested true", "requested now", "person unanchor", "person delete", "person hold",

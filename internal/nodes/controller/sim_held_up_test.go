@@ -65,10 +65,10 @@ func (v simView) whyHeldUp(c *karpv1.NodeClaim, at time.Time, first, second simM
 		return ""
 	case second.sharesWithStuckNode(own, v.pool.Name, at):
 		return "a stuck node"
-	case v.lastWorkloadIsDown(first, second):
-		return "the last workload"
 	case second.lacksReplicas(own):
 		return "other replicas"
+	case v.lastWorkloadIsDown(first, second):
+		return "the last workload"
 	case !isPaced && second.sharesWithDrain(own): // paces take turns instead (N-281, N-285)
 		return "another drain"
 	}

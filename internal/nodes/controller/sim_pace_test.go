@@ -58,8 +58,8 @@ func isPacing(c client.Object) bool {
 		annotation(c, record.AnnotationRollbackAt) == "" && c.GetDeletionTimestamp() == nil
 }
 
-// simStops is how often a world tries to make a pace stop its pool.
-const simStops = 3
+// simBreaks is how often a paced world breaks a pool in fair weather.
+const simBreaks = 3
 
 // simRecovery is how long the pools have between two such tries, so that no node expires because of them.
 const simRecovery = time.Hour
@@ -71,7 +71,7 @@ func (r *random) addTroubleForPaces(s *sim, add adder) {
 		return
 	}
 	isBeforeFirstStep := func(c *karpv1.NodeClaim) bool { return isPacing(c) && annotation(c, record.AnnotationEvicted) == "" }
-	mayBreak := s.happened["person break"] < simStops && s.api.now.After(r.repairAt.Add(simRecovery))
+	mayBreak := s.happened["person break"] < simBreaks && s.api.now.After(r.repairAt.Add(simRecovery))
 	for _, x := range simSpecs {
 		if s.broken[x.name] {
 			if s.api.now.After(r.repairAt.Add(simRecovery)) {
@@ -86,6 +86,30 @@ func (r *random) addTroubleForPaces(s *sim, add adder) {
 			add(s.api.now, 1, "person", "freeze", x.name, "20m")
 		}
 	}
+}
+
+// sickenWorkload returns the moves that take pods of an idle pool down, and make one of its nodes due, once in a paced world. That node then has
+// to wait (N-29, N-153) until addTroubleForPaces repairs the pool.
+func (r *random) sickenWorkload(s *sim) (moves []move) {
+	if !simPaced || r.hasSickened || s.weather || s.happened["person break"] == 0 || !s.api.now.After(r.repairAt.Add(simRecovery)) {
+		return nil
+	}
+	for _, x := range simSpecs {
+		if s.broken[x.name] {
+			return nil
+		}
+	}
+	x := simSpecs[r.IntN(len(simSpecs))]
+	claims := s.claims(x.name)
+	if !x.verify || len(claims) == 0 || s.anchored("") > 0 {
+		return nil
+	}
+	r.hasSickened, moves = true, []move{{"person", "break", x.name}}
+	replicas := s.moment().workloadPods(func(p *corev1.Pod) bool { return poolOf(p) == x.name && !isSingle(p) })
+	for _, p := range replicas[len(replicas)-1-r.IntN(len(replicas)/2):] {
+		moves = append(moves, move{"karpenter", "evict", p.Name})
+	}
+	return append(moves, move{"person", "request", claims[0].Name, record.RequestNow})
 }
 
 // pace judges a write of ours by the rules of the paced drain.

@@ -49,14 +49,24 @@ type choice struct {
 // random makes up a schedule as it goes.
 type random struct {
 	*rand.Rand
-	stalled   [simKinds]bool // watches that deliver nothing for now
-	repairAt  time.Time      // of the pool that addTroubleForPaces has broken last
-	hasFrozen bool
-	choices   []choice
+	stalled     [simKinds]bool // watches that deliver nothing for now
+	repairAt    time.Time      // of the pool that addTroubleForPaces has broken last
+	hasFrozen   bool
+	hasSickened bool
+	script      []move // that are made next, in this order
+	choices     []choice
 }
 
 // next picks a move. When nothing can happen now, time goes on to whatever is next.
 func (r *random) next(s *sim) move {
+	if len(r.script) == 0 {
+		r.script = r.sickenWorkload(s)
+	}
+	if len(r.script) > 0 {
+		m := r.script[0]
+		r.script = r.script[1:]
+		return m
+	}
 	r.choices = r.choices[:0]
 	total := 0
 	var soon time.Time
