@@ -138,7 +138,7 @@ func (s *sim) lead(missing int, of string) {
 	for _, pool := range simPoolNames {
 		i.wake(pool, s.api.now)
 	}
-	s.laws.counts = append(s.laws.counts, i.r.announcer.metrics)
+	s.laws.counts = append(s.laws.counts, i)
 	i.start("", func(ctx context.Context, p *simPass) {
 		p.err = i.r.sweep(ctx, "")
 	})

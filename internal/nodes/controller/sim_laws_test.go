@@ -22,8 +22,9 @@ import (
 type simLaws struct {
 	sim       *sim
 	broken    string
-	fate      fate // of the call that is being made
-	counts    []*metrics
+	fate      fate                  // of the call that is being made
+	counts    []*incarnation        // whose counters can still change
+	final     map[outcomeOf]float64 // the counters of the others
 	expected  map[outcomeOf]float64
 	recount   bool
 	passes    int // that have ended
@@ -138,7 +139,7 @@ func poolForClaim(pool client.Object, claim string) client.Object {
 
 func newLaws(s *sim) *simLaws {
 	l := &simLaws{
-		sim: s, expected: map[outcomeOf]float64{}, pools: map[string]*poolHistory{}, claims: map[string]*claimHistory{},
+		sim: s, expected: map[outcomeOf]float64{}, final: map[outcomeOf]float64{}, pools: map[string]*poolHistory{}, claims: map[string]*claimHistory{},
 		cordon: map[string]string{}, protect: map[string]string{}, ready: map[string]bool{},
 		removing: map[string]string{}, late: map[string]bool{}, restarts: map[string]bool{}, spareSets: map[string]int{}, evicted: map[string]string{},
 		successes: map[string]simSuccesses{},
@@ -759,17 +760,23 @@ func (l *simLaws) count() {
 		return
 	}
 	l.recount = false
+	hasEnded := func(i *incarnation) bool { return i.dead || i.lost && len(i.passes) == 0 }
 	for _, pool := range simPoolNames {
 		for _, outcome := range []string{"success", "failure", "expired", "notRecovered"} {
-			sum := 0.0
-			for _, m := range l.counts {
-				sum += testutil.ToFloat64(m.completed.WithLabelValues(pool, outcome))
+			key := outcomeOf{pool, outcome}
+			sum := l.final[key]
+			for _, i := range l.counts {
+				n := testutil.ToFloat64(i.r.announcer.metrics.completed.WithLabelValues(pool, outcome))
+				if sum += n; hasEnded(i) {
+					l.final[key] += n
+				}
 			}
-			if want := l.expected[outcomeOf{pool, outcome}]; sum != want {
+			if want := l.expected[key]; sum != want {
 				l.breaks("each end counts once", "completed_total{nodepool=%s,outcome=%s} is %v, want %v", pool, outcome, sum, want)
 			}
 		}
 	}
+	l.counts = slices.DeleteFunc(l.counts, hasEnded)
 }
 
 // passEnded judges a pass that had nothing to do while it knew everything.
