@@ -143,7 +143,8 @@ func (l *simLaws) surgeIsFurnished(claim, pool string, p *simPass) {
 }
 
 // portLosesItsPlace allows one more NodeClaim for a pod with a host port that had a place before the drain (N-53). The scheduler places one pod
-// at a time, so other successors can fill every node on which the port is free. Each such pod excuses one launch.
+// at a time, so other successors can fill every node on which the port is free. Each such pod excuses one launch, unless the pool has no
+// room for it at all: then too little was reserved.
 func (l *simLaws) portLosesItsPlace(pool string) {
 	s, history := l.sim, l.pools[pool]
 	isSuccessor := func(p *corev1.Pod) bool {
@@ -153,14 +154,17 @@ func (l *simLaws) portLosesItsPlace(pool string) {
 		if !hasPort(p) || poolOf(p) != pool || slices.Contains(history.displaced, p.Name) {
 			continue
 		}
-		var hasPlace, wasDisplaced bool
-		for _, n := range s.api.objects[simNodes] {
-			if s.fits(p, n.(*corev1.Node), false) {
-				hasPlace = hasPlace || simNodeMilli-s.used(n.GetName()) >= podMilli(p)
-				wasDisplaced = wasDisplaced || slices.ContainsFunc(s.moment().podsOn(n.GetName()), isSuccessor)
-			}
+		withoutPort := p.DeepCopy()
+		withoutPort.Spec.Containers[0].Ports = nil
+		var hasPlace, hasRoom, wasDisplaced bool
+		for _, o := range s.api.objects[simNodes] {
+			n := o.(*corev1.Node)
+			isFull, isPortFree := simNodeMilli-s.used(n.Name) < podMilli(p), s.fits(p, n, false)
+			hasPlace = hasPlace || isPortFree && !isFull
+			hasRoom = hasRoom || s.fits(withoutPort, n, false) && !isFull
+			wasDisplaced = wasDisplaced || isPortFree && slices.ContainsFunc(s.moment().podsOn(n.Name), isSuccessor)
 		}
-		if wasDisplaced && !hasPlace {
+		if wasDisplaced && hasRoom && !hasPlace {
 			s.saw("a host port loses its place")
 			history.launches, history.displaced = history.launches-1, append(history.displaced, p.Name)
 			return
