@@ -88,8 +88,8 @@ func (r *random) addTroubleForPaces(s *sim, add adder) {
 	}
 }
 
-// sickenWorkload returns the moves that take pods of an idle pool down, and make one of its nodes due, once in a paced world. That node then has
-// to wait (N-29, N-153) until addTroubleForPaces repairs the pool.
+// sickenWorkload returns the moves that take pods of an idle pool down, and make two of its nodes due, once in a paced world. They
+// have to wait (N-29, N-153) until addTroubleForPaces repairs the pool. In green, whose pods may end, they go at once and in their order (N-24).
 func (r *random) sickenWorkload(s *sim) (moves []move) {
 	if !simPaced || r.hasSickened || s.weather || s.happened["person break"] == 0 || !s.api.now.After(r.repairAt.Add(simRecovery)) {
 		return nil
@@ -101,7 +101,7 @@ func (r *random) sickenWorkload(s *sim) (moves []move) {
 	}
 	x := simSpecs[r.IntN(len(simSpecs))]
 	claims := s.claims(x.name)
-	if !x.verify || len(claims) == 0 || s.anchored("") > 0 {
+	if len(claims) < 2 || s.anchored("") > 0 {
 		return nil
 	}
 	r.hasSickened, moves = true, []move{{"person", "break", x.name}}
@@ -109,7 +109,10 @@ func (r *random) sickenWorkload(s *sim) (moves []move) {
 	for _, p := range replicas[len(replicas)-1-r.IntN(len(replicas)/2):] {
 		moves = append(moves, move{"karpenter", "evict", p.Name})
 	}
-	return append(moves, move{"person", "request", claims[0].Name, record.RequestNow})
+	for _, c := range claims[:2] {
+		moves = append(moves, move{"person", "request", c.Name, record.RequestNow})
+	}
+	return moves
 }
 
 // pace judges a write of ours by the rules of the paced drain.
