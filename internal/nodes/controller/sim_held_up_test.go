@@ -61,6 +61,8 @@ func (v simView) whyHeldUp(c *karpv1.NodeClaim, at time.Time, first, second simM
 	switch {
 	case slices.ContainsFunc(own, holdsItsNode) && !v.forces(c, at):
 		return "a protected pod"
+	case second.cannotRestart(own) && !v.forces(c, at):
+		return "a budget"
 	case !at.Before(v.spec.lastWindow(c)):
 		return ""
 	case second.sharesWithStuckNode(own, v.pool.Name, at):
@@ -80,6 +82,20 @@ func (v simView) whyHeldUp(c *karpv1.NodeClaim, at time.Time, first, second simM
 func holdsItsNode(p *corev1.Pod) bool {
 	return annotation(p, record.AnnotationDoNotDisrupt) == "true" || isPinned(p)
 }
+
+// cannotRestart reports whether a budget holds up one of the pods (N-27), because its Deployment has lost its ready replica since the pod was
+// read. Otherwise the pod is restarted, and the budget does not matter (N-180).
+func (m simMoment) cannotRestart(own []*corev1.Pod) bool {
+	return slices.ContainsFunc(own, func(p *corev1.Pod) bool {
+		if !hasBudget(p) || isDown(p) {
+			return false
+		}
+		replicas := m.replicasOf(workloadOf(p))
+		return countPods(replicas, isDown) == len(replicas)
+	})
+}
+
+func hasBudget(p *corev1.Pod) bool { return isSingle(p) && poolOf(p) == "blue" }
 
 // sharesWithStuckNode reports whether one of the pods has a replica on a node of the pool that is stuck (N-215).
 func (m simMoment) sharesWithStuckNode(own []*corev1.Pod, pool string, at time.Time) bool {
@@ -120,8 +136,7 @@ func (v simView) lastWorkloadIsDown(first, second simMoment) bool {
 // needsReplicas reports whether N-29 protects the workload of a pod: the pod reports that it is Ready, is not meant to end, and has no budget.
 func needsReplicas(p *corev1.Pod) bool {
 	isReady := slices.ContainsFunc(p.Status.Conditions, func(c corev1.PodCondition) bool { return c.Type == corev1.PodReady })
-	hasBudget := isSingle(p) && poolOf(p) == "blue"
-	return isReady && p.Spec.RestartPolicy == "" && !hasBudget
+	return isReady && p.Spec.RestartPolicy == "" && !hasBudget(p)
 }
 
 // replicasElsewhere returns the pods on other nodes that N-29 counts for a pod.
