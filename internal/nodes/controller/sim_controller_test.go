@@ -445,6 +445,6 @@ func (c simClient) Patch(ctx context.Context, o client.Object, patch client.Patc
 }
 
 func (c simClient) write(ctx context.Context, verb string, o client.Object, do func(simKind) error) error {
-	k := kindOf(o)
-	return c.of.call(ctx, simCall{what: verb + " " + k.String() + " " + o.GetName(), write: true, do: func() error { return do(k) }})
+	k, rare := kindOf(o), c.of.sim.rareCreationOrDeletion(verb, o)
+	return c.of.call(ctx, simCall{what: verb + " " + k.String() + " " + o.GetName(), write: true, rare: rare, do: func() error { return do(k) }})
 }

@@ -1,7 +1,11 @@
 package controller
 
 import (
+	"slices"
 	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 )
@@ -14,6 +18,8 @@ func rareAct(patch []byte) string {
 		return "beginRestart"
 	case sets(record.AnnotationNotRecovered) && !sets(record.AnnotationLastRotation):
 		return "stopPool"
+	case sets(record.AnnotationActiveState) && sets(record.AnnotationSurgeWait):
+		return "recordDraining"
 	case !simPaced:
 		return ""
 	case sets(record.AnnotationLeavingAt):
@@ -28,8 +34,25 @@ func rareAct(patch []byte) string {
 	return ""
 }
 
+// rareCreationOrDeletion is rareAct for the other writes.
+func (s *sim) rareCreationOrDeletion(verb string, o client.Object) string {
+	pod, isPod := o.(*corev1.Pod)
+	switch {
+	case isPod && verb == "create" && isPull(pod):
+		return "pullImage"
+	case kindOf(o) != simClaims:
+		return ""
+	case annotation(s.api.get(simClaims, o.GetName()), record.AnnotationState) == record.StateDraining:
+		return "deleteNodeClaim"
+	}
+	return "deleteSurge"
+}
+
 // simInterruptions is how often a world interrupts each rare act in fair weather before it leaves that to chance.
 const simInterruptions = 2
+
+// simUsualActs are rare only in bad weather. In fair weather chance leaves them alone, or few rotations would stay undisturbed.
+var simUsualActs = []string{"recordDraining", "deleteNodeClaim", "pullImage"}
 
 // addRareFaults lets the answer to a rare write get lost, or the controller die of it. The first ones of each act are
 // interrupted almost surely, so the coverage does not depend on the random sequence.
@@ -39,7 +62,7 @@ func (s *sim) addRareFaults(add adder, weight int, p *simPass, pool string) {
 	case !s.weather && s.happened["interrupted "+p.call.rare] < simInterruptions:
 		add(s.api.now, 4*weight, p.of.name, "go", pool, string(lost))
 		add(s.api.now, 2*weight, p.of.name, "go", pool, string(killed))
-	case s.weather || s.api.rv%16 == 0:
+	case s.weather || s.api.rv%16 == 0 && !slices.Contains(simUsualActs, p.call.rare):
 		add(s.api.now, weight/2, p.of.name, "go", pool, string(lost))
 	}
 }
