@@ -17,6 +17,7 @@ var simCommon = append(slices.DeleteFunc(slices.Clone(simActs), func(act string)
 	"drained after a hook", "drained after a restart", "kills", "calls refused", "outage", "leader changes", "conflict",
 	"a drain of a spanning workload", "two pools pace one workload", "a pace stops its pool",
 	"interrupted announceDrain", "interrupted recordPace", "interrupted beginPace", "interrupted markStep", "interrupted evictPod",
+	"the end of a wait for a surge", "the end of a wait for a restart", "the end of a wait for hooks", "the end of a wait for a pace", "the end of a wait for a freeze",
 )
 
 // simMust is what a long simulation has to come to, lest it silently stop testing it.
@@ -30,6 +31,7 @@ var simMust = func() []string {
 		"event WindowMissed", "event WorkloadsNotRecovered", "event GovernanceLost", "event ForcefulFallback", "event FreezeInvalid", "event AnnotationInvalid",
 		"a pace stops its pool", "a pace is taken back", "two paces at a time", "event PaceTimedOut", "commands say pacing",
 		"a node waits for the last workload", "a node waits for other replicas", "a host port loses its place",
+		"the end of a wait for other disruptions",
 		"person pin", "event ImageNotPulled", "commands say awaitingDaemonSets", "commands say awaitingImages",
 		"person cordon", "person protect", "person freeze", "person withdraw", "person rival", "person edit", "person static",
 		"person limit", "person break", "several at a time", "drained despite a hook", "drained after a hook", "a hook fails an attempt", "a hook without a surge", "person odd", "person guard", "forced", "requested true", "requested now", "person unanchor", "person delete", "person hold",

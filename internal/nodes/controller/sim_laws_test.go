@@ -786,6 +786,7 @@ func (l *simLaws) passEnded(p *simPass) {
 		s.saw("reason " + said.code)
 	}
 	l.sameReason(p.of, p.pool)
+	l.endsOfWaits(p.of, p.pool)
 	if p.err != nil || p.trouble || p.writes > 0 || !p.current || s.api.rv != p.began || p.result.RequeueAfter <= nextPassDelay {
 		return
 	}

@@ -102,6 +102,7 @@ func (r *random) next(s *sim) move {
 		s.addFurnitureMoves(add)
 		r.addTroubleForPaces(s, add)
 		r.addRivalRotations(s, add)
+		s.addShortFreezes(add)
 	}
 	if !s.weather { // a pass from before can still freeze a pool, and somebody looks at it
 		for _, name := range simPoolNames {
