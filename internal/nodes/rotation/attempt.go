@@ -296,7 +296,10 @@ func (r *Underway) leaveToLaterWindowAt() time.Time {
 	if o, _ := r.policy.Windows.At(at); !isOver(at) {
 		at = cmp.Or(r.policy.TooLateFrom(r.Old, at), o.End)
 	}
-	if last, expires := r.policy.LastChance(r.Old.Life(), at); !isOver(at) || expires && !at.Before(last) {
+	if at.IsZero() || !isOver(at) { // the window has no end, or somebody has asked for a rotation now
+		return time.Time{}
+	}
+	if last, expires := r.policy.LastChance(r.Old.Life(), at); expires && !at.Before(last) {
 		return time.Time{}
 	}
 	return at
