@@ -126,7 +126,12 @@ const podsToLookAhead, nodesToLookAhead = 100, 20
 // askAboutCandidates asks for what the first candidates lack, and reports whether the decision has to wait for it. Their pods can hold them
 // up, so it asks for more of them each time.
 func (s *Snapshot) askAboutCandidates(p *Policy, v PoolSurvey, ahead []*Rotation, now time.Time) bool {
-	if v.Census[reason.NotRead] == 0 || s.whyNotStart(p, v.First(), now).Applies() {
+	if v.Census[reason.NotRead] == 0 {
+		return false
+	}
+	// A node that is not read may turn out to be no candidate. The reason must not depend on that (N-121).
+	why := s.whyNotStart(p, v.First(), now)
+	if why.Applies() && (!v.unread[v.First()] || why.Code == s.whyNotStart(p, nil, now).Code) {
 		return false
 	}
 	podsRead := 0
