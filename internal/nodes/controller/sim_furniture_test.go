@@ -206,6 +206,9 @@ func (l *simLaws) fewPlaceholders(w simWrite) {
 	claim := annotation(pod, record.AnnotationSurgeFor)
 	switch {
 	case w.By == "controller" && before == nil && starts(pod):
+		if l.paceHasLostItsRoom(claim, l.sim.running) {
+			l.spareSets[claim]++
+		}
 		if l.spareSets[claim]--; l.spareSets[claim] < 0 && !l.sim.running.of.lost {
 			l.breaks("few placeholders", "those of NodeClaim %s are created again without a cause", claim)
 		}

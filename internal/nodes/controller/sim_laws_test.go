@@ -20,25 +20,26 @@ import (
 // simLaws watch every write and say which promise it breaks. They know the annotations by
 // name and nothing else of the core.
 type simLaws struct {
-	sim       *sim
-	broken    string
-	fate      fate                  // of the call that is being made
-	counts    []*incarnation        // whose counters can still change
-	final     map[outcomeOf]float64 // the counters of the others
-	expected  map[outcomeOf]float64
-	recount   bool
-	passes    int // that have ended
-	pools     map[string]*poolHistory
-	claims    map[string]*claimHistory // under rotation
-	cordon    map[string]string        // who cordoned a node
-	protect   map[string]string        // who put do-not-disrupt on a node
-	ready     map[string]bool          // claims whose surge truly was ready in their attempt
-	removing  map[string]string        // claims that we delete, and their pool
-	restarts  map[string]bool          // recorded and not yet written, by pool and time
-	spareSets map[string]int           // how many more sets of placeholders an attempt may create
-	evicted   map[string]string        // ready pods that we have evicted, and their successors: the NodeClaim of the pace
-	successes map[string]simSuccesses  // by pool
-	late      map[string]bool          // placeholders and drains from a controller that is no longer the leader
+	sim          *sim
+	broken       string
+	fate         fate                  // of the call that is being made
+	counts       []*incarnation        // whose counters can still change
+	final        map[outcomeOf]float64 // the counters of the others
+	expected     map[outcomeOf]float64
+	recount      bool
+	passes       int // that have ended
+	pools        map[string]*poolHistory
+	claims       map[string]*claimHistory // under rotation
+	cordon       map[string]string        // who cordoned a node
+	protect      map[string]string        // who put do-not-disrupt on a node
+	ready        map[string]bool          // claims whose surge truly was ready in their attempt
+	removing     map[string]string        // claims that we delete, and their pool
+	restarts     map[string]bool          // recorded and not yet written, by pool and time
+	askedForRoom map[string]bool          // the steps of paces that have got new placeholders
+	spareSets    map[string]int           // how many more sets of placeholders an attempt may create
+	evicted      map[string]string        // ready pods that we have evicted, and their successors: the NodeClaim of the pace
+	successes    map[string]simSuccesses  // by pool
+	late         map[string]bool          // placeholders and drains from a controller that is no longer the leader
 }
 
 type outcomeOf struct{ pool, outcome string }
@@ -142,7 +143,8 @@ func newLaws(s *sim) *simLaws {
 		sim: s, expected: map[outcomeOf]float64{}, final: map[outcomeOf]float64{}, pools: map[string]*poolHistory{}, claims: map[string]*claimHistory{},
 		cordon: map[string]string{}, protect: map[string]string{}, ready: map[string]bool{},
 		removing: map[string]string{}, late: map[string]bool{}, restarts: map[string]bool{}, spareSets: map[string]int{}, evicted: map[string]string{},
-		successes: map[string]simSuccesses{},
+		askedForRoom: map[string]bool{},
+		successes:    map[string]simSuccesses{},
 	}
 	for _, name := range simPoolNames {
 		l.pools[name] = &poolHistory{disturbed: true}

@@ -262,6 +262,7 @@ func (l *simLaws) evict(pod *corev1.Pod, pool string, p *simPass) {
 	if guarded(told) || isPinned(told) || isFurniture(told) {
 		l.breaks("no protected pod is killed", "pod %s is evicted", pod.Name)
 	}
+	l.evictedPodHasRoom(pod, p)
 	if isSingle(told) && told.Status.Phase == corev1.PodRunning {
 		l.breaks("a single replica stays up", "pod %s is evicted", pod.Name)
 	}

@@ -30,9 +30,10 @@ type Node struct {
 	Unschedulable bool
 	ReadySince    time.Time
 
-	Leaving  bool     // it is being drained
-	Free     bool     // it takes pods, and no rotation uses it
-	Reserved []string // the moving pods whose placeholders are on it
+	Leaving   bool     // it is being drained
+	Free      bool     // it takes pods, and has no placeholder
+	Protected bool     // a rotation uses it
+	Reserved  []string // the moving pods whose placeholders are on it
 }
 
 // object returns the Node as the libraries of the scheduler need it.

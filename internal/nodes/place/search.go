@@ -17,13 +17,16 @@ type Search struct {
 	Moving []*corev1.Pod
 	Old    string
 	Surges []string // empty for pods that no new node would take
+
+	// SharesRoom lets the pods go to the nodes of other rotations, as the scheduler does when their placeholders are gone.
+	SharesRoom bool
 }
 
 // Unplaced returns the pods that have a place neither on the surge nodes nor on other nodes (N-53). Each of the rivals has its own surge nodes, but
-// all share the other nodes.
+// all share the other nodes. With SharesRoom, the pods that come first get the room.
 func (q Search) Unplaced(rivals iter.Seq[Search]) []pods.Unplaced {
 	alternatives := q.alternatives()
-	if len(alternatives) > 0 {
+	if len(alternatives) > 0 && !q.SharesRoom {
 		for rival := range rivals {
 			q.Moving = append(q.Moving, podsOf(rival.unplacedOn(nil))...)
 		}
@@ -55,7 +58,8 @@ func (q Search) alternatives() (names []string) {
 	suits := pods.SuitsAny(left, q.VolumesFor(left))
 	var found []Node
 	for n := range q.Nodes {
-		if n.Free && n.Name != q.Old && !slices.Contains(q.Surges, n.Name) && suits(n.object()) {
+		isAvailable := n.Free && (!n.Protected || q.SharesRoom)
+		if isAvailable && n.Name != q.Old && !slices.Contains(q.Surges, n.Name) && suits(n.object()) {
 			found = append(found, n)
 		}
 	}

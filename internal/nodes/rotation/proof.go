@@ -32,6 +32,7 @@ func (r *Underway) search() (q place.Search, due bool) {
 	if !inSteps(r.Rotation) {
 		return q, true
 	}
+	q.SharesRoom = true // successors of paced drains take each other's room, and leave their own free
 	step := r.nextStep()
 	isLastStep := len(step.WaitsFor) == 0 && r.missingSuccessors() == "" // Karpenter gets the rest
 	q.Moving = slices.DeleteFunc(q.Moving, func(pod *corev1.Pod) bool {

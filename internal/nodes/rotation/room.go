@@ -99,8 +99,8 @@ func (s *Snapshot) places() place.Cluster {
 		}
 		for n := range s.allNodes {
 			host := n.asHost()
-			host.Leaving, host.Reserved = s.isLeaving(n.Brief()), reserved[n.Name]
-			host.Free = !host.Leaving && len(host.Reserved) == 0 && n.protectedFor() == "" && s.whyUnusable(n, nil) == ""
+			host.Leaving, host.Reserved, host.Protected = s.isLeaving(n.Brief()), reserved[n.Name], n.protectedFor() != ""
+			host.Free = !host.Leaving && len(host.Reserved) == 0 && s.whyUnusable(n, nil) == ""
 			if !yield(host) {
 				return
 			}
