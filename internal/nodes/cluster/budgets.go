@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -19,10 +20,10 @@ import (
 type Label struct{ Namespace, Key, Value string }
 
 // LabelsFor returns labels of which each pod that the selector selects has exactly one, so that fewest is as small as possible. It returns
-// nil if the selector requires no value.
-func LabelsFor(namespace string, selector labels.Selector, count func(Label) int) (best []Label) {
+// the namespace without a key if the selector requires no value.
+func LabelsFor(namespace string, selector labels.Selector, count func(Label) int) []Label {
 	requirements, _ := selector.Requirements()
-	fewest := 0
+	best, fewest := []Label{{Namespace: namespace}}, math.MaxInt
 	for _, r := range requirements {
 		if op := r.Operator(); op != selection.Equals && op != selection.DoubleEquals && op != selection.In {
 			continue
@@ -33,7 +34,7 @@ func LabelsFor(namespace string, selector labels.Selector, count func(Label) int
 			found = append(found, Label{namespace, r.Key(), value})
 			n += count(found[len(found)-1])
 		}
-		if best == nil || n < fewest {
+		if n < fewest {
 			best, fewest = found, n
 		}
 	}
@@ -53,9 +54,6 @@ func (x *budgetIndex) add(b *policyv1.PodDisruptionBudget) {
 		return
 	}
 	keys := LabelsFor(b.Namespace, selector, func(l Label) int { return len(x.byLabel[l]) })
-	if keys == nil {
-		keys = []Label{{Namespace: b.Namespace}}
-	}
 	for _, key := range keys {
 		x.byLabel[key] = append(x.byLabel[key], len(x.budgets))
 	}

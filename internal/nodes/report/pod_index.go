@@ -87,9 +87,6 @@ func (x *podIndex) each(namespace string, selector labels.Selector, use func(*co
 	}
 	byLabel := x.byLabel()
 	keys := cluster.LabelsFor(namespace, selector, func(l cluster.Label) int { return len(byLabel[l]) })
-	if keys == nil {
-		keys = []cluster.Label{{Namespace: namespace}}
-	}
 	for _, key := range keys {
 		for _, i := range byLabel[key] {
 			try(int(i))
