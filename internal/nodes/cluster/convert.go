@@ -137,7 +137,6 @@ func NodeClaimFrom(c *karpv1.NodeClaim) rotation.NodeClaim {
 		Annotations:  ownAnnotations(c.Annotations),
 		Labels:       c.Labels,
 		Created:      c.CreationTimestamp.Time,
-		Drifted:      driftedSince(c),
 		ExpireAfter:  c.Spec.ExpireAfter.Duration,
 		GracePeriod:  durationOrNil(c.Spec.TerminationGracePeriod),
 		Requirements: requirementsFrom(c.Spec.Requirements),
@@ -151,21 +150,14 @@ func NodeClaimFrom(c *karpv1.NodeClaim) rotation.NodeClaim {
 		if cond.Type == "Ready" {
 			out.Ready, out.ReadySince = cond.Status == "True", cond.LastTransitionTime.Time
 		}
+		if cond.Type == karpv1.ConditionTypeDrifted && cond.Status == metav1.ConditionTrue {
+			out.Drifted = times.LaterOf(cond.LastTransitionTime.Time, out.Created)
+		}
 		if cond.Type == karpv1.ConditionTypeInstanceTerminating && cond.Status == metav1.ConditionTrue {
 			out.Terminating = times.LaterOf(cond.LastTransitionTime.Time, out.Deleting)
 		}
 	}
 	return out
-}
-
-// driftedSince returns when Karpenter found that the NodeClaim differs from its NodePool or from the machine image, or the zero time.
-func driftedSince(c *karpv1.NodeClaim) time.Time {
-	for _, cond := range c.Status.Conditions {
-		if cond.Type == karpv1.ConditionTypeDrifted && cond.Status == metav1.ConditionTrue {
-			return times.LaterOf(cond.LastTransitionTime.Time, c.CreationTimestamp.Time)
-		}
-	}
-	return time.Time{}
 }
 
 func keysWithMinValues(in []karpv1.NodeSelectorRequirementWithMinValues) (keys []string) {
