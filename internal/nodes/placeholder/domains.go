@@ -21,13 +21,7 @@ func (o *Order) chooseDomains() podDomains {
 	if !o.KnowsHosts {
 		kept := podDomains{}
 		for _, pod := range o.Pods {
-			labels := map[string]string{}
-			for _, key := range pods.TopologyKeys(pod) {
-				if value, ok := o.Labels[key]; ok {
-					labels[key] = value
-				}
-			}
-			kept[pods.KeyOf(pod)] = pods.Domain{Labels: labels}
+			kept[pods.KeyOf(pod)] = pods.DomainOf(pod, o.Labels)
 		}
 		return kept
 	}

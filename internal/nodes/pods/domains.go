@@ -56,7 +56,7 @@ func ChooseDomains(moving []*corev1.Pod, hosts []Host, n NewNodes) map[types.Nam
 	// A pod with a volume or a selector has fewer choices, and must not find its only domain full.
 	choices := map[*mover][]*site{}
 	for _, m := range l.movers {
-		choices[m] = slices.DeleteFunc(slices.Clone(sites), func(s *site) bool { return !n.Suit(m.Pod, labelsAt(s, TopologyKeys(m.Pod))) })
+		choices[m] = slices.DeleteFunc(slices.Clone(sites), func(s *site) bool { return !n.Suit(m.Pod, DomainOf(m.Pod, s.Node.Labels).Labels) })
 	}
 	slices.SortStableFunc(l.movers, func(a, b *mover) int {
 		return cmp.Or(cmp.Compare(min(1, len(TopologyKeys(a.Pod))), min(1, len(TopologyKeys(b.Pod)))), cmp.Compare(len(choices[a]), len(choices[b])))
@@ -79,7 +79,7 @@ func ChooseDomains(moving []*corev1.Pod, hosts []Host, n NewNodes) map[types.Nam
 		if own := TopologyKeys(m.Pod); len(own) > 0 && m.site != nil && !n.Shared && l.isFree(m, sites) {
 			chosen[KeyOf(m.Pod)] = Domain{}
 		} else if len(own) > 0 && m.site != nil {
-			chosen[KeyOf(m.Pod)] = Domain{Labels: labelsAt(m.site, own)}
+			chosen[KeyOf(m.Pod)] = DomainOf(m.Pod, m.site.Node.Labels)
 		} else if len(own) > 0 {
 			chosen[KeyOf(m.Pod)] = Domain{Why: "its spread or affinity allows it only in another " + strings.Join(own, " or ")}
 		}
@@ -133,14 +133,15 @@ func (n NewNodes) combine(keys []string) (hosts []Host) {
 	return hosts
 }
 
-func labelsAt(s *site, keys []string) map[string]string {
-	labels := map[string]string{}
-	for _, key := range keys {
-		if value, ok := s.Node.Labels[key]; ok {
-			labels[key] = value
+// DomainOf returns those labels of a node that are TopologyKeys of the pod.
+func DomainOf(pod *corev1.Pod, ofNode map[string]string) Domain {
+	d := Domain{Labels: map[string]string{}}
+	for _, key := range TopologyKeys(pod) {
+		if value, ok := ofNode[key]; ok {
+			d.Labels[key] = value
 		}
 	}
-	return labels
+	return d
 }
 
 // allowsDomain applies the rules of the pod that are not about single hosts. The old domain meets an affinity, because the pods that the
