@@ -12,7 +12,6 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
-	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -90,7 +89,7 @@ func (r *PoolReconciler) listMarked(ctx context.Context, from client.Reader, poo
 		ofPool = append(ofPool, client.MatchingLabels{karpv1.NodePoolLabelKey: pool})
 	}
 	err = errors.Join(from.List(ctx, &claims, ofPool...), from.List(ctx, &nodes, ofPool...),
-		from.List(ctx, &placeholders, client.InNamespace(r.Namespace), client.MatchingLabels{pods.LabelPlaceholder: "true"}))
+		from.List(ctx, &placeholders, client.InNamespace(r.Namespace), cluster.OnlyPlaceholders))
 	poolOf = map[rotation.Object]string{}
 	for i := range claims.Items {
 		c := cluster.NodeClaimFrom(&claims.Items[i])

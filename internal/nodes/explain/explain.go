@@ -2,6 +2,7 @@
 package explain
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -179,10 +180,7 @@ func nextCandidate(s *rotation.Snapshot, p *rotation.Policy, now time.Time, ahea
 			}
 		}
 	}
-	if eligible != nil {
-		return eligible
-	}
-	return waiting
+	return cmp.Or(eligible, waiting)
 }
 
 // withNumbers adds the values that a reason not to start follows from.
@@ -510,8 +508,7 @@ func lastResult(s *rotation.Snapshot, now time.Time) *Result {
 		return nil
 	case failed.After(succeeded):
 		return &Result{rotation.Failure, failed}
-	}
-	if s.NodePool.NotRecovered() != "" {
+	case s.NodePool.NotRecovered() != "":
 		return &Result{rotation.NotRecovered, succeeded}
 	}
 	return &Result{rotation.Success, succeeded}

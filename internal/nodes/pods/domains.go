@@ -2,7 +2,6 @@ package pods
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strings"
 
@@ -111,10 +110,7 @@ func (n NewNodes) combine(keys []string) (hosts []Host) {
 		var next []map[string]string
 		for _, base := range all {
 			for _, value := range n.Values(key) {
-				labels := map[string]string{}
-				maps.Copy(labels, base)
-				labels[key] = value
-				next = append(next, labels)
+				next = append(next, labels.Merge(base, labels.Set{key: value}))
 			}
 		}
 		changes := func(labels map[string]string) int {

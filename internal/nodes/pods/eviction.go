@@ -94,13 +94,12 @@ func EvictionBlockers(pods []*corev1.Pod, budgets []Budget, now time.Time) []Blo
 	var fromPods, fromBudgets []Blocker
 	protected := map[string][]string{} // pods by the name of the budget that blocks their eviction
 	for _, pod := range pods {
-		name := func() string { return pod.Namespace + "/" + pod.Name } // most pods need no text
 		block := func(why string) {
 			owner := ""
 			if w, ok := WorkloadOf(pod); ok {
 				owner = w.String()
 			}
-			fromPods = append(fromPods, Blocker{Kind: "Pod", Name: name(), Why: why, Owner: owner})
+			fromPods = append(fromPods, Blocker{Kind: "Pod", Name: KeyOf(pod).String(), Why: why, Owner: owner})
 		}
 		var selecting []string
 		blocked := false
@@ -127,7 +126,7 @@ func EvictionBlockers(pods []*corev1.Pod, budgets []Budget, now time.Time) []Blo
 		case len(selecting) > 1:
 			block("PodDisruptionBudgets " + strings.Join(selecting, " and ") + " select it, and the eviction API refuses a pod of more than one")
 		case blocked:
-			protected[selecting[0]] = append(protected[selecting[0]], name())
+			protected[selecting[0]] = append(protected[selecting[0]], KeyOf(pod).String())
 		}
 	}
 	for _, b := range budgets {
