@@ -143,17 +143,14 @@ func (o *Order) build() Set {
 		}
 		return why != ""
 	})
-	together := reserved // the pods that a placeholder for a whole node stands for
-	if o.WholeNode {
-		together = slices.DeleteFunc(slices.Clone(reserved), func(pod *corev1.Pod) bool { return o.changesDomain(domains[pods.KeyOf(pod)]) })
+	// A placeholder for a whole node stands for these pods.
+	together := slices.DeleteFunc(slices.Clone(reserved), func(pod *corev1.Pod) bool { return !o.WholeNode || o.changesDomain(domains[pods.KeyOf(pod)]) })
+	if len(together) > 0 || len(reserved) == 0 {
+		set.Pods = []Spec{o.specFor(together, domains)}
 	}
-	rest := reserved
-	if o.WholeNode && len(together) > 0 || len(reserved) == 0 {
-		set.Pods = []Spec{o.specFor(together, domains, o.WholeNode)}
-		rest = slices.DeleteFunc(slices.Clone(reserved), func(pod *corev1.Pod) bool { return slices.Contains(together, pod) })
-	}
+	rest := slices.DeleteFunc(slices.Clone(reserved), func(pod *corev1.Pod) bool { return slices.Contains(together, pod) })
 	for _, group := range pods.Tied(rest) {
-		set.Pods = append(set.Pods, o.specFor(group, domains, o.WholeNode))
+		set.Pods = append(set.Pods, o.specFor(group, domains))
 	}
 	slices.SortStableFunc(set.Pods, func(a, b Spec) int {
 		return cmp.Or(b.Requests.Cpu().Cmp(*a.Requests.Cpu()), b.Requests.Memory().Cmp(*a.Requests.Memory()))
@@ -164,7 +161,7 @@ func (o *Order) build() Set {
 	}
 	set.Pods[0].Name = Name(o.Claim)
 	if len(set.Pods) > 1 {
-		single := o.specFor(reserved, domains, o.WholeNode)
+		single := o.specFor(reserved, domains)
 		single.Name, set.Single = Name(o.Claim), &single
 	}
 	return set

@@ -104,12 +104,9 @@ func smallerOf(estimate, actual corev1.ResourceList) corev1.ResourceList {
 // returns false if the NodeClaim does not report the resource.
 func (z *Sizing) capacityFor(estimate corev1.ResourceList, name corev1.ResourceName) (resource.Quantity, bool) {
 	limit, reported := estimate[name]
-	if !reported {
-		return resource.Quantity{}, false
-	}
 	limit = limit.DeepCopy()
 	limit.Sub(z.Overhead[name])
-	return limit, true
+	return limit, reported
 }
 
 func sortedNames(l corev1.ResourceList) []corev1.ResourceName {

@@ -44,9 +44,9 @@ type Spec struct {
 }
 
 // specFor returns the placeholder for pods that need room on one node.
-func (o *Order) specFor(group []*corev1.Pod, domains podDomains, whole bool) Spec {
+func (o *Order) specFor(group []*corev1.Pod, domains podDomains) Spec {
 	daemons := slices.DeleteFunc(slices.Clone(o.Pods), func(pod *corev1.Pod) bool { return !pods.OwnedBy(pod, "DaemonSet") })
-	z := Size(smallerOf(o.Estimate, o.Actual), append(daemons, group...), whole)
+	z := Size(smallerOf(o.Estimate, o.Actual), append(daemons, group...), o.WholeNode)
 	spec := Spec{Sizing: z, Requests: z.Requests, Clamps: clampsOf(z, *o), Labels: map[string]string{LabelSet: shortHash(o.Claim)}, Tolerations: o.tolerationsFor(group)}
 	for _, name := range sortedNames(spec.Requests) {
 		if needsLimits(name) {
