@@ -38,7 +38,7 @@ func (s settings) applyTo(pool *rotation.Snapshot) *rotation.Snapshot {
 // candidates returns the settings to try, the gentlest first. An earlier age comes last, because it moves all pods more often.
 func (s search) candidates(pool *rotation.Snapshot) (all []settings) {
 	if s.keeps(pool) {
-		return s.ages(pool)
+		return []settings{{kept: true}}
 	}
 	for _, c := range s.ages(pool) {
 		c.surgeless = pool.NodePool.Static
@@ -58,7 +58,7 @@ func (s search) fastest(pool *rotation.Snapshot) settings {
 
 // fastAtUsualAge returns the fastest settings that make no node due early. They leave more turns to other pools.
 func (s search) fastAtUsualAge(pool *rotation.Snapshot) settings {
-	with, usual := s.fastest(pool), s.ages(pool)[0]
+	with, usual := s.fastest(pool), s.candidates(pool)[0]
 	with.chances, with.ageThreshold = usual.chances, usual.ageThreshold
 	return with
 }
@@ -66,9 +66,6 @@ func (s search) fastAtUsualAge(pool *rotation.Snapshot) settings {
 // ages returns the settings that say when a node is due, the latest first.
 func (s search) ages(pool *rotation.Snapshot) (all []settings) {
 	p, n := pool.Governance.Policy, pool.NodePool
-	if s.keeps(pool) {
-		return []settings{{kept: true}}
-	}
 	if n.ExpireAfter == nil {
 		return []settings{{chances: 2}}
 	}
