@@ -58,7 +58,7 @@ func remedyForAge(p *rotation.Policy, pool rotation.NodePool, t terms.Terms, wan
 		steps = append(steps, "set ageThreshold to auto")
 	}
 	remedy := strings.Join(steps, ", and ")
-	if highest := roundDown(times.AddDurations(room, -p.Measure.Period)); p.AgeThreshold > 0 && t.Chances < 1 && highest > 0 {
+	if highest := RoundDown(times.AddDurations(room, -p.Measure.Period)); p.AgeThreshold > 0 && t.Chances < 1 && highest > 0 {
 		remedy += fmt.Sprintf("; or set ageThreshold to at most %s, which leaves a node one window", highest)
 	}
 	switch {
@@ -86,7 +86,7 @@ func remedyForRoom(p *rotation.Policy, pool rotation.NodePool, t terms.Terms, ch
 	if !pool.AutoMode || !isBuiltIn(pool) && times.AddDurations(life, terms.GracePeriodOrDefault(pool.GracePeriod)) <= rotation.MaxNodeAge {
 		changes = append(changes, fmt.Sprintf("raise expireAfter to %s (%s)", life, DriftWarning))
 	}
-	if apart := roundDown(times.AddDurations(*pool.ExpireAfter, -t.TRot) / time.Duration(chances+1)); apart > 0 {
+	if apart := RoundDown(times.AddDurations(*pool.ExpireAfter, -t.TRot) / time.Duration(chances+1)); apart > 0 {
 		changes = append(changes, fmt.Sprintf("let windows start at most %s apart", apart))
 	}
 	if lower := remedyForGracePeriod(p, pool, t, chances); lower != "" {
@@ -104,10 +104,10 @@ func remedyForGracePeriod(p *rotation.Policy, pool rotation.NodePool, t terms.Te
 		return ""
 	}
 	room := times.AddDurations(*pool.ExpireAfter, *pool.GracePeriod-t.TRot) // if a drain took no time
-	if most := roundDown(times.AddDurations(room, -times.MultiplyDuration(p.Measure.Period, chances+1))); most >= time.Hour {
+	if most := RoundDown(times.AddDurations(room, -times.MultiplyDuration(p.Measure.Period, chances+1))); most >= time.Hour {
 		return fmt.Sprintf("lower terminationGracePeriod to at most %s (%s)", most, DriftWarning)
 	}
-	if share := roundDown(room / time.Duration(chances+2)); share > 0 && t.TRot >= *pool.ExpireAfter { // no windows alone would do
+	if share := RoundDown(room / time.Duration(chances+2)); share > 0 && t.TRot >= *pool.ExpireAfter { // no windows alone would do
 		return fmt.Sprintf("lower terminationGracePeriod to %s (%s) and let windows start at most %[1]s apart", share, DriftWarning)
 	}
 	return ""
@@ -118,14 +118,14 @@ const DriftWarning = "existing nodes then drift: see docs/nodes/images.md first"
 
 // roundUp returns a duration that is easy to read and not shorter.
 func roundUp(d time.Duration) time.Duration {
-	if down := roundDown(d); down < d {
+	if down := RoundDown(d); down < d {
 		return times.AddDurations(down, readableUnit(d))
 	}
 	return d
 }
 
-// roundDown returns a duration that is easy to read and not longer.
-func roundDown(d time.Duration) time.Duration { return d.Truncate(readableUnit(d)) }
+// RoundDown returns a duration that is easy to read and not longer.
+func RoundDown(d time.Duration) time.Duration { return d.Truncate(readableUnit(d)) }
 
 func readableUnit(d time.Duration) time.Duration {
 	if d < 10*time.Hour {

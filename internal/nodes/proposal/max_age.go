@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
@@ -41,10 +42,7 @@ func expiringAt(maxAge time.Duration, pool *rotation.Snapshot, now time.Time) *r
 
 // readableThreshold returns a value for ageThreshold that is not later.
 func readableThreshold(d time.Duration) time.Duration {
-	if d >= 10*time.Hour {
-		d = d.Truncate(time.Hour)
-	}
-	return min(longestThreshold, max(time.Minute, d.Truncate(time.Minute)))
+	return min(longestThreshold, max(time.Minute, finding.RoundDown(d)))
 }
 
 // withActualPools turns the choices for pools of expiringAt into settings with an ageThreshold, and plays them on the pools as they are.
