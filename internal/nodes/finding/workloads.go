@@ -11,15 +11,9 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
-// spread says where a workload without a budget has its pods.
-type spread struct {
-	workload string
-	nodes    int
-}
-
-// unguardedWorkloads returns the workloads of a pool that no budget protects, those on the most nodes first.
-func unguardedWorkloads(s *rotation.Snapshot) []spread {
-	found := map[string]spread{}
+// unguardedWorkloads returns the number of nodes of each workload of a pool that no budget protects.
+func unguardedWorkloads(s *rotation.Snapshot) map[string]int {
+	nodes := map[string]int{}
 	for node := range s.Nodes {
 		here := map[string]int{}
 		for _, pod := range s.OnNode(node).Unguarded {
@@ -27,10 +21,10 @@ func unguardedWorkloads(s *rotation.Snapshot) []spread {
 			here[w.String()]++
 		}
 		for name := range here {
-			found[name] = spread{name, found[name].nodes + 1}
+			nodes[name]++
 		}
 	}
-	return slices.SortedFunc(maps.Values(found), func(a, b spread) int { return cmp.Or(b.nodes-a.nodes, cmp.Compare(a.workload, b.workload)) })
+	return nodes
 }
 
 // sharedWorkloadFinding returns a warning if a workload is on so many nodes that the groups cannot be as large as the policy wants (N-202).
@@ -41,9 +35,10 @@ func sharedWorkloadFinding(s *rotation.Snapshot, p *rotation.Policy) rotation.Re
 		return rotation.Reason{}
 	}
 	var names []string
-	for _, w := range unguardedWorkloads(s) {
-		if w.nodes > (size+wanted-1)/wanted { // it needs more groups than the pool would have without it
-			names = append(names, fmt.Sprintf("%s (%d nodes)", w.workload, w.nodes))
+	nodes := unguardedWorkloads(s)
+	for _, w := range slices.SortedFunc(maps.Keys(nodes), func(a, b string) int { return cmp.Or(nodes[b]-nodes[a], cmp.Compare(a, b)) }) {
+		if nodes[w] > (size+wanted-1)/wanted { // it needs more groups than the pool would have without it
+			names = append(names, fmt.Sprintf("%s (%d nodes)", w, nodes[w]))
 		}
 	}
 	if len(names) == 0 {
