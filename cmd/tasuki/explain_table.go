@@ -97,12 +97,8 @@ func writeRotation(w io.Writer, r *explain.Progress, clock wallClock) {
 		printf(w, "  %s\t%s\n", label, h)
 		label = ""
 	}
-	if n := len(r.Pods); n > 0 {
-		more := ""
-		if n > maxPodsInTable {
-			more = fmt.Sprintf(" and %d more", n-maxPodsInTable)
-		}
-		printf(w, "  pods left\t%s%s\n", strings.Join(r.Pods[:min(n, maxPodsInTable)], ", "), more)
+	if len(r.Pods) > 0 {
+		printf(w, "  pods left\t%s\n", human.Some(r.Pods, maxPodsInTable))
 	}
 }
 

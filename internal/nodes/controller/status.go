@@ -153,6 +153,8 @@ type policyFindings struct {
 
 type shownFinding struct{ code, text string }
 
+func (f shownFinding) String() string { return f.text }
+
 // findingConditions are the types of the conditions that show findings, and their message if there is none.
 var findingConditions = []struct{ condition, allWell string }{
 	{v1alpha1.ConditionFeasible, "no finding keeps a governed NodePool from rotating"},
@@ -212,14 +214,7 @@ func (fs *policyFindings) conditions() []metav1.Condition {
 		case fs.policy.Invalid != "": // findings about the valid rest would mislead
 			c.Status, c.Reason, c.Message = metav1.ConditionUnknown, v1alpha1.ReasonInvalid, fs.policy.Invalid
 		case len(found) > 0:
-			var texts []string
-			for _, f := range found[:min(len(found), maxFindingsInCondition)] {
-				texts = append(texts, f.text)
-			}
-			if more := len(found) - maxFindingsInCondition; more > 0 {
-				texts = append(texts, fmt.Sprintf("and %d more", more))
-			}
-			c.Status, c.Reason, c.Message = metav1.ConditionFalse, found[0].code, strings.Join(texts, "; ")
+			c.Status, c.Reason, c.Message = metav1.ConditionFalse, found[0].code, rotation.ListSome(found, maxFindingsInCondition, "; ")
 		}
 		out = append(out, c)
 	}
