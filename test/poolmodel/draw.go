@@ -15,6 +15,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/terms"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 )
@@ -181,9 +182,9 @@ func (at everyDayAt) Next(t time.Time) time.Time {
 func DrawClosedPeriod(t *rapid.T, w *World) {
 	switch rapid.IntRange(0, 12).Draw(t, "closed") {
 	case 0:
-		w.NodePool.NoDisruption = []rotation.BudgetPeriod{{Text: "nodes 0"}}
+		w.NodePool.NoDisruption = []terms.BudgetPeriod{{Text: "nodes 0"}}
 	case 1, 2:
-		w.NodePool.NoDisruption = []rotation.BudgetPeriod{{Text: "nodes 0 at night", Starts: everyDayAt(3 * time.Hour), Lasts: 2 * time.Hour}}
+		w.NodePool.NoDisruption = []terms.BudgetPeriod{{Text: "nodes 0 at night", Starts: everyDayAt(3 * time.Hour), Lasts: 2 * time.Hour}}
 	}
 }
 
@@ -234,7 +235,7 @@ func DrawGroup(t *rapid.T, w *World) {
 	w.Governance.Policy.MaxUnavailable = rapid.IntRange(1, 3).Draw(t, "maxUnavailable")
 	w.Governance.Policy.WaitForPods = rapid.Bool().Draw(t, "waitForPods")
 	if rapid.Bool().Draw(t, "one node at night") {
-		w.NodePool.NodeBudgets = []rotation.NodeBudget{{Nodes: 1, BudgetPeriod: rotation.BudgetPeriod{Starts: everyDayAt(3 * time.Hour), Lasts: time.Hour}}}
+		w.NodePool.NodeBudgets = []terms.NodeBudget{{Nodes: 1, BudgetPeriod: terms.BudgetPeriod{Starts: everyDayAt(3 * time.Hour), Lasts: time.Hour}}}
 	}
 	name := w.NodeClaims[len(w.NodeClaims)-1].Name
 	if w.NodePool.Annotations[record.AnnotationActive] == name || rapid.Bool().Draw(t, "one anchor") {

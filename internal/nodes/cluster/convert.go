@@ -18,6 +18,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/terms"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
@@ -77,8 +78,8 @@ func allowsNothing(b karpv1.Budget) bool { return b.Nodes == "0" || b.Nodes == "
 
 // closedPeriods returns the budgets that allow no disruption for any reason (N-38). A budget with reasons is about
 // Karpenter's own work.
-func closedPeriods(budgets []karpv1.Budget) []rotation.BudgetPeriod {
-	var out []rotation.BudgetPeriod
+func closedPeriods(budgets []karpv1.Budget) []terms.BudgetPeriod {
+	var out []terms.BudgetPeriod
 	for _, b := range budgets {
 		if len(b.Reasons) == 0 && allowsNothing(b) {
 			out = append(out, budgetPeriod(b))
@@ -88,13 +89,13 @@ func closedPeriods(budgets []karpv1.Budget) []rotation.BudgetPeriod {
 }
 
 // nodeBudgets returns the budgets that allow some disruptions for any reason (N-210).
-func nodeBudgets(budgets []karpv1.Budget) []rotation.NodeBudget {
-	var out []rotation.NodeBudget
+func nodeBudgets(budgets []karpv1.Budget) []terms.NodeBudget {
+	var out []terms.NodeBudget
 	for _, b := range budgets {
 		if len(b.Reasons) > 0 || allowsNothing(b) {
 			continue
 		}
-		budget := rotation.NodeBudget{BudgetPeriod: budgetPeriod(b)}
+		budget := terms.NodeBudget{BudgetPeriod: budgetPeriod(b)}
 		number, isPercent := strings.CutSuffix(b.Nodes, "%")
 		if n, _ := strconv.Atoi(number); isPercent { // the API server has checked it
 			budget.Percent = n
@@ -106,8 +107,8 @@ func nodeBudgets(budgets []karpv1.Budget) []rotation.NodeBudget {
 	return out
 }
 
-func budgetPeriod(b karpv1.Budget) rotation.BudgetPeriod {
-	p := rotation.BudgetPeriod{Text: fmt.Sprintf("nodes %q", b.Nodes)}
+func budgetPeriod(b karpv1.Budget) terms.BudgetPeriod {
+	p := terms.BudgetPeriod{Text: fmt.Sprintf("nodes %q", b.Nodes)}
 	if b.Schedule != nil && b.Duration != nil {
 		schedule, err := cron.ParseStandard("TZ=UTC " + *b.Schedule)
 		if err != nil { // it is always active: Karpenter allows nothing at any time

@@ -9,6 +9,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/terms"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
 
@@ -34,7 +35,7 @@ func TestSlowLaunchesInAPacedGroup(t *testing.T) {
 		}},
 		"the remedy":           {edit: func(p *Policy, _ *NodePool) { p.ReadyTimeout = 19 * time.Minute }, minutes: slow},
 		"one node at a time":   {edit: func(p *Policy, _ *NodePool) { p.MaxUnavailable = 1 }, minutes: slow},
-		"a budget of one node": {edit: func(_ *Policy, n *NodePool) { n.NodeBudgets = []NodeBudget{{Percent: 10}} }, minutes: slow},
+		"a budget of one node": {edit: func(_ *Policy, n *NodePool) { n.NodeBudgets = []terms.NodeBudget{{Percent: 10}} }, minutes: slow},
 		"no paced drain":       {edit: func(p *Policy, _ *NodePool) { p.PaceTimeout = 0 }, minutes: slow},
 		"only a short timeout": {edit: func(p *Policy, _ *NodePool) { p.ReadyTimeout = 6 * time.Minute }},
 	} {

@@ -83,7 +83,7 @@ func driftFindings(p *rotation.Policy, pool rotation.NodePool) []rotation.Reason
 
 // closedBudgetFindings returns a warning if a disruption budget never allows a rotation (N-38).
 func closedBudgetFindings(pool rotation.NodePool) []rotation.Reason {
-	i := slices.IndexFunc(pool.NoDisruption, func(b rotation.BudgetPeriod) bool { return b.Starts == nil })
+	i := slices.IndexFunc(pool.NoDisruption, func(b terms.BudgetPeriod) bool { return b.Starts == nil })
 	if i < 0 {
 		return nil
 	}

@@ -126,7 +126,7 @@ func limitsToRaise(p *rotation.Policy, pool rotation.NodePool) string {
 	switch limit := p.UsualGroupLimit(pool, size); {
 	case limit.Budget != nil:
 		return "spec.disruption.budgets of the NodePool"
-	case slices.ContainsFunc(pool.NodeBudgets, func(b rotation.NodeBudget) bool { return b.Starts == nil && b.Allows(size) == limit.Nodes }):
+	case slices.ContainsFunc(pool.NodeBudgets, func(b terms.NodeBudget) bool { return b.Starts == nil && b.Allows(size) == limit.Nodes }):
 		return "surge.maxUnavailable and spec.disruption.budgets of the NodePool"
 	}
 	return "surge.maxUnavailable"

@@ -10,6 +10,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/terms"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
@@ -126,7 +127,7 @@ func SuggestBudget(s rotation.Snapshot, from, to time.Time) (atATime, lost int) 
 
 // BudgetsLimitGroups reports whether a disruption budget of the NodePool allows fewer nodes than the largest group has.
 func BudgetsLimitGroups(s *rotation.Snapshot) bool {
-	return slices.ContainsFunc(s.NodePool.NodeBudgets, func(b rotation.NodeBudget) bool { return b.Allows(len(s.NodeClaims)) < record.MostRotations })
+	return slices.ContainsFunc(s.NodePool.NodeBudgets, func(b terms.NodeBudget) bool { return b.Allows(len(s.NodeClaims)) < record.MostRotations })
 }
 
 func suggestGroupAbove(now int, s rotation.Snapshot, from, to time.Time) (atATime, lost int) {

@@ -622,7 +622,7 @@ func TestSuggestMaxUnavailable(t *testing.T) {
 	if atATime, lost := SuggestMaxUnavailable(w.CopySnapshot(), w.Now, w.Now.Add(2*Day)); atATime != 4 || lost != 0 {
 		t.Errorf("%d at a time, and %d nodes are lost: want 4 and none", atATime, lost)
 	}
-	w.NodePool.NodeBudgets = []NodeBudget{{Percent: 100/len(w.NodeClaims) + 1}} // two nodes (N-210)
+	w.NodePool.NodeBudgets = []terms.NodeBudget{{Percent: 100/len(w.NodeClaims) + 1}} // two nodes (N-210)
 	if atATime, lost := SuggestMaxUnavailable(w.CopySnapshot(), w.Now, w.Now.Add(2*Day)); atATime != 2 || lost == 0 {
 		t.Errorf("within the budget: %d at a time lose %d", atATime, lost)
 	}

@@ -125,7 +125,7 @@ func newForecast(s rotation.Snapshot, shared *replicas, from, to time.Time) *for
 	size, _ := s.CountForBudgets(from)
 	s.NodePool.NodeBudgets = slices.Clone(s.NodePool.NodeBudgets)
 	for i, b := range s.NodePool.NodeBudgets { // for the same reason
-		s.NodePool.NodeBudgets[i] = rotation.NodeBudget{BudgetPeriod: b.BudgetPeriod, Nodes: b.Allows(size)}
+		s.NodePool.NodeBudgets[i] = terms.NodeBudget{BudgetPeriod: b.BudgetPeriod, Nodes: b.Allows(size)}
 	}
 	f := &forecast{
 		pool: s, policy: &policy, replicas: shared, begin: from, end: to, wake: from, surges: map[string]*simulatedClaim{}, measured: record.MeasuredDurations(s.NodePool.Annotations),

@@ -85,3 +85,13 @@ func PullResult(pod *corev1.Pod, container string) (pulled bool, failure string)
 	}
 	return false, ""
 }
+
+// ShortenFailure cuts the middle out of a long message: the kubelet repeats the image there, and quotes the registry only at the end.
+func ShortenFailure(message string) string {
+	const head, tail = 100, 300
+	text := []rune(message)
+	if len(text) <= head+tail {
+		return message
+	}
+	return string(text[:head]) + " ... " + string(text[len(text)-tail:])
+}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/terms"
 )
 
 // One forecast of thousands of nodes takes seconds. So the search in a large pool needs few of them: it assumes that a faster setting is never
@@ -86,7 +87,7 @@ func (s search) samples(pools []*rotation.Snapshot, caution float64) []*rotation
 			continue
 		}
 		every, sample := max(1, s.groupInPractice(pool)/caution), *pool
-		sample.NodeClaims, sample.Nodes, sample.NodePool.NodeBudgets = nil, map[string]rotation.Node{}, []rotation.NodeBudget{{Nodes: 1}}
+		sample.NodeClaims, sample.Nodes, sample.NodePool.NodeBudgets = nil, map[string]rotation.Node{}, []terms.NodeBudget{{Nodes: 1}}
 		byDeadline := slices.SortedFunc(slices.Values(pool.NodeClaims), func(a, b rotation.NodeClaim) int { return rotation.CompareDeadlines(&a, &b) })
 		for n, c := range byDeadline {
 			if math.Floor(float64(n)/every) == math.Floor(float64(n-1)/every) && c.RotationState() == "" {

@@ -200,7 +200,7 @@ func (s *Snapshot) nextWrites(now time.Time) Decision {
 	}
 	d.Wake = times.EarlierOf(d.Wake, times.EarlierOf(s.nextBudgetCheck(p, now), s.nextStuck(p, now)))
 	for _, budget := range s.NodePool.NoDisruption {
-		d.Wake = times.EarlierOf(d.Wake, budget.nextStart(now))
+		d.Wake = times.EarlierOf(d.Wake, budget.NextStart(now))
 	}
 	return d
 }

@@ -6,22 +6,14 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
+	"github.com/tasuki-io/tasuki/internal/nodes/terms"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
-
-// NodeBudget is a disruption budget of a NodePool that has no reasons and allows at least one node (N-210).
-type NodeBudget struct {
-	BudgetPeriod
-	Nodes, Percent int // one of them is 0
-}
-
-// Allows returns how many nodes of a pool of this size may be disrupted. Karpenter rounds a percentage up.
-func (b NodeBudget) Allows(pool int) int { return max(1, b.Nodes, (pool*b.Percent+99)/100) }
 
 // GroupLimit says how many nodes of a pool may be replaced at the same time.
 type GroupLimit struct {
 	Nodes  int
-	Budget *NodeBudget // that makes it fewer than the policy wants; nil if none does
+	Budget *terms.NodeBudget // that makes it fewer than the policy wants; nil if none does
 }
 
 // Cause returns a remark for messages that names the budget, or "" if the policy sets the limit.
@@ -84,7 +76,7 @@ func (n *NodePool) nextBudgetChange(now time.Time) (next time.Time) {
 	for _, b := range n.NodeBudgets {
 		change, active := b.End(now)
 		if !active {
-			change = b.nextStart(now)
+			change = b.NextStart(now)
 		}
 		if change.After(now) { // not if the schedule starts again all the time
 			next = times.EarlierOf(next, change)

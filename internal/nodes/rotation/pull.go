@@ -136,7 +136,7 @@ func (r *Underway) surveyHost(host string, p *pullProgress) hostPulls {
 		if failure == "" {
 			h.waiting = append(h.waiting, image)
 		} else {
-			h.failed = append(h.failed, fmt.Sprintf("%s (%s)", image, shortenFailure(failure)))
+			h.failed = append(h.failed, fmt.Sprintf("%s (%s)", image, pods.ShortenFailure(failure)))
 		}
 	}
 	return h
@@ -155,16 +155,6 @@ func (r *Underway) givesQuotaBack(pod *corev1.Pod) bool {
 		}
 	}
 	return !pulled && failure == "" || !r.hasPassed(ended.Add(quotaDelay))
-}
-
-// shortenFailure cuts the middle out of a long message: the kubelet repeats the image there, and quotes the registry only at the end.
-func shortenFailure(message string) string {
-	const head, tail = 100, 300
-	text := []rune(message)
-	if len(text) <= head+tail {
-		return message
-	}
-	return string(text[:head]) + " ... " + string(text[len(text)-tail:])
 }
 
 // pullsEnd returns when the drain stops waiting for images. They must cost neither the attempt, nor the window, nor the node (N-221).

@@ -15,6 +15,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/terms"
 	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
@@ -68,7 +69,7 @@ func (r *transcriber) playPolicy(l *line) error {
 func (r *transcriber) playPool(l *line) error {
 	p := NodePool{Object: r.NewObject(KindNodePool, l.takeWord()), ExpireAfter: new(14 * Day), GracePeriod: new(time.Hour), Static: l.takeFlag("static")}
 	if l.takeFlag("noDisruption") {
-		p.NoDisruption = []BudgetPeriod{{Text: `nodes "0"`}}
+		p.NoDisruption = []terms.BudgetPeriod{{Text: `nodes "0"`}}
 	}
 	p.Limits, p.InUse = l.takeResources("limits."), l.takeResources("used.")
 	if v, ok := l.takeOption("taint"); ok {

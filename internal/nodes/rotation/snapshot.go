@@ -131,8 +131,8 @@ type NodePool struct {
 	AutoMode     bool                      // its nodes are those of EKS Auto Mode
 	MinValues    []string                  // the keys of its requirements with minValues above 1
 	OptsOut      bool                      // its template gives karpenter.sh/do-not-disrupt to every new node
-	NoDisruption []BudgetPeriod            // when spec.disruption.budgets allows no disruption for any reason (N-38)
-	NodeBudgets  []NodeBudget              // the other entries of spec.disruption.budgets without reasons (N-210)
+	NoDisruption []terms.BudgetPeriod      // when spec.disruption.budgets allows no disruption for any reason (N-38)
+	NodeBudgets  []terms.NodeBudget        // the other entries of spec.disruption.budgets without reasons (N-210)
 	KeepsDrifted bool                      // spec.disruption.budgets never lets Karpenter replace drifted nodes (N-131)
 	ExpireAfter  *time.Duration            // spec.template.spec.expireAfter; nil means Never
 	GracePeriod  *time.Duration            // spec.template.spec.terminationGracePeriod; nil is unset
@@ -140,45 +140,6 @@ type NodePool struct {
 	Taints       []corev1.Taint            // spec.template.spec.taints, without startupTaints
 	Limits       corev1.ResourceList
 	InUse        corev1.ResourceList // status.resources
-}
-
-// BudgetPeriod says when a disruption budget of a NodePool is active.
-type BudgetPeriod struct {
-	Text    string // the budget, for messages
-	Invalid string // why its schedule cannot be read; empty if it can
-
-	// Starts returns the next start of the period after a time. It is nil if the period never ends.
-	Starts interface{ Next(time.Time) time.Time }
-	Lasts  time.Duration
-}
-
-// End returns the end of the period that contains now. It returns false if there is none, and the zero time if the period
-// never ends.
-func (c BudgetPeriod) End(now time.Time) (time.Time, bool) {
-	if c.Starts == nil {
-		return time.Time{}, true
-	}
-	start := c.Starts.Next(now.UTC().Add(-c.Lasts))
-	if start.IsZero() || start.After(now) {
-		return time.Time{}, false
-	}
-	// A schedule can start again before the period is over. The limit is for schedules that always do.
-	for range 1000 {
-		next := c.Starts.Next(start)
-		if next.IsZero() || next.After(start.Add(c.Lasts)) {
-			break
-		}
-		start = next
-	}
-	return start.Add(c.Lasts), true
-}
-
-// nextStart returns when the period begins again, or the zero time if it never ends.
-func (c BudgetPeriod) nextStart(now time.Time) time.Time {
-	if c.Starts == nil {
-		return time.Time{}
-	}
-	return c.Starts.Next(now.UTC())
 }
 
 // NodeClaim holds the fields of a Karpenter NodeClaim that a decision needs. ExpireAfter and GracePeriod can differ

@@ -1,5 +1,5 @@
 // Package terms calculates what the times of a policy mean for a node: when it is due, which window is its last, and how long its rotation
-// takes. It decides nothing, and knows neither pods nor rotations.
+// takes, and what a disruption budget allows. It decides nothing, and knows neither pods nor rotations.
 package terms
 
 import (
