@@ -187,7 +187,7 @@ func (fs *policyFindings) add(condition string, f rotation.Reason, where string)
 // addPool adds the findings of the policy on a NodePool that it governs.
 func (fs *policyFindings) addPool(pool *karpv1.NodePool, all []karpv1.NodeClaim, now time.Time) {
 	p, claims := cluster.NodePoolFrom(pool), cluster.NodeClaimsOf(pool.Name, all)
-	groups := finding.InGroups(fs.policy, p, p.ClaimsWithoutSurge(claims, now))
+	groups := finding.InGroups(fs.policy, p, finding.ClaimsWithoutSurge(p, claims, now))
 	groups.Soundness = append(finding.GapFindings(fs.policy, p, now), groups.Soundness...)
 	if p.Static && fs.policy.Way().Surges {
 		groups.Fatal = append(groups.Fatal, rotation.StaticPool)

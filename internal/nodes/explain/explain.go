@@ -278,7 +278,7 @@ func deletionBlockers(s *rotation.Snapshot, p *rotation.Policy, c *rotation.Node
 
 // waitAdvice recommends waitForPods if a cordon may free the node of c, which may be nil (N-212).
 func waitAdvice(s *rotation.Snapshot, p *rotation.Policy, c *rotation.NodeClaim, now time.Time) string {
-	if c == nil || p.WaitForPods || !rotation.CordonMayOpenBudget(s.BlockersOf(p, c, now)) {
+	if c == nil || p.WaitForPods || !pods.CordonMayOpenBudget(s.BlockersOf(p, c, now)) {
 		return ""
 	}
 	return "; if an operator moves the pod when its node is cordoned, as for the primary of a database, set surge.waitForPods.enabled in the policy"

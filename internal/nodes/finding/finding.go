@@ -3,6 +3,7 @@
 package finding
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -20,7 +21,7 @@ func Decide(s rotation.Snapshot, now time.Time) rotation.Decision {
 	}
 	d.Reason = WithAdvice(&s, d.Reason)
 	fatal := false
-	for _, f := range OfPolicy(p, s.NodePool, s.NodePool.ClaimsWithoutSurge(s.NodeClaims, now)) {
+	for _, f := range OfPolicy(p, s.NodePool, ClaimsWithoutSurge(s.NodePool, s.NodeClaims, now)) {
 		f.Varies = true
 		d.Warnings = append(d.Warnings, f)
 		fatal = fatal || f.Severity == rotation.Fatal
@@ -58,9 +59,9 @@ func Examine(s rotation.Snapshot, now time.Time) []rotation.Reason {
 		fs = append(fs, rotation.StaticPool)
 	}
 	if err := s.NodePool.Freeze().Err; err != nil { // freezes the pool without end (N-100)
-		fs = append(fs, rotation.AnnotationFinding("FreezeInvalid", rotation.Fatal, err))
+		fs = append(fs, annotationFinding("FreezeInvalid", rotation.Fatal, err))
 	}
-	fs = append(fs, OfPolicy(p, s.NodePool, s.NodePool.ClaimsWithoutSurge(s.NodeClaims, now))...)
+	fs = append(fs, OfPolicy(p, s.NodePool, ClaimsWithoutSurge(s.NodePool, s.NodeClaims, now))...)
 	fatal := slices.ContainsFunc(fs, func(f rotation.Reason) bool { return f.Severity == rotation.Fatal })
 	if c := s.EarliestDeadline(); c != nil && len(record.ActiveClaims(s.NodePool.Annotations)) == 0 && p.Way().Surges {
 		if f, short := s.HeadroomFinding(p, c); short {
@@ -70,7 +71,7 @@ func Examine(s rotation.Snapshot, now time.Time) []rotation.Reason {
 	}
 	for _, stamp := range []record.Stamp{s.NodePool.LastRotation(), s.NodePool.LastFailure()} {
 		if _, err := stamp.Past(now); err != nil {
-			fs = append(fs, rotation.AnnotationFinding("AnnotationInvalid", rotation.Warn, err))
+			fs = append(fs, annotationFinding("AnnotationInvalid", rotation.Warn, err))
 		}
 	}
 	for i := range s.NodeClaims {
@@ -80,7 +81,7 @@ func Examine(s rotation.Snapshot, now time.Time) []rotation.Reason {
 			err = c.RetryCountError()
 		}
 		if err != nil {
-			f := rotation.AnnotationFinding("AnnotationInvalid", rotation.Warn, err)
+			f := annotationFinding("AnnotationInvalid", rotation.Warn, err)
 			f.Message = "NodeClaim " + c.Name + ": " + f.Message
 			fs = append(fs, f)
 		}
@@ -94,4 +95,10 @@ func Examine(s rotation.Snapshot, now time.Time) []rotation.Reason {
 
 func warning(code rotation.Code, remedy, format string, args ...any) rotation.Reason {
 	return rotation.Reason{Code: code, Severity: rotation.Warn, Message: fmt.Sprintf(format, args...), Remedy: remedy}
+}
+
+// annotationFinding returns the finding about an annotation that cannot be read.
+func annotationFinding(code rotation.Code, severity rotation.Severity, err error) rotation.Reason {
+	e, _ := errors.AsType[record.AnnotationError](err)
+	return rotation.Reason{Code: code, Severity: severity, Message: e.Message(), Remedy: e.Remedy}
 }

@@ -134,3 +134,19 @@ func limitsToRaise(p *rotation.Policy, pool rotation.NodePool) string {
 
 // defaultBudgetPercent is the budget that Karpenter gives to a NodePool without one.
 const defaultBudgetPercent = 10
+
+// ClaimsWithoutSurge returns the NodeClaims without the surges of the rotations under way. The pool has more
+// nodes until the candidates are deleted, and a finding about that number would disappear again.
+func ClaimsWithoutSurge(p rotation.NodePool, claims []rotation.NodeClaim, now time.Time) []rotation.NodeClaim {
+	active := record.ActiveClaims(p.Annotations)
+	var start time.Time // of the first attempt
+	for i := range claims {
+		if c := &claims[i]; slices.Contains(active, c.Name) && c.Deleting.IsZero() {
+			start = times.EarlierOf(start, c.StartedAt(now))
+		}
+	}
+	if start.IsZero() {
+		return claims
+	}
+	return slices.DeleteFunc(slices.Clone(claims), func(c rotation.NodeClaim) bool { return !slices.Contains(active, c.Name) && c.CreatedDuring(start) })
+}

@@ -75,6 +75,17 @@ func Lasting(all []Blocker) []Blocker {
 	return slices.DeleteFunc(slices.Clone(all), func(b Blocker) bool { return b.Passes })
 }
 
+// OnlyJobs reports whether there are blockers, and all of them end by themselves.
+func OnlyJobs(blockers []Blocker) bool {
+	return len(blockers) > 0 && !slices.ContainsFunc(blockers, func(b Blocker) bool { return !b.Ends })
+}
+
+// CordonMayOpenBudget reports whether a cordon may end one of the blockers, and none of the others is there to stay.
+func CordonMayOpenBudget(blockers []Blocker) bool {
+	stays := func(b Blocker) bool { return !b.Ends && !b.CordonMayEnd }
+	return len(blockers) > 0 && !OnlyJobs(blockers) && !slices.ContainsFunc(blockers, stays)
+}
+
 // Selects reports whether the budget is about the pod.
 func (b Budget) Selects(pod *corev1.Pod) bool {
 	return b.Namespace == pod.Namespace && slices.Contains(b.Pods, pod.Name)

@@ -18,31 +18,25 @@ const MostRotations = 20
 // with their number, such as active-rotation-2.
 type Slot int
 
-// Key returns the name of an annotation in this slot.
-func (n Slot) Key(documented string) string {
-	if n == 1 {
-		return documented
-	}
-	if keys := numberedKeys[documented]; int(n) < len(keys) {
-		return keys[n]
-	}
-	return documented + "-" + strconv.Itoa(int(n))
-}
+// Key returns the name of an annotation of anchorSet in this slot, which is from 1 to MostRotations.
+func (n Slot) Key(documented string) string { return numberedKeys[documented][n-1] }
 
 // Claim returns the name of the NodeClaim that the anchor of this slot names, or "".
 func (n Slot) Claim(annotations map[string]string) string {
 	return annotations[n.Key(AnnotationActive)]
 }
 
-// numberedKeys holds the keys of each slot, because a forecast needs them millions of times.
-var numberedKeys = func() map[string][]string {
-	all := map[string][]string{}
+// numberedKeys holds the keys of each slot, and slotOfKey the slot of each key, because a forecast needs them millions of times.
+var numberedKeys, slotOfKey = func() (map[string][]string, map[string]Slot) {
+	keys, slots := map[string][]string{}, map[string]Slot{}
 	for _, documented := range anchorSet {
-		for n := range MostRotations + 1 {
-			all[documented] = append(all[documented], documented+"-"+strconv.Itoa(n))
+		keys[documented], slots[documented] = []string{documented}, 1
+		for n := Slot(2); n <= MostRotations; n++ {
+			key := documented + "-" + strconv.Itoa(int(n))
+			keys[documented], slots[key] = append(keys[documented], key), n
 		}
 	}
-	return all
+	return keys, slots
 }()
 
 // KeysIn returns those annotations of a NodePool that belong to the slot.
@@ -52,16 +46,6 @@ func (n Slot) KeysIn(annotations map[string]string) (keys []string) {
 	}
 	return keys
 }
-
-var slotOfKey = func() map[string]Slot {
-	slots := map[string]Slot{}
-	for n := Slot(1); n <= MostRotations; n++ {
-		for _, documented := range anchorSet {
-			slots[n.Key(documented)] = n
-		}
-	}
-	return slots
-}()
 
 // UsedSlots returns the slots that have annotations, in their order: either those with an anchor, or those without.
 func UsedSlots(annotations map[string]string, anchored bool) (used []Slot) {

@@ -191,7 +191,15 @@ func (r *Underway) start() time.Time {
 	return r.Started.At
 }
 
-func (r *Underway) mustDrainBy() time.Time { return r.policy.mustDrainBy(r.Old, r.start()) }
+// mustDrainBy returns when the drain has to begin so that it ends inside the window in which the attempt started. It
+// returns the zero time if the policy does not ask for that.
+func (r *Underway) mustDrainBy() time.Time {
+	o, open := r.policy.Windows.At(r.start())
+	if !r.policy.FinishInWindow || !open || o.End.IsZero() || r.Old.RequestedRotation() == record.RequestNow {
+		return time.Time{}
+	}
+	return o.End.Add(-r.policy.DrainTime(r.Old.GracePeriod))
+}
 
 // deadline returns when the time of the attempt is over. A restart has readyTimeout once more, and hooks have their own time.
 func (r *Underway) deadline() time.Time {

@@ -2,7 +2,6 @@ package rotation
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
@@ -12,17 +11,6 @@ import (
 
 // Some operators move the primary of a database when its node is cordoned. Until then its PodDisruptionBudget allows no eviction. tasuki
 // cannot tell such a budget from one that never opens, so it tries a cordon for a limited time (N-212, N-213).
-
-// onlyJobs reports whether there are blockers, and all of them end by themselves.
-func onlyJobs(blockers []pods.Blocker) bool {
-	return len(blockers) > 0 && !slices.ContainsFunc(blockers, func(b pods.Blocker) bool { return !b.Ends })
-}
-
-// CordonMayOpenBudget reports whether a cordon may end one of the blockers, and none of the others is there to stay.
-func CordonMayOpenBudget(blockers []pods.Blocker) bool {
-	stays := func(b pods.Blocker) bool { return !b.Ends && !b.CordonMayEnd }
-	return len(blockers) > 0 && !onlyJobs(blockers) && !slices.ContainsFunc(blockers, stays)
-}
 
 // mayWaitForBudget reports whether it is the turn of c. Nodes that can be replaced go first, so that a primary moves to a new node, and
 // only once. In its last window c no longer lets them.
@@ -53,7 +41,7 @@ func (p *Policy) nextBudgetWait(n Node, now time.Time) time.Time {
 func (s *Snapshot) budgetWaitIsOver(p *Policy, c *NodeClaim, now time.Time) bool {
 	n := s.Nodes[c.NodeName]
 	_, open := p.Windows.At(now)
-	return n.waitsForBudget() && (!open || !now.Before(p.budgetWaitEnds(n, now))) && !onlyJobs(s.BlockersOf(p, c, now))
+	return n.waitsForBudget() && (!open || !now.Before(p.budgetWaitEnds(n, now))) && !pods.OnlyJobs(s.BlockersOf(p, c, now))
 }
 
 // nextBudgetCheck returns when a wait for a budget can begin or end, or the zero time. A budget that opens causes no event.
@@ -74,7 +62,7 @@ func (s *Snapshot) nextBudgetCheck(p *Policy, now time.Time) (next time.Time) {
 // describeWait returns a remark for the reason why c is held up: what tasuki does about it, or "".
 func (s *Snapshot) describeWait(p *Policy, c *NodeClaim, now time.Time) string {
 	switch n := s.Nodes[c.NodeName]; {
-	case n.waitsForBudget() && !onlyJobs(s.BlockersOf(p, c, now)):
+	case n.waitsForBudget() && !pods.OnlyJobs(s.BlockersOf(p, c, now)):
 		return fmt.Sprintf("; tasuki keeps new pods away from the node until %s, so that an operator can move what the budget protects", times.FormatTime(p.budgetWaitEnds(n, now)))
 	case n.waitsForPods():
 		return "; tasuki keeps new pods away from the node, and replaces it in the first window after its jobs have ended"

@@ -12,11 +12,11 @@
 //   - candidate.go: which node is replaced next, and why the others are not
 //   - harm.go: whether a drain would do harm now
 //   - wait.go: the stage in which a node waits for its pods
-//   - record.go: a rotation with its phase, and its annotations; marks.go has those of Nodes
-//   - rotate.go: how a rotation begins, and which phase continues it
-//   - attempt.go: the stages before the drain, each with its check and its writes
-//   - room.go and proof.go: whether the pods of a node have a place elsewhere
-//   - surge.go, restart.go, hooks.go, drain.go, verify.go, rollback.go and finish.go: one phase each
+//   - rotate.go and way.go: how a rotation begins, how its pods leave, and what continues it in each state
+//   - record.go: the writes of its record; marks.go has those of Nodes
+//   - attempt.go: the stages before Karpenter's drain, each with its check, its end and its writes
+//   - ledger.go, room.go and proof.go: what the packages workload and place are asked
+//   - surge.go, restart.go, hooks.go, pace.go, drain.go, verify.go, rollback.go and finish.go: one part of a rotation each
 //   - missed_window.go and sweep.go: what happens outside of a rotation
 //
 // snapshot.go, plan.go and reason.go define the types that these files use. The transcripts in

@@ -1,15 +1,10 @@
 package rotation
 
 import (
-	"errors"
 	"fmt"
-	"slices"
-	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
-	"github.com/tasuki-io/tasuki/internal/nodes/record"
-	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 // EarliestDeadline returns the NodeClaim that expires first, without those that are being deleted.
@@ -62,22 +57,6 @@ func (p *Policy) FatalFindings(pool NodePool) []Reason {
 	return fs
 }
 
-// ClaimsWithoutSurge returns the NodeClaims without the surges of the rotations under way. The pool has more
-// nodes until the candidates are deleted, and a finding about that number would disappear again.
-func (p *NodePool) ClaimsWithoutSurge(claims []NodeClaim, now time.Time) []NodeClaim {
-	active := record.ActiveClaims(p.Annotations)
-	var start time.Time // of the first attempt
-	for i := range claims {
-		if c := &claims[i]; slices.Contains(active, c.Name) && c.Deleting.IsZero() {
-			start = times.EarlierOf(start, c.StartedAt(now))
-		}
-	}
-	if start.IsZero() {
-		return claims
-	}
-	return slices.DeleteFunc(slices.Clone(claims), func(c NodeClaim) bool { return !slices.Contains(active, c.Name) && c.CreatedDuring(start) })
-}
-
 // StaticPool is the finding about a NodePool with a fixed number of nodes (N-31).
 var StaticPool = Reason{
 	Code: reason.StaticNodePool, Severity: Fatal,
@@ -117,12 +96,6 @@ func (s *Snapshot) HeadroomFinding(p *Policy, c *NodeClaim, group ...*Rotation) 
 		{"remaining", lack.Remaining.String(), fmt.Sprintf("limit %s - in use %s", lack.Limit.String(), used.String())},
 	}
 	return f, true
-}
-
-// AnnotationFinding returns the finding about an annotation that cannot be read.
-func AnnotationFinding(code Code, severity Severity, err error) Reason {
-	e, _ := errors.AsType[record.AnnotationError](err)
-	return Reason{Code: code, Severity: severity, Message: e.Message(), Remedy: e.Remedy}
 }
 
 func warning(code Code, remedy, format string, args ...any) Reason {

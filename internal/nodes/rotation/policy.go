@@ -91,16 +91,6 @@ func (p *Policy) TooLateFrom(c *NodeClaim, now time.Time) time.Time {
 	return p.latestStart(o, c).Add(1)
 }
 
-// mustDrainBy returns when the drain of c has to begin so that it ends inside the window in which the attempt started. It
-// returns the zero time if the policy does not ask for that.
-func (p *Policy) mustDrainBy(c *NodeClaim, start time.Time) time.Time {
-	o, open := p.Windows.At(start)
-	if !p.FinishInWindow || !open || o.End.IsZero() || c.RequestedRotation() == record.RequestNow {
-		return time.Time{}
-	}
-	return o.End.Add(-p.DrainTime(c.GracePeriod))
-}
-
 // NamedValue is a value that explains a reason or a policy to people, with the formula it comes from.
 type NamedValue struct {
 	Name    string `json:"name"`

@@ -35,9 +35,9 @@ func (s *Snapshot) causeToWait(p *Policy, c *NodeClaim, now time.Time) waitCause
 	switch _, full := s.HeadroomFinding(p, c); {
 	case full: // then pods that restart may need this node
 		return nothingToWaitFor
-	case onlyJobs(blockers):
+	case pods.OnlyJobs(blockers):
 		return jobsEnd
-	case CordonMayOpenBudget(blockers):
+	case pods.CordonMayOpenBudget(blockers):
 		return budgetMayOpen
 	}
 	return nothingToWaitFor
