@@ -69,6 +69,8 @@ type (
 	UnschedulablePods struct{}
 	OtherController   struct{} // node-rotation-controller, which would write the same annotations
 
+	DaemonSetNamed = place.DaemonSetNamed // as test/poolmodel has released it
+
 	// ReplicasOf asks for the pods of an owner. They all have this value of the label, unless that is "".
 	ReplicasOf struct{ Namespace, Owner, Label, Value string }
 

@@ -19,3 +19,7 @@
 - facts: '^program tasuki-wasm$'
   reason: It is a part of the page of a plan, and "make simulator" builds it.
   section: Building from source
+6a35693:
+- facts: '^go test/poolmodel\.(Cluster\.(Replicas|Workloads)|\(\*World\)\.WorkloadsAsked): '
+  reason: They hold internal types for workloads and their pods, which package workload has replaced.
+  section: From 6a35693
