@@ -17,6 +17,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/human"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
 	"github.com/tasuki-io/tasuki/internal/nodes/proposal"
+	"github.com/tasuki-io/tasuki/internal/nodes/report"
 )
 
 // initCommand has the flags of tasuki init.
@@ -67,20 +68,16 @@ func (c *initCommand) run(cmd *cobra.Command, pools []string) error {
 			writeNotes(cmd.ErrOrStderr(), []string{note})
 		}
 	}
-	reader, err := manifestReader()
-	if err != nil {
-		return err
-	}
-	draft, err := reader.ReadFiles([]manifest.File{{Name: "--window and --timezone", Text: []byte(proposal.Draft(hours).YAML())}})
+	draft, err := report.ManifestReader().ReadFiles([]manifest.File{{Name: "--window and --timezone", Text: []byte(proposal.Draft(hours).YAML())}})
 	if err != nil {
 		return cli.UsageError{Err: err}
 	}
 	in, err := c.input.read(cmd, false)
-	if writeNotes(cmd.ErrOrStderr(), in.notes); err != nil {
+	if writeNotes(cmd.ErrOrStderr(), in.Notes); err != nil {
 		return err
 	}
 	stop := cli.ShowProgress(cmd.ErrOrStderr(), func() string { return "trying settings" })
-	p, err := in.objects.Propose(cmd.Context(), *draft[0].Value.(*v1alpha1.RotationPolicy), hours, pools, maxAge, now)
+	p, err := in.Propose(cmd.Context(), *draft[0].Value.(*v1alpha1.RotationPolicy), hours, pools, maxAge, now)
 	if stop(); err != nil {
 		return err
 	}

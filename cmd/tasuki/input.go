@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -16,7 +15,6 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
-	"github.com/tasuki-io/tasuki/deploy"
 	"github.com/tasuki-io/tasuki/internal/cli"
 	"github.com/tasuki-io/tasuki/internal/human"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
@@ -67,31 +65,17 @@ func refuseFileAsPool(pools []string) error {
 	return nil
 }
 
-// planInput is what plans are made from.
-type planInput struct {
-	objects report.Objects
-	files   []manifest.File // for a page; empty if the objects are from a cluster
-	source  string          // for people
-	notes   []string
-}
-
-var manifestReader = sync.OnceValues(func() (*manifest.Reader, error) { return manifest.NewReader(report.ManifestKinds(deploy.CRD())...) })
-
 // readWithPolicies is read, as if the policies of these files were applied. It reads them first, because their mistakes need no cluster.
-func (f *inputFlags) readWithPolicies(cmd *cobra.Command, files []string, forPage bool) (planInput, error) {
+func (f *inputFlags) readWithPolicies(cmd *cobra.Command, files []string, forPage bool) (report.Objects, error) {
 	if len(files) == 0 {
 		return f.read(cmd, forPage)
 	}
 	if slices.Contains(files, "-") && slices.Contains(f.files, "-") {
-		return planInput{}, cli.UsageError{Err: errors.New("--policy and -f both read standard input: give one of them a file")}
+		return report.Objects{}, cli.UsageError{Err: errors.New("--policy and -f both read standard input: give one of them a file")}
 	}
-	reader, err := manifestReader()
+	read, err := report.ManifestReader().Read(files, cmd.InOrStdin())
 	if err != nil {
-		return planInput{}, err
-	}
-	read, err := reader.Read(files, cmd.InOrStdin())
-	if err != nil {
-		return planInput{}, err
+		return report.Objects{}, err
 	}
 	var policies []v1alpha1.RotationPolicy
 	for _, o := range read {
@@ -100,62 +84,44 @@ func (f *inputFlags) readWithPolicies(cmd *cobra.Command, files []string, forPag
 		}
 	}
 	if len(policies) == 0 {
-		return planInput{}, fmt.Errorf("--policy %s: there is no RotationPolicy in it: tasuki init writes one", strings.Join(files, ", "))
+		return report.Objects{}, fmt.Errorf("--policy %s: there is no RotationPolicy in it: tasuki init writes one", strings.Join(files, ", "))
 	}
 	f.beforeInstall = true
 	in, err := f.read(cmd, false)
-	in.objects, in.source = in.objects.WithPolicies(policies), in.source+" with "+strings.Join(files, ", ")
+	in.Source += " with " + strings.Join(files, ", ")
 	if others := len(read) - len(policies); others > 0 {
-		in.notes = append(in.notes, fmt.Sprintf("--policy reads only RotationPolicies, and skips %s", human.Count(others, "other object")))
+		in.Notes = append(in.Notes, fmt.Sprintf("--policy reads only RotationPolicies, and skips %s", human.Count(others, "other object")))
 	}
-	return in, err
+	return in.WithPolicies(policies), err
 }
 
 // read reads the files, or the cluster if there are none.
-func (f *inputFlags) read(cmd *cobra.Command, forPage bool) (planInput, error) {
+func (f *inputFlags) read(cmd *cobra.Command, forPage bool) (report.Objects, error) {
 	if len(f.files) > 0 {
 		return f.readFiles(cmd, forPage)
 	}
 	from, err := f.cluster.newClient()
 	if err != nil {
-		return planInput{}, err
+		return report.Objects{}, err
 	}
 	if f.beforeInstall {
 		from = optionalPolicies{from}
 	}
-	objects, err := report.ReadCluster(cmd.Context(), from) // without progress, which would overwrite the prompt of a login
-	return planInput{objects: objects, source: "the cluster"}, err
+	return report.ReadCluster(cmd.Context(), from) // without progress, which would overwrite the prompt of a login
 }
 
-func (f *inputFlags) readFiles(cmd *cobra.Command, forPage bool) (in planInput, err error) {
-	shared, err := manifestReader()
-	if err != nil {
-		return in, err
-	}
-	reader := *shared
-	reader.KeepText = forPage
+func (f *inputFlags) readFiles(cmd *cobra.Command, forPage bool) (report.Objects, error) {
 	sources, err := manifest.Find(f.files, f.recursive, cmd.InOrStdin())
 	if err != nil {
-		return in, err
+		return report.Objects{}, err
 	}
 	var size atomic.Int64
 	defer cli.ShowProgress(cmd.ErrOrStderr(), func() string { return fmt.Sprintf("reading: %d MiB", size.Load()>>20) })()
-	read, err := reader.ReadSources(sources, &size)
-	if err == nil && forPage {
-		in.files, err = manifest.ShareableFiles(read.Objects)
+	in, err := report.ReadManifests(sources, forPage, &size)
+	if in.Source = strings.Join(f.files, ", "); err == nil && len(in.NodePools) == 0 {
+		err = fmt.Errorf("there is no NodePool to plan for in %s: write --policy instead of -f to plan on your cluster, add a file with the NodePools, or -R for subdirectories", in.Source)
 	}
-	if err != nil {
-		return in, err
-	}
-	skipped := read.Notes()
-	if in.objects, in.notes, err = report.ObjectsFromManifests(read.Objects); err != nil {
-		return in, err
-	}
-	in.source, in.notes = strings.Join(f.files, ", "), append(skipped, in.notes...)
-	if len(in.objects.NodePools) == 0 {
-		return in, fmt.Errorf("there is no NodePool to plan for in %s: write --policy instead of -f to plan on your cluster, add a file with the NodePools, or -R for subdirectories", in.source)
-	}
-	return in, nil
+	return in, err
 }
 
 func writeNotes(out io.Writer, notes []string) {
@@ -179,7 +145,7 @@ func (f *inputFlags) completePools(cmd *cobra.Command, args []string, word strin
 		return cli.NothingToComplete(err)
 	}
 	var names []string
-	for _, pool := range in.objects.NodePools {
+	for _, pool := range in.NodePools {
 		if strings.HasPrefix(pool.Name, word) && !slices.Contains(args, pool.Name) {
 			names = append(names, pool.Name)
 		}

@@ -99,9 +99,7 @@ func firstPlaceholder(t *testing.T, policy map[string]any) (*rotation.Policy, []
 	}
 	written, err := yaml.Marshal(policy)
 	must(err)
-	reader, err := manifestReader()
-	must(err)
-	read, err := reader.Read([]string{"-"}, strings.NewReader(string(written)))
+	read, err := report.ManifestReader().Read([]string{"-"}, strings.NewReader(string(written)))
 	must(err)
 	stored, err := json.Marshal(read[0].Value)
 	must(err)

@@ -75,18 +75,18 @@ func (p *planCommand) run(cmd *cobra.Command, pools []string) error {
 		return cli.UsageError{Err: err}
 	}
 	in, err := p.input.readWithPolicies(cmd, p.policies, p.format.value == "html")
-	in.notes = append(in.notes, in.objects.UnknownNameNotes()...)
-	notes := in.notes
+	in.Notes = append(in.Notes, in.UnknownNameNotes()...)
+	notes := in.Notes
 	defer func() { writeNotes(cmd.ErrOrStderr(), notes) }() // after the answer
 	if err != nil {
 		return err
 	}
-	if len(in.objects.Policies) == 0 {
-		notes = append(notes, fmt.Sprintf("there is no RotationPolicy in %s: tasuki init writes one", in.source))
+	if len(in.Policies) == 0 {
+		notes = append(notes, fmt.Sprintf("there is no RotationPolicy in %s: tasuki init writes one", in.Source))
 	}
 	to := now.AddDate(0, 0, p.days)
 	stop := cli.ShowProgress(cmd.ErrOrStderr(), func() string { return "planning" })
-	plans, err := in.objects.PlanPools(cmd.Context(), pools, now, to)
+	plans, err := in.PlanPools(cmd.Context(), pools, now, to)
 	if stop(); err != nil {
 		return err
 	}
@@ -149,14 +149,14 @@ func parseZone(name string) (*time.Location, error) {
 var readSimulator = simulator.Read
 
 // writePage writes plans as a web page in which users can edit the input.
-func writePage(out io.Writer, in planInput, p page.Page) error {
+func writePage(out io.Writer, in report.Objects, p page.Page) error {
 	var err error
 	if p.Simulator, err = readSimulator(); err != nil {
 		return err
 	}
-	p.Source, p.Notes, p.Version, p.Files = in.source, in.notes, build.Version(), in.files
+	p.Source, p.Notes, p.Version, p.Files = in.Source, in.Notes, build.Version(), in.Files
 	if p.Files == nil && p.Simulator.Wasm != "" {
-		if p.Files, err = shareableFiles(in.objects); err != nil {
+		if p.Files, err = shareableFiles(in); err != nil {
 			return err
 		}
 	}
@@ -179,8 +179,5 @@ func shareableFiles(objects report.Objects) ([]manifest.File, error) {
 	}
 	reader.KeepText = true
 	read, err := reader.ReadFiles(files)
-	if err != nil {
-		return nil, err
-	}
-	return manifest.ShareableFiles(read)
+	return manifest.ShareableFiles(read), err
 }

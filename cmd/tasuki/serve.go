@@ -27,19 +27,12 @@ const (
 // planServer serves the plans of a cluster as web pages. It reads the cluster only when a page asks.
 type planServer struct {
 	readCluster func(ctx context.Context) (report.Objects, error)
-	days        int
 	now         func() time.Time
 
-	mu     sync.Mutex // held while the cluster is read, so that other requests wait for the answer
-	latest clusterPlans
-}
-
-// clusterPlans are the plans that were made at a time, or the error.
-type clusterPlans struct {
-	at    time.Time
-	in    planInput
-	plans []report.Plan
-	err   error
+	mu      sync.Mutex     // held while the cluster is read, so that other requests wait for the answer
+	objects report.Objects // of the last read
+	page    page.Page      // its plans, from its time on
+	err     error          // of the read or the plans
 }
 
 // run serves the pages at an address until ctx ends.
@@ -71,16 +64,10 @@ func isLoopback(host string) bool {
 
 func (s *planServer) handler() http.Handler {
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, r *http.Request) {
-		s.respond(w, r, func(out io.Writer, c clusterPlans, to time.Time) error {
-			return writePage(out, c.in, page.Page{Plans: c.plans, From: c.at, To: to, Live: pageRefreshInterval})
-		})
-	})
-	mux.HandleFunc("GET /"+page.Fragment, func(w http.ResponseWriter, r *http.Request) {
-		s.respond(w, r, func(out io.Writer, c clusterPlans, to time.Time) error {
-			return page.WritePlans(out, c.plans, c.at, to)
-		})
-	})
+	mux.Handle("GET /{$}", s.respondWith(writePage))
+	mux.Handle("GET /"+page.Fragment, s.respondWith(func(out io.Writer, _ report.Objects, p page.Page) error {
+		return page.WritePlans(out, p.Plans, p.From, p.To)
+	}))
 	// The check of the name keeps other web sites from reading the cluster through a name that they point to this machine.
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		host := r.Host
@@ -101,34 +88,36 @@ func (s *planServer) handler() http.Handler {
 	})
 }
 
-func (s *planServer) respond(w http.ResponseWriter, r *http.Request, write func(out io.Writer, c clusterPlans, to time.Time) error) {
-	c := s.latestPlans(r.Context())
-	var out bytes.Buffer
-	if c.err == nil {
-		c.err = write(&out, c, c.at.AddDate(0, 0, s.days))
+func (s *planServer) respondWith(write func(io.Writer, report.Objects, page.Page) error) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		objects, p, err := s.latestPlans(r.Context())
+		var out bytes.Buffer
+		if err == nil {
+			err = write(&out, objects, p)
+		}
+		if err != nil {
+			http.Error(w, fmt.Sprintf("the cluster cannot be shown: %v", err), http.StatusBadGateway)
+			return
+		}
+		w.Header().Set("Content-Type", "text/html; charset=utf-8")
+		_, _ = out.WriteTo(w)
 	}
-	if c.err != nil {
-		http.Error(w, fmt.Sprintf("the cluster cannot be shown: %v", c.err), http.StatusBadGateway)
-		return
-	}
-	w.Header().Set("Content-Type", "text/html; charset=utf-8")
-	_, _ = out.WriteTo(w)
 }
 
 // latestPlans reads the cluster, unless that was done or tried a moment ago.
-func (s *planServer) latestPlans(ctx context.Context) clusterPlans {
+func (s *planServer) latestPlans(ctx context.Context) (report.Objects, page.Page, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if now := s.now(); s.latest.at.IsZero() || now.Sub(s.latest.at) >= clusterReadInterval {
+	if s.now().Sub(s.page.From) >= clusterReadInterval {
 		// Other requests use the answer, too, so it does not matter if this one is cancelled.
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), clusterReadTimeout)
 		defer cancel()
-		objects, err := s.readCluster(ctx)
-		c := clusterPlans{at: s.now(), in: planInput{objects: objects, source: "the cluster as it is"}, err: err}
-		if err == nil && len(objects.NodePools) > 0 {
-			c.plans, c.err = objects.PlanPools(ctx, nil, c.at, c.at.AddDate(0, 0, s.days))
+		s.objects, s.err = s.readCluster(ctx)
+		now := s.now()
+		s.objects.Source, s.page = "the cluster as it is", page.Page{From: now, To: now.AddDate(0, 0, defaultPlanDays), Live: pageRefreshInterval}
+		if s.err == nil && len(s.objects.NodePools) > 0 {
+			s.page.Plans, s.err = s.objects.PlanPools(ctx, nil, now, s.page.To)
 		}
-		s.latest = c
 	}
-	return s.latest
+	return s.objects, s.page, s.err
 }

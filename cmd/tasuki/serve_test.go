@@ -63,7 +63,7 @@ func TestPagesOfACluster(t *testing.T) {
 	objects := examplePool(t)
 	now := time.Date(2026, 12, 1, 2, 30, 0, 0, time.UTC)
 	reads, failing := 0, false
-	h := (&planServer{days: 30, now: func() time.Time { return now }, readCluster: func(ctx context.Context) (report.Objects, error) {
+	h := (&planServer{now: func() time.Time { return now }, readCluster: func(ctx context.Context) (report.Objects, error) {
 		reads++
 		if _, bounded := ctx.Deadline(); !bounded {
 			t.Error("nothing bounds a read of the cluster")
@@ -103,7 +103,7 @@ func TestPagesOfACluster(t *testing.T) {
 
 // Nobody reads the cluster through another name, and nothing but the pages is there.
 func TestPagesAreForThisMachine(t *testing.T) {
-	h := (&planServer{days: 30, now: time.Now, readCluster: func(context.Context) (report.Objects, error) { return report.Objects{}, nil }}).handler()
+	h := (&planServer{now: time.Now, readCluster: func(context.Context) (report.Objects, error) { return report.Objects{}, nil }}).handler()
 	for _, c := range []struct {
 		method, path, host string
 		want               int
@@ -131,7 +131,7 @@ func TestServePages(t *testing.T) {
 	objects := examplePool(t)
 	go func() {
 		read := func(context.Context) (report.Objects, error) { return objects, nil }
-		ended <- (&planServer{readCluster: read, days: 30, now: time.Now}).run(ctx, "127.0.0.1:0", out)
+		ended <- (&planServer{readCluster: read, now: time.Now}).run(ctx, "127.0.0.1:0", out)
 	}()
 	line, err := bufio.NewReader(said).ReadString('\n')
 	if err != nil {

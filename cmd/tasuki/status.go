@@ -67,7 +67,7 @@ Exit codes: 0 shown, or interrupted; 1 the cluster cannot be read; 2 a mistake i
 			}
 			if serve != "" {
 				read := func(ctx context.Context) (report.Objects, error) { return report.ReadCluster(ctx, from) }
-				return (&planServer{readCluster: read, days: defaultPlanDays, now: time.Now}).run(cmd.Context(), serve, cmd.OutOrStdout())
+				return (&planServer{readCluster: read, now: time.Now}).run(cmd.Context(), serve, cmd.OutOrStdout())
 			}
 			inspector.LookAhead = !watch
 			overviews, err := inspector.Overviews(cmd.Context(), pools)

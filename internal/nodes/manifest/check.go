@@ -65,14 +65,15 @@ func (r *Reader) check(it item, k *Kind) (Object, []error) {
 	if len(errs) > 0 {
 		return o, errs
 	}
-	if o.needed, err = neededFields(it.json, k.Kind, value.GetLabels()); err != nil {
+	needed, err := neededFields(it.json, k.Kind, value.GetLabels())
+	if err == nil && r.KeepText {
+		o.text, err = toYAML(needed, k)
+	}
+	if err != nil {
 		return o, []error{o.place.errorf("%v", err)}
 	}
 	if k.Definition == nil && !r.KeepAllFields {
-		o.json = o.needed
-	}
-	if !r.KeepText {
-		o.needed = nil
+		o.json = needed
 	}
 	return o, nil
 }

@@ -78,24 +78,24 @@ func (t fieldTree) appendField(to []byte, from *jsontext.Decoder) ([]byte, error
 	return append(to, ','), err
 }
 
+// toYAML returns the needed fields of an object as a document.
+func toYAML(needed []byte, k *Kind) ([]byte, error) {
+	object := map[string]any{"apiVersion": k.APIVersion, "kind": k.Kind}
+	if err := kjson.UnmarshalCaseSensitivePreserveInts(needed, &object); err != nil {
+		return nil, err
+	}
+	return yaml.Marshal(object)
+}
+
 // ShareableFiles returns the files of the objects with only the fields of fields.yaml. People share pages, and their input can hold
 // secrets. Comments and other kinds are dropped, and the items of a list become documents. The Reader must have KeepText.
-func ShareableFiles(objects []Object) ([]File, error) {
-	var files []File
+func ShareableFiles(objects []Object) (files []File) {
 	for _, o := range objects {
-		object := map[string]any{"apiVersion": o.kind.APIVersion, "kind": o.Kind}
-		if err := kjson.UnmarshalCaseSensitivePreserveInts(o.needed, &object); err != nil {
-			return nil, o.place.errorf("%v", err)
-		}
-		text, err := yaml.Marshal(object)
-		if err != nil {
-			return nil, o.place.errorf("%v", err)
-		}
 		if last := len(files) - 1; last >= 0 && files[last].Name == o.place.file {
-			files[last].Text = append(append(files[last].Text, "---\n"...), text...)
+			files[last].Text = append(append(files[last].Text, "---\n"...), o.text...)
 		} else {
-			files = append(files, File{o.place.file, text})
+			files = append(files, File{o.place.file, o.text})
 		}
 	}
-	return files, nil
+	return files
 }

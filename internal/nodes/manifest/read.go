@@ -38,7 +38,7 @@ type Object struct {
 	namespace string
 	place     place
 	json      []byte // becomes Value
-	needed    []byte // the fields of fields.yaml, without defaults
+	text      []byte // with KeepText: the fields of fields.yaml, without defaults
 }
 
 // Place returns the file, document and line of the object, for people.

@@ -64,15 +64,11 @@ func request(texts ...string) Request {
 // plansOf is what files come to in ten days from 2026-12-01.
 func plansOf(t *testing.T, texts ...string) (plans []report.Plan, from, to time.Time) {
 	t.Helper()
-	r, err := manifestReader()
-	if err != nil {
-		t.Fatal(err)
-	}
 	var files []manifest.File
 	for _, text := range texts {
 		files = append(files, manifest.File{Name: "stdin", Text: []byte(text)})
 	}
-	read, err := r.ReadFiles(files)
+	read, err := report.ManifestReader().ReadFiles(files)
 	if err != nil {
 		t.Fatal(err)
 	}

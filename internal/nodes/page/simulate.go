@@ -5,11 +5,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/tasuki-io/tasuki/deploy"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
 	"github.com/tasuki-io/tasuki/internal/nodes/report"
 )
@@ -36,9 +34,6 @@ type Answer struct {
 // MaxDays is how far a plan can look ahead.
 const MaxDays = 400
 
-// manifestReader is made only once, because it takes long to compile the rules of the kinds.
-var manifestReader = sync.OnceValues(func() (*manifest.Reader, error) { return manifest.NewReader(report.ManifestKinds(deploy.CRD())...) })
-
 // Simulate plans for the files of a request.
 func Simulate(r Request) Answer {
 	html, verdict, err := planRequest(r)
@@ -56,19 +51,11 @@ func planRequest(r Request) (html, verdict string, err error) {
 	if r.Days < 1 || r.Days > MaxDays {
 		return "", "", fmt.Errorf("%d days: write a number from 1 to %d", r.Days, MaxDays)
 	}
-	reader, err := manifestReader()
-	if err != nil {
-		return "", "", err
-	}
 	var files []manifest.File
 	for _, f := range r.Files {
 		files = append(files, manifest.File{Name: f.Name, Text: []byte(f.Text)})
 	}
-	read, err := reader.ReadSources(manifest.Sources(files), new(atomic.Int64))
-	if err != nil {
-		return "", "", err
-	}
-	objects, notes, err := report.ObjectsFromManifests(read.Objects)
+	objects, err := report.ReadManifests(manifest.Sources(files), false, new(atomic.Int64))
 	if err != nil {
 		return "", "", err
 	}
@@ -92,7 +79,7 @@ func planRequest(r Request) (html, verdict string, err error) {
 	} else if slices.ContainsFunc(plans, func(p report.Plan) bool { return p.Stopped != nil || len(p.AtRisk) > 0 }) {
 		sentences[0], _ = report.Verdict(plans)
 	}
-	for _, n := range append(read.Notes(), notes...) {
+	for _, n := range objects.Notes {
 		sentences = append(sentences, n+".")
 	}
 	var out strings.Builder

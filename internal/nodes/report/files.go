@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/awslabs/operatorpkg/status"
 	appsv1 "k8s.io/api/apps/v1"
@@ -28,6 +29,7 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
+	"github.com/tasuki-io/tasuki/deploy"
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
@@ -49,6 +51,33 @@ func ManifestKinds(policyDefinition []byte) []manifest.Kind {
 		{APIVersion: "apps/v1", Kind: "StatefulSet", New: func() any { return &appsv1.StatefulSet{} }},
 		{APIVersion: "apps/v1", Kind: "ReplicaSet", New: func() any { return &appsv1.ReplicaSet{} }},
 	}
+}
+
+// ManifestReader returns the reader of ManifestKinds. It is made only once, because it takes long to compile their rules.
+var ManifestReader = sync.OnceValue(func() *manifest.Reader {
+	reader, err := manifest.NewReader(ManifestKinds(deploy.CRD())...)
+	if err != nil {
+		panic(err) // the definitions are part of the program
+	}
+	return reader
+})
+
+// ReadManifests reads the objects of files, and counts their bytes in progress. Only a page needs their Files.
+func ReadManifests(sources []manifest.Source, forPage bool, progress *atomic.Int64) (Objects, error) {
+	reader := *ManifestReader()
+	reader.KeepText = forPage
+	read, err := reader.ReadSources(sources, progress)
+	if err != nil {
+		return Objects{}, err
+	}
+	o, notes, err := ObjectsFromManifests(read.Objects)
+	if err != nil {
+		return Objects{}, err
+	}
+	if o.Notes = append(read.Notes(), notes...); forPage {
+		o.Files = manifest.ShareableFiles(read.Objects)
+	}
+	return o, nil
 }
 
 // amendNodePool adds what Karpenter 1.15 allows to the definition of the version that tasuki is built with.

@@ -14,12 +14,17 @@ import (
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
 )
 
 // Objects are the Kubernetes objects of a plan, read from a cluster or from files.
 type Objects struct {
 	cluster.Lists
 	Budgets []policyv1.PodDisruptionBudget
+
+	Source string          // for people
+	Notes  []string        // about what was read, and is ignored
+	Files  []manifest.File // without secrets, for a page; empty if the objects are from a cluster
 
 	live      client.Reader // for what only some decisions need
 	workloads *sync.Map     // by workloadKey; those of the files, or those that were read so far
@@ -76,7 +81,7 @@ func (o Objects) checkNames(names []string) error {
 // readObjects reads the policies, NodePools, NodeClaims and Nodes of a cluster, and these pods.
 func readObjects(ctx context.Context, from client.Reader, which ...client.ListOption) (Objects, error) {
 	l, err := (&cluster.Observer{SequentialReads: true}).ReadLists(ctx, allPodsReader{cluster.InPages(from)}, nil, which...)
-	return Objects{Lists: l, live: from, workloads: &sync.Map{}}, err
+	return Objects{Lists: l, Source: "the cluster", live: from, workloads: &sync.Map{}}, err
 }
 
 // keep remembers an object that was read, for the page of a plan.
