@@ -44,8 +44,7 @@ You need the rights to list and patch these objects, to list and delete pods, an
 			return cleanUp(cmd.Context(), to, dryRun, cmd.OutOrStdout())
 		},
 	}
-	cluster.addTo(cmd)
-	cluster.addNamespaceTo(cmd)
+	cluster.addWithNamespaceTo(cmd)
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only print what would be removed")
 	return cmd
 }

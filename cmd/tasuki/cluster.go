@@ -62,8 +62,9 @@ func (c *clusterFlags) addTo(cmd *cobra.Command) {
 	_ = cmd.RegisterFlagCompletionFunc("user", completeFrom(func(k *clientcmdapi.Config) []string { return slices.Sorted(maps.Keys(k.AuthInfos)) }))
 }
 
-// addNamespaceTo adds the flag -n.
-func (c *clusterFlags) addNamespaceTo(cmd *cobra.Command) {
+// addWithNamespaceTo also adds the flag -n.
+func (c *clusterFlags) addWithNamespaceTo(cmd *cobra.Command) {
+	c.addTo(cmd)
 	cmd.Flags().StringVarP(&c.namespace, "namespace", "n", cluster.DefaultNamespace, "namespace of the controller and its placeholders")
 	_ = cmd.RegisterFlagCompletionFunc("namespace", c.completeNames(&corev1.NamespaceList{}, 0))
 }

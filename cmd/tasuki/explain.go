@@ -13,16 +13,8 @@ import (
 
 func newExplainCommand() *cobra.Command {
 	var cluster clusterFlags
-	var format outputFormat
-	var timezone string
+	var output outputFlags
 	explain := func(cmd *cobra.Command, pool, claim string) error {
-		if err := format.check(); err != nil {
-			return err
-		}
-		zone, err := parseZone(timezone)
-		if err != nil {
-			return cli.UsageError{Err: err}
-		}
 		inspector, _, err := cluster.newInspector()
 		if err != nil {
 			return err
@@ -36,8 +28,8 @@ func newExplainCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		x.Zone = cmp.Or(zone, x.Zone)
-		return format.write(cmd.OutOrStdout(), x, func(out io.Writer) error { return writeExplanation(out, x, time.Now()) })
+		x.Zone = cmp.Or(output.zone, x.Zone)
+		return output.write(cmd.OutOrStdout(), x, func(out io.Writer) error { return writeExplanation(out, x, time.Now()) })
 	}
 	cmd := &cobra.Command{
 		Use:   "explain",
@@ -73,10 +65,9 @@ Exit codes: 0 answered, 1 the cluster cannot be read, 2 a mistake in the command
 		},
 	)
 	for _, sub := range cmd.Commands() {
-		cluster.addTo(sub)
-		cluster.addNamespaceTo(sub)
-		addZoneFlag(sub, &timezone)
-		format.addTo(sub, "table", "json", "yaml")
+		cluster.addWithNamespaceTo(sub)
+		output.addTo(sub)
+		output.addZoneTo(sub, "the table")
 	}
 	return cmd
 }

@@ -30,7 +30,7 @@ func writeExplanation(out io.Writer, x explain.Explanation, now time.Time) error
 	if !x.Until.IsZero() {
 		printf(w, "  until\t%s\n", clock.withDistance(x.Until))
 	}
-	writeNumbers(w, readableNumbers(x.Zone, x.Numbers))
+	writeNumbers(w, x.Numbers, x.Zone)
 	printf(w, "  see\tdocs/nodes/runbook.md#%s\n", strings.ToLower(string(x.Code)))
 	for i, b := range x.Also {
 		if i == 0 {
@@ -169,11 +169,4 @@ func (c wallClock) withDistance(t time.Time) string {
 // inZone rewrites the times and durations of a message for people.
 func inZone(zone *time.Location, text string) string {
 	return human.Times(zone, human.Formula(" "+text))[1:]
-}
-
-func readableNumbers(zone *time.Location, numbers []rotation.NamedValue) (out []rotation.NamedValue) {
-	for _, n := range numbers {
-		out = append(out, rotation.NamedValue{Name: n.Name, Value: inZone(zone, human.Durations(n.Value)), Formula: human.Formula(n.Formula)})
-	}
-	return out
 }

@@ -17,9 +17,9 @@ import (
 
 // historyCommand has the flags of tasuki history.
 type historyCommand struct {
-	cluster         clusterFlags
-	format          outputFormat
-	since, timezone string
+	cluster clusterFlags
+	output  outputFlags
+	since   string
 }
 
 func newHistoryCommand() *cobra.Command {
@@ -40,25 +40,17 @@ Exit codes: 0 shown, 1 the cluster cannot be read, 2 a mistake in the command or
 		ValidArgsFunction: c.cluster.completeNames(&karpv1.NodePoolList{}, 0),
 		RunE:              c.run,
 	}
-	c.cluster.addTo(cmd)
-	c.cluster.addNamespaceTo(cmd)
-	c.format.addTo(cmd, "table", "json", "yaml")
+	c.cluster.addWithNamespaceTo(cmd)
+	c.output.addTo(cmd)
 	cmd.Flags().StringVar(&c.since, "since", "", "only what began since a `time`, as 12h, 7d, 2026-12-01 or 2026-12-01T18:00:00Z (default: all)")
-	addZoneFlag(cmd, &c.timezone)
+	c.output.addZoneTo(cmd, "the table")
 	return cmd
 }
 
 func (c *historyCommand) run(cmd *cobra.Command, pools []string) error {
-	if err := c.format.check(); err != nil {
-		return err
-	}
-	zone, err := parseZone(c.timezone)
 	since, ok := parseMoment(c.since)
 	if c.since != "" && (!ok || since.distance < 0) {
-		err = fmt.Errorf("--since %q: write a duration such as 12h or 7d, a date such as 2026-12-01, or a time such as 2026-12-01T18:00:00Z", c.since)
-	}
-	if err != nil {
-		return cli.UsageError{Err: err}
+		return cli.UsageError{Err: fmt.Errorf("--since %q: write a duration such as 12h or 7d, a date such as 2026-12-01, or a time such as 2026-12-01T18:00:00Z", c.since)}
 	}
 	inspector, _, err := c.cluster.newInspector()
 	if err != nil {
@@ -68,16 +60,13 @@ func (c *historyCommand) run(cmd *cobra.Command, pools []string) error {
 	if err != nil {
 		return err
 	}
-	if zone = cmp.Or(zone, h.Zone); c.since != "" {
+	zone := cmp.Or(c.output.zone, h.Zone)
+	if c.since != "" {
 		from := since.ago(time.Now(), zone)
 		h.Entries = slices.DeleteFunc(h.Entries, func(e history.Entry) bool { return e.Time.Before(from) })
 	}
 	defer writeNotes(cmd.ErrOrStderr(), h.Notes)
-	return c.format.write(cmd.OutOrStdout(), h.Entries, func(out io.Writer) error { return writeHistory(out, h.Entries, zone) })
-}
-
-func addZoneFlag(cmd *cobra.Command, name *string) {
-	cmd.Flags().StringVar(name, "tz", "", "time `zone` of the table, as Asia/Tokyo, UTC or Local (default: that of the policy's windows, UTC if they have several)")
+	return c.output.write(cmd.OutOrStdout(), h.Entries, func(out io.Writer) error { return writeHistory(out, h.Entries, zone) })
 }
 
 func writeHistory(out io.Writer, entries []history.Entry, zone *time.Location) error {

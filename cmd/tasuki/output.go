@@ -20,34 +20,33 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
-// outputFormat is the value of the flag -o.
-type outputFormat struct {
-	value   string
-	allowed []string
+// outputFlags are the flags -o and --tz. They are checked before the command runs.
+type outputFlags struct {
+	format, timezone string
+	zone             *time.Location // nil without --tz
 }
 
-func (f *outputFormat) addTo(cmd *cobra.Command, allowed ...string) {
-	f.allowed = allowed
-	cmd.Flags().StringVarP(&f.value, "output", "o", allowed[0], f.list())
-	_ = cmd.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(allowed, cobra.ShellCompDirectiveNoFileComp))
-}
-
-func (f *outputFormat) list() string {
-	last := len(f.allowed) - 1
-	return strings.Join(f.allowed[:last], ", ") + " or " + f.allowed[last]
-}
-
-// check returns an error if the format is not allowed.
-func (f *outputFormat) check() error {
-	if !slices.Contains(f.allowed, f.value) {
-		return cli.UsageError{Err: fmt.Errorf("-o %q: write %s", f.value, f.list())}
+func (f *outputFlags) addTo(cmd *cobra.Command, furtherFormats ...string) {
+	formats := append([]string{"table", "json", "yaml"}, furtherFormats...)
+	list := strings.Join(formats[:len(formats)-1], ", ") + " or " + formats[len(formats)-1]
+	cmd.Flags().StringVarP(&f.format, "output", "o", "table", list)
+	_ = cmd.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(formats, cobra.ShellCompDirectiveNoFileComp))
+	cmd.PreRunE = func(*cobra.Command, []string) (err error) {
+		if !slices.Contains(formats, f.format) {
+			return cli.UsageError{Err: fmt.Errorf("-o %q: write %s", f.format, list)}
+		}
+		f.zone, err = parseZone(f.timezone)
+		return err
 	}
-	return nil
+}
+
+func (f *outputFlags) addZoneTo(cmd *cobra.Command, of string) {
+	cmd.Flags().StringVar(&f.timezone, "tz", "", "time `zone` of "+of+", as Asia/Tokyo, UTC or Local (default: that of the policy's windows, UTC if they have several)")
 }
 
 // write writes the answer as JSON or YAML, or calls writeTable.
-func (f *outputFormat) write(out io.Writer, answer any, writeTable func(io.Writer) error) error {
-	switch f.value {
+func (f *outputFlags) write(out io.Writer, answer any, writeTable func(io.Writer) error) error {
+	switch f.format {
 	case "json":
 		e := json.NewEncoder(out)
 		e.SetIndent("", "  ")
@@ -65,16 +64,8 @@ func (f *outputFormat) write(out io.Writer, answer any, writeTable func(io.Write
 
 // writeStatusTable writes one row for each NodePool. Those that need a person come first.
 func writeStatusTable(out io.Writer, overviews []explain.Overview, now time.Time) error {
-	overviews = slices.Clone(overviews)
-	slices.SortStableFunc(overviews, func(a, b explain.Overview) int {
-		switch {
-		case a.NeedsPerson == b.NeedsPerson:
-			return 0
-		case a.NeedsPerson:
-			return -1
-		}
-		return 1
-	})
+	overviews, rank := slices.Clone(overviews), map[bool]int{true: 0, false: 1}
+	slices.SortStableFunc(overviews, func(a, b explain.Overview) int { return rank[a.NeedsPerson] - rank[b.NeedsPerson] })
 	if len(overviews) == 0 {
 		_, err := fmt.Fprintln(out, "There is no NodePool in this cluster.")
 		return err
@@ -108,8 +99,10 @@ func writeStatusTable(out io.Writer, overviews []explain.Overview, now time.Time
 	if err := w.Flush(); err != nil {
 		return err
 	}
+	var held []explain.HeldUpNode
 	poolsOf, details := map[string][]string{}, []string{}
 	for _, o := range overviews {
+		held = append(held, o.HeldUp...)
 		if o.Detail == "" || o.Reason == string(reason.OutOfWindow) { // the column WINDOW says that
 			continue
 		}
@@ -123,10 +116,6 @@ func writeStatusTable(out io.Writer, overviews []explain.Overview, now time.Time
 	for _, detail := range details {
 		printf(out, separator+"%s: %s\n", strings.Join(poolsOf[detail], ", "), detail)
 		separator = ""
-	}
-	var held []explain.HeldUpNode
-	for _, o := range overviews {
-		held = append(held, o.HeldUp...)
 	}
 	writeHeldUp(out, held, time.UTC, time.RFC3339)
 	return nil
@@ -167,13 +156,13 @@ const (
 )
 
 // writeNumbers writes values with the formulas that they come from.
-func writeNumbers(w io.Writer, numbers []rotation.NamedValue) {
+func writeNumbers(w io.Writer, numbers []rotation.NamedValue, zone *time.Location) {
 	for _, n := range numbers {
-		if n.Formula == "" {
-			printf(w, "  %s\t%s\n", n.Name, n.Value)
-		} else {
-			printf(w, "  %s\t%s\t= %s\n", n.Name, n.Value, n.Formula)
+		printf(w, "  %s\t%s", human.Advice(n.Name), inZone(zone, human.Durations(n.Value)))
+		if n.Formula != "" {
+			printf(w, "\t= %s", human.Formula(n.Formula))
 		}
+		fmt.Fprintln(w)
 	}
 }
 

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -31,9 +32,8 @@ const defaultPlanDays = 30
 // planCommand has the flags of tasuki plan.
 type planCommand struct {
 	input    inputFlags
-	format   outputFormat
+	output   outputFlags
 	days     int
-	timezone string
 	policies []string
 }
 
@@ -62,19 +62,22 @@ node of that NodePool is rotated; 3 a node will expire before its rotation.`,
 		RunE:        p.run,
 	}
 	p.input.addTo(cmd)
-	p.format.addTo(cmd, "table", "json", "yaml", "html")
+	p.output.addTo(cmd, "html")
 	cmd.Flags().StringArrayVarP(&p.policies, "policy", "p", nil, "`file` with policies that replace those of the same name, - for stdin; may be repeated")
 	cmd.Flags().IntVar(&p.days, "days", defaultPlanDays, "how many days to plan for, at most 400")
-	cmd.Flags().StringVar(&p.timezone, "tz", "", "time `zone` of the table and the page, as Asia/Tokyo, UTC or Local (default: that of the policy's windows, UTC if they have several)")
+	p.output.addZoneTo(cmd, "the table and the page")
 	return cmd
 }
 
 func (p *planCommand) run(cmd *cobra.Command, pools []string) error {
-	now, zone, err := p.checkFlags()
+	now, err := p.input.check()
+	if p.days < 1 || p.days > page.MaxDays {
+		err = fmt.Errorf("--days %d: write a number from 1 to %d", p.days, page.MaxDays)
+	}
 	if err := errors.Join(err, refuseFileAsPool(pools)); err != nil {
 		return cli.UsageError{Err: err}
 	}
-	in, err := p.input.readWithPolicies(cmd, p.policies, p.format.value == "html")
+	in, err := p.input.readWithPolicies(cmd, p.policies, p.output.format == "html")
 	in.Notes = append(in.Notes, in.UnknownNameNotes()...)
 	notes := in.Notes
 	defer func() { writeNotes(cmd.ErrOrStderr(), notes) }() // after the answer
@@ -91,9 +94,7 @@ func (p *planCommand) run(cmd *cobra.Command, pools []string) error {
 		return err
 	}
 	for i, plan := range plans {
-		if zone != nil {
-			plans[i].Zone = zone
-		}
+		plans[i].Zone = cmp.Or(p.output.zone, plan.Zone)
 		for _, note := range plan.Notes {
 			notes = append(notes, fmt.Sprintf("NodePool %s: %s", plan.NodePool, human.Formula(note)))
 		}
@@ -101,10 +102,10 @@ func (p *planCommand) run(cmd *cobra.Command, pools []string) error {
 			notes = append(notes, fmt.Sprintf("the forecast of NodePool %s ends on %s, as its nodes live too briefly", plan.NodePool, plan.Turns[n-1].Start.UTC().Format(time.RFC3339)))
 		}
 	}
-	if p.format.value == "html" {
-		err = writePage(cli.Raw(cmd.OutOrStdout()), in, page.Page{Plans: plans, From: now, To: to, Pools: pools, Zone: p.timezone})
+	if p.output.format == "html" {
+		err = writePage(cli.Raw(cmd.OutOrStdout()), in, page.Page{Plans: plans, From: now, To: to, Pools: pools, Zone: p.output.timezone})
 	} else {
-		err = p.format.write(cmd.OutOrStdout(), plans, func(out io.Writer) error { return writePlans(out, plans, now, to) })
+		err = p.output.write(cmd.OutOrStdout(), plans, func(out io.Writer) error { return writePlans(out, plans, now, to) })
 	}
 	if err != nil {
 		return err
@@ -118,21 +119,6 @@ func (p *planCommand) run(cmd *cobra.Command, pools []string) error {
 	return nil
 }
 
-// checkFlags returns the time to plan from, and the time zone if the command line has one.
-func (p *planCommand) checkFlags() (now time.Time, zone *time.Location, err error) {
-	if err := p.format.check(); err != nil {
-		return now, nil, err
-	}
-	if p.days < 1 || p.days > page.MaxDays {
-		return now, nil, fmt.Errorf("--days %d: write a number from 1 to %d", p.days, page.MaxDays)
-	}
-	if now, err = p.input.check(); err != nil {
-		return now, nil, err
-	}
-	zone, err = parseZone(p.timezone)
-	return now, zone, err
-}
-
 // parseZone returns the time zone of the flag --tz, or nil if that is empty.
 func parseZone(name string) (*time.Location, error) {
 	if name == "" {
@@ -140,7 +126,7 @@ func parseZone(name string) (*time.Location, error) {
 	}
 	zone, err := time.LoadLocation(name)
 	if err != nil {
-		return nil, fmt.Errorf("--tz %q is no time zone that is known here: write a name such as Asia/Tokyo, or UTC, or Local for that of this machine%s", name, suggestZone(name))
+		return nil, cli.UsageError{Err: fmt.Errorf("--tz %q is no time zone that is known here: write a name such as Asia/Tokyo, or UTC, or Local for that of this machine%s", name, suggestZone(name))}
 	}
 	return zone, nil
 }

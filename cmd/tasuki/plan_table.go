@@ -82,12 +82,8 @@ func writeFormulas(out io.Writer, title string, numbers []rotation.NamedValue) {
 		return
 	}
 	printf(out, "\n%s\n", title)
-	numbers = slices.Clone(numbers)
-	for i, n := range numbers {
-		numbers[i] = rotation.NamedValue{Name: human.Advice(n.Name), Value: human.Durations(n.Value), Formula: human.Formula(n.Formula)}
-	}
 	w := cli.NewTable(out)
-	writeNumbers(w, numbers)
+	writeNumbers(w, numbers, time.UTC)
 	_ = w.Flush()
 }
 

@@ -44,8 +44,7 @@ You need the rights of tasuki explain, and the right to patch NodeClaims.
 			return requestRotation(cmd, &cluster, args[0], requestFor(outsideWindows))
 		},
 	}
-	cluster.addTo(cmd)
-	cluster.addNamespaceTo(cmd)
+	cluster.addWithNamespaceTo(cmd)
 	cmd.Flags().BoolVar(&outsideWindows, "now", false, "also outside windows")
 	cmd.AddCommand(newRotatePoolCommand())
 	return cmd

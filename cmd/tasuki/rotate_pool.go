@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -48,8 +47,7 @@ You need the same rights as for one node.
 			return r.run(cmd, &cluster)
 		},
 	}
-	cluster.addTo(cmd)
-	cluster.addNamespaceTo(cmd)
+	cluster.addWithNamespaceTo(cmd)
 	cmd.Flags().BoolVar(&outsideWindows, "now", false, "also outside windows")
 	cmd.Flags().StringVar(&createdBefore, "created-before", "", "only the nodes from before a `time`, as 2026-12-01T09:00:00Z, or older than an age, as 7d")
 	return cmd
@@ -60,8 +58,8 @@ type poolRequest struct {
 	pool, request, user string
 	before              time.Time
 
-	written, under map[string]bool  // NodeClaims that it has marked, and those that are requested or leaving
-	failed         map[string]error // by NodeClaim
+	written, under map[string]bool // NodeClaims that it has marked, and those that are requested or leaving
+	failed         []error         // of the last try
 }
 
 func (r *poolRequest) run(cmd *cobra.Command, cluster *clusterFlags) error {
@@ -93,18 +91,14 @@ func (r *poolRequest) run(cmd *cobra.Command, cluster *clusterFlags) error {
 		}
 		printf(out, "After a failed attempt, ask again with %s\n", flags)
 	}
-	var errs []error
-	for _, name := range slices.Sorted(maps.Keys(r.failed)) {
-		errs = append(errs, r.failed[name])
-	}
-	if len(errs) > 0 {
-		return fmt.Errorf("%s not requested: %w", human.Count(len(errs), "node"), errors.Join(errs[:min(len(errs), maxPodsInTable)]...))
+	if n := len(r.failed); n > 0 {
+		return fmt.Errorf("%s not requested: %w", human.Count(n, "node"), errors.Join(r.failed[:min(n, maxPodsInTable)]...))
 	}
 	return nil
 }
 
 func (r *poolRequest) mark(ctx context.Context, to client.Writer, s *rotation.Snapshot) {
-	r.failed = map[string]error{}
+	r.failed = nil
 	active := record.ActiveClaims(s.NodePool.Annotations)
 	for i := range s.NodeClaims {
 		switch c := &s.NodeClaims[i]; {
@@ -114,9 +108,9 @@ func (r *poolRequest) mark(ctx context.Context, to client.Writer, s *rotation.Sn
 		default:
 			step, err := request.RequestRotation(*s, c.Name, r.request, r.user, time.Now())
 			if err != nil {
-				r.failed[c.Name] = refusal(s, err)
+				r.failed = append(r.failed, refusal(s, err))
 			} else if err := controller.WriteAnnotations(ctx, to, step); err != nil {
-				r.failed[c.Name] = err
+				r.failed = append(r.failed, err)
 			} else {
 				r.written[c.Name] = true
 			}

@@ -16,6 +16,8 @@ import (
 	"github.com/spf13/cobra"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
+	"k8s.io/apimachinery/pkg/util/wait"
+
 	"github.com/tasuki-io/tasuki/internal/cli"
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
 	"github.com/tasuki-io/tasuki/internal/nodes/report"
@@ -23,7 +25,7 @@ import (
 
 func newStatusCommand() *cobra.Command {
 	var flags clusterFlags
-	var format outputFormat
+	var output outputFlags
 	watch, serve := false, ""
 	cmd := &cobra.Command{
 		Use:   "status [NODEPOOL...]",
@@ -46,13 +48,10 @@ Exit codes: 0 shown, or interrupted; 1 the cluster cannot be read; 2 a mistake i
   tasuki status -o json | jq '.[] | select(.rotation != null)'`,
 		ValidArgsFunction: flags.completeNames(&karpv1.NodePoolList{}, 0),
 		RunE: func(cmd *cobra.Command, pools []string) error {
-			if err := format.check(); err != nil {
-				return err
+			if watch && output.format != "table" {
+				return cli.UsageError{Err: fmt.Errorf("--watch draws a table: leave -o %s out", output.format)}
 			}
-			if watch && format.value != "table" {
-				return cli.UsageError{Err: fmt.Errorf("--watch draws a table: leave -o %s out", format.value)}
-			}
-			if serve != "" && (watch || format.value != "table" || len(pools) > 0) {
+			if serve != "" && (watch || output.format != "table" || len(pools) > 0) {
 				return cli.UsageError{Err: errors.New("--serve shows all NodePools as pages: leave names, -o and --watch out")}
 			}
 			inspector, from, err := flags.newInspector()
@@ -75,14 +74,14 @@ Exit codes: 0 shown, or interrupted; 1 the cluster cannot be read; 2 a mistake i
 				return err
 			}
 			if watch {
-				return watchStatus(cmd.Context(), cmd.OutOrStdout(), inspector, pools)
+				watchStatus(cmd.Context(), cmd.OutOrStdout(), inspector, pools)
+				return nil
 			}
-			return format.write(cmd.OutOrStdout(), overviews, func(out io.Writer) error { return writeStatusTable(out, overviews, time.Now()) })
+			return output.write(cmd.OutOrStdout(), overviews, func(out io.Writer) error { return writeStatusTable(out, overviews, time.Now()) })
 		},
 	}
-	flags.addTo(cmd)
-	flags.addNamespaceTo(cmd)
-	format.addTo(cmd, "table", "json", "yaml")
+	flags.addWithNamespaceTo(cmd)
+	output.addTo(cmd)
 	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "update the table until you interrupt it")
 	cmd.Flags().StringVar(&serve, "serve", "", "serve pages of it at this loopback `address`, such as 127.0.0.1:8088")
 	return cmd
@@ -92,37 +91,28 @@ Exit codes: 0 shown, or interrupted; 1 the cluster cannot be read; 2 a mistake i
 var watchInterval = 2 * time.Second
 
 // watchStatus shows the NodePools until ctx ends.
-func watchStatus(ctx context.Context, out io.Writer, inspector *report.Inspector, pools []string) error {
-	onTerminal := cli.IsTerminal(out)
+func watchStatus(ctx context.Context, out io.Writer, inspector *report.Inspector, pools []string) {
 	var overviews []explain.Overview
 	var printed map[string]string
-	for {
+	wait.UntilWithContext(ctx, func(ctx context.Context) {
 		latest, err := inspector.Overviews(ctx, pools)
-		if ctx.Err() != nil {
-			return nil
-		}
 		if err == nil {
 			overviews = latest
 		}
-		if onTerminal {
+		switch {
+		case ctx.Err() != nil:
+		case cli.IsTerminal(out):
 			const clearScreen = "\x1b[H\x1b[2J"
 			frame := bytes.NewBufferString(clearScreen)
-			if err := writeStatusTable(frame, overviews, time.Now()); err != nil {
-				return err
-			}
+			_ = writeStatusTable(frame, overviews, time.Now()) // a buffer does not fail
 			if err != nil {
 				printf(frame, "\nThis is out of date, as the cluster cannot be read: %v\n", err)
 			}
 			_, _ = frame.WriteTo(cli.Raw(out))
-		} else {
+		default:
 			printed = printChanges(out, overviews, err, printed)
 		}
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-time.After(watchInterval):
-		}
-	}
+	}, watchInterval)
 }
 
 // printChanges prints a line for each NodePool that differs from what was printed before, and returns what is printed now.

@@ -53,8 +53,7 @@ You need the rights of an administrator, or the roles tasuki-reader and tasuki-t
 		ValidArgsFunction: f.cluster.completeNames(&karpv1.NodePoolList{}, 1),
 		RunE:              f.run,
 	}
-	f.cluster.addTo(cmd)
-	f.cluster.addNamespaceTo(cmd)
+	f.cluster.addWithNamespaceTo(cmd)
 	cmd.Flags().BoolVarP(&f.yes, "yes", "y", false, "do not ask")
 	cmd.Flags().BoolVar(&f.dryRun, "dry-run", false, "only check rights and admission, and print the objects")
 	cmd.Flags().BoolVar(&f.cleanUp, "cleanup", false, "only remove what killed trials have left; needs no NODEPOOL")
