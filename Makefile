@@ -238,4 +238,4 @@ chaos-capture: ## run three agents and an etcd cluster under random faults (need
 	$(GO) test ./test/chaos -count=1 -v -timeout 60m -run 'TestChaos$$' -chaos.clocks -chaos.for $(CHAOS_FOR) -chaos.seed $(CHAOS_SEED) -chaos.slack 0s $(CHAOS_FLAGS)
 
 clean: ## remove built files
-	rm -rf bin dist internal/nodes/page/simulator/assets/*.gz
+	rm -rf bin dist internal/nodes/page/simulator/assets/*wasm*

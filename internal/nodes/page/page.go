@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"html/template"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -156,14 +157,12 @@ type pagedList struct {
 func newPagedList[T any](id, of, templateName string, items []T, size int) (pagedList, error) {
 	p := pagedList{ID: id, Of: of, Shown: min(size, len(items)), Each: size, Total: len(items)}
 	var parts []string
-	for start := 0; start < len(items); start += size {
+	for part := range slices.Chunk(items, size) {
 		var out strings.Builder
-		if err := html.ExecuteTemplate(&out, templateName, items[start:min(start+size, len(items))]); err != nil {
+		if err := html.ExecuteTemplate(&out, templateName, part); err != nil {
 			return pagedList{}, err
 		}
 		parts = append(parts, out.String())
-	}
-	if len(parts) > 0 {
 		p.First = template.HTML(parts[0])
 	}
 	if len(parts) > 1 {

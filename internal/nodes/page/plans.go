@@ -2,6 +2,7 @@ package page
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -109,20 +110,11 @@ func zoneName(zone *time.Location) string {
 
 // WritePlans writes the part of the page that shows plans.
 func WritePlans(w io.Writer, plans []report.Plan, from, to time.Time) error {
-	v, err := newPlansView(plans, from, to)
-	if err != nil {
-		return err
-	}
-	return html.ExecuteTemplate(w, "plans.html", v)
-}
-
-func newPlansView(plans []report.Plan, from, to time.Time) (plansView, error) {
 	v := plansView{From: from, To: to, Zone: time.UTC}
 	if len(plans) > 0 && !slices.ContainsFunc(plans, func(p report.Plan) bool { return p.Zone.String() != plans[0].Zone.String() }) {
 		v.Zone = plans[0].Zone
 	}
-	text, severity := report.Verdict(plans)
-	v.Verdict, v.Timeline = verdict{cmp.Or(string(severity), "ok"), text}, timeline{from, to}.view(plans, v.Zone)
+	v.Verdict, v.Timeline = newVerdict(report.Verdict(plans)), timeline{from, to}.view(plans, v.Zone)
 	var problems []problemView
 	for i, p := range plans {
 		p.Zone = v.Zone
@@ -131,31 +123,28 @@ func newPlansView(plans []report.Plan, from, to time.Time) (plansView, error) {
 		}
 		one, err := newPoolView(p, fmt.Sprintf("pool-%d", i), from, to)
 		if err != nil {
-			return plansView{}, err
+			return err
 		}
 		one.Part = i / poolsPerPart
 		v.Summary = append(v.Summary, one)
 	}
-	var err error
-	if v.Problems, err = newPagedList("problems", "NodePools with problems", "problems.html", problems, poolsPerPart); err != nil {
-		return plansView{}, err
+	var errs [2]error
+	v.Problems, errs[0] = newPagedList("problems", "NodePools with problems", "problems.html", problems, poolsPerPart)
+	v.Pools, errs[1] = newPagedList("pools", "NodePools", "pools.html", v.Summary, poolsPerPart)
+	if err := errors.Join(errs[:]...); err != nil {
+		return err
 	}
-	v.Pools, err = newPagedList("pools", "NodePools", "pools.html", v.Summary, poolsPerPart)
-	return v, err
+	return html.ExecuteTemplate(w, "plans.html", v)
 }
 
 func newPoolView(p report.Plan, id string, from, to time.Time) (poolView, error) {
-	out := poolView{Plan: p, ID: id, Verdict: summarizePlan(p)}
+	out := poolView{Plan: p, ID: id, Verdict: newVerdict(p.Summary())}
 	out.Rotated, out.Lost = p.CountTurns()
-	var err error
-	if out.Months, err = newPagedList(id+"-months", "months", "months.html", planMonths(p, from, to), monthsPerPart); err != nil {
-		return poolView{}, err
-	}
-	if out.Windows, err = newPagedList(id+"-windows", "windows", "windows.html", windowRows(p), windowsPerPart); err != nil {
-		return poolView{}, err
-	}
-	out.Nodes, err = newPagedList(id+"-nodes", "rows", "nodes.html", nodeRows(p, timeline{from, to}), nodesPerPart)
-	return out, err
+	var errs [3]error
+	out.Months, errs[0] = newPagedList(id+"-months", "months", "months.html", planMonths(p, from, to), monthsPerPart)
+	out.Windows, errs[1] = newPagedList(id+"-windows", "windows", "windows.html", windowRows(p), windowsPerPart)
+	out.Nodes, errs[2] = newPagedList(id+"-nodes", "rows", "nodes.html", nodeRows(p, timeline{from, to}), nodesPerPart)
+	return out, errors.Join(errs[:]...)
 }
 
 var phaseTexts = map[rotation.Phase]string{
@@ -166,8 +155,7 @@ var phaseTexts = map[rotation.Phase]string{
 	rotation.PhaseFinish: "cleans up",
 }
 
-func summarizePlan(p report.Plan) verdict {
-	text, severity := p.Summary()
+func newVerdict(text string, severity rotation.Severity) verdict {
 	return verdict{cmp.Or(string(severity), "ok"), text}
 }
 
@@ -199,7 +187,7 @@ type nodeRow struct {
 
 // nodeRows returns the lost nodes, then the rotated ones in the order of their rotations, then the others.
 func nodeRows(p report.Plan, t timeline) []nodeRow {
-	var out []nodeRow
+	var lost, others []nodeRow
 	for _, l := range p.Lives {
 		n := nodeRow{Name: l.NodeClaim, Due: newTimestamp(l.Due, p.Zone), Deadline: newTimestamp(l.Deadline, p.Zone), Bar: t.barFor(l)}
 		if l.Standing != "" {
@@ -215,23 +203,12 @@ func nodeRows(p report.Plan, t timeline) []nodeRow {
 			n.How = "not in this time: " + string(cmp.Or(l.Standing, "unborn"))
 		case turn.Lost != "":
 			n.Lost, n.How = true, turn.Lost
+			lost = append(lost, n)
+			continue
 		default:
 			n.How, n.Rotates, n.Margin = turn.How(), newTimestamp(turn.Start, p.Zone), human.Duration(turn.Margin().Round(time.Second))
 		}
-		out = append(out, n)
+		others = append(others, n) // Lives has those with a rotation first
 	}
-	slices.SortStableFunc(out, func(a, b nodeRow) int {
-		return cmp.Compare(displayOrder(a), displayOrder(b))
-	})
-	return out
-}
-
-func displayOrder(n nodeRow) int {
-	switch {
-	case n.Lost:
-		return 0
-	case n.Rotates.Machine != "":
-		return 1
-	}
-	return 2
+	return append(lost, others...)
 }

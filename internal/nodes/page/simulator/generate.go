@@ -25,25 +25,23 @@ func main() {
 	check(cmd.Run())
 	root, err := exec.Command("go", "env", "GOROOT").Output()
 	check(err)
-	pack(built, "assets/tasuki.wasm.gz")
-	pack(filepath.Join(strings.TrimSpace(string(root)), "lib", "wasm", "wasm_exec.js"), "assets/wasm_exec.js.gz")
+	wasm, err := os.ReadFile(built)
+	check(err)
+	var packed bytes.Buffer
+	w, _ := gzip.NewWriterLevel(&packed, gzip.BestCompression)
+	_, _ = w.Write(wasm) // a buffer does not fail
+	_ = w.Close()
+	glue, err := os.ReadFile(filepath.Join(strings.TrimSpace(string(root)), "lib", "wasm", "wasm_exec.js"))
+	check(err)
+	write("assets/wasm_exec.js", glue)
+	write("assets/tasuki.wasm.gz", packed.Bytes())
 }
 
-// pack writes a file under gzip, unless it is there already: what does not change is not built in
-// anew.
-func pack(from, to string) {
-	data, err := os.ReadFile(from)
-	check(err)
-	var out bytes.Buffer
-	w, err := gzip.NewWriterLevel(&out, gzip.BestCompression)
-	check(err)
-	_, err = w.Write(data)
-	check(err)
-	check(w.Close())
-	if old, err := os.ReadFile(to); err == nil && bytes.Equal(old, out.Bytes()) {
-		return
+// write leaves a file alone that has this content, because another build may be reading it.
+func write(name string, content []byte) {
+	if old, _ := os.ReadFile(name); !bytes.Equal(old, content) {
+		check(os.WriteFile(name, content, 0o644))
 	}
-	check(os.WriteFile(to, out.Bytes(), 0o644))
 }
 
 func check(err error) {

@@ -4,12 +4,9 @@
 package simulator
 
 import (
-	"bytes"
-	"compress/gzip"
 	"embed"
 	"encoding/base64"
 	"fmt"
-	"io"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/page"
 )
@@ -25,15 +22,7 @@ func Read() (page.Simulator, error) {
 	if err != nil {
 		return page.Simulator{}, nil
 	}
-	packed, err := assets.ReadFile("assets/wasm_exec.js.gz")
-	if err != nil {
-		return page.Simulator{}, fmt.Errorf("the simulator that is built in: %w: build again", err)
-	}
-	r, err := gzip.NewReader(bytes.NewReader(packed))
-	if err != nil {
-		return page.Simulator{}, fmt.Errorf("the simulator that is built in: %w: build again", err)
-	}
-	exec, err := io.ReadAll(r)
+	exec, err := assets.ReadFile("assets/wasm_exec.js")
 	if err != nil {
 		return page.Simulator{}, fmt.Errorf("the simulator that is built in: %w: build again", err)
 	}

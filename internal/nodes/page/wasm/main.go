@@ -14,27 +14,22 @@ import (
 )
 
 func main() {
-	js.Global().Set("tasukiSimulate", js.FuncOf(func(_ js.Value, args []js.Value) any { return answer(args[0].String()) }))
+	js.Global().Set("tasukiSimulate", js.FuncOf(func(_ js.Value, args []js.Value) any {
+		text, _ := json.Marshal(answer(args[0].String())) // of strings only
+		return string(text)
+	}))
 	select {}
 }
 
-func answer(request string) (out string) {
+func answer(request string) (out page.Answer) {
 	defer func() {
 		if r := recover(); r != nil {
-			out = encode(page.Answer{Error: fmt.Sprintf("the simulator failed: %v: please report it with the input", r)})
+			out.Error = fmt.Sprintf("the simulator failed: %v: please report it with the input", r)
 		}
 	}()
 	var r page.Request
 	if err := json.Unmarshal([]byte(request), &r); err != nil {
-		return encode(page.Answer{Error: fmt.Sprintf("read the request of the page: %v", err)})
+		return page.Answer{Error: fmt.Sprintf("read the request of the page: %v", err)}
 	}
-	return encode(page.Simulate(r))
-}
-
-func encode(a page.Answer) string {
-	out, err := json.Marshal(a)
-	if err != nil {
-		panic(err) // strings only
-	}
-	return string(out)
+	return page.Simulate(r)
 }
