@@ -237,9 +237,9 @@ func TestExplainSurge(t *testing.T) {
 	}
 
 	w.AddClaim(NodeClaim{Object: Object{Name: "blue-c"}, Created: w.Now, ExpireAfter: new(14 * Day)})
-	x = answer("", Evidence{Conditions: map[string][]Condition{"blue-c": {
+	x = answer("", Evidence{"blue-c": {
 		{Type: "Launched", Status: "Unknown", Reason: "LaunchFailed", Message: "no capacity in zone a"}, {Type: "Drifted", Status: "False"},
-	}}})
+	}})
 	if want := "NodeClaim blue-c: Launched is not known yet, LaunchFailed: no capacity in zone a"; !strings.Contains(x.Message, want) || strings.Contains(x.Message, "Drifted") {
 		t.Errorf("%s, want %s", x.Message, want)
 	}
@@ -306,7 +306,7 @@ func TestExplainEndOfDrain(t *testing.T) {
 	w := DrainingRotation(t, nil)
 	delete(w.Pods, "node-a")
 	w.BudgetsUnread = true
-	x := Explain(w.CopySnapshot(), "", Evidence{Conditions: map[string][]Condition{"blue-a": {{Type: "VolumesDetached", Status: "False", Reason: "AwaitingVolumeDetachment"}, {Type: "Ready", Status: "False"}}}}, w.Now)
+	x := Explain(w.CopySnapshot(), "", Evidence{"blue-a": {{Type: "VolumesDetached", Status: "False", Reason: "AwaitingVolumeDetachment"}, {Type: "Ready", Status: "False"}}}, w.Now)
 	var said []string
 	for _, h := range x.Rotation.Blockers {
 		said = append(said, h.String())

@@ -35,11 +35,9 @@ type Progress struct {
 	Blockers []pods.Blocker `json:"holds"`
 }
 
-// Evidence is extra data for explanations. Decide does not use it. If it is empty, a Progress shows
+// Evidence has the conditions that are not True, by the name of the NodeClaim. Decide does not use it. If it is empty, a Progress shows
 // fewer Blockers.
-type Evidence struct {
-	Conditions map[string][]Condition // conditions that are not True, by the name of the NodeClaim
-}
+type Evidence map[string][]Condition
 
 // Condition is a condition of a NodeClaim that is not True.
 type Condition struct{ Type, Status, Reason, Message string }
@@ -134,7 +132,7 @@ func (r *Progress) describeSurge(of *rotation.Underway, e Evidence) {
 // startupBlockers returns at most one Blocker, with every condition that a new NodeClaim does not meet yet.
 func (e Evidence) startupBlockers(c *rotation.NodeClaim) []pods.Blocker {
 	var missing []string
-	for _, cond := range e.Conditions[c.Name] {
+	for _, cond := range e[c.Name] {
 		if cond.Type == "Launched" || cond.Type == "Registered" || cond.Type == "Initialized" {
 			missing = append(missing, cond.String())
 		}
@@ -163,7 +161,7 @@ func (r *Progress) describeDrain(of *rotation.Underway, e Evidence, now time.Tim
 	if len(left) > 0 {
 		return
 	}
-	for _, cond := range e.Conditions[c.Name] {
+	for _, cond := range e[c.Name] {
 		if cond.Type == "Drained" || cond.Type == "VolumesDetached" || cond.Type == "InstanceTerminating" {
 			r.Blockers = append(r.Blockers, pods.Blocker{Kind: string(rotation.KindNodeClaim), Name: c.Name, Why: cond.String()})
 		}

@@ -3,7 +3,6 @@ package finding
 import (
 	"cmp"
 	"fmt"
-	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
@@ -35,20 +34,24 @@ func WhyExpired(s *rotation.Snapshot, c *rotation.NodeClaim, seen ReasonInWindow
 	}
 	due, rotates := p.DueAfter(c.Life())
 	windows := p.Windows.Between(times.LaterOf(due, c.Created), deadline)
+	var last window.Occurrence
+	if len(windows) > 0 {
+		last = windows[len(windows)-1]
+	}
+	closed := times.EarlierOf(last.End, deadline)
+	onHold := s.WhyOnHold(p, closed.Add(-1)) // a freeze or a disruption budget has closed the last window
 	switch state := c.RotationState(); {
 	case state == record.StatePending || state == record.StateExpired:
 		return because(reason.InFlight, "its rotation had begun, but not its drain")
-	case state == record.StateFailed && !isHeldSince(s, c.FailedAt().At, windows, deadline):
+	case state == record.StateFailed && !(onHold.Applies() && c.FailedAt().At.Before(last.Start)):
 		return because(reason.Backoff, "attempt %d failed at %s: %s", c.RetryCount(), c.FailedAt().Value, cmp.Or(c.LastError(), "the Event RotationFailed has the cause"))
 	case !rotates || due.After(deadline):
 		return because(reason.HardCap, "EKS Auto Mode has ended it before it was due")
 	case len(windows) == 0:
 		return because(reason.ExpiresBeforeWindow, "no window was open between %s, when it became due, and its deadline", times.FormatTime(times.LaterOf(due, c.Created)))
 	}
-	last := windows[len(windows)-1]
-	closed := times.EarlierOf(last.End, deadline)
 	if seen.Window != last {
-		seen.Reason = s.WhyOnHold(p, closed.Add(-1))
+		seen.Reason = onHold
 	}
 	ofPool := seen.Code.Scope() == reason.OfPool && seen.Code != reason.Cooldown && seen.Code != reason.OutOfWindow || seen.Code == reason.WriteFailed
 	if ofPool {
@@ -72,13 +75,4 @@ func WhyExpired(s *rotation.Snapshot, c *rotation.NodeClaim, seen ReasonInWindow
 		return because(reason.OutOfWindow, "its last window ended at %s; this controller did not govern the pool then, so it does not know more", times.FormatTime(closed))
 	}
 	return because(reason.OutOfWindow, "its last window ended at %s, before its turn came; the pool was in the state %s", times.FormatTime(closed), seen.Code)
-}
-
-// isHeldSince reports whether a freeze or a disruption budget has closed the last of the windows, and that one opened after a time.
-func isHeldSince(s *rotation.Snapshot, t time.Time, windows []window.Occurrence, deadline time.Time) bool {
-	if len(windows) == 0 {
-		return false
-	}
-	last := windows[len(windows)-1]
-	return t.Before(last.Start) && s.WhyOnHold(s.Governance.Policy, times.EarlierOf(last.End, deadline).Add(-1)).Applies()
 }

@@ -9,58 +9,49 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
-// Ages says how old the nodes of a pool are when their rotation starts, or when they expire. Both are 0 if no node is ever replaced.
-type Ages struct{ Usual, Longest time.Duration }
+// Ages says how old the nodes of a pool are when their rotation starts, or when they expire.
+type Ages struct {
+	Usual, Longest time.Duration // of new nodes; both are 0 if no node is ever replaced
 
-// AgesIn returns the ages of the nodes that are born during a forecast, because today's nodes can be older than the policy. If it has none, they
-// are those of a node that never has to wait for its turn.
-func AgesIn(s *rotation.Snapshot, turns []ExpectedRotation, from time.Time) (a Ages) {
-	alone := usualLifetime(s.Governance.Policy, s.NodePool, from)
+	OldestToday time.Duration // the highest of the nodes that exist at the start of the forecast
+	Stay        int           // how many of those never expire, and are neither replaced nor still to become due
+}
+
+// AgesIn returns the ages in a forecast which goes at least until to. It counts the nodes that are born during the forecast apart, because
+// today's nodes can be older than the policy. If it has none, their ages are those of a node that never has to wait for its turn.
+func AgesIn(s *rotation.Snapshot, turns []ExpectedRotation, from, to time.Time) (a Ages) {
+	p, ends := s.Governance.Policy, map[string]time.Time{}
 	var hours, n float64
 	for _, t := range turns {
+		ends[t.NodeClaim] = t.Start
 		if age := t.Start.Sub(t.Created); !t.Created.Before(from.Truncate(time.Second)) {
 			hours, n, a.Longest = hours+age.Hours(), n+1, max(a.Longest, age.Round(time.Minute))
 		}
 	}
-	if n == 0 || alone == 0 {
-		return Ages{alone, alone}
-	}
-	a.Usual = time.Duration(hours / n * float64(time.Hour)).Round(time.Minute)
-	return a
-}
-
-// Today says what becomes of the nodes that exist at the start of a forecast.
-type Today struct {
-	Oldest time.Duration // the highest age at which one is replaced or expires
-	Stay   int           // how many never expire, and are neither replaced nor still to become due
-}
-
-// TodayIn returns that for a forecast which goes at least until to.
-func TodayIn(s *rotation.Snapshot, turns []ExpectedRotation, from, to time.Time) (t Today) {
-	ends := map[string]time.Time{}
-	for _, r := range turns {
-		ends[r.NodeClaim] = r.Start
-	}
-	p := s.Governance.Policy
 	for i := range s.NodeClaims {
 		c := &s.NodeClaims[i]
 		due, rotates := p.DueAfter(c.Life())
 		if end, ok := ends[c.Name]; ok {
-			t.Oldest = max(t.Oldest, end.Sub(c.Created).Round(time.Minute))
+			a.OldestToday = max(a.OldestToday, end.Sub(c.Created).Round(time.Minute))
 		} else if c.Deleting.IsZero() && s.NodePool.EndOfLife(c).IsZero() && (!rotates || (Lifetime{Due: due}).MissesWindow(p, from, to)) {
-			t.Stay++
+			a.Stay++
 		}
 	}
-	return t
+	if alone := usualLifetime(p, s.NodePool, from); n == 0 || alone == 0 {
+		a.Usual, a.Longest = alone, alone
+	} else {
+		a.Usual = time.Duration(hours / n * float64(time.Hour)).Round(time.Minute)
+	}
+	return a
 }
 
-// Beside returns what the ages of new nodes hide about today's, as the end of a sentence. It is empty if they hide nothing.
-func (t Today) Beside(longest time.Duration, format func(time.Duration) string) string {
+// RemarkOnToday returns what the ages of new nodes hide about today's, as the end of a sentence. It is empty if they hide nothing.
+func (a Ages) RemarkOnToday(format func(time.Duration) string) string {
 	switch {
-	case t.Stay > 0:
-		return fmt.Sprintf("; but %d of today's nodes are not replaced, and never expire", t.Stay)
-	case t.Oldest > longest && format(t.Oldest) != format(longest):
-		return "; today's nodes up to " + format(t.Oldest)
+	case a.Stay > 0:
+		return fmt.Sprintf("; but %d of today's nodes are not replaced, and never expire", a.Stay)
+	case a.OldestToday > a.Longest && format(a.OldestToday) != format(a.Longest):
+		return "; today's nodes up to " + format(a.OldestToday)
 	}
 	return ""
 }

@@ -26,7 +26,7 @@ type Cost struct {
 
 	Choices []CostChoice `json:"choices"` // other settings, and how old nodes get with them
 
-	Today Today `json:"-"`
+	Ages Ages `json:"-"`
 }
 
 // CostChoice is a setting that makes nodes live longer.
@@ -43,21 +43,14 @@ func EstimateCost(s rotation.Snapshot, forecast, longer []ExpectedRotation, from
 	if p == nil || !p.CanStart(pool) || pool.OptsOut || finding.CoveredWindowsFinding(p, pool, from).Applies() {
 		return nil
 	}
-	ages := AgesIn(&s, longer, from)
-	lifetime := ages.Usual
-	if lifetime == 0 { // never rotated
+	ages := AgesIn(&s, longer, from, to)
+	if ages.Usual == 0 { // never rotated
 		return nil
 	}
-	c := &Cost{Replaced: len(forecast), NodeLifetime: lifetime.String(), LongestLifetime: ages.Longest.String(), Choices: []CostChoice{}, Today: TodayIn(&s, longer, from, to)}
-	rotated := 0
-	for _, r := range forecast {
-		if r.Lost == "" {
-			rotated++
-		}
-	}
+	c := &Cost{Replaced: len(forecast), NodeLifetime: ages.Usual.String(), LongestLifetime: ages.Longest.String(), Choices: []CostChoice{}, Ages: ages}
 	if p.Way().Surges {
 		c.PeakNodes = peakRotations(forecast, p.ThroughputFor(pool).TRotEst)
-		c.ExtraHours = math.Round(10*float64(rotated)*p.ThroughputFor(pool).TRotEst.Hours()) / 10
+		c.ExtraHours = math.Round(10*float64(len(forecast)-CountLost(forecast))*p.ThroughputFor(pool).TRotEst.Hours()) / 10
 	}
 	for i := range s.NodeClaims {
 		switch d := s.NodeClaims[i].Deadline(); {
@@ -68,14 +61,11 @@ func EstimateCost(s rotation.Snapshot, forecast, longer []ExpectedRotation, from
 			c.ByExpiry += 1 + int(to.Sub(times.LaterOf(d, from)) / *pool.ExpireAfter)
 		}
 	}
-	if pool.ExpireAfter == nil {
-		return c
-	}
-	if p.AgeThreshold != 0 { // it alone decides
+	if pool.ExpireAfter == nil || p.AgeThreshold != 0 { // an ageThreshold alone decides
 		return c
 	}
 	offer := func(setting, drawback string, p rotation.Policy, pool rotation.NodePool) {
-		if longer := usualLifetime(&p, pool, from); p.CanStart(pool) && longer > max(lifetime, usualLifetime(s.Governance.Policy, s.NodePool, from)) {
+		if longer := usualLifetime(&p, pool, from); p.CanStart(pool) && longer > max(ages.Usual, usualLifetime(s.Governance.Policy, s.NodePool, from)) {
 			c.Choices = append(c.Choices, CostChoice{setting, longer.String(), drawback})
 		}
 	}
@@ -110,15 +100,12 @@ func peakRotations(forecast []ExpectedRotation, takes time.Duration) int {
 // SuggestMaxUnavailable returns the smallest maxUnavailable with which the fewest nodes expire, and how many nodes still expire then. It returns 0
 // if a higher value than that of the policy does not help.
 func SuggestMaxUnavailable(s rotation.Snapshot, from, to time.Time) (atATime, lost int) {
-	if s.Governance.Policy == nil {
-		return 0, 0
-	}
 	return suggestGroupAbove(s.Governance.Policy.NodesAtATime(len(s.NodeClaims)), s, from, to)
 }
 
 // SuggestBudget is SuggestMaxUnavailable for somebody who also raises the disruption budgets of the NodePool to that value (N-210).
 func SuggestBudget(s rotation.Snapshot, from, to time.Time) (atATime, lost int) {
-	if s.Governance.Policy == nil || !BudgetsLimitGroups(&s) {
+	if !BudgetsLimitGroups(&s) {
 		return 0, 0
 	}
 	s.NodePool.NodeBudgets = nil
@@ -138,15 +125,8 @@ func suggestGroupAbove(now int, s rotation.Snapshot, from, to time.Time) (atATim
 	losses := func(atATime int) int {
 		faster := *p
 		faster.MaxUnavailable, faster.MaxUnavailablePercent = atATime, 0
-		pool := s
-		pool.Governance.Policy = &faster
-		n := 0
-		for _, r := range Forecast(pool, from, to) {
-			if r.Lost != "" {
-				n++
-			}
-		}
-		return n
+		s.Governance.Policy = &faster
+		return CountLost(Forecast(s, from, to))
 	}
 	before := losses(now)
 	if before == 0 || now == record.MostRotations {
@@ -169,8 +149,7 @@ func (c *Cost) Rows() []rotation.NamedValue {
 	if c == nil {
 		return nil
 	}
-	longest, _ := time.ParseDuration(c.LongestLifetime)
-	today := c.Today.Beside(longest, func(d time.Duration) string { return formatAge(d.String()) })
+	today := c.Ages.RemarkOnToday(func(d time.Duration) string { return formatAge(d.String()) })
 	rows := []rotation.NamedValue{
 		{Name: "nodes replaced in this time", Value: fmt.Sprintf("%d (expiry alone would replace %d)", c.Replaced, c.ByExpiry)},
 		{Name: "extra node hours", Value: fmt.Sprintf("%g (old and new nodes run side by side)", c.ExtraHours)},

@@ -47,6 +47,16 @@ func (r ExpectedRotation) Margin() time.Duration {
 	return r.Deadline.Sub(r.Start)
 }
 
+// CountLost returns how many entries of a forecast are losses.
+func CountLost(turns []ExpectedRotation) (n int) {
+	for _, t := range turns {
+		if t.Lost != "" {
+			n++
+		}
+	}
+	return n
+}
+
 // MaxForecast is the number of entries after which a forecast ends. Only nodes that live for seconds reach it.
 const MaxForecast = 1_000_000
 
@@ -109,11 +119,10 @@ func playPools(pools []*rotation.Snapshot, from, to time.Time, stop func(int, Ex
 	}
 	found := make([][]ExpectedRotation, len(pools))
 	for i, f := range forecasts {
-		if f == nil {
-			continue
+		if f != nil {
+			found[i] = f.found
+			SortByStart(f.found)
 		}
-		found[i] = f.found
-		SortByStart(f.found)
 	}
 	return found
 }

@@ -26,36 +26,31 @@ func Lifetimes(s rotation.Snapshot, expected []ExpectedRotation, now time.Time) 
 	if p == nil {
 		return nil
 	}
-	starts := p.CanStart(s.NodePool)
-	lifetimeOf := func(c *rotation.NodeClaim) Lifetime {
-		l := Lifetime{NodeClaim: c.Name, Created: c.Created, Deadline: s.NodePool.EndOfLife(c)}
-		if due, rotates := p.DueAfter(c.Life()); rotates && starts {
-			l.Due = due
-		}
-		return l
-	}
 	existing := make(map[string]*rotation.NodeClaim, len(s.NodeClaims))
 	for i := range s.NodeClaims {
 		existing[s.NodeClaims[i].Name] = &s.NodeClaims[i]
 	}
-	lifetimes := make([]Lifetime, 0, len(expected)+len(existing))
-	for i, r := range expected {
-		c := existing[r.NodeClaim]
-		if c == nil { // created from the template during the forecast
-			c = &rotation.NodeClaim{Object: rotation.Object{Name: r.NodeClaim}, Created: r.Created, ExpireAfter: s.NodePool.ExpireAfter, GracePeriod: s.NodePool.GracePeriod}
+	starts, lifetimes := p.CanStart(s.NodePool), make([]Lifetime, 0, len(expected)+len(existing))
+	add := func(c *rotation.NodeClaim, r *ExpectedRotation) {
+		l := Lifetime{NodeClaim: c.Name, Created: c.Created, Deadline: s.NodePool.EndOfLife(c), Rotation: r}
+		if due, rotates := p.DueAfter(c.Life()); rotates && starts {
+			l.Due = due
 		}
-		l := lifetimeOf(c)
-		l.Rotation = &expected[i]
 		if existing[c.Name] != nil {
 			l.Standing, _, _ = s.StandingOf(p, c, now)
 			delete(existing, c.Name)
 		}
 		lifetimes = append(lifetimes, l)
 	}
+	for i, r := range expected {
+		c := existing[r.NodeClaim]
+		if c == nil { // created from the template during the forecast
+			c = &rotation.NodeClaim{Object: rotation.Object{Name: r.NodeClaim}, Created: r.Created, ExpireAfter: s.NodePool.ExpireAfter, GracePeriod: s.NodePool.GracePeriod}
+		}
+		add(c, &expected[i])
+	}
 	for _, c := range slices.SortedFunc(maps.Values(existing), rotation.CompareDeadlines) {
-		l := lifetimeOf(c)
-		l.Standing, _, _ = s.StandingOf(p, c, now)
-		lifetimes = append(lifetimes, l)
+		add(c, nil)
 	}
 	return lifetimes
 }

@@ -80,13 +80,10 @@ type simulatedClaim struct {
 func withoutTemporaryProblems(s rotation.Snapshot, down recovering, now time.Time) rotation.Snapshot {
 	s.Reads, s.Verdicts, s.RestartNamespaces = lastingReads(&s, down, now), nil, nil
 	s.Elsewhere = nil
-	s.NodeClaims, s.Nodes = slices.Clone(s.NodeClaims), maps.Clone(s.Nodes)
+	s.NodeClaims, s.Nodes = slices.Clone(s.NodeClaims), maps.Collect(maps.All(s.Nodes)) // never nil
 	s.Placeholders = slices.Clone(s.Placeholders)
 	for i := range s.Placeholders {
 		s.Placeholders[i].Earlier = false // Karpenter launches one node, also if they have to be replaced first
-	}
-	if s.Nodes == nil {
-		s.Nodes = map[string]rotation.Node{}
 	}
 	var surges []*rotation.NodeClaim
 	for _, r := range s.Underway(s.Rotations(), now) {

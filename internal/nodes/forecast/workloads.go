@@ -2,6 +2,7 @@ package forecast
 
 import (
 	"iter"
+	"maps"
 	"slices"
 	"time"
 
@@ -128,7 +129,7 @@ func (f *forecast) firstThatGetsAlong(view *rotation.Snapshot, now time.Time) *s
 		case c.meets == current, f.policy.IsTooLate(&c.NodeClaim, now):
 		case view.WorkloadAtRisk(f.policy, &c.NodeClaim, now, ahead...) != "" && (len(ahead) > 0 || view.WhyNotDrain(f.policy, &c.NodeClaim, now).Applies()):
 			c.meets = current
-		case !f.isSurge(c):
+		case !slices.Contains(slices.Collect(maps.Values(f.surges)), c):
 			return c
 		}
 	}
@@ -144,15 +145,6 @@ func (f *forecast) eligibleInTime(now time.Time) iter.Seq[*rotation.NodeClaim] {
 			}
 		}
 	}
-}
-
-func (f *forecast) isSurge(c *simulatedClaim) bool {
-	for _, surge := range f.surges {
-		if surge == c {
-			return true
-		}
-	}
-	return false
 }
 
 // endHold lets all nodes go when a rotation has ended the wait for the workloads of the one before (N-153).

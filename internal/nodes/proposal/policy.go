@@ -18,7 +18,6 @@ type Policy struct {
 	hours    []Hours
 	settings settings
 	ages     []forecast.Ages // of each pool
-	today    []forecast.Today
 
 	kept          Kept          // nil for a new policy
 	keptThreshold time.Duration // replaces its ageThreshold, unless it is 0
@@ -35,7 +34,7 @@ func (p Policy) YAML() string {
 	for i, a := range p.ages {
 		if a.Usual > 0 {
 			fmt.Fprintf(&out, "# Nodes of %s will live %s on average, and at most %s%s.\n", p.Pools[i], human.Duration(a.Usual), human.Duration(a.Longest),
-				p.today[i].Beside(a.Longest, func(d time.Duration) string { return human.Duration(d.Round(time.Hour)) }))
+				a.RemarkOnToday(func(d time.Duration) string { return human.Duration(d.Round(time.Hour)) }))
 		}
 	}
 	if p.kept != nil {

@@ -79,10 +79,10 @@ func Propose(r Request) Proposal {
 		if len(finding.GapFindings(c.settings.applyTo(c.pool).Governance.Policy, c.pool.NodePool, r.Now)) > 0 {
 			out.Gaps = append(out.Gaps, name)
 		}
-		ages, today := s.agesOf(c)
-		if r.MaxAge > 0 && today.Stay > 0 {
+		ages := s.agesOf(c)
+		if r.MaxAge > 0 && ages.Stay > 0 {
 			out.TooOld = append(out.TooOld, name)
-			out.Notes = append(out.Notes, fmt.Sprintf("NodePool %s: the forecast does not replace %s, whatever --max-age says; tasuki plan has the reasons", name, human.Count(today.Stay, "node")))
+			out.Notes = append(out.Notes, fmt.Sprintf("NodePool %s: the forecast does not replace %s, whatever --max-age says; tasuki plan has the reasons", name, human.Count(ages.Stay, "node")))
 		} else if r.MaxAge > 0 && ages.Longest > r.MaxAge {
 			out.TooOld = append(out.TooOld, name)
 			out.Notes = append(out.Notes, fmt.Sprintf("NodePool %s: its nodes get up to %s old, more than --max-age; %s", name, human.Duration(ages.Longest),
@@ -100,7 +100,6 @@ func Propose(r Request) Proposal {
 			i, out.Policies, taken = len(out.Policies), append(out.Policies, policy), append(taken, policy.Name)
 		}
 		out.Policies[i].Pools, out.Policies[i].ages = append(out.Policies[i].Pools, name), append(out.Policies[i].ages, ages)
-		out.Policies[i].today = append(out.Policies[i].today, today)
 	}
 	// A policy that exists governs its pools together, so it is not printed if its new hours stop one of them.
 	out.Policies = slices.DeleteFunc(out.Policies, func(p Policy) bool {

@@ -138,8 +138,7 @@ func ObjectsFromManifests(read []manifest.Object) (o Objects, notes []string, er
 	o.live, o.fromFiles = objectReader(o), true
 	ignored := map[string]int{}
 	for i := range o.NodeClaims {
-		pool := o.NodeClaims[i].Labels[karpv1.NodePoolLabelKey]
-		if !slices.ContainsFunc(o.NodePools, func(p karpv1.NodePool) bool { return p.Name == pool }) {
+		if pool := o.NodeClaims[i].Labels[karpv1.NodePoolLabelKey]; o.nodePool(pool) == nil {
 			ignored[pool]++
 		}
 	}
@@ -171,10 +170,6 @@ func ObjectsFromManifests(read []manifest.Object) (o Objects, notes []string, er
 // fillGaps adds what files usually leave out.
 func (o *Objects) fillGaps() {
 	withoutNodes := len(o.Nodes) == 0
-	ofTemplate := map[string]map[string]string{}
-	for _, p := range o.NodePools {
-		ofTemplate[p.Name] = p.Spec.Template.Annotations
-	}
 	for i := range o.NodeClaims {
 		c := &o.NodeClaims[i]
 		if c.Status.NodeName == "" && len(c.Status.Conditions) == 0 {
@@ -183,8 +178,9 @@ func (o *Objects) fillGaps() {
 		}
 		if withoutNodes && c.Status.NodeName != "" {
 			pool := c.Labels[karpv1.NodePoolLabelKey]
+			template := cmp.Or(o.nodePool(pool), &karpv1.NodePool{}).Spec.Template
 			o.Nodes = append(o.Nodes, corev1.Node{
-				ObjectMeta: metav1.ObjectMeta{Name: c.Status.NodeName, Labels: map[string]string{karpv1.NodePoolLabelKey: pool}, Annotations: ofTemplate[pool]},
+				ObjectMeta: metav1.ObjectMeta{Name: c.Status.NodeName, Labels: map[string]string{karpv1.NodePoolLabelKey: pool}, Annotations: template.Annotations},
 				Status:     corev1.NodeStatus{Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}}},
 			})
 		}
@@ -206,11 +202,10 @@ func (o *Objects) resourcesInUse(pool string) corev1.ResourceList {
 	sum := corev1.ResourceList{}
 	n := int64(0)
 	for i := range o.NodeClaims {
-		if o.NodeClaims[i].Labels[karpv1.NodePoolLabelKey] != pool {
-			continue
+		if c := &o.NodeClaims[i]; c.Labels[karpv1.NodePoolLabelKey] == pool {
+			n++
+			pods.AddResources(sum, c.Status.Capacity)
 		}
-		n++
-		pods.AddResources(sum, o.NodeClaims[i].Status.Capacity)
 	}
 	sum["nodes"] = *resource.NewQuantity(n, resource.DecimalSI)
 	return sum

@@ -42,25 +42,21 @@ func (i *Inspector) History(ctx context.Context, names []string) (History, error
 		return History{}, err
 	}
 	for _, name := range names { // the history outlives a NodePool
-		if err := objects.checkNames([]string{name}); err != nil && !slices.ContainsFunc(h.Entries, func(e history.Entry) bool { return e.NodePool == name }) {
-			return History{}, err
+		if objects.nodePool(name) == nil && !slices.ContainsFunc(h.Entries, func(e history.Entry) bool { return e.NodePool == name }) {
+			return History{}, notFoundError{"NodePool", name}
 		}
 	}
-	pools.Items = slices.DeleteFunc(pools.Items, func(p karpv1.NodePool) bool { return len(names) > 0 && !slices.Contains(names, p.Name) })
+	pools.Items = slices.DeleteFunc(pools.Items, func(p karpv1.NodePool) bool { return !isChosen(names, p.Name) })
 	if len(h.Entries) >= history.MostExpiries {
 		h.Notes = append(h.Notes, fmt.Sprintf("the history keeps the last %d rotations and %d expiries of the cluster", history.MostRotations, history.MostExpiries))
 	}
-	h.Entries = slices.DeleteFunc(h.Entries, func(e history.Entry) bool {
-		return len(names) > 0 && !slices.Contains(names, e.NodePool)
-	})
-	anchors := rotation.Anchors{}
-	for n := range pools.Items {
-		for _, claim := range record.ActiveClaims(pools.Items[n].Annotations) {
-			anchors[claim] = true
-		}
+	h.Entries = slices.DeleteFunc(h.Entries, func(e history.Entry) bool { return !isChosen(names, e.NodePool) })
+	var active []string
+	for _, p := range pools.Items {
+		active = append(active, record.ActiveClaims(p.Annotations)...)
 	}
 	for n, e := range h.Entries {
-		if e.Outcome == history.Running && !anchors[e.NodeClaim] && i.Now().Sub(e.Time) > time.Minute {
+		if e.Outcome == history.Running && !slices.Contains(active, e.NodeClaim) && i.Now().Sub(e.Time) > time.Minute {
 			h.Entries[n].Outcome = history.Unknown
 		}
 	}

@@ -17,7 +17,6 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
-	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -43,14 +42,14 @@ func (notFoundError) Is(target error) bool { return target == ErrNotFound }
 // the names of Nodes.
 func (i *Inspector) FindClaim(ctx context.Context, name string) (claim, pool string, err error) {
 	var c karpv1.NodeClaim
-	err = i.get(ctx, "NodeClaim", name, &c)
+	err = i.Get(ctx, "NodeClaim", name, &c)
 	if errors.Is(err, ErrNotFound) {
 		var n corev1.Node
-		if i.get(ctx, "Node", name, &n) == nil {
+		if i.Get(ctx, "Node", name, &n) == nil {
 			if claim = cluster.NodeFrom(&n).Claim; claim == "" {
 				return "", "", fmt.Errorf("there is no NodeClaim for Node %s: Karpenter did not create it, and nothing rotates it", name)
 			}
-			err = i.get(ctx, "NodeClaim", claim, &c)
+			err = i.Get(ctx, "NodeClaim", claim, &c)
 		} else {
 			err = notFoundError{"NodeClaim or Node", name}
 		}
@@ -67,14 +66,14 @@ func (i *Inspector) FindClaim(ctx context.Context, name string) (claim, pool str
 // NodePool reads one NodePool.
 func (i *Inspector) NodePool(ctx context.Context, name string) (rotation.NodePool, error) {
 	var pool karpv1.NodePool
-	err := i.get(ctx, "NodePool", name, &pool)
+	err := i.Get(ctx, "NodePool", name, &pool)
 	return cluster.NodePoolFrom(&pool), err
 }
 
 // NodePoolInZone reads one NodePool, and returns the time zone of its windows. That is UTC if they have several, or the pool has no policy.
 func (i *Inspector) NodePoolInZone(ctx context.Context, name string, policies []v1alpha1.RotationPolicy) (rotation.NodePool, *time.Location, error) {
 	var pool karpv1.NodePool
-	err := i.get(ctx, "NodePool", name, &pool)
+	err := i.Get(ctx, "NodePool", name, &pool)
 	return cluster.NodePoolFrom(&pool), commonZone([]karpv1.NodePool{pool}, policies, i.Now()), err
 }
 
@@ -92,7 +91,8 @@ func commonZone(pools []karpv1.NodePool, policies []v1alpha1.RotationPolicy, now
 	return cmp.Or(zone, time.UTC)
 }
 
-func (i *Inspector) get(ctx context.Context, kind, name string, into client.Object) error {
+// Get reads an object that a person has named, and that belongs to no namespace.
+func (i *Inspector) Get(ctx context.Context, kind, name string, into client.Object) error {
 	err := i.Client.Get(ctx, client.ObjectKey{Name: name}, into)
 	if apierrors.IsNotFound(err) {
 		return notFoundError{kind, name}
@@ -102,7 +102,7 @@ func (i *Inspector) get(ctx context.Context, kind, name string, into client.Obje
 
 // Snapshot returns a NodePool and what belongs to it. Without LookAhead, no pods of its nodes are read.
 func (i *Inspector) Snapshot(ctx context.Context, name string) (*rotation.Snapshot, error) {
-	pools, _, err := i.pools(ctx, []string{name})
+	pools, _, err := i.pools(ctx, []string{name}, i.LookAhead)
 	if err != nil {
 		return nil, err
 	}
@@ -110,10 +110,10 @@ func (i *Inspector) Snapshot(ctx context.Context, name string) (*rotation.Snapsh
 }
 
 // pools returns these NodePools, or all if there are no names, in the order of their names.
-func (i *Inspector) pools(ctx context.Context, names []string) ([]pool, Objects, error) {
+func (i *Inspector) pools(ctx context.Context, names []string, allPods bool) ([]pool, Objects, error) {
 	var objects Objects
 	var err error
-	if i.LookAhead {
+	if allPods {
 		objects, err = ReadCluster(ctx, i.Client)
 	} else {
 		objects, err = readObjects(ctx, i.Client, cluster.OnlyPlaceholders)
@@ -128,16 +128,11 @@ func (i *Inspector) pools(ctx context.Context, names []string) ([]pool, Objects,
 // Explain says why a NodePool or, if claim is not empty, one of its NodeClaims is not rotating, and when it will. It reads the pods of
 // all nodes, because they decide which node goes next.
 func (i *Inspector) Explain(ctx context.Context, pool, claim string) (explain.Explanation, error) {
-	objects, err := ReadCluster(ctx, i.Client)
-	if err != nil {
-		return explain.Explanation{}, err
-	}
+	pools, objects, err := i.pools(ctx, []string{pool}, true)
 	var x explain.Explanation
-	now := i.Now()
-	pools, err := objects.pools(ctx, i.observer(objects), []string{pool}, now)
 	if err == nil {
-		s := pools[0].Snapshot
-		err = answer(ctx, pools, func() { x = explain.Explain(*s, claim, evidenceFor(s, objects.NodeClaims), now) })
+		now := i.Now()
+		err = answer(ctx, pools, func() { x = explain.Explain(*pools[0].Snapshot, claim, objects.evidence(), now) })
 	}
 	if err != nil {
 		return explain.Explanation{}, err
@@ -156,16 +151,17 @@ func (i *Inspector) observer(o Objects) *cluster.Observer {
 
 // Overviews returns one row for each of these NodePools, or for all if there are no names, in the order of their names.
 func (i *Inspector) Overviews(ctx context.Context, names []string) ([]explain.Overview, error) {
-	pools, objects, err := i.pools(ctx, names)
+	pools, objects, err := i.pools(ctx, names, i.LookAhead)
 	if err != nil {
 		return nil, err
 	}
 	out, why := []explain.Overview{}, i.whyNoController(ctx, objects)
 	past, _ := i.readHistory(ctx, objects) // the table is right without it, except for expiries
+	evidence := objects.evidence()
 	for _, p := range pools {
 		var o explain.Overview
 		s, now := p.Snapshot, i.Now()
-		if err := p.reading.Answer(ctx, func() { o = explain.Summarize(*s, evidenceFor(s, objects.NodeClaims), now) }); err != nil {
+		if err := p.reading.Answer(ctx, func() { o = explain.Summarize(*s, evidence, now) }); err != nil {
 			return nil, err
 		}
 		if why != "" && (o.Policy != "" || o.Rotation != nil) {
@@ -178,19 +174,13 @@ func (i *Inspector) Overviews(ctx context.Context, names []string) ([]explain.Ov
 	return out, nil
 }
 
-// evidenceFor returns the conditions that the NodeClaims of a NodePool with a rotation under way do not meet.
-func evidenceFor(s *rotation.Snapshot, claims []karpv1.NodeClaim) explain.Evidence {
-	e := explain.Evidence{Conditions: map[string][]explain.Condition{}}
-	if len(record.ActiveClaims(s.NodePool.Annotations)) == 0 {
-		return e
-	}
-	for _, c := range claims {
-		if c.Labels[karpv1.NodePoolLabelKey] != s.NodePool.Name {
-			continue
-		}
+// evidence returns the conditions that the NodeClaims do not meet.
+func (o Objects) evidence() explain.Evidence {
+	e := explain.Evidence{}
+	for _, c := range o.NodeClaims {
 		for _, cond := range c.Status.Conditions {
 			if cond.Status != metav1.ConditionTrue {
-				e.Conditions[c.Name] = append(e.Conditions[c.Name], explain.Condition{Type: cond.Type, Status: string(cond.Status), Reason: cond.Reason, Message: cond.Message})
+				e[c.Name] = append(e[c.Name], explain.Condition{Type: cond.Type, Status: string(cond.Status), Reason: cond.Reason, Message: cond.Message})
 			}
 		}
 	}

@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
-
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/human"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
@@ -23,9 +21,7 @@ func (o Objects) UnknownNameNotes() (notes []string) {
 }
 
 func (o Objects) unknownNames(p *v1alpha1.RotationPolicy) []string {
-	return slices.DeleteFunc(slices.Clone(p.Spec.NodePoolSelector.Names), func(name string) bool {
-		return slices.ContainsFunc(o.NodePools, func(pool karpv1.NodePool) bool { return pool.Name == name })
-	})
+	return slices.DeleteFunc(slices.Clone(p.Spec.NodePoolSelector.Names), func(name string) bool { return o.nodePool(name) != nil })
 }
 
 // lossNotes explains the losses whose code alone would mislead.

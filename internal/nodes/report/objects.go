@@ -68,10 +68,23 @@ func (o Objects) WithPolicies(applied []v1alpha1.RotationPolicy) Objects {
 	return o
 }
 
+// nodePool returns the NodePool of a name, or nil.
+func (o Objects) nodePool(name string) *karpv1.NodePool {
+	if i := slices.IndexFunc(o.NodePools, func(p karpv1.NodePool) bool { return p.Name == name }); i >= 0 {
+		return &o.NodePools[i]
+	}
+	return nil
+}
+
+// isChosen reports whether a NodePool is among the names. No names mean all NodePools.
+func isChosen(names []string, pool string) bool {
+	return len(names) == 0 || slices.Contains(names, pool)
+}
+
 // checkNames returns an error if one of the NodePools does not exist.
 func (o Objects) checkNames(names []string) error {
 	for _, name := range names {
-		if !slices.ContainsFunc(o.NodePools, func(p karpv1.NodePool) bool { return p.Name == name }) {
+		if o.nodePool(name) == nil {
 			return notFoundError{"NodePool", name}
 		}
 	}

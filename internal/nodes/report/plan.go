@@ -107,8 +107,7 @@ func (p Plan) HasFatalFinding() bool {
 
 // LosesNodes reports whether Karpenter's expiry takes a node before its rotation.
 func (p Plan) LosesNodes() bool {
-	_, lost := p.CountTurns()
-	return lost > 0
+	return slices.ContainsFunc(p.Forecast, func(t PlanTurn) bool { return t.Lost != "" })
 }
 
 // Summary says in a few words what a plan comes to, and how bad that is.
@@ -121,7 +120,7 @@ func (p Plan) Summary() (text string, severity rotation.Severity) {
 		return "No policy governs it", rotation.Warn
 	case lost > 0:
 		text, severity = fmt.Sprintf("%d lost to expiry, %d rotated", lost, rotated), rotation.Fatal
-	case p.gap() != "":
+	case p.hasGap():
 		text, severity = "Its nodes expire between two windows: see the findings", rotation.Fatal
 	case p.Stopped != nil:
 		text, severity = "Stopped: "+string(p.Stopped.Code), rotation.Warn
@@ -149,28 +148,17 @@ func (p Plan) CountTurns() (rotated, lost int) {
 	for _, t := range p.Forecast {
 		if t.Lost != "" {
 			lost++
-		} else {
-			rotated++
 		}
 	}
-	return rotated, lost
+	return len(p.Forecast) - lost, lost
 }
 
 // SummarizeProblems says what is wrong with plans; it is empty if all is well. It is fatal if no node of a NodePool can be rotated.
 func SummarizeProblems(plans []Plan) (text string, fatal bool) {
-	var stopped, losing []string
-	for _, p := range plans {
-		if p.HasFatalFinding() {
-			stopped = append(stopped, p.NodePool)
-		}
-		if p.LosesNodes() || p.gap() != "" {
-			losing = append(losing, p.NodePool)
-		}
-	}
-	switch {
-	case len(stopped) > 0:
+	if stopped := allPoolsWhere(plans, Plan.HasFatalFinding); len(stopped) > 0 {
 		return fmt.Sprintf("no node is rotated in NodePool %s: see the fatal findings", strings.Join(stopped, ", ")), true
-	case len(losing) > 0:
+	}
+	if losing := allPoolsWhere(plans, func(p Plan) bool { return p.LosesNodes() || p.hasGap() }); len(losing) > 0 {
 		return fmt.Sprintf("the forecast loses nodes of NodePool %s to their expiry", strings.Join(losing, ", ")), false
 	}
 	return "", false
@@ -189,6 +177,10 @@ func (o Objects) PlanPools(ctx context.Context, names []string, now, to time.Tim
 	if len(snapshots) == 0 {
 		return nil, errors.New("there is no NodePool to plan for")
 	}
+	var idle []string
+	if len(names) == 0 {
+		idle = o.idlePolicies()
+	}
 	var plans []Plan
 	err = answer(ctx, pools, func() {
 		plans = nil
@@ -196,29 +188,18 @@ func (o Objects) PlanPools(ctx context.Context, names []string, now, to time.Tim
 		further, otherwise := lookFurther(snapshots, turns, now, to), lostInAnotherOrder(snapshots, now, to)
 		advice := finding.PaceAdvice(snapshots, now)
 		for i, s := range snapshots {
-			if len(names) == 0 || slices.Contains(names, s.NodePool.Name) {
-				plans = append(plans, planPool(s, turns[i], outlook{further[i], otherwise}, len(snapshots) > 1, now, to))
-				plan := &plans[len(plans)-1]
-				if plan.Unseen = o.unseen(s); advice[i] != "" {
-					plan.Notes = append(plan.Notes, advice[i])
-				}
+			if !isChosen(names, s.NodePool.Name) {
+				continue
 			}
+			plan := planPool(s, turns[i], further[i], otherwise, len(snapshots) > 1, now, to)
+			plan.Choice = explainChoice(cluster.MatchingPolicies(o.nodePool(plan.NodePool), o.Policies), plan.Policy)
+			if plan.Unseen, plan.Idle = o.unseen(s), idle; advice[i] != "" {
+				plan.Notes = append(plan.Notes, advice[i])
+			}
+			plans = append(plans, plan)
 		}
 	})
-	if err != nil {
-		return nil, err
-	}
-	for i := range plans {
-		if len(names) == 0 {
-			plans[i].Idle = o.idlePolicies()
-		}
-		for _, p := range o.NodePools {
-			if p.Name == plans[i].NodePool {
-				plans[i].Choice = explainChoice(cluster.MatchingPolicies(&p, o.Policies), plans[i].Policy)
-			}
-		}
-	}
-	return plans, nil
+	return plans, err
 }
 
 // explainChoice says which of the matching policies governs a NodePool, and why.
@@ -244,7 +225,7 @@ func explainChoice(matching []*v1alpha1.RotationPolicy, governing *string) strin
 	return fmt.Sprintf("%s, with the most constraints of those that select this NodePool: %s", *governing, strings.Join(all, ", "))
 }
 
-func planPool(s *rotation.Snapshot, turns []forecast.ExpectedRotation, o outlook, shared bool, now, to time.Time) Plan {
+func planPool(s *rotation.Snapshot, turns, further []forecast.ExpectedRotation, lostOtherwise map[string]bool, shared bool, now, to time.Time) Plan {
 	out := Plan{
 		NodePool: s.NodePool.Name, Nodes: len(s.NodeClaims), ExpireAfter: "Never", Occurrences: []PlanOccurrence{}, Findings: []rotation.Finding{}, Forecast: []PlanTurn{}, HeldUp: []explain.HeldUpNode{},
 		AtRisk: []NodeAtRisk{}, Turns: turns, Zone: time.UTC,
@@ -274,9 +255,9 @@ func planPool(s *rotation.Snapshot, turns []forecast.ExpectedRotation, o outlook
 		if terms.Expires {
 			through = p.ThroughputFor(s.NodePool)
 		}
-		out.Notes, out.Cost = planNotes(s, through, now), forecast.EstimateCost(*s, turns, o.further, now, to)
+		out.Notes, out.Cost = planNotes(s, through, now), forecast.EstimateCost(*s, turns, further, now, to)
 		out.HeldUp, out.DriftEnds = explain.HeldUpNodes(*s, now, to), driftEnds(s, turns)
-		out.addRisks(s, o, now, to)
+		out.addRisks(s, further, lostOtherwise, now, to)
 		for _, w := range p.Windows.Between(now, to) {
 			out.Occurrences = append(out.Occurrences, PlanOccurrence{cmp.Or(w.Start, now).UTC(), cmp.Or(w.End, to).UTC()})
 		}
@@ -301,9 +282,7 @@ func planPool(s *rotation.Snapshot, turns []forecast.ExpectedRotation, o outlook
 		}
 		out.Forecast = append(out.Forecast, turn)
 	}
-	_, lost := out.CountTurns()
-	out.Notes = append(out.Notes, maxUnavailableNote(s, lost, shared, now, to)...)
-	out.Notes = append(out.Notes, lossNotes(s, out)...)
+	out.Notes = slices.Concat(out.Notes, maxUnavailableNote(s, forecast.CountLost(turns), shared, now, to), lossNotes(s, out))
 	return out
 }
 
@@ -362,8 +341,7 @@ func maxUnavailableNote(s *rotation.Snapshot, losses int, shared bool, now, to t
 	}
 	// The suggestions play the pool alone, so they promise too much if it waits for others.
 	if shared {
-		alone := slices.DeleteFunc(forecast.Forecast(*s, now, to), func(t forecast.ExpectedRotation) bool { return t.Lost == "" })
-		if n := losses - len(alone); n > 0 {
+		if n := losses - forecast.CountLost(forecast.Forecast(*s, now, to)); n > 0 {
 			return []string{fmt.Sprintf("%d of its %d lost nodes expire while other NodePools rotate: raise maxRotations, or let tasuki init choose the settings of all pools", n, losses)}
 		}
 	}

@@ -69,11 +69,6 @@ func (x *podIndex) OnNode(_ context.Context, node string) ([]*corev1.Pod, error)
 }
 
 func (x *podIndex) EachPod(_ context.Context, namespace string, selector labels.Selector, use func(*corev1.Pod)) error {
-	x.each(namespace, selector, use)
-	return nil
-}
-
-func (x *podIndex) each(namespace string, selector labels.Selector, use func(*corev1.Pod)) {
 	try := func(i int) {
 		if selector.Matches(labels.Set(x.pods[i].Labels)) {
 			use(&x.pods[i])
@@ -83,7 +78,7 @@ func (x *podIndex) each(namespace string, selector labels.Selector, use func(*co
 		for i := range x.pods {
 			try(i)
 		}
-		return
+		return nil
 	}
 	byLabel := x.byLabel()
 	keys := cluster.LabelsFor(namespace, selector, func(l cluster.Label) int { return len(byLabel[l]) })
@@ -92,6 +87,7 @@ func (x *podIndex) each(namespace string, selector labels.Selector, use func(*co
 			try(int(i))
 		}
 	}
+	return nil
 }
 
 func (x *podIndex) EachBudget(_ context.Context, use func(*policyv1.PodDisruptionBudget)) error {

@@ -22,7 +22,7 @@ func (o Objects) pools(ctx context.Context, r *cluster.Observer, names []string,
 	var out []pool
 	for i := range o.NodePools {
 		of := &o.NodePools[i]
-		if len(names) > 0 && !slices.Contains(names, of.Name) {
+		if !isChosen(names, of.Name) {
 			continue
 		}
 		s := r.NewSnapshot(of, o.Lists, now)
@@ -30,9 +30,7 @@ func (o Objects) pools(ctx context.Context, r *cluster.Observer, names []string,
 		if err := r.FindPlaceholders(ctx, s); err != nil {
 			return nil, err
 		}
-		if o.index != nil {
-			s.BudgetsUnread = o.index.budgetsError != nil
-		}
+		s.BudgetsUnread = o.index != nil && o.index.budgetsError != nil
 		var writeError string
 		err := p.reading.Answer(ctx, func() {
 			if len(record.ActiveClaims(of.Annotations)) == 0 { // people want to know it also while nothing else could start

@@ -76,15 +76,9 @@ func lostInAnotherOrder(pools []*rotation.Snapshot, now, to time.Time) map[strin
 	return lost
 }
 
-// outlook is what other forecasts than that of a plan say about a pool.
-type outlook struct {
-	further   []forecast.ExpectedRotation // see lookFurther
-	otherwise map[string]bool             // see lostInAnotherOrder
-}
-
-// addRisks adds what the schedule of a plan does not show (N-261).
-func (p *Plan) addRisks(s *rotation.Snapshot, o outlook, now, to time.Time) {
-	policy, further := s.Governance.Policy, o.further
+// addRisks adds what the schedule of a plan does not show (N-261), from the results of lookFurther and lostInAnotherOrder.
+func (p *Plan) addRisks(s *rotation.Snapshot, further []forecast.ExpectedRotation, lostOtherwise map[string]bool, now, to time.Time) {
+	policy := s.Governance.Policy
 	if why := finding.WhyStopped(s, now, to); why.Applies() {
 		p.Stopped = &why
 	}
@@ -97,7 +91,7 @@ func (p *Plan) addRisks(s *rotation.Snapshot, o outlook, now, to time.Time) {
 	}
 	for _, l := range p.Lives {
 		c := claims[l.NodeClaim]
-		if o.otherwise[l.NodeClaim] && (l.Rotation == nil || l.Rotation.Lost == "") {
+		if lostOtherwise[l.NodeClaim] && (l.Rotation == nil || l.Rotation.Lost == "") {
 			p.AtRisk = append(p.AtRisk, NodeAtRisk{l.NodeClaim, string(reason.MaxRotations), "it expires if another NodePool gets its turn first"})
 			continue
 		}
@@ -117,21 +111,14 @@ func (p *Plan) addRisks(s *rotation.Snapshot, o outlook, now, to time.Time) {
 			p.AtRisk = append(p.AtRisk, NodeAtRisk{c.Name, string(risk.Code), risk.Message})
 		}
 	}
-	ages := forecast.AgesIn(s, further, now)
+	ages := forecast.AgesIn(s, further, now, to)
 	if s.NodePool.ExpireAfter == nil && policy.AgeThreshold > 0 && ages.Usual > policy.AgeThreshold+policy.Measure.Period+24*time.Hour {
 		p.TooOld = fmt.Sprintf("get %s old, although ageThreshold is %s", human.Duration(ages.Usual.Round(time.Hour)), human.Duration(policy.AgeThreshold))
 	}
 }
 
-// gap returns the message of the finding that every node expires between two windows, or "".
-func (p Plan) gap() string {
-	for _, f := range p.Findings {
-		if f.Code == string(reason.GapLongerThanLife) {
-			return f.Message
-		}
-	}
-	return ""
-}
+// hasGap reports whether every node expires between two windows.
+func (p Plan) hasGap() bool { return p.hasFinding(reason.GapLongerThanLife) }
 
 // hasFinding reports whether the plan has a finding with one of the codes.
 func (p Plan) hasFinding(codes ...rotation.Code) bool {

@@ -37,13 +37,16 @@ func Verdict(plans []Plan) (string, rotation.Severity) {
 
 // poolsWhere names the first NodePools whose plans match. It is empty if none does.
 func poolsWhere(plans []Plan, match func(Plan) bool) string {
-	var names []string
+	return human.Some(allPoolsWhere(plans, match), maxNamesInNote)
+}
+
+func allPoolsWhere(plans []Plan, match func(Plan) bool) (names []string) {
 	for _, p := range plans {
 		if match(p) {
 			names = append(names, p.NodePool)
 		}
 	}
-	return human.Some(names, maxNamesInNote)
+	return names
 }
 
 func (p Plan) hasNodes() bool { return p.Nodes > 0 }
@@ -86,10 +89,10 @@ func problemsOf(plans []Plan) (sentences []string, severity rotation.Severity) {
 	if lost > 0 {
 		add(rotation.Fatal, "%s will expire without a replacement; %d will be replaced in time.", human.Count(lost, "node"), inTime)
 	}
-	if pools := poolsWhere(plans, func(p Plan) bool { return p.gap() != "" && !p.LosesNodes() }); pools != "" {
+	if pools := poolsWhere(plans, func(p Plan) bool { return p.hasGap() && !p.LosesNodes() }); pools != "" {
 		add(rotation.Fatal, "The nodes of NodePool %s will expire in a gap between windows that is longer than their life.", pools)
 	}
-	if pools := poolsWhere(plans, func(p Plan) bool { return p.replacesNone() && p.Stopped == nil && p.gap() == "" && !p.LosesNodes() }); pools != "" {
+	if pools := poolsWhere(plans, func(p Plan) bool { return p.replacesNone() && p.Stopped == nil && !p.hasGap() && !p.LosesNodes() }); pools != "" {
 		add(rotation.Warn, "The settings of NodePool %s leave its nodes to their expiry.", pools)
 	}
 	if pools := poolsWhere(plans, func(p Plan) bool { return p.hasFinding("DeletionStuck") }); pools != "" {

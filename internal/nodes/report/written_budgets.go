@@ -2,6 +2,7 @@ package report
 
 import (
 	"cmp"
+	"context"
 
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
@@ -38,7 +39,7 @@ func countSelected(b *policyv1.PodDisruptionBudget, all *podIndex) (n int) {
 	if err != nil {
 		return 0
 	}
-	all.each(b.Namespace, selector, func(pod *corev1.Pod) {
+	_ = all.EachPod(context.Background(), b.Namespace, selector, func(pod *corev1.Pod) { // an index does not fail
 		if pod.Namespace == b.Namespace && pod.DeletionTimestamp == nil && !pods.HasFinished(pod) {
 			n++
 		}
