@@ -26,6 +26,8 @@ import (
 	celconfig "k8s.io/apiserver/pkg/apis/cel"
 	"sigs.k8s.io/yaml"
 
+	"k8s.io/apiextensions-apiserver/pkg/apihelpers"
+
 	"github.com/tasuki-io/tasuki/internal/human"
 )
 
@@ -41,32 +43,27 @@ type problem struct{ path, text string }
 
 // newAdmission returns the checks of one version in a CustomResourceDefinition.
 func newAdmission(definition []byte, version string, amend func(*apiextensionsv1.JSONSchemaProps)) (*admission, error) {
-	var v1 apiextensionsv1.CustomResourceDefinition
-	if err := yaml.UnmarshalStrict(definition, &v1); err != nil {
-		return nil, fmt.Errorf("read a CustomResourceDefinition: %w", err)
+	var crd apiextensionsv1.CustomResourceDefinition
+	if err := yaml.UnmarshalStrict(definition, &crd); err != nil {
+		return nil, err
 	}
-	i := slices.IndexFunc(v1.Spec.Versions, func(v apiextensionsv1.CustomResourceDefinitionVersion) bool { return v.Name == version })
-	if i < 0 || v1.Spec.Versions[i].Schema == nil {
-		return nil, fmt.Errorf("CustomResourceDefinition %s has no schema for %s", v1.Name, version)
+	of, err := apihelpers.GetSchemaForVersion(&crd, version)
+	if err != nil || of == nil {
+		return nil, fmt.Errorf("it has no schema for %s", version)
 	}
-	schema := v1.Spec.Versions[i].Schema.OpenAPIV3Schema
 	if amend != nil {
-		amend(schema)
+		amend(of.OpenAPIV3Schema)
 	}
 	var served apiextensions.JSONSchemaProps
-	err := apiextensionsv1.Convert_v1_JSONSchemaProps_To_apiextensions_JSONSchemaProps(schema, &served, nil)
+	if err := apiextensionsv1.Convert_v1_JSONSchemaProps_To_apiextensions_JSONSchemaProps(of.OpenAPIV3Schema, &served, nil); err != nil {
+		return nil, err
+	}
+	structural, err := structuralschema.NewStructural(&served)
 	if err != nil {
-		return nil, fmt.Errorf("CustomResourceDefinition %s: schema of %s: %w", v1.Name, version, err)
+		return nil, err
 	}
-	a := &admission{}
-	if a.structural, err = structuralschema.NewStructural(&served); err != nil {
-		return nil, fmt.Errorf("CustomResourceDefinition %s is not structural: %w", v1.Name, err)
-	}
-	if a.schema, _, err = validation.NewSchemaValidator(&served); err != nil {
-		return nil, fmt.Errorf("CustomResourceDefinition %s: %w", v1.Name, err)
-	}
-	a.rules = structuralcel.NewValidator(a.structural, true, celconfig.PerCallLimit)
-	return a, nil
+	schema, _, err := validation.NewSchemaValidator(&served)
+	return &admission{structural, schema, structuralcel.NewValidator(structural, true, celconfig.PerCallLimit)}, err
 }
 
 // fillIn adds the defaults to an object. It removes the fields that the definition does not have, and returns their paths.

@@ -66,7 +66,7 @@ func NewReader(kinds ...Kind) (*Reader, error) {
 		_, version, _ := strings.Cut(k.APIVersion, "/")
 		a, err := newAdmission(k.Definition, version, k.Amend)
 		if err != nil {
-			return nil, err
+			return nil, fmt.Errorf("read the CustomResourceDefinition of %s: %w", k.Kind, err)
 		}
 		r.admission[k.Kind] = a
 	}

@@ -89,9 +89,7 @@ func (s *jsonSplitter) flush() error {
 }
 
 func (s *jsonSplitter) splitObject() error {
-	if _, err := s.decoder.ReadToken(); err != nil {
-		return err
-	}
+	_, _ = s.decoder.ReadToken() // the brace that PeekKind has seen
 	start, header, isList := s.decoder.InputOffset()-1, &list{}, false
 	for {
 		token, err := s.decoder.ReadToken()
@@ -126,9 +124,7 @@ func (s *jsonSplitter) splitObject() error {
 }
 
 func (s *jsonSplitter) splitItems(of *list) error {
-	if _, err := s.decoder.ReadToken(); err != nil {
-		return err
-	}
+	_, _ = s.decoder.ReadToken() // the bracket that PeekKind has seen
 	for s.decoder.PeekKind() != ']' {
 		item, err := s.decoder.ReadValue()
 		if err != nil {
