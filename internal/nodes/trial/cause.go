@@ -90,9 +90,6 @@ func causeOfRefusal(answer string, other *cause) *cause {
 
 // refused adds the cause and the remedy to an error of the API server, if it is a refusal.
 func refused(err error) error {
-	if err == nil {
-		return nil
-	}
 	if c := causeOfRefusal(err.Error(), nil); c != nil {
 		return &failure{c, err.Error()}
 	}

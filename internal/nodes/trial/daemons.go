@@ -19,17 +19,15 @@ import (
 func unreadyDaemonSets(ctx context.Context, c client.Reader, name string) (found []string) {
 	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}}
 	for _, boundTo := range []string{name, ""} {
-		_ = cluster.EachPage(ctx, c, func(page *corev1.PodList) { // without them, a hint is missing
-			for i := range page.Items {
-				pod := &page.Items[i]
-				set, _ := pods.WorkloadOf(pod)
-				node.Labels = pod.Spec.NodeSelector // only the affinity counts, in which a DaemonSet names the node
-				isForNode, _ := nodeaffinity.GetRequiredNodeAffinity(pod).Match(node)
-				if set.Kind == "DaemonSet" && (boundTo == name || isForNode) && !pods.IsReady(pod) && pod.DeletionTimestamp == nil {
-					found = append(found, fmt.Sprintf("%s: %s", set, pods.WhyNotReady(pod)))
-				}
+		all, _ := cluster.ListPodsOnNode(ctx, c, boundTo) // without them, a hint is missing
+		for _, pod := range all {
+			set, _ := pods.WorkloadOf(pod)
+			node.Labels = pod.Spec.NodeSelector // only the affinity counts, in which a DaemonSet names the node
+			isForNode, _ := nodeaffinity.GetRequiredNodeAffinity(pod).Match(node)
+			if set.Kind == "DaemonSet" && (boundTo == name || isForNode) && !pods.IsReady(pod) && pod.DeletionTimestamp == nil {
+				found = append(found, fmt.Sprintf("%s: %s", set, pods.WhyNotReady(pod)))
 			}
-		}, client.MatchingFields{"spec.nodeName": boundTo})
+		}
 	}
 	return found
 }

@@ -161,16 +161,16 @@ func (r removal) advance(ctx context.Context) error {
 		next = slices.DeleteFunc(next, func(o client.Object) bool { return !belongsToTrial(o.(*corev1.Pod), r.name) })
 	}
 	if len(next) > 0 {
-		return r.describeLeft(append(objectsOf(&nodes), next...)[0]) // a NodeClaim waits for its Node
+		return describeLeft(append(objectsOf(&nodes), next...)[0]) // a NodeClaim waits for its Node
 	}
 	return r.deleteOwn(ctx, &v1alpha1.RotationPolicyList{}, &coordinationv1.LeaseList{})
 }
 
-func (r removal) describeLeft(o client.Object) error {
+func describeLeft(o client.Object) error {
 	if finalizers := o.GetFinalizers(); len(finalizers) > 0 {
-		return fmt.Errorf("%s is still there, and waits for the programs that own its finalizers: %s", describe(r.client, o), strings.Join(finalizers, ", "))
+		return fmt.Errorf("%s is still there, and waits for the programs that own its finalizers: %s", describe(o), strings.Join(finalizers, ", "))
 	}
-	return fmt.Errorf("%s is still there", describe(r.client, o))
+	return fmt.Errorf("%s is still there", describe(o))
 }
 
 // spareForeignPods returns a failure if the pool has to stay for pods of the user. Then nothing rotates or launches a node any more, the other
@@ -219,9 +219,9 @@ func (r removal) delete(ctx context.Context, objects []client.Object) error {
 			continue
 		}
 		if err := r.client.Delete(ctx, o, client.Preconditions{UID: new(o.GetUID())}); err == nil {
-			story.Say(r.out, time.Now(), describe(r.client, o)+" is deleted")
+			story.Say(r.out, time.Now(), describe(o)+" is deleted")
 		} else if client.IgnoreNotFound(err) != nil {
-			return fmt.Errorf("delete %s: %w", describe(r.client, o), err)
+			return fmt.Errorf("delete %s: %w", describe(o), err)
 		}
 	}
 	return nil

@@ -89,9 +89,9 @@ func (t *Trial) create(ctx context.Context, objects ...client.Object) error {
 		request, cancel := context.WithTimeout(context.WithoutCancel(ctx), requestTimeout)
 		err := t.client.Create(request, o.DeepCopyObject().(client.Object))
 		if cancel(); err != nil {
-			return refused(fmt.Errorf("create %s: %w", describe(t.client, o), err))
+			return refused(fmt.Errorf("create %s: %w", describe(o), err))
 		}
-		story.Say(t.out, time.Now(), describe(t.client, o)+" is created")
+		story.Say(t.out, time.Now(), describe(o)+" is created")
 	}
 	return nil
 }
@@ -198,7 +198,7 @@ func (t *Trial) annotate(ctx context.Context, o client.Object, annotations map[s
 	if err := t.client.Patch(request, o, patch); ctx.Err() != nil {
 		return interrupted(ctx)
 	} else if err != nil {
-		return refused(fmt.Errorf("annotate %s: %w", describe(t.client, o), err))
+		return refused(fmt.Errorf("annotate %s: %w", describe(o), err))
 	}
 	return nil
 }

@@ -6,13 +6,13 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"reflect"
 	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/rand"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
@@ -35,11 +35,11 @@ type Trial struct {
 	out     io.Writer
 	options Options
 
-	name, original string
-	installation   installation
-	scratch        scratch
-	keptOff        []string // see keptOffDaemonSets
-	isStatic       bool     // the original has replicas
+	name         string
+	original     *karpv1.NodePool
+	installation installation
+	scratch      scratch
+	keptOff      []string // see keptOffDaemonSets
 
 	world *world // empty until the trial runs
 	steps []stepResult
@@ -49,14 +49,11 @@ type Trial struct {
 
 // Plan reads the cluster and returns a trial for a copy of a NodePool. It writes nothing.
 func Plan(ctx context.Context, c client.WithWatch, out io.Writer, nodePool string, o Options) (*Trial, error) {
-	if _, err := (&report.Inspector{Client: c}).NodePool(ctx, nodePool); err != nil {
-		return nil, refused(err)
-	}
 	from := source{pool: &karpv1.NodePool{}}
-	var claims karpv1.NodeClaimList
-	if err := c.Get(ctx, client.ObjectKey{Name: nodePool}, from.pool); err != nil {
+	if err := (&report.Inspector{Client: c}).Get(ctx, "NodePool", nodePool, from.pool); err != nil {
 		return nil, refused(err)
 	}
+	var claims karpv1.NodeClaimList
 	if err := c.List(ctx, &claims, client.MatchingLabels{karpv1.NodePoolLabelKey: nodePool}); err != nil {
 		return nil, refused(err)
 	}
@@ -66,9 +63,8 @@ func Plan(ctx context.Context, c client.WithWatch, out io.Writer, nodePool strin
 		return nil, refused(err)
 	}
 	name := NamePrefix + rand.String(5)
-	t := &Trial{client: c, out: out, options: o, name: name, original: nodePool, installation: in, scratch: newScratch(name, from, in, o)}
+	t := &Trial{client: c, out: out, options: o, name: name, original: from.pool, installation: in, scratch: newScratch(name, from, in, o)}
 	t.keptOff = keptOffDaemonSets(ctx, c, t.scratch.pool)
-	t.isStatic = from.pool.Spec.Replicas != nil
 	t.world = newWorld(name, out)
 	return t, nil
 }
@@ -84,9 +80,9 @@ func (t *Trial) Describe() {
 
 It replaces one node, forces one rollback, and removes everything. Your own NodePools, nodes and pods stay as they are.
 Nodes cost money: it usually launches three, for a few minutes each. If you use the alerts of the chart, the rollback fires TasukiRotationFailed.
-`, t.name, t.original, Label, cpus.String(), t.installation.namespace)
-	if t.isStatic {
-		fmt.Fprintf(t.out, "\nNote: %s has replicas, but the copy has none. So the trial gets a replacement first, which this pool cannot.\n", t.original)
+`, t.name, t.original.Name, Label, cpus.String(), t.installation.namespace)
+	if t.original.Spec.Replicas != nil {
+		fmt.Fprintf(t.out, "\nNote: %s has replicas, but the copy has none. So the trial gets a replacement first, which this pool cannot.\n", t.original.Name)
 	}
 	if note := t.describeKeptOff(); note != "" {
 		fmt.Fprintf(t.out, "\nNote: %s\nIf a node needs one of them to start, add this toleration first. Otherwise the trial fails.\n", note)
@@ -129,7 +125,7 @@ func (t *Trial) Check(ctx context.Context) error {
 			if err == nil || strings.HasSuffix(err.Error(), "does not support dry run") {
 				continue
 			}
-			if err = refused(fmt.Errorf("create %s as a dry run: %w", describe(t.client, o), err)); o != pod || !hasCause(err, missingRight) { // a ReplicaSet creates the real pods
+			if err = refused(fmt.Errorf("create %s as a dry run: %w", describe(o), err)); o != pod || !hasCause(err, missingRight) { // a ReplicaSet creates the real pods
 				return err
 			}
 		}
@@ -138,10 +134,6 @@ func (t *Trial) Check(ctx context.Context) error {
 }
 
 // describe returns the kind and the name of an object.
-func describe(c client.Client, o client.Object) string {
-	kind, err := c.GroupVersionKindFor(o)
-	if err != nil {
-		kind = schema.GroupVersionKind{Kind: "object"}
-	}
-	return kind.Kind + " " + strings.TrimPrefix(client.ObjectKeyFromObject(o).String(), "/")
+func describe(o client.Object) string {
+	return reflect.TypeOf(o).Elem().Name() + " " + strings.TrimPrefix(client.ObjectKeyFromObject(o).String(), "/")
 }
