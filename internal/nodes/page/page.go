@@ -57,9 +57,10 @@ var script string
 var templates embed.FS
 
 var html = template.Must(template.New("").Funcs(template.FuncMap{
-	"severitySign": severitySign, "timestamp": newTimestamp, "zoneName": zoneName,
-	"phaseText": func(p rotation.Phase) string { return phaseTexts[p] },
-	"times":     human.Times, "durations": human.Durations, "formula": human.Formula, "advice": human.Advice,
+	"severitySign": func(level string) string { return severitySigns[level] },
+	"phaseText":    func(p rotation.Phase) string { return phaseTexts[p] },
+	"timestamp":    newTimestamp, "zoneName": zoneName,
+	"times": human.Times, "durations": human.Durations, "formula": human.Formula, "advice": human.Advice,
 }).ParseFS(templates, "*.html"))
 
 // maxEditableSize is the size of the largest file that can be edited. Browsers are slow with larger text fields.
@@ -75,10 +76,7 @@ type editableFile struct {
 
 // Write writes the page.
 func (p Page) Write(w io.Writer) error {
-	poolNames, err := json.Marshal(append([]string{}, p.Pools...))
-	if err != nil {
-		return err
-	}
+	poolNames, _ := json.Marshal(append([]string{}, p.Pools...)) // of strings only
 	var body bytes.Buffer
 	if err := WritePlans(&body, p.Plans, p.From, p.To); err != nil {
 		return err
@@ -171,13 +169,5 @@ func newPagedList[T any](id, of, templateName string, items []T, size int) (page
 	return p, nil
 }
 
-// severitySign returns a sign for people who cannot tell the colours apart.
-func severitySign(level string) string {
-	switch level {
-	case "fatal":
-		return "\u2716"
-	case "warn":
-		return "\u26a0"
-	}
-	return "\u2714"
-}
+// severitySigns are for people who cannot tell the colours apart.
+var severitySigns = map[string]string{"fatal": "\u2716", "warn": "\u26a0", "ok": "\u2714"}

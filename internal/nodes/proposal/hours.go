@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/text/width"
+
 	"github.com/tasuki-io/tasuki/internal/human"
 	"github.com/tasuki-io/tasuki/internal/window"
 )
@@ -39,7 +41,7 @@ var (
 // ParseHours reads hours as people type them, such as "Sat 02:00-06:00", "mon-fri 2:00-6:00" or "Wed,Sat 10pm-4am". It also
 // reads "sun:23:00-mon:01:00", the form of AWS.
 func ParseHours(text, zone string) (h Hours, err error) {
-	plain := strings.Join(strings.Fields(strings.ToLower(strings.Map(toHalfWidth, text))), " ")
+	plain := strings.Join(strings.Fields(strings.ToLower(width.Fold.String(text))), " ") // Japanese and Chinese keyboards type wide characters
 	m := hoursForm.FindStringSubmatch(dash.ReplaceAllString(dayGroups.Replace(plain), "-"))
 	if m == nil || !dayList.MatchString(m[1]) {
 		return h, fmt.Errorf("write days and hours, such as %q, %q or %q; for further hours, repeat --window", "Sat 02:00-06:00", "Mon-Fri 22:00-4:00", "daily 1am-5am")
@@ -68,14 +70,6 @@ func ParseHours(text, zone string) (h Hours, err error) {
 	}
 	_, err = h.rule()
 	return h, err
-}
-
-// toHalfWidth returns the ASCII character for one that a Japanese or Chinese keyboard types.
-func toHalfWidth(r rune) rune {
-	if r >= '！' && r <= '～' {
-		return r - '！' + '!'
-	}
-	return r
 }
 
 // endOnDay returns an end that names its day as the time since the midnight before the start.
