@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -14,10 +13,8 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/cli"
 	"github.com/tasuki-io/tasuki/internal/nodes/controller"
-	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/request"
-	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
 func newRotateCommand() *cobra.Command {
@@ -65,14 +62,8 @@ func whoAsks(ctx context.Context, c client.Client) (string, error) {
 	return whoAmI.Status.UserInfo.Username, nil
 }
 
-// refusal returns the error of a request that could not take effect, with advice.
-func refusal(s *rotation.Snapshot, err error) error {
-	if e, ok := errors.AsType[request.CannotStartError](err); ok {
-		e.Why = finding.WithAdvice(s, e.Why)
-		err = e
-	}
-	return fmt.Errorf("%w: %w", errRefused, err)
-}
+// refusal returns the error of a request that could not take effect.
+func refusal(err error) error { return fmt.Errorf("%w: %w", errRefused, err) }
 
 func requestRotation(cmd *cobra.Command, cluster *clusterFlags, name, urgency string) error {
 	ctx := cmd.Context()
@@ -97,7 +88,7 @@ func requestRotation(cmd *cobra.Command, cluster *clusterFlags, name, urgency st
 	}
 	step, err := request.RequestRotation(*s, claim, urgency, user, time.Now())
 	if err != nil {
-		return refusal(s, err)
+		return refusal(err)
 	}
 	if err := controller.WriteAnnotations(ctx, to, step); err != nil {
 		return err

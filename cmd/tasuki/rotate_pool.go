@@ -78,7 +78,7 @@ func (r *poolRequest) run(cmd *cobra.Command, cluster *clusterFlags) error {
 			return err
 		}
 		if err := request.CheckRequests(s, time.Now()); err != nil {
-			return refusal(s, err)
+			return refusal(err)
 		}
 		r.mark(ctx, to, s)
 	}
@@ -108,7 +108,7 @@ func (r *poolRequest) mark(ctx context.Context, to client.Writer, s *rotation.Sn
 		default:
 			step, err := request.RequestRotation(*s, c.Name, r.request, r.user, time.Now())
 			if err != nil {
-				r.failed = append(r.failed, refusal(s, err))
+				r.failed = append(r.failed, refusal(err))
 			} else if err := controller.WriteAnnotations(ctx, to, step); err != nil {
 				r.failed = append(r.failed, err)
 			} else {

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
@@ -66,22 +67,12 @@ func CheckRequests(s *rotation.Snapshot, now time.Time) error {
 	for r := range s.AllReasonsNotToStart(p, nil, now) {
 		switch {
 		case r.Code.Lasts() != reason.Passes:
-			return CannotStartError{pool, r}
+			return fmt.Errorf("no node of NodePool %s is rotated (%s): %s", pool, r.Code, finding.WithAdvice(s, r).Message)
 		case r.Code == reason.Frozen:
 			return fmt.Errorf("NodePool %s is frozen (%s): end that with tasuki unfreeze %s, or ask again when it is over", pool, r.Message, pool)
 		}
 	}
 	return nil
-}
-
-// CannotStartError says why no node of a NodePool is rotated until somebody changes something.
-type CannotStartError struct {
-	NodePool string
-	Why      rotation.Reason
-}
-
-func (e CannotStartError) Error() string {
-	return fmt.Sprintf("no node of NodePool %s is rotated (%s): %s", e.NodePool, e.Why.Code, e.Why.Message)
 }
 
 // ErrShortens is returned, wrapped, when a new freeze would end before the current one.
