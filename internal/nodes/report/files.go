@@ -22,7 +22,6 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	karpapis "sigs.k8s.io/karpenter/pkg/apis"
@@ -259,8 +258,8 @@ func (o objectReader) Get(_ context.Context, key client.ObjectKey, into client.O
 	return nil
 }
 
-// List reads Nodes, PersistentVolumes, or pods by their labels. Other lists are empty.
-func (o objectReader) List(_ context.Context, into client.ObjectList, opts ...client.ListOption) error {
+// List reads Nodes or PersistentVolumes. Other lists are empty: the podIndex has the pods.
+func (o objectReader) List(_ context.Context, into client.ObjectList, _ ...client.ListOption) error {
 	switch list := into.(type) {
 	case *corev1.NodeList:
 		list.Items = o.Nodes
@@ -268,13 +267,6 @@ func (o objectReader) List(_ context.Context, into client.ObjectList, opts ...cl
 		for _, object := range o.workloads.Range {
 			if v, ok := object.(*corev1.PersistentVolume); ok {
 				list.Items = append(list.Items, *v)
-			}
-		}
-	case *corev1.PodList:
-		want := (&client.ListOptions{LabelSelector: labels.Everything()}).ApplyOptions(opts)
-		for i := range o.Pods {
-			if p := &o.Pods[i]; (want.Namespace == "" || p.Namespace == want.Namespace) && want.LabelSelector.Matches(labels.Set(p.Labels)) {
-				list.Items = append(list.Items, *p)
 			}
 		}
 	}

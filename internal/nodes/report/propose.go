@@ -19,21 +19,20 @@ func (o Objects) Propose(ctx context.Context, draft v1alpha1.RotationPolicy, hou
 	if err := o.checkNames(names); err != nil {
 		return proposal.Proposal{}, errors.New(err.Error()) // as in PlanPools
 	}
-	chosen, notes := o.poolsToPropose(names)
 	if len(o.NodePools) == 0 {
 		return proposal.Proposal{}, errors.New("there is no NodePool to write a policy for")
-	}
-	if len(chosen) == 0 {
-		return proposal.Proposal{}, errors.New("every NodePool has a policy already: name those whose policy should get the new hours")
 	}
 	r, observer := proposal.Request{Hours: hours, MaxAge: maxAge, Now: now, Kept: map[string]proposal.Kept{}}, o.observer(cluster.DefaultNamespace)
 	o.Policies = slices.Clone(o.Policies)
 	for _, p := range o.Policies {
 		r.Taken = append(r.Taken, p.Name)
 	}
-	without, err := o.changeHours(draft.Spec, chosen, r.Kept)
+	without, notes, err := o.changeHours(draft.Spec, names, r.Kept)
 	if err != nil {
 		return proposal.Proposal{}, err
+	}
+	if len(names)+len(without) == 0 {
+		return proposal.Proposal{}, errors.New("every NodePool has a policy already: name those whose policy should get the new hours")
 	}
 	if draft.Name, draft.Spec.NodePoolSelector.Names = "(new)", without; len(without) > 0 {
 		o.Policies = append(o.Policies, draft)
@@ -43,7 +42,7 @@ func (o Objects) Propose(ctx context.Context, draft v1alpha1.RotationPolicy, hou
 		return proposal.Proposal{}, err
 	}
 	for _, s := range snapshotsToPlan(pools) {
-		if p := s.Governance.Policy; slices.Contains(chosen, s.NodePool.Name) {
+		if p := s.Governance.Policy; slices.Contains(names, s.NodePool.Name) || slices.Contains(without, s.NodePool.Name) {
 			r.Pools = append(r.Pools, s)
 		} else if p != nil && r.Kept[p.Name] != nil {
 			r.Pools, notes = append(r.Pools, s), append(notes, fmt.Sprintf("RotationPolicy %s also governs NodePool %s, which gets the new hours, too", p.Name, s.NodePool.Name))
@@ -60,37 +59,24 @@ func (o Objects) Propose(ctx context.Context, draft v1alpha1.RotationPolicy, hou
 	return out, err
 }
 
-// changeHours gives the hours of the draft to the policies of these pools, and adds them to kept. It returns the pools without a policy.
-func (o Objects) changeHours(draft v1alpha1.RotationPolicySpec, pools []string, kept map[string]proposal.Kept) (without []string, err error) {
+// changeHours gives the hours of the draft to the policies of the named pools, and adds them to kept. It returns the pools that need a new policy.
+func (o Objects) changeHours(draft v1alpha1.RotationPolicySpec, names []string, kept map[string]proposal.Kept) (without, notes []string, err error) {
 	for i := range o.NodePools {
 		pool := &o.NodePools[i]
 		switch has := cluster.MostSpecificPolicies(pool, o.Policies); {
-		case !slices.Contains(pools, pool.Name):
+		case !isChosen(names, pool.Name):
 		case len(has) == 0:
 			without = append(without, pool.Name)
+		case len(names) == 0:
+			notes = append(notes, fmt.Sprintf("NodePool %s keeps RotationPolicy %s: name the pool to give that policy the new hours", pool.Name, strings.Join(cluster.PolicyNames(has), ", ")))
 		case len(has) > 1:
-			return nil, fmt.Errorf("RotationPolicies %s tie for NodePool %s: narrow one of their selectors first", strings.Join(cluster.PolicyNames(has), " and "), pool.Name)
+			return nil, nil, fmt.Errorf("RotationPolicies %s tie for NodePool %s: narrow one of their selectors first", strings.Join(cluster.PolicyNames(has), " and "), pool.Name)
 		default:
 			has[0].Spec.MaintenanceWindows = draft.MaintenanceWindows
 			if kept[has[0].Name], err = keepPolicy(has[0], draft); err != nil {
-				return nil, fmt.Errorf("RotationPolicy %s: %w", has[0].Name, err)
+				return nil, nil, fmt.Errorf("RotationPolicy %s: %w", has[0].Name, err)
 			}
 		}
 	}
-	return without, nil
-}
-
-func (o Objects) poolsToPropose(names []string) (chosen, notes []string) {
-	if len(names) > 0 {
-		return names, nil
-	}
-	for i := range o.NodePools {
-		pool := &o.NodePools[i]
-		if has := cluster.PolicyNames(cluster.MostSpecificPolicies(pool, o.Policies)); len(has) > 0 {
-			notes = append(notes, fmt.Sprintf("NodePool %s keeps RotationPolicy %s: name the pool to give that policy the new hours", pool.Name, strings.Join(has, ", ")))
-		} else {
-			chosen = append(chosen, pool.Name)
-		}
-	}
-	return chosen, notes
+	return without, notes, nil
 }
