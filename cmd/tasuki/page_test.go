@@ -21,7 +21,7 @@ var editableText = regexp.MustCompile(`(?s)<textarea [^>]*>(.*?)</textarea>`)
 // A page contains no secret of its input, and what it does contain leads to the same plan.
 func TestPageHasOnlyWhatAPlanNeeds(t *testing.T) {
 	with := readSimulator
-	readSimulator = func() (page.Simulator, error) { return page.Simulator{Wasm: "AAAA"}, nil }
+	readSimulator = func() page.Simulator { return page.Simulator{Wasm: "AAAA"} }
 	t.Cleanup(func() { readSimulator = with })
 	const file = "testdata/page/secrets.yaml"
 	for name, source := range map[string][]string{"files": {"-f", file}, "cluster": {"--kubeconfig", serveFile(t, file)}} {

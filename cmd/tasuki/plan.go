@@ -135,12 +135,9 @@ func parseZone(name string) (*time.Location, error) {
 var readSimulator = simulator.Read
 
 // writePage writes plans as a web page in which users can edit the input.
-func writePage(out io.Writer, in report.Objects, p page.Page) error {
-	var err error
-	if p.Simulator, err = readSimulator(); err != nil {
-		return err
-	}
-	p.Source, p.Notes, p.Version, p.Files = in.Source, in.Notes, build.Version(), in.Files
+func writePage(out io.Writer, in report.Objects, p page.Page) (err error) {
+	p.Source, p.Notes, p.Files = in.Source, in.Notes, in.Files
+	p.Version, p.Simulator = build.Version(), readSimulator()
 	if p.Files == nil && p.Simulator.Wasm != "" {
 		if p.Files, err = shareableFiles(in); err != nil {
 			return err

@@ -21,7 +21,7 @@ import (
 // The scripts find the examples of our documents in readme_policy.yaml (README.md) and plan_pool.yaml (docs/nodes/plan.md).
 func TestPlan(t *testing.T) {
 	with := readSimulator
-	readSimulator = func() (page.Simulator, error) { return page.Simulator{}, nil }
+	readSimulator = func() page.Simulator { return page.Simulator{} }
 	t.Cleanup(func() { readSimulator = with })
 	testscript.Run(t, testscript.Params{
 		Dir:           "testdata/plan",

@@ -6,7 +6,6 @@ package simulator
 import (
 	"embed"
 	"encoding/base64"
-	"fmt"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/page"
 )
@@ -17,14 +16,11 @@ import (
 var assets embed.FS
 
 // Read returns the simulator that is built in, the zero value if there is none.
-func Read() (page.Simulator, error) {
-	wasm, err := assets.ReadFile("assets/tasuki.wasm.gz")
-	if err != nil {
-		return page.Simulator{}, nil
+func Read() page.Simulator {
+	wasm, wasmErr := assets.ReadFile("assets/tasuki.wasm.gz")
+	exec, execErr := assets.ReadFile("assets/wasm_exec.js")
+	if wasmErr != nil || execErr != nil {
+		return page.Simulator{}
 	}
-	exec, err := assets.ReadFile("assets/wasm_exec.js")
-	if err != nil {
-		return page.Simulator{}, fmt.Errorf("the simulator that is built in: %w: build again", err)
-	}
-	return page.Simulator{Exec: string(exec), Wasm: base64.StdEncoding.EncodeToString(wasm)}, nil
+	return page.Simulator{Exec: string(exec), Wasm: base64.StdEncoding.EncodeToString(wasm)}
 }
