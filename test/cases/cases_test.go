@@ -154,7 +154,7 @@ func TestCases(t *testing.T) {
 	for name, play := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			play(c.load(t, name))
+			c.playInWholeBatches(t, name, play)
 		})
 	}
 }

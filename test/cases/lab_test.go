@@ -50,7 +50,7 @@ func startCluster(t *testing.T) *cluster {
 	must(t, errors.Join(err, os.WriteFile(c.types, text, 0o600)))
 	// The cases expect exact nodes, so Karpenter must see the pods of each in one batch. They share two cores, and a pause among the pods
 	// must not end it. Nor must its maximum: there is one batch for the whole cluster, which another case may have begun long before.
-	env := map[string]string{"INSTANCE_TYPES_FILE_PATH": c.types, "BATCH_IDLE_DURATION": "3s", "BATCH_MAX_DURATION": "2m"}
+	env := map[string]string{"INSTANCE_TYPES_FILE_PATH": c.types, "BATCH_IDLE_DURATION": batchIdleTime.String(), "BATCH_MAX_DURATION": "2m"}
 	c.lab, err = lab.Start(t.Context(), lab.Options{PodReadyDelay: 4 * time.Second, KarpenterEnv: env})
 	must(t, err)
 	t.Cleanup(func() { must(t, c.lab.Close()) })
@@ -91,6 +91,8 @@ type pool struct {
 
 	old     sets.Set[string] // its NodeClaims before the last change
 	changed time.Time
+
+	mayRepeat bool // see playInWholeBatches
 }
 
 // load reads the file of a case. The pods of its workloads take some seconds to become Ready.
@@ -238,6 +240,9 @@ func (p *pool) expectNodes(want ...string) {
 	if got := p.describeNodes(); !slices.Equal(got, want) {
 		for _, c := range p.claims() {
 			p.t.Logf("Karpenter launched %s at %s for %s pods", c.Name, c.CreationTimestamp.Format(time.TimeOnly), c.Spec.Resources.Requests.Pods())
+		}
+		if p.mayRepeat && p.batchWasSplit() {
+			panic(splitBatch{})
 		}
 		p.t.Fatalf("the pool has the nodes %q, want %q", got, want)
 	}
