@@ -146,7 +146,7 @@ func (l *simLaws) whyEndIsWrong(of *incarnation, c *karpv1.NodeClaim, first simP
 		return "which has passed"
 	}
 	if change, found := l.firstChange(of, c, first); found && change.course == simGivesUp {
-		return fmt.Sprintf("but the attempt is given up before, at %s", times.FormatTime(change.at))
+		return fmt.Sprintf("but the attempt is given up before, at %s (%s); it waited because %s", times.FormatTime(change.at), change.said.WaitsFor, first.said.WaitsFor)
 	}
 	if until.Equal(expiry) { // then Karpenter ends the wait
 		return ""

@@ -288,8 +288,8 @@ func (r *Underway) whyOthersHoldDrain() Reason {
 	} else if !why.Applies() {
 		why = r.whyGroupHoldsDrain()
 	}
-	if why.Applies() {
-		why.Until = times.EarlierOf(why.Until, latest)
+	if why.Applies() { // a node that becomes stuck holds up other drains than before (N-215)
+		why.Until = times.EarlierOf(why.Until, times.EarlierOf(latest, r.Pool.nextStuck(r.policy, r.now)))
 	}
 	return why
 }
