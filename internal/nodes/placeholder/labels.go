@@ -18,7 +18,7 @@ func (o *Order) karpenterKnows(key string) bool {
 		return true
 	}
 	_, ofKarpenter := o.ClaimLabels[key]
-	return ofKarpenter && !o.Relaxed && !o.wasRemoved(key)
+	return ofKarpenter && !o.UnknownLabel && !o.wasRemoved(key)
 }
 
 // wasRemoved reports whether the old node has the label from an earlier template of the NodePool. Karpenter copies the labels of the template

@@ -106,10 +106,20 @@ type Order struct {
 	// Relaxed gives up what is only desirable, because Karpenter can launch no node for it (N-242).
 	Relaxed bool
 
+	// UnknownLabel says that Karpenter has refused because it does not know a label, and not for lack of capacity.
+	UnknownLabel bool
+
 	// Karpenter counts minValues among the instance types that a pod allows, so it can refuse a zone in which it launches nodes for other pods.
 	// MinValues has the keys of which the NodePool wants several values. TooNarrow says that Karpenter has refused for this reason.
 	MinValues []string
 	TooNarrow bool
+}
+
+// Relax gives up what helps against Karpenter's refusal. It has no codes, so its message decides.
+func (o *Order) Relax(refusal string) {
+	o.Relaxed = true
+	o.UnknownLabel = strings.Contains(refusal, "does not have known values")
+	o.TooNarrow = strings.Contains(refusal, "minValues requirement is not met")
 }
 
 // For returns the placeholders for an order.
@@ -117,7 +127,7 @@ func For(o Order) Set {
 	o.Alone = o.Alone || slices.ContainsFunc(o.moving(), pods.UsesDevices)
 	set := o.build()
 	if !o.Relaxed {
-		o.Relaxed, o.TooNarrow = true, len(o.MinValues) > 0
+		o.Relaxed, o.UnknownLabel, o.TooNarrow = true, true, len(o.MinValues) > 0
 		set.Insists = !reflect.DeepEqual(set.Pods, o.build().Pods)
 	}
 	return set

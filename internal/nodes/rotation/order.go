@@ -2,7 +2,6 @@ package rotation
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 )
@@ -43,8 +42,10 @@ func fillPlaceholders(d Decision) Decision {
 func (s *Snapshot) placeholdersFor(p *Policy, c *NodeClaim, q request, avoidsDue bool) placeholder.Set {
 	o := s.orderFor(c)
 	o.Required, o.Preferred, o.WholeNode = p.Required, p.Preferred, p.WholeNodeReservation
-	o.Apart, o.AvoidsDue, o.Alone, o.Relaxed = p.NodesAtATime(len(s.NodeClaims)) > 1, avoidsDue, q.alone, q.relaxed
-	o.MinValues, o.TooNarrow = s.NodePool.MinValues, q.relaxed && strings.Contains(q.why, "minValues requirement is not met")
+	o.Apart, o.AvoidsDue, o.Alone, o.MinValues = p.NodesAtATime(len(s.NodeClaims)) > 1, avoidsDue, q.alone, s.NodePool.MinValues
+	if q.relaxed {
+		o.Relax(q.why)
+	}
 	s.addHosts(&o, c.NodeName)
 	return placeholder.For(o)
 }
