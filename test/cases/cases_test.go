@@ -128,6 +128,13 @@ var cases = map[string]func(*pool){
 	"instance-shuts-down":         instanceShutsDown,
 	"storage-agent-budget":        storageAgentBudget,
 	"dra-device":                  podsWithDevices,
+
+	"consolidation-takes-the-room":       consolidationTakesTheRoom,
+	"forbidden-eviction-stalls-the-pace": forbiddenEviction,
+	"paced-node-stays-in-load-balancer":  pacedNodeLeavesLoadBalancers,
+	"shortage-drops-the-selector":        shortageKeepsTheSelector,
+	"spread-counts-the-old-node":         spreadCountsTheOldNode,
+	"spread-waits-for-the-old-node":      spreadWaitsForTheOldNode,
 }
 
 func TestCases(t *testing.T) {

@@ -209,6 +209,9 @@ func (p pool) checkEnd(all objects) error {
 		}
 	}
 	for _, o := range all {
+		if o.GetKind() == "Node" && o.GetName() == p.name+"-next" && annotation(o, "avoided-for") == "NodePool/"+p.name {
+			continue // it is still due, and keeps that mark until the window closes
+		}
 		cordoned, _, _ := unstructured.NestedBool(o.Object, "spec", "unschedulable")
 		if cordoned || o.GetDeletionTimestamp() != nil || slices.ContainsFunc(slices.Collect(maps.Keys(o.GetAnnotations())), leftover.MatchString) {
 			return fmt.Errorf("%s %s is cordoned, being deleted or still marked: %v", o.GetKind(), o.GetName(), o.GetAnnotations())

@@ -8,7 +8,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/test/lab"
 )
 
@@ -55,12 +57,31 @@ func (p *pool) checkNoMarks() {
 // checkNode checks whether a node is cordoned, and which annotations of a rotation it has.
 func (p *pool) checkNode(n *corev1.Node, cordoned bool, marks map[string]string) {
 	p.t.Helper()
+	n = p.withoutMarkOfWindow(n)
 	if n.Labels[dueLabel] != "" || slices.ContainsFunc(n.Spec.Taints, func(t corev1.Taint) bool { return t.Key == dueLabel }) {
 		p.t.Errorf("Node %s is still marked as due", n.Name)
 	}
 	if n.Spec.Unschedulable != cordoned || !maps.Equal(rotationMarks(n), marks) {
 		p.t.Errorf("Node %s: cordoned %t, annotations %v: want %t, %v", n.Name, n.Spec.Unschedulable, rotationMarks(n), cordoned, marks)
 	}
+}
+
+// withoutMarkOfWindow leaves out the mark that a due node keeps while its pool has a policy and an open window (N-47). Without a policy, it waits until the
+// controller has removed the mark.
+func (p *pool) withoutMarkOfWindow(n *corev1.Node) *corev1.Node {
+	const avoidedFor = "noderotation.io/avoided-for"
+	if n.Annotations[avoidedFor] != "NodePool/"+p.name {
+		return n
+	}
+	if !p.exists(&v1alpha1.RotationPolicy{ObjectMeta: metav1.ObjectMeta{Name: p.name}}) {
+		p.waitFor("the end of the mark on "+n.Name, func() string { n = p.getNode(n.Name); return n.Annotations[avoidedFor] })
+		return n
+	}
+	n = n.DeepCopy()
+	delete(n.Annotations, avoidedFor)
+	delete(n.Labels, dueLabel)
+	n.Spec.Taints = slices.DeleteFunc(n.Spec.Taints, func(t corev1.Taint) bool { return t.Key == dueLabel })
+	return n
 }
 
 func (p *pool) checkNoPlaceholder() {

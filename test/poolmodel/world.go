@@ -198,13 +198,12 @@ func (w *World) PatchObject(st rotation.Step) (string, error) {
 			changed = n.Unschedulable != *st.Unschedulable
 			n.Unschedulable = *st.Unschedulable
 		}
-		if mark := st.Due; mark != nil {
-			set, unset := map[string]string{LabelDue: "true"}, []string{LabelDue}
-			if mark.Labelled {
-				unset = nil
-			}
-			EditAnnotations(&n.Labels, set, unset)
-			n.Taints = mark.Taints
+		if st.Labels != nil {
+			unset := slices.DeleteFunc(slices.Collect(maps.Keys(st.Labels)), func(key string) bool { return st.Labels[key] != "" })
+			changed = EditAnnotations(&n.Labels, st.Labels, unset) || changed
+		}
+		if st.Taints != nil {
+			n.Taints = *st.Taints
 		}
 	default:
 		return "", Violation{st, "nothing writes an object of this kind"}
@@ -286,9 +285,11 @@ func (w *World) createPlaceholder(st rotation.Step) (string, error) {
 }
 
 func (w *World) deletePlaceholder(st rotation.Step) error {
-	switch p := w.PlaceholderOf(st.Facts.NodeClaim); {
-	case p == nil:
+	i := slices.IndexFunc(w.Placeholders, func(p rotation.Placeholder) bool { return p.Name == st.On.Name })
+	if i < 0 {
 		return nil
+	}
+	switch p := &w.Placeholders[i]; {
 	case p.UID != st.On.UID:
 		return fmt.Errorf("%w: %s %s/%s: it is another one", ErrRefused, st.Act, st.On.Kind, st.On.Name)
 	case w.Stuck:
@@ -298,7 +299,9 @@ func (w *World) deletePlaceholder(st rotation.Step) error {
 	if why := w.violatedLaw(st); why != "" {
 		return Violation{st, why}
 	}
-	w.RemovePlaceholder(st.Facts.NodeClaim)
+	w.Placeholders = slices.DeleteFunc(slices.Clone(w.Placeholders), func(p rotation.Placeholder) bool {
+		return p.Name == st.On.Name || slices.Contains(st.Further, p.Object)
+	})
 	return nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -19,8 +20,8 @@ import (
 	karpapis "sigs.k8s.io/karpenter/pkg/apis"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
-	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -38,6 +39,7 @@ const stepTimeout = 15 * time.Second
 // When ctx ends, the step that has begun is still finished and announced.
 func (r *PoolReconciler) applyPlan(ctx context.Context, plan []rotation.Step, announce func(rotation.Step)) error {
 	newVersions := map[rotation.Object]string{} // of the objects that this plan has already changed
+	forbidden := record.Forbidden{}
 	for _, step := range plan {
 		planned := step.On
 		if version, ok := newVersions[planned]; ok {
@@ -58,6 +60,9 @@ func (r *PoolReconciler) applyPlan(ctx context.Context, plan []rotation.Step, an
 		}
 		if err != nil && step.Act == rotation.ActEvictPod && !apierrors.IsNotFound(err) {
 			log.FromContext(ctx).Info("eviction refused", "nodeclaim", step.Facts.NodeClaim, "pod", step.On.Name, "because", err.Error())
+			if forbidsEviction(err) {
+				forbidden[step.On.Name] = err.Error()
+			}
 			continue
 		}
 		if err != nil && (step.Optional || step.UnlessDenied && deniedByPolicy.MatchString(err.Error())) {
@@ -70,7 +75,12 @@ func (r *PoolReconciler) applyPlan(ctx context.Context, plan []rotation.Step, an
 		newVersions[planned] = version
 		announce(step)
 	}
-	return nil
+	if len(forbidden) == 0 {
+		return nil
+	}
+	mark := plan[slices.IndexFunc(plan, func(st rotation.Step) bool { return st.Act == rotation.ActMarkStep })]
+	mark.On.Version = newVersions[mark.On]
+	return r.applyPlan(ctx, []rotation.Step{rotation.RecordForbidden(mark, forbidden)}, announce)
 }
 
 // classifyError marks the errors that end a plan without a fault. If a placeholder cannot be created because something is
@@ -117,7 +127,7 @@ func (r *PoolReconciler) writeStep(ctx context.Context, step rotation.Step) (str
 	return patchObject(ctx, r.Client, step)
 }
 
-// patchObject writes the annotations, the cordon and the mark of a step. The uid and resourceVersion in the patch make the API
+// patchObject writes the annotations, labels, taints and the cordon of a step. The uid and resourceVersion in the patch make the API
 // server refuse it for any other version of the object.
 func patchObject(ctx context.Context, to client.Writer, step rotation.Step) (newVersion string, err error) {
 	annotations := map[string]any{}
@@ -131,12 +141,14 @@ func patchObject(ctx context.Context, to client.Writer, step rotation.Step) (new
 	if step.Unschedulable != nil {
 		spec["unschedulable"] = *step.Unschedulable
 	}
-	if mark := step.Due; mark != nil {
-		labels := map[string]any{placeholder.LabelDue: nil}
-		if mark.Labelled {
-			labels[placeholder.LabelDue] = "true"
+	if step.Taints != nil {
+		spec["taints"] = *step.Taints
+	}
+	labels := map[string]any{}
+	for k, v := range step.Labels {
+		if labels[k], metadata["labels"] = v, labels; v == "" {
+			labels[k] = nil
 		}
-		metadata["labels"], spec["taints"] = labels, mark.Taints
 	}
 	patch := map[string]any{"metadata": metadata}
 	if len(spec) > 0 {

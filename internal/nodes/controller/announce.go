@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -253,6 +254,10 @@ func (a *announcer) announceStep(ctx context.Context, pool *metav1.PartialObject
 		}
 	case rotation.ActEvictPod:
 		l.Info("pod evicted", "nodeclaim", f.NodeClaim, "node", f.Node, "pod", st.On.Name)
+	case rotation.ActRecordForbidden:
+		names := slices.Sorted(maps.Keys(f.Forbidden))
+		a.events.record(ctx, objectRef(st.On), corev1.EventTypeWarning, "EvictionForbidden", "Rotate", fmt.Sprintf("tasuki may not evict %s, so Karpenter does after the other pods have moved: %s",
+			rotation.ListSome(names, rotation.MaxBlockersInMessage, ", "), f.Forbidden[names[0]]))
 	case rotation.ActAwaitPods:
 		if f.ForBudget {
 			l.Info("node takes no new pods, waiting for a PodDisruptionBudget", "nodeclaim", f.NodeClaim, "node", f.Node, "pods", f.Reason, "preDrainTimeout", f.Timeout.String())
@@ -354,7 +359,9 @@ func (a *announcer) announceSweep(ctx context.Context, pool string, st rotation.
 	switch st.Act {
 	case rotation.ActDeletePlaceholder:
 		l.Info("sweep: deleted an orphaned placeholder", "placeholder", st.On.Name, "nodeclaim", f.NodeClaim)
-	case rotation.ActUnprotectNode, rotation.ActUnmarkDue:
+	case rotation.ActUnmarkDue:
+		l.Info("node is no longer marked as due", "node", st.On.Name)
+	case rotation.ActUnprotectNode:
 		l.Info("sweep: unprotected a node", "node", st.On.Name, "nodeclaim", f.NodeClaim)
 	case rotation.ActFailOrphan:
 		a.history.addStep(pool, st)

@@ -9,6 +9,7 @@ import (
 	authorizationv1 "k8s.io/api/authorization/v1"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -27,6 +28,12 @@ func (r *PoolReconciler) evictPod(ctx context.Context, on rotation.Object) error
 	return r.Client.SubResource("eviction").Create(ctx, pod, &policyv1.Eviction{
 		ObjectMeta: pod.ObjectMeta, DeleteOptions: &metav1.DeleteOptions{Preconditions: metav1.NewUIDPreconditions(on.UID)},
 	})
+}
+
+// forbidsEviction reports whether another try would get the same answer. A budget asks for one with 429, and so does a webhook that moves the pod
+// itself. A webhook that does not answer causes 500.
+func forbidsEviction(err error) bool {
+	return apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || apierrors.IsBadRequest(err)
 }
 
 // evictionRight knows whether the controller may evict pods in all namespaces. The chart can grant that without a restart.

@@ -278,6 +278,8 @@ func act(w simWrite) string {
 		return "markDue"
 	case w.Kind == simNodes && loses(record.AnnotationAvoidedFor):
 		return "unmarkDue"
+	case w.Kind == simNodes && !hasLeftBalancers(w.Before) && hasLeftBalancers(w.After):
+		return "leaveBalancers"
 	case w.Kind == simNodes && gains(record.AnnotationWaitsForPods):
 		return "awaitPods"
 	case w.Kind == simNodes && gains(record.AnnotationLeavingAt):
@@ -404,6 +406,8 @@ func (l *simLaws) ours(w simWrite, pool string) {
 		if !w.After.(*corev1.Node).Spec.Unschedulable {
 			law.surges++
 		}
+	case "unmarkDue":
+		l.markStaysInItsWindow(w.Before, pool, p)
 	case "stopPool":
 		l.stop(pool, p)
 	case "beginRestart":
@@ -815,8 +819,11 @@ func (l *simLaws) strays(pool string) {
 	for _, o := range s.api.objects[simNodes] {
 		tainted := slices.ContainsFunc(o.(*corev1.Node).Spec.Taints, func(t corev1.Taint) bool { return t.Key == "noderotation.io/due" })
 		if poolOf(o) == pool && (tainted || o.GetLabels()["noderotation.io/due"] != "") && poolForClaim(p, annotation(o, record.AnnotationAvoidedFor)) == nil &&
-			(active == "" || annotation(o, record.AnnotationAvoidedFor) != "NodePool/"+pool) {
+			(active == "" && !l.mayStillRotate(o, p) || annotation(o, record.AnnotationAvoidedFor) != "NodePool/"+pool) {
 			l.breaks(law, "node %s is marked as due, and the anchor is %q", o.GetName(), active)
+		}
+		if poolOf(o) == pool && hasLeftBalancers(o) && poolForClaim(p, o.GetOwnerReferences()[0].Name) == nil {
+			l.breaks(law, "node %s stays out of the load balancers", o.GetName())
 		}
 		if poolOf(o) != pool || poolForClaim(p, o.GetOwnerReferences()[0].Name) != nil {
 			continue

@@ -145,12 +145,12 @@ func (l *simLaws) pace(w simWrite, did, pool string) {
 	}
 }
 
-// paceWrites returns how many writes the paces may add: two to begin each, and a step before each eviction (N-280).
+// paceWrites returns how many writes the paces may add: two to begin each, one for load balancers, and a step before each eviction (N-280, N-290).
 func (h *poolHistory) paceWrites() int {
 	if !simPaced {
 		return 0
 	}
-	return 2*h.rotations + 2*h.evictions
+	return 3*h.rotations + 2*h.evictions
 }
 
 // simSuccesses counts the paced drains of a pool that have succeeded in a row (N-286).
@@ -263,6 +263,9 @@ func (l *simLaws) evict(pod *corev1.Pod, pool string, p *simPass) {
 		l.breaks("no protected pod is killed", "pod %s is evicted", pod.Name)
 	}
 	l.evictedPodHasRoom(pod, p)
+	if n := s.node(node); n != nil && !hasLeftBalancers(n) && !p.of.lost {
+		l.breaks("a node leaves the load balancers before its pods", "pod %s is evicted from node %s", pod.Name, node)
+	}
 	if isSingle(told) && told.Status.Phase == corev1.PodRunning {
 		l.breaks("a single replica stays up", "pod %s is evicted", pod.Name)
 	}

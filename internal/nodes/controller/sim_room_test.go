@@ -9,7 +9,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 )
 
-// These laws are about the room for the pods of a paced drain, which no placeholder holds any more (N-53).
+// These laws are about the room for the pods of a paced drain, which other pods can take from their placeholders (N-53).
 
 // haveRoom reports whether all the pods fit on those Ready nodes of their pool that match, in the order of the nodes.
 func (m simMoment) haveRoom(moving []*corev1.Pod, match func(*corev1.Node) bool) bool {

@@ -183,18 +183,19 @@ func (s *simServer) patch(by string, k simKind, name string, body []byte) (clien
 	if p.Spec.Unschedulable != nil {
 		cordon = *p.Spec.Unschedulable
 	}
-	if maps.Equal(annotations, o.GetAnnotations()) && cordon == cordoned(o) {
+	labels := maps.Clone(o.GetLabels())
+	for key, v := range p.Metadata.Labels {
+		if delete(labels, key); v != nil {
+			labels[key] = *v
+		}
+	}
+	if maps.Equal(annotations, o.GetAnnotations()) && maps.Equal(labels, o.GetLabels()) && cordon == cordoned(o) {
 		return o, nil // what changes nothing is no write
 	}
 	return s.change(by, k, o, func(o client.Object) {
 		o.SetAnnotations(annotations)
 		if n, ok := o.(*corev1.Node); ok {
-			n.Spec.Unschedulable, n.Labels = cordon, maps.Clone(n.Labels)
-			for key, v := range p.Metadata.Labels {
-				if delete(n.Labels, key); v != nil {
-					n.Labels[key] = *v
-				}
-			}
+			n.Spec.Unschedulable, n.Labels = cordon, labels
 			if p.Spec.Taints != nil {
 				n.Spec.Taints = nil
 				_ = json.Unmarshal(p.Spec.Taints, &n.Spec.Taints) // the controller has written them from the same type

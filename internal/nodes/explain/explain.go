@@ -269,7 +269,7 @@ func deletionBlockers(s *rotation.Snapshot, p *rotation.Policy, c *rotation.Node
 	if c == nil {
 		return ""
 	}
-	blockers := pods.EvictionBlockers(s.PodsHoldingDeletion(c, now), s.BudgetsOn(c.NodeName), now)
+	blockers := pods.EvictionBlockers(s.OnNode(c.NodeName).HoldingDeletion(now), s.BudgetsOn(c.NodeName), now)
 	if len(blockers) == 0 {
 		return ""
 	}

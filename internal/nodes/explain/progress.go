@@ -149,8 +149,13 @@ func (r *Progress) describeDrain(of *rotation.Underway, e Evidence, now time.Tim
 		r.WaitsFor = cmp.Or(r.WaitsFor, "the deletion of the NodeClaim is what the controller writes next")
 		return
 	}
-	left := s.PodsToEvict(c.NodeName)
+	left := s.OnNode(c.NodeName).ToEvict()
 	r.Pods = pods.Names(left)
+	for _, pod := range r.Pods {
+		if refusal := of.Forbidden[pod]; refusal != "" {
+			r.Blockers = append(r.Blockers, pods.Blocker{Kind: "Pod", Name: pod, Why: "it is left to Karpenter, because tasuki may not evict it: " + refusal})
+		}
+	}
 	if c.Deleting.IsZero() { // the reason of a pace names what it waits for
 		return
 	}

@@ -114,7 +114,7 @@ func (f *forecast) deleteClaim(c *simulatedClaim, now time.Time) {
 	f.replicas.beginLeaving(c.NodeName, d.staying)
 	f.moveEvicted(c)
 	if c.goneAt.After(f.policy.StuckFrom(&c.NodeClaim)) {
-		c.ties = f.pool.TiesOf(c.NodeName)
+		c.ties = f.pool.OnNode(c.NodeName).Ties()
 	}
 	f.fleet, f.idle, f.eligible = removeFromList(f.fleet, c), removeFromList(f.idle, c), removeFromList(f.eligible, c)
 	f.capped = removeFromList(f.capped, c)

@@ -40,7 +40,7 @@ func expectDeletion(s *rotation.Snapshot, c *rotation.NodeClaim, usual time.Dura
 		return d
 	}
 	var held []*corev1.Pod
-	for _, pod := range s.PodsHoldingDeletion(c, now) {
+	for _, pod := range s.OnNode(c.NodeName).HoldingDeletion(now) {
 		if stuck || pod.DeletionTimestamp == nil && len(pods.EvictionBlockers([]*corev1.Pod{pod}, budgets, now)) > 0 {
 			held = append(held, pod)
 			d.ends = times.LaterOf(d.ends, times.EarlierOf(forced, pods.ProtectedUntil(pod, now)))

@@ -90,7 +90,7 @@ func (q Search) unplacedOn(others []string) []pods.Unplaced {
 	}
 	hosts = slices.DeleteFunc(hosts, func(h pods.Host) bool { return h.Node == nil })
 	if slices.ContainsFunc(q.Moving, func(pod *corev1.Pod) bool { return len(pods.PeersOf(pod)) > 0 }) {
-		hosts = append(hosts, q.ClosedHosts(q.Moving, append(open, q.Old)...)...)
+		hosts = slices.Concat(hosts, q.ClosedHosts(q.Moving, append(open, q.Old)...), q.DrainedHost(q.Moving, q.Old))
 	}
 	return pods.Place(q.Moving, hosts, volumes)
 }
@@ -104,6 +104,17 @@ func (c Cluster) ClosedHosts(moving []*corev1.Pod, except ...string) (hosts []po
 		}
 	}
 	return hosts
+}
+
+// DrainedHost returns a node as the scheduler sees it while its pods leave: it takes none, but still counts as a domain.
+func (c Cluster) DrainedHost(moving []*corev1.Pod, name string) []pods.Host {
+	for n := range c.Nodes {
+		if n.Name == name {
+			n.Taints = append(slices.Clip(n.Taints), corev1.Taint{Key: corev1.TaintNodeUnschedulable, Effect: corev1.TaintEffectNoSchedule})
+			return []pods.Host{{Node: n.object(), Pods: c.PeersOf(moving)[name]}}
+		}
+	}
+	return nil
 }
 
 func podsOf(all []pods.Unplaced) (found []*corev1.Pod) {

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// LabelDue marks the nodes that are due themselves while a rotation is under way. Karpenter launches no node for a pod that requires
+	// LabelDue marks the nodes that are due themselves, in a window with rotations. Karpenter launches no node for a pod that requires
 	// something of the host name, so a placeholder cannot name them (N-47).
 	LabelDue = "noderotation.io/due"
 

@@ -38,6 +38,11 @@ func TopologyKeys(pod *corev1.Pod) (keys []string) {
 	return slices.DeleteFunc(slices.Compact(keys), func(key string) bool { return key == corev1.LabelHostname })
 }
 
+// WithTopology returns the moving pods that have TopologyKeys.
+func WithTopology(onNode []*corev1.Pod) []*corev1.Pod {
+	return filterPods(onNode, func(pod *corev1.Pod) bool { return len(TopologyKeys(pod)) > 0 && NeedsNewNode(pod) })
+}
+
 // mostDomains limits the combinations of label values that are tried.
 const mostDomains = 64
 

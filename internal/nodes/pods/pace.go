@@ -1,6 +1,9 @@
 package pods
 
 import (
+	"cmp"
+	"fmt"
+	"maps"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
@@ -61,4 +64,21 @@ func IsCritical(pod *corev1.Pod) bool {
 // WaitsForOthers reports whether the budget of a pod may open when the other pods of its node have moved (N-284).
 func (n *OnNode) WaitsForOthers(pod *corev1.Pod) bool {
 	return BelongsToNode(pod) && slices.ContainsFunc(n.Pods, IsPaced)
+}
+
+// AddDeadlocked adds to a table of reasons the pods whose successors wait until the node is gone, if their budget keeps the node for that long.
+func (n *OnNode) AddDeadlocked(why map[types.NamespacedName]string, waitsForNode func(*corev1.Pod) bool) map[types.NamespacedName]string {
+	all := map[types.NamespacedName]string{}
+	for _, b := range n.Budgets {
+		selected := slices.DeleteFunc(slices.Clone(n.Pods), func(pod *corev1.Pod) bool { return !b.Selects(pod) || !IsEvicted(pod) || pod.DeletionTimestamp != nil })
+		allowed := cmp.Or(b.Allowed, b.Expected-b.Desired) // a closed budget holds up the node by itself, until its pods are back
+		for _, pod := range selected {
+			if waitsForNode(pod) && len(selected) > allowed {
+				all[KeyOf(pod)] = fmt.Sprintf("its spread lets a successor start only when node %s is gone, and PodDisruptionBudget %s/%s lets only %d of the %d pods leave before that",
+					pod.Spec.NodeName, b.Namespace, b.Name, allowed, len(selected))
+			}
+		}
+	}
+	maps.Copy(all, why)
+	return all
 }

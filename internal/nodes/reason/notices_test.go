@@ -73,6 +73,11 @@ func WarningEvents() []Notice {
 			Remedy:  "Ask the owner that the message names whether the program works.",
 		},
 		{
+			Code: "EvictionForbidden", On: "NodeClaim",
+			Meaning: "The cluster does not let tasuki evict a pod in a [paced drain](workloads.md#paced-drain). Karpenter evicts it after the other pods have moved.",
+			Remedy:  "None, if your platform manages the pod. Otherwise, allow the account of the controller to evict it.",
+		},
+		{
 			Code: "PaceTimedOut", On: "NodePool",
 			Meaning: "The time for a [paced drain](workloads.md#paced-drain) is over, and Karpenter evicts the other pods at once.",
 			Remedy:  "Raise `surge.pacedDrain.timeout`. With `finishInWindow`, raise `drainEstimate`.",

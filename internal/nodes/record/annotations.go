@@ -35,6 +35,7 @@ const (
 	AnnotationRestartedAt = Prefix + "restarted-at" // RFC 3339, when Deployments with one replica were restarted
 	AnnotationEvictedAt   = Prefix + "evicted-at"   // RFC 3339, the last step of a paced drain, or its start
 	AnnotationEvicted     = Prefix + "evicted"      // namespace and name of the first pod of that step
+	AnnotationAttempt     = Prefix + "attempt"      // JSON with a version: the pods that tasuki may not evict, and why
 	AnnotationLastError   = Prefix + "last-error"   // why the last attempt failed
 
 	// On the protected Nodes.
@@ -47,7 +48,7 @@ const (
 	AnnotationLeavingAt         = Prefix + "leaving-at"           // RFC 3339, when tasuki announced the drain to programs with a hook
 
 	// On other Nodes that are due, beside the label and the taint `noderotation.io/due`.
-	AnnotationAvoidedFor = Prefix + "avoided-for" // name of the NodeClaim that is being replaced, or "NodePool/" and a name
+	AnnotationAvoidedFor = Prefix + "avoided-for" // "NodePool/" and a name; on a surge node, the name of the NodeClaim that is being replaced
 
 	// On Nodes, by programs that have to move something before a drain (docs/nodes/hooks.md).
 	AnnotationHookPrefix = "pre-drain.noderotation.io/" // followed by a name: a hook, whose value says who owns it

@@ -129,7 +129,7 @@ func (r *Underway) reportBlockedDeletion(d Decision) Decision {
 	return d
 }
 
-// listPodsLeft returns the names of the first ten pods of PodsToEvict, and how many more there are.
+// listPodsLeft returns the names of the first ten pods that have to leave, and how many more there are.
 func (s *Snapshot) listPodsLeft(node string) string {
-	return ListSome(slices.Sorted(slices.Values(pods.Names(s.PodsToEvict(node)))), 10, ", ")
+	return ListSome(slices.Sorted(slices.Values(pods.Names(s.OnNode(node).ToEvict()))), 10, ", ")
 }

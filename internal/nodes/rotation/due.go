@@ -1,12 +1,13 @@
 package rotation
 
 import (
-	"maps"
 	"slices"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 )
 
@@ -23,10 +24,8 @@ func (r *Underway) nodesToAvoid() (nodes []Node) {
 	for i := range r.Pool.NodeClaims {
 		c := &r.Pool.NodeClaims[i]
 		n, registered := r.Pool.Nodes[c.NodeName]
-		after, rotates := r.policy.DueAfter(c.Life())
-		isDue := rotates && r.now.After(after) || c.RequestedRotation() != ""
 		// With an ageThreshold below the time that a node needs to start, the surge node itself is due.
-		if isDue && registered && c.Name != r.Claim && !c.CreatedDuring(r.start()) && c.Deleting.IsZero() && !n.Unschedulable && !n.optsOut() && r.otherUserOfClaim(c) == "" {
+		if r.policy.wantsReplaced(c, r.now) && registered && c.Name != r.Claim && !c.CreatedDuring(r.start()) && c.Deleting.IsZero() && !n.Unschedulable && !n.optsOut() && r.otherUserOfClaim(c) == "" {
 			due = append(due, c)
 		}
 	}
@@ -37,66 +36,62 @@ func (r *Underway) nodesToAvoid() (nodes []Node) {
 	return nodes
 }
 
+func (p *Policy) wantsReplaced(c *NodeClaim, now time.Time) bool {
+	after, rotates := p.DueAfter(c.Life())
+	return rotates && now.After(after) || c.RequestedRotation() != ""
+}
+
+// keepsDueMark reports whether the turn of a marked node can still come in this window. Monitoring copies the labels of a node into all its series, so
+// the mark does not come and go with each rotation.
+func (s *Snapshot) keepsDueMark(n Node, now time.Time) bool {
+	p, c := s.Governance.Policy, s.ClaimOnNode(n.Name)
+	return p != nil && c != nil && p.wantsReplaced(c, now) && !n.optsOut() && !windowIsClosed(s, p, c, now).Applies() && !s.WhyOnHold(p, now).Applies()
+}
+
 // avoids reports whether the placeholders should not be on a node, because it is marked.
 func (r *Underway) avoids(node string) bool {
 	return r.Placeholder.Insists && r.Pool.Nodes[node].Labels[placeholder.LabelDue] != ""
 }
 
-// poolAsOwner is the owner of marks that stay until the last rotation of a NodePool ends. No NodeClaim can have this name.
+// poolAsOwner is the owner of marks that outlast a rotation. The sweep removes them. No NodeClaim can have this name.
 func poolAsOwner(pool string) string { return string(KindNodePool) + "/" + pool }
 
 func (r *Underway) markDue(nodes []Node) (plan []Step) {
-	owner := r.Claim
-	if r.Way.Overlaps { // rotations overlap, and each would take the marks from the next
-		owner = poolAsOwner(r.Pool.NodePool.Name)
-	}
 	for _, n := range nodes {
-		if n.avoidedFor() == "" {
-			taints := append(withoutDueTaint(n.Taints), corev1.Taint{Key: placeholder.LabelDue, Effect: corev1.TaintEffectPreferNoSchedule})
-			plan = append(plan, Step{
-				Act: ActMarkDue, On: n.Object, Set: map[string]string{record.AnnotationAvoidedFor: owner}, Due: &DueMark{Labelled: true, Taints: taints},
-				Optional: true, Facts: Facts{NodeClaim: r.Claim, Node: n.Name},
-			})
-		}
+		step := r.labelDue(n, poolAsOwner(r.Pool.NodePool.Name))
+		step.Taints, step.Optional = new(append(withoutDueTaint(n.Taints), corev1.Taint{Key: placeholder.LabelDue, Effect: corev1.TaintEffectPreferNoSchedule})), true
+		plan = append(plan, stepIf(step, n.avoidedFor() == "")...)
 	}
 	return plan
 }
 
-// releaseRoom returns the steps that delete the placeholders. With a paced drain, other rotations create theirs while the pods move. So first the
-// label keeps these away from the surge nodes (N-285).
-func (r *Underway) releaseRoom() (plan []Step) {
+func (r *Underway) labelDue(n Node, owner string) Step {
+	return Step{
+		Act: ActMarkDue, On: n.Object, Set: map[string]string{record.AnnotationAvoidedFor: owner}, Labels: map[string]string{placeholder.LabelDue: "true"},
+		UnlessDenied: true, Facts: Facts{NodeClaim: r.Claim, Node: n.Name},
+	}
+}
+
+// releaseRoom returns the steps that delete the placeholders of the pods that leave now or have left. The others keep their room, or consolidation
+// would fill it (N-291). With a paced drain, other rotations create theirs while the pods move. So first the label keeps these away from the surge
+// nodes (N-285).
+func (r *Underway) releaseRoom(leaves func(*corev1.Pod) bool) (plan []Step) {
 	hosts, _ := r.SurgeHosts()
 	for _, n := range hosts {
-		if r.Way.Overlaps && r.policy.NodesAtATime(len(r.Pool.NodeClaims)) > 1 && n.avoidedFor() == "" {
-			plan = append(plan, Step{
-				Act: ActMarkDue, On: n.Object, Set: map[string]string{record.AnnotationAvoidedFor: r.Claim}, Due: &DueMark{Labelled: true, Taints: n.Taints},
-				UnlessDenied: true, Facts: Facts{NodeClaim: r.Claim, Node: n.Name},
-			})
-		}
+		plan = append(plan, stepIf(r.labelDue(n, r.Claim), r.Way.Overlaps && r.policy.NodesAtATime(len(r.Pool.NodeClaims)) > 1 && n.avoidedFor() == "")...)
 	}
-	return append(plan, r.deletePlaceholder()...)
-}
-
-// unmarkDue returns the steps that remove the marks of this rotation. If one fails, the sweep repeats it.
-func (r *Underway) unmarkDue() (plan []Step) {
-	owners := []string{r.Claim}
-	if len(record.ActiveClaims(r.Pool.NodePool.Annotations)) <= 1 {
-		owners = append(owners, poolAsOwner(r.Pool.NodePool.Name))
+	stays := map[string]bool{}
+	for _, pod := range r.Pool.PodsOn(r.node) {
+		stays[pods.KeyOf(pod).String()] = pod.DeletionTimestamp == nil && !pods.HasFinished(pod) && !leaves(pod)
 	}
-	for _, name := range slices.Sorted(maps.Keys(r.Pool.Nodes)) {
-		if n := r.Pool.Nodes[name]; slices.Contains(owners, n.avoidedFor()) {
-			step := unmarkDue(n)
-			step.Optional = true
-			plan = append(plan, step)
-		}
-	}
-	return plan
+	// One that stands for several pods, or wants an empty node, is in the way of every successor.
+	return append(plan, r.deleteThese(slices.DeleteFunc(slices.Clone(r.Placeholders), func(p *Placeholder) bool { return stays[p.StandsFor] && !p.Alone }))...)
 }
 
 func unmarkDue(n Node) Step {
 	return Step{
-		Act: ActUnmarkDue, On: n.Object, Clear: []string{record.AnnotationAvoidedFor}, Due: &DueMark{Taints: withoutDueTaint(n.Taints)},
-		Facts: Facts{NodeClaim: n.avoidedFor(), Node: n.Name},
+		Act: ActUnmarkDue, On: n.Object, Clear: []string{record.AnnotationAvoidedFor}, Labels: map[string]string{placeholder.LabelDue: ""},
+		Taints: new(withoutDueTaint(n.Taints)), Facts: Facts{NodeClaim: n.avoidedFor(), Node: n.Name},
 	}
 }
 

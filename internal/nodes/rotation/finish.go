@@ -47,11 +47,17 @@ func (r *Underway) endRotation(f Facts) Decision {
 
 func (r *Underway) cleanupSteps() []Step { return append(r.deletePlaceholder(), r.unprotectNodes()...) }
 
+// unprotectNodes also removes the label of releaseRoom. If that fails, the sweep repeats it.
 func (r *Underway) unprotectNodes() (plan []Step) {
 	for _, name := range slices.Sorted(maps.Keys(r.Pool.Nodes)) {
-		if n := r.Pool.Nodes[name]; n.protectedFor() == r.Claim {
+		n := r.Pool.Nodes[name]
+		if n.protectedFor() == r.Claim {
 			plan = append(plan, unprotectNode(n, r.Claim))
 		}
+		if n.avoidedFor() == r.Claim {
+			plan = append(plan, unmarkDue(n))
+			plan[len(plan)-1].Optional = true
+		}
 	}
-	return append(plan, r.unmarkDue()...)
+	return plan
 }

@@ -22,7 +22,7 @@ func (s *Snapshot) WhyNotDrain(p *Policy, c *NodeClaim, now time.Time, ahead ...
 		blockers = pods.Lasting(blockers)
 	}
 	r := Reason{Code: reason.DrainBlocked, Passes: len(pods.Lasting(blockers)) == 0}
-	if r.Message, r.Until = JoinBlockers(blockers), s.protectionEnds(c, now); r.Message == "" {
+	if r.Message, r.Until = JoinBlockers(blockers), s.OnNode(c.NodeName).ProtectionEnds(now); r.Message == "" {
 		r = Reason{Code: reason.WorkloadAtRisk, Message: s.whyWorkloadIsAtRisk(p, c, now, ahead...)}
 	}
 	if r.Message == "" {
@@ -87,7 +87,7 @@ func (s *Snapshot) BlockersOf(p *Policy, c *NodeClaim, now time.Time) []pods.Blo
 		}
 	}
 	if !p.Way().Surges && !s.NodePool.Static { // N-244
-		for _, pod := range s.PodsWithDevices(c.NodeName) {
+		for _, pod := range s.OnNode(c.NodeName).WithDevices() {
 			alone = append(alone, pods.Blocker{Kind: "Pod", Name: pods.KeyOf(pod).String(), Why: "it has a ResourceClaim, so Karpenter may launch no node for it after a drain without a surge"})
 		}
 	}
@@ -98,16 +98,6 @@ func (s *Snapshot) BlockersOf(p *Policy, c *NodeClaim, now time.Time) []pods.Blo
 	node := s.Nodes[c.NodeName]
 	budgets := slices.DeleteFunc(slices.Clone(on.Budgets), func(b pods.Budget) bool { return node.hasHookFrom(b.Namespace) })
 	return slices.Concat(pods.EvictionBlockers(active, budgets, now), pods.BypassedBudgets(active, budgets, grace), alone)
-}
-
-// protectionEnds returns when the first do-not-disrupt on the node of c ends by itself, or the zero time.
-func (s *Snapshot) protectionEnds(c *NodeClaim, now time.Time) (ends time.Time) {
-	for _, pod := range s.OnNode(c.NodeName).MayBlock(nil) {
-		if pod.DeletionTimestamp == nil && !pods.HasFinished(pod) {
-			ends = times.EarlierOf(ends, pods.ProtectedUntil(pod, now))
-		}
-	}
-	return ends
 }
 
 // WorkloadAtRisk says which workload must not lose its pods on the node of c now, or returns "". It is about workloads
@@ -162,15 +152,4 @@ func (s *Snapshot) podsMoveBeside(ahead []*Rotation) bool {
 func (s *Snapshot) isLeaving(n workload.Node) bool {
 	draining := slices.ContainsFunc(s.Elsewhere, func(r RotationElsewhere) bool { return slices.Contains(r.Draining, n.Claim) })
 	return n.Leaving || draining
-}
-
-// PodsToEvict returns the pods for which the drain of a node waits.
-func (s *Snapshot) PodsToEvict(node string) []*corev1.Pod {
-	var left []*corev1.Pod
-	for _, pod := range s.PodsOn(node) {
-		if pods.IsEvicted(pod) {
-			left = append(left, pod)
-		}
-	}
-	return left
 }

@@ -57,7 +57,7 @@ func (r *Underway) pace() workload.Pace {
 	l.Read = r.Pool.reader(true)
 	sharesDisk := pods.SharesDisk(on.Pods, r.Pool.places().VolumesFor)
 	stays := func(pod *corev1.Pod) bool { return stranded.Has(pod) || sharesDisk(pod) }
-	return workload.Pace{Ledger: l, On: on, Stays: stays, LastEvicted: r.LastEvicted, Leaving: r.leavingNodes}
+	return workload.Pace{Ledger: l, On: on, Stays: stays, LastEvicted: r.LastEvicted, Forbidden: r.Forbidden, Leaving: r.leavingNodes}
 }
 
 // leavingNodes returns the nodes of all pools that Karpenter drains. Their pods can go at any moment.

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
@@ -43,7 +45,19 @@ func unprotectNode(n Node, claim string) Step {
 	if n.Annotations[record.AnnotationCordoned] == "true" && n.Unschedulable {
 		st.Unschedulable = new(false)
 	}
+	if n.Labels[corev1.LabelNodeExcludeBalancers] == excludedByTasuki {
+		st.Labels = map[string]string{corev1.LabelNodeExcludeBalancers: ""}
+	}
 	return st
+}
+
+const excludedByTasuki = "tasuki"
+
+// leaveBalancers returns the step that takes a node out of load balancers, as Karpenter does before its first eviction (N-290). It returns false if
+// the node has left them.
+func leaveBalancers(n Node, f Facts) (Step, bool) {
+	_, hasLeft := n.Labels[corev1.LabelNodeExcludeBalancers]
+	return Step{Act: ActLeaveBalancers, On: n.Object, Labels: map[string]string{corev1.LabelNodeExcludeBalancers: excludedByTasuki}, UnlessDenied: true, Facts: f}, !hasLeft
 }
 
 // awaitPods returns the step that keeps new pods away from a node until its jobs have ended, or a PodDisruptionBudget allows the drain.

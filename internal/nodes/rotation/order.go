@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 )
 
 // request says how new placeholders differ from the usual ones, and why.
@@ -69,7 +70,7 @@ func (s *Snapshot) orderFor(c *NodeClaim) placeholder.Order {
 
 // addHosts lets an order know where the other pods of its workloads are, if they matter.
 func (s *Snapshot) addHosts(o *placeholder.Order, old string) {
-	tied := podsWithTopology(o.Pods)
+	tied := pods.WithTopology(o.Pods)
 	if o.KnowsHosts = len(tied) > 0; o.KnowsHosts {
 		o.Hosts = s.places().ClosedHosts(tied, old)
 	}

@@ -17,11 +17,11 @@ import (
 // In a paced drain, tasuki evicts the pods itself and deletes the NodeClaim last (N-280). Until then the attempt can be rolled back.
 // Package workload chooses the pods, and counts their successors.
 
-// beginPace records the phase and frees the room. The first evictions follow in the next pass.
+// beginPace records the phase. The first evictions follow in the next pass.
 func (r *Underway) beginPace(d Decision) Decision {
 	f := r.surgeFacts()
 	f.Timeout = r.Way.paceTime
-	d.Plan, d.Reason = slices.Concat(d.Plan, r.recordPace(f, r.pace().Open(r.Pool.PodsOn(r.node))), r.releaseRoom()), Reason{Code: reason.Pacing}
+	d.Plan, d.Reason = slices.Concat(d.Plan, r.recordPace(f, r.pace().Open(r.Pool.PodsOn(r.node)))), Reason{Code: reason.Pacing}
 	d.Stage = Stage{Phase: PhaseDrain}
 	return d
 }
@@ -129,22 +129,19 @@ func restIsHeldUp(r *Underway) answer {
 
 // continuePace evicts the pods of the next step. Their successors cause no event, so it looks again soon, and less often if they take long.
 func (r *Underway) continuePace(d Decision) Decision {
-	d.Plan = slices.Concat(d.Plan, r.protectHosts(), r.releaseRoom())
 	d.Wake = times.EarlierOf(d.Wake, r.now.Add(min(max(r.now.Sub(r.LastStep.At)/20, time.Second), drainRetryDelay)))
-	next := r.nextStep()
-	if len(next.Pods) == 0 {
-		return d
+	leaving, pause := r.nextStep().Pods, time.Second // the annotation has whole seconds
+	if len(leaving) > 0 && pods.KeyOf(leaving[0]).String() == r.LastEvicted {
+		pause, d.Reason.Message = drainRetryDelay, "the eviction of pod "+r.LastEvicted+" was refused; the log of the controller says why"
 	}
-	first, pause := pods.KeyOf(next.Pods[0]).String(), time.Second // the annotation has whole seconds
-	if first == r.LastEvicted {
-		pause, d.Reason.Message = drainRetryDelay, "the eviction of pod "+first+" was refused; the log of the controller says why"
+	if due := r.LastStep.At.Add(pause); len(leaving) > 0 && !r.hasPassed(due) {
+		d.Wake, leaving = times.EarlierOf(d.Wake, due), nil
 	}
-	if due := r.LastStep.At.Add(pause); !r.hasPassed(due) {
-		d.Wake = times.EarlierOf(d.Wake, due)
-		return d
+	if d.Plan = append(d.Plan, r.protectHosts()...); len(leaving) > 0 {
+		d.Plan = slices.Concat(d.Plan, []Step{r.markStep(pods.KeyOf(leaving[0]).String())}, stepIf(leaveBalancers(r.Pool.Nodes[r.node], r.facts())))
 	}
-	d.Plan = append(d.Plan, r.markStep(first))
-	for _, pod := range next.Pods {
+	d.Plan = append(d.Plan, r.releaseRoom(func(pod *corev1.Pod) bool { return slices.Contains(leaving, pod) })...)
+	for _, pod := range leaving {
 		step := Step{Act: ActEvictPod, On: Object{Kind: KindPod, Name: pods.KeyOf(pod).String(), UID: string(pod.UID)}, Optional: true, Facts: r.facts()}
 		if w, owned := pods.WorkloadOf(pod); owned && !pods.CanEnd(pod) {
 			step.Facts.Workload = w.String()

@@ -1,7 +1,9 @@
 package rotation_test
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -9,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/terms"
@@ -133,7 +136,7 @@ func TestPlaceholderFor(t *testing.T) {
 }
 
 // TestDueNodesAreMarked shows which nodes a rotation marks as due: also one that is not Ready, but none that is young or stays (N-47). The marks
-// go with the rotation, and the taints of others stay.
+// stay until the window closes, and the taints of others stay.
 func TestDueNodesAreMarked(t *testing.T) {
 	w := NewPool(t, "2026-06-10T02:00:00Z", "Wed,Sat 02:00-06:00 UTC")
 	w.NodePool.GracePeriod = new(Day)
@@ -166,8 +169,21 @@ func TestDueNodesAreMarked(t *testing.T) {
 		t.Errorf("-want +got:\n%s", diff)
 	}
 	w.Now = w.Now.Add(20 * time.Minute)
+	PerformPlan(t, w)
+	if d := w.Decide(); len(w.Rotations()) > 0 || len(marked()) != 2 || d.Reason.Code == reason.Sweeping {
+		t.Errorf("after the rollback %v are marked, and the controller would %s", marked(), ActNames(d.Plan))
+	}
+	frozen, young := w.Copy(), w.Copy()
+	frozen.NodePool.Annotations = map[string]string{record.AnnotationFreeze: "2026-07-01T00:00:00Z"}
+	young.ClaimNamed("later").Created = w.Now
+	for want, other := range map[int]*World{2: frozen, 1: young} {
+		if plan := ActNames(other.Decide().Plan); strings.Count(fmt.Sprint(plan), string(ActUnmarkDue)) != want {
+			t.Errorf("the controller would %s, want %d nodes unmarked", plan, want)
+		}
+	}
+	w.Now = w.Now.Add(4 * time.Hour)
 	if PerformPlan(t, w); marked() != nil || !slices.Equal(w.Nodes["node-later"].Taints, []corev1.Taint{foreign}) {
-		t.Errorf("after the rollback %v are marked, and node-later has %v", marked(), w.Nodes["node-later"].Taints)
+		t.Errorf("after the window %v are marked, and node-later has %v", marked(), w.Nodes["node-later"].Taints)
 	}
 }
 

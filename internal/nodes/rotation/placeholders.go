@@ -121,7 +121,7 @@ func (r *Rotation) findHosts(s *Snapshot) {
 		slices.SortStableFunc(r.hosts, func(a, b string) int { return created[b].Compare(created[a]) })
 	}
 	surge := s.ClaimNamed(r.SurgeClaim)
-	if surge == nil || surge.NodeName == "" || r.placed && !inSteps(r) || r.State.KeepsPods() {
+	if surge == nil || surge.NodeName == "" || r.placed && !r.hasReleasedRoom() || r.State.KeepsPods() {
 		return
 	}
 	for name, n := range s.Nodes {
@@ -165,12 +165,14 @@ func (r *Rotation) unscheduledPlaceholders() (n int) {
 }
 
 // deletePlaceholder returns the step that deletes the placeholders, if there are any.
-func (r *Rotation) deletePlaceholder() []Step {
-	if len(r.Placeholders) == 0 {
+func (r *Rotation) deletePlaceholder() []Step { return r.deleteThese(r.Placeholders) }
+
+func (r *Rotation) deleteThese(some []*Placeholder) []Step {
+	if len(some) == 0 {
 		return nil
 	}
-	step := Step{Act: ActDeletePlaceholder, On: r.Placeholders[0].Object, Facts: Facts{NodeClaim: r.Claim}}
-	for _, p := range r.Placeholders[1:] {
+	step := Step{Act: ActDeletePlaceholder, On: some[0].Object, Facts: Facts{NodeClaim: r.Claim}}
+	for _, p := range some[1:] {
 		step.Further = append(step.Further, p.Object)
 	}
 	return []Step{step}

@@ -26,12 +26,14 @@ const (
 	ActUnmarkDue          Act = "unmarkDue"          // Node
 	ActFreeSlot           Act = "freeSlot"           // Pod: delete one placeholder, so that a full node can pull images
 	ActPullImage          Act = "pullImage"          // Pod: create it, so that the surge node pulls an image
-	ActBeginRestart       Act = "beginRestart"       // NodeClaim: from now on no placeholder is needed
+	ActBeginRestart       Act = "beginRestart"       // NodeClaim: from now on pods move
 	ActRestartDeployment  Act = "restartDeployment"  // Deployment with one replica: its new pod starts on another node
 	ActAwaitPods          Act = "awaitPods"          // Node: cordon it until its jobs have ended; no rotation is under way
 	ActAnnounceDrain      Act = "announceDrain"      // Node: tell the programs with a hook that it is leaving
 	ActRecordPace         Act = "recordPace"         // NodePool: record the workloads before a paced drain
-	ActBeginPace          Act = "beginPace"          // NodeClaim: from now on no placeholder is needed
+	ActBeginPace          Act = "beginPace"          // NodeClaim: from now on pods move
+	ActLeaveBalancers     Act = "leaveBalancers"     // Node: load balancers send no more traffic to it
+	ActRecordForbidden    Act = "recordForbidden"    // NodeClaim: these pods are left to Karpenter
 	ActMarkStep           Act = "markStep"           // NodeClaim: evictions follow
 	ActEvictPod           Act = "evictPod"           // Pod of a workload
 	ActRecordSurgeClaim   Act = "recordSurgeClaim"   // NodeClaim: record which NodeClaim takes over
@@ -63,10 +65,12 @@ type Step struct {
 	Set   map[string]string // annotations to set
 	Clear []string          // annotations to remove
 
+	Labels map[string]string // of a Node; "" removes one
+	Taints *[]corev1.Taint   // all taints of a Node; nil leaves them unchanged
+
 	Unschedulable *bool            // new value of spec.unschedulable of a Node; nil leaves it unchanged
 	Create        *placeholder.Set // only for ActCreatePlaceholder
 	Further       []Object         // the other pods of an ActDeletePlaceholder
-	Due           *DueMark         // only for ActMarkDue and ActUnmarkDue
 	Pull          *Pull            // only for ActPullImage
 
 	// Empty names the nodes that must not run any workload (see OccupiesNode), or the step is refused. Only
@@ -77,12 +81,6 @@ type Step struct {
 	UnlessDenied bool // the plan goes on if admission denies this step, because another try would not help
 
 	Facts Facts // what to announce after the write has succeeded
-}
-
-// DueMark is the new state of the label placeholder.LabelDue on a Node, and all taints of the Node.
-type DueMark struct {
-	Labelled bool
-	Taints   []corev1.Taint
 }
 
 // Facts are the values for Events, metrics and log lines about a step. Each Act sets only some of them.
@@ -114,7 +112,8 @@ type Facts struct {
 	Deadline     time.Time
 	RetryCount   int
 	BackoffUntil time.Time
-	Timeout      time.Duration // readyTimeout, preDrainTimeout, or that of a paced drain
+	Forbidden    record.Forbidden // the evictions that the cluster does not allow
+	Timeout      time.Duration    // readyTimeout, preDrainTimeout, or that of a paced drain
 }
 
 // Outcome says how a rotation ended. It is a label of the metric completed_total.

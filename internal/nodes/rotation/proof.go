@@ -5,8 +5,6 @@ import (
 	"slices"
 	"time"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/place"
@@ -162,19 +160,12 @@ func (r *Underway) NewNodeStalls() bool {
 // No placeholder can hold a device, and by default Karpenter launches no node for a pod with a ResourceClaim. Such pods fitted their old node,
 // so they have a place on a node of the same type on which all devices are there and free (N-244).
 
-// PodsWithDevices returns the pods of a node that have a ResourceClaim, and that their owners create again.
-func (s *Snapshot) PodsWithDevices(node string) []*corev1.Pod {
-	return slices.DeleteFunc(slices.Clone(s.PodsOn(node)), func(pod *corev1.Pod) bool {
-		return !pods.UsesDevices(pod) || !pods.NeedsNewNode(pod) || metav1.GetControllerOf(pod) == nil
-	})
-}
-
 func devicesAreMissing(r *Underway) answer {
 	q, due := r.search()
 	if !due {
 		return answer{}
 	}
-	needy := slices.DeleteFunc(r.Pool.PodsWithDevices(r.node), r.Pool.StrandedOn(r.Old).Has)
+	needy := slices.DeleteFunc(r.Pool.OnNode(r.node).WithDevices(), r.Pool.StrandedOn(r.Old).Has)
 	if len(needy) == 0 {
 		return answer{}
 	}

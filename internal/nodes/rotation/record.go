@@ -20,7 +20,7 @@ var attemptSet = []string{record.AnnotationStartedAt, record.AnnotationSurgeClai
 
 // attemptKeys returns attemptSet, and what a paced drain has added.
 func (c *NodeClaim) attemptKeys() []string {
-	return slices.Concat(attemptSet, record.KeysPresent(c.Annotations, record.AnnotationEvictedAt, record.AnnotationEvicted))
+	return slices.Concat(attemptSet, record.KeysPresent(c.Annotations, record.AnnotationEvictedAt, record.AnnotationEvicted, record.AnnotationAttempt))
 }
 
 // Freeze returns until when somebody has frozen the pool.
@@ -146,8 +146,15 @@ func (r *Underway) recordPace(f Facts, workloads workload.Counts) []Step {
 // markStep returns the write before the evictions of a step. They are not conditional on the rotation, but this is.
 func (r *Underway) markStep(firstPod string) Step {
 	step := r.markClaim(ActMarkStep, record.AnnotationEvictedAt, times.FormatTime(r.now))
-	step.Set[record.AnnotationEvicted] = firstPod
+	step.Set[record.AnnotationEvicted], step.Facts.Forbidden = firstPod, r.Forbidden
 	return step
+}
+
+// RecordForbidden returns the write after a step whose evictions the cluster has forbidden. It leaves these pods to Karpenter (N-292).
+func RecordForbidden(mark Step, refusals record.Forbidden) Step {
+	mark.Act, mark.Set = ActRecordForbidden, map[string]string{record.AnnotationAttempt: record.FormatAttempt(mark.Facts.Forbidden, refusals)}
+	mark.Facts.Forbidden = refusals
+	return mark
 }
 
 // IsPaced reports whether tasuki has begun to evict the pods of the NodeClaim.

@@ -24,7 +24,10 @@ func (r *Underway) continueRestart(d Decision, restart []*workload.State) Decisi
 	if r.State != record.Restarting {
 		began, d.Reason, d.Plan = r.now.Truncate(time.Second), Reason{Code: reason.AwaitingRestart}, append(d.Plan, r.markRestarted())
 	}
-	d.Plan = append(d.Plan, r.releaseRoom()...)
+	d.Plan = append(d.Plan, r.releaseRoom(func(pod *corev1.Pod) bool {
+		of, _ := pods.WorkloadOf(pod)
+		return slices.ContainsFunc(restart, func(w *workload.State) bool { return w.Workload == of })
+	})...)
 	for _, w := range restart {
 		if w.Restarted.Before(began) && r.now.Before(began.Add(restartRetries)) { // also after a crash, or if the Deployment has changed meanwhile
 			d.Plan = append(d.Plan, Step{
@@ -111,7 +114,7 @@ func (s *Snapshot) singleReplicas(p *Policy, c *NodeClaim) (restart []*workload.
 	if !s.readsDeployments(p) {
 		return nil, nil
 	}
-	for _, pod := range s.PodsToEvict(c.NodeName) {
+	for _, pod := range s.OnNode(c.NodeName).ToEvict() {
 		switch w, why := s.restartFor(p, pod); {
 		case w == nil:
 		case why == "":
@@ -127,7 +130,7 @@ func (s *Snapshot) singleReplicas(p *Policy, c *NodeClaim) (restart []*workload.
 // restartRetries is how long a restart is written again if it is missing. Something else may remove it again and again.
 const restartRetries = time.Minute
 
-// hasReleasedRoom reports whether pods move although the attempt can still be rolled back. It has no placeholders then, unless the room is lost.
+// hasReleasedRoom reports whether pods move although the attempt can still be rolled back. Only the pods that are left have placeholders then.
 func (r *Rotation) hasReleasedRoom() bool {
 	return r.State == record.Restarting || r.State == record.Pacing
 }

@@ -12,15 +12,6 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 )
 
-func podsWithTopology(onNode []*corev1.Pod) (tied []*corev1.Pod) {
-	for _, pod := range onNode {
-		if len(pods.TopologyKeys(pod)) > 0 && pods.NeedsNewNode(pod) {
-			tied = append(tied, pod)
-		}
-	}
-	return tied
-}
-
 // isAbandoned reports whether a pod is spread over a label for which the pool has a node with a value that it no longer launches, such as
 // a removed zone.
 func (s *Snapshot) isAbandoned(pod *corev1.Pod) bool {
@@ -42,11 +33,14 @@ func (s *Snapshot) isAbandoned(pod *corev1.Pod) bool {
 type Stranded struct {
 	Why map[types.NamespacedName]string
 
-	withoutPeers []*corev1.Pod // were taken to keep their domains
+	last         map[types.NamespacedName]string // also those that can start elsewhere once their node is gone
+	withoutPeers []*corev1.Pod                   // were taken to keep their domains
 }
 
-// Has reports whether the pod is one of them.
-func (st Stranded) Has(pod *corev1.Pod) bool { return st.Why[pods.KeyOf(pod)] != "" }
+// Has reports whether the pod has no other place while its node exists.
+func (st Stranded) Has(pod *corev1.Pod) bool {
+	return st.Why[pods.KeyOf(pod)] != "" || st.last[pods.KeyOf(pod)] != ""
+}
 
 // StrandedOn returns the pods on the node of c, which may be nil, that no new node and no other node would take.
 //
@@ -61,12 +55,18 @@ func (s *Snapshot) StrandedOn(c *NodeClaim) (st Stranded) {
 	}
 	lacking := s.Ask(func() {
 		order := s.orderFor(c)
-		if tied := podsWithTopology(order.Pods); slices.ContainsFunc(tied, s.isAbandoned) || knowsPeers(tied) {
+		tied := pods.WithTopology(order.Pods)
+		abandoned := slices.ContainsFunc(tied, s.isAbandoned)
+		if abandoned || knowsPeers(tied) {
 			s.addHosts(&order, c.NodeName)
 		} else {
 			st.withoutPeers = tied
 		}
-		st.Why = s.withoutPlace(c, order.WithoutNewNode())
+		if st.Why = s.withoutPlace(c, order.WithoutNewNode()); abandoned { // the old node keeps its domain in a spread (N-293)
+			order.Hosts = append(order.Hosts, s.places().DrainedHost(tied, c.NodeName)...)
+			st.last = s.withoutPlace(c, order.WithoutNewNode())
+			st.Why = s.OnNode(c.NodeName).AddDeadlocked(st.Why, st.Has)
+		}
 	})
 	if len(lacking) == 0 {
 		s.Reads.Stranded.Set(PodsOn(c.NodeName), st)
@@ -79,7 +79,7 @@ func (s *Snapshot) withoutPlace(c *NodeClaim, noNewNode map[types.NamespacedName
 	if len(noNewNode) == 0 {
 		return nil
 	}
-	withDevices := s.PodsWithDevices(c.NodeName)
+	withDevices := s.OnNode(c.NodeName).WithDevices()
 	q := place.Search{Cluster: s.places(), Old: c.NodeName, Moving: slices.DeleteFunc(slices.Clone(s.PodsOn(c.NodeName)), func(pod *corev1.Pod) bool {
 		return noNewNode[pods.KeyOf(pod)] == "" || !pods.NeedsPlace(pod) && !slices.Contains(withDevices, pod)
 	})}

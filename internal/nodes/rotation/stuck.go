@@ -6,8 +6,6 @@ import (
 	"strings"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
-
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
@@ -83,22 +81,6 @@ func tooManyDrainsAreStuck(s *Snapshot, _ *Policy, _ *NodeClaim, now time.Time) 
 	return Reason{Code: reason.Disruption, Message: fmt.Sprintf("tasuki starts no rotation while %d of its drains are stuck: %s", len(ours), ListSome(ours, MaxBlockersInMessage, ", "))}
 }
 
-// TiesOf names the workloads and PodDisruptionBudgets of the pods that have to leave a node.
-func (s *Snapshot) TiesOf(node string) (ties []string) {
-	for _, pod := range s.PodsToEvict(node) {
-		if w, ok := pods.WorkloadOf(pod); ok {
-			ties = append(ties, w.String())
-		}
-		for _, b := range s.BudgetsOn(node) {
-			if b.Selects(pod) {
-				ties = append(ties, "PodDisruptionBudget "+b.Namespace+"/"+b.Name)
-			}
-		}
-	}
-	slices.Sort(ties)
-	return slices.Compact(ties)
-}
-
 // whyWorkloadIsAtRisk says what c shares with a stuck node (N-215). If there is nothing, it returns WorkloadAtRisk.
 func (s *Snapshot) whyWorkloadIsAtRisk(p *Policy, c *NodeClaim, now time.Time, ahead ...*Rotation) string {
 	if len(s.PodsOn(c.NodeName)) == 0 {
@@ -107,13 +89,13 @@ func (s *Snapshot) whyWorkloadIsAtRisk(p *Policy, c *NodeClaim, now time.Time, a
 	var own []string
 	for i, stuck := range s.stuckClaims(now) {
 		if i == 0 {
-			own = s.TiesOf(c.NodeName)
+			own = s.OnNode(c.NodeName).Ties()
 		}
 		var theirs []string
 		if v, kept := s.keptVerdict(stuck, now, nil); kept {
 			theirs = v.ties
 		} else {
-			theirs = s.TiesOf(stuck.NodeName)
+			theirs = s.OnNode(stuck.NodeName).Ties()
 		}
 		for _, tie := range own {
 			if slices.Contains(theirs, tie) {
@@ -122,13 +104,6 @@ func (s *Snapshot) whyWorkloadIsAtRisk(p *Policy, c *NodeClaim, now time.Time, a
 		}
 	}
 	return s.WorkloadAtRisk(p, c, now, ahead...)
-}
-
-// PodsHoldingDeletion returns the pods for which Karpenter waits. It respects do-not-disrupt also on those that it would leave on the node.
-func (s *Snapshot) PodsHoldingDeletion(c *NodeClaim, now time.Time) []*corev1.Pod {
-	return slices.DeleteFunc(slices.Clone(s.PodsOn(c.NodeName)), func(pod *corev1.Pod) bool {
-		return !pods.IsEvicted(pod) && (pods.HasFinished(pod) || !pods.HasDoNotDisrupt(pod, now))
-	})
 }
 
 // StuckNode is a NodeClaim that is stuck in deletion.
@@ -153,7 +128,7 @@ func (s *Snapshot) StuckNodes(now time.Time) (nodes []StuckNode) {
 
 func (s *Snapshot) describeStuck(c *NodeClaim, now time.Time) StuckNode {
 	blocker, why := "a finalizer or a volume", "no workload pod is left, so a finalizer or a volume holds it"
-	left := s.PodsHoldingDeletion(c, now)
+	left := s.OnNode(c.NodeName).HoldingDeletion(now)
 	if blockers := pods.EvictionBlockers(left, s.BudgetsOn(c.NodeName), now); len(blockers) > 0 {
 		blocker, why = blockers[0].Kind+" "+blockers[0].Name, JoinBlockers(blockers)
 	} else if len(left) > 0 {

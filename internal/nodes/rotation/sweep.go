@@ -29,11 +29,13 @@ type Remains struct {
 	NodeClaims   []NodeClaim
 	Nodes        []Node
 	Placeholders []Placeholder
+
+	noLongerDue map[string]bool // only a pass over their NodePool knows which nodes lose its mark
 }
 
 // sweepSteps returns the steps that remove the strays of this pool. They come before all other steps of a pass.
 func (s *Snapshot) sweepSteps(group []*Rotation, now time.Time) []Step {
-	left := Remains{NodePools: []NodePool{s.NodePool}, NodeClaims: s.NodeClaims}
+	left := Remains{NodePools: []NodePool{s.NodePool}, NodeClaims: s.NodeClaims, noLongerDue: map[string]bool{}}
 	for _, p := range s.Placeholders {
 		if !p.Deleting && !slices.ContainsFunc(group, func(r *Rotation) bool {
 			return slices.ContainsFunc(r.Placeholders, func(own *Placeholder) bool { return own.Name == p.Name })
@@ -43,7 +45,7 @@ func (s *Snapshot) sweepSteps(group []*Rotation, now time.Time) []Step {
 	}
 	for _, n := range s.Nodes {
 		if hasOurAnnotations(n) {
-			left.Nodes = append(left.Nodes, n)
+			left.Nodes, left.noLongerDue[n.Name] = append(left.Nodes, n), len(group) == 0 && n.avoidedFor() != "" && !s.keepsDueMark(n, now)
 		}
 	}
 	slices.SortFunc(left.Nodes, func(a, b Node) int { return strings.Compare(a.Name, b.Name) })
@@ -63,13 +65,13 @@ func SweepSteps(anchors Anchors, left Remains, now time.Time) []Step {
 		}
 	}
 	for _, n := range left.Nodes {
-		if owner := n.avoidedFor(); owner != "" && !anchors[owner] {
+		// Its NodePool decides about a node that is due, or waits for its jobs.
+		pool, owner, candidate := n.Labels[labelNodePool], n.avoidedFor(), n.protectedFor()
+		hasPool := slices.ContainsFunc(left.NodePools, func(p NodePool) bool { return p.Name == pool })
+		if isDue := hasPool && owner == poolAsOwner(pool) && !left.noLongerDue[n.Name]; owner != "" && !anchors[owner] && !isDue {
 			steps = append(steps, unmarkDue(n))
 		}
-		candidate := n.protectedFor()
-		// Its NodePool decides about a node that waits for its jobs.
-		waits := n.waitsForPods() && slices.ContainsFunc(left.NodePools, func(p NodePool) bool { return p.Name == n.Labels[labelNodePool] })
-		if anchors[candidate] || anchors[n.Claim] || waits {
+		if anchors[candidate] || anchors[n.Claim] || hasPool && n.waitsForPods() {
 			continue
 		}
 		if st := unprotectNode(n, candidate); len(st.Clear) > 0 {

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/labels"
+
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 )
 
@@ -24,7 +26,7 @@ func UninstallSteps(left Remains) (steps []Step) {
 	for _, n := range left.Nodes {
 		st := unprotectNode(n, "")
 		if n.avoidedFor() != "" {
-			st.Due = unmarkDue(n).Due
+			st.Labels, st.Taints = labels.Merge(st.Labels, unmarkDue(n).Labels), unmarkDue(n).Taints
 		}
 		removeOurs(st, n.Annotations)
 	}

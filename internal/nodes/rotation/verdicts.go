@@ -102,7 +102,7 @@ func (s *Snapshot) KeepVerdicts(now time.Time) (added int) {
 func (s *Snapshot) judge(p *Policy, c *NodeClaim, now time.Time, ahead []*Rotation) (Verdict, bool) {
 	v := Verdict{about: c.subject()}
 	if s.IsStuck(c, now) {
-		v.stuck, v.ties = s.describeStuck(c, now), s.TiesOf(c.NodeName)
+		v.stuck, v.ties = s.describeStuck(c, now), s.OnNode(c.NodeName).Ties()
 		return v, true
 	}
 	if standing, _, _ := s.StandingOf(p, c, now, ahead...); standing.Scope() != reason.OfPods {

@@ -31,6 +31,7 @@ type Pace struct {
 	On          *pods.OnNode
 	Stays       func(*corev1.Pod) bool // it has no other place, or cannot go alone
 	LastEvicted string                 // the first pod of the last step; empty before the first step
+	Forbidden   map[string]string      // the pods that the cluster does not let tasuki evict
 
 	// Leaving returns the other nodes that Karpenter drains. Their pods can go at any moment.
 	Leaving func() map[string]bool
@@ -46,7 +47,7 @@ type Step struct {
 // the cordon, because that would come back.
 func (p Pace) Left() (left []*corev1.Pod) {
 	for _, pod := range p.On.Pods {
-		if !pods.IsPaced(pod) || p.Stays(pod) || pod.CreationTimestamp.After(p.Began) {
+		if !pods.IsPaced(pod) || p.Stays(pod) || p.Forbidden[pods.KeyOf(pod).String()] != "" || pod.CreationTimestamp.After(p.Began) {
 			continue
 		}
 		if blockers := pods.EvictionBlockers([]*corev1.Pod{pod}, p.On.Budgets, p.Now); len(pods.Lasting(blockers)) == 0 {
@@ -110,7 +111,7 @@ func (p Pace) oneFirst(all []*corev1.Pod) (step []*corev1.Pod) {
 	isRefused := func(pod *corev1.Pod) bool { return pods.KeyOf(pod).String() == p.LastEvicted }
 	if i := slices.IndexFunc(all, isRefused); i >= 0 {
 		step = []*corev1.Pod{all[i]}
-	} else if p.LastEvicted != "" {
+	} else if p.LastEvicted != "" && p.Forbidden[p.LastEvicted] == "" {
 		return all
 	}
 	for _, pod := range all {
