@@ -3,11 +3,14 @@ package scheduler
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	storagev1 "k8s.io/api/storage/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 )
 
 const (
@@ -37,6 +40,7 @@ type combination struct {
 
 	Nodes            []*corev1.Node
 	Closed           *corev1.Node // takes no pod; may be nil
+	Drained          bool         // the closed node is cordoned, and the moving pods leave it
 	Resident, Moving []*corev1.Pod
 	Limits           []*storagev1.CSINode
 	Volumes          []*corev1.PersistentVolume
@@ -102,7 +106,16 @@ func draw(seed uint64, index int) *combination {
 		c.Moving = append(c.Moving, pod)
 	}
 	c.relateMoving()
+	c.drainClosedNode()
 	return c
+}
+
+// drainClosedNode lets some pods with a spread come from the closed node, which then has only a cordon.
+func (c *combination) drainClosedNode() {
+	tolerates := func(pod *corev1.Pod) bool { return len(pod.Spec.Tolerations) > 0 }
+	if c.Drained = len(pods.PeersOf(c.Moving[0])) > 0 && c.Closed != nil && !slices.ContainsFunc(c.Moving, tolerates) && !c.oneIn(3); c.Drained {
+		c.Closed.Spec = corev1.NodeSpec{Unschedulable: true, Taints: []corev1.Taint{{Key: corev1.TaintNodeUnschedulable, Effect: "NoSchedule"}}}
+	}
 }
 
 func (c *combination) relateMoving() {

@@ -21,6 +21,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/log"
 	"sigs.k8s.io/yaml"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/known"
+	"github.com/tasuki-io/tasuki/internal/nodes/place"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/test/lab"
 )
@@ -168,7 +170,36 @@ func (c *combination) place(cluster []*corev1.Node) []pods.Unplaced {
 	for _, pv := range c.Volumes {
 		volumes[client.ObjectKey{Namespace: home, Name: pv.Name}] = pods.VolumeFrom(pv)
 	}
+	if c.Drained {
+		return c.search(hosts, volumes)
+	}
 	return pods.Place(c.Moving, hosts, volumes)
+}
+
+// search asks as a rotation does. It is not told about the cordon of the old node, which may still be to come.
+func (c *combination) search(hosts []pods.Host, volumes pods.Volumes) []pods.Unplaced {
+	byName := map[string]pods.Host{}
+	var nodes []place.Node
+	var peers []*corev1.Pod
+	for _, h := range hosts {
+		n := place.Node{Name: h.Node.Name, Labels: h.Node.Labels, Allocatable: h.Node.Status.Allocatable}
+		if h.Node != c.Closed {
+			n.Taints, n.Unschedulable = h.Node.Spec.Taints, h.Node.Spec.Unschedulable
+		}
+		byName[n.Name], nodes, peers = h, append(nodes, n), append(peers, h.Pods...)
+	}
+	q := place.Search{Moving: c.Moving, Old: c.Closed.Name, Cluster: place.Cluster{
+		Nodes: slices.Values(nodes), PodsOn: func(node string) []*corev1.Pod { return byName[node].Pods },
+		Reads: &place.Reads{
+			Volumes:      known.Complete(func(place.AllVolumes) pods.Volumes { return volumes }),
+			Peers:        known.Complete(func(place.PeersIn) []*corev1.Pod { return peers }),
+			AttachLimits: known.Complete(func(node place.AttachLimitsOf) map[string]int { return byName[string(node)].AttachLimits }),
+		},
+	}}
+	for _, n := range c.Nodes {
+		q.Surges = append(q.Surges, n.Name)
+	}
+	return q.Unplaced(slices.Values([]place.Search{}))
 }
 
 // refusals holds the scheduler's message by the name of the pod.
@@ -226,6 +257,7 @@ func checkVariety(t *testing.T, ours map[*combination][]pods.Unplaced) {
 		expect(fmt.Sprint("placed: ", s), func(c *combination, u []pods.Unplaced) bool { return c.shape == s && len(u) == 0 })
 		expect(fmt.Sprint("refused: ", s), func(c *combination, u []pods.Unplaced) bool { return c.shape == s && len(u) > 0 })
 	}
+	expect("refused beside the old node", func(c *combination, u []pods.Unplaced) bool { return c.Drained && len(u) > 0 })
 	for _, f := range features {
 		expect("refused by "+f.filter, func(_ *combination, u []pods.Unplaced) bool {
 			return len(u) > 0 && strings.HasSuffix(u[0].Why, "("+f.filter+")")
