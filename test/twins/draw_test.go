@@ -14,6 +14,8 @@ type cluster struct {
 	Nodes  []node   `json:"nodes"`
 
 	Workloads []workload `json:"workloads"`
+
+	weather
 }
 
 // template is what a NodePool launches.

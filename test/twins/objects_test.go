@@ -37,7 +37,7 @@ func in(key string, values ...string) karpv1.NodeSelectorRequirementWithMinValue
 	return karpv1.NodeSelectorRequirementWithMinValues{Key: key, Operator: corev1.NodeSelectorOpIn, Values: values}
 }
 
-// poolSpec returns a NodePool without consolidation, so that the bill shows what the replacement itself has bought.
+// poolSpec returns a NodePool without consolidation.
 func (p pool) poolSpec(catalog []instanceType, t template, image string) karpv1.NodePoolSpec {
 	family, types := in(familyLabel, t.Families...), in(corev1.LabelInstanceTypeStable)
 	if t.MinFamilies > 0 {
@@ -135,7 +135,7 @@ func (p pool) templateOf(w workload) (*metav1.LabelSelector, corev1.PodTemplateS
 	case zoneSpread, softZoneSpread:
 		spread(corev1.LabelTopologyZone, map[rule]corev1.UnsatisfiableConstraintAction{zoneSpread: corev1.DoNotSchedule, softZoneSpread: corev1.ScheduleAnyway}[w.Rule])
 		// Without this, Karpenter would count the zones of the other clusters in the lab.
-		t.Spec.Affinity = &corev1.Affinity{NodeAffinity: &corev1.NodeAffinity{RequiredDuringSchedulingIgnoredDuringExecution: inZones(p.After.Zones...)}}
+		t.Spec.Affinity = &corev1.Affinity{NodeAffinity: &corev1.NodeAffinity{RequiredDuringSchedulingIgnoredDuringExecution: inZones(p.allZones()...)}}
 	}
 	return own, t
 }

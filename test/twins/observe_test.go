@@ -1,9 +1,11 @@
 package twins
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -22,6 +24,8 @@ type observer struct {
 	failed map[string]string            // why an attempt on a NodeClaim has failed
 	hosts  map[types.UID]string         // the nodes of the pods of workloads
 	apps   map[types.NamespacedName]*app
+
+	lastClaimChange time.Time // when a NodeClaim came or went
 }
 
 // app holds the pods of one workload.
@@ -57,6 +61,9 @@ func (o *observer) update() {
 			}
 			a.fewest = min(a.fewest, len(a.ready))
 		case *karpv1.NodeClaim:
+			if v.Deleted || o.claims[object.Name] == nil {
+				o.lastClaimChange = v.Seen
+			}
 			if o.claims[object.Name] = object; v.Deleted {
 				delete(o.claims, object.Name)
 			}
@@ -109,6 +116,7 @@ type result struct {
 	Failures []string // for each old node, why an attempt has failed, or ""
 	Fewest   []int    // ready pods of each workload
 	Moves    int      // of all pods
+	Waits    int      // successors that waited for a node to be launched
 	Cost     float64  // of the nodes that have pods at the end
 	Nodes    []string // these nodes
 	Zones    []string // of these nodes
@@ -123,6 +131,7 @@ func (o *observer) resultOf(catalog []instanceType, p pool) (r result) {
 		a := o.app(p.name(), w.Name)
 		r.Fewest, r.Moves = append(r.Fewest, a.fewest), r.Moves+len(a.ever)-len(w.On)
 	}
+	r.Waits = o.waitsForLaunches(p)
 	used := sets.New(slices.Collect(maps.Values(o.hosts))...).Delete("")
 	for _, name := range sets.List(sets.KeySet(o.claims)) {
 		switch l := o.claims[name].Labels; {
@@ -135,4 +144,21 @@ func (o *observer) resultOf(catalog []instanceType, p pool) (r result) {
 		}
 	}
 	return r
+}
+
+// waitsForLaunches counts the successors that came to a node which was launched after them, whoever had evicted their predecessors.
+func (o *observer) waitsForLaunches(p pool) int {
+	launched, created, waited := map[string]int64{}, map[types.UID]int64{}, sets.New[types.UID]() // revisions
+	claims := map[string]string{}                                                                 // by node
+	for v, c := range lab.VersionsOf(o.history, func(c *karpv1.NodeClaim) bool { return c.Labels[karpv1.NodePoolLabelKey] == p.name() }) {
+		launched[c.Name], claims[c.Status.NodeName] = cmp.Or(launched[c.Name], v.Revision), c.Name
+	}
+	for v, pod := range lab.VersionsOf(o.history, func(pod *corev1.Pod) bool {
+		return pod.Namespace == p.name() && slices.ContainsFunc(p.Workloads, func(w workload) bool { return w.Name == pod.Labels["app"] })
+	}) {
+		if created[pod.UID] = cmp.Or(created[pod.UID], v.Revision); pod.Spec.NodeName != "" && launched[claims[pod.Spec.NodeName]] > created[pod.UID] {
+			waited.Insert(pod.UID)
+		}
+	}
+	return len(waited)
 }

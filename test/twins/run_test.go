@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"testing"
 	"time"
 
@@ -24,6 +25,9 @@ const (
 
 	// patience is how long a run goes on after the last old node has gone. It is enough for an attempt that fails and a second one.
 	patience = 130 * time.Second
+
+	// restTime is how long no NodeClaim comes or goes if Karpenter is at rest. It looks every 10 seconds, and waits 15 before it acts.
+	restTime = 45 * time.Second
 )
 
 func init() { log.SetLogger(logr.Discard()) }
@@ -42,6 +46,7 @@ type run struct {
 	client  client.Client
 	catalog []instanceType
 	pools   []pool
+	later   []event
 	*observer
 }
 
@@ -63,7 +68,7 @@ func replace(t testing.TB, catalog []instanceType, clusters []cluster, by method
 	history, err := lab.RecordHistory(ctx, c)
 	must(t, err)
 	platform, err := os.ReadFile("testdata/platform.yaml")
-	must(t, errors.Join(err, l.InstallController(ctx), l.Apply(ctx, platform)))
+	must(t, errors.Join(err, l.InstallController(ctx), l.AllowEvictions(ctx), l.Apply(ctx, platform)))
 	controller, err := l.StartController(ctx, "", "--max-rotations", "0", "--leader-elect=false")
 	must(t, err)
 	defer controller.Kill()
@@ -121,7 +126,7 @@ func (r *run) await(what string, holds func(pool) bool) {
 
 func (r *run) populate() {
 	for _, p := range r.pools {
-		np := &karpv1.NodePool{ObjectMeta: metav1.ObjectMeta{Name: p.name(), Labels: map[string]string{"method": string(p.method)}}, Spec: p.poolSpec(r.catalog, p.Before, "v1")}
+		np := &karpv1.NodePool{ObjectMeta: metav1.ObjectMeta{Name: p.name(), Labels: map[string]string{"method": string(p.method), "paced": strconv.FormatBool(p.Paced)}}, Spec: p.poolSpec(r.catalog, p.Before, "v1")}
 		r.create(&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: p.name()}}, np)
 		for at := range p.Nodes {
 			r.create(p.claim(np, at))
@@ -145,29 +150,43 @@ func (r *run) change() {
 		for i := len(p.Before.DaemonSets); i < len(p.After.DaemonSets); i++ {
 			r.create(p.daemonSet(i, p.After.DaemonSets[i]))
 		}
+		r.scheduleWeather(p)
 		var np karpv1.NodePool
 		must(r.t, r.client.Get(r.ctx, client.ObjectKey{Name: p.name()}, &np))
 		before := np.DeepCopy()
 		np.Spec = p.poolSpec(r.catalog, p.After, "v2")
+		if np.Spec.Limits = before.Spec.Limits; p.Consolidates {
+			np.Spec.Disruption.ConsolidationPolicy, np.Spec.Disruption.ConsolidateAfter = karpv1.ConsolidationPolicyWhenEmptyOrUnderutilized, karpv1.MustParseNillableDuration("0s")
+		}
 		must(r.t, r.client.Patch(r.ctx, &np, client.MergeFrom(before)))
 	}
 }
 
-// awaitEnd returns when all old nodes are gone and all pods are back, or when nothing moves any more.
+// awaitEnd returns when all old nodes are gone, all pods are back and consolidation is at rest, or when nothing moves any more.
 func (r *run) awaitEnd() {
-	for before, since := 0, time.Now(); time.Since(since) < patience; time.Sleep(time.Second) {
+	consolidates := slices.ContainsFunc(r.pools, func(p pool) bool { return p.Consolidates })
+	for before, since := 0, time.Now(); ; time.Sleep(time.Second) {
+		r.playDueEvents()
 		r.update()
-		left, incomplete := 0, 0
+		left, incomplete := 0, len(r.later)
 		for _, p := range r.pools {
 			if left += len(r.oldClaims(p)); !r.isComplete(p) {
 				incomplete++
 			}
 		}
-		if left+incomplete == 0 {
-			return
-		}
 		if left != before {
 			before, since = left, time.Now()
 		}
+		isDone := left+incomplete == 0 || time.Since(since) > patience
+		isAtRest := !consolidates || time.Since(r.lastClaimChange) > restTime
+		if isDone && isAtRest {
+			return
+		}
+		if time.Since(since) > longestUnrest {
+			r.t.Errorf("Karpenter has not come to rest in the lab of %s", r.pools[0].name())
+			return
+		}
 	}
 }
+
+const longestUnrest = 15 * time.Minute

@@ -91,6 +91,7 @@ type totals struct {
 	unlucky                         int
 	empty, driftEmpty               int
 	pods, moves, driftMoves         int
+	waits, driftWaits               int
 	cost, driftCost                 float64
 }
 
@@ -113,6 +114,7 @@ func sum(pairs []pair) (t totals) {
 			count(&t.better, p.tasuki.Fewest[i] > p.drift.Fewest[i])
 		}
 		t.moves, t.driftMoves = t.moves+p.tasuki.Moves, t.driftMoves+p.drift.Moves
+		t.waits, t.driftWaits = t.waits+p.tasuki.Waits, t.driftWaits+p.drift.Waits
 		t.empty, t.driftEmpty = t.empty+p.tasuki.Empty, t.driftEmpty+p.drift.Empty
 		t.cost, t.driftCost = t.cost+p.tasuki.Cost, t.driftCost+p.drift.Cost
 	}
@@ -124,8 +126,8 @@ func (t totals) costRatio() float64 { return t.cost / t.driftCost }
 func (t totals) String() string {
 	return fmt.Sprintf("drift replaced %d nodes; tasuki replaced %d of them, %d at the first attempt\n"+
 		"of %d workloads, %d had fewer ready pods than with drift, %d others only because drift evicted slowly, and %d had more\n"+
-		"%d pods moved %d times, and %d times with drift\n%d nodes are empty, and %d with drift\nthe others cost %.3f times as much as with drift",
-		t.nodes, t.replaced, t.atFirstAttempt, t.workloads, t.worse, t.unlucky, t.better, t.pods, t.moves, t.driftMoves, t.empty, t.driftEmpty, t.costRatio())
+		"%d pods moved %d times, and %d times with drift\n%d pods waited for a launch, and %d with drift\n%d nodes are empty, and %d with drift\nthe others cost %.3f times as much as with drift",
+		t.nodes, t.replaced, t.atFirstAttempt, t.workloads, t.worse, t.unlucky, t.better, t.pods, t.moves, t.driftMoves, t.waits, t.driftWaits, t.empty, t.driftEmpty, t.costRatio())
 }
 
 // printDifferences prints a line for each cluster whose twins differ.
@@ -137,6 +139,9 @@ func printDifferences(pairs []pair) {
 				differences = append(differences, fmt.Sprintf("node %d needed another attempt (%s)", at, why))
 			}
 		}
+		if p.tasuki.Waits > 0 {
+			differences = append(differences, fmt.Sprintf("%d pods waited for a launch", p.tasuki.Waits))
+		}
 		if ratio := p.tasuki.Cost / p.drift.Cost; ratio > mostCost || ratio < 1/mostCost {
 			differences = append(differences, fmt.Sprintf("cost %.3f for %v, and %.3f with drift for %v", p.tasuki.Cost, p.tasuki.Nodes, p.drift.Cost, p.drift.Nodes))
 		}
@@ -144,7 +149,7 @@ func printDifferences(pairs []pair) {
 			differences = append(differences, "drift gave up a zone")
 		}
 		if len(differences) > 0 {
-			fmt.Printf("%s: %s\n", p.Name, strings.Join(differences, "; "))
+			fmt.Printf("%s %+v: %s\n", p.Name, p.weather, strings.Join(differences, "; "))
 		}
 	}
 }
@@ -185,6 +190,9 @@ func BenchmarkTwins(b *testing.B) {
 	}
 	catalog := drawCatalog(*seed)
 	all := drawClusters(catalog, *clusters)
+	for i, c := range all {
+		all[i] = c.withWeather(*seed, i)
+	}
 	if *file != "" {
 		text, err := os.ReadFile(*file)
 		must(b, err)
@@ -194,14 +202,20 @@ func BenchmarkTwins(b *testing.B) {
 	pairs := compare(b, catalog, all)
 	t := sum(pairs)
 	fmt.Printf("\n%d clusters of seed %d:\n%s\n", len(pairs), *seed, t)
-	printZoneCosts(pairs)
-	if float64(t.atFirstAttempt) < leastAtFirstAttempt*float64(t.nodes) || t.cost > mostCost*t.driftCost {
-		b.Errorf("the goals are %.0f%% at the first attempt, and at most %.2f times the cost", 100*leastAtFirstAttempt, mostCost)
+	consolidated := sum(slices.DeleteFunc(slices.Clone(pairs), func(p pair) bool { return !p.Consolidates }))
+	others := slices.DeleteFunc(slices.Clone(pairs), func(p pair) bool { return p.Consolidates })
+	fmt.Printf("at rest, the pools with consolidation cost %.3f times as much, and the %d others %.3f times\n", consolidated.costRatio(), len(others), sum(others).costRatio())
+	printZoneCosts(others)
+	if float64(t.atFirstAttempt) < leastAtFirstAttempt*float64(t.nodes) || consolidated.cost > mostCost*consolidated.driftCost {
+		b.Errorf("the goals are %.0f%% at the first attempt, and at most %.2f times the cost with consolidation", 100*leastAtFirstAttempt, mostCost)
+	}
+	if t.waits > 0 || t.moves > t.driftMoves {
+		b.Error("the goals are that no pod waits for a launch, and that pods move at most as often as with drift")
 	}
 	reportFault(b, catalog, pairs)
 }
 
-// TestTwins is the short form. The cost of so few clusters depends on single choices of the scheduler, so only the benchmark judges it.
+// TestTwins is the short form, without weather. The cost of so few clusters depends on single choices of the scheduler, so only the benchmark judges it.
 func TestTwins(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs a lab")
