@@ -136,7 +136,7 @@ func printDifferences(pairs []pair) {
 		differences := p.faults()
 		for at, why := range p.tasuki.Failures {
 			if why != "" && p.tasuki.Replaced[at] {
-				differences = append(differences, fmt.Sprintf("node %d needed another attempt (%s)", at, why))
+				differences = append(differences, fmt.Sprintf("node %d needed another attempt (%.300s)", at, why))
 			}
 		}
 		if p.tasuki.Waits > 0 {
@@ -206,8 +206,10 @@ func BenchmarkTwins(b *testing.B) {
 	others := slices.DeleteFunc(slices.Clone(pairs), func(p pair) bool { return p.Consolidates })
 	fmt.Printf("at rest, the pools with consolidation cost %.3f times as much, and the %d others %.3f times\n", consolidated.costRatio(), len(others), sum(others).costRatio())
 	printZoneCosts(others)
-	if float64(t.atFirstAttempt) < leastAtFirstAttempt*float64(t.nodes) || consolidated.cost > mostCost*consolidated.driftCost {
-		b.Errorf("the goals are %.0f%% at the first attempt, and at most %.2f times the cost with consolidation", 100*leastAtFirstAttempt, mostCost)
+	withCapacity := sum(slices.DeleteFunc(slices.Clone(pairs), func(p pair) bool { return p.Shortage > 0 })) // else a pod can need the old node back (N-52)
+	fmt.Printf("without a shortage, tasuki replaced %d of %d nodes at the first attempt\n", withCapacity.atFirstAttempt, withCapacity.nodes)
+	if float64(withCapacity.atFirstAttempt) < leastAtFirstAttempt*float64(withCapacity.nodes) || consolidated.cost > mostCost*consolidated.driftCost {
+		b.Errorf("the goals are %.0f%% at the first attempt without a shortage, and at most %.2f times the cost with consolidation", 100*leastAtFirstAttempt, mostCost)
 	}
 	if t.waits > 0 || t.moves > t.driftMoves {
 		b.Error("the goals are that no pod waits for a launch, and that pods move at most as often as with drift")
