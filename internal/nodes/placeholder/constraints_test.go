@@ -147,14 +147,15 @@ func TestOldInstanceType(t *testing.T) {
 // A label of the cloud provider is given up only if Karpenter does not know it, and never because capacity is short (N-242).
 func TestShortageKeepsWhatAPodRequires(t *testing.T) {
 	const family = "karpenter.k8s.aws/instance-family"
-	labels := map[string]string{family: "r5"}
+	labels := map[string]string{family: "r5", "team": "shop"}
 	pod := &corev1.Pod{Spec: corev1.PodSpec{NodeSelector: labels}}
 	for refusal, keeps := range map[string]bool{
-		`all available instance types exceed limits for nodepool`:                      true,
-		`no instance type has the required offering`:                                   true,
-		`incompatible requirements, label "` + family + `" does not have known values`: false,
+		`all available instance types exceed limits for nodepool`:                               true,
+		`no capacity (NodePool=blue); label "team" does not have known values (NodePool=green)`: true,
+		`no instance type has the required offering`:                                            true,
+		`incompatible requirements, label "` + family + `" does not have known values`:          false,
 	} {
-		o := Order{NodePool: "blue", Claim: "blue-a", Pods: []*corev1.Pod{pod}, Labels: labels, ClaimLabels: labels}
+		o := Order{NodePool: "blue", Claim: "blue-a", Pods: []*corev1.Pod{pod}, Labels: labels, ClaimLabels: labels, OfPool: []Requirement{{"team", "In", []string{"shop"}}}}
 		o.Relax(refusal)
 		if terms := For(o).Pods[0].Terms; (len(terms) == 1 && terms[0][0].Key == family) != keeps {
 			t.Errorf("after %q the placeholder requires %v", refusal, terms)

@@ -115,11 +115,12 @@ type Order struct {
 	TooNarrow bool
 }
 
-// Relax gives up what helps against Karpenter's refusal. It has no codes, so its message decides.
+// Relax gives up what helps against Karpenter's refusal. It has no codes, so its message decides. That also says why other NodePools do not suit.
 func (o *Order) Relax(refusal string) {
-	o.Relaxed = true
-	o.UnknownLabel = strings.Contains(refusal, "does not have known values")
-	o.TooNarrow = strings.Contains(refusal, "minValues requirement is not met")
+	o.Relaxed, o.TooNarrow = true, strings.Contains(refusal, "minValues requirement is not met")
+	for key := range o.ClaimLabels {
+		o.UnknownLabel = o.UnknownLabel || !mentions(o.OfPool, key) && strings.Contains(refusal, fmt.Sprintf("label %q does not have known values", key))
+	}
 }
 
 // For returns the placeholders for an order.
