@@ -9,8 +9,9 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 )
 
-// pageSize is how many objects of a long list are in memory at a time. A Node is as large as three pods.
-const pageSize, nodesPerPage = 100, 40
+// pageSize is how many objects of a long list are in memory at a time. A Node is as large as three pods, and many pools list their
+// placeholders at the same time.
+const pageSize, nodesPerPage, placeholdersPerPage = 100, 40, 50
 
 // EachPage reads a list page by page. use must copy what it keeps, or the whole page stays in memory.
 func EachPage[L any, P interface {
@@ -30,9 +31,12 @@ func EachPage[L any, P interface {
 }
 
 // InPages returns a reader for the API server that lists Nodes and NodeClaims page by page, without the fields that nobody reads.
-func InPages(live client.Reader) client.Reader { return pagedReader{live} }
+func InPages(live client.Reader) client.Reader { return PoolInPages(live, "") }
 
-type pagedReader struct{ client.Reader }
+type pagedReader struct {
+	client.Reader
+	pool string
+}
 
 func (r pagedReader) List(ctx context.Context, into client.ObjectList, which ...client.ListOption) error {
 	switch all := into.(type) {
@@ -40,31 +44,21 @@ func (r pagedReader) List(ctx context.Context, into client.ObjectList, which ...
 		return EachPage(ctx, r.Reader, func(page *corev1.NodeList) { all.Items = appendTrimmed(all.Items, page.Items) }, append(slices.Clip(which), client.Limit(nodesPerPage))...)
 	case *karpv1.NodeClaimList:
 		return EachPage(ctx, r.Reader, func(page *karpv1.NodeClaimList) { all.Items = appendTrimmed(all.Items, page.Items) }, which...)
+	case *corev1.PodList:
+		if r.pool == "" {
+			break
+		}
+		ofOtherPool := func(p corev1.Pod) bool { return p.Spec.NodeSelector[karpv1.NodePoolLabelKey] != r.pool }
+		return EachPage(ctx, r.Reader, func(page *corev1.PodList) {
+			all.Items = appendTrimmed(all.Items, slices.DeleteFunc(page.Items, ofOtherPool))
+		}, append(slices.Clip(which), client.Limit(placeholdersPerPage))...)
 	}
 	return r.Reader.List(ctx, into, which...)
 }
 
 // PoolInPages is InPages for a pass over one NodePool. Of a list of placeholders, it keeps only those of this pool: no label says
 // which they are, so the API server sends those of all pools.
-func PoolInPages(live client.Reader, pool string) client.Reader {
-	return poolReader{InPages(live), pool}
-}
-
-type poolReader struct {
-	client.Reader
-	pool string
-}
-
-func (r poolReader) List(ctx context.Context, into client.ObjectList, which ...client.ListOption) error {
-	all, isPods := into.(*corev1.PodList)
-	if !isPods {
-		return r.Reader.List(ctx, into, which...)
-	}
-	ofOtherPool := func(p corev1.Pod) bool { return p.Spec.NodeSelector[karpv1.NodePoolLabelKey] != r.pool }
-	return EachPage(ctx, r.Reader, func(page *corev1.PodList) {
-		all.Items = appendTrimmed(all.Items, slices.DeleteFunc(page.Items, ofOtherPool))
-	}, which...)
-}
+func PoolInPages(live client.Reader, pool string) client.Reader { return pagedReader{live, pool} }
 
 func appendTrimmed[T any, P interface {
 	*T

@@ -14,7 +14,9 @@ import (
 // Trim removes the large fields of an object that no decision reads. It changes no slice or map, because others may share them.
 func Trim(o client.Object) {
 	o.SetManagedFields(nil)
-	if pod, ok := o.(*corev1.Pod); ok {
+	if pod, ok := o.(*corev1.Pod); ok && pod.Labels[pods.LabelPlaceholder] == "true" { // there is one for each moving pod, and their size never counts
+		pod.Spec.Containers, pod.Spec.Volumes, pod.Spec.SecurityContext = nil, nil, nil
+	} else if ok {
 		pod.Spec.Containers, pod.Spec.InitContainers = trimContainers(pod.Spec.Containers), trimContainers(pod.Spec.InitContainers)
 	}
 	if n, ok := o.(*corev1.Node); ok {
