@@ -120,7 +120,7 @@ func (n *Narrator) describePod(before, pod *corev1.Pod, deleted bool) string {
 	case isFirstPlaceholder && deleted && pod.Spec.NodeName == "":
 		return "the placeholder has got no node, and is deleted"
 	case isFirstPlaceholder && deleted:
-		return "the placeholders are gone, and their room is free"
+		return "the placeholders give their room to the pods"
 	case isFirstPlaceholder && before == nil:
 		return "placeholders reserve room for the pods of the old node"
 	case isFirstPlaceholder && pod.Status.Phase == corev1.PodRunning && before.Status.Phase != corev1.PodRunning:
