@@ -25,6 +25,8 @@ type observer struct {
 	hosts  map[types.UID]string         // the nodes of the pods of workloads
 	apps   map[types.NamespacedName]*app
 
+	paced sets.Set[string] // the NodeClaims whose pods tasuki has evicted
+
 	lastClaimChange time.Time // when a NodeClaim came or went
 }
 
@@ -35,7 +37,7 @@ type app struct {
 }
 
 func newObserver(h *lab.History) *observer {
-	return &observer{history: h, hosts: map[types.UID]string{}, claims: map[string]*karpv1.NodeClaim{}, failed: map[string]string{}, apps: map[types.NamespacedName]*app{}}
+	return &observer{history: h, paced: sets.New[string](), hosts: map[types.UID]string{}, claims: map[string]*karpv1.NodeClaim{}, failed: map[string]string{}, apps: map[types.NamespacedName]*app{}}
 }
 
 func (o *observer) app(namespace, name string) *app {
@@ -66,6 +68,9 @@ func (o *observer) update() {
 			}
 			if o.claims[object.Name] = object; v.Deleted {
 				delete(o.claims, object.Name)
+			}
+			if object.Annotations["noderotation.io/evicted"] != "" {
+				o.paced.Insert(object.Name)
 			}
 			if why := object.Annotations["noderotation.io/last-error"]; why != "" {
 				o.failed[object.Name] = why
@@ -117,6 +122,7 @@ type result struct {
 	Fewest   []int    // ready pods of each workload
 	Moves    int      // of all pods
 	Waits    int      // successors that waited for a node to be launched
+	Paced    int      // old nodes whose pods tasuki has evicted
 	Cost     float64  // of the nodes that have pods at the end
 	Nodes    []string // these nodes
 	Zones    []string // of these nodes
@@ -126,6 +132,9 @@ type result struct {
 func (o *observer) resultOf(catalog []instanceType, p pool) (r result) {
 	for at := range p.Nodes {
 		r.Replaced, r.Failures = append(r.Replaced, o.claims[p.claimName(at)] == nil), append(r.Failures, o.failed[p.claimName(at)])
+		if o.paced.Has(p.claimName(at)) {
+			r.Paced++
+		}
 	}
 	for _, w := range p.Workloads {
 		a := o.app(p.name(), w.Name)

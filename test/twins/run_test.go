@@ -13,6 +13,7 @@ import (
 	"github.com/go-logr/logr"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/log"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
@@ -55,10 +56,10 @@ type run struct {
 func replace(t testing.TB, catalog []instanceType, clusters []cluster, by method) (results []result) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	types := filepath.Join(t.TempDir(), "types.json")
+	typesFile := filepath.Join(t.TempDir(), "types.json")
 	text, err := catalogFile(catalog)
-	must(t, errors.Join(err, os.WriteFile(types, text, 0o600)))
-	l, err := lab.Start(ctx, lab.Options{PodReadyDelay: podStart, Env: []string{"GOGC=300"}, KarpenterEnv: map[string]string{"INSTANCE_TYPES_FILE_PATH": types}})
+	must(t, errors.Join(err, os.WriteFile(typesFile, text, 0o600)))
+	l, err := lab.Start(ctx, lab.Options{PodReadyDelay: podStart, Env: []string{"GOGC=300"}, KarpenterEnv: map[string]string{"INSTANCE_TYPES_FILE_PATH": typesFile}})
 	must(t, err)
 	defer func() { must(t, l.Close()) }()
 	config, err := l.AdminConfig()
@@ -106,6 +107,9 @@ func (r *run) create(objects ...client.Object) {
 	for _, o := range objects {
 		if err := r.client.Create(r.ctx, o); err != nil {
 			r.t.Fatalf("create %T %s: %v", o, o.GetName(), err)
+		}
+		if _, isPod := o.(*corev1.Pod); isPod { // they would show that the pod was created with its node, and no pace moves such a pod
+			must(r.t, r.client.Patch(r.ctx, o, client.RawPatch(types.MergePatchType, []byte(`{"metadata": {"managedFields": [{}]}}`))))
 		}
 	}
 }

@@ -87,6 +87,7 @@ func printZoneCosts(pairs []pair) {
 // totals sums up pairs. Nodes count if drift has replaced them.
 type totals struct {
 	nodes, replaced, atFirstAttempt int
+	paced                           int
 	workloads, worse, better        int
 	unlucky                         int
 	empty, driftEmpty               int
@@ -115,6 +116,7 @@ func sum(pairs []pair) (t totals) {
 		}
 		t.moves, t.driftMoves = t.moves+p.tasuki.Moves, t.driftMoves+p.drift.Moves
 		t.waits, t.driftWaits = t.waits+p.tasuki.Waits, t.driftWaits+p.drift.Waits
+		t.paced += p.tasuki.Paced
 		t.empty, t.driftEmpty = t.empty+p.tasuki.Empty, t.driftEmpty+p.drift.Empty
 		t.cost, t.driftCost = t.cost+p.tasuki.Cost, t.driftCost+p.drift.Cost
 	}
@@ -124,10 +126,10 @@ func sum(pairs []pair) (t totals) {
 func (t totals) costRatio() float64 { return t.cost / t.driftCost }
 
 func (t totals) String() string {
-	return fmt.Sprintf("drift replaced %d nodes; tasuki replaced %d of them, %d at the first attempt\n"+
+	return fmt.Sprintf("drift replaced %d nodes; tasuki replaced %d of them, %d at the first attempt, and %d with a pace\n"+
 		"of %d workloads, %d had fewer ready pods than with drift, %d others only because drift evicted slowly, and %d had more\n"+
 		"%d pods moved %d times, and %d times with drift\n%d pods waited for a launch, and %d with drift\n%d nodes are empty, and %d with drift\nthe others cost %.3f times as much as with drift",
-		t.nodes, t.replaced, t.atFirstAttempt, t.workloads, t.worse, t.unlucky, t.better, t.pods, t.moves, t.driftMoves, t.waits, t.driftWaits, t.empty, t.driftEmpty, t.costRatio())
+		t.nodes, t.replaced, t.atFirstAttempt, t.paced, t.workloads, t.worse, t.unlucky, t.better, t.pods, t.moves, t.driftMoves, t.waits, t.driftWaits, t.empty, t.driftEmpty, t.costRatio())
 }
 
 // printDifferences prints a line for each cluster whose twins differ.
@@ -210,6 +212,9 @@ func BenchmarkTwins(b *testing.B) {
 	fmt.Printf("without a shortage, tasuki replaced %d of %d nodes at the first attempt\n", withCapacity.atFirstAttempt, withCapacity.nodes)
 	if float64(withCapacity.atFirstAttempt) < leastAtFirstAttempt*float64(withCapacity.nodes) || consolidated.cost > mostCost*consolidated.driftCost {
 		b.Errorf("the goals are %.0f%% at the first attempt without a shortage, and at most %.2f times the cost with consolidation", 100*leastAtFirstAttempt, mostCost)
+	}
+	if t.paced == 0 && slices.ContainsFunc(pairs, func(p pair) bool { return p.Paced }) {
+		b.Error("no pace has evicted a pod")
 	}
 	if t.waits > 0 || t.moves > t.driftMoves {
 		b.Error("the goals are that no pod waits for a launch, and that pods move at most as often as with drift")
