@@ -149,11 +149,19 @@ func (h *clientHost) finds(code capture.Code) bool {
 	return slices.ContainsFunc(h.loop.State().FindProblems(h.loop.HasLease(), h.now()), func(f control.Finding) bool { return f.Code == code })
 }
 
-// the check fails on whichever host has the address.
+// the check fails on whichever host has the address. Without a pause, nobody can tell that from a dead service.
 func TestOverloadMovesRarely(t *testing.T) {
+	t.Run("with pauses", func(t *testing.T) { playOverload(t, 3*time.Second, 3, 6) })
+	t.Run("without a pause", func(t *testing.T) { playOverload(t, 0, 6, int(28*time.Minute/overloadMoves)) })
+}
+
+// playOverload overloads the holder for half an hour, with a pause every 15 seconds.
+func playOverload(t *testing.T, pause time.Duration, wantFirst, mostLater int) {
 	w := newPair(t, fastMove, func(*clientWorld) {})
 	overload := clientFault{name: "overload", change: func(_ *clientHost, by int) { w.overload = by > 0 }}
-	w.playFault(overload, 0, 30*time.Minute)
+	for at := time.Duration(0); at < 30*time.Minute; at += 15 * time.Second {
+		w.playFault(overload, at, 15*time.Second-pause)
+	}
 	movesIn := func(d time.Duration) int {
 		for w.moves = 0; d > 0; d -= 10 * time.Second {
 			w.grant(time.Hour)
@@ -161,15 +169,15 @@ func TestOverloadMovesRarely(t *testing.T) {
 		}
 		return w.moves / len(w.config.addresses)
 	}
-	if first, later := movesIn(2*time.Minute), movesIn(28*time.Minute); first != 3 || later > 6 {
-		t.Errorf("%d moves in two minutes and %d in the next 28, want 3 and at most 6", first, later)
+	if first, later := movesIn(2*time.Minute), movesIn(28*time.Minute); first != wantFirst || later > mostLater {
+		t.Errorf("%d moves in two minutes and %d in the next 28, want %d and at most %d", first, later, wantFirst, mostLater)
 	}
 	for _, h := range w.hosts {
 		if !h.finds(control.Flapping) {
 			t.Errorf("the doctor of %s does not say that the address is flapping", h.name)
 		}
 	}
-	if movesIn(12*time.Minute) > 0 || w.hosts[0].finds(control.Flapping) || w.hosts[1].finds(control.Flapping) {
+	if movesIn(time.Minute) > 0 || w.hosts[0].finds(control.Flapping) || w.hosts[1].finds(control.Flapping) {
 		t.Error("the overload has ended, and the flapping has not")
 	}
 	holder := w.hosts[slices.IndexFunc(w.hosts, func(h *clientHost) bool { return h.serves(simAddr(1)) })]

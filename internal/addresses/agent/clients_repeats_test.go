@@ -1,41 +1,64 @@
 package agent
 
 import (
+	"cmp"
 	"fmt"
 	"testing"
 	"time"
 
+	"github.com/tasuki-io/tasuki/internal/addresses/capture"
 	"github.com/tasuki-io/tasuki/internal/addresses/control"
 )
 
-// polledCheck counts results as health.Checks does with its default times. The plain check of a clientHost has no streaks.
+// The times of the checks, as the configuration fills them in.
+var (
+	httpCheck    = capture.HealthCheck{Interval: 400 * time.Millisecond, RetryInterval: 100 * time.Millisecond, Timeout: time.Second, Failures: 3, Successes: 3}
+	commandCheck = capture.HealthCheck{Interval: time.Second, RetryInterval: 100 * time.Millisecond, Timeout: time.Second, Failures: 3, Successes: 3}
+	pacedCheck   = capture.HealthCheck{Interval: 2 * time.Second, RetryInterval: 2 * time.Second, Timeout: time.Second, Failures: 3, Successes: 3, PacedByUser: true}
+)
+
+// symptom is how a check fails.
+type symptom string
+
+const (
+	portClosed symptom = "a closed port"
+	errorReply symptom = "an error" // a status of 503, or the exit code of a command
+	noReply    symptom = "a timeout"
+)
+
+// polledCheck counts results as health.Checks does. The plain check of a clientHost has no streaks.
 type polledCheck struct {
 	*clientHost
 	known, healthy bool
 	streak         int
-	hangs          bool // a check of a broken service ends with its timeout
-	refused        bool // the last failure was a closed port. An overloaded service keeps its port open
+	last           symptom // of the last failure
 }
 
 func (c *polledCheck) Result(string) (healthy, known bool, problem string) {
 	return c.healthy, c.known, "failed"
 }
 
-func (c *polledCheck) LastCheck(string) (wavers, refused bool) {
-	return c.known && c.streak > 0, c.refused
+func (c *polledCheck) LastCheck(string) (wavers, refused, timedOut bool) {
+	return c.known && c.streak > 0, c.last == portClosed, c.last == noReply
 }
 
 func (c *polledCheck) poll() {
-	passes, takes := c.noService == 0 && !c.isOverloaded(), time.Duration(0)
-	if !passes && c.hangs {
-		takes = time.Second
+	w, fails, takes := c.world, symptom(""), time.Duration(0)
+	if c.isOverloaded() {
+		c.loadedUntil = w.clock + w.loadDrains
 	}
-	isClosed := c.noService > 0 && !c.hangs
-	c.world.after(takes, func() {
-		before, pause := *c, 400*time.Millisecond
-		if !passes {
-			c.refused = isClosed
-		}
+	switch {
+	case c.noService > 0:
+		fails = w.whenStopped
+	case c.isOverloaded() || w.clock < c.loadedUntil:
+		fails = w.whenOverloaded
+	}
+	if fails == noReply {
+		takes = w.check.Timeout
+	}
+	w.after(takes, func() {
+		before, pause, passes := *c, w.check.Interval, fails == ""
+		c.last = cmp.Or(fails, c.last)
 		if c.streak++; c.known && passes == c.healthy {
 			c.streak = 0
 		} else if c.streak == 3 || passes && !c.known {
@@ -45,23 +68,30 @@ func (c *polledCheck) poll() {
 			c.wake()
 		}
 		if !passes && c.streak > 0 {
-			pause = 100 * time.Millisecond
+			pause = w.check.RetryInterval
 		}
-		c.world.after(max(0, pause-takes), c.poll)
+		w.after(max(0, pause-takes), c.poll)
 	})
+}
+
+// pollChecks gives the world one address, and each host a polledCheck.
+func (w *clientWorld) pollChecks(check capture.HealthCheck, whenStopped, whenOverloaded symptom) {
+	w.config.addresses, w.check, w.whenStopped, w.whenOverloaded = w.config.addresses[:1], check, whenStopped, whenOverloaded
+	for i, h := range w.hosts {
+		c := &polledCheck{clientHost: h}
+		h.equip = func(a *Agent) {
+			h.equipAgent(a)
+			a.health = c
+		}
+		w.after(time.Duration(1+i)*130*time.Millisecond, c.poll)
+	}
 }
 
 // newPolledPair returns the pair of newPair with polledChecks. Any move is allowed, so the caller has to judge.
 func newPolledPair(t *testing.T, move time.Duration, hangs bool) *clientWorld {
 	w := newPair(t, move, func(w *clientWorld) {
-		w.config.addresses = w.config.addresses[:1]
-		for i, h := range w.hosts {
-			c := &polledCheck{clientHost: h, hangs: hangs}
-			h.equip = func(a *Agent) {
-				h.equipAgent(a)
-				a.health = c
-			}
-			w.after(time.Duration(1+i)*130*time.Millisecond, c.poll)
+		if w.pollChecks(httpCheck, portClosed, errorReply); hangs {
+			w.whenStopped, w.whenOverloaded = noReply, noReply
 		}
 	})
 	w.mayMove = true
@@ -142,8 +172,8 @@ func TestFlappingDelaysNoDrainAndNoDeadHost(t *testing.T) {
 			w := newPolledPair(t, fastMove, false)
 			overload := func(_ *clientHost, by int) { w.overload = by > 0 }
 			w.planChange(0, 0, overload, 1)
-			w.planChange(80*time.Second, 0, overload, -1)
-			if w.watchClient(90 * time.Second); w.moves != 3 || !w.hosts[0].finds(control.Flapping) {
+			w.planChange(50*time.Second, 0, overload, -1)
+			if w.watchClient(55 * time.Second); w.moves != 3 || !w.hosts[0].finds(control.Flapping) {
 				t.Fatalf("the overload has caused %d moves, want 3 and the finding %s", w.moves, control.Flapping)
 			}
 			w.planChange(0, 1, change, 1)
@@ -163,7 +193,7 @@ func (w *clientWorld) watchOutage() time.Duration {
 	return down
 }
 
-// only the primary of a database passes the check.
+// only the primary of a database passes the check.
 func TestSwitchoversAreNotFlapping(t *testing.T) {
 	for _, move := range []time.Duration{fastMove, slowMove} {
 		for _, hangs := range []bool{false, true} {
@@ -188,7 +218,7 @@ func TestSwitchoversAreNotFlapping(t *testing.T) {
 	}
 }
 
-// a closed port shortens the rest.
+// the rest ends when the overload has ended.
 func TestServiceDiesAfterOverload(t *testing.T) {
 	for _, move := range []time.Duration{fastMove, slowMove} {
 		t.Run(move.String(), func(t *testing.T) {

@@ -40,7 +40,7 @@ func (h *clientHost) Result(string) (healthy, known bool, problem string) {
 	return h.isHealthy, h.isChecked, "refused"
 }
 
-func (h *clientHost) LastCheck(string) (wavers, refused bool) { return false, false }
+func (h *clientHost) LastCheck(string) (wavers, refused, timedOut bool) { return false, false, false }
 
 func (h *clientHost) IsOwn(a netip.Addr) bool { return a == h.addr }
 

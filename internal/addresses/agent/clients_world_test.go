@@ -29,6 +29,10 @@ type clientWorld struct {
 	firewall  bool // no probe gets through
 	overload  bool // the check fails on the host that has the address, although it serves
 
+	check                       capture.HealthCheck
+	whenStopped, whenOverloaded symptom       // for a polledCheck
+	loadDrains                  time.Duration // how long a polledCheck still fails after the overload has left its host
+
 	judge
 }
 
@@ -49,6 +53,7 @@ type clientHost struct {
 	isChecked, isHealthy bool            // what its health check says
 	isSilent             bool            // what probes say of it
 	brokenSince          time.Duration   // 0 while it could serve
+	loadedUntil          time.Duration   // see loadDrains
 	probed               map[string]bool // the hosts that have answered its probes
 }
 
@@ -91,7 +96,7 @@ func (w *clientWorld) runUntil(done func() bool) {
 // files returns the configuration as a host reads it: it knows only its own NIC.
 func (h *clientHost) files() *config.Config {
 	w := h.world
-	p := capture.Pool{Name: "p", Mode: capture.Automatic, Deliver: capture.DeliverToHost, Hold: simHold, LeaseTTL: config.DefaultLeaseTTL, Health: &capture.HealthCheck{}}
+	p := capture.Pool{Name: "p", Mode: capture.Automatic, Deliver: capture.DeliverToHost, Hold: simHold, LeaseTTL: config.DefaultLeaseTTL, Health: new(w.check)}
 	home := capture.Location{}
 	if w.toSite {
 		p.Deliver, p.Sites, home.Site = capture.DeliverToSite, []capture.Site{{Name: "home", Device: "tun0"}}, "home"

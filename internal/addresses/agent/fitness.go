@@ -15,7 +15,7 @@ type healthChecks interface {
 	Use(c *config.Config, node string)
 	Run(context.Context)
 	Result(pool string) (healthy, known bool, problem string)
-	LastCheck(pool string) (wavers, refused bool)
+	LastCheck(pool string) (wavers, refused, timedOut bool)
 }
 
 // assessSelf works out whether this host can serve its pools. It does not need the claims store.
@@ -41,7 +41,7 @@ func (a *Agent) assessSelf() {
 
 func (a *Agent) symptomsOf(pool string, found *delivery.Findings) capture.Symptoms {
 	seen := capture.Symptoms{HasLease: a.HasLease(), LastCommand: a.commands.lastRun(pool), NoWay: found.NoWay, LostDefault: found.LostDefault}
-	seen.Wavers, seen.Refused = a.health.LastCheck(pool)
+	seen.Wavers, seen.Refused, seen.TimedOut = a.health.LastCheck(pool)
 	if seen.Healthy, seen.Checked, _ = a.health.Result(pool); !seen.Checked {
 		seen.Healthy = !a.storeState.Members[capture.PoolMember{Pool: pool, Node: a.node}].Unhealthy
 	}

@@ -11,10 +11,10 @@ import (
 // fixedCheck is a health check whose result a test sets.
 type fixedCheck struct{ healthy, wavers bool }
 
-func (*fixedCheck) Use(*config.Config, string)           {}
-func (*fixedCheck) Run(context.Context)                  {}
-func (c *fixedCheck) Result(string) (bool, bool, string) { return c.healthy, true, "" }
-func (c *fixedCheck) LastCheck(string) (bool, bool)      { return c.wavers, false }
+func (*fixedCheck) Use(*config.Config, string)            {}
+func (*fixedCheck) Run(context.Context)                   {}
+func (c *fixedCheck) Result(string) (bool, bool, string)  { return c.healthy, true, "" }
+func (c *fixedCheck) LastCheck(string) (bool, bool, bool) { return c.wavers, false, false }
 
 // the standby has the claim and has begun its attempt when the holder tells what its next check has shown.
 func TestLastLookAtTheHolder(t *testing.T) {

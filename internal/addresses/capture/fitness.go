@@ -8,12 +8,12 @@ import (
 
 // Fitness says whether this host would serve the traffic of a pool.
 type Fitness struct {
-	Service      Code      // see Report
-	Unchecked    bool      // the health check has no result yet
-	BeginsToFail bool      // the service counts as healthy, but its last check has failed
-	Recovers     bool      // it counts as unhealthy, but its last check has passed
-	Stopped      bool      // see Report
-	Until        time.Time // when Service changes without an event
+	Service        Code      // see Report
+	Unchecked      bool      // the health check has no result yet
+	BeginsToFail   bool      // the service counts as healthy, but its last check has failed
+	Recovers       bool      // it counts as unhealthy, but its last check has passed
+	Stopped, Hangs bool      // see Report
+	Until          time.Time // when Service changes without an event
 
 	wasServing     bool      // a check has shown that
 	diedOnStandby  bool      // the service has stopped on a host without the addresses
@@ -22,11 +22,11 @@ type Fitness struct {
 
 // Symptoms are what a host has observed about one of its pools.
 type Symptoms struct {
-	Healthy, Checked bool // before the first result, Healthy is the result before the restart
-	Wavers           bool // the last check contradicts Healthy
-	Refused          bool // the last failure was a port on which nothing listens
-	HasLease         bool
-	LastCommand      time.Time // when onAcquire or onRelease last began
+	Healthy, Checked  bool // before the first result, Healthy is the result before the restart
+	Wavers            bool // the last check contradicts Healthy
+	Refused, TimedOut bool // the last failure was a port on which nothing listens, or a check without an answer
+	HasLease          bool
+	LastCommand       time.Time // when onAcquire or onRelease last began
 
 	NoWay, LostDefault map[netip.Addr]string // addresses whose traffic, or some of it, would not get through the host
 }
@@ -58,7 +58,7 @@ func (s *Snapshot) AssessFitness(p *Pool, m *Member, seen Symptoms, now time.Tim
 	}
 	f.Unchecked, f.wasServing = !seen.Checked, seen.Checked && f.Service == ""
 	f.BeginsToFail, f.Recovers = seen.Wavers && seen.Healthy, seen.Wavers && f.Service == BarHealth
-	f.Stopped = seen.Refused && f.Service == BarHealth
+	f.Stopped, f.Hangs = seen.Refused && f.Service == BarHealth, seen.TimedOut && f.Service == BarHealth
 	return f
 }
 

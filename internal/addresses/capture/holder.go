@@ -30,10 +30,7 @@ type election struct {
 	current *RankedMember  // the holder, nil if it is no member or at the home site
 	others  []RankedMember // that may hold the group, the best first
 	since   time.Time      // see Choice
-
-	trouble  Trouble
-	waits    bool      // a member is missing from others, because a move to it does not pay yet
-	waitEnds time.Time // zero if that depends on the next checks
+	trouble Trouble
 }
 
 // chooseHolders decides who should hold each key of a group after this pass.
@@ -64,7 +61,7 @@ func (d *decider) chooseHolders(g Group, keys []*keyState) {
 }
 
 func (d *decider) newElection(g Group, keys []*keyState) *election {
-	e := &election{decider: d, pool: keys[0].pool, target: d.targetOf(keys[0].member), keys: keys, since: d.now}
+	e := &election{decider: d, pool: keys[0].pool, target: d.targetOf(keys[0].member), keys: keys, since: d.now, trouble: d.LastTroubles[g]}
 	e.ranked = RankMembers(e.pool, keys[0].key.Domain, g.Home, d.Absent)
 	counts := map[Holder]int{}
 	for _, k := range keys {
@@ -89,8 +86,7 @@ func (d *decider) newElection(g Group, keys []*keyState) *election {
 	if before, ok := d.LastChoices[g]; ok && before.From == e.holder && before.To != before.From {
 		e.since = before.Since
 	}
-	e.trouble = e.followTrouble(d.LastTroubles[g])
-	e.setAsideEarlySuccessors()
+	e.followTrouble()
 	return e
 }
 

@@ -157,12 +157,15 @@ func (h *HealthCheck) interval() time.Duration {
 	return h.Interval
 }
 
-// recoveryTime returns how long a service that works again still counts as unhealthy.
-func (h *HealthCheck) recoveryTime() time.Duration {
-	if h == nil {
+// timeToFail returns how long a service still counts as healthy after the first failed check has begun.
+func (h *HealthCheck) timeToFail(hangs bool) time.Duration {
+	switch {
+	case h == nil:
 		return 0
+	case hangs:
+		return time.Duration(h.Failures-1)*max(h.RetryInterval, h.Timeout) + h.Timeout
 	}
-	return time.Duration(h.Successes) * h.Interval
+	return time.Duration(h.Failures-1) * h.RetryInterval
 }
 
 // PoolMember identifies a member of a pool.

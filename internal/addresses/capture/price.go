@@ -1,7 +1,6 @@
 package capture
 
 import (
-	"maps"
 	"slices"
 	"time"
 )
@@ -11,22 +10,23 @@ import (
 
 // Trouble is what one decision tells the next one about the faults of a group. A restart of the agent forgets it.
 type Trouble struct {
-	Moves    int       // because of the holder's service, each within failureCounts of the one before
+	Moves    int       // because of a fault, since the last one that has helped
 	LastMove time.Time // when the last of them was complete
-	Flapping bool      // these moves have not ended the failures
+	Flapping bool      // two of them have not ended the failures
 
-	holder    Holder
-	since     time.Time            // since when the holder has not served; zero while it does
-	isSilent  bool                 // otherwise, its service fails
-	mayRepeat bool                 // the fault may follow the addresses to the next holder
-	former    Holder               // was replaced because of a fault, and its successor does not have the addresses yet
-	counts    bool                 // that fault may repeat, so the move will be one of the Moves
-	left      []Holder             // the members from which the Moves have led away
-	recovered map[string]time.Time // when each member's last failure ended; zero while it lasts
+	holder   Holder
+	served   time.Time          // when the holder last began to serve the clients; zero if it has not
+	since    time.Time          // since when it has not served; zero while it does
+	isSilent bool               // otherwise, its service fails
+	former   Holder             // was replaced because of a fault, and its successor does not have the addresses yet
+	failures map[string]failure // by member, until failureCounts after their end
+	outages  outages
+}
 
-	stillFails Holder    // has failed ever since the last move left it, while its successor has served
-	stopped    time.Time // since when the holder's port has been closed; zero while it is open
-	outages    outages
+// failure is the last time in which the service of a member did not work.
+type failure struct {
+	began, ended time.Time // both are zero while only single checks have failed
+	moves        int       // how often the addresses have left the member because of this failure or earlier ones
 }
 
 // outages adds up the recent faults of a holder, so that a crash loop is replaced although no single fault pays for a move.
@@ -37,31 +37,24 @@ type outages struct {
 	grows bool          // the holder fails, and another member would do better
 }
 
-// loadDrains is how long a service may need to recover after the clients that overloaded it have left.
-const loadDrains = 10 * time.Second
+const (
+	servesWell  = 10 * time.Second        // a holder that has served for so long shows that the move to it has helped
+	longestRest = 20 * time.Second        // of a holder that fails without a pause. With the time to notice that, it is below 30 seconds
+	reportLag   = 1500 * time.Millisecond // until the other members have read a report in a bucket
+)
 
-// followTrouble returns the trouble of the last decision, brought up to date.
-func (e *election) followTrouble(t Trouble) Trouble {
-	// A fault that stays behind on the former holder does not follow the addresses, so the last move has helped.
-	hasHelped := t.stillFails != None && e.now.Sub(t.LastMove) > loadDrains+e.pool.Health.recoveryTime()
-	if hasHelped || e.now.Sub(t.LastMove) > failureCounts {
-		t.Moves, t.LastMove, t.Flapping, t.left, t.stillFails = 0, time.Time{}, false, nil, None
-	}
+// followTrouble brings the trouble of the last decision up to date.
+func (e *election) followTrouble() {
+	t, c := &e.trouble, e.current
 	if t.holder != e.holder {
-		if t.former, t.counts = t.holder, t.mayRepeat; t.since.IsZero() || e.Absent.Drained[string(t.holder)] {
+		if t.former = t.holder; t.since.IsZero() || e.Absent.Drained[string(t.holder)] {
 			t.former = None
 		}
-		t.holder, t.since, t.stopped, t.stillFails = e.holder, time.Time{}, time.Time{}, None
-	}
-	c := e.current
-	if c != nil && t.former != None && c.Has.getsTraffic() {
-		if t.counts {
-			t.Moves, t.LastMove, t.left = t.Moves+1, e.now, append(slices.Clone(t.left), t.former)
-			t.Flapping, t.stillFails = t.Flapping || t.Moves > 2, t.former
-		}
-		t.former = None
+		t.holder, t.served, t.since = e.holder, time.Time{}, time.Time{}
 	}
 	switch {
+	case c != nil && c.Bar == "" && c.Service == "" && c.Has.getsTraffic() && (t.served.IsZero() || !t.since.IsZero()):
+		t.served, t.since = e.now, time.Time{}
 	case c == nil, c.Bar == BarDrain, c.Bar == "" && c.Service == "", !c.wouldServeIfRecovered():
 		t.since = time.Time{}
 	case c.Bar == "" && c.Service == BarCutOff && t.isSilent: // the agent of a host that returns can answer before the next probe
@@ -71,16 +64,49 @@ func (e *election) followTrouble(t Trouble) Trouble {
 	default:
 		t.since, t.isSilent = earlier(t.since, e.now), false
 	}
-	fails := !t.since.IsZero() && !t.isSilent
-	if t.stopped = earlier(t.stopped, e.now); !fails || !c.Stopped || c.Recovers {
-		t.stopped = time.Time{}
+	t.failures, t.outages = e.followFailures(), e.followOutages(t.outages, e.serviceFails())
+	if c != nil && t.former != None && c.Has.getsTraffic() {
+		if f, hasFailed := t.failures[string(t.former)]; hasFailed {
+			t.failures[string(t.former)] = failure{f.began, f.ended, f.moves + 1}
+		}
+		t.Moves, t.LastMove, t.former = t.Moves+1, e.now, None
 	}
-	t.mayRepeat = fails && (!c.Stopped || !e.pool.Health.isPacedByUser()) // a rollout relies on the times that the user has set
-	if !t.since.IsZero() || !e.isUnhealthy(t.stillFails) {
-		t.stillFails = None
+	if e.hasHelped() || e.now.Sub(t.LastMove) > failureCounts {
+		t.Moves = 0
 	}
-	t.recovered, t.outages = e.followRecoveries(&t), e.followOutages(t.outages, fails)
-	return t
+	t.Flapping = t.Moves > 2 || t.Moves == 2 && (t.Flapping || e.serviceFails() && c.Service != BarDormant)
+	if end := t.served.Add(servesWell); t.Flapping && end.After(e.now) {
+		e.wakeAt(end)
+	}
+}
+
+func (e *election) serviceFails() bool { return !e.trouble.since.IsZero() && !e.trouble.isSilent }
+
+// hasHelped reports whether the fault has stayed behind: the holder has served well, or while a former holder still failed.
+func (e *election) hasHelped() bool {
+	t := &e.trouble
+	if t.since.IsZero() {
+		return !t.served.IsZero() && e.now.Sub(t.served) >= servesWell
+	}
+	return !t.served.IsZero() && t.since.Sub(t.served) >= servesWell || slices.ContainsFunc(e.others, func(m RankedMember) bool {
+		return t.failures[m.Node].moves > 0 && e.failedAlone(t.failures[m.Node])
+	})
+}
+
+// failedAlone reports whether a member has failed while the holder, whose service fails now, still served. The times leave room for a
+// shared failure that the member notices first, and for an overload that the checks of the holder notice late.
+func (e *election) failedAlone(f failure) bool {
+	t, interval := &e.trouble, e.pool.Health.interval()
+	if !e.serviceFails() || t.served.IsZero() || f.began.IsZero() {
+		return false
+	}
+	failedFor, servedFor := earlier(f.ended, t.since).Sub(f.began), earlier(f.ended, e.servedUntil()).Sub(t.served)
+	return failedFor >= min(e.moveTime(), servesWell)+interval && servedFor >= reportLag+interval
+}
+
+// servedUntil returns when the first of the checks began that have made the holder unhealthy.
+func (e *election) servedUntil() time.Time {
+	return e.trouble.since.Add(-e.pool.Health.timeToFail(e.current.Hangs))
 }
 
 // followOutages brings the sum up to date. It stays with the member that has the addresses, so a claim that is given back does not reset it.
@@ -102,33 +128,34 @@ func (e *election) followOutages(o outages, holderFails bool) outages {
 // outageLimit returns the sum of outages at which a move pays. Two faults that are each shorter than a move stay below it.
 func (e *election) outageLimit() time.Duration { return 2 * e.moveTime() }
 
-func (e *election) isUnhealthy(member Holder) bool {
-	return slices.ContainsFunc(e.ranked, func(m RankedMember) bool { return Holder(m.Node) == member && m.Service == BarHealth })
-}
-
 // wouldServeIfRecovered reports whether a holder has addresses, or gets them. Otherwise, waiting would spare the clients nothing. A host
 // without a route reports none, although its NIC has them.
 func (r Report) wouldServeIfRecovered() bool {
 	return r.Has.getsTraffic() || r.Has == HasComing || r.Placed && r.Service == BarRoute
 }
 
-// followRecoveries returns Trouble.recovered. Only the first recovery during a fault of the holder counts. Otherwise, a member that
+// followFailures returns Trouble.failures. Only the first recovery during a fault of the holder counts. Otherwise, a member that
 // fails now and then would never replace a service that stays dead.
-func (e *election) followRecoveries(t *Trouble) map[string]time.Time {
-	recovered := make(map[string]time.Time, len(t.recovered))
-	maps.Copy(recovered, t.recovered)
+func (e *election) followFailures() map[string]failure {
+	failures, since := map[string]failure{}, e.trouble.since
 	for i := range e.ranked {
 		m := &e.ranked[i]
-		switch at, hasFailed := recovered[m.Node]; {
-		case !t.since.IsZero() && at.After(t.since):
-		case m.Service != "" && m.Service != BarDormant, e.beginsToFail(m):
-			recovered[m.Node] = time.Time{}
-		case hasFailed && at.IsZero():
-			recovered[m.Node] = e.now
+		f, hasFailed := e.trouble.failures[m.Node]
+		switch {
+		case !since.IsZero() && f.ended.After(since):
+		case e.beginsToFail(m):
+			f = failure{moves: f.moves}
+		case m.Service != "" && (f.began.IsZero() || !f.ended.IsZero()):
+			f = failure{began: e.now, moves: f.moves}
+		case m.Service != "":
+		case !hasFailed, !f.ended.IsZero() && e.now.Sub(f.ended) > failureCounts:
+			continue
+		default:
+			f.ended = earlier(f.ended, e.now)
 		}
+		failures[m.Node] = f
 	}
-	maps.DeleteFunc(recovered, func(_ string, at time.Time) bool { return !at.IsZero() && e.now.Sub(at) > failureCounts })
-	return recovered
+	return failures
 }
 
 // beginsToFail reports whether the last check of a healthy member has failed. A host knows this only of itself.
@@ -136,35 +163,34 @@ func (e *election) beginsToFail(m *RankedMember) bool {
 	return m.Node == e.Node && e.Host.Fitness[e.pool.Name].BeginsToFail
 }
 
-// setAsideEarlySuccessors takes the members out of e.others to which a move does not pay yet.
-func (e *election) setAsideEarlySuccessors() {
-	c := e.current
-	if e.trouble.since.IsZero() || c.ShutsDown || c.Bar == "" && c.Service == BarDormant { // see finishMove
-		return
-	}
-	e.others = slices.DeleteFunc(e.others, func(m RankedMember) bool {
-		if !e.couldReplace(&m) || c.Leaving && m.CanServe() && !m.Leaving { // this move comes in any case
-			return false
-		}
-		from := e.paysFrom(&m)
-		if e.now.Before(from) {
-			e.wakeAt(from)
-			e.waits, e.waitEnds = true, earlier(e.waitEnds, from)
-			return true
-		}
-		isOpen := c.Bar == "" && (c.Recovers || e.beginsToFail(&m)) // the next checks will tell
-		e.waits = e.waits || isOpen
-		return isOpen
-	})
-}
-
 func (e *election) couldReplace(m *RankedMember) bool {
 	return e.current.Bar == BarDead || m.weight() < e.current.weight() && !e.Absent.Unheard[m.Node]
+}
+
+// mustWait reports whether a move to a member would end a fault of the holder, but does not pay yet.
+func (e *election) mustWait(m *RankedMember) bool {
+	c := e.current
+	switch {
+	case e.trouble.since.IsZero(), !e.couldReplace(m), c.Bar == "" && c.Service == BarDormant: // see finishMove
+		return false
+	case c.ShutsDown, c.Leaving && m.CanServe() && !m.Leaving: // this move comes in any case
+		return false
+	}
+	return e.now.Before(e.paysFrom(m)) || c.Bar == "" && (c.Recovers || e.beginsToFail(m)) // the next checks will tell
+}
+
+// successors returns the other members without those that must wait.
+func (e *election) successors() []RankedMember {
+	return e.othersThat(func(m *RankedMember) bool { return !e.mustWait(m) })
 }
 
 // paysFrom returns from when on it pays to replace the holder by a member, if its fault lasts until then.
 func (e *election) paysFrom(m *RankedMember) time.Time {
 	t, wait := &e.trouble, e.moveTime()
+	f := t.failures[m.Node]
+	if e.current.Service == BarHealth && e.failedAlone(f) && f.ended.After(e.servedUntil().Add(-reportLag)) {
+		return t.since // a switchover: the holder will not recover
+	}
 	if t.isSilent && e.pool.WaitsForLease || !t.isSilent && e.current.Service == BarHealth && e.pool.Health.isPacedByUser() {
 		wait = 0 // the time that the user has chosen is over
 	}
@@ -182,35 +208,35 @@ func (e *election) paysFrom(m *RankedMember) time.Time {
 	if t.isSilent {
 		return from
 	}
-	if at := t.recovered[m.Node]; !at.IsZero() { // the holder may have the same failure, and see its end one check later
-		from = later(from, at.Add(wait+e.pool.Health.interval()))
+	if !f.ended.IsZero() { // the holder may have the same failure, and see its end one check later
+		from = later(from, f.ended.Add(wait+e.pool.Health.interval()))
 	}
-	if end := e.restEnds(); t.mayRepeat && slices.Contains(t.left, Holder(m.Node)) && end.After(from) {
-		t.Flapping = t.Flapping || t.Moves > 1 && !e.now.Before(from) && e.now.Before(end)
-		return end
+	if t.Moves == 0 || f.moves == 0 || e.current.Stopped && e.pool.Health.isPacedByUser() { // a rollout relies on the times that the user has set
+		return from
 	}
-	return from
+	return later(from, earlier(e.restEnds(t.Moves), t.since.Add(longestRest)))
 }
 
-// restEnds returns when the addresses may go back to a member that they have left because of its service. Each such move makes the rest four
-// times as long. A port that stays closed for longer than a restart ends the rest, because the clients have nothing to lose.
-func (e *election) restEnds() time.Time {
-	t := &e.trouble
-	end := t.LastMove.Add(min(e.moveTime()<<(2*min(t.Moves, 8)), PassingFault))
-	if t.stopped.IsZero() {
-		return end
-	}
-	return earlier(end, t.stopped.Add(serviceStarts))
+// restEnds returns when the addresses may go back after some moves. Each move makes the rest four times as long.
+func (e *election) restEnds(moves int) time.Time {
+	return e.trouble.LastMove.Add(min(e.moveTime()<<(2*min(moves, 8)), PassingFault))
 }
 
 func (e *election) moveTime() time.Duration { return e.MoveTimes[e.target.ProviderRef] }
 
-// awaitRecovery keeps the addresses on a holder with a fault, until a move pays.
+// awaitRecovery keeps the addresses on a holder with a fault, until a move to some member pays.
 func awaitRecovery(e *election) *verdict {
-	if !e.waits || len(e.othersThat(e.couldReplace)) > 0 {
+	v, waiting := e.keep(), e.othersThat(e.mustWait)
+	for i := range waiting {
+		if from := e.paysFrom(&waiting[i]); from.After(e.now) {
+			v.until = earlier(v.until, from)
+			e.wakeAt(from)
+		}
+	}
+	if len(waiting) == 0 || len(waiting) < len(e.othersThat(e.couldReplace)) {
 		return nil
 	}
-	return &verdict{holder: e.holder, until: e.waitEnds, optional: true}
+	return v
 }
 
 // returnToRecovered gives the claim back if the former holder serves again, and this host has not changed anything yet.

@@ -11,7 +11,7 @@ type story map[int]func(*scene)
 // takeoverSecond plays a story, and returns in which second host a claims the address; -1 if it does not within ten minutes.
 func takeoverSecond(events story) int {
 	s, k, _ := known()
-	s.pools[0].Health, s.moveTime = &HealthCheck{Interval: time.Second}, 10*time.Second
+	s.pools[0].Health, s.moveTime = &HealthCheck{Interval: time.Second, Timeout: time.Second, Failures: 3}, 10*time.Second
 	s.reports = map[string]Report{"b": {Has: HasAll, Placed: true, Epoch: 2}}
 	s.view.SetClaim(k, Claim{2, "b"}, s.now.Add(-time.Hour))
 	for second := range 600 {
@@ -51,7 +51,7 @@ func silence(reach Reach) func(*scene) {
 	return func(s *scene) { s.dead, s.reach = map[string]bool{"b": true}, map[string]Reach{"b": reach} }
 }
 
-// A move takes ten seconds..
+// A move takes ten seconds..
 func TestWhenAMovePays(t *testing.T) {
 	const never = -1
 	fails, works := service("b", BarHealth), service("b", "")
@@ -61,11 +61,22 @@ func TestWhenAMovePays(t *testing.T) {
 	doubt := func(is bool) func(*scene) { return func(s *scene) { s.beginsToFail = is } }
 	hook := together(func(s *scene) { s.pools[0].OnAcquire = []string{"/notify"} }, service("a", BarDormant))
 	starts := together(hook, func(s *scene) { s.pools[0].SaysStartsWithAddress = new(true) })
-	moved := func(times int, left ...Holder) func(*scene) {
+	moved := func(times int, left string) func(*scene) { // and the last move has only just ended
 		return func(s *scene) {
-			s.troubles = map[Group]Trouble{{"p", "home"}: {Moves: times, LastMove: s.now, holder: "b", left: left}}
+			before := failure{s.now.Add(-time.Minute), s.now.Add(-11 * time.Second), times}
+			s.troubles = map[Group]Trouble{{"p", "home"}: {Moves: times, LastMove: s.now, holder: "b", failures: map[string]failure{left: before}}}
 		}
 	}
+	withPauses := func(first func(*scene)) story { // b fails for 15 seconds of 20
+		events := story{}
+		for second := 0; second < 600; second += 20 {
+			events[second], events[second+15] = fails, works
+		}
+		events[0] = together(first, fails)
+		return events
+	}
+	replica, promoted := service("a", BarHealth), service("a", "")
+	hangs := together(fails, reports("b", func(r *Report) { r.Hangs = true }))
 	probes := func(ofA, ofC map[string]Reach) func(*scene) {
 		return func(s *scene) {
 			third := s.pools[0].Members[0]
@@ -99,16 +110,30 @@ func TestWhenAMovePays(t *testing.T) {
 		"both fail, and only a is repaired":  {story{0: together(fails, service("a", BarHealth)), 60: service("a", "")}, 71},
 		"a has only begun to fail":           {story{0: together(fails, paced, doubt(true)), 2: doubt(false), 3: works}, never},
 		"a fails a check now and then":       {story{0: fails, 1: doubt(true), 2: doubt(false), 9: doubt(true), 10: doubt(false)}, 13},
-		"it has just come from a":            {story{0: together(moved(1, "a"), fails)}, 40},
-		"it has moved twice":                 {story{0: together(moved(2, "b", "a"), fails, paced)}, 160},
-		"it has moved very often":            {story{0: together(moved(99, "a"), fails)}, 300},
+		"it has just come from a":            {story{0: together(moved(1, "a"), fails)}, 20},
+		"it has moved twice":                 {story{0: together(moved(2, "a"), fails, paced)}, 20},
+		"it has moved very often":            {story{0: together(moved(99, "a"), fails)}, 20},
+		"it has moved once, and b pauses":    {withPauses(moved(1, "a")), 44},
+		"it has moved twice, and b pauses":   {withPauses(moved(2, "a")), 164},
+		"it has moved often, and b pauses":   {withPauses(moved(99, "a")), 304},
+		"it has moved, and b serves briefly": {story{0: moved(2, "a"), 9: fails}, 29},
+		"it has moved, and b serves well":    {story{0: moved(99, "a"), 10: fails}, 20},
 		"it has moved, long ago":             {story{0: moved(2, "a"), 400: fails}, 410},
 		"it has moved, but never from a":     {story{0: together(moved(2, "c"), fails)}, 10},
 		"it has moved, and the host dies":    {story{0: together(moved(2, "a"), silence(ReachDown))}, 10},
 		"it has moved, and a has priority":   {story{0: together(moved(2, "a"), func(s *scene) { s.pools[0].Members[1].Priority = 1 })}, 160},
-		"it has moved, and a rollout comes":  {story{0: together(moved(2, "a"), fails, paced, reports("b", func(r *Report) { r.Stopped = true }))}, 0},
-		"it has moved, and the port closes":  {story{0: together(moved(2, "a"), fails), 30: closed(true)}, 45},
-		"it has moved, and it restarts":      {story{0: together(moved(2, "a"), fails), 30: closed(true), 44: closed(false)}, 160},
+		"it has moved, and a rollout comes":  {story{0: together(moved(2, "a"), fails, paced, closed(true))}, 0},
+		"it has moved, and the port closes":  {story{0: together(moved(2, "a"), fails), 5: closed(true)}, 20},
+		"a switchover":                       {story{0: replica, 30: fails, 32: promoted}, 32},
+		"a switchover after an election":     {story{0: replica, 30: fails, 90: promoted}, 90},
+		"the replica is promoted first":      {story{0: replica, 30: promoted, 31: fails}, 31},
+		"a switchover, and b hangs":          {story{0: replica, 30: promoted, 33: hangs}, 33},
+		"the primary restarts":               {story{0: replica, 30: fails, 90: works}, never},
+		"the primary is back with a":         {story{0: replica, 30: fails, 32: together(promoted, passesOnce), 34: works}, never},
+		"a was repaired earlier":             {story{0: replica, 30: promoted, 33: fails}, 43},
+		"a restarts, and then b":             {story{0: replica, 6: promoted, 7: fails, 13: works}, never},
+		"a notices a shared failure first":   {story{20: replica, 22: fails, 60: promoted, 62: works}, never},
+		"a switch back":                      {story{0: together(moved(2, "a"), replica), 12: fails, 13: promoted}, 13},
 		"a guess, and a restart":             {story{0: together(hook, fails), 24: works}, never},
 		"a guess, and a dead service":        {story{0: together(hook, fails)}, 25},
 		"a guess, and a dead host":           {story{0: together(hook, silence(ReachDown))}, 10},

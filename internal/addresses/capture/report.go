@@ -18,6 +18,8 @@ type Report struct {
 	Recovers bool `json:"recovers,omitempty"`
 	// Stopped means that the port of its health check is closed. Unlike an overloaded service, it answers no client (A-172).
 	Stopped bool `json:"stopped,omitempty"`
+	// Hangs means that its health check has timed out. So the service has failed some seconds before this report (A-175).
+	Hangs bool `json:"hangs,omitempty"`
 
 	Has    Share `json:"has,omitempty"`
 	Lacks  bool  `json:"lacks,omitempty"`  // an address that it holds lacks its Elastic IP or a route
@@ -70,7 +72,7 @@ func (s *Snapshot) OwnReports(now time.Time) map[string]OwnReport {
 
 func (s *Snapshot) reportOn(p *Pool, m *Member, now time.Time) OwnReport {
 	fitness := s.Host.Fitness[p.Name]
-	r := OwnReport{Report: Report{Service: fitness.Service, Stopped: fitness.Stopped, Leaving: s.Host.Leaving, ShutsDown: s.Host.ShutsDown}}
+	r := OwnReport{Report: Report{Service: fitness.Service, Leaving: s.Host.Leaving, ShutsDown: s.Host.ShutsDown}}
 	t, domain := s.targetOf(m), m.Domain()
 	var keys, held []Key
 	isHalfDone := false // an acquisition has reached only some routes, or not the Elastic IP
@@ -103,7 +105,7 @@ func (s *Snapshot) reportOn(p *Pool, m *Member, now time.Time) OwnReport {
 			}
 		}
 	}
-	r.Recovers = fitness.Recovers && r.Has.getsTraffic()
+	r.Recovers, r.Stopped, r.Hangs = fitness.Recovers && r.Has.getsTraffic(), fitness.Stopped, fitness.Hangs
 	r.Obstacle = s.findObstacle(keys, t, r.Has, now)
 	r.Change = r.Obstacle.Code
 	return r

@@ -115,7 +115,7 @@ func keepSilentServer(e *election) *verdict {
 	if e.current.Bar != BarDead || e.current.Has == HasNone && !e.current.Placed {
 		return nil
 	}
-	if len(e.others) == 0 || e.others[0].isBetterOffThan(BarDormant) || !e.Absent.MayServe(e.pool, e.current, e.others[0].Report) {
+	if next := e.successors(); len(next) == 0 || next[0].isBetterOffThan(BarDormant) || !e.Absent.MayServe(e.pool, e.current, next[0].Report) {
 		return nil
 	}
 	return e.keep()
@@ -125,7 +125,7 @@ func replaceDead(e *election) *verdict {
 	if e.current.Bar != BarDead {
 		return nil
 	}
-	return e.firstToAct(e.others)
+	return e.firstToAct(e.successors())
 }
 
 // finishMove lets a move end that will serve the clients. A write cannot be recalled, so the way back would take longer.
@@ -157,7 +157,7 @@ func preferBetterOff(e *election) *verdict {
 	c := e.current
 	servesSome := c.Service == "" && c.Has == HasSome
 	better := e.othersThat(func(m *RankedMember) bool {
-		return m.weight() < c.weight() && (m.CanServe() || !servesSome) && !(m.ShutsDown && c.CanFollowDrain()) && !e.Absent.Unheard[m.Node]
+		return e.couldReplace(m) && !e.mustWait(m) && (m.CanServe() || !servesSome) && !(m.ShutsDown && c.CanFollowDrain())
 	})
 	if len(better) == 0 {
 		return nil
@@ -212,8 +212,12 @@ func followAddress(e *election) *verdict {
 const restAfterMove = 30 * time.Second
 
 func restAfterMoving(e *election) *verdict {
-	end := later(e.lead.Since.Add(restAfterMove), e.restEnds())
-	if e.pool.Health == nil || e.lead.Claim.Epoch <= 1 || !e.now.Before(end) || preferPriority(e) == nil {
+	better := preferPriority(e)
+	if better == nil || e.pool.Health == nil || e.lead.Claim.Epoch <= 1 {
+		return nil
+	}
+	end := later(e.lead.Since.Add(restAfterMove), e.restEnds(e.trouble.failures[string(better.holder)].moves))
+	if !e.now.Before(end) {
 		return nil
 	}
 	return &verdict{holder: e.holder, until: end, optional: true}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"log/slog"
 	"net/netip"
+	"os"
 	"reflect"
 	"slices"
 	"sync"
@@ -35,9 +36,8 @@ type check struct {
 	stop    context.CancelFunc // nil before it runs
 	known   bool               // there is a result
 	healthy bool
-	streak  int    // results in a row that differ from healthy
-	problem string // of the last failure
-	refused bool   // that was a closed port
+	streak  int   // results in a row that differ from healthy
+	failure error // the last one
 }
 
 // New returns checks that do not run yet.
@@ -131,13 +131,9 @@ func (h *Checks) record(pool string, c *check, err error) {
 	defer h.mu.Unlock()
 	healthy, needed := err == nil, c.spec.Successes
 	if err != nil {
-		c.problem, c.refused, needed = err.Error(), errors.Is(err, syscall.ECONNREFUSED), c.spec.Failures
+		c.failure, needed = err, c.spec.Failures
 	} else if !c.known {
 		needed = 1
-	}
-	isElsewhere := errors.Is(err, errAddressElsewhere)
-	if isElsewhere {
-		c.problem = ""
 	}
 	if c.known && healthy == c.healthy {
 		if c.streak > 0 {
@@ -156,7 +152,7 @@ func (h *Checks) record(pool string, c *check, err error) {
 	switch {
 	case healthy:
 		h.log.Info("the service works", "pool", pool)
-	case isElsewhere:
+	case errors.Is(err, errAddressElsewhere):
 		h.log.Info("the health check waits until this host has the address that it names", "pool", pool)
 	default:
 		h.log.Warn("the service does not work: if this lasts, its addresses go to a member where it does", "pool", pool, "error", err)
@@ -173,17 +169,21 @@ func (h *Checks) Result(pool string) (healthy, known bool, problem string) {
 	if c == nil {
 		return true, true, ""
 	}
-	return c.healthy, c.known, c.problem
+	if c.failure != nil && !errors.Is(c.failure, errAddressElsewhere) {
+		problem = c.failure.Error()
+	}
+	return c.healthy, c.known, problem
 }
 
 // LastCheck says whether the last check of a pool contradicts its result, which changes only after several checks, and whether the last
-// failure was a port on which nothing listens.
-func (h *Checks) LastCheck(pool string) (wavers, refused bool) {
+// failure was a port on which nothing listens, or a timeout.
+func (h *Checks) LastCheck(pool string) (wavers, refused, timedOut bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	c := h.checks[pool]
 	if c == nil {
-		return false, false
+		return false, false, false
 	}
-	return c.known && c.streak > 0, c.refused
+	timedOut = errors.Is(c.failure, context.DeadlineExceeded) || errors.Is(c.failure, os.ErrDeadlineExceeded)
+	return c.known && c.streak > 0, errors.Is(c.failure, syscall.ECONNREFUSED), timedOut
 }

@@ -1,6 +1,7 @@
 package health
 
 import (
+	"context"
 	"encoding/pem"
 	"errors"
 	"log/slog"
@@ -128,8 +129,33 @@ func TestLastCheck(t *testing.T) {
 		if wakes {
 			<-changed
 		}
-		if wavers, refused := h.LastCheck("web"); wavers != step.wavers || refused != step.refused || wakes != step.wakes {
+		if wavers, refused, _ := h.LastCheck("web"); wavers != step.wavers || refused != step.refused || wakes != step.wakes {
 			t.Errorf("after result %d: wavers %t, refused %t, wakes %t; want %+v", i+1, wavers, refused, wakes, step)
+		}
+	}
+}
+
+// each kind of check tells a timeout from an error.
+func TestTimeoutIsKnown(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }))
+	defer server.Close()
+	for _, tt := range []struct {
+		spec    capture.HealthCheck
+		timeout time.Duration
+		want    bool
+	}{
+		{capture.HealthCheck{HTTP: server.URL}, 50 * time.Millisecond, true},
+		{capture.HealthCheck{TCP: server.Listener.Addr().String()}, 0, true},
+		{capture.HealthCheck{Command: []string{"/bin/sleep", "60"}}, 50 * time.Millisecond, true},
+		{capture.HealthCheck{Command: []string{"/bin/false"}}, time.Minute, false},
+	} {
+		h, c := New(slog.New(slog.DiscardHandler), wake.New()), &check{spec: &tt.spec}
+		h.checks["web"] = c
+		ctx, cancel := context.WithTimeout(t.Context(), tt.timeout)
+		h.record("web", c, checkService(ctx, c.spec))
+		cancel()
+		if _, _, timedOut := h.LastCheck("web"); timedOut != tt.want {
+			t.Errorf("%+v: %v counts as a timeout: %t", tt.spec, c.failure, timedOut)
 		}
 	}
 }
