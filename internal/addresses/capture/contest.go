@@ -1,6 +1,9 @@
 package capture
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // Contest is an address that two live members keep taking from each other. Their configurations differ,
 // for example while a new one is rolled out.
@@ -21,20 +24,20 @@ func contestPause(turns int) time.Duration {
 	return min(time.Second<<min((turns-freeTurns-1)/2, 6), longestPause)
 }
 
-// holderInContest returns the current holder while a contest pauses, and otherwise the best one.
-func (d *decider) holderInContest(k *keyState, best Holder) Holder {
-	current := k.Claim.Holder
-	if k.Turns <= freeTurns || current == best || current == None || best == None || current != d.self && best != d.self {
-		return best
+// pausesInContest reports whether this host waits before it changes the holder once more. It notes the contest for doctor.
+func pausesInContest(e *election, k *keyState, v *verdict) bool {
+	current, best := k.Claim.Holder, v.holder
+	isStranger := !slices.ContainsFunc(e.ranked, func(m RankedMember) bool { return Holder(m.Node) == e.lastHolder(k) })
+	isOptional := v.optional && e.mayKeep(k) && !e.awaitsSuccessor(k, v)
+	if k.Turns <= freeTurns || !isStranger && !isOptional || current == best || current == None || best == None || current != e.self && best != e.self {
+		return false
 	}
 	c := Contest{Key: k.key, Rival: current, Turns: k.Turns, Until: k.Since.Add(contestPause(k.Turns))}
-	if current == d.self {
+	if current == e.self {
 		c.Rival = best
 	}
-	d.Contests = append(d.Contests, c)
-	if !d.now.Before(c.Until) {
-		return best
+	if e.Contests = append(e.Contests, c); e.now.Before(c.Until) {
+		e.wakeAt(c.Until)
 	}
-	d.wakeAt(c.Until)
-	return current
+	return e.now.Before(c.Until)
 }

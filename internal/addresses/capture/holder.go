@@ -47,15 +47,18 @@ func (d *decider) chooseHolders(g Group, keys []*keyState) {
 	default:
 		e := d.newElection(g, keys)
 		rule, v := e.applyRules()
-		if d.Choices[g] = (Choice{rule, e.holder, v.holder, e.since, v.until}); v.until.After(d.now) {
-			d.wakeAt(v.until)
-		}
-		d.Troubles[g] = e.trouble
-		isReady, wouldHarm, replaced := e.isReady(v), e.wouldHarm(), e.replacedHolder(v)
+		wouldHarm, replaced := e.wouldHarm(), e.replacedHolder(v)
 		for _, k := range keys {
-			if k.wanted, k.wouldHarm = e.holderOf(k, v, isReady), wouldHarm; replaced != None {
+			k.wanted, k.wouldHarm = v.holder, wouldHarm
+			if delay := e.applyDelays(k, v); delay != "" || e.awaitsSuccessor(k, v) {
+				k.wanted, rule = e.lastHolder(k), cmp.Or(delay, rule)
+			}
+			if replaced != None {
 				d.Replaces[k.key] = replaced
 			}
+		}
+		if d.Choices[g], d.Troubles[g] = (Choice{rule, e.holder, v.holder, e.since, v.until}), e.trouble; v.until.After(d.now) {
+			d.wakeAt(v.until)
 		}
 	}
 }
@@ -119,30 +122,24 @@ func (e *election) applyRules() (rule Rule, v *verdict) {
 	return rule, v
 }
 
-// holderOf returns the holder of one key after this pass, on the way to a verdict.
-func (e *election) holderOf(k *keyState, v *verdict, isReady bool) Holder {
-	from := e.lastHolder(k)
-	i := slices.IndexFunc(e.ranked, func(m RankedMember) bool { return Holder(m.Node) == from })
-	switch {
-	case from == v.holder, v.holder == e.self && e.Host.Fitness[e.pool.Name].Unchecked:
-		return from
-	case i < 0:
-		return e.holderInContest(k, v.holder)
-	case e.ranked[i].Bar != "":
-		return v.holder
-	case from == e.self && !v.handed, v.holder == e.self && !isReady:
-		return from
-	case v.optional:
-		return e.holderInContest(k, v.holder)
+// applyDelays returns the rule that delays a verdict for one key, or "".
+func (e *election) applyDelays(k *keyState, v *verdict) Rule {
+	for _, r := range delayRules {
+		if e.lastHolder(k) != v.holder && r.fits(e, k, v) {
+			return r.name
+		}
 	}
-	return v.holder
+	return ""
 }
 
-// isReady reports whether this host may take addresses from a live member now.
-func (e *election) isReady(v *verdict) bool {
-	_, isRead := e.NICs[e.target]
-	own := e.Absent.Reports[PoolMember{e.pool.Name, e.Node}]
-	return !v.optional || isRead && !e.isBusy() && own.Change == ""
+// awaitsSuccessor reports whether this host leaves it to the chosen member to write the claim.
+func (e *election) awaitsSuccessor(k *keyState, v *verdict) bool {
+	return e.lastHolder(k) == e.self && !v.handed && e.mayKeep(k)
+}
+
+// mayKeep reports whether the holder of a key is a member that is neither drained nor dead, nor at the home site.
+func (e *election) mayKeep(k *keyState) bool {
+	return slices.ContainsFunc(e.ranked, func(m RankedMember) bool { return Holder(m.Node) == e.lastHolder(k) && m.Bar == "" })
 }
 
 // wouldHarm reports whether an assignment would take the addresses from a host that may serve, although this host cannot.

@@ -137,3 +137,25 @@ func TestVacancyIsNotLeftToAMemberThatCannotKnow(t *testing.T) {
 		}
 	}
 }
+
+// a host that delays its takeover says why. Host a has the better priority.
+func TestDelaysHaveNames(t *testing.T) {
+	for want, with := range map[Rule]func(*scene, Key){
+		ByPriority: func(*scene, Key) {},
+		ByNotReady: func(s *scene, _ Key) { clear(s.nics) },
+		ByContest: func(s *scene, k Key) {
+			for turn := range Epoch(freeTurns + 2) {
+				s.view.SetClaim(k, Claim{3 + turn, []Holder{"a", "b"}[turn%2]}, s.now)
+			}
+		},
+	} {
+		s, k, _ := known()
+		s.pools[0].Members[1].Priority, s.reports = 1, map[string]Report{"b": {Has: HasAll}}
+		s.view.SetClaim(k, Claim{2, "b"}, s.now)
+		with(s, k)
+		d := s.decide()
+		if c := d.Choices[Group{"p", "home"}]; c.Rule != want || c.To != "a" || (len(claimChangesOf(d, k)) == 1) != (want == ByPriority) {
+			t.Errorf("%+v with %+v, want the rule %s", c, d.Plan.ClaimChanges, want)
+		}
+	}
+}
