@@ -29,6 +29,8 @@ var RuleMeanings = map[capture.Rule]string{
 	capture.ByRest:         "a member with a better priority waits, because the last move is recent",
 	capture.ByPriority:     "another member has a better priority",
 	capture.ByStaying:      "no other member is better than the holder",
+	capture.ByNotReady:     "this host takes it as soon as it has checked its service and its NIC, and its attempts have ended",
+	capture.ByContest:      "two members keep taking it from each other, so this host pauses",
 }
 
 var barMeanings = map[capture.Code]string{
