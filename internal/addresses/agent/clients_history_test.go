@@ -307,3 +307,18 @@ func TestBetterMemberThatKeepsCrashing(t *testing.T) {
 		t.Errorf("%d moves for 20 crashes, flapping: %t; want at most 14, and no flapping", w.moves, w.isFlapping())
 	}
 }
+
+// a holder has not served well just because its checks need long to fail.
+func TestOverloadWithSlowChecks(t *testing.T) {
+	slow := pacedCheck
+	slow.Interval, slow.RetryInterval = 6*time.Second, 6*time.Second
+	w := newPair(t, fastMove, func(w *clientWorld) { w.pollChecks(slow, portClosed, noReply) })
+	w.mayMove, w.overload = true, true
+	for range 30 {
+		w.grant(time.Hour)
+		w.watchClient(10 * time.Second)
+	}
+	if !w.isFlapping() {
+		t.Errorf("%d moves in five minutes do not count as flapping", w.moves)
+	}
+}

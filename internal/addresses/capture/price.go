@@ -75,7 +75,7 @@ func (e *election) followTrouble() {
 		t.Moves = 0
 	}
 	t.Flapping = t.Moves > 2 || t.Moves == 2 && (t.Flapping || e.serviceFails() && c.Service != BarDormant)
-	if end := t.served.Add(servesWell); t.Flapping && end.After(e.now) {
+	if end := t.served.Add(servesWell + e.pool.Health.timeToFail(true)); t.Flapping && end.After(e.now) {
 		e.wakeAt(end)
 	}
 }
@@ -85,10 +85,7 @@ func (e *election) serviceFails() bool { return !e.trouble.since.IsZero() && !e.
 // hasHelped reports whether the fault has stayed behind: the holder has served well, or while a former holder still failed.
 func (e *election) hasHelped() bool {
 	t := &e.trouble
-	if t.since.IsZero() {
-		return !t.served.IsZero() && e.now.Sub(t.served) >= servesWell
-	}
-	return !t.served.IsZero() && t.since.Sub(t.served) >= servesWell || slices.ContainsFunc(e.others, func(m RankedMember) bool {
+	return !t.served.IsZero() && e.servedUntil().Sub(t.served) >= servesWell || slices.ContainsFunc(e.others, func(m RankedMember) bool {
 		return t.failures[m.Node].moves > 0 && e.failedAlone(t.failures[m.Node])
 	})
 }
@@ -104,8 +101,11 @@ func (e *election) failedAlone(f failure) bool {
 	return failedFor >= min(e.moveTime(), servesWell)+interval && servedFor >= reportLag+interval
 }
 
-// servedUntil returns when the first of the checks began that have made the holder unhealthy.
+// servedUntil returns until when the holder has certainly served. Its report changes only after several checks have failed.
 func (e *election) servedUntil() time.Time {
+	if e.trouble.since.IsZero() {
+		return e.now.Add(-e.pool.Health.timeToFail(true))
+	}
 	return e.trouble.since.Add(-e.pool.Health.timeToFail(e.current.Hangs))
 }
 
