@@ -143,6 +143,7 @@ test-long: alerts test-karpenters test-benchmarks bench-prepull ## run each benc
 	$(TEST) -timeout 60m ./internal/nodes/controller -run 'TestSimulation$$' -sim.steps 1000000
 	$(TEST) -timeout 60m ./internal/nodes/controller -run JudgesTheForecast -judge.clusters 1000
 	$(TEST) -timeout 60m ./internal/addresses/agent -run 'TestSimulation(WithClients|OfPrices)?$$' -sim.runs 100000
+	$(TEST) -timeout 60m ./internal/addresses/agent -run TestSimulationOfHistories -sim.runs 10000
 	$(CHECK_SKIPS) $(GO) test -run '^$$' -bench Failover -benchtime 1x -timeout 30m ./test/vpc
 	$(TEST) -timeout 60m ./test/vpc -run 'TestNoNeedlessMove|TestSlowAzure' -stable.for 10m -stable.busy -azure.write 2m
 	CGO_ENABLED=1 $(TEST) -race -count=100 -timeout 60m ./internal/addresses/agent -run TestServeChainMobilityCancelsPendingDeprovisionWhenDesiredAgain
@@ -225,8 +226,8 @@ bench-scale: ## measure the controller and the commands in large clusters (35 mi
 bench-agent: ## measure the agent with a thousand addresses (ten minutes)
 	$(GO) test ./test/chaos -run '^$$' -bench Idle -benchtime 1x -timeout 30m
 
-bench-failover: ## compare gaps and needless moves with those of keepalived (needs root; 22 minutes)
-	$(GO) test ./test/vpc -run '^$$' -bench Failover -benchtime 1x -timeout 45m -failover.rounds 9
+bench-failover: ## compare gaps and needless moves with those of keepalived (needs root; 36 minutes)
+	$(GO) test ./test/vpc -run '^$$' -bench Failover -benchtime 1x -timeout 60m -failover.rounds 9
 
 bench-seize: ## measure how fast a thousand addresses of a dead host are taken over
 	$(GO) test ./test/chaos -run '^$$' -bench Seize -benchtime 1x -timeout 30m

@@ -49,6 +49,7 @@ type event struct {
 	name   string
 	stays  func(*rig, contender)
 	passes func(*rig)
+	before func(*rig) // what has happened before the fault that stays
 
 	limit float64 // for the gap of tasuki, divided by that of the rival; zero if there is none
 	rival int
@@ -60,7 +61,7 @@ type event struct {
 
 const slowMove = 30 * time.Second
 
-func stopService(r *rig, _ contender) { r.a.StopService() }
+func stopService(r *rig, _ contender) { r.hostWithAddress().StopService() }
 func cutPower(r *rig, _ contender)    { r.a.Die() }
 
 var events = []event{
@@ -76,6 +77,8 @@ var events = []event{
 	{name: "host", limit: 1, rival: bareKeepalived, stays: cutPower},
 	{name: "host-without-probes", stays: cutPower, blocksProbes: true},
 	{name: "slow-service", rival: calmKeepalived, stays: stopService, isSlow: true, isLong: true},
+	{name: "dead-after-restarts", limit: 1, rival: calmKeepalived, before: restartInTurns, stays: stopService, isLong: true},
+	{name: "five-switchovers", limit: 1, rival: calmKeepalived, before: makeReplica, stays: func(r *rig, _ contender) { r.switchOver(5) }, isLong: true},
 
 	{name: "restart", passes: func(r *rig) { r.restartService(r.a, 2*time.Second) }},
 	{name: "shared-failure", passes: func(r *rig) { r.failBackend(2 * time.Second) }},
@@ -152,6 +155,9 @@ func (e event) playRounds(b *testing.B) [][]outcome {
 					}()
 					starting.Wait() // the start of another pair would take the processors
 					slowDown()
+					if e.before != nil {
+						e.before(r.rig)
+					}
 					// The timers of both programs repeat every two seconds. The rounds cover that time evenly.
 					period := 2 * time.Second
 					time.Sleep(period - time.Since(r.started)%period + period*time.Duration(round)/time.Duration(rounds))
@@ -211,11 +217,12 @@ func (r *pairRig) startContender(c contender) {
 
 func (e event) play(r *pairRig, c contender) outcome {
 	if e.stays != nil {
+		next := r.without(r.hostWithAddress())[0]
 		return outcome{gap: r.Watch(func() {
 			if e.stays(r.rig, c); e.isSlow {
 				time.Sleep(slowMove) // WaitForHolder gives up after a minute
 			}
-			r.WaitForHolder(r.b)
+			r.WaitForHolder(next)
 		}).LongestGap}
 	}
 	return outcome{moves: r.countMoves(func() {
