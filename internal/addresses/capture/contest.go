@@ -25,10 +25,10 @@ func contestPause(turns int) time.Duration {
 }
 
 // pausesInContest reports whether this host waits before it changes the holder once more. It notes the contest for doctor.
-func pausesInContest(e *election, k *keyState, v *verdict) bool {
+func (e *election) pausesInContest(k *keyState, v *verdict) bool {
 	current, best := k.Claim.Holder, v.holder
 	isStranger := !slices.ContainsFunc(e.ranked, func(m RankedMember) bool { return Holder(m.Node) == e.lastHolder(k) })
-	isOptional := v.optional && e.mayKeep(k) && !e.awaitsSuccessor(k, v)
+	isOptional := v.optional && e.mayKeep(k)
 	if k.Turns <= freeTurns || !isStranger && !isOptional || current == best || current == None || best == None || current != e.self && best != e.self {
 		return false
 	}

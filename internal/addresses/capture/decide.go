@@ -251,8 +251,4 @@ func (d *decider) decideKey(k *keyState, holder Holder, t Target) {
 }
 
 // wakeAt makes the next pass happen not later than t.
-func (d *decider) wakeAt(t time.Time) {
-	if d.Wake.IsZero() || t.Before(d.Wake) {
-		d.Wake = t
-	}
-}
+func (d *decider) wakeAt(t time.Time) { d.Wake = earlier(d.Wake, t) }

@@ -49,9 +49,14 @@ func (d *decider) chooseHolders(g Group, keys []*keyState) {
 		rule, v := e.applyRules()
 		wouldHarm, replaced := e.wouldHarm(), e.replacedHolder(v)
 		for _, k := range keys {
-			k.wanted, k.wouldHarm = v.holder, wouldHarm
-			if delay := e.applyDelays(k, v); delay != "" || e.awaitsSuccessor(k, v) {
-				k.wanted, rule = e.lastHolder(k), cmp.Or(delay, rule)
+			switch k.wanted, k.wouldHarm = e.lastHolder(k), wouldHarm; {
+			case k.wanted == v.holder, k.wanted == e.self && !v.handed && e.mayKeep(k): // the chosen member writes the claim
+			case e.isNotReady(k, v):
+				rule = ByNotReady
+			case e.pausesInContest(k, v):
+				rule = ByContest
+			default:
+				k.wanted = v.holder
 			}
 			if replaced != None {
 				d.Replaces[k.key] = replaced
@@ -122,19 +127,11 @@ func (e *election) applyRules() (rule Rule, v *verdict) {
 	return rule, v
 }
 
-// applyDelays returns the rule that delays a verdict for one key, or "".
-func (e *election) applyDelays(k *keyState, v *verdict) Rule {
-	for _, r := range delayRules {
-		if e.lastHolder(k) != v.holder && r.fits(e, k, v) {
-			return r.name
-		}
-	}
-	return ""
-}
-
-// awaitsSuccessor reports whether this host leaves it to the chosen member to write the claim.
-func (e *election) awaitsSuccessor(k *keyState, v *verdict) bool {
-	return e.lastHolder(k) == e.self && !v.handed && e.mayKeep(k)
+// isNotReady reports whether this host is chosen, but has no result of its check yet, or should finish its own work first.
+func (e *election) isNotReady(k *keyState, v *verdict) bool {
+	_, isRead := e.NICs[e.target]
+	isIdle := isRead && !e.isBusy() && e.Absent.Reports[PoolMember{e.pool.Name, e.Node}].Change == ""
+	return v.holder == e.self && (e.Host.Fitness[e.pool.Name].Unchecked || v.optional && e.mayKeep(k) && !isIdle)
 }
 
 // mayKeep reports whether the holder of a key is a member that is neither drained nor dead, nor at the home site.

@@ -64,7 +64,7 @@ func (e *election) followTrouble() {
 	default:
 		t.since, t.isSilent = earlier(t.since, e.now), false
 	}
-	t.failures, t.outages = e.followFailures(), e.followOutages(t.outages, e.serviceFails())
+	t.failures, t.outages = e.followFailures(), e.followOutages(t.outages)
 	if c != nil && t.former != None && c.Has.getsTraffic() {
 		if f, hasFailed := t.failures[string(t.former)]; hasFailed {
 			t.failures[string(t.former)] = failure{f.began, f.ended, f.moves + 1}
@@ -110,7 +110,7 @@ func (e *election) servedUntil() time.Time {
 }
 
 // followOutages brings the sum up to date. It stays with the member that has the addresses, so a claim that is given back does not reset it.
-func (e *election) followOutages(o outages, holderFails bool) outages {
+func (e *election) followOutages(o outages) outages {
 	c := e.current
 	switch passed := e.now.Sub(o.at); {
 	case o.of != e.holder && c != nil && c.Has.getsTraffic():
@@ -121,7 +121,7 @@ func (e *election) followOutages(o outages, holderFails bool) outages {
 		o.sum = max(o.sum-passed*2/3, 0)
 	}
 	o.at = e.now
-	o.grows = holderFails && o.of == e.holder && !c.Recovers && c.Service != BarDormant && len(e.othersThat(e.couldReplace)) > 0
+	o.grows = e.serviceFails() && o.of == e.holder && !c.Recovers && c.Service != BarDormant && len(e.othersThat(e.couldReplace)) > 0
 	return o
 }
 

@@ -31,7 +31,7 @@ const (
 	ByRest         Rule = "resting"
 	ByPriority     Rule = "priority"
 	ByStaying      Rule = "stays"
-	ByNotReady     Rule = "notReady"
+	ByNotReady     Rule = "notReady" // this rule and the next one delay the change that another rule has chosen
 	ByContest      Rule = "contested"
 )
 
@@ -57,15 +57,6 @@ var holderRules = []struct {
 	{ByRest, restAfterMoving},
 	{ByPriority, preferPriority},
 	{ByStaying, (*election).keep},
-}
-
-// delayRules keep a claim where it is for the moment, although a holder rule has chosen another member.
-var delayRules = []struct {
-	name Rule
-	fits func(*election, *keyState, *verdict) bool
-}{
-	{ByNotReady, isNotReady},
-	{ByContest, pausesInContest},
 }
 
 // verdict is the holder that a rule has chosen, and how it gets the claim.
@@ -240,11 +231,4 @@ func preferPriority(e *election) *verdict {
 		return nil
 	}
 	return &verdict{holder: first(e.others), handed: e.Absent.Unheard[e.others[0].Node], optional: true}
-}
-
-// isNotReady reports whether this host is chosen, but has no result of its check yet, or should finish its own work first.
-func isNotReady(e *election, k *keyState, v *verdict) bool {
-	_, isRead := e.NICs[e.target]
-	isIdle := isRead && !e.isBusy() && e.Absent.Reports[PoolMember{e.pool.Name, e.Node}].Change == ""
-	return v.holder == e.self && (e.Host.Fitness[e.pool.Name].Unchecked || v.optional && e.mayKeep(k) && !isIdle)
 }
