@@ -304,7 +304,9 @@ func (a *Agent) endAttempt(ctx context.Context, t *attempt, r result) error {
 		a.noteResult(changesOf(t.action.Target), r.outcome, r.retryAfter, t.action.Updated)
 	}
 	now := a.now()
-	a.noteSetback(&t.action, r, now)
+	if r.outcome != provider.OutcomeUnknown || t.action.Attempts > 1 { // one lost call may still arrive, so the same host repeats it
+		a.noteSetback(&t.action, r, now)
+	}
 	r.NotBefore = a.nextAttemptTime(&t.action, r, now)
 	action, err := a.journal.FinishAttempt(ctx, t.action, r.Ending, now)
 	if errors.Is(err, journal.ErrGivenUp) {

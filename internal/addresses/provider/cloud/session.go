@@ -23,7 +23,8 @@ type Session struct {
 	Clock           Clock
 	Cloud           Dialect
 	*Wire
-	until time.Time // when the wait for a change ends, by the clock
+	until  time.Time // when the wait for a change ends, by the clock
+	sentAt time.Time // of the last change
 }
 
 // Dialect is how a cloud words its errors.
@@ -44,6 +45,8 @@ const (
 	IdentityTime = 10 * time.Second
 	// ShowTime is how long a call waits until its change shows.
 	ShowTime = 25 * time.Second
+	// repeatTime is how long the first call of an acquisition waits for a sign that it has arrived.
+	repeatTime = 5 * time.Second
 )
 
 // NewSession begins a call. The returned context belongs to it.
@@ -149,16 +152,19 @@ type Effect struct {
 // read until it shows. Clouds show changes late, so one that does not show is pending if it was accepted, and otherwise unknown.
 func (s *Session) AwaitEffect(ctx context.Context, e Effect, err error) provider.Result {
 	outcome, code := s.OutcomeOf(err)
-	so := fmt.Sprintf("%s has accepted %s", s.Cloud.Name(), e.Request)
+	so, until := fmt.Sprintf("%s has accepted %s", s.Cloud.Name(), e.Request), s.until
 	switch outcome {
 	case provider.OutcomeDone:
 	case provider.OutcomeUnknown:
 		so = fmt.Sprintf("%s has not said how %s ended (%s)", s.Cloud.Name(), e.Request, s.Cloud.Explain(err))
+		if s.isUrgent() {
+			until = s.sentAt.Add(repeatTime)
+		}
 	default:
 		return s.FailedResult(err)
 	}
 	missing := ""
-	r := s.PollForOutcome(ctx, func() provider.Result {
+	r := s.PollForOutcomeUntil(ctx, until, func() provider.Result {
 		r, err := e.Look(ctx)
 		if err == nil {
 			missing = r.Message
@@ -179,6 +185,10 @@ func (s *Session) AwaitEffect(ctx context.Context, e Effect, err error) provider
 	return r
 }
 
+// isUrgent reports whether a change without an answer is soon left to the next attempt. A late copy of an acquisition only does the same
+// again, while that of a release could undo a later acquisition. Later attempts wait longer, so that a slow cloud gets its time.
+func (s *Session) isUrgent() bool { return s.Verb.Acquires() && !s.ReadFirst }
+
 // PollForOutcome looks until there is an outcome, or until the time of the session is over: then the result has none.
 func (s *Session) PollForOutcome(ctx context.Context, look func() provider.Result) provider.Result {
 	return s.PollForOutcomeUntil(ctx, s.until, look)
@@ -194,7 +204,7 @@ const (
 func (s *Session) PollForOutcomeUntil(ctx context.Context, until time.Time, look func() provider.Result) provider.Result {
 	for pause := firstPause; ; pause = min(pause*3/2, LongestPause) {
 		r := look()
-		if r.Outcome != "" || s.Clock.Now().Add(pause).After(until) || s.Clock.Sleep(ctx, pause) != nil {
+		if left := until.Sub(s.Clock.Now()); r.Outcome != "" || left <= 0 || s.Clock.Sleep(ctx, min(pause, left)) != nil {
 			return r
 		}
 	}

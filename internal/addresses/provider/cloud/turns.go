@@ -35,7 +35,11 @@ func (s *Session) SendChange(ctx context.Context, send func(context.Context) err
 		s.sendBy = validUntil
 		defer func() { s.sendBy = time.Time{} }()
 	}
-	ctx, cancel := s.Clock.WithTimeout(ctx, ChangeTime)
+	limit := ChangeTime
+	if s.sentAt = s.Clock.Now(); s.isUrgent() {
+		limit = repeatTime
+	}
+	ctx, cancel := s.Clock.WithTimeout(ctx, limit)
 	defer cancel()
 	return send(ctx)
 }
