@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 )
 
@@ -93,6 +94,23 @@ const (
 	CauseHolder Cause = "holder" // another member should hold the address
 	CauseReseed Cause = "reseed" // the store has lost epochs that this host knows
 )
+
+// lastHolder returns the holder of a key, also if the claims store has lost it. Epochs continue when a pool or a group is renamed, so the
+// newest claim of a member counts, under whichever name.
+func (d *decider) lastHolder(k *keyState) Holder {
+	last := k.LastClaim()
+	if last.Holder == Unknown {
+		last.Holder = k.Claim.Holder
+	}
+	for _, other := range d.former[k.key.Address] {
+		c := d.histories[other].Claim
+		isMember := slices.ContainsFunc(k.pool.Members, func(m Member) bool { return Holder(m.Node) == c.Holder && m.Domain() == k.key.Domain })
+		if isMember && (c.Epoch > last.Epoch || c.Epoch == last.Epoch && last.Holder == None) {
+			last = c
+		}
+	}
+	return last.Holder
+}
 
 // changeClaim raises the epoch if this host gains or loses the key. A change between two other hosts is
 // theirs to write.

@@ -98,28 +98,6 @@ func (d *decider) newElection(g Group, keys []*keyState) *election {
 	return e
 }
 
-// lastHolder returns the holder of a key, also if the claims store has lost it.
-func (d *decider) lastHolder(k *keyState) Holder {
-	switch claim := k.LastClaim(); {
-	case claim.Epoch == 0:
-		return d.holderUnderOldName(k)
-	case claim.Holder != Unknown:
-		return claim.Holder
-	}
-	return k.Claim.Holder
-}
-
-// holderUnderOldName returns who holds an address under a key that the configuration no longer has, because the pool or the group was
-// renamed.
-func (d *decider) holderUnderOldName(k *keyState) Holder {
-	for _, other := range d.former[k.key.Address] {
-		if holder := d.histories[other].Claim.Holder; holder != None {
-			return holder
-		}
-	}
-	return None
-}
-
 func (e *election) applyRules() (rule Rule, v *verdict) {
 	for i := 0; v == nil; i++ { // the last rule always decides
 		rule, v = holderRules[i].name, holderRules[i].apply(e)
