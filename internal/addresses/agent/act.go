@@ -137,6 +137,7 @@ func (a *Agent) beginAttempt(ctx context.Context, planned capture.Action) (*atte
 // hasLeft reports whether a NIC was seen without an address, long enough after this host had acquired it, and the traffic has had
 // time to follow.
 func (a *Agent) hasLeft(k capture.Key, t capture.Target) bool {
+	k = a.view.PlacedAs(k)
 	h, nic := a.view.History(k), a.nics[t]
 	return nic.At.After(h.Since) && nic.At.Sub(h.Acquired.At) >= control.VisibleAfter && !nic.Addresses[k.Address] &&
 		!a.now().Before(nic.TrafficEnds(k))

@@ -71,7 +71,7 @@ func (a *Agent) runAddressCommands() {
 			switch {
 			case a.isLost(key, a.config.TargetOf(m)):
 				claim, held = h.LastClaim(), false
-			case claim.Epoch == 0, held && hasLeft, !held && h.MayHave() && !hasLeft:
+			case claim.Epoch == 0, held && hasLeft, !held && a.view.MayHaveAddress(key.Address) && !hasLeft:
 				continue // it is not known, or the address is coming or leaving
 			}
 			needsStart := held && known && !healthy && a.HasLease()

@@ -56,7 +56,7 @@ func (a *Agent) formerNICs(p *capture.Pool) (nics []capture.MemberNIC) {
 func (a *Agent) publishMembers(ctx context.Context) error {
 	records := map[capture.PoolMember]claims.Member{}
 	for member, record := range a.storeState.Members { // of pools that the host has left; others may still take addresses from its NIC
-		if record.Config = ""; member.Node == a.node {
+		if record.Config, record.Unhealthy = "", false; member.Node == a.node {
 			records[member] = record
 		}
 	}

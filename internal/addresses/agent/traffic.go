@@ -32,7 +32,7 @@ func (a *Agent) needOf(p *capture.Pool, m *capture.Member, addr *capture.Address
 	h := a.view.History(key)
 	isComing := h.LastClaim().Holder == capture.Holder(a.node) && a.HasLease()                             // without a lease, another member may be the holder
 	isElsewhere := !isComing && a.hasLeft(key, t) || h.IsOnForeignNIC() && !a.nics[t].Addresses[addr.Addr] // some routes may still lead here
-	need := delivery.Need{To: p.Deliver, Active: h.MayHave() && !isElsewhere, Primary: a.nics[t].Primary, Public: addr.AllocationID != ""}
+	need := delivery.Need{To: p.Deliver, Active: a.view.MayHaveAddress(addr.Addr) && !isElsewhere, Primary: a.nics[t].Primary, Public: addr.AllocationID != ""}
 	need.Private = addr.PrivateAddressFor(need.Primary)
 	mayChange := a.config.Policy.AllowsChanges(p.Name)
 	if p.Deliver == capture.DeliverToHost {

@@ -61,7 +61,7 @@ type WaitingAction struct {
 func Decide(s *Snapshot, now time.Time) Decision {
 	d := &decider{
 		Snapshot: s, now: now, self: Holder(s.Node), Decision: Decision{Late: map[Target]time.Time{}, Choices: map[Group]Choice{}, Locate: map[Target][]netip.Addr{}},
-		keys: s.sortedKeys(), decided: map[Key]bool{}, heldOn: map[nicAddress]bool{}, captures: map[Key]Target{},
+		keys: s.sortedKeys(), decided: map[Key]bool{}, listedOn: map[nicAddress]*keyState{}, captures: map[Key]Target{},
 		related: map[Key][]Key{}, former: map[netip.Addr][]Key{}, held: map[netip.Addr]bool{}, mayHave: map[Target]bool{}, starting: map[Key]bool{},
 	}
 	d.Troubles, d.Replaces = map[Group]Trouble{}, map[Key]Holder{}
@@ -102,14 +102,14 @@ type decider struct {
 	now  time.Time
 	self Holder
 
-	keys     []Key                // all that this host knows, sorted
-	decided  map[Key]bool         // addresses of the configuration
-	heldOn   map[nicAddress]bool  // what this host should have, and where
-	captures map[Key]Target       // NICs that must forward, by the key of the switch
-	related  map[Key][]Key        // keys with the same idScope
-	former   map[netip.Addr][]Key // keys of pools and groups that were renamed or removed
-	held     map[netip.Addr]bool  // addresses that this host should have
-	mayHave  map[Target]bool      // NICs that may have an address for which they forward
+	keys     []Key                    // all that this host knows, sorted
+	decided  map[Key]bool             // addresses of the configuration
+	listedOn map[nicAddress]*keyState // the same by the NIC on which this host would have them
+	captures map[Key]Target           // NICs that must forward, by the key of the switch
+	related  map[Key][]Key            // keys with the same idScope
+	former   map[netip.Addr][]Key     // keys of pools and groups that were renamed or removed
+	held     map[netip.Addr]bool      // addresses that this host should have
+	mayHave  map[Target]bool          // NICs that may have an address for which they forward
 
 	candidates []candidate
 	starting   map[Key]bool // keys with an action that starts now
@@ -181,8 +181,8 @@ func (d *decider) decidePool(p *Pool, m *Member) {
 		d.chooseHolders(Group{p.Name, home}, byHome[home])
 	}
 	for _, k := range keys {
-		if k.wanted == d.self {
-			d.heldOn[nicAddress{k.key.Address, t}], d.held[k.key.Address] = true, true
+		if d.listedOn[nicAddress{k.key.Address, t}] = k; k.wanted == d.self {
+			d.held[k.key.Address] = true
 			if p.needsForwarding() {
 				d.captures[d.forwardingKey(t)] = t
 			}

@@ -73,7 +73,7 @@ func (d *decider) planReleases(k *keyState) {
 // holdsUnderOtherKey reports whether this host should hold the address on the same NIC under another key,
 // because a pool or a placement group was renamed. A release would take the address away.
 func (d *decider) holdsUnderOtherKey(k *keyState, t Target) bool {
-	return !d.decided[k.key] && d.heldOn[nicAddress{k.key.Address, t}]
+	return !d.decided[k.key] && d.held[k.key.Address] && d.listedOn[nicAddress{k.key.Address, t}] != nil
 }
 
 // planRelease plans a release together with its marker.

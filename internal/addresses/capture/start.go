@@ -105,6 +105,10 @@ func (d *decider) whyNotStart(c *candidate, paces map[string]Pace, joins bool) R
 
 // whyNotRelease returns why an address or the forwarding of a NIC has to stay for now.
 func (d *decider) whyNotRelease(c *candidate) Reason {
+	k := c.key
+	if renamed := d.listedOn[nicAddress{k.key.Address, c.Target}]; renamed != nil && !d.decided[k.key] {
+		k = renamed // a release under the old name waits for the same takeover
+	}
 	switch {
 	case c.Verb == DisableForwarding && d.mayHave[c.Target]:
 		return Reason{Code: WaitCaptured}
@@ -112,29 +116,29 @@ func (d *decider) whyNotRelease(c *candidate) Reason {
 		return Reason{}
 	case d.holdsUnderOtherKey(c.key, c.Target):
 		return Reason{Code: WaitAnew}
-	case c.key.pool == nil || c.Provider == Linux: // there is no hold time, or the host must stop answering now
+	case k.pool == nil || c.Provider == Linux: // there is no hold time, or the host must stop answering now
 		return Reason{}
 	}
-	if next := d.Absent.Reports[PoolMember{c.Key.Pool, string(c.key.claim.Holder)}]; next.Has != HasUntold && next.Epoch < c.Epoch && d.decided[c.Key] &&
-		slices.ContainsFunc(c.key.placed, func(r actionRef) bool { return r.Epoch > c.key.Acquired.Epoch }) {
+	if next := d.Absent.Reports[PoolMember{k.key.Pool, string(k.claim.Holder)}]; next.Has != HasUntold && next.Epoch < c.Epoch && d.decided[k.key] &&
+		slices.ContainsFunc(k.placed, func(r actionRef) bool { return r.Epoch > k.Acquired.Epoch }) {
 		return Reason{Code: WaitTakeover} // a slow write of this host may still bring the address here
 	}
 	nic, seen := d.NICs[c.Target]
-	if seen && nic.At.After(c.key.since) && nic.At.Sub(c.key.Acquired.At) >= visibleAfter && !nic.shows(c.Key) { // the next holder has taken it
-		if end := nic.TrafficEnds(c.Key); d.now.Before(end) {
+	if seen && nic.At.After(k.since) && nic.At.Sub(k.Acquired.At) >= visibleAfter && !nic.shows(k.key) { // the next holder has taken it
+		if end := nic.TrafficEnds(k.key); d.now.Before(end) {
 			return Reason{Code: WaitTakeover, Until: end}
 		}
 		return Reason{}
 	}
-	if next := c.key.claim.Holder; next != None && d.decided[c.Key] && !d.Absent.Unheard[string(next)] {
+	if next := k.claim.Holder; next != None && d.decided[k.key] && !d.Absent.Unheard[string(next)] {
 		return Reason{Code: WaitTakeover}
 	}
-	until := c.key.since.Add(c.key.pool.Hold)
+	until := k.since.Add(k.pool.Hold)
 	if !d.now.Before(until) {
 		return Reason{}
 	}
-	if c.key.member != nil && c.key.member.isDrained(d.Absent) {
-		if c.key.claim.Holder == None {
+	if k.member != nil && k.member.isDrained(d.Absent) {
+		if k.claim.Holder == None {
 			return Reason{}
 		}
 		return Reason{Code: WaitTakeover, Until: until}

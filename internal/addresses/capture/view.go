@@ -13,6 +13,7 @@ import (
 // it is built again from both. Its times are from the monotonic clock of this process.
 type View struct {
 	histories map[Key]*History
+	keysOf    map[netip.Addr][]Key // an address has several after a pool or a group was renamed
 }
 
 // History is what a host knows about one key.
@@ -59,13 +60,13 @@ type actionRef struct {
 }
 
 // NewView returns the view of a host that knows nothing.
-func NewView() *View { return &View{histories: map[Key]*History{}} }
+func NewView() *View { return &View{histories: map[Key]*History{}, keysOf: map[netip.Addr][]Key{}} }
 
 func (v *View) history(k Key) *History {
 	h := v.histories[k]
 	if h == nil {
 		h = &History{}
-		v.histories[k] = h
+		v.histories[k], v.keysOf[k.Address] = h, append(v.keysOf[k.Address], k)
 	}
 	return h
 }
@@ -193,13 +194,14 @@ func (v *View) PlacedOn(k Key) (nics []Target) {
 
 // MayHaveChanged reports whether an action of this host can explain what a NIC has, also under another name of the pool or the group.
 func (v *View) MayHaveChanged(k Key, t Target) bool {
-	for other, h := range v.histories {
-		released := slices.ContainsFunc(h.Released, func(e Effect) bool { return e.Target == t })
-		if other.Address == k.Address && (released || h.Acquired.Target == t || hasTarget(h.Uncertain, t)) {
-			return true
-		}
-	}
-	return false
+	return v.anyHistory(k.Address, func(h *History) bool {
+		return h.Acquired.Target == t || hasTarget(h.Uncertain, t) || slices.ContainsFunc(h.Released, func(e Effect) bool { return e.Target == t })
+	})
+}
+
+// anyHistory reports whether something is true of an address under any of its keys.
+func (v *View) anyHistory(a netip.Addr, is func(*History) bool) bool {
+	return slices.ContainsFunc(v.keysOf[a], func(k Key) bool { return is(v.histories[k]) })
 }
 
 func hasTarget(list []actionRef, t Target) bool {
@@ -249,23 +251,23 @@ func (h *History) LastClaim() Claim {
 }
 
 // MayHaveAddress reports whether a NIC of this host may have an address because of this host, under any key.
-func (v *View) MayHaveAddress(a netip.Addr) bool {
-	for k, h := range v.histories {
-		if k.Address == a && h.MayHave() {
-			return true
+func (v *View) MayHaveAddress(a netip.Addr) bool { return v.anyHistory(a, (*History).MayHave) }
+
+// PlacedAs returns the key under which this host has last placed the address of k. After a rename, that may still be the old one.
+func (v *View) PlacedAs(k Key) Key {
+	for _, other := range v.keysOf[k.Address] {
+		if h, o := v.History(k), v.histories[other]; o.MayHave() && (!h.MayHave() || o.Acquired.Epoch > h.Acquired.Epoch) {
+			k = other
 		}
 	}
-	return false
+	return k
 }
 
 // WasThereBefore reports whether a NIC of this host still has an address that it had before tasuki came.
 func (v *View) WasThereBefore(a netip.Addr) bool {
-	for k, h := range v.histories {
-		if k.Address == a && slices.ContainsFunc(h.preexisting, func(t Target) bool { return hasTarget(h.placed, t) }) {
-			return true
-		}
-	}
-	return false
+	return v.anyHistory(a, func(h *History) bool {
+		return slices.ContainsFunc(h.preexisting, func(t Target) bool { return hasTarget(h.placed, t) })
+	})
 }
 
 // keepsAcquired reports whether the last successful acquisition has not been released.
