@@ -25,7 +25,7 @@ func buildRelease(t *testing.T, commit string) string {
 // An agent of a release and a new one replace each other, and an upgrade of either moves no address.
 func TestMixedPair(t *testing.T) {
 	t.Parallel()
-	for _, commit := range []string{"264b255", "b699267"} {
+	for _, commit := range []string{"264b255", "b699267", "6a356932"} {
 		t.Run(commit, func(t *testing.T) {
 			t.Parallel()
 			checkMixedPair(t, buildRelease(t, commit))

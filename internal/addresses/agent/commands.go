@@ -71,6 +71,7 @@ func (a *Agent) runAddressCommands() {
 			switch {
 			case a.isLost(key, a.config.TargetOf(m)):
 				claim, held = h.LastClaim(), false
+			case a.traffic.Findings().Withheld[key.Address] && a.isTakenOver(key): // after a boot, no traffic has to follow
 			case claim.Epoch == 0, held && hasLeft, !held && a.view.MayHaveAddress(key.Address) && !hasLeft:
 				continue // it is not known, or the address is coming or leaving
 			}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/tasuki-io/tasuki/internal/addresses/capture"
+	"github.com/tasuki-io/tasuki/internal/addresses/control"
 	"github.com/tasuki-io/tasuki/internal/addresses/delivery"
 	"github.com/tasuki-io/tasuki/internal/addresses/provider/linux"
 )
@@ -36,7 +37,7 @@ func (a *Agent) needOf(p *capture.Pool, m *capture.Member, addr *capture.Address
 	need.Private = addr.PrivateAddressFor(need.Primary)
 	mayChange := a.config.Policy.AllowsChanges(p.Name)
 	if p.Deliver == capture.DeliverToHost {
-		need.Foreign = isElsewhere && mayChange
+		need.Foreign, need.Doubtful = isElsewhere && mayChange, need.Active && !a.expectsTraffic(key, t)
 		return need
 	}
 	if !need.Active && !p.MayHold(m, home) {
@@ -48,6 +49,23 @@ func (a *Agent) needOf(p *capture.Pool, m *capture.Member, addr *capture.Address
 		need.Route = linux.Route{Via: p.Sites[i].Via, Device: p.Sites[i].Device}
 	}
 	return need
+}
+
+// expectsTraffic reports whether more than the journal says that an address leads here. After a boot, the journal is old. A host
+// that can ask neither the store nor the provider believes it in the end.
+func (a *Agent) expectsTraffic(k capture.Key, t capture.Target) bool {
+	if a.view.CurrentClaim(k).Holder == capture.Holder(a.node) && a.HasLease() {
+		return true
+	}
+	isBlind := a.nics[t].At.IsZero() && a.now().Sub(a.view.History(a.view.PlacedAs(k)).Acquired.At) >= control.VisibleAfter
+	return !a.isTakenOver(k) && (a.nics[t].Addresses[k.Address] || isBlind)
+}
+
+// isTakenOver reports whether another member holds an address, and says that it has it.
+func (a *Agent) isTakenOver(k capture.Key) bool {
+	claim := a.view.CurrentClaim(k)
+	r := a.reports[string(claim.Holder)].Pools[k.Pool]
+	return claim.Holder != capture.Holder(a.node) && r.Has == capture.HasAll && r.Epoch >= claim.Epoch
 }
 
 func (a *Agent) homeOf(p *capture.Pool, addr *capture.Address) string {

@@ -24,6 +24,7 @@ type Plan map[netip.Addr]Need
 type Need struct {
 	To       capture.Delivery
 	Active   bool        // traffic may arrive now. Otherwise, the host only checks that it would be ready
+	Doubtful bool        // traffic has probably left: the host keeps the address, but does not add it
 	Foreign  bool        // the host must not have the address on any interface
 	Route    linux.Route // to the site; zero if others install it
 	Primary  netip.Addr  // the primary address of the NIC at which the traffic arrives, if it is known
@@ -51,6 +52,7 @@ type Findings struct {
 	// LostDefault says that the default route has gone. Clients in other networks get no reply, but there may be no such clients.
 	LostDefault map[netip.Addr]string
 	Copied      map[netip.Addr]time.Time // when a copy of a forwarded address was last removed from the host
+	Withheld    map[netip.Addr]bool      // the host lacks it, and Need.Doubtful keeps it so
 }
 
 // Host is the kernel. Tests simulate it.
@@ -165,7 +167,7 @@ func (k *Keeper) compare() bool {
 	before := k.Findings()
 	f := &Findings{
 		NoWay: map[netip.Addr]string{}, Failed: map[netip.Addr]string{}, Replies: map[netip.Addr]string{}, LostDefault: map[netip.Addr]string{},
-		Copied: map[netip.Addr]time.Time{},
+		Copied: map[netip.Addr]time.Time{}, Withheld: map[netip.Addr]bool{},
 	}
 	maps.Copy(f.Copied, before.Copied)
 	if err := k.setAddresses(f); err != nil {
@@ -198,6 +200,8 @@ func (k *Keeper) setAddresses(f *Findings) error {
 		for _, local := range []netip.Addr{addr, need.Private} {
 			switch {
 			case !local.IsValid():
+			case need.IsLocal() && need.Doubtful && !present[addr]:
+				f.Withheld[addr] = true
 			case need.IsLocal():
 				if primaries[local] = need.Primary; !present[local] {
 					note(f.Failed, addr, k.Host.AddLocalAddress(local))
