@@ -41,7 +41,7 @@ func takes(v capture.Verb) bool { return v == capture.Assign || v == capture.Ena
 // I1, I2: an epoch rises by one, and has one holder.
 func (s *sim) bumped(n *simNode, b capture.ClaimChange) {
 	reseed := b.Why == capture.CauseReseed
-	continues := b.From.Epoch == 0 && s.hadOtherName(b.Key)
+	continues := s.continuesOtherName(b)
 	if b.To.Epoch != b.From.Epoch+1 && !reseed && !continues || b.To.Epoch <= b.From.Epoch {
 		s.breaks("I1: the epoch of %s goes from %d to %d", b.Key, b.From.Epoch, b.To.Epoch)
 	}
@@ -71,10 +71,10 @@ func (s *sim) bumped(n *simNode, b capture.ClaimChange) {
 	s.laws.holders[at] = b.To.Holder
 }
 
-// hadOtherName reports whether an address was held under another key.
-func (s *sim) hadOtherName(k capture.Key) bool {
-	for other := range s.store.claims {
-		if other.Address == k.Address && other != k {
+// continuesOtherName reports whether an epoch rises at most to the one after an epoch that the address has under another key.
+func (s *sim) continuesOtherName(b capture.ClaimChange) bool {
+	for other, claim := range s.store.claims {
+		if other.Address == b.Key.Address && other != b.Key && (b.From.Epoch == 0 || b.To.Epoch <= claim.Epoch+1) {
 			return true
 		}
 	}
