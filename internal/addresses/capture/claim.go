@@ -105,7 +105,7 @@ func (d *decider) lastHolder(k *keyState) Holder {
 	for _, other := range d.former[k.key.Address] {
 		c := d.histories[other].Claim
 		isMember := slices.ContainsFunc(k.pool.Members, func(m Member) bool { return Holder(m.Node) == c.Holder && m.Domain() == k.key.Domain })
-		if isMember && (c.Epoch > last.Epoch || c.Epoch == last.Epoch && last.Holder == None) {
+		if isMember && (c.Epoch > last.Epoch || last.Holder == None) {
 			last = c
 		}
 	}
