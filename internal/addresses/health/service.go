@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/netip"
 	"os"
+	"os/exec"
 	"slices"
 
 	"github.com/tasuki-io/tasuki/internal/addresses/capture"
@@ -17,6 +18,17 @@ import (
 )
 
 var errAddressElsewhere = errors.New("this host does not have the address that the check names")
+
+// statusError is an HTTP answer that fails the check.
+type statusError struct{ error }
+
+// Declines reports whether the last failure of a check was an answer: an HTTP status, or an exit code that is not one of the shell's.
+func (h *Checks) Declines(pool string) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	c, exit := h.checks[pool], &exec.ExitError{}
+	return c != nil && (errors.As(c.failure, &statusError{}) || errors.As(c.failure, &exit) && exit.Exited() && exit.ExitCode() < 126)
+}
 
 // hasAddresses reports whether this host has all of some addresses. If the kernel does not say, the check itself decides.
 func hasAddresses(addrs []netip.Addr) bool {
@@ -69,7 +81,7 @@ func checkURL(ctx context.Context, spec *capture.HealthCheck) error {
 	}
 	answer.Body.Close()
 	if answer.StatusCode >= 400 {
-		return fmt.Errorf("GET %s: %s", r.URL.Redacted(), answer.Status)
+		return statusError{fmt.Errorf("GET %s: %s", r.URL.Redacted(), answer.Status)}
 	}
 	return nil
 }
