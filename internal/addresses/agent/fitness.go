@@ -14,6 +14,7 @@ import (
 type healthChecks interface {
 	Use(c *config.Config, node string)
 	Run(context.Context)
+	Declines(pool string) bool
 	Result(pool string) (healthy, known bool, problem string)
 	LastCheck(pool string) (wavers, refused, timedOut bool)
 }
@@ -34,7 +35,9 @@ func (a *Agent) assessSelf() {
 		a.assessAgain = earliest(a.assessAgain, a.self.Fitness[p.Name].Until)
 	}
 	a.own = a.localSnapshot().OwnReports(now)
-	for _, r := range a.own {
+	for pool, r := range a.own {
+		r.Declines = r.Service == capture.BarHealth && a.health.Declines(pool)
+		a.own[pool] = r
 		a.assessAgain = earliest(a.assessAgain, r.Obstacle.Until)
 	}
 }

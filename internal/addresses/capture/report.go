@@ -12,6 +12,8 @@ type Report struct {
 	Service Code `json:"service,omitempty"` // why traffic that arrives would not be served
 	Change  Code `json:"change,omitempty"`  // why its NIC would not get an address
 	Leaving bool `json:"leaving,omitempty"`
+	// Declines means that its health check gets an answer, and the answer is no, as on a replica. It chooses no holder.
+	Declines bool `json:"declines,omitempty"`
 	// ShutsDown means that it is leaving for certain, and soon (A-147). A node with a cordon may stay for long.
 	ShutsDown bool `json:"shutsDown,omitempty"`
 	// Recovers means that it has addresses, and that its service has passed the last check, but does not count as healthy yet (A-171).
