@@ -143,7 +143,7 @@ func (a *Agent) Now() time.Time { return a.now() }
 func (a *Agent) publishState() {
 	s := &control.State{
 		Node: a.node, Config: a.config, ConfigProblems: a.configProblems, PassFailure: a.passFailure, Store: a.storeState, Absent: a.absent,
-		Own: a.own, Delivery: a.traffic.Findings(), FailedCommands: a.commands.failures(), MemberNICs: a.memberNICs,
+		Own: a.own, Delivery: a.traffic.Findings(), FailedCommands: a.commands.failures(), MemberNICs: a.memberNICs, Unhealthy: map[string]string{},
 		Addresses: map[capture.Key]control.KnownAddress{}, Open: a.view.OpenActions(), Releases: a.view.Markers(), Running: a.running, Decision: a.decision, VRRP: map[string]vrrp.State{},
 	}
 	for p, m := range a.config.MembershipsOf(a.node) {
@@ -156,10 +156,8 @@ func (a *Agent) publishState() {
 		if instance := m.Capture.Instance; instance != "" {
 			s.VRRP[instance] = a.lan.VRRPState(instance)
 		}
-	}
-	for p := range a.config.MembershipsOf(a.node) {
-		if healthy, known, problem := a.health.Result(p.Name); known && !healthy && problem != "" {
-			s.Unhealthy = append(s.Unhealthy, control.UnhealthyPool{Pool: p.Name, Problem: problem})
+		if healthy, known, problem := a.health.Result(p.Name); known && !healthy {
+			s.Unhealthy[p.Name] = problem
 		}
 	}
 	for _, t := range a.watchedNICs() {

@@ -19,10 +19,17 @@ func (a *Agent) CheckTakeover(ctx context.Context) []provider.TakeoverCheck {
 	s := a.State()
 	var targets []capture.Target
 	changes := map[capture.Target][]provider.Change{} // pools share the room of a NIC
+	unchecked := map[capture.Target][]string{}
 	for p, m := range s.Config.MembershipsOf(a.node) {
 		t := s.Config.TargetOf(m)
 		if t.Provider == capture.Linux || !s.Config.Policy.AllowsReading(t) {
 			continue
+		}
+		if problem := s.Unhealthy[p.Name]; problem != "" && s.IsInReserve(p, s.Own[p.Name].Report, m.Domain()) {
+			unchecked[t] = append(unchecked[t], "whether the service of "+p.Name+" would work. It counts as a replica, or as starting with the address: "+problem)
+		}
+		if s.Config.Policy.Modes[p.Name] == capture.Observe {
+			unchecked[t] = append(unchecked[t], "a move of "+p.Name+": its mode is observe, so the agent assigns no address")
 		}
 		for _, action := range p.TakeoverActions(m, t) {
 			if changes[t] == nil {
@@ -36,7 +43,10 @@ func (a *Agent) CheckTakeover(ctx context.Context) []provider.TakeoverCheck {
 	for i, t := range targets {
 		profile := s.Config.ProfileOf(t)
 		profile.Scope.Store = s.Config.Store.Endpoints()
-		asking.Go(func() { checks[i] = provider.CheckTakeover(ctx, a.openProvider(profile), profile, changes[t]) })
+		asking.Go(func() {
+			checks[i] = provider.CheckTakeover(ctx, a.openProvider(profile), profile, changes[t])
+			checks[i].Unchecked = append(checks[i].Unchecked, unchecked[t]...)
+		})
 	}
 	asking.Wait()
 	return checks

@@ -180,9 +180,7 @@ func (s *State) Summarize(now time.Time) Status {
 	}
 	open := s.openActions(now)
 	for p, m := range s.Config.MembershipsOf(s.Node) {
-		for _, r := range s.FindOutages(p, m) {
-			out.Outages = append(out.Outages, Finding{r, p.Name})
-		}
+		out.Outages = append(out.Outages, s.describeOutages(p, m)...)
 		for i := range p.Addresses {
 			out.Addresses = append(out.Addresses, s.describeAddress(p, m, &p.Addresses[i], open))
 		}

@@ -46,13 +46,13 @@ func (s *State) FindProblems(hasLease bool, now time.Time) []Finding {
 		}
 		add(node, newReason(MemberWithoutLease, "it is silent: its addresses go to other members that can serve them", "start "+node+" and its agent", ByPerson, time.Time{}))
 	}
-	for _, u := range s.Unhealthy {
-		add(u.Pool, newReason(ServiceFails, "the health check of its service fails here: "+u.Problem, "repair the service; until then, its addresses move to a member where it works", ByPerson, time.Time{}))
-	}
 	for _, node := range s.nodesWithOtherConfig() {
 		add(node, newReason(ConfigDiffers, "it uses other configuration files than "+s.Node, "give both hosts the same files: until then, addresses can be without a holder", ByPerson, time.Time{}))
 	}
 	for p, m := range s.Config.MembershipsOf(s.Node) {
+		if problem := s.Unhealthy[p.Name]; problem != "" && !s.IsInReserve(p, s.Own[p.Name].Report, m.Domain()) {
+			add(p.Name, newReason(ServiceFails, "the health check of its service fails here: "+problem, "repair the service; until then, its addresses move to a member where it works", ByPerson, time.Time{}))
+		}
 		for i := range p.Addresses {
 			key := keyOf(p, m, &p.Addresses[i])
 			claim := s.Addresses[key].Claim
@@ -157,7 +157,7 @@ func (s *State) actionProblem(a *capture.Action, reasons []Reason) *Reason {
 	what := fmt.Sprintf("%s on %s at epoch %d: ", a.Verb, a.NIC, a.Epoch)
 	blocks := slices.DeleteFunc(reasons, func(r Reason) bool { return r.By != ByPerson })
 	switch {
-	case len(blocks) == 1 && blocks[0].Code == capture.RuleWindow: // it opens by itself
+	case len(blocks) == 1 && (blocks[0].Code == capture.RuleWindow || blocks[0].Code == capture.RuleMode): // it opens by itself, or a person only observes
 	case len(blocks) > 0:
 		code := PolicyForbids
 		if len(blocks) == 1 && blocks[0].Code == capture.RuleRequireApproval {

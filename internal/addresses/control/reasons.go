@@ -60,8 +60,8 @@ const (
 	// NotTakenOver means that the next holder should have taken the address a minute ago, and has not. Remedy: Run `doctor` on that host.
 	// The address stays on this one.
 	NotTakenOver capture.Code = "notTakenOver"
-	// ServiceFails means that the health check of this host fails. Remedy: Repair the service. Until then, its addresses are on a host
-	// where it works, if there is one.
+	// ServiceFails means that the health check of this host fails, and the host is no replica or dormant standby. Remedy: Repair the
+	// service. Until then, its addresses are on a host where it works, if there is one.
 	ServiceFails capture.Code = "serviceFails"
 	// ConfigDiffers means that another host uses other configuration files. Remedy: Give all hosts the same files.
 	ConfigDiffers capture.Code = "configDiffers"

@@ -136,12 +136,22 @@ func (s *State) nextStep(g *group) (remedy, by string) {
 	return "keeps trying" + rule + "; tasuki-agent doctor there says what it waits for", string(c.To)
 }
 
-// findPoolProblems lists what clients notice, or will notice at the next failure.
-func (s *State) findPoolProblems(p *capture.Pool, m *capture.Member) (findings []Finding) {
-	for _, outage := range s.FindOutages(p, m) {
+// describeOutages returns the outages of a pool for people. There are none while all members only observe a new pool, and none has an address.
+func (s *State) describeOutages(p *capture.Pool, own *capture.Member) (findings []Finding) {
+	if s.Config.Policy.Modes[p.Name] == capture.Observe && !slices.ContainsFunc(capture.RankMembers(p, own.Domain(), "", s.Absent), func(m capture.RankedMember) bool {
+		return m.Epoch > 0 || m.Has == capture.HasAll || m.Change != capture.BarPolicy && s.isHeard(m.Node)
+	}) {
+		return nil
+	}
+	for _, outage := range s.FindOutages(p, own) {
 		findings = append(findings, Finding{outage, p.Name})
 	}
-	if s.PassFailure != nil {
+	return findings
+}
+
+// findPoolProblems lists what clients notice, or will notice at the next failure.
+func (s *State) findPoolProblems(p *capture.Pool, m *capture.Member) (findings []Finding) {
+	if findings = s.describeOutages(p, m); s.PassFailure != nil {
 		return findings
 	}
 	for _, g := range s.groupsOf(p, m) {
@@ -164,7 +174,7 @@ func (s *State) findUnfitMembers(p *capture.Pool, own *capture.Member) (findings
 	isTrial := !slices.ContainsFunc(ranked, func(m capture.RankedMember) bool { return m.Change != capture.BarPolicy && s.isHeard(m.Node) })
 	for _, m := range ranked {
 		code, obstacle := m.Change, s.Own[p.Name].Obstacle
-		if m.Node != s.Node && (m.Service != capture.BarDormant || p.StartIsGuessed() && m.Has != capture.HasAll) { // other findings describe the service of this host
+		if m.Node != s.Node && !s.IsInReserve(p, m.Report, own.Domain()) && (m.Service != capture.BarDormant || m.Has != capture.HasAll) { // other findings describe the service of this host
 			code = cmp.Or(code, m.Service)
 		}
 		if m.Bar != "" || m.Leaving || code == "" || code == capture.BarPolicy && isTrial {

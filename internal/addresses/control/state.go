@@ -21,8 +21,8 @@ type State struct {
 	PassFailure    error    // why the last pass failed: nothing is begun until one succeeds
 
 	Store     claims.State
-	Absent    capture.Absent // members that cannot hold addresses now
-	Unhealthy []UnhealthyPool
+	Absent    capture.Absent    // members that cannot hold addresses now
+	Unhealthy map[string]string // why the service of a pool does not work on this host
 
 	Own            map[string]capture.OwnReport // by pool; also up to date while passes fail
 	Delivery       *delivery.Findings
@@ -39,9 +39,6 @@ type State struct {
 	VRRP  map[string]vrrp.State // by instance
 	Rates []Rate
 }
-
-// UnhealthyPool is a pool whose service does not work on this host.
-type UnhealthyPool struct{ Pool, Problem string }
 
 // FailedCommand is the last command of onAcquire or onRelease for an address, if it failed.
 type FailedCommand struct {
