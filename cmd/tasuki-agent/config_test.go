@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"net"
+	"os"
 	"regexp"
 	"strings"
 	"syscall"
@@ -29,6 +30,23 @@ func TestAConfigurationIsRefusedAtTheStart(t *testing.T) {
 	h.configure(false)
 	h.run("--check").ends(0, "warning: "+h.path("tasuki.yaml")+":9:3: MobilityPool p: members replace each other, but have no ClaimsStore that they share")
 	h.run("--check", "--node", "typo").ends(2, "node typo is a member of no pool")
+}
+
+// --check never calls a configuration simply valid with which the agent would not start on this host.
+func TestCheckAgreesWithTheStart(t *testing.T) {
+	hostname, err := os.Hostname()
+	if err != nil {
+		t.Fatal(err)
+	}
+	h := newHost(t)
+	callMember := func(name string) {
+		h.write(strings.Replace(fmt.Sprintf(configuration, h.ec2.URL(), false), "nodeRef: a", fmt.Sprintf("nodeRef: %q", name), 1))
+	}
+	callMember(hostname + ".ec2.internal")
+	h.run("--node", "").ends(2, "no pool has a member with that name")
+	h.run("--node", "", "--check").ends(2, "is a member of no pool", "the members are "+hostname+".ec2.internal")
+	callMember(hostname)
+	h.run("--node", "", "--check").ends(0)
 }
 
 // One that is refused later leaves the old one in force, and is seen in the log, the metrics

@@ -24,13 +24,13 @@ func newDrain() *cobra.Command {
 		Short:   "Hand all addresses of a node over to other nodes",
 		Example: "  tasuki-agent drain edge-a --wait",
 		Long: `Hand all addresses of a node over to other nodes. The node releases each address when the next node has it, and takes none
-until you undrain it.
+until you undrain it. Open connections to the addresses break.
 
 If no other member can serve the addresses, the command fails and the node keeps them. --force releases them anyway.
 
 You can ask any agent that shares the claims store. With --wait, the command returns when the node has released everything and
-another member serves. Then you can turn the node off. If the addresses have left and no other member can serve them after all,
---wait takes the drain back and fails.
+another member serves. Then you can turn the node off. Meanwhile it prints on standard error what it waits for. If the addresses
+have left and no other member can serve them after all, --wait takes the drain back and fails.
 
 ` + exitCodes,
 		Args:              cli.ExactOperands,
@@ -45,7 +45,7 @@ another member serves. Then you can turn the node off. If the addresses have lef
 			if err := c.setDrained(cmd, args[0], true, force); err != nil || !wait {
 				return err
 			}
-			if err := c.awaitRelease(cmd.Context(), args[0], why, timeout); err != nil {
+			if err := c.awaitRelease(cmd.Context(), cmd.ErrOrStderr(), args[0], why, timeout); err != nil {
 				return err
 			}
 			if c.output != "json" {

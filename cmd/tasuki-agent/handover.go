@@ -35,7 +35,7 @@ addresses, or the next holder waits for an approval, the command fails within se
 			if err != nil {
 				return withExitCode(err)
 			}
-			if err := c.awaitRelease(cmd.Context(), h.Node, shutdown, timeout); err != nil {
+			if err := c.awaitRelease(cmd.Context(), cmd.ErrOrStderr(), h.Node, shutdown, timeout); err != nil {
 				return err
 			}
 			return c.printAnswer(cmd.OutOrStdout(), control.Handover{Node: h.Node}, func(w io.Writer) {
@@ -59,8 +59,8 @@ const (
 	ownDrain
 )
 
-// awaitRelease returns when a node that is drained or shutting down has released everything.
-func (c *connection) awaitRelease(ctx context.Context, node string, why departure, timeout time.Duration) error {
+// awaitRelease returns when a node that is drained or shutting down has released everything. It tells each new reason for the wait.
+func (c *connection) awaitRelease(ctx context.Context, progress io.Writer, node string, why departure, timeout time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	drained := why != shutdown
@@ -68,7 +68,7 @@ func (c *connection) awaitRelease(ctx context.Context, node string, why departur
 	if drained {
 		state = "drained"
 	}
-	for moving := time.Now(); ; {
+	for moving, told := time.Now(), left; ; {
 		switch h, err := readHandover(ctx, client, node, drained); {
 		case ctx.Err() != nil:
 			return fmt.Errorf("node %s is %s, but has not released everything within %s: %s", node, state, timeout, left)
@@ -84,6 +84,10 @@ func (c *connection) awaitRelease(ctx context.Context, node string, why departur
 			left, moving = cmp.Or(h.Stuck, h.Waits), time.Now()
 		case time.Since(moving) > stuckTime:
 			return fmt.Errorf("node %s keeps addresses: %s", node, h.Stuck)
+		}
+		if left != told {
+			fmt.Fprintln(progress, "waiting:", left)
+			told = left
 		}
 		select {
 		case <-ctx.Done():
@@ -111,8 +115,12 @@ func readHandover(ctx context.Context, client *control.Client, node string, drai
 func unreleased(node string, addresses []control.AddressStatus, actions []control.Action) string {
 	// Actions for a whole NIC have no address. They wait for those of its addresses, so they come last.
 	slices.SortStableFunc(actions, func(a, b control.Action) int { return b.Address.Compare(a.Address) })
-	for _, a := range actions {
-		return fmt.Sprintf("%s of %s is %s: %s", a.Verb, subjectOf(a), a.State, cmp.Or(actionSummary(a), "it begins"))
+	if len(actions) > 0 {
+		a, why := actions[0], cmp.Or(actionSummary(actions[0]), "it begins")
+		if len(a.Reasons) > 0 {
+			why += " (" + a.Reasons[0].Detail + ")"
+		}
+		return fmt.Sprintf("%s of %s is %s: %s", a.Verb, subjectOf(a), a.State, why)
 	}
 	for _, a := range addresses {
 		if a.Holder == node || a.State == control.PhaseReleasing {

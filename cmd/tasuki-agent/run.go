@@ -42,19 +42,14 @@ SIGHUP reads the configuration again. The agent also does this when a file chang
   tasuki-agent run --config /etc/tasuki --node edge-a --check`,
 		Args: cli.ExactOperands,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := checkRunFlags(o, check, withdraw); err != nil {
+			if err := checkRunFlags(o, logFormat, check || withdraw); err != nil {
 				return cli.UsageError{Err: err}
 			}
 			if check || withdraw {
 				return checkOrWithdraw(o, withdraw && !check, cmd.OutOrStdout(), cmd.ErrOrStderr())
 			}
-			switch logFormat {
-			case "json":
-				o.Log = slog.New(slog.NewJSONHandler(os.Stderr, nil))
-			case "text":
+			if o.Log = slog.New(slog.NewJSONHandler(os.Stderr, nil)); logFormat == "text" {
 				o.Log = slog.New(slog.NewTextHandler(os.Stderr, nil))
-			default:
-				return cli.UsageError{Err: fmt.Errorf("--log-format %q: write json or text", logFormat)}
 			}
 			o.Providers = provider.NewRegistry(o.Log, map[string]func(provider.Profile) provider.Provider{
 				"aws": aws.New, "azure": azure.New, "oci": oci.New, "linux": linux.New,
@@ -75,20 +70,20 @@ SIGHUP reads the configuration again. The agent also does this when a file chang
 	f.StringVar(&o.VRRPFIFO, "vrrp-fifo", "", "absolute path of keepalived's vrrp_notify_fifo, for proxy-arp; without it, no VRRP instance is proven to be MASTER")
 	f.DurationVar(&o.VRRPAdvert, "vrrp-advert-int", time.Second, "longest advert_int of the VRRP instances")
 	f.BoolVar(&withdraw, "withdraw", false, "remove the proxy-arp entries of this host, and exit; for ExecStopPost")
-	f.BoolVar(&check, "check", false, "check the configuration and whether --node is in it, print warnings, and exit")
+	f.BoolVar(&check, "check", false, "check the configuration and whether this host or --node is in it, print warnings, and exit")
 	f.StringVar(&logFormat, "log-format", "json", "json or text")
 	_ = cmd.RegisterFlagCompletionFunc("log-format", cobra.FixedCompletions([]string{"json", "text"}, cobra.ShellCompDirectiveNoFileComp))
 	return cmd
 }
 
-func checkRunFlags(o agent.Options, check, withdraw bool) error {
+func checkRunFlags(o agent.Options, logFormat string, exitsAtOnce bool) error {
 	switch {
 	case o.Config == "":
 		return errors.New("--config is missing: give a file or a directory")
-	case check:
+	case exitsAtOnce:
 		return nil
-	case withdraw:
-		return nil
+	case logFormat != "json" && logFormat != "text":
+		return fmt.Errorf("--log-format %q: write json or text", logFormat)
 	case o.VRRPFIFO != "" && !filepath.IsAbs(o.VRRPFIFO):
 		return fmt.Errorf("--vrrp-fifo %q: give the absolute path, spelt as in keepalived's vrrp_notify_fifo", o.VRRPFIFO)
 	case o.VRRPAdvert <= 0:
@@ -134,35 +129,31 @@ func describeHost(ctx context.Context, p provider.Profile) (*provider.Host, erro
 
 // checkOrWithdraw does what needs a configuration, but no running agent.
 func checkOrWithdraw(o agent.Options, withdraw bool, stdout, stderr io.Writer) error {
-	config, warnings, err := config.Load(o.Config)
+	c, warnings, err := config.Load(o.Config)
 	if err != nil {
 		return agent.ConfigError{Cause: err}
 	}
+	hostname, _ := os.Hostname() // Linux always has one
+	node := cmp.Or(o.Node, hostname)
 	if withdraw {
-		name, _ := os.Hostname() // Linux always has one
-		return agent.Withdraw(config, cmp.Or(o.Node, name))
-	}
-	for _, w := range append(warnings, hostWarnings(config, o.Node)...) {
-		fmt.Fprintln(stderr, "warning:", w)
-	}
-	if o.Node != "" && !config.HasMember(o.Node) && !config.HasNodeSelector() {
-		return agent.ConfigError{Cause: config.NotAMember(o.Node)}
-	}
-	fmt.Fprintln(stdout, "the configuration is valid")
-	return nil
-}
-
-// hostWarnings returns what would keep a valid configuration from working on this host. The check may run on another machine.
-func hostWarnings(c *config.Config, node string) (warnings []string) {
-	if name, err := os.Hostname(); node == "" && err == nil {
-		if r := control.CheckMembership(c, name); r != nil {
-			warnings = append(warnings, r.Detail+": "+r.Remedy)
-		}
+		return agent.Withdraw(c, node)
 	}
 	for i := range c.Pools {
 		for _, line := range config.MissingPrograms(&c.Pools[i]) {
 			warnings = append(warnings, line+": install the program, or correct its path")
 		}
 	}
-	return warnings
+	for _, w := range warnings {
+		fmt.Fprintln(stderr, "warning:", w)
+	}
+	switch r := control.CheckMembership(c, node); {
+	case r == nil:
+		fmt.Fprintln(stdout, "the configuration is valid")
+	case o.Node != "" || c.MemberLike(node) != "":
+		return agent.ConfigError{Cause: c.NotAMember(node)}
+	default: // the check may run on another machine, as in a pipeline
+		fmt.Fprintf(stderr, "warning: %s: %s\n", r.Detail, r.Remedy)
+		fmt.Fprintln(stdout, "the configuration is valid only for other hosts: the agent would refuse to start here")
+	}
+	return nil
 }

@@ -23,6 +23,19 @@ func suggestWord(word string, known []string) string {
 
 var looksAlike = human.LooksAlike
 
+// MemberLike returns the member whose name differs from that of a host only in case or in its domain, or "".
+func (c *Config) MemberLike(node string) string {
+	short, _, _ := strings.Cut(node, ".")
+	for _, p := range c.Pools {
+		for _, m := range p.Members {
+			if name, _, _ := strings.Cut(m.Node, "."); strings.EqualFold(name, short) {
+				return m.Node
+			}
+		}
+	}
+	return ""
+}
+
 // NotAMember returns the error for a node that no pool names. It shows the names that the pools have.
 func (c *Config) NotAMember(node string) error {
 	var members []string
@@ -33,7 +46,7 @@ func (c *Config) NotAMember(node string) error {
 	}
 	slices.Sort(members)
 	members = slices.Compact(members)
-	if i := slices.IndexFunc(members, func(m string) bool { return strings.EqualFold(m, node) }); i > 0 {
+	if i := slices.Index(members, c.MemberLike(node)); i > 0 {
 		members[0], members[i] = members[i], members[0]
 	}
 	return fmt.Errorf("node %s is a member of no pool: add it, or correct --node; the members are %s", human.Line(node), human.Some(members, 10))

@@ -64,6 +64,8 @@ func (s *State) describeHandover(node string, isDrained bool, now time.Time) Han
 			case hasSome && approval != "":
 				h.Stuck = approval
 			case hasSome && !isDrained && s.hasArrived(&g, node) && s.onlyPolicyDelaysRelease(p, node):
+			case hasSome && s.hasArrived(&g, node):
+				h.Waits = fmt.Sprintf("%s has the addresses of MobilityPool %s; %s releases them when their traffic has followed, usually within 40 s", g.holders[0], p.Name, node)
 			case hasSome:
 				h.Waits = fmt.Sprintf("%s has not released the addresses of MobilityPool %s", node, p.Name)
 			case own.Has == capture.HasUntold && s.isHeard(node) && node != s.Node:

@@ -3,7 +3,6 @@ package control
 import (
 	"cmp"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/addresses/capture"
@@ -55,8 +54,8 @@ func CheckMembership(c *config.Config, node string) *Reason {
 		return nil
 	}
 	remedy := "add it to the members, or correct --node"
-	if short, _, _ := strings.Cut(node, "."); c.HasMember(short) {
-		remedy = fmt.Sprintf("start the agent with --node %s, or write node: %s in the pool", short, node)
+	if member := c.MemberLike(node); member != "" {
+		remedy = fmt.Sprintf("start the agent with --node %s, or write node: %s in the pool", member, node)
 	}
 	r := newReason(InNoPool, fmt.Sprintf("this host is in no pool: no member is called %s", node), remedy, ByPerson, time.Time{})
 	return &r
