@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -45,12 +46,7 @@ func (c *connection) printAnswer(out io.Writer, answer any, table func(io.Writer
 // outputFormat is the value of -o.
 type outputFormat string
 
-func (o *outputFormat) String() string {
-	if *o == "" {
-		return "table"
-	}
-	return string(*o)
-}
+func (o *outputFormat) String() string { return cmp.Or(string(*o), "table") }
 
 func (o *outputFormat) Type() string { return "format" }
 

@@ -145,8 +145,7 @@ func (a *Agent) hasLeft(k capture.Key, t capture.Target) bool {
 
 // isLost reports whether an address has left a NIC while this host cannot ask the claims store who has it.
 func (a *Agent) isLost(k capture.Key, t capture.Target) bool {
-	h := a.view.History(k)
-	return h.MayHave() && !a.HasLease() && a.hasLeft(k, t)
+	return a.view.MayHaveAddress(k.Address) && !a.HasLease() && a.hasLeft(k, t)
 }
 
 // result is how an attempt ended.

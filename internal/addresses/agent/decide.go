@@ -74,14 +74,7 @@ func (a *Agent) memberReports() map[capture.PoolMember]capture.Report {
 func (a *Agent) absentMembers(now time.Time) (capture.Absent, time.Time) {
 	absent := capture.Absent{Reports: a.memberReports(), Reach: a.reach, Probes: a.reportedProbes(), Excused: a.liveness.Excused()}
 	absent.Drained, absent.Forced = a.storeState.Drains()
-	var others []string
-	for i := range a.config.Pools {
-		for _, m := range a.config.Pools[i].Members {
-			if m.Node != a.node && !slices.Contains(others, m.Node) {
-				others = append(others, m.Node)
-			}
-		}
-	}
+	others := slices.DeleteFunc(a.config.Nodes(), func(node string) bool { return node == a.node })
 	// All members use a shared store, so a member that has not appeared there within one leaseTTL is dead. A claims file
 	// is used by the agents of one host only. It cannot show whether other hosts are alive.
 	firstLease := time.Duration(0)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/addresses/capture"
 	"github.com/tasuki-io/tasuki/internal/addresses/config"
+	"github.com/tasuki-io/tasuki/internal/addresses/wake"
 )
 
 // lease is the lease of this node in the claims store. It is renewed beside the passes.
@@ -110,10 +111,7 @@ const triesPerLease = 15
 func (a *Agent) keepLease(ctx context.Context) {
 	for ctx.Err() == nil {
 		a.renewUntilDone(ctx)
-		select {
-		case <-ctx.Done():
-		case <-time.After(leaseTTL(a.State().Config, a.node) / 3):
-		}
+		_ = wake.Sleep(ctx, leaseTTL(a.State().Config, a.node)/3)
 	}
 }
 

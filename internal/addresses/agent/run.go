@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/addresses/claims"
+	"github.com/tasuki-io/tasuki/internal/addresses/wake"
 )
 
 // Run makes passes until ctx ends, and then waits for the attempts in progress. A pass follows everything that may change the
@@ -177,10 +178,7 @@ func (l *loop) watchStore(ctx context.Context) {
 			failures = 0
 		} else {
 			failures++
-			select {
-			case <-ctx.Done():
-			case <-time.After(l.retryDelay(failures)):
-			}
+			_ = wake.Sleep(ctx, l.retryDelay(failures))
 		}
 		passMade := make(chan claims.State, 1)
 		select {

@@ -94,10 +94,7 @@ func Serve(ctx context.Context, o Options) error {
 	c, err := files.load(ctx)
 	for ; err != nil && files.selectsNodes && ctx.Err() == nil; c, err = files.load(ctx) { // a restarted pod would have to wait for longer
 		o.Log.Error("the configuration is not complete yet: it is tried again", "error", err)
-		select {
-		case <-ctx.Done():
-		case <-time.After(10 * time.Second):
-		}
+		_ = wake.Sleep(ctx, 10*time.Second)
 	}
 	if err != nil {
 		return err

@@ -29,7 +29,7 @@ func (a *Agent) prepareTraffic() {
 }
 
 func (a *Agent) needOf(p *capture.Pool, m *capture.Member, addr *capture.Address) delivery.Need {
-	key, t, home := capture.Key{Pool: p.Name, Address: addr.Addr, Domain: m.Domain()}, a.config.TargetOf(m), a.homeOf(p, addr)
+	key, t, home := capture.Key{Pool: p.Name, Address: addr.Addr, Domain: m.Domain()}, a.config.TargetOf(m), a.storeState.HomeOf(p, addr).Site
 	h := a.view.History(key)
 	isComing := h.LastClaim().Holder == capture.Holder(a.node) && a.HasLease()                             // without a lease, another member may be the holder
 	isElsewhere := !isComing && a.hasLeft(key, t) || h.IsOnForeignNIC() && !a.nics[t].Addresses[addr.Addr] // some routes may still lead here
@@ -66,11 +66,4 @@ func (a *Agent) isTakenOver(k capture.Key) bool {
 	claim := a.view.CurrentClaim(k)
 	r := a.reports[string(claim.Holder)].Pools[k.Pool]
 	return claim.Holder != capture.Holder(a.node) && r.Has == capture.HasAll && r.Epoch >= claim.Epoch
-}
-
-func (a *Agent) homeOf(p *capture.Pool, addr *capture.Address) string {
-	if moved, ok := a.storeState.Homes[capture.Home{Pool: p.Name, Addr: addr.Addr}]; ok {
-		return moved.Site
-	}
-	return addr.Owner.Site
 }

@@ -40,11 +40,12 @@ func (k Key) String() string {
 	return fmt.Sprintf("%s/%s@%s", cmp.Or(k.Pool, "-"), k.addressText(), k.Domain)
 }
 
-func (k Key) addressText() string {
-	if !k.Address.IsValid() {
-		return "-"
-	}
-	return k.Address.String()
+func (k Key) addressText() string { return cmp.Or(FormatAddress(k.Address), "-") }
+
+// FormatAddress returns the text under which an address is stored. The key of a NIC has no address: its text is empty.
+func FormatAddress(address netip.Addr) string {
+	text, _ := address.MarshalText() // never fails
+	return string(text)
 }
 
 // Compare orders keys by pool, address and domain.

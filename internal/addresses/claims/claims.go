@@ -80,6 +80,14 @@ type HomeRecord struct {
 	Epoch uint64
 }
 
+// HomeOf returns where an address lives. Epoch 0 means that the configuration says it.
+func (s *State) HomeOf(p *capture.Pool, a *capture.Address) HomeRecord {
+	if home, isSet := s.Homes[capture.Home{Pool: p.Name, Addr: a.Addr}]; isSet {
+		return home
+	}
+	return HomeRecord{Location: a.Owner}
+}
+
 // CheckChanges returns an error if one of the changes does not raise its epoch, or raises it above what every store
 // can count.
 func CheckChanges(changes []capture.ClaimChange) error {

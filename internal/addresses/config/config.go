@@ -94,11 +94,7 @@ func parseFiles(path string, files []file) (*Config, []string, error) {
 const maxPerRun = 1_000_000
 
 // HasMember reports whether a node is a member of any pool.
-func (c *Config) HasMember(node string) bool {
-	return slices.ContainsFunc(c.Pools, func(p capture.Pool) bool {
-		return slices.ContainsFunc(p.Members, func(m capture.Member) bool { return m.Node == node })
-	})
-}
+func (c *Config) HasMember(node string) bool { return slices.Contains(c.Nodes(), node) }
 
 // MembershipsOf returns the pools that a node belongs to, each with the entry of the node in its list of members.
 func (c *Config) MembershipsOf(node string) iter.Seq2[*capture.Pool, *capture.Member] {

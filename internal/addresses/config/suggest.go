@@ -23,14 +23,24 @@ func suggestWord(word string, known []string) string {
 
 var looksAlike = human.LooksAlike
 
+// Nodes returns the names of the members of all pools, sorted.
+func (c *Config) Nodes() []string {
+	nodes := []string{}
+	for _, p := range c.Pools {
+		for _, m := range p.Members {
+			nodes = append(nodes, m.Node)
+		}
+	}
+	slices.Sort(nodes)
+	return slices.Compact(nodes)
+}
+
 // MemberLike returns the member whose name differs from that of a host only in case or in its domain, or "".
 func (c *Config) MemberLike(node string) string {
 	short, _, _ := strings.Cut(node, ".")
-	for _, p := range c.Pools {
-		for _, m := range p.Members {
-			if name, _, _ := strings.Cut(m.Node, "."); strings.EqualFold(name, short) {
-				return m.Node
-			}
+	for _, member := range c.Nodes() {
+		if name, _, _ := strings.Cut(member, "."); strings.EqualFold(name, short) {
+			return member
 		}
 	}
 	return ""
@@ -38,14 +48,7 @@ func (c *Config) MemberLike(node string) string {
 
 // NotAMember returns the error for a node that no pool names. It shows the names that the pools have.
 func (c *Config) NotAMember(node string) error {
-	var members []string
-	for _, p := range c.Pools {
-		for _, m := range p.Members {
-			members = append(members, m.Node)
-		}
-	}
-	slices.Sort(members)
-	members = slices.Compact(members)
+	members := c.Nodes()
 	if i := slices.Index(members, c.MemberLike(node)); i > 0 {
 		members[0], members[i] = members[i], members[0]
 	}

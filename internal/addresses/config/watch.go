@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/fsnotify/fsnotify"
+
+	"github.com/tasuki-io/tasuki/internal/addresses/wake"
 )
 
 // Watch calls onChange once at the start, and again after each change of the configuration
@@ -31,8 +33,8 @@ func Watch(ctx context.Context, path string, onChange func()) error {
 	if err := w.watchDirectories(); err != nil {
 		return fmt.Errorf("watch the configuration %s: %w", path, err)
 	}
-	changes, ended := make(chan struct{}, 1), make(chan struct{})
-	changes <- struct{}{}
+	changes, ended := wake.New(), make(chan struct{})
+	changes.Send()
 	go func() {
 		defer close(ended)
 		callWhenQuiet(ctx, changes, onChange)
@@ -49,7 +51,7 @@ type watcher struct {
 	files    map[string]bool // the path, its files, and the targets of links
 }
 
-func (w *watcher) forwardChanges(ctx context.Context, changes chan<- struct{}) {
+func (w *watcher) forwardChanges(ctx context.Context, changes wake.Signal) {
 	for {
 		select {
 		case <-ctx.Done():
@@ -64,10 +66,7 @@ func (w *watcher) forwardChanges(ctx context.Context, changes chan<- struct{}) {
 		case <-w.notifier.Errors: // events were lost
 		}
 		_ = w.watchDirectories() // a file that is gone may come back: its directory is still watched
-		select {
-		case changes <- struct{}{}:
-		default:
-		}
+		changes.Send()
 	}
 }
 

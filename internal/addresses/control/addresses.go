@@ -151,16 +151,9 @@ const VisibleAfter = 30 * time.Second
 // Summarize returns the answer to "status".
 func (s *State) Summarize(now time.Time) Status {
 	out := Status{
-		Node: s.Node, Nodes: []string{}, Digest: s.Config.Digest, Files: s.Config.Files, Refused: s.ConfigProblems, Policy: SummarizePolicy(&s.Config.Policy),
+		Node: s.Node, Nodes: s.Config.Nodes(), Digest: s.Config.Digest, Files: s.Config.Files, Refused: s.ConfigProblems, Policy: SummarizePolicy(&s.Config.Policy),
 		Drained: append([]string{}, slices.Sorted(maps.Keys(s.absent().Drained))...), Running: s.Running, Outbox: len(s.Releases), Wake: s.Decision.Wake, Addresses: []AddressStatus{},
 	}
-	for _, p := range s.Config.Pools {
-		for _, m := range p.Members {
-			out.Nodes = append(out.Nodes, m.Node)
-		}
-	}
-	slices.Sort(out.Nodes)
-	out.Nodes = slices.Compact(out.Nodes)
 	for i := range s.Open {
 		if s.Open[i].State == capture.Failed {
 			out.Failed = append(out.Failed, ShortID(s.Open[i].ID()))
@@ -282,10 +275,10 @@ func (s *State) describeAddress(p *capture.Pool, m *capture.Member, addr *captur
 	default:
 		a.State = PhaseElsewhere
 	}
-	location, epoch := s.home(p, addr)
+	location := s.Store.HomeOf(p, addr)
 	choice := s.Decision.Choices[capture.Group{Pool: p.Name, Home: location.Site}]
 	a.Rule, a.RuleUntil = choice.Rule, choice.Until
-	a.Home = Residence{Site: location.Site, Node: location.Node, Epoch: epoch, State: "active"}
+	a.Home = Residence{Site: location.Site, Node: location.Node, Epoch: location.Epoch, State: "active"}
 	if location.Site == "" && p.Deliver != capture.DeliverToHost {
 		a.Home.State = "expired"
 		if a.State == PhaseHeld || a.State == PhaseAcquiring || a.State == PhaseReleasing {

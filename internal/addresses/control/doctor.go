@@ -56,7 +56,7 @@ func (s *State) FindProblems(hasLease bool, now time.Time) []Finding {
 		for i := range p.Addresses {
 			key := keyOf(p, m, &p.Addresses[i])
 			claim := s.Addresses[key].Claim
-			if home, _ := s.home(p, &p.Addresses[i]); claim.Epoch > 0 && claim.Holder == capture.None && (home.Site != "" || p.Deliver == capture.DeliverToHost) {
+			if home := s.Store.HomeOf(p, &p.Addresses[i]); claim.Epoch > 0 && claim.Holder == capture.None && (home.Site != "" || p.Deliver == capture.DeliverToHost) {
 				add(key.Address.String(), newReason(NoHolder, "no host has it", "run tasuki-agent explain "+key.Address.String()+", which says why each member cannot hold it", ByPerson, time.Time{}))
 			}
 			if claim.Epoch == 0 {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/addresses/capture"
 	"github.com/tasuki-io/tasuki/internal/addresses/claims"
+	"github.com/tasuki-io/tasuki/internal/addresses/wake"
 )
 
 // Drain drains a node, or ends its drain.
@@ -75,10 +76,8 @@ func (s Server) awaitSuccessor(ctx context.Context, node string) (*State, error)
 		if why == "" {
 			return state, nil
 		}
-		select {
-		case <-ctx.Done():
+		if wake.Sleep(ctx, 100*time.Millisecond) != nil {
 			return nil, refused("node %s keeps its addresses: %s. Repair a member, or add --force to release them anyway", node, why)
-		case <-time.After(100 * time.Millisecond):
 		}
 	}
 }
@@ -129,7 +128,7 @@ func (s *State) strandedBy(p *capture.Pool, m *capture.Member) (list []Stranded)
 		if s.Store.Claims[keyOf(p, m, addr)].Holder != capture.Holder(m.Node) {
 			continue
 		}
-		location, _ := s.home(p, addr)
+		location := s.Store.HomeOf(p, addr)
 		if !slices.ContainsFunc(capture.RankMembers(p, m.Domain(), location.Site, absent), func(m capture.RankedMember) bool {
 			return m.Bar == "" && !absent.Unheard[m.Node] // without a shared store, that one does not take over
 		}) {

@@ -22,7 +22,7 @@ type group struct {
 // groupsOf returns the groups that the members in the domain of m have to serve.
 func (s *State) groupsOf(p *capture.Pool, m *capture.Member) (groups []group) {
 	for i := range p.Addresses {
-		home, _ := s.home(p, &p.Addresses[i])
+		home := s.Store.HomeOf(p, &p.Addresses[i])
 		at := slices.IndexFunc(groups, func(g group) bool { return g.home == home.Site })
 		if at < 0 {
 			at, groups = len(groups), append(groups, group{

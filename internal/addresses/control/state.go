@@ -81,14 +81,6 @@ func (s *State) nic(t capture.Target) *NIC {
 	return nil
 }
 
-// home returns where an address lives, and how often that was changed at run time.
-func (s *State) home(p *capture.Pool, a *capture.Address) (capture.Location, uint64) {
-	if home, set := s.Store.Homes[capture.Home{Pool: p.Name, Addr: a.Addr}]; set {
-		return home.Location, home.Epoch
-	}
-	return a.Owner, 0
-}
-
 func (s *State) absent() capture.Absent {
 	absent := s.Absent
 	absent.Drained, absent.Forced = s.Store.Drains() // a drain is known before the next pass

@@ -136,7 +136,7 @@ func (k *Keeper) Run(ctx context.Context) {
 		for ctx.Err() == nil {
 			if err := k.Host.Watch(ctx, event.Send); ctx.Err() == nil {
 				k.log.Warn("changes of the network of this host are seen late", "error", err)
-				sleep(ctx, time.Minute)
+				_ = wake.Sleep(ctx, time.Minute)
 			}
 		}
 	}()
@@ -146,19 +146,12 @@ func (k *Keeper) Run(ctx context.Context) {
 		case <-event:
 		case <-time.After(time.Minute):
 		}
-		if sleep(ctx, pause); ctx.Err() != nil {
+		if wake.Sleep(ctx, pause) != nil {
 			return
 		}
 		began := time.Now()
 		k.Repair()
 		pause = min(max(settleTime, 20*time.Since(began)), 5*time.Second) // the routes of a router change all the time
-	}
-}
-
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
 	}
 }
 

@@ -106,10 +106,8 @@ func (h *Checks) repeat(ctx context.Context, pool string, c *check) {
 			return
 		}
 		h.record(pool, c, err)
-		select {
-		case <-ctx.Done():
+		if wake.Sleep(ctx, h.pauseAfter(c, err)-time.Since(began)) != nil {
 			return
-		case <-time.After(h.pauseAfter(c, err) - time.Since(began)):
 		}
 	}
 }

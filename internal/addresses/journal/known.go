@@ -42,14 +42,14 @@ func (t *tx) noteClaim(k capture.Key, c capture.Claim) error {
 		query = `UPDATE known SET epoch = ?4, holder = ?5, line = ?1 || '/' || ?2 || '@' || ?3 || ' ' || ?5 || ' ' || ?4
 			WHERE pool = ?1 AND address = ?2 AND domain = ?3`
 	}
-	_, err = t.Exec(query, k.Pool, addressText(k.Address), k.Domain, c.Epoch, c.Holder)
+	_, err = t.Exec(query, k.Pool, capture.FormatAddress(k.Address), k.Domain, c.Epoch, c.Holder)
 	return err
 }
 
 // knownClaim returns the claim that the gate uses. An unknown key has the zero Claim, which nothing passes.
 func (t *tx) knownClaim(k capture.Key) (c capture.Claim, err error) {
 	err = t.Row(`SELECT epoch, holder FROM known WHERE pool = ? AND address = ? AND domain = ?`,
-		[]any{k.Pool, addressText(k.Address), k.Domain}, &c.Epoch, &c.Holder)
+		[]any{k.Pool, capture.FormatAddress(k.Address), k.Domain}, &c.Epoch, &c.Holder)
 	if errors.Is(err, sql.ErrNoRows) {
 		err = nil
 	}

@@ -34,7 +34,7 @@ func (j *Journal) ListActions(ctx context.Context, f Filter) (rows []Row, err er
 		where, args = where+` AND pool = ?`, append(args, f.Pool)
 	}
 	if f.Address.IsValid() {
-		where, args = where+` AND address = ?`, append(args, addressText(f.Address))
+		where, args = where+` AND address = ?`, append(args, capture.FormatAddress(f.Address))
 	}
 	err = j.read(ctx, func(t *tx) error {
 		rows, err = t.readRows(where+` ORDER BY written DESC LIMIT ?`, append(args, sqlLimit(f.Limit))...)

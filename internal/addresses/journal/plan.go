@@ -134,7 +134,7 @@ func (w *planWriter) addAction(a capture.Action, withMarker bool) error {
 		n, err := w.Exec(`
 			INSERT INTO markers (id, verb, pool, address, domain, epoch, holder, provider, provider_ref, nic, repair)
 			VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?) ON CONFLICT DO NOTHING`,
-			a.Marker().ID(), a.Verb, a.Key.Pool, addressText(a.Key.Address), a.Key.Domain, a.Epoch, a.Holder, a.Provider, a.ProviderRef, a.NIC, a.Repair)
+			a.Marker().ID(), a.Verb, a.Key.Pool, capture.FormatAddress(a.Key.Address), a.Key.Domain, a.Epoch, a.Holder, a.Provider, a.ProviderRef, a.NIC, a.Repair)
 		if err != nil {
 			return err
 		}

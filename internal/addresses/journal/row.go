@@ -67,7 +67,7 @@ func (t *tx) insertAction(a capture.Action, detail string, now time.Time) (captu
 		INSERT INTO actions (id, verb, pool, address, domain, epoch, holder, provider, provider_ref, nic, reassign, repair, undoes,
 			state, attempts, unanswered, not_before, deadline, reason, code, approver, superseded, created, updated, written)
 		VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, 0, 0, '', '', '', '', '', 0, ?, ?, `+nextWrite+`)`,
-		a.ID(), a.Verb, a.Key.Pool, addressText(a.Key.Address), a.Key.Domain, a.Epoch, a.Holder, a.Provider, a.ProviderRef, a.NIC, a.Reassign, a.Repair, a.Undoes,
+		a.ID(), a.Verb, a.Key.Pool, capture.FormatAddress(a.Key.Address), a.Key.Domain, a.Epoch, a.Holder, a.Provider, a.ProviderRef, a.NIC, a.Reassign, a.Repair, a.Undoes,
 		a.State, timeText(now), timeText(now))
 	if err != nil {
 		return a, err
@@ -126,13 +126,6 @@ func (s *storedTime) Scan(v any) (err error) {
 		s.Time, err = time.Parse(time.RFC3339Nano, text)
 	}
 	return err
-}
-
-func addressText(a netip.Addr) string {
-	if !a.IsValid() {
-		return ""
-	}
-	return a.String()
 }
 
 func parseAddress(text string) (netip.Addr, error) {

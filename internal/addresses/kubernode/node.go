@@ -24,6 +24,8 @@ import (
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/tools/cache"
 	"k8s.io/client-go/tools/clientcmd"
+
+	"github.com/tasuki-io/tasuki/internal/addresses/wake"
 )
 
 const (
@@ -46,7 +48,7 @@ type Node struct {
 	log    *slog.Logger
 
 	// Changed gets a value when LeavingSign or Labels may return something else.
-	Changed chan struct{}
+	Changed wake.Signal
 
 	mu         sync.Mutex
 	uid        types.UID
@@ -54,8 +56,8 @@ type Node struct {
 	leaving    string
 	hasHook    bool
 	wantsHook  bool
-	isDecided  bool          // the agent has said whether it wants the hook
-	hookUpdate chan struct{} // the hook may differ from what the agent wants
+	isDecided  bool        // the agent has said whether it wants the hook
+	hookUpdate wake.Signal // the hook may differ from what the agent wants
 }
 
 // Watch reads a Node, and follows its changes until ctx ends. It connects as the pod does in which the agent runs, or with the file in KUBECONFIG.
@@ -70,7 +72,7 @@ func Watch(ctx context.Context, name string, log *slog.Logger) (*Node, error) {
 	}
 	n := &Node{
 		name: name, client: client.Resource(schema.GroupVersionResource{Version: "v1", Resource: "nodes"}), log: log,
-		Changed: make(chan struct{}, 1), hookUpdate: make(chan struct{}, 1),
+		Changed: wake.New(), hookUpdate: wake.New(),
 	}
 	first, err := n.client.Get(ctx, name, metav1.GetOptions{})
 	switch {
@@ -126,7 +128,7 @@ func (n *Node) WantHook(wanted bool) {
 	defer n.mu.Unlock()
 	if n.wantsHook != wanted || !n.isDecided {
 		n.wantsHook, n.isDecided = wanted, true
-		signalOnce(n.hookUpdate)
+		n.hookUpdate.Send()
 	}
 }
 
@@ -135,11 +137,11 @@ func (n *Node) recordNode(node *unstructured.Unstructured) {
 	defer n.mu.Unlock()
 	if !maps.Equal(n.labels, node.GetLabels()) {
 		n.labels = node.GetLabels()
-		signalOnce(n.Changed)
+		n.Changed.Send()
 	}
 	n.uid, n.hasHook = node.GetUID(), node.GetAnnotations()[hookAnnotation] != ""
 	n.setLeaving(leavingSign(node))
-	signalOnce(n.hookUpdate)
+	n.hookUpdate.Send()
 }
 
 // recordDeletion notes that the Node was deleted. It keeps the labels, because the host may still run, and its kubelet then creates the Node again.
@@ -155,7 +157,7 @@ func (n *Node) setLeaving(sign string) {
 	if n.leaving = sign; wasLeaving == isLeaving {
 		return
 	}
-	signalOnce(n.Changed)
+	n.Changed.Send()
 	if isLeaving {
 		n.log.Info("this node is about to be removed: its addresses go to other members", "sign", sign)
 	} else {
@@ -224,11 +226,4 @@ func (n *Node) RemoveHookFrom(ctx context.Context, node string) {
 			n.log.Error("the pre-drain hook of a dead agent cannot be removed: remove the annotation "+hookAnnotation, "node", node, "error", err)
 		}
 	}()
-}
-
-func signalOnce(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
 }

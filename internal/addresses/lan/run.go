@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/addresses/vrrp"
+	"github.com/tasuki-io/tasuki/internal/addresses/wake"
 )
 
 const (
@@ -152,9 +153,7 @@ func (w *lanWatches) watchLink(ctx context.Context, name string) {
 			return
 		}
 		w.log.Warn("it is not seen whether an interface comes up: it is watched anew", "interface", name, "error", err)
-		select {
-		case <-ctx.Done():
-		case <-time.After(time.Second):
+		if wake.Sleep(ctx, time.Second) == nil {
 			w.NoteLinkUp(name) // it may have come up in the meantime
 		}
 	}

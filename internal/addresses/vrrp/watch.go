@@ -9,6 +9,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/tasuki-io/tasuki/internal/addresses/wake"
 )
 
 const (
@@ -71,10 +73,7 @@ func (w *Watch) Run(ctx context.Context) {
 			w.fifo.waitForLines(checkInterval)
 			continue
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(checkInterval):
-		}
+		_ = wake.Sleep(ctx, checkInterval)
 	}
 	w.closeFIFO("the notify FIFO is not watched any more")
 	w.publishStates("")

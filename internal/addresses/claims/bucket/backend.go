@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/addresses/claims/document"
+	"github.com/tasuki-io/tasuki/internal/addresses/wake"
 )
 
 // Objects are the objects of one bucket. Their errors say what to do.
@@ -196,10 +197,8 @@ func (b *backend) Watch(ctx context.Context, hasChanged func(string, map[string]
 		if err != nil || hasChanged(d.Text, leases) {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if wake.Sleep(ctx, pollInterval) != nil {
 			return ctx.Err()
-		case <-time.After(pollInterval):
 		}
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"strings"
 	"time"
+
+	"github.com/tasuki-io/tasuki/internal/addresses/wake"
 )
 
 // Answer is what a service has answered.
@@ -27,10 +29,8 @@ func Get(ctx context.Context, identity *Identity, url string) (Answer, error) {
 		if try == 3 || err == nil && a.Status < http.StatusInternalServerError && a.Status != http.StatusTooManyRequests {
 			return a, err
 		}
-		select {
-		case <-ctx.Done():
+		if wake.Sleep(ctx, time.Duration(try)*100*time.Millisecond) != nil {
 			return a, err
-		case <-time.After(time.Duration(try) * 100 * time.Millisecond):
 		}
 	}
 }

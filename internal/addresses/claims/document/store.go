@@ -14,6 +14,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/addresses/capture"
 	"github.com/tasuki-io/tasuki/internal/addresses/claims"
+	"github.com/tasuki-io/tasuki/internal/addresses/wake"
 )
 
 // Backend is where a Store keeps its document and its leases. Reads include every write that was acknowledged before the call.
@@ -164,12 +165,7 @@ func (s *Store) edit(ctx context.Context, change func(*claims.State) (changed bo
 
 // pauseAfterConflict waits for a random time, so that agents that write at the same moment do not meet again.
 func pauseAfterConflict(ctx context.Context) error {
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(rand.N(50 * time.Millisecond)):
-		return nil
-	}
+	return wake.Sleep(ctx, rand.N(50*time.Millisecond))
 }
 
 // RaiseEpochs implements claims.Store.

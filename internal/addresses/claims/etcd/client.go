@@ -13,6 +13,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"github.com/tasuki-io/tasuki/internal/addresses/wake"
 )
 
 const (
@@ -97,10 +99,8 @@ func (s *Store) retry(ctx context.Context, action string, call callFunc) error {
 		if !isTransient(err) {
 			return s.explainError(ctx, action, err)
 		}
-		select {
-		case <-ctx.Done():
+		if wake.Sleep(ctx, delay) != nil {
 			return s.explainError(ctx, action, reason)
-		case <-time.After(delay):
 		}
 	}
 }

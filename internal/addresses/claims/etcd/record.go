@@ -46,13 +46,7 @@ func (s *Store) keyOf(parts ...string) string {
 }
 
 func (s *Store) claimKey(k capture.Key) string {
-	return s.keyOf("claims", k.Pool, formatAddress(k.Address), string(k.Domain))
-}
-
-// formatAddress returns the text of an address. The key of a NIC has no address: its text is empty.
-func formatAddress(address netip.Addr) string {
-	text, _ := address.MarshalText() // never fails
-	return string(text)
+	return s.keyOf("claims", k.Pool, capture.FormatAddress(k.Address), string(k.Domain))
 }
 
 func encodeRecord(record any) string {

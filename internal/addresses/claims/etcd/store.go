@@ -232,7 +232,7 @@ func (s *Store) deleteKey(ctx context.Context, key string) error {
 
 // SetHome implements claims.Store.
 func (s *Store) SetHome(ctx context.Context, address capture.Home, location capture.Location) (claims.HomeRecord, error) {
-	key := s.keyOf("homes", address.Pool, formatAddress(address.Addr))
+	key := s.keyOf("homes", address.Pool, capture.FormatAddress(address.Addr))
 	for {
 		current, err := s.getOne(ctx, key)
 		if err != nil {

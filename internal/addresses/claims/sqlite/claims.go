@@ -107,7 +107,7 @@ func (s *Store) hasChanged(ctx context.Context, seen claims.State) (changed bool
 func (s *Store) ReadClaim(ctx context.Context, key capture.Key) (claim capture.Claim, err error) {
 	err = s.read(ctx, func(tx *sqlitefile.Tx) error {
 		err := tx.Row(`SELECT epoch, holder FROM epochs WHERE pool = ? AND address = ? AND domain = ?`,
-			[]any{key.Pool, formatAddress(key.Address), key.Domain}, &claim.Epoch, &claim.Holder)
+			[]any{key.Pool, capture.FormatAddress(key.Address), key.Domain}, &claim.Epoch, &claim.Holder)
 		if errors.Is(err, sql.ErrNoRows) {
 			return nil
 		}
@@ -140,7 +140,7 @@ func (s *Store) RaiseEpochs(ctx context.Context, changes []capture.ClaimChange) 
 
 // replaceClaim returns 0 if the claim is no longer the one that the change expects.
 func replaceClaim(tx *sqlitefile.Tx, b *capture.ClaimChange, revision int64) (int64, error) {
-	pool, address, domain := b.Key.Pool, formatAddress(b.Key.Address), b.Key.Domain
+	pool, address, domain := b.Key.Pool, capture.FormatAddress(b.Key.Address), b.Key.Domain
 	if b.From == (capture.Claim{}) {
 		return tx.Exec(`
 			INSERT INTO epochs (pool, address, domain, epoch, holder, rev, line)
@@ -168,7 +168,7 @@ func (s *Store) SetDrained(ctx context.Context, node string, drained bool) error
 
 // SetHome implements claims.Store.
 func (s *Store) SetHome(ctx context.Context, address capture.Home, location capture.Location) (home claims.HomeRecord, err error) {
-	pool, addr := address.Pool, formatAddress(address.Addr)
+	pool, addr := address.Pool, capture.FormatAddress(address.Addr)
 	err = s.writeRevision(ctx, func(tx *sqlitefile.Tx, revision int64) (bool, error) {
 		err := tx.Row(`SELECT node, site, epoch FROM homes WHERE pool = ? AND address = ?`, []any{pool, addr}, &home.Node, &home.Site, &home.Epoch)
 		switch {
@@ -238,13 +238,7 @@ func (s *Store) aliveNodes(tx *sqlitefile.Tx) ([]string, error) {
 	return s.heartbeats.AliveNodes(beats, s.now()), nil
 }
 
-// formatAddress returns the text of an address. The key of a NIC has no address: its text is empty.
-func formatAddress(address netip.Addr) string {
-	text, _ := address.MarshalText() // never fails
-	return string(text)
-}
-
-// addressText reads what formatAddress returned.
+// addressText reads what capture.FormatAddress returned.
 type addressText netip.Addr
 
 // Scan implements sql.Scanner.

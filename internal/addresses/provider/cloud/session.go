@@ -14,6 +14,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/addresses/capture"
 	"github.com/tasuki-io/tasuki/internal/addresses/provider"
+	"github.com/tasuki-io/tasuki/internal/addresses/wake"
 )
 
 // Session is one call on its way to a cloud.
@@ -262,11 +263,4 @@ func (Wall) WithTimeout(ctx context.Context, d time.Duration) (context.Context, 
 }
 
 // Sleep waits, and returns an error if ctx ends first.
-func (Wall) Sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(d):
-		return nil
-	}
-}
+func (Wall) Sleep(ctx context.Context, d time.Duration) error { return wake.Sleep(ctx, d) }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/addresses/provider"
+	"github.com/tasuki-io/tasuki/internal/addresses/wake"
 )
 
 // A host that takes an address announces it three times, because a single packet can be lost. The agent repeats this every few
@@ -51,10 +52,8 @@ func (i *iface) captureAddress(ctx context.Context, a netip.Addr, silent bool) (
 	}
 	for n := range announcements {
 		if n > 0 {
-			select {
-			case <-ctx.Done():
+			if wake.Sleep(ctx, announcementPause) != nil {
 				return changed, kernelError(context.Cause(ctx), "repeat the announcement of %s on %s", a, i.name)
-			case <-time.After(announcementPause):
 			}
 		}
 		if err := i.announce(a); err != nil {
