@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 
+	authorizationv1 "k8s.io/api/authorization/v1"
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
@@ -21,4 +22,11 @@ func ChartPods(ctx context.Context, from client.Reader) ([]corev1.Pod, error) {
 	var list corev1.PodList
 	err := from.List(ctx, &list, client.MatchingLabels{"app.kubernetes.io/name": "tasuki", "app.kubernetes.io/component": "controller"})
 	return list.Items, err
+}
+
+// IsAllowed asks the API server whether the client has a right.
+func IsAllowed(ctx context.Context, c client.Writer, right authorizationv1.ResourceAttributes) (bool, error) {
+	review := authorizationv1.SelfSubjectAccessReview{Spec: authorizationv1.SelfSubjectAccessReviewSpec{ResourceAttributes: &right}}
+	err := c.Create(ctx, &review)
+	return review.Status.Allowed, err
 }

@@ -13,6 +13,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -54,11 +55,8 @@ func (e *evictionRight) isGranted() bool {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), evictionTimeout)
 	defer cancel()
-	review := authorizationv1.SelfSubjectAccessReview{Spec: authorizationv1.SelfSubjectAccessReviewSpec{
-		ResourceAttributes: &authorizationv1.ResourceAttributes{Resource: "pods", Subresource: "eviction", Verb: "create"},
-	}}
-	if e.client.Create(ctx, &review) == nil {
-		e.asked, e.allowed = time.Now(), review.Status.Allowed
+	if allowed, err := cluster.IsAllowed(ctx, e.client, authorizationv1.ResourceAttributes{Resource: "pods", Subresource: "eviction", Verb: "create"}); err == nil {
+		e.asked, e.allowed = time.Now(), allowed
 	}
 	return e.allowed
 }

@@ -24,6 +24,7 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 )
@@ -108,11 +109,9 @@ func (r *PoolReconciler) checkRights(ctx context.Context) error {
 			if right.Namespace != "" {
 				right.Namespace = r.Namespace
 			}
-			review := authorizationv1.SelfSubjectAccessReview{Spec: authorizationv1.SelfSubjectAccessReviewSpec{ResourceAttributes: &right}}
-			if err := r.Client.Create(ctx, &review); err != nil {
+			if allowed, err := cluster.IsAllowed(ctx, r.Client, right); err != nil {
 				return err
-			}
-			if !review.Status.Allowed {
+			} else if !allowed {
 				missing = append(missing, strings.TrimSuffix(right.Verb+" "+path.Join(right.Resource, right.Subresource)+"."+right.Group, "."))
 			}
 		}
@@ -133,14 +132,11 @@ func (r *PoolReconciler) checkRights(ctx context.Context) error {
 
 // mayRestartIn reports whether the controller may restart Deployments in the namespace. If not, it works without that.
 func (r *PoolReconciler) mayRestartIn(ctx context.Context, namespace string) bool {
-	review := authorizationv1.SelfSubjectAccessReview{Spec: authorizationv1.SelfSubjectAccessReviewSpec{ResourceAttributes: &authorizationv1.ResourceAttributes{
-		Group: appsv1.GroupName, Resource: "deployments", Verb: "patch", Namespace: namespace,
-	}}}
-	err := r.Client.Create(ctx, &review)
-	if err != nil || !review.Status.Allowed {
+	allowed, err := cluster.IsAllowed(ctx, r.Client, authorizationv1.ResourceAttributes{Group: appsv1.GroupName, Resource: "deployments", Verb: "patch", Namespace: namespace})
+	if !allowed {
 		log.FromContext(ctx).Info("preflight: Deployments in this namespace are not restarted, because the right to patch them is missing", "namespace", namespace, "error", err)
 	}
-	return err == nil && review.Status.Allowed
+	return allowed
 }
 
 // tryPlaceholder creates a placeholder as a dry run.

@@ -7,6 +7,8 @@ import (
 
 	authorizationv1 "k8s.io/api/authorization/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 )
 
 // right is what the user must be allowed to do with one kind of object.
@@ -39,11 +41,9 @@ func checkRights(ctx context.Context, c client.Client, namespace string) error {
 			if i >= len(r.everywhere) {
 				asked.Namespace = namespace
 			}
-			review := authorizationv1.SelfSubjectAccessReview{Spec: authorizationv1.SelfSubjectAccessReviewSpec{ResourceAttributes: &asked}}
-			if err := c.Create(ctx, &review); err != nil {
+			if allowed, err := cluster.IsAllowed(ctx, c, asked); err != nil {
 				return fmt.Errorf("ask the cluster whether you may %s %s: %w", verb, r.resource, err)
-			}
-			if !review.Status.Allowed {
+			} else if !allowed {
 				denied = append(denied, verb)
 			}
 		}
