@@ -95,7 +95,9 @@ func (f *tryFlags) run(cmd *cobra.Command, args []string) error {
 		}
 		return err
 	}
-	f.options.Namespace = f.cluster.namespace
+	if cmd.Flags().Changed("namespace") {
+		f.options.Namespace = f.cluster.namespace
+	}
 	t, err := trial.Plan(ctx, c, out, args[0], f.options)
 	if err != nil {
 		return err

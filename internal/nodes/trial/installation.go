@@ -31,7 +31,7 @@ type installation struct {
 	user, group               int64
 }
 
-// readInstallation asks the pod of the controller. Without one, it takes the namespace from the status of a policy, or the given one.
+// readInstallation asks the pod of the controller. Anybody can give a pod its labels, so the given namespace decides, or else that in the status of a policy.
 func readInstallation(ctx context.Context, from client.Reader, namespace string) (installation, error) {
 	in := installation{namespace: namespace, pauseImage: defaultPauseImage, user: nobody, group: nobody}
 	var policies v1alpha1.RotationPolicyList
@@ -40,14 +40,19 @@ func readInstallation(ctx context.Context, from client.Reader, namespace string)
 	}
 	for i := range policies.Items {
 		if c := policies.Items[i].Status.Controller; c != nil {
-			in.namespace = c.Namespace
+			in.namespace = cmp.Or(in.namespace, c.Namespace)
 		}
 	}
 	controllers, err := cluster.ChartPods(ctx, from)
 	if err != nil {
 		return in, fmt.Errorf("look for the pods of the controller: %w", err)
 	}
-	if len(controllers) > 0 { // during an upgrade, the youngest one has the settings that will stay
+	isElsewhere := func(pod corev1.Pod) bool { return pod.Namespace != controllers[0].Namespace }
+	if in.namespace == "" && len(controllers) > 0 && !slices.ContainsFunc(controllers, isElsewhere) {
+		in.namespace = controllers[0].Namespace
+	}
+	in.namespace = cmp.Or(in.namespace, cluster.DefaultNamespace)
+	if controllers = slices.DeleteFunc(controllers, func(pod corev1.Pod) bool { return pod.Namespace != in.namespace }); len(controllers) > 0 { // during an upgrade, the youngest one has the settings that will stay
 		in.learnFrom(new(slices.MaxFunc(controllers, func(a, b corev1.Pod) int { return a.CreationTimestamp.Compare(b.CreationTimestamp.Time) })))
 	}
 	return in, nil

@@ -4,6 +4,8 @@ package trial
 
 import (
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"reflect"
@@ -12,7 +14,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/rand"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
@@ -23,7 +24,7 @@ import (
 
 // Options are the choices of the user.
 type Options struct {
-	Namespace string            // of the controller, if the cluster does not show it
+	Namespace string            // of the controller; empty if the user has named none
 	Timeout   time.Duration     // of each step
 	Labels    map[string]string // of all objects, for admission policies that ask for them
 	CPULimit  int64             // of the scratch pool; 0 derives it from the nodes of the original
@@ -96,14 +97,14 @@ func (t *Trial) PrintObjects() error {
 		if err != nil {
 			return err
 		}
-		fields, err := runtime.DefaultUnstructuredConverter.ToUnstructured(o)
-		if err != nil {
+		var fields map[string]any
+		text, err := json.Marshal(o) // the converter of apimachinery makes base64 of Karpenter's durations
+		if err = errors.Join(err, json.Unmarshal(text, &fields)); err != nil {
 			return err
 		}
 		fields["apiVersion"], fields["kind"] = kind.GroupVersion().String(), kind.Kind
 		delete(fields, "status")
-		text, err := yaml.Marshal(fields)
-		if err != nil {
+		if text, err = yaml.Marshal(fields); err != nil {
 			return err
 		}
 		fmt.Fprintf(t.out, "---\n%s", text)
