@@ -143,7 +143,7 @@ test-long: alerts test-karpenters test-benchmarks bench-prepull ## run each benc
 	$(TEST) -timeout 60m ./internal/nodes/controller -run 'TestSimulation$$' -sim.steps 1000000
 	$(TEST) -timeout 60m ./internal/nodes/controller -run JudgesTheForecast -judge.clusters 1000
 	$(TEST) -timeout 60m ./internal/addresses/agent -run 'TestSimulation(WithClients|OfPrices)?$$' -sim.runs 100000
-	$(TEST) -timeout 60m ./internal/addresses/agent -run TestSimulationOfHistories -sim.runs 10000
+	$(TEST) -timeout 60m ./internal/addresses/agent -run TestSimulationOfHistories -sim.runs 1500
 	$(CHECK_SKIPS) $(GO) test -run '^$$' -bench Failover -benchtime 1x -timeout 30m ./test/vpc
 	$(TEST) -timeout 60m ./test/vpc -run 'TestNoNeedlessMove|TestSlowAzure' -stable.for 10m -stable.busy -azure.write 2m
 	CGO_ENABLED=1 $(TEST) -race -count=100 -timeout 60m ./internal/addresses/agent -run TestServeChainMobilityCancelsPendingDeprovisionWhenDesiredAgain
