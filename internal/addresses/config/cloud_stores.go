@@ -27,19 +27,13 @@ func validateAzureStore(d *document, o *azureblob.Options) {
 		d.report("azure.endpoint", "is not the URL of a storage account: write one such as https://myclaims.blob.core.windows.net, without the container and without credentials")
 	}
 	d.requireName("azure.container", o.Container, containerName)
-	if o.Prefix != "" {
-		d.requireName("azure.prefix", o.Prefix, objectPrefix)
-	}
+	d.checkOptionalName("azure.prefix", o.Prefix, objectPrefix)
 }
 
 func validateOCIStore(d *document, o *ocibucket.Options) {
 	d.requireName("oci.bucket", o.Bucket, ociStorageName)
-	if o.Namespace != "" {
-		d.requireName("oci.namespace", o.Namespace, ociStorageName)
-	}
-	if o.Prefix != "" {
-		d.requireName("oci.prefix", o.Prefix, objectPrefix)
-	}
+	d.checkOptionalName("oci.namespace", o.Namespace, ociStorageName)
+	d.checkOptionalName("oci.prefix", o.Prefix, objectPrefix)
 	switch {
 	case o.Region != "" && o.Endpoint != "":
 		d.report("oci", "has both region and endpoint: keep one")

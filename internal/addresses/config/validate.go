@@ -23,9 +23,8 @@ import (
 // validator remembers what must be unique, and where it was first.
 type validator struct {
 	profiles   map[string]bool
-	hasPolicy  bool // a ProviderActionPolicy, which leaves no room for modes
-	hasStore   bool
-	incomplete bool // some object could not be read, so a missing one may exist
+	kinds      map[string]bool // of all objects; a ProviderActionPolicy leaves no room for modes
+	incomplete bool            // some object could not be read, so a missing one may exist
 	objects    map[string]*document
 	addresses  map[netip.Addr]string
 	nics       map[[2]string][2]string // node and place, by providerRef and nicRef
@@ -37,11 +36,10 @@ type validator struct {
 // validate returns all problems of the documents.
 func validate(path string, docs []*document) (problems []problem) {
 	v := validator{
-		profiles: map[string]bool{}, objects: map[string]*document{},
+		profiles: map[string]bool{}, kinds: map[string]bool{}, objects: map[string]*document{},
 		addresses: map[netip.Addr]string{}, nics: map[[2]string][2]string{},
 		providers: map[string]string{}, allocations: map[string]string{},
 	}
-	pools := 0
 	for _, d := range docs {
 		v.incomplete = v.incomplete || len(d.problems) > 0 && d.spec == nil
 		if d.kind == kindProfile {
@@ -50,11 +48,7 @@ func validate(path string, docs []*document) (problems []problem) {
 		if p, ok := d.spec.(*provider.Profile); ok {
 			v.providers[d.name] = p.Provider
 		}
-		if d.kind == kindPool {
-			pools++
-		}
-		v.hasPolicy = v.hasPolicy || d.kind == kindPolicy
-		v.hasStore = v.hasStore || d.kind == kindStore
+		v.kinds[d.kind] = true
 	}
 	for _, d := range docs {
 		if d.spec != nil && !d.isUnreadable("spec") {
@@ -62,7 +56,7 @@ func validate(path string, docs []*document) (problems []problem) {
 		}
 		problems = append(problems, d.problems...)
 	}
-	if pools == 0 && !v.incomplete {
+	if !v.kinds[kindPool] && !v.incomplete {
 		problems = append(problems, problem{file: path, text: "there is no MobilityPool: write at least one; to release all addresses, keep a pool without addresses"})
 	}
 	return problems
@@ -150,9 +144,7 @@ func (v *validator) validateSelector(d *document, p *capture.Pool) {
 }
 
 func (v *validator) validateAddress(d *document, p *capture.Pool, at string, a capture.Address) {
-	if a.Owner.Node != "" {
-		d.requireName(at+"owner.node", a.Owner.Node, memberName)
-	}
+	d.checkOptionalName(at+"owner.node", a.Owner.Node, memberName)
 	switch isLocal := p.Deliver == capture.DeliverToHost; {
 	case !isLocal && a.Owner.Site == "":
 		d.report(at+"owner.site", "is missing: write at which site the server with this address is, or write deliver: host if the service runs on the members")
@@ -161,9 +153,7 @@ func (v *validator) validateAddress(d *document, p *capture.Pool, at string, a c
 	case d.has(at + "owner"):
 		d.report(at+"owner", "does not exist with deliver: host, because the address lives on its holder: remove it")
 	}
-	if a.TakeFrom != "" {
-		d.requireName(at+"takeFrom", a.TakeFrom, nicName)
-	}
+	d.checkOptionalName(at+"takeFrom", a.TakeFrom, nicName)
 	d.require(at+"address", a.Addr.IsValid())
 	first, taken := v.addresses[a.Addr]
 	switch path := at + "address"; {
@@ -203,9 +193,7 @@ func adviceForRange(text string) string {
 func (v *validator) validateMember(d *document, at string, m *capture.Member) {
 	d.requireName(at+"node", m.Node, memberName)
 	d.requireChoice(at+"role", string(m.Role), string(capture.RoleCloud), string(capture.RoleOnPrem))
-	if m.Group != "" {
-		d.requireName(at+"placement.group", m.Group, memberName)
-	}
+	d.checkOptionalName(at+"placement.group", m.Group, memberName)
 	if !m.IsGrouped() {
 		for _, field := range []string{"placement.priority", "maintenance.drain"} {
 			if d.has(at + field) {
@@ -267,9 +255,9 @@ func (v *validator) setMemberDefaults(m *capture.Member) {
 // checkMode refuses a mode that has no effect, and hosts that would each take the addresses because they cannot agree.
 func (v *validator) checkMode(d *document, p *capture.Pool) {
 	switch d.requireChoice("mode", string(p.Mode), string(capture.Observe), string(capture.Approve), string(capture.Automatic)); {
-	case v.hasPolicy && d.has("mode"):
+	case v.kinds[kindPolicy] && d.has("mode"):
 		d.report("mode", "has no effect, because there is a ProviderActionPolicy: remove one of the two")
-	case !v.hasPolicy && !v.hasStore && p.Mode == capture.Automatic && (len(p.Members) > 1 || p.NodeSelector != nil):
+	case !v.kinds[kindPolicy] && !v.kinds[kindStore] && p.Mode == capture.Automatic && (len(p.Members) > 1 || p.NodeSelector != nil):
 		d.report("mode", "is automatic, and there is no ClaimsStore in which the members can agree who has an address: add one of type kubernetes, s3, azure, oci or etcd (or of type sqlite, if all agents run on one machine)")
 	}
 }
@@ -281,9 +269,7 @@ func validateDelivery(d *document, p *capture.Pool) {
 	for i, site := range p.Sites {
 		at := fmt.Sprintf("sites[%d].", i)
 		d.requireName(at+"name", site.Name, memberName)
-		if site.Device != "" {
-			d.requireName(at+"device", site.Device, interfaceName)
-		}
+		d.checkOptionalName(at+"device", site.Device, interfaceName)
 		if !site.Via.IsValid() && site.Device == "" {
 			d.report(at+"via", "is missing: write the next router on the way to the site, or the device of a tunnel")
 		}
@@ -291,12 +277,8 @@ func validateDelivery(d *document, p *capture.Pool) {
 	if len(p.Sites) > 0 && p.Deliver != capture.DeliverToSite {
 		d.report("sites", "has an effect only with deliver: site: write that, or remove sites")
 	}
-	for _, f := range []struct {
-		field   string
-		command []string
-	}{{"onAcquire", p.OnAcquire}, {"onRelease", p.OnRelease}} {
-		d.checkCommand(f.field, f.command)
-	}
+	d.checkCommand("onAcquire", p.OnAcquire)
+	d.checkCommand("onRelease", p.OnRelease)
 }
 
 func validateHealth(d *document, h *capture.HealthCheck) {
@@ -443,44 +425,34 @@ func validateStore(d *document, s *ClaimsStore) {
 	*s = ClaimsStore{Type: s.Type}
 	switch s.Type {
 	case "etcd":
-		s.Etcd = etcd
-		if d.require("etcd", d.has("etcd")); etcd != nil {
-			validateEtcd(d, etcd)
-		}
+		s.Etcd = requireOptions(d, "etcd", etcd, validateEtcd)
 	case "kubernetes":
 		if s.Kubernetes = kubernetes; kubernetes == nil { // the field is there, and empty
 			s.Kubernetes = newSpec(kindStore).(*ClaimsStore).Kubernetes
 		}
 		d.requireName("kubernetes.name", s.Kubernetes.Name, kubeName)
-		if s.Kubernetes.Namespace != "" {
-			d.requireName("kubernetes.namespace", s.Kubernetes.Namespace, kubeName)
-		}
+		d.checkOptionalName("kubernetes.namespace", s.Kubernetes.Namespace, kubeName)
 	case "s3":
-		s.S3 = s3
-		if d.require("s3", d.has("s3")); s3 != nil {
-			validateBucket(d, s3)
-		}
+		s.S3 = requireOptions(d, "s3", s3, validateBucket)
 	case "azure":
-		s.Azure = azure
-		if d.require("azure", d.has("azure")); azure != nil {
-			validateAzureStore(d, azure)
-		}
+		s.Azure = requireOptions(d, "azure", azure, validateAzureStore)
 	case "oci":
-		s.OCI = oci
-		if d.require("oci", d.has("oci")); oci != nil {
-			validateOCIStore(d, oci)
-		}
+		s.OCI = requireOptions(d, "oci", oci, validateOCIStore)
 	}
+}
+
+// requireOptions checks the field with the options of a store, and returns them. They are nil if the field is empty.
+func requireOptions[T any](d *document, field string, options *T, check func(*document, *T)) *T {
+	if d.require(field, d.has(field)); options != nil {
+		check(d, options)
+	}
+	return options
 }
 
 func validateBucket(d *document, o *s3.Options) {
 	d.requireName("s3.bucket", o.Bucket, bucketName)
-	if o.Region != "" {
-		d.requireName("s3.region", o.Region, resourceName)
-	}
-	if o.Prefix != "" {
-		d.requireName("s3.prefix", o.Prefix, objectPrefix)
-	}
+	d.checkOptionalName("s3.region", o.Region, resourceName)
+	d.checkOptionalName("s3.prefix", o.Prefix, objectPrefix)
 	u, err := url.Parse(o.Endpoint)
 	if o.Endpoint != "" && (err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.User != nil || u.RawQuery != "") {
 		d.report("s3.endpoint", "is not the URL of an S3 service: write one such as https://s3.example.com, without the bucket and without credentials")
@@ -563,6 +535,13 @@ func (d *document) requireName(path, name string, p namePattern) {
 	}
 	if d.require(path, name != ""); name != "" && !p.matches(name) {
 		d.report(path, "%.100q is not valid: write %s, at most %d characters", name, p.description, p.longest)
+	}
+}
+
+// checkOptionalName is requireName for a field that may be empty.
+func (d *document) checkOptionalName(path, name string, p namePattern) {
+	if name != "" {
+		d.requireName(path, name, p)
 	}
 }
 
