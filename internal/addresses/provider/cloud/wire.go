@@ -34,14 +34,11 @@ func WireOf(ctx context.Context) *Wire {
 
 // Client sends the requests of SDKs. It never repeats one, follows no redirect, and keeps connections for a short
 // time: a change that is sent on a connection which the other side has just given up would be lost without an answer.
-type Client struct {
-	// Timeout limits a request until its whole answer was read; zero leaves that to its context.
-	Timeout time.Duration
-}
+type Client struct{}
 
 // Do sends a request.
-func (c Client) Do(r *http.Request) (*http.Response, error) {
-	client := http.Client{Transport: transport, CheckRedirect: refuseRedirect, Timeout: c.Timeout}
+func (Client) Do(r *http.Request) (*http.Response, error) {
+	client := http.Client{Transport: transport, CheckRedirect: refuseRedirect}
 	w := WireOf(r.Context())
 	if w == nil {
 		return client.Do(r) // for the identity of the host
