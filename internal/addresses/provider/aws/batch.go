@@ -49,15 +49,9 @@ func locateBatch(ctx context.Context, batch []*batched) (map[netip.Addr]*nic, er
 	addresses, _ := addressesOf(batch)
 	owners, err := batch[0].Session.locateAddresses(ctx, addresses...)
 	if err != nil {
-		setResults(batch, batch[0].Session.UnreadResult(err))
+		cloud.SetResults(batch, batch[0].Session.UnreadResult(err))
 	}
 	return owners, err
-}
-
-func setResults(batch []*batched, r provider.Result) {
-	for _, m := range batch {
-		m.Result = r
-	}
 }
 
 func (s *session) assignAll(ctx context.Context, batch []*batched, reassign bool) {
@@ -77,7 +71,7 @@ func (s *session) changeAll(ctx context.Context, batch []*batched, request strin
 	}
 	release, err := s.TakeTurn(ctx, s.NIC)
 	if err != nil {
-		setResults(batch, s.FailedResult(err))
+		cloud.SetResults(batch, s.FailedResult(err))
 		return
 	}
 	allowed, err := cloud.SendTogether(ctx, s.Session, batch, func(ctx context.Context, allowed []*batched) error {
@@ -91,7 +85,7 @@ func (s *session) changeAll(ctx context.Context, batch []*batched, request strin
 		s.changeAll(ctx, allowed[half:], request, assigns, send)
 		return
 	}
-	setResults(allowed, s.AwaitEffect(ctx, s.effectOf(request, s.NIC, func(n *nic) bool {
+	cloud.SetResults(allowed, s.AwaitEffect(ctx, s.effectOf(request, s.NIC, func(n *nic) bool {
 		addresses, _ := addressesOf(allowed)
 		if assigns {
 			return s.receives(ctx, n, addresses...)

@@ -12,16 +12,6 @@ import (
 	"github.com/tasuki-io/tasuki/internal/addresses/provider/cloud"
 )
 
-// sendChange sends a change of a NIC.
-func (s *session) sendChange(ctx context.Context, nic string, request func(context.Context) error) error {
-	release, err := s.TakeTurn(ctx, nic)
-	if err != nil {
-		return err
-	}
-	defer release()
-	return s.SendChange(ctx, request)
-}
-
 // effectOf returns what a change of a NIC brings about.
 func (s *session) effectOf(request, nicID string, shows func(*nic) bool) cloud.Effect {
 	return cloud.Effect{Request: request, Look: func(ctx context.Context) (provider.Result, error) {
@@ -76,7 +66,7 @@ func (s *session) assignAlone(ctx context.Context) provider.Result {
 		return s.DryRunResult("%s is free, and %s exists", s.Address, s.NIC)
 	}
 	request, addresses := "AssignPrivateIpAddresses", []string{s.Address.String()}
-	err = s.sendChange(ctx, s.NIC, func(ctx context.Context) (err error) {
+	err = s.SendInTurn(ctx, s.NIC, func(ctx context.Context) (err error) {
 		if s.Address.Is6() {
 			request = "AssignIpv6Addresses"
 			_, err = s.ec2.AssignIpv6Addresses(ctx, &ec2.AssignIpv6AddressesInput{NetworkInterfaceId: &s.NIC, Ipv6Addresses: addresses}, s.withID)
@@ -222,7 +212,7 @@ func (s *session) releaseAlone(ctx context.Context) provider.Result {
 // removeFrom takes the address of the session from one NIC. The outcome is OutcomeAlready if EC2 says that it is not there.
 func (s *session) removeFrom(ctx context.Context, from *nic) provider.Result {
 	request, addresses := "UnassignPrivateIpAddresses", []string{s.Address.String()}
-	err := s.sendChange(ctx, from.id, func(ctx context.Context) (err error) {
+	err := s.SendInTurn(ctx, from.id, func(ctx context.Context) (err error) {
 		if s.Address.Is6() {
 			request = "UnassignIpv6Addresses"
 			_, err = s.ec2.UnassignIpv6Addresses(ctx, &ec2.UnassignIpv6AddressesInput{NetworkInterfaceId: &from.id, Ipv6Addresses: addresses}, s.withID)
@@ -259,7 +249,7 @@ func (s *session) SetForwarding(ctx context.Context, on bool) provider.Result {
 		wasOn = here.Forwards
 	}
 	const request = "ModifyNetworkInterfaceAttribute"
-	err := s.sendChange(ctx, s.NIC, func(ctx context.Context) error {
+	err := s.SendInTurn(ctx, s.NIC, func(ctx context.Context) error {
 		_, err := s.ec2.ModifyNetworkInterfaceAttribute(ctx, &ec2.ModifyNetworkInterfaceAttributeInput{
 			NetworkInterfaceId: &s.NIC, SourceDestCheck: &types.AttributeBooleanValue{Value: aws.Bool(!on)}, DryRun: &s.DryRun,
 		}, s.withID)

@@ -212,7 +212,7 @@ func (s *session) disassociateElasticIP(ctx context.Context, allocation string) 
 	}
 	association := all[allocation].association
 	const request = "DisassociateAddress"
-	err = s.sendChange(ctx, s.NIC, func(ctx context.Context) error {
+	err = s.SendInTurn(ctx, s.NIC, func(ctx context.Context) error {
 		_, err := s.ec2.DisassociateAddress(ctx, &ec2.DisassociateAddressInput{AssociationId: &association, DryRun: &s.DryRun}, s.withID)
 		return err
 	})

@@ -99,8 +99,7 @@ func (p *ec2Provider) beginSession(ctx context.Context, c provider.Change) (_ co
 	if err != nil {
 		return ctx, nil, nil, noIdentity(err)
 	}
-	ctx, common := cloud.NewSession(ctx, p.profile, c, p.clock)
-	common.Cloud = dialect{}
+	ctx, common := cloud.NewSession(ctx, p.profile, c, p.clock, dialect{})
 	return ctx, &session{common, client.Client, client.metadata, &p.subnets, &p.batches, &p.routed, provider.ScopeOf(ctx).Ways()}, []string{credentials.SecretAccessKey, credentials.SessionToken}, provider.Result{}
 }
 

@@ -120,7 +120,7 @@ func (s *session) sendRoute(ctx context.Context, table string, replaces bool) er
 	if s.Address.Is6() {
 		to4, to6 = nil, to4
 	}
-	return s.sendChange(ctx, s.NIC, func(ctx context.Context) (err error) {
+	return s.SendInTurn(ctx, s.NIC, func(ctx context.Context) (err error) {
 		if replaces {
 			_, err = s.ec2.ReplaceRoute(ctx, &ec2.ReplaceRouteInput{RouteTableId: &table, DestinationCidrBlock: to4, DestinationIpv6CidrBlock: to6, NetworkInterfaceId: &s.NIC, DryRun: &s.DryRun}, s.withID)
 		} else {

@@ -36,7 +36,7 @@ func assignTogether(ctx context.Context, batch []*batched) {
 		return
 	}
 	if here.isBusy() {
-		leader.awaitAll(ctx, leader.here, batch)
+		cloud.SetResults(batch, leader.awaitIdle(ctx, leader.here)) // all wait, so that the changes stay together
 		return
 	}
 	owners, err := leader.readSubnet(ctx, here)
@@ -83,20 +83,12 @@ func releaseTogether(ctx context.Context, batch []*batched) {
 	}
 }
 
-// awaitAll lets a batch wait for a busy NIC, so that its changes stay together.
-func (s *session) awaitAll(ctx context.Context, id *arm.ResourceID, batch []*batched) {
-	r := s.awaitIdle(ctx, id)
-	for _, m := range batch {
-		m.Result = r
-	}
-}
-
 // writeAll makes all changes of a NIC with one write, which fails if the NIC has changed since it was read. If Azure refuses the
 // write, writeAll sets no results, and each address is then changed by a write of its own. So one bad address does not stop the
 // others.
 func (s *session) writeAll(ctx context.Context, id *arm.ResourceID, n *nic, batch []*batched, adds bool) {
 	if n.isBusy() {
-		s.awaitAll(ctx, id, batch)
+		cloud.SetResults(batch, s.awaitIdle(ctx, id))
 		return
 	}
 	batch = slices.DeleteFunc(slices.Clone(batch), func(m *batched) bool {
@@ -122,10 +114,7 @@ func (s *session) writeAll(ctx context.Context, id *arm.ResourceID, n *nic, batc
 		return !slices.ContainsFunc(allowed, func(m *batched) bool { return n.has(m.Session.Address) != adds })
 	}
 	r := s.awaitEdit(ctx, edit{nic: id, shows: shows}, operation, err)
-	if !slices.Contains([]provider.Outcome{provider.OutcomeDone, provider.OutcomePending, provider.OutcomeUnknown, provider.OutcomeThrottled}, r.Outcome) {
-		return
-	}
-	for _, m := range allowed {
-		m.Result = r
+	if slices.Contains([]provider.Outcome{provider.OutcomeDone, provider.OutcomePending, provider.OutcomeUnknown, provider.OutcomeThrottled}, r.Outcome) {
+		cloud.SetResults(allowed, r)
 	}
 }

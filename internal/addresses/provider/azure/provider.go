@@ -103,8 +103,7 @@ func (p *armProvider) beginSession(ctx context.Context, c provider.Change) (cont
 	if err := client.checkIdentity(ctx); err != nil {
 		return ctx, nil, noIdentity(err)
 	}
-	ctx, common := cloud.NewSession(ctx, p.profile, c, p.clock)
-	common.Cloud = dialect{}
+	ctx, common := cloud.NewSession(ctx, p.profile, c, p.clock, dialect{})
 	return ctx, &session{common, client, here, &p.batches, &p.operations}, provider.Result{}
 }
 

@@ -34,6 +34,13 @@ type BatchedChange[S providerSession] struct {
 	done    chan struct{}
 }
 
+// SetResults gives all changes of a batch the same result.
+func SetResults[S providerSession](batch []*BatchedChange[S], r provider.Result) {
+	for _, m := range batch {
+		m.Result = r
+	}
+}
+
 // gatherTime is how long a leader waits for the changes that began together with its own.
 const gatherTime = 200 * time.Millisecond
 

@@ -51,9 +51,9 @@ const (
 )
 
 // NewSession begins a call. The returned context belongs to it.
-func NewSession(ctx context.Context, p provider.Profile, c provider.Change, clock Clock) (context.Context, *Session) {
+func NewSession(ctx context.Context, p provider.Profile, c provider.Change, clock Clock, d Dialect) (context.Context, *Session) {
 	w := &Wire{ChangeID: c.ID}
-	return context.WithValue(ctx, wireKey{}, w), &Session{Change: c, Profile: p, Clock: clock, Wire: w, until: clock.Now().Add(ShowTime)}
+	return context.WithValue(ctx, wireKey{}, w), &Session{Change: c, Profile: p, Clock: clock, Cloud: d, Wire: w, until: clock.Now().Add(ShowTime)}
 }
 
 // Changer makes the changes of one cloud.

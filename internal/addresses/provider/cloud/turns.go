@@ -23,6 +23,16 @@ func (s *Session) TakeTurn(ctx context.Context, nic string) (release func(), err
 	}
 }
 
+// SendInTurn waits for the turn of a NIC, and holds it during SendChange.
+func (s *Session) SendInTurn(ctx context.Context, nic string, send func(context.Context) error) error {
+	release, err := s.TakeTurn(ctx, nic)
+	if err != nil {
+		return err
+	}
+	defer release()
+	return s.SendChange(ctx, send)
+}
+
 // SendChange asks the gate once more, and sends the one request of the session that changes something. What is not sent ends
 // with OutcomeRetry.
 func (s *Session) SendChange(ctx context.Context, send func(context.Context) error) error {

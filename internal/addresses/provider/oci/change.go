@@ -13,12 +13,7 @@ import (
 
 // sendChange sends the change of the session.
 func (s *session) sendChange(ctx context.Context, q request) error {
-	release, err := s.TakeTurn(ctx, s.NIC)
-	if err != nil {
-		return err
-	}
-	defer release()
-	return s.SendChange(ctx, func(ctx context.Context) error {
+	return s.SendInTurn(ctx, s.NIC, func(ctx context.Context) error {
 		_, err := s.sendRequest(ctx, q, nil)
 		return err
 	})

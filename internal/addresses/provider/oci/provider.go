@@ -85,8 +85,7 @@ func (p *ociProvider) beginSession(ctx context.Context, c provider.Change) (cont
 		}
 		p.client.Store(client)
 	}
-	ctx, common := cloud.NewSession(ctx, p.profile, c, p.clock)
-	common.Cloud = dialect{compartment: p.profile.Compartment}
+	ctx, common := cloud.NewSession(ctx, p.profile, c, p.clock, dialect{compartment: p.profile.Compartment})
 	// The ID has more characters than OCI takes.
 	sum := sha256.Sum256([]byte(c.ID + "\n" + c.NIC + "\n" + c.Address.String()))
 	return ctx, &session{common, client, strings.ToUpper(hex.EncodeToString(sum[:16]))}, provider.Result{}
