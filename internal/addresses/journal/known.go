@@ -93,7 +93,7 @@ func (t *tx) readKnown(known map[capture.Key]capture.Claim) error {
 		if err != nil {
 			return err
 		}
-		if k.Address, err = parseAddress(address); err != nil {
+		if err := k.Address.UnmarshalText([]byte(address)); err != nil {
 			return t.file.Damaged("%v", err)
 		}
 		known[k] = c
@@ -110,7 +110,7 @@ func (t *tx) readMarkers() (markers []capture.Marker, err error) {
 		if err != nil {
 			return err
 		}
-		if m.Key.Address, err = parseAddress(address); err != nil || m.ID() != id {
+		if err := m.Key.Address.UnmarshalText([]byte(address)); err != nil || m.ID() != id {
 			return t.file.Damaged("marker %s has what belongs to %s", id, m.ID())
 		}
 		markers = append(markers, m)

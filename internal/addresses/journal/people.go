@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,6 +22,8 @@ type Filter struct {
 	Limit   int // 0 means no limit
 }
 
+const noLimit = -1 // as the LIMIT of a query
+
 // ListActions returns the actions that a filter selects. The last written is the first.
 func (j *Journal) ListActions(ctx context.Context, f Filter) (rows []Row, err error) {
 	where, args := `WHERE true`, []any(nil)
@@ -37,17 +40,10 @@ func (j *Journal) ListActions(ctx context.Context, f Filter) (rows []Row, err er
 		where, args = where+` AND address = ?`, append(args, capture.FormatAddress(f.Address))
 	}
 	err = j.read(ctx, func(t *tx) error {
-		rows, err = t.readRows(where+` ORDER BY written DESC LIMIT ?`, append(args, sqlLimit(f.Limit))...)
+		rows, err = t.readRows(where+` ORDER BY written DESC LIMIT ?`, append(args, cmp.Or(f.Limit, noLimit))...)
 		return err
 	})
 	return rows, err
-}
-
-func sqlLimit(n int) int {
-	if n == 0 {
-		return -1
-	}
-	return n
 }
 
 // GetAction returns one action, or ErrNoAction.
@@ -64,7 +60,7 @@ func (j *Journal) ListEvents(ctx context.Context, id string, last int) (events [
 	err = j.read(ctx, func(t *tx) error {
 		events = nil
 		return t.Rows(`SELECT at, id, from_state, to_state, attempt, detail FROM events WHERE ?1 = '' OR id = ?1 ORDER BY n DESC LIMIT ?2`,
-			[]any{id, sqlLimit(last)}, func(scan sqlitefile.Scan) error {
+			[]any{id, cmp.Or(last, noLimit)}, func(scan sqlitefile.Scan) error {
 				var e Event
 				var at storedTime
 				err := scan(&at, &e.ID, &e.From, &e.To, &e.Attempt, &e.Detail)

@@ -3,7 +3,6 @@ package journal
 import (
 	"errors"
 	"fmt"
-	"net/netip"
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/addresses/capture"
@@ -24,7 +23,7 @@ func (t *tx) readRows(where string, args ...any) (rows []Row, err error) {
 		if err != nil {
 			return err
 		}
-		if r.Key.Address, err = parseAddress(address); err != nil {
+		if err := r.Key.Address.UnmarshalText([]byte(address)); err != nil {
 			return t.file.Damaged("action %s: %v", id, err)
 		}
 		if r.ID() != id {
@@ -126,11 +125,4 @@ func (s *storedTime) Scan(v any) (err error) {
 		s.Time, err = time.Parse(time.RFC3339Nano, text)
 	}
 	return err
-}
-
-func parseAddress(text string) (netip.Addr, error) {
-	if text == "" {
-		return netip.Addr{}, nil
-	}
-	return netip.ParseAddr(text)
 }

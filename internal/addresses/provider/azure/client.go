@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"os"
@@ -251,9 +252,7 @@ func (c *client) newRequest(ctx context.Context, method string, id *arm.Resource
 		return nil, err
 	}
 	q := url.Values{"api-version": {apiVersion}}
-	for name, values := range query {
-		q[name] = values
-	}
+	maps.Copy(q, query)
 	r.Raw().URL.Path += id.String()
 	r.Raw().URL.RawQuery = q.Encode()
 	r.Raw().Header.Set("Accept", "application/json")

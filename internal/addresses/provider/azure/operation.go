@@ -19,7 +19,7 @@ import (
 // A move does not depend on this memory: after a restart, the state of the NICs tells what is left to do.
 type operations struct {
 	mu   sync.Mutex
-	nics map[string]*progress // by the lower case of the ID
+	nics map[string]progress // by the lower case of the ID
 }
 
 // progress is what is remembered of one NIC.
@@ -34,14 +34,13 @@ func (o *operations) update(id string, change func(*progress)) progress {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.nics == nil {
-		o.nics = map[string]*progress{}
+		o.nics = map[string]progress{}
 	}
 	key := strings.ToLower(id)
-	if o.nics[key] == nil {
-		o.nics[key] = &progress{}
-	}
-	change(o.nics[key])
-	return *o.nics[key]
+	p := o.nics[key]
+	change(&p)
+	o.nics[key] = p
+	return p
 }
 
 func (o *operations) progressOf(id string) progress { return o.update(id, func(*progress) {}) }

@@ -3,6 +3,7 @@ package cloud
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -98,13 +99,9 @@ func (b *Batches[S]) enqueue(kind string, m *BatchedChange[S]) *queue[S] {
 func (b *Batches[S]) removeWaiting(q *queue[S], m *BatchedChange[S]) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	for i, o := range q.waiting {
-		if o == m {
-			q.waiting = append(q.waiting[:i:i], q.waiting[i+1:]...)
-			return true
-		}
-	}
-	return false
+	before := len(q.waiting)
+	q.waiting = slices.DeleteFunc(q.waiting, func(o *BatchedChange[S]) bool { return o == m })
+	return len(q.waiting) < before
 }
 
 // gather waits for the changes that began together, and takes all that wait. The leader is the first.

@@ -48,8 +48,7 @@ func (i *iface) primaryAddress() (netip.Addr, error) {
 	if at < 0 {
 		return netip.Addr{}, nil
 	}
-	a, _ := netip.AddrFromSlice(addrs[at].IP)
-	return a.Unmap(), nil
+	return addrOf(addrs[at].IP), nil
 }
 
 // checkRoute returns an error if this host has no route to an address, or only one through the interface itself: for those

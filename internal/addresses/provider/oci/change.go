@@ -1,6 +1,7 @@
 package oci
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -150,10 +151,7 @@ func (s *session) explainRefusal(ctx context.Context, subnetID string, was *addr
 		}
 		return r
 	})
-	if r.Outcome == "" {
-		r = s.FailedResult(refusal)
-	}
-	return r
+	return cmp.Or(r, s.FailedResult(refusal))
 }
 
 // SetForwarding implements cloud.Changer. OCI calls it to skip the source/destination check. The update names nothing else, as OCI
