@@ -58,7 +58,6 @@ func (j *Journal) GetAction(ctx context.Context, id string) (r Row, err error) {
 // ListEvents returns the last events of an action, or of all actions if id is empty. The oldest is the first.
 func (j *Journal) ListEvents(ctx context.Context, id string, last int) (events []Event, err error) {
 	err = j.read(ctx, func(t *tx) error {
-		events = nil
 		return t.Rows(`SELECT at, id, from_state, to_state, attempt, detail FROM events WHERE ?1 = '' OR id = ?1 ORDER BY n DESC LIMIT ?2`,
 			[]any{id, cmp.Or(last, noLimit)}, func(scan sqlitefile.Scan) error {
 				var e Event
@@ -104,7 +103,6 @@ func (j *Journal) EndBackoff(ctx context.Context, ids []string, now time.Time) (
 
 func (j *Journal) changeActions(ctx context.Context, ids []string, detail string, now time.Time, change func(*Row) (to capture.State, changed bool)) (actions []capture.Action, err error) {
 	err = j.write(ctx, func(t *tx) error {
-		actions = nil
 		for _, id := range ids {
 			r, err := t.readRow(id)
 			if err != nil {

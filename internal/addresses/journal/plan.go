@@ -23,7 +23,6 @@ func (j *Journal) ApplyPlan(ctx context.Context, plan *capture.Plan, now time.Ti
 		}
 	}
 	err = j.write(ctx, func(t *tx) error {
-		r = Receipt{}
 		return (&planWriter{tx: t, receipt: &r, now: now, plan: plan}).write()
 	})
 	if err != nil {
