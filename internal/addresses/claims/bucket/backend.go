@@ -88,14 +88,7 @@ func (b *backend) checkConditions(ctx context.Context) error {
 	return nil
 }
 
-// read returns an object and its ETag. Both are empty if it does not exist.
-func (b *backend) read(ctx context.Context, key string) (text, etag string, err error) {
-	if err := b.checkConditions(ctx); err != nil {
-		return "", "", err
-	}
-	return b.readUnchecked(ctx, key)
-}
-
+// readUnchecked returns an object and its ETag. Both are empty if it does not exist.
 func (b *backend) readUnchecked(ctx context.Context, key string) (text, etag string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, document.RequestTimeout)
 	defer cancel()
@@ -143,7 +136,10 @@ type leaseRecord struct {
 }
 
 func (b *backend) readLeases(ctx context.Context) (records map[string]leaseRecord, etag string, err error) {
-	text, etag, err := b.read(ctx, "alive.json")
+	if err := b.checkConditions(ctx); err != nil {
+		return nil, "", err
+	}
+	text, etag, err := b.readUnchecked(ctx, "alive.json")
 	if err == nil && text != "" {
 		if err = json.Unmarshal([]byte(text), &records); err != nil {
 			err = fmt.Errorf("%salive.json is damaged: %w: delete it: the agents write it again", b, err)

@@ -50,18 +50,13 @@ func (b *backend) String() string { return "s3://" + b.options.Bucket }
 // UnusedETag implements bucket.Objects.
 func (*backend) UnusedETag() string { return `"00000000000000000000000000000000"` }
 
-func (b *backend) connect(ctx context.Context) (*s3.Client, error) {
+func (b *backend) connect(ctx context.Context) (_ *s3.Client, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.client != nil {
-		return b.client, nil
+	if b.client == nil {
+		b.client, err = newClient(ctx, b.options)
 	}
-	client, err := newClient(ctx, b.options)
-	if err != nil {
-		return nil, err
-	}
-	b.client = client
-	return client, nil
+	return b.client, err
 }
 
 func newClient(ctx context.Context, o Options) (*s3.Client, error) {
