@@ -71,10 +71,6 @@ type windowRule struct {
 // DefaultLeaseTTL is the leaseTTL of a pool that does not set it.
 const DefaultLeaseTTL = 10 * time.Second
 
-func newPolicy() *policy {
-	return &policy{Policy: capture.Policy{DryRunOnly: true, RequireApproval: true}}
-}
-
 // newSpec returns the spec of a kind with all defaults, and nil for an unknown kind.
 func newSpec(kind string) any {
 	switch kind {
@@ -86,7 +82,7 @@ func newSpec(kind string) any {
 	case kindProfile:
 		return &provider.Profile{}
 	case kindPolicy:
-		return newPolicy()
+		return &policy{Policy: capture.Policy{DryRunOnly: true, RequireApproval: true}}
 	case kindStore:
 		return &ClaimsStore{
 			Etcd:       &etcd.Options{Prefix: "/tasuki/", Timeout: 5 * time.Second},
