@@ -75,12 +75,17 @@ func newChange(key capture.Key, from, to capture.Claim) capture.ClaimChange {
 	return capture.ClaimChange{Key: key, From: from, To: to, Why: capture.CauseHolder}
 }
 
-func expectRaised(t *testing.T, s claims.Store, want []bool, changes ...capture.ClaimChange) {
+func must(t *testing.T, err error) {
 	t.Helper()
-	got, err := s.RaiseEpochs(t.Context(), changes)
 	if err != nil {
 		t.Fatal(err)
 	}
+}
+
+func expectRaised(t *testing.T, s claims.Store, want []bool, changes ...capture.ClaimChange) {
+	t.Helper()
+	got, err := s.RaiseEpochs(t.Context(), changes)
+	must(t, err)
 	if diff := cmp.Diff(want, got, cmpopts.EquateEmpty()); diff != "" {
 		t.Fatalf("replaced claims (-want +got):\n%s", diff)
 	}
@@ -96,9 +101,7 @@ func expectClaim(t *testing.T, s claims.Store, key capture.Key, want capture.Cla
 func readState(t *testing.T, s claims.Store) claims.State {
 	t.Helper()
 	state, err := s.ReadState(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return state
 }
 
@@ -275,12 +278,8 @@ func testStateIsShared(t *testing.T, b Backend) {
 	writer, reader := b.Open(t), b.Open(t)
 	expectRaised(t, writer, []bool{true}, newChange(testKey(1), capture.Claim{}, newClaim(1, "a")))
 	home, err := writer.SetHome(t.Context(), testHome, capture.Location{Node: "n", Site: "tokyo"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := writer.SetDrained(t.Context(), "b", true); err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
+	must(t, writer.SetDrained(t.Context(), "b", true))
 	want := claims.State{
 		Claims: map[capture.Key]capture.Claim{testKey(1): newClaim(1, "a")}, Homes: map[capture.Home]claims.HomeRecord{testHome: home}, Drained: []string{"b"},
 	}
@@ -316,9 +315,7 @@ func testWaitForEachKindOfChange(t *testing.T, b Backend) {
 			t.Fatalf("WaitForChange returns %v before %s", err, what)
 		case <-time.After(10 * time.Millisecond):
 		}
-		if err := write(); err != nil {
-			t.Fatal(err)
-		}
+		must(t, write())
 		if err := errors.Join(<-own, <-other); err != nil {
 			t.Errorf("after %s: %v", what, err)
 		}
@@ -357,9 +354,7 @@ func testDrainIsIdempotent(t *testing.T, b Backend) {
 	}{
 		{"b", true, []string{"b"}}, {"a", true, []string{"a", "b"}}, {"a", true, []string{"a", "b"}}, {"a", false, []string{"b"}}, {"a", false, []string{"b"}},
 	} {
-		if err := writer.SetDrained(t.Context(), step.node, step.drained); err != nil {
-			t.Fatal(err)
-		}
+		must(t, writer.SetDrained(t.Context(), step.node, step.drained))
 		expectState(t, reader, claims.State{Drained: step.want})
 	}
 }
@@ -386,13 +381,9 @@ var testMember = capture.PoolMember{Pool: "blue/1", Node: "a"}
 func testMembersStayWithoutLease(t *testing.T, b Backend) {
 	writer, reader := b.Open(t), b.Open(t)
 	other := capture.PoolMember{Pool: testMember.Pool, Node: "b"}
-	if err := writer.SetMember(t.Context(), other, claims.Member{Unhealthy: true}); err != nil {
-		t.Fatal(err)
-	}
+	must(t, writer.SetMember(t.Context(), other, claims.Member{Unhealthy: true}))
 	for _, record := range []claims.Member{{NIC: "eni-a"}, {NIC: "eni-a", Unhealthy: true, Config: "1"}, {NIC: "eni-a", Leaving: true}, {}, {}, {NIC: "eni-b"}} {
-		if err := writer.SetMember(t.Context(), testMember, record); err != nil {
-			t.Fatal(err)
-		}
+		must(t, writer.SetMember(t.Context(), testMember, record))
 		want := map[capture.PoolMember]claims.Member{testMember: record, other: {Unhealthy: true}}
 		if record == (claims.Member{}) {
 			delete(want, testMember)

@@ -13,9 +13,7 @@ func renewLease(t *testing.T, b Backend, store claims.Store, node string) (end t
 	t.Helper()
 	before := b.Now()
 	end, err := store.RenewLease(t.Context(), node, b.TTL)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	if after := b.Now(); end.Before(before.Add(b.TTL)) || end.After(after.Add(b.TTL)) {
 		t.Errorf("a lease of %s that was renewed between %s and %s is expected to last until %s", b.TTL, before, after, end)
 	}

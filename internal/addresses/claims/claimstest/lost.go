@@ -18,9 +18,7 @@ import (
 // fourth write: it closes the connection, or says that the client should try again.
 func LoseAnswers(t *testing.T, server string, transport http.RoundTripper) string {
 	target, err := url.Parse(server)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	var writes, lost atomic.Int64
 	proxy := &httputil.ReverseProxy{
 		Transport: transport,
