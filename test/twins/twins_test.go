@@ -19,6 +19,7 @@ var (
 	together = flag.Int("twins.together", 10, "how many clusters share a lab")
 	file     = flag.String("twins.file", "", "run the cluster in this file instead, as a failure has printed it")
 	shrink   = flag.Bool("twins.shrink", true, "after a failure, look for a smaller cluster that repeats it")
+	isCalm   = flag.Bool("twins.calm", false, "draw no consolidation, pace, shortage, lost zone or pods of others")
 	labs     = flag.Int("twins.labs", 2, "how many labs run at the same time")
 	cache    = flag.String("twins.cache", "", "folder that keeps the results of drift, so that a second run needs half the time")
 	logs     = flag.String("twins.logs", "", "folder in which to keep the logs of the controller and of Karpenter")
@@ -193,7 +194,9 @@ func BenchmarkTwins(b *testing.B) {
 	catalog := drawCatalog(*seed)
 	all := drawClusters(catalog, *clusters)
 	for i, c := range all {
-		all[i] = c.withWeather(*seed, i)
+		if !*isCalm {
+			all[i] = c.withWeather(*seed, i)
+		}
 	}
 	if *file != "" {
 		text, err := os.ReadFile(*file)
