@@ -25,14 +25,18 @@ type karpenterRelease struct {
 
 // buildKarpenter returns the Karpenter that the options ask for. It builds another version than the lab's own unless the cache has it.
 func (l *Lab) buildKarpenter(ctx context.Context) (release karpenterRelease, err error) {
-	version := l.options.KarpenterVersion
+	module, version := "sigs.k8s.io/karpenter", l.options.KarpenterVersion
+	if l.options.AWSProvider != "" {
+		module, version = "github.com/aws/karpenter-provider-aws", l.options.AWSProvider
+		release.crds = [][]byte{kwokapis.KWOKNodeClassCRD} // for platform.yaml
+	}
 	if version == "" {
 		return karpenterRelease{filepath.Join(l.programs, Karpenter), [][]byte{
 			karpenterapis.NodePoolCRD, karpenterapis.NodeClaimCRD, karpenterapis.NodeOverlayCRD, karpenterapis.CapacityBufferCRD,
 			kwokapis.KWOKNodeClassCRD,
 		}}, nil
 	}
-	source, err := l.unpackKarpenter(ctx, version)
+	source, err := l.unpackKarpenter(ctx, module+"@"+version)
 	if err != nil {
 		return release, fmt.Errorf("get Karpenter %q, which must be a tag such as v1.0.8: %w", version, err)
 	}
@@ -53,7 +57,7 @@ func (l *Lab) buildKarpenter(ctx context.Context) (release karpenterRelease, err
 	if _, err := os.Stat(release.program); err == nil {
 		return release, nil
 	}
-	l.logProgress("building Karpenter %s: this takes several minutes the first time", version)
+	l.logProgress("building %s %s: this takes several minutes the first time", module, version)
 	// It shares few packages with other builds, and compiles faster without optimization.
 	if err := goBuild(ctx, source, "-gcflags=all=-N -l -dwarf=false", "-ldflags=-s -w", "-o", release.program+".partial", "./kwok"); err != nil {
 		return release, err
@@ -61,10 +65,9 @@ func (l *Lab) buildKarpenter(ctx context.Context) (release karpenterRelease, err
 	return release, os.Rename(release.program+".partial", release.program)
 }
 
-// unpackKarpenter returns a folder with the source of a version. Karpenter requires the newest patch release of Go, which a machine may be
+// unpackKarpenter returns a folder with the source of module@tag. Karpenter requires the newest patch release of Go, which a machine may be
 // unable to get. Patch releases add nothing to the language, so the copy asks only for the Go that runs.
-func (l *Lab) unpackKarpenter(ctx context.Context, tag string) (string, error) {
-	name := "sigs.k8s.io/karpenter@" + tag
+func (l *Lab) unpackKarpenter(ctx context.Context, name string) (string, error) {
 	var module struct{ Zip string }
 	answer, refusal := runGo(ctx, l.dir, "mod", "download", "-json", name)
 	if err := json.Unmarshal([]byte(answer), &module); err != nil || module.Zip == "" {

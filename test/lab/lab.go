@@ -42,6 +42,9 @@ type Options struct {
 	// KarpenterVersion is a tag of Karpenter, such as v1.0.8. Empty means the version in test/lab/tools/go.mod. Old versions
 	// ignore the lab's instance types and offer their own, which include c-2x, c-4x and c-8x.
 	KarpenterVersion string
+	// AWSProvider is a tag of karpenter-provider-aws, such as v1.14.0. Its KWOK mode then runs as Karpenter, whatever
+	// KarpenterVersion says. KarpenterEnv must lead it to a simulated AWS, and the program must have called EnterNetworkNamespace.
+	AWSProvider string
 	// RealNodes gives each Node containerd, a kubelet and kube-proxy instead of KWOK, and adds SystemNode and a registry. There is
 	// no cluster DNS, NetworkPolicy or CSI driver. The program must have called EnterSandbox.
 	RealNodes bool
@@ -75,6 +78,9 @@ type Lab struct {
 func Start(ctx context.Context, o Options) (*Lab, error) {
 	if o.RealNodes && !machine.InSandbox() {
 		return nil, errors.New("a lab with real nodes needs a sandbox: call lab.EnterSandbox first")
+	}
+	if o.AWSProvider != "" && !inNetworkNamespace() {
+		return nil, errors.New("AWS's provider must not reach the real AWS: call lab.EnterNetworkNamespace first")
 	}
 	programs, err := buildPrograms(ctx, o.Progress)
 	if err != nil {
