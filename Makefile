@@ -11,7 +11,7 @@ export GOFLAGS += -tags=grpcnotrace
 
 .DEFAULT_GOAL := build
 .PHONY: help build install simulator demo demo-addresses demo-capture demo-gateway lab lint generate verify alerts image release \
-	test test-short test-all test-rest test-large test-journey test-karpenters test-race test-programs test-release test-demos test-benchmarks test-long \
+	test test-short test-all test-rest test-large test-journey test-karpenters test-aws test-race test-programs test-release test-demos test-benchmarks test-long \
 	test-alone test-trial test-others test-beside-trial compile-ahead \
 	test-busy-benchmarks test-waiting-benchmarks test-failover-benchmark bench bench-outcome bench-large-pool bench-adverse-pools bench-twins bench-prepull bench-scale bench-agent bench-failover bench-seize chaos-capture clean
 
@@ -139,7 +139,13 @@ test-karpenters: demo ## replace a node with the newest and the oldest Karpenter
 	$(GO) run ./test/demo/nodes -karpenter $(NEWEST_KARPENTER)
 	$(GO) run ./test/demo/nodes -karpenter $(OLDEST_KARPENTER)
 
-test-long: alerts test-karpenters test-benchmarks bench-prepull ## run each benchmark once, and the simulations, chaos and idle tests at full length
+# A build tag keeps test/awsprovider out of all other runs: the provider takes minutes to compile.
+ALL_TAGS := grpcnotrace,awsprovider
+
+test-aws: ## follow the README with AWS's own Karpenter provider and a simulated AWS (needs root)
+	@$(subst standard-quiet,standard-verbose,$(TEST)) -timeout 60m -tags $(ALL_TAGS) ./test/awsprovider
+
+test-long: alerts test-karpenters test-aws test-benchmarks bench-prepull ## run each benchmark once, and the simulations, chaos and idle tests at full length
 	$(TEST) -timeout 60m ./internal/nodes/controller -run 'TestSimulation$$' -sim.steps 1000000
 	$(TEST) -timeout 60m ./internal/nodes/controller -run JudgesTheForecast -judge.clusters 1000
 	$(TEST) -timeout 60m ./internal/addresses/agent -run 'TestSimulation(WithClients|OfPrices)?$$' -sim.runs 100000
@@ -163,8 +169,8 @@ test-short: ## run the tests that need no real control plane, etcd, keepalived o
 
 lint: ## run gofmt, vet, staticcheck and actionlint
 	@files=$$(gofmt -l $$(git ls-files '*.go')) && test -z "$$files" || { echo "run gofmt -w on:"; echo "$$files"; exit 1; }
-	$(GO) vet ./...
-	$(TOOLS) staticcheck ./...
+	$(GO) vet -tags $(ALL_TAGS) ./...
+	$(TOOLS) staticcheck -tags $(ALL_TAGS) ./...
 	cd tools/release && $(GO) vet ./... && "$$(cd ../.. && $(TOOLS) -n staticcheck)" ./...
 	cd tools/promtool && $(GO) vet ./...
 	cd test/lab/tools && $(GO) vet ./...
