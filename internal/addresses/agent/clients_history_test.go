@@ -322,3 +322,22 @@ func TestOverloadWithSlowChecks(t *testing.T) {
 		t.Errorf("%d moves in five minutes do not count as flapping", w.moves)
 	}
 }
+
+// a backend of both hosts fails, and the standby notices the failure and its end some seconds before the holder does.
+func TestSharedFailureIsNoSwitchover(t *testing.T) {
+	for _, ahead := range []time.Duration{2 * time.Second, 4 * time.Second, 6 * time.Second} {
+		eachKindOfCheck(t, func(t *testing.T, w *clientWorld) {
+			holder, standby := w.holder(), w.standbys()[0]
+			w.change(standby, stopService, 1)
+			w.watchClient(ahead)
+			w.change(holder, stopService, 1)
+			w.watchClient(10 * time.Second)
+			w.change(standby, stopService, -1)
+			w.watchClient(2 * time.Second)
+			w.change(holder, stopService, -1)
+			if w.watchClient(20 * time.Second); w.moves > 0 {
+				t.Errorf("the standby is %s ahead: %d moves", ahead, w.moves)
+			}
+		})
+	}
+}

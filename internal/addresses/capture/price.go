@@ -188,7 +188,8 @@ func (e *election) successors() []RankedMember {
 func (e *election) paysFrom(m *RankedMember) time.Time {
 	t, wait := &e.trouble, e.moveTime()
 	f := t.failures[m.Node]
-	if e.current.Service == BarHealth && e.failedAlone(f) && f.ended.After(e.servedUntil().Add(-reportLag)) {
+	isReplica := e.failedAlone(f) && (f.moves > 0 || t.since.Sub(f.began) >= min(f.ended.Sub(t.since), servesWell)) // or both hosts have the same failure
+	if e.current.Service == BarHealth && isReplica && f.ended.After(e.servedUntil().Add(-reportLag)) {
 		return t.since // a switchover: the holder will not recover
 	}
 	if t.isSilent && e.pool.WaitsForLease || !t.isSilent && e.current.Service == BarHealth && e.pool.Health.isPacedByUser() {
