@@ -302,3 +302,25 @@ func TestGroupKeepsItsZone(t *testing.T) {
 		}
 	}
 }
+
+// A pod that was never evicted says nothing about the new node, also if it is the only replica (N-282).
+func TestSickSingleReplicaDoesNotFreezeAPace(t *testing.T) {
+	p := newPacedPool(t, 1, 1)
+	p.add("web", 0, 0)
+	p.add("cache", 0)
+	p.expectSteps("web-0")
+	setCache := func(ready bool) {
+		p.eachMember(func(m *workload.Pod) {
+			if m.Name == "cache-0" {
+				m.Ready, m.Since = ready, p.Now
+			}
+		})
+	}
+	setCache(false)
+	p.expectSteps("web-1")
+	if why := p.NodePool.NotRecovered(); why != "" {
+		t.Fatalf("the pool is frozen: %s", why)
+	}
+	setCache(true)
+	p.expectSteps("cache-0")
+}

@@ -53,12 +53,10 @@ func (e entry) tooFewComeFrom() time.Time {
 		lastChange := times.LaterOf(l.LastStep, e.youngest())
 		chancesEnd = append(chancesEnd, slices.Repeat([]time.Time{lastChange.Add(*l.Timeout)}, e.uncreated())...)
 	}
-	switch slices.SortFunc(chancesEnd, time.Time.Compare); {
-	case short <= 0:
+	if short = min(short, len(chancesEnd)); short <= 0 { // the others are bystanders, and no successors
 		return time.Time{}
-	case short > len(chancesEnd):
-		return l.Now
 	}
+	slices.SortFunc(chancesEnd, time.Time.Compare)
 	return chancesEnd[len(chancesEnd)-short]
 }
 
