@@ -193,8 +193,9 @@ func BenchmarkTwins(b *testing.B) {
 	}
 	catalog := drawCatalog(*seed)
 	all := drawClusters(catalog, *clusters)
-	for i, c := range all {
-		if !*isCalm {
+	if !*isCalm {
+		offerSpotEverywhere(catalog)
+		for i, c := range all {
 			all[i] = c.withWeather(*seed, i)
 		}
 	}

@@ -1,6 +1,7 @@
 package twins
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -31,6 +32,16 @@ func (c cluster) withWeather(seed uint64, n int) cluster {
 		c.After.Zones = slices.DeleteFunc(slices.Clone(c.After.Zones), func(zone string) bool { return zone == gone })
 	}
 	return c
+}
+
+// offerSpotEverywhere fills the gaps of the spot market. Consolidation asks for several types as spot in one zone, and the KWOK provider panics if
+// one of them is not offered there. Karpenter then launches nothing in any pool.
+func offerSpotEverywhere(catalog []instanceType) {
+	for _, t := range catalog {
+		for _, zone := range zones {
+			t.spotPrices[zone] = cmp.Or(t.spotPrices[zone], t.price)
+		}
+	}
 }
 
 // allZones returns the zones in which the pool has had nodes or can get them.
