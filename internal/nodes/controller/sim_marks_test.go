@@ -36,7 +36,9 @@ func (l *simLaws) markStaysInItsWindow(node client.Object, pool string, p *simPa
 	}
 	isOnHold := annotation(seen, record.AnnotationFreeze) != "" || annotation(seen, record.AnnotationNotRecovered) != ""
 	at := p.moments[0].at
-	if _, _, open := v.spec.occurrence(at); open && !isOnHold && v.eligible(c, at) {
+	_, end, open := v.spec.occurrence(at)
+	staysOpen := open && (end.IsZero() || p.decided.Before(end)) // a pass can take long
+	if staysOpen && !isOnHold && v.eligible(c, at) {
 		l.breaks("a mark changes twice in a window", "node %s is unmarked at %s, and is still due", node.GetName(), at)
 	}
 }
