@@ -106,8 +106,8 @@ func (d *decider) whyNotStart(c *candidate, paces map[string]Pace, joins bool) R
 // whyNotRelease returns why an address or the forwarding of a NIC has to stay for now.
 func (d *decider) whyNotRelease(c *candidate) Reason {
 	k := c.key
-	if renamed := d.listedOn[nicAddress{k.key.Address, c.Target}]; renamed != nil && !d.decided[k.key] {
-		k = renamed // a release under the old name waits for the same takeover
+	if renamed := d.listedOn[nicAddress{k.key.Address, c.Target}]; renamed != nil && !d.decided[k.key] && renamed.key.Domain == k.key.Domain {
+		k = renamed // a release under the old name waits for the same takeover. The holder of another domain may be in another network
 	}
 	switch {
 	case c.Verb == DisableForwarding && d.mayHave[c.Target]:
