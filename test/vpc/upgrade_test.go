@@ -24,11 +24,15 @@ func buildRelease(t *testing.T, commit string) string {
 
 // An agent of a release and a new one replace each other, and an upgrade of either moves no address.
 func TestMixedPair(t *testing.T) {
-	t.Parallel()
+	agents := map[string]string{}
 	for _, commit := range []string{"264b255", "b699267", "6a356932"} {
+		agents[commit] = buildRelease(t, commit) // before the parallel tests begin: beside a compiler, their clients lose requests
+	}
+	t.Parallel()
+	for commit, agent := range agents {
 		t.Run(commit, func(t *testing.T) {
 			t.Parallel()
-			checkMixedPair(t, buildRelease(t, commit))
+			checkMixedPair(t, agent)
 		})
 	}
 }
