@@ -54,12 +54,23 @@ func (p pair) faults() (faults []string) {
 	return faults
 }
 
+// driftHasStalled reports whether drift has left a node that tasuki has replaced. Then its twin has moved fewer pods, and has the old prices.
+func (p pair) driftHasStalled() bool {
+	for at, byDrift := range p.drift.Replaced {
+		if p.tasuki.Replaced[at] && !byDrift {
+			return true
+		}
+	}
+	return false
+}
+
 // isWorse reports whether a workload had fewer ready pods than with drift. Karpenter drains the same old nodes in both twins, and may evict
 // as many pods at once. On a busy machine a successor can be ready before the last of these evictions, which is luck and no merit of a twin.
+// Nor is it a merit to leave a node alone.
 func (p pair) isWorse(i int) bool {
 	w, atOnce := p.Workloads[i], 0
-	for at, replaced := range p.drift.Replaced {
-		if replaced {
+	for at, byDrift := range p.drift.Replaced {
+		if byDrift || p.tasuki.Replaced[at] {
 			atOnce = max(atOnce, w.replicasOn(at))
 		}
 	}
@@ -85,10 +96,10 @@ func printZoneCosts(pairs []pair) {
 	}
 }
 
-// totals sums up pairs. Nodes count if drift has replaced them.
+// totals sums up pairs. Nodes count if drift has replaced them, and moves and costs unless it has stalled.
 type totals struct {
 	nodes, replaced, atFirstAttempt int
-	paced                           int
+	paced, stalled                  int
 	workloads, worse, better        int
 	unlucky                         int
 	empty, driftEmpty               int
@@ -109,15 +120,22 @@ func sum(pairs []pair) (t totals) {
 			count(&t.replaced, byDrift && p.tasuki.Replaced[at])
 			count(&t.atFirstAttempt, byDrift && p.tasuki.Replaced[at] && p.tasuki.Failures[at] == "")
 		}
-		for i, w := range p.Workloads {
-			t.workloads, t.pods = t.workloads+1, t.pods+len(w.On)
+		for i := range p.Workloads {
+			t.workloads++
 			count(&t.worse, p.isWorse(i))
 			count(&t.unlucky, p.tasuki.Fewest[i] < p.drift.Fewest[i] && !p.isWorse(i))
 			count(&t.better, p.tasuki.Fewest[i] > p.drift.Fewest[i])
 		}
-		t.moves, t.driftMoves = t.moves+p.tasuki.Moves, t.driftMoves+p.drift.Moves
 		t.waits, t.driftWaits = t.waits+p.tasuki.Waits, t.driftWaits+p.drift.Waits
 		t.paced += p.tasuki.Paced
+		if p.driftHasStalled() {
+			t.stalled++
+			continue
+		}
+		for _, w := range p.Workloads {
+			t.pods += len(w.On)
+		}
+		t.moves, t.driftMoves = t.moves+p.tasuki.Moves, t.driftMoves+p.drift.Moves
 		t.empty, t.driftEmpty = t.empty+p.tasuki.Empty, t.driftEmpty+p.drift.Empty
 		t.cost, t.driftCost = t.cost+p.tasuki.Cost, t.driftCost+p.drift.Cost
 	}
@@ -129,8 +147,10 @@ func (t totals) costRatio() float64 { return t.cost / t.driftCost }
 func (t totals) String() string {
 	return fmt.Sprintf("drift replaced %d nodes; tasuki replaced %d of them, %d at the first attempt, and %d with a pace\n"+
 		"of %d workloads, %d had fewer ready pods than with drift, %d others only because drift evicted slowly, and %d had more\n"+
-		"%d pods moved %d times, and %d times with drift\n%d pods waited for a launch, and %d with drift\n%d nodes are empty, and %d with drift\nthe others cost %.3f times as much as with drift",
-		t.nodes, t.replaced, t.atFirstAttempt, t.paced, t.workloads, t.worse, t.unlucky, t.better, t.pods, t.moves, t.driftMoves, t.waits, t.driftWaits, t.empty, t.driftEmpty, t.costRatio())
+		"%d pods waited for a launch, and %d with drift\ndrift left nodes that tasuki replaced in %d clusters; in the others:\n"+
+		"%d pods moved %d times, and %d times with drift\n%d nodes are empty, and %d with drift\nthe others cost %.3f times as much as with drift",
+		t.nodes, t.replaced, t.atFirstAttempt, t.paced, t.workloads, t.worse, t.unlucky, t.better, t.waits, t.driftWaits, t.stalled,
+		t.pods, t.moves, t.driftMoves, t.empty, t.driftEmpty, t.costRatio())
 }
 
 // printDifferences prints a line for each cluster whose twins differ.
@@ -147,6 +167,9 @@ func printDifferences(pairs []pair) {
 		}
 		if ratio := p.tasuki.Cost / p.drift.Cost; ratio > mostCost || ratio < 1/mostCost {
 			differences = append(differences, fmt.Sprintf("cost %.3f for %v, and %.3f with drift for %v", p.tasuki.Cost, p.tasuki.Nodes, p.drift.Cost, p.drift.Nodes))
+		}
+		if p.driftHasStalled() {
+			differences = append(differences, "drift left a node")
 		}
 		if len(differences) > 0 && p.driftLeftZone() {
 			differences = append(differences, "drift gave up a zone")
@@ -198,6 +221,7 @@ func BenchmarkTwins(b *testing.B) {
 		for i, c := range all {
 			all[i] = c.withWeather(*seed, i)
 		}
+		slices.SortStableFunc(all, likeWithLike)
 	}
 	if *file != "" {
 		text, err := os.ReadFile(*file)
@@ -253,10 +277,25 @@ func TestWhatCountsAsWorse(t *testing.T) {
 	} {
 		p := pair{
 			cluster: cluster{Workloads: []workload{{Budget: tt.budget, On: []int{0, 0, 0, 0, 0, 0, 0, 1, 1, 1}}}},
-			tasuki:  result{Fewest: []int{tt.tasuki}}, drift: result{Fewest: []int{tt.drift}, Replaced: []bool{true, true}},
+			tasuki:  result{Fewest: []int{tt.tasuki}, Replaced: []bool{true, true}}, drift: result{Fewest: []int{tt.drift}, Replaced: []bool{true, true}},
 		}
 		if p.isWorse(0) != tt.worse {
 			t.Errorf("%s: it counts as worse: %t", name, !tt.worse)
 		}
+	}
+}
+
+// A node with seven of ten replicas stays with drift. tasuki is still bound to what Karpenter's drain of that node may do.
+func TestWhatCountsIfDriftStalls(t *testing.T) {
+	p := pair{
+		cluster: cluster{Workloads: []workload{{Budget: 2, On: []int{0, 0, 0, 0, 0, 0, 0, 1, 1, 1}}}},
+		tasuki:  result{Fewest: []int{8}, Replaced: []bool{true, false}, Failures: []string{"", ""}, Moves: 7, Waits: 1},
+		drift:   result{Fewest: []int{10}, Replaced: []bool{false, false}},
+	}
+	if total := sum([]pair{p}); total.stalled != 1 || total.moves != 0 || total.waits != 1 || total.worse != 0 {
+		t.Errorf("within the budget: %s", total)
+	}
+	if p.tasuki.Fewest[0] = 7; !p.isWorse(0) {
+		t.Error("a broken budget does not count as worse")
 	}
 }

@@ -34,6 +34,16 @@ func (c cluster) withWeather(seed uint64, n int) cluster {
 	return c
 }
 
+// likeWithLike orders clusters so that those with the same risks share a lab. A pod whose zone is gone can stop drift and consolidation in
+// all pools, and a lab with consolidation has to wait until Karpenter is at rest.
+func likeWithLike(a, b cluster) int {
+	kind := func(c cluster) int {
+		losesZone := slices.ContainsFunc(c.Before.Zones, func(zone string) bool { return !slices.Contains(c.After.Zones, zone) })
+		return slices.Index([]bool{losesZone, !c.Consolidates, true}, true)
+	}
+	return cmp.Compare(kind(a), kind(b))
+}
+
 // offerSpotEverywhere fills the gaps of the spot market. Consolidation asks for several types as spot in one zone, and the KWOK provider panics if
 // one of them is not offered there. Karpenter then launches nothing in any pool.
 func offerSpotEverywhere(catalog []instanceType) {
