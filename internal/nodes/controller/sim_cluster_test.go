@@ -82,7 +82,7 @@ func (s *sim) workload(pool string, withPort bool) *corev1.Pod {
 		Spec: corev1.PodSpec{
 			NodeSelector: map[string]string{karpv1.NodePoolLabelKey: pool},
 			Containers: []corev1.Container{{Name: "web", Resources: corev1.ResourceRequirements{
-				Requests: corev1.ResourceList{corev1.ResourceCPU: *resource.NewMilliQuantity(1000, resource.DecimalSI)},
+				Requests: corev1.ResourceList{corev1.ResourceCPU: *resource.NewMilliQuantity(simReplicaMilli, resource.DecimalSI)},
 			}}},
 		},
 	}

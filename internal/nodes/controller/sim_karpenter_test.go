@@ -18,8 +18,9 @@ import (
 )
 
 const (
-	simNodeMilli = 4000 // cpu of every node
-	simDud       = "simulation/dud"
+	simNodeMilli    = 4000 // cpu of every node
+	simReplicaMilli = 1000 // cpu of every replica
+	simDud          = "simulation/dud"
 )
 
 var simDisrupted = corev1.Taint{Key: karpv1.DisruptedTaintKey, Effect: corev1.TaintEffectNoSchedule}

@@ -195,6 +195,8 @@ func (s *sim) personDoes(verb, on, with string) bool {
 		return true
 	}
 	switch verb {
+	case "crowd":
+		return s.crowd(on)
 	case "break", "repair":
 		was := s.broken[on]
 		s.broken[on] = verb == "break"

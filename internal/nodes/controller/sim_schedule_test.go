@@ -62,6 +62,9 @@ func (r *random) next(s *sim) move {
 	if len(r.script) == 0 {
 		r.script = r.sickenWorkload(s)
 	}
+	if len(r.script) == 0 {
+		r.script = s.playScene()
+	}
 	if len(r.script) > 0 {
 		m := r.script[0]
 		r.script = r.script[1:]
@@ -103,6 +106,7 @@ func (r *random) next(s *sim) move {
 		r.addTroubleForPaces(s, add)
 		r.addRivalRotations(s, add)
 		s.addShortFreezes(add)
+		s.addEndOfJob(add)
 	}
 	if !s.weather { // a pass from before can still freeze a pool, and somebody looks at it
 		for _, name := range simPoolNames {

@@ -160,6 +160,8 @@ type sim struct {
 	seen               map[string]int
 	happened           map[string]int // like seen, but only in this world; it begins again when the weather ends
 	lines              []move
+	scene              scene     // that has not been played yet
+	jobEnds            time.Time // see guardJobOnDueNode
 }
 
 // saw counts a situation.
@@ -175,7 +177,7 @@ func newSim(world uint64, seen map[string]int) *sim {
 	clear(simRotations)
 	s.furnished, simPaced = world%simPacedWorlds >= simFurnishedWorlds, world%simSpanningWorlds >= simPacedWorlds
 	s.spanning, s.happened = world >= simSpanningWorlds, map[string]int{}
-	simPrePull = s.furnished
+	simPrePull, s.scene = s.furnished, sceneOf(world)
 	if world%simFurnishedWorlds >= simRestartWorlds {
 		s.singles = map[string]simDeployment{}
 	}
