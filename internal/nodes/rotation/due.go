@@ -25,7 +25,11 @@ func (r *Underway) nodesToAvoid() (nodes []Node) {
 		c := &r.Pool.NodeClaims[i]
 		n, registered := r.Pool.Nodes[c.NodeName]
 		// With an ageThreshold below the time that a node needs to start, the surge node itself is due.
-		if r.policy.wantsReplaced(c, r.now) && registered && c.Name != r.Claim && !c.CreatedDuring(r.start()) && c.Deleting.IsZero() && !n.Unschedulable && !n.optsOut() && r.otherUserOfClaim(c) == "" {
+		isDue := r.policy.wantsReplaced(c, r.now) && c.Name != r.Claim && !c.CreatedDuring(r.start()) && !n.optsOut()
+		takesPods := registered && c.Deleting.IsZero() && !n.Unschedulable
+		// Karpenter does not count on a tainted node. It would buy another one for the pods of a drain, also of a stuck one.
+		isInUse := r.otherUserOfClaim(c) != "" || !slices.Contains([]string{"", r.Claim, c.Name}, n.protectedFor())
+		if isDue && takesPods && !isInUse {
 			due = append(due, c)
 		}
 	}

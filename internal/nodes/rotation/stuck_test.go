@@ -80,3 +80,20 @@ func TestStuckDrainsDoNotPileUp(t *testing.T) {
 		t.Errorf("outcomes %v", got)
 	}
 }
+
+// Karpenter does not count on the room of a tainted node, even if the taint is only a preference. It would buy a node for the pods that are left (N-47).
+func TestNewNodeOfAStuckDrainIsNotMarkedAsDue(t *testing.T) {
+	w := NewPoolWithDueNodes(t, 3, 1)
+	DrainGroup(t, w)
+	surge := w.ClaimNamed(w.Rotations()[0].SurgeClaim)
+	surge.Created = w.ClaimNamed("blue-2").Created.Add(time.Second) // the drain has been stuck for so long that it is due
+	w.Now = w.Now.Add(62 * time.Minute)
+	if got := StartGroup(t, w); !slices.Equal(got, []string{"blue-0", "blue-1"}) {
+		t.Fatalf("it replaces %v", got)
+	}
+	for node, wantMark := range map[string]bool{surge.NodeName: false, "node-2": true} {
+		if taints := w.Nodes[node].Taints; (len(taints) > 0) != wantMark {
+			t.Errorf("%s has the taints %v", node, taints)
+		}
+	}
+}
