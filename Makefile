@@ -220,7 +220,7 @@ bench-large-pool: ## replace 40 nodes with a paced drain, beside Karpenter's dri
 bench-adverse-pools: ## replace paced pools whose new nodes are slow, dead, or taken by other pods (ten minutes)
 	$(GO) test ./test/outcome -run '^$$' -bench AdversePools -benchtime 1x -timeout 30m $(OUTCOME_FLAGS)
 
-bench-twins: ## let tasuki and Karpenter's drift replace the nodes of random clusters (90 minutes)
+bench-twins: ## let tasuki and Karpenter's drift replace the nodes of random clusters (40 minutes)
 	$(CHECK_SKIPS) $(GO) test ./test/twins -run '^$$' -bench Twins -benchtime 1x -timeout 180m $(TWINS_FLAGS)
 
 bench-prepull: ## compare prePull with Karpenter's drift, on real kubelets and a slow registry (needs root)
