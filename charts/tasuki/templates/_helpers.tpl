@@ -13,3 +13,19 @@ app.kubernetes.io/component: {{ . }}
 {{- end -}}
 {{- end -}}
 {{- end -}}
+
+{{- /* tasuki.checkFields fails if .value has a field that .schema does not have. Helm 3 would only warn, and the API server would drop it. */}}
+{{- define "tasuki.checkFields" }}
+{{- if and (kindIs "map" .value) .schema.properties }}
+{{- range $field, $value := .value }}
+{{- if not (hasKey $.schema.properties $field) }}
+{{- fail (printf "%s.%s: field not declared in schema of the installed CRD rotationpolicies.noderotation.io. Correct its name, or first run: kubectl apply --server-side --force-conflicts -f charts/tasuki/crds" $.path $field) }}
+{{- end }}
+{{- include "tasuki.checkFields" (dict "value" $value "schema" (get $.schema.properties $field) "path" (print $.path "." $field)) }}
+{{- end }}
+{{- else if and (kindIs "slice" .value) .schema.items }}
+{{- range .value }}
+{{- include "tasuki.checkFields" (dict "value" . "schema" $.schema.items "path" $.path) }}
+{{- end }}
+{{- end }}
+{{- end }}
