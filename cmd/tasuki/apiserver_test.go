@@ -150,7 +150,7 @@ func (s *apiServer) answer(w http.ResponseWriter, r *http.Request) (any, error) 
 func (s *apiServer) access(w http.ResponseWriter, r *http.Request, resource string, key client.ObjectKey) (any, error) {
 	gvk := resources[resource]
 	group := schema.GroupResource{Group: gvk.Group, Resource: resource}
-	verb := map[string]string{http.MethodGet: "get", http.MethodPatch: "patch", http.MethodPost: "create"}[r.Method]
+	verb := map[string]string{http.MethodGet: "get", http.MethodPatch: "patch", http.MethodPost: "create", http.MethodDelete: "delete"}[r.Method]
 	query := r.URL.Query()
 	if verb == "get" && key.Name == "" {
 		verb = "list"
@@ -178,6 +178,10 @@ func (s *apiServer) access(w http.ResponseWriter, r *http.Request, resource stri
 			return nil, err
 		}
 		return typed(o, gvk), nil
+	case "delete":
+		o.SetName(key.Name)
+		o.SetNamespace(key.Namespace)
+		return typed(o, gvk), s.store.Delete(r.Context(), o)
 	case "patch":
 		body, err := io.ReadAll(r.Body)
 		if err != nil {

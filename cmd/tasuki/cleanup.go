@@ -14,6 +14,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/controller"
 	"github.com/tasuki-io/tasuki/internal/nodes/report"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/trial"
 )
 
 func newCleanupCommand() *cobra.Command {
@@ -23,11 +24,13 @@ func newCleanupCommand() *cobra.Command {
 		Use:   "cleanup",
 		Short: "Remove all marks of tasuki after an uninstall",
 		Long: `Remove all marks of tasuki after an uninstall: its placeholder pods, its cordons, and its annotations on Nodes, NodeClaims and
-NodePools, including freezes. A cordon, do-not-disrupt or hook of somebody else stays. No node is deleted.
+NodePools, including freezes. A cordon, do-not-disrupt or hook of somebody else stays. It also removes what a killed tasuki try
+has left, with its scratch nodes. No other node is deleted.
 
 It waits up to 20 seconds for the controller to end, and refuses if it still runs.
 
-You need the rights to list and patch these objects, to list and delete pods, and to get the lease of the controller.
+You need the rights to list and patch these objects, to list and delete pods, and to get the lease of the controller. For a
+trial, you need the rights of tasuki try.
 
 ` + exitCodes,
 		Example: `  tasuki cleanup --dry-run
@@ -41,7 +44,15 @@ You need the rights to list and patch these objects, to list and delete pods, an
 			if err != nil {
 				return err
 			}
-			return cleanUp(cmd.Context(), to, dryRun, cmd.OutOrStdout())
+			if err := cleanUp(cmd.Context(), to, dryRun, cmd.OutOrStdout()); err != nil {
+				return err
+			}
+			found, err := trial.RemoveLeftovers(cmd.Context(), to, cmd.OutOrStdout(), 0, dryRun)
+			if found == 0 && err != nil { // the rights for the marks are enough
+				writeNotes(cmd.ErrOrStderr(), []string{"a killed trial may have left nodes, which tasuki try --cleanup removes: " + err.Error()})
+				return nil
+			}
+			return err
 		},
 	}
 	cluster.addWithNamespaceTo(cmd)

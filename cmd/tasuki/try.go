@@ -38,7 +38,7 @@ scratch pool, and adds two small replicas, a PodDisruptionBudget and a policy fo
 rollback, and removes everything. It ends with a report to paste into an issue.
 
 It usually launches three nodes, which cost money, so it asks first. It also cleans up after an error or Ctrl-C. After a second Ctrl-C
-or a kill, the next trial or --cleanup does. Only Events and two entries of tasuki history stay.
+or a kill, the next trial, --cleanup or tasuki cleanup does. Only Events and two entries of tasuki history stay.
 
 A pod of yours that tolerates every taint can land on a scratch node. The trial waits three minutes for a job. Otherwise it stops, and
 keeps that node until the pod has left. It does not begin while such a pod waits for a node.
@@ -117,11 +117,15 @@ func (f *tryFlags) run(cmd *cobra.Command, args []string) error {
 		}
 		err = runUntilSignal(ctx, t)
 	}
-	t.PrintReport(ctx, serverVersion(config))
-	if err == nil {
-		fmt.Fprintln(out, useProgramName(cmd.Root(), "\nThe trial has passed. For a first policy, run: tasuki init"))
+	if err != nil {
+		fmt.Fprintf(out, "\nThe trial has failed. This text is for you, and has all names:\n%s\n", useProgramName(cmd.Root(), err.Error()))
 	}
-	return err
+	t.PrintReport(ctx, serverVersion(config))
+	if err != nil {
+		return t.Redact(err) // people copy the end of the output with the report
+	}
+	fmt.Fprintln(out, useProgramName(cmd.Root(), "\nThe trial has passed. For a first policy, run: tasuki init"))
+	return nil
 }
 
 func (f *tryFlags) confirm(cmd *cobra.Command) error {

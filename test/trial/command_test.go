@@ -24,13 +24,18 @@ type command struct {
 // try starts the command as the user. Later flags override earlier ones.
 func (c *cluster) try(t *testing.T, input string, args ...string) *command {
 	t.Helper()
+	return c.tasuki(t, input, append([]string{"try", "--kubeconfig", c.kubeconfig, "--timeout", "3m"}, args...)...)
+}
+
+func (c *cluster) tasuki(t *testing.T, input string, args ...string) *command {
+	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), 8*time.Minute)
 	t.Cleanup(cancel)
 	reader, writer, err := os.Pipe()
 	must(t, err)
 	defer writer.Close()
 	t.Cleanup(func() { _ = reader.Close() })
-	r := &command{Cmd: exec.CommandContext(ctx, c.program, append([]string{"try", "--kubeconfig", c.kubeconfig, "--timeout", "3m"}, args...)...), t: t, pipe: reader, lines: bufio.NewScanner(reader)}
+	r := &command{Cmd: exec.CommandContext(ctx, c.program, args...), t: t, pipe: reader, lines: bufio.NewScanner(reader)}
 	r.Stdin, r.Stdout, r.Stderr = strings.NewReader(input), writer, writer
 	must(t, r.Start())
 	return r

@@ -72,6 +72,7 @@ func TestCleanupAfterAKill(t *testing.T) {
 		}
 	})
 	c.try(t, "", "--cleanup", "--dry-run").expect(0, "has ended. Without --dry-run")
+	c.tasuki(t, "", "cleanup", "--dry-run", "--kubeconfig", c.kubeconfig).expect(0, "has ended. Without --dry-run")
 	c.try(t, "", "--cleanup").expect(0, `NodePool \S+ is deleted`, "nothing of")
 }
 

@@ -3,6 +3,7 @@ package trial
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -53,13 +54,29 @@ func (t *Trial) PrintReport(ctx context.Context, kubernetesVersion string) {
 	for _, s := range t.steps {
 		result := "passed"
 		if s.err != nil {
-			result = "failed: " + r.redact(strings.TrimSuffix(s.err.Error(), "\n"+remedyOf(s.err)))
+			result = "failed: " + r.redactError(s.err)
 		}
 		fmt.Fprintf(table, "%s\t%s\t%s\n", s.name, s.took.Round(time.Second), result)
 	}
 	_ = table.Flush()
 	t.printEvents(ctx, r)
 	fmt.Fprintln(t.out, "----- end of the report -----")
+}
+
+// Redact returns the error as the report shows it, with its remedies.
+func (t *Trial) Redact(err error) error {
+	if joined, ok := err.(interface{ Unwrap() []error }); ok {
+		var all []error
+		for _, one := range joined.Unwrap() {
+			all = append(all, t.Redact(one))
+		}
+		return errors.Join(all...)
+	}
+	return errors.New(strings.TrimSpace(newRedactor(t.privateNames()).redactError(err) + "\n" + remedyOf(err)))
+}
+
+func (r redactor) redactError(err error) string {
+	return r.redact(strings.TrimSuffix(err.Error(), "\n"+remedyOf(err)))
 }
 
 // isRoutine reports whether an Event would only make the report longer. The report keeps Warnings, the Events of the controller, and the
