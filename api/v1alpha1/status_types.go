@@ -23,6 +23,9 @@ const (
 // ReasonNoFindings is the reason of a condition with nothing to say.
 const ReasonNoFindings = "NoFindings"
 
+// ReasonDefinitionTooOld is the reason of the condition Sound if the CustomResourceDefinition lacks fields that the controller knows.
+const ReasonDefinitionTooOld = "DefinitionTooOld"
+
 // Reasons of the Ready condition. Invalid outranks Conflict, and Conflict outranks WriteFailed.
 const (
 	// ReasonAccepted: the policy is valid and nothing ties with it.

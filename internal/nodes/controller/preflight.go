@@ -60,9 +60,12 @@ func (r *PoolReconciler) checkCluster(ctx context.Context) error {
 			return fmt.Errorf("preflight: no answer for %s within %s: %w", need.what, preflightTimeout, err)
 		}
 	}
-	if err := r.checkRights(ctx); err != nil {
-		return err
+	if why, err := r.whyRightsAreMissing(ctx); err != nil {
+		return fmt.Errorf("preflight: ask for the controller's rights: %w", err)
+	} else if why != "" {
+		return errors.New("preflight: " + why)
 	}
+	r.RestartNamespaces = slices.DeleteFunc(r.RestartNamespaces, func(namespace string) bool { return !r.mayRestartIn(ctx, namespace) })
 	err := r.tryPlaceholder(ctx)
 	if err == nil {
 		return nil
@@ -85,8 +88,12 @@ func (r *PoolReconciler) checkCluster(ctx context.Context) error {
 	return err
 }
 
-// writeRights are the rights to write that a rotation needs. Without one of them it would stop halfway.
-var writeRights = []authorizationv1.ResourceAttributes{
+// neededRights are those without which a rotation would not begin, or stop halfway.
+var neededRights = []authorizationv1.ResourceAttributes{
+	{Group: karpapis.Group, Resource: "nodepools", Verb: "list"},
+	{Group: karpapis.Group, Resource: "nodeclaims", Verb: "list"},
+	{Resource: "nodes", Verb: "list"},
+	{Resource: "pods", Verb: "list"},
 	{Group: karpapis.Group, Resource: "nodepools", Verb: "patch"},
 	{Group: karpapis.Group, Resource: "nodeclaims", Verb: "patch"},
 	{Group: karpapis.Group, Resource: "nodeclaims", Verb: "delete"},
@@ -100,12 +107,12 @@ var writeRights = []authorizationv1.ResourceAttributes{
 	{Group: v1alpha1.GroupVersion.Group, Resource: "rotationpolicies", Subresource: "status", Verb: "update"},
 }
 
-// checkRights returns an error that names every right that the controller lacks.
-func (r *PoolReconciler) checkRights(ctx context.Context) error {
+// whyRightsAreMissing names every right that the controller lacks, or returns "".
+func (r *PoolReconciler) whyRightsAreMissing(ctx context.Context) (string, error) {
 	var missing []string
 	err := askUntilAnswered(ctx, func(ctx context.Context) error {
 		missing = nil
-		for _, right := range writeRights {
+		for _, right := range neededRights {
 			if right.Namespace != "" {
 				right.Namespace = r.Namespace
 			}
@@ -121,13 +128,9 @@ func (r *PoolReconciler) checkRights(ctx context.Context) error {
 		return nil
 	})
 	if len(missing) > 0 {
-		return fmt.Errorf("preflight: not allowed to %s: grant the controller's ServiceAccount the rights of this release", strings.Join(missing, ", "))
+		return fmt.Sprintf("not allowed to %s: grant the controller's ServiceAccount the rights of this release", strings.Join(missing, ", ")), nil
 	}
-	if err != nil {
-		return fmt.Errorf("preflight: ask for the controller's rights: %w", err)
-	}
-	r.RestartNamespaces = slices.DeleteFunc(r.RestartNamespaces, func(namespace string) bool { return !r.mayRestartIn(ctx, namespace) })
-	return nil
+	return "", err
 }
 
 // mayRestartIn reports whether the controller may restart Deployments in the namespace. If not, it works without that.

@@ -139,9 +139,15 @@ func Run(ctx context.Context, config *rest.Config, o Options) error {
 	replicas, _ := cluster.ChartPods(ctx, direct) // after an error the commands do not go by the pods
 	settings := &v1alpha1.ControllerSettings{Namespace: r.Namespace, RestartNamespaces: r.RestartNamespaces, LeaderElect: o.LeaderElect}
 	settings.FromChart = slices.ContainsFunc(replicas, func(p corev1.Pod) bool { return p.Name == host })
+	status := &statusReconciler{
+		Client: mgr.GetClient(), Now: time.Now, MaxRotations: o.MaxRotations, Settings: settings, whyPoolFails: r.whyPoolFails, evictions: evictions,
+		rights:     &selfCheck{ask: r.whyRightsAreMissing, asked: time.Now()},
+		definition: &selfCheck{ask: func(ctx context.Context) (string, error) { return WhyDefinitionIsOld(ctx, config) }},
+	}
+	status.definition.result(ctx) // for the log, also without a policy
 	err = cmp.Or(
 		r.setup(mgr),
-		(&statusReconciler{Client: mgr.GetClient(), Now: time.Now, MaxRotations: o.MaxRotations, Settings: settings, whyPoolFails: r.whyPoolFails, evictions: evictions}).setup(mgr),
+		status.setup(mgr),
 		mgr.Add(&sweeper{r, firstSweep}),
 		mgr.Add(r.announcer.history),
 		mgr.Add(&expiryWatcher{PoolReconciler: r, informers: mgr.GetCache()}),

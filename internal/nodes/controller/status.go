@@ -30,13 +30,14 @@ import (
 // statusReconciler writes the status of RotationPolicies. Nothing is decided by a status, so it reads only the watch
 // caches (N-114).
 type statusReconciler struct {
-	Client        client.Client
-	Now           func() time.Time
-	MaxRotations  int
-	Settings      *v1alpha1.ControllerSettings
-	whyPoolFails  func(pool string) string
-	evictions     *evictionRight // nil leaves Settings as they are
-	oldDefinition bool           // the API server drops the fields that its CustomResourceDefinition does not have yet
+	Client             client.Client
+	Now                func() time.Time
+	MaxRotations       int
+	Settings           *v1alpha1.ControllerSettings
+	whyPoolFails       func(pool string) string
+	evictions          *evictionRight // nil leaves Settings as they are
+	rights, definition *selfCheck
+	oldDefinition      bool // the API server drops the fields that its CustomResourceDefinition does not have yet
 }
 
 // Reconcile writes the status of one policy if it has changed.
@@ -55,6 +56,11 @@ func (r *statusReconciler) Reconcile(ctx context.Context, req reconcile.Request)
 	}
 	policy := policies.Items[i].DeepCopy()
 	status := policyStatus(policy, policies.Items, pools.Items, claims.Items, r.Now())
+	if why := r.definition.result(ctx); why != "" {
+		meta.SetStatusCondition(&status.Conditions, metav1.Condition{
+			Type: v1alpha1.ConditionSound, Status: metav1.ConditionFalse, Reason: v1alpha1.ReasonDefinitionTooOld, ObservedGeneration: policy.Generation, Message: why,
+		})
+	}
 	status.MaxRotations, status.Controller = int32(r.MaxRotations), r.Settings.DeepCopy()
 	if r.evictions != nil {
 		if policy.Spec.Surge.PacedDrain.Enabled {
@@ -62,7 +68,8 @@ func (r *statusReconciler) Reconcile(ctx context.Context, req reconcile.Request)
 		}
 		status.Controller.MayEvict = r.evictions.lastAnswer()
 	}
-	r.addWriteErrors(&status, policy, policies.Items, pools.Items)
+	r.addWriteErrors(&status, policy, policies.Items, pools.Items, r.rights.result(ctx))
+	keepTransitionTimes(status.Conditions, policy.Status.Conditions)
 	again := reconcile.Result{RequeueAfter: idleInterval} // a write error causes no event
 	if r.oldDefinition {                                  // what cannot be stored is no reason to write
 		policy.Status.Controller, policy.Status.WriteFailedNodePools = status.Controller, status.WriteFailedNodePools
@@ -79,15 +86,24 @@ func (r *statusReconciler) Reconcile(ctx context.Context, req reconcile.Request)
 	return again, client.IgnoreNotFound(err)
 }
 
-// addWriteErrors makes a policy not Ready if the last write for a NodePool that it governs has failed, or if its reads keep failing.
-func (r *statusReconciler) addWriteErrors(status *v1alpha1.RotationPolicyStatus, p *v1alpha1.RotationPolicy, all []v1alpha1.RotationPolicy, pools []karpv1.NodePool) {
+// keepTransitionTimes undoes the transitions of a condition that was set twice, and is now as before. Otherwise each pass would write.
+func keepTransitionTimes(conditions, before []metav1.Condition) {
+	for i, c := range conditions {
+		if old := meta.FindStatusCondition(before, c.Type); old != nil && old.Status == c.Status {
+			conditions[i].LastTransitionTime = old.LastTransitionTime
+		}
+	}
+}
+
+// addWriteErrors makes a policy not Ready if the last write for a NodePool that it governs has failed, if its reads keep failing, or if they would.
+func (r *statusReconciler) addWriteErrors(status *v1alpha1.RotationPolicyStatus, p *v1alpha1.RotationPolicy, all []v1alpha1.RotationPolicy, pools []karpv1.NodePool, missingRights string) {
 	if r.whyPoolFails == nil || !meta.IsStatusConditionTrue(status.Conditions, v1alpha1.ConditionReady) {
 		return
 	}
 	var failed []string
 	for i := range pools {
 		top := cluster.MostSpecificPolicies(&pools[i], all)
-		if why := r.whyPoolFails(pools[i].Name); why != "" && len(top) == 1 && top[0].Name == p.Name {
+		if why := cmp.Or(r.whyPoolFails(pools[i].Name), missingRights); why != "" && len(top) == 1 && top[0].Name == p.Name {
 			failed = append(failed, fmt.Sprintf("NodePool %s: %s", pools[i].Name, why))
 			status.WriteFailedNodePools = append(status.WriteFailedNodePools, pools[i].Name)
 		}
