@@ -24,6 +24,7 @@ require (
 	github.com/google/jsonschema-go v0.4.3
 	github.com/google/uuid v1.6.0
 	github.com/mdlayher/ndp v1.1.0
+	github.com/mitchellh/go-wordwrap v1.0.1
 	github.com/oracle/oci-go-sdk/v65 v65.130.0
 	github.com/prometheus/client_golang v1.23.2
 	github.com/prometheus/common v0.67.5

@@ -126,7 +126,11 @@ func (f *inputFlags) readFiles(cmd *cobra.Command, forPage bool) (report.Objects
 
 func writeNotes(out io.Writer, notes []string) {
 	for _, note := range notes {
-		printf(out, "tasuki: %s\n", note)
+		if cli.IsTerminal(out) {
+			writeWrapped(out, "", "tasuki: "+note)
+		} else {
+			printf(out, "tasuki: %s\n", note)
+		}
 	}
 }
 

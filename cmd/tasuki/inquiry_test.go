@@ -59,7 +59,7 @@ type site struct {
 func siteOf(ts *testscript.TestScript) *site { return ts.Value(siteKey{}).(*site) }
 
 // instant is one relative to now in a file, or a weekday.
-var instant = regexp.MustCompile(`AGO\(([0-9hm]+)\)|DAY\(([0-9])\)`)
+var instant = regexp.MustCompile(`AGO\((-?[0-9hm]+)\)|DAY\(([0-9])\)`)
 
 func instants(text string) string {
 	now := time.Now().UTC()

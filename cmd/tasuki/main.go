@@ -36,6 +36,9 @@ const exitCodes = `Exit codes: 0 done, 1 failed, 2 a mistake in the command or i
 // errRefused ends a command when a rule refuses what it asks for.
 var errRefused = errors.New("refused")
 
+// The help lists the commands in the order in which people need them.
+func init() { cobra.EnableCommandSorting = false }
+
 func main() {
 	// The errors of the libraries say what matters; their log lines do not help users.
 	log.SetLogger(logr.Discard())
@@ -89,15 +92,17 @@ func newRootCommand(stdout, stderr io.Writer) *cobra.Command {
 	root := &cobra.Command{
 		Use:   strings.ReplaceAll(programName, " ", "-"),
 		Short: "Replace Karpenter nodes inside maintenance windows",
-		Long: `Replace the nodes of a Karpenter cluster inside maintenance windows.
+		Long: `Replace the nodes of a Karpenter cluster inside maintenance windows. Begin with:
 
-try, init, plan, status, explain, history, rotate and freeze ask a cluster. Floating IP addresses
-are the work of tasuki-agent, which has commands of its own.`,
-		Example: `  tasuki plan -f policy.yaml -f nodepool.yaml
+  tasuki try NODEPOOL     prove it on a scratch copy of a NodePool
+  tasuki init --window "Wed,Sat 02:00-06:00" --timezone Asia/Tokyo > policy.yaml
+
+Floating IP addresses are the work of tasuki-agent, which has commands of its own.`,
+		Example: `  tasuki plan --policy policy.yaml
   tasuki status`,
 		Annotations:   map[string]string{cobra.CommandDisplayNameAnnotation: programName},
 		Args:          cli.KnownSubcommand,
-		RunE:          cli.RequireSubcommand,
+		RunE:          func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 		SilenceUsage:  true,
 		SilenceErrors: true,
 	}

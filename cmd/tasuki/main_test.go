@@ -17,7 +17,7 @@ func TestExitCodes(t *testing.T) {
 		"version":       {exitOK, "tasuki " + build.Version()},
 		"--version":     {exitOK, "tasuki " + build.Version()},
 		"version extra": {exitUsage, `unexpected argument "extra"`},
-		"":              {exitUsage, "needs a subcommand"},
+		"":              {exitOK, "Begin with:\n\n  tasuki try"},
 		"nonsense":      {exitUsage, `unknown command "nonsense"`},
 		"demo --keep":   {exitUsage, "run 'make demo'"},
 		"demo capture":  {exitUsage, "run 'make demo-capture'"},

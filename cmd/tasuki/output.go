@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"k8s.io/apimachinery/pkg/util/duration"
 	"sigs.k8s.io/yaml"
 
 	"github.com/tasuki-io/tasuki/internal/cli"
@@ -24,6 +23,7 @@ import (
 type outputFlags struct {
 	format, timezone string
 	zone             *time.Location // nil without --tz
+	all              bool
 }
 
 func (f *outputFlags) addTo(cmd *cobra.Command, furtherFormats ...string) {
@@ -43,6 +43,13 @@ func (f *outputFlags) addTo(cmd *cobra.Command, furtherFormats ...string) {
 func (f *outputFlags) addZoneTo(cmd *cobra.Command, of string) {
 	cmd.Flags().StringVar(&f.timezone, "tz", "", "time `zone` of "+of+", as Asia/Tokyo, UTC or Local (default: that of the policy's windows, UTC if they have several)")
 }
+
+func (f *outputFlags) addAllTo(cmd *cobra.Command) {
+	cmd.Flags().BoolVar(&f.all, "all", false, "show everything on a terminal, as in a pipe")
+}
+
+// isBrief reports whether the answer has to fit on one screen.
+func (f *outputFlags) isBrief(out io.Writer) bool { return !f.all && cli.IsTerminal(out) }
 
 // write writes the answer as JSON or YAML, or calls writeTable.
 func (f *outputFlags) write(out io.Writer, answer any, writeTable func(io.Writer) error) error {
@@ -73,52 +80,57 @@ func writeStatusTable(out io.Writer, overviews []explain.Overview, now time.Time
 	w := cli.NewTable(out)
 	fmt.Fprintln(w, "NODEPOOL\tPOLICY\tWINDOW\tDUE\tON THE ROTATION\tLAST\tSTATE\tNEXT\tOLDEST")
 	for _, o := range overviews {
-		rotating, last, next, oldest := "-", "-", "-", "-"
-		if o.Oldest != nil {
-			oldest = duration.HumanDuration(time.Duration(o.Oldest.AgeSeconds) * time.Second)
+		var rotating []string
+		for _, r := range o.Rotations() {
+			rotating = append(rotating, strings.TrimSpace(fmt.Sprintf("%s %s %s", r.NodeClaim, r.Phase, timeInPhase(r, now))))
 		}
-		if o.Rotation != nil {
-			var all []string
-			for _, r := range append([]explain.Progress{*o.Rotation}, o.OtherRotations...) {
-				text := fmt.Sprintf("%s %s", r.NodeClaim, r.Phase)
-				if !r.Since.IsZero() {
-					text += " " + duration.HumanDuration(max(0, now.Sub(r.Since)))
-				}
-				all = append(all, text)
-			}
-			rotating = strings.Join(all, ", ")
-		}
-		if o.Last != nil {
-			last = fmt.Sprintf("%s %s ago", o.Last.Outcome, duration.HumanDuration(now.Sub(o.Last.At)))
-		}
+		next := "-"
 		if !o.Wake.IsZero() {
-			next = "in " + duration.HumanDuration(max(0, o.Wake.Sub(now)))
+			next = "in " + roughly(o.Wake.Sub(now))
 		}
-		printf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", o.NodePool, cmp.Or(o.Policy, "-"), windowState(o, now), dueCount(o.Census), rotating, last, o.Reason, next, oldest)
+		printf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", o.NodePool, cmp.Or(o.Policy, "-"), windowState(o, now), dueCount(o.Census), cmp.Or(strings.Join(rotating, ", "), "-"),
+			lastResult(o, now), o.Reason, next, oldestAge(o))
 	}
 	if err := w.Flush(); err != nil {
 		return err
 	}
 	var held []explain.HeldUpNode
-	poolsOf, details := map[string][]string{}, []string{}
+	zone, poolsOf := zoneOfPools(overviews), human.Groups[string]{}
 	for _, o := range overviews {
-		held = append(held, o.HeldUp...)
-		if o.Detail == "" || o.Reason == string(reason.OutOfWindow) { // the column WINDOW says that
-			continue
+		if held = append(held, o.HeldUp...); o.Brief() != "" && o.Reason != string(reason.OutOfWindow) { // the column WINDOW says that
+			poolsOf.Add(o.Reason+": "+inZone(zone, o.Brief()), o.NodePool)
 		}
-		detail := o.Reason + ": " + o.Detail
-		if poolsOf[detail] == nil {
-			details = append(details, detail)
-		}
-		poolsOf[detail] = append(poolsOf[detail], o.NodePool)
 	}
 	separator := "\n"
-	for _, detail := range details {
-		printf(out, separator+"%s: %s\n", strings.Join(poolsOf[detail], ", "), detail)
+	for detail, pools := range poolsOf.All {
+		printf(out, separator+"%s: %s\n", strings.Join(pools, ", "), detail)
 		separator = ""
 	}
-	writeHeldUp(out, held, time.UTC, time.RFC3339)
+	name, layout := describeZone(zone, now, now)
+	writeHeldUp(out, held, zone, layout)
+	printf(out, "\nTimes are those of %s\n", name)
 	return nil
+}
+
+func timeInPhase(r explain.Progress, now time.Time) string {
+	if r.Since.IsZero() {
+		return ""
+	}
+	return roughly(now.Sub(r.Since))
+}
+
+func oldestAge(o explain.Overview) string {
+	if o.Oldest == nil {
+		return "-"
+	}
+	return roughly(time.Duration(o.Oldest.AgeSeconds) * time.Second)
+}
+
+func lastResult(o explain.Overview, now time.Time) string {
+	if o.Last == nil {
+		return "-"
+	}
+	return fmt.Sprintf("%s %s ago", o.Last.Outcome, roughly(now.Sub(o.Last.At)))
 }
 
 func windowState(o explain.Overview, now time.Time) string {
@@ -128,11 +140,11 @@ func windowState(o explain.Overview, now time.Time) string {
 	case o.WindowOpen && o.Window.End.IsZero():
 		return "always open"
 	case o.WindowOpen:
-		return "open for " + duration.HumanDuration(o.Window.End.Sub(now))
+		return "open for " + roughly(o.Window.End.Sub(now))
 	case o.Window.Start.IsZero():
 		return "none"
 	}
-	return "opens in " + duration.HumanDuration(o.Window.Start.Sub(now))
+	return "opens in " + roughly(o.Window.Start.Sub(now))
 }
 
 func dueCount(c rotation.Census) string {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -43,8 +44,8 @@ func newPlanCommand() *cobra.Command {
 		Use:   "plan [NODEPOOL...]",
 		Short: "Preview a policy before you apply it",
 		Long: `Preview what the controller will do with the RotationPolicies and NodePools of a cluster, or of files. A plan has the verdict,
-what needs a person, and the schedule: which node is replaced in which window, and which node expires first. Cost and formulas
-come last. Nothing is written.
+what needs a person, and what happens next. On a terminal it fits on one screen. With --all, or in a pipe, it also says for each
+node in which window it is replaced, and has the cost and the formulas. Nothing is written.
 
 Without -f it reads the cluster of the kubeconfig. --policy adds the policies of a file, as if you had applied them. With -f it reads RotationPolicies, NodePools and, if you have them,
 NodeClaims, Nodes, Pods, PodDisruptionBudgets, PersistentVolumes and workloads, as 'kubectl get -o yaml' prints them.
@@ -65,6 +66,7 @@ node of that NodePool is rotated; 3 a node will expire before its rotation.`,
 	p.output.addTo(cmd, "html")
 	cmd.Flags().StringArrayVarP(&p.policies, "policy", "p", nil, "`file` with policies that replace those of the same name, - for stdin; may be repeated")
 	cmd.Flags().IntVar(&p.days, "days", defaultPlanDays, "how many days to plan for, at most 400")
+	p.output.addAllTo(cmd)
 	p.output.addZoneTo(cmd, "the table and the page")
 	return cmd
 }
@@ -93,19 +95,31 @@ func (p *planCommand) run(cmd *cobra.Command, pools []string) error {
 	if stop(); err != nil {
 		return err
 	}
+	var poolsOf human.Groups[string] // by note
+	zone := cmp.Or(p.output.zone, report.CommonZone(plans))
 	for i, plan := range plans {
-		plans[i].Zone = cmp.Or(p.output.zone, plan.Zone)
+		plans[i].Zone = zone
 		for _, note := range plan.Notes {
-			notes = append(notes, fmt.Sprintf("NodePool %s: %s", plan.NodePool, human.Formula(note)))
+			poolsOf.Add(inZone(zone, note), plan.NodePool)
 		}
 		if n := len(plan.Turns); n >= forecast.MaxForecast {
-			notes = append(notes, fmt.Sprintf("the forecast of NodePool %s ends on %s, as its nodes live too briefly", plan.NodePool, plan.Turns[n-1].Start.UTC().Format(time.RFC3339)))
+			notes = append(notes, fmt.Sprintf("the forecast of NodePool %s ends on %s, as its nodes live too briefly", plan.NodePool, plan.Turns[n-1].Start.In(zone).Format(time.DateOnly)))
 		}
+	}
+	for note, names := range poolsOf.All {
+		notes = append(notes, fmt.Sprintf("NodePool %s: %s", strings.Join(names, ", "), note))
+	}
+	if advice := plans[0].PaceAdvice; advice != "" {
+		notes = append(notes, advice)
+	}
+	writeTable := writePlans
+	if p.output.isBrief(cmd.OutOrStdout()) {
+		writeTable = writePlanScreen
 	}
 	if p.output.format == "html" {
 		err = writePage(cli.Raw(cmd.OutOrStdout()), in, page.Page{Plans: plans, From: now, To: to, Pools: pools, Zone: p.output.timezone})
 	} else {
-		err = p.output.write(cmd.OutOrStdout(), plans, func(out io.Writer) error { return writePlans(out, plans, now, to) })
+		err = p.output.write(cmd.OutOrStdout(), plans, func(out io.Writer) error { return writeTable(out, plans, now, to) })
 	}
 	if err != nil {
 		return err

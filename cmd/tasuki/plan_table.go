@@ -25,12 +25,18 @@ func writePlans(w io.Writer, plans []report.Plan, from, to time.Time) error {
 	if len(plans) > 1 {
 		writePlanSummary(out, plans)
 	}
-	if !slices.ContainsFunc(plans, report.Plan.NeedsPerson) && slices.ContainsFunc(plans, func(p report.Plan) bool { return p.Policy != nil }) {
+	if !slices.ContainsFunc(plans, report.Plan.HasRemarks) && slices.ContainsFunc(plans, func(p report.Plan) bool { return p.Policy != nil }) {
 		printf(out, "\n  No findings.\n")
 	}
 	for _, p := range plans {
 		if p.NeedsPerson() {
 			writeProblems(out, p, from, to)
+		}
+	}
+	for _, p := range plans {
+		if p.HasRemarks() && !p.NeedsPerson() {
+			printf(out, "\nAdvice for NodePool %s\n", p.NodePool)
+			writeFindings(out, p)
 		}
 	}
 	for _, p := range plans {
@@ -45,15 +51,8 @@ func writePlans(w io.Writer, plans []report.Plan, from, to time.Time) error {
 
 func writeProblems(out io.Writer, p report.Plan, from, to time.Time) {
 	printf(out, "\nNodePool %s needs a person\n", p.NodePool)
-	if p.NotRecovered != "" {
-		printf(out, "  Frozen until somebody runs tasuki unfreeze %s: %s\n", p.NodePool, p.NotRecovered)
-	}
-	if p.LosesNodes() && !p.HasFatalFinding() { // else the finding says it
-		printf(out, "  Lost: %s\n", p.LostNodes())
-		printf(out, "  Karpenter deletes a lost node at its deadline, before a replacement is ready. docs/nodes/runbook.md#why-no-rotation-starts\n  explains the words. To replace a node earlier: tasuki rotate NODE --now\n")
-	}
-	for _, line := range p.Doubts() {
-		printf(out, "  %s\n", human.Times(p.Zone, line))
+	for _, problem := range p.ForecastProblems() {
+		printf(out, "  %s: %s\n      to change that: %s\n", problem.Cause, inZone(p.Zone, problem.String()), problem.Remedy)
 	}
 	writeFindings(out, p)
 	_, layout := describeZone(p.Zone, from, to)

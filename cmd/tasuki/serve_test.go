@@ -74,7 +74,7 @@ func TestPagesOfACluster(t *testing.T) {
 		return objects, nil
 	}}).handler()
 	code, whole := get(t, h, "GET", "/", "127.0.0.1:8088")
-	for _, want := range []string{"<!DOCTYPE html>", "data-live=\"15000\"", "A rotation is under way:</strong> of NodeClaim api-a; it drains the old node (phase drain, mode surge) since", `datetime="2026-12-01T02:10:00Z"`} {
+	for _, want := range []string{"<!DOCTYPE html>", "data-live=\"15000\"", "A rotation is under way:</strong> of NodeClaim api-a; the old node shuts down (phase drain, mode surge) since", `datetime="2026-12-01T02:10:00Z"`} {
 		if !strings.Contains(whole, want) {
 			t.Errorf("%d: the page is without %s", code, want)
 		}

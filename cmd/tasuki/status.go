@@ -19,6 +19,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 
 	"github.com/tasuki-io/tasuki/internal/cli"
+	"github.com/tasuki-io/tasuki/internal/nodes/controller"
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
 	"github.com/tasuki-io/tasuki/internal/nodes/report"
 )
@@ -33,6 +34,8 @@ func newStatusCommand() *cobra.Command {
 		Long: `Show for all NodePools, or for those that you name: the policy, the open or next window, the NodeClaims that may be rotated
 now, the rotation under way, the result of the last one, and why the next one does not start yet. The answer comes from the
 controller's own code. Nothing is written.
+
+On a terminal it fits on one screen, and pools with the same policy share a row. With --all, or in a pipe, each pool has one.
 
 With --watch the table is updated every 2 seconds. If the output is not a terminal, only changes are printed.
 
@@ -73,25 +76,40 @@ Exit codes: 0 shown, or interrupted; 1 the cluster cannot be read; 2 a mistake i
 			if err != nil {
 				return err
 			}
+			writeTable := writeStatusTable
+			if output.isBrief(cmd.OutOrStdout()) {
+				writeTable = writeStatusScreen
+			}
+			defer noteOldDefinition(cmd, &flags)
 			if watch {
-				watchStatus(cmd.Context(), cmd.OutOrStdout(), inspector, pools)
+				watchStatus(cmd.Context(), cmd.OutOrStdout(), inspector, pools, writeTable)
 				return nil
 			}
-			return output.write(cmd.OutOrStdout(), overviews, func(out io.Writer) error { return writeStatusTable(out, overviews, time.Now()) })
+			return output.write(cmd.OutOrStdout(), overviews, func(out io.Writer) error { return writeTable(out, overviews, time.Now()) })
 		},
 	}
 	flags.addWithNamespaceTo(cmd)
 	output.addTo(cmd)
+	output.addAllTo(cmd)
 	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "update the table until you interrupt it")
 	cmd.Flags().StringVar(&serve, "serve", "", "serve pages of it at this loopback `address`, such as 127.0.0.1:8088")
 	return cmd
+}
+
+// noteOldDefinition says if the cluster would drop settings of this release. Its errors are left to the command.
+func noteOldDefinition(cmd *cobra.Command, flags *clusterFlags) {
+	if config, err := flags.restConfig(); err == nil {
+		if why, _ := controller.WhyDefinitionIsOld(cmd.Context(), config); why != "" {
+			writeNotes(cmd.ErrOrStderr(), []string{why})
+		}
+	}
 }
 
 // watchInterval is the pause between two reads of the cluster.
 var watchInterval = 2 * time.Second
 
 // watchStatus shows the NodePools until ctx ends.
-func watchStatus(ctx context.Context, out io.Writer, inspector *report.Inspector, pools []string) {
+func watchStatus(ctx context.Context, out io.Writer, inspector *report.Inspector, pools []string, writeTable func(io.Writer, []explain.Overview, time.Time) error) {
 	var overviews []explain.Overview
 	var printed map[string]string
 	wait.UntilWithContext(ctx, func(ctx context.Context) {
@@ -104,7 +122,7 @@ func watchStatus(ctx context.Context, out io.Writer, inspector *report.Inspector
 		case cli.IsTerminal(out):
 			const clearScreen = "\x1b[H\x1b[2J"
 			frame := bytes.NewBufferString(clearScreen)
-			_ = writeStatusTable(frame, overviews, time.Now()) // a buffer does not fail
+			_ = writeTable(frame, overviews, time.Now()) // a buffer does not fail
 			if err != nil {
 				printf(frame, "\nThis is out of date, as the cluster cannot be read: %v\n", err)
 			}
@@ -122,7 +140,7 @@ func printChanges(out io.Writer, overviews []explain.Overview, err error, before
 		now["cluster"] = "cannot be read: " + err.Error()
 	}
 	for _, o := range overviews {
-		text := o.Reason + ": " + o.Detail
+		text := o.Reason + ": " + o.Brief()
 		if o.Rotation != nil {
 			text = fmt.Sprintf("%s of NodeClaim %s: %s", o.Rotation.Phase, o.Rotation.NodeClaim, text)
 			for _, r := range o.OtherRotations {

@@ -104,13 +104,13 @@ func TestPictureOfALife(t *testing.T) {
 		to := from.Add(-period)
 		p.line(x(to), 212, x(to), 236, "rule")
 		p.line(x(to), 224, x(from), 224, "rule")
-		p.text((x(to)+x(from))/2, 218, "small mid", "window period P %s", plan.WindowPeriod)
+		p.text((x(to)+x(from))/2, 218, "small mid", "window period %s", plan.WindowPeriod)
 		from = to
 	}
 	if !from.Equal(life.Due) {
 		t.Errorf("counted back from the deadline, the node is due at %s, and the plan says %s", from, life.Due)
 	}
-	p.text(x(life.Deadline), 250, "small end", "and t_rot %s, the bound of one rotation", plan.TRot)
+	p.text(x(life.Deadline), 250, "small end", "and %s for the longest rotation", plan.TRot)
 	p.text(left, 276, "", "ageThreshold = %s - (%d x %s + %s) = %s", plan.ExpireAfter, plan.Chances, plan.WindowPeriod, plan.TRot, plan.AgeThreshold)
 	p.about = fmt.Sprintf("An axis of 14 days, from the birth of a node at %s to its deadline. Maintenance windows are bars on it, twice a week. "+
 		"For the first %s the node is younger than the ageThreshold, and the windows in that time are not for it. From then until %s before the deadline it is due, "+

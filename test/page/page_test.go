@@ -55,18 +55,18 @@ func contentFromJSON(t *testing.T, args ...string) []pageContent {
 	var want []pageContent
 	for _, p := range plans {
 		s := pageContent{NodePool: p.NodePool, Verdict: "badge ok", Forecast: map[string]string{}, Findings: []string{}, Sums: map[string]string{
-			"expireAfter (E)": p.ExpireAfter, "terminationGracePeriod (tGP)": "not set", "window period (P)": p.WindowPeriod,
-			"rotation, at most (t_rot)": p.TRot, "rotation, usually (t_rot_est)": p.TRotEstimate, "ageThreshold (A)": p.AgeThreshold,
-			"lead time": p.LeadTime, "chances (G)": fmt.Sprint(p.Chances), "rotations per window (C)": fmt.Sprint(p.Capacity),
+			"expireAfter": p.ExpireAfter, "terminationGracePeriod": "not set", "window period": p.WindowPeriod,
+			"longest rotation": p.TRot, "usual rotation": p.TRotEstimate, "ageThreshold": p.AgeThreshold,
+			"lead time": p.LeadTime, "chances": fmt.Sprint(p.Chances), "rotations per window": fmt.Sprint(p.Capacity),
 		}}
 		if g := p.TerminationGracePeriod; g != nil {
-			s.Sums["terminationGracePeriod (tGP)"] = *g
+			s.Sums["terminationGracePeriod"] = *g
 		}
 		if p.HasFatalFinding() || p.LosesNodes() {
 			s.Verdict = "badge fatal"
 		}
 		if p.HasFatalFinding() { // nothing is ever due
-			for _, sum := range []string{"lead time", "chances (G)", "rotations per window (C)"} {
+			for _, sum := range []string{"lead time", "chances", "rotations per window"} {
 				delete(s.Sums, sum)
 			}
 		}
@@ -137,8 +137,8 @@ func TestChangedPolicyIsPlannedInThePage(t *testing.T) {
 	if diff := cmp.Diff(want, evaluate[[]pageContent](p, readPage)); diff != "" {
 		t.Errorf("what was recomputed (-json +page):\n%s", diff)
 	}
-	if want[0].Sums["ageThreshold (A)"] != "9d 22h" {
-		t.Errorf("the threshold is %s: the change has changed nothing", want[0].Sums["ageThreshold (A)"])
+	if want[0].Sums["ageThreshold"] != "9d 22h" {
+		t.Errorf("the threshold is %s: the change has changed nothing", want[0].Sums["ageThreshold"])
 	}
 	evaluate[bool](p, `document.getElementById('reset').click(), true`)
 	p.waitFor(`document.querySelector('#pool-0').innerText.includes('5d 22h')`)

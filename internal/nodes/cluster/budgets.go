@@ -14,6 +14,9 @@ import (
 	"k8s.io/apimachinery/pkg/selection"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/window"
 )
 
 // Label is a label in a namespace. It is the key of the indexes of pods and budgets.
@@ -46,6 +49,7 @@ type budgetIndex struct {
 	budgets   []pods.Budget
 	selectors []labels.Selector
 	byLabel   map[Label][]int // without a key: the budgets of the namespace that require no label
+	drains    Drains
 }
 
 func (x *budgetIndex) add(b *policyv1.PodDisruptionBudget) {
@@ -62,7 +66,33 @@ func (x *budgetIndex) add(b *policyv1.PodDisruptionBudget) {
 		Allowed: int(b.Status.DisruptionsAllowed), Healthy: int(b.Status.CurrentHealthy), Desired: int(b.Status.DesiredHealthy),
 		Unhealthy: b.Spec.UnhealthyPodEvictionPolicy != nil && *b.Spec.UnhealthyPodEvictionPolicy == policyv1.AlwaysAllow,
 		Stale:     b.Status.ObservedGeneration < b.Generation,
-		Expected:  int(b.Status.ExpectedPods), ClosedSince: closedSince(b),
+		Expected:  int(b.Status.ExpectedPods), ClosedSince: closedSince(b), InDrain: x.drains.include(closedSince(b)),
+	})
+}
+
+// Drains are the times in which pods have left a node. One that goes on has no end.
+type Drains []window.Occurrence
+
+// DrainsIn returns the drains under way, and the last one of each NodePool.
+func DrainsIn(o Lists) (all Drains) {
+	for i := range o.NodePools {
+		s := rotation.Snapshot{NodePool: NodePoolFrom(&o.NodePools[i])}
+		all = append(all, window.Occurrence{Start: record.ReadStamp(s.NodePool.Annotations, record.AnnotationLastDrain).At, End: s.NodePool.LastRotation().At})
+		for _, r := range s.Rotations() {
+			all = append(all, window.Occurrence{Start: r.PodsLeftFrom().At})
+		}
+	}
+	for i := range o.NodeClaims {
+		if began := o.NodeClaims[i].DeletionTimestamp; began != nil {
+			all = append(all, window.Occurrence{Start: began.Time})
+		}
+	}
+	return all
+}
+
+func (all Drains) include(t time.Time) bool {
+	return slices.ContainsFunc(all, func(d window.Occurrence) bool {
+		return !d.Start.IsZero() && !t.Before(d.Start) && (d.End.IsZero() || !t.After(d.End))
 	})
 }
 

@@ -42,6 +42,7 @@ type Observer struct {
 	ReadPolicy      PolicyReader // nil is ReadPolicy
 
 	ForCommand bool                               // reads for a person, who may have fewer rights than the controller
+	Drains     Drains                             // of a command
 	Keep       func(kind string, o client.Object) // of a command; gets the workloads and volumes that are read
 }
 

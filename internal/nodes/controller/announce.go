@@ -255,9 +255,9 @@ func (a *announcer) announceStep(ctx context.Context, pool *metav1.PartialObject
 	case rotation.ActEvictPod:
 		l.Info("pod evicted", "nodeclaim", f.NodeClaim, "node", f.Node, "pod", st.On.Name)
 	case rotation.ActRecordForbidden:
-		names := slices.Sorted(maps.Keys(f.Forbidden))
+		names := slices.Sorted(maps.Keys(f.Attempt.Forbidden))
 		a.events.record(ctx, objectRef(st.On), corev1.EventTypeWarning, "EvictionForbidden", "Rotate", fmt.Sprintf("tasuki may not evict %s, so Karpenter does after the other pods have moved: %s",
-			rotation.ListSome(names, rotation.MaxBlockersInMessage, ", "), f.Forbidden[names[0]]))
+			rotation.ListSome(names, rotation.MaxBlockersInMessage, ", "), f.Attempt.Forbidden[names[0]]))
 	case rotation.ActAwaitPods:
 		if f.ForBudget {
 			l.Info("node takes no new pods, waiting for a PodDisruptionBudget", "nodeclaim", f.NodeClaim, "node", f.Node, "pods", f.Reason, "preDrainTimeout", f.Timeout.String())
@@ -285,7 +285,7 @@ func (a *announcer) announceStep(ctx context.Context, pool *metav1.PartialObject
 		if f.Unpaced != "" {
 			l = l.WithValues("unpaced", f.Unpaced)
 			a.events.record(ctx, pool, corev1.EventTypeWarning, "PaceTimedOut", "Rotate",
-				fmt.Sprintf("The time for the paced drain of node %s is over, and Karpenter evicts these pods at once: %s", f.Node, f.Unpaced))
+				fmt.Sprintf("The paced drain of node %s %s, and Karpenter evicts these pods at once: %s", f.Node, whyPaceEnded(f), f.Unpaced))
 		}
 		l.Info("drain started", "nodeclaim", f.NodeClaim, "node", f.Node, "mode", f.Mode)
 	case rotation.ActDeleteSurge:

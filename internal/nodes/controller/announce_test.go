@@ -23,6 +23,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
+	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
@@ -184,12 +185,19 @@ func TestShortfallIsWarnedOfOnce(t *testing.T) {
 	}
 }
 
+// lastMinutePolicy makes nodes due so late that only two of the same age get a turn.
+func lastMinutePolicy() *v1alpha1.RotationPolicy {
+	p := webPolicy()
+	p.Spec.AgeThreshold = v1alpha1.AgeThresholdAuto
+	return p
+}
+
 // A new policy opens at once for nodes that are due. The warning comes before the first rotation and is not repeated during it.
 func TestShortfallIsWarnedOfBeforeTheRotation(t *testing.T) {
 	s := &eventLog{}
-	world := []client.Object{webPolicy(), pool(nil)}
+	world := []client.Object{lastMinutePolicy(), pool(nil)}
 	for _, name := range []string{"a", "b", "c"} {
-		world = append(world, claim(name, 300*time.Hour, nil), node(name, nil))
+		world = append(world, claim(name, 335*time.Hour, nil), node(name, nil))
 	}
 	live := apiServer(interceptor.Funcs{}, world...)
 	r := newReconciler(live, live, s)

@@ -2,6 +2,7 @@ package controller
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -153,17 +154,28 @@ func (w *historyWriter) addStep(pool string, st rotation.Step) {
 	case rotation.ActClaimAnchor:
 		c.Begins, c.Outcome, c.Age = true, history.Running, f.Age.Round(time.Second).String()
 	case rotation.ActBeginPace, rotation.ActMarkDraining:
-		c.Outcome, c.Successor = history.Running, f.SurgeNode
+		if c.Outcome, c.Successor = history.Running, f.SurgeNode; f.Unpaced != "" {
+			c.Detail = fmt.Sprintf("the paced drain %s, and left these pods to Karpenter: %s", whyPaceEnded(f), f.Unpaced)
+		}
 	case rotation.ActMarkFailed, rotation.ActFailOrphan:
 		c.Outcome = history.Failure
 	case rotation.ActForgetAttempt:
 		c.Outcome = history.TakenBack
 	case rotation.ActReleaseAnchor:
-		c.Outcome, c.Successor = historyOutcomes[f.Outcome], f.SurgeNode
+		if c.Outcome, c.Successor = historyOutcomes[f.Outcome], f.SurgeNode; f.IsDeleted {
+			c.Outcome, c.Detail = history.Success, "the pool lost its policy during the drain, so nobody checked its workloads"
+		}
 	}
 	if c.Outcome != "" {
 		w.add(c, nil)
 	}
+}
+
+func whyPaceEnded(f rotation.Facts) string {
+	if f.Timeout == 0 {
+		return "was switched off"
+	}
+	return "ran out of time"
 }
 
 // historyOutcomes says what the end of a rotation means for an attempt that is still running.

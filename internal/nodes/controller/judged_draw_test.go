@@ -38,7 +38,7 @@ func drawJudged(number uint64) *judged {
 		fleet:   &fleet{api: &simServer{now: start}, writes: -1, started: map[string]time.Time{}, heirs: map[string]string{}, policies: map[string]*rotation.Policy{}},
 		endings: map[string]ending{},
 	}
-	j.maxRotations = oneOf(r, 0, 1, 3)
+	j.maxRotations, j.podStart = oneOf(r, 0, 1, 3), oneOf(r, 20*time.Second, time.Minute)
 	var nodes [][]string // of each pool; the controller passes over the pools in the order of their creation
 	for _, name := range oneOf(r, []string{"blue", "green"}, []string{"green", "blue"})[:oneOf(r, 1, 1, 2)] {
 		_ = j.api.create("person", simPolicies, j.drawPolicy(r, name))
@@ -116,6 +116,7 @@ func (j *judged) drawWorkload(r *rand.Rand, name string, nodes []string) {
 	if trouble == 0 {
 		w.replicas, w.maxUnavailable, w.protected = 1, oneOf(r, -1, 0), r.IntN(2) == 0
 	}
+	w.hasOperator = w.replicas <= 3 && w.maxUnavailable > 0 && r.IntN(2) == 0
 	j.workloads, j.api.now = append(j.workloads, w), start.Add(-time.Hour)
 	for range w.replicas {
 		node := oneOf(r, nodes...)
@@ -123,6 +124,7 @@ func (j *judged) drawWorkload(r *rand.Rand, name string, nodes []string) {
 	}
 	switch last := j.api.objects[simPods][len(j.api.objects[simPods])-1].(*corev1.Pod); {
 	case trouble <= 2 && w.replicas > 1:
+		w.isBroken = true
 		j.api.end("workload", simPods, last)
 		j.startPod(j.createPod(w, last.Spec.NodeName, true).Name, last.Spec.NodeName)
 	case trouble <= 8 && w.replicas > 1:
@@ -130,7 +132,7 @@ func (j *judged) drawWorkload(r *rand.Rand, name string, nodes []string) {
 		j.api.end("workload", simPods, last)
 		next := j.createPod(w, last.Spec.NodeName, false)
 		j.noteBudgets()
-		j.after(judgedPodStart, func() { j.startPod(next.Name, next.Spec.NodeName) })
+		j.after(j.podStart, func() { j.startPod(next.Name, next.Spec.NodeName) })
 	}
 	j.api.now = start
 }

@@ -1,13 +1,24 @@
 package controller
 
 import (
-	"context"
+	"errors"
 	"flag"
 	"fmt"
+	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/tasuki-io/tasuki/api/v1alpha1"
+	"github.com/tasuki-io/tasuki/internal/nodes/explain"
+	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/proposal"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/report"
 )
 
@@ -16,63 +27,212 @@ var (
 	judgedClusters = flag.Int("judge.clusters", 40, "how many `clusters` it draws; a fifth under -short")
 )
 
-// The controller plays the three weeks of a plan. No node that the plan calls in time is lost, and no node that it calls lost is replaced.
-// The margin of the second half is a cluster with more pools than may rotate at a time, because chance decides which one goes first (N-261).
+// laterPlans is how many plans are made in each cluster while nodes are replaced, beside the one at the start.
+const laterPlans = 4
+
+// The controller plays three weeks, and judges the plans that are made at their start and at random moments of its rotations. No node that a
+// plan calls in time is lost, no node that it calls lost is replaced, and it calls for a person only if a fault lasts. The margin is a cluster
+// with more pools than may rotate at a time, because chance decides which one goes first (N-261).
 func TestControllerJudgesTheForecast(t *testing.T) {
 	clusters, seen := *judgedClusters, map[string]int{}
 	if testing.Short() {
 		clusters /= 5
 	}
 	for n := range uint64(clusters) {
-		t.Run(fmt.Sprint(*judgedSeed+n), func(t *testing.T) { judgeCluster(t, drawJudged(*judgedSeed+n), seen) })
+		t.Run(fmt.Sprint(*judgedSeed+n), func(t *testing.T) { judgeCluster(t, *judgedSeed+n, seen) })
 	}
 	t.Log(seen)
-	if !testing.Short() && clusters >= 40 && (seen["in time"] == 0 || seen["lost"] == 0) {
-		t.Error("the clusters are too tame")
+	must := []string{"in time", "lost", "a plan of a policy of init", "a plan while a node boots", "a plan while a pod starts", "a plan while an operator closes its budget"}
+	if never := missed(must, seen); !testing.Short() && clusters >= 40 && len(never) > 0 {
+		t.Errorf("the clusters are too tame for %q", never)
 	}
 }
 
-func judgeCluster(t *testing.T, j *judged, seen map[string]int) {
-	from, to := j.api.now, j.api.now.AddDate(0, 0, 21)
-	objects, err := report.ReadCluster(context.Background(), j.client())
+// judgedPlan is the answer of tasuki plan at one moment.
+type judgedPlan struct {
+	at      time.Time
+	pools   []report.Plan
+	cluster string // for people
+
+	isMisled bool // a replica that is never ready has just moved, and nothing tells it from one that starts
+}
+
+func (j *judged) plan(t *testing.T, to time.Time) judgedPlan {
+	objects, err := report.ReadCluster(t.Context(), j.client())
 	if err != nil {
 		t.Fatal(err)
 	}
-	plans, err := objects.PlanPools(context.Background(), nil, from, to)
+	plans, err := objects.PlanPools(t.Context(), nil, j.api.now, to)
 	if err != nil {
 		t.Fatal(err)
 	}
-	before := j.String()
+	disguised := j.podsWhere(func(p *corev1.Pod) bool {
+		return p.Labels[judgedBroken] != "" && j.api.now.Sub(p.CreationTimestamp.Time) < pods.RecoveryTime
+	})
+	return judgedPlan{j.api.now, plans, j.String(), len(disguised) > 0}
+}
+
+// passingState names what happens in the cluster for the moment, or returns "" if it is at rest.
+func (j *judged) passingState() string {
+	switch {
+	case slices.ContainsFunc(j.workloads, func(w *judgedWorkload) bool { return j.api.now.Before(w.closedUntil) }):
+		return "an operator closes its budget"
+	case len(j.podsWhere(func(p *corev1.Pod) bool { return !pods.IsReady(p) && p.Labels[judgedBroken] == "" })) > 0:
+		return "a pod starts"
+	case len(j.api.objects[simNodes]) < len(j.api.objects[simClaims]):
+		return "a node boots"
+	}
+	for _, pool := range j.api.objects[simPools] {
+		if len(record.ActiveClaims(pool.GetAnnotations())) > 0 {
+			return "a rotation is under way"
+		}
+	}
+	return ""
+}
+
+func judgeCluster(t *testing.T, number uint64, seen map[string]int) {
+	j, r := drawJudged(number), rand.New(rand.NewPCG(number, 52))
+	to := j.api.now.AddDate(0, 0, 21)
+	plans, planned := []judgedPlan{j.plan(t, to)}, map[string]bool{}
+	for _, fault := range j.judgeInit(t, r, seen) {
+		t.Error(fault)
+	}
+	j.meanwhile = func(until time.Time) {
+		state := j.passingState()
+		if state == "" || len(plans) > laterPlans || !until.After(j.api.now) || r.IntN(12) > 0 || planned[state] && r.IntN(8) > 0 {
+			return
+		}
+		j.api.now = j.api.now.Add(time.Duration(r.Int64N(int64(min(until.Sub(j.api.now), judgedLaunch)))))
+		plans, planned[state] = append(plans, j.plan(t, to)), true
+		seen["a plan while "+state]++
+	}
 	j.play(t, to)
-	var planned []string
 	for _, p := range plans {
+		if faults := append(j.judgeForecast(p, seen), j.judgeAlarms(p, seen)...); len(faults) > 0 {
+			t.Error(strings.Join(faults, "\n"))
+			j.describe(t, p)
+			return
+		}
+	}
+}
+
+// judgeForecast compares what a plan says about each node with how that node has ended.
+func (j *judged) judgeForecast(plan judgedPlan, seen map[string]int) (faults []string) {
+	for _, p := range plan.pools {
+		surplus := 0 // of the nodes that the plan calls lost. Before placeholders are bound, nobody knows which new node gets which pods.
+		for _, turn := range p.Turns {
+			if got, ended := j.endings[turn.NodeClaim]; ended && turn.Lost != "" && !got.lost {
+				surplus++
+			} else if turn.Lost == "" && got.lost {
+				surplus--
+			}
+		}
+		startsGroup := len(p.Active) > 1 && slices.ContainsFunc(p.Active, func(r explain.Progress) bool { return r.Code == reason.AwaitingSurge })
 		for i, turn := range p.Turns {
-			planned = append(planned, fmt.Sprintf("%s %s %s", turn.Start.UTC().Format(time.DateTime), turn.NodeClaim, turn.Lost))
 			switch got, ended := j.endings[turn.NodeClaim]; {
 			case p.Forecast[i].AtRisk != "":
 				seen[fmt.Sprintf("at risk, and lost: %t", got.lost)]++
+			case slices.Contains(p.Unseen, report.UnseenPlaces) && ended && (turn.Lost != "") != got.lost:
+				seen["wrong, and says that it has not seen the pods of new nodes"]++
+			case startsGroup && surplus == 0 && ended && (turn.Lost != "") != got.lost:
+				seen["the right number, but another node"]++
+			case plan.isMisled && ended && (turn.Lost != "") != got.lost:
+				seen["wrong, because a broken replica has just moved"]++
 			case turn.Lost == "" && got.lost:
 				seen["BROKEN PROMISE"]++
-				t.Errorf("the plan replaces %s at %s, but it expired at %s", turn.NodeClaim, turn.Start, got.at)
+				faults = append(faults, fmt.Sprintf("the plan replaces %s at %s, but it expired at %s", turn.NodeClaim, turn.Start, got.at))
 			case turn.Lost == "":
 				seen["in time"]++
-			case ended && !got.lost && 0 < j.maxRotations && j.maxRotations < len(plans):
+			case ended && !got.lost && 0 < j.maxRotations && j.maxRotations < len(plan.pools):
 				seen["saved by the order of the pools"]++
 			case ended && !got.lost:
 				seen["FALSE ALARM"]++
-				t.Errorf("the plan loses %s (%s), but it was replaced at %s", turn.NodeClaim, turn.Lost, got.at)
+				faults = append(faults, fmt.Sprintf("the plan loses %s (%s), but it was replaced at %s", turn.NodeClaim, turn.Lost, got.at))
 			default:
 				seen["lost"]++
 			}
 		}
 	}
-	if t.Failed() {
-		for _, p := range objects.Policies {
-			t.Logf("%s: %v, age %s, chances %d, exclude %v, %+v", p.Name, p.Spec.MaintenanceWindows, p.Spec.AgeThreshold, p.Spec.MinRotationChances, p.Spec.Exclude, p.Spec.Surge)
+	return faults
+}
+
+// judgeAlarms finds a plan that blames the workloads although none has a lasting fault, and one that loses nodes in silence.
+func (j *judged) judgeAlarms(plan judgedPlan, seen map[string]int) (faults []string) {
+	ofWorkloads := []reason.Code{reason.WorkloadDownAgain, reason.WorkloadAtRisk, reason.DrainBlocked, reason.NotReady}
+	for _, p := range plan.pools {
+		for _, problem := range p.Problems() {
+			if !j.hasLastingFault() && slices.Contains(ofWorkloads, problem.Cause) {
+				seen["FALSE ALARM"]++
+				faults = append(faults, fmt.Sprintf("NodePool %s needs a person for healthy workloads: %+v", p.NodePool, problem))
+			}
 		}
-		for _, w := range j.workloads {
-			t.Logf("%+v", *w)
+		if p.LosesNodes() && !p.NeedsPerson() {
+			faults = append(faults, fmt.Sprintf("NodePool %s loses nodes, and needs no person", p.NodePool))
 		}
-		t.Logf("from %s:\n%s\nplan:\n%s\ncontroller:\n%s", from, before, strings.Join(planned, "\n"), strings.Join(j.story(), "\n"))
 	}
+	return faults
+}
+
+func (j *judged) hasLastingFault() bool {
+	return slices.ContainsFunc(j.workloads, func(w *judgedWorkload) bool { return w.isBroken || w.protected || w.maxUnavailable == 0 })
+}
+
+// judgeInit finds a policy that tasuki init prints without a complaint, and whose plan needs a person.
+func (j *judged) judgeInit(t *testing.T, r *rand.Rand, seen map[string]int) (faults []string) {
+	window := oneOf(r, "daily 0-24", "daily 2-4", "Wed,Sat 2-6", "weekdays 22-4")
+	hours, hoursErr := proposal.ParseHours(window, "UTC")
+	objects, err := report.ReadCluster(t.Context(), j.client())
+	if err := errors.Join(hoursErr, err); err != nil {
+		t.Fatal(err)
+	}
+	objects.Policies = nil
+	proposed, err := objects.Propose(t.Context(), readPolicy(t, proposal.Draft([]proposal.Hours{hours})), []proposal.Hours{hours}, nil, 0, j.api.now)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(proposed.LeftOut)+len(proposed.Gaps)+proposed.Lost > 0 || j.hasLastingFault() {
+		return nil
+	}
+	for _, p := range proposed.Policies {
+		objects.Policies = append(objects.Policies, readPolicy(t, p))
+	}
+	plans, err := objects.PlanPools(t.Context(), nil, j.api.now, j.api.now.AddDate(0, 0, 30))
+	if seen["a plan of a policy of init"]++; err != nil {
+		t.Fatal(err)
+	}
+	for _, p := range plans {
+		if p.NeedsPerson() && p.NotRecovered == "" { // no policy ends that freeze
+			seen["FALSE ALARM"]++
+			faults = append(faults, fmt.Sprintf("the plan needs a person for the policy of init --window %q: %+v", window, p.Problems()))
+		}
+	}
+	return faults
+}
+
+func readPolicy(t *testing.T, p proposal.Policy) v1alpha1.RotationPolicy {
+	read, err := report.ManifestReader().ReadFiles([]manifest.File{{Name: "init", Text: []byte(p.YAML())}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return *read[0].Value.(*v1alpha1.RotationPolicy)
+}
+
+func (j *judged) describe(t *testing.T, plan judgedPlan) {
+	objects, err := report.ReadCluster(t.Context(), j.client())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, p := range objects.Policies {
+		t.Logf("%s: %v, age %s, chances %d, exclude %v, %+v", p.Name, p.Spec.MaintenanceWindows, p.Spec.AgeThreshold, p.Spec.MinRotationChances, p.Spec.Exclude, p.Spec.Surge)
+	}
+	for _, w := range j.workloads {
+		t.Logf("%+v", *w)
+	}
+	var planned []string
+	for _, p := range plan.pools {
+		for _, turn := range p.Turns {
+			planned = append(planned, fmt.Sprintf("%s %s %s", turn.Start.UTC().Format(time.DateTime), turn.NodeClaim, turn.Lost))
+		}
+	}
+	t.Logf("at %s:\n%s\nplan:\n%s\ncontroller:\n%s", plan.at, plan.cluster, strings.Join(planned, "\n"), strings.Join(j.story(), "\n"))
 }

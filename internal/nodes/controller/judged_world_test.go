@@ -28,9 +28,10 @@ import (
 
 // How long things take in a judged cluster. A launch and a drain take as long as a plan assumes without estimates.
 const (
-	judgedLaunch   = 5 * time.Minute
-	judgedDrain    = 10 * time.Minute
-	judgedPodStart = 20 * time.Second
+	judgedLaunch = 5 * time.Minute
+	judgedDrain  = 10 * time.Minute
+
+	judgedClosure = 80 * time.Second // for which an operator closes its budget after an eviction
 )
 
 // judged is a cluster without faults in which the real controller plays some weeks. It has what a forecast does not model: pods are evicted
@@ -41,6 +42,9 @@ type judged struct {
 	events    []judgedEvent
 	endings   map[string]ending // by NodeClaim
 	podNumber int
+	podStart  time.Duration
+
+	meanwhile func(until time.Time) // is called while nothing happens, and may let time pass
 }
 
 // judgedWorkload is a Deployment.
@@ -50,6 +54,10 @@ type judgedWorkload struct {
 	protected      bool
 	replicas       int
 	closedSince    time.Time
+
+	isBroken    bool // one of its replicas is never ready
+	hasOperator bool
+	closedUntil time.Time // by its operator
 }
 
 // judgedBroken is the label of a replica that is never ready. Its successor has it, too.
@@ -118,7 +126,14 @@ func (j *judged) startPod(name, node string) {
 }
 
 func (j *judged) allowed(w *judgedWorkload) int {
-	return max(0, j.readyOf(w)-max(0, w.replicas-w.maxUnavailable))
+	return max(0, j.readyOf(w)-j.desired(w))
+}
+
+func (j *judged) desired(w *judgedWorkload) int {
+	if j.api.now.Before(w.closedUntil) {
+		return w.replicas
+	}
+	return max(0, w.replicas-w.maxUnavailable)
 }
 
 func (j *judged) noteBudgets() {
@@ -134,14 +149,19 @@ func (j *judged) noteBudgets() {
 // mayEvict is the rule of the Eviction API.
 func (j *judged) mayEvict(p *corev1.Pod) bool {
 	w := j.workloadOf(p)
-	desired := w.replicas - w.maxUnavailable
+	desired := j.desired(w)
 	return w.maxUnavailable < 0 || j.allowed(w) > 0 || !pods.IsReady(p) && desired > 0 && j.readyOf(w) >= desired
 }
 
 // move ends a pod. Its successor starts on the node that has taken over, when that is up.
 func (j *judged) move(p *corev1.Pod) {
 	j.api.end("karpenter", simPods, p)
-	next := j.createPod(j.workloadOf(p), "", p.Labels[judgedBroken] != "")
+	w := j.workloadOf(p)
+	next := j.createPod(w, "", p.Labels[judgedBroken] != "")
+	if w.hasOperator {
+		w.closedUntil = j.api.now.Add(judgedClosure)
+		j.after(judgedClosure, j.noteBudgets)
+	}
 	j.noteBudgets()
 	var bind func()
 	bind = func() {
@@ -154,7 +174,7 @@ func (j *judged) move(p *corev1.Pod) {
 			return
 		}
 		j.api.change("scheduler", simPods, j.api.get(simPods, next.Name), func(o client.Object) { o.(*corev1.Pod).Spec.NodeName = heir })
-		j.after(judgedPodStart, func() { j.startPod(next.Name, heir) })
+		j.after(j.podStart, func() { j.startPod(next.Name, heir) })
 	}
 	bind()
 }
@@ -203,7 +223,7 @@ func (j *judged) drain(c *karpv1.NodeClaim) {
 		case left == 0:
 			j.after(max(0, end.Sub(j.api.now)), func() { j.end(c.Name) })
 		case waits:
-			j.after(judgedPodStart+time.Second, step)
+			j.after(21*time.Second, step)
 		case grace != nil:
 			j.after(began.Add(grace.Duration).Sub(j.api.now), step)
 		}
@@ -309,6 +329,7 @@ func (j *judged) play(t *testing.T, to time.Time) {
 			seen = -1
 			continue
 		}
+		j.meanwhile(times.EarlierOf(next, to))
 		j.api.now = times.EarlierOf(next, to)
 	}
 }
@@ -378,7 +399,7 @@ func (c judgedClient) List(ctx context.Context, into client.ObjectList, opts ...
 		b := policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: w.name}}
 		b.Spec.Selector = &metav1.LabelSelector{MatchLabels: map[string]string{"app": w.name}}
 		b.Status = policyv1.PodDisruptionBudgetStatus{
-			DisruptionsAllowed: int32(c.j.allowed(w)), CurrentHealthy: int32(c.j.readyOf(w)), DesiredHealthy: int32(max(0, w.replicas-w.maxUnavailable)), ExpectedPods: int32(w.replicas),
+			DisruptionsAllowed: int32(c.j.allowed(w)), CurrentHealthy: int32(c.j.readyOf(w)), DesiredHealthy: int32(c.j.desired(w)), ExpectedPods: int32(w.replicas),
 		}
 		if !w.closedSince.IsZero() {
 			b.Status.Conditions = []metav1.Condition{{Type: policyv1.DisruptionAllowedCondition, Status: metav1.ConditionFalse, LastTransitionTime: metav1.NewTime(w.closedSince)}}

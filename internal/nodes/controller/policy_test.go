@@ -172,7 +172,7 @@ func TestStatusOfAPolicy(t *testing.T) {
 			cluster.ReadPolicy(broken, now).Invalid},
 		{"unusable on any pool", negative, nil, nil, 0, 0, "Invalid", "KBelowOne: minRotationChances is 0; set minRotationChances to 2 or more"},
 		{"unusable on one pool", webPolicy(), nil, append(pools, short), 3, 1, "Invalid",
-			"NodePool web-short: OverrideGBelowOne: ageThreshold 24h0m0s leaves floor((expireAfter 25h0m0s - t_rot 1h17m0s - 24h0m0s) / window period 1m0s) = -17 whole window periods before the deadline; set ageThreshold to auto; or set ageThreshold to at most 23h0m0s, which leaves a node one window"},
+			"NodePool web-short: OverrideGBelowOne: ageThreshold 24h0m0s leaves floor((expireAfter 25h0m0s - longest rotation 1h17m0s - 24h0m0s) / window period 1m0s) = -17 whole window periods before the deadline; set ageThreshold to auto; or set ageThreshold to at most 23h0m0s, which leaves a node one window"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			all := []v1alpha1.RotationPolicy{*tt.policy}

@@ -89,8 +89,8 @@ func TestOldCacheStartsNoSecondRotation(t *testing.T) {
 
 func TestOldCacheRepeatsNoWarning(t *testing.T) {
 	s, young := &eventLog{}, time.Hour
-	live := apiServer(interceptor.Funcs{}, webPolicy(), pool(nil), claim("a", young, nil), claim("b", young, nil), claim("c", young, nil), claim("d", young, nil))
-	old := apiServer(interceptor.Funcs{}, webPolicy(), pool(nil), claim("a", young, nil))
+	live := apiServer(interceptor.Funcs{}, lastMinutePolicy(), pool(nil), claim("a", young, nil), claim("b", young, nil), claim("c", young, nil), claim("d", young, nil))
+	old := apiServer(interceptor.Funcs{}, lastMinutePolicy(), pool(nil), claim("a", young, nil))
 	r := newReconciler(live, live, s)
 	for _, cache := range []client.Client{live, old, live} {
 		r.Client = cachedClient{Client: live, cache: cache}

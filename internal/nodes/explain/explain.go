@@ -293,7 +293,7 @@ func ageNumbers(p *rotation.Policy, c *rotation.NodeClaim, now time.Time) []rota
 	t := p.TermsOf(c.Life())
 	return []rotation.NamedValue{
 		{Name: "age of " + c.Name, Value: now.Sub(c.Created).Truncate(time.Second).String()},
-		{Name: "ageThreshold (A)", Value: t.Threshold.String(), Formula: finding.ThresholdFormula(p, c.ExpireAfter, t)},
+		{Name: "ageThreshold", Value: t.Threshold.String(), Formula: finding.ThresholdFormula(p, c.ExpireAfter, t)},
 		{Name: "due past", Value: times.FormatTime(due)},
 	}
 }
@@ -437,6 +437,25 @@ type Overview struct {
 	NeedsPerson bool `json:"needsPerson"`
 
 	Wake time.Time `json:"wake,omitzero"` // when this answer can change by itself
+
+	Fault rotation.Reason `json:"-"` // needs a person, whatever the reason is now
+	Zone  *time.Location  `json:"-"` // of the windows; UTC if they have several, or there is no policy
+}
+
+// Rotations returns all rotations under way.
+func (o Overview) Rotations() []Progress {
+	if o.Rotation == nil {
+		return nil
+	}
+	return append([]Progress{*o.Rotation}, o.OtherRotations...)
+}
+
+// Brief returns the detail. Of a rotation that needs nobody, it only says how far it has come.
+func (o Overview) Brief() string {
+	if o.Rotation != nil && !o.NeedsPerson {
+		return o.Rotation.Summary
+	}
+	return o.Detail
 }
 
 // OldestNode is the oldest node of a NodePool, also if it is being deleted.
@@ -458,7 +477,7 @@ func Summarize(s rotation.Snapshot, e Evidence, now time.Time) Overview {
 	d := finding.Decide(s, now)
 	o := Overview{
 		NodePool: s.NodePool.Name, Reason: string(d.Reason.Code), Detail: d.Reason.Message, WindowOpen: d.Gauges.WindowOpen, Frozen: d.Gauges.FreezeUntil,
-		Census: d.Gauges.Census, Last: lastResult(&s, now), Wake: d.Wake,
+		Census: d.Gauges.Census, Last: lastResult(&s, now), Wake: d.Wake, Zone: time.UTC,
 	}
 	var why rotation.Reason
 	o.Rotation, why, o.OtherRotations = activeRotations(&s, "", e, now)
@@ -487,9 +506,20 @@ func Summarize(s rotation.Snapshot, e Evidence, now time.Time) Overview {
 		}
 	}
 	passes := o.Reason == string(reason.DrainBlocked) && (d.Reason.Passes || why.Passes)
-	o.NeedsPerson = d.Stuck.Applies() || len(d.Gauges.StuckNodes) > 0 || d.Gauges.NotRecovered || rotation.Code(o.Reason).NeedsPerson() && !passes
+	switch {
+	case d.Gauges.NotRecovered:
+		o.Fault = rotation.Reason{Code: reason.Frozen, Message: "workloads did not recover: " + s.NodePool.NotRecovered()}
+	case d.Stuck.Applies() || len(d.Gauges.StuckNodes) > 0:
+		o.Fault = rotation.Reason{Code: "DeletionStuck", Message: o.Detail}
+	}
+	for _, r := range o.Rotations() {
+		if !o.Fault.Applies() {
+			o.Fault = r.Fault()
+		}
+	}
+	o.NeedsPerson = o.Fault.Applies() || rotation.Code(o.Reason).NeedsPerson() && !passes
 	if p := s.Governance.Policy; p != nil {
-		o.Policy, o.HeldUp = p.Name, heldUpLater(s, "", []rotation.Reason{d.Reason}, now)
+		o.Policy, o.Zone, o.HeldUp = p.Name, p.Windows.Zone(), heldUpLater(s, "", []rotation.Reason{d.Reason}, now)
 		w, open := p.Windows.At(now)
 		if !open {
 			w, _ = p.Windows.Next(now)

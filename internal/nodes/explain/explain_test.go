@@ -126,7 +126,7 @@ func TestExplainNumbers(t *testing.T) {
 	}
 	expect("old", "next window: 2026-06-13T02:00:00Z until 2026-06-13T06:00:00Z ()")
 	expect("young", `age of young: 24h0m0s ()
-ageThreshold (A): 142h43m0s (E 336h0m0s - (minRotationChances 2 x P 96h0m0s + t_rot 1h17m0s))
+ageThreshold: 142h43m0s (expireAfter 336h0m0s - (minRotationChances 2 x window period 96h0m0s + longest rotation 1h17m0s))
 due past: 2026-06-15T10:43:00Z ()`)
 	w.Now = ParseTime(t, "2026-06-13T02:00:00Z")
 	w.NodePool.Limits, w.NodePool.InUse = ResourceList("nodes", "2"), ResourceList("nodes", "2")

@@ -2,10 +2,12 @@ package explain
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/tasuki-io/tasuki/internal/human"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
@@ -30,6 +32,8 @@ type Progress struct {
 	StuckAt time.Time `json:"stuckAt,omitzero"` // when the drain counts as stuck
 
 	Code     rotation.Code  `json:"-"` // of the reason why it has not ended
+	Summary  string         `json:"-"` // the same in a few words, without what Kubernetes says
+	HeldUpBy string         `json:"-"` // what keeps Karpenter's drain from ending, and does not pass
 	WaitsFor string         `json:"waitsFor"`
 	Pods     []string       `json:"pods"` // pods that still have to leave the draining node
 	Blockers []pods.Blocker `json:"holds"`
@@ -62,6 +66,7 @@ func describeRotation(r *rotation.Underway, d rotation.Decision, e Evidence, now
 		NodeClaim: r.Claim, Mode: r.Mode, Surge: r.SurgeClaim, WaitsFor: d.Reason.Message, Pods: []string{}, Blockers: []pods.Blocker{},
 		Code: cmp.Or(d.Reason.Code, reason.Finishing), Phase: d.Phase, Since: d.Since, Until: d.Until, GivesUp: d.GivesUp, StuckAt: d.StuckAt,
 	}
+	out.Summary = cmp.Or(out.Code.Progress(), out.WaitsFor)
 	if d.Phase == rotation.PhaseVerify || r.Old == nil || r.Pool.Governance.Policy == nil {
 		out.WaitsFor = cmp.Or(out.WaitsFor, "the NodeClaim is gone; tasuki removes what the rotation has left")
 		return out
@@ -113,10 +118,10 @@ func (r *Progress) describeSurge(of *rotation.Underway, e Evidence) {
 		r.Blockers = append(r.Blockers, e.startupBlockers(host)...)
 		return
 	}
-	launched, late := false, of.LateLaunches()
+	launched, boots, late := false, false, of.LateLaunches()
 	for i := range s.NodeClaims {
 		if o := &s.NodeClaims[i]; o.Name != c.Name && o.CreatedDuring(r.Since) && o.Deleting.IsZero() || slices.Contains(late, o) {
-			launched = true
+			launched, boots = true, boots || !slices.ContainsFunc(e[o.Name], func(c Condition) bool { return c.Type == "Launched" })
 			r.Blockers = append(r.Blockers, e.startupBlockers(o)...)
 		}
 	}
@@ -126,6 +131,9 @@ func (r *Progress) describeSurge(of *rotation.Underway, e Evidence) {
 			why += ": " + pod.Launch
 		}
 		r.Blockers = append(r.Blockers, pods.Blocker{Kind: string(rotation.KindNodePool), Name: s.NodePool.Name, Why: why})
+	}
+	if !boots && pod.NodeName == "" && r.Code == reason.AwaitingSurge {
+		r.Summary = "it waits for Karpenter to launch a node"
 	}
 }
 
@@ -150,7 +158,11 @@ func (r *Progress) describeDrain(of *rotation.Underway, e Evidence, now time.Tim
 		return
 	}
 	left := s.OnNode(c.NodeName).ToEvict()
-	r.Pods = pods.Names(left)
+	if r.Pods = pods.Names(left); len(left) > 0 && of.Pods > 0 {
+		r.Summary = fmt.Sprintf("moved %d of %s", max(0, of.Pods-len(left)), human.Count(of.Pods, "pod"))
+	} else if len(left) > 0 {
+		r.Summary = human.Count(len(left), "pod") + " left to move"
+	}
 	for _, pod := range r.Pods {
 		if refusal := of.Forbidden[pod]; refusal != "" {
 			r.Blockers = append(r.Blockers, pods.Blocker{Kind: "Pod", Name: pod, Why: "it is left to Karpenter, because tasuki may not evict it: " + refusal})
@@ -159,7 +171,8 @@ func (r *Progress) describeDrain(of *rotation.Underway, e Evidence, now time.Tim
 	if c.Deleting.IsZero() { // the reason of a pace names what it waits for
 		return
 	}
-	r.Blockers = append(r.Blockers, pods.EvictionBlockers(left, s.BudgetsOn(c.NodeName), now)...)
+	blockers := pods.EvictionBlockers(left, s.BudgetsOn(c.NodeName), now)
+	r.Blockers, r.HeldUpBy = append(r.Blockers, blockers...), rotation.JoinBlockers(pods.Lasting(blockers))
 	if s.BudgetsUnread {
 		r.Blockers = append(r.Blockers, pods.Blocker{Kind: "PodDisruptionBudget", Name: "*", Why: "you may not read PodDisruptionBudgets, so tasuki cannot say whether they are in the way"})
 	}
@@ -171,6 +184,18 @@ func (r *Progress) describeDrain(of *rotation.Underway, e Evidence, now time.Tim
 			r.Blockers = append(r.Blockers, pods.Blocker{Kind: string(rotation.KindNodeClaim), Name: c.Name, Why: cond.String()})
 		}
 	}
+}
+
+// Fault returns why the rotation needs a person, if it does.
+func (r Progress) Fault() rotation.Reason {
+	if r.HeldUpBy == "" {
+		return rotation.Reason{}
+	}
+	why := rotation.Reason{Code: reason.DrainBlocked, Message: fmt.Sprintf("the drain of %s is held up by %s", r.NodeClaim, r.HeldUpBy)}
+	if !r.Until.IsZero() {
+		why.Message += "; Karpenter ends its pods by " + times.FormatTime(r.Until)
+	}
+	return why
 }
 
 // reason returns why the rotation has not ended yet.

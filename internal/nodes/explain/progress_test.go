@@ -31,12 +31,12 @@ func TestProgress(t *testing.T) {
 		expireAfter *time.Duration
 		want        Progress
 	}{
-		"surge":             {anchor, started, nil, Progress{Surge: "b", Mode: record.ModeSurge, Phase: PhaseSurge, Since: at, Until: end, GivesUp: true}},
-		"frozen":            {frozen, started, nil, Progress{Surge: "b", Mode: record.ModeSurge, Phase: PhaseSurge, Since: at, Until: end, GivesUp: true}},
-		"it expires first":  {anchor, started, new(5 * time.Minute), Progress{Surge: "b", Mode: record.ModeSurge, Phase: PhaseSurge, Since: at, Until: at.Add(5 * time.Minute), GivesUp: true}},
-		"unreadable start":  {anchor, unreadable, nil, Progress{Mode: record.ModeSurge, Phase: PhaseFinish}},
-		"drain":             {draining, drained, nil, Progress{Surge: "b", Mode: record.ModeSurge, Phase: PhaseDrain, Since: at}},
-		"drain by fallback": {fallback, nil, nil, Progress{Mode: record.ModeFallback, Phase: PhaseDrain, Since: at}},
+		"surge":             {anchor, started, nil, Progress{Summary: "a new node is starting", Surge: "b", Mode: record.ModeSurge, Phase: PhaseSurge, Since: at, Until: end, GivesUp: true}},
+		"frozen":            {frozen, started, nil, Progress{Summary: "frozen until 2026-06-10T03:00:00Z", Surge: "b", Mode: record.ModeSurge, Phase: PhaseSurge, Since: at, Until: end, GivesUp: true}},
+		"it expires first":  {anchor, started, new(5 * time.Minute), Progress{Summary: "a new node is starting", Surge: "b", Mode: record.ModeSurge, Phase: PhaseSurge, Since: at, Until: at.Add(5 * time.Minute), GivesUp: true}},
+		"unreadable start":  {anchor, unreadable, nil, Progress{Summary: "tasuki cleans up", Mode: record.ModeSurge, Phase: PhaseFinish}},
+		"drain":             {draining, drained, nil, Progress{Summary: "the old node shuts down", Surge: "b", Mode: record.ModeSurge, Phase: PhaseDrain, Since: at}},
+		"drain by fallback": {fallback, nil, nil, Progress{Summary: "the old node shuts down", Mode: record.ModeFallback, Phase: PhaseDrain, Since: at}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			old := NodeClaim{Object: Object{Name: "a"}, Annotations: c.claim, Created: at, ExpireAfter: c.expireAfter}

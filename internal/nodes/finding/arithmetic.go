@@ -26,9 +26,9 @@ func Arithmetic(p *rotation.Policy, pool rotation.NodePool) []rotation.NamedValu
 		periodText += "; the clocks change in between"
 	}
 	sums := []rotation.NamedValue{
-		{Name: "expireAfter (E)", Value: expireAfter},
-		{Name: "terminationGracePeriod (tGP)", Value: gracePeriod},
-		{Name: "window period (P)", Value: m.Period.String(), Formula: periodText},
+		{Name: "expireAfter", Value: expireAfter},
+		{Name: "terminationGracePeriod", Value: gracePeriod},
+		{Name: "window period", Value: m.Period.String(), Formula: periodText},
 	}
 	t := p.TermsFor(pool.ExpireAfter, pool.GracePeriod)
 	if !t.Expires {
@@ -53,17 +53,17 @@ func Arithmetic(p *rotation.Policy, pool rotation.NodePool) []rotation.NamedValu
 		}
 	}
 	sums = append(sums,
-		rotation.NamedValue{Name: "rotation, at most (t_rot)", Value: t.TRot.String(), Formula: fmt.Sprintf("readyTimeout %s + terminationGracePeriod%s %s + %s", p.ReadyTimeout, counted, terms.GracePeriodOrDefault(pool.GracePeriod), time.Duration(terms.DeadlineBuffer))},
-		rotation.NamedValue{Name: "rotation, usually (t_rot_est)", Value: c.TRotEst.String(), Formula: fmt.Sprintf("%s %s + %s %s", surgeFrom, usual.Surge, drainFrom, usual.Drain)},
-		rotation.NamedValue{Name: "ageThreshold (A)", Value: t.Threshold.String(), Formula: ThresholdFormula(p, pool.ExpireAfter, t)},
+		rotation.NamedValue{Name: "longest rotation", Value: t.TRot.String(), Formula: fmt.Sprintf("readyTimeout %s + terminationGracePeriod%s %s + %s", p.ReadyTimeout, counted, terms.GracePeriodOrDefault(pool.GracePeriod), time.Duration(terms.DeadlineBuffer))},
+		rotation.NamedValue{Name: "usual rotation", Value: c.TRotEst.String(), Formula: fmt.Sprintf("%s %s + %s %s", surgeFrom, usual.Surge, drainFrom, usual.Drain)},
+		rotation.NamedValue{Name: "ageThreshold", Value: t.Threshold.String(), Formula: ThresholdFormula(p, pool.ExpireAfter, t)},
 	)
 	if len(p.FatalFindings(pool)) > 0 { // nothing is ever due
 		return sums
 	}
 	return append(sums,
-		rotation.NamedValue{Name: "lead time", Value: t.LeadTime.String(), Formula: fmt.Sprintf("E %s - A %s", pool.ExpireAfter, t.Threshold)},
-		rotation.NamedValue{Name: "chances (G)", Value: fmt.Sprint(t.Chances), Formula: fmt.Sprintf("floor((E %s - t_rot %s - A %s) / P %s)", pool.ExpireAfter, t.TRot, t.Threshold, m.Period)},
-		rotation.NamedValue{Name: "rotations per window (C)", Value: fmt.Sprint(c.Capacity), Formula: capacityFormula(p, pool, c)},
+		rotation.NamedValue{Name: "lead time", Value: t.LeadTime.String(), Formula: fmt.Sprintf("expireAfter %s - ageThreshold %s", pool.ExpireAfter, t.Threshold)},
+		rotation.NamedValue{Name: "chances", Value: fmt.Sprint(t.Chances), Formula: fmt.Sprintf("floor((lead time %s - longest rotation %s) / window period %s)", t.LeadTime, t.TRot, m.Period)},
+		rotation.NamedValue{Name: "rotations per window", Value: fmt.Sprint(c.Capacity), Formula: capacityFormula(p, pool, c)},
 	)
 }
 
@@ -72,15 +72,15 @@ func ThresholdFormula(p *rotation.Policy, expireAfter *time.Duration, t terms.Te
 	if p.AgeThreshold != 0 && t.Threshold == p.AgeThreshold {
 		return "as the policy says"
 	}
-	return fmt.Sprintf("E %s - (minRotationChances %d x P %s + t_rot %s)", expireAfter, p.MinChances, p.Measure.Period, t.TRot)
+	return fmt.Sprintf("expireAfter %s - (minRotationChances %d x window period %s + longest rotation %s)", expireAfter, p.MinChances, p.Measure.Period, t.TRot)
 }
 
-// capacityFormula returns the formula of C with its values. Its first factor is the number of nodes that are replaced
+// capacityFormula returns the formula of the rotations per window with its values. Its first factor is the number of nodes that are replaced
 // at the same time (N-36).
 func capacityFormula(p *rotation.Policy, pool rotation.NodePool, t rotation.Throughput) string {
 	shortest := p.Measure.ShortestOccurrence.String()
 	if p.Measure.Continuous {
 		shortest += " (always open, counted minute by minute)"
 	}
-	return fmt.Sprintf("%d x ceil(shortest window %s / (t_rot_est %s + cooldownAfter %s))", p.UsualGroupLimit(pool, pool.NodesInUse()).Nodes, shortest, t.TRotEst, p.CooldownAfter)
+	return fmt.Sprintf("%d x ceil(shortest window %s / (usual rotation %s + cooldownAfter %s))", p.UsualGroupLimit(pool, pool.NodesInUse()).Nodes, shortest, t.TRotEst, p.CooldownAfter)
 }

@@ -75,13 +75,13 @@ func TestFatalFindings(t *testing.T) {
 		{
 			name: "ANonPositive", windows: "Sat 02:00-06:00 Asia/Tokyo",
 			want: []Finding{{Code: "ANonPositive", Severity: Fatal,
-				Message: "ageThreshold = expireAfter 336h0m0s - (2 x window period 168h0m0s + t_rot 1h17m0s) = -1h17m0s, which is not positive",
+				Message: "ageThreshold = expireAfter 336h0m0s - (2 x window period 168h0m0s + longest rotation 1h17m0s) = -1h17m0s, which is not positive",
 				Remedy:  "raise expireAfter to 506h0m0s (existing nodes then drift: see docs/nodes/images.md first) or let windows start at most 111h0m0s apart; or set minRotationChances to 1, which leaves a node no second window"}},
 		},
 		{
 			name: "ANonPositive because whole days that touch are one window", windows: "Mon,Tue,Wed,Thu,Fri 00:00-24:00 UTC",
 			want: []Finding{{Code: "ANonPositive", Severity: Fatal,
-				Message: "ageThreshold = expireAfter 336h0m0s - (2 x window period 168h0m0s + t_rot 1h17m0s) = -1h17m0s, which is not positive",
+				Message: "ageThreshold = expireAfter 336h0m0s - (2 x window period 168h0m0s + longest rotation 1h17m0s) = -1h17m0s, which is not positive",
 				Remedy:  "raise expireAfter to 506h0m0s (existing nodes then drift: see docs/nodes/images.md first) or let windows start at most 111h0m0s apart; or set minRotationChances to 1, which leaves a node no second window; days that touch are one window, here of at least 120h0m0s, and the window period 168h0m0s runs from its start to that of the next: end each day before the next begins, such as at 23:00, for a window a day"}},
 		},
 		{
@@ -91,7 +91,7 @@ func TestFatalFindings(t *testing.T) {
 			name: "ANonPositive at exactly zero", windows: "Sat 02:00-06:00 Asia/Tokyo",
 			pool: NodePool{ExpireAfter: new(14*Day + 77*time.Minute), GracePeriod: new(time.Hour)},
 			want: []Finding{{Code: "ANonPositive", Severity: Fatal,
-				Message: "ageThreshold = expireAfter 337h17m0s - (2 x window period 168h0m0s + t_rot 1h17m0s) = 0s, which is not positive",
+				Message: "ageThreshold = expireAfter 337h17m0s - (2 x window period 168h0m0s + longest rotation 1h17m0s) = 0s, which is not positive",
 				Remedy:  "raise expireAfter to 506h0m0s (existing nodes then drift: see docs/nodes/images.md first) or let windows start at most 112h0m0s apart; or set minRotationChances to 1, which leaves a node no second window"}},
 		},
 		{
@@ -105,7 +105,7 @@ func TestFatalFindings(t *testing.T) {
 		{
 			name: "OverrideGBelowOne", edit: func(p *Policy) { p.AgeThreshold = 11 * Day },
 			want: []Finding{{Code: "OverrideGBelowOne", Severity: Fatal,
-				Message: "ageThreshold 264h0m0s leaves floor((expireAfter 336h0m0s - t_rot 1h17m0s - 264h0m0s) / window period 96h0m0s) = 0 whole window periods before the deadline",
+				Message: "ageThreshold 264h0m0s leaves floor((expireAfter 336h0m0s - longest rotation 1h17m0s - 264h0m0s) / window period 96h0m0s) = 0 whole window periods before the deadline",
 				Remedy:  "set ageThreshold to auto; or set ageThreshold to at most 238h0m0s, which leaves a node one window"}},
 		},
 		{
@@ -145,7 +145,7 @@ func TestWarnings(t *testing.T) {
 		{
 			name: "OverrideGBelowK", edit: func(p *Policy) { p.AgeThreshold = 9 * Day },
 			want: []Finding{{Code: "OverrideGBelowK", Severity: Warn,
-				Message: "ageThreshold 216h0m0s leaves floor((expireAfter 336h0m0s - t_rot 1h17m0s - 216h0m0s) / window period 96h0m0s) = 1 whole window periods before the deadline, fewer than minRotationChances 2",
+				Message: "ageThreshold 216h0m0s leaves floor((expireAfter 336h0m0s - longest rotation 1h17m0s - 216h0m0s) / window period 96h0m0s) = 1 whole window periods before the deadline, fewer than minRotationChances 2",
 				Remedy:  "set ageThreshold to auto"}},
 		},
 		{name: "an override with as many chances", edit: func(p *Policy) { p.AgeThreshold = 5 * Day }},
@@ -193,7 +193,7 @@ func TestWarnings(t *testing.T) {
 		{
 			name: "RotationSpansNextWindow", windows: "Wed,Sat 02:00-02:30 UTC; Wed,Sat 02:54-06:00 UTC",
 			want: []Finding{{Code: "RotationSpansNextWindow", Severity: Warn,
-				Message: "t_rot_est 15m0s + cooldownAfter 10m0s = 25m0s is longer than the shortest gap between windows 24m0s: a rotation that starts late takes from the next window, which then does not hold 2",
+				Message: "the usual rotation 15m0s + cooldownAfter 10m0s = 25m0s is longer than the shortest gap between windows 24m0s: a rotation that starts late takes from the next window, which then does not hold 2",
 				Remedy:  "move the windows apart, or lower surge.cooldownAfter"}},
 		},
 		{name: "a gap of one rotation", windows: "Wed,Sat 02:00-02:30 UTC; Wed,Sat 02:55-06:00 UTC"},
@@ -201,7 +201,7 @@ func TestWarnings(t *testing.T) {
 		{
 			name: "a fatal finding hides only the warnings about throughput", windows: "Sat 02:00-02:10 UTC; Sat 02:20-02:30 UTC", edit: func(p *Policy) { p.RetryBackoff = time.Minute },
 			want: []Finding{
-				{Code: "ANonPositive", Severity: Fatal, Message: "ageThreshold = expireAfter 336h0m0s - (2 x window period 167h40m0s + t_rot 1h17m0s) = -37m0s, which is not positive",
+				{Code: "ANonPositive", Severity: Fatal, Message: "ageThreshold = expireAfter 336h0m0s - (2 x window period 167h40m0s + longest rotation 1h17m0s) = -37m0s, which is not positive",
 					Remedy: "raise expireAfter to 505h0m0s (existing nodes then drift: see docs/nodes/images.md first) or let windows start at most 111h0m0s apart; or set minRotationChances to 1, which leaves a node no second window"},
 				{Code: "RetryBackoffShort", Severity: Warn, Message: "retryBackoff 1m0s is below readyTimeout 15m0s: a node is tried again sooner than an attempt takes to fail", Remedy: "set retryBackoff to readyTimeout or more"},
 			},
@@ -352,7 +352,7 @@ func TestThroughputBelowArrival(t *testing.T) {
 			continue
 		}
 		want := []Finding{{Code: "ThroughputBelowArrival", Severity: Warn,
-			Message: "C = 1 x ceil(shortest window 50m0s / (t_rot_est 15m0s + cooldownAfter 10m0s)) = 2 rotations per window, but 5 nodes x window period 168h0m0s / ageThreshold 336h0m0s = 2.5 become due in that time",
+			Message: "2 rotations fit into a window, but 5 nodes x window period 168h0m0s / ageThreshold 336h0m0s = 2.5 become due in that time",
 			Remedy:  "raise surge.maxUnavailable, widen the windows or add some, or lower surge.cooldownAfter"}}
 		if diff := cmp.Diff(want, findingsOf(fs)); diff != "" {
 			t.Errorf("-want +got:\n%s", diff)

@@ -18,8 +18,8 @@ import (
 // PaceOption says how to turn the paced drain on.
 const PaceOption = "set surge.pacedDrain.enabled, and controller.allowEvictions of the chart"
 
-// PaceAdvice names the workloads that a paced drain would help, once for each pool, or returns "" for a pool. Replicas in all of the pools count.
-func PaceAdvice(pools []*rotation.Snapshot, now time.Time) []string {
+// PaceAdvice names the workloads of the chosen pools that a paced drain would help, or returns "". Replicas in all of the pools count.
+func PaceAdvice(pools []*rotation.Snapshot, isChosen func(pool string) bool, now time.Time) string {
 	replicas, most := map[pods.Workload]int{}, make([]map[pods.Workload]int, len(pools))
 	for i, s := range pools {
 		most[i] = map[pods.Workload]int{}
@@ -34,9 +34,9 @@ func PaceAdvice(pools []*rotation.Snapshot, now time.Time) []string {
 			}
 		}
 	}
-	advice := make([]string, len(pools))
+	var helped, where []string
 	for i, s := range pools {
-		if p := s.Governance.Policy; p == nil || p.Way().Paced || p.PaceRefused || !p.Way().Surges {
+		if p := s.Governance.Policy; p == nil || p.Way().Paced || p.PaceRefused || !p.Way().Surges || !isChosen(s.NodePool.Name) {
 			continue
 		}
 		var names []string
@@ -47,10 +47,14 @@ func PaceAdvice(pools []*rotation.Snapshot, now time.Time) []string {
 		}
 		slices.Sort(names)
 		if names = append(budgetsOfNodes(s, now), names...); len(names) > 0 {
-			advice[i] = fmt.Sprintf("a paced drain would help %s: %s (docs/nodes/workloads.md#paced-drain)", rotation.ListSome(names, rotation.MaxBlockersInMessage, ", "), PaceOption)
+			helped, where = append(helped, names...), append(where, s.NodePool.Name)
 		}
 	}
-	return advice
+	if len(helped) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("in NodePool %s, a paced drain would help %s: %s (docs/nodes/workloads.md#paced-drain)",
+		rotation.ListSome(where, rotation.MaxBlockersInMessage, ", "), rotation.ListSome(helped, rotation.MaxBlockersInMessage, ", "), PaceOption)
 }
 
 // groupFindings returns a warning if a rotation of a paced group has no time to wait for a second node (N-288).

@@ -112,7 +112,7 @@ func soundnessFindings(p *rotation.Policy, pool rotation.NodePool, t terms.Terms
 	warnIf(0 < t.Threshold && t.Threshold < period, reason.AVeryAggressive, remedyForAge(p, pool, t, p.MinChances),
 		"ageThreshold %s is below the window period %s: a new node can be due again in the very next window", t.Threshold, period)
 	warnIf(p.AgeThreshold > 0 && 1 <= t.Chances && t.Chances < p.MinChances, reason.OverrideGBelowK, remedyForAge(p, pool, t, p.MinChances),
-		"ageThreshold %s leaves floor((expireAfter %s - t_rot %s - %s) / window period %s) = %d whole window periods before the deadline, fewer than minRotationChances %d",
+		"ageThreshold %s leaves floor((expireAfter %s - longest rotation %s - %s) / window period %s) = %d whole window periods before the deadline, fewer than minRotationChances %d",
 		p.AgeThreshold, pool.ExpireAfter, t.TRot, p.AgeThreshold, period, t.Chances, p.MinChances)
 	if pool.GracePeriod == nil {
 		fs = append(fs, unboundedDrain)

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
@@ -21,7 +20,7 @@ func RiskOf(c *rotation.NodeClaim, now time.Time) rotation.Reason {
 	case !c.Deleting.IsZero() || c.RotationState() == record.StateDraining:
 	case c.RetryCount() >= failuresToDoubt && c.RetryCountError() == nil:
 		return rotation.Reason{Code: reason.AttemptsKeepFailing, Message: fmt.Sprintf("%d attempts have failed: %s", c.RetryCount(), cmp.Or(c.LastError(), "tasuki history has the causes"))}
-	case !c.Ready && now.Sub(c.Created) >= pods.RecoveryTime:
+	case c.IsBroken(now):
 		return rotation.Reason{Code: reason.NotReady, Message: "it is not Ready, and only a node that is Ready is replaced"}
 	}
 	return rotation.Reason{}
@@ -48,7 +47,7 @@ func WhyStopped(s *rotation.Snapshot, now, until time.Time) rotation.Reason {
 			return r
 		}
 	}
-	if why := s.WhyLastWorkloadsAreDown(now); why != "" && len(record.ActiveClaims(s.NodePool.Annotations)) == 0 {
+	if why := s.WhyLastWorkloadsStayDown(now); why != "" && len(record.ActiveClaims(s.NodePool.Annotations)) == 0 {
 		return rotation.Reason{Code: reason.WorkloadAtRisk, Message: why}
 	}
 	return rotation.Reason{}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/terms"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
@@ -30,7 +31,7 @@ func shortLeads(p *rotation.Policy, pool rotation.NodePool, claims []rotation.No
 	for i := range claims {
 		c := &claims[i]
 		if why := whyLeadIsShort(p, c.ExpireAfter, p.TermsOf(c.Life())); why != "" && c.Deleting.IsZero() {
-			f := warning("ShortLead", remedy,
+			f := warning(reason.ShortLead, remedy,
 				"%s: whether the node is rotated before its deadline %s is not sure", why, times.FormatTime(c.Created.Add(*c.ExpireAfter)))
 			f.On = c.Object
 			fs = append(fs, f)
@@ -45,9 +46,9 @@ func whyLeadIsShort(p *rotation.Policy, expireAfter *time.Duration, t terms.Term
 	case !t.Expires:
 		return ""
 	case p.AgeThreshold == 0 && t.Threshold <= 0:
-		return fmt.Sprintf("expireAfter %s is not longer than %d x window period %s + t_rot %s", expireAfter, p.MinChances, p.Measure.Period, t.TRot)
+		return fmt.Sprintf("expireAfter %s is not longer than %d x window period %s + longest rotation %s", expireAfter, p.MinChances, p.Measure.Period, t.TRot)
 	case p.AgeThreshold != 0 && t.Chances < 1:
-		return fmt.Sprintf("expireAfter %s - ageThreshold %s is shorter than one window period %s + t_rot %s", expireAfter, p.AgeThreshold, p.Measure.Period, t.TRot)
+		return fmt.Sprintf("expireAfter %s - ageThreshold %s is shorter than one window period %s + longest rotation %s", expireAfter, p.AgeThreshold, p.Measure.Period, t.TRot)
 	}
 	return ""
 }

@@ -55,12 +55,16 @@ func throughputFindings(p *rotation.Policy, pool rotation.NodePool, terms terms.
 	}
 	if arrivals := math.Round(10*float64(n)*float64(m.Period)/float64(terms.Threshold)) / 10; float64(t.Capacity) < arrivals {
 		fs = append(fs, warning(reason.ThroughputBelowArrival, remedy,
-			"C = %s = %d rotations per window, but %d nodes x window period %s / ageThreshold %s = %.1f become due in that time",
-			capacityFormula(p, pool, t), t.Capacity, n, m.Period, terms.Threshold, arrivals))
+			"%d rotations fit into a window, but %d nodes x window period %s / ageThreshold %s = %.1f become due in that time",
+			t.Capacity, n, m.Period, terms.Threshold, arrivals))
 	} else if m.Continuous {
 		fs = backlogFindings(p, pool, terms, claims)
 	}
-	if possible := p.MinChances * t.Capacity; possible < burst {
+	rounds := max(p.MinChances, terms.Chances)
+	if m.Continuous { // a chance lasts only a minute
+		rounds = max(p.MinChances, int((terms.LeadTime-terms.TRot)/max(m.Period, times.AddDurations(t.TRotEst, p.CooldownAfter))))
+	}
+	if possible := rounds * t.Capacity; possible < burst {
 		more := ""
 		chances := (burst + t.Capacity - 1) / t.Capacity
 		if m.Continuous && p.AgeThreshold == 0 {
@@ -69,12 +73,12 @@ func throughputFindings(p *rotation.Policy, pool rotation.NodePool, terms terms.
 			more = fmt.Sprintf(", or set minRotationChances to %d", chances)
 		}
 		fs = append(fs, warning(reason.ThroughputBurstShortfall, remedy+more,
-			"%d nodes have their deadlines within one window period %s, but minRotationChances %d x C %d = %d rotations fit before it (C = %s)",
-			burst, m.Period, p.MinChances, t.Capacity, possible, capacityFormula(p, pool, t)))
+			"%d nodes have their deadlines within one window period %s, but only %d rotations fit between the time when they are due and then",
+			burst, m.Period, possible))
 	}
 	if perRotation := times.AddDurations(t.TRotEst, p.CooldownAfter); m.ShortestGap > 0 && perRotation > m.ShortestGap {
 		fs = append(fs, warning(reason.RotationSpansNextWindow, "move the windows apart, or lower surge.cooldownAfter",
-			"t_rot_est %s + cooldownAfter %s = %s is longer than the shortest gap between windows %s: a rotation that starts late takes from the next window, which then does not hold %d",
+			"the usual rotation %s + cooldownAfter %s = %s is longer than the shortest gap between windows %s: a rotation that starts late takes from the next window, which then does not hold %d",
 			t.TRotEst, p.CooldownAfter, perRotation, m.ShortestGap, t.Capacity))
 	}
 	return fs

@@ -109,7 +109,13 @@ func (f *forecast) deleteClaim(c *simulatedClaim, now time.Time) {
 		c.Deleting = now
 	}
 	f.drainAtOnce(c)
-	d := expectDeletion(&f.pool, &c.NodeClaim, f.policy.UsualDurations(f.measured, c.GracePeriod).Drain, now)
+	usual := f.policy.UsualDurations(f.measured, c.GracePeriod).Drain
+	for _, r := range f.pool.Rotations() {
+		if r.Claim == c.Name && !r.PaceBegan.At.IsZero() { // the pace is a part of that time
+			usual -= max(0, c.Deleting.Sub(r.PaceBegan.At))
+		}
+	}
+	d := expectDeletion(&f.pool, &c.NodeClaim, usual, now)
 	c.goneAt, c.evicted, f.pods[rotation.PodsOn(c.NodeName)] = d.ends, d.evicted, d.staying
 	f.replicas.beginLeaving(c.NodeName, d.staying)
 	f.moveEvicted(c)

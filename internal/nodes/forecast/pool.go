@@ -75,7 +75,7 @@ type simulatedClaim struct {
 }
 
 // withoutTemporaryProblems returns the snapshot without what passes soon: rotations in other NodePools, and pods that have just
-// become unready. Every NodeClaim that is not due yet gets a Ready node, except for the surge of a rotation under way. Without
+// become unready. Every NodeClaim that is not due yet, or not broken, gets a Ready node, except for the surge of a rotation under way. Without
 // this, the forecast would report a node that is just starting as lost.
 func withoutTemporaryProblems(s rotation.Snapshot, down recovering, now time.Time) rotation.Snapshot {
 	s.Reads, s.Verdicts, s.RestartNamespaces = lastingReads(&s, down, now), nil, nil
@@ -85,15 +85,11 @@ func withoutTemporaryProblems(s rotation.Snapshot, down recovering, now time.Tim
 	for i := range s.Placeholders {
 		s.Placeholders[i].Earlier = false // Karpenter launches one node, also if they have to be replaced first
 	}
-	var surges []*rotation.NodeClaim
-	for _, r := range s.Underway(s.Rotations(), now) {
-		if r.Old != nil {
-			surges = append(surges, r.ExpectedSurge())
-		}
-	}
+	surges := expectedSurges(s.Underway(s.Rotations(), now))
 	for i := range s.NodeClaims {
 		c := &s.NodeClaims[i]
-		if standing, _, _ := s.StandingOf(s.Governance.Policy, c, now); standing != reason.NotDue || slices.Contains(surges, c) {
+		standing, _, _ := s.StandingOf(s.Governance.Policy, c, now)
+		if passes := standing == reason.NotDue || standing == reason.NotReady && !c.IsBroken(now); !passes || slices.Contains(surges, c) {
 			continue
 		}
 		if c.Ready = true; c.NodeName == "" {
@@ -104,6 +100,23 @@ func withoutTemporaryProblems(s rotation.Snapshot, down recovering, now time.Tim
 		}
 	}
 	return s
+}
+
+// expectedSurges returns the new NodeClaim of each rotation, or nil. Two rotations that wait for a launch do not get the same one.
+func expectedSurges(all []*rotation.Underway) []*rotation.NodeClaim {
+	surges := make([]*rotation.NodeClaim, len(all))
+	for i, r := range slices.Backward(all) { // the youngest NodeClaim is for the last rotation
+		if r.Old != nil {
+			surges[i] = r.ExpectedSurge(surges...)
+		}
+	}
+	return surges
+}
+
+// usualSize returns how many nodes a pool has when those that are being deleted have gone.
+func usualSize(s *rotation.Snapshot, now time.Time) int {
+	staying := len(slices.DeleteFunc(slices.Clone(s.NodeClaims), func(c rotation.NodeClaim) bool { return !c.Deleting.IsZero() }))
+	return min(staying, s.CountNodesWithoutSurges(now))
 }
 
 func readyNode(name, claim string) rotation.Node {
@@ -117,9 +130,10 @@ func newForecast(s rotation.Snapshot, shared *replicas, from, to time.Time) *for
 	}
 	policy.PullTimeout = 0 // the time of a surge includes its images
 	policy.PreDrainTimeout, policy.DrainDespiteHooks = 0, true
-	policy.MaxUnavailable, policy.MaxUnavailablePercent = policy.NodesAtATime(len(s.NodeClaims)), 0 // a percentage would be of the part that a forecast looks at
+	policy.MaxUnavailable, policy.MaxUnavailablePercent = policy.NodesAtATime(usualSize(&s, from)), 0 // a percentage would be of the part that a forecast looks at
 	s.Governance.Policy = &policy
 	size, _ := s.CountForBudgets(from)
+	size = min(size, usualSize(&s, from))
 	s.NodePool.NodeBudgets = slices.Clone(s.NodePool.NodeBudgets)
 	for i, b := range s.NodePool.NodeBudgets { // for the same reason
 		s.NodePool.NodeBudgets[i] = terms.NodeBudget{BudgetPeriod: b.BudgetPeriod, Nodes: b.Allows(size)}
@@ -148,11 +162,24 @@ func newForecast(s rotation.Snapshot, shared *replicas, from, to time.Time) *for
 		}
 		f.addClaim(c, from)
 	}
+	f.guessSuccessors()
 	f.pool.Placeholders, f.resumed = slices.Clone(s.Placeholders), f.active()
-	for _, r := range s.Underway(s.Rotations(), from) {
-		f.resumeRotation(r, from)
+	underway := s.Underway(s.Rotations(), from)
+	for i, surge := range expectedSurges(underway) {
+		f.resumeRotation(underway[i], surge, from)
 	}
 	return f
+}
+
+// guessSuccessors gives the pods of each node that Karpenter removes by itself to the first node that it has launched since.
+func (f *forecast) guessSuccessors() {
+	for _, c := range f.leaving {
+		for _, next := range f.fleet {
+			if !next.Created.Before(c.Deleting) && !slices.Contains(f.active(), c.Name) && (c.successor == nil || next.Created.Before(c.successor.Created)) {
+				c.successor = next
+			}
+		}
+	}
 }
 
 // active returns the names of the NodeClaims that are being replaced.
@@ -187,7 +214,7 @@ func removeFromList(list []*simulatedClaim, c *simulatedClaim) []*simulatedClaim
 }
 
 // resumeRotation continues a rotation that was under way when the forecast began.
-func (f *forecast) resumeRotation(r *rotation.Underway, now time.Time) {
+func (f *forecast) resumeRotation(r *rotation.Underway, expected *rotation.NodeClaim, now time.Time) {
 	c := f.claims[r.Claim]
 	if c == nil {
 		return
@@ -200,7 +227,7 @@ func (f *forecast) resumeRotation(r *rotation.Underway, now time.Time) {
 	}
 	if p := r.Pool.PlaceholderOf(r.Claim); p != nil { // without the first one, the set is created again
 		var surge *simulatedClaim
-		if expected := r.ExpectedSurge(); expected != nil {
+		if expected != nil {
 			surge = f.claims[expected.Name]
 		}
 		f.launchSurge(c, surge, p.Created, now)

@@ -27,11 +27,11 @@ func lastingReads(s *rotation.Snapshot, down recovering, now time.Time) rotation
 	}
 	reads := rotation.NothingElse()
 	reads.Pods, reads.Stranded = lookUpIn(onNode), lookUpIn(stranded)
-	if s.WhyLastWorkloadsAreDown(now) != "" {
+	if s.WhyLastWorkloadsStayDown(now) != "" {
 		last := s.Reads.Workloads
 		reads.Workloads = known.Complete(func(key rotation.WorkloadNamed) *workload.State {
 			w, _ := last.Peek(key)
-			if w == nil || key.Ready == 0 {
+			if w = w.Settled(now); w == nil || key.Ready == 0 {
 				return nil
 			}
 			return &workload.State{Workload: w.Workload, Replicas: w.Replicas, Ready: w.Ready} // no later node excuses it
@@ -49,7 +49,7 @@ func lookUpIn[V any](byNode map[rotation.PodsOn]V) known.Table[rotation.PodsOn, 
 
 // recovers reports whether a pod is down only for a moment (N-260).
 func recovers(pod *corev1.Pod, now time.Time) bool {
-	return !pods.IsReady(pod) && pod.DeletionTimestamp == nil && pods.OccupiesNode(pod) && pods.OwnerOf(pod) != "" && !workload.PodFrom(pod).IsBroken(now)
+	return !pods.IsReady(pod) && pods.OccupiesNode(pod) && pods.OwnerOf(pod) != "" && workload.PodFrom(pod).IsOnItsWay(now)
 }
 
 // recovering counts such pods by their PodDisruptionBudget.
@@ -77,19 +77,25 @@ func countRecovering(pools []*rotation.Snapshot, now time.Time) recovering {
 // assumeRecovery makes the pods Ready that are down only for a moment, and lets their budgets know.
 func (r recovering) assumeRecovery(on *pods.OnNode, now time.Time) *pods.OnNode {
 	back := func(b pods.Budget) int { return r[types.NamespacedName{Namespace: b.Namespace, Name: b.Name}] }
-	changes := func(b pods.Budget) bool { return b.IsRecovering(now) || b.Allowed > 0 && back(b) > 0 }
-	if !slices.ContainsFunc(on.Pods, func(pod *corev1.Pod) bool { return recovers(pod, now) }) && !slices.ContainsFunc(on.Budgets, changes) {
+	// A budget that has been closed for long has a broken pod. If that has just moved, it looks like any pod that starts.
+	hasBrokenPod := func(b pods.Budget) bool { return b.Allowed <= 0 && !b.IsRecovering(now) }
+	comesBack := func(pod *corev1.Pod) bool {
+		return recovers(pod, now) && !slices.ContainsFunc(on.Budgets, func(b pods.Budget) bool { return hasBrokenPod(b) && b.Healthy >= b.Desired && b.Selects(pod) })
+	}
+	if !slices.ContainsFunc(on.Pods, comesBack) && !slices.ContainsFunc(on.Budgets, func(b pods.Budget) bool { return b.IsRecovering(now) || back(b) > 0 }) {
 		return on
 	}
 	all, budgets := slices.Clone(on.Pods), slices.Clone(on.Budgets)
 	for i, pod := range all {
-		if recovers(pod, now) {
+		if comesBack(pod) {
 			all[i] = new(*pod)
-			all[i].Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
+			all[i].Status.Phase, all[i].Status.Conditions = corev1.PodRunning, []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
 		}
 	}
 	for i, b := range budgets {
-		if changes(b) {
+		if hasBrokenPod(b) {
+			budgets[i].Healthy = max(b.Healthy, min(b.Desired, b.Healthy+back(b)))
+		} else if b.IsRecovering(now) || back(b) > 0 {
 			budgets[i] = b.Recovered(back(b))
 		}
 	}

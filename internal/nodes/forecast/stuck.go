@@ -31,9 +31,9 @@ func expectDeletion(s *rotation.Snapshot, c *rotation.NodeClaim, usual time.Dura
 	if c.GracePeriod != nil && (!stuck || now.Before(c.Deleting.Add(*c.GracePeriod))) {
 		forced = c.Deleting.Add(*c.GracePeriod)
 	}
-	// In a drain of tasuki, a budget is closed only for the moment, unless tasuki has forced the drain.
+	// In a drain of tasuki, a budget that would not hold up its start opens, too.
 	budgets := s.BudgetsOn(c.NodeName)
-	if !stuck && c.RotationState() == record.StateDraining && (!p.ForceBlockedNodes || c.GracePeriod == nil || c.Deleting.Before(now) || len(s.BlockersOf(p, c, now)) == 0) {
+	if !stuck && c.RotationState() == record.StateDraining && len(s.BlockersOf(p, c, now)) == 0 {
 		budgets = nil
 	}
 	if !stuck && len(d.staying.MayBlock(nil)) == 0 {

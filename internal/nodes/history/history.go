@@ -34,7 +34,7 @@ const (
 	Failure      Outcome = "failure"
 	NotRecovered Outcome = "notRecovered" // the node was replaced, but its workloads did not come back
 	TakenBack    Outcome = "takenBack"    // the attempt ended without a fault, for example because of a freeze
-	Interrupted  Outcome = "interrupted"  // somebody else deleted the node first
+	Interrupted  Outcome = "interrupted"  // somebody else deleted the node or its NodePool first
 	Unknown      Outcome = "unknown"      // the end was not recorded
 	Expired      Outcome = "expired"      // Karpenter has deleted the node because of its age
 )
@@ -79,18 +79,19 @@ func Apply(all []Entry, c Change) ([]Entry, bool) {
 		all[last].Outcome = Unknown
 	case isOpen:
 		e := &all[last]
-		if e.Outcome, e.Successor, e.Detail = c.Outcome, cmp.Or(e.Successor, c.Successor), c.Detail; c.Outcome != Running {
+		if e.Outcome, e.Successor, e.Detail = c.Outcome, cmp.Or(e.Successor, c.Successor), cmp.Or(c.Detail, e.Detail); c.Outcome != Running {
 			e.Duration = max(0, c.Time.Sub(e.Time)).String()
 		}
 		return all, true
 	case c.Begins, c.Outcome == Expired:
-	case c.Outcome == Running, c.Outcome == TakenBack, last >= 0 && all[last].Outcome == c.Outcome && !all[last].end().Before(c.Time):
+	case c.Outcome == Running, c.Outcome == TakenBack, last >= 0 && all[last].Outcome == c.Outcome && !all[last].End().Before(c.Time):
 		return all, false
 	}
 	return append(all, c.Entry), true
 }
 
-func (e Entry) end() time.Time {
+// End returns when the attempt ended, or when it began if it still runs.
+func (e Entry) End() time.Time {
 	d, _ := time.ParseDuration(e.Duration)
 	return e.Time.Add(d)
 }

@@ -38,7 +38,7 @@ Pod: &pod
   status:
     <<: {phase, startTime, allocatedResources, resources: {requests}, extendedResourceClaimStatus: {}}
     conditions: {type, status, reason}
-    containerStatuses: &containerStatus {name, allocatedResources, resources: {requests}}
+    containerStatuses: &containerStatus {name, state: {waiting: {reason}}, allocatedResources, resources: {requests}}
     initContainerStatuses: *containerStatus
 Placeholder: # a pod of tasuki; the plan quotes why the scheduler finds no node for it
   <<: *pod

@@ -19,7 +19,6 @@ import (
 	"github.com/tasuki-io/tasuki/internal/human"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
 	"github.com/tasuki-io/tasuki/internal/nodes/report"
-	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
 // Page is a web page with plans.
@@ -58,7 +57,6 @@ var templates embed.FS
 
 var html = template.Must(template.New("").Funcs(template.FuncMap{
 	"severitySign": func(level string) string { return severitySigns[level] },
-	"phaseText":    func(p rotation.Phase) string { return phaseTexts[p] },
 	"timestamp":    newTimestamp, "zoneName": zoneName,
 	"times": human.Times, "durations": human.Durations, "formula": human.Formula, "advice": human.Advice,
 }).ParseFS(templates, "*.html"))

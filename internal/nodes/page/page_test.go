@@ -315,7 +315,7 @@ func TestAnswerComesFirst(t *testing.T) {
 	out := write(t, Page{Plans: plans, From: from, To: to})
 	rest := out
 	for _, want := range []string{
-		"2 nodes will expire", "All times are those of UTC", "Needs a person", "api-a (", ">Wed 2 Dec</text>",
+		"2 of 2 nodes will expire", "All times are those of UTC", "Needs a person", "api-a will expire", ">Wed 2 Dec</text>",
 		`class="window" d="M154 0v20H170v-20z`, // from 13:00 to 17:00 on the second of ten days
 		`class="fleet"`, `-formulas"><summary>`, "<td>5d 22h</td>",
 	} {
@@ -326,5 +326,21 @@ func TestAnswerComesFirst(t *testing.T) {
 	}
 	if strings.Count(out, `class="timeline"`) != 1 || strings.Contains(out, "22:00") || strings.Contains(out, "m0s") || strings.Contains(out, ":00Z.") {
 		t.Error("the page has several timelines, a time of Tokyo, or a duration or time for machines")
+	}
+}
+
+// People read a window as belonging to the label above it.
+func TestDaysWithWindowsGetTheLabels(t *testing.T) {
+	from := time.Date(2027, 2, 1, 9, 0, 0, 0, time.UTC) // a Monday
+	var p report.Plan
+	for _, days := range []int{2, 5, 9, 12} {
+		p.Occurrences = append(p.Occurrences, report.PlanOccurrence{Start: from.AddDate(0, 0, days)})
+	}
+	var got []string
+	for _, day := range (timeline{from, from.AddDate(0, 0, 30)}).labelledDays([]report.Plan{p}, time.UTC) {
+		got = append(got, day.Format("Mon 2"))
+	}
+	if strings.Join(got, ", ") != "Wed 3, Sat 6, Wed 10, Sat 13" {
+		t.Errorf("the labels are %q", got)
 	}
 }

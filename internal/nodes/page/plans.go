@@ -29,6 +29,10 @@ type plansView struct {
 	Zone     *time.Location // of all plans; UTC if they are of several
 	Verdict  verdict
 	Problems pagedList
+
+	NeedsPerson bool // else the problems are only advice
+	PaceAdvice  string
+
 	Timeline timelineView
 	Summary  []poolView
 	Pools    pagedList
@@ -110,15 +114,12 @@ func zoneName(zone *time.Location) string {
 
 // WritePlans writes the part of the page that shows plans.
 func WritePlans(w io.Writer, plans []report.Plan, from, to time.Time) error {
-	v := plansView{From: from, To: to, Zone: time.UTC}
-	if len(plans) > 0 && !slices.ContainsFunc(plans, func(p report.Plan) bool { return p.Zone.String() != plans[0].Zone.String() }) {
-		v.Zone = plans[0].Zone
-	}
+	v := plansView{From: from, To: to, Zone: report.CommonZone(plans), NeedsPerson: slices.ContainsFunc(plans, report.Plan.NeedsPerson)}
 	v.Verdict, v.Timeline = newVerdict(report.Verdict(plans)), timeline{from, to}.view(plans, v.Zone)
 	var problems []problemView
 	for i, p := range plans {
-		p.Zone = v.Zone
-		if p.NeedsPerson() {
+		p.Zone, v.PaceAdvice = v.Zone, p.PaceAdvice
+		if p.HasRemarks() {
 			problems = append(problems, newProblemView(p))
 		}
 		one, err := newPoolView(p, fmt.Sprintf("pool-%d", i), from, to)
@@ -145,14 +146,6 @@ func newPoolView(p report.Plan, id string, from, to time.Time) (poolView, error)
 	out.Windows, errs[1] = newPagedList(id+"-windows", "windows", "windows.html", windowRows(p), windowsPerPart)
 	out.Nodes, errs[2] = newPagedList(id+"-nodes", "rows", "nodes.html", nodeRows(p, timeline{from, to}), nodesPerPart)
 	return out, errors.Join(errs[:]...)
-}
-
-var phaseTexts = map[rotation.Phase]string{
-	rotation.PhaseSurge:  "waits for the replacement",
-	rotation.PhaseHooks:  "waits for programs with hooks",
-	rotation.PhaseDrain:  "drains the old node",
-	rotation.PhaseVerify: "waits until the workloads have recovered",
-	rotation.PhaseFinish: "cleans up",
 }
 
 func newVerdict(text string, severity rotation.Severity) verdict {

@@ -12,6 +12,7 @@ import (
 
 const (
 	timelineDates = 10 // at most
+	labelWidth    = 70 // of a date, in positions
 	timelineNodes = 24 // rows, shared by all NodePools
 )
 
@@ -35,12 +36,7 @@ type timelinePool struct {
 }
 
 func (c timeline) view(plans []report.Plan, zone *time.Location) (v timelineView) {
-	from, step := c.From.In(zone), 1+(int(c.To.Sub(c.From).Hours()/24)-1)/timelineDates
-	for n := 1; ; n += step {
-		day := startOfDay(from.Year(), from.Month(), from.Day()+n, zone)
-		if !day.Before(c.To) {
-			break
-		}
+	for _, day := range c.labelledDays(plans, zone) {
 		v.Dates = append(v.Dates, timelineDate{float64(100*c.position(day)) / timelineWidth, day.Format("Mon 2 Jan")})
 		v.Grid += fmt.Sprintf("M%d 0v20", c.position(day))
 	}
@@ -53,6 +49,27 @@ func (c timeline) view(plans []report.Plan, zone *time.Location) (v timelineView
 		v.Pools = append(v.Pools, pool)
 	}
 	return v
+}
+
+// labelledDays returns the beginnings of days that leave room for their labels. These are days on which a window opens, if there are enough
+// of them: people read a window as belonging to the label above it.
+func (c timeline) labelledDays(plans []report.Plan, zone *time.Location) (days []time.Time) {
+	opens := map[string]bool{}
+	for _, p := range plans {
+		for _, o := range p.Occurrences {
+			opens[o.Start.In(zone).Format(time.DateOnly)] = true
+		}
+	}
+	from, step := c.From.In(zone), 1+(int(c.To.Sub(c.From).Hours()/24)-1)/timelineDates
+	for n := 1; ; n++ {
+		day := startOfDay(from.Year(), from.Month(), from.Day()+n, zone)
+		if c.position(day) > timelineWidth-labelWidth {
+			return days
+		}
+		if len(opens) < 2 || opens[day.Format(time.DateOnly)] {
+			days, n = append(days, day), n+step-1
+		}
+	}
 }
 
 func (c timeline) poolRow(p report.Plan) timelinePool {

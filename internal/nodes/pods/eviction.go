@@ -52,19 +52,23 @@ type Budget struct {
 
 	Expected    int       // status.expectedPods
 	ClosedSince time.Time // zero if it is open, or the status does not say
+	InDrain     bool      // it has closed while a node was drained, as the budget of an operator does; only the commands find that out
 }
 
 // RecoveryTime is how long a pod may be down until it counts as broken.
 const RecoveryTime = 30 * time.Minute
 
-// IsRecovering reports whether the budget allows no eviction only because pods are missing that are about to come back, as after a drain or
-// during a rolling update (N-260).
+// IsRecovering reports whether the budget allows no eviction only for a moment: because of a drain, or because pods are missing that are about
+// to come back (N-260).
 func (b Budget) IsRecovering(now time.Time) bool {
-	return (b.Stale || b.Allowed <= 0) && b.Expected > b.Desired && (b.ClosedSince.IsZero() || now.Sub(b.ClosedSince) < RecoveryTime)
+	return (b.Stale || b.Allowed <= 0) && (b.Expected > b.Desired || b.InDrain) && (b.ClosedSince.IsZero() || now.Sub(b.ClosedSince) < RecoveryTime)
 }
 
 // Recovered returns the budget as it is when so many of its pods are back. It allows at least one eviction.
 func (b Budget) Recovered(back int) Budget {
+	if b.InDrain { // its operator has opened it again
+		b.Desired = min(b.Desired, max(0, b.Expected-1))
+	}
 	b.Healthy = max(min(b.Expected, b.Healthy+back), b.Healthy, b.Desired+1)
 	b.Allowed, b.Stale, b.ClosedSince = max(b.Allowed, b.Healthy-b.Desired), false, time.Time{}
 	return b

@@ -68,6 +68,11 @@ func (s search) advise(c choice, otherHours string) (notes []string) {
 	if s.count(c.turns).crowded > 0 && c.alone.crowded > 0 {
 		notes = append(notes, s.remediesForCrowding(c, otherHours)...)
 	}
+	for i := range c.pool.NodeClaims {
+		if claim := &c.pool.NodeClaims[i]; claim.IsBroken(s.from) && claim.Deleting.IsZero() {
+			notes = append(notes, fmt.Sprintf("NodeClaim %s is not Ready, and only a node that is Ready is replaced", claim.Name))
+		}
+	}
 	var codes []string
 	for _, f := range finding.Preview(*c.settings.applyTo(c.pool), s.from) {
 		if f.Code.NeedsPerson() {

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/human"
@@ -60,7 +61,6 @@ func Propose(r Request) Proposal {
 			choices = append(choices, s.chooseAlone(pool))
 		}
 	}
-	taken := slices.Clone(r.Taken)
 	choices = s.chooseTogether(choices)
 	wider := s.findWiderHours(r.Pools, choices)
 	for _, pool := range r.Pools {
@@ -69,12 +69,13 @@ func Propose(r Request) Proposal {
 		}
 	}
 	choices = s.withActualPools(choices, actual)
+	var poolsOf human.Groups[string] // by note
 	for _, c := range choices {
 		name, lost := c.pool.NodePool.Name, s.count(c.turns).all
 		out.Nodes += len(c.pool.NodeClaims)
 		out.Rotated, out.Lost = out.Rotated+len(c.turns)-lost, out.Lost+lost
 		for _, note := range s.advise(c, wider.adviceFor(name)) {
-			out.Notes = append(out.Notes, fmt.Sprintf("NodePool %s: %s", name, note))
+			poolsOf.Add(note, name)
 		}
 		if len(finding.GapFindings(c.settings.applyTo(c.pool).Governance.Policy, c.pool.NodePool, r.Now)) > 0 {
 			out.Gaps = append(out.Gaps, name)
@@ -82,25 +83,29 @@ func Propose(r Request) Proposal {
 		ages := s.agesOf(c)
 		if r.MaxAge > 0 && ages.Stay > 0 {
 			out.TooOld = append(out.TooOld, name)
-			out.Notes = append(out.Notes, fmt.Sprintf("NodePool %s: the forecast does not replace %s, whatever --max-age says; tasuki plan has the reasons", name, human.Count(ages.Stay, "node")))
+			poolsOf.Add(fmt.Sprintf("the forecast does not replace %s, whatever --max-age says; tasuki plan has the reasons", human.Count(ages.Stay, "node")), name)
 		} else if r.MaxAge > 0 && ages.Longest > r.MaxAge {
 			out.TooOld = append(out.TooOld, name)
-			out.Notes = append(out.Notes, fmt.Sprintf("NodePool %s: its nodes get up to %s old, more than --max-age; %s", name, human.Duration(ages.Longest),
-				cmp.Or(wider.adviceFor(name), "add hours, or replace more nodes at a time")))
+			poolsOf.Add(fmt.Sprintf("its nodes get up to %s old, more than --max-age; %s", human.Duration(ages.Longest),
+				cmp.Or(wider.adviceFor(name), "add hours, or replace more nodes at a time")), name)
 		}
 		governing := c.pool.Governance.Policy.Name
 		i := slices.IndexFunc(out.Policies, func(p Policy) bool {
 			return p.settings == c.settings && (c.settings.kept && p.Name == governing || !c.settings.kept && len(p.Pools) < maxNames)
 		})
 		if i < 0 {
-			policy := Policy{Name: freeName(name, taken), hours: r.Hours, settings: c.settings, kept: r.Kept[governing], keptThreshold: thresholds[governing]}
+			policy := Policy{hours: r.Hours, settings: c.settings, kept: r.Kept[governing], keptThreshold: thresholds[governing]}
 			if c.settings.kept {
 				policy.Name = governing
 			}
-			i, out.Policies, taken = len(out.Policies), append(out.Policies, policy), append(taken, policy.Name)
+			i, out.Policies = len(out.Policies), append(out.Policies, policy)
 		}
 		out.Policies[i].Pools, out.Policies[i].ages = append(out.Policies[i].Pools, name), append(out.Policies[i].ages, ages)
 	}
+	for note, pools := range poolsOf.All {
+		out.Notes = append(out.Notes, fmt.Sprintf("NodePool %s: %s", strings.Join(pools, ", "), note))
+	}
+	nameNewPolicies(out.Policies, r.Taken)
 	// A policy that exists governs its pools together, so it is not printed if its new hours stop one of them.
 	out.Policies = slices.DeleteFunc(out.Policies, func(p Policy) bool {
 		return p.kept != nil && slices.ContainsFunc(out.LeftOut, func(name string) bool { return actual[name].Governance.Policy.Name == p.Name })
@@ -123,10 +128,21 @@ func forecastDays(pools []*rotation.Snapshot, maxAge time.Duration) int {
 	return min(days, 400)
 }
 
-func freeName(wanted string, taken []string) string {
-	name := wanted
-	for n := 2; slices.Contains(taken, name); n++ {
-		name = fmt.Sprintf("%s-%d", wanted, n)
+// nameNewPolicies names a policy after its NodePool, if it has only one.
+func nameNewPolicies(all []Policy, existing []string) {
+	taken := slices.Clone(existing)
+	for i, p := range all {
+		if p.Name != "" {
+			continue
+		}
+		wanted := "maintenance"
+		if len(p.Pools) == 1 {
+			wanted = p.Pools[0]
+		}
+		name := wanted
+		for n := 2; slices.Contains(taken, name); n++ {
+			name = fmt.Sprintf("%s-%d", wanted, n)
+		}
+		all[i].Name, taken = name, append(taken, name)
 	}
-	return name
 }

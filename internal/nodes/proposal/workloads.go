@@ -31,16 +31,14 @@ func heldUpNotes(choices []choice, now time.Time) (notes []string) {
 	return notes
 }
 
-// paceNotes recommends the paced drain for each pool in which it helps.
+// paceNotes recommends the paced drain if it helps.
 func paceNotes(choices []choice, now time.Time) (notes []string) {
 	var pools []*rotation.Snapshot
 	for _, c := range choices {
 		pools = append(pools, c.pool)
 	}
-	for i, advice := range finding.PaceAdvice(pools, now) {
-		if advice != "" {
-			notes = append(notes, "in NodePool "+pools[i].NodePool.Name+", "+advice)
-		}
+	if advice := finding.PaceAdvice(pools, func(string) bool { return true }, now); advice != "" {
+		notes = append(notes, advice)
 	}
 	return notes
 }

@@ -98,11 +98,6 @@ func WarningEvents() []Notice {
 			Remedy:  "Lower the requests of the DaemonSets, or allow larger instance types.",
 		},
 		{
-			Code: "ShortLead", On: "NodeClaim",
-			Meaning: "The `expireAfter` of this node is too short for the policy. tasuki replaces it as early as possible, but maybe not in time.",
-			Remedy:  "Raise `expireAfter` in the template of the NodePool. It applies to new nodes, and the old ones then [drift](images.md#what-karpenter-does-by-itself). If it is long enough already, use `tasuki rotate NODE --now` for a node that `tasuki plan` shows as lost.",
-		},
-		{
 			Code: "WindowMissed", On: "NodePool",
 			Meaning: "A window closed without a rotation, although a node was due.",
 			Remedy:  "Look for the reason in the log. The next window is the next chance.",
@@ -181,6 +176,10 @@ func NormalEvents() []Notice {
 // Conditions returns the reasons of the conditions of a policy, except for the findings in Table.
 func Conditions() []Notice {
 	return []Notice{
+		{
+			Code: "DefinitionTooOld", On: "`Sound` is False",
+			Meaning: "The CRD is older than the controller, and drops the fields that the message names. [Upgrade it](install.md#upgrade), and apply your policies again.",
+		},
 		{
 			Code: "Accepted", On: "`Ready` is True",
 			Meaning: "The policy works on every NodePool that it governs.",

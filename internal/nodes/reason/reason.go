@@ -2,7 +2,11 @@
 // some of them alike asks this table. docs/nodes/reference/reasons.md is generated from it.
 package reason
 
-import "slices"
+import (
+	"regexp"
+	"slices"
+	"strings"
+)
 
 // Code identifies a reason. Codes never change, because people search and alert on them.
 type Code string
@@ -39,6 +43,7 @@ type Row struct {
 	NeedsPerson bool // the commands point it out
 
 	Meaning, Remedy string // Markdown; links start in docs/nodes, and a bare #anchor is on the generated page
+	Progress        string // what a healthy rotation does while it waits for this
 }
 
 var (
@@ -62,3 +67,23 @@ func (c Code) Lasts() Span { return byCode[c].Lasts }
 
 // NeedsPerson reports whether somebody should look at it.
 func (c Code) NeedsPerson() bool { return byCode[c].NeedsPerson }
+
+// IsAdvice reports whether a finding is only about a risk. If it costs a node, the forecast says so.
+func (c Code) IsAdvice() bool { return c.Scope() == Warning && !c.NeedsPerson() }
+
+// Progress returns a few words about a rotation that waits for this reason, or "" if that is no normal step.
+func (c Code) Progress() string { return byCode[c].Progress }
+
+// Meaning returns the meaning as plain text, or "".
+func (c Code) Meaning() string { return plainText(byCode[c].Meaning) }
+
+// Remedy returns the remedy as plain text, with the names in its commands. It is "" if the table has none.
+func (c Code) Remedy(nodePool, nodeClaim string) string {
+	return strings.NewReplacer("NODEPOOL", nodePool, "NODE", nodeClaim).Replace(plainText(byCode[c].Remedy))
+}
+
+var link = regexp.MustCompile(`\[([^\]]+)\]\(([^)]+)\)`)
+
+func plainText(markdown string) string {
+	return strings.NewReplacer("`", "", "docs/nodes/#", "docs/nodes/runbook.md#").Replace(link.ReplaceAllString(markdown, "$1 (docs/nodes/$2)"))
+}

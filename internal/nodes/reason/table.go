@@ -30,12 +30,12 @@ var (
 	OutOfWindow = define(Row{
 		Code: "outOfWindow", Scope: OfPool,
 		Meaning: "No window is open. The detail says when the next one opens.",
-		Remedy:  "Wait. Nodes still expire until then. `tasuki plan` shows which. If a forecast loses a node with this word, its windows closed before its turn came: [`tasuki init`](guide.md#get-a-first-policy) finds settings or hours that fit.",
+		Remedy:  "Wait. If a plan loses a node, its windows close before its turn comes: add hours, or raise `surge.maxUnavailable`. `tasuki init` finds hours that fit.",
 	})
 	Frozen = define(Row{
 		Code: "frozen", Scope: OfPool,
 		Meaning: "Somebody has [frozen](guide.md#freeze-a-nodepool) the pool, or tasuki has, because [workloads did not recover](#workloadsnotrecovered).",
-		Remedy:  "If a person froze it, wait or run `tasuki unfreeze`. If workloads did not recover, repair them first. This freeze never ends by itself.",
+		Remedy:  "Run `tasuki unfreeze NODEPOOL`. If workloads did not recover, repair them first: that freeze never ends by itself.",
 	})
 	DisruptionBudget = define(Row{
 		Code: "disruptionBudget", Scope: OfPool,
@@ -99,7 +99,7 @@ var (
 	Never = define(Row{
 		Code: "neverExpires", Scope: OfNode, Lasts: ForGood,
 		Meaning: "Its NodeClaim has `expireAfter: Never`.",
-		Remedy:  "To replace it at some age, set `ageThreshold` in the policy. To replace it once, run `tasuki rotate`.",
+		Remedy:  "To replace it at some age, set `ageThreshold` in the policy. To replace it once, run `tasuki rotate NODE`.",
 	})
 	NotReady = define(Row{
 		Code: "notReady", Scope: OfNode, Lasts: UntilChanged,
@@ -109,7 +109,7 @@ var (
 	ExpiresBeforeWindow = define(Row{
 		Code: "expiresBeforeWindow", Scope: OfNode, Lasts: UntilChanged,
 		Meaning: "Only in a forecast or about an expiry: the node expires before the next window opens.",
-		Remedy:  "Replace it now with `tasuki rotate --now`, or accept it.",
+		Remedy:  "Replace it now with `tasuki rotate NODE --now`, or accept it.",
 	})
 	HardCap = define(Row{
 		Code: "hardCap", Scope: OfNode,
@@ -119,7 +119,7 @@ var (
 	OptedOut = define(Row{
 		Code: "optedOut", Scope: OfNode, Lasts: UntilChanged,
 		Meaning: "Somebody has set `karpenter.sh/do-not-disrupt=true` on the Node.",
-		Remedy:  "Remove it before the node expires.",
+		Remedy:  "Remove `karpenter.sh/do-not-disrupt` from the Node before it expires.",
 	})
 	NotRead = define(Row{
 		Code: "notRead", Scope: OfNode,
@@ -129,7 +129,7 @@ var (
 	DrainBlocked = define(Row{
 		Code: "drainBlocked", Scope: OfPods, Lasts: UntilChanged, NeedsPerson: true,
 		Meaning: "A pod on it may not be evicted: it has `karpenter.sh/do-not-disrupt`, its PodDisruptionBudget allows no eviction, or its long grace period would make Karpenter delete it past that budget. Or it [could run on no other node](workloads.md#a-place-for-every-pod). With `waitForPods`, this is also a pod without an owner that would start it again. tasuki replaces it later, or never if the pod stays.",
-		Remedy:  "If the detail says that tasuki keeps new pods away, wait. Otherwise ask the owner of the pod. See [your choices](runbook.md#pods-that-hold-up-a-node).",
+		Remedy:  "Ask the owner of the pod for a second replica, for a budget that allows one eviction, or to repair replicas that are down. For a job or an operator, set `surge.waitForPods.enabled`. There are [more choices](runbook.md#pods-that-hold-up-a-node).",
 	})
 	WorkloadAtRisk = define(Row{
 		Code: "workloadAtRisk", Scope: OfPods,
@@ -171,55 +171,57 @@ var (
 // Why a rotation under way does not go on.
 var (
 	AwaitingSurge = define(Row{
-		Code: "awaitingSurge", Scope: OfRotation,
+		Code: "awaitingSurge", Scope: OfRotation, Progress: "a new node is starting",
 		Meaning: "tasuki waits for the replacement, at most for `readyTimeout`.",
 	})
 	NoPlace = define(Row{
-		Code: "noPlace", Scope: OfRotation,
+		Code: "noPlace", Scope: OfRotation, Progress: "a pod waits for room",
 		Meaning: "A pod of the old node would fit on no other node. The detail names it and its constraint. tasuki asks for an empty node once, and gives up after `readyTimeout`.",
 	})
 	AwaitingDaemonSets = define(Row{
-		Code: "awaitingDaemonSets", Scope: OfRotation,
+		Code: "awaitingDaemonSets", Scope: OfRotation, Progress: "the DaemonSets of the new node are starting",
 		Meaning: "A DaemonSet that is Ready on the old node is not Ready on the new one. If that lasts, look at its pod: the new machine image may be broken.",
 	})
 	AwaitingImages = define(Row{
-		Code: "awaitingImages", Scope: OfRotation,
+		Code: "awaitingImages", Scope: OfRotation, Progress: "the new node pulls images",
 		Meaning: "The new node [pulls the images](workloads.md#pull-images-before-the-drain) of the pods, at most for `prePull.timeout`.",
 	})
 	AwaitingGroup = define(Row{
-		Code: "awaitingGroup", Scope: OfRotation,
+		Code: "awaitingGroup", Scope: OfRotation, Progress: "it waits for the other nodes of its group",
 		Meaning: "Several nodes are replaced [at the same time](guide.md#replace-several-nodes-at-a-time). This node waits for its group: another node has no replacement yet, or is being drained first.",
 	})
 	AwaitingHooks = define(Row{
-		Code: "awaitingHooks", Scope: OfRotation,
+		Code: "awaitingHooks", Scope: OfRotation, Progress: "it waits for hooks",
 		Meaning: "The replacement is ready. tasuki waits until programs have moved something off the old node and removed their [hooks](hooks.md), at most for `preDrainTimeout`. The detail names the hooks and their owners.",
 	})
 	AwaitingRestart = define(Row{
-		Code: "awaitingRestart", Scope: OfRotation,
+		Code: "awaitingRestart", Scope: OfRotation, Progress: "new pods are starting beside the old ones",
 		Meaning: "A Deployment with one replica was [restarted](workloads.md#single-replicas), and its new pod is not Ready yet. The old pod still runs. After `readyTimeout`, the attempt fails, the old pod stays, and tasuki [freezes the pool](#workloadsnotrecovered).",
 	})
 	Pacing = define(Row{
-		Code: "pacing", Scope: OfRotation,
+		Code: "pacing", Scope: OfRotation, Progress: "its pods are moving",
 		Meaning: "tasuki [evicts the pods in steps](workloads.md#paced-drain). The detail names the workload or the budget for which the next step waits.",
 	})
 	AwaitingDrain = define(Row{
-		Code: "awaitingDrain", Scope: OfRotation,
+		Code: "awaitingDrain", Scope: OfRotation, Progress: "the old node shuts down",
 		Meaning: "Karpenter drains the old node.",
 	})
 	Verifying = define(Row{
-		Code: "verifying", Scope: OfRotation,
+		Code: "verifying", Scope: OfRotation, Progress: "the old node is gone, and tasuki waits for its pods",
 		Meaning: "The old node is gone, and its workloads have fewer ready replicas than before. If they do not recover within `surge.verify.timeout`, tasuki [freezes the pool](#workloadsnotrecovered).",
 	})
 	NoController = define(Row{
 		Code: "noController", Scope: OfRotation, Lasts: UntilChanged, NeedsPerson: true,
-		Meaning: "No controller runs, so no rotation starts or continues. Karpenter still finishes a drain and expires nodes. [Look at its pods](runbook.md#absent), or [install it](install.md).",
+		Meaning: "No controller runs, so no rotation starts or continues. Karpenter still finishes a drain and expires nodes.",
+		Remedy:  "[Look at its pods](runbook.md#absent), or [install it](install.md).",
 	})
 	WriteFailed = define(Row{
 		Code: "writeFailed", Scope: OfRotation, Lasts: UntilChanged, NeedsPerson: true,
-		Meaning: "The controller cannot write, or its reads have failed for 20 seconds. Mostly a right is missing, or a webhook refuses the write. Before a start, it can also be a [refused placeholder](#placeholderrefused). The detail quotes the error. Install the roles of this release, or ask the owner of the webhook.",
+		Meaning: "The controller lacks a right, cannot write, or its reads have failed for 20 seconds. Before a start, it can also be a [refused placeholder](#placeholderrefused). The detail quotes the error.",
+		Remedy:  "Install the roles of this release. If a webhook refuses the write, ask its owner.",
 	})
 	Finishing = define(Row{
-		Code: "finishing", Scope: OfRotation,
+		Code: "finishing", Scope: OfRotation, Progress: "tasuki cleans up",
 		Meaning: "The rotation has ended, and tasuki cleans up.",
 	})
 	Sweeping = define(Row{
@@ -282,7 +284,7 @@ var (
 	TGPUnset = define(Row{
 		Code: "TGPUnset", Scope: Warning,
 		Meaning: "`terminationGracePeriod` is not set, so a drain can take forever.",
-		Remedy:  "Set it in the template of the NodePool.",
+		Remedy:  "Set it in the template of the NodePool. Karpenter then replaces all its nodes.",
 	})
 	HardCapExceeded = define(Row{
 		Code: "HardCapExceeded", Scope: Warning, NeedsPerson: true,
@@ -345,12 +347,12 @@ var (
 		Remedy:  "Give the workload a PodDisruptionBudget, or use the [paced drain](workloads.md#paced-drain).",
 	})
 	EvictionNotAllowed = define(Row{
-		Code: "EvictionNotAllowed", Scope: Warning,
+		Code: "EvictionNotAllowed", Scope: Warning, NeedsPerson: true,
 		Meaning: "The policy asks for a [paced drain](workloads.md#paced-drain), but the controller may not evict pods. Karpenter drains each node at once.",
 		Remedy:  "Set `controller.allowEvictions` of the chart to `true`.",
 	})
 	WorkloadDownAgain = define(Row{
-		Code: "WorkloadDownAgain", Scope: Warning,
+		Code: "WorkloadDownAgain", Scope: Warning, NeedsPerson: true,
 		Meaning: "A workload of the last replaced node has lost replicas again. Each node waits for its last window.",
 		Remedy:  "Repair the pods that it names. If the new node is not the cause, run the command in the message.",
 	})
@@ -388,6 +390,11 @@ var (
 		Code: "RotationSpansNextWindow", Scope: Warning,
 		Meaning: "A late rotation can last into the next window.",
 		Remedy:  "Move the windows apart, or lower `cooldownAfter`.",
+	})
+	ShortLead = define(Row{
+		Code: "ShortLead", Scope: Warning,
+		Meaning: "The `expireAfter` of this node is too short for the policy. tasuki replaces it as early as possible, but maybe not in time.",
+		Remedy:  "Raise `expireAfter` in the template of the NodePool. It applies to new nodes, and the old ones then [drift](images.md#what-karpenter-does-by-itself). If it is long enough already, use `tasuki rotate NODE --now` for a node that `tasuki plan` shows as lost.",
 	})
 	NoHeadroom = define(Row{
 		Code: "InsufficientHeadroom", Scope: Warning, NeedsPerson: true,

@@ -6,9 +6,10 @@ import (
 	"maps"
 )
 
-// attempt is the value of AnnotationAttempt. New state of an attempt goes here, and not into further annotations.
-type attempt struct {
+// Attempt is the value of AnnotationAttempt. New state of an attempt goes here, and not into further annotations.
+type Attempt struct {
 	Version   int       `json:"version"`
+	Pods      int       `json:"pods,omitempty"` // that had to leave the node when the drain began; only people read it
 	Forbidden Forbidden `json:"forbidden,omitempty"`
 }
 
@@ -17,22 +18,21 @@ const attemptVersion = 1
 // Forbidden says, by namespace and name of the pod, why tasuki may not evict it.
 type Forbidden map[string]string
 
-// readForbidden returns nothing for a value that it cannot read. The next eviction shows the refusal again.
-func readForbidden(text string) Forbidden {
-	var a attempt
+// readAttempt returns nothing for a value that it cannot read. The next eviction shows a refusal again.
+func readAttempt(text string) (a Attempt) {
 	if text == "" || json.Unmarshal([]byte(text), &a) != nil || a.Version != attemptVersion {
-		return nil
+		return Attempt{}
 	}
-	return a.Forbidden
+	return a
 }
 
-// FormatAttempt returns the annotation with earlier and new refusals. It shortens them, because all annotations of an object share 256 KiB.
-func FormatAttempt(earlier, more Forbidden) string {
-	a := attempt{attemptVersion, Forbidden{}}
-	maps.Copy(a.Forbidden, earlier)
+// Format returns the annotation with further refusals. It shortens them, because all annotations of an object share 256 KiB.
+func (a Attempt) Format(more Forbidden) string {
+	out := Attempt{attemptVersion, a.Pods, Forbidden{}}
+	maps.Copy(out.Forbidden, a.Forbidden)
 	for pod, why := range more {
-		a.Forbidden[pod] = fmt.Sprintf("%.400s", why)
+		out.Forbidden[pod] = fmt.Sprintf("%.400s", why)
 	}
-	text, _ := json.Marshal(a) // strings always can be
+	text, _ := json.Marshal(out) // strings and numbers always can be
 	return string(text)
 }

@@ -42,7 +42,7 @@ type Record struct {
 
 	PaceBegan, LastStep Stamp
 	LastEvicted         string // the first pod of that step; empty before the first one
-	Forbidden           Forbidden
+	Attempt
 
 	// DrainBegan is set when the NodePool shows the drain. From then on the rotation counts as a success.
 	DrainBegan, DrainEnded Stamp
@@ -66,7 +66,7 @@ func Read(pool map[string]string, n Slot, old Old) Record {
 		Started: ReadStamp(claim, AnnotationStartedAt), Restarted: ReadStamp(claim, AnnotationRestartedAt),
 		Announced: ReadStamp(old.OfNode, AnnotationLeavingAt), RolledBack: ReadStamp(claim, AnnotationRollbackAt),
 		PaceBegan: ReadStamp(pool, n.Key(AnnotationPacedAt)), LastStep: ReadStamp(claim, AnnotationEvictedAt), LastEvicted: claim[AnnotationEvicted],
-		Forbidden: readForbidden(claim[AnnotationAttempt]), DrainEnded: ReadStamp(pool, n.Key(AnnotationDrainedAt)),
+		Attempt: readAttempt(claim[AnnotationAttempt]), DrainEnded: ReadStamp(pool, n.Key(AnnotationDrainedAt)),
 		SurgePath: pool[n.Key(AnnotationSurgePath)], Workloads: ReadWorkloads(pool[n.Key(AnnotationWorkloads)]),
 	}
 	if pool[n.Key(AnnotationActiveState)] == StateDraining {

@@ -56,7 +56,11 @@ func (i *Inspector) History(ctx context.Context, names []string) (History, error
 		active = append(active, record.ActiveClaims(p.Annotations)...)
 	}
 	for n, e := range h.Entries {
-		if e.Outcome == history.Running && !slices.Contains(active, e.NodeClaim) && i.Now().Sub(e.Time) > time.Minute {
+		switch {
+		case e.Outcome != history.Running, slices.Contains(active, e.NodeClaim):
+		case objects.nodePool(e.NodePool) == nil: // also that of a trial which was interrupted
+			h.Entries[n].Outcome, h.Entries[n].Detail = history.Interrupted, "the NodePool was deleted"
+		case i.Now().Sub(e.Time) > time.Minute:
 			h.Entries[n].Outcome = history.Unknown
 		}
 	}

@@ -1,10 +1,10 @@
 package report
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -78,17 +78,21 @@ func (i *Inspector) NodePoolInZone(ctx context.Context, name string, policies []
 }
 
 func commonZone(pools []karpv1.NodePool, policies []v1alpha1.RotationPolicy, now time.Time) *time.Location {
-	var zone *time.Location
+	var zones []*time.Location
 	for i := range pools {
-		if p := cluster.GoverningPolicy(&pools[i], policies, now, nil).Policy; p == nil {
-			continue
-		} else if own := p.Windows.Zone(); zone == nil {
-			zone = own
-		} else if own.String() != zone.String() {
-			return time.UTC
+		if p := cluster.GoverningPolicy(&pools[i], policies, now, nil).Policy; p != nil {
+			zones = append(zones, p.Windows.Zone())
 		}
 	}
-	return cmp.Or(zone, time.UTC)
+	return OneZone(zones)
+}
+
+// OneZone returns the time zone in which all commands show times: that of the windows, or UTC if they have several.
+func OneZone(zones []*time.Location) *time.Location {
+	if len(zones) == 0 || slices.ContainsFunc(zones, func(z *time.Location) bool { return z.String() != zones[0].String() }) {
+		return time.UTC
+	}
+	return zones[0]
 }
 
 // Get reads an object that a person has named, and that belongs to no namespace.

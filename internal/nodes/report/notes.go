@@ -26,13 +26,7 @@ func (o Objects) unknownNames(p *v1alpha1.RotationPolicy) []string {
 
 // lossNotes explains the losses whose code alone would mislead.
 func lossNotes(s *rotation.Snapshot, plan Plan) (notes []string) {
-	loses := func(why rotation.Code) bool {
-		return slices.ContainsFunc(plan.Forecast, func(t PlanTurn) bool { return t.Lost == string(why) })
-	}
-	if loses(reason.OutOfWindow) {
-		notes = append(notes, "nodes that are lost as outOfWindow got no turn before their last window closed: tasuki init finds settings or hours that fit")
-	}
-	if !loses(reason.DrainBlocked) {
+	if !slices.ContainsFunc(plan.Forecast, func(t PlanTurn) bool { return t.Lost == string(reason.DrainBlocked) }) {
 		return notes
 	}
 	var jobs, budgets bool

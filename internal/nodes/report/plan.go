@@ -59,7 +59,7 @@ type Plan struct {
 	Stopped *rotation.Reason `json:"stopped,omitempty"`
 	// Nodes that are not lost in this time, and that the plan still cannot promise.
 	AtRisk []NodeAtRisk `json:"atRisk"`
-	// What the plan has not seen, and assumes to be well: nodes, pods or budgets.
+	// What the plan has not seen, and assumes to be well: nodes, pods, budgets, or the places of pods that wait for new nodes.
 	Unseen []Unseen `json:"unseen"`
 
 	Cost        *forecast.Cost     `json:"cost"` // null if no rotation can start
@@ -70,6 +70,7 @@ type Plan struct {
 	// For tables and pages.
 	Nodes      int                         `json:"-"` // NodeClaims now
 	Idle       []string                    `json:"-"` // policies of the input whose selector fits nothing, as sentences
+	PaceAdvice string                      `json:"-"` // about all plans; empty if a paced drain would not help
 	TooOld     string                      `json:"-"` // how much older than ageThreshold nodes get that never expire; empty if they stay near it
 	Choice     string                      `json:"-"` // which policy governs, and why
 	Notes      []string                    `json:"-"` // surprises that are not findings
@@ -98,6 +99,20 @@ type PlanTurn struct {
 	Lost string `json:"lost,omitempty"` // what keeps it from being rotated before it expires
 
 	AtRisk string `json:"atRisk,omitempty"` // the reason why this rotation may not happen; atRisk of the plan has the detail
+}
+
+// isOfLaterNode reports whether the NodeClaim does not exist yet.
+func (t PlanTurn) isOfLaterNode() bool { return strings.Contains(t.NodeClaim, "+") }
+
+// CommonZone returns the time zone of all plans that have a policy, or UTC if they have several.
+func CommonZone(plans []Plan) *time.Location {
+	var zones []*time.Location
+	for _, p := range plans {
+		if p.Policy != nil {
+			zones = append(zones, p.Zone)
+		}
+	}
+	return OneZone(zones)
 }
 
 // HasFatalFinding reports whether no rotation can start in the NodePool.
@@ -186,16 +201,14 @@ func (o Objects) PlanPools(ctx context.Context, names []string, now, to time.Tim
 		plans = nil
 		turns := forecast.ForecastPools(snapshots, now, to)
 		further, otherwise := lookFurther(snapshots, turns, now, to), lostInAnotherOrder(snapshots, now, to)
-		advice := finding.PaceAdvice(snapshots, now)
+		advice := finding.PaceAdvice(snapshots, func(pool string) bool { return isChosen(names, pool) }, now)
 		for i, s := range snapshots {
 			if !isChosen(names, s.NodePool.Name) {
 				continue
 			}
 			plan := planPool(s, turns[i], further[i], otherwise, len(snapshots) > 1, now, to)
 			plan.Choice = explainChoice(cluster.MatchingPolicies(o.nodePool(plan.NodePool), o.Policies), plan.Policy)
-			if plan.Unseen, plan.Idle = o.unseen(s), idle; advice[i] != "" {
-				plan.Notes = append(plan.Notes, advice[i])
-			}
+			plan.Unseen, plan.Idle, plan.PaceAdvice = o.unseen(s, now), idle, advice
 			plans = append(plans, plan)
 		}
 	})
@@ -327,7 +340,7 @@ func planNotes(s *rotation.Snapshot, through rotation.Throughput, now time.Time)
 		notes = append(notes, fmt.Sprintf("metadata.creationTimestamp is after %s, the instant that is planned from, of NodeClaim %s: their age counts from it", now.UTC().Format(time.RFC3339), names))
 	}
 	if m := s.Governance.Policy.Measure; !s.Governance.Policy.FinishInWindow && !m.Continuous && 0 < m.ShortestOccurrence && m.ShortestOccurrence < through.TRotEst {
-		notes = append(notes, fmt.Sprintf("the shortest window is open for %s, and a rotation takes %s (t_rot_est): only one starts in it, and it goes on after the window has closed",
+		notes = append(notes, fmt.Sprintf("the shortest window is open for %s, and a rotation takes %s: only one starts in it, and it goes on after the window has closed",
 			m.ShortestOccurrence, through.TRotEst))
 	}
 	return notes

@@ -72,7 +72,7 @@ func explainWithoutController(x *explain.Explanation, why string) {
 // waitForController says that rotations stand still. Only a drain that Karpenter has begun goes on.
 func waitForController(first *explain.Progress, others []explain.Progress) {
 	if first != nil && first.StuckAt.IsZero() {
-		first.WaitsFor, first.Until = "a controller", time.Time{}
+		first.WaitsFor, first.Summary, first.Until = "a controller", "it waits for a controller", time.Time{}
 	}
 	for i := range others {
 		waitForController(&others[i], nil)

@@ -27,6 +27,7 @@ func (o Objects) published() v1alpha1.RotationPolicyStatus {
 func (o Objects) observer(namespace string) *cluster.Observer {
 	status := o.published()
 	r := &cluster.Observer{Live: o.live, Cache: objectReader(o), Namespace: namespace, MaxRotations: int(status.MaxRotations), ForCommand: true, Keep: o.keep}
+	r.Drains = cluster.DrainsIn(o.Lists)
 	if o.index != nil {
 		r.AllPods = o.index
 	}

@@ -32,6 +32,7 @@ const (
 	UnseenNodes   Unseen = "nodes"
 	UnseenPods    Unseen = "pods"
 	UnseenBudgets Unseen = "budgets"
+	UnseenPlaces  Unseen = "places" // of the pods for which Karpenter is launching nodes by itself
 )
 
 // lookFurther returns a longer forecast for each pool that is behind, and the given one for the others.
@@ -105,6 +106,9 @@ func (p *Plan) addRisks(s *rotation.Snapshot, further []forecast.ExpectedRotatio
 			risk = rotation.Reason{Code: rotation.Code(end.Lost), Message: fmt.Sprintf("the forecast loses it at %s, after the end of this plan", times.FormatTime(end.Deadline))}
 		case !ends && p.Stopped == nil && l.MissesWindow(policy, now, to):
 			standing, _, _ := s.StandingOf(policy, c, to)
+			if standing == reason.DrainBlocked && len(pods.Lasting(s.BlockersOf(policy, c, now))) == 0 { // it only looks old from there
+				standing = reason.Eligible
+			}
 			risk = rotation.Reason{Code: standing, Message: "it is due, and the forecast does not replace it"}
 		}
 		if risk.Applies() {
@@ -131,7 +135,13 @@ func (p Plan) replacesNone() bool {
 }
 
 // unseen returns what the input lacks about a pool. A cluster shows all that it has, except what the user may not read.
-func (o Objects) unseen(s *rotation.Snapshot) []Unseen {
+func (o Objects) unseen(s *rotation.Snapshot, now time.Time) []Unseen {
+	booting := 0
+	for i := range s.NodeClaims {
+		if c := &s.NodeClaims[i]; !c.Ready && c.Deleting.IsZero() && now.Sub(c.Created) < pods.RecoveryTime {
+			booting++
+		}
+	}
 	hasPods := false
 	for node := range s.Nodes {
 		hasPods = hasPods || o.index != nil && len(o.index.byNode[node]) > 0
@@ -143,6 +153,8 @@ func (o Objects) unseen(s *rotation.Snapshot) []Unseen {
 		return []Unseen{UnseenPods}
 	case o.fromFiles && len(o.Budgets) == 0, s.BudgetsUnread:
 		return []Unseen{UnseenBudgets}
+	case booting > len(s.Rotations()):
+		return []Unseen{UnseenPlaces}
 	}
 	return []Unseen{}
 }

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/tasuki-io/tasuki/internal/human"
-	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -28,6 +27,9 @@ func Verdict(plans []Plan) (string, rotation.Severity) {
 	doubts := doubtsAbout(plans, governed)
 	if len(sentences) == 0 {
 		sentences = []string{promiseOf(governed)}
+		if pools := poolsWhere(governed, Plan.NeedsPerson); pools != "" {
+			sentences, severity = append(sentences, fmt.Sprintf("But NodePool %s needs a person.", pools)), rotation.Warn
+		}
 	}
 	if len(doubts) > 0 || poolsWhere(governed, Plan.hasNodes) == "" {
 		severity = cmp.Or(severity, rotation.Warn)
@@ -72,22 +74,28 @@ func problemsOf(plans []Plan) (sentences []string, severity rotation.Severity) {
 	add := func(s rotation.Severity, format string, args ...any) {
 		sentences, severity = append(sentences, fmt.Sprintf(format, args...)), cmp.Or(severity, s)
 	}
-	var inTime, lost int
+	var nodes, lost, lostLater int
 	var atRisk []string
 	for _, p := range plans {
+		nodes += p.Nodes
 		for _, t := range p.Forecast {
-			if t.Lost != "" {
+			if t.Lost != "" && t.isOfLaterNode() {
+				lostLater++
+			} else if t.Lost != "" {
 				lost++
-			} else if t.AtRisk == "" && p.Stopped == nil {
-				inTime++
 			}
 		}
 		for _, r := range p.AtRisk {
 			atRisk = append(atRisk, fmt.Sprintf("%s (%s)", r.NodeClaim, r.Reason))
 		}
 	}
-	if lost > 0 {
-		add(rotation.Fatal, "%s will expire without a replacement; %d will be replaced in time.", human.Count(lost, "node"), inTime)
+	switch today := fmt.Sprintf("%d of %s", lost, human.Count(nodes, "node")); {
+	case lost > 0 && lostLater > 0:
+		add(rotation.Fatal, "%s and %s will expire without a replacement.", today, human.Count(lostLater, "later node"))
+	case lost > 0:
+		add(rotation.Fatal, "%s will expire without a replacement.", today)
+	case lostLater > 0:
+		add(rotation.Fatal, "None of today's nodes, but %s will expire without a replacement.", human.Count(lostLater, "later node"))
 	}
 	if pools := poolsWhere(plans, func(p Plan) bool { return p.hasGap() && !p.LosesNodes() }); pools != "" {
 		add(rotation.Fatal, "The nodes of NodePool %s will expire in a gap between windows that is longer than their life.", pools)
@@ -124,42 +132,11 @@ func doubtsAbout(all, governed []Plan) (sentences []string) {
 	if pools := lacking(UnseenPods); pools != "" {
 		sentences = append(sentences, fmt.Sprintf("The input has no pods of NodePool %s, and pods can hold up a node.", pools))
 	}
+	if pools := lacking(UnseenPlaces); pools != "" {
+		sentences = append(sentences, fmt.Sprintf("Karpenter is adding nodes to NodePool %s, and the plan has not seen their pods yet.", pools))
+	}
 	if lacking(UnseenBudgets) != "" {
 		sentences = append(sentences, "The plan has seen no PodDisruptionBudgets, which can hold up a node.")
 	}
 	return append(sentences, all[0].Idle[:min(len(all[0].Idle), maxNamesInNote)]...)
-}
-
-// NeedsPerson reports whether the plan shows something that somebody should change or decide.
-func (p Plan) NeedsPerson() bool {
-	return len(p.Findings) > 0 || len(p.HeldUp) > 0 || p.NotRecovered != "" || p.LosesNodes() || p.Stopped != nil || len(p.AtRisk) > 0 || p.TooOld != ""
-}
-
-// Doubts returns a line for each reason why the plan promises less than its schedule shows. It leaves out what has a finding.
-func (p Plan) Doubts() (lines []string) {
-	if why := p.Stopped; why != nil && p.NotRecovered == "" && why.Code != reason.WorkloadAtRisk {
-		lines = append(lines, fmt.Sprintf("Stopped (%s): %s", why.Code, why.Message))
-	}
-	others := slices.DeleteFunc(slices.Clone(p.AtRisk), func(r NodeAtRisk) bool { return r.Reason == string(reason.AttemptsKeepFailing) })
-	for _, r := range others[:min(len(others), maxNamesInNote)] {
-		lines = append(lines, fmt.Sprintf("At risk: %s (%s): %s", r.NodeClaim, r.Reason, r.Detail))
-	}
-	if more := len(others) - maxNamesInNote; more > 0 {
-		lines = append(lines, fmt.Sprintf("At risk: %d more; -o json has them all", more))
-	}
-	if p.TooOld != "" {
-		lines = append(lines, "Its nodes "+p.TooOld+": too few of them fit into a window")
-	}
-	return lines
-}
-
-// LostNodes names the first nodes that expire before their rotation, each with the reason. It is empty if there are none.
-func (p Plan) LostNodes() string {
-	var lost []string
-	for _, t := range p.Forecast {
-		if t.Lost != "" {
-			lost = append(lost, fmt.Sprintf("%s (%s)", t.NodeClaim, t.Lost))
-		}
-	}
-	return human.Some(lost, maxNamesInNote)
 }

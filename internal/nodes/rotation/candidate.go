@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
@@ -155,6 +156,11 @@ func (s *Snapshot) StandingOf(p *Policy, c *NodeClaim, now time.Time, ahead ...*
 	}
 	r := s.WhyHeldUp(p, c, now, ahead...)
 	return cmp.Or(r.Code, reason.Eligible), r.Until, nil
+}
+
+// IsBroken reports whether the NodeClaim has not been Ready for longer than a boot or a restart takes (N-260).
+func (c *NodeClaim) IsBroken(now time.Time) bool {
+	return !c.Ready && now.Sub(times.LaterOf(c.Created, c.ReadySince)) >= pods.RecoveryTime
 }
 
 // CompareDeadlines orders NodeClaims by deadline, then by creation time, then by name (N-24). NodeClaims that

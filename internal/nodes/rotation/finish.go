@@ -34,7 +34,7 @@ func (r *Underway) leaveUngoverned() Decision {
 		}
 		d.Plan = append(d.Plan, r.forgetAttempt(r.facts()))
 	}
-	release := r.removeAnchor(Facts{Reason: string(d.Reason.Code)})
+	release := r.removeAnchor(Facts{Reason: string(d.Reason.Code), IsDeleted: r.DrainBegan.IsSet && (r.Old == nil || !r.Old.Deleting.IsZero())})
 	release.Clear = append(release.Clear, record.KeysPresent(r.Pool.NodePool.Annotations, record.AnnotationWindowOpened)...)
 	d.Plan = append(d.Plan, release)
 	return d

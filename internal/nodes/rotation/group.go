@@ -40,8 +40,8 @@ func (p *Policy) NodesAtATime(pool int) int {
 	return max(1, limit)
 }
 
-// countNodesWithoutSurges returns the size of the pool. It counts neither a stuck node, nor a new node while the old node still exists.
-func (s *Snapshot) countNodesWithoutSurges(now time.Time) int {
+// CountNodesWithoutSurges returns the size of the pool. It counts neither a stuck node, nor a new node while the old node still exists.
+func (s *Snapshot) CountNodesWithoutSurges(now time.Time) int {
 	var began time.Time
 	replaced, added, stuck := 0, 0, 0
 	for i := range s.NodeClaims {

@@ -82,11 +82,20 @@ func (r *Rotation) moves(c workload.Count) bool { return r.Workloads.Of(c.Worklo
 // WhyLastWorkloadsAreDown says which workload of the last drain has lost replicas again, or returns "" (N-153). A node says nothing about
 // the replacement if it is of another pool, or is still to be replaced.
 func (s *Snapshot) WhyLastWorkloadsAreDown(now time.Time) string {
+	return s.whyLastWorkloadsMiss(s.reader(false), now)
+}
+
+// WhyLastWorkloadsStayDown is WhyLastWorkloadsAreDown without the pods that are on their way (N-260).
+func (s *Snapshot) WhyLastWorkloadsStayDown(now time.Time) string {
+	return s.whyLastWorkloadsMiss(func(c workload.Count) *workload.State { return s.reader(false)(c).Settled(now) }, now)
+}
+
+func (s *Snapshot) whyLastWorkloadsMiss(read func(workload.Count) *workload.State, now time.Time) string {
 	p := s.Governance.Policy
 	if p == nil || p.Verify == nil {
 		return ""
 	}
-	l := workload.Ledger{Now: now, Read: s.reader(false), Before: s.NodePool.lastWorkloads(), Began: s.NodePool.lastDrain(), IsUnrelated: func(node string) bool {
+	l := workload.Ledger{Now: now, Read: read, Before: s.NodePool.lastWorkloads(), Began: s.NodePool.lastDrain(), IsUnrelated: func(node string) bool {
 		c := s.ClaimOnNode(node)
 		if c == nil {
 			return true

@@ -27,7 +27,7 @@ func (l GroupLimit) Cause() string {
 // GroupLimit returns the limit that the policy and the active budgets set now (N-200, N-210). One node is always allowed, because
 // no budget keeps a node from expiring.
 func (s *Snapshot) GroupLimit(p *Policy, now time.Time) GroupLimit {
-	limit := GroupLimit{Nodes: p.NodesAtATime(s.countNodesWithoutSurges(now))}
+	limit := GroupLimit{Nodes: p.NodesAtATime(s.CountNodesWithoutSurges(now))}
 	if p.Way().Overlaps { // a broken image reaches few nodes (N-286)
 		limit.Nodes = min(limit.Nodes, 1+s.NodePool.pacedSuccesses(p, now))
 	}
@@ -57,7 +57,7 @@ func (s *Snapshot) CountForBudgets(now time.Time) (size, broken int) {
 			broken++
 		}
 	}
-	return min(size, s.countNodesWithoutSurges(now)), broken
+	return min(size, s.CountNodesWithoutSurges(now)), broken
 }
 
 // UsualGroupLimit returns the limit for a healthy pool of this size. It leaves out budgets with a schedule.

@@ -46,12 +46,12 @@ func (p *Policy) FatalFindings(pool NodePool) []Reason {
 	}
 	if p.AgeThreshold == 0 && t.Threshold <= 0 {
 		fatal(reason.ANonPositive,
-			"ageThreshold = expireAfter %s - (%d x window period %s + t_rot %s) = %s, which is not positive",
+			"ageThreshold = expireAfter %s - (%d x window period %s + longest rotation %s) = %s, which is not positive",
 			pool.ExpireAfter, p.MinChances, period, t.TRot, t.Threshold)
 	}
 	if p.AgeThreshold > 0 && t.Chances < 1 {
 		fatal(reason.OverrideGBelowOne,
-			"ageThreshold %s leaves floor((expireAfter %s - t_rot %s - %s) / window period %s) = %d whole window periods before the deadline",
+			"ageThreshold %s leaves floor((expireAfter %s - longest rotation %s - %s) / window period %s) = %d whole window periods before the deadline",
 			p.AgeThreshold, pool.ExpireAfter, t.TRot, p.AgeThreshold, period, t.Chances)
 	}
 	return fs

@@ -112,8 +112,9 @@ type Facts struct {
 	Deadline     time.Time
 	RetryCount   int
 	BackoffUntil time.Time
-	Forbidden    record.Forbidden // the evictions that the cluster does not allow
-	Timeout      time.Duration    // readyTimeout, preDrainTimeout, or that of a paced drain
+	Attempt      record.Attempt // with the evictions that the cluster does not allow
+	IsDeleted    bool           // tasuki has deleted the NodeClaim of a rotation that ends without an outcome
+	Timeout      time.Duration  // readyTimeout, preDrainTimeout, or that of a paced drain
 }
 
 // Outcome says how a rotation ended. It is a label of the metric completed_total.

@@ -138,7 +138,7 @@ func (r *Underway) recordPace(f Facts, workloads workload.Counts) []Step {
 			pool.Set[key] = value
 		}
 	}
-	claim := r.withSurgeClaim(r.markClaim(ActBeginPace, record.AnnotationEvictedAt, times.FormatTime(r.now)))
+	claim := r.withPodCount(r.withSurgeClaim(r.markClaim(ActBeginPace, record.AnnotationEvictedAt, times.FormatTime(r.now))))
 	claim.Facts = f
 	return append(stepIf(pool, len(pool.Set) > 0), claim)
 }
@@ -146,14 +146,13 @@ func (r *Underway) recordPace(f Facts, workloads workload.Counts) []Step {
 // markStep returns the write before the evictions of a step. They are not conditional on the rotation, but this is.
 func (r *Underway) markStep(firstPod string) Step {
 	step := r.markClaim(ActMarkStep, record.AnnotationEvictedAt, times.FormatTime(r.now))
-	step.Set[record.AnnotationEvicted], step.Facts.Forbidden = firstPod, r.Forbidden
+	step.Set[record.AnnotationEvicted], step.Facts.Attempt = firstPod, r.Attempt
 	return step
 }
 
 // RecordForbidden returns the write after a step whose evictions the cluster has forbidden. It leaves these pods to Karpenter (N-292).
 func RecordForbidden(mark Step, refusals record.Forbidden) Step {
-	mark.Act, mark.Set = ActRecordForbidden, map[string]string{record.AnnotationAttempt: record.FormatAttempt(mark.Facts.Forbidden, refusals)}
-	mark.Facts.Forbidden = refusals
+	mark.Act, mark.Set, mark.Facts.Attempt.Forbidden = ActRecordForbidden, map[string]string{record.AnnotationAttempt: mark.Facts.Attempt.Format(refusals)}, refusals
 	return mark
 }
 
@@ -284,7 +283,14 @@ func (r *Underway) markDraining(f Facts) Step {
 	step := r.withSurgeClaim(r.markClaim(ActMarkDraining, record.AnnotationState, record.StateDraining))
 	if step.Facts = f; !r.Way.Surges {
 		step.Clear = record.KeysPresent(r.Old.Annotations, r.Old.attemptKeys()...)
+	} else if !inSteps(r.Rotation) {
+		return r.withPodCount(step)
 	}
+	return step
+}
+
+func (r *Underway) withPodCount(step Step) Step {
+	step.Set[record.AnnotationAttempt] = record.Attempt{Pods: len(r.Pool.OnNode(r.node).ToEvict())}.Format(nil)
 	return step
 }
 

@@ -251,8 +251,8 @@ func (r *Underway) claimsCreatedDuring(start time.Time) []*NodeClaim {
 func (s *Snapshot) hasNode(c *NodeClaim) bool { return s.FirstNodeOf(c) != "" }
 
 // ExpectedSurge returns the NodeClaim that will probably make room for the placeholder, or nil. Before the
-// placeholder is bound, this is the youngest NodeClaim of the attempt without a Node.
-func (r *Underway) ExpectedSurge() *NodeClaim {
+// placeholder is bound, this is the youngest NodeClaim of the attempt without a Node that no other rotation has taken.
+func (r *Underway) ExpectedSurge(taken ...*NodeClaim) *NodeClaim {
 	if r.Placeholder == nil {
 		return nil
 	}
@@ -263,7 +263,7 @@ func (r *Underway) ExpectedSurge() *NodeClaim {
 		return r.placeholderClaim()
 	}
 	created := r.claimsCreatedDuring(times.EarlierOf(r.Old.StartedAt(r.now), r.Placeholder.Created))
-	launching := slices.DeleteFunc(created, r.Pool.hasNode)
+	launching := slices.DeleteFunc(created, func(c *NodeClaim) bool { return r.Pool.hasNode(c) || slices.Contains(taken, c) })
 	if len(launching) == 0 {
 		return nil
 	}

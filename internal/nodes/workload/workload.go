@@ -7,6 +7,7 @@ package workload
 import (
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -103,6 +104,24 @@ func PodFrom(pod *corev1.Pod) Pod {
 // IsBroken reports whether the pod is known not to have been ready for pods.RecoveryTime (N-260).
 func (p Pod) IsBroken(now time.Time) bool {
 	return !p.Ready && !p.Terminating && !p.Since.IsZero() && now.Sub(p.Since) >= pods.RecoveryTime
+}
+
+// IsOnItsWay reports whether the pod is down only for a moment (N-260).
+func (p Pod) IsOnItsWay(now time.Time) bool {
+	return !p.Ready && !p.Terminating && !p.IsBroken(now) && !strings.Contains(p.Why, "BackOff")
+}
+
+// Settled returns the workload as it is when the pods on their way are back, and those that shut down have their successors. s may be nil.
+func (s *State) Settled(now time.Time) *State {
+	if s == nil {
+		return nil
+	}
+	settled := *s
+	settled.MinReady, settled.Pods = 0, slices.DeleteFunc(slices.Clone(s.Pods), func(p Pod) bool { return p.IsOnItsWay(now) })
+	terminating := s.count(func(p Pod) bool { return p.Terminating })
+	uncreated := max(0, s.Replicas-(len(s.Pods)-terminating))
+	settled.Ready += len(s.Pods) - len(settled.Pods) + min(uncreated, terminating)
+	return &settled
 }
 
 // Count says how many replicas of a workload were ready before a drain.

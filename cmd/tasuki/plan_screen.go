@@ -1,0 +1,100 @@
+package main
+
+import (
+	"bufio"
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"time"
+
+	"k8s.io/utils/ptr"
+
+	"github.com/tasuki-io/tasuki/internal/human"
+	"github.com/tasuki-io/tasuki/internal/nodes/explain"
+	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
+	"github.com/tasuki-io/tasuki/internal/nodes/report"
+)
+
+// writePlanScreen writes the verdict, what needs a person, what happens next, and a row for each policy.
+func writePlanScreen(w io.Writer, plans []report.Plan, from, to time.Time) error {
+	out := bufio.NewWriter(w) // its Flush returns the first error of all writes
+	s := screen{out, wallClock{from, report.CommonZone(plans)}}
+	var problems, advice []report.Problem
+	for _, p := range plans {
+		problems, advice = append(problems, p.Problems()...), append(advice, p.Advice()...)
+	}
+	verdict, _ := report.Verdict(plans)
+	writeWrapped(out, "", verdict)
+	s.writeProblems("Needs a person", problems)
+	s.writeTable("Next", "  ", firstEvents(s.nextEvents(plans)))
+	s.writeTable("", "", policyRows(plans))
+	s.writeRemarks("Advice", advice)
+	s.writeFooter(fmt.Sprintf("The plan ends on %s. --all shows each node, the windows and the cost.", to.In(s.zone).Format(time.DateOnly)))
+	return out.Flush()
+}
+
+// nextEvents returns a row for each rotation under way, and one for the nodes that are replaced or lost on each day.
+func (s screen) nextEvents(plans []report.Plan) (rows [][]string) {
+	var turns []forecast.ExpectedRotation
+	for _, p := range plans {
+		for _, r := range p.Active {
+			rows = append(rows, []string{"now", r.NodeClaim + ": " + inZone(s.zone, r.Summary)})
+		}
+		for _, t := range p.Turns {
+			if !slices.ContainsFunc(p.Active, func(r explain.Progress) bool { return r.NodeClaim == t.NodeClaim }) {
+				turns = append(turns, t)
+			}
+		}
+	}
+	slices.SortStableFunc(turns, func(a, b forecast.ExpectedRotation) int { return a.Start.Compare(b.Start) })
+	type event struct {
+		day    string
+		isLost bool
+	}
+	nodesOf, first := human.Groups[event]{}, map[event]time.Time{}
+	for _, t := range turns {
+		e := event{t.Start.In(s.zone).Format(time.DateOnly), t.Lost != ""}
+		nodesOf.Add(e, t.NodeClaim)
+		first[e] = cmp.Or(first[e], t.Start)
+	}
+	for e, nodes := range nodesOf.All {
+		who := "tasuki replaces"
+		if e.isLost {
+			who = "Karpenter expires"
+		}
+		rows = append(rows, []string{s.format(first[e]), fmt.Sprintf("%s %s: %s", who, human.Count(len(nodes), "node"), someNames(nodes))})
+	}
+	return rows
+}
+
+func policyRows(plans []report.Plan) [][]string {
+	var poolsOf human.Groups[string]
+	for _, p := range plans {
+		poolsOf.Add(ptr.Deref(p.Policy, "-"), p.NodePool)
+	}
+	rows := [][]string{{"POLICY", "NODES", "ROTATIONS", "LOST", "LEAST MARGIN", "NODEPOOLS"}}
+	for policy, pools := range poolsOf.All {
+		var nodes, rotations, losses int
+		var margins []time.Duration
+		for _, p := range plans {
+			if ptr.Deref(p.Policy, "-") != policy {
+				continue
+			}
+			rotated, lost := p.CountTurns()
+			nodes, rotations, losses = nodes+p.Nodes, rotations+rotated, losses+lost
+			for _, t := range p.Turns {
+				if t.Lost == "" && !t.Deadline.IsZero() {
+					margins = append(margins, t.Margin())
+				}
+			}
+		}
+		margin := "-"
+		if len(margins) > 0 {
+			margin = roughly(slices.Min(margins))
+		}
+		rows = append(rows, []string{policy, strconv.Itoa(nodes), strconv.Itoa(rotations), strconv.Itoa(losses), margin, someNames(pools)})
+	}
+	return rows
+}

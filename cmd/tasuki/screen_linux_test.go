@@ -1,0 +1,103 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+	"unicode/utf8"
+
+	"golang.org/x/sys/unix"
+)
+
+// onTerminal runs a command with both outputs on a terminal, and returns its lines.
+func onTerminal(t *testing.T, args ...string) []string {
+	t.Helper()
+	keyboard, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer keyboard.Close()
+	number, err := unix.IoctlGetInt(int(keyboard.Fd()), unix.TIOCGPTN)
+	if err != nil || unix.IoctlSetPointerInt(int(keyboard.Fd()), unix.TIOCSPTLCK, 0) != nil {
+		t.Fatal("the terminal cannot be unlocked: ", err)
+	}
+	terminal, err := os.OpenFile(fmt.Sprint("/dev/pts/", number), os.O_RDWR|unix.O_NOCTTY, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	out := io.Writer(terminal)
+	if args[0] == "init" { // the policy goes into a file
+		out = io.Discard
+	}
+	go func() {
+		defer terminal.Close()
+		run(t.Context(), args, nil, out, terminal)
+	}()
+	text, _ := io.ReadAll(keyboard) // it ends with an error when the terminal closes
+	withoutProgress := regexp.MustCompile(`(\r\x1b\[K[^\r]*)*\r\x1b\[K`).ReplaceAllString(string(text), "")
+	return strings.Split(strings.TrimSpace(withoutProgress), "\r\n")
+}
+
+// manyPools returns ten NodePools with Karpenter's defaults and three nodes each. A workload has all its pods on the first node of each.
+func manyPools(policies int) string {
+	var objects []string
+	add := func(format string, args ...any) { objects = append(objects, instants(fmt.Sprintf(format, args...))) }
+	for i := range policies {
+		add(`{apiVersion: noderotation.io/v1alpha1, kind: RotationPolicy, metadata: {name: policy-%d}, spec: {nodePoolSelector: {matchLabels: {group: g%[1]d}}, minRotationChances: 2,
+  maintenanceWindows: [{timezone: Asia/Tokyo, days: [DAY(2), DAY(5)], start: "02:00", end: "06:00"}],
+  surge: {readyTimeout: 15m, cooldownAfter: 10m, retryBackoff: 30m, matchNodeRequirements: {required: [topology.kubernetes.io/zone]}}}}`, i)
+	}
+	for i := range 10 {
+		pool := fmt.Sprint("general-purpose-", i)
+		add(`{apiVersion: karpenter.sh/v1, kind: NodePool, metadata: {name: %s, labels: {group: g%d}}, spec: {template: {spec: {expireAfter: 720h, requirements: []}}}}`, pool, i%max(1, policies))
+		for n := range 3 {
+			add(`{apiVersion: karpenter.sh/v1, kind: NodeClaim, metadata: {name: %s-%d, labels: {karpenter.sh/nodepool: %[1]s}, creationTimestamp: "AGO(%[3]dh)"}, spec: {expireAfter: 720h, requirements: []},
+  status: {nodeName: %[1]s-%[2]d, conditions: [{type: Ready, status: "True", reason: Ready, message: "", lastTransitionTime: "AGO(1h)"}]}}`, pool, n, 1+20*i+150*n)
+			add(`{apiVersion: v1, kind: Node, metadata: {name: %s-%d, labels: {karpenter.sh/nodepool: %[1]s}}, status: {conditions: [{type: Ready, status: "True"}]}}`, pool, n)
+			add(`{apiVersion: v1, kind: Pod, metadata: {name: web-%d-%d, namespace: shop, ownerReferences: [{apiVersion: apps/v1, kind: ReplicaSet, name: web-%[1]d, uid: web-%[1]d, controller: true}]},
+  spec: {nodeName: %[3]s-0, containers: [{name: c}]}, status: {phase: Running, conditions: [{type: Ready, status: "True"}]}}`, i, n, pool)
+		}
+	}
+	return strings.Join(objects, "\n---\n")
+}
+
+func TestAnswersFitOnOneScreen(t *testing.T) {
+	for _, tt := range []struct {
+		policies int
+		args     []string
+		has      string
+	}{
+		{0, []string{"init", "--window", "Wed,Sat 2-6", "--timezone", "UTC"}, "TGPUnset"},
+		{1, []string{"plan"}, "policy-0 +30 "},
+		{10, []string{"plan"}, `\AEvery node is replaced before it expires`},
+		{1, []string{"status"}, `policy-0 +opens in .* of 30 `},
+		{10, []string{"status"}, `\ANothing needs a person`},
+	} {
+		args := append(tt.args, "--kubeconfig", serveCluster(t, manyPools(tt.policies)))
+		lines := onTerminal(t, args...)
+		text, width := strings.Join(lines, "\n"), 0
+		for _, line := range lines {
+			width = max(width, utf8.RuneCountInString(line))
+		}
+		if len(lines) > 40 || width > 120 || !regexp.MustCompile(tt.has).MatchString(text) || strings.Count(text, "TGPUnset") > 1 {
+			t.Errorf("%s with %d policies has %d lines of up to %d columns, and should match %q:\n%s", args[0], tt.policies, len(lines), width, tt.has, text)
+		}
+		if t.Log("\n" + text); args[0] != "init" && !strings.Contains(strings.Join(onTerminal(t, append(args, "--all")...), ""), "general-purpose-9") {
+			t.Errorf("%s --all leaves out a NodePool", args[0])
+		}
+	}
+}
+
+func TestScreenNamesEachCauseOnce(t *testing.T) {
+	frozen := strings.ReplaceAll(manyPools(1), "labels: {group: g0}}, spec: {template", `labels: {group: g0}, annotations: {noderotation.io/not-recovered: "web is down"}}, spec: {template`)
+	for _, command := range []string{"plan", "status"} {
+		text := strings.Join(onTerminal(t, command, "--kubeconfig", serveCluster(t, frozen)), "\n")
+		if strings.Count(text, "\n  frozen in general-purpose-0, ") != 1 || strings.Count(text, "To do: Run tasuki unfreeze general-purpose-0.") != 1 || !strings.Contains(text, "Needs a person") {
+			t.Errorf("%s:\n%s", command, text)
+		}
+		t.Log("\n" + text)
+	}
+}

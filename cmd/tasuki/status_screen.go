@@ -1,0 +1,110 @@
+package main
+
+import (
+	"bufio"
+	"cmp"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/tasuki-io/tasuki/internal/human"
+	"github.com/tasuki-io/tasuki/internal/nodes/explain"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/report"
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+)
+
+// writeStatusScreen writes the verdict, what needs a person, what happens now, and a row for each policy.
+func writeStatusScreen(w io.Writer, overviews []explain.Overview, now time.Time) error {
+	if len(overviews) == 0 {
+		return writeStatusTable(w, overviews, now)
+	}
+	out := bufio.NewWriter(w) // its Flush returns the first error of all writes
+	s := screen{out, wallClock{now, zoneOfPools(overviews)}}
+	var problems, waiting, later []report.Problem
+	var rotations [][]string
+	for _, o := range overviews {
+		switch why := reason.Code(o.Reason); {
+		case o.NeedsPerson:
+			problems = append(problems, report.ProblemOf(o))
+		case o.Rotation == nil && !slices.Contains([]reason.Code{reason.Ungoverned, reason.OutOfWindow, reason.NoCandidate}, why): // the table says these
+			waiting = append(waiting, report.Problem{NodePool: o.NodePool, Cause: why, Text: o.Detail})
+		}
+		for _, r := range o.Rotations() {
+			rotations = append(rotations, []string{r.NodeClaim, inZone(s.zone, r.Summary), timeInPhase(r, now)})
+		}
+		later = append(later, report.HeldUpProblems(o.NodePool, o.HeldUp)...)
+	}
+	writeWrapped(out, "", statusVerdict(overviews, len(problems), len(rotations)))
+	s.writeProblems("Needs a person", problems)
+	s.writeTable("Now", "  ", firstEvents(rotations))
+	s.writeRemarks("Waiting", waiting)
+	s.writeTable("", "", statusRows(overviews, now))
+	s.writeProblems("Before these nodes are due", later)
+	s.writeFooter("--all shows each NodePool, and tasuki explain says why.")
+	return out.Flush()
+}
+
+func statusVerdict(overviews []explain.Overview, problems, rotations int) string {
+	verdict := "Nothing needs a person now."
+	switch {
+	case problems > 0:
+		verdict = fmt.Sprintf("A person is needed in %d of %s.", problems, human.Count(len(overviews), "NodePool"))
+	case !slices.ContainsFunc(overviews, func(o explain.Overview) bool { return o.Policy != "" }):
+		verdict = "No policy selects a NodePool. tasuki init writes one."
+	}
+	if rotations > 0 {
+		verdict += fmt.Sprintf(" tasuki is replacing %s.", human.Count(rotations, "node"))
+	}
+	return verdict
+}
+
+// statusRows returns one row for all pools of a policy.
+func statusRows(overviews []explain.Overview, now time.Time) [][]string {
+	poolsOf, sums := human.Groups[string]{}, map[string]*explain.Overview{}
+	for _, o := range overviews {
+		poolsOf.Add(o.Policy, o.NodePool)
+		sum := sums[o.Policy]
+		if sum == nil {
+			o.Census = maps.Collect(maps.All(o.Census))
+			sums[o.Policy] = &o
+			continue
+		}
+		for standing, n := range o.Census {
+			sum.Census[standing] += n
+		}
+		if o.Oldest != nil && (sum.Oldest == nil || o.Oldest.Created.Before(sum.Oldest.Created)) {
+			sum.Oldest = o.Oldest
+		}
+		if o.Last != nil && (sum.Last == nil || goesFirst(o.Last, sum.Last)) {
+			sum.Last = o.Last
+		}
+	}
+	rows := [][]string{{"POLICY", "WINDOW", "DUE", "OLDEST", "LAST", "NODEPOOLS"}}
+	for policy, pools := range poolsOf.All {
+		o := *sums[policy]
+		rows = append(rows, []string{cmp.Or(policy, "-"), windowState(o, now), dueCount(o.Census), oldestAge(o), lastResult(o, now), someNames(pools)})
+	}
+	return rows
+}
+
+// goesFirst prefers the later result, but a success of one pool must not hide what went wrong in another.
+func goesFirst(a, b *explain.Result) bool {
+	if (a.Outcome == rotation.Success) != (b.Outcome == rotation.Success) {
+		return b.Outcome == rotation.Success
+	}
+	return a.At.After(b.At)
+}
+
+// zoneOfPools returns the time zone of all pools that have a policy, or UTC if they have several.
+func zoneOfPools(overviews []explain.Overview) *time.Location {
+	var zones []*time.Location
+	for _, o := range overviews {
+		if o.Policy != "" {
+			zones = append(zones, o.Zone)
+		}
+	}
+	return report.OneZone(zones)
+}
