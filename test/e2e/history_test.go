@@ -6,9 +6,12 @@ import (
 	"testing"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/history"
+	"github.com/tasuki-io/tasuki/test/lab"
 )
 
 // waitHistory waits until the history of the pool has entries with these outcomes, and returns them.
@@ -55,19 +58,39 @@ func TestExpiryIsOnRecord(t *testing.T) {
 	other.waitHistory()
 }
 
-// The entry of a rotation is whole although another controller ends it (N-271).
-func TestHistorySurvivesARestart(t *testing.T) {
+// A controller that crashes loses what it has not written yet. The next one takes it from the annotations (N-271).
+func TestHistoryIsCompleteAfterACrash(t *testing.T) {
 	c := useExclusiveCluster(t)
-	first := c.startOnlyController(t, "")
-	p, claim, node := newPoolWithPod(t, c, "remembered")
+	controller := c.startOnlyController(t, "")
+	p, claim, node := newPoolWithPod(t, c, "crashed")
+	crashAndLose := func(change func([]history.Entry) []history.Entry) {
+		controller.Kill()
+		var stored corev1.ConfigMap
+		if err := c.client.Get(ctx, client.ObjectKey{Namespace: lab.ControllerNamespace, Name: history.ConfigMap}, &stored); err != nil {
+			t.Fatal(err)
+		}
+		entries, _ := history.Parse(stored.Data[history.Key])
+		if stored.Data[history.Key] = history.Format(change(entries)); c.client.Update(ctx, &stored) != nil {
+			t.Fatal("the history cannot be changed")
+		}
+		controller = c.startOnlyController(t, "")
+	}
+	expectWholeEntry := func() {
+		e := p.waitHistory(history.Success)[0]
+		if e.NodeClaim != claim || e.Node != node || e.Successor != p.listNodes()[0].Name || e.Age == "" || e.Duration == "" {
+			t.Errorf("the history has %+v", e)
+		}
+	}
 	p.applyPolicy()
 	p.waitPending(claim, node)
-	first.Stop()
-	c.startOnlyController(t, "")
+	p.waitHistory(history.Running)
+	crashAndLose(func([]history.Entry) []history.Entry { return nil })
 	p.waitRotated()
-	e := p.waitHistory(history.Success)[0]
-	if e.NodeClaim != claim || e.Node != node || e.Successor != p.listNodes()[0].Name || e.Age == "" || e.Duration == "" {
-		t.Errorf("the history has %+v", e)
-	}
+	expectWholeEntry()
+	crashAndLose(func(all []history.Entry) []history.Entry {
+		all[len(all)-1].Outcome, all[len(all)-1].Duration = history.Running, ""
+		return all
+	})
+	expectWholeEntry()
 	p.deletePolicy()
 }

@@ -29,7 +29,10 @@ func (s *sweeper) Start(ctx context.Context) error {
 	defer close(s.done)
 	ctx, cancel := context.WithTimeout(log.IntoContext(ctx, log.Log.WithName("sweep")), firstSweepTimeout)
 	defer cancel()
-	var err error
+	err := s.completeHistory(ctx)
+	if err != nil {
+		log.FromContext(ctx).Info("the history may lack the last steps of the previous leader", "because", err.Error())
+	}
 	for range 3 { // somebody can change an object while it is swept
 		if err = s.sweep(ctx, ""); err == nil {
 			return nil

@@ -1,0 +1,101 @@
+package controller
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/history"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
+)
+
+// completeHistory adds what the last leader has done, but not recorded before it crashed (N-271).
+func (r *PoolReconciler) completeHistory(ctx context.Context) error {
+	w := r.announcer.history
+	if w == nil {
+		return nil
+	}
+	var stored corev1.ConfigMap
+	if _, err := cluster.GetObject(ctx, w.client, client.ObjectKey{Namespace: w.namespace, Name: history.ConfigMap}, &stored); err != nil {
+		return err
+	}
+	entries, _ := history.Parse(stored.Data[history.Key])
+	cache, pools := cluster.WithoutCopies(r.Client), &karpv1.NodePoolList{}
+	if err := cache.List(ctx, pools); err != nil {
+		return err
+	}
+	for i := range pools.Items {
+		s, err := r.ObservePool(ctx, cache, pools.Items[i].Name, r.Now())
+		if err != nil {
+			return err
+		}
+		if s == nil {
+			continue
+		}
+		ofPool := slices.DeleteFunc(slices.Clone(entries), func(e history.Entry) bool { return e.NodePool != s.NodePool.Name || e.Outcome == history.Expired })
+		for _, c := range slices.Concat(missedEnds(ofPool, s), missedBeginnings(ofPool, s, r.Now())) {
+			w.add(c, nil)
+		}
+	}
+	return nil
+}
+
+// recordingDelay is how far the time of an entry may be from the annotation about the same event.
+const recordingDelay = 5 * time.Second
+
+// missedBeginnings returns the start and the successor of each rotation under way. The history ignores what it has.
+func missedBeginnings(entries []history.Entry, s *rotation.Snapshot, now time.Time) (changes []history.Change) {
+	for _, r := range s.Rotations() {
+		e := history.Entry{Time: now, NodePool: s.NodePool.Name, NodeClaim: r.Claim, Outcome: history.Running}
+		if r.State == record.Failed || r.State == record.Abandoned {
+			continue
+		}
+		if left := r.PodsLeftFrom().At; !left.IsZero() {
+			e.Time = left.Add(-r.SurgeWait)
+		}
+		if e.Time = times.EarlierOf(r.Started.At, e.Time); r.Old != nil {
+			e.Node, e.Age = r.Old.NodeName, e.Time.Sub(r.Old.Created).Round(time.Second).String()
+		}
+		if !slices.ContainsFunc(entries, func(known history.Entry) bool { return known.NodeClaim == r.Claim && known.Outcome == history.Running }) {
+			changes = append(changes, history.Change{Entry: e, Begins: true})
+		}
+		if surge := s.ClaimNamed(r.SurgeClaim); surge != nil && r.PodsLeftFrom().IsSet {
+			e.Time, e.Successor = now, surge.NodeName
+			changes = append(changes, history.Change{Entry: e})
+		}
+	}
+	return changes
+}
+
+// missedEnds returns the end of each entry that still runs, if the annotations of the pool or of the NodeClaim show it.
+func missedEnds(entries []history.Entry, s *rotation.Snapshot) (changes []history.Change) {
+	last := s.NodePool.LastRotation().At
+	isRecorded := slices.ContainsFunc(entries, func(e history.Entry) bool {
+		return (e.Outcome == history.Success || e.Outcome == history.NotRecovered) && e.End().Sub(last).Abs() < recordingDelay
+	})
+	for _, e := range slices.Backward(entries) {
+		if e.Outcome != history.Running {
+			continue
+		}
+		began, isActive := e.Time, slices.Contains(record.ActiveClaims(s.NodePool.Annotations), e.NodeClaim)
+		switch c := s.ClaimNamed(e.NodeClaim); {
+		case c != nil && c.RotationState() == record.StateFailed && !c.FailedAt().At.Before(began):
+			e.Time, e.Outcome, e.Detail = c.FailedAt().At, history.Failure, c.LastError()
+		case !isActive && (c == nil || !c.Deleting.IsZero()) && !isRecorded && last.After(began):
+			if e.Time, e.Outcome, isRecorded = last, history.Success, true; s.NodePool.NotRecovered() != "" {
+				e.Outcome, e.Detail = history.NotRecovered, s.NodePool.NotRecovered()
+			}
+		default:
+			continue
+		}
+		changes = append(changes, history.Change{Entry: e})
+	}
+	return changes
+}
