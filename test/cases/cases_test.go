@@ -135,6 +135,12 @@ var cases = map[string]func(*pool){
 	"shortage-drops-the-selector":        shortageKeepsTheSelector,
 	"spread-counts-the-old-node":         spreadCountsTheOldNode,
 	"spread-waits-for-the-old-node":      spreadWaitsForTheOldNode,
+
+	"plan-foretells-a-freeze":              planWhileSuccessorsStart,
+	"operator-closes-its-budget":           planWhileABudgetIsClosed,
+	"replaced-node-recorded-as-taken-back": policyGoesDuringTheDrain,
+	"pace-is-switched-off":                 paceIsSwitchedOff,
+	"pool-is-deleted":                      poolIsDeleted,
 }
 
 func TestCases(t *testing.T) {

@@ -19,11 +19,13 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/client-go/kubernetes/scheme"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/log"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 	"sigs.k8s.io/yaml"
 
+	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/test/lab"
 )
@@ -45,6 +47,7 @@ type cluster struct {
 
 func startCluster(t *testing.T) *cluster {
 	log.SetLogger(logr.Discard())
+	must(t, v1alpha1.AddToScheme(scheme.Scheme))
 	c := &cluster{types: filepath.Join(t.TempDir(), "types.json")}
 	text, err := os.ReadFile("testdata/instance-types.json")
 	must(t, errors.Join(err, os.WriteFile(c.types, text, 0o600)))

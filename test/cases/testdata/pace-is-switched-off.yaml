@@ -1,0 +1,36 @@
+# The paced drain is switched off after its first step. The history says so.
+apiVersion: v1
+kind: Namespace
+metadata: {name: unpaced}
+---
+apiVersion: karpenter.sh/v1
+kind: NodePool
+metadata: {name: unpaced}
+spec:
+  template:
+    metadata: {labels: {case: unpaced}}
+    spec:
+      expireAfter: 720h
+      terminationGracePeriod: 20m
+      requirements: [{key: kubernetes.io/arch, operator: In, values: [amd64]}]
+      nodeClassRef: {group: karpenter.kwok.sh, kind: KWOKNodeClass, name: default}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: web, namespace: unpaced}
+spec:
+  replicas: 6
+  selector: {matchLabels: {app: web}}
+  template:
+    metadata: {labels: {app: web}}
+    spec:
+      nodeSelector: {case: unpaced}
+      containers: [{name: web, image: web, resources: {requests: {cpu: 200m}}}]
+---
+apiVersion: noderotation.io/v1alpha1
+kind: RotationPolicy
+metadata: {name: unpaced}
+spec:
+  nodePoolSelector: {names: [unpaced]}
+  maintenanceWindows: [{timezone: UTC, days: [Mon], start: "00:00", end: "05:00"}]
+  surge: {pacedDrain: {enabled: true}}

@@ -1,0 +1,172 @@
+package e2e
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tasuki-io/tasuki/charts"
+	"github.com/tasuki-io/tasuki/test/lab"
+)
+
+// installer is a person with helm, kubectl and tasuki, on a cluster that has no tasuki yet.
+type installer struct {
+	*testing.T
+	lab     *lab.Lab
+	program string
+}
+
+func newInstaller(t *testing.T) installer {
+	skipWithoutLab(t)
+	if _, err := exec.LookPath("kubectl"); err != nil {
+		t.Skip("there is no kubectl")
+	}
+	t.Parallel()
+	l, err := lab.Start(ctx, lab.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := l.Close(); err != nil {
+			t.Error(err)
+		}
+	})
+	i := installer{t, l, filepath.Join(t.TempDir(), "tasuki")}
+	if out, err := exec.Command("go", "build", "-o", i.program, "../../cmd/tasuki").CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	return i
+}
+
+// try runs a command line in the root of the source tree.
+func (i installer) try(format string, args ...any) (string, error) {
+	words := append(strings.Fields(fmt.Sprintf(format, args...)), "--kubeconfig", i.lab.Kubeconfig())
+	if words[0] == "helm" {
+		return charts.Tool("../..", "helm", words[1:]...)
+	}
+	cmd := exec.Command(strings.Replace(words[0], "tasuki", i.program, 1), words[1:]...)
+	cmd.Dir = "../.."
+	out, err := cmd.CombinedOutput()
+	return string(out), err
+}
+
+func (i installer) run(format string, args ...any) string {
+	i.Helper()
+	out, err := i.try(format, args...)
+	if err != nil {
+		i.Fatalf("%s: %v\n%s", fmt.Sprintf(format, args...), err, out)
+	}
+	return out
+}
+
+// await repeats a command until its output has the text, or no longer has it.
+func (i installer) await(command, text string, has bool) {
+	i.Helper()
+	for end := time.Now().Add(4 * time.Minute); ; time.Sleep(2 * time.Second) {
+		out, _ := i.try("%s", command)
+		if strings.Contains(out, text) == has {
+			return
+		}
+		if time.Now().After(end) {
+			i.Fatalf("%s: it has %q: %t\n%s", command, text, !has, out)
+		}
+	}
+}
+
+func (i installer) file(text string) string {
+	name := filepath.Join(i.TempDir(), "file.yaml")
+	if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
+		i.Fatal(err)
+	}
+	return name
+}
+
+// follow runs the commands in a section of the manual that begin with one of the words.
+func (i installer) follow(section, words string) {
+	i.Helper()
+	page, err := os.ReadFile("../../docs/nodes/install.md")
+	_, text, _ := strings.Cut(string(page), "\n## "+section+"\n")
+	text, _, _ = strings.Cut(text, "\n## ")
+	commands := regexp.MustCompile(`(?m)^    ((?:`+words+`) .*)$`).FindAllStringSubmatch(text, -1)
+	if len(commands) < 2 {
+		i.Fatalf("the section %s has %d commands: %v", section, len(commands), err)
+	}
+	for _, command := range commands {
+		i.run("%s", command[1])
+	}
+}
+
+func (i installer) installRelease(commit string) {
+	if err := exec.Command("git", "cat-file", "-e", commit).Run(); err != nil {
+		i.Skipf("this checkout lacks commit %s: run git fetch --unshallow", commit)
+	}
+	dir := i.TempDir()
+	if out, err := exec.Command("sh", "-ec", `git -C ../.. archive "$1" charts/tasuki | tar -x -C "$2"`, "sh", commit, dir).CombinedOutput(); err != nil {
+		i.Fatalf("%v\n%s", err, out)
+	}
+	i.run("helm install tasuki %s/charts/tasuki -n %s --create-namespace", dir, lab.ControllerNamespace)
+	i.run("kubectl wait --for condition=Established crd/rotationpolicies.noderotation.io")
+	i.run("kubectl apply -f %s", i.file(`{apiVersion: noderotation.io/v1alpha1, kind: RotationPolicy, metadata: {name: api}, spec: {
+  nodePoolSelector: {matchLabels: {workload: api}}, maintenanceWindows: [{timezone: UTC, days: [Mon], start: "02:00", end: "02:30"}]}}`))
+}
+
+const pacedValues = `
+policies:
+  shop:
+    nodePoolSelector: {matchLabels: {workload: shop}}
+    maintenanceWindows: [{timezone: UTC, days: [Mon], start: "00:00", end: "05:00"}]
+    surge: {pacedDrain: {enabled: true}}
+`
+
+func TestManualUpgradesEachRelease(t *testing.T) {
+	i := newInstaller(t)
+	for _, commit := range []string{"87add9e", "264b255", "b699267", "6a356932"} {
+		i.installRelease(commit)
+		i.follow("Upgrade", "kubectl|helm")
+		i.run("helm upgrade tasuki charts/tasuki -n %s --reset-then-reuse-values -f %s", lab.ControllerNamespace, i.file(pacedValues))
+		if got := i.run("kubectl get rotationpolicies -o jsonpath={.items[*].spec.surge.pacedDrain.enabled}"); got != "false true" {
+			t.Errorf("from %s: the old and the new policy are paced: %s", commit, got)
+		}
+		if got := i.run("kubectl get deployment tasuki-controller -n %s -o jsonpath={..image}", lab.ControllerNamespace); !strings.HasSuffix(got, ":NEW_TAG") {
+			t.Errorf("from %s: the image is %s", commit, got)
+		}
+		i.follow("Uninstall", "kubectl delete rotationpolicies|helm|kubectl delete crd")
+	}
+}
+
+// Somebody upgrades without the CRD, and later takes a right away. No window is open.
+func TestIncompleteInstallationIsNamed(t *testing.T) {
+	i := newInstaller(t)
+	i.installRelease("b699267")
+	const old = "the CRD rotationpolicies.noderotation.io is older than this release"
+	_, err := i.try("helm upgrade tasuki charts/tasuki -n %s --server-side=false -f %s", lab.ControllerNamespace, i.file(pacedValues)) // as Helm 3
+	if !strings.Contains(fmt.Sprint(err), ".spec.surge.pacedDrain: field not declared in schema of the installed CRD") {
+		t.Errorf("the upgrade would drop a setting, and ends with: %v", err)
+	}
+	i.run("helm upgrade tasuki charts/tasuki -n %s", lab.ControllerNamespace)
+	i.run("kubectl apply -f %s", i.file(`{apiVersion: karpenter.sh/v1, kind: NodePool, metadata: {name: api, labels: {workload: api}}, spec: {limits: {cpu: "0"},
+  template: {spec: {requirements: [], nodeClassRef: {group: karpenter.kwok.sh, kind: KWOKNodeClass, name: default}}}}}`))
+	if err := i.lab.BuildController(ctx); err != nil {
+		t.Fatal(err)
+	}
+	controller, err := i.lab.StartController(ctx, "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(controller.Stop)
+	const conditions = "kubectl get rotationpolicy api -o jsonpath={..message}"
+	i.await(conditions, old, true)
+	i.await("tasuki status", "and drops spec.surge.pacedDrain", true)
+
+	i.run("kubectl apply --server-side --force-conflicts -f charts/tasuki/crds")
+	role := i.run("kubectl get clusterrole %s -o yaml", lab.ControllerAccount)
+	i.run("kubectl replace -f %s", i.file(strings.Replace(role, "- poddisruptionbudgets", "- nothing", 1)))
+	i.await("tasuki plan", "not allowed to list poddisruptionbudgets", true)
+	i.await(conditions, old, false)
+	i.await("tasuki status", old, false)
+}
