@@ -525,6 +525,19 @@ func (f *fleet) over(pool string, to time.Time) bool {
 	})
 }
 
+// launchedAfter returns the first NodeClaim of the pool that is younger than the deletion of c, or "".
+func (f *fleet) launchedAfter(c *karpv1.NodeClaim) string {
+	since := slices.DeleteFunc(slices.Clone(f.api.objects[simClaims]), func(o client.Object) bool {
+		return c.DeletionTimestamp == nil || poolOf(o) != poolOf(c) || o.GetDeletionTimestamp() != nil || o.GetCreationTimestamp().Time.Before(c.DeletionTimestamp.Time)
+	})
+	if len(since) == 0 {
+		return ""
+	}
+	return slices.MinFunc(since, func(a, b client.Object) int {
+		return cmp.Or(a.GetCreationTimestamp().Compare(b.GetCreationTimestamp().Time), cmp.Compare(a.GetName(), b.GetName()))
+	}).GetName()
+}
+
 // settle has everything come true, from now on, that a plan assumes: Karpenter is in time, and
 // what is not Ready yet, and not due, will be.
 func (f *fleet) settle(plans []report.Plan) {
@@ -550,6 +563,7 @@ func (f *fleet) settle(plans []report.Plan) {
 	for _, o := range f.api.objects[simClaims] {
 		c, pool := o.(*karpv1.NodeClaim), f.pool(poolOf(o))
 		if !isAnchored(pool, c.Name) {
+			f.heirs[c.Name] = f.launchedAfter(c)
 			continue
 		}
 		f.started[c.Name] = f.api.now

@@ -17,19 +17,20 @@ func TestForecastBesideAHeldDeletion(t *testing.T) {
 	ownDrain := func(w *World) {
 		w.Budgets[0].Allowed = 1
 		DrainGroup(t, w)
-		w.Budgets[0].Allowed = 0
+		w.Budgets[0].Allowed, w.Budgets[0].ClosedSince, w.Budgets[0].InDrain = 0, w.Now, true
 	}
 	for name, tt := range map[string]struct {
 		change func(*World)
 		want   time.Duration
 	}{
-		"nothing holds it":           {func(w *World) { expires(w); w.Budgets = nil }, 10 * time.Minute},
-		"it expires":                 {expires, 25 * time.Minute},
-		"somebody has deleted it":    {func(w *World) { w.DeleteClaim("blue-0") }, 25 * time.Minute},
-		"they share a workload":      {func(w *World) { expires(w); shares(w) }, lastWindow},
-		"its grace period ends that": {func(w *World) { expires(w); shares(w); w.ClaimNamed("blue-0").GracePeriod = new(Day) }, nextWindow},
-		"a healthy drain of tasuki":  {ownDrain, 20 * time.Minute},
-		"a stuck drain of tasuki":    {func(w *World) { ownDrain(w); w.Now = w.Now.Add(Day) }, nextWindow - Day},
+		"nothing holds it":                 {func(w *World) { expires(w); w.Budgets = nil }, 10 * time.Minute},
+		"it expires":                       {expires, 25 * time.Minute},
+		"somebody has deleted it":          {func(w *World) { w.DeleteClaim("blue-0") }, 25 * time.Minute},
+		"they share a workload":            {func(w *World) { expires(w); shares(w) }, lastWindow},
+		"its grace period ends that":       {func(w *World) { expires(w); shares(w); w.ClaimNamed("blue-0").GracePeriod = new(Day) }, nextWindow},
+		"a healthy drain of tasuki":        {ownDrain, 20 * time.Minute},
+		"a budget that is closed for good": {func(w *World) { ownDrain(w); w.Budgets[0].InDrain = false }, time.Hour + 2*time.Minute},
+		"a stuck drain of tasuki":          {func(w *World) { ownDrain(w); w.Now = w.Now.Add(Day) }, nextWindow - Day},
 		"two stuck drains": {func(w *World) {
 			w.AddNode("blue-x", 8*Day)
 			w.Governance.Policy.MaxUnavailable = 2
