@@ -111,6 +111,9 @@ func (r *Progress) describeSurge(of *rotation.Underway, e Evidence) {
 	if pod == nil {
 		return
 	}
+	if of.FailsToStart(pod) {
+		r.Summary = "its placeholder does not start: " + cmp.Or(pod.Kubelet, "the kubelet names no reason")
+	}
 	if w := pod.Waiting; pod.NodeName == "" && w.Applies() {
 		r.Blockers = append(r.Blockers, pods.Blocker{Kind: "Pod", Name: pod.Name, Why: string(w.Code) + ": " + w.Message})
 	}

@@ -183,7 +183,7 @@ var (
 		Meaning: "A DaemonSet that is Ready on the old node is not Ready on the new one. If that lasts, look at its pod: the new machine image may be broken.",
 	})
 	AwaitingImages = define(Row{
-		Code: "awaitingImages", Scope: OfRotation, Progress: "the new node pulls images",
+		Code: "awaitingImages", Scope: OfRotation,
 		Meaning: "The new node [pulls the images](workloads.md#pull-images-before-the-drain) of the pods, at most for `prePull.timeout`.",
 	})
 	AwaitingGroup = define(Row{

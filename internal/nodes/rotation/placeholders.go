@@ -48,8 +48,8 @@ func (p *Placeholder) starts() bool { return !strings.HasPrefix(p.Name, placehol
 // startTime is how long a placeholder may take to start on a node that is ready for it.
 const startTime = time.Minute
 
-// failsToStart reports whether the kubelet names an error, or takes too long. It names none for a volume or an init container that hangs.
-func (r *Underway) failsToStart(p *Placeholder) bool {
+// FailsToStart reports whether the kubelet names an error, or takes too long. It names none for a volume or an init container that hangs.
+func (r *Underway) FailsToStart(p *Placeholder) bool {
 	c := r.Pool.ClaimOnNode(p.NodeName)
 	if !p.starts() || p.Phase != corev1.PodPending || c == nil {
 		return false

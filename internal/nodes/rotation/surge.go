@@ -104,7 +104,7 @@ func (r *Underway) placeholdersUnusable() bool {
 	return !r.Placeholder.Deleting && (r.setIsIncomplete() || slices.ContainsFunc(r.Placeholders, func(p *Placeholder) bool {
 		misplaced := p.NodeName != "" && (p.NodeName == r.node || r.otherOwnerOfNode(p.NodeName) != "" || r.avoids(p.NodeName))
 		ignored := p.Earlier && p.NodeName == "" && p.Waiting.Applies() && r.hasPassed(p.Created.Add(noticeTime)) && len(r.causedClaims(p.Created)) == 0
-		outdated := r.Pool.PlaceholderSettings != "" && p.Settings != r.Pool.PlaceholderSettings && r.failsToStart(p)
+		outdated := r.Pool.PlaceholderSettings != "" && p.Settings != r.Pool.PlaceholderSettings && r.FailsToStart(p)
 		return p.hasEnded() || misplaced || ignored || outdated
 	}))
 }
