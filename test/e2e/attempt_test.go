@@ -49,9 +49,12 @@ func TestNodesGoInTheOrderOfTheirDeadlines(t *testing.T) {
 		want = append(want, c.Name)
 	}
 
-	p.applyPolicy(withoutCooldown)
+	p.applyPolicy(withoutCooldown, func(policy *v1alpha1.RotationPolicy) { // as if the cloud were slow
+		policy.Spec.Surge.ReadyTimeout.Duration, policy.Spec.Surge.RetryBackoff.Duration = 45*time.Minute, time.Hour
+		policy.Spec.Surge.ProvisioningEstimate = &metav1.Duration{Duration: 45 * time.Minute}
+	})
 	if note := p.waitEvent("ThroughputBurstShortfall"); !strings.Contains(note, "3 nodes have their deadlines within one window period") ||
-		!strings.Contains(note, "minRotationChances 1 x C 1 = 1 rotations") {
+		!strings.Contains(note, "only 1 rotations fit") {
 		t.Errorf("ThroughputBurstShortfall does not tell the numbers: %s", note)
 	}
 	all := p.waitRotations(4)

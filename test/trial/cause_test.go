@@ -95,8 +95,8 @@ func TestAdmissionRefuses(t *testing.T) {
 			c.applyForTest(t, refuse("no-pods", "object.metadata.name.startsWith('"+prefix+"')")...)
 			c.waitUntilPodsAre(t, true, prefix+"a")
 			out := c.try(t, "", "general-purpose", "--yes", "--kubeconfig", c.lab.Kubeconfig()).
-				expect(1, step+` +\w+ +failed: admission: .*no-pods`, "ops@example.com about account 123456789012", "docs/nodes/admission.md")
-			if report := reportIn(t, out); strings.Contains(report, "ops@") || strings.Contains(report, "123456789012") {
+				expect(1, "ops@example.com about account 123456789012", step+` +\w+ +failed: admission: .*no-pods`, "docs/nodes/admission.md")
+			if _, report, _ := strings.Cut(out, "----- report of tasuki try -----"); strings.Contains(report, "ops@") || strings.Contains(report, "123456789012") {
 				t.Errorf("the report has a mail address or an account:\n%s", report)
 			}
 		})
