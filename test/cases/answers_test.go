@@ -42,11 +42,17 @@ func (p *pool) hasStartingPod() bool {
 func planWhileSuccessorsStart(p *pool) {
 	p.start(2)
 	p.drift("")
-	for range 2 {
-		p.await("a successor", p.hasStartingPod)
-		p.expectCalmPlan()
-		p.awaitPods(2)
-		p.expectCalmPlan()
+	// A plan may take longer than a pod needs to start, so it is made at every change that is seen, and not at fixed steps.
+	wasStarting, changes := false, 0
+	p.await("replacement", func() bool {
+		if p.hasStartingPod() != wasStarting {
+			wasStarting, changes = !wasStarting, changes+1
+			p.expectCalmPlan()
+		}
+		return len(p.oldClaims()) == 0 && !wasStarting
+	})
+	if changes == 0 {
+		p.t.Error("no plan was made while a successor started")
 	}
 	p.awaitReplacement()
 }
@@ -64,12 +70,14 @@ func planWhileABudgetIsClosed(p *pool) {
 	p.awaitReplacement()
 }
 
-// awaitEntry checks the first entry of the history, when its attempt has ended.
+// awaitEntry checks the first entry of the history, when the end of its attempt is recorded. That is a moment after the end (N-271).
 func (p *pool) awaitEntry(outcome history.Outcome, detail string) {
 	p.t.Helper()
 	for end := time.Now().Add(5 * time.Minute); ; time.Sleep(time.Second) {
 		h, err := p.inspector().History(p.t.Context(), []string{p.name})
-		if must(p.t, err); time.Now().Before(end) && (len(h.Entries) == 0 || h.Entries[0].Outcome == history.Running) {
+		must(p.t, err)
+		isOpen := len(h.Entries) == 0 || h.Entries[0].Outcome == history.Running || h.Entries[0].Outcome == history.Unknown
+		if isOpen && time.Now().Before(end) {
 			continue
 		}
 		if len(h.Entries) != 1 || h.Entries[0].Outcome != outcome || !strings.Contains(h.Entries[0].Detail, detail) {
