@@ -62,7 +62,9 @@ func TestControllerLacksARight(t *testing.T) {
 				reduced.Rules = role.Rules
 				must(t, c.client.Update(context.Background(), reduced))
 			}()
-			run.expect(1, fmt.Sprintf(`replace a node +\w+ +failed: a missing right of the controller: .*cannot %s resource %q`, verb, resource), "helm upgrade")
+			// Either a request or the controller's own check finds it first.
+			right := fmt.Sprintf(`(cannot %[1]s resource %[2]q|not allowed to %[1]s %[2]s)`, verb, resource)
+			run.expect(1, `replace a node +\w+ +failed: a missing right of the controller: .*`+right, "helm upgrade")
 		})
 	}
 }

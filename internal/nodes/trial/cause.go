@@ -73,7 +73,7 @@ var refusals = []struct {
 }{
 	{quota, regexp.MustCompile(`(exceeded|failed) quota|usage per (Container|Pod)|limit to request ratio`)},
 	{admission, regexp.MustCompile(` denied (the )?request|violates PodSecurity|failed calling webhook|security context constraint`)},
-	{controllerRight, regexp.MustCompile(`tasuki-controller" cannot \w+ resource`)},
+	{controllerRight, regexp.MustCompile(`tasuki-controller" cannot \w+ resource|grant the controller's ServiceAccount`)}, // or its own check
 	{missingRight, regexp.MustCompile(` cannot \w+ resource`)},
 	{noController, regexp.MustCompile(`namespaces "[^"]*" not found`)},
 }
