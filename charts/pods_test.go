@@ -17,6 +17,8 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
+
+	"github.com/tasuki-io/tasuki/test/programs"
 )
 
 // Two replicas, behind one lease, that give way one at a time.
@@ -145,12 +147,12 @@ func TestProgramsTakeTheirArguments(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	bin, dir := t.TempDir(), t.TempDir()
-	build := exec.Command("go", "build", "-o", bin, "./cmd/tasuki-controller", "./cmd/tasuki-agent")
-	build.Dir = root
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
+	program, noController := programs.Controller()
+	_, noAgent := programs.Agent()
+	if err := errors.Join(noController, noAgent); err != nil {
+		t.Fatal(err)
 	}
+	bin, dir := filepath.Dir(program), t.TempDir()
 	data := as[corev1.ConfigMap](t, find(got, "ConfigMap tasuki-agent")).Data
 	for name, content := range data {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600); err != nil {

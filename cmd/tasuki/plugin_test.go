@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"io"
 	"net"
 	"os"
@@ -17,6 +18,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tasuki-io/tasuki/internal/reference"
+	"github.com/tasuki-io/tasuki/test/programs"
 )
 
 func TestCalledBy(t *testing.T) {
@@ -250,8 +252,9 @@ func TestInKubectl(t *testing.T) {
 		t.Skip("needs kubectl, and builds tasuki")
 	}
 	dir := t.TempDir()
-	if out, err := exec.Command("go", "build", "-o", filepath.Join(dir, "kubectl-tasuki"), ".").CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
+	program, err := programs.Tasuki()
+	if err = errors.Join(err, os.Symlink(program, filepath.Join(dir, "kubectl-tasuki"))); err != nil {
+		t.Fatal(err)
 	}
 	server, kubeconfig, err := newAPIServer(dir, testObjects(t))
 	if err != nil {

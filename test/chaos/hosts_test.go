@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -16,6 +15,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/addresses/claims/etcd/etcdtest"
 	"github.com/tasuki-io/tasuki/test/fakes"
 	"github.com/tasuki-io/tasuki/test/process"
+	"github.com/tasuki-io/tasuki/test/programs"
 )
 
 func must(t testing.TB, err error) {
@@ -245,10 +245,16 @@ func (h *host) setEtcdFault(withoutAnswers, cutOff bool) {
 // buildAgent builds the agent as it is shipped.
 func buildAgent(t testing.TB, flags ...string) string {
 	t.Helper()
-	_, here, _, _ := runtime.Caller(0)
+	if len(flags) == 0 {
+		path, err := programs.Agent()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return path
+	}
 	path := filepath.Join(t.TempDir(), "tasuki-agent")
 	build := exec.Command("go", append(append([]string{"build", "-tags", "grpcnotrace", "-o", path}, flags...), "./cmd/tasuki-agent")...)
-	build.Dir, build.Env = filepath.Join(filepath.Dir(here), "../.."), append(os.Environ(), "CGO_ENABLED=0")
+	build.Dir, build.Env = programs.Root(), append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build tasuki-agent: %v\n%s", err, out)
 	}

@@ -6,8 +6,8 @@ package compat
 import (
 	"bytes"
 	"context"
+	"errors"
 	"flag"
-	"fmt"
 	"io/fs"
 	"os"
 	"os/exec"
@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/test/process"
+	"github.com/tasuki-io/tasuki/test/programs"
 )
 
 var record = flag.String("record", "", "write testdata/NAME with the release in this directory, whose last element is NAME, and check nothing")
@@ -31,18 +32,10 @@ func releaseToRecord() (v version, fixtures string, ok bool) {
 }
 
 var buildCurrent = sync.OnceValues(func() (version, error) {
-	source, err := filepath.Abs("../..")
-	if err != nil {
-		return version{}, err
-	}
-	// The go command links again only if the programs in bin are out of date.
-	v := version{source, filepath.Join(source, "bin", "compat")}
-	build := exec.Command("go", "build", "-buildvcs=false", "-tags=grpcnotrace", "-ldflags=-s -w", "-o", v.bin+"/", "./cmd/...")
-	build.Dir, build.Env = source, append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := build.CombinedOutput(); err != nil {
-		return v, fmt.Errorf("%s: %w\n%s", build, err, out)
-	}
-	return v, nil
+	tasuki, noTasuki := programs.Tasuki()
+	_, noController := programs.Controller()
+	_, noAgent := programs.Agent()
+	return version{programs.Root(), filepath.Dir(tasuki)}, errors.Join(noTasuki, noController, noAgent)
 })
 
 // current returns the version under test.

@@ -3,8 +3,6 @@ package gateway
 import (
 	"cmp"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -18,6 +16,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/test/fakes"
 	"github.com/tasuki-io/tasuki/test/lab"
+	"github.com/tasuki-io/tasuki/test/programs"
 	"github.com/tasuki-io/tasuki/test/vpc"
 )
 
@@ -46,10 +45,8 @@ func TestAddressOutlivesItsNodes(t *testing.T) {
 	if err := vpc.CheckRequirements(); err != nil {
 		t.Skip(err)
 	}
-	agent := filepath.Join(t.TempDir(), "tasuki-agent")
-	if out, err := exec.Command("go", "build", "-o", agent, "../../cmd/tasuki-agent").CombinedOutput(); err != nil {
-		t.Fatalf("build the agent: %v\n%s", err, out)
-	}
+	agent, err := programs.Agent()
+	must(t, err)
 	l, err := lab.Start(t.Context(), lab.Options{Progress: os.Stderr})
 	must(t, err)
 	t.Cleanup(func() { must(t, l.Close()) })

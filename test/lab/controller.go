@@ -10,6 +10,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/deploy"
 	"github.com/tasuki-io/tasuki/test/process"
+	"github.com/tasuki-io/tasuki/test/programs"
 )
 
 // Who the controller is in a lab, as in every installation by the chart.
@@ -19,17 +20,10 @@ const (
 	ControllerUser      = "system:serviceaccount:" + ControllerNamespace + ":" + ControllerAccount
 )
 
-// controllerProgram is the controller of all labs. It stays in the source tree, so that go build links it only after a change.
-var controllerProgram = sourceDir("bin/lab/tasuki-controller")
-
 // BuildController builds tasuki-controller for a lab in which somebody else installs the chart.
-func (l *Lab) BuildController(ctx context.Context) error {
-	lock, err := lockBuild(ctx, controllerProgram)
-	if err != nil {
-		return err
-	}
-	defer lock.Close()
-	return goBuild(ctx, sourceDir("."), "-ldflags", "-w", "-o", controllerProgram, "./cmd/tasuki-controller")
+func (l *Lab) BuildController(context.Context) error {
+	_, err := programs.Controller()
+	return err
 }
 
 // InstallController builds tasuki-controller and applies all objects of the chart but the Deployment: a lab runs no
@@ -68,13 +62,16 @@ subjects: [{kind: ServiceAccount, name: `+ControllerAccount+`, namespace: `+Cont
 // ControllerCommand returns the command that runs the controller with the rights that the chart grants. The kubeconfig
 // may be empty. The health endpoints are served at the address probes.
 func (l *Lab) ControllerCommand(ctx context.Context, kubeconfig, probes string, args ...string) (*exec.Cmd, error) {
+	program, err := programs.Controller()
+	if err != nil {
+		return nil, err
+	}
 	if kubeconfig == "" {
-		var err error
 		if kubeconfig, err = l.KubeconfigFor(ctx, ControllerNamespace, ControllerAccount); err != nil {
 			return nil, err
 		}
 	}
-	return exec.Command(controllerProgram, append([]string{
+	return exec.Command(program, append([]string{
 		"--kubeconfig", kubeconfig, "--namespace", ControllerNamespace,
 		"--metrics-bind-address", "0", "--health-probe-bind-address", probes,
 	}, args...)...), nil

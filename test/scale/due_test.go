@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -25,6 +24,7 @@ import (
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/test/lab"
 	"github.com/tasuki-io/tasuki/test/process"
+	"github.com/tasuki-io/tasuki/test/programs"
 )
 
 var dueNodes = flag.Int("scale.nodes", 2000, "how many nodes the larger pool of BenchmarkDuePool has; the smaller one has a tenth")
@@ -65,9 +65,9 @@ func BenchmarkDuePool(b *testing.B) {
 	if testing.Short() {
 		sizes = []int{60} // more than the controller reads at once
 	}
-	tasuki := filepath.Join(b.TempDir(), "tasuki")
-	if out, err := exec.Command("go", "build", "-ldflags", "-w", "-o", tasuki, "../../cmd/tasuki").CombinedOutput(); err != nil {
-		b.Fatalf("%v: %s", err, out)
+	tasuki, err := programs.Tasuki()
+	if err != nil {
+		b.Fatal(err)
 	}
 	smaller := map[string]usage{}
 	for i, nodes := range sizes {

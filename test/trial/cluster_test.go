@@ -8,8 +8,6 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -32,6 +30,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/controller"
 	"github.com/tasuki-io/tasuki/test/lab"
 	"github.com/tasuki-io/tasuki/test/process"
+	"github.com/tasuki-io/tasuki/test/programs"
 )
 
 // cluster is the lab with testdata/cluster.yaml.
@@ -50,11 +49,10 @@ var (
 )
 
 func TestMain(m *testing.M) {
-	dir, err := os.MkdirTemp("", "trial")
-	if err = errors.Join(err, flag.Set("test.parallel", "100")); err != nil { // the trials mostly wait
+	err := flag.Set("test.parallel", "100") // the trials mostly wait
+	if err != nil {
 		panic(err)
 	}
-	shared.program = filepath.Join(dir, "tasuki")
 	code := m.Run()
 	if shared.controller != nil {
 		shared.controller.Stop()
@@ -62,7 +60,7 @@ func TestMain(m *testing.M) {
 	if shared.lab != nil {
 		err = errors.Join(shared.lab.CheckProcesses(), shared.lab.Close())
 	}
-	if err = errors.Join(err, os.RemoveAll(dir)); err != nil {
+	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		code = 1
 	}
@@ -71,8 +69,8 @@ func TestMain(m *testing.M) {
 
 func (c *cluster) start() (err error) {
 	ctx := context.Background()
-	if out, err := exec.Command("go", "build", "-ldflags", "-w", "-o", c.program, "../../cmd/tasuki").CombinedOutput(); err != nil {
-		return fmt.Errorf("%w: %s", err, out)
+	if c.program, err = programs.Tasuki(); err != nil {
+		return err
 	}
 	if c.lab, err = lab.Start(ctx, lab.Options{KarpenterEnv: map[string]string{"FEATURE_GATES": "StaticCapacity=true"}}); err != nil {
 		return err

@@ -34,7 +34,7 @@ func TestRelease(t *testing.T) {
 	}
 	// Without -trimpath, Go uses the packages that it compiled for other tests.
 	programs := t.TempDir()
-	build := exec.Command("go", "build", "-buildvcs=auto", "-tags=grpcnotrace", "-o", programs+"/", "./cmd/...")
+	build := exec.Command("go", "build", "-buildvcs=auto", "-tags=grpcnotrace", "-ldflags=-s -w", "-o", programs+"/", "./cmd/...")
 	build.Dir, build.Env = root, append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)

@@ -1,0 +1,47 @@
+// Package programs builds the commands of tasuki for tests. All test packages use the same files, so each command is linked once after a change.
+//
+// "make check" finds the tests of a command by the calls of these functions.
+package programs
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"sync"
+
+	"github.com/gofrs/flock"
+)
+
+// Each of these functions returns the path of a command, which it builds if the source has changed. All are in one folder.
+var (
+	Tasuki     = sync.OnceValues(func() (string, error) { return build("tasuki") })
+	Controller = sync.OnceValues(func() (string, error) { return build("tasuki-controller") })
+	Agent      = sync.OnceValues(func() (string, error) { return build("tasuki-agent") })
+)
+
+// Root returns the source tree that this package was compiled from.
+func Root() string {
+	_, file, _, _ := runtime.Caller(0)
+	return filepath.Join(filepath.Dir(file), "..", "..")
+}
+
+// build uses the settings of the Makefile. Other settings would compile every package again.
+func build(name string) (string, error) {
+	path := filepath.Join(Root(), "bin", "test", name)
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		return "", err
+	}
+	lock := flock.New(path + ".lock")
+	if err := lock.Lock(); err != nil {
+		return "", fmt.Errorf("wait for another build of %s: %w", path, err)
+	}
+	defer lock.Close()
+	cmd := exec.Command("go", "build", "-buildvcs=false", "-tags=grpcnotrace", "-ldflags=-s -w", "-o", path, "./cmd/"+name)
+	cmd.Dir, cmd.Env = Root(), append(os.Environ(), "CGO_ENABLED=0")
+	if output, err := cmd.CombinedOutput(); err != nil {
+		return "", fmt.Errorf("%s: %w\n%s", cmd, err, output)
+	}
+	return path, nil
+}
