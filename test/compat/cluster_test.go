@@ -4,6 +4,7 @@ package compat
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"os"
 	"path"
@@ -33,6 +34,9 @@ var shared cluster
 
 func TestMain(m *testing.M) {
 	log.SetLogger(logr.Discard())
+	if err := flag.Set("test.parallel", "6"); err != nil { // the handovers wait for leases
+		panic(err)
+	}
 	m.Run()
 	if shared.lab != nil {
 		if err := shared.lab.Close(); err != nil {

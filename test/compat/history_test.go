@@ -6,7 +6,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -14,7 +16,6 @@ import (
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/tasuki-io/tasuki/test/lab"
@@ -40,25 +41,18 @@ func (c *cluster) readHistory(t *testing.T, v version, recorded history) history
 	})
 }
 
-// restoreHistories writes the stored histories, and returns the answers of the releases by their path. The releases share one ConfigMap,
-// because they share the controller.
-func (c *cluster) restoreHistories(t *testing.T) map[string]history {
-	answers, data := map[string]history{}, map[string]string{}
-	for _, path := range findFiles(t, "testdata", "*/history/answer.json") {
-		var answer history
-		var stored objects
-		shift := newTimeShift(t, filepath.Join(path, "../../rotation"))
-		must(t, json.Unmarshal(shift(readFile(t, path)), &answer))
-		must(t, json.Unmarshal(shift(readFile(t, filepath.Dir(path), "configmap.json")), &stored))
-		own, _, _ := unstructured.NestedStringMap(stored[0].Object, "data")
-		for key, lines := range own {
-			data[key] += lines
-		}
-		must(t, unstructured.SetNestedStringMap(stored[0].Object, data, "data"))
-		c.put(t, stored[0])
-		answers[path] = answer
+// restoreHistory writes the stored history of a release, and returns what the release has answered. The first releases had no history.
+func (c *cluster) restoreHistory(t *testing.T, release string) history {
+	answer, dir := history{}, filepath.Join(release, "history")
+	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
+		return answer
 	}
-	return answers
+	var stored objects
+	shift := newTimeShift(t, filepath.Join(release, "rotation"))
+	must(t, json.Unmarshal(shift(readFile(t, dir, "answer.json")), &answer))
+	must(t, json.Unmarshal(shift(readFile(t, dir, "configmap.json")), &stored))
+	c.put(t, stored[0])
+	return answer
 }
 
 // checkContinued returns an error unless each attempt that was running has ended in its own entry, and all other entries are unchanged.

@@ -62,9 +62,11 @@ func (p pool) render(t *testing.T, name, app, node string, age time.Duration) (o
 	return objects
 }
 
-// labelFor returns the label "app" of a Deployment's pods. A paced drain does not move a pod with the name of its node in a label.
+// labelFor returns the label "app" of a Deployment's pods. tasuki neither paces nor counts a pod with the name of its node in a label.
+// The first releases were recorded with such labels.
 func (p pool) labelFor(app string) string {
-	if p.isPaced() {
+	release := p.name[strings.LastIndex(p.name, "-")+1:]
+	if p.isPaced() || !slices.Contains([]string{"87add9e", "264b255", "b699267", "6a35693"}, release) {
 		return app + "-pods"
 	}
 	return app
@@ -256,7 +258,7 @@ func (p pool) launchNode(t *testing.T, pod *object, node string) {
 }
 
 func (p pool) markRunning(t *testing.T, pod *object) {
-	running := mergePatch(`{"status":{"phase":"Running","conditions":[{"type":"Ready","status":"True"}]}}`)
+	running := mergePatch(`{"status":{"phase":"Running","conditions":[{"type":"Ready","status":"True","lastTransitionTime":%q}]}}`, time.Now().UTC().Format(time.RFC3339))
 	must(t, client.IgnoreNotFound(p.api.Status().Patch(t.Context(), pod.DeepCopy(), running)))
 }
 

@@ -77,11 +77,16 @@ func TestStoredRotations(t *testing.T) {
 	t.Parallel()
 	v, c := current(t), sharedCluster(t)
 	c.install(t, v)
-	stored := map[string]objects{}
-	for _, o := range c.readPools(t, client.HasLabels{"pool"}) { // of an earlier run, with -count
+	// One release after the other: pools take turns to drain (N-39), and a long line of them keeps the API server busy.
+	forEachFixture(t, "rotation", func(t *testing.T, dir string) { c.continueRotations(t, v, filepath.Dir(dir)) })
+}
+
+func (c *cluster) continueRotations(t *testing.T, v version, release string) {
+	for _, o := range c.readPools(t, client.HasLabels{"pool"}) { // of the release before
 		c.remove(t, o)
 	}
-	for _, fixture := range findFiles(t, "testdata", "*/rotation/*.json") {
+	stored := map[string]objects{}
+	for _, fixture := range findFiles(t, release, "rotation/*.json") {
 		stored[fixture] = loadObjects(t, fixture)
 		for _, o := range stored[fixture] {
 			if o.GetKind() == "RotationPolicy" { // a rollback has to go on because of its annotations, not because of the time
@@ -90,42 +95,24 @@ func TestStoredRotations(t *testing.T) {
 			c.put(t, o)
 		}
 	}
-	// The commands read the settings of the controller in a policy, so they must see the policies of only one release at a time.
-	keepPoliciesOf := func(dir string) {
-		for fixture, all := range stored {
-			if policy := all.find("RotationPolicy", poolOf(t, fixture).name); strings.HasPrefix(fixture, dir) {
-				c.put(t, policy)
-			} else {
-				c.remove(t, policy)
-			}
+	status := c.readStatus(t, v)
+	for _, was := range readJSON[[]poolStatus](t, filepath.Join(release, "rotation-status.json")) {
+		if diff := cmp.Diff(was, status[was.NodePool], cmpopts.EquateEmpty()); diff != "" {
+			t.Errorf("tasuki status (-release +now):\n%s", diff)
 		}
 	}
-	forEachFixture(t, "rotation-status.json", func(t *testing.T, path string) {
-		keepPoliciesOf(filepath.Dir(path))
-		status := c.readStatus(t, v)
-		for _, was := range readJSON[[]poolStatus](t, path) {
-			if diff := cmp.Diff(was, status[was.NodePool], cmpopts.EquateEmpty()); diff != "" {
-				t.Errorf("tasuki status (-release +now):\n%s", diff)
-			}
-		}
-	})
+	recorded := c.restoreHistory(t, release)
+	must(t, compareJSON("tasuki history: $", recorded, c.readHistory(t, v, recorded)))
 
-	histories := c.restoreHistories(t)
-	forEachFixture(t, "history/answer.json", func(t *testing.T, path string) {
-		keepPoliciesOf(filepath.Dir(filepath.Dir(path)))
-		must(t, compareJSON("tasuki history: $", histories[path], c.readHistory(t, v, histories[path])))
-	})
-
-	keepPoliciesOf("testdata")
 	metrics := c.startController(t, v)
-	forEachFixture(t, "rotation/*.json", func(t *testing.T, fixture string) {
+	for fixture := range stored {
 		p := poolOf(t, fixture)
 		// The controller has decided about this pool, and then it has made its writes.
 		eventually(t, func() error { return checkPage(metrics, `noderotation_in_progress{nodepool="`+p.name+`"}`) })
 		eventually(t, func() error { return checkPage(metrics, `controller_runtime_active_workers{controller="rotation"} 0`) })
 		if !p.rollsBack {
 			must(t, checkUndisturbed(stored[fixture], p.read(t)))
-			return
+			continue
 		}
 		eventually(t, func() error {
 			all, old := p.read(t), p.oldNodes()[0]
@@ -134,15 +121,13 @@ func TestStoredRotations(t *testing.T) {
 			}
 			return nil
 		})
-	})
-	// Several pools go on together, because the controller looks at some things only every few seconds. More would only wait for their
-	// turn to drain (N-39), and keep the API server busy. maxWait counts from the last pool that has ended.
-	const together = 12
+	}
+	// maxWait counts from the last pool that has ended.
 	for len(stored) > 0 {
 		waiting := len(stored)
 		eventually(t, func() (err error) {
 			all := c.readPools(t, client.HasLabels{"pool"})
-			for _, fixture := range slices.Sorted(maps.Keys(stored))[:min(together, waiting)] {
+			for _, fixture := range slices.Sorted(maps.Keys(stored)) {
 				p := poolOf(t, fixture)
 				if unfinished := p.checkEnd(p.react(t, all, withholdNothing)); unfinished != nil {
 					err = errors.Join(err, fmt.Errorf("%s: %w", fixture, unfinished))
@@ -156,9 +141,7 @@ func TestStoredRotations(t *testing.T) {
 			return err
 		})
 	}
-	for _, recorded := range histories {
-		eventually(t, func() error { return checkContinued(recorded, c.readHistory(t, v, recorded)) })
-	}
+	eventually(t, func() error { return checkContinued(recorded, c.readHistory(t, v, recorded)) })
 }
 
 // checkUndisturbed returns an error if an object was deleted, replaced or restarted, or if one of its annotations has changed.

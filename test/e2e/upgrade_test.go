@@ -12,6 +12,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/charts"
 	"github.com/tasuki-io/tasuki/test/lab"
+	"github.com/tasuki-io/tasuki/test/programs"
 )
 
 // installer is a person with helm, kubectl and tasuki, on a cluster that has no tasuki yet.
@@ -36,11 +37,11 @@ func newInstaller(t *testing.T) installer {
 			t.Error(err)
 		}
 	})
-	i := installer{t, l, filepath.Join(t.TempDir(), "tasuki")}
-	if out, err := exec.Command("go", "build", "-o", i.program, "../../cmd/tasuki").CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
+	program, err := programs.Tasuki()
+	if err != nil {
+		t.Fatal(err)
 	}
-	return i
+	return installer{t, l, program}
 }
 
 // try runs a command line in the root of the source tree.
@@ -125,7 +126,7 @@ policies:
 
 func TestManualUpgradesEachRelease(t *testing.T) {
 	i := newInstaller(t)
-	for _, commit := range []string{"87add9e", "264b255", "b699267", "6a356932"} {
+	for _, commit := range []string{"87add9e", "264b255", "b699267", "6a356932", "f2e8790d"} {
 		i.installRelease(commit)
 		i.follow("Upgrade", "kubectl|helm")
 		i.run("helm upgrade tasuki charts/tasuki -n %s --reset-then-reuse-values -f %s", lab.ControllerNamespace, i.file(pacedValues))

@@ -1,12 +1,14 @@
 package vpc
 
 import (
+	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"testing"
 )
 
-// buildRelease builds the agent of a commit.
+// buildRelease builds the agent of a commit, unless the cache has it.
 func buildRelease(t *testing.T, commit string) string {
 	if err := CheckRequirements(); err != nil || testing.Short() {
 		t.Skip("needs root, and a minute")
@@ -14,18 +16,22 @@ func buildRelease(t *testing.T, commit string) string {
 	if err := exec.Command("git", "cat-file", "-e", commit).Run(); err != nil {
 		t.Skipf("this checkout lacks commit %s: run git fetch --unshallow", commit)
 	}
-	dir := t.TempDir()
-	build := exec.Command("sh", "-ec", `git -C ../.. archive "$1" | tar -x -C "$2"; cd "$2"; go build -ldflags="-s -w" ./cmd/tasuki-agent`, "sh", commit, dir)
-	if out, err := build.CombinedOutput(); err != nil {
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		t.Fatal(err)
+	}
+	path := filepath.Join(cache, "tasuki", "agent-"+commit+"-"+runtime.Version(), "tasuki-agent")
+	const script = `test ! -x "$3" || exit 0; git -C ../.. archive "$1" | tar -x -C "$2"; cd "$2"; go build -ldflags="-s -w" -o "$3.$$" ./cmd/tasuki-agent; mv "$3.$$" "$3"`
+	if out, err := exec.Command("sh", "-ec", script, "sh", commit, t.TempDir(), path).CombinedOutput(); err != nil {
 		t.Fatalf("build %s: %v\n%s", commit, err, out)
 	}
-	return filepath.Join(dir, "tasuki-agent")
+	return path
 }
 
 // An agent of a release and a new one replace each other, and an upgrade of either moves no address.
 func TestMixedPair(t *testing.T) {
 	agents := map[string]string{}
-	for _, commit := range []string{"264b255", "b699267", "6a356932"} {
+	for _, commit := range []string{"264b255", "b699267", "6a356932", "f2e8790d"} {
 		agents[commit] = buildRelease(t, commit) // before the parallel tests begin: beside a compiler, their clients lose requests
 	}
 	t.Parallel()
