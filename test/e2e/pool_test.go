@@ -366,19 +366,10 @@ func inZone(zone string) func(*corev1.PodTemplateSpec) {
 // createBudget creates a PodDisruptionBudget for a Deployment.
 func (p *pool) createBudget(d *appsv1.Deployment, maxUnavailable int32) {
 	p.t.Helper()
-	budget := &policyv1.PodDisruptionBudget{
+	p.create(&policyv1.PodDisruptionBudget{
 		ObjectMeta: metav1.ObjectMeta{Namespace: workloads, Name: d.Name},
 		Spec:       policyv1.PodDisruptionBudgetSpec{MaxUnavailable: new(intstr.FromInt32(maxUnavailable)), Selector: d.Spec.Selector},
-	}
-	if p.create(budget); maxUnavailable > 0 {
-		return
-	}
-	// It has been closed for an hour. One that closes while another test drains a node would count as an operator's, which opens again (N-260).
-	closed := fmt.Sprintf(`{"status": {"conditions": [{"type": "DisruptionAllowed", "status": "False", "reason": "InsufficientPods", "message": "", "lastTransitionTime": %q}]}}`,
-		time.Now().Add(-time.Hour).UTC().Format(time.RFC3339))
-	if err := p.client.Status().Patch(ctx, budget, client.RawPatch(types.MergePatchType, []byte(closed))); err != nil {
-		p.t.Fatal(err)
-	}
+	})
 }
 
 func (p *pool) changeBudget(d *appsv1.Deployment, maxUnavailable int) {

@@ -120,13 +120,16 @@ func (r *Reading) readNodes(ctx context.Context, nodes []rotation.PodsOn) error 
 	found, budgets := make([][]*corev1.Pod, len(nodes)), r.budgets
 	var reads []func(context.Context) error
 	if budgets == nil && len(nodes) > 0 {
-		budgets = &budgetIndex{byLabel: map[Label][]int{}, drains: r.Drains}
+		budgets = &budgetIndex{byLabel: map[Label][]int{}}
 		reads = append(reads, func(ctx context.Context) error {
 			err := r.podSource().EachBudget(ctx, budgets.add)
 			if r.ForCommand && apierrors.IsForbidden(err) {
 				r.s.BudgetsUnread, err = true, nil
 			}
-			return err
+			if err != nil {
+				return err
+			}
+			return budgets.noteDrains(ctx, r.Drains, r.podSource())
 		})
 	}
 	for i, node := range nodes {

@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"context"
+	"fmt"
 	"maps"
 	"math"
 	"slices"
@@ -14,9 +16,6 @@ import (
 	"k8s.io/apimachinery/pkg/selection"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
-	"github.com/tasuki-io/tasuki/internal/nodes/record"
-	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
-	"github.com/tasuki-io/tasuki/internal/window"
 )
 
 // Label is a label in a namespace. It is the key of the indexes of pods and budgets.
@@ -49,7 +48,6 @@ type budgetIndex struct {
 	budgets   []pods.Budget
 	selectors []labels.Selector
 	byLabel   map[Label][]int // without a key: the budgets of the namespace that require no label
-	drains    Drains
 }
 
 func (x *budgetIndex) add(b *policyv1.PodDisruptionBudget) {
@@ -66,34 +64,18 @@ func (x *budgetIndex) add(b *policyv1.PodDisruptionBudget) {
 		Allowed: int(b.Status.DisruptionsAllowed), Healthy: int(b.Status.CurrentHealthy), Desired: int(b.Status.DesiredHealthy),
 		Unhealthy: b.Spec.UnhealthyPodEvictionPolicy != nil && *b.Spec.UnhealthyPodEvictionPolicy == policyv1.AlwaysAllow,
 		Stale:     b.Status.ObservedGeneration < b.Generation,
-		Expected:  int(b.Status.ExpectedPods), ClosedSince: closedSince(b), InDrain: x.drains.include(closedSince(b)),
+		Expected:  int(b.Status.ExpectedPods), ClosedSince: closedSince(b),
 	})
 }
 
-// Drains are the times in which pods have left a node. One that goes on has no end.
-type Drains []window.Occurrence
-
-// DrainsIn returns the drains under way, and the last one of each NodePool.
-func DrainsIn(o Lists) (all Drains) {
-	for i := range o.NodePools {
-		s := rotation.Snapshot{NodePool: NodePoolFrom(&o.NodePools[i])}
-		all = append(all, window.Occurrence{Start: record.ReadStamp(s.NodePool.Annotations, record.AnnotationLastDrain).At, End: s.NodePool.LastRotation().At})
-		for _, r := range s.Rotations() {
-			all = append(all, window.Occurrence{Start: r.PodsLeftFrom().At})
+// noteDrains finds the budgets that a drain has closed.
+func (x *budgetIndex) noteDrains(ctx context.Context, drains Drains, from PodSource) (err error) {
+	for i, b := range x.budgets {
+		if x.budgets[i].InDrain, err = drains.haveClosed(ctx, from, b, x.selectors[i]); err != nil {
+			return fmt.Errorf("read the pods of PodDisruptionBudget %s/%s: %w", b.Namespace, b.Name, err)
 		}
 	}
-	for i := range o.NodeClaims {
-		if began := o.NodeClaims[i].DeletionTimestamp; began != nil {
-			all = append(all, window.Occurrence{Start: began.Time})
-		}
-	}
-	return all
-}
-
-func (all Drains) include(t time.Time) bool {
-	return slices.ContainsFunc(all, func(d window.Occurrence) bool {
-		return !d.Start.IsZero() && !t.Before(d.Start) && (d.End.IsZero() || !t.After(d.End))
-	})
+	return nil
 }
 
 func closedSince(b *policyv1.PodDisruptionBudget) time.Time {
