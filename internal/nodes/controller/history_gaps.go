@@ -28,7 +28,7 @@ func (r *PoolReconciler) completeHistory(ctx context.Context) error {
 	}
 	entries, _ := history.Parse(stored.Data[history.Key])
 	cache, pools := cluster.WithoutCopies(r.Client), &karpv1.NodePoolList{}
-	if err := cache.List(ctx, pools); err != nil {
+	if err := r.Live.List(ctx, pools); err != nil { // an old cache would make a rotation under way look as if it had ended
 		return err
 	}
 	for i := range pools.Items {
@@ -40,7 +40,7 @@ func (r *PoolReconciler) completeHistory(ctx context.Context) error {
 			continue
 		}
 		ofPool := slices.DeleteFunc(slices.Clone(entries), func(e history.Entry) bool { return e.NodePool != s.NodePool.Name || e.Outcome == history.Expired })
-		for _, c := range slices.Concat(missedEnds(ofPool, s), missedBeginnings(ofPool, s, r.Now())) {
+		for _, c := range slices.Concat(missedEnds(ofPool, s), lostEnds(ofPool, &pools.Items[i]), missedBeginnings(ofPool, s, r.Now())) {
 			w.add(c, nil)
 		}
 	}
@@ -96,6 +96,17 @@ func missedEnds(entries []history.Entry, s *rotation.Snapshot) (changes []histor
 			continue
 		}
 		changes = append(changes, history.Change{Entry: e})
+	}
+	return changes
+}
+
+// lostEnds closes each entry whose rotation is over. The history ignores that for an entry that missedEnds has closed before.
+func lostEnds(entries []history.Entry, pool *karpv1.NodePool) (changes []history.Change) {
+	for _, e := range entries {
+		if e.Outcome == history.Running && !slices.Contains(record.ActiveClaims(pool.Annotations), e.NodeClaim) {
+			e.Outcome = history.Unknown
+			changes = append(changes, history.Change{Entry: e})
+		}
 	}
 	return changes
 }

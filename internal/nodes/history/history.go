@@ -96,12 +96,12 @@ func Apply(all []Entry, c Change) ([]Entry, bool) {
 				e.Gaps = append(e.Gaps, gap)
 			}
 		}
-		if e.Outcome, e.Successor, e.Detail = c.Outcome, cmp.Or(e.Successor, c.Successor), cmp.Or(c.Detail, e.Detail); c.Outcome != Running {
+		if e.Outcome, e.Successor, e.Detail = c.Outcome, cmp.Or(e.Successor, c.Successor), cmp.Or(c.Detail, e.Detail); c.Outcome != Running && c.Outcome != Unknown {
 			e.Duration = max(0, c.Time.Sub(e.Time)).String()
 		}
 		return all, true
 	case c.Begins, c.Outcome == Expired:
-	case c.Outcome == Running, c.Outcome == TakenBack, last >= 0 && all[last].Outcome == c.Outcome && !all[last].End().Before(c.Time):
+	case c.Outcome == Running, c.Outcome == TakenBack, c.Outcome == Unknown, last >= 0 && all[last].Outcome == c.Outcome && !all[last].End().Before(c.Time):
 		return all, false
 	}
 	return append(all, c.Entry), true

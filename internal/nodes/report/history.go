@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -55,12 +56,14 @@ func (i *Inspector) History(ctx context.Context, names []string) (History, error
 	for _, p := range pools.Items {
 		active = append(active, record.ActiveClaims(p.Annotations)...)
 	}
+	// A controller records an end a moment after it, and a new leader closes what the last one left open (N-271).
+	nobodyRecords := sync.OnceValue(func() bool { return i.whyNoController(ctx, objects) != "" })
 	for n, e := range h.Entries {
 		switch {
 		case e.Outcome != history.Running, slices.Contains(active, e.NodeClaim):
 		case objects.nodePool(e.NodePool) == nil: // also that of a trial which was interrupted
 			h.Entries[n].Outcome, h.Entries[n].Detail = history.Interrupted, "the NodePool was deleted"
-		case i.Now().Sub(e.Time) > time.Minute:
+		case nobodyRecords():
 			h.Entries[n].Outcome = history.Unknown
 		}
 	}
