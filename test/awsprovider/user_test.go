@@ -7,14 +7,15 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/tasuki-io/tasuki/test/internal/kit"
 	"github.com/tasuki-io/tasuki/test/lab"
+	"github.com/tasuki-io/tasuki/test/programs"
 )
 
 // user has a shell with bin/tasuki, and a cluster with AWS's provider and tasuki's controller.
@@ -32,10 +33,9 @@ func newUser(t *testing.T) user {
 		t.Skip(errCannotRun)
 	}
 	u := user{T: t, dir: t.TempDir(), began: time.Now()}
-	if out, err := exec.Command("go", "build", "-ldflags", "-w", "-o", filepath.Join(u.dir, "bin/tasuki"), "../../cmd/tasuki").CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
-	var err error
+	program, err := programs.Tasuki()
+	must(t, err)
+	must(t, os.Symlink(filepath.Dir(program), filepath.Join(u.dir, "bin")))
 	u.lab, err = lab.Start(t.Context(), lab.Options{AWSProvider: providerVersion, KarpenterEnv: startCloud(t)})
 	must(t, err)
 	t.Cleanup(func() {
@@ -67,13 +67,9 @@ func must(t *testing.T, err error) {
 // readme returns the first command of the README that starts with a text.
 func (u user) readme(start string) string {
 	u.Helper()
-	page, err := os.ReadFile("../../README.md")
+	command, err := kit.ReadmeCommand(start)
 	must(u.T, err)
-	command := regexp.MustCompile(`(?m)^    ` + regexp.QuoteMeta(start) + `.*`).Find(page)
-	if command == nil {
-		u.Fatalf("the README has no command %q", start)
-	}
-	return strings.TrimSpace(string(command))
+	return command
 }
 
 // try runs commands in a shell until one fails, and returns what they print.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/history"
 	"github.com/tasuki-io/tasuki/internal/nodes/report"
+	"github.com/tasuki-io/tasuki/test/internal/kit"
 	"github.com/tasuki-io/tasuki/test/lab"
 )
 
@@ -19,20 +20,20 @@ import (
 // expectCalmPlan checks that tasuki plan and tasuki status ask for nobody now.
 func (p *pool) expectCalmPlan() {
 	p.t.Helper()
-	objects, err := report.ReadCluster(p.t.Context(), p.client)
-	must(p.t, err)
+	objects, err := report.ReadCluster(p.t.Context(), p.Client)
+	kit.Must(p.t, err)
 	plans, err := objects.PlanPools(p.t.Context(), []string{p.name}, time.Now(), time.Now().AddDate(0, 0, 35))
-	if must(p.t, err); plans[0].NeedsPerson() {
+	if kit.Must(p.t, err); plans[0].NeedsPerson() {
 		p.t.Fatalf("the plan needs a person: %+v", plans[0].Problems())
 	}
 	overviews, err := p.inspector().Overviews(p.t.Context(), []string{p.name})
-	if must(p.t, err); overviews[0].NeedsPerson {
+	if kit.Must(p.t, err); overviews[0].NeedsPerson {
 		p.t.Fatalf("the status needs a person: %s: %s", overviews[0].Reason, overviews[0].Detail)
 	}
 }
 
 func (p *pool) inspector() *report.Inspector {
-	return &report.Inspector{Client: p.client, Namespace: lab.ControllerNamespace, Now: time.Now}
+	return &report.Inspector{Client: p.Client, Namespace: lab.ControllerNamespace, Now: time.Now}
 }
 
 func (p *pool) hasStartingPod() bool {
@@ -70,21 +71,20 @@ func planWhileABudgetIsClosed(p *pool) {
 	p.awaitReplacement()
 }
 
-// awaitEntry checks the first entry of the history, when the end of its attempt is recorded. That is a moment after the end (N-271).
-func (p *pool) awaitEntry(outcome history.Outcome, detail string) {
+// awaitEntry checks the first entry of the history, when its attempt has ended.
+func (p *pool) awaitEntry(outcome history.Outcome, detail string) history.Entry {
 	p.t.Helper()
-	for end := time.Now().Add(5 * time.Minute); ; time.Sleep(time.Second) {
+	var entries []history.Entry
+	kit.Wait(kit.Patience, func() bool {
 		h, err := p.inspector().History(p.t.Context(), []string{p.name})
-		must(p.t, err)
-		isOpen := len(h.Entries) == 0 || h.Entries[0].Outcome == history.Running || h.Entries[0].Outcome == history.Unknown
-		if isOpen && time.Now().Before(end) {
-			continue
-		}
-		if len(h.Entries) != 1 || h.Entries[0].Outcome != outcome || !strings.Contains(h.Entries[0].Detail, detail) {
-			p.t.Errorf("the history has %+v, want %s with %q", h.Entries, outcome, detail)
-		}
-		return
+		kit.Must(p.t, err)
+		entries = h.Entries
+		return len(entries) > 0 && entries[0].Outcome != history.Running
+	})
+	if len(entries) != 1 || entries[0].Outcome != outcome || !strings.Contains(entries[0].Detail, detail) {
+		p.t.Fatalf("the history has %+v, want %s with %q", entries, outcome, detail)
 	}
+	return entries[0]
 }
 
 func policyGoesDuringTheDrain(p *pool) {
@@ -93,7 +93,7 @@ func policyGoesDuringTheDrain(p *pool) {
 	p.patch(old, `{"metadata": {"finalizers": ["karpenter.sh/termination", "example.com/slow-drain"]}}`)
 	p.request(old)
 	p.await("Karpenter's drain", func() bool { return p.oldClaims()[0].DeletionTimestamp != nil })
-	must(p.t, p.client.Delete(p.t.Context(), p.object("RotationPolicy", p.name)))
+	kit.Must(p.t, p.Client.Delete(p.t.Context(), p.object("RotationPolicy", p.name)))
 	p.awaitEntry(history.Success, "lost its policy")
 }
 
@@ -102,7 +102,7 @@ func paceIsSwitchedOff(p *pool) {
 	p.request(&p.claims()[0])
 	p.await("the first step", p.hasStartingPod)
 	overviews, err := p.inspector().Overviews(p.t.Context(), []string{p.name})
-	if must(p.t, err); !regexp.MustCompile(`^moved [0-2] of 6 pods$`).MatchString(overviews[0].Brief()) {
+	if kit.Must(p.t, err); !regexp.MustCompile(`^moved [0-2] of 6 pods$`).MatchString(overviews[0].Brief()) {
 		p.t.Errorf("the status says %q", overviews[0].Brief())
 	}
 	p.patch(p.object("RotationPolicy", p.name), `{"spec": {"surge": {"pacedDrain": {"enabled": false}}}}`)
@@ -116,6 +116,6 @@ func poolIsDeleted(p *pool) {
 		h, err := p.inspector().History(p.t.Context(), []string{p.name})
 		return err == nil && len(h.Entries) > 0
 	})
-	must(p.t, client.IgnoreNotFound(p.client.Delete(p.t.Context(), p.nodePool())))
+	kit.Must(p.t, client.IgnoreNotFound(p.Client.Delete(p.t.Context(), p.nodePool())))
 	p.awaitEntry(history.Interrupted, "the NodePool was deleted")
 }

@@ -1,9 +1,7 @@
 package cases
 
 import (
-	"flag"
 	"slices"
-	"testing"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -12,20 +10,23 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
+
+	"github.com/tasuki-io/tasuki/test/internal/kit"
 )
 
 const family, small = "karpenter.kwok.sh/instance-family", "lab-small on-demand"
 
-func TestMain(m *testing.M) {
-	flag.Parse()
-	if err := flag.Set("test.parallel", "100"); err != nil { // the cases mostly wait
-		panic(err)
-	}
-	m.Run()
-}
-
 // cases are named after their files.
 var cases = map[string]func(*pool){
+	"spot-becomes-on-demand": func(p *pool) {
+		p.start(9)
+		p.expectNodes("r5.large spot")
+		p.endSpotCapacity(p.t, "r5.large")
+		for range 2 {
+			p.replace("")
+			p.expectNodes("r6.large spot")
+		}
+	},
 	"aks-priority-label": func(p *pool) {
 		p.start(2)
 		p.replace("")
@@ -143,44 +144,14 @@ var cases = map[string]func(*pool){
 	"pool-is-deleted":                      poolIsDeleted,
 }
 
-func TestCases(t *testing.T) {
-	if testing.Short() {
-		t.Skip("needs a lab")
-	}
-	c := startCluster(t)
-	// Every case also shows that a pod of some team with the label of node-rotation-controller stops no pool (N-99).
-	must(t, c.client.Create(t.Context(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "team-a"}}))
-	c.load(t, "label-stops-all-pools").apply()
-
-	spot := c.load(t, "spot-becomes-on-demand") // it restarts Karpenter, so it begins before the others
-	spot.start(9)
-	spot.expectNodes("r5.large spot")
-	c.endSpotCapacity(t, "r5.large")
-	t.Run("spot-becomes-on-demand", func(t *testing.T) {
-		t.Parallel()
-		spot.t = t
-		for range 2 {
-			spot.replace("")
-			spot.expectNodes("r6.large spot")
-		}
-	})
-	for name, play := range cases {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			c.playInWholeBatches(t, name, play)
-		})
-	}
-}
-
 // start creates the NodePool when the scheduler has seen all pods, so that Karpenter plans for them together.
 func (p *pool) start(pods int, except ...string) {
 	p.t.Helper()
 	p.create(false, except)
-	for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(time.Second) { // if they never come, awaitPods says so
-		if all := p.pods(); len(all) >= pods && !slices.ContainsFunc(all, func(pod corev1.Pod) bool { return len(pod.Status.Conditions) == 0 }) {
-			break
-		}
-	}
+	kit.Wait(time.Minute, func() bool { // if they never come, awaitPods says so
+		all := p.pods()
+		return len(all) >= pods && !slices.ContainsFunc(all, func(pod corev1.Pod) bool { return len(pod.Status.Conditions) == 0 })
+	})
 	p.create(true, except)
 	p.awaitPods(pods)
 }
@@ -197,7 +168,7 @@ func (p *pool) separate() {
 		return len(p.claims()) == 2 && !slices.ContainsFunc(p.claims(), func(c karpv1.NodeClaim) bool { return !c.StatusConditions().Root().IsTrue() })
 	})
 	if pods := p.pods(); pods[0].Spec.NodeName == pods[1].Spec.NodeName {
-		must(p.t, p.client.Delete(p.t.Context(), &pods[0]))
+		kit.Must(p.t, p.Client.Delete(p.t.Context(), &pods[0]))
 		p.awaitPods(2)
 	}
 }
@@ -223,7 +194,7 @@ func zoneSkewAfterScaleIn(p *pool) {
 	p.scale("Deployment", "web", 4)
 	p.awaitPods(4)
 	for _, c := range p.emptyClaims() {
-		must(p.t, p.client.Delete(p.t.Context(), &c))
+		kit.Must(p.t, p.Client.Delete(p.t.Context(), &c))
 	}
 	p.await("four nodes", func() bool { return len(p.claims()) == 4 })
 	p.replace("")
@@ -254,7 +225,7 @@ func oneSickReplica(p *pool) {
 	pods := p.pods()
 	sick := &pods[slices.IndexFunc(pods, func(pod corev1.Pod) bool { return pod.Labels["app"] == "web" && p.old.Has(p.claimOf(pod).Name) })]
 	unready := client.RawPatch(types.StrategicMergePatchType, []byte(`{"status": {"conditions": [{"type": "Ready", "status": "False"}]}}`))
-	must(p.t, p.client.Status().Patch(p.t.Context(), sick, unready))
+	kit.Must(p.t, p.Client.Status().Patch(p.t.Context(), sick, unready))
 	p.awaitReplacement()
 }
 
@@ -267,9 +238,9 @@ func instanceShutsDown(p *pool) {
 	p.awaitPods(2)
 	empty := &p.emptyClaims()[0]
 	p.patch(empty, `{"metadata": {"finalizers": ["karpenter.sh/termination", "example.com/shutdown"]}}`)
-	must(p.t, p.client.Delete(p.t.Context(), empty))
+	kit.Must(p.t, p.Client.Delete(p.t.Context(), empty))
 	p.await("InstanceTerminating", func() bool {
-		must(p.t, p.client.Get(p.t.Context(), client.ObjectKeyFromObject(empty), empty))
+		kit.Must(p.t, p.Client.Get(p.t.Context(), client.ObjectKeyFromObject(empty), empty))
 		return empty.StatusConditions().IsTrue(karpv1.ConditionTypeInstanceTerminating)
 	})
 	p.replace("")
@@ -281,7 +252,7 @@ func podsWithDevices(p *pool) {
 		for _, c := range p.claims() {
 			if ready := c.StatusConditions().Root(); ready.IsTrue() && time.Since(ready.LastTransitionTime.Time) > 5*time.Second {
 				node := c.Status.NodeName
-				must(p.t, client.IgnoreAlreadyExists(p.client.Create(p.t.Context(), &resourcev1.ResourceSlice{
+				kit.Must(p.t, client.IgnoreAlreadyExists(p.Client.Create(p.t.Context(), &resourcev1.ResourceSlice{
 					ObjectMeta: metav1.ObjectMeta{Name: c.Name},
 					Spec: resourcev1.ResourceSliceSpec{
 						Driver: "gpu.example.com", NodeName: &node, Pool: resourcev1.ResourcePool{Name: node, ResourceSliceCount: 1}, Devices: []resourcev1.Device{{Name: "gpu"}},

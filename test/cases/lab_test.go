@@ -1,9 +1,9 @@
-// Package cases replaces nodes in situations that people have met, on a real control plane with Karpenter. All cases share one lab, and
-// each has a NodePool of its own.
+// Package cases replaces nodes in situations that people have met, on a real control plane with Karpenter. Each case has a NodePool of its own.
 package cases
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -14,59 +14,39 @@ import (
 	"testing"
 	"time"
 
-	"github.com/go-logr/logr"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
-	"k8s.io/client-go/kubernetes/scheme"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-	"sigs.k8s.io/controller-runtime/pkg/log"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 	"sigs.k8s.io/yaml"
 
-	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
+	"github.com/tasuki-io/tasuki/test/internal/kit"
 	"github.com/tasuki-io/tasuki/test/lab"
 )
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-// cluster is the lab with its controller.
+// cluster is a lab with the README's installation.
 type cluster struct {
-	lab     *lab.Lab
-	client  client.Client
-	history *lab.History
+	*kit.Cluster
 	types   string // the file of instance types
+	isAlone bool   // it has only one case
 }
 
-func startCluster(t *testing.T) *cluster {
-	log.SetLogger(logr.Discard())
-	must(t, v1alpha1.AddToScheme(scheme.Scheme))
-	c := &cluster{types: filepath.Join(t.TempDir(), "types.json")}
+func startCluster(t *testing.T, isAlone bool) *cluster {
+	c := &cluster{types: filepath.Join(t.TempDir(), "types.json"), isAlone: isAlone}
 	text, err := os.ReadFile("testdata/instance-types.json")
-	must(t, errors.Join(err, os.WriteFile(c.types, text, 0o600)))
-	// The cases expect exact nodes, so Karpenter must see the pods of each in one batch. They share two cores, and a pause among the pods
-	// must not end it. Nor must its maximum: there is one batch for the whole cluster, which another case may have begun long before.
-	env := map[string]string{"INSTANCE_TYPES_FILE_PATH": c.types, "BATCH_IDLE_DURATION": batchIdleTime.String(), "BATCH_MAX_DURATION": "2m"}
-	c.lab, err = lab.Start(t.Context(), lab.Options{PodReadyDelay: 4 * time.Second, KarpenterEnv: env})
-	must(t, err)
-	t.Cleanup(func() { must(t, c.lab.Close()) })
-	config, err := c.lab.AdminConfig()
-	must(t, err)
-	watcher, err := client.NewWithWatch(config, client.Options{})
-	must(t, err)
-	c.client = watcher
-	c.history, err = lab.RecordHistory(t.Context(), watcher)
-	must(t, errors.Join(err, c.lab.InstallController(t.Context()), c.lab.AllowEvictions(t.Context())))
-	controller, err := c.lab.StartController(t.Context(), "", "--max-rotations", "0", "--leader-elect=false")
-	must(t, err)
-	t.Cleanup(controller.Kill)
+	kit.Must(t, errors.Join(err, os.WriteFile(c.types, text, 0o600)))
+	o := kit.Options{Lab: lab.Options{PodReadyDelay: 4 * time.Second, KarpenterEnv: map[string]string{"INSTANCE_TYPES_FILE_PATH": c.types}}}
+	if isAlone { // Karpenter must see all pods of the case in one batch, also if a busy machine makes a pause among them
+		o.Lab.KarpenterEnv["BATCH_IDLE_DURATION"], o.Lab.KarpenterEnv["BATCH_MAX_DURATION"] = "3s", "2m"
+	} else {
+		o.Values = []string{kit.SharedByPools}
+	}
+	c.Cluster = kit.New(t, o)
+	// Every case also shows that a pod of some team with the label of node-rotation-controller stops no pool (N-99).
+	c.Apply(t, kit.Namespace("team-a"), c.load(t, "label-stops-all-pools").objects[0])
 	return c
 }
 
@@ -74,45 +54,44 @@ func startCluster(t *testing.T) *cluster {
 func (c *cluster) endSpotCapacity(t *testing.T, instanceType string) {
 	var all []map[string]any
 	text, err := os.ReadFile(c.types)
-	must(t, errors.Join(err, json.Unmarshal(text, &all)))
+	kit.Must(t, errors.Join(err, json.Unmarshal(text, &all)))
 	for _, it := range all {
 		it["offerings"] = slices.DeleteFunc(it["offerings"].([]any), func(o any) bool {
 			return it["name"] == instanceType && strings.Contains(fmt.Sprint(o), "[spot]")
 		})
 	}
 	text, err = json.Marshal(all)
-	c.lab.StopComponent(lab.Karpenter)
-	must(t, errors.Join(err, os.WriteFile(c.types, text, 0o600), c.lab.StartComponent(t.Context(), lab.Karpenter)))
+	c.Lab.StopComponent(lab.Karpenter)
+	kit.Must(t, errors.Join(err, os.WriteFile(c.types, text, 0o600), c.Lab.StartComponent(t.Context(), lab.Karpenter)))
 }
 
 // pool is the NodePool of one case.
 type pool struct {
 	*cluster
-	t       *testing.T
-	name    string
-	objects []*unstructured.Unstructured // of its file
+	t         *testing.T
+	name      string
+	namespace string                       // of its workloads
+	objects   []*unstructured.Unstructured // of its file
 
 	old     sets.Set[string] // its NodeClaims before the last change
 	changed time.Time
-
-	mayRepeat bool // see playInWholeBatches
 }
 
 // load reads the file of a case. The pods of its workloads take some seconds to become Ready.
 func (c *cluster) load(t *testing.T, file string) *pool {
 	p := &pool{cluster: c, t: t}
 	text, err := os.ReadFile(filepath.Join("testdata", file+".yaml"))
-	must(t, err)
+	kit.Must(t, err)
 	for document := range bytes.SplitSeq(text, []byte("\n---\n")) {
 		o := &unstructured.Unstructured{}
-		must(t, yaml.Unmarshal(document, o))
+		kit.Must(t, yaml.Unmarshal(document, o))
 		switch o.GetKind() {
 		case "NodePool":
 			p.name = o.GetName()
 		case "Deployment", "ReplicationController":
-			must(t, unstructured.SetNestedField(o.Object, "true", "spec", "template", "metadata", "labels", lab.SlowLabel))
+			kit.Must(t, unstructured.SetNestedField(o.Object, "true", "spec", "template", "metadata", "labels", lab.SlowLabel))
 		}
-		p.objects = append(p.objects, o)
+		p.objects, p.namespace = append(p.objects, o), cmp.Or(p.namespace, o.GetNamespace())
 	}
 	return p
 }
@@ -131,7 +110,7 @@ func (p *pool) create(pools bool, except []string) {
 	p.t.Helper()
 	for _, o := range p.objects {
 		if !slices.Contains(except, o.GetName()) && (o.GetKind() == "NodePool") == pools {
-			must(p.t, client.IgnoreAlreadyExists(p.client.Create(p.t.Context(), o.DeepCopy())))
+			kit.Must(p.t, client.IgnoreAlreadyExists(p.Client.Create(p.t.Context(), o.DeepCopy())))
 		}
 	}
 }
@@ -143,7 +122,7 @@ func (p *pool) object(kind, name string) client.Object {
 
 func (p *pool) patch(o client.Object, format string, args ...any) {
 	p.t.Helper()
-	must(p.t, p.client.Patch(p.t.Context(), o, client.RawPatch(types.MergePatchType, fmt.Appendf(nil, format, args...))))
+	kit.Must(p.t, p.Client.Patch(p.t.Context(), o, client.RawPatch(types.MergePatchType, fmt.Appendf(nil, format, args...))))
 }
 
 func (p *pool) scale(kind, name string, replicas int) {
@@ -153,39 +132,46 @@ func (p *pool) scale(kind, name string, replicas int) {
 
 func (p *pool) nodePool() *karpv1.NodePool {
 	var np karpv1.NodePool
-	must(p.t, p.client.Get(p.t.Context(), client.ObjectKey{Name: p.name}, &np))
+	kit.Must(p.t, p.Client.Get(p.t.Context(), client.ObjectKey{Name: p.name}, &np))
 	return &np
 }
 
 func (p *pool) claims() []karpv1.NodeClaim {
 	var list karpv1.NodeClaimList
-	must(p.t, p.client.List(p.t.Context(), &list, client.MatchingLabels{karpv1.NodePoolLabelKey: p.name}))
+	kit.Must(p.t, p.Client.List(p.t.Context(), &list, client.MatchingLabels{karpv1.NodePoolLabelKey: p.name}))
 	return list.Items
 }
 
 func (p *pool) owns(pod *corev1.Pod) bool {
-	return pod.Spec.NodeSelector["case"] == p.name && pod.Labels[lab.SlowLabel] != ""
+	return cmp.Or(pod.Spec.NodeSelector["case"], pod.Spec.NodeSelector[karpv1.NodePoolLabelKey]) == p.name && pod.Labels[lab.SlowLabel] != ""
 }
 
 // pods returns the pods of the workloads.
 func (p *pool) pods() []corev1.Pod {
 	var list corev1.PodList
-	must(p.t, p.client.List(p.t.Context(), &list, client.InNamespace(p.objects[slices.IndexFunc(p.objects, func(o *unstructured.Unstructured) bool { return o.GetNamespace() != "" })].GetNamespace())))
+	kit.Must(p.t, p.Client.List(p.t.Context(), &list, client.InNamespace(p.namespace)))
 	return slices.DeleteFunc(list.Items, func(pod corev1.Pod) bool { return !p.owns(&pod) || pod.DeletionTimestamp != nil })
 }
 
 // await fails as soon as an attempt has failed or the pool is frozen.
 func (p *pool) await(what string, holds func() bool) {
 	p.t.Helper()
-	for end := time.Now().Add(5 * time.Minute); !holds(); time.Sleep(time.Second) {
+	hasEnded := kit.Wait(kit.Patience, func() bool {
+		if holds() {
+			return true
+		}
 		for _, c := range p.claims() {
 			if why := c.Annotations["noderotation.io/last-error"]; why != "" {
 				p.t.Fatalf("instead of %s, the attempt on %s has failed: %s", what, c.Name, why)
 			}
 		}
-		if marks := p.nodePool().Annotations; marks["noderotation.io/not-recovered"] != "" || time.Now().After(end) {
-			p.t.Fatalf("no %s: the pool has the nodes %v and the annotations %v", what, p.describeNodes(), marks)
+		if why := p.nodePool().Annotations["noderotation.io/not-recovered"]; why != "" {
+			p.t.Fatalf("instead of %s, the pool is frozen: %s", what, why)
 		}
+		return false
+	})
+	if !hasEnded {
+		p.t.Fatalf("no %s: the pool has the nodes %v and the annotations %v", what, p.describeNodes(), p.nodePool().Annotations)
 	}
 }
 
@@ -200,21 +186,24 @@ func (p *pool) awaitPods(n int) {
 // drift changes the template of the NodePool: it gives it a new image, and these values for a requirement if there are any.
 func (p *pool) drift(key string, values ...string) {
 	p.t.Helper()
+	p.beginChange()
+	np := p.nodePool()
+	before := np.DeepCopy()
+	kit.WithImage(np.Spec.Template.Labels[kit.ImageLabel] + "x")(np)
+	if key != "" {
+		kit.Require(key, values...)(np)
+	}
+	kit.Must(p.t, p.Client.Patch(p.t.Context(), np, client.MergeFrom(before)))
+}
+
+// beginChange notes the nodes that have to be replaced.
+func (p *pool) beginChange() {
 	p.old, p.changed = sets.New[string](), time.Now()
 	for _, c := range p.claims() {
 		if c.DeletionTimestamp == nil {
 			p.old.Insert(c.Name)
 		}
 	}
-	np := p.nodePool()
-	before := np.DeepCopy()
-	np.Spec.Template.Labels["example.com/image"] += "x"
-	for i, r := range np.Spec.Template.Spec.Requirements {
-		if r.Key == key {
-			np.Spec.Template.Spec.Requirements[i].Values = values
-		}
-	}
-	must(p.t, p.client.Patch(p.t.Context(), np, client.MergeFrom(before)))
 }
 
 func (p *pool) oldClaims() []karpv1.NodeClaim {
@@ -240,12 +229,12 @@ func (p *pool) describeNodes() (nodes []string) {
 
 func (p *pool) expectNodes(want ...string) {
 	p.t.Helper()
+	if !p.isAlone {
+		p.t.Fatal("Karpenter has one batch for all pools, so another case can change which nodes this one gets: add it to the list alone")
+	}
 	if got := p.describeNodes(); !slices.Equal(got, want) {
 		for _, c := range p.claims() {
 			p.t.Logf("Karpenter launched %s at %s for %s pods", c.Name, c.CreationTimestamp.Format(time.TimeOnly), c.Spec.Resources.Requests.Pods())
-		}
-		if p.mayRepeat && p.batchWasSplit() {
-			panic(splitBatch{})
 		}
 		p.t.Fatalf("the pool has the nodes %q, want %q", got, want)
 	}
@@ -254,28 +243,17 @@ func (p *pool) expectNodes(want ...string) {
 // expectReady checks that at least so many pods were ready at every moment since the change.
 func (p *pool) expectReady(least int) {
 	p.t.Helper()
-	ready := sets.New[types.UID]()
-	for v, pod := range lab.VersionsOf(p.history, p.owns) {
-		if ready.Delete(pod.UID); !v.Deleted && lab.IsReady(pod) {
-			ready.Insert(pod.UID)
-		}
-		if v.Seen.After(p.changed) && len(ready) < least {
-			p.t.Fatalf("only %d pods were ready, want at least %d", len(ready), least)
-		}
+	if got := p.past().Fewest(p.changed, time.Now()); got < least {
+		p.t.Fatalf("only %d pods were ready, want at least %d", got, least)
 	}
 }
+
+func (p *pool) past() *kit.Pods { return kit.PodsIn(p.History.Versions(), p.owns) }
 
 // expectMoves checks how many pods were created since the change.
 func (p *pool) expectMoves(want int) {
 	p.t.Helper()
-	known, moves := sets.New[types.UID](), 0
-	for v, pod := range lab.VersionsOf(p.history, p.owns) {
-		if !known.Has(pod.UID) && v.Seen.After(p.changed) {
-			moves++
-		}
-		known.Insert(pod.UID)
-	}
-	if moves != want {
+	if moves := p.past().Created(p.changed); moves != want {
 		p.t.Errorf("the pods moved %d times, want %d", moves, want)
 	}
 }

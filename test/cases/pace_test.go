@@ -9,13 +9,15 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/tasuki-io/tasuki/test/internal/kit"
 )
 
 // Each node has a storage agent, whose budget allows nothing while a pod of db is there (N-284). Only its nodeName ties the agent to its node.
 func storageAgentBudget(p *pool) {
 	p.start(2)
 	owner := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "longhorn", Name: "manager"}}
-	must(p.t, p.client.Create(p.t.Context(), owner))
+	kit.Must(p.t, p.Client.Create(p.t.Context(), owner))
 	budgets := map[string]*policyv1.PodDisruptionBudget{}
 	for i, db := range p.pods() {
 		meta := metav1.ObjectMeta{Namespace: "longhorn", Name: fmt.Sprint("agent-", i), Labels: map[string]string{"agent": fmt.Sprint(i)}}
@@ -24,10 +26,10 @@ func storageAgentBudget(p *pool) {
 		}}
 		meta.OwnerReferences = []metav1.OwnerReference{*metav1.NewControllerRef(owner, corev1.SchemeGroupVersion.WithKind("ConfigMap"))}
 		agent := &corev1.Pod{ObjectMeta: meta, Spec: corev1.PodSpec{NodeName: db.Spec.NodeName, Containers: []corev1.Container{{Name: "c", Image: "pause"}}}}
-		must(p.t, p.client.Create(p.t.Context(), agent))
-		must(p.t, p.client.Create(p.t.Context(), budget))
+		kit.Must(p.t, p.Client.Create(p.t.Context(), agent))
+		kit.Must(p.t, p.Client.Create(p.t.Context(), budget))
 		p.await("a closed budget", func() bool {
-			must(p.t, p.client.Get(p.t.Context(), client.ObjectKeyFromObject(budget), budget))
+			kit.Must(p.t, p.Client.Get(p.t.Context(), client.ObjectKeyFromObject(budget), budget))
 			return budget.Status.CurrentHealthy == 1
 		})
 		budgets[db.Spec.NodeName] = budget
@@ -36,7 +38,7 @@ func storageAgentBudget(p *pool) {
 	p.await("detached volumes", func() bool {
 		for node, budget := range budgets {
 			if !slices.ContainsFunc(p.pods(), func(db corev1.Pod) bool { return db.Spec.NodeName == node }) {
-				must(p.t, p.client.Delete(p.t.Context(), budget))
+				kit.Must(p.t, p.Client.Delete(p.t.Context(), budget))
 				delete(budgets, node)
 			}
 		}

@@ -10,6 +10,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
+	"github.com/tasuki-io/tasuki/test/internal/kit"
 	"github.com/tasuki-io/tasuki/test/lab"
 )
 
@@ -24,7 +25,7 @@ func (p *pool) request(c *karpv1.NodeClaim) {
 // expectPlaces checks that the scheduler had a place for each pod that was created since the change.
 func (p *pool) expectPlaces() {
 	p.t.Helper()
-	for v, pod := range lab.VersionsOf(p.history, p.owns) {
+	for v, pod := range lab.VersionsOf(p.History, p.owns) {
 		if v.Seen.After(p.changed) && pod.Status.NominatedNodeName == "" && slices.ContainsFunc(pod.Status.Conditions, isUnschedulable) {
 			p.t.Fatalf("pod %s had no place", pod.Name)
 		}
@@ -36,7 +37,7 @@ func isUnschedulable(c corev1.PodCondition) bool { return c.Reason == corev1.Pod
 // revisionOf returns the first write since the change that has left an object in some state.
 func revisionOf[T client.Object](p *pool, what string, holds func(T) bool) int64 {
 	p.t.Helper()
-	for v := range lab.VersionsOf(p.history, holds) {
+	for v := range lab.VersionsOf(p.History, holds) {
 		if v.Seen.After(p.changed) {
 			return v.Revision
 		}
@@ -56,7 +57,7 @@ func (p *pool) awaitWarning(about string, parts ...string) {
 	p.t.Helper()
 	p.await("warning with "+strings.Join(parts, " and "), func() bool {
 		var events corev1.EventList
-		must(p.t, p.client.List(p.t.Context(), &events, client.MatchingFields{"involvedObject.name": about, "type": corev1.EventTypeWarning}))
+		kit.Must(p.t, p.Client.List(p.t.Context(), &events, client.MatchingFields{"involvedObject.name": about, "type": corev1.EventTypeWarning}))
 		return slices.ContainsFunc(events.Items, func(e corev1.Event) bool {
 			return !slices.ContainsFunc(parts, func(part string) bool { return !strings.Contains(e.Message, part) })
 		})
@@ -113,13 +114,13 @@ func shortageKeepsTheSelector(p *pool) {
 	p.request(&p.claims()[0])
 	p.await("Karpenter's refusal", func() bool {
 		var events corev1.EventList
-		must(p.t, p.client.List(p.t.Context(), &events, client.MatchingFields{"involvedObject.name": "noderotation-surge-" + sets.List(p.old)[0], "source": "karpenter"}))
+		kit.Must(p.t, p.Client.List(p.t.Context(), &events, client.MatchingFields{"involvedObject.name": "noderotation-surge-" + sets.List(p.old)[0], "source": "karpenter"}))
 		return slices.ContainsFunc(events.Items, func(e corev1.Event) bool { return e.Reason == "FailedScheduling" })
 	})
 	time.Sleep(30 * time.Second) // for the controller to read it, and for Karpenter to launch a useless node
 	p.patch(p.nodePool(), `{"spec": {"limits": {"memory": "200Gi"}}}`)
 	p.awaitReplacement()
-	for _, c := range lab.VersionsOf(p.history, func(c *karpv1.NodeClaim) bool { return c.Labels[karpv1.NodePoolLabelKey] == p.name }) {
+	for _, c := range lab.VersionsOf(p.History, func(c *karpv1.NodeClaim) bool { return c.Labels[karpv1.NodePoolLabelKey] == p.name }) {
 		if launched := c.Labels[corev1.LabelInstanceTypeStable]; launched != "" && launched != "r5.large" {
 			p.t.Fatalf("Karpenter launched a %s, on which the pod cannot run", launched)
 		}

@@ -2,6 +2,8 @@ package cases
 
 import (
 	"flag"
+	"maps"
+	"slices"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
@@ -89,11 +91,5 @@ func TestReports(t *testing.T) {
 	if !*long {
 		t.Skip("left to make test-long")
 	}
-	c := startCluster(t)
-	for name, play := range reports {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			play(c.load(t, name))
-		})
-	}
+	playAlone(t, slices.Sorted(maps.Keys(reports)), reports)
 }

@@ -5,10 +5,13 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
+	"github.com/tasuki-io/tasuki/test/internal/kit"
+	"github.com/tasuki-io/tasuki/test/programs"
 )
 
 // The commands of README.md write, preview and apply a policy, and freeze and unfreeze all NodePools. Those of the documents that only
@@ -22,18 +25,15 @@ func TestReadme(t *testing.T) {
 	p.deploy("web", 1, cpu("1"))
 	p.waitSettled(1, 1)
 
-	readme, err := os.ReadFile("../../README.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	commands := regexp.MustCompile(`(?m)^    ((?:kubectl|bin/tasuki) .*)$`).FindAllStringSubmatch(string(readme), -1)
+	commands, err := kit.ReadmeCommands()
+	commands = slices.DeleteFunc(commands, func(command string) bool { return strings.HasPrefix(command, "helm ") }) // the cluster has the chart
 	if len(commands) < 6 {
-		t.Fatalf("README.md has %d commands", len(commands))
+		t.Fatalf("README.md has %d commands: %v", len(commands), err)
 	}
+	program, err := programs.Tasuki()
+	kit.Must(t, err)
 	dir := t.TempDir()
-	if out, err := exec.Command("go", "build", "-o", filepath.Join(dir, "bin", "tasuki"), "../../cmd/tasuki").CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
+	kit.Must(t, os.Symlink(filepath.Dir(program), filepath.Join(dir, "bin")))
 	run := func(command string) {
 		cmd := exec.Command("bash", "-o", "pipefail", "-c", command)
 		cmd.Dir, cmd.Env = dir, append(os.Environ(), "KUBECONFIG="+c.lab.Kubeconfig())
@@ -42,10 +42,10 @@ func TestReadme(t *testing.T) {
 		}
 	}
 	for _, command := range commands {
-		run(strings.Replace(command[1], "try NODEPOOL", "try api --dry-run", 1)) // test/journey runs the trial
+		run(strings.Replace(command, "try NODEPOOL", "try api --dry-run", 1)) // test/journey runs the trial
 		_, frozen := p.getNodePool().Annotations[freezeUntil]
-		if want := strings.HasSuffix(command[1], "freeze=2099-01-01T00:00:00Z"); frozen != want {
-			t.Errorf("after %s the NodePool is frozen: %t", command[1], frozen)
+		if want := strings.HasSuffix(command, "freeze=2099-01-01T00:00:00Z"); frozen != want {
+			t.Errorf("after %s the NodePool is frozen: %t", command, frozen)
 		}
 	}
 	documents, err := filepath.Glob("../../docs/nodes/*.md")

@@ -1,7 +1,6 @@
 package outcome
 
 import (
-	"bytes"
 	"flag"
 	"fmt"
 	"regexp"
@@ -11,12 +10,14 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
+	"github.com/tasuki-io/tasuki/test/internal/kit"
 )
 
 var (
@@ -60,7 +61,8 @@ var adverse = map[string]func(*adversePool){
 	"burst": func(a *adversePool) {
 		if now := int(time.Now().Unix()); (a.step > 0 || a.group >= 3) && a.step < 6 && now >= a.mark+25 {
 			a.step, a.mark = a.step+1, now
-			a.apply("workload", &pool{kind: kind{name: "burst-extra", Replicas: 4 * a.step, CPU: "450m"}, Method: byPace, Host: a.nodes})
+			extra := &pool{kind: kind{name: "burst-extra", Replicas: 4 * a.step, Milli: 450}, Method: byPace, Host: a.nodes}
+			a.Apply(a.b, extra.workload()...)
 			a.say("%d more pods", 4*a.step)
 		}
 	},
@@ -84,7 +86,7 @@ func (a *adversePool) skipRamp() {
 	pool.Name = a.nodes.Name()
 	patch := fmt.Appendf(nil, `{"metadata": {"annotations": {%q: "3", %q: %q}}}`,
 		record.AnnotationSuccesses, record.AnnotationLastRotation, times.FormatTime(time.Now()))
-	must(a.b, a.client.Patch(a.b.Context(), pool, client.RawPatch(types.MergePatchType, patch)))
+	kit.Must(a.b, a.Client.Patch(a.b.Context(), pool, client.RawPatch(types.MergePatchType, patch)))
 }
 
 func (a *adversePool) say(format string, args ...any) {
@@ -92,37 +94,27 @@ func (a *adversePool) say(format string, args ...any) {
 }
 
 func (a *adversePool) startNodesIn(delay time.Duration) {
-	must(a.b, a.lab.Apply(a.b.Context(), fmt.Appendf(nil,
-		"apiVersion: karpenter.kwok.sh/v1alpha1\nkind: KWOKNodeClass\nmetadata: {name: %s}\nspec: {nodeRegistrationDelay: %s}", a.nodes.name, delay)))
+	a.SetBootTime(a.b, a.nodes.name, delay)
 	if !a.nodes.changed.IsZero() {
 		a.say("nodes start in %s", delay)
 	}
 }
 
 func (a *adversePool) applyPool() {
-	var text bytes.Buffer
-	must(a.b, a.manifests.ExecuteTemplate(&text, "pool", a.nodes))
-	own := strings.NewReplacer("name: booting", "name: "+a.nodes.name, "cpu: 200", "cpu: "+a.limit, "test-zone-a, test-zone-b", "test-zone-a")
-	manifest := own.Replace(text.String())
+	np := a.nodes.nodePool()
+	kit.WithNodeClass(a.nodes.name)(np)
+	kit.Require(corev1.LabelTopologyZone, kit.ZoneA)(np)
+	np.Spec.Limits[corev1.ResourceCPU] = resource.MustParse(a.limit)
 	if a.nodes.name == deadLaunch {
-		manifest = strings.Replace(manifest, "method: paced", "method: "+a.nodes.name, 1) + fmt.Sprintf(`
----
-apiVersion: noderotation.io/v1alpha1
-kind: RotationPolicy
-metadata: {name: %[1]s}
-spec:
-  nodePoolSelector: {matchLabels: {method: %[1]s}}
-  reasons: [Age, Drift]
-  maintenanceWindows: [{timezone: UTC, days: [Mon, Tue, Wed, Thu, Fri, Sat, Sun], start: "00:00", end: "24:00"}]
-  surge: {pacedDrain: {enabled: true}, maxUnavailable: 4, cooldownAfter: 0s, readyTimeout: 3m, failurePause: 20s, retryBackoff: 20s}`, a.nodes.name)
+		np.Labels["method"] = deadLaunch
 	}
-	must(a.b, a.lab.Apply(a.b.Context(), []byte(manifest)))
+	a.Apply(a.b, np)
 }
 
 // observe prints the pool when it has changed, and returns why attempts have failed.
 func (a *adversePool) observe() (failed []string) {
 	claims, launched := map[string]*karpv1.NodeClaim{}, map[string]bool{}
-	for _, v := range a.history.Versions() {
+	for _, v := range a.History.Versions() {
 		switch o := v.Object.(type) {
 		case *karpv1.NodePool:
 			if o.Name == a.nodes.Name() {
@@ -176,13 +168,12 @@ func (a *adversePool) observe() (failed []string) {
 
 // BenchmarkAdversePools replaces paced pools whose new nodes are late, too few, or taken by other pods (N-288).
 func BenchmarkAdversePools(b *testing.B) {
-	if testing.Short() {
-		b.Skip("needs a lab")
-	}
+	kit.SkipIfShort(b)
 	pattern, err := regexp.Compile(*adversities)
-	must(b, err)
-	r := startRun(b, "adverse")
-	fmt.Println("KUBECONFIG=" + r.lab.Kubeconfig())
+	kit.Must(b, err)
+	r := startRun(b, true, policy(byPace, fourAtATime+withPace),
+		policy(deadLaunch, "maxUnavailable: 4, cooldownAfter: 0s, failurePause: 20s, retryBackoff: 20s"+withPace))
+	fmt.Println("KUBECONFIG=" + r.Lab.Kubeconfig())
 	var all []*adversePool
 	for name, disturb := range adverse {
 		if !pattern.MatchString(name) {
@@ -195,45 +186,41 @@ func BenchmarkAdversePools(b *testing.B) {
 			sizes = []int{12, 8, 12, 8}
 		}
 		for i, size := range sizes {
-			k := kind{name: fmt.Sprintf("%s-app%d", name, i), Replicas: size, CPU: "450m", Budget: i == 3}
+			k := kind{name: fmt.Sprintf("%s-app%d", name, i), Replicas: size, Milli: 450, Budget: i == 3}
 			a.workloads = append(a.workloads, &pool{kind: k, Method: byPace, Host: a.nodes})
 		}
 		a.startNodesIn(0)
-		r.apply("workload", a.workloads...)
+		a.applyWorkloads()
 		all = append(all, a)
 	}
 	if len(all) == 0 {
 		b.Fatalf("-outcome.adversities %q matches no pool", *adversities)
 	}
-	r.apply("cluster", all[0].nodes)
 	time.Sleep(stagger)
 	for _, a := range all {
 		a.applyPool()
 	}
 	awaitPods := func(a *adversePool) {
-		for end := time.Now().Add(3 * time.Minute); !a.isReady(time.Now()); time.Sleep(time.Second) {
-			if time.Now().After(end) {
-				b.Fatalf("the pods of %s are not ready", a.nodes.name)
-			}
+		if !kit.Wait(kit.Patience, func() bool { return a.isReady(time.Now()) }) {
+			b.Fatalf("the pods of %s are not ready", a.nodes.name)
 		}
 	}
 	for _, a := range all {
 		awaitPods(a)
 		switch a.nodes.name {
 		case "mixed":
-			a.nodes.Requirement = strings.Replace(onlySmall, "small", "small, large", 1)
+			a.nodes.Requirement = kit.Require(corev1.LabelInstanceTypeStable, "small", "large")
 			a.applyPool()
-			big := &pool{kind: kind{name: "mixed-big", Replicas: 4, CPU: "3600m"}, Method: byPace, Host: a.nodes}
+			big := &pool{kind: kind{name: "mixed-big", Replicas: 4, Milli: 3600}, Method: byPace, Host: a.nodes}
 			a.workloads = append(a.workloads, big)
-			r.apply("workload", big)
+			r.Apply(b, big.workload()...)
 			awaitPods(a)
 		case "limit":
 			var nodes corev1.NodeList
-			must(b, r.client.List(b.Context(), &nodes, client.MatchingLabels{karpv1.NodePoolLabelKey: a.nodes.Name()}))
+			kit.Must(b, r.Client.List(b.Context(), &nodes, client.MatchingLabels{karpv1.NodePoolLabelKey: a.nodes.Name()}))
 			a.limit = fmt.Sprintf("%dm", 1930*(len(nodes.Items)+2))
 		}
 	}
-	r.startController()
 	for _, a := range all {
 		delay := 30 * time.Second
 		if a.nodes.name == deadLaunch {
@@ -244,13 +231,14 @@ func BenchmarkAdversePools(b *testing.B) {
 		a.applyPool()
 	}
 	busy := func(a *adversePool) bool { return a.took == 0 }
-	for end := time.Now().Add(*adverseSpan); time.Now().Before(end) && slices.ContainsFunc(all, busy); time.Sleep(time.Second) {
+	kit.Wait(*adverseSpan, func() bool {
 		for _, a := range all {
 			if a.observe(); a.disturb != nil {
 				a.disturb(a)
 			}
 		}
-	}
+		return !slices.ContainsFunc(all, busy)
+	})
 	for _, a := range all {
 		failed, nodes := a.observe(), a.result(a.nodes)
 		var fewest []string
@@ -263,5 +251,4 @@ func BenchmarkAdversePools(b *testing.B) {
 			b.Errorf("%s: %d old nodes are left, failed attempts: %q", a.nodes.name, nodes.old-nodes.replaced, failed)
 		}
 	}
-	must(b, r.lab.CheckProcesses())
 }

@@ -1,16 +1,23 @@
 package outcome
 
-import "time"
+import (
+	"time"
 
-// kind is a kind of workload, and what changes in its pool. testdata/manifests.yaml.tmpl reads the exported fields.
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/tasuki-io/tasuki/test/internal/kit"
+)
+
+// kind is a kind of workload, and what changes in its pool.
 type kind struct {
 	name     string
 	nodes    int // before the change
 	Replicas int
-	CPU      string // of a pod; "" means no requests
-	HostPort int
+	Milli    int // of a pod; 0 means no requests
+	HostPort int32
 
-	Requirement, Selector, PodSpec string // YAML to add to the NodePool, the node selector and the pod
+	Requirement kit.PoolChange        // may be nil
+	PodSpec     func(*corev1.PodSpec) // may be nil
 
 	Budget    bool // a PodDisruptionBudget lets one pod go at a time
 	DaemonSet bool
@@ -22,36 +29,44 @@ type kind struct {
 	survivors   int  // pods that tasuki keeps ready on a broken image; drift loses all, so it is no measure
 }
 
-const onlySmall = "{key: node.kubernetes.io/instance-type, operator: In, values: [small]}"
+var onlySmall = kit.Require(corev1.LabelInstanceTypeStable, "small")
+
+func selects(key, value string) func(*corev1.PodSpec) {
+	return func(pod *corev1.PodSpec) { pod.NodeSelector[key] = value }
+}
+
+func avoidsItsReplicas(pod *corev1.PodSpec) {
+	pod.Affinity = &corev1.Affinity{PodAntiAffinity: &corev1.PodAntiAffinity{RequiredDuringSchedulingIgnoredDuringExecution: []corev1.PodAffinityTerm{
+		{TopologyKey: corev1.LabelHostname, LabelSelector: kit.Workload{Name: measured}.Selector()},
+	}}}
+}
+
+func spreadsOverHosts(pod *corev1.PodSpec) {
+	pod.TopologySpreadConstraints = []corev1.TopologySpreadConstraint{{
+		MaxSkew: 1, MinDomains: new(int32(2)), TopologyKey: corev1.LabelHostname, WhenUnsatisfiable: corev1.DoNotSchedule, LabelSelector: kit.Workload{Name: measured}.Selector(),
+	}}
+}
 
 // Where a kind has two nodes, a pod of one does not fit on the other. So it is not left to chance how often a pod moves.
 var kinds = []kind{
-	{name: "plain", nodes: 2, Replicas: 4, CPU: "800m", Requirement: onlySmall},
-	{name: "budget", nodes: 1, Replicas: 4, CPU: "400m", Budget: true, DaemonSet: true},
-	{name: "instance-type", nodes: 1, Replicas: 2, CPU: "500m", Selector: "node.kubernetes.io/instance-type: xlarge"},
+	{name: "plain", nodes: 2, Replicas: 4, Milli: 800, Requirement: onlySmall},
+	{name: "budget", nodes: 1, Replicas: 4, Milli: 400, Budget: true, DaemonSet: true},
+	{name: "instance-type", nodes: 1, Replicas: 2, Milli: 500, PodSpec: selects(corev1.LabelInstanceTypeStable, "xlarge")},
 	{
-		name: "team-label", nodes: 1, Replicas: 2, CPU: "700m", Budget: true,
-		Selector: "example.com/team: blue", Requirement: "{key: example.com/team, operator: Exists}",
+		name: "team-label", nodes: 1, Replicas: 2, Milli: 700, Budget: true,
+		PodSpec: selects("example.com/team", "blue"), Requirement: kit.Require("example.com/team"),
 	},
-	{name: "host-port", nodes: 2, Replicas: 2, CPU: "100m", HostPort: 8080},
-	{
-		name: "anti-affinity", nodes: 2, Replicas: 2, CPU: "100m",
-		PodSpec: "affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: " +
-			"[{topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: measured}}}]}}",
-	},
-	{
-		name: "host-spread", nodes: 2, Replicas: 2, CPU: "300m", Budget: true,
-		PodSpec: "topologySpreadConstraints: [{maxSkew: 1, minDomains: 2, topologyKey: kubernetes.io/hostname, " +
-			"whenUnsatisfiable: DoNotSchedule, labelSelector: {matchLabels: {app: measured}}}]",
-	},
+	{name: "host-port", nodes: 2, Replicas: 2, Milli: 100, HostPort: 8080},
+	{name: "anti-affinity", nodes: 2, Replicas: 2, Milli: 100, PodSpec: avoidsItsReplicas},
+	{name: "host-spread", nodes: 2, Replicas: 2, Milli: 300, Budget: true, PodSpec: spreadsOverHosts},
 	{name: "no-requests", nodes: 2, Replicas: 2, HostPort: 8080, Budget: true},
-	{name: "operator", nodes: 2, Replicas: 2, CPU: "1200m", Requirement: onlySmall, Operator: true},
-	{name: "zonal-volume", nodes: 1, Replicas: 1, CPU: "1200m", Volume: true},
-	{name: "removed-zone", nodes: 1, Replicas: 1, CPU: "1200m", Volume: true, removesZone: true},
-	{name: "broken-image-operator", nodes: 2, Replicas: 2, CPU: "1200m", Requirement: onlySmall, Operator: true, breaksImage: true, survivors: 1},
-	{name: "broken-image-daemonset", nodes: 1, Replicas: 2, CPU: "500m", DaemonSet: true, breaksImage: true, survivors: 2},
-	{name: "crashing-successor", nodes: 1, Replicas: 8, CPU: "100m", breaksImage: true},
-	{name: "many-small-pods", nodes: 1, Replicas: 24, CPU: "10m"},
+	{name: "operator", nodes: 2, Replicas: 2, Milli: 1200, Requirement: onlySmall, Operator: true},
+	{name: "zonal-volume", nodes: 1, Replicas: 1, Milli: 1200, Volume: true},
+	{name: "removed-zone", nodes: 1, Replicas: 1, Milli: 1200, Volume: true, removesZone: true},
+	{name: "broken-image-operator", nodes: 2, Replicas: 2, Milli: 1200, Requirement: onlySmall, Operator: true, breaksImage: true, survivors: 1},
+	{name: "broken-image-daemonset", nodes: 1, Replicas: 2, Milli: 500, DaemonSet: true, breaksImage: true, survivors: 2},
+	{name: "crashing-successor", nodes: 1, Replicas: 8, Milli: 100, breaksImage: true},
+	{name: "many-small-pods", nodes: 1, Replicas: 24, Milli: 10},
 }
 
 // method is who replaces the nodes.
@@ -74,11 +89,6 @@ type pool struct {
 	Host       *pool  // whose nodes the pods use; nil if it has its own
 }
 
-// twins are the pools of one kind.
-type twins struct{ tasuki, paced, drift, expiry *pool }
-
-func (t twins) all() []*pool { return []*pool{t.tasuki, t.paced, t.drift, t.expiry} }
-
 // Name is that of the NodePool and of the namespace.
 func (p *pool) Name() string { return p.name + "-" + string(p.Method) }
 
@@ -92,11 +102,4 @@ func (p *pool) Image() string {
 		return brokenImage
 	}
 	return "v2"
-}
-
-func (p *pool) Zones() string {
-	if p.removesZone && !p.changed.IsZero() {
-		return "test-zone-a"
-	}
-	return "test-zone-a, test-zone-b"
 }

@@ -14,6 +14,7 @@ import (
 	"k8s.io/client-go/tools/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/tasuki-io/tasuki/test/internal/kit"
 	"github.com/tasuki-io/tasuki/test/lab"
 )
 
@@ -22,7 +23,7 @@ import (
 func playKubelet(b *testing.B, config *rest.Config) {
 	ctx := b.Context()
 	core, err := coreclient.NewForConfig(config)
-	must(b, err)
+	kit.Must(b, err)
 	var running sync.WaitGroup
 	_, informer := cache.NewInformerWithOptions(cache.InformerOptions{
 		ObjectType: &corev1.Pod{},

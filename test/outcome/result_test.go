@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
+	"github.com/tasuki-io/tasuki/test/internal/kit"
 	"github.com/tasuki-io/tasuki/test/lab"
 )
 
@@ -22,44 +23,23 @@ type result struct {
 	old, replaced, launched int           // nodes
 }
 
-// measure reads the history of a pool. A pod that is being deleted gets no requests, so it does not count as ready.
+// measure reads the history of a pool.
 func measure(versions []lab.Version, p *pool, from, until time.Time) result {
-	r := result{fewest: p.Replicas}
-	ready, old, launched := sets.New[types.UID](), sets.New[types.UID](), sets.New[types.UID]()
-	counted := from
-	countUntil := func(t time.Time) {
-		if t.After(counted) {
-			r.missing += time.Duration(max(0, p.Replicas-len(ready))) * t.Sub(counted)
-			r.fewest, counted = min(r.fewest, len(ready)), t
-		}
-	}
+	pods := kit.PodsIn(versions, func(pod *corev1.Pod) bool { return pod.Namespace == p.Name() && pod.Labels["app"] == measured })
+	r := result{missing: pods.Missing(p.Replicas, from, until), fewest: min(p.Replicas, pods.Fewest(from, until)), last: pods.ReadyAt(until)}
+	old, launched := sets.New[types.UID](), sets.New[types.UID]()
 	for _, v := range versions {
-		if v.Seen.After(until) {
-			continue
-		}
-		switch o := v.Object.(type) {
-		case *corev1.Pod:
-			if o.Namespace == p.Name() && o.Labels["app"] == "measured" {
-				countUntil(v.Seen)
-				ready.Delete(o.UID)
-				if !v.Deleted && o.DeletionTimestamp == nil && lab.IsReady(o) {
-					ready.Insert(o.UID)
-				}
-			}
-		case *karpv1.NodeClaim:
-			switch {
-			case o.Labels[karpv1.NodePoolLabelKey] != p.Name():
-			case v.Seen.Before(from):
-				old.Insert(o.UID)
-			case !old.Has(o.UID):
-				launched.Insert(o.UID)
-			case v.Deleted:
-				r.replaced++
-			}
+		switch c, isClaim := v.Object.(*karpv1.NodeClaim); {
+		case !isClaim, v.Seen.After(until), c.Labels[karpv1.NodePoolLabelKey] != p.Name():
+		case v.Seen.Before(from):
+			old.Insert(c.UID)
+		case !old.Has(c.UID):
+			launched.Insert(c.UID)
+		case v.Deleted:
+			r.replaced++
 		}
 	}
-	countUntil(until)
-	r.last, r.old, r.launched = len(ready), len(old), len(launched)
+	r.old, r.launched = len(old), len(launched)
 	return r
 }
 

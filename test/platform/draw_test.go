@@ -3,9 +3,14 @@ package platform
 import (
 	"fmt"
 	"math/rand/v2"
-	"strings"
+	"time"
 
-	"github.com/tasuki-io/tasuki/test/lab"
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
+
+	"github.com/tasuki-io/tasuki/test/internal/kit"
 )
 
 // shape says how many workloads of each kind a cluster has.
@@ -20,13 +25,6 @@ type workload struct {
 	replicas, milli, start int
 	isStateful, hasBudget  bool
 	recreates              bool // its strategy is Recreate
-}
-
-func (w workload) kind() string {
-	if w.isStateful {
-		return "StatefulSet"
-	}
-	return "Deployment"
 }
 
 func (w workload) canStartSecondPod() bool { return !w.isStateful && !w.recreates }
@@ -55,61 +53,49 @@ func drawCluster(seed uint64, n int, s shape) cluster {
 	return c
 }
 
-var zones = []string{"test-zone-a", "test-zone-b"}
+var zones = []string{kit.ZoneA, kit.ZoneB}
 
-// nodePool has Karpenter's defaults for consolidation and budgets.
-func (c cluster) nodePool() string {
-	return fmt.Sprintf(`{apiVersion: karpenter.sh/v1, kind: NodePool, metadata: {name: %s}, spec: {template: {metadata: {labels: {example.com/image: v1}}, spec: {
-  nodeClassRef: {group: karpenter.kwok.sh, kind: KWOKNodeClass, name: booting}, requirements: [
-  {key: node.kubernetes.io/instance-type, operator: In, values: [c-4x-amd64-linux, c-8x-amd64-linux]}, {key: karpenter.sh/capacity-type, operator: In, values: [on-demand]},
-  {key: topology.kubernetes.io/zone, operator: In, values: [%s]}]}}}}`, c.name, strings.Join(zones, ", "))
+const nodeClass = "booting"
+
+func (c cluster) nodePool(image string) *karpv1.NodePool {
+	return kit.Pool(c.name, kit.WithImage(image), kit.WithNodeClass(nodeClass),
+		kit.Require(corev1.LabelInstanceTypeStable, "c-4x-amd64-linux", "c-8x-amd64-linux"), kit.Require(corev1.LabelTopologyZone, zones...))
 }
 
-func (c cluster) template(app string, milli, start int, annotations, spec string) string {
-	return fmt.Sprintf(`{metadata: {labels: {app: %s, %s: "true"}, annotations: {%s: "%d", %s}},
-  spec: {nodeSelector: {karpenter.sh/nodepool: %s}, containers: [{name: c, image: pause, resources: {requests: {cpu: %dm, memory: 64Mi}}}], %s}}`,
-		app, lab.SlowLabel, lab.StartAnnotation, start, annotations, c.name, milli, spec)
+func (c cluster) build(w workload) kit.Workload {
+	return kit.Workload{Namespace: c.name, Name: w.name, Replicas: w.replicas, Milli: w.milli, Mebibytes: 64, Start: time.Duration(w.start) * time.Second}
 }
 
 // objects returns all but the NodePool and the jobs.
-func (c cluster) objects() (all []string) {
-	add := func(apiVersion, kind, name, spec string, args ...any) {
-		all = append(all, fmt.Sprintf(`{apiVersion: %s, kind: %s, metadata: {name: %s, namespace: %s}, spec: {%s}}`, apiVersion, kind, name, c.name, fmt.Sprintf(spec, args...)))
-	}
-	all = []string{fmt.Sprintf(`{apiVersion: v1, kind: Namespace, metadata: {name: %s}}`, c.name)}
+func (c cluster) objects() []client.Object {
+	all := []client.Object{kit.Namespace(c.name)}
 	for _, name := range []string{"network", "logs"} {
-		add("apps/v1", "DaemonSet", name, `selector: {matchLabels: {app: %s}}, template: %s`, name, c.template(name, 50, 5, "", ""))
+		all = append(all, c.build(workload{name: name, milli: 50, start: 5}).DaemonSet())
 	}
 	for n, w := range c.workloads {
-		spec := fmt.Sprintf(`replicas: %d, selector: {matchLabels: {app: %s}}, template: %s`, w.replicas, w.name, c.template(w.name, w.milli, w.start, "", ""))
+		built := c.build(w)
 		if w.hasBudget {
-			add("policy/v1", "PodDisruptionBudget", w.name, `maxUnavailable: 1, selector: {matchLabels: {app: %s}}`, w.name)
-		}
-		if w.recreates {
-			spec += ", strategy: {type: Recreate}"
-		}
-		const claim = `accessModes: [ReadWriteOnce], storageClassName: "", resources: {requests: {storage: 1Gi}}`
-		for i := 0; w.isStateful && i < w.replicas; i++ {
-			name := fmt.Sprintf("data-%s-%d", w.name, i)
-			all = append(all, fmt.Sprintf(`{apiVersion: v1, kind: PersistentVolume, metadata: {name: %[1]s-%[2]s}, spec: {accessModes: [ReadWriteOnce], capacity: {storage: 1Gi},
-  claimRef: {namespace: %[1]s, name: %[2]s}, csi: {driver: disk.example.com, volumeHandle: %[1]s-%[2]s},
-  nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [{key: topology.kubernetes.io/zone, operator: In, values: [%[3]s]}]}]}}}}`, c.name, name, zones[(n+i)%len(zones)]))
-			add("v1", "PersistentVolumeClaim", name, claim+", volumeName: %s-%s", c.name, name)
+			all = append(all, built.Budget(1))
 		}
 		if w.isStateful {
-			spec += ", volumeClaimTemplates: [{metadata: {name: data}, spec: {" + claim + "}}]"
+			for i := range w.replicas {
+				all = append(all, built.Volume(i, zones[(n+i)%len(zones)])...)
+			}
+			all = append(all, built.StatefulSet())
+			continue
 		}
-		add("apps/v1", w.kind(), w.name, "%s", spec)
+		d := built.Deployment()
+		if w.recreates {
+			d.Spec.Strategy.Type = appsv1.RecreateDeploymentStrategyType
+		}
+		all = append(all, d)
 	}
 	return all
 }
 
 // jobs returns two jobs that end after a minute. One of them is protected.
-func (c cluster) jobs() (all []string) {
-	for i, annotations := range []string{"", `karpenter.sh/do-not-disrupt: "true"`} {
-		name := fmt.Sprint("job", i)
-		all = append(all, fmt.Sprintf(`{apiVersion: batch/v1, kind: Job, metadata: {name: %s, namespace: %s}, spec: {template: %s}}`,
-			name, c.name, c.template(name, 50, 60, annotations, "restartPolicy: Never")))
-	}
-	return all
+func (c cluster) jobs() []client.Object {
+	plain, protected := c.build(workload{name: "job0", milli: 50, start: 60}).Job(), c.build(workload{name: "job1", milli: 50, start: 60}).Job()
+	protected.Spec.Template.Annotations[karpv1.DoNotDisruptAnnotationKey] = "true"
+	return []client.Object{plain, protected}
 }

@@ -4,12 +4,10 @@ package platform
 import (
 	"flag"
 	"fmt"
-	"maps"
-	"os/exec"
-	"slices"
-	"sync"
 	"testing"
 	"time"
+
+	"github.com/tasuki-io/tasuki/test/internal/kit"
 )
 
 var (
@@ -22,25 +20,19 @@ var (
 const mostTime, mostGaps, gapMargin = 3, 0.25, 5 * time.Second
 
 func compare(t testing.TB, n int, s shape) {
-	if _, err := exec.LookPath("kubectl"); err != nil || testing.Short() {
-		t.Skip("needs a lab and kubectl")
-	}
+	kit.SkipIfShort(t)
 	var all []cluster
 	for i := range n {
 		all = append(all, drawCluster(*seed, i, s))
 	}
-	tasuki, drift := map[string]*result{}, map[string]*result{}
-	for batch := range slices.Chunk(all, *together) {
-		var both sync.WaitGroup
-		both.Go(func() { maps.Copy(tasuki, replace(t, batch, true)) })
-		both.Go(func() { maps.Copy(drift, replace(t, batch, false)) })
-		if both.Wait(); len(tasuki) != len(drift) || len(tasuki) == 0 {
-			t.FailNow()
-		}
+	play := func(some []cluster, twin kit.Twin) []*result { return replace(t, some, twin.ByTasuki) }
+	pairs := kit.Twins[cluster, *result]{Together: *together, Labs: 2, Play: play}.Compare(all)
+	if len(pairs) < n {
+		t.FailNow()
 	}
 	var ours, theirs totals
-	for _, c := range all {
-		own, twin := tasuki[c.name], drift[c.name]
+	for _, pair := range pairs {
+		c, own, twin := pair.Cluster, pair.Tasuki, pair.Drift
 		fmt.Printf("%s: tasuki took %.0f s, drift %.0f s\n", c.name, own.took.Seconds(), twin.took.Seconds())
 		ours.add(own)
 		theirs.add(twin)

@@ -1,48 +1,29 @@
 package platform
 
 import (
+	"cmp"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"os"
-	"os/exec"
-	"path/filepath"
-	"regexp"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/go-logr/logr"
-	appsv1 "k8s.io/api/apps/v1"
-	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
-	"sigs.k8s.io/controller-runtime/pkg/client"
-	"sigs.k8s.io/controller-runtime/pkg/log"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
-	"github.com/tasuki-io/tasuki/charts"
 	"github.com/tasuki-io/tasuki/internal/nodes/history"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/report"
+	"github.com/tasuki-io/tasuki/test/internal/kit"
 	"github.com/tasuki-io/tasuki/test/lab"
 )
 
 const (
 	bootTime = 30 * time.Second
-	restTime = 45 * time.Second // Karpenter looks every 10 seconds, and waits 15 before it acts
 	patience = 45 * time.Minute
 )
-
-func init() { log.SetLogger(logr.Discard()) }
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // result is what happened to one cluster.
 type result struct {
@@ -57,132 +38,81 @@ type result struct {
 // run is a lab with some clusters, whose nodes either tasuki or drift replaces.
 type run struct {
 	testing.TB
-	lab     *lab.Lab
-	client  client.Client
-	history *lab.History
-	program string // empty for drift
-
-	read       int // versions of the history
-	claims     map[string]*karpv1.NodeClaim
-	lastChange time.Time        // when a NodeClaim came or went
-	replaced   sets.Set[string] // the nodes that tasuki or drift has begun to replace
-	ready      map[types.NamespacedName]sets.Set[types.UID]
-	down       map[types.NamespacedName]outage
-	results    map[string]*result
+	*kit.Cluster
+	record  kit.Record
+	results map[string]*result
 }
 
-type outage struct {
-	since       time.Time
-	byReplacing bool
-}
-
-func replace(t testing.TB, clusters []cluster, byTasuki bool) map[string]*result {
-	l, err := lab.Start(t.Context(), lab.Options{PodReadyDelay: 5 * time.Second, Env: []string{"GOGC=300"}})
-	must(t, err)
-	defer func() { must(t, l.Close()) }()
-	config, err := l.AdminConfig()
-	must(t, err)
-	c, err := client.NewWithWatch(config, client.Options{})
-	must(t, err)
-	r := &run{
-		TB: t, lab: l, client: c, claims: map[string]*karpv1.NodeClaim{}, replaced: sets.New[string](),
-		ready: map[types.NamespacedName]sets.Set[types.UID]{}, down: map[types.NamespacedName]outage{}, results: map[string]*result{},
-	}
-	r.history, err = lab.RecordHistory(t.Context(), c)
-	must(t, err)
-	r.apply(fmt.Sprintf(`{apiVersion: karpenter.kwok.sh/v1alpha1, kind: KWOKNodeClass, metadata: {name: booting}, spec: {nodeRegistrationDelay: %s}}`, bootTime))
+func replace(t testing.TB, clusters []cluster, byTasuki bool) (results []*result) {
+	c, err := kit.Start(kit.Options{
+		Lab: lab.Options{PodReadyDelay: 5 * time.Second}, Values: []string{kit.SharedByPools}, WithoutTasuki: !byTasuki, WithoutController: true,
+	})
+	kit.Must(t, err)
+	defer func() { kit.Must(t, c.Close()) }()
+	r := &run{TB: t, Cluster: c, results: map[string]*result{}}
+	c.SetBootTime(t, nodeClass, bootTime)
 	for _, one := range clusters {
-		r.apply(append(one.objects(), one.nodePool())...)
+		c.Apply(t, append(one.objects(), one.nodePool("v1"))...)
 	}
-	r.await(func() bool { return r.isAtRest() && !slices.ContainsFunc(clusters, r.lacksPods) })
+	r.await(func() bool { return r.record.IsAtRest() && !slices.ContainsFunc(clusters, r.lacksPods) })
+	measured := time.Now()
 	for _, one := range clusters {
-		r.apply(one.jobs()...)
+		c.Apply(t, one.jobs()...)
 		r.results[one.name] = &result{gaps: map[string]time.Duration{}, named: sets.New[string](), recorded: map[string]time.Duration{}}
 	}
-	var args []string
 	if byTasuki {
-		args = r.followReadme(clusters)
+		r.followReadme(clusters)
 	}
-	old, began := sets.KeySet(r.claims), time.Now()
+	old, began := maps.Clone(r.record.Claims), time.Now()
 	if byTasuki { // it finds all nodes due together, as when a window opens
-		controller, err := l.StartController(t.Context(), "", args...)
-		must(t, err)
-		defer controller.Kill()
+		_, err := c.StartController(t.Context(), "")
+		kit.Must(t, err)
 	} else {
-		r.shell(`kubectl get nodepools -o name | xargs kubectl patch --type merge -p '{"spec": {"template": {"metadata": {"labels": {"example.com/image": "v2"}}}}}'`)
+		for _, one := range clusters {
+			c.Apply(t, one.nodePool("v2"))
+		}
 	}
 	r.await(func() bool {
+		maps.DeleteFunc(old, func(name string, _ *karpv1.NodeClaim) bool { return r.record.Claims[name] == nil })
 		left := slices.DeleteFunc(slices.Clone(clusters), func(one cluster) bool {
-			hasOldNode := slices.ContainsFunc(old.UnsortedList(), func(name string) bool {
-				return r.claims[name] != nil && r.claims[name].Labels[karpv1.NodePoolLabelKey] == one.name
-			})
+			hasOldNode := slices.ContainsFunc(slices.Collect(maps.Values(old)), func(c *karpv1.NodeClaim) bool { return c.Labels[karpv1.NodePoolLabelKey] == one.name })
 			if own := r.results[one.name]; own.took == 0 && !hasOldNode && !r.lacksPods(one) {
 				own.took = time.Since(began)
 			}
 			return r.results[one.name].took > 0 && !r.lacksPods(one)
 		})
-		return len(left) == 0 && r.isAtRest()
+		return len(left) == 0 && r.record.IsAtRest()
 	})
 	if byTasuki {
 		r.readHistory()
 	}
-	must(t, errors.Join(l.CheckProcesses(), r.history.Gap()))
-	return r.results
+	r.addGaps(clusters, measured)
+	for _, one := range clusters {
+		results = append(results, r.results[one.name])
+	}
+	return results
 }
 
-func (r *run) apply(objects ...string) {
-	must(r, r.lab.Apply(r.Context(), []byte("# not JSON\n"+strings.Join(objects, "\n---\n"))))
-}
-
-func (r *run) shell(command string) string {
-	cmd := exec.Command("bash", "-o", "pipefail", "-c", command)
-	var complaints strings.Builder
-	cmd.Dir, cmd.Env, cmd.Stderr = r.program, append(os.Environ(), "KUBECONFIG="+r.lab.Kubeconfig()), &complaints
-	out, err := cmd.Output()
-	if err != nil {
-		r.Fatalf("%s: %v\n%s%s", command, err, out, &complaints)
-	}
-	return string(out)
-}
-
-// followReadme installs the chart and applies a policy, with a window that is open. It then asks for all nodes.
-// A lab runs no containers, so it returns the arguments of a controller that runs beside it.
-func (r *run) followReadme(clusters []cluster) []string {
-	text, err := os.ReadFile("../../README.md")
-	must(r, err)
-	command := func(begins string) string {
-		return regexp.MustCompile(`(?m)^    (` + begins + `.*)$`).FindStringSubmatch(string(text))[1]
-	}
-	r.program = r.TempDir()
-	if out, err := exec.Command("go", "build", "-o", filepath.Join(r.program, "bin", "tasuki"), "../../cmd/tasuki").CombinedOutput(); err != nil {
-		r.Fatalf("%v\n%s", err, out)
-	}
-	const shared = "controller.maxRotations=0" // the clusters of a lab must not wait for each other
-	_, err = charts.Tool("../..", "helm", append(strings.Fields(command("helm install"))[1:], "--kubeconfig", r.lab.Kubeconfig(), "--set", shared)...)
-	var installed appsv1.Deployment
-	must(r, errors.Join(err, r.lab.BuildController(r.Context()), r.client.Get(r.Context(), client.ObjectKey{Namespace: lab.ControllerNamespace, Name: lab.ControllerAccount}, &installed)))
-	r.shell(command("kubectl label namespace"))
-	r.shell("kubectl -n " + lab.ControllerNamespace + " rollout status deployment/tasuki-controller --timeout 3m")
-	r.shell(regexp.MustCompile(`--window "[^"]*"`).ReplaceAllString(command("bin/tasuki init"), `--window "daily 0-24"`) + " || test $? = 3") // a job holds up its node for now
+// followReadme applies a policy with a window that is open, and then asks for all nodes.
+func (r *run) followReadme(clusters []cluster) {
+	u := r.User(r)
+	u.Init("", kit.NeedsPerson) // a job holds up its node for now
 	var plans []report.Plan
-	must(r, json.Unmarshal([]byte(r.shell(command("bin/tasuki plan")+" -o json || test $? = 3")), &plans))
+	kit.Must(r, json.Unmarshal([]byte(u.Run(u.Readme("bin/tasuki plan")+" -o json", kit.NeedsPerson)), &plans))
 	for _, p := range plans {
 		for _, gap := range p.Gaps {
 			r.results[p.NodePool].named.Insert(gap.Workload[strings.LastIndex(gap.Workload, "/")+1:])
 		}
 	}
-	r.shell(command("kubectl apply"))
+	u.ApplyPolicy()
 	for _, one := range clusters {
-		r.shell("bin/tasuki rotate nodepool " + one.name)
+		u.Run("bin/tasuki rotate nodepool " + one.name)
 	}
-	return slices.DeleteFunc(installed.Spec.Template.Spec.Containers[0].Args, func(arg string) bool {
-		return strings.Contains(arg, "bind-address") || strings.Contains(arg, "own-image")
-	})
 }
 
 func (r *run) readHistory() {
 	var entries []history.Entry
-	must(r, json.Unmarshal([]byte(r.shell("bin/tasuki history -o json")), &entries))
+	kit.Must(r, json.Unmarshal([]byte(r.User(r).Run("bin/tasuki history -o json")), &entries))
 	for _, e := range entries {
 		if e.Outcome != history.Success {
 			r.results[e.NodePool].failures++
@@ -196,67 +126,35 @@ func (r *run) readHistory() {
 }
 
 func (r *run) await(holds func() bool) {
-	for end := time.Now().Add(patience); ; time.Sleep(time.Second) {
-		if r.update(); holds() {
-			return
-		}
-		if time.Now().After(end) {
-			r.Errorf("the lab is not at rest after %s", patience)
-			return
-		}
+	if !r.Await(&r.record, patience, holds) {
+		r.Errorf("the lab is not at rest after %s", patience)
 	}
 }
-
-func (r *run) isAtRest() bool { return len(r.claims) > 0 && time.Since(r.lastChange) > restTime }
 
 func (r *run) lacksPods(c cluster) bool {
-	return slices.ContainsFunc(c.workloads, func(w workload) bool {
-		return len(r.ready[types.NamespacedName{Namespace: c.name, Name: w.name}]) < w.replicas
-	})
+	return slices.ContainsFunc(c.workloads, func(w workload) bool { return r.record.App(c.name, w.name).Ready() < w.replicas })
 }
 
-func (r *run) update() {
-	versions := r.history.Versions()
-	for _, v := range versions[r.read:] {
-		switch o := v.Object.(type) {
-		case *corev1.Pod:
-			if strings.HasPrefix(o.Labels["app"], "app") {
-				r.notePod(o, !v.Deleted && lab.IsReady(o), v.Seen)
-			}
-		case *karpv1.NodeClaim:
-			if v.Deleted || r.claims[o.Name] == nil {
-				r.lastChange = v.Seen
-			}
-			if r.claims[o.Name] = o; v.Deleted {
-				delete(r.claims, o.Name)
-			}
-			why := o.DeepCopy().StatusConditions().Get(karpv1.ConditionTypeDisruptionReason)
-			if o.Annotations[record.AnnotationState] != "" || why != nil && why.Reason == string(karpv1.DisruptionReasonDrifted) {
-				r.replaced.Insert(o.Status.NodeName)
+// addGaps counts a gap for tasuki or drift if they had begun to replace the node of the last pod, and otherwise for consolidation.
+func (r *run) addGaps(clusters []cluster, from time.Time) {
+	replaced := map[string]time.Time{} // by node
+	for v, c := range lab.VersionsOf(r.History, isBeingReplaced) {
+		replaced[c.Status.NodeName] = cmp.Or(replaced[c.Status.NodeName], v.Seen)
+	}
+	for _, c := range clusters {
+		for _, w := range c.workloads {
+			for _, gap := range r.record.App(c.name, w.name).Gaps(from) {
+				if since, ok := replaced[gap.Node]; ok && !since.After(gap.From) {
+					r.results[c.name].gaps[w.name] += gap.Length
+				} else {
+					r.results[c.name].byConsolidation += gap.Length
+				}
 			}
 		}
 	}
-	r.read = len(versions)
 }
 
-func (r *run) notePod(pod *corev1.Pod, isReady bool, at time.Time) {
-	key := types.NamespacedName{Namespace: pod.Namespace, Name: pod.Labels["app"]}
-	if r.ready[key] == nil {
-		r.ready[key] = sets.New[types.UID]()
-	}
-	ready, own := r.ready[key], r.results[pod.Namespace]
-	if !isReady {
-		if ready.Has(pod.UID) && len(ready) == 1 && own != nil {
-			r.down[key] = outage{at, r.replaced.Has(pod.Spec.NodeName)}
-		}
-		ready.Delete(pod.UID)
-		return
-	}
-	ready.Insert(pod.UID)
-	if gap, wasDown := r.down[key]; wasDown && gap.byReplacing {
-		own.gaps[key.Name] += at.Sub(gap.since)
-	} else if wasDown {
-		own.byConsolidation += at.Sub(gap.since)
-	}
-	delete(r.down, key)
+func isBeingReplaced(c *karpv1.NodeClaim) bool {
+	why := c.DeepCopy().StatusConditions().Get(karpv1.ConditionTypeDisruptionReason)
+	return c.Annotations[record.AnnotationState] != "" || why != nil && why.Reason == string(karpv1.DisruptionReasonDrifted)
 }

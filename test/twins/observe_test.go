@@ -12,79 +12,15 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
+	"github.com/tasuki-io/tasuki/test/internal/kit"
 	"github.com/tasuki-io/tasuki/test/lab"
 )
 
 // observer follows what a user sees of a lab: ready pods and nodes.
 type observer struct {
+	kit.Record
 	history *lab.History
-	read    int // versions of the history
-
-	claims map[string]*karpv1.NodeClaim // that exist
-	failed map[string]string            // why an attempt on a NodeClaim has failed
-	hosts  map[types.UID]string         // the nodes of the pods of workloads
-	apps   map[types.NamespacedName]*app
-
-	paced sets.Set[string] // the NodeClaims whose pods tasuki has evicted
-
-	lastClaimChange time.Time // when a NodeClaim came or went
-}
-
-// app holds the pods of one workload.
-type app struct {
-	ready, ever sets.Set[types.UID]
-	fewest      int
-}
-
-func newObserver(h *lab.History) *observer {
-	return &observer{history: h, paced: sets.New[string](), hosts: map[types.UID]string{}, claims: map[string]*karpv1.NodeClaim{}, failed: map[string]string{}, apps: map[types.NamespacedName]*app{}}
-}
-
-func (o *observer) app(namespace, name string) *app {
-	key := types.NamespacedName{Namespace: namespace, Name: name}
-	if o.apps[key] == nil {
-		o.apps[key] = &app{ready: sets.New[types.UID](), ever: sets.New[types.UID]()}
-	}
-	return o.apps[key]
-}
-
-func (o *observer) update() {
-	versions := o.history.Versions()
-	for _, v := range versions[o.read:] {
-		switch object := v.Object.(type) {
-		case *corev1.Pod:
-			a := o.app(object.Namespace, object.Labels["app"])
-			a.ever.Insert(object.UID)
-			if delete(o.hosts, object.UID); !v.Deleted && object.Labels[lab.SlowLabel] != "" {
-				o.hosts[object.UID] = object.Spec.NodeName
-			}
-			if a.ready.Delete(object.UID); !v.Deleted && lab.IsReady(object) {
-				a.ready.Insert(object.UID)
-			}
-			a.fewest = min(a.fewest, len(a.ready))
-		case *karpv1.NodeClaim:
-			if v.Deleted || o.claims[object.Name] == nil {
-				o.lastClaimChange = v.Seen
-			}
-			if o.claims[object.Name] = object; v.Deleted {
-				delete(o.claims, object.Name)
-			}
-			if object.Annotations["noderotation.io/evicted"] != "" {
-				o.paced.Insert(object.Name)
-			}
-			if why := object.Annotations["noderotation.io/last-error"]; why != "" {
-				o.failed[object.Name] = why
-			}
-		}
-	}
-	o.read = len(versions)
-}
-
-// forgetLosses begins the measurement.
-func (o *observer) forgetLosses() {
-	for _, a := range o.apps {
-		a.fewest = len(a.ready)
-	}
+	changed time.Time // when the measurement began
 }
 
 // nodeNames returns the names of the old nodes that are ready, in the order of the cluster.
@@ -99,7 +35,7 @@ func (o *observer) nodeNames(p pool) (names []string) {
 
 func (o *observer) oldClaims(p pool) (left []*karpv1.NodeClaim) {
 	for at := range p.Nodes {
-		if c := o.claims[p.claimName(at)]; c != nil {
+		if c := o.Claims[p.claimName(at)]; c != nil {
 			left = append(left, c)
 		}
 	}
@@ -108,7 +44,7 @@ func (o *observer) oldClaims(p pool) (left []*karpv1.NodeClaim) {
 
 func (o *observer) isComplete(p pool) bool {
 	for _, w := range p.Workloads {
-		if len(o.app(p.name(), w.Name).ready) < len(w.On) {
+		if o.App(p.name(), w.Name).Ready() < len(w.On) {
 			return false
 		}
 	}
@@ -131,21 +67,31 @@ type result struct {
 
 func (o *observer) resultOf(catalog []instanceType, p pool) (r result) {
 	for at := range p.Nodes {
-		r.Replaced, r.Failures = append(r.Replaced, o.claims[p.claimName(at)] == nil), append(r.Failures, o.failed[p.claimName(at)])
-		if o.paced.Has(p.claimName(at)) {
+		failure, isPaced := "", false
+		for _, c := range lab.VersionsOf(o.history, func(c *karpv1.NodeClaim) bool { return c.Name == p.claimName(at) }) {
+			failure, isPaced = cmp.Or(c.Annotations["noderotation.io/last-error"], failure), isPaced || c.Annotations["noderotation.io/evicted"] != ""
+		}
+		r.Replaced, r.Failures = append(r.Replaced, o.Claims[p.claimName(at)] == nil), append(r.Failures, failure)
+		if isPaced {
 			r.Paced++
 		}
 	}
 	for _, w := range p.Workloads {
-		a := o.app(p.name(), w.Name)
-		r.Fewest, r.Moves = append(r.Fewest, a.fewest), r.Moves+len(a.ever)-len(w.On)
+		pods := o.App(p.name(), w.Name)
+		r.Fewest, r.Moves = append(r.Fewest, pods.Fewest(o.changed, time.Now())), r.Moves+pods.Created(time.Time{})-len(w.On)
 	}
 	r.Waits = o.waitsForLaunches(p)
-	used := sets.New(slices.Collect(maps.Values(o.hosts))...).Delete("")
-	for _, name := range sets.List(sets.KeySet(o.claims)) {
-		switch l := o.claims[name].Labels; {
+	hosts := map[types.UID]string{} // the nodes of the pods of workloads
+	for v, pod := range lab.VersionsOf(o.history, func(pod *corev1.Pod) bool { return pod.Namespace == p.name() && pod.Labels[lab.SlowLabel] != "" }) {
+		if delete(hosts, pod.UID); !v.Deleted {
+			hosts[pod.UID] = pod.Spec.NodeName
+		}
+	}
+	used := sets.New(slices.Collect(maps.Values(hosts))...).Delete("")
+	for _, name := range sets.List(sets.KeySet(o.Claims)) {
+		switch l := o.Claims[name].Labels; {
 		case l[karpv1.NodePoolLabelKey] != p.name():
-		case used.Has(o.claims[name].Status.NodeName):
+		case used.Has(o.Claims[name].Status.NodeName):
 			r.Cost, r.Zones = r.Cost+priceOf(catalog, l), append(r.Zones, l[corev1.LabelTopologyZone])
 			r.Nodes = append(r.Nodes, l[corev1.LabelInstanceTypeStable]+"/"+strings.TrimPrefix(l[corev1.LabelTopologyZone], "test-zone-")+"/"+l[karpv1.CapacityTypeLabelKey])
 		default:

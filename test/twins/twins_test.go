@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"sigs.k8s.io/yaml"
+
+	"github.com/tasuki-io/tasuki/test/internal/kit"
 )
 
 var (
@@ -225,9 +227,9 @@ func BenchmarkTwins(b *testing.B) {
 	}
 	if *file != "" {
 		text, err := os.ReadFile(*file)
-		must(b, err)
+		kit.Must(b, err)
 		all = make([]cluster, 1)
-		must(b, yaml.UnmarshalStrict(text, &all[0]))
+		kit.Must(b, yaml.UnmarshalStrict(text, &all[0]))
 	}
 	pairs := compare(b, catalog, all)
 	t := sum(pairs)

@@ -6,10 +6,11 @@ import (
 	"slices"
 	"time"
 
-	appsv1 "k8s.io/api/apps/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
+
+	"github.com/tasuki-io/tasuki/test/internal/kit"
 )
 
 // weather is what a cluster of users has beside the change of its template. It begins with that change, so that both twins start with the same nodes.
@@ -65,7 +66,7 @@ const noCapacity, capacityIsBack = `{"spec": {"limits": {"ephemeral-storage": "1
 func (r *run) patchPool(p pool, patch string) {
 	np := &karpv1.NodePool{}
 	np.Name = p.name()
-	must(r.t, r.client.Patch(r.ctx, np, client.RawPatch(types.MergePatchType, []byte(patch))))
+	kit.Must(r.t, r.Client.Patch(r.t.Context(), np, client.RawPatch(types.MergePatchType, []byte(patch))))
 }
 
 // scheduleWeather begins the shortage of a pool, and notes what is to happen later.
@@ -75,8 +76,7 @@ func (r *run) scheduleWeather(p pool) {
 		r.later = append(r.later, event{time.Now().Add(time.Duration(p.Shortage) * time.Second), func() { r.patchPool(p, capacityIsBack) }})
 	}
 	if p.Latecomers > 0 {
-		set := &appsv1.ReplicaSet{ObjectMeta: p.meta("late"), Spec: appsv1.ReplicaSetSpec{Replicas: new(int32(p.Latecomers))}}
-		set.Spec.Selector, set.Spec.Template = p.templateOf(workload{Name: set.Name, Milli: 300, Mebibytes: 128})
+		set := kit.Workload{Namespace: p.name(), Name: "late", Replicas: p.Latecomers, Milli: 300, Mebibytes: 128}.ReplicaSet()
 		r.later = append(r.later, event{time.Now().Add(latecomersAfter), func() { r.create(set) }})
 	}
 }

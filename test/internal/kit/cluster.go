@@ -1,0 +1,176 @@
+// Package kit is what tests need above a lab: a cluster with tasuki, builders for pools and workloads, one wait, a record of ready pods,
+// and a runner of twins.
+//
+// Its default is the README: the chart with movePods and its account, the policy of "tasuki init", and Karpenter's default consolidation.
+// A test that wants less says so.
+package kit
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/go-logr/logr"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/client-go/kubernetes/scheme"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/log"
+
+	"github.com/tasuki-io/tasuki/api/v1alpha1"
+	"github.com/tasuki-io/tasuki/test/lab"
+	"github.com/tasuki-io/tasuki/test/process"
+)
+
+func init() {
+	log.SetLogger(logr.Discard())
+	if err := v1alpha1.AddToScheme(scheme.Scheme); err != nil {
+		panic(err)
+	}
+}
+
+// Options say how a cluster differs from that of the README.
+type Options struct {
+	Lab    lab.Options
+	Values []string // of the chart, each as for --set
+
+	WithoutTasuki     bool // Karpenter is alone
+	WithoutController bool // the test calls StartController itself
+
+	KeepLogs string // if it is not empty, the logs of the controller and of Karpenter are copied to files that begin with this path
+}
+
+// SharedByPools is the value of the chart for a cluster whose pools must not wait for each other.
+const SharedByPools = "controller.maxRotations=0"
+
+// Cluster is a lab in which tasuki is installed.
+type Cluster struct {
+	Lab     *lab.Lab
+	Client  client.WithWatch // as the administrator
+	History *lab.History
+
+	options        Options
+	stopHistory    context.CancelFunc
+	controllerArgs []string
+	ownController  *process.Process // nil for WithoutController
+
+	mu          sync.Mutex
+	controllers []*process.Process
+}
+
+// New starts a cluster that ends with the test. Under -short it skips the test.
+func New(t testing.TB, o Options) *Cluster {
+	t.Helper()
+	SkipIfShort(t)
+	c, err := Start(o)
+	Must(t, err)
+	t.Cleanup(func() {
+		if t.Failed() {
+			c.logControllers(t)
+		}
+		Must(t, c.Close())
+	})
+	return c
+}
+
+// SkipIfShort skips a test that needs a lab.
+func SkipIfShort(t testing.TB) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("needs a lab")
+	}
+}
+
+// Start starts a cluster. The caller closes it.
+func Start(o Options) (*Cluster, error) {
+	ctx, cancel := context.WithCancel(context.Background())
+	o.Lab.Env = append([]string{"GOGC=300"}, o.Lab.Env...) // labs side by side run out of processor time before they run out of memory
+	l, err := lab.Start(ctx, o.Lab)
+	if err != nil {
+		cancel()
+		return nil, err
+	}
+	c := &Cluster{Lab: l, options: o, stopHistory: cancel}
+	if err := c.setUp(ctx); err != nil {
+		return nil, errors.Join(err, c.Close())
+	}
+	return c, nil
+}
+
+func (c *Cluster) setUp(ctx context.Context) error {
+	config, err := c.Lab.AdminConfig()
+	if err != nil {
+		return err
+	}
+	if c.Client, err = client.NewWithWatch(config, client.Options{}); err != nil {
+		return err
+	}
+	if c.History, err = lab.RecordHistory(ctx, c.Client); err != nil || c.options.WithoutTasuki {
+		return err
+	}
+	if err := c.install(ctx, c.options.Values); err != nil || c.options.WithoutController {
+		return err
+	}
+	c.ownController, err = c.StartController(ctx, "")
+	return err
+}
+
+// Close ends the cluster. It returns an error if a part of it has died, or the history is not complete.
+func (c *Cluster) Close() error {
+	err := c.Lab.CheckProcesses()
+	if c.History != nil {
+		err = errors.Join(err, c.History.Gap())
+	}
+	if p := c.ownController; p != nil && p.ExitState() != "" {
+		err = errors.Join(err, fmt.Errorf("the controller ended with %s: %s", p.ExitState(), p.LogTail()))
+	}
+	for _, p := range c.controllers {
+		p.Kill()
+	}
+	c.stopHistory()
+	return errors.Join(err, c.keepLogs(), c.Lab.Close())
+}
+
+func (c *Cluster) keepLogs() error {
+	if c.options.KeepLogs == "" {
+		return nil
+	}
+	err := os.MkdirAll(filepath.Dir(c.options.KeepLogs), 0o755)
+	for _, path := range append(c.Lab.ControllerLogs(), c.Lab.ComponentLog(lab.Karpenter)) {
+		text, unread := os.ReadFile(path)
+		err = errors.Join(err, unread, os.WriteFile(c.options.KeepLogs+"-"+filepath.Base(path), text, 0o644))
+	}
+	return err
+}
+
+func (c *Cluster) logControllers(t testing.TB) {
+	for _, p := range c.controllers {
+		t.Logf("the log of a controller ends with:\n%s", p.LogTail())
+	}
+}
+
+// Apply creates objects, or merges them into those that exist.
+func (c *Cluster) Apply(t testing.TB, objects ...client.Object) {
+	t.Helper()
+	for _, o := range objects {
+		err := c.Client.Create(t.Context(), o)
+		if apierrors.IsAlreadyExists(err) {
+			err = c.Client.Patch(t.Context(), o, client.Merge)
+		}
+		if err != nil {
+			t.Fatalf("apply %T %s: %v", o, o.GetName(), err)
+		}
+	}
+}
+
+// Await updates a record until a condition holds, and reports whether it did within the limit.
+func (c *Cluster) Await(r *Record, limit time.Duration, holds func() bool) bool {
+	return Wait(limit, func() bool {
+		r.Update(c.History.Versions())
+		return holds()
+	})
+}

@@ -1,0 +1,89 @@
+package kit
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	rbacv1 "k8s.io/api/rbac/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/tasuki-io/tasuki/charts"
+	"github.com/tasuki-io/tasuki/test/lab"
+	"github.com/tasuki-io/tasuki/test/process"
+	"github.com/tasuki-io/tasuki/test/programs"
+)
+
+// SystemNode belongs to no NodePool. It has room only for the two pods of the chart, so these are on no node of a test.
+const SystemNode = "system"
+
+func (c *Cluster) createSystemNode(ctx context.Context) error {
+	room := corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("4"), corev1.ResourceMemory: resource.MustParse("8Gi"), corev1.ResourcePods: resource.MustParse("2")}
+	return c.Client.Create(ctx, &corev1.Node{
+		ObjectMeta: metav1.ObjectMeta{Name: SystemNode, Annotations: map[string]string{"kwok.x-k8s.io/node": "fake"}},
+		Status:     corev1.NodeStatus{Capacity: room, Allocatable: room},
+	})
+}
+
+// install runs the README's commands that install the chart, and notes the arguments that it gives the controller.
+func (c *Cluster) install(ctx context.Context, values []string) error {
+	helm, noHelm := ReadmeCommand("helm install")
+	label, noLabel := ReadmeCommand("kubectl label namespace")
+	if err := errors.Join(noHelm, noLabel, c.Lab.BuildController(ctx), c.createSystemNode(ctx)); err != nil {
+		return err
+	}
+	args := append(strings.Fields(helm)[1:], "--kubeconfig", c.Lab.Kubeconfig())
+	for _, value := range values {
+		args = append(args, "--set", value)
+	}
+	if _, err := charts.Tool(programs.Root(), "helm", args...); err != nil {
+		return fmt.Errorf("%s: %w", helm, err)
+	}
+	words := strings.Fields(label)
+	key, value, _ := strings.Cut(words[4], "=")
+	patch := client.RawPatch(types.MergePatchType, fmt.Appendf(nil, `{"metadata": {"labels": {%q: %q}}}`, key, value))
+	if err := c.Client.Patch(ctx, Namespace(words[3]), patch); err != nil {
+		return fmt.Errorf("%s: %w", label, err)
+	}
+	return c.awaitChart(ctx)
+}
+
+func (c *Cluster) awaitChart(ctx context.Context) (err error) {
+	var installed appsv1.Deployment
+	key := client.ObjectKey{Namespace: lab.ControllerNamespace, Name: lab.ControllerAccount}
+	isUp := Wait(Patience, func() bool {
+		err = c.Client.Get(ctx, key, &installed)
+		return err != nil || installed.Status.ReadyReplicas == *installed.Spec.Replicas
+	})
+	if err != nil || !isUp {
+		return errors.Join(fmt.Errorf("the pods of the chart are not ready: %+v", installed.Status), err)
+	}
+	// A lab runs no containers, so the controller runs beside it. It needs ports of its own, and has no pod whose image it could use.
+	c.controllerArgs = slices.DeleteFunc(installed.Spec.Template.Spec.Containers[0].Args, func(arg string) bool {
+		return strings.Contains(arg, "bind-address") || strings.Contains(arg, "own-image")
+	})
+	var binding rbacv1.ClusterRoleBinding
+	if err := c.Client.Get(ctx, client.ObjectKey{Name: key.Name}, &binding); err != nil {
+		return err
+	}
+	return lab.WaitForRights(ctx, c.Client, &binding)
+}
+
+// StartController starts a controller with the chart's account and arguments, and then these. The kubeconfig may be empty, or lead to a proxy.
+// The controller ends with the cluster.
+func (c *Cluster) StartController(ctx context.Context, kubeconfig string, args ...string) (*process.Process, error) {
+	p, err := c.Lab.StartController(ctx, kubeconfig, slices.Concat(c.controllerArgs, args)...)
+	if err == nil {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.controllers = append(c.controllers, p)
+	}
+	return p, err
+}
