@@ -1,5 +1,6 @@
 // Package e2e tests the rotation of nodes on a real control plane: the API server, the scheduler and Karpenter run in a
-// lab, and the controller runs with precisely the rights that the chart grants.
+// lab, and the controller runs with precisely the rights that the chart grants. Most tests have the chart's defaults, without movePods, and no
+// consolidation. Those whose names begin with TestReadme follow the README.
 //
 // Each test has its own NodePool, RotationPolicy and workload. Most tests share a lab and its controller. Tests that
 // kill a controller, disturb the lab or put something between the two get a lab for themselves. What a test claims about
@@ -22,13 +23,12 @@ import (
 
 	"k8s.io/client-go/kubernetes/scheme"
 	"k8s.io/client-go/rest"
-	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-	"sigs.k8s.io/controller-runtime/pkg/log/zap"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/nodes/controller"
 	"github.com/tasuki-io/tasuki/internal/nodes/report"
+	"github.com/tasuki-io/tasuki/test/internal/kit"
 	"github.com/tasuki-io/tasuki/test/lab"
 	"github.com/tasuki-io/tasuki/test/process"
 )
@@ -42,6 +42,8 @@ type cluster struct {
 
 	controller *process.Process // of the shared cluster
 	metrics    string           // the address of its metrics
+
+	kit *kit.Cluster // of a cluster with the README's installation
 }
 
 // These numbers leave two cores some idle time. The tests have timeouts that a starved API server misses.
@@ -49,6 +51,7 @@ const (
 	sharedClusters       = 2
 	testsInSharedCluster = 4 // with more, Karpenter collects pods for so long that short attempts time out
 	exclusiveClusters    = 4
+	readmeClusters       = 1
 )
 
 // slot is the right to run one test in a cluster. It returns the cluster, which starts at the first call.
@@ -65,6 +68,7 @@ var (
 
 	sharedSlots    = make(chan slot, sharedClusters*testsInSharedCluster)
 	exclusiveSlots = make(chan slot, exclusiveClusters)
+	readmeSlots    = make(chan slot, readmeClusters)
 
 	mu       sync.Mutex
 	clusters []*cluster
@@ -72,12 +76,14 @@ var (
 
 func TestMain(m *testing.M) {
 	flag.Parse()
-	ctrl.SetLogger(zap.New(zap.WriteTo(os.Stderr)))
 	if err := errors.Join(v1alpha1.AddToScheme(scheme.Scheme), flag.Set("test.parallel", "1000")); err != nil { // the clusters limit it
 		panic(err)
 	}
 	for range exclusiveClusters {
 		exclusiveSlots <- sync.OnceValues(startCluster)
+	}
+	for range readmeClusters {
+		readmeSlots <- sync.OnceValues(startReadmeCluster)
 	}
 	for range sharedClusters {
 		start := sync.OnceValues(startSharedCluster)
@@ -179,6 +185,23 @@ func startSharedCluster() (*cluster, error) {
 	}
 	c.metrics = process.FreeAddress()
 	c.controller, err = c.lab.StartController(ctx, "", "--metrics-bind-address", c.metrics, "--max-rotations", "0")
+	return c, err
+}
+
+// startReadmeCluster starts a cluster that one test uses at a time. It has no controller.
+func startReadmeCluster() (*cluster, error) {
+	k, err := kit.Start(kit.Options{Lab: lab.Options{PodReadyDelay: 3 * time.Second}, WithoutController: true})
+	if err != nil {
+		return nil, err
+	}
+	c := &cluster{lab: k.Lab, client: k.Client, history: k.History, kit: k}
+	mu.Lock()
+	clusters = append(clusters, c)
+	mu.Unlock()
+	config, err := k.Lab.AdminConfig()
+	if err == nil {
+		c.inspector, err = newInspector(k.Lab, config)
+	}
 	return c, err
 }
 

@@ -73,19 +73,22 @@ type pool struct {
 func newPool(t *testing.T, c *cluster, name string, changes ...func(*karpv1.NodePool)) *pool {
 	t.Helper()
 	p := &pool{cluster: c, t: t, name: name}
-	t.Cleanup(func() {
-		if t.Failed() && p.t == t {
-			p.logEvidence()
-		}
-		for _, o := range slices.Backward(p.created) {
-			err := c.client.Delete(ctx, o, client.PropagationPolicy(metav1.DeletePropagationBackground))
-			if client.IgnoreNotFound(err) != nil {
-				t.Errorf("delete %T %s: %v", o, o.GetName(), err)
-			}
-		}
-	})
+	t.Cleanup(func() { p.remove(t) })
 	p.create(nodePool(name, changes...))
 	return p
+}
+
+// remove deletes everything that was created for the pool, at the end of the test that owns it.
+func (p *pool) remove(t *testing.T) {
+	if t.Failed() && p.t == t {
+		p.logEvidence()
+	}
+	for _, o := range slices.Backward(p.created) {
+		err := p.client.Delete(ctx, o, client.PropagationPolicy(metav1.DeletePropagationBackground))
+		if client.IgnoreNotFound(err) != nil {
+			t.Errorf("delete %T %s: %v", o, o.GetName(), err)
+		}
+	}
 }
 
 // newPoolWithPod creates a NodePool with one node and one pod, and returns their NodeClaim and Node.

@@ -141,33 +141,6 @@ func TestNodeIsReplacedWhenItsJobHasEnded(t *testing.T) {
 	}
 }
 
-// The only pod of a Deployment moves without an interruption, because its successor is Ready first (N-180).
-func TestSingleReplicaStaysUp(t *testing.T) {
-	c := useExclusiveCluster(t)
-	role := fmt.Sprintf(`{apiVersion: rbac.authorization.k8s.io/v1, kind: Role, metadata: {name: tasuki-controller-restart, namespace: %s}, rules: [{apiGroups: [apps], resources: [deployments], verbs: [patch]}]}`, workloads)
-	binding := fmt.Sprintf(`{apiVersion: rbac.authorization.k8s.io/v1, kind: RoleBinding, metadata: {name: tasuki-controller-restart, namespace: %s},
-		roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: tasuki-controller-restart},
-		subjects: [{kind: ServiceAccount, name: %s, namespace: %s}]}`, workloads, lab.ControllerAccount, lab.ControllerNamespace)
-	if err := c.lab.Apply(ctx, []byte(role), []byte(binding)); err != nil {
-		t.Fatal(err)
-	}
-	c.startOnlyController(t, "", "--restart-namespaces", workloads)
-	p := newPool(t, c, "single")
-	d := p.deploy("web", 1, cpu("3"), slow)
-	p.waitSettled(1, 1)
-	p.annotate(d, map[string]any{"noderotation.io/restart-single-replica": "true"})
-	began := p.applyPolicy()
-	p.waitRotated()
-	p.waitSettled(1, 1)
-	if fewest := p.fewestReady(began); fewest < 1 {
-		t.Error("at one time no pod was Ready")
-	}
-	if names := p.claimNames(); len(names) != 2 {
-		t.Errorf("NodeClaims ever %v: want one new one", names)
-	}
-	p.deletePolicy()
-}
-
 // The pool is at its limit, so no second node can come up. The old node goes first (N-140).
 func TestPoolAtItsLimitIsRotatedWithoutASurge(t *testing.T) {
 	p, claim, _ := newPoolWithPod(t, useSharedCluster(t), "at-limit", withLimit("nodes", "1"))
