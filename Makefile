@@ -11,8 +11,7 @@ export GOFLAGS += -tags=grpcnotrace
 
 .DEFAULT_GOAL := build
 .PHONY: help build install simulator demo demo-addresses demo-capture demo-gateway lab lint generate verify alerts image release \
-	test test-short test-all test-rest test-large test-journey test-karpenters test-aws test-race test-programs test-release test-demos test-benchmarks test-long \
-	test-alone test-trial test-others test-beside-trial compile-ahead \
+	check compile test test-only test-short test-all test-journey test-karpenters test-aws test-race test-release test-demos test-benchmarks test-long \
 	test-busy-benchmarks test-waiting-benchmarks test-failover-benchmark bench bench-outcome bench-large-pool bench-adverse-pools bench-twins bench-platform bench-prepull bench-scale bench-agent bench-failover bench-seize chaos-capture clean
 
 help: ## list the targets
@@ -69,32 +68,26 @@ CHECK_SKIPS := $(if $(FAIL_ON_SKIP),$(GO) run ./test/skips)
 # This is go test with a summary, which names each skipped test and the reason.
 TEST := $(TOOLS) gotestsum --format standard-quiet $(if $(FAIL_ON_SKIP),--raw-command -- $(CHECK_SKIPS) -json $(GO) test,--) -vet=off -count=1 -timeout 40m
 
+check: ## may I push this? lint, and the tests that the change can affect; BASE=COMMIT or CHANGED=FILES names another change
+	@$(GO) run ./test/stages check -large '$(LARGE)' -base '$(BASE)' -changed '$(CHANGED)' $(CHECK_FLAGS)
+
 test: ## run the small tests, with a real rotation and real moves of an address
 	@$(TEST) -p 4 $(SMALL)
 	@$(TEST) -run '$(SAMPLES)' ./test/e2e
-	@echo 'Left to "make test-all": the large tests in $(LARGE), the race detector, demos and the release.'
+	@echo 'Left to .ci/run: the large tests in $(LARGE), the race detector, demos and the release.'
 
-test-all: test test-rest ## run all tests
+test-only: ## run some tests as CI does: make test-only ARGS='./test/e2e -run TestReadme'
+	@$(TEST) $(value ARGS)
 
-test-rest: test-large test-journey test-race test-programs ## run what test-all adds to test
+test-all: ## run all stages of .ci/run, with the programs that this machine has
+	@$(GO) run ./test/stages ci
 
-# The labs of test/e2e, test/cases and test/twins keep two cores busy. The clients of test/vpc lose requests if they get no processor. The other packages mostly wait.
-test-large: test-alone test-trial test-others
-
-test-alone:
-	@$(TEST) -skip '$(SAMPLES)' ./test/e2e
-	@$(TEST) -p 2 ./test/cases ./test/twins
-	@$(TEST) ./test/vpc
-
-test-trial:
-	@$(TEST) -p 2 ./test/trial ./test/platform
-
-test-others:
-	@$(TEST) -p 2 $(addprefix ./,$(filter-out test/e2e test/cases test/twins test/vpc test/trial test/platform test/journey,$(LARGE)))
-
-# The trials wait for as long as all of these take.
-test-beside-trial: test-others
-	@$(MAKE) --no-print-directory test-journey alerts test-race
+# This only fills the build cache, so that no compiler takes the processors from a test that counts seconds.
+compile:
+	$(GO) list -test -export ./... >/dev/null
+	$(GO) -C test/lab/tools list -export tool ./... >/dev/null
+	GOOS=js GOARCH=wasm $(GO) list -trimpath -export ./internal/nodes/page/wasm >/dev/null
+	CGO_ENABLED=1 $(GO) list -race -test -export $(RACED) >/dev/null
 
 test-journey: ## follow the manual on real kubelets (needs root)
 	@$(subst standard-quiet,standard-verbose,$(TEST)) ./test/journey
@@ -105,18 +98,10 @@ RACED := ./cmd/tasuki-agent ./cmd/tasuki-controller ./internal/addresses/... ./i
 	$(addprefix ./internal/nodes/,cluster controller manifest page report trial) ./test/compat ./test/fakes/... ./test/process ./test/vpc
 
 test-race:
-	CGO_ENABLED=1 $(GO) test -vet=off -race -short -skip '$(UNRACED)' -timeout 20m $(RACED)
+	CGO_ENABLED=1 $(GO) test -vet=off -count=1 -race -short -skip '$(UNRACED)' -timeout 20m $(RACED)
 
-# This only fills the build cache, for the two builds that share no package with the others.
-compile-ahead:
-	GOOS=js GOARCH=wasm $(GO) list -trimpath -export ./internal/nodes/page/wasm >/dev/null
-	CGO_ENABLED=1 $(GO) list -race -test -export $(RACED) >/dev/null
-
-test-programs:
-	@$(MAKE) --no-print-directory -j 4 --output-sync test-demos test-release demo
-
-test-demos: $(if $(filter 0,$(shell id -u)),demo-gateway demo-addresses)
-	@test -n "$^" || { echo "Skipped demo-gateway and demo-addresses: network namespaces need root"; test -z "$(FAIL_ON_SKIP)"; }
+test-demos: demo $(if $(filter 0,$(shell id -u)),demo-gateway demo-addresses)
+	@test "$^" != demo || { echo "Skipped demo-gateway and demo-addresses: network namespaces need root"; test -z "$(FAIL_ON_SKIP)"; }
 
 test-benchmarks: test-busy-benchmarks test-waiting-benchmarks test-failover-benchmark
 

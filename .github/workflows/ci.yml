@@ -11,10 +11,37 @@ concurrency:
   group: ci-${{ github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
+# The first job fills the cache of builds and programs. The others read it. Results of tests are never reused.
 jobs:
-  test:
+  compile:
     runs-on: ubuntu-latest
-    timeout-minutes: 120
+    timeout-minutes: 60
+    container:
+      image: golang:1.26
+    steps:
+    - uses: actions/checkout@v7
+      with:
+        persist-credentials: false
+    - uses: ./.github/actions/prepare
+    - run: .ci/run verify compile
+    - uses: actions/cache/save@v5
+      if: ${{ !cancelled() }}
+      with:
+        path: |
+          ~/.cache
+          /go/pkg/mod
+        key: build-${{ hashFiles('**/go.sum', '.ci/programs') }}-${{ github.sha }}
+
+  test:
+    name: ${{ matrix.stages }}
+    needs: compile
+    if: ${{ !cancelled() }}
+    strategy:
+      fail-fast: false
+      matrix:
+        stages: [lint alerts, small, race, e2e, cases, trial, twins, platform, journey, vpc, lan gateway, page, demos release]
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
     container:
       image: golang:1.26
       options: --privileged # tests with keepalived create network namespaces
@@ -23,11 +50,5 @@ jobs:
       with:
         fetch-depth: 0 # tests build earlier releases
         persist-credentials: false
-    - name: Let git read the files of another user
-      run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-    - uses: mamba-org/setup-micromamba@v2 # .ci/run installs SeaweedFS, moto and kubectl with it
-      with:
-        micromamba-binary-path: /usr/local/bin/micromamba
-        init-shell: none
-        generate-run-shell: false
-    - run: .ci/run
+    - uses: ./.github/actions/prepare
+    - run: .ci/run ${{ matrix.stages }}

@@ -1,0 +1,39 @@
+package main
+
+// ofCI returns a stage that ".ci/run NAME" repeats.
+func ofCI(name, command string) stage { return stage{name, command, ".ci/run " + name} }
+
+func tests(args string) string { return `make -s test-only ARGS="` + args + `"` }
+
+// whenIdle gives a stage only the processor time that the others leave. It is for work that has no deadline.
+func whenIdle(s stage) stage {
+	if s.repeat == "" {
+		s.repeat = s.command
+	}
+	s.command = "nice -n 19 " + s.command
+	return s
+}
+
+var install = stage{"programs", ". .ci/programs && install_programs", ". .ci/programs && install_programs"}
+
+// ciSchedule keeps two cores busy. The labs of the node part need much of them. The tests of addresses mostly wait, but their clients lose
+// requests beside such labs, so they have their own phase.
+var ciSchedule = schedule{
+	{{ofCI("verify", "make -s verify")}}, // it writes files that the others read
+	{{ofCI("compile", "make -s compile")}},
+	{
+		{ofCI("e2e", tests("./test/e2e")), ofCI("cases", tests("./test/cases"))},
+		{ofCI("trial", tests("./test/trial")), ofCI("twins", tests("./test/twins"))},
+		{ofCI("platform", tests("./test/platform"))},
+		{whenIdle(ofCI("lint", "make -s lint")), whenIdle(ofCI("release", "make -s test-release")), whenIdle(ofCI("alerts", "make -s alerts $(command -v promtool >/dev/null && echo PROMTOOL=promtool)"))},
+	},
+	{
+		{ofCI("small", "make -s test"), ofCI("page", tests("./test/page ./test/scheduler"))},
+		{ofCI("journey", "make -s test-journey"), ofCI("demos", "make -s test-demos")},
+	},
+	{
+		{ofCI("vpc", tests("./test/vpc"))},
+		{ofCI("lan", tests("./test/lan ./test/chaos")), ofCI("gateway", tests("./test/gateway"))},
+		{whenIdle(ofCI("race", "make -s test-race"))},
+	},
+}

@@ -1,0 +1,113 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"os/exec"
+	"slices"
+	"strings"
+	"sync"
+	"text/tabwriter"
+	"time"
+)
+
+// stage is a shell command with a name.
+type stage struct {
+	name, command string
+	repeat        string // the command for a person, if that is another one
+}
+
+type (
+	lane     []stage // run one after the other
+	phase    []lane  // run side by side
+	schedule []phase // run one after the other
+)
+
+func (s schedule) stages() (all []stage) {
+	for _, p := range s {
+		all = append(all, slices.Concat(p...)...)
+	}
+	return all
+}
+
+// only returns a schedule of the stages with these names, one after the other. No names mean the whole schedule.
+func (s schedule) only(names []string) (schedule, error) {
+	if len(names) == 0 {
+		return s, nil
+	}
+	var known []string
+	for _, st := range s.stages() {
+		known = append(known, st.name)
+	}
+	for _, name := range names {
+		if !slices.Contains(known, name) {
+			return nil, fmt.Errorf("there is no stage %q: choose from %s", name, strings.Join(known, ", "))
+		}
+	}
+	return schedule{{slices.DeleteFunc(s.stages(), func(st stage) bool { return !slices.Contains(names, st.name) })}}, nil
+}
+
+type result struct {
+	took time.Duration
+	err  error
+}
+
+// run runs all stages, and prints the output of each one when it has ended. The note comes before the table.
+func (s schedule) run(out io.Writer, note string) error {
+	var mu sync.Mutex
+	began, results := time.Now(), map[string]result{}
+	for _, p := range s {
+		var lanes sync.WaitGroup
+		for _, l := range p {
+			lanes.Go(func() {
+				for _, st := range l {
+					r, output := st.run()
+					mu.Lock()
+					results[st.name] = r
+					fmt.Fprintf(out, "\n--- %s, %s after %.0f s\n%s", st.name, verdict(r.err), time.Since(began).Seconds(), output)
+					mu.Unlock()
+				}
+			})
+		}
+		lanes.Wait()
+	}
+	fmt.Fprintf(out, "\n%s", note)
+	return printTable(out, s.stages(), results, time.Since(began))
+}
+
+func (st stage) run() (result, []byte) {
+	began := time.Now()
+	cmd := exec.Command("bash", "-eo", "pipefail", "-c", st.command)
+	output, err := cmd.CombinedOutput()
+	if state := cmd.ProcessState; state != nil {
+		output = fmt.Appendf(output, "used %.0f s of processor time\n", (state.UserTime() + state.SystemTime()).Seconds())
+	}
+	return result{time.Since(began), err}, output
+}
+
+func verdict(err error) string {
+	if err != nil {
+		return "FAILED"
+	}
+	return "passed"
+}
+
+// printTable returns an error if a stage has failed.
+func printTable(out io.Writer, all []stage, results map[string]result, took time.Duration) (err error) {
+	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(table, "STAGE\tSECONDS\tRESULT\tTO REPEAT IT")
+	var failed []string
+	for _, st := range all {
+		r := results[st.name]
+		fmt.Fprintf(table, "%s\t%.0f\t%s\t%s\n", st.name, r.took.Seconds(), verdict(r.err), cmp.Or(st.repeat, st.command))
+		if r.err != nil {
+			failed = append(failed, st.name)
+		}
+	}
+	if len(failed) > 0 {
+		err = fmt.Errorf("failed: %s", strings.Join(failed, ", "))
+	}
+	fmt.Fprintf(table, "all\t%.0f\t%s\n", took.Seconds(), verdict(err))
+	return cmp.Or(table.Flush(), err)
+}

@@ -1,0 +1,124 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+)
+
+const root = "../.."
+
+func read(t *testing.T, path string) string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(root, path))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
+func largePackages(t *testing.T) []string {
+	return strings.Fields(regexp.MustCompile(`(?m)^LARGE +:= (.*)`).FindStringSubmatch(read(t, "Makefile"))[1])
+}
+
+var ownPackages = sync.OnceValues(func() (packages, error) { return listPackages(root) })
+
+func TestCheckChoosesByTheChange(t *testing.T) {
+	all, err := ownPackages()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for file, want := range map[string]struct{ runs, not string }{
+		"internal/nodes/workload/step.go":       {"lint ./internal/nodes/rotation ./cmd/tasuki ./test/cases ./test/e2e ./test/compat", "./test/vpc ./test/gateway ./cmd/tasuki-agent verify"},
+		"internal/addresses/capture/rules.go":   {"lint ./cmd/tasuki-agent ./test/vpc ./test/gateway ./test/compat", "./test/cases ./test/e2e ./test/lab ./cmd/tasuki ./test/scale"},
+		"internal/nodes/workload/gone.go":       {"./internal/nodes/rotation ./test/cases", "./test/vpc"},
+		"internal/nodes/rotation/group_test.go": {"./internal/nodes/rotation", "./internal/nodes/controller ./test/cases"},
+		"test/cases/testdata/min-values.yaml":   {"./test/cases", "./test/e2e ./internal/nodes/rotation"},
+		"charts/tasuki/templates/rbac.yaml":     {"verify ./charts ./test/cases", "./test/vpc"},
+		"README.md":                             {"./internal/archtest ./cmd/tasuki ./test/cases", "./test/vpc ./test/gateway"},
+		"docs/nodes/plan.md":                    {"./internal/archtest ./cmd/tasuki", "./test/cases ./test/vpc"},
+		"go.mod":                                {"verify ./test/cases ./test/vpc ./internal/window", "-skip"},
+	} {
+		s, _ := chooseCheck(all.reachOf([]string{file}), []string{file}, largePackages(t))
+		var words []string
+		for _, st := range s.stages() {
+			if st.name != "compile" {
+				words = append(words, strings.Fields(strings.ReplaceAll(st.command, `"`, " "))...)
+			}
+		}
+		for _, word := range strings.Fields(want.runs + " " + want.not) {
+			if got := slices.Contains(words, word); got != slices.Contains(strings.Fields(want.runs), word) {
+				t.Errorf("for a change of %s, the check has %s: %t", file, word, got)
+			}
+		}
+	}
+}
+
+// go test passes if -run matches nothing.
+func TestSamplesExist(t *testing.T) {
+	for _, s := range samples {
+		listed, err := outputOf(root, "git", "grep", "--untracked", "-h", "^func Test", s.dir)
+		for _, name := range s.tests {
+			if !strings.Contains(listed, "func "+name+"(") {
+				t.Errorf("%s has no test %s: %v", s.dir, name, err)
+			}
+		}
+	}
+}
+
+func TestCIRunsEverything(t *testing.T) {
+	workflow, commands := read(t, ".github/workflows/ci.yml"), ""
+	var onGitHub []string
+	for _, match := range regexp.MustCompile(`stages: \[(.*)\]|run: \.ci/run ([a-z ]+)`).FindAllStringSubmatch(workflow, -1) {
+		onGitHub = append(onGitHub, strings.Fields(strings.ReplaceAll(match[1]+match[2], ",", " "))...)
+	}
+	for _, st := range ciSchedule.stages() {
+		if commands += st.command + "\n"; !slices.Contains(onGitHub, st.name) {
+			t.Errorf("the workflow ci.yml lacks the stage %s", st.name)
+		}
+	}
+	if _, err := ciSchedule.only(onGitHub); err != nil {
+		t.Errorf("the workflow ci.yml: %v", err)
+	}
+	for _, dir := range largePackages(t) {
+		if !regexp.MustCompile(`test[/-]` + filepath.Base(dir) + `\b`).MatchString(commands) {
+			t.Errorf("no stage runs %s", dir)
+		}
+	}
+}
+
+func TestFailureStopsNoOtherStage(t *testing.T) {
+	var out strings.Builder
+	err := schedule{
+		{{{name: "first", command: "false | cat"}, {name: "next", command: "echo went on"}}, {{name: "beside", command: "true"}}},
+		{{{name: "last", command: "exit 3", repeat: "again"}}},
+	}.run(&out, "")
+	const table = `(?s)went on.*\nfirst +\d+ +FAILED +false \| cat\nnext +\d+ +passed .*\nbeside +\d+ +passed .*\nlast +\d+ +FAILED +again\nall +\d+ +FAILED\n$`
+	if err == nil || err.Error() != "failed: first, last" || !regexp.MustCompile(table).MatchString(out.String()) {
+		t.Errorf("the error is %v, and the output:\n%s", err, &out)
+	}
+}
+
+func TestChangeIsWhatAPushWouldSend(t *testing.T) {
+	dir := t.TempDir()
+	for _, step := range []struct{ script, want string }{
+		{"git init -q -b main; save a; save b", "b"}, // nothing else: the last commit
+		{"git update-ref refs/remotes/origin/main HEAD; save c; git mv a 'moved a'; save d", "a,c,d,moved a"},
+		{"git update-ref refs/remotes/origin/main HEAD; echo more >>b; touch new-ü", "b,new-ü"},
+	} {
+		const save = `save() { echo "$1" >"$1"; git add .; git -c user.name=test -c user.email=test@example.com -c commit.gpgSign=false commit -qm "$1"; }; `
+		if _, err := outputOf(dir, "sh", "-ec", save+step.script); err != nil {
+			t.Fatal(err)
+		}
+		if c, err := findChange(dir, "", nil); err != nil || strings.Join(c.files, ",") != step.want {
+			t.Errorf("after %s, the change is %q, want %s: %v", step.script, c.files, step.want, err)
+		}
+	}
+	if _, err := findChange(dir, "", []string{"typo.go"}); err == nil {
+		t.Error("a file that does not exist counts as a change")
+	}
+}
