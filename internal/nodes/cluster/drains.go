@@ -13,6 +13,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/terms"
 	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 )
 
@@ -27,13 +28,12 @@ func (d drain) includes(t time.Time) bool {
 	return !d.start.IsZero() && !t.Before(d.start) && (d.end.IsZero() || !t.After(d.end))
 }
 
-// concerns reports whether the drain has moved the workload of a pod. Without a record, that can be any workload of its NodePool.
+// concerns reports whether the drain has moved the workload of a pod, or a neighbour in its NodePool and namespace: Rook closes the budgets of
+// the other disks. Without a record, the drain can have moved any pod of its NodePool, and any that has no node.
 func (d drain) concerns(pod *corev1.Pod) bool {
-	if len(d.workloads) == 0 {
-		return d.nodes.Has(pod.Spec.NodeName)
-	}
 	w, _ := pods.WorkloadOf(pod)
-	return d.workloads.Of(w) > 0
+	sharesNamespace := len(d.workloads) == 0 || slices.ContainsFunc(d.workloads, func(c workload.Count) bool { return c.Namespace == pod.Namespace })
+	return d.workloads.Of(w) > 0 || sharesNamespace && (d.nodes.Has(pod.Spec.NodeName) || pod.Spec.NodeName == "")
 }
 
 // Drains are the drains of a cluster that can have closed a PodDisruptionBudget (N-260).
@@ -64,13 +64,18 @@ func DrainsIn(o Lists) (all Drains) {
 	}
 	for i := range o.NodeClaims {
 		if c := &o.NodeClaims[i]; c.DeletionTimestamp != nil && !rotated.Has(c.Name) {
-			all = append(all, drain{start: c.DeletionTimestamp.Time, nodes: nodes[c.Labels[karpv1.NodePoolLabelKey]]})
+			began, grace := c.DeletionTimestamp.Time, (*time.Duration)(nil)
+			if c.Spec.TerminationGracePeriod != nil {
+				grace = &c.Spec.TerminationGracePeriod.Duration
+			}
+			stuck := began.Add(terms.LongestDrain(grace)) // a node that never goes must not excuse every budget of its pool
+			all = append(all, drain{start: began, end: stuck, nodes: nodes[c.Labels[karpv1.NodePoolLabelKey]]})
 		}
 	}
 	return all
 }
 
-// haveClosed reports whether a budget has closed during a drain of its own pods. It reads them only if there was a drain at that time.
+// haveClosed reports whether a budget has closed during a drain that concerns one of its pods. It reads them only if there was a drain at that time.
 func (all Drains) haveClosed(ctx context.Context, from PodSource, b pods.Budget, selector labels.Selector) (found bool, err error) {
 	if !slices.ContainsFunc(all, func(d drain) bool { return d.includes(b.ClosedSince) }) {
 		return false, nil

@@ -52,7 +52,7 @@ type Budget struct {
 
 	Expected    int       // status.expectedPods
 	ClosedSince time.Time // zero if it is open, or the status does not say
-	InDrain     bool      // it has closed during a drain of its own pods, as the budget of an operator does; only the commands find that out
+	InDrain     bool      // it has closed during a drain that concerns its pods, as the budget of an operator does; only the commands find that out
 }
 
 // RecoveryTime is how long a pod may be down until it counts as broken.
