@@ -6,7 +6,9 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/log"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
@@ -22,29 +24,74 @@ func (r *PoolReconciler) completeHistory(ctx context.Context) error {
 	if w == nil {
 		return nil
 	}
-	var stored corev1.ConfigMap
-	if _, err := cluster.GetObject(ctx, w.client, client.ObjectKey{Namespace: w.namespace, Name: history.ConfigMap}, &stored); err != nil {
+	entries, err := w.read(ctx)
+	if err != nil {
 		return err
 	}
-	entries, _ := history.Parse(stored.Data[history.Key])
-	cache, pools := cluster.WithoutCopies(r.Client), &karpv1.NodePoolList{}
-	if err := r.Live.List(ctx, pools); err != nil { // an old cache would make a rotation under way look as if it had ended
+	var pools karpv1.NodePoolList
+	if err := r.Live.List(ctx, &pools); err != nil { // an old cache would make a rotation under way look as if it had ended
 		return err
 	}
 	for i := range pools.Items {
-		s, err := r.ObservePool(ctx, cache, pools.Items[i].Name, r.Now())
+		pool, from := &pools.Items[i], cluster.WithoutCopies(r.Client)
+		ofPool := slices.DeleteFunc(slices.Clone(entries), func(e history.Entry) bool { return e.NodePool != pool.Name || e.Outcome == history.Expired })
+		lost := lostEnds(ofPool, pool)
+		if len(lost) > 0 { // nor would it show how
+			from = cluster.PoolInPages(r.Live, pool.Name)
+		}
+		s, err := r.ObservePool(ctx, from, pool.Name, r.Now())
 		if err != nil {
 			return err
 		}
 		if s == nil {
 			continue
 		}
-		ofPool := slices.DeleteFunc(slices.Clone(entries), func(e history.Entry) bool { return e.NodePool != s.NodePool.Name || e.Outcome == history.Expired })
-		for _, c := range slices.Concat(missedEnds(ofPool, s), lostEnds(ofPool, &pools.Items[i]), missedBeginnings(ofPool, s, r.Now())) {
+		for _, c := range slices.Concat(missedEnds(ofPool, s), lost, missedBeginnings(ofPool, s, r.Now())) {
 			w.add(c, nil)
 		}
 	}
 	return nil
+}
+
+func (w *historyWriter) read(ctx context.Context) ([]history.Entry, error) {
+	var stored corev1.ConfigMap
+	_, err := cluster.GetObject(ctx, w.client, client.ObjectKey{Namespace: w.namespace, Name: history.ConfigMap}, &stored)
+	entries, _ := history.Parse(stored.Data[history.Key])
+	return entries, err
+}
+
+// historyCheckInterval is how often the leader looks for entries that it has left running.
+const historyCheckInterval = 2 * time.Minute
+
+// keepHistoryComplete closes the entries whose end this leader has lost, for example with the answer to its last write. An entry must be left over
+// at two checks in a row, because every end is recorded a moment after it.
+func (r *PoolReconciler) keepHistoryComplete(ctx context.Context) error {
+	var before []history.Change
+	wait.UntilWithContext(ctx, func(ctx context.Context) {
+		left, err := r.leftRunning(ctx)
+		if slices.ContainsFunc(left, func(c history.Change) bool {
+			return slices.ContainsFunc(before, func(b history.Change) bool { return b.NodeClaim == c.NodeClaim && b.Time.Equal(c.Time) })
+		}) {
+			err = r.completeHistory(ctx)
+		}
+		if before = left; err != nil {
+			log.FromContext(ctx).V(1).Info("the history is not checked", "because", err.Error())
+		}
+	}, historyCheckInterval)
+	return nil
+}
+
+func (r *PoolReconciler) leftRunning(ctx context.Context) (left []history.Change, err error) {
+	entries, err := r.announcer.history.read(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var pools karpv1.NodePoolList
+	err = cluster.WithoutCopies(r.Client).List(ctx, &pools)
+	for i := range pools.Items {
+		left = append(left, lostEnds(entries, &pools.Items[i])...)
+	}
+	return left, err
 }
 
 // recordingDelay is how far the time of an entry may be from the annotation about the same event.
@@ -103,7 +150,7 @@ func missedEnds(entries []history.Entry, s *rotation.Snapshot) (changes []histor
 // lostEnds closes each entry whose rotation is over. The history ignores that for an entry that missedEnds has closed before.
 func lostEnds(entries []history.Entry, pool *karpv1.NodePool) (changes []history.Change) {
 	for _, e := range entries {
-		if e.Outcome == history.Running && !slices.Contains(record.ActiveClaims(pool.Annotations), e.NodeClaim) {
+		if e.NodePool == pool.Name && e.Outcome == history.Running && !slices.Contains(record.ActiveClaims(pool.Annotations), e.NodeClaim) {
 			e.Outcome = history.Unknown
 			changes = append(changes, history.Change{Entry: e})
 		}

@@ -2,10 +2,10 @@ package controller
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/history"
@@ -22,26 +22,60 @@ func TestNewLeaderClosesWhatHasEnded(t *testing.T) {
 	}{
 		"nothing shows the end":    {nil, nil, history.Unknown, ""},
 		"the pool shows a success": {succeeded, succeeded, history.Success, "59m0s"},
+		"the cache lacks the end":  {anchorOn(nil), succeeded, history.Success, "59m0s"},
 		"the rotation goes on":     {anchorOn(nil), anchorOn(nil), history.Running, ""},
 		"the cache is behind":      {nil, anchorOn(nil), history.Running, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			stored := &corev1.ConfigMap{Data: map[string]string{
-				history.Key: history.Format([]history.Entry{{Time: now.Add(-time.Hour), NodePool: "web", NodeClaim: "a", Outcome: history.Running}}),
-			}}
-			stored.Namespace, stored.Name = "node-rotation-system", history.ConfigMap
-			live := apiServer(interceptor.Funcs{}, pool(tt.live), stored)
-			r := newReconciler(apiServer(interceptor.Funcs{}, pool(tt.cached)), live, &eventLog{})
-			r.announcer.history = newHistoryWriter(live, stored.Namespace)
-			if err := r.completeHistory(t.Context()); err != nil || !r.announcer.history.flush(t.Context()) {
-				t.Fatalf("the history is not written: %v", err)
-			}
-			if err := live.Get(t.Context(), client.ObjectKeyFromObject(stored), stored); err != nil {
+			r := leaderWithRunningEntry(tt.cached, tt.live)
+			if err := r.completeHistory(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-			if got, _ := history.Parse(stored.Data[history.Key]); len(got) != 1 || got[0].Outcome != tt.outcome || got[0].Duration != tt.duration {
-				t.Errorf("the history has %+v, want one entry %s with the duration %q", got, tt.outcome, tt.duration)
-			}
+			expectEntry(t, r, tt.outcome, tt.duration)
 		})
+	}
+}
+
+// The answer to the last write of a rotation was lost, so the leader has not announced the end.
+func TestLeaderClosesWhatItHasLost(t *testing.T) {
+	succeeded := map[string]string{record.AnnotationLastRotation: now.Add(-time.Minute).Format(time.RFC3339)}
+	r := leaderWithRunningEntry(succeeded, succeeded)
+	synctest.Test(t, func(t *testing.T) {
+		go func() { _ = r.keepHistoryComplete(t.Context()) }() // it returns no error
+		time.Sleep(historyCheckInterval / 2)
+		expectEntry(t, r, history.Running, "")
+		time.Sleep(historyCheckInterval)
+		expectEntry(t, r, history.Success, "59m0s")
+	})
+}
+
+// The anchor was lost while no controller ran. The sweep then fails the attempt.
+func TestLateEndReplacesUnknown(t *testing.T) {
+	r := leaderWithRunningEntry(nil, nil)
+	if err := r.completeHistory(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	expectEntry(t, r, history.Unknown, "")
+	r.announcer.history.add(history.Change{Entry: history.Entry{Time: now, NodePool: "web", NodeClaim: "a", Outcome: history.Failure}}, nil)
+	expectEntry(t, r, history.Failure, "1h0m0s")
+}
+
+// leaderWithRunningEntry returns a controller whose NodePool has these annotations in the cache and at the API server.
+func leaderWithRunningEntry(cached, live map[string]string) *PoolReconciler {
+	stored := &corev1.ConfigMap{Data: map[string]string{
+		history.Key: history.Format([]history.Entry{{Time: now.Add(-time.Hour), NodePool: "web", NodeClaim: "a", Outcome: history.Running}}),
+	}}
+	stored.Namespace, stored.Name = "node-rotation-system", history.ConfigMap
+	server := apiServer(interceptor.Funcs{}, pool(live), stored)
+	r := newReconciler(apiServer(interceptor.Funcs{}, pool(cached)), server, &eventLog{})
+	r.announcer.history = newHistoryWriter(server, stored.Namespace)
+	return r
+}
+
+func expectEntry(t *testing.T, r *PoolReconciler, outcome history.Outcome, duration string) {
+	t.Helper()
+	r.announcer.history.flush(t.Context())
+	if got, err := r.announcer.history.read(t.Context()); len(got) != 1 || got[0].Outcome != outcome || got[0].Duration != duration {
+		t.Errorf("the history has %+v, want one entry %s with the duration %q: %v", got, outcome, duration, err)
 	}
 }

@@ -37,6 +37,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/event"
 	"sigs.k8s.io/controller-runtime/pkg/handler"
 	"sigs.k8s.io/controller-runtime/pkg/healthz"
+	"sigs.k8s.io/controller-runtime/pkg/manager"
 	ctrlmetrics "sigs.k8s.io/controller-runtime/pkg/metrics"
 	metricsserver "sigs.k8s.io/controller-runtime/pkg/metrics/server"
 	"sigs.k8s.io/controller-runtime/pkg/predicate"
@@ -151,6 +152,7 @@ func Run(ctx context.Context, config *rest.Config, o Options) error {
 		status.setup(mgr),
 		mgr.Add(&sweeper{r, firstSweep}),
 		mgr.Add(r.announcer.history),
+		mgr.Add(manager.RunnableFunc(r.keepHistoryComplete)),
 		mgr.Add(&expiryWatcher{PoolReconciler: r, informers: mgr.GetCache()}),
 		mgr.AddHealthzCheck("ping", healthz.Ping),
 		fillCaches(ctx, mgr),

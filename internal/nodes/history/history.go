@@ -89,7 +89,7 @@ func Apply(all []Entry, c Change) ([]Entry, bool) {
 		return all, false
 	case c.Begins && isOpen:
 		all[last].Outcome = Unknown
-	case isOpen:
+	case isOpen, last >= 0 && all[last].Outcome == Unknown && c.Outcome != Running: // the end has turned up after all
 		e := &all[last]
 		for _, gap := range c.Gaps {
 			if !slices.ContainsFunc(e.Gaps, func(g Gap) bool { return g.Kind == gap.Kind && g.Namespace == gap.Namespace && g.Name == gap.Name }) {

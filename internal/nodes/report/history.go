@@ -56,7 +56,7 @@ func (i *Inspector) History(ctx context.Context, names []string) (History, error
 	for _, p := range pools.Items {
 		active = append(active, record.ActiveClaims(p.Annotations)...)
 	}
-	// A controller records an end a moment after it, and a new leader closes what the last one left open (N-271).
+	// A controller records an end a moment after it, and closes what it or the last leader has left open (N-271).
 	nobodyRecords := sync.OnceValue(func() bool { return i.whyNoController(ctx, objects) != "" })
 	for n, e := range h.Entries {
 		switch {
