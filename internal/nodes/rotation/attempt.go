@@ -96,6 +96,9 @@ func failBecause(why string) answer { return answer{verdict: fail, why: Reason{M
 // judgeAttempt returns the stage in which the attempt is, and what its check says. A wait also ends when an earlier check changes its verdict, or
 // the node expires.
 func (r *Underway) judgeAttempt() (stage, answer) {
+	if r.hasFrozenItsPool() {
+		return stage{}, failBecause(r.Pool.NodePool.NotRecovered())
+	}
 	first := r.until(r.Old.Deadline(), goOn, takeBack, Reason{}) // the answer that ends first
 	for _, st := range stages {
 		if st.only != nil && !st.only(r.Rotation) {
@@ -115,6 +118,14 @@ func (r *Underway) judgeAttempt() (stage, answer) {
 		}
 	}
 	return stage{writes: (*Underway).handOver}, answer{}
+}
+
+// hasFrozenItsPool reports whether the controller has stopped between the freeze and the rollback of this attempt. A freeze by anybody else takes an
+// attempt back, but this one has failed (N-78).
+func (r *Underway) hasFrozenItsPool() bool {
+	why := r.Pool.NodePool.NotRecovered()
+	isCause := func(a answer) bool { return a.verdict == failAndFreeze && a.why.Message == why }
+	return why != "" && (inSteps(r.Rotation) && isCause(successorIsLate(r)) || isCause(restartIsUnderWay(r)))
 }
 
 // continueAttempt keeps the old Node protected (N-50), unless the attempt has ended. Then it adds the writes of the stage that the attempt waits
