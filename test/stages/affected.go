@@ -17,7 +17,8 @@ const module = "github.com/tasuki-io/tasuki/"
 // needs is what some files of a package depend on.
 type needs struct {
 	packages []string // that they import, or whose programs they run
-	texts    []string // their string constants, which name the other files that they read
+	texts    []string // their string constants, which can name a file from the root of the source tree
+	paths    []string // those that begin with "../", from the root
 }
 
 type goPackage struct {
@@ -32,11 +33,11 @@ type packages map[string]goPackage
 var commands = map[string]string{"Tasuki": "cmd/tasuki", "Controller": "cmd/tasuki-controller", "Agent": "cmd/tasuki-agent"}
 
 func listPackages(root string) (packages, error) {
-	output, err := outputOf(root, "go", "list", "-e", "-json=ImportPath,Dir,GoFiles,TestGoFiles,XTestGoFiles,Imports,TestImports,XTestImports", "./...")
+	output, err := outputOf(root, "go", "list", "-e", "-json=ImportPath,GoFiles,TestGoFiles,XTestGoFiles,Imports,TestImports,XTestImports", "./...")
 	all := packages{}
 	for listed := json.NewDecoder(strings.NewReader(output)); err == nil && listed.More(); {
 		var p struct {
-			ImportPath, Dir                                                        string
+			ImportPath                                                             string
 			GoFiles, TestGoFiles, XTestGoFiles, Imports, TestImports, XTestImports []string
 		}
 		if err := listed.Decode(&p); err != nil {
@@ -44,11 +45,11 @@ func listPackages(root string) (packages, error) {
 		}
 		dir, testFiles := strings.TrimPrefix(p.ImportPath, module), slices.Concat(p.TestGoFiles, p.XTestGoFiles)
 		found := goPackage{hasTests: len(testFiles) > 0}
-		if found.code, err = readNeeds(p.Dir, p.GoFiles, p.Imports); err == nil {
-			found.tests, err = readNeeds(p.Dir, testFiles, slices.Concat(p.TestImports, p.XTestImports))
+		if found.code, err = readNeeds(root, dir, p.GoFiles, p.Imports); err == nil {
+			found.tests, err = readNeeds(root, dir, testFiles, slices.Concat(p.TestImports, p.XTestImports))
 		}
 		if !strings.HasPrefix(dir, "test/") && dir != "internal/reference" {
-			found.code.texts = nil // the product links to pages, and reads none
+			found.code.texts, found.code.paths = nil, nil // the product links to pages, and reads none
 		}
 		if dir == "test/journey" { // it builds the commands with the README's "make"
 			found.tests.packages = slices.AppendSeq(found.tests.packages, maps.Values(commands))
@@ -58,14 +59,14 @@ func listPackages(root string) (packages, error) {
 	return all, err
 }
 
-func readNeeds(dir string, files, imports []string) (n needs, err error) {
+func readNeeds(root, dir string, files, imports []string) (n needs, err error) {
 	for _, imported := range imports {
 		if own, ok := strings.CutPrefix(imported, module); ok {
 			n.packages = append(n.packages, own)
 		}
 	}
 	for _, name := range files {
-		source, err := os.ReadFile(filepath.Join(dir, name))
+		source, err := os.ReadFile(filepath.Join(root, dir, name))
 		if err != nil {
 			return n, err
 		}
@@ -77,21 +78,28 @@ func readNeeds(dir string, files, imports []string) (n needs, err error) {
 		var s scanner.Scanner
 		s.Init(token.NewFileSet().AddFile(name, -1, len(source)), source, nil, 0)
 		for _, kind, text := s.Scan(); kind != token.EOF; _, kind, text = s.Scan() {
-			if text = strings.Trim(text, "\"`"); kind == token.STRING {
-				n.texts = append(n.texts, strings.TrimPrefix(strings.TrimLeft(text, "./"), module))
+			switch text = strings.Trim(text, "\"`"); {
+			case kind != token.STRING:
+			case strings.HasPrefix(text, "../"):
+				n.paths = append(n.paths, path.Join(dir, text))
+			default:
+				n.texts = append(n.texts, strings.TrimPrefix(strings.TrimPrefix(text, "./"), module))
 			}
 		}
 	}
 	return n, nil
 }
 
-// names reports whether a text is the path of a file, a pattern that matches it, or a folder above it. So a test finds a page, and a
-// command that it builds itself.
-func (n needs) names(file string) bool {
-	return slices.ContainsFunc(n.texts, func(text string) bool {
+// reads reports whether a constant is the path of a file, a pattern that matches it, or a folder above it. A bare word such as "test" is
+// too common to mean the Go files of that folder.
+func (n needs) reads(file string) bool {
+	names := func(text string) bool {
 		matches, _ := path.Match(text, file)
-		isAbove := strings.HasPrefix(file, strings.TrimSuffix(text, "/")+"/") && !slices.Contains([]string{"api", "cmd", "internal", "test"}, text)
-		return text != "*" && matches || isAbove
+		return text != "*" && matches || strings.HasPrefix(file, strings.TrimSuffix(text, "/")+"/")
+	}
+	isInPackage := slices.Contains([]string{"api", "cmd", "internal", "test"}, strings.Split(file, "/")[0])
+	return slices.ContainsFunc(n.paths, names) || slices.ContainsFunc(n.texts, func(text string) bool {
+		return names(text) && !strings.HasSuffix(file, ".go") && (!isInPackage || strings.Contains(text, "/"))
 	})
 }
 
@@ -103,10 +111,12 @@ type reach struct {
 
 // reachOf returns the reach of a change of these files.
 func (all packages) reachOf(files []string) reach {
-	changed, ownTests := map[string]bool{}, map[string]bool{"internal/archtest": true} // it reads the whole repository
-	var others []string                                                                // files that no import leads to
+	changed, ownTests := map[string]bool{}, map[string]bool{"internal/archtest": true, "test/stages": true} // they read the whole repository
 	for _, file := range files {
 		dir := file
+		if strings.HasSuffix(file, ".go") && !strings.HasSuffix(file, "_test.go") {
+			changed[path.Dir(file)] = true // also if the package is gone
+		}
 		for _, ok := all[dir]; !ok && dir != "."; _, ok = all[dir] {
 			dir = path.Dir(dir)
 		}
@@ -121,14 +131,13 @@ func (all packages) reachOf(files []string) reach {
 			changed[dir] = true
 			ownTests["test/compat"] = ownTests["test/compat"] || !strings.Contains(dir, "internal/") // it reads all exported names
 		}
-		if !strings.HasSuffix(file, ".go") {
-			others = append(others, file)
-		}
 	}
 	notices := func(n needs) bool {
-		runs := func(command string) bool { return changed[command] && slices.Contains(n.texts, command) }
-		return slices.ContainsFunc(n.packages, func(dir string) bool { return changed[dir] }) || slices.ContainsFunc(others, n.names) ||
-			slices.ContainsFunc(slices.Collect(maps.Values(commands)), runs)
+		builds := func(command string) bool {
+			return changed[command] && slices.Contains(slices.Concat(n.texts, n.paths), command)
+		}
+		return slices.ContainsFunc(n.packages, func(dir string) bool { return changed[dir] }) || slices.ContainsFunc(files, n.reads) ||
+			slices.ContainsFunc(slices.Collect(maps.Values(commands)), builds)
 	}
 	for known := -1; known != len(changed); {
 		known = len(changed)

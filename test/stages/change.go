@@ -1,10 +1,9 @@
 package main
 
 import (
+	"errors"
 	"fmt"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 )
@@ -20,34 +19,58 @@ func (c change) String() string {
 	if len(c.files) > 5 {
 		shown += fmt.Sprintf(" and %d more", len(c.files)-5)
 	}
-	return fmt.Sprintf("Checking %s: %s", c.what, shown)
+	return fmt.Sprintf("Checking the %s: %s", c.what, shown)
 }
 
 // findChange returns the given files. Without any, it returns what a push would send, and what is not committed yet. If that is nothing, it
 // returns the last commit: a check of nothing would pass in vain.
-func findChange(root, base string, given []string) (change, error) {
-	for i, file := range given {
-		given[i] = filepath.ToSlash(filepath.Clean(file))
-		if _, err := os.Stat(filepath.Join(root, file)); err != nil {
-			return change{}, fmt.Errorf("CHANGED names %q: give files or folders, relative to the root of the repository: %w", file, err)
+func findChange(root, base string, given []string) (c change, err error) {
+	switch {
+	case len(given) > 0:
+		return filesIn(root, given)
+	case base != "":
+		c, err = changeSince(root, base)
+	default:
+		pushed, noRemote := findPushed(root)
+		if noRemote != nil {
+			return c, noRemote
+		}
+		if c, err = changeSince(root, pushed); err == nil && len(c.files) == 0 {
+			c, err = changeSince(root, "HEAD~1")
 		}
 	}
-	if len(given) > 0 {
-		return change{given, "the files of CHANGED"}, nil
+	if err == nil && len(c.files) == 0 {
+		err = fmt.Errorf("there are no %s: name an earlier commit with BASE, or files with CHANGED", c.what)
 	}
-	if base != "" {
-		return changeSince(root, base)
-	}
-	for _, base := range []string{"@{upstream}", "origin/main", "main", "HEAD"} {
-		if _, err := git(root, "merge-base", base, "HEAD"); err != nil {
-			continue
+	return c, err
+}
+
+// findPushed returns the upstream of the branch, or else the branch main of a remote. Without a remote, it returns the own branch main.
+func findPushed(root string) (string, error) {
+	remotes, err := git(root, "for-each-ref", "--format=%(refname:short)", "refs/remotes/*/main")
+	for _, base := range slices.Concat([]string{"@{upstream}", "origin/main"}, strings.Fields(remotes), []string{"main"}) {
+		if _, err := git(root, "merge-base", base, "HEAD"); err == nil {
+			return base, nil
 		}
-		if c, err := changeSince(root, base); err != nil || len(c.files) > 0 {
-			return c, err
-		}
-		break
 	}
-	return changeSince(root, "HEAD~1")
+	return "", errors.Join(errors.New("there is no upstream and no branch main to compare with: name a commit with BASE, or files with CHANGED"), err)
+}
+
+// filesIn replaces each folder by its files.
+func filesIn(root string, given []string) (change, error) {
+	c := change{what: "files of CHANGED"}
+	for _, name := range given {
+		listed, err := git(root, "ls-files", "--cached", "--others", "--exclude-standard", "-z", "--", name)
+		if listed == "" {
+			return c, errors.Join(fmt.Errorf("CHANGED names %q, which the repository does not have: give files or folders, relative to its root", name), err)
+		}
+		c.files = append(c.files, splitNames(listed)...)
+	}
+	return c, nil
+}
+
+func splitNames(listed string) []string {
+	return slices.Sorted(strings.FieldsFuncSeq(listed, func(r rune) bool { return r == 0 }))
 }
 
 func changeSince(root, base string) (change, error) {
@@ -60,8 +83,7 @@ func changeSince(root, base string) (change, error) {
 		return change{}, err
 	}
 	added, err := git(root, "ls-files", "--others", "--exclude-standard", "-z")
-	files := strings.FieldsFunc(changed+added, func(r rune) bool { return r == 0 })
-	return change{slices.Sorted(slices.Values(files)), "what has changed since " + base}, err
+	return change{splitNames(changed + added), "changes since " + base}, err
 }
 
 func git(root string, args ...string) (string, error) {

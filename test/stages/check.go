@@ -58,11 +58,16 @@ func chooseCheck(r reach, files, large []string) (schedule, string) {
 		}
 	}
 	args := "-p 3 ./" + strings.Join(small, " ./")
+	skipped := ""
 	switch hasAgent, hasController := r.code[agent], r.code[controller] || r.code["cmd/tasuki"]; { // test/compat has both parts
 	case hasAgent && !hasController && !touches("test/compat"):
-		args += " -skip TestStoredRotations"
+		skipped = "TestStoredRotations"
 	case hasController && !hasAgent && !touches("test/compat"):
-		args += " -skip TestStoredAddresses"
+		skipped = "TestStoredAddresses"
+	}
+	unaffected := "all other packages"
+	if skipped != "" {
+		args, unaffected = args+" -skip "+skipped, unaffected+", and "+skipped+" of test/compat"
 	}
 	s := schedule{
 		{{{name: "compile", command: "go list -test -export ./" + strings.Join(affected, " ./") + " >/dev/null", repeat: "make compile"}}},
@@ -75,16 +80,22 @@ func chooseCheck(r reach, files, large []string) (schedule, string) {
 	} else {
 		others = "make verify, " + others
 	}
-	return s, leftOut(partly, notAtAll, others)
+	note := "Left out, because the change cannot affect them: " + unaffected + ".\n" + leftToCI(partly, notAtAll, others)
+	for _, dir := range slices.Concat(partly, notAtAll) {
+		if touches(dir + "/") {
+			note += fmt.Sprintf("You have changed %s. To run its other tests: %s\n", dir, tests("./"+dir+" -run NAME"))
+		}
+	}
+	return s, note + "Left to make test-long: long simulations, benchmarks, other versions of Karpenter, and test/awsprovider.\n\n"
 }
 
-func leftOut(partly, notAtAll []string, others string) string {
-	note := "Left out, because the change cannot affect them: all other packages.\nLeft to .ci/run:\n"
+func leftToCI(partly, notAtAll []string, others string) string {
+	note := "Left to .ci/run:\n"
 	if len(partly) > 0 {
 		note += fmt.Sprintf("  the other tests of %s\n", strings.Join(partly, ", "))
 	}
 	if len(notAtAll) > 0 {
 		note += fmt.Sprintf("  all tests of %s\n", strings.Join(notAtAll, ", "))
 	}
-	return note + "  " + others + "\n\n"
+	return note + "  " + others + "\n"
 }

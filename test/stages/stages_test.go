@@ -33,15 +33,18 @@ func TestCheckChoosesByTheChange(t *testing.T) {
 		t.Fatal(err)
 	}
 	for file, want := range map[string]struct{ runs, not string }{
-		"internal/nodes/workload/step.go":       {"lint ./internal/nodes/rotation ./cmd/tasuki ./test/cases ./test/e2e ./test/compat", "./test/vpc ./test/gateway ./cmd/tasuki-agent verify"},
-		"internal/addresses/capture/rules.go":   {"lint ./cmd/tasuki-agent ./test/vpc ./test/gateway ./test/compat", "./test/cases ./test/e2e ./test/lab ./cmd/tasuki ./test/scale"},
-		"internal/nodes/workload/gone.go":       {"./internal/nodes/rotation ./test/cases", "./test/vpc"},
-		"internal/nodes/rotation/group_test.go": {"./internal/nodes/rotation", "./internal/nodes/controller ./test/cases"},
-		"test/cases/testdata/min-values.yaml":   {"./test/cases", "./test/e2e ./internal/nodes/rotation"},
-		"charts/tasuki/templates/rbac.yaml":     {"verify ./charts ./test/cases", "./test/vpc"},
-		"README.md":                             {"./internal/archtest ./cmd/tasuki ./test/cases", "./test/vpc ./test/gateway"},
-		"docs/nodes/plan.md":                    {"./internal/archtest ./cmd/tasuki", "./test/cases ./test/vpc"},
-		"go.mod":                                {"verify ./test/cases ./test/vpc ./internal/window", "-skip"},
+		"internal/nodes/workload/step.go":                   {"lint ./internal/nodes/rotation ./cmd/tasuki ./test/cases ./test/e2e ./test/compat", "./test/vpc ./test/gateway ./cmd/tasuki-agent verify"},
+		"internal/addresses/capture/rules.go":               {"lint ./cmd/tasuki-agent ./test/vpc ./test/gateway ./test/compat", "./test/cases ./test/e2e ./test/lab ./cmd/tasuki ./test/scale"},
+		"internal/nodes/workload/gone.go":                   {"./internal/nodes/rotation ./test/cases", "./test/vpc"},
+		"internal/nodes/rotation/group_test.go":             {"./internal/nodes/rotation", "./internal/nodes/controller ./test/cases"},
+		"test/cases/testdata/min-values.yaml":               {"./test/cases", "./test/e2e ./internal/nodes/rotation"},
+		"charts/tasuki/templates/rbac.yaml":                 {"verify ./charts ./test/cases", "./test/vpc"},
+		"README.md":                                         {"./internal/archtest ./cmd/tasuki ./test/cases", "./test/vpc ./test/gateway"},
+		"docs/nodes/plan.md":                                {"./internal/archtest ./cmd/tasuki", "./test/cases ./test/vpc"},
+		"internal/nodes/finding/risk.go":                    {"./internal/nodes/cluster", "./test/vpc"}, // a test reads its source
+		"internal/nodes/rotation/testdata/happy-path.txtar": {"./internal/reference", "./test/cases"},
+		".github/workflows/ci.yml":                          {"./test/stages lint", "./test/cases"},
+		"go.mod":                                            {"verify ./test/cases ./test/vpc ./internal/window", "-skip"},
 	} {
 		s, _ := chooseCheck(all.reachOf([]string{file}), []string{file}, largePackages(t))
 		var words []string
@@ -107,7 +110,7 @@ func TestChangeIsWhatAPushWouldSend(t *testing.T) {
 	dir := t.TempDir()
 	for _, step := range []struct{ script, want string }{
 		{"git init -q -b main; save a; save b", "b"}, // nothing else: the last commit
-		{"git update-ref refs/remotes/origin/main HEAD; save c; git mv a 'moved a'; save d", "a,c,d,moved a"},
+		{"git update-ref refs/remotes/fork/main HEAD; save c; git mv a 'moved a'; save d", "a,c,d,moved a"},
 		{"git update-ref refs/remotes/origin/main HEAD; echo more >>b; touch new-ü", "b,new-ü"},
 	} {
 		const save = `save() { echo "$1" >"$1"; git add .; git -c user.name=test -c user.email=test@example.com -c commit.gpgSign=false commit -qm "$1"; }; `
@@ -117,6 +120,9 @@ func TestChangeIsWhatAPushWouldSend(t *testing.T) {
 		if c, err := findChange(dir, "", nil); err != nil || strings.Join(c.files, ",") != step.want {
 			t.Errorf("after %s, the change is %q, want %s: %v", step.script, c.files, step.want, err)
 		}
+	}
+	if c, err := findChange(dir, "", []string{"."}); len(c.files) != 5 {
+		t.Errorf("a folder stands for %q, want its five files: %v", c.files, err)
 	}
 	if _, err := findChange(dir, "", []string{"typo.go"}); err == nil {
 		t.Error("a file that does not exist counts as a change")
