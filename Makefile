@@ -65,11 +65,12 @@ export RAPID_SEED ?= 1
 # CI sets FAIL_ON_SKIP=1. Then a skipped test fails the run, unless test/skips/allowed.yaml allows it. test-race skips on purpose.
 CHECK_SKIPS := $(if $(FAIL_ON_SKIP),$(GO) run ./test/skips)
 
-# This is go test with a summary, which names each skipped test and the reason.
-TEST := $(TOOLS) gotestsum --format standard-quiet $(if $(FAIL_ON_SKIP),--raw-command -- $(CHECK_SKIPS) -json $(GO) test,--) -vet=off -count=1 -timeout 40m
+# This is go test with a summary, which names each skipped test and the reason. Tests run out of processor time long before they run out of
+# memory, so they and their labs collect garbage less often.
+TEST := GOGC=400 $(TOOLS) gotestsum --format standard-quiet $(if $(FAIL_ON_SKIP),--raw-command -- $(CHECK_SKIPS) -json $(GO) test,--) -vet=off -count=1 -timeout 40m
 
 check: ## may I push this? lint, and the tests that the change can affect; BASE=COMMIT or CHANGED=FILES names another change
-	@$(GO) run ./test/stages check -large '$(LARGE)' -base '$(BASE)' -changed '$(CHANGED)' $(CHECK_FLAGS)
+	@$(GO) run ./test/stages check -large '$(LARGE)' -base '$(BASE)' -changed "$$CHANGED" $(CHECK_FLAGS)
 
 test: ## run the small tests, with a real rotation and real moves of an address
 	@$(TEST) -p 4 $(SMALL)
@@ -98,7 +99,7 @@ RACED := ./cmd/tasuki-agent ./cmd/tasuki-controller ./internal/addresses/... ./i
 	$(addprefix ./internal/nodes/,cluster controller manifest page report trial) ./test/compat ./test/fakes/... ./test/process ./test/vpc
 
 test-race:
-	CGO_ENABLED=1 $(GO) test -vet=off -count=1 -race -short -skip '$(UNRACED)' -timeout 20m $(RACED)
+	CGO_ENABLED=1 GOGC=400 $(GO) test -vet=off -count=1 -race -short -skip '$(UNRACED)' -timeout 20m $(RACED)
 
 test-demos: demo $(if $(filter 0,$(shell id -u)),demo-gateway demo-addresses)
 	@test "$^" != demo || { echo "Skipped demo-gateway and demo-addresses: network namespaces need root"; test -z "$(FAIL_ON_SKIP)"; }

@@ -152,7 +152,7 @@ const slowPodDelay = 12 * time.Second
 func startCluster() (*cluster, error) {
 	l, err := lab.Start(ctx, lab.Options{
 		PodReadyDelay: slowPodDelay, Progress: os.Stderr, KarpenterEnv: map[string]string{"FEATURE_GATES": "StaticCapacity=true"},
-		Env: []string{"GOGC=200"}, // labs side by side run out of processor time before they run out of memory
+		Env: []string{"GOGC=400"}, // labs side by side run out of processor time before they run out of memory
 	})
 	if err != nil {
 		return nil, err

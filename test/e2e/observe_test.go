@@ -33,7 +33,7 @@ func (p *pool) waitFor(what string, missing func() string) {
 
 func (p *pool) waitWithin(limit time.Duration, what string, missing func() string) {
 	p.t.Helper()
-	for deadline := time.Now().Add(limit); ; time.Sleep(250 * time.Millisecond) {
+	for deadline := time.Now().Add(limit); ; time.Sleep(500 * time.Millisecond) {
 		m := missing()
 		if m == "" {
 			return

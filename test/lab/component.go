@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -163,7 +164,7 @@ func (l *Lab) StartComponent(ctx context.Context, name string) error {
 	c := l.component(name)
 	cmd := exec.Command(cmp.Or(c.program, filepath.Join(l.programs, name)), c.args...)
 	cmd.Dir = l.dir
-	cmd.Env = slices.Concat([]string{"HOME=" + l.dir, "TMPDIR=" + l.dir}, l.options.Env, c.env) // nothing of the user's environment
+	cmd.Env = slices.Concat([]string{"HOME=" + l.dir, "TMPDIR=" + l.dir, "GOGC=" + os.Getenv("GOGC")}, l.options.Env, c.env) // nothing else of the user's environment
 	p, err := process.Start(cmd, l.ComponentLog(name))
 	if err != nil {
 		return err

@@ -129,13 +129,8 @@ func (l *Lab) startAll(ctx context.Context) (err error) {
 	if err := l.writeFiles(); err != nil {
 		return err
 	}
-	for _, name := range []string{Etcd, APIServer} {
-		if err := l.StartComponent(ctx, name); err != nil {
-			return err
-		}
-	}
-	if l.options.OnlyAPIServer {
-		return nil
+	if err := l.startAPIServer(ctx); err != nil || l.options.OnlyAPIServer {
+		return err
 	}
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return l.StartComponent(ctx, ControllerManager) })
@@ -153,6 +148,19 @@ func (l *Lab) startAll(ctx context.Context) (err error) {
 		return l.StartComponent(ctx, Karpenter)
 	})
 	return group.Wait()
+}
+
+// starting lets the API servers of a process start one after the other. Each needs a whole processor for seconds, which the tests in other labs
+// would lack.
+var starting sync.Mutex
+
+func (l *Lab) startAPIServer(ctx context.Context) error {
+	starting.Lock()
+	defer starting.Unlock()
+	if err := l.StartComponent(ctx, Etcd); err != nil {
+		return err
+	}
+	return l.StartComponent(ctx, APIServer)
 }
 
 // Close kills all components and removes all files of the lab. The programs stay in their cache.

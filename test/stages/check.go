@@ -71,7 +71,7 @@ func chooseCheck(r reach, files, large []string) (schedule, string) {
 	}
 	s := schedule{
 		{{{name: "compile", command: "go list -test -export ./" + strings.Join(affected, " ./") + " >/dev/null", repeat: "make compile"}}},
-		append(labs, lane{{name: "small", command: tests(args)}}, lane{whenIdle(stage{name: "lint", command: "make -s lint"})}),
+		append(labs, lane{yielding(stage{name: "small", command: tests(args)})}, lane{whenIdle(stage{name: "lint", command: "make -s lint"})}),
 		packets,
 	}
 	others := "the race detector, the demos, the alerts and the release"

@@ -1,16 +1,23 @@
 package main
 
+import (
+	"cmp"
+	"fmt"
+)
+
 // ofCI returns a stage that ".ci/run NAME" repeats.
 func ofCI(name, command string) stage { return stage{name, command, ".ci/run " + name} }
 
 func tests(args string) string { return `make -s test-only ARGS="` + args + `"` }
 
+// yielding lets a stage give way to those that need little processor time, but need it at once.
+func yielding(s stage) stage { return withNice(5, s) }
+
 // whenIdle gives a stage only the processor time that the others leave. It is for work that has no deadline.
-func whenIdle(s stage) stage {
-	if s.repeat == "" {
-		s.repeat = s.command
-	}
-	s.command = "nice -n 19 " + s.command
+func whenIdle(s stage) stage { return withNice(19, s) }
+
+func withNice(level int, s stage) stage {
+	s.repeat, s.command = cmp.Or(s.repeat, s.command), fmt.Sprintf("nice -n %d %s", level, s.command)
 	return s
 }
 
@@ -22,13 +29,13 @@ var ciSchedule = schedule{
 	{{ofCI("verify", "make -s verify")}}, // it writes files that the others read
 	{{ofCI("compile", "make -s compile")}},
 	{
-		{ofCI("e2e", tests("./test/e2e")), ofCI("cases", tests("./test/cases"))},
-		{ofCI("trial", tests("./test/trial")), ofCI("twins", tests("./test/twins"))},
-		{ofCI("platform", tests("./test/platform"))},
+		{yielding(ofCI("e2e", tests("./test/e2e"))), yielding(ofCI("cases", tests("./test/cases")))},
+		{ofCI("trial", tests("./test/trial"))},
+		{ofCI("platform", tests("./test/platform")), ofCI("twins", tests("./test/twins"))},
 		{whenIdle(ofCI("lint", "make -s lint")), whenIdle(ofCI("release", "make -s test-release")), whenIdle(ofCI("alerts", "make -s alerts $(command -v promtool >/dev/null && echo PROMTOOL=promtool)"))},
 	},
 	{
-		{ofCI("small", "make -s test"), ofCI("page", tests("./test/page ./test/scheduler"))},
+		{yielding(ofCI("small", "make -s test")), ofCI("page", tests("./test/page ./test/scheduler"))},
 		{ofCI("journey", "make -s test-journey"), ofCI("demos", "make -s test-demos")},
 	},
 	{

@@ -88,7 +88,7 @@ func SkipIfShort(t testing.TB) {
 // Start starts a cluster. The caller closes it.
 func Start(o Options) (*Cluster, error) {
 	ctx, cancel := context.WithCancel(context.Background())
-	o.Lab.Env = append([]string{"GOGC=300"}, o.Lab.Env...) // labs side by side run out of processor time before they run out of memory
+	o.Lab.Env = append([]string{"GOGC=400"}, o.Lab.Env...) // labs side by side run out of processor time before they run out of memory
 	l, err := lab.Start(ctx, o.Lab)
 	if err != nil {
 		cancel()
