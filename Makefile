@@ -11,7 +11,7 @@ export GOFLAGS += -tags=grpcnotrace
 
 .DEFAULT_GOAL := build
 .PHONY: help build install simulator demo demo-addresses demo-capture demo-gateway lab lint generate verify alerts image release \
-	check compile test test-only test-short test-all test-journey test-karpenters test-aws test-race test-release test-demos test-benchmarks test-long \
+	check compile test test-only test-short test-all test-rest test-large test-journey test-karpenters test-aws test-race test-release test-demos test-benchmarks test-long \
 	test-busy-benchmarks test-waiting-benchmarks test-failover-benchmark bench bench-outcome bench-large-pool bench-adverse-pools bench-twins bench-platform bench-prepull bench-scale bench-agent bench-failover bench-seize chaos-capture clean
 
 help: ## list the targets
@@ -82,6 +82,8 @@ test-only: ## run some tests as CI does: make test-only ARGS='./test/e2e -run Te
 
 test-all: ## run all stages of .ci/run, with the programs that this machine has
 	@$(GO) run ./test/stages ci
+
+test-rest test-large: test-all # older names
 
 # This only fills the build cache, so that no compiler takes the processors from a test that counts seconds.
 compile:
