@@ -34,6 +34,7 @@ func (t *Trial) await(ctx context.Context, isDone func(context.Context) bool, di
 		case <-ticker.C:
 		}
 		f, now := within(ctx, diagnose), time.Now()
+		ticker.Reset(diagnosisInterval) // on a slow API server the next tick is already due, and would keep the changes waiting
 		if f.cause != waitsFor {
 			waitsFor, since = f.cause, now
 		}
