@@ -23,19 +23,19 @@ func withNice(level int, s stage) stage {
 
 var install = stage{"programs", ". .ci/programs && install_programs", ". .ci/programs && install_programs"}
 
-// ciSchedule keeps two cores busy. The labs of the node part need much of them. The tests of addresses mostly wait, but their clients lose
-// requests beside such labs, so they have their own phase.
+// ciSchedule keeps two cores busy. The many labs of test/e2e and test/cases slow down every API server. The trials miss their short timeouts
+// beside them, and the clients of the address tests lose requests. So these come in later phases.
 var ciSchedule = schedule{
 	{{ofCI("verify", "make -s verify")}}, // it writes files that the others read
 	{{ofCI("compile", "make -s compile")}},
 	{
 		{yielding(ofCI("e2e", tests("./test/e2e"))), yielding(ofCI("cases", tests("./test/cases")))},
-		{ofCI("trial", tests("./test/trial"))},
 		{ofCI("platform", tests("./test/platform")), ofCI("twins", tests("./test/twins"))},
-		{whenIdle(ofCI("lint", "make -s lint")), whenIdle(ofCI("release", "make -s test-release")), whenIdle(ofCI("alerts", "make -s alerts $(command -v promtool >/dev/null && echo PROMTOOL=promtool)"))},
 	},
 	{
 		{yielding(ofCI("small", "make -s test")), ofCI("page", tests("./test/page ./test/scheduler"))},
+		{ofCI("trial", tests("./test/trial"))},
+		{whenIdle(ofCI("lint", "make -s lint")), whenIdle(ofCI("release", "make -s test-release")), whenIdle(ofCI("alerts", "make -s alerts $(command -v promtool >/dev/null && echo PROMTOOL=promtool)"))},
 		{ofCI("journey", "make -s test-journey"), ofCI("demos", "make -s test-demos")},
 	},
 	{
