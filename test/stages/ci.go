@@ -39,8 +39,8 @@ var ciSchedule = schedule{
 		{ofCI("journey", "make -s test-journey"), ofCI("demos", "make -s test-demos")},
 	},
 	{
-		{ofCI("vpc", tests("./test/vpc"))},
 		{ofCI("lan", tests("./test/lan ./test/chaos")), ofCI("gateway", tests("./test/gateway"))},
 		{whenIdle(ofCI("race", "make -s test-race"))},
 	},
+	{{ofCI("vpc", tests("./test/vpc"))}}, // alone, because it counts every lost request
 }

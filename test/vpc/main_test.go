@@ -12,7 +12,7 @@ var buildAgent = programs.Agent
 
 func TestMain(m *testing.M) {
 	// The tests wait for the timers of the agents, and not for a processor. The command line can still set another value.
-	if err := flag.Set("test.parallel", "12"); err != nil {
+	if err := flag.Set("test.parallel", "8"); err != nil {
 		panic(err)
 	}
 	m.Run()
