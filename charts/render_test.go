@@ -107,7 +107,7 @@ var settings = []struct{ values, object, path, want string }{
 	{`controller: {movePods: true}`, "ClusterRole tasuki-controller", `{.rules[?(@.verbs[0]=="patch")].resources}`, `["deployments"]`},
 	{`controller: {movePods: true}`, "ValidatingAdmissionPolicyBinding tasuki-restarts-only", "{.spec.validationActions}", `["Deny"]`},
 	{`controller: {allowEvictions: true}`, "ClusterRole tasuki-controller", `{.rules[?(@.resources[0]=="pods/eviction")].verbs}`, `["create"]`},
-	{`controller: {restartNamespaces: [a]}`, "Role tasuki-controller-restart", "{.metadata.namespace} {.rules[*].verbs}", `a ["patch"]`},
+	{`controller: {restartNamespaces: [a]}`, "Role tasuki-controller-restart", "{.metadata.namespace} {.rules[*].resources[*]} {.rules[*].verbs[*]}", "a pods pods/eviction resourcequotas patch create list"},
 	{`controller: {logFormat: text}`, controller, container + "args[7]}", "--log-format=text"},
 	{`controller: {resources: {requests: {cpu: 100m}}}`, controller, container + "resources.requests.cpu}", "100m"},
 	{`controller: {resources: {requests: {memory: 1Gi}}}`, controller, container + "resources.requests.memory}", "1Gi"},

@@ -247,3 +247,19 @@ tests:
         description: Its pods moved without reserved room. tasuki history bad says why it was not replaced.
         runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/runbook.md#nodeexpired
   - {eval_time: 200m, alertname: TasukiNodeExpired}
+
+- name: pods that are handed over, without any metric of the controller
+  interval: 1m
+  input_series:
+  - {series: 'kube_pod_owner{namespace="shop", pod="stray", owner_kind="Deployment", owner_is_controller="true"}', values: '1x60'}
+  - {series: 'kube_pod_owner{namespace="shop", pod="moving", owner_kind="Deployment", owner_is_controller="true"}', values: '_x25 1x15'}
+  - {series: 'kube_pod_owner{namespace="shop", pod="usual", owner_kind="ReplicaSet", owner_is_controller="true"}', values: '1x60'}
+  alert_rule_test:
+  - eval_time: 40m
+    alertname: TasukiPodHandedOver
+    exp_alerts:
+    - exp_labels: {severity: warning, namespace: shop, pod: stray}
+      exp_annotations:
+        summary: Pod shop/stray is still handed over
+        description: Releases and scaling of its Deployment do not reach it, so it may serve an old version.
+        runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/workloads.md#if-the-controller-dies

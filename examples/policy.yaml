@@ -80,7 +80,7 @@ spec:
     forceBlockedNodes:
       enabled: false
 
-    # Restart a Deployment with one replica instead of evicting its pod. This needs
+    # Start the new pod of a Deployment with one replica first. This needs
     # controller.movePods in the chart.
     restartSingleReplicas:
       enabled: false

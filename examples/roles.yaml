@@ -19,7 +19,7 @@ rules:
 - apiGroups: [apps] # to say which workloads have not recovered from a replacement
   resources: [deployments, replicasets, statefulsets]
   verbs: [get]
-- apiGroups: [""] # to say which single replicas have no room for a restart
+- apiGroups: [""] # to say which single replicas have no room for a second pod
   resources: [resourcequotas]
   verbs: [list]
 # To say whether the pods of a node can run on another one.

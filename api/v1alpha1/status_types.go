@@ -85,7 +85,7 @@ type ControllerSettings struct {
 	// namespace is that of its placeholders and its lease.
 	Namespace string `json:"namespace"`
 
-	// restartNamespaces are those in which it may restart Deployments with one replica. * means all.
+	// restartNamespaces are those in which it may hand over single replicas. * means all.
 	RestartNamespaces []string `json:"restartNamespaces,omitempty"`
 
 	// mayEvict is true if it has the right that a paced drain needs.

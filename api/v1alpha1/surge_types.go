@@ -154,7 +154,7 @@ type Surge struct {
 	// +kubebuilder:default={}
 	WaitForPods WaitForPods `json:"waitForPods,omitzero"`
 
-	// restartSingleReplicas restarts a Deployment with one replica instead of evicting its pod.
+	// restartSingleReplicas starts the new pod of a Deployment with one replica before the old one is evicted.
 	//
 	// +optional
 	// +kubebuilder:default={}
@@ -311,8 +311,8 @@ type WaitForPods struct {
 	KeepCordoned bool `json:"keepCordoned,omitempty"`
 }
 
-// RestartSingleReplicas restarts such Deployments as kubectl rollout restart does, when the new node is
-// there. The new pod is Ready before the old one ends. It needs controller.movePods or restartNamespaces of
+// RestartSingleReplicas hands such a pod over from its ReplicaSet to its Deployment, so that a successor
+// starts. The Deployment itself is not changed. It needs controller.movePods or restartNamespaces of
 // the chart. The owner of a Deployment can ask for the same with the annotation
 // noderotation.io/restart-single-replica: "true", or opt out with "false".
 type RestartSingleReplicas struct {

@@ -32,11 +32,11 @@ controller:
   replicas: 2 # one is active, the others take over when it stops
   logFormat: json # or text
   maxRotations: 3 # how many NodePools may rotate at the same time; 0: no limit
-  # Lets the controller evict pods and restart Deployments in all namespaces, so that pods move without a gap (docs/nodes/workloads.md).
+  # Lets the controller evict pods and hand over single replicas in all namespaces, so that pods move without a gap (docs/nodes/workloads.md).
   # An admission policy keeps it from changing anything else in a Deployment. It needs Kubernetes 1.30, and replaces the next two values.
   movePods: false
-  # Namespaces in which the controller may restart Deployments with one replica instead of evicting their pod
-  # (docs/nodes/workloads.md). It gets the right to patch all Deployments there, and with it to run any pod.
+  # Namespaces in which the controller may hand over single replicas, so that their successors start first
+  # (docs/nodes/workloads.md). It gets the right to evict and patch all pods there, and with it to run any image.
   restartNamespaces: []
   # The right to evict pods in all namespaces, which surge.pacedDrain needs (docs/nodes/workloads.md#paced-drain).
   allowEvictions: false

@@ -60,7 +60,7 @@ func run(args []string, stdout io.Writer) error {
 	fs.Func("placeholder-annotation", "an annotation of the placeholder pods, as `key=value`; can be repeated", addPairTo(o.PlaceholderAnnotations))
 	pause := fs.Bool("pause", false, "do nothing until a signal arrives, as a placeholder pod does")
 	fs.IntVar(&o.MaxRotations, "max-rotations", cluster.DefaultMaxRotations, "how many NodePools may rotate at the same time; 0 is no limit")
-	restart := fs.String("restart-namespaces", "", "namespaces, separated by commas, or * for all, in which Deployments with one replica may be restarted instead of evicted")
+	restart := fs.String("restart-namespaces", "", "namespaces, separated by commas, or * for all, in which a Deployment with one replica may get its new pod before the old one is evicted")
 	version := fs.Bool("version", false, "print the version, and exit")
 	format := fs.String("log-format", "json", "json or text")
 	if err := fs.Parse(args); err != nil {

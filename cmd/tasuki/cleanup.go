@@ -25,12 +25,12 @@ func newCleanupCommand() *cobra.Command {
 		Short: "Remove all marks of tasuki after an uninstall",
 		Long: `Remove all marks of tasuki after an uninstall: its placeholder pods, its cordons, and its annotations on Nodes, NodeClaims and
 NodePools, including freezes. A cordon, do-not-disrupt or hook of somebody else stays. It also removes what a killed tasuki try
-has left, with its scratch nodes. No other node is deleted.
+has left, with its scratch nodes. No other node is deleted. Pods that are handed over go back to their ReplicaSets.
 
 It waits up to 20 seconds for the controller to end, and refuses if it still runs.
 
-You need the rights to list and patch these objects, to list and delete pods, and to get the lease of the controller. For a
-trial, you need the rights of tasuki try.
+You need the rights to list and patch these objects, to list, patch, evict and delete pods, and to get Deployments, ReplicaSets
+and the lease of the controller. For a trial, you need the rights of tasuki try.
 
 ` + exitCodes,
 		Example: `  tasuki cleanup --dry-run
@@ -77,9 +77,14 @@ func cleanUp(ctx context.Context, c client.Client, dryRun bool, out io.Writer) e
 	objects := 0
 	report := func(step rotation.Step) {
 		change := "remove " + strings.Join(step.Clear, ", ")
-		if step.Act == rotation.ActDeletePlaceholder {
+		switch {
+		case step.Act == rotation.ActDeletePlaceholder:
 			change = "delete"
-		} else if step.Unschedulable != nil {
+		case step.Act == rotation.ActGiveBackPod:
+			change = "give back to its ReplicaSet"
+		case step.Act == rotation.ActEvictPod:
+			change = "evict, because its ReplicaSet is gone"
+		case step.Unschedulable != nil:
 			change = "uncordon, " + change
 		}
 		objects++
@@ -93,11 +98,11 @@ func cleanUp(ctx context.Context, c client.Client, dryRun bool, out io.Writer) e
 		return nil
 	}
 	steps, err := controller.FindMarks(ctx, c)
-	if err != nil {
-		return err
-	}
 	for _, step := range steps {
 		report(step)
+	}
+	if err != nil {
+		return err
 	}
 	fmt.Fprintf(out, "Objects to clean up: %d (dry run, nothing is changed)\n", objects)
 	return nil

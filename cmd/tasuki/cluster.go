@@ -89,7 +89,7 @@ func (c *clusterFlags) restConfig() (*rest.Config, error) {
 	if err != nil {
 		return nil, fmt.Errorf("find the cluster: %w", err)
 	}
-	config.QPS, config.Burst = 50, 100
+	config.QPS, config.Burst = 200, 400
 	// The API server names the owner of a field after the program. Flux removes what belongs to one whose name begins with kubectl.
 	config.UserAgent = "tasuki/" + build.Version()
 	return config, nil

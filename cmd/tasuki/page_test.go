@@ -46,8 +46,8 @@ func TestPageHasOnlyWhatAPlanNeeds(t *testing.T) {
 			if diff := cmp.Diff(unseen.ReplaceAllString(plan("json", "", source...), ""), unseen.ReplaceAllString(plan("json", embedded, "-f", "-"), "")); diff != "" {
 				t.Errorf("plans (-of the input +of the page):\n%s", diff)
 			}
-			if plans := plan("json", "", source...); !strings.Contains(plans, "shop/db") || strings.Contains(plans, "blog/blog") {
-				t.Errorf("only the budget of the pod that is not restarted holds up a node:\n%s", plans)
+			if plans := plan("json", "", source...); !strings.Contains(plans, "shop/db") || strings.Count(plans, "blog/blog") != 1 || !regexp.MustCompile(`"twoPods": \[\s*"Deployment blog/blog"`).MatchString(plans) {
+				t.Errorf("only the budget of the pod that is not handed over holds up a node:\n%s", plans)
 			}
 			noPods := regexp.MustCompile(` The input has no pods of NodePool api, and pods can hold up a node\.`)
 			shown := regexp.MustCompile(`(?s)<div id="plans".*<section id="simulator"`).FindString

@@ -41,6 +41,7 @@ func writePlans(w io.Writer, plans []report.Plan, from, to time.Time) error {
 		}
 	}
 	writeGaps(out, plans, func(names []string) string { return strings.Join(names, ", ") })
+	writeTwoPods(out, plans)
 	for _, p := range plans {
 		writeSchedule(out, p, from, to)
 	}
@@ -196,12 +197,25 @@ func writeForecast(out io.Writer, p report.Plan, layout string) {
 	}
 }
 
+// writeTwoPods lists the single replicas that will have a second pod for a moment, so that their owners can opt out in time.
+func writeTwoPods(out io.Writer, plans []report.Plan) {
+	var names []string
+	for _, p := range plans {
+		names = append(names, p.TwoPods...)
+	}
+	if len(names) > 0 {
+		printf(out, "\nDeployments that run two pods while their node is replaced\n")
+		writeWrapped(out, "  ", strings.ReplaceAll(strings.Join(names, ", "), "Deployment ", ""))
+		writeWrapped(out, "  ", "To opt out, annotate the Deployment with noderotation.io/restart-single-replica=false")
+	}
+}
+
 // writeGaps lists the workloads that will have no ready pod for a moment, by the cause.
 func writeGaps(out io.Writer, plans []report.Plan, some func([]string) string) {
 	var workloads human.Groups[string]
 	for _, p := range plans {
 		for _, gap := range p.Gaps {
-			workloads.Add(gap.Why, gap.Workload)
+			workloads.Add(strings.TrimSuffix(gap.Why+"; "+gap.Remedy, "; "), gap.Workload)
 		}
 	}
 	heading := "\nWorkloads that have a gap while their node is replaced\n"

@@ -195,6 +195,7 @@ func TestAlerts(t *testing.T) {
 	if err := yaml.UnmarshalStrict([]byte(contents(t, alerts)), &file); err != nil {
 		t.Fatal(err)
 	}
+	exists["kube_pod_owner"] = true // of kube-state-metrics
 	tested := contents(t, "../../docs/alerts_test.yaml")
 	seen := map[string]bool{}
 	for _, g := range file.Groups {
@@ -203,7 +204,7 @@ func TestAlerts(t *testing.T) {
 				t.Errorf("%s is there twice", r.Alert)
 			}
 			seen[r.Alert] = true
-			used := regexp.MustCompile(`noderotation_\w+`).FindAllString(r.Expr, -1)
+			used := regexp.MustCompile(`(noderotation|kube)_\w+`).FindAllString(r.Expr, -1)
 			if len(used) == 0 {
 				t.Errorf("%s is about no metric", r.Alert)
 			}

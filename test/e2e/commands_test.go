@@ -68,7 +68,7 @@ func TestCommandsKnowTheController(t *testing.T) {
 func (c *cluster) allowRestarts(t *testing.T) {
 	t.Helper()
 	role := fmt.Sprintf(`{apiVersion: rbac.authorization.k8s.io/v1, kind: Role, metadata: {name: explained, namespace: %s},
-		rules: [{apiGroups: [apps], resources: [deployments], verbs: [patch]}]}`, workloads)
+		rules: [{apiGroups: [""], resources: [pods], verbs: [patch]}, {apiGroups: [""], resources: [pods/eviction], verbs: [create]}]}`, workloads)
 	binding := fmt.Sprintf(`{apiVersion: rbac.authorization.k8s.io/v1, kind: RoleBinding, metadata: {name: explained, namespace: %s},
 		roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: explained},
 		subjects: [{kind: ServiceAccount, name: %s, namespace: %s}]}`, workloads, lab.ControllerAccount, lab.ControllerNamespace)

@@ -22,7 +22,7 @@ import (
 	"github.com/tasuki-io/tasuki/test/process"
 )
 
-// These tests kill the controller of the README's installation. It restarts a single replica and moves three others in steps, beside
+// These tests kill the controller of the README's installation. It hands over a single replica and moves three others in steps, beside
 // Karpenter's default consolidation.
 
 // readmePool is a pool with one node and the policy of init.

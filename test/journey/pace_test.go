@@ -1,9 +1,16 @@
 package journey
 
 import (
+	"os"
+	"path/filepath"
 	"slices"
+	"strconv"
+	"strings"
+	"syscall"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
 // deployWithoutBudgets returns a function that waits for three replicas and a single one, and returns their common node.
@@ -19,10 +26,17 @@ func (u user) deployWithoutBudgets() (waitForNode func() string) {
 	}
 }
 
-// moveWithoutBudgets replaces that node under the policy of the README. No request fails.
+// moveWithoutBudgets replaces that node under the policy of the README. No request fails, although the controller is killed in the middle.
 func (u user) moveWithoutBudgets(node string) {
 	stopClients := map[string]func() traffic{"paced": u.startClient(u.urlOf("paced")), "single": u.startClient(u.urlOf("single"))}
+	u.run(`kubectl patch deployment single -p '{"spec": {"minReadySeconds": 8}}'`) // so that the move has a middle
 	u.run("tasuki rotate --now " + node)
+	u.waitUntil("the single replica is handed over", func() bool {
+		var list corev1.PodList
+		u.must(u.client.List(u.Context(), &list, client.MatchingLabels{"app": "single"}))
+		return slices.ContainsFunc(list.Items, func(p corev1.Pod) bool { return metav1.GetControllerOf(&p).Kind == "Deployment" })
+	})
+	u.killControllers()
 	u.waitForRotation("paced", node)
 	u.waitForPods("paced", 3)
 	u.waitForPods("single", 1)
@@ -33,4 +47,24 @@ func (u user) moveWithoutBudgets(node string) {
 		}
 	}
 	u.expect("kubectl get nodepool paced -o yaml", "noderotation.io/paced-successes")
+}
+
+// killControllers sends SIGKILL to the leader and its standby. Their kubelets start them again.
+func (u user) killControllers() {
+	if self, _ := os.Readlink("/proc/self"); self != "1" {
+		u.Fatal("/proc shows processes outside of the sandbox")
+	}
+	files, err := filepath.Glob("/proc/[0-9]*/cmdline")
+	u.must(err)
+	killed := 0
+	for _, file := range files {
+		command, _ := os.ReadFile(file) // the process may have ended
+		pid, _ := strconv.Atoi(filepath.Base(filepath.Dir(file)))
+		if strings.Contains(string(command), "\x00--restart-namespaces=") && syscall.Kill(pid, syscall.SIGKILL) == nil {
+			killed++
+		}
+	}
+	if killed == 0 {
+		u.Error("no controller runs")
+	}
 }

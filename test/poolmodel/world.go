@@ -127,13 +127,14 @@ func (w *World) WriteStep(st rotation.Step, expected string) (version string, er
 	if st.Act == rotation.ActDeletePlaceholder {
 		return "", w.deletePlaceholder(st)
 	}
-	if st.On.Kind == rotation.KindDeployment {
-		if !w.Nodes[st.Facts.Node].Unschedulable {
+	if st.Owners != nil {
+		if st.Act == rotation.ActHandOverPod && !w.Nodes[st.Facts.Node].Unschedulable {
 			return "", Violation{st, "the new pod could start on the old node"}
 		}
-		for i := range w.Workloads {
-			if w.Workloads[i].Namespace+"/"+w.Workloads[i].Name == st.On.Name {
-				w.Workloads[i].Restarted, _ = time.Parse(time.RFC3339, st.Set[record.AnnotationKubectlRestart])
+		for _, pod := range w.Pods[st.Facts.Node] {
+			if pod.Namespace+"/"+pod.Name == st.On.Name {
+				pod.OwnerReferences = st.Owners
+				EditAnnotations(&pod.Annotations, st.Set, st.Clear)
 			}
 		}
 		return "", nil

@@ -138,6 +138,16 @@ groups:
       description: "Too little time was left before its deadline for a surge, and the policy allows the fallback."
       runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/runbook.md#forcefulfallback
 
+  # This needs kube-state-metrics, and no controller.
+  - alert: TasukiPodHandedOver
+    expr: max by (namespace, pod) (kube_pod_owner{owner_kind="Deployment", owner_is_controller="true"})
+    for: 30m
+    labels: {severity: warning}
+    annotations:
+      summary: "Pod {{ $labels.namespace }}/{{ $labels.pod }} is still handed over"
+      description: "Releases and scaling of its Deployment do not reach it, so it may serve an old version."
+      runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/workloads.md#if-the-controller-dies
+
   # Without a controller nothing of the above can fire.
   - alert: TasukiAbsent
     expr: absent(noderotation_window_active)

@@ -3,13 +3,13 @@
   - expression: >-
       {{ $new }}.orValue({}).all(k, k in {{ toJson .except }} || k in {{ $old }}.orValue({}) && {{ $new }}.value()[k] == {{ $old }}.value()[k]) &&
       {{ $old }}.orValue({}).all(k, k in {{ toJson .except }} || k in {{ $new }}.orValue({}))
-    message: tasuki-controller may change only the annotation kubectl.kubernetes.io/restartedAt of the pod template
+    message: tasuki-controller may change only who controls a pod
 {{- end }}
 {{- if and .Values.controller.enabled .Values.controller.movePods }}
 {{- if not (or (semverCompare ">=1.30-0" .Capabilities.KubeVersion.Version) (.Capabilities.APIVersions.Has "admissionregistration.k8s.io/v1/ValidatingAdmissionPolicy")) }}
 {{- fail (printf "controller.movePods needs the ValidatingAdmissionPolicy of Kubernetes 1.30, and this is %s: set controller.allowEvictions and controller.restartNamespaces instead" .Capabilities.KubeVersion.Version) }}
 {{- end }}
-# Whoever may patch a Deployment can run any pod in its namespace. This leaves the controller only the restart. It names the fields that may
+# Whoever may patch a pod can change its image. This leaves the controller only the hand-over and its undo. It names the fields that may
 # differ, so it also covers those of a later Kubernetes.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
@@ -20,23 +20,42 @@ spec:
   failurePolicy: Fail
   matchConstraints:
     resourceRules:
-    - {apiGroups: [apps], apiVersions: ["*"], operations: [UPDATE], resources: [deployments]}
+    - {apiGroups: [""], apiVersions: ["*"], operations: [UPDATE], resources: [pods]}
   matchConditions:
   - name: is-the-controller
     expression: request.userInfo.username == "system:serviceaccount:{{ .Release.Namespace }}:tasuki-controller"
   variables:
   - {name: new, expression: dyn(object)}
   - {name: old, expression: dyn(oldObject)}
+  - {name: before, expression: 'variables.old.metadata.?ownerReferences.orValue([])'}
+  - {name: after, expression: 'variables.new.metadata.?ownerReferences.orValue([])'}
+  - {name: handsOver, expression: size(variables.after) > size(variables.before)}
+  # The undo is the hand-over backwards, so one rule serves both.
+  - {name: usual, expression: 'variables.handsOver ? variables.before : variables.after'}
+  - {name: handed, expression: 'variables.handsOver ? variables.after : variables.before'}
+  - {name: sets, expression: 'variables.usual.filter(o, o.?controller.orValue(false) && o.apiVersion == "apps/v1" && o.kind == "ReplicaSet")'}
+  - {name: managers, expression: 'variables.new.metadata.?managedFields.orValue([])'}
   validations:
-  {{- include "tasuki.sameExcept" (dict "path" ".?metadata" "except" (list "generation" "managedFields")) }}
-  {{- include "tasuki.sameExcept" (dict "path" ".?spec" "except" (list "template")) }}
-  {{- include "tasuki.sameExcept" (dict "path" ".?spec.?template" "except" (list "metadata")) }}
-  {{- include "tasuki.sameExcept" (dict "path" ".?spec.?template.?metadata" "except" (list "annotations")) }}
-  {{- include "tasuki.sameExcept" (dict "path" ".?spec.?template.?metadata.?annotations" "except" (list "kubectl.kubernetes.io/restartedAt")) }}
+  {{- include "tasuki.sameExcept" (dict "path" ".?metadata" "except" (list "ownerReferences" "annotations" "managedFields")) }}
+  {{- include "tasuki.sameExcept" (dict "path" ".?metadata.?annotations" "except" (list "noderotation.io/handed-over-at")) }}
+  - expression: variables.new.spec == variables.old.spec
+    message: tasuki-controller may change only who controls a pod
   - expression: >-
-      variables.old.?metadata.?managedFields.orValue([]).all(e, e in variables.new.?metadata.?managedFields.orValue([]) ||
-      e.?fieldsV1[?"f:spec"][?"f:template"][?"f:metadata"][?"f:annotations"][?"f:kubectl.kubernetes.io/restartedAt"].hasValue() || e.manager == "tasuki-controller")
-    message: tasuki-controller may change only the annotation kubectl.kubernetes.io/restartedAt of the pod template, and not who owns other fields
+      variables.new.metadata == variables.old.metadata ||
+      size(variables.sets) == 1 && size(variables.handed) == size(variables.usual) + 1 &&
+      variables.usual.all(o, o == variables.sets[0] || o in variables.handed) &&
+      variables.handed.exists(o, !o.?controller.orValue(false) && ["apiVersion", "kind", "name", "uid"].all(k, o[k] == variables.sets[0][k]) &&
+      o.?blockOwnerDeletion.orValue(false) == variables.sets[0].?blockOwnerDeletion.orValue(false)) &&
+      variables.handed.exists(o, o.?controller.orValue(false) && o.apiVersion == "apps/v1" && o.kind == "Deployment" && !o.?blockOwnerDeletion.orValue(false) &&
+      o.name + "-" + variables.old.metadata.?labels[?"pod-template-hash"].orValue("") == variables.sets[0].name) &&
+      variables.new.metadata.?annotations[?"noderotation.io/handed-over-at"].hasValue() == variables.handsOver
+    message: tasuki-controller may change only who controls a pod, from its ReplicaSet to its Deployment and back
+  # The API server itself changes the entries of those who own a reference or an empty map of annotations, and joins the oldest updates.
+  - expression: >-
+      variables.old.metadata.?managedFields.orValue([]).all(e, e in variables.managers ||
+      size(variables.managers) > 0 && ["f:ownerReferences", "f:annotations"].exists(k, e.?fieldsV1[?"f:metadata"][?k].hasValue()) ||
+      e.operation == "Update" && variables.managers.exists(m, m.manager == "ancient-changes"))
+    message: tasuki-controller may change only who controls a pod, and not who owns other fields
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

@@ -1,6 +1,6 @@
 {{- if .Values.controller.enabled }}
 # Everything the controller may do, right by right. It cannot create a NodeClaim: only
-# Karpenter launches nodes. It reads no Secret and, without movePods or allowEvictions, touches no pod outside its namespace.
+# Karpenter launches nodes. It reads no Secret and, by default, touches no pod outside its namespace.
 # A test compares this file with a table; widen both or neither.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -29,10 +29,14 @@ rules:
   resources: [poddisruptionbudgets]
   verbs: [list]
 {{- if .Values.controller.movePods }}
-# Restarts. admission.yaml allows only the annotation of kubectl rollout restart.
-- apiGroups: [apps]
-  resources: [deployments]
+# The hand-over of a single replica. admission.yaml allows nothing else.
+- apiGroups: [""]
+  resources: [pods]
   verbs: [patch]
+# Whether a second pod has room.
+- apiGroups: [""]
+  resources: [resourcequotas]
+  verbs: [list]
 {{- end }}
 {{- if or .Values.controller.movePods .Values.controller.allowEvictions }}
 # The paced drain.
@@ -134,8 +138,7 @@ subjects:
   namespace: {{ .Release.Namespace }}
 {{- range .Values.controller.restartNamespaces }}
 ---
-# Deployments with one replica are restarted instead of evicted. Whoever may patch a Deployment can run any pod in its
-# namespace.
+# The hand-over of a single replica. Whoever may patch a pod can run any image in it.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -143,9 +146,16 @@ metadata:
   namespace: {{ . }}
   labels: {{- include "tasuki.labels" "controller" | nindent 4 }}
 rules:
-- apiGroups: [apps]
-  resources: [deployments]
+- apiGroups: [""]
+  resources: [pods]
   verbs: [patch]
+- apiGroups: [""]
+  resources: [pods/eviction]
+  verbs: [create]
+# Whether a second pod has room.
+- apiGroups: [""]
+  resources: [resourcequotas]
+  verbs: [list]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

@@ -30,7 +30,7 @@ func identify(kind rotation.Kind, o client.Object) rotation.Object {
 func ownAnnotations(annotations map[string]string) map[string]string {
 	out := map[string]string{}
 	for k, v := range annotations {
-		if k == karpv1.DoNotDisruptAnnotationKey || k == record.AnnotationKubectlRestart || strings.HasPrefix(k, "noderotation.io/") || strings.HasPrefix(k, record.AnnotationHookPrefix) {
+		if k == karpv1.DoNotDisruptAnnotationKey || strings.HasPrefix(k, "noderotation.io/") || strings.HasPrefix(k, record.AnnotationHookPrefix) {
 			out[k] = v
 		}
 	}

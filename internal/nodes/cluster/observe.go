@@ -28,7 +28,8 @@ type Observer struct {
 
 	Namespace         string   // of the placeholders
 	MaxRotations      int      // in all NodePools at the same time; 0 means no limit (N-39)
-	RestartNamespaces []string // in which Deployments with one replica may be restarted (N-180)
+	RestartNamespaces []string // in which single replicas may be handed over (N-180)
+	DryRuns           *DryRuns // nil makes none
 
 	PlaceholderSettings string // see rotation.Snapshot
 

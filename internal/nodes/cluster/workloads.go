@@ -126,15 +126,11 @@ func (r *Observer) ReadWorkload(ctx context.Context, key rotation.WorkloadNamed)
 	case *appsv1.Deployment:
 		w.Replicas, w.Ready, selector = wantedReplicas(o.Spec.Replicas), int(o.Status.ReadyReplicas), o.Spec.Selector
 		minReady, available, template.Spec = o.Spec.MinReadySeconds, o.Status.AvailableReplicas, o.Spec.Template.Spec
-		w.UID, w.Version = string(o.UID), o.ResourceVersion
-		w.WantsRestart, w.NoSurge = o.Annotations[record.AnnotationRestart] == "true", whyNoSurge(o)
-		w.Restarted, _ = time.Parse(time.RFC3339, o.Spec.Template.Annotations[record.AnnotationKubectlRestart])
-		w.Excused, w.IsRolling = excusedOfDeployment(o), o.Status.Replicas > o.Status.UpdatedReplicas
-		w.Refused = deploymentCondition(o, appsv1.DeploymentReplicaFailure).Message
+		w.UID, w.WantsHandOver, w.NoSecondPod = string(o.UID), o.Annotations[record.AnnotationRestart] == "true", whyNoSecondPod(o)
+		w.Excused, refusal = excusedOfDeployment(o), cmp.Or(deploymentCondition(o, appsv1.DeploymentReplicaFailure).Message, refusal)
 		if c := deploymentCondition(o, appsv1.DeploymentProgressing); c.Reason == "ReplicaSetCreateError" {
-			w.Refused = c.Message
+			refusal = c.Message
 		}
-		refusal = cmp.Or(w.Refused, refusal)
 	case *appsv1.StatefulSet:
 		w.Replicas, w.Ready, selector = wantedReplicas(o.Spec.Replicas), int(o.Status.ReadyReplicas), o.Spec.Selector
 		minReady, available, template.Spec = o.Spec.MinReadySeconds, o.Status.AvailableReplicas, o.Spec.Template.Spec
@@ -144,7 +140,7 @@ func (r *Observer) ReadWorkload(ctx context.Context, key rotation.WorkloadNamed)
 		minReady, available, template.Spec = o.Spec.MinReadySeconds, o.Status.AvailableReplicas, o.Spec.Template.Spec
 		for _, c := range o.Status.Conditions {
 			if c.Type == appsv1.ReplicaSetReplicaFailure {
-				refusal = c.Message
+				refusal, w.Refused = c.Message, refusalOfPod(c.Message)
 			}
 		}
 	}
@@ -182,7 +178,8 @@ func excusedOfDeployment(d *appsv1.Deployment) int {
 	if stopped || d.Status.Replicas <= d.Status.UpdatedReplicas || d.Spec.Strategy.Type == appsv1.RecreateDeploymentStrategyType {
 		return 0
 	}
-	return maxUnavailableOf(d, wantedReplicas(d.Spec.Replicas))
+	_, unavailable := limitsOfUpdate(d, wantedReplicas(d.Spec.Replicas))
+	return unavailable
 }
 
 // excusedOfStatefulSet returns how many replicas a rolling update may take away now (N-150). Two revisions alone do not show that there is
@@ -197,32 +194,45 @@ func excusedOfStatefulSet(s *appsv1.StatefulSet) int {
 	return max(1, unavailable)
 }
 
-// maxUnavailableOf returns how many of so many replicas may be missing during a rolling update. The API server has checked the values.
-func maxUnavailableOf(d *appsv1.Deployment, replicas int) int {
+// limitsOfUpdate returns how many pods a rolling update of so many replicas may add, and how many may be missing. The API server has checked the values.
+func limitsOfUpdate(d *appsv1.Deployment, replicas int) (surge, unavailable int) {
 	limits, quarter := cmp.Or(d.Spec.Strategy.RollingUpdate, &appsv1.RollingUpdateDeployment{}), intstr.FromString("25%")
-	surge, _ := intstr.GetScaledValueFromIntOrPercent(cmp.Or(limits.MaxSurge, &quarter), replicas, true)
-	unavailable, _ := intstr.GetScaledValueFromIntOrPercent(cmp.Or(limits.MaxUnavailable, &quarter), replicas, false)
+	surge, _ = intstr.GetScaledValueFromIntOrPercent(cmp.Or(limits.MaxSurge, &quarter), replicas, true)
+	unavailable, _ = intstr.GetScaledValueFromIntOrPercent(cmp.Or(limits.MaxUnavailable, &quarter), replicas, false)
 	if surge == 0 { // else the update could not begin
-		return max(1, unavailable)
+		return 0, max(1, unavailable)
 	}
-	return unavailable
+	return surge, unavailable
 }
 
-// whyNoSurge returns why a rolling update of a Deployment with one replica ends the old pod before the new one is Ready, or "".
-func whyNoSurge(d *appsv1.Deployment) string {
+// whyNoSecondPod returns why a Deployment with one replica must not run two pods.
+func whyNoSecondPod(d *appsv1.Deployment) workload.Cause {
 	for _, value := range []string{d.Annotations[record.AnnotationRestart], d.Spec.Template.Annotations[record.AnnotationRestart]} {
 		if value != "" && !strings.EqualFold(value, "true") { // a typing error must not start two pods
-			return "its owner has opted out"
+			return workload.OptedOut
 		}
 	}
-	if d.Spec.Strategy.Type == appsv1.RecreateDeploymentStrategyType {
-		return "its strategy is Recreate"
+	switch surge, _ := limitsOfUpdate(d, 1); {
+	case d.Spec.Strategy.Type == appsv1.RecreateDeploymentStrategyType:
+		return workload.Recreates
+	case surge == 0:
+		return workload.NoSurge
+	case d.Labels["serving.knative.dev/revision"] != "":
+		return workload.Knative
 	}
-	if d.Spec.Paused {
-		return "it is paused"
+	return workload.NoCause
+}
+
+// readQuotas returns none without the right to list them. The ReplicaSet then shows a refusal.
+func (r *Reading) readQuotas(ctx context.Context, namespace rotation.QuotasIn) (found pods.Quotas, err error) {
+	var list corev1.ResourceQuotaList
+	err = r.Live.List(ctx, &list, client.InNamespace(namespace))
+	for i, q := range list.Items {
+		if q.Namespace == string(namespace) { // files answer with all
+			r.keep("ResourceQuota", &list.Items[i])
+			found = append(found, q)
+		}
 	}
-	if maxUnavailableOf(d, 1) > 0 {
-		return "its maxSurge and maxUnavailable let it end the old pod first"
-	}
-	return ""
+	slices.SortFunc(found, func(a, b corev1.ResourceQuota) int { return strings.Compare(a.Name, b.Name) })
+	return found, unlessForbidden(err)
 }

@@ -6,10 +6,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
-	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -30,6 +28,7 @@ var (
 	errOutdated    = errors.New("refused")           // an object has changed since the decision, or is gone
 	errTerminating = errors.New("not yet")           // a pod that must be gone is still terminating
 	errNameTaken   = errors.New("the name is taken") // another pod has the name of the placeholder
+	errPodRefused  = errors.New("refused for now")   // a write to a pod that is handed over; the other pods have got theirs
 )
 
 // stepTimeout is the longest time that one step may take.
@@ -40,7 +39,8 @@ const stepTimeout = 15 * time.Second
 func (r *PoolReconciler) applyPlan(ctx context.Context, plan []rotation.Step, announce func(rotation.Step)) error {
 	newVersions := map[rotation.Object]string{} // of the objects that this plan has already changed
 	forbidden := record.Forbidden{}
-	var mark *rotation.Step // that announces the evictions or restarts
+	var mark *rotation.Step // that announces the evictions
+	var refused error
 	for _, step := range plan {
 		if mark = cmp.Or(step.Mark, mark); step.Act == rotation.ActMarkStep {
 			mark = new(step)
@@ -64,19 +64,19 @@ func (r *PoolReconciler) applyPlan(ctx context.Context, plan []rotation.Step, an
 		}
 		if err != nil && step.Act == rotation.ActEvictPod && !apierrors.IsNotFound(err) {
 			log.FromContext(ctx).Info("eviction refused", "nodeclaim", step.Facts.NodeClaim, "pod", step.On.Name, "because", err.Error())
-			if isFinalRefusal(err) {
+			if mark != nil && (isFinalRefusal(err) || step.IsLastTry) {
 				forbidden[step.On.Name] = err.Error()
+			} else if step.Mark != nil {
+				refused = errors.Join(errPodRefused, err)
 			}
 			continue
 		}
-		if step.On.Kind == rotation.KindDeployment && isRefusal(err) { // the other Deployments go on
-			log.FromContext(ctx).Info("restart refused", "nodeclaim", step.Facts.NodeClaim, "workload", step.Facts.Workload, "because", err.Error())
-			if isFinalRefusal(err) && step.Mark != nil {
-				forbidden[step.Facts.Workload] = "its restart is refused: " + err.Error()
-			}
+		if step.Owners != nil && cluster.IsRefusal(err) && !apierrors.IsNotFound(err) {
+			log.FromContext(ctx).Info("change of owner refused", "nodeclaim", step.Facts.NodeClaim, "write", step.String(), "because", err.Error())
+			refused = errors.Join(errPodRefused, err)
 			continue
 		}
-		if err != nil && (step.Optional || step.UnlessDenied && deniedByPolicy.MatchString(err.Error())) {
+		if err != nil && (step.Optional || step.UnlessDenied && cluster.IsDenial(err)) {
 			log.FromContext(ctx).V(1).Info("optional write left out", "write", step.String(), "because", err.Error())
 			continue
 		}
@@ -87,7 +87,7 @@ func (r *PoolReconciler) applyPlan(ctx context.Context, plan []rotation.Step, an
 		announce(step)
 	}
 	if len(forbidden) == 0 {
-		return nil
+		return refused
 	}
 	write := rotation.RecordForbidden(*mark, forbidden)
 	write.On.Version = cmp.Or(newVersions[mark.On], mark.On.Version)
@@ -121,10 +121,17 @@ func (r *PoolReconciler) writeStep(ctx context.Context, step rotation.Step) (str
 		return "", err
 	case rotation.ActDeletePlaceholder, rotation.ActFreeSlot:
 		return "", r.deletePlaceholders(ctx, append([]rotation.Object{step.On}, step.Further...))
-	case rotation.ActRestartDeployment, rotation.ActUndoRestart:
-		return "", r.restartDeployment(ctx, step)
+	case rotation.ActHandOverPod:
+		r.strays.note(step.Facts.Node, r.Now())
+		err := patchOwners(ctx, r.Client, step)
+		if cluster.IsRefusal(err) {
+			r.DryRuns.Learn(ctx, step, err, r.Now())
+		}
+		return "", err
+	case rotation.ActGiveBackPod:
+		return "", patchOwners(ctx, r.Client, step)
 	case rotation.ActEvictPod:
-		return "", r.evictPod(ctx, step.On)
+		return "", evictPod(ctx, r.Client, step.On)
 	case rotation.ActDeleteNodeClaim, rotation.ActDeleteSurge:
 		for _, node := range step.Empty {
 			if err := r.refuseIfOccupied(ctx, node); err != nil {
@@ -174,22 +181,8 @@ func patchObject(ctx context.Context, to client.Writer, step rotation.Step) (new
 	return o.ResourceVersion, err
 }
 
-// restartDeployment changes the pod template, as kubectl rollout restart does.
-func (r *PoolReconciler) restartDeployment(ctx context.Context, step rotation.Step) error {
-	annotations := map[string]any{record.AnnotationKubectlRestart: nil}
-	for key, value := range step.Set {
-		annotations[key] = value
-	}
-	body, err := json.Marshal(map[string]any{
-		"metadata": map[string]any{"uid": step.On.UID, "resourceVersion": step.On.Version},
-		"spec":     map[string]any{"template": map[string]any{"metadata": map[string]any{"annotations": annotations}}},
-	})
-	if err != nil {
-		return err
-	}
-	d := &appsv1.Deployment{}
-	d.Namespace, d.Name, _ = strings.Cut(step.On.Name, "/")
-	return r.Client.Patch(ctx, d, client.RawPatch(types.MergePatchType, body), client.FieldOwner("tasuki-controller")) // Flux would undo a field of kubectl
+func patchOwners(ctx context.Context, to client.Writer, step rotation.Step) error {
+	return to.Patch(ctx, cluster.PodNamed(step.On), cluster.OwnersPatch(step), cluster.FieldOwner)
 }
 
 // refuseIfOccupied returns errOutdated if a pod has moved onto the node since the decision.

@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -29,11 +29,11 @@ func (r *PoolReconciler) withoutRefusedPods(ctx context.Context, s *rotation.Sna
 			}
 			tried[step.On.Name] = true
 			err := r.tryStep(asking, step)
-			if step.Pull == nil && lacksDryRun(err) { // says nothing about the real placeholder, and nodes would expire
+			if step.Pull == nil && cluster.LacksDryRun(err) { // says nothing about the real placeholder, and nodes would expire
 				continue
 			}
 			isTooSlow := (errors.Is(err, context.DeadlineExceeded) || apierrors.IsTimeout(err)) && (step.Pull != nil || known > 0)
-			if isRefusal(err) || isTooSlow {
+			if cluster.IsRefusal(err) || isTooSlow {
 				s.RefusedPods[step.On.Name] = rotation.PodRefusal{Message: err.Error(), QuotaFull: isQuotaFull(err)}
 			} else if client.IgnoreAlreadyExists(err) != nil {
 				err = fmt.Errorf("create pod %s as a dry run: %w", step.On.Name, err)
@@ -62,7 +62,7 @@ func (r *PoolReconciler) tryStep(ctx context.Context, step rotation.Step) error 
 		return try(func() *corev1.Pod { return r.pullPod(step) })
 	}
 	if step.Create.Single != nil {
-		if err := try(func() *corev1.Pod { return r.placeholderPod(new(step.Create.AsSingle()), 0) }); !isRefusal(err) || isQuotaFull(err) {
+		if err := try(func() *corev1.Pod { return r.placeholderPod(new(step.Create.AsSingle()), 0) }); !cluster.IsRefusal(err) || isQuotaFull(err) {
 			return err
 		}
 	}
@@ -90,20 +90,6 @@ func (r *PoolReconciler) createPod(ctx context.Context, build func() *corev1.Pod
 		return pod, err
 	}
 	return pod, r.Client.Create(ctx, pod, options...)
-}
-
-// isRefusal reports whether admission has refused a pod. A webhook that does not answer causes an internal error.
-func isRefusal(err error) bool {
-	return apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || apierrors.IsBadRequest(err) || apierrors.IsNotFound(err) || apierrors.IsInternalError(err) ||
-		err != nil && deniedByPolicy.MatchString(err.Error())
-}
-
-// deniedByPolicy matches the denial of a webhook or an admission policy. Their authors choose the status code.
-var deniedByPolicy = regexp.MustCompile(` denied (the )?request`)
-
-// lacksDryRun reports whether a webhook with side effects has made the API server refuse a dry run.
-func lacksDryRun(err error) bool {
-	return apierrors.IsBadRequest(err) && strings.HasSuffix(err.Error(), "does not support dry run")
 }
 
 // isQuotaFull reports whether a ResourceQuota has no room for a pod. The API server has no code for this.

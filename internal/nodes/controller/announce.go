@@ -272,12 +272,14 @@ func (a *announcer) announceStep(ctx context.Context, pool *metav1.PartialObject
 		l.Info("node is leaving, waiting for its hooks", "nodeclaim", f.NodeClaim, "node", f.Node, "hooks", f.Hooks, "preDrainTimeout", f.Timeout.String())
 		a.events.record(ctx, pool, corev1.EventTypeNormal, "WaitingForHooks", "Rotate",
 			fmt.Sprintf("Node %s is leaving, and its drain waits at most %s until these hooks are removed: %s", f.Node, f.Timeout, f.Hooks))
-	case rotation.ActRestartDeployment:
-		l.Info("deployment restarted", "nodeclaim", f.NodeClaim, "node", f.Node, "workload", f.Workload)
-	case rotation.ActGiveUpRestart:
+	case rotation.ActHandOverPod:
+		l.Info("pod handed over", "nodeclaim", f.NodeClaim, "node", f.Node, "workload", f.Workload, "pod", st.On.Name)
+	case rotation.ActGiveBackPod:
+		l.Info("pod given back", "nodeclaim", f.NodeClaim, "node", f.Node, "workload", f.Workload, "pod", st.On.Name)
+	case rotation.ActGiveUpHandOver:
 		for _, w := range slices.Sorted(maps.Keys(f.Attempt.Forbidden)) {
 			a.events.record(ctx, objectRef(st.On), corev1.EventTypeWarning, "SingleReplicaEvicted", "Rotate",
-				fmt.Sprintf("%s is not restarted, so its only pod has to be evicted: %s", w, f.Attempt.Forbidden[w]))
+				fmt.Sprintf("The only pod of %s has to leave first, because its successor does not come up beside it: %s", w, f.Attempt.Forbidden[w]))
 		}
 	case rotation.ActRecordDrained:
 		l.Info("node drained, waiting for its workloads", "nodeclaim", f.NodeClaim)
@@ -368,6 +370,8 @@ func (a *announcer) announceSweep(ctx context.Context, pool string, st rotation.
 		l.Info("node is no longer marked as due", "node", st.On.Name)
 	case rotation.ActUnprotectNode:
 		l.Info("sweep: unprotected a node", "node", st.On.Name, "nodeclaim", f.NodeClaim)
+	case rotation.ActGiveBackPod, rotation.ActEvictPod:
+		l.Info("sweep: ended the hand-over of a pod", "pod", st.On.Name, "write", st.Act)
 	case rotation.ActFailOrphan:
 		a.history.addStep(pool, st)
 		a.metrics.completed.WithLabelValues(pool, string(f.Outcome)).Inc()

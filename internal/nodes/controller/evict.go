@@ -2,12 +2,10 @@ package controller
 
 import (
 	"context"
-	"strings"
 	"sync"
 	"time"
 
 	authorizationv1 "k8s.io/api/authorization/v1"
-	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -21,12 +19,11 @@ import (
 const evictionTimeout = 5 * time.Second
 
 // evictPod asks the Eviction API to end a pod. The UID protects the successor of a StatefulSet's pod, which has the same name.
-func (r *PoolReconciler) evictPod(ctx context.Context, on rotation.Object) error {
+func evictPod(ctx context.Context, c client.Client, on rotation.Object) error {
 	ctx, cancel := context.WithTimeout(ctx, evictionTimeout)
 	defer cancel()
-	pod := &corev1.Pod{}
-	pod.Namespace, pod.Name, _ = strings.Cut(on.Name, "/")
-	return r.Client.SubResource("eviction").Create(ctx, pod, &policyv1.Eviction{
+	pod := cluster.PodNamed(on)
+	return c.SubResource("eviction").Create(ctx, pod, &policyv1.Eviction{
 		ObjectMeta: pod.ObjectMeta, DeleteOptions: &metav1.DeleteOptions{Preconditions: metav1.NewUIDPreconditions(on.UID)},
 	})
 }

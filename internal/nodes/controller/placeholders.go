@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -65,7 +66,7 @@ func (r *PoolReconciler) createPlaceholders(ctx context.Context, step rotation.S
 	if err == nil {
 		err = create(0)
 	}
-	if !isRefusal(err) && ctx.Err() == nil {
+	if !cluster.IsRefusal(err) && ctx.Err() == nil {
 		return err
 	}
 	undo, cancel := context.WithTimeout(context.WithoutCancel(ctx), stepTimeout) // slow webhooks may have used up the time

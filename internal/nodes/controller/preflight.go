@@ -66,7 +66,7 @@ func (r *PoolReconciler) checkCluster(ctx context.Context) error {
 	} else if why != "" {
 		return errors.New("preflight: " + why)
 	}
-	r.RestartNamespaces = slices.DeleteFunc(r.RestartNamespaces, func(namespace string) bool { return !r.mayRestartIn(ctx, namespace) })
+	r.RestartNamespaces = slices.DeleteFunc(r.RestartNamespaces, func(namespace string) bool { return !r.mayHandOverIn(ctx, namespace) })
 	err := r.tryPlaceholder(ctx)
 	if err == nil {
 		return nil
@@ -134,13 +134,16 @@ func (r *PoolReconciler) whyRightsAreMissing(ctx context.Context) (string, error
 	return "", err
 }
 
-// mayRestartIn reports whether the controller may restart Deployments in the namespace. If not, it works without that.
-func (r *PoolReconciler) mayRestartIn(ctx context.Context, namespace string) bool {
-	allowed, err := cluster.IsAllowed(ctx, r.Client, authorizationv1.ResourceAttributes{Group: appsv1.GroupName, Resource: "deployments", Verb: "patch", Namespace: strings.TrimPrefix(namespace, rotation.AllNamespaces)})
-	if !allowed {
-		log.FromContext(ctx).Info("preflight: Deployments in this namespace are not restarted, because the right to patch them is missing", "namespace", namespace, "error", err)
+// mayHandOverIn reports whether the controller may hand over and evict pods in the namespace. If not, it works without that.
+func (r *PoolReconciler) mayHandOverIn(ctx context.Context, namespace string) bool {
+	for _, right := range []authorizationv1.ResourceAttributes{{Verb: "patch"}, {Verb: "create", Subresource: "eviction"}} {
+		right.Resource, right.Namespace = "pods", strings.TrimPrefix(namespace, rotation.AllNamespaces)
+		if allowed, err := cluster.IsAllowed(ctx, r.Client, right); !allowed {
+			log.FromContext(ctx).Info("preflight: single replicas in this namespace are not handed over: grant the rights to patch and to evict pods", "namespace", namespace, "error", err)
+			return false
+		}
 	}
-	return allowed
+	return true
 }
 
 // tryPlaceholder creates a placeholder as a dry run.

@@ -28,6 +28,8 @@ const (
 	activeInterval = 30 * time.Second
 	// nextPassDelay is the pause after a write, so that the watch cache can catch up.
 	nextPassDelay = 100 * time.Millisecond
+	// refusalDelay is the pause after admission or a budget has refused a write to a pod.
+	refusalDelay = 2 * time.Second
 )
 
 // PoolReconciler rotates the nodes of NodePools. Each call of Reconcile is one pass over one NodePool.
@@ -53,6 +55,7 @@ type PoolReconciler struct {
 	turns      turns
 	steps      stepTurns
 	verdicts   keptVerdicts
+	strays     strayPods
 }
 
 // decider decides about a snapshot again after it has changed.
@@ -193,6 +196,8 @@ func (r *PoolReconciler) reconcileLive(ctx context.Context, name string, verdict
 	switch {
 	case errors.Is(err, errOutdated):
 		log.FromContext(ctx).V(1).Info("plan refused, deciding anew", "because", err.Error())
+	case errors.Is(err, errPodRefused):
+		return reconcile.Result{RequeueAfter: refusalDelay}, nil
 	case errors.Is(err, errTerminating), errors.Is(err, errNameTaken):
 		log.FromContext(ctx).Info("plan waits", "because", err.Error())
 		return reconcile.Result{RequeueAfter: activeInterval}, nil
@@ -226,7 +231,7 @@ func (r *PoolReconciler) rememberError(pool string, err error) {
 	switch {
 	case err == nil:
 		r.lastErrors.Delete(pool)
-	case !errors.Is(err, errOutdated) && !errors.Is(err, errTerminating):
+	case !errors.Is(err, errOutdated) && !errors.Is(err, errTerminating) && !errors.Is(err, errPodRefused):
 		r.lastErrors.Store(pool, err.Error())
 	}
 }

@@ -67,7 +67,7 @@ type Options struct {
 	LeaderElect              bool
 	MaxRotations             int // in all NodePools at the same time; 0 means no limit
 
-	// RestartNamespaces are those in which the controller may restart Deployments with one replica.
+	// RestartNamespaces are those in which the controller may hand over single replicas.
 	RestartNamespaces []string
 }
 
@@ -93,7 +93,7 @@ func Run(ctx context.Context, config *rest.Config, o Options) error {
 		return fmt.Errorf("set up the client: %w", err)
 	}
 	r := &PoolReconciler{
-		Observer: cluster.Observer{Live: direct, Namespace: o.Namespace, MaxRotations: o.MaxRotations, RestartNamespaces: o.RestartNamespaces},
+		Observer: cluster.Observer{Live: direct, Namespace: o.Namespace, MaxRotations: o.MaxRotations, RestartNamespaces: o.RestartNamespaces, DryRuns: &cluster.DryRuns{Client: direct}},
 		Client:   direct, Now: time.Now,
 		PlaceholderImage: o.PlaceholderImage, PlaceholderPriorityClass: o.PlaceholderPriorityClass,
 		PlaceholderLabels: o.PlaceholderLabels, PlaceholderAnnotations: o.PlaceholderAnnotations,
@@ -153,6 +153,7 @@ func Run(ctx context.Context, config *rest.Config, o Options) error {
 		mgr.Add(&sweeper{r, firstSweep}),
 		mgr.Add(r.announcer.history),
 		mgr.Add(manager.RunnableFunc(r.keepHistoryComplete)),
+		mgr.Add(manager.RunnableFunc(r.keepPodsOwned)),
 		mgr.Add(&expiryWatcher{PoolReconciler: r, informers: mgr.GetCache()}),
 		mgr.AddHealthzCheck("ping", healthz.Ping),
 		fillCaches(ctx, mgr),

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"strings"
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -31,8 +30,8 @@ func (r simCommandReader) Get(_ context.Context, key client.ObjectKey, into clie
 	case *coordinationv1.Lease:
 		into.Spec.RenewTime = &metav1.MicroTime{Time: s.api.now}
 	case *corev1.ConfigMap: // an empty history
-	case *appsv1.Deployment:
-		*into = s.deployment(strings.TrimPrefix(key.Name, "single-"))
+	case *appsv1.Deployment, *appsv1.ReplicaSet:
+		return s.getOwner(key.Name, into)
 	case *appsv1.StatefulSet:
 		*into = s.statefulSet(key.Name)
 	case *appsv1.DaemonSet:

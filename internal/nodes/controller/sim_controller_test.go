@@ -77,7 +77,7 @@ type simPass struct {
 type simCall struct {
 	what  string
 	write bool
-	rare  string    // the act, if few attempts get so far, for example to a restart
+	rare  string    // the act, if few attempts get so far, for example to a hand-over
 	at    time.Time // when it was sent
 	do    func() error
 }
@@ -316,8 +316,9 @@ func (i *incarnation) record(ctx context.Context, on *metav1.PartialObjectMetada
 type simReader struct{ of *incarnation }
 
 func (r simReader) Get(ctx context.Context, key client.ObjectKey, into client.Object, _ ...client.GetOption) error {
-	if d, ok := into.(*appsv1.Deployment); ok {
-		return r.of.call(ctx, simCall{what: "get Deployment " + key.Name, do: func() error { *d = r.of.sim.deployment(strings.TrimPrefix(key.Name, "single-")); return nil }})
+	switch into.(type) {
+	case *appsv1.Deployment, *appsv1.ReplicaSet:
+		return r.of.call(ctx, simCall{what: "get " + key.Name, do: func() error { return r.of.sim.getOwner(key.Name, into) }})
 	}
 	if set, ok := into.(*appsv1.StatefulSet); ok {
 		return r.of.call(ctx, simCall{what: "get StatefulSet " + key.Name, do: func() error { *set = r.of.sim.statefulSet(key.Name); return nil }})
@@ -427,7 +428,8 @@ func (c simClient) Patch(ctx context.Context, o client.Object, patch client.Patc
 		return err
 	}
 	if d, ok := o.(*appsv1.Deployment); ok {
-		return c.of.call(ctx, simCall{what: "patch Deployment " + d.Name, write: true, rare: "restartDeployment", do: func() error { return c.of.sim.patchDeployment(d.Name, body) }})
+		c.of.sim.laws.breaks("no Deployment is written", "%s: %s", d.Name, body)
+		return nil
 	}
 	k := kindOf(o)
 	return c.of.call(ctx, simCall{what: "patch " + k.String() + " " + o.GetName(), write: true, rare: rareAct(body), do: func() error {

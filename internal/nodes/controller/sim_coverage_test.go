@@ -6,7 +6,7 @@ import "slices"
 var simActs = []string{
 	"claimAnchor", "mark pending", "checkClaim", "protectNode", "markDue", "unmarkDue", "createPlaceholder", "recordSurgeClaim", "announceDrain", "recordDraining",
 	"mark draining", "deletePlaceholder", "deleteNodeClaim", "beginRollback", "deleteSurge", "unprotectNode", "mark failed", "mark expired",
-	"recordWindow", "judgeWindow", "releaseAnchor", "beginRestart", "restartDeployment", "pullImage", "recordPace", "beginPace", "markStep", "evictPod", "stopPool",
+	"recordWindow", "judgeWindow", "releaseAnchor", "beginHandOvers", "handOverPod", "giveBackPod", "pullImage", "recordPace", "beginPace", "markStep", "evictPod", "stopPool",
 }
 
 // simCommon is what a simulation of the default length has to come to.
@@ -14,10 +14,11 @@ var simCommon = append(slices.DeleteFunc(slices.Clone(simActs), func(act string)
 	"outcome success", "outcome failure", "success provisioned", "success absorbed", "undisturbed success", "several at a time",
 	"commands say eligible", "commands say awaitingSurge", "commands say awaitingRestart", "commands say outOfWindow",
 	"a DaemonSet before a drain", "an image before a drain", "a host port before a drain", "an empty node is asked for", "others delete a placeholder",
-	"drained after a hook", "drained after a restart", "kills", "calls refused", "outage", "leader changes", "conflict",
+	"drained after a hook", "drained after a hand-over", "kills", "calls refused", "outage", "leader changes", "conflict",
+	"deployment release", "deployment grow", "deployment stop", "deployment delete", "interrupted handOverPod",
 	"a drain of a spanning workload", "two pools pace one workload", "a pace stops its pool",
 	"interrupted announceDrain", "interrupted recordPace", "interrupted beginPace", "interrupted markStep", "interrupted evictPod",
-	"the end of a wait for a surge", "the end of a wait for a restart", "the end of a wait for hooks", "the end of a wait for a pace", "the end of a wait for a freeze",
+	"the end of a wait for a surge", "the end of a wait for a hand-over", "the end of a wait for hooks", "the end of a wait for a pace", "the end of a wait for a freeze",
 )
 
 // simMust is what a long simulation has to come to, lest it silently stop testing it.
@@ -25,7 +26,7 @@ var simMust = func() []string {
 	must := []string{
 		"outcome success", "outcome failure", "outcome expired", "success provisioned", "success absorbed", "undisturbed success",
 		"outcome notRecovered", "awaitPods", "recordDrained", "karpenter drift", "fallback", "governance lost", "retry under the old anchor", "forgetAttempt", "failOrphan", "clearOrphan", "reason stuck",
-		"drained after a restart", "a restart is rolled back", "a start beside a stuck node", "event DeletionStuck", "event BudgetLimitsGroup",
+		"drained after a hand-over", "a hand-over is rolled back", "a start beside a stuck node", "event DeletionStuck", "event BudgetLimitsGroup",
 		"kills", "calls refused", "outage", "leader changes", "writes of a leader that was", "conflict",
 		"preemption", "bound to a node just cordoned", "karpenter disrupt", "karpenter expire",
 		"event WindowMissed", "event WorkloadsNotRecovered", "event GovernanceLost", "event ForcefulFallback", "event FreezeInvalid", "event AnnotationInvalid",

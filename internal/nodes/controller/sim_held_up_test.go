@@ -125,7 +125,7 @@ func (v simView) lastWorkloadIsDown(first, second simMoment) bool {
 		replicas := first.replicasOf(name)
 		down, excused := countPods(replicas, isDown), countPods(second.replicasOf(name), isBystander)
 		isAllDown := down == len(replicas)
-		isSingleReplica := strings.HasPrefix(name, "single-") // its second pod is only there for a restart
+		isSingleReplica := strings.HasPrefix(name, "single-") // its second pod is only there for a hand-over
 		if isAllDown || down > excused && !isSingleReplica {
 			return true
 		}

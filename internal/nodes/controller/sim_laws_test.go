@@ -34,7 +34,6 @@ type simLaws struct {
 	protect      map[string]string        // who put do-not-disrupt on a node
 	ready        map[string]bool          // claims whose surge truly was ready in their attempt
 	removing     map[string]string        // claims that we delete, and their pool
-	restarts     map[string]bool          // recorded and not yet written, by pool and time
 	askedForRoom map[string]bool          // the steps of paces that have got new placeholders
 	spareSets    map[string]int           // how many more sets of placeholders an attempt may create
 	evicted      map[string]string        // ready pods that we have evicted, and their successors: the NodeClaim of the pace
@@ -142,7 +141,7 @@ func newLaws(s *sim) *simLaws {
 	l := &simLaws{
 		sim: s, expected: map[outcomeOf]float64{}, final: map[outcomeOf]float64{}, pools: map[string]*poolHistory{}, claims: map[string]*claimHistory{},
 		cordon: map[string]string{}, protect: map[string]string{}, ready: map[string]bool{},
-		removing: map[string]string{}, late: map[string]bool{}, restarts: map[string]bool{}, spareSets: map[string]int{}, evicted: map[string]string{},
+		removing: map[string]string{}, late: map[string]bool{}, spareSets: map[string]int{}, evicted: map[string]string{},
 		askedForRoom: map[string]bool{},
 		successes:    map[string]simSuccesses{},
 	}
@@ -265,6 +264,10 @@ func act(w simWrite) string {
 		return "pullImage"
 	case w.Kind == simPods && w.Before == nil:
 		return "createPlaceholder"
+	case w.Kind == simPods && w.After != nil && gains(record.AnnotationHandedOverAt):
+		return "handOverPod"
+	case w.Kind == simPods && w.After != nil && loses(record.AnnotationHandedOverAt):
+		return "giveBackPod"
 	case w.Kind == simPods && !isPlaceholder(w.Before.(*corev1.Pod)) && !isPull(w.Before.(*corev1.Pod)):
 		return "evictPod"
 	case w.Kind == simPods:
@@ -315,9 +318,11 @@ func act(w simWrite) string {
 	case before == after && changes(record.AnnotationEvictedAt):
 		return "markStep"
 	case before == after && gains(record.AnnotationRestartedAt):
-		return "beginRestart"
+		return "beginHandOvers"
 	case before == after && annotation(w.After, record.AnnotationSurgeClaim) != annotation(w.Before, record.AnnotationSurgeClaim):
 		return "recordSurgeClaim"
+	case before == after && changes(record.AnnotationAttempt):
+		return "giveUpHandOver"
 	case after == "":
 		return "forgetAttempt"
 	case after == record.StateFailed && annotation(w.Before, record.AnnotationRetryCount) == annotation(w.After, record.AnnotationRetryCount):
@@ -357,6 +362,9 @@ func (l *simLaws) ours(w simWrite, pool string) {
 	if claim := annotation(w.Before, record.AnnotationSurgeFor); p.pool == "" && claim != "" && poolForClaim(s.api.get(simPools, pool), claim) != nil && of(claim).rv <= p.began {
 		l.breaks("a sweep takes nothing from a rotation", "%s %s of %s", did, w.Before.GetName(), claim)
 	}
+	if annotation(w.Before, record.AnnotationRollbackAt) != "" && (did == "forgetAttempt" || did == "mark "+record.StateFailed) {
+		l.attemptLeavesNoPod(w.Before.(*karpv1.NodeClaim), p)
+	}
 	l.pace(w, did, pool)
 	switch did {
 	case "claimAnchor":
@@ -379,7 +387,7 @@ func (l *simLaws) ours(w simWrite, pool string) {
 			law.writes++
 		} else {
 			*law = poolHistory{writes: 1, disturbed: s.unavailable(pool) > 0}
-			if single, _ := s.singlePods(pool); s.singles != nil && (single == nil || single.Spec.NodeName == "") {
+			if single := s.singlePods(pool); s.singles != nil && (len(single) == 0 || single[len(single)-1].Spec.NodeName == "") {
 				law.launches-- // it has lost its node before, and may need one of its own
 			}
 		}
@@ -410,11 +418,15 @@ func (l *simLaws) ours(w simWrite, pool string) {
 		l.markStaysInItsWindow(w.Before, pool, p)
 	case "stopPool":
 		l.stop(pool, p)
-	case "beginRestart":
-		l.beginRestart(w.After, pool)
+	case "beginHandOvers":
+		l.beginHandOvers(w.After, pool)
+	case "giveBackPod":
+		l.giveBack(w.Before.(*corev1.Pod), p)
+	case "giveUpHandOver":
+		l.giveUp(w.After.(*karpv1.NodeClaim), p)
 	case "beginRollback":
 		if annotation(w.Before, record.AnnotationRestartedAt) != "" {
-			s.saw("a restart is rolled back")
+			s.saw("a hand-over is rolled back")
 		}
 	case "announceDrain":
 		law.announced++
@@ -734,7 +746,7 @@ func (l *simLaws) release(w simWrite, pool string, p *simPass) {
 			break
 		}
 		l.sim.saw("undisturbed success")
-		if law.writes > 14*law.rotations+law.paceWrites()+law.announced+2*law.restarts+2*max(0, law.surges-law.rotations) {
+		if law.writes > 14*law.rotations+law.paceWrites()+law.announced+3*law.restarts+2*max(0, law.surges-law.rotations) {
 			l.breaks("few writes", "%d rotations, the last of %s, took %d", law.rotations, claim, law.writes)
 		}
 		most := law.provisioned

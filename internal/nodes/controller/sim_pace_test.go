@@ -118,6 +118,12 @@ func (r *random) sickenWorkload(s *sim) (moves []move) {
 // pace judges a write of ours by the rules of the paced drain.
 func (l *simLaws) pace(w simWrite, did, pool string) {
 	s, p := l.sim, l.sim.running
+	if pod, ok := w.Before.(*corev1.Pod); ok && did == "evictPod" && slices.ContainsFunc(p.podsSeen(pod.Spec.NodeName), func(told *corev1.Pod) bool { return told.UID == pod.UID && isHanded(told) }) {
+		if l.isLastReady(pod, p) && !isGivenUp(seenOf(p, simClaims, simClaimName(pod.Spec.NodeName)), pod) {
+			l.breaks(simLastPodLaw, "pod %s is evicted before its successor runs", pod.Name)
+		}
+		return
+	}
 	if slices.Contains([]string{"recordPace", "beginPace", "markStep", "evictPod"}, did) && !simPaced {
 		l.breaks("the pace is off by default", "%s %s", did, w.Of().GetName())
 	}
@@ -188,11 +194,11 @@ func (l *simLaws) stop(pool string, p *simPass) {
 		since, err := time.Parse(time.RFC3339, annotation(c, key))
 		return err == nil && !p.decided.Before(since.Add(timeout))
 	}
-	var restartIsLate, successorIsLate bool
+	var handOverIsLate, successorIsLate bool
 	for _, r := range poolPerRotation(seenOf(p, simPools, pool)) {
 		name := annotation(r, record.AnnotationActive)
 		c := seenOf(p, simClaims, name)
-		restartIsLate = restartIsLate || isOver(c, record.AnnotationRestartedAt, spec.ready) && slices.ContainsFunc(p.podsSeen(simNodeName(name)), isSingle)
+		handOverIsLate = handOverIsLate || slices.ContainsFunc(p.podsSeen(simNodeName(name)), func(pod *corev1.Pod) bool { return isOver(pod, record.AnnotationHandedOverAt, spec.ready) })
 		isLate := func(pod *corev1.Pod) bool {
 			isOfPool := poolOf(pod) == pool || workloadOf(pod) == l.sim.workloadIn(pool)
 			isSuccessor := isOfPool && isDown(pod) && pod.DeletionTimestamp == nil
@@ -205,7 +211,7 @@ func (l *simLaws) stop(pool string, p *simPass) {
 	if successorIsLate {
 		l.sim.saw("a pace stops its pool")
 	}
-	if !spec.verify || !restartIsLate && !successorIsLate {
+	if !spec.verify || !handOverIsLate && !successorIsLate {
 		l.breaks("a pool is frozen only if its workload does not recover", "NodePool %s is frozen at %s, and no new pod has had its time", pool, p.decided)
 	}
 }
@@ -266,8 +272,8 @@ func (l *simLaws) evict(pod *corev1.Pod, pool string, p *simPass) {
 	if n := s.node(node); n != nil && !hasLeftBalancers(n) && !p.of.lost {
 		l.breaks("a node leaves the load balancers before its pods", "pod %s is evicted from node %s", pod.Name, node)
 	}
-	if isSingle(told) && told.Status.Phase == corev1.PodRunning {
-		l.breaks("a single replica stays up", "pod %s is evicted", pod.Name)
+	if l.isLastReady(told, p) && !isGivenUp(seenOf(p, simClaims, claim), told) {
+		l.breaks(simLastPodLaw, "pod %s is evicted", pod.Name)
 	}
 	if isSingle(told) || told.Status.Phase != corev1.PodRunning || pod.Spec.RestartPolicy != "" || p.of.lost {
 		return

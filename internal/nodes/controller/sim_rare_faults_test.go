@@ -14,8 +14,12 @@ import (
 func rareAct(patch []byte) string {
 	sets := func(key string) bool { return strings.Contains(string(patch), `"`+key+`":"`) }
 	switch {
+	case sets(record.AnnotationHandedOverAt):
+		return "handOverPod"
+	case strings.Contains(string(patch), record.AnnotationHandedOverAt):
+		return "giveBackPod"
 	case sets(record.AnnotationRestartedAt):
-		return "beginRestart"
+		return "beginHandOvers"
 	case sets(record.AnnotationNotRecovered) && !sets(record.AnnotationLastRotation):
 		return "stopPool"
 	case sets(record.AnnotationActiveState) && sets(record.AnnotationSurgeWait):

@@ -141,6 +141,7 @@ func (r *random) controllers(s *sim, add adder) {
 				add(due, 25, i.name, "reconcile", pool)
 			}
 		}
+		i.addSweepOfPods(add)
 		r.calls(s, i, add, 60)
 		for k := range i.caches {
 			if n := i.caches[k].behind(s.api); n > 0 && !r.stalled[k] && !s.outage {
@@ -238,6 +239,7 @@ func (s *sim) try(m move) bool {
 		if err != nil || d < 0 {
 			return false
 		}
+		s.laws.noPodStaysHandedOver()
 		s.laws.asleep(s.api.now.Add(d))
 		s.api.now = s.api.now.Add(d)
 		return true
@@ -286,7 +288,7 @@ func (s *sim) try(m move) bool {
 		}
 		return !s.outage && s.clusterDoes(verb, on, with)
 	case "deployment":
-		return !s.outage && s.deploymentDoes(verb, on)
+		return !s.outage && s.deploymentDoes(verb, on, with)
 	case "furniture":
 		return !s.outage && s.furnitureDoes(verb, on)
 	case "program":
@@ -321,6 +323,8 @@ func (s *sim) controllerDoes(name, verb, on, with string) bool {
 		}
 		i.reconcile(on)
 		return true
+	case "sweep":
+		return i.sweepPods()
 	case "reach", "finish":
 		pool := strings.TrimPrefix(on, "sweep")
 		for i.passes[pool] != nil && !s.outage && (verb == "finish" || !i.passes[pool].call.write) {

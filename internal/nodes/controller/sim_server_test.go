@@ -150,10 +150,11 @@ func replaced(list []client.Object, w simWrite) []client.Object {
 func (s *simServer) patch(by string, k simKind, name string, body []byte) (client.Object, error) {
 	var p struct {
 		Metadata struct {
-			UID             types.UID          `json:"uid"`
-			ResourceVersion string             `json:"resourceVersion"`
-			Annotations     map[string]*string `json:"annotations"`
-			Labels          map[string]*string `json:"labels"`
+			UID             types.UID               `json:"uid"`
+			ResourceVersion string                  `json:"resourceVersion"`
+			Annotations     map[string]*string      `json:"annotations"`
+			Labels          map[string]*string      `json:"labels"`
+			Owners          []metav1.OwnerReference `json:"ownerReferences"`
 		} `json:"metadata"`
 		Spec struct {
 			Unschedulable *bool           `json:"unschedulable"`
@@ -193,7 +194,9 @@ func (s *simServer) patch(by string, k simKind, name string, body []byte) (clien
 		return o, nil // what changes nothing is no write
 	}
 	return s.change(by, k, o, func(o client.Object) {
-		o.SetAnnotations(annotations)
+		if o.SetAnnotations(annotations); p.Metadata.Owners != nil {
+			o.SetOwnerReferences(p.Metadata.Owners)
+		}
 		if n, ok := o.(*corev1.Node); ok {
 			n.Spec.Unschedulable, n.Labels = cordon, labels
 			if p.Spec.Taints != nil {

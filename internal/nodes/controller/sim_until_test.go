@@ -42,7 +42,7 @@ func courseOf(d rotation.Decision, claim string) simCourse {
 		return simWaits
 	case has(rotation.ActBeginRollback, rotation.ActReleaseAnchor):
 		return simGivesUp
-	case has(rotation.ActAnnounceDrain, rotation.ActBeginRestart, rotation.ActBeginPace, rotation.ActMarkDraining, rotation.ActDeleteNodeClaim):
+	case has(rotation.ActAnnounceDrain, rotation.ActBeginHandOvers, rotation.ActBeginPace, rotation.ActMarkDraining, rotation.ActDeleteNodeClaim):
 		return simGoesOn
 	case slices.ContainsFunc(d.Plan, isAboutAttempt):
 		return simTends
@@ -196,7 +196,7 @@ func (s *sim) causeOfWait(c *karpv1.NodeClaim) string {
 	case isPacing(c):
 		return "a pace"
 	case annotation(c, record.AnnotationRestartedAt) != "" && slices.ContainsFunc(on, isSingle):
-		return "a restart"
+		return "a hand-over"
 	case annotation(node, record.AnnotationLeavingAt) != "" && annotation(node, simHook) != "":
 		return "hooks"
 	case !s.laws.ready[c.Name]:

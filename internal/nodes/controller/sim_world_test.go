@@ -148,15 +148,15 @@ type sim struct {
 
 	launches, replicas int
 	cordoned           map[string]time.Time
-	broken             map[string]bool          // pools whose new pods do not start
-	singles            map[string]simDeployment // by pool; nil in a world without restarts
-	furnished          bool                     // see simFurnishedWorlds
-	spanning           bool                     // see simSpanningWorlds
-	tightQuota         bool                     // the cluster takes only one placeholder for each rotation
-	weather            bool                     // faults and people; fair when false
-	outage             bool                     // the API server answers nobody
-	fair               time.Time                // since when nothing is in the way
-	mustGo             []string                 // claims that have to be rotated before the end
+	broken             map[string]bool           // pools whose new pods do not start
+	singles            map[string]*simDeployment // by pool; nil in a world without restarts
+	furnished          bool                      // see simFurnishedWorlds
+	spanning           bool                      // see simSpanningWorlds
+	tightQuota         bool                      // the cluster takes only one placeholder for each rotation
+	weather            bool                      // faults and people; fair when false
+	outage             bool                      // the API server answers nobody
+	fair               time.Time                 // since when nothing is in the way
+	mustGo             []string                  // claims that have to be rotated before the end
 	seen               map[string]int
 	happened           map[string]int // like seen, but only in this world; it begins again when the weather ends
 	lines              []move
@@ -179,7 +179,7 @@ func newSim(world uint64, seen map[string]int) *sim {
 	s.spanning, s.happened = world >= simSpanningWorlds, map[string]int{}
 	simPrePull, s.scene = s.furnished, sceneOf(world)
 	if world%simFurnishedWorlds >= simRestartWorlds {
-		s.singles = map[string]simDeployment{}
+		s.singles = map[string]*simDeployment{}
 	}
 	simMaxUnavailable = 1 + int(world/1_000_000)%5
 	start := now.Truncate(24 * time.Hour).Add(time.Duration(r.IntN(24*60)) * time.Minute)
@@ -212,8 +212,8 @@ func newSim(world uint64, seen map[string]int) *sim {
 			s.clusterDoes("run", w.Name, "")
 		}
 		if s.singles != nil {
-			s.singles[x.name] = simDeployment{}
-			w := s.createSingle(x.name)
+			s.singles[x.name] = &simDeployment{sizes: []int{1}}
+			w := s.createSingle(x.name, 0)
 			s.clusterDoes("bind", w.Name, simNodeName(fmt.Sprintf("%s-%d", x.name, s.launches)))
 			s.clusterDoes("run", w.Name, "")
 		}

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -36,17 +36,21 @@ func RemoveMarks(ctx context.Context, c client.Client, report func(rotation.Step
 	}
 }
 
-func removeMark(ctx context.Context, c client.Writer, step rotation.Step) error {
-	if step.Act != rotation.ActDeletePlaceholder {
-		_, err := patchObject(ctx, c, step)
-		return err
+func removeMark(ctx context.Context, c client.Client, step rotation.Step) error {
+	switch step.Act {
+	case rotation.ActDeletePlaceholder:
+		return c.Delete(ctx, cluster.PodNamed(step.On), client.GracePeriodSeconds(0))
+	case rotation.ActGiveBackPod:
+		return patchOwners(ctx, c, step)
+	case rotation.ActEvictPod:
+		return evictPod(ctx, c, step.On)
 	}
-	pod := &corev1.Pod{}
-	pod.Namespace, pod.Name, _ = strings.Cut(step.On.Name, "/")
-	return c.Delete(ctx, pod, client.GracePeriodSeconds(0))
+	_, err := patchObject(ctx, c, step)
+	return err
 }
 
-// FindMarks returns the writes of RemoveMarks. The name of a pod begins with its namespace.
+// FindMarks returns the writes of RemoveMarks. The name of a pod begins with its namespace. If a pod has to stay handed over, it returns the
+// other writes and an error.
 func FindMarks(ctx context.Context, from client.Reader) ([]rotation.Step, error) {
 	var (
 		ours   corev1.PodList
@@ -79,5 +83,13 @@ func FindMarks(ctx context.Context, from client.Reader) ([]rotation.Step, error)
 	for i := range pools.Items {
 		left.NodePools = append(left.NodePools, cluster.NodePoolFrom(&pools.Items[i]))
 	}
-	return rotation.UninstallSteps(left), nil
+	var steps []rotation.Step
+	handedOver, err := listHandedOver(ctx, from)
+	for _, pod := range handedOver {
+		step, stays := endOfMove(ctx, &cluster.Observer{Live: from, Cache: from}, pod, time.Now())
+		if err = errors.Join(err, stays); stays == nil {
+			steps = append(steps, step)
+		}
+	}
+	return append(steps, rotation.UninstallSteps(left)...), err
 }

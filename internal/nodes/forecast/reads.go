@@ -17,8 +17,15 @@ import (
 // hold the pool (N-153).
 func lastingReads(s *rotation.Snapshot, down recovering, now time.Time) rotation.Reads {
 	onNode, stranded := make(map[rotation.PodsOn]*pods.OnNode, len(s.Nodes)), map[rotation.PodsOn]rotation.Stranded{}
+	singles := map[rotation.PodsOn][]workload.Single{}
+	for i := range s.NodeClaims {
+		singles[rotation.PodsOn(s.NodeClaims[i].NodeName)] = s.SinglesOn(s.Governance.Policy, &s.NodeClaims[i], now)
+	}
 	for name := range s.Nodes {
-		onNode[rotation.PodsOn(name)] = down.assumeRecovery(assumeRestarts(s, s.OnNode(name)), now)
+		onNode[rotation.PodsOn(name)] = down.assumeRecovery(withOpenedBudgets(s.OnNode(name), singles[rotation.PodsOn(name)], s.Governance.Policy.Way().Paced), now)
+	}
+	for node, all := range singles { // the others move with the drain
+		singles[node] = slices.DeleteFunc(slices.Clone(all), func(one workload.Single) bool { return one.Route != workload.HeldUp })
 	}
 	for i := range s.NodeClaims {
 		if why := s.StrandedOn(&s.NodeClaims[i]).Why; len(why) > 0 {
@@ -26,7 +33,7 @@ func lastingReads(s *rotation.Snapshot, down recovering, now time.Time) rotation
 		}
 	}
 	reads := rotation.NothingElse()
-	reads.Pods, reads.Stranded = lookUpIn(onNode), lookUpIn(stranded)
+	reads.Pods, reads.Stranded, reads.Singles = lookUpIn(onNode), lookUpIn(stranded), lookUpIn(singles)
 	if s.WhyLastWorkloadsStayDown(now) != "" {
 		last := s.Reads.Workloads
 		reads.Workloads = known.Complete(func(key rotation.WorkloadNamed) *workload.State {
@@ -102,16 +109,18 @@ func (r recovering) assumeRecovery(on *pods.OnNode, now time.Time) *pods.OnNode 
 	return pods.NewOnNode(all, budgets)
 }
 
-// assumeRestarts lets the pods that would be restarted move with the drain, and frees them from their PodDisruptionBudgets (N-180). No
-// Deployment would answer a restart in a forecast. The budgets that a paced drain opens go, too (N-284).
-func assumeRestarts(s *rotation.Snapshot, on *pods.OnNode) *pods.OnNode {
-	paced := s.Governance.Policy.Way().Paced
-	if len(s.RestartNamespaces) == 0 && (!paced || !slices.ContainsFunc(on.Pods, on.WaitsForOthers)) {
+// withOpenedBudgets frees pods from the PodDisruptionBudgets that their hand-over (N-180) or a paced drain (N-284) opens.
+func withOpenedBudgets(on *pods.OnNode, singles []workload.Single, paced bool) *pods.OnNode {
+	opens := func(pod *corev1.Pod) bool {
+		return paced && pods.IsEvicted(pod) && on.WaitsForOthers(pod) ||
+			slices.ContainsFunc(singles, func(one workload.Single) bool { return one.Pod == pod && one.Route == workload.HandedOver })
+	}
+	if len(on.Budgets) == 0 || !slices.ContainsFunc(on.Pods, opens) {
 		return on
 	}
 	budgets := slices.Clone(on.Budgets)
 	for _, pod := range on.Pods {
-		if !pods.IsEvicted(pod) || !s.EscapesBudgets(s.Governance.Policy, pod, on.Budgets) && !(paced && on.WaitsForOthers(pod)) {
+		if !opens(pod) {
 			continue
 		}
 		for i, b := range budgets {

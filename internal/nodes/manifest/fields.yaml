@@ -56,10 +56,10 @@ PodDisruptionBudget:
   spec: {selector, minAvailable, maxUnavailable, unhealthyPodEvictionPolicy}
   status: {observedGeneration, disruptionsAllowed, currentHealthy, desiredHealthy, expectedPods, conditions: {type, status, lastTransitionTime}}
 Deployment: &workload
-  metadata: {name, namespace, uid, annotations: {noderotation.io/}}
+  metadata: {name, namespace, uid, labels: {serving.knative.dev/revision}, annotations: {noderotation.io/}}
   spec:
     <<: {replicas, selector, paused, minReadySeconds, strategy, updateStrategy}
-    template: {metadata: {annotations: {kubectl.kubernetes.io/restartedAt, noderotation.io/}}, spec: {tolerations: {key, operator, value, effect}}}
+    template: {metadata: {annotations: {noderotation.io/}}, spec: {tolerations: {key, operator, value, effect}}}
   status: {replicas, readyReplicas, availableReplicas, updatedReplicas, currentReplicas, currentRevision, updateRevision, conditions: {type, status}}
 StatefulSet: *workload
 ReplicaSet: *workload

@@ -225,3 +225,9 @@ func BypassedBudgets(onNode []*corev1.Pod, budgets []Budget, ofNode *time.Durati
 func KeepsAPod(budgets []Budget, pod *corev1.Pod) bool {
 	return slices.ContainsFunc(budgets, func(b Budget) bool { return b.Selects(pod) && b.Desired > 0 })
 }
+
+// SuccessorOpensBudgets reports whether the pod may be evicted when its workload has one more ready pod, and those that are on their way are back.
+func SuccessorOpensBudgets(budgets []Budget, pod *corev1.Pod, now time.Time) bool {
+	own := slices.DeleteFunc(slices.Clone(budgets), func(b Budget) bool { return !b.Selects(pod) })
+	return len(own) == 0 || len(own) == 1 && (own[0].Healthy >= own[0].Desired || own[0].IsRecovering(now))
+}

@@ -23,8 +23,17 @@ func OccupiesNode(pod *corev1.Pod) bool {
 
 // IsEvicted reports whether the drain of its node waits for the pod. Karpenter leaves pods there that tolerate its taint.
 func IsEvicted(pod *corev1.Pod) bool {
-	disrupted := corev1.Taint{Key: "karpenter.sh/disrupted", Effect: corev1.TaintEffectNoSchedule}
-	return OccupiesNode(pod) && !slices.ContainsFunc(pod.Spec.Tolerations, func(t corev1.Toleration) bool { return t.ToleratesTaint(logr.Discard(), &disrupted, false) })
+	return OccupiesNode(pod) && !toleratesNoSchedule(pod, "karpenter.sh/disrupted")
+}
+
+// ToleratesCordon reports whether the scheduler may put such a pod on a cordoned node.
+func ToleratesCordon(pod *corev1.Pod) bool {
+	return toleratesNoSchedule(pod, corev1.TaintNodeUnschedulable)
+}
+
+func toleratesNoSchedule(pod *corev1.Pod, key string) bool {
+	taint := corev1.Taint{Key: key, Effect: corev1.TaintEffectNoSchedule}
+	return slices.ContainsFunc(pod.Spec.Tolerations, func(t corev1.Toleration) bool { return t.ToleratesTaint(logr.Discard(), &taint, false) })
 }
 
 // NeedsNewNode reports whether the pod needs room on another node when its node is drained (N-41). The terminating
@@ -68,7 +77,7 @@ func OwnedBy(pod *corev1.Pod, kind string) bool {
 
 // NeedsPlace reports whether an owner creates the pod again after a drain, and the check for its place can judge it (N-53).
 func NeedsPlace(pod *corev1.Pod) bool {
-	return OccupiesNode(pod) && metav1.GetControllerOf(pod) != nil && (pod.DeletionTimestamp == nil || OwnedBy(pod, "StatefulSet")) && CanJudge(pod)
+	return OccupiesNode(pod) && metav1.GetControllerOf(pod) != nil && !IsHandedOver(pod) && (pod.DeletionTimestamp == nil || OwnedBy(pod, "StatefulSet")) && CanJudge(pod)
 }
 
 // UsesDevices reports whether the pod gets devices through Dynamic Resource Allocation. A placeholder cannot ask for them, because

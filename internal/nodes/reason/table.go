@@ -196,7 +196,7 @@ var (
 	})
 	AwaitingRestart = define(Row{
 		Code: "awaitingRestart", Scope: OfRotation, Progress: "new pods are starting beside the old ones",
-		Meaning: "A Deployment with one replica was [restarted](workloads.md#single-replicas), and its new pod is not Ready yet. The old pod still runs. After `readyTimeout`, the attempt fails, the old pod stays, and tasuki [freezes the pool](#workloadsnotrecovered).",
+		Meaning: "The pod of a Deployment with one replica is [handed over](workloads.md#single-replicas), and its successor is not available yet. The old pod still runs. After `readyTimeout`, the attempt fails, the old pod stays, and tasuki [freezes the pool](#workloadsnotrecovered).",
 	})
 	Pacing = define(Row{
 		Code: "pacing", Scope: OfRotation, Progress: "its pods are moving",

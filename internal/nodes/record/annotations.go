@@ -32,7 +32,7 @@ const (
 	AnnotationRetryCount  = Prefix + "retry-count"  // number of failed attempts
 	AnnotationSurgeClaim  = Prefix + "surge-claim"  // name of the surge node's NodeClaim
 	AnnotationRollbackAt  = Prefix + "rollback-at"  // RFC 3339, when a rollback began
-	AnnotationRestartedAt = Prefix + "restarted-at" // RFC 3339, when Deployments with one replica were restarted
+	AnnotationRestartedAt = Prefix + "restarted-at" // RFC 3339, when the first single replica was handed over
 	AnnotationEvictedAt   = Prefix + "evicted-at"   // RFC 3339, the last step of a paced drain, or its start
 	AnnotationEvicted     = Prefix + "evicted"      // namespace and name of the first pod of that step
 	AnnotationAttempt     = Prefix + "attempt"      // JSON with a version: the pods that tasuki may not evict, and why
@@ -60,9 +60,12 @@ const (
 	AnnotationInsists   = Prefix + "insists"          // "true" if they require something that is only desirable
 	AnnotationSettings  = Prefix + "settings"         // a hash of what the controller adds: image, pull secrets, user, labels and annotations
 
+	// On the pod of a Deployment with one replica, while its successor starts.
+	AnnotationHandedOverAt = Prefix + "handed-over-at" // RFC 3339
+
 	// On Deployments.
 	AnnotationRestart        = Prefix + "restart-single-replica"   // "true" or "false", written by their owners
-	AnnotationKubectlRestart = "kubectl.kubernetes.io/restartedAt" // on the pod template, as kubectl rollout restart writes it
+	AnnotationKubectlRestart = "kubectl.kubernetes.io/restartedAt" // on the pod template; only earlier releases write it
 )
 
 // Values of AnnotationState. A NodeClaim that was never rotated has none.

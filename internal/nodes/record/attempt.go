@@ -15,7 +15,7 @@ type Attempt struct {
 
 const attemptVersion = 1
 
-// Forbidden says why tasuki may not evict a pod, by its namespace and name, or cannot restart a Deployment, by its kind, namespace and name.
+// Forbidden says why tasuki may not evict a pod, by its namespace and name, or has given up the hand-over of a Deployment, by its kind, namespace and name.
 type Forbidden map[string]string
 
 // ReadAttempt returns nothing for a value that it cannot read. The next eviction shows a refusal again.

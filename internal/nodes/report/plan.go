@@ -58,6 +58,9 @@ type Plan struct {
 	// Workloads that have no ready pod while their node is replaced. Omitted if there is none.
 	Gaps []Gap `json:"gaps,omitempty"`
 
+	// TwoPods are the Deployments with one replica that start their new pod beside the old one.
+	TwoPods []string `json:"twoPods,omitempty"`
+
 	// What stops all rotations, and does not end by itself in this time. Omitted if nothing does.
 	Stopped *rotation.Reason `json:"stopped,omitempty"`
 	// Nodes that are not lost in this time, and that the plan still cannot promise.
@@ -200,7 +203,6 @@ func (o Objects) PlanPools(ctx context.Context, names []string, now, to time.Tim
 		idle = o.idlePolicies()
 	}
 	var plans []Plan
-	quotas := o.readQuotas(ctx)
 	err = answer(ctx, pools, func() {
 		plans = nil
 		turns := forecast.ForecastPools(snapshots, now, to)
@@ -212,7 +214,8 @@ func (o Objects) PlanPools(ctx context.Context, names []string, now, to time.Tim
 			}
 			plan := planPool(s, turns[i], further[i], otherwise, len(snapshots) > 1, now, to)
 			plan.Choice = explainChoice(cluster.MatchingPolicies(o.nodePool(plan.NodePool), o.Policies), plan.Policy)
-			plan.Unseen, plan.Idle, plan.PaceAdvice, plan.Gaps = o.unseen(s, now), idle, advice, gapsIn(s, quotas)
+			plan.Unseen, plan.Idle, plan.PaceAdvice = o.unseen(s, now), idle, advice
+			plan.Gaps, plan.TwoPods = fatesIn(s, now)
 			plans = append(plans, plan)
 		}
 	})

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/meta"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
@@ -27,7 +28,7 @@ func (o Objects) published() v1alpha1.RotationPolicyStatus {
 	return status
 }
 
-// MayMovePods reports whether the installation may evict pods and restart Deployments in all namespaces.
+// MayMovePods reports whether the installation may evict and hand over pods in all namespaces.
 func (o Objects) MayMovePods() bool {
 	c := o.published().Controller
 	return c != nil && c.MayEvict && slices.Contains(c.RestartNamespaces, rotation.AllNamespaces)
@@ -38,6 +39,9 @@ func (o Objects) observer(namespace string) *cluster.Observer {
 	status := o.published()
 	r := &cluster.Observer{Live: o.live, Cache: objectReader(o), Namespace: namespace, MaxRotations: int(status.MaxRotations), ForCommand: true, Keep: o.keep}
 	r.Drains = cluster.DrainsIn(o.Lists)
+	if c, isCluster := o.live.(client.Client); isCluster {
+		r.DryRuns = &cluster.DryRuns{Client: c}
+	}
 	if o.index != nil {
 		r.AllPods = o.index
 	}

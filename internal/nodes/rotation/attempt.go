@@ -34,7 +34,7 @@ var stages = []stage{
 	{check: surgeIsLost},                                                          // when no placeholder asks for another one (N-180)
 	{check: poolIsOnHold, writes: (*Underway).holdStill},                          // because of a freeze or a disruption budget (N-38, N-101, N-283)
 	{check: surgeIsNotReady, writes: (*Underway).continueSurge},                   // the placeholder does not run on a suitable node (N-49, N-70)
-	{check: restartIsUnderWay, writes: (*Underway).awaitRestart},                  // the old pod of a Deployment with one replica still runs (N-180)
+	{check: singlesAreMoving, writes: (*Underway).continueHandOvers},              // the old pod of a Deployment with one replica still runs (N-180)
 	{check: laterStartIsBetter, only: beforeSteps},                                // than to wait for others any longer (N-65, N-193)
 	{check: windowClosesTooEarly, only: beforeSteps},                              // for finishInWindow (N-66)
 	{check: surgeCameTooLate, only: beforeSteps},                                  // long after readyTimeout (N-70)
@@ -117,15 +117,13 @@ func (r *Underway) judgeAttempt() (stage, answer) {
 			return st, a
 		}
 	}
-	return stage{writes: (*Underway).handOver}, answer{}
+	return stage{writes: (*Underway).letPodsLeave}, answer{}
 }
 
 // hasFrozenItsPool reports whether the controller has stopped between the freeze and the rollback of this attempt. A freeze by anybody else takes an
 // attempt back, but this one has failed (N-78).
 func (r *Underway) hasFrozenItsPool() bool {
-	why := r.Pool.NodePool.NotRecovered()
-	isCause := func(a answer) bool { return a.verdict == failAndFreeze && a.why.Message == why }
-	return why != "" && (inSteps(r.Rotation) && isCause(successorIsLate(r)) || isCause(restartIsUnderWay(r)))
+	return r.Pool.NodePool.NotRecovered() != "" && (inSteps(r.Rotation) && successorIsLate(r).verdict == failAndFreeze || singlesAreMoving(r).verdict == failAndFreeze)
 }
 
 // continueAttempt keeps the old Node protected (N-50), unless the attempt has ended. Then it adds the writes of the stage that the attempt waits
@@ -169,19 +167,18 @@ func (r *Underway) protectHosts() (plan []Step) {
 	return plan
 }
 
-// handOver begins the restarts, the paced drain or Karpenter's drain, when no stage has anything against it.
-func (r *Underway) handOver(d Decision) Decision {
-	if d.Plan = append(d.Plan, r.protectHosts()...); r.State == record.Pacing {
+// letPodsLeave begins the hand-overs, the paced drain or Karpenter's drain, when no stage has anything against it.
+func (r *Underway) letPodsLeave(d Decision) Decision {
+	if beforeSteps(r.Rotation) {
+		d.Warnings = r.pullWarnings()
+	}
+	if !r.hasReleasedRoom() && r.hasPodsToHandOver() {
+		return r.continueHandOvers(d)
+	}
+	if d.Plan = append(d.Plan, r.protectHosts()...); inSteps(r.Rotation) {
 		return r.beginDrain(d)
 	}
-	restart, warnings := r.Pool.singleReplicas(r.policy, r.Old)
-	if r.State != record.Restarting {
-		d.Warnings = warnings
-	}
-	if d.Warnings = append(d.Warnings, r.pullWarnings()...); len(restart) > 0 {
-		return r.continueRestart(d, restart)
-	}
-	if r.Way.Paced {
+	if d.Warnings = append(r.evictionWarnings(), d.Warnings...); r.Way.Paced {
 		return r.beginPace(d)
 	}
 	return r.beginDrain(d)
@@ -212,7 +209,7 @@ func (r *Underway) mustDrainBy() time.Time {
 	return o.End.Add(-r.policy.DrainTime(r.Old.GracePeriod))
 }
 
-// deadline returns when the time of the attempt is over. A restart has readyTimeout once more, and hooks have their own time.
+// deadline returns when the time of the attempt is over. It has readyTimeout once more after the first hand-over, and hooks have their own time.
 func (r *Underway) deadline() time.Time {
 	latest := r.mustDrainBy()
 	if r.State == record.Pacing {
@@ -241,10 +238,10 @@ func recordIsUnreadable(r *Underway) answer {
 	return answer{}
 }
 
-// poolIsOnHold does not wait between steps. The old node keeps its other pods, and should not stay cordoned.
+// poolIsOnHold does not wait once pods move. The old node keeps its other pods, and should not stay cordoned. No pod should stay handed over.
 func poolIsOnHold(r *Underway) answer {
 	end := r.deadline()
-	if inSteps(r.Rotation) {
+	if r.hasReleasedRoom() {
 		end = r.now
 	}
 	return r.waitUntil(end, takeBack, r.Pool.WhyOnHold(r.policy, r.now))

@@ -59,7 +59,7 @@ type Phase string
 
 // The phases of a rotation, in their order.
 const (
-	PhaseSurge  Phase = "surge"  // waits until the surge is ready, and restarted Deployments have left the old node
+	PhaseSurge  Phase = "surge"  // waits until the surge is ready, and single replicas have left the old node
 	PhaseHooks  Phase = "hooks"  // waits until programs have moved something off the old node
 	PhaseDrain  Phase = "drain"  // tasuki evicts the pods in steps, or Karpenter drains the old node
 	PhaseVerify Phase = "verify" // waits until the workloads have recovered

@@ -16,7 +16,7 @@
 //   - record.go: the writes of its record; marks.go has those of Nodes
 //   - attempt.go: the stages before Karpenter's drain, each with its check, its end and its writes
 //   - ledger.go, room.go and proof.go: what the packages workload and place are asked
-//   - surge.go, restart.go, hooks.go, pace.go, drain.go, verify.go, rollback.go and finish.go: one part of a rotation each
+//   - surge.go, hand_over.go, hooks.go, pace.go, drain.go, verify.go, rollback.go and finish.go: one part of a rotation each
 //   - missed_window.go and sweep.go: what happens outside of a rotation
 //
 // snapshot.go, plan.go and reason.go define the types that these files use. The transcripts in

@@ -52,7 +52,7 @@ func (s *Snapshot) WhyNotDrain(p *Policy, c *NodeClaim, now time.Time, ahead ...
 func (s *Snapshot) BlockersOf(p *Policy, c *NodeClaim, now time.Time) []pods.Blocker {
 	var active []*corev1.Pod
 	var alone []pods.Blocker
-	on, stranded := s.OnNode(c.NodeName), s.StrandedOn(c)
+	on, stranded, singles := s.OnNode(c.NodeName), s.StrandedOn(c), s.SinglesOn(p, c, now)
 	paced, grace := p.WayFor(c, now).Paced, c.GracePeriod
 	if paced { // then no pod is deleted without an eviction
 		grace = nil
@@ -72,8 +72,8 @@ func (s *Snapshot) BlockersOf(p *Policy, c *NodeClaim, now time.Time) []pods.Blo
 		if pod.DeletionTimestamp != nil && !(protected && pods.IsShuttingDown(pod, now)) || pods.HasFinished(pod) || !protected && !pods.IsEvicted(pod) {
 			continue
 		}
-		if !protected && s.EscapesBudgets(p, pod, on.Budgets) {
-			continue // it is not evicted, so no PodDisruptionBudget matters
+		if slices.ContainsFunc(singles, func(one workload.Single) bool { return one.Pod == pod && isToBeHandedOver(one) }) {
+			continue // its successor opens its PodDisruptionBudget
 		}
 		if !protected && paced && on.WaitsForOthers(pod) {
 			continue // its budget decides when they have moved (N-284)
@@ -92,12 +92,12 @@ func (s *Snapshot) BlockersOf(p *Policy, c *NodeClaim, now time.Time) []pods.Blo
 		}
 	}
 	if len(active) == 0 {
-		return alone
+		return withHeldSingles(alone, singles, nil)
 	}
 	// A hook moves the pods of its owner, so their PodDisruptionBudget decides only after that (N-191).
 	node := s.Nodes[c.NodeName]
 	budgets := slices.DeleteFunc(slices.Clone(on.Budgets), func(b pods.Budget) bool { return node.hasHookFrom(b.Namespace) })
-	return slices.Concat(pods.EvictionBlockers(active, budgets, now), pods.BypassedBudgets(active, budgets, grace), alone)
+	return withHeldSingles(slices.Concat(pods.EvictionBlockers(active, budgets, now), pods.BypassedBudgets(active, budgets, grace), alone), singles, budgets)
 }
 
 // WorkloadAtRisk says which workload must not lose its pods on the node of c now, or returns "". It is about workloads

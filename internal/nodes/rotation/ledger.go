@@ -51,13 +51,10 @@ func (r *Underway) ledgerAfterDrain(ended time.Time) *workload.Ledger {
 	return l
 }
 
-// pace leaves to Karpenter the pods that have no other place. Pods that share a disk can only move together.
 func (r *Underway) pace() workload.Pace {
-	l, on, stranded := r.ledger(), r.Pool.OnNode(r.node), r.Pool.StrandedOn(r.Old)
+	l, s := r.ledger(), r.Pool.SituationOn(r.policy, r.Old, r.now)
 	l.Read = r.Pool.reader(true)
-	sharesDisk := pods.SharesDisk(on.Pods, r.Pool.places().VolumesFor)
-	stays := func(pod *corev1.Pod) bool { return stranded.Has(pod) || sharesDisk(pod) }
-	return workload.Pace{Ledger: l, On: on, Stays: stays, LastEvicted: r.LastEvicted, Forbidden: r.Forbidden, IsProven: r.restartHasWorked(), Leaving: r.leavingNodes}
+	return workload.Pace{Ledger: l, On: s.On, FateOf: s.FateOf, LastEvicted: r.LastEvicted, Forbidden: r.Forbidden, IsProven: len(r.arrivedPods()) > 0, Leaving: r.leavingNodes}
 }
 
 // leavingNodes returns the nodes of all pools that Karpenter drains. Their pods can go at any moment.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
@@ -27,10 +28,10 @@ const (
 	ActUnmarkDue          Act = "unmarkDue"          // Node
 	ActFreeSlot           Act = "freeSlot"           // Pod: delete one placeholder, so that a full node can pull images
 	ActPullImage          Act = "pullImage"          // Pod: create it, so that the surge node pulls an image
-	ActBeginRestart       Act = "beginRestart"       // NodeClaim: from now on pods move
-	ActGiveUpRestart      Act = "giveUpRestart"      // NodeClaim: the pods of these Deployments are evicted instead
-	ActUndoRestart        Act = "undoRestart"        // Deployment whose new pod does not come: the old one is current again
-	ActRestartDeployment  Act = "restartDeployment"  // Deployment with one replica: its new pod starts on another node
+	ActBeginHandOvers     Act = "beginHandOvers"     // NodeClaim: from now on pods move
+	ActHandOverPod        Act = "handOverPod"        // Pod of a Deployment with one replica: its successor starts on another node
+	ActGiveBackPod        Act = "giveBackPod"        // Pod: its ReplicaSet controls it again
+	ActGiveUpHandOver     Act = "giveUpHandOver"     // NodeClaim: the pods of these Deployments leave before their successors come
 	ActAwaitPods          Act = "awaitPods"          // Node: cordon it until its jobs have ended; no rotation is under way
 	ActAnnounceDrain      Act = "announceDrain"      // Node: tell the programs with a hook that it is leaving
 	ActRecordPace         Act = "recordPace"         // NodePool: record the workloads before a paced drain
@@ -71,6 +72,8 @@ type Step struct {
 	Labels map[string]string // of a Node; "" removes one
 	Taints *[]corev1.Taint   // all taints of a Node; nil leaves them unchanged
 
+	Owners []metav1.OwnerReference // all owners of a pod that is handed over or given back
+
 	Unschedulable *bool            // new value of spec.unschedulable of a Node; nil leaves it unchanged
 	Create        *placeholder.Set // only for ActCreatePlaceholder
 	Further       []Object         // the other pods of an ActDeletePlaceholder
@@ -85,8 +88,9 @@ type Step struct {
 
 	Facts Facts // what to announce after the write has succeeded
 
-	// Mark is the write on the NodeClaim that began a restart, perhaps in an earlier plan. RecordForbidden needs it.
-	Mark *Step
+	// The eviction of a pod that is handed over has the write on the NodeClaim before it, for RecordForbidden. With IsLastTry, any refusal is final.
+	Mark      *Step
+	IsLastTry bool
 }
 
 // Facts are the values for Events, metrics and log lines about a step. Each Act sets only some of them.
@@ -97,7 +101,7 @@ type Facts struct {
 	Mode         string // ModeSurge or ModeFallback
 	Reason       string // why the attempt has failed
 	Kept         string // why a rollback did not delete the surge node
-	Workload     string // that is restarted, or loses a pod
+	Workload     string // whose pod moves
 	Unpaced      string // the pods that a paced drain had no time for
 	Hooks        string // that are left on the Node
 	Again        bool   // the placeholders replace others

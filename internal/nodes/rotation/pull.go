@@ -166,12 +166,12 @@ func (r *Underway) pullsEnd(began time.Time) time.Time {
 	return end
 }
 
-// timeAfterPulls returns how long hooks and restarts can take between the pulls and the drain.
+// timeAfterPulls returns how long hooks and hand-overs can take between the pulls and the drain.
 func (r *Underway) timeAfterPulls() (longest time.Duration) {
 	if r.Pool.Nodes[r.node].listHooks() != "" {
 		longest += r.policy.PreDrainTimeout
 	}
-	if restart, _ := r.Pool.singleReplicas(r.policy, r.Old); len(restart) > 0 {
+	if r.hasPodsToHandOver() {
 		longest += r.policy.ReadyTimeout
 	}
 	return longest

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/known"
 	"github.com/tasuki-io/tasuki/internal/nodes/place"
@@ -19,6 +20,8 @@ type Reads struct {
 	Pods            known.Table[PodsOn, *pods.OnNode]
 	Replicas        known.Table[ReplicasOf, []workload.Pod]
 	Workloads       known.Table[WorkloadNamed, *workload.State] // nil if it does not exist
+	Quotas          known.Table[QuotasIn, pods.Quotas]
+	DryRuns         known.Table[DryRunOf, workload.Obstacle]
 	OtherNodes      known.Table[OtherNodes, []Node]
 	Refusals        known.Table[RefusalOf, LaunchRefusal]
 	Unschedulable   known.Table[UnschedulablePods, []*corev1.Pod]
@@ -26,13 +29,15 @@ type Reads struct {
 
 	// These follow from the others. Nobody has to read them.
 	Stranded  known.Table[PodsOn, Stranded]
-	abandoned known.Table[string, bool] // by label, see isAbandoned
+	Singles   known.Table[PodsOn, []workload.Single] // only a forecast sets it, because it has no Deployments
+	abandoned known.Table[string, bool]              // by label, see isAbandoned
 }
 
 // tables returns those that somebody has to read.
 func (t *Reads) tables() []known.AnyTable {
 	return []known.AnyTable{
 		&t.Pods, &t.Replicas, &t.Workloads, &t.Volumes, &t.OtherNodes, &t.Peers, &t.AttachLimits, &t.DaemonSets, &t.Devices, &t.Refusals, &t.Unschedulable, &t.OtherController,
+		&t.Quotas, &t.DryRuns,
 	}
 }
 
@@ -63,6 +68,7 @@ func (t *Reads) Count() (n int) {
 // The keys of Reads.
 type (
 	PodsOn    string // a node: its pods and their PodDisruptionBudgets
+	QuotasIn  string // a namespace
 	RefusalOf string // the UID of a placeholder: why Karpenter launches no node for it
 
 	OtherNodes        struct{} // those of the cluster that are not of the pool
@@ -73,6 +79,12 @@ type (
 
 	// ReplicasOf asks for the pods of an owner. They all have this value of the label, unless that is "".
 	ReplicasOf struct{ Namespace, Owner, Label, Value string }
+
+	// DryRunOf asks what admission says to the hand-over of a pod.
+	DryRunOf struct {
+		Pod        types.NamespacedName
+		Deployment string // its UID
+	}
 
 	// WorkloadNamed asks for a workload. The answer has its pods if fewer are available than the count says, or WithPods is set.
 	WorkloadNamed struct {

@@ -150,9 +150,12 @@ func (r *Underway) markStep(firstPod string) Step {
 	return step
 }
 
-// RecordForbidden returns the write after evictions or restarts that the cluster has forbidden. Such pods are left to Karpenter (N-292), or evicted (N-181).
+// RecordForbidden returns the write after evictions that the cluster has forbidden. Such pods are left to Karpenter (N-292).
 func RecordForbidden(mark Step, refusals record.Forbidden) Step {
-	act := map[Act]Act{ActMarkStep: ActRecordForbidden, ActBeginRestart: ActGiveUpRestart}[mark.Act]
+	return recordInAttempt(ActRecordForbidden, mark, refusals)
+}
+
+func recordInAttempt(act Act, mark Step, refusals record.Forbidden) Step {
 	mark.Act, mark.Set = act, map[string]string{record.AnnotationAttempt: mark.Facts.Attempt.Format(refusals)}
 	mark.Facts.Attempt.Forbidden = refusals
 	return mark
@@ -277,10 +280,8 @@ func (r *Underway) recordSurgeClaim() []Step {
 	return stepIf(step, step.ChangesAnything())
 }
 
-func (r *Underway) markRestarted(began time.Time) Step {
-	step := r.withSurgeClaim(r.markClaim(ActBeginRestart, record.AnnotationRestartedAt, times.FormatTime(began)))
-	step.Facts.Attempt = r.Attempt
-	return step
+func (r *Underway) markHandOvers() Step {
+	return r.withSurgeClaim(r.markClaim(ActBeginHandOvers, record.AnnotationRestartedAt, times.FormatTime(r.now)))
 }
 
 func (r *Underway) markDraining(f Facts) Step {

@@ -63,7 +63,7 @@ func (r *Underway) undoAttempt(reason string) (plan []Step, kept string) {
 	if r.Way.Surges {
 		surge, kept = r.deletableSurge()
 	}
-	plan = append([]Step{r.beginRollback(surge, reason)}, r.deletePlaceholder()...)
+	plan = slices.Concat([]Step{r.beginRollback(surge, reason)}, r.endHandOvers(), r.deletePlaceholder())
 	release := r.unprotectNodes()
 	// A pod that waits gets the old node back first. Karpenter would launch a node for it as soon as the new one is gone (N-52).
 	if i := slices.IndexFunc(release, func(st Step) bool { return st.On.Name == r.node }); i >= 0 && r.Placeholder != nil && r.Placeholder.WaitingPod != "" {

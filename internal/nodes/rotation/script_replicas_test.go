@@ -22,6 +22,8 @@ type owner struct {
 	workload workload.State
 	template *corev1.Pod
 	created  int
+
+	refused workload.Obstacle // its new pods
 }
 
 // playReplicas adds a workload with one ready pod on each of some nodes.
@@ -38,6 +40,15 @@ func (r *transcriber) playReplicas(l *line) error {
 	}
 	if l.takeFlag("critical") {
 		o.template.Spec.PriorityClassName = "system-cluster-critical"
+	}
+	if l.takeFlag("tolerant") {
+		o.template.Spec.Tolerations = []corev1.Toleration{{Operator: corev1.TolerationOpExists}}
+	}
+	if l.takeFlag("overQuota") {
+		o.refused = workload.Obstacle{Cause: workload.QuotaFull, Detail: "pods"}
+	}
+	if l.takeFlag("refused") {
+		o.refused = workload.Obstacle{Cause: workload.PodRefused, Detail: "violates PodSecurity"}
 	}
 	o.workload.Workload, _ = pods.WorkloadOf(o.template)
 	o.workload.Counted = byOperator
@@ -73,16 +84,29 @@ func (r *transcriber) playSuccessor(l *line) error {
 	return nil
 }
 
+// playScale changes how many replicas a workload wants.
+func (r *transcriber) playScale(l *line) error {
+	name := l.takeWord()
+	for _, o := range r.owners {
+		if o.workload.Name == name {
+			return l.readNumber("to", &o.workload.Replicas)
+		}
+	}
+	return fmt.Errorf("there is no workload %q", name)
+}
+
 // playStart gives a node to all pods that have none. They are ready at once, unless they crash.
 func (r *transcriber) playStart(l *line) error {
 	node, _ := l.takeOption("on")
 	if _, ok := r.Nodes[node]; !ok || len(r.Pods[""]) == 0 {
 		return errors.New("want a node, and a pod that waits for one")
 	}
-	crashing := l.takeFlag("crashing")
+	crashing, steady := l.takeFlag("crashing"), l.takeFlag("steady")
 	for _, pod := range r.Pods[""] {
 		pod.Spec.NodeName, pod.Status.Phase = node, corev1.PodRunning
-		r.setReady(pod, !crashing)
+		if r.setReady(pod, !crashing && !steady); steady {
+			pod.Status.ContainerStatuses = nil
+		}
 	}
 	r.Pods[node], r.Pods[""] = append(r.Pods[node], r.Pods[""]...), nil
 	return nil
@@ -125,25 +149,31 @@ func (r *transcriber) podsOf(o *owner) []*corev1.Pod {
 // the pods.
 func (r *transcriber) runOwners() {
 	for _, o := range r.owners {
-		for !o.workload.Counted && len(r.podsOf(o)) < o.workload.Replicas {
+		for !o.workload.Counted && o.refused.Cause == workload.NoCause && len(r.podsOf(o)) < o.workload.Replicas {
 			r.createPod(o, "").Status.Phase = corev1.PodPending
 		}
-		w := o.workload
-		for _, old := range r.Workloads {
-			if old.Workload == w.Workload {
-				w.Restarted = old.Restarted
-			}
+		if own := r.podsOf(o); !o.workload.Counted && len(own) > o.workload.Replicas {
+			surplus := own[max(0, slices.IndexFunc(own, func(pod *corev1.Pod) bool { return !pods.IsReady(pod) }))]
+			r.Pods[surplus.Spec.NodeName] = slices.DeleteFunc(r.Pods[surplus.Spec.NodeName], func(pod *corev1.Pod) bool { return pod == surplus })
 		}
+		w, set := o.workload, NewWorkload("ReplicaSet", o.workload.Name+"-abc", o.workload.Replicas, 0)
+		set.Refused = o.refused
 		delete(r.Replicas, w.Name)
 		for _, pod := range r.podsOf(o) {
 			p := workload.PodFrom(pod)
 			p.Node = r.Nodes[p.Node.Name].Brief()
 			r.AddReplica(w.Name, p)
 		}
-		w.SetPods(r.Replicas[w.Name])
+		all := slices.Clone(r.Replicas[w.Name])
+		for _, pod := range r.allPods() {
+			if of, _ := pods.WorkloadOf(pod); of == w.Workload && pods.IsHandedOver(pod) {
+				all = append(all, workload.PodFrom(pod))
+			}
+		}
+		w.SetPods(all)
 		if w.Refusal = "see the Events of the " + w.Kind; w.Counted {
 			w.Replicas = len(w.Pods)
 		}
-		r.Workloads = append(slices.DeleteFunc(r.Workloads, func(old workload.State) bool { return old.Workload == w.Workload }), w)
+		r.Workloads = append(slices.DeleteFunc(r.Workloads, func(old workload.State) bool { return old.Workload == w.Workload || old.Workload == set.Workload }), w, set)
 	}
 }

@@ -169,9 +169,6 @@ func (r *transcriber) playPod(l *line) error {
 		pod.OwnerReferences = []metav1.OwnerReference{{Kind: "ReplicaSet", Name: v + "-abc", UID: types.UID(v), Controller: new(true)}}
 		pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
 	}
-	if v, ok := l.takeOption("restarted"); ok {
-		pod.Annotations = map[string]string{record.AnnotationKubectlRestart: v}
-	}
 	if l.takeFlag("job") {
 		pod.Spec.RestartPolicy = corev1.RestartPolicyNever
 	}
@@ -216,14 +213,10 @@ func (r *transcriber) playDeployment(l *line) error {
 	}
 	w := &r.Workloads[i]
 	node, _ := l.takeOption("on")
-	isSteady := l.takeFlag("steady")
-	w.Refused, _ = l.takeOption("refused")
-	if w.Pods, w.Refused, w.IsRolling = nil, strings.ReplaceAll(w.Refused, "_", " "), l.takeFlag("rolling"); l.takeFlag("reverted") {
-		w.Restarted = time.Time{}
-	}
+	w.Pods = nil
 	if text := l.takeWord(); text != "" {
 		name, why, _ := strings.Cut(strings.TrimPrefix(text, "pod "), ": ")
-		w.Pods = []workload.Pod{{Name: name, Node: workload.Node{Name: node}, Created: r.Now, Why: why, IsSteady: isSteady}}
+		w.Pods = []workload.Pod{{Name: name, Node: workload.Node{Name: node}, Created: r.Now, Why: why, BacksOff: strings.Contains(why, "BackOff")}}
 	}
 	return errors.Join(l.readNumber("replicas", &w.Replicas), l.readNumber("ready", &w.Ready))
 }

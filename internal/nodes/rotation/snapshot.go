@@ -49,7 +49,7 @@ type Snapshot struct {
 
 	needs *known.Needs // of the decision that is being made
 
-	// RestartNamespaces are those in which the controller may restart Deployments.
+	// RestartNamespaces are those in which the controller may hand over pods.
 	RestartNamespaces []string
 
 	// BudgetsUnread is set if the user of a command may not read PodDisruptionBudgets.
@@ -105,7 +105,7 @@ type Governance struct {
 // Object identifies one version of an API object.
 type Object struct {
 	Kind    Kind
-	Name    string // of a Deployment or the pod of a workload with its namespace
+	Name    string // of the pod of a workload with its namespace
 	UID     string
 	Version string // resourceVersion
 }
@@ -119,7 +119,6 @@ const (
 	KindNode        Kind = "Node"
 	KindPlaceholder Kind = "Pod"
 	KindPod         Kind = "Pod"
-	KindDeployment  Kind = "Deployment"
 )
 
 // NodePool holds the fields of a Karpenter NodePool that a decision needs.

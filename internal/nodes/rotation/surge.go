@@ -269,3 +269,37 @@ func (r *Underway) ExpectedSurge(taken ...*NodeClaim) *NodeClaim {
 	}
 	return slices.MaxFunc(launching, compareAges)
 }
+
+func surgeIsLost(r *Underway) answer {
+	if _, missing := r.SurgeHost(); r.hasReleasedRoom() && missing != "" {
+		return failBecause(missing)
+	}
+	return answer{}
+}
+
+// hasReleasedRoom reports whether pods move although the attempt can still be rolled back. Only the pods that are left have placeholders then.
+func (r *Rotation) hasReleasedRoom() bool {
+	return r.State == record.Restarting || r.State == record.Pacing
+}
+
+// recordedSurges returns the surge node that the NodeClaim names, and the other protected nodes that still take pods. If the first one can no
+// longer take over, unusable says why. For the others, the check for a place decides.
+func (r *Underway) recordedSurges() (hosts []Node, unusable string) {
+	surge := r.Pool.ClaimNamed(r.SurgeClaim)
+	if surge == nil {
+		return nil, "the new node is gone"
+	}
+	host, ok := r.Pool.Nodes[surge.NodeName]
+	if !ok {
+		return nil, "the new node is gone"
+	}
+	hosts = []Node{host}
+	for _, name := range r.hosts {
+		n, ok := r.Pool.Nodes[name]
+		isOurs := n.protectedFor() == r.Claim || r.otherOwnerOfNode(name) == ""
+		if ok && isOurs && name != host.Name && r.Pool.whyUnusable(n, r.Pool.ClaimOnNode(name)) == "" {
+			hosts = append(hosts, n)
+		}
+	}
+	return hosts, r.Pool.whyUnusable(host, surge)
+}

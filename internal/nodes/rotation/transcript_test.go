@@ -55,7 +55,7 @@ var update = flag.Bool("update", false, "write the transcripts in testdata anew"
 //   - N-193: a-hook-and-other-events.
 //   - N-151: a-workload-does-not-recover.
 //   - N-170: a-node-waits-for-its-job.
-//   - N-180: a-restart, a-restart-fails and a-restart-and-a-hook.
+//   - N-180: a-hand-over, a-hand-over-fails and a-hand-over-and-a-hook.
 //   - N-201: a-group and a-group-loses-a-member.
 //   - N-212, N-213: a-primary-moves-at-a-cordon and budgets-that-no-cordon-opens.
 //   - N-214, N-215: an-expired-node-does-not-go.
@@ -297,7 +297,7 @@ func (r *transcriber) playLine(l *line) error {
 		"cordon":   r.playOnNode(func(n *Node) { n.Unschedulable = true }),
 		"uncordon": r.playOnNode(func(n *Node) { n.Unschedulable = false }),
 		"annotate": r.playAnnotate, "unannotate": r.playUnannotate, "placeholder": r.playPlaceholder,
-		"replicas": r.playReplicas, "successor": r.playSuccessor, "start": r.playStart, "up": r.playOnPod(true), "down": r.playOnPod(false),
+		"replicas": r.playReplicas, "successor": r.playSuccessor, "scale": r.playScale, "start": r.playStart, "up": r.playOnPod(true), "down": r.playOnPod(false),
 		"remember": r.playRemember, "decide": r.playDecide, "act": r.playAct, "show": r.playShow,
 	}
 	play, ok := verbs[l.verb]

@@ -13,7 +13,6 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
-	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
 
@@ -150,74 +149,5 @@ func TestWhatANodeDoesNotWaitFor(t *testing.T) {
 	w.Governance.Policy.WaitForPods = false
 	if d := w.Decide(); len(d.Plan) == 0 || d.Plan[0].Act != ActClaimAnchor {
 		t.Errorf("without waitForPods such a pod holds up nothing: %s", d.Reason)
-	}
-}
-
-// TestSingleReplicaIsRestarted shows that the only pod of a Deployment gets a successor before its node is drained (N-180).
-// If the successor does not come up, the pool stops (N-154).
-func TestSingleReplicaIsRestarted(t *testing.T) {
-	prepare := func() *World {
-		w := rotationOfWeb(t, 1, 1)
-		w.Governance.Policy.RestartSingleReplicas, w.RestartNamespaces = true, []string{"default"}
-		return w
-	}
-	w := prepare()
-	if d := PerformPlan(t, w); !strings.HasSuffix(ActNames(d.Plan), "beginRestart deletePlaceholder restartDeployment") {
-		t.Fatalf("the plan is %s", ActNames(d.Plan))
-	}
-	if d := w.Decide(); len(d.Plan) > 0 || d.Reason.Code != reason.AwaitingRestart {
-		t.Fatalf("it goes on with %s, because %s", ActNames(d.Plan), d.Reason)
-	}
-	if late := *w; true {
-		late.Now = w.Now.Add(15 * time.Minute)
-		if d := late.Decide(); !strings.HasPrefix(ActNames(d.Plan), "stopPool beginRollback") || !strings.Contains(d.Plan[1].Set[record.AnnotationLastError], "did not become Ready in time") {
-			t.Errorf("the new pod is not Ready in time: %s %v", ActNames(d.Plan), d.Plan[0].Set)
-		}
-	}
-	w.Pods["node-a"] = nil
-	if d := PerformPlan(t, w); !strings.HasSuffix(ActNames(d.Plan), "recordDraining markDraining deleteNodeClaim") {
-		t.Fatalf("the pod has moved, and the plan is %s", ActNames(d.Plan))
-	}
-
-	// A PodDisruptionBudget that allows nothing does not matter, because nothing is evicted. Before the start, the Deployment is read
-	// for that.
-	w = PoolWithDueNode(t)
-	w.Governance.Policy.RestartSingleReplicas, w.RestartNamespaces = true, []string{"default"}
-	web := webPod()
-	web.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
-	w.Pods["node-a"] = []*corev1.Pod{web}
-	w.Budgets = []pods.Budget{{Namespace: "default", Name: "web", Pods: []string{web.Name}, Healthy: 1, Desired: 1}}
-	if d := w.Decide(); d.Reason.Code != reason.DrainBlocked {
-		t.Errorf("before the Deployment is known, the reason is %s", d.Reason)
-	}
-	if asked := w.WorkloadsAsked(); len(asked) != 1 {
-		t.Errorf("it asks for %v", asked)
-	}
-	w.Workloads = []workload.State{NewWorkload("Deployment", "web", 1, 1)}
-	if d := w.Decide(); len(d.Plan) == 0 || d.Plan[0].Act != ActClaimAnchor {
-		t.Errorf("a Deployment that is restarted holds up its node: %s", d.Reason)
-	}
-
-	for name, change := range map[string]func(*World){
-		"the controller may not":   func(w *World) { w.RestartNamespaces = nil },
-		"its strategy is Recreate": func(w *World) { w.Workloads[0].NoSurge = "its strategy is Recreate" },
-		"two pods may not share a volume": func(w *World) {
-			w.Pods["node-a"][0].Spec.Volumes = []corev1.Volume{{VolumeSource: corev1.VolumeSource{PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{}}}}
-		},
-	} {
-		w := prepare()
-		change(w)
-		if d := w.Decide(); !strings.HasSuffix(ActNames(d.Plan), "deleteNodeClaim") || d.Warnings[0].Code != "SingleReplicaEvicted" {
-			t.Errorf("%s: plan %s, warnings %v", name, ActNames(d.Plan), d.Warnings)
-		}
-	}
-	w = prepare()
-	w.Governance.Policy.RestartSingleReplicas = false
-	if d := w.Decide(); !strings.HasSuffix(ActNames(d.Plan), "deleteNodeClaim") {
-		t.Errorf("nobody has asked for a restart, and the plan is %s", ActNames(d.Plan))
-	}
-	w.Workloads[0].WantsRestart = true
-	if d := w.Decide(); !strings.HasSuffix(ActNames(d.Plan), "restartDeployment") {
-		t.Errorf("its owner asks for a restart, and the plan is %s", ActNames(d.Plan))
 	}
 }

@@ -29,10 +29,10 @@ func StepSize(replicas int) int { return max(1, replicas/4) }
 type Pace struct {
 	*Ledger
 	On          *pods.OnNode
-	Stays       func(*corev1.Pod) bool // it has no other place, or cannot go alone
-	LastEvicted string                 // the first pod of the last step; empty before the first step
-	Forbidden   map[string]string      // the pods that the cluster does not let tasuki evict
-	IsProven    bool                   // a restart has shown that pods start on the new node, so no single replica waits for that
+	FateOf      func(*corev1.Pod) Fate
+	LastEvicted string            // the first pod of the last step; empty before the first step
+	Forbidden   map[string]string // the pods that the cluster does not let tasuki evict
+	IsProven    bool              // a hand-over has shown that pods start on the new node, so no single replica waits for that
 
 	// Leaving returns the other nodes that Karpenter drains. Their pods can go at any moment.
 	Leaving func() map[string]bool
@@ -48,10 +48,7 @@ type Step struct {
 // the cordon, because that would come back.
 func (p Pace) Left() (left []*corev1.Pod) {
 	for _, pod := range p.On.Pods {
-		if !pods.IsPaced(pod) || p.Stays(pod) || p.Forbidden[pods.KeyOf(pod).String()] != "" || pod.CreationTimestamp.After(p.Began) {
-			continue
-		}
-		if blockers := pods.EvictionBlockers([]*corev1.Pod{pod}, p.On.Budgets, p.Now); len(pods.Lasting(blockers)) == 0 {
+		if !pod.CreationTimestamp.After(p.Began) && p.FateOf(pod).Route == Paced {
 			left = append(left, pod)
 		}
 	}

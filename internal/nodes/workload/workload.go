@@ -1,7 +1,8 @@
 // Package workload answers two questions about the workloads of a node: which pods may leave now, and are they back? Karpenter's drain is one
-// step with all pods, a paced drain is many steps, and a restart is a step that adds a pod first.
+// step with all pods, a paced drain is many steps, and a hand-over is a step that adds a pod first.
 //
-// A [Departure] says whether the pods of a node may begin to leave. From then on, a [Ledger] follows them. Both get what they need as values.
+// A [Situation] says what happens to each pod. A [Departure] says whether the pods of a node may begin to leave. From then on, a [Ledger] follows them.
+// All get what they need as values.
 package workload
 
 import (
@@ -32,12 +33,11 @@ type State struct {
 	Pods    []Pod
 	Refusal string // why the owner does not create a pod, or where to look; only with Pods
 
-	UID, Version string    // only of a Deployment
-	WantsRestart bool      // its owner wants that it is restarted and not evicted (N-180)
-	NoSurge      string    // why a restart would end the old pod before the new one is Ready; empty if it would not
-	Restarted    time.Time // by tasuki or by kubectl
-	IsRolling    bool      // it has pods of an older template
-	Refused      string    // what a quota or admission says to its new pod; empty if they let it through
+	UID           string // only of a Deployment
+	WantsHandOver bool   // its owner asks for that, whatever the policy says (N-180)
+	NoSecondPod   Cause  // why two of its pods must not run together
+
+	Refused Obstacle // only of a ReplicaSet: what a quota or admission says to its new pod
 }
 
 // SetPods replaces what the status of the owner says, which shows a change only a moment later.
@@ -53,30 +53,6 @@ func (s *State) count(is func(Pod) bool) (n int) {
 		}
 	}
 	return n
-}
-
-// WhyNoPodFirst says why a restart could not add a pod before this one ends, or returns "" (N-180).
-func (s *State) WhyNoPodFirst(pod *corev1.Pod) string {
-	if slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.PersistentVolumeClaim != nil || v.Ephemeral != nil }) {
-		return "two pods may not be able to use its volume at the same time"
-	}
-	return s.NoSurge
-}
-
-// HasOwnRollout reports whether something other than a restart is replacing the pod.
-func (s *State) HasOwnRollout(pod *corev1.Pod) bool {
-	return s.IsRolling && s.Restarted.Before(pod.CreationTimestamp.Time)
-}
-
-// SecondPod returns the pod that is to replace the old one, or nil. It needs the pods. s may be nil.
-func (s *State) SecondPod(old *corev1.Pod) *Pod {
-	if s == nil {
-		return nil
-	}
-	if i := slices.IndexFunc(s.Pods, func(p Pod) bool { return p.Name != old.Name && !p.Terminating }); i >= 0 {
-		return &s.Pods[i]
-	}
-	return nil
 }
 
 // AvailableBy returns when a pod is available that takes the whole timeout to become ready.
@@ -95,6 +71,10 @@ type Pod struct {
 	Ready       bool          // and not terminating
 	Terminating bool
 	IsSteady    bool // its containers run, and none has ever ended
+	BacksOff    bool // the kubelet waits before it tries a container again
+
+	IsHandedOver bool
+	Revision     string
 }
 
 // Node is enough to tell whether the node of a pod is leaving. A Pod keeps no more, because each pool has its own copy of the pods of its workloads.
@@ -106,6 +86,8 @@ type Node struct {
 // PodFrom returns what this package needs to know of a pod. Of its node, that is only the name.
 func PodFrom(pod *corev1.Pod) Pod {
 	p := Pod{Name: pod.Name, Node: Node{Name: pod.Spec.NodeName}, Created: pod.CreationTimestamp.Time, Since: pod.CreationTimestamp.Time, Terminating: pod.DeletionTimestamp != nil}
+	_, p.Revision = pods.RevisionOf(pod)
+	p.IsHandedOver = pods.IsHandedOver(pod)
 	for _, c := range pod.Status.Conditions {
 		if c.Type == corev1.PodReady && c.LastTransitionTime.After(p.Since) {
 			p.Since = c.LastTransitionTime.Time
@@ -116,6 +98,9 @@ func PodFrom(pod *corev1.Pod) Pod {
 	}
 	if p.Ready = !p.Terminating && pods.IsReady(pod); !p.Ready && !p.Terminating {
 		p.Why = pods.WhyNotReady(pod)
+		p.BacksOff = slices.ContainsFunc(slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses), func(c corev1.ContainerStatus) bool {
+			return c.State.Waiting != nil && strings.HasSuffix(c.State.Waiting.Reason, "BackOff")
+		})
 		p.IsSteady = pod.Status.Phase == corev1.PodRunning &&
 			!slices.ContainsFunc(pod.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool { return c.State.Running == nil || c.RestartCount > 0 })
 	}
@@ -129,7 +114,7 @@ func (p Pod) IsBroken(now time.Time) bool {
 
 // IsOnItsWay reports whether the pod is down only for a moment (N-260).
 func (p Pod) IsOnItsWay(now time.Time) bool {
-	return !p.Ready && !p.Terminating && !p.IsBroken(now) && !strings.Contains(p.Why, "BackOff")
+	return !p.Ready && !p.Terminating && !p.IsBroken(now) && !p.BacksOff
 }
 
 // Settled returns the workload as it is when the pods on their way are back, and those that shut down have their successors. s may be nil.

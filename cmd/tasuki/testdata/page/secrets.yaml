@@ -105,7 +105,7 @@ metadata: {name: db, namespace: shop, annotations: {note: MADE-UP}}
 spec: {minAvailable: 1, selector: {matchLabels: {app: db}}}
 status: {disruptionsAllowed: 0, currentHealthy: 1, desiredHealthy: 1, expectedPods: 1, disruptedPods: {MADE-UP: "2026-11-30T00:00:00Z"}}
 ---
-# Its budget does not hold up web-1, because it is restarted.
+# Its budget does not hold up web-1, because it is handed over.
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: blog, namespace: blog, annotations: {noderotation.io/restart-single-replica: "true", note: MADE-UP}}

@@ -1,0 +1,177 @@
+package rotation
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
+	"github.com/tasuki-io/tasuki/internal/nodes/workload"
+)
+
+// A Deployment with one replica would be down while its pod moves. So tasuki hands the pod over, and evicts it when its successor is available
+// (N-180). Package workload says what each pod needs. This file turns that into writes.
+
+func (r *Underway) handOvers() workload.HandOvers {
+	return workload.HandOvers{
+		Situation: r.Pool.SituationOn(r.policy, r.Old, r.now), Singles: r.Pool.SinglesOn(r.policy, r.Old, r.now),
+		Began: r.start(), Timeout: r.policy.ReadyTimeout, MoveOf: r.moveOf, Arrived: r.arrivedPods,
+		IsLeaving: func(node string) bool { return r.leavingNodes()[node] },
+	}
+}
+
+func (r *Underway) moveOf(pod *corev1.Pod) workload.Move {
+	return workload.NewMove(pod, r.now, func(w pods.Workload, withPods bool) *workload.State {
+		return r.Pool.reader(withPods)(workload.Count{Workload: w})
+	})
+}
+
+// arrivedPods returns the new pods that are ready on a surge node, if the attempt has begun with hand-overs. They show that the node works (N-281).
+func (r *Underway) arrivedPods() (found []*corev1.Pod) {
+	if !r.Restarted.IsSet {
+		return nil
+	}
+	for _, host := range r.hosts {
+		for _, pod := range r.Pool.PodsOn(host) {
+			if pods.OccupiesNode(pod) && pods.IsReady(pod) && !pod.CreationTimestamp.Time.Before(r.start()) {
+				found = append(found, pod)
+			}
+		}
+	}
+	return found
+}
+
+func (r *Underway) hasPodsToHandOver() bool {
+	return slices.ContainsFunc(r.Pool.SinglesOn(r.policy, r.Old, r.now), isToBeHandedOver)
+}
+
+// singlesAreMoving waits for the single replicas, before the first step and between all others. Each has its own time.
+func singlesAreMoving(r *Underway) answer {
+	if !r.hasReleasedRoom() || len(r.Pool.RestartNamespaces) == 0 {
+		return answer{}
+	}
+	all := r.handOvers().Next()
+	if len(all) == 0 {
+		return answer{}
+	}
+	o := decisive(all)
+	w, _ := pods.WorkloadOf(o.Pod)
+	end, then, why := o.Until, goOn, o.Why
+	switch {
+	case o.Then == workload.Freeze && r.policy.Verify != nil:
+		then = failAndFreeze
+	case o.Then >= workload.Keep:
+		then = fail
+	case r.hasPassed(end): // its last write is due
+		end = r.now.Add(drainRetryDelay)
+	}
+	if latest := r.mustDrainBy(); !latest.IsZero() && latest.Before(end) {
+		if end, then, why = latest, fail, fmt.Sprintf("the window closes before %s has its new pod", w); inSteps(r.Rotation) {
+			then = takeBack // the next window goes on with the rest
+		}
+	}
+	if r.hasPassed(end) {
+		return answer{verdict: then, why: Reason{Message: why}}
+	}
+	a := r.waitUntil(end, then, Reason{Code: reason.AwaitingRestart, Until: end, Message: fmt.Sprintf("the old pod of %s runs until its new one is available", w)})
+	if inSteps(r.Rotation) {
+		a.phase, a.since = PhaseDrain, r.PaceBegan.At
+	}
+	return a
+}
+
+// decisive returns the move with which the wait ends if nothing changes: the first one that fails, or else the last one.
+func decisive(all []workload.Outlook) workload.Outlook {
+	byEnd := func(a, b workload.Outlook) int { return cmp.Or(a.Until.Compare(b.Until), cmp.Compare(b.Then, a.Then)) }
+	if failing := slices.DeleteFunc(slices.Clone(all), func(o workload.Outlook) bool { return o.Then < workload.Keep }); len(failing) > 0 {
+		return slices.MinFunc(failing, byEnd)
+	}
+	return slices.MaxFunc(all, byEnd)
+}
+
+// continueHandOvers writes what the pods need. Their successors cause no event, so it looks again soon, and less often if they take long.
+func (r *Underway) continueHandOvers(d Decision) Decision {
+	h, mark, givenUp := r.handOvers(), r.checkClaim(), record.Forbidden{}
+	if !r.hasReleasedRoom() {
+		mark, d.Reason = r.markHandOvers(), Reason{Code: reason.AwaitingRestart}
+	}
+	mark.Facts.Attempt = r.Attempt
+	var steps []Step
+	var beginning []*corev1.Pod
+	for _, o := range h.Next() {
+		w, _ := pods.WorkloadOf(o.Pod)
+		d.Wake = times.EarlierOf(d.Wake, r.now.Add(min(max(r.now.Sub(h.Since(o.Pod))/10, 2*time.Second), drainRetryDelay)))
+		switch o.Needs {
+		case workload.HandOver:
+			beginning, steps = append(beginning, o.Pod), append(steps, HandOverStep(o.Pod, h.Read(workload.Count{Workload: w}).UID, h.Since(o.Pod)))
+		case workload.GiveBack:
+			steps = append(steps, giveBack(o.Pod))
+		case workload.Evict:
+			step := podStep(ActEvictPod, o.Pod)
+			step.Mark, step.IsLastTry = &mark, r.hasPassed(o.Until)
+			steps = append(steps, step)
+		case workload.GiveUp:
+			givenUp[w.String()] = o.Why
+		}
+	}
+	if d.Plan = append(d.Plan, r.protectHosts()...); len(givenUp) > 0 { // this changes their fates, so the rest follows in the next pass
+		d.Plan = append(d.Plan, recordInAttempt(ActGiveUpHandOver, mark, givenUp))
+		return d
+	}
+	room := r.releaseRoom(func(pod *corev1.Pod) bool { return pods.IsHandedOver(pod) || slices.Contains(beginning, pod) })
+	d.Plan = slices.Concat(d.Plan, stepIf(mark, len(steps) > 0 || !r.hasReleasedRoom()), room, r.asOwn(steps))
+	return d
+}
+
+// endHandOvers returns the steps that leave no pod handed over when an attempt ends (N-183). On a node that is being deleted, Karpenter's drain
+// ends the move, and the successor is needed.
+func (r *Underway) endHandOvers() (steps []Step) {
+	if len(r.Pool.RestartNamespaces) == 0 || !r.Restarted.IsSet && !r.LastStep.IsSet || !r.Old.Deleting.IsZero() {
+		return nil
+	}
+	for _, pod := range r.Pool.PodsOn(r.node) {
+		if pods.IsHandedOver(pod) && pod.DeletionTimestamp == nil {
+			steps = append(steps, stepIf(EndMove(r.moveOf(pod)))...)
+		}
+	}
+	return r.asOwn(steps)
+}
+
+func (r *Rotation) asOwn(steps []Step) []Step {
+	for i := range steps {
+		steps[i].Facts.NodeClaim = r.Claim
+	}
+	return steps
+}
+
+// EndMove returns the step that ends a move without an attempt. It returns false if that would cost the last ready pod.
+func EndMove(m workload.Move) (Step, bool) {
+	if m.End() == workload.Evict {
+		return podStep(ActEvictPod, m.Pod), true
+	}
+	return giveBack(m.Pod), m.End() == workload.GiveBack
+}
+
+// HandOverStep returns the step that gives a pod to the Deployment with this UID.
+func HandOverStep(pod *corev1.Pod, deployment string, at time.Time) Step {
+	step := podStep(ActHandOverPod, pod)
+	step.Owners, step.Set = pods.OwnersAfterHandOver(pod, deployment), map[string]string{record.AnnotationHandedOverAt: times.FormatTime(at)}
+	return step
+}
+
+func giveBack(pod *corev1.Pod) Step {
+	step := podStep(ActGiveBackPod, pod)
+	step.Owners, step.Clear = pods.OwnersAfterReturn(pod), []string{record.AnnotationHandedOverAt}
+	return step
+}
+
+func podStep(act Act, pod *corev1.Pod) Step {
+	w, _ := pods.WorkloadOf(pod)
+	return Step{Act: act, On: Object{KindPod, pods.KeyOf(pod).String(), string(pod.UID), pod.ResourceVersion}, Facts: Facts{Node: pod.Spec.NodeName, Workload: w.String()}}
+}

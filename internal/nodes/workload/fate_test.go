@@ -1,0 +1,129 @@
+package workload
+
+import (
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+)
+
+var noon = time.Date(2026, 6, 10, 12, 0, 0, 0, time.UTC)
+
+func readyPod() *corev1.Pod {
+	return &corev1.Pod{
+		ObjectMeta: metav1.ObjectMeta{
+			Namespace: "shop", Name: "web-1", Labels: map[string]string{"pod-template-hash": "abc"}, CreationTimestamp: metav1.NewTime(noon.Add(-time.Hour)),
+			OwnerReferences: []metav1.OwnerReference{{Kind: "ReplicaSet", Name: "web-abc", Controller: new(true)}},
+		},
+		Spec:   corev1.PodSpec{NodeName: "old"},
+		Status: corev1.PodStatus{Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}},
+	}
+}
+
+// scene is a single replica under the policy of the README.
+type scene struct {
+	Situation
+	pod        *corev1.Pod
+	deployment State
+	replicas   []Pod
+	budgets    []pods.Budget
+	quotas     pods.Quotas
+	dryRun     Cause
+}
+
+func newScene(changes ...func(*scene)) *scene {
+	c := &scene{pod: readyPod(), deployment: State{Replicas: 1}, replicas: []Pod{PodFrom(readyPod())}}
+	c.Situation = Situation{
+		Now: noon, Surges: true, Paces: true, HandsOver: true, MayHandOverIn: func(string) bool { return true },
+		Read: func(Count) *State { return &c.deployment }, ReplicasOf: func(*corev1.Pod) []Pod { return c.replicas },
+		QuotasIn: func(string) pods.Quotas { return c.quotas }, DryRun: func(*corev1.Pod, *State) Obstacle { return Obstacle{Cause: c.dryRun} },
+		FitsBeside: func(*corev1.Pod) bool { return true }, Stays: func(*corev1.Pod) bool { return false },
+	}
+	for _, change := range changes {
+		change(c)
+	}
+	c.On = pods.NewOnNode([]*corev1.Pod{c.pod}, c.budgets)
+	return c
+}
+
+// N-182
+func TestFateOfAPod(t *testing.T) {
+	budgetWants := func(n int) func(*scene) {
+		return func(c *scene) {
+			c.budgets = append(c.budgets, pods.Budget{Namespace: "shop", Pods: []string{"web-1"}, Healthy: 1, Expected: 1, Desired: n})
+		}
+	}
+	fullQuota := func(c *scene) {
+		one := corev1.ResourceList{corev1.ResourcePods: resource.MustParse("1")}
+		c.quotas = pods.Quotas{{ObjectMeta: metav1.ObjectMeta{Name: "pods"}, Spec: corev1.ResourceQuotaSpec{Hard: one}, Status: corev1.ResourceQuotaStatus{Used: one}}}
+	}
+	noPace, notAsked := func(c *scene) { c.Paces = false }, func(c *scene) { c.HandsOver = false }
+	two := func(c *scene) { c.deployment.Replicas, c.replicas = 2, append(c.replicas, c.replicas[0]) }
+	tolerant := func(c *scene) { c.pod.Spec.Tolerations = []corev1.Toleration{{Operator: corev1.TolerationOpExists}} }
+	handedOver := func(c *scene) { c.pod.OwnerReferences = pods.OwnersAfterHandOver(c.pod, "uid") }
+	unready := func(c *scene) { c.pod.Status.Conditions = nil }
+	volume := func(c *scene) {
+		c.pod.Spec.Volumes = []corev1.Volume{{VolumeSource: corev1.VolumeSource{PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{}}}}
+	}
+	for name, want := range map[string]struct {
+		in         *scene
+		route      Route
+		cause, gap Cause
+	}{
+		"a single replica":                    {newScene(), HandedOver, NoCause, NoCause},
+		"a budget that a successor opens":     {newScene(budgetWants(1)), HandedOver, NoCause, NoCause},
+		"a budget that wants two":             {newScene(budgetWants(2)), HeldUp, BudgetStaysClosed, NoCause},
+		"two budgets":                         {newScene(budgetWants(1), budgetWants(1)), HeldUp, BudgetStaysClosed, NoCause},
+		"a full quota":                        {newScene(fullQuota), Paced, QuotaFull, QuotaFull},
+		"a full quota and a budget":           {newScene(fullQuota, budgetWants(1)), HeldUp, QuotaFull, NoCause},
+		"nobody asks":                         {newScene(notAsked, noPace), Evicted, NotAsked, NotAsked},
+		"only its owner asks":                 {newScene(notAsked, func(c *scene) { c.deployment.WantsHandOver = true }), HandedOver, NoCause, NoCause},
+		"no right":                            {newScene(func(c *scene) { c.MayHandOverIn = func(string) bool { return false } }), Paced, NoRight, NoRight},
+		"no surge":                            {newScene(noPace, func(c *scene) { c.Surges = false }), Evicted, NoSpareNode, NoSpareNode},
+		"Recreate":                            {newScene(func(c *scene) { c.deployment.NoSecondPod = Recreates }), Paced, Recreates, Recreates},
+		"a volume":                            {newScene(volume), Paced, HasVolume, HasVolume},
+		"an Argo Rollout":                     {newScene(func(c *scene) { c.pod.Labels = nil }), Paced, NoDeployment, NoDeployment},
+		"do-not-disrupt":                      {newScene(func(c *scene) { c.pod.Annotations = map[string]string{"karpenter.sh/do-not-disrupt": "true"} }), HeldUp, Protected, NoCause},
+		"a refused hand-over":                 {newScene(func(c *scene) { c.dryRun = HandOverRefused }), Paced, HandOverRefused, HandOverRefused},
+		"a refused pod and a full quota":      {newScene(fullQuota, func(c *scene) { c.dryRun = PodRefused }), HeldUp, PodRefused, NoCause},
+		"it tolerates everything":             {newScene(tolerant), HandedOver, NoCause, ToleratesCordon},
+		"the same with a volume and a budget": {newScene(tolerant, volume, budgetWants(1)), LeftToKarpenter, HasVolume, HasVolume},
+		"two replicas":                        {newScene(two), Paced, NotSingle, NoCause},
+		"two replicas without a pace":         {newScene(two, noPace), Evicted, NotSingle, AllOnOneNode},
+		"a pod that is down":                  {newScene(unready), Paced, NotSingle, NoCause},
+		"a move under way goes on":            {newScene(handedOver, two, unready, fullQuota), HandedOver, NoCause, NoCause},
+		"a move that is given up":             {newScene(handedOver, func(c *scene) { c.Forbidden = map[string]string{"Deployment shop/web": "a lock"} }), Paced, GivenUp, GivenUp},
+	} {
+		got := want.in.FateOf(want.in.pod)
+		gap, hasGap := want.in.GapOf(want.in.pod)
+		if got.Route != want.route || got.Cause != want.cause || hasGap != (want.gap != NoCause) || hasGap && (gap.Cause != want.gap || gap.Why() == "") {
+			t.Errorf("%s: the fate is %+v, and the gap %+v (%t); want route %d, cause %d and gap %d", name, got, gap, hasGap, want.route, want.cause, want.gap)
+		}
+	}
+}
+
+// The last ready pod never goes back to a ReplicaSet that would delete it (N-183).
+func TestEndOfAMove(t *testing.T) {
+	with := func(others ...Pod) *State { return &State{Replicas: 1, Pods: append(others, PodFrom(readyPod()))} }
+	starting, ready := Pod{Name: "web-2", Revision: "new"}, Pod{Name: "web-2", Revision: "new", Ready: true}
+	for name, c := range map[string]struct {
+		deployment, set *State
+		want            Action
+	}{
+		"nothing has changed":            {with(), &State{Replicas: 1}, GiveBack},
+		"scaled to 0":                    {&State{}, &State{}, GiveBack},
+		"a release hangs":                {with(starting), &State{}, Wait},
+		"a release has ended":            {with(ready), &State{}, GiveBack},
+		"its ReplicaSet is gone":         {with(ready), nil, Evict},
+		"the same, and it is the last":   {with(starting), nil, Wait},
+		"the other one is an older move": {with(Pod{Name: "web-0", Ready: true, IsHandedOver: true}), &State{}, Wait},
+	} {
+		if got := (Move{readyPod(), c.deployment, c.set, noon}).End(); got != c.want {
+			t.Errorf("%s: action %d, want %d", name, got, c.want)
+		}
+	}
+}

@@ -1,0 +1,124 @@
+package workload
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+)
+
+// Move is a pod that is handed over, with its owners as they are now. It needs no other state (N-180).
+type Move struct {
+	Pod        *corev1.Pod
+	Deployment *State // with its pods; nil if it is gone
+	ReplicaSet *State // nil if it is gone
+	Now        time.Time
+}
+
+// NewMove reads the owners of a pod. The pods come last, so that they are the freshest.
+func NewMove(pod *corev1.Pod, now time.Time, read func(w pods.Workload, withPods bool) *State) Move {
+	m := Move{Pod: pod, Now: now}
+	if set, ok := pods.ReplicaSetOf(pod); ok {
+		m.ReplicaSet = read(pods.Workload{Kind: set.Kind, Namespace: pod.Namespace, Name: set.Name}, false)
+	}
+	m.Deployment = read(workloadOf(pod), true)
+	return m
+}
+
+// Action is what a move needs next.
+type Action int
+
+// The actions of a move.
+const (
+	Wait     Action = iota
+	HandOver        // the move begins
+	Evict           // a successor is available
+	GiveBack        // to its ReplicaSet, which then removes the pod that is less ready
+	GiveUp          // the successor can start only when the pod is gone, so it leaves like any other (N-181)
+	Keep            // no successor comes, and an eviction would not help
+	Freeze          // the same, and the new node may be the cause (N-154)
+)
+
+// isUnwanted reports whether the Deployment was deleted or scaled to 0.
+func (m Move) isUnwanted() bool { return m.Deployment == nil || m.Deployment.Replicas == 0 }
+
+// isSuperseded reports whether a release has ended the ReplicaSet of the pod.
+func (m Move) isSuperseded() bool { return m.ReplicaSet == nil || m.ReplicaSet.Replicas == 0 }
+
+// successors returns the pods that can take over. One of another revision counts only when the release has come so far: before that, it can be
+// the one that the Deployment is about to remove. Of two pods that are both handed over, only the younger one succeeds the other.
+func (m Move) successors() (found []Pod) {
+	for _, p := range m.Deployment.Pods {
+		isOlderMove := p.IsHandedOver && !p.Created.After(m.Pod.CreationTimestamp.Time)
+		if p.Name != m.Pod.Name && !p.Terminating && !isOlderMove && (m.isSuperseded() || p.Revision == m.Pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey]) {
+			found = append(found, p)
+		}
+	}
+	return found
+}
+
+func (m Move) isAvailable(p Pod) bool {
+	return p.Ready && (m.Deployment.MinReady == 0 || !m.Now.Before(p.Since.Add(m.Deployment.MinReady)))
+}
+
+// End returns how the move ends if no attempt goes on with it (N-183). It says Wait only for the last ready pod of a Deployment, if its
+// ReplicaSet would delete it.
+func (m Move) End() Action {
+	switch {
+	case m.isSuperseded() && !m.isUnwanted() && pods.IsReady(m.Pod) && !slices.ContainsFunc(m.successors(), m.isAvailable):
+		return Wait
+	case m.ReplicaSet == nil:
+		return Evict
+	}
+	return GiveBack
+}
+
+// How long a quota may refuse a successor, and how long it may take to be admitted and to get a node. Karpenter may have to launch one.
+const quotaLimit, bindingLimit = 30 * time.Second, 4 * time.Minute
+
+// Outlook says what a move needs now. If nothing changes, it needs Then from Until on.
+type Outlook struct {
+	Pod         *corev1.Pod
+	Needs, Then Action
+	Until       time.Time
+	Why         string // for Then
+}
+
+// awaitSuccessor says how long a move waits for a successor that is not available, and what follows. With trustsNode, a successor that runs
+// and is not Ready says nothing about its node.
+func (m Move) awaitSuccessor(timeout time.Duration, trustsNode bool) Outlook {
+	since, next := pods.HandOverTime(m.Pod, m.Now), m.successors()
+	early := timeout - min(time.Minute, timeout/4) // the attempt needs time to go on
+	after := func(d time.Duration, then Action, format string, args ...any) Outlook {
+		return Outlook{Pod: m.Pod, Until: since.Add(d), Then: then, Why: fmt.Sprintf(format, args...)}
+	}
+	whole := timeout + m.Deployment.MinReady
+	switch {
+	case m.isSuperseded():
+		return after(whole, Keep, "%s keeps its pod, because its new release has no available one", m.Deployment)
+	case len(next) == 0 && m.ReplicaSet.Refused.Cause == QuotaFull:
+		return after(min(quotaLimit, early), GiveUp, "the ResourceQuota %s has no room for it", m.ReplicaSet.Refused.Detail)
+	case len(next) == 0 && m.ReplicaSet.Refused.Cause == PodRefused:
+		return after(min(bindingLimit, whole), Keep, "%s keeps its pod, because no new one can be created: %s", m.Deployment, m.ReplicaSet.Refused.Detail)
+	case len(next) == 0:
+		return after(whole, Keep, "%s keeps its pod, because its ReplicaSet has created no new one", m.Deployment)
+	}
+	p := next[max(0, slices.IndexFunc(next, func(p Pod) bool { return p.Node.Name != "" }))]
+	switch {
+	case p.Node.Name == "": // it may be a second successor, whose forerunner was lost
+		return after(min(max(0, p.Created.Sub(since))+bindingLimit, early), GiveUp, "it gets no node: %s", p.Why)
+	case p.Node.Name == m.Pod.Spec.NodeName && pods.ToleratesCordon(m.Pod):
+		return after(0, GiveUp, "it tolerates the cordon, and has landed on the old node")
+	case p.IsSteady && trustsNode:
+		return after(early, GiveUp, "it runs and is not Ready, perhaps because the old pod holds a lock")
+	case m.isAvailable(p):
+		return after(whole, Keep, "%s keeps its pod, because the new one is on node %s, which is leaving", m.Deployment, p.Node.Name)
+	case p.Ready:
+		p.Why = "not yet ready for minReadySeconds"
+	}
+	return after(whole, Freeze, "%s keeps its pod, because its new pod did not become Ready in time (pod %s on node %s: %s)", m.Deployment, p.Name, p.Node.Name, p.Why)
+}

@@ -1,0 +1,66 @@
+package workload
+
+// Cause says why a pod gets no successor before it leaves.
+type Cause int
+
+// The causes. Decisions go by them, and never by the words of a message.
+const (
+	NoCause      Cause = iota
+	NotSingle          // it is not the only ready pod of a workload
+	AllOnOneNode       // its replicas leave together
+	NoDeployment
+	NoSpareNode
+	NoRight
+	NotAsked
+	OptedOut
+	Recreates
+	NoSurge
+	Knative
+	HasVolume
+	Protected
+	BudgetStaysClosed
+	NoPlaceBeside
+	QuotaFull
+	HandOverRefused // admission objects to the change of the pod
+	PodRefused      // admission objects to the pod itself, so an evicted one would not come back
+	GivenUp         // its successor did not come in this attempt
+	ToleratesCordon // it is handed over, but that can be in vain
+)
+
+var causes = map[Cause]struct{ why, remedy string }{
+	AllOnOneNode:      {"all its pods are on one node, and neither a budget nor a paced drain keeps one of them", "spread its pods over nodes, or give it a budget that keeps one"},
+	NoDeployment:      {"it has one replica, and only a Deployment can start a second pod first", "add a replica if the program allows that"},
+	NoSpareNode:       {"it has one replica, and the old node goes first (surge.mode)", "add a replica"},
+	NoRight:           {"it has one replica, and the controller may not hand over pods in its namespace", "set controller.movePods of the chart"},
+	NotAsked:          {"it has one replica, and the policy starts no second pod", "set surge.restartSingleReplicas.enabled"},
+	OptedOut:          {"its owner has opted out", ""},
+	Recreates:         {"its strategy is Recreate", "use RollingUpdate if two pods may run together"},
+	NoSurge:           {"its maxSurge is 0", "set maxSurge to 1 if two pods may run together"},
+	Knative:           {"Knative could fail its revision during a hand-over", "set its min-scale to 2"},
+	HasVolume:         {"two pods may not be able to use its volume at the same time", ""},
+	Protected:         {"it carries karpenter.sh/do-not-disrupt", "remove the annotation"},
+	BudgetStaysClosed: {"a second pod would not open its PodDisruptionBudget", "let one budget select it, which wants at most one pod"},
+	NoPlaceBeside:     {"no node takes a second pod while the first one runs", "relax its affinity or its spread"},
+	QuotaFull:         {"a ResourceQuota has too little room for a second pod", "raise the quota by one pod"},
+	HandOverRefused:   {"its hand-over is refused", "see docs/nodes/admission.md#single-replicas"},
+	PodRefused:        {"admission refuses such a pod, so it might not come back", "see docs/nodes/admission.md#single-replicas"},
+	GivenUp:           {"its successor did not come up beside it", ""},
+	ToleratesCordon:   {"only if its successor lands on the old node, whose cordon it tolerates", "let it tolerate only the taints that it needs"},
+}
+
+// Obstacle is a cause with what the cluster says about it.
+type Obstacle struct {
+	Cause  Cause
+	Detail string // for people; may be empty
+}
+
+// Why returns the obstacle in words.
+func (o Obstacle) Why() string {
+	if o.Detail == "" {
+		return causes[o.Cause].why
+	}
+	return causes[o.Cause].why + " (" + o.Detail + ")"
+}
+
+// Remedy returns what removes the obstacle, or "" if nothing does.
+func (o Obstacle) Remedy() string { return causes[o.Cause].remedy }
