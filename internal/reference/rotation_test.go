@@ -17,14 +17,14 @@ type lane struct {
 // TestPictureOfARotation draws what the transcript of an ordinary rotation says. rotation.TestTranscripts keeps that
 // transcript true to the controller's decisions.
 func TestPictureOfARotation(t *testing.T) {
-	archive, err := txtar.ParseFile("../nodes/rotation/testdata/happy-path.txtar")
+	archive, err := txtar.ParseFile("../nodes/rotation/testdata/the-policy-of-the-readme.txtar")
 	if err != nil {
 		t.Fatal(err)
 	}
 	const left, step, top, height = 120, 104, 84, 52
 	p := &picture{width: left + 7*step + 10, height: top + 2*height + 40, title: "How a node is replaced"}
 	oldNode := &lane{name: "old node", y: top}
-	placeholder := &lane{name: "placeholder", y: top + height}
+	placeholder := &lane{name: "placeholders", y: top + height}
 	newNode := &lane{name: "new node", y: top + 2*height}
 	x, now := left, ""
 	change := func(l *lane, class, state string) {
@@ -49,31 +49,32 @@ func TestPictureOfARotation(t *testing.T) {
 			now = word[len(word)-4]
 		case word[2] == "claimAnchor":
 			beginPhase("Surge")
-			change(oldNode, "ok", "runs the pods")
-			x += step
-		case word[2] == "createPlaceholder":
 			change(oldNode, "due", "cordoned, still runs the pods")
-			change(placeholder, "calm", "waits")
+		case word[2] == "createPlaceholder":
+			change(placeholder, "calm", "wait")
 			x += step / 2
 		case strings.HasPrefix(line, "> claim blue-b"):
 			change(newNode, "calm", "starts")
-			x += step
+			x += step / 2
 		case strings.HasPrefix(line, "> placeholder running"):
-			change(placeholder, "ok", "reserves room")
+			change(placeholder, "ok", "reserve room")
 			change(newNode, "ok", "ready")
 			x += step
-		case word[2] == "recordDraining":
-			beginPhase("Drain")
-		case word[2] == "deletePlaceholder":
-			x += step / 2
-			change(placeholder, "", "")
-		case word[2] == "deleteNodeClaim":
-			change(oldNode, "over", "drained by Karpenter")
+		case word[2] == "beginHandOvers":
+			change(oldNode, "mark", "single replicas move")
 			change(newNode, "ok", "takes the pods")
+			x += 3 * step / 2
+		case word[2] == "beginPace":
+			beginPhase("Drain")
+			change(oldNode, "due", "other pods move in steps")
+			x += 7 * step / 4
+		case word[2] == "deleteNodeClaim":
+			change(placeholder, "", "")
+			change(oldNode, "over", "removed")
 		case strings.HasPrefix(line, "> gone blue-a"):
-			x += 2 * step
+			x += 3 * step / 4
 			change(oldNode, "", "")
-		case word[2] == "unprotectNode":
+		case word[2] == "releaseAnchor":
 			beginPhase("Finish")
 		}
 	}
@@ -85,8 +86,8 @@ func TestPictureOfARotation(t *testing.T) {
 	for _, l := range []*lane{oldNode, placeholder, newNode} {
 		p.text(10, l.y+6, "strong", "%s", l.name)
 	}
-	p.about = "Surge: the old node is cordoned and still runs the pods. A placeholder waits until Karpenter has started a new node, and " +
-		"reserves room there. Drain: the placeholder is removed, and Karpenter drains the old node. The new node takes the pods. " +
+	p.about = "Surge: the old node is cordoned and still runs the pods. Placeholders reserve room on a new node, and single replicas move there. " +
+		"Drain: tasuki evicts the other pods in steps, and Karpenter removes the old node. " +
 		"Finish: the old node is gone."
 	p.keep(t, "rotation.svg")
 }
