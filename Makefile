@@ -11,7 +11,7 @@ export GOFLAGS += -tags=grpcnotrace
 
 .DEFAULT_GOAL := build
 .PHONY: help build install simulator demo demo-addresses demo-capture demo-gateway lab lint generate verify alerts image release \
-	check compile test test-only test-short test-all test-rest test-large test-journey test-karpenters test-aws test-race test-release test-demos test-benchmarks test-long \
+	check compile test test-only test-short test-all test-rest test-large test-journey test-karpenters test-aws test-race test-release test-demos test-benchmarks test-variants test-long \
 	test-busy-benchmarks test-waiting-benchmarks test-failover-benchmark bench bench-outcome bench-large-pool bench-adverse-pools bench-twins bench-platform bench-prepull bench-scale bench-agent bench-failover bench-seize chaos-capture clean
 
 help: ## list the targets
@@ -95,10 +95,10 @@ compile:
 test-journey: ## follow the manual on real kubelets (needs root)
 	@$(subst standard-quiet,standard-verbose,$(TEST)) ./test/journey
 
-# test-long adds the pure packages, cmd/tasuki and the UNRACED tests, which take minutes and start few goroutines.
-UNRACED := ^Test(Simulation.*|DamagedBytes)$$
-RACED := ./cmd/tasuki-agent ./cmd/tasuki-controller ./internal/addresses/... ./internal/cli \
-	$(addprefix ./internal/nodes/,cluster controller manifest page report trial) ./test/compat ./test/fakes/... ./test/process ./test/vpc
+# test-long adds the other packages and the UNRACED tests. They start few goroutines, or test programs that are built without the race detector.
+UNRACED := ^Test(Simulation.*|DamagedBytes|ControllerJudgesTheForecast|ControllerDoesWhatThePlanSays)$$
+RACED = ./cmd/tasuki-agent $(addprefix ./internal/nodes/,controller cluster manifest page report trial) ./internal/cli ./test/fakes/... ./test/process \
+	$(filter-out %/capture,$(shell $(GO) list -e ./internal/addresses/...))
 
 test-race:
 	CGO_ENABLED=1 GOGC=400 $(GO) test -vet=off -count=1 -race -short -skip '$(UNRACED)' -timeout 20m $(RACED)
@@ -134,7 +134,10 @@ ALL_TAGS := grpcnotrace,awsprovider
 test-aws: ## follow the README with AWS's own Karpenter provider and a simulated AWS (needs root)
 	@$(subst standard-quiet,standard-verbose,$(TEST)) -timeout 60m -tags $(ALL_TAGS) ./test/awsprovider
 
-test-long: alerts test-karpenters test-aws test-benchmarks bench-prepull ## run each benchmark once, and the simulations, chaos and idle tests at full length
+test-variants: ## run the large tests of which CI leaves out variants, whole; PACKAGES=test/e2e chooses among them
+	@$(GO) run ./test/stages variants $(PACKAGES)
+
+test-long: alerts test-variants test-karpenters test-aws test-benchmarks bench-prepull ## run each benchmark once, and the simulations, chaos and idle tests at full length
 	$(TEST) -timeout 60m ./internal/nodes/controller -run 'TestSimulation$$' -sim.steps 1000000
 	$(TEST) -timeout 60m ./internal/nodes/controller -run JudgesTheForecast -judge.clusters 1000
 	$(TEST) -timeout 60m ./internal/addresses/agent -run 'TestSimulation(WithClients|OfPrices)?$$' -sim.runs 100000
@@ -147,7 +150,7 @@ test-long: alerts test-karpenters test-aws test-benchmarks bench-prepull ## run 
 	$(TEST) -timeout 60m ./test/e2e -run TestIdlePoolsAreNotWrittenTo -idle.for 10m
 	$(TEST) ./test/e2e -run 'TestControllerIsKilled|RandomKills' -kills.all -kills.rotations 20
 	$(TEST) ./internal/addresses/journal -run TestDamagedBytes -damage.stride 1
-	$(MAKE) --no-print-directory test-race UNRACED= RACED='./api/... ./cmd/... ./internal/...'
+	$(MAKE) --no-print-directory test-race UNRACED= RACED='./api/... ./cmd/... ./internal/... ./test/compat ./test/vpc'
 	$(TEST) ./test/cases -run TestReports -cases.reports
 	$(TEST) ./test/scheduler -scheduler.combinations 1000
 	RAPID_SEED=0 RAPID_CHECKS=10000 $(TEST) -timeout 60m ./internal/nodes/rotation ./internal/nodes/explain ./internal/nodes/placeholder

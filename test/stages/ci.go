@@ -10,11 +10,15 @@ func ofCI(name, command string) stage { return stage{name, command, ".ci/run " +
 
 func tests(args string) string { return `make -s test-only ARGS="` + args + `"` }
 
-// yielding lets a stage give way to those that need little processor time, but need it at once.
+// yielding lets a stage give way to those that need little processor time, but need it at once. With autogroups, their own sessions do that.
 func yielding(s stage) stage { return withNice(5, s) }
 
 // whenIdle gives a stage only the processor time that the others leave. It is for work that has no deadline.
-func whenIdle(s stage) stage { return withNice(19, s) }
+func whenIdle(s stage) stage {
+	s = withNice(19, s)
+	s.command = "echo 19 2>/dev/null >/proc/self/autogroup || true; " + s.command // with autogroups, nice counts only inside a session
+	return s
+}
 
 func withNice(level int, s stage) stage {
 	s.repeat, s.command = cmp.Or(s.repeat, s.command), fmt.Sprintf("nice -n %d %s", level, s.command)
@@ -29,18 +33,18 @@ var ciSchedule = schedule{
 	{{ofCI("verify", "make -s verify")}}, // it writes files that the others read
 	{{ofCI("compile", "make -s compile")}},
 	{
-		{yielding(ofCI("e2e", tests("./test/e2e"))), yielding(ofCI("cases", tests("./test/cases")))},
+		{yielding(ofCI("e2e", withoutVariants("test/e2e"))), yielding(ofCI("cases", withoutVariants("test/cases")))},
 		{ofCI("platform", tests("./test/platform")), ofCI("twins", tests("./test/twins"))},
 	},
 	{
 		{yielding(ofCI("small", "make -s test")), ofCI("page", tests("./test/page ./test/scheduler"))},
-		{ofCI("trial", tests("./test/trial"))},
+		{ofCI("trial", withoutVariants("test/trial"))},
 		{whenIdle(ofCI("lint", "make -s lint")), whenIdle(ofCI("release", "make -s test-release")), whenIdle(ofCI("alerts", "make -s alerts $(command -v promtool >/dev/null && echo PROMTOOL=promtool)"))},
 		{ofCI("journey", "make -s test-journey"), ofCI("demos", "make -s test-demos")},
 	},
 	{
 		{ofCI("lan", tests("./test/lan ./test/chaos")), ofCI("gateway", tests("./test/gateway"))},
-		{whenIdle(ofCI("race", "make -s test-race"))},
+		{yielding(ofCI("race", "make -s test-race"))},
 	},
-	{{ofCI("vpc", tests("./test/vpc"))}}, // alone, because it counts every lost request
+	{{ofCI("vpc", withoutVariants("test/vpc"))}}, // alone, because it counts every lost request
 }

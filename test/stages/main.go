@@ -2,35 +2,43 @@
 //
 //	stages ci [-install] [STAGE...]
 //	stages check -large PACKAGES [-base COMMIT] [-changed FILES] [-n]
+//	stages variants [PACKAGE...]
 package main
 
 import (
+	"context"
 	"errors"
 	"flag"
 	"fmt"
 	"os"
+	"os/signal"
 	"slices"
 	"strings"
+	"syscall"
 )
 
 func main() {
-	if err := dispatch(os.Args[1:]); err != nil {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	context.AfterFunc(ctx, stop) // a second Ctrl-C does not wait for the stages
+	if err := dispatch(ctx, os.Args[1:]); err != nil {
 		fmt.Fprintln(os.Stderr, "stages:", err)
 		os.Exit(1)
 	}
 }
 
-func dispatch(args []string) error {
+func dispatch(ctx context.Context, args []string) error {
 	switch {
 	case len(args) > 0 && args[0] == "ci":
-		return ci(args[1:])
+		return ci(ctx, args[1:])
 	case len(args) > 0 && args[0] == "check":
-		return check(args[1:])
+		return check(ctx, args[1:])
+	case len(args) > 0 && args[0] == "variants":
+		return withVariants(ctx, args[1:])
 	}
-	return errors.New(`the first argument must be "ci" or "check": use .ci/run or make check`)
+	return errors.New(`the first argument must be "ci", "check" or "variants": use .ci/run, make check or make test-variants`)
 }
 
-func ci(args []string) error {
+func ci(ctx context.Context, args []string) error {
 	flags := flag.NewFlagSet("ci", flag.ExitOnError)
 	installs := flags.Bool("install", false, "first install the programs that tests need")
 	if err := flags.Parse(args); err != nil {
@@ -43,10 +51,18 @@ func ci(args []string) error {
 	if *installs {
 		chosen = slices.Insert(chosen, 0, phase{{install}})
 	}
-	return chosen.run(os.Stdout, "")
+	return chosen.run(ctx, os.Stdout, "Left to make test-variants: the further variants of scenarios that test/stages/variants.go lists.\n\n")
 }
 
-func check(args []string) error {
+func withVariants(ctx context.Context, packages []string) error {
+	chosen, err := wholePackages().only(packages)
+	if err != nil {
+		return err
+	}
+	return chosen.run(ctx, os.Stdout, "")
+}
+
+func check(ctx context.Context, args []string) error {
 	flags := flag.NewFlagSet("check", flag.ExitOnError)
 	large := flags.String("large", "", "the `packages` of the large tests")
 	base := flags.String("base", "", "the `commit` to compare with")
@@ -72,5 +88,5 @@ func check(args []string) error {
 		fmt.Print(leftOut)
 		return nil
 	}
-	return chosen.run(os.Stdout, leftOut)
+	return chosen.run(ctx, os.Stdout, leftOut)
 }

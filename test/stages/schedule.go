@@ -2,12 +2,14 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"io"
 	"os/exec"
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"text/tabwriter"
 	"time"
 )
@@ -49,12 +51,12 @@ func (s schedule) only(names []string) (schedule, error) {
 }
 
 type result struct {
-	took time.Duration
-	err  error
+	took, processorTime time.Duration
+	err                 error
 }
 
 // run runs all stages, and prints the output of each one when it has ended. The note comes before the table.
-func (s schedule) run(out io.Writer, note string) error {
+func (s schedule) run(ctx context.Context, out io.Writer, note string) error {
 	var mu sync.Mutex
 	began, results := time.Now(), map[string]result{}
 	for _, p := range s {
@@ -62,7 +64,7 @@ func (s schedule) run(out io.Writer, note string) error {
 		for _, l := range p {
 			lanes.Go(func() {
 				for _, st := range l {
-					r, output := st.run()
+					r, output := st.run(ctx)
 					mu.Lock()
 					results[st.name] = r
 					fmt.Fprintf(out, "\n--- %s, %s after %.0f s\n%s", st.name, verdict(r.err), time.Since(began).Seconds(), output)
@@ -76,14 +78,19 @@ func (s schedule) run(out io.Writer, note string) error {
 	return printTable(out, s.stages(), results, time.Since(began))
 }
 
-func (st stage) run() (result, []byte) {
+// run gives the stage a session of its own. Linux may share the processors among sessions first ("autogroup" in sched(7)), and each program
+// of a lab has one. In a common session, the tests of all stages and their compilers would together get as much as one etcd.
+func (st stage) run(ctx context.Context) (result, []byte) {
 	began := time.Now()
-	cmd := exec.Command("bash", "-eo", "pipefail", "-c", st.command)
+	cmd := exec.CommandContext(ctx, "bash", "-eo", "pipefail", "-c", st.command)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM) } // Ctrl-C does not reach another session
 	output, err := cmd.CombinedOutput()
+	r := result{took: time.Since(began), err: err}
 	if state := cmd.ProcessState; state != nil {
-		output = fmt.Appendf(output, "used %.0f s of processor time\n", (state.UserTime() + state.SystemTime()).Seconds())
+		r.processorTime = state.UserTime() + state.SystemTime()
 	}
-	return result{time.Since(began), err}, output
+	return r, output
 }
 
 func verdict(err error) string {
@@ -96,11 +103,13 @@ func verdict(err error) string {
 // printTable returns an error if a stage has failed.
 func printTable(out io.Writer, all []stage, results map[string]result, took time.Duration) (err error) {
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "STAGE\tSECONDS\tRESULT\tTO REPEAT IT")
+	fmt.Fprintln(table, "STAGE\tSECONDS\tCPU SECONDS\tRESULT\tTO REPEAT IT")
 	var failed []string
+	var processorTime time.Duration
 	for _, st := range all {
 		r := results[st.name]
-		fmt.Fprintf(table, "%s\t%.0f\t%s\t%s\n", st.name, r.took.Seconds(), verdict(r.err), cmp.Or(st.repeat, st.command))
+		processorTime += r.processorTime
+		fmt.Fprintf(table, "%s\t%.0f\t%.0f\t%s\t%s\n", st.name, r.took.Seconds(), r.processorTime.Seconds(), verdict(r.err), cmp.Or(st.repeat, st.command))
 		if r.err != nil {
 			failed = append(failed, st.name)
 		}
@@ -108,6 +117,6 @@ func printTable(out io.Writer, all []stage, results map[string]result, took time
 	if len(failed) > 0 {
 		err = fmt.Errorf("failed: %s", strings.Join(failed, ", "))
 	}
-	fmt.Fprintf(table, "all\t%.0f\t%s\n", took.Seconds(), verdict(err))
+	fmt.Fprintf(table, "all\t%.0f\t%.0f\t%s\n", took.Seconds(), processorTime.Seconds(), verdict(err))
 	return cmp.Or(table.Flush(), err)
 }

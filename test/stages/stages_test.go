@@ -1,6 +1,8 @@
 package main
 
 import (
+	"context"
+	"io"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -8,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 )
 
 const root = "../.."
@@ -99,10 +102,21 @@ func TestFailureStopsNoOtherStage(t *testing.T) {
 	err := schedule{
 		{{{name: "first", command: "false | cat"}, {name: "next", command: "echo went on"}}, {{name: "beside", command: "true"}}},
 		{{{name: "last", command: "exit 3", repeat: "again"}}},
-	}.run(&out, "")
-	const table = `(?s)went on.*\nfirst +\d+ +FAILED +false \| cat\nnext +\d+ +passed .*\nbeside +\d+ +passed .*\nlast +\d+ +FAILED +again\nall +\d+ +FAILED\n$`
+	}.run(t.Context(), &out, "")
+	const table = `(?s)went on.*\nfirst +\d+ +\d+ +FAILED +false \| cat\nnext +\d+ +\d+ +passed .*\nbeside +\d+ +\d+ +passed .*\nlast +\d+ +\d+ +FAILED +again\nall +\d+ +\d+ +FAILED\n$`
 	if err == nil || err.Error() != "failed: first, last" || !regexp.MustCompile(table).MatchString(out.String()) {
 		t.Errorf("the error is %v, and the output:\n%s", err, &out)
+	}
+}
+
+// The output of a stage stays open until its last program has ended.
+func TestInterruptionEndsAllProgramsOfAStage(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
+	defer cancel()
+	began := time.Now()
+	err := schedule{{{{name: "long", command: "sleep 60 | cat"}}}, {{{name: "next", command: "sleep 60"}}}}.run(ctx, io.Discard, "")
+	if took := time.Since(began); err == nil || took >= time.Minute {
+		t.Errorf("the stages ended after %s with the error %v", took, err)
 	}
 }
 

@@ -1,0 +1,109 @@
+package main
+
+import (
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// variants maps a test that CI runs to the further variants of its scenario, which only "make test-long" runs. Names are as go test prints them.
+type variants map[string][]string
+
+// variantsIn has the variants by package. A wrong name loses no test: CI runs all that is not named here, and test-long runs these packages whole.
+var variantsIn = map[string]variants{
+	"test/e2e": {
+		"TestReadmeControllerIsKilledAtEachWrite":     {"TestControllerIsKilledAtAnyWrite", "TestControllerIsKilledWhileItWaitsForAHook"},
+		"TestReadmeControllerIsKilledDuringARollback": {"TestControllerIsKilledDuringARollback"},
+		"TestRotationsWithRandomKills":                {"TestReadmeControllerIsKilledAtRandom"},
+		"TestReadmeLeaderIsKilled":                    {"TestLeaderChangesDuringARotation/killed"},
+		"TestLeaderChangesDuringARotation/paused":     {"TestLeaderChangesDuringARotation/stopped"},
+		"TestAPIServerFailsOften":                     {"TestAPIServerIsDownForAMinute"},
+
+		"TestKarpenterLeavesTheCandidateAlone/consolidation": {"TestKarpenterLeavesTheCandidateAlone/drift"},
+		"TestKarpenterLeavesTheSurgeNodeAlone/drift":         {"TestKarpenterLeavesTheSurgeNodeAlone/emptiness"},
+		"TestDrainWaitsForAnotherDisruption":                 {"TestRotationWaitsForKarpentersOwnReplacement"},
+		"TestWorkloadInTwoZonesKeepsAReadyPod":               {"TestRolloutInTwoPoolsKeepsOnePod"},
+		"TestPreemptedPlaceholderIsCreatedAgain":             {"TestPreemptionDoesNotProlongTheAttempt"},
+
+		"TestQuotaAndLimitRange":                {"TestQuotaForOnePlaceholder"},
+		"TestLimitsLeaveNoRoom/no-cpus":         {"TestLimitsLeaveNoRoom/no-nodes"},
+		"TestNewNodeSuitsThePods/team-label":    {"TestNewNodeSuitsThePods/instance-type"},
+		"TestNewNodeSuitsThePods/host-spread":   {"TestNewNodeSuitsThePods/pod-slots"},
+		"TestPodWithHostPortGetsANewNode":       {"TestNewNodeSuitsThePods/host-network"},
+		"TestVolumeInARemovedZoneHoldsItsNode":  {"TestLocalVolumeHoldsItsNode"},
+		"TestBarePodHoldsItsNode":               {"TestLongGracePeriodsHoldTheirNode"},
+		"TestRestartedPodGetsTheOldNodeBack":    {"TestStartupTaintThatStays"},
+		"TestMarksOfAnOperator/cordoned":        {"TestMarksOfAnOperator/unmarked", "TestMarksOfAnOperator/unprotected"},
+		"TestDrainWaitsForAHook/hook-surgeless": {"TestDrainWaitsForAHook/hook"},
+		"TestPoliciesThatTieRollBackARotation":  {"TestPoliciesThatTieStartNothing"},
+		"TestBrokenNodesStopAfterTheFirst": {
+			"TestUpdatedOnDeleteStatefulSetFreezesThePool", "TestPodsOfAnOperatorFreezeThePool", "TestPodsThatTolerateTheDrainMustComeBack",
+		},
+	},
+	"test/cases": { // each of these starts a cluster
+		"TestCasesAlone/spot-becomes-on-demand":     under("TestCasesAlone", "size-is-inherited", "several-architectures", "aks-priority-label"),
+		"TestCasesAlone/smaller-instance-types":     under("TestCasesAlone", "family-changed", "min-values", "new-daemonset-on-full-nodes"),
+		"TestCasesAlone/one-way-anti-affinity-size": under("TestCasesAlone", "shared-host-port"),
+		"TestCasesAlone/spread-over-capacity-types": under("TestCasesAlone", "zone-skew-after-scale-in", "spread-of-one-replica"),
+	},
+	"test/trial": {
+		"TestCtrlCLeavesNothing/pool":                  under("TestCtrlCLeavesNothing", "lease", "policy", "deployment"),
+		"TestCtrlCLeavesNothing/drain":                 under("TestCtrlCLeavesNothing", "first_node", "request", "placeholders"),
+		"TestCtrlCLeavesNothing/launch_to_take_back":   under("TestCtrlCLeavesNothing", "hook", "wait_for_the_hook"),
+		"TestCleanupAfterAKill/kill/policy":            under("TestCleanupAfterAKill/kill", "lease", "pool", "deployment"),
+		"TestCleanupAfterAKill/kill/placeholders":      under("TestCleanupAfterAKill/kill", "first_launch", "first_node", "request", "drain"),
+		"TestCleanupAfterAKill/kill/wait_for_the_hook": under("TestCleanupAfterAKill/kill", "hook", "launch_to_take_back", "removal"),
+		"TestControllerLacksARight/nodes":              {"TestControllerLacksARight/pods"},
+		"TestQuotaIsFull/start_two_replicas":           {"TestQuotaIsFull/replace_a_node"},
+		"TestKarpenterLaunchesNoNode/a_startup_taint":  under("TestKarpenterLaunchesNoNode", "a_strange_taint", "no_cloud_controller"),
+	},
+	"test/vpc": {
+		"TestMixedPair/f2e8790d":                     under("TestMixedPair", "b699267", "6a356932"), // the oldest release stays, too
+		"TestCases/adopted-address":                  {"TestCases/adopted-address-without-role"},
+		"TestCases/sick-standby":                     {"TestCases/sick-standby-and-cut-off-holder"},
+		"TestCases/dormant-standby-and-dead-service": {"TestCases/dormant-standby-and-shutdown"},
+		"TestCases/check-of-the-address":             {"TestCases/check-of-the-address-and-sick-standby"},
+		"TestCases/store-lost-with-holder":           {"TestCases/store-lost-with-holder-and-restart"},
+		"TestCases/unfit-standby":                    {"TestCases/unfit-standby-that-observes"},
+		"TestPrice/probe-blocked":                    {"TestPrice/probe-slow-store"},
+		"TestStandbys/doctor-on-replica":             {"TestStandbys/doctor-on-replica-with-command"},
+		"TestStandbys/returned-holder":               {"TestStandbys/returned-holder-without-store"},
+		"TestUnansweredCall/hang":                    {"TestUnansweredCall/reset"},
+		"TestTrafficInOtherClouds/azure":             {"TestSlowAzure"},
+		"TestTrafficAcrossZones/route":               {"TestTrafficAcrossZones/Elastic_IP"},
+		"TestDrainAcrossZones/Elastic_IP":            {"TestDrainAcrossZones/route"},
+		"TestLateCallAcrossZones/route":              {"TestLateCallAcrossZones/Elastic_IP"},
+	},
+}
+
+func under(test string, subtests ...string) (names []string) {
+	for _, subtest := range subtests {
+		names = append(names, test+"/"+subtest)
+	}
+	return names
+}
+
+func (v variants) names() []string {
+	return slices.Sorted(slices.Values(slices.Concat(slices.Collect(maps.Values(v))...)))
+}
+
+// othersIn returns the command that runs all tests of a package but these variants.
+func (v variants) othersIn(dir string) string {
+	var patterns []string
+	for _, name := range v.names() {
+		patterns = append(patterns, "^"+strings.ReplaceAll(regexp.QuoteMeta(name), "/", "$/^")+"$")
+	}
+	return tests("./" + dir + " -skip '" + strings.Join(patterns, "|") + "'")
+}
+
+func withoutVariants(dir string) string { return variantsIn[dir].othersIn(dir) }
+
+// wholePackages runs the packages that have variants, one after the other.
+func wholePackages() schedule {
+	var all lane
+	for _, dir := range slices.Sorted(maps.Keys(variantsIn)) {
+		all = append(all, stage{name: dir, command: tests("./" + dir)})
+	}
+	return schedule{{all}}
+}
