@@ -285,10 +285,10 @@ func (p *pool) events(reason string) []eventsv1.Event {
 	p.t.Helper()
 	names := p.names()
 	var l eventsv1.EventList
-	p.list(&l)
+	p.list(&l, client.MatchingFields{"reportingController": "tasuki-controller"})
 	events := slices.DeleteFunc(l.Items, func(e eventsv1.Event) bool {
 		copied := e.Reason == "RotationFailed" && e.Regarding.Kind == "NodePool"
-		return copied || e.ReportingController != "tasuki-controller" || !names[e.Regarding.Name] || reason != "" && e.Reason != reason
+		return copied || !names[e.Regarding.Name] || reason != "" && e.Reason != reason
 	})
 	slices.SortFunc(events, func(a, b eventsv1.Event) int { return a.EventTime.Compare(b.EventTime.Time) })
 	return events
@@ -475,6 +475,9 @@ func (p *pool) logLines(file, message string) (found []map[string]any) {
 		p.t.Fatal(err)
 	}
 	for line := range bytes.Lines(text) {
+		if !bytes.Contains(line, []byte(p.name)) { // much faster than decoding the line
+			continue
+		}
 		var fields map[string]any
 		if json.Unmarshal(line, &fields) == nil && fields["msg"] == message && fields["nodepool"] == p.name {
 			found = append(found, fields)
