@@ -11,7 +11,7 @@ export GOFLAGS += -tags=grpcnotrace
 
 .DEFAULT_GOAL := build
 .PHONY: help build install simulator demo demo-addresses demo-capture demo-gateway lab lint generate verify alerts image release \
-	check compile test test-only test-short test-all test-rest test-large test-journey test-karpenters test-aws test-race test-release test-demos test-benchmarks test-variants test-long \
+	check compile test test-small test-only test-short test-all test-rest test-large test-journey test-karpenters test-aws test-race test-release test-demos test-benchmarks test-variants test-long \
 	test-busy-benchmarks test-waiting-benchmarks test-failover-benchmark bench bench-outcome bench-large-pool bench-adverse-pools bench-twins bench-platform bench-prepull bench-scale bench-agent bench-failover bench-seize chaos-capture clean
 
 help: ## list the targets
@@ -54,7 +54,7 @@ lab: ## start a Kubernetes control plane with Karpenter and tasuki, until Ctrl-C
 LARGE   := test/e2e test/trial test/gateway test/lan test/vpc test/chaos test/page test/scheduler test/journey test/cases test/twins test/platform
 SAMPLES := ^TestMetricsOfARotation$$
 # The SLOWEST of them begin first, so that the run does not end with one of them alone.
-SLOWEST := internal/nodes/controller cmd/tasuki-agent
+SLOWEST := internal/nodes/controller cmd/tasuki-agent test/compat
 SMALL    = $(addprefix ./,$(SLOWEST)) $(filter-out $(addprefix %/,$(LARGE) $(SLOWEST)),$(shell $(GO) list -e ./...))
 
 BENCHMARKED = $(sort $(dir $(shell grep -rl --include '*_test.go' '^func Benchmark' .)))
@@ -72,10 +72,12 @@ TEST := GOGC=400 $(TOOLS) gotestsum --format standard-quiet $(if $(FAIL_ON_SKIP)
 check: ## may I push this? lint, and the tests that the change can affect; BASE=COMMIT or CHANGED=FILES names another change
 	@$(GO) run ./test/stages check -large '$(LARGE)' -base '$(BASE)' -changed "$$CHANGED" $(CHECK_FLAGS)
 
-test: ## run the small tests, with a real rotation and real moves of an address
-	@$(TEST) -p 4 $(SMALL)
+test: test-small ## run the small tests, with a real rotation and real moves of an address
 	@$(TEST) -run '$(SAMPLES)' ./test/e2e
 	@echo 'Left to .ci/run: the large tests in $(LARGE), the race detector, demos and the release.'
+
+test-small:
+	@$(TEST) -p 4 $(SMALL)
 
 test-only: ## run some tests as CI does: make test-only ARGS='./test/e2e -run TestReadme'
 	@$(TEST) $(value ARGS)
@@ -103,8 +105,10 @@ RACED = ./cmd/tasuki-agent $(addprefix ./internal/nodes/,controller cluster mani
 test-race:
 	CGO_ENABLED=1 GOGC=400 $(GO) test -vet=off -count=1 -race -short -skip '$(UNRACED)' -timeout 20m $(RACED)
 
-test-demos: demo $(if $(filter 0,$(shell id -u)),demo-gateway demo-addresses)
-	@test "$^" != demo || { echo "Skipped demo-gateway and demo-addresses: network namespaces need root"; test -z "$(FAIL_ON_SKIP)"; }
+ROOT_DEMOS := demo-gateway demo-addresses
+
+test-demos: demo $(if $(filter 0,$(shell id -u)),$(ROOT_DEMOS))
+	@test "$^" != demo || { echo "Skipped $(ROOT_DEMOS): network namespaces need root"; test -z "$(FAIL_ON_SKIP)"; }
 
 test-benchmarks: test-busy-benchmarks test-waiting-benchmarks test-failover-benchmark
 
@@ -137,7 +141,7 @@ test-aws: ## follow the README with AWS's own Karpenter provider and a simulated
 test-variants: ## run the large tests of which CI leaves out variants, whole; PACKAGES=test/e2e chooses among them
 	@$(GO) run ./test/stages variants $(PACKAGES)
 
-test-long: alerts test-variants test-karpenters test-aws test-benchmarks bench-prepull ## run each benchmark once, and the simulations, chaos and idle tests at full length
+test-long: alerts test-variants test-demos test-karpenters test-aws test-benchmarks bench-prepull ## run each benchmark once, and the simulations, chaos and idle tests at full length
 	$(TEST) -timeout 60m ./internal/nodes/controller -run 'TestSimulation$$' -sim.steps 1000000
 	$(TEST) -timeout 60m ./internal/nodes/controller -run JudgesTheForecast -judge.clusters 1000
 	$(TEST) -timeout 60m ./internal/addresses/agent -run 'TestSimulation(WithClients|OfPrices)?$$' -sim.runs 100000

@@ -127,16 +127,19 @@ policies:
 func TestManualUpgradesEachRelease(t *testing.T) {
 	i := newInstaller(t)
 	for _, commit := range []string{"87add9e", "264b255", "b699267", "6a356932", "f2e8790d"} {
-		i.installRelease(commit)
-		i.follow("Upgrade", "kubectl|helm")
-		i.run("helm upgrade tasuki charts/tasuki -n %s --reset-then-reuse-values -f %s", lab.ControllerNamespace, i.file(pacedValues))
-		if got := i.run("kubectl get rotationpolicies -o jsonpath={.items[*].spec.surge.pacedDrain.enabled}"); got != "false true" {
-			t.Errorf("from %s: the old and the new policy are paced: %s", commit, got)
-		}
-		if got := i.run("kubectl get deployment tasuki-controller -n %s -o jsonpath={..image}", lab.ControllerNamespace); !strings.HasSuffix(got, ":NEW_TAG") {
-			t.Errorf("from %s: the image is %s", commit, got)
-		}
-		i.follow("Uninstall", "kubectl delete rotationpolicies|helm|kubectl delete crd")
+		t.Run(commit, func(t *testing.T) {
+			i := installer{t, i.lab, i.program}
+			i.installRelease(commit)
+			i.follow("Upgrade", "kubectl|helm")
+			i.run("helm upgrade tasuki charts/tasuki -n %s --reset-then-reuse-values -f %s", lab.ControllerNamespace, i.file(pacedValues))
+			if got := i.run("kubectl get rotationpolicies -o jsonpath={.items[*].spec.surge.pacedDrain.enabled}"); got != "false true" {
+				t.Errorf("from %s: the old and the new policy are paced: %s", commit, got)
+			}
+			if got := i.run("kubectl get deployment tasuki-controller -n %s -o jsonpath={..image}", lab.ControllerNamespace); !strings.HasSuffix(got, ":NEW_TAG") {
+				t.Errorf("from %s: the image is %s", commit, got)
+			}
+			i.follow("Uninstall", "kubectl delete rotationpolicies|helm|kubectl delete crd")
+		})
 	}
 }
 

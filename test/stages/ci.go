@@ -34,17 +34,19 @@ var ciSchedule = schedule{
 	{{ofCI("compile", "make -s compile")}},
 	{
 		{yielding(ofCI("e2e", withoutVariants("test/e2e"))), yielding(ofCI("cases", withoutVariants("test/cases")))},
-		{ofCI("platform", tests("./test/platform")), ofCI("twins", tests("./test/twins"))},
+		{ofCI("twins", tests("./test/twins")), whenIdle(ofCI("lint", "make -s lint"))},
 	},
 	{
-		{yielding(ofCI("small", "make -s test")), ofCI("page", tests("./test/page ./test/scheduler"))},
+		{yielding(ofCI("small", "make -s test-small"))},
 		{ofCI("trial", withoutVariants("test/trial"))},
-		{whenIdle(ofCI("lint", "make -s lint")), whenIdle(ofCI("release", "make -s test-release")), whenIdle(ofCI("alerts", "make -s alerts $(command -v promtool >/dev/null && echo PROMTOOL=promtool)"))},
-		{ofCI("journey", "make -s test-journey"), ofCI("demos", "make -s test-demos")},
+		{ofCI("platform", tests("./test/platform"))},
+		{ofCI("journey", "make -s test-journey"), ofCI("demos", "make -s test-demos ROOT_DEMOS=demo-addresses")}, // test/gateway plays demo-gateway
+		{whenIdle(ofCI("release", "make -s test-release")), whenIdle(ofCI("alerts", "make -s alerts $(command -v promtool >/dev/null && echo PROMTOOL=promtool)"))},
 	},
 	{
 		{ofCI("lan", tests("./test/lan ./test/chaos")), ofCI("gateway", tests("./test/gateway"))},
-		{yielding(ofCI("race", "make -s test-race"))},
+		// page comes late, because it adds the simulator to tasuki. Each later stage would have to build that again.
+		{yielding(ofCI("race", "make -s test-race")), yielding(ofCI("page", tests("./test/page ./test/scheduler")))},
 	},
 	{{ofCI("vpc", withoutVariants("test/vpc"))}}, // alone, because it counts every lost request
 }

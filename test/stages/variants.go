@@ -18,12 +18,14 @@ var variantsIn = map[string]variants{
 		"TestRotationsWithRandomKills":                {"TestReadmeControllerIsKilledAtRandom"},
 		"TestReadmeLeaderIsKilled":                    {"TestLeaderChangesDuringARotation/killed"},
 		"TestLeaderChangesDuringARotation/paused":     {"TestLeaderChangesDuringARotation/stopped"},
-		"TestAPIServerFailsOften":                     {"TestAPIServerIsDownForAMinute"},
+		"TestAPIServerFailsOften":                     {"TestAPIServerIsDownForAMinute", "TestCachesAreLate"},
+		"TestManualUpgradesEachRelease/f2e8790d":      under("TestManualUpgradesEachRelease", "264b255", "b699267", "6a356932"), // the oldest stays, too
 
 		"TestKarpenterLeavesTheCandidateAlone/consolidation": {"TestKarpenterLeavesTheCandidateAlone/drift"},
 		"TestKarpenterLeavesTheSurgeNodeAlone/drift":         {"TestKarpenterLeavesTheSurgeNodeAlone/emptiness"},
 		"TestDrainWaitsForAnotherDisruption":                 {"TestRotationWaitsForKarpentersOwnReplacement"},
 		"TestWorkloadInTwoZonesKeepsAReadyPod":               {"TestRolloutInTwoPoolsKeepsOnePod"},
+		"TestLostAnchorIsCleanedUpBeforeTheNextRotation":     {"TestRotationIgnoresAnnotationsThatItHasNotWritten"},
 		"TestPreemptedPlaceholderIsCreatedAgain":             {"TestPreemptionDoesNotProlongTheAttempt"},
 
 		"TestQuotaAndLimitRange":                {"TestQuotaForOnePlaceholder"},
@@ -37,6 +39,8 @@ var variantsIn = map[string]variants{
 		"TestMarksOfAnOperator/cordoned":        {"TestMarksOfAnOperator/unmarked", "TestMarksOfAnOperator/unprotected"},
 		"TestDrainWaitsForAHook/hook-surgeless": {"TestDrainWaitsForAHook/hook"},
 		"TestPoliciesThatTieRollBackARotation":  {"TestPoliciesThatTieStartNothing"},
+		"TestHookIsNeverRemoved/hook-kept":      {"TestHookIsNeverRemoved/hook-ignored"},
+		"TestDueNodesMayNotBeMarked":            {"TestSurgeNodesMayNotBeMarked"},
 		"TestBrokenNodesStopAfterTheFirst": {
 			"TestUpdatedOnDeleteStatefulSetFreezesThePool", "TestPodsOfAnOperatorFreezeThePool", "TestPodsThatTolerateTheDrainMustComeBack",
 		},
@@ -59,7 +63,8 @@ var variantsIn = map[string]variants{
 		"TestKarpenterLaunchesNoNode/a_startup_taint":  under("TestKarpenterLaunchesNoNode", "a_strange_taint", "no_cloud_controller"),
 	},
 	"test/vpc": {
-		"TestMixedPair/f2e8790d":                     under("TestMixedPair", "b699267", "6a356932"), // the oldest release stays, too
+		"TestMixedPair/264b255/etcd":                 {"TestMixedPair/264b255/s3"},
+		"TestMixedPair/f2e8790d":                     under("TestMixedPair", "b699267", "6a356932"),
 		"TestCases/adopted-address":                  {"TestCases/adopted-address-without-role"},
 		"TestCases/sick-standby":                     {"TestCases/sick-standby-and-cut-off-holder"},
 		"TestCases/dormant-standby-and-dead-service": {"TestCases/dormant-standby-and-shutdown"},
@@ -70,7 +75,14 @@ var variantsIn = map[string]variants{
 		"TestStandbys/doctor-on-replica":             {"TestStandbys/doctor-on-replica-with-command"},
 		"TestStandbys/returned-holder":               {"TestStandbys/returned-holder-without-store"},
 		"TestUnansweredCall/hang":                    {"TestUnansweredCall/reset"},
-		"TestTrafficInOtherClouds/azure":             {"TestSlowAzure"},
+		"TestTrafficInOtherClouds/azure":             {"TestSlowAzure", "TestTrafficInOtherClouds/oci"},
+		"TestNoNeedlessMove/s3":                      {"TestNoNeedlessMove/etcd"},
+		"TestGuideMeasuresTheGap/stopped_service":    under("TestGuideMeasuresTheGap", "power-off", "drain"),
+		"TestDrainWithLateTraffic":                   {"TestDrainWithSlowRemap"},
+		"TestDrainToDormantHostThatStaysDown":        {"TestCases/drain-without-successor"},
+		"TestDoctorSeesAndRepairsResets":             {"TestLostElasticIPComesBack"},
+		"TestDoctorWarnsOfLostWayOut":                {"TestPrivateAddressesKeepTheWayOut"},
+		"TestHalfOfATakeover":                        {"TestOneForeignRoute"},
 		"TestTrafficAcrossZones/route":               {"TestTrafficAcrossZones/Elastic_IP"},
 		"TestDrainAcrossZones/Elastic_IP":            {"TestDrainAcrossZones/route"},
 		"TestLateCallAcrossZones/route":              {"TestLateCallAcrossZones/Elastic_IP"},
