@@ -6,6 +6,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -82,7 +83,7 @@ func check(ctx context.Context, args []string) error {
 	chosen, leftOut := chooseCheck(packages.reachOf(c.files), c.files, strings.Fields(*large))
 	fmt.Println(c)
 	for _, s := range chosen.stages() {
-		fmt.Printf("%s: %s\n", s.name, s.command)
+		fmt.Printf("%s: %s\n", s.name, cmp.Or(s.repeat, s.command))
 	}
 	if *dry {
 		fmt.Print(leftOut)
