@@ -44,7 +44,8 @@ func TestCheckAgreesWithTheStart(t *testing.T) {
 	}
 	callMember(hostname + ".ec2.internal")
 	h.run("--node", "").ends(2, "no pool has a member with that name")
-	h.run("--node", "", "--check").ends(2, "is a member of no pool", "the members are "+hostname+".ec2.internal")
+	h.run("--node", "", "--check").ends(0, "warning: this host is in no pool", "--node "+hostname+".ec2.internal")
+	h.run("--node", hostname, "--check").ends(2, "is a member of no pool", "the members are "+hostname+".ec2.internal")
 	callMember(hostname)
 	h.run("--node", "", "--check").ends(0)
 }

@@ -149,11 +149,11 @@ func checkOrWithdraw(o agent.Options, withdraw bool, stdout, stderr io.Writer) e
 	switch r := control.CheckMembership(c, node); {
 	case r == nil:
 		fmt.Fprintln(stdout, "the configuration is valid")
-	case o.Node != "" || c.MemberLike(node) != "":
+	case o.Node != "":
 		return agent.ConfigError{Cause: c.NotAMember(node)}
-	default: // the check may run on another machine, as in a pipeline
+	default: // the check may run on another machine, or the service may have --node
 		fmt.Fprintf(stderr, "warning: %s: %s\n", r.Detail, r.Remedy)
-		fmt.Fprintln(stdout, "the configuration is valid only for other hosts: the agent would refuse to start here")
+		fmt.Fprintln(stdout, "the configuration is valid only for other hosts: the agent would refuse to start here without --node")
 	}
 	return nil
 }
