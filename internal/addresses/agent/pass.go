@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 )
 
 // runPass observes, decides and acts. The caller runs the attempts that it returns, and passes each result to endAttempt.
@@ -60,7 +61,7 @@ func (a *Agent) catchUp(ctx context.Context) error {
 		}
 	}
 	if !a.HasLease() { // others may take over: see first what they did
-		if err := a.renewLease(ctx); err != nil {
+		if err := a.regainLease(ctx); err != nil {
 			return err
 		}
 	}
@@ -75,6 +76,23 @@ func (a *Agent) catchUp(ctx context.Context) error {
 		return err
 	}
 	return a.remember(ctx, state)
+}
+
+// storeWaitAtBoot is how long a pass waits for the claims store while clients wait for this host to read its NIC. keepLease still gives a
+// slow store its time.
+const storeWaitAtBoot = time.Second
+
+// regainLease renews the lease. Reads of a NIC begin and end between passes, so a silent store must not hold up a host that has booted.
+func (a *Agent) regainLease(ctx context.Context) error {
+	if a.lacksOwnAddress() {
+		a.prepareTraffic()
+	}
+	if len(a.traffic.Findings().Withheld) == 0 {
+		return a.renewLease(ctx)
+	}
+	ctx, cancel := context.WithTimeout(ctx, storeWaitAtBoot)
+	defer cancel()
+	return a.renewLease(ctx)
 }
 
 // endPass does what must not depend on the success of a pass. The cloud goes on sending traffic to this host, and a new attempt has to find

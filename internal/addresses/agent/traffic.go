@@ -28,6 +28,19 @@ func (a *Agent) prepareTraffic() {
 	a.traffic.Apply(plan, func(addr netip.Addr) bool { return a.view.MayHaveAddress(addr) || a.view.WasThereBefore(addr) })
 }
 
+// lacksOwnAddress reports whether the kernel lacks an address that the journal has on this host, as after a boot.
+func (a *Agent) lacksOwnAddress() bool {
+	var own []netip.Addr
+	for p := range a.config.MembershipsOf(a.node) {
+		for i := range p.Addresses {
+			if addr := p.Addresses[i].Addr; p.Deliver == capture.DeliverToHost && a.view.MayHaveAddress(addr) {
+				own = append(own, addr)
+			}
+		}
+	}
+	return a.traffic.LacksAny(own)
+}
+
 func (a *Agent) needOf(p *capture.Pool, m *capture.Member, addr *capture.Address) delivery.Need {
 	key, t, home := capture.Key{Pool: p.Name, Address: addr.Addr, Domain: m.Domain()}, a.config.TargetOf(m), a.storeState.HomeOf(p, addr).Site
 	h := a.view.History(key)

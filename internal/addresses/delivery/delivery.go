@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"maps"
 	"net/netip"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -91,6 +92,17 @@ func New(log *slog.Logger, changed wake.Signal) *Keeper {
 
 // Findings returns what was wrong when the host was last compared with the plan.
 func (k *Keeper) Findings() *Findings { return k.found.Load() }
+
+// LacksAny reports whether the kernel says that this host does not have one of some addresses.
+func (k *Keeper) LacksAny(addrs []netip.Addr) bool {
+	if k.Host == nil || len(addrs) == 0 {
+		return false
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	present, err := k.Host.LocalAddresses()
+	return err == nil && slices.ContainsFunc(addrs, func(addr netip.Addr) bool { return !present[addr] })
+}
 
 // Apply changes the host if the plan is new. The host keeps an address that the plan no longer makes local while stays reports true.
 func (k *Keeper) Apply(plan Plan, stays func(netip.Addr) bool) {
