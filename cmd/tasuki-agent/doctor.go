@@ -48,7 +48,11 @@ Exit codes: 0 nothing is wrong, 4 something is, 1 no agent answers, 2 a mistake 
 					if f.By == control.ByPerson {
 						will = "you have to: " + f.Remedy
 					}
-					if !f.Until.IsZero() {
+					switch {
+					case f.Until.IsZero():
+					case f.Code == control.NotServed:
+						will += ", at " + localTime(f.Until) + " if the fault goes on like this"
+					default:
 						will += ", not before " + localTime(f.Until)
 					}
 					fmt.Fprintf(w, "%s\t%s\t%s\n\t\t%s\n", f.Code, cmp.Or(f.About, "-"), f.Detail, will)

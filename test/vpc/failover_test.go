@@ -2,6 +2,7 @@ package vpc
 
 import (
 	"bufio"
+	"cmp"
 	"flag"
 	"fmt"
 	"os"
@@ -47,6 +48,7 @@ var contenders = []contender{
 // event is a row of the comparison. It has either a fault that stays, and then the gap counts, or one that passes, and then the moves do.
 type event struct {
 	name   string
+	spec   string // of the pool, if it is not service
 	stays  func(*rig, contender)
 	passes func(*rig)
 	before func(*rig) // what has happened before the fault that stays
@@ -78,7 +80,7 @@ var events = []event{
 	{name: "host-without-probes", stays: cutPower, blocksProbes: true},
 	{name: "slow-service", rival: calmKeepalived, stays: stopService, isSlow: true, isLong: true},
 	{name: "dead-after-restarts", limit: 1, rival: calmKeepalived, before: restartInTurns, stays: stopService, isLong: true},
-	{name: "five-switchovers", limit: 1, rival: calmKeepalived, before: makeReplica, stays: func(r *rig, _ contender) { r.switchOver(5) }, isLong: true},
+	{name: "five-switchovers", spec: database, limit: 1, rival: calmKeepalived, before: makeReplica, stays: func(r *rig, _ contender) { r.switchOver(5) }, isLong: true},
 
 	{name: "restart", passes: func(r *rig) { r.restartService(r.a, 2*time.Second) }},
 	{name: "shared-failure", passes: func(r *rig) { r.failBackend(2 * time.Second) }},
@@ -151,7 +153,7 @@ func (e event) playRounds(b *testing.B) [][]outcome {
 				playing.Go(func() {
 					func() {
 						defer starting.Done()
-						r.startContender(c)
+						r.startContender(c, cmp.Or(e.spec, service))
 					}()
 					starting.Wait() // the start of another pair would take the processors
 					slowDown()
@@ -203,9 +205,9 @@ type pairRig struct {
 	moveTime atomic.Int64 // a time.Duration: how long the cloud needs to follow keepalived
 }
 
-func (r *pairRig) startContender(c contender) {
+func (r *pairRig) startContender(c contender, spec string) {
 	if r.started = time.Now(); c.store != "" {
-		r.begin(service + pair)
+		r.begin(spec + pair)
 		return
 	}
 	r.startKeepalived(r.a, c.check)

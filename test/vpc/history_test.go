@@ -39,7 +39,7 @@ func (r *rig) switchOver(times int) {
 func TestQuickSwitchBack(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, "s3", 2, nil)
-	r.begin(service + pair)
+	r.begin(database + pair)
 	makeReplica(r)
 	report := r.Watch(func() { r.switchOver(5) })
 	if t.Log(report); report.LongestGap > 4*time.Second {

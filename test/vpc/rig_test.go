@@ -41,6 +41,8 @@ type rig struct {
 const (
 	pair    = "members: [{node: a}, {node: b}]"
 	service = `addresses: [10.0.1.50], deliver: host, health: {http: "http://127.0.0.1:8404/health"}, mode: automatic, `
+	// database is a service whose check only the primary passes.
+	database = `addresses: [10.0.1.50], deliver: host, health: {http: "http://127.0.0.1:8404/health", primaryOnly: true}, mode: automatic, `
 )
 
 // newRig starts hosts without agents. The store is etcd or s3. Without a cloud, it is EC2.

@@ -17,13 +17,13 @@ func TestStandbys(t *testing.T) {
 	t.Parallel()
 	for name, play := range map[string]func(*rig){
 		"doctor-on-good-standby":         doctorOnGoodStandby,
-		"doctor-on-replica":              func(r *rig) { doctorOnReplica(r, service) },
+		"doctor-on-replica":              func(r *rig) { doctorOnReplica(r, database+"onAcquire: [/bin/true], ") },
 		"doctor-on-replica-with-command": doctorOnReplicaWithCommand,
 		"doctor-on-broken-standby":       doctorOnBrokenStandby,
 		"doctor-in-observe":              doctorInObserve,
 		"returned-holder":                func(r *rig) { returnedHolder(r, false) },
 		"returned-holder-without-store":  func(r *rig) { returnedHolder(r, true) },
-		"holder-boots-without-store":     holderBootsWithoutStore,
+		"doctor-on-dead-standby":         doctorOnDeadStandby,
 		"rename-with-a-command":          renameWithCommand,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -63,6 +63,9 @@ func doctorOnReplica(r *rig, spec string) {
 	r.begin(spec + pair)
 	r.isHealthy()
 	r.says(r.b, "doctor", "not checked .*replica")
+	if out, err := r.a.tryCommand("drain", "a"); err == nil || !strings.Contains(out, "switch over first") || strings.Contains(out, "--force") {
+		r.t.Errorf("the drain of the primary ends with %v:\n%s", err, out)
+	}
 	r.a.StopService()
 	for _, h := range r.Hosts {
 		r.says(h, "doctor", "(?s)notServed.*serviceFails")
@@ -79,13 +82,23 @@ func doctorOnReplicaWithCommand(r *rig) {
 	if err != nil {
 		r.t.Skip("needs curl")
 	}
-	doctorOnReplica(r, strings.Replace(service, `http: "http://127.0.0.1:8404/health"`, `command: [`+curl+`, -sf, --noproxy, "*", "http://127.0.0.1:8404/health"]`, 1))
+	doctorOnReplica(r, strings.Replace(database, `http: "http://127.0.0.1:8404/health"`, `command: [`+curl+`, -sf, --noproxy, "*", "http://127.0.0.1:8404/health"]`, 1))
+}
+
+// Between equal members, a check that answers no is a problem. This one exits with 1, as pgrep does.
+func doctorOnDeadStandby(r *rig) {
+	r.begin(strings.Replace(service, `http: "http://127.0.0.1:8404/health"`, `command: [/bin/bash, -c, "</dev/tcp/127.0.0.1/80"]`, 1) + pair)
+	r.isHealthy()
+	r.b.StopService()
+	r.says(r.a, "doctor", "(?s)cannotTakeOver +b .*health.primaryOnly")
+	r.says(r.b, "doctor", "(?s)serviceFails.*health.primaryOnly")
+	r.exports(r.b, "can_serve", 0)
 }
 
 // A service that does not answer at all is no replica.
 func doctorOnBrokenStandby(r *rig) {
 	r.b.StopService()
-	r.begin(strings.Replace(service, ":8404/health", ":80/", 1) + pair)
+	r.begin(strings.Replace(database, ":8404/health", ":80/", 1) + pair)
 	r.says(r.a, "doctor", "cannotTakeOver +b ")
 	r.says(r.b, "doctor", "serviceFails")
 	r.exports(r.b, "can_serve", 0)
@@ -150,6 +163,16 @@ func returnedHolder(r *rig, withoutStore bool) {
 }
 
 // A-120: nobody has taken over, so the NIC still gets the traffic.
+func TestHolderBootsWithoutStore(t *testing.T) {
+	t.Parallel()
+	for _, store := range []string{"etcd", "s3"} {
+		t.Run(store, func(t *testing.T) {
+			t.Parallel()
+			holderBootsWithoutStore(newRig(t, store, 2, nil))
+		})
+	}
+}
+
 func holderBootsWithoutStore(r *rig) {
 	r.begin(service + pair)
 	r.b.Agent.Stop()
@@ -157,8 +180,9 @@ func holderBootsWithoutStore(r *rig) {
 	r.powerOff(r.a)
 	r.boot(r.a)
 	began := time.Now()
-	if r.awaitLocal(r.a, true); time.Since(began) > 20*time.Second {
-		r.t.Errorf("a has added its address after %s", time.Since(began))
+	r.WaitForHolder(r.a)
+	if r.t.Logf("a serves after %s", time.Since(began)); time.Since(began) > 6*time.Second {
+		r.t.Error("want at most 6 s")
 	}
 }
 

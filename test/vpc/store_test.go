@@ -106,7 +106,7 @@ func (s *faultyStore) forward(from net.Conn) {
 // ServeHTTP is a bucket with conditional writes, and the permissions that the manual prints. A read takes 20 ms, and a write 50 ms.
 func (s *faultyStore) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body)
-	if s.isLost() {
+	if _, isCut := s.cut.Load(netip.MustParseAddrPort(r.RemoteAddr).Addr()); isCut || s.isLost() {
 		<-r.Context().Done()
 		return
 	}

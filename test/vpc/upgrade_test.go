@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"testing"
+	"time"
 )
 
 // buildRelease builds the agent of a commit, unless the cache has it.
@@ -35,6 +36,10 @@ func TestMixedPair(t *testing.T) {
 		agents[commit] = buildRelease(t, commit) // before the parallel tests begin: beside a compiler, their clients lose requests
 	}
 	t.Parallel()
+	t.Run("f2e8790d-with-a-primary", func(t *testing.T) {
+		t.Parallel()
+		checkMixedPrimary(newRig(t, "s3", 2, nil), agents["f2e8790d"])
+	})
 	for commit, agent := range agents {
 		t.Run(commit, func(t *testing.T) {
 			t.Parallel()
@@ -65,5 +70,21 @@ func checkMixedPair(t *testing.T, released string) {
 			r.staysOn(r.a, afterLease)
 			r.says(r.a, "status", "held +a +3 ")
 		})
+	}
+}
+
+// the released agent refuses primaryOnly, so only the upgraded host has the field.
+func checkMixedPrimary(r *rig, released string) {
+	current := r.agent
+	r.agent = released
+	r.begin(service + pair)
+	r.agent = current
+	r.configure(database+pair, r.b)
+	r.startAgents(r.b)
+	makeReplica(r)
+	r.exports(r.b, "can_serve", 1)
+	report := r.Watch(func() { r.switchOver(3) })
+	if r.t.Log(report); report.LongestGap > 30*time.Second {
+		r.t.Error("want a gap of at most 30 seconds")
 	}
 }

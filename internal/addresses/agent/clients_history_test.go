@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"testing"
@@ -54,6 +55,18 @@ func (w *clientWorld) restart(h *clientHost, fault func(*clientHost, int), lengt
 	w.change(h, fault, -1)
 }
 
+// declarePrimary makes the standbys replicas, and says so in the configuration.
+func (w *clientWorld) declarePrimary() {
+	w.check.PrimaryOnly = true
+	for _, h := range w.hosts {
+		h.ask(func(context.Context) { h.loop.useConfig(h.files()) })
+	}
+	for _, replica := range w.standbys() {
+		w.change(replica, stopService, 1)
+	}
+	w.watchClient(10 * time.Second)
+}
+
 // switchOver demotes the holder and promotes a replica, and returns for how long the client got no answer.
 func (w *clientWorld) switchOver(to *clientHost, promotesAfter time.Duration) time.Duration {
 	w.change(w.holder(), stopService, 1)
@@ -81,11 +94,16 @@ func (w *clientWorld) switchoverPrice(promotesAfter time.Duration) time.Duration
 
 func (h *history) isCalm() bool { return h.calmFor >= servesWellFor+h.loadDrains }
 
-// pastEvents return how many moves they justify.
-var pastEvents = []struct {
+// pastEvent returns how many moves it justifies between equal members.
+type pastEvent struct {
 	name string
 	play func(*history) (moves int)
-}{
+}
+
+// switchovers are the only event that justifies moves in a pool with a primary.
+var switchovers = pastEvent{"switchovers", (*history).playSwitchovers}
+
+var pastEvents = []pastEvent{
 	{"a short restart", func(h *history) int {
 		if h.restart(h.holder(), stopService, time.Second); h.calmFor > 3*h.moveTime && h.isCalm() {
 			return 0
@@ -109,7 +127,22 @@ var pastEvents = []struct {
 		}
 		return len(h.hosts)
 	}},
-	{"switchovers", (*history).playSwitchovers},
+	{"the standbys die", func(h *history) int {
+		fault, standbys := stopService, h.standbys()
+		if h.check.PrimaryOnly {
+			fault = func(replica *clientHost, by int) { replica.noReplica += by }
+		}
+		for _, by := range []int{1, -1} {
+			for _, standby := range standbys {
+				h.change(standby, fault, by)
+			}
+			h.watchClient(15 * time.Second)
+		}
+		if h.isCalm() {
+			return 0
+		}
+		return 1
+	}},
 	{"an overload", func(h *history) int {
 		length := time.Duration(pick(h.clientWorld, 10, 45, 120)) * time.Second
 		for end := h.clock + length; h.clock < end && h.broken == ""; h.watchClient(5 * time.Second) {
@@ -121,15 +154,9 @@ var pastEvents = []struct {
 	}},
 }
 
-// playSwitchovers makes the standbys replicas, and lets the primary change some times.
+// playSwitchovers lets the primary change some times.
 func (h *history) playSwitchovers() int {
-	h.watchClient(h.loadDrains + h.moveTime + 10*time.Second) // a move that the last event has caused must end first
-	h.awaitService()
-	for _, replica := range h.standbys() {
-		h.change(replica, stopService, 1)
-	}
-	h.watchClient(h.moveTime + 15*time.Second)
-	h.moves = 0
+	h.watchClient(h.loadDrains + 10*time.Second) // the checks must have seen the end of the last event
 	times := 1 + h.rng.IntN(5)
 	for i := range times {
 		promotesAfter := time.Duration(pick(h.clientWorld, 0, 1, 1, 8)) * time.Second
@@ -137,9 +164,6 @@ func (h *history) playSwitchovers() int {
 			h.breaks("law 5, switchover: number %d costs %s, and the checks and the provider need %s", i+1, down, h.switchoverPrice(promotesAfter))
 		}
 		h.watchClient(time.Duration(pick(h.clientWorld, 3, 3, 8, 30))*time.Second + 2*(h.check.Interval-httpCheck.Interval))
-	}
-	for _, replica := range h.standbys() {
-		h.change(replica, stopService, -1)
 	}
 	return times
 }
@@ -157,14 +181,23 @@ func simulateHistory(st *simStage, seed uint64, read bool) *sim {
 	if w.rng.IntN(5) == 0 {
 		w.moveTime, w.writeTime = slowMove, slowMove
 	}
-	w.note("WORLD: a move takes %s, check %+v, stopped is %s, overload is %s and drains in %s", w.writeTime, w.check, w.whenStopped, w.whenOverloaded, w.loadDrains)
+	w.loadArrives, w.judgesAlerts = pick(w, 0, 0, 4*time.Second, 12*time.Second), true
+	events := pastEvents
+	if w.rng.IntN(3) == 0 {
+		w.declarePrimary()
+		events = append([]pastEvent{switchovers, switchovers, switchovers}, events...)
+	}
+	w.note("WORLD: a move takes %s, check %+v, stopped is %s, overload is %s, arrives in %s and drains in %s", w.writeTime, w.check, w.whenStopped, w.whenOverloaded, w.loadArrives, w.loadDrains)
 	h := &history{clientWorld: w, calmFor: 30 * time.Second}
 	for range w.rng.IntN(11) {
-		event := pick(w, pastEvents...)
+		event := pick(w, events...)
 		w.happens(event.name)
 		w.note("EVENT: %s", event.name)
 		w.moves = 0
 		justified := event.play(h)
+		if w.check.PrimaryOnly && event.name != switchovers.name {
+			justified = 0
+		}
 		w.awaitService()
 		h.rest(time.Duration(pick(w, 1, 4, 25, 25, 90)) * time.Second)
 		if w.moves > justified {
@@ -181,14 +214,18 @@ func (h *history) rest(d time.Duration) {
 		moves = h.moves
 		h.watchClient(d)
 	}
-	h.calmFor = d
+	if h.calmFor = d; d > time.Minute {
+		h.checkQuiet()
+	}
 }
 
 func (h *history) playLastingFault() {
 	fault := pick(h.clientWorld, stopService, stopService, stopService, powerOff)
 	h.note("EVENT: the lasting fault")
 	h.moves = 0
-	h.change(h.holder(), fault, 1)
+	if h.change(h.holder(), fault, 1); h.check.PrimaryOnly {
+		h.change(pick(h.clientWorld, h.standbys()...), stopService, -1)
+	}
 	down := h.awaitService()
 	h.watchClient(time.Minute)
 	// The provider's time is its write, and on Azure the wait for a recovery.
@@ -206,7 +243,7 @@ func (h *history) playLastingFault() {
 
 // the price of a fault does not depend on what came before, except within the bound.
 func TestSimulationOfHistories(t *testing.T) {
-	must := []string{"the last move waits"}
+	must := []string{"the last move waits", switchovers.name, noAnswer, noStandby, keepsMoving, allIsWell}
 	for _, event := range pastEvents {
 		must = append(must, event.name)
 	}
@@ -267,8 +304,7 @@ func TestDeadAfterRestarts(t *testing.T) {
 // the primary changes again three seconds after clients are served.
 func TestQuickSwitchBack(t *testing.T) {
 	eachKindOfCheck(t, func(t *testing.T, w *clientWorld) {
-		w.change(w.hosts[1], stopService, 1)
-		w.watchClient(10 * time.Second)
+		w.declarePrimary()
 		for i := range 5 {
 			down, most := w.switchOver(w.standbys()[0], time.Second), w.switchoverPrice(time.Second)
 			if t.Logf("switchover %d costs %s", i+1, down); down > most || w.isFlapping() {
@@ -279,17 +315,18 @@ func TestQuickSwitchBack(t *testing.T) {
 	})
 }
 
-// under overload, too, one member begins to pass when the holder fails. That is no switchover, even if the load drains slowly.
+// under overload, too, one member begins to pass when the holder fails. That is no switchover, even if the load follows slowly.
 func TestOverloadIsNoSwitchover(t *testing.T) {
-	for _, drains := range []time.Duration{0, 3 * time.Second, 8 * time.Second} {
+	const s = time.Second
+	for _, load := range []struct{ arrives, drains time.Duration }{{0, 0}, {0, 3 * s}, {0, 8 * s}, {3 * s, 5 * s}, {6 * s, 8 * s}, {12 * s, 5 * s}, {20 * s, 5 * s}} {
 		eachKindOfCheck(t, func(t *testing.T, w *clientWorld) {
-			w.loadDrains, w.whenOverloaded, w.overload = drains, w.whenStopped, true
+			w.loadArrives, w.loadDrains, w.whenOverloaded, w.overload, w.judgesAlerts = load.arrives, load.drains, w.whenStopped, true, true
 			for range 12 {
 				w.grant(time.Hour)
 				w.watchClient(10 * time.Second)
 			}
 			if w.moves > 7 || !w.isFlapping() {
-				t.Errorf("the load drains in %s: %d moves in two minutes, flapping: %t; want at most 7, and flapping", drains, w.moves, w.isFlapping())
+				t.Errorf("the load arrives in %s and drains in %s: %d moves in two minutes, flapping: %t; want at most 7, and flapping", load.arrives, load.drains, w.moves, w.isFlapping())
 			}
 		})
 	}

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Declines implements healthChecks. A simulated service that fails is broken, and no replica.
+// Declines implements healthChecks. Only a polledCheck gets answers.
 func (h *clientHost) Declines(string) bool { return false }
 
 func (*fixedCheck) Declines(string) bool { return false }

@@ -42,15 +42,23 @@ func (c *polledCheck) LastCheck(string) (wavers, refused, timedOut bool) {
 	return c.known && c.streak > 0, c.last == portClosed, c.last == noReply
 }
 
+func (c *polledCheck) Declines(string) bool { return c.last == errorReply }
+
 func (c *polledCheck) poll() {
 	w, fails, takes := c.world, symptom(""), time.Duration(0)
-	if c.isOverloaded() {
+	if !c.isOverloaded() {
+		c.idleUntil = w.clock + w.loadArrives
+	}
+	isFull := c.isOverloaded() && w.clock >= c.idleUntil
+	if isFull {
 		c.loadedUntil = w.clock + w.loadDrains
 	}
 	switch {
+	case c.noReplica > 0:
+		fails = portClosed
 	case c.noService > 0:
 		fails = w.whenStopped
-	case c.isOverloaded() || w.clock < c.loadedUntil:
+	case isFull || w.clock < c.loadedUntil:
 		fails = w.whenOverloaded
 	}
 	if fails == noReply {
@@ -199,8 +207,7 @@ func TestSwitchoversAreNotFlapping(t *testing.T) {
 		for _, hangs := range []bool{false, true} {
 			t.Run(fmt.Sprintf("move %s, hangs %t", move, hangs), func(t *testing.T) {
 				w := newPolledPair(t, move, hangs)
-				w.planChange(0, 1, stopService, 1)
-				w.watchClient(10 * time.Second)
+				w.declarePrimary()
 				for i := range 4 {
 					w.planChange(0, i%2, stopService, 1)
 					w.planChange(time.Second, 1-i%2, stopService, -1)

@@ -32,8 +32,10 @@ type clientWorld struct {
 	check                       capture.HealthCheck
 	whenStopped, whenOverloaded symptom       // for a polledCheck
 	loadDrains                  time.Duration // how long a polledCheck still fails after the overload has left its host
+	loadArrives                 time.Duration // how long it still passes after the address has come
 
 	judge
+	alertJudge
 }
 
 type appointment struct {
@@ -50,10 +52,13 @@ type clientHost struct {
 
 	off, frozen, noAgent, noService, noTunnel, noStore, noAPI, denied, failing, alone, observes int
 
+	noReplica int // a polledCheck finds a closed port, whatever whenStopped says
+
 	isChecked, isHealthy bool            // what its health check says
 	isSilent             bool            // what probes say of it
 	brokenSince          time.Duration   // 0 while it could serve
 	loadedUntil          time.Duration   // see loadDrains
+	idleUntil            time.Duration   // see loadArrives
 	probed               map[string]bool // the hosts that have answered its probes
 }
 
@@ -83,6 +88,7 @@ func (w *clientWorld) runUntil(done func() bool) {
 		if made > 0 {
 			continue
 		}
+		w.checkAlerts()
 		if w.checkClients(); done() {
 			return
 		}

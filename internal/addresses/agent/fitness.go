@@ -36,7 +36,7 @@ func (a *Agent) assessSelf() {
 	}
 	a.own = a.localSnapshot().OwnReports(now)
 	for pool, r := range a.own {
-		r.Declines = r.Service == capture.BarHealth && a.health.Declines(pool)
+		r.Declines = (r.Service == capture.BarHealth || r.Service == capture.BarDormant) && a.health.Declines(pool)
 		a.own[pool] = r
 		a.assessAgain = earliest(a.assessAgain, r.Obstacle.Until)
 	}

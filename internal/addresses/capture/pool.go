@@ -67,9 +67,12 @@ func (p *Pool) MayHold(m *Member, home string) bool {
 	return p.NeedsHolder(home) && (home == "" || home != m.Site)
 }
 
+// HasPrimary reports whether the user has declared that only one member passes the health check at a time (A-175).
+func (p *Pool) HasPrimary() bool { return p.Health != nil && p.Health.PrimaryOnly }
+
 // StartsWithAddress reports whether the health check of a good member may fail until the member has the addresses.
 func (p *Pool) StartsWithAddress() bool {
-	starts := len(p.OnAcquire) > 0
+	starts := len(p.OnAcquire) > 0 && !p.HasPrimary()
 	if p.SaysStartsWithAddress != nil {
 		starts = *p.SaysStartsWithAddress
 	}
@@ -79,7 +82,7 @@ func (p *Pool) StartsWithAddress() bool {
 // StartIsGuessed reports whether only onAcquire suggests that the service starts with the address. The command may as well send a message,
 // and then an unhealthy standby is broken (A-173).
 func (p *Pool) StartIsGuessed() bool {
-	return p.SaysStartsWithAddress == nil && p.Health != nil && len(p.OnAcquire) > 0 && len(p.CheckedAddresses()) == 0
+	return p.SaysStartsWithAddress == nil && p.StartsWithAddress() && len(p.CheckedAddresses()) == 0
 }
 
 // CheckedAddresses returns the addresses of the pool that its health check names.
@@ -129,6 +132,9 @@ type HealthCheck struct {
 	TCP string `yaml:"tcp"`
 	// Command is a program with arguments that must exit with 0, such as `[/usr/bin/systemctl, is-active, haproxy]`.
 	Command []string `yaml:"command"`
+	// PrimaryOnly is `true` if only one member passes the check at a time, as the primary of a database does (A-175). See
+	// docs/addresses/configuration.md#a-primary-with-replicas. Default: `false`.
+	PrimaryOnly bool `yaml:"primaryOnly"`
 	// Interval is the time between two checks, `100ms` to `1h`. Default: `400ms`; `1s` for a command; `2s` if you set `failures` or
 	// `successes`.
 	Interval time.Duration `yaml:"interval"`

@@ -10,10 +10,11 @@ import (
 
 // Trouble is what one decision tells the next one about the faults of a group. A restart of the agent forgets it.
 type Trouble struct {
-	Moves    int       // because of a fault, since the last one that has helped
+	Moves    int       // because of a fault, since a holder has last served for staysCalm
 	LastMove time.Time // when the last of them was complete
-	Flapping bool      // two of them have not ended the failures
+	Flapping bool      // they have not ended the failures
 
+	futile   int // those of Moves since a holder has last served well
 	holder   Holder
 	served   time.Time          // when the holder last began to serve the clients; zero if it has not
 	since    time.Time          // since when it has not served; zero while it does
@@ -21,12 +22,13 @@ type Trouble struct {
 	former   Holder             // was replaced because of a fault, and its successor does not have the addresses yet
 	failures map[string]failure // by member, until failureCounts after their end
 	outages  outages
+	loop     crashLoop
 }
 
 // failure is the last time in which the service of a member did not work.
 type failure struct {
-	began, ended time.Time // both are zero while only single checks have failed
-	moves        int       // how often the addresses have left the member because of this failure or earlier ones
+	ended time.Time // zero while it lasts
+	moves int       // how often the addresses have left the member because of this failure or earlier ones
 }
 
 // outages adds up the recent faults of a holder, so that a crash loop is replaced although no single fault pays for a move.
@@ -38,9 +40,9 @@ type outages struct {
 }
 
 const (
-	servesWell  = 10 * time.Second        // a holder that has served for so long shows that the move to it has helped
-	longestRest = 20 * time.Second        // of a holder that fails without a pause. With the time to notice that, it is below 30 seconds
-	reportLag   = 1500 * time.Millisecond // until the other members have read a report in a bucket
+	servesWell  = 10 * time.Second // a holder that has served for so long shows that the move to it has helped
+	longestRest = 20 * time.Second // of a holder that fails without a pause. With the time to notice that, it is below 30 seconds
+	staysCalm   = 45 * time.Second // ends a series of moves. An overload can need longer than servesWell to follow the addresses
 )
 
 // followTrouble brings the trouble of the last decision up to date.
@@ -65,40 +67,37 @@ func (e *election) followTrouble() {
 		t.since, t.isSilent = earlier(t.since, e.now), false
 	}
 	t.failures, t.outages = e.followFailures(), e.followOutages(t.outages)
+	t.loop = e.followCrashLoop(t.loop)
+	e.countMoves()
+}
+
+// countMoves follows the moves that faults have caused. A switchover is no fault.
+func (e *election) countMoves() {
+	t, c := &e.trouble, e.current
 	if c != nil && t.former != None && c.Has.getsTraffic() {
 		if f, hasFailed := t.failures[string(t.former)]; hasFailed {
-			t.failures[string(t.former)] = failure{f.began, f.ended, f.moves + 1}
+			t.failures[string(t.former)] = failure{f.ended, f.moves + 1}
 		}
-		t.Moves, t.LastMove, t.former = t.Moves+1, e.now, None
+		t.Moves, t.futile, t.LastMove, t.former = t.Moves+1, t.futile+1, e.now, None
 	}
-	if e.hasHelped() || e.now.Sub(t.LastMove) > failureCounts {
-		t.Moves = 0
+	switch {
+	case e.pool.HasPrimary(), e.hasServedFor(staysCalm), e.now.Sub(t.LastMove) > failureCounts:
+		t.Moves, t.futile, t.Flapping = 0, 0, false
+	case e.hasServedFor(servesWell):
+		t.futile = 0
 	}
-	t.Flapping = t.Moves > 2 || t.Moves == 2 && (t.Flapping || e.serviceFails() && c.Service != BarDormant)
-	if end := t.served.Add(servesWell + e.pool.Health.timeToFail(true)); t.Flapping && end.After(e.now) {
+	failsAgain := e.serviceFails() && c.Service != BarDormant
+	t.Flapping = t.Flapping || t.futile > 2 || failsAgain && (t.futile == 2 || t.Moves > 2)
+	if end := t.served.Add(staysCalm + e.pool.Health.timeToFail(true)); t.Flapping && end.After(e.now) {
 		e.wakeAt(end)
 	}
 }
 
 func (e *election) serviceFails() bool { return !e.trouble.since.IsZero() && !e.trouble.isSilent }
 
-// hasHelped reports whether the fault has stayed behind: the holder has served well, or while a former holder still failed.
-func (e *election) hasHelped() bool {
-	t := &e.trouble
-	return !t.served.IsZero() && e.servedUntil().Sub(t.served) >= servesWell || slices.ContainsFunc(e.others, func(m RankedMember) bool {
-		return t.failures[m.Node].moves > 0 && e.failedAlone(t.failures[m.Node])
-	})
-}
-
-// failedAlone reports whether a member has failed while the holder, whose service fails now, still served. The times leave room for a
-// shared failure that the member notices first, and for an overload that the checks of the holder notice late.
-func (e *election) failedAlone(f failure) bool {
-	t, interval := &e.trouble, e.pool.Health.interval()
-	if !e.serviceFails() || t.served.IsZero() || f.began.IsZero() {
-		return false
-	}
-	failedFor, servedFor := earlier(f.ended, t.since).Sub(f.began), earlier(f.ended, e.servedUntil()).Sub(t.served)
-	return failedFor >= min(e.moveTime(), servesWell)+interval && servedFor >= reportLag+interval
+// hasServedFor reports whether the holder has served for some time without a pause, until now or until its current fault.
+func (e *election) hasServedFor(d time.Duration) bool {
+	return !e.trouble.served.IsZero() && e.servedUntil().Sub(e.trouble.served) >= d
 }
 
 // servedUntil returns until when the holder has certainly served. Its report changes only after several checks have failed.
@@ -143,11 +142,8 @@ func (e *election) followFailures() map[string]failure {
 		f, hasFailed := e.trouble.failures[m.Node]
 		switch {
 		case !since.IsZero() && f.ended.After(since):
-		case e.beginsToFail(m):
-			f = failure{moves: f.moves}
-		case m.Service != "" && (f.began.IsZero() || !f.ended.IsZero()):
-			f = failure{began: e.now, moves: f.moves}
-		case m.Service != "":
+		case e.beginsToFail(m), m.Service != "":
+			f.ended = time.Time{}
 		case !hasFailed, !f.ended.IsZero() && e.now.Sub(f.ended) > failureCounts:
 			continue
 		default:
@@ -187,9 +183,7 @@ func (e *election) successors() []RankedMember {
 // paysFrom returns from when on it pays to replace the holder by a member, if its fault lasts until then.
 func (e *election) paysFrom(m *RankedMember) time.Time {
 	t, wait := &e.trouble, e.moveTime()
-	f := t.failures[m.Node]
-	isReplica := e.failedAlone(f) && (f.moves > 0 || t.since.Sub(f.began) >= min(f.ended.Sub(t.since), servesWell)) // or both hosts have the same failure
-	if e.current.Service == BarHealth && isReplica && f.ended.After(e.servedUntil().Add(-reportLag)) {
+	if e.pool.HasPrimary() && m.Service == "" {
 		return t.since // a switchover: the holder will not recover
 	}
 	if t.isSilent && e.pool.WaitsForLease || !t.isSilent && e.current.Service == BarHealth && e.pool.Health.isPacedByUser() {
@@ -204,18 +198,33 @@ func (e *election) paysFrom(m *RankedMember) time.Time {
 			from = from.Add(PassingFault)
 		}
 	} else if t.outages.grows {
-		from = earlier(from, e.now.Add(e.outageLimit()-t.outages.sum))
+		from = earlier(t.loop.end(), earlier(from, e.now.Add(e.outageLimit()-t.outages.sum)))
 	}
 	if t.isSilent {
 		return from
 	}
-	if !f.ended.IsZero() { // the holder may have the same failure, and see its end one check later
+	if f := t.failures[m.Node]; !f.ended.IsZero() { // the holder may have the same failure, and see its end one check later
 		from = later(from, f.ended.Add(wait+e.pool.Health.interval()))
 	}
-	if t.Moves == 0 || f.moves == 0 || e.current.Stopped && e.pool.Health.isPacedByUser() { // a rollout relies on the times that the user has set
-		return from
+	if rest := e.restBefore(m); !rest.IsZero() {
+		return later(from, earlier(t.loop.end(), earlier(rest, t.since.Add(longestRest))))
 	}
-	return later(from, earlier(e.restEnds(t.Moves), t.since.Add(longestRest)))
+	return from
+}
+
+// restBefore returns until when the addresses do not go back to a member, or the zero time.
+func (e *election) restBefore(m *RankedMember) (end time.Time) {
+	t := &e.trouble
+	if t.failures[m.Node].moves == 0 || e.current.Stopped && e.pool.Health.isPacedByUser() { // a rollout relies on the times that the user has set
+		return end
+	}
+	if t.futile > 0 {
+		end = e.restEnds(t.futile)
+	}
+	if t.Moves > 1 {
+		end = later(end, t.LastMove.Add(longestRest+e.moveTime()))
+	}
+	return end
 }
 
 // restEnds returns when the addresses may go back after some moves. Each move makes the rest four times as long.
@@ -230,7 +239,7 @@ func awaitRecovery(e *election) *verdict {
 	v, waiting := e.keep(), e.othersThat(e.mustWait)
 	for i := range waiting {
 		if from := e.paysFrom(&waiting[i]); from.After(e.now) {
-			v.until = earlier(v.until, from)
+			v.until = earlier(v.until, e.expectMove(&waiting[i], from))
 			e.wakeAt(from)
 		}
 	}

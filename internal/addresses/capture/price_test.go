@@ -51,7 +51,7 @@ func silence(reach Reach) func(*scene) {
 	return func(s *scene) { s.dead, s.reach = map[string]bool{"b": true}, map[string]Reach{"b": reach} }
 }
 
-// A move takes ten seconds..
+// A move takes ten seconds..
 func TestWhenAMovePays(t *testing.T) {
 	const never = -1
 	fails, works := service("b", BarHealth), service("b", "")
@@ -63,19 +63,20 @@ func TestWhenAMovePays(t *testing.T) {
 	starts := together(hook, func(s *scene) { s.pools[0].SaysStartsWithAddress = new(true) })
 	moved := func(times int, left string) func(*scene) { // and the last move has only just ended
 		return func(s *scene) {
-			before := failure{s.now.Add(-time.Minute), s.now.Add(-11 * time.Second), times}
-			s.troubles = map[Group]Trouble{{"p", "home"}: {Moves: times, LastMove: s.now, holder: "b", failures: map[string]failure{left: before}}}
+			before := failure{s.now.Add(-11 * time.Second), times}
+			s.troubles = map[Group]Trouble{{"p", "home"}: {Moves: times, futile: times, LastMove: s.now, holder: "b", failures: map[string]failure{left: before}}}
 		}
 	}
-	withPauses := func(first func(*scene)) story { // b fails for 15 seconds of 20
+	withPauses := func(down, up int, first func(*scene)) story {
 		events := story{}
-		for second := 0; second < 600; second += 20 {
-			events[second], events[second+15] = fails, works
+		for second := 0; second < 600; second += down + up {
+			events[second], events[second+down] = fails, works
 		}
 		events[0] = together(first, fails)
 		return events
 	}
-	replica, promoted := service("a", BarHealth), service("a", "")
+	broken, repaired := service("a", BarHealth), service("a", "")
+	replica, promoted := together(broken, func(s *scene) { s.pools[0].Health.PrimaryOnly = true }), repaired
 	hangs := together(fails, reports("b", func(r *Report) { r.Hangs = true }))
 	probes := func(ofA, ofC map[string]Reach) func(*scene) {
 		return func(s *scene) {
@@ -113,11 +114,14 @@ func TestWhenAMovePays(t *testing.T) {
 		"it has just come from a":            {story{0: together(moved(1, "a"), fails)}, 20},
 		"it has moved twice":                 {story{0: together(moved(2, "a"), fails, paced)}, 20},
 		"it has moved very often":            {story{0: together(moved(99, "a"), fails)}, 20},
-		"it has moved once, and b pauses":    {withPauses(moved(1, "a")), 44},
-		"it has moved twice, and b pauses":   {withPauses(moved(2, "a")), 164},
-		"it has moved often, and b pauses":   {withPauses(moved(99, "a")), 304},
+		"it has moved once, and b pauses":    {withPauses(15, 5, moved(1, "a")), 44},
+		"it has moved twice, and b pauses":   {withPauses(15, 5, moved(2, "a")), 60},
+		"it has moved often, and b pauses":   {withPauses(15, 5, moved(99, "a")), 60},
+		"it has moved, and b mostly works":   {withPauses(7, 8, moved(99, "a")), 306},
 		"it has moved, and b serves briefly": {story{0: moved(2, "a"), 9: fails}, 29},
-		"it has moved, and b serves well":    {story{0: moved(99, "a"), 10: fails}, 20},
+		"it has moved, and b serves well":    {story{0: moved(99, "a"), 10: fails}, 30},
+		"it has moved once, b serves well":   {story{0: moved(1, "a"), 10: fails}, 20},
+		"it has moved, and b serves longer":  {story{0: moved(99, "a"), 20: fails}, 30},
 		"it has moved, long ago":             {story{0: moved(2, "a"), 400: fails}, 410},
 		"it has moved, but never from a":     {story{0: together(moved(2, "c"), fails)}, 10},
 		"it has moved, and the host dies":    {story{0: together(moved(2, "a"), silence(ReachDown))}, 10},
@@ -130,9 +134,13 @@ func TestWhenAMovePays(t *testing.T) {
 		"a switchover, and b hangs":          {story{0: replica, 30: promoted, 33: hangs}, 33},
 		"the primary restarts":               {story{0: replica, 30: fails, 90: works}, never},
 		"the primary is back with a":         {story{0: replica, 30: fails, 32: together(promoted, passesOnce), 34: works}, never},
-		"a was repaired earlier":             {story{0: replica, 30: promoted, 33: fails}, 43},
-		"a restarts, and then b":             {story{0: replica, 6: promoted, 7: fails, 13: works}, never},
-		"a notices a shared failure first":   {story{20: replica, 22: fails, 60: promoted, 62: works}, never},
+		"a was repaired earlier":             {story{0: broken, 30: repaired, 33: fails}, 43},
+		"a switchover that is not declared":  {story{0: broken, 30: fails, 32: repaired}, 43},
+		"the primary dies":                   {story{0: replica, 30: silence(ReachDown), 33: promoted}, 33},
+		"it dies, and nobody is promoted":    {story{0: replica, 30: silence(ReachDown)}, never},
+		"two primaries":                      {story{0: replica, 30: promoted}, never},
+		"a restarts, and then b":             {story{0: broken, 6: repaired, 7: fails, 13: works}, never},
+		"a notices a shared failure first":   {story{20: broken, 22: fails, 60: repaired, 62: works}, never},
 		"a switch back":                      {story{0: together(moved(2, "a"), replica), 12: fails, 13: promoted}, 13},
 		"a guess, and a restart":             {story{0: together(hook, fails), 24: works}, never},
 		"a guess, and a dead service":        {story{0: together(hook, fails)}, 25},

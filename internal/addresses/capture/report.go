@@ -20,7 +20,7 @@ type Report struct {
 	Recovers bool `json:"recovers,omitempty"`
 	// Stopped means that the port of its health check is closed. Unlike an overloaded service, it answers no client (A-172).
 	Stopped bool `json:"stopped,omitempty"`
-	// Hangs means that its health check has timed out. So the service has failed some seconds before this report (A-175).
+	// Hangs means that its health check has timed out. So the service has failed some seconds before this report (A-172).
 	Hangs bool `json:"hangs,omitempty"`
 
 	Has    Share `json:"has,omitempty"`

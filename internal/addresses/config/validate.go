@@ -277,6 +277,9 @@ func validateDelivery(d *document, p *capture.Pool) {
 	if len(p.Sites) > 0 && p.Deliver != capture.DeliverToSite {
 		d.report("sites", "has an effect only with deliver: site: write that, or remove sites")
 	}
+	if p.HasPrimary() && p.StartsWithAddress() {
+		d.report("health.primaryOnly", "is true, but a new primary would pass the check only after it has got the address: check a local address such as 127.0.0.1 and leave out startsWithAddress, or remove primaryOnly")
+	}
 	d.checkCommand("onAcquire", p.OnAcquire)
 	d.checkCommand("onRelease", p.OnRelease)
 }

@@ -77,7 +77,7 @@ func (s Server) awaitSuccessor(ctx context.Context, node string) (*State, error)
 			return state, nil
 		}
 		if wake.Sleep(ctx, 100*time.Millisecond) != nil {
-			return nil, refused("node %s keeps its addresses: %s. Repair a member, or add --force to release them anyway", node, why)
+			return nil, refused("node %s keeps its addresses: %s", node, why)
 		}
 	}
 }

@@ -132,12 +132,12 @@ func (s *State) hasArrived(g *group, node string) bool {
 	return next != nil && next.Node != node && next.Has == capture.HasAll
 }
 
-// whyNoSuccessor returns why addresses that a node holds have to stay there, "" if all can move.
+// whyNoSuccessor returns why addresses that a node holds have to stay there and what to do, "" if all can move.
 func (s *State) whyNoSuccessor(node string) string {
 	for p, m := range s.Config.MembershipsOf(node) {
 		for _, g := range s.groupsOf(p, m) {
 			if why := s.whyNobodyFollows(&g, node); why != "" && m.IsGrouped() && slices.Contains(g.holders, capture.Holder(node)) {
-				return why
+				return why + ": " + g.remedyForDrain(node)
 			}
 		}
 	}
@@ -148,5 +148,5 @@ func (s *State) whyNobodyFollows(g *group, node string) string {
 	if slices.ContainsFunc(g.ranked, func(m capture.RankedMember) bool { return m.Node != node && s.isHeard(m.Node) && m.CanFollowDrain() }) {
 		return ""
 	}
-	return fmt.Sprintf("no other member can serve MobilityPool %s (%s)", g.pool.Name, s.describeOthers(g.ranked, node))
+	return fmt.Sprintf("no other member can serve MobilityPool %s (%s)", g.pool.Name, s.describeOthers(g, node))
 }

@@ -52,13 +52,15 @@ var barMeanings = map[capture.Code]string{
 func DescribeBar(c capture.Code) string { return cmp.Or(barMeanings[c], string(c)) }
 
 // describeOthers says what speaks against each member but one.
-func (s *State) describeOthers(ranked []capture.RankedMember, except string) string {
+func (s *State) describeOthers(g *group, except string) string {
 	var parts []string
-	for _, m := range ranked {
+	for _, m := range g.ranked {
 		switch code := cmp.Or(m.Bar, m.LastResort); {
 		case m.Node == except:
 		case !slices.Contains(s.Store.Alive, m.Node):
 			parts = append(parts, m.Node+": its agent is silent")
+		case code == capture.BarHealth && m.Declines && g.pool.HasPrimary():
+			parts = append(parts, m.Node+": it is not the primary")
 		case code != "":
 			parts = append(parts, m.Node+": "+DescribeBar(code))
 		default:

@@ -121,7 +121,7 @@ func (s *State) nextStep(g *group) (remedy, by string) {
 	switch m := g.member(c.To); {
 	case drained >= 0:
 		node := g.ranked[drained].Node
-		return "run tasuki-agent undrain " + node + ", or repair another member" + rule + ". " + s.describeOthers(g.ranked, node), ByPerson
+		return "run tasuki-agent undrain " + node + ", or repair another member" + rule + ". " + s.describeOthers(g, node), ByPerson
 	case m != nil && c.To != c.From:
 		return "takes the addresses" + rule, m.Node
 	case c.Rule == capture.ByMayRecover:
@@ -129,7 +129,7 @@ func (s *State) nextStep(g *group) (remedy, by string) {
 	case c.Rule == capture.ByMoving:
 		return "waits until the provider has moved the addresses, and its service works" + rule, string(c.To)
 	case m == nil || m.Bar == capture.BarDead || m.Service != "" && m.Service != capture.BarDormant || m.Change == capture.BarPolicy:
-		return "repair one member, which then gets the addresses" + rule + ". " + s.describeOthers(g.ranked, string(c.To)), ByPerson
+		return "repair one member, which then gets the addresses" + rule + ". " + s.describeOthers(g, string(c.To)), ByPerson
 	case !s.isHeard(m.Node):
 		return "counts it as dead if it has no lease within one leaseTTL", s.Node
 	}
@@ -162,8 +162,8 @@ func (s *State) findPoolProblems(p *capture.Pool, m *capture.Member) (findings [
 		}
 		if g.choice.Rule == capture.ByNoSuccessor {
 			node := string(g.choice.From)
-			findings = append(findings, Finding{newReason(DrainWaits, node+" is drained and keeps the addresses. "+s.describeOthers(g.ranked, node),
-				"repair another member, or run tasuki-agent drain "+node+" --force", ByPerson, time.Time{}), p.Name})
+			findings = append(findings, Finding{newReason(DrainWaits, node+" is drained and keeps the addresses. "+s.describeOthers(&g, node),
+				g.remedyForDrain(node), ByPerson, time.Time{}), p.Name})
 		}
 	}
 	return append(findings, s.findUnfitMembers(p, m)...)
@@ -184,6 +184,9 @@ func (s *State) findUnfitMembers(p *capture.Pool, own *capture.Member) (findings
 			"run tasuki-agent doctor on "+m.Node, ByPerson, time.Time{})
 		if code == capture.BarDormant {
 			r.Remedy = "repair its service, or write startsWithAddress: true in the pool if the service runs only on the holder"
+		}
+		if code == m.Service {
+			r.Remedy += s.suggestPrimaryOnly(p, m.Report, own.Domain())
 		}
 		if m.Node == s.Node {
 			r.Detail, r.Remedy = r.Detail+": "+obstacle.Detail, "remove the cause"

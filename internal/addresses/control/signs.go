@@ -67,7 +67,7 @@ func (s *State) whyUnreachable(g *group, holder capture.Holder) (r Reason, isUnr
 func (s *State) describeSigns(g *group) (findings []Finding) {
 	if t := g.trouble; t.Flapping {
 		findings = append(findings, Finding{newReason(Flapping,
-			fmt.Sprintf("the addresses are flapping: the service has failed on one holder after the other, and they have moved %d times, last at %s. The next move waits", t.Moves, t.LastMove.UTC().Format(time.RFC3339)),
+			fmt.Sprintf("the addresses are flapping: the service has failed on one holder after the other, and they have moved %d times, last at %s. The next move waits, at most until the holder has failed for most of a minute", t.Moves, t.LastMove.UTC().Format(time.RFC3339)),
 			"look for a cause that follows the addresses, such as overload or a health.timeout that is too short", ByPerson, time.Time{}), g.pool.Name})
 	}
 	for _, holder := range g.holders {

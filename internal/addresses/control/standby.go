@@ -18,9 +18,35 @@ func (s *State) IsInReserve(p *capture.Pool, r capture.Report, domain capture.Do
 	case p.StartsWithAddress():
 		return r.Service == capture.BarDormant && !p.StartIsGuessed()
 	}
+	return p.HasPrimary() && s.looksLikeReplica(p, r, domain)
+}
+
+// looksLikeReplica reports whether the check of a member answers no, while that of another one passes. A broken service can look the same.
+func (s *State) looksLikeReplica(p *capture.Pool, r capture.Report, domain capture.Domain) bool {
 	return r.Declines && slices.ContainsFunc(capture.RankMembers(p, domain, "", s.Absent), func(m capture.RankedMember) bool {
 		return m.Service == "" && s.isHeard(m.Node)
 	})
+}
+
+// suggestPrimaryOnly returns a sentence to append to the remedy for a failing standby, or "" if the field would not help.
+func (s *State) suggestPrimaryOnly(p *capture.Pool, r capture.Report, domain capture.Domain) string {
+	if p.HasPrimary() || p.StartsWithAddress() && !p.StartIsGuessed() || r.Has == capture.HasAll || !s.looksLikeReplica(p, r, domain) {
+		return ""
+	}
+	return ". If it is a replica, and only the primary passes the check, write health.primaryOnly: true in the pool"
+}
+
+// remedyForDrain says how to get the addresses off a node that has no successor. Force would send the clients of a primary to a replica.
+func (g *group) remedyForDrain(node string) string {
+	switch {
+	case !g.pool.HasPrimary():
+		return "repair another member, or run tasuki-agent drain " + node + " --force to release the addresses anyway"
+	case slices.ContainsFunc(g.ranked, func(m capture.RankedMember) bool {
+		return m.Node != node && m.Bar != capture.BarDead && m.Service == ""
+	}):
+		return "run tasuki-agent doctor on the new primary"
+	}
+	return "switch over first, and the addresses follow the new primary"
 }
 
 // CheckTakeover lets the agent ask its cloud whether the host could get the addresses of its pools.

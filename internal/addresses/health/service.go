@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"slices"
+	"syscall"
 
 	"github.com/tasuki-io/tasuki/internal/addresses/capture"
 	"github.com/tasuki-io/tasuki/internal/addresses/command"
@@ -23,11 +24,14 @@ var errAddressElsewhere = errors.New("this host does not have the address that t
 type statusError struct{ error }
 
 // Declines reports whether the last failure of a check was an answer: an HTTP status, or the exit code of "false" or of "curl -f" for such a status.
-// Other codes say that the service is down, as 7 of curl and 3 of systemctl do.
+// Other codes say that the service is down, as 7 of curl and 3 of systemctl do. To a tcp check, a replica can say no only with a closed port.
 func (h *Checks) Declines(pool string) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	c, exit := h.checks[pool], &exec.ExitError{}
+	if c != nil && c.spec.TCP != "" {
+		return c.spec.PrimaryOnly && errors.Is(c.failure, syscall.ECONNREFUSED)
+	}
 	return c != nil && (errors.As(c.failure, &statusError{}) || errors.As(c.failure, &exit) && slices.Contains([]int{1, 22}, exit.ExitCode()))
 }
 

@@ -1,0 +1,93 @@
+package agent
+
+import (
+	"slices"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+)
+
+// The situations about which law 6 speaks.
+const (
+	noAnswer    = "clients get no answer"
+	noStandby   = "no standby could take over"
+	keepsMoving = "an overload keeps moving the address"
+	allIsWell   = "all is well"
+)
+
+// alertJudge compares the faults of the world with what Prometheus would scrape.
+type alertJudge struct {
+	judgesAlerts bool
+	lastScrape   time.Duration
+	began        map[string]time.Duration // when each situation began, while it lasts
+}
+
+// alertConditions are those of the alerts with these names in capture-alerts.yaml.
+type alertConditions struct{ notServed, cannotServe, flapping, agentDown bool }
+
+func (w *clientWorld) scrape() alertConditions {
+	c := alertConditions{notServed: true}
+	for _, h := range w.hosts {
+		if h.loop == nil {
+			c.agentDown = true
+			continue
+		}
+		registry := prometheus.NewRegistry()
+		registry.MustRegister(stateCollector(h.loop.State))
+		families, err := registry.Gather()
+		if err != nil {
+			w.breaks("law 6, metrics: %v", err)
+		}
+		for _, f := range families {
+			switch isSet := f.GetMetric()[0].GetGauge().GetValue() == 1; f.GetName() {
+			case "tasuki_capture_served":
+				c.notServed = c.notServed && !isSet
+			case "tasuki_capture_can_serve":
+				c.cannotServe = c.cannotServe || !isSet
+			case "tasuki_capture_flapping":
+				c.flapping = c.flapping || isSet
+			}
+		}
+	}
+	return c
+}
+
+// checkAlerts checks law 6: when the checks have had the time to notice a bad situation, the condition of its alert holds.
+func (w *clientWorld) checkAlerts() {
+	if !w.judgesAlerts {
+		return
+	}
+	if w.began == nil {
+		w.began = map[string]time.Duration{}
+	}
+	isDue := w.clock-w.lastScrape >= 3*time.Second
+	if isDue {
+		w.lastScrape = w.clock
+	}
+	check := func(situation string, isThere bool, isAlerted func(alertConditions) bool) {
+		if since, isKnown := w.began[situation]; !isThere {
+			delete(w.began, situation)
+		} else if !isKnown {
+			w.began[situation] = w.clock
+		} else if isDue && w.clock-since > w.timeToFail()+time.Second {
+			if w.happens(situation); !isAlerted(w.scrape()) {
+				w.breaks("law 6, %s: since %s, and the alerts have %+v", situation, since, w.scrape())
+			}
+		}
+	}
+	holder := w.holder()
+	hasStandby := slices.ContainsFunc(w.hosts, func(h *clientHost) bool {
+		return h != holder && h.off+h.noReplica == 0 && (h.noService == 0 || w.check.PrimaryOnly)
+	})
+	check(noAnswer, !w.isServed(), func(c alertConditions) bool { return c.notServed || c.agentDown })
+	check(noStandby, !hasStandby, func(c alertConditions) bool { return c.cannotServe || c.agentDown })
+	check(keepsMoving, w.overload && w.moves >= 4, func(c alertConditions) bool { return c.flapping })
+}
+
+// checkQuiet is the other half of law 6, for a world without a fault. A replica counts as well only if its check gets an answer.
+func (w *clientWorld) checkQuiet() {
+	want := alertConditions{cannotServe: w.check.PrimaryOnly && w.whenStopped != errorReply}
+	if w.happens(allIsWell); w.scrape() != want {
+		w.breaks("law 6, %s: the alerts have %+v", allIsWell, w.scrape())
+	}
+}
