@@ -180,6 +180,7 @@ func holderBootsWithoutStore(r *rig) {
 	r.powerOff(r.a)
 	r.boot(r.a)
 	began := time.Now()
+	r.routeTo(r.a) // the router has lost this route with the link
 	r.WaitForHolder(r.a)
 	if r.t.Logf("a serves after %s", time.Since(began)); time.Since(began) > 6*time.Second {
 		r.t.Error("want at most 6 s")
