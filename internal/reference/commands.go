@@ -19,6 +19,7 @@ import (
 
 	"github.com/google/jsonschema-go/jsonschema"
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 )
 
 // VisibleCommands returns the commands that the help of a program shows, by their full names.
@@ -38,24 +39,40 @@ func VisibleCommands(root *cobra.Command) map[string]*cobra.Command {
 	return found
 }
 
-// CommandPages returns the help of all commands of a program: usage, examples and flags.
-func CommandPages(root *cobra.Command) (out string) {
-	all := VisibleCommands(root)
+// CommandPages returns the help of all commands of a program: usage, examples and flags. It lists the flags of kubectl with these names once.
+func CommandPages(root *cobra.Command, ofKubectl ...string) (out string) {
+	all, shared := VisibleCommands(root), &pflag.FlagSet{SortFlags: true}
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		c := all[name]
 		out += "## " + name + "\n\n" + strings.TrimSpace(cmp.Or(c.Long, c.Short)) + "\n\n"
 		if c.Runnable() && !c.HasAvailableSubCommands() {
 			out += "    " + c.UseLine() + "\n\n"
 		}
+		own, link := &pflag.FlagSet{SortFlags: c.Flags().SortFlags}, ""
+		c.NonInheritedFlags().VisitAll(func(f *pflag.Flag) {
+			if !slices.Contains(ofKubectl, f.Name) {
+				own.AddFlag(f)
+			} else if link = "It also takes the [kubeconfig flags](#kubeconfig-flags).\n\n"; shared.Lookup(f.Name) == nil {
+				shared.AddFlag(f)
+			}
+		})
 		for _, part := range []struct{ title, text string }{
-			{"Examples", c.Example}, {"Flags", c.NonInheritedFlags().FlagUsages()}, {"Flags of all commands of this group", c.InheritedFlags().FlagUsages()},
+			{"Examples", c.Example}, {"Flags", own.FlagUsages()}, {"Flags of all commands of this group", c.InheritedFlags().FlagUsages()},
 		} {
 			if part.text != "" {
-				out += part.title + ":\n\n" + strings.TrimRight(regexp.MustCompile(`(?m)^  `).ReplaceAllString(part.text, "    "), "\n") + "\n\n"
+				out += part.title + ":\n\n" + codeBlock(part.text)
 			}
 		}
+		out += link
+	}
+	if shared.HasFlags() {
+		out += "## Kubeconfig flags\n\nThese flags choose the cluster, as in kubectl:\n\n" + codeBlock(shared.FlagUsages())
 	}
 	return out
+}
+
+func codeBlock(help string) string {
+	return strings.TrimRight(regexp.MustCompile(`(?m)^  `).ReplaceAllString(help, "    "), "\n") + "\n\n"
 }
 
 // OneOf is an answer that has one of several types.
