@@ -29,7 +29,9 @@ func newExplainCommand() *cobra.Command {
 			return err
 		}
 		x.Zone = cmp.Or(output.zone, x.Zone)
-		return output.write(cmd.OutOrStdout(), x, func(out io.Writer) error { return writeExplanation(out, x, time.Now()) })
+		return output.write(cmd.OutOrStdout(), x, func(out io.Writer) error {
+			return fitTerminal(out, func(out io.Writer) error { return writeExplanation(out, x, time.Now()) })
+		})
 	}
 	cmd := &cobra.Command{
 		Use:   "explain",

@@ -121,8 +121,10 @@ func (c *poolChoice) change(cmd *cobra.Command, names []string, needsZone bool, 
 	if err == nil && c.all {
 		err = to.List(ctx, &pools)
 	}
-	if err == nil && needsZone {
-		err = optionalPolicies{to}.List(ctx, &policies)
+	if err == nil {
+		if err = (optionalPolicies{to}).List(ctx, &policies); !needsZone { // the freeze matters more than the zone of its message
+			err = nil
+		}
 	}
 	if err != nil {
 		return err
@@ -150,11 +152,11 @@ func changeFreeze(cmd *cobra.Command, to client.Writer, pool rotation.NodePool, 
 	step, before, err := change(pool, zone)
 	switch {
 	case errors.Is(err, request.ErrShortens):
-		return fmt.Errorf("%w: %w: --shorten does it all the same", errRefused, err)
+		return fmt.Errorf("%w: %s: --shorten does it all the same", errRefused, withOffset(zone, err.Error()))
 	case err != nil:
-		return exitCodeError{exitUsage, err}
+		return exitCodeError{exitUsage, errors.New(withOffset(zone, err.Error()))}
 	case !step.ChangesAnything():
-		fmt.Fprintf(cmd.OutOrStdout(), "NodePool %s: freeze %s, unchanged\n", name, before)
+		fmt.Fprintf(cmd.OutOrStdout(), "NodePool %s: freeze %s, unchanged\n", name, withOffset(zone, before))
 		return nil
 	}
 	if err := controller.WriteAnnotations(cmd.Context(), to, step); err != nil {
@@ -164,6 +166,6 @@ func changeFreeze(cmd *cobra.Command, to client.Writer, pool rotation.NodePool, 
 	if after == "" && !slices.Contains(step.Clear, record.AnnotationFreeze) {
 		after = pool.Annotations[record.AnnotationFreeze] // it stays
 	}
-	fmt.Fprintf(cmd.OutOrStdout(), "NodePool %s: freeze %s -> %s\n", name, before, cmp.Or(after, "none"))
+	fmt.Fprintf(cmd.OutOrStdout(), "NodePool %s: freeze %s -> %s\n", name, withOffset(zone, before), withOffset(zone, cmp.Or(after, "none")))
 	return nil
 }

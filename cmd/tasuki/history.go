@@ -29,7 +29,7 @@ func newHistoryCommand() *cobra.Command {
 		Short: "Show the past rotations and expiries",
 		Long: fmt.Sprintf(`Show each attempt to replace a node, and each node that Karpenter expired first: the time, the node, its age, its successor,
 the duration and the outcome. The newest is last. The controller keeps the last %d attempts and %d expiries of the cluster in
-the ConfigMap %s of its namespace. Nothing is written.
+the ConfigMap %s of its namespace. The table names NodeClaims; -o json also has their Nodes. Nothing is written.
 
 You need the rights to list NodePools and RotationPolicies, and to get that ConfigMap.
 
@@ -66,7 +66,7 @@ func (c *historyCommand) run(cmd *cobra.Command, pools []string) error {
 		h.Entries = slices.DeleteFunc(h.Entries, func(e history.Entry) bool { return e.Time.Before(from) })
 	}
 	defer writeNotes(cmd.ErrOrStderr(), h.Notes)
-	return c.output.write(cmd.OutOrStdout(), h.Entries, func(out io.Writer) error { return writeHistory(out, h.Entries, zone) })
+	return c.output.write(cmd.OutOrStdout(), h.Entries, func(out io.Writer) error { return writeHistory(out, h.WithClaimNames(), zone) })
 }
 
 func writeHistory(out io.Writer, entries []history.Entry, zone *time.Location) error {
@@ -86,7 +86,7 @@ func writeHistory(out io.Writer, entries []history.Entry, zone *time.Location) e
 		if e.Detail != "" {
 			outcome += ": " + inZone(zone, e.Detail)
 		}
-		printf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", e.Time.In(zone).Format(layout), e.NodePool, cmp.Or(e.Node, e.NodeClaim),
+		printf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", e.Time.In(zone).Format(layout), e.NodePool, e.NodeClaim,
 			cmp.Or(human.Durations(e.Age), "-"), cmp.Or(e.Successor, "-"), cmp.Or(human.Durations(e.Duration), "-"), outcome)
 	}
 	heading := "\nWorkloads that had no ready pod\nTIME\tWORKLOAD\tGAP\n"

@@ -25,3 +25,21 @@ Wed 2026-12-02 02:00  Deployment shop/till  more than 10m
 		t.Errorf("%v:\n%s", err, &out)
 	}
 }
+
+func TestHistoryNamesNodeClaims(t *testing.T) {
+	kubeconfig := serveCluster(t, onePool{"", "720h", "1h", ""}.String()+`---
+apiVersion: v1
+kind: ConfigMap
+metadata: {name: tasuki-history, namespace: node-rotation-system}
+data:
+  `+history.Key+`: |
+    {"time":"2026-11-01T02:00:00Z","nodePool":"api","nodeClaim":"api-x","node":"node-a","successor":"node-y","outcome":"success"}
+    {"time":"2026-11-20T02:00:00Z","nodePool":"api","nodeClaim":"api-y","node":"node-y","successor":"node-a","outcome":"success"}
+`)
+	if out, _ := ask(t, kubeconfig, "history"); !matches(`api-x +- +api-y .*api-y +- +api-a `, out) {
+		t.Error(out)
+	}
+	if out, _ := ask(t, kubeconfig, "history -o json"); !matches(`"successor": "node-y"`, out) {
+		t.Error(out)
+	}
+}

@@ -36,7 +36,8 @@ func newInitCommand() *cobra.Command {
 		Short: "Print a policy for your NodePools and your hours",
 		Long: `Print a RotationPolicy for the NodePools that you name, or for all that have none. It has the gentlest settings with which
 the forecast loses the fewest nodes. NodePools that need different settings get a policy each. If a NodePool that you name
-has a policy, you get that policy with the new hours. A comment says how long nodes will live. Nothing is written.
+has a policy, you get that policy with the new hours and the settings of --move-pods. A comment says how long nodes will live.
+Nothing is written.
 
 Notes on standard error list the workloads that will hold up a node. If the hours cannot work, a note names the smallest change
 that does. It reads the cluster or files, as tasuki plan does.
@@ -77,6 +78,9 @@ func (c *initCommand) run(cmd *cobra.Command, pools []string) error {
 	in, err := c.input.read(cmd, false)
 	if writeNotes(cmd.ErrOrStderr(), in.Notes); err != nil {
 		return err
+	}
+	if !cmd.Flags().Changed("move-pods") {
+		c.isGentle = in.MayMovePods()
 	}
 	stop := cli.ShowProgress(cmd.ErrOrStderr(), func() string { return "trying settings" })
 	p, err := in.Propose(cmd.Context(), *draft[0].Value.(*v1alpha1.RotationPolicy), pools, proposal.Request{Hours: hours, MaxAge: maxAge, Now: now, IsGentle: c.isGentle})

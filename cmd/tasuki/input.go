@@ -73,12 +73,16 @@ func (f *inputFlags) readWithPolicies(cmd *cobra.Command, files []string, forPag
 	if slices.Contains(files, "-") && slices.Contains(f.files, "-") {
 		return report.Objects{}, cli.UsageError{Err: errors.New("--policy and -f both read standard input: give one of them a file")}
 	}
-	read, err := report.ManifestReader().Read(files, cmd.InOrStdin())
+	sources, err := manifest.Find(files, false, cmd.InOrStdin())
+	if err != nil {
+		return report.Objects{}, err
+	}
+	read, err := report.ManifestReader().ReadSources(sources, new(atomic.Int64))
 	if err != nil {
 		return report.Objects{}, err
 	}
 	var policies []v1alpha1.RotationPolicy
-	for _, o := range read {
+	for _, o := range read.Objects {
 		if p, ok := o.Value.(*v1alpha1.RotationPolicy); ok {
 			policies = append(policies, *p)
 		}
@@ -86,13 +90,21 @@ func (f *inputFlags) readWithPolicies(cmd *cobra.Command, files []string, forPag
 	if len(policies) == 0 {
 		return report.Objects{}, fmt.Errorf("--policy %s: there is no RotationPolicy in it: tasuki init writes one", strings.Join(files, ", "))
 	}
+	if len(read.Empty) > 0 {
+		return report.Objects{}, emptyFileError(read.Empty[0])
+	}
 	f.beforeInstall = true
 	in, err := f.read(cmd, false)
 	in.Source += " with " + strings.Join(files, ", ")
-	if others := len(read) - len(policies); others > 0 {
+	if others := len(read.Objects) - len(policies); others > 0 {
 		in.Notes = append(in.Notes, fmt.Sprintf("--policy reads only RotationPolicies, and skips %s", human.Count(others, "other object")))
 	}
 	return in.WithPolicies(policies), err
+}
+
+// emptyFileError is for the file that a failed "tasuki init > policy.yaml" leaves.
+func emptyFileError(name string) error {
+	return fmt.Errorf("%s is empty: if it should hold a policy, run tasuki init again and read its notes; otherwise leave it out", human.Line(name))
 }
 
 // read reads the files, or the cluster if there are none.

@@ -173,7 +173,7 @@ func TestStatusWatchTellsChanges(t *testing.T) {
 	}
 	await(`^\S+Z NodePool api eligible: nothing is in the way`)
 	server.annotate(t, &karpv1.NodePool{ObjectMeta: metav1.ObjectMeta{Name: "api"}}, "noderotation.io/freeze=2099-01-01T00:00:00Z")
-	await(`^\S+Z NodePool api frozen: frozen until 2099-01-01T00:00:00Z; Karpenter deletes NodeClaim api-a at `)
+	await(`^\S+Z NodePool api frozen: frozen until 2099-01-01T00:00:00Z; Karpenter deletes NodeClaim api-a at .*; needs a person: nodesExpire`)
 	server.allow("list nodepools", false)
 	await(`^\S+Z cluster cannot be read: nodepools.karpenter.sh is forbidden`)
 	server.allow("list nodepools", true)

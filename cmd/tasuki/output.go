@@ -94,11 +94,15 @@ func writeStatusTable(out io.Writer, overviews []explain.Overview, now time.Time
 	if err := w.Flush(); err != nil {
 		return err
 	}
-	var held []explain.HeldUpNode
 	zone, poolsOf := zoneOfPools(overviews), human.Groups[string]{}
 	for _, o := range overviews {
-		if held = append(held, o.HeldUp...); o.Brief() != "" && o.Reason != string(reason.OutOfWindow) { // the column WINDOW says that
+		if o.Brief() != "" && o.Reason != string(reason.OutOfWindow) { // the column WINDOW says that
 			poolsOf.Add(o.Reason+": "+inZone(zone, o.Brief()), o.NodePool)
+		}
+		if o.Reason != string(reason.Frozen) || len(o.Freezes) > 1 { // else the detail is about it
+			for _, freeze := range o.Freezes {
+				poolsOf.Add(inZone(zone, freeze), o.NodePool)
+			}
 		}
 	}
 	separator := "\n"
@@ -106,8 +110,12 @@ func writeStatusTable(out io.Writer, overviews []explain.Overview, now time.Time
 		printf(out, separator+"%s: %s\n", strings.Join(pools, ", "), detail)
 		separator = ""
 	}
-	name, layout := describeZone(zone, now, now)
-	writeHeldUp(out, held, zone, layout)
+	for _, o := range overviews {
+		if o.NeedsPerson {
+			writeProblems(out, "NodePool "+o.NodePool+" needs a person", o.ForPerson(), zone)
+		}
+	}
+	name, _ := describeZone(zone, now, now)
 	printf(out, "\nTimes are those of %s\n", name)
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -26,9 +27,6 @@ const (
 	exitPlanFatal = 2
 	exitPlanLoses = 3
 )
-
-// defaultPlanDays is how far a plan looks ahead.
-const defaultPlanDays = 30
 
 // planCommand has the flags of tasuki plan.
 type planCommand struct {
@@ -65,7 +63,7 @@ node of that NodePool is rotated; 3 a node will expire before its rotation.`,
 	p.input.addTo(cmd)
 	p.output.addTo(cmd, "html")
 	cmd.Flags().StringArrayVarP(&p.policies, "policy", "p", nil, "`file` with policies that replace those of the same name, - for stdin; may be repeated")
-	cmd.Flags().IntVar(&p.days, "days", defaultPlanDays, "how many days to plan for, at most 400")
+	cmd.Flags().IntVar(&p.days, "days", report.DefaultDays, "how many days to plan for, at most 400")
 	p.output.addAllTo(cmd)
 	p.output.addZoneTo(cmd, "the table and the page")
 	return cmd
@@ -85,6 +83,11 @@ func (p *planCommand) run(cmd *cobra.Command, pools []string) error {
 	defer func() { writeNotes(cmd.ErrOrStderr(), notes) }() // after the answer
 	if err != nil {
 		return err
+	}
+	for _, file := range in.Empty { // a directory may have one beside the policies
+		if len(in.Policies) == 0 || slices.Contains(p.input.files, file) {
+			return emptyFileError(file)
+		}
 	}
 	if len(in.Policies) == 0 {
 		notes = append(notes, fmt.Sprintf("there is no RotationPolicy in %s: tasuki init writes one", in.Source))
@@ -124,7 +127,7 @@ func (p *planCommand) run(cmd *cobra.Command, pools []string) error {
 	if err != nil {
 		return err
 	}
-	switch text, fatal := report.SummarizeProblems(plans); {
+	switch text, fatal := report.WhyPlansFail(plans); {
 	case fatal:
 		return exitCodeError{exitPlanFatal, errors.New(text)}
 	case text != "":

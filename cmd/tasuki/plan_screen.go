@@ -21,17 +21,14 @@ import (
 func writePlanScreen(w io.Writer, plans []report.Plan, from, to time.Time) error {
 	out := bufio.NewWriter(w) // its Flush returns the first error of all writes
 	s := screen{out, wallClock{from, report.CommonZone(plans)}}
-	var problems, advice []report.Problem
-	for _, p := range plans {
-		problems, advice = append(problems, p.Problems()...), append(advice, p.Advice()...)
-	}
+	all := report.AssessAll(plans)
 	verdict, _ := report.Verdict(plans)
 	writeWrapped(out, "", verdict)
-	s.writeProblems("Needs a person", problems)
+	s.writeProblems("Needs a person", all.ForPerson())
 	s.writeTable("Next", "  ", firstEvents(s.nextEvents(plans)))
 	s.writeTable("", "", policyRows(plans))
 	writeGaps(out, plans, someNames)
-	s.writeRemarks("Advice", advice)
+	s.writeRemarks("Advice", all.LeadingTo(explain.Advice))
 	s.writeFooter(fmt.Sprintf("The plan ends on %s. --all shows each node, the windows and the cost.", to.In(s.zone).Format(time.DateOnly)))
 	return out.Flush()
 }

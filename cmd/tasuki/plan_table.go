@@ -12,6 +12,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/cli"
 	"github.com/tasuki-io/tasuki/internal/human"
+	"github.com/tasuki-io/tasuki/internal/nodes/explain"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/report"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
@@ -26,18 +27,17 @@ func writePlans(w io.Writer, plans []report.Plan, from, to time.Time) error {
 	if len(plans) > 1 {
 		writePlanSummary(out, plans)
 	}
-	if !slices.ContainsFunc(plans, report.Plan.HasRemarks) && slices.ContainsFunc(plans, func(p report.Plan) bool { return p.Policy != nil }) {
+	if len(report.AssessAll(plans).Problems) == 0 && slices.ContainsFunc(plans, func(p report.Plan) bool { return p.Policy != nil }) {
 		printf(out, "\n  No findings.\n")
 	}
 	for _, p := range plans {
-		if p.NeedsPerson() {
-			writeProblems(out, p, from, to)
+		if p.NeedsPerson {
+			writeProblems(out, "NodePool "+p.NodePool+" needs a person", p.Problems, p.Zone)
 		}
 	}
 	for _, p := range plans {
-		if p.HasRemarks() && !p.NeedsPerson() {
-			printf(out, "\nAdvice for NodePool %s\n", p.NodePool)
-			writeFindings(out, p)
+		if len(p.Problems) > 0 && !p.NeedsPerson {
+			writeProblems(out, "Advice for NodePool "+p.NodePool, p.Problems, p.Zone)
 		}
 	}
 	writeGaps(out, plans, func(names []string) string { return strings.Join(names, ", ") })
@@ -52,14 +52,15 @@ func writePlans(w io.Writer, plans []report.Plan, from, to time.Time) error {
 	return out.Flush()
 }
 
-func writeProblems(out io.Writer, p report.Plan, from, to time.Time) {
-	printf(out, "\nNodePool %s needs a person\n", p.NodePool)
-	for _, problem := range p.ForecastProblems() {
-		printf(out, "  %s: %s\n      to change that: %s\n", problem.Cause, inZone(p.Zone, problem.String()), problem.Remedy)
+func writeProblems(out io.Writer, heading string, problems []explain.Problem, zone *time.Location) {
+	printf(out, "\n%s\n", heading)
+	shown, rest := explain.Excerpt(problems, maxFindingsInTable)
+	for _, p := range shown {
+		printf(out, "  %s: %s\n      to change that: %s\n", strings.TrimSpace(fmt.Sprint(p.Severity, " ", p.Cause)), inZone(zone, p.String()), p.Remedy)
 	}
-	writeFindings(out, p)
-	_, layout := describeZone(p.Zone, from, to)
-	writeHeldUp(out, p.HeldUp, p.Zone, layout)
+	for _, more := range rest {
+		printf(out, "  %s; -o json has them all\n", more)
+	}
 }
 
 func writeSchedule(out io.Writer, p report.Plan, from, to time.Time) {
@@ -115,21 +116,6 @@ func describeZone(zone *time.Location, from, to time.Time) (name, layout string)
 		name += ", UTC" + from.In(zone).Format("-07:00")
 	}
 	return name, layout
-}
-
-func writeFindings(out io.Writer, p report.Plan) {
-	count := map[string]int{}
-	for _, f := range p.Findings {
-		if count[f.Code]++; count[f.Code] <= maxFindingsInTable {
-			printf(out, "  %s %s: %s\n      to change that: %s\n", f.Severity, f.Code, inZone(p.Zone, f.Message), human.Advice(f.Remedy))
-		}
-	}
-	for _, f := range p.Findings {
-		if more := count[f.Code] - maxFindingsInTable; more > 0 {
-			printf(out, "  %s %s: %d more; -o json has them all\n", f.Severity, f.Code, more)
-			delete(count, f.Code)
-		}
-	}
 }
 
 func writeWindows(out io.Writer, p report.Plan, layout string) {

@@ -12,7 +12,7 @@ import (
 
 func TestReferenceOfTheCommands(t *testing.T) {
 	root := newRootCommand(io.Discard, io.Discard)
-	reference.Keep(t, "nodes/reference/tasuki.md", reference.Page("Commands of tasuki", "cmd/tasuki")+reference.CommandPages(root))
+	reference.Keep(t, "nodes/reference/tasuki.md", reference.Page("Commands of tasuki", "cmd/tasuki")+reference.CommandPages(root, flagsInHelp...))
 	reference.KeepSchemas(t, root, map[string]any{
 		"tasuki plan":              []report.Plan{},
 		"tasuki explain nodepool":  explain.Explanation{},

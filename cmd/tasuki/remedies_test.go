@@ -2,11 +2,14 @@ package main
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/explain"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 )
 
@@ -85,4 +88,62 @@ func TestRemediesWork(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Each setting that a remedy names ends its problem, and brings no worse one. The values are taken from the remedy.
+func TestRemediesThatAreSettingsWork(t *testing.T) {
+	const windows = `end: "06:00"}`
+	policy := func(field string) []string { return []string{windows, windows + "\n  " + field} }
+	pool := func(field string) []string {
+		return []string{"  template:\n    spec", "  " + field + "\n  template:\n    spec"}
+	}
+	weekly, monthly, single := caseFile(t, "weekly"), caseFile(t, "recreate"), caseFile(t, "single_replica")
+	crowded := strings.ReplaceAll(poolWithNodes("web", wideBudget, monthLong, make([]int, 8)), "2026-12-01", "2027-01-20") +
+		"apiVersion: noderotation.io/v1alpha1\nkind: RotationPolicy\nmetadata: {name: web}\nspec:\n  nodePoolSelector: {}\n  maintenanceWindows:\n  - {timezone: UTC, days: [Sat], start: \"05:30\", " + windows
+	for _, c := range []struct {
+		cause           reason.Code
+		objects, remedy string
+		edits           []string // $1 and $2 are the groups of the remedy
+	}{
+		{reason.KBelowTwo, weekly, `raise expireAfter to (\w+) .*set minRotationChances to (\d)`, []string{"168h", "$1", "Chances: 1", "Chances: $2"}},
+		{reason.KBelowTwo, edited(t, weekly, "168h", "720h"), `^set minRotationChances to (\d)$`, []string{"Chances: 1", "Chances: $1"}},
+		{reason.AVeryAggressive, weekly, `raise expireAfter to (\w+)`, []string{"168h", "$1"}},
+		{reason.ANonPositive, edited(t, weekly, "Chances: 1", "Chances: 2"), `raise expireAfter to (\w+)`, []string{"168h", "$1"}},
+		{reason.ANonPositive, edited(t, monthly, "Period: 1h", "Period: 600h"), `lower terminationGracePeriod to at most (\w+)`, []string{"600h", "$1"}},
+		{reason.OverrideGBelowOne, edited(t, monthly, policy("ageThreshold: 700h")...), `ageThreshold to at most (\w+)`, []string{"700h", "$1"}},
+		{reason.OverrideGBelowK, edited(t, monthly, policy("ageThreshold: 600h")...), `set ageThreshold to (auto)`, []string{"600h", "$1"}},
+		{reason.StaticNodePool, edited(t, monthly, pool("replicas: 1")...), `surge.mode to (\w+)`, policy("surge: {mode: $1}")},
+		{reason.InsufficientHeadroom, edited(t, monthly, pool("limits: {nodes: 1}")...), `surge.mode to (\w+)`, policy("surge: {mode: $1}")},
+		{reason.DisruptionBudget, edited(t, monthly, pool(`disruption: {budgets: [{nodes: "0"}]}`)...), `Add (reasons: \[.*\])`, []string{`"0"`, `"0", $1`}},
+		{reason.GapLongerThanLife, edited(t, monthly, policy("exclude: [{from: 2027-03-01, to: 2027-04-05}]")...), `raise expireAfter to (\w+)`, []string{"720h", "$1"}},
+		{reason.OutOfWindow, crowded, `surge.(maxUnavailable: \d+), 0 nodes`, policy("surge: {$1}")},
+		{reason.DrainBlocked, single + withMovePods, `set surge.(restartSingleReplicas).enabled`, policy("surge: {$1: {enabled: true}}")},
+		{reason.DrainBlocked, single, `let the budget allow one eviction`, []string{"minAvailable", "maxUnavailable"}},
+		{reason.DrainBlocked, caseFile(t, "job", "3600", "2592000"), `set surge.(forceBlockedNodes).enabled`, []string{"surge: {", "surge: {$1: {enabled: true}, "}},
+	} {
+		before := problemsOf(t, c.objects)
+		i, remedy := slices.IndexFunc(before, func(p explain.Problem) bool { return p.Cause == c.cause }), regexp.MustCompile(c.remedy)
+		if i < 0 || !remedy.MatchString(before[i].Remedy) {
+			t.Errorf("no %s has the remedy %q: %#v", c.cause, c.remedy, before)
+			continue
+		}
+		advised := remedy.FindString(before[i].Remedy)
+		for n, text := range c.edits {
+			c.edits[n] = remedy.ReplaceAllString(advised, text)
+		}
+		for _, p := range problemsOf(t, edited(t, c.objects, c.edits...)) {
+			if worse := explain.CompareProblems(p, before[i]); worse < 0 || worse == 0 && (p.Cause == c.cause || p.Consequence != explain.Advice) || strings.Contains(p.Remedy, advised) {
+				t.Errorf("after %q, the plan has %#v", advised, p)
+			}
+		}
+	}
+}
+
+func problemsOf(t *testing.T, objects string) []explain.Problem {
+	t.Helper()
+	var plans []explain.Assessment
+	if _, out := runCase(t, objects, "plan -o json"); json.NewDecoder(strings.NewReader(out)).Decode(&plans) != nil {
+		t.Fatal(out)
+	}
+	return plans[0].Problems
 }

@@ -1,25 +1,29 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
 	"io"
-	"slices"
+	"os"
+	"regexp"
 	"strings"
 	"time"
 
 	"github.com/mitchellh/go-wordwrap"
+	"golang.org/x/term"
 
 	"github.com/tasuki-io/tasuki/internal/cli"
 	"github.com/tasuki-io/tasuki/internal/human"
+	"github.com/tasuki-io/tasuki/internal/nodes/explain"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
-	"github.com/tasuki-io/tasuki/internal/nodes/report"
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 // What a screen shows. --all has the rest.
 const (
 	screenWidth       = 120
 	namesWidth        = 52
+	maxCausesOnScreen = 6
 	maxTextsOfCause   = 3
 	maxAdviceOnScreen = 3
 	maxEventsOnScreen = 6
@@ -81,28 +85,34 @@ func firstEvents(rows [][]string) [][]string {
 	return rows
 }
 
-// cause is all problems that have one reason.
+// cause is all problems that have one reason and one remedy.
 type cause struct {
 	code   reason.Code
 	pools  []string
 	texts  []string
-	remedy string // for the first pool
+	remedy string // its commands are for the first pool
 }
 
-func byCause(problems []report.Problem) (all []cause) {
-	var pools human.Groups[reason.Code]
+// nameInCommand is what may differ in remedies that are the same.
+var nameInCommand = regexp.MustCompile(`(tasuki (?:unfreeze|rotate|explain nodepool)) \S+`)
+
+func byCause(problems []explain.Problem) (all []cause) {
+	pools, members := human.Groups[string]{}, map[string][]explain.Problem{}
 	for _, p := range problems {
-		pools.Add(p.Cause, p.NodePool)
+		key := string(p.Cause) + nameInCommand.ReplaceAllString(p.Remedy, "$1")
+		pools.Add(key, p.NodePool)
+		members[key] = append(members[key], p)
 	}
-	for code, names := range pools.All {
-		c, poolsOf, nodesOf := cause{code: code, pools: names}, human.Groups[string]{}, map[string][]string{}
-		for _, p := range slices.DeleteFunc(slices.Clone(problems), func(p report.Problem) bool { return p.Cause != code }) {
+	for key, names := range pools.All {
+		c, poolsOf, joined := cause{code: members[key][0].Cause, pools: names, remedy: members[key][0].Remedy}, human.Groups[string]{}, map[string]explain.Problem{}
+		for _, p := range members[key] {
 			poolsOf.Add(p.Text, p.NodePool)
-			c.remedy, nodesOf[p.Text] = cmp.Or(c.remedy, p.Remedy), append(nodesOf[p.Text], p.Nodes...)
+			p.Nodes, p.Expires = append(joined[p.Text].Nodes, p.Nodes...), times.EarlierOf(joined[p.Text].Expires, p.Expires)
+			joined[p.Text] = p
 		}
 		for text, some := range poolsOf.All {
-			if nodes := nodesOf[text]; len(nodes) > 0 {
-				text = someNames(nodes) + " " + text
+			if p := joined[text]; len(p.Nodes) > 0 {
+				text = p.String()
 			} else if len(some) < len(names) {
 				text = someNames(some) + ": " + text
 			}
@@ -117,12 +127,9 @@ func (c cause) title() string {
 	return fmt.Sprintf("%s in %s", c.code, someNames(c.pools))
 }
 
-// writeProblems writes each cause once, with its remedy.
-func (s screen) writeProblems(heading string, problems []report.Problem) {
-	for i, c := range byCause(problems) {
-		if i == 0 {
-			printf(s.out, "\n%s\n", heading)
-		}
+// writeProblems writes each of the worst causes once, with its remedy.
+func (s screen) writeProblems(heading string, problems []explain.Problem) {
+	s.writeCauses(heading, problems, maxCausesOnScreen, func(c cause) {
 		writeWrapped(s.out, "  ", c.title())
 		for _, text := range c.texts[:min(len(c.texts), maxTextsOfCause)] {
 			writeWrapped(s.out, "    ", inZone(s.zone, text))
@@ -130,22 +137,58 @@ func (s screen) writeProblems(heading string, problems []report.Problem) {
 		if more := len(c.texts) - maxTextsOfCause; more > 0 {
 			printf(s.out, "    and %d more\n", more)
 		}
-		writeWrapped(s.out, "    ", "To do: "+c.remedy)
-	}
+	})
 }
 
 // writeRemarks writes one paragraph for each of the first causes.
-func (s screen) writeRemarks(heading string, remarks []report.Problem) {
-	causes := byCause(remarks)
-	for i, c := range causes[:min(len(causes), maxAdviceOnScreen)] {
-		if i == 0 {
-			printf(s.out, "\n%s\n", heading)
+func (s screen) writeRemarks(heading string, remarks []explain.Problem) {
+	s.writeCauses(heading, remarks, maxAdviceOnScreen, func(c cause) { writeWrapped(s.out, "  ", c.title()+": "+inZone(s.zone, c.texts[0])) })
+}
+
+// writeCauses describes the first causes, and only names the others.
+func (s screen) writeCauses(heading string, problems []explain.Problem, most int, describe func(cause)) {
+	if len(problems) > 0 {
+		printf(s.out, "\n%s\n", heading)
+	}
+	var others []string
+	for i, c := range byCause(problems) {
+		if i >= most {
+			others = append(others, c.title())
+		} else if describe(c); c.remedy != "" {
+			writeWrapped(s.out, "    ", "To do: "+c.remedy)
 		}
-		writeWrapped(s.out, "  ", c.title()+": "+inZone(s.zone, c.texts[0]+" "+c.remedy))
 	}
-	if more := len(causes) - maxAdviceOnScreen; more > 0 {
-		printf(s.out, "  and %d more\n", more)
+	if len(others) > 0 {
+		writeWrapped(s.out, "  ", "Also: "+rotation.ListSome(others, maxCausesOnScreen, "; "))
 	}
+}
+
+// cellStart ends at the second cell of a row, or else at the text of a line.
+var cellStart = regexp.MustCompile(`^ *(\S.{0,30}?  +)?`)
+
+// fitTerminal writes the text of write. On a terminal, it wraps the lines that are too long.
+func fitTerminal(out io.Writer, write func(io.Writer) error) error {
+	if !cli.IsTerminal(out) {
+		return write(out)
+	}
+	width := screenWidth
+	if columns, _, err := term.GetSize(int(cli.Raw(out).(*os.File).Fd())); err == nil && columns > 0 {
+		width = min(width, columns)
+	}
+	var text, wrapped strings.Builder
+	if err := write(&text); err != nil {
+		return err
+	}
+	for line := range strings.Lines(text.String()) {
+		if line = strings.TrimRight(line, " \n"); len(line) > width {
+			start := cellStart.FindString(line)
+			indent := strings.Repeat(" ", len(start)+2)
+			line = start + strings.ReplaceAll(wordwrap.WrapString(line[len(start):], uint(max(1, width-len(indent)))), "\n", "\n"+indent)
+		}
+		wrapped.WriteString(line + "\n")
+	}
+	_, err := io.WriteString(out, wrapped.String())
+	return err
 }
 
 // writeFooter names the time zone, and where the rest is.

@@ -1,15 +1,19 @@
 package main
 
 import (
+	"encoding/json"
 	"fmt"
 	"io"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"unicode/utf8"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/explain"
 )
 
 // onTerminal runs a command with both outputs on a terminal, and returns its lines.
@@ -100,4 +104,64 @@ func TestScreenNamesEachCauseOnce(t *testing.T) {
 		}
 		t.Log("\n" + text)
 	}
+}
+
+func TestScreenHasTheRemedyOfEachPool(t *testing.T) {
+	file := t.TempDir() + "/pools.yaml"
+	if err := os.WriteFile(file, []byte(caseFile(t, "weekly")+"---\n"+caseFile(t, "weekly", "weekly", "monthly", "168h", "720h")), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	text := strings.Join(onTerminal(t, "plan", "-f", file, "--at", caseTime), "\n")
+	if !matches(`KBelowTwo in monthly: .*To do: set minRotationChances to 2\n  KBelowTwo in weekly: [^T]*To do: raise expireAfter to 290h`, text) || matches("finding says", text) {
+		t.Error(text)
+	}
+	t.Log("\n" + text)
+}
+
+// No window is open in any of these clusters.
+func TestStatusAgreesWithPlan(t *testing.T) {
+	frozen := func(until string) string {
+		return onePool{`noderotation.io/freeze: "` + until + `"`, "720h", "400h", ""}.String()
+	}
+	healthy := onePool{"", "720h", "400h", ""}.String()
+	for name, c := range map[string]struct {
+		objects, shows string
+		needsPerson    bool
+	}{
+		"healthy":              {healthy, "opens in", false},
+		"a short freeze":       {frozen("AGO(-2h)"), "api: frozen until", false},
+		"frozen until 2099":    {frozen("2099-01-01T00:00:00Z"), "api: frozen until Thu 2099", true},
+		"an unreadable freeze": {frozen("tomorrow"), "api: frozen without an end", true},
+		"a budget of zero":     {edited(t, healthy, "spec: {template", `spec: {disruption: {budgets: [{nodes: "0"}]}, template`), "Add reasons", true},
+		"an early deadline":    {onePool{"", "720h", "700h", ""}.String(), "tasuki rotate api-a --now", true},
+		"a dead Node":          {edited(t, healthy, `status: "True"}]`, `status: Unknown}]`), "notReady", true},
+	} {
+		kubeconfig := serveCluster(t, c.objects)
+		screen := strings.Join(onTerminal(t, "status", "--kubeconfig", kubeconfig), "\n")
+		pipe, _ := ask(t, kubeconfig, "status")
+		if !matches(c.shows, screen) || !matches(c.shows, pipe) || matches("Nothing needs a person", screen) == c.needsPerson || matches("needs a person", pipe) != c.needsPerson {
+			t.Errorf("%s: want %q:\n%s\n%s", name, c.shows, screen, pipe)
+		}
+		t.Log("\n" + screen)
+		var answers [2][]explain.Assessment
+		for i, command := range []string{"plan", "status"} {
+			if out, _ := ask(t, kubeconfig, command+" -o json"); json.NewDecoder(strings.NewReader(out)).Decode(&answers[i]) != nil {
+				t.Fatal(out)
+			}
+		}
+		if plan, status := fmt.Sprintf("%#v", answers[0]), fmt.Sprintf("%#v", answers[1]); plan != status || answers[0][0].NeedsPerson != c.needsPerson {
+			t.Errorf("%s: plan has\n%s\nand status\n%s", name, plan, status)
+		}
+	}
+}
+
+func TestExplainFitsTheTerminal(t *testing.T) {
+	kubeconfig := serveCluster(t, onePool{`noderotation.io/freeze: "2099-01-01T00:00:00Z"`, "300h", "1h", ""}.String())
+	isWide := func(line string) bool { return len(line) > screenWidth }
+	pipe, _ := ask(t, kubeconfig, "explain nodepool api")
+	lines := onTerminal(t, "explain", "nodepool", "api", "--kubeconfig", kubeconfig)
+	if !slices.ContainsFunc(strings.Split(pipe, "\n"), isWide) || slices.ContainsFunc(lines, isWide) || !matches(`unfreeze\s+by.*--now`, strings.Join(lines, "\n")) {
+		t.Errorf("in a pipe:\n%s", pipe)
+	}
+	t.Log("\n" + strings.Join(lines, "\n"))
 }

@@ -114,7 +114,7 @@ func (s *planServer) latestPlans(ctx context.Context) (report.Objects, page.Page
 		defer cancel()
 		s.objects, s.err = s.readCluster(ctx)
 		now := s.now()
-		s.objects.Source, s.page = "the cluster as it is", page.Page{From: now, To: now.AddDate(0, 0, defaultPlanDays), Live: pageRefreshInterval}
+		s.objects.Source, s.page = "the cluster as it is", page.Page{From: now, To: now.AddDate(0, 0, report.DefaultDays), Live: pageRefreshInterval}
 		if s.err == nil && len(s.objects.NodePools) > 0 {
 			s.page.Plans, s.err = s.objects.PlanPools(ctx, nil, now, s.page.To)
 		}

@@ -10,17 +10,18 @@ import (
 	"os"
 	"os/signal"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
-	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
-
 	"k8s.io/apimachinery/pkg/util/wait"
+	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/internal/cli"
 	"github.com/tasuki-io/tasuki/internal/nodes/controller"
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/report"
 )
 
@@ -32,12 +33,12 @@ func newStatusCommand() *cobra.Command {
 		Use:   "status [NODEPOOL...]",
 		Short: "Show the rotations of all NodePools",
 		Long: `Show for all NodePools, or for those that you name: the policy, the open or next window, the NodeClaims that may be rotated
-now, the rotation under way, the result of the last one, and why the next one does not start yet. The answer comes from the
-controller's own code. Nothing is written.
+now, the rotation under way, the result of the last one, and why the next one does not start yet. It also shows every freeze, and
+all that needs a person according to tasuki plan. Nothing is written.
 
 On a terminal it fits on one screen, and pools with the same policy share a row. With --all, or in a pipe, each pool has one.
 
-With --watch the table is updated every 2 seconds. If the output is not a terminal, only changes are printed.
+With --watch the table is updated every 2 seconds, and the forecast every minute. If the output is not a terminal, only changes are printed.
 
 With --serve you can see the plans of the next 30 days and the rotations under way in a browser on this machine. 'tasuki plan
 -o html' writes the same page to a file.
@@ -111,9 +112,10 @@ var watchInterval = 2 * time.Second
 // watchStatus shows the NodePools until ctx ends.
 func watchStatus(ctx context.Context, out io.Writer, inspector *report.Inspector, pools []string, writeTable func(io.Writer, []explain.Overview, time.Time) error) {
 	var overviews []explain.Overview
+	watch := report.Watch{Inspector: *inspector, Names: pools}
 	var printed map[string]string
 	wait.UntilWithContext(ctx, func(ctx context.Context) {
-		latest, err := inspector.Overviews(ctx, pools)
+		latest, err := watch.Overviews(ctx)
 		if err == nil {
 			overviews = latest
 		}
@@ -149,6 +151,12 @@ func printChanges(out io.Writer, overviews []explain.Overview, err error, before
 		}
 		if o.Last != nil {
 			text += fmt.Sprintf("; last %s at %s", o.Last.Outcome, o.Last.At.UTC().Format(time.RFC3339))
+		}
+		if o.Reason != string(reason.Frozen) {
+			text = strings.Join(append([]string{text}, o.Freezes...), "; ")
+		}
+		if o.NeedsPerson {
+			text += fmt.Sprintf("; needs a person: %s (%s)", o.Problems[0].Consequence, o.Problems[0].Cause)
 		}
 		now["NodePool "+o.NodePool] = text
 	}

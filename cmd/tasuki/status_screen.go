@@ -7,6 +7,7 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/human"
@@ -23,26 +24,35 @@ func writeStatusScreen(w io.Writer, overviews []explain.Overview, now time.Time)
 	}
 	out := bufio.NewWriter(w) // its Flush returns the first error of all writes
 	s := screen{out, wallClock{now, zoneOfPools(overviews)}}
-	var problems, waiting, later []report.Problem
+	var problems, waiting []explain.Problem
+	var frozen human.Groups[string]
+	troubled := 0
 	var rotations [][]string
 	for _, o := range overviews {
 		switch why := reason.Code(o.Reason); {
 		case o.NeedsPerson:
-			problems = append(problems, report.ProblemOf(o))
-		case o.Rotation == nil && !slices.Contains([]reason.Code{reason.Ungoverned, reason.OutOfWindow, reason.NoCandidate}, why): // the table says these
-			waiting = append(waiting, report.Problem{NodePool: o.NodePool, Cause: why, Text: o.Detail})
+			problems, troubled = append(problems, o.ForPerson()...), troubled+1
+		case o.Rotation == nil && !slices.Contains([]reason.Code{reason.Ungoverned, reason.OutOfWindow, reason.NoCandidate, reason.Frozen}, why): // the tables say these
+			waiting = append(waiting, explain.Problem{NodePool: o.NodePool, Cause: why, Text: o.Detail})
 		}
 		for _, r := range o.Rotations() {
 			rotations = append(rotations, []string{r.NodeClaim, inZone(s.zone, r.Summary), timeInPhase(r, now)})
 		}
-		later = append(later, report.HeldUpProblems(o.NodePool, o.HeldUp)...)
+		for _, freeze := range o.Freezes {
+			frozen.Add(inZone(s.zone, freeze), o.NodePool)
+		}
 	}
-	writeWrapped(out, "", statusVerdict(overviews, len(problems), len(rotations)))
-	s.writeProblems("Needs a person", problems)
+	writeWrapped(out, "", statusVerdict(overviews, troubled, len(rotations)))
+	s.writeProblems("Needs a person", explain.Assess(problems).Problems)
+	heading := "\nFrozen\n"
+	for freeze, pools := range frozen.All {
+		fmt.Fprint(out, heading)
+		writeWrapped(out, "  ", strings.Join(pools, ", ")+": "+freeze)
+		heading = ""
+	}
 	s.writeTable("Now", "  ", firstEvents(rotations))
 	s.writeRemarks("Waiting", waiting)
 	s.writeTable("", "", statusRows(overviews, now))
-	s.writeProblems("Before these nodes are due", later)
 	s.writeFooter("--all shows each NodePool, and tasuki explain says why.")
 	return out.Flush()
 }
@@ -54,6 +64,8 @@ func statusVerdict(overviews []explain.Overview, problems, rotations int) string
 		verdict = fmt.Sprintf("A person is needed in %d of %s.", problems, human.Count(len(overviews), "NodePool"))
 	case !slices.ContainsFunc(overviews, func(o explain.Overview) bool { return o.Policy != "" }):
 		verdict = "No policy selects a NodePool. tasuki init writes one."
+	default:
+		verdict = strings.Join(append([]string{verdict}, overviews[0].Doubts...), " ")
 	}
 	if rotations > 0 {
 		verdict += fmt.Sprintf(" tasuki is replacing %s.", human.Count(rotations, "node"))

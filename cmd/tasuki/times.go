@@ -54,3 +54,15 @@ func (m moment) ago(now time.Time, zone *time.Location) time.Time {
 	}
 	return cmp.Or(m.at, now.Add(-m.distance))
 }
+
+var timestamp = regexp.MustCompile(`\d{4}-\d\d-\d\dT[\d:.]+(Z|[+-]\d\d:\d\d)`)
+
+// withOffset rewrites the times of a text for a zone. They stay RFC 3339, which flags and scripts read.
+func withOffset(zone *time.Location, text string) string {
+	return timestamp.ReplaceAllStringFunc(text, func(word string) string {
+		if t, err := time.Parse(time.RFC3339, word); err == nil {
+			return t.In(zone).Format(time.RFC3339)
+		}
+		return word
+	})
+}

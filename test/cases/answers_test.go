@@ -23,12 +23,14 @@ func (p *pool) expectCalmPlan() {
 	objects, err := report.ReadCluster(p.t.Context(), p.Client)
 	kit.Must(p.t, err)
 	plans, err := objects.PlanPools(p.t.Context(), []string{p.name}, time.Now(), time.Now().AddDate(0, 0, 35))
-	if kit.Must(p.t, err); plans[0].NeedsPerson() {
-		p.t.Fatalf("the plan needs a person: %+v", plans[0].Problems())
+	if kit.Must(p.t, err); plans[0].NeedsPerson {
+		p.t.Fatalf("the plan needs a person: %+v", plans[0].ForPerson())
 	}
-	overviews, err := p.inspector().Overviews(p.t.Context(), []string{p.name})
+	status := p.inspector()
+	status.LookAhead = true
+	overviews, err := status.Overviews(p.t.Context(), []string{p.name})
 	if kit.Must(p.t, err); overviews[0].NeedsPerson {
-		p.t.Fatalf("the status needs a person: %s: %s", overviews[0].Reason, overviews[0].Detail)
+		p.t.Fatalf("the status needs a person: %+v", overviews[0].ForPerson())
 	}
 }
 

@@ -81,7 +81,7 @@ var readmeCases = map[string]func(*pool){
 			return len(p.pods()) == 2 && !slices.ContainsFunc(p.pods(), func(pod corev1.Pod) bool { return pod.Spec.NodeName == "" })
 		})
 		u := p.User(p.t)
-		u.Init(p.name, kit.NeedsPerson) // nobody knows when the job ends
+		u.Init(p.name)
 		u.ApplyPolicy()
 		p.rotate(u)
 		kit.Must(p.t, p.Client.Get(p.t.Context(), client.ObjectKeyFromObject(job), job))

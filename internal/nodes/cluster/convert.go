@@ -198,6 +198,7 @@ func NodeFrom(n *corev1.Node) rotation.Node {
 	for _, cond := range n.Status.Conditions {
 		if cond.Type == corev1.NodeReady {
 			out.Ready, out.ReadySince = cond.Status == corev1.ConditionTrue, cond.LastTransitionTime.Time
+			out.Down = !out.Ready
 		}
 	}
 	return out

@@ -131,6 +131,9 @@ func (r *Observer) ReadWorkload(ctx context.Context, key rotation.WorkloadNamed)
 		if c := deploymentCondition(o, appsv1.DeploymentProgressing); c.Reason == "ReplicaSetCreateError" {
 			refusal = c.Message
 		}
+		if c := deploymentCondition(o, appsv1.DeploymentReplicaFailure); c.Message != "" {
+			w.Refused = refusalOfPod(c.Message)
+		}
 	case *appsv1.StatefulSet:
 		w.Replicas, w.Ready, selector = wantedReplicas(o.Spec.Replicas), int(o.Status.ReadyReplicas), o.Spec.Selector
 		minReady, available, template.Spec = o.Spec.MinReadySeconds, o.Status.AvailableReplicas, o.Spec.Template.Spec

@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
@@ -50,6 +51,9 @@ func drawJudged(number uint64) *judged {
 			on = append(append([]string{}, nodes[0]...), nodes[len(nodes)-1]...)
 		}
 		j.drawWorkload(r, "app"+strconv.Itoa(i), on)
+	}
+	for _, on := range nodes {
+		j.drawTrouble(r, on)
 	}
 	j.api.observe = j.heard
 	return j
@@ -135,4 +139,25 @@ func (j *judged) drawWorkload(r *rand.Rand, name string, nodes []string) {
 		j.after(j.podStart, func() { j.startPod(next.Name, next.Spec.NodeName) })
 	}
 	j.api.now = start
+}
+
+// drawTrouble may give the pool of these nodes a long stop, protected jobs or a dead Node.
+func (j *judged) drawTrouble(r *rand.Rand, nodes []string) {
+	pool := j.pool(poolOf(j.api.get(simClaims, nodes[0]).(*karpv1.NodeClaim)))
+	switch r.IntN(20) {
+	case 0, 1:
+		until := oneOf(r, "2099-01-01T00:00:00Z", "tomorrow", times.FormatTime(j.api.now.AddDate(0, 0, 1+r.IntN(20))))
+		j.api.change("person", simPools, pool, func(o client.Object) { o.SetAnnotations(map[string]string{record.AnnotationFreeze: until}) })
+	case 2:
+		j.api.change("person", simPools, pool, func(o client.Object) { o.(*karpv1.NodePool).Spec.Disruption.Budgets = []karpv1.Budget{{Nodes: "0"}} })
+	case 3, 4:
+		j.dead = append(j.dead, oneOf(r, nodes...))
+		j.api.change("kubelet", simNodes, j.api.get(simNodes, j.dead[len(j.dead)-1]), func(o client.Object) {
+			o.(*corev1.Node).Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionUnknown, LastTransitionTime: metav1.NewTime(j.api.now.Add(-time.Hour))}}
+		})
+	case 5, 6, 7, 8:
+		for range 1 + r.IntN(3) {
+			j.startJob(oneOf(r, nodes...), oneOf(r, time.Hour, 30*time.Hour, 200*time.Hour))
+		}
+	}
 }

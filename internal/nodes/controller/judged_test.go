@@ -32,7 +32,7 @@ const laterPlans = 4
 
 // The controller plays three weeks, and judges the plans that are made at their start and at random moments of its rotations. No node that a
 // plan calls in time is lost, no node that it calls lost is replaced, and it calls for a person only if a fault lasts. The margin is a cluster
-// with more pools than may rotate at a time, because chance decides which one goes first (N-261).
+// with more pools than may rotate at a time, because chance decides which one goes first (N-261). It asks status at the same moments.
 func TestControllerJudgesTheForecast(t *testing.T) {
 	clusters, seen := *judgedClusters, map[string]int{}
 	if testing.Short() {
@@ -42,34 +42,38 @@ func TestControllerJudgesTheForecast(t *testing.T) {
 		t.Run(fmt.Sprint(*judgedSeed+n), func(t *testing.T) { judgeCluster(t, *judgedSeed+n, seen) })
 	}
 	t.Log(seen)
-	must := []string{"in time", "lost", "a plan of a policy of init", "a plan while a node boots", "a plan while a pod starts", "a plan while an operator closes its budget"}
+	must := []string{"in time", "lost", "a plan of a policy of init", "a plan while a node boots", "a plan while a pod starts", "a plan while an operator closes its budget",
+		"an all-clear inside a window", "an all-clear outside of windows", "an alarm inside a window", "an alarm outside of windows", "a freeze", "a job", "a dead Node"}
 	if never := missed(must, seen); !testing.Short() && clusters >= 40 && len(never) > 0 {
 		t.Errorf("the clusters are too tame for %q", never)
 	}
 }
 
-// judgedPlan is the answer of tasuki plan at one moment.
+// judgedPlan is the answer of tasuki plan and tasuki status at one moment.
 type judgedPlan struct {
 	at      time.Time
 	pools   []report.Plan
+	status  []explain.Overview
 	cluster string // for people
 
 	isMisled bool // a replica that is never ready has just moved, and nothing tells it from one that starts
 }
 
-func (j *judged) plan(t *testing.T, to time.Time) judgedPlan {
+func (j *judged) plan(t *testing.T) judgedPlan {
 	objects, err := report.ReadCluster(t.Context(), j.client())
 	if err != nil {
 		t.Fatal(err)
 	}
-	plans, err := objects.PlanPools(t.Context(), nil, j.api.now, to)
-	if err != nil {
+	plans, err := objects.PlanPools(t.Context(), nil, j.api.now, j.api.now.AddDate(0, 0, report.DefaultDays))
+	inspector := report.Inspector{Client: j.client(), Now: func() time.Time { return j.api.now }, LookAhead: true}
+	status, statusErr := inspector.Overviews(t.Context(), nil)
+	if err := errors.Join(err, statusErr); err != nil {
 		t.Fatal(err)
 	}
 	disguised := j.podsWhere(func(p *corev1.Pod) bool {
 		return p.Labels[judgedBroken] != "" && j.api.now.Sub(p.CreationTimestamp.Time) < pods.RecoveryTime
 	})
-	return judgedPlan{j.api.now, plans, j.String(), len(disguised) > 0}
+	return judgedPlan{j.api.now, plans, status, j.String(), len(disguised) > 0}
 }
 
 // passingState names what happens in the cluster for the moment, or returns "" if it is at rest.
@@ -93,7 +97,7 @@ func (j *judged) passingState() string {
 func judgeCluster(t *testing.T, number uint64, seen map[string]int) {
 	j, r := drawJudged(number), rand.New(rand.NewPCG(number, 52))
 	to := j.api.now.AddDate(0, 0, 21)
-	plans, planned := []judgedPlan{j.plan(t, to)}, map[string]bool{}
+	plans, planned := []judgedPlan{j.plan(t)}, map[string]bool{}
 	for _, fault := range j.judgeInit(t, r, seen) {
 		t.Error(fault)
 	}
@@ -103,12 +107,21 @@ func judgeCluster(t *testing.T, number uint64, seen map[string]int) {
 			return
 		}
 		j.api.now = j.api.now.Add(time.Duration(r.Int64N(int64(min(until.Sub(j.api.now), judgedLaunch)))))
-		plans, planned[state] = append(plans, j.plan(t, to)), true
+		plans, planned[state] = append(plans, j.plan(t)), true
 		seen["a plan while "+state]++
 	}
 	j.play(t, to)
+	for _, name := range j.dead {
+		seen["a dead Node"]++
+		if got, ended := j.endings[name]; ended && !got.lost {
+			t.Errorf("the dead Node %s was replaced at %s (N-22)", name, got.at)
+		}
+	}
+	if slices.ContainsFunc(j.workloads, func(w *judgedWorkload) bool { return !w.jobEnds.IsZero() }) {
+		seen["a job"]++
+	}
 	for _, p := range plans {
-		if faults := append(j.judgeForecast(p, seen), j.judgeAlarms(p, seen)...); len(faults) > 0 {
+		if faults := slices.Concat(j.judgeForecast(p, seen), j.judgeAlarms(p, seen), j.judgeStatus(p, seen)); len(faults) > 0 {
 			t.Error(strings.Join(faults, "\n"))
 			j.describe(t, p)
 			return
@@ -130,6 +143,7 @@ func (j *judged) judgeForecast(plan judgedPlan, seen map[string]int) (faults []s
 		startsGroup := len(p.Active) > 1 && slices.ContainsFunc(p.Active, func(r explain.Progress) bool { return r.Code == reason.AwaitingSurge })
 		for i, turn := range p.Turns {
 			switch got, ended := j.endings[turn.NodeClaim]; {
+			case !ended && turn.Start.After(j.api.now): // the controller has not played that far
 			case p.Forecast[i].AtRisk != "":
 				seen[fmt.Sprintf("at risk, and lost: %t", got.lost)]++
 			case slices.Contains(p.Unseen, report.UnseenPlaces) && ended && (turn.Lost != "") != got.lost:
@@ -156,17 +170,44 @@ func (j *judged) judgeForecast(plan judgedPlan, seen map[string]int) (faults []s
 	return faults
 }
 
+// judgeStatus finds a status that disagrees with the plan of its moment, and a node that has expired after an all-clear.
+func (j *judged) judgeStatus(plan judgedPlan, seen map[string]int) (faults []string) {
+	for i, o := range plan.status {
+		answer, when := "an all-clear", "outside of windows"
+		if o.NeedsPerson {
+			answer = "an alarm"
+		}
+		if o.WindowOpen {
+			when = "inside a window"
+		}
+		if seen[answer+" "+when]++; !o.Frozen.IsZero() {
+			seen["a freeze"]++
+		}
+		if p := plan.pools[i]; o.NeedsPerson != p.NeedsPerson {
+			seen["DISAGREEMENT"]++
+			faults = append(faults, fmt.Sprintf("status gives %s for NodePool %s, but the plan has the problems %+v", answer, o.NodePool, p.ForPerson()))
+		}
+		for name, got := range j.endings {
+			if !o.NeedsPerson && got.lost && got.at.After(plan.at) && strings.HasPrefix(name, o.NodePool) {
+				seen["EXPIRY AFTER AN ALL-CLEAR"]++
+				faults = append(faults, fmt.Sprintf("status gives an all-clear, but %s expired at %s", name, got.at))
+			}
+		}
+	}
+	return faults
+}
+
 // judgeAlarms finds a plan that blames the workloads although none has a lasting fault, and one that loses nodes in silence.
 func (j *judged) judgeAlarms(plan judgedPlan, seen map[string]int) (faults []string) {
 	ofWorkloads := []reason.Code{reason.WorkloadDownAgain, reason.WorkloadAtRisk, reason.DrainBlocked, reason.NotReady}
 	for _, p := range plan.pools {
-		for _, problem := range p.Problems() {
+		for _, problem := range p.ForPerson() {
 			if !j.hasLastingFault() && slices.Contains(ofWorkloads, problem.Cause) {
 				seen["FALSE ALARM"]++
 				faults = append(faults, fmt.Sprintf("NodePool %s needs a person for healthy workloads: %+v", p.NodePool, problem))
 			}
 		}
-		if p.LosesNodes() && !p.NeedsPerson() {
+		if p.LosesNodes() && !p.NeedsPerson {
 			faults = append(faults, fmt.Sprintf("NodePool %s loses nodes, and needs no person", p.NodePool))
 		}
 	}
@@ -174,7 +215,7 @@ func (j *judged) judgeAlarms(plan judgedPlan, seen map[string]int) (faults []str
 }
 
 func (j *judged) hasLastingFault() bool {
-	return slices.ContainsFunc(j.workloads, func(w *judgedWorkload) bool { return w.isBroken || w.protected || w.maxUnavailable == 0 })
+	return len(j.dead) > 0 || slices.ContainsFunc(j.workloads, func(w *judgedWorkload) bool { return w.isBroken || w.protected || w.maxUnavailable == 0 })
 }
 
 // judgeInit finds a policy that tasuki init prints without a complaint, and whose plan needs a person.
@@ -196,14 +237,14 @@ func (j *judged) judgeInit(t *testing.T, r *rand.Rand, seen map[string]int) (fau
 	for _, p := range proposed.Policies {
 		objects.Policies = append(objects.Policies, readPolicy(t, p))
 	}
-	plans, err := objects.PlanPools(t.Context(), nil, j.api.now, j.api.now.AddDate(0, 0, 30))
+	plans, err := objects.PlanPools(t.Context(), nil, j.api.now, j.api.now.AddDate(0, 0, report.DefaultDays))
 	if seen["a plan of a policy of init"]++; err != nil {
 		t.Fatal(err)
 	}
 	for _, p := range plans {
-		if p.NeedsPerson() && p.NotRecovered == "" { // no policy ends that freeze
+		if p.NeedsPerson && (p.Stopped == nil || p.Stopped.Code != reason.Frozen) { // no policy ends a freeze
 			seen["FALSE ALARM"]++
-			faults = append(faults, fmt.Sprintf("the plan needs a person for the policy of init --window %q: %+v", window, p.Problems()))
+			faults = append(faults, fmt.Sprintf("the plan needs a person for the policy of init --window %q: %+v", window, p.ForPerson()))
 		}
 	}
 	return faults

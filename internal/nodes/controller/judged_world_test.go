@@ -10,6 +10,7 @@ import (
 
 	"github.com/go-logr/logr"
 	appsv1 "k8s.io/api/apps/v1"
+	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -41,13 +42,14 @@ type judged struct {
 	workloads []*judgedWorkload
 	events    []judgedEvent
 	endings   map[string]ending // by NodeClaim
+	dead      []string          // Nodes that are not Ready, while their NodeClaims are
 	podNumber int
 	podStart  time.Duration
 
 	meanwhile func(until time.Time) // is called while nothing happens, and may let time pass
 }
 
-// judgedWorkload is a Deployment.
+// judgedWorkload is a Deployment or a Job.
 type judgedWorkload struct {
 	name           string
 	maxUnavailable int // of its PodDisruptionBudget; negative without one
@@ -57,6 +59,7 @@ type judgedWorkload struct {
 
 	isBroken    bool // one of its replicas is never ready
 	hasOperator bool
+	jobEnds     time.Time // zero for a Deployment
 	closedUntil time.Time // by its operator
 }
 
@@ -111,6 +114,24 @@ func (j *judged) createPod(w *judgedWorkload, node string, broken bool) *corev1.
 	return p
 }
 
+// startJob adds a protected pod that runs until its deadline, and gets no successor.
+func (j *judged) startJob(node string, deadline time.Duration) {
+	w := &judgedWorkload{name: fmt.Sprint("job", len(j.workloads)), maxUnavailable: -1, protected: true, replicas: 1, jobEnds: j.api.now.Add(deadline)}
+	j.workloads = append(j.workloads, w)
+	name := j.createPod(w, node, false).Name
+	j.api.change("workload", simPods, j.api.get(simPods, name), func(o client.Object) {
+		p := o.(*corev1.Pod)
+		p.OwnerReferences[0].Kind, p.Spec.RestartPolicy = "Job", corev1.RestartPolicyNever
+		p.Spec.ActiveDeadlineSeconds, p.Status.StartTime = new(int64(deadline.Seconds())), new(metav1.NewTime(j.api.now))
+	})
+	j.startPod(name, node)
+	j.after(deadline, func() {
+		if p := j.api.get(simPods, name); p != nil {
+			j.api.end("kubelet", simPods, p)
+		}
+	})
+}
+
 func (j *judged) startPod(name, node string) {
 	p := j.api.get(simPods, name)
 	if p == nil {
@@ -157,6 +178,9 @@ func (j *judged) mayEvict(p *corev1.Pod) bool {
 func (j *judged) move(p *corev1.Pod) {
 	j.api.end("karpenter", simPods, p)
 	w := j.workloadOf(p)
+	if !w.jobEnds.IsZero() {
+		return
+	}
 	next := j.createPod(w, "", p.Labels[judgedBroken] != "")
 	if w.hasOperator {
 		w.closedUntil = j.api.now.Add(judgedClosure)
@@ -212,11 +236,16 @@ func (j *judged) drain(c *karpv1.NodeClaim) {
 	step = func() {
 		grace := c.Spec.TerminationGracePeriod
 		left, waits := 0, false
+		var next time.Time // at which a protected pod ends
+		if grace != nil {
+			next = began.Add(grace.Duration)
+		}
 		for _, p := range j.podsWhere(func(p *corev1.Pod) bool { return p.Spec.NodeName == c.Name }) {
 			if w := j.workloadOf(p); grace != nil && !j.api.now.Before(began.Add(grace.Duration)) || !w.protected && j.mayEvict(p) {
 				j.move(p)
 			} else {
 				left, waits = left+1, waits || !w.protected && j.api.now.Sub(began) < time.Hour
+				next = times.EarlierOf(next, w.jobEnds)
 			}
 		}
 		switch {
@@ -224,8 +253,8 @@ func (j *judged) drain(c *karpv1.NodeClaim) {
 			j.after(max(0, end.Sub(j.api.now)), func() { j.end(c.Name) })
 		case waits:
 			j.after(21*time.Second, step)
-		case grace != nil:
-			j.after(began.Add(grace.Duration).Sub(j.api.now), step)
+		case !next.IsZero():
+			j.after(next.Sub(j.api.now), step)
 		}
 	}
 	step()
@@ -376,6 +405,13 @@ func (c judgedClient) SubResource(string) client.SubResourceClient {
 }
 
 func (c judgedClient) Get(ctx context.Context, key client.ObjectKey, into client.Object, opts ...client.GetOption) error {
+	switch into := into.(type) {
+	case *coordinationv1.Lease:
+		into.Spec.RenewTime = &metav1.MicroTime{Time: c.j.api.now}
+		return nil
+	case *corev1.ConfigMap: // an empty history
+		return nil
+	}
 	d, isDeployment := into.(*appsv1.Deployment)
 	if !isDeployment {
 		return c.fleetClient.Get(ctx, key, into, opts...)

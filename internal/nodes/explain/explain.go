@@ -384,18 +384,23 @@ type HeldUpNode struct {
 	Blockers  []pods.Blocker `json:"holds"`
 }
 
-// HeldUpNodes returns the nodes that are due before a time, and that their pods would hold up now. Their owners can be asked
+// HeldUpNodes returns the nodes that are due before a time or requested, and that their pods would hold up now. Their owners can be asked
 // early. It leaves out nodes that are not read.
 func HeldUpNodes(s rotation.Snapshot, now, to time.Time) []HeldUpNode {
 	held := []HeldUpNode{}
 	for _, c := range slices.SortedFunc(slices.Values(s.NodeClaims), func(a, b rotation.NodeClaim) int { return rotation.CompareDeadlines(&a, &b) }) {
 		due, rotates := s.Governance.Policy.DueAfter(c.Life())
-		if !rotates || due.After(to) || !c.Deleting.IsZero() {
+		if (!rotates || due.After(to)) && c.RequestedRotation() == "" || !c.Deleting.IsZero() {
 			continue
 		}
 		var blockers []pods.Blocker
-		if s.Knows(func() { blockers = pods.Lasting(s.BlockersOf(s.Governance.Policy, &c, now)) }) && len(blockers) > 0 {
-			held = append(held, HeldUpNode{c.Name, c.NodeName, due, blockers})
+		isRead := s.Knows(func() {
+			for _, h := range finding.HoldsOn(&s, &c, now) {
+				blockers = append(blockers, h.Blocker)
+			}
+		})
+		if isRead && len(blockers) > 0 {
+			held = append(held, HeldUpNode{c.Name, c.NodeName, cmp.Or(due, now), blockers})
 		}
 	}
 	return held
@@ -423,6 +428,7 @@ type Overview struct {
 	WindowOpen bool      `json:"windowOpen"`
 	Window     Window    `json:"window"` // the open window, or else the next one
 	Frozen     time.Time `json:"frozenUntil,omitzero"`
+	Freezes    []string  `json:"freezes,omitempty"` // each freeze in words, also one without an end
 
 	Census   rotation.Census `json:"census"`   // the number of NodeClaims by their reason
 	Rotation *Progress       `json:"rotation"` // the first one under way
@@ -433,13 +439,12 @@ type Overview struct {
 
 	HeldUp []HeldUpNode `json:"heldUp,omitempty"` // nodes that are not due yet or wait for a window, and that their pods would hold up
 
-	// Whether the reason stays until somebody changes something.
-	NeedsPerson bool `json:"needsPerson"`
+	Assessment // that of a plan of 30 days
 
 	Wake time.Time `json:"wake,omitzero"` // when this answer can change by itself
 
-	Fault rotation.Reason `json:"-"` // needs a person, whatever the reason is now
-	Zone  *time.Location  `json:"-"` // of the windows; UTC if they have several, or there is no policy
+	Doubts []string       `json:"-"` // what that plan has not seen, in any of the NodePools
+	Zone   *time.Location `json:"-"` // of the windows; UTC if they have several, or there is no policy
 }
 
 // Rotations returns all rotations under way.
@@ -452,8 +457,8 @@ func (o Overview) Rotations() []Progress {
 
 // Brief returns the detail. Of a rotation that needs nobody, it only says how far it has come.
 func (o Overview) Brief() string {
-	if o.Rotation != nil && !o.NeedsPerson {
-		return o.Rotation.Summary
+	if r := o.Rotation; r != nil && !reason.Code(o.Reason).NeedsPerson() && !r.Fault().Applies() && len(o.LeadingTo(WorkloadDown, Stuck)) == 0 {
+		return r.Summary
 	}
 	return o.Detail
 }
@@ -471,7 +476,7 @@ type Result struct {
 	At      time.Time        `json:"at"`
 }
 
-// Summarize returns the overview of a NodePool.
+// Summarize returns the overview of a NodePool. It makes no forecast, so its problems are only the Faults.
 func Summarize(s rotation.Snapshot, e Evidence, now time.Time) Overview {
 	s.Unswept = true // as in Explain
 	d := finding.Decide(s, now)
@@ -505,19 +510,7 @@ func Summarize(s rotation.Snapshot, e Evidence, now time.Time) Overview {
 			break
 		}
 	}
-	passes := o.Reason == string(reason.DrainBlocked) && (d.Reason.Passes || why.Passes)
-	switch {
-	case d.Gauges.NotRecovered:
-		o.Fault = rotation.Reason{Code: reason.Frozen, Message: "workloads did not recover: " + s.NodePool.NotRecovered()}
-	case d.Stuck.Applies() || len(d.Gauges.StuckNodes) > 0:
-		o.Fault = rotation.Reason{Code: "DeletionStuck", Message: o.Detail}
-	}
-	for _, r := range o.Rotations() {
-		if !o.Fault.Applies() {
-			o.Fault = r.Fault()
-		}
-	}
-	o.NeedsPerson = o.Fault.Applies() || rotation.Code(o.Reason).NeedsPerson() && !passes
+	o.Assessment, o.Freezes = Assess(Faults(&s, d, o.Rotations())), describeFreezes(s.NodePool, now)
 	if p := s.Governance.Policy; p != nil {
 		o.Policy, o.Zone, o.HeldUp = p.Name, p.Windows.Zone(), heldUpLater(s, "", []rotation.Reason{d.Reason}, now)
 		w, open := p.Windows.At(now)
@@ -527,6 +520,18 @@ func Summarize(s rotation.Snapshot, e Evidence, now time.Time) Overview {
 		o.Window = Window(w)
 	}
 	return o
+}
+
+func describeFreezes(pool rotation.NodePool, now time.Time) (all []string) {
+	if pool.NotRecovered() != "" {
+		all = append(all, "frozen by tasuki, because workloads did not recover")
+	}
+	if freeze := pool.Freeze(); freeze.Err != nil {
+		all = append(all, fmt.Sprintf("frozen without an end, because the time %q cannot be read", freeze.Value))
+	} else if now.Before(freeze.At) {
+		all = append(all, "frozen until "+times.FormatTime(freeze.At))
+	}
+	return all
 }
 
 // lastResult returns the later of the last success and the last failure, nil if there was neither.

@@ -34,6 +34,7 @@ type Progress struct {
 	Code     rotation.Code  `json:"-"` // of the reason why it has not ended
 	Summary  string         `json:"-"` // the same in a few words, without what Kubernetes says
 	HeldUpBy string         `json:"-"` // what keeps Karpenter's drain from ending, and does not pass
+	Refused  []string       `json:"-"` // the workloads that get no successors
 	WaitsFor string         `json:"waitsFor"`
 	Pods     []string       `json:"pods"` // pods that still have to leave the draining node
 	Blockers []pods.Blocker `json:"holds"`
@@ -67,6 +68,9 @@ func describeRotation(r *rotation.Underway, d rotation.Decision, e Evidence, now
 		Code: cmp.Or(d.Reason.Code, reason.Finishing), Phase: d.Phase, Since: d.Since, Until: d.Until, GivesUp: d.GivesUp, StuckAt: d.StuckAt,
 	}
 	out.Summary = cmp.Or(out.Code.Progress(), out.WaitsFor)
+	if d.Phase == rotation.PhaseDrain || d.Phase == rotation.PhaseVerify {
+		out.Refused = r.RefusedSuccessors()
+	}
 	if d.Phase == rotation.PhaseVerify || r.Old == nil || r.Pool.Governance.Policy == nil {
 		out.WaitsFor = cmp.Or(out.WaitsFor, "the NodeClaim is gone; tasuki removes what the rotation has left")
 		return out
@@ -195,6 +199,7 @@ func (r Progress) Fault() rotation.Reason {
 		return rotation.Reason{}
 	}
 	why := rotation.Reason{Code: reason.DrainBlocked, Message: fmt.Sprintf("the drain of %s is held up by %s", r.NodeClaim, r.HeldUpBy)}
+	why.Remedy = "ask the owner of the pod to let it go; no setting of the policy changes a drain that has begun"
 	if !r.Until.IsZero() {
 		why.Message += "; Karpenter ends its pods by " + times.FormatTime(r.Until)
 	}

@@ -16,7 +16,9 @@ import (
 )
 
 // PaceOption says how to turn the paced drain on.
-const PaceOption = "set surge.pacedDrain.enabled, and controller.allowEvictions of the chart"
+func PaceOption(s *rotation.Snapshot) string {
+	return whatToTurnOn("surge.pacedDrain.enabled", s.Governance.Policy.PaceRefused, s.MayEvict)
+}
 
 // PaceAdvice names the workloads of the chosen pools that a paced drain would help, or returns "". Replicas in all of the pools count.
 func PaceAdvice(pools []*rotation.Snapshot, isChosen func(pool string) bool, now time.Time) string {
@@ -35,6 +37,7 @@ func PaceAdvice(pools []*rotation.Snapshot, isChosen func(pool string) bool, now
 		}
 	}
 	var helped, where []string
+	var option string
 	for i, s := range pools {
 		if p := s.Governance.Policy; p == nil || p.Way().Paced || p.PaceRefused || !p.Way().Surges || !isChosen(s.NodePool.Name) {
 			continue
@@ -47,14 +50,14 @@ func PaceAdvice(pools []*rotation.Snapshot, isChosen func(pool string) bool, now
 		}
 		slices.Sort(names)
 		if names = append(budgetsOfNodes(s, now), names...); len(names) > 0 {
-			helped, where = append(helped, names...), append(where, s.NodePool.Name)
+			helped, where, option = append(helped, names...), append(where, s.NodePool.Name), PaceOption(s)
 		}
 	}
 	if len(helped) == 0 {
 		return ""
 	}
 	return fmt.Sprintf("in NodePool %s, a paced drain would help %s: %s (docs/nodes/workloads.md#paced-drain)",
-		rotation.ListSome(where, rotation.MaxBlockersInMessage, ", "), rotation.ListSome(helped, rotation.MaxBlockersInMessage, ", "), PaceOption)
+		rotation.ListSome(where, rotation.MaxBlockersInMessage, ", "), rotation.ListSome(helped, rotation.MaxBlockersInMessage, ", "), option)
 }
 
 // groupFindings returns a warning if a rotation of a paced group has no time to wait for a second node (N-288).

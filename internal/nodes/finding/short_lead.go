@@ -2,6 +2,7 @@ package finding
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
@@ -16,6 +17,7 @@ func ShortLeads(p *rotation.Policy, pool rotation.NodePool, claims []rotation.No
 	fs := shortLeads(p, pool, claims)
 	for i := range fs {
 		fs[i].Message = "NodeClaim " + fs[i].On.Name + ": " + fs[i].Message
+		fs[i].Remedy = strings.Replace(fs[i].Remedy, "NODE", fs[i].On.Name, 1)
 	}
 	return fs
 }

@@ -37,10 +37,11 @@ func AgesIn(s *rotation.Snapshot, turns []ExpectedRotation, from, to time.Time) 
 			a.Stay++
 		}
 	}
-	if alone := usualLifetime(p, s.NodePool, from); n == 0 || alone == 0 {
-		a.Usual, a.Longest = alone, alone
+	if alone, longest := usualLifetime(p, s.NodePool, from); n == 0 || alone == 0 {
+		a.Usual, a.Longest = alone, longest
 	} else {
 		a.Usual = time.Duration(hours / n * float64(time.Hour)).Round(time.Minute)
+		a.Longest = max(a.Longest, longest) // the forecast may end before a node of the longest life does
 	}
 	return a
 }
@@ -58,7 +59,7 @@ func (a Ages) RemarkOnToday(format func(time.Duration) string) string {
 
 // usualLifetime returns how old nodes of the pool get if each one is replaced in the first window after it has become due. It
 // returns 0 if none is ever due.
-func usualLifetime(p *rotation.Policy, pool rotation.NodePool, from time.Time) time.Duration {
+func usualLifetime(p *rotation.Policy, pool rotation.NodePool, from time.Time) (average, longest time.Duration) {
 	const generations = 20
 	born := from
 	if o, ok := p.Windows.Next(from); ok { // nodes are born in windows
@@ -69,7 +70,7 @@ func usualLifetime(p *rotation.Policy, pool rotation.NodePool, from time.Time) t
 		c := rotation.NodeClaim{Created: born, ExpireAfter: pool.ExpireAfter, GracePeriod: pool.GracePeriod}
 		due, rotates := p.DueAfter(c.Life())
 		if !rotates {
-			return 0
+			return 0, 0
 		}
 		if _, open := p.Windows.At(due); !open {
 			if o, ok := p.Windows.Next(due); ok {
@@ -77,8 +78,9 @@ func usualLifetime(p *rotation.Policy, pool rotation.NodePool, from time.Time) t
 			}
 		}
 		born = times.EarlierOf(due, pool.EndOfLife(&c))
+		longest = max(longest, born.Sub(c.Created))
 	}
-	return (born.Sub(first) / generations).Truncate(time.Minute)
+	return (born.Sub(first) / generations).Truncate(time.Minute), longest.Round(time.Minute)
 }
 
 // IsBehind reports whether a node stays due through a whole window of a forecast that ends at to.

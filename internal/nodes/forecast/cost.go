@@ -64,8 +64,9 @@ func EstimateCost(s rotation.Snapshot, forecast, longer []ExpectedRotation, from
 	if pool.ExpireAfter == nil || p.AgeThreshold != 0 { // an ageThreshold alone decides
 		return c
 	}
+	today, _ := usualLifetime(p, pool, from)
 	offer := func(setting, drawback string, p rotation.Policy, pool rotation.NodePool) {
-		if longer := usualLifetime(&p, pool, from); p.CanStart(pool) && longer > max(ages.Usual, usualLifetime(s.Governance.Policy, s.NodePool, from)) {
+		if longer, _ := usualLifetime(&p, pool, from); p.CanStart(pool) && longer > max(ages.Usual, today) {
 			c.Choices = append(c.Choices, CostChoice{setting, longer.String(), drawback})
 		}
 	}

@@ -22,6 +22,9 @@ import (
 // nextEvent returns the next time at which Karpenter changes something, zero if there is none.
 func (f *forecast) nextEvent() time.Time {
 	next := f.nextHardCap()
+	if len(f.jobs) > 0 {
+		next = times.EarlierOf(next, f.jobs[0].ends)
+	}
 	for _, c := range f.starting {
 		next = times.EarlierOf(next, c.readyAt)
 	}
@@ -59,6 +62,7 @@ func (f *forecast) letKarpenterWork(now time.Time) {
 		}
 		f.removeClaim(drained)
 	}
+	f.endJobs(now)
 	f.noteStuckClaims(now)
 	f.enforceHardCap(now)
 	for len(f.fleet) > 0 && f.fleet[0].ExpireAfter != nil && !now.Before(f.fleet[0].Created.Add(*f.fleet[0].ExpireAfter)) {
@@ -196,7 +200,7 @@ func (f *forecast) makeNodeReady(c *simulatedClaim) {
 	c.Ready = true
 	f.recheckClaim(c)
 	n := f.nodes[c.nodes[0]]
-	n.Ready = true
+	n.Ready, n.Down = true, false
 	f.nodes[n.Name] = n
 	for _, r := range f.pool.Rotations() {
 		if p := r.Placeholder; p == nil || p.NodeName != "" && !slices.ContainsFunc(r.Placeholders, func(p *rotation.Placeholder) bool { return p.NodeName == n.Name }) || f.surges[r.Claim] != c {

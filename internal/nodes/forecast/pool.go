@@ -43,6 +43,9 @@ type forecast struct {
 	replicas *replicas                // of all pools
 	groups   int                      // counts the ends of rotations
 
+	jobs []job             // the first to end first
+	dead []*simulatedClaim // whose Nodes stay down
+
 	stuck     []rotation.NodeClaim // some of leaving, see noteStuckClaims
 	stuckTies map[string]bool      // their workloads and PodDisruptionBudgets
 
@@ -84,6 +87,12 @@ func withoutTemporaryProblems(s rotation.Snapshot, down recovering, now time.Tim
 	s.Placeholders = slices.Clone(s.Placeholders)
 	for i := range s.Placeholders {
 		s.Placeholders[i].Earlier = false // Karpenter launches one node, also if they have to be replaced first
+	}
+	for name, n := range s.Nodes {
+		if n.Down && !n.IsDead(now) {
+			n.Ready, n.Down = true, false
+			s.Nodes[name] = n
+		}
 	}
 	surges := expectedSurges(s.Underway(s.Rotations(), now))
 	for i := range s.NodeClaims {
@@ -154,13 +163,16 @@ func newForecast(s rotation.Snapshot, shared *replicas, from, to time.Time) *for
 		f.pods[rotation.PodsOn(name)] = s.OnNode(name)
 		nodesOf[n.Claim] = append(nodesOf[n.Claim], name)
 	}
+	f.noteJobs()
 	for i := range s.NodeClaims {
 		c := &simulatedClaim{NodeClaim: s.NodeClaims[i], nodes: nodesOf[s.NodeClaims[i].Name]}
 		c.Annotations, c.Labels = maps.Clone(c.Annotations), map[string]string{corev1.LabelTopologyZone: s.ZoneOf(&c.NodeClaim)}
 		if _, exists := f.nodes[c.NodeName]; exists && !slices.Contains(c.nodes, c.NodeName) {
 			c.nodes = append(c.nodes, c.NodeName)
 		}
-		f.addClaim(c, from)
+		if f.addClaim(c, from); f.nodes[c.NodeName].Down {
+			f.dead = append(f.dead, c)
+		}
 	}
 	f.guessSuccessors()
 	f.pool.Placeholders, f.resumed = slices.Clone(s.Placeholders), f.active()
@@ -274,6 +286,11 @@ func (f *forecast) visiblePool(now time.Time) (s rotation.Snapshot, candidateCha
 	}
 	for _, p := range s.Placeholders {
 		show(f.claims[f.nodes[p.NodeName].Claim])
+	}
+	for _, c := range f.dead { // they use up the budgets of the NodePool
+		if c.goneAt.IsZero() {
+			show(c)
+		}
 	}
 	active := f.group(now)
 	for _, name := range f.active() {

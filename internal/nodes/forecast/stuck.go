@@ -7,6 +7,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
@@ -43,7 +44,8 @@ func expectDeletion(s *rotation.Snapshot, c *rotation.NodeClaim, usual time.Dura
 	for _, pod := range s.OnNode(c.NodeName).HoldingDeletion(now) {
 		if stuck || pod.DeletionTimestamp == nil && len(pods.EvictionBlockers([]*corev1.Pod{pod}, budgets, now)) > 0 {
 			held = append(held, pod)
-			d.ends = times.LaterOf(d.ends, times.EarlierOf(forced, pods.ProtectedUntil(pod, now)))
+			free := times.EarlierOf(pods.ProtectedUntil(pod, now), finding.EndOfJob(pod, now))
+			d.ends = times.LaterOf(d.ends, times.EarlierOf(forced, free))
 		}
 	}
 	switch {

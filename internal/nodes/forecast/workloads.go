@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/known"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
@@ -78,14 +79,14 @@ func (r *replicas) move(from, to string) {
 	}
 }
 
-// movePods puts pods of a node of c on its successor, and reports whether that has a node.
+// movePods puts pods of a node of c on its successor, and reports whether that has a node. Jobs end with their node.
 func (f *forecast) movePods(c *simulatedClaim, node string, moving *pods.OnNode) bool {
 	next := c.successor
 	if next == nil || f.claims[next.Name] != next || len(next.nodes) == 0 {
 		return false
 	}
 	stranded, _ := f.pool.Reads.Stranded.Peek(rotation.PodsOn(node))
-	f.pods[rotation.PodsOn(next.nodes[0])] = f.pool.OnNode(next.nodes[0]).With(moving.Without(stranded.Has))
+	f.pods[rotation.PodsOn(next.nodes[0])] = f.pool.OnNode(next.nodes[0]).With(moving.Without(stranded.Has).Without(finding.IsJob))
 	f.replicas.move(node, next.nodes[0])
 	if next.standing == reason.Eligible { // its new pods can hold it up
 		f.recheckClaim(next)

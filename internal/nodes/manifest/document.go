@@ -18,7 +18,8 @@ type document struct {
 	dashed bool  // the text begins with the dash of a YAML sequence
 	cut    *list // set if items were cut out of this document
 
-	root *yamlv4.Node // see tree
+	root    *yamlv4.Node // see tree
+	isEmpty bool         // it has only comments; known after items
 }
 
 // list is a document with items. Its kind can stand after them, so it is known only when the whole document has been read.
@@ -58,6 +59,7 @@ type header struct {
 func (d *document) items() ([]item, error) {
 	raw, err := d.toJSON()
 	if err != nil || raw.Kind() == 'n' && d.itemOf == nil {
+		d.isEmpty = err == nil
 		return nil, err
 	}
 	return item{json: raw, in: d, of: d.itemOf}.flatten(0)

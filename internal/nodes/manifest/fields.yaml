@@ -25,7 +25,7 @@ Node:
 Pod: &pod
   metadata: *metadata
   spec:
-    <<: {nodeName, nodeSelector, schedulerName, topologySpreadConstraints, terminationGracePeriodSeconds, resourceClaims: {name}, restartPolicy, overhead, resources: {requests}}
+    <<: {nodeName, nodeSelector, schedulerName, topologySpreadConstraints, terminationGracePeriodSeconds, activeDeadlineSeconds, resourceClaims: {name}, restartPolicy, overhead, resources: {requests}}
     schedulingGroup: {}
     tolerations: {key, operator, value, effect, tolerationSeconds}
     affinity:

@@ -77,6 +77,7 @@ func NewReader(kinds ...Kind) (*Reader, error) {
 type Input struct {
 	Objects []Object
 	Skipped map[string]int // objects of other kinds, by kind and apiVersion
+	Empty   []string       // the files that have nothing but comments
 }
 
 // Notes says which objects were skipped.
@@ -125,20 +126,23 @@ func (r *Reader) ReadSources(sources []Source, progress *atomic.Int64) (Input, e
 	var outcomes []*outcome
 	var mistakes atomic.Int64
 	do, wait := startWorkers()
-	emit := func(d *document) error {
+	hasContent := make([]atomic.Bool, len(sources))
+	emit := func(source int, d *document) error {
 		if mistakes.Load() > maxMistakes {
 			return errTooManyMistakes
 		}
 		out := &outcome{}
 		outcomes = append(outcomes, out)
 		do(func() {
-			r.readDocument(d, out)
+			if r.readDocument(d, out); !d.isEmpty {
+				hasContent[source].Store(true)
+			}
 			mistakes.Add(int64(len(out.mistakes)))
 		})
 		return nil
 	}
-	for _, s := range sources {
-		if err := s.split(progress, emit); err != nil {
+	for i, s := range sources {
+		if err := s.split(progress, func(d *document) error { return emit(i, d) }); err != nil {
 			if _, hasPlace := err.(mistake); !hasPlace {
 				err = fmt.Errorf("%s: %w", human.Line(s.name), err)
 			}
@@ -157,6 +161,11 @@ func (r *Reader) ReadSources(sources []Source, progress *atomic.Int64) (Input, e
 	in, err := collect(outcomes)
 	if err != nil {
 		return Input{}, err
+	}
+	for i, s := range sources {
+		if !hasContent[i].Load() {
+			in.Empty = append(in.Empty, s.name)
+		}
 	}
 	return in, decodeValues(in.Objects)
 }

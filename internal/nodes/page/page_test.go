@@ -101,7 +101,11 @@ func TestWhatIsFoundIsText(t *testing.T) {
 	name := evil
 	p := report.Plan{
 		NodePool: evil, Policy: &name, Zone: time.UTC, Reason: rotation.Reason{Code: rotation.Code(evil), Message: evil}, Choice: evil,
-		Findings:   []rotation.Finding{{Code: evil, Severity: rotation.Fatal, Message: evil, Remedy: evil}},
+		Assessment: explain.Assess([]explain.Problem{
+			{NodePool: evil, Cause: evil, Consequence: explain.NothingRotates, Severity: rotation.Fatal, Text: evil, Remedy: evil},
+			{Cause: evil, Consequence: explain.NodesExpire, Nodes: []string{evil}, Text: evil, Remedy: evil},
+		}),
+		Gaps:       []report.Gap{{Workload: evil, Why: evil}},
 		Arithmetic: []rotation.NamedValue{{Name: evil, Value: evil, Formula: evil}},
 		Lives:      []forecast.Lifetime{{NodeClaim: evil, Created: from, Rotation: &forecast.ExpectedRotation{NodeClaim: evil, Start: from, Lost: evil}}},
 		Active:     []explain.Progress{{NodeClaim: evil, Surge: evil, Mode: evil}},
@@ -180,7 +184,7 @@ func TestTenThousandNodes(t *testing.T) {
 	p := &plans[0]
 	for i := range 10_000 {
 		p.Lives = append(p.Lives, forecast.Lifetime{NodeClaim: fmt.Sprintf("api-%05d", i), Created: from.AddDate(0, 0, -3), Due: to, Deadline: to.AddDate(0, 0, 1), Standing: reason.NotDue})
-		p.Findings = append(p.Findings, rotation.Finding{Code: "ShortLead", Severity: rotation.Warn, Message: fmt.Sprint(i)})
+		p.Problems = append(p.Problems, explain.Problem{Cause: "ShortLead", Consequence: explain.Advice, Severity: rotation.Warn, Text: fmt.Sprint(i)})
 	}
 	var all strings.Builder
 	if err := WritePlans(&all, plans, from, to); err != nil {

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/human"
+	"github.com/tasuki-io/tasuki/internal/nodes/explain"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/report"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
@@ -29,6 +29,7 @@ type plansView struct {
 	Zone     *time.Location // of all plans; UTC if they are of several
 	Verdict  verdict
 	Problems pagedList
+	Gaps     pagedList
 
 	NeedsPerson bool // else the problems are only advice
 	PaceAdvice  string
@@ -59,30 +60,15 @@ type poolView struct {
 
 // problemView has the values of problems.html.
 type problemView struct {
-	report.Plan
-	More []string // notes about what is left out
+	NodePool string
+	Zone     *time.Location
+	Problems []explain.Problem
+	More     []string // what is left out
 }
 
 func newProblemView(p report.Plan) problemView {
-	out := problemView{Plan: p}
-	leaveOut := func(what string, all int) {
-		if all > maxFindings {
-			out.More = append(out.More, fmt.Sprintf("%s: %d more are left out here; tasuki plan -o json has them all.", what, all-maxFindings))
-		}
-	}
-	out.Findings, out.HeldUp = nil, p.HeldUp[:min(len(p.HeldUp), maxFindings)]
-	count := map[string]int{}
-	for _, f := range p.Findings {
-		if count[f.Code]++; count[f.Code] <= maxFindings {
-			out.Findings = append(out.Findings, f)
-		}
-	}
-	for _, f := range p.Findings {
-		leaveOut(f.Code, count[f.Code])
-		delete(count, f.Code)
-	}
-	leaveOut("Nodes that pods hold up", len(p.HeldUp))
-	return out
+	shown, more := explain.Excerpt(p.Problems, maxFindings)
+	return problemView{p.NodePool, p.Zone, shown, more}
 }
 
 // windowRow is one opening of a window.
@@ -114,12 +100,14 @@ func zoneName(zone *time.Location) string {
 
 // WritePlans writes the part of the page that shows plans.
 func WritePlans(w io.Writer, plans []report.Plan, from, to time.Time) error {
-	v := plansView{From: from, To: to, Zone: report.CommonZone(plans), NeedsPerson: slices.ContainsFunc(plans, report.Plan.NeedsPerson)}
+	v := plansView{From: from, To: to, Zone: report.CommonZone(plans), NeedsPerson: report.AssessAll(plans).NeedsPerson}
 	v.Verdict, v.Timeline = newVerdict(report.Verdict(plans)), timeline{from, to}.view(plans, v.Zone)
 	var problems []problemView
+	var gaps []report.Gap
 	for i, p := range plans {
 		p.Zone, v.PaceAdvice = v.Zone, p.PaceAdvice
-		if p.HasRemarks() {
+		gaps = append(gaps, p.Gaps...)
+		if len(p.Problems) > 0 {
 			problems = append(problems, newProblemView(p))
 		}
 		one, err := newPoolView(p, fmt.Sprintf("pool-%d", i), from, to)
@@ -129,9 +117,10 @@ func WritePlans(w io.Writer, plans []report.Plan, from, to time.Time) error {
 		one.Part = i / poolsPerPart
 		v.Summary = append(v.Summary, one)
 	}
-	var errs [2]error
+	var errs [3]error
 	v.Problems, errs[0] = newPagedList("problems", "NodePools with problems", "problems.html", problems, poolsPerPart)
 	v.Pools, errs[1] = newPagedList("pools", "NodePools", "pools.html", v.Summary, poolsPerPart)
+	v.Gaps, errs[2] = newPagedList("gaps", "workloads", "gaps.html", gaps, nodesPerPart)
 	if err := errors.Join(errs[:]...); err != nil {
 		return err
 	}

@@ -3,7 +3,6 @@ package page
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -74,9 +73,9 @@ func planRequest(r Request) (html, verdict string, err error) {
 		}
 	}
 	sentences := []string{"Nothing is lost, and no finding is fatal."}
-	if text, _ := report.SummarizeProblems(plans); text != "" {
+	if text, _ := report.WhyPlansFail(plans); text != "" {
 		sentences[0] = text + "."
-	} else if slices.ContainsFunc(plans, func(p report.Plan) bool { return p.Stopped != nil || len(p.AtRisk) > 0 }) {
+	} else if report.AssessAll(plans).NeedsPerson {
 		sentences[0], _ = report.Verdict(plans)
 	}
 	for _, n := range objects.Notes {

@@ -69,7 +69,7 @@ func (s search) advise(c choice, otherHours string) (notes []string) {
 		notes = append(notes, s.remediesForCrowding(c, otherHours)...)
 	}
 	for i := range c.pool.NodeClaims {
-		if claim := &c.pool.NodeClaims[i]; claim.IsBroken(s.from) && claim.Deleting.IsZero() {
+		if claim := &c.pool.NodeClaims[i]; (claim.IsBroken(s.from) || c.pool.Nodes[claim.NodeName].IsDead(s.from)) && claim.Deleting.IsZero() {
 			notes = append(notes, fmt.Sprintf("NodeClaim %s is not Ready, and only a node that is Ready is replaced", claim.Name))
 		}
 	}

@@ -11,25 +11,15 @@ import (
 // care says which of the ways to move pods without a gap a policy turns on.
 type care struct{ paces, restarts, waitsForJobs bool }
 
-// careFor returns what the workloads of a pool need. If none are known, that is what most workloads need.
+// careFor returns what the workloads of a pool need. It counts no replicas, because an autoscaler has other numbers at night.
 func careFor(pool *rotation.Snapshot, now time.Time) (c care) {
 	if pool.NodePool.Static {
 		return c
 	}
-	known := 0
-	for node := range pool.Nodes {
-		for _, pod := range pool.OnNode(node).ToEvict() {
-			if w, owned := pods.WorkloadOf(pod); owned && !pods.CanEnd(pod) {
-				known++
-				c.restarts = c.restarts || w.Kind == "Deployment" && len(pool.ReplicasOf(pod)) == 1
-				c.paces = c.paces || len(pool.ReplicasOf(pod)) > 1
-			}
-		}
-	}
 	for i := range pool.NodeClaims {
 		c.waitsForJobs = c.waitsForJobs || slices.ContainsFunc(pool.BlockersOf(pool.Governance.Policy, &pool.NodeClaims[i], now), func(b pods.Blocker) bool { return b.Ends })
 	}
-	c.paces, c.restarts = c.paces || known == 0, c.restarts || known == 0
+	c.paces, c.restarts = true, true
 	return c
 }
 

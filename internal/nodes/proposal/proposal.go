@@ -4,6 +4,7 @@ package proposal
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"fmt"
 	"slices"
 	"strings"
@@ -24,7 +25,7 @@ type Request struct {
 	MaxAge time.Duration        // of a node at the end of its rotation; 0 is no limit
 	Now    time.Time
 
-	IsGentle bool // new policies move pods without a gap
+	IsGentle bool // the policies move pods without a gap
 }
 
 // Proposal is the answer to a Request.
@@ -112,7 +113,7 @@ func Propose(r Request) Proposal {
 	for note, pools := range poolsOf.All {
 		out.Notes = append(out.Notes, fmt.Sprintf("NodePool %s: %s", strings.Join(pools, ", "), note))
 	}
-	nameNewPolicies(out.Policies, r.Taken)
+	out.Notes = append(out.Notes, nameNewPolicies(out.Policies, r.Taken)...)
 	// A policy that exists governs its pools together, so it is not printed if its new hours stop one of them.
 	out.Policies = slices.DeleteFunc(out.Policies, func(p Policy) bool {
 		return p.kept != nil && slices.ContainsFunc(out.LeftOut, func(name string) bool { return actual[name].Governance.Policy.Name == p.Name })
@@ -135,21 +136,31 @@ func forecastDays(pools []*rotation.Snapshot, maxAge time.Duration) int {
 	return min(days, 400)
 }
 
-// nameNewPolicies names a policy after its NodePool, if it has only one.
-func nameNewPolicies(all []Policy, existing []string) {
+// nameNewPolicies names each policy after its NodePools. It returns a note for each name that is taken.
+func nameNewPolicies(all []Policy, existing []string) (notes []string) {
 	taken := slices.Clone(existing)
 	for i, p := range all {
 		if p.Name != "" {
 			continue
 		}
-		wanted := "maintenance"
-		if len(p.Pools) == 1 {
-			wanted = p.Pools[0]
-		}
+		wanted := nameFor(p.Pools)
 		name := wanted
 		for n := 2; slices.Contains(taken, name); n++ {
 			name = fmt.Sprintf("%s-%d", wanted, n)
 		}
-		all[i].Name, taken = name, append(taken, name)
+		if all[i].Name, taken = name, append(taken, name); name != wanted {
+			notes = append(notes, fmt.Sprintf("the new policy is named %s, so that it does not replace RotationPolicy %s, which selects other NodePools", name, wanted))
+		}
 	}
+	return notes
+}
+
+// nameFor returns the same name for the same NodePools, and another one for any others.
+func nameFor(pools []string) string {
+	if len(pools) == 1 {
+		return pools[0]
+	}
+	pools = slices.Sorted(slices.Values(pools))
+	sum := sha256.Sum256([]byte(strings.Join(pools, ",")))
+	return fmt.Sprintf("%s-and-more-%x", strings.TrimRight(pools[0][:min(len(pools[0]), 40)], "-."), sum[:3])
 }

@@ -103,7 +103,7 @@ var (
 	})
 	NotReady = define(Row{
 		Code: "notReady", Scope: OfNode, Lasts: UntilChanged,
-		Meaning: "tasuki leaves it to Karpenter.",
+		Meaning: "Its NodeClaim or its Node is not Ready. tasuki leaves it to Karpenter.",
 		Remedy:  "Repair the node.",
 	})
 	ExpiresBeforeWindow = define(Row{
@@ -355,6 +355,11 @@ var (
 		Code: "WorkloadDownAgain", Scope: Warning, NeedsPerson: true,
 		Meaning: "A workload of the last replaced node has lost replicas again. Each node waits for its last window.",
 		Remedy:  "Repair the pods that it names. If the new node is not the cause, run the command in the message.",
+	})
+	SuccessorRefused = define(Row{
+		Code: "SuccessorRefused", Scope: Warning, NeedsPerson: true,
+		Meaning: "Only in `tasuki status` and `tasuki plan`: a pod was evicted, and Kubernetes does not create the next one.",
+		Remedy:  "Look now. Change the quota or the admission rule that refuses the pod. The Events of the workload name it.",
 	})
 	NoWindowBeforeExpiry = define(Row{
 		Code: "NoWindowBeforeExpiry", Scope: Warning,

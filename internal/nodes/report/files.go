@@ -74,7 +74,7 @@ func ReadManifests(sources []manifest.Source, forPage bool, progress *atomic.Int
 	if err != nil {
 		return Objects{}, err
 	}
-	if o.Notes = append(read.Notes(), notes...); forPage {
+	if o.Notes, o.Empty = append(read.Notes(), notes...), read.Empty; forPage {
 		o.Files = manifest.ShareableFiles(read.Objects)
 	}
 	return o, nil

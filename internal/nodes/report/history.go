@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -26,6 +27,8 @@ type History struct {
 	Entries []history.Entry // the oldest first
 	Zone    *time.Location  // of the windows; UTC if they have several
 	Notes   []string
+
+	claims []history.Entry // the names of the NodeClaims that exist, if the user may list them
 }
 
 // History returns the entries about these NodePools, or about all if there are no names.
@@ -68,8 +71,25 @@ func (i *Inspector) History(ctx context.Context, names []string) (History, error
 		}
 	}
 	slices.SortStableFunc(h.Entries, func(a, b history.Entry) int { return a.Time.Compare(b.Time) })
+	_ = cluster.EachPage(ctx, i.Client, func(page *karpv1.NodeClaimList) { // without them, a successor keeps the name of its Node
+		for _, c := range page.Items {
+			h.claims = append(h.claims, history.Entry{NodeClaim: c.Name, Node: c.Status.NodeName})
+		}
+	})
 	h.Zone = commonZone(pools.Items, policies.Items, i.Now())
 	return h, nil
+}
+
+// WithClaimNames returns the entries with the name of each successor's NodeClaim, where that is known. The name of a Node can come back, so the
+// next entry about it decides.
+func (h History) WithClaimNames() []history.Entry {
+	all, claimOf := slices.Concat(h.Entries, h.claims), map[string]string{}
+	for n, e := range slices.Backward(all) {
+		if all[n].Successor = cmp.Or(claimOf[e.Successor], e.Successor); e.Node != "" {
+			claimOf[e.Node] = e.NodeClaim
+		}
+	}
+	return all[:len(h.Entries)]
 }
 
 func (i *Inspector) readHistory(ctx context.Context, o Objects) (History, error) {

@@ -16,7 +16,6 @@ import (
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
-	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -26,7 +25,7 @@ type Inspector struct {
 	Namespace string        // of the controller, unless it has published that
 	Now       func() time.Time
 
-	LookAhead  bool                 // Overviews reads all pods, to show which ones will hold up a node
+	LookAhead  bool                 // Overviews reads all pods, and has all problems of a plan
 	ReadPolicy cluster.PolicyReader // nil is ReadPolicy
 }
 
@@ -151,31 +150,6 @@ func (i *Inspector) observer(o Objects) *cluster.Observer {
 	r := o.observer(i.Namespace)
 	r.ReadPolicy = i.ReadPolicy
 	return r
-}
-
-// Overviews returns one row for each of these NodePools, or for all if there are no names, in the order of their names.
-func (i *Inspector) Overviews(ctx context.Context, names []string) ([]explain.Overview, error) {
-	pools, objects, err := i.pools(ctx, names, i.LookAhead)
-	if err != nil {
-		return nil, err
-	}
-	out, why := []explain.Overview{}, i.whyNoController(ctx, objects)
-	past, _ := i.readHistory(ctx, objects) // the table is right without it, except for expiries
-	evidence := objects.evidence()
-	for _, p := range pools {
-		var o explain.Overview
-		s, now := p.Snapshot, i.Now()
-		if err := p.reading.Answer(ctx, func() { o = explain.Summarize(*s, evidence, now) }); err != nil {
-			return nil, err
-		}
-		if why != "" && (o.Policy != "" || o.Rotation != nil) {
-			o.Reason, o.Detail, o.NeedsPerson, o.Wake = string(reason.NoController), why, true, time.Time{}
-			waitForController(o.Rotation, o.OtherRotations)
-		}
-		addLastExpiry(&o, past.Entries)
-		out = append(out, o)
-	}
-	return out, nil
 }
 
 // evidence returns the conditions that the NodeClaims do not meet.

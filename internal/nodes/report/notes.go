@@ -29,15 +29,15 @@ func lossNotes(s *rotation.Snapshot, plan Plan) (notes []string) {
 	if !slices.ContainsFunc(plan.Forecast, func(t PlanTurn) bool { return t.Lost == string(reason.DrainBlocked) }) {
 		return notes
 	}
-	var jobs, budgets bool
+	budgets := false
 	for _, node := range plan.HeldUp {
 		for _, b := range node.Blockers {
-			jobs, budgets = jobs || b.Ends, budgets || b.CordonMayEnd
+			budgets = budgets || b.CordonMayEnd
 		}
 	}
 	p := s.Governance.Policy
-	if p.WaitForPods && (jobs || budgets) {
-		notes = append(notes, "surge.waitForPods is on, but the forecast cannot know when a job ends or a budget opens: a drainBlocked node is replaced if that happens before its last window closes")
+	if p.WaitForPods && budgets {
+		notes = append(notes, "surge.waitForPods is on, but the forecast cannot know when a budget opens: a drainBlocked node is replaced if that happens before its last window closes")
 	}
 	if p.RestartSingleReplicas && budgets && (len(s.RestartNamespaces) == 0 || !hasWorkloads(s)) {
 		notes = append(notes, "surge.restartSingleReplicas is on, but the forecast needs the Deployments, and the rights of the controller from the status of the policy: apply it, then run tasuki plan on the cluster")

@@ -4,6 +4,7 @@ package report
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"sync"
 
@@ -24,6 +25,7 @@ type Objects struct {
 
 	Source string          // for people
 	Notes  []string        // about what was read, and is ignored
+	Empty  []string        // the files that have no document
 	Files  []manifest.File // without secrets, for a page; empty if the objects are from a cluster
 
 	live      client.Reader // for what only some decisions need
@@ -57,12 +59,19 @@ func ReadCluster(ctx context.Context, from client.Reader) (Objects, error) {
 
 // WithPolicies returns the objects as they are after these policies have been applied: each replaces the one of its name.
 func (o Objects) WithPolicies(applied []v1alpha1.RotationPolicy) Objects {
+	before := o.Policies
 	o.Policies = slices.Clone(o.Policies)
 	for _, p := range applied {
 		if i := slices.IndexFunc(o.Policies, func(old v1alpha1.RotationPolicy) bool { return old.Name == p.Name }); i >= 0 {
 			o.Policies[i].Spec = p.Spec
 		} else {
 			o.Policies = append(o.Policies, p)
+		}
+	}
+	for i := range o.NodePools {
+		pool := &o.NodePools[i]
+		if had := cluster.MatchingPolicies(pool, before); len(had) > 0 && len(cluster.MatchingPolicies(pool, o.Policies)) == 0 {
+			o.Notes = append(slices.Clip(o.Notes), fmt.Sprintf("NodePool %s loses its policy, because the file replaces RotationPolicy %s: give the new one another name", pool.Name, had[0].Name))
 		}
 	}
 	return o

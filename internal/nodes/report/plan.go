@@ -25,6 +25,8 @@ type Plan struct {
 	NodePool string  `json:"nodePool"`
 	Policy   *string `json:"policy"` // null if none governs the pool
 
+	explain.Assessment
+
 	// E: how long a node lives, as the NodePool's template says, or Never.
 	ExpireAfter string `json:"expireAfter"`
 	// tGP: how long its drain may take, as the template says; null if it is not set, and then counted as 1h0m0s.
@@ -107,9 +109,6 @@ type PlanTurn struct {
 	AtRisk string `json:"atRisk,omitempty"` // the reason why this rotation may not happen; atRisk of the plan has the detail
 }
 
-// isOfLaterNode reports whether the NodeClaim does not exist yet.
-func (t PlanTurn) isOfLaterNode() bool { return strings.Contains(t.NodeClaim, "+") }
-
 // CommonZone returns the time zone of all plans that have a policy, or UTC if they have several.
 func CommonZone(plans []Plan) *time.Location {
 	var zones []*time.Location
@@ -131,39 +130,6 @@ func (p Plan) LosesNodes() bool {
 	return slices.ContainsFunc(p.Forecast, func(t PlanTurn) bool { return t.Lost != "" })
 }
 
-// Summary says in a few words what a plan comes to, and how bad that is.
-func (p Plan) Summary() (text string, severity rotation.Severity) {
-	rotated, lost := p.CountTurns()
-	switch {
-	case p.HasFatalFinding():
-		return "No node is rotated: see the fatal findings", rotation.Fatal
-	case p.Policy == nil:
-		return "No policy governs it", rotation.Warn
-	case lost > 0:
-		text, severity = fmt.Sprintf("%d lost to expiry, %d rotated", lost, rotated), rotation.Fatal
-	case p.hasGap():
-		text, severity = "Its nodes expire between two windows: see the findings", rotation.Fatal
-	case p.Stopped != nil:
-		text, severity = "Stopped: "+string(p.Stopped.Code), rotation.Warn
-	case p.replacesNone():
-		text, severity = "Its nodes are left to their expiry: see the findings", rotation.Warn
-	case len(p.AtRisk) > 0:
-		text, severity = fmt.Sprintf("%d at risk, %d rotated", len(p.AtRisk), rotated), rotation.Warn
-	case p.TooOld != "":
-		text, severity = "Its nodes get much older than ageThreshold", rotation.Warn
-	case rotated == 1:
-		text = "Its one rotation is in time"
-	case rotated > 0:
-		text = fmt.Sprintf("All %d rotations are in time", rotated)
-	default:
-		text = "No rotation in this time"
-	}
-	if !p.FrozenUntil.IsZero() {
-		text = fmt.Sprintf("Frozen until %s. %s", p.FrozenUntil.In(p.Zone).Format("Mon 2006-01-02 15:04"), text)
-	}
-	return text, severity
-}
-
 // CountTurns returns how many nodes the forecast rotates, and how many it loses to their expiry.
 func (p Plan) CountTurns() (rotated, lost int) {
 	for _, t := range p.Forecast {
@@ -174,16 +140,8 @@ func (p Plan) CountTurns() (rotated, lost int) {
 	return len(p.Forecast) - lost, lost
 }
 
-// SummarizeProblems says what is wrong with plans; it is empty if all is well. It is fatal if no node of a NodePool can be rotated.
-func SummarizeProblems(plans []Plan) (text string, fatal bool) {
-	if stopped := allPoolsWhere(plans, Plan.HasFatalFinding); len(stopped) > 0 {
-		return fmt.Sprintf("no node is rotated in NodePool %s: see the fatal findings", strings.Join(stopped, ", ")), true
-	}
-	if losing := allPoolsWhere(plans, func(p Plan) bool { return p.LosesNodes() || p.hasGap() }); len(losing) > 0 {
-		return fmt.Sprintf("the forecast loses nodes of NodePool %s to their expiry", strings.Join(losing, ", ")), false
-	}
-	return "", false
-}
+// DefaultDays is how far tasuki status looks ahead, and tasuki plan unless it is told otherwise.
+const DefaultDays = 30
 
 // PlanPools forecasts these NodePools, or all if there are no names, in the order of their names.
 func (o Objects) PlanPools(ctx context.Context, names []string, now, to time.Time) ([]Plan, error) {
@@ -194,16 +152,24 @@ func (o Objects) PlanPools(ctx context.Context, names []string, now, to time.Tim
 	if err := o.checkNames(names); err != nil {
 		return nil, errors.New(err.Error()) // the exit code of ErrNotFound would mean a fatal finding
 	}
-	snapshots := snapshotsToPlan(pools)
-	if len(snapshots) == 0 {
+	if len(pools) == 0 {
 		return nil, errors.New("there is no NodePool to plan for")
 	}
+	return o.plan(ctx, pools, names, now, to, suggestSpeed)
+}
+
+// speedAdviser is suggestSpeed, or something quicker.
+type speedAdviser func(s *rotation.Snapshot, turns []forecast.ExpectedRotation, shared bool, now, to time.Time) string
+
+// plan plays all pools, and returns the plans of those that are chosen.
+func (o Objects) plan(ctx context.Context, pools []pool, names []string, now, to time.Time, advise speedAdviser) ([]Plan, error) {
+	snapshots := snapshotsToPlan(pools)
 	var idle []string
 	if len(names) == 0 {
 		idle = o.idlePolicies()
 	}
 	var plans []Plan
-	err = answer(ctx, pools, func() {
+	err := answer(ctx, pools, func() {
 		plans = nil
 		turns := forecast.ForecastPools(snapshots, now, to)
 		further, otherwise := lookFurther(snapshots, turns, now, to), lostInAnotherOrder(snapshots, now, to)
@@ -212,7 +178,7 @@ func (o Objects) PlanPools(ctx context.Context, names []string, now, to time.Tim
 			if !isChosen(names, s.NodePool.Name) {
 				continue
 			}
-			plan := planPool(s, turns[i], further[i], otherwise, len(snapshots) > 1, now, to)
+			plan := planPool(s, turns[i], further[i], otherwise, advise(s, turns[i], len(snapshots) > 1, now, to), now, to)
 			plan.Choice = explainChoice(cluster.MatchingPolicies(o.nodePool(plan.NodePool), o.Policies), plan.Policy)
 			plan.Unseen, plan.Idle, plan.PaceAdvice = o.unseen(s, now), idle, advice
 			plan.Gaps, plan.TwoPods = fatesIn(s, now)
@@ -245,7 +211,7 @@ func explainChoice(matching []*v1alpha1.RotationPolicy, governing *string) strin
 	return fmt.Sprintf("%s, with the most constraints of those that select this NodePool: %s", *governing, strings.Join(all, ", "))
 }
 
-func planPool(s *rotation.Snapshot, turns, further []forecast.ExpectedRotation, lostOtherwise map[string]bool, shared bool, now, to time.Time) Plan {
+func planPool(s *rotation.Snapshot, turns, further []forecast.ExpectedRotation, lostOtherwise map[string]bool, faster string, now, to time.Time) Plan {
 	out := Plan{
 		NodePool: s.NodePool.Name, Nodes: len(s.NodeClaims), ExpireAfter: "Never", Occurrences: []PlanOccurrence{}, Findings: []rotation.Finding{}, Forecast: []PlanTurn{}, HeldUp: []explain.HeldUpNode{},
 		AtRisk: []NodeAtRisk{}, Turns: turns, Zone: time.UTC,
@@ -302,7 +268,8 @@ func planPool(s *rotation.Snapshot, turns, further []forecast.ExpectedRotation, 
 		}
 		out.Forecast = append(out.Forecast, turn)
 	}
-	out.Notes = slices.Concat(out.Notes, maxUnavailableNote(s, forecast.CountLost(turns), shared, now, to), lossNotes(s, out))
+	out.Notes = append(out.Notes, lossNotes(s, out)...)
+	out.Assessment = out.assess(remedies{s, now, faster, map[string][]finding.Hold{}}, d)
 	return out
 }
 
@@ -349,33 +316,6 @@ func planNotes(s *rotation.Snapshot, through rotation.Throughput, now time.Time)
 	if m := s.Governance.Policy.Measure; !s.Governance.Policy.FinishInWindow && !m.Continuous && 0 < m.ShortestOccurrence && m.ShortestOccurrence < through.TRotEst {
 		notes = append(notes, fmt.Sprintf("the shortest window is open for %s, and a rotation takes %s: only one starts in it, and it goes on after the window has closed",
 			m.ShortestOccurrence, through.TRotEst))
-	}
-	return notes
-}
-
-// maxUnavailableNote returns a note with the maxUnavailable that lets the fewest nodes expire. It returns none if no node expires, or if another
-// value does not help.
-func maxUnavailableNote(s *rotation.Snapshot, losses int, shared bool, now, to time.Time) []string {
-	if losses == 0 {
-		return nil
-	}
-	// The suggestions play the pool alone, so they promise too much if it waits for others.
-	if shared {
-		if n := losses - forecast.CountLost(forecast.Forecast(*s, now, to)); n > 0 {
-			return []string{fmt.Sprintf("%d of its %d lost nodes expire while other NodePools rotate: raise maxRotations, or let tasuki init choose the settings of all pools", n, losses)}
-		}
-	}
-	const effect = "%d nodes would expire instead of %d; the pool would have up to %d extra nodes at a time"
-	var notes []string
-	atATime, lost := forecast.SuggestMaxUnavailable(*s, now, to)
-	if atATime > 0 {
-		notes = append(notes, fmt.Sprintf("with surge.maxUnavailable: %d, "+effect, atATime, lost, losses, atATime))
-	}
-	if lost == 0 {
-		return notes
-	}
-	if atATime, fewer := forecast.SuggestBudget(*s, now, to); atATime > 0 && fewer < lost {
-		notes = append(notes, fmt.Sprintf("with surge.maxUnavailable: %d and as many nodes in spec.disruption.budgets of the NodePool, "+effect, atATime, fewer, losses, atATime))
 	}
 	return notes
 }

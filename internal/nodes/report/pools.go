@@ -31,6 +31,7 @@ func (o Objects) pools(ctx context.Context, r *cluster.Observer, names []string,
 			return nil, err
 		}
 		s.BudgetsUnread = o.index != nil && o.index.budgetsError != nil
+		s.MayEvict = r.MayEvict != nil && r.MayEvict()
 		var writeError string
 		err := p.reading.Answer(ctx, func() {
 			if len(record.ActiveClaims(of.Annotations)) == 0 { // people want to know it also while nothing else could start

@@ -3,117 +3,125 @@ package report
 import (
 	"cmp"
 	"slices"
-	"strings"
+	"time"
 
 	"github.com/tasuki-io/tasuki/internal/human"
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
-// Problem is one thing that is wrong in a NodePool. Its times are in UTC.
-type Problem struct {
-	NodePool string
-	Cause    reason.Code
-	Nodes    []string // the subject of the text, if it has one
-	Text     string
-	Remedy   string
-}
-
-func (p Problem) String() string {
-	return strings.TrimSpace(human.Some(p.Nodes, maxNamesInNote) + " " + p.Text)
-}
-
-// newProblem takes the remedy from the table of reasons. Its commands are for the first of the nodes.
-func newProblem(pool string, cause reason.Code, text string, nodes ...string) Problem {
-	remedy := cause.Remedy(pool, cmp.Or(append(slices.Clip(nodes), "NODE")...))
-	return Problem{pool, cause, nodes, text, cmp.Or(remedy, "tasuki explain nodepool "+pool+" says more.")}
-}
-
-// NeedsPerson reports whether the plan shows something that somebody should change or decide.
-func (p Plan) NeedsPerson() bool { return len(p.Problems()) > 0 }
-
-// HasRemarks reports whether the plan has a problem or advice.
-func (p Plan) HasRemarks() bool { return len(p.Findings) > 0 || p.NeedsPerson() }
-
-// Problems returns all that needs a person, the worst first.
-func (p Plan) Problems() []Problem {
-	var findings []Problem
-	for _, f := range p.Findings {
-		if !reason.Code(f.Code).IsAdvice() {
-			findings = append(findings, Problem{p.NodePool, reason.Code(f.Code), nil, f.Message, human.Advice(f.Remedy)}) // its remedy has the values that are enough
-		}
+// assess returns the one list of problems of a plan (N-261). d is the controller's decision at its start.
+func (p Plan) assess(r remedies, d rotation.Decision) explain.Assessment {
+	all := p.findingProblems()
+	hasCause := func(in []explain.Problem, code reason.Code) bool {
+		return slices.ContainsFunc(in, func(p explain.Problem) bool { return p.Cause == code })
 	}
-	return slices.Concat(p.ForecastProblems(), findings, HeldUpProblems(p.NodePool, p.HeldUp))
-}
-
-// ForecastProblems returns the nodes that the plan loses, and each reason why it promises less than its schedule shows. It leaves out what has a finding.
-func (p Plan) ForecastProblems() (all []Problem) {
-	var lost, atRisk human.Groups[reason.Code]
-	for _, t := range p.Forecast {
-		if t.Lost != "" && !p.HasFatalFinding() {
-			lost.Add(reason.Code(t.Lost), t.NodeClaim)
-		}
-	}
-	if p.NotRecovered != "" {
-		all = append(all, newProblem(p.NodePool, reason.Frozen, "workloads did not recover: "+p.NotRecovered))
-	} else if why := p.Stopped; why != nil && why.Code != reason.WorkloadAtRisk {
-		all = append(all, newProblem(p.NodePool, why.Code, "it is stopped: "+why.Message))
-	}
-	for _, r := range p.Active {
-		if why := r.Fault(); why.Applies() {
-			all = append(all, newProblem(p.NodePool, why.Code, why.Message))
-		}
-	}
-	for why, nodes := range lost.All {
-		all = append(all, newProblem(p.NodePool, why, "will expire without a replacement", nodes...))
-	}
-	for _, r := range p.AtRisk {
-		if why := reason.Code(r.Reason); why != reason.AttemptsKeepFailing {
-			atRisk.Add(why, r.NodeClaim)
-		}
-	}
-	for why, nodes := range atRisk.All {
-		first := p.AtRisk[slices.IndexFunc(p.AtRisk, func(r NodeAtRisk) bool { return r.NodeClaim == nodes[0] })]
-		all = append(all, newProblem(p.NodePool, why, "at risk: "+first.Detail, nodes...))
+	all = append(all, slices.DeleteFunc(explain.Faults(r.pool, d, p.Active), func(f explain.Problem) bool { return hasCause(all, f.Cause) })...)
+	// The finding WorkloadDownAgain says the same as that stop, and a fatal one says more than any.
+	if why := p.Stopped; why != nil && why.Code != reason.WorkloadAtRisk && !hasCause(all, why.Code) && !p.HasFatalFinding() {
+		all = append(all, r.problem(explain.Stopped, why.Code, "it is stopped: "+why.Message))
 	}
 	if p.TooOld != "" {
-		all = append(all, newProblem(p.NodePool, reason.ThroughputBelowArrival, "its nodes "+p.TooOld))
+		all = append(all, r.problem(explain.TooOld, reason.ThroughputBelowArrival, "its nodes "+p.TooOld))
 	}
-	return all
+	all = slices.Concat(all, p.lossProblems(r), p.riskProblems(r), p.holdProblems(r))
+	// A node that somebody has asked for can wait although it is not due in this time.
+	if why := d.Reason; why.Code.NeedsPerson() && !why.Passes && why.Code != reason.DrainBlocked && !explain.Assess(all).NeedsPerson {
+		all = append(all, r.problem(explain.Hindered, why.Code, why.Message))
+	}
+	return explain.Assess(all)
 }
 
-// HeldUpProblems returns a problem for each thing that would hold up nodes now.
-func HeldUpProblems(pool string, held []explain.HeldUpNode) (all []Problem) {
-	nodesOf, first := human.Groups[string]{}, map[string]string{} // the words about a budget differ from node to node
-	for _, node := range held {
-		for _, b := range node.Blockers {
-			name := b.Kind + " " + b.Name
-			first[name] = cmp.Or(first[name], b.String())
-			nodesOf.Add(first[name], node.NodeClaim)
-		}
-	}
-	for blocker, nodes := range nodesOf.All {
-		all = append(all, newProblem(pool, reason.DrainBlocked, "held up by "+blocker, nodes...))
-	}
-	return all
-}
-
-// Advice returns the findings that need nobody, in the words of the table of reasons.
-func (p Plan) Advice() (all []Problem) {
+func (p Plan) findingProblems() (all []explain.Problem) {
 	for _, f := range p.Findings {
-		if code := reason.Code(f.Code); code.IsAdvice() {
-			all = append(all, newProblem(p.NodePool, code, code.Meaning()))
-		}
+		problem := explain.NewProblem(p.NodePool, p.consequenceOf(f), rotation.Reason{Code: reason.Code(f.Code), Message: f.Message, Remedy: f.Remedy})
+		problem.Severity = f.Severity
+		all = append(all, problem)
 	}
 	return all
 }
 
-// ProblemOf returns why a NodePool needs a person now.
-func ProblemOf(o explain.Overview) Problem {
-	why := rotation.Reason{Code: reason.Code(o.Reason), Message: o.Detail}
-	if !why.Code.NeedsPerson() && o.Fault.Applies() {
-		why = o.Fault
+func (p Plan) consequenceOf(f rotation.Finding) explain.Consequence {
+	switch code := reason.Code(f.Code); {
+	case f.Severity == rotation.Fatal:
+		return explain.NothingRotates
+	case code == reason.GapLongerThanLife:
+		return explain.ExpireBetweenWindows
+	case code == reason.WorkloadDownAgain:
+		return explain.Stopped
+	case code == explain.DeletionStuck:
+		return explain.Stuck
+	case code.Scope() == reason.Obstacle && p.ExpireAfter != "Never":
+		return explain.LeftToExpiry
+	case code.IsAdvice():
+		return explain.Advice
 	}
-	return newProblem(o.NodePool, why.Code, why.Message)
+	return explain.Hindered
+}
+
+// alike is what nodes have in common if they are one problem.
+type alike struct {
+	cause        reason.Code
+	text, remedy string
+}
+
+func (p Plan) lossProblems(r remedies) (all []explain.Problem) {
+	if p.HasFatalFinding() { // that is the cause of all losses
+		return nil
+	}
+	lost, first := human.Groups[alike]{}, map[alike]time.Time{}
+	for _, t := range p.Turns {
+		if why := reason.Code(t.Lost); why != "" {
+			key := alike{why, "will expire without a replacement", r.remedyFor(why, t.NodeClaim)}
+			lost.Add(key, t.NodeClaim)
+			first[key] = cmp.Or(first[key], t.Deadline.UTC())
+		}
+	}
+	for key, nodes := range lost.All {
+		problem := r.problem(explain.NodesExpire, key.cause, key.text, nodes...)
+		problem.Expires = first[key]
+		all = append(all, problem)
+	}
+	return all
+}
+
+func (p Plan) riskProblems(r remedies) (all []explain.Problem) {
+	atRisk, first := human.Groups[alike]{}, map[alike]string{}
+	for _, n := range p.AtRisk {
+		key := alike{cause: reason.Code(n.Reason), remedy: r.remedyFor(reason.Code(n.Reason), n.NodeClaim)}
+		atRisk.Add(key, n.NodeClaim)
+		first[key] = cmp.Or(first[key], n.Detail)
+	}
+	for key, nodes := range atRisk.All {
+		all = append(all, r.problem(explain.AtRisk, key.cause, "at risk: "+first[key], nodes...))
+	}
+	return all
+}
+
+// holdProblems returns a problem for each thing that would hold up nodes now. A job that ends in time is only worth advice.
+func (p Plan) holdProblems(r remedies) (all []explain.Problem) {
+	isLost := map[string]bool{}
+	for _, t := range p.Turns {
+		isLost[t.NodeClaim] = t.Lost == string(reason.DrainBlocked)
+	}
+	position := map[string]int{} // by the name of the blocker, because the words about a budget differ from node to node
+	for _, node := range p.HeldUp {
+		for _, h := range r.holdsOn(node.NodeClaim) {
+			if i, known := position[h.Kind+h.Name]; known {
+				all[i].Nodes = slices.Compact(append(all[i].Nodes, node.NodeClaim))
+				continue
+			}
+			leadsTo, why := explain.Hindered, rotation.Reason{Code: reason.DrainBlocked, Message: "held up by " + h.String(), Remedy: h.Remedy()}
+			if !h.Until.IsZero() {
+				why.Message += "; the plan expects that to end by " + times.FormatTime(h.Until)
+				if !isLost[node.NodeClaim] || !h.CanCostNode() {
+					leadsTo, why.Remedy = explain.Advice, cmp.Or(h.Precaution(), "nothing, unless it takes longer")
+				}
+			}
+			position[h.Kind+h.Name], all = len(all), append(all, explain.NewProblem(p.NodePool, leadsTo, why, node.NodeClaim))
+		}
+	}
+	return all
 }

@@ -23,14 +23,14 @@ func (o Objects) Propose(ctx context.Context, draft v1alpha1.RotationPolicy, nam
 		return proposal.Proposal{}, errors.New("there is no NodePool to write a policy for")
 	}
 	observer, lacksRights := o.observer(cluster.DefaultNamespace), r.IsGentle && !o.MayMovePods()
-	if r.Kept, r.IsGentle = map[string]proposal.Kept{}, r.IsGentle || o.MayMovePods(); r.IsGentle {
-		observer.RestartNamespaces = []string{rotation.AllNamespaces}
+	if r.Kept = map[string]proposal.Kept{}; r.IsGentle {
+		observer.RestartNamespaces, observer.MayEvict = []string{rotation.AllNamespaces}, func() bool { return true }
 	}
 	o.Policies = slices.Clone(o.Policies)
 	for _, p := range o.Policies {
 		r.Taken = append(r.Taken, p.Name)
 	}
-	without, notes, err := o.changeHours(draft.Spec, names, r.Kept)
+	without, notes, err := o.changeHours(draft.Spec, names, r.IsGentle, r.Kept)
 	if err != nil {
 		return proposal.Proposal{}, err
 	}
@@ -61,12 +61,15 @@ func (o Objects) Propose(ctx context.Context, draft v1alpha1.RotationPolicy, nam
 	}
 	var out proposal.Proposal
 	err = answer(ctx, pools, func() { out = proposal.Propose(r) })
+	if o.fromFiles && slices.ContainsFunc(out.Policies, func(p proposal.Policy) bool { return r.Kept[p.Name] == nil }) {
+		notes = append(notes, "files may not show all policies of your cluster, and a new one can replace one or tie with it: check with tasuki plan --policy FILE")
+	}
 	out.Notes = append(out.Notes, notes...)
 	return out, err
 }
 
 // changeHours gives the hours of the draft to the policies of the named pools, and adds them to kept. It returns the pools that need a new policy.
-func (o Objects) changeHours(draft v1alpha1.RotationPolicySpec, names []string, kept map[string]proposal.Kept) (without, notes []string, err error) {
+func (o Objects) changeHours(draft v1alpha1.RotationPolicySpec, names []string, movesPods bool, kept map[string]proposal.Kept) (without, notes []string, err error) {
 	for i := range o.NodePools {
 		pool := &o.NodePools[i]
 		switch has := cluster.MostSpecificPolicies(pool, o.Policies); {
@@ -79,10 +82,28 @@ func (o Objects) changeHours(draft v1alpha1.RotationPolicySpec, names []string, 
 			return nil, nil, fmt.Errorf("RotationPolicies %s tie for NodePool %s: narrow one of their selectors first", strings.Join(cluster.PolicyNames(has), " and "), pool.Name)
 		default:
 			has[0].Spec.MaintenanceWindows = draft.MaintenanceWindows
+			if kept[has[0].Name] == nil {
+				notes = append(notes, fmt.Sprintf("this replaces RotationPolicy %s", has[0].Name))
+				if movesPods {
+					notes[len(notes)-1] += turnOnMoves(&has[0].Spec)
+				}
+			}
 			if kept[has[0].Name], err = keepPolicy(has[0], draft); err != nil {
 				return nil, nil, fmt.Errorf("RotationPolicy %s: %w", has[0].Name, err)
 			}
 		}
 	}
 	return without, notes, nil
+}
+
+// turnOnMoves lets a policy move pods without a gap. It returns what has changed, as the end of a sentence.
+func turnOnMoves(spec *v1alpha1.RotationPolicySpec) string {
+	switch s := &spec.Surge; {
+	case s.Mode == v1alpha1.SurgeNever:
+		return ", which cannot move pods without a gap, because its surge.mode is Never"
+	case !s.PacedDrain.Enabled || !s.RestartSingleReplicas.Enabled:
+		s.PacedDrain.Enabled, s.RestartSingleReplicas.Enabled = true, true
+		return ", and turns on surge.pacedDrain and surge.restartSingleReplicas; --move-pods=false leaves them as they are"
+	}
+	return ""
 }

@@ -100,6 +100,9 @@ func (p *Plan) addRisks(s *rotation.Snapshot, further []forecast.ExpectedRotatio
 			continue
 		}
 		risk := finding.RiskOf(c, now)
+		if s.Nodes[c.NodeName].IsDead(now) {
+			risk = rotation.Reason{Code: reason.NotReady, Message: "its Node is not Ready, and only a node that is Ready is replaced"}
+		}
 		switch end, ends := later[c.Name]; {
 		case risk.Applies() || l.Rotation != nil:
 		case end.Lost != "":
@@ -119,19 +122,6 @@ func (p *Plan) addRisks(s *rotation.Snapshot, further []forecast.ExpectedRotatio
 	if s.NodePool.ExpireAfter == nil && policy.AgeThreshold > 0 && ages.Usual > policy.AgeThreshold+policy.Measure.Period+24*time.Hour {
 		p.TooOld = fmt.Sprintf("get %s old, although ageThreshold is %s", human.Duration(ages.Usual.Round(time.Hour)), human.Duration(policy.AgeThreshold))
 	}
-}
-
-// hasGap reports whether every node expires between two windows.
-func (p Plan) hasGap() bool { return p.hasFinding(reason.GapLongerThanLife) }
-
-// hasFinding reports whether the plan has a finding with one of the codes.
-func (p Plan) hasFinding(codes ...rotation.Code) bool {
-	return slices.ContainsFunc(p.Findings, func(f rotation.Finding) bool { return slices.Contains(codes, rotation.Code(f.Code)) })
-}
-
-// replacesNone reports whether the settings of the NodePool leave each new node to its expiry.
-func (p Plan) replacesNone() bool {
-	return p.ExpireAfter != "Never" && p.hasFinding(reason.BudgetAllowsNothing, reason.TemplateOptsOut)
 }
 
 // unseen returns what the input lacks about a pool. A cluster shows all that it has, except what the user may not read.

@@ -1,20 +1,50 @@
 package report
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/tasuki-io/tasuki/internal/human"
+	"github.com/tasuki-io/tasuki/internal/nodes/explain"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
+// wording is how a consequence is told.
+type wording struct {
+	severity rotation.Severity
+	headline string // about several NodePools, whose names it takes
+	summary  string // about one
+}
+
+// wordings has no text for what headlineOf and Summary count.
+var wordings = map[explain.Consequence]wording{
+	explain.NothingRotates:       {rotation.Fatal, "No node of NodePool %s can be replaced.", "No node is rotated: see the fatal findings"},
+	explain.WorkloadDown:         {rotation.Fatal, "A workload of NodePool %s gets no new pods.", "A workload gets no new pods"},
+	explain.NodesExpire:          {severity: rotation.Fatal},
+	explain.ExpireBetweenWindows: {rotation.Fatal, "The nodes of NodePool %s will expire in a gap between windows that is longer than their life.", "Its nodes expire between two windows: see the findings"},
+	explain.Stopped:              {rotation.Warn, "NodePool %s is stopped, and does not go on by itself in this time.", ""},
+	explain.LeftToExpiry:         {rotation.Warn, "The settings of NodePool %s leave its nodes to their expiry.", "Its nodes are left to their expiry: see the findings"},
+	explain.Stuck:                {rotation.Warn, "A node of NodePool %s is stuck in deletion.", "A node is stuck in deletion"},
+	explain.AtRisk:               {severity: rotation.Warn},
+	explain.TooOld:               {rotation.Warn, "", "Its nodes get much older than ageThreshold"},
+	explain.Hindered:             {rotation.Warn, "But NodePool %s needs a person.", "It needs a person"},
+}
+
+// AssessAll returns the problems of all plans.
+func AssessAll(plans []Plan) explain.Assessment {
+	var all []explain.Problem
+	for _, p := range plans {
+		all = append(all, p.Problems...)
+	}
+	return explain.Assess(all)
+}
+
 // Verdict returns the result of all plans, and what they have not seen. The severity is empty only if the result is a promise (N-261).
-func Verdict(plans []Plan) (string, rotation.Severity) {
-	governed := slices.DeleteFunc(slices.Clone(plans), func(p Plan) bool { return p.Policy == nil })
-	if stopped := poolsWhere(plans, Plan.HasFatalFinding); stopped != "" {
-		return fmt.Sprintf("No node of NodePool %s can be replaced.", stopped), rotation.Fatal
+func Verdict(plans []Plan) (text string, severity rotation.Severity) {
+	all, governed := AssessAll(plans), withPolicy(plans)
+	if fatal := all.LeadingTo(explain.NothingRotates); len(fatal) > 0 {
+		return headlineOf(fatal, plans), rotation.Fatal
 	}
 	if len(governed) == 0 {
 		remedy := []string{"tasuki init writes a policy."}
@@ -23,32 +53,90 @@ func Verdict(plans []Plan) (string, rotation.Severity) {
 		}
 		return "No policy selects a NodePool, so no node is replaced. " + strings.Join(remedy, " "), rotation.Warn
 	}
-	sentences, severity := problemsOf(governed)
-	doubts := doubtsAbout(plans, governed)
-	if len(sentences) == 0 {
-		sentences = []string{promiseOf(governed)}
-		if pools := poolsWhere(governed, Plan.NeedsPerson); pools != "" {
-			sentences, severity = append(sentences, fmt.Sprintf("But NodePool %s needs a person.", pools)), rotation.Warn
+	var sentences []string
+	for _, c := range explain.WorstFirst[:slices.Index(explain.WorstFirst, explain.Hindered)] {
+		if some := all.LeadingTo(c); len(some) > 0 {
+			sentences = append(sentences, headlineOf(some, governed))
 		}
 	}
-	if len(doubts) > 0 || poolsWhere(governed, Plan.hasNodes) == "" {
-		severity = cmp.Or(severity, rotation.Warn)
+	if len(sentences) == 0 {
+		if sentences = []string{promiseOf(governed)}; all.NeedsPerson {
+			sentences = append(sentences, headlineOf(all.ForPerson(), governed))
+		}
+	}
+	doubts := doubtsAbout(plans, governed)
+	if all.NeedsPerson {
+		severity = wordings[all.Problems[0].Consequence].severity
+	} else if len(doubts) > 0 || poolsWhere(governed, Plan.hasNodes) == "" {
+		severity = rotation.Warn
 	}
 	return strings.Join(append(sentences, doubts...), " "), severity
 }
 
-// poolsWhere names the first NodePools whose plans match. It is empty if none does.
-func poolsWhere(plans []Plan, match func(Plan) bool) string {
-	return human.Some(allPoolsWhere(plans, match), maxNamesInNote)
+// Summary says in a few words what a plan comes to, and how bad that is.
+func (p Plan) Summary() (text string, severity rotation.Severity) {
+	rotated, lost := p.CountTurns()
+	var worst explain.Problem
+	if p.NeedsPerson {
+		worst = p.Problems[0]
+	}
+	switch {
+	case worst.Consequence == explain.NodesExpire:
+		text = fmt.Sprintf("%d lost to expiry, %d rotated", lost, rotated)
+	case worst.Consequence == explain.AtRisk:
+		text = fmt.Sprintf("%d at risk, %d rotated", len(p.AtRisk), rotated)
+	case worst.Consequence == explain.Stopped:
+		text = "Stopped: " + string(worst.Cause)
+	case p.NeedsPerson:
+		text = wordings[worst.Consequence].summary
+	case p.Policy == nil:
+		return "No policy governs it", rotation.Warn
+	case rotated == 1:
+		text = "Its one rotation is in time"
+	case rotated > 0:
+		text = fmt.Sprintf("All %d rotations are in time", rotated)
+	default:
+		text = "No rotation in this time"
+	}
+	if !p.FrozenUntil.IsZero() {
+		text = fmt.Sprintf("Frozen until %s. %s", p.FrozenUntil.In(p.Zone).Format("Mon 2006-01-02 15:04"), text)
+	}
+	return text, wordings[worst.Consequence].severity
 }
 
-func allPoolsWhere(plans []Plan, match func(Plan) bool) (names []string) {
+// WhyPlansFail returns the error with which tasuki plan ends, or "". It is fatal if no node of a NodePool can be rotated.
+func WhyPlansFail(plans []Plan) (text string, fatal bool) {
+	all := AssessAll(plans)
+	if pools := poolsOf(all.LeadingTo(explain.NothingRotates)); len(pools) > 0 {
+		return fmt.Sprintf("no node is rotated in NodePool %s: see the fatal findings", strings.Join(pools, ", ")), true
+	}
+	if pools := poolsOf(all.LeadingTo(explain.NodesExpire, explain.ExpireBetweenWindows)); len(pools) > 0 {
+		return fmt.Sprintf("the forecast loses nodes of NodePool %s to their expiry", strings.Join(pools, ", ")), false
+	}
+	return "", false
+}
+
+func poolsOf(problems []explain.Problem) (names []string) {
+	for _, p := range problems {
+		names = append(names, p.NodePool)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+func withPolicy(plans []Plan) []Plan {
+	return slices.DeleteFunc(slices.Clone(plans), func(p Plan) bool { return p.Policy == nil })
+}
+
+// poolsWhere names the first NodePools whose plans match. It is empty if none does.
+func poolsWhere(plans []Plan, match func(Plan) bool) string {
+	var names []string
 	for _, p := range plans {
 		if match(p) {
 			names = append(names, p.NodePool)
 		}
 	}
-	return names
+	return human.Some(names, maxNamesInNote)
 }
 
 func (p Plan) hasNodes() bool { return p.Nodes > 0 }
@@ -69,53 +157,44 @@ func promiseOf(plans []Plan) string {
 	return fmt.Sprintf("Every node is replaced before it expires: %s.", human.Count(rotated, "rotation"))
 }
 
-// problemsOf returns a sentence for each kind of problem in the plans, the worst first.
-func problemsOf(plans []Plan) (sentences []string, severity rotation.Severity) {
-	add := func(s rotation.Severity, format string, args ...any) {
-		sentences, severity = append(sentences, fmt.Sprintf(format, args...)), cmp.Or(severity, s)
-	}
-	var nodes, lost, lostLater int
-	var atRisk []string
-	for _, p := range plans {
-		nodes += p.Nodes
-		for _, t := range p.Forecast {
-			if t.Lost != "" && t.isOfLaterNode() {
-				lostLater++
-			} else if t.Lost != "" {
-				lost++
+// headlineOf returns one sentence about problems that have the same consequence.
+func headlineOf(problems []explain.Problem, plans []Plan) string {
+	switch first := problems[0]; first.Consequence {
+	case explain.NodesExpire:
+		return countLosses(problems, plans) + " will expire without a replacement."
+	case explain.AtRisk:
+		var nodes []string
+		for _, p := range problems {
+			for _, name := range p.Nodes {
+				nodes = append(nodes, fmt.Sprintf("%s (%s)", name, p.Cause))
 			}
 		}
-		for _, r := range p.AtRisk {
-			atRisk = append(atRisk, fmt.Sprintf("%s (%s)", r.NodeClaim, r.Reason))
-		}
+		return fmt.Sprintf("%s at risk: %s.", human.Count(len(nodes), "node"), human.Some(nodes, 3))
+	case explain.TooOld:
+		p := plans[slices.IndexFunc(plans, func(p Plan) bool { return p.NodePool == first.NodePool })]
+		return fmt.Sprintf("The nodes of NodePool %s %s.", p.NodePool, p.TooOld)
+	default:
+		return fmt.Sprintf(wordings[first.Consequence].headline, human.Some(poolsOf(problems), maxNamesInNote))
 	}
-	switch today := fmt.Sprintf("%d of %s", lost, human.Count(nodes, "node")); {
-	case lost > 0 && lostLater > 0:
-		add(rotation.Fatal, "%s and %s will expire without a replacement.", today, human.Count(lostLater, "later node"))
-	case lost > 0:
-		add(rotation.Fatal, "%s will expire without a replacement.", today)
-	case lostLater > 0:
-		add(rotation.Fatal, "None of today's nodes, but %s will expire without a replacement.", human.Count(lostLater, "later node"))
+}
+
+func countLosses(problems []explain.Problem, plans []Plan) string {
+	var nodes, lost, later int
+	for _, p := range plans {
+		nodes += p.Nodes
 	}
-	if pools := poolsWhere(plans, func(p Plan) bool { return p.hasGap() && !p.LosesNodes() }); pools != "" {
-		add(rotation.Fatal, "The nodes of NodePool %s will expire in a gap between windows that is longer than their life.", pools)
+	for _, p := range problems {
+		today := len(slices.DeleteFunc(slices.Clone(p.Nodes), isLaterNode))
+		lost, later = lost+today, later+len(p.Nodes)-today
 	}
-	if pools := poolsWhere(plans, func(p Plan) bool { return p.replacesNone() && p.Stopped == nil && !p.hasGap() && !p.LosesNodes() }); pools != "" {
-		add(rotation.Warn, "The settings of NodePool %s leave its nodes to their expiry.", pools)
+	today := fmt.Sprintf("%d of %s", lost, human.Count(nodes, "node"))
+	switch {
+	case later == 0:
+		return today
+	case lost == 0:
+		return "None of today's nodes, but " + human.Count(later, "later node")
 	}
-	if pools := poolsWhere(plans, func(p Plan) bool { return p.hasFinding("DeletionStuck") }); pools != "" {
-		add(rotation.Warn, "A node of NodePool %s is stuck in deletion.", pools)
-	}
-	if pools := poolsWhere(plans, func(p Plan) bool { return p.Stopped != nil }); pools != "" {
-		add(rotation.Warn, "NodePool %s is stopped, and does not go on by itself in this time.", pools)
-	}
-	if len(atRisk) > 0 {
-		add(rotation.Warn, "%s at risk: %s.", human.Count(len(atRisk), "node"), human.Some(atRisk, 3))
-	}
-	if i := slices.IndexFunc(plans, func(p Plan) bool { return p.TooOld != "" }); i >= 0 {
-		add(rotation.Warn, "The nodes of NodePool %s %s.", plans[i].NodePool, plans[i].TooOld)
-	}
-	return sentences, severity
+	return today + " and " + human.Count(later, "later node")
 }
 
 // doubtsAbout returns a sentence for each thing that the plans have not seen.

@@ -139,7 +139,7 @@ func (s *Snapshot) StandingOf(p *Policy, c *NodeClaim, now time.Time, ahead ...*
 		return reason.Never, time.Time{}, nil
 	case !now.After(due) && c.RequestedRotation() == "":
 		return reason.NotDue, due.Add(1), nil // a node is due only after this time
-	case !c.Ready || !registered:
+	case !c.Ready || !registered || node.Down:
 		return reason.NotReady, time.Time{}, nil
 	case node.optsOut():
 		return reason.OptedOut, time.Time{}, nil
@@ -162,6 +162,9 @@ func (s *Snapshot) StandingOf(p *Policy, c *NodeClaim, now time.Time, ahead ...*
 func (c *NodeClaim) IsBroken(now time.Time) bool {
 	return !c.Ready && now.Sub(times.LaterOf(c.Created, c.ReadySince)) >= pods.RecoveryTime
 }
+
+// IsDead reports whether the Node has been down for longer than a restart takes (N-260).
+func (n Node) IsDead(now time.Time) bool { return n.Down && now.Sub(n.ReadySince) >= pods.RecoveryTime }
 
 // CompareDeadlines orders NodeClaims by deadline, then by creation time, then by name (N-24). NodeClaims that
 // never expire come last.

@@ -55,6 +55,9 @@ type Snapshot struct {
 	// BudgetsUnread is set if the user of a command may not read PodDisruptionBudgets.
 	BudgetsUnread bool
 
+	// MayEvict is set by commands if they know that the controller may evict pods. Only remedies depend on it.
+	MayEvict bool
+
 	// MixZones is set by forecasts, which show only some of the nodes, if DeadlinesPress says so of all.
 	MixZones bool
 }
@@ -183,6 +186,9 @@ type Node struct {
 	Ready         bool
 	ReadySince    time.Time
 	Deleting      bool
+
+	// Down is set if the condition Ready is False or Unknown. The NodeClaim stays Ready when its Node dies.
+	Down bool
 }
 
 // ClaimNamed returns the NodeClaim of this name, or nil.

@@ -65,3 +65,10 @@ func (p *Policy) WithoutPace() *Policy {
 	plain.PaceTimeout = 0
 	return &plain
 }
+
+// WithPace returns a copy of the policy that evicts pods in steps.
+func (p *Policy) WithPace() *Policy {
+	paced := *p
+	paced.PaceTimeout = max(p.PaceTimeout, DefaultPaceTimeout)
+	return &paced
+}

@@ -37,7 +37,7 @@ type State struct {
 	WantsHandOver bool   // its owner asks for that, whatever the policy says (N-180)
 	NoSecondPod   Cause  // why two of its pods must not run together
 
-	Refused Obstacle // only of a ReplicaSet: what a quota or admission says to its new pod
+	Refused Obstacle // of a ReplicaSet or a Deployment: what a quota or admission says to its new pod
 }
 
 // SetPods replaces what the status of the owner says, which shows a change only a moment later.

@@ -1,0 +1,146 @@
+package explain
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tasuki-io/tasuki/internal/human"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
+)
+
+// Consequence says what a problem leads to.
+type Consequence string
+
+// The consequences. All but Advice need a person.
+const (
+	NothingRotates       Consequence = "nothingRotates"
+	WorkloadDown         Consequence = "workloadDown"
+	NodesExpire          Consequence = "nodesExpire"
+	ExpireBetweenWindows Consequence = "expireBetweenWindows"
+	Stopped              Consequence = "stopped"
+	LeftToExpiry         Consequence = "leftToExpiry"
+	Stuck                Consequence = "stuck"
+	AtRisk               Consequence = "atRisk"
+	TooOld               Consequence = "tooOld"
+	Hindered             Consequence = "hindered"
+	Advice               Consequence = "advice"
+)
+
+// WorstFirst is the one ranking of problems.
+var WorstFirst = []Consequence{NothingRotates, WorkloadDown, NodesExpire, ExpireBetweenWindows, Stopped, LeftToExpiry, Stuck, AtRisk, TooOld, Hindered, Advice}
+
+// Problem is one thing that is wrong in a NodePool. The times in its texts are in UTC.
+type Problem struct {
+	NodePool string      `json:"-"`
+	Cause    reason.Code `json:"reason"` // a word of the runbook
+
+	// The worst first: nothingRotates, workloadDown, nodesExpire, expireBetweenWindows, stopped, leftToExpiry, stuck, atRisk, tooOld, hindered
+	// or advice. Advice needs nobody.
+	Consequence Consequence `json:"consequence"`
+
+	Nodes   []string  `json:"nodeClaims,omitempty"` // the subject of the detail; omitted if that is the NodePool
+	Text    string    `json:"detail"`
+	Expires time.Time `json:"expires,omitzero"` // when the first of these nodes expires, if they do
+	Remedy  string    `json:"remedy"`
+
+	Severity rotation.Severity `json:"-"` // set if it is a finding
+}
+
+// NewProblem returns a problem with the remedy of the reason, or else that of the table of reasons. Its commands are for the first of the nodes.
+func NewProblem(pool string, leadsTo Consequence, why rotation.Reason, nodes ...string) Problem {
+	general := why.Code.Remedy(pool, cmp.Or(append(slices.Clip(nodes), "NODE")...))
+	remedy := cmp.Or(human.Advice(why.Remedy), general, "tasuki explain nodepool "+pool+" says more.")
+	return Problem{NodePool: pool, Cause: why.Code, Consequence: leadsTo, Nodes: nodes, Text: why.Message, Remedy: remedy}
+}
+
+const maxNodesInProblem = 5
+
+func (p Problem) String() string {
+	text := strings.TrimSpace(human.Some(p.Nodes, maxNodesInProblem) + " " + p.Text)
+	switch {
+	case p.Expires.IsZero():
+		return text
+	case len(p.Nodes) > 1:
+		text += ", the first"
+	}
+	return text + " at " + times.FormatTime(p.Expires)
+}
+
+// CompareProblems puts the worse problem first.
+func CompareProblems(a, b Problem) int {
+	return slices.Index(WorstFirst, a.Consequence) - slices.Index(WorstFirst, b.Consequence)
+}
+
+// Assessment is the list of problems of a NodePool. Every headline, table, page and exit code is a view of it.
+type Assessment struct {
+	NeedsPerson bool      `json:"needsPerson"` // whether one of the problems is more than advice
+	Problems    []Problem `json:"problems"`    // the worst first
+}
+
+// Assess ranks problems.
+func Assess(lists ...[]Problem) Assessment {
+	all := append([]Problem{}, slices.Concat(lists...)...)
+	slices.SortStableFunc(all, CompareProblems)
+	return Assessment{len(all) > 0 && all[0].Consequence != Advice, all}
+}
+
+// LeadingTo returns the problems that have one of the consequences.
+func (a Assessment) LeadingTo(these ...Consequence) []Problem {
+	return slices.DeleteFunc(slices.Clone(a.Problems), func(p Problem) bool { return !slices.Contains(these, p.Consequence) })
+}
+
+// ForPerson returns the problems without the advice.
+func (a Assessment) ForPerson() []Problem { return a.LeadingTo(WorstFirst[:len(WorstFirst)-1]...) }
+
+// Excerpt returns the first problems of each cause, and a line for each cause that has more.
+func Excerpt(all []Problem, most int) (shown []Problem, rest []string) {
+	count := map[reason.Code]int{}
+	for _, p := range all {
+		if count[p.Cause]++; count[p.Cause] <= most {
+			shown = append(shown, p)
+		}
+	}
+	for _, p := range shown {
+		if more := count[p.Cause] - most; more > 0 {
+			rest = append(rest, fmt.Sprintf("%s: %d more", p.Cause, more))
+			delete(count, p.Cause)
+		}
+	}
+	return shown, rest
+}
+
+// DeletionStuck is the cause of a deletion that takes too long.
+const DeletionStuck reason.Code = "DeletionStuck"
+
+// Faults returns the problems that show without a forecast, whether a window is open or not.
+func Faults(s *rotation.Snapshot, d rotation.Decision, active []Progress) (all []Problem) {
+	add := func(leadsTo Consequence, why rotation.Reason) {
+		all = append(all, NewProblem(s.NodePool.Name, leadsTo, why))
+	}
+	if d.Gauges.NotRecovered {
+		add(Stopped, rotation.Reason{Code: reason.Frozen, Message: "workloads did not recover: " + s.NodePool.NotRecovered()})
+	}
+	if s.LastWriteError != "" {
+		add(Stopped, rotation.Reason{Code: reason.WriteFailed, Message: s.LastWriteError})
+	}
+	for _, n := range d.Gauges.StuckNodes {
+		add(Stuck, n.Finding)
+	}
+	if d.Stuck.Applies() && len(d.Gauges.StuckNodes) == 0 {
+		add(Stuck, rotation.Reason{Code: DeletionStuck, Message: "the drain of " + d.Active + " is stuck: " + d.Stuck.Message, Remedy: "see docs/nodes/runbook.md#drain_stuck"})
+	}
+	for _, r := range active {
+		for _, workload := range r.Refused {
+			add(WorkloadDown, rotation.Reason{Code: reason.SuccessorRefused, Message: workload})
+		}
+		if why := r.Fault(); why.Applies() {
+			add(Hindered, why)
+		}
+	}
+	return all
+}

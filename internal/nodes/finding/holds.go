@@ -1,0 +1,163 @@
+package finding
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
+	"github.com/tasuki-io/tasuki/internal/nodes/workload"
+)
+
+// Hold is something that would hold up the drain of a node now, and does not pass in a moment.
+type Hold struct {
+	pods.Blocker
+	Workload string    // or the blocker itself, if its pod has no owner
+	Until    time.Time // by when it is expected to have ended; zero if it stays
+	IsGuess  bool      // nothing enforces that end
+
+	pod    *corev1.Pod // that stays longest
+	budget pods.Budget
+	pool   *rotation.Snapshot
+	claim  *rotation.NodeClaim
+	now    time.Time
+}
+
+// HoldsOn returns what would hold up the node of c. It leaves out what is sure to end before the node is due.
+func HoldsOn(s *rotation.Snapshot, c *rotation.NodeClaim, now time.Time) (all []Hold) {
+	p := s.Governance.Policy
+	due, _ := p.DueAfter(c.Life())
+	for _, b := range pods.Lasting(s.BlockersOf(p, c, now)) {
+		h := Hold{Blocker: b, Workload: b.Kind + " " + b.Name, pool: s, claim: c, now: now}
+		h.findPod(s.OnNode(c.NodeName))
+		if owner, owned := pods.WorkloadOf(h.pod); owned {
+			h.Workload = owner.String()
+		}
+		if h.Until.IsZero() || h.IsGuess || h.Until.After(due) || c.RequestedRotation() != "" {
+			all = append(all, h)
+		}
+	}
+	return all
+}
+
+func (h *Hold) findPod(on *pods.OnNode) {
+	for _, b := range on.Budgets {
+		if h.Kind == "PodDisruptionBudget" && h.Name == b.Namespace+"/"+b.Name {
+			h.budget = b
+		}
+	}
+	h.pod = &corev1.Pod{}
+	for _, pod := range on.Pods {
+		if !h.budget.Selects(pod) && (h.Kind != "Pod" || h.Name != pods.KeyOf(pod).String()) {
+			continue
+		}
+		end, isGuess := EndOfJob(pod, h.now), pod.Spec.ActiveDeadlineSeconds == nil
+		if own := cmp.Or(pod.DeletionTimestamp, &metav1.Time{Time: pods.ProtectedUntil(pod, h.now)}).Time; h.Ends && !own.IsZero() {
+			end, isGuess = times.EarlierOf(end, own), false
+		}
+		if end.IsZero() || end.After(h.Until) {
+			h.pod, h.Until, h.IsGuess = pod, end, isGuess
+		}
+		if end.IsZero() {
+			return
+		}
+	}
+}
+
+// CanCostNode reports whether it is expected to be there when the last window of its node opens.
+func (h Hold) CanCostNode() bool {
+	last, expires := h.pool.Governance.Policy.LastChance(h.claim.Life(), h.now)
+	return h.Until.IsZero() || expires && h.Until.After(last)
+}
+
+// Remedy returns what lets the node go in time. It names only what applies to this pod, and is not done yet.
+func (h Hold) Remedy() string {
+	options, p := h.options(), h.pool.Governance.Policy
+	var force []string
+	if !p.ForceBlockedNodes {
+		force = append(force, "surge.forceBlockedNodes.enabled")
+	}
+	if h.claim.GracePeriod == nil && h.pool.NodePool.GracePeriod == nil {
+		force = append(force, "a terminationGracePeriod in the NodePool")
+	}
+	if len(force) > 0 && h.claim.ExpireAfter != nil {
+		options = append(options, "set "+strings.Join(force, " and ")+" to end the pod in the node's last window")
+	}
+	return strings.Join(options, ", or ")
+}
+
+// Precaution returns what keeps further jobs from holding up the node, or "" if that is done.
+func (h Hold) Precaution() string {
+	if h.pool.Governance.Policy.WaitForPods {
+		return ""
+	}
+	return "set surge.waitForPods.enabled, so that a due node takes no new jobs"
+}
+
+func (h Hold) options() []string {
+	p := h.pool.Governance.Policy
+	owner, owned := pods.WorkloadOf(h.pod)
+	fate := h.fateWithHandOvers()
+	switch {
+	case fate.Cause == workload.PodRefused:
+		return []string{fate.Remedy()}
+	case h.NeverStarts:
+		return []string{"repair or delete the pod"}
+	case !h.Until.IsZero() && IsJob(h.pod):
+		return []string{"let the job end before the node's last window"}
+	case h.Kind == "Pod" && pods.HasDoNotDisrupt(h.pod, h.now):
+		return []string{"remove " + record.AnnotationDoNotDisrupt + " from the pod"}
+	case h.budget.Healthy < h.budget.Expected:
+		return []string{"repair the pods of the budget that are down"}
+	case !h.CordonMayEnd:
+		return []string{"ask the owner of the pod to change this"}
+	}
+	options := []string{"let the budget allow one eviction"}
+	if h.budget.Healthy == 1 && !pods.BelongsToNode(h.pod) {
+		options[0] += " (with minAvailable: 1, a second replica does that)"
+	}
+	switch {
+	case h.endsWithPace():
+		options = append(options, PaceOption(h.pool)+" if the budget opens when the other pods have left")
+	case fate.Route == workload.HandedOver:
+		options = append(options, whatToTurnOn("surge.restartSingleReplicas.enabled", p.RestartSingleReplicas, h.pool.MayHandOverIn(h.pod.Namespace)))
+	case owner.Kind == "Deployment" && fate.Remedy() != "":
+		options = append(options, fate.Remedy())
+	case owned && !slices.Contains([]string{"Deployment", "ReplicaSet", "StatefulSet"}, owner.Kind):
+		if options = append(options, "use a hook (docs/nodes/hooks.md)"); !p.WaitForPods {
+			options = append(options, "set surge.waitForPods.enabled if its operator reacts to a cordon")
+		}
+	}
+	return options
+}
+
+// fateWithHandOvers returns what happens to the pod if the policy and the chart allow hand-overs.
+func (h Hold) fateWithHandOvers() workload.Fate {
+	situation := h.pool.SituationOn(h.pool.Governance.Policy, h.claim, h.now)
+	situation.HandsOver, situation.MayHandOverIn = true, func(string) bool { return true }
+	return situation.FateOf(h.pod)
+}
+
+func (h Hold) endsWithPace() bool {
+	left := h.pool.BlockersOf(h.pool.Governance.Policy.WithPace(), h.claim, h.now)
+	return !slices.ContainsFunc(left, func(b pods.Blocker) bool { return b.Kind == h.Kind && b.Name == h.Name })
+}
+
+// whatToTurnOn names what is missing of a setting and of the right that it needs. Of the rights, movePods is the narrowest.
+func whatToTurnOn(setting string, isSet, hasRight bool) string {
+	const right = "controller.movePods of the chart"
+	switch {
+	case hasRight:
+		return "set " + setting + " (tasuki init --move-pods does)"
+	case isSet:
+		return "set " + right
+	}
+	return "set " + setting + " (tasuki init --move-pods does) and " + right
+}

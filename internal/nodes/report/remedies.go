@@ -1,0 +1,110 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/explain"
+	"github.com/tasuki-io/tasuki/internal/nodes/finding"
+	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+)
+
+// remedies knows what helps in one NodePool. The table of reasons often says "Wait", which saves no node.
+type remedies struct {
+	pool *rotation.Snapshot
+	now  time.Time
+
+	faster string                    // settings with which fewer nodes expire, or ""
+	holds  map[string][]finding.Hold // by NodeClaim, as far as they were asked for
+}
+
+// problem returns a problem with the remedy for the first of the nodes.
+func (r remedies) problem(leadsTo explain.Consequence, cause reason.Code, text string, nodes ...string) explain.Problem {
+	return explain.NewProblem(r.pool.NodePool.Name, leadsTo, rotation.Reason{Code: cause, Message: text, Remedy: r.remedyFor(cause, cmp.Or(nodes...))}, nodes...)
+}
+
+// holdsOn returns what holds up a node. A later node has the pods of the one that it follows.
+func (r remedies) holdsOn(claim string) []finding.Hold {
+	name, _, _ := strings.Cut(claim, "+")
+	if _, known := r.holds[name]; !known {
+		if c := r.pool.ClaimNamed(name); c != nil {
+			r.holds[name] = finding.HoldsOn(r.pool, c, r.now)
+		}
+	}
+	return r.holds[name]
+}
+
+// remedyFor returns what saves a node from a cause, or "" if the table of reasons says it.
+func (r remedies) remedyFor(cause reason.Code, claim string) string {
+	pool := r.pool.NodePool
+	switch cause {
+	case reason.DrainBlocked:
+		var steps []string
+		for _, h := range r.holdsOn(claim) {
+			if step := h.Remedy(); h.CanCostNode() && !slices.Contains(steps, step) {
+				steps = append(steps, step)
+			}
+		}
+		return strings.Join(steps, "; and ")
+	case reason.Frozen:
+		if pool.NotRecovered() == "" {
+			return "Run tasuki unfreeze " + pool.Name + "."
+		}
+	case reason.DisruptionBudget:
+		return `Add reasons: [Drifted, Empty, Underutilized] to the NodePool's budget with nodes: "0", so that it stops only Karpenter.`
+	case reason.InsufficientHeadroom:
+		return "Raise spec.limits of the NodePool by the size of one node, or set surge.mode to Never."
+	case reason.WorkloadAtRisk:
+		return "Repair the pods that are down. tasuki explain nodepool " + pool.Name + " names their workload."
+	case reason.MaxRotations:
+		return "Raise maxRotations in the chart or in the policy, or add hours to the windows."
+	case reason.ExpiresBeforeWindow:
+		if isLaterNode(claim) { // no command can name it
+			return "Leave a window open before then, or raise expireAfter."
+		}
+	default:
+		if lacksTurn(cause) {
+			return cmp.Or(r.faster, "Add hours to the windows. tasuki init finds hours that fit.")
+		}
+	}
+	return ""
+}
+
+// lacksTurn reports whether a node is lost only because others were replaced in its time.
+func lacksTurn(cause reason.Code) bool {
+	return cause.Scope() == reason.OfRotation && !cause.NeedsPerson() ||
+		slices.Contains([]reason.Code{reason.OutOfWindow, reason.Eligible, reason.Cooldown, reason.Disruption, reason.InFlight}, cause)
+}
+
+// isLaterNode reports whether a NodeClaim of a forecast does not exist yet.
+func isLaterNode(claim string) bool { return strings.Contains(claim, "+") }
+
+// suggestSpeed returns the settings that let the fewest nodes expire, or "" if no other maxUnavailable helps. It takes several forecasts.
+func suggestSpeed(s *rotation.Snapshot, turns []forecast.ExpectedRotation, shared bool, now, to time.Time) string {
+	if !slices.ContainsFunc(turns, func(t forecast.ExpectedRotation) bool { return lacksTurn(reason.Code(t.Lost)) }) {
+		return ""
+	}
+	losses := forecast.CountLost(turns)
+	if shared { // the suggestions play the pool alone, so they promise too much if it waits for others
+		if n := losses - forecast.CountLost(forecast.Forecast(*s, now, to)); n > 0 {
+			return fmt.Sprintf("%d of its %d lost nodes expire while other NodePools rotate: raise maxRotations, or let tasuki init choose the settings of all pools", n, losses)
+		}
+	}
+	const effect = "%d nodes would expire instead of %d; the pool would have up to %d extra nodes at a time"
+	var options []string
+	atATime, lost := forecast.SuggestMaxUnavailable(*s, now, to)
+	if atATime > 0 {
+		options = append(options, fmt.Sprintf("with surge.maxUnavailable: %d, "+effect, atATime, lost, losses, atATime))
+	}
+	if lost > 0 {
+		if atATime, fewer := forecast.SuggestBudget(*s, now, to); atATime > 0 && fewer < lost {
+			options = append(options, fmt.Sprintf("with surge.maxUnavailable: %d and as many nodes in spec.disruption.budgets of the NodePool, "+effect, atATime, fewer, losses, atATime))
+		}
+	}
+	return strings.Join(options, "; ")
+}
