@@ -3,6 +3,7 @@ package controller
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"time"
 
@@ -55,6 +56,7 @@ func drawJudged(number uint64) *judged {
 	for _, on := range nodes {
 		j.drawTrouble(r, on)
 	}
+	j.drawSingles(r, slices.Concat(nodes...))
 	j.api.observe = j.heard
 	return j
 }

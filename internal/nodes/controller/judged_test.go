@@ -13,6 +13,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
@@ -43,7 +44,8 @@ func TestControllerJudgesTheForecast(t *testing.T) {
 	}
 	t.Log(seen)
 	must := []string{"in time", "lost", "a plan of a policy of init", "a plan while a node boots", "a plan while a pod starts", "a plan while an operator closes its budget",
-		"an all-clear inside a window", "an all-clear outside of windows", "an alarm inside a window", "an alarm outside of windows", "a freeze", "a job", "a dead Node"}
+		"an all-clear inside a window", "an all-clear outside of windows", "an alarm inside a window", "an alarm outside of windows", "a freeze", "a job", "a dead Node",
+		"a full quota", "a release during a move", "a second replica during a move", "a scale to 0 during a move", "a deletion during a move", "a crash during a move"}
 	if never := missed(must, seen); !testing.Short() && clusters >= 40 && len(never) > 0 {
 		t.Errorf("the clusters are too tame for %q", never)
 	}
@@ -79,6 +81,8 @@ func (j *judged) plan(t *testing.T) judgedPlan {
 // passingState names what happens in the cluster for the moment, or returns "" if it is at rest.
 func (j *judged) passingState() string {
 	switch {
+	case len(j.podsWhere(hasLeftItsSet)) > 0:
+		return "a pod is handed over"
 	case slices.ContainsFunc(j.workloads, func(w *judgedWorkload) bool { return j.api.now.Before(w.closedUntil) }):
 		return "an operator closes its budget"
 	case len(j.podsWhere(func(p *corev1.Pod) bool { return !pods.IsReady(p) && p.Labels[judgedBroken] == "" })) > 0:
@@ -111,6 +115,12 @@ func judgeCluster(t *testing.T, number uint64, seen map[string]int) {
 		seen["a plan while "+state]++
 	}
 	j.play(t, to)
+	for _, event := range j.happened {
+		seen[event]++
+	}
+	if len(j.breaches) > 0 {
+		t.Error(strings.Join(j.breaches, "\n"))
+	}
 	for _, name := range j.dead {
 		seen["a dead Node"]++
 		if got, ended := j.endings[name]; ended && !got.lost {
@@ -215,7 +225,9 @@ func (j *judged) judgeAlarms(plan judgedPlan, seen map[string]int) (faults []str
 }
 
 func (j *judged) hasLastingFault() bool {
-	return len(j.dead) > 0 || slices.ContainsFunc(j.workloads, func(w *judgedWorkload) bool { return w.isBroken || w.protected || w.maxUnavailable == 0 })
+	return len(j.dead) > 0 || slices.ContainsFunc(j.workloads, func(w *judgedWorkload) bool {
+		return w.isBroken || w.protected || w.maxUnavailable == 0 && !w.isHandedOver
+	})
 }
 
 // judgeInit finds a policy that tasuki init prints without a complaint, and whose plan needs a person.
@@ -226,8 +238,9 @@ func (j *judged) judgeInit(t *testing.T, r *rand.Rand, seen map[string]int) (fau
 	if err := errors.Join(hoursErr, err); err != nil {
 		t.Fatal(err)
 	}
+	published := objects.Policies[0].Status.Controller
 	objects.Policies = nil
-	proposed, err := objects.Propose(t.Context(), readPolicy(t, proposal.Draft([]proposal.Hours{hours})), nil, proposal.Request{Hours: []proposal.Hours{hours}, Now: j.api.now})
+	proposed, err := objects.Propose(t.Context(), readPolicy(t, proposal.Draft([]proposal.Hours{hours})), nil, proposal.Request{Hours: []proposal.Hours{hours}, Now: j.api.now, IsGentle: j.handsOver})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -237,6 +250,7 @@ func (j *judged) judgeInit(t *testing.T, r *rand.Rand, seen map[string]int) (fau
 	for _, p := range proposed.Policies {
 		objects.Policies = append(objects.Policies, readPolicy(t, p))
 	}
+	objects.Policies[0].Status = v1alpha1.RotationPolicyStatus{ObservedGeneration: 1, MaxRotations: cluster.DefaultMaxRotations, Controller: published}
 	plans, err := objects.PlanPools(t.Context(), nil, j.api.now, j.api.now.AddDate(0, 0, report.DefaultDays))
 	if seen["a plan of a policy of init"]++; err != nil {
 		t.Fatal(err)

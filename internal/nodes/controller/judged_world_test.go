@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -13,6 +14,8 @@ import (
 	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -24,6 +27,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
@@ -39,6 +43,7 @@ const (
 // one by one as their budgets allow, successors need time to start, and the controller sees no change of a pod before its next pass.
 type judged struct {
 	*fleet
+	judgedMoves
 	workloads []*judgedWorkload
 	events    []judgedEvent
 	endings   map[string]ending // by NodeClaim
@@ -61,6 +66,10 @@ type judgedWorkload struct {
 	hasOperator bool
 	jobEnds     time.Time // zero for a Deployment
 	closedUntil time.Time // by its operator
+
+	isHandedOver bool
+	isDeleted    bool
+	revision     int
 }
 
 // judgedBroken is the label of a replica that is never ready. Its successor has it, too.
@@ -102,8 +111,8 @@ func (j *judged) readyOf(w *judgedWorkload) int {
 func (j *judged) createPod(w *judgedWorkload, node string, broken bool) *corev1.Pod {
 	j.podNumber++
 	p := pod(fmt.Sprintf("%s-%d", w.name, j.podNumber), node, "100m")
-	p.Labels = map[string]string{"app": w.name, appsv1.DefaultDeploymentUniqueLabelKey: w.name}
-	p.OwnerReferences = []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "ReplicaSet", Name: w.name + "-" + w.name, UID: types.UID(w.name), Controller: new(true)}}
+	p.Labels = map[string]string{"app": w.name, appsv1.DefaultDeploymentUniqueLabelKey: w.hash()}
+	p.OwnerReferences = []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "ReplicaSet", Name: w.name + "-" + w.hash(), UID: types.UID(w.name + w.hash()), Controller: new(true)}}
 	if w.protected {
 		p.Annotations = map[string]string{record.AnnotationDoNotDisrupt: "true"}
 	}
@@ -176,9 +185,10 @@ func (j *judged) mayEvict(p *corev1.Pod) bool {
 
 // move ends a pod. Its successor starts on the node that has taken over, when that is up.
 func (j *judged) move(p *corev1.Pod) {
-	j.api.end("karpenter", simPods, p)
+	j.endPod(p)
 	w := j.workloadOf(p)
-	if !w.jobEnds.IsZero() {
+	if !w.jobEnds.IsZero() || hasLeftItsSet(p) {
+		j.noteBudgets()
 		return
 	}
 	next := j.createPod(w, "", p.Labels[judgedBroken] != "")
@@ -187,20 +197,23 @@ func (j *judged) move(p *corev1.Pod) {
 		j.after(judgedClosure, j.noteBudgets)
 	}
 	j.noteBudgets()
-	var bind func()
-	bind = func() {
-		heir := j.heirs[p.Spec.NodeName]
-		for j.endings[heir] != (ending{}) {
-			heir = j.heirs[heir]
-		}
-		if j.api.get(simNodes, heir) == nil {
-			j.after(time.Minute, bind)
-			return
-		}
-		j.api.change("scheduler", simPods, j.api.get(simPods, next.Name), func(o client.Object) { o.(*corev1.Pod).Spec.NodeName = heir })
-		j.after(j.podStart, func() { j.startPod(next.Name, heir) })
+	j.schedule(next, p.Spec.NodeName)
+}
+
+// schedule starts a new pod on the node that has taken over from another one, when that is up.
+func (j *judged) schedule(p *corev1.Pod, from string) {
+	heir := j.heirs[from]
+	for j.endings[heir] != (ending{}) {
+		heir = j.heirs[heir]
 	}
-	bind()
+	switch stored := j.api.get(simPods, p.Name); {
+	case stored == nil:
+	case j.api.get(simNodes, heir) == nil:
+		j.after(time.Minute, func() { j.schedule(p, from) })
+	default:
+		j.api.change("scheduler", simPods, stored, func(o client.Object) { o.(*corev1.Pod).Spec.NodeName = heir })
+		j.after(j.podStart, func() { j.startPod(p.Name, heir) })
+	}
 }
 
 // bringUp gives a NodeClaim its Node.
@@ -231,6 +244,9 @@ func (j *judged) drain(c *karpv1.NodeClaim) {
 		if paced, err := time.Parse(time.RFC3339, annotation(pool, record.AnnotationPacedAt)); err == nil && annotation(pool, record.AnnotationActive) == c.Name {
 			end = paced.Add(judgedDrain)
 		}
+	}
+	if moved := j.firstMove[c.Name].Add(judgedDrain); moved.After(began) { // and so are the hand-overs
+		end = times.EarlierOf(end, moved)
 	}
 	var step func()
 	step = func() {
@@ -273,7 +289,11 @@ func (j *judged) heard(w simWrite) {
 			}
 		}
 	case *corev1.Pod:
+		if !isPlaceholder(o) {
+			j.ownersChanged(o)
+		}
 		if old, _ := j.api.get(simClaims, o.Annotations[record.AnnotationSurgeFor]).(*karpv1.NodeClaim); old != nil && starts(o) {
+			j.surged[old.Name] = true
 			marker := karpv1.NodeSelectorRequirementWithMinValues{Key: placeholder.Marker, Operator: corev1.NodeSelectorOpDoesNotExist}
 			j.after(0, func() { j.launchAfter(old, func(name string) { j.surge(name, o.UID) }, marker) })
 		}
@@ -335,14 +355,20 @@ func (j *judged) watchedVersion() int {
 // play lets the controller work until a time. It passes when it has asked to, after a change that it watches, and a minute after any other.
 func (j *judged) play(t *testing.T, to time.Time) {
 	t.Helper()
-	r, ctx := j.controller(), log.IntoContext(context.Background(), logr.Discard())
-	r.Client, r.Live, r.Cache = j.client(), j.client(), j.client()
+	var r *PoolReconciler
+	ctx := log.IntoContext(context.Background(), logr.Discard())
 	wake, seen, seenAll := map[string]time.Time{}, -1, 0
 	for round := 0; j.api.now.Before(to); round++ {
 		if round > 200_000 {
 			t.Fatalf("no end at %s:\n%s", j.api.now, j)
 		}
 		next := j.work()
+		if r == nil || j.hasCrashed {
+			r, j.hasCrashed, seen = j.controller(), false, -1
+			if r.Client, r.Live, r.Cache = j.client(), j.client(), j.client(); j.handsOver {
+				r.RestartNamespaces = []string{rotation.AllNamespaces}
+			}
+		}
 		changed, written := seen != j.watchedVersion(), j.api.rv
 		seen = j.watchedVersion()
 		for _, o := range j.api.objects[simPools] {
@@ -411,19 +437,38 @@ func (c judgedClient) Get(ctx context.Context, key client.ObjectKey, into client
 		return nil
 	case *corev1.ConfigMap: // an empty history
 		return nil
+	case *appsv1.Deployment, *appsv1.ReplicaSet:
+		return c.j.getOwner(key, into)
 	}
-	d, isDeployment := into.(*appsv1.Deployment)
-	if !isDeployment {
-		return c.fleetClient.Get(ctx, key, into, opts...)
+	return c.fleetClient.Get(ctx, key, into, opts...)
+}
+
+// getOwner reads a Deployment or a ReplicaSet. Neither counts a pod that is handed over.
+func (j *judged) getOwner(key client.ObjectKey, into client.Object) error {
+	name, hash, _ := strings.Cut(key.Name, "-")
+	labels := map[string]string{"app": name}
+	w := j.workloadOf(&corev1.Pod{ObjectMeta: metav1.ObjectMeta{Labels: labels}})
+	if w.isDeleted {
+		return apierrors.NewNotFound(appsv1.Resource("deployments"), name)
 	}
-	w := c.j.workloadOf(&corev1.Pod{ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{"app": key.Name}}})
-	d.Namespace, d.Name = key.Namespace, key.Name
-	d.Spec = appsv1.DeploymentSpec{Replicas: new(int32(w.replicas)), Selector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": w.name}}}
-	d.Status.ReadyReplicas = int32(c.j.readyOf(w))
+	meta, selector := metav1.ObjectMeta{Namespace: key.Namespace, Name: key.Name, UID: types.UID(name + hash)}, &metav1.LabelSelector{MatchLabels: labels}
+	switch o := into.(type) {
+	case *appsv1.Deployment:
+		o.ObjectMeta, o.Spec = meta, appsv1.DeploymentSpec{Replicas: new(int32(w.replicas)), Selector: selector}
+		o.Status.ReadyReplicas = int32(len(j.podsWhere(func(p *corev1.Pod) bool { return p.Labels["app"] == name && pods.IsReady(p) && !hasLeftItsSet(p) })))
+	case *appsv1.ReplicaSet:
+		if o.ObjectMeta, o.Spec = meta, (appsv1.ReplicaSetSpec{Replicas: new(int32(0)), Selector: selector}); hash == w.hash() {
+			*o.Spec.Replicas = int32(w.replicas)
+		}
+	}
 	return nil
 }
 
 func (c judgedClient) List(ctx context.Context, into client.ObjectList, opts ...client.ListOption) error {
+	if quotas, ok := into.(*corev1.ResourceQuotaList); ok && c.j.isQuotaFull {
+		all := corev1.ResourceList{corev1.ResourcePods: resource.MustParse("100")}
+		quotas.Items = []corev1.ResourceQuota{{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "full"}, Spec: corev1.ResourceQuotaSpec{Hard: all}, Status: corev1.ResourceQuotaStatus{Used: all}}}
+	}
 	budgets, ofBudgets := into.(*policyv1.PodDisruptionBudgetList)
 	if !ofBudgets {
 		return c.fleetClient.List(ctx, into, opts...)
