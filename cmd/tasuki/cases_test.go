@@ -61,6 +61,9 @@ func TestReportedPlans(t *testing.T) {
 	night := single("names: [shop]", "names: [other]", "{name: shop}\nspec:\n  nodePool", "{name: other}\nspec:\n  nodePool") + withMovePods
 	pod := night[strings.Index(night, "apiVersion: v1\nkind: Pod\n"):strings.Index(night, "apiVersion: policy/v1")]
 	noon := edited(t, night, "eplicas: 1", "eplicas: 2", pod, pod+edited(t, pod, "5f6d-x", "5f6d-y"))
+	starting := single(endOfWindows, endOfWindows+"\n  surge: {restartSingleReplicas: {enabled: true}}",
+		"spec: {nodeName", "status: {phase: Running, conditions: [{type: Ready, status: 'False', lastTransitionTime: '2027-02-01T08:59:00Z'}]}\nspec: {nodeName",
+		"spec: {minAvailable", "status: {desiredHealthy: 1, expectedPods: 1}\nspec: {minAvailable") + withMovePods
 	for name, c := range map[string]struct {
 		objects, command string
 		code             int
@@ -86,6 +89,8 @@ func TestReportedPlans(t *testing.T) {
 		"init with the right":           {single() + withMovePods, "init shop", 0, `turns on`, "controller.movePods"},
 		"--move-pods=false":             {single() + withMovePods, "init shop --move-pods=false", 3, `set surge.restartSingleReplicas`, "turns on|controller.movePods"},
 		"a replica that cannot move":    {single("  template:\n    metadata", "  strategy: {type: Recreate}\n  template:\n    metadata"), "plan", 3, `let the budget allow`, "restartSingle"},
+		"a single replica that starts":  {starting, "plan", 0, `\AEvery node is replaced`, "a person"},
+		"one that stays down":           {edited(t, starting, "phase: Running,", "phase: Running, containerStatuses: [{name: c, state: {waiting: {reason: CrashLoopBackOff}}}],"), "plan", 3, `repair the pods`, ""},
 		"a name that is taken":          {single("names: [shop]", "names: [other]"), "init --move-pods", 0, `name: "shop-2".*does not replace RotationPolicy shop,.*tie with it`, ""},
 	} {
 		if code, out := runCase(t, c.objects, c.command); code != c.code || !matches(c.has, out) || matches(c.lacks, out) {

@@ -37,6 +37,9 @@ func HoldsOn(s *rotation.Snapshot, c *rotation.NodeClaim, now time.Time) (all []
 	for _, b := range pods.Lasting(s.BlockersOf(p, c, now)) {
 		h := Hold{Blocker: b, Workload: b.Kind + " " + b.Name, pool: s, claim: c, now: now}
 		h.findPod(s.OnNode(c.NodeName))
+		if slices.ContainsFunc(StartingSingles(s, c, now), func(one workload.Single) bool { return one.Pod == h.pod }) {
+			continue
+		}
 		if owner, owned := pods.WorkloadOf(h.pod); owned {
 			h.Workload = owner.String()
 		}

@@ -7,6 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/known"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
@@ -19,7 +20,8 @@ func lastingReads(s *rotation.Snapshot, down recovering, now time.Time) rotation
 	onNode, stranded := make(map[rotation.PodsOn]*pods.OnNode, len(s.Nodes)), map[rotation.PodsOn]rotation.Stranded{}
 	singles := map[rotation.PodsOn][]workload.Single{}
 	for i := range s.NodeClaims {
-		singles[rotation.PodsOn(s.NodeClaims[i].NodeName)] = s.SinglesOn(s.Governance.Policy, &s.NodeClaims[i], now)
+		c := &s.NodeClaims[i]
+		singles[rotation.PodsOn(c.NodeName)] = append(finding.StartingSingles(s, c, now), s.SinglesOn(s.Governance.Policy, c, now)...)
 	}
 	for name := range s.Nodes {
 		onNode[rotation.PodsOn(name)] = down.assumeRecovery(withOpenedBudgets(s.OnNode(name), singles[rotation.PodsOn(name)], s.Governance.Policy.Way().Paced), now)

@@ -1,0 +1,34 @@
+package finding
+
+import (
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/workload"
+)
+
+// StartingSingles returns the pods on the node of c that are down for a moment, and will be handed over when they are ready (N-260). Until then
+// their budgets look closed for good.
+func StartingSingles(s *rotation.Snapshot, c *rotation.NodeClaim, now time.Time) (all []workload.Single) {
+	on := s.OnNode(c.NodeName)
+	for _, pod := range on.MayBlock(nil) {
+		if pods.IsReady(pod) || !workload.PodFrom(pod).IsOnItsWay(now) {
+			continue
+		}
+		ready, budgets := new(*pod), slices.Clone(on.Budgets)
+		ready.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
+		for i := range budgets {
+			budgets[i].Healthy++
+		}
+		situation := s.SituationOn(s.Governance.Policy, c, now)
+		situation.On = pods.NewOnNode([]*corev1.Pod{ready}, budgets)
+		if fate := situation.FateOf(ready); fate.Route == workload.HandedOver {
+			all = append(all, workload.Single{Pod: pod, Fate: fate})
+		}
+	}
+	return all
+}
