@@ -110,6 +110,7 @@ func writeStatusTable(out io.Writer, overviews []explain.Overview, now time.Time
 		printf(out, separator+"%s: %s\n", strings.Join(pools, ", "), detail)
 		separator = ""
 	}
+	writeProtected(out, overviews, now)
 	for _, o := range overviews {
 		if o.NeedsPerson {
 			writeProblems(out, "NodePool "+o.NodePool+" needs a person", o.ForPerson(), zone)

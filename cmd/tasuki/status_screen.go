@@ -51,6 +51,7 @@ func writeStatusScreen(w io.Writer, overviews []explain.Overview, now time.Time)
 		heading = ""
 	}
 	s.writeTable("Now", "  ", firstEvents(rotations))
+	s.writeTable(protectedHeading, "  ", firstEvents(protectedRows(overviews, now)))
 	s.writeRemarks("Waiting", waiting)
 	s.writeTable("", "", statusRows(overviews, now))
 	s.writeFooter("--all shows each NodePool, and tasuki explain says why.")

@@ -195,8 +195,12 @@ func (p pool) checkEnd(all objects) error {
 		if o.GetKind() == "Node" && o.GetName() == p.name+"-next" && annotation(o, "avoided-for") == "NodePool/"+p.name {
 			continue // it is still due, and keeps that mark until the window closes
 		}
+		marks := o.GetAnnotations()
+		if p.hasNext && annotation(o, "kept-for") == "pods" { // the new node stays protected while the next one waits
+			maps.DeleteFunc(marks, func(key, _ string) bool { return strings.Contains(key, "/do-not-disrupt") })
+		}
 		cordoned, _, _ := unstructured.NestedBool(o.Object, "spec", "unschedulable")
-		if cordoned || o.GetDeletionTimestamp() != nil || slices.ContainsFunc(slices.Collect(maps.Keys(o.GetAnnotations())), leftover.MatchString) {
+		if cordoned || o.GetDeletionTimestamp() != nil || slices.ContainsFunc(slices.Collect(maps.Keys(marks)), leftover.MatchString) {
 			return fmt.Errorf("%s %s is cordoned, being deleted or still marked: %v", o.GetKind(), o.GetName(), o.GetAnnotations())
 		}
 		if taints, _, _ := unstructured.NestedSlice(o.Object, "spec", "taints"); len(taints) > 0 || o.GetLabels()["noderotation.io/due"] != "" {

@@ -57,6 +57,7 @@ func (p *pool) checkNoMarks() {
 // checkNode checks whether a node is cordoned, and which annotations of a rotation it has.
 func (p *pool) checkNode(n *corev1.Node, cordoned bool, marks map[string]string) {
 	p.t.Helper()
+	n = p.withoutProtectionOfWindow(n)
 	n = p.withoutMarkOfWindow(n)
 	if n.Labels[dueLabel] != "" || slices.ContainsFunc(n.Spec.Taints, func(t corev1.Taint) bool { return t.Key == dueLabel }) {
 		p.t.Errorf("Node %s is still marked as due", n.Name)
@@ -81,6 +82,23 @@ func (p *pool) withoutMarkOfWindow(n *corev1.Node) *corev1.Node {
 	delete(n.Annotations, avoidedFor)
 	delete(n.Labels, dueLabel)
 	n.Spec.Taints = slices.DeleteFunc(n.Spec.Taints, func(t corev1.Taint) bool { return t.Key == dueLabel })
+	return n
+}
+
+const keptFor = "noderotation.io/kept-for"
+
+// withoutProtectionOfWindow leaves out the protection of a node whose pool may soon go on (N-310). Otherwise it waits until the controller has removed it.
+func (p *pool) withoutProtectionOfWindow(n *corev1.Node) *corev1.Node {
+	if n.Annotations[keptFor] == "" {
+		return n
+	}
+	policy := &v1alpha1.RotationPolicy{ObjectMeta: metav1.ObjectMeta{Name: p.name}}
+	if !p.exists(policy) || policy.Spec.Surge.CooldownAfter.Duration >= time.Hour {
+		p.waitFor("the end of the protection of "+n.Name, func() string { n = p.getNode(n.Name); return n.Annotations[keptFor] })
+		return n
+	}
+	n = n.DeepCopy()
+	maps.DeleteFunc(n.Annotations, func(key, _ string) bool { return key == keptFor || key == protectedByUs || key == doNotDisrupt })
 	return n
 }
 
@@ -123,9 +141,12 @@ func (p *pool) checkOneSuccess() {
 	}
 	p.checkPlaceholders(1)
 	done := slices.DeleteFunc(p.writes(time.Time{}), func(w lab.Write) bool { return w.Code >= 300 || isFurtherPlaceholder(w.Name) })
-	var marked []string // as due, in two writes each
+	var marked []string // as due or as kept, in two writes each
 	for _, n := range lab.VersionsOf(p.history, func(n *corev1.Node) bool { return p.ownsNode(n) && n.Labels[dueLabel] != "" }) {
 		marked = append(marked, n.Name)
+	}
+	for _, n := range lab.VersionsOf(p.history, func(n *corev1.Node) bool { return p.ownsNode(n) && n.Annotations[keptFor] != "" }) {
+		marked = append(marked, n.Name+" for "+n.Annotations[keptFor])
 	}
 	if most := mostWrites + 2*p.misplacedPlaceholders() + 2*len(distinct(marked)); len(done) > most {
 		p.t.Errorf("%d writes, want at most %d: %v", len(done), most, done)

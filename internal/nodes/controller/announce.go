@@ -366,6 +366,10 @@ func (a *announcer) announceSweep(ctx context.Context, pool string, st rotation.
 	switch st.Act {
 	case rotation.ActDeletePlaceholder:
 		l.Info("sweep: deleted an orphaned placeholder", "placeholder", st.On.Name, "nodeclaim", f.NodeClaim)
+	case rotation.ActKeepNode:
+		l.Info("node is protected from consolidation", "node", st.On.Name, "for", f.Reason)
+	case rotation.ActReleaseNode:
+		l.Info("node is no longer protected from consolidation", "node", st.On.Name)
 	case rotation.ActUnmarkDue:
 		l.Info("node is no longer marked as due", "node", st.On.Name)
 	case rotation.ActUnprotectNode:

@@ -20,8 +20,8 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
-// expiryWatcher announces the nodes of governed pools that Karpenter expires (N-270). It follows the watch and not the passes, because an
-// empty node can be gone before the next pass.
+// expiryWatcher announces the nodes of governed pools that Karpenter expires (N-270), and records due nodes that leave in another way.
+// It follows the watch and not the passes, because an empty node can be gone before the next pass.
 type expiryWatcher struct {
 	*PoolReconciler
 	informers cache.Informers
@@ -35,7 +35,8 @@ type expiryWatcher struct {
 type deletedClaim struct {
 	rotation.NodeClaim
 	at    time.Time
-	found bool // it was being deleted already when this leader began, so the one before may have announced it
+	why   string // Karpenter has disrupted it, such as Underutilized; empty if it has not
+	found bool   // it was being deleted already when this leader began, so the one before may have announced it
 }
 
 // Start watches until ctx ends. Only the leader runs it.
@@ -75,6 +76,11 @@ func (w *expiryWatcher) note(before, after any) {
 		return
 	}
 	d := deletedClaim{NodeClaim: cluster.NodeClaimFrom(c), at: c.DeletionTimestamp.Time, found: old == nil}
+	for _, condition := range c.Status.Conditions {
+		if condition.Type == karpv1.ConditionTypeDisruptionReason {
+			d.why = condition.Reason
+		}
+	}
 	d.Deleting, d.Terminating = time.Time{}, time.Time{}
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -102,6 +108,7 @@ func (w *expiryWatcher) announceExpiries(ctx context.Context, pool string, delet
 	for _, d := range deleted {
 		end := s.NodePool.EndOfLife(&d.NodeClaim)
 		if end.IsZero() || d.at.Before(end.Truncate(time.Second)) || d.RotationState() == record.StateDraining {
+			w.recordRemoval(s, d)
 			continue
 		}
 		var why rotation.Reason
@@ -121,6 +128,21 @@ func (w *expiryWatcher) announceExpiries(ctx context.Context, pool string, delet
 			w.announcer.history.add(history.Change{Entry: e}, nil)
 		}
 	}
+}
+
+// recordRemoval adds a due node to the history that somebody else has deleted (N-313). During an attempt, the end of that says so.
+func (w *expiryWatcher) recordRemoval(s *rotation.Snapshot, d deletedClaim) {
+	if !s.WaitedForTurn(&d.NodeClaim, d.at) {
+		return
+	}
+	e := history.Entry{
+		Time: d.at, NodePool: s.NodePool.Name, NodeClaim: d.Name, Node: d.NodeName, Age: d.at.Sub(d.Created).String(),
+		Outcome: history.Removed, Reason: d.why, Detail: "Karpenter disrupted the node before its turn",
+	}
+	if d.why == "" {
+		e.Detail = "the node was deleted before its turn, for example by a person or a spot interruption"
+	}
+	w.announcer.history.add(history.Change{Entry: e}, nil)
 }
 
 func (a *announcer) announceExpiry(ctx context.Context, s *rotation.Snapshot, e history.Entry) {

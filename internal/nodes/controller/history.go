@@ -17,7 +17,6 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/history"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
-	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 )
 
@@ -28,7 +27,7 @@ const historyPause = time.Second
 type historyWriter struct {
 	client       client.Client // reads from the API server
 	namespace    string
-	readWorkload func(context.Context, rotation.WorkloadNamed) (*workload.State, error) // nil measures no gap
+	readWorkload func(context.Context, pods.Workload) (*workload.State, error) // nil measures no gap
 
 	mu      sync.Mutex
 	pending []pendingChange
@@ -163,18 +162,13 @@ func (w *historyWriter) measureGaps(ctx context.Context, e history.Entry) (gaps 
 			gaps = append(gaps, gap)
 			continue
 		}
-		state, err := w.readWorkload(ctx, rotation.WorkloadNamed{Count: workload.Count{Workload: pods.Workload{Kind: gap.Kind, Namespace: gap.Namespace, Name: gap.Name}}, WithPods: true})
+		state, err := w.readWorkload(ctx, pods.Workload{Kind: gap.Kind, Namespace: gap.Namespace, Name: gap.Name})
 		if err == nil && state != nil {
-			var back time.Time
-			for _, p := range state.Pods {
-				if p.Ready {
-					back = times.EarlierOf(back, p.Since)
-				}
-			}
+			back := readySince(state)
 			if !back.IsZero() && !back.After(gap.Time) { // another pod was there after all
 				continue
 			}
-			gap.Duration, gap.IsOpen = cmp.Or(back, e.End()).Sub(gap.Time).String(), back.IsZero()
+			gap.Duration, gap.IsOpen = max(0, cmp.Or(back, e.End()).Sub(gap.Time)).String(), back.IsZero()
 		}
 		gaps = append(gaps, gap)
 	}

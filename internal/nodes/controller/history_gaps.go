@@ -34,7 +34,7 @@ func (r *PoolReconciler) completeHistory(ctx context.Context) error {
 	}
 	for i := range pools.Items {
 		pool, from := &pools.Items[i], cluster.WithoutCopies(r.Client)
-		ofPool := slices.DeleteFunc(slices.Clone(entries), func(e history.Entry) bool { return e.NodePool != pool.Name || e.Outcome == history.Expired })
+		ofPool := slices.DeleteFunc(slices.Clone(entries), func(e history.Entry) bool { return e.NodePool != pool.Name || !e.Outcome.IsOfAttempt() })
 		lost := lostEnds(ofPool, pool)
 		if len(lost) > 0 { // nor would it show how
 			from = cluster.PoolInPages(r.Live, pool.Name)

@@ -56,6 +56,8 @@ type PoolReconciler struct {
 	steps      stepTurns
 	verdicts   keptVerdicts
 	strays     strayPods
+
+	protections sync.Map // NodePool name -> *protectionPauses
 }
 
 // decider decides about a snapshot again after it has changed.
@@ -80,8 +82,15 @@ func (r *PoolReconciler) Reconcile(ctx context.Context, req reconcile.Request) (
 	if cached == nil {
 		r.announcer.forgetPool(req.Name)
 		r.verdicts.forget(req.Name)
+		r.protections.Delete(req.Name)
 		return reconcile.Result{}, r.sweepDeletedPool(ctx, req.Name)
 	}
+	defer func() { // the rotations are served first
+		wake := r.Now().Add(result.RequeueAfter)
+		if pause := r.protect(ctx, *cached); err == nil {
+			result.RequeueAfter = max(time.Millisecond, min(pause, wake.Sub(r.Now())))
+		}
+	}()
 	kept := r.verdicts.of(req.Name, now)
 	if cached.Verdicts = kept.byClaim; len(kept.byClaim) > 0 && !kept.until.IsZero() { // what has started this pass may have outdated them
 		defer func() { result.RequeueAfter = min(result.RequeueAfter, max(nextPassDelay, kept.until.Sub(r.Now()))) }()

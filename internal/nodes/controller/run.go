@@ -88,7 +88,7 @@ func Scheme() *runtime.Scheme {
 // Run runs the controller until ctx ends. It then finishes the writes that have begun and releases the lease.
 func Run(ctx context.Context, config *rest.Config, o Options) error {
 	scheme := Scheme()
-	direct, err := client.New(config, client.Options{Scheme: scheme})
+	direct, err := client.NewWithWatch(config, client.Options{Scheme: scheme})
 	if err != nil {
 		return fmt.Errorf("set up the client: %w", err)
 	}
@@ -133,7 +133,7 @@ func Run(ctx context.Context, config *rest.Config, o Options) error {
 	r.Client, r.Cache, r.firstSweep = mgr.GetClient(), mgr.GetClient(), firstSweep
 	r.announcer = newAnnouncer(eventWriter{mgr.GetClient(), host}, newMetrics(ctrlmetrics.Registry))
 	r.announcer.history = newHistoryWriter(direct, o.Namespace)
-	r.announcer.history.readWorkload = r.ReadWorkload
+	r.announcer.history.readWorkload = r.ReadWithPods
 	defer r.announcer.history.flush(ctx) // the last steps
 	if o.LeaderElect {
 		r.checkLease = lease.check
@@ -155,6 +155,7 @@ func Run(ctx context.Context, config *rest.Config, o Options) error {
 		mgr.Add(manager.RunnableFunc(r.keepHistoryComplete)),
 		mgr.Add(manager.RunnableFunc(r.keepPodsOwned)),
 		mgr.Add(&expiryWatcher{PoolReconciler: r, informers: mgr.GetCache()}),
+		mgr.Add(&gapWatcher{PoolReconciler: r, server: direct, informers: mgr.GetCache()}),
 		mgr.AddHealthzCheck("ping", healthz.Ping),
 		fillCaches(ctx, mgr),
 	)

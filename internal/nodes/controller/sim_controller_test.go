@@ -70,6 +70,7 @@ type simPass struct {
 	trouble      bool // a call of it failed
 
 	moments []simMoment // at which it has read
+	started time.Time
 	ended   time.Time
 }
 
@@ -188,7 +189,7 @@ func idleThread() *simThread {
 }
 
 func (i *incarnation) start(pool string, run func(context.Context, *simPass)) {
-	p := &simPass{of: i, pool: pool, began: i.sim.api.rv, current: i.current(), pods: map[string][]client.Object{}}
+	p := &simPass{of: i, pool: pool, started: i.sim.api.now, began: i.sim.api.rv, current: i.current(), pods: map[string][]client.Object{}}
 	var ctx context.Context
 	ctx, p.cancel = context.WithCancel(i.ctx)
 	p.on = idleThread()

@@ -4,7 +4,7 @@ import "slices"
 
 // simActs is everything that the controller writes, by what it does.
 var simActs = []string{
-	"claimAnchor", "mark pending", "checkClaim", "protectNode", "markDue", "unmarkDue", "createPlaceholder", "recordSurgeClaim", "announceDrain", "recordDraining",
+	"claimAnchor", "mark pending", "checkClaim", "protectNode", "markDue", "unmarkDue", "keepNode", "releaseNode", "createPlaceholder", "recordSurgeClaim", "announceDrain", "recordDraining",
 	"mark draining", "deletePlaceholder", "deleteNodeClaim", "beginRollback", "deleteSurge", "unprotectNode", "mark failed", "mark expired",
 	"recordWindow", "judgeWindow", "releaseAnchor", "beginHandOvers", "handOverPod", "giveBackPod", "pullImage", "recordPace", "beginPace", "markStep", "evictPod", "stopPool",
 }
@@ -16,7 +16,7 @@ var simCommon = append(slices.DeleteFunc(slices.Clone(simActs), func(act string)
 	"a DaemonSet before a drain", "an image before a drain", "a host port before a drain", "an empty node is asked for", "others delete a placeholder",
 	"drained after a hook", "drained after a hand-over", "kills", "calls refused", "outage", "leader changes", "conflict",
 	"deployment release", "deployment grow", "deployment stop", "deployment delete", "interrupted handOverPod",
-	"a drain of a spanning workload", "two pools pace one workload", "a pace stops its pool",
+	"a drain of a spanning workload", "two pools pace one workload", "a pace stops its pool", "the node of a freeze",
 	"interrupted announceDrain", "interrupted recordPace", "interrupted beginPace", "interrupted markStep", "interrupted evictPod",
 	"the end of a wait for a surge", "the end of a wait for a hand-over", "the end of a wait for hooks", "the end of a wait for a pace", "the end of a wait for a freeze",
 )

@@ -219,7 +219,7 @@ func (l *simLaws) observe(w simWrite) {
 
 // dependsOnSize reports whether a rotation makes this write once for each further pod or image, or for each node that is due (N-94).
 func dependsOnSize(w simWrite) bool {
-	return w.Kind == simPods && (!starts(w.Of().(*corev1.Pod)) || isPull(w.Of().(*corev1.Pod))) || w.Kind == simNodes && act(w) == "markDue" || w.Kind == simNodes && act(w) == "unmarkDue"
+	return w.Kind == simPods && (!starts(w.Of().(*corev1.Pod)) || isPull(w.Of().(*corev1.Pod))) || w.Kind == simNodes && slices.Contains([]string{"markDue", "unmarkDue", "keepNode", "releaseNode"}, act(w))
 }
 
 // owners remembers whose a cordon and a protection are.
@@ -277,6 +277,10 @@ func act(w simWrite) string {
 			return "deleteNodeClaim"
 		}
 		return "deleteSurge"
+	case w.Kind == simNodes && loses(record.AnnotationKeptFor):
+		return "releaseNode"
+	case w.Kind == simNodes && changes(record.AnnotationKeptFor):
+		return "keepNode"
 	case w.Kind == simNodes && gains(record.AnnotationAvoidedFor):
 		return "markDue"
 	case w.Kind == simNodes && loses(record.AnnotationAvoidedFor):
@@ -335,6 +339,7 @@ func act(w simWrite) string {
 func (l *simLaws) ours(w simWrite, pool string) {
 	s, p := l.sim, l.sim.running
 	l.foreign(w)
+	l.freezeKeepsPods(w, pool, p)
 	if w.Kind == simPools { // look at the rotation that it is about
 		for n := 1; n <= simSlots; n++ {
 			before, after := poolWithOneRotation(w.Before, n), poolWithOneRotation(w.After, n)
@@ -809,6 +814,7 @@ func (l *simLaws) passEnded(p *simPass) {
 		return
 	}
 	l.strays(p.pool)
+	l.protectionEnds(s.api.get(simPools, p.pool), p)
 	l.staysCordoned(p.pool)
 	l.startable(p.pool, s.api.now)
 }
@@ -852,7 +858,8 @@ func (l *simLaws) strays(pool string) {
 			continue
 		}
 		for _, k := range []string{record.AnnotationSurgeFor, record.AnnotationLeavingAt, record.AnnotationCordoned, record.AnnotationDoNotDisruptOwned} {
-			if annotation(o, k) != "" && poolForClaim(p, annotation(o, record.AnnotationSurgeFor)) == nil {
+			isKept := k == record.AnnotationDoNotDisruptOwned && annotation(o, record.AnnotationKeptFor) != "" // protectionEnds judges that
+			if annotation(o, k) != "" && !isKept && poolForClaim(p, annotation(o, record.AnnotationSurgeFor)) == nil {
 				l.breaks(law, "node %s has %s, and the anchor is %q", o.GetName(), k, active)
 			}
 		}

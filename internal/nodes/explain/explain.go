@@ -439,6 +439,8 @@ type Overview struct {
 
 	HeldUp []HeldUpNode `json:"heldUp,omitempty"` // nodes that are not due yet or wait for a window, and that their pods would hold up
 
+	Protected []rotation.ProtectedNode `json:"protected,omitempty"` // from consolidation, by tasuki
+
 	Assessment // that of a plan of 30 days
 
 	Wake time.Time `json:"wake,omitzero"` // when this answer can change by itself
@@ -482,7 +484,7 @@ func Summarize(s rotation.Snapshot, e Evidence, now time.Time) Overview {
 	d := finding.Decide(s, now)
 	o := Overview{
 		NodePool: s.NodePool.Name, Reason: string(d.Reason.Code), Detail: d.Reason.Message, WindowOpen: d.Gauges.WindowOpen, Frozen: d.Gauges.FreezeUntil,
-		Census: d.Gauges.Census, Last: lastResult(&s, now), Wake: d.Wake, Zone: time.UTC,
+		Census: d.Gauges.Census, Last: lastResult(&s, now), Wake: d.Wake, Zone: time.UTC, Protected: s.Protection(now).Nodes(),
 	}
 	var why rotation.Reason
 	o.Rotation, why, o.OtherRotations = activeRotations(&s, "", e, now)

@@ -15,10 +15,11 @@ const (
 	Key       = "entries-1.jsonl"
 )
 
-// The bounds of the history. Expiries have their own, so that rotations do not push them out.
+// The bounds of the history. Expiries and removals have their own, so that no kind pushes out another.
 const (
 	MostRotations = 1000
 	MostExpiries  = 500
+	mostRemovals  = 200
 
 	mostBytes     = 900 << 10 // a ConfigMap holds 1 MiB
 	newestBytes   = 300 << 10 // older entries lose their gaps, which could push out many entries
@@ -38,9 +39,21 @@ const (
 	Interrupted  Outcome = "interrupted"  // somebody else deleted the node or its NodePool first
 	Unknown      Outcome = "unknown"      // the end was not recorded
 	Expired      Outcome = "expired"      // Karpenter has deleted the node because of its age
+	Removed      Outcome = "removed"      // the node was due, and left in another way
 )
 
-// Entry is one attempt to replace a node, or one expiry. Durations are Go durations.
+// IsOfAttempt reports whether tasuki had begun to replace the node.
+func (o Outcome) IsOfAttempt() bool { return o != Expired && o != Removed }
+
+// kind returns Running for all attempts.
+func (o Outcome) kind() Outcome {
+	if o.IsOfAttempt() {
+		return Running
+	}
+	return o
+}
+
+// Entry is one attempt to replace a node, one expiry or one removal. Durations are Go durations.
 type Entry struct {
 	Time      time.Time `json:"time"` // when the attempt began, or the node expired
 	NodePool  string    `json:"nodePool"`
@@ -49,19 +62,19 @@ type Entry struct {
 	Age       string    `json:"age,omitempty"`       // of the node at that time
 	Successor string    `json:"successor,omitempty"` // the node that took over; the youngest, if there were several
 	Duration  string    `json:"duration,omitempty"`  // of an attempt that has ended
-	Outcome   Outcome   `json:"outcome"`             // running, success, failure, notRecovered, takenBack, interrupted, unknown or expired
-	Reason    string    `json:"reason,omitempty"`    // of an expiry: why tasuki had not replaced the node, as a word of the runbook
+	Outcome   Outcome   `json:"outcome"`             // running, success, failure, notRecovered, takenBack, interrupted, unknown, expired or removed
+	Reason    string    `json:"reason,omitempty"`    // of an expiry: why tasuki had not replaced the node, as a word of the runbook; of a removal: Karpenter's reason
 	Detail    string    `json:"detail,omitempty"`
 	Gaps      []Gap     `json:"gaps,omitempty"`
 }
 
-// Gap is a time in which a workload had no ready pod, because its node was replaced.
+// Gap is a time in which a workload had no ready pod during the attempt, whoever ended the last one.
 type Gap struct {
 	Kind      string    `json:"kind"`
 	Namespace string    `json:"namespace"`
 	Name      string    `json:"name"`
 	Time      time.Time `json:"time"`
-	Duration  string    `json:"duration,omitempty"` // omitted until the attempt has ended
+	Duration  string    `json:"duration,omitempty"` // omitted until the gap or the attempt has ended
 	IsOpen    bool      `json:"open,omitempty"`     // the workload was still down then
 }
 
@@ -69,17 +82,21 @@ type Gap struct {
 type Change struct {
 	Entry
 	Begins bool
+	Seen   *Gap // on a Node of a NodePool; the Entry has only these two
 }
 
 // Apply returns the entries with the change, and whether it was new. To apply a change twice does no harm.
 func Apply(all []Entry, c Change) ([]Entry, bool) {
+	if c.Seen != nil {
+		return all, addSeenGap(all, c.NodePool, c.Node, *c.Seen)
+	}
 	c.Time, c.Detail = c.Time.UTC().Truncate(time.Second), strings.ToValidUTF8(c.Detail[:min(len(c.Detail), longestDetail)], "")
 	last := -1
 	for i, e := range all {
-		if e.NodeClaim != c.NodeClaim || (e.Outcome == Expired) != (c.Outcome == Expired) {
+		if e.NodeClaim != c.NodeClaim || e.Outcome.kind() != c.Outcome.kind() {
 			continue
 		}
-		if last = i; e.Outcome == Expired || c.Begins && e.Time.Equal(c.Time) {
+		if last = i; !e.Outcome.IsOfAttempt() || c.Begins && e.Time.Equal(c.Time) {
 			return all, false
 		}
 	}
@@ -92,7 +109,7 @@ func Apply(all []Entry, c Change) ([]Entry, bool) {
 	case isOpen, last >= 0 && all[last].Outcome == Unknown && c.Outcome != Running: // the end has turned up after all
 		e := &all[last]
 		for _, gap := range c.Gaps {
-			if !slices.ContainsFunc(e.Gaps, func(g Gap) bool { return g.Kind == gap.Kind && g.Namespace == gap.Namespace && g.Name == gap.Name }) {
+			if !slices.ContainsFunc(e.Gaps, gap.hasWorkloadOf) {
 				e.Gaps = append(e.Gaps, gap)
 			}
 		}
@@ -100,7 +117,7 @@ func Apply(all []Entry, c Change) ([]Entry, bool) {
 			e.Duration = max(0, c.Time.Sub(e.Time)).String()
 		}
 		return all, true
-	case c.Begins, c.Outcome == Expired:
+	case c.Begins, !c.Outcome.IsOfAttempt():
 	case c.Outcome == Running, c.Outcome == TakenBack, c.Outcome == Unknown, last >= 0 && all[last].Outcome == c.Outcome && !all[last].End().Before(c.Time):
 		return all, false
 	}
@@ -116,9 +133,9 @@ func (e Entry) End() time.Time {
 // Format returns the newest entries that the bounds allow, as the ConfigMap holds them.
 func Format(all []Entry) string {
 	var lines []string
-	left, size := map[bool]int{false: MostRotations, true: MostExpiries}, 0
+	left, size := map[Outcome]int{Running: MostRotations, Expired: MostExpiries, Removed: mostRemovals}, 0
 	for _, e := range slices.Backward(all) {
-		if left[e.Outcome == Expired]--; left[e.Outcome == Expired] < 0 {
+		if left[e.Outcome.kind()]--; left[e.Outcome.kind()] < 0 {
 			continue
 		}
 		if size > newestBytes {

@@ -151,7 +151,7 @@ func (s *Snapshot) addPoolState(d Decision, now time.Time) Decision {
 	d.Warnings = slices.Concat(d.Warnings, v.warn, StuckFindings(d.Gauges.StuckNodes), s.UncheckedFindings(), p.PaceFindings())
 	for _, c := range v.heldUp {
 		w := s.WhyHeldUp(p, c, now)
-		if w.Passes || w.Code == reason.WorkloadAtRisk && d.Gauges.InProgress+len(s.Elsewhere) > 0 && len(d.Gauges.StuckNodes) == 0 { // nobody has to act (N-260)
+		if w.passesBeside(d.Gauges.InProgress+len(s.Elsewhere) > 0 && len(d.Gauges.StuckNodes) == 0) {
 			continue
 		}
 		d.Warnings = append(d.Warnings, Reason{Code: "DrainBlocked", Message: w.Message, Remedy: blockedRemedy, On: c.Object, Varies: true, Once: true})

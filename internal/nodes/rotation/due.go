@@ -49,7 +49,7 @@ func (p *Policy) wantsReplaced(c *NodeClaim, now time.Time) bool {
 // the mark does not come and go with each rotation.
 func (s *Snapshot) keepsDueMark(n Node, now time.Time) bool {
 	p, c := s.Governance.Policy, s.ClaimOnNode(n.Name)
-	return p != nil && c != nil && p.wantsReplaced(c, now) && !n.optsOut() && !windowIsClosed(s, p, c, now).Applies() && !s.WhyOnHold(p, now).Applies()
+	return c != nil && s.isDue(c, now) && !windowIsClosed(s, p, c, now).Applies() && !s.WhyOnHold(p, now).Applies()
 }
 
 // avoids reports whether the placeholders should not be on a node, because it is marked.
@@ -67,6 +67,30 @@ func (r *Underway) markDue(nodes []Node) (plan []Step) {
 		plan = append(plan, stepIf(step, n.avoidedFor() == "")...)
 	}
 	return plan
+}
+
+// LateDueMarks returns the steps that mark the nodes which have become due since the placeholders were created, as after a request for a whole pool.
+// Pods that move count on the room of other nodes, so only a rotation that still prepares adds marks.
+func (p *Protection) LateDueMarks() []Step {
+	i := slices.IndexFunc(p.group, func(r *Rotation) bool { return r.State == record.Preparing && r.Placeholder != nil })
+	if i < 0 {
+		return nil
+	}
+	r := &Underway{p.group[i], p.pool, p.pool.Governance.Policy, slices.Concat(p.group[:i], p.group[i+1:]), p.now}
+	return r.markDue(slices.DeleteFunc(r.nodesToAvoid(), func(n Node) bool { return p.waiting[n.Name] == nil || slices.Contains(r.hosts, n.Name) }))
+}
+
+// WaitedForTurn reports whether a NodeClaim that was deleted at that time was due, and tasuki had no part in that. With a very low ageThreshold, the
+// surge node that a rollback deletes is due, too.
+func (s *Snapshot) WaitedForTurn(c *NodeClaim, at time.Time) bool {
+	mayBeSurge := c.isForPlaceholder() && c.RequestedRotation() == "" && at.Sub(c.Created) < longestPause
+	return c.NodeName != "" && s.isDue(c, at) && !c.isInFlight() && c.RotationState() != record.StateExpired && !mayBeSurge
+}
+
+// isDue reports whether a policy wants the node of c replaced, and nobody has excluded it.
+func (s *Snapshot) isDue(c *NodeClaim, now time.Time) bool {
+	n := s.Nodes[c.NodeName]
+	return s.Governance.Policy != nil && s.Governance.Policy.wantsReplaced(c, now) && !n.optsOut()
 }
 
 func (r *Underway) labelDue(n Node, owner string) Step {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
@@ -15,15 +16,9 @@ import (
 // protectNode returns the step that protects a node during the rotation of a NodeClaim (N-50), and with cordon also
 // cordons it. It returns false if the node is protected already.
 func protectNode(n Node, claim string, cordon bool) (Step, bool) {
-	set := map[string]string{}
+	set := n.missingProtection()
 	if n.Annotations[record.AnnotationSurgeFor] != claim {
 		set[record.AnnotationSurgeFor] = claim
-	}
-	if n.Annotations[record.AnnotationDoNotDisrupt] != "true" {
-		set[record.AnnotationDoNotDisrupt] = "true"
-		if n.Annotations[record.AnnotationDoNotDisruptOwned] != "true" {
-			set[record.AnnotationDoNotDisruptOwned] = "true"
-		}
 	}
 	st := Step{Act: ActProtectNode, On: n.Object, Set: set, Facts: Facts{NodeClaim: claim, Node: n.Name}}
 	if cordon && !n.Unschedulable {
@@ -35,11 +30,59 @@ func protectNode(n Node, claim string, cordon bool) (Step, bool) {
 	return st, len(set) > 0 || st.Unschedulable != nil
 }
 
-// unprotectNode returns the step that removes what protectNode has set. What was there before stays (N-51).
+func (n Node) missingProtection() map[string]string {
+	set := map[string]string{}
+	if n.Annotations[record.AnnotationDoNotDisrupt] != "true" {
+		set[record.AnnotationDoNotDisrupt] = "true"
+		if n.Annotations[record.AnnotationDoNotDisruptOwned] != "true" {
+			set[record.AnnotationDoNotDisruptOwned] = "true"
+		}
+	}
+	return set
+}
+
+// keepNode returns the step that protects a node beyond one rotation (N-310).
+func keepNode(n Node, why Purpose) Step {
+	set := n.missingProtection()
+	set[record.AnnotationKeptFor] = string(why)
+	return Step{Act: ActKeepNode, On: n.Object, Set: set, Facts: Facts{Node: n.Name, Reason: string(why)}}
+}
+
+// releaseNode returns the step that undoes keepNode, or false if there is nothing to undo. A rotation that protects the node goes on doing so.
+func releaseNode(n Node) (Step, bool) {
+	st := Step{Act: ActReleaseNode, On: n.Object, Clear: record.KeysPresent(n.Annotations, record.AnnotationKeptFor), Facts: Facts{Node: n.Name}}
+	if n.protectedFor() == "" && n.Annotations[record.AnnotationDoNotDisruptOwned] == "true" {
+		st.Clear = append(st.Clear, record.KeysPresent(n.Annotations, record.AnnotationDoNotDisruptOwned, record.AnnotationDoNotDisrupt)...)
+	}
+	return st, n.keptFor() != ""
+}
+
+// unprotectForGood is unprotectNode and releaseNode in one step.
+func unprotectForGood(n Node, claim string) Step {
+	st := unprotectNode(n.withPurpose(""), claim)
+	st.Clear = append(st.Clear, record.KeysPresent(n.Annotations, record.AnnotationKeptFor)...)
+	return st
+}
+
+func (n Node) keptFor() Purpose { return Purpose(n.Annotations[record.AnnotationKeptFor]) }
+
+func (n Node) withPurpose(why Purpose) Node {
+	n.Annotations = labels.Merge(n.Annotations, labels.Set{record.AnnotationKeptFor: string(why)})
+	return n
+}
+
+// mayBeKept reports whether the node stays, and do-not-disrupt has no value of somebody else.
+func (n Node) mayBeKept() bool {
+	return !n.Deleting && (n.Annotations[record.AnnotationDoNotDisrupt] == "" || n.Annotations[record.AnnotationDoNotDisruptOwned] == "true")
+}
+
+// unprotectNode returns the step that removes what protectNode has set. What was there before stays (N-51), and so does what keepNode needs.
 func unprotectNode(n Node, claim string) Step {
 	st := Step{Act: ActUnprotectNode, On: n.Object, Facts: Facts{NodeClaim: claim, Node: n.Name}}
 	st.Clear = record.KeysPresent(n.Annotations, record.AnnotationSurgeFor, record.AnnotationDoNotDisruptOwned, record.AnnotationCordoned, record.AnnotationWaitsForPods, record.AnnotationLeavingAt)
-	if n.Annotations[record.AnnotationDoNotDisruptOwned] == "true" {
+	if n.keptFor() != "" {
+		st.Clear = slices.DeleteFunc(st.Clear, func(key string) bool { return key == record.AnnotationDoNotDisruptOwned })
+	} else if n.Annotations[record.AnnotationDoNotDisruptOwned] == "true" {
 		st.Clear = append(st.Clear, record.KeysPresent(n.Annotations, record.AnnotationDoNotDisrupt)...)
 	}
 	if n.Annotations[record.AnnotationCordoned] == "true" && n.Unschedulable {

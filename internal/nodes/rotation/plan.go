@@ -26,6 +26,8 @@ const (
 	ActCreatePlaceholder  Act = "createPlaceholder"  // Pods: all of one rotation
 	ActMarkDue            Act = "markDue"            // Node that is due, too: keep the moving pods away from it
 	ActUnmarkDue          Act = "unmarkDue"          // Node
+	ActKeepNode           Act = "keepNode"           // Node: set do-not-disrupt for a Purpose
+	ActReleaseNode        Act = "releaseNode"        // Node: that Purpose is over
 	ActFreeSlot           Act = "freeSlot"           // Pod: delete one placeholder, so that a full node can pull images
 	ActPullImage          Act = "pullImage"          // Pod: create it, so that the surge node pulls an image
 	ActBeginHandOvers     Act = "beginHandOvers"     // NodeClaim: from now on pods move

@@ -38,8 +38,13 @@ const orderTime = 5 * time.Second
 
 // rollBack ends an attempt that fails (N-71) or is taken back (N-78).
 func (r *Underway) rollBack(v verdict, why string) Decision {
+	var survivors []Step
+	if v == failAndFreeze || r.Pool.NodePool.NotRecovered() != "" {
+		survivors, r = r.keepSurvivors()
+	}
 	if v == takeBack {
 		plan, kept := r.undoAttempt("")
+		plan = append(survivors, plan...)
 		return Decision{Plan: append(plan, r.forgetAttempt(Facts{NodeClaim: r.Claim, Node: r.node, Reason: why, Kept: kept}), r.removeAnchor(Facts{}))}
 	}
 	// If Karpenter keeps launching nodes, it may be ordering the next one now. So the placeholder goes a moment before the NodeClaims are counted.
@@ -48,8 +53,8 @@ func (r *Underway) rollBack(v verdict, why string) Decision {
 		return Decision{Reason: Reason{Code: reason.Finishing}, Wake: end, Plan: append(stepIf(r.beginRollback(nil, why), !r.RolledBack.IsSet), r.deletePlaceholder()...)}
 	}
 	plan, kept := r.undoAttempt(why)
-	plan = append(stepIf(r.stopPool(why), v == failAndFreeze), plan...)    // first, so that no crash loses it
-	retries, at := r.Old.RetryCount()+1, r.now.UTC().Truncate(time.Second) // as the annotation will show it
+	plan = slices.Concat(stepIf(r.stopPool(why), v == failAndFreeze), survivors, plan) // first, so that no crash loses it
+	retries, at := r.Old.RetryCount()+1, r.now.UTC().Truncate(time.Second)             // as the annotation will show it
 	return Decision{Plan: append(plan, r.markFailed(Facts{
 		NodeClaim: r.Claim, Node: r.node, Outcome: Failure, Reason: why, Kept: kept, Timeout: r.policy.ReadyTimeout,
 		RetryCount: retries, BackoffUntil: at.Add(r.policy.RetryWait(at, retries, r.now)),

@@ -65,7 +65,7 @@ func SweepSteps(anchors Anchors, left Remains, now time.Time) []Step {
 		}
 	}
 	for _, n := range left.Nodes {
-		// Its NodePool decides about a node that is due, or waits for its jobs.
+		// Its NodePool decides about a node that is due, is kept, or waits for its jobs.
 		pool, owner, candidate := n.Labels[labelNodePool], n.avoidedFor(), n.protectedFor()
 		hasPool := slices.ContainsFunc(left.NodePools, func(p NodePool) bool { return p.Name == pool })
 		if isDue := hasPool && owner == poolAsOwner(pool) && !left.noLongerDue[n.Name]; owner != "" && !anchors[owner] && !isDue {
@@ -74,9 +74,11 @@ func SweepSteps(anchors Anchors, left Remains, now time.Time) []Step {
 		if anchors[candidate] || anchors[n.Claim] || hasPool && n.waitsForPods() {
 			continue
 		}
-		if st := unprotectNode(n, candidate); len(st.Clear) > 0 {
-			steps = append(steps, st)
+		st := unprotectNode(n, candidate)
+		if !hasPool {
+			st = unprotectForGood(n, candidate)
 		}
+		steps = append(steps, stepIf(st, len(st.Clear) > 0)...)
 	}
 	for i := range left.NodeClaims {
 		c := &left.NodeClaims[i]

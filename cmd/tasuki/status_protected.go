@@ -1,0 +1,56 @@
+package main
+
+import (
+	"io"
+	"strings"
+	"time"
+
+	"github.com/tasuki-io/tasuki/internal/human"
+	"github.com/tasuki-io/tasuki/internal/nodes/explain"
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+)
+
+const protectedHeading = "Protected from consolidation"
+
+// protectedRows counts the nodes of each pool whose protection ends together.
+func protectedRows(overviews []explain.Overview, now time.Time) (rows [][]string) {
+	for _, o := range overviews {
+		for end, nodes := range protectedUntil(o, now).All {
+			rows = append(rows, []string{o.NodePool, human.Count(len(nodes), "node"), end})
+		}
+	}
+	return rows
+}
+
+// writeProtected names these nodes.
+func writeProtected(out io.Writer, overviews []explain.Overview, now time.Time) {
+	heading := "\n" + protectedHeading + "\n"
+	for _, o := range overviews {
+		for end, nodes := range protectedUntil(o, now).All {
+			printf(out, heading+"  %s, %s: %s\n", o.NodePool, end, strings.Join(nodes, ", "))
+			heading = ""
+		}
+	}
+}
+
+func protectedUntil(o explain.Overview, now time.Time) *human.Groups[string] {
+	var nodes human.Groups[string]
+	for _, n := range o.Protected {
+		nodes.Add(protectionEnd(n, now), n.Node)
+	}
+	return &nodes
+}
+
+func protectionEnd(n rotation.ProtectedNode, now time.Time) string {
+	switch {
+	case n.IsOver:
+		return "until the controller or tasuki cleanup runs"
+	case n.For == rotation.ForFreeze:
+		return "until tasuki unfreeze"
+	case n.For == rotation.ForRotation:
+		return "until the rotation ends"
+	case n.Until.IsZero():
+		return "while rotations go on"
+	}
+	return "for up to " + roughly(n.Until.Sub(now))
+}

@@ -1,0 +1,227 @@
+package controller
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/apimachinery/pkg/watch"
+	toolscache "k8s.io/client-go/tools/cache"
+	"sigs.k8s.io/controller-runtime/pkg/cache"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/log"
+	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/history"
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
+	"github.com/tasuki-io/tasuki/internal/nodes/workload"
+)
+
+// gapWatcher records each workload that loses its last ready pod in a pool that rotates, whoever has ended the pod (N-313). It follows the changes
+// of pods only during rotations, and keeps no pod.
+type gapWatcher struct {
+	*PoolReconciler
+	server    client.WithWatch
+	informers cache.Informers
+
+	version string                 // up to which the pods are followed
+	rotated map[string]time.Time   // when each NodePool was last seen with a rotation
+	ended   chan loss              // machines that have stopped
+	lost    map[pods.Workload]loss // nobody has looked for their other pods yet
+	down    map[pods.Workload]loss
+}
+
+// loss says where and when a ready pod has ended.
+type loss struct {
+	pool, node string
+	at         time.Time
+}
+
+// watchLingers is how long after a rotation its gaps can still get their end.
+const watchLingers = 2 * time.Minute
+
+// Start watches until ctx ends. Only the leader runs it.
+func (w *gapWatcher) Start(ctx context.Context) error {
+	w.rotated, w.ended, w.lost, w.down = map[string]time.Time{}, make(chan loss, 100), map[pods.Workload]loss{}, map[pods.Workload]loss{}
+	claims, err := w.informers.GetInformer(ctx, &karpv1.NodeClaim{})
+	if err == nil {
+		_, err = claims.AddEventHandler(toolscache.ResourceEventHandlerFuncs{UpdateFunc: w.noteClaim, DeleteFunc: func(o any) { w.noteClaim(o, nil) }})
+	}
+	if err != nil && ctx.Err() == nil {
+		return err
+	}
+	wait.UntilWithContext(ctx, func(ctx context.Context) {
+		if !w.notePools(ctx) {
+			w.version = ""
+			clear(w.down)
+			for len(w.ended) > 0 {
+				<-w.ended
+			}
+		} else if err := w.follow(ctx); err != nil {
+			log.FromContext(ctx).V(1).Info("the history may lack gaps", "because", err.Error())
+		}
+	}, time.Second)
+	return nil
+}
+
+// notePools reports whether a NodePool rotates, or has just rotated.
+func (w *gapWatcher) notePools(ctx context.Context) bool {
+	var pools karpv1.NodePoolList
+	_ = cluster.WithoutCopies(w.Client).List(ctx, &pools) // the cache fails only when the controller ends
+	for i := range pools.Items {
+		if len(record.ActiveClaims(pools.Items[i].Annotations)) > 0 {
+			w.rotated[pools.Items[i].Name] = w.Now()
+		}
+	}
+	for pool, at := range w.rotated {
+		if w.Now().Sub(at) > watchLingers {
+			delete(w.rotated, pool)
+		}
+	}
+	return len(w.rotated) > 0
+}
+
+// noteClaim notes a machine that stops. Its pods look ready for another minute. after is nil if the NodeClaim is gone.
+func (w *gapWatcher) noteClaim(before, after any) {
+	runs := func(o any) bool {
+		c, _ := o.(*karpv1.NodeClaim)
+		return c != nil && c.Status.NodeName != "" && (c.DeletionTimestamp == nil || cluster.NodeClaimFrom(c).Terminating.IsZero())
+	}
+	if c, _ := before.(*karpv1.NodeClaim); runs(before) && !runs(after) {
+		select {
+		case w.ended <- loss{c.Labels[karpv1.NodePoolLabelKey], c.Status.NodeName, w.Now()}:
+		default: // the informer must not wait
+		}
+	}
+}
+
+// follow returns when no pool rotates any more, or the API server ends the watch.
+func (w *gapWatcher) follow(ctx context.Context) error {
+	var list corev1.PodList
+	if w.version == "" { // without one, the watch would begin with every pod of the cluster
+		if err := w.server.List(ctx, &list, client.InNamespace(w.Namespace), client.Limit(1)); err != nil {
+			return err
+		}
+		w.version = list.ResourceVersion
+	}
+	changes, err := w.server.Watch(ctx, &list, &client.ListOptions{Raw: &metav1.ListOptions{ResourceVersion: w.version}})
+	if err != nil {
+		return err
+	}
+	defer changes.Stop()
+	for tick := time.Tick(time.Second); ; {
+		select {
+		case e, isOpen := <-changes.ResultChan():
+			pod, isPod := e.Object.(*corev1.Pod)
+			if !isOpen {
+				return nil
+			} else if !isPod {
+				w.version = ""
+				return apierrors.FromObject(e.Object)
+			}
+			w.version = pod.ResourceVersion
+			w.notePod(ctx, pod, e.Type == watch.Deleted)
+		case machine := <-w.ended:
+			err = w.noteMachine(ctx, machine)
+		case <-tick:
+			if err = w.findGaps(ctx); !w.notePools(ctx) {
+				return err
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+func (w *gapWatcher) notePod(ctx context.Context, pod *corev1.Pod, isGone bool) {
+	of, serves := servedWorkload(pod)
+	if !serves {
+		return
+	}
+	if pod.DeletionTimestamp == nil && !isGone {
+		if l, isDown := w.down[of]; isDown && !workload.PodFrom(pod).Since.Before(l.at) {
+			w.recordGap(of, l, workload.PodFrom(pod).Since)
+		}
+		return
+	}
+	at := w.Now()
+	if pod.DeletionTimestamp != nil { // which is the end of the grace period
+		at = pod.DeletionTimestamp.Add(-time.Duration(*cmp.Or(pod.DeletionGracePeriodSeconds, new(int64))) * time.Second)
+	}
+	var node corev1.Node
+	if found, _ := cluster.GetObject(ctx, w.Client, client.ObjectKey{Name: pod.Spec.NodeName}, &node); found {
+		w.noteLoss(of, loss{node.Labels[karpv1.NodePoolLabelKey], node.Name, at})
+	}
+}
+
+func (w *gapWatcher) noteMachine(ctx context.Context, machine loss) error {
+	if w.rotated[machine.pool].IsZero() {
+		return nil
+	}
+	left, err := cluster.ListPodsOnNode(ctx, w.server, machine.node)
+	for _, pod := range left {
+		if of, serves := servedWorkload(pod); serves && pod.DeletionTimestamp == nil {
+			w.noteLoss(of, machine)
+		}
+	}
+	return err
+}
+
+// servedWorkload returns the workload of a pod that is ready and is meant to keep running.
+func servedWorkload(pod *corev1.Pod) (pods.Workload, bool) {
+	of, isOwned := pods.WorkloadOf(pod)
+	return of, isOwned && pods.IsReady(pod) && pods.OccupiesNode(pod) && !pods.CanEnd(pod)
+}
+
+func (w *gapWatcher) noteLoss(of pods.Workload, l loss) {
+	l.at = l.at.UTC().Truncate(time.Second)
+	if _, isDown := w.down[of]; !isDown && !w.rotated[l.pool].IsZero() && l.at.After(w.lost[of].at) {
+		w.lost[of] = l
+	}
+}
+
+// findGaps looks whether the workloads that have lost a pod had another one.
+func (w *gapWatcher) findGaps(ctx context.Context) error {
+	for of, l := range w.lost {
+		delete(w.lost, of)
+		state, err := w.ReadWithPods(ctx, of)
+		if err != nil {
+			return err
+		}
+		if state == nil || state.Replicas == 0 { // its owner wants no pod
+			continue
+		}
+		if back := readySince(state); back.IsZero() || back.After(l.at) {
+			w.recordGap(of, l, back)
+		}
+	}
+	return nil
+}
+
+// readySince returns since when a workload has had one of its ready pods, or the zero time.
+func readySince(state *workload.State) (since time.Time) {
+	for _, p := range state.Pods {
+		if p.Ready {
+			since = times.EarlierOf(since, p.Since)
+		}
+	}
+	return since
+}
+
+// recordGap adds a gap to the history. Its end is zero while it lasts.
+func (w *gapWatcher) recordGap(of pods.Workload, l loss, end time.Time) {
+	gap := history.Gap{Kind: of.Kind, Namespace: of.Namespace, Name: of.Name, Time: l.at}
+	if w.down[of] = l; !end.IsZero() {
+		gap.Duration = end.Sub(l.at).String()
+		delete(w.down, of)
+	}
+	w.announcer.history.add(history.Change{Entry: history.Entry{NodePool: l.pool, Node: l.node}, Seen: &gap}, nil)
+}

@@ -1,0 +1,44 @@
+package history
+
+import (
+	"slices"
+	"time"
+)
+
+// gapSlack is how far apart two records of the same moment may be.
+const gapSlack = 2 * time.Second
+
+func (g Gap) hasWorkloadOf(o Gap) bool {
+	return g.Kind == o.Kind && g.Namespace == o.Namespace && g.Name == o.Name
+}
+
+// isRecordOf reports whether g is about the gap that was seen. A drain records its gaps when it begins, and the pods may leave much later.
+func (g Gap) isRecordOf(seen Gap) bool {
+	length, err := time.ParseDuration(g.Duration)
+	return g.hasWorkloadOf(seen) && !seen.Time.Before(g.Time.Add(-gapSlack)) && (err != nil || seen.Time.Before(g.Time.Add(max(length, gapSlack))))
+}
+
+// addSeenGap gives a gap to the attempt on its node, or else to the last one that was under way in its pool. It reports whether that was new.
+func addSeenGap(all []Entry, pool, node string, seen Gap) bool {
+	var owner *Entry
+	for i := range all {
+		e := &all[i]
+		if e.NodePool != pool || !e.Outcome.IsOfAttempt() || seen.Time.Before(e.Time) || e.Outcome != Running && seen.Time.After(e.End().Add(gapSlack)) {
+			continue
+		}
+		if known := slices.IndexFunc(e.Gaps, func(g Gap) bool { return g.isRecordOf(seen) }); known >= 0 {
+			if seen == e.Gaps[known] || seen.Duration == "" && e.Gaps[known].Duration != "" {
+				return false
+			}
+			e.Gaps[known] = seen
+			return true
+		}
+		if owner == nil || owner.Node != node {
+			owner = e
+		}
+	}
+	if owner != nil {
+		owner.Gaps = append(owner.Gaps, seen)
+	}
+	return owner != nil
+}

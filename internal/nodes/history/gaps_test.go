@@ -1,0 +1,38 @@
+package history
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+)
+
+// N-313
+func TestSeenGaps(t *testing.T) {
+	at := func(second int64) time.Time { return time.Unix(second, 0).UTC() }
+	all := []Entry{
+		{Time: at(100), NodePool: "shop", NodeClaim: "a", Node: "a", Outcome: Running, Gaps: []Gap{{Name: "db", Time: at(110)}}},
+		{Time: at(105), NodePool: "shop", NodeClaim: "b", Node: "b", Outcome: Success, Duration: "95s"},
+		{Time: at(120), NodePool: "shop", NodeClaim: "c", Node: "c", Outcome: Removed},
+	}
+	for _, step := range []struct {
+		pool, node, name string
+		from             int64
+		length           string
+	}{
+		{"shop", "a", "db", 130, ""}, {"shop", "a", "db", 130, "10s"}, {"shop", "a", "db", 130, ""}, // the drain has foretold it
+		{"shop", "c", "web", 120, "5s"}, {"shop", "x", "db", 150, "7s"}, {"shop", "x", "late", 300, "1s"},
+		{"shop", "a", "early", 99, "1s"}, {"other", "y", "foreign", 130, "1s"},
+	} {
+		all, _ = Apply(all, Change{Entry: Entry{NodePool: step.pool, Node: step.node}, Seen: &Gap{Name: step.name, Time: at(step.from), Duration: step.length}})
+	}
+	var got []string
+	for _, e := range all {
+		for _, g := range e.Gaps {
+			got = append(got, fmt.Sprintf("%s:%s@%d+%s", e.Node, g.Name, g.Time.Unix(), g.Duration))
+		}
+	}
+	if want := "a:db@130+10s a:late@300+1s b:web@120+5s b:db@150+7s"; strings.Join(got, " ") != want {
+		t.Errorf("the gaps are %s, want %s", got, want)
+	}
+}

@@ -1,0 +1,333 @@
+package rotation
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
+	"github.com/tasuki-io/tasuki/internal/nodes/workload"
+)
+
+// A rotation makes spare room, which Karpenter's consolidation uses within seconds. So tasuki protects a node for as long as it has a plan for it,
+// and no longer (N-310). No rotation waits for these writes, and no forecast plays them.
+
+// Purpose says why tasuki protects a node.
+type Purpose string
+
+// The purposes. All but the first are values of record.AnnotationKeptFor.
+const (
+	ForRotation Purpose = "rotation" // it is the old node or a surge node (N-50)
+	ForTurn     Purpose = "turn"     // it waits for its turn
+	ForPods     Purpose = "pods"     // it is new, or has received pods
+	ForFreeze   Purpose = "freeze"   // it runs a pod whose successor has failed
+)
+
+// longestPause is how long after its last attempt the rotations of a pool still count as going on.
+const longestPause = time.Hour
+
+// Protection decides which nodes of a pool are protected. What depends on pods stays as it is, until FindReceivers and Judge have seen them.
+type Protection struct {
+	Sightings
+
+	pool    *Snapshot
+	now     time.Time
+	group   []*Rotation           // without stuck drains
+	waiting map[string]*NodeClaim // by node: its turn can come soon, unless its pods hold it up
+	isNew   map[string]bool       // nodes that were created during a rotation of the group, except its surge nodes
+}
+
+// Sightings is what is left of the pods that a Protection has asked for. It also holds for a newer snapshot.
+type Sightings struct {
+	receivers map[string]bool // nil until FindReceivers
+	judged    map[string]occupancy
+}
+
+type occupancy struct{ isEmpty, isHeldUp bool }
+
+// Protection asks for nothing.
+func (s *Snapshot) Protection(now time.Time) *Protection {
+	p := &Protection{pool: s, now: now, waiting: map[string]*NodeClaim{}, isNew: map[string]bool{}, Sightings: Sightings{judged: map[string]occupancy{}}}
+	if s.Governance.Policy == nil {
+		return p
+	}
+	p.group = s.WithoutStuck(s.Rotations(), now)
+	var due []*NodeClaim
+	goesOn := p.mayGoOn()
+	for i := range s.NodeClaims {
+		c := &s.NodeClaims[i]
+		if slices.ContainsFunc(p.group, func(r *Rotation) bool { return c != r.Old && c.CreatedDuring(r.began()) }) {
+			p.isNew[c.NodeName] = !slices.ContainsFunc(p.group, func(r *Rotation) bool { return slices.Contains(r.hosts, c.NodeName) })
+		} else if goesOn && p.mayGetTurn(c) {
+			due = append(due, c)
+		}
+	}
+	slices.SortFunc(due, CompareDeadlines)
+	for _, c := range due[:min(len(due), mostAvoided)] {
+		p.waiting[c.NodeName] = c
+	}
+	return p
+}
+
+// began returns when the attempt began, also if its NodeClaim is gone, or the zero time.
+func (r *Rotation) began() time.Time {
+	if left := r.PodsLeftFrom().At; r.Started.At.IsZero() && !left.IsZero() {
+		return left.Add(-r.SurgeWait)
+	}
+	return r.Started.At
+}
+
+// pauseEnd returns by when the next attempt has to begin.
+func (p *Protection) pauseEnd() time.Time {
+	if len(p.group) > 0 {
+		return p.now.Add(longestPause)
+	}
+	success, _ := p.pool.NodePool.LastRotation().Past(p.now)
+	failure, _ := p.pool.NodePool.LastFailure().Past(p.now)
+	return times.LaterOf(success, failure).Add(longestPause)
+}
+
+// mayGoOn reports whether all that keeps the pool from another rotation ends soon. The window is left to mayGetTurn, because of requests.
+func (p *Protection) mayGoOn() bool {
+	for why := range p.pool.AllReasonsNotToStart(p.pool.Governance.Policy, nil, p.now) {
+		switch why.Code {
+		case reason.OutOfWindow, reason.Disruption, reason.MaxRotations:
+		case reason.Frozen: // Karpenter gets one pause to remove a new node that may be broken, before it can move other pods there (N-311)
+			if !p.hasFrozen() {
+				return false
+			}
+		case reason.Cooldown, reason.FailurePause:
+			if why.Until.IsZero() || !why.Until.Before(p.pauseEnd()) {
+				return false
+			}
+		default:
+			return false
+		}
+	}
+	return p.now.Before(p.pauseEnd())
+}
+
+func (p *Protection) hasFrozen() bool { return p.pool.NodePool.NotRecovered() != "" }
+
+// mayGetTurn reports whether c is due, and can be replaced soon and in this window. Between two rotations, it must have been due during one.
+func (p *Protection) mayGetTurn(c *NodeClaim) bool {
+	s, policy, n := p.pool, p.pool.Governance.Policy, p.pool.Nodes[c.NodeName]
+	if len(p.group) == 0 && n.keptFor() == "" && n.avoidedFor() == "" {
+		return false
+	}
+	var standing Code
+	var retry time.Time
+	s.Knows(func() { standing, retry, _ = s.StandingOf(policy, c, p.now) })
+	start := times.LaterOf(p.now, times.LaterOf(s.NodePool.LastRotation().At.Add(policy.CooldownAfter), s.NodePool.LastFailure().At.Add(policy.FailurePause)))
+	if standing == reason.Backoff {
+		start = times.LaterOf(start, retry)
+	} else if standing != reason.Eligible && standing != reason.NotRead && standing.Scope() != reason.OfPods {
+		return false
+	}
+	o, open := policy.Windows.At(p.now)
+	isInWindow := open && !times.HasPassed(o.End, start) && !policy.IsTooLate(c, start)
+	return start.Before(p.pauseEnd()) && (isInWindow || c.RequestedRotation() == record.RequestNow)
+}
+
+// mayGetPods reports whether moving pods can land on a node without protection.
+func (p *Protection) mayGetPods() bool {
+	if !slices.ContainsFunc(p.group, func(r *Rotation) bool { return len(r.Workloads) > 0 || r.hasReleasedRoom() }) {
+		return false
+	}
+	for _, n := range p.pool.Nodes {
+		if n.Annotations[record.AnnotationDoNotDisrupt] == "" && !n.Deleting {
+			return true
+		}
+	}
+	return false
+}
+
+// FindReceivers asks for the workloads that move, and notes the nodes of their new pods. The scheduler need not choose a surge node.
+func (p *Protection) FindReceivers() {
+	if p.receivers = map[string]bool{}; !p.mayGetPods() && len(p.pool.Nodes) <= mostAvoided {
+		return
+	}
+	for _, r := range p.group {
+		for _, count := range slices.Concat(r.Workloads, p.pool.handedOverIn(r)) {
+			for _, pod := range p.pool.podsOf(count) {
+				if !pod.Terminating && !pod.Created.Before(r.began()) {
+					p.receivers[pod.Node.Name] = true
+				}
+			}
+		}
+	}
+}
+
+// handedOverIn returns the workloads that move before the rotation records any.
+func (s *Snapshot) handedOverIn(r *Rotation) (all workload.Counts) {
+	if r.State != record.Restarting {
+		return nil
+	}
+	for _, pod := range s.PodsOn(r.node) {
+		if w, _ := pods.WorkloadOf(pod); pods.IsHandedOver(pod) {
+			all = append(all, workload.Count{Workload: w})
+		}
+	}
+	return all
+}
+
+func (s *Snapshot) podsOf(c workload.Count) []workload.Pod {
+	if w := s.reader(true)(c); w != nil {
+		return w.Pods
+	}
+	return nil
+}
+
+// ToJudge returns the nodes whose protection depends on their pods.
+func (p *Protection) ToJudge() (names []string) {
+	for name, n := range p.pool.Nodes {
+		if n.protectedFor() == "" && n.mayBeKept() && (p.waiting[name] != nil || p.isNew[name] || p.purposeOf(n, len(p.waiting) > 0) != "") {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// Judge asks for the pods of a node, and notes whether it is empty or held up. Then the caller can forget the pods.
+func (p *Protection) Judge(node string) {
+	s, policy := p.pool, p.pool.Governance.Policy
+	o := occupancy{isEmpty: !slices.ContainsFunc(s.PodsOn(node), pods.OccupiesNode)}
+	if c := p.waiting[node]; c != nil && (len(p.group) > 0 || p.hasFrozen()) { // then we are the reason why workloads lack pods, or the pool is at its limits
+		o.isHeldUp = len(pods.Lasting(s.BlockersOf(policy, c, p.now))) > 0
+	} else if c != nil {
+		why := s.WhyNotDrain(policy, c, p.now)
+		_, lacksRoom := s.HeadroomFinding(policy, c)
+		o.isHeldUp = why.Applies() && !why.passesBeside(len(s.Elsewhere) > 0) || lacksRoom && policy.WayFor(c, p.now).Surges
+	}
+	p.judged[node] = o
+}
+
+// passesBeside reports whether a node is held up only for a moment, so that nobody has to act (N-260).
+func (r Reason) passesBeside(rotations bool) bool {
+	return r.Passes || r.Code == reason.WorkloadAtRisk && rotations
+}
+
+// DependsOnPods reports whether a pod that comes or ends can make another node need protection. Such pods cause no event.
+func (p *Protection) DependsOnPods() bool {
+	return p.mayGetPods() || slices.ContainsFunc(p.ToJudge(), func(name string) bool { return p.pool.Nodes[name].keptFor() == "" })
+}
+
+// waits reports whether a node waits for its turn. If it is not judged, its mark says so.
+func (p *Protection) waits(node string) bool {
+	o, isJudged := p.judged[node]
+	return p.waiting[node] != nil && !o.isHeldUp && (isJudged || p.pool.Nodes[node].keptFor() != "")
+}
+
+// purposeOf returns why a node is protected apart from N-50, or "".
+func (p *Protection) purposeOf(n Node, someWait bool) Purpose {
+	o, isJudged := p.judged[n.Name]
+	switch has := n.keptFor(); {
+	case slices.ContainsFunc(p.group, func(r *Rotation) bool { return r.node == n.Name || r.Claim == n.Claim }): // it needs no write before it goes
+		return has
+	case p.pool.Governance.Policy == nil, !n.mayBeKept(), o.isEmpty:
+		return ""
+	case has == ForFreeze && p.hasFrozen():
+		return ForFreeze
+	case has == ForPods && (len(p.group) > 0 || someWait && !p.hasFrozen()):
+		return ForPods
+	case p.waits(n.Name):
+		return ForTurn
+	case len(p.group) == 0:
+		return ""
+	case n.protectedFor() != "": // a surge node must not be open to consolidation between two rotations
+		if len(p.waiting) > 0 || len(p.group) > 1 {
+			return ForPods
+		}
+	case p.receivers[n.Name], p.isNew[n.Name] && isJudged:
+		return ForPods
+	}
+	return ""
+}
+
+// Steps returns the writes that protect these nodes, and release all others. They do not depend on each other.
+func (p *Protection) Steps() (steps []Step) {
+	someWait := slices.ContainsFunc(slices.Collect(maps.Keys(p.waiting)), p.waits)
+	var settled []Node // their pods came with earlier rotations
+	for _, n := range p.pool.Nodes {
+		switch want := p.purposeOf(n, someWait); {
+		case want == "":
+			steps = append(steps, stepIf(releaseNode(n))...)
+		case want != n.keptFor() || n.Annotations[record.AnnotationDoNotDisrupt] == "":
+			steps = append(steps, keepNode(n, want))
+		case want == ForPods && p.receivers != nil && !p.receivers[n.Name] && !p.isNew[n.Name] && n.protectedFor() == "":
+			settled = append(settled, n)
+		}
+	}
+	slices.SortFunc(settled, func(a, b Node) int { return cmp.Or(b.Created.Compare(a.Created), strings.Compare(a.Name, b.Name)) })
+	for _, n := range settled[min(len(settled), mostAvoided):] {
+		steps = append(steps, stepIf(releaseNode(n))...)
+	}
+	slices.SortFunc(steps, func(a, b Step) int { return strings.Compare(a.On.Name, b.On.Name) })
+	return steps
+}
+
+// ProtectedNode is a node on which tasuki has set karpenter.sh/do-not-disrupt.
+type ProtectedNode struct {
+	Node string  `json:"node"`
+	For  Purpose `json:"for"` // rotation, turn, pods or freeze
+	// When the protection ends at the latest, usually with the window. Empty if only the end of the rotations or of the freeze ends it.
+	Until time.Time `json:"until,omitzero"`
+	// The protection has no purpose any more. It stays only if no controller runs.
+	IsOver bool `json:"over,omitempty"`
+}
+
+// Nodes returns the nodes that are protected now, ordered by name.
+func (p *Protection) Nodes() (all []ProtectedNode) {
+	for _, n := range p.pool.Nodes {
+		if n.Annotations[record.AnnotationDoNotDisrupt] != "true" || n.optsOut() {
+			continue
+		}
+		one := ProtectedNode{Node: n.Name, For: cmp.Or(n.keptFor(), ForRotation)}
+		switch {
+		case slices.Contains(record.ActiveClaims(p.pool.NodePool.Annotations), n.protectedFor()):
+			one.For = ForRotation
+		case p.purposeOf(n, len(p.waiting) > 0) == "":
+			one.IsOver = true
+		case one.For != ForFreeze:
+			if o, open := p.pool.Governance.Policy.Windows.At(p.now); open {
+				one.Until = o.End
+			}
+			if p.hasFrozen() {
+				one.Until = times.EarlierOf(one.Until, p.pauseEnd())
+			}
+		}
+		all = append(all, one)
+	}
+	slices.SortFunc(all, func(a, b ProtectedNode) int { return strings.Compare(a.Node, b.Node) })
+	return all
+}
+
+// keepSurvivors returns the steps that protect, for a freeze, the old node and the nodes with the other pods of workloads that lack one (N-311). Only
+// the rotation knows these, so it marks them before it ends. It goes on with the second result, which has seen these steps.
+func (r *Underway) keepSurvivors() (steps []Step, after *Underway) {
+	names := map[string]bool{r.node: r.Old != nil && r.Old.Deleting.IsZero() && (r.PodsLeftFrom().IsSet || r.Restarted.IsSet)}
+	for _, count := range r.Workloads {
+		ready := slices.DeleteFunc(slices.Clone(r.Pool.podsOf(count)), func(pod workload.Pod) bool { return !pod.Ready })
+		for _, pod := range ready {
+			if len(ready) < count.Ready && pod.Created.Before(r.began()) && len(names) < mostAvoided {
+				names[pod.Node.Name] = true
+			}
+		}
+	}
+	after, pool := new(*r), *r.Pool
+	after.Pool, pool.Nodes = &pool, maps.Clone(pool.Nodes)
+	for _, name := range slices.Sorted(maps.Keys(names)) {
+		if n, isOurs := pool.Nodes[name]; isOurs && names[name] && n.mayBeKept() && n.keptFor() != ForFreeze {
+			st := keepNode(n, ForFreeze)
+			st.UnlessDenied, st.Facts.NodeClaim = true, r.Claim
+			steps, pool.Nodes[name] = append(steps, st), n.withPurpose(ForFreeze)
+		}
+	}
+	return steps, after
+}
