@@ -156,6 +156,7 @@ test-long: alerts test-variants test-demos test-karpenters test-aws test-benchma
 	$(TEST) ./internal/addresses/journal -run TestDamagedBytes -damage.stride 1
 	$(MAKE) --no-print-directory test-race UNRACED= RACED='./api/... ./cmd/... ./internal/... ./test/compat ./test/vpc'
 	$(TEST) ./test/cases -run TestReports -cases.reports
+	$(TEST) ./test/cases -timeout 30m -run TestProtection/image -cases.frozen 15m
 	$(TEST) ./test/scheduler -scheduler.combinations 1000
 	RAPID_SEED=0 RAPID_CHECKS=10000 $(TEST) -timeout 60m ./internal/nodes/rotation ./internal/nodes/explain ./internal/nodes/placeholder
 	$(MAKE) --no-print-directory bench-twins bench-platform

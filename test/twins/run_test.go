@@ -151,6 +151,9 @@ func (r *run) awaitEnd() {
 			r.t.Errorf("Karpenter has not come to rest in the lab of %s", r.pools[0].name())
 			return true
 		}
+		if consolidates && left+incomplete == 0 {
+			return r.HasConsolidated(r.t, &r.Record, r.pools[0].name())
+		}
 		isDone := left+incomplete == 0 || time.Since(since) > patience
 		return isDone && (!consolidates || r.IsAtRest())
 	})

@@ -8,6 +8,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 )
 
@@ -93,4 +95,11 @@ func (c *Cluster) SetBootTime(t testing.TB, class string, delay time.Duration) {
 	t.Helper()
 	const manifest = "apiVersion: karpenter.kwok.sh/v1alpha1\nkind: KWOKNodeClass\nmetadata: {name: %s}\nspec: {nodeRegistrationDelay: %s}"
 	Must(t, c.Lab.Apply(t.Context(), fmt.Appendf(nil, manifest, class, delay)))
+}
+
+// WakeConsolidation makes Karpenter look at all nodes again, by giving a NodePool a weight. Otherwise it can take five minutes to notice that a node
+// has lost its protection. It works once for each pool.
+func (c *Cluster) WakeConsolidation(t testing.TB, pool string) {
+	t.Helper()
+	Must(t, c.Client.Patch(t.Context(), Pool(pool), client.RawPatch(types.MergePatchType, []byte(`{"spec": {"weight": 1}}`))))
 }

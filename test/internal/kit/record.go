@@ -1,6 +1,7 @@
 package kit
 
 import (
+	"testing"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -18,17 +19,23 @@ type Record struct {
 	read            int // versions of the history
 	apps            map[types.NamespacedName]*Pods
 	lastClaimChange time.Time
+	protected       sets.Set[string] // nodes
+	isWoken         bool
 }
 
 // Update reads the versions that were added since the last call.
 func (r *Record) Update(versions []lab.Version) {
 	if r.Claims == nil {
-		r.Claims = map[string]*karpv1.NodeClaim{}
+		r.Claims, r.protected = map[string]*karpv1.NodeClaim{}, sets.New[string]()
 	}
 	for _, v := range versions[r.read:] {
 		switch o := v.Object.(type) {
 		case *corev1.Pod:
 			r.App(o.Namespace, o.Labels["app"]).add(v, o)
+		case *corev1.Node:
+			if r.protected.Delete(o.Name); !v.Deleted && o.Annotations[karpv1.DoNotDisruptAnnotationKey] == "true" {
+				r.protected.Insert(o.Name)
+			}
 		case *karpv1.NodeClaim:
 			if v.Deleted || r.Claims[o.Name] == nil {
 				r.lastClaimChange = v.Seen
@@ -60,6 +67,15 @@ const restTime = 45 * time.Second
 // IsAtRest reports whether Karpenter has launched nodes, and has nothing more to consolidate.
 func (r *Record) IsAtRest() bool {
 	return len(r.Claims) > 0 && time.Since(r.lastClaimChange) > restTime
+}
+
+// HasConsolidated is IsAtRest for the end of a test. When no node is protected any more, it wakes Karpenter through a pool, and the time begins again.
+func (c *Cluster) HasConsolidated(t testing.TB, r *Record, pool string) bool {
+	if !r.isWoken && len(r.protected) == 0 {
+		c.WakeConsolidation(t, pool)
+		r.isWoken, r.lastClaimChange = true, time.Now()
+	}
+	return r.isWoken && r.IsAtRest()
 }
 
 // Pods is the past of some pods. A pod that is being deleted gets no requests, so it does not count as ready.
