@@ -14,10 +14,11 @@ var (
 	seed     = flag.Uint64("platform.seed", 1, "draws the clusters")
 	clusters = flag.Int("platform.clusters", 20, "how many clusters the benchmark draws")
 	together = flag.Int("platform.together", 10, "how many clusters share a lab")
+	labs     = flag.Int("platform.labs", 2, "how many labs run at the same time; twins need two")
 )
 
 // The goals. A gap may be longer than in the twin by what two runs differ.
-const mostTime, mostGaps, gapMargin = 3, 0.25, 5 * time.Second
+const mostTime, mostGaps, mostPrice, gapMargin = 3, 0.2, 1.03, 5 * time.Second
 
 func compare(t testing.TB, n int, s shape) {
 	kit.SkipIfShort(t)
@@ -26,14 +27,17 @@ func compare(t testing.TB, n int, s shape) {
 		all = append(all, drawCluster(*seed, i, s))
 	}
 	play := func(some []cluster, twin kit.Twin) []*result { return replace(t, some, twin.ByTasuki) }
-	pairs := kit.Twins[cluster, *result]{Together: *together, Labs: 2, Play: play}.Compare(all)
+	pairs := kit.Twins[cluster, *result]{Together: *together, Labs: *labs, Play: play}.Compare(all)
 	if len(pairs) < n {
 		t.FailNow()
 	}
 	var ours, theirs totals
 	for _, pair := range pairs {
 		c, own, twin := pair.Cluster, pair.Tasuki, pair.Drift
-		fmt.Printf("%s: tasuki took %.0f s, drift %.0f s\n", c.name, own.took.Seconds(), twin.took.Seconds())
+		fmt.Printf("%s: tasuki %s\n%[1]s: drift  %[3]s\n", c.name, own, twin)
+		if own.whileDue > 0 {
+			t.Errorf("%s: consolidation caused gaps of %s while nodes were due", c.name, own.whileDue)
+		}
 		ours.add(own)
 		theirs.add(twin)
 		if own.took == 0 || own.took > mostTime*twin.took {
@@ -49,19 +53,30 @@ func compare(t testing.TB, n int, s shape) {
 		}
 	}
 	fmt.Printf("%d clusters of seed %d\ntasuki: %s\ndrift:  %s\n", n, *seed, ours, theirs)
-	if theirs.gaps == 0 || ours.gaps.Seconds() > mostGaps*theirs.gaps.Seconds() {
+	if theirs.gaps == 0 || ours.allGaps() > mostGaps*theirs.allGaps() {
 		t.Errorf("the goal is at most %.2f times the seconds of drift without a ready pod", mostGaps)
+	}
+	if theirs.price == 0 || ours.price > mostPrice*theirs.price {
+		t.Errorf("the goal is at most %.2f times the price of drift at rest", mostPrice)
 	}
 }
 
-type totals struct {
-	clusters, workloads, failures int
-	took, gaps, byConsolidation   time.Duration
+func (r *result) String() string {
+	return fmt.Sprintf("took %.0f s, and consolidation added gaps of %.0f s; nodes before, after and at rest: %q", r.took.Seconds(), (r.whileDue + r.afterwards).Seconds(), r.nodes)
 }
 
+type totals struct {
+	clusters, workloads, failures    int
+	took, gaps, whileDue, afterwards time.Duration
+	price                            float64
+}
+
+// allGaps returns the seconds without a ready pod, whoever caused them.
+func (t totals) allGaps() float64 { return (t.gaps + t.whileDue + t.afterwards).Seconds() }
+
 func (t *totals) add(r *result) {
-	t.clusters, t.workloads, t.took, t.byConsolidation = t.clusters+1, t.workloads+len(r.gaps), t.took+r.took, t.byConsolidation+r.byConsolidation
-	t.failures += r.failures
+	t.clusters, t.workloads, t.took, t.price = t.clusters+1, t.workloads+len(r.gaps), t.took+r.took, t.price+r.price
+	t.failures, t.whileDue, t.afterwards = t.failures+r.failures, t.whileDue+r.whileDue, t.afterwards+r.afterwards
 	for _, gap := range r.gaps {
 		t.gaps += gap
 	}
@@ -69,8 +84,9 @@ func (t *totals) add(r *result) {
 
 func (t totals) String() string {
 	n := float64(t.clusters)
-	return fmt.Sprintf("for each cluster, %.1f workloads had a gap, %.0f s in all; consolidation added %.0f s; all nodes were replaced in %.0f s; %d attempts were repeated",
-		float64(t.workloads)/n, t.gaps.Seconds()/n, t.byConsolidation.Seconds()/n, t.took.Seconds()/n, t.failures)
+	return fmt.Sprintf("for each cluster, %.0f s without a ready pod: %.0f s of %.1f workloads by the replacement, and by consolidation %.0f s while nodes were due and %.0f s afterwards; "+
+		"all nodes were replaced in %.0f s; the price at rest is %.4f; %d attempts were repeated",
+		t.allGaps()/n, t.gaps.Seconds()/n, float64(t.workloads)/n, t.whileDue.Seconds()/n, t.afterwards.Seconds()/n, t.took.Seconds()/n, t.price/n, t.failures)
 }
 
 func BenchmarkPlatform(b *testing.B) { compare(b, *clusters, ordinary) }

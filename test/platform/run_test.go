@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
@@ -27,29 +29,32 @@ const (
 
 // result is what happened to one cluster.
 type result struct {
-	took            time.Duration            // until its old nodes were gone and all pods were ready; 0 if that did not happen
-	gaps            map[string]time.Duration // by workload, because a node was replaced
-	byConsolidation time.Duration            // the sum of the other gaps
-	named           sets.Set[string]         // by tasuki plan
-	recorded        map[string]time.Duration // the gaps in tasuki history
-	failures        int                      // attempts that were no success
+	took                 time.Duration            // until its old nodes were gone and all pods were ready; 0 if that did not happen
+	gaps                 map[string]time.Duration // by workload, because a node was replaced
+	whileDue, afterwards time.Duration            // the sums of the other gaps, before and after its last old node was gone
+	price                float64                  // of its nodes at rest
+	nodes                [3]string                // their types: before, when the old ones were gone, and at rest
+	named                sets.Set[string]         // by tasuki plan
+	recorded             map[string]time.Duration // the gaps in tasuki history
+	failures             int                      // attempts that were no success
 }
 
 // run is a lab with some clusters, whose nodes either tasuki or drift replaces.
 type run struct {
 	testing.TB
 	*kit.Cluster
-	record  kit.Record
-	results map[string]*result
+	record   kit.Record
+	results  map[string]*result
+	dueUntil map[string]time.Time // by cluster
 }
 
 func replace(t testing.TB, clusters []cluster, byTasuki bool) (results []*result) {
 	c, err := kit.Start(kit.Options{
-		Lab: lab.Options{PodReadyDelay: 5 * time.Second}, Values: []string{kit.SharedByPools}, WithoutTasuki: !byTasuki, WithoutController: true,
+		Lab: lab.Options{PodReadyDelay: 5 * time.Second}, Values: []string{kit.SharedByPools}, WithoutTasuki: !byTasuki,
 	})
 	kit.Must(t, err)
 	defer func() { kit.Must(t, c.Close()) }()
-	r := &run{TB: t, Cluster: c, results: map[string]*result{}}
+	r := &run{TB: t, Cluster: c, results: map[string]*result{}, dueUntil: map[string]time.Time{}}
 	c.SetBootTime(t, nodeClass, bootTime)
 	for _, one := range clusters {
 		c.Apply(t, append(one.objects(), one.nodePool("v1"))...)
@@ -61,14 +66,15 @@ func replace(t testing.TB, clusters []cluster, byTasuki bool) (results []*result
 		r.results[one.name] = &result{gaps: map[string]time.Duration{}, named: sets.New[string](), recorded: map[string]time.Duration{}}
 	}
 	if byTasuki {
-		r.followReadme(clusters)
+		r.followReadme()
 	}
-	old, began := maps.Clone(r.record.Claims), time.Now()
-	if byTasuki { // it finds all nodes due together, as when a window opens
-		_, err := c.StartController(t.Context(), "")
-		kit.Must(t, err)
-	} else {
-		for _, one := range clusters {
+	r.record.Update(c.History.Versions())
+	old, began, u := maps.Clone(r.record.Claims), map[string]time.Time{}, c.User(t)
+	for _, one := range clusters {
+		r.results[one.name].nodes[0], _ = r.describeNodes(one)
+		if began[one.name] = time.Now(); byTasuki {
+			u.Run("bin/tasuki rotate nodepool " + one.name)
+		} else {
 			c.Apply(t, one.nodePool("v2"))
 		}
 	}
@@ -76,25 +82,31 @@ func replace(t testing.TB, clusters []cluster, byTasuki bool) (results []*result
 		maps.DeleteFunc(old, func(name string, _ *karpv1.NodeClaim) bool { return r.record.Claims[name] == nil })
 		left := slices.DeleteFunc(slices.Clone(clusters), func(one cluster) bool {
 			hasOldNode := slices.ContainsFunc(slices.Collect(maps.Values(old)), func(c *karpv1.NodeClaim) bool { return c.Labels[karpv1.NodePoolLabelKey] == one.name })
+			if hasOldNode {
+				r.dueUntil[one.name] = time.Now()
+			}
 			if own := r.results[one.name]; own.took == 0 && !hasOldNode && !r.lacksPods(one) {
-				own.took = time.Since(began)
+				own.took = time.Since(began[one.name])
+				own.nodes[1], _ = r.describeNodes(one)
 			}
 			return r.results[one.name].took > 0 && !r.lacksPods(one)
 		})
-		return len(left) == 0 && r.record.IsAtRest()
+		return len(left) == 0 && c.HasConsolidated(t, &r.record, clusters[0].name)
 	})
 	if byTasuki {
 		r.readHistory()
 	}
 	r.addGaps(clusters, measured)
 	for _, one := range clusters {
-		results = append(results, r.results[one.name])
+		own := r.results[one.name]
+		own.nodes[2], own.price = r.describeNodes(one)
+		results = append(results, own)
 	}
 	return results
 }
 
-// followReadme applies a policy with a window that is open, and then asks for all nodes.
-func (r *run) followReadme(clusters []cluster) {
+// followReadme applies a policy with a window that is open.
+func (r *run) followReadme() {
 	u := r.User(r)
 	u.Init("", kit.NeedsPerson) // a job holds up its node for now
 	var plans []report.Plan
@@ -105,9 +117,24 @@ func (r *run) followReadme(clusters []cluster) {
 		}
 	}
 	u.ApplyPolicy()
-	for _, one := range clusters {
-		u.Run("bin/tasuki rotate nodepool " + one.name)
+}
+
+// priceLabel is where Karpenter's KWOK provider writes the price of a node.
+const priceLabel = "eks-node-viewer/instance-price"
+
+// describeNodes returns the sizes and zones of the nodes of a cluster, such as "4x/a 8x/b", and their price.
+func (r *run) describeNodes(c cluster) (_ string, price float64) {
+	var all []string
+	for _, claim := range r.record.Claims {
+		if l := claim.Labels; l[karpv1.NodePoolLabelKey] == c.name && l[priceLabel] != "" {
+			one, err := strconv.ParseFloat(l[priceLabel], 64)
+			kit.Must(r, err)
+			size := strings.Split(l[corev1.LabelInstanceTypeStable], "-")[1]
+			all, price = append(all, size+"/"+strings.TrimPrefix(l[corev1.LabelTopologyZone], "test-zone-")), price+one
+		}
 	}
+	slices.Sort(all)
+	return strings.Join(all, " "), price
 }
 
 func (r *run) readHistory() {
@@ -146,8 +173,10 @@ func (r *run) addGaps(clusters []cluster, from time.Time) {
 			for _, gap := range r.record.App(c.name, w.name).Gaps(from) {
 				if since, ok := replaced[gap.Node]; ok && !since.After(gap.From) {
 					r.results[c.name].gaps[w.name] += gap.Length
+				} else if gap.From.Before(r.dueUntil[c.name]) {
+					r.results[c.name].whileDue += gap.Length
 				} else {
-					r.results[c.name].byConsolidation += gap.Length
+					r.results[c.name].afterwards += gap.Length
 				}
 			}
 		}
