@@ -50,7 +50,7 @@ func (s *Snapshot) searchFor(old string, surges []string) place.Search {
 
 func podHasNoPlace(r *Underway) answer {
 	q, due := r.search()
-	if !due {
+	if !due || r.State == record.Restarting && r.Way.Paced { // the pace checks each step, and can ask for the room that a larger successor has taken
 		return answer{}
 	}
 	rivals := func(yield func(place.Search) bool) {
