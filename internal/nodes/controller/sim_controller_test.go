@@ -67,7 +67,8 @@ type simPass struct {
 	began        int                        // the resourceVersion of the server at its start
 	current      bool
 	writes       int
-	trouble      bool // a call of it failed
+	lastClaim    string // that it has patched; a rollback begins with its own
+	trouble      bool   // a call of it failed
 
 	moments []simMoment // at which it has read
 	started time.Time
@@ -438,6 +439,9 @@ func (c simClient) Patch(ctx context.Context, o client.Object, patch client.Patc
 		after, err := c.of.sim.api.patch("controller", k, o.GetName(), body)
 		if err != nil {
 			return err
+		}
+		if k == simClaims {
+			c.of.sim.running.lastClaim = o.GetName()
 		}
 		if c.of.sim.api.rv == rv {
 			c.of.sim.laws.changedNothing(k, body)

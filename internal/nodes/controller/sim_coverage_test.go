@@ -16,7 +16,7 @@ var simCommon = append(slices.DeleteFunc(slices.Clone(simActs), func(act string)
 	"a DaemonSet before a drain", "an image before a drain", "a host port before a drain", "an empty node is asked for", "others delete a placeholder",
 	"drained after a hook", "drained after a hand-over", "kills", "calls refused", "outage", "leader changes", "conflict",
 	"deployment release", "deployment grow", "deployment stop", "deployment delete", "interrupted handOverPod",
-	"a drain of a spanning workload", "two pools pace one workload", "a pace stops its pool", "the node of a freeze",
+	"a drain of a spanning workload", "two pools pace one workload", "a pace stops its pool",
 	"interrupted announceDrain", "interrupted recordPace", "interrupted beginPace", "interrupted markStep", "interrupted evictPod",
 	"the end of a wait for a surge", "the end of a wait for a hand-over", "the end of a wait for hooks", "the end of a wait for a pace", "the end of a wait for a freeze",
 )
@@ -30,7 +30,7 @@ var simMust = func() []string {
 		"kills", "calls refused", "outage", "leader changes", "writes of a leader that was", "conflict",
 		"preemption", "bound to a node just cordoned", "karpenter disrupt", "karpenter expire",
 		"event WindowMissed", "event WorkloadsNotRecovered", "event GovernanceLost", "event ForcefulFallback", "event FreezeInvalid", "event AnnotationInvalid",
-		"a pace stops its pool", "a pace is taken back", "a pace loses its room", "two paces at a time", "event PaceTimedOut", "commands say pacing",
+		"a pace stops its pool", "the node of a freeze", "a pace is taken back", "a pace loses its room", "two paces at a time", "event PaceTimedOut", "commands say pacing",
 		"a node waits for the last workload", "a node waits for other replicas", "a host port loses its place",
 		"the end of a wait for other disruptions",
 		"person pin", "event ImageNotPulled", "commands say awaitingDaemonSets", "commands say awaitingImages",

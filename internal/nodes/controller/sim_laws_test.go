@@ -692,7 +692,7 @@ func (l *simLaws) reap(c *karpv1.NodeClaim, pool string, p *simPass) {
 		name := annotation(r, record.AnnotationActive)
 		candidate := l.sim.api.get(simClaims, name)
 		rollsBack := annotation(candidate, record.AnnotationRollbackAt) != "" || annotation(seenOf(p, simClaims, name), record.AnnotationRollbackAt) != ""
-		if annotation(candidate, record.AnnotationSurgeClaim) == c.Name || active == "" && rollsBack {
+		if annotation(candidate, record.AnnotationSurgeClaim) == c.Name || rollsBack && (active == "" || name == p.lastClaim) {
 			active = name
 		}
 	}
