@@ -18,6 +18,16 @@ func (g Gap) isRecordOf(seen Gap) bool {
 	return g.hasWorkloadOf(seen) && !seen.Time.Before(g.Time.Add(-gapSlack)) && (err != nil || seen.Time.Before(g.Time.Add(max(length, gapSlack))))
 }
 
+// endWith gives g the end of the gap that was seen, and reports whether that was new. A recorded time never changes.
+func (g *Gap) endWith(seen Gap) bool {
+	length, err := time.ParseDuration(seen.Duration)
+	if err != nil || g.Duration != "" && !g.IsOpen {
+		return false
+	}
+	g.Duration, g.IsOpen = max(0, seen.Time.Add(length).Sub(g.Time)).String(), false
+	return true
+}
+
 // addSeenGap gives a gap to the attempt on its node, or else to the last one that was under way in its pool. It reports whether that was new.
 func addSeenGap(all []Entry, pool, node string, seen Gap) bool {
 	var owner *Entry
@@ -27,11 +37,7 @@ func addSeenGap(all []Entry, pool, node string, seen Gap) bool {
 			continue
 		}
 		if known := slices.IndexFunc(e.Gaps, func(g Gap) bool { return g.isRecordOf(seen) }); known >= 0 {
-			if seen == e.Gaps[known] || seen.Duration == "" && e.Gaps[known].Duration != "" {
-				return false
-			}
-			e.Gaps[known] = seen
-			return true
+			return e.Gaps[known].endWith(seen)
 		}
 		if owner == nil || owner.Node != node {
 			owner = e

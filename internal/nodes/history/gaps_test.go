@@ -32,7 +32,7 @@ func TestSeenGaps(t *testing.T) {
 			got = append(got, fmt.Sprintf("%s:%s@%d+%s", e.Node, g.Name, g.Time.Unix(), g.Duration))
 		}
 	}
-	if want := "a:db@130+10s a:late@300+1s b:web@120+5s b:db@150+7s"; strings.Join(got, " ") != want {
+	if want := "a:db@110+30s a:late@300+1s b:web@120+5s b:db@150+7s"; strings.Join(got, " ") != want {
 		t.Errorf("the gaps are %s, want %s", got, want)
 	}
 }
