@@ -5,7 +5,6 @@ import (
 	"math/rand/v2"
 	"time"
 
-	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
@@ -25,6 +24,7 @@ type workload struct {
 	replicas, milli, start int
 	isStateful, hasBudget  bool
 	recreates              bool // its strategy is Recreate
+	keeper                 keeper
 }
 
 func (w workload) canStartSecondPod() bool { return !w.isStateful && !w.recreates }
@@ -37,6 +37,7 @@ type cluster struct {
 
 func drawCluster(seed uint64, n int, s shape) cluster {
 	r, c := rand.New(rand.NewPCG(seed, uint64(n))), cluster{name: fmt.Sprint("c", n)}
+	keepers := rand.New(rand.NewPCG(^seed, uint64(n))) // apart, so that a seed keeps its workloads
 	for i := range s.singles + s.guarded + s.unguarded {
 		w := workload{name: fmt.Sprint("app", i), replicas: 1, milli: []int{50, 100, 100, 250, 500}[r.IntN(5)], start: 5 + r.IntN(56)}
 		if i >= s.singles {
@@ -47,6 +48,9 @@ func drawCluster(seed uint64, n int, s shape) cluster {
 			w.isStateful = true
 		case 2:
 			w.recreates = w.replicas == 1
+		}
+		if w.replicas == 1 && w.canStartSecondPod() {
+			w.keeper = drawKeeper(keepers)
 		}
 		c.workloads = append(c.workloads, w)
 	}
@@ -66,7 +70,7 @@ func (c cluster) build(w workload) kit.Workload {
 	return kit.Workload{Namespace: c.name, Name: w.name, Replicas: w.replicas, Milli: w.milli, Mebibytes: 64, Start: time.Duration(w.start) * time.Second}
 }
 
-// objects returns all but the NodePool and the jobs.
+// objects returns all but the NodePool, the jobs and what applyCharts writes.
 func (c cluster) objects() []client.Object {
 	all := []client.Object{kit.Namespace(c.name)}
 	for _, name := range []string{"network", "logs"} {
@@ -84,11 +88,12 @@ func (c cluster) objects() []client.Object {
 			all = append(all, built.StatefulSet())
 			continue
 		}
-		d := built.Deployment()
-		if w.recreates {
-			d.Spec.Strategy.Type = appsv1.RecreateDeploymentStrategyType
+		if w.keeper != byApply {
+			all = append(all, c.deployment(w))
 		}
-		all = append(all, d)
+		if w.keeper == byAutoscaler {
+			all = append(all, c.autoscaler(w, 2))
+		}
 	}
 	return all
 }

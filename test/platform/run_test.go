@@ -57,7 +57,9 @@ func replace(t testing.TB, clusters []cluster, byTasuki bool) (results []*result
 	r := &run{TB: t, Cluster: c, results: map[string]*result{}, dueUntil: map[string]time.Time{}}
 	c.SetBootTime(t, nodeClass, bootTime)
 	for _, one := range clusters {
-		c.Apply(t, append(one.objects(), one.nodePool("v1"))...)
+		c.Apply(t, one.objects()...)
+		r.applyCharts(one)
+		c.Apply(t, one.nodePool("v1"))
 	}
 	r.await(func() bool { return r.record.IsAtRest() && !slices.ContainsFunc(clusters, r.lacksPods) })
 	measured := time.Now()
@@ -78,7 +80,9 @@ func replace(t testing.TB, clusters []cluster, byTasuki bool) (results []*result
 			c.Apply(t, one.nodePool("v2"))
 		}
 	}
+	playKeepers := r.keepers(clusters)
 	r.await(func() bool {
+		playKeepers()
 		maps.DeleteFunc(old, func(name string, _ *karpv1.NodeClaim) bool { return r.record.Claims[name] == nil })
 		left := slices.DeleteFunc(slices.Clone(clusters), func(one cluster) bool {
 			hasOldNode := slices.ContainsFunc(slices.Collect(maps.Values(old)), func(c *karpv1.NodeClaim) bool { return c.Labels[karpv1.NodePoolLabelKey] == one.name })
@@ -98,6 +102,7 @@ func replace(t testing.TB, clusters []cluster, byTasuki bool) (results []*result
 	}
 	r.addGaps(clusters, measured)
 	for _, one := range clusters {
+		r.applyCharts(one)
 		own := r.results[one.name]
 		own.nodes[2], own.price = r.describeNodes(one)
 		results = append(results, own)
