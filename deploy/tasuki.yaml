@@ -642,8 +642,8 @@ spec:
                         && duration(self) > duration('0s') && duration(self) <= duration('8760h')
                   restartSingleReplicas:
                     default: {}
-                    description: restartSingleReplicas restarts a Deployment with
-                      one replica instead of evicting its pod.
+                    description: restartSingleReplicas starts the new pod of a Deployment
+                      with one replica before the old one is evicted.
                     properties:
                       enabled:
                         default: false
@@ -801,8 +801,8 @@ spec:
                     description: namespace is that of its placeholders and its lease.
                     type: string
                   restartNamespaces:
-                    description: restartNamespaces are those in which it may restart
-                      Deployments with one replica. * means all.
+                    description: restartNamespaces are those in which it may hand
+                      over single replicas. * means all.
                     items:
                       type: string
                     type: array
@@ -906,7 +906,7 @@ metadata:
 ---
 # Source: tasuki/templates/rbac.yaml
 # Everything the controller may do, right by right. It cannot create a NodeClaim: only
-# Karpenter launches nodes. It reads no Secret and, without movePods or allowEvictions, touches no pod outside its namespace.
+# Karpenter launches nodes. It reads no Secret and, by default, touches no pod outside its namespace.
 # A test compares this file with a table; widen both or neither.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole

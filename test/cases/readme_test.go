@@ -1,6 +1,7 @@
 package cases
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -42,7 +43,7 @@ var readmeCases = map[string]func(*pool){
 		queue.Spec.Strategy.Type = appsv1.RecreateDeploymentStrategyType
 		p.deploy(3, append(db.Volume(0, kit.ZoneB), db.StatefulSet(), queue, p.workload("web", 1).Deployment())...)
 		u := p.adopt()
-		plan := u.Run("bin/tasuki plan " + p.name)
+		plan := fmt.Sprint(p.plan(u).Gaps)
 		for app, isNamed := range map[string]bool{"db": true, "queue": true, "web": false} {
 			if strings.Contains(plan, p.name+"/"+app) != isNamed {
 				p.t.Errorf("want that the plan names a gap of %s: %t\n%s", app, isNamed, plan)

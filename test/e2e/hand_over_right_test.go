@@ -110,7 +110,7 @@ func TestControllerMayOnlyHandOver(t *testing.T) {
 	for _, command := range []string{
 		"kubectl apply --server-side -f " + i.file(`{"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "new"}, "spec": {"containers": [{"name": "a", "image": "a"}]}}`), // a patch can create
 		"kubectl rollout restart deployment web", "kubectl scale deployment web --replicas 2", "kubectl delete --wait=false pod " + pod.Name,
-		"kubectl debug --image a " + pod.Name, `kubectl patch --subresource status -p '{"status": {"phase": "Failed"}}' pod ` + pod.Name,
+		"kubectl debug --image a " + pod.Name, "kubectl patch --subresource status --patch-file " + i.file(`{"status": {"phase": "Failed"}}`) + " pod " + pod.Name,
 	} {
 		if out, err := i.try("%s", command+asController); err == nil || !strings.Contains(strings.ToLower(out), "forbidden") {
 			t.Errorf("%s: %v\n%s", command, err, out)

@@ -640,8 +640,8 @@ spec:
                         && duration(self) > duration('0s') && duration(self) <= duration('8760h')
                   restartSingleReplicas:
                     default: {}
-                    description: restartSingleReplicas restarts a Deployment with
-                      one replica instead of evicting its pod.
+                    description: restartSingleReplicas starts the new pod of a Deployment
+                      with one replica before the old one is evicted.
                     properties:
                       enabled:
                         default: false
@@ -799,8 +799,8 @@ spec:
                     description: namespace is that of its placeholders and its lease.
                     type: string
                   restartNamespaces:
-                    description: restartNamespaces are those in which it may restart
-                      Deployments with one replica. * means all.
+                    description: restartNamespaces are those in which it may hand
+                      over single replicas. * means all.
                     items:
                       type: string
                     type: array

@@ -153,10 +153,10 @@ func TestReferenceOfAlerts(t *testing.T) {
 			meaning := variable.ReplaceAllStringFunc(r.Annotations["summary"]+". "+r.Annotations["description"], func(v string) string {
 				return strings.ToUpper(variable.FindStringSubmatch(v)[1])
 			})
-			_, anchor, _ := strings.Cut(r.Annotations["runbook_url"], "#")
+			url, anchor, _ := strings.Cut(r.Annotations["runbook_url"], "#")
 			remedy := remedies[anchor]
 			if remedy == "" {
-				remedy = "See [the runbook](../runbook.md#" + anchor + ")."
+				remedy = "See [the manual](../" + url[strings.LastIndex(url, "/")+1:] + "#" + anchor + ")."
 			}
 			page += reference.Row("`"+r.Alert+"`", r.Labels["severity"], meaning, remedy)
 		}
