@@ -127,6 +127,7 @@ func (r *Observer) ReadWorkload(ctx context.Context, key rotation.WorkloadNamed)
 		w.Replicas, w.Ready, selector = wantedReplicas(o.Spec.Replicas), int(o.Status.ReadyReplicas), o.Spec.Selector
 		minReady, available, template.Spec = o.Spec.MinReadySeconds, o.Status.AvailableReplicas, o.Spec.Template.Spec
 		w.UID, w.WantsHandOver, w.NoSecondPod = string(o.UID), o.Annotations[record.AnnotationRestart] == "true", whyNoSecondPod(o)
+		w.RestartedAt = record.ReadStamp(o.Spec.Template.Annotations, record.AnnotationKubectlRestart).At
 		w.Excused, refusal = excusedOfDeployment(o), cmp.Or(deploymentCondition(o, appsv1.DeploymentReplicaFailure).Message, refusal)
 		if c := deploymentCondition(o, appsv1.DeploymentProgressing); c.Reason == "ReplicaSetCreateError" {
 			refusal = c.Message

@@ -59,7 +59,7 @@ Deployment: &workload
   metadata: {name, namespace, uid, labels: {serving.knative.dev/revision}, annotations: {noderotation.io/}}
   spec:
     <<: {replicas, selector, paused, minReadySeconds, strategy, updateStrategy}
-    template: {metadata: {annotations: {noderotation.io/}}, spec: {tolerations: {key, operator, value, effect}}}
+    template: {metadata: {annotations: {kubectl.kubernetes.io/restartedAt, noderotation.io/}}, spec: {tolerations: {key, operator, value, effect}}}
   status: {replicas, readyReplicas, availableReplicas, updatedReplicas, currentReplicas, currentRevision, updateRevision, conditions: {type, status}}
 StatefulSet: *workload
 ReplicaSet: *workload

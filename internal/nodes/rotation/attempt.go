@@ -34,6 +34,7 @@ var stages = []stage{
 	{check: surgeIsLost},                                                          // when no placeholder asks for another one (N-180)
 	{check: poolIsOnHold, writes: (*Underway).holdStill},                          // because of a freeze or a disruption budget (N-38, N-101, N-283)
 	{check: surgeIsNotReady, writes: (*Underway).continueSurge},                   // the placeholder does not run on a suitable node (N-49, N-70)
+	{check: restartIsRolling, writes: (*Underway).keepRoom},                       // an earlier release has begun it
 	{check: singlesAreMoving, writes: (*Underway).continueHandOvers},              // the old pod of a Deployment with one replica still runs (N-180)
 	{check: laterStartIsBetter, only: beforeSteps},                                // than to wait for others any longer (N-65, N-193)
 	{check: windowClosesTooEarly, only: beforeSteps},                              // for finishInWindow (N-66)

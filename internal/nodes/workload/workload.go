@@ -37,6 +37,8 @@ type State struct {
 	WantsHandOver bool   // its owner asks for that, whatever the policy says (N-180)
 	NoSecondPod   Cause  // why two of its pods must not run together
 
+	RestartedAt time.Time // of a Deployment, as its pod template says
+
 	Refused Obstacle // of a ReplicaSet or a Deployment: what a quota or admission says to its new pod
 }
 
