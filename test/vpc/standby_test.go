@@ -75,6 +75,9 @@ func doctorOnReplica(r *rig, spec string) {
 	r.b.StartService()
 	r.WaitForHolder(r.b)
 	r.isHealthy()
+	r.a.StartService()
+	r.says(r.b, "doctor", "serviceUnknown .*passes on a and b")
+	r.exports(r.a, "served", 0)
 }
 
 func doctorOnReplicaWithCommand(r *rig) {

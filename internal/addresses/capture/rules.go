@@ -99,6 +99,9 @@ func keepWithoutSuccessor(e *election) *verdict {
 	if e.current.Bar != BarDrain || len(e.othersThat((*RankedMember).CanFollowDrain)) > 0 {
 		return nil
 	}
+	if e.pool.HasPrimary() && len(e.othersThat((*RankedMember).willServe)) == 0 { // the addresses would not return from a replica
+		return e.keep()
+	}
 	if len(e.others) > 0 && (!e.Absent.MayServe(e.pool, e.current, e.others[0].Report) || e.current.Has == HasNone) {
 		return nil
 	}
@@ -226,8 +229,9 @@ func restAfterMoving(e *election) *verdict {
 }
 
 // preferPriority gives the addresses to a strictly better member. One that uses another store cannot take them by itself.
+// A member that passes the check beside a working primary is probably a former primary, and would lose the writes.
 func preferPriority(e *election) *verdict {
-	if len(e.others) == 0 || e.others[0].LastResort != "" || e.others[0].Priority >= e.current.Priority {
+	if e.pool.HasPrimary() || len(e.others) == 0 || e.others[0].LastResort != "" || e.others[0].Priority >= e.current.Priority {
 		return nil
 	}
 	return &verdict{holder: first(e.others), handed: e.Absent.Unheard[e.others[0].Node], optional: true}

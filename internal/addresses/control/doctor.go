@@ -51,7 +51,7 @@ func (s *State) FindProblems(hasLease bool, now time.Time) []Finding {
 	}
 	for p, m := range s.Config.MembershipsOf(s.Node) {
 		if problem := s.Unhealthy[p.Name]; problem != "" && !s.IsInReserve(p, s.Own[p.Name].Report, m.Domain()) {
-			remedy := "repair the service; until then, its addresses move to a member where it works" + s.suggestPrimaryOnly(p, s.Own[p.Name].Report, m.Domain())
+			remedy := s.remedyForService(p, s.Own[p.Name].Report, m.Domain())
 			add(p.Name, newReason(ServiceFails, "the health check of its service fails here: "+problem, remedy, ByPerson, time.Time{}))
 		}
 		for i := range p.Addresses {

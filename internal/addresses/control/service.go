@@ -62,6 +62,10 @@ func (s *State) FindOutages(p *capture.Pool, m *capture.Member) (outages []Reaso
 				outages = append(outages, why)
 				break
 			}
+			if why, isUnclear := s.whyPrimaryIsUnclear(&g); isUnclear {
+				outages = append(outages, why)
+				break
+			}
 		}
 	}
 	return outages

@@ -3,6 +3,7 @@ package control
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/addresses/capture"
@@ -34,6 +35,31 @@ func (s *State) suggestPrimaryOnly(p *capture.Pool, r capture.Report, domain cap
 		return ""
 	}
 	return ". If it is a replica, and only the primary passes the check, write health.primaryOnly: true in the pool"
+}
+
+// remedyForService says what to do about a check that fails on this host.
+func (s *State) remedyForService(p *capture.Pool, r capture.Report, domain capture.Domain) string {
+	if p.HasPrimary() && r.Declines && !s.looksLikeReplica(p, r, domain) {
+		return "no member is known to be the primary: ask your database which one it is, and look at the service and the agent there"
+	}
+	return "repair the service; until then, its addresses move to a member where it works" + s.suggestPrimaryOnly(p, r, domain)
+}
+
+// whyPrimaryIsUnclear describes a pool in which several members pass a check that only the primary should pass.
+func (s *State) whyPrimaryIsUnclear(g *group) (r Reason, isUnclear bool) {
+	if !g.pool.HasPrimary() {
+		return r, false
+	}
+	var nodes []string
+	for _, m := range g.ranked {
+		if m.Service == "" && m.Has != capture.HasUntold && s.isHeard(m.Node) {
+			nodes = append(nodes, m.Node)
+		}
+	}
+	return newReason(ServiceUnknown,
+		"clients may reach the wrong member: the pool has health.primaryOnly, but the check passes on "+strings.Join(nodes, " and "),
+		"demote all primaries but one, or use a check that replicas fail. If the members are equal, remove health.primaryOnly",
+		ByPerson, time.Time{}), len(nodes) > 1
 }
 
 // remedyForDrain says how to get the addresses off a node that has no successor. Force would send the clients of a primary to a replica.
