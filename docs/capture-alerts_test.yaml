@@ -145,6 +145,22 @@ tests:
         description: 'None runs, or the job does not find them: by default they serve metrics on loopback only.'
         runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/addresses/runbook.md#metrics-and-alerts
 
+- name: a crash loop that nobody can take over
+  interval: 15s
+  input_series:
+  - {series: 'tasuki_capture_served{instance="x",pool="bad",domain="d"}', values: '1 0 0 0 1 0 0 0 1 0 0 0 1 0 0 0 1 0 0 0 1x20'}
+  - {series: 'tasuki_capture_served{instance="x",pool="good",domain="d"}', values: '0 0 0 1x9 0 0 0 1x24'} # a start and a failover
+  alert_rule_test:
+  - eval_time: 5m
+    alertname: TasukiCaptureNotServed
+    exp_alerts:
+    - exp_labels: {severity: critical, pool: bad, domain: d}
+      exp_annotations:
+        summary: Clients of pool bad may get no answer
+        description: No agent knows of a member that has all addresses and serves them. tasuki-agent doctor on any member says why.
+        runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/addresses/runbook.md#clients-get-no-answer
+  - {eval_time: 7m, alertname: TasukiCaptureNotServed}
+
 - name: what clients see
   interval: 1m
   input_series:

@@ -7,7 +7,8 @@ groups:
 - name: tasuki-capture
   rules:
   - alert: TasukiCaptureNotServed
-    expr: max by (pool, domain) (tasuki_capture_served) == 0
+    # The second part finds a crash loop: no answer for more than half of the last four minutes.
+    expr: max by (pool, domain) (tasuki_capture_served) == 0 or count_over_time((max by (pool, domain) (tasuki_capture_served) == 0)[4m:10s]) > 12
     for: 1m
     labels: {severity: critical}
     annotations:
