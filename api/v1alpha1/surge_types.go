@@ -233,8 +233,8 @@ type PacedDrain struct {
 //
 // +kubebuilder:validation:XValidation:rule="!has(self.required) || !has(self.preferred) || !self.preferred.exists(k, k in self.required)",fieldPath=".preferred",messageExpression="self.preferred.filter(k, k in self.required)[0] + ' is in required too: remove it from one of the two'",message="a key is either required or preferred: remove it from one of the two"
 type MatchNodeRequirements struct {
-	// required are the labels without whose value there is no replacement. Without
-	// topology.kubernetes.io/zone a pod with a zonal volume may be left without a node. A value
+	// required are the labels without whose value there is no replacement. Keep
+	// topology.kubernetes.io/zone here or in preferred. A value
 	// is given up if the NodePool no longer allows it, or its minValues rule it out. With
 	// karpenter.sh/capacity-type a spot node is replaced only by a spot node, and an on-demand node never
 	// goes back to spot.
@@ -249,7 +249,7 @@ type MatchNodeRequirements struct {
 	// +kubebuilder:validation:items:XValidation:rule="self != 'karpenter.sh/nodepool'",message="remove it: the replacement always comes from the node's own NodePool"
 	Required []string `json:"required,omitzero"`
 
-	// preferred are labels whose value is given up when capacity is short.
+	// preferred are labels whose value is given up when capacity is short, or another node has room.
 	//
 	// +optional
 	// +listType=set

@@ -135,7 +135,7 @@ func soundnessFindings(p *rotation.Policy, pool rotation.NodePool, t terms.Terms
 	estimate := times.AddDurations(p.SurgeTime(), p.DrainTime(pool.GracePeriod))
 	warnIf(p.FinishInWindow && !p.Measure.Continuous && p.Measure.ShortestOccurrence < estimate, reason.WindowTooShort, "make the windows longer, lower drainEstimate, or switch finishInWindow off",
 		"the shortest window is open for %s, and provisioningEstimate + drainEstimate = %s: with finishInWindow none starts in it", p.Measure.ShortestOccurrence, estimate)
-	warnIf(!slices.Contains(p.Required, corev1.LabelTopologyZone), reason.ZoneNotRequired, "add "+corev1.LabelTopologyZone+" to matchNodeRequirements.required",
+	warnIf(!slices.Contains(slices.Concat(p.Required, p.Preferred), corev1.LabelTopologyZone), reason.ZoneNotRequired, "add "+corev1.LabelTopologyZone+" to matchNodeRequirements.required",
 		"matchNodeRequirements.required is without %s: the replacement may come up in another zone than the volumes of the pods", corev1.LabelTopologyZone)
 	return fs
 }

@@ -164,8 +164,10 @@ func (o *Order) build() Set {
 		set.Pods = append(set.Pods, o.specFor(group, domains))
 	}
 	slices.SortStableFunc(set.Pods, func(a, b Spec) int {
-		return cmp.Or(b.Requests.Cpu().Cmp(*a.Requests.Cpu()), b.Requests.Memory().Cmp(*a.Requests.Memory()))
+		return cmp.Or(b.Requests.Cpu().Cmp(*a.Requests.Cpu()), b.Requests.Memory().Cmp(*a.Requests.Memory()), len(a.Terms)-len(b.Terms))
 	})
+	// Those that need certain nodes are created first, so that the others do not take their room.
+	slices.SortStableFunc(set.Pods[1:], func(a, b Spec) int { return min(1, len(b.Terms)) - min(1, len(a.Terms)) })
 	for i := range set.Pods {
 		set.Pods[i].Name = podName(fmt.Sprintf("%s%d-", FurtherPrefix, i), o.Claim)
 		set.Pods[i].Together = o.Apart && len(set.Pods) > 1

@@ -137,19 +137,34 @@ func (o *Order) preferredFor(group []*corev1.Pod, z Sizing) (preferred []corev1.
 		like, _ := requirementsLike(corev1.LabelTopologyZone, *o)
 		add(100, like)
 	}
-	for _, key := range o.Preferred {
+	wishes := o.wishesOf(group)
+	for i, key := range o.Preferred {
 		like, _ := requirementsLike(key, *o)
+		if i == 0 && len(wishes) > 0 { // or a pod that prefers spot would lose that to the zone
+			heaviest := slices.MaxFunc(wishes, func(a, b corev1.PreferredSchedulingTerm) int { return int(a.Weight - b.Weight) })
+			both, _ := o.extend(like, heaviest.Preference)
+			add(100, both)
+		}
 		add(100, like)
 	}
+	for _, t := range wishes {
+		add(t.Weight, t.Preference.MatchExpressions)
+	}
+	return preferred
+}
+
+// wishesOf returns what the pods prefer of a node, as far as the NodePool can launch it.
+func (o *Order) wishesOf(group []*corev1.Pod) (wishes []corev1.PreferredSchedulingTerm) {
 	for _, pod := range group {
 		if a := pod.Spec.Affinity; a != nil && a.NodeAffinity != nil {
 			for _, t := range a.NodeAffinity.PreferredDuringSchedulingIgnoredDuringExecution {
-				term, _ := o.extend(nil, t.Preference)
-				add(t.Weight, term)
+				if term, _ := o.extend(nil, t.Preference); len(term) > 0 {
+					wishes = append(wishes, corev1.PreferredSchedulingTerm{Weight: t.Weight, Preference: corev1.NodeSelectorTerm{MatchExpressions: term}})
+				}
 			}
 		}
 	}
-	return preferred
+	return wishes
 }
 
 // tolerationsFor returns tolerations for the taints of the NodePool, and for those of the old node that all the pods tolerate. A pod may tolerate

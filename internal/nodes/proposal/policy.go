@@ -66,6 +66,8 @@ func (p Policy) YAML() string {
 	if s.paces {
 		line("replicas move in steps, so that some of them always serve", "    pacedDrain: {enabled: true}")
 		line("each step waits for its pods, so no pause is needed", "    cooldownAfter: 0s")
+		line("use free room in other zones, or consolidation moves pods again", "    matchNodeRequirements:")
+		out.WriteString("      required: [kubernetes.io/arch]\n      preferred: [topology.kubernetes.io/zone]\n")
 	}
 	if s.restarts {
 		line("a single replica gets its new pod before the old one stops", "    restartSingleReplicas: {enabled: true}")
