@@ -194,6 +194,9 @@ func (f *forecast) advance(now time.Time) time.Time {
 		if scope := d.Reason.Code.Scope(); d.Active != "" || scope == reason.OfCandidate || scope == reason.OfPods { // another NodeClaim may go first, or join the group
 			next = times.EarlierOf(next, candidateChanges)
 		}
+		if 0 < len(group) && len(group) < f.policy.MaxUnavailable {
+			next = times.EarlierOf(next, f.zonesMixFrom(now, next))
+		}
 		return next
 	}
 	f.waitsForOthers = false

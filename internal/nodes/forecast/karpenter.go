@@ -113,13 +113,7 @@ func (f *forecast) deleteClaim(c *simulatedClaim, now time.Time) {
 		c.Deleting = now
 	}
 	f.drainAtOnce(c)
-	usual := f.policy.UsualDurations(f.measured, c.GracePeriod).Drain
-	for _, r := range f.pool.Rotations() {
-		if r.Claim == c.Name && !r.PaceBegan.At.IsZero() { // the pace is a part of that time
-			usual -= max(0, c.Deleting.Sub(r.PaceBegan.At))
-		}
-	}
-	d := expectDeletion(&f.pool, &c.NodeClaim, usual, now)
+	d := expectDeletion(&f.pool, &c.NodeClaim, f.restOfDrain(c), now)
 	c.goneAt, c.evicted, f.pods[rotation.PodsOn(c.NodeName)] = d.ends, d.evicted, d.staying
 	f.replicas.beginLeaving(c.NodeName, d.staying)
 	f.moveEvicted(c)
@@ -131,6 +125,21 @@ func (f *forecast) deleteClaim(c *simulatedClaim, now time.Time) {
 	f.leaving = insertSorted(f.leaving, c, func(a, b *simulatedClaim) int {
 		return cmp.Or(a.goneAt.Compare(b.goneAt), strings.Compare(a.Name, b.Name))
 	})
+}
+
+// restOfDrain returns how much of the usual drain is left when a NodeClaim is deleted. The pace is a part of that time. So are the hand-overs, as far
+// as the usual surge does not cover them.
+func (f *forecast) restOfDrain(c *simulatedClaim) time.Duration {
+	usual, began := f.policy.UsualDurations(f.measured, c.GracePeriod), c.Deleting
+	for _, r := range f.pool.Rotations() {
+		if r.Claim == c.Name {
+			began = times.EarlierOf(began, r.PaceBegan.At)
+		}
+	}
+	if moved := record.ReadStamp(c.Annotations, record.AnnotationRestartedAt).At; !moved.IsZero() {
+		began = times.EarlierOf(began, times.LaterOf(moved, c.StartedAt(c.Deleting).Add(usual.Surge)))
+	}
+	return usual.Drain - c.Deleting.Sub(began)
 }
 
 // removeClaim removes a drained NodeClaim. Its pods move to its successor.

@@ -112,12 +112,17 @@ func withoutTemporaryProblems(s rotation.Snapshot, down recovering, now time.Tim
 }
 
 // expectedSurges returns the new NodeClaim of each rotation, or nil. Two rotations that wait for a launch do not get the same one.
+//
+// Nobody knows yet which new node gets which pods. Nodes of the same age are paired by name, as the successors of a forecast are, so that the
+// start of a group does not change the plan.
 func expectedSurges(all []*rotation.Underway) []*rotation.NodeClaim {
 	surges := make([]*rotation.NodeClaim, len(all))
-	for i, r := range slices.Backward(all) { // the youngest NodeClaim is for the last rotation
-		if r.Old != nil {
-			surges[i] = r.ExpectedSurge(surges...)
-		}
+	asking := slices.DeleteFunc(slices.Clone(all), func(r *rotation.Underway) bool { return r.Old == nil || r.Placeholder == nil })
+	slices.SortFunc(asking, func(a, b *rotation.Underway) int {
+		return cmp.Or(a.Placeholder.Created.Compare(b.Placeholder.Created), cmp.Compare(a.Claim, b.Claim))
+	})
+	for _, r := range slices.Backward(asking) { // the youngest NodeClaim is for the last rotation
+		surges[slices.Index(all, r)] = r.ExpectedSurge(surges...)
 	}
 	return surges
 }

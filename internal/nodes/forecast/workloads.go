@@ -4,6 +4,7 @@ import (
 	"iter"
 	"maps"
 	"slices"
+	"sort"
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/finding"
@@ -11,6 +12,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 )
 
@@ -135,6 +137,23 @@ func (f *forecast) firstThatGetsAlong(view *rotation.Snapshot, now time.Time) *s
 		}
 	}
 	return nil
+}
+
+// zonesMixFrom returns when the deadlines begin to press, so that a node of another zone may join a group (N-287). It returns the zero time
+// if that is not between the two times. No decision names this moment: the controller finds it because it looks again and again.
+func (f *forecast) zonesMixFrom(now, until time.Time) time.Time {
+	const step = 10 * time.Second
+	o, open := f.policy.Windows.At(now)
+	if first, _ := f.nextCandidate(now); first == nil || !open || until.IsZero() {
+		return time.Time{}
+	}
+	after := func(steps int) time.Time { return now.Add(time.Duration(steps) * step) }
+	press := func(steps int) bool { return f.policy.DeadlinesPress(f.eligibleInTime(now), after(steps)) }
+	last := int((times.EarlierOf(until, o.End).Sub(now) - 1) / step)
+	if !press(last) || press(0) {
+		return time.Time{}
+	}
+	return after(sort.Search(last, press))
 }
 
 // eligibleInTime yields the nodes that may start now, by deadline.
