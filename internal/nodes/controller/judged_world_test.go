@@ -163,6 +163,10 @@ func (j *judged) desired(w *judgedWorkload) int {
 	if j.api.now.Before(w.closedUntil) {
 		return w.replicas
 	}
+	// Such a budget has minAvailable: 1. With maxUnavailable: 0, a second replica would be a lasting fault, whose end no plan can foresee.
+	if w.isHandedOver && w.maxUnavailable == 0 {
+		return min(1, w.replicas)
+	}
 	return max(0, w.replicas-w.maxUnavailable)
 }
 
