@@ -30,7 +30,8 @@ func (o Objects) Propose(ctx context.Context, draft v1alpha1.RotationPolicy, nam
 	for _, p := range o.Policies {
 		r.Taken = append(r.Taken, p.Name)
 	}
-	without, notes, err := o.changeHours(draft.Spec, names, r.IsGentle, r.Kept)
+	changes := map[string][]string{} // by policy; they are told only if it is printed
+	without, notes, err := o.changeHours(draft.Spec, names, r.IsGentle, r.Kept, changes)
 	if err != nil {
 		return proposal.Proposal{}, err
 	}
@@ -48,7 +49,8 @@ func (o Objects) Propose(ctx context.Context, draft v1alpha1.RotationPolicy, nam
 		if p := s.Governance.Policy; slices.Contains(names, s.NodePool.Name) || slices.Contains(without, s.NodePool.Name) {
 			r.Pools = append(r.Pools, s)
 		} else if p != nil && r.Kept[p.Name] != nil {
-			r.Pools, notes = append(r.Pools, s), append(notes, fmt.Sprintf("RotationPolicy %s also governs NodePool %s, which gets the new hours, too", p.Name, s.NodePool.Name))
+			r.Pools = append(r.Pools, s)
+			changes[p.Name] = append(changes[p.Name], fmt.Sprintf("RotationPolicy %s also governs NodePool %s, which gets the new hours, too", p.Name, s.NodePool.Name))
 		} else {
 			r.Others = append(r.Others, s)
 		}
@@ -64,12 +66,15 @@ func (o Objects) Propose(ctx context.Context, draft v1alpha1.RotationPolicy, nam
 	if o.fromFiles && slices.ContainsFunc(out.Policies, func(p proposal.Policy) bool { return r.Kept[p.Name] == nil }) {
 		notes = append(notes, "files may not show all policies of your cluster, and a new one can replace one or tie with it: check with tasuki plan --policy FILE")
 	}
+	for _, p := range out.Policies {
+		out.Notes = append(out.Notes, changes[p.Name]...)
+	}
 	out.Notes = append(out.Notes, notes...)
 	return out, err
 }
 
-// changeHours gives the hours of the draft to the policies of the named pools, and adds them to kept. It returns the pools that need a new policy.
-func (o Objects) changeHours(draft v1alpha1.RotationPolicySpec, names []string, movesPods bool, kept map[string]proposal.Kept) (without, notes []string, err error) {
+// changeHours gives the hours of the draft to the policies of the named pools, and adds them to kept and changes. It returns the pools that need a new policy.
+func (o Objects) changeHours(draft v1alpha1.RotationPolicySpec, names []string, movesPods bool, kept map[string]proposal.Kept, changes map[string][]string) (without, notes []string, err error) {
 	for i := range o.NodePools {
 		pool := &o.NodePools[i]
 		switch has := cluster.MostSpecificPolicies(pool, o.Policies); {
@@ -83,10 +88,11 @@ func (o Objects) changeHours(draft v1alpha1.RotationPolicySpec, names []string, 
 		default:
 			has[0].Spec.MaintenanceWindows = draft.MaintenanceWindows
 			if kept[has[0].Name] == nil {
-				notes = append(notes, fmt.Sprintf("this replaces RotationPolicy %s", has[0].Name))
+				note := "this replaces RotationPolicy " + has[0].Name
 				if movesPods {
-					notes[len(notes)-1] += turnOnMoves(&has[0].Spec)
+					note += turnOnMoves(&has[0].Spec)
 				}
+				changes[has[0].Name] = []string{note}
 			}
 			if kept[has[0].Name], err = keepPolicy(has[0], draft); err != nil {
 				return nil, nil, fmt.Errorf("RotationPolicy %s: %w", has[0].Name, err)
