@@ -91,6 +91,10 @@ func TestReportedPlans(t *testing.T) {
 		"a replica that cannot move":    {single("  template:\n    metadata", "  strategy: {type: Recreate}\n  template:\n    metadata"), "plan", 3, `let the budget allow`, "restartSingle"},
 		"a single replica that starts":  {starting, "plan", 0, `\AEvery node is replaced`, "a person"},
 		"one that stays down":           {edited(t, starting, "phase: Running,", "phase: Running, containerStatuses: [{name: c, state: {waiting: {reason: CrashLoopBackOff}}}],"), "plan", 3, `repair the pods`, ""},
+		"no grace period to force":      {single("terminationGracePeriod: 1h, ", ""), "plan", 3, `let the budget allow`, "forceBlockedNodes"},
+		"a pod without an owner":        {single("  ownerReferences: [{apiVersion: apps/v1, kind: ReplicaSet", "#"), "plan", 3, `let the budget allow`, "second replica"},
+		"init prints no policy":         {single("720h", "24h"), "init shop", 2, `no policy was printed`, "this replaces"},
+		"two replicas that must stay":   {edited(t, noon, "names: [other]", "names: [shop]", "minAvailable: 1", "maxUnavailable: 0"), "plan", 3, `let the budget allow`, "restartSingle"},
 		"a name that is taken":          {single("names: [shop]", "names: [other]"), "init --move-pods", 0, `name: "shop-2".*does not replace RotationPolicy shop,.*tie with it`, ""},
 	} {
 		if code, out := runCase(t, c.objects, c.command); code != c.code || !matches(c.has, out) || matches(c.lacks, out) {

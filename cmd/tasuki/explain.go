@@ -24,6 +24,7 @@ func newExplainCommand() *cobra.Command {
 				return err
 			}
 		}
+		inspector.LookAhead = true
 		x, err := inspector.Explain(cmd.Context(), pool, claim)
 		if err != nil {
 			return err

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -60,6 +61,12 @@ func writeExplanation(out io.Writer, x explain.Explanation, now time.Time) error
 		for _, f := range x.Findings {
 			printf(out, "  %s %s: %s\n      to change that: %s\n", f.Severity, f.Code, human.Times(x.Zone, human.Formula(f.Message)), human.Advice(f.Remedy))
 		}
+	}
+	isTold := func(p explain.Problem) bool {
+		return slices.ContainsFunc(x.Findings, func(f rotation.Finding) bool { return f.Message == p.Text })
+	}
+	if rest := slices.DeleteFunc(slices.Clone(x.Problems), isTold); len(rest) > 0 {
+		writeProblems(out, "Needs a person", rest, x.Zone)
 	}
 	return nil
 }

@@ -100,6 +100,10 @@ func TestRemediesThatAreSettingsWork(t *testing.T) {
 	weekly, monthly, single := caseFile(t, "weekly"), caseFile(t, "recreate"), caseFile(t, "single_replica")
 	crowded := strings.ReplaceAll(poolWithNodes("web", wideBudget, monthLong, make([]int, 8)), "2026-12-01", "2027-01-20") +
 		"apiVersion: noderotation.io/v1alpha1\nkind: RotationPolicy\nmetadata: {name: web}\nspec:\n  nodePoolSelector: {}\n  maintenanceWindows:\n  - {timezone: UTC, days: [Sat], start: \"05:30\", " + windows
+	twoBudgets := edited(t, single, "minAvailable", "maxUnavailable") +
+		"---\n{apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {name: all, namespace: shop}, spec: {maxUnavailable: 1, selector: {}}}\n"
+	crashing := edited(t, single, "spec: {minAvailable", "status: {desiredHealthy: 1, expectedPods: 1}\nspec: {minAvailable",
+		"spec: {nodeName", "status: {phase: Running, conditions: [{type: Ready, status: 'False'}], containerStatuses: [{name: c, state: {waiting: {reason: CrashLoopBackOff}}}]}\nspec: {nodeName")
 	for _, c := range []struct {
 		cause           reason.Code
 		objects, remedy string
@@ -118,6 +122,8 @@ func TestRemediesThatAreSettingsWork(t *testing.T) {
 		{reason.GapLongerThanLife, edited(t, monthly, policy("exclude: [{from: 2027-03-01, to: 2027-04-05}]")...), `raise expireAfter to (\w+)`, []string{"720h", "$1"}},
 		{reason.OutOfWindow, crowded, `surge.(maxUnavailable: \d+), 0 nodes`, policy("surge: {$1}")},
 		{reason.DrainBlocked, single + withMovePods, `set surge.(restartSingleReplicas).enabled`, policy("surge: {$1: {enabled: true}}")},
+		{reason.DrainBlocked, twoBudgets, `narrow PodDisruptionBudgets`, []string{"selector: {}", "selector: {matchLabels: {app: other}}"}},
+		{reason.DrainBlocked, crashing, `set its (\w+) to (\w+)`, []string{"{minAvailable", "{$1: $2, minAvailable"}},
 		{reason.DrainBlocked, single, `let the budget allow one eviction`, []string{"minAvailable", "maxUnavailable"}},
 		{reason.DrainBlocked, caseFile(t, "job", "3600", "2592000"), `set surge.(forceBlockedNodes).enabled`, []string{"surge: {", "surge: {$1: {enabled: true}, "}},
 	} {
@@ -135,6 +141,18 @@ func TestRemediesThatAreSettingsWork(t *testing.T) {
 			if worse := explain.CompareProblems(p, before[i]); worse < 0 || worse == 0 && (p.Cause == c.cause || p.Consequence != explain.Advice) || strings.Contains(p.Remedy, advised) {
 				t.Errorf("after %q, the plan has %#v", advised, p)
 			}
+		}
+	}
+}
+
+// The next node is replaced in time, and a younger one is not.
+func TestExplainHasTheProblemsOfThePlan(t *testing.T) {
+	healthy := onePool{life: "720h", age: "200h"}.String()
+	younger := strings.SplitN(onePool{life: "720h", age: "100h"}.String(), "---", 3)[2]
+	kubeconfig := serveCluster(t, healthy+"---"+edited(t, younger, "api-a", "api-b", "node-a", "node-b", `status: "True"}`, `status: Unknown}`))
+	for about, want := range map[string]bool{"nodepool api": true, "nodepool api -o json": true, "node api-b": true, "node api-a": false} {
+		if out, code := ask(t, kubeconfig, "explain "+about); code != exitOK || matches("will expire without a replacement.*Repair the node", out) != want {
+			t.Errorf("explain %s: exit code %d; want the loss of api-b and its remedy: %t\n%s", about, code, want, out)
 		}
 	}
 }

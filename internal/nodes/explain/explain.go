@@ -39,6 +39,8 @@ type Explanation struct {
 
 	Findings []rotation.Finding `json:"findings"`
 
+	Problems []Problem `json:"problems,omitempty"` // those of tasuki plan that need a person, unless they are about other NodeClaims
+
 	Zone *time.Location `json:"-"` // of the windows; UTC if they have several, or there is no policy
 }
 

@@ -83,15 +83,9 @@ func (h Hold) CanCostNode() bool {
 // Remedy returns what lets the node go in time. It names only what applies to this pod, and is not done yet.
 func (h Hold) Remedy() string {
 	options, p := h.options(), h.pool.Governance.Policy
-	var force []string
-	if !p.ForceBlockedNodes {
-		force = append(force, "surge.forceBlockedNodes.enabled")
-	}
-	if h.claim.GracePeriod == nil && h.pool.NodePool.GracePeriod == nil {
-		force = append(force, "a terminationGracePeriod in the NodePool")
-	}
-	if len(force) > 0 && h.claim.ExpireAfter != nil {
-		options = append(options, "set "+strings.Join(force, " and ")+" to end the pod in the node's last window")
+	// A terminationGracePeriod that is added to the NodePool does not reach this node.
+	if !p.ForceBlockedNodes && h.claim.GracePeriod != nil && h.claim.ExpireAfter != nil {
+		options = append(options, "set surge.forceBlockedNodes.enabled to end the pod in the node's last window")
 	}
 	return strings.Join(options, ", or ")
 }
@@ -116,14 +110,21 @@ func (h Hold) options() []string {
 	case !h.Until.IsZero() && IsJob(h.pod):
 		return []string{"let the job end before the node's last window"}
 	case h.Kind == "Pod" && pods.HasDoNotDisrupt(h.pod, h.now):
+		if owned { // else its successor has it again
+			return []string{"remove " + record.AnnotationDoNotDisrupt + " from the pod and its template"}
+		}
 		return []string{"remove " + record.AnnotationDoNotDisrupt + " from the pod"}
+	case h.Kind == "Pod" && h.hasSeveralBudgets():
+		return []string{"delete or narrow PodDisruptionBudgets until only one selects the pod"}
+	case h.budget.Healthy == 0 && h.budget.Expected > 0 && !h.budget.Unhealthy && !workload.PodFrom(h.pod).IsOnItsWay(h.now):
+		return []string{"repair the pods of the budget that are down", "set its unhealthyPodEvictionPolicy to AlwaysAllow"}
 	case h.budget.Healthy < h.budget.Expected:
 		return []string{"repair the pods of the budget that are down"}
 	case !h.CordonMayEnd:
 		return []string{"ask the owner of the pod to change this"}
 	}
 	options := []string{"let the budget allow one eviction"}
-	if h.budget.Healthy == 1 && !pods.BelongsToNode(h.pod) {
+	if h.budget.Healthy == 1 && owned && !pods.BelongsToNode(h.pod) {
 		options[0] += " (with minAvailable: 1, a second replica does that)"
 	}
 	switch {
@@ -139,6 +140,11 @@ func (h Hold) options() []string {
 		}
 	}
 	return options
+}
+
+func (h Hold) hasSeveralBudgets() bool {
+	others := func(b pods.Budget) bool { return !b.Selects(h.pod) }
+	return len(slices.DeleteFunc(slices.Clone(h.pool.BudgetsOn(h.claim.NodeName)), others)) > 1
 }
 
 // fateWithHandOvers returns what happens to the pod if the policy and the chart allow hand-overs.

@@ -25,7 +25,7 @@ type Inspector struct {
 	Namespace string        // of the controller, unless it has published that
 	Now       func() time.Time
 
-	LookAhead  bool                 // Overviews reads all pods, and has all problems of a plan
+	LookAhead  bool                 // Overviews and Explain read all pods, and have the problems of a plan
 	ReadPolicy cluster.PolicyReader // nil is ReadPolicy
 }
 
@@ -133,9 +133,12 @@ func (i *Inspector) pools(ctx context.Context, names []string, allPods bool) ([]
 func (i *Inspector) Explain(ctx context.Context, pool, claim string) (explain.Explanation, error) {
 	pools, objects, err := i.pools(ctx, []string{pool}, true)
 	var x explain.Explanation
+	now := i.Now()
 	if err == nil {
-		now := i.Now()
 		err = answer(ctx, pools, func() { x = explain.Explain(*pools[0].Snapshot, claim, objects.evidence(), now) })
+	}
+	if err == nil && i.LookAhead {
+		x.Problems, err = i.problemsOf(ctx, objects, pool, claim, now)
 	}
 	if err != nil {
 		return explain.Explanation{}, err
@@ -144,6 +147,18 @@ func (i *Inspector) Explain(ctx context.Context, pool, claim string) (explain.Ex
 		explainWithoutController(&x, why)
 	}
 	return x, nil
+}
+
+// problemsOf returns what needs a person in the plan of a NodePool. With a claim, it leaves out the problems of other nodes.
+func (i *Inspector) problemsOf(ctx context.Context, o Objects, pool, claim string, now time.Time) ([]explain.Problem, error) {
+	all, err := o.pools(ctx, i.observer(o), nil, now) // the other pools take turns with this one
+	if err != nil {
+		return nil, err
+	}
+	plans, err := o.plan(ctx, all, []string{pool}, now, now.AddDate(0, 0, DefaultDays), suggestSpeedIfQuick)
+	return slices.DeleteFunc(AssessAll(plans).ForPerson(), func(p explain.Problem) bool {
+		return claim != "" && len(p.Nodes) > 0 && !slices.Contains(p.Nodes, claim)
+	}), err
 }
 
 func (i *Inspector) observer(o Objects) *cluster.Observer {
