@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -130,15 +131,16 @@ func (i *Inspector) pools(ctx context.Context, names []string, allPods bool) ([]
 
 // Explain says why a NodePool or, if claim is not empty, one of its NodeClaims is not rotating, and when it will. It reads the pods of
 // all nodes, because they decide which node goes next.
-func (i *Inspector) Explain(ctx context.Context, pool, claim string) (explain.Explanation, error) {
-	pools, objects, err := i.pools(ctx, []string{pool}, true)
-	var x explain.Explanation
-	now := i.Now()
-	if err == nil {
-		err = answer(ctx, pools, func() { x = explain.Explain(*pools[0].Snapshot, claim, objects.evidence(), now) })
+func (i *Inspector) Explain(ctx context.Context, name, claim string) (explain.Explanation, error) {
+	pools, objects, err := i.pools(ctx, nil, true) // the other pools take turns with this one
+	if err := cmp.Or(err, objects.checkNames([]string{name})); err != nil {
+		return explain.Explanation{}, err
 	}
+	var x explain.Explanation
+	own, now := pools[slices.IndexFunc(pools, func(p pool) bool { return p.NodePool.Name == name })], i.Now()
+	err = answer(ctx, []pool{own}, func() { x = explain.Explain(*own.Snapshot, claim, objects.evidence(), now) })
 	if err == nil && i.LookAhead {
-		x.Problems, err = i.problemsOf(ctx, objects, pool, claim, now)
+		x.Problems, err = objects.problemsOf(ctx, pools, name, claim, now)
 	}
 	if err != nil {
 		return explain.Explanation{}, err
@@ -150,12 +152,8 @@ func (i *Inspector) Explain(ctx context.Context, pool, claim string) (explain.Ex
 }
 
 // problemsOf returns what needs a person in the plan of a NodePool. With a claim, it leaves out the problems of other nodes.
-func (i *Inspector) problemsOf(ctx context.Context, o Objects, pool, claim string, now time.Time) ([]explain.Problem, error) {
-	all, err := o.pools(ctx, i.observer(o), nil, now) // the other pools take turns with this one
-	if err != nil {
-		return nil, err
-	}
-	plans, err := o.plan(ctx, all, []string{pool}, now, now.AddDate(0, 0, DefaultDays), suggestSpeedIfQuick)
+func (o Objects) problemsOf(ctx context.Context, all []pool, name, claim string, now time.Time) ([]explain.Problem, error) {
+	plans, err := o.plan(ctx, all, []string{name}, now, now.AddDate(0, 0, DefaultDays), suggestSpeedIfQuick)
 	return slices.DeleteFunc(AssessAll(plans).ForPerson(), func(p explain.Problem) bool {
 		return claim != "" && len(p.Nodes) > 0 && !slices.Contains(p.Nodes, claim)
 	}), err
