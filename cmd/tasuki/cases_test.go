@@ -64,6 +64,7 @@ func TestReportedPlans(t *testing.T) {
 	starting := single(endOfWindows, endOfWindows+"\n  surge: {restartSingleReplicas: {enabled: true}}",
 		"spec: {nodeName", "status: {phase: Running, conditions: [{type: Ready, status: 'False', lastTransitionTime: '2027-02-01T08:59:00Z'}]}\nspec: {nodeName",
 		"spec: {minAvailable", "status: {desiredHealthy: 1, expectedPods: 1}\nspec: {minAvailable") + withMovePods
+	preparing := job("activeDeadlineSeconds: 3600, ", "", "phase: Running", "phase: Pending, initContainerStatuses: [{name: fetch, state: {running: {}}}]")
 	for name, c := range map[string]struct {
 		objects, command string
 		code             int
@@ -95,6 +96,9 @@ func TestReportedPlans(t *testing.T) {
 		"a pod without an owner":        {single("  ownerReferences: [{apiVersion: apps/v1, kind: ReplicaSet", "#"), "plan", 3, `let the budget allow`, "second replica"},
 		"init prints no policy":         {single("720h", "24h"), "init shop", 2, `no policy was printed`, "this replaces"},
 		"two replicas that must stay":   {edited(t, noon, "names: [other]", "names: [shop]", "minAvailable: 1", "maxUnavailable: 0"), "plan", 3, `let the budget allow`, "restartSingle"},
+		"an old pod that restarts":      {edited(t, starting, "5f6d-x\n", "5f6d-x\n  creationTimestamp: '2027-02-01T08:05:00Z'\n"), "plan", 0, `\AEvery node is replaced`, "a person"},
+		"a pod that is down for long":   {edited(t, starting, "08:59", "08:10"), "plan", 3, `repair the pods`, ""},
+		"a long init container":         {preparing, "plan", 0, `\AEvery node is replaced`, "never started"},
 		"a name that is taken":          {single("names: [shop]", "names: [other]"), "init --move-pods", 0, `name: "shop-2".*does not replace RotationPolicy shop,.*tie with it`, ""},
 	} {
 		if code, out := runCase(t, c.objects, c.command); code != c.code || !matches(c.has, out) || matches(c.lacks, out) {

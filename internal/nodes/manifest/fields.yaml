@@ -25,7 +25,7 @@ Node:
 Pod: &pod
   metadata: *metadata
   spec:
-    <<: {nodeName, nodeSelector, schedulerName, topologySpreadConstraints, terminationGracePeriodSeconds, activeDeadlineSeconds, resourceClaims: {name}, restartPolicy, overhead, resources: {requests}}
+    <<: {nodeName, nodeSelector, schedulerName, priorityClassName, topologySpreadConstraints, terminationGracePeriodSeconds, activeDeadlineSeconds, resourceClaims: {name}, restartPolicy, overhead, resources: {requests}}
     schedulingGroup: {}
     tolerations: {key, operator, value, effect, tolerationSeconds}
     affinity:
@@ -37,15 +37,15 @@ Pod: &pod
     volumes: {persistentVolumeClaim: {claimName}, ephemeral: {}}
   status:
     <<: {phase, startTime, allocatedResources, resources: {requests}, extendedResourceClaimStatus: {}}
-    conditions: {type, status, reason}
-    containerStatuses: &containerStatus {name, state: {waiting: {reason}}, allocatedResources, resources: {requests}}
+    conditions: {type, status, reason, lastTransitionTime}
+    containerStatuses: &containerStatus {name, state: {waiting: {reason}, running: {}}, allocatedResources, resources: {requests}}
     initContainerStatuses: *containerStatus
 Placeholder: # a pod of tasuki; the plan quotes why the scheduler finds no node for it
   <<: *pod
   status: {phase, conditions: {type, status, reason, message}}
 PersistentVolume:
   metadata: {name, labels: {topology.kubernetes.io/, failure-domain.beta.kubernetes.io/}}
-  spec: {nodeAffinity, claimRef: {namespace, name}}
+  spec: {accessModes, nodeAffinity, claimRef: {namespace, name}}
   status: {phase}
 ResourceQuota:
   metadata: {name, namespace}
@@ -58,7 +58,7 @@ PodDisruptionBudget:
 Deployment: &workload
   metadata: {name, namespace, uid, labels: {serving.knative.dev/revision}, annotations: {noderotation.io/}}
   spec:
-    <<: {replicas, selector, paused, minReadySeconds, strategy, updateStrategy}
+    <<: {replicas, selector, paused, minReadySeconds, strategy, updateStrategy, podManagementPolicy}
     template: {metadata: {annotations: {kubectl.kubernetes.io/restartedAt, noderotation.io/}}, spec: {tolerations: {key, operator, value, effect}}}
   status: {replicas, readyReplicas, availableReplicas, updatedReplicas, currentReplicas, currentRevision, updateRevision, conditions: {type, status}}
 StatefulSet: *workload
