@@ -142,6 +142,8 @@ func (d *DryRuns) judgeRefusal(ctx context.Context, pod *corev1.Pod, err error) 
 		return workload.Obstacle{}
 	case strings.Contains(err.Error(), ownPolicy):
 		return changedByWebhook
+	case apierrors.IsInvalid(err) && !IsDenial(err): // a webhook has set a field that only a new pod can get
+		return changedByWebhook
 	}
 	o := workload.Obstacle{Cause: workload.HandOverRefused, Detail: err.Error()}
 	if unchanged := d.Client.Patch(ctx, pod.DeepCopy(), client.RawPatch(types.MergePatchType, []byte("{}")), client.DryRunAll); !IsRefusal(unchanged) || lacksRight(unchanged) {

@@ -1,0 +1,80 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/workload"
+)
+
+// A pod holds up its node only if admission objects to the pod itself (N-184).
+func TestRefusalsOfAHandOver(t *testing.T) {
+	answer := func(reason metav1.StatusReason, message string) error {
+		return &apierrors.StatusError{ErrStatus: metav1.Status{Reason: reason, Message: message}}
+	}
+	var (
+		webhook   = answer(metav1.StatusReasonBadRequest, `admission webhook "images" denied the request: not signed`)
+		policy    = answer(metav1.StatusReasonInvalid, `ValidatingAdmissionPolicy 'images' with binding 'images' denied request: not signed`)
+		own       = answer(metav1.StatusReasonInvalid, `ValidatingAdmissionPolicy 'tasuki-restarts-only' with binding 'tasuki-restarts-only' denied request`)
+		immutable = answer(metav1.StatusReasonInvalid, `Pod "web" is invalid: spec: Forbidden: pod updates may not change fields other than ...`)
+		noRight   = answer(metav1.StatusReasonForbidden, `User "tasuki" cannot patch resource "pods"`)
+		down      = answer(metav1.StatusReasonInternalError, `failed calling webhook "images"`)
+		budget    = answer(metav1.StatusReasonTooManyRequests, `Cannot evict pod as it would violate the pod's disruption budget.`)
+	)
+	quoted := func(cause workload.Cause, err error) workload.Obstacle {
+		return workload.Obstacle{Cause: cause, Detail: err.Error()}
+	}
+	for name, c := range map[string]struct {
+		handOver, emptyPatch, eviction error
+		want                           workload.Obstacle
+	}{
+		"the pod has changed":             {handOver: answer(metav1.StatusReasonConflict, "modified")},
+		"the pod is gone":                 {handOver: answer(metav1.StatusReasonNotFound, "not found")},
+		"no answer":                       {handOver: errors.New("connection refused")},
+		"a webhook has side effects":      {handOver: answer(metav1.StatusReasonBadRequest, `admission webhook "audit" does not support dry run`)},
+		"a rule on owners":                {webhook, nil, nil, quoted(workload.HandOverRefused, webhook)},
+		"no right":                        {noRight, noRight, nil, quoted(workload.HandOverRefused, noRight)},
+		"a platform guards its namespace": {webhook, webhook, webhook, quoted(workload.HandOverRefused, webhook)},
+		"a webhook adds an annotation":    {own, own, nil, changedByWebhook},
+		"a webhook adds a variable":       {immutable, immutable, nil, changedByWebhook},
+		"a policy refuses the image":      {policy, policy, nil, quoted(workload.PodRefused, policy)},
+		"the same with a closed budget":   {policy, policy, budget, quoted(workload.PodRefused, policy)},
+		"a webhook is down":               {down, down, down, quoted(workload.PodRefused, down)},
+	} {
+		d := DryRuns{Client: interceptor.NewClient(nil, interceptor.Funcs{
+			Patch: func(_ context.Context, _ client.WithWatch, _ client.Object, _ client.Patch, options ...client.PatchOption) error {
+				if len(new(client.PatchOptions).ApplyOptions(options).DryRun) == 0 {
+					t.Errorf("%s: the patch is real", name)
+				}
+				return c.emptyPatch
+			},
+			SubResourceCreate: func(_ context.Context, _ client.Client, _ string, _, _ client.Object, options ...client.SubResourceCreateOption) error {
+				if len(new(client.SubResourceCreateOptions).ApplyOptions(options).DryRun) == 0 {
+					t.Errorf("%s: the eviction is real", name)
+				}
+				return c.eviction
+			},
+		})}
+		if got := d.judgeRefusal(t.Context(), &corev1.Pod{}, c.handOver); got != c.want {
+			t.Errorf("%s: got %+v, want %+v", name, got, c.want)
+		}
+	}
+}
+
+func TestRefusalsOfASuccessor(t *testing.T) {
+	for message, want := range map[string]workload.Obstacle{
+		`exceeded quota: team, requested: pods=1, used: pods=3, limited: pods=3`: {Cause: workload.QuotaFull, Detail: "team"},
+		`failed quota: team: must specify limits.cpu`:                            {Cause: workload.PodRefused, Detail: "failed quota: team: must specify limits.cpu"},
+	} {
+		if got := refusalOfPod(`pods "web-x7k2p" is forbidden: ` + message); got != want {
+			t.Errorf("%s: got %+v, want %+v", message, got, want)
+		}
+	}
+}
