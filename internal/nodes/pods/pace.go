@@ -39,6 +39,26 @@ func needsNeighbour(pod *corev1.Pod) bool {
 		func(t corev1.PodAffinityTerm) bool { return t.TopologyKey == corev1.LabelHostname })
 }
 
+// NeighboursOf returns the pods of the node that satisfy the host affinity of a pod, and their neighbours in turn. The pod can be one of them.
+func (n *OnNode) NeighboursOf(pod *corev1.Pod) (found []*corev1.Pod) {
+	addFor := func(of *corev1.Pod) {
+		if !needsNeighbour(of) {
+			return
+		}
+		terms := affinityOf(of)
+		for _, other := range n.Pods {
+			if other.DeletionTimestamp == nil && !HasFinished(other) && matchAll(terms, other) != matchNo && !slices.Contains(found, other) {
+				found = append(found, other)
+			}
+		}
+	}
+	addFor(pod)
+	for i := 0; i < len(found); i++ {
+		addFor(found[i])
+	}
+	return found
+}
+
 // SharesDisk returns a function that reports whether a pod shares a volume with another pod of its node, and only one node can attach that.
 func SharesDisk(onNode []*corev1.Pod, volumesFor func([]*corev1.Pod) Volumes) func(*corev1.Pod) bool {
 	users := map[types.NamespacedName]int{}

@@ -32,7 +32,15 @@ func (r *transcriber) playReplicas(l *line) error {
 	nodes, _ := l.takeOption("on")
 	o := &owner{template: RunningPod("", "cpu", cmp.Or(l.opts["cpu"], "100m"))}
 	l.takeOption("cpu")
-	o.template.Labels = map[string]string{"pod-template-hash": "abc"}
+	o.template.Labels = map[string]string{"pod-template-hash": "abc", "app": name}
+	if neighbour, _ := l.takeOption("beside"); neighbour != "" {
+		o.template.Spec.Affinity = &corev1.Affinity{PodAffinity: &corev1.PodAffinity{RequiredDuringSchedulingIgnoredDuringExecution: []corev1.PodAffinityTerm{
+			{TopologyKey: corev1.LabelHostname, LabelSelector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": neighbour}}},
+		}}}
+	}
+	if l.takeFlag("recreates") {
+		o.workload.NoSecondPod = workload.Recreates
+	}
 	o.template.OwnerReferences = []metav1.OwnerReference{{Kind: "ReplicaSet", Name: name + "-abc", UID: types.UID(name), Controller: new(true)}}
 	byOperator := l.takeFlag("operator")
 	if byOperator {

@@ -21,7 +21,7 @@ const (
 	HeldUp                       // it keeps its node
 )
 
-// Fate says what happens to a pod when its node is replaced, and why it is not handed over.
+// Fate says what happens to a pod when its node is replaced, and why it is not handed over, or not yet.
 type Fate struct {
 	Route Route
 	Obstacle
@@ -51,7 +51,7 @@ type Situation struct {
 func (s *Situation) FateOf(pod *corev1.Pod) Fate {
 	f := Fate{Obstacle: s.obstacleOf(pod)}
 	switch {
-	case f.Cause == NoCause:
+	case f.Cause == NoCause, f.Cause == NeighbourGoesFirst && !s.isBlocked(pod): // the pace can end before its turn
 		f.Route = HandedOver
 	case f.Cause == PodRefused, s.isBlocked(pod):
 		f.Route = HeldUp
@@ -112,7 +112,7 @@ func (s *Situation) obstacleOf(pod *corev1.Pod) Obstacle {
 	if !s.FitsBeside(pod) {
 		return Obstacle{Cause: NoPlaceBeside}
 	}
-	return Obstacle{}
+	return Obstacle{Cause: s.causeInNeighbours(pod)}
 }
 
 // serves reports whether a workload loses something with the pod.

@@ -28,6 +28,7 @@ func readyPod() *corev1.Pod {
 type scene struct {
 	Situation
 	pod        *corev1.Pod
+	others     []*corev1.Pod
 	deployment State
 	replicas   []Pod
 	budgets    []pods.Budget
@@ -46,7 +47,7 @@ func newScene(changes ...func(*scene)) *scene {
 	for _, change := range changes {
 		change(c)
 	}
-	c.On = pods.NewOnNode([]*corev1.Pod{c.pod}, c.budgets)
+	c.On = pods.NewOnNode(append(c.others, c.pod), c.budgets)
 	return c
 }
 
@@ -68,6 +69,19 @@ func TestFateOfAPod(t *testing.T) {
 	unready := func(c *scene) { c.pod.Status.Conditions = nil }
 	volume := func(c *scene) {
 		c.pod.Spec.Volumes = []corev1.Volume{{VolumeSource: corev1.VolumeSource{PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{}}}}
+	}
+	hostAffinity := func(c *scene) {
+		c.pod.Spec.Affinity = &corev1.Affinity{PodAffinity: &corev1.PodAffinity{RequiredDuringSchedulingIgnoredDuringExecution: []corev1.PodAffinityTerm{
+			{TopologyKey: corev1.LabelHostname, LabelSelector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": "db"}}},
+		}}}
+	}
+	beside := func(kind string) func(*scene) {
+		return func(c *scene) {
+			db := readyPod()
+			db.Name, db.Labels["app"], db.OwnerReferences[0].Kind = "db-1", "db", kind
+			c.others = append(c.others, db)
+			hostAffinity(c)
+		}
 	}
 	for name, want := range map[string]struct {
 		in         *scene
@@ -92,6 +106,13 @@ func TestFateOfAPod(t *testing.T) {
 		"a refused pod and a full quota":      {newScene(fullQuota, func(c *scene) { c.dryRun = PodRefused }), HeldUp, PodRefused, NoCause},
 		"it tolerates everything":             {newScene(tolerant), HandedOver, NoCause, ToleratesCordon},
 		"the same with a volume and a budget": {newScene(tolerant, volume, budgetWants(1)), LeftToKarpenter, HasVolume, HasVolume},
+		"it needs its own kind":               {newScene(hostAffinity, func(c *scene) { c.pod.Labels["app"] = "db" }), LeftToKarpenter, NoPlaceBeside, NoPlaceBeside},
+		"its neighbour has left":              {newScene(hostAffinity), HandedOver, NoCause, NoCause},
+		"its neighbour is on every node":      {newScene(beside("DaemonSet")), HandedOver, NoCause, NoCause},
+		"its neighbour is handed over":        {newScene(beside("ReplicaSet")), HandedOver, NoCause, NoCause},
+		"its neighbour is paced":              {newScene(beside("StatefulSet")), HandedOver, NeighbourGoesFirst, NoCause},
+		"the same with a budget":              {newScene(beside("StatefulSet"), budgetWants(1)), HeldUp, NeighbourGoesFirst, NoCause},
+		"its neighbour is drained":            {newScene(beside("StatefulSet"), noPace), Evicted, NoPlaceBeside, NoPlaceBeside},
 		"two replicas":                        {newScene(two), Paced, NotSingle, NoCause},
 		"two replicas without a pace":         {newScene(two, noPace), Evicted, NotSingle, AllOnOneNode},
 		"a pod that is down":                  {newScene(unready), Paced, NotSingle, NoCause},

@@ -76,7 +76,7 @@ func (h HandOvers) Since(pod *corev1.Pod) time.Time {
 
 // begin lets the pods of a namespace take turns if its quota has no room for all successors at once.
 func (h HandOvers) begin(s Single, doubled []*corev1.Pod) (Outlook, bool) {
-	if s.Route != HandedOver && s.Cause != QuotaFull {
+	if s.Cause != NoCause && s.Cause != QuotaFull {
 		return Outlook{}, false
 	}
 	together, turn := []*corev1.Pod{s.Pod}, time.Time{}

@@ -20,6 +20,7 @@ const (
 	Protected
 	BudgetStaysClosed
 	NoPlaceBeside
+	NeighbourGoesFirst // it is handed over when the pace has moved a pod that its host affinity needs
 	QuotaFull
 	HandOverRefused // admission objects to the change of the pod
 	PodRefused      // admission objects to the pod itself, so an evicted one would not come back
@@ -28,24 +29,25 @@ const (
 )
 
 var causes = map[Cause]struct{ why, remedy string }{
-	AllOnOneNode:      {"all its pods are on one node, and neither a budget nor a paced drain keeps one of them", "spread its pods over nodes, or give it a budget that keeps one"},
-	NoDeployment:      {"it has one replica, and only a Deployment can start a second pod first", "add a replica if the program allows that"},
-	NoSpareNode:       {"it has one replica, and the old node goes first (surge.mode)", "add a replica"},
-	NoRight:           {"it has one replica, and the controller may not hand over pods in its namespace", "set controller.movePods of the chart"},
-	NotAsked:          {"it has one replica, and the policy starts no second pod", "set surge.restartSingleReplicas.enabled"},
-	OptedOut:          {"its owner has opted out", ""},
-	Recreates:         {"its strategy is Recreate", "use RollingUpdate if two pods may run together"},
-	NoSurge:           {"its maxSurge is 0", "set maxSurge to 1 if two pods may run together"},
-	Knative:           {"Knative could fail its revision during a hand-over", "set its min-scale to 2"},
-	HasVolume:         {"two pods may not be able to use its volume at the same time", ""},
-	Protected:         {"it carries karpenter.sh/do-not-disrupt", "remove the annotation"},
-	BudgetStaysClosed: {"a second pod would not open its PodDisruptionBudget", "let one budget select it, which wants at most one pod"},
-	NoPlaceBeside:     {"no node takes a second pod while the first one runs", "relax its affinity or its spread"},
-	QuotaFull:         {"a ResourceQuota has too little room for a second pod", "raise the quota by one pod"},
-	HandOverRefused:   {"its hand-over is refused", "see docs/nodes/admission.md#single-replicas"},
-	PodRefused:        {"admission refuses such a pod, so it might not come back", "see docs/nodes/admission.md#single-replicas"},
-	GivenUp:           {"its successor did not come up beside it", ""},
-	ToleratesCordon:   {"only if its successor lands on the old node, whose cordon it tolerates", "let it tolerate only the taints that it needs"},
+	AllOnOneNode:       {"all its pods are on one node, and neither a budget nor a paced drain keeps one of them", "spread its pods over nodes, or give it a budget that keeps one"},
+	NoDeployment:       {"it has one replica, and only a Deployment can start a second pod first", "add a replica if the program allows that"},
+	NoSpareNode:        {"it has one replica, and the old node goes first (surge.mode)", "add a replica"},
+	NoRight:            {"it has one replica, and the controller may not hand over pods in its namespace", "set controller.movePods of the chart"},
+	NotAsked:           {"it has one replica, and the policy starts no second pod", "set surge.restartSingleReplicas.enabled"},
+	OptedOut:           {"its owner has opted out", ""},
+	Recreates:          {"its strategy is Recreate", "use RollingUpdate if two pods may run together"},
+	NoSurge:            {"its maxSurge is 0", "set maxSurge to 1 if two pods may run together"},
+	Knative:            {"Knative could fail its revision during a hand-over", "set its min-scale to 2"},
+	HasVolume:          {"two pods may not be able to use its volume at the same time", ""},
+	Protected:          {"it carries karpenter.sh/do-not-disrupt", "remove the annotation"},
+	BudgetStaysClosed:  {"a second pod would not open its PodDisruptionBudget", "let one budget select it, which wants at most one pod"},
+	NoPlaceBeside:      {"no node takes a second pod while the first one runs", "relax its affinity or its spread"},
+	NeighbourGoesFirst: {"its affinity needs a pod that has to move first", "relax its affinity"},
+	QuotaFull:          {"a ResourceQuota has too little room for a second pod", "raise the quota by one pod"},
+	HandOverRefused:    {"its hand-over is refused", "see docs/nodes/admission.md#single-replicas"},
+	PodRefused:         {"admission refuses such a pod, so it might not come back", "see docs/nodes/admission.md#single-replicas"},
+	GivenUp:            {"its successor did not come up beside it", ""},
+	ToleratesCordon:    {"only if its successor lands on the old node, whose cordon it tolerates", "let it tolerate only the taints that it needs"},
 }
 
 // Obstacle is a cause with what the cluster says about it.
