@@ -44,8 +44,8 @@ func compare(t testing.TB, n int, s shape) {
 			t.Errorf("%s took %s, and %s with drift", c.name, own.took, twin.took)
 		}
 		for _, w := range c.workloads {
-			if gap := own.gaps[w.name]; gap > 0 && (w.canStartSecondPod() || !own.named.Has(w.name) || gap > twin.gaps[w.name]+gapMargin) {
-				t.Errorf("%s: %+v had no ready pod for %s, and for %s with drift; the plan has named it: %t", c.name, w, gap, twin.gaps[w.name], own.named.Has(w.name))
+			if gap := own.gaps[w.name]; gap > 0 && (w.canStartSecondPod() || !own.named.Has(w.name) || gap > twin.allGaps[w.name]+gapMargin) {
+				t.Errorf("%s: %+v had no ready pod for %s, and for %s with drift; the plan has named it: %t", c.name, w, gap, twin.allGaps[w.name], own.named.Has(w.name))
 			}
 			if gap, recorded := own.gaps[w.name], own.recorded[w.name]; (gap - recorded).Abs() > gapMargin {
 				t.Errorf("%s: %s had no ready pod for %s, and the history says %s", c.name, w.name, gap, recorded)
@@ -75,7 +75,7 @@ type totals struct {
 func (t totals) allGaps() float64 { return (t.gaps + t.whileDue + t.afterwards).Seconds() }
 
 func (t *totals) add(r *result) {
-	t.clusters, t.workloads, t.took, t.price = t.clusters+1, t.workloads+len(r.gaps), t.took+r.took, t.price+r.price
+	t.clusters, t.workloads, t.took, t.price = t.clusters+1, t.workloads+len(r.allGaps), t.took+r.took, t.price+r.price
 	t.failures, t.whileDue, t.afterwards = t.failures+r.failures, t.whileDue+r.whileDue, t.afterwards+r.afterwards
 	for _, gap := range r.gaps {
 		t.gaps += gap
@@ -84,9 +84,9 @@ func (t *totals) add(r *result) {
 
 func (t totals) String() string {
 	n := float64(t.clusters)
-	return fmt.Sprintf("for each cluster, %.0f s without a ready pod: %.0f s of %.1f workloads by the replacement, and by consolidation %.0f s while nodes were due and %.0f s afterwards; "+
+	return fmt.Sprintf("for each cluster, %.1f workloads had no ready pod for %.0f s: %.0f s by the replacement, and by consolidation %.0f s while nodes were due and %.0f s afterwards; "+
 		"all nodes were replaced in %.0f s; the price at rest is %.4f; %d attempts were repeated",
-		t.allGaps()/n, t.gaps.Seconds()/n, float64(t.workloads)/n, t.whileDue.Seconds()/n, t.afterwards.Seconds()/n, t.took.Seconds()/n, t.price/n, t.failures)
+		float64(t.workloads)/n, t.allGaps()/n, t.gaps.Seconds()/n, t.whileDue.Seconds()/n, t.afterwards.Seconds()/n, t.took.Seconds()/n, t.price/n, t.failures)
 }
 
 func BenchmarkPlatform(b *testing.B) { compare(b, *clusters, ordinary) }

@@ -31,6 +31,7 @@ const (
 type result struct {
 	took                 time.Duration            // until its old nodes were gone and all pods were ready; 0 if that did not happen
 	gaps                 map[string]time.Duration // by workload, because a node was replaced
+	allGaps              map[string]time.Duration // by workload, whoever caused them
 	whileDue, afterwards time.Duration            // the sums of the other gaps, before and after its last old node was gone
 	price                float64                  // of its nodes at rest
 	nodes                [3]string                // their types: before, when the old ones were gone, and at rest
@@ -65,7 +66,7 @@ func replace(t testing.TB, clusters []cluster, byTasuki bool) (results []*result
 	measured := time.Now()
 	for _, one := range clusters {
 		c.Apply(t, one.jobs()...)
-		r.results[one.name] = &result{gaps: map[string]time.Duration{}, named: sets.New[string](), recorded: map[string]time.Duration{}}
+		r.results[one.name] = &result{gaps: map[string]time.Duration{}, allGaps: map[string]time.Duration{}, named: sets.New[string](), recorded: map[string]time.Duration{}}
 	}
 	if byTasuki {
 		r.followReadme()
@@ -176,6 +177,7 @@ func (r *run) addGaps(clusters []cluster, from time.Time) {
 	for _, c := range clusters {
 		for _, w := range c.workloads {
 			for _, gap := range r.record.App(c.name, w.name).Gaps(from) {
+				r.results[c.name].allGaps[w.name] += gap.Length
 				if since, ok := replaced[gap.Node]; ok && !since.After(gap.From) {
 					r.results[c.name].gaps[w.name] += gap.Length
 				} else if gap.From.Before(r.dueUntil[c.name]) {
