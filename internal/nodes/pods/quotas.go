@@ -1,6 +1,8 @@
 package pods
 
 import (
+	"slices"
+
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	podresource "k8s.io/component-helpers/resource"
@@ -9,18 +11,14 @@ import (
 // Quotas are the ResourceQuotas of one namespace.
 type Quotas []corev1.ResourceQuota
 
-// FullFor returns the name of a quota that has no room for copies of these pods, or "". It ignores quotas with scopes.
+// FullFor returns the name of a quota that has no room for copies of these pods, or "".
 func (all Quotas) FullFor(some ...*corev1.Pod) string {
-	if len(all) == 0 {
-		return ""
-	}
-	needs := corev1.ResourceList{}
-	for _, pod := range some {
-		AddResources(needs, quotaUsage(pod))
-	}
 	for _, q := range all {
-		if len(q.Spec.Scopes) > 0 || q.Spec.ScopeSelector != nil {
-			continue
+		needs := corev1.ResourceList{}
+		for _, pod := range some {
+			if countsFor(q.Spec, pod) {
+				AddResources(needs, quotaUsage(pod))
+			}
 		}
 		for name, most := range q.Spec.Hard {
 			if sum, isCounted := needs[name]; isCounted {
@@ -44,4 +42,31 @@ func quotaUsage(pod *corev1.Pod) corev1.ResourceList {
 		usage["limits."+name] = amount
 	}
 	return usage
+}
+
+// countsFor reports whether the pod is in all scopes of a quota.
+func countsFor(q corev1.ResourceQuotaSpec, pod *corev1.Pod) bool {
+	var scopes []corev1.ScopedResourceSelectorRequirement
+	for _, name := range q.Scopes {
+		scopes = append(scopes, corev1.ScopedResourceSelectorRequirement{ScopeName: name, Operator: corev1.ScopeSelectorOpExists})
+	}
+	if q.ScopeSelector != nil {
+		scopes = append(scopes, q.ScopeSelector.MatchExpressions...)
+	}
+	return !slices.ContainsFunc(scopes, func(s corev1.ScopedResourceSelectorRequirement) bool { return !isInScope(s, pod) })
+}
+
+// isInScope says no for a scope that it does not know. The ReplicaSet then shows the refusal.
+func isInScope(s corev1.ScopedResourceSelectorRequirement, pod *corev1.Pod) bool {
+	switch s.ScopeName {
+	case corev1.ResourceQuotaScopeTerminating, corev1.ResourceQuotaScopeNotTerminating:
+		return (pod.Spec.ActiveDeadlineSeconds != nil) == (s.ScopeName == corev1.ResourceQuotaScopeTerminating)
+	case corev1.ResourceQuotaScopeBestEffort, corev1.ResourceQuotaScopeNotBestEffort:
+		asked := Requests(pod)
+		return (asked.Cpu().IsZero() && asked.Memory().IsZero()) == (s.ScopeName == corev1.ResourceQuotaScopeBestEffort)
+	case corev1.ResourceQuotaScopePriorityClass:
+		has := pod.Spec.PriorityClassName != "" && (len(s.Values) == 0 || slices.Contains(s.Values, pod.Spec.PriorityClassName))
+		return has == (s.Operator == corev1.ScopeSelectorOpIn || s.Operator == corev1.ScopeSelectorOpExists)
+	}
+	return false
 }
