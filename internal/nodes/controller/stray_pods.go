@@ -110,13 +110,19 @@ func (r *PoolReconciler) sweepPodsOn(ctx context.Context, name string) error {
 	if err != nil || slices.Contains(record.ActiveClaims(pool.Annotations), n.Claim) {
 		return err
 	}
+	announce := func(st rotation.Step) { r.announcer.announceSweep(ctx, pool.Name, st) }
 	for _, pod := range found {
 		if n.Brief().Leaving && now.Sub(pods.HandOverTime(pod, now)) < pods.RecoveryTime { // the drain ends the move, and needs the successor
 			continue
 		}
 		step, failed := endOfMove(ctx, &r.Observer, pod, now)
 		if failed == nil {
-			failed = r.applyPlan(ctx, []rotation.Step{step}, func(st rotation.Step) { r.announcer.announceSweep(ctx, pool.Name, st) })
+			failed = r.applyPlan(ctx, []rotation.Step{step}, announce)
+		}
+		if errors.Is(failed, errPodRefused) {
+			if eviction, isSafe := evictionInstead(ctx, &r.Observer, step, now); isSafe {
+				failed = r.applyPlan(ctx, []rotation.Step{eviction}, announce)
+			}
 		}
 		if !errors.Is(failed, errLastReadyPod) {
 			err = errors.Join(err, failed)
@@ -140,12 +146,8 @@ var errLastReadyPod = errors.New("it is the last ready pod of its Deployment, an
 
 // endOfMove reads the owners of a pod that is handed over, and returns the write that ends its move.
 func endOfMove(ctx context.Context, from *cluster.Observer, pod *corev1.Pod, now time.Time) (rotation.Step, error) {
-	var err error
-	step, ends := rotation.EndMove(workload.NewMove(pod, now, func(w pods.Workload, withPods bool) *workload.State {
-		state, unread := from.ReadWorkload(ctx, rotation.WorkloadNamed{Count: workload.Count{Workload: w}, WithPods: withPods})
-		err = errors.Join(err, unread)
-		return state
-	}))
+	m, err := readMove(ctx, from, pod, now)
+	step, ends := rotation.EndMove(m)
 	if err == nil && !ends {
 		err = errLastReadyPod
 	}
@@ -153,4 +155,23 @@ func endOfMove(ctx context.Context, from *cluster.Observer, pod *corev1.Pod, now
 		return step, fmt.Errorf("pod %s stays handed over: %w", pods.KeyOf(pod), err)
 	}
 	return step, nil
+}
+
+// evictionInstead returns the step for a pod whose return admission has refused. It returns false while the pod may be needed.
+func evictionInstead(ctx context.Context, from *cluster.Observer, refused rotation.Step, now time.Time) (rotation.Step, bool) {
+	pod := cluster.PodNamed(refused.On)
+	if err := from.Live.Get(ctx, pods.KeyOf(pod), pod); err != nil || !pods.IsHandedOver(pod) {
+		return rotation.Step{}, false
+	}
+	m, err := readMove(ctx, from, pod, now)
+	return rotation.Step{Act: rotation.ActEvictPod, On: refused.On, Facts: refused.Facts}, err == nil && m.IsFinished()
+}
+
+func readMove(ctx context.Context, from *cluster.Observer, pod *corev1.Pod, now time.Time) (m workload.Move, err error) {
+	m = workload.NewMove(pod, now, func(w pods.Workload, withPods bool) *workload.State {
+		state, unread := from.ReadWorkload(ctx, rotation.WorkloadNamed{Count: workload.Count{Workload: w}, WithPods: withPods})
+		err = errors.Join(err, unread)
+		return state
+	})
+	return m, err
 }

@@ -24,7 +24,13 @@ func RemoveMarks(ctx context.Context, c client.Client, report func(rotation.Step
 		steps, err := FindMarks(ctx, c)
 		errs := []error{err}
 		for _, step := range steps {
-			if err := removeMark(ctx, c, step); client.IgnoreNotFound(err) != nil {
+			err := removeMark(ctx, c, step)
+			if step.Act == rotation.ActGiveBackPod && cluster.IsRefusal(err) {
+				if eviction, isSafe := evictionInstead(ctx, &cluster.Observer{Live: c, Cache: c}, step, time.Now()); isSafe {
+					step, err = eviction, removeMark(ctx, c, eviction)
+				}
+			}
+			if client.IgnoreNotFound(err) != nil {
 				errs = append(errs, fmt.Errorf("clean up %s %s: %w", step.On.Kind, step.On.Name, err))
 			} else {
 				report(step)

@@ -77,6 +77,12 @@ func (m Move) End() Action {
 	return GiveBack
 }
 
+// IsFinished reports whether the pod can be evicted without harm.
+func (m Move) IsFinished() bool {
+	takesOver := func(p Pod) bool { return m.isAvailable(p) && !p.Node.Leaving }
+	return !pods.HasDoNotDisrupt(m.Pod, m.Now) && (m.isUnwanted() || slices.ContainsFunc(m.successors(), takesOver))
+}
+
 // How long a quota may refuse a successor, and how long it may take to be admitted and to get a node. Karpenter may have to launch one.
 const quotaLimit, bindingLimit = 30 * time.Second, 4 * time.Minute
 
