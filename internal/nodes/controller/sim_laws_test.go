@@ -1100,7 +1100,7 @@ func (v *simView) closed(c *karpv1.NodeClaim, at time.Time) string {
 // eligible judges one claim.
 func (v *simView) eligible(c *karpv1.NodeClaim, at time.Time) bool {
 	n := v.node(c.Status.NodeName)
-	if n == nil || !readyClaim(c) || c.DeletionTimestamp != nil {
+	if n == nil || !readyClaim(c) || c.DeletionTimestamp != nil || len(n.Status.Conditions) > 0 && !nodeReady(n) {
 		return false
 	}
 	asked := annotation(c, record.AnnotationRequested)
