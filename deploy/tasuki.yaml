@@ -491,7 +491,7 @@ spec:
                       preferred:
                         default: []
                         description: preferred are labels whose value is given up
-                          when capacity is short.
+                          when capacity is short, or another node has room.
                         items:
                           maxLength: 317
                           type: string
@@ -514,8 +514,8 @@ spec:
                         - topology.kubernetes.io/zone
                         - kubernetes.io/arch
                         description: |-
-                          required are the labels without whose value there is no replacement. Without
-                          topology.kubernetes.io/zone a pod with a zonal volume may be left without a node. A value
+                          required are the labels without whose value there is no replacement. Keep
+                          topology.kubernetes.io/zone here or in preferred. A value
                           is given up if the NodePool no longer allows it, or its minValues rule it out. With
                           karpenter.sh/capacity-type a spot node is replaced only by a spot node, and an on-demand node never
                           goes back to spot.
