@@ -90,15 +90,18 @@ func writeHistory(out io.Writer, entries []history.Entry, zone *time.Location) e
 			cmp.Or(human.Durations(e.Age), "-"), cmp.Or(e.Successor, "-"), cmp.Or(human.Durations(e.Duration), "-"), outcome)
 	}
 	heading := "\nWorkloads that had no ready pod\nTIME\tWORKLOAD\tGAP\n"
+	var gaps []history.Gap
 	for _, e := range entries {
-		for _, gap := range e.Gaps {
-			length := cmp.Or(human.Durations(gap.Duration), "-")
-			if gap.IsOpen {
-				length = "more than " + length
-			}
-			printf(w, heading+"%s\t%s %s/%s\t%s\n", gap.Time.In(zone).Format(layout), gap.Kind, gap.Namespace, gap.Name, length)
-			heading = ""
+		gaps = append(gaps, e.Gaps...)
+	}
+	slices.SortStableFunc(gaps, func(a, b history.Gap) int { return a.Time.Compare(b.Time) })
+	for _, gap := range gaps {
+		length := cmp.Or(human.Durations(gap.Duration), "-")
+		if gap.IsOpen {
+			length = "more than " + length
 		}
+		printf(w, heading+"%s\t%s %s/%s\t%s\n", gap.Time.In(zone).Format(layout), gap.Kind, gap.Namespace, gap.Name, length)
+		heading = ""
 	}
 	return w.Flush()
 }
