@@ -90,6 +90,7 @@ func (p *Plan) addRisks(s *rotation.Snapshot, further []forecast.ExpectedRotatio
 	for i := range s.NodeClaims {
 		claims[s.NodeClaims[i].Name] = &s.NodeClaims[i]
 	}
+	underway := s.Rotations()
 	for _, l := range p.Lives {
 		c := claims[l.NodeClaim]
 		if lostOtherwise[l.NodeClaim] && (l.Rotation == nil || l.Rotation.Lost == "") {
@@ -107,6 +108,7 @@ func (p *Plan) addRisks(s *rotation.Snapshot, further []forecast.ExpectedRotatio
 		case risk.Applies() || l.Rotation != nil:
 		case end.Lost != "":
 			risk = rotation.Reason{Code: rotation.Code(end.Lost), Message: fmt.Sprintf("the forecast loses it at %s, after the end of this plan", times.FormatTime(end.Deadline))}
+		case slices.ContainsFunc(underway, func(r *rotation.Rotation) bool { return c.CreatedDuring(r.Started.At) }): // a rollback removes it
 		case !ends && p.Stopped == nil && l.MissesWindow(policy, now, to):
 			standing, _, _ := s.StandingOf(policy, c, to)
 			if standing == reason.DrainBlocked && len(pods.Lasting(s.BlockersOf(policy, c, now))) == 0 { // it only looks old from there
