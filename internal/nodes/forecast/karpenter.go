@@ -136,7 +136,7 @@ func (f *forecast) restOfDrain(c *simulatedClaim) time.Duration {
 			began = times.EarlierOf(began, r.PaceBegan.At)
 		}
 	}
-	if moved := record.ReadStamp(c.Annotations, record.AnnotationRestartedAt).At; !moved.IsZero() {
+	if moved := c.FirstHandOver(); !moved.IsZero() {
 		began = times.EarlierOf(began, times.LaterOf(moved, c.StartedAt(c.Deleting).Add(usual.Surge)))
 	}
 	return usual.Drain - c.Deleting.Sub(began)

@@ -80,6 +80,11 @@ func (c *NodeClaim) StartedAt(now time.Time) time.Time {
 	return t
 }
 
+// FirstHandOver returns when the attempt began to hand over single replicas, or the zero time.
+func (c *NodeClaim) FirstHandOver() time.Time {
+	return record.ReadStamp(c.Annotations, record.AnnotationRestartedAt).At
+}
+
 func (c *NodeClaim) unknownStateError() error {
 	remedy := fmt.Sprintf("want one of %s, %s, %s, %s, or remove it", record.StatePending, record.StateDraining, record.StateFailed, record.StateExpired)
 	return record.AnnotationError{Key: record.AnnotationState, Value: c.RotationState(), Remedy: remedy}
