@@ -3,6 +3,7 @@ package controller
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -199,11 +200,19 @@ func (w *gapWatcher) findGaps(ctx context.Context) error {
 		if state == nil || state.Replicas == 0 { // its owner wants no pod
 			continue
 		}
-		if back := readySince(state); back.IsZero() || back.After(l.at) {
-			w.recordGap(of, l, back)
+		if hadNoReadyPod(state, l.at) {
+			w.recordGap(of, l, readySince(state))
 		}
 	}
 	return nil
+}
+
+// hadNoReadyPod reports whether today's pods prove a gap at that time. The watch can be minutes late. A pod that was created after the first
+// one was back replaces a replica that may have served meanwhile.
+func hadNoReadyPod(state *workload.State, at time.Time) bool {
+	back := readySince(state)
+	replacesAnother := func(p workload.Pod) bool { return state.Replicas > 1 && !p.Created.Before(back) }
+	return back.IsZero() || back.After(at) && !slices.ContainsFunc(state.Pods, replacesAnother)
 }
 
 // readySince returns since when a workload has had one of its ready pods, or the zero time.
