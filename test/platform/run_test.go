@@ -182,6 +182,7 @@ func (r *run) addGaps(clusters []cluster, from time.Time) {
 					r.results[c.name].gaps[w.name] += gap.Length
 				} else if gap.From.Before(r.dueUntil[c.name]) {
 					r.results[c.name].whileDue += gap.Length
+					fmt.Printf("%s: %s lost its last pod at %s on node %s, which nobody was replacing\n", c.name, w.name, gap.From.Format(time.TimeOnly), gap.Node)
 				} else {
 					r.results[c.name].afterwards += gap.Length
 				}
