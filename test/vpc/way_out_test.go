@@ -37,6 +37,9 @@ func TestDoctorWarnsOfLostWayOut(t *testing.T) {
 	r.configure(observing(spec), r.Hosts...)
 	r.startAgents(r.Hosts...)
 	r.says(r.a, "doctor", warning)
+	r.configure(spec, r.a) // first, because b rightly takes the address as long as a has reported that it only observes
+	r.startAgents(r.a)
+	r.WaitForHolder(r.a)
 	r.begin(spec)
 	r.says(r.a, "doctor", warning)
 	r.says(r.b, "doctor", warning)
