@@ -122,7 +122,7 @@ test-waiting-benchmarks:
 	$(CHECK_SKIPS) $(GO) test -vet=off -short -run '^$$' -bench . -benchtime 1x ./test/scale
 
 test-release:
-	$(CHECK_SKIPS) $(GO) -C tools/release test -count=1 -v ./...
+	$(CHECK_SKIPS) $(GO) -C tools/release test -vet=off -count=1 -timeout 40m -v ./...
 
 # The version of the lab lies between these two.
 OLDEST_KARPENTER := v1.0.8

@@ -13,7 +13,7 @@ func tests(args string) string { return `make -s test-only ARGS="` + args + `"` 
 // yielding lets a stage give way to those that need little processor time, but need it at once. With autogroups, their own sessions do that.
 func yielding(s stage) stage { return withNice(5, s) }
 
-// whenIdle gives a stage only the processor time that the others leave. It is for work that has no deadline.
+// whenIdle gives a stage only the processor time that the others leave. It is not for tests, which have a timeout.
 func whenIdle(s stage) stage {
 	s = withNice(19, s)
 	s.command = "echo 19 2>/dev/null >/proc/self/autogroup || true; " + s.command // with autogroups, nice counts only inside a session
@@ -34,19 +34,18 @@ var ciSchedule = schedule{
 	{{ofCI("compile", "make -s compile")}},
 	{
 		{yielding(ofCI("e2e", withoutVariants("test/e2e"))), yielding(ofCI("cases", withoutVariants("test/cases")))},
-		{ofCI("twins", tests("./test/twins")), whenIdle(ofCI("lint", "make -s lint"))},
+		{ofCI("twins", tests("./test/twins")), yielding(ofCI("release", "make -s test-release")), whenIdle(ofCI("lint", "make -s lint"))},
 	},
 	{
 		{yielding(ofCI("small", "make -s test-small"))},
 		{ofCI("trial", withoutVariants("test/trial"))},
 		{ofCI("platform", tests("./test/platform"))},
 		{ofCI("journey", "make -s test-journey"), ofCI("demos", "make -s test-demos ROOT_DEMOS=demo-addresses")}, // test/gateway plays demo-gateway
-		{whenIdle(ofCI("release", "make -s test-release")), whenIdle(ofCI("alerts", "make -s alerts $(command -v promtool >/dev/null && echo PROMTOOL=promtool)"))},
 	},
 	{
-		{ofCI("lan", tests("./test/lan ./test/chaos")), ofCI("gateway", tests("./test/gateway"))},
 		// page comes late, because it adds the simulator to tasuki. Each later stage would have to build that again.
-		{yielding(ofCI("race", "make -s test-race")), yielding(ofCI("page", tests("./test/page ./test/scheduler")))},
+		{ofCI("lan", tests("./test/lan ./test/chaos")), ofCI("gateway", tests("./test/gateway")), ofCI("page", tests("./test/page ./test/scheduler"))},
+		{yielding(ofCI("race", "make -s test-race")), yielding(ofCI("alerts", "make -s alerts $(command -v promtool >/dev/null && echo PROMTOOL=promtool)"))},
 	},
 	{{ofCI("vpc", withoutVariants("test/vpc"))}}, // alone, because it counts every lost request
 }
