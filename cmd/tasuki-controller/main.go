@@ -75,7 +75,7 @@ func run(args []string, stdout io.Writer) error {
 	if o.MaxRotations < 0 {
 		return usageError{fmt.Errorf("--max-rotations %d: write the number of NodePools that may rotate at the same time, or 0 for no limit", o.MaxRotations)}
 	}
-	o.RestartNamespaces = strings.FieldsFunc(*restart, func(r rune) bool { return r == ',' })
+	o.HandOverNamespaces = strings.FieldsFunc(*restart, func(r rune) bool { return r == ',' })
 	if *version {
 		fmt.Fprintln(stdout, "tasuki-controller", build.Version())
 		return nil

@@ -9,7 +9,7 @@ import (
 
 // TestOneFileKnowsTheRecord keeps the stored form of a rotation in one package and one file. All other code uses the typed record.
 func TestOneFileKnowsTheRecord(t *testing.T) {
-	key := regexp.MustCompile(`\bAnnotation(Active|ActiveState|DrainingAt|SurgeWait|SurgePath|Mode|Workloads|DrainedAt|State|StartedAt|FailedAt|RetryCount|SurgeClaim|RollbackAt|RestartedAt|LastError)\b`)
+	key := regexp.MustCompile(`\bAnnotation(Active|ActiveState|DrainingAt|SurgeWait|SurgePath|Mode|Workloads|DrainedAt|State|StartedAt|FailedAt|RetryCount|SurgeClaim|RollbackAt|FirstHandOver|LastError)\b`)
 	files, err := filepath.Glob("../nodes/*/*.go")
 	if err != nil {
 		t.Fatal(err)

@@ -135,7 +135,7 @@ func othersCauseGaps(p *pool) {
 	tolerant, victim := p.workload("tolerant", 1), p.workload("victim", 1)
 	tolerant.Milli, victim.Milli = 1500, 1500
 	tolerant.Change = func(pod *corev1.PodTemplateSpec) {
-		pod.Spec.Tolerations, pod.Annotations[record.AnnotationRestart] = []corev1.Toleration{{Operator: corev1.TolerationOpExists}}, "false"
+		pod.Spec.Tolerations, pod.Annotations[record.AnnotationHandOver] = []corev1.Toleration{{Operator: corev1.TolerationOpExists}}, "false"
 	}
 	p.deploy(1, tolerant.Deployment())
 	first := p.claims()[0]

@@ -26,10 +26,10 @@ type Observer struct {
 	Live  client.Reader // reads from the API server
 	Cache client.Reader // costs nothing, and may be a moment old
 
-	Namespace         string   // of the placeholders
-	MaxRotations      int      // in all NodePools at the same time; 0 means no limit (N-39)
-	RestartNamespaces []string // in which single replicas may be handed over (N-180)
-	DryRuns           *DryRuns // nil makes none
+	Namespace          string   // of the placeholders
+	MaxRotations       int      // in all NodePools at the same time; 0 means no limit (N-39)
+	HandOverNamespaces []string // in which single replicas may be handed over (N-180)
+	DryRuns            *DryRuns // nil makes none
 
 	PlaceholderSettings string // see rotation.Snapshot
 
@@ -116,7 +116,7 @@ func (r *Observer) NewSnapshot(pool *karpv1.NodePool, o Lists, now time.Time) *r
 		s.Governance.Policy.PaceRefused = true
 	}
 	s.Elsewhere, s.MaxRotations = rotationsElsewhere(pool.Name, o.NodePools, o.Policies), r.MaxRotations
-	s.RestartNamespaces, s.PlaceholderSettings = r.RestartNamespaces, r.PlaceholderSettings
+	s.HandOverNamespaces, s.PlaceholderSettings = r.HandOverNamespaces, r.PlaceholderSettings
 	return s
 }
 

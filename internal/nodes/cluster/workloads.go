@@ -126,7 +126,7 @@ func (r *Observer) ReadWorkload(ctx context.Context, key rotation.WorkloadNamed)
 	case *appsv1.Deployment:
 		w.Replicas, w.Ready, selector = wantedReplicas(o.Spec.Replicas), int(o.Status.ReadyReplicas), o.Spec.Selector
 		minReady, available, template.Spec = o.Spec.MinReadySeconds, o.Status.AvailableReplicas, o.Spec.Template.Spec
-		w.UID, w.WantsHandOver, w.NoSecondPod = string(o.UID), o.Annotations[record.AnnotationRestart] == "true", whyNoSecondPod(o)
+		w.UID, w.WantsHandOver, w.NoSecondPod = string(o.UID), o.Annotations[record.AnnotationHandOver] == "true", whyNoSecondPod(o)
 		w.RestartedAt = record.ReadStamp(o.Spec.Template.Annotations, record.AnnotationKubectlRestart).At
 		w.Excused, refusal = excusedOfDeployment(o), cmp.Or(deploymentCondition(o, appsv1.DeploymentReplicaFailure).Message, refusal)
 		if c := deploymentCondition(o, appsv1.DeploymentProgressing); c.Reason == "ReplicaSetCreateError" {
@@ -211,7 +211,7 @@ func limitsOfUpdate(d *appsv1.Deployment, replicas int) (surge, unavailable int)
 
 // whyNoSecondPod returns why a Deployment with one replica must not run two pods.
 func whyNoSecondPod(d *appsv1.Deployment) workload.Cause {
-	for _, value := range []string{d.Annotations[record.AnnotationRestart], d.Spec.Template.Annotations[record.AnnotationRestart]} {
+	for _, value := range []string{d.Annotations[record.AnnotationHandOver], d.Spec.Template.Annotations[record.AnnotationHandOver]} {
 		if value != "" && !strings.EqualFold(value, "true") { // a typing error must not start two pods
 			return workload.OptedOut
 		}

@@ -370,7 +370,7 @@ func (j *judged) play(t *testing.T, to time.Time) {
 		if r == nil || j.hasCrashed {
 			r, j.hasCrashed, seen = j.controller(), false, -1
 			if r.Client, r.Live, r.Cache = j.client(), j.client(), j.client(); j.handsOver {
-				r.RestartNamespaces = []string{rotation.AllNamespaces}
+				r.HandOverNamespaces = []string{rotation.AllNamespaces}
 			}
 		}
 		changed, written := seen != j.watchedVersion(), j.api.rv

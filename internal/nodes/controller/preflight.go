@@ -66,7 +66,7 @@ func (r *PoolReconciler) checkCluster(ctx context.Context) error {
 	} else if why != "" {
 		return errors.New("preflight: " + why)
 	}
-	r.RestartNamespaces = slices.DeleteFunc(r.RestartNamespaces, func(namespace string) bool { return !r.mayHandOverIn(ctx, namespace) })
+	r.HandOverNamespaces = slices.DeleteFunc(r.HandOverNamespaces, func(namespace string) bool { return !r.mayHandOverIn(ctx, namespace) })
 	err := r.tryPlaceholder(ctx)
 	if err == nil {
 		return nil

@@ -67,8 +67,8 @@ type Options struct {
 	LeaderElect              bool
 	MaxRotations             int // in all NodePools at the same time; 0 means no limit
 
-	// RestartNamespaces are those in which the controller may hand over single replicas.
-	RestartNamespaces []string
+	// HandOverNamespaces are those in which the controller may hand over single replicas.
+	HandOverNamespaces []string
 }
 
 // Scheme returns the kinds that the controller and the commands read and write.
@@ -93,7 +93,7 @@ func Run(ctx context.Context, config *rest.Config, o Options) error {
 		return fmt.Errorf("set up the client: %w", err)
 	}
 	r := &PoolReconciler{
-		Observer: cluster.Observer{Live: direct, Namespace: o.Namespace, MaxRotations: o.MaxRotations, RestartNamespaces: o.RestartNamespaces, DryRuns: &cluster.DryRuns{Client: direct}},
+		Observer: cluster.Observer{Live: direct, Namespace: o.Namespace, MaxRotations: o.MaxRotations, HandOverNamespaces: o.HandOverNamespaces, DryRuns: &cluster.DryRuns{Client: direct}},
 		Client:   direct, Now: time.Now,
 		PlaceholderImage: o.PlaceholderImage, PlaceholderPriorityClass: o.PlaceholderPriorityClass,
 		PlaceholderLabels: o.PlaceholderLabels, PlaceholderAnnotations: o.PlaceholderAnnotations,
@@ -139,7 +139,7 @@ func Run(ctx context.Context, config *rest.Config, o Options) error {
 		r.checkLease = lease.check
 	}
 	replicas, _ := cluster.ChartPods(ctx, direct) // after an error the commands do not go by the pods
-	settings := &v1alpha1.ControllerSettings{Namespace: r.Namespace, RestartNamespaces: r.RestartNamespaces, LeaderElect: o.LeaderElect}
+	settings := &v1alpha1.ControllerSettings{Namespace: r.Namespace, RestartNamespaces: r.HandOverNamespaces, LeaderElect: o.LeaderElect}
 	settings.FromChart = slices.ContainsFunc(replicas, func(p corev1.Pod) bool { return p.Name == host })
 	status := &statusReconciler{
 		Client: mgr.GetClient(), Now: time.Now, MaxRotations: o.MaxRotations, Settings: settings, whyPoolFails: r.whyPoolFails, evictions: evictions,

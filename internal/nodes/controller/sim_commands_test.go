@@ -52,7 +52,7 @@ func (r simCommandReader) List(_ context.Context, into client.ObjectList, opts .
 	case *v1alpha1.RotationPolicyList:
 		for i := range into.Items {
 			into.Items[i].Status = v1alpha1.RotationPolicyStatus{ObservedGeneration: 1, MaxRotations: int32(r.of.r.MaxRotations), Controller: &v1alpha1.ControllerSettings{
-				Namespace: r.of.r.Namespace, RestartNamespaces: r.of.r.RestartNamespaces, MayEvict: true,
+				Namespace: r.of.r.Namespace, RestartNamespaces: r.of.r.HandOverNamespaces, MayEvict: true,
 			}}
 		}
 	}

@@ -127,7 +127,7 @@ func (s *sim) lead(missing int, of string) {
 		i.r.NodesAtOnce = 2
 	}
 	if s.singles != nil {
-		i.r.RestartNamespaces = []string{"default"}
+		i.r.HandOverNamespaces = []string{"default"}
 	}
 	for k := range i.caches {
 		i.caches[k].kind = simKind(k)

@@ -20,10 +20,10 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 )
 
-// From simRestartWorlds to simFurnishedWorlds, and likewise after those, each pool also runs a Deployment with one replica (N-180). The policy asks for the hand-over
+// From simHandOverWorlds to simFurnishedWorlds, and likewise after those, each pool also runs a Deployment with one replica (N-180). The policy asks for the hand-over
 // in blue and green, and the owner in red. That of blue has a PodDisruptionBudget that wants one pod. A release of the others ends the old
 // ReplicaSet first, as with maxUnavailable: 1.
-const simRestartWorlds = 5_000_000
+const simHandOverWorlds = 5_000_000
 
 const simHash = appsv1.DefaultDeploymentUniqueLabelKey
 
@@ -86,7 +86,7 @@ func (s *sim) getOwner(name string, into client.Object) error {
 		o.ObjectMeta, o.Spec.Replicas, o.Spec.Selector = meta, new(int32(model.sizes[revision])), selector
 	case *appsv1.Deployment:
 		if o.ObjectMeta, o.Spec.Replicas, o.Spec.Selector = meta, new(int32(model.replicas())), selector; pool == "red" {
-			o.Annotations = map[string]string{record.AnnotationRestart: "true"}
+			o.Annotations = map[string]string{record.AnnotationHandOver: "true"}
 		}
 		own := slices.DeleteFunc(s.singlePods(pool), isHanded)
 		o.Status.Replicas, o.Status.ReadyReplicas = int32(len(own)), int32(len(own)-countPods(own, isDown))

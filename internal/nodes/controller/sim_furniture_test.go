@@ -181,7 +181,7 @@ func sameAs(pod *corev1.Pod) func(client.Object) bool {
 func (l *simLaws) imagesCameFirst(claim, pool string, onSurge []*corev1.Pod, p *simPass) {
 	c, spec := seenOf(p, simClaims, claim), simSpecs[slices.Index(simPoolNames, pool)]
 	started, _ := time.Parse(time.RFC3339, annotation(c, record.AnnotationStartedAt))
-	hurries := !p.decided.Before(started.Add(simPull)) || annotation(c, record.AnnotationRestartedAt) != "" ||
+	hurries := !p.decided.Before(started.Add(simPull)) || annotation(c, record.AnnotationFirstHandOver) != "" ||
 		annotation(seenOf(p, simNodes, simNodeName(claim)), record.AnnotationLeavingAt) != "" ||
 		c.GetCreationTimestamp().Add(spec.expire).Sub(p.decided) < 2*time.Minute+simPreDrain+spec.ready
 	for _, pod := range onSurge {

@@ -66,7 +66,7 @@ func (l *simLaws) giveBack(pod *corev1.Pod, p *simPass) {
 
 // singleStaysUp judges a drain with a surge by the pods that its pass was told of, and that still run.
 func (l *simLaws) singleStaysUp(c *karpv1.NodeClaim, told []*corev1.Pod) {
-	if annotation(c, record.AnnotationRestartedAt) != "" {
+	if annotation(c, record.AnnotationFirstHandOver) != "" {
 		l.sim.saw("drained after a hand-over")
 	}
 	for _, p := range told {
@@ -82,7 +82,7 @@ func (l *simLaws) singleStaysUp(c *karpv1.NodeClaim, told []*corev1.Pod) {
 // attemptLeavesNoPod judges the end of a rollback by the pods that were handed over during all of its pass.
 func (l *simLaws) attemptLeavesNoPod(c *karpv1.NodeClaim, p *simPass) {
 	for _, pod := range l.sim.pods(c.Status.NodeName) {
-		if !isHanded(pod) || annotation(c, record.AnnotationRestartedAt) == "" || p.moments[0].get(simPods, pod.Name) != client.Object(pod) {
+		if !isHanded(pod) || annotation(c, record.AnnotationFirstHandOver) == "" || p.moments[0].get(simPods, pod.Name) != client.Object(pod) {
 			continue
 		}
 		if d := l.sim.singles[poolOf(pod)]; d.changed <= p.began && d.sizes[revisionOf(pod)] > 0 {
@@ -121,7 +121,7 @@ func (i *incarnation) sweepPods() bool {
 // staysCordoned finds an old node that takes pods while its pods are handed over. The new pod could start on it.
 func (l *simLaws) staysCordoned(pool string) {
 	for _, c := range l.sim.claims(pool) {
-		restarts := annotation(c, record.AnnotationState) == record.StatePending && annotation(c, record.AnnotationRestartedAt) != ""
+		restarts := annotation(c, record.AnnotationState) == record.StatePending && annotation(c, record.AnnotationFirstHandOver) != ""
 		if n := l.sim.node(c.Status.NodeName); restarts && c.DeletionTimestamp == nil && n != nil && !n.Spec.Unschedulable {
 			l.breaks("the old node stays cordoned", "node %s takes pods during a hand-over", n.Name)
 		}

@@ -321,7 +321,7 @@ func act(w simWrite) string {
 		return "beginPace"
 	case before == after && changes(record.AnnotationEvictedAt):
 		return "markStep"
-	case before == after && gains(record.AnnotationRestartedAt):
+	case before == after && gains(record.AnnotationFirstHandOver):
 		return "beginHandOvers"
 	case before == after && annotation(w.After, record.AnnotationSurgeClaim) != annotation(w.Before, record.AnnotationSurgeClaim):
 		return "recordSurgeClaim"
@@ -430,7 +430,7 @@ func (l *simLaws) ours(w simWrite, pool string) {
 	case "giveUpHandOver":
 		l.giveUp(w.After.(*karpv1.NodeClaim), p)
 	case "beginRollback":
-		if annotation(w.Before, record.AnnotationRestartedAt) != "" {
+		if annotation(w.Before, record.AnnotationFirstHandOver) != "" {
 			s.saw("a hand-over is rolled back")
 		}
 	case "announceDrain":

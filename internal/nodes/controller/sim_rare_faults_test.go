@@ -18,7 +18,7 @@ func rareAct(patch []byte) string {
 		return "handOverPod"
 	case strings.Contains(string(patch), record.AnnotationHandedOverAt):
 		return "giveBackPod"
-	case sets(record.AnnotationRestartedAt):
+	case sets(record.AnnotationFirstHandOver):
 		return "beginHandOvers"
 	case sets(record.AnnotationNotRecovered) && !sets(record.AnnotationLastRotation):
 		return "stopPool"

@@ -195,7 +195,7 @@ func (s *sim) causeOfWait(c *karpv1.NodeClaim) string {
 		return "a freeze"
 	case isPacing(c):
 		return "a pace"
-	case annotation(c, record.AnnotationRestartedAt) != "" && slices.ContainsFunc(on, isSingle):
+	case annotation(c, record.AnnotationFirstHandOver) != "" && slices.ContainsFunc(on, isSingle):
 		return "a hand-over"
 	case annotation(node, record.AnnotationLeavingAt) != "" && annotation(node, simHook) != "":
 		return "hooks"

@@ -178,7 +178,7 @@ func newSim(world uint64, seen map[string]int) *sim {
 	s.furnished, simPaced = world%simPacedWorlds >= simFurnishedWorlds, world%simSpanningWorlds >= simPacedWorlds
 	s.spanning, s.happened = world >= simSpanningWorlds, map[string]int{}
 	simPrePull, s.scene = s.furnished, sceneOf(world)
-	if world%simFurnishedWorlds >= simRestartWorlds {
+	if world%simFurnishedWorlds >= simHandOverWorlds {
 		s.singles = map[string]*simDeployment{}
 	}
 	simMaxUnavailable = 1 + int(world/1_000_000)%5

@@ -72,7 +72,7 @@ func (r *PoolReconciler) keepPodsOwned(ctx context.Context) error {
 // sweepPods ends the moves that no rotation goes on with.
 func (r *PoolReconciler) sweepPods(ctx context.Context) (err error) {
 	if now := r.Now(); now.Sub(r.strays.searched) >= searchInterval {
-		for _, namespace := range r.RestartNamespaces {
+		for _, namespace := range r.HandOverNamespaces {
 			found, unread := listHandedOver(ctx, r.Live, client.InNamespace(strings.TrimPrefix(namespace, rotation.AllNamespaces)))
 			for _, pod := range found {
 				r.strays.note(pod.Spec.NodeName, now)

@@ -131,7 +131,7 @@ func (h Hold) options() []string {
 	case h.endsWithPace():
 		options = append(options, PaceOption(h.pool)+" if the budget opens when the other pods have left")
 	case fate.Route == workload.HandedOver:
-		options = append(options, whatToTurnOn("surge.restartSingleReplicas.enabled", p.RestartSingleReplicas, h.pool.MayHandOverIn(h.pod.Namespace)))
+		options = append(options, whatToTurnOn("surge.restartSingleReplicas.enabled", p.HandsOver, h.pool.MayHandOverIn(h.pod.Namespace)))
 	case owner.Kind == "Deployment" && fate.Remedy() != "":
 		options = append(options, fate.Remedy())
 	case owned && !slices.Contains([]string{"Deployment", "ReplicaSet", "StatefulSet"}, owner.Kind):

@@ -47,7 +47,7 @@ func TestHandOversCountOnceInARotation(t *testing.T) {
 		w.SurgeFor(StartGroup(t, w)[0])
 		w.Now = start.Add(7 * time.Minute)
 		if BeginDrains(t, w); handedOver > 0 {
-			w.AnnotateClaim("blue-0", record.AnnotationRestartedAt, times.FormatTime(start.Add(handedOver)))
+			w.AnnotateClaim("blue-0", record.AnnotationFirstHandOver, times.FormatTime(start.Add(handedOver)))
 		}
 		if got := Forecast(w.Snapshot, w.Now, w.Now.Add(Day))[1].Start.Sub(start); got != want {
 			t.Errorf("with a hand-over after %s: %s, want %s", handedOver, got, want)

@@ -9,7 +9,7 @@ import (
 )
 
 // care says which of the ways to move pods without a gap a policy turns on.
-type care struct{ paces, restarts, waitsForJobs bool }
+type care struct{ paces, handsOver, waitsForJobs bool }
 
 // careFor returns what the workloads of a pool need. It counts no replicas, because an autoscaler has other numbers at night.
 func careFor(pool *rotation.Snapshot, now time.Time) (c care) {
@@ -19,12 +19,12 @@ func careFor(pool *rotation.Snapshot, now time.Time) (c care) {
 	for i := range pool.NodeClaims {
 		c.waitsForJobs = c.waitsForJobs || slices.ContainsFunc(pool.BlockersOf(pool.Governance.Policy, &pool.NodeClaims[i], now), func(b pods.Blocker) bool { return b.Ends })
 	}
-	c.paces, c.restarts = true, true
+	c.paces, c.handsOver = true, true
 	return c
 }
 
 func (c care) applyTo(p *rotation.Policy) {
-	if p.RestartSingleReplicas, p.WaitForPods = c.restarts, c.waitsForJobs; c.paces {
+	if p.HandsOver, p.WaitForPods = c.handsOver, c.waitsForJobs; c.paces {
 		p.PaceTimeout = rotation.DefaultPaceTimeout
 	}
 }

@@ -69,7 +69,7 @@ func (p Policy) YAML() string {
 		line("use free room in other zones, or consolidation moves pods again", "    matchNodeRequirements:")
 		out.WriteString("      required: [kubernetes.io/arch]\n      preferred: [topology.kubernetes.io/zone]\n")
 	}
-	if s.restarts {
+	if s.handsOver {
 		line("a single replica gets its new pod before the old one stops", "    restartSingleReplicas: {enabled: true}")
 	}
 	if s.waitsForJobs {

@@ -59,13 +59,13 @@ func WarningEvents() []Notice {
 		},
 		{
 			Code: "WorkloadsNotRecovered", On: "NodePool",
-			Meaning: "A node was replaced, and after `surge.verify.timeout` some of its workloads have fewer ready replicas than before, or a restarted Deployment did not come up. tasuki has frozen the pool.",
+			Meaning: "A node was replaced, and after `surge.verify.timeout` some of its workloads have fewer ready replicas than before, or the successor of a single replica did not come up. tasuki has frozen the pool.",
 			Remedy:  "Look now: see [the steps](runbook.md#workloadsnotrecovered).",
 		},
 		{
 			Code: "SingleReplicaEvicted", On: "NodeClaim",
 			Meaning: "A Deployment with one replica is interrupted for a short time: its pod is evicted now, and starts on another node afterwards.",
-			Remedy:  "Check that it is running again. The message says why tasuki could not [restart it](workloads.md#single-replicas) instead.",
+			Remedy:  "Check that it is running again. The message says why tasuki could not [hand it over](workloads.md#single-replicas) instead.",
 		},
 		{
 			Code: "DrainedDespiteHooks", On: "NodePool",

@@ -194,7 +194,7 @@ var (
 		Code: "awaitingHooks", Scope: OfRotation, Progress: "it waits for hooks",
 		Meaning: "The replacement is ready. tasuki waits until programs have moved something off the old node and removed their [hooks](hooks.md), at most for `preDrainTimeout`. The detail names the hooks and their owners.",
 	})
-	AwaitingRestart = define(Row{
+	AwaitingHandOver = define(Row{
 		Code: "awaitingRestart", Scope: OfRotation, Progress: "new pods are starting beside the old ones",
 		Meaning: "The pod of a Deployment with one replica is [handed over](workloads.md#single-replicas), and its successor is not available yet. The old pod still runs. After `readyTimeout`, the attempt fails, the old pod stays, and tasuki [freezes the pool](#workloadsnotrecovered).",
 	})

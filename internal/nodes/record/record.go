@@ -11,17 +11,17 @@ type State int
 
 // The states of a rotation, in their order.
 const (
-	Anchored    State = iota // no attempt has begun
-	Failed                   // the attempt has ended; the next one may begin under the same anchor
-	Preparing                // the attempt reserves room, and waits until the pods can leave
-	Announced                // the same, and the programs with a hook know of the drain
-	HandingOver              // the NodePool shows the drain, but the NodeClaim does not yet
-	Restarting               // Deployments with one replica start their new pods; also while a hook has appeared since
-	Pacing                   // tasuki evicts the pods in steps
-	RollingBack              // the attempt can only be undone
-	Draining                 // Karpenter drains the old node, or is about to
-	Drained                  // the NodeClaim is gone
-	Abandoned                // the NodeClaim was deleted before the drain, or somebody has edited its state
+	Anchored      State = iota // no attempt has begun
+	Failed                     // the attempt has ended; the next one may begin under the same anchor
+	Preparing                  // the attempt reserves room, and waits until the pods can leave
+	Announced                  // the same, and the programs with a hook know of the drain
+	DrainRecorded              // the NodePool shows the drain, but the NodeClaim does not yet
+	HandingOver                // Deployments with one replica start their new pods; also while a hook has appeared since
+	Pacing                     // tasuki evicts the pods in steps
+	RollingBack                // the attempt can only be undone
+	Draining                   // Karpenter drains the old node, or is about to
+	Drained                    // the NodeClaim is gone
+	Abandoned                  // the NodeClaim was deleted before the drain, or somebody has edited its state
 )
 
 // KeepsPods reports whether no pod is about to leave the old node, and no room is being given up. Only then may a new placeholder take room.
@@ -38,7 +38,7 @@ type Record struct {
 	Mode       string
 	SurgeClaim string
 
-	Started, Restarted, Announced, RolledBack Stamp
+	Started, FirstHandOver, Announced, RolledBack Stamp
 
 	PaceBegan, LastStep Stamp
 	LastEvicted         string // the first pod of that step; empty before the first one
@@ -63,7 +63,7 @@ func Read(pool map[string]string, n Slot, old Old) Record {
 	claim := old.OfClaim
 	r := Record{
 		Slot: n, Claim: n.Claim(pool), Mode: pool[n.Key(AnnotationMode)], SurgeClaim: claim[AnnotationSurgeClaim],
-		Started: ReadStamp(claim, AnnotationStartedAt), Restarted: ReadStamp(claim, AnnotationRestartedAt),
+		Started: ReadStamp(claim, AnnotationStartedAt), FirstHandOver: ReadStamp(claim, AnnotationFirstHandOver),
 		Announced: ReadStamp(old.OfNode, AnnotationLeavingAt), RolledBack: ReadStamp(claim, AnnotationRollbackAt),
 		PaceBegan: ReadStamp(pool, n.Key(AnnotationPacedAt)), LastStep: ReadStamp(claim, AnnotationEvictedAt), LastEvicted: claim[AnnotationEvicted],
 		Attempt: ReadAttempt(claim[AnnotationAttempt]), DrainEnded: ReadStamp(pool, n.Key(AnnotationDrainedAt)),
@@ -100,10 +100,10 @@ func (r *Record) stateWith(old Old) State {
 		return RollingBack
 	case r.Mode == ModeSurge && r.LastStep.IsSet:
 		return Pacing
-	case r.Mode == ModeSurge && r.Restarted.IsSet:
-		return Restarting
-	case r.DrainBegan.IsSet:
+	case r.Mode == ModeSurge && r.FirstHandOver.IsSet:
 		return HandingOver
+	case r.DrainBegan.IsSet:
+		return DrainRecorded
 	case r.Announced.IsSet:
 		return Announced
 	}

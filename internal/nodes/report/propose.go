@@ -24,7 +24,7 @@ func (o Objects) Propose(ctx context.Context, draft v1alpha1.RotationPolicy, nam
 	}
 	observer, lacksRights := o.observer(cluster.DefaultNamespace), r.IsGentle && !o.MayMovePods()
 	if r.Kept = map[string]proposal.Kept{}; r.IsGentle {
-		observer.RestartNamespaces, observer.MayEvict = []string{rotation.AllNamespaces}, func() bool { return true }
+		observer.HandOverNamespaces, observer.MayEvict = []string{rotation.AllNamespaces}, func() bool { return true }
 	}
 	o.Policies = slices.Clone(o.Policies)
 	for _, p := range o.Policies {

@@ -46,7 +46,7 @@ func (o Objects) observer(namespace string) *cluster.Observer {
 		r.AllPods = o.index
 	}
 	if c := status.Controller; c != nil {
-		r.Namespace, r.RestartNamespaces = c.Namespace, c.RestartNamespaces
+		r.Namespace, r.HandOverNamespaces = c.Namespace, c.RestartNamespaces
 		r.MayEvict = func() bool { return c.MayEvict }
 	}
 	return r

@@ -214,7 +214,7 @@ func (r *Underway) mustDrainBy() time.Time {
 func (r *Underway) deadline() time.Time {
 	latest := r.mustDrainBy()
 	if r.State == record.Pacing {
-		return r.lastHandOver()
+		return r.lastWaitEnds()
 	}
 	if !r.Way.Surges {
 		return latest
@@ -223,7 +223,7 @@ func (r *Underway) deadline() time.Time {
 	if _, missing := r.SurgeHost(); missing != "" && isInGroup && !latest.IsZero() {
 		latest = latest.Add(-groupMargin)
 	}
-	return times.EarlierOf(times.LaterOf(times.LaterOf(r.start(), r.Restarted.At).Add(r.policy.ReadyTimeout), r.hooksEnd()), latest)
+	return times.EarlierOf(times.LaterOf(times.LaterOf(r.start(), r.FirstHandOver.At).Add(r.policy.ReadyTimeout), r.hooksEnd()), latest)
 }
 
 func (r *Underway) hasPassed(t time.Time) bool { return times.HasPassed(t, r.now) }
@@ -231,7 +231,7 @@ func (r *Underway) hasPassed(t time.Time) bool { return times.HasPassed(t, r.now
 func (r *Underway) isOverdue() bool { return r.hasPassed(r.deadline()) }
 
 func recordIsUnreadable(r *Underway) answer {
-	for _, at := range []record.Stamp{r.Started, r.Restarted, r.LastStep} {
+	for _, at := range []record.Stamp{r.Started, r.FirstHandOver, r.LastStep} {
 		if _, err := at.Past(r.now); err != nil && r.State.HasAttempt() {
 			return failBecause(err.Error())
 		}

@@ -15,12 +15,12 @@ import (
 
 // Package workload says what happens to a pod. This file tells it what a snapshot knows.
 
-// AllNamespaces stands for every namespace in RestartNamespaces.
+// AllNamespaces stands for every namespace in HandOverNamespaces.
 const AllNamespaces = "*"
 
 // MayHandOverIn reports whether the controller may hand over pods in the namespace.
 func (s *Snapshot) MayHandOverIn(namespace string) bool {
-	return slices.Contains(s.RestartNamespaces, namespace) || slices.Contains(s.RestartNamespaces, AllNamespaces)
+	return slices.Contains(s.HandOverNamespaces, namespace) || slices.Contains(s.HandOverNamespaces, AllNamespaces)
 }
 
 // SituationOn returns what decides about the pods on the node of c, if it has enough time.
@@ -28,7 +28,7 @@ func (s *Snapshot) SituationOn(p *Policy, c *NodeClaim, now time.Time) *workload
 	on := s.OnNode(c.NodeName)
 	sharesDisk := pods.SharesDisk(on.Pods, s.places().VolumesFor)
 	return &workload.Situation{
-		On: on, Now: now, Surges: p.Way().Surges, Paces: p.Way().Paced || c.IsPaced(), HandsOver: p.RestartSingleReplicas, MayHandOverIn: s.MayHandOverIn,
+		On: on, Now: now, Surges: p.Way().Surges, Paces: p.Way().Paced || c.IsPaced(), HandsOver: p.HandsOver, MayHandOverIn: s.MayHandOverIn,
 		Forbidden: record.ReadAttempt(c.Annotations[record.AnnotationAttempt]).Forbidden,
 		Read:      s.reader(false), ReplicasOf: s.ReplicasOf,
 		QuotasIn: func(namespace string) pods.Quotas { return s.Reads.Quotas.Get(QuotasIn(namespace), s.needs) },
@@ -55,7 +55,7 @@ func (s *Snapshot) fitsBeside(c *NodeClaim, pod *corev1.Pod) bool {
 
 // SinglesOn returns the single replicas on the node of c whose hand-over somebody wants, with their fates.
 func (s *Snapshot) SinglesOn(p *Policy, c *NodeClaim, now time.Time) []workload.Single {
-	if singles, isKnown := s.Reads.Singles.Peek(PodsOn(c.NodeName)); isKnown || len(s.RestartNamespaces) == 0 {
+	if singles, isKnown := s.Reads.Singles.Peek(PodsOn(c.NodeName)); isKnown || len(s.HandOverNamespaces) == 0 {
 		return singles
 	}
 	return s.SituationOn(p, c, now).Singles()
@@ -84,7 +84,7 @@ func withHeldSingles(blockers []pods.Blocker, singles []workload.Single, budgets
 // evictionWarnings names each single replica that is evicted although somebody wants it handed over. Without the right, that is not worth
 // reads that nothing else needs.
 func (r *Underway) evictionWarnings() (warnings []Reason) {
-	if r.policy.Verify == nil && len(r.Pool.RestartNamespaces) == 0 {
+	if r.policy.Verify == nil && len(r.Pool.HandOverNamespaces) == 0 {
 		return nil
 	}
 	s := r.Pool.SituationOn(r.policy, r.Old, r.now)

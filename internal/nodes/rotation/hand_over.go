@@ -34,7 +34,7 @@ func (r *Underway) moveOf(pod *corev1.Pod) workload.Move {
 
 // arrivedPods returns the new pods that are ready on a surge node, if the attempt has begun with hand-overs. They show that the node works (N-281).
 func (r *Underway) arrivedPods() (found []*corev1.Pod) {
-	if !r.Restarted.IsSet {
+	if !r.FirstHandOver.IsSet {
 		return nil
 	}
 	for _, host := range r.hosts {
@@ -53,7 +53,7 @@ func (r *Underway) hasPodsToHandOver() bool {
 
 // singlesAreMoving waits for the single replicas, before the first step and between all others. Each has its own time.
 func singlesAreMoving(r *Underway) answer {
-	if !r.hasReleasedRoom() || len(r.Pool.RestartNamespaces) == 0 {
+	if !r.hasReleasedRoom() || len(r.Pool.HandOverNamespaces) == 0 {
 		return answer{}
 	}
 	all := r.handOvers().Next()
@@ -79,7 +79,7 @@ func singlesAreMoving(r *Underway) answer {
 	if r.hasPassed(end) {
 		return answer{verdict: then, why: Reason{Message: why}}
 	}
-	a := r.waitUntil(end, then, Reason{Code: reason.AwaitingRestart, Until: end, Message: fmt.Sprintf("the old pod of %s runs until its new one is available", w)})
+	a := r.waitUntil(end, then, Reason{Code: reason.AwaitingHandOver, Until: end, Message: fmt.Sprintf("the old pod of %s runs until its new one is available", w)})
 	if inSteps(r.Rotation) {
 		a.phase, a.since = PhaseDrain, r.PaceBegan.At
 	}
@@ -99,7 +99,7 @@ func decisive(all []workload.Outlook) workload.Outlook {
 func (r *Underway) continueHandOvers(d Decision) Decision {
 	h, mark, givenUp := r.handOvers(), r.checkClaim(), record.Forbidden{}
 	if !r.hasReleasedRoom() {
-		mark, d.Reason = r.markHandOvers(), Reason{Code: reason.AwaitingRestart}
+		mark, d.Reason = r.markHandOvers(), Reason{Code: reason.AwaitingHandOver}
 	}
 	mark.Facts.Attempt = r.Attempt
 	var steps []Step
@@ -132,7 +132,7 @@ func (r *Underway) continueHandOvers(d Decision) Decision {
 // endHandOvers returns the steps that leave no pod handed over when an attempt ends (N-183). On a node that is being deleted, Karpenter's drain
 // ends the move, and the successor is needed.
 func (r *Underway) endHandOvers() (steps []Step) {
-	if len(r.Pool.RestartNamespaces) == 0 || !r.Restarted.IsSet && !r.LastStep.IsSet || !r.Old.Deleting.IsZero() {
+	if len(r.Pool.HandOverNamespaces) == 0 || !r.FirstHandOver.IsSet && !r.LastStep.IsSet || !r.Old.Deleting.IsZero() {
 		return nil
 	}
 	for _, pod := range r.Pool.PodsOn(r.node) {

@@ -26,8 +26,8 @@ func (r *Underway) beginPace(d Decision) Decision {
 	return d
 }
 
-// mustHandOverBy returns when Karpenter's drain has to begin because of the window or the expiry, or the zero time.
-func (r *Underway) mustHandOverBy() time.Time {
+// mustDeleteClaimBy returns when Karpenter's drain has to begin because of the window or the expiry, or the zero time.
+func (r *Underway) mustDeleteClaimBy() time.Time {
 	if r.Old.ExpireAfter == nil {
 		return r.mustDrainBy()
 	}
@@ -40,16 +40,16 @@ func (r *Underway) paceEnd() time.Time {
 	if began.IsZero() {
 		return r.LastStep.At
 	}
-	return times.EarlierOf(began.Add(r.Way.paceTime), r.mustHandOverBy())
+	return times.EarlierOf(began.Add(r.Way.paceTime), r.mustDeleteClaimBy())
 }
 
-// lastHandOver returns until when Karpenter's drain waits for the successors of the last step, and for what holds up the other pods.
-func (r *Underway) lastHandOver() time.Time {
+// lastWaitEnds returns until when Karpenter's drain waits for the successors of the last step, and for what holds up the other pods.
+func (r *Underway) lastWaitEnds() time.Time {
 	end := times.LaterOf(r.paceEnd(), r.LastStep.At).Add(r.policy.ReadyTimeout)
 	if r.policy.Verify != nil {
 		end = end.Add(*r.policy.Verify)
 	}
-	return times.EarlierOf(end, r.mustHandOverBy())
+	return times.EarlierOf(end, r.mustDeleteClaimBy())
 }
 
 func successorIsLate(r *Underway) answer {
@@ -83,7 +83,7 @@ func podsAreMoving(r *Underway) answer {
 		return r.waitInSteps(r.paceEnd(), goOn, JoinBlockers(r.nextStep().WaitsFor))
 	}
 	end, failing := r.deadline(), JoinBlockers(r.pace().Failing())
-	cannotWaitLonger := times.HasPassed(r.mustHandOverBy(), times.LaterOf(end, r.now))
+	cannotWaitLonger := times.HasPassed(r.mustDeleteClaimBy(), times.LaterOf(end, r.now))
 	switch {
 	case failing == "", cannotWaitLonger:
 		return r.waitInSteps(end, goOn, missing)

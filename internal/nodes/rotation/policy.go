@@ -22,9 +22,9 @@ type Policy struct {
 	Surgeless bool           // drain first, because no other node can come up before (N-140)
 	Verify    *time.Duration // how long the workloads may take to recover after a drain (N-150); nil: as long as they want
 
-	WaitForPods           bool // a node whose pods may not be evicted takes no new pods until they have ended (N-170)
-	KeepCordoned          bool // also after the window has closed
-	RestartSingleReplicas bool // instead of evicting their only pod (N-180)
+	WaitForPods  bool // a node whose pods may not be evicted takes no new pods until they have ended (N-170)
+	KeepCordoned bool // also after the window has closed
+	HandsOver    bool // the only pod of a Deployment, instead of evicting it (N-180)
 
 	MaxUnavailable        int // nodes of a pool that are replaced at a time (N-200)
 	MaxUnavailablePercent int // the same, as a share of the pool

@@ -50,7 +50,7 @@ func (s *Snapshot) searchFor(old string, surges []string) place.Search {
 
 func podHasNoPlace(r *Underway) answer {
 	q, due := r.search()
-	if !due || r.State == record.Restarting && r.Way.Paced { // the pace checks each step, and can ask for the room that a larger successor has taken
+	if !due || r.State == record.HandingOver && r.Way.Paced { // the pace checks each step, and can ask for the room that a larger successor has taken
 		return answer{}
 	}
 	rivals := func(yield func(place.Search) bool) {
@@ -93,7 +93,7 @@ func (r *Underway) askForRoom(d Decision) Decision {
 	switch {
 	case inSteps(r.Rotation) && (!r.placed || r.placeholdersUnusable()):
 		return r.continueSurge(r.keepRoom(d))
-	case r.State == record.Restarting || r.Placeholder == nil || r.Placeholder.Alone || r.othersDrain():
+	case r.State == record.HandingOver || r.Placeholder == nil || r.Placeholder.Alone || r.othersDrain():
 		return r.keepRoom(d)
 	}
 	return r.createPlaceholders(d, request{alone: true, why: d.Reason.Message})

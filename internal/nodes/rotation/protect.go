@@ -165,7 +165,7 @@ func (p *Protection) FindReceivers() {
 
 // handedOverIn returns the workloads that move before the rotation records any.
 func (s *Snapshot) handedOverIn(r *Rotation) (all workload.Counts) {
-	if r.State != record.Restarting {
+	if r.State != record.HandingOver {
 		return nil
 	}
 	for _, pod := range s.PodsOn(r.node) {
@@ -311,7 +311,7 @@ func (p *Protection) Nodes() (all []ProtectedNode) {
 // keepSurvivors returns the steps that protect, for a freeze, the old node and the nodes with the other pods of workloads that lack one (N-311). Only
 // the rotation knows these, so it marks them before it ends. It goes on with the second result, which has seen these steps.
 func (r *Underway) keepSurvivors() (steps []Step, after *Underway) {
-	names := map[string]bool{r.node: r.Old != nil && r.Old.Deleting.IsZero() && (r.PodsLeftFrom().IsSet || r.Restarted.IsSet)}
+	names := map[string]bool{r.node: r.Old != nil && r.Old.Deleting.IsZero() && (r.PodsLeftFrom().IsSet || r.FirstHandOver.IsSet)}
 	for _, count := range r.Workloads {
 		ready := slices.DeleteFunc(slices.Clone(r.Pool.podsOf(count)), func(pod workload.Pod) bool { return !pod.Ready })
 		for _, pod := range ready {

@@ -16,7 +16,7 @@ import (
 // This file alone writes what a rotation stores on its NodePool and its NodeClaim. marks.go does the same for Nodes.
 
 // attemptSet lists the annotations of the NodeClaim that are removed when an attempt ends.
-var attemptSet = []string{record.AnnotationStartedAt, record.AnnotationSurgeClaim, record.AnnotationRollbackAt, record.AnnotationRestartedAt}
+var attemptSet = []string{record.AnnotationStartedAt, record.AnnotationSurgeClaim, record.AnnotationRollbackAt, record.AnnotationFirstHandOver}
 
 // attemptKeys returns attemptSet, and what a paced drain has added.
 func (c *NodeClaim) attemptKeys() []string {
@@ -82,7 +82,7 @@ func (c *NodeClaim) StartedAt(now time.Time) time.Time {
 
 // FirstHandOver returns when the attempt began to hand over single replicas, or the zero time.
 func (c *NodeClaim) FirstHandOver() time.Time {
-	return record.ReadStamp(c.Annotations, record.AnnotationRestartedAt).At
+	return record.ReadStamp(c.Annotations, record.AnnotationFirstHandOver).At
 }
 
 func (c *NodeClaim) unknownStateError() error {
@@ -286,7 +286,7 @@ func (r *Underway) recordSurgeClaim() []Step {
 }
 
 func (r *Underway) markHandOvers() Step {
-	return r.withSurgeClaim(r.markClaim(ActBeginHandOvers, record.AnnotationRestartedAt, times.FormatTime(r.now)))
+	return r.withSurgeClaim(r.markClaim(ActBeginHandOvers, record.AnnotationFirstHandOver, times.FormatTime(r.now)))
 }
 
 func (r *Underway) markDraining(f Facts) Step {

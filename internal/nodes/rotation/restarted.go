@@ -12,7 +12,7 @@ import (
 // restartIsRolling waits for a Deployment that a release up to f2e8790 has restarted in this attempt. Its new pod is on the way, and a hand-over
 // would start a third one. The wait needs no right, which an upgrade may not have granted yet.
 func restartIsRolling(r *Underway) answer {
-	if r.State != record.Restarting {
+	if r.State != record.HandingOver {
 		return answer{}
 	}
 	for _, pod := range r.Pool.PodsOn(r.node) {
@@ -20,9 +20,9 @@ func restartIsRolling(r *Underway) answer {
 		if of.Kind != "Deployment" || !pods.IsReady(pod) || pod.DeletionTimestamp != nil || pods.IsHandedOver(pod) {
 			continue
 		}
-		if w := r.Pool.reader(false)(workload.Count{Workload: of}); w != nil && w.RestartedAt.Equal(r.Restarted.At) {
+		if w := r.Pool.reader(false)(workload.Count{Workload: of}); w != nil && w.RestartedAt.Equal(r.FirstHandOver.At) {
 			end := r.deadline().Add(w.MinReady)
-			return r.waitUntil(end, fail, Reason{Code: reason.AwaitingRestart, Until: end, Message: fmt.Sprintf("the restart of %s has not replaced its old pod", of)})
+			return r.waitUntil(end, fail, Reason{Code: reason.AwaitingHandOver, Until: end, Message: fmt.Sprintf("the restart of %s has not replaced its old pod", of)})
 		}
 	}
 	return answer{}

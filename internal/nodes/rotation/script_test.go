@@ -37,9 +37,9 @@ func (r *transcriber) playPolicy(l *line) error {
 	p.ForcefulFallback, p.WholeNodeReservation = l.takeFlag("fallback"), l.takeFlag("wholeNode")
 	p.ForceBlockedNodes, p.FinishInWindow = l.takeFlag("forceBlocked"), l.takeFlag("finishInWindow")
 	p.Surgeless, p.DrainDespiteHooks = l.takeFlag("surgeless"), l.takeFlag("drainDespiteHooks")
-	p.WaitForPods, p.RestartSingleReplicas = l.takeFlag("waitForPods"), l.takeFlag("restart")
-	if p.RestartSingleReplicas {
-		r.RestartNamespaces = []string{"default"}
+	p.WaitForPods, p.HandsOver = l.takeFlag("waitForPods"), l.takeFlag("restart")
+	if p.HandsOver {
+		r.HandOverNamespaces = []string{"default"}
 	}
 	if v, ok := l.takeOption("maxRotations"); ok {
 		if _, err := fmt.Sscan(v, &p.MaxRotations); err != nil {

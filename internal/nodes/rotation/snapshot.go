@@ -49,8 +49,8 @@ type Snapshot struct {
 
 	needs *known.Needs // of the decision that is being made
 
-	// RestartNamespaces are those in which the controller may hand over pods.
-	RestartNamespaces []string
+	// HandOverNamespaces are those in which the controller may hand over pods.
+	HandOverNamespaces []string
 
 	// BudgetsUnread is set if the user of a command may not read PodDisruptionBudgets.
 	BudgetsUnread bool

@@ -86,7 +86,7 @@ func surgeIsNotReady(r *Underway) answer {
 }
 
 // surgeCameTooLate accepts a surge that may have been ready in time although the controller notices it late, because the cache was old or
-// the controller did not run. While the hand-over waits, its Node is protected.
+// the controller did not run. While the drain waits, its Node is protected.
 func surgeCameTooLate(r *Underway) answer {
 	if host, _ := r.SurgeHost(); !r.Way.Surges || host.protectedFor() == r.Claim || !r.hasPassed(r.deadline().Add(terms.DeadlineBuffer)) {
 		return answer{}
@@ -279,7 +279,7 @@ func surgeIsLost(r *Underway) answer {
 
 // hasReleasedRoom reports whether pods move although the attempt can still be rolled back. Only the pods that are left have placeholders then.
 func (r *Rotation) hasReleasedRoom() bool {
-	return r.State == record.Restarting || r.State == record.Pacing
+	return r.State == record.HandingOver || r.State == record.Pacing
 }
 
 // recordedSurges returns the surge node that the NodeClaim names, and the other protected nodes that still take pods. If the first one can no
