@@ -37,7 +37,7 @@ func HoldsOn(s *rotation.Snapshot, c *rotation.NodeClaim, now time.Time) (all []
 	for _, b := range pods.Lasting(s.BlockersOf(p, c, now)) {
 		h := Hold{Blocker: b, Workload: b.Kind + " " + b.Name, pool: s, claim: c, now: now}
 		h.findPod(s.OnNode(c.NodeName))
-		if slices.ContainsFunc(StartingSingles(s, c, now), func(one workload.Single) bool { return one.Pod == h.pod }) {
+		if slices.ContainsFunc(StartingSingles(s, c, now), func(one workload.Fate) bool { return one.Pod == h.pod }) {
 			continue
 		}
 		if owner, owned := pods.WorkloadOf(h.pod); owned {
@@ -103,7 +103,7 @@ func (h Hold) options() []string {
 	owner, owned := pods.WorkloadOf(h.pod)
 	fate := h.fateWithHandOvers()
 	switch {
-	case fate.Cause == workload.PodRefused:
+	case fate.PreventsReturn():
 		return []string{fate.Remedy()}
 	case h.NeverStarts:
 		return []string{"repair or delete the pod"}
@@ -149,9 +149,9 @@ func (h Hold) hasSeveralBudgets() bool {
 
 // fateWithHandOvers returns what happens to the pod if the policy and the chart allow hand-overs.
 func (h Hold) fateWithHandOvers() workload.Fate {
-	situation := h.pool.SituationOn(h.pool.Governance.Policy, h.claim, h.now)
-	situation.HandsOver, situation.MayHandOverIn = true, func(string) bool { return true }
-	return situation.FateOf(h.pod)
+	drain, cluster := h.pool.DrainOf(h.pool.Governance.Policy, h.claim)
+	drain.HandsOver, drain.Namespaces = true, workload.Namespaces{workload.AllNamespaces}
+	return drain.FateOf(cluster, h.pod, h.now)
 }
 
 func (h Hold) endsWithPace() bool {

@@ -13,7 +13,7 @@ import (
 
 // StartingSingles returns the pods on the node of c that are down for a moment, and will be handed over when they are ready (N-260). Until then
 // their budgets look closed for good.
-func StartingSingles(s *rotation.Snapshot, c *rotation.NodeClaim, now time.Time) (all []workload.Single) {
+func StartingSingles(s *rotation.Snapshot, c *rotation.NodeClaim, now time.Time) (all workload.Fates) {
 	on := s.OnNode(c.NodeName)
 	for _, pod := range on.MayBlock(nil) {
 		if pods.IsReady(pod) || !workload.PodFrom(pod).IsOnItsWay(now) {
@@ -24,10 +24,12 @@ func StartingSingles(s *rotation.Snapshot, c *rotation.NodeClaim, now time.Time)
 		for i := range budgets {
 			budgets[i].Healthy++
 		}
-		situation := s.SituationOn(s.Governance.Policy, c, now)
-		situation.On = pods.NewOnNode([]*corev1.Pod{ready}, budgets)
-		if fate := situation.FateOf(ready); fate.Route == workload.HandedOver {
-			all = append(all, workload.Single{Pod: pod, Fate: fate})
+		drain, cluster := s.DrainOf(s.Governance.Policy, c)
+		drain.On = pods.NewOnNode([]*corev1.Pod{ready}, budgets)
+		fate := drain.FateOf(cluster, ready, now)
+		if fate.Route == workload.HandedOver {
+			fate.Pod = pod
+			all = append(all, fate)
 		}
 	}
 	return all

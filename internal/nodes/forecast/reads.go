@@ -18,24 +18,23 @@ import (
 // hold the pool (N-153).
 func lastingReads(s *rotation.Snapshot, down recovering, now time.Time) rotation.Reads {
 	onNode, stranded := make(map[rotation.PodsOn]*pods.OnNode, len(s.Nodes)), map[rotation.PodsOn]rotation.Stranded{}
-	singles := map[rotation.PodsOn][]workload.Single{}
+	for name := range s.Nodes {
+		onNode[rotation.PodsOn(name)] = down.assumeRecovery(s.OnNode(name), now)
+	}
+	var fates workload.Fates
 	for i := range s.NodeClaims {
 		c := &s.NodeClaims[i]
-		singles[rotation.PodsOn(c.NodeName)] = append(finding.StartingSingles(s, c, now), s.SinglesOn(s.Governance.Policy, c, now)...)
-	}
-	for name := range s.Nodes {
-		onNode[rotation.PodsOn(name)] = down.assumeRecovery(withOpenedBudgets(s.OnNode(name), singles[rotation.PodsOn(name)], s.Governance.Policy.Way().Paced), now)
-	}
-	for node, all := range singles { // the others move with the drain
-		singles[node] = slices.DeleteFunc(slices.Clone(all), func(one workload.Single) bool { return one.Route != workload.HeldUp })
-	}
-	for i := range s.NodeClaims {
-		if why := s.StrandedOn(&s.NodeClaims[i]).Why; len(why) > 0 {
-			stranded[rotation.PodsOn(s.NodeClaims[i].NodeName)] = rotation.Stranded{Why: why}
+		if len(s.HandOverNamespaces) > 0 { // else no owner is read, and admission is not asked
+			fates = append(fates, s.FatesOn(s.Governance.Policy, c, now)...)
+		}
+		fates = append(fates, finding.StartingSingles(s, c, now)...)
+		why := s.StrandedOn(c).Why
+		if len(why) > 0 {
+			stranded[rotation.PodsOn(c.NodeName)] = rotation.Stranded{Why: why}
 		}
 	}
 	reads := rotation.NothingElse()
-	reads.Pods, reads.Stranded, reads.Singles = lookUpIn(onNode), lookUpIn(stranded), lookUpIn(singles)
+	reads.Pods, reads.Stranded, reads.Foreseen = lookUpIn(onNode), lookUpIn(stranded), workload.Foresee(fates)
 	if s.WhyLastWorkloadsStayDown(now) != "" {
 		last := s.Reads.Workloads
 		reads.Workloads = known.Complete(func(key rotation.WorkloadNamed) *workload.State {
@@ -109,27 +108,4 @@ func (r recovering) assumeRecovery(on *pods.OnNode, now time.Time) *pods.OnNode 
 		}
 	}
 	return pods.NewOnNode(all, budgets)
-}
-
-// withOpenedBudgets frees pods from the PodDisruptionBudgets that their hand-over (N-180) or a paced drain (N-284) opens.
-func withOpenedBudgets(on *pods.OnNode, singles []workload.Single, paced bool) *pods.OnNode {
-	opens := func(pod *corev1.Pod) bool {
-		return paced && pods.IsEvicted(pod) && on.WaitsForOthers(pod) ||
-			slices.ContainsFunc(singles, func(one workload.Single) bool { return one.Pod == pod && one.Route == workload.HandedOver })
-	}
-	if len(on.Budgets) == 0 || !slices.ContainsFunc(on.Pods, opens) {
-		return on
-	}
-	budgets := slices.Clone(on.Budgets)
-	for _, pod := range on.Pods {
-		if !opens(pod) {
-			continue
-		}
-		for i, b := range budgets {
-			if b.Selects(pod) {
-				budgets[i].Pods = slices.DeleteFunc(slices.Clone(b.Pods), func(name string) bool { return name == pod.Name })
-			}
-		}
-	}
-	return pods.NewOnNode(on.Pods, budgets)
 }

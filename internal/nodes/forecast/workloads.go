@@ -88,7 +88,8 @@ func (f *forecast) movePods(c *simulatedClaim, node string, moving *pods.OnNode)
 		return false
 	}
 	stranded, _ := f.pool.Reads.Stranded.Peek(rotation.PodsOn(node))
-	f.pods[rotation.PodsOn(next.nodes[0])] = f.pool.OnNode(next.nodes[0]).With(moving.Without(stranded.Has).Without(finding.IsJob))
+	following := moving.Without(stranded.Has).Without(f.pool.Reads.Foreseen.IsLostWithNode).Without(finding.IsJob)
+	f.pods[rotation.PodsOn(next.nodes[0])] = f.pool.OnNode(next.nodes[0]).With(following)
 	f.replicas.move(node, next.nodes[0])
 	if next.standing == reason.Eligible { // its new pods can hold it up
 		f.recheckClaim(next)

@@ -19,6 +19,8 @@ type Blocker struct {
 	Why   string `json:"why"`
 	Owner string `json:"owner,omitempty"` // the workload of a pod
 
+	Protects string `json:"-"` // the first pod of a budget that allows no eviction; Why ends with its pods
+
 	Ends bool `json:"-"` // a job that must not be evicted, but ends by itself
 
 	// NeverStarts marks a job that does not end because it does not start.
@@ -148,6 +150,7 @@ func EvictionBlockers(pods []*corev1.Pod, budgets []Budget, now time.Time) []Blo
 		name := b.Namespace + "/" + b.Name
 		if names := protected[name]; len(names) > 0 {
 			fromBudgets = append(fromBudgets, Blocker{Kind: "PodDisruptionBudget", Name: name, Why: fmt.Sprintf("it allows no disruption (%d of %d healthy pods that it wants), and protects %s", b.Healthy, b.Desired, strings.Join(names, ", "))})
+			fromBudgets[len(fromBudgets)-1].Protects = names[0]
 			fromBudgets[len(fromBudgets)-1].CordonMayEnd = b.Healthy >= b.Desired // a cordon heals no pod
 			fromBudgets[len(fromBudgets)-1].Passes = b.IsRecovering(now)
 		}

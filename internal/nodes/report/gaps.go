@@ -5,9 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
-	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 )
 
 // Gap is a workload that has no ready pod while its node is replaced.
@@ -24,17 +22,13 @@ func fatesIn(s *rotation.Snapshot, now time.Time) (gaps []Gap, twoPods []string)
 		return nil, nil
 	}
 	for _, c := range slices.SortedFunc(slices.Values(s.NodeClaims), func(a, b rotation.NodeClaim) int { return cmp.Compare(a.NodeName, b.NodeName) }) {
-		situation, seen := s.SituationOn(p, &c, now), map[pods.Workload]bool{}
-		for _, pod := range situation.On.Pods {
-			w, _ := pods.WorkloadOf(pod)
-			if why, has := situation.GapOf(pod); has && !seen[w] {
-				seen[w], gaps = true, append(gaps, Gap{w.String(), why.Why(), why.Remedy()})
-			}
+		drain, cluster := s.DrainOf(p, &c)
+		fates := drain.Fates(cluster, now)
+		for _, gap := range fates.Gaps(cluster) {
+			gaps = append(gaps, Gap{gap.Workload.String(), gap.Why(), gap.Remedy()})
 		}
-		for _, single := range situation.Singles() {
-			if w, _ := pods.WorkloadOf(single.Pod); single.Route == workload.HandedOver {
-				twoPods = append(twoPods, w.String())
-			}
+		for _, w := range fates.TwoPods() {
+			twoPods = append(twoPods, w.String())
 		}
 	}
 	slices.Sort(twoPods)

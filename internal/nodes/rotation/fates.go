@@ -2,10 +2,11 @@ package rotation
 
 import (
 	"fmt"
-	"slices"
+	"maps"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/place"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
@@ -16,69 +17,106 @@ import (
 // Package workload says what happens to a pod. This file tells it what a snapshot knows.
 
 // AllNamespaces stands for every namespace in HandOverNamespaces.
-const AllNamespaces = "*"
+const AllNamespaces = workload.AllNamespaces
 
 // MayHandOverIn reports whether the controller may hand over pods in the namespace.
 func (s *Snapshot) MayHandOverIn(namespace string) bool {
-	return slices.Contains(s.HandOverNamespaces, namespace) || slices.Contains(s.HandOverNamespaces, AllNamespaces)
+	return workload.Namespaces(s.HandOverNamespaces).Has(namespace)
 }
 
-// SituationOn returns what decides about the pods on the node of c, if it has enough time.
-func (s *Snapshot) SituationOn(p *Policy, c *NodeClaim, now time.Time) *workload.Situation {
-	on := s.OnNode(c.NodeName)
-	sharesDisk := pods.SharesDisk(on.Pods, s.places().VolumesFor)
-	return &workload.Situation{
-		On: on, Now: now, Surges: p.Way().Surges, Paces: p.Way().Paced || c.IsPaced(), HandsOver: p.HandsOver, MayHandOverIn: s.MayHandOverIn,
-		Forbidden: record.ReadAttempt(c.Annotations[record.AnnotationAttempt]).Forbidden,
-		Read:      s.reader(false), ReplicasOf: s.ReplicasOf,
-		QuotasIn: func(namespace string) pods.Quotas { return s.Reads.Quotas.Get(QuotasIn(namespace), s.needs) },
-		DryRun: func(pod *corev1.Pod, w *workload.State) workload.Obstacle {
-			return s.Reads.DryRuns.Get(DryRunOf{pods.KeyOf(pod), w.UID}, s.needs)
-		},
-		FitsBeside: func(pod *corev1.Pod) bool { return !s.StrandedOn(c).Has(pod) && s.fitsBeside(c, pod) },
-		Stays:      func(pod *corev1.Pod) bool { return s.StrandedOn(c).Has(pod) || sharesDisk(pod) },
+// DrainOf returns how the pods leave the node of c if it has enough time, and the cluster around that node.
+func (s *Snapshot) DrainOf(p *Policy, c *NodeClaim) (workload.Drain, workload.Cluster) {
+	attempt := record.ReadAttempt(c.Annotations[record.AnnotationAttempt])
+	d := workload.Drain{
+		On: s.OnNode(c.NodeName), Timeout: p.ReadyTimeout,
+		Surges: p.Way().Surges, Paces: p.Way().Paced || c.IsPaced(), HandsOver: p.HandsOver, WaitsForPods: p.WaitForPods,
+		Forces:     p.ForceBlockedNodes && c.GracePeriod != nil && c.ExpireAfter != nil,
+		Namespaces: s.HandOverNamespaces, GracePeriod: c.GracePeriod,
+		GivenUp: attempt.Forbidden, NotEvictable: attempt.Forbidden,
+		Foreseen: s.Reads.Foreseen,
 	}
+	return d, &aroundNode{pool: s, claim: c, stranded: s.strandedIn(d, c)}
 }
 
-// fitsBeside reports whether a new node or another one takes the successor of a pod, although the pod counts for its affinity and its spread.
-func (s *Snapshot) fitsBeside(c *NodeClaim, pod *corev1.Pod) bool {
+// FatesOn returns what happens to each pod on the node of c.
+func (s *Snapshot) FatesOn(p *Policy, c *NodeClaim, now time.Time) workload.Fates {
+	d, cluster := s.DrainOf(p, c)
+	return d.Fates(cluster, now)
+}
+
+// BlockersOf returns what holds up a rotation of c that starts now.
+func (s *Snapshot) BlockersOf(p *Policy, c *NodeClaim, now time.Time) []pods.Blocker {
+	d, cluster := s.DrainOf(p, c)
+	d.Paces = p.WayFor(c, now).Paced
+	return d.Blockers(cluster, now)
+}
+
+// strandedIn adds to StrandedOn the pods that only a drain without a surge would leave without a node (N-244).
+func (s *Snapshot) strandedIn(d workload.Drain, c *NodeClaim) Stranded {
+	st := s.StrandedOn(c)
+	if d.Surges || s.NodePool.Static {
+		return st
+	}
+	all := map[types.NamespacedName]string{}
+	for _, pod := range d.On.WithDevices() {
+		all[pods.KeyOf(pod)] = "it has a ResourceClaim, so Karpenter may launch no node for it after a drain without a surge"
+	}
+	maps.Copy(all, st.Why)
+	st.Why = all
+	return st
+}
+
+// aroundNode is the workload.Cluster of one node.
+type aroundNode struct {
+	pool     *Snapshot
+	claim    *NodeClaim
+	stranded Stranded
+
+	sharesDisk func(*corev1.Pod) bool // nil until it is needed
+}
+
+func (a *aroundNode) Workload(w pods.Workload, withPods bool) *workload.State {
+	return a.pool.reader(withPods)(workload.Count{Workload: w})
+}
+
+func (a *aroundNode) ReplicasOf(pod *corev1.Pod) []workload.Pod { return a.pool.ReplicasOf(pod) }
+
+func (a *aroundNode) QuotasIn(namespace string) pods.Quotas {
+	return a.pool.Reads.Quotas.Get(QuotasIn(namespace), a.pool.needs)
+}
+
+func (a *aroundNode) TryHandOver(pod *corev1.Pod, deployment *workload.State) workload.Obstacle {
+	return a.pool.Reads.DryRuns.Get(DryRunOf{pods.KeyOf(pod), deployment.UID}, a.pool.needs)
+}
+
+func (a *aroundNode) Stranded() map[types.NamespacedName]string { return a.stranded.Why }
+
+// FitsBeside reports whether a new node or another one takes the successor of a pod, although the pod counts for its affinity and its spread.
+func (a *aroundNode) FitsBeside(pod *corev1.Pod) bool {
+	if a.stranded.Has(pod) {
+		return false
+	}
 	if len(pods.WithTopology([]*corev1.Pod{pod})) == 0 || !pods.CanJudge(pod) {
 		return true
 	}
-	successor, order := new(*pod), s.orderFor(c)
+	s, node := a.pool, a.claim.NodeName
+	successor, order := new(*pod), s.orderFor(a.claim)
 	successor.Name += "/successor"
 	order.Pods = []*corev1.Pod{successor}
-	s.addHosts(&order, c.NodeName)
-	order.Hosts = append(order.Hosts, s.places().DrainedHost(order.Pods, c.NodeName)...)
-	return len(order.WithoutNewNode()) == 0 || len(place.Search{Cluster: s.places(), Old: c.NodeName, Moving: order.Pods}.Stranded()) == 0
+	s.addHosts(&order, node)
+	order.Hosts = append(order.Hosts, s.places().DrainedHost(order.Pods, node)...)
+	return len(order.WithoutNewNode()) == 0 || len(place.Search{Cluster: s.places(), Old: node, Moving: order.Pods}.Stranded()) == 0
 }
 
-// SinglesOn returns the single replicas on the node of c whose hand-over somebody wants, with their fates.
-func (s *Snapshot) SinglesOn(p *Policy, c *NodeClaim, now time.Time) []workload.Single {
-	if singles, isKnown := s.Reads.Singles.Peek(PodsOn(c.NodeName)); isKnown || len(s.HandOverNamespaces) == 0 {
-		return singles
+func (a *aroundNode) LeavesWithNode(pod *corev1.Pod) bool {
+	if a.sharesDisk == nil {
+		a.sharesDisk = pods.SharesDisk(a.pool.PodsOn(a.claim.NodeName), a.pool.places().VolumesFor)
 	}
-	return s.SituationOn(p, c, now).Singles()
+	return a.stranded.Has(pod) || a.sharesDisk(pod)
 }
 
-func isToBeHandedOver(s workload.Single) bool { return s.Route == workload.HandedOver }
-
-// withHeldSingles adds to the blockers of a node why a hand-over does not help.
-func withHeldSingles(blockers []pods.Blocker, singles []workload.Single, budgets []pods.Budget) []pods.Blocker {
-	for _, s := range singles {
-		w, _ := pods.WorkloadOf(s.Pod)
-		if s.Cause == workload.PodRefused {
-			blockers = append(blockers, pods.Blocker{Kind: "Pod", Name: pods.KeyOf(s.Pod).String(), Owner: w.String(), Why: s.Why()})
-			continue
-		}
-		for i, b := range blockers {
-			isItsBudget := func(of pods.Budget) bool { return b.Name == of.Namespace+"/"+of.Name && of.Selects(s.Pod) }
-			if s.Route == workload.HeldUp && b.Kind == "PodDisruptionBudget" && slices.ContainsFunc(budgets, isItsBudget) {
-				blockers[i].Why += fmt.Sprintf("; %s cannot start its new pod first: %s", w, s.Why())
-			}
-		}
-	}
-	return blockers
+func (a *aroundNode) HasHookFrom(namespace string) bool {
+	return a.pool.Nodes[a.claim.NodeName].hasHookFrom(namespace)
 }
 
 // evictionWarnings names each single replica that is evicted although somebody wants it handed over. Without the right, that is not worth
@@ -87,16 +125,18 @@ func (r *Underway) evictionWarnings() (warnings []Reason) {
 	if r.policy.Verify == nil && len(r.Pool.HandOverNamespaces) == 0 {
 		return nil
 	}
-	s := r.Pool.SituationOn(r.policy, r.Old, r.now)
-	for _, pod := range s.On.Pods {
-		if !s.IsAskedFor(pod) {
+	d, cluster := r.drain()
+	for _, pod := range d.On.Pods {
+		if !d.WantsHandOver(cluster, pod) {
 			continue
 		}
-		if f := s.FateOf(pod); f.Route != workload.HandedOver && f.Cause != workload.GivenUp { // that had its own Event
-			w, _ := pods.WorkloadOf(pod)
-			warnings = append(warnings, Reason{Code: "SingleReplicaEvicted", On: r.Old.Object, Remedy: f.Remedy(), Message: fmt.Sprintf(
-				"%s is interrupted while its only pod moves, because tasuki cannot start the new pod first: %s", w, f.Why())})
+		f := d.FateOf(cluster, pod, r.now)
+		if f.Route == workload.HandedOver || f.Cause == workload.GivenUp { // that had its own Event
+			continue
 		}
+		w, _ := pods.WorkloadOf(pod)
+		warnings = append(warnings, Reason{Code: "SingleReplicaEvicted", On: r.Old.Object, Remedy: f.Remedy(), Message: fmt.Sprintf(
+			"%s is interrupted while its only pod moves, because tasuki cannot start the new pod first: %s", w, f.Why())})
 	}
 	return warnings
 }

@@ -18,13 +18,21 @@ import (
 // A Deployment with one replica would be down while its pod moves. So tasuki hands the pod over, and evicts it when its successor is available
 // (N-180). Package workload says what each pod needs. This file turns that into writes.
 
-func (r *Underway) handOvers() workload.HandOvers {
-	return workload.HandOvers{
-		Situation: r.Pool.SituationOn(r.policy, r.Old, r.now), Singles: r.Pool.SinglesOn(r.policy, r.Old, r.now),
-		Began: r.start(), Timeout: r.policy.ReadyTimeout, MoveOf: r.moveOf, Arrived: r.arrivedPods,
-		IsLeaving: func(node string) bool { return r.leavingNodes()[node] },
-	}
+// drain returns how the pods leave the old node in this attempt.
+func (r *Underway) drain() (workload.Drain, workload.MovingCluster) {
+	d, cluster := r.Pool.DrainOf(r.policy, r.Old)
+	d.Began = r.start()
+	return d, aroundAttempt{cluster, r}
 }
+
+// aroundAttempt is the workload.MovingCluster of an attempt.
+type aroundAttempt struct {
+	workload.Cluster
+	attempt *Underway
+}
+
+func (a aroundAttempt) IsLeaving(node string) bool { return a.attempt.leavingNodes()[node] }
+func (a aroundAttempt) Arrived() []*corev1.Pod     { return a.attempt.arrivedPods() }
 
 func (r *Underway) moveOf(pod *corev1.Pod) workload.Move {
 	return workload.NewMove(pod, r.now, func(w pods.Workload, withPods bool) *workload.State {
@@ -47,16 +55,22 @@ func (r *Underway) arrivedPods() (found []*corev1.Pod) {
 	return found
 }
 
+// playsHandOvers is false in a forecast, which counts them as a part of the usual drain.
+func (s *Snapshot) playsHandOvers() bool {
+	return len(s.HandOverNamespaces) > 0 && s.Reads.Foreseen == nil
+}
+
 func (r *Underway) hasPodsToHandOver() bool {
-	return slices.ContainsFunc(r.Pool.SinglesOn(r.policy, r.Old, r.now), isToBeHandedOver)
+	return r.Pool.playsHandOvers() && len(r.Pool.FatesOn(r.policy, r.Old, r.now).Along(workload.HandedOver)) > 0
 }
 
 // singlesAreMoving waits for the single replicas, before the first step and between all others. Each has its own time.
 func singlesAreMoving(r *Underway) answer {
-	if !r.hasReleasedRoom() || len(r.Pool.HandOverNamespaces) == 0 {
+	if !r.hasReleasedRoom() || !r.Pool.playsHandOvers() {
 		return answer{}
 	}
-	all := r.handOvers().Next()
+	drain, cluster := r.drain()
+	all := drain.Next(cluster, r.now)
 	if len(all) == 0 {
 		return answer{}
 	}
@@ -66,13 +80,15 @@ func singlesAreMoving(r *Underway) answer {
 	switch {
 	case o.Then == workload.Freeze && r.policy.Verify != nil:
 		then = failAndFreeze
-	case o.Then >= workload.Keep:
+	case o.Then.EndsDrain():
 		then = fail
 	case r.hasPassed(end): // its last write is due
 		end = r.now.Add(drainRetryDelay)
 	}
-	if latest := r.mustDrainBy(); !latest.IsZero() && latest.Before(end) {
-		if end, then, why = latest, fail, fmt.Sprintf("the window closes before %s has its new pod", w); inSteps(r.Rotation) {
+	latest := r.mustDrainBy()
+	if !latest.IsZero() && latest.Before(end) {
+		end, then, why = latest, fail, fmt.Sprintf("the window closes before %s has its new pod", w)
+		if inSteps(r.Rotation) {
 			then = takeBack // the next window goes on with the rest
 		}
 	}
@@ -89,7 +105,8 @@ func singlesAreMoving(r *Underway) answer {
 // decisive returns the move with which the wait ends if nothing changes: the first one that fails, or else the last one.
 func decisive(all []workload.Outlook) workload.Outlook {
 	byEnd := func(a, b workload.Outlook) int { return cmp.Or(a.Until.Compare(b.Until), cmp.Compare(b.Then, a.Then)) }
-	if failing := slices.DeleteFunc(slices.Clone(all), func(o workload.Outlook) bool { return o.Then < workload.Keep }); len(failing) > 0 {
+	failing := slices.DeleteFunc(slices.Clone(all), func(o workload.Outlook) bool { return !o.Then.EndsDrain() })
+	if len(failing) > 0 {
 		return slices.MinFunc(failing, byEnd)
 	}
 	return slices.MaxFunc(all, byEnd)
@@ -97,19 +114,23 @@ func decisive(all []workload.Outlook) workload.Outlook {
 
 // continueHandOvers writes what the pods need. Their successors cause no event, so it looks again soon, and less often if they take long.
 func (r *Underway) continueHandOvers(d Decision) Decision {
-	h, mark, givenUp := r.handOvers(), r.checkClaim(), record.Forbidden{}
+	drain, cluster := r.drain()
+	mark, givenUp := r.checkClaim(), record.Forbidden{}
 	if !r.hasReleasedRoom() {
 		mark, d.Reason = r.markHandOvers(), Reason{Code: reason.AwaitingHandOver}
 	}
 	mark.Facts.Attempt = r.Attempt
 	var steps []Step
 	var beginning []*corev1.Pod
-	for _, o := range h.Next() {
+	for _, o := range drain.Next(cluster, r.now) {
 		w, _ := pods.WorkloadOf(o.Pod)
-		d.Wake = times.EarlierOf(d.Wake, r.now.Add(min(max(r.now.Sub(h.Since(o.Pod))/10, 2*time.Second), drainRetryDelay)))
+		since := drain.Since(o.Pod, r.now)
+		pause := min(max(r.now.Sub(since)/10, 2*time.Second), drainRetryDelay)
+		d.Wake = times.EarlierOf(d.Wake, r.now.Add(pause))
 		switch o.Needs {
 		case workload.HandOver:
-			beginning, steps = append(beginning, o.Pod), append(steps, HandOverStep(o.Pod, h.Read(workload.Count{Workload: w}).UID, h.Since(o.Pod)))
+			beginning = append(beginning, o.Pod)
+			steps = append(steps, HandOverStep(o.Pod, cluster.Workload(w, false).UID, since))
 		case workload.GiveBack:
 			steps = append(steps, giveBack(o.Pod))
 		case workload.Evict:
@@ -120,7 +141,8 @@ func (r *Underway) continueHandOvers(d Decision) Decision {
 			givenUp[w.String()] = o.Why
 		}
 	}
-	if d.Plan = append(d.Plan, r.protectHosts()...); len(givenUp) > 0 { // this changes their fates, so the rest follows in the next pass
+	d.Plan = append(d.Plan, r.protectHosts()...)
+	if len(givenUp) > 0 { // this changes their fates, so the rest follows in the next pass
 		d.Plan = append(d.Plan, recordInAttempt(ActGiveUpHandOver, mark, givenUp))
 		return d
 	}

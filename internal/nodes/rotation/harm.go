@@ -5,9 +5,6 @@ import (
 	"slices"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
@@ -45,59 +42,6 @@ func (s *Snapshot) WhyNotDrain(p *Policy, c *NodeClaim, now time.Time, ahead ...
 		return Reason{}
 	}
 	return r
-}
-
-// BlockersOf returns which pods on the node of c may not be evicted now, and which PodDisruptionBudgets say so. If the policy
-// waits for pods, it also returns those without a controller, because nothing would start them again.
-func (s *Snapshot) BlockersOf(p *Policy, c *NodeClaim, now time.Time) []pods.Blocker {
-	var active []*corev1.Pod
-	var alone []pods.Blocker
-	on, stranded, singles := s.OnNode(c.NodeName), s.StrandedOn(c), s.SinglesOn(p, c, now)
-	paced, grace := p.WayFor(c, now).Paced, c.GracePeriod
-	if paced { // then no pod is deleted without an eviction
-		grace = nil
-	}
-	doubtful := on.MayBlock(grace)
-	if len(stranded.Why) > 0 {
-		doubtful = on.Pods
-	}
-	for _, pod := range doubtful {
-		if why := stranded.Why[pods.KeyOf(pod)]; why != "" {
-			owner, _ := pods.WorkloadOf(pod)
-			alone = append(alone, pods.Blocker{Kind: "Pod", Name: pods.KeyOf(pod).String(), Owner: owner.String(), Why: why})
-		}
-		protected := pods.HasDoNotDisrupt(pod, now)
-		// Karpenter respects do-not-disrupt on every pod, also on those that it would leave on the node.
-		// A protected pod may still save its work while it shuts down.
-		if pod.DeletionTimestamp != nil && !(protected && pods.IsShuttingDown(pod, now)) || pods.HasFinished(pod) || !protected && !pods.IsEvicted(pod) {
-			continue
-		}
-		if slices.ContainsFunc(singles, func(one workload.Single) bool { return one.Pod == pod && isToBeHandedOver(one) }) {
-			continue // its successor opens its PodDisruptionBudget
-		}
-		if !protected && paced && on.WaitsForOthers(pod) {
-			continue // its budget decides when they have moved (N-284)
-		}
-		active = append(active, pod)
-		if p.WaitForPods && !protected && metav1.GetControllerOf(pod) == nil {
-			alone = append(alone, pods.Blocker{Kind: "Pod", Name: pod.Namespace + "/" + pod.Name, Why: "no Job or other owner would start it again, so tasuki waits until it ends", Ends: pods.CanEnd(pod)})
-			if b := &alone[len(alone)-1]; pods.NeverStarts(pod, now) {
-				b.Why, b.Ends, b.NeverStarts = "it has no owner, and has never started: "+pods.WhyNotReady(pod), false, true
-			}
-		}
-	}
-	if !p.Way().Surges && !s.NodePool.Static { // N-244
-		for _, pod := range s.OnNode(c.NodeName).WithDevices() {
-			alone = append(alone, pods.Blocker{Kind: "Pod", Name: pods.KeyOf(pod).String(), Why: "it has a ResourceClaim, so Karpenter may launch no node for it after a drain without a surge"})
-		}
-	}
-	if len(active) == 0 {
-		return withHeldSingles(alone, singles, nil)
-	}
-	// A hook moves the pods of its owner, so their PodDisruptionBudget decides only after that (N-191).
-	node := s.Nodes[c.NodeName]
-	budgets := slices.DeleteFunc(slices.Clone(on.Budgets), func(b pods.Budget) bool { return node.hasHookFrom(b.Namespace) })
-	return withHeldSingles(slices.Concat(pods.EvictionBlockers(active, budgets, now), pods.BypassedBudgets(active, budgets, grace), alone), singles, budgets)
 }
 
 // WorkloadAtRisk says which workload must not lose its pods on the node of c now, or returns "". It is about workloads

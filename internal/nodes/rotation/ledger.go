@@ -52,9 +52,12 @@ func (r *Underway) ledgerAfterDrain(ended time.Time) *workload.Ledger {
 }
 
 func (r *Underway) pace() workload.Pace {
-	l, s := r.ledger(), r.Pool.SituationOn(r.policy, r.Old, r.now)
+	l := r.ledger()
 	l.Read = r.Pool.reader(true)
-	return workload.Pace{Ledger: l, On: s.On, FateOf: s.FateOf, LastEvicted: r.LastEvicted, Forbidden: r.Forbidden, IsProven: len(r.arrivedPods()) > 0, Leaving: r.leavingNodes}
+	return workload.Pace{
+		Ledger: l, On: r.Pool.OnNode(r.node), Fates: func() workload.Fates { return r.Pool.FatesOn(r.policy, r.Old, r.now) },
+		LastEvicted: r.LastEvicted, NotEvictable: r.Forbidden, IsProven: len(r.arrivedPods()) > 0, Leaving: r.leavingNodes,
+	}
 }
 
 // leavingNodes returns the nodes of all pools that Karpenter drains. Their pods can go at any moment.

@@ -29,8 +29,9 @@ type Reads struct {
 
 	// These follow from the others. Nobody has to read them.
 	Stranded  known.Table[PodsOn, Stranded]
-	Singles   known.Table[PodsOn, []workload.Single] // only a forecast sets it, because it has no Deployments
-	abandoned known.Table[string, bool]              // by label, see isAbandoned
+	abandoned known.Table[string, bool] // by label, see isAbandoned
+
+	Foreseen *workload.Foreseen // nil except in a forecast
 }
 
 // tables returns those that somebody has to read.

@@ -21,43 +21,63 @@ const (
 	HeldUp                       // it keeps its node
 )
 
-// Fate says what happens to a pod when its node is replaced, and why it is not handed over, or not yet.
+// Fate says what happens to a pod in a drain.
 type Fate struct {
+	Pod   *corev1.Pod
 	Route Route
+
+	// Obstacle says why the pod is not handed over, or not yet.
 	Obstacle
+
+	// Blockers say why the pod cannot leave now. It is HeldUp unless all of them pass in a moment.
+	Blockers []pods.Blocker
+
+	isWanted bool // somebody wants it handed over, and the drain may do that
+	isForced bool // its node goes even if it is HeldUp
+	guard    guard
 }
 
-// Situation is all that the fates of the pods of one node depend on. Its functions are called only if their answer matters.
-type Situation struct {
-	On  *pods.OnNode
-	Now time.Time
+// guard says what the PodDisruptionBudget of a pod does for its workload.
+type guard int
 
-	Surges, Paces bool
-	HandsOver     bool // the policy asks for that for all Deployments
-	MayHandOverIn func(namespace string) bool
+const (
+	noBudget guard = iota
+	budgetKeepsNoPod
+	budgetKeepsAPod
+)
 
-	// Forbidden has the pods that the cluster does not let tasuki evict, and the Deployments whose successor did not come in this attempt.
-	Forbidden map[string]string
-
-	Read       func(Count) *State
-	ReplicasOf func(*corev1.Pod) []Pod
-	QuotasIn   func(namespace string) pods.Quotas
-	DryRun     func(*corev1.Pod, *State) Obstacle
-	FitsBeside func(*corev1.Pod) bool // a successor has a place while the pod still runs
-	Stays      func(*corev1.Pod) bool // it has no other place, or cannot go alone
+// judge decides about the pods of a drain at one moment.
+type judge struct {
+	*Drain
+	cluster Cluster
+	now     time.Time
 }
 
-// FateOf is the one answer to "what happens to this pod?" (N-182). The controller, the forecast, the list of gaps and init all go by it.
-func (s *Situation) FateOf(pod *corev1.Pod) Fate {
-	f := Fate{Obstacle: s.obstacleOf(pod)}
-	switch {
-	case f.Cause == NoCause, f.Cause == NeighbourGoesFirst && !s.isBlocked(pod): // the pace can end before its turn
+func (j judge) fatesOf(some []*corev1.Pod) Fates {
+	all := make(Fates, len(some))
+	for i, pod := range some {
+		all[i] = j.fateOf(pod)
+	}
+	j.addBypassedBudgets(all)
+	return all
+}
+
+func (j judge) fateOf(pod *corev1.Pod) Fate {
+	f := Fate{Pod: pod, Obstacle: j.obstacleOf(pod), isWanted: j.isWanted(pod), isForced: j.Forces, guard: j.guardOf(pod)}
+	isRefused := j.isEvictionRefused(pod)
+
+	// The pace can end before the turn of a pod that waits for its neighbour. Then an eviction has to work.
+	if f.Cause == NoCause || f.Cause == NeighbourGoesFirst && !isRefused {
 		f.Route = HandedOver
-	case f.Cause == PodRefused, s.isBlocked(pod):
+		return f
+	}
+	f.Blockers = j.blockersOf(f)
+	switch {
+	case len(pods.Lasting(f.Blockers)) > 0:
 		f.Route = HeldUp
-	case !s.Paces && pods.IsEvicted(pod):
+	case !j.Paces && pods.IsEvicted(pod):
 		f.Route = Evicted
-	case !pods.IsPaced(pod), s.Stays(pod), s.Forbidden[pods.KeyOf(pod).String()] != "":
+	case isRefused, !j.canPace(pod):
 		f.Route = LeftToKarpenter
 	default:
 		f.Route = Paced
@@ -65,88 +85,88 @@ func (s *Situation) FateOf(pod *corev1.Pod) Fate {
 	return f
 }
 
-// isBlocked reports whether a budget or do-not-disrupt keeps the pod for more than a moment.
-func (s *Situation) isBlocked(pod *corev1.Pod) bool {
-	isAsked := pod.DeletionTimestamp == nil && !pods.HasFinished(pod) && (pods.IsEvicted(pod) || pods.HasDoNotDisrupt(pod, s.Now))
-	return isAsked && len(pods.Lasting(pods.EvictionBlockers([]*corev1.Pod{pod}, s.On.Budgets, s.Now))) > 0
+func (j judge) canPace(pod *corev1.Pod) bool {
+	return pods.IsPaced(pod) && !j.cluster.LeavesWithNode(pod) && j.NotEvictable[pods.KeyOf(pod).String()] == ""
+}
+
+func (j judge) isWanted(pod *corev1.Pod) bool {
+	if !j.Surges || !j.Namespaces.Has(pod.Namespace) || !serves(pod) {
+		return false
+	}
+	return pods.IsHandedOver(pod) || j.WantsHandOver(j.cluster, pod)
+}
+
+func (j judge) guardOf(pod *corev1.Pod) guard {
+	switch {
+	case pods.IsEvicted(pod) && pods.KeepsAPod(j.On.Budgets, pod):
+		return budgetKeepsAPod
+	case slices.ContainsFunc(j.On.Budgets, func(b pods.Budget) bool { return b.Selects(pod) }):
+		return budgetKeepsNoPod
+	}
+	return noBudget
 }
 
 // obstacleOf begins with what needs no read.
-func (s *Situation) obstacleOf(pod *corev1.Pod) Obstacle {
+func (j judge) obstacleOf(pod *corev1.Pod) Obstacle {
+	if j.Foreseen != nil {
+		return j.Foreseen.obstacleOf(pod)
+	}
 	of := workloadOf(pod)
 	switch {
 	case !serves(pod):
 		return Obstacle{Cause: NotSingle}
 	case of.Kind != "Deployment":
 		return Obstacle{Cause: NoDeployment}
-	case !s.Surges:
+	case !j.Surges:
 		return Obstacle{Cause: NoSpareNode}
-	case !s.MayHandOverIn(pod.Namespace):
+	case !j.Namespaces.Has(pod.Namespace):
 		return Obstacle{Cause: NoRight}
-	case pods.HasDoNotDisrupt(pod, s.Now):
+	case pods.HasDoNotDisrupt(pod, j.now):
 		return Obstacle{Cause: Protected}
-	case s.Forbidden[of.String()] != "":
-		return Obstacle{GivenUp, s.Forbidden[of.String()]}
+	case j.GivenUp[of.String()] != "":
+		return Obstacle{GivenUp, j.GivenUp[of.String()]}
 	case pods.IsHandedOver(pod): // a move under way goes on, whatever happens to its Deployment
 		return Obstacle{}
 	}
-	w := s.Read(Count{Workload: of})
+	return j.obstacleToSecondPod(pod, j.cluster.Workload(of, false))
+}
+
+// obstacleToSecondPod returns why the Deployment of a pod, which may be nil, cannot start a second one.
+func (j judge) obstacleToSecondPod(pod *corev1.Pod, deployment *State) Obstacle {
 	switch {
-	case w == nil, w.Replicas != 1, !pods.OwnedBy(pod, "ReplicaSet"):
+	case deployment == nil, deployment.Replicas != 1, !pods.OwnedBy(pod, "ReplicaSet"):
 		return Obstacle{Cause: NotSingle}
-	case w.NoSecondPod != NoCause:
-		return Obstacle{Cause: w.NoSecondPod}
+	case deployment.NoSecondPod != NoCause:
+		return Obstacle{Cause: deployment.NoSecondPod}
 	case len(pods.ClaimsOf(pod)) > 0:
 		return Obstacle{Cause: HasVolume}
-	case !s.IsAskedFor(pod):
+	case !j.WantsHandOver(j.cluster, pod):
 		return Obstacle{Cause: NotAsked}
-	case !pods.SuccessorOpensBudgets(s.On.Budgets, pod, s.Now):
+	case !pods.SuccessorOpensBudgets(j.On.Budgets, pod, j.now):
 		return Obstacle{Cause: BudgetStaysClosed}
 	}
-	if refusal := s.DryRun(pod, w); refusal.Cause != NoCause {
+	refusal := j.cluster.TryHandOver(pod, deployment)
+	if refusal.Cause != NoCause {
 		return refusal
 	}
-	if quota := s.QuotasIn(pod.Namespace).FullFor(pod); quota != "" {
+	quota := j.cluster.QuotasIn(pod.Namespace).FullFor(pod)
+	if quota != "" {
 		return Obstacle{QuotaFull, quota}
 	}
-	if !s.FitsBeside(pod) {
+	if !j.cluster.FitsBeside(pod) {
 		return Obstacle{Cause: NoPlaceBeside}
 	}
-	return Obstacle{Cause: s.causeInNeighbours(pod)}
+	return Obstacle{Cause: j.causeInNeighbours(pod)}
 }
 
 // serves reports whether a workload loses something with the pod.
 func serves(pod *corev1.Pod) bool {
-	isUp := pod.DeletionTimestamp == nil && (pods.IsReady(pod) || pods.IsHandedOver(pod))
-	return isUp && pods.OccupiesNode(pod) && pods.OwnerOf(pod) != "" && !pods.CanEnd(pod) && !pods.BelongsToNode(pod)
+	return (pods.IsReady(pod) || pods.IsHandedOver(pod)) && needsSuccessor(pod)
 }
 
-// IsAskedFor reports whether the pod is a single replica, and the policy or its Deployment wants it handed over.
-func (s *Situation) IsAskedFor(pod *corev1.Pod) bool {
-	if !serves(pod) || workloadOf(pod).Kind != "Deployment" {
-		return false
-	}
-	w := s.Read(Count{Workload: workloadOf(pod)})
-	return w != nil && w.Replicas == 1 && (s.HandsOver || w.WantsHandOver)
-}
-
-// GapOf returns why the fate of a pod leaves its workload without a ready pod for a moment. It returns false if it does not.
-func (s *Situation) GapOf(pod *corev1.Pod) (Obstacle, bool) {
-	if !serves(pod) {
-		return Obstacle{}, false
-	}
-	replicas := s.ReplicasOf(pod)
-	if slices.ContainsFunc(replicas, func(r Pod) bool { return r.Ready && r.Node.Name != pod.Spec.NodeName }) {
-		return Obstacle{}, false
-	}
-	f, hasBudget := s.FateOf(pod), slices.ContainsFunc(s.On.Budgets, func(b pods.Budget) bool { return b.Selects(pod) })
-	switch {
-	case f.Route == HandedOver:
-		return Obstacle{Cause: ToleratesCordon}, pods.ToleratesCordon(pod)
-	case f.Route == HeldUp, pods.IsEvicted(pod) && pods.KeepsAPod(s.On.Budgets, pod):
-		return Obstacle{}, false
-	case len(replicas) > 1, f.Cause == NotSingle:
-		return Obstacle{Cause: AllOnOneNode}, len(replicas) < 2 || f.Route != Paced || hasBudget
-	}
-	return f.Obstacle, true
+// needsSuccessor reports whether an owner is meant to run such a pod on another node after the drain.
+func needsSuccessor(pod *corev1.Pod) bool {
+	isOwned := pod.DeletionTimestamp == nil && pods.OwnerOf(pod) != ""
+	staysUp := pods.OccupiesNode(pod) && !pods.CanEnd(pod)
+	return isOwned && staysUp && !pods.BelongsToNode(pod)
 }

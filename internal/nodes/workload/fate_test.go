@@ -1,12 +1,14 @@
 package workload
 
 import (
+	"slices"
 	"testing"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 )
@@ -24,9 +26,9 @@ func readyPod() *corev1.Pod {
 	}
 }
 
-// scene is a single replica under the policy of the README.
+// scene is a single replica under the policy of the README, and the cluster around it.
 type scene struct {
-	Situation
+	Drain
 	pod        *corev1.Pod
 	others     []*corev1.Pod
 	deployment State
@@ -34,20 +36,25 @@ type scene struct {
 	budgets    []pods.Budget
 	quotas     pods.Quotas
 	dryRun     Cause
+	hasHook    bool
 }
+
+func (c *scene) Workload(pods.Workload, bool) *State       { return &c.deployment }
+func (c *scene) ReplicasOf(*corev1.Pod) []Pod              { return c.replicas }
+func (c *scene) QuotasIn(string) pods.Quotas               { return c.quotas }
+func (c *scene) TryHandOver(*corev1.Pod, *State) Obstacle  { return Obstacle{Cause: c.dryRun} }
+func (c *scene) Stranded() map[types.NamespacedName]string { return nil }
+func (c *scene) FitsBeside(*corev1.Pod) bool               { return true }
+func (c *scene) LeavesWithNode(*corev1.Pod) bool           { return false }
+func (c *scene) HasHookFrom(string) bool                   { return c.hasHook }
 
 func newScene(changes ...func(*scene)) *scene {
 	c := &scene{pod: readyPod(), deployment: State{Replicas: 1}, replicas: []Pod{PodFrom(readyPod())}}
-	c.Situation = Situation{
-		Now: noon, Surges: true, Paces: true, HandsOver: true, MayHandOverIn: func(string) bool { return true },
-		Read: func(Count) *State { return &c.deployment }, ReplicasOf: func(*corev1.Pod) []Pod { return c.replicas },
-		QuotasIn: func(string) pods.Quotas { return c.quotas }, DryRun: func(*corev1.Pod, *State) Obstacle { return Obstacle{Cause: c.dryRun} },
-		FitsBeside: func(*corev1.Pod) bool { return true }, Stays: func(*corev1.Pod) bool { return false },
-	}
+	c.Drain = Drain{Surges: true, Paces: true, HandsOver: true, Namespaces: Namespaces{AllNamespaces}}
 	for _, change := range changes {
 		change(c)
 	}
-	c.On = pods.NewOnNode(append(c.others, c.pod), c.budgets)
+	c.On = pods.NewOnNode(append([]*corev1.Pod{c.pod}, c.others...), c.budgets)
 	return c
 }
 
@@ -78,9 +85,19 @@ func TestFateOfAPod(t *testing.T) {
 	beside := func(kind string) func(*scene) {
 		return func(c *scene) {
 			db := readyPod()
-			db.Name, db.Labels["app"], db.OwnerReferences[0].Kind = "db-1", "db", kind
+			db.Name, db.Labels["app"], db.OwnerReferences[0].Kind, db.OwnerReferences[0].Name = "db-1", "db", kind, "db-abc"
 			c.others = append(c.others, db)
 			hostAffinity(c)
+		}
+	}
+	recreates := func(c *scene) { c.deployment.NoSecondPod = Recreates }
+	forces, hook := func(c *scene) { c.Forces = true }, func(c *scene) { c.hasHook = true }
+	besideProtected := func(restart corev1.RestartPolicy) func(*scene) {
+		return func(c *scene) {
+			other := readyPod()
+			other.Name, other.OwnerReferences[0].Name, other.Spec.RestartPolicy = "other-1", "other-abc", restart
+			other.Annotations = map[string]string{"karpenter.sh/do-not-disrupt": "true"}
+			c.others = append(c.others, other)
 		}
 	}
 	for name, want := range map[string]struct {
@@ -96,7 +113,7 @@ func TestFateOfAPod(t *testing.T) {
 		"a full quota and a budget":           {newScene(fullQuota, budgetWants(1)), HeldUp, QuotaFull, NoCause},
 		"nobody asks":                         {newScene(notAsked, noPace), Evicted, NotAsked, NotAsked},
 		"only its owner asks":                 {newScene(notAsked, func(c *scene) { c.deployment.WantsHandOver = true }), HandedOver, NoCause, NoCause},
-		"no right":                            {newScene(func(c *scene) { c.MayHandOverIn = func(string) bool { return false } }), Paced, NoRight, NoRight},
+		"no right":                            {newScene(func(c *scene) { c.Namespaces = nil }), Paced, NoRight, NoRight},
 		"no surge":                            {newScene(noPace, func(c *scene) { c.Surges = false }), Evicted, NoSpareNode, NoSpareNode},
 		"Recreate":                            {newScene(func(c *scene) { c.deployment.NoSecondPod = Recreates }), Paced, Recreates, Recreates},
 		"a volume":                            {newScene(volume), Paced, HasVolume, HasVolume},
@@ -113,16 +130,30 @@ func TestFateOfAPod(t *testing.T) {
 		"its neighbour is paced":              {newScene(beside("StatefulSet")), HandedOver, NeighbourGoesFirst, NoCause},
 		"the same with a budget":              {newScene(beside("StatefulSet"), budgetWants(1)), HeldUp, NeighbourGoesFirst, NoCause},
 		"its neighbour is drained":            {newScene(beside("StatefulSet"), noPace), Evicted, NoPlaceBeside, NoPlaceBeside},
+		"a forced single replica":             {newScene(recreates, budgetWants(1), forces), HeldUp, Recreates, Recreates},
+		"two forced replicas":                 {newScene(two, budgetWants(2), forces), HeldUp, NotSingle, AllOnOneNode},
+		"a hook opens its budget":             {newScene(recreates, budgetWants(1), hook), LeftToKarpenter, Recreates, Recreates},
+		"its node is never replaced":          {newScene(recreates, besideProtected(corev1.RestartPolicyAlways)), Paced, Recreates, NoCause},
+		"its node waits for a job":            {newScene(recreates, besideProtected(corev1.RestartPolicyNever)), Paced, Recreates, Recreates},
 		"two replicas":                        {newScene(two), Paced, NotSingle, NoCause},
 		"two replicas without a pace":         {newScene(two, noPace), Evicted, NotSingle, AllOnOneNode},
 		"a pod that is down":                  {newScene(unready), Paced, NotSingle, NoCause},
 		"a move under way goes on":            {newScene(handedOver, two, unready, fullQuota), HandedOver, NoCause, NoCause},
-		"a move that is given up":             {newScene(handedOver, func(c *scene) { c.Forbidden = map[string]string{"Deployment shop/web": "a lock"} }), Paced, GivenUp, GivenUp},
+		"a move that is given up":             {newScene(handedOver, func(c *scene) { c.GivenUp = map[string]string{"Deployment shop/web": "a lock"} }), Paced, GivenUp, GivenUp},
 	} {
-		got := want.in.FateOf(want.in.pod)
-		gap, hasGap := want.in.GapOf(want.in.pod)
-		if got.Route != want.route || got.Cause != want.cause || hasGap != (want.gap != NoCause) || hasGap && (gap.Cause != want.gap || gap.Why() == "") {
-			t.Errorf("%s: the fate is %+v, and the gap %+v (%t); want route %d, cause %d and gap %d", name, got, gap, hasGap, want.route, want.cause, want.gap)
+		all := want.in.Fates(want.in, noon)
+		got, gap := all[0], Gap{}
+		for _, g := range all.Gaps(want.in) {
+			if g.Workload == workloadOf(got.Pod) {
+				gap = g
+			}
+		}
+		if got.Route != want.route || got.Cause != want.cause || gap.Cause != want.gap || gap.Cause != NoCause && gap.Why() == "" {
+			t.Errorf("%s: route %d, obstacle %+v and gap %+v; want route %d, cause %d and gap %d", name, got.Route, got.Obstacle, gap, want.route, want.cause, want.gap)
+		}
+		blockers := want.in.Blockers(want.in, noon)
+		if !slices.Equal(blockers, all.Blockers()) || (len(blockers) > 0) != (len(all.Along(HeldUp)) > 0) {
+			t.Errorf("%s: the short way finds the blockers %v, and the list has %v", name, blockers, all.Blockers())
 		}
 	}
 }

@@ -43,6 +43,9 @@ const (
 	Freeze          // the same, and the new node may be the cause (N-154)
 )
 
+// EndsDrain reports whether the old pod stays, so that the drain cannot go on.
+func (a Action) EndsDrain() bool { return a == Keep || a == Freeze }
+
 // isUnwanted reports whether the Deployment was deleted or scaled to 0.
 func (m Move) isUnwanted() bool { return m.Deployment == nil || m.Deployment.Replicas == 0 }
 

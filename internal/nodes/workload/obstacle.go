@@ -64,5 +64,8 @@ func (o Obstacle) Why() string {
 	return causes[o.Cause].why + " (" + o.Detail + ")"
 }
 
+// PreventsReturn reports whether the pod would get no successor even after its eviction. Such a pod holds up its node.
+func (o Obstacle) PreventsReturn() bool { return o.Cause == PodRefused }
+
 // Remedy returns what removes the obstacle, or "" if nothing does.
 func (o Obstacle) Remedy() string { return causes[o.Cause].remedy }

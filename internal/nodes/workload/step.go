@@ -28,11 +28,11 @@ func StepSize(replicas int) int { return max(1, replicas/4) }
 // Pace chooses the pods that leave a node in steps.
 type Pace struct {
 	*Ledger
-	On          *pods.OnNode
-	FateOf      func(*corev1.Pod) Fate
-	LastEvicted string            // the first pod of the last step; empty before the first step
-	Forbidden   map[string]string // the pods that the cluster does not let tasuki evict
-	IsProven    bool              // a hand-over has shown that pods start on the new node, so no single replica waits for that
+	On           *pods.OnNode
+	Fates        func() Fates
+	LastEvicted  string            // the first pod of the last step; empty before the first step
+	NotEvictable map[string]string // the pods that the cluster does not let tasuki evict
+	IsProven     bool              // a hand-over has shown that pods start on the new node, so no single replica waits for that
 
 	// Leaving returns the other nodes that Karpenter drains. Their pods can go at any moment.
 	Leaving func() map[string]bool
@@ -47,8 +47,8 @@ type Step struct {
 // Left returns the pods that still have to move, by name. It leaves to Karpenter what may not be evicted, and what has come to the node in spite of
 // the cordon, because that would come back.
 func (p Pace) Left() (left []*corev1.Pod) {
-	for _, pod := range p.On.Pods {
-		if !pod.CreationTimestamp.After(p.Began) && p.FateOf(pod).Route == Paced {
+	for _, pod := range p.Fates().Along(Paced) {
+		if !pod.CreationTimestamp.After(p.Began) {
 			left = append(left, pod)
 		}
 	}
@@ -109,7 +109,7 @@ func (p Pace) oneFirst(all []*corev1.Pod) (step []*corev1.Pod) {
 	isRefused := func(pod *corev1.Pod) bool { return pods.KeyOf(pod).String() == p.LastEvicted }
 	if i := slices.IndexFunc(all, isRefused); i >= 0 {
 		step = []*corev1.Pod{all[i]}
-	} else if p.LastEvicted != "" && p.Forbidden[p.LastEvicted] == "" {
+	} else if p.LastEvicted != "" && p.NotEvictable[p.LastEvicted] == "" {
 		return all
 	}
 	for _, pod := range all {

@@ -1,7 +1,7 @@
 // Package workload answers two questions about the workloads of a node: which pods may leave now, and are they back? Karpenter's drain is one
 // step with all pods, a paced drain is many steps, and a hand-over is a step that adds a pod first.
 //
-// A [Situation] says what happens to each pod. A [Departure] says whether the pods of a node may begin to leave. From then on, a [Ledger] follows them.
+// A [Drain] says what happens to each pod. A [Departure] says whether the pods of a node may begin to leave. From then on, a [Ledger] follows them.
 // All get what they need as values.
 package workload
 
