@@ -105,6 +105,7 @@ var settings = []struct{ values, object, path, want string }{
 	{`controller: {restartNamespaces: [a, b]}`, controller, container + "args[7]}", "--restart-namespaces=a,b"},
 	{`controller: {movePods: true}`, controller, container + "args[7]}", "--restart-namespaces=*"},
 	{`controller: {movePods: true}`, "ClusterRole tasuki-controller", `{.rules[?(@.verbs[0]=="patch")].resources}`, `["pods"]`},
+	{`controller: {movePods: true}`, "ValidatingAdmissionPolicyBinding tasuki-dry-runs-only", "{.spec.validationActions}", `["Deny"]`},
 	{`controller: {movePods: true}`, "ValidatingAdmissionPolicyBinding tasuki-restarts-only", "{.spec.validationActions}", `["Deny"]`},
 	{`controller: {allowEvictions: true}`, "ClusterRole tasuki-controller", `{.rules[?(@.resources[0]=="pods/eviction")].verbs}`, `["create"]`},
 	{`controller: {restartNamespaces: [a]}`, "Role tasuki-controller-restart", "{.metadata.namespace} {.rules[*].resources[*]} {.rules[*].verbs[*]}", "a pods pods/eviction resourcequotas patch create list"},

@@ -33,7 +33,7 @@ controller:
   logFormat: json # or text
   maxRotations: 3 # how many NodePools may rotate at the same time; 0: no limit
   # Lets the controller evict pods and hand over single replicas in all namespaces, so that pods move without a gap (docs/nodes/workloads.md).
-  # An admission policy keeps it from changing anything else in a Deployment. It needs Kubernetes 1.30, and replaces the next two values.
+  # It also tries each successor in a dry run. Admission policies allow nothing else. It needs Kubernetes 1.30, and replaces the next two values.
   movePods: false
   # Namespaces in which the controller may hand over single replicas, so that their successors start first
   # (docs/nodes/workloads.md). It gets the right to evict and patch all pods there, and with it to run any image.

@@ -100,7 +100,23 @@ func (c *clusterFlags) newClient() (client.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	return client.New(config, client.Options{Scheme: controller.Scheme()})
+	own, err := client.New(config, client.Options{Scheme: controller.Scheme()})
+	if err != nil {
+		return nil, err
+	}
+	return personalClient{own, config}, nil
+}
+
+// personalClient is a cluster.Impersonator.
+type personalClient struct {
+	client.Client
+	config *rest.Config
+}
+
+func (c personalClient) As(user string) (client.Client, error) {
+	config := rest.CopyConfig(c.config)
+	config.Impersonate, config.WarningHandler = rest.ImpersonationConfig{UserName: user}, rest.NoWarnings{}
+	return client.New(config, client.Options{Scheme: c.Scheme(), Mapper: c.RESTMapper()})
 }
 
 func (c *clusterFlags) newInspector() (*report.Inspector, client.Client, error) {

@@ -73,6 +73,7 @@ func (w *World) DecideOnDemand(between func(*rotation.Snapshot)) (d rotation.Dec
 		copyNeeds(d.Needs, all.Workloads, t.Workloads)
 		copyNeeds(d.Needs, all.Quotas, t.Quotas)
 		copyNeeds(d.Needs, all.DryRuns, t.DryRuns)
+		copyNeeds(d.Needs, all.Successors, t.Successors)
 		copyNeeds(d.Needs, all.Volumes, t.Volumes)
 		copyNeeds(d.Needs, all.OtherNodes, t.OtherNodes)
 		copyNeeds(d.Needs, all.Peers, t.Peers)

@@ -63,4 +63,30 @@ metadata:
   name: tasuki-restarts-only
   labels: {{- include "tasuki.labels" "controller" | nindent 4 }}
 spec: {policyName: tasuki-restarts-only, validationActions: [Deny]}
+---
+# Whoever may create a pod can read the Secrets of its namespace. This leaves the controller only the dry run, outside of its own namespace.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: tasuki-dry-runs-only
+  labels: {{- include "tasuki.labels" "controller" | nindent 4 }}
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+    - {apiGroups: [""], apiVersions: ["*"], operations: [CREATE], resources: [pods]}
+  matchConditions:
+  - name: is-the-controller
+    expression: request.userInfo.username == "system:serviceaccount:{{ .Release.Namespace }}:tasuki-controller"
+  validations:
+  - expression: request.namespace == "{{ .Release.Namespace }}" || has(request.dryRun) && request.dryRun
+    message: tasuki-controller may create a pod here only as a dry run
+    reason: Forbidden
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: tasuki-dry-runs-only
+  labels: {{- include "tasuki.labels" "controller" | nindent 4 }}
+spec: {policyName: tasuki-dry-runs-only, validationActions: [Deny]}
 {{- end }}

@@ -29,10 +29,10 @@ rules:
   resources: [poddisruptionbudgets]
   verbs: [list]
 {{- if .Values.controller.movePods }}
-# The hand-over of a single replica. admission.yaml allows nothing else.
+# The hand-over of a single replica, and the dry run of a successor. admission.yaml allows nothing else.
 - apiGroups: [""]
   resources: [pods]
-  verbs: [patch]
+  verbs: [patch, create]
 # Whether a second pod has room.
 - apiGroups: [""]
   resources: [resourcequotas]

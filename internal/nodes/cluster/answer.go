@@ -83,6 +83,7 @@ func (r *Reading) read(ctx context.Context, nodes []rotation.PodsOn, needs known
 		func() error { return r.readWorkloads(ctx, known.Of[rotation.WorkloadNamed](needs)) },
 		func() error { return r.readRefusals(ctx, known.Of[rotation.RefusalOf](needs)) },
 		func() error { return r.readDryRuns(ctx, known.Of[rotation.DryRunOf](needs)) },
+		func() error { return r.readSuccessors(ctx, known.Of[rotation.SuccessorOf](needs)) },
 		func() error { return fill(ctx, needs, t.Quotas, r.readQuotas) },
 		func() error { return fill(ctx, needs, t.Volumes, r.readVolumes) },
 		func() error { return fill(ctx, needs, t.OtherNodes, r.readOtherNodes) },

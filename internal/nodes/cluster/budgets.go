@@ -6,6 +6,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -65,6 +66,7 @@ func (x *budgetIndex) add(b *policyv1.PodDisruptionBudget) {
 		Unhealthy: b.Spec.UnhealthyPodEvictionPolicy != nil && *b.Spec.UnhealthyPodEvictionPolicy == policyv1.AlwaysAllow,
 		Stale:     b.Status.ObservedGeneration < b.Generation,
 		Expected:  int(b.Status.ExpectedPods), ClosedSince: closedSince(b),
+		WhyNotComputed: whyNotComputed(b),
 	})
 }
 
@@ -83,6 +85,15 @@ func closedSince(b *policyv1.PodDisruptionBudget) time.Time {
 		return c.LastTransitionTime.Time
 	}
 	return time.Time{}
+}
+
+// whyNotComputed quotes why Kubernetes cannot compute a budget, or returns "".
+func whyNotComputed(b *policyv1.PodDisruptionBudget) string {
+	c := meta.FindStatusCondition(b.Status.Conditions, policyv1.DisruptionAllowedCondition)
+	if c == nil || c.Reason != policyv1.SyncFailedReason {
+		return ""
+	}
+	return strings.TrimSuffix(c.Reason+": "+c.Message, ": ")
 }
 
 // selecting returns the budgets that select at least one of the pods.

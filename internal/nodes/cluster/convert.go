@@ -143,6 +143,7 @@ func NodeClaimFrom(c *karpv1.NodeClaim) rotation.NodeClaim {
 		Requirements: requirementsFrom(c.Spec.Requirements),
 		NodeName:     c.Status.NodeName,
 		Allocatable:  c.Status.Allocatable,
+		Capacity:     c.Status.Capacity,
 	}
 	if c.DeletionTimestamp != nil {
 		out.Deleting = c.DeletionTimestamp.Time

@@ -4,13 +4,12 @@ import (
 	"context"
 	"encoding/json"
 	"maps"
-	"regexp"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	appsv1 "k8s.io/api/apps/v1"
+	authorizationv1 "k8s.io/api/authorization/v1"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
@@ -24,39 +23,56 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 )
 
-// DryRuns asks admission about hand-overs, and turns its words into codes (N-184). It changes nothing in the cluster.
+// DryRuns asks admission about hand-overs and successors, and turns its words into codes (N-184, N-320). It changes nothing in the cluster.
 type DryRuns struct {
 	Client client.Client
 
-	tried   atomic.Int64
-	mu      sync.Mutex
-	answers map[string]dryRun // by the namespace and name of the pod
+	triedHandOvers, triedSuccessors atomic.Int64
+
+	handOvers  keptAnswers[string, workload.Obstacle] // by the namespace and name of the pod
+	successors keptAnswers[rotation.SuccessorOf, trial]
+
+	chooseCreator sync.Once
+	asController  client.Client // nil unless Client is an Impersonator that may use that account
 }
 
-type dryRun struct {
-	workload.Obstacle
-	until time.Time
+// Impersonator is the client of a person.
+type Impersonator interface {
+	// As returns a client that acts as another user.
+	As(user string) (client.Client, error)
+}
+
+// creator returns the client that tries successors. A policy can refuse a pod because of who asks, so a person asks as the controller if allowed.
+func (d *DryRuns) creator(ctx context.Context, namespace string) client.Client {
+	d.chooseCreator.Do(func() {
+		person, isPerson := d.Client.(Impersonator)
+		if !isPerson {
+			return
+		}
+		c, err := person.As("system:serviceaccount:" + namespace + ":" + AccountName)
+		if err != nil {
+			return
+		}
+		isAllowed, _ := IsAllowed(ctx, c, authorizationv1.ResourceAttributes{Verb: "create", Resource: "pods"})
+		if isAllowed {
+			d.asController = c
+		}
+	})
+	if d.asController != nil {
+		return d.asController
+	}
+	return d.Client
 }
 
 // How long an answer stands. The real write shows a new refusal, but only a dry run shows the end of one.
 const consentLasts, refusalLasts = 10 * time.Minute, time.Minute
 
-func (d *DryRuns) recall(pod string, now time.Time) (workload.Obstacle, bool) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.answers[pod].Obstacle, now.Before(d.answers[pod].until)
-}
-
 func (d *DryRuns) remember(pod string, o workload.Obstacle, now time.Time) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.answers == nil {
-		d.answers = map[string]dryRun{}
+	lasts := consentLasts
+	if o.Cause != workload.NoCause {
+		lasts = refusalLasts
 	}
-	maps.DeleteFunc(d.answers, func(_ string, a dryRun) bool { return !now.Before(a.until) })
-	if d.answers[pod] = (dryRun{o, now.Add(consentLasts)}); o.Cause != workload.NoCause {
-		d.answers[pod] = dryRun{o, now.Add(refusalLasts)}
-	}
+	d.handOvers.remember(pod, o, now, lasts)
 }
 
 // Learn lets the refusal of a real hand-over replace the answer of its dry run. d may be nil.
@@ -72,7 +88,7 @@ const mostDryRuns = 500
 func (r *Reading) readDryRuns(ctx context.Context, asked []rotation.DryRunOf) error {
 	found, reads := make([]workload.Obstacle, len(asked)), []func(context.Context) error{}
 	for i, key := range asked {
-		if r.DryRuns == nil || r.ForCommand && r.DryRuns.tried.Add(1) > mostDryRuns {
+		if r.DryRuns == nil || r.ForCommand && r.DryRuns.triedHandOvers.Add(1) > mostDryRuns {
 			break
 		}
 		reads = append(reads, func(ctx context.Context) (err error) {
@@ -89,9 +105,9 @@ func (r *Reading) readDryRuns(ctx context.Context, asked []rotation.DryRunOf) er
 	return nil
 }
 
-// dryRun tries the hand-over. A command also tries the successor: the controller may create no pod in the namespaces of others.
+// dryRun tries the hand-over.
 func (r *Reading) dryRun(ctx context.Context, key rotation.DryRunOf) (workload.Obstacle, error) {
-	o, isKnown := r.DryRuns.recall(key.Pod.String(), r.now)
+	o, isKnown := r.DryRuns.handOvers.recall(key.Pod.String(), r.now)
 	if isKnown {
 		return o, nil
 	}
@@ -99,12 +115,7 @@ func (r *Reading) dryRun(ctx context.Context, key rotation.DryRunOf) (workload.O
 	if found, err := GetObject(ctx, r.Live, key.Pod, &pod); !found || pods.IsHandedOver(&pod) {
 		return workload.Obstacle{}, unlessForbidden(err)
 	}
-	if o = (workload.Obstacle{}); r.ForCommand {
-		o = r.trySuccessor(ctx, &pod)
-	}
-	if o.Cause == workload.NoCause {
-		o = r.tryHandOver(ctx, &pod, key.Deployment)
-	}
+	o = r.tryHandOver(ctx, &pod, key.Deployment)
 	r.DryRuns.remember(key.Pod.String(), o, r.now)
 	return o, nil
 }
@@ -149,43 +160,18 @@ func (d *DryRuns) judgeRefusal(ctx context.Context, pod *corev1.Pod, err error) 
 	if unchanged := d.Client.Patch(ctx, pod.DeepCopy(), client.RawPatch(types.MergePatchType, []byte("{}")), client.DryRunAll); !IsRefusal(unchanged) || lacksRight(unchanged) {
 		return o
 	}
-	asking, cancel := context.WithTimeout(ctx, 5*time.Second) // the client would wait for a budget
-	defer cancel()
-	eviction := &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: pod.Name}, DeleteOptions: &metav1.DeleteOptions{DryRun: []string{metav1.DryRunAll}}}
-	if !IsDenial(d.Client.SubResource("eviction").Create(asking, pod, eviction, client.DryRunAll)) {
+	if !isEvictionDenied(ctx, d.Client, pod) {
 		o.Cause = workload.PodRefused
 	}
 	return o
 }
 
-// trySuccessor creates the pod that the ReplicaSet would create.
-func (r *Reading) trySuccessor(ctx context.Context, pod *corev1.Pod) workload.Obstacle {
-	var set appsv1.ReplicaSet
-	owner, _ := pods.ReplicaSetOf(pod)
-	if found, _ := GetObject(ctx, r.Live, client.ObjectKey{Namespace: pod.Namespace, Name: owner.Name}, &set); !found {
-		return workload.Obstacle{}
-	}
-	owner.BlockOwnerDeletion = nil // it would need one more right
-	next := &corev1.Pod{ObjectMeta: set.Spec.Template.ObjectMeta, Spec: set.Spec.Template.Spec}
-	next.Namespace, next.Name, next.GenerateName, next.OwnerReferences = pod.Namespace, "", set.Name+"-", []metav1.OwnerReference{owner}
-	err := r.DryRuns.Client.Create(ctx, next, client.DryRunAll)
-	if !IsRefusal(err) || lacksRight(err) || LacksDryRun(err) {
-		return workload.Obstacle{}
-	}
-	return refusalOfPod(err.Error())
-}
-
-var (
-	nameOfPod  = regexp.MustCompile(`^pods "[^"]*" is forbidden: `)
-	quotaNamed = regexp.MustCompile(`exceeded quota: ([^,]+)`)
-)
-
-// refusalOfPod turns what the API server has said to a new pod into a code. It has none for a full quota.
-func refusalOfPod(message string) workload.Obstacle {
-	if quota := quotaNamed.FindStringSubmatch(message); quota != nil {
-		return workload.Obstacle{Cause: workload.QuotaFull, Detail: quota[1]}
-	}
-	return workload.Obstacle{Cause: workload.PodRefused, Detail: nameOfPod.ReplaceAllString(message, "")}
+// isEvictionDenied reports whether admission denies the dry run of an eviction.
+func isEvictionDenied(ctx context.Context, c client.Client, pod *corev1.Pod) bool {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second) // the client would wait for a budget
+	defer cancel()
+	eviction := &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: pod.Name}, DeleteOptions: &metav1.DeleteOptions{DryRun: []string{metav1.DryRunAll}}}
+	return IsDenial(c.SubResource("eviction").Create(ctx, pod, eviction, client.DryRunAll))
 }
 
 // FieldOwner is the field manager of a hand-over.

@@ -6,11 +6,14 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 )
 
@@ -69,12 +72,16 @@ func TestRefusalsOfAHandOver(t *testing.T) {
 }
 
 func TestRefusalsOfASuccessor(t *testing.T) {
-	for message, want := range map[string]workload.Obstacle{
-		`exceeded quota: team, requested: pods=1, used: pods=3, limited: pods=3`: {Cause: workload.QuotaFull, Detail: "team"},
-		`failed quota: team: must specify limits.cpu`:                            {Cause: workload.PodRefused, Detail: "failed quota: team: must specify limits.cpu"},
-	} {
-		if got := refusalOfPod(`pods "web-x7k2p" is forbidden: ` + message); got != want {
-			t.Errorf("%s: got %+v, want %+v", message, got, want)
-		}
+	const prefix = `pods "web-x7k2p" is forbidden: `
+	if got := refusalOfPod(prefix + "failed quota: team: must specify limits.cpu"); got.Refusal != "failed quota: team: must specify limits.cpu" || got.Excess != nil {
+		t.Errorf("a missing limit gives %+v", got)
+	}
+	got := refusalOfPod(prefix + "exceeded quota: team, requested: pods=1,requests.cpu=200m, used: pods=3,requests.cpu=400m, limited: pods=3,requests.cpu=300m")
+	amounts := func(count, cpu string) corev1.ResourceList {
+		return corev1.ResourceList{corev1.ResourcePods: resource.MustParse(count), corev1.ResourceRequestsCPU: resource.MustParse(cpu)}
+	}
+	want := &pods.Excess{Quota: "team", Requested: amounts("1", "200m"), Used: amounts("3", "400m"), Hard: amounts("3", "300m")}
+	if got.Refusal != "" || !equality.Semantic.DeepEqual(got.Excess, want) {
+		t.Errorf("a full quota gives %+v", got.Excess)
 	}
 }

@@ -14,6 +14,9 @@ const DefaultMaxRotations = 3
 // DefaultNamespace is that of the controller if nobody says otherwise.
 const DefaultNamespace = "node-rotation-system"
 
+// AccountName is the name of the controller's ServiceAccount.
+const AccountName = "tasuki-controller"
+
 // LeaseName is the name of the controller's lease.
 const LeaseName = "tasuki-controller"
 

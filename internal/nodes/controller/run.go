@@ -92,8 +92,14 @@ func Run(ctx context.Context, config *rest.Config, o Options) error {
 	if err != nil {
 		return fmt.Errorf("set up the client: %w", err)
 	}
+	quiet := rest.CopyConfig(config)
+	quiet.WarningHandler = rest.NoWarnings{} // they are about the pods of others, and would come with each dry run
+	forDryRuns, err := client.New(quiet, client.Options{Scheme: scheme, Mapper: direct.RESTMapper()})
+	if err != nil {
+		return fmt.Errorf("set up the client: %w", err)
+	}
 	r := &PoolReconciler{
-		Observer: cluster.Observer{Live: direct, Namespace: o.Namespace, MaxRotations: o.MaxRotations, HandOverNamespaces: o.HandOverNamespaces, DryRuns: &cluster.DryRuns{Client: direct}},
+		Observer: cluster.Observer{Live: direct, Namespace: o.Namespace, MaxRotations: o.MaxRotations, HandOverNamespaces: o.HandOverNamespaces, DryRuns: &cluster.DryRuns{Client: forDryRuns}},
 		Client:   direct, Now: time.Now,
 		PlaceholderImage: o.PlaceholderImage, PlaceholderPriorityClass: o.PlaceholderPriorityClass,
 		PlaceholderLabels: o.PlaceholderLabels, PlaceholderAnnotations: o.PlaceholderAnnotations,

@@ -65,7 +65,7 @@ func Examine(s rotation.Snapshot, now time.Time) []rotation.Reason {
 	fatal := slices.ContainsFunc(fs, func(f rotation.Reason) bool { return f.Severity == rotation.Fatal })
 	if c := s.EarliestDeadline(); c != nil && len(record.ActiveClaims(s.NodePool.Annotations)) == 0 && p.Way().Surges {
 		if f, short := s.HeadroomFinding(p, c); short {
-			f.Remedy = headroomRemedy
+			f.Remedy = s.HeadroomRemedy(c)
 			fs = append(fs, f)
 		}
 	}

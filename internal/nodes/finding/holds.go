@@ -84,7 +84,8 @@ func (h Hold) CanCostNode() bool {
 func (h Hold) Remedy() string {
 	options, p := h.options(), h.pool.Governance.Policy
 	// A terminationGracePeriod that is added to the NodePool does not reach this node.
-	if !p.ForceBlockedNodes && h.claim.GracePeriod != nil && h.claim.ExpireAfter != nil {
+	canForce := !p.ForceBlockedNodes && h.claim.GracePeriod != nil && h.claim.ExpireAfter != nil
+	if canForce && !h.fateWithHandOvers().PreventsReturn() && !h.isStranded() { // such a pod would not come back
 		options = append(options, "set surge.forceBlockedNodes.enabled to end the pod in the node's last window")
 	}
 	return strings.Join(options, ", or ")
@@ -105,6 +106,12 @@ func (h Hold) options() []string {
 	switch {
 	case fate.PreventsReturn():
 		return []string{fate.Remedy()}
+	case h.budget.WhyNotComputed != "":
+		return []string{"narrow the selector of the budget to the pods of one Deployment or StatefulSet"}
+	case h.isStranded() && !p.Way().Surges && h.pool.WhyNoRoomAfter(h.claim) != "":
+		return []string{"raise spec.limits of the NodePool"}
+	case h.isStranded() && h.pool.SuccessorOf(h.pod).DescribeGrowth(h.pod) != "":
+		return []string{"lower the requests that admission gives the pod", "let the NodePool launch larger nodes"}
 	case h.NeverStarts:
 		return []string{"repair or delete the pod"}
 	case !h.Until.IsZero() && IsJob(h.pod):
@@ -141,6 +148,8 @@ func (h Hold) options() []string {
 	}
 	return options
 }
+
+func (h Hold) isStranded() bool { return h.pool.StrandedOn(h.claim).Why[pods.KeyOf(h.pod)] != "" }
 
 func (h Hold) hasSeveralBudgets() bool {
 	others := func(b pods.Budget) bool { return !b.Selects(h.pod) }

@@ -15,8 +15,6 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
-const headroomRemedy = "raise the limit, or set surge.mode to Never"
-
 // Preview returns the findings of Examine, and those that only tasuki plan and tasuki init show. No decision depends on them.
 func Preview(s rotation.Snapshot, now time.Time) []rotation.Reason {
 	fs, p, pool := Examine(s, now), s.Governance.Policy, s.NodePool
@@ -31,6 +29,9 @@ func Preview(s rotation.Snapshot, now time.Time) []rotation.Reason {
 	add(CoveredWindowsFinding(p, pool, now))
 	add(fullPoolFinding(&s, p))
 	add(sharedWorkloadFinding(&s, p))
+	for i := range s.NodeClaims {
+		add(s.LargeSuccessorFinding(&s.NodeClaims[i]))
+	}
 	if pool.OptsOut {
 		add(warning(reason.TemplateOptsOut, "remove the annotation from the template ("+DriftWarning+") and from the Nodes; a disruption budget with reasons stops only Karpenter",
 			"spec.template of the NodePool gives %s=true to every new node, so tasuki replaces none of them", record.AnnotationDoNotDisrupt))
@@ -83,7 +84,7 @@ func fullPoolFinding(s *rotation.Snapshot, p *rotation.Policy) rotation.Reason {
 		limit, used := pool.Limits[name], pool.InUse[name]
 		needed := !used.IsZero() || name == corev1.ResourceCPU || name == corev1.ResourceMemory // a limit of 0 GPUs stops no other node
 		if needed && used.Cmp(limit) >= 0 {
-			return warning(reason.NoHeadroom, headroomRemedy,
+			return warning(reason.NoHeadroom, s.HeadroomRemedy(s.EarliestDeadline()),
 				"spec.limits.%s of NodePool %s is %s and %s are in use, so no node can be added; the forecast needs the pods to show which nodes this stops", name, pool.Name, &limit, &used)
 		}
 	}

@@ -54,7 +54,7 @@ ResourceQuota:
 PodDisruptionBudget:
   metadata: {name, namespace, uid, generation}
   spec: {selector, minAvailable, maxUnavailable, unhealthyPodEvictionPolicy}
-  status: {observedGeneration, disruptionsAllowed, currentHealthy, desiredHealthy, expectedPods, conditions: {type, status, lastTransitionTime}}
+  status: {observedGeneration, disruptionsAllowed, currentHealthy, desiredHealthy, expectedPods, conditions: {type, status, reason, message, lastTransitionTime}}
 Deployment: &workload
   metadata: {name, namespace, uid, labels: {serving.knative.dev/revision}, annotations: {noderotation.io/}}
   spec:

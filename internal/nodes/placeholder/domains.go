@@ -57,6 +57,12 @@ func (o *Order) valuesOf(key string) (values []string) {
 // Allows reports whether requirements accept a value of a label.
 func Allows(rs []Requirement, key, value string) bool { return allowedValues(rs, key).Has(value) }
 
+// ListedValues returns the values of a label that requirements accept. It returns false if they do not list them.
+func ListedValues(rs []Requirement, key string) ([]string, bool) {
+	allowed := allowedValues(rs, key)
+	return allowed.Values(), allowed.Operator() == corev1.NodeSelectorOpIn
+}
+
 func (o *Order) changesDomain(d pods.Domain) bool {
 	for key, value := range d.Labels {
 		if o.Labels[key] != value {

@@ -52,6 +52,8 @@ type Budget struct {
 	Unhealthy bool     // unhealthyPodEvictionPolicy is AlwaysAllow
 	Stale     bool     // status.observedGeneration is not the current generation
 
+	WhyNotComputed string // Kubernetes cannot count its pods, so it allows nothing, however many are ready
+
 	Expected    int       // status.expectedPods
 	ClosedSince time.Time // zero if it is open, or the status does not say
 	InDrain     bool      // it has closed during a drain that concerns its pods, as the budget of an operator does; only the commands find that out
@@ -63,7 +65,10 @@ const RecoveryTime = 30 * time.Minute
 // IsRecovering reports whether the budget allows no eviction only for a moment: because of a drain, or because pods are missing that are about
 // to come back (N-260).
 func (b Budget) IsRecovering(now time.Time) bool {
-	return (b.Stale || b.Allowed <= 0) && (b.Expected > b.Desired || b.InDrain) && (b.ClosedSince.IsZero() || now.Sub(b.ClosedSince) < RecoveryTime)
+	isClosed := b.Stale || b.Allowed <= 0
+	canOpen := b.WhyNotComputed == "" && (b.Expected > b.Desired || b.InDrain)
+	isRecent := b.ClosedSince.IsZero() || now.Sub(b.ClosedSince) < RecoveryTime
+	return isClosed && canOpen && isRecent
 }
 
 // Recovered returns the budget as it is when so many of its pods are back. It allows at least one eviction.
@@ -90,6 +95,22 @@ func OnlyJobs(blockers []Blocker) bool {
 func CordonMayOpenBudget(blockers []Blocker) bool {
 	stays := func(b Blocker) bool { return !b.Ends && !b.CordonMayEnd }
 	return len(blockers) > 0 && !OnlyJobs(blockers) && !slices.ContainsFunc(blockers, stays)
+}
+
+// hasItsPods reports whether the budget has all the healthy pods that it wants, so that one more would open it.
+func (b Budget) hasItsPods() bool { return b.WhyNotComputed == "" && b.Healthy >= b.Desired }
+
+// blockerFor returns the blocker of a budget that allows no eviction of these pods.
+func (b Budget) blockerFor(names []string, now time.Time) Blocker {
+	why := fmt.Sprintf("it allows no disruption (%d of %d healthy pods that it wants)", b.Healthy, b.Desired)
+	if b.WhyNotComputed != "" {
+		why = fmt.Sprintf("it allows no disruption because Kubernetes cannot compute it (%s)", b.WhyNotComputed)
+	}
+	return Blocker{
+		Kind: "PodDisruptionBudget", Name: b.Namespace + "/" + b.Name, Why: why + ", and protects " + strings.Join(names, ", "), Protects: names[0],
+		CordonMayEnd: b.hasItsPods(), // a cordon heals no pod
+		Passes:       b.IsRecovering(now),
+	}
 }
 
 // Selects reports whether the budget is about the pod.
@@ -147,12 +168,9 @@ func EvictionBlockers(pods []*corev1.Pod, budgets []Budget, now time.Time) []Blo
 		}
 	}
 	for _, b := range budgets {
-		name := b.Namespace + "/" + b.Name
-		if names := protected[name]; len(names) > 0 {
-			fromBudgets = append(fromBudgets, Blocker{Kind: "PodDisruptionBudget", Name: name, Why: fmt.Sprintf("it allows no disruption (%d of %d healthy pods that it wants), and protects %s", b.Healthy, b.Desired, strings.Join(names, ", "))})
-			fromBudgets[len(fromBudgets)-1].Protects = names[0]
-			fromBudgets[len(fromBudgets)-1].CordonMayEnd = b.Healthy >= b.Desired // a cordon heals no pod
-			fromBudgets[len(fromBudgets)-1].Passes = b.IsRecovering(now)
+		names := protected[b.Namespace+"/"+b.Name]
+		if len(names) > 0 {
+			fromBudgets = append(fromBudgets, b.blockerFor(names, now))
 		}
 	}
 	slices.SortFunc(fromBudgets, func(a, b Blocker) int { return strings.Compare(a.Name, b.Name) })
@@ -232,5 +250,8 @@ func KeepsAPod(budgets []Budget, pod *corev1.Pod) bool {
 // SuccessorOpensBudgets reports whether the pod may be evicted when its workload has one more ready pod, and those that are on their way are back.
 func SuccessorOpensBudgets(budgets []Budget, pod *corev1.Pod, now time.Time) bool {
 	own := slices.DeleteFunc(slices.Clone(budgets), func(b Budget) bool { return !b.Selects(pod) })
-	return len(own) == 0 || len(own) == 1 && (own[0].Healthy >= own[0].Desired || own[0].IsRecovering(now))
+	if len(own) != 1 {
+		return len(own) == 0
+	}
+	return own[0].hasItsPods() || own[0].IsRecovering(now)
 }

@@ -36,3 +36,8 @@ func Names(some []*corev1.Pod) []string {
 	}
 	return names
 }
+
+// HasKeyOf returns a function that reports whether a pod has the namespace and the name of this one.
+func HasKeyOf(pod *corev1.Pod) func(*corev1.Pod) bool {
+	return func(other *corev1.Pod) bool { return KeyOf(other) == KeyOf(pod) }
+}

@@ -128,7 +128,7 @@ var (
 	})
 	DrainBlocked = define(Row{
 		Code: "drainBlocked", Scope: OfPods, Lasts: UntilChanged, NeedsPerson: true,
-		Meaning: "A pod on it may not be evicted: it has `karpenter.sh/do-not-disrupt`, its PodDisruptionBudget allows no eviction, or its long grace period would make Karpenter delete it past that budget. Or it [could run on no other node](workloads.md#a-place-for-every-pod). With `waitForPods`, this is also a pod without an owner that would start it again. tasuki replaces it later, or never if the pod stays.",
+		Meaning: "A pod on it may not be evicted: it has `karpenter.sh/do-not-disrupt`, its PodDisruptionBudget allows no eviction, or its long grace period would make Karpenter delete it past that budget. Or it [could run on no other node](workloads.md#a-place-for-every-pod), or [its successor would be refused](admission.md#successors). With `waitForPods`, this is also a pod without an owner that would start it again. tasuki replaces it later, or never if the pod stays.",
 		Remedy:  "Ask the owner of the pod for a second replica, for a budget that allows one eviction, or to repair replicas that are down. For a job or an operator, set `surge.waitForPods.enabled`. There are [more choices](runbook.md#pods-that-hold-up-a-node).",
 	})
 	WorkloadAtRisk = define(Row{
@@ -400,6 +400,16 @@ var (
 		Code: "ShortLead", Scope: Warning,
 		Meaning: "The `expireAfter` of this node is too short for the policy. tasuki replaces it as early as possible, but maybe not in time.",
 		Remedy:  "Raise `expireAfter` in the template of the NodePool. It applies to new nodes, and the old ones then [drift](images.md#what-karpenter-does-by-itself). If it is long enough already, use `tasuki rotate NODE --now` for a node that `tasuki plan` shows as lost.",
+	})
+	SuccessorIsLarger = define(Row{
+		Code: "SuccessorIsLarger", Scope: Warning,
+		Meaning: "Only in `tasuki plan` and `tasuki init`: admission gives the next pod of a workload more than any node of the pool has now. A vertical autoscaler or a LimitRange can do that.",
+		Remedy:  "Check that the NodePool can launch such a node. If it cannot, each attempt fails, and the old pod stays.",
+	})
+	SuccessorNotTried = define(Row{
+		Code: "SuccessorNotTried", Scope: Warning,
+		Meaning: "A dry run of a new pod was not possible. So a pod can leave although admission would refuse its successor.",
+		Remedy:  "See [successors](admission.md#successors).",
 	})
 	NoHeadroom = define(Row{
 		Code: "InsufficientHeadroom", Scope: Warning, NeedsPerson: true,

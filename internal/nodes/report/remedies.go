@@ -58,6 +58,9 @@ func (r remedies) remedyFor(cause reason.Code, claim string) string {
 	case reason.DisruptionBudget:
 		return `Add reasons: [Drifted, Empty, Underutilized] to the NodePool's budget with nodes: "0", so that it stops only Karpenter.`
 	case reason.InsufficientHeadroom:
+		if r.needsSurge(claim) {
+			return "Raise spec.limits of the NodePool by the size of one node."
+		}
 		return "Raise spec.limits of the NodePool by the size of one node, or set surge.mode to Never."
 	case reason.WorkloadAtRisk:
 		return "Repair the pods that are down. tasuki explain nodepool " + pool.Name + " names their workload."
@@ -73,6 +76,13 @@ func (r remedies) remedyFor(cause reason.Code, claim string) string {
 		}
 	}
 	return ""
+}
+
+// needsSurge reports whether the limits would leave no room for the next node even if the old one went first.
+func (r remedies) needsSurge(claim string) bool {
+	name, _, _ := strings.Cut(claim, "+")
+	c := cmp.Or(r.pool.ClaimNamed(name), r.pool.EarliestDeadline())
+	return c != nil && r.pool.WhyNoRoomAfter(c) != ""
 }
 
 // lacksTurn reports whether a node is lost only because others were replaced in its time.

@@ -3,6 +3,7 @@ package report
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
@@ -19,7 +20,8 @@ func (o *Objects) fillBudgetStatus() {
 		if s := b.Status; b.UID != "" || s.ObservedGeneration != 0 || s.DisruptionsAllowed != 0 || s.CurrentHealthy != 0 || s.DesiredHealthy != 0 {
 			continue
 		}
-		healthy := countSelected(b, o.index)
+		selected := selectedBy(b, o.index)
+		healthy := len(slices.DeleteFunc(slices.Clone(selected), func(pod *corev1.Pod) bool { return pod.DeletionTimestamp != nil || pods.HasFinished(pod) }))
 		desired, err := intstr.GetScaledValueFromIntOrPercent(cmp.Or(b.Spec.MaxUnavailable, b.Spec.MinAvailable), healthy, true)
 		if err != nil { // without a valid number, Kubernetes allows no eviction either
 			continue
@@ -31,18 +33,32 @@ func (o *Objects) fillBudgetStatus() {
 			ObservedGeneration: b.Generation, CurrentHealthy: int32(healthy), DesiredHealthy: int32(desired), DisruptionsAllowed: int32(max(0, healthy-desired)),
 			ExpectedPods: int32(healthy),
 		}
+		failIfUnscalable(b, selected)
 	}
 }
 
-func countSelected(b *policyv1.PodDisruptionBudget, all *podIndex) (n int) {
+// failIfUnscalable does what Kubernetes does with a budget that depends on the number of replicas, if a pod has an owner without one.
+func failIfUnscalable(b *policyv1.PodDisruptionBudget, selected []*corev1.Pod) {
+	needsScale := b.Spec.MaxUnavailable != nil || b.Spec.MinAvailable.Type == intstr.String
+	lacksScale := func(pod *corev1.Pod) bool { return pods.OwnedBy(pod, "Job") || pods.OwnedBy(pod, "DaemonSet") }
+	if needsScale && slices.ContainsFunc(selected, lacksScale) {
+		b.Status.DisruptionsAllowed = 0
+		b.Status.Conditions = []metav1.Condition{{
+			Type: policyv1.DisruptionAllowedCondition, Status: metav1.ConditionFalse, Reason: policyv1.SyncFailedReason,
+			Message: "it selects a pod of a Job or a DaemonSet, which have no scale subresource",
+		}}
+	}
+}
+
+func selectedBy(b *policyv1.PodDisruptionBudget, all *podIndex) (selected []*corev1.Pod) {
 	selector, err := metav1.LabelSelectorAsSelector(b.Spec.Selector)
 	if err != nil {
-		return 0
+		return nil
 	}
 	_ = all.EachPod(context.Background(), b.Namespace, selector, func(pod *corev1.Pod) { // an index does not fail
-		if pod.Namespace == b.Namespace && pod.DeletionTimestamp == nil && !pods.HasFinished(pod) {
-			n++
+		if pod.Namespace == b.Namespace {
+			selected = append(selected, pod)
 		}
 	})
-	return n
+	return selected
 }

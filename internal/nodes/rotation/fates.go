@@ -85,6 +85,8 @@ func (a *aroundNode) QuotasIn(namespace string) pods.Quotas {
 	return a.pool.Reads.Quotas.Get(QuotasIn(namespace), a.pool.needs)
 }
 
+func (a *aroundNode) SuccessorOf(pod *corev1.Pod) pods.Successor { return a.pool.SuccessorOf(pod) }
+
 func (a *aroundNode) TryHandOver(pod *corev1.Pod, deployment *workload.State) workload.Obstacle {
 	return a.pool.Reads.DryRuns.Get(DryRunOf{pods.KeyOf(pod), deployment.UID}, a.pool.needs)
 }
@@ -100,7 +102,7 @@ func (a *aroundNode) FitsBeside(pod *corev1.Pod) bool {
 		return true
 	}
 	s, node := a.pool, a.claim.NodeName
-	successor, order := new(*pod), s.orderFor(a.claim)
+	successor, order := new(*s.SuccessorOf(pod).InPlaceOf(pod)), s.orderFor(a.claim)
 	successor.Name += "/successor"
 	order.Pods = []*corev1.Pod{successor}
 	s.addHosts(&order, node)

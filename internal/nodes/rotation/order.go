@@ -55,8 +55,8 @@ func (s *Snapshot) placeholdersFor(p *Policy, c *NodeClaim, q request, avoidsDue
 func (s *Snapshot) orderFor(c *NodeClaim) placeholder.Order {
 	node := s.Nodes[c.NodeName]
 	return placeholder.Order{
-		NodePool: s.NodePool.Name, Claim: c.Name, ClaimUID: c.UID, Pods: s.PodsOn(c.NodeName), Volumes: s.places().VolumesFor(s.PodsOn(c.NodeName)),
-		Labels: node.Labels, ClaimLabels: c.Labels, Estimate: c.Allocatable, Actual: node.Allocatable,
+		NodePool: s.NodePool.Name, Claim: c.Name, ClaimUID: c.UID, Pods: s.arrivingFrom(c.NodeName), Volumes: s.places().VolumesFor(s.PodsOn(c.NodeName)),
+		Labels: node.Labels, ClaimLabels: c.Labels, Estimate: s.grownFor(c.NodeName, c.Allocatable), Actual: s.grownFor(c.NodeName, node.Allocatable),
 		OfClaim: c.Requirements, OfPool: s.NodePool.Requirements, Taints: s.NodePool.Taints, NodeTaints: node.Taints,
 		Others: func(yield func(map[string]string) bool) {
 			for name, other := range s.Nodes {

@@ -36,7 +36,7 @@ func (r *Underway) search() (q place.Search, due bool) {
 	step := r.nextStep()
 	isLastStep := len(step.WaitsFor) == 0 && r.missingSuccessors() == "" // Karpenter gets the rest
 	q.Moving = slices.DeleteFunc(q.Moving, func(pod *corev1.Pod) bool {
-		return pod.DeletionTimestamp != nil || !isLastStep && !slices.Contains(step.Pods, pod)
+		return pod.DeletionTimestamp != nil || !isLastStep && !slices.ContainsFunc(step.Pods, pods.HasKeyOf(pod))
 	})
 	return q, len(q.Moving) > 0
 }
@@ -44,7 +44,7 @@ func (r *Underway) search() (q place.Search, due bool) {
 // searchFor leaves out stranded pods. They hold up the drain themselves, unless the policy forces it (N-56).
 func (s *Snapshot) searchFor(old string, surges []string) place.Search {
 	stranded := s.StrandedOn(s.ClaimOnNode(old))
-	moving := slices.DeleteFunc(slices.Clone(s.PodsOn(old)), func(pod *corev1.Pod) bool { return !pods.NeedsPlace(pod) || stranded.Has(pod) })
+	moving := slices.DeleteFunc(slices.Clone(s.arrivingFrom(old)), func(pod *corev1.Pod) bool { return !pods.NeedsPlace(pod) || stranded.Has(pod) })
 	return place.Search{Moving: moving, Old: old, Surges: surges, Cluster: s.places()}
 }
 

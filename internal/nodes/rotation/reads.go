@@ -22,6 +22,7 @@ type Reads struct {
 	Workloads       known.Table[WorkloadNamed, *workload.State] // nil if it does not exist
 	Quotas          known.Table[QuotasIn, pods.Quotas]
 	DryRuns         known.Table[DryRunOf, workload.Obstacle]
+	Successors      known.Table[SuccessorOf, pods.Successor]
 	OtherNodes      known.Table[OtherNodes, []Node]
 	Refusals        known.Table[RefusalOf, LaunchRefusal]
 	Unschedulable   known.Table[UnschedulablePods, []*corev1.Pod]
@@ -38,7 +39,7 @@ type Reads struct {
 func (t *Reads) tables() []known.AnyTable {
 	return []known.AnyTable{
 		&t.Pods, &t.Replicas, &t.Workloads, &t.Volumes, &t.OtherNodes, &t.Peers, &t.AttachLimits, &t.DaemonSets, &t.Devices, &t.Refusals, &t.Unschedulable, &t.OtherController,
-		&t.Quotas, &t.DryRuns,
+		&t.Quotas, &t.DryRuns, &t.Successors,
 	}
 }
 
@@ -86,6 +87,9 @@ type (
 		Pod        types.NamespacedName
 		Deployment string // its UID
 	}
+
+	// SuccessorOf asks what admission says to the next pod of a ReplicaSet, or to the one that would follow a pod of another owner.
+	SuccessorOf struct{ Namespace, ReplicaSet, Pod string }
 
 	// WorkloadNamed asks for a workload. The answer has its pods if fewer are available than the count says, or WithPods is set.
 	WorkloadNamed struct {

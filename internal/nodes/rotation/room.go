@@ -1,6 +1,8 @@
 package rotation
 
 import (
+	"cmp"
+	"maps"
 	"slices"
 	"strings"
 
@@ -10,6 +12,8 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/place"
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 )
 
 // isAbandoned reports whether a pod is spread over a label for which the pool has a node with a value that it no longer launches, such as
@@ -62,7 +66,8 @@ func (s *Snapshot) StrandedOn(c *NodeClaim) (st Stranded) {
 		} else {
 			st.withoutPeers = tied
 		}
-		if st.Why = s.withoutPlace(c, order.WithoutNewNode()); abandoned { // the old node keeps its domain in a spread (N-293)
+		st.Why = s.withoutPlace(c, s.withoutNewNode(c, &order))
+		if abandoned { // the old node keeps its domain in a spread (N-293)
 			order.Hosts = append(order.Hosts, s.places().DrainedHost(tied, c.NodeName)...)
 			st.last = s.withoutPlace(c, order.WithoutNewNode())
 			st.Why = s.OnNode(c.NodeName).AddDeadlocked(st.Why, st.Has)
@@ -74,14 +79,31 @@ func (s *Snapshot) StrandedOn(c *NodeClaim) (st Stranded) {
 	return st
 }
 
+// withoutNewNode returns the pods on the node of c for which the NodePool would launch no node, and why.
+func (s *Snapshot) withoutNewNode(c *NodeClaim, order *placeholder.Order) map[types.NamespacedName]string {
+	noRoom := ""
+	if s.Governance.Policy != nil && !s.Governance.Policy.Way().Surges {
+		noRoom = s.WhyNoRoomAfter(c)
+	}
+	found := map[types.NamespacedName]string{}
+	for _, pod := range s.PodsOn(c.NodeName) {
+		why := cmp.Or(s.whyTooLarge(pod), noRoom)
+		if why != "" && workload.AsksForSuccessor(pod) {
+			found[pods.KeyOf(pod)] = why
+		}
+	}
+	maps.Copy(found, order.WithoutNewNode())
+	return found
+}
+
 // withoutPlace returns those of the pods that no new node would take which no other node takes, either.
 func (s *Snapshot) withoutPlace(c *NodeClaim, noNewNode map[types.NamespacedName]string) map[types.NamespacedName]string {
 	if len(noNewNode) == 0 {
 		return nil
 	}
 	withDevices := s.OnNode(c.NodeName).WithDevices()
-	q := place.Search{Cluster: s.places(), Old: c.NodeName, Moving: slices.DeleteFunc(slices.Clone(s.PodsOn(c.NodeName)), func(pod *corev1.Pod) bool {
-		return noNewNode[pods.KeyOf(pod)] == "" || !pods.NeedsPlace(pod) && !slices.Contains(withDevices, pod)
+	q := place.Search{Cluster: s.places(), Old: c.NodeName, Moving: slices.DeleteFunc(slices.Clone(s.arrivingFrom(c.NodeName)), func(pod *corev1.Pod) bool {
+		return noNewNode[pods.KeyOf(pod)] == "" || !pods.NeedsPlace(pod) && !slices.ContainsFunc(withDevices, pods.HasKeyOf(pod))
 	})}
 	stranded := map[types.NamespacedName]string{}
 	for _, pod := range q.Stranded() {
@@ -121,11 +143,16 @@ func (s *Snapshot) allNodes(yield func(Node) bool) {
 	slices.Values(s.Reads.OtherNodes.Get(OtherNodes{}, s.needs))(yield)
 }
 
-// UncheckedFindings returns a warning if rights are missing for some checks (N-58).
-func (s *Snapshot) UncheckedFindings() []Reason {
-	if len(s.Unchecked) == 0 {
-		return nil
+// UncheckedFindings says which checks were not possible (N-58, N-320).
+func (s *Snapshot) UncheckedFindings() (all []Reason) {
+	if len(s.Unchecked) > 0 {
+		all = append(all, warning("ChecksIncomplete", "grant these rights, as the chart and examples/roles.yaml do",
+			"nodes are replaced, but tasuki may not check %s", strings.Join(s.Unchecked, ", or ")))
 	}
-	return []Reason{warning("ChecksIncomplete", "grant these rights, as the chart and examples/roles.yaml do",
-		"nodes are replaced, but tasuki may not check %s", strings.Join(s.Unchecked, ", or "))}
+	if s.WhyUntried != "" {
+		untried := warning(reason.SuccessorNotTried, "see docs/nodes/admission.md#successors", "not every successor got a dry run: %s", s.WhyUntried)
+		untried.Once, untried.Varies = true, true
+		all = append(all, untried)
+	}
+	return all
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
@@ -23,7 +24,15 @@ type owner struct {
 	template *corev1.Pod
 	created  int
 
-	refused workload.Obstacle // its new pods
+	refused pods.Successor // its new pods
+}
+
+// podQuota returns the answer of a quota that has no room for one more pod.
+func podQuota(used, hard string) pods.Successor {
+	count := func(n string) corev1.ResourceList {
+		return corev1.ResourceList{corev1.ResourcePods: resource.MustParse(n)}
+	}
+	return pods.Successor{Excess: &pods.Excess{Quota: "pods", Requested: count("1"), Used: count(used), Hard: count(hard)}}
 }
 
 // playReplicas adds a workload with one ready pod on each of some nodes.
@@ -53,10 +62,10 @@ func (r *transcriber) playReplicas(l *line) error {
 		o.template.Spec.Tolerations = []corev1.Toleration{{Operator: corev1.TolerationOpExists}}
 	}
 	if l.takeFlag("overQuota") {
-		o.refused = workload.Obstacle{Cause: workload.QuotaFull, Detail: "pods"}
+		o.refused = podQuota("3", "3")
 	}
 	if l.takeFlag("refused") {
-		o.refused = workload.Obstacle{Cause: workload.PodRefused, Detail: "violates PodSecurity"}
+		o.refused = pods.Successor{Refusal: "violates PodSecurity"}
 	}
 	o.workload.Workload, _ = pods.WorkloadOf(o.template)
 	o.workload.Counted = byOperator
@@ -157,7 +166,7 @@ func (r *transcriber) podsOf(o *owner) []*corev1.Pod {
 // the pods.
 func (r *transcriber) runOwners() {
 	for _, o := range r.owners {
-		for !o.workload.Counted && o.refused.Cause == workload.NoCause && len(r.podsOf(o)) < o.workload.Replicas {
+		for !o.workload.Counted && o.refused.Refusal == "" && o.refused.Excess == nil && len(r.podsOf(o)) < o.workload.Replicas {
 			r.createPod(o, "").Status.Phase = corev1.PodPending
 		}
 		if own := r.podsOf(o); !o.workload.Counted && len(own) > o.workload.Replicas {

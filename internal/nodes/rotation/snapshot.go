@@ -43,9 +43,10 @@ type Snapshot struct {
 	Elsewhere    []RotationElsewhere
 	MaxRotations int
 
-	Reads     Reads               // what is read only when a decision asks for it
-	Verdicts  map[string]*Verdict // by NodeClaim, see KeepVerdicts; may be nil
-	Unchecked []string            // what could not be read because of a missing right
+	Reads      Reads               // what is read only when a decision asks for it
+	Verdicts   map[string]*Verdict // by NodeClaim, see KeepVerdicts; may be nil
+	Unchecked  []string            // what could not be read because of a missing right
+	WhyUntried string              // why a successor got no dry run; empty if all got one
 
 	needs *known.Needs // of the decision that is being made
 
@@ -162,6 +163,7 @@ type NodeClaim struct {
 	Ready        bool
 	ReadySince   time.Time           // later than that of its Node, by the time for startup taints and devices
 	Allocatable  corev1.ResourceList // status.allocatable, which Karpenter estimates
+	Capacity     corev1.ResourceList // status.capacity
 }
 
 // Life returns what the terms of the NodeClaim depend on.

@@ -82,7 +82,7 @@ func surgeIsNotReady(r *Underway) answer {
 	if r.Placeholder == nil {
 		missing = cmp.Or(r.Pool.LastWriteError, missing)
 	}
-	return r.waitUntil(r.deadline(), fail, Reason{Code: reason.AwaitingSurge, Message: missing + r.whyNoNodeComes()})
+	return r.waitUntil(r.deadline(), fail, Reason{Code: reason.AwaitingSurge, Message: r.describeGrownSuccessor() + missing + r.whyNoNodeComes()})
 }
 
 // surgeCameTooLate accepts a surge that may have been ready in time although the controller notices it late, because the cache was old or

@@ -36,8 +36,11 @@ func (j judge) isAwaited(pod *corev1.Pod) bool {
 // leavesFirst reports whether the pod has to be free to go before the drain begins. The budget of a pod that belongs to its node decides only when
 // the pace has moved the others (N-284).
 func (j judge) leavesFirst(pod *corev1.Pod) bool {
-	leavesLast := j.Paces && !pods.HasDoNotDisrupt(pod, j.now) && j.On.WaitsForOthers(pod)
-	return j.isAwaited(pod) && !leavesLast
+	if !j.Paces || !j.On.WaitsForOthers(pod) {
+		return j.isAwaited(pod)
+	}
+	neverOpens := func(b pods.Budget) bool { return b.WhyNotComputed != "" && b.Selects(pod) }
+	return j.isAwaited(pod) && (pods.HasDoNotDisrupt(pod, j.now) || slices.ContainsFunc(j.On.Budgets, neverOpens))
 }
 
 // isEvictionRefused reports whether a budget or do-not-disrupt keeps the pod for more than a moment.
@@ -47,7 +50,7 @@ func (j judge) isEvictionRefused(pod *corev1.Pod) bool {
 
 // budgetsBeforeDrain leaves out the budgets of programs with a hook. These move their pods first, so their budgets decide only after that (N-191).
 func (j judge) budgetsBeforeDrain() []pods.Budget {
-	hasHook := func(b pods.Budget) bool { return j.cluster.HasHookFrom(b.Namespace) }
+	hasHook := func(b pods.Budget) bool { return b.WhyNotComputed == "" && j.cluster.HasHookFrom(b.Namespace) }
 	if !slices.ContainsFunc(j.On.Budgets, hasHook) {
 		return j.On.Budgets
 	}

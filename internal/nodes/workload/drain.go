@@ -50,6 +50,8 @@ type Cluster interface {
 	ReplicasOf(*corev1.Pod) []Pod
 	QuotasIn(namespace string) pods.Quotas
 
+	// SuccessorOf returns what admission says to the pod that would take the place of this one.
+	SuccessorOf(*corev1.Pod) pods.Successor
 	// TryHandOver returns what admission says to the hand-over of the pod to this Deployment.
 	TryHandOver(*corev1.Pod, *State) Obstacle
 

@@ -106,13 +106,15 @@ func (j judge) guardOf(pod *corev1.Pod) guard {
 	return noBudget
 }
 
-// obstacleOf begins with what needs no read.
+// obstacleOf begins with what would keep the pod away for good.
 func (j judge) obstacleOf(pod *corev1.Pod) Obstacle {
 	if j.Foreseen != nil {
 		return j.Foreseen.obstacleOf(pod)
 	}
-	of := workloadOf(pod)
+	of, noReturn := workloadOf(pod), j.obstacleToReturn(pod)
 	switch {
+	case noReturn.Cause != NoCause:
+		return noReturn
 	case !serves(pod):
 		return Obstacle{Cause: NotSingle}
 	case of.Kind != "Deployment":
@@ -145,13 +147,9 @@ func (j judge) obstacleToSecondPod(pod *corev1.Pod, deployment *State) Obstacle 
 	case !pods.SuccessorOpensBudgets(j.On.Budgets, pod, j.now):
 		return Obstacle{Cause: BudgetStaysClosed}
 	}
-	refusal := j.cluster.TryHandOver(pod, deployment)
+	refusal := j.obstacleInAdmission(pod, deployment)
 	if refusal.Cause != NoCause {
 		return refusal
-	}
-	quota := j.cluster.QuotasIn(pod.Namespace).FullFor(pod)
-	if quota != "" {
-		return Obstacle{QuotaFull, quota}
 	}
 	if !j.cluster.FitsBeside(pod) {
 		return Obstacle{Cause: NoPlaceBeside}

@@ -37,11 +37,13 @@ type scene struct {
 	quotas     pods.Quotas
 	dryRun     Cause
 	hasHook    bool
+	successor  pods.Successor
 }
 
 func (c *scene) Workload(pods.Workload, bool) *State       { return &c.deployment }
 func (c *scene) ReplicasOf(*corev1.Pod) []Pod              { return c.replicas }
 func (c *scene) QuotasIn(string) pods.Quotas               { return c.quotas }
+func (c *scene) SuccessorOf(*corev1.Pod) pods.Successor    { return c.successor }
 func (c *scene) TryHandOver(*corev1.Pod, *State) Obstacle  { return Obstacle{Cause: c.dryRun} }
 func (c *scene) Stranded() map[types.NamespacedName]string { return nil }
 func (c *scene) FitsBeside(*corev1.Pod) bool               { return true }
@@ -91,6 +93,22 @@ func TestFateOfAPod(t *testing.T) {
 		}
 	}
 	recreates := func(c *scene) { c.deployment.NoSecondPod = Recreates }
+	refused := func(c *scene) { c.successor.Refusal = "no PriorityClass" }
+	admitted := func(c *scene) { c.successor = pods.Admitted(c.pod) }
+	statefulSet := func(c *scene) { c.pod.OwnerReferences[0].Kind = "StatefulSet" }
+	overdrawn := func(c *scene) {
+		fullQuota(c)
+		c.quotas[0].Status.Used = corev1.ResourceList{corev1.ResourcePods: resource.MustParse("2")}
+	}
+	outgrowsQuota := func(c *scene) {
+		cpus := func(n string) corev1.ResourceList {
+			return corev1.ResourceList{corev1.ResourceRequestsCPU: resource.MustParse(n)}
+		}
+		c.successor.Excess = &pods.Excess{Quota: "cpus", Requested: cpus("3"), Used: cpus("0"), Hard: cpus("2")}
+	}
+	notComputed := func(c *scene) {
+		c.budgets = []pods.Budget{{Namespace: "shop", Pods: []string{"web-1"}, Expected: 1, WhyNotComputed: "SyncFailed"}}
+	}
 	forces, hook := func(c *scene) { c.Forces = true }, func(c *scene) { c.hasHook = true }
 	besideProtected := func(restart corev1.RestartPolicy) func(*scene) {
 		return func(c *scene) {
@@ -135,6 +153,18 @@ func TestFateOfAPod(t *testing.T) {
 		"a hook opens its budget":             {newScene(recreates, budgetWants(1), hook), LeftToKarpenter, Recreates, Recreates},
 		"its node is never replaced":          {newScene(recreates, besideProtected(corev1.RestartPolicyAlways)), Paced, Recreates, NoCause},
 		"its node waits for a job":            {newScene(recreates, besideProtected(corev1.RestartPolicyNever)), Paced, Recreates, Recreates},
+		"a refused successor":                 {newScene(refused), HeldUp, PodRefused, NoCause},
+		"the same for a StatefulSet":          {newScene(refused, statefulSet), HeldUp, PodRefused, NoCause},
+		"the same for two replicas":           {newScene(refused, two), HeldUp, PodRefused, NoCause},
+		"the same without a surge":            {newScene(refused, noPace, func(c *scene) { c.Surges = false }), HeldUp, PodRefused, NoCause},
+		"the same, and it has long been down": {newScene(refused, unready), Paced, NotSingle, NoCause},
+		"the same for a job":                  {newScene(refused, func(c *scene) { c.pod.Spec.RestartPolicy = corev1.RestartPolicyNever }), Paced, NotSingle, NoCause},
+		"only changes of the pod are refused": {newScene(admitted, func(c *scene) { c.dryRun = PodRefused }), Paced, HandOverRefused, HandOverRefused},
+		"an overdrawn quota":                  {newScene(overdrawn), HeldUp, QuotaOverdrawn, NoCause},
+		"the same with Recreate":              {newScene(overdrawn, recreates), HeldUp, QuotaOverdrawn, NoCause},
+		"a successor outgrows the quota":      {newScene(outgrowsQuota), HeldUp, QuotaOverdrawn, NoCause},
+		"a budget that is not computed":       {newScene(notComputed), HeldUp, BudgetStaysClosed, NoCause},
+		"the same with a hook":                {newScene(notComputed, hook), HeldUp, BudgetStaysClosed, NoCause},
 		"two replicas":                        {newScene(two), Paced, NotSingle, NoCause},
 		"two replicas without a pace":         {newScene(two, noPace), Evicted, NotSingle, AllOnOneNode},
 		"a pod that is down":                  {newScene(unready), Paced, NotSingle, NoCause},

@@ -109,10 +109,10 @@ func (m Move) awaitSuccessor(timeout time.Duration, trustsNode bool) Outlook {
 	switch {
 	case m.isSuperseded():
 		return after(whole, Keep, "%s keeps its pod, because its new release has no available one", m.Deployment)
-	case len(next) == 0 && m.ReplicaSet.Refused.Cause == QuotaFull:
-		return after(min(quotaLimit, early), GiveUp, "the ResourceQuota %s has no room for it", m.ReplicaSet.Refused.Detail)
-	case len(next) == 0 && m.ReplicaSet.Refused.Cause == PodRefused:
-		return after(min(bindingLimit, whole), Keep, "%s keeps its pod, because no new one can be created: %s", m.Deployment, m.ReplicaSet.Refused.Detail)
+	case len(next) == 0 && m.ReplicaSet.Refused.Excess != nil:
+		return after(min(quotaLimit, early), GiveUp, "the ResourceQuota %s has no room for it", m.ReplicaSet.Refused.Excess.Quota)
+	case len(next) == 0 && m.ReplicaSet.Refused.Refusal != "":
+		return after(min(bindingLimit, whole), Keep, "%s keeps its pod, because no new one can be created: %s", m.Deployment, m.ReplicaSet.Refused.Refusal)
 	case len(next) == 0:
 		return after(whole, Keep, "%s keeps its pod, because its ReplicaSet has created no new one", m.Deployment)
 	}

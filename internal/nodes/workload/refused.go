@@ -15,8 +15,10 @@ func (l *Ledger) WithoutSuccessors() []string {
 		switch {
 		case e.Counted || e.isBack() || e.uncreated() == 0:
 			return false
-		case e.Refused.Cause != NoCause: // a quota has room again when the old pod has ended
-			return e.Refused.Cause != QuotaFull || !e.hasTerminatingPod()
+		case e.Refused.Refusal != "":
+			return true
+		case e.Refused.Excess != nil: // a quota has room again when the old pod has ended
+			return !e.hasTerminatingPod()
 		}
 		ownerWaits := e.hasTerminatingPod() || e.Ordered && e.count(e.isDown) > 0
 		return !ownerWaits && l.Now.Sub(times.LaterOf(l.Began, l.LastStep)) >= silenceTime

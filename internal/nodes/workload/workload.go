@@ -39,7 +39,7 @@ type State struct {
 
 	RestartedAt time.Time // of a Deployment, as its pod template says
 
-	Refused Obstacle // of a ReplicaSet or a Deployment: what a quota or admission says to its new pod
+	Refused pods.Successor // of a ReplicaSet or a Deployment: what a quota or admission says to its new pod
 }
 
 // SetPods replaces what the status of the owner says, which shows a change only a moment later.
