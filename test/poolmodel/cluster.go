@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/known"
@@ -46,6 +47,8 @@ func (c *Cluster) Tables() rotation.Reads {
 	reads.DaemonSets = known.Complete(func(key place.DaemonSetNamed) *corev1.PodSpec { return c.DaemonSets[key] })
 	reads.Volumes = known.Complete(func(place.AllVolumes) pods.Volumes { return c.Volumes })
 	reads.Refusals = known.Complete(func(of rotation.RefusalOf) rotation.LaunchRefusal { return c.Refusals[of] })
+	reads.Unschedulable = known.Complete(func(rotation.UnschedulablePods) []*corev1.Pod { return c.Pods[""] })
+	reads.Peers = known.Complete(c.peers)
 	reads.Replicas = known.Complete(func(key rotation.ReplicasOf) []workload.Pod { return c.Replicas[key.Owner] })
 	reads.Workloads = known.Complete(func(key rotation.WorkloadNamed) *workload.State {
 		if i := slices.IndexFunc(c.Workloads, func(w workload.State) bool { return w.Workload == key.Workload }); i >= 0 {
@@ -54,6 +57,18 @@ func (c *Cluster) Tables() rotation.Reads {
 		return nil
 	})
 	return reads
+}
+
+func (c *Cluster) peers(key place.PeersIn) (found []*corev1.Pod) {
+	selector, _ := labels.Parse(key.Selector) // a selector has printed it
+	for _, node := range slices.Sorted(maps.Keys(c.Pods)) {
+		for _, pod := range c.Pods[node] {
+			if node != "" && selector.Matches(labels.Set(pod.Labels)) {
+				found = append(found, pod)
+			}
+		}
+	}
+	return found
 }
 
 // DecideOnDemand decides as the controller does: it begins with nothing, and gets only what it asks for. After each round it calls between,

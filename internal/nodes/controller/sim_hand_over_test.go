@@ -3,7 +3,6 @@ package controller
 import (
 	"context"
 	"slices"
-	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -35,21 +34,8 @@ func (l *simLaws) isLastReady(pod *corev1.Pod, p *simPass) bool {
 	return d.changed <= p.began && d.replicas() > 0 && !slices.ContainsFunc(p.moments, hasOther)
 }
 
-// isGivenUp reports whether an attempt has recorded that the successor of a pod does not come. giveUp judges that record.
-func isGivenUp(c client.Object, pod *corev1.Pod) bool {
-	return strings.Contains(annotation(c, record.AnnotationAttempt), `"Deployment default/`+workloadOf(pod)+`"`)
-}
-
-// giveUp allows that only for a successor that has had no node for two minutes (N-181).
-func (l *simLaws) giveUp(c *karpv1.NodeClaim, p *simPass) {
-	isUnbound := func(m simMoment) bool {
-		return slices.ContainsFunc(m.replicasOf("single-"+poolOf(c)), func(o *corev1.Pod) bool { return o.Spec.NodeName == "" })
-	}
-	for _, pod := range p.podsSeen(c.Status.NodeName) {
-		if isHanded(pod) && !p.decided.Before(handedAt(pod).Add(2*time.Minute)) && (slices.ContainsFunc(p.moments, isUnbound) || !isGivenUp(c, pod)) {
-			return
-		}
-	}
+// giveUp finds a hand-over that is given up. No old pod of a simulation holds anything that its successor waits for (N-181).
+func (l *simLaws) giveUp(c *karpv1.NodeClaim) {
 	l.breaks(simLastPodLaw, "NodeClaim %s records %s", c.Name, annotation(c, record.AnnotationAttempt))
 }
 
@@ -70,7 +56,7 @@ func (l *simLaws) singleStaysUp(c *karpv1.NodeClaim, told []*corev1.Pod) {
 		l.sim.saw("drained after a hand-over")
 	}
 	for _, p := range told {
-		if !isSingle(p) || isDown(p) || isGivenUp(c, p) || l.sim.api.get(simPods, p.Name) != client.Object(p) {
+		if !isSingle(p) || isDown(p) || l.sim.api.get(simPods, p.Name) != client.Object(p) {
 			continue
 		}
 		if d := l.sim.singles[poolOf(p)]; d.replicas() == 1 && d.changed <= l.claims[c.Name].drainedBy.began && !guarded(p) && !isPinned(p) {

@@ -428,7 +428,7 @@ func (l *simLaws) ours(w simWrite, pool string) {
 	case "giveBackPod":
 		l.giveBack(w.Before.(*corev1.Pod), p)
 	case "giveUpHandOver":
-		l.giveUp(w.After.(*karpv1.NodeClaim), p)
+		l.giveUp(w.After.(*karpv1.NodeClaim))
 	case "beginRollback":
 		if annotation(w.Before, record.AnnotationFirstHandOver) != "" {
 			s.saw("a hand-over is rolled back")

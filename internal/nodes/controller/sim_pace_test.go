@@ -119,7 +119,7 @@ func (r *random) sickenWorkload(s *sim) (moves []move) {
 func (l *simLaws) pace(w simWrite, did, pool string) {
 	s, p := l.sim, l.sim.running
 	if pod, ok := w.Before.(*corev1.Pod); ok && did == "evictPod" && slices.ContainsFunc(p.podsSeen(pod.Spec.NodeName), func(told *corev1.Pod) bool { return told.UID == pod.UID && isHanded(told) }) {
-		if l.isLastReady(pod, p) && !isGivenUp(seenOf(p, simClaims, simClaimName(pod.Spec.NodeName)), pod) {
+		if l.isLastReady(pod, p) {
 			l.breaks(simLastPodLaw, "pod %s is evicted before its successor runs", pod.Name)
 		}
 		return
@@ -272,7 +272,7 @@ func (l *simLaws) evict(pod *corev1.Pod, pool string, p *simPass) {
 	if n := s.node(node); n != nil && !hasLeftBalancers(n) && !p.of.lost {
 		l.breaks("a node leaves the load balancers before its pods", "pod %s is evicted from node %s", pod.Name, node)
 	}
-	if l.isLastReady(told, p) && !isGivenUp(seenOf(p, simClaims, claim), told) {
+	if l.isLastReady(told, p) {
 		l.breaks(simLastPodLaw, "pod %s is evicted", pod.Name)
 	}
 	if isSingle(told) || told.Status.Phase != corev1.PodRunning || pod.Spec.RestartPolicy != "" || p.of.lost {

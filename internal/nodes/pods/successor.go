@@ -1,6 +1,7 @@
 package pods
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -99,4 +100,14 @@ func (s Successor) quotaUsage(old *corev1.Pod) corev1.ResourceList {
 		maps.Copy(usage, s.Excess.Requested)
 	}
 	return usage
+}
+
+// DescribeRequests returns the requests of a pod, such as "cpu=4 and memory=1Gi".
+func DescribeRequests(pod *corev1.Pod) string {
+	var parts []string
+	for name, amount := range Requests(pod) {
+		parts = append(parts, fmt.Sprintf("%s=%s", name, &amount))
+	}
+	slices.Sort(parts)
+	return cmp.Or(strings.Join(parts, " and "), "nothing")
 }

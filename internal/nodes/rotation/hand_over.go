@@ -8,6 +8,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/place"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
@@ -33,6 +34,30 @@ type aroundAttempt struct {
 
 func (a aroundAttempt) IsLeaving(node string) bool { return a.attempt.leavingNodes()[node] }
 func (a aroundAttempt) Arrived() []*corev1.Pod     { return a.attempt.arrivedPods() }
+
+// EndMakesRoom compares the places of the successor with and without the old pod. The old node is cordoned, so its room and its ports are of no use.
+// What the old pod can hold is a device, or the only domain that an anti-affinity or a spread allows.
+func (a aroundAttempt) EndMakesRoom(old *corev1.Pod, successor string) bool {
+	if pods.UsesDevices(old) {
+		return true
+	}
+	if len(pods.WithTopology([]*corev1.Pod{old})) == 0 {
+		return false
+	}
+	r := a.attempt
+	waiting := r.Pool.Reads.Unschedulable.Get(UnschedulablePods{}, r.Pool.needs)
+	i := slices.IndexFunc(waiting, func(pod *corev1.Pod) bool { return pod.Namespace == old.Namespace && pod.Name == successor })
+	if i < 0 || !pods.CanJudge(waiting[i]) {
+		return false
+	}
+	hasPlace := func(pod *corev1.Pod) bool {
+		q := place.Search{Cluster: r.Pool.places(), Old: r.node, Surges: r.hosts, Moving: []*corev1.Pod{pod}}
+		return len(q.Stranded()) == 0
+	}
+	instead := new(*waiting[i])
+	instead.Name = old.Name // a search does not count the pod that moves
+	return !hasPlace(waiting[i]) && hasPlace(instead)
+}
 
 func (r *Underway) moveOf(pod *corev1.Pod) workload.Move {
 	return workload.NewMove(pod, r.now, func(w pods.Workload, withPods bool) *workload.State {

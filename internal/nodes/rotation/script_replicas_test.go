@@ -64,6 +64,14 @@ func (r *transcriber) playReplicas(l *line) error {
 	if l.takeFlag("overQuota") {
 		o.refused = podQuota("3", "3")
 	}
+	if l.takeFlag("overdrawn") {
+		o.refused = podQuota("3", "2")
+	}
+	if l.takeFlag("onePerZone") {
+		o.template.Spec.Affinity = &corev1.Affinity{PodAntiAffinity: &corev1.PodAntiAffinity{RequiredDuringSchedulingIgnoredDuringExecution: []corev1.PodAffinityTerm{
+			{TopologyKey: corev1.LabelTopologyZone, LabelSelector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": name}}},
+		}}}
+	}
 	if l.takeFlag("refused") {
 		o.refused = pods.Successor{Refusal: "violates PodSecurity"}
 	}

@@ -19,6 +19,8 @@ type MovingCluster interface {
 	IsLeaving(node string) bool
 	// Arrived returns the successors that are ready on the new nodes.
 	Arrived() []*corev1.Pod
+	// EndMakesRoom reports whether a successor without a node would get one if the old pod were gone.
+	EndMakesRoom(old *corev1.Pod, successor string) bool
 }
 
 // handOvers is the step of a drain that adds pods first. It comes before every other step.
@@ -114,7 +116,7 @@ func (h *handOvers) follow(f Fate) (Outlook, bool) {
 	case m.isUnwanted():
 		return h.evict(o)
 	case !slices.ContainsFunc(m.successors(), func(p Pod) bool { return h.takesOver(m, p) }):
-		return m.awaitSuccessor(h.Timeout, h.trustsNewNodes()), true
+		return m.awaitSuccessor(h.surroundingsOf(f.Pod)), true
 	}
 	o.Until = o.Until.Add(m.Deployment.MinReady)
 	return h.evict(o)
@@ -126,6 +128,13 @@ func (h *handOvers) takesOver(m Move, successor Pod) bool {
 		return m.isAvailable(successor) && m.isSuperseded()
 	}
 	return m.isAvailable(successor) && !h.cluster.IsLeaving(successor.Node.Name)
+}
+
+func (h *handOvers) surroundingsOf(pod *corev1.Pod) surroundings {
+	return surroundings{
+		timeout: h.Timeout, trustsNode: h.trustsNewNodes(),
+		endMakesRoom: func(successor Pod) bool { return h.cluster.EndMakesRoom(pod, successor.Name) },
+	}
 }
 
 // trustsNewNodes reports whether a successor works there, or no other one could show that.

@@ -97,37 +97,76 @@ type Outlook struct {
 	Why         string // for Then
 }
 
-// awaitSuccessor says how long a move waits for a successor that is not available, and what follows. With trustsNode, a successor that runs
-// and is not Ready says nothing about its node.
-func (m Move) awaitSuccessor(timeout time.Duration, trustsNode bool) Outlook {
-	since, next := pods.HandOverTime(m.Pod, m.Now), m.successors()
-	early := timeout - min(time.Minute, timeout/4) // the attempt needs time to go on
-	after := func(d time.Duration, then Action, format string, args ...any) Outlook {
-		return Outlook{Pod: m.Pod, Until: since.Add(d), Then: then, Why: fmt.Sprintf(format, args...)}
-	}
-	whole := timeout + m.Deployment.MinReady
+// surroundings is what a move knows beyond its own pods.
+type surroundings struct {
+	timeout time.Duration
+
+	// trustsNode is set if a successor that runs and is not Ready says nothing about its node.
+	trustsNode bool
+	// endMakesRoom reports whether a successor without a node would get one if the old pod were gone.
+	endMakesRoom func(successor Pod) bool
+}
+
+// wholeTime returns how long a successor has to become available.
+func (m Move) wholeTime(p surroundings) time.Duration { return p.timeout + m.Deployment.MinReady }
+
+// early returns when a move is given up at the latest. The drain needs time to go on.
+func (p surroundings) early() time.Duration { return p.timeout - min(time.Minute, p.timeout/4) }
+
+// after returns the outlook of a move that waits until it has lasted for d.
+func (m Move) after(d time.Duration, then Action, format string, args ...any) Outlook {
+	return Outlook{Pod: m.Pod, Until: pods.HandOverTime(m.Pod, m.Now).Add(d), Then: then, Why: fmt.Sprintf(format, args...)}
+}
+
+// awaitSuccessor says how long a move waits for a successor that is not available, and what follows. A timeout alone never lets the old pod go: its
+// end has to be what the successor waits for (N-181).
+func (m Move) awaitSuccessor(p surroundings) Outlook {
+	all := m.successors()
 	switch {
 	case m.isSuperseded():
-		return after(whole, Keep, "%s keeps its pod, because its new release has no available one", m.Deployment)
-	case len(next) == 0 && m.ReplicaSet.Refused.Excess != nil:
-		return after(min(quotaLimit, early), GiveUp, "the ResourceQuota %s has no room for it", m.ReplicaSet.Refused.Excess.Quota)
-	case len(next) == 0 && m.ReplicaSet.Refused.Refusal != "":
-		return after(min(bindingLimit, whole), Keep, "%s keeps its pod, because no new one can be created: %s", m.Deployment, m.ReplicaSet.Refused.Refusal)
-	case len(next) == 0:
-		return after(whole, Keep, "%s keeps its pod, because its ReplicaSet has created no new one", m.Deployment)
+		return m.after(m.wholeTime(p), Keep, "%s keeps its pod, because its new release has no available one", m.Deployment)
+	case len(all) == 0:
+		return m.awaitCreation(p)
 	}
-	p := next[max(0, slices.IndexFunc(next, func(p Pod) bool { return p.Node.Name != "" }))]
+	bound := slices.IndexFunc(all, func(next Pod) bool { return next.Node.Name != "" })
+	if bound < 0 {
+		return m.awaitNode(all[0], p)
+	}
+	return m.awaitReadiness(all[bound], p)
+}
+
+func (m Move) awaitCreation(p surroundings) Outlook {
+	refused, refusalTime := m.ReplicaSet.Refused, min(bindingLimit, m.wholeTime(p))
+	overdrawn := pods.Quotas{}.ShortageAfter(m.Pod, refused)
 	switch {
-	case p.Node.Name == "": // it may be a second successor, whose forerunner was lost
-		return after(min(max(0, p.Created.Sub(since))+bindingLimit, early), GiveUp, "it gets no node: %s", p.Why)
-	case p.Node.Name == m.Pod.Spec.NodeName && pods.ToleratesCordon(m.Pod):
-		return after(0, GiveUp, "it tolerates the cordon, and has landed on the old node")
-	case p.IsSteady && trustsNode:
-		return after(early, GiveUp, "it runs and is not Ready, perhaps because the old pod holds a lock")
-	case m.isAvailable(p):
-		return after(whole, Keep, "%s keeps its pod, because the new one is on node %s, which is leaving", m.Deployment, p.Node.Name)
-	case p.Ready:
-		p.Why = "not yet ready for minReadySeconds"
+	case overdrawn.Quota != "":
+		return m.after(refusalTime, Keep, "%s keeps its pod, because a ResourceQuota has no room for a new one even without it: %s", m.Deployment, overdrawn.Numbers)
+	case refused.Excess != nil:
+		return m.after(min(quotaLimit, p.early()), GiveUp, "the ResourceQuota %s has no room for it", refused.Excess.Quota)
+	case refused.Refusal != "":
+		return m.after(refusalTime, Keep, "%s keeps its pod, because no new one can be created: %s", m.Deployment, refused.Refusal)
 	}
-	return after(whole, Freeze, "%s keeps its pod, because its new pod did not become Ready in time (pod %s on node %s: %s)", m.Deployment, p.Name, p.Node.Name, p.Why)
+	return m.after(m.wholeTime(p), Keep, "%s keeps its pod, because its ReplicaSet has created no new one", m.Deployment)
+}
+
+func (m Move) awaitNode(next Pod, p surroundings) Outlook {
+	if !p.endMakesRoom(next) {
+		return m.after(m.wholeTime(p), Keep, "%s keeps its pod, because the new one gets no node (pod %s requests %s: %s)", m.Deployment, next.Name, next.Requests, next.Why)
+	}
+	late := max(0, next.Created.Sub(pods.HandOverTime(m.Pod, m.Now))) // it may be a second successor, whose forerunner was lost
+	return m.after(min(late+bindingLimit, p.early()), GiveUp, "it gets no node while the old pod runs: %s", next.Why)
+}
+
+func (m Move) awaitReadiness(next Pod, p surroundings) Outlook {
+	switch {
+	case next.Node.Name == m.Pod.Spec.NodeName && pods.ToleratesCordon(m.Pod):
+		return m.after(0, GiveUp, "it tolerates the cordon, and has landed on the old node")
+	case next.IsSteady && p.trustsNode:
+		return m.after(p.early(), GiveUp, "it runs and is not Ready, perhaps because the old pod holds a lock")
+	case m.isAvailable(next):
+		return m.after(m.wholeTime(p), Keep, "%s keeps its pod, because the new one is on node %s, which is leaving", m.Deployment, next.Node.Name)
+	case next.Ready:
+		next.Why = "not yet ready for minReadySeconds"
+	}
+	return m.after(m.wholeTime(p), Freeze, "%s keeps its pod, because its new pod did not become Ready in time (pod %s on node %s: %s)", m.Deployment, next.Name, next.Node.Name, next.Why)
 }

@@ -70,6 +70,7 @@ type Pod struct {
 	Since       time.Time     // when Ready last changed
 	Grace       time.Duration // how long it may take to shut down
 	Why         string        // it is not ready
+	Requests    string        // for people; only while it has no node
 	Ready       bool          // and not terminating
 	Terminating bool
 	IsSteady    bool // its containers run, and none has ever ended
@@ -90,6 +91,9 @@ func PodFrom(pod *corev1.Pod) Pod {
 	p := Pod{Name: pod.Name, Node: Node{Name: pod.Spec.NodeName}, Created: pod.CreationTimestamp.Time, Since: pod.CreationTimestamp.Time, Terminating: pod.DeletionTimestamp != nil}
 	_, p.Revision = pods.RevisionOf(pod)
 	p.IsHandedOver = pods.IsHandedOver(pod)
+	if pod.Spec.NodeName == "" {
+		p.Requests = pods.DescribeRequests(pod)
+	}
 	for _, c := range pod.Status.Conditions {
 		if c.Type == corev1.PodReady && c.LastTransitionTime.After(p.Since) {
 			p.Since = c.LastTransitionTime.Time
