@@ -198,6 +198,8 @@ func (p pool) react(t *testing.T, ofAllPools objects, withheld reaction) objects
 			p.remove(t, o)
 		case kind == "Pod" && o.GetDeletionTimestamp() != nil: // evicted
 			p.movePod(t, all, o, false)
+		case kind == "Pod" && annotation(o, "handed-over-at") != "" && withheld != rollOutDeployment:
+			p.startSuccessor(t, o, true)
 		case kind == "Pod" && textAt(o, "status", "phase") == "Pending" && withheld != makePodsReady:
 			p.markRunning(t, o)
 			p.reportReady(t, all, deploymentOf(o))
@@ -273,14 +275,20 @@ func (p pool) movePods(t *testing.T, all objects, app string, ready bool) {
 
 // movePod replaces a pod on an old node with one on the new node.
 func (p pool) movePod(t *testing.T, all objects, old *object, ready bool) {
+	if annotation(old, "handed-over-at") == "" { // else it has its successor
+		p.startSuccessor(t, old, ready)
+	}
+	p.reportReady(t, all, deploymentOf(old))
+	p.remove(t, old)
+}
+
+func (p pool) startSuccessor(t *testing.T, old *object, ready bool) {
 	app := deploymentOf(old)
 	pod := p.renderPod(t, strings.Replace(old.GetName(), app, app+"-new", 1), app, app+"-new", 0)
 	if !ready {
 		pod.Object["status"] = map[string]any{"phase": "Pending"}
 	}
 	p.put(t, pod)
-	p.reportReady(t, all, app)
-	p.remove(t, old)
 }
 
 // reportReady writes how many replicas of a Deployment run. A pod on the old node counts until it has a successor.

@@ -126,7 +126,7 @@ policies:
 
 func TestManualUpgradesEachRelease(t *testing.T) {
 	i := newInstaller(t)
-	for _, commit := range []string{"87add9e", "264b255", "b699267", "6a356932", "f2e8790d"} {
+	for _, commit := range []string{"87add9e", "264b255", "b699267", "6a356932", "f2e8790d", "d492a874"} {
 		t.Run(commit, func(t *testing.T) {
 			i := installer{t, i.lab, i.program}
 			i.installRelease(commit)
