@@ -38,7 +38,7 @@ const stepTimeout = 15 * time.Second
 // When ctx ends, the step that has begun is still finished and announced.
 func (r *PoolReconciler) applyPlan(ctx context.Context, plan []rotation.Step, announce func(rotation.Step)) error {
 	newVersions := map[rotation.Object]string{} // of the objects that this plan has already changed
-	forbidden := record.Forbidden{}
+	forbidden := record.Reasons{}
 	var mark *rotation.Step // that announces the evictions
 	var refused error
 	for _, step := range plan {

@@ -255,9 +255,9 @@ func (a *announcer) announceStep(ctx context.Context, pool *metav1.PartialObject
 	case rotation.ActEvictPod:
 		l.Info("pod evicted", "nodeclaim", f.NodeClaim, "node", f.Node, "pod", st.On.Name)
 	case rotation.ActRecordForbidden:
-		names := slices.Sorted(maps.Keys(f.Attempt.Forbidden))
+		names := slices.Sorted(maps.Keys(f.Attempt.NotEvictable))
 		a.events.record(ctx, objectRef(st.On), corev1.EventTypeWarning, "EvictionForbidden", "Rotate", fmt.Sprintf("tasuki may not evict %s, so Karpenter does after the other pods have moved: %s",
-			rotation.ListSome(names, rotation.MaxBlockersInMessage, ", "), f.Attempt.Forbidden[names[0]]))
+			rotation.ListSome(names, rotation.MaxBlockersInMessage, ", "), f.Attempt.NotEvictable[names[0]]))
 	case rotation.ActAwaitPods:
 		if f.ForBudget {
 			l.Info("node takes no new pods, waiting for a PodDisruptionBudget", "nodeclaim", f.NodeClaim, "node", f.Node, "pods", f.Reason, "preDrainTimeout", f.Timeout.String())
@@ -277,9 +277,9 @@ func (a *announcer) announceStep(ctx context.Context, pool *metav1.PartialObject
 	case rotation.ActGiveBackPod:
 		l.Info("pod given back", "nodeclaim", f.NodeClaim, "node", f.Node, "workload", f.Workload, "pod", st.On.Name)
 	case rotation.ActGiveUpHandOver:
-		for _, w := range slices.Sorted(maps.Keys(f.Attempt.Forbidden)) {
+		for _, w := range slices.Sorted(maps.Keys(f.Attempt.GivenUp)) {
 			a.events.record(ctx, objectRef(st.On), corev1.EventTypeWarning, "SingleReplicaEvicted", "Rotate",
-				fmt.Sprintf("The only pod of %s has to leave first, because its successor does not come up beside it: %s", w, f.Attempt.Forbidden[w]))
+				fmt.Sprintf("The only pod of %s has to leave first, because its successor does not come up beside it: %s", w, f.Attempt.GivenUp[w]))
 		}
 	case rotation.ActRecordDrained:
 		l.Info("node drained, waiting for its workloads", "nodeclaim", f.NodeClaim)

@@ -171,7 +171,7 @@ func (r *Progress) describeDrain(of *rotation.Underway, e Evidence, now time.Tim
 		r.Summary = human.Count(len(left), "pod") + " left to move"
 	}
 	for _, pod := range r.Pods {
-		if refusal := of.Forbidden[pod]; refusal != "" {
+		if refusal := of.NotEvictable[pod]; refusal != "" {
 			r.Blockers = append(r.Blockers, pods.Blocker{Kind: "Pod", Name: pod, Why: "it is left to Karpenter, because tasuki may not evict it: " + refusal})
 		}
 	}

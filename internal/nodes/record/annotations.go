@@ -35,7 +35,7 @@ const (
 	AnnotationFirstHandOver = Prefix + "restarted-at" // RFC 3339, when the first single replica was handed over
 	AnnotationEvictedAt     = Prefix + "evicted-at"   // RFC 3339, the last step of a paced drain, or its start
 	AnnotationEvicted       = Prefix + "evicted"      // namespace and name of the first pod of that step
-	AnnotationAttempt       = Prefix + "attempt"      // JSON with a version: the pods that tasuki may not evict, and why
+	AnnotationAttempt       = Prefix + "attempt"      // JSON with a version: the pods that tasuki may not evict, and the hand-overs that it has given up
 	AnnotationLastError     = Prefix + "last-error"   // why the last attempt failed
 
 	// On the protected Nodes.

@@ -32,7 +32,7 @@ func (s *Snapshot) DrainOf(p *Policy, c *NodeClaim) (workload.Drain, workload.Cl
 		Surges: p.Way().Surges, Paces: p.Way().Paced || c.IsPaced(), HandsOver: p.HandsOver, WaitsForPods: p.WaitForPods,
 		Forces:     p.ForceBlockedNodes && c.GracePeriod != nil && c.ExpireAfter != nil,
 		Namespaces: s.HandOverNamespaces, GracePeriod: c.GracePeriod,
-		GivenUp: attempt.Forbidden, NotEvictable: attempt.Forbidden,
+		GivenUp: attempt.GivenUp, NotEvictable: attempt.NotEvictable,
 		Foreseen: s.Reads.Foreseen,
 	}
 	return d, &aroundNode{pool: s, claim: c, stranded: s.strandedIn(d, c)}

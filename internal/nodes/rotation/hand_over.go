@@ -140,7 +140,7 @@ func decisive(all []workload.Outlook) workload.Outlook {
 // continueHandOvers writes what the pods need. Their successors cause no event, so it looks again soon, and less often if they take long.
 func (r *Underway) continueHandOvers(d Decision) Decision {
 	drain, cluster := r.drain()
-	mark, givenUp := r.checkClaim(), record.Forbidden{}
+	mark, givenUp := r.checkClaim(), record.Reasons{}
 	if !r.hasReleasedRoom() {
 		mark, d.Reason = r.markHandOvers(), Reason{Code: reason.AwaitingHandOver}
 	}
@@ -168,7 +168,7 @@ func (r *Underway) continueHandOvers(d Decision) Decision {
 	}
 	d.Plan = append(d.Plan, r.protectHosts()...)
 	if len(givenUp) > 0 { // this changes their fates, so the rest follows in the next pass
-		d.Plan = append(d.Plan, recordInAttempt(ActGiveUpHandOver, mark, givenUp))
+		d.Plan = append(d.Plan, recordInAttempt(ActGiveUpHandOver, mark, record.Attempt{GivenUp: givenUp}))
 		return d
 	}
 	room := r.releaseRoom(func(pod *corev1.Pod) bool { return pods.IsHandedOver(pod) || slices.Contains(beginning, pod) })

@@ -56,7 +56,7 @@ func (r *Underway) pace() workload.Pace {
 	l.Read = r.Pool.reader(true)
 	return workload.Pace{
 		Ledger: l, On: r.Pool.OnNode(r.node), Fates: func() workload.Fates { return r.Pool.FatesOn(r.policy, r.Old, r.now) },
-		LastEvicted: r.LastEvicted, NotEvictable: r.Forbidden, IsProven: len(r.arrivedPods()) > 0, Leaving: r.leavingNodes,
+		LastEvicted: r.LastEvicted, NotEvictable: r.NotEvictable, IsProven: len(r.arrivedPods()) > 0, Leaving: r.leavingNodes,
 	}
 }
 

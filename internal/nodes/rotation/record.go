@@ -156,13 +156,13 @@ func (r *Underway) markStep(firstPod string) Step {
 }
 
 // RecordForbidden returns the write after evictions that the cluster has forbidden. Such pods are left to Karpenter (N-292).
-func RecordForbidden(mark Step, refusals record.Forbidden) Step {
-	return recordInAttempt(ActRecordForbidden, mark, refusals)
+func RecordForbidden(mark Step, refusals record.Reasons) Step {
+	return recordInAttempt(ActRecordForbidden, mark, record.Attempt{NotEvictable: refusals})
 }
 
-func recordInAttempt(act Act, mark Step, refusals record.Forbidden) Step {
-	mark.Act, mark.Set = act, map[string]string{record.AnnotationAttempt: mark.Facts.Attempt.Format(refusals)}
-	mark.Facts.Attempt.Forbidden = refusals
+func recordInAttempt(act Act, mark Step, news record.Attempt) Step {
+	mark.Act, mark.Set = act, map[string]string{record.AnnotationAttempt: mark.Facts.Attempt.Format(news)}
+	mark.Facts.Attempt = news
 	return mark
 }
 
@@ -300,7 +300,9 @@ func (r *Underway) markDraining(f Facts) Step {
 }
 
 func (r *Underway) withPodCount(step Step) Step {
-	step.Set[record.AnnotationAttempt] = record.Attempt{Pods: len(r.Pool.OnNode(r.node).ToEvict()), Forbidden: r.Forbidden}.Format(nil)
+	attempt := r.Attempt
+	attempt.Pods = len(r.Pool.OnNode(r.node).ToEvict())
+	step.Set[record.AnnotationAttempt] = attempt.Format(record.Attempt{})
 	return step
 }
 

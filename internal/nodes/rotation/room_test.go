@@ -108,7 +108,7 @@ func TestForbiddenPodIsLeftToKarpenter(t *testing.T) {
 		t.Fatalf("%v, after %s", err, plan)
 	}
 	mark := plan[slices.IndexFunc(plan, func(st Step) bool { return st.Act == ActMarkStep })]
-	if _, err := p.PatchObject(RecordForbidden(mark, record.Forbidden{"default/addon-0": "the platform manages it"})); err != nil {
+	if _, err := p.PatchObject(RecordForbidden(mark, record.Reasons{"default/addon-0": "the platform manages it"})); err != nil {
 		t.Fatal(err)
 	}
 	if why := explain.DescribeRotations(new(p.CopySnapshot()), explain.Evidence{}, p.Now)[0].Blockers; !strings.Contains(fmt.Sprint(why), "addon-0: it is left to Karpenter, because tasuki may not evict it: the platform manages it") {

@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
 )
@@ -106,6 +107,13 @@ func (r *transcriber) playSuccessor(l *line) error {
 		return fmt.Errorf("there is no workload %q", name)
 	}
 	r.createPod(r.owners[i], "").Status.Phase = corev1.PodPending
+	return nil
+}
+
+// playOlderRefusal records for a Deployment what f2e8790 does when it may not restart it.
+func (r *transcriber) playOlderRefusal(l *line) error {
+	claim, name := l.takeWord(), l.takeWord()
+	r.AnnotateClaim(claim, record.AnnotationAttempt, `{"version":1,"forbidden":{"Deployment default/`+name+`":"its restart is refused"}}`)
 	return nil
 }
 

@@ -297,7 +297,7 @@ func (r *transcriber) playLine(l *line) error {
 		"cordon":   r.playOnNode(func(n *Node) { n.Unschedulable = true }),
 		"uncordon": r.playOnNode(func(n *Node) { n.Unschedulable = false }),
 		"annotate": r.playAnnotate, "unannotate": r.playUnannotate, "placeholder": r.playPlaceholder,
-		"replicas": r.playReplicas, "successor": r.playSuccessor, "scale": r.playScale, "start": r.playStart, "up": r.playOnPod(true), "down": r.playOnPod(false),
+		"replicas": r.playReplicas, "successor": r.playSuccessor, "olderRefusal": r.playOlderRefusal, "scale": r.playScale, "start": r.playStart, "up": r.playOnPod(true), "down": r.playOnPod(false),
 		"remember": r.playRemember, "decide": r.playDecide, "act": r.playAct, "show": r.playShow,
 	}
 	play, ok := verbs[l.verb]
