@@ -103,9 +103,24 @@ func TestControllerMayOnlyHandOver(t *testing.T) {
 		i.run("kubectl label pod %s m%d=a --field-manager m%[2]d", pod.Name, n)
 	}
 	i.run("kubectl apply --server-side -f %s", i.file(`{"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "`+pod.Name+`", "annotations": {}, "labels": {"applied": "a"}}}`))
-	kit.Must(t, controller.Patch(ctx, pod, nodes.OwnersPatch(handOver()), nodes.FieldOwner))
-	giveBack, _ := rotation.EndMove(workload.Move{Pod: pod, ReplicaSet: &workload.State{Replicas: 1}})
+	set, ofOlderController := *metav1.GetControllerOf(pod), handOver()
+	ofOlderController.Owners = append(ofOlderController.Owners, *ofOlderController.FormerOwner)
+	kit.Must(t, controller.Patch(ctx, pod, nodes.OwnersPatch(ofOlderController), nodes.FieldOwner))
+	fromTwoOwners, _ := rotation.EndMove(workload.Move{Pod: pod, ReplicaSet: &workload.State{Replicas: 1, UID: string(set.UID)}})
+	kit.Must(t, nodes.ChangeOwner(ctx, controller, controller, fromTwoOwners))
+	kit.Must(t, nodes.ChangeOwner(ctx, controller, controller, handOver()))
+	kit.Must(t, controller.Get(ctx, client.ObjectKeyFromObject(pod), pod))
+	if len(pod.OwnerReferences) != 1 {
+		t.Errorf("a pod that is handed over has the owners %v", pod.OwnerReferences)
+	}
+	giveBack, _ := rotation.EndMove(workload.Move{Pod: pod, ReplicaSet: &workload.State{Replicas: 1, UID: string(set.UID)}})
 	checkOnly(t, controller, pod, &giveBack)
+	giveBack.Owners[0].UID = "of-an-earlier-one"
+	if err := nodes.ChangeOwner(ctx, controller, controller, giveBack); !apierrors.IsConflict(err) {
+		t.Errorf("a ReplicaSet that does not exist gets the pod: %v", err)
+	}
+	i.await("kubectl run new --image a"+asController, "only as a dry run", true)
+	i.run("kubectl run new --image a --dry-run=server" + asController)
 
 	for _, command := range []string{
 		"kubectl apply --server-side -f " + i.file(`{"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "new"}, "spec": {"containers": [{"name": "a", "image": "a"}]}}`), // a patch can create
@@ -154,7 +169,7 @@ func checkOnly(t *testing.T, controller client.Client, pod *corev1.Pod, write *r
 		`{"spec": {"containers": ` + strings.Replace(string(encode(pod.Spec.Containers)), `"image":"web"`, `"image":"other"`, 1) + `}}`,
 		`{"spec": {"tolerations": ` + string(encode(append(pod.Spec.Tolerations, corev1.Toleration{Operator: corev1.TolerationOpExists}))) + `}}`,
 	}
-	for _, owners := range otherOwners(want.OwnerReferences) {
+	for _, owners := range otherOwners(want.OwnerReferences, write != nil) {
 		patches = append(patches, `{"metadata": {"ownerReferences": `+string(encode(owners))+`}}`)
 	}
 	byHand, denied := len(patches), 0
@@ -181,15 +196,17 @@ func checkOnly(t *testing.T, controller client.Client, pod *corev1.Pod, write *r
 	}
 }
 
-// otherOwners returns the references with one more, one less, and with each field changed. Admission cannot check the UID of the Deployment.
-func otherOwners(owners []metav1.OwnerReference) [][]metav1.OwnerReference {
+// otherOwners returns the references with one more, one less, and with each field changed. Admission cannot check the UID of the new owner.
+func otherOwners(owners []metav1.OwnerReference, hasNewOwner bool) [][]metav1.OwnerReference {
 	all := [][]metav1.OwnerReference{append(slices.Clone(owners), metav1.OwnerReference{APIVersion: "v1", Kind: "Pod", Name: "gone", UID: "gone"})}
 	for i, o := range owners {
 		changed := slices.Repeat([]metav1.OwnerReference{o}, 4)
 		changed[0].APIVersion, changed[1].Kind, changed[2].Name, changed[3].BlockOwnerDeletion = "example.com/v1", "StatefulSet", "other", new(o.BlockOwnerDeletion == nil)
-		if o.Kind == "ReplicaSet" {
+		if !hasNewOwner {
 			changed = append(changed, o)
 			changed[len(changed)-1].UID = "other"
+		} else if o.Kind == "ReplicaSet" { // some clusters let it have the pod back only without blockOwnerDeletion
+			changed = changed[:3]
 		}
 		if *o.Controller {
 			changed = append(changed, o)

@@ -29,27 +29,30 @@ spec:
   - {name: old, expression: dyn(oldObject)}
   - {name: before, expression: 'variables.old.metadata.?ownerReferences.orValue([])'}
   - {name: after, expression: 'variables.new.metadata.?ownerReferences.orValue([])'}
-  - {name: handsOver, expression: size(variables.after) > size(variables.before)}
+  - {name: was, expression: 'variables.before.filter(o, o.?controller.orValue(false))'}
+  - {name: is, expression: 'variables.after.filter(o, o.?controller.orValue(false))'}
   # The undo is the hand-over backwards, so one rule serves both.
-  - {name: usual, expression: 'variables.handsOver ? variables.before : variables.after'}
-  - {name: handed, expression: 'variables.handsOver ? variables.after : variables.before'}
-  - {name: sets, expression: 'variables.usual.filter(o, o.?controller.orValue(false) && o.apiVersion == "apps/v1" && o.kind == "ReplicaSet")'}
+  - {name: handsOver, expression: 'variables.is[0].kind == "Deployment"'}
+  - {name: set, expression: 'variables.handsOver ? variables.was[0] : variables.is[0]'}
+  - {name: deployment, expression: 'variables.handsOver ? variables.is[0] : variables.was[0]'}
   - {name: managers, expression: 'variables.new.metadata.?managedFields.orValue([])'}
   validations:
   {{- include "tasuki.sameExcept" (dict "path" ".?metadata" "except" (list "ownerReferences" "annotations" "managedFields")) }}
   {{- include "tasuki.sameExcept" (dict "path" ".?metadata.?annotations" "except" (list "noderotation.io/handed-over-at")) }}
   - expression: variables.new.spec == variables.old.spec
     message: tasuki-controller may change only who controls a pod
+  # The ReplicaSet may stay as a second owner, because an older controller leaves it there, and still runs for a moment after an upgrade.
   - expression: >-
       variables.new.metadata == variables.old.metadata ||
-      size(variables.sets) == 1 && size(variables.handed) == size(variables.usual) + 1 &&
-      variables.usual.all(o, o == variables.sets[0] || o in variables.handed) &&
-      variables.handed.exists(o, !o.?controller.orValue(false) && ["apiVersion", "kind", "name", "uid"].all(k, o[k] == variables.sets[0][k]) &&
-      o.?blockOwnerDeletion.orValue(false) == variables.sets[0].?blockOwnerDeletion.orValue(false)) &&
-      variables.handed.exists(o, o.?controller.orValue(false) && o.apiVersion == "apps/v1" && o.kind == "Deployment" && !o.?blockOwnerDeletion.orValue(false) &&
-      o.name + "-" + variables.old.metadata.?labels[?"pod-template-hash"].orValue("") == variables.sets[0].name) &&
+      size(variables.was) == 1 && size(variables.is) == 1 &&
+      variables.set.apiVersion == "apps/v1" && variables.set.kind == "ReplicaSet" &&
+      variables.deployment.apiVersion == "apps/v1" && variables.deployment.kind == "Deployment" && !variables.deployment.?blockOwnerDeletion.orValue(false) &&
+      variables.deployment.name + "-" + variables.old.metadata.?labels[?"pod-template-hash"].orValue("") == variables.set.name &&
+      variables.after.all(o, o == variables.is[0] || o in variables.before ||
+      variables.handsOver && ["apiVersion", "kind", "name", "uid"].all(k, o[k] == variables.set[k])) &&
+      variables.before.all(o, o == variables.was[0] || o in variables.after || !variables.handsOver && o.kind == "ReplicaSet" && o.name == variables.set.name) &&
       variables.new.metadata.?annotations[?"noderotation.io/handed-over-at"].hasValue() == variables.handsOver
-    message: tasuki-controller may change only who controls a pod, from its ReplicaSet to its Deployment and back
+    message: "tasuki-controller may change only who controls a pod: its ReplicaSet, or its Deployment"
   # The API server itself changes the entries of those who own a reference or an empty map of annotations, and joins the oldest updates.
   - expression: >-
       variables.old.metadata.?managedFields.orValue([]).all(e, e in variables.managers ||

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"encoding/json"
 	"maps"
 	"strings"
 	"sync"
@@ -112,7 +111,7 @@ func (r *Reading) dryRun(ctx context.Context, key rotation.DryRunOf) (workload.O
 		return o, nil
 	}
 	var pod corev1.Pod
-	if found, err := GetObject(ctx, r.Live, key.Pod, &pod); !found || pods.IsHandedOver(&pod) {
+	if found, err := GetObject(ctx, r.Live, key.Pod, &pod); !found || pods.IsHandedOver(&pod) || pods.OwnerOf(&pod) == "" {
 		return workload.Obstacle{}, unlessForbidden(err)
 	}
 	o = r.tryHandOver(ctx, &pod, key.Deployment)
@@ -125,7 +124,7 @@ func (r *Reading) tryHandOver(ctx context.Context, pod *corev1.Pod, deployment s
 	want.OwnerReferences = step.Owners
 	metav1.SetMetaDataAnnotation(&want.ObjectMeta, pods.HandedOverAt, step.Set[pods.HandedOverAt])
 	got := want.DeepCopy()
-	err := r.DryRuns.Client.Patch(ctx, got, OwnersPatch(step), client.DryRunAll, FieldOwner)
+	err := patchOwners(ctx, r.DryRuns.Client, got, step, client.DryRunAll)
 	if err != nil && r.ForCommand && lacksRight(err) {
 		return workload.Obstacle{}
 	}
@@ -172,26 +171,4 @@ func isEvictionDenied(ctx context.Context, c client.Client, pod *corev1.Pod) boo
 	defer cancel()
 	eviction := &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: pod.Name}, DeleteOptions: &metav1.DeleteOptions{DryRun: []string{metav1.DryRunAll}}}
 	return IsDenial(c.SubResource("eviction").Create(ctx, pod, eviction, client.DryRunAll))
-}
-
-// FieldOwner is the field manager of a hand-over.
-const FieldOwner = client.FieldOwner("tasuki-controller")
-
-// PodNamed returns a pod with the namespace and the name of the object.
-func PodNamed(on rotation.Object) *corev1.Pod {
-	pod := &corev1.Pod{}
-	pod.Namespace, pod.Name, _ = strings.Cut(on.Name, "/")
-	return pod
-}
-
-// OwnersPatch returns the patch that hands a pod over or gives it back. The API server refuses it for any other version of the pod.
-func OwnersPatch(step rotation.Step) client.Patch {
-	annotations := map[string]*string{pods.HandedOverAt: nil}
-	for key, value := range step.Set {
-		annotations[key] = &value
-	}
-	body, _ := json.Marshal(map[string]any{"metadata": map[string]any{ // strings and references always can be
-		"uid": step.On.UID, "resourceVersion": step.On.Version, "annotations": annotations, "ownerReferences": step.Owners,
-	}})
-	return client.RawPatch(types.MergePatchType, body)
 }

@@ -118,6 +118,7 @@ func (r *Observer) ReadWorkload(ctx context.Context, key rotation.WorkloadNamed)
 		return nil, err
 	}
 	r.keep(w.Kind, o)
+	w.UID, w.IsDeleted = string(o.GetUID()), o.GetDeletionTimestamp() != nil
 	var minReady, available int32
 	var selector *metav1.LabelSelector
 	var template corev1.Pod
@@ -126,7 +127,7 @@ func (r *Observer) ReadWorkload(ctx context.Context, key rotation.WorkloadNamed)
 	case *appsv1.Deployment:
 		w.Replicas, w.Ready, selector = wantedReplicas(o.Spec.Replicas), int(o.Status.ReadyReplicas), o.Spec.Selector
 		minReady, available, template.Spec = o.Spec.MinReadySeconds, o.Status.AvailableReplicas, o.Spec.Template.Spec
-		w.UID, w.WantsHandOver, w.NoSecondPod = string(o.UID), o.Annotations[record.AnnotationHandOver] == "true", whyNoSecondPod(o)
+		w.WantsHandOver, w.NoSecondPod = o.Annotations[record.AnnotationHandOver] == "true", whyNoSecondPod(o)
 		w.RestartedAt = record.ReadStamp(o.Spec.Template.Annotations, record.AnnotationKubectlRestart).At
 		w.Excused, refusal = excusedOfDeployment(o), cmp.Or(deploymentCondition(o, appsv1.DeploymentReplicaFailure).Message, refusal)
 		if c := deploymentCondition(o, appsv1.DeploymentProgressing); c.Reason == "ReplicaSetCreateError" {
@@ -142,6 +143,7 @@ func (r *Observer) ReadWorkload(ctx context.Context, key rotation.WorkloadNamed)
 	case *appsv1.ReplicaSet:
 		w.Replicas, w.Ready, selector = wantedReplicas(o.Spec.Replicas), int(o.Status.ReadyReplicas), o.Spec.Selector
 		minReady, available, template.Spec = o.Spec.MinReadySeconds, o.Status.AvailableReplicas, o.Spec.Template.Spec
+		w.Revision = o.Annotations["deployment.kubernetes.io/revision"]
 		for _, c := range o.Status.Conditions {
 			if c.Type == appsv1.ReplicaSetReplicaFailure {
 				refusal, w.Refused = c.Message, refusalOfPod(c.Message)

@@ -123,13 +123,13 @@ func (r *PoolReconciler) writeStep(ctx context.Context, step rotation.Step) (str
 		return "", r.deletePlaceholders(ctx, append([]rotation.Object{step.On}, step.Further...))
 	case rotation.ActHandOverPod:
 		r.strays.note(step.Facts.Node, r.Now())
-		err := patchOwners(ctx, r.Client, step)
+		err := cluster.ChangeOwner(ctx, r.Live, r.Client, step)
 		if cluster.IsRefusal(err) {
 			r.DryRuns.Learn(ctx, step, err, r.Now())
 		}
 		return "", err
 	case rotation.ActGiveBackPod:
-		return "", patchOwners(ctx, r.Client, step)
+		return "", cluster.ChangeOwner(ctx, r.Live, r.Client, step)
 	case rotation.ActEvictPod:
 		return "", evictPod(ctx, r.Client, step.On)
 	case rotation.ActDeleteNodeClaim, rotation.ActDeleteSurge:
@@ -179,10 +179,6 @@ func patchObject(ctx context.Context, to client.Writer, step rotation.Step) (new
 	o := objectRef(step.On)
 	err = to.Patch(ctx, o, client.RawPatch(types.MergePatchType, body))
 	return o.ResourceVersion, err
-}
-
-func patchOwners(ctx context.Context, to client.Writer, step rotation.Step) error {
-	return to.Patch(ctx, cluster.PodNamed(step.On), cluster.OwnersPatch(step), cluster.FieldOwner)
 }
 
 // refuseIfOccupied returns errOutdated if a pod has moved onto the node since the decision.

@@ -47,7 +47,7 @@ func removeMark(ctx context.Context, c client.Client, step rotation.Step) error 
 	case rotation.ActDeletePlaceholder:
 		return c.Delete(ctx, cluster.PodNamed(step.On), client.GracePeriodSeconds(0))
 	case rotation.ActGiveBackPod:
-		return patchOwners(ctx, c, step)
+		return cluster.ChangeOwner(ctx, c, c, step)
 	case rotation.ActEvictPod:
 		return evictPod(ctx, c, step.On)
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -15,10 +16,10 @@ import (
 // HandedOverAt is the annotation that says when a pod was handed over.
 const HandedOverAt = "noderotation.io/handed-over-at"
 
-// IsHandedOver reports whether the pod is handed over. Kubernetes removes the reference to a ReplicaSet that is deleted, so the annotation counts, too.
+// IsHandedOver reports whether the pod is handed over. That does not depend on the annotation alone, because somebody can remove it.
 func IsHandedOver(pod *corev1.Pod) bool {
 	owner := metav1.GetControllerOfNoCopy(pod)
-	return owner != nil && owner.Kind == "Deployment" && (pod.Annotations[HandedOverAt] != "" || OwnedBy(pod, "ReplicaSet"))
+	return owner != nil && owner.Kind == "Deployment" && (pod.Annotations[HandedOverAt] != "" || pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey] != "")
 }
 
 // HandOverTime returns when the pod was handed over. A time that cannot be read counts as long ago, so that the move ends.
@@ -30,33 +31,37 @@ func HandOverTime(pod *corev1.Pod, now time.Time) time.Time {
 	return at
 }
 
-// ReplicaSetOf returns the ReplicaSet that has created the pod, or false if the pod names none.
-func ReplicaSetOf(pod *corev1.Pod) (metav1.OwnerReference, bool) {
-	i := slices.IndexFunc(pod.OwnerReferences, func(o metav1.OwnerReference) bool { return o.Kind == "ReplicaSet" })
-	if i < 0 {
-		return metav1.OwnerReference{}, false
-	}
-	return pod.OwnerReferences[i], true
+// ReplicaSetOf returns the ReplicaSet that has created a pod of a Deployment. A pod that is handed over does not name it any more.
+func ReplicaSetOf(pod *corev1.Pod) Workload {
+	deployment, _ := WorkloadOf(pod)
+	return Workload{Kind: "ReplicaSet", Namespace: pod.Namespace, Name: deployment.Name + "-" + pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey]}
 }
 
 func isController(o metav1.OwnerReference) bool { return o.Controller != nil && *o.Controller }
 
-// OwnersAfterHandOver returns the references with which the Deployment of this UID controls the pod.
+// OwnersAfterHandOver returns the references in which the Deployment of this UID has the place of the ReplicaSet. With both of them, monitoring would
+// count the pod for two workloads.
 func OwnersAfterHandOver(pod *corev1.Pod, deployment string) []metav1.OwnerReference {
 	w, _ := WorkloadOf(pod)
-	owners := slices.Clone(pod.OwnerReferences)
-	if i := slices.IndexFunc(owners, isController); i >= 0 {
-		owners[i].Controller = new(false)
-	}
-	return append(owners, metav1.OwnerReference{APIVersion: "apps/v1", Kind: "Deployment", Name: w.Name, UID: types.UID(deployment), Controller: new(true)})
+	others := slices.DeleteFunc(slices.Clone(pod.OwnerReferences), isController)
+	return append(others, metav1.OwnerReference{APIVersion: "apps/v1", Kind: "Deployment", Name: w.Name, UID: types.UID(deployment), Controller: new(true)})
 }
 
-// OwnersAfterReturn undoes OwnersAfterHandOver. The pod is never without a controller, because anybody with a matching selector could adopt it.
-func OwnersAfterReturn(pod *corev1.Pod) []metav1.OwnerReference {
-	set, _ := ReplicaSetOf(pod)
-	owners := slices.DeleteFunc(slices.Clone(pod.OwnerReferences), isController)
-	if i := slices.Index(owners, set); i >= 0 {
-		owners[i].Controller = new(true)
-	}
+// OwnersAfterReturn returns the references with which the ReplicaSet of this UID controls the pod again. The pod is never without a controller,
+// because anybody with a matching selector could adopt it.
+func OwnersAfterReturn(pod *corev1.Pod, replicaSet string) []metav1.OwnerReference {
+	name := ReplicaSetOf(pod).Name
+	others := slices.DeleteFunc(slices.Clone(pod.OwnerReferences), func(o metav1.OwnerReference) bool {
+		return isController(o) || o.Kind == "ReplicaSet" && o.Name == name // d492a87 has left that one on the pod
+	})
+	return append(others, metav1.OwnerReference{
+		APIVersion: "apps/v1", Kind: "ReplicaSet", Name: name, UID: types.UID(replicaSet), Controller: new(true), BlockOwnerDeletion: new(true),
+	})
+}
+
+// WithoutBlockedDeletion returns the references, of which that of the controller does not delay the deletion of its owner.
+func WithoutBlockedDeletion(owners []metav1.OwnerReference) []metav1.OwnerReference {
+	owners = slices.Clone(owners)
+	owners[slices.IndexFunc(owners, isController)].BlockOwnerDeletion = nil
 	return owners
 }

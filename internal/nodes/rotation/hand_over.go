@@ -7,6 +7,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/place"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
@@ -59,9 +60,10 @@ func (a aroundAttempt) EndMakesRoom(old *corev1.Pod, successor string) bool {
 	return !hasPlace(waiting[i]) && hasPlace(instead)
 }
 
-func (r *Underway) moveOf(pod *corev1.Pod) workload.Move {
-	return workload.NewMove(pod, r.now, func(w pods.Workload, withPods bool) *workload.State {
-		return r.Pool.reader(withPods)(workload.Count{Workload: w})
+// MoveOf returns a pod that is handed over with its owners.
+func (s *Snapshot) MoveOf(pod *corev1.Pod, now time.Time) workload.Move {
+	return workload.NewMove(pod, now, func(w pods.Workload, withPods bool) *workload.State {
+		return s.reader(withPods)(workload.Count{Workload: w})
 	})
 }
 
@@ -157,7 +159,7 @@ func (r *Underway) continueHandOvers(d Decision) Decision {
 			beginning = append(beginning, o.Pod)
 			steps = append(steps, HandOverStep(o.Pod, cluster.Workload(w, false).UID, since))
 		case workload.GiveBack:
-			steps = append(steps, giveBack(o.Pod))
+			steps = append(steps, giveBack(r.Pool.MoveOf(o.Pod, r.now)))
 		case workload.Evict:
 			step := podStep(ActEvictPod, o.Pod)
 			step.Mark, step.IsLastTry = &mark, r.hasPassed(o.Until)
@@ -184,7 +186,7 @@ func (r *Underway) endHandOvers() (steps []Step) {
 	}
 	for _, pod := range r.Pool.PodsOn(r.node) {
 		if pods.IsHandedOver(pod) && pod.DeletionTimestamp == nil {
-			steps = append(steps, stepIf(EndMove(r.moveOf(pod)))...)
+			steps = append(steps, stepIf(EndMove(r.Pool.MoveOf(pod, r.now)))...)
 		}
 	}
 	return r.asOwn(steps)
@@ -199,22 +201,27 @@ func (r *Rotation) asOwn(steps []Step) []Step {
 
 // EndMove returns the step that ends a move without an attempt. It returns false if that would cost the last ready pod.
 func EndMove(m workload.Move) (Step, bool) {
-	if m.End() == workload.Evict {
+	switch m.End() {
+	case workload.Evict:
 		return podStep(ActEvictPod, m.Pod), true
+	case workload.GiveBack:
+		return giveBack(m), true
 	}
-	return giveBack(m.Pod), m.End() == workload.GiveBack
+	return Step{}, false
 }
 
 // HandOverStep returns the step that gives a pod to the Deployment with this UID.
 func HandOverStep(pod *corev1.Pod, deployment string, at time.Time) Step {
 	step := podStep(ActHandOverPod, pod)
 	step.Owners, step.Set = pods.OwnersAfterHandOver(pod, deployment), map[string]string{record.AnnotationHandedOverAt: times.FormatTime(at)}
+	step.FormerOwner = metav1.GetControllerOf(pod)
+	step.FormerOwner.Controller = new(false)
 	return step
 }
 
-func giveBack(pod *corev1.Pod) Step {
-	step := podStep(ActGiveBackPod, pod)
-	step.Owners, step.Clear = pods.OwnersAfterReturn(pod), []string{record.AnnotationHandedOverAt}
+func giveBack(m workload.Move) Step {
+	step := podStep(ActGiveBackPod, m.Pod)
+	step.Owners, step.Clear = pods.OwnersAfterReturn(m.Pod, m.ReplicaSet.UID), []string{record.AnnotationHandedOverAt}
 	return step
 }
 

@@ -190,7 +190,7 @@ func (r *transcriber) runOwners() {
 			r.Pods[surplus.Spec.NodeName] = slices.DeleteFunc(r.Pods[surplus.Spec.NodeName], func(pod *corev1.Pod) bool { return pod == surplus })
 		}
 		w, set := o.workload, NewWorkload("ReplicaSet", o.workload.Name+"-abc", o.workload.Replicas, 0)
-		set.Refused = o.refused
+		set.Refused, set.UID = o.refused, o.workload.Name
 		delete(r.Replicas, w.Name)
 		for _, pod := range r.podsOf(o) {
 			p := workload.PodFrom(pod)

@@ -136,7 +136,7 @@ func (j judge) obstacleOf(pod *corev1.Pod) Obstacle {
 // obstacleToSecondPod returns why the Deployment of a pod, which may be nil, cannot start a second one.
 func (j judge) obstacleToSecondPod(pod *corev1.Pod, deployment *State) Obstacle {
 	switch {
-	case deployment == nil, deployment.Replicas != 1, !pods.OwnedBy(pod, "ReplicaSet"):
+	case deployment == nil, deployment.IsDeleted, deployment.Replicas != 1, !pods.OwnedBy(pod, "ReplicaSet"):
 		return Obstacle{Cause: NotSingle}
 	case deployment.NoSecondPod != NoCause:
 		return Obstacle{Cause: deployment.NoSecondPod}

@@ -15,15 +15,15 @@ import (
 type Move struct {
 	Pod        *corev1.Pod
 	Deployment *State // with its pods; nil if it is gone
-	ReplicaSet *State // nil if it is gone
+	ReplicaSet *State // nil if it is gone or being deleted
 	Now        time.Time
 }
 
 // NewMove reads the owners of a pod. The pods come last, so that they are the freshest.
 func NewMove(pod *corev1.Pod, now time.Time, read func(w pods.Workload, withPods bool) *State) Move {
-	m := Move{Pod: pod, Now: now}
-	if set, ok := pods.ReplicaSetOf(pod); ok {
-		m.ReplicaSet = read(pods.Workload{Kind: set.Kind, Namespace: pod.Namespace, Name: set.Name}, false)
+	m := Move{Pod: pod, Now: now, ReplicaSet: read(pods.ReplicaSetOf(pod), false)}
+	if m.ReplicaSet != nil && m.ReplicaSet.IsDeleted { // it would take the pod with it
+		m.ReplicaSet = nil
 	}
 	m.Deployment = read(workloadOf(pod), true)
 	return m

@@ -33,9 +33,12 @@ type State struct {
 	Pods    []Pod
 	Refusal string // why the owner does not create a pod, or where to look; only with Pods
 
-	UID           string // only of a Deployment
-	WantsHandOver bool   // its owner asks for that, whatever the policy says (N-180)
-	NoSecondPod   Cause  // why two of its pods must not run together
+	UID       string // of a Deployment or a ReplicaSet
+	IsDeleted bool   // it only waits for its finalizers
+	Revision  string // of a ReplicaSet, as kubectl rollout history shows it
+
+	WantsHandOver bool  // the owner of a Deployment asks for that, whatever the policy says (N-180)
+	NoSecondPod   Cause // why two of its pods must not run together
 
 	RestartedAt time.Time // of a Deployment, as its pod template says
 
