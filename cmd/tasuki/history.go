@@ -103,5 +103,12 @@ func writeHistory(out io.Writer, entries []history.Entry, zone *time.Location) e
 		printf(w, heading+"%s\t%s %s/%s\t%s\n", gap.Time.In(zone).Format(layout), gap.Kind, gap.Namespace, gap.Name, length)
 		heading = ""
 	}
+	heading = "\nJobs that lost a running pod\nTIME\tJOB\n"
+	for _, e := range entries {
+		for _, job := range e.EndedJobs {
+			printf(w, heading+"%s\t%s/%s\n", job.Time.In(zone).Format(layout), job.Namespace, job.Name)
+			heading = ""
+		}
+	}
 	return w.Flush()
 }

@@ -66,7 +66,7 @@ func (r *Observer) addPods(ctx context.Context, selector labels.Selector, worklo
 	err := r.podSource().EachPod(ctx, workloads[0].Namespace, selector, func(pod *corev1.Pod) {
 		of, _ := pods.WorkloadOf(pod)
 		for i, w := range workloads {
-			if w.Workload != of || pods.HasFinished(pod) {
+			if !pods.BelongsTo(pod, w.Workload) || pods.HasFinished(pod) {
 				continue
 			}
 			p := workload.PodFrom(pod)

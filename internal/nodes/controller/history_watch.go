@@ -43,6 +43,9 @@ type gapWatcher struct {
 type loss struct {
 	pool, node string
 	at         time.Time
+
+	owner pods.Workload // that controls the pod; for a Deployment, its ReplicaSet
+	name  pods.Workload // that the history gives to the workload; set by findGaps
 }
 
 // watchLingers is how long after a rotation its gaps can still get their end.
@@ -97,7 +100,7 @@ func (w *gapWatcher) noteClaim(before, after any) {
 	}
 	if c, _ := before.(*karpv1.NodeClaim); runs(before) && !runs(after) {
 		select {
-		case w.ended <- loss{c.Labels[karpv1.NodePoolLabelKey], c.Status.NodeName, w.Now()}:
+		case w.ended <- loss{pool: c.Labels[karpv1.NodePoolLabelKey], node: c.Status.NodeName, at: w.Now()}:
 		default: // the informer must not wait
 		}
 	}
@@ -144,22 +147,29 @@ func (w *gapWatcher) follow(ctx context.Context) error {
 
 func (w *gapWatcher) notePod(ctx context.Context, pod *corev1.Pod, isGone bool) {
 	of, serves := servedWorkload(pod)
-	if !serves {
+	if !serves && !isRunningJob(pod) {
 		return
 	}
 	if pod.DeletionTimestamp == nil && !isGone {
-		if l, isDown := w.down[of]; isDown && !workload.PodFrom(pod).Since.Before(l.at) {
+		l, isDown := w.down[of]
+		if serves && isDown && !workload.PodFrom(pod).Since.Before(l.at) {
 			w.recordGap(of, l, workload.PodFrom(pod).Since)
 		}
 		return
 	}
-	at := w.Now()
-	if pod.DeletionTimestamp != nil { // which is the end of the grace period
-		at = pod.DeletionTimestamp.Add(-time.Duration(*cmp.Or(pod.DeletionGracePeriodSeconds, new(int64))) * time.Second)
-	}
 	var node corev1.Node
-	if found, _ := cluster.GetObject(ctx, w.Client, client.ObjectKey{Name: pod.Spec.NodeName}, &node); found {
-		w.noteLoss(of, loss{node.Labels[karpv1.NodePoolLabelKey], node.Name, at})
+	found, _ := cluster.GetObject(ctx, w.Client, client.ObjectKey{Name: pod.Spec.NodeName}, &node)
+	if !found {
+		return
+	}
+	l := loss{pool: node.Labels[karpv1.NodePoolLabelKey], node: node.Name, at: w.Now()}
+	if pod.DeletionTimestamp != nil { // which is the end of the grace period
+		l.at = pod.DeletionTimestamp.Add(-time.Duration(*cmp.Or(pod.DeletionGracePeriodSeconds, new(int64))) * time.Second)
+	}
+	if serves {
+		w.noteLoss(pod, l)
+	} else if wasEvicted(pod) || node.DeletionTimestamp != nil { // else a person or its deadline has ended it
+		w.recordJob(pod, l)
 	}
 }
 
@@ -169,11 +179,37 @@ func (w *gapWatcher) noteMachine(ctx context.Context, machine loss) error {
 	}
 	left, err := cluster.ListPodsOnNode(ctx, w.server, machine.node)
 	for _, pod := range left {
-		if of, serves := servedWorkload(pod); serves && pod.DeletionTimestamp == nil {
-			w.noteLoss(of, machine)
+		_, serves := servedWorkload(pod)
+		switch {
+		case pod.DeletionTimestamp != nil:
+		case serves:
+			w.noteLoss(pod, machine)
+		case isRunningJob(pod):
+			w.recordJob(pod, machine)
 		}
 	}
 	return err
+}
+
+func isRunningJob(pod *corev1.Pod) bool {
+	of, _ := pods.WorkloadOf(pod)
+	return of.Kind == "Job" && pod.Status.Phase == corev1.PodRunning
+}
+
+func wasEvicted(pod *corev1.Pod) bool {
+	return slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
+		return c.Type == corev1.DisruptionTarget && c.Status == corev1.ConditionTrue
+	})
+}
+
+// recordJob adds the Job of a pod to the attempt on its node, if there is one.
+func (w *gapWatcher) recordJob(pod *corev1.Pod, l loss) {
+	if w.rotated[l.pool].IsZero() {
+		return
+	}
+	of, _ := pods.WorkloadOf(pod)
+	job := history.Job{Namespace: of.Namespace, Name: of.Name, Time: l.at.UTC().Truncate(time.Second)}
+	w.announcer.history.add(history.Change{Entry: history.Entry{NodePool: l.pool, Node: l.node}, EndedJob: &job}, nil)
 }
 
 // servedWorkload returns the workload of a pod that is ready and is meant to keep running.
@@ -182,8 +218,10 @@ func servedWorkload(pod *corev1.Pod) (pods.Workload, bool) {
 	return of, isOwned && pods.IsReady(pod) && pods.OccupiesNode(pod) && !pods.CanEnd(pod)
 }
 
-func (w *gapWatcher) noteLoss(of pods.Workload, l loss) {
-	l.at = l.at.UTC().Truncate(time.Second)
+func (w *gapWatcher) noteLoss(pod *corev1.Pod, l loss) {
+	of, _ := pods.WorkloadOf(pod)
+	owner := metav1.GetControllerOf(pod)
+	l.at, l.owner = l.at.UTC().Truncate(time.Second), pods.Workload{Kind: owner.Kind, Namespace: pod.Namespace, Name: owner.Name}
 	if _, isDown := w.down[of]; !isDown && !w.rotated[l.pool].IsZero() && l.at.After(w.lost[of].at) {
 		w.lost[of] = l
 	}
@@ -194,6 +232,9 @@ func (w *gapWatcher) findGaps(ctx context.Context) error {
 	for of, l := range w.lost {
 		delete(w.lost, of)
 		state, err := w.ReadWithPods(ctx, of)
+		if err == nil && state == nil && l.owner != of { // the ReplicaSet has lost its Deployment, or never had one
+			state, err = w.ReadWithPods(ctx, l.owner)
+		}
 		if err != nil {
 			return err
 		}
@@ -201,6 +242,7 @@ func (w *gapWatcher) findGaps(ctx context.Context) error {
 			continue
 		}
 		if hadNoReadyPod(state, l.at) {
+			l.name = state.Workload
 			w.recordGap(of, l, readySince(state))
 		}
 	}
@@ -227,7 +269,7 @@ func readySince(state *workload.State) (since time.Time) {
 
 // recordGap adds a gap to the history. Its end is zero while it lasts.
 func (w *gapWatcher) recordGap(of pods.Workload, l loss, end time.Time) {
-	gap := history.Gap{Kind: of.Kind, Namespace: of.Namespace, Name: of.Name, Time: l.at}
+	gap := history.Gap{Kind: l.name.Kind, Namespace: l.name.Namespace, Name: l.name.Name, Time: l.at}
 	if w.down[of] = l; !end.IsZero() {
 		gap.Duration = end.Sub(l.at).String()
 		delete(w.down, of)

@@ -28,12 +28,18 @@ func (g *Gap) endWith(seen Gap) bool {
 	return true
 }
 
+// wasUnderWay reports whether the entry is an attempt that had begun at a time, and had not ended.
+func (e Entry) wasUnderWay(at time.Time) bool {
+	hadEnded := e.Outcome != Running && at.After(e.End().Add(gapSlack))
+	return e.Outcome.IsOfAttempt() && !at.Before(e.Time) && !hadEnded
+}
+
 // addSeenGap gives a gap to the attempt on its node, or else to the last one that was under way in its pool. It reports whether that was new.
 func addSeenGap(all []Entry, pool, node string, seen Gap) bool {
 	var owner *Entry
 	for i := range all {
 		e := &all[i]
-		if e.NodePool != pool || !e.Outcome.IsOfAttempt() || seen.Time.Before(e.Time) || e.Outcome != Running && seen.Time.After(e.End().Add(gapSlack)) {
+		if e.NodePool != pool || !e.wasUnderWay(seen.Time) {
 			continue
 		}
 		if known := slices.IndexFunc(e.Gaps, func(g Gap) bool { return g.isRecordOf(seen) }); known >= 0 {

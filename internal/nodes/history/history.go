@@ -22,7 +22,7 @@ const (
 	mostRemovals  = 200
 
 	mostBytes     = 900 << 10 // a ConfigMap holds 1 MiB
-	newestBytes   = 300 << 10 // older entries lose their gaps, which could push out many entries
+	newestBytes   = 300 << 10 // older entries lose their gaps and Jobs, which could push out many entries
 	longestDetail = 300
 )
 
@@ -66,6 +66,7 @@ type Entry struct {
 	Reason    string    `json:"reason,omitempty"`    // of an expiry: why tasuki had not replaced the node, as a word of the runbook; of a removal: Karpenter's reason
 	Detail    string    `json:"detail,omitempty"`
 	Gaps      []Gap     `json:"gaps,omitempty"`
+	EndedJobs []Job     `json:"endedJobs,omitempty"` // whose running pods the attempt has ended
 }
 
 // Gap is a time in which a workload had no ready pod during the attempt, whoever ended the last one.
@@ -82,13 +83,19 @@ type Gap struct {
 type Change struct {
 	Entry
 	Begins bool
-	Seen   *Gap // on a Node of a NodePool; the Entry has only these two
+
+	// These have happened on a Node of a NodePool. The Entry has only these two fields.
+	Seen     *Gap
+	EndedJob *Job
 }
 
 // Apply returns the entries with the change, and whether it was new. To apply a change twice does no harm.
 func Apply(all []Entry, c Change) ([]Entry, bool) {
 	if c.Seen != nil {
 		return all, addSeenGap(all, c.NodePool, c.Node, *c.Seen)
+	}
+	if c.EndedJob != nil {
+		return all, addEndedJob(all, c.Node, *c.EndedJob)
 	}
 	c.Time, c.Detail = c.Time.UTC().Truncate(time.Second), strings.ToValidUTF8(c.Detail[:min(len(c.Detail), longestDetail)], "")
 	last := -1
@@ -139,7 +146,7 @@ func Format(all []Entry) string {
 			continue
 		}
 		if size > newestBytes {
-			e.Gaps = nil
+			e.Gaps, e.EndedJobs = nil, nil
 		}
 		line, _ := json.Marshal(e) // of texts and a time of the clock
 		if size += len(line) + 1; size > mostBytes {

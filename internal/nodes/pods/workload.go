@@ -41,3 +41,16 @@ func Names(some []*corev1.Pod) []string {
 func HasKeyOf(pod *corev1.Pod) func(*corev1.Pod) bool {
 	return func(other *corev1.Pod) bool { return KeyOf(other) == KeyOf(pod) }
 }
+
+// BelongsTo reports whether the pod is of a workload. The pod of a Deployment is also that of its ReplicaSet.
+func BelongsTo(pod *corev1.Pod, w Workload) bool {
+	owner := metav1.GetControllerOfNoCopy(pod)
+	if owner != nil && w == (Workload{Kind: owner.Kind, Namespace: pod.Namespace, Name: owner.Name}) {
+		return true
+	}
+	if w.Kind != "Deployment" {
+		return false
+	}
+	of, _ := WorkloadOf(pod)
+	return of == w
+}
