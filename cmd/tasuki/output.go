@@ -111,6 +111,7 @@ func writeStatusTable(out io.Writer, overviews []explain.Overview, now time.Time
 		separator = ""
 	}
 	writeProtected(out, overviews, now)
+	writeHalfEmpty(out, overviews)
 	for _, o := range overviews {
 		if o.NeedsPerson {
 			writeProblems(out, "NodePool "+o.NodePool+" needs a person", o.ForPerson(), zone)

@@ -45,8 +45,10 @@ func protectionEnd(n rotation.ProtectedNode, now time.Time) string {
 	switch {
 	case n.IsOver:
 		return "until the controller or tasuki cleanup runs"
-	case n.For == rotation.ForFreeze:
-		return "until tasuki unfreeze"
+	case n.For == rotation.ForHalfEmpty:
+		return "until it is replaced, empty or released"
+	case n.For == rotation.ForReplicas:
+		return "until a workload on it has recovered"
 	case n.For == rotation.ForRotation:
 		return "until the rotation ends"
 	case n.Until.IsZero():

@@ -52,6 +52,7 @@ func writeStatusScreen(w io.Writer, overviews []explain.Overview, now time.Time)
 	}
 	s.writeTable("Now", "  ", firstEvents(rotations))
 	s.writeTable(protectedHeading, "  ", firstEvents(protectedRows(overviews, now)))
+	writeHalfEmpty(out, overviews)
 	s.writeRemarks("Waiting", waiting)
 	s.writeTable("", "", statusRows(overviews, now))
 	s.writeFooter("--all shows each NodePool, and tasuki explain says why.")

@@ -56,9 +56,10 @@ func NodePoolFrom(p *karpv1.NodePool) rotation.NodePool {
 		Limits:       corev1.ResourceList(p.Spec.Limits),
 		InUse:        p.Status.Resources,
 		NoDisruption: closedPeriods(p.Spec.Disruption.Budgets),
+		NoDrift:      periodsWithoutDrift(p.Spec.Disruption.Budgets),
 		NodeBudgets:  nodeBudgets(p.Spec.Disruption.Budgets),
 		KeepsDrifted: slices.ContainsFunc(p.Spec.Disruption.Budgets, func(b karpv1.Budget) bool {
-			return allowsNothing(b) && b.Schedule == nil && (len(b.Reasons) == 0 || slices.Contains(b.Reasons, karpv1.DisruptionReasonDrifted))
+			return stopsDrift(b) && b.Schedule == nil
 		}),
 	}
 	for _, key := range slices.Sorted(maps.Keys(p.Spec.Template.Labels)) {
@@ -68,6 +69,19 @@ func NodePoolFrom(p *karpv1.NodePool) rotation.NodePool {
 		out.GracePeriod = &t.TerminationGracePeriod.Duration
 	} else if out.AutoMode {
 		out.GracePeriod = new(autoModeGracePeriod)
+	}
+	return out
+}
+
+func stopsDrift(b karpv1.Budget) bool {
+	return allowsNothing(b) && (len(b.Reasons) == 0 || slices.Contains(b.Reasons, karpv1.DisruptionReasonDrifted))
+}
+
+func periodsWithoutDrift(budgets []karpv1.Budget) (out []terms.BudgetPeriod) {
+	for _, b := range budgets {
+		if stopsDrift(b) {
+			out = append(out, budgetPeriod(b))
+		}
 	}
 	return out
 }

@@ -30,7 +30,7 @@ var simMust = func() []string {
 		"kills", "calls refused", "outage", "leader changes", "writes of a leader that was", "conflict",
 		"preemption", "bound to a node just cordoned", "karpenter disrupt", "karpenter expire",
 		"event WindowMissed", "event WorkloadsNotRecovered", "event GovernanceLost", "event ForcefulFallback", "event FreezeInvalid", "event AnnotationInvalid",
-		"a pace stops its pool", "the node of a freeze", "a pace is taken back", "a pace loses its room", "two paces at a time", "event PaceTimedOut", "commands say pacing",
+		"a pace stops its pool", "a half-empty node", "a pace is taken back", "a pace loses its room", "two paces at a time", "event PaceTimedOut", "commands say pacing",
 		"a node waits for the last workload", "a node waits for other replicas", "a host port loses its place",
 		"the end of a wait for other disruptions",
 		"person pin", "event ImageNotPulled", "commands say awaitingDaemonSets", "commands say awaitingImages",

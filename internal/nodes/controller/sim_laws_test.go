@@ -31,6 +31,7 @@ type simLaws struct {
 	pools        map[string]*poolHistory
 	claims       map[string]*claimHistory // under rotation
 	cordon       map[string]string        // who cordoned a node
+	halfEmptied  map[string]bool          // nodes from which pods have begun to move
 	protect      map[string]string        // who put do-not-disrupt on a node
 	ready        map[string]bool          // claims whose surge truly was ready in their attempt
 	removing     map[string]string        // claims that we delete, and their pool
@@ -140,7 +141,7 @@ func poolForClaim(pool client.Object, claim string) client.Object {
 func newLaws(s *sim) *simLaws {
 	l := &simLaws{
 		sim: s, expected: map[outcomeOf]float64{}, final: map[outcomeOf]float64{}, pools: map[string]*poolHistory{}, claims: map[string]*claimHistory{},
-		cordon: map[string]string{}, protect: map[string]string{}, ready: map[string]bool{},
+		cordon: map[string]string{}, protect: map[string]string{}, halfEmptied: map[string]bool{}, ready: map[string]bool{},
 		removing: map[string]string{}, late: map[string]bool{}, spareSets: map[string]int{}, evicted: map[string]string{},
 		askedForRoom: map[string]bool{},
 		successes:    map[string]simSuccesses{},
@@ -339,7 +340,7 @@ func act(w simWrite) string {
 func (l *simLaws) ours(w simWrite, pool string) {
 	s, p := l.sim, l.sim.running
 	l.foreign(w)
-	l.freezeKeepsPods(w, pool, p)
+	l.halfEmptyNodeIsKept(w, pool, p)
 	if w.Kind == simPools { // look at the rotation that it is about
 		for n := 1; n <= simSlots; n++ {
 			before, after := poolWithOneRotation(w.Before, n), poolWithOneRotation(w.After, n)

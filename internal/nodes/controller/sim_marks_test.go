@@ -37,7 +37,8 @@ func (l *simLaws) markStaysInItsWindow(node client.Object, pool string, p *simPa
 	isOnHold := annotation(seen, record.AnnotationFreeze) != "" || annotation(seen, record.AnnotationNotRecovered) != ""
 	at := p.moments[0].at
 	_, end, open := v.spec.occurrence(at)
-	staysOpen := open && (end.IsZero() || p.decided.Before(end)) // a pass can take long
+	_, _, wasOpen := v.spec.occurrence(p.started) // a pass can take long, and goes by the time of its start
+	staysOpen := wasOpen && open && (end.IsZero() || p.decided.Before(end))
 	if staysOpen && !isOnHold && v.eligible(c, at) {
 		l.breaks("a mark changes twice in a window", "node %s is unmarked at %s, and is still due", node.GetName(), at)
 	}

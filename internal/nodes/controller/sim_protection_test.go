@@ -3,6 +3,7 @@ package controller
 import (
 	"slices"
 
+	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
@@ -10,6 +11,7 @@ import (
 )
 
 // protectionEnds finds a node that is still protected although no rotation is under way, the window has closed and no freeze lasts (N-312).
+// Only an attempt that has moved pods excuses that (N-311).
 func (l *simLaws) protectionEnds(pool client.Object, p *simPass) {
 	s, v := l.sim, simView{pool: pool.(*karpv1.NodePool)}
 	v.rule(s.api.objects[simPolicies])
@@ -23,31 +25,57 @@ func (l *simLaws) protectionEnds(pool client.Object, p *simPass) {
 	}
 	for _, n := range s.api.objects[simNodes] {
 		isOurs := annotation(n, record.AnnotationDoNotDisrupt) != "" && l.protect[n.GetName()] == "controller"
+		if v.policy != nil && l.isKeptForMovedPods(n, p) {
+			continue
+		}
 		if poolOf(n) == pool.GetName() && (isOurs || annotation(n, record.AnnotationKeptFor) != "") {
 			l.breaks("no protection without a plan", "node %s has %v", n.GetName(), n.GetAnnotations())
 		}
 	}
 }
 
-// freezeKeepsPods finds a write that leaves the node whose attempt has frozen the pool to consolidation, although it still has pods (N-311).
-func (l *simLaws) freezeKeepsPods(w simWrite, pool string, p *simPass) {
+// isKeptForMovedPods reports whether pods have begun to leave a node, or it runs a workload that has lacked a pod during the pass.
+func (l *simLaws) isKeptForMovedPods(node client.Object, p *simPass) bool {
+	isShort := func(pod *corev1.Pod) bool {
+		return slices.ContainsFunc(append(slices.Clip(p.moments), l.sim.moment()), func(m simMoment) bool {
+			return slices.ContainsFunc(m.replicasOf(workloadOf(pod)), isDown)
+		})
+	}
+	switch annotation(node, record.AnnotationKeptFor) {
+	case "halfEmpty":
+		return l.halfEmptied[node.GetName()]
+	case "replicas":
+		return slices.ContainsFunc(l.sim.pods(node.GetName()), isShort)
+	}
+	return false
+}
+
+// halfEmptyNodeIsKept finds a write that leaves a node to consolidation, although an attempt has begun to move its pods and it still has some (N-311).
+func (l *simLaws) halfEmptyNodeIsKept(w simWrite, pool string, p *simPass) {
 	s := l.sim
+	if c, isClaim := w.After.(*karpv1.NodeClaim); isClaim && annotation(c, record.AnnotationFirstHandOver)+annotation(c, record.AnnotationEvicted) != "" {
+		l.halfEmptied[c.Status.NodeName] = true
+	}
 	if w.Kind != simNodes {
 		return
 	}
-	node, why := w.After.GetName(), annotation(s.api.get(simPools, pool), record.AnnotationNotRecovered)
+	node := w.After.GetName()
 	c := s.api.get(simClaims, simClaimName(node))
-	if why == "" || annotation(c, record.AnnotationLastError) != why || c.GetDeletionTimestamp() != nil || annotation(w.Before, record.AnnotationDoNotDisrupt) == "" {
+	isMoving := annotation(c, record.AnnotationFirstHandOver)+annotation(c, record.AnnotationEvicted) != ""
+	if !isMoving && annotation(w.Before, record.AnnotationKeptFor) != "halfEmpty" || c == nil || c.GetDeletionTimestamp() != nil {
 		return
 	}
-	s.saw("the node of a freeze")
+	if annotation(w.After, record.AnnotationKeptFor) == "halfEmpty" {
+		s.saw("a half-empty node")
+	}
 	seen, _ := seenOf(p, simPools, pool).(*karpv1.NodePool)
-	if annotation(w.After, record.AnnotationDoNotDisrupt) != "" || seen != nil && viewOf(p, seen).policy == nil {
+	losesMark := annotation(w.Before, record.AnnotationDoNotDisrupt) != "" && annotation(w.After, record.AnnotationDoNotDisrupt) == ""
+	if !losesMark || seen == nil || viewOf(p, seen).policy == nil {
 		return
 	}
 	for _, pod := range s.pods(node) {
 		if !isPlaceholder(pod) && !isFurniture(pod) && pod.CreationTimestamp.Time.Before(p.started) {
-			l.breaks("a freeze keeps the old pods", "node %s loses its protection, and runs %s", node, pod.Name)
+			l.breaks("a half-empty node keeps its pods", "node %s loses its protection, and runs %s", node, pod.Name)
 		}
 	}
 }

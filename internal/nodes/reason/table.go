@@ -401,6 +401,11 @@ var (
 		Meaning: "The `expireAfter` of this node is too short for the policy. tasuki replaces it as early as possible, but maybe not in time.",
 		Remedy:  "Raise `expireAfter` in the template of the NodePool. It applies to new nodes, and the old ones then [drift](images.md#what-karpenter-does-by-itself). If it is long enough already, use `tasuki rotate NODE --now` for a node that `tasuki plan` shows as lost.",
 	})
+	PodStaysHandedOver = define(Row{
+		Code: "PodStaysHandedOver", Scope: Warning, NeedsPerson: true,
+		Meaning: "Only in `tasuki status` and `tasuki plan`: a release has ended the ReplicaSet of a pod that was [handed over](workloads.md#single-replicas), and has no ready pod itself. The old pod still serves, but nothing would replace it.",
+		Remedy:  "Repair the release, or go back with `kubectl rollout undo --to-revision`.",
+	})
 	SuccessorIsLarger = define(Row{
 		Code: "SuccessorIsLarger", Scope: Warning,
 		Meaning: "Only in `tasuki plan` and `tasuki init`: admission gives the next pod of a workload more than any node of the pool has now. A vertical autoscaler or a LimitRange can do that.",

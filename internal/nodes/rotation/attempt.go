@@ -28,6 +28,7 @@ type stage struct {
 var stages = []stage{
 	{check: recordIsUnreadable},                                                   // then the attempt would have no end (N-37)
 	{check: successorIsLate, only: inSteps},                                       // the new node may be broken (N-282)
+	{check: personKeepsNode},                                                      // with do-not-disrupt (N-23)
 	{check: placeholderIsRefused, warning: refusalWarning},                        // in a dry run, before the cordon (N-230)
 	{check: podNeedsOldNode},                                                      // which is cordoned, and no new node comes (N-52)
 	{check: newNodesDoNotFit},                                                     // Karpenter would launch more and more of them (N-59)
@@ -237,6 +238,14 @@ func recordIsUnreadable(r *Underway) answer {
 		}
 	}
 	return answer{}
+}
+
+func personKeepsNode(r *Underway) answer {
+	n := r.Pool.Nodes[r.node]
+	if !n.optsOut() {
+		return answer{}
+	}
+	return answer{verdict: takeBack, why: Reason{Code: reason.OptedOut, Message: "somebody has set " + record.AnnotationDoNotDisrupt + " on node " + n.Name}}
 }
 
 // poolIsOnHold does not wait once pods move. The old node keeps its other pods, and should not stay cordoned. No pod should stay handed over.

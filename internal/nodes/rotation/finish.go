@@ -42,7 +42,8 @@ func (r *Underway) leaveUngoverned() Decision {
 
 // endRotation removes the placeholder, the protection of the Nodes and the anchor.
 func (r *Underway) endRotation(f Facts) Decision {
-	return Decision{Plan: append(r.cleanupSteps(), r.removeAnchor(f))}
+	kept, r := r.keepNodes(r.halfEmptied()) // only if somebody has edited the state
+	return Decision{Plan: slices.Concat(kept, r.cleanupSteps(), []Step{r.removeAnchor(f)})}
 }
 
 func (r *Underway) cleanupSteps() []Step { return append(r.deletePlaceholder(), r.unprotectNodes()...) }

@@ -10,6 +10,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
+	"github.com/tasuki-io/tasuki/internal/nodes/terms"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 )
@@ -25,7 +26,11 @@ const (
 	ForRotation Purpose = "rotation" // it is the old node or a surge node (N-50)
 	ForTurn     Purpose = "turn"     // it waits for its turn
 	ForPods     Purpose = "pods"     // it is new, or has received pods
-	ForFreeze   Purpose = "freeze"   // it runs a pod whose successor has failed
+
+	ForHalfEmpty Purpose = "halfEmpty" // an attempt has moved some of its pods, and has ended (N-311)
+	ForReplicas  Purpose = "replicas"  // it has an old pod of a workload that such an attempt has left short
+
+	forFreeze Purpose = "freeze" // what d492a87 writes for the last two
 )
 
 // longestPause is how long after its last attempt the rotations of a pool still count as going on.
@@ -35,11 +40,12 @@ const longestPause = time.Hour
 type Protection struct {
 	Sightings
 
-	pool    *Snapshot
-	now     time.Time
-	group   []*Rotation           // without stuck drains
-	waiting map[string]*NodeClaim // by node: its turn can come soon, unless its pods hold it up
-	isNew   map[string]bool       // nodes that were created during a rotation of the group, except its surge nodes
+	pool        *Snapshot
+	now         time.Time
+	group       []*Rotation           // without stuck drains
+	waiting     map[string]*NodeClaim // by node: its turn can come soon, unless its pods hold it up
+	leftToDrift map[string]bool       // drifted nodes that Karpenter may replace
+	isNew       map[string]bool       // nodes that were created during a rotation of the group, except its surge nodes
 }
 
 // Sightings is what is left of the pods that a Protection has asked for. It also holds for a newer snapshot.
@@ -48,20 +54,25 @@ type Sightings struct {
 	judged    map[string]occupancy
 }
 
-type occupancy struct{ isEmpty, isHeldUp bool }
+type occupancy struct {
+	isEmpty, isHeldUp bool
+	isShort           bool // one of its workloads lacks a ready pod; only known for ForReplicas
+}
 
 // Protection asks for nothing.
 func (s *Snapshot) Protection(now time.Time) *Protection {
-	p := &Protection{pool: s, now: now, waiting: map[string]*NodeClaim{}, isNew: map[string]bool{}, Sightings: Sightings{judged: map[string]occupancy{}}}
+	p := &Protection{pool: s, now: now, waiting: map[string]*NodeClaim{}, isNew: map[string]bool{}, leftToDrift: map[string]bool{}, Sightings: Sightings{judged: map[string]occupancy{}}}
 	if s.Governance.Policy == nil {
 		return p
 	}
 	p.group = s.WithoutStuck(s.Rotations(), now)
 	var due []*NodeClaim
-	goesOn := p.mayGoOn()
+	goesOn, allowsDrift := p.mayGoOn(), s.NodePool.allowsDrift(now)
 	for i := range s.NodeClaims {
 		c := &s.NodeClaims[i]
-		if slices.ContainsFunc(p.group, func(r *Rotation) bool { return c != r.Old && c.CreatedDuring(r.began()) }) {
+		if !c.Drifted.IsZero() && allowsDrift { // protection would stop that, too (N-312)
+			p.leftToDrift[c.NodeName] = true
+		} else if slices.ContainsFunc(p.group, func(r *Rotation) bool { return c != r.Old && c.CreatedDuring(r.began()) }) {
 			p.isNew[c.NodeName] = !slices.ContainsFunc(p.group, func(r *Rotation) bool { return slices.Contains(r.hosts, c.NodeName) })
 		} else if goesOn && p.mayGetTurn(c) {
 			due = append(due, c)
@@ -132,6 +143,26 @@ func (p *Protection) mayGetTurn(c *NodeClaim) bool {
 	o, open := policy.Windows.At(p.now)
 	isInWindow := open && !times.HasPassed(o.End, start) && !policy.IsTooLate(c, start)
 	return start.Before(p.pauseEnd()) && (isInWindow || c.RequestedRotation() == record.RequestNow)
+}
+
+// allowsDrift reports whether the disruption budgets let Karpenter replace a drifted node now.
+func (n *NodePool) allowsDrift(now time.Time) bool {
+	return !n.KeepsDrifted && !slices.ContainsFunc(n.NoDrift, func(b terms.BudgetPeriod) bool {
+		_, isActive := b.End(now)
+		return isActive
+	})
+}
+
+// storedPurpose returns what the annotation of a node says, in the words of this release.
+func (p *Protection) storedPurpose(n Node) Purpose {
+	if n.keptFor() != forFreeze {
+		return n.keptFor()
+	}
+	c := p.pool.ClaimOnNode(n.Name)
+	if c != nil && c.LastError() != "" {
+		return ForHalfEmpty
+	}
+	return ForReplicas
 }
 
 // mayGetPods reports whether moving pods can land on a node without protection.
@@ -205,7 +236,22 @@ func (p *Protection) Judge(node string) {
 		_, lacksRoom := s.HeadroomFinding(policy, c)
 		o.isHeldUp = why.Applies() && !why.passesBeside(len(s.Elsewhere) > 0) || lacksRoom && policy.WayFor(c, p.now).Surges
 	}
+	if p.storedPurpose(s.Nodes[node]) == ForReplicas {
+		o.isShort = s.runsShortWorkload(node)
+	}
 	p.judged[node] = o
+}
+
+func (s *Snapshot) runsShortWorkload(node string) (isShort bool) {
+	for _, pod := range s.PodsOn(node) {
+		if !workload.AsksForSuccessor(pod) {
+			continue
+		}
+		of, _ := pods.WorkloadOf(pod)
+		w := s.reader(false)(workload.Count{Workload: of})
+		isShort = isShort || w != nil && w.Ready < w.Replicas
+	}
+	return isShort
 }
 
 // passesBeside reports whether a node is held up only for a moment, so that nobody has to act (N-260).
@@ -227,13 +273,16 @@ func (p *Protection) waits(node string) bool {
 // purposeOf returns why a node is protected apart from N-50, or "".
 func (p *Protection) purposeOf(n Node, someWait bool) Purpose {
 	o, isJudged := p.judged[n.Name]
-	switch has := n.keptFor(); {
+	has := p.storedPurpose(n)
+	switch {
 	case slices.ContainsFunc(p.group, func(r *Rotation) bool { return r.node == n.Name || r.Claim == n.Claim }): // it needs no write before it goes
-		return has
+		return n.keptFor()
 	case p.pool.Governance.Policy == nil, !n.mayBeKept(), o.isEmpty:
 		return ""
-	case has == ForFreeze && p.hasFrozen():
-		return ForFreeze
+	case has == ForHalfEmpty, has == ForReplicas && (p.hasFrozen() || o.isShort || !isJudged):
+		return has
+	case p.leftToDrift[n.Name]:
+		return ""
 	case has == ForPods && (len(p.group) > 0 || someWait && !p.hasFrozen()):
 		return ForPods
 	case p.waits(n.Name):
@@ -275,11 +324,15 @@ func (p *Protection) Steps() (steps []Step) {
 // ProtectedNode is a node on which tasuki has set karpenter.sh/do-not-disrupt.
 type ProtectedNode struct {
 	Node string  `json:"node"`
-	For  Purpose `json:"for"` // rotation, turn, pods or freeze
-	// When the protection ends at the latest, usually with the window. Empty if only the end of the rotations or of the freeze ends it.
+	For  Purpose `json:"for"` // rotation, turn, pods, halfEmpty or replicas
+	// When the protection ends at the latest, usually with the window. Empty if no time ends it.
 	Until time.Time `json:"until,omitzero"`
 	// The protection has no purpose any more. It stays only if no controller runs.
 	IsOver bool `json:"over,omitempty"`
+
+	// Only for halfEmpty: how the attempt has ended, and the command that releases the node.
+	Why     string `json:"why,omitempty"`
+	Release string `json:"release,omitempty"`
 }
 
 // Nodes returns the nodes that are protected now, ordered by name.
@@ -288,14 +341,17 @@ func (p *Protection) Nodes() (all []ProtectedNode) {
 		if n.Annotations[record.AnnotationDoNotDisrupt] != "true" || n.optsOut() {
 			continue
 		}
-		one := ProtectedNode{Node: n.Name, For: cmp.Or(n.keptFor(), ForRotation)}
+		one := ProtectedNode{Node: n.Name, For: cmp.Or(p.storedPurpose(n), ForRotation)}
 		switch {
 		case slices.Contains(record.ActiveClaims(p.pool.NodePool.Annotations), n.protectedFor()):
 			one.For = ForRotation
 		case p.purposeOf(n, len(p.waiting) > 0) == "":
 			one.IsOver = true
-		case one.For != ForFreeze:
-			if o, open := p.pool.Governance.Policy.Windows.At(p.now); open {
+		case one.For == ForHalfEmpty:
+			one.Why, one.Release = p.whyHalfEmpty(n), "kubectl annotate node "+n.Name+" "+record.AnnotationKeptFor+"-"
+		case one.For != ForReplicas:
+			o, open := p.pool.Governance.Policy.Windows.At(p.now)
+			if open {
 				one.Until = o.End
 			}
 			if p.hasFrozen() {
@@ -308,26 +364,10 @@ func (p *Protection) Nodes() (all []ProtectedNode) {
 	return all
 }
 
-// keepSurvivors returns the steps that protect, for a freeze, the old node and the nodes with the other pods of workloads that lack one (N-311). Only
-// the rotation knows these, so it marks them before it ends. It goes on with the second result, which has seen these steps.
-func (r *Underway) keepSurvivors() (steps []Step, after *Underway) {
-	names := map[string]bool{r.node: r.Old != nil && r.Old.Deleting.IsZero() && (r.PodsLeftFrom().IsSet || r.FirstHandOver.IsSet)}
-	for _, count := range r.Workloads {
-		ready := slices.DeleteFunc(slices.Clone(r.Pool.podsOf(count)), func(pod workload.Pod) bool { return !pod.Ready })
-		for _, pod := range ready {
-			if len(ready) < count.Ready && pod.Created.Before(r.began()) && len(names) < mostAvoided {
-				names[pod.Node.Name] = true
-			}
-		}
+func (p *Protection) whyHalfEmpty(n Node) string {
+	c := p.pool.ClaimOnNode(n.Name)
+	if c == nil || c.LastError() == "" {
+		return "an attempt began to move its pods, and was taken back"
 	}
-	after, pool := new(*r), *r.Pool
-	after.Pool, pool.Nodes = &pool, maps.Clone(pool.Nodes)
-	for _, name := range slices.Sorted(maps.Keys(names)) {
-		if n, isOurs := pool.Nodes[name]; isOurs && names[name] && n.mayBeKept() && n.keptFor() != ForFreeze {
-			st := keepNode(n, ForFreeze)
-			st.UnlessDenied, st.Facts.NodeClaim = true, r.Claim
-			steps, pool.Nodes[name] = append(steps, st), n.withPurpose(ForFreeze)
-		}
-	}
-	return steps, after
+	return "an attempt began to move its pods, and failed"
 }

@@ -7,9 +7,11 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/terms"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
@@ -88,6 +90,8 @@ func TestProtectionLastsAsLongAsThePlan(t *testing.T) {
 			w.Now = ParseTime(t, "2026-06-10T05:55:00Z")
 			w.AnnotatePool(record.AnnotationLastRotation, times.FormatTime(w.Now))
 		}, ""},
+		"a node drifts":             {func(w *World) { w.ClaimNamed("blue-1").Drifted = w.Now }, "2=turn blue-0-new=pods"},
+		"a budget stops that drift": {func(w *World) { w.ClaimNamed("blue-1").Drifted, w.NodePool.NoDrift = w.Now, []terms.BudgetPeriod{{}} }, all},
 		"somebody removes the mark": {func(w *World) { delete(w.Nodes["node-1"].Annotations, record.AnnotationDoNotDisrupt) }, all},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -128,6 +132,7 @@ func TestProtectionFollowsThePods(t *testing.T) {
 		w.AddNode("blue-"+name, Day)
 		w.Pods["node-"+name] = []*corev1.Pod{RunningPod(name)}
 	}
+	w.Pods["node-sibling"][0].OwnerReferences = []metav1.OwnerReference{{Kind: "StatefulSet", Name: "web-0", Controller: new(true)}}
 	w.Governance.Policy.Verify, w.Workloads = new(time.Minute), []workload.State{NewWorkload("StatefulSet", "web-0", 2, 2)}
 	DrainGroup(t, w)
 	w.Workloads[0].SetPods([]workload.Pod{
@@ -140,9 +145,79 @@ func TestProtectionFollowsThePods(t *testing.T) {
 		StartGroup(t, w)
 		w.Now = w.Now.Add(Day)
 	}
-	expectProtected(t, w, "sibling=freeze")
+	expectProtected(t, w, "sibling=replicas")
 	delete(w.NodePool.Annotations, record.AnnotationNotRecovered)
+	expectProtected(t, w, "sibling=replicas")
+	w.Workloads[0].Ready = 2
 	expectProtected(t, w, "")
+}
+
+// poolAfterFirstMove has an attempt that has handed over a pod of node-0.
+func poolAfterFirstMove(t *testing.T) *World {
+	w := NewPoolWithDueNodes(t, 1, 1)
+	StartGroup(t, w)
+	w.AnnotateClaim("blue-0", record.AnnotationFirstHandOver, times.FormatTime(w.Now))
+	return w
+}
+
+// N-311
+func TestHalfEmptyNodeOutlastsItsAttempt(t *testing.T) {
+	freeze := func(w *World) { w.AnnotatePool(record.AnnotationFreeze, "2099-01-01T00:00:00Z") }
+	for name, end := range map[string]func(*World){
+		"its new node is lost": func(w *World) { w.Now = w.Now.Add(time.Hour) },
+		"a freeze by hand":     freeze,
+		"the anchor is lost":   func(w *World) { delete(w.NodePool.Annotations, record.AnnotationActive) },
+		"the state is edited":  func(w *World) { w.AnnotateClaim("blue-0", record.AnnotationState, "done") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := poolAfterFirstMove(t)
+			end(w)
+			StartGroup(t, w)
+			w.Now = w.Now.Add(Day)
+			expectProtected(t, w, "0=halfEmpty")
+			if w.Nodes["node-0"].Unschedulable {
+				t.Error("the node is still cordoned")
+			}
+		})
+	}
+	for name, release := range map[string]func(*World){
+		"it is empty":        func(w *World) { w.Pods["node-0"] = nil },
+		"the policy is gone": func(w *World) { w.Governance = Governance{} },
+		"a person":           func(w *World) { delete(w.Nodes["node-0"].Annotations, record.AnnotationKeptFor); StartGroup(t, w) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := poolAfterFirstMove(t)
+			freeze(w)
+			StartGroup(t, w)
+			release(w)
+			expectProtected(t, w, "")
+		})
+	}
+}
+
+// The nodes that d492a87 has protected for a freeze stay protected.
+func TestProtectionOfAnOlderFreeze(t *testing.T) {
+	w := NewPoolWithDueNodes(t, 2, 1)
+	w.AnnotatePool(record.AnnotationNotRecovered, "web")
+	w.AnnotateClaim("blue-0", record.AnnotationLastError, "web")
+	for _, node := range []string{"node-0", "node-1"} {
+		w.ChangeNode(node, func(n *Node) {
+			n.Annotations = AnnotationsOf(record.AnnotationKeptFor, "freeze", record.AnnotationDoNotDisrupt, "true", record.AnnotationDoNotDisruptOwned, "true")
+		})
+	}
+	expectProtected(t, w, "0=halfEmpty 1=replicas")
+}
+
+// The guide's command works on the node that is being replaced, too (N-23).
+func TestPersonKeepsTheCandidate(t *testing.T) {
+	w := NewPoolWithDueNodes(t, 1, 1)
+	StartGroup(t, w)
+	delete(w.Nodes["node-0"].Annotations, record.AnnotationDoNotDisruptOwned)
+	StartGroup(t, w)
+	n := w.Nodes["node-0"]
+	if len(w.Rotations()) > 0 || n.Unschedulable || n.Annotations[record.AnnotationDoNotDisrupt] != "true" || w.ClaimNamed("blue-0").RetryCount() > 0 {
+		t.Errorf("the pool has %v, and the node %+v", w.NodePool.Annotations, n)
+	}
 }
 
 // The requests for a whole pool arrive after its first rotation has begun (N-47).

@@ -18,6 +18,9 @@ import (
 // attemptSet lists the annotations of the NodeClaim that are removed when an attempt ends.
 var attemptSet = []string{record.AnnotationStartedAt, record.AnnotationSurgeClaim, record.AnnotationRollbackAt, record.AnnotationFirstHandOver}
 
+// movedSet lists the annotations of the NodeClaim that are written before the first pod moves.
+var movedSet = []string{record.AnnotationFirstHandOver, record.AnnotationEvicted}
+
 // attemptKeys returns attemptSet, and what a paced drain has added.
 func (c *NodeClaim) attemptKeys() []string {
 	return slices.Concat(attemptSet, record.KeysPresent(c.Annotations, record.AnnotationEvictedAt, record.AnnotationEvicted, record.AnnotationAttempt))

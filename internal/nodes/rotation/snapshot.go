@@ -137,6 +137,7 @@ type NodePool struct {
 	NoDisruption []terms.BudgetPeriod      // when spec.disruption.budgets allows no disruption for any reason (N-38)
 	NodeBudgets  []terms.NodeBudget        // the other entries of spec.disruption.budgets without reasons (N-210)
 	KeepsDrifted bool                      // spec.disruption.budgets never lets Karpenter replace drifted nodes (N-131)
+	NoDrift      []terms.BudgetPeriod      // when it does not let Karpenter do that
 	ExpireAfter  *time.Duration            // spec.template.spec.expireAfter; nil means Never
 	GracePeriod  *time.Duration            // spec.template.spec.terminationGracePeriod; nil is unset
 	Requirements []placeholder.Requirement // spec.template.spec.requirements, and the labels of the template

@@ -74,7 +74,7 @@ func SweepSteps(anchors Anchors, left Remains, now time.Time) []Step {
 		if anchors[candidate] || anchors[n.Claim] || hasPool && n.waitsForPods() {
 			continue
 		}
-		st := unprotectNode(n, candidate)
+		st := unprotectOrphan(n, left.NodeClaims)
 		if !hasPool {
 			st = unprotectForGood(n, candidate)
 		}

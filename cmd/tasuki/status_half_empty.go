@@ -1,0 +1,25 @@
+package main
+
+import (
+	"fmt"
+	"io"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/explain"
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+)
+
+// writeHalfEmpty says of each half-empty node why it stays protected, and how to release it.
+func writeHalfEmpty(out io.Writer, overviews []explain.Overview) {
+	heading := "\nHalf-empty nodes\n"
+	for _, o := range overviews {
+		for _, n := range o.Protected {
+			if n.For != rotation.ForHalfEmpty || n.IsOver {
+				continue
+			}
+			fmt.Fprint(out, heading)
+			heading = ""
+			writeWrapped(out, "  ", fmt.Sprintf("Node %s stays protected, because %s. When its pods can start on other nodes, you can release it:", n.Node, n.Why))
+			printf(out, "    %s\n", n.Release)
+		}
+	}
+}
