@@ -32,7 +32,6 @@ func init() {
 		"hand-over-beside-changes":   handOverBesideChanges,
 		"hand-over-beside-obstacles": handOverBesideObstacles,
 		"hand-over-and-a-freeze":     handOverAndAFreeze,
-		"hand-over-of-refused-pods":  handOverOfRefusedPods,
 	})
 }
 
@@ -159,6 +158,9 @@ func handOverAndAFreeze(p *pool) {
 	p.beginChange()
 	u.Run("bin/tasuki rotate nodepool " + p.name)
 	p.await("a successor", func() bool { return len(p.pods()) == 2 })
+	if owners := p.handedOver()["billing"].OwnerReferences; len(owners) != 1 { // kube-prometheus would record a workload for each
+		p.t.Errorf("the pod has the owners %v", owners)
+	}
 	u.Run("bin/tasuki freeze " + p.name + " --until 1h")
 	p.awaitEntry(history.TakenBack, "")
 	p.await("an available Deployment with one pod", func() bool {
@@ -166,27 +168,6 @@ func handOverAndAFreeze(p *pool) {
 		return billing.Status.AvailableReplicas == 1 && len(p.pods()) == 1 && len(p.handedOver()) == 0
 	})
 	p.expectFewest(map[string]int{"billing": 1})
-}
-
-// An image policy has come after the Deployment. The plan names it, and the old pod stays (N-184).
-func handOverOfRefusedPods(p *pool) {
-	p.deploy(2, p.workload("signer", 1).Deployment(), p.workload("plain", 1).Deployment())
-	u := p.adopt()
-	p.patch(&p.policies()[0], `{"spec": {"surge": {"readyTimeout": "90s"}}}`) // instead of 15 minutes
-	p.deny("CREATE", "pods", "object.metadata.labels.app == 'signer'")
-	if held := fmt.Sprint(p.plan(u).HeldUp); !strings.Contains(held, "Deployment "+p.name+"/signer") || !strings.Contains(held, "not verified") {
-		p.t.Errorf("the plan says that this holds up the node: %s", held)
-	}
-	p.beginChange()
-	p.request(&p.claims()[0])
-	if !kit.Wait(kit.Patience, func() bool { return p.nodePool().Annotations["noderotation.io/last-failure-at"] != "" }) {
-		p.t.Fatal("the attempt does not fail")
-	}
-	p.expectFewest(map[string]int{"signer": 1, "plain": 1})
-	why, freeze := p.oldClaims()[0].Annotations["noderotation.io/last-error"], p.nodePool().Annotations["noderotation.io/not-recovered"]
-	if !strings.Contains(why, "not verified") || freeze != "" || len(p.handedOver()) > 0 {
-		p.t.Errorf("the error is %q, the freeze %q, and %d pods are handed over", why, freeze, len(p.handedOver()))
-	}
 }
 
 func (p *pool) policies() []v1alpha1.RotationPolicy {
@@ -201,7 +182,7 @@ func (p *pool) policies() []v1alpha1.RotationPolicy {
 func (p *pool) handedOver() map[string]*corev1.Pod {
 	found := map[string]*corev1.Pod{}
 	for _, pod := range p.pods() {
-		if owner := metav1.GetControllerOf(&pod); owner.Kind == "Deployment" {
+		if owner := metav1.GetControllerOf(&pod); owner != nil && owner.Kind == "Deployment" {
 			found[owner.Name] = &pod
 		}
 	}

@@ -34,7 +34,7 @@ type cluster struct {
 	isAlone bool   // it has only one case
 }
 
-func startCluster(t *testing.T, isAlone bool) *cluster {
+func startCluster(t testing.TB, isAlone bool, changes ...func(*kit.Options)) *cluster {
 	c := &cluster{types: filepath.Join(t.TempDir(), "types.json"), isAlone: isAlone}
 	text, err := os.ReadFile("testdata/instance-types.json")
 	kit.Must(t, errors.Join(err, os.WriteFile(c.types, text, 0o600)))
@@ -44,6 +44,9 @@ func startCluster(t *testing.T, isAlone bool) *cluster {
 	} else {
 		o.Values = []string{kit.SharedByPools}
 	}
+	for _, change := range changes {
+		change(&o)
+	}
 	c.Cluster = kit.New(t, o)
 	// Every case also shows that a pod of some team with the label of node-rotation-controller stops no pool (N-99).
 	c.Apply(t, kit.Namespace("team-a"), c.load(t, "label-stops-all-pools").objects[0])
@@ -51,7 +54,7 @@ func startCluster(t *testing.T, isAlone bool) *cluster {
 }
 
 // endSpotCapacity restarts Karpenter without the spot offerings of an instance type.
-func (c *cluster) endSpotCapacity(t *testing.T, instanceType string) {
+func (c *cluster) endSpotCapacity(t testing.TB, instanceType string) {
 	var all []map[string]any
 	text, err := os.ReadFile(c.types)
 	kit.Must(t, errors.Join(err, json.Unmarshal(text, &all)))
@@ -68,7 +71,7 @@ func (c *cluster) endSpotCapacity(t *testing.T, instanceType string) {
 // pool is the NodePool of one case.
 type pool struct {
 	*cluster
-	t         *testing.T
+	t         testing.TB
 	name      string
 	namespace string                       // of its workloads
 	objects   []*unstructured.Unstructured // of its file
@@ -78,7 +81,7 @@ type pool struct {
 }
 
 // load reads the file of a case. The pods of its workloads take some seconds to become Ready.
-func (c *cluster) load(t *testing.T, file string) *pool {
+func (c *cluster) load(t testing.TB, file string) *pool {
 	p := &pool{cluster: c, t: t}
 	text, err := os.ReadFile(filepath.Join("testdata", file+".yaml"))
 	kit.Must(t, err)

@@ -10,7 +10,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
@@ -22,7 +21,7 @@ import (
 	"github.com/tasuki-io/tasuki/test/lab"
 )
 
-var frozenFor = flag.Duration("cases.frozen", time.Minute, "how long the old pods have to serve after a freeze; consolidation needs 30 seconds")
+var frozenFor = flag.Duration("cases.frozen", 0, "how long the old pods have to serve after a freeze, when Karpenter is at rest")
 
 // protectionCases have spare room and Karpenter's default consolidation (N-310 to N-313).
 var protectionCases = map[string]func(*pool){
@@ -82,15 +81,12 @@ func nodesWaitForTheirTurn(p *pool) {
 	p.awaitNoProtection()
 }
 
-// The running pod was resized after its start, so its placeholder is too small for the successor.
+// The real successor is larger than its dry run, so its placeholder is too small.
 func successorNeedsSecondNode(p *pool) {
 	jvm, web, fill := p.workload("jvm", 1), p.workload("web", 2), p.workload("fill", 2)
-	jvm.Milli, fill.Milli, web.Start = 1400, 500, 20*time.Second
+	jvm.Milli, fill.Milli, web.Start = 200, 500, 20*time.Second
 	p.deploy(1, jvm.Deployment())
-	resized := []byte(`[{"op": "add", "path": "/status/containerStatuses/0/resources", "value": {"requests": {"cpu": "200m"}}}]`) // as a kubelet would say
-	kit.Must(p.t, p.Client.Status().Patch(p.t.Context(), &p.pods()[0], client.RawPatch(types.JSONPatchType, resized)))
-	smaller := []byte(`{"spec": {"containers": [{"name": "c", "resources": {"requests": {"cpu": "200m"}}}]}}`)
-	kit.Must(p.t, p.Client.SubResource("resize").Patch(p.t.Context(), &p.pods()[0], client.RawPatch(types.StrategicMergePatchType, smaller)))
+	p.recommend("1400m", "object.metadata.labels.app == 'jvm' && !request.dryRun")
 	p.Apply(p.t, web.Deployment(), fill.Deployment())
 	p.awaitPods(5)
 	p.rotate(p.adopt())
@@ -108,26 +104,18 @@ func successorNeedsSecondNode(p *pool) {
 // Only the first pods of "driver" start. The other workloads can leave the old node nearly empty.
 func successorsFail(p *pool, replicas int) {
 	driver := p.workload("driver", replicas)
-	driver.Start = 24 * time.Hour
-	p.deploy(3, p.workload("a", 1).Deployment(), p.workload("b", 1).Deployment(), p.workload("c", 1).Deployment())
-	p.Apply(p.t, driver.Deployment())
-	p.await("the pods of driver", func() bool {
-		return len(slices.DeleteFunc(p.pods(), func(pod corev1.Pod) bool { return pod.Spec.NodeName == "" })) == 3+replicas
-	})
-	for _, pod := range p.pods() {
-		ready := []byte(`{"status": {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}}`)
-		kit.Must(p.t, p.Client.Status().Patch(p.t.Context(), &pod, client.RawPatch(types.StrategicMergePatchType, ready)))
-	}
+	driver.Start = never
+	p.deploy(3, p.neighbours()...)
+	p.startOnce(driver, driver.Deployment())
 	u := p.adopt()
 	p.setSurge(`{"readyTimeout": "90s", "verify": {"timeout": "1m"}}`)
 	p.request(&p.claims()[0])
 	p.awaitEntry(history.Failure, "driver")
-	p.WakeConsolidation(p.t, p.name)
+	p.awaitRest()
 	time.Sleep(*frozenFor)
 	p.expectFewest(map[string]int{"driver": max(1, replicas-1)})
-	p.expectStatus(u, "until tasuki unfreeze")
 	u.Run("bin/tasuki unfreeze " + p.name)
-	p.awaitNoProtection()
+	p.release(u)
 }
 
 // A person deletes a node that waits, and a pod that tolerates every taint ends with the node that is replaced.

@@ -107,7 +107,7 @@ var readmeCases = map[string]func(*pool){
 }
 
 // newPool returns a case without a file. Its NodePool and its namespace have its name.
-func (c *cluster) newPool(t *testing.T, name string) *pool {
+func (c *cluster) newPool(t testing.TB, name string) *pool {
 	return &pool{cluster: c, t: t, name: name, namespace: name}
 }
 

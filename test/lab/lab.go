@@ -29,6 +29,9 @@ import (
 // SlowLabel is the label of the pods that PodReadyDelay and PodDeleteDelay apply to. Its value is "true".
 const SlowLabel = "lab.tasuki.io/slow"
 
+// EndlessLabel keeps the pod of a Job running. Without it, such a pod ends as soon as it has started.
+const EndlessLabel = "lab.tasuki.io/endless"
+
 // StartAnnotation says how many seconds a slow pod takes to become Ready. It replaces PodReadyDelay, unless that is 0.
 const StartAnnotation = "lab.tasuki.io/start"
 

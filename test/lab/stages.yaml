@@ -34,6 +34,7 @@ spec:
     - {key: .metadata.deletionTimestamp, operator: DoesNotExist}
     - {key: .status.phase, operator: In, values: [Running]}
     - {key: '.metadata.ownerReferences.[].kind', operator: In, values: [Job]}
+    - {key: '.metadata.labels["lab.tasuki.io/endless"]', operator: DoesNotExist}
   next:
     statusTemplate: "phase: Succeeded"
 [[range .]]---
