@@ -30,6 +30,7 @@ type judgedMoves struct {
 	hasCrashed bool                 // the next pass is that of a new controller
 	happened   []string
 	breaches   []string
+	gaps       []judgedGap
 }
 
 // drawSingles gives every third cluster the right to move pods, and more single replicas.
@@ -119,6 +120,9 @@ func (j *judged) endPod(p *corev1.Pod) {
 	w, node := j.workloadOf(p), p.Spec.NodeName
 	if w.isHandedOver && w.replicas > 0 && pods.IsReady(p) && j.readyOf(w) == 1 && j.surged[node] && !j.endings[node].lost {
 		j.breaches = append(j.breaches, fmt.Sprintf("%s loses its last ready pod on %s at %s", w.name, node, j.api.now))
+	}
+	if w.replicas > 0 && pods.IsReady(p) && j.readyOf(w) == 1 {
+		j.gaps = append(j.gaps, judgedGap{w.name, node})
 	}
 	j.api.end("workload", simPods, p)
 }
