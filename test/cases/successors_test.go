@@ -18,7 +18,7 @@ import (
 	"github.com/tasuki-io/tasuki/test/lab"
 )
 
-// In these cases the cluster shows before the first move that a pod could not come back (N-320 to N-322).
+// In these cases the cluster shows before the first move that a pod could not come back (N-320, N-321, N-322).
 func init() {
 	maps.Copy(readmeCases, map[string]func(*pool){
 		"successors-are-refused":      successorsAreRefused,
