@@ -42,13 +42,12 @@ func (c *cluster) readHistory(t *testing.T, v version, recorded history) history
 }
 
 // restoreHistory writes the stored history of a release, and returns what the release has answered. The first releases had no history.
-func (c *cluster) restoreHistory(t *testing.T, release string) history {
+func (c *cluster) restoreHistory(t *testing.T, release string, shift timeShift) history {
 	answer, dir := history{}, filepath.Join(release, "history")
 	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
 		return answer
 	}
 	var stored objects
-	shift := newTimeShift(t, filepath.Join(release, "rotation"))
 	must(t, json.Unmarshal(shift(readFile(t, dir, "answer.json")), &answer))
 	must(t, json.Unmarshal(shift(readFile(t, dir, "configmap.json")), &stored))
 	c.put(t, stored[0])

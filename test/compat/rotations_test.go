@@ -85,9 +85,9 @@ func (c *cluster) continueRotations(t *testing.T, v version, release string) {
 	for _, o := range c.readPools(t, client.HasLabels{"pool"}) { // of the release before
 		c.remove(t, o)
 	}
-	stored := map[string]objects{}
+	stored, shift := map[string]objects{}, newTimeShift(t, filepath.Join(release, "rotation"))
 	for _, fixture := range findFiles(t, release, "rotation/*.json") {
-		stored[fixture] = loadObjects(t, fixture)
+		stored[fixture] = loadObjects(t, fixture, shift)
 		for _, o := range stored[fixture] {
 			if o.GetKind() == "RotationPolicy" { // a rollback has to go on because of its annotations, not because of the time
 				must(t, unstructured.SetNestedField(o.Object, "15m", "spec", "surge", "readyTimeout"))
@@ -104,7 +104,7 @@ func (c *cluster) continueRotations(t *testing.T, v version, release string) {
 			t.Errorf("tasuki status (-release +now):\n%s", diff)
 		}
 	}
-	recorded := c.restoreHistory(t, release)
+	recorded := c.restoreHistory(t, release, shift)
 	must(t, compareJSON("tasuki history: $", recorded, c.readHistory(t, v, recorded)))
 
 	metrics := c.startController(t, v)
@@ -225,13 +225,16 @@ func (p pool) checkEnd(all objects) error {
 var timestamp = regexp.MustCompile(`\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ`)
 
 // loadObjects reads a fixture as if it had just been written: all its times move by the same amount.
-func loadObjects(t *testing.T, fixture string) (all objects) {
-	must(t, json.Unmarshal(newTimeShift(t, filepath.Dir(fixture))(readFile(t, fixture)), &all))
+func loadObjects(t *testing.T, fixture string, shift timeShift) (all objects) {
+	must(t, json.Unmarshal(shift(readFile(t, fixture)), &all))
 	return all
 }
 
-// newTimeShift returns a function that moves each time in a text by the age of the rotations in a directory.
-func newTimeShift(t *testing.T, dir string) func([]byte) []byte {
+// timeShift moves each time in a text. All files of a release need the same one, or the history would not match the pods.
+type timeShift func([]byte) []byte
+
+// newTimeShift returns a shift by the age of the rotations in a directory.
+func newTimeShift(t *testing.T, dir string) timeShift {
 	parse := func(text string) time.Time {
 		at, err := time.Parse(time.RFC3339, text)
 		must(t, err)

@@ -46,6 +46,7 @@ apiVersion: v1
 kind: Node
 metadata: {{template "node-metadata" .}}
   uid: node-{{.Node}}
+  ownerReferences: [{apiVersion: karpenter.sh/v1, kind: NodeClaim, name: {{.Node}}, uid: claim-{{.Node}}, blockOwnerDeletion: true}]
 spec: {providerID: "kwok://{{.Node}}"}
 status:
   capacity: {cpu: "4", memory: 8Gi, pods: "110"}
