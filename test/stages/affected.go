@@ -79,7 +79,7 @@ func readNeeds(root, dir string, files, imports []string) (n needs, err error) {
 		s.Init(token.NewFileSet().AddFile(name, -1, len(source)), source, nil, 0)
 		for _, kind, text := s.Scan(); kind != token.EOF; _, kind, text = s.Scan() {
 			switch text = strings.Trim(text, "\"`"); {
-			case kind != token.STRING:
+			case kind != token.STRING, slices.Contains(imports, text): // an import reads no test data
 			case strings.HasPrefix(text, "../"):
 				n.paths = append(n.paths, path.Join(dir, text))
 			default:
