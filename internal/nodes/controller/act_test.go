@@ -115,6 +115,19 @@ func TestTerminatingPlaceholderIsNotDeletedAgain(t *testing.T) {
 	}
 }
 
+// The API server marks a pod and then removes it. If the controller is killed in between, the pod stays terminating without a finalizer.
+func TestHalfDeletedPlaceholderIsDeletedAgain(t *testing.T) {
+	p := placeholderOn("node-b")
+	live := apiServer(interceptor.Funcs{Get: func(ctx context.Context, c client.WithWatch, key client.ObjectKey, o client.Object, opts ...client.GetOption) error {
+		defer o.SetDeletionTimestamp(&metav1.Time{Time: now}) // the fake cannot store such a pod
+		return c.Get(ctx, key, o, opts...)
+	}}, p)
+	err := newReconciler(live, live, &eventLog{}).applyPlan(t.Context(), deletePlaceholder(string(p.UID)), ignoreStep)
+	if err != nil {
+		t.Error(err)
+	}
+}
+
 // If the NodeClaim were deleted while a finalizer holds the placeholder, Karpenter would launch a second node.
 func TestNodeClaimStaysWhilePlaceholderIsThere(t *testing.T) {
 	w, s := &writeLog{}, &eventLog{}

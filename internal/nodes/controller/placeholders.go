@@ -105,7 +105,7 @@ func (r *PoolReconciler) deletePlaceholder(ctx context.Context, on rotation.Obje
 	pod := &corev1.Pod{}
 	key := client.ObjectKey{Namespace: r.Namespace, Name: on.Name}
 	err := r.Live.Get(ctx, key, pod)
-	if err == nil && pod.DeletionTimestamp == nil { // else a finalizer holds it, and deleting it again does not help
+	if err == nil && (pod.DeletionTimestamp == nil || len(pod.Finalizers) == 0) { // a request that was cut off can have left it terminating
 		err = r.Client.Delete(ctx, pod, client.GracePeriodSeconds(0), client.Preconditions{UID: (*types.UID)(&on.UID)})
 	}
 	if client.IgnoreNotFound(err) != nil {
