@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -27,6 +28,9 @@ func init() {
 		"limit-has-no-room-after":     limitHasNoRoomAfter,
 		"budget-is-not-computed":      budgetIsNotComputed,
 		"only-controllers-create":     onlyControllersCreatePods,
+		"successors-share-a-quota":    successorsShareAQuota,
+		"update-hangs-claim-ends":     updateHangsAndClaimEnds,
+		"webhook-reads-the-ordinal":   webhookReadsTheOrdinal,
 	})
 }
 
@@ -93,6 +97,33 @@ func quotaIsOverdrawn(p *pool) {
 	if gaps := p.plan(u).Gaps; len(gaps) > 0 {
 		p.t.Errorf("a node that is never replaced has the gaps %+v", gaps)
 	}
+}
+
+// Each larger successor fits into the quota, but both do not.
+func successorsShareAQuota(p *pool) {
+	p.deploy(2, p.workload("a", 1).Deployment(), p.workload("b", 1).Deployment())
+	u := p.adopt()
+	p.overdraw(corev1.ResourceList{corev1.ResourceRequestsCPU: resource.MustParse("350m")})
+	p.recommend("200m", "true")
+	p.expectHeldUp(u, "team allows requests.cpu=350m, other pods use 200m, and it needs 200m")
+}
+
+// The last ready pod of a StatefulSet has the old revision. The claim of another pod lasts only as long as that pod.
+func updateHangsAndClaimEnds(p *pool) {
+	db, wiki := p.workload("db", 2), p.workload("wiki", 1)
+	wiki.Change = func(pod *corev1.PodTemplateSpec) {
+		claim := &corev1.PersistentVolumeClaimVolumeSource{ClaimName: "data-wiki-0"}
+		pod.Spec.Volumes = []corev1.Volume{{Name: "data", VolumeSource: corev1.VolumeSource{PersistentVolumeClaim: claim}}}
+	}
+	set := db.StatefulSet()
+	p.deploy(3, append(slices.Concat(db.Volume(0, kit.ZoneB), db.Volume(1, kit.ZoneB), wiki.Volume(0, kit.ZoneB)), set, wiki.Deployment())...)
+	u := p.adopt()
+	u.Run("kubectl delete pvc data-wiki-0 --wait=false -n " + p.name)
+	p.patch(set, `{"spec": {"template": {"metadata": {"annotations": {%q: "86400"}}}}}`, lab.StartAnnotation)
+	p.await("the pod of the new revision", func() bool {
+		return strings.Contains(u.Run("kubectl get pods -o jsonpath={..annotations} -n "+p.name), "86400")
+	})
+	p.expectHeldUp(u, "revision that has not started (pod db-1", "is being deleted, so it would not come back (data-wiki-0)")
 }
 
 // A vertical autoscaler gives the next pod more than the only instance type has. When the pool may launch a larger one, the pod moves there.

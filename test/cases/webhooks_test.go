@@ -53,25 +53,34 @@ func TestFullNodeBesideAWebhook(t *testing.T) {
 	}
 }
 
-// addSlowWebhook lets each new or changed pod of the namespace wait for half a second. It returns the number of dry runs so far.
-func (p *pool) addSlowWebhook(effects registration.SideEffectClass) *atomic.Int64 {
-	dryRuns := &atomic.Int64{}
+// The webhook fails for a pod whose name has no ordinal, as that of a dry run has not at first.
+func webhookReadsTheOrdinal(p *pool) {
+	db := p.workload("db", 1)
+	p.deploy(1, append(db.Volume(0, kit.ZoneB), db.StatefulSet())...)
+	u := p.adopt()
+	p.addWebhook(func(request *admissionv1.AdmissionRequest) bool { return request.Name == "db-0" })
+	time.Sleep(2 * time.Second) // the API server has a cache
+	p.rotate(u)
+}
+
+// addWebhook admits the new and changed pods of the namespace for which it works, and answers the others with an HTTP error.
+func (p *pool) addWebhook(works func(*admissionv1.AdmissionRequest) bool) *registration.ValidatingWebhookConfiguration {
 	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var review admissionv1.AdmissionReview
 		if err := json.NewDecoder(r.Body).Decode(&review); err != nil {
 			http.Error(w, err.Error(), http.StatusBadRequest)
 			return
 		}
-		if *review.Request.DryRun {
-			dryRuns.Add(1)
+		if !works(review.Request) {
+			http.Error(w, "the webhook has crashed", http.StatusInternalServerError)
+			return
 		}
-		time.Sleep(500 * time.Millisecond)
 		review.Response = &admissionv1.AdmissionResponse{UID: review.Request.UID, Allowed: true}
 		_ = json.NewEncoder(w).Encode(review) // the API server reports an answer that is lost
 	}))
 	p.t.Cleanup(server.Close)
 	hook := &registration.ValidatingWebhookConfiguration{ObjectMeta: metav1.ObjectMeta{Name: p.name}, Webhooks: []registration.ValidatingWebhook{{
-		Name: "slow.example.com", AdmissionReviewVersions: []string{"v1"}, SideEffects: new(registration.SideEffectClassNone),
+		Name: "pods.example.com", AdmissionReviewVersions: []string{"v1"}, SideEffects: new(registration.SideEffectClassNone),
 		ClientConfig:      registration.WebhookClientConfig{URL: &server.URL, CABundle: pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})},
 		NamespaceSelector: &metav1.LabelSelector{MatchLabels: map[string]string{corev1.LabelMetadataName: p.name}},
 		Rules: []registration.RuleWithOperations{{
@@ -80,6 +89,19 @@ func (p *pool) addSlowWebhook(effects registration.SideEffectClass) *atomic.Int6
 		}},
 	}}}
 	p.Apply(p.t, hook)
+	return hook
+}
+
+// addSlowWebhook lets each new or changed pod of the namespace wait for half a second. It returns the number of dry runs so far.
+func (p *pool) addSlowWebhook(effects registration.SideEffectClass) *atomic.Int64 {
+	dryRuns := &atomic.Int64{}
+	hook := p.addWebhook(func(request *admissionv1.AdmissionRequest) bool {
+		if *request.DryRun {
+			dryRuns.Add(1)
+		}
+		time.Sleep(500 * time.Millisecond)
+		return true
+	})
 
 	// Only an older API could register a webhook with side effects, so this one goes straight into etcd.
 	hook.SetGroupVersionKind(registration.SchemeGroupVersion.WithKind("ValidatingWebhookConfiguration"))

@@ -20,6 +20,9 @@ type draft struct {
 	pod      *corev1.Pod // nil if the pod or its owner is gone
 	realName string      // that the owner would choose; it is taken while the old pod runs
 	isCopy   bool        // of the running pod, because the template of its owner cannot be read
+
+	newRevision string   // of a StatefulSet, if the running pod has another one
+	claims      []string // the PersistentVolumeClaims that its owner would not create again
 }
 
 func draftSuccessor(ctx context.Context, from client.Reader, key rotation.SuccessorOf) (draft, error) {
@@ -41,8 +44,12 @@ func draftSuccessor(ctx context.Context, from client.Reader, key rotation.Succes
 	if !found {
 		return draft{}, err
 	}
+	d.claims = claimsIn(set.Spec.Template, set.Spec.VolumeClaimTemplates)
 	if !keepsOldRevision(&set, &old) {
 		d.pod, d.isCopy = newPod(old.Namespace, *owner, templateFor(&set, &old)), false
+		if old.Labels[appsv1.StatefulSetRevisionLabel] != set.Status.UpdateRevision {
+			d.newRevision = set.Status.UpdateRevision
+		}
 	}
 	return d, nil
 }
@@ -54,7 +61,20 @@ func draftFromReplicaSet(ctx context.Context, from client.Reader, key client.Obj
 		return draft{}, err
 	}
 	owner := metav1.NewControllerRef(&set, appsv1.SchemeGroupVersion.WithKind("ReplicaSet"))
-	return draft{pod: newPod(key.Namespace, *owner, set.Spec.Template)}, nil
+	return draft{pod: newPod(key.Namespace, *owner, set.Spec.Template), claims: claimsIn(set.Spec.Template, nil)}, nil
+}
+
+func claimsIn(t corev1.PodTemplateSpec, created []corev1.PersistentVolumeClaim) (names []string) {
+	for _, v := range t.Spec.Volumes {
+		if v.PersistentVolumeClaim != nil && !isCreatedFrom(created, v) {
+			names = append(names, v.PersistentVolumeClaim.ClaimName)
+		}
+	}
+	return names
+}
+
+func isCreatedFrom(templates []corev1.PersistentVolumeClaim, v corev1.Volume) bool {
+	return slices.ContainsFunc(templates, func(c corev1.PersistentVolumeClaim) bool { return c.Name == v.Name })
 }
 
 // newPod gives the pod its owner, because a vertical autoscaler finds its recommendation by that.
@@ -88,9 +108,7 @@ func templateFor(set *appsv1.StatefulSet, old *corev1.Pod) corev1.PodTemplateSpe
 	t := set.Spec.Template
 	t.Labels = labels.Merge(old.Labels, t.Labels)
 	t.Spec.Hostname, t.Spec.Subdomain = old.Spec.Hostname, old.Spec.Subdomain
-	isClaimed := func(v corev1.Volume) bool {
-		return slices.ContainsFunc(set.Spec.VolumeClaimTemplates, func(c corev1.PersistentVolumeClaim) bool { return c.Name == v.Name })
-	}
+	isClaimed := func(v corev1.Volume) bool { return isCreatedFrom(set.Spec.VolumeClaimTemplates, v) }
 	t.Spec.Volumes = slices.DeleteFunc(t.Spec.Volumes, isClaimed)
 	for _, v := range old.Spec.Volumes {
 		if isClaimed(v) {

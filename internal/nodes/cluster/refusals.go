@@ -43,7 +43,7 @@ func unlessForbidden(err error) error {
 
 var (
 	nameOfPod     = regexp.MustCompile(`^pods "[^"]*" is forbidden: `)
-	quotaExceeded = regexp.MustCompile(`exceeded quota: ([^,]+), requested: (\S+), used: (\S+), limited: (\S+)`)
+	quotaExceeded = regexp.MustCompile(`exceeded quota: ([^,]+)(?:, requested: (\S+), used: (\S+), limited: (\S+))?`)
 )
 
 // refusalOfPod turns what the API server has said to a new pod into values. It has no code for a full quota.

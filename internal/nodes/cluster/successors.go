@@ -65,7 +65,7 @@ func (r *Reading) recallOrTry(ctx context.Context, key rotation.SuccessorOf) (tr
 		return trial{}, fmt.Errorf("try the successor of %s/%s: %w", key.Namespace, cmp.Or(key.Pod, key.ReplicaSet), err)
 	}
 	lasts := trialLasts
-	if t.Refusal != "" || t.Excess != nil {
+	if t.Refusal != "" || t.Excess != nil || t.DeletedClaim != "" {
 		lasts = refusalLasts
 	}
 	r.DryRuns.successors.remember(key, t, r.now, lasts)
@@ -80,16 +80,46 @@ func (r *Reading) trySuccessor(ctx context.Context, key rotation.SuccessorOf) (t
 	if next.pod == nil {
 		return trial{}, err
 	}
-	creator := r.DryRuns.creator(ctx, r.Namespace)
+	deleted, err := r.findDeletedClaim(ctx, key.Namespace, next.claims)
+	if deleted != "" || err != nil {
+		return trial{Successor: pods.Successor{DeletedClaim: deleted}}, err
+	}
+	t, err := askAdmission(ctx, r.DryRuns.creator(ctx, r.Namespace), next)
+	t.NewRevision = next.newRevision
+	if t.Excess != nil {
+		t.whyUntried = fmt.Sprintf("ResourceQuota %s/%s is full, which hides what admission would change in a pod", key.Namespace, t.Excess.Quota)
+	}
+	return t, err
+}
+
+// findDeletedClaim returns a PersistentVolumeClaim that exists only as long as its pod does, or "".
+func (r *Reading) findDeletedClaim(ctx context.Context, namespace string, names []string) (string, error) {
+	for _, name := range names {
+		var claim corev1.PersistentVolumeClaim
+		_, err := GetObject(ctx, r.Live, client.ObjectKey{Namespace: namespace, Name: name}, &claim)
+		if err != nil && !lacksRight(err) {
+			return "", err
+		}
+		if claim.DeletionTimestamp != nil {
+			return name, nil
+		}
+	}
+	return "", nil
+}
+
+func askAdmission(ctx context.Context, creator client.Client, next draft) (trial, error) {
 	admitted := next.pod.DeepCopy()
-	err = creator.Create(ctx, admitted, client.DryRunAll)
+	err := creator.Create(ctx, admitted, client.DryRunAll)
 	if err == nil {
 		return trial{Successor: pods.Admitted(admitted)}, nil
 	}
-	if IsDenial(err) && next.realName != "" { // a webhook may read something from the name
+	if (IsDenial(err) || isFailedWebhook(err)) && next.realName != "" { // a webhook may read something from the name
 		named := next.pod.DeepCopy()
 		named.Name, named.GenerateName = next.realName, ""
-		err = creator.Create(ctx, named, client.DryRunAll)
+		again := creator.Create(ctx, named, client.DryRunAll)
+		if !isTimeout(again) {
+			err = again
+		}
 	}
 	switch {
 	case err == nil, apierrors.IsAlreadyExists(err): // admission comes before that
@@ -102,7 +132,7 @@ func (r *Reading) trySuccessor(ctx context.Context, key rotation.SuccessorOf) (t
 		return trial{whyUntried: err.Error()}, nil
 	case !refusesEveryPod(err):
 		return trial{}, err
-	case IsDenial(err) && isGuarded(ctx, creator, key.Namespace):
+	case IsDenial(err) && isGuarded(ctx, creator, next.pod.Namespace):
 		return trial{}, nil
 	}
 	return trial{Successor: refusalOfPod(err.Error())}, nil
@@ -111,9 +141,13 @@ func (r *Reading) trySuccessor(ctx context.Context, key rotation.SuccessorOf) (t
 // refusesEveryPod tells the answers of admission from the faults of an API server. A webhook that is down also refuses the real successor.
 func refusesEveryPod(err error) bool {
 	if apierrors.IsInternalError(err) && !IsDenial(err) {
-		return strings.Contains(err.Error(), "failed calling webhook")
+		return isFailedWebhook(err)
 	}
 	return IsRefusal(err)
+}
+
+func isFailedWebhook(err error) bool {
+	return apierrors.IsInternalError(err) && strings.Contains(err.Error(), "failed calling webhook")
 }
 
 func isTimeout(err error) bool {

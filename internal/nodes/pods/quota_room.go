@@ -31,6 +31,28 @@ func (all Quotas) ShortageAfter(old *corev1.Pod, next Successor) Shortage {
 	return all.shortage(old, next, quotaUsage(old))
 }
 
+// QuotaGrowth returns how much more than the old pod the successor counts in a quota. It is empty if that is nothing.
+func (s Successor) QuotaGrowth(old *corev1.Pod) corev1.ResourceList {
+	return surplus(s.quotaUsage(old), quotaUsage(old))
+}
+
+// AfterGrowth returns the quotas as they are when the successor has replaced the old pod. A successor that is smaller frees nothing.
+func (all Quotas) AfterGrowth(old *corev1.Pod, next Successor) Quotas {
+	growth := next.QuotaGrowth(old)
+	if len(growth) == 0 {
+		return all
+	}
+	after := slices.Clone(all)
+	for i, q := range after {
+		if countsFor(q.Spec, old) {
+			after[i].Status.Used = corev1.ResourceList{}
+			AddResources(after[i].Status.Used, q.Status.Used)
+			AddResources(after[i].Status.Used, growth)
+		}
+	}
+	return after
+}
+
 func (all Quotas) shortage(old *corev1.Pod, next Successor, freed corev1.ResourceList) Shortage {
 	if len(all) == 0 && next.Excess == nil {
 		return Shortage{}

@@ -17,6 +17,9 @@ type Successor struct {
 	Refusal string  // what admission says against it
 	Excess  *Excess // if only a ResourceQuota objects, as it does to any further pod when it is full
 
+	DeletedClaim string // a PersistentVolumeClaim of it that ends with the old pod
+	NewRevision  string // of a StatefulSet, if the old pod has another one
+
 	IsAdmitted      bool
 	requests, usage corev1.ResourceList
 	nodeSelector    map[string]string
@@ -44,8 +47,12 @@ func (s Successor) Growth(old *corev1.Pod) corev1.ResourceList {
 	if !s.IsAdmitted {
 		return nil
 	}
-	growth, before := corev1.ResourceList{}, Requests(old)
-	for name, after := range s.requests {
+	return surplus(s.requests, Requests(old))
+}
+
+func surplus(amounts, before corev1.ResourceList) corev1.ResourceList {
+	growth := corev1.ResourceList{}
+	for name, after := range amounts {
 		more := after.DeepCopy()
 		more.Sub(before[name])
 		if more.Sign() > 0 {

@@ -25,6 +25,8 @@ const (
 	HandOverRefused // admission objects to the change of the pod
 	PodRefused      // admission objects to the pod itself, so an evicted one would not come back
 	QuotaOverdrawn  // the same with a quota
+	ClaimIsDeleted  // the same with a PersistentVolumeClaim
+	UpdateFails     // it would come back in a revision of its StatefulSet that does not start
 	GivenUp         // its successor did not come in this attempt
 	ToleratesCordon // it is handed over, but that can be in vain
 )
@@ -46,8 +48,10 @@ var causes = map[Cause]struct{ why, remedy string }{
 	NeighbourGoesFirst: {"its affinity needs a pod that has to move first", "relax its affinity"},
 	QuotaFull:          {"a ResourceQuota has too little room for a second pod", "raise the quota by one pod"},
 	HandOverRefused:    {"its hand-over is refused", "see docs/nodes/admission.md#single-replicas"},
-	PodRefused:         {"admission refuses its successor, so it would not come back", "repair the workload, or exempt the account tasuki-controller if the rule is about who creates pods (docs/nodes/admission.md#successors)"},
-	QuotaOverdrawn:     {"a ResourceQuota has no room for its successor even when it is gone", "raise the quota above what the namespace uses"},
+	PodRefused:         {"admission refuses its successor, so it would not come back", "repair the workload or the webhook, or exempt the account tasuki-controller if the rule is about who creates pods (docs/nodes/admission.md#successors)"},
+	QuotaOverdrawn:     {"a ResourceQuota has no room for its successor even when it is gone", "raise the quota to what it and the other pods need"},
+	ClaimIsDeleted:     {"its PersistentVolumeClaim is being deleted, so it would not come back", "save its data, and give the workload another claim"},
+	UpdateFails:        {"its successor would get a revision that has not started", "if the update of the StatefulSet hangs, repair or undo it"},
 	GivenUp:            {"its successor did not come up beside it", ""},
 	ToleratesCordon:    {"only if its successor lands on the old node, whose cordon it tolerates", "let it tolerate only the taints that it needs"},
 }
@@ -67,7 +71,9 @@ func (o Obstacle) Why() string {
 }
 
 // PreventsReturn reports whether the pod would get no successor even after its eviction. Such a pod holds up its node.
-func (o Obstacle) PreventsReturn() bool { return o.Cause == PodRefused || o.Cause == QuotaOverdrawn }
+func (o Obstacle) PreventsReturn() bool {
+	return o.Cause == PodRefused || o.Cause == QuotaOverdrawn || o.Cause == ClaimIsDeleted || o.Cause == UpdateFails
+}
 
 // Remedy returns what removes the obstacle, or "" if nothing does.
 func (o Obstacle) Remedy() string { return causes[o.Cause].remedy }

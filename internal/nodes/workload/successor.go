@@ -21,15 +21,55 @@ func (j judge) obstacleToReturn(pod *corev1.Pod) Obstacle {
 	if !j.Namespaces.Has(pod.Namespace) || !mustReturn(pod, j.now) {
 		return Obstacle{}
 	}
-	next, quotas := j.cluster.SuccessorOf(pod), j.cluster.QuotasIn(pod.Namespace)
-	if next.Refusal != "" {
+	next := j.cluster.SuccessorOf(pod)
+	short, failure := j.quotasAfterOthers(pod, next).ShortageAfter(pod, next), j.failureOf(pod, next.NewRevision)
+	switch {
+	case next.Refusal != "":
 		return Obstacle{PodRefused, next.Refusal}
-	}
-	short := quotas.ShortageAfter(pod, next)
-	if short.Quota != "" {
+	case next.DeletedClaim != "":
+		return Obstacle{ClaimIsDeleted, next.DeletedClaim}
+	case short.Quota != "":
 		return Obstacle{QuotaOverdrawn, short.Numbers}
+	case failure != "":
+		return Obstacle{UpdateFails, failure}
 	}
 	return Obstacle{}
+}
+
+// quotasAfterOthers adds the growth of the other successors of the node. If the sum is too much, each pod that grows shows that.
+func (j judge) quotasAfterOthers(pod *corev1.Pod, next pods.Successor) pods.Quotas {
+	quotas := j.cluster.QuotasIn(pod.Namespace)
+	if len(quotas) == 0 || len(next.QuotaGrowth(pod)) == 0 {
+		return quotas
+	}
+	for _, other := range j.On.Pods {
+		if other.Name != pod.Name && other.Namespace == pod.Namespace && AsksForSuccessor(other) {
+			quotas = quotas.AfterGrowth(other, j.cluster.SuccessorOf(other))
+		}
+	}
+	return quotas
+}
+
+// failureOf says why a revision of the pod's workload has not started. It is "" if one of its pods is ready. A pod that may still start
+// gets the benefit of the doubt, unless the workload has only one ready pod.
+func (j judge) failureOf(pod *corev1.Pod, revision string) (why string) {
+	if revision == "" {
+		return ""
+	}
+	w := j.cluster.Workload(workloadOf(pod), true)
+	if w == nil {
+		return ""
+	}
+	for _, p := range w.Pods {
+		switch {
+		case p.Revision != revision, p.Terminating, p.IsOnItsWay(j.now) && w.Ready > 1:
+		case p.Ready:
+			return ""
+		default:
+			why = "pod " + p.Name + ": " + p.Why
+		}
+	}
+	return why
 }
 
 // obstacleInAdmission returns what admission or a quota says against a second pod.
