@@ -7,11 +7,9 @@ import (
 	"errors"
 	"log/slog"
 	"net/netip"
-	"os"
 	"reflect"
 	"slices"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/addresses/capture"
@@ -22,7 +20,7 @@ import (
 // Checks runs the health checks of this host's pools.
 type Checks struct {
 	log         *slog.Logger
-	changed     wake.Signal // a pool has become healthy or unhealthy, or a check has contradicted the one before
+	changed     wake.Signal // a pool has become healthy or unhealthy, or a check has ended differently from the one before
 	listChanged wake.Signal
 
 	mu     sync.Mutex
@@ -127,6 +125,7 @@ func (h *Checks) pauseAfter(c *check, result error) time.Duration {
 func (h *Checks) record(pool string, c *check, err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	before := c.kindOfFailure()
 	healthy, needed := err == nil, c.spec.Successes
 	if err != nil {
 		c.failure, needed = err, c.spec.Failures
@@ -134,7 +133,7 @@ func (h *Checks) record(pool string, c *check, err error) {
 		needed = 1
 	}
 	if c.known && healthy == c.healthy {
-		if c.streak > 0 {
+		if c.streak > 0 || c.kindOfFailure() != before {
 			h.changed.Send()
 		}
 		c.streak = 0
@@ -182,6 +181,6 @@ func (h *Checks) LastCheck(pool string) (wavers, refused, timedOut bool) {
 	if c == nil {
 		return false, false, false
 	}
-	timedOut = errors.Is(c.failure, context.DeadlineExceeded) || errors.Is(c.failure, os.ErrDeadlineExceeded)
-	return c.known && c.streak > 0, errors.Is(c.failure, syscall.ECONNREFUSED), timedOut
+	kind := c.kindOfFailure()
+	return c.known && c.streak > 0, kind == portClosed, kind == noAnswer
 }

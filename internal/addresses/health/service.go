@@ -10,9 +10,7 @@ import (
 	"net/http"
 	"net/netip"
 	"os"
-	"os/exec"
 	"slices"
-	"syscall"
 
 	"github.com/tasuki-io/tasuki/internal/addresses/capture"
 	"github.com/tasuki-io/tasuki/internal/addresses/command"
@@ -22,18 +20,6 @@ var errAddressElsewhere = errors.New("this host does not have the address that t
 
 // statusError is an HTTP answer that fails the check.
 type statusError struct{ error }
-
-// Declines reports whether the last failure of a check was an answer: an HTTP status, or the exit code of "false" or of "curl -f" for such a status.
-// Other codes say that the service is down, as 7 of curl and 3 of systemctl do. To a tcp check, a replica can say no only with a closed port.
-func (h *Checks) Declines(pool string) bool {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	c, exit := h.checks[pool], &exec.ExitError{}
-	if c != nil && c.spec.TCP != "" {
-		return c.spec.PrimaryOnly && errors.Is(c.failure, syscall.ECONNREFUSED)
-	}
-	return c != nil && (errors.As(c.failure, &statusError{}) || errors.As(c.failure, &exit) && slices.Contains([]int{1, 22}, exit.ExitCode()))
-}
 
 // hasAddresses reports whether this host has all of some addresses. If the kernel does not say, the check itself decides.
 func hasAddresses(addrs []netip.Addr) bool {
