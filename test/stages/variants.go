@@ -72,6 +72,7 @@ var variantsIn = map[string]variants{
 		"TestCases/check-of-the-address":             {"TestCases/check-of-the-address-and-sick-standby"},
 		"TestCases/store-lost-with-holder":           {"TestCases/store-lost-with-holder-and-restart"},
 		"TestCases/unfit-standby":                    {"TestCases/unfit-standby-that-observes"},
+		"TestDatabase/former-primary":                {"TestDatabase/former-primary-and-lasting-fault"},
 		"TestPrice/probe-blocked":                    {"TestPrice/probe-slow-store"},
 		"TestStandbys/doctor-on-replica":             {"TestStandbys/doctor-on-replica-with-command"},
 		"TestStandbys/returned-holder":               {"TestStandbys/returned-holder-without-store"},

@@ -28,7 +28,7 @@ type alertConditions struct{ notServed, cannotServe, flapping, agentDown bool }
 func (w *clientWorld) scrape() alertConditions {
 	c := alertConditions{notServed: true}
 	for _, h := range w.hosts {
-		if h.loop == nil {
+		if h.loop == nil || h.paused {
 			c.agentDown = true
 			continue
 		}

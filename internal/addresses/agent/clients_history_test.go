@@ -103,6 +103,8 @@ type pastEvent struct {
 // switchovers are the only event that justifies moves in a pool with a primary.
 var switchovers = pastEvent{"switchovers", (*history).playSwitchovers}
 
+var formerPrimary = pastEvent{"a former primary", (*history).playFormerPrimary}
+
 var pastEvents = []pastEvent{
 	{"a short restart", func(h *history) int {
 		if h.restart(h.holder(), stopService, time.Second); h.calmFor > 3*h.moveTime && h.isCalm() {
@@ -185,7 +187,7 @@ func simulateHistory(st *simStage, seed uint64, read bool) *sim {
 	events := pastEvents
 	if w.rng.IntN(3) == 0 {
 		w.declarePrimary()
-		events = append([]pastEvent{switchovers, switchovers, switchovers}, events...)
+		events = append([]pastEvent{switchovers, switchovers, switchovers, formerPrimary, formerPrimary}, events...)
 	}
 	w.note("WORLD: a move takes %s, check %+v, stopped is %s, overload is %s, arrives in %s and drains in %s", w.writeTime, w.check, w.whenStopped, w.whenOverloaded, w.loadArrives, w.loadDrains)
 	h := &history{clientWorld: w, calmFor: 30 * time.Second}
@@ -241,9 +243,12 @@ func (h *history) playLastingFault() {
 	}
 }
 
-// the price of a fault does not depend on what came before, except within the bound.
+// the price of a fault does not depend on what came before, except within the bound.
 func TestSimulationOfHistories(t *testing.T) {
 	must := []string{"the last move waits", switchovers.name, noAnswer, noStandby, keepsMoving, allIsWell}
+	for _, fault := range shortFaults {
+		must = append(must, fault.name)
+	}
 	for _, event := range pastEvents {
 		must = append(must, event.name)
 	}

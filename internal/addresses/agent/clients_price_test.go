@@ -128,8 +128,13 @@ func TestSimulationOfPrices(t *testing.T) {
 
 // newPair returns two equal hosts with a service that always runs. Host a has served for a while.
 func newPair(t *testing.T, move time.Duration, change func(*clientWorld)) *clientWorld {
-	w, st := newClientWorld(1), newSimStage()
-	w.nodes, w.hosts = w.nodes[:2], w.hosts[:2]
+	return newEquals(t, 2, move, change)
+}
+
+// newEquals is newPair for any number of hosts.
+func newEquals(t *testing.T, hosts int, move time.Duration, change func(*clientWorld)) *clientWorld {
+	w, st := newClientWorldOf(1, max(hosts, 3)), newSimStage()
+	w.nodes, w.hosts = w.nodes[:hosts], w.hosts[:hosts]
 	w.toSite, w.passive, w.twoWrites, w.firewall, w.read = false, false, false, false, true
 	clear(w.config.priority)
 	change(w)

@@ -76,9 +76,12 @@ var clientFaults = []clientFault{
 	}},
 }
 
-func newClientWorld(seed uint64) *clientWorld {
+func newClientWorld(seed uint64) *clientWorld { return newClientWorldOf(seed, 2) }
+
+// newClientWorldOf draws a world with at least some hosts.
+func newClientWorldOf(seed uint64, hosts int) *clientWorld {
 	draw := rand.New(rand.NewPCG(seed, 1))
-	w := &clientWorld{sim: newSim(2+draw.IntN(2), 1+draw.IntN(4)/3), writes: map[netip.Addr]time.Duration{}, writeTime: 100 * time.Millisecond, moveTime: fastMove}
+	w := &clientWorld{sim: newSim(max(hosts, 2+draw.IntN(2)), 1+draw.IntN(4)/3), writes: map[netip.Addr]time.Duration{}, writeTime: 100 * time.Millisecond, moveTime: fastMove}
 	w.seed, w.calm, w.laws.clientsJudge = seed, true, true
 	w.pcg.Seed(seed, 2)
 	kind := draw.IntN(5)

@@ -37,9 +37,22 @@ func (a *Agent) assessSelf() {
 	a.own = a.localSnapshot().OwnReports(now)
 	for pool, r := range a.own {
 		r.Declines = (r.Service == capture.BarHealth || r.Service == capture.BarDormant) && a.health.Declines(pool)
+		r.Rival = a.isRival(pool)
 		a.own[pool] = r
 		a.assessAgain = earliest(a.assessAgain, r.Obstacle.Until)
 	}
+}
+
+// isRival returns capture.Report.Rival. Until the first decision, the report from before the restart counts.
+func (a *Agent) isRival(pool string) bool {
+	isDecided := false
+	for group, trouble := range a.decision.Troubles {
+		if group.Pool == pool && trouble.IsRival() {
+			return true
+		}
+		isDecided = isDecided || group.Pool == pool
+	}
+	return !isDecided && a.reports[a.node].Pools[pool].Rival
 }
 
 func (a *Agent) symptomsOf(pool string, found *delivery.Findings) capture.Symptoms {

@@ -6,7 +6,7 @@
 //   - decide.go: the steps for each address
 //   - fitness.go: whether this host can serve; report.go: what it tells the others
 //   - rules.go: who should hold the addresses of a pool; holder.go applies these rules
-//   - price.go: when a fault of the holder is worth a move
+//   - price.go: when a fault of the holder is worth a move; rival.go: when it is no switchover
 //   - claim.go: when the epoch rises
 //   - gate.go: which actions are stale
 //   - plan.go: which changes this host needs

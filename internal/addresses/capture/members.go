@@ -119,7 +119,7 @@ func RankMembers(p *Pool, domain Domain, home string, absent Absent) []RankedMem
 
 func compareMembers(a, b *RankedMember) int {
 	return cmp.Or(
-		cmp.Compare(min(len(a.Bar), 1), min(len(b.Bar), 1)), cmp.Compare(a.weight(), b.weight()), cmp.Compare(a.Priority, b.Priority))
+		cmp.Compare(min(len(a.Bar), 1), min(len(b.Bar), 1)), cmp.Compare(a.weight(), b.weight()), compareRivals(a, b), cmp.Compare(a.Priority, b.Priority))
 }
 
 func (m *Member) isDrained(absent Absent) bool {

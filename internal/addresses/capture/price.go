@@ -23,6 +23,7 @@ type Trouble struct {
 	failures map[string]failure // by member, until failureCounts after their end
 	outages  outages
 	loop     crashLoop
+	rivalry  rivalry
 }
 
 // failure is the last time in which the service of a member did not work.
@@ -68,6 +69,11 @@ func (e *election) followTrouble() {
 	}
 	t.failures, t.outages = e.followFailures(), e.followOutages(t.outages)
 	t.loop = e.followCrashLoop(t.loop)
+	wasRival := t.IsRival()
+	t.rivalry = e.followRivalry(t.rivalry)
+	if t.IsRival() != wasRival {
+		e.wakeAt(e.now) // the next pass reports it
+	}
 	e.countMoves()
 }
 
@@ -182,10 +188,18 @@ func (e *election) successors() []RankedMember {
 
 // paysFrom returns from when on it pays to replace the holder by a member, if its fault lasts until then.
 func (e *election) paysFrom(m *RankedMember) time.Time {
-	t, wait := &e.trouble, e.moveTime()
-	if e.pool.HasPrimary() && m.Service == "" {
-		return t.since // a switchover: the holder will not recover
+	switch {
+	case !e.pool.HasPrimary() || m.Service != "":
+		return e.paysBetweenEqualsFrom(m)
+	case m.Rival:
+		return later(e.paysBetweenEqualsFrom(m), e.rivalMayFollowFrom())
 	}
+	return e.trouble.since // a switchover: the holder will not recover
+}
+
+// paysBetweenEqualsFrom is paysFrom for a member that would serve as well as the holder did.
+func (e *election) paysBetweenEqualsFrom(m *RankedMember) time.Time {
+	t, wait := &e.trouble, e.moveTime()
 	if t.isSilent && e.pool.WaitsForLease || !t.isSilent && e.current.Service == BarHealth && e.pool.Health.isPacedByUser() {
 		wait = 0 // the time that the user has chosen is over
 	}

@@ -14,6 +14,8 @@ type Report struct {
 	Leaving bool `json:"leaving,omitempty"`
 	// Declines means that its health check gets an answer, and the answer is no, as on a replica. It chooses no holder.
 	Declines bool `json:"declines,omitempty"`
+	// Rival means that it has long passed a primaryOnly check beside a working holder (A-178).
+	Rival bool `json:"rival,omitempty"`
 	// ShutsDown means that it is leaving for certain, and soon (A-147). A node with a cordon may stay for long.
 	ShutsDown bool `json:"shutsDown,omitempty"`
 	// Recovers means that it has addresses, and that its service has passed the last check, but does not count as healthy yet (A-171).

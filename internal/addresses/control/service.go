@@ -62,7 +62,7 @@ func (s *State) FindOutages(p *capture.Pool, m *capture.Member) (outages []Reaso
 				outages = append(outages, why)
 				break
 			}
-			if why, isUnclear := s.whyPrimaryIsUnclear(&g); isUnclear {
+			if why, isUnclear := s.whyPrimaryIsUnclear(&g, holder); isUnclear {
 				outages = append(outages, why)
 				break
 			}
@@ -128,6 +128,9 @@ func (s *State) nextStep(g *group) (remedy, by string) {
 		return "run tasuki-agent undrain " + node + ", or repair another member" + rule + ". " + s.describeOthers(g, node), ByPerson
 	case m != nil && c.To != c.From:
 		return "takes the addresses" + rule, m.Node
+	case s.waitingRival(g) != "":
+		return fmt.Sprintf("waits whether %s recovers, because %s has long passed the check beside it, and may be a former primary%s. "+
+			"If %[2]s is the real primary, tasuki-agent drain %[1]s ends the wait. Otherwise demote %[2]s before the addresses move", c.To, s.waitingRival(g), rule), s.Node
 	case c.Rule == capture.ByMayRecover:
 		return fmt.Sprintf("waits whether %s recovers, because a move interrupts the clients, too%s; tasuki-agent drain %[1]s ends the wait. Otherwise the addresses move", c.To, rule), s.Node
 	case c.Rule == capture.ByMoving:

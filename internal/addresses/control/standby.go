@@ -46,7 +46,7 @@ func (s *State) remedyForService(p *capture.Pool, r capture.Report, domain captu
 }
 
 // whyPrimaryIsUnclear describes a pool in which several members pass a check that only the primary should pass.
-func (s *State) whyPrimaryIsUnclear(g *group) (r Reason, isUnclear bool) {
+func (s *State) whyPrimaryIsUnclear(g *group, holder capture.Holder) (r Reason, isUnclear bool) {
 	if !g.pool.HasPrimary() {
 		return r, false
 	}
@@ -56,10 +56,24 @@ func (s *State) whyPrimaryIsUnclear(g *group) (r Reason, isUnclear bool) {
 			nodes = append(nodes, m.Node)
 		}
 	}
+	slices.Sort(nodes)
 	return newReason(ServiceUnknown,
-		"clients may reach the wrong member: the pool has health.primaryOnly, but the check passes on "+strings.Join(nodes, " and "),
-		"demote all primaries but one, or use a check that replicas fail. If the members are equal, remove health.primaryOnly",
+		"clients may reach the wrong member: the pool has health.primaryOnly, but the check passes on "+strings.Join(nodes, " and ")+". The holder is "+holder.String(),
+		"demote all primaries but one, and use a check that asks the manager of the cluster. If the members are equal, remove health.primaryOnly",
 		ByPerson, time.Time{}), len(nodes) > 1
+}
+
+// waitingRival returns a member that gets the addresses only if the fault of the holder lasts, or "".
+func (s *State) waitingRival(g *group) string {
+	if g.choice.Rule != capture.ByMayRecover && g.choice.Rule != capture.ByMayServe {
+		return ""
+	}
+	for _, m := range g.ranked {
+		if m.Rival && m.Service == "" && m.Bar == "" && capture.Holder(m.Node) != g.choice.To {
+			return m.Node
+		}
+	}
+	return ""
 }
 
 // remedyForDrain says how to get the addresses off a node that has no successor. Force would send the clients of a primary to a replica.
