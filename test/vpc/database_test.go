@@ -1,8 +1,12 @@
 package vpc
 
 import (
+	"fmt"
 	"net/http"
+	"os"
+	"regexp"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 )
@@ -16,6 +20,7 @@ func TestDatabase(t *testing.T) {
 		play        func(*rig)
 	}{
 		{"replica-dies", "etcd", 2, replicaDies},
+		{"readers", "s3", 3, readers},
 		{"former-primary", "s3", 2, formerPrimaryAndShortFaults},
 		{"former-primary-and-lasting-fault", "etcd", 2, formerPrimaryAndLastingFault},
 	} {
@@ -95,4 +100,70 @@ func formerPrimaryAndLastingFault(r *rig) {
 	if r.t.Log(report); report.LongestGap > 30*time.Second {
 		r.t.Error("want a gap of at most 30 seconds")
 	}
+}
+
+// addPool adds a second pool to the files of all hosts.
+func (r *rig) addPool(name, spec string) {
+	for _, h := range r.Hosts {
+		text, err := os.ReadFile(r.configPath(h))
+		r.must(err)
+		text = fmt.Appendf(text, "---\napiVersion: mobility.tasuki.io/v1alpha1\nkind: MobilityPool\nmetadata: {name: %s}\nspec: {%s}\n", name, spec)
+		r.must(os.WriteFile(r.configPath(h)+".new", text, 0o600))
+		r.must(os.Rename(r.configPath(h)+".new", r.configPath(h)))
+	}
+}
+
+// isQuiet is isHealthy for hosts with several pools.
+func (r *rig) isQuiet() {
+	r.t.Helper()
+	r.isHealthy()
+	alerts := regexp.MustCompile(`(?m)^tasuki_capture_(served|can_serve)\{.*\} 0$`)
+	for _, h := range r.Hosts {
+		r.eventually(func() (bool, string) {
+			text, err := r.scrape(h)
+			return err == nil && !alerts.Match(text), fmt.Sprintf("%s exports %s (%v)", h.Name, alerts.Find(text), err)
+		})
+	}
+}
+
+// A-177, A-179: one address for writers, and one for readers. The client is a reader.
+func readers(r *rig) {
+	var roles sync.Map
+	c := r.Hosts[2]
+	for h, role := range map[*Host]string{r.a: "replica", r.b: "replica", c: "primary"} {
+		roles.Store(h, role)
+		r.startManager(h, func() string {
+			role, _ := roles.Load(h)
+			return role.(string)
+		})
+	}
+	configure := func(declaration string) {
+		r.configure(`addresses: [10.0.1.50], deliver: host, health: {http: "http://127.0.0.1:8008/replica"`+declaration+`}, mode: automatic, `+trio, r.Hosts...)
+		r.addPool("writer", strings.Replace(writers, "10.0.1.50", "10.0.1.51", 1)+trio)
+	}
+	configure("")
+	r.startAgents(r.Hosts...)
+	holder := r.WaitForHolder(r.a, r.b)
+	for _, h := range r.Hosts {
+		r.says(h, "doctor", "write health.replicasOnly")
+		if out, _ := h.tryCommand("doctor"); strings.Contains(out, "primaryOnly") {
+			r.t.Errorf("doctor on %s:\n%s", h.Name, out)
+		}
+	}
+	configure(", replicasOnly: true")
+	r.isQuiet()
+
+	roles.Store(c, "replica")
+	roles.Store(holder, "primary")
+	primary, holder := holder, r.WaitForHolder(r.without(holder)...)
+	r.isQuiet()
+
+	for _, standby := range r.without(holder) {
+		if standby != primary {
+			roles.Store(standby, "stopped")
+			r.exports(standby, "can_serve", 0)
+		}
+	}
+	r.says(holder, "doctor", "should fail only on the primary")
+	r.WaitForHolder(holder)
 }

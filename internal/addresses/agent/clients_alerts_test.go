@@ -20,6 +20,7 @@ type alertJudge struct {
 	judgesAlerts bool
 	lastScrape   time.Duration
 	began        map[string]time.Duration // when each situation began, while it lasts
+	quietJudge
 }
 
 // alertConditions are those of the alerts with these names in capture-alerts.yaml.
@@ -32,14 +33,8 @@ func (w *clientWorld) scrape() alertConditions {
 			c.agentDown = true
 			continue
 		}
-		registry := prometheus.NewRegistry()
-		registry.MustRegister(stateCollector(h.loop.State))
-		families, err := registry.Gather()
-		if err != nil {
-			w.breaks("law 6, metrics: %v", err)
-		}
-		for _, f := range families {
-			switch isSet := f.GetMetric()[0].GetGauge().GetValue() == 1; f.GetName() {
+		for name, isSet := range h.gauges() {
+			switch name {
 			case "tasuki_capture_served":
 				c.notServed = c.notServed && !isSet
 			case "tasuki_capture_can_serve":
@@ -50,6 +45,21 @@ func (w *clientWorld) scrape() alertConditions {
 		}
 	}
 	return c
+}
+
+// gauges returns for each metric of a running agent whether it is 1.
+func (h *clientHost) gauges() map[string]bool {
+	registry := prometheus.NewRegistry()
+	registry.MustRegister(stateCollector(h.loop.State))
+	families, err := registry.Gather()
+	if err != nil {
+		h.world.breaks("law 6, metrics: %v", err)
+	}
+	isSet := map[string]bool{}
+	for _, f := range families {
+		isSet[f.GetName()] = f.GetMetric()[0].GetGauge().GetValue() == 1
+	}
+	return isSet
 }
 
 // checkAlerts checks law 6: when the checks have had the time to notice a bad situation, the condition of its alert holds.
@@ -82,6 +92,7 @@ func (w *clientWorld) checkAlerts() {
 	check(noAnswer, !w.isServed(), func(c alertConditions) bool { return c.notServed || c.agentDown })
 	check(noStandby, !hasStandby, func(c alertConditions) bool { return c.cannotServe || c.agentDown })
 	check(keepsMoving, w.overload && w.moves >= 4, func(c alertConditions) bool { return c.flapping })
+	w.checkFalseAlerts(w.isServed() && hasStandby, isDue)
 }
 
 // checkQuiet is the other half of law 6, for a world without a fault. A replica counts as well only if its check gets an answer.

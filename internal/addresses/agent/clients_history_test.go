@@ -132,7 +132,7 @@ var pastEvents = []pastEvent{
 	{"the standbys die", func(h *history) int {
 		fault, standbys := stopService, h.standbys()
 		if h.check.PrimaryOnly {
-			fault = func(replica *clientHost, by int) { replica.noReplica += by }
+			fault = killReplica
 		}
 		for _, by := range []int{1, -1} {
 			for _, standby := range standbys {
@@ -172,7 +172,10 @@ func (h *history) playSwitchovers() int {
 
 // simulateHistory plays up to ten events that pass, and then a fault of the holder that stays.
 func simulateHistory(st *simStage, seed uint64, read bool) *sim {
-	w := newClientWorld(seed)
+	w, isForReaders := newClientWorld(seed), seed%5 == 0
+	if isForReaders {
+		w = newClientWorldOf(seed, 3+int(seed%2))
+	}
 	w.read, w.passive, w.toSite, w.twoWrites, w.firewall = read, false, false, false, false
 	clear(w.config.priority) // a move back is the wish of the user
 	w.pollChecks(pick(w, httpCheck, httpCheck, commandCheck, pacedCheck), pick(w, portClosed, errorReply, noReply), pick(w, errorReply, noReply))
@@ -185,7 +188,10 @@ func simulateHistory(st *simStage, seed uint64, read bool) *sim {
 	}
 	w.loadArrives, w.judgesAlerts = pick(w, 0, 0, 4*time.Second, 12*time.Second), true
 	events := pastEvents
-	if w.rng.IntN(3) == 0 {
+	if isForReaders {
+		w.declareReaders()
+		events = slices.Concat(readerEvents, readerEvents, events)
+	} else if w.rng.IntN(3) == 0 {
 		w.declarePrimary()
 		events = append([]pastEvent{switchovers, switchovers, switchovers, formerPrimary, formerPrimary}, events...)
 	}
@@ -244,15 +250,17 @@ func (h *history) playLastingFault() {
 }
 
 // the price of a fault does not depend on what came before, except within the bound.
+// the alerts follow the faults.
 func TestSimulationOfHistories(t *testing.T) {
 	must := []string{"the last move waits", switchovers.name, noAnswer, noStandby, keepsMoving, allIsWell}
+	must = append(must, quietWithEquals, quietWithPrimary, quietWithReaders, quietBesideFault, twoPrimaries)
 	for _, fault := range shortFaults {
 		must = append(must, fault.name)
 	}
-	for _, event := range pastEvents {
+	for _, event := range slices.Concat(pastEvents, readerEvents) {
 		must = append(must, event.name)
 	}
-	runSchedules(t, simulateHistory, 200, must)
+	runSchedules(t, simulateHistory, 250, must)
 }
 
 // eachKindOfCheck runs a test on a pair for each check with the default times, and each way in which it fails.

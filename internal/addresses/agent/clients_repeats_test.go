@@ -56,8 +56,10 @@ func (c *polledCheck) poll() {
 	switch {
 	case c.noReplica > 0:
 		fails = portClosed
-	case c.noService > 0:
+	case c.noService > c.isPrimary:
 		fails = w.whenStopped
+	case c.isPrimary > 0:
+		fails = errorReply
 	case isFull || w.clock < c.loadedUntil:
 		fails = w.whenOverloaded
 	}

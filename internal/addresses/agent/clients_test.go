@@ -112,6 +112,7 @@ func (w *clientWorld) start() {
 func (w *clientWorld) changeFault(h *clientHost, f clientFault, by int) {
 	w.note("FAULT %+d at %s: %s", by, h.name, f.name)
 	f.change(h, by)
+	w.unsettled = w.clock
 	for _, o := range w.hosts {
 		o.apply()
 	}

@@ -53,6 +53,7 @@ type clientHost struct {
 	off, frozen, noAgent, noService, noTunnel, noStore, noAPI, denied, failing, alone, observes int
 
 	noReplica int // a polledCheck finds a closed port, whatever whenStopped says
+	isPrimary int // in a pool for readers: so many of noService are by design, and a polledCheck gets an error
 
 	isChecked, isHealthy bool            // what its health check says
 	isSilent             bool            // what probes say of it

@@ -26,7 +26,11 @@ func (a *Agent) CheckTakeover(ctx context.Context) []provider.TakeoverCheck {
 			continue
 		}
 		if problem := s.Unhealthy[p.Name]; problem != "" && s.IsInReserve(p, s.Own[p.Name].Report, m.Domain()) {
-			unchecked[t] = append(unchecked[t], "whether the service of "+p.Name+" would work. It counts as a replica, or as starting with the address: "+problem)
+			role := "a replica, or as starting with the address"
+			if p.IsForReaders() {
+				role = "the primary"
+			}
+			unchecked[t] = append(unchecked[t], "whether the service of "+p.Name+" would work. It counts as "+role+": "+problem)
 		}
 		if s.Config.Policy.Modes[p.Name] == capture.Observe {
 			unchecked[t] = append(unchecked[t], "a move of "+p.Name+": its mode is observe, so the agent assigns no address")

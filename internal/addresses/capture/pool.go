@@ -70,9 +70,12 @@ func (p *Pool) MayHold(m *Member, home string) bool {
 // HasPrimary reports whether the user has declared that only one member passes the health check at a time (A-175).
 func (p *Pool) HasPrimary() bool { return p.Health != nil && p.Health.PrimaryOnly }
 
+// IsForReaders reports whether the user has declared that one member fails the health check by design (A-179).
+func (p *Pool) IsForReaders() bool { return p.Health != nil && p.Health.ReplicasOnly }
+
 // StartsWithAddress reports whether the health check of a good member may fail until the member has the addresses.
 func (p *Pool) StartsWithAddress() bool {
-	starts := len(p.OnAcquire) > 0 && !p.HasPrimary()
+	starts := len(p.OnAcquire) > 0 && !p.HasPrimary() && !p.IsForReaders()
 	if p.SaysStartsWithAddress != nil {
 		starts = *p.SaysStartsWithAddress
 	}
@@ -135,6 +138,9 @@ type HealthCheck struct {
 	// PrimaryOnly is `true` if only one member passes the check at a time, as the primary of a database does (A-175). See
 	// docs/addresses/configuration.md#a-primary-with-replicas. Default: `false`.
 	PrimaryOnly bool `yaml:"primaryOnly"`
+	// ReplicasOnly is `true` if one member fails the check by design, as the primary does in a pool for readers (A-179). It needs three
+	// members: the primary, the holder and a standby. Default: `false`.
+	ReplicasOnly bool `yaml:"replicasOnly"`
 	// Interval is the time between two checks, `100ms` to `1h`. Default: `400ms`; `1s` for a command; `2s` if you set `failures` or
 	// `successes`.
 	Interval time.Duration `yaml:"interval"`

@@ -280,6 +280,12 @@ func validateDelivery(d *document, p *capture.Pool) {
 	if p.HasPrimary() && p.StartsWithAddress() {
 		d.report("health.primaryOnly", "is true, but a new primary would pass the check only after it has got the address: check a local address such as 127.0.0.1 and leave out startsWithAddress, or remove primaryOnly")
 	}
+	if p.IsForReaders() && p.StartsWithAddress() {
+		d.report("health.replicasOnly", "is true, but a standby would pass the check only after it has got the address: check a local address such as 127.0.0.1 and leave out startsWithAddress, or remove replicasOnly")
+	}
+	if p.IsForReaders() && p.HasPrimary() {
+		d.report("health.replicasOnly", "is true, and so is primaryOnly: keep primaryOnly if only the primary passes the check, and replicasOnly if only the primary fails it")
+	}
 	d.checkCommand("onAcquire", p.OnAcquire)
 	d.checkCommand("onRelease", p.OnRelease)
 }

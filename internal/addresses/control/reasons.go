@@ -33,8 +33,8 @@ const (
 	// ServiceUnknown means that this member cannot know whether clients get an answer. Remedy: Try the address yourself.
 	ServiceUnknown capture.Code = "serviceUnknown"
 	// CannotTakeOver means that a member is passed over, the cloud would refuse a takeover by this host, clients would not reach it, a
-	// route table is missing, or the host would lose its way out. Remedy: Do what the message says, or look up the word of the member on
-	// this page.
+	// route table is missing, the host would lose its way out, or a pool for readers has no standby. Remedy: Do what the message says, or
+	// look up the word of the member on this page.
 	CannotTakeOver capture.Code = "cannotTakeOver"
 	// Flapping means that the addresses move again and again. Remedy: Find the cause that follows them. See
 	// docs/addresses/runbook.md#an-address-is-flapping.
@@ -61,7 +61,7 @@ const (
 	// NotTakenOver means that the next holder should have taken the address a minute ago, and has not. Remedy: Run `doctor` on that host.
 	// The address stays on this one.
 	NotTakenOver capture.Code = "notTakenOver"
-	// ServiceFails means that the health check of this host fails, and the host is no replica or dormant standby. Remedy: Repair the
+	// ServiceFails means that the health check of this host fails, and the pool does not declare that it should. Remedy: Repair the
 	// service. Until then, its addresses are on a host where it works, if there is one.
 	ServiceFails capture.Code = "serviceFails"
 	// ConfigDiffers means that another host uses other configuration files. Remedy: Give all hosts the same files.

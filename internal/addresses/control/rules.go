@@ -61,6 +61,8 @@ func (s *State) describeOthers(g *group, except string) string {
 			parts = append(parts, m.Node+": its agent is silent")
 		case code == capture.BarHealth && m.Declines && g.pool.HasPrimary():
 			parts = append(parts, m.Node+": it is not the primary")
+		case code == capture.BarHealth && m.Declines && g.pool.IsForReaders():
+			parts = append(parts, m.Node+": it fails the check as the primary does")
 		case code != "":
 			parts = append(parts, m.Node+": "+DescribeBar(code))
 		default:

@@ -71,6 +71,8 @@ func (s *State) FindOutages(p *capture.Pool, m *capture.Member) (outages []Reaso
 	return outages
 }
 
+func (g *group) domain() capture.Domain { return g.ranked[0].Domain() }
+
 func (g *group) member(h capture.Holder) *capture.RankedMember {
 	if i := slices.IndexFunc(g.ranked, func(m capture.RankedMember) bool { return m.Node == string(h) }); i >= 0 {
 		return &g.ranked[i]
@@ -173,6 +175,7 @@ func (s *State) findPoolProblems(p *capture.Pool, m *capture.Member) (findings [
 				g.remedyForDrain(node), ByPerson, time.Time{}), p.Name})
 		}
 	}
+	findings = append(findings, s.describeMissingStandby(p, m.Domain())...)
 	return append(findings, s.findUnfitMembers(p, m)...)
 }
 
@@ -193,7 +196,7 @@ func (s *State) findUnfitMembers(p *capture.Pool, own *capture.Member) (findings
 			r.Remedy = "repair its service, or write startsWithAddress: true in the pool if the service runs only on the holder"
 		}
 		if code == m.Service {
-			r.Remedy += s.suggestPrimaryOnly(p, m.Report, own.Domain())
+			r.Remedy += s.adviseOnRole(p, m.Report, own.Domain())
 		}
 		if m.Node == s.Node {
 			r.Detail, r.Remedy = r.Detail+": "+obstacle.Detail, "remove the cause"

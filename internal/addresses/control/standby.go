@@ -10,39 +10,12 @@ import (
 	"github.com/tasuki-io/tasuki/internal/addresses/provider"
 )
 
-// IsInReserve reports whether a member fails its health check only because it is a standby: its service starts with the address, or it is
-// a replica beside a primary that passes the check.
-func (s *State) IsInReserve(p *capture.Pool, r capture.Report, domain capture.Domain) bool {
-	switch {
-	case r.Has == capture.HasAll:
-		return false
-	case p.StartsWithAddress():
-		return r.Service == capture.BarDormant && !p.StartIsGuessed()
-	}
-	return p.HasPrimary() && s.looksLikeReplica(p, r, domain)
-}
-
-// looksLikeReplica reports whether the check of a member answers no, while that of another one passes. A broken service can look the same.
-func (s *State) looksLikeReplica(p *capture.Pool, r capture.Report, domain capture.Domain) bool {
-	return r.Declines && slices.ContainsFunc(capture.RankMembers(p, domain, "", s.Absent), func(m capture.RankedMember) bool {
-		return m.Service == "" && s.isHeard(m.Node)
-	})
-}
-
-// suggestPrimaryOnly returns a sentence to append to the remedy for a failing standby, or "" if the field would not help.
-func (s *State) suggestPrimaryOnly(p *capture.Pool, r capture.Report, domain capture.Domain) string {
-	if p.HasPrimary() || p.StartsWithAddress() && !p.StartIsGuessed() || r.Has == capture.HasAll || !s.looksLikeReplica(p, r, domain) {
-		return ""
-	}
-	return ". If it is a replica, and only the primary passes the check, write health.primaryOnly: true in the pool"
-}
-
 // remedyForService says what to do about a check that fails on this host.
 func (s *State) remedyForService(p *capture.Pool, r capture.Report, domain capture.Domain) string {
-	if p.HasPrimary() && r.Declines && !s.looksLikeReplica(p, r, domain) {
+	if p.HasPrimary() && r.Declines && len(s.rolesIn(p, domain).passing) == 0 {
 		return "no member is known to be the primary: ask your database which one it is, and look at the service and the agent there"
 	}
-	return "repair the service; until then, its addresses move to a member where it works" + s.suggestPrimaryOnly(p, r, domain)
+	return "repair the service; until then, its addresses move to a member where it works" + s.adviseOnRole(p, r, domain)
 }
 
 // whyPrimaryIsUnclear describes a pool in which several members pass a check that only the primary should pass.
@@ -57,10 +30,13 @@ func (s *State) whyPrimaryIsUnclear(g *group, holder capture.Holder) (r Reason, 
 		}
 	}
 	slices.Sort(nodes)
+	remedy := "demote all primaries but one, and use a check that asks the manager of the cluster. If the members are equal, remove health.primaryOnly"
+	if s.rolesIn(g.pool, g.domain()).fitsReplicasOnly() {
+		remedy += ". If the address is for readers, write health.replicasOnly in its place"
+	}
 	return newReason(ServiceUnknown,
 		"clients may reach the wrong member: the pool has health.primaryOnly, but the check passes on "+strings.Join(nodes, " and ")+". The holder is "+holder.String(),
-		"demote all primaries but one, and use a check that asks the manager of the cluster. If the members are equal, remove health.primaryOnly",
-		ByPerson, time.Time{}), len(nodes) > 1
+		remedy, ByPerson, time.Time{}), len(nodes) > 1
 }
 
 // waitingRival returns a member that gets the addresses only if the fault of the holder lasts, or "".

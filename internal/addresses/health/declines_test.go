@@ -26,6 +26,7 @@ func TestWhenAClosedPortIsAnAnswer(t *testing.T) {
 	for c, declines := range map[*check]bool{
 		{spec: &capture.HealthCheck{TCP: "127.0.0.1:80", PrimaryOnly: true}, failure: syscall.ECONNREFUSED}:      true,
 		{spec: &capture.HealthCheck{TCP: "127.0.0.1:80", PrimaryOnly: true}, failure: os.ErrDeadlineExceeded}:    false,
+		{spec: &capture.HealthCheck{TCP: "127.0.0.1:80", ReplicasOnly: true}, failure: syscall.ECONNREFUSED}:     true,
 		{spec: &capture.HealthCheck{TCP: "127.0.0.1:80"}, failure: syscall.ECONNREFUSED}:                         false,
 		{spec: &capture.HealthCheck{HTTP: "http://127.0.0.1", PrimaryOnly: true}, failure: syscall.ECONNREFUSED}: false,
 	} {

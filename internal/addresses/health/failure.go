@@ -47,7 +47,7 @@ func (h *Checks) Declines(pool string) bool {
 		return false
 	}
 	if c.spec.TCP != "" {
-		return c.spec.PrimaryOnly && c.kindOfFailure() == portClosed
+		return (c.spec.PrimaryOnly || c.spec.ReplicasOnly) && c.kindOfFailure() == portClosed
 	}
 	return c.kindOfFailure() == answersNo
 }
