@@ -5,6 +5,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"strings"
 	"testing"
 	"time"
 )
@@ -31,21 +32,21 @@ func buildRelease(t *testing.T, commit string) string {
 
 // An agent of a release and a new one replace each other, and an upgrade of either moves no address.
 func TestMixedPair(t *testing.T) {
-	agents := map[string]string{}
-	for _, commit := range []string{"264b255", "b699267", "6a356932", "f2e8790d"} {
-		agents[commit] = buildRelease(t, commit) // before the parallel tests begin: beside a compiler, their clients lose requests
-	}
-	t.Parallel()
-	t.Run("f2e8790d-with-a-primary", func(t *testing.T) {
-		t.Parallel()
-		checkMixedPrimary(newRig(t, "s3", 2, nil), agents["f2e8790d"])
-	})
-	for commit, agent := range agents {
-		t.Run(commit, func(t *testing.T) {
+	run := func(name, commit string, check func(t *testing.T, released string)) {
+		t.Run(name, func(t *testing.T) {
+			released := buildRelease(t, commit) // before the parallel tests begin: beside a compiler, their clients lose requests
 			t.Parallel()
-			checkMixedPair(t, agent)
+			check(t, released)
 		})
 	}
+	for _, commit := range []string{"264b255", "b699267", "6a356932", "f2e8790d", "d492a874"} {
+		run(commit, commit, checkMixedPair)
+	}
+	run("f2e8790d-with-a-primary", "f2e8790d", checkMixedPrimary)
+	run("f2e8790d-upgrade-of-a-primary", "f2e8790d", checkUpgradeOfPrimary)
+	run("d492a874-upgrade-of-a-primary", "d492a874", checkUpgradeOfPrimary)
+	run("d492a874-with-a-former-primary", "d492a874", checkMixedFormerPrimary)
+	t.Parallel()
 }
 
 func checkMixedPair(t *testing.T, released string) {
@@ -74,7 +75,8 @@ func checkMixedPair(t *testing.T, released string) {
 }
 
 // the released agent refuses primaryOnly, so only the upgraded host has the field.
-func checkMixedPrimary(r *rig, released string) {
+func checkMixedPrimary(t *testing.T, released string) {
+	r := newRig(t, "s3", 2, nil)
 	current := r.agent
 	r.agent = released
 	r.begin(service + pair)
@@ -87,4 +89,66 @@ func checkMixedPrimary(r *rig, released string) {
 	if r.t.Log(report); report.LongestGap > 30*time.Second {
 		r.t.Error("want a gap of at most 30 seconds")
 	}
+}
+
+// checkUpgradeOfPrimary follows docs/addresses/hosts.md#upgrade, and then declares the primary. No request may be lost.
+func checkUpgradeOfPrimary(t *testing.T, released string) {
+	r := newRig(t, "s3", 2, nil)
+	current := r.agent
+	r.agent = released
+	r.b.StopService()
+	r.begin(service + pair)
+	r.agent = current
+	report := r.Watch(func() {
+		r.a.Agent.Stop()
+		r.staysOn(r.a, afterLease)
+		r.startAgents(r.a)
+		r.a.Command("undrain", "a")
+		r.says(r.a, "doctor", "cannotTakeOver")
+		out, err := r.a.tryCommand("drain", "a", "--wait")
+		if err == nil || strings.Contains(out, "--force") || !strings.Contains(out, "health.primaryOnly") || !strings.Contains(out, "switch over first") {
+			t.Errorf("the drain of the primary ends with %v:\n%s", err, out)
+		}
+
+		r.b.Command("drain", "b", "--wait")
+		r.startAgents(r.b)
+		r.b.Command("undrain", "b")
+
+		r.configure(database+pair, r.Hosts...)
+		r.isHealthy()
+	})
+	if report.Lost > 0 {
+		t.Errorf("%s; the first %v", report, report.FirstLoss)
+	}
+	r.says(r.a, "status", "held +a +1 ")
+}
+
+// the released agent on b reads the report of a rival, and switchovers are fast in both directions.
+func checkMixedFormerPrimary(t *testing.T, released string) {
+	r := newRig(t, "s3", 2, nil)
+	current := r.agent
+	r.agent = released
+	r.b.StopService()
+	r.begin(database + pair)
+	r.agent = current
+	r.startAgents(r.a)
+	expectFastSwitchover := func(from, to *Host) {
+		report := r.Watch(func() {
+			from.StopService()
+			to.StartService()
+			r.WaitForHolder(to)
+		})
+		if t.Log(report); report.LongestGap > 4*time.Second {
+			t.Errorf("want a gap of at most four seconds from %s to %s", from.Name, to.Name)
+		}
+	}
+	expectFastSwitchover(r.a, r.b)
+	r.a.StartService()
+	r.staysOn(r.b, 17*time.Second)
+	r.says(r.b, "doctor", "passes on a and b")
+	r.restartService(r.b, 4*time.Second)
+	r.staysOn(r.b, 3*time.Second)
+	r.a.StopService()
+	r.staysOn(r.b, 6*time.Second)
+	expectFastSwitchover(r.b, r.a)
 }

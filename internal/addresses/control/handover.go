@@ -51,7 +51,7 @@ func (s *State) describeHandover(node string, isDrained bool, now time.Time) Han
 			continue
 		}
 		for _, g := range s.groupsOf(p, m) {
-			if why := s.whyNotServed(&g, g.holders[0]); isDrained && why.Code == NotServed && s.shouldUndrain(&g, node) {
+			if why := s.whyNotServed(&g, g.holders[0]); isDrained && why.Code == NotServed && !absent.Forced[node] && s.undrainWouldHelp(&g, node) {
 				h.Outage = why.Detail
 			}
 			own, isHolder := g.member(capture.Holder(node)), slices.Contains(g.holders, capture.Holder(node))
@@ -116,10 +116,10 @@ func (s *State) onlyPolicyDelaysRelease(p *capture.Pool, node string) bool {
 	return node == s.Node && blocked > 0 && blocked == len(open)
 }
 
-// shouldUndrain reports whether a node that a command has drained is the only way to serve a group that has left it.
-func (s *State) shouldUndrain(g *group, node string) bool {
-	absent, m := s.absent(), *g.member(capture.Holder(node))
-	if m.Bar != capture.BarDrain || m.Drain || absent.Forced[node] || !s.isHeard(node) || slices.Contains(g.holders, capture.Holder(node)) {
+// undrainWouldHelp reports whether a node that a command has drained is the only way to serve a group that has left it.
+func (s *State) undrainWouldHelp(g *group, node string) bool {
+	m := *g.member(capture.Holder(node))
+	if m.Bar != capture.BarDrain || m.Drain || !s.isHeard(node) || slices.Contains(g.holders, capture.Holder(node)) {
 		return false
 	}
 	m.Bar = ""
@@ -137,7 +137,7 @@ func (s *State) whyNoSuccessor(node string) string {
 	for p, m := range s.Config.MembershipsOf(node) {
 		for _, g := range s.groupsOf(p, m) {
 			if why := s.whyNobodyFollows(&g, node); why != "" && m.IsGrouped() && slices.Contains(g.holders, capture.Holder(node)) {
-				return why + ": " + g.remedyForDrain(node)
+				return why + ": " + s.remedyForDrain(&g, node)
 			}
 		}
 	}

@@ -123,7 +123,10 @@ func (s *State) isHeard(node string) bool {
 // nextStep says what ends an outage, and who does it.
 func (s *State) nextStep(g *group) (remedy, by string) {
 	c, rule := g.choice, fmt.Sprintf(" (rule %s)", g.choice.Rule)
-	drained := slices.IndexFunc(g.ranked, func(m capture.RankedMember) bool { return s.shouldUndrain(g, m.Node) })
+	drained := slices.IndexFunc(g.ranked, func(m capture.RankedMember) bool {
+		isOnOtherHost := g.choice.To != capture.None // a drain by force may be meant to release the addresses
+		return s.undrainWouldHelp(g, m.Node) && (isOnOtherHost || !s.absent().Forced[m.Node])
+	})
 	switch m := g.member(c.To); {
 	case drained >= 0:
 		node := g.ranked[drained].Node
@@ -172,7 +175,7 @@ func (s *State) findPoolProblems(p *capture.Pool, m *capture.Member) (findings [
 		if g.choice.Rule == capture.ByNoSuccessor {
 			node := string(g.choice.From)
 			findings = append(findings, Finding{newReason(DrainWaits, node+" is drained and keeps the addresses. "+s.describeOthers(&g, node),
-				g.remedyForDrain(node), ByPerson, time.Time{}), p.Name})
+				s.remedyForDrain(&g, node), ByPerson, time.Time{}), p.Name})
 		}
 	}
 	findings = append(findings, s.describeMissingStandby(p, m.Domain())...)

@@ -52,17 +52,26 @@ func (s *State) waitingRival(g *group) string {
 	return ""
 }
 
-// remedyForDrain says how to get the addresses off a node that has no successor. Force would send the clients of a primary to a replica.
-func (g *group) remedyForDrain(node string) string {
+// remedyForDrain says how to get the addresses off a node that has no successor. Force would put them on a member whose check fails, or
+// on a silent one when it returns. Either may be a replica, also in a pool that does not say so.
+func (s *State) remedyForDrain(g *group, node string) string {
+	const restart = ". A restart or an upgrade of the agent needs no drain"
+	others := slices.DeleteFunc(slices.Clone(g.ranked), func(m capture.RankedMember) bool { return m.Node == node })
+	doubtful := slices.IndexFunc(others, func(m capture.RankedMember) bool {
+		return m.Service != "" || !s.isHeard(m.Node) && !s.Absent.Unheard[m.Node]
+	})
 	switch {
-	case !g.pool.HasPrimary():
-		return "repair another member, or run tasuki-agent drain " + node + " --force to release the addresses anyway"
-	case slices.ContainsFunc(g.ranked, func(m capture.RankedMember) bool {
-		return m.Node != node && m.Bar != capture.BarDead && m.Service == ""
-	}):
+	case g.pool.HasPrimary() && slices.ContainsFunc(others, func(m capture.RankedMember) bool { return m.Bar != capture.BarDead && m.Service == "" }):
 		return "run tasuki-agent doctor on the new primary"
+	case g.pool.HasPrimary():
+		return "switch over first, and the addresses follow the new primary" + restart
+	case g.pool.IsForReaders():
+		return "repair, undrain or add a replica" + restart
+	case g.pool.Health == nil || doubtful < 0:
+		return "repair another member, or run tasuki-agent drain " + node + " --force to release the addresses anyway"
 	}
-	return "switch over first, and the addresses follow the new primary"
+	return "repair " + others[doubtful].Node + s.adviseOnRole(g.pool, others[doubtful].Report, g.domain()) +
+		". If " + node + " is the primary of a database, switch over first" + restart
 }
 
 // CheckTakeover lets the agent ask its cloud whether the host could get the addresses of its pools.
