@@ -35,8 +35,9 @@ func (w *textWriter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// Raw undoes TextOnly, for the program's own control characters and for formats that have their own escapes.
+// Raw undoes NewScreen and TextOnly, for the program's own control characters and for formats that have their own escapes.
 func Raw(out io.Writer) io.Writer {
+	out = Unfolded(out)
 	if w, ok := out.(*textWriter); ok {
 		return w.out
 	}
