@@ -19,6 +19,9 @@ rules:
 - apiGroups: [apps] # to say which workloads have not recovered from a replacement
   resources: [deployments, replicasets, statefulsets]
   verbs: [get]
+- apiGroups: [batch] # to say when a Job ends at the latest
+  resources: [jobs]
+  verbs: [list]
 - apiGroups: [""] # to say which single replicas have no room for a second pod
   resources: [resourcequotas]
   verbs: [list]

@@ -71,6 +71,14 @@ type RotationPolicyStatus struct {
 	// +optional
 	WriteFailedNodePools []string `json:"writeFailedNodePools,omitempty"`
 
+	// placeholderDryRuns say for each NodePool whether the cluster would accept the placeholder of its next rotation. The controller
+	// tries that about once a minute.
+	//
+	// +optional
+	// +listType=map
+	// +listMapKey=nodePool
+	PlaceholderDryRuns []PlaceholderDryRun `json:"placeholderDryRuns,omitempty"`
+
 	// conditions are Ready, which says whether the policy governs, and one for each class of
 	// findings: Feasible, Sound, ThroughputSufficient, LeadSufficient.
 	//
@@ -78,6 +86,18 @@ type RotationPolicyStatus struct {
 	// +listType=map
 	// +listMapKey=type
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
+}
+
+// PlaceholderDryRun is the answer of the API server to a placeholder that was not really created.
+type PlaceholderDryRun struct {
+	// nodePool is the name of the NodePool.
+	NodePool string `json:"nodePool"`
+
+	// nodeClaim is the node whose placeholder is refused.
+	NodeClaim string `json:"nodeClaim,omitempty"`
+
+	// refusal quotes the API server. It is omitted if the placeholder is accepted.
+	Refusal string `json:"refusal,omitempty"`
 }
 
 // ControllerSettings say how the controller runs.

@@ -41,19 +41,19 @@ func TestPlanAndInitNameTheCause(t *testing.T) {
 		objects, want string // want matches the output of plan, then that of init
 		plan, init    int
 	}{
-		"a budget over all windows": {pool(closedAt("16h", "0 18 * * mon-fri"), monthLong), `BudgetAllowsNothing.*0 18.*in UTC.*reasons`, 0, 2},
-		"two budgets together":      {pool(closedAt("2h", "0 2 * * *", "0 4 * * *"), monthLong), `BudgetAllowsNothing.*0 2 .*0 4 `, 0, 2},
+		"a budget over all windows": {pool(closedAt("16h", "0 18 * * mon-fri"), monthLong), `BudgetAllowsNothing.*0 18.*in UTC.*reasons`, 4, 2},
+		"two budgets together":      {pool(closedAt("2h", "0 2 * * *", "0 4 * * *"), monthLong), `BudgetAllowsNothing.*0 2 .*0 4 `, 4, 2},
 		"a budget over a part":      {pool(closedAt("3h", "0 2 * * *"), monthLong), `No findings.*# There are no NodeClaims`, 0, 0},
 		"a budget for December":     {pool(closedAt("24h", "0 0 * 12 *"), monthLong), `GapLongerThanLife: 35d lie`, 3, 3},
 		"a budget for two weeks":    {pool(closedAt("24h", "0 0 10-24 12 *"), monthLong), `No findings`, 0, 0},
-		"an invalid schedule":       {pool(closedAt("1h", "0 0 * * sat-sun"), monthLong), `invalid schedule`, 0, 2},
+		"an invalid schedule":       {pool(closedAt("1h", "0 0 * * sat-sun"), monthLong), `invalid schedule`, 4, 2},
 		"a written PDB":             {budget("", "maxUnavailable: 10%"), `No findings`, 0, 0},
 		"a written PDB that blocks": {budget("", "minAvailable: 1"), `1 of 1 healthy.*waitForPods is on.*restartSingleReplicas is on`, 3, 3},
 		"a PDB of a cluster":        {budget("uid: u", "maxUnavailable: 1"), `0 of 0 healthy`, 3, 3},
 		"a template that opts out":  {annotated("true"), `optedOut: web-n0, web-n0\+1 .*TemplateOptsOut`, 3, 2},
 		"a template that does not":  {annotated("false"), `No findings`, 0, 0},
 		"a limit":                   {pool("limits: {cpu: 0}", monthLong, 100) + pod, `mode to Never.*LOST: insufficientHeadroom`, 3, 3},
-		"a limit without pods":      {pool("limits: {cpu: 0}", monthLong, 100), `InsufficientHeadroom: spec.limits.cpu`, 0, 0},
+		"a limit without pods":      {pool("limits: {cpu: 0}", monthLong, 100), `InsufficientHeadroom: spec.limits.cpu`, 4, 0},
 		"a limit with room":         {pool("limits: {cpu: 9, nvidia.com/gpu: 0}", monthLong, 100), `No findings`, 0, 0},
 		"Auto Mode for 30 days":     {auto("720h", 80), `LOST: hardCap.*minRotationChances: 3`, 3, 0},
 		"Auto Mode for ever":        {auto("Never", 100), `HardCapExceeded.*LOST: hardCap`, 3, 3},

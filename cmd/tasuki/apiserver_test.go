@@ -54,6 +54,7 @@ var resources = map[string]schema.GroupVersionKind{
 	"poddisruptionbudgets": {Group: "policy", Version: "v1", Kind: "PodDisruptionBudget"},
 	"deployments":          {Group: "apps", Version: "v1", Kind: "Deployment"},
 	"replicasets":          {Group: "apps", Version: "v1", Kind: "ReplicaSet"},
+	"jobs":                 {Group: "batch", Version: "v1", Kind: "Job"},
 	"resourcequotas":       {Version: "v1", Kind: "ResourceQuota"},
 	"leases":               {Group: "coordination.k8s.io", Version: "v1", Kind: "Lease"},
 	"selfsubjectreviews":   {Group: "authentication.k8s.io", Version: "v1", Kind: "SelfSubjectReview"},
@@ -285,7 +286,7 @@ func resourcesOf(group, version string) metav1.APIResourceList {
 	for name, gvk := range resources {
 		if gvk.GroupVersion() == gv {
 			l.APIResources = append(l.APIResources, metav1.APIResource{
-				Name: name, Kind: gvk.Kind, Namespaced: name == "pods" || name == "poddisruptionbudgets" || group == "apps" || name == "resourcequotas" || name == "leases" || name == "configmaps", Verbs: metav1.Verbs{"get", "list", "watch", "patch", "create"},
+				Name: name, Kind: gvk.Kind, Namespaced: name == "pods" || name == "poddisruptionbudgets" || group == "apps" || group == "batch" || name == "resourcequotas" || name == "leases" || name == "configmaps", Verbs: metav1.Verbs{"get", "list", "watch", "patch", "create"},
 			})
 		}
 	}

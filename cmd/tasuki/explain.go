@@ -30,15 +30,13 @@ func newExplainCommand() *cobra.Command {
 			return err
 		}
 		x.Zone = cmp.Or(output.zone, x.Zone)
-		return output.write(cmd.OutOrStdout(), x, func(out io.Writer) error {
-			return fitTerminal(out, func(out io.Writer) error { return writeExplanation(out, x, time.Now()) })
-		})
+		return output.write(cmd.OutOrStdout(), x, func(out io.Writer) error { return writeExplanation(out, x, time.Now()) })
 	}
 	cmd := &cobra.Command{
 		Use:   "explain",
 		Short: "Say why a node is not rotating, and when it will",
-		Long: `Say why a node or a NodePool is not rotating, and when it will. The answer has the first reason, with the same word as in
-the log and the Events, its numbers, the time at which it ends by itself, all other reasons, the number of windows before the
+		Long: `Say why a node or a NodePool is not rotating, and when it will. The answer has the first reason (in a pipe, with the
+word of the log and the Events), its numbers, the time at which it ends by itself, all other reasons, the number of windows before the
 deadline, and the forecast. If a rotation is under way, the answer says what it waits for: a PodDisruptionBudget, a pod or a
 NodeClaim.
 

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -11,12 +10,14 @@ import (
 	"github.com/tasuki-io/tasuki/internal/cli"
 	"github.com/tasuki-io/tasuki/internal/human"
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 // writeExplanation writes an explanation for people, with the times and durations of a plan.
-func writeExplanation(out io.Writer, x explain.Explanation, now time.Time) error {
+func writeExplanation(to io.Writer, x explain.Explanation, now time.Time) error {
+	out := newTelling(to, x.Zone, x.Mentions)
 	clock := wallClock{now, x.Zone}
 	zone, layout := describeZone(x.Zone, now, now)
 	w := cli.NewTable(out)
@@ -27,7 +28,7 @@ func writeExplanation(out io.Writer, x explain.Explanation, now time.Time) error
 	if x.Policy != "" {
 		policy = "governed by RotationPolicy " + x.Policy
 	}
-	printf(w, "%s, %s\nTimes are those of %s\n\n  %s: %s\n", about, policy, zone, x.Code, inZone(x.Zone, x.Message))
+	printf(w, "%s, %s\nTimes are those of %s\n\n  %s\n", about, policy, zone, withLabel(out, x.Code, messageOf(x, x.Reason)))
 	if !x.Until.IsZero() {
 		printf(w, "  until\t%s\n", clock.withDistance(x.Until))
 	}
@@ -41,34 +42,48 @@ func writeExplanation(out io.Writer, x explain.Explanation, now time.Time) error
 		if !b.Until.IsZero() {
 			until = ", until " + clock.withDistance(b.Until)
 		}
-		printf(w, "  %s\t%s%s\n", b.Code, inZone(x.Zone, b.Message), until)
+		printf(w, "  %s\t%s%s\n", label(out, b.Code), messageOf(x, b), until)
 	}
 	if x.Rotation != nil {
-		writeRotation(w, x.Rotation, clock)
+		writeRotation(w, x.Rotation, x.Message, clock)
 		for i := range x.OtherRotations {
-			writeRotation(w, &x.OtherRotations[i], clock)
+			writeRotation(w, &x.OtherRotations[i], "", clock)
 		}
 	}
 	if x.Outlook != nil {
-		writeOutlook(w, x.Outlook, clock)
+		writeOutlook(w, x, label(out, rotation.Code(x.Outlook.Lost)), clock)
 	}
 	if err := w.Flush(); err != nil {
 		return err
 	}
 	writeHeldUp(out, x.HeldUp, x.Zone, layout)
-	if len(x.Findings) > 0 {
-		printf(out, "\n  Findings:\n")
-		for _, f := range x.Findings {
-			printf(out, "  %s %s: %s\n      to change that: %s\n", f.Severity, f.Code, human.Times(x.Zone, human.Formula(f.Message)), human.Advice(f.Remedy))
+	heading := "\n  Findings:\n"
+	for _, f := range x.Findings {
+		if f.Code == string(reason.AttemptsKeepFailing) { // it is among the problems
+			continue
 		}
+		text := describeProblem(out, explain.Problem{Cause: reason.Code(f.Code), Severity: f.Severity, Text: f.Message}, x.Zone)
+		printf(out, heading+"  %s\n      to change that: %s\n", text, human.Advice(f.Remedy))
+		heading = ""
 	}
 	isTold := func(p explain.Problem) bool {
 		return slices.ContainsFunc(x.Findings, func(f rotation.Finding) bool { return f.Message == p.Text })
 	}
-	if rest := slices.DeleteFunc(slices.Clone(x.Problems), isTold); len(rest) > 0 {
-		writeProblems(out, "Needs a person", rest, x.Zone)
+	for _, section := range explain.Assess(slices.DeleteFunc(slices.Clone(x.Problems), isTold)).Sections() {
+		writeProblems(out, section.Title, section.Problems, x.Zone)
 	}
-	return nil
+	return out.Err()
+}
+
+// messageOf returns the message of a reason for people. The rows of the rotation have its blockers.
+func messageOf(x explain.Explanation, r rotation.Reason) string {
+	if r.Code == reason.NoCandidate {
+		r.Message = strings.Replace(r.Message, x.Census.String(), explain.InWords(x.Census), 1)
+	}
+	if x.Rotation != nil && r.Code == x.Rotation.Code {
+		r.Message = strings.TrimSuffix(r.Message, "; "+rotation.JoinBlockers(x.Rotation.Blockers))
+	}
+	return inZone(x.Zone, r.Message)
 }
 
 // whatEnds returns the label for the end of a wait.
@@ -86,9 +101,10 @@ func whatEnds(r *explain.Progress) string {
 	return "waits until"
 }
 
-func writeRotation(w io.Writer, r *explain.Progress, clock wallClock) {
+// writeRotation leaves out what the rotation waits for if the headline has said it.
+func writeRotation(w io.Writer, r *explain.Progress, headline string, clock wallClock) {
 	printf(w, "\n  On the rotation: NodeClaim %s\n", r.NodeClaim)
-	printf(w, "  node\t%s\n  phase\t%s, mode %s\n", cmp.Or(r.Node, "-"), r.Phase, r.Mode)
+	printf(w, "  phase\t%s, mode %s\n", r.Phase, r.Mode)
 	printf(w, "  since\t%s\n", clock.withDistance(r.Since))
 	if !r.Until.IsZero() {
 		printf(w, "  %s\t%s\n", whatEnds(r), clock.withDistance(r.Until))
@@ -98,10 +114,12 @@ func writeRotation(w io.Writer, r *explain.Progress, clock wallClock) {
 	if !r.StuckAt.IsZero() {
 		printf(w, "  stuck\t%s\n", clock.withDistance(r.StuckAt))
 	}
-	printf(w, "  waits for\t%s\n", inZone(clock.zone, r.WaitsFor))
+	if !strings.HasPrefix(headline, r.WaitsFor) {
+		printf(w, "  waits for\t%s\n", inZone(clock.zone, r.WaitsFor))
+	}
 	label := "held by"
 	for _, h := range r.Blockers {
-		printf(w, "  %s\t%s\n", label, h)
+		printf(w, "  %s\t%s\n", label, inZone(clock.zone, h.String()))
 		label = ""
 	}
 	if len(r.Pods) > 0 {
@@ -109,15 +127,19 @@ func writeRotation(w io.Writer, r *explain.Progress, clock wallClock) {
 	}
 }
 
-func writeOutlook(w io.Writer, o *explain.Outlook, clock wallClock) {
+func writeOutlook(w io.Writer, x explain.Explanation, whyLost string, clock wallClock) {
+	o := x.Outlook
 	printf(w, "\n  When: NodeClaim %s\n", o.NodeClaim)
 	switch {
 	case o.Lost != "":
-		printf(w, "  forecast\tLOST: it expires first, and %s keeps it from rotating until then\n", o.Lost)
+		printf(w, "  forecast\tLOST: it expires first (%s)\n", whyLost)
 	case !o.Start.IsZero():
 		printf(w, "  forecast\tits rotation starts at %s (%s)\n", clock.withDistance(o.Start), o.Mode)
 	}
-	if o.AtRisk != "" {
+	isProblem := slices.ContainsFunc(x.Problems, func(p explain.Problem) bool { return p.Text == explain.AtRiskPrefix+o.AtRisk })
+	if isProblem {
+		printf(w, "  AT RISK\tsee below\n")
+	} else if o.AtRisk != "" {
 		printf(w, "  AT RISK\t%s\n", inZone(clock.zone, o.AtRisk))
 	}
 	if !o.Drifted.IsZero() {

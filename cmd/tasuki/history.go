@@ -13,6 +13,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/cli"
 	"github.com/tasuki-io/tasuki/internal/human"
 	"github.com/tasuki-io/tasuki/internal/nodes/history"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 )
 
 // historyCommand has the flags of tasuki history.
@@ -81,7 +82,7 @@ func writeHistory(out io.Writer, entries []history.Entry, zone *time.Location) e
 	for _, e := range entries {
 		outcome := string(e.Outcome)
 		if e.Reason != "" {
-			outcome += " (" + e.Reason + ")"
+			outcome += " (" + cmp.Or(label(out, reason.Code(e.Reason)), e.Reason) + ")"
 		}
 		if e.Detail != "" {
 			outcome += ": " + inZone(zone, e.Detail)

@@ -137,7 +137,7 @@ func writeProposal(out io.Writer, p proposal.Proposal, now time.Time) error {
 		before = "# There are no NodeClaims, so only the settings were checked.\n"
 	}
 	for _, policy := range p.Policies {
-		if _, err := io.WriteString(out, before+policy.YAML()); err != nil {
+		if _, err := io.WriteString(cli.Unfolded(out), fitYAML(before+policy.YAML(), cli.Width(out))); err != nil {
 			return err
 		}
 		before = "---\n"

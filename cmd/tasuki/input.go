@@ -138,11 +138,7 @@ func (f *inputFlags) readFiles(cmd *cobra.Command, forPage bool) (report.Objects
 
 func writeNotes(out io.Writer, notes []string) {
 	for _, note := range notes {
-		if cli.IsTerminal(out) {
-			writeWrapped(out, "", "tasuki: "+note)
-		} else {
-			printf(out, "tasuki: %s\n", note)
-		}
+		printf(out, "tasuki: %s\n", note)
 	}
 }
 

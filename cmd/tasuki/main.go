@@ -50,8 +50,14 @@ func main() {
 // run executes one command line and returns its exit code.
 func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	stdout, stderr = cli.TextOnly(stdout), cli.TextOnly(stderr)
-	parsed := false // what fails before that is a mistake in the command line
-	root := newRootCommand(stdout, stderr)
+	parsed := false                        // what fails before that is a mistake in the command line
+	root := newRootCommand(stdout, stderr) // the scripts for completion keep this output
+	stdout, stderr = cli.NewScreen(stdout), cli.NewScreen(stderr)
+	root.SetOut(stdout)
+	root.SetErr(stderr)
+	if cli.Width(stdout) > 0 {
+		joinParagraphs(root)
+	}
 	root.PersistentPreRun = func(*cobra.Command, []string) { parsed = true }
 	root.SetArgs(args)
 	root.SetIn(stdin)
@@ -159,5 +165,15 @@ func useProgramNameInHelp(root, cmd *cobra.Command) {
 	}
 	for _, c := range cmd.Commands() {
 		useProgramNameInHelp(root, c)
+	}
+}
+
+var breakInParagraph = regexp.MustCompile(`(\S)\n(\S)`)
+
+// joinParagraphs leaves it to the terminal where the lines of the help end.
+func joinParagraphs(cmd *cobra.Command) {
+	cmd.Long = breakInParagraph.ReplaceAllString(cmd.Long, "$1 $2")
+	for _, c := range cmd.Commands() {
+		joinParagraphs(c)
 	}
 }

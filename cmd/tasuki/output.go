@@ -55,7 +55,7 @@ func (f *outputFlags) isBrief(out io.Writer) bool { return !f.all && cli.IsTermi
 func (f *outputFlags) write(out io.Writer, answer any, writeTable func(io.Writer) error) error {
 	switch f.format {
 	case "json":
-		e := json.NewEncoder(out)
+		e := json.NewEncoder(cli.Unfolded(out))
 		e.SetIndent("", "  ")
 		e.SetEscapeHTML(false)
 		return e.Encode(answer)
@@ -70,9 +70,9 @@ func (f *outputFlags) write(out io.Writer, answer any, writeTable func(io.Writer
 }
 
 // writeStatusTable writes one row for each NodePool. Those that need a person come first.
-func writeStatusTable(out io.Writer, overviews []explain.Overview, now time.Time) error {
-	overviews, rank := slices.Clone(overviews), map[bool]int{true: 0, false: 1}
-	slices.SortStableFunc(overviews, func(a, b explain.Overview) int { return rank[a.NeedsPerson] - rank[b.NeedsPerson] })
+func writeStatusTable(to io.Writer, overviews []explain.Overview, now time.Time) error {
+	out := tellStatus(to, overviews)
+	overviews = slices.SortedStableFunc(slices.Values(overviews), func(a, b explain.Overview) int { return urgency(b) - urgency(a) })
 	if len(overviews) == 0 {
 		_, err := fmt.Fprintln(out, "There is no NodePool in this cluster.")
 		return err
@@ -89,7 +89,7 @@ func writeStatusTable(out io.Writer, overviews []explain.Overview, now time.Time
 			next = "in " + roughly(o.Wake.Sub(now))
 		}
 		printf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", o.NodePool, cmp.Or(o.Policy, "-"), windowState(o, now), dueCount(o.Census), cmp.Or(strings.Join(rotating, ", "), "-"),
-			lastResult(o, now), o.Reason, next, oldestAge(o))
+			lastResult(o, now), label(out, reason.Code(o.Reason)), next, oldestAge(o))
 	}
 	if err := w.Flush(); err != nil {
 		return err
@@ -97,7 +97,7 @@ func writeStatusTable(out io.Writer, overviews []explain.Overview, now time.Time
 	zone, poolsOf := zoneOfPools(overviews), human.Groups[string]{}
 	for _, o := range overviews {
 		if o.Brief() != "" && o.Reason != string(reason.OutOfWindow) { // the column WINDOW says that
-			poolsOf.Add(o.Reason+": "+inZone(zone, o.Brief()), o.NodePool)
+			poolsOf.Add(describeState(out, o, zone), o.NodePool)
 		}
 		if o.Reason != string(reason.Frozen) || len(o.Freezes) > 1 { // else the detail is about it
 			for _, freeze := range o.Freezes {
@@ -112,14 +112,41 @@ func writeStatusTable(out io.Writer, overviews []explain.Overview, now time.Time
 	}
 	writeProtected(out, overviews, now)
 	writeHalfEmpty(out, overviews)
-	for _, o := range overviews {
-		if o.NeedsPerson {
-			writeProblems(out, "NodePool "+o.NodePool+" needs a person", o.ForPerson(), zone)
+	for i, heading := range poolHeadings[:2] { // the advice is for tasuki plan
+		for _, o := range overviews {
+			writeProblems(out, fmt.Sprintf(heading, o.NodePool), o.Sections()[i].Problems, zone)
 		}
 	}
 	name, _ := describeZone(zone, now, now)
 	printf(out, "\nTimes are those of %s\n", name)
-	return nil
+	return out.Err()
+}
+
+// tellStatus returns the screen for overviews.
+func tellStatus(out io.Writer, overviews []explain.Overview) *cli.Screen {
+	var mentions []explain.Mentions
+	for _, o := range overviews {
+		mentions = append(mentions, o.Mentions)
+	}
+	return newTelling(out, zoneOfPools(overviews), mentions...)
+}
+
+func urgency(o explain.Overview) int {
+	switch {
+	case o.NeedsPerson:
+		return 2
+	case !o.IsAllClear():
+		return 1
+	}
+	return 0
+}
+
+// describeState returns what the column STATE leaves out.
+func describeState(out io.Writer, o explain.Overview, zone *time.Location) string {
+	if cli.Width(out) > 0 || o.Reason == string(reason.NoCandidate) {
+		return inZone(zone, o.Brief())
+	}
+	return o.Reason + ": " + inZone(zone, o.Brief())
 }
 
 func timeInPhase(r explain.Progress, now time.Time) string {

@@ -14,7 +14,6 @@ import (
 	"github.com/tasuki-io/tasuki/internal/build"
 	"github.com/tasuki-io/tasuki/internal/cli"
 	"github.com/tasuki-io/tasuki/internal/human"
-	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
 	"github.com/tasuki-io/tasuki/internal/nodes/page"
 	"github.com/tasuki-io/tasuki/internal/nodes/page/simulator"
@@ -23,10 +22,13 @@ import (
 
 // Exit codes of plan.
 const (
-	exitPlanInput = 1 // a mistake in the command line or the input, or a cluster that cannot be read
-	exitPlanFatal = 2
-	exitPlanLoses = 3
+	exitPlanInput       = 1 // a mistake in the command line or the input, or a cluster that cannot be read
+	exitPlanFatal       = 2
+	exitPlanLoses       = 3
+	exitPlanNeedsPerson = 4
 )
+
+var exitCodeOf = map[report.Failure]int{report.NothingRotates: exitPlanFatal, report.NodesExpire: exitPlanLoses, report.PersonNeeded: exitPlanNeedsPerson}
 
 // planCommand has the flags of tasuki plan.
 type planCommand struct {
@@ -46,11 +48,12 @@ what needs a person, and what happens next. On a terminal it fits on one screen.
 node in which window it is replaced, and has the cost and the formulas. Nothing is written.
 
 Without -f it reads the cluster of the kubeconfig. --policy adds the policies of a file, as if you had applied them. With -f it reads RotationPolicies, NodePools and, if you have them,
-NodeClaims, Nodes, Pods, PodDisruptionBudgets, PersistentVolumes and workloads, as 'kubectl get -o yaml' prints them.
+NodeClaims, Nodes, Pods, PodDisruptionBudgets, PersistentVolumes, Jobs and workloads, as 'kubectl get -o yaml' prints them.
 It skips other kinds, and refuses what an API server would refuse. The limit is 1 GiB.
 
-Exit codes: 0 no problem; 1 a mistake in the command line or the input, or the cluster cannot be read; 2 a fatal finding: no
-node of that NodePool is rotated; 3 a node will expire before its rotation.`,
+Exit codes: 0 nobody has to act, although a node may be at risk until its next try; 1 a mistake in the command line or the input, or
+the cluster cannot be read; 2 a fatal finding, or no controller runs: no node of that NodePool is rotated; 3 a node will expire
+before its rotation; 4 something else needs a person.`,
 		Example: `  tasuki plan
   tasuki plan --policy policy.yaml
   tasuki plan api --days 90 --tz Local
@@ -92,6 +95,7 @@ func (p *planCommand) run(cmd *cobra.Command, pools []string) error {
 	if len(in.Policies) == 0 {
 		notes = append(notes, fmt.Sprintf("there is no RotationPolicy in %s: tasuki init writes one", in.Source))
 	}
+	in.ReadAt = time.Now()
 	to := now.AddDate(0, 0, p.days)
 	stop := cli.ShowProgress(cmd.ErrOrStderr(), func() string { return "planning" })
 	plans, err := in.PlanPools(cmd.Context(), pools, now, to)
@@ -104,9 +108,6 @@ func (p *planCommand) run(cmd *cobra.Command, pools []string) error {
 		plans[i].Zone = zone
 		for _, note := range plan.Notes {
 			poolsOf.Add(inZone(zone, note), plan.NodePool)
-		}
-		if n := len(plan.Turns); n >= forecast.MaxForecast {
-			notes = append(notes, fmt.Sprintf("the forecast of NodePool %s ends on %s, as its nodes live too briefly", plan.NodePool, plan.Turns[n-1].Start.In(zone).Format(time.DateOnly)))
 		}
 	}
 	for note, names := range poolsOf.All {
@@ -127,13 +128,11 @@ func (p *planCommand) run(cmd *cobra.Command, pools []string) error {
 	if err != nil {
 		return err
 	}
-	switch text, fatal := report.WhyPlansFail(plans); {
-	case fatal:
-		return exitCodeError{exitPlanFatal, errors.New(text)}
-	case text != "":
-		return exitCodeError{exitPlanLoses, errors.New(text)}
+	text, kind := report.WhyPlansFail(plans)
+	if kind == report.NoFailure {
+		return nil
 	}
-	return nil
+	return exitCodeError{exitCodeOf[kind], errors.New(text)}
 }
 
 // parseZone returns the time zone of the flag --tz, or nil if that is empty.

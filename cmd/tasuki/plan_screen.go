@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bufio"
 	"cmp"
 	"fmt"
 	"io"
@@ -19,18 +18,19 @@ import (
 
 // writePlanScreen writes the verdict, what needs a person, what happens next, and a row for each policy.
 func writePlanScreen(w io.Writer, plans []report.Plan, from, to time.Time) error {
-	out := bufio.NewWriter(w) // its Flush returns the first error of all writes
+	out := tellPlans(w, plans)
 	s := screen{out, wallClock{from, report.CommonZone(plans)}}
 	all := report.AssessAll(plans)
 	verdict, _ := report.Verdict(plans)
 	writeWrapped(out, "", verdict)
-	s.writeProblems("Needs a person", all.ForPerson())
+	s.writeProblems(explain.TitleForPerson, all.ForPerson())
+	s.writeProblems(explain.TitleAtRisk, all.LeadingTo(explain.Retrying))
 	s.writeTable("Next", "  ", firstEvents(s.nextEvents(plans)))
 	s.writeTable("", "", policyRows(plans))
 	writeGaps(out, plans, someNames)
-	s.writeRemarks("Advice", all.LeadingTo(explain.Advice))
+	s.writeRemarks(explain.TitleAdvice, all.LeadingTo(explain.Advice))
 	s.writeFooter(fmt.Sprintf("The plan ends on %s. --all shows each node, the windows and the cost.", to.In(s.zone).Format(time.DateOnly)))
-	return out.Flush()
+	return out.Err()
 }
 
 // nextEvents returns a row for each rotation under way, and one for the nodes that are replaced or lost on each day.

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bufio"
 	"fmt"
 	"io"
 	"slices"
@@ -21,7 +20,7 @@ import (
 
 // writePlans writes plans for people: the verdict, what needs a person, the schedules, and then the formulas.
 func writePlans(w io.Writer, plans []report.Plan, from, to time.Time) error {
-	out := bufio.NewWriter(w) // its Flush returns the first error of all writes
+	out := tellPlans(w, plans)
 	verdict, _ := report.Verdict(plans)
 	printf(out, "%s\n", verdict)
 	if len(plans) > 1 {
@@ -30,14 +29,9 @@ func writePlans(w io.Writer, plans []report.Plan, from, to time.Time) error {
 	if len(report.AssessAll(plans).Problems) == 0 && slices.ContainsFunc(plans, func(p report.Plan) bool { return p.Policy != nil }) {
 		printf(out, "\n  No findings.\n")
 	}
-	for _, p := range plans {
-		if p.NeedsPerson {
-			writeProblems(out, "NodePool "+p.NodePool+" needs a person", p.Problems, p.Zone)
-		}
-	}
-	for _, p := range plans {
-		if len(p.Problems) > 0 && !p.NeedsPerson {
-			writeProblems(out, "Advice for NodePool "+p.NodePool, p.Problems, p.Zone)
+	for i, heading := range poolHeadings {
+		for _, p := range plans {
+			writeProblems(out, fmt.Sprintf(heading, p.NodePool), p.Sections()[i].Problems, p.Zone)
 		}
 	}
 	writeGaps(out, plans, func(names []string) string { return strings.Join(names, ", ") })
@@ -49,17 +43,32 @@ func writePlans(w io.Writer, plans []report.Plan, from, to time.Time) error {
 		writeFormulas(out, "Cost of NodePool "+p.NodePool, p.Cost.Rows())
 		writeFormulas(out, "Formulas of NodePool "+p.NodePool, p.Arithmetic)
 	}
-	return out.Flush()
+	return out.Err()
 }
 
-func writeProblems(out io.Writer, heading string, problems []explain.Problem, zone *time.Location) {
-	printf(out, "\n%s\n", heading)
-	shown, rest := explain.Excerpt(problems, maxFindingsInTable)
-	for _, p := range shown {
-		printf(out, "  %s: %s\n      to change that: %s\n", strings.TrimSpace(fmt.Sprint(p.Severity, " ", p.Cause)), inZone(zone, p.String()), p.Remedy)
+// tellPlans returns the screen for plans.
+func tellPlans(out io.Writer, plans []report.Plan) *cli.Screen {
+	var mentions []explain.Mentions
+	for _, p := range plans {
+		mentions = append(mentions, p.Mentions)
 	}
-	for _, more := range rest {
-		printf(out, "  %s; -o json has them all\n", more)
+	return newTelling(out, report.CommonZone(plans), mentions...)
+}
+
+// poolHeadings stand above the sections of one NodePool's problems.
+var poolHeadings = []string{"NodePool %s needs a person", "NodePool %s is at risk", "Advice for NodePool %s"}
+
+func writeProblems(out io.Writer, heading string, problems []explain.Problem, zone *time.Location) {
+	if len(problems) == 0 {
+		return
+	}
+	printf(out, "\n%s\n", heading)
+	shown, _ := explain.Excerpt(problems, maxFindingsInTable)
+	for _, p := range shown {
+		printf(out, "  %s\n      to change that: %s\n", describeProblem(out, p, zone), p.Remedy)
+	}
+	if len(shown) < len(problems) {
+		printf(out, "  and %d more of these kinds; -o json has them all\n", len(problems)-len(shown))
 	}
 }
 
@@ -167,9 +176,9 @@ func writeForecast(out io.Writer, p report.Plan, layout string) {
 		}
 		how, start := t.How(), t.Start.In(p.Zone).Format(layout)
 		if t.Lost != "" {
-			how, start = "LOST: "+t.Lost, "-"
+			how, start = "LOST: "+label(out, reason.Code(t.Lost)), "-"
 		} else if risk := p.Forecast[i].AtRisk; risk != "" {
-			how = "AT RISK: " + risk
+			how = "AT RISK: " + label(out, reason.Code(risk))
 		}
 		deadline, margin := t.Deadline.In(p.Zone).Format(layout), human.Duration(t.Margin().Round(time.Second))
 		if t.Deadline.IsZero() {

@@ -24,7 +24,7 @@ func TestStatusShowsARefusedSuccessor(t *testing.T) {
 		"missing without a word":            {1, "1m", "", "", true},
 		"evicted a moment ago":              {1, "0m", "", "", false},
 		"its successor starts":              {1, "4m", "", pod("new", "", "False"), false},
-		"the old pod still fills the quota": {2, "1m", edited(t, refusal, "denied by the webhook", "exceeded quota: small"), leaving + pod("other", "", "True"), false},
+		"the old pod still fills the quota": {2, "1m", edited(t, refusal, "denied by the webhook", "exceeded quota: small, requested: pods=1, used: pods=2, limited: pods=2"), leaving + pod("other", "", "True"), false},
 	} {
 		rotation := fmt.Sprintf(`noderotation.io/active-rotation: api-old, noderotation.io/active-rotation-state: draining, noderotation.io/draining-at: "AGO(%s)",
   noderotation.io/workloads: Deployment/shop/till=%d`, c.ago, c.replicas)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -13,8 +14,11 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/cli"
 	"github.com/tasuki-io/tasuki/internal/nodes/controller"
+	"github.com/tasuki-io/tasuki/internal/nodes/explain"
+	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/request"
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
 func newRotateCommand() *cobra.Command {
@@ -62,6 +66,16 @@ func whoAsks(ctx context.Context, c client.Client) (string, error) {
 	return whoAmI.Status.UserInfo.Username, nil
 }
 
+// warnOfRisks says why the requested attempts may fail. Without a claim, it is about all nodes of the pool.
+func warnOfRisks(cmd *cobra.Command, s *rotation.Snapshot, claim string) {
+	for _, risk := range finding.Risks(s, time.Now()) {
+		if risk.IsOfPool() && (claim == "" || slices.Contains(risk.NodeClaims, claim)) {
+			problem := explain.NewProblem(s.NodePool.Name, explain.AtRisk, risk.Reason)
+			writeNotes(cmd.ErrOrStderr(), []string{problem.Text + "; to change that: " + problem.Remedy})
+		}
+	}
+}
+
 // refusal returns the error of a request that could not take effect.
 func refusal(err error) error { return fmt.Errorf("%w: %w", errRefused, err) }
 
@@ -96,8 +110,9 @@ func requestRotation(cmd *cobra.Command, cluster *clusterFlags, name, urgency st
 	before := s.ClaimNamed(claim).Annotations[record.AnnotationRequested]
 	next := ""
 	if x, err := inspector.Explain(ctx, pool, claim); err == nil { // the request is written, whatever comes of this
-		next = fmt.Sprintf("; %s: %s", x.Code, x.Message)
+		next = "; " + withLabel(cmd.OutOrStdout(), x.Code, x.Message)
 	}
+	defer warnOfRisks(cmd, s, claim)
 	fmt.Fprintf(cmd.OutOrStdout(), "NodeClaim %s: rotate-requested %s -> %s, by %s%s\n", claim, cmp.Or(before, "none"), urgency, user, next)
 	return nil
 }

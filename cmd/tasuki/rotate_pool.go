@@ -80,6 +80,9 @@ func (r *poolRequest) run(cmd *cobra.Command, cluster *clusterFlags) error {
 		if err := request.CheckRequests(s, time.Now()); err != nil {
 			return refusal(err)
 		}
+		if tries == 0 {
+			defer warnOfRisks(cmd, s, "")
+		}
 		r.mark(ctx, to, s)
 	}
 	printf(out, "NodePool %s: rotate-requested %s for %s, by %s; %d were requested or leaving already\n", r.pool, r.request, human.Count(len(r.written), "node"), r.user, len(r.under))

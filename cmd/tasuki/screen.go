@@ -3,13 +3,10 @@ package main
 import (
 	"fmt"
 	"io"
-	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
-
-	"github.com/mitchellh/go-wordwrap"
-	"golang.org/x/term"
 
 	"github.com/tasuki-io/tasuki/internal/cli"
 	"github.com/tasuki-io/tasuki/internal/human"
@@ -21,7 +18,6 @@ import (
 
 // What a screen shows. --all has the rest.
 const (
-	screenWidth       = 120
 	namesWidth        = 52
 	maxCausesOnScreen = 6
 	maxTextsOfCause   = 3
@@ -35,37 +31,31 @@ type screen struct {
 	wallClock
 }
 
-// writeWrapped writes a text as plain text, in lines that fit. Further lines are indented more than the first.
+// writeWrapped writes a text as plain text, in lines that fit. A pipe gets them as the widest terminal would.
 func writeWrapped(out io.Writer, indent, text string) {
-	const hanging = "  "
-	lines := wordwrap.WrapString(human.Line(text), uint(screenWidth-len(indent)-len(hanging)))
-	fmt.Fprintln(out, indent+strings.ReplaceAll(lines, "\n", "\n"+indent+hanging))
+	line := indent + human.Line(text)
+	if cli.Width(out) == 0 {
+		line = cli.Fold(line, cli.MostColumns)
+	}
+	fmt.Fprintln(out, line)
 }
 
-// writeTable writes a heading, unless it is empty, and rows that are cut at the edge of the screen.
+// writeTable writes a heading, unless it is empty, and rows.
 func (s screen) writeTable(heading, indent string, rows [][]string) {
 	if len(rows) == 0 {
 		return
 	}
-	var text strings.Builder
-	table := cli.NewTable(&text)
+	if fmt.Fprintln(s.out); heading != "" {
+		fmt.Fprintln(s.out, heading)
+	}
+	table := cli.NewTable(s.out)
 	for _, row := range rows {
 		for i := range row {
 			row[i] = human.Line(row[i])
 		}
-		fmt.Fprintln(table, strings.Join(row, "\t"))
+		fmt.Fprintln(table, indent+strings.TrimRight(strings.Join(row, "\t"), "\t"))
 	}
-	_ = table.Flush() // a Builder does not fail
-	if fmt.Fprintln(s.out); heading != "" {
-		fmt.Fprintln(s.out, heading)
-	}
-	for line := range strings.Lines(text.String()) {
-		letters := []rune(indent + strings.TrimRight(line, " \n"))
-		if len(letters) > screenWidth {
-			letters = append(letters[:screenWidth-3], []rune("...")...)
-		}
-		fmt.Fprintln(s.out, string(letters))
-	}
+	_ = table.Flush() // the screen keeps the error
 }
 
 // someNames lists as many names as fit into a column, and at least one.
@@ -124,7 +114,11 @@ func byCause(problems []explain.Problem) (all []cause) {
 }
 
 func (c cause) title() string {
-	return fmt.Sprintf("%s in %s", c.code, someNames(c.pools))
+	pools := "NodePool " + someNames(c.pools)
+	if c.code.Words() == "" {
+		return pools
+	}
+	return pools + " (" + c.code.Words() + ")"
 }
 
 // writeProblems writes each of the worst causes once, with its remedy.
@@ -159,36 +153,8 @@ func (s screen) writeCauses(heading string, problems []explain.Problem, most int
 		}
 	}
 	if len(others) > 0 {
-		writeWrapped(s.out, "  ", "Also: "+rotation.ListSome(others, maxCausesOnScreen, "; "))
+		writeWrapped(s.out, "  ", "Also, with --all: "+rotation.ListSome(slices.Compact(others), maxCausesOnScreen, "; "))
 	}
-}
-
-// cellStart ends at the second cell of a row, or else at the text of a line.
-var cellStart = regexp.MustCompile(`^ *(\S.{0,30}?  +)?`)
-
-// fitTerminal writes the text of write. On a terminal, it wraps the lines that are too long.
-func fitTerminal(out io.Writer, write func(io.Writer) error) error {
-	if !cli.IsTerminal(out) {
-		return write(out)
-	}
-	width := screenWidth
-	if columns, _, err := term.GetSize(int(cli.Raw(out).(*os.File).Fd())); err == nil && columns > 0 {
-		width = min(width, columns)
-	}
-	var text, wrapped strings.Builder
-	if err := write(&text); err != nil {
-		return err
-	}
-	for line := range strings.Lines(text.String()) {
-		if line = strings.TrimRight(line, " \n"); len(line) > width {
-			start := cellStart.FindString(line)
-			indent := strings.Repeat(" ", len(start)+2)
-			line = start + strings.ReplaceAll(wordwrap.WrapString(line[len(start):], uint(max(1, width-len(indent)))), "\n", "\n"+indent)
-		}
-		wrapped.WriteString(line + "\n")
-	}
-	_, err := io.WriteString(out, wrapped.String())
-	return err
 }
 
 // writeFooter names the time zone, and where the rest is.

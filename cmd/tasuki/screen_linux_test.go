@@ -13,11 +13,18 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/tasuki-io/tasuki/internal/cli"
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
 )
 
-// onTerminal runs a command with both outputs on a terminal, and returns its lines.
+// onTerminal runs a command with both outputs on a terminal, and returns its lines. The policy of init goes into a file.
 func onTerminal(t *testing.T, args ...string) []string {
+	t.Helper()
+	return inColumns(t, 0, args[0] == "init", args...)
+}
+
+// inColumns is onTerminal with a width. With onlyNotes, the standard output is not shown.
+func inColumns(t *testing.T, columns int, onlyNotes bool, args ...string) []string {
 	t.Helper()
 	keyboard, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)
 	if err != nil {
@@ -32,8 +39,11 @@ func onTerminal(t *testing.T, args ...string) []string {
 	if err != nil {
 		t.Fatal(err)
 	}
+	if err := unix.IoctlSetWinsize(int(terminal.Fd()), unix.TIOCSWINSZ, &unix.Winsize{Col: uint16(columns)}); err != nil {
+		t.Fatal(err)
+	}
 	out := io.Writer(terminal)
-	if args[0] == "init" { // the policy goes into a file
+	if onlyNotes {
 		out = io.Discard
 	}
 	go func() {
@@ -86,7 +96,7 @@ func TestAnswersFitOnOneScreen(t *testing.T) {
 		for _, line := range lines {
 			width = max(width, utf8.RuneCountInString(line))
 		}
-		if len(lines) > 40 || width > 120 || !regexp.MustCompile(tt.has).MatchString(text) || strings.Count(text, "TGPUnset") > 1 {
+		if len(lines) > 40 || width > 120 || !regexp.MustCompile(tt.has).MatchString(text) || strings.Count(text, "terminationGracePeriod is not set") > 1 {
 			t.Errorf("%s with %d policies has %d lines of up to %d columns, and should match %q:\n%s", args[0], tt.policies, len(lines), width, tt.has, text)
 		}
 		if t.Log("\n" + text); args[0] != "init" && !strings.Contains(strings.Join(onTerminal(t, append(args, "--all")...), ""), "general-purpose-9") {
@@ -99,7 +109,7 @@ func TestScreenNamesEachCauseOnce(t *testing.T) {
 	frozen := strings.ReplaceAll(manyPools(1), "labels: {group: g0}}, spec: {template", `labels: {group: g0}, annotations: {noderotation.io/not-recovered: "web is down"}}, spec: {template`)
 	for _, command := range []string{"plan", "status"} {
 		text := strings.Join(onTerminal(t, command, "--kubeconfig", serveCluster(t, frozen)), "\n")
-		if strings.Count(text, "\n  frozen in general-purpose-0, ") != 1 || strings.Count(text, "To do: Run tasuki unfreeze general-purpose-0.") != 1 || !strings.Contains(text, "Needs a person") {
+		if strings.Count(text, " more (frozen)\n") != 1 || strings.Count(text, "To do: Run tasuki unfreeze general-purpose-0.") != 1 || !strings.Contains(text, "Needs a person") {
 			t.Errorf("%s:\n%s", command, text)
 		}
 		t.Log("\n" + text)
@@ -112,7 +122,7 @@ func TestScreenHasTheRemedyOfEachPool(t *testing.T) {
 		t.Fatal(err)
 	}
 	text := strings.Join(onTerminal(t, "plan", "-f", file, "--at", caseTime), "\n")
-	if !matches(`KBelowTwo in monthly: .*To do: set minRotationChances to 2\n  KBelowTwo in weekly: [^T]*To do: raise expireAfter to 290h`, text) || matches("finding says", text) {
+	if !matches(`NodePool monthly: .*To do: set minRotationChances to 2\n  NodePool weekly: [^T]*To do: raise expireAfter to 290h`, text) || matches("finding says", text) {
 		t.Error(text)
 	}
 	t.Log("\n" + text)
@@ -134,7 +144,7 @@ func TestStatusAgreesWithPlan(t *testing.T) {
 		"an unreadable freeze": {frozen("tomorrow"), "api: frozen without an end", true},
 		"a budget of zero":     {edited(t, healthy, "spec: {template", `spec: {disruption: {budgets: [{nodes: "0"}]}, template`), "Add reasons", true},
 		"an early deadline":    {onePool{"", "720h", "700h", ""}.String(), "tasuki rotate api-a --now", true},
-		"a dead Node":          {edited(t, healthy, `status: "True"}]`, `status: Unknown}]`), "notReady", true},
+		"a dead Node":          {edited(t, healthy, `status: "True"}]`, `status: Unknown}]`), "not ?Ready", true},
 	} {
 		kubeconfig := serveCluster(t, c.objects)
 		screen := strings.Join(onTerminal(t, "status", "--kubeconfig", kubeconfig), "\n")
@@ -157,7 +167,7 @@ func TestStatusAgreesWithPlan(t *testing.T) {
 
 func TestExplainFitsTheTerminal(t *testing.T) {
 	kubeconfig := serveCluster(t, onePool{`noderotation.io/freeze: "2099-01-01T00:00:00Z"`, "300h", "1h", ""}.String())
-	isWide := func(line string) bool { return len(line) > screenWidth }
+	isWide := func(line string) bool { return len(line) > cli.MostColumns }
 	pipe, _ := ask(t, kubeconfig, "explain nodepool api")
 	lines := onTerminal(t, "explain", "nodepool", "api", "--kubeconfig", kubeconfig)
 	if !slices.ContainsFunc(strings.Split(pipe, "\n"), isWide) || slices.ContainsFunc(lines, isWide) || !matches(`unfreeze\s+by.*--now`, strings.Join(lines, "\n")) {

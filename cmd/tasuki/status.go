@@ -34,7 +34,7 @@ func newStatusCommand() *cobra.Command {
 		Short: "Show the rotations of all NodePools",
 		Long: `Show for all NodePools, or for those that you name: the policy, the open or next window, the NodeClaims that may be rotated
 now, the rotation under way, the result of the last one, and why the next one does not start yet. It also shows every freeze, and
-all that needs a person according to tasuki plan. Nothing is written.
+all that is at risk or needs a person according to tasuki plan. Nothing is written.
 
 On a terminal it fits on one screen, and pools with the same policy share a row. With --all, or in a pipe, each pool has one.
 
@@ -124,9 +124,10 @@ func watchStatus(ctx context.Context, out io.Writer, inspector *report.Inspector
 		case cli.IsTerminal(out):
 			const clearScreen = "\x1b[H\x1b[2J"
 			frame := bytes.NewBufferString(clearScreen)
-			_ = writeTable(frame, overviews, time.Now()) // a buffer does not fail
+			screen := &cli.Screen{Out: frame, Width: cli.Width(cli.Raw(out))} // people resize the terminal
+			_ = writeTable(screen, overviews, time.Now())                     // a buffer does not fail
 			if err != nil {
-				printf(frame, "\nThis is out of date, as the cluster cannot be read: %v\n", err)
+				printf(screen, "\nThis is out of date, as the cluster cannot be read: %v\n", err)
 			}
 			_, _ = frame.WriteTo(cli.Raw(out))
 		default:
@@ -157,6 +158,8 @@ func printChanges(out io.Writer, overviews []explain.Overview, err error, before
 		}
 		if o.NeedsPerson {
 			text += fmt.Sprintf("; needs a person: %s (%s)", o.Problems[0].Consequence, o.Problems[0].Cause)
+		} else if !o.IsAllClear() {
+			text += fmt.Sprintf("; at risk (%s)", o.Problems[0].Cause)
 		}
 		now["NodePool "+o.NodePool] = text
 	}

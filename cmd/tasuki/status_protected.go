@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"io"
 	"strings"
 	"time"
@@ -36,7 +37,7 @@ func writeProtected(out io.Writer, overviews []explain.Overview, now time.Time) 
 func protectedUntil(o explain.Overview, now time.Time) *human.Groups[string] {
 	var nodes human.Groups[string]
 	for _, n := range o.Protected {
-		nodes.Add(protectionEnd(n, now), n.Node)
+		nodes.Add(protectionEnd(n, now), cmp.Or(o.Mentions.ClaimOf[n.Node], n.Node))
 	}
 	return &nodes
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bufio"
 	"cmp"
 	"fmt"
 	"io"
@@ -22,16 +21,15 @@ func writeStatusScreen(w io.Writer, overviews []explain.Overview, now time.Time)
 	if len(overviews) == 0 {
 		return writeStatusTable(w, overviews, now)
 	}
-	out := bufio.NewWriter(w) // its Flush returns the first error of all writes
+	out := tellStatus(w, overviews)
 	s := screen{out, wallClock{now, zoneOfPools(overviews)}}
 	var problems, waiting []explain.Problem
 	var frozen human.Groups[string]
-	troubled := 0
 	var rotations [][]string
 	for _, o := range overviews {
 		switch why := reason.Code(o.Reason); {
-		case o.NeedsPerson:
-			problems, troubled = append(problems, o.ForPerson()...), troubled+1
+		case !o.IsAllClear():
+			problems = append(problems, o.Problems...)
 		case o.Rotation == nil && !slices.Contains([]reason.Code{reason.Ungoverned, reason.OutOfWindow, reason.NoCandidate, reason.Frozen}, why): // the tables say these
 			waiting = append(waiting, explain.Problem{NodePool: o.NodePool, Cause: why, Text: o.Detail})
 		}
@@ -42,8 +40,10 @@ func writeStatusScreen(w io.Writer, overviews []explain.Overview, now time.Time)
 			frozen.Add(inZone(s.zone, freeze), o.NodePool)
 		}
 	}
-	writeWrapped(out, "", statusVerdict(overviews, troubled, len(rotations)))
-	s.writeProblems("Needs a person", explain.Assess(problems).Problems)
+	writeWrapped(out, "", statusVerdict(overviews, len(rotations)))
+	all := explain.Assess(problems)
+	s.writeProblems(explain.TitleForPerson, all.ForPerson())
+	s.writeProblems(explain.TitleAtRisk, all.LeadingTo(explain.Retrying))
 	heading := "\nFrozen\n"
 	for freeze, pools := range frozen.All {
 		fmt.Fprint(out, heading)
@@ -56,14 +56,24 @@ func writeStatusScreen(w io.Writer, overviews []explain.Overview, now time.Time)
 	s.writeRemarks("Waiting", waiting)
 	s.writeTable("", "", statusRows(overviews, now))
 	s.writeFooter("--all shows each NodePool, and tasuki explain says why.")
-	return out.Flush()
+	return out.Err()
 }
 
-func statusVerdict(overviews []explain.Overview, problems, rotations int) string {
+func statusVerdict(overviews []explain.Overview, rotations int) string {
+	problems, atRisk := 0, 0
+	for _, o := range overviews {
+		if o.NeedsPerson {
+			problems++
+		} else if !o.IsAllClear() {
+			atRisk++
+		}
+	}
 	verdict := "Nothing needs a person now."
 	switch {
 	case problems > 0:
 		verdict = fmt.Sprintf("A person is needed in %d of %s.", problems, human.Count(len(overviews), "NodePool"))
+	case atRisk > 0:
+		verdict = fmt.Sprintf("Nodes are at risk in %d of %s. Another try can still succeed.", atRisk, human.Count(len(overviews), "NodePool"))
 	case !slices.ContainsFunc(overviews, func(o explain.Overview) bool { return o.Policy != "" }):
 		verdict = "No policy selects a NodePool. tasuki init writes one."
 	default:

@@ -199,7 +199,7 @@ type fates struct {
 func (p *pool) plan(u *kit.User) fates {
 	p.t.Helper()
 	var plans []fates
-	kit.Must(p.t, json.Unmarshal([]byte(u.Run("bin/tasuki plan -o json "+p.name, kit.NeedsPerson)), &plans))
+	kit.Must(p.t, json.Unmarshal([]byte(u.Run("bin/tasuki plan -o json "+p.name, kit.NeedsPerson, kit.PersonNeeded)), &plans))
 	return plans[0]
 }
 

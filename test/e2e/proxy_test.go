@@ -160,7 +160,7 @@ func (p *proxy) countWrite(r *http.Request) (*killPoint, error) {
 func isRotationWrite(r *http.Request, pool string) bool {
 	switch r.Method {
 	case http.MethodPost:
-		return strings.HasSuffix(r.URL.Path, "/pods")
+		return strings.HasSuffix(r.URL.Path, "/pods") && r.URL.Query().Get("fieldManager") != "tasuki-check" // that dry run is no part of a rotation
 	case http.MethodPut, http.MethodPatch, http.MethodDelete:
 		return strings.Contains(r.URL.Path, pool) && !strings.HasPrefix(r.URL.Path, "/apis/noderotation.io/")
 	}

@@ -116,7 +116,7 @@ func (r *run) followReadme() {
 	u := r.User(r)
 	u.Init("", kit.NeedsPerson) // a job holds up its node for now
 	var plans []report.Plan
-	kit.Must(r, json.Unmarshal([]byte(u.Run(u.Readme("bin/tasuki plan")+" -o json", kit.NeedsPerson)), &plans))
+	kit.Must(r, json.Unmarshal([]byte(u.Run(u.Readme("bin/tasuki plan")+" -o json", kit.NeedsPerson, kit.PersonNeeded)), &plans))
 	for _, p := range plans {
 		for _, gap := range p.Gaps {
 			r.results[p.NodePool].named.Insert(gap.Workload[strings.LastIndex(gap.Workload, "/")+1:])

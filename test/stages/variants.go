@@ -47,6 +47,7 @@ var variantsIn = map[string]variants{
 	},
 	"test/cases": { // each of these starts a cluster
 		"TestCases/successors-are-refused":          {"TestFullNodeBesideAWebhook"},
+		"TestCases/readme-quota-has-no-room":        {"TestAllClearNeedsEvidence"},
 		"TestCasesAlone/spot-becomes-on-demand":     under("TestCasesAlone", "size-is-inherited", "several-architectures", "aks-priority-label"),
 		"TestCasesAlone/smaller-instance-types":     under("TestCasesAlone", "family-changed", "min-values", "new-daemonset-on-full-nodes"),
 		"TestCasesAlone/one-way-anti-affinity-size": under("TestCasesAlone", "shared-host-port"),

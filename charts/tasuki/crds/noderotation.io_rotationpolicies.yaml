@@ -822,6 +822,31 @@ spec:
                   the rest of the status is about.
                 format: int64
                 type: integer
+              placeholderDryRuns:
+                description: |-
+                  placeholderDryRuns say for each NodePool whether the cluster would accept the placeholder of its next rotation. The controller
+                  tries that about once a minute.
+                items:
+                  description: PlaceholderDryRun is the answer of the API server to
+                    a placeholder that was not really created.
+                  properties:
+                    nodeClaim:
+                      description: nodeClaim is the node whose placeholder is refused.
+                      type: string
+                    nodePool:
+                      description: nodePool is the name of the NodePool.
+                      type: string
+                    refusal:
+                      description: refusal quotes the API server. It is omitted if
+                        the placeholder is accepted.
+                      type: string
+                  required:
+                  - nodePool
+                  type: object
+                type: array
+                x-kubernetes-list-map-keys:
+                - nodePool
+                x-kubernetes-list-type: map
               rotatingNodePools:
                 description: rotatingNodePools is how many of those have a rotation
                   under way.

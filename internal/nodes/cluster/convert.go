@@ -55,6 +55,7 @@ func NodePoolFrom(p *karpv1.NodePool) rotation.NodePool {
 		Taints:       t.Taints,
 		Limits:       corev1.ResourceList(p.Spec.Limits),
 		InUse:        p.Status.Resources,
+		Readiness:    readinessOf(p),
 		NoDisruption: closedPeriods(p.Spec.Disruption.Budgets),
 		NoDrift:      periodsWithoutDrift(p.Spec.Disruption.Budgets),
 		NodeBudgets:  nodeBudgets(p.Spec.Disruption.Budgets),

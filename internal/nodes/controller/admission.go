@@ -53,9 +53,9 @@ func (r *PoolReconciler) withoutRefusedPods(ctx context.Context, s *rotation.Sna
 
 // tryStep creates the pod of a step as a dry run. A dry run uses up no quota, so only the single placeholder shows whether all the room fits
 // into it. If a policy refuses that one, the smaller ones may still pass.
-func (r *PoolReconciler) tryStep(ctx context.Context, step rotation.Step) error {
+func (r *PoolReconciler) tryStep(ctx context.Context, step rotation.Step, options ...client.CreateOption) error {
 	try := func(build func() *corev1.Pod) error {
-		_, err := r.createPod(ctx, build, client.DryRunAll)
+		_, err := r.createPod(ctx, build, append(options, client.DryRunAll)...)
 		return err
 	}
 	if step.Pull != nil {

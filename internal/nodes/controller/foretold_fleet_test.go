@@ -14,7 +14,9 @@ import (
 	"github.com/awslabs/operatorpkg/status"
 	"github.com/go-logr/logr"
 	"github.com/prometheus/client_golang/prometheus"
+	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"pgregory.net/rapid"
@@ -77,6 +79,9 @@ type fleetClient struct {
 }
 
 func (c fleetClient) Get(_ context.Context, key client.ObjectKey, into client.Object, _ ...client.GetOption) error {
+	if _, isLease := into.(*coordinationv1.Lease); isLease { // this controller has no rival
+		return apierrors.NewNotFound(coordinationv1.Resource("leases"), key.Name)
+	}
 	o := c.api.get(kindOf(into), key.Name)
 	if o == nil {
 		return precondition(kindOf(into), key.Name, nil, nil, nil)
@@ -302,6 +307,13 @@ func (f *fleet) surge(name string, asked types.UID) {
 	}
 }
 
+// returningPod has an owner, which makes it again when it ends.
+func returningPod(name, node string) *corev1.Pod {
+	p := pod(name, node, "1500m")
+	p.OwnerReferences = []metav1.OwnerReference{{APIVersion: "example.com/v1", Kind: "Server", Name: name, UID: types.UID("server-" + name), Controller: new(true)}}
+	return p
+}
+
 // end takes away a NodeClaim that is drained. Its pods go to where room was made for them.
 func (f *fleet) end(name string) {
 	c, _ := f.api.get(simClaims, name).(*karpv1.NodeClaim)
@@ -316,7 +328,7 @@ func (f *fleet) end(name string) {
 			}
 			f.api.end("karpenter", simPods, o)
 			if heir != nil && heir.Status.NodeName != "" {
-				next := pod(o.GetName(), heir.Status.NodeName, "1500m")
+				next := returningPod(o.GetName(), heir.Status.NodeName)
 				next.Annotations = o.GetAnnotations()
 				_ = f.api.create("workload", simPods, next)
 			}
@@ -419,7 +431,7 @@ func (f *fleet) evictBesideProtected(c *karpv1.NodeClaim, heir string) {
 	}
 	for _, o := range slices.DeleteFunc(onNode, isProtected) {
 		f.api.end("karpenter", simPods, o)
-		_ = f.api.create("workload", simPods, pod(o.GetName(), heir, "1500m"))
+		_ = f.api.create("workload", simPods, returningPod(o.GetName(), heir))
 	}
 }
 

@@ -204,7 +204,7 @@ func drawForetold(t *rapid.T) *fleet {
 				f.api.change("karpenter", simClaims, f.api.get(simClaims, c.Name), func(o client.Object) { o.(*karpv1.NodeClaim).Status.Conditions = nil })
 			}
 			for j := range rapid.IntRange(0, 2).Draw(t, "pods") {
-				w := pod(fmt.Sprintf("web-%s-%d", c.Name, j), c.Name, "1500m")
+				w := returningPod(fmt.Sprintf("web-%s-%d", c.Name, j), c.Name)
 				if rapid.IntRange(0, 5).Draw(t, "protected") == 0 {
 					w.Annotations = map[string]string{record.AnnotationDoNotDisrupt: "true"}
 				}

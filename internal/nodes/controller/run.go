@@ -14,6 +14,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	authenticationv1 "k8s.io/api/authentication/v1"
 	authorizationv1 "k8s.io/api/authorization/v1"
+	batchv1 "k8s.io/api/batch/v1"
 	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 	eventsv1 "k8s.io/api/events/v1"
@@ -79,7 +80,7 @@ func Scheme() *runtime.Scheme {
 	s.AddKnownTypes(karpenter, &karpv1.NodePool{}, &karpv1.NodePoolList{}, &karpv1.NodeClaim{}, &karpv1.NodeClaimList{})
 	kinds := runtime.NewSchemeBuilder(
 		appsv1.AddToScheme, corev1.AddToScheme, eventsv1.AddToScheme, v1alpha1.AddToScheme, policyv1.AddToScheme, authenticationv1.AddToScheme, authorizationv1.AddToScheme,
-		coordinationv1.AddToScheme, storagev1.AddToScheme, resourcev1.AddToScheme,
+		coordinationv1.AddToScheme, storagev1.AddToScheme, resourcev1.AddToScheme, batchv1.AddToScheme,
 	)
 	utilruntime.Must(kinds.AddToScheme(s)) // fails if two kinds have the same name: a mistake in the build
 	return s
@@ -149,13 +150,15 @@ func Run(ctx context.Context, config *rest.Config, o Options) error {
 	settings.FromChart = slices.ContainsFunc(replicas, func(p corev1.Pod) bool { return p.Name == host })
 	status := &statusReconciler{
 		Client: mgr.GetClient(), Now: time.Now, MaxRotations: o.MaxRotations, Settings: settings, whyPoolFails: r.whyPoolFails, evictions: evictions,
-		rights:     &selfCheck{ask: r.whyRightsAreMissing, asked: time.Now()},
-		definition: &selfCheck{ask: func(ctx context.Context) (string, error) { return WhyDefinitionIsOld(ctx, config) }},
+		placeholders: newPlaceholderChecks(r),
+		rights:       &selfCheck{ask: r.whyRightsAreMissing, asked: time.Now()},
+		definition:   &selfCheck{ask: func(ctx context.Context) (string, error) { return WhyDefinitionIsOld(ctx, config) }},
 	}
 	status.definition.result(ctx) // for the log, also without a policy
 	err = cmp.Or(
 		r.setup(mgr),
 		status.setup(mgr),
+		mgr.Add(status.placeholders),
 		mgr.Add(&sweeper{r, firstSweep}),
 		mgr.Add(r.announcer.history),
 		mgr.Add(manager.RunnableFunc(r.keepHistoryComplete)),

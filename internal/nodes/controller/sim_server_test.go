@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -223,7 +224,7 @@ func precondition(k simKind, name string, o client.Object, uid *types.UID, rv *s
 // neverThere reports whether the server stores no objects of this kind.
 func neverThere(l client.ObjectList) bool {
 	switch l.(type) {
-	case *policyv1.PodDisruptionBudgetList, *corev1.EventList, *corev1.ResourceQuotaList:
+	case *policyv1.PodDisruptionBudgetList, *corev1.EventList, *corev1.ResourceQuotaList, *batchv1.JobList:
 		return true
 	}
 	return false

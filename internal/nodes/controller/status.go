@@ -18,6 +18,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/handler"
 	"sigs.k8s.io/controller-runtime/pkg/predicate"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
+	"sigs.k8s.io/controller-runtime/pkg/source"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
@@ -35,9 +36,11 @@ type statusReconciler struct {
 	MaxRotations       int
 	Settings           *v1alpha1.ControllerSettings
 	whyPoolFails       func(pool string) string
-	evictions          *evictionRight // nil leaves Settings as they are
+	placeholders       *placeholderChecks // nil publishes none
+	evictions          *evictionRight     // nil leaves Settings as they are
 	rights, definition *selfCheck
 	oldDefinition      bool // the API server drops the fields that its CustomResourceDefinition does not have yet
+	dropsDryRuns       bool // the same for a definition that lacks only the newest field
 }
 
 // Reconcile writes the status of one policy if it has changed.
@@ -69,10 +72,14 @@ func (r *statusReconciler) Reconcile(ctx context.Context, req reconcile.Request)
 		status.Controller.MayEvict = r.evictions.lastAnswer()
 	}
 	r.addWriteErrors(&status, policy, policies.Items, pools.Items, r.rights.result(ctx))
+	status.PlaceholderDryRuns = r.placeholders.dryRunsOf(policy.Name, policies.Items, pools.Items)
 	keepTransitionTimes(status.Conditions, policy.Status.Conditions)
 	again := reconcile.Result{RequeueAfter: idleInterval} // a write error causes no event
 	if r.oldDefinition {                                  // what cannot be stored is no reason to write
 		policy.Status.Controller, policy.Status.WriteFailedNodePools = status.Controller, status.WriteFailedNodePools
+	}
+	if r.dropsDryRuns && r.definition.result(ctx) != "" {
+		policy.Status.PlaceholderDryRuns = status.PlaceholderDryRuns
 	}
 	if equality.Semantic.DeepEqual(status, policy.Status) {
 		return again, nil
@@ -80,6 +87,7 @@ func (r *statusReconciler) Reconcile(ctx context.Context, req reconcile.Request)
 	policy.Status = status
 	err := r.Client.Status().Update(ctx, policy)
 	r.oldDefinition = policy.Status.Controller == nil
+	r.dropsDryRuns = len(policy.Status.PlaceholderDryRuns) < len(status.PlaceholderDryRuns)
 	if apierrors.IsConflict(err) { // the cache shows the other change soon
 		return reconcile.Result{RequeueAfter: nextPassDelay}, nil
 	}
@@ -255,5 +263,6 @@ func (r *statusReconciler) setup(mgr ctrl.Manager) error {
 			v := cluster.NodeClaimFrom(c)
 			return []any{c.Labels[karpv1.NodePoolLabelKey], v.ExpireAfter, v.GracePeriod, v.Deleting.IsZero()}
 		}))).
+		WatchesRawSource(source.Channel(r.placeholders.changed, everyPolicy)).
 		Complete(r)
 }

@@ -39,13 +39,26 @@ type Explanation struct {
 
 	Findings []rotation.Finding `json:"findings"`
 
-	Problems []Problem `json:"problems,omitempty"` // those of tasuki plan that need a person, unless they are about other NodeClaims
+	Problems []Problem `json:"problems,omitempty"` // those of tasuki plan that are more than advice, unless they are about other NodeClaims
+
+	Census   rotation.Census `json:"-"`
+	Mentions Mentions        `json:"-"`
 
 	Zone *time.Location `json:"-"` // of the windows; UTC if they have several, or there is no policy
 }
 
 // startsSoon is the answer if there is no reason not to start.
 var startsSoon = rotation.Reason{Code: reason.Eligible, Message: "nothing is in the way: the controller begins within a minute, if it runs"}
+
+// whenItStarts returns startsSoon, unless the cluster shows why that attempt will fail.
+func whenItStarts(s *rotation.Snapshot, now time.Time) rotation.Reason {
+	for _, risk := range finding.Risks(s, now) {
+		if risk.IsOfPool() {
+			return rotation.Reason{Code: reason.Eligible, Message: "the controller tries within a minute, but " + risk.Code.Words()}
+		}
+	}
+	return startsSoon
+}
 
 // Explain answers for a NodeClaim, or for the NodePool if name is empty. It uses the same checks as Decide,
 // so the first reason for a NodePool is the one that the controller reports (N-121). Unlike Decide it
@@ -54,6 +67,7 @@ func Explain(s rotation.Snapshot, name string, e Evidence, now time.Time) Explan
 	s.Unswept = true // marks without an anchor do not hide the reasons
 	d := finding.Decide(s, now)
 	x := Explanation{NodePool: s.NodePool.Name, NodeClaim: name, Also: []rotation.Reason{}, Findings: []rotation.Finding{}, Zone: time.UTC}
+	x.Census, x.Mentions = d.Gauges.Census, MentionsOf(&s)
 	var why rotation.Reason // of x.Rotation
 	x.Rotation, why, x.OtherRotations = activeRotations(&s, name, e, now)
 	for _, f := range finding.Examine(s, now) {
@@ -78,7 +92,7 @@ func Explain(s rotation.Snapshot, name string, e Evidence, now time.Time) Explan
 		reasons = append([]rotation.Reason{{Code: reason.WriteFailed, Message: s.LastWriteError}}, reasons...)
 	}
 	if len(reasons) == 0 {
-		reasons = []rotation.Reason{startsSoon}
+		reasons = []rotation.Reason{whenItStarts(&s, now)}
 	}
 	x.Reason, x.Also = reasons[0], append(x.Also, reasons[1:]...)
 	if p == nil {
@@ -366,15 +380,15 @@ func outlook(s *rotation.Snapshot, p *rotation.Policy, c *rotation.NodeClaim, re
 			o.Chances = max(0, int(o.Latest.Sub(from)/window.Tick))
 		}
 	}
-	for _, r := range forecast.Forecast(*s, now, times.LaterOf(now, o.Deadline).Add(time.Second)) {
+	forecast.Foresees([]*rotation.Snapshot{s}, now, times.LaterOf(now, o.Deadline).Add(time.Second), func(_ int, r forecast.ExpectedRotation) bool {
 		if r.NodeClaim != c.Name {
-			continue
+			return false
 		}
 		if o.Lost = r.Lost; r.Lost == "" {
-			o.Start, o.Mode, o.AtRisk = r.Start, r.Mode, finding.RiskOf(c, now).Message
+			o.Start, o.Mode, o.AtRisk = r.Start, r.Mode, finding.RiskOf(s, c, now).Message
 		}
-		break
-	}
+		return true
+	})
 	return o
 }
 
@@ -392,7 +406,7 @@ func HeldUpNodes(s rotation.Snapshot, now, to time.Time) []HeldUpNode {
 	held := []HeldUpNode{}
 	for _, c := range slices.SortedFunc(slices.Values(s.NodeClaims), func(a, b rotation.NodeClaim) int { return rotation.CompareDeadlines(&a, &b) }) {
 		due, rotates := s.Governance.Policy.DueAfter(c.Life())
-		if (!rotates || due.After(to)) && c.RequestedRotation() == "" || !c.Deleting.IsZero() {
+		if (!rotates || due.After(to)) && c.RequestedRotation() == "" || finding.IsLeaving(&s, &c) {
 			continue
 		}
 		var blockers []pods.Blocker
@@ -447,8 +461,9 @@ type Overview struct {
 
 	Wake time.Time `json:"wake,omitzero"` // when this answer can change by itself
 
-	Doubts []string       `json:"-"` // what that plan has not seen, in any of the NodePools
-	Zone   *time.Location `json:"-"` // of the windows; UTC if they have several, or there is no policy
+	Mentions Mentions       `json:"-"`
+	Doubts   []string       `json:"-"` // what that plan has not seen, in any of the NodePools
+	Zone     *time.Location `json:"-"` // of the windows; UTC if they have several, or there is no policy
 }
 
 // Rotations returns all rotations under way.
@@ -463,6 +478,9 @@ func (o Overview) Rotations() []Progress {
 func (o Overview) Brief() string {
 	if r := o.Rotation; r != nil && !reason.Code(o.Reason).NeedsPerson() && !r.Fault().Applies() && len(o.LeadingTo(WorkloadDown, Stuck)) == 0 {
 		return r.Summary
+	}
+	if o.Reason == string(reason.NoCandidate) && o.Detail == o.Census.String() {
+		return InWords(o.Census)
 	}
 	return o.Detail
 }
@@ -500,7 +518,7 @@ func Summarize(s rotation.Snapshot, e Evidence, now time.Time) Overview {
 	case o.Rotation != nil:
 		o.Reason, o.Detail = string(why.Code), why.Message
 	case d.Active != "" && d.Reason.Code.Scope() == reason.OfRotation: // the next pass begins this rotation
-		o.Reason, o.Detail = string(startsSoon.Code), startsSoon.Message
+		o.Reason, o.Detail = string(reason.Eligible), whenItStarts(&s, now).Message
 	}
 	if d.Reason.Code == reason.Frozen && o.Rotation == nil {
 		o.Detail += urgency(&s, s.Governance.Policy, now)
@@ -514,7 +532,8 @@ func Summarize(s rotation.Snapshot, e Evidence, now time.Time) Overview {
 			break
 		}
 	}
-	o.Assessment, o.Freezes = Assess(Faults(&s, d, o.Rotations())), describeFreezes(s.NodePool, now)
+	o.Assessment, o.Freezes = Assess(Faults(&s, d, o.Rotations(), now)), describeFreezes(s.NodePool, now)
+	o.Mentions = MentionsOf(&s)
 	if p := s.Governance.Policy; p != nil {
 		o.Policy, o.Zone, o.HeldUp = p.Name, p.Windows.Zone(), heldUpLater(s, "", []rotation.Reason{d.Reason}, now)
 		w, open := p.Windows.At(now)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/human"
+	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
@@ -16,7 +17,7 @@ import (
 // Consequence says what a problem leads to.
 type Consequence string
 
-// The consequences. All but Advice need a person.
+// The consequences. All but Retrying and Advice need a person.
 const (
 	NothingRotates       Consequence = "nothingRotates"
 	WorkloadDown         Consequence = "workloadDown"
@@ -28,19 +29,20 @@ const (
 	AtRisk               Consequence = "atRisk"
 	TooOld               Consequence = "tooOld"
 	Hindered             Consequence = "hindered"
+	Retrying             Consequence = "retrying"
 	Advice               Consequence = "advice"
 )
 
 // WorstFirst is the one ranking of problems.
-var WorstFirst = []Consequence{NothingRotates, WorkloadDown, NodesExpire, ExpireBetweenWindows, Stopped, LeftToExpiry, Stuck, AtRisk, TooOld, Hindered, Advice}
+var WorstFirst = []Consequence{NothingRotates, WorkloadDown, NodesExpire, ExpireBetweenWindows, Stopped, LeftToExpiry, Stuck, AtRisk, TooOld, Hindered, Retrying, Advice}
 
 // Problem is one thing that is wrong in a NodePool. The times in its texts are in UTC.
 type Problem struct {
 	NodePool string      `json:"-"`
 	Cause    reason.Code `json:"reason"` // a word of the runbook
 
-	// The worst first: nothingRotates, workloadDown, nodesExpire, expireBetweenWindows, stopped, leftToExpiry, stuck, atRisk, tooOld, hindered
-	// or advice. Advice needs nobody.
+	// The worst first: nothingRotates, workloadDown, nodesExpire, expireBetweenWindows, stopped, leftToExpiry, stuck, atRisk, tooOld, hindered,
+	// retrying or advice. The last two need nobody: with retrying, nodes are at risk, but another try can still save them.
 	Consequence Consequence `json:"consequence"`
 
 	Nodes   []string  `json:"nodeClaims,omitempty"` // the subject of the detail; omitted if that is the NodePool
@@ -78,7 +80,7 @@ func CompareProblems(a, b Problem) int {
 
 // Assessment is the list of problems of a NodePool. Every headline, table, page and exit code is a view of it.
 type Assessment struct {
-	NeedsPerson bool      `json:"needsPerson"` // whether one of the problems is more than advice
+	NeedsPerson bool      `json:"needsPerson"` // whether one of the problems is worse than retrying
 	Problems    []Problem `json:"problems"`    // the worst first
 }
 
@@ -86,7 +88,15 @@ type Assessment struct {
 func Assess(lists ...[]Problem) Assessment {
 	all := append([]Problem{}, slices.Concat(lists...)...)
 	slices.SortStableFunc(all, CompareProblems)
-	return Assessment{len(all) > 0 && all[0].Consequence != Advice, all}
+	return Assessment{len(all) > 0 && all[0].Consequence.NeedsPerson(), all}
+}
+
+// NeedsPerson reports whether somebody has to act.
+func (c Consequence) NeedsPerson() bool { return c != Retrying && c != Advice }
+
+// IsAllClear reports whether there is nothing but advice (N-262).
+func (a Assessment) IsAllClear() bool {
+	return len(a.Problems) == 0 || a.Problems[0].Consequence == Advice
 }
 
 // LeadingTo returns the problems that have one of the consequences.
@@ -94,8 +104,28 @@ func (a Assessment) LeadingTo(these ...Consequence) []Problem {
 	return slices.DeleteFunc(slices.Clone(a.Problems), func(p Problem) bool { return !slices.Contains(these, p.Consequence) })
 }
 
-// ForPerson returns the problems without the advice.
-func (a Assessment) ForPerson() []Problem { return a.LeadingTo(WorstFirst[:len(WorstFirst)-1]...) }
+// ForPerson returns the problems that need a person.
+func (a Assessment) ForPerson() []Problem {
+	return slices.DeleteFunc(slices.Clone(a.Problems), func(p Problem) bool { return !p.Consequence.NeedsPerson() })
+}
+
+// Section is the problems that stand under one heading.
+type Section struct {
+	Title    string
+	Problems []Problem
+}
+
+// The titles of the sections.
+const (
+	TitleForPerson = "Needs a person"
+	TitleAtRisk    = "At risk"
+	TitleAdvice    = "Advice"
+)
+
+// Sections returns the three kinds of problems, the worst first. A section may be empty.
+func (a Assessment) Sections() []Section {
+	return []Section{{TitleForPerson, a.ForPerson()}, {TitleAtRisk, a.LeadingTo(Retrying)}, {TitleAdvice, a.LeadingTo(Advice)}}
+}
 
 // Excerpt returns the first problems of each cause, and a line for each cause that has more.
 func Excerpt(all []Problem, most int) (shown []Problem, rest []string) {
@@ -118,7 +148,7 @@ func Excerpt(all []Problem, most int) (shown []Problem, rest []string) {
 const DeletionStuck reason.Code = "DeletionStuck"
 
 // Faults returns the problems that show without a forecast, whether a window is open or not.
-func Faults(s *rotation.Snapshot, d rotation.Decision, active []Progress) (all []Problem) {
+func Faults(s *rotation.Snapshot, d rotation.Decision, active []Progress, now time.Time) (all []Problem) {
 	add := func(leadsTo Consequence, why rotation.Reason) {
 		all = append(all, NewProblem(s.NodePool.Name, leadsTo, why))
 	}
@@ -126,7 +156,7 @@ func Faults(s *rotation.Snapshot, d rotation.Decision, active []Progress) (all [
 		add(Stopped, rotation.Reason{Code: reason.Frozen, Message: "workloads did not recover: " + s.NodePool.NotRecovered()})
 	}
 	if s.LastWriteError != "" {
-		add(Stopped, rotation.Reason{Code: reason.WriteFailed, Message: s.LastWriteError})
+		add(Stopped, finding.WhyWritesFail(s))
 	}
 	for _, n := range d.Gauges.StuckNodes {
 		add(Stuck, n.Finding)
@@ -138,9 +168,37 @@ func Faults(s *rotation.Snapshot, d rotation.Decision, active []Progress) (all [
 		for _, workload := range r.Refused {
 			add(WorkloadDown, rotation.Reason{Code: reason.SuccessorRefused, Message: workload})
 		}
-		if why := r.Fault(); why.Applies() {
+		why := r.Fault()
+		switch {
+		case why.Applies() && s.Governance.Policy.ForceBlockedNodes && !r.Until.IsZero():
+			why.Remedy = "nothing, unless the pod has to end earlier: the policy allows this with surge.forceBlockedNodes"
+			add(Advice, why)
+		case why.Applies():
 			add(Hindered, why)
 		}
+	}
+	return append(all, RiskProblems(s, now)...)
+}
+
+// AtRiskPrefix stands between the nodes of a problem and their risk.
+const AtRiskPrefix = "at risk: "
+
+// RiskProblems returns the problems because of which the next attempt may fail.
+func RiskProblems(s *rotation.Snapshot, now time.Time) (all []Problem) {
+	for _, risk := range finding.Risks(s, now) {
+		leadsTo := Retrying
+		switch {
+		case len(risk.NodeClaims) == 0 && !risk.NeedsPerson:
+			continue
+		case len(risk.NodeClaims) == 0:
+			leadsTo = Hindered
+		case risk.NeedsPerson:
+			leadsTo = AtRisk
+		}
+		if leadsTo != Hindered {
+			risk.Message = AtRiskPrefix + risk.Message
+		}
+		all = append(all, NewProblem(s.NodePool.Name, leadsTo, risk.Reason, risk.NodeClaims...))
 	}
 	return all
 }

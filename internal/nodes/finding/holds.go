@@ -80,12 +80,28 @@ func (h Hold) CanCostNode() bool {
 	return h.Until.IsZero() || expires && h.Until.After(last)
 }
 
+// EndsWithNode reports whether it cannot hold up the successor of its node.
+func (h Hold) EndsWithNode() bool { return EndsWithNode(h.pod) }
+
+// IsForced reports whether the policy ends it in the last window of its node (N-28), and the pod comes back.
+func (h Hold) IsForced() bool { return h.pool.Governance.Policy.ForceBlockedNodes && h.forceHelps() }
+
+func (h Hold) forceHelps() bool {
+	// A terminationGracePeriod that is added to the NodePool does not reach this node.
+	canForce := h.claim.GracePeriod != nil && h.claim.ExpireAfter != nil
+	comesBack := !h.fateWithHandOvers().PreventsReturn() && !h.isStranded()
+	return canForce && comesBack
+}
+
+// AwaitsCordon reports whether an operator is expected to end it when tasuki cordons the node.
+func (h Hold) AwaitsCordon() bool {
+	return h.CordonMayEnd && hasOperator(h.pod) && trustsCordon(h.pool, h.claim.NodeName)
+}
+
 // Remedy returns what lets the node go in time. It names only what applies to this pod, and is not done yet.
 func (h Hold) Remedy() string {
 	options, p := h.options(), h.pool.Governance.Policy
-	// A terminationGracePeriod that is added to the NodePool does not reach this node.
-	canForce := !p.ForceBlockedNodes && h.claim.GracePeriod != nil && h.claim.ExpireAfter != nil
-	if canForce && !h.fateWithHandOvers().PreventsReturn() && !h.isStranded() { // such a pod would not come back
+	if !p.ForceBlockedNodes && h.forceHelps() {
 		options = append(options, "set surge.forceBlockedNodes.enabled to end the pod in the node's last window")
 	}
 	return strings.Join(options, ", or ")
@@ -114,6 +130,8 @@ func (h Hold) options() []string {
 		return []string{"lower the requests that admission gives the pod", "let the NodePool launch larger nodes"}
 	case h.NeverStarts:
 		return []string{"repair or delete the pod"}
+	case !h.Until.IsZero() && IsJob(h.pod) && h.IsGuess:
+		return []string{"let the job end before the node's last window", "give it an activeDeadlineSeconds if it ends earlier than the plan guesses"}
 	case !h.Until.IsZero() && IsJob(h.pod):
 		return []string{"let the job end before the node's last window"}
 	case h.Kind == "Pod" && pods.HasDoNotDisrupt(h.pod, h.now):
@@ -127,6 +145,8 @@ func (h Hold) options() []string {
 		return []string{"repair the pods of the budget that are down", "set its unhealthyPodEvictionPolicy to AlwaysAllow"}
 	case h.budget.Healthy < h.budget.Expected:
 		return []string{"repair the pods of the budget that are down"}
+	case h.Kind == "Pod" && !owned:
+		return []string{"delete the pod"}
 	case !h.CordonMayEnd:
 		return []string{"ask the owner of the pod to change this"}
 	}
@@ -141,7 +161,7 @@ func (h Hold) options() []string {
 		options = append(options, whatToTurnOn("surge.restartSingleReplicas.enabled", p.HandsOver, h.pool.MayHandOverIn(h.pod.Namespace)))
 	case owner.Kind == "Deployment" && fate.Remedy() != "":
 		options = append(options, fate.Remedy())
-	case owned && !slices.Contains([]string{"Deployment", "ReplicaSet", "StatefulSet"}, owner.Kind):
+	case hasOperator(h.pod):
 		if options = append(options, "use a hook (docs/nodes/hooks.md)"); !p.WaitForPods {
 			options = append(options, "set surge.waitForPods.enabled if its operator reacts to a cordon")
 		}

@@ -17,6 +17,9 @@ func IsJob(pod *corev1.Pod) bool {
 	return pod.Spec.ActiveDeadlineSeconds != nil || pods.CanEnd(pod) && (isProtected || pods.OwnedBy(pod, "Job") || pods.OwnerOf(pod) == "")
 }
 
+// EndsWithNode reports whether a pod gets no successor when its node is replaced.
+func EndsWithNode(pod *corev1.Pod) bool { return IsJob(pod) || pods.OwnerOf(pod) == "" }
+
 // EndOfJob returns by when a pod is expected to have ended, or the zero time if it stays. Without a deadline, a job gets as much time again as it
 // has had, and at least a day. So one that hangs becomes a problem before the last window of its node.
 func EndOfJob(pod *corev1.Pod, now time.Time) time.Time {

@@ -57,9 +57,6 @@ func CountLost(turns []ExpectedRotation) (n int) {
 	return n
 }
 
-// MaxForecast is the number of entries after which a forecast ends. Only nodes that live for seconds reach it.
-const MaxForecast = 1_000_000
-
 // Forecast returns the rotations and losses of one NodePool that begin between from and to, ordered by start. It ignores all
 // other NodePools.
 func Forecast(s rotation.Snapshot, from, to time.Time) []ExpectedRotation {
@@ -168,8 +165,11 @@ func rotationsBeside(f *forecast, all []*forecast) []rotation.RotationElsewhere 
 // advance plays what happens in the NodePool at a time. It returns when something happens next, or the zero time if nothing
 // does before the forecast ends.
 func (f *forecast) advance(now time.Time) time.Time {
-	for len(f.found) < MaxForecast {
+	for {
 		f.letKarpenterWork(now)
+		if len(f.found) >= f.most {
+			f.end = times.EarlierOf(f.end, now)
+		}
 		if !now.Before(f.end) && len(f.group(now)) == 0 {
 			break
 		}
@@ -220,7 +220,17 @@ func (f *forecast) whyNotRotated(c *simulatedClaim, now time.Time) string {
 		return string(standing)
 	}
 	view, _ := f.visiblePool(now)
-	return reasonForLoss(&view, view.Outline(now), &c.NodeClaim, f.begin, now)
+	why := reasonForLoss(&view, view.Outline(now), &c.NodeClaim, f.begin, now)
+	if LacksTurn(reason.Code(why)) && f.wasHeldTooLong(c) {
+		return string(reason.DrainBlocked)
+	}
+	return why
+}
+
+// LacksTurn reports whether a node is lost only because others were replaced in its time.
+func LacksTurn(cause reason.Code) bool {
+	return cause.Scope() == reason.OfRotation && !cause.NeedsPerson() ||
+		slices.Contains([]reason.Code{reason.OutOfWindow, reason.Eligible, reason.Cooldown, reason.Disruption, reason.InFlight}, cause)
 }
 
 // reasonForLoss returns why an eligible NodeClaim expires, given the decision at its deadline. It returns

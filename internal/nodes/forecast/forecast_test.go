@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"pgregory.net/rapid"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
@@ -209,6 +210,7 @@ func (r *rehearsal) advanceKarpenter() {
 		case c == nil:
 		case next.what == "ends":
 			pods := slices.Concat(r.Pods[c.NodeName], r.evicted[c.Name])
+			pods = slices.DeleteFunc(pods, func(p *corev1.Pod) bool { return len(p.OwnerReferences) == 0 }) // nobody makes them again
 			delete(r.evicted, c.Name)
 			r.FinishDeletion(next.claim)
 			if heir := r.ClaimNamed(r.heirs[next.claim]); heir != nil && heir.NodeName != "" {
@@ -314,9 +316,20 @@ func drawFleet(t *rapid.T) (Snapshot, time.Time) {
 			})
 			DrawPods(t, w, c.NodeName)
 		}
+		for _, pod := range w.Pods[c.NodeName] {
+			if len(pod.OwnerReferences) == 0 && i%3 != 2 {
+				giveOwner(pod)
+			}
+		}
 	}
 	DrawBudget(t, w)
 	return w.Snapshot, w.Now
+}
+
+// giveOwner makes a pod come back when its node goes.
+func giveOwner(pod *corev1.Pod) *corev1.Pod {
+	pod.OwnerReferences = []metav1.OwnerReference{{Kind: "StatefulSet", Name: pod.Name, UID: types.UID(pod.Name), Controller: new(true)}}
+	return pod
 }
 
 // TestForecastMatchesDecide shows that Forecast returns what Decide does when it sees the whole
@@ -481,7 +494,7 @@ func TestForecastLosses(t *testing.T) {
 	}{
 		{"the pods move to the replacement, which needs as much headroom", func(w *World) {
 			w.NodePool.Limits, w.NodePool.InUse = ResourceList("cpu", "6"), ResourceList("cpu", "4")
-			w.Pods["node-00000"] = []*corev1.Pod{RunningPod("web", "cpu", "3")}
+			w.Pods["node-00000"] = []*corev1.Pod{giveOwner(RunningPod("web", "cpu", "3"))}
 		}, 60, reason.InsufficientHeadroom, 4},
 		{"it expires when its rotation would begin", func(w *World) {
 			w.ClaimNamed("blue-00000").Created = w.Now.Add(-14 * Day)

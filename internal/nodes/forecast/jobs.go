@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/finding"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -37,9 +38,19 @@ func (f *forecast) endJobs(now time.Time) {
 		j := f.jobs[0]
 		for _, c := range f.fleet { // expectDeletion has looked at the jobs of the others
 			if node := rotation.PodsOn(j.node); c.NodeName == j.node {
+				standing, _ := f.standingNow(c, now)
+				if standing == reason.DrainBlocked {
+					c.heldUntil = j.ends
+				}
 				f.pods[node] = f.pods[node].Without(func(pod *corev1.Pod) bool { return pod == j.pod })
 				f.recheckClaim(c)
 			}
 		}
 	}
+}
+
+// wasHeldTooLong reports whether a job still held up a node when its last window opened.
+func (f *forecast) wasHeldTooLong(c *simulatedClaim) bool {
+	last, _ := f.policy.LastChance(c.Life(), f.begin)
+	return !last.IsZero() && c.heldUntil.After(last)
 }

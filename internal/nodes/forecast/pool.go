@@ -8,6 +8,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/known"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
@@ -25,6 +26,7 @@ type forecast struct {
 	policy *rotation.Policy
 
 	begin, end time.Time
+	most       int             // entries after which it ends early
 	measured   terms.Durations // before the forecast
 
 	wake           time.Time // when something happens next; zero if nothing does
@@ -71,6 +73,7 @@ type simulatedClaim struct {
 	readyAt   time.Time       // when the node of a surge becomes ready
 	goneAt    time.Time       // when it disappears; zero if it is not being deleted
 	shownIn   int             // the last view that has it
+	heldUntil time.Time       // when the last job ended that held it up
 	meets     turn            // in which it has been found to meet another drain
 	standing  rotation.Code   // when it was last checked
 	evicted   *pods.OnNode    // have left its node, while others hold up the deletion
@@ -155,7 +158,7 @@ func newForecast(s rotation.Snapshot, shared *replicas, from, to time.Time) *for
 	f := &forecast{
 		pool: s, policy: &policy, replicas: shared, begin: from, end: to, wake: from, surges: map[string]*simulatedClaim{}, measured: record.MeasuredDurations(s.NodePool.Annotations),
 		claims: make(map[string]*simulatedClaim, len(s.NodeClaims)), nodes: maps.Clone(s.Nodes), viewNodes: map[string]rotation.Node{},
-		emptied: map[rotation.PodsOn]bool{},
+		emptied: map[rotation.PodsOn]bool{}, most: MostRotations(&s, from, to),
 	}
 	f.pool.NodePool.Annotations = maps.Clone(s.NodePool.Annotations)
 	f.pool.NodeClaims, f.pool.Nodes, f.pods = nil, nil, make(map[rotation.PodsOn]*pods.OnNode, len(s.Nodes))
@@ -165,7 +168,7 @@ func newForecast(s rotation.Snapshot, shared *replicas, from, to time.Time) *for
 		n := f.nodes[name]
 		n.Annotations, n.Allocatable = maps.Clone(n.Annotations), nil // without a size, a node has a place for every pod
 		f.nodes[name] = n
-		f.pods[rotation.PodsOn(name)] = s.OnNode(name)
+		f.pods[rotation.PodsOn(name)] = finding.AfterCordon(&s, name)
 		nodesOf[n.Claim] = append(nodesOf[n.Claim], name)
 	}
 	f.noteJobs()

@@ -81,14 +81,14 @@ func (r *replicas) move(from, to string) {
 	}
 }
 
-// movePods puts pods of a node of c on its successor, and reports whether that has a node. Jobs end with their node.
+// movePods puts pods of a node of c on its successor, and reports whether that has a node. Jobs and pods without an owner end with their node.
 func (f *forecast) movePods(c *simulatedClaim, node string, moving *pods.OnNode) bool {
 	next := c.successor
 	if next == nil || f.claims[next.Name] != next || len(next.nodes) == 0 {
 		return false
 	}
 	stranded, _ := f.pool.Reads.Stranded.Peek(rotation.PodsOn(node))
-	following := moving.Without(stranded.Has).Without(f.pool.Reads.Foreseen.IsLostWithNode).Without(finding.IsJob)
+	following := moving.Without(stranded.Has).Without(f.pool.Reads.Foreseen.IsLostWithNode).Without(finding.EndsWithNode)
 	f.pods[rotation.PodsOn(next.nodes[0])] = f.pool.OnNode(next.nodes[0]).With(following)
 	f.replicas.move(node, next.nodes[0])
 	if next.standing == reason.Eligible { // its new pods can hold it up

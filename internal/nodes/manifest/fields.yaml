@@ -3,7 +3,7 @@
 RotationPolicy:
   metadata: {name}
   spec:
-  status: {observedGeneration, maxRotations, controller}
+  status: {observedGeneration, maxRotations, controller, placeholderDryRuns}
 NodePool:
   metadata: &metadata
     <<: {name, namespace, uid, creationTimestamp, deletionTimestamp, finalizers, labels}
@@ -13,7 +13,7 @@ NodePool:
     <<: {replicas, limits}
     disruption: {budgets, consolidateAfter}
     template: {metadata: {labels, annotations: {karpenter.sh/do-not-disrupt}}, spec: {expireAfter, terminationGracePeriod, nodeClassRef, requirements, taints}}
-  status: {resources}
+  status: {resources, conditions: {type, status, reason, message, lastTransitionTime}}
 NodeClaim:
   metadata: {<<: *metadata, labels: {karpenter.sh/nodepool, topology.kubernetes.io/zone}}
   spec: {expireAfter, terminationGracePeriod, nodeClassRef, requirements}
@@ -47,6 +47,10 @@ PersistentVolume:
   metadata: {name, labels: {topology.kubernetes.io/, failure-domain.beta.kubernetes.io/}}
   spec: {accessModes, nodeAffinity, claimRef: {namespace, name}}
   status: {phase}
+Job:
+  metadata: {name, namespace, uid}
+  spec: {activeDeadlineSeconds}
+  status: {startTime}
 ResourceQuota:
   metadata: {name, namespace}
   spec: {hard, scopes, scopeSelector}

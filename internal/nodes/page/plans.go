@@ -28,11 +28,10 @@ type plansView struct {
 	From, To time.Time
 	Zone     *time.Location // of all plans; UTC if they are of several
 	Verdict  verdict
-	Problems pagedList
+	Problems []problemSection
 	Gaps     pagedList
 
-	NeedsPerson bool // else the problems are only advice
-	PaceAdvice  string
+	PaceAdvice string
 
 	Timeline timelineView
 	Summary  []poolView
@@ -66,9 +65,31 @@ type problemView struct {
 	More     []string // what is left out
 }
 
-func newProblemView(p report.Plan) problemView {
-	shown, more := explain.Excerpt(p.Problems, maxFindings)
-	return problemView{p.NodePool, p.Zone, shown, more}
+// problemSection is the problems of all NodePools that stand under one heading.
+type problemSection struct {
+	Title string
+	pagedList
+}
+
+// problemSections keeps advice apart from what needs a person. It leaves out empty sections.
+func problemSections(plans []report.Plan, zone *time.Location) (all []problemSection, err error) {
+	for i, section := range report.AssessAll(plans).Sections() {
+		var views []problemView
+		for _, p := range plans {
+			shown, more := explain.Excerpt(p.Sections()[i].Problems, maxFindings)
+			if len(shown) > 0 {
+				views = append(views, problemView{p.NodePool, zone, shown, more})
+			}
+		}
+		list, err := newPagedList(fmt.Sprint("problems-", i), "NodePools", "problems.html", views, poolsPerPart)
+		if err != nil {
+			return nil, err
+		}
+		if len(views) > 0 {
+			all = append(all, problemSection{section.Title, list})
+		}
+	}
+	return all, nil
 }
 
 // windowRow is one opening of a window.
@@ -100,16 +121,12 @@ func zoneName(zone *time.Location) string {
 
 // WritePlans writes the part of the page that shows plans.
 func WritePlans(w io.Writer, plans []report.Plan, from, to time.Time) error {
-	v := plansView{From: from, To: to, Zone: report.CommonZone(plans), NeedsPerson: report.AssessAll(plans).NeedsPerson}
+	v := plansView{From: from, To: to, Zone: report.CommonZone(plans)}
 	v.Verdict, v.Timeline = newVerdict(report.Verdict(plans)), timeline{from, to}.view(plans, v.Zone)
-	var problems []problemView
 	var gaps []report.Gap
 	for i, p := range plans {
 		p.Zone, v.PaceAdvice = v.Zone, p.PaceAdvice
 		gaps = append(gaps, p.Gaps...)
-		if len(p.Problems) > 0 {
-			problems = append(problems, newProblemView(p))
-		}
 		one, err := newPoolView(p, fmt.Sprintf("pool-%d", i), from, to)
 		if err != nil {
 			return err
@@ -118,7 +135,7 @@ func WritePlans(w io.Writer, plans []report.Plan, from, to time.Time) error {
 		v.Summary = append(v.Summary, one)
 	}
 	var errs [3]error
-	v.Problems, errs[0] = newPagedList("problems", "NodePools with problems", "problems.html", problems, poolsPerPart)
+	v.Problems, errs[0] = problemSections(plans, v.Zone)
 	v.Pools, errs[1] = newPagedList("pools", "NodePools", "pools.html", v.Summary, poolsPerPart)
 	v.Gaps, errs[2] = newPagedList("gaps", "workloads", "gaps.html", gaps, nodesPerPart)
 	if err := errors.Join(errs[:]...); err != nil {

@@ -73,9 +73,10 @@ func planRequest(r Request) (html, verdict string, err error) {
 		}
 	}
 	sentences := []string{"Nothing is lost, and no finding is fatal."}
-	if text, _ := report.WhyPlansFail(plans); text != "" {
-		sentences[0] = text + "."
-	} else if report.AssessAll(plans).NeedsPerson {
+	failure, kind := report.WhyPlansFail(plans)
+	if kind == report.NothingRotates || kind == report.NodesExpire {
+		sentences[0] = failure + "."
+	} else if !report.AssessAll(plans).IsAllClear() {
 		sentences[0], _ = report.Verdict(plans)
 	}
 	for _, n := range objects.Notes {

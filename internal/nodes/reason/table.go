@@ -373,8 +373,13 @@ var (
 	})
 	AttemptsKeepFailing = define(Row{
 		Code: "AttemptsKeepFailing", Scope: Warning, NeedsPerson: true,
-		Meaning: "Only in the commands: two or more attempts for a node have failed. The forecast assumes that the next one works, so it shows the node as at risk.",
+		Meaning: "Only in the commands: two or more attempts for a node have failed, so the cause probably lasts. The node is at risk.",
 		Remedy:  "Repair the cause that the message quotes. See [RotationFailed](#rotationfailed).",
+	})
+	NodePoolNotReady = define(Row{
+		Code: "NodePoolNotReady", Scope: Warning, NeedsPerson: true,
+		Meaning: "Only in the commands: Karpenter does not call the NodePool Ready, and launches no node for it. Its nodes are at risk.",
+		Remedy:  "Repair what the message names. `kubectl describe nodepool NODEPOOL` shows Karpenter's conditions.",
 	})
 	ZoneNotRequired = define(Row{
 		Code: "ZoneNotRequired", Scope: Warning,

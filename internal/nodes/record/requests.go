@@ -12,3 +12,6 @@ const (
 	RequestWindow = "true" // rotate in the next window
 	RequestNow    = "now"  // rotate also outside windows
 )
+
+// TrialAuthor is who asks for the rotations of a trial, and owns the hook with which it provokes a failure.
+const TrialAuthor = "tasuki try"

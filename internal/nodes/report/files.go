@@ -9,12 +9,14 @@ import (
 	"reflect"
 	"regexp"
 	"slices"
+	"sort"
 	"strings"
 	"sync"
 	"sync/atomic"
 
 	"github.com/awslabs/operatorpkg/status"
 	appsv1 "k8s.io/api/apps/v1"
+	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
@@ -47,6 +49,7 @@ func ManifestKinds(policyDefinition []byte) []manifest.Kind {
 		{APIVersion: "policy/v1", Kind: "PodDisruptionBudget", New: func() any { return &policyv1.PodDisruptionBudget{} }},
 		{APIVersion: "v1", Kind: "PersistentVolume", New: func() any { return &corev1.PersistentVolume{} }},
 		{APIVersion: "v1", Kind: "ResourceQuota", New: func() any { return &corev1.ResourceQuota{} }},
+		{APIVersion: "batch/v1", Kind: "Job", New: func() any { return &batchv1.Job{} }},
 		{APIVersion: "apps/v1", Kind: "Deployment", New: func() any { return &appsv1.Deployment{} }},
 		{APIVersion: "apps/v1", Kind: "StatefulSet", New: func() any { return &appsv1.StatefulSet{} }},
 		{APIVersion: "apps/v1", Kind: "ReplicaSet", New: func() any { return &appsv1.ReplicaSet{} }},
@@ -103,7 +106,7 @@ var listIndex = regexp.MustCompile(`\[\d+\]`)
 // ObjectsFromManifests returns the objects of files. What the files leave out is assumed to be well: a NodeClaim or a pod without a status
 // is Ready, and if there are no Nodes at all, each NodeClaim has one. The notes say which objects are ignored.
 func ObjectsFromManifests(read []manifest.Object) (o Objects, notes []string, err error) {
-	unknown := map[string]bool{}
+	unknown, jobs := map[string]bool{}, jobEnds{}
 	o.workloads, o.Pods = &sync.Map{}, make([]corev1.Pod, 0, len(read)) // most objects of a large input are pods
 	for _, r := range read {
 		for _, field := range r.Unknown {
@@ -128,10 +131,14 @@ func ObjectsFromManifests(read []manifest.Object) (o Objects, notes []string, er
 			o.Pods = append(o.Pods, *v)
 		case *policyv1.PodDisruptionBudget:
 			o.Budgets = append(o.Budgets, *v)
+		case *batchv1.Job:
+			jobs.add(v)
 		case client.Object:
 			o.workloads.Store(workloadKey{r.Kind, client.ObjectKeyFromObject(v)}, v)
 		}
 	}
+	o.sortByName()
+	jobs.applyTo(o.Pods)
 	o.fillGaps()
 	o.index = newPodIndex(o.Pods, o.Budgets)
 	o.fillBudgetStatus()
@@ -165,6 +172,25 @@ func ObjectsFromManifests(read []manifest.Object) (o Objects, notes []string, er
 	}
 	slices.Sort(notes)
 	return o, notes, nil
+}
+
+// sortByName gives the objects the order in which a cluster lists them, so that no answer depends on the order of the files.
+func (o *Objects) sortByName() {
+	sortObjects(o.Policies)
+	sortObjects(o.NodePools)
+	sortObjects(o.NodeClaims)
+	sortObjects(o.Pods)
+	sortObjects(o.Budgets)
+}
+
+func sortObjects[T any, P interface {
+	*T
+	client.Object
+}](all []T) {
+	sort.Slice(all, func(i, j int) bool { // slices.SortFunc would copy two large objects for each comparison
+		a, b := P(&all[i]), P(&all[j])
+		return cmp.Or(cmp.Compare(a.GetNamespace(), b.GetNamespace()), cmp.Compare(a.GetName(), b.GetName())) < 0
+	})
 }
 
 // fillGaps adds what files usually leave out.
@@ -272,11 +298,15 @@ func (o objectReader) List(_ context.Context, into client.ObjectList, _ ...clien
 	return nil
 }
 
-func allOfType[T any](objects *sync.Map) (all []T) {
+func allOfType[T any, P interface {
+	*T
+	client.Object
+}](objects *sync.Map) (all []T) {
 	for _, object := range objects.Range {
 		if v, ok := object.(*T); ok {
 			all = append(all, *v)
 		}
 	}
+	sortObjects[T, P](all)
 	return all
 }

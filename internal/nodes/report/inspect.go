@@ -139,24 +139,28 @@ func (i *Inspector) Explain(ctx context.Context, name, claim string) (explain.Ex
 	var x explain.Explanation
 	own, now := pools[slices.IndexFunc(pools, func(p pool) bool { return p.NodePool.Name == name })], i.Now()
 	err = answer(ctx, []pool{own}, func() { x = explain.Explain(*own.Snapshot, claim, objects.evidence(), now) })
+	controller, problems := objects.findController(ctx, i.Client, i.Namespace, now), explain.RiskProblems(own.Snapshot, now)
 	if err == nil && i.LookAhead {
-		x.Problems, err = objects.problemsOf(ctx, pools, name, claim, now)
+		var plans []Plan
+		plans, err = objects.plan(ctx, pools, []string{name}, controller, now, now.AddDate(0, 0, DefaultDays), suggestSpeedIfQuick)
+		problems = AssessAll(plans).Problems
 	}
 	if err != nil {
 		return explain.Explanation{}, err
 	}
-	if why := i.whyNoController(ctx, objects); why != "" && (x.Policy != "" || x.Rotation != nil) {
-		explainWithoutController(&x, why)
+	x.Problems = problemsOf(claim, problems)
+	if controller.absence != "" && (x.Policy != "" || x.Rotation != nil) {
+		explainWithoutController(&x, controller.absence)
 	}
 	return x, nil
 }
 
-// problemsOf returns what needs a person in the plan of a NodePool. With a claim, it leaves out the problems of other nodes.
-func (o Objects) problemsOf(ctx context.Context, all []pool, name, claim string, now time.Time) ([]explain.Problem, error) {
-	plans, err := o.plan(ctx, all, []string{name}, now, now.AddDate(0, 0, DefaultDays), suggestSpeedIfQuick)
-	return slices.DeleteFunc(AssessAll(plans).ForPerson(), func(p explain.Problem) bool {
-		return claim != "" && len(p.Nodes) > 0 && !slices.Contains(p.Nodes, claim)
-	}), err
+// problemsOf returns the problems without the advice. With a claim, it leaves out those of other nodes.
+func problemsOf(claim string, all []explain.Problem) []explain.Problem {
+	return slices.DeleteFunc(all, func(p explain.Problem) bool {
+		isOfOthers := claim != "" && len(p.Nodes) > 0 && !slices.Contains(p.Nodes, claim)
+		return isOfOthers || p.Consequence == explain.Advice
+	})
 }
 
 func (i *Inspector) observer(o Objects) *cluster.Observer {

@@ -37,7 +37,7 @@ func lossNotes(s *rotation.Snapshot, plan Plan) (notes []string) {
 	}
 	p := s.Governance.Policy
 	if p.WaitForPods && budgets {
-		notes = append(notes, "surge.waitForPods is on, but the forecast cannot know when a budget opens: a drainBlocked node is replaced if that happens before its last window closes")
+		notes = append(notes, "surge.waitForPods is on, but the forecast cannot know when a budget opens: a node that it holds up is replaced if that happens before its last window closes")
 	}
 	if p.HandsOver && budgets && (len(s.HandOverNamespaces) == 0 || !hasWorkloads(s)) {
 		notes = append(notes, "surge.restartSingleReplicas is on, but the forecast needs the Deployments, and the rights of the controller from the status of the policy: apply it, then run tasuki plan on the cluster")

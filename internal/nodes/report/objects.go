@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	policyv1 "k8s.io/api/policy/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -28,6 +29,10 @@ type Objects struct {
 	Empty  []string        // the files that have no document
 	Files  []manifest.File // without secrets, for a page; empty if the objects are from a cluster
 
+	ReadAt time.Time // set it if a plan begins at another time: it says whether the lease of the controller is old
+
+	isPreview bool // of policies for a cluster in which no controller has worked yet
+
 	live      client.Reader // for what only some decisions need
 	workloads *sync.Map     // by workloadKey; those of the files, or those that were read so far
 	fromFiles bool
@@ -45,6 +50,9 @@ func ReadCluster(ctx context.Context, from client.Reader) (Objects, error) {
 	if err != nil {
 		return Objects{}, err
 	}
+	if err := o.readJobs(ctx); err != nil {
+		return Objects{}, err
+	}
 	err = cluster.EachPage(ctx, from, func(page *policyv1.PodDisruptionBudgetList) {
 		for _, b := range page.Items {
 			cluster.Trim(&b)
@@ -60,6 +68,7 @@ func ReadCluster(ctx context.Context, from client.Reader) (Objects, error) {
 // WithPolicies returns the objects as they are after these policies have been applied: each replaces the one of its name.
 func (o Objects) WithPolicies(applied []v1alpha1.RotationPolicy) Objects {
 	before := o.Policies
+	o.isPreview = !slices.ContainsFunc(before, func(p v1alpha1.RotationPolicy) bool { return p.Status.ObservedGeneration > 0 })
 	o.Policies = slices.Clone(o.Policies)
 	for _, p := range applied {
 		if i := slices.IndexFunc(o.Policies, func(old v1alpha1.RotationPolicy) bool { return old.Name == p.Name }); i >= 0 {

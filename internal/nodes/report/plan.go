@@ -65,10 +65,15 @@ type Plan struct {
 
 	// What stops all rotations, and does not end by itself in this time. Omitted if nothing does.
 	Stopped *rotation.Reason `json:"stopped,omitempty"`
-	// Nodes that are not lost in this time, and that the plan still cannot promise.
+	// Nodes that the plan can neither promise to replace, nor call lost for sure.
 	AtRisk []NodeAtRisk `json:"atRisk"`
 	// What the plan has not seen, and assumes to be well: nodes, pods, budgets, or the places of pods that wait for new nodes.
 	Unseen []Unseen `json:"unseen"`
+	// What the plan could not check: whether a controller runs (controller), whether Karpenter calls the NodePool Ready (nodePool), or whether
+	// the cluster accepts its placeholder (placeholder). Omitted if it has checked all.
+	Unchecked []Check `json:"unchecked,omitempty"`
+	// When the forecast has reached its most rotations, and stops. Omitted if it covers the whole time.
+	ForecastStops time.Time `json:"forecastStops,omitzero"`
 
 	Cost        *forecast.Cost     `json:"cost"` // null if no rotation can start
 	Findings    []rotation.Finding `json:"findings"`
@@ -87,6 +92,7 @@ type Plan struct {
 	Zone       *time.Location              `json:"-"` // of the windows; UTC if they have several
 	Lives      []forecast.Lifetime         `json:"-"`
 	Active     []explain.Progress          `json:"-"` // rotations under way
+	Mentions   explain.Mentions            `json:"-"`
 	Reason     rotation.Reason             `json:"-"` // why the controller writes nothing now
 }
 
@@ -155,14 +161,28 @@ func (o Objects) PlanPools(ctx context.Context, names []string, now, to time.Tim
 	if len(pools) == 0 {
 		return nil, errors.New("there is no NodePool to plan for")
 	}
-	return o.plan(ctx, pools, names, now, to, suggestSpeed)
+	var controller presence
+	if !o.fromFiles {
+		controller = o.findController(ctx, o.live, cluster.DefaultNamespace, cmp.Or(o.ReadAt, now))
+	}
+	if o.isPreview {
+		controller.absence = ""
+	}
+	if o.published().Controller == nil { // people plan before they replace node-rotation-controller
+		snapshotsToPlan(pools)
+	}
+	return o.plan(ctx, pools, names, controller, now, to, suggestSpeed)
 }
 
 // speedAdviser is suggestSpeed, or something quicker.
 type speedAdviser func(s *rotation.Snapshot, turns []forecast.ExpectedRotation, shared bool, now, to time.Time) string
 
 // plan plays all pools, and returns the plans of those that are chosen.
-func (o Objects) plan(ctx context.Context, pools []pool, names []string, now, to time.Time, advise speedAdviser) ([]Plan, error) {
+func (o Objects) plan(ctx context.Context, pools []pool, names []string, controller presence, now, to time.Time, advise speedAdviser) ([]Plan, error) {
+	ofController := make([][]explain.Problem, len(pools)) // the forecast shows what a controller would do
+	for i, p := range pools {
+		ofController[i] = controllerProblems(p.Snapshot, controller, now)
+	}
 	snapshots := snapshotsToPlan(pools)
 	var idle []string
 	if len(names) == 0 {
@@ -172,15 +192,16 @@ func (o Objects) plan(ctx context.Context, pools []pool, names []string, now, to
 	err := answer(ctx, pools, func() {
 		plans = nil
 		turns := forecast.ForecastPools(snapshots, now, to)
-		further, otherwise := lookFurther(snapshots, turns, now, to), lostInAnotherOrder(snapshots, now, to)
+		further, uncertain := lookFurther(snapshots, turns, now, to), uncertainNodes(snapshots, turns, now, to)
 		advice := finding.PaceAdvice(snapshots, func(pool string) bool { return isChosen(names, pool) }, now)
 		for i, s := range snapshots {
 			if !isChosen(names, s.NodePool.Name) {
 				continue
 			}
-			plan := planPool(s, turns[i], further[i], otherwise, advise(s, turns[i], len(snapshots) > 1, now, to), now, to)
+			plan := planPool(s, turns[i], further[i], uncertain, advise(s, turns[i], len(snapshots) > 1, now, to), now, to)
 			plan.Choice = explainChoice(cluster.MatchingPolicies(o.nodePool(plan.NodePool), o.Policies), plan.Policy)
 			plan.Unseen, plan.Idle, plan.PaceAdvice = o.unseen(s, now), idle, advice
+			plan.Unchecked, plan.Assessment = uncheckedIn(s, controller), explain.Assess(ofController[i], plan.Problems)
 			plan.Gaps, plan.TwoPods = fatesIn(s, now)
 			plans = append(plans, plan)
 		}
@@ -211,10 +232,10 @@ func explainChoice(matching []*v1alpha1.RotationPolicy, governing *string) strin
 	return fmt.Sprintf("%s, with the most constraints of those that select this NodePool: %s", *governing, strings.Join(all, ", "))
 }
 
-func planPool(s *rotation.Snapshot, turns, further []forecast.ExpectedRotation, lostOtherwise map[string]bool, faster string, now, to time.Time) Plan {
+func planPool(s *rotation.Snapshot, turns, further []forecast.ExpectedRotation, uncertain map[string]NodeAtRisk, faster string, now, to time.Time) Plan {
 	out := Plan{
 		NodePool: s.NodePool.Name, Nodes: len(s.NodeClaims), ExpireAfter: "Never", Occurrences: []PlanOccurrence{}, Findings: []rotation.Finding{}, Forecast: []PlanTurn{}, HeldUp: []explain.HeldUpNode{},
-		AtRisk: []NodeAtRisk{}, Turns: turns, Zone: time.UTC,
+		AtRisk: []NodeAtRisk{}, Turns: turns, Zone: time.UTC, Mentions: explain.MentionsOf(s), ForecastStops: forecast.StoppedAt(s, turns, now, to).UTC(),
 	}
 	out.Lives = forecast.Lifetimes(*s, out.Turns, now)
 	d := finding.Decide(*s, now)
@@ -241,9 +262,9 @@ func planPool(s *rotation.Snapshot, turns, further []forecast.ExpectedRotation, 
 		if terms.Expires {
 			through = p.ThroughputFor(s.NodePool)
 		}
-		out.Notes, out.Cost = planNotes(s, through, now), forecast.EstimateCost(*s, turns, further, now, to)
+		out.Notes, out.Cost = planNotes(s, through, now), forecast.EstimateCost(*s, turns, further, now, cmp.Or(out.ForecastStops, to))
 		out.HeldUp, out.DriftEnds = explain.HeldUpNodes(*s, now, to), driftEnds(s, turns)
-		out.addRisks(s, further, lostOtherwise, now, to)
+		out.addRisks(s, further, uncertain, now, to)
 		for _, w := range p.Windows.Between(now, to) {
 			out.Occurrences = append(out.Occurrences, PlanOccurrence{cmp.Or(w.Start, now).UTC(), cmp.Or(w.End, to).UTC()})
 		}
@@ -254,6 +275,8 @@ func planPool(s *rotation.Snapshot, turns, further []forecast.ExpectedRotation, 
 	}
 	out.LeadTime, out.AgeThreshold = terms.LeadTime.String(), terms.Threshold.String()
 	out.Chances, out.Capacity = terms.Chances, through.Capacity
+	out.Assessment = out.assess(remedies{s, now, faster, map[string][]finding.Hold{}}, d)
+	out.AtRisk = out.nodesAtRisk()
 	risks := map[string]string{}
 	for _, r := range out.AtRisk {
 		risks[r.NodeClaim] = r.Reason
@@ -269,7 +292,6 @@ func planPool(s *rotation.Snapshot, turns, further []forecast.ExpectedRotation, 
 		out.Forecast = append(out.Forecast, turn)
 	}
 	out.Notes = append(out.Notes, lossNotes(s, out)...)
-	out.Assessment = out.assess(remedies{s, now, faster, map[string][]finding.Hold{}}, d)
 	return out
 }
 

@@ -32,6 +32,7 @@ func (o Objects) pools(ctx context.Context, r *cluster.Observer, names []string,
 		}
 		s.BudgetsUnread = o.index != nil && o.index.budgetsError != nil
 		s.MayEvict = r.MayEvict != nil && r.MayEvict()
+		s.DryRun = o.placeholderDryRun(of.Name, r.Namespace)
 		var writeError string
 		err := p.reading.Answer(ctx, func() {
 			if len(record.ActiveClaims(of.Annotations)) == 0 { // people want to know it also while nothing else could start

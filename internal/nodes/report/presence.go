@@ -22,37 +22,67 @@ import (
 // maxSilence is how long a controller may give no sign of life. A standby takes over in half of this time.
 const maxSilence = 30 * time.Second
 
-// whyNoController returns what shows that no controller runs (N-124). It returns "" if one runs, or if the user cannot find out.
+// presence is what a command can find out about the controller (N-124). If it is zero, nothing shows whether one runs.
+type presence struct {
+	runs    bool
+	absence string // what shows that none runs
+}
+
+// whyNoController returns what shows that no controller runs. It returns "" if one runs, or if the user cannot find out.
 func (i *Inspector) whyNoController(ctx context.Context, o Objects) string {
-	isOld := func(t time.Time) bool { return i.Now().Sub(t) > maxSilence }
+	return o.findController(ctx, i.Client, i.Namespace, i.Now()).absence
+}
+
+// findController looks in namespace, unless the controller has published its own.
+func (o Objects) findController(ctx context.Context, from client.Reader, namespace string, now time.Time) presence {
+	isOld := func(t time.Time) bool { return now.Sub(t) > maxSilence }
+	absent := func(format string, args ...any) presence {
+		return presence{absence: "no controller runs: " + fmt.Sprintf(format, args...)}
+	}
 	var lease coordinationv1.Lease
-	key := client.ObjectKey{Namespace: i.observer(o).Namespace, Name: cluster.LeaseName}
-	_, leaseErr := cluster.GetObject(ctx, i.Client, key, &lease)
+	key := client.ObjectKey{Namespace: o.namespaceOr(namespace), Name: cluster.LeaseName}
+	_, leaseErr := cluster.GetObject(ctx, from, key, &lease)
 	renewed := lease.Spec.RenewTime
 	if renewed != nil && !isOld(renewed.Time) {
-		return ""
+		return presence{runs: true}
 	}
 	// A Ready pod outweighs an old lease, because the clock of this machine can be wrong.
-	replicas, err := cluster.ChartPods(ctx, i.Client)
+	replicas, err := cluster.ChartPods(ctx, from)
 	if err != nil || slices.ContainsFunc(replicas, func(p corev1.Pod) bool { return pods.IsReady(&p) }) {
-		return ""
+		return presence{runs: err == nil}
 	}
 	// Of a controller that publishes nothing, only its lease and its pods show how it runs.
 	settings := cmp.Or(o.published().Controller, &v1alpha1.ControllerSettings{LeaderElect: renewed != nil, FromChart: len(replicas) > 0})
 	switch {
 	case settings.LeaderElect && renewed != nil:
-		return fmt.Sprintf("no controller runs: its lease %s was last renewed at %s", key, renewed.UTC().Format(time.RFC3339))
+		return absent("its lease %s was last renewed at %s", key, renewed.UTC().Format(time.RFC3339))
 	case settings.LeaderElect && leaseErr == nil:
-		return fmt.Sprintf("no controller runs: its lease %s is gone", key)
+		return absent("its lease %s is gone", key)
 	case settings.FromChart:
-		return "no controller runs: it has no Ready pod"
+		return absent("it has no Ready pod")
 	}
 	for _, p := range o.Policies {
 		if p.Generation > 0 && p.Status.ObservedGeneration == 0 && isOld(p.CreationTimestamp.Time) {
-			return fmt.Sprintf("no controller runs: RotationPolicy %s has never got a status", p.Name)
+			return absent("RotationPolicy %s has never got a status", p.Name)
 		}
 	}
-	return ""
+	return presence{}
+}
+
+// controllerProblems returns why no controller works for a pool: none runs, or node-rotation-controller does, also while no window is open.
+func controllerProblems(s *rotation.Snapshot, c presence, now time.Time) (all []explain.Problem) {
+	p := s.Governance.Policy
+	if p != nil && p.Invalid == "" && s.Reads.OtherController.Has(rotation.OtherController{}) {
+		for why := range s.AllReasonsNotToStart(p, nil, now) {
+			if why.Code == reason.OtherController {
+				all = append(all, explain.NewProblem(s.NodePool.Name, explain.NothingRotates, why))
+			}
+		}
+	}
+	if c.absence != "" && (p != nil || len(s.Rotations()) > 0) {
+		all = append(all, explain.NewProblem(s.NodePool.Name, explain.NothingRotates, rotation.Reason{Code: reason.NoController, Message: c.absence}))
+	}
+	return all
 }
 
 // explainWithoutController puts the missing controller first, and removes what only a controller would do.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/human"
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
+	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
@@ -18,7 +19,7 @@ func (p Plan) assess(r remedies, d rotation.Decision) explain.Assessment {
 	hasCause := func(in []explain.Problem, code reason.Code) bool {
 		return slices.ContainsFunc(in, func(p explain.Problem) bool { return p.Cause == code })
 	}
-	all = append(all, slices.DeleteFunc(explain.Faults(r.pool, d, p.Active), func(f explain.Problem) bool { return hasCause(all, f.Cause) })...)
+	all = append(all, slices.DeleteFunc(explain.Faults(r.pool, d, p.Active, r.now), func(f explain.Problem) bool { return hasCause(all, f.Cause) })...)
 	// The finding WorkloadDownAgain says the same as that stop, and a fatal one says more than any.
 	if why := p.Stopped; why != nil && why.Code != reason.WorkloadAtRisk && !hasCause(all, why.Code) && !p.HasFatalFinding() {
 		all = append(all, r.problem(explain.Stopped, why.Code, "it is stopped: "+why.Message))
@@ -36,6 +37,9 @@ func (p Plan) assess(r remedies, d rotation.Decision) explain.Assessment {
 
 func (p Plan) findingProblems() (all []explain.Problem) {
 	for _, f := range p.Findings {
+		if f.Code == string(reason.AttemptsKeepFailing) { // it is among the faults, with its node
+			continue
+		}
 		problem := explain.NewProblem(p.NodePool, p.consequenceOf(f), rotation.Reason{Code: reason.Code(f.Code), Message: f.Message, Remedy: f.Remedy})
 		problem.Severity = f.Severity
 		all = append(all, problem)
@@ -74,7 +78,7 @@ func (p Plan) lossProblems(r remedies) (all []explain.Problem) {
 	lost, first := human.Groups[alike]{}, map[alike]time.Time{}
 	for _, t := range p.Turns {
 		if why := reason.Code(t.Lost); why != "" {
-			key := alike{why, "will expire without a replacement", r.remedyFor(why, t.NodeClaim)}
+			key := alike{why, r.describeLoss(why, t.NodeClaim), r.remedyFor(why, t.NodeClaim)}
 			lost.Add(key, t.NodeClaim)
 			first[key] = cmp.Or(first[key], t.Deadline.UTC())
 		}
@@ -95,12 +99,12 @@ func (p Plan) riskProblems(r remedies) (all []explain.Problem) {
 		first[key] = cmp.Or(first[key], n.Detail)
 	}
 	for key, nodes := range atRisk.All {
-		all = append(all, r.problem(explain.AtRisk, key.cause, "at risk: "+first[key], nodes...))
+		all = append(all, r.problem(explain.AtRisk, key.cause, explain.AtRiskPrefix+first[key], nodes...))
 	}
 	return all
 }
 
-// holdProblems returns a problem for each thing that would hold up nodes now. A job that ends in time is only worth advice.
+// holdProblems returns a problem for each thing that would hold up nodes now. It is as bad as on the worst of its nodes.
 func (p Plan) holdProblems(r remedies) (all []explain.Problem) {
 	isLost := map[string]bool{}
 	for _, t := range p.Turns {
@@ -109,19 +113,46 @@ func (p Plan) holdProblems(r remedies) (all []explain.Problem) {
 	position := map[string]int{} // by the name of the blocker, because the words about a budget differ from node to node
 	for _, node := range p.HeldUp {
 		for _, h := range r.holdsOn(node.NodeClaim) {
-			if i, known := position[h.Kind+h.Name]; known {
-				all[i].Nodes = slices.Compact(append(all[i].Nodes, node.NodeClaim))
-				continue
+			leadsTo := consequenceOfHold(h, isLost[node.NodeClaim])
+			i, known := position[h.Kind+h.Name]
+			if !known {
+				i = len(all)
+				position[h.Kind+h.Name], all = i, append(all, explain.Problem{})
 			}
-			leadsTo, why := explain.Hindered, rotation.Reason{Code: reason.DrainBlocked, Message: "held up by " + h.String(), Remedy: h.Remedy()}
-			if !h.Until.IsZero() {
-				why.Message += "; the plan expects that to end by " + times.FormatTime(h.Until)
-				if !isLost[node.NodeClaim] || !h.CanCostNode() {
-					leadsTo, why.Remedy = explain.Advice, cmp.Or(h.Precaution(), "nothing, unless it takes longer")
-				}
+			nodes := slices.Compact(append(all[i].Nodes, node.NodeClaim))
+			if !known || leadsTo.NeedsPerson() && !all[i].Consequence.NeedsPerson() {
+				all[i] = explain.NewProblem(p.NodePool, leadsTo, describeHold(h, leadsTo), node.NodeClaim)
 			}
-			position[h.Kind+h.Name], all = len(all), append(all, explain.NewProblem(p.NodePool, leadsTo, why, node.NodeClaim))
+			all[i].Nodes = nodes
 		}
 	}
 	return all
+}
+
+// consequenceOfHold returns Advice if the hold ends in time: by itself, or because of a remedy that the policy has.
+func consequenceOfHold(h finding.Hold, nodeIsLost bool) explain.Consequence {
+	endsInTime := !h.Until.IsZero() && (!nodeIsLost || !h.CanCostNode())
+	if endsInTime || h.AwaitsCordon() || h.IsForced() {
+		return explain.Advice
+	}
+	return explain.Hindered
+}
+
+func describeHold(h finding.Hold, leadsTo explain.Consequence) rotation.Reason {
+	why := rotation.Reason{Code: reason.DrainBlocked, Message: "held up by " + h.String(), Remedy: h.Remedy()}
+	if !h.Until.IsZero() {
+		why.Message += "; the plan expects that to end by " + times.FormatTime(h.Until)
+	}
+	switch {
+	case leadsTo != explain.Advice:
+	case h.AwaitsCordon():
+		why.Message += "; the plan expects its operator to move the pod when tasuki cordons the node"
+		why.Remedy = "nothing, if the operator reacts to a cordon"
+	case h.IsForced() && h.CanCostNode():
+		why.Message += "; surge.forceBlockedNodes ends the pod in the node's last window"
+		why.Remedy = "nothing; to spare the pod, " + why.Remedy
+	default:
+		why.Remedy = cmp.Or(h.Precaution(), "nothing, unless it takes longer")
+	}
+	return why
 }

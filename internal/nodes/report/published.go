@@ -2,6 +2,7 @@ package report
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -65,7 +66,38 @@ func (o Objects) writeError(pool *karpv1.NodePool, s *rotation.Snapshot, now tim
 	}
 	// An older controller does not list the NodePools. They are those in which a write is still due.
 	if slices.Contains(status.WriteFailedNodePools, pool.Name) || len(status.WriteFailedNodePools) == 0 && len(rotation.Decide(*s, now).Plan) > 0 {
-		return ready.Message
+		return partAbout(pool.Name, ready.Message)
 	}
 	return ""
+}
+
+// namespaceOr returns the namespace that the controller has published, or the given one.
+func (o Objects) namespaceOr(namespace string) string {
+	c := o.published().Controller
+	if c == nil {
+		return namespace
+	}
+	return c.Namespace
+}
+
+// placeholderDryRun returns what the controller has published about the next placeholder of a NodePool. A preview may give the pool another policy.
+func (o Objects) placeholderDryRun(pool, namespace string) rotation.PlaceholderDryRun {
+	for _, p := range o.Policies {
+		for _, run := range p.Status.PlaceholderDryRuns {
+			if run.NodePool == pool {
+				return rotation.PlaceholderDryRun{IsDone: true, Namespace: namespace, NodeClaim: run.NodeClaim, Refusal: run.Refusal}
+			}
+		}
+	}
+	return rotation.PlaceholderDryRun{Namespace: namespace}
+}
+
+// partAbout returns what a message about several NodePools says about one of them, or all of it if it does not name that one.
+func partAbout(pool, message string) string {
+	for part := range strings.SplitSeq("; "+message, "; NodePool ") {
+		if strings.HasPrefix(part, pool+": ") {
+			return "NodePool " + part
+		}
+	}
+	return message
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tasuki-io/tasuki/internal/human"
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
 	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
@@ -36,7 +37,10 @@ func (r remedies) holdsOn(claim string) []finding.Hold {
 			r.holds[name] = finding.HoldsOn(r.pool, c, r.now)
 		}
 	}
-	return r.holds[name]
+	if !isLaterNode(claim) {
+		return r.holds[name]
+	}
+	return slices.DeleteFunc(slices.Clone(r.holds[name]), finding.Hold.EndsWithNode)
 }
 
 // remedyFor returns what saves a node from a cause, or "" if the table of reasons says it.
@@ -71,7 +75,7 @@ func (r remedies) remedyFor(cause reason.Code, claim string) string {
 			return "Leave a window open before then, or raise expireAfter."
 		}
 	default:
-		if lacksTurn(cause) {
+		if forecast.LacksTurn(cause) {
 			return cmp.Or(r.faster, "Add hours to the windows. tasuki init finds hours that fit.")
 		}
 	}
@@ -85,10 +89,22 @@ func (r remedies) needsSurge(claim string) bool {
 	return c != nil && r.pool.WhyNoRoomAfter(c) != ""
 }
 
-// lacksTurn reports whether a node is lost only because others were replaced in its time.
-func lacksTurn(cause reason.Code) bool {
-	return cause.Scope() == reason.OfRotation && !cause.NeedsPerson() ||
-		slices.Contains([]reason.Code{reason.OutOfWindow, reason.Eligible, reason.Cooldown, reason.Disruption, reason.InFlight}, cause)
+// describeLoss names the jobs that cost a node. Whatever else holds it up is certain, and a problem of its own.
+func (r remedies) describeLoss(cause reason.Code, claim string) string {
+	const loss = "will expire without a replacement"
+	if cause != reason.DrainBlocked {
+		return loss
+	}
+	var jobs []string
+	for _, h := range r.holdsOn(claim) {
+		if !h.Until.IsZero() && h.CanCostNode() && !slices.Contains(jobs, h.Workload) {
+			jobs = append(jobs, h.Workload)
+		}
+	}
+	if len(jobs) == 0 {
+		return loss
+	}
+	return loss + " because of " + human.Some(jobs, maxNamesInNote)
 }
 
 // isLaterNode reports whether a NodeClaim of a forecast does not exist yet.
@@ -96,7 +112,7 @@ func isLaterNode(claim string) bool { return strings.Contains(claim, "+") }
 
 // suggestSpeed returns the settings that let the fewest nodes expire, or "" if no other maxUnavailable helps. It takes several forecasts.
 func suggestSpeed(s *rotation.Snapshot, turns []forecast.ExpectedRotation, shared bool, now, to time.Time) string {
-	if !slices.ContainsFunc(turns, func(t forecast.ExpectedRotation) bool { return lacksTurn(reason.Code(t.Lost)) }) {
+	if !slices.ContainsFunc(turns, func(t forecast.ExpectedRotation) bool { return forecast.LacksTurn(reason.Code(t.Lost)) }) {
 		return ""
 	}
 	losses := forecast.CountLost(turns)

@@ -1,14 +1,17 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/internal/human"
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/explain"
 	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
@@ -39,6 +42,9 @@ const (
 func lookFurther(pools []*rotation.Snapshot, turns [][]forecast.ExpectedRotation, now, to time.Time) [][]forecast.ExpectedRotation {
 	var behind []*rotation.Snapshot
 	for i, s := range pools {
+		if !forecast.StoppedAt(s, turns[i], now, to).IsZero() {
+			continue
+		}
 		if forecast.IsBehind(s.Governance.Policy, forecast.Lifetimes(*s, turns[i], now), now, to) || isBlockedForGood(s, now) {
 			behind = append(behind, s)
 		}
@@ -63,22 +69,33 @@ func isBlockedForGood(s *rotation.Snapshot, now time.Time) bool {
 	return false
 }
 
-// lostInAnotherOrder returns the nodes that are lost if NodePools that want a turn at the same moment get it in the reverse order. Nobody can
-// tell which order the controller will have.
-func lostInAnotherOrder(pools []*rotation.Snapshot, now, to time.Time) map[string]bool {
-	governed := slices.DeleteFunc(slices.Clone(pools), func(s *rotation.Snapshot) bool { return s.Governance.Policy == nil })
-	lost := map[string]bool{}
-	if len(governed) > 1 {
-		slices.Reverse(governed)
-		for _, t := range slices.Concat(forecast.ForecastPools(governed, now, to)...) {
-			lost[t.NodeClaim] = t.Lost != ""
+// uncertainNodes returns the nodes whose fate depends on something that nobody can tell, by name: which of the NodePools that want a turn at the
+// same moment gets it, and how far a budget opens that an operator has closed.
+func uncertainNodes(pools []*rotation.Snapshot, turns [][]forecast.ExpectedRotation, now, to time.Time) map[string]NodeAtRisk {
+	uncertain, whyLost := map[string]NodeAtRisk{}, map[string]string{}
+	for _, t := range slices.Concat(turns...) {
+		whyLost[t.NodeClaim] = t.Lost
+	}
+	for _, t := range slices.Concat(forecast.ForecastPools(forecast.WithWideBudgets(pools, now), now, to)...) {
+		if (t.Lost == "") != (whyLost[t.NodeClaim] == "") {
+			uncertain[t.NodeClaim] = NodeAtRisk{t.NodeClaim, cmp.Or(t.Lost, whyLost[t.NodeClaim]), "whether it expires depends on how many evictions a PodDisruptionBudget allows when its operator opens it again"}
 		}
 	}
-	return lost
+	governed := slices.DeleteFunc(slices.Clone(pools), func(s *rotation.Snapshot) bool { return s.Governance.Policy == nil })
+	if len(governed) < 2 {
+		return uncertain
+	}
+	slices.Reverse(governed)
+	for _, t := range slices.Concat(forecast.ForecastPools(governed, now, to)...) {
+		if t.Lost != "" && whyLost[t.NodeClaim] == "" {
+			uncertain[t.NodeClaim] = NodeAtRisk{t.NodeClaim, string(reason.MaxRotations), "it expires if another NodePool gets its turn first"}
+		}
+	}
+	return uncertain
 }
 
-// addRisks adds what the schedule of a plan does not show (N-261), from the results of lookFurther and lostInAnotherOrder.
-func (p *Plan) addRisks(s *rotation.Snapshot, further []forecast.ExpectedRotation, lostOtherwise map[string]bool, now, to time.Time) {
+// addRisks adds what the schedule of a plan does not show (N-261), from the results of lookFurther and uncertainNodes.
+func (p *Plan) addRisks(s *rotation.Snapshot, further []forecast.ExpectedRotation, uncertain map[string]NodeAtRisk, now, to time.Time) {
 	policy := s.Governance.Policy
 	if why := finding.WhyStopped(s, now, to); why.Applies() {
 		p.Stopped = &why
@@ -93,17 +110,17 @@ func (p *Plan) addRisks(s *rotation.Snapshot, further []forecast.ExpectedRotatio
 	underway := s.Rotations()
 	for _, l := range p.Lives {
 		c := claims[l.NodeClaim]
-		if lostOtherwise[l.NodeClaim] && (l.Rotation == nil || l.Rotation.Lost == "") {
-			p.AtRisk = append(p.AtRisk, NodeAtRisk{l.NodeClaim, string(reason.MaxRotations), "it expires if another NodePool gets its turn first"})
+		if c != nil && finding.IsLeaving(s, c) {
 			continue
 		}
-		if c == nil || !c.Deleting.IsZero() || l.Due.IsZero() || l.Rotation != nil && l.Rotation.Lost != "" {
+		if uncertain[l.NodeClaim].Reason != "" {
+			p.AtRisk = append(p.AtRisk, uncertain[l.NodeClaim])
 			continue
 		}
-		risk := finding.RiskOf(c, now)
-		if s.Nodes[c.NodeName].IsDead(now) {
-			risk = rotation.Reason{Code: reason.NotReady, Message: "its Node is not Ready, and only a node that is Ready is replaced"}
+		if c == nil || l.Due.IsZero() || l.Rotation != nil && l.Rotation.Lost != "" {
+			continue
 		}
+		risk := finding.WhyBroken(s, c, now)
 		switch end, ends := later[c.Name]; {
 		case risk.Applies() || l.Rotation != nil:
 		case end.Lost != "":
@@ -124,6 +141,26 @@ func (p *Plan) addRisks(s *rotation.Snapshot, further []forecast.ExpectedRotatio
 	if s.NodePool.ExpireAfter == nil && policy.AgeThreshold > 0 && ages.Usual > policy.AgeThreshold+policy.Measure.Period+24*time.Hour {
 		p.TooOld = fmt.Sprintf("get %s old, although ageThreshold is %s", human.Duration(ages.Usual.Round(time.Hour)), human.Duration(policy.AgeThreshold))
 	}
+}
+
+// nodesAtRisk returns each node that a problem puts at risk, with the worst of them, unless the forecast loses it.
+func (p Plan) nodesAtRisk() []NodeAtRisk {
+	all, isListed := p.AtRisk, map[string]bool{}
+	for _, n := range all {
+		isListed[n.NodeClaim] = true
+	}
+	for _, t := range p.Turns {
+		isListed[t.NodeClaim] = isListed[t.NodeClaim] || t.Lost != ""
+	}
+	for _, problem := range p.LeadingTo(explain.AtRisk, explain.Retrying) {
+		for _, name := range problem.Nodes {
+			if !isListed[name] {
+				isListed[name] = true
+				all = append(all, NodeAtRisk{name, string(problem.Cause), strings.TrimPrefix(problem.Text, explain.AtRiskPrefix)})
+			}
+		}
+	}
+	return all
 }
 
 // unseen returns what the input lacks about a pool. A cluster shows all that it has, except what the user may not read.

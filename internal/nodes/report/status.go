@@ -22,29 +22,27 @@ func (i *Inspector) Overviews(ctx context.Context, names []string) ([]explain.Ov
 	if err := cmp.Or(err, objects.checkNames(names)); err != nil {
 		return nil, err
 	}
-	out, absence := []explain.Overview{}, i.whyNoController(ctx, objects)
+	out, controller := []explain.Overview{}, objects.findController(ctx, i.Client, i.Namespace, i.Now())
 	past, _ := i.readHistory(ctx, objects) // the table is right without it, except for expiries
 	evidence, now := objects.evidence(), i.Now()
-	var ofController [][]explain.Problem // a plan leaves these out, because people plan before they install
 	for _, p := range pools {
 		if !isChosen(names, p.NodePool.Name) {
 			continue
 		}
 		var o explain.Overview
-		var own []explain.Problem
-		if err := p.reading.Answer(ctx, func() { o, own = explain.Summarize(*p.Snapshot, evidence, now), rivalProblems(p.Snapshot, now) }); err != nil {
+		if err := p.reading.Answer(ctx, func() { o = explain.Summarize(*p.Snapshot, evidence, now) }); err != nil {
 			return nil, err
 		}
-		if absence != "" && (o.Policy != "" || o.Rotation != nil) {
-			o.Reason, o.Detail, o.Wake = string(reason.NoController), absence, time.Time{}
-			own = append(own, explain.NewProblem(o.NodePool, explain.NothingRotates, rotation.Reason{Code: reason.NoController, Message: absence}))
+		if controller.absence != "" && (o.Policy != "" || o.Rotation != nil) {
+			o.Reason, o.Detail, o.Wake = string(reason.NoController), controller.absence, time.Time{}
 			waitForController(o.Rotation, o.OtherRotations)
 		}
 		addLastExpiry(&o, past.Entries)
-		out, ofController = append(out, o), append(ofController, own)
+		o.Assessment = explain.Assess(controllerProblems(p.Snapshot, controller, now), o.Problems)
+		out = append(out, o)
 	}
 	if i.LookAhead && len(out) > 0 {
-		plans, err := objects.plan(ctx, pools, names, now, now.AddDate(0, 0, DefaultDays), suggestSpeedIfQuick)
+		plans, err := objects.plan(ctx, pools, names, controller, now, now.AddDate(0, 0, DefaultDays), suggestSpeedIfQuick)
 		if err != nil {
 			return nil, err
 		}
@@ -53,22 +51,7 @@ func (i *Inspector) Overviews(ctx context.Context, names []string) ([]explain.Ov
 			out[n].Assessment, out[n].Doubts = p.Assessment, doubts
 		}
 	}
-	for n := range out {
-		out[n].Assessment = explain.Assess(ofController[n], out[n].Problems)
-	}
 	return out, nil
-}
-
-// rivalProblems returns a problem if node-rotation-controller runs, also while no window is open.
-func rivalProblems(s *rotation.Snapshot, now time.Time) []explain.Problem {
-	if p := s.Governance.Policy; p != nil && p.Invalid == "" && s.Reads.OtherController.Has(rotation.OtherController{}) {
-		for why := range s.AllReasonsNotToStart(p, nil, now) {
-			if why.Code == reason.OtherController {
-				return []explain.Problem{explain.NewProblem(s.NodePool.Name, explain.NothingRotates, why)}
-			}
-		}
-	}
-	return nil
 }
 
 // mostNodesToTry is the size of a pool above which further forecasts would make status wait for seconds.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/tasuki-io/tasuki/internal/human"
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
@@ -19,7 +20,7 @@ type wording struct {
 
 // wordings has no text for what headlineOf and Summary count.
 var wordings = map[explain.Consequence]wording{
-	explain.NothingRotates:       {rotation.Fatal, "No node of NodePool %s can be replaced.", "No node is rotated: see the fatal findings"},
+	explain.NothingRotates:       {rotation.Fatal, "No node of NodePool %s can be replaced.", "No node is rotated"},
 	explain.WorkloadDown:         {rotation.Fatal, "A workload of NodePool %s gets no new pods.", "A workload gets no new pods"},
 	explain.NodesExpire:          {severity: rotation.Fatal},
 	explain.ExpireBetweenWindows: {rotation.Fatal, "The nodes of NodePool %s will expire in a gap between windows that is longer than their life.", "Its nodes expire between two windows: see the findings"},
@@ -27,8 +28,9 @@ var wordings = map[explain.Consequence]wording{
 	explain.LeftToExpiry:         {rotation.Warn, "The settings of NodePool %s leave its nodes to their expiry.", "Its nodes are left to their expiry: see the findings"},
 	explain.Stuck:                {rotation.Warn, "A node of NodePool %s is stuck in deletion.", "A node is stuck in deletion"},
 	explain.AtRisk:               {severity: rotation.Warn},
+	explain.Retrying:             {severity: rotation.Warn},
 	explain.TooOld:               {rotation.Warn, "", "Its nodes get much older than ageThreshold"},
-	explain.Hindered:             {rotation.Warn, "But NodePool %s needs a person.", "It needs a person"},
+	explain.Hindered:             {rotation.Warn, "", "It needs a person"},
 }
 
 // AssessAll returns the problems of all plans.
@@ -59,13 +61,12 @@ func Verdict(plans []Plan) (text string, severity rotation.Severity) {
 			sentences = append(sentences, headlineOf(some, governed))
 		}
 	}
+	sentences = append(sentences, whoActs(all, governed)...)
 	if len(sentences) == 0 {
-		if sentences = []string{promiseOf(governed)}; all.NeedsPerson {
-			sentences = append(sentences, headlineOf(all.ForPerson(), governed))
-		}
+		sentences = []string{promiseOf(governed)}
 	}
 	doubts := doubtsAbout(plans, governed)
-	if all.NeedsPerson {
+	if !all.IsAllClear() {
 		severity = wordings[all.Problems[0].Consequence].severity
 	} else if len(doubts) > 0 || poolsWhere(governed, Plan.hasNodes) == "" {
 		severity = rotation.Warn
@@ -73,20 +74,34 @@ func Verdict(plans []Plan) (text string, severity rotation.Severity) {
 	return strings.Join(append(sentences, doubts...), " "), severity
 }
 
+// whoActs ends a verdict. It says who has to act, unless the words about a worse problem leave no doubt.
+func whoActs(all explain.Assessment, governed []Plan) []string {
+	retrying := all.LeadingTo(explain.Retrying)
+	switch {
+	case all.IsAllClear():
+		return nil
+	case !all.NeedsPerson:
+		return []string{headlineOf(retrying, governed), "Another try can still succeed, so nobody has to act yet."}
+	case explain.CompareProblems(all.Problems[0], explain.Problem{Consequence: explain.AtRisk}) < 0:
+		return nil
+	}
+	return []string{fmt.Sprintf("NodePool %s needs a person.", human.Some(poolsOf(all.ForPerson()), maxNamesInNote))}
+}
+
 // Summary says in a few words what a plan comes to, and how bad that is.
 func (p Plan) Summary() (text string, severity rotation.Severity) {
 	rotated, lost := p.CountTurns()
 	var worst explain.Problem
-	if p.NeedsPerson {
+	if !p.IsAllClear() {
 		worst = p.Problems[0]
 	}
 	switch {
 	case worst.Consequence == explain.NodesExpire:
 		text = fmt.Sprintf("%d lost to expiry, %d rotated", lost, rotated)
-	case worst.Consequence == explain.AtRisk:
+	case worst.Consequence == explain.AtRisk, worst.Consequence == explain.Retrying:
 		text = fmt.Sprintf("%d at risk, %d rotated", len(p.AtRisk), rotated)
 	case worst.Consequence == explain.Stopped:
-		text = "Stopped: " + string(worst.Cause)
+		text = strings.TrimSuffix("Stopped: "+worst.Cause.Words(), ": ")
 	case p.NeedsPerson:
 		text = wordings[worst.Consequence].summary
 	case p.Policy == nil:
@@ -104,16 +119,33 @@ func (p Plan) Summary() (text string, severity rotation.Severity) {
 	return text, wordings[worst.Consequence].severity
 }
 
-// WhyPlansFail returns the error with which tasuki plan ends, or "". It is fatal if no node of a NodePool can be rotated.
-func WhyPlansFail(plans []Plan) (text string, fatal bool) {
+// Failure says how plans fail. Each kind has an exit code.
+type Failure int
+
+// The failures. Plans have one exactly if they need a person.
+const (
+	NoFailure Failure = iota
+	NothingRotates
+	NodesExpire
+	PersonNeeded // although no node is known to expire in this time
+)
+
+// WhyPlansFail returns the error with which tasuki plan ends, or "".
+func WhyPlansFail(plans []Plan) (text string, kind Failure) {
 	all := AssessAll(plans)
-	if pools := poolsOf(all.LeadingTo(explain.NothingRotates)); len(pools) > 0 {
-		return fmt.Sprintf("no node is rotated in NodePool %s: see the fatal findings", strings.Join(pools, ", ")), true
+	pools := func(problems []explain.Problem) string { return strings.Join(poolsOf(problems), ", ") }
+	fatal, losses := all.LeadingTo(explain.NothingRotates), all.LeadingTo(explain.NodesExpire, explain.ExpireBetweenWindows)
+	switch {
+	case len(fatal) > 0 && fatal[0].Severity == "":
+		return fmt.Sprintf("no node is rotated in NodePool %s: %s", pools(fatal), fatal[0].Cause.Words()), NothingRotates
+	case len(fatal) > 0:
+		return fmt.Sprintf("no node is rotated in NodePool %s: see the fatal findings", pools(fatal)), NothingRotates
+	case len(losses) > 0:
+		return fmt.Sprintf("the forecast loses nodes of NodePool %s to their expiry", pools(losses)), NodesExpire
+	case all.NeedsPerson:
+		return fmt.Sprintf("NodePool %s needs a person", pools(all.ForPerson())), PersonNeeded
 	}
-	if pools := poolsOf(all.LeadingTo(explain.NodesExpire, explain.ExpireBetweenWindows)); len(pools) > 0 {
-		return fmt.Sprintf("the forecast loses nodes of NodePool %s to their expiry", strings.Join(pools, ", ")), false
-	}
-	return "", false
+	return "", NoFailure
 }
 
 func poolsOf(problems []explain.Problem) (names []string) {
@@ -162,11 +194,14 @@ func headlineOf(problems []explain.Problem, plans []Plan) string {
 	switch first := problems[0]; first.Consequence {
 	case explain.NodesExpire:
 		return countLosses(problems, plans) + " will expire without a replacement."
-	case explain.AtRisk:
+	case explain.AtRisk, explain.Retrying:
 		var nodes []string
+		isNamed := map[string]bool{}
 		for _, p := range problems {
 			for _, name := range p.Nodes {
-				nodes = append(nodes, fmt.Sprintf("%s (%s)", name, p.Cause))
+				if !isNamed[name] {
+					isNamed[name], nodes = true, append(nodes, fmt.Sprintf("%s (%s)", name, p.Cause.Words()))
+				}
 			}
 		}
 		return fmt.Sprintf("%s at risk: %s.", human.Count(len(nodes), "node"), human.Some(nodes, 3))
@@ -217,5 +252,11 @@ func doubtsAbout(all, governed []Plan) (sentences []string) {
 	if lacking(UnseenBudgets) != "" {
 		sentences = append(sentences, "The plan has seen no PodDisruptionBudgets, which can hold up a node.")
 	}
+	for _, p := range governed {
+		if !p.ForecastStops.IsZero() {
+			sentences = append(sentences, fmt.Sprintf("The forecast of NodePool %s stops after %d rotations, on %s.", p.NodePool, len(p.Turns), p.ForecastStops.In(p.Zone).Format(time.DateOnly)))
+		}
+	}
+	sentences = append(sentences, describeUnchecked(governed)...)
 	return append(sentences, all[0].Idle[:min(len(all[0].Idle), maxNamesInNote)]...)
 }

@@ -72,6 +72,11 @@ func (s *Snapshot) PlaceholderOf(claim string) *Placeholder {
 	return nil
 }
 
+// PlaceholdersToTry returns the placeholders with which a rotation of c would begin now, for a dry run.
+func (s *Snapshot) PlaceholdersToTry(c *NodeClaim) placeholder.Set {
+	return s.placeholdersFor(s.Governance.Policy, c, request{}, false)
+}
+
 // placeholdersOf returns all placeholders of the rotation of a NodeClaim: the first one, and then the others by name.
 func (s *Snapshot) placeholdersOf(claim string) (all []*Placeholder) {
 	for i := range s.Placeholders {

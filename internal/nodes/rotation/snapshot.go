@@ -38,6 +38,9 @@ type Snapshot struct {
 	// LastWriteError is the error of the last write for this pool. It appears only in messages.
 	LastWriteError string
 
+	// DryRun is set by commands: what the controller has published about the next placeholder. Only problems depend on it.
+	DryRun PlaceholderDryRun
+
 	// Elsewhere holds the rotations under way in other NodePools, and MaxRotations how many may be under way in the whole
 	// cluster; 0 means no limit (N-39).
 	Elsewhere    []RotationElsewhere
@@ -144,6 +147,22 @@ type NodePool struct {
 	Taints       []corev1.Taint            // spec.template.spec.taints, without startupTaints
 	Limits       corev1.ResourceList
 	InUse        corev1.ResourceList // status.resources
+	Readiness    Readiness           // only problems depend on it
+}
+
+// Readiness is what Karpenter says about a NodePool. It launches nodes only for one that is Ready.
+type Readiness struct {
+	Status corev1.ConditionStatus // empty if Karpenter has said nothing
+	Why    string                 // it is not Ready
+	Since  time.Time              // it is not Ready
+}
+
+// PlaceholderDryRun says whether the cluster would accept the placeholder of the next rotation.
+type PlaceholderDryRun struct {
+	IsDone    bool
+	Namespace string // of the placeholders
+	NodeClaim string // whose placeholder is refused
+	Refusal   string
 }
 
 // NodeClaim holds the fields of a Karpenter NodeClaim that a decision needs. ExpireAfter and GracePeriod can differ

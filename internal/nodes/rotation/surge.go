@@ -55,11 +55,14 @@ func placeholderIsRefused(r *Underway) answer {
 	return answer{}
 }
 
+// RefusedPlaceholder comes before the words with which the API server refuses a placeholder.
+const RefusedPlaceholder = "the cluster would refuse the placeholder: "
+
 func (s *Snapshot) whyPlaceholderRefused(claim string) string {
 	if len(s.RefusedPods) == 0 || s.RefusedPods[placeholder.Name(claim)].Message == "" {
 		return ""
 	}
-	return "the cluster would refuse the placeholder: " + s.RefusedPods[placeholder.Name(claim)].Message
+	return RefusedPlaceholder + s.RefusedPods[placeholder.Name(claim)].Message
 }
 
 func refusalWarning(why string) Reason {

@@ -19,6 +19,7 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 	"sigs.k8s.io/yaml"
 
+	"github.com/tasuki-io/tasuki/internal/cli"
 	"github.com/tasuki-io/tasuki/internal/nodes/report"
 )
 
@@ -112,7 +113,7 @@ func (t *Trial) PrintObjects() error {
 		if text, err = yaml.Marshal(fields); err != nil {
 			return err
 		}
-		fmt.Fprintf(t.out, "---\n%s", text)
+		fmt.Fprintf(cli.Unfolded(t.out), "---\n%s", text)
 	}
 	return nil
 }

@@ -77,6 +77,9 @@ func (u *User) Readme(begins string) string {
 // NeedsPerson is the exit code with which init and plan say that a node will expire.
 const NeedsPerson = 3
 
+// PersonNeeded is the exit code with which plan says that something else needs a person.
+const PersonNeeded = 4
+
 // Init runs the README's "tasuki init" with a window that is always open. It names the NodePool unless that is empty.
 func (u *User) Init(pool string, otherCodes ...int) {
 	u.t.Helper()
@@ -96,6 +99,6 @@ func (u *User) ApplyPolicy() {
 func (u *User) Adopt(pool string) {
 	u.t.Helper()
 	u.Init(pool)
-	u.Run(u.Readme("bin/tasuki plan") + " " + pool)
+	u.Run(u.Readme("bin/tasuki plan")+" "+pool, PersonNeeded)
 	u.ApplyPolicy()
 }

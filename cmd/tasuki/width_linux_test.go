@@ -1,0 +1,104 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"regexp"
+	"strings"
+	"testing"
+	"unicode/utf8"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+)
+
+const schedulerSays = "0/12 nodes are available: 1 node(s) were unschedulable, 11 node(s) did not match the node affinity of the pod"
+
+// troubledPool returns a NodePool with a failed attempt, a rotation that waits, a protected node, a held-up pod and a history.
+func troubledPool(t *testing.T, pool, node string) string {
+	young := strings.SplitN(onePool{life: "720h", age: "700h"}.String(), "---", 3)[2]
+	rotating := edited(t, young, "{name: api-a, ", instants(`{name: api-b, annotations: {noderotation.io/state: pending, noderotation.io/started-at: "AGO(5m)"}, `),
+		"{name: node-a, ", `{name: node-b, annotations: {noderotation.io/surge-for: api-b, karpenter.sh/do-not-disrupt: "true", noderotation.io/do-not-disrupt-owned: "true"}, `, "node-a", "node-b")
+	entry := instants(`{"time":"AGO(1h)","nodePool":"api","nodeClaim":"api-a","age":"99h0m0s","successor":"api-c","duration":"15m0s","outcome":"failure","detail":"%s"}`)
+	objects := edited(t, withFailure(t, runningCluster(t), "Node node-a has had a hook for too long"), "annotations: {}", "annotations: {noderotation.io/active-rotation: api-b}") +
+		"---" + rotating + fmt.Sprintf(instants(`---
+{apiVersion: v1, kind: Pod, metadata: {name: noderotation-surge-api-b, namespace: ops, creationTimestamp: "AGO(5m)", labels: {noderotation.io/placeholder: "true"},
+  annotations: {noderotation.io/surge-for: api-b, noderotation.io/placeholders: "1"}}, spec: {nodeSelector: {karpenter.sh/nodepool: api}},
+  status: {phase: Pending, conditions: [{type: PodScheduled, status: "False", reason: Unschedulable, message: %q}]}}
+---
+{apiVersion: v1, kind: Pod, metadata: {name: api-queue-0, namespace: api, annotations: {karpenter.sh/do-not-disrupt: "true"}}, spec: {nodeName: node-a}, status: {phase: Running}}
+---
+{apiVersion: v1, kind: ConfigMap, metadata: {name: tasuki-history, namespace: ops}, data: {entries-1.jsonl: %q}}
+`), schedulerSays, fmt.Sprintf(entry, schedulerSays))
+	return regexp.MustCompile(`\bnode-([ab])\b`).ReplaceAllString(regexp.MustCompile(`\bapi\b`).ReplaceAllString(objects, pool), node+"-$1")
+}
+
+func TestEveryCommandFitsTheTerminal(t *testing.T) {
+	const pool, node = "general-purpose-arm64-on-demand-eu-central-1b-payments", "ip-10-120-130-140.eu-central-1.compute.internal"
+	lines := []string{
+		"plan", "plan --all", "plan --days 0", "status", "status --all", "explain nodepool " + pool, "explain node " + pool + "-a", "explain node " + pool + "-b", "explain node " + node,
+		"history", "init " + pool + " --window Sat_2-3 --timezone UTC --max-age 9d", "init --window daily_0-24 --timezone UTC " + pool, "try " + pool + " --dry-run", "rotate " + pool + "-a",
+		"rotate nodepool " + pool, "freeze " + pool + " --until 1h", "unfreeze " + pool, "cleanup --dry-run",
+	}
+	for _, cmd := range newRootCommand(io.Discard, io.Discard).Commands() {
+		lines = append(lines, cmd.Name()+" --help")
+	}
+	for _, columns := range []int{80, 120} {
+		kubeconfig := serveCluster(t, troubledPool(t, pool, node))
+		for _, line := range lines {
+			args := strings.Fields(line)
+			for i := range args {
+				args[i] = strings.ReplaceAll(args[i], "_", " ")
+			}
+			if !strings.HasSuffix(line, "--help") {
+				args = append(args, "--kubeconfig", kubeconfig)
+			}
+			screen := inColumns(t, columns, false, args...)
+			t.Logf("tasuki %s:\n%s", line, strings.Join(screen, "\n"))
+			for _, shown := range screen {
+				if utf8.RuneCountInString(shown) > columns {
+					t.Errorf("tasuki %s has a line of more than %d columns: %s", line, columns, shown)
+				}
+			}
+		}
+	}
+}
+
+// A screen has no codes, calls each node by one name, and quotes the scheduler once.
+func TestScreensSpeakToPeople(t *testing.T) {
+	for _, objects := range []string{troubledPool(t, "api", "node"), edited(t, runningCluster(t), `start: "02:00", end: "06:00"`, `start: "00:00", end: "24:00"`, instants("[DAY(3)]"), "[Mon, Tue, Wed, Thu, Fri, Sat, Sun]")} {
+		kubeconfig := serveCluster(t, objects)
+		for _, line := range []string{"plan", "plan --all", "status", "status --all", "explain nodepool api", "explain node api-a"} {
+			screen := inColumns(t, 80, false, append(strings.Fields(line), "--kubeconfig", kubeconfig)...)
+			text := strings.Join(strings.Fields(strings.Join(screen, " ")), " ")
+			if strings.Count(text, schedulerSays) > 1 || matches(`node-[ab]\b`, text) {
+				t.Errorf("tasuki %s repeats the scheduler, or has two names for a node:\n%s", line, strings.Join(screen, "\n"))
+			}
+			for _, row := range reason.Table() {
+				code := string(row.Code)
+				if code != strings.ToLower(code) && matches(`\b`+code+`[:=) ]`, text) && row.Code != reason.MaxRotations {
+					t.Errorf("tasuki %s has the code %s:\n%s", line, code, strings.Join(screen, "\n"))
+				}
+			}
+		}
+	}
+}
+
+func TestTerminalGetsWholeJSON(t *testing.T) {
+	screen := inColumns(t, 80, false, "status", "-o", "json", "--kubeconfig", serveCluster(t, troubledPool(t, "api", "node")))
+	if text := strings.Join(screen, "\n"); !json.Valid([]byte(text)) || !strings.Contains(text, schedulerSays) {
+		t.Error(text)
+	}
+}
+
+func TestFoldedPolicyMeansTheSame(t *testing.T) {
+	const policy = "spec:\n  names: [\"general-purpose-arm64-on-demand\", \"general-purpose-amd64-on-demand\", \"general-purpose-spot\"]\n  chances: 1 # only one window fits before a node expires; add a day for a second chance\n"
+	const want = "spec:\n  names: [\"general-purpose-arm64-on-demand\", \"general-purpose-amd64-on-demand\",\n    \"general-purpose-spot\"]\n  # only one window fits before a node expires; add a day for a second chance\n  chances: 1\n"
+	if got := fitYAML(policy, 82); got != want {
+		t.Errorf("got\n%s", got)
+	}
+	script := "script: |\n  " + strings.Repeat("echo a; ", 12) + "\n"
+	if got := fitYAML(script, 80); got != script {
+		t.Errorf("a block has changed:\n%s", got)
+	}
+}
