@@ -40,6 +40,7 @@ func drawJudged(number uint64) *judged {
 		fleet:   &fleet{api: &simServer{now: start}, writes: -1, started: map[string]time.Time{}, heirs: map[string]string{}, policies: map[string]*rotation.Policy{}},
 		endings: map[string]ending{},
 	}
+	j.unanswered = map[string]bool{}
 	j.maxRotations, j.podStart = oneOf(r, 0, 1, 3), oneOf(r, 20*time.Second, time.Minute)
 	var nodes [][]string // of each pool; the controller passes over the pools in the order of their creation
 	for _, name := range oneOf(r, []string{"blue", "green"}, []string{"green", "blue"})[:oneOf(r, 1, 1, 2)] {

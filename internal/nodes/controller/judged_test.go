@@ -34,18 +34,24 @@ const laterPlans = 4
 // The controller plays three weeks, and judges the plans that are made at their start and at random moments of its rotations. No node that a
 // plan calls in time is lost, no node that it calls lost is replaced, and it calls for a person only if a fault lasts. The margin is a cluster
 // with more pools than may rotate at a time, because chance decides which one goes first (N-261). It asks status at the same moments.
+// Some clusters are played again with a surprise. Only the plans after it have to be right about each node.
 func TestControllerJudgesTheForecast(t *testing.T) {
 	clusters, seen := *judgedClusters, map[string]int{}
 	if testing.Short() {
 		clusters /= 5
 	}
 	for n := range uint64(clusters) {
-		t.Run(fmt.Sprint(*judgedSeed+n), func(t *testing.T) { judgeCluster(t, *judgedSeed+n, seen) })
+		number := *judgedSeed + n
+		t.Run(fmt.Sprint(number), func(t *testing.T) { judgeCluster(t, number, noSurprise, seen) })
+		if kind := surpriseFor(number); kind != noSurprise {
+			t.Run(fmt.Sprint(number, " with ", kind), func(t *testing.T) { judgeCluster(t, number, kind, seen) })
+		}
 	}
 	t.Log(seen)
 	must := []string{"in time", "lost", "a plan of a policy of init", "a plan while a node boots", "a plan while a pod starts", "a plan while an operator closes its budget",
 		"an all-clear inside a window", "an all-clear outside of windows", "an alarm inside a window", "an alarm outside of windows", "a freeze", "a job", "a dead Node",
-		"a full quota", "a release during a move", "a second replica during a move", "a scale to 0 during a move", "a deletion during a move", "a crash during a move"}
+		"a full quota", "a release during a move", "a second replica during a move", "a scale to 0 during a move", "a deletion during a move", "a crash during a move",
+		"a plan after a failed attempt", "a plan during a consolidation"}
 	if never := missed(must, seen); !testing.Short() && clusters >= 40 && len(never) > 0 {
 		t.Errorf("the clusters are too tame for %q", never)
 	}
@@ -59,6 +65,9 @@ type judgedPlan struct {
 	cluster string // for people
 
 	isMisled bool // a replica that is never ready has just moved, and nothing tells it from one that starts
+
+	failing         []string // the NodePools whose last attempt has failed
+	isConsolidating bool
 }
 
 func (j *judged) plan(t *testing.T) judgedPlan {
@@ -75,7 +84,7 @@ func (j *judged) plan(t *testing.T) judgedPlan {
 	disguised := j.podsWhere(func(p *corev1.Pod) bool {
 		return p.Labels[judgedBroken] != "" && j.api.now.Sub(p.CreationTimestamp.Time) < pods.RecoveryTime
 	})
-	return judgedPlan{j.api.now, plans, status, j.String(), len(disguised) > 0}
+	return judgedPlan{j.api.now, plans, status, j.String(), len(disguised) > 0, j.poolsWithFailures(), j.consolidated != ""}
 }
 
 // passingState names what happens in the cluster for the moment, or returns "" if it is at rest.
@@ -98,14 +107,24 @@ func (j *judged) passingState() string {
 	return ""
 }
 
-func judgeCluster(t *testing.T, number uint64, seen map[string]int) {
+func judgeCluster(t *testing.T, number uint64, kind surprise, seen map[string]int) {
 	j, r := drawJudged(number), rand.New(rand.NewPCG(number, 52))
 	to := j.api.now.AddDate(0, 0, 21)
 	plans, planned := []judgedPlan{j.plan(t)}, map[string]bool{}
-	for _, fault := range j.judgeInit(t, r, seen) {
-		t.Error(fault)
+	if kind == noSurprise {
+		for _, fault := range j.judgeInit(t, r, seen) {
+			t.Error(fault)
+		}
 	}
+	j.drawSurprise(kind, r, func() judgedPlan { return j.plan(t) })
 	j.meanwhile = func(until time.Time) {
+		if kind != noSurprise {
+			if j.wantsPlan && len(plans) <= 2*laterPlans {
+				plans = append(plans, j.plan(t))
+			}
+			j.wantsPlan = false
+			return
+		}
 		state := j.passingState()
 		if state == "" || len(plans) > laterPlans || !until.After(j.api.now) || r.IntN(12) > 0 || planned[state] && r.IntN(8) > 0 {
 			return
@@ -131,7 +150,11 @@ func judgeCluster(t *testing.T, number uint64, seen map[string]int) {
 		seen["a job"]++
 	}
 	for _, p := range plans {
-		if faults := slices.Concat(j.judgeForecast(p, seen), j.judgeAlarms(p, seen), j.judgeStatus(p, seen)); len(faults) > 0 {
+		faults := slices.Concat(j.judgeAlarms(p, seen), j.judgeEvidence(p, seen), j.judgeConsolidation(p, seen))
+		if !p.at.Before(j.surprisedAt) {
+			faults = slices.Concat(faults, j.judgeForecast(p, seen), j.judgeStatus(p, seen))
+		}
+		if len(faults) > 0 {
 			t.Error(strings.Join(faults, "\n"))
 			j.describe(t, p)
 			return

@@ -44,6 +44,7 @@ const (
 type judged struct {
 	*fleet
 	judgedMoves
+	judgedSurprises
 	workloads []*judgedWorkload
 	events    []judgedEvent
 	endings   map[string]ending // by NodeClaim
@@ -285,6 +286,7 @@ func (j *judged) heard(w simWrite) {
 	if w.By != "controller" {
 		return
 	}
+	j.noteOutcome(w)
 	switch o := w.After.(type) {
 	case *karpv1.NodePool:
 		for _, claim := range record.ActiveClaims(o.Annotations) {
@@ -299,7 +301,7 @@ func (j *judged) heard(w simWrite) {
 		if old, _ := j.api.get(simClaims, o.Annotations[record.AnnotationSurgeFor]).(*karpv1.NodeClaim); old != nil && starts(o) {
 			j.surged[old.Name] = true
 			marker := karpv1.NodeSelectorRequirementWithMinValues{Key: placeholder.Marker, Operator: corev1.NodeSelectorOpDoesNotExist}
-			j.after(0, func() { j.launchAfter(old, func(name string) { j.surge(name, o.UID) }, marker) })
+			j.after(0, func() { j.launchForPlaceholder(old, func(name string) { j.surge(name, o.UID) }, marker) })
 		}
 	case *karpv1.NodeClaim:
 		if o.DeletionTimestamp == nil || w.Before.GetDeletionTimestamp() != nil {
