@@ -29,34 +29,38 @@ func createCluster(ctx context.Context, c client.Client, s clusterSize) error {
 		return err
 	}
 	err = inParallel(s.nodes, func(i int) error {
-		claim := newNodeClaim(i, s.poolOf(i))
-		status := claim.Status.DeepCopy()
-		if err := c.Create(ctx, claim); err != nil {
-			return err
-		}
-		claim.Status = *status
-		if err := c.Status().Update(ctx, claim); err != nil {
-			return err
-		}
-		node := newNode(claim)
-		if s.spareOf(i) == i {
-			node.Annotations = map[string]string{karpv1.DoNotDisruptAnnotationKey: "true"}
-		}
-		ready := node.Status.DeepCopy()
-		if err := c.Create(ctx, node); err != nil {
-			return err
-		}
-		node.Spec.Taints = nil // the API server has added not-ready
-		if err := c.Update(ctx, node); err != nil {
-			return err
-		}
-		node.Status = *ready
-		return c.Status().Update(ctx, node)
+		return createNode(ctx, c, newNodeClaim(i, s.poolOf(i)), s.spareOf(i) == i)
 	})
 	if err != nil {
 		return err
 	}
 	return inParallel(s.pods, func(i int) error { return c.Create(ctx, newPod(i, nodeName(i%s.nodes))) })
+}
+
+// createNode creates a NodeClaim and its Node, both Ready.
+func createNode(ctx context.Context, c client.Client, claim *karpv1.NodeClaim, optsOut bool) error {
+	status := claim.Status.DeepCopy()
+	if err := c.Create(ctx, claim); err != nil {
+		return err
+	}
+	claim.Status = *status
+	if err := c.Status().Update(ctx, claim); err != nil {
+		return err
+	}
+	node := newNode(claim)
+	if optsOut {
+		node.Annotations = map[string]string{karpv1.DoNotDisruptAnnotationKey: "true"}
+	}
+	ready := node.Status.DeepCopy()
+	if err := c.Create(ctx, node); err != nil {
+		return err
+	}
+	node.Spec.Taints = nil // the API server has added not-ready
+	if err := c.Update(ctx, node); err != nil {
+		return err
+	}
+	node.Status = *ready
+	return c.Status().Update(ctx, node)
 }
 
 // inParallel calls create for 0 to n-1 and returns the first error.

@@ -4,10 +4,6 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"os/exec"
-	"slices"
-	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -171,28 +167,4 @@ func awaitRest(b *testing.B, controller *process.Process) {
 		before = after
 	}
 	b.Fatalf("the controller does not come to rest: %s", controller.LogTail())
-}
-
-// measureCommands runs the commands that read all pods. The windows are far too short for the pool.
-func (p *duePool) measureCommands(b *testing.B, tasuki string, s situation) {
-	p.prepare(b, situation{surge: s.surge}) // without the cooldown
-	for _, c := range []struct {
-		most time.Duration
-		args []string
-	}{
-		{15 * time.Second, []string{"status"}}, {15 * time.Second, []string{"explain", "nodepool", p.poolOf(0)}},
-		{30 * time.Second, []string{"plan"}}, {30 * time.Second, []string{"init", "--window", "Wed,Sat 02:00-06:00", "--timezone", "UTC", p.poolOf(0)}},
-	} {
-		cmd := exec.CommandContext(b.Context(), tasuki, c.args...)
-		cmd.Env = append(os.Environ(), "KUBECONFIG="+p.lab.Kubeconfig())
-		out, _ := cmd.CombinedOutput() // the exit code says that nodes are lost
-		if cmd.ProcessState == nil || !slices.Contains([]int{0, 2, 3}, cmd.ProcessState.ExitCode()) || !strings.Contains(string(out), p.poolOf(0)) {
-			b.Fatalf("tasuki %s: %v: %.2000s", c.args[0], cmd.ProcessState, out)
-		}
-		cpu, peak := cmd.ProcessState.UserTime()+cmd.ProcessState.SystemTime(), float64(cmd.ProcessState.SysUsage().(*syscall.Rusage).Maxrss)*1024/1e6
-		fmt.Printf("%5d nodes, %-11s  %-10s  %4.0f MB  %5.1f s of CPU\n", p.nodes, s.name, c.args[0], peak, cpu.Seconds())
-		if cpu > c.most || peak > mostMemoryOfCommands {
-			b.Errorf("%s: tasuki %s may use %s of CPU and %d MB", s.name, c.args[0], c.most, mostMemoryOfCommands)
-		}
-	}
 }
