@@ -16,10 +16,12 @@ import (
 
 // These cases have what a cluster of users has: consolidation, short capacity, load balancers and a platform with its own rules.
 
+const requestNow = `{"metadata": {"annotations": {"noderotation.io/rotate-requested": "now"}}}`
+
 // request asks for the rotation of one node.
 func (p *pool) request(c *karpv1.NodeClaim) {
 	p.old, p.changed = sets.New(c.Name), time.Now()
-	p.patch(c, `{"metadata": {"annotations": {"noderotation.io/rotate-requested": "now"}}}`)
+	p.patch(c, requestNow)
 }
 
 // expectPlaces checks that the scheduler had a place for each pod that was created since the change.

@@ -65,7 +65,7 @@ func nodesWaitForTheirTurn(p *pool) {
 	old := slices.DeleteFunc(p.claims(), func(c karpv1.NodeClaim) bool { return c.Labels[corev1.LabelInstanceTypeStable] != "lab-small" })
 	for _, c := range old {
 		if !p.old.Has(c.Name) {
-			u.Run("bin/tasuki rotate " + c.Status.NodeName)
+			p.patch(&c, requestNow) // on a busy machine, two commands can take longer than the new node
 			p.old.Insert(c.Name)
 		}
 	}

@@ -45,8 +45,11 @@ var variantsIn = map[string]variants{
 			"TestUpdatedOnDeleteStatefulSetFreezesThePool", "TestPodsOfAnOperatorFreezeThePool", "TestPodsThatTolerateTheDrainMustComeBack",
 		},
 	},
-	"test/cases": { // each of these starts a cluster
+	"test/cases": {
 		"TestCases/successors-are-refused":          {"TestFullNodeBesideAWebhook"},
+		"TestCases/quota-is-overdrawn":              under("TestCases", "successors-share-a-quota", "update-hangs-claim-ends"),
+		"TestCases/only-controllers-create":         {"TestCases/webhook-reads-the-ordinal"},
+		"TestProtection/successor-fits-no-node":     under("TestProtection", "successor-grows-too-late", "refusal-shows-too-late"),
 		"TestCases/readme-quota-has-no-room":        {"TestAllClearNeedsEvidence"},
 		"TestCasesAlone/spot-becomes-on-demand":     under("TestCasesAlone", "size-is-inherited", "several-architectures", "aks-priority-label"),
 		"TestCasesAlone/smaller-instance-types":     under("TestCasesAlone", "family-changed", "min-values", "new-daemonset-on-full-nodes"),
