@@ -42,8 +42,9 @@ func SetResults[S providerSession](batch []*BatchedChange[S], r provider.Result)
 	}
 }
 
-// gatherTime is how long a leader waits for the changes that began together with its own.
-const gatherTime = 200 * time.Millisecond
+// A leader waits for the changes that began together with its own, for about 200 ms. It counts its pauses, and not the time: while the host is
+// too busy to run this program, the other changes cannot arrive.
+const gatherPauses, gatherPause = 50, 4 * time.Millisecond
 
 // Join makes a change together with all others of the same kind that wait, for example to assign addresses to one NIC. It returns a result
 // without an outcome if the change has to be made alone.
@@ -106,10 +107,11 @@ func (b *Batches[S]) removeWaiting(q *queue[S], m *BatchedChange[S]) bool {
 
 // gather waits for the changes that began together, and takes all that wait. The leader is the first.
 func (b *Batches[S]) gather(q *queue[S], leader *BatchedChange[S], expected int) []*BatchedChange[S] {
-	for end := time.Now().Add(gatherTime); ; time.Sleep(2 * time.Millisecond) {
+	for pauses := 0; ; pauses++ {
 		b.mu.Lock()
-		if len(q.waiting) < expected && time.Now().Before(end) {
+		if len(q.waiting) < expected && pauses < gatherPauses {
 			b.mu.Unlock()
+			time.Sleep(gatherPause)
 			continue
 		}
 		batch, rest := []*BatchedChange[S]{leader}, []*BatchedChange[S](nil)

@@ -222,6 +222,7 @@ func checkTogether(t *trial) {
 		begun = append(begun, t.newChange(capture.Assign, mayTake, ofAddress(a)))
 	}
 	t.PlaceAddress(t.there, stranger)
+	t.read(t.there) // otherwise each change first looks for the identity of the host, and they do not begin together
 	for _, verb := range []capture.Verb{capture.Assign, capture.Unassign} {
 		before, _ := countChanges(t)
 		var all sync.WaitGroup
