@@ -35,7 +35,7 @@ func (r *PoolReconciler) protect(ctx context.Context, cached rotation.Snapshot) 
 	case err != nil:
 		log.FromContext(ctx).Info("the protection from consolidation is not up to date; the next pass tries again", "because", err.Error())
 		return sightingPause
-	case p.DependsOnPods():
+	case p.DependsOnPods(), p.KeepsUnjudged():
 		return max(time.Second, pauses.nextSighting.Sub(r.Now()))
 	}
 	return idleInterval

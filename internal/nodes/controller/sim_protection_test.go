@@ -2,6 +2,7 @@ package controller
 
 import (
 	"slices"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -29,12 +30,13 @@ func (l *simLaws) protectionEnds(pool client.Object, p *simPass) {
 			continue
 		}
 		if poolOf(n) == pool.GetName() && (isOurs || annotation(n, record.AnnotationKeptFor) != "") {
-			l.breaks("no protection without a plan", "node %s has %v", n.GetName(), n.GetAnnotations())
+			l.breaks("no protection without a plan", "node %s has %v; its pods were last read at %s", n.GetName(), n.GetAnnotations(), p.of.looked[n.GetName()])
 		}
 	}
 }
 
-// isKeptForMovedPods reports whether pods have begun to leave a node, or it runs a workload that has lacked a pod during the pass.
+// isKeptForMovedPods reports whether pods have begun to leave a node, or it runs a workload that has lacked a pod during the pass. A pass
+// need not read pods that were read a few seconds ago, if the next one follows as soon.
 func (l *simLaws) isKeptForMovedPods(node client.Object, p *simPass) bool {
 	isShort := func(pod *corev1.Pod) bool {
 		return slices.ContainsFunc(append(slices.Clip(p.moments), l.sim.moment()), func(m simMoment) bool {
@@ -45,7 +47,9 @@ func (l *simLaws) isKeptForMovedPods(node client.Object, p *simPass) bool {
 	case "halfEmpty":
 		return l.halfEmptied[node.GetName()]
 	case "replicas":
-		return slices.ContainsFunc(l.sim.pods(node.GetName()), isShort)
+		const pause = 10 * time.Second
+		readsSoon := p.pods[node.GetName()] == nil && p.started.Sub(p.of.looked[node.GetName()]) < pause && p.result.RequeueAfter < pause
+		return readsSoon || slices.ContainsFunc(l.sim.pods(node.GetName()), isShort)
 	}
 	return false
 }

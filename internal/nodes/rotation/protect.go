@@ -264,6 +264,14 @@ func (p *Protection) DependsOnPods() bool {
 	return p.mayGetPods() || slices.ContainsFunc(p.ToJudge(), func(name string) bool { return p.pool.Nodes[name].keptFor() == "" })
 }
 
+// KeepsUnjudged reports whether a node stays protected for its replicas only because its pods were not read.
+func (p *Protection) KeepsUnjudged() bool {
+	return slices.ContainsFunc(p.ToJudge(), func(name string) bool {
+		_, isJudged := p.judged[name]
+		return !isJudged && p.storedPurpose(p.pool.Nodes[name]) == ForReplicas
+	})
+}
+
 // waits reports whether a node waits for its turn. If it is not judged, its mark says so.
 func (p *Protection) waits(node string) bool {
 	o, isJudged := p.judged[node]
