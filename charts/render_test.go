@@ -107,6 +107,15 @@ var settings = []struct{ values, object, path, want string }{
 	{`controller: {movePods: true}`, "ClusterRole tasuki-controller", `{.rules[?(@.verbs[0]=="patch")].resources}`, `["pods"]`},
 	{`controller: {movePods: true}`, "ValidatingAdmissionPolicyBinding tasuki-dry-runs-only", "{.spec.validationActions}", `["Deny"]`},
 	{`controller: {movePods: true}`, "ValidatingAdmissionPolicyBinding tasuki-restarts-only", "{.spec.validationActions}", `["Deny"]`},
+	{`controller: {movePods: true}`, "ValidatingWebhookConfiguration tasuki-gentle-drains", "", absent},
+	{`controller: {movePods: true}`, "Service tasuki-gentle-drains", "", absent},
+	{`controller: {movePods: true}`, controller, container + "ports[*].name}", "metrics health"},
+	{`controller: {movePods: true}`, "ClusterRole tasuki-controller", `{.rules[?(@.apiGroups[0]=="admissionregistration.k8s.io")].verbs}`, ""},
+	{gentle, controller, container + "args[8]} " + container + "ports[2].containerPort}", "--gentle-drains 9443"},
+	{gentle, "ValidatingWebhookConfiguration tasuki-gentle-drains", "{.webhooks[0]['failurePolicy', 'timeoutSeconds']} {.webhooks[0].clientConfig.service.path}", "Ignore 10 /evictions"},
+	{gentle, "ClusterRole tasuki-controller", `{.rules[?(@.apiGroups[0]=="admissionregistration.k8s.io")]['resourceNames', 'verbs']}`, `["tasuki-gentle-drains"] ["get","watch","patch"]`},
+	{gentle, "ValidatingAdmissionPolicyBinding tasuki-certificates-only", "{.spec.validationActions}", `["Deny"]`},
+	{`{networkPolicy: {enabled: true}, metrics: {enabled: false}, ` + gentle + `}`, policy, "{.spec.ingress[*].ports[*].port}", "webhook"},
 	{`controller: {allowEvictions: true}`, "ClusterRole tasuki-controller", `{.rules[?(@.resources[0]=="pods/eviction")].verbs}`, `["create"]`},
 	{`controller: {restartNamespaces: [a]}`, "Role tasuki-controller-restart", "{.metadata.namespace} {.rules[*].resources[*]} {.rules[*].verbs[*]}", "a pods pods/eviction resourcequotas patch create list"},
 	{`controller: {logFormat: text}`, controller, container + "args[7]}", "--log-format=text"},
@@ -224,6 +233,7 @@ spec:
 `
 
 	digest   = "sha256:0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
+	gentle   = `controller: {movePods: true, gentleDrains: true}`
 	andAgent = `, agent: {enabled: true, config: x}}`
 )
 
@@ -365,6 +375,7 @@ func TestRefusedValues(t *testing.T) {
 		`metrics: {prometheusRule: {disabled: {TasukiDrain: true}}}`: {"metrics.prometheusRule.disabled: there is no alert TasukiDrain"},
 		`metrics: {prometheusRule: {customRules: {Tasuki: {}}}}`:     {"metrics.prometheusRule.customRules: there is no alert Tasuki"},
 		`agent: {state: var/lib}`:                                    {"/agent/state", "var/lib"},
+		`controller: {gentleDrains: true}`:                           {"also set controller.movePods"},
 		`controller: {enabled: false}`:                               {"nothing to install: set controller.enabled or agent.enabled"},
 		`agent: {enabled: true}`:                                     {"the agent needs a configuration: set agent.pools, agent.config, or agent.configMap"},
 		`agent: {enabled: true, config: x, configMap: z}`:            {"agent.config and agent.configMap are set: the agent reads one configuration"},

@@ -263,3 +263,18 @@ tests:
         summary: Pod shop/stray is still handed over
         description: Releases and scaling of its Deployment do not reach it, so it may serve an old version.
         runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/workloads.md#if-the-controller-dies
+
+- name: the webhook of gentleDrains
+  interval: 1m
+  input_series:
+  - {series: 'noderotation_webhook_reachable', values: '0x3 1x16 0x20'} # the first replica starts, and later somebody closes the port
+  alert_rule_test:
+  - {eval_time: 25m, alertname: TasukiWebhookNotReached}
+  - eval_time: 35m
+    alertname: TasukiWebhookNotReached
+    exp_alerts:
+    - exp_labels: {severity: warning}
+      exp_annotations:
+        summary: Evictions do not reach the webhook of tasuki
+        description: Single replicas have gaps when other programs drain their nodes. The API server has to reach port 9443 of the pods of tasuki-controller.
+        runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/gentle-drains.md#open-the-port

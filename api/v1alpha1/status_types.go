@@ -20,6 +20,17 @@ const (
 	ConditionLeadSufficient = "LeadSufficient"
 )
 
+// ConditionGentleDrains is True if evictions reach the webhook of controller.gentleDrains. Without that value of the chart, it is missing.
+const ConditionGentleDrains = "GentleDrains"
+
+// Reasons of the GentleDrains condition.
+const (
+	// ReasonWebhookReached: a dry run of an eviction has reached the webhook.
+	ReasonWebhookReached = "WebhookReached"
+	// ReasonWebhookNotReached: it has not, or the cluster has refused the dry run.
+	ReasonWebhookNotReached = "WebhookNotReached"
+)
+
 // ReasonNoFindings is the reason of a condition with nothing to say.
 const ReasonNoFindings = "NoFindings"
 
@@ -80,7 +91,8 @@ type RotationPolicyStatus struct {
 	PlaceholderDryRuns []PlaceholderDryRun `json:"placeholderDryRuns,omitempty"`
 
 	// conditions are Ready, which says whether the policy governs, and one for each class of
-	// findings: Feasible, Sound, ThroughputSufficient, LeadSufficient.
+	// findings: Feasible, Sound, ThroughputSufficient, LeadSufficient. With controller.gentleDrains
+	// of the chart, GentleDrains says whether evictions reach the webhook.
 	//
 	// +optional
 	// +listType=map

@@ -40,6 +40,9 @@ controller:
   restartNamespaces: []
   # The right to evict pods in all namespaces, which surge.pacedDrain needs (docs/nodes/workloads.md#paced-drain).
   allowEvictions: false
+  # Hands over single replicas also when Karpenter or a person drains their node (docs/nodes/gentle-drains.md). It adds a webhook on
+  # evictions, so the API server has to reach port 9443 of the controller's pods. It needs movePods.
+  gentleDrains: false
   # This is enough for hundreds of nodes. With thousands, raise the memory limit
   # (docs/nodes/performance.md). There is no CPU limit, because it would only slow the controller.
   resources:

@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"runtime/debug"
+	"slices"
 	"strings"
 	_ "time/tzdata" // windows have IANA time zones, and the image may not know them
 
@@ -22,6 +23,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/build"
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/controller"
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
 func main() {
@@ -61,6 +63,8 @@ func run(args []string, stdout io.Writer) error {
 	pause := fs.Bool("pause", false, "do nothing until a signal arrives, as a placeholder pod does")
 	fs.IntVar(&o.MaxRotations, "max-rotations", cluster.DefaultMaxRotations, "how many NodePools may rotate at the same time; 0 is no limit")
 	restart := fs.String("restart-namespaces", "", "namespaces, separated by commas, or * for all, in which a Deployment with one replica may get its new pod before the old one is evicted")
+	fs.BoolVar(&o.GentleDrains, "gentle-drains", false, "hand over single replicas also when another program drains their node; needs the webhook of the chart")
+	fs.StringVar(&o.WebhookAddress, "webhook-bind-address", fmt.Sprint(":", cluster.WebhookPort), "address of the webhook of --gentle-drains")
 	version := fs.Bool("version", false, "print the version, and exit")
 	format := fs.String("log-format", "json", "json or text")
 	if err := fs.Parse(args); err != nil {
@@ -76,6 +80,9 @@ func run(args []string, stdout io.Writer) error {
 		return usageError{fmt.Errorf("--max-rotations %d: write the number of NodePools that may rotate at the same time, or 0 for no limit", o.MaxRotations)}
 	}
 	o.HandOverNamespaces = strings.FieldsFunc(*restart, func(r rune) bool { return r == ',' })
+	if o.GentleDrains && !slices.Contains(o.HandOverNamespaces, rotation.AllNamespaces) {
+		return usageError{errors.New("--gentle-drains hands over pods in all namespaces: also give --restart-namespaces='*'")}
+	}
 	if *version {
 		fmt.Fprintln(stdout, "tasuki-controller", build.Version())
 		return nil

@@ -112,6 +112,7 @@ func writeStatusTable(to io.Writer, overviews []explain.Overview, now time.Time)
 	}
 	writeProtected(out, overviews, now)
 	writeHalfEmpty(out, overviews)
+	writeGentleDrains(out, overviews)
 	for i, heading := range poolHeadings[:2] { // the advice is for tasuki plan
 		for _, o := range overviews {
 			writeProblems(out, fmt.Sprintf(heading, o.NodePool), o.Sections()[i].Problems, zone)

@@ -53,6 +53,7 @@ func writeStatusScreen(w io.Writer, overviews []explain.Overview, now time.Time)
 	s.writeTable("Now", "  ", firstEvents(rotations))
 	s.writeTable(protectedHeading, "  ", firstEvents(protectedRows(overviews, now)))
 	writeHalfEmpty(out, overviews)
+	writeGentleDrains(out, overviews)
 	s.writeRemarks("Waiting", waiting)
 	s.writeTable("", "", statusRows(overviews, now))
 	s.writeFooter("--all shows each NodePool, and tasuki explain says why.")
@@ -131,4 +132,11 @@ func zoneOfPools(overviews []explain.Overview) *time.Location {
 		}
 	}
 	return report.OneZone(zones)
+}
+
+// writeGentleDrains says that the webhook works. If it does not, that is a problem of each pool.
+func writeGentleDrains(out io.Writer, overviews []explain.Overview) {
+	if slices.ContainsFunc(overviews, func(o explain.Overview) bool { return o.HasGentleDrains }) {
+		printf(out, "\nGentle drains work: the dry run of an eviction has reached the webhook.\n")
+	}
 }

@@ -60,6 +60,7 @@ func (l *Lab) apiServerNodeArgs() []string {
 		return []string{
 			"--enable-admission-plugins=NodeRestriction", "--kubelet-preferred-address-types=InternalIP", "--kubelet-certificate-authority=" + l.path(caCert),
 			"--kubelet-client-certificate=" + l.path(servingCert), "--kubelet-client-key=" + l.path(servingKey),
+			"--enable-aggregator-routing", // as in managed clusters, no kube-proxy runs beside it, so it calls the endpoints of a Service
 		}
 	}
 	return []string{

@@ -44,6 +44,9 @@ func (l *Lab) reservePorts() (int, error) {
 	return 0, fmt.Errorf("no %d consecutive ports between %d and %d are free", blockSize, lowest, highest)
 }
 
+// ReservePort returns a port that no other lab gets until this one is closed.
+func (l *Lab) ReservePort() (int, error) { return l.reservePorts() }
+
 func allFree(first, n int) bool {
 	for port := first; port < first+n; port++ {
 		listener, err := net.Listen("tcp", fmt.Sprintf(":%d", port))

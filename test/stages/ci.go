@@ -40,7 +40,7 @@ var ciSchedule = schedule{
 		{yielding(ofCI("small", "make -s test-small"))},
 		{ofCI("trial", withoutVariants("test/trial"))},
 		{ofCI("platform", tests("./test/platform"))},
-		{ofCI("journey", "make -s test-journey"), ofCI("demos", "make -s test-demos ROOT_DEMOS=demo-addresses")}, // test/gateway plays demo-gateway
+		{ofCI("journey", withoutVariants("test/journey")), ofCI("demos", "make -s test-demos ROOT_DEMOS=demo-addresses")}, // test/gateway plays demo-gateway
 	},
 	{
 		// page comes late, because it adds the simulator to tasuki. Each later stage would have to build that again.

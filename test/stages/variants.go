@@ -47,6 +47,8 @@ var variantsIn = map[string]variants{
 	},
 	"test/cases": {
 		"TestCases/successors-are-refused":          {"TestFullNodeBesideAWebhook"},
+		"TestGentleDrains/deleted-nodeclaim":        {"TestGentleDisruptions", "TestGentleDrains/mark-is-forbidden", "TestGentleDrains/beside-a-rotation"},
+		"TestGentleDrains/kubectl-drain":            {"TestBrokenWebhook", "TestSuccessorNeverStarts", "TestGentleDrains/quota-for-one-more", "TestGentleDrains/abandoned-drain"},
 		"TestCases/quota-is-overdrawn":              under("TestCases", "successors-share-a-quota", "update-hangs-claim-ends"),
 		"TestCases/only-controllers-create":         {"TestCases/webhook-reads-the-ordinal"},
 		"TestProtection/successor-fits-no-node":     under("TestProtection", "successor-grows-too-late", "refusal-shows-too-late"),
@@ -56,6 +58,7 @@ var variantsIn = map[string]variants{
 		"TestCasesAlone/one-way-anti-affinity-size": under("TestCasesAlone", "shared-host-port"),
 		"TestCasesAlone/spread-over-capacity-types": under("TestCasesAlone", "zone-skew-after-scale-in", "spread-of-one-replica"),
 	},
+	"test/journey": {"TestJourney": {"TestGentleDrains"}},
 	"test/trial": {
 		"TestCtrlCLeavesNothing/pool":                  under("TestCtrlCLeavesNothing", "lease", "policy", "deployment"),
 		"TestCtrlCLeavesNothing/drain":                 under("TestCtrlCLeavesNothing", "first_node", "request", "placeholders"),

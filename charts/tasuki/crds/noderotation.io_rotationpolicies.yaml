@@ -720,7 +720,8 @@ spec:
               conditions:
                 description: |-
                   conditions are Ready, which says whether the policy governs, and one for each class of
-                  findings: Feasible, Sound, ThroughputSufficient, LeadSufficient.
+                  findings: Feasible, Sound, ThroughputSufficient, LeadSufficient. With controller.gentleDrains
+                  of the chart, GentleDrains says whether evictions reach the webhook.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.

@@ -148,6 +148,16 @@ groups:
       description: "Releases and scaling of its Deployment do not reach it, so it may serve an old version."
       runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/workloads.md#if-the-controller-dies
 
+  # The series exists only with controller.gentleDrains.
+  - alert: TasukiWebhookNotReached
+    expr: max(noderotation_webhook_reachable) == 0
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: "Evictions do not reach the webhook of tasuki"
+      description: "Single replicas have gaps when other programs drain their nodes. The API server has to reach port 9443 of the pods of tasuki-controller."
+      runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/gentle-drains.md#open-the-port
+
   # Without a controller nothing of the above can fire.
   - alert: TasukiAbsent
     expr: absent(noderotation_window_active)

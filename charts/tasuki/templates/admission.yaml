@@ -3,7 +3,15 @@
   - expression: >-
       {{ $new }}.orValue({}).all(k, k in {{ toJson .except }} || k in {{ $old }}.orValue({}) && {{ $new }}.value()[k] == {{ $old }}.value()[k]) &&
       {{ $old }}.orValue({}).all(k, k in {{ toJson .except }} || k in {{ $new }}.orValue({}))
-    message: tasuki-controller may change only who controls a pod
+    message: tasuki-controller may change only {{ .only | default "who controls a pod" }}
+{{- end }}
+{{- /* Whether do-not-disrupt on the old or the new pod ends within five minutes after its hand-over. */}}
+{{- define "tasuki.hasTimedMark" }}
+  - name: {{ . }}HasTimedMark
+    expression: >-
+      variables.{{ . }}Mark.orValue("").matches("^[0-9]{1,10}s$") &&
+      [timestamp(string(variables.old.status.startTime)) + duration(string(variables.{{ . }}Mark.value())) -
+      timestamp(string(variables.{{ . }}.metadata.annotations["noderotation.io/handed-over-at"]))].all(delay, delay > duration("0s") && delay <= duration("5m"))
 {{- end }}
 {{- if and .Values.controller.enabled .Values.controller.movePods }}
 {{- if not (or (semverCompare ">=1.30-0" .Capabilities.KubeVersion.Version) (.Capabilities.APIVersions.Has "admissionregistration.k8s.io/v1/ValidatingAdmissionPolicy")) }}
@@ -36,9 +44,24 @@ spec:
   - {name: set, expression: 'variables.handsOver ? variables.was[0] : variables.is[0]'}
   - {name: deployment, expression: 'variables.handsOver ? variables.is[0] : variables.was[0]'}
   - {name: managers, expression: 'variables.new.metadata.?managedFields.orValue([])'}
+  {{- $annotations := list "noderotation.io/handed-over-at" }}
+  {{- if .Values.controller.gentleDrains }}
+  {{- $annotations = append $annotations "karpenter.sh/do-not-disrupt" }}
+  {{- range list "old" "new" }}
+  - {name: {{ . }}Mark, expression: 'variables.{{ . }}.metadata.?annotations[?"karpenter.sh/do-not-disrupt"]'}
+  {{- include "tasuki.hasTimedMark" . }}
+  {{- end }}
+  {{- end }}
   validations:
+  {{- if .Values.controller.gentleDrains }}
+  - expression: >-
+      variables.newMark == variables.oldMark ||
+      variables.handsOver && !variables.oldMark.hasValue() && variables.newHasTimedMark ||
+      !variables.handsOver && !variables.newMark.hasValue() && variables.oldHasTimedMark
+    message: tasuki-controller may set or remove karpenter.sh/do-not-disrupt only for the five minutes of a hand-over
+  {{- end }}
   {{- include "tasuki.sameExcept" (dict "path" ".?metadata" "except" (list "ownerReferences" "annotations" "managedFields")) }}
-  {{- include "tasuki.sameExcept" (dict "path" ".?metadata.?annotations" "except" (list "noderotation.io/handed-over-at")) }}
+  {{- include "tasuki.sameExcept" (dict "path" ".?metadata.?annotations" "except" $annotations) }}
   - expression: variables.new.spec == variables.old.spec
     message: tasuki-controller may change only who controls a pod
   # The ReplicaSet may stay as a second owner, because an older controller leaves it there, and still runs for a moment after an upgrade.

@@ -12,6 +12,9 @@
 {{- if and .metrics.serviceMonitor.enabled (not .metrics.enabled) }}
 {{- fail "metrics.serviceMonitor.enabled scrapes what metrics.enabled=false does not serve: set metrics.enabled" }}
 {{- end }}
+{{- if and .controller.enabled .controller.gentleDrains (not .controller.movePods) }}
+{{- fail "controller.gentleDrains hands over pods in all namespaces: also set controller.movePods" }}
+{{- end }}
 {{- $alerts := print ($.Files.Get "files/alerts.yaml") ($.Files.Get "files/capture-alerts.yaml") }}
 {{- range $setting := list "customRules" "disabled" }}
 {{- range $alert, $_ := get $.Values.metrics.prometheusRule $setting }}

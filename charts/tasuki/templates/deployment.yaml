@@ -31,7 +31,7 @@ spec:
     spec:
       serviceAccountName: tasuki-controller
       # It finishes the write in hand within 30 s, and then gives the lease back.
-      terminationGracePeriodSeconds: 45
+      terminationGracePeriodSeconds: {{ ternary 55 45 (.gentleDrains | default false) }}
       securityContext: {{- toYaml .podSecurityContext | nindent 8 }}
       containers:
       - name: controller
@@ -48,6 +48,9 @@ spec:
         - --max-rotations={{ .maxRotations }}
         {{- with ternary (list "*") .restartNamespaces (.movePods | default false) }}
         - --restart-namespaces={{ join "," . }}
+        {{- end }}
+        {{- if .gentleDrains }}
+        - --gentle-drains
         {{- end }}
         - --log-format={{ .logFormat }}
         {{- with $.Values.placeholder }}
@@ -72,6 +75,12 @@ spec:
         - {name: metrics, containerPort: 8080}
         {{- end }}
         - {name: health, containerPort: 8081}
+        {{- if .gentleDrains }}
+        - {name: webhook, containerPort: 9443}
+        # An eviction that gets no answer goes on. So a replica answers until its Service has dropped it.
+        lifecycle:
+          preStop: {sleep: {seconds: 10}}
+        {{- end }}
         # It asks the API server for 30 s before it answers here.
         startupProbe:
           httpGet: {path: /healthz, port: health}

@@ -11,8 +11,14 @@ spec:
     matchLabels: {{- include "tasuki.labels" "controller" | nindent 6 }}
   policyTypes: [Ingress, Egress]
   # The kubelet can always reach the probes.
-  {{- if $.Values.metrics.enabled }}
+  {{- if or $.Values.metrics.enabled $.Values.controller.gentleDrains }}
   ingress:
+  {{- end }}
+  {{- if $.Values.controller.gentleDrains }}
+  - ports: # for the API server, which no selector can name
+    - {port: webhook, protocol: TCP}
+  {{- end }}
+  {{- if $.Values.metrics.enabled }}
   - ports:
     - {port: metrics, protocol: TCP}
     {{- with .metricsFrom }}

@@ -38,6 +38,13 @@ rules:
   resources: [resourcequotas]
   verbs: [list]
 {{- end }}
+{{- if .Values.controller.gentleDrains }}
+# The certificate of the webhook. gentle-drains.yaml allows nothing else.
+- apiGroups: [admissionregistration.k8s.io]
+  resources: [validatingwebhookconfigurations]
+  resourceNames: [tasuki-gentle-drains]
+  verbs: [get, watch, patch]
+{{- end }}
 {{- if or .Values.controller.movePods .Values.controller.allowEvictions }}
 # The paced drain.
 - apiGroups: [""]

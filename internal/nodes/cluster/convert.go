@@ -162,6 +162,7 @@ func NodeClaimFrom(c *karpv1.NodeClaim) rotation.NodeClaim {
 	}
 	if c.DeletionTimestamp != nil {
 		out.Deleting = c.DeletionTimestamp.Time
+		out.ForcedAt = record.ReadStamp(c.Annotations, karpv1.NodeClaimTerminationTimestampAnnotationKey).At
 	}
 	for _, cond := range c.Status.Conditions {
 		if cond.Type == "Ready" {

@@ -5,6 +5,7 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -73,6 +74,35 @@ func (r *Observer) ObservePool(ctx context.Context, from client.Reader, name str
 		return nil, err
 	}
 	return r.NewSnapshot(&pool, o, now), nil
+}
+
+// ObserveAroundNode returns the snapshot of a Node's pool, or nil if there is none. It reads the Node, its NodeClaim and its NodePool from the API
+// server, in this order, and the rest from the cache.
+func (r *Observer) ObserveAroundNode(ctx context.Context, name string, now time.Time) (*rotation.Snapshot, error) {
+	var (
+		node  corev1.Node
+		claim karpv1.NodeClaim
+		pool  karpv1.NodePool
+	)
+	_, err := GetObject(ctx, r.Live, client.ObjectKey{Name: name}, &node)
+	claimName, poolName := NodeFrom(&node).Claim, node.Labels[karpv1.NodePoolLabelKey]
+	if claimName == "" || poolName == "" {
+		return nil, err
+	}
+	if found, err := GetObject(ctx, r.Live, client.ObjectKey{Name: claimName}, &claim); !found {
+		return nil, err
+	}
+	if found, err := GetObject(ctx, r.Live, client.ObjectKey{Name: poolName}, &pool); !found {
+		return nil, err
+	}
+	o, err := r.ReadLists(ctx, WithoutCopies(r.Cache), client.MatchingLabels{karpv1.NodePoolLabelKey: poolName}, client.InNamespace(r.Namespace), OnlyPlaceholders)
+	if err != nil {
+		return nil, fmt.Errorf("observe NodePool %s: %w", poolName, err)
+	}
+	s := r.NewSnapshot(&pool, o, now)
+	s.Nodes[name] = NodeFrom(&node)
+	s.NodeClaims = append(slices.DeleteFunc(s.NodeClaims, func(c rotation.NodeClaim) bool { return c.Name == claimName }), NodeClaimFrom(&claim))
+	return s, nil
 }
 
 // ReadLists reads all policies and NodePools, the NodeClaims and Nodes with these labels, and these pods.

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -16,6 +17,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -59,6 +61,10 @@ func patchOwners(ctx context.Context, to client.Writer, pod *corev1.Pod, step ro
 	switch {
 	case step.FormerOwner != nil && IsDenial(err) && strings.Contains(err.Error(), olderPolicy): // the chart is not upgraded yet
 		step.Owners = append(slices.Clone(step.Owners), *step.FormerOwner)
+	case changesMark(step) && IsDenial(err): // some clusters forbid do-not-disrupt; it only saves a launch, and ends by itself
+		step.Set, step.Clear = maps.Clone(step.Set), nil
+		delete(step.Set, record.AnnotationDoNotDisrupt)
+		return patchOwners(ctx, to, pod, step, options...)
 	case apierrors.IsForbidden(err) && strings.Contains(err.Error(), "blockOwnerDeletion"): // that needs a right on the finalizers of the ReplicaSet
 		step.Owners = pods.WithoutBlockedDeletion(step.Owners)
 	default:
@@ -67,9 +73,16 @@ func patchOwners(ctx context.Context, to client.Writer, pod *corev1.Pod, step ro
 	return to.Patch(ctx, pod, OwnersPatch(step), options...)
 }
 
+func changesMark(step rotation.Step) bool {
+	return step.Set[record.AnnotationDoNotDisrupt] != "" || slices.Contains(step.Clear, record.AnnotationDoNotDisrupt)
+}
+
 // OwnersPatch returns the patch that hands a pod over or gives it back. The API server refuses it for any other version of the pod.
 func OwnersPatch(step rotation.Step) client.Patch {
 	annotations := map[string]*string{pods.HandedOverAt: nil}
+	for _, key := range step.Clear {
+		annotations[key] = nil
+	}
 	for key, value := range step.Set {
 		annotations[key] = &value
 	}

@@ -57,6 +57,9 @@ func (r *PoolReconciler) applyPlan(ctx context.Context, plan []rotation.Step, an
 				return err
 			}
 		}
+		if step.Act == rotation.ActHandOverPod {
+			r.strays.note(step.Facts.Node, r.Now())
+		}
 		version, err := r.writeStep(ctx, step)
 		if errors.Is(err, errTooMany) {
 			step = withSinglePlaceholder(step, err)
@@ -122,7 +125,6 @@ func (r *PoolReconciler) writeStep(ctx context.Context, step rotation.Step) (str
 	case rotation.ActDeletePlaceholder, rotation.ActFreeSlot:
 		return "", r.deletePlaceholders(ctx, append([]rotation.Object{step.On}, step.Further...))
 	case rotation.ActHandOverPod:
-		r.strays.note(step.Facts.Node, r.Now())
 		err := cluster.ChangeOwner(ctx, r.Live, r.Client, step)
 		if cluster.IsRefusal(err) {
 			r.DryRuns.Learn(ctx, step, err, r.Now())

@@ -415,7 +415,7 @@ func (w eventWriter) record(ctx context.Context, on *metav1.PartialObjectMetadat
 		Note:                note,
 	}
 	event.Regarding.APIVersion, event.Regarding.Kind = on.GroupVersionKind().ToAPIVersionAndKind()
-	event.Regarding.Name, event.Regarding.UID = on.Name, on.UID
+	event.Regarding.Namespace, event.Regarding.Name, event.Regarding.UID = on.Namespace, on.Name, on.UID
 	if err := w.client.Create(ctx, event); err != nil {
 		log.FromContext(ctx).Error(err, "an Event is lost", "reason", reason, "note", note)
 	}

@@ -239,6 +239,8 @@ func TestReferenceOfTheMetrics(t *testing.T) {
 	for _, name := range slices.Sorted(maps.Keys(m.gauges)) {
 		all = append(all, m.gauges[name])
 	}
+	gentle := newMoveAnnouncer(nil, prometheus.NewRegistry())
+	all = append(all, gentle.moves, gentle.reachable)
 	reference.Keep(t, "nodes/reference/metrics.md", reference.Page("Metrics of tasuki-controller", "internal/nodes/controller/metrics.go")+
 		"What to do about them is in the [runbook](../runbook.md#metrics). Beside them there are those of controller-runtime, of Go and of the process.\n\n"+reference.Metrics(all...))
 }

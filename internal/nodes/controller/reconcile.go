@@ -56,6 +56,7 @@ type PoolReconciler struct {
 	steps      stepTurns
 	verdicts   keptVerdicts
 	strays     strayPods
+	gentle     *gentleDrains // nil without the webhook
 
 	protections sync.Map // NodePool name -> *protectionPauses
 }

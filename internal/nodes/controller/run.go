@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/go-logr/logr"
+	registrationv1 "k8s.io/api/admissionregistration/v1"
 	appsv1 "k8s.io/api/apps/v1"
 	authenticationv1 "k8s.io/api/authentication/v1"
 	authorizationv1 "k8s.io/api/authorization/v1"
@@ -70,6 +71,9 @@ type Options struct {
 
 	// HandOverNamespaces are those in which the controller may hand over single replicas.
 	HandOverNamespaces []string
+
+	GentleDrains   bool // it also hands them over in the drains of other programs
+	WebhookAddress string
 }
 
 // Scheme returns the kinds that the controller and the commands read and write.
@@ -80,7 +84,7 @@ func Scheme() *runtime.Scheme {
 	s.AddKnownTypes(karpenter, &karpv1.NodePool{}, &karpv1.NodePoolList{}, &karpv1.NodeClaim{}, &karpv1.NodeClaimList{})
 	kinds := runtime.NewSchemeBuilder(
 		appsv1.AddToScheme, corev1.AddToScheme, eventsv1.AddToScheme, v1alpha1.AddToScheme, policyv1.AddToScheme, authenticationv1.AddToScheme, authorizationv1.AddToScheme,
-		coordinationv1.AddToScheme, storagev1.AddToScheme, resourcev1.AddToScheme, batchv1.AddToScheme,
+		coordinationv1.AddToScheme, storagev1.AddToScheme, resourcev1.AddToScheme, batchv1.AddToScheme, registrationv1.AddToScheme,
 	)
 	utilruntime.Must(kinds.AddToScheme(s)) // fails if two kinds have the same name: a mistake in the build
 	return s
@@ -153,6 +157,12 @@ func Run(ctx context.Context, config *rest.Config, o Options) error {
 		placeholders: newPlaceholderChecks(r),
 		rights:       &selfCheck{ask: r.whyRightsAreMissing, asked: time.Now()},
 		definition:   &selfCheck{ask: func(ctx context.Context) (string, error) { return WhyDefinitionIsOld(ctx, config) }},
+	}
+	if o.GentleDrains {
+		status.webhook, err = r.setUpGentleDrains(mgr, direct, o.WebhookAddress, host)
+	}
+	if err != nil {
+		return fmt.Errorf("set up the webhook: %w", err)
 	}
 	status.definition.result(ctx) // for the log, also without a policy
 	err = cmp.Or(

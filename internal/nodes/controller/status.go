@@ -38,6 +38,7 @@ type statusReconciler struct {
 	whyPoolFails       func(pool string) string
 	placeholders       *placeholderChecks // nil publishes none
 	evictions          *evictionRight     // nil leaves Settings as they are
+	webhook            *webhookCheck      // nil without gentleDrains
 	rights, definition *selfCheck
 	oldDefinition      bool // the API server drops the fields that its CustomResourceDefinition does not have yet
 	dropsDryRuns       bool // the same for a definition that lacks only the newest field
@@ -73,9 +74,9 @@ func (r *statusReconciler) Reconcile(ctx context.Context, req reconcile.Request)
 	}
 	r.addWriteErrors(&status, policy, policies.Items, pools.Items, r.rights.result(ctx))
 	status.PlaceholderDryRuns = r.placeholders.dryRunsOf(policy.Name, policies.Items, pools.Items)
+	again := reconcile.Result{RequeueAfter: r.webhook.addTo(ctx, &status)} // a write error or a broken path causes no event
 	keepTransitionTimes(status.Conditions, policy.Status.Conditions)
-	again := reconcile.Result{RequeueAfter: idleInterval} // a write error causes no event
-	if r.oldDefinition {                                  // what cannot be stored is no reason to write
+	if r.oldDefinition { // what cannot be stored is no reason to write
 		policy.Status.Controller, policy.Status.WriteFailedNodePools = status.Controller, status.WriteFailedNodePools
 	}
 	if r.dropsDryRuns && r.definition.result(ctx) != "" {

@@ -69,7 +69,7 @@ func (r *PoolReconciler) keepPodsOwned(ctx context.Context) error {
 	return nil
 }
 
-// sweepPods ends the moves that no rotation goes on with.
+// sweepPods ends the moves that no rotation goes on with: those of gentle drains, and those that nobody needs.
 func (r *PoolReconciler) sweepPods(ctx context.Context) (err error) {
 	if now := r.Now(); now.Sub(r.strays.searched) >= searchInterval {
 		for _, namespace := range r.HandOverNamespaces {
@@ -96,6 +96,9 @@ func (r *PoolReconciler) sweepPodsOn(ctx context.Context, name string) error {
 		return err
 	}
 	if len(found) == 0 {
+		if r.awaitsEvictions(ctx, name) {
+			r.strays.note(name, now)
+		}
 		r.strays.forget(name, now)
 		return nil
 	}
@@ -107,10 +110,20 @@ func (r *PoolReconciler) sweepPodsOn(ctx context.Context, name string) error {
 		_, err = cluster.GetObject(ctx, r.Live, client.ObjectKey{Name: of}, &pool)
 	}
 	n := cluster.NodeFrom(&node)
-	if err != nil || slices.Contains(record.ActiveClaims(pool.Annotations), n.Claim) {
+	switch {
+	case err != nil:
 		return err
+	case r.gentle != nil:
+		found, err = r.gentle.follow(ctx, name, found)
+	case slices.Contains(record.ActiveClaims(pool.Annotations), n.Claim):
+		return nil
 	}
-	announce := func(st rotation.Step) { r.announcer.announceSweep(ctx, pool.Name, st) }
+	announce := func(st rotation.Step) {
+		r.announcer.announceSweep(ctx, pool.Name, st)
+		if r.gentle != nil && st.Act == rotation.ActGiveBackPod {
+			r.gentle.moves.announceStep(ctx, pool.Name, st)
+		}
+	}
 	for _, pod := range found {
 		if n.Brief().Leaving && now.Sub(pods.HandOverTime(pod, now)) < pods.RecoveryTime { // the drain ends the move, and needs the successor
 			continue
@@ -129,6 +142,12 @@ func (r *PoolReconciler) sweepPodsOn(ctx context.Context, name string) error {
 		}
 	}
 	return err
+}
+
+// awaitsEvictions reports whether any replica may hand over a pod of the node at any moment.
+func (r *PoolReconciler) awaitsEvictions(ctx context.Context, name string) bool {
+	var node corev1.Node
+	return r.gentle != nil && r.Cache.Get(ctx, client.ObjectKey{Name: name}, &node) == nil && isDrainedInPool(&node)
 }
 
 func listHandedOver(ctx context.Context, from client.Reader, which ...client.ListOption) (found []*corev1.Pod, err error) {

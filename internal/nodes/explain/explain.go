@@ -457,6 +457,8 @@ type Overview struct {
 
 	Protected []rotation.ProtectedNode `json:"protected,omitempty"` // from consolidation, by tasuki
 
+	HasGentleDrains bool `json:"gentleDrains,omitempty"` // a dry run shows that evictions reach the webhook of controller.gentleDrains
+
 	Assessment // that of a plan of 30 days
 
 	Wake time.Time `json:"wake,omitzero"` // when this answer can change by itself

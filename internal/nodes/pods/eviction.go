@@ -201,10 +201,10 @@ func IsShuttingDown(pod *corev1.Pod, now time.Time) bool {
 }
 
 // HasDoNotDisrupt reports whether the pod asks Karpenter not to evict it. The value of the annotation is
-// "true", or a duration that begins with the start of the pod.
+// "true", or a duration that begins with the start of the pod. The timed mark of a hand-over is no wish of the pod.
 func HasDoNotDisrupt(pod *corev1.Pod, now time.Time) bool {
 	value := pod.Annotations[doNotDisrupt]
-	if value == "" {
+	if value == "" || HasTimedMark(pod) {
 		return false
 	}
 	duration, err := time.ParseDuration(value)

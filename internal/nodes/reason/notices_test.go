@@ -63,6 +63,11 @@ func WarningEvents() []Notice {
 			Remedy:  "Look now: see [the steps](runbook.md#workloadsnotrecovered).",
 		},
 		{
+			Code: "SuccessorIsLate", On: "Pod",
+			Meaning: "Another program drains the node, and its eviction [could not wait any longer](gentle-drains.md#what-happens). The Deployment has a gap.",
+			Remedy:  "Repair what keeps the successor from starting. The message names it.",
+		},
+		{
 			Code: "SingleReplicaEvicted", On: "NodeClaim",
 			Meaning: "A Deployment with one replica is interrupted for a short time: its pod is evicted now, and starts on another node afterwards.",
 			Remedy:  "Check that it is running again. The message says why tasuki could not [hand it over](workloads.md#single-replicas) instead.",
@@ -163,6 +168,10 @@ func NormalEvents() []Notice {
 			Meaning: "Karpenter can launch no node, so pods may move beside their replicas or to a node that is due.",
 		},
 		{
+			Code:    "EvictionDelayed",
+			Meaning: "On a pod: another program drains its node, and its [successor starts first](gentle-drains.md).",
+		},
+		{
 			Code:    "WaitingForHooks",
 			Meaning: "Programs have to [move something](hooks.md) before the drain.",
 		},
@@ -195,6 +204,10 @@ func Conditions() []Notice {
 		{
 			Code: "WriteFailed", On: "`Ready` is False",
 			Meaning: "The controller cannot read or write for a NodePool of this policy. See [writeFailed](#writefailed).",
+		},
+		{
+			Code: "WebhookReached", On: "`GentleDrains` is True",
+			Meaning: "A dry run of an eviction has reached the [webhook](gentle-drains.md). Otherwise the reason is [WebhookNotReached](#webhooknotreached).",
 		},
 		{
 			Code: "NoFindings", On: "any other is True",

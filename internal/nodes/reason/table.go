@@ -411,6 +411,11 @@ var (
 		Meaning: "Only in `tasuki status` and `tasuki plan`: a release has ended the ReplicaSet of a pod that was [handed over](workloads.md#single-replicas), and has no ready pod itself. The old pod still serves, but nothing would replace it.",
 		Remedy:  "Repair the release, or go back with `kubectl rollout undo --to-revision`.",
 	})
+	WebhookNotReached = define(Row{
+		Code: "WebhookNotReached", Scope: Warning, NeedsPerson: true,
+		Meaning: "With `controller.gentleDrains`: evictions do not reach the webhook, so single replicas have gaps when other programs drain their nodes. Rotations go on.",
+		Remedy:  "Check that the controller has a Ready pod, and [open port 9443 for the API server](gentle-drains.md#open-the-port).",
+	})
 	SuccessorIsLarger = define(Row{
 		Code: "SuccessorIsLarger", Scope: Warning,
 		Meaning: "Only in `tasuki plan` and `tasuki init`: admission gives the next pod of a workload more than any node of the pool has now. A vertical autoscaler or a LimitRange can do that.",

@@ -26,15 +26,22 @@ const maxSilence = 30 * time.Second
 type presence struct {
 	runs    bool
 	absence string // what shows that none runs
+	webhook cluster.WebhookPath
 }
 
 // whyNoController returns what shows that no controller runs. It returns "" if one runs, or if the user cannot find out.
 func (i *Inspector) whyNoController(ctx context.Context, o Objects) string {
-	return o.findController(ctx, i.Client, i.Namespace, i.Now()).absence
+	return o.findSignsOfLife(ctx, i.Client, i.Namespace, i.Now()).absence
 }
 
 // findController looks in namespace, unless the controller has published its own.
 func (o Objects) findController(ctx context.Context, from client.Reader, namespace string, now time.Time) presence {
+	found := o.findSignsOfLife(ctx, from, namespace, now)
+	found.webhook = cluster.FindWebhookPath(ctx, from, o.published())
+	return found
+}
+
+func (o Objects) findSignsOfLife(ctx context.Context, from client.Reader, namespace string, now time.Time) presence {
 	isOld := func(t time.Time) bool { return now.Sub(t) > maxSilence }
 	absent := func(format string, args ...any) presence {
 		return presence{absence: "no controller runs: " + fmt.Sprintf(format, args...)}
@@ -69,7 +76,8 @@ func (o Objects) findController(ctx context.Context, from client.Reader, namespa
 	return presence{}
 }
 
-// controllerProblems returns why no controller works for a pool: none runs, or node-rotation-controller does, also while no window is open.
+// controllerProblems returns why no controller works for a pool: none runs, or node-rotation-controller does, also while no window is open. It
+// also names a webhook that is not reached.
 func controllerProblems(s *rotation.Snapshot, c presence, now time.Time) (all []explain.Problem) {
 	p := s.Governance.Policy
 	if p != nil && p.Invalid == "" && s.Reads.OtherController.Has(rotation.OtherController{}) {
@@ -81,6 +89,9 @@ func controllerProblems(s *rotation.Snapshot, c presence, now time.Time) (all []
 	}
 	if c.absence != "" && (p != nil || len(s.Rotations()) > 0) {
 		all = append(all, explain.NewProblem(s.NodePool.Name, explain.NothingRotates, rotation.Reason{Code: reason.NoController, Message: c.absence}))
+	}
+	if c.webhook.WhyBroken != "" && p != nil {
+		all = append(all, explain.NewProblem(s.NodePool.Name, explain.Hindered, rotation.Reason{Code: reason.WebhookNotReached, Message: c.webhook.WhyBroken}))
 	}
 	return all
 }

@@ -37,6 +37,7 @@ func (i *Inspector) Overviews(ctx context.Context, names []string) ([]explain.Ov
 			o.Reason, o.Detail, o.Wake = string(reason.NoController), controller.absence, time.Time{}
 			waitForController(o.Rotation, o.OtherRotations)
 		}
+		o.HasGentleDrains = o.Policy != "" && controller.webhook.IsWanted && controller.webhook.WhyBroken == ""
 		addLastExpiry(&o, past.Entries)
 		o.Assessment = explain.Assess(controllerProblems(p.Snapshot, controller, now), o.Problems)
 		out = append(out, o)

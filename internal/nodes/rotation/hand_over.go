@@ -24,35 +24,45 @@ import (
 func (r *Underway) drain() (workload.Drain, workload.MovingCluster) {
 	d, cluster := r.Pool.DrainOf(r.policy, r.Old)
 	d.Began = r.start()
-	return d, aroundAttempt{cluster, r}
+	return d, aroundDrain{Cluster: cluster, pool: r.Pool, node: r.node, attempt: r}
 }
 
-// aroundAttempt is the workload.MovingCluster of an attempt.
-type aroundAttempt struct {
+// aroundDrain is the workload.MovingCluster of a node whose pods leave.
+type aroundDrain struct {
 	workload.Cluster
-	attempt *Underway
+	pool    *Snapshot
+	node    string
+	attempt *Underway // nil in the drain of another program
 }
 
-func (a aroundAttempt) IsLeaving(node string) bool { return a.attempt.leavingNodes()[node] }
-func (a aroundAttempt) Arrived() []*corev1.Pod     { return a.attempt.arrivedPods() }
+func (a aroundDrain) IsLeaving(node string) bool { return a.pool.leavingNodesBeside(a.node)[node] }
+
+func (a aroundDrain) Arrived() []*corev1.Pod {
+	if a.attempt == nil {
+		return nil
+	}
+	return a.attempt.arrivedPods()
+}
 
 // EndMakesRoom compares the places of the successor with and without the old pod. The old node is cordoned, so its room and its ports are of no use.
 // What the old pod can hold is a device, or the only domain that an anti-affinity or a spread allows.
-func (a aroundAttempt) EndMakesRoom(old *corev1.Pod, successor string) bool {
+func (a aroundDrain) EndMakesRoom(old *corev1.Pod, successor string) bool {
 	if pods.UsesDevices(old) {
 		return true
 	}
 	if len(pods.WithTopology([]*corev1.Pod{old})) == 0 {
 		return false
 	}
-	r := a.attempt
-	waiting := r.Pool.Reads.Unschedulable.Get(UnschedulablePods{}, r.Pool.needs)
+	waiting := a.pool.Reads.Unschedulable.Get(UnschedulablePods{}, a.pool.needs)
 	i := slices.IndexFunc(waiting, func(pod *corev1.Pod) bool { return pod.Namespace == old.Namespace && pod.Name == successor })
 	if i < 0 || !pods.CanJudge(waiting[i]) {
 		return false
 	}
 	hasPlace := func(pod *corev1.Pod) bool {
-		q := place.Search{Cluster: r.Pool.places(), Old: r.node, Surges: r.hosts, Moving: []*corev1.Pod{pod}}
+		q := place.Search{Cluster: a.pool.places(), Old: a.node, Moving: []*corev1.Pod{pod}}
+		if a.attempt != nil {
+			q.Surges = a.attempt.hosts
+		}
 		return len(q.Stranded()) == 0
 	}
 	instead := new(*waiting[i])
@@ -222,6 +232,9 @@ func HandOverStep(pod *corev1.Pod, deployment string, at time.Time) Step {
 func giveBack(m workload.Move) Step {
 	step := podStep(ActGiveBackPod, m.Pod)
 	step.Owners, step.Clear = pods.OwnersAfterReturn(m.Pod, m.ReplicaSet.UID), []string{record.AnnotationHandedOverAt}
+	if pods.HasTimedMark(m.Pod) {
+		step.Clear = append(step.Clear, record.AnnotationDoNotDisrupt)
+	}
 	return step
 }
 

@@ -61,15 +61,17 @@ func (r *Underway) pace() workload.Pace {
 }
 
 // leavingNodes returns the nodes of all pools that Karpenter drains. Their pods can go at any moment.
-func (r *Underway) leavingNodes() map[string]bool {
+func (r *Underway) leavingNodes() map[string]bool { return r.Pool.leavingNodesBeside(r.node) }
+
+func (s *Snapshot) leavingNodesBeside(node string) map[string]bool {
 	leaving := map[string]bool{}
-	for n := range r.Pool.allNodes {
-		if r.Pool.isLeaving(n.Brief()) && n.Name != r.node {
+	for n := range s.allNodes {
+		if s.isLeaving(n.Brief()) && n.Name != node {
 			leaving[n.Name] = true
 		}
 	}
-	for i := range r.Pool.NodeClaims {
-		if c := &r.Pool.NodeClaims[i]; c.NodeName != "" && (!c.Deleting.IsZero() || c.RotationState() == record.StateDraining) {
+	for i := range s.NodeClaims {
+		if c := &s.NodeClaims[i]; c.NodeName != "" && (!c.Deleting.IsZero() || c.RotationState() == record.StateDraining) {
 			leaving[c.NodeName] = true
 		}
 	}

@@ -176,6 +176,7 @@ type NodeClaim struct {
 	Terminating  time.Time      // since when the node is drained and the cloud shuts the instance down; zero before that
 	Drifted      time.Time      // since when it differs from the template of the NodePool; zero if it does not
 	Deleting     time.Time      // deletionTimestamp; zero if it is not being deleted
+	ForcedAt     time.Time      // when Karpenter deletes the pods that are left; zero until it says so
 	ExpireAfter  *time.Duration // nil means Never
 	GracePeriod  *time.Duration // terminationGracePeriod; nil is unset
 	Requirements []placeholder.Requirement

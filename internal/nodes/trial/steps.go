@@ -17,6 +17,7 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/story"
 )
@@ -112,7 +113,22 @@ func (t *Trial) findController(ctx context.Context) error {
 		return fmt.Errorf("the controller uses the namespace %[1]s, and not %[2]s: run the trial with --namespace %[1]s", c.Namespace, t.installation.namespace)
 	}
 	story.Say(t.out, time.Now(), "the controller has written the status of the policy")
-	return nil
+	return t.reachWebhook(ctx, policy)
+}
+
+// reachWebhook proves the path of controller.gentleDrains, if the chart has that value. The pods of a new controller may not be Ready yet.
+func (t *Trial) reachWebhook(ctx context.Context, policy v1alpha1.RotationPolicy) error {
+	var path cluster.WebhookPath
+	isReached := func(ctx context.Context) bool {
+		_ = t.client.Get(ctx, client.ObjectKey{Name: t.name}, &policy) // the last status is good enough
+		path = cluster.FindWebhookPath(ctx, t.client, policy.Status)
+		return path.WhyBroken == ""
+	}
+	err := t.await(ctx, isReached, func(context.Context) *failure { return &failure{webhookUnreached, path.WhyBroken} })
+	if err == nil && path.IsWanted {
+		story.Say(t.out, time.Now(), "passed: the dry run of an eviction has reached the webhook of gentleDrains")
+	}
+	return err
 }
 
 func (t *Trial) startReplicas(ctx context.Context) error {

@@ -32,22 +32,36 @@ type handOvers struct {
 
 	doubled []*corev1.Pod // have a successor beside them, or get one in this step
 	budgets []pods.Budget // without the evictions of this step
+
+	hasWaited func(*corev1.Pod) bool // for the turns of others
 }
 
 // Next returns what each hand-over needs for which the drain has to wait.
-func (d Drain) Next(c MovingCluster, now time.Time) (all []Outlook) {
-	h := &handOvers{Drain: &d, cluster: c, now: now, fates: d.Fates(c, now), budgets: slices.Clone(d.On.Budgets)}
+func (d Drain) Next(c MovingCluster, now time.Time) []Outlook {
+	h := d.handOversOf(d.On.Pods, c, now)
+	h.hasWaited = func(pod *corev1.Pod) bool {
+		return slices.ContainsFunc(c.Arrived(), func(other *corev1.Pod) bool { return other.Namespace == pod.Namespace })
+	}
+	return h.outlooks()
+}
+
+func (d *Drain) handOversOf(leaving []*corev1.Pod, c MovingCluster, now time.Time) *handOvers {
+	h := &handOvers{Drain: d, cluster: c, now: now, fates: judge{d, c, now}.fatesOf(leaving), budgets: slices.Clone(d.On.Budgets)}
 	for _, pod := range d.On.Pods {
 		if pods.IsHandedOver(pod) && !pods.HasFinished(pod) {
 			h.doubled = append(h.doubled, pod)
 		}
 	}
+	return h
+}
+
+func (h *handOvers) outlooks() (all []Outlook) {
 	for _, f := range h.fates {
 		o, waits := h.outlookOf(f)
 		if !waits {
 			continue
 		}
-		if o.Needs != Evict && times.HasPassed(o.Until, now) {
+		if o.Needs != Evict && times.HasPassed(o.Until, h.now) {
 			o.Needs = o.Then
 		}
 		if o.Needs == HandOver {
@@ -97,7 +111,7 @@ func (h *handOvers) begin(f Fate) (Outlook, bool) {
 		return Outlook{Pod: f.Pod, Until: turn}, true
 	}
 	// A quota shows the end of a turn only a moment later. So after one, its ReplicaSet finds out whether there is room.
-	isWorthATry := f.Route == HandedOver || slices.ContainsFunc(h.cluster.Arrived(), sharesQuota)
+	isWorthATry := f.Route == HandedOver || h.hasWaited(f.Pod)
 	why := fmt.Sprintf("%s keeps its pod, because something undoes its hand-over", workloadOf(f.Pod))
 	return Outlook{Pod: f.Pod, Needs: HandOver, Until: h.endOfMove(f.Pod), Then: Keep, Why: why}, isWorthATry
 }
@@ -116,7 +130,9 @@ func (h *handOvers) follow(f Fate) (Outlook, bool) {
 	case m.isUnwanted():
 		return h.evict(o)
 	case !slices.ContainsFunc(m.successors(), func(p Pod) bool { return h.takesOver(m, p) }):
-		return m.awaitSuccessor(h.surroundingsOf(f.Pod)), true
+		o = m.awaitSuccessor(h.surroundingsOf(f.Pod))
+		o.Awaits = m.describeSuccessor()
+		return o, true
 	}
 	o.Until = o.Until.Add(m.Deployment.MinReady)
 	return h.evict(o)
@@ -149,6 +165,7 @@ func (h *handOvers) evict(o Outlook) (Outlook, bool) {
 	}
 	blockers := pods.EvictionBlockers([]*corev1.Pod{o.Pod}, h.budgets, h.now)
 	if len(blockers) > 0 {
+		o.Awaits = blockers[0].String()
 		o.Then, o.Why = Keep, fmt.Sprintf("%s has its new pod, but the old one may not be evicted: %s", workloadOf(o.Pod), blockers[0])
 		return o, true
 	}

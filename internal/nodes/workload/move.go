@@ -95,6 +95,7 @@ type Outlook struct {
 	Needs, Then Action
 	Until       time.Time
 	Why         string // for Then
+	Awaits      string // what a pod that is handed over waits for
 }
 
 // surroundings is what a move knows beyond its own pods.
@@ -133,6 +134,18 @@ func (m Move) awaitSuccessor(p surroundings) Outlook {
 		return m.awaitNode(all[0], p)
 	}
 	return m.awaitReadiness(all[bound], p)
+}
+
+// describeSuccessor says how far the successor has come.
+func (m Move) describeSuccessor() string {
+	all := m.successors()
+	switch {
+	case len(all) == 0:
+		return "a successor, which is not created: " + m.Deployment.Refusal
+	case all[0].Ready:
+		return "the successor " + all[0].Name + ", which is not available on a node that stays"
+	}
+	return "the successor " + all[0].Name + ", which is not Ready: " + all[0].Why
 }
 
 func (m Move) awaitCreation(p surroundings) Outlook {

@@ -53,6 +53,8 @@ type Cluster struct {
 	Client  client.WithWatch // as the administrator
 	History *lab.History
 
+	WebhookPort int // of the controller; 0 without GentleDrains
+
 	options        Options
 	stopHistory    context.CancelFunc
 	controllerArgs []string
@@ -118,6 +120,9 @@ func (c *Cluster) setUp(ctx context.Context) error {
 	c.ownController, err = c.StartController(ctx, "")
 	return err
 }
+
+// Controller returns the one that the cluster has started itself, or nil.
+func (c *Cluster) Controller() *process.Process { return c.ownController }
 
 // Close ends the cluster. It returns an error if a part of it has died, or the history is not complete.
 func (c *Cluster) Close() error {

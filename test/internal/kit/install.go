@@ -69,6 +69,9 @@ func (c *Cluster) awaitChart(ctx context.Context) (err error) {
 	c.controllerArgs = slices.DeleteFunc(installed.Spec.Template.Spec.Containers[0].Args, func(arg string) bool {
 		return strings.Contains(arg, "bind-address") || strings.Contains(arg, "own-image")
 	})
+	if err := c.routeWebhook(ctx); err != nil {
+		return err
+	}
 	var binding rbacv1.ClusterRoleBinding
 	if err := c.Client.Get(ctx, client.ObjectKey{Name: key.Name}, &binding); err != nil {
 		return err

@@ -1,0 +1,72 @@
+{{- if and .Values.controller.enabled .Values.controller.gentleDrains }}
+{{- $controller := printf "system:serviceaccount:%s:tasuki-controller" .Release.Namespace }}
+apiVersion: v1
+kind: Service
+metadata:
+  name: tasuki-gentle-drains
+  namespace: {{ .Release.Namespace }}
+  labels: {{- include "tasuki.labels" "webhook" | nindent 4 }}
+spec:
+  selector: {{- include "tasuki.labels" "controller" | nindent 4 }}
+  ports:
+  - {name: webhook, port: 443, targetPort: webhook}
+---
+# The replicas write caBundle. It must be missing here: an empty one would erase theirs in each upgrade.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingWebhookConfiguration
+metadata:
+  name: tasuki-gentle-drains
+  labels: {{- include "tasuki.labels" "webhook" | nindent 4 }}
+webhooks:
+- name: evictions.noderotation.io
+  admissionReviewVersions: [v1]
+  sideEffects: NoneOnDryRun
+  # Without an answer, the eviction goes on. With a longer timeout, the API server would give up first, and kubectl drain would abort.
+  failurePolicy: Ignore
+  timeoutSeconds: 10
+  clientConfig:
+    service: {namespace: {{ .Release.Namespace | quote }}, name: tasuki-gentle-drains, path: /evictions, port: 443}
+  rules:
+  - {apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [pods/eviction], scope: Namespaced}
+  # A broken path must not slow the rotations.
+  matchConditions:
+  - name: is-another-program-or-the-probe
+    expression: request.userInfo.username != "{{ $controller }}" || request.name == "tasuki-gentle-drains-probe"
+---
+# Whoever may patch a webhook can send all Secrets to another URL. This leaves the controller only the certificates.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: tasuki-certificates-only
+  labels: {{- include "tasuki.labels" "webhook" | nindent 4 }}
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+    - {apiGroups: [admissionregistration.k8s.io], apiVersions: ["*"], operations: [CREATE, UPDATE], resources: [validatingwebhookconfigurations]}
+  matchConditions:
+  - name: is-the-controller
+    expression: request.userInfo.username == "{{ $controller }}"
+  variables:
+  - {name: new, expression: dyn(object)}
+  - {name: old, expression: dyn(oldObject)}
+  validations:
+  {{- $only := "the caBundle of its webhook" }}
+  - expression: request.operation == "UPDATE" && size(variables.new.?webhooks.orValue([])) == 1 && size(variables.old.?webhooks.orValue([])) == 1
+    message: tasuki-controller may change only {{ $only }}
+  {{- include "tasuki.sameExcept" (dict "only" $only "path" ".?metadata" "except" (list "generation" "managedFields")) }}
+  {{- include "tasuki.sameExcept" (dict "only" $only "path" ".?webhooks[?0]" "except" (list "clientConfig")) }}
+  {{- include "tasuki.sameExcept" (dict "only" $only "path" ".?webhooks[?0].?clientConfig" "except" (list "caBundle")) }}
+  - expression: >-
+      variables.old.metadata.?managedFields.orValue([]).all(e, e in variables.new.metadata.?managedFields.orValue([]) || e.manager == "tasuki-controller" ||
+      size(variables.new.metadata.?managedFields.orValue([])) > 0 &&
+      e.?fieldsV1[?"f:webhooks"][?'k:{"name":"evictions.noderotation.io"}'][?"f:clientConfig"][?"f:caBundle"].hasValue())
+    message: tasuki-controller may change only {{ $only }}, and not who owns other fields
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: tasuki-certificates-only
+  labels: {{- include "tasuki.labels" "webhook" | nindent 4 }}
+spec: {policyName: tasuki-certificates-only, validationActions: [Deny]}
+{{- end }}

@@ -1,0 +1,359 @@
+package cases
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
+	"k8s.io/apimachinery/pkg/util/sets"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
+	"github.com/tasuki-io/tasuki/test/internal/kit"
+	"github.com/tasuki-io/tasuki/test/lab"
+)
+
+func withGentleDrains(o *kit.Options) { o.Values = append(o.Values, kit.GentleDrains) }
+
+// Other programs drain the nodes of these cases (N-330).
+func TestGentleDrains(t *testing.T) {
+	if kit.SkipIfShort(t); *onlyQuick {
+		return
+	}
+	t.Parallel()
+	c := startCluster(t, false, withGentleDrains)
+	for name, play := range map[string]func(*pool){
+		"kubectl-drain":      kubectlDrains,
+		"deleted-nodeclaim":  nodeClaimIsDeleted,
+		"abandoned-drain":    drainIsAbandoned,
+		"evictions-pass":     evictionsPass,
+		"quota-for-one-more": quotaHasRoomForOne,
+		"beside-a-rotation":  drainBesideARotation,
+		"mark-is-forbidden":  markIsForbidden,
+		"rights":             tokenMayOnlyPublishAndMark,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			play(c.newPool(t, name))
+		})
+	}
+}
+
+// Karpenter's disruptions depend on the whole cluster, so each of these has its own.
+func TestGentleDisruptions(t *testing.T) {
+	if kit.SkipIfShort(t); *onlyQuick {
+		return
+	}
+	for name, play := range map[string]func(*pool){
+		"consolidation-deletes":  consolidationDeletes,
+		"consolidation-replaces": consolidationReplaces,
+		"drift":                  func(p *pool) { p.deploySingles(); p.drift(""); p.expectGentleDrain(1) },
+		"expiry":                 nodeExpires,
+		"fifty-singles":          fiftySingles,
+	} {
+		t.Run(name, func(t *testing.T) { play(startCluster(t, true, withGentleDrains).newPool(t, name)) })
+	}
+}
+
+// govern applies the policy of the README, which leaves drift to Karpenter.
+func (p *pool) govern() *kit.User {
+	p.t.Helper()
+	u := p.User(p.t)
+	u.Init(p.name, kit.NeedsPerson, kit.PersonNeeded)
+	u.ApplyPolicy()
+	p.await("the status of the policy", func() bool {
+		return strings.Contains(u.Run("bin/tasuki status "+p.name), "Gentle drains work")
+	})
+	p.beginChange()
+	return u
+}
+
+// singles returns two Deployments with one replica. The budget of one of them allows no eviction.
+func (p *pool) singles() []client.Object {
+	plain, guarded := p.workload("plain", 1), p.workload("guarded", 1)
+	plain.Start, guarded.Start = 10*time.Second, 15*time.Second
+	budget := guarded.Budget(0)
+	budget.Spec.MaxUnavailable, budget.Spec.MinAvailable = nil, new(intstr.FromInt(1))
+	return []client.Object{plain.Deployment(), guarded.Deployment(), budget}
+}
+
+func (p *pool) deploySingles() *kit.User {
+	p.t.Helper()
+	p.deploy(2, p.singles()...)
+	return p.govern()
+}
+
+func (p *pool) drainCommand() string {
+	return "kubectl drain --ignore-daemonsets " + p.oldClaims()[0].Status.NodeName + " 2>&1"
+}
+
+// expectGentleDrain waits until the old nodes have no pods. Then no workload has had a gap, no pod is handed over, and so many nodes were launched.
+func (p *pool) expectGentleDrain(launches int) {
+	p.t.Helper()
+	p.await("empty nodes", func() bool {
+		return !slices.ContainsFunc(p.oldClaims(), func(c karpv1.NodeClaim) bool { return len(p.podsOn(c.Status.NodeName)) > 0 })
+	})
+	p.expectNoGap()
+	p.expectLaunches(launches)
+}
+
+func (p *pool) podsOn(node string) []corev1.Pod {
+	return slices.DeleteFunc(p.pods(), func(pod corev1.Pod) bool { return pod.Spec.NodeName != node })
+}
+
+func (p *pool) expectNoGap() {
+	p.t.Helper()
+	var all appsv1.DeploymentList
+	kit.Must(p.t, p.Client.List(p.t.Context(), &all, client.InNamespace(p.namespace)))
+	p.awaitPods(len(all.Items))
+	var past kit.Record
+	past.Update(p.History.Versions())
+	for _, d := range all.Items {
+		if gaps := past.App(p.namespace, d.Name).Gaps(p.changed); len(gaps) > 0 {
+			p.t.Errorf("%s had the gaps %+v", d.Name, gaps)
+		}
+	}
+	p.expectNoTrace()
+}
+
+// expectNoTrace checks that no pod is handed over or has a mark.
+func (p *pool) expectNoTrace() {
+	p.t.Helper()
+	for _, pod := range p.pods() {
+		if metav1.GetControllerOf(&pod).Kind == "Deployment" || pod.Annotations[record.AnnotationHandedOverAt]+pod.Annotations[record.AnnotationDoNotDisrupt] != "" {
+			p.t.Errorf("pod %s has the owners %v and the annotations %v", pod.Name, pod.OwnerReferences, pod.Annotations)
+		}
+	}
+}
+
+func (p *pool) expectLaunches(want int) {
+	p.t.Helper()
+	launched := sets.New[string]()
+	for _, c := range lab.VersionsOf(p.History, func(c *karpv1.NodeClaim) bool { return c.Labels[karpv1.NodePoolLabelKey] == p.name }) {
+		if !c.CreationTimestamp.Time.Before(p.changed.Truncate(time.Second)) {
+			launched.Insert(c.Name)
+		}
+	}
+	if len(launched) != want {
+		p.t.Errorf("Karpenter launched %v, want %d nodes", sets.List(launched), want)
+	}
+}
+
+func (p *pool) evict(pod corev1.Pod, options metav1.DeleteOptions, how ...client.SubResourceCreateOption) error {
+	eviction := &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: pod.Name}, DeleteOptions: &options}
+	return p.Client.SubResource("eviction").Create(p.t.Context(), &pod, eviction, how...)
+}
+
+func (p *pool) podOf(app string) corev1.Pod {
+	all := p.pods()
+	return all[slices.IndexFunc(all, func(pod corev1.Pod) bool { return pod.Labels["app"] == app })]
+}
+
+func (p *pool) cordon(node string, isCordoned bool) {
+	p.patch(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: node}}, `{"spec": {"unschedulable": %t}}`, isCordoned)
+}
+
+// stopConsolidation keeps Karpenter from draining a node that the case has half emptied.
+func (p *pool) stopConsolidation() {
+	p.patch(p.nodePool(), `{"spec": {"disruption": {"consolidateAfter": "Never"}}}`)
+}
+
+func kubectlDrains(p *pool) {
+	u := p.deploySingles()
+	if out := u.Run(p.drainCommand()); !strings.Contains(out, "starts its new pod first") {
+		p.t.Errorf("kubectl does not say why it waits:\n%s", out)
+	}
+	p.expectGentleDrain(1)
+	p.expectMoves(2)
+	if events := u.Run("kubectl get events -n " + p.name + " --field-selector reason=EvictionDelayed,involvedObject.kind=Pod -o name"); strings.Count(events, "\n") != 2 {
+		p.t.Errorf("want an Event for each pod, got:\n%s", events)
+	}
+}
+
+func nodeClaimIsDeleted(p *pool) {
+	p.deploySingles()
+	kit.Must(p.t, p.Client.Delete(p.t.Context(), &p.claims()[0]))
+	p.expectGentleDrain(1)
+	p.expectMoves(2)
+	for _, pod := range lab.VersionsOf(p.History, p.owns) {
+		if metav1.GetControllerOf(pod).Kind == "Deployment" && !strings.HasSuffix(pod.Annotations[record.AnnotationDoNotDisrupt], "s") {
+			p.t.Fatalf("pod %s is handed over without the timed mark: %v", pod.Name, pod.Annotations)
+		}
+	}
+}
+
+// A policy of the cluster forbids do-not-disrupt on pods. That may cost a launch, but no gap.
+func markIsForbidden(p *pool) {
+	p.deploySingles()
+	p.deny("UPDATE", "pods", `object.metadata.?annotations[?"karpenter.sh/do-not-disrupt"].hasValue()`)
+	kit.Must(p.t, p.Client.Delete(p.t.Context(), &p.claims()[0]))
+	p.await("the end of the node", func() bool { return len(p.oldClaims()) == 0 })
+	p.expectNoGap()
+}
+
+// The caller asks once. The move ends by itself while the node stays cordoned, and is taken back when it does not.
+func drainIsAbandoned(p *pool) {
+	slow := p.workload("slow", 1)
+	slow.Start = 40 * time.Second
+	p.deploy(2, p.workload("quick", 1).Deployment(), slow.Deployment())
+	p.stopConsolidation()
+	p.govern()
+	quick, old := p.podOf("quick"), p.podOf("slow")
+	p.cordon(old.Spec.NodeName, true)
+	p.askOnce(quick)
+	p.await("the end of the old pod", func() bool { return len(p.podsOn(old.Spec.NodeName)) == 1 })
+	p.expectMoves(1) // nobody has asked for the other one
+
+	p.askOnce(old)
+	p.cordon(old.Spec.NodeName, false)
+	p.await("the return of the pod", func() bool { return len(p.handedOver()) == 0 })
+	if p.expectNoGap(); p.podOf("slow").UID != old.UID {
+		p.t.Error("the pod has left a node that stays")
+	}
+}
+
+func (p *pool) askOnce(pod corev1.Pod) {
+	p.t.Helper()
+	if err := p.evict(pod, metav1.DeleteOptions{}); !apierrors.IsTooManyRequests(err) {
+		p.t.Fatalf("the eviction of %s gets %v, want 429", pod.Name, err)
+	}
+	p.await("the hand-over", func() bool {
+		return p.past().Created(time.Now().Add(-5*time.Second)) > 0 || p.handedOver()[pod.Labels["app"]] != nil
+	})
+}
+
+// These evictions start no second pod.
+func evictionsPass(p *pool) {
+	optedOut, recreated := p.workload("opted-out", 1).Deployment(), p.workload("recreated", 1).Deployment()
+	optedOut.Annotations, recreated.Spec.Strategy.Type = map[string]string{record.AnnotationHandOver: "false"}, appsv1.RecreateDeploymentStrategyType
+	p.deploy(6, optedOut, recreated, p.workload("two", 2).Deployment(), p.workload("stays", 1).Deployment(), p.workload("descheduled", 1).Deployment())
+	p.stopConsolidation()
+	u := p.govern()
+	passes := func(what string, pod corev1.Pod, options metav1.DeleteOptions, how ...client.SubResourceCreateOption) {
+		var err error
+		isJudged := func() bool { // a busy machine can delay any eviction for a moment
+			err = p.evict(pod, options, how...)
+			return !strings.Contains(fmt.Sprint(err), "still reading")
+		}
+		if !kit.Wait(time.Minute, isJudged) || err != nil && !apierrors.IsConflict(err) {
+			p.t.Errorf("%s: %v", what, err)
+		}
+	}
+	stays := p.podOf("stays")
+	passes("on a node that is not drained", p.podOf("descheduled"), metav1.DeleteOptions{})
+	p.cordon(stays.Spec.NodeName, true)
+	passes("a dry run", stays, metav1.DeleteOptions{}, client.DryRunAll)
+	passes("a dry run in the options", stays, metav1.DeleteOptions{DryRun: []string{metav1.DryRunAll}})
+	passes("another UID", stays, metav1.DeleteOptions{Preconditions: metav1.NewUIDPreconditions("of-an-earlier-pod")})
+	u.Run(p.drainCommand() + " --dry-run=server --pod-selector app=stays")
+	for _, app := range []string{"opted-out", "recreated", "two"} {
+		passes(app, p.podOf(app), metav1.DeleteOptions{})
+	}
+	for _, pod := range lab.VersionsOf(p.History, p.owns) {
+		if metav1.GetControllerOf(pod).Kind == "Deployment" || pod.UID == stays.UID && pod.DeletionTimestamp != nil {
+			p.t.Fatalf("pod %s has moved", pod.Name)
+		}
+	}
+}
+
+func quotaHasRoomForOne(p *pool) {
+	quota := &corev1.ResourceQuota{ObjectMeta: metav1.ObjectMeta{Namespace: p.name, Name: "pods"}}
+	quota.Spec.Hard = corev1.ResourceList{corev1.ResourcePods: resource.MustParse("4")}
+	p.deploy(3, quota, p.workload("a", 1).Deployment(), p.workload("b", 1).Deployment(), p.workload("c", 1).Deployment())
+	p.govern().Run(p.drainCommand())
+	p.expectGentleDrain(1)
+}
+
+// A person drains a node while tasuki replaces it.
+func drainBesideARotation(p *pool) {
+	u := p.deploySingles()
+	command := p.drainCommand()
+	u.Run("bin/tasuki rotate nodepool " + p.name)
+	p.await("the first hand-over", func() bool { return len(p.handedOver()) > 0 })
+	u.Run(command)
+	p.awaitReplacement()
+	p.expectNoGap()
+	p.expectMoves(2)
+}
+
+// A large pod has made a second node necessary, and leaves. Then the pods of both nodes fit on one.
+func consolidationDeletes(p *pool) {
+	large := func(name string) *appsv1.Deployment {
+		w := p.workload(name, 1)
+		w.Milli = 1500
+		return w.Deployment()
+	}
+	p.deploy(3, append(p.singles(), large("ballast"))...)
+	p.Apply(p.t, large("late"))
+	p.awaitPods(4)
+	p.govern()
+	kit.Must(p.t, p.Client.Delete(p.t.Context(), large("ballast")))
+	p.await("one node", func() bool { return len(p.claims()) == 1 })
+	p.expectNoGap()
+	p.expectLaunches(0)
+	if p.past().Created(p.changed) == 0 {
+		p.t.Error("no pod has moved")
+	}
+}
+
+// A large pod has made a large node necessary, and leaves.
+func consolidationReplaces(p *pool) {
+	ballast := p.workload("ballast", 1)
+	ballast.Milli = 2500
+	p.Apply(p.t, kit.Namespace(p.name), ballast.Deployment())
+	p.Apply(p.t, p.singles()...)
+	p.Apply(p.t, kit.Pool(p.name, kit.Require(corev1.LabelInstanceTypeStable, "lab-small", "lab-large")))
+	p.awaitPods(3)
+	p.govern()
+	kit.Must(p.t, p.Client.Delete(p.t.Context(), ballast.Deployment()))
+	p.expectGentleDrain(1)
+}
+
+// The first node has a short life, and the pool is frozen, so that tasuki does not replace it.
+func nodeExpires(p *pool) {
+	np := kit.Pool(p.name, kit.Require(corev1.LabelInstanceTypeStable, "lab-small"), kit.WithBudget("10%", false))
+	np.Annotations = map[string]string{record.AnnotationFreeze: time.Now().Add(time.Hour).Format(time.RFC3339)}
+	np.Spec.Template.Spec.ExpireAfter, np.Spec.Template.Spec.TerminationGracePeriod = karpv1.MustParseNillableDuration("70s"), &metav1.Duration{Duration: 5 * time.Minute}
+	p.Apply(p.t, kit.Namespace(p.name), np)
+	p.Apply(p.t, p.singles()...)
+	p.awaitPods(2)
+	p.patch(np, `{"spec": {"template": {"spec": {"expireAfter": "720h"}}}}`)
+	if p.govern(); len(p.old) != 1 {
+		p.t.Fatal("the node has expired before the policy was applied")
+	}
+	p.expectGentleDrain(1)
+}
+
+func fiftySingles(p *pool) {
+	var all []client.Object
+	for i := range 50 {
+		w := p.workload(fmt.Sprint("app", i), 1)
+		w.Milli, w.Mebibytes = 30, 16
+		all = append(all, w.Deployment())
+	}
+	p.deploy(len(all), all...)
+	u := p.govern()
+	if len(p.old) != 1 {
+		p.t.Fatalf("the pods are on the nodes %v", p.describeNodes())
+	}
+	kit.Must(p.t, p.Client.Delete(p.t.Context(), &p.claims()[0]))
+	p.expectGentleDrain(1)
+	p.expectMoves(50)
+	p.t.Logf("Karpenter's drain took %s", time.Since(p.changed).Round(time.Second))
+
+	p.beginChange()
+	u.Run(p.drainCommand())
+	p.expectGentleDrain(1)
+	p.expectMoves(50)
+	p.t.Logf("kubectl drain took %s", time.Since(p.changed).Round(time.Second))
+}
