@@ -281,6 +281,9 @@ func (s *sim) clusterDoes(verb, on, with string) bool {
 			if c := p.Spec.Containers[0]; c.Image == simImage {
 				p.Status.ContainerStatuses = []corev1.ContainerStatus{{Name: c.Name, Image: simImage, ImageID: simImage}}
 			}
+			if s.evictions != nil {
+				p.Status.StartTime = new(metav1.NewTime(s.api.now.Truncate(time.Second)))
+			}
 			if p.Status.Phase = corev1.PodRunning; isSingle(p) || s.reportsReady() && !isPlaceholder(p) {
 				p.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
 			}

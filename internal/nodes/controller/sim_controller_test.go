@@ -129,6 +129,9 @@ func (s *sim) lead(missing int, of string) {
 	if s.singles != nil {
 		i.r.HandOverNamespaces = []string{"default"}
 	}
+	if s.evictions != nil {
+		i.r.gentle = &gentleDrains{PoolReconciler: i.r, moves: newMoveAnnouncer(i, prometheus.NewRegistry())}
+	}
 	for k := range i.caches {
 		i.caches[k].kind = simKind(k)
 		if of == "" || of == simKind(k).String() {
@@ -221,7 +224,7 @@ func (p *simPass) advance(f fate) {
 		i.swept = true
 		return
 	}
-	if i.lost {
+	if i.lost || p.pool == simWebhook {
 		return
 	}
 	if p.err != nil { // the rate limiter
@@ -238,7 +241,7 @@ func (p *simPass) advance(f fate) {
 func (i *incarnation) kill() {
 	i.dead = true
 	i.cancel()
-	for _, pool := range append([]string{""}, simPoolNames...) {
+	for _, pool := range append([]string{"", simWebhook}, simPoolNames...) {
 		if p := i.passes[pool]; p != nil {
 			i.sim.running = p
 			p.on.stop()

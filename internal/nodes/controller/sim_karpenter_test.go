@@ -144,6 +144,9 @@ func (s *sim) termination(add adder, c *karpv1.NodeClaim, n *corev1.Node) {
 		switch {
 		case p.DeletionTimestamp != nil: // the kubelet's turn
 			add(forced, 10, "karpenter", "evict", p.Name)
+		case isSingle(p) && s.evictions != nil:
+			add(forced, 12, "karpenter", "evict", p.Name)
+			s.addEviction(add, "karpenter", p)
 		case isPlaceholder(p) || s.unavailable(p.Spec.NodeSelector[karpv1.NodePoolLabelKey]) == 0:
 			add(s.api.now, 12, "karpenter", "evict", p.Name)
 		default:

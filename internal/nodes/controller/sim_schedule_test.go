@@ -102,6 +102,7 @@ func (r *random) next(s *sim) move {
 		}
 		s.addProgramMoves(add)
 		s.addDeploymentMoves(add)
+		s.addKubectlMoves(add)
 		s.addFurnitureMoves(add)
 		r.addTroubleForPaces(s, add)
 		r.addRivalRotations(s, add)
@@ -175,7 +176,7 @@ func (r *random) lease(add adder, now time.Time, weight int) {
 }
 
 func (r *random) calls(s *sim, i *incarnation, add adder, weight int) {
-	for _, pool := range append([]string{""}, simPoolNames...) {
+	for _, pool := range append([]string{"", simWebhook}, simPoolNames...) {
 		p := i.passes[pool]
 		if p == nil {
 			continue
@@ -274,7 +275,12 @@ func (s *sim) try(m move) bool {
 		s.laws.disturb("")
 		s.lead(n, with)
 		return true
+	case "kubectl":
+		return s.ask(actor, on)
 	case "karpenter":
+		if verb == "ask" {
+			return s.ask(actor, on)
+		}
 		if verb == "disrupt" || verb == "expire" || verb == "giveup" || verb == "delete" || with == "dud" {
 			s.laws.disturb("")
 		}

@@ -150,6 +150,7 @@ type sim struct {
 	cordoned           map[string]time.Time
 	broken             map[string]bool           // pools whose new pods do not start
 	singles            map[string]*simDeployment // by pool; nil in a world without restarts
+	evictions          map[string]simEviction    // by pod; nil in a world without gentle drains
 	furnished          bool                      // see simFurnishedWorlds
 	spanning           bool                      // see simSpanningWorlds
 	tightQuota         bool                      // the cluster takes only one placeholder for each rotation
@@ -173,7 +174,12 @@ func (s *sim) saw(what string) {
 // newSim builds the world with this number: the same pools, nodes of other ages.
 func newSim(world uint64, seen map[string]int) *sim {
 	r := rand.New(rand.NewPCG(world, 1))
+	isGentle := world >= simGentleWorlds
+	world %= simGentleWorlds
 	s := &sim{cordoned: map[string]time.Time{}, broken: map[string]bool{}, seen: seen, weather: true, tightQuota: world/1_000_000%7 == 3}
+	if isGentle {
+		s.evictions = map[string]simEviction{}
+	}
 	clear(simRotations)
 	s.furnished, simPaced = world%simPacedWorlds >= simFurnishedWorlds, world%simSpanningWorlds >= simPacedWorlds
 	s.spanning, s.happened = world >= simSpanningWorlds, map[string]int{}
