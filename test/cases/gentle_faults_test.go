@@ -91,7 +91,8 @@ func TestSuccessorNeverStarts(t *testing.T) {
 	}
 	t.Parallel()
 	const margin = 25 * time.Second // for the next request, and the end of the pod
-	c := startCluster(t, false, withGentleDrains)
+	// The instance types of the cases have labels of Azure, whose notice is too short for any delay.
+	c := startCluster(t, false, withGentleDrains, func(o *kit.Options) { o.Lab.KarpenterEnv = nil })
 	deleteWithin := func(p *pool, least, most time.Duration) {
 		old := p.podOf("web")
 		kit.Must(p.t, p.Client.Delete(p.t.Context(), &p.claims()[0]))
@@ -140,7 +141,7 @@ func TestSuccessorNeverStarts(t *testing.T) {
 
 // breakSuccessors deploys a single replica whose next pods never become Ready.
 func (p *pool) breakSuccessors(changes ...kit.PoolChange) *kit.User {
-	p.Apply(p.t, kit.Namespace(p.name), p.workload("web", 1).Deployment(), kit.Pool(p.name, append(changes, kit.Require(corev1.LabelInstanceTypeStable, "lab-small"))...))
+	p.Apply(p.t, kit.Namespace(p.name), p.workload("web", 1).Deployment(), kit.Pool(p.name, append(changes, kit.Require(corev1.LabelInstanceTypeStable, "c-2x-amd64-linux"))...))
 	p.awaitPods(1)
 	p.addAdmission("Mutating", "CREATE", "pods", "true", `reinvocationPolicy: Never,
 		mutations: [{patchType: ApplyConfiguration, applyConfiguration: {expression: 'Object{metadata: Object.metadata{annotations: {"`+lab.StartAnnotation+`": "86400"}}}'}}]`, "")
