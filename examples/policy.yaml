@@ -1,6 +1,7 @@
 # Replace the nodes of the NodePools labelled workload=api, two nights a week, before they
-# expire. Only nodePoolSelector and maintenanceWindows are required; every other value below
-# is the default.
+# expire. This is the README's set-up, with controller.movePods in the chart. Only
+# nodePoolSelector and maintenanceWindows are required. A value is the default, unless its
+# comment names another.
 apiVersion: noderotation.io/v1alpha1
 kind: RotationPolicy
 metadata:
@@ -42,7 +43,7 @@ spec:
       timeout: 10m
     maxUnavailable: 1 # nodes of a NodePool at a time: a number up to 20, or a percentage
     readyTimeout: 15m # give up and roll back if the replacement is not ready by then
-    cooldownAfter: 10m # pause of the NodePool after a success; 0s for none
+    cooldownAfter: 0s # pause of the NodePool after a success; the default is 10m
     retryBackoff: 30m # pause of a node after a failed attempt; doubles, to at most 8 times this
 
     # Derived if left out:
@@ -52,19 +53,20 @@ spec:
     # drainEstimate: 10m        # terminationGracePeriod, at most 10m
     # provisioningEstimate: 5m  # readyTimeout, at most 5m
 
-    # Labels whose value the replacement shares with the old node. Without the zone, a pod
-    # with a zonal volume may find no node to run on.
+    # Labels whose value the replacement shares with the old node. By default, the zone is
+    # required, too. A pod with a zonal volume keeps its zone in any case.
     matchNodeRequirements:
-      required:
-      - topology.kubernetes.io/zone
-      - kubernetes.io/arch
-      preferred: [] # given up when capacity is short
+      required: [kubernetes.io/arch]
+      preferred: [topology.kubernetes.io/zone] # given up if capacity is short, or another node has room
 
-    # Evict the pods in steps, and stop if their successors do not start. This needs
-    # controller.movePods in the chart.
+    # Evict the pods in steps, and stop if their successors do not start.
     pacedDrain:
-      enabled: false
+      enabled: true # the default is false
       timeout: 30m # then Karpenter drains the rest
+
+    # Start the new pod of a Deployment with one replica first.
+    restartSingleReplicas:
+      enabled: true # the default is false
 
     # Drain a node that can no longer be replaced in time inside the window, without a
     # replacement, instead of leaving it to expire at any hour.
@@ -78,11 +80,6 @@ spec:
 
     # In the last window of a node, drain it even if a pod may not be evicted.
     forceBlockedNodes:
-      enabled: false
-
-    # Start the new pod of a Deployment with one replica first. This needs
-    # controller.movePods in the chart.
-    restartSingleReplicas:
       enabled: false
 
     # Reserve a whole node rather than the sum of the pods: for pods that should not share

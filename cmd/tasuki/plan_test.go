@@ -18,7 +18,7 @@ import (
 //	exits CODE ARGUMENTS    runs tasuki, and expects an exit code; - is the file stdin.yaml
 //	utf16 FILE              saves a file as Windows PowerShell does
 //
-// The scripts find the examples of our documents in readme_policy.yaml (README.md) and plan_pool.yaml (docs/nodes/plan.md).
+// The scripts find the examples of our documents in guide_policy.yaml (docs/nodes/guide.md) and plan_pool.yaml (docs/nodes/plan.md).
 func TestPlan(t *testing.T) {
 	with := readSimulator
 	readSimulator = func() page.Simulator { return page.Simulator{} }
@@ -39,10 +39,10 @@ func scriptUTF16(ts *testscript.TestScript, _ bool, args []string) {
 	ts.Check(os.WriteFile(ts.MkAbs(args[0]), []byte(text), 0o600))
 }
 
-// writeDocumentedYAML copies the policy of the README and the NodePool of docs/nodes/plan.md into files.
+// writeDocumentedYAML copies the policy of the guide and the NodePool of docs/nodes/plan.md into files.
 func writeDocumentedYAML(dir string) error {
 	for _, example := range []struct{ document, firstLine, file string }{
-		{"README.md", "apiVersion: noderotation.io", "readme_policy.yaml"},
+		{"docs/nodes/guide.md", "apiVersion: noderotation.io", "guide_policy.yaml"},
 		{"docs/nodes/plan.md", "apiVersion: karpenter.sh", "plan_pool.yaml"},
 	} {
 		text, err := os.ReadFile("../../" + example.document)
