@@ -79,6 +79,7 @@ func (i installer) await(command, text string, has bool) {
 	}
 }
 
+// file returns the name of a file with the text. YAML must not begin with "{", because kubectl 1.32 takes that for JSON.
 func (i installer) file(text string) string {
 	name := filepath.Join(i.TempDir(), "file.yaml")
 	if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
@@ -112,7 +113,8 @@ func (i installer) installRelease(commit string) {
 	}
 	i.run("helm install tasuki %s/charts/tasuki -n %s --create-namespace", dir, lab.ControllerNamespace)
 	i.run("kubectl wait --for condition=Established crd/rotationpolicies.noderotation.io")
-	i.run("kubectl apply -f %s", i.file(`{apiVersion: noderotation.io/v1alpha1, kind: RotationPolicy, metadata: {name: api}, spec: {
+	i.run("kubectl apply -f %s", i.file(`---
+{apiVersion: noderotation.io/v1alpha1, kind: RotationPolicy, metadata: {name: api}, spec: {
   nodePoolSelector: {matchLabels: {workload: api}}, maintenanceWindows: [{timezone: UTC, days: [Mon], start: "02:00", end: "02:30"}]}}`))
 }
 
@@ -153,7 +155,8 @@ func TestIncompleteInstallationIsNamed(t *testing.T) {
 		t.Errorf("the upgrade would drop a setting, and ends with: %v", err)
 	}
 	i.run("helm upgrade tasuki charts/tasuki -n %s", lab.ControllerNamespace)
-	i.run("kubectl apply -f %s", i.file(`{apiVersion: karpenter.sh/v1, kind: NodePool, metadata: {name: api, labels: {workload: api}}, spec: {limits: {cpu: "0"},
+	i.run("kubectl apply -f %s", i.file(`---
+{apiVersion: karpenter.sh/v1, kind: NodePool, metadata: {name: api, labels: {workload: api}}, spec: {limits: {cpu: "0"},
   template: {spec: {requirements: [], nodeClassRef: {group: karpenter.kwok.sh, kind: KWOKNodeClass, name: default}}}}}`))
 	if err := i.lab.BuildController(ctx); err != nil {
 		t.Fatal(err)
