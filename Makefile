@@ -9,6 +9,9 @@ HELM  := $(GO) tool -modfile=tools/helm/go.mod helm
 export CGO_ENABLED := 0
 export GOFLAGS += -tags=grpcnotrace
 
+# A plain "go test ./..." skips the tests that need a lab. All targets run them. See test/slowtest.
+export TASUKI_SLOW_TESTS := 1
+
 .DEFAULT_GOAL := build
 .PHONY: help build install simulator demo demo-addresses demo-capture demo-gateway lab lint generate verify alerts image release \
 	check compile test test-small test-only test-short test-all test-rest test-large test-journey test-karpenters test-aws test-race test-release test-demos test-benchmarks test-variants test-long \

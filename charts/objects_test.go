@@ -23,6 +23,7 @@ import (
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/charts"
 	"github.com/tasuki-io/tasuki/deploy"
+	"github.com/tasuki-io/tasuki/test/slowtest"
 )
 
 const root = ".." // of the source tree
@@ -42,9 +43,7 @@ func helm(t *testing.T, args ...string) (string, error) {
 
 func tool(t *testing.T, name string, args ...string) (string, error) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("needs " + name + ", whose first build takes minutes: run without -short")
-	}
+	slowtest.Skip(t, name+", whose first build takes minutes")
 	return charts.Tool(root, name, args...)
 }
 

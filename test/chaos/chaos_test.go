@@ -17,6 +17,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/tasuki-io/tasuki/test/slowtest"
 )
 
 var (
@@ -31,9 +33,7 @@ var (
 // Three hosts hold two hundred addresses. After the last fault of a round, every address has to be held within the lease TTL
 // and two seconds.
 func TestChaos(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts real processes: run without -short")
-	}
+	slowtest.Skip(t, "a network of hosts")
 	if os.Geteuid() != 0 {
 		t.Skip("time namespaces, which change the clocks of an agent, need root")
 	}

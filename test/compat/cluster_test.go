@@ -19,6 +19,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/log"
 
 	"github.com/tasuki-io/tasuki/test/lab"
+	"github.com/tasuki-io/tasuki/test/slowtest"
 )
 
 type object = unstructured.Unstructured
@@ -62,9 +63,7 @@ var startShared = sync.OnceValue(func() (err error) {
 
 func sharedCluster(t *testing.T) *cluster {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("needs a real API server and etcd")
-	}
+	slowtest.Skip(t, "a lab")
 	must(t, startShared())
 	return &shared
 }

@@ -31,6 +31,7 @@ import (
 	"github.com/tasuki-io/tasuki/test/internal/kit"
 	"github.com/tasuki-io/tasuki/test/lab"
 	"github.com/tasuki-io/tasuki/test/process"
+	"github.com/tasuki-io/tasuki/test/slowtest"
 )
 
 // cluster is a lab and what the tests need to use it.
@@ -141,9 +142,7 @@ func useCluster(t *testing.T, slots chan slot) *cluster {
 
 func skipWithoutLab(t *testing.T) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("needs a lab: run without -short")
-	}
+	slowtest.Skip(t, "a lab")
 }
 
 // slowPodDelay is how long a slow pod takes to become Ready.

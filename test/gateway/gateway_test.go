@@ -17,6 +17,7 @@ import (
 	"github.com/tasuki-io/tasuki/test/fakes"
 	"github.com/tasuki-io/tasuki/test/lab"
 	"github.com/tasuki-io/tasuki/test/programs"
+	"github.com/tasuki-io/tasuki/test/slowtest"
 	"github.com/tasuki-io/tasuki/test/vpc"
 )
 
@@ -39,9 +40,7 @@ type gatewayTest struct {
 // The address moves before its node is removed: when somebody deletes the node, in rotations during which the controller and agents are killed, and in a
 // rotation that the hook of another program delays.
 func TestAddressOutlivesItsNodes(t *testing.T) {
-	if testing.Short() {
-		t.Skip("needs a lab: run without -short")
-	}
+	slowtest.Skip(t, "a lab")
 	if err := vpc.CheckRequirements(); err != nil {
 		t.Skip(err)
 	}

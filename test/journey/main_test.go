@@ -2,19 +2,21 @@
 package journey
 
 import (
-	"errors"
 	"flag"
 	"testing"
 
 	"github.com/tasuki-io/tasuki/test/lab"
+	"github.com/tasuki-io/tasuki/test/lab/machine"
+	"github.com/tasuki-io/tasuki/test/slowtest"
 )
 
 // errNoRealNodes is the reason to skip everything, or nil.
-var errNoRealNodes = errors.New("real nodes take minutes")
+var errNoRealNodes error
 
 func TestMain(m *testing.M) {
 	flag.Parse()
-	if !testing.Short() {
+	errNoRealNodes = slowtest.WhySkipped("a lab with real nodes")
+	if errNoRealNodes == nil || machine.InSandbox() { // each machine is a copy of this program, without its flags and variables
 		errNoRealNodes = lab.EnterSandbox()
 	}
 	m.Run()

@@ -14,6 +14,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes/scheme"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/tasuki-io/tasuki/test/slowtest"
 )
 
 // Two pods ask for a node. One of them is slow.
@@ -39,9 +41,7 @@ spec: {terminationGracePeriodSeconds: 1, containers: [{name: main, image: none, 
 `
 
 func TestLab(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a control plane: run without -short")
-	}
+	slowtest.Skip(t, "a lab")
 	const delay = 3 * time.Second
 	ctx := t.Context()
 	l, err := Start(ctx, Options{PodReadyDelay: delay, PodDeleteDelay: delay, Progress: os.Stderr})
@@ -148,9 +148,7 @@ func describeWrites(writes []Write) string {
 
 // A component that cannot start is reported with the end of its log, and nothing is left of the lab.
 func TestStartReportsADeadComponent(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a control plane: run without -short")
-	}
+	slowtest.Skip(t, "a lab")
 	_, err := Start(context.Background(), Options{KarpenterEnv: map[string]string{"LOG_LEVEL": "nonsense"}})
 	if err == nil || !strings.Contains(err.Error(), "karpenter ended") || !strings.Contains(err.Error(), "nonsense") {
 		t.Errorf("got %v, want the end of Karpenter's log", err)

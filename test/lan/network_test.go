@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/tasuki-io/tasuki/test/slowtest"
 )
 
 // waitLimit is the limit of every wait.
@@ -43,9 +45,8 @@ type host struct {
 
 func startNetwork(t *testing.T) *network {
 	t.Helper()
+	slowtest.Skip(t, "a network of hosts")
 	switch _, err := exec.LookPath("keepalived"); {
-	case testing.Short():
-		t.Skip("takes a minute: run without -short")
 	case os.Geteuid() != 0:
 		t.Skip("network namespaces need root")
 	case err != nil:

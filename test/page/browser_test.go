@@ -18,6 +18,8 @@ import (
 	"github.com/chromedp/cdproto/cdp"
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
+
+	"github.com/tasuki-io/tasuki/test/slowtest"
 )
 
 var binaryDir string
@@ -70,9 +72,7 @@ type tab struct {
 // openBrowser skips the test if there is no browser.
 func openBrowser(t *testing.T) tab {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("needs a browser, and builds the simulator: run without -short")
-	}
+	slowtest.Skip(t, "a browser and the simulator")
 	path := ""
 	for _, name := range []string{"chromium", "chromium-browser", "google-chrome"} {
 		if found, err := exec.LookPath(name); err == nil {

@@ -10,8 +10,11 @@ import (
 	"path/filepath"
 	"runtime"
 	"sync"
+	"testing"
 
 	"github.com/gofrs/flock"
+
+	"github.com/tasuki-io/tasuki/test/slowtest"
 )
 
 // Each of these functions returns the path of a command, which it builds if the source has changed. All are in one folder.
@@ -27,7 +30,7 @@ func Root() string {
 	return filepath.Join(filepath.Dir(file), "..", "..")
 }
 
-// build uses the settings of the Makefile. Other settings would compile every package again.
+// build uses the settings of the Makefile, or those of a plain "go test". Other settings would compile every package again.
 func build(name string) (string, error) {
 	path := filepath.Join(Root(), "bin", "test", name)
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
@@ -38,8 +41,11 @@ func build(name string) (string, error) {
 		return "", fmt.Errorf("wait for another build of %s: %w", path, err)
 	}
 	defer lock.Close()
-	cmd := exec.Command("go", "build", "-buildvcs=false", "-tags=grpcnotrace", "-ldflags=-s -w", "-o", path, "./cmd/"+name)
-	cmd.Dir, cmd.Env = Root(), append(os.Environ(), "CGO_ENABLED=0")
+	cmd := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", path)
+	if isPlainTest := testing.Testing() && !slowtest.AreWanted(); !isPlainTest {
+		cmd.Args, cmd.Env = append(cmd.Args, "-tags=grpcnotrace"), append(os.Environ(), "CGO_ENABLED=0")
+	}
+	cmd.Dir, cmd.Args = Root(), append(cmd.Args, "./cmd/"+name)
 	if output, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("%s: %w\n%s", cmd, err, output)
 	}

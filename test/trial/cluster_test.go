@@ -31,6 +31,7 @@ import (
 	"github.com/tasuki-io/tasuki/test/lab"
 	"github.com/tasuki-io/tasuki/test/process"
 	"github.com/tasuki-io/tasuki/test/programs"
+	"github.com/tasuki-io/tasuki/test/slowtest"
 )
 
 // cluster is the lab with testdata/cluster.yaml.
@@ -105,9 +106,7 @@ func (c *cluster) start() (err error) {
 // own objects must be unchanged.
 func useCluster(t *testing.T) *cluster {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("needs a lab: run without -short")
-	}
+	slowtest.Skip(t, "a lab")
 	must(t, startCluster())
 	c := &shared
 	if c.controller == nil {

@@ -13,6 +13,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/tasuki-io/tasuki/test/internal/kit"
+	"github.com/tasuki-io/tasuki/test/slowtest"
 )
 
 var (
@@ -213,9 +214,7 @@ func drawClusters(catalog []instanceType, n int) (all []cluster) {
 
 // BenchmarkTwins compares many clusters, and fails if tasuki misses a goal.
 func BenchmarkTwins(b *testing.B) {
-	if testing.Short() {
-		b.Skip("needs a lab")
-	}
+	slowtest.Skip(b, "a lab")
 	catalog := drawCatalog(*seed)
 	all := drawClusters(catalog, *clusters)
 	if !*isCalm {
@@ -254,9 +253,7 @@ func BenchmarkTwins(b *testing.B) {
 
 // TestTwins is the short form, without weather. The cost of so few clusters depends on single choices of the scheduler, so only the benchmark judges it.
 func TestTwins(t *testing.T) {
-	if testing.Short() {
-		t.Skip("needs a lab")
-	}
+	slowtest.Skip(t, "a lab")
 	catalog := drawCatalog(*seed)
 	pairs := compare(t, catalog, drawClusters(catalog, 6))
 	if total := sum(pairs); total.nodes == 0 || total.atFirstAttempt < total.nodes {

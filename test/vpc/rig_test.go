@@ -19,6 +19,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/test/fakes"
 	"github.com/tasuki-io/tasuki/test/process"
+	"github.com/tasuki-io/tasuki/test/slowtest"
 )
 
 var agentProgram = flag.String("agent", "", "run the cases and the benchmark with this tasuki-agent, such as that of a release")
@@ -47,9 +48,7 @@ const (
 
 // newRig starts hosts without agents. The store is etcd or s3. Without a cloud, it is EC2.
 func newRig(t testing.TB, store string, hosts int, cloud Cloud) *rig {
-	if testing.Short() {
-		t.Skip("takes a minute: run without -short")
-	}
+	slowtest.Skip(t, "a network of hosts")
 	if err := CheckRequirements(); err != nil {
 		t.Skip(err)
 	}

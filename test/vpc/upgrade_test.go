@@ -8,11 +8,14 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/tasuki-io/tasuki/test/slowtest"
 )
 
 // buildRelease builds the agent of a commit, unless the cache has it.
 func buildRelease(t *testing.T, commit string) string {
-	if err := CheckRequirements(); err != nil || testing.Short() {
+	slowtest.Skip(t, "a network of hosts")
+	if err := CheckRequirements(); err != nil {
 		t.Skip("needs root, and a minute")
 	}
 	if err := exec.Command("git", "cat-file", "-e", commit).Run(); err != nil {

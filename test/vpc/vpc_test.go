@@ -9,14 +9,13 @@ import (
 	"github.com/tasuki-io/tasuki/internal/addresses/claims/etcd/etcdtest"
 	"github.com/tasuki-io/tasuki/internal/addresses/control"
 	"github.com/tasuki-io/tasuki/test/fakes"
+	"github.com/tasuki-io/tasuki/test/slowtest"
 )
 
 // newNetwork starts a network without agents.
 func newNetwork(t *testing.T, cloud Cloud, hosts int) *Network {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("takes a minute: run without -short")
-	}
+	slowtest.Skip(t, "a network of hosts")
 	if err := CheckRequirements(); err != nil {
 		t.Skip(err)
 	}

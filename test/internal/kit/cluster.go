@@ -24,6 +24,7 @@ import (
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/test/lab"
 	"github.com/tasuki-io/tasuki/test/process"
+	"github.com/tasuki-io/tasuki/test/slowtest"
 )
 
 func init() {
@@ -62,7 +63,7 @@ type Cluster struct {
 	controllers []*process.Process
 }
 
-// New starts a cluster that ends with the test. Under -short it skips the test.
+// New starts a cluster that ends with the test. It skips the test unless slow tests are wanted.
 func New(t testing.TB, o Options) *Cluster {
 	t.Helper()
 	SkipIfShort(t)
@@ -77,12 +78,10 @@ func New(t testing.TB, o Options) *Cluster {
 	return c
 }
 
-// SkipIfShort skips a test that needs a lab.
+// SkipIfShort skips a test that needs a lab, under -short or if slow tests are not wanted.
 func SkipIfShort(t testing.TB) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("needs a lab")
-	}
+	slowtest.Skip(t, "a lab")
 }
 
 // Start starts a cluster. The caller closes it.

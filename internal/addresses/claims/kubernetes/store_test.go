@@ -23,6 +23,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/addresses/claims/claimstest"
 	"github.com/tasuki-io/tasuki/internal/addresses/claims/document"
 	"github.com/tasuki-io/tasuki/test/lab"
+	"github.com/tasuki-io/tasuki/test/slowtest"
 )
 
 //go:embed role.yaml
@@ -43,9 +44,7 @@ type cluster struct {
 }
 
 func startCluster(t *testing.T) *cluster {
-	if testing.Short() {
-		t.Skip("needs a real API server")
-	}
+	slowtest.Skip(t, "a lab")
 	l, err := lab.Start(t.Context(), lab.Options{OnlyAPIServer: true})
 	must(t, err)
 	t.Cleanup(func() { _ = l.Close() })
