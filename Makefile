@@ -24,7 +24,7 @@ help: ## list the targets
 COMMANDS := ./cmd/tasuki ./cmd/tasuki-controller $(if $(filter linux,$(shell $(GO) env GOOS)),./cmd/tasuki-agent)
 
 build: ## build the commands into bin/
-	$(GO) build -buildvcs=auto -o bin/ $(COMMANDS)
+	GOGC=400 $(GO) build -buildvcs=auto -o bin/ $(COMMANDS)
 
 PREFIX ?= /usr/local
 
@@ -39,7 +39,11 @@ simulator: ## build tasuki with the simulator in its HTML plans
 	$(GO) generate ./internal/nodes/page/simulator
 	$(GO) build -buildvcs=auto -o bin/ ./cmd/tasuki
 
+# This builds the lab the first time, and shows how far it is. It compiles the packages that follow it, too.
+PREPARE_LAB := @$(GO) run ./test/lab/prepare ./cmd/tasuki-controller
+
 demo: ## replace a real Karpenter node on this machine
+	$(PREPARE_LAB) ./test/demo/nodes
 	$(GO) run ./test/demo/nodes
 
 demo-addresses: build ## move a floating address between two hosts, and measure what a client notices (needs root)
@@ -48,9 +52,11 @@ demo-addresses: build ## move a floating address between two hosts, and measure 
 demo-capture: demo-addresses
 
 demo-gateway: build ## replace real Karpenter nodes that have a floating address, and measure what a client notices (needs root)
+	$(PREPARE_LAB) ./test/demo/gateway
 	$(GO) run ./test/demo/gateway bin/tasuki-agent
 
 lab: ## start a Kubernetes control plane with Karpenter and tasuki, until Ctrl-C
+	$(PREPARE_LAB) ./test/lab/run
 	$(GO) run ./test/lab/run
 
 # Tests come in two sizes. Those of the LARGE packages are large, except for the SAMPLES. All other tests are small.

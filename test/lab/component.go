@@ -32,7 +32,7 @@ const (
 
 // component is how a program of the lab runs.
 type component struct {
-	program string // empty for one that buildPrograms has built
+	program string // empty for one that build.Programs has built
 	args    []string
 	env     []string
 	health  []string // URLs that answer 200 when the component is ready

@@ -15,6 +15,8 @@ import (
 
 	kwokapis "sigs.k8s.io/karpenter/kwok/apis"
 	karpenterapis "sigs.k8s.io/karpenter/pkg/apis"
+
+	"github.com/tasuki-io/tasuki/test/lab/internal/build"
 )
 
 // karpenterRelease is one version of Karpenter with its KWOK provider.
@@ -49,7 +51,7 @@ func (l *Lab) buildKarpenter(ctx context.Context) (release karpenterRelease, err
 		release.crds = append(release.crds, crd)
 	}
 	release.program = filepath.Join(filepath.Dir(l.programs), filepath.Base(source)+"-"+runtime.Version())
-	lock, err := lockBuild(ctx, release.program)
+	lock, err := build.Lock(ctx, release.program)
 	if err != nil {
 		return release, err
 	}
@@ -59,7 +61,7 @@ func (l *Lab) buildKarpenter(ctx context.Context) (release karpenterRelease, err
 	}
 	l.logProgress("building %s %s: this takes several minutes the first time", module, version)
 	// It shares few packages with other builds, and compiles faster without optimization.
-	if err := goBuild(ctx, source, "-gcflags=all=-N -l -dwarf=false", "-ldflags=-s -w", "-o", release.program+".partial", "./kwok"); err != nil {
+	if err := build.GoBuild(ctx, source, "-gcflags=all=-N -l -dwarf=false", "-ldflags=-s -w", "-o", release.program+".partial", "./kwok"); err != nil {
 		return release, err
 	}
 	return release, os.Rename(release.program+".partial", release.program)
@@ -69,7 +71,7 @@ func (l *Lab) buildKarpenter(ctx context.Context) (release karpenterRelease, err
 // unable to get. Patch releases add nothing to the language, so the copy asks only for the Go that runs.
 func (l *Lab) unpackKarpenter(ctx context.Context, name string) (string, error) {
 	var module struct{ Zip string }
-	answer, refusal := runGo(ctx, l.dir, "mod", "download", "-json", name)
+	answer, refusal := build.RunGo(ctx, l.dir, "mod", "download", "-json", name)
 	if err := json.Unmarshal([]byte(answer), &module); err != nil || module.Zip == "" {
 		return "", errors.Join(refusal, errors.New(answer))
 	}

@@ -22,6 +22,7 @@ import (
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 
+	"github.com/tasuki-io/tasuki/test/lab/internal/build"
 	"github.com/tasuki-io/tasuki/test/lab/machine"
 	"github.com/tasuki-io/tasuki/test/process"
 )
@@ -88,7 +89,7 @@ func Start(ctx context.Context, o Options) (*Lab, error) {
 	if o.AWSProvider != "" && !inNetworkNamespace() {
 		return nil, errors.New("AWS's provider must not reach the real AWS: call lab.EnterNetworkNamespace first")
 	}
-	programs, err := buildPrograms(ctx, o.Progress)
+	programs, err := build.Programs(ctx, o.Progress)
 	if err != nil {
 		return nil, err
 	}

@@ -15,6 +15,7 @@ import (
 	"k8s.io/client-go/kubernetes/scheme"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/tasuki-io/tasuki/test/lab/internal/build"
 	"github.com/tasuki-io/tasuki/test/slowtest"
 )
 
@@ -212,7 +213,7 @@ func readVersions(t *testing.T, path string) map[string]string {
 
 // If one library below the client of Kubernetes differs, Go compiles the whole client again for Helm, which takes minutes.
 func TestHelmHasTheKubernetesClientOfTasuki(t *testing.T) {
-	modules, err := runGo(t.Context(), sourceDir("."), "list", "-deps", "-f", "{{with .Module}}{{.Path}}{{end}}", "k8s.io/client-go/kubernetes")
+	modules, err := build.RunGo(t.Context(), build.SourceDir("."), "list", "-deps", "-f", "{{with .Module}}{{.Path}}{{end}}", "k8s.io/client-go/kubernetes")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -227,8 +228,8 @@ func TestHelmHasTheKubernetesClientOfTasuki(t *testing.T) {
 // The lab is compiled with the library versions of tasuki. Otherwise the first build takes twice as long.
 func TestLabHasTheVersionsOfTasuki(t *testing.T) {
 	product, lab := readVersions(t, "../../go.mod"), readVersions(t, "tools/go.mod")
-	if lab["k8s.io/kubernetes"] != kubernetesVersion {
-		t.Errorf("tools/go.mod has Kubernetes %s: adapt kubernetesVersion", lab["k8s.io/kubernetes"])
+	if lab["k8s.io/kubernetes"] != build.KubernetesVersion {
+		t.Errorf("tools/go.mod has Kubernetes %s: adapt build.KubernetesVersion", lab["k8s.io/kubernetes"])
 	}
 	for module, version := range product {
 		if other := lab[module]; other != "" && other != version {

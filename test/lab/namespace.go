@@ -12,6 +12,8 @@ import (
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/tasuki-io/tasuki/test/lab/internal/build"
 )
 
 // namespaceVariable tells a copy of the program that EnterNetworkNamespace has started it.
@@ -55,11 +57,11 @@ func inNetworkNamespace() bool {
 
 // buildAhead does all that needs a network: it downloads the modules of tasuki's commands, and builds the programs of a lab.
 func buildAhead(ctx context.Context, o Options) (err error) {
-	if _, err := runGo(ctx, sourceDir("cmd"), "list", "-deps", "./..."); err != nil {
+	if _, err := build.RunGo(ctx, build.SourceDir("cmd"), "list", "-deps", "./..."); err != nil {
 		return err
 	}
 	l := &Lab{options: o}
-	if l.programs, err = buildPrograms(ctx, o.Progress); err != nil {
+	if l.programs, err = build.Programs(ctx, o.Progress); err != nil {
 		return err
 	}
 	if l.dir, err = makeLabDir(); err != nil {

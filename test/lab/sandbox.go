@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 
+	"github.com/tasuki-io/tasuki/test/lab/internal/build"
 	"github.com/tasuki-io/tasuki/test/lab/machine"
 )
 
@@ -31,11 +32,11 @@ func EnterSandbox() error {
 // downloadModules gets what the lab, "make build" and "make image" will need in the sandbox.
 func downloadModules(ctx context.Context) error {
 	for _, dir := range []string{"cmd", "tools/release"} {
-		if _, err := runGo(ctx, sourceDir(dir), "list", "-deps", "./..."); err != nil {
+		if _, err := build.RunGo(ctx, build.SourceDir(dir), "list", "-deps", "./..."); err != nil {
 			return err
 		}
 	}
-	_, err := buildPrograms(ctx, os.Stderr)
+	_, err := build.Programs(ctx, os.Stderr)
 	return err
 }
 

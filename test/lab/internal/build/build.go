@@ -1,0 +1,118 @@
+// Package build builds the programs of the lab. It imports nothing large, so that test/lab/prepare starts within seconds on a new machine.
+package build
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gofrs/flock"
+
+	"github.com/tasuki-io/tasuki/test/programs"
+)
+
+// KubernetesVersion is what the API server reports. It has to match test/lab/tools/go.mod.
+const KubernetesVersion = "v1.36.3"
+
+// settings are those of the Makefile. Other settings would compile every package again.
+var settings = []string{"-buildvcs=false", "-tags=grpcnotrace"}
+
+// Programs returns the folder of the lab's programs, which it builds unless the cache has them. In that case, it first compiles ownPackages
+// of tasuki, while the lab's modules are downloaded. Progress may be nil.
+//
+// The module test/lab/tools uses the same versions and build settings as tasuki, so that the go command compiles most packages once for both.
+func Programs(ctx context.Context, progress io.Writer, ownPackages ...string) (string, error) {
+	source := SourceDir("test/lab/tools")
+	key := sha256.New()
+	for _, file := range []string{"go.mod", "go.sum", "etcd/main.go"} {
+		content, err := os.ReadFile(filepath.Join(source, file))
+		if err != nil {
+			return "", fmt.Errorf("the lab is built from the source tree of tasuki: %w", err)
+		}
+		key.Write(content)
+	}
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		return "", err
+	}
+	dir := filepath.Join(cache, "tasuki", fmt.Sprintf("lab-%s-%x", runtime.Version(), key.Sum(nil)[:8]))
+	lock, err := Lock(ctx, dir)
+	if err != nil {
+		return "", err
+	}
+	defer lock.Close()
+	if _, err := os.Stat(dir); err == nil {
+		return dir, nil
+	}
+	steps := []step{compiling(source, "net/http", "text/template")} // work for the time of the first download
+	if len(ownPackages) > 0 {
+		steps = append(steps, compiling(programs.Root(), ownPackages...))
+	}
+	const version = " -X k8s.io/component-base/version."
+	flags := "-s -w" + version + "gitVersion=" + KubernetesVersion + version + "gitMajor=1" + version + "gitMinor=36"
+	steps = append(steps,
+		linking(source, flags, dir+".partial/", "./etcd", "k8s.io/kubernetes/cmd/kube-apiserver",
+			"k8s.io/kubernetes/cmd/kube-controller-manager", "k8s.io/kubernetes/cmd/kube-scheduler", "sigs.k8s.io/kwok/cmd/kwok"),
+		linking(source, "-s -w", dir+".partial/karpenter", "sigs.k8s.io/karpenter/kwok"),
+	)
+	var m meter
+	stop := m.show(progress, "building Kubernetes, etcd, KWOK and Karpenter; only the first run does this")
+	defer stop()
+	if err := runSteps(ctx, steps, &m); err != nil {
+		return "", err
+	}
+	return dir, os.Rename(dir+".partial", dir)
+}
+
+// Lock waits until nobody else builds this file or folder. The caller closes the lock.
+func Lock(ctx context.Context, path string) (io.Closer, error) {
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		return nil, err
+	}
+	lock := flock.New(path + ".lock")
+	if _, err := lock.TryLockContext(ctx, 100*time.Millisecond); err != nil {
+		return nil, fmt.Errorf("wait for another build of %s: %w", path, err)
+	}
+	return lock, nil
+}
+
+// GoBuild runs go build with the settings of the Makefile.
+func GoBuild(ctx context.Context, dir string, args ...string) error {
+	_, err := RunGo(ctx, dir, slices.Concat([]string{"build"}, settings, args)...)
+	return err
+}
+
+// RunGo returns the standard output of a go command.
+func RunGo(ctx context.Context, dir string, args ...string) (string, error) {
+	return outputOf(goCommand(ctx, dir, args))
+}
+
+func goCommand(ctx context.Context, dir string, args []string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, "go", args...)
+	// With more memory, the compiler and the linker need less time, and write the same. A GOGC of the user comes later, and wins.
+	cmd.Dir, cmd.Env = dir, slices.Concat([]string{"GOGC=400"}, os.Environ(), []string{"CGO_ENABLED=0"})
+	return cmd
+}
+
+func outputOf(cmd *exec.Cmd) (string, error) {
+	var messages strings.Builder
+	cmd.Stderr = &messages
+	output, err := cmd.Output()
+	if err != nil {
+		return string(output), fmt.Errorf("%s in %s: %w\n%s", cmd, cmd.Dir, err, &messages)
+	}
+	return string(output), nil
+}
+
+// SourceDir returns a folder of the source tree that this package was compiled from.
+func SourceDir(path string) string {
+	return filepath.Join(programs.Root(), filepath.FromSlash(path))
+}

@@ -1,0 +1,75 @@
+package build
+
+import (
+	"os"
+	"strings"
+	"testing"
+	"testing/fstest"
+	"testing/synctest"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+)
+
+func TestPipeGetsALineEveryHalfMinute(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var m meter
+		var out strings.Builder
+		stop := m.show(&out, "building")
+		waitForLine := func() {
+			time.Sleep(30 * time.Second)
+			synctest.Wait()
+		}
+		m.expect(map[string]int64{"a": 100}, false)
+		waitForLine() // a wait for a download says nothing about the compiler
+		m.expect(map[string]int64{"a": 100, "b": 600, "c": 200}, true)
+		m.setBusy(true)
+		m.count("a")
+		waitForLine()
+		m.count("b")
+		waitForLine()
+		m.count("c")
+		waitForLine()
+		stop()
+		want := `building
+0 of 1 packages compiled, downloading more
+1 of 3 packages compiled, about 4 min left
+2 of 3 packages compiled, about 1 min left
+3 of 3 packages compiled, linking
+`
+		if diff := cmp.Diff(want, out.String()); diff != "" {
+			t.Errorf("(-want +got):\n%s", diff)
+		}
+	})
+}
+
+// The folder of the module is new, so the build cache lacks its packages.
+func TestStepsCountWhatTheCacheLacks(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.CopyFS(dir, fstest.MapFS{
+		"go.mod":           {Data: []byte("module sample\n")},
+		"shared/shared.go": {Data: []byte("package shared\nimport _ \"embed\"\n//go:embed text\nvar text string\n")},
+		"shared/text":      {},
+		"a/a.go":           {Data: []byte("package a\nimport _ \"sample/shared\"\n")},
+		"b/b.go":           {Data: []byte("package b\nimport _ \"sample/shared\"\n")},
+		"broken/broken.go": {Data: []byte("package broken\nvar _ = nonsense\n")},
+	}); err != nil {
+		t.Fatal(err)
+	}
+	if err := runSteps(t.Context(), []step{compiling(dir, "embed")}, new(meter)); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{"3 of 3 packages compiled, linking", "0 of 0 packages compiled, linking"} {
+		var m meter
+		err := runSteps(t.Context(), []step{compiling(dir, "./a"), compiling(dir, "./b")}, &m)
+		if got := m.lineAfter(0); err != nil || got != want {
+			t.Errorf("got %q and %v, want %q", got, err, want)
+		}
+	}
+	for name, want := range map[string]string{"./broken": "undefined: nonsense", "./missing": "missing"} {
+		err := runSteps(t.Context(), []step{compiling(dir, name), compiling(dir, "./a")}, new(meter))
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", name, err, want)
+		}
+	}
+}
