@@ -14,6 +14,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes/scheme"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/tasuki-io/tasuki/test/lab/internal/build"
+	"github.com/tasuki-io/tasuki/test/slowtest"
 )
 
 // Two pods ask for a node. One of them is slow.
@@ -39,9 +42,7 @@ spec: {terminationGracePeriodSeconds: 1, containers: [{name: main, image: none, 
 `
 
 func TestLab(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a control plane: run without -short")
-	}
+	slowtest.Skip(t, "a lab")
 	const delay = 3 * time.Second
 	ctx := t.Context()
 	l, err := Start(ctx, Options{PodReadyDelay: delay, PodDeleteDelay: delay, Progress: os.Stderr})
@@ -148,9 +149,7 @@ func describeWrites(writes []Write) string {
 
 // A component that cannot start is reported with the end of its log, and nothing is left of the lab.
 func TestStartReportsADeadComponent(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a control plane: run without -short")
-	}
+	slowtest.Skip(t, "a lab")
 	_, err := Start(context.Background(), Options{KarpenterEnv: map[string]string{"LOG_LEVEL": "nonsense"}})
 	if err == nil || !strings.Contains(err.Error(), "karpenter ended") || !strings.Contains(err.Error(), "nonsense") {
 		t.Errorf("got %v, want the end of Karpenter's log", err)
@@ -214,7 +213,7 @@ func readVersions(t *testing.T, path string) map[string]string {
 
 // If one library below the client of Kubernetes differs, Go compiles the whole client again for Helm, which takes minutes.
 func TestHelmHasTheKubernetesClientOfTasuki(t *testing.T) {
-	modules, err := runGo(t.Context(), sourceDir("."), "list", "-deps", "-f", "{{with .Module}}{{.Path}}{{end}}", "k8s.io/client-go/kubernetes")
+	modules, err := build.RunGo(t.Context(), build.SourceDir("."), "list", "-deps", "-f", "{{with .Module}}{{.Path}}{{end}}", "k8s.io/client-go/kubernetes")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -229,8 +228,8 @@ func TestHelmHasTheKubernetesClientOfTasuki(t *testing.T) {
 // The lab is compiled with the library versions of tasuki. Otherwise the first build takes twice as long.
 func TestLabHasTheVersionsOfTasuki(t *testing.T) {
 	product, lab := readVersions(t, "../../go.mod"), readVersions(t, "tools/go.mod")
-	if lab["k8s.io/kubernetes"] != kubernetesVersion {
-		t.Errorf("tools/go.mod has Kubernetes %s: adapt kubernetesVersion", lab["k8s.io/kubernetes"])
+	if lab["k8s.io/kubernetes"] != build.KubernetesVersion {
+		t.Errorf("tools/go.mod has Kubernetes %s: adapt build.KubernetesVersion", lab["k8s.io/kubernetes"])
 	}
 	for module, version := range product {
 		if other := lab[module]; other != "" && other != version {
