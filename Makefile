@@ -15,7 +15,7 @@ export TASUKI_SLOW_TESTS := 1
 .DEFAULT_GOAL := build
 .PHONY: help build install simulator demo demo-addresses demo-capture demo-gateway lab lint generate verify alerts image release \
 	check compile test test-small test-only test-short test-all test-rest test-large test-journey test-karpenters test-aws test-race test-release test-demos test-benchmarks test-variants test-long \
-	test-busy-benchmarks test-waiting-benchmarks test-failover-benchmark bench bench-outcome bench-large-pool bench-adverse-pools bench-twins bench-platform bench-outage bench-prepull bench-scale bench-agent bench-failover bench-seize chaos-capture clean
+	test-busy-benchmarks test-waiting-benchmarks test-failover-benchmark bench bench-outcome bench-large-pool bench-adverse-pools bench-twins bench-platform bench-days bench-outage bench-prepull bench-scale bench-agent bench-failover bench-seize chaos-capture clean
 
 help: ## list the targets
 	@sed -n 's/^\([a-z-]*\):[^#]*## /\1\t/p' Makefile | expand -t 17
@@ -168,7 +168,7 @@ test-long: alerts test-variants test-demos test-karpenters test-aws test-benchma
 	$(TEST) ./test/cases -timeout 30m -run TestProtection/image -cases.frozen 15m
 	$(TEST) ./test/scheduler -scheduler.combinations 1000
 	RAPID_SEED=0 RAPID_CHECKS=10000 $(TEST) -timeout 60m ./internal/nodes/rotation ./internal/nodes/explain ./internal/nodes/placeholder
-	$(MAKE) --no-print-directory bench-twins bench-platform bench-outage
+	$(MAKE) --no-print-directory bench-twins bench-platform bench-days bench-outage
 
 test-short: ## run the tests that need no real control plane, etcd, keepalived or browser
 	$(GO) test -short ./...
@@ -231,6 +231,9 @@ bench-twins: ## let tasuki and Karpenter's drift replace the nodes of random clu
 
 bench-platform: ## replace the nodes of ordinary clusters with the commands of the README, and with drift (an hour)
 	$(CHECK_SKIPS) $(GO) test ./test/platform -run '^$$' -bench Platform -benchtime 1x -timeout 180m $(PLATFORM_FLAGS)
+
+bench-days: ## let Karpenter consolidate ordinary clusters for three days, with and without gentleDrains (an hour)
+	$(CHECK_SKIPS) $(GO) test ./test/platform -run '^$$' -bench Days -benchtime 1x -timeout 180m $(PLATFORM_FLAGS)
 
 bench-outage: ## rotate 40 pools that each have a workload that cannot start again (15 minutes)
 	$(CHECK_SKIPS) $(GO) test ./test/cases -run '^$$' -bench Outage -benchtime 1x -timeout 60m $(OUTAGE_FLAGS)
