@@ -134,9 +134,16 @@ func zoneOfPools(overviews []explain.Overview) *time.Location {
 	return report.OneZone(zones)
 }
 
-// writeGentleDrains says that the webhook works. If it does not, that is a problem of each pool.
+// writeGentleDrains says where the webhook moves pods. If it is not reached, that is a problem of each pool.
 func writeGentleDrains(out io.Writer, overviews []explain.Overview) {
-	if slices.ContainsFunc(overviews, func(o explain.Overview) bool { return o.HasGentleDrains }) {
+	pools := map[explain.GentleDrains][]string{}
+	for _, o := range overviews {
+		pools[o.GentleDrains] = append(pools[o.GentleDrains], o.NodePool)
+	}
+	if len(pools[explain.Working]) > 0 {
 		printf(out, "\nGentle drains work: the dry run of an eviction has reached the webhook.\n")
+	}
+	if len(pools[explain.NotInPolicy]) > 0 {
+		printf(out, "\nSingle replicas in %s still have gaps when others drain their nodes. Their policy needs a surge and surge.restartSingleReplicas.\n", human.Some(pools[explain.NotInPolicy], 3))
 	}
 }

@@ -79,7 +79,7 @@ func (a *moveAnnouncer) announceLate(ctx context.Context, pool string, r workloa
 	}
 	on := rotation.Object{Name: pods.KeyOf(r.Pod).String(), UID: string(r.Pod.UID)}
 	log.FromContext(ctx).Info("an eviction goes on without a successor", "nodepool", pool, "node", r.Pod.Spec.NodeName, "pod", on.Name, "because", r.Why)
-	a.events.record(ctx, podRef(on), corev1.EventTypeWarning, "SuccessorIsLate", "HandOver", "tasuki lets the eviction go on, because "+r.Why)
+	a.events.record(ctx, podRef(on), corev1.EventTypeWarning, "SuccessorIsLate", "HandOver", "tasuki delays the eviction no longer, because "+r.Why)
 }
 
 // count counts a move once, and reports whether that was now.

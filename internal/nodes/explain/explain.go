@@ -457,7 +457,7 @@ type Overview struct {
 
 	Protected []rotation.ProtectedNode `json:"protected,omitempty"` // from consolidation, by tasuki
 
-	HasGentleDrains bool `json:"gentleDrains,omitempty"` // a dry run shows that evictions reach the webhook of controller.gentleDrains
+	GentleDrains GentleDrains `json:"gentleDrains,omitempty"` // only with controller.gentleDrains: working, notReached or notInPolicy
 
 	Assessment // that of a plan of 30 days
 

@@ -64,7 +64,7 @@ func WarningEvents() []Notice {
 		},
 		{
 			Code: "SuccessorIsLate", On: "Pod",
-			Meaning: "Another program drains the node, and its eviction [could not wait any longer](gentle-drains.md#what-happens). The Deployment has a gap.",
+			Meaning: "Another program drains the node, and its eviction [could not wait any longer](gentle-drains.md#what-happens). The Deployment has a gap, unless a PodDisruptionBudget keeps the pod.",
 			Remedy:  "Repair what keeps the successor from starting. The message names it.",
 		},
 		{

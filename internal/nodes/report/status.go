@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
 	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
@@ -37,7 +38,7 @@ func (i *Inspector) Overviews(ctx context.Context, names []string) ([]explain.Ov
 			o.Reason, o.Detail, o.Wake = string(reason.NoController), controller.absence, time.Time{}
 			waitForController(o.Rotation, o.OtherRotations)
 		}
-		o.HasGentleDrains = o.Policy != "" && controller.webhook.IsWanted && controller.webhook.WhyBroken == ""
+		o.GentleDrains = gentleDrainsUnder(p.Governance.Policy, controller.webhook)
 		addLastExpiry(&o, past.Entries)
 		o.Assessment = explain.Assess(controllerProblems(p.Snapshot, controller, now), o.Problems)
 		out = append(out, o)
@@ -53,6 +54,18 @@ func (i *Inspector) Overviews(ctx context.Context, names []string) ([]explain.Ov
 		}
 	}
 	return out, nil
+}
+
+func gentleDrainsUnder(p *rotation.Policy, path cluster.WebhookPath) explain.GentleDrains {
+	switch {
+	case p == nil, !path.IsWanted:
+		return ""
+	case path.WhyBroken != "":
+		return explain.NotReached
+	case p.Invalid != "", !p.HandsOver, !p.Way().Surges:
+		return explain.NotInPolicy
+	}
+	return explain.Working
 }
 
 // mostNodesToTry is the size of a pool above which further forecasts would make status wait for seconds.

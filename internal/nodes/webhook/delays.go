@@ -45,19 +45,21 @@ type Judge interface {
 const (
 	// answerTime is how long a request waits for its verdict. The API server takes a late answer for consent (N-331).
 	answerTime = 2500 * time.Millisecond
-	judgeTime  = time.Minute
+
+	// After these times, the evictions go on without a verdict. Until an eviction is located, it may be one that tasuki must not delay at all.
+	locateTime, judgeTime = 15 * time.Second, time.Minute
 
 	// How long a verdict serves further requests. Karpenter repeats a new eviction several times a second, and consent may come after the answer.
 	delayStands, consentStands = time.Second, 30 * time.Second
 
-	// A caller that gives up and begins again within this time gets no second delay.
-	memoryTime = 15 * time.Minute
+	// A caller that gives up and begins again within this time gets only the rest of its delay. kured does that once an hour.
+	memoryTime = 2 * time.Hour
 )
 
 // The limits of the work under way (N-334).
 const (
-	mostWaiting    = 256  // requests
-	mostLocating   = 16   // requests
+	mostWaiting    = 256  // evictions
+	mostLocating   = 16   // evictions
 	mostJudging    = 4    // nodes
 	mostRemembered = 5000 // evictions
 )
@@ -77,8 +79,10 @@ type delays struct {
 
 // delay is what is remembered of an eviction that has not gone on yet.
 type delay struct {
-	since   time.Time // of its first refusal; zero before that
-	asked   time.Time
+	asked          time.Time
+	since, refused time.Time // its first and its last refusal; zero before that
+
+	inquiry chan struct{} // is closed when the next verdict is there; nil if none is under way
 	verdict Verdict
 	judged  time.Time // zero without a verdict
 }
@@ -97,34 +101,56 @@ func newDelays(judge Judge, now func() time.Time) *delays {
 }
 
 func (d *delays) answer(ctx context.Context, e Eviction) Verdict {
-	isJudged, hasRoom := d.admit(e.Pod)
+	inquiry, hasRoom := d.admit(e)
 	if !hasRoom { // nothing would bound its delay
 		return Verdict{}
 	}
-	if !isJudged && d.waiting.TryAcquire(1) {
-		defer d.waiting.Release(1)
-		d.awaitVerdict(ctx, e)
+	if inquiry != nil {
+		ctx, cancel := context.WithTimeout(ctx, answerTime)
+		defer cancel()
+		select {
+		case <-inquiry:
+		case <-ctx.Done():
+		}
 	}
 	return d.conclude(e.Pod)
 }
 
-// admit remembers a request, and reports whether it has a verdict that still stands.
-func (d *delays) admit(pod types.NamespacedName) (isJudged, hasRoom bool) {
+// admit remembers a request, and returns the inquiry for which it can wait. There is none if a verdict still stands, or too many are under way.
+func (d *delays) admit(e Eviction) (inquiry <-chan struct{}, hasRoom bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	now := d.now()
-	if now.Sub(d.tidied) >= time.Minute {
-		maps.DeleteFunc(d.delayed, func(_ types.NamespacedName, known *delay) bool { return now.Sub(known.asked) > memoryTime })
-		d.tidied = now
+	d.tidy(now)
+	if d.delayed[e.Pod] == nil && len(d.delayed) >= mostRemembered {
+		return nil, false
 	}
-	if d.delayed[pod] == nil && len(d.delayed) >= mostRemembered {
-		return false, false
+	if d.delayed[e.Pod] == nil {
+		d.delayed[e.Pod] = &delay{}
 	}
-	if d.delayed[pod] == nil {
-		d.delayed[pod] = &delay{}
+	known := d.delayed[e.Pod]
+	known.asked = now
+	if known.stands(now) {
+		return nil, true
 	}
-	d.delayed[pod].asked = now
-	return d.delayed[pod].stands(now), true
+	if known.inquiry == nil && d.waiting.TryAcquire(1) {
+		known.inquiry = make(chan struct{})
+		go d.inquire(e, known, known.refused)
+	}
+	return known.inquiry, true
+}
+
+// tidy forgets the evictions for which nobody asks any more, and sooner if there is no room for others.
+func (d *delays) tidy(now time.Time) {
+	if now.Sub(d.tidied) < time.Minute {
+		return
+	}
+	longestPause := memoryTime
+	if len(d.delayed) > mostRemembered/2 {
+		longestPause = pods.LongestDelay
+	}
+	maps.DeleteFunc(d.delayed, func(_ types.NamespacedName, known *delay) bool { return now.Sub(known.asked) > longestPause })
+	d.tidied = now
 }
 
 func (known *delay) stands(now time.Time) bool {
@@ -134,28 +160,39 @@ func (known *delay) stands(now time.Time) bool {
 	return now.Sub(known.judged) < consentStands
 }
 
-// awaitVerdict returns when the eviction has a new verdict, or after answerTime.
-func (d *delays) awaitVerdict(ctx context.Context, e Eviction) {
-	ctx, cancel := context.WithTimeout(ctx, answerTime)
-	defer cancel()
-	if d.locating.Acquire(ctx, 1) != nil {
-		return
-	}
-	place, mayWait, err := d.judge.Locate(ctx, e)
-	d.locating.Release(1)
-	if err != nil && ctx.Err() != nil {
-		return
-	}
+// inquire gets an eviction its next verdict. It outlasts the request, so that a slow cluster has verdicts, too.
+func (d *delays) inquire(e Eviction, known *delay, refusedBefore time.Time) {
+	defer d.waiting.Release(1)
+	place, mayWait, err := d.locate(e)
 	if err != nil {
-		log.FromContext(ctx).Info("an eviction goes on without a judgement", "pod", e.Pod.String(), "because", err.Error())
+		log.Log.Info("an eviction goes on without a judgement", "pod", e.Pod.String(), "because", err.Error())
 	}
-	if err != nil || !mayWait {
+	if err == nil && mayWait {
+		<-d.joinRound(e.Pod, place, refusedBefore)
+	} else {
 		d.record([]types.NamespacedName{e.Pod}, nil)
-		return
 	}
-	select {
-	case <-d.joinRound(e.Pod, place):
-	case <-ctx.Done():
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	close(known.inquiry)
+	known.inquiry = nil
+}
+
+func (d *delays) locate(e Eviction) (place Place, mayWait bool, err error) {
+	defer recoverInto(&err)
+	ctx, cancel := context.WithTimeout(context.Background(), locateTime)
+	defer cancel()
+	if err := d.locating.Acquire(ctx, 1); err != nil {
+		return Place{}, false, err
+	}
+	defer d.locating.Release(1)
+	return d.judge.Locate(ctx, e)
+}
+
+// recoverInto keeps a panic from ending the controller, as controller-runtime does in a pass over a NodePool.
+func recoverInto(err *error) {
+	if cause := recover(); cause != nil {
+		*err = fmt.Errorf("panic: %v", cause)
 	}
 }
 
@@ -167,6 +204,7 @@ func (d *delays) conclude(pod types.NamespacedName) Verdict {
 	if known == nil { // another request for the pod has just gone on
 		return Verdict{}
 	}
+	known.refused = now
 	if known.since.IsZero() {
 		known.since = now
 	}
@@ -181,13 +219,14 @@ func (d *delays) conclude(pod types.NamespacedName) Verdict {
 	return v
 }
 
-// joinRound returns a channel that is closed when the pod is judged.
-func (d *delays) joinRound(pod types.NamespacedName, place Place) <-chan struct{} {
+// joinRound returns a channel that is closed when the pod is judged. refusedBefore is its last refusal before this inquiry.
+func (d *delays) joinRound(pod types.NamespacedName, place Place, refusedBefore time.Time) <-chan struct{} {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	known := d.delayed[pod]
-	if known != nil && known.since.Before(place.CordonedAt) { // that was an earlier drain
-		*known = delay{asked: known.asked}
+	if known != nil && !known.since.IsZero() && refusedBefore.Before(place.CordonedAt) { // the pause between two drains does not count
+		known.since = d.now().Add(-max(0, refusedBefore.Sub(known.since)))
+		known.verdict, known.judged = Verdict{}, time.Time{}
 	}
 	next, isBeingJudged := d.rounds[place.Node]
 	if next == nil {
@@ -201,7 +240,7 @@ func (d *delays) joinRound(pod types.NamespacedName, place Place) <-chan struct{
 	return next.done
 }
 
-// judgeRounds judges a node for as long as requests wait. A round outlasts them, so that a slow cluster gets verdicts, too.
+// judgeRounds judges a node for as long as requests wait.
 func (d *delays) judgeRounds(node string) {
 	for {
 		_ = d.judging.Acquire(context.Background(), 1) // fails only if its context ends
@@ -239,11 +278,7 @@ func (d *delays) takeRound(node string) (*round, map[types.NamespacedName]time.T
 }
 
 func (d *delays) judgeNode(node string, since map[types.NamespacedName]time.Time) (verdicts map[types.NamespacedName]Verdict, err error) {
-	defer func() { // as in a pass over a NodePool, a panic must not end the controller
-		if cause := recover(); cause != nil {
-			verdicts, err = nil, fmt.Errorf("panic: %v", cause)
-		}
-	}()
+	defer recoverInto(&err)
 	ctx, cancel := context.WithTimeout(log.IntoContext(context.Background(), log.Log.WithName("evictions")), judgeTime)
 	defer cancel()
 	return d.judge.Judge(ctx, node, since)

@@ -27,16 +27,22 @@ import (
 // fakeJudge delays each eviction on one node for as long as the real one would.
 type fakeJudge struct {
 	takes      time.Duration
-	fails      func() error // may be nil
+	reads      time.Duration // to locate a pod
+	isForeign  bool          // the node
+	fails      func() error  // may be nil
 	consents   bool
 	cordonedAt time.Time
 
 	located, judged atomic.Int64
 }
 
-func (j *fakeJudge) Locate(context.Context, Eviction) (Place, bool, error) {
+func (j *fakeJudge) Locate(ctx context.Context, _ Eviction) (Place, bool, error) {
 	j.located.Add(1)
-	return Place{Node: "old", CordonedAt: j.cordonedAt}, true, nil
+	select {
+	case <-time.After(j.reads):
+	case <-ctx.Done():
+	}
+	return Place{Node: "old", CordonedAt: j.cordonedAt}, !j.isForeign, ctx.Err()
 }
 
 func (j *fakeJudge) Judge(_ context.Context, _ string, since map[types.NamespacedName]time.Time) (map[types.NamespacedName]Verdict, error) {
@@ -65,7 +71,7 @@ type port struct {
 func withPort(t *testing.T, judge *fakeJudge, play func(port)) {
 	synctest.Test(t, func(t *testing.T) {
 		play(port{t, newHandler("tasuki", newDelays(judge, time.Now))})
-		time.Sleep(3 * judge.takes)
+		time.Sleep(3*judge.takes + locateTime)
 	})
 }
 
@@ -151,12 +157,14 @@ func TestEachDelayEnds(t *testing.T) {
 		judge              *fakeJudge
 		pause, least, most time.Duration
 	}{
-		"the successor never starts":    {&fakeJudge{}, 5 * time.Second, limit, limit + 10*time.Second},
-		"the caller seldom asks":        {&fakeJudge{}, 7 * time.Minute, limit, 7 * time.Minute},
-		"the judge hangs":               {&fakeJudge{takes: time.Hour}, 5 * time.Second, limit, limit + 15*time.Second},
-		"consent comes after an answer": {&fakeJudge{takes: 8 * time.Second, consents: true}, 10 * time.Second, 8 * time.Second, 15 * time.Second},
-		"the judge fails":               {&fakeJudge{fails: func() error { return errors.New("no right") }}, time.Second, 0, 0},
-		"the judge panics":              {&fakeJudge{fails: func() error { panic("a fault") }}, time.Second, 0, 0},
+		"the successor never starts":     {&fakeJudge{}, 5 * time.Second, limit, limit + 10*time.Second},
+		"the caller seldom asks":         {&fakeJudge{}, 7 * time.Minute, limit, 7 * time.Minute},
+		"the judge hangs":                {&fakeJudge{takes: time.Hour}, 5 * time.Second, limit, limit + 15*time.Second},
+		"consent comes after an answer":  {&fakeJudge{takes: 8 * time.Second, consents: true}, 10 * time.Second, 8 * time.Second, 15 * time.Second},
+		"a slow read shows another node": {&fakeJudge{reads: 6 * time.Second, isForeign: true}, 5 * time.Second, 0, 10 * time.Second},
+		"the API server does not answer": {&fakeJudge{reads: time.Hour}, 5 * time.Second, 0, 25 * time.Second},
+		"the judge fails":                {&fakeJudge{fails: func() error { return errors.New("no right") }}, time.Second, 0, 0},
+		"the judge panics":               {&fakeJudge{fails: func() error { panic("a fault") }}, time.Second, 0, 0},
 	} {
 		withPort(t, c.judge, func(p port) {
 			if got := p.delayOf("web", c.pause); got < c.least || got > c.most {
@@ -166,14 +174,22 @@ func TestEachDelayEnds(t *testing.T) {
 	}
 }
 
-func TestNewCordonGetsANewDelay(t *testing.T) {
+// A caller such as kured gives up after its timeout, uncordons the node, and begins again later.
+func TestRepeatedDrainsShareOneDelay(t *testing.T) {
 	judge := &fakeJudge{}
 	withPort(t, judge, func(p port) {
-		p.waits("web")
-		time.Sleep(10 * time.Minute)
+		for range 3 {
+			judge.cordonedAt = time.Now()
+			for began := time.Now(); time.Since(began) <= time.Minute; time.Sleep(5 * time.Second) {
+				if !p.waits("web") {
+					t.Fatal("the pause between two drains counts as a delay")
+				}
+			}
+			time.Sleep(time.Hour)
+		}
 		judge.cordonedAt = time.Now()
-		if got := p.delayOf("web", 5*time.Second); got < pods.LongestDelay {
-			t.Errorf("the eviction waits only for %s", got)
+		if got := p.delayOf("web", 5*time.Second); got != 2*time.Minute {
+			t.Errorf("after three minutes in earlier drains, the eviction waits for %s", got)
 		}
 	})
 }

@@ -73,7 +73,7 @@ func replyTo(o Outlook, end, now time.Time) Reply {
 	case o.Needs == GiveUp:
 		r.IsLate, r.Why = true, fmt.Sprintf("the successor of %s does not come up beside it: %s", workloadOf(o.Pod), o.Why)
 	case times.HasPassed(end, now):
-		r.IsLate, r.Why = pods.IsHandedOver(o.Pod), fmt.Sprintf("the drain cannot wait any longer for %s", cmp.Or(o.Awaits, "its successor"))
+		r.IsLate, r.Why = pods.IsHandedOver(o.Pod), fmt.Sprintf("the time is over. It has waited for %s", cmp.Or(o.Awaits, "its successor"))
 	default:
 		r.Delays, r.Why = true, fmt.Sprintf("%s starts its new pod first", workloadOf(o.Pod))
 		if o.Needs == HandOver {
