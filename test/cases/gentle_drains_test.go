@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sync/errgroup"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
@@ -54,15 +55,21 @@ func TestGentleDisruptions(t *testing.T) {
 	if kit.SkipIfShort(t); *onlyQuick {
 		return
 	}
+	var running errgroup.Group
+	running.SetLimit(2)
 	for name, play := range map[string]func(*pool){
 		"consolidation-deletes":  consolidationDeletes,
 		"consolidation-replaces": consolidationReplaces,
-		"drift":                  func(p *pool) { p.deploySingles(); p.drift(""); p.expectGentleDrain(1) },
+		"drift":                  nodeDrifts,
 		"expiry":                 nodeExpires,
 		"fifty-singles":          fiftySingles,
 	} {
-		t.Run(name, func(t *testing.T) { play(startCluster(t, true, withGentleDrains).newPool(t, name)) })
+		running.Go(func() error {
+			t.Run(name, func(t *testing.T) { play(startCluster(t, true, withGentleDrains).newPool(t, name)) })
+			return nil
+		})
 	}
+	kit.Must(t, running.Wait())
 }
 
 // govern applies the policy of the README, which leaves drift to Karpenter.
@@ -78,18 +85,19 @@ func (p *pool) govern() *kit.User {
 	return u
 }
 
-// singles returns two Deployments with one replica. The budget of one of them allows no eviction.
+// singles returns two Deployments with one replica.
 func (p *pool) singles() []client.Object {
 	plain, guarded := p.workload("plain", 1), p.workload("guarded", 1)
 	plain.Start, guarded.Start = 10*time.Second, 15*time.Second
-	budget := guarded.Budget(0)
-	budget.Spec.MaxUnavailable, budget.Spec.MinAvailable = nil, new(intstr.FromInt(1))
-	return []client.Object{plain.Deployment(), guarded.Deployment(), budget}
+	return []client.Object{plain.Deployment(), guarded.Deployment()}
 }
 
+// deploySingles also gives one of them a budget that allows no eviction. Karpenter neither consolidates such a node, nor replaces it for drift.
 func (p *pool) deploySingles() *kit.User {
 	p.t.Helper()
-	p.deploy(2, p.singles()...)
+	budget := p.workload("guarded", 1).Budget(0)
+	budget.Spec.MaxUnavailable, budget.Spec.MinAvailable = nil, new(intstr.FromInt(1))
+	p.deploy(2, append(p.singles(), budget)...)
 	return p.govern()
 }
 
@@ -320,6 +328,13 @@ func consolidationReplaces(p *pool) {
 	p.awaitPods(3)
 	p.govern()
 	kit.Must(p.t, p.Client.Delete(p.t.Context(), ballast.Deployment()))
+	p.expectGentleDrain(1)
+}
+
+func nodeDrifts(p *pool) {
+	p.deploy(2, p.singles()...)
+	p.govern()
+	p.drift("")
 	p.expectGentleDrain(1)
 }
 

@@ -133,9 +133,10 @@ func playDays(t testing.TB, clusters []cluster, isGentle bool) []daysResult {
 	return results
 }
 
-// awaitRest gives the slowest pod, and then Karpenter, the time to react to a change.
+// awaitRest gives the slowest pod, and then Karpenter, the time to react to a change. A pause of Karpenter looks like rest, so it has to stay at
+// rest after it has been woken.
 func (r *run) awaitRest(clusters []cluster) {
-	earliest := time.Now().Add(100 * time.Second)
+	earliest, wokenFor := time.Now().Add(time.Minute), sets.New[string]()
 	isLeaving := func() bool {
 		for _, claim := range r.record.Claims {
 			if claim.DeletionTimestamp != nil {
@@ -145,7 +146,16 @@ func (r *run) awaitRest(clusters []cluster) {
 		return false
 	}
 	r.await(func() bool {
-		return time.Now().After(earliest) && r.record.IsAtRest() && !isLeaving() && !slices.ContainsFunc(clusters, r.lacksPods)
+		if time.Now().Before(earliest) || !r.record.IsAtRest() || isLeaving() || slices.ContainsFunc(clusters, r.lacksPods) {
+			return false
+		}
+		if wokenFor.Equal(sets.KeySet(r.record.Claims)) {
+			return true
+		}
+		weight := client.RawPatch(types.MergePatchType, fmt.Appendf(nil, `{"spec": {"weight": %d}}`, 1+time.Now().Unix()%97))
+		kit.Must(r, r.Client.Patch(r.Context(), kit.Pool(clusters[0].name), weight))
+		earliest, wokenFor = time.Now().Add(40*time.Second), sets.KeySet(r.record.Claims)
+		return false
 	})
 }
 
