@@ -48,6 +48,44 @@ func TestPlanOfAPoolThatIsNotReady(t *testing.T) {
 	})
 }
 
+// Karpenter calls a NodePool Ready although its nodes never join, the cloud's quota is used up, or it is being deleted.
+func TestPlanOfAReadyPoolThatGetsNoNodes(t *testing.T) {
+	const cause = "reason: RegistrationFailed, message: Failed to register node"
+	healthy := caseFile(t, "pool_not_ready", `status: "False"`, `status: "True"`)
+	failing := edited(t, healthy, "  conditions:\n", "  conditions:\n  - {type: NodeRegistrationHealthy, status: 'False', "+cause+", lastTransitionTime: '2027-01-30T09:00:00Z'}\n")
+	with := func(objects, field string) string {
+		return strings.Replace(objects, "metadata: {name: shop}", "metadata: {name: shop, "+field+"}", 1)
+	}
+	checkPlans(t, map[string]planCase{
+		"nodes never join":        {failing, 0, `\A1 node at risk: shop-a .*nobody has to act yet.*RegistrationFailed: Failed to register node.*tasuki rotate shop-a --now`, "to register.*to register"},
+		"a quota of the cloud":    {edited(t, failing, cause, "reason: VCPULimitExceeded, message: more vCPU than your limit"), 0, `\A1 node at risk.*more vCPU than your limit`, ""},
+		"the last window is next": {edited(t, failing, "2027-01-28T08", "2027-01-22T08"), 4, `needs a person.*shop-a has no window for a second try`, ""},
+		"a later success":         {with(failing, "annotations: {noderotation.io/last-rotation-at: '2027-01-30T10:00:00Z'}"), 0, `\AEvery node`, "at risk"},
+		"an earlier success":      {with(failing, "annotations: {noderotation.io/last-rotation-at: '2027-01-30T08:00:00Z'}"), 0, `\A1 node at risk`, ""},
+		"no launch yet":           {edited(t, failing, "'False'", "Unknown"), 0, `\AEvery node`, "at risk"},
+		"its deletion hangs":      {with(healthy, "deletionTimestamp: '2027-01-30T09:00:00Z'"), 4, `\A1 node at risk.*is being deleted.*finalizers`, ""},
+		"its deletion has begun":  {with(healthy, "deletionTimestamp: '2027-02-01T08:59:00Z'"), 0, `\A1 node at risk`, "needs a person"},
+	})
+}
+
+// The controller waits for a node with Karpenter's taint, however long that takes.
+func TestPlanOfAConsolidationThatNeverEnds(t *testing.T) {
+	const taint = "spec: {taints: [{key: karpenter.sh/disrupted, effect: NoSchedule}]}\n"
+	since := func(began string, edits ...string) string {
+		const conditions = "nodeName: shop-b, conditions: ["
+		return edited(t, caseFile(t, "consolidated", edits...), conditions, conditions+"{type: DisruptionReason, status: 'True', lastTransitionTime: '"+began+"'}, ")
+	}
+	dead := []string{taint, taint + "status: {conditions: [{type: Ready, status: Unknown, lastTransitionTime: '2027-01-30T09:00:00Z'}]}\n"}
+	const stuck = `\AA node of NodePool shop is stuck.*shop-b has the taint karpenter.sh/disrupted.*kubectl delete nodeclaim shop-b`
+	checkPlans(t, map[string]planCase{
+		"for an hour":              {since("2027-02-01T08:00:00Z"), 0, `\AEvery node`, "stuck"},
+		"for two days":             {since("2027-01-30T09:00:00Z"), 4, stuck, ""},
+		"the taint is gone":        {since("2027-01-30T09:00:00Z", taint, ""), 0, `\AEvery node`, "stuck"},
+		"a Node that is long dead": {caseFile(t, "consolidated", dead...), 4, stuck, ""},
+		"and was just tainted":     {since("2027-02-01T08:59:00Z", dead...), 0, `\AEvery node`, "stuck"},
+	})
+}
+
 // The node is due since Wednesday. It has windows on the next Wednesday and Saturday, and expires on Monday.
 func TestPlanAfterAFailedAttempt(t *testing.T) {
 	const cause = "no instance of the type joins the cluster"
@@ -159,6 +197,7 @@ func TestAllClearNeedsEvidence(t *testing.T) {
 	}{
 		"no controller":         {edited(t, healthy, "2099", "2020"), "", "Look at its pods", 2},
 		"not Ready":             {edited(t, healthy, `}}}, status: {conditions: [{type: Ready, status: "True"`, `}}}, status: {conditions: [{type: Ready, message: the class finds no machine image, status: "False"`), "finds no machine image", "kubectl describe nodepool api", 4},
+		"failing launches":      {edited(t, healthy, `}}}, status: {conditions: [`, `}}}, status: {conditions: [{type: NodeRegistrationHealthy, message: more vCPU than your limit allows, status: "False"}, `), "more vCPU than", "prove the repair", 0},
 		"a quota":               {withRefusal(t, healthy, refusalByQuota), "exceeded quota", raise, 4},
 		"a quota in the window": {edited(t, withRefusal(t, healthy, refusalByQuota), "maxRotations", writeFailed), "exceeded quota", raise, 4},
 		"a webhook":             {withRefusal(t, healthy, `admission webhook "owners" denied the request: no team label`), "no team label", "in the namespace ops", 4},

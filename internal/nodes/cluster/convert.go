@@ -170,6 +170,9 @@ func NodeClaimFrom(c *karpv1.NodeClaim) rotation.NodeClaim {
 		if cond.Type == karpv1.ConditionTypeDrifted && cond.Status == metav1.ConditionTrue {
 			out.Drifted = times.LaterOf(cond.LastTransitionTime.Time, out.Created)
 		}
+		if cond.Type == karpv1.ConditionTypeDisruptionReason && cond.Status == metav1.ConditionTrue {
+			out.Disrupted = cond.LastTransitionTime.Time
+		}
 		if cond.Type == karpv1.ConditionTypeInstanceTerminating && cond.Status == metav1.ConditionTrue {
 			out.Terminating = times.LaterOf(cond.LastTransitionTime.Time, out.Deleting)
 		}

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -16,6 +17,12 @@ import (
 func readinessOf(p *karpv1.NodePool) rotation.Readiness {
 	ready := conditionOf(p, status.ConditionReady)
 	out := rotation.Readiness{Status: corev1.ConditionStatus(ready.Status)}
+	if launches := conditionOf(p, karpv1.ConditionTypeNodeRegistrationHealthy); launches.Status == metav1.ConditionFalse { // Unknown only means no launch yet
+		out.LaunchError, out.LaunchesFail = cmp.Or(quote(launches), "Karpenter names no cause"), launches.LastTransitionTime.Time
+	}
+	if p.DeletionTimestamp != nil {
+		out.DeletionBegan = p.DeletionTimestamp.Time
+	}
 	if ready.Status == "" || ready.Status == metav1.ConditionTrue {
 		return out
 	}

@@ -19,7 +19,7 @@ type Mentions struct {
 // MentionsOf returns the mentions of a NodePool.
 func MentionsOf(s *rotation.Snapshot) Mentions {
 	m := Mentions{ClaimOf: map[string]string{}}
-	m.Quotes = []string{s.LastWriteError, s.DryRun.Refusal, s.NodePool.Readiness.Why, s.NodePool.NotRecovered()}
+	m.Quotes = []string{s.LastWriteError, s.DryRun.Refusal, s.NodePool.Readiness.Why, s.NodePool.Readiness.LaunchError, s.NodePool.NotRecovered()}
 	for _, p := range s.Placeholders {
 		m.Quotes = append(m.Quotes, p.Waiting.Message, p.Launch, p.Kubelet)
 	}

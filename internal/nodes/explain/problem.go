@@ -164,6 +164,9 @@ func Faults(s *rotation.Snapshot, d rotation.Decision, active []Progress, now ti
 	if d.Stuck.Applies() && len(d.Gauges.StuckNodes) == 0 {
 		add(Stuck, rotation.Reason{Code: DeletionStuck, Message: "the drain of " + d.Active + " is stuck: " + d.Stuck.Message, Remedy: "see docs/nodes/runbook.md#drain_stuck"})
 	}
+	for _, why := range stayingTaints(s, now) {
+		add(Stuck, why)
+	}
 	for _, r := range active {
 		for _, workload := range r.Refused {
 			add(WorkloadDown, rotation.Reason{Code: reason.SuccessorRefused, Message: workload})
@@ -178,6 +181,18 @@ func Faults(s *rotation.Snapshot, d rotation.Decision, active []Progress, now ti
 		}
 	}
 	return append(all, RiskProblems(s, now)...)
+}
+
+// stayingTaints returns a reason for each node that Karpenter has begun to remove and has left, in a stable order.
+func stayingTaints(s *rotation.Snapshot, now time.Time) (all []rotation.Reason) {
+	for i := range s.NodeClaims {
+		if why := finding.WhyTaintStays(s, &s.NodeClaims[i], now); why.Message != "" && s.Governance.Policy != nil {
+			why.Code = DeletionStuck
+			all = append(all, why)
+		}
+	}
+	slices.SortFunc(all, func(a, b rotation.Reason) int { return strings.Compare(a.Message, b.Message) })
+	return all
 }
 
 // AtRiskPrefix stands between the nodes of a problem and their risk.

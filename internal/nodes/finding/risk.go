@@ -11,6 +11,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 // Risk is why nodes may expire although a forecast replaces them: the forecast assumes that attempts succeed, and the cluster gives a reason
@@ -25,7 +26,7 @@ type Risk struct {
 
 // IsOfPool reports whether the cause is in the way of any attempt, and not only the end of an earlier one.
 func (r Risk) IsOfPool() bool {
-	return r.Code == reason.NodePoolNotReady || r.Code == reason.PlaceholderRefused
+	return r.Code == reason.NodePoolNotReady || r.Code == reason.LaunchesFail || r.Code == reason.PlaceholderRefused
 }
 
 // Risks returns the risks of a governed NodePool: first those of the pool, and then its failed attempts.
@@ -34,7 +35,7 @@ func Risks(s *rotation.Snapshot, now time.Time) []Risk {
 	if p == nil || !p.CanStart(s.NodePool) {
 		return nil
 	}
-	return slices.Concat(readinessRisks(s, now), placeholderRisks(s), failureRisks(s, now))
+	return slices.Concat(launchRisks(s, now), placeholderRisks(s), failureRisks(s, now))
 }
 
 // RiskOf returns the first risk of one node, if it has one.
@@ -65,21 +66,75 @@ func IsLeaving(s *rotation.Snapshot, c *rotation.NodeClaim) bool {
 	return !c.Deleting.IsZero() || c.RotationState() == record.StateDraining || s.Nodes[c.NodeName].Brief().Leaving
 }
 
-// readinessRisks asks for nobody while Karpenter may still be checking the NodePool.
-func readinessRisks(s *rotation.Snapshot, now time.Time) []Risk {
-	r := s.NodePool.Readiness
-	if r.Status == "" || r.Status == corev1.ConditionTrue {
+// launchRisks returns a risk if Karpenter shows that the NodePool may get no new node. It asks for nobody while Karpenter may still be checking
+// the NodePool, or removing its nodes.
+func launchRisks(s *rotation.Snapshot, now time.Time) []Risk {
+	var risk Risk
+	pool, r := s.NodePool.Name, s.NodePool.Readiness
+	switch {
+	case !r.DeletionBegan.IsZero():
+		risk.Code, risk.Message = reason.NodePoolNotReady, fmt.Sprintf("NodePool %s is being deleted, so Karpenter launches no node for it", pool)
+		risk.Remedy = "let the deletion end, and check that another NodePool takes the pods; kubectl get nodepool " + pool + " -o yaml shows its finalizers"
+		risk.NeedsPerson = now.Sub(r.DeletionBegan) >= pods.RecoveryTime && len(stayingNodes(s)) > 0
+	case r.Status != "" && r.Status != corev1.ConditionTrue:
+		risk.Code, risk.Message = reason.NodePoolNotReady, fmt.Sprintf("NodePool %s is not Ready, so Karpenter launches no node for it: %s", pool, r.Why)
+		risk.NeedsPerson = r.Status == corev1.ConditionFalse || now.Sub(r.Since) >= pods.RecoveryTime
+	case r.LaunchError != "" && !s.NodePool.LastRotation().At.After(r.LaunchesFail):
+		// Karpenter keeps this condition until several launches have worked, so the cause may be gone.
+		risk.Code, risk.Message = reason.LaunchesFail, fmt.Sprintf("new nodes of NodePool %s have failed to start since %s: %s", pool, times.FormatTime(r.LaunchesFail), r.LaunchError)
+		if c := nodeWithOneChance(s, now); c != nil {
+			risk.Message += "; " + c.Name + " has no window for a second try before it expires"
+			risk.NeedsPerson = true
+		}
+	default:
 		return nil
 	}
-	risk := Risk{NeedsPerson: r.Status == corev1.ConditionFalse || now.Sub(r.Since) >= pods.RecoveryTime}
-	risk.Reason = rotation.Reason{Code: reason.NodePoolNotReady, Message: fmt.Sprintf("NodePool %s is not Ready, so Karpenter launches no node for it: %s", s.NodePool.Name, r.Why)}
-	for i := range s.NodeClaims {
-		if !IsLeaving(s, &s.NodeClaims[i]) {
-			risk.NodeClaims = append(risk.NodeClaims, s.NodeClaims[i].Name)
-		}
+	for _, c := range stayingNodes(s) {
+		risk.NodeClaims = append(risk.NodeClaims, c.Name)
 	}
 	slices.Sort(risk.NodeClaims)
 	return []Risk{risk}
+}
+
+// stayingNodes returns the NodeClaims that are not leaving, the first to expire first.
+func stayingNodes(s *rotation.Snapshot) (staying []*rotation.NodeClaim) {
+	for i := range s.NodeClaims {
+		if !IsLeaving(s, &s.NodeClaims[i]) {
+			staying = append(staying, &s.NodeClaims[i])
+		}
+	}
+	slices.SortFunc(staying, rotation.CompareDeadlines)
+	return staying
+}
+
+// nodeWithOneChance returns the first node whose next try is its last one, or nil.
+func nodeWithOneChance(s *rotation.Snapshot, now time.Time) *rotation.NodeClaim {
+	for _, c := range stayingNodes(s) {
+		if c.Ready && isLastChance(s.Governance.Policy, c, nextTry(s, c, now), now) {
+			return c
+		}
+	}
+	return nil
+}
+
+// longestDisruption is twice the time after which Karpenter gives up a consolidation, and removes its taint.
+const longestDisruption = 2 * time.Hour
+
+// WhyTaintStays returns a reason if Karpenter has tainted a node long ago, and has not deleted it. The controller waits for such a node, but
+// a forecast assumes that it goes at once.
+func WhyTaintStays(s *rotation.Snapshot, c *rotation.NodeClaim, now time.Time) rotation.Reason {
+	node, since := s.Nodes[c.NodeName], c.Disrupted
+	if since.IsZero() && node.Down { // the taint itself has no time
+		since = node.ReadySince
+	}
+	taint := node.DisruptionTaint()
+	if taint == "" || !c.Deleting.IsZero() || since.IsZero() || now.Sub(since) < longestDisruption {
+		return rotation.Reason{}
+	}
+	return rotation.Reason{
+		Message: fmt.Sprintf("NodeClaim %s has the taint %s and has been leaving since %s, but Karpenter does not delete it; other nodes may wait for it", c.Name, taint, times.FormatTime(since)),
+		Remedy:  "check that Karpenter runs, and read its log; or run kubectl delete nodeclaim " + c.Name,
+	}
 }
 
 // WhyStopped returns what keeps all nodes of a pool from being replaced, and does not end by itself before the given time.

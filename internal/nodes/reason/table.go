@@ -378,8 +378,13 @@ var (
 	})
 	NodePoolNotReady = define(Row{
 		Code: "NodePoolNotReady", Scope: Warning, NeedsPerson: true,
-		Meaning: "Only in the commands: Karpenter does not call the NodePool Ready, and launches no node for it. Its nodes are at risk.",
+		Meaning: "Only in the commands: Karpenter launches no node for the NodePool, because it is not Ready or is being deleted. Its nodes are at risk.",
 		Remedy:  "Repair what the message names. `kubectl describe nodepool NODEPOOL` shows Karpenter's conditions.",
+	})
+	LaunchesFail = define(Row{
+		Code: "LaunchesFail", Scope: Warning,
+		Meaning: "Only in the commands: the NodePool has `NodeRegistrationHealthy=False`, and no rotation has succeeded since. Its nodes are at risk.",
+		Remedy:  "Check the cloud's quotas, and the image, role and network of the NodeClass. Then prove the repair with `tasuki rotate NODE --now`.",
 	})
 	ZoneNotRequired = define(Row{
 		Code: "ZoneNotRequired", Scope: Warning,

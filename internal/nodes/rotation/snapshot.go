@@ -155,6 +155,11 @@ type Readiness struct {
 	Status corev1.ConditionStatus // empty if Karpenter has said nothing
 	Why    string                 // it is not Ready
 	Since  time.Time              // it is not Ready
+
+	// A NodePool stays Ready while its launches fail, and while it is being deleted.
+	LaunchError   string // empty unless several of its last nodes did not launch or did not join
+	LaunchesFail  time.Time
+	DeletionBegan time.Time
 }
 
 // PlaceholderDryRun says whether the cluster would accept the placeholder of the next rotation.
@@ -175,6 +180,7 @@ type NodeClaim struct {
 	Created      time.Time
 	Terminating  time.Time      // since when the node is drained and the cloud shuts the instance down; zero before that
 	Drifted      time.Time      // since when it differs from the template of the NodePool; zero if it does not
+	Disrupted    time.Time      // since when Karpenter means to remove it, for example to consolidate; only problems depend on it
 	Deleting     time.Time      // deletionTimestamp; zero if it is not being deleted
 	ExpireAfter  *time.Duration // nil means Never
 	GracePeriod  *time.Duration // terminationGracePeriod; nil is unset
