@@ -76,7 +76,10 @@ func Examine(s rotation.Snapshot, now time.Time) []rotation.Reason {
 	}
 	for i := range s.NodeClaims {
 		c := &s.NodeClaims[i]
-		_, _, err := s.StandingOf(p, c, now)
+		var err error
+		if c.RotationState() != "" { // else it has no error, and its pods would be judged in vain
+			_, _, err = s.StandingOf(p, c, now)
+		}
 		if err == nil {
 			err = c.RetryCountError()
 		}

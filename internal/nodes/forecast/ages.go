@@ -84,8 +84,9 @@ func usualLifetime(p *rotation.Policy, pool rotation.NodePool, from time.Time) (
 }
 
 // IsBehind reports whether a node stays due through a whole window of a forecast that ends at to.
-func IsBehind(p *rotation.Policy, lives []Lifetime, from, to time.Time) bool {
-	return slices.ContainsFunc(lives, func(l Lifetime) bool { return l.MissesWindow(p, from, to) })
+func IsBehind(s *rotation.Snapshot, expected []ExpectedRotation, from, to time.Time) bool {
+	lives := lifetimesOf(s, expected, func(*rotation.NodeClaim) rotation.Code { return "" }) // a standing is slow to find
+	return slices.ContainsFunc(lives, func(l Lifetime) bool { return l.MissesWindow(s.Governance.Policy, from, to) })
 }
 
 // MissesWindow reports whether the node stays due through a whole window. If the windows never close, a day counts as one.

@@ -22,6 +22,13 @@ type Lifetime struct {
 // Lifetimes returns the NodeClaims of a forecast in its order, and then all other NodeClaims of the
 // pool, ordered by deadline.
 func Lifetimes(s rotation.Snapshot, expected []ExpectedRotation, now time.Time) []Lifetime {
+	return lifetimesOf(&s, expected, func(c *rotation.NodeClaim) rotation.Code {
+		standing, _, _ := s.StandingOf(s.Governance.Policy, c, now)
+		return standing
+	})
+}
+
+func lifetimesOf(s *rotation.Snapshot, expected []ExpectedRotation, standingOf func(*rotation.NodeClaim) rotation.Code) []Lifetime {
 	p := s.Governance.Policy
 	if p == nil {
 		return nil
@@ -37,7 +44,7 @@ func Lifetimes(s rotation.Snapshot, expected []ExpectedRotation, now time.Time) 
 			l.Due = due
 		}
 		if existing[c.Name] != nil {
-			l.Standing, _, _ = s.StandingOf(p, c, now)
+			l.Standing = standingOf(c)
 			delete(existing, c.Name)
 		}
 		lifetimes = append(lifetimes, l)

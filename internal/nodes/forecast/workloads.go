@@ -53,16 +53,16 @@ func newReplicas(pools []*rotation.Snapshot, now time.Time) *replicas {
 }
 
 func (r *replicas) beginLeaving(node string, on *pods.OnNode) {
-	for _, pod := range on.Unguarded {
-		of, one := owner{pod.Namespace, pods.OwnerOf(pod)}, workload.Pod{}
+	for _, key := range on.Siblings {
+		of, one := owner{key.Namespace, key.Owner}, workload.Pod{}
 		one.Node.Name, one.Node.Leaving = node, true
 		r.leaving[of] = append(r.leaving[of], one)
 	}
 }
 
 func (r *replicas) endLeaving(node string, on *pods.OnNode) {
-	for _, pod := range on.Unguarded {
-		of := owner{pod.Namespace, pods.OwnerOf(pod)}
+	for _, key := range on.Siblings {
+		of := owner{key.Namespace, key.Owner}
 		if r.leaving[of] = slices.DeleteFunc(r.leaving[of], func(one workload.Pod) bool { return one.Node.Name == node }); len(r.leaving[of]) == 0 {
 			delete(r.leaving, of)
 		}

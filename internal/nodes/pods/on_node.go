@@ -21,6 +21,8 @@ type OnNode struct {
 
 	// Unguarded are the ready pods that leave in a drain, and whose workload no budget protects.
 	Unguarded []*corev1.Pod
+	// Siblings has an entry for each unguarded pod. A forecast asks for it millions of times, and a pod is slow to look into.
+	Siblings []Siblings
 
 	doubtful     []*corev1.Pod // see MayBlock
 	longestGrace time.Duration
@@ -71,7 +73,7 @@ func NewOnNode(onNode []*corev1.Pod, budgets []Budget) *OnNode {
 		if owner := OwnerOf(pod); owner != "" && OccupiesNode(pod) {
 			owned := ownedPod{maphash.Comparable(hashSeed, [2]string{pod.Namespace, owner}), pod, IsReady(pod) && !CanEnd(pod) && (selecting[i] == 0 || !IsEvicted(pod))}
 			if n.addOwner(owned); owned.unguarded {
-				n.Unguarded = append(n.Unguarded, pod)
+				n.Unguarded, n.Siblings = append(n.Unguarded, pod), append(n.Siblings, SiblingsOf(pod))
 			}
 		}
 		if closed[i] || selecting[i] > 1 || pod.Annotations[doNotDisrupt] != "" || pod.DeletionTimestamp != nil || OwnerOf(pod) == "" {
@@ -169,10 +171,23 @@ func (n *OnNode) With(other *OnNode) *OnNode {
 
 // OwnerOf returns the UID of the controller of a pod, or "".
 func OwnerOf(pod *corev1.Pod) string {
-	if owner := metav1.GetControllerOfNoCopy(pod); owner != nil {
-		return cmp.Or(string(owner.UID), owner.Kind+"/"+owner.Name) // a file may leave out the UID
+	owner := metav1.GetControllerOfNoCopy(pod)
+	switch {
+	case owner == nil:
+		return ""
+	case owner.UID == "": // a file may leave it out
+		return owner.Kind + "/" + owner.Name
 	}
-	return ""
+	return string(owner.UID)
+}
+
+// Siblings names the pods of one owner. They all have this value of the label, unless that is "".
+type Siblings struct{ Namespace, Owner, Label, Value string }
+
+// SiblingsOf returns the name of all pods that have the owner of this one.
+func SiblingsOf(pod *corev1.Pod) Siblings {
+	label, value := RevisionOf(pod)
+	return Siblings{pod.Namespace, OwnerOf(pod), label, value}
 }
 
 // revisionLabels have the same value on the pods of one owner.

@@ -98,7 +98,7 @@ func (r Request) limitKept() map[string]time.Duration {
 // agesOf returns how old nodes get with a choice. If nodes that never expire fall behind, only a longer forecast shows that.
 func (s search) agesOf(c choice) forecast.Ages {
 	pool, turns := c.settings.applyTo(c.pool), c.turns
-	if pool.NodePool.ExpireAfter == nil && forecast.IsBehind(pool.Governance.Policy, forecast.Lifetimes(*pool, turns, s.from), s.from, s.to) {
+	if pool.NodePool.ExpireAfter == nil && forecast.IsBehind(pool, turns, s.from, s.to) {
 		turns = forecast.Further([]*rotation.Snapshot{pool}, s.from)[0]
 	}
 	return forecast.AgesIn(pool, turns, s.from, s.to)

@@ -45,7 +45,7 @@ func lookFurther(pools []*rotation.Snapshot, turns [][]forecast.ExpectedRotation
 		if !forecast.StoppedAt(s, turns[i], now, to).IsZero() {
 			continue
 		}
-		if forecast.IsBehind(s.Governance.Policy, forecast.Lifetimes(*s, turns[i], now), now, to) || isBlockedForGood(s, now) {
+		if forecast.IsBehind(s, turns[i], now, to) || isBlockedForGood(s, now) {
 			behind = append(behind, s)
 		}
 	}
@@ -81,12 +81,9 @@ func uncertainNodes(pools []*rotation.Snapshot, turns [][]forecast.ExpectedRotat
 			uncertain[t.NodeClaim] = NodeAtRisk{t.NodeClaim, cmp.Or(t.Lost, whyLost[t.NodeClaim]), "whether it expires depends on how many evictions a PodDisruptionBudget allows when its operator opens it again"}
 		}
 	}
-	governed := slices.DeleteFunc(slices.Clone(pools), func(s *rotation.Snapshot) bool { return s.Governance.Policy == nil })
-	if len(governed) < 2 {
-		return uncertain
-	}
-	slices.Reverse(governed)
-	for _, t := range slices.Concat(forecast.ForecastPools(governed, now, to)...) {
+	rivals := forecast.Rivals(pools)
+	slices.Reverse(rivals)
+	for _, t := range slices.Concat(forecast.ForecastPools(rivals, now, to)...) {
 		if t.Lost != "" && whyLost[t.NodeClaim] == "" {
 			uncertain[t.NodeClaim] = NodeAtRisk{t.NodeClaim, string(reason.MaxRotations), "it expires if another NodePool gets its turn first"}
 		}

@@ -53,7 +53,7 @@ func (s *Snapshot) WorkloadAtRisk(p *Policy, c *NodeClaim, now time.Time, ahead 
 			return why
 		}
 	}
-	d := workload.Departure{Node: c.NodeName, On: s.OnNode(c.NodeName), ReplicasOf: s.ReplicasOf}
+	d := workload.Departure{Node: c.NodeName, On: s.OnNode(c.NodeName), ReplicasOf: s.replicasNamed}
 	if len(d.On.Budgets)+len(d.On.Unguarded) == 0 {
 		return ""
 	}

@@ -153,9 +153,11 @@ func (s *Snapshot) BudgetsOn(node string) []pods.Budget { return s.OnNode(node).
 
 // ReplicasOf returns the pods of the same workload, in all NodePools.
 func (s *Snapshot) ReplicasOf(pod *corev1.Pod) []workload.Pod {
-	key := ReplicasOf{Namespace: pod.Namespace, Owner: pods.OwnerOf(pod)}
-	key.Label, key.Value = pods.RevisionOf(pod)
-	return s.Reads.Replicas.Get(key, s.needs)
+	return s.replicasNamed(pods.SiblingsOf(pod))
+}
+
+func (s *Snapshot) replicasNamed(key pods.Siblings) []workload.Pod {
+	return s.Reads.Replicas.Get(ReplicasOf(key), s.needs)
 }
 
 // OtherControllerPod returns the name of a running pod of node-rotation-controller, or "".

@@ -17,7 +17,7 @@ type Departure struct {
 
 	Ahead []Neighbour // the nodes of its pool whose pods move first
 
-	ReplicasOf func(*corev1.Pod) []Pod // the pods of the same owner
+	ReplicasOf func(pods.Siblings) []Pod
 }
 
 // Neighbour is another node with its pods.
@@ -38,11 +38,13 @@ func (d *Departure) WhyNotAtOnce(isDrained func(Node) bool) string {
 			return fmt.Sprintf(leaving, workloadOf(pod), o.Node)
 		}
 	}
-	for _, pod := range d.On.Unguarded {
-		for _, r := range d.ReplicasOf(pod) {
-			isAhead := func(o Neighbour) bool { return o.Node != "" && o.Node == r.Node.Name }
-			if r.Node.Name != d.Node && (isDrained(r.Node) || slices.ContainsFunc(d.Ahead, isAhead)) {
-				return fmt.Sprintf(leaving, workloadOf(pod), r.Node.Name)
+	for i, pod := range d.On.Unguarded {
+		replicas := d.ReplicasOf(d.On.Siblings[i])
+		for k := range replicas {
+			node := &replicas[k].Node
+			isAhead := func(o Neighbour) bool { return o.Node != "" && o.Node == node.Name }
+			if (isDrained(*node) || slices.ContainsFunc(d.Ahead, isAhead)) && node.Name != d.Node {
+				return fmt.Sprintf(leaving, workloadOf(pod), node.Name)
 			}
 		}
 	}
@@ -75,9 +77,9 @@ func (d *Departure) sharedBudget() string {
 // WithoutSuccessor returns a workload that has fewer pods than before another drain. A pod can be gone before its owner has created the next one, and
 // then no replica shows that drain.
 func (d *Departure) WithoutSuccessor(before Counts) (pods.Workload, bool) {
-	for _, pod := range d.On.Unguarded {
+	for i, pod := range d.On.Unguarded {
 		if ready := before.Of(workloadOf(pod)); ready > 0 {
-			if n := len(d.ReplicasOf(pod)); n > 0 && n < ready { // a forecast lists none
+			if n := len(d.ReplicasOf(d.On.Siblings[i])); n > 0 && n < ready { // a forecast lists none
 				return workloadOf(pod), true
 			}
 		}
@@ -88,9 +90,13 @@ func (d *Departure) WithoutSuccessor(before Counts) (pods.Workload, bool) {
 // WhyTooFewAreUp says which workload without a budget has more than a quarter of its other pods down, or returns "" (N-29). Pods that are on their
 // way count as up, if the drain will wait for them.
 func (d *Departure) WhyTooFewAreUp(isOnItsWay func(Pod) bool) string {
-	for _, pod := range d.On.Unguarded {
+	for i, pod := range d.On.Unguarded {
+		replicas := d.ReplicasOf(d.On.Siblings[i])
+		if areAllReady(replicas) { // that spares a comparison of names for each of thousands
+			continue
+		}
 		others, up := 0, 0
-		for _, r := range d.ReplicasOf(pod) {
+		for _, r := range replicas {
 			if r.Node.Name == d.Node {
 				continue
 			}
@@ -103,6 +109,15 @@ func (d *Departure) WhyTooFewAreUp(isOnItsWay func(Pod) bool) string {
 		}
 	}
 	return ""
+}
+
+func areAllReady(replicas []Pod) bool {
+	for i := range replicas {
+		if !replicas[i].Ready {
+			return false
+		}
+	}
+	return true
 }
 
 func workloadOf(pod *corev1.Pod) pods.Workload {
