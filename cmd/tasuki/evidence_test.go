@@ -191,17 +191,27 @@ func TestAllClearNeedsEvidence(t *testing.T) {
 	const raise = `in ResourceQuota ops/small, raise requests.cpu by 150m to 450m`
 	writeFailed := fmt.Sprintf(`writeFailedNodePools: [api], conditions: [{type: Ready, status: "False", reason: WriteFailed, message: %q}], maxRotations`,
 		"NodePool api: the cluster would refuse the placeholder: "+refusalByQuota+"; NodePool web: forbidden")
+	takenBack := edited(t, withFailure(t, healthy, "gone"), "noderotation.io/state: failed, ", "", `, noderotation.io/last-error: "gone"`, "") + `---
+apiVersion: v1
+kind: ConfigMap
+metadata: {name: tasuki-history, namespace: ops}
+data:
+  entries-1.jsonl: |
+    {"time":"2026-11-01T02:00:00Z","nodePool":"api","nodeClaim":"api-a","outcome":"failure","detail":"the new node never joins the cluster"}
+    {"time":"2026-11-01T03:00:00Z","nodePool":"api","nodeClaim":"api-a","outcome":"takenBack","detail":"a freeze"}
+`
 	for name, c := range map[string]struct {
 		objects, cause, remedy string
 		code                   int
 	}{
-		"no controller":         {edited(t, healthy, "2099", "2020"), "", "Look at its pods", 2},
-		"not Ready":             {edited(t, healthy, `}}}, status: {conditions: [{type: Ready, status: "True"`, `}}}, status: {conditions: [{type: Ready, message: the class finds no machine image, status: "False"`), "finds no machine image", "kubectl describe nodepool api", 4},
-		"failing launches":      {edited(t, healthy, `}}}, status: {conditions: [`, `}}}, status: {conditions: [{type: NodeRegistrationHealthy, message: more vCPU than your limit allows, status: "False"}, `), "more vCPU than", "prove the repair", 0},
-		"a quota":               {withRefusal(t, healthy, refusalByQuota), "exceeded quota", raise, 4},
-		"a quota in the window": {edited(t, withRefusal(t, healthy, refusalByQuota), "maxRotations", writeFailed), "exceeded quota", raise, 4},
-		"a webhook":             {withRefusal(t, healthy, `admission webhook "owners" denied the request: no team label`), "no team label", "in the namespace ops", 4},
-		"a failed attempt":      {withFailure(t, healthy, "the new node never joins the cluster"), "never joins", "the next try is not before", 0},
+		"no controller":           {edited(t, healthy, "2099", "2020"), "", "Look at its pods", 2},
+		"not Ready":               {edited(t, healthy, `}}}, status: {conditions: [{type: Ready, status: "True"`, `}}}, status: {conditions: [{type: Ready, message: the class finds no machine image, status: "False"`), "finds no machine image", "kubectl describe nodepool api", 4},
+		"failing launches":        {edited(t, healthy, `}}}, status: {conditions: [`, `}}}, status: {conditions: [{type: NodeRegistrationHealthy, message: more vCPU than your limit allows, status: "False"}, `), "more vCPU than", "prove the repair", 0},
+		"a quota":                 {withRefusal(t, healthy, refusalByQuota), "exceeded quota", raise, 4},
+		"a quota in the window":   {edited(t, withRefusal(t, healthy, refusalByQuota), "maxRotations", writeFailed), "exceeded quota", raise, 4},
+		"a webhook":               {withRefusal(t, healthy, `admission webhook "owners" denied the request: no team label`), "no team label", "in the namespace ops", 4},
+		"its retry is taken back": {takenBack, "never joins", "the next try is not before", 0},
+		"a failed attempt":        {withFailure(t, healthy, "the new node never joins the cluster"), "never joins", "the next try is not before", 0},
 	} {
 		kubeconfig := serveCluster(t, c.objects)
 		for _, command := range []string{"plan", "plan -o html", "status", "explain nodepool api", "explain node api-a"} {

@@ -28,7 +28,7 @@ func MentionsOf(s *rotation.Snapshot) Mentions {
 	}
 	for i := range s.NodeClaims {
 		c := &s.NodeClaims[i]
-		m.Quotes, m.ClaimOf[c.NodeName] = append(m.Quotes, c.LastError()), c.Name
+		m.Quotes, m.ClaimOf[c.NodeName] = append(m.Quotes, c.LastError(), s.PastErrors[c.Name]), c.Name
 	}
 	m.Quotes = slices.DeleteFunc(m.Quotes, func(text string) bool { return text == "" })
 	return m

@@ -58,7 +58,7 @@ func failureRisk(s *rotation.Snapshot, c *rotation.NodeClaim, now time.Time) Ris
 	if keepsFailing(c) {
 		risk.Code, risk.Message = reason.AttemptsKeepFailing, fmt.Sprintf("%d attempts have failed", c.RetryCount())
 	}
-	risk.Message += ": " + cmp.Or(c.LastError(), "tasuki history has the cause")
+	risk.Message += ": " + cmp.Or(c.LastError(), s.PastErrors[c.Name], "tasuki history has the cause")
 
 	next := nextTry(s, c, now)
 	switch {

@@ -109,6 +109,32 @@ func (i *Inspector) readHistory(ctx context.Context, o Objects) (History, error)
 	return h, err
 }
 
+// pastAttempts returns the history of a cluster. It is empty if the user may not read it.
+func (o Objects) pastAttempts(ctx context.Context, namespace string) []history.Entry {
+	if o.fromFiles {
+		return nil
+	}
+	h, _ := (&Inspector{Client: o.live, Namespace: namespace}).readHistory(ctx, o)
+	return h.Entries
+}
+
+// pastErrors returns the causes of the failures that their NodeClaims no longer show. It asks for the history only if there is such a failure.
+func pastErrors(s *rotation.Snapshot, past func() []history.Entry) map[string]string {
+	causes := map[string]string{}
+	for i := range s.NodeClaims {
+		c := &s.NodeClaims[i]
+		if !c.FailedAt().IsSet || c.LastError() != "" {
+			continue
+		}
+		for _, e := range past() {
+			if e.NodeClaim == c.Name && e.Outcome == history.Failure {
+				causes[c.Name] = e.Detail
+			}
+		}
+	}
+	return causes
+}
+
 // addLastExpiry makes an expiry the last result of a pool if nothing has ended since.
 func addLastExpiry(o *explain.Overview, past []history.Entry) {
 	for _, e := range past {

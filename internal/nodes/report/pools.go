@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/history"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
@@ -20,6 +22,7 @@ type pool struct {
 // pools returns these NodePools, or all if there are no names, in the order of their names.
 func (o Objects) pools(ctx context.Context, r *cluster.Observer, names []string, now time.Time) ([]pool, error) {
 	var out []pool
+	past := sync.OnceValue(func() []history.Entry { return o.pastAttempts(ctx, r.Namespace) })
 	for i := range o.NodePools {
 		of := &o.NodePools[i]
 		if !isChosen(names, of.Name) {
@@ -33,6 +36,7 @@ func (o Objects) pools(ctx context.Context, r *cluster.Observer, names []string,
 		s.BudgetsUnread = o.index != nil && o.index.budgetsError != nil
 		s.MayEvict = r.MayEvict != nil && r.MayEvict()
 		s.DryRun = o.placeholderDryRun(of.Name, r.Namespace)
+		s.PastErrors = pastErrors(s, past)
 		var writeError string
 		err := p.reading.Answer(ctx, func() {
 			if len(record.ActiveClaims(of.Annotations)) == 0 { // people want to know it also while nothing else could start

@@ -41,6 +41,9 @@ type Snapshot struct {
 	// DryRun is set by commands: what the controller has published about the next placeholder. Only problems depend on it.
 	DryRun PlaceholderDryRun
 
+	// PastErrors is set by commands: by NodeClaim, why its last failed attempt failed, if a later attempt has removed that from the NodeClaim.
+	PastErrors map[string]string
+
 	// Elsewhere holds the rotations under way in other NodePools, and MaxRotations how many may be under way in the whole
 	// cluster; 0 means no limit (N-39).
 	Elsewhere    []RotationElsewhere
