@@ -30,6 +30,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/report"
@@ -81,6 +82,9 @@ type fleetClient struct {
 func (c fleetClient) Get(_ context.Context, key client.ObjectKey, into client.Object, _ ...client.GetOption) error {
 	if _, isLease := into.(*coordinationv1.Lease); isLease { // this controller has no rival
 		return apierrors.NewNotFound(coordinationv1.Resource("leases"), key.Name)
+	}
+	if _, isHistory := into.(*corev1.ConfigMap); isHistory { // and it keeps no history
+		return apierrors.NewNotFound(corev1.Resource("configmaps"), key.Name)
 	}
 	o := c.api.get(kindOf(into), key.Name)
 	if o == nil {
@@ -551,7 +555,7 @@ func (f *fleet) launchedAfter(c *karpv1.NodeClaim) string {
 }
 
 // settle has everything come true, from now on, that a plan assumes: Karpenter is in time, and
-// what is not Ready yet, and not due, will be.
+// a node that is not Ready yet will be, if it is not due or is still booting (N-260).
 func (f *fleet) settle(plans []report.Plan) {
 	f.punctual, f.agenda, f.turns, f.heirs = true, nil, map[string][]forecast.ExpectedRotation{}, map[string]string{}
 	surges := map[string]bool{}
@@ -562,7 +566,8 @@ func (f *fleet) settle(plans []report.Plan) {
 	}
 	for _, p := range plans {
 		for _, l := range p.Lives {
-			if l.Standing == reason.NotDue && !surges[l.NodeClaim] {
+			isBooting := l.Standing == reason.NotReady && f.api.now.Sub(l.Created) < pods.RecoveryTime
+			if (l.Standing == reason.NotDue || isBooting) && !surges[l.NodeClaim] {
 				f.register(l.NodeClaim)
 			}
 		}
