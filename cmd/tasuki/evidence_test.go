@@ -57,7 +57,7 @@ func TestPlanOfAReadyPoolThatGetsNoNodes(t *testing.T) {
 		return strings.Replace(objects, "metadata: {name: shop}", "metadata: {name: shop, "+field+"}", 1)
 	}
 	checkPlans(t, map[string]planCase{
-		"nodes never join":        {failing, 0, `\A1 node at risk: shop-a .*nobody has to act yet.*RegistrationFailed: Failed to register node.*tasuki rotate shop-a --now`, "to register.*to register"},
+		"nodes never join":        {failing, 0, `\A1 node at risk: shop-a .*nobody has to act yet.*RegistrationFailed: Failed to register node.*quotas`, "to register.*to register"},
 		"a quota of the cloud":    {edited(t, failing, cause, "reason: VCPULimitExceeded, message: more vCPU than your limit"), 0, `\A1 node at risk.*more vCPU than your limit`, ""},
 		"the last window is next": {edited(t, failing, "2027-01-28T08", "2027-01-22T08"), 4, `needs a person.*shop-a has no window for a second try`, ""},
 		"a later success":         {with(failing, "annotations: {noderotation.io/last-rotation-at: '2027-01-30T10:00:00Z'}"), 0, `\AEvery node`, "at risk"},
@@ -206,7 +206,7 @@ data:
 	}{
 		"no controller":           {edited(t, healthy, "2099", "2020"), "", "Look at its pods", 2},
 		"not Ready":               {edited(t, healthy, `}}}, status: {conditions: [{type: Ready, status: "True"`, `}}}, status: {conditions: [{type: Ready, message: the class finds no machine image, status: "False"`), "finds no machine image", "kubectl describe nodepool api", 4},
-		"failing launches":        {edited(t, healthy, `}}}, status: {conditions: [`, `}}}, status: {conditions: [{type: NodeRegistrationHealthy, message: more vCPU than your limit allows, status: "False"}, `), "more vCPU than", "prove the repair", 0},
+		"failing launches":        {edited(t, healthy, `}}}, status: {conditions: [`, `}}}, status: {conditions: [{type: NodeRegistrationHealthy, message: more vCPU than your limit allows, status: "False"}, `), "more vCPU than", "ends the risk", 0},
 		"a quota":                 {withRefusal(t, healthy, refusalByQuota), "exceeded quota", raise, 4},
 		"a quota in the window":   {edited(t, withRefusal(t, healthy, refusalByQuota), "maxRotations", writeFailed), "exceeded quota", raise, 4},
 		"a webhook":               {withRefusal(t, healthy, `admission webhook "owners" denied the request: no team label`), "no team label", "in the namespace ops", 4},

@@ -384,7 +384,7 @@ var (
 	LaunchesFail = define(Row{
 		Code: "LaunchesFail", Scope: Warning,
 		Meaning: "Only in the commands: the NodePool has `NodeRegistrationHealthy=False`, and no rotation has succeeded since. Its nodes are at risk.",
-		Remedy:  "Check the cloud's quotas, and the image, role and network of the NodeClass. Then prove the repair with `tasuki rotate NODE --now`.",
+		Remedy:  "Check the cloud's quotas, and the image, role and network of the NodeClass. The next rotation that succeeds ends the risk.",
 	})
 	ZoneNotRequired = define(Row{
 		Code: "ZoneNotRequired", Scope: Warning,
