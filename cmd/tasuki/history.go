@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -70,6 +71,18 @@ func (c *historyCommand) run(cmd *cobra.Command, pools []string) error {
 	return c.output.write(cmd.OutOrStdout(), h.Entries, func(out io.Writer) error { return writeHistory(out, h.WithClaimNames(), zone) })
 }
 
+// outcomesInWords has the outcomes whose code is no plain word.
+var outcomesInWords = map[history.Outcome]string{history.NotRecovered: "not recovered", history.TakenBack: "taken back"}
+
+// withStateInWords replaces the code with which the detail of an expiry can end.
+func withStateInWords(detail string) string {
+	before, code, found := strings.Cut(detail, "; the pool was in the state ")
+	if !found {
+		return detail
+	}
+	return before + " (" + reason.Code(code).Topic() + ")"
+}
+
 func writeHistory(out io.Writer, entries []history.Entry, zone *time.Location) error {
 	if len(entries) == 0 {
 		_, err := fmt.Fprintln(out, "No rotation and no expiry is on record for this time.")
@@ -81,6 +94,9 @@ func writeHistory(out io.Writer, entries []history.Entry, zone *time.Location) e
 	fmt.Fprintln(w, "TIME\tNODEPOOL\tNODE\tAGE\tSUCCESSOR\tDURATION\tOUTCOME")
 	for _, e := range entries {
 		outcome := string(e.Outcome)
+		if cli.Width(out) > 0 { // a pipe gets the codes, as with label
+			outcome, e.Detail = cmp.Or(outcomesInWords[e.Outcome], outcome), withStateInWords(e.Detail)
+		}
 		if e.Reason != "" {
 			outcome += " (" + cmp.Or(label(out, reason.Code(e.Reason)), e.Reason) + ")"
 		}

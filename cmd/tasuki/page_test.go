@@ -54,7 +54,7 @@ func TestPageHasOnlyWhatAPlanNeeds(t *testing.T) {
 			if diff := cmp.Diff(noPods.ReplaceAllString(shown(whole), ""), noPods.ReplaceAllString(shown(plan("html", embedded, "-f", "-")), "")); diff != "" {
 				t.Errorf("pages (-of the input +of the page):\n%s", diff)
 			}
-			for _, want := range []string{"drainBlocked", "Headroom", "no room"} {
+			for _, want := range []string{"held up by PodDisruptionBudget shop/db", "wants 3 of cpu", "not scheduled: no room"} {
 				if !strings.Contains(shown(whole), want) {
 					t.Errorf("the plan does not depend on the pods: it lacks %q", want)
 				}

@@ -84,7 +84,7 @@ func TestAnswersFitOnOneScreen(t *testing.T) {
 		args     []string
 		has      string
 	}{
-		{0, []string{"init", "--window", "Wed,Sat 2-6", "--timezone", "UTC"}, "TGPUnset"},
+		{0, []string{"init", "--window", "Wed,Sat 2-6", "--timezone", "UTC"}, "no limit for a drain"},
 		{1, []string{"plan"}, "policy-0 +30 "},
 		{10, []string{"plan"}, `\AEvery node is replaced before it expires`},
 		{1, []string{"status"}, `policy-0 +opens in .* of 30 `},

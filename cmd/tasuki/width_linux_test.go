@@ -84,6 +84,39 @@ func TestScreensSpeakToPeople(t *testing.T) {
 	}
 }
 
+func TestHistoryAndInitAndPageHaveNoCodes(t *testing.T) {
+	objects := edited(t, troubledPool(t, "api", "node"), `\"outcome\":\"failure\"`, `\"outcome\":\"takenBack\"}\n`+
+		`{\"time\":\"2026-11-01T02:00:00Z\",\"nodeClaim\":\"api-x\",\"nodePool\":\"api\",\"outcome\":\"expired\",\"reason\":\"outOfWindow\",\"detail\":\"too late; the pool was in the state cooldownAfterSuccess\"}\n`+
+		`{\"time\":\"2026-11-01T02:00:00Z\",\"nodeClaim\":\"api-x\",\"nodePool\":\"api\",\"outcome\":\"notRecovered\"`)
+	idle := edited(t, runningCluster(t), `start: "02:00", end: "06:00"`, `start: "00:00", end: "24:00"`, instants("[DAY(3)]"), "[Mon, Tue, Wed, Thu, Fri, Sat, Sun]")
+	troubled, atRest := serveCluster(t, objects), serveCluster(t, idle)
+	onScreen := func(args ...string) string {
+		return strings.Join(strings.Fields(strings.Join(inColumns(t, 200, false, append(args, "--kubeconfig", troubled)...), " ")), " ")
+	}
+	onPage := func(kubeconfig string) string {
+		page, _ := ask(t, kubeconfig, "plan -o html")
+		return regexp.MustCompile(`(?s)<(script|style|textarea)\b.*?</(script|style|textarea)>|<[^>]*>`).ReplaceAllString(page, " ")
+	}
+	codes := []string{"takenBack", "notRecovered"}
+	for _, row := range reason.Table() {
+		if code := string(row.Code); code != strings.ToLower(code) && row.Code != reason.MaxRotations { // that is a field, too
+			codes = append(codes, code)
+		}
+	}
+	isCode := regexp.MustCompile(`.{0,40}\b(` + strings.Join(codes, "|") + `)\b`)
+	for words, text := range map[string]string{
+		`taken back`:                       onScreen("history"),
+		`resting after a rotation`:         onScreen("history"),
+		`expire first \(held up by pods\)`: onScreen("init", "api", "--window", "Sat 2-6", "--timezone", "UTC"),
+		`LOST +: held up by pods`:          onPage(troubled),
+		`Now: no node to replace.*not due`: onPage(atRest),
+	} {
+		if code := isCode.FindString(text); code != "" || !matches(words, text) {
+			t.Errorf("want %q and no code, got %q in:\n%.3000s", words, code, text)
+		}
+	}
+}
+
 func TestTerminalGetsWholeJSON(t *testing.T) {
 	screen := inColumns(t, 80, false, "status", "-o", "json", "--kubeconfig", serveCluster(t, troubledPool(t, "api", "node")))
 	if text := strings.Join(screen, "\n"); !json.Valid([]byte(text)) || !strings.Contains(text, schedulerSays) {

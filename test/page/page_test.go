@@ -75,7 +75,7 @@ func contentFromJSON(t *testing.T, args ...string) []pageContent {
 		}
 		sign := map[string]string{"fatal": "✖", "warn": "⚠"}
 		for _, f := range p.Findings {
-			s.Findings = append(s.Findings, fmt.Sprintf("%s %s %s: %s.To change that: %s.", sign[string(f.Severity)], f.Severity, f.Code, human.Formula(f.Message), human.Advice(f.Remedy)))
+			s.Findings = append(s.Findings, fmt.Sprintf("%s %s %s.To change that: %s.", sign[string(f.Severity)], f.Severity, human.Formula(f.Message), human.Advice(f.Remedy)))
 		}
 		for _, o := range p.Occurrences {
 			s.Occurrences = append(s.Occurrences, [2]string{o.Start.Format(time.RFC3339), o.End.Format(time.RFC3339)})

@@ -137,7 +137,7 @@ func Excerpt(all []Problem, most int) (shown []Problem, rest []string) {
 	}
 	for _, p := range shown {
 		if more := count[p.Cause] - most; more > 0 {
-			rest = append(rest, fmt.Sprintf("%s: %d more", p.Cause, more))
+			rest = append(rest, fmt.Sprintf("%s: %d more", p.Cause.Topic(), more))
 			delete(count, p.Cause)
 		}
 	}

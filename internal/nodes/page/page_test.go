@@ -197,7 +197,7 @@ func TestTenThousandNodes(t *testing.T) {
 	if len(out) > 1<<20 {
 		t.Errorf("the page has %d bytes", len(out))
 	}
-	for _, want := range []string{"rows 1 to 100 of 10000 are shown", "ShortLead: 9995 more are left out here", "api-00099<"} {
+	for _, want := range []string{"rows 1 to 100 of 10000 are shown", "a node expires too soon: 9995 more are left out here", "api-00099<"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("the page does not say: %s", want)
 		}

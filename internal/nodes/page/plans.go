@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/human"
@@ -51,6 +52,7 @@ type poolView struct {
 	Part          int // of the list of NodePools
 	Rotated, Lost int
 	Verdict       verdict
+	Now           string // why the controller writes nothing
 
 	Months  pagedList
 	Windows pagedList
@@ -145,13 +147,21 @@ func WritePlans(w io.Writer, plans []report.Plan, from, to time.Time) error {
 }
 
 func newPoolView(p report.Plan, id string, from, to time.Time) (poolView, error) {
-	out := poolView{Plan: p, ID: id, Verdict: newVerdict(p.Summary())}
+	out := poolView{Plan: p, ID: id, Verdict: newVerdict(p.Summary()), Now: describeReason(p.Reason)}
 	out.Rotated, out.Lost = p.CountTurns()
 	var errs [3]error
 	out.Months, errs[0] = newPagedList(id+"-months", "months", "months.html", planMonths(p, from, to), monthsPerPart)
 	out.Windows, errs[1] = newPagedList(id+"-windows", "windows", "windows.html", windowRows(p), windowsPerPart)
 	out.Nodes, errs[2] = newPagedList(id+"-nodes", "rows", "nodes.html", nodeRows(p, timeline{from, to}), nodesPerPart)
 	return out, errors.Join(errs[:]...)
+}
+
+// describeReason returns the words of a reason and its message, unless that begins with them.
+func describeReason(r rotation.Reason) string {
+	if strings.HasPrefix(r.Message, r.Code.Topic()) {
+		return r.Message
+	}
+	return strings.TrimSuffix(r.Code.Topic()+": "+r.Message, ": ")
 }
 
 func newVerdict(text string, severity rotation.Severity) verdict {
@@ -199,9 +209,9 @@ func nodeRows(p report.Plan, t timeline) []nodeRow {
 		case turn == nil && l.Standing == reason.Never:
 			n.How = "never expires, and stays"
 		case turn == nil:
-			n.How = "not in this time: " + string(cmp.Or(l.Standing, "unborn"))
+			n.How = "not in this time: " + cmp.Or(l.Standing.Topic(), "it does not exist yet")
 		case turn.Lost != "":
-			n.Lost, n.How = true, turn.Lost
+			n.Lost, n.How = true, reason.Code(turn.Lost).Topic()
 			lost = append(lost, n)
 			continue
 		default:

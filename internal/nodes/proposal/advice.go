@@ -63,7 +63,7 @@ func (s search) advise(c choice, otherHours string) (notes []string) {
 		if rotation.Code(why) == reason.ExpiresBeforeWindow {
 			remedy = "apply the policy, then run tasuki rotate NODE --now"
 		}
-		notes = append(notes, fmt.Sprintf("%s will expire first (%s); %s", human.Some(byReason[why], 3), why, remedy))
+		notes = append(notes, fmt.Sprintf("%s will expire first (%s); %s", human.Some(byReason[why], 3), reason.Code(why).Topic(), remedy))
 	}
 	if s.count(c.turns).crowded > 0 && c.alone.crowded > 0 {
 		notes = append(notes, s.remediesForCrowding(c, otherHours)...)
@@ -73,16 +73,16 @@ func (s search) advise(c choice, otherHours string) (notes []string) {
 			notes = append(notes, fmt.Sprintf("NodeClaim %s is not Ready, and only a node that is Ready is replaced", claim.Name))
 		}
 	}
-	var codes []string
+	var topics []string
 	for _, f := range finding.Preview(*c.settings.applyTo(c.pool), s.from) {
 		if f.Code.NeedsPerson() {
 			notes = append(notes, describe(f))
-		} else if !slices.Contains(codes, string(f.Code)) {
-			codes = append(codes, string(f.Code))
+		} else if !slices.Contains(topics, f.Code.Topic()) {
+			topics = append(topics, f.Code.Topic())
 		}
 	}
-	if len(codes) > 0 {
-		notes = append(notes, "tasuki plan explains these warnings: "+strings.Join(codes, ", "))
+	if len(topics) > 0 {
+		notes = append(notes, "tasuki plan explains these warnings: "+strings.Join(topics, ", "))
 	}
 	return notes
 }

@@ -13,6 +13,9 @@ func TestRowsAreComplete(t *testing.T) {
 		if r.Scope < Fatal && r.Code.Words() == "" {
 			t.Errorf("%s needs words for a screen", r.Code)
 		}
+		if r.Scope >= Fatal && r.Code.Topic() == string(r.Code) {
+			t.Errorf("%s needs a topic for a list", r.Code)
+		}
 		if r.NeedsPerson && r.Lasts == Passes && r.Scope < Fatal {
 			t.Errorf("%s asks for a person although it passes", r.Code)
 		}

@@ -56,5 +56,48 @@ var words = map[Code]string{
 	PlaceholderRefused:  "placeholders are refused",
 }
 
+// topics has what a finding is about, for a list that leaves out its message.
+var topics = map[Code]string{
+	NoWindows:                             "no window opens",
+	KBelowOne:                             "no chance for a node",
+	ANonPositive:                          "nodes expire too soon",
+	OverrideNonPositive:                   "an age threshold of zero",
+	OverrideGBelowOne:                     "the age threshold is too high",
+	StaticNodePool:                        "fixed number of nodes",
+	KBelowTwo:                             "no second chance",
+	AVeryAggressive:                       "nodes are due very often",
+	OverrideGBelowK:                       "fewer chances than asked for",
+	TGPUnset:                              "no limit for a drain",
+	HardCapExceeded:                       "a longer life than EKS Auto Mode allows",
+	RetryBackoffShort:                     "a short pause between tries",
+	DrainEstimateAboveTGP:                 "too long an estimate for a drain",
+	ProvisioningEstimateAboveReadyTimeout: "too long an estimate for a launch",
+	ReadyTimeoutShortForGroups:            "a short timeout for groups",
+	WindowTooShort:                        "a window is too short",
+	DriftOutsideWindows:                   "drift outside of the windows",
+	BuiltInNodePool:                       "managed by EKS Auto Mode",
+	BudgetAllowsNothing:                   "a disruption budget allows nothing",
+	TemplateOptsOut:                       "new nodes opt out",
+	BudgetLimitsGroup:                     "a disruption budget limits groups",
+	GroupsLimitedByWorkload:               "a workload limits groups",
+	EvictionNotAllowed:                    "the controller may not evict pods",
+	WorkloadDownAgain:                     "a workload is down again",
+	SuccessorRefused:                      "a new pod is refused",
+	NoWindowBeforeExpiry:                  "no window before an expiry",
+	GapLongerThanLife:                     "a long gap between windows",
+	ZoneNotRequired:                       "a node can change its zone",
+	ThroughputBelowArrival:                "more nodes than the windows can hold",
+	ThroughputBurstShortfall:              "too many nodes of one age",
+	RotationSpansNextWindow:               "a rotation can reach the next window",
+	ShortLead:                             "a node expires too soon",
+	PodStaysHandedOver:                    "a pod stays handed over",
+	SuccessorIsLarger:                     "a new pod is larger",
+	SuccessorNotTried:                     "a new pod was not tried",
+	NoHeadroom:                            "no room within the limits",
+}
+
+// Topic is Words, and also has words for a finding. Only a code that is not in the table comes back as it is.
+func (c Code) Topic() string { return cmp.Or(c.Words(), topics[c], string(c)) }
+
 // Words returns the reason in a few words. It is "" for a finding whose message says it all.
 func (c Code) Words() string { return cmp.Or(words[c], c.Progress()) }

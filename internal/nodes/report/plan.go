@@ -15,6 +15,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
 	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/terms"
 )
@@ -243,6 +244,9 @@ func planPool(s *rotation.Snapshot, turns, further []forecast.ExpectedRotation, 
 	out.FrozenUntil, out.NotRecovered = d.Gauges.FreezeUntil, s.NodePool.NotRecovered()
 	if len(out.Active) > 0 || len(d.Plan) == 0 {
 		out.Reason = d.Reason
+	}
+	if out.Reason.Code == reason.NoCandidate {
+		out.Reason.Message = explain.InWords(d.Gauges.Census)
 	}
 	if e := s.NodePool.ExpireAfter; e != nil {
 		out.ExpireAfter = e.String()
