@@ -550,7 +550,8 @@ func (f *fleet) launchedAfter(c *karpv1.NodeClaim) string {
 		return ""
 	}
 	return slices.MinFunc(since, func(a, b client.Object) int {
-		return cmp.Or(a.GetCreationTimestamp().Compare(b.GetCreationTimestamp().Time), cmp.Compare(a.GetName(), b.GetName()))
+		x, y := cluster.NodeClaimFrom(a.(*karpv1.NodeClaim)), cluster.NodeClaimFrom(b.(*karpv1.NodeClaim))
+		return cmp.Or(x.Created.Compare(y.Created), rotation.CompareDeadlines(&x, &y)) // among those of one second, a plan guesses the first to expire
 	}).GetName()
 }
 
