@@ -65,7 +65,7 @@ func WhyExpired(s *rotation.Snapshot, c *rotation.NodeClaim, seen ReasonInWindow
 			return because(standing, "its Node had %s=true", record.AnnotationDoNotDisrupt)
 		}
 	}
-	if blockers := pods.Lasting(s.BlockersOf(p, c, deadline)); len(blockers) > 0 {
+	if blockers := pods.Lasting(s.BlockersOf(p.WithoutFallback(), c, deadline)); len(blockers) > 0 {
 		return because(reason.DrainBlocked, "%s", rotation.JoinBlockers(blockers))
 	}
 	switch scope := seen.Code.Scope(); {

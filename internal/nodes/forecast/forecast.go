@@ -216,11 +216,15 @@ func (f *forecast) recordRotation(c *simulatedClaim) rotation.Way {
 
 // whyNotRotated returns the code of the reason why a NodeClaim was not rotated before its deadline.
 func (f *forecast) whyNotRotated(c *simulatedClaim, now time.Time) string {
-	if standing, _ := f.standingNow(c, now); standing != reason.Eligible {
+	isLate := f.missedHandOver(c, now) // an earlier turn would have saved it
+	if standing, _ := f.standingNow(c, now); standing != reason.Eligible && !isLate {
 		return string(standing)
 	}
 	view, _ := f.visiblePool(now)
 	why := reasonForLoss(&view, view.Outline(now), &c.NodeClaim, f.begin, now)
+	if scope := reason.Code(why).Scope(); isLate && (scope == reason.OfPods || why == string(reason.NoCandidate)) {
+		return string(reason.Eligible)
+	}
 	if LacksTurn(reason.Code(why)) && f.wasHeldTooLong(c) {
 		return string(reason.DrainBlocked)
 	}

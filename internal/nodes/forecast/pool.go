@@ -350,6 +350,10 @@ func (f *forecast) nextCandidate(now time.Time) (first *simulatedClaim, changes 
 	if i := slices.IndexFunc(f.eligible, func(c *simulatedClaim) bool { return !f.policy.IsTooLate(&c.NodeClaim, now) }); i > 0 {
 		first = f.eligible[i]
 	}
+	if first != nil && f.missedHandOver(first, now) {
+		f.recheckClaim(first)
+		return f.nextCandidate(now)
+	}
 	if len(f.idle) > 0 {
 		changes = f.idle[0].idleUntil
 	}
@@ -357,6 +361,17 @@ func (f *forecast) nextCandidate(now time.Time) (first *simulatedClaim, changes 
 		changes = times.EarlierOf(changes, f.policy.TooLateFrom(&first.NodeClaim, now))
 	}
 	return first, changes
+}
+
+// missedHandOver reports whether a node that was eligible is held up now, because its time for a surge is over.
+func (f *forecast) missedHandOver(c *simulatedClaim, now time.Time) bool {
+	if f.policy.WayFor(&c.NodeClaim, now).Surges || !f.policy.Way().Surges {
+		return false
+	}
+	s := f.pool
+	s.Nodes = f.nodes
+	standing, _ := f.standingNow(c, now)
+	return standing == reason.DrainBlocked && finding.MissedHandOver(&s, &c.NodeClaim, now)
 }
 
 // recheckClaim makes the next decision check again whether a NodeClaim is eligible. Call it after every change

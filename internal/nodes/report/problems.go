@@ -106,14 +106,17 @@ func (p Plan) riskProblems(r remedies) (all []explain.Problem) {
 
 // holdProblems returns a problem for each thing that would hold up nodes now. It is as bad as on the worst of its nodes.
 func (p Plan) holdProblems(r remedies) (all []explain.Problem) {
-	isLost := map[string]bool{}
+	whyLost := map[string]reason.Code{}
 	for _, t := range p.Turns {
-		isLost[t.NodeClaim] = t.Lost == string(reason.DrainBlocked)
+		whyLost[t.NodeClaim] = reason.Code(t.Lost)
 	}
 	position := map[string]int{} // by the name of the blocker, because the words about a budget differ from node to node
 	for _, node := range p.HeldUp {
+		if whyLost[node.NodeClaim] != "" && r.lateRemedy(node.NodeClaim) != "" { // its workloads are healthy, and the loss has the remedy
+			continue
+		}
 		for _, h := range r.holdsOn(node.NodeClaim) {
-			leadsTo := consequenceOfHold(h, isLost[node.NodeClaim])
+			leadsTo := consequenceOfHold(h, whyLost[node.NodeClaim] == reason.DrainBlocked)
 			i, known := position[h.Kind+h.Name]
 			if !known {
 				i = len(all)

@@ -76,10 +76,23 @@ func (r remedies) remedyFor(cause reason.Code, claim string) string {
 		}
 	default:
 		if forecast.LacksTurn(cause) {
-			return cmp.Or(r.faster, "Add hours to the windows. tasuki init finds hours that fit.")
+			return r.lateRemedy(claim) + cmp.Or(r.faster, "Add hours to the windows. tasuki init finds hours that fit.")
 		}
 	}
 	return ""
+}
+
+// lateRemedy returns a sentence that saves a node which has no time left for a hand-over, or "" for any other node.
+func (r remedies) lateRemedy(claim string) string {
+	if p := r.pool.Governance.Policy; p == nil || !p.ForcefulFallback { // spares the search for each lost node
+		return ""
+	}
+	c := r.pool.ClaimNamed(claim)
+	if c == nil || !finding.MissedHandOver(r.pool, c, r.now) || len(r.holdsOn(claim)) == 0 {
+		return ""
+	}
+	h := r.holdsOn(claim)[0]
+	return fmt.Sprintf("It is too late to hand over the pods of %s: let %s %s allow an eviction. For later nodes: ", claim, h.Kind, h.Name)
 }
 
 // needsSurge reports whether the limits would leave no room for the next node even if the old one went first.

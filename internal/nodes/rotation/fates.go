@@ -3,6 +3,7 @@ package rotation
 import (
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -47,8 +48,16 @@ func (s *Snapshot) FatesOn(p *Policy, c *NodeClaim, now time.Time) workload.Fate
 // BlockersOf returns what holds up a rotation of c that starts now.
 func (s *Snapshot) BlockersOf(p *Policy, c *NodeClaim, now time.Time) []pods.Blocker {
 	d, cluster := s.DrainOf(p, c)
-	d.Paces = p.WayFor(c, now).Paced
+	way := p.WayFor(c, now)
+	if d.Paces = way.Paced; d.Surges && !way.Surges { // a fallback hands over no pod, so no budget opens (N-81)
+		d.Surges = s.beganWithSurge(c)
+	}
 	return d.Blockers(cluster, now)
+}
+
+// beganWithSurge reports whether c is being replaced with a surge. That goes on when its deadline comes close.
+func (s *Snapshot) beganWithSurge(c *NodeClaim) bool {
+	return slices.ContainsFunc(s.Rotations(), func(r *Rotation) bool { return r.Claim == c.Name && r.Way.Surges })
 }
 
 // strandedIn adds to StrandedOn the pods that only a drain without a surge would leave without a node (N-244).

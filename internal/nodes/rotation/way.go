@@ -66,6 +66,13 @@ func (p *Policy) WithoutPace() *Policy {
 	return &plain
 }
 
+// WithoutFallback returns a copy of the policy under which no node is too late for a surge.
+func (p *Policy) WithoutFallback() *Policy {
+	inTime := *p
+	inTime.ForcefulFallback = false
+	return &inTime
+}
+
 // WithPace returns a copy of the policy that evicts pods in steps.
 func (p *Policy) WithPace() *Policy {
 	paced := *p

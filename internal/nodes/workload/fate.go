@@ -109,7 +109,11 @@ func (j judge) guardOf(pod *corev1.Pod) guard {
 // obstacleOf begins with what would keep the pod away for good.
 func (j judge) obstacleOf(pod *corev1.Pod) Obstacle {
 	if j.Foreseen != nil {
-		return j.Foreseen.obstacleOf(pod)
+		foreseen := j.Foreseen.obstacleOf(pod)
+		if !j.Surges && (foreseen.Cause == NoCause || foreseen.Cause == NeighbourGoesFirst) { // time has run out for the hand-over
+			return Obstacle{Cause: NoSpareNode}
+		}
+		return foreseen
 	}
 	of, noReturn := workloadOf(pod), j.obstacleToReturn(pod)
 	switch {
