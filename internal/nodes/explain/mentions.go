@@ -19,7 +19,7 @@ type Mentions struct {
 // MentionsOf returns the mentions of a NodePool.
 func MentionsOf(s *rotation.Snapshot) Mentions {
 	m := Mentions{ClaimOf: map[string]string{}}
-	m.Quotes = []string{s.LastWriteError, s.DryRun.Refusal, s.NodePool.Readiness.Why, s.NodePool.NotRecovered()}
+	m.Quotes = []string{s.LastWriteError, s.DryRun.Refusal, s.NodePool.Readiness.Why, s.NodePool.Readiness.LaunchError, s.NodePool.NotRecovered()}
 	for _, p := range s.Placeholders {
 		m.Quotes = append(m.Quotes, p.Waiting.Message, p.Launch, p.Kubelet)
 	}
@@ -28,7 +28,7 @@ func MentionsOf(s *rotation.Snapshot) Mentions {
 	}
 	for i := range s.NodeClaims {
 		c := &s.NodeClaims[i]
-		m.Quotes, m.ClaimOf[c.NodeName] = append(m.Quotes, c.LastError()), c.Name
+		m.Quotes, m.ClaimOf[c.NodeName] = append(m.Quotes, c.LastError(), s.PastErrors[c.Name]), c.Name
 	}
 	m.Quotes = slices.DeleteFunc(m.Quotes, func(text string) bool { return text == "" })
 	return m

@@ -41,6 +41,9 @@ type Snapshot struct {
 	// DryRun is set by commands: what the controller has published about the next placeholder. Only problems depend on it.
 	DryRun PlaceholderDryRun
 
+	// PastErrors is set by commands: by NodeClaim, why its last failed attempt failed, if a later attempt has removed that from the NodeClaim.
+	PastErrors map[string]string
+
 	// Elsewhere holds the rotations under way in other NodePools, and MaxRotations how many may be under way in the whole
 	// cluster; 0 means no limit (N-39).
 	Elsewhere    []RotationElsewhere
@@ -155,6 +158,11 @@ type Readiness struct {
 	Status corev1.ConditionStatus // empty if Karpenter has said nothing
 	Why    string                 // it is not Ready
 	Since  time.Time              // it is not Ready
+
+	// A NodePool stays Ready while its launches fail, and while it is being deleted.
+	LaunchError   string // empty unless several of its last nodes did not launch or did not join
+	LaunchesFail  time.Time
+	DeletionBegan time.Time
 }
 
 // PlaceholderDryRun says whether the cluster would accept the placeholder of the next rotation.
@@ -175,6 +183,7 @@ type NodeClaim struct {
 	Created      time.Time
 	Terminating  time.Time      // since when the node is drained and the cloud shuts the instance down; zero before that
 	Drifted      time.Time      // since when it differs from the template of the NodePool; zero if it does not
+	Disrupted    time.Time      // since when Karpenter means to remove it, for example to consolidate; only problems depend on it
 	Deleting     time.Time      // deletionTimestamp; zero if it is not being deleted
 	ForcedAt     time.Time      // when Karpenter deletes the pods that are left; zero until it says so
 	ExpireAfter  *time.Duration // nil means Never
