@@ -161,7 +161,8 @@ func (n *OnNode) With(other *OnNode) *OnNode {
 	budgets := slices.Clone(n.Budgets)
 	for _, b := range other.Budgets {
 		if i := slices.IndexFunc(budgets, func(own Budget) bool { return own.key() == b.key() }); i >= 0 {
-			budgets[i].Pods = slices.Concat(budgets[i].Pods, b.Pods)
+			// Both can be parts of one node, and then list the same pods. A forecast joins them again and again.
+			budgets[i].Pods = slices.Compact(slices.Sorted(slices.Values(slices.Concat(budgets[i].Pods, b.Pods))))
 		} else {
 			budgets = append(budgets, b)
 		}

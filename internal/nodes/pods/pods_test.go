@@ -111,3 +111,15 @@ func TestEvictionHolds(t *testing.T) {
 		})
 	}
 }
+
+func TestJoinedPartsOfANodeListEachPodOnce(t *testing.T) {
+	a, b := &corev1.Pod{}, &corev1.Pod{}
+	a.Name, b.Name = "a", "b"
+	n := pods.NewOnNode([]*corev1.Pod{a, b}, []pods.Budget{{Name: "web", Pods: []string{"a", "b"}}})
+	for range 3 {
+		n = n.Without(pods.HasKeyOf(a)).With(n.Without(pods.HasKeyOf(b)))
+	}
+	if got := n.Budgets[0].Pods; len(got) != 2 {
+		t.Errorf("the budget selects %q", got)
+	}
+}
