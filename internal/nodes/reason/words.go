@@ -92,6 +92,7 @@ var topics = map[Code]string{
 	ShortLead:                             "a node expires too soon",
 	PodStaysHandedOver:                    "a pod stays handed over",
 	SuccessorIsLarger:                     "a new pod is larger",
+	WebhookNotReached:                     "evictions do not reach the webhook",
 	SuccessorNotTried:                     "a new pod was not tried",
 	NoHeadroom:                            "no room within the limits",
 }
