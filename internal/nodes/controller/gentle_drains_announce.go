@@ -41,11 +41,12 @@ func newMoveAnnouncer(events eventRecorder, reg prometheus.Registerer) *moveAnno
 	a := &moveAnnouncer{
 		events: events, ended: lru.New(1000),
 		moves: registered.NewCounterVec(prometheus.CounterOpts{
-			Name: "noderotation_gentle_drain_moves_total",
+			Namespace: "noderotation", Name: "gentle_drain_moves_total",
 			Help: "Hand-overs in the drains of other programs that ended, by outcome: moved, late or givenBack. Every replica counts its own.",
 		}, []string{"outcome"}),
 		reachable: registered.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "noderotation_webhook_reachable", Help: "1 if the last dry run of an eviction has reached the webhook of gentleDrains, and 0 if it has not.",
+			Namespace: "noderotation", Name: "webhook_reachable",
+			Help: "1 if the last dry run of an eviction has reached the webhook of gentleDrains, and 0 if it has not.",
 		}, nil),
 	}
 	for _, o := range []moveOutcome{moved, late, givenBack} {
@@ -62,7 +63,7 @@ func (a *moveAnnouncer) announceStep(ctx context.Context, pool string, st rotati
 	case rotation.ActHandOverPod:
 		a.ended.Remove(pod.UID)
 		l.Info("pod handed over for the drain of another program", "until", times.FormatTime(f.Deadline))
-		a.events.record(ctx, pod, corev1.EventTypeNormal, "EvictionDelayed", "HandOver",
+		a.events.record(ctx, pod, corev1.EventTypeNormal, "EvictionDelayed", "Drain",
 			fmt.Sprintf("Node %s is being drained. tasuki starts a successor first, and delays the eviction until %s at the latest", f.Node, times.FormatTime(f.Deadline)))
 	case rotation.ActEvictPod:
 		a.count(pod.UID, moved)
@@ -79,7 +80,7 @@ func (a *moveAnnouncer) announceLate(ctx context.Context, pool string, r workloa
 	}
 	on := rotation.Object{Name: pods.KeyOf(r.Pod).String(), UID: string(r.Pod.UID)}
 	log.FromContext(ctx).Info("an eviction goes on without a successor", "nodepool", pool, "node", r.Pod.Spec.NodeName, "pod", on.Name, "because", r.Why)
-	a.events.record(ctx, podRef(on), corev1.EventTypeWarning, "SuccessorIsLate", "HandOver", "tasuki delays the eviction no longer, because "+r.Why)
+	a.events.record(ctx, podRef(on), corev1.EventTypeWarning, "SuccessorIsLate", "Drain", "tasuki delays the eviction no longer, because "+r.Why)
 }
 
 // count counts a move once, and reports whether that was now.
