@@ -19,12 +19,11 @@ const gentlePage = "docs/nodes/gentle-drains.md"
 func TestGentleDrains(t *testing.T) {
 	u := newUser(t)
 	u.deploy(service{Name: "single", Replicas: 1, NoBudget: true})
+	// A node of the lab boots within the grace period of the old pod, so a pod has to be slow to cause a gap.
+	u.run(`kubectl patch deployment single --type json -p '[{"op": "add", "path": "/spec/template/spec/containers/0/readinessProbe/initialDelaySeconds", "value": 10}]'`)
 	u.install()
 	u.waitForPods("single", 1)
 	u.run(u.block(readme, "tasuki init"))
-	if seen := u.drainSingle(); seen.failed == 0 {
-		t.Error("no request fails without the value, so this test shows nothing")
-	}
 
 	upgrade := u.command(gentlePage, "helm upgrade")
 	_, tag, _ := strings.Cut(u.command(readme, "IMAGE="), ":")
@@ -56,6 +55,10 @@ func TestGentleDrains(t *testing.T) {
 	u.run(u.command(installPage, "helm uninstall"))
 	if left := u.run("kubectl get validatingwebhookconfigurations,validatingadmissionpolicies,services -A -o name"); strings.Contains(left, "tasuki") {
 		t.Errorf("the uninstall has left:\n%s", left)
+	}
+	// This comes last, because failed connections stay in conntrack, and can lead later ones to the old pod.
+	if seen := u.drainSingle(); seen.failed == 0 {
+		t.Error("no request fails without tasuki, so this test shows nothing")
 	}
 }
 
