@@ -11,6 +11,7 @@ import (
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
+	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
@@ -146,6 +147,9 @@ func (r *run) awaitRest(clusters []cluster) {
 		return false
 	}
 	r.await(func() bool {
+		if r.hasRunningJobs() { // their nodes are spare only afterwards
+			earliest = time.Now().Add(time.Minute)
+		}
 		if time.Now().Before(earliest) || !r.record.IsAtRest() || isLeaving() || slices.ContainsFunc(clusters, r.lacksPods) {
 			return false
 		}
@@ -157,6 +161,12 @@ func (r *run) awaitRest(clusters []cluster) {
 		earliest, wokenFor = time.Now().Add(40*time.Second), sets.KeySet(r.record.Claims)
 		return false
 	})
+}
+
+func (r *run) hasRunningJobs() bool {
+	var jobs batchv1.JobList
+	kit.Must(r, r.Client.List(r.Context(), &jobs))
+	return slices.ContainsFunc(jobs.Items, func(job batchv1.Job) bool { return job.Status.Succeeded == 0 })
 }
 
 func (r *run) patchDeployment(c cluster, w workload, format string, args ...any) {
