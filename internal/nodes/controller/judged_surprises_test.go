@@ -95,7 +95,8 @@ func (j *judged) noteOutcome(w simWrite) {
 // poolsWithFailures returns the NodePools in which an attempt has failed since the last success, on a node that is still there.
 func (j *judged) poolsWithFailures() (pools []string) {
 	for _, c := range j.api.objects[simClaims] {
-		if j.unanswered[c.GetName()] && c.GetDeletionTimestamp() == nil {
+		isFailing := annotation(c, record.AnnotationRollbackAt) != "" && annotation(c, record.AnnotationLastError) != "" // its rollback takes seconds
+		if (j.unanswered[c.GetName()] || isFailing) && c.GetDeletionTimestamp() == nil {
 			pools = append(pools, poolOf(c))
 		}
 	}

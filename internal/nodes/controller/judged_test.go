@@ -244,7 +244,11 @@ func (j *judged) judgeStatus(plan judgedPlan, seen map[string]int) (faults []str
 			continue // it says that this is no promise (N-261)
 		}
 		for name, got := range j.endings {
-			if !o.NeedsPerson && got.lost && got.at.After(plan.at) && strings.HasPrefix(name, o.NodePool) {
+			switch {
+			case o.NeedsPerson || !got.lost || !got.at.After(plan.at) || !strings.HasPrefix(name, o.NodePool):
+			case plan.isMisled: // it has to agree with the plan, which cannot know better
+				seen["wrong, because its moment hides a fact"]++
+			default:
 				seen["EXPIRY AFTER AN ALL-CLEAR"]++
 				faults = append(faults, fmt.Sprintf("status gives an all-clear, but %s expired at %s", name, got.at))
 			}
