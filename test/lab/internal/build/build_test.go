@@ -20,22 +20,24 @@ func TestPipeGetsALineEveryHalfMinute(t *testing.T) {
 			time.Sleep(30 * time.Second)
 			synctest.Wait()
 		}
-		m.expect(map[string]int64{"a": 100}, false)
+		m.expect([]string{"a"}, false)
 		waitForLine() // a wait for a download says nothing about the compiler
-		m.expect(map[string]int64{"a": 100, "b": 600, "c": 200}, true)
+		m.expect([]string{"a", "b", "c", "d", "e", "f", "g", "h", "i"}, true)
 		m.setBusy(true)
 		m.count("a")
 		waitForLine()
-		m.count("b")
+		for _, name := range []string{"b", "c", "d", "e", "f", "g", "h"} {
+			m.count(name)
+		}
 		waitForLine()
-		m.count("c")
+		m.count("i")
 		waitForLine()
 		stop()
 		want := `building
 0 of 1 packages compiled, downloading more
-1 of 3 packages compiled, about 4 min left
-2 of 3 packages compiled, about 1 min left
-3 of 3 packages compiled, linking
+1 of 9 packages compiled, about 4 min left
+8 of 9 packages compiled, about 1 min left
+9 of 9 packages compiled, linking
 `
 		if diff := cmp.Diff(want, out.String()); diff != "" {
 			t.Errorf("(-want +got):\n%s", diff)

@@ -3,7 +3,6 @@ package build
 import (
 	"fmt"
 	"io"
-	"maps"
 	"math"
 	"os"
 	"sync"
@@ -13,21 +12,24 @@ import (
 // meter follows a build. The zero value is ready to use.
 type meter struct {
 	mu         sync.Mutex
-	sizes      map[string]int64 // bytes of source, by package; they foretell the time better than the number of packages
-	compiled   map[string]bool
-	isComplete bool // all downloads have ended, so no package is added
+	isCompiled map[string]bool // by package; their number foretells the time better than the size of their source
+	isComplete bool            // all downloads have ended, so no package is added
 
 	isBusy   bool
 	busyTime time.Duration // without the waits for downloads
 }
 
-func (m *meter) expect(sizes map[string]int64, isLast bool) {
+func (m *meter) expect(packages []string, isLast bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.sizes == nil {
-		m.sizes, m.compiled = map[string]int64{}, map[string]bool{}
+	if m.isCompiled == nil {
+		m.isCompiled = map[string]bool{}
 	}
-	maps.Copy(m.sizes, sizes)
+	for _, name := range packages {
+		if _, isExpected := m.isCompiled[name]; !isExpected {
+			m.isCompiled[name] = false
+		}
+	}
 	m.isComplete = isLast
 }
 
@@ -35,9 +37,9 @@ func (m *meter) expect(sizes map[string]int64, isLast bool) {
 func (m *meter) count(name string) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	_, isExpected := m.sizes[name]
+	_, isExpected := m.isCompiled[name]
 	if isExpected {
-		m.compiled[name] = true
+		m.isCompiled[name] = true
 	}
 	return isExpected
 }
@@ -56,14 +58,14 @@ func (m *meter) lineAfter(passed time.Duration) string {
 		m.busyTime += passed
 	}
 	var done, left float64
-	for name, size := range m.sizes {
-		if m.compiled[name] {
-			done += float64(size)
+	for _, isCompiled := range m.isCompiled {
+		if isCompiled {
+			done++
 		} else {
-			left += float64(size)
+			left++
 		}
 	}
-	counts := fmt.Sprintf("%d of %d packages compiled", len(m.compiled), len(m.sizes))
+	counts := fmt.Sprintf("%.0f of %.0f packages compiled", done, done+left)
 	switch {
 	case !m.isComplete:
 		return counts + ", downloading more"
@@ -72,7 +74,7 @@ func (m *meter) lineAfter(passed time.Duration) string {
 	case done == 0:
 		return counts
 	}
-	return fmt.Sprintf("%s, about %.0f min left", counts, max(1, math.Round(m.busyTime.Minutes()*left/done)))
+	return fmt.Sprintf("%s, about %.0f min left", counts, max(1, math.Ceil(m.busyTime.Minutes()*left/done)))
 }
 
 // show prints the title, and then the state until stop is called. On a terminal, it rewrites one line every second. Elsewhere, it prints a

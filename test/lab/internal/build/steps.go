@@ -5,8 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -37,11 +35,11 @@ func runSteps(ctx context.Context, steps []step, m *meter) error {
 	group.Go(func() error {
 		defer close(downloaded)
 		for i, s := range steps {
-			sizes, err := s.download(ctx)
+			lacking, err := s.download(ctx)
 			if err != nil {
 				return err
 			}
-			m.expect(sizes, i == len(steps)-1)
+			m.expect(lacking, i == len(steps)-1)
 			downloaded <- s
 		}
 		return nil
@@ -57,36 +55,30 @@ func runSteps(ctx context.Context, steps []step, m *meter) error {
 	return group.Wait()
 }
 
-// download gets the modules of the step. It returns the bytes of source of each package that the build cache lacks.
-func (s step) download(ctx context.Context) (map[string]int64, error) {
+// download gets the modules of the step. It returns the packages that the build cache lacks.
+func (s step) download(ctx context.Context) ([]string, error) {
 	// Without EmbedFiles, the go command does not look for them, and takes each package that embeds a file for stale.
-	const fields = "-json=ImportPath,Name,Dir,GoFiles,EmbedFiles,Stale"
+	const fields = "-json=ImportPath,Name,EmbedFiles,Stale"
 	cmd := goCommand(ctx, s.dir, slices.Concat([]string{"list", "-deps", fields}, settings, s.packages))
 	cmd.Env = append(cmd.Env, "GOMAXPROCS=16") // the go command downloads this many modules at a time
 	output, err := outputOf(cmd)
 	if err != nil {
 		return nil, err
 	}
-	sizes := map[string]int64{}
+	var lacking []string
 	for listed := json.NewDecoder(strings.NewReader(output)); listed.More(); {
 		var p struct {
-			ImportPath, Name, Dir string
-			GoFiles               []string
-			Stale                 bool
+			ImportPath, Name string
+			Stale            bool
 		}
 		if err := listed.Decode(&p); err != nil {
 			return nil, fmt.Errorf("read the output of %s: %w", cmd, err)
 		}
-		if !p.Stale || p.Name == "main" { // a program is stale until it is installed
-			continue
-		}
-		for _, name := range p.GoFiles {
-			if info, err := os.Stat(filepath.Join(p.Dir, name)); err == nil { // the compiler reports a file that is missing
-				sizes[p.ImportPath] += info.Size()
-			}
+		if p.Stale && p.Name != "main" { // a program is stale until it is installed
+			lacking = append(lacking, p.ImportPath)
 		}
 	}
-	return sizes, nil
+	return lacking, nil
 }
 
 // run tells the meter of each package that the go command compiles.
