@@ -151,6 +151,20 @@ func TestLossThatDependsOnSpeedIsUncertain(t *testing.T) {
 	})
 }
 
+// shop-a expires in the last window of shop-b, which has to wait until the pods are back.
+func TestPromiseAfterAnExpiryIsUncertain(t *testing.T) {
+	one := caseFile(t, "pool_not_ready", `status: "False"`, `status: "True"`, "2027-01-28T08", "2027-01-22T08", `end: "06:00"`, `end: "02:20"`)
+	other := strings.ReplaceAll(strings.Join(strings.Split(one, "---\n")[1:3], "---\n"), "shop-a", "shop-b")
+	two := strings.ReplaceAll(one, "2027-01-22T08:00", "2027-01-20T02:00") + "\n---\n" + other
+	const doubt = `shop-b.*the expiry of another node can delay it`
+	checkPlans(t, map[string]planCase{
+		"little time is left":  {two, 3, doubt, ""},
+		"hours are left":       {edited(t, two, `end: "02:20"`, `end: "06:00"`), 3, `shop-a will expire`, doubt},
+		"another window comes": {edited(t, two, "[Wed, Sat]", "[Wed, Thu, Sat]"), 3, `shop-a will expire`, doubt},
+		"nothing expires":      {one, 0, `\AEvery node`, "at risk"},
+	})
+}
+
 // A forecast has a bound, and says when it reaches it (N-263).
 func TestForecastStops(t *testing.T) {
 	for age, stops := range map[string]bool{"45s": true, "10m": true, "24h": false} {

@@ -70,7 +70,7 @@ func isBlockedForGood(s *rotation.Snapshot, now time.Time) bool {
 }
 
 // uncertainNodes returns the nodes whose fate depends on something that nobody can tell, by name: which of the NodePools that want a turn at the
-// same moment gets it, how far a budget opens that an operator has closed, and how quick the next rotations are.
+// same moment gets it, how far a budget opens that an operator has closed, and how long the next rotations take.
 func uncertainNodes(pools []*rotation.Snapshot, turns [][]forecast.ExpectedRotation, now, to time.Time) map[string]NodeAtRisk {
 	uncertain, whyLost := map[string]NodeAtRisk{}, map[string]string{}
 	for _, t := range slices.Concat(turns...) {
@@ -79,6 +79,9 @@ func uncertainNodes(pools []*rotation.Snapshot, turns [][]forecast.ExpectedRotat
 		}
 	}
 	if forecast.CountLost(slices.Concat(turns...)) > 0 {
+		for _, t := range forecast.DelayedByExpiries(pools, turns) {
+			uncertain[t.NodeClaim] = NodeAtRisk{t.NodeClaim, string(reason.OutOfWindow), "the expiry of another node can delay it until its last window has closed"}
+		}
 		for _, t := range slices.Concat(forecast.ForecastPools(forecast.WithQuickRotations(pools), now, to)...) {
 			if t.Lost == "" && whyLost[t.NodeClaim] != "" {
 				uncertain[t.NodeClaim] = NodeAtRisk{t.NodeClaim, whyLost[t.NodeClaim], "it expires unless rotations are quicker than usual"}
