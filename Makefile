@@ -110,7 +110,7 @@ test-journey: ## follow the manual on real kubelets (needs root)
 	@$(subst standard-quiet,standard-verbose,$(TEST)) ./test/journey
 
 # test-long adds the other packages and the UNRACED tests. They start few goroutines, or test programs that are built without the race detector.
-UNRACED := ^Test(Simulation.*|DamagedBytes|ControllerJudgesThe(Forecast|Gaps)|ControllerDoesWhatThePlanSays)$$
+UNRACED := ^Test(Simulation.*|DamagedBytes|ControllerJudges.*|ControllerDoesWhatThePlanSays)$$
 RACED = ./cmd/tasuki-agent $(addprefix ./internal/nodes/,controller cluster manifest page report trial) ./internal/cli ./test/fakes/... ./test/process \
 	$(filter-out %/capture,$(shell $(GO) list -e ./internal/addresses/...))
 

@@ -42,11 +42,7 @@ func TestControllerJudgesTheForecast(t *testing.T) {
 		clusters /= 5
 	}
 	for n := range uint64(clusters) {
-		number := *judgedSeed + n
-		t.Run(fmt.Sprint(number), func(t *testing.T) { judgeCluster(t, number, noSurprise, seen) })
-		if kind := surpriseFor(number); kind != noSurprise {
-			t.Run(fmt.Sprint(number, " with ", kind), func(t *testing.T) { judgeCluster(t, number, kind, seen) })
-		}
+		judgeWithAndWithoutSurprise(t, *judgedSeed+n, seen)
 	}
 	t.Log(seen)
 	must := []string{"in time", "lost", "a plan of a policy of init", "a plan while a node boots", "a plan while a pod starts", "a plan while an operator closes its budget",
@@ -55,6 +51,26 @@ func TestControllerJudgesTheForecast(t *testing.T) {
 		"a plan after a failed attempt", "a plan during a consolidation"}
 	if never := missed(must, seen); !testing.Short() && clusters >= 40 && len(never) > 0 {
 		t.Errorf("the clusters are too tame for %q", never)
+	}
+}
+
+// These clusters have situations that are too rare for a short run.
+func TestControllerJudgesRareClusters(t *testing.T) {
+	for _, number := range []uint64{
+		845998,
+		993253,  // a plan in the middle of a rollback
+		993545,  // an expiry delays the last turn of a window
+		1014137, // a rollback deletes the launch of another rotation of its group
+		1014263, // the pace waits for the last ready pod of a workload
+	} {
+		judgeWithAndWithoutSurprise(t, number, map[string]int{})
+	}
+}
+
+func judgeWithAndWithoutSurprise(t *testing.T, number uint64, seen map[string]int) {
+	t.Run(fmt.Sprint(number), func(t *testing.T) { judgeCluster(t, number, noSurprise, seen) })
+	if kind := surpriseFor(number); kind != noSurprise {
+		t.Run(fmt.Sprint(number, " with ", kind), func(t *testing.T) { judgeCluster(t, number, kind, seen) })
 	}
 }
 

@@ -132,8 +132,11 @@ func (f *forecast) deleteClaim(c *simulatedClaim, now time.Time) {
 func (f *forecast) restOfDrain(c *simulatedClaim) time.Duration {
 	usual, began := f.policy.UsualDurations(f.measured, c.GracePeriod), c.Deleting
 	for _, r := range f.pool.Rotations() {
-		if r.Claim == c.Name {
-			began = times.EarlierOf(began, r.PaceBegan.At)
+		if r.Claim != c.Name || !r.PaceBegan.IsSet {
+			continue
+		}
+		if began = times.EarlierOf(began, r.PaceBegan.At); f.replicas.hasLastReadyPod(c.NodeName, f.pool.OnNode(c.NodeName)) {
+			usual.Drain = max(usual.Drain, f.policy.PaceTimeout) // no step takes that pod (N-281)
 		}
 	}
 	if moved := c.FirstHandOver(); !moved.IsZero() {
@@ -196,6 +199,18 @@ func (f *forecast) launchSurge(c, surge *simulatedClaim, asked, now time.Time) {
 	surge.readyAt = times.EarlierOf(surge.readyAt, readyAt)
 }
 
+// exchangeSurges gives a surge to the rotation of this NodeClaim, whose own one goes to the rotation that had it. The launches of a group look
+// alike, so a rollback may delete any of them.
+func (f *forecast) exchangeSurges(claim string, surge *simulatedClaim) {
+	own := f.surges[claim]
+	for other, its := range f.surges {
+		if c := f.claims[other]; its == surge && other != claim && own != nil && c != nil {
+			f.surges[claim], f.surges[other], c.successor = surge, own, own
+			return
+		}
+	}
+}
+
 // makeNodeReady gives a NodeClaim a Ready node, on which a waiting placeholder starts.
 func (f *forecast) makeNodeReady(c *simulatedClaim) {
 	if len(c.nodes) == 0 {
@@ -246,6 +261,7 @@ func (f *forecast) applyStep(st rotation.Step, now time.Time) {
 			f.starting = append(f.starting, c.successor)
 		}
 	case st.Act == rotation.ActDeleteSurge:
+		f.exchangeSurges(st.Facts.NodeClaim, c)
 		f.deleteClaim(c, now)
 	case st.On.Kind == rotation.KindNodePool:
 		applyAnnotations(&f.pool.NodePool.Annotations, st)
