@@ -136,7 +136,7 @@ func (f *forecast) restOfDrain(c *simulatedClaim) time.Duration {
 			continue
 		}
 		if began = times.EarlierOf(began, r.PaceBegan.At); f.replicas.hasLastReadyPod(c.NodeName, f.pool.OnNode(c.NodeName)) {
-			usual.Drain = max(usual.Drain, f.policy.PaceTimeout) // no step takes that pod (N-281)
+			usual.Drain = max(usual.Drain, r.Way.PaceTime) // no step takes that pod (N-281)
 		}
 	}
 	if moved := c.FirstHandOver(); !moved.IsZero() {

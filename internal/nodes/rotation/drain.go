@@ -79,7 +79,7 @@ func (r *Underway) beginDrain(d Decision) Decision {
 	}
 	f.LastPodsOf = r.lastPodsOf(r.Pool.OnNode(r.node).ToEvict(), before)
 	if r.State == record.Pacing { // the NodePool has the rest since the pace began
-		f.Unpaced, f.Timeout, recorded = ListSome(pods.Names(r.pace().Left()), MaxBlockersInMessage, ", "), r.Way.paceTime, r.facts()
+		f.Unpaced, f.Timeout, recorded = ListSome(pods.Names(r.pace().Left()), MaxBlockersInMessage, ", "), r.Way.PaceTime, r.facts()
 	}
 	d.Plan = slices.Concat(d.Plan, r.recordDrainOnce(recorded), []Step{r.markDraining(f)}, r.deleteClaim(f))
 	d.Reason, d.Stage = Reason{Code: reason.AwaitingDrain}, r.drainStage()

@@ -20,7 +20,7 @@ import (
 // beginPace records the phase. The first evictions follow in the next pass.
 func (r *Underway) beginPace(d Decision) Decision {
 	f := r.surgeFacts()
-	f.Timeout = r.Way.paceTime
+	f.Timeout = r.Way.PaceTime
 	d.Plan, d.Reason = slices.Concat(d.Plan, r.recordPace(f, r.pace().Open(r.Pool.PodsOn(r.node)))), Reason{Code: reason.Pacing}
 	d.Stage = Stage{Phase: PhaseDrain}
 	return d
@@ -40,7 +40,7 @@ func (r *Underway) paceEnd() time.Time {
 	if began.IsZero() {
 		return r.LastStep.At
 	}
-	return times.EarlierOf(began.Add(r.Way.paceTime), r.mustDeleteClaimBy())
+	return times.EarlierOf(began.Add(r.Way.PaceTime), r.mustDeleteClaimBy())
 }
 
 // lastWaitEnds returns until when Karpenter's drain waits for the successors of the last step, and for what holds up the other pods.

@@ -68,7 +68,7 @@ func (p *Policy) ThroughputFor(pool NodePool) Throughput {
 // latestStart returns when a rotation of c has to start so that it is expected to end inside the window.
 func (p *Policy) latestStart(o window.Occurrence, c *NodeClaim) time.Time {
 	drain := p.DrainTime(c.GracePeriod)
-	pace := min(p.Way().paceTime, drain) // else the last node would leave no time to the pace (N-283)
+	pace := min(p.Way().PaceTime, drain) // else the last node would leave no time to the pace (N-283)
 	return o.End.Add(-times.AddDurations(times.AddDurations(p.SurgeTime(), drain), pace))
 }
 

@@ -17,7 +17,7 @@ type Way struct {
 	Overlaps bool
 
 	mode          string        // as it is recorded
-	paceTime      time.Duration // 0 if the pace was switched off, also in the middle of one
+	PaceTime      time.Duration // 0 if the pace was switched off, also in the middle of one
 	awaitsNewNode bool          // after the drain (N-141)
 	isUrgent      bool          // the node expires soon, so no hook fails the attempt (N-192)
 }
@@ -29,7 +29,7 @@ const DefaultPaceTimeout = 30 * time.Minute
 func (p *Policy) wayOf(mode string) Way {
 	w := Way{mode: mode, Surges: mode == record.ModeSurge, awaitsNewNode: mode == record.ModeSurgeless, isUrgent: mode == record.ModeFallback}
 	if p != nil && p.PaceTimeout > 0 {
-		w.Paced, w.Overlaps, w.paceTime = w.Surges, true, p.PaceTimeout
+		w.Paced, w.Overlaps, w.PaceTime = w.Surges, true, p.PaceTimeout
 	}
 	return w
 }
