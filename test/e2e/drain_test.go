@@ -9,6 +9,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
@@ -69,9 +70,10 @@ func TestDrainIsForcedAfterTheGracePeriod(t *testing.T) {
 	}
 	samples := p.samples(p.metrics)
 	measured := time.Duration(samples[`duration_seconds_sum{phase="drain"}`] * float64(time.Second))
+	atMost := p.fromNewNodeToSuccess() + time.Second // the annotations have whole seconds
 	for source, took := range map[string]time.Duration{"log": logged, "histogram": measured} {
-		if took < drain-3*time.Second || took > drain+10*time.Second {
-			t.Errorf("the %s says that the drain took %s, but it took %s", source, took, drain)
+		if took < drain-3*time.Second || took > atMost {
+			t.Errorf("the %s says that the drain took %s, but it took between %s and %s", source, took, drain, atMost)
 		}
 	}
 	if samples[`duration_seconds_count{phase="drain"}`] != 1 || samples[`completed_total{outcome="success"}`] != 1 {
@@ -82,6 +84,21 @@ func TestDrainIsForcedAfterTheGracePeriod(t *testing.T) {
 		t.Errorf("RotationCompleted does not tell of a drain of %s: %s", drain, note)
 	}
 	p.waitExplanation("", "cooldownAfterSuccess")
+}
+
+// fromNewNodeToSuccess returns the time from the registration of the youngest Node until the NodePool showed its first success. The controller
+// times a drain from its decision, and a busy API server takes seconds for the writes between that and the deletion of the NodeClaim.
+func (p *pool) fromNewNodeToSuccess() time.Duration {
+	var registered time.Time
+	for _, n := range lab.VersionsOf(p.history, func(n *corev1.Node) bool { return n.Labels[karpv1.NodePoolLabelKey] == p.name }) {
+		if n.CreationTimestamp.After(registered) {
+			registered = n.CreationTimestamp.Time
+		}
+	}
+	for v := range lab.VersionsOf(p.history, func(np *karpv1.NodePool) bool { return np.Name == p.name && np.Annotations[lastRotationAt] != "" }) {
+		return v.Seen.Sub(registered)
+	}
+	return 0
 }
 
 // Without a terminationGracePeriod such a drain never ends by itself. After 1h 2m tasuki reports it as stuck and names the
