@@ -46,14 +46,8 @@ func protectionEnd(n rotation.ProtectedNode, now time.Time) string {
 	switch {
 	case n.IsOver:
 		return "until the controller or tasuki cleanup runs"
-	case n.For == rotation.ForHalfEmpty:
-		return "until it is replaced, empty or released"
-	case n.For == rotation.ForReplicas:
-		return "until a workload on it has recovered"
-	case n.For == rotation.ForRotation:
-		return "until the rotation ends"
 	case n.Until.IsZero():
-		return "while rotations go on"
+		return n.For.Ends()
 	}
 	return "for up to " + roughly(n.Until.Sub(now))
 }

@@ -144,7 +144,7 @@ func (r *Underway) continueAttempt(st stage, a answer) Decision {
 		d.Phase, d.Since = PhaseSurge, r.start()
 	}
 	if n, ok := r.Pool.Nodes[r.node]; ok {
-		d.Plan = append(d.Plan, stepIf(protectNode(n, r.Claim, true))...)
+		d.Plan = append(d.Plan, stepIf(joinRotation(n, r.Claim, true))...)
 	}
 	return st.writes(r, d)
 }
@@ -164,7 +164,7 @@ func (r *Underway) keepRoom(d Decision) Decision {
 func (r *Underway) protectHosts() (plan []Step) {
 	hosts, _ := r.SurgeHosts()
 	for _, host := range hosts {
-		plan = append(plan, stepIf(protectNode(host, r.Claim, false))...)
+		plan = append(plan, stepIf(joinRotation(host, r.Claim, false))...)
 	}
 	return plan
 }

@@ -17,7 +17,7 @@
 //   - attempt.go: the stages before Karpenter's drain, each with its check, its end and its writes
 //   - ledger.go, room.go and proof.go: what the packages workload and place are asked
 //   - surge.go, hand_over.go, hooks.go, pace.go, drain.go, verify.go, rollback.go and finish.go: one part of a rotation each
-//   - protect.go: which nodes consolidation may not take
+//   - purposes.go: which nodes consolidation may not take
 //   - missed_window.go and sweep.go: what happens outside of a rotation
 //
 // snapshot.go, plan.go and reason.go define the types that these files use. The transcripts in

@@ -17,8 +17,8 @@ const (
 )
 
 var (
-	ProtectNode               = protectNode
-	UnprotectNode             = unprotectNode
+	ProtectNode               = joinRotation
+	UnprotectNode             = func(n Node, claim string) Step { return leaveRotation(n, claim, n.keptFor()) }
 	AnotherNodeIsBeingRemoved = anotherNodeIsBeingRemoved
 	PoolIsFrozen              = poolIsFrozen
 )

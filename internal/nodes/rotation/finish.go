@@ -42,7 +42,7 @@ func (r *Underway) leaveUngoverned() Decision {
 
 // endRotation removes the placeholder, the protection of the Nodes and the anchor.
 func (r *Underway) endRotation(f Facts) Decision {
-	kept, r := r.keepNodes(r.halfEmptied()) // only if somebody has edited the state
+	kept, r := r.recordAftermath(r.halfEmptied()) // only if somebody has edited the state
 	return Decision{Plan: slices.Concat(kept, r.cleanupSteps(), []Step{r.removeAnchor(f)})}
 }
 
@@ -53,7 +53,7 @@ func (r *Underway) unprotectNodes() (plan []Step) {
 	for _, name := range slices.Sorted(maps.Keys(r.Pool.Nodes)) {
 		n := r.Pool.Nodes[name]
 		if n.protectedFor() == r.Claim {
-			plan = append(plan, unprotectNode(n, r.Claim))
+			plan = append(plan, leaveRotation(n, r.Claim, n.keptFor()))
 		}
 		if n.avoidedFor() == r.Claim {
 			plan = append(plan, unmarkDue(n))

@@ -15,23 +15,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 )
 
-// A rotation makes spare room, which Karpenter's consolidation uses within seconds. So tasuki protects a node for as long as it has a plan for it,
-// and no longer (N-310). No rotation waits for these writes, and no forecast plays them.
-
-// Purpose says why tasuki protects a node.
-type Purpose string
-
-// The purposes. All but the first are values of record.AnnotationKeptFor.
-const (
-	ForRotation Purpose = "rotation" // it is the old node or a surge node (N-50)
-	ForTurn     Purpose = "turn"     // it waits for its turn
-	ForPods     Purpose = "pods"     // it is new, or has received pods
-
-	ForHalfEmpty Purpose = "halfEmpty" // an attempt has moved some of its pods, and has ended (N-311)
-	ForReplicas  Purpose = "replicas"  // it has an old pod of a workload that such an attempt has left short
-
-	forFreeze Purpose = "freeze" // what d492a87 writes for the last two
-)
+// This file collects the facts for the table of purposes. No rotation waits for its writes, and no forecast plays them.
 
 // longestPause is how long after its last attempt the rotations of a pool still count as going on.
 const longestPause = time.Hour
@@ -70,11 +54,14 @@ func (s *Snapshot) Protection(now time.Time) *Protection {
 	goesOn, allowsDrift := p.mayGoOn(), s.NodePool.allowsDrift(now)
 	for i := range s.NodeClaims {
 		c := &s.NodeClaims[i]
-		if !c.Drifted.IsZero() && allowsDrift { // protection would stop that, too (N-312)
+		launchedIt := func(r *Rotation) bool { return c != r.Old && c.CreatedDuring(r.began()) }
+		usesIt := func(r *Rotation) bool { return slices.Contains(r.hosts, c.NodeName) }
+		switch {
+		case !c.Drifted.IsZero() && allowsDrift:
 			p.leftToDrift[c.NodeName] = true
-		} else if slices.ContainsFunc(p.group, func(r *Rotation) bool { return c != r.Old && c.CreatedDuring(r.began()) }) {
-			p.isNew[c.NodeName] = !slices.ContainsFunc(p.group, func(r *Rotation) bool { return slices.Contains(r.hosts, c.NodeName) })
-		} else if goesOn && p.mayGetTurn(c) {
+		case slices.ContainsFunc(p.group, launchedIt):
+			p.isNew[c.NodeName] = !slices.ContainsFunc(p.group, usesIt)
+		case goesOn && p.mayGetTurn(c):
 			due = append(due, c)
 		}
 	}
@@ -153,25 +140,13 @@ func (n *NodePool) allowsDrift(now time.Time) bool {
 	})
 }
 
-// storedPurpose returns what the annotation of a node says, in the words of this release.
-func (p *Protection) storedPurpose(n Node) Purpose {
-	if n.keptFor() != forFreeze {
-		return n.keptFor()
-	}
-	c := p.pool.ClaimOnNode(n.Name)
-	if c != nil && c.LastError() != "" {
-		return ForHalfEmpty
-	}
-	return ForReplicas
-}
-
 // mayGetPods reports whether moving pods can land on a node without protection.
 func (p *Protection) mayGetPods() bool {
 	if !slices.ContainsFunc(p.group, func(r *Rotation) bool { return len(r.Workloads) > 0 || r.hasReleasedRoom() }) {
 		return false
 	}
 	for _, n := range p.pool.Nodes {
-		if n.Annotations[record.AnnotationDoNotDisrupt] == "" && !n.Deleting {
+		if n.isOpenToKarpenter() && !n.Deleting {
 			return true
 		}
 	}
@@ -236,7 +211,7 @@ func (p *Protection) Judge(node string) {
 		_, lacksRoom := s.HeadroomFinding(policy, c)
 		o.isHeldUp = why.Applies() && !why.passesBeside(len(s.Elsewhere) > 0) || lacksRoom && policy.WayFor(c, p.now).Surges
 	}
-	if p.storedPurpose(s.Nodes[node]) == ForReplicas {
+	if p.pool.storedPurpose(s.Nodes[node]) == ForReplicas {
 		o.isShort = s.runsShortWorkload(node)
 	}
 	p.judged[node] = o
@@ -268,7 +243,7 @@ func (p *Protection) DependsOnPods() bool {
 func (p *Protection) KeepsUnjudged() bool {
 	return slices.ContainsFunc(p.ToJudge(), func(name string) bool {
 		_, isJudged := p.judged[name]
-		return !isJudged && p.storedPurpose(p.pool.Nodes[name]) == ForReplicas
+		return !isJudged && p.pool.storedPurpose(p.pool.Nodes[name]) == ForReplicas
 	})
 }
 
@@ -278,104 +253,64 @@ func (p *Protection) waits(node string) bool {
 	return p.waiting[node] != nil && !o.isHeldUp && (isJudged || p.pool.Nodes[node].keptFor() != "")
 }
 
-// purposeOf returns why a node is protected apart from N-50, or "".
-func (p *Protection) purposeOf(n Node, someWait bool) Purpose {
-	o, isJudged := p.judged[n.Name]
-	has := p.storedPurpose(n)
-	switch {
-	case slices.ContainsFunc(p.group, func(r *Rotation) bool { return r.node == n.Name || r.Claim == n.Claim }): // it needs no write before it goes
-		return n.keptFor()
-	case p.pool.Governance.Policy == nil, !n.mayBeKept(), o.isEmpty:
-		return ""
-	case has == ForHalfEmpty, has == ForReplicas && (p.hasFrozen() || o.isShort || !isJudged):
-		return has
-	case p.leftToDrift[n.Name]:
-		return ""
-	case has == ForPods && (len(p.group) > 0 || someWait && !p.hasFrozen()):
-		return ForPods
-	case p.waits(n.Name):
-		return ForTurn
-	case len(p.group) == 0:
-		return ""
-	case n.protectedFor() != "": // a surge node must not be open to consolidation between two rotations
-		if len(p.waiting) > 0 || len(p.group) > 1 {
-			return ForPods
-		}
-	case p.receivers[n.Name], p.isNew[n.Name] && isJudged:
-		return ForPods
+// factsOf returns the facts about a node, apart from N-50.
+func (p *Protection) factsOf(n Node, someWait bool) nodeFacts {
+	seen, isJudged := p.judged[n.Name]
+	f := factsInMark(n, p.pool.storedPurpose(n))
+	f.isExempt = f.isExempt || p.pool.Governance.Policy == nil || seen.isEmpty
+	f.isLeftToDrift = p.leftToDrift[n.Name]
+	f.mayLackPod = seen.isShort || !isJudged
+	f.getsPods = p.getsPods(n)
+	f.waitsForTurn = p.waits(n.Name)
+	f.poolRotates, f.poolHasFrozen, f.othersWait = len(p.group) > 0, p.hasFrozen(), someWait
+	return f
+}
+
+// getsPods reports whether a rotation under way gives the node pods that N-50 does not protect for long enough.
+func (p *Protection) getsPods(n Node) bool {
+	if len(p.group) == 0 {
+		return false
 	}
-	return ""
+	if n.protectedFor() != "" { // a surge node must not be open to consolidation between two rotations
+		return len(p.waiting) > 0 || len(p.group) > 1
+	}
+	_, isJudged := p.judged[n.Name]
+	return p.receivers[n.Name] || p.isNew[n.Name] && isJudged
+}
+
+// purposeOf returns what a node is kept for, or "".
+func (p *Protection) purposeOf(n Node, someWait bool) Purpose {
+	replacesIt := func(r *Rotation) bool { return r.node == n.Name || r.Claim == n.Claim }
+	if slices.ContainsFunc(p.group, replacesIt) { // it needs no write before it goes
+		return n.keptFor()
+	}
+	return whyProtected(p.factsOf(n, someWait))
 }
 
 // Steps returns the writes that protect these nodes, and release all others. They do not depend on each other.
 func (p *Protection) Steps() (steps []Step) {
 	someWait := slices.ContainsFunc(slices.Collect(maps.Keys(p.waiting)), p.waits)
-	var settled []Node // their pods came with earlier rotations
+	var settled []Node
 	for _, n := range p.pool.Nodes {
-		switch want := p.purposeOf(n, someWait); {
-		case want == "":
-			steps = append(steps, stepIf(releaseNode(n))...)
-		case want != n.keptFor() || n.Annotations[record.AnnotationDoNotDisrupt] == "":
-			steps = append(steps, keepNode(n, want))
-		case want == ForPods && p.receivers != nil && !p.receivers[n.Name] && !p.isNew[n.Name] && n.protectedFor() == "":
+		st, isNeeded := keepFor(n, p.purposeOf(n, someWait))
+		if isNeeded {
+			steps = append(steps, st)
+		} else if p.isSettled(n) {
 			settled = append(settled, n)
 		}
 	}
 	slices.SortFunc(settled, func(a, b Node) int { return cmp.Or(b.Created.Compare(a.Created), strings.Compare(a.Name, b.Name)) })
-	for _, n := range settled[min(len(settled), mostAvoided):] {
-		steps = append(steps, stepIf(releaseNode(n))...)
+	for _, n := range settled[min(len(settled), mostAvoided):] { // only the youngest ones count
+		f := p.factsOf(n, someWait)
+		f.hasMovedPods = false
+		steps = append(steps, stepIf(keepFor(n, whyProtected(f)))...)
 	}
 	slices.SortFunc(steps, func(a, b Step) int { return strings.Compare(a.On.Name, b.On.Name) })
 	return steps
 }
 
-// ProtectedNode is a node on which tasuki has set karpenter.sh/do-not-disrupt.
-type ProtectedNode struct {
-	Node string  `json:"node"`
-	For  Purpose `json:"for"` // rotation, turn, pods, halfEmpty or replicas
-	// When the protection ends at the latest, usually with the window. Empty if no time ends it.
-	Until time.Time `json:"until,omitzero"`
-	// The protection has no purpose any more. It stays only if no controller runs.
-	IsOver bool `json:"over,omitempty"`
-
-	// Only for halfEmpty: how the attempt has ended, and the command that releases the node.
-	Why     string `json:"why,omitempty"`
-	Release string `json:"release,omitempty"`
-}
-
-// Nodes returns the nodes that are protected now, ordered by name.
-func (p *Protection) Nodes() (all []ProtectedNode) {
-	for _, n := range p.pool.Nodes {
-		if n.Annotations[record.AnnotationDoNotDisrupt] != "true" || n.optsOut() {
-			continue
-		}
-		one := ProtectedNode{Node: n.Name, For: cmp.Or(p.storedPurpose(n), ForRotation)}
-		switch {
-		case slices.Contains(record.ActiveClaims(p.pool.NodePool.Annotations), n.protectedFor()):
-			one.For = ForRotation
-		case p.purposeOf(n, len(p.waiting) > 0) == "":
-			one.IsOver = true
-		case one.For == ForHalfEmpty:
-			one.Why, one.Release = p.whyHalfEmpty(n), "kubectl annotate node "+n.Name+" "+record.AnnotationKeptFor+"-"
-		case one.For != ForReplicas:
-			o, open := p.pool.Governance.Policy.Windows.At(p.now)
-			if open {
-				one.Until = o.End
-			}
-			if p.hasFrozen() {
-				one.Until = times.EarlierOf(one.Until, p.pauseEnd())
-			}
-		}
-		all = append(all, one)
-	}
-	slices.SortFunc(all, func(a, b ProtectedNode) int { return strings.Compare(a.Node, b.Node) })
-	return all
-}
-
-func (p *Protection) whyHalfEmpty(n Node) string {
-	c := p.pool.ClaimOnNode(n.Name)
-	if c == nil || c.LastError() == "" {
-		return "an attempt began to move its pods, and was taken back"
-	}
-	return "an attempt began to move its pods, and failed"
+// isSettled reports whether a node is kept only for pods that came with earlier rotations.
+func (p *Protection) isSettled(n Node) bool {
+	isInUse := p.receivers[n.Name] || p.isNew[n.Name] || n.protectedFor() != ""
+	return n.keptFor() == ForPods && p.receivers != nil && !isInUse
 }

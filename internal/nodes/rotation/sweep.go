@@ -75,10 +75,11 @@ func SweepSteps(anchors Anchors, left Remains, now time.Time) []Step {
 		if anchors[candidate] || anchors[n.Claim] || hasPool && n.waitsForPods() {
 			continue
 		}
-		st := unprotectOrphan(n, left.NodeClaims)
-		if !hasPool {
-			st = unprotectForGood(n, candidate)
+		var keptFor Purpose
+		if hasPool {
+			keptFor = aftermathOfOrphan(n, left.NodeClaims).purposeOf(n)
 		}
+		st := leaveRotation(n, candidate, keptFor)
 		steps = append(steps, stepIf(st, len(st.Clear) > 0)...)
 	}
 	for i := range left.NodeClaims {

@@ -24,7 +24,7 @@ func UninstallSteps(left Remains) (steps []Step) {
 		steps = append(steps, stepIf(st, len(st.Clear) > 0)...)
 	}
 	for _, n := range left.Nodes {
-		st := unprotectForGood(n, "")
+		st := leaveRotation(n, "", "")
 		if n.avoidedFor() != "" {
 			st.Labels, st.Taints = labels.Merge(st.Labels, unmarkDue(n).Labels), unmarkDue(n).Taints
 		}

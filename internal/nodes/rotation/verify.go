@@ -33,7 +33,7 @@ func (r *Underway) continueVerify() Decision {
 			return d
 		}
 		f.Outcome, f.Reason = NotRecovered, missing
-		survivors, r = r.keepNodes(r.survivors(true))
+		survivors, r = r.recordAftermath(r.survivors(true))
 	}
 	for _, step := range r.unprotectNodes() {
 		if step.Act == ActUnprotectNode && r.Pool.Nodes[step.On.Name].Claim != r.Claim { // not the old Node

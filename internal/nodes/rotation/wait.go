@@ -108,7 +108,7 @@ func (w waitingForPods) check(n Node) verdict {
 func (w waitingForPods) writes() (steps []Step) {
 	for _, n := range w.nodes() {
 		if w.check(n) == takeBack {
-			steps = append(steps, unprotectNode(n, n.Claim))
+			steps = append(steps, leaveRotation(n, n.Claim, n.keptFor()))
 		}
 	}
 	return steps

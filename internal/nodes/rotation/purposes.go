@@ -1,0 +1,97 @@
+package rotation
+
+// A rotation makes spare room, which Karpenter's consolidation uses within seconds. So tasuki protects a node for as long as it has a plan for it,
+// and no longer (N-310). Only this file says which nodes these are. protect.go and half_empty.go collect the facts, and protection_mark.go writes.
+
+// Purpose says why tasuki protects a node.
+type Purpose string
+
+// The purposes. All but the first are values of record.AnnotationKeptFor.
+const (
+	ForRotation  Purpose = "rotation"  // it is the old node or a surge node (N-50)
+	ForHalfEmpty Purpose = "halfEmpty" // an attempt has moved some of its pods, and has ended (N-311)
+	ForReplicas  Purpose = "replicas"  // it has an old pod of a workload that such an attempt has left short
+	ForPods      Purpose = "pods"      // it is new, or has received pods
+	ForTurn      Purpose = "turn"      // it waits for its turn
+)
+
+// purposeRule is one row of purposes.
+type purposeRule struct {
+	name  Purpose
+	holds func(nodeFacts) bool
+	ends  string // for people
+
+	// endsWithWindow marks a purpose that only serves the rotations of one window. It is not worth holding back a new image (N-312).
+	endsWithWindow bool
+}
+
+// purposes has every reason to protect a node. The first one that holds names the mark.
+var purposes = []purposeRule{
+	{name: ForRotation, holds: func(f nodeFacts) bool { return f.isInRotation }, ends: "until the rotation ends"},
+	{name: ForHalfEmpty, holds: func(f nodeFacts) bool { return f.hasLostPods }, ends: "until it is replaced, empty or released"},
+	{name: ForReplicas, holds: keepsOldReplica, ends: "until a workload on it has recovered"},
+	{name: ForPods, holds: keepsMovedPods, ends: "while rotations go on", endsWithWindow: true},
+	{name: ForTurn, holds: func(f nodeFacts) bool { return f.waitsForTurn }, ends: "while rotations go on", endsWithWindow: true},
+}
+
+// nodeFacts is all that the protection of one node depends on.
+type nodeFacts struct {
+	isInRotation  bool
+	isExempt      bool // it is empty or leaving, has no policy, or has the mark of a user
+	isLeftToDrift bool // it has drifted, and the budgets let Karpenter replace it now
+
+	hasLostPods   bool // in an attempt that has ended early
+	hasOldReplica bool // of a workload that such an attempt has left short
+	mayLackPod    bool // one of its workloads is not known to be complete
+
+	hasMovedPods bool // from a rotation of this window
+	getsPods     bool // from a rotation under way
+	waitsForTurn bool
+
+	poolRotates, poolHasFrozen, othersWait bool
+}
+
+func keepsOldReplica(f nodeFacts) bool { return f.hasOldReplica && (f.poolHasFrozen || f.mayLackPod) }
+
+func keepsMovedPods(f nodeFacts) bool {
+	rotationsGoOn := f.poolRotates || f.othersWait && !f.poolHasFrozen
+	if f.hasMovedPods && rotationsGoOn {
+		return true
+	}
+	return f.getsPods && !f.waitsForTurn
+}
+
+// whyProtected returns the purpose for which a node is protected, or "".
+func whyProtected(f nodeFacts) Purpose {
+	if f.isExempt && !f.isInRotation {
+		return ""
+	}
+	for _, rule := range purposes {
+		yields := rule.endsWithWindow && f.isLeftToDrift
+		if rule.holds(f) && !yields {
+			return rule.name
+		}
+	}
+	return ""
+}
+
+// factsInMark returns what the mark of a node remembers of earlier rotations.
+func factsInMark(n Node, stored Purpose) nodeFacts {
+	return nodeFacts{
+		isExempt:    !n.mayBeKept(),
+		hasLostPods: stored == ForHalfEmpty, hasOldReplica: stored == ForReplicas, mayLackPod: true, hasMovedPods: stored == ForPods,
+	}
+}
+
+// rule returns the zero rule for a purpose that this release does not know.
+func (p Purpose) rule() purposeRule {
+	for _, rule := range purposes {
+		if rule.name == p {
+			return rule
+		}
+	}
+	return purposeRule{}
+}
+
+// Ends says how long a node is protected for this purpose.
+func (p Purpose) Ends() string { return p.rule().ends }
