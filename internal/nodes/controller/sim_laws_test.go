@@ -1110,6 +1110,8 @@ func (v *simView) eligible(c *karpv1.NodeClaim, at time.Time) bool {
 		drifted = end // a node that drifts in the window in which it came up waits for the next one
 	}
 	due := at.After(c.CreationTimestamp.Add(v.spec.threshold())) || v.spec.drift && !drifted.IsZero() && at.After(drifted)
+	keptFor := annotation(n, record.AnnotationKeptFor) // N-314
+	due = due || keptFor == "halfEmpty" || keptFor == "replicas" && !drifted.IsZero() && at.After(drifted)
 	if !due && asked != "true" && asked != "now" {
 		return false
 	}

@@ -356,7 +356,7 @@ func outlook(s *rotation.Snapshot, p *rotation.Policy, c *rotation.NodeClaim, re
 	o := &Outlook{NodeClaim: c.Name, Node: c.NodeName, Created: c.Created, Drifted: c.Drifted, Windows: []Window{}}
 	t := p.TermsOf(c.Life())
 	starts := p.CanStart(s.NodePool)
-	if due, rotates := p.DueAfter(c.Life()); rotates && starts {
+	if due, rotates := p.DueAfter(s.LifeOf(c)); rotates && starts {
 		o.Due = due
 	}
 	if !t.Expires {
@@ -405,7 +405,7 @@ type HeldUpNode struct {
 func HeldUpNodes(s rotation.Snapshot, now, to time.Time) []HeldUpNode {
 	held := []HeldUpNode{}
 	for _, c := range slices.SortedFunc(slices.Values(s.NodeClaims), func(a, b rotation.NodeClaim) int { return rotation.CompareDeadlines(&a, &b) }) {
-		due, rotates := s.Governance.Policy.DueAfter(c.Life())
+		due, rotates := s.Governance.Policy.DueAfter(s.LifeOf(&c))
 		if (!rotates || due.After(to)) && c.RequestedRotation() == "" || finding.IsLeaving(&s, &c) {
 			continue
 		}

@@ -32,7 +32,7 @@ func WhyExpired(s *rotation.Snapshot, c *rotation.NodeClaim, seen ReasonInWindow
 			return r
 		}
 	}
-	due, rotates := p.DueAfter(c.Life())
+	due, rotates := p.DueAfter(s.LifeOf(c))
 	windows := p.Windows.Between(times.LaterOf(due, c.Created), deadline)
 	var last window.Occurrence
 	if len(windows) > 0 {

@@ -83,7 +83,7 @@ func isRetrying(c *rotation.NodeClaim) bool {
 // nextTry returns the earliest time of the next attempt, or the zero time if none comes by itself. Other nodes may still go first.
 func nextTry(s *rotation.Snapshot, c *rotation.NodeClaim, now time.Time) time.Time {
 	p, pool := s.Governance.Policy, s.NodePool
-	due, rotates := p.DueAfter(c.Life())
+	due, rotates := p.DueAfter(s.LifeOf(c))
 	if c.RequestedRotation() != "" {
 		due, rotates = now, true
 	}

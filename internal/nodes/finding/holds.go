@@ -33,7 +33,7 @@ type Hold struct {
 // HoldsOn returns what would hold up the node of c. It leaves out what is sure to end before the node is due.
 func HoldsOn(s *rotation.Snapshot, c *rotation.NodeClaim, now time.Time) (all []Hold) {
 	p := s.Governance.Policy
-	due, _ := p.DueAfter(c.Life())
+	due, _ := p.DueAfter(s.LifeOf(c))
 	for _, b := range pods.Lasting(s.BlockersOf(p, c, now)) {
 		h := Hold{Blocker: b, Workload: b.Kind + " " + b.Name, pool: s, claim: c, now: now}
 		h.findPod(s.OnNode(c.NodeName))

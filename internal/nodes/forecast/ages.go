@@ -30,7 +30,7 @@ func AgesIn(s *rotation.Snapshot, turns []ExpectedRotation, from, to time.Time) 
 	}
 	for i := range s.NodeClaims {
 		c := &s.NodeClaims[i]
-		due, rotates := p.DueAfter(c.Life())
+		due, rotates := p.DueAfter(s.LifeOf(c))
 		if end, ok := ends[c.Name]; ok {
 			a.OldestToday = max(a.OldestToday, end.Sub(c.Created).Round(time.Minute))
 		} else if c.Deleting.IsZero() && s.NodePool.EndOfLife(c).IsZero() && (!rotates || (Lifetime{Due: due}).MissesWindow(p, from, to)) {

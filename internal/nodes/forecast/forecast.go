@@ -248,7 +248,7 @@ func reasonForLoss(s *rotation.Snapshot, d rotation.Decision, c *rotation.NodeCl
 		return string(d.Reason.Code)
 	}
 	p := s.Governance.Policy
-	due, _ := p.DueAfter(c.Life())
+	due, _ := p.DueAfter(s.LifeOf(c))
 	windows := p.Windows.Between(times.LaterOf(due, start), deadline)
 	if len(windows) == 0 {
 		return string(reason.ExpiresBeforeWindow)

@@ -40,7 +40,7 @@ func lifetimesOf(s *rotation.Snapshot, expected []ExpectedRotation, standingOf f
 	starts, lifetimes := p.CanStart(s.NodePool), make([]Lifetime, 0, len(expected)+len(existing))
 	add := func(c *rotation.NodeClaim, r *ExpectedRotation) {
 		l := Lifetime{NodeClaim: c.Name, Created: c.Created, Deadline: s.NodePool.EndOfLife(c), Rotation: r}
-		if due, rotates := p.DueAfter(c.Life()); rotates && starts {
+		if due, rotates := p.DueAfter(s.LifeOf(c)); rotates && starts {
 			l.Due = due
 		}
 		if existing[c.Name] != nil {

@@ -126,7 +126,7 @@ const maxRefusedNodes = 10
 // StandingOf returns whether a NodeClaim can be the candidate, or why not. It also returns when this answer
 // changes without an event; the time is zero if it does not.
 func (s *Snapshot) StandingOf(p *Policy, c *NodeClaim, now time.Time, ahead ...*Rotation) (Code, time.Time, error) {
-	due, rotates := p.DueAfter(c.Life())
+	due, rotates := p.DueAfter(s.LifeOf(c))
 	node, registered := s.Nodes[c.NodeName]
 	switch {
 	case !c.Deleting.IsZero():

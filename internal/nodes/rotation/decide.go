@@ -261,7 +261,7 @@ func (s *Snapshot) decideStart(p *Policy, v PoolSurvey, group []*Rotation, now t
 	r := s.newRotation(p, c, group, now)
 	d := r.begin(Facts{
 		NodeClaim: c.Name, Node: c.NodeName, Mode: r.Mode, Age: now.Sub(c.Created),
-		Eligible: v.Census.Candidates(), Deadline: c.Deadline(), Drifted: p.IsDueToDrift(c.Life()),
+		Eligible: v.Census.Candidates(), Deadline: c.Deadline(), Drifted: p.IsDueToDrift(s.LifeOf(c)),
 		Requested: c.RequestedRotation(), RequestedBy: c.Annotations[record.AnnotationRequestedBy],
 	})
 	if len(v.refused) > 0 {

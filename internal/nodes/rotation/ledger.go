@@ -102,7 +102,7 @@ func (s *Snapshot) whyLastWorkloadsMiss(read func(workload.Count) *workload.Stat
 		if c == nil {
 			return true
 		}
-		due, rotates := p.DueAfter(c.Life())
+		due, rotates := p.DueAfter(s.LifeOf(c))
 		return rotates && now.After(due)
 	}}
 	missing := l.Missing()

@@ -231,3 +231,29 @@ func TestLateRequestsAreMarked(t *testing.T) {
 		t.Errorf("it marks %q, want node-1", got)
 	}
 }
+
+// N-314
+func TestProtectionEndsWithARotation(t *testing.T) {
+	for name, tt := range map[string]struct {
+		keptFor                  Purpose
+		hasDrifted, keepsDrifted bool
+		isReplaced               bool
+	}{
+		"half empty":                 {keptFor: ForHalfEmpty, isReplaced: true},
+		"an old replica":             {keptFor: ForReplicas},
+		"the same with a new image":  {keptFor: ForReplicas, hasDrifted: true, isReplaced: true},
+		"Karpenter would keep it":    {keptFor: ForReplicas, hasDrifted: true, keepsDrifted: true},
+		"a new image without a mark": {hasDrifted: true},
+	} {
+		w := NewPoolWithDueNodes(t, 1, 1)
+		w.ClaimNamed("blue-0").ExpireAfter, w.NodePool.KeepsDrifted = nil, tt.keepsDrifted
+		if tt.hasDrifted {
+			w.ClaimNamed("blue-0").Drifted = w.Now.Add(-time.Hour)
+		}
+		w.ChangeNode("node-0", func(n *Node) { n.Annotations = AnnotationsOf(record.AnnotationKeptFor, string(tt.keptFor)) })
+		StartGroup(t, w)
+		if got := len(w.Rotations()) > 0; got != tt.isReplaced {
+			t.Errorf("%s: a rotation begins: %t", name, got)
+		}
+	}
+}

@@ -1,5 +1,9 @@
 package rotation
 
+import (
+	"github.com/tasuki-io/tasuki/internal/nodes/terms"
+)
+
 // A rotation makes spare room, which Karpenter's consolidation uses within seconds. So tasuki protects a node for as long as it has a plan for it,
 // and no longer (N-310). Only this file says which nodes these are. protect.go and half_empty.go collect the facts, and protection_mark.go writes.
 
@@ -95,3 +99,11 @@ func (p Purpose) rule() purposeRule {
 
 // Ends says how long a node is protected for this purpose.
 func (p Purpose) Ends() string { return p.rule().ends }
+
+// LifeOf returns all that says when a NodeClaim is due. A protection that outlasts the window ends with a rotation (N-314).
+func (s *Snapshot) LifeOf(c *NodeClaim) terms.Life {
+	life, keptFor := c.Life(), s.storedPurpose(s.Nodes[c.NodeName])
+	life.IsHalfEmpty = keptFor == ForHalfEmpty
+	life.IsKeptFromDrift = keptFor == ForReplicas && !s.NodePool.KeepsDrifted
+	return life
+}

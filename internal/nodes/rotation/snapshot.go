@@ -196,7 +196,7 @@ type NodeClaim struct {
 	Capacity     corev1.ResourceList // status.capacity
 }
 
-// Life returns what the terms of the NodeClaim depend on.
+// Life returns what the terms of the NodeClaim depend on. When it is due also depends on its Node: see Snapshot.LifeOf.
 func (c *NodeClaim) Life() terms.Life {
 	return terms.Life{Created: c.Created, Drifted: c.Drifted, ExpireAfter: c.ExpireAfter, GracePeriod: c.GracePeriod}
 }

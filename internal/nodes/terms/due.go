@@ -6,12 +6,15 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
-// DueAfter returns the time after which the NodeClaim is due (N-20, N-130). It returns false if the NodeClaim is never due,
+// DueAfter returns the time after which the NodeClaim is due (N-20, N-130, N-314). It returns false if the NodeClaim is never due,
 // because it never expires and the policy sets no age (N-21).
 func (p *Settings) DueAfter(c Life) (time.Time, bool) {
+	if c.IsHalfEmpty {
+		return c.Created, true
+	}
 	t := p.TermsOf(c)
 	due, rotates := p.dueEarlierForExclusions(c, c.Created.Add(t.Threshold)), t.Expires || t.Threshold > 0
-	if p.ReplaceDrifted && !c.Drifted.IsZero() {
+	if (p.ReplaceDrifted || c.IsKeptFromDrift) && !c.Drifted.IsZero() {
 		if drifted := times.LaterOf(c.Drifted, p.endOfBirthWindow(c)); !rotates || drifted.Before(due) {
 			return drifted, true
 		}

@@ -33,6 +33,9 @@ type Settings struct {
 type Life struct {
 	Created, Drifted         time.Time      // Drifted is zero if it has not
 	ExpireAfter, GracePeriod *time.Duration // nil means Never, and unset
+
+	// A protection by tasuki needs an end, so these make a node due (N-314).
+	IsHalfEmpty, IsKeptFromDrift bool
 }
 
 // Deadline returns when Karpenter deletes the NodeClaim, or the zero time if it never does.
