@@ -37,8 +37,9 @@ type Observer struct {
 	// MayEvict reports whether the controller has the right for a paced drain. It is asked only if a policy wants one. nil means yes.
 	MayEvict func() bool
 
-	AllPods     PodSource // of a command that has read them all; nil asks Live
-	NodesAtOnce int       // for simulations: replaces the limits of N-251, unless it is 0
+	WindowPods  *WindowPods // of the controller; a command finds them among all pods
+	AllPods     PodSource   // of a command that has read them all; nil asks Live
+	NodesAtOnce int         // for simulations: replaces the limits of N-251, unless it is 0
 
 	SequentialReads bool         // for simulations, which cannot follow goroutines, and to get the same error each time
 	ReadPolicy      PolicyReader // nil is ReadPolicy
@@ -140,6 +141,7 @@ func (r *Observer) NewSnapshot(pool *karpv1.NodePool, o Lists, now time.Time) *r
 			s.Placeholders = append(s.Placeholders, PlaceholderFrom(p))
 		}
 	}
+	s.WindowWorkloads = r.windowWorkloadsOn(s.Nodes, o.Pods)
 	s.Governance = GoverningPolicy(pool, o.Policies, now, r.ReadPolicy)
 	if p := s.Governance.Policy; p != nil && p.Way().Paced && r.MayEvict != nil && !r.MayEvict() {
 		s.Governance.Policy = p.WithoutPace()

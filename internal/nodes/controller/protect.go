@@ -5,7 +5,11 @@ import (
 	"errors"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/client-go/util/workqueue"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/log"
+	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
@@ -31,14 +35,33 @@ func (r *PoolReconciler) protect(ctx context.Context, cached rotation.Snapshot) 
 	if unread != nil { // a protection must still end in time
 		p = cached.Protection(r.Now())
 	}
-	switch err := errors.Join(unread, r.writeProtection(ctx, cached.NodePool.Name, p, pauses)); {
+	err := errors.Join(unread, r.writeProtection(ctx, cached.NodePool.Name, p, pauses))
+	pause := idleInterval
+	switch {
+	case errors.Is(err, errOutdated): // a new Node changes all the time, and Karpenter must not find it unprotected
+		pause = time.Second
 	case err != nil:
 		log.FromContext(ctx).Info("the protection from consolidation is not up to date; the next pass tries again", "because", err.Error())
-		return sightingPause
+		pause = sightingPause
 	case p.DependsOnPods(), p.KeepsUnjudged():
-		return max(time.Second, pauses.nextSighting.Sub(r.Now()))
+		pause = max(time.Second, pauses.nextSighting.Sub(r.Now()))
 	}
-	return idleInterval
+	if !p.WindowChanges.IsZero() {
+		pause = min(pause, p.WindowChanges.Sub(r.Now()))
+	}
+	return pause
+}
+
+// watchWindowPods starts a pass when a node gains or loses a pod that moves only in a window. No pass begins before it returns: one that knew
+// no such pod would release their nodes.
+func (r *PoolReconciler) watchWindowPods(ctx context.Context, passes workqueue.TypedRateLimitingInterface[reconcile.Request]) error {
+	return r.WindowPods.Start(ctx, func(name string) {
+		var node corev1.Node
+		_, _ = cluster.GetObject(ctx, r.Cache, client.ObjectKey{Name: name}, &node) // a Node that is missing starts a pass when it comes
+		for _, pool := range requestPoolOfLabel(ctx, &node) {
+			passes.Add(pool)
+		}
+	})
 }
 
 // sightPods shows p the pods that it asks for, one node at a time (N-251), unless they were read a moment ago.

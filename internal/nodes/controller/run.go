@@ -44,6 +44,7 @@ import (
 	metricsserver "sigs.k8s.io/controller-runtime/pkg/metrics/server"
 	"sigs.k8s.io/controller-runtime/pkg/predicate"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
+	"sigs.k8s.io/controller-runtime/pkg/source"
 	karpapis "sigs.k8s.io/karpenter/pkg/apis"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
@@ -140,6 +141,7 @@ func Run(ctx context.Context, config *rest.Config, o Options) error {
 	if err != nil {
 		return fmt.Errorf("set up the controller: %w", err)
 	}
+	r.WindowPods = cluster.NewWindowPods(direct)
 	firstSweep := make(chan struct{})
 	r.Client, r.Cache, r.firstSweep = mgr.GetClient(), mgr.GetClient(), firstSweep
 	r.announcer = newAnnouncer(eventWriter{mgr.GetClient(), host}, newMetrics(ctrlmetrics.Registry))
@@ -232,6 +234,7 @@ func (r *PoolReconciler) setup(mgr ctrl.Manager) error {
 		Watches(&karpv1.NodeClaim{}, handler.EnqueueRequestsFromMapFunc(requestPoolOfLabel), builder.WithPredicates(claimChanges)).
 		Watches(&corev1.Node{}, handler.EnqueueRequestsFromMapFunc(requestPoolOfLabel), builder.WithPredicates(nodeChanges)).
 		Watches(&corev1.Pod{}, handler.EnqueueRequestsFromMapFunc(requestPoolOfPlaceholder)).
+		WatchesRawSource(source.Func(r.watchWindowPods)).
 		// When a rotation ends, another NodePool may begin.
 		Watches(&karpv1.NodePool{}, handler.EnqueueRequestsFromMapFunc(everyPool), builder.WithPredicates(anchorChanges)).
 		// A policy can change which policy governs any NodePool.

@@ -25,7 +25,7 @@ func (r *Underway) nodesToAvoid() (nodes []Node) {
 		c := &r.Pool.NodeClaims[i]
 		n, registered := r.Pool.Nodes[c.NodeName]
 		// With an ageThreshold below the time that a node needs to start, the surge node itself is due.
-		isDue := r.Pool.wantsReplaced(c, r.now) && c.Name != r.Claim && !c.CreatedDuring(r.start()) && !n.optsOut()
+		isDue := r.Pool.wantsReplaced(r.policy, c, r.now) && c.Name != r.Claim && !c.CreatedDuring(r.start()) && !n.optsOut()
 		takesPods := registered && c.Deleting.IsZero() && !n.Unschedulable
 		// Karpenter does not count on a tainted node. It would buy another one for the pods of a drain, also of a stuck one.
 		isInUse := r.otherUserOfClaim(c) != "" || !slices.Contains([]string{"", r.Claim, c.Name}, n.protectedFor())
@@ -40,8 +40,8 @@ func (r *Underway) nodesToAvoid() (nodes []Node) {
 	return nodes
 }
 
-func (s *Snapshot) wantsReplaced(c *NodeClaim, now time.Time) bool {
-	after, rotates := s.Governance.Policy.DueAfter(s.LifeOf(c))
+func (s *Snapshot) wantsReplaced(p *Policy, c *NodeClaim, now time.Time) bool {
+	after, rotates := p.DueAfter(s.LifeOf(c))
 	return rotates && now.After(after) || c.RequestedRotation() != ""
 }
 
@@ -90,7 +90,7 @@ func (s *Snapshot) WaitedForTurn(c *NodeClaim, at time.Time) bool {
 // isDue reports whether a policy wants the node of c replaced, and nobody has excluded it.
 func (s *Snapshot) isDue(c *NodeClaim, now time.Time) bool {
 	n := s.Nodes[c.NodeName]
-	return s.Governance.Policy != nil && s.wantsReplaced(c, now) && !n.optsOut()
+	return s.Governance.Policy != nil && s.wantsReplaced(s.Governance.Policy, c, now) && !n.optsOut()
 }
 
 func (r *Underway) labelDue(n Node, owner string) Step {

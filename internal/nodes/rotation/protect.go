@@ -30,6 +30,9 @@ type Protection struct {
 	waiting     map[string]*NodeClaim // by node: its turn can come soon, unless its pods hold it up
 	leftToDrift map[string]bool       // drifted nodes that Karpenter may replace
 	isNew       map[string]bool       // nodes that were created during a rotation of the group, except its surge nodes
+
+	isWindowShut  bool
+	WindowChanges time.Time // when the time alone changes which nodes are kept ForWindow; zero if it does not
 }
 
 // Sightings is what is left of the pods that a Protection has asked for. It also holds for a newer snapshot.
@@ -50,6 +53,7 @@ func (s *Snapshot) Protection(now time.Time) *Protection {
 		return p
 	}
 	p.group = s.WithoutStuck(s.Rotations(), now)
+	p.isWindowShut, p.WindowChanges = s.isWindowShut(now)
 	var due []*NodeClaim
 	goesOn, allowsDrift := p.mayGoOn(), s.NodePool.allowsDrift(now)
 	for i := range s.NodeClaims {
@@ -115,7 +119,7 @@ func (p *Protection) hasFrozen() bool { return p.pool.NodePool.NotRecovered() !=
 // mayGetTurn reports whether c is due, and can be replaced soon and in this window. Between two rotations, it must have been due during one.
 func (p *Protection) mayGetTurn(c *NodeClaim) bool {
 	s, policy, n := p.pool, p.pool.Governance.Policy, p.pool.Nodes[c.NodeName]
-	if len(p.group) == 0 && n.keptFor() == "" && n.avoidedFor() == "" {
+	if len(p.group) == 0 && !n.keptFor().followsRotation() && n.avoidedFor() == "" {
 		return false
 	}
 	var standing Code
@@ -192,7 +196,8 @@ func (s *Snapshot) podsOf(c workload.Count) []workload.Pod {
 // ToJudge returns the nodes whose protection depends on their pods.
 func (p *Protection) ToJudge() (names []string) {
 	for name, n := range p.pool.Nodes {
-		if n.protectedFor() == "" && n.mayBeKept() && (p.waiting[name] != nil || p.isNew[name] || p.purposeOf(n, len(p.waiting) > 0) != "") {
+		mayHavePurpose := p.waiting[name] != nil || p.isNew[name] || p.purposeOf(n, len(p.waiting) > 0).followsRotation()
+		if n.protectedFor() == "" && n.mayBeKept() && mayHavePurpose {
 			names = append(names, name)
 		}
 	}
@@ -250,7 +255,7 @@ func (p *Protection) KeepsUnjudged() bool {
 // waits reports whether a node waits for its turn. If it is not judged, its mark says so.
 func (p *Protection) waits(node string) bool {
 	o, isJudged := p.judged[node]
-	return p.waiting[node] != nil && !o.isHeldUp && (isJudged || p.pool.Nodes[node].keptFor() != "")
+	return p.waiting[node] != nil && !o.isHeldUp && (isJudged || p.pool.Nodes[node].keptFor().followsRotation())
 }
 
 // factsOf returns the facts about a node, apart from N-50.
@@ -262,6 +267,7 @@ func (p *Protection) factsOf(n Node, someWait bool) nodeFacts {
 	f.mayLackPod = seen.isShort || !isJudged
 	f.getsPods = p.getsPods(n)
 	f.waitsForTurn = p.waits(n.Name)
+	f.hasWindowPod, f.isWindowShut = len(p.pool.WindowWorkloads[n.Name]) > 0, p.isWindowShut
 	f.poolRotates, f.poolHasFrozen, f.othersWait = len(p.group) > 0, p.hasFrozen(), someWait
 	return f
 }

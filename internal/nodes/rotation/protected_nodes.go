@@ -13,7 +13,7 @@ import (
 // ProtectedNode is a node on which tasuki has set karpenter.sh/do-not-disrupt.
 type ProtectedNode struct {
 	Node string  `json:"node"`
-	For  Purpose `json:"for"` // rotation, turn, pods, halfEmpty or replicas
+	For  Purpose `json:"for"` // rotation, turn, pods, halfEmpty, replicas or window
 	// When the protection ends at the latest, usually with the window. Empty if no time ends it.
 	Until time.Time `json:"until,omitzero"`
 	// The protection has no purpose any more. It stays only if no controller runs.
@@ -22,6 +22,8 @@ type ProtectedNode struct {
 	// Only for halfEmpty: how the attempt has ended, and the command that releases the node.
 	Why     string `json:"why,omitempty"`
 	Release string `json:"release,omitempty"`
+	// Only for window: the workloads with the label noderotation.io/move-in-window.
+	Workloads []string `json:"workloads,omitempty"`
 }
 
 // Nodes returns the nodes that are protected now, ordered by name.
@@ -43,6 +45,13 @@ func (p *Protection) describe(n Node, why Purpose) ProtectedNode {
 	one := ProtectedNode{Node: n.Name, For: cmp.Or(why, p.pool.storedPurpose(n), ForRotation), IsOver: why == ""}
 	if why == ForHalfEmpty {
 		one.Why, one.Release = p.whyHalfEmpty(n), releaseCommand(n)
+	}
+	if why == ForWindow {
+		for _, w := range p.pool.WindowWorkloads[n.Name] {
+			one.Workloads = append(one.Workloads, w.String())
+		}
+		slices.Sort(one.Workloads)
+		one.Workloads = slices.Compact(one.Workloads)
 	}
 	if why.rule().endsWithWindow {
 		one.Until = p.endOfRotations()

@@ -17,6 +17,7 @@ const (
 	ForReplicas  Purpose = "replicas"  // it has an old pod of a workload that such an attempt has left short
 	ForPods      Purpose = "pods"      // it is new, or has received pods
 	ForTurn      Purpose = "turn"      // it waits for its turn
+	ForWindow    Purpose = "window"    // one of its pods moves only in a window (N-315)
 )
 
 // purposeRule is one row of purposes.
@@ -36,6 +37,7 @@ var purposes = []purposeRule{
 	{name: ForReplicas, holds: keepsOldReplica, ends: "until a workload on it has recovered"},
 	{name: ForPods, holds: keepsMovedPods, ends: "while rotations go on", endsWithWindow: true},
 	{name: ForTurn, holds: func(f nodeFacts) bool { return f.waitsForTurn }, ends: "while rotations go on", endsWithWindow: true},
+	{name: ForWindow, holds: func(f nodeFacts) bool { return f.hasWindowPod && f.isWindowShut }, ends: "until the next window"},
 }
 
 // nodeFacts is all that the protection of one node depends on.
@@ -51,6 +53,9 @@ type nodeFacts struct {
 	hasMovedPods bool // from a rotation of this window
 	getsPods     bool // from a rotation under way
 	waitsForTurn bool
+
+	hasWindowPod bool // that moves only in a window
+	isWindowShut bool // or about to close, or the pool is frozen
 
 	poolRotates, poolHasFrozen, othersWait bool
 }
@@ -104,6 +109,10 @@ func (p Purpose) Ends() string { return p.rule().ends }
 func (s *Snapshot) LifeOf(c *NodeClaim) terms.Life {
 	life, keptFor := c.Life(), s.storedPurpose(s.Nodes[c.NodeName])
 	life.IsHalfEmpty = keptFor == ForHalfEmpty
-	life.IsKeptFromDrift = keptFor == ForReplicas && !s.NodePool.KeepsDrifted
+	isKept := keptFor == ForReplicas || s.isKeptBetweenWindows(c.NodeName)
+	life.IsKeptFromDrift = isKept && !s.NodePool.KeepsDrifted
 	return life
 }
+
+// followsRotation reports whether a rotation has given the node this purpose. Only such a purpose depends on all pods of the node.
+func (p Purpose) followsRotation() bool { return p != "" && p != ForWindow }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/known"
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/terms"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	"github.com/tasuki-io/tasuki/internal/nodes/workload"
@@ -25,6 +26,9 @@ type Snapshot struct {
 
 	// PlaceholderSettings identifies what the controller would add to a new placeholder, such as the image. Commands leave it empty.
 	PlaceholderSettings string
+
+	// WindowWorkloads has, by node, the workloads whose pods have the label pods.LabelMoveInWindow.
+	WindowWorkloads map[string][]pods.Workload
 
 	// Unswept makes Decide ignore strays. The caller sets it after it failed to remove them.
 	Unswept bool
