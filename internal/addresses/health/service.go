@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"net/http"
 	"net/netip"
 	"os"
 	"slices"
@@ -47,34 +46,6 @@ func checkService(ctx context.Context, spec *capture.HealthCheck) error {
 		return conn.Close()
 	}
 	return command.Run(ctx, spec.Command)
-}
-
-// checkURL makes a new connection for each check, as a new client of the service would. It uses no proxy, and accepts a redirect as an answer.
-func checkURL(ctx context.Context, spec *capture.HealthCheck) error {
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, spec.HTTP, nil)
-	if err != nil {
-		return err
-	}
-	transport := &http.Transport{DisableKeepAlives: true}
-	defer transport.CloseIdleConnections() // ends a handshake that hangs
-	if spec.CAFile != "" {
-		if transport.TLSClientConfig, err = trust(spec.CAFile); err != nil {
-			return err
-		}
-	}
-	client := http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
-	answer, err := client.Do(r)
-	if errors.As(err, &x509.UnknownAuthorityError{}) {
-		return fmt.Errorf("%w: name the certificate, or that of its CA, in health.caFile", err)
-	}
-	if err != nil {
-		return err
-	}
-	answer.Body.Close()
-	if answer.StatusCode >= 400 {
-		return statusError{fmt.Errorf("GET %s: %s", r.URL.Redacted(), answer.Status)}
-	}
-	return nil
 }
 
 // trust reads the file for each check, because certificates are renewed.
