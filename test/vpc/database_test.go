@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -21,6 +22,7 @@ func TestDatabase(t *testing.T) {
 	}{
 		{"replica-dies", "etcd", 2, replicaDies},
 		{"readers", "s3", 3, readers},
+		{"readers-and-switchovers", "s3", 3, readersAndSwitchovers},
 		{"former-primary", "s3", 2, formerPrimaryAndShortFaults},
 		{"former-primary-and-lasting-fault", "etcd", 2, formerPrimaryAndLastingFault},
 	} {
@@ -166,4 +168,36 @@ func readers(r *rig) {
 	}
 	r.says(holder, "doctor", "should fail only on the primary")
 	r.WaitForHolder(holder)
+}
+
+// A-179: the holder of the readers' address is promoted three times. Then the replica with the address stops.
+func readersAndSwitchovers(r *rig) {
+	var primary atomic.Pointer[Host]
+	primary.Store(r.Hosts[2])
+	managers := map[*Host]*http.Server{}
+	for _, h := range r.Hosts {
+		managers[h] = r.startManager(h, func() string {
+			if primary.Load() == h {
+				return "primary"
+			}
+			return "replica"
+		})
+	}
+	r.begin(`addresses: [10.0.1.50], deliver: host, health: {http: "http://127.0.0.1:8008/replica", replicasOnly: true}, mode: automatic, ` + trio)
+	holder := r.a
+	for range 3 {
+		primary.Store(holder)
+		holder = r.WaitForHolder(r.without(holder)...)
+		r.staysOn(holder, 12*time.Second)
+	}
+	r.t.Log(r.Watch(func() {
+		r.must(managers[holder].Close())
+		holder.StopService()
+		r.WaitForHolder(r.without(holder)...)
+	}))
+	for _, h := range r.Hosts {
+		if out, _ := h.tryCommand("doctor"); strings.Contains(out, "flapping") {
+			r.t.Errorf("doctor on %s:\n%s", h.Name, out)
+		}
+	}
 }

@@ -86,6 +86,7 @@ func (e *election) countMoves() {
 		}
 		t.Moves, t.futile, t.LastMove, t.former = t.Moves+1, t.futile+1, e.now, None
 	}
+	e.forgetPromotion()
 	switch {
 	case e.pool.HasPrimary(), e.hasServedFor(staysCalm), e.now.Sub(t.LastMove) > failureCounts:
 		t.Moves, t.futile, t.Flapping = 0, 0, false
