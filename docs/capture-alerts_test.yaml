@@ -168,7 +168,7 @@ tests:
   - {series: 'tasuki_capture_served{instance="x",pool="good",domain="d"}', values: '1x9 0x50'} # cut off from the store
   - {series: 'tasuki_capture_served{instance="y",pool="good",domain="d"}', values: '1x60'}
   - {series: 'tasuki_capture_can_serve{instance="bad",pool="bad"}', values: '1x9 0x50'}
-  - {series: 'tasuki_capture_can_serve{instance="good",pool="bad"}', values: '1x19 0x10 1x30'}
+  - {series: 'tasuki_capture_can_serve{instance="good",pool="bad"}', values: '1x19 0x10 1x30'} # drained for an upgrade
   - {series: 'tasuki_capture_failed_commands{instance="bad"}', values: '0x9 1x50'}
   - {series: 'tasuki_capture_failed_commands{instance="good"}', values: '0x60'}
   alert_rule_test:
@@ -186,7 +186,7 @@ tests:
     - exp_labels: {severity: warning, instance: bad, pool: bad}
       exp_annotations:
         summary: bad could not take over pool bad
-        description: Its service, its routes, its rights or its mode prevent it. tasuki-agent doctor on that host says which.
+        description: A drain, its service, its routes, its rights or its mode prevent it. tasuki-agent doctor on that host says which.
         runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/addresses/runbook.md#nobody-holds-an-address
   - eval_time: 12m
     alertname: TasukiCaptureCommandFailed

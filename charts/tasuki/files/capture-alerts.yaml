@@ -18,11 +18,12 @@ groups:
 
   - alert: TasukiCaptureCannotServe
     expr: max by (instance, pool) (tasuki_capture_can_serve) == 0
+    # A drain for an upgrade or a reboot ends sooner.
     for: 15m
     labels: {severity: warning}
     annotations:
       summary: "{{ $labels.instance }} could not take over pool {{ $labels.pool }}"
-      description: "Its service, its routes, its rights or its mode prevent it. tasuki-agent doctor on that host says which."
+      description: "A drain, its service, its routes, its rights or its mode prevent it. tasuki-agent doctor on that host says which."
       runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/addresses/runbook.md#nobody-holds-an-address
 
   - alert: TasukiCaptureHolderUnreachable

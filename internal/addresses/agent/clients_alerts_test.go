@@ -2,15 +2,19 @@ package agent
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/tasuki-io/tasuki/internal/addresses/control"
 )
 
 // The situations about which law 6 speaks.
 const (
 	noAnswer    = "clients get no answer"
 	noStandby   = "no standby could take over"
+	doctorWarns = "doctor has to say that no standby could take over"
 	keepsMoving = "an overload keeps moving the address"
 	allIsWell   = "all is well"
 )
@@ -87,10 +91,13 @@ func (w *clientWorld) checkAlerts() {
 	}
 	holder := w.holder()
 	hasStandby := slices.ContainsFunc(w.hosts, func(h *clientHost) bool {
-		return h != holder && h.off+h.noReplica == 0 && (h.noService == 0 || w.check.PrimaryOnly)
+		return h != holder && !h.isDrained() && h.off+h.noReplica == 0 && (h.noService == 0 || w.check.PrimaryOnly)
 	})
 	check(noAnswer, !w.isServed(), func(c alertConditions) bool { return c.notServed || c.agentDown })
 	check(noStandby, !hasStandby, func(c alertConditions) bool { return c.cannotServe || c.agentDown })
+	standbysRun := !slices.ContainsFunc(w.hosts, func(h *clientHost) bool { return h.off+h.noAgent+h.frozen > 0 })
+	isKnown := standbysRun || w.clock-w.lastChange > reportedWithin // the others see a death when the lease ends
+	check(doctorWarns, !hasStandby && isKnown && w.isServed(), func(alertConditions) bool { return w.doctorsMissAStandby() })
 	check(keepsMoving, w.overload && w.moves >= 4, func(c alertConditions) bool { return c.flapping })
 	w.checkFalseAlerts(w.isServed() && hasStandby, isDue)
 }
@@ -101,4 +108,20 @@ func (w *clientWorld) checkQuiet() {
 	if w.happens(allIsWell); w.scrape() != want {
 		w.breaks("law 6, %s: the alerts have %+v", allIsWell, w.scrape())
 	}
+}
+
+func (h *clientHost) isDrained() bool { return slices.Contains(h.store.drained, h.name) }
+
+// doctorsMissAStandby reports whether doctor says on every running member that no standby could take over.
+func (w *clientWorld) doctorsMissAStandby() bool {
+	saysSo := func(f control.Finding) bool { return strings.Contains(f.Detail, noStandby) }
+	for _, h := range w.hosts {
+		if h.loop == nil || h.paused {
+			continue
+		}
+		if !slices.ContainsFunc(h.loop.State().FindProblems(h.loop.HasLease(), h.now()), saysSo) {
+			return false
+		}
+	}
+	return true
 }

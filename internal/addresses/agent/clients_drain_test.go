@@ -53,3 +53,35 @@ func TestDoctorAfterForcedDrainOfPrimary(t *testing.T) {
 		t.Errorf("%s has the address, and doctor says:\n%s", w.holder().name, w.doctorSays())
 	}
 }
+
+// a holds the address, and b is drained.
+func TestDrainedStandby(t *testing.T) {
+	equals := func(*clientWorld) {}
+	for name, tt := range map[string]struct {
+		hosts   int
+		declare func(*clientWorld)
+		isLast  bool
+	}{
+		"the only standby":    {2, equals, true},
+		"one of two standbys": {3, equals, false},
+		"the only replica":    {2, (*clientWorld).declarePrimary, true},
+		"one of two replicas": {3, (*clientWorld).declarePrimary, false},
+		"the second reader":   {3, (*clientWorld).declareReaders, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newMixedPool(t, tt.hosts)
+			tt.declare(w)
+			w.change(w.hosts[1], drainHost, 1)
+			w.watchClient(5 * time.Second)
+			advises := w.hosts[0].advises(control.CannotTakeOver, "tasuki-agent undrain b")
+			if advises != tt.isLast || w.scrape() != (alertConditions{cannotServe: tt.isLast}) {
+				t.Errorf("the alerts have %+v, and doctor says:\n%s", w.scrape(), w.doctorSays())
+			}
+			w.change(w.hosts[1], drainHost, -1)
+			w.watchClient(5 * time.Second)
+			if w.scrape() != (alertConditions{}) || w.doctorSays() != "" {
+				t.Errorf("after the undrain, the alerts have %+v, and doctor says:\n%s", w.scrape(), w.doctorSays())
+			}
+		})
+	}
+}

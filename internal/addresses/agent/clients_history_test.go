@@ -145,6 +145,7 @@ var pastEvents = []pastEvent{
 		}
 		return 1
 	}},
+	{"forgotten drains", (*history).playForgottenDrains},
 	{"an overload", func(h *history) int {
 		length := time.Duration(pick(h.clientWorld, 10, 45, 120)) * time.Second
 		for end := h.clock + length; h.clock < end && h.broken == ""; h.watchClient(5 * time.Second) {
@@ -154,6 +155,24 @@ var pastEvents = []pastEvent{
 		h.overload = false
 		return len(h.hosts) + 1 + int(length/overloadMoves)
 	}},
+}
+
+// playForgottenDrains upgrades some or all standbys, and undrains them much later.
+func (h *history) playForgottenDrains() int {
+	standbys := h.standbys()
+	forgotten := standbys[h.rng.IntN(len(standbys)):]
+	for _, standby := range forgotten {
+		h.change(standby, drainHost, 1)
+		h.restart(standby, stopAgent, time.Second)
+	}
+	h.watchClient(30 * time.Second)
+	for _, standby := range forgotten {
+		h.change(standby, drainHost, -1)
+	}
+	if h.isCalm() {
+		return 0
+	}
+	return 1
 }
 
 // playSwitchovers lets the primary change some times.
@@ -252,7 +271,7 @@ func (h *history) playLastingFault() {
 // the price of a fault does not depend on what came before, except within the bound.
 // the alerts follow the faults.
 func TestSimulationOfHistories(t *testing.T) {
-	must := []string{"the last move waits", switchovers.name, noAnswer, noStandby, keepsMoving, allIsWell}
+	must := []string{"the last move waits", switchovers.name, noAnswer, noStandby, doctorWarns, keepsMoving, allIsWell}
 	must = append(must, quietWithEquals, quietWithPrimary, quietWithReaders, quietBesideFault, twoPrimaries)
 	for _, fault := range shortFaults {
 		must = append(must, fault.name)
@@ -277,7 +296,7 @@ func eachKindOfCheck(t *testing.T, test func(*testing.T, *clientWorld)) {
 }
 
 func (w *clientWorld) isFlapping() bool {
-	return slices.ContainsFunc(w.hosts, func(h *clientHost) bool { return h.finds(control.Flapping) })
+	return slices.ContainsFunc(w.hosts, func(h *clientHost) bool { return h.loop != nil && h.finds(control.Flapping) })
 }
 
 // moves that have ended an outage do not delay the next one.

@@ -75,7 +75,7 @@ var (
 	vrrpDesc     = prometheus.NewDesc(namespace+"_vrrp_master", "1 while this node is proven to be MASTER of a VRRP instance.", []string{"instance"}, nil)
 	rateDesc     = prometheus.NewDesc(namespace+"_pace", "How many calls per second may begin, of changes or of reads, while a provider throttles a profile.", []string{"provider_ref", "of"}, nil)
 	servedDesc   = prometheus.NewDesc(namespace+"_served", "1 while this node knows that a member has all addresses of a pool, and serves them.", []string{"pool", "domain"}, nil)
-	ableDesc     = prometheus.NewDesc(namespace+"_can_serve", "1 while this node could take the addresses of a pool and serve them, is a replica beside a healthy primary (health.primaryOnly), or is the primary beside two healthy replicas (health.replicasOnly).", []string{"pool"}, nil)
+	ableDesc     = prometheus.NewDesc(namespace+"_can_serve", "1 while this node could take the addresses of a pool and serve them, or is a replica beside a healthy primary (health.primaryOnly). A drained node, and the primary of a pool with health.replicasOnly, have 1 only while another standby could take over.", []string{"pool"}, nil)
 	flappingDesc = prometheus.NewDesc(namespace+"_flapping", "1 while the addresses of a pool keep moving because the service fails on each holder.", []string{"pool", "domain"}, nil)
 	cutDesc      = prometheus.NewDesc(namespace+"_holder_unreachable", "1 while the holder of a pool has stopped answering the probes of a member, although its agent is alive.", []string{"pool", "domain"}, nil)
 	blockedDesc  = prometheus.NewDesc(namespace+"_probe_blocked", "1 while the holder of a pool has never answered the probes of a member, so that a failover waits for the lease.", []string{"pool", "domain"}, nil)
@@ -101,9 +101,9 @@ func (c stateCollector) Collect(to chan<- prometheus.Metric) {
 		send(holdsDesc, gauge(known.Claim.Epoch > 0 && known.Claim.Holder == capture.Holder(s.Node)), k.Pool, k.Address.String(), string(k.Domain))
 	}
 	for p, m := range s.Config.MembershipsOf(s.Node) {
-		if r, isKnown := s.Own[p.Name]; isKnown {
+		if _, isKnown := s.Own[p.Name]; isKnown {
 			send(servedDesc, gauge(len(s.FindOutages(p, m)) == 0), p.Name, string(m.Domain()))
-			send(ableDesc, gauge(s.CountsAsAble(p, r.Report, m.Domain())), p.Name)
+			send(ableDesc, gauge(s.CountsAsAble(p, m)), p.Name)
 			signs := s.FindSigns(p, m)
 			send(flappingDesc, gauge(signs.Flapping), p.Name, string(m.Domain()))
 			send(cutDesc, gauge(signs.HolderUnreachable), p.Name, string(m.Domain()))

@@ -7,7 +7,7 @@ const Linux = "linux"
 // holderOnLAN returns who holds an address on a LAN, as far as this host can know. The priority field of the
 // members is ignored: this host holds the address only while keepalived says that it is MASTER.
 func (d *decider) holderOnLAN(k *keyState, home string) Holder {
-	if home != k.member.Site && !k.member.isDrained(d.Absent) && d.mayAnswer(k) {
+	if home != k.member.Site && !k.member.IsDrained(d.Absent) && d.mayAnswer(k) {
 		return d.self
 	}
 	if k.Claim.Holder == d.self {

@@ -106,7 +106,7 @@ func RankMembers(p *Pool, domain Domain, home string, absent Absent) []RankedMem
 		switch r.LastResort = r.worst(); {
 		case m.Site == home && home != "":
 			r.Bar = BarHome
-		case m.isDrained(absent):
+		case m.IsDrained(absent):
 			r.Bar = BarDrain
 		case m.IsGrouped() && absent.Dead[m.Node]:
 			r.Bar = BarDead
@@ -122,7 +122,8 @@ func compareMembers(a, b *RankedMember) int {
 		cmp.Compare(min(len(a.Bar), 1), min(len(b.Bar), 1)), cmp.Compare(a.weight(), b.weight()), compareRivals(a, b), cmp.Compare(a.Priority, b.Priority))
 }
 
-func (m *Member) isDrained(absent Absent) bool {
+// IsDrained reports whether a command or the configuration has drained the member.
+func (m *Member) IsDrained(absent Absent) bool {
 	return m.IsGrouped() && (m.Drain || absent.Drained[m.Node])
 }
 

@@ -6,7 +6,7 @@ import "slices"
 // takes as long as the routes.
 func (d *decider) prepareForwarding(p *Pool, m *Member, t Target) {
 	mayHold := func(a Address) bool { return p.MayHold(m, d.homeSite(p, a)) }
-	if len(p.RouteTables) == 0 || t.Provider == Linux || m.isDrained(d.Absent) || !slices.ContainsFunc(p.Addresses, mayHold) {
+	if len(p.RouteTables) == 0 || t.Provider == Linux || m.IsDrained(d.Absent) || !slices.ContainsFunc(p.Addresses, mayHold) {
 		return
 	}
 	key := d.forwardingKey(t)

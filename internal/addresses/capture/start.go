@@ -137,7 +137,7 @@ func (d *decider) whyNotRelease(c *candidate) Reason {
 	if !d.now.Before(until) {
 		return Reason{}
 	}
-	if k.member != nil && k.member.isDrained(d.Absent) {
+	if k.member != nil && k.member.IsDrained(d.Absent) {
 		if k.claim.Holder == None {
 			return Reason{}
 		}

@@ -3,7 +3,6 @@ package control
 import (
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/tasuki-io/tasuki/internal/addresses/capture"
 )
@@ -14,7 +13,6 @@ type roles struct {
 	passing   []string
 	declining []string // their check answers no
 	unknown   int      // their agent is silent, or they fail in another way
-	serving   int      // those of passing that are not drained
 }
 
 func (s *State) rolesIn(p *capture.Pool, domain capture.Domain) (r roles) {
@@ -26,17 +24,11 @@ func (s *State) rolesIn(p *capture.Pool, domain capture.Domain) (r roles) {
 			r.declining = append(r.declining, m.Node)
 		default:
 			r.passing = append(r.passing, m.Node)
-			if m.Bar == "" {
-				r.serving++
-			}
 		}
 	}
 	slices.Sort(r.declining)
 	return r
 }
-
-// hasStandby reports whether the service works on a member that could replace the holder.
-func (r roles) hasStandby() bool { return r.serving > 1 }
 
 func (r roles) fitsPrimaryOnly() bool {
 	return r.unknown == 0 && len(r.passing) == 1 && len(r.declining) > 0
@@ -62,20 +54,6 @@ func (s *State) IsInReserve(p *capture.Pool, r capture.Report, domain capture.Do
 	return p.HasPrimary() && len(s.rolesIn(p, domain).passing) > 0
 }
 
-// CountsAsAble returns the metric can_serve of a member. Nobody knows which member of a pool for readers is the primary, so all that
-// answer no count as able while a standby could take over, and none otherwise.
-func (s *State) CountsAsAble(p *capture.Pool, r capture.Report, domain capture.Domain) bool {
-	switch {
-	case r.Change != "":
-		return false
-	case r.Service == "", r.Service == capture.BarDormant:
-		return true
-	case p.IsForReaders():
-		return r.Declines && r.Has != capture.HasAll && s.rolesIn(p, domain).hasStandby()
-	}
-	return s.IsInReserve(p, r, domain)
-}
-
 // adviseOnRole returns a sentence to append to the remedy for a standby whose check answers no, or "". It names a declaration only if the
 // checks of all members fit it.
 func (s *State) adviseOnRole(p *capture.Pool, r capture.Report, domain capture.Domain) string {
@@ -91,18 +69,4 @@ func (s *State) adviseOnRole(p *capture.Pool, r capture.Report, domain capture.D
 		return ". If it is the primary, and only replicas pass the check, write health.replicasOnly: true in the pool"
 	}
 	return ""
-}
-
-// describeMissingStandby returns the finding about a pool for readers in which the primary is in order, but could not replace the holder.
-func (s *State) describeMissingStandby(p *capture.Pool, domain capture.Domain) []Finding {
-	if !p.IsForReaders() {
-		return nil
-	}
-	roles := s.rolesIn(p, domain)
-	if roles.hasStandby() || len(roles.declining) != 1 {
-		return nil
-	}
-	return []Finding{{newReason(CannotTakeOver,
-		"no standby could take over: "+roles.declining[0]+" fails the check as the primary does, and fewer than two replicas can serve",
-		"repair, undrain or add a replica. Or use a check that the primary passes, too, and remove health.replicasOnly", ByPerson, time.Time{}), p.Name}}
 }

@@ -178,13 +178,13 @@ func (s *State) findPoolProblems(p *capture.Pool, m *capture.Member) (findings [
 				s.remedyForDrain(&g, node), ByPerson, time.Time{}), p.Name})
 		}
 	}
-	findings = append(findings, s.describeMissingStandby(p, m.Domain())...)
+	findings = append(findings, s.describeMissingStandby(p, m)...)
 	return append(findings, s.findUnfitMembers(p, m)...)
 }
 
 func (s *State) findUnfitMembers(p *capture.Pool, own *capture.Member) (findings []Finding) {
 	ranked := capture.RankMembers(p, own.Domain(), "", s.absent())
-	isTrial := !slices.ContainsFunc(ranked, func(m capture.RankedMember) bool { return m.Change != capture.BarPolicy && s.isHeard(m.Node) })
+	isTrial := s.onlyObserves(ranked)
 	for _, m := range ranked {
 		code, obstacle := m.Change, s.Own[p.Name].Obstacle
 		if m.Node != s.Node && !s.IsInReserve(p, m.Report, own.Domain()) && (m.Service != capture.BarDormant || m.Has != capture.HasAll) { // other findings describe the service of this host

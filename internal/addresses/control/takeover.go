@@ -1,0 +1,110 @@
+package control
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tasuki-io/tasuki/internal/addresses/capture"
+)
+
+// couldTakeOver reports whether a member would get the addresses and serve them if the holder failed. A replica beside a primary
+// counts, because its database would promote it. Both doctor and the alert depend on this answer.
+func (s *State) couldTakeOver(p *capture.Pool, m capture.RankedMember) bool {
+	switch {
+	case m.Bar != "", m.ShutsDown, m.Change != "", s.isSilent(m.Node):
+		return false
+	case m.Service == "", m.Service == capture.BarDormant:
+		return true
+	}
+	return p.HasPrimary() && s.IsInReserve(p, m.Report, m.Domain())
+}
+
+// isSilent reports whether another agent should be heard in the claims store, and is not.
+func (s *State) isSilent(node string) bool {
+	hasOwnStore := s.Absent.Unheard[node] && !s.Config.Store.IsShared()
+	return node != s.Node && !hasOwnStore && !s.isHeard(node)
+}
+
+// server returns the member that has the addresses. During a drain, that is not the holder yet.
+func (g *group) server() string {
+	holder := g.member(g.holders[0])
+	draining := slices.IndexFunc(g.ranked, func(m capture.RankedMember) bool { return m.Bar == capture.BarDrain && m.Has == capture.HasAll })
+	if holder != nil && holder.Has != capture.HasAll && draining >= 0 {
+		return g.ranked[draining].Node
+	}
+	return string(g.holders[0])
+}
+
+// standbys returns the members that are meant to replace the server.
+func (g *group) standbys() []capture.RankedMember {
+	server := g.server()
+	return slices.DeleteFunc(slices.Clone(g.ranked), func(m capture.RankedMember) bool {
+		return m.Node == server || !g.pool.MayHold(m.Member, g.home)
+	})
+}
+
+// lacksStandby reports whether a group has standbys, of which none could take over. Nobody expects a failover from a single member.
+func (s *State) lacksStandby(g group) bool {
+	standbys := g.standbys()
+	return len(standbys) > 0 && !slices.ContainsFunc(standbys, func(m capture.RankedMember) bool { return s.couldTakeOver(g.pool, m) })
+}
+
+// CountsAsAble returns the metric can_serve of this host. A member that stands aside on purpose raises the alert only while no other
+// one could take over.
+func (s *State) CountsAsAble(p *capture.Pool, own *capture.Member) bool {
+	m := capture.RankedMember{Member: own, Report: s.Own[p.Name].Report} // the store may have an older report
+	if own.IsDrained(s.absent()) {
+		m.Bar = capture.BarDrain
+	}
+	if s.couldTakeOver(p, m) {
+		return true
+	}
+	return s.standsAside(p, m) && !slices.ContainsFunc(s.groupsOf(p, own), s.lacksStandby)
+}
+
+// standsAside reports whether only a drain, a shutdown or its role keeps a member from taking over. Each standby of a pool for readers
+// whose check answers no may be the primary.
+func (s *State) standsAside(p *capture.Pool, m capture.RankedMember) bool {
+	m.Bar, m.ShutsDown = "", false
+	if p.IsForReaders() && m.Declines && m.Has != capture.HasAll {
+		m.Service = ""
+	}
+	return s.couldTakeOver(p, m)
+}
+
+// describeMissingStandby returns the finding about a pool whose next fault would be an outage.
+func (s *State) describeMissingStandby(p *capture.Pool, own *capture.Member) []Finding {
+	groups := s.groupsOf(p, own)
+	i := slices.IndexFunc(groups, s.lacksStandby)
+	if i < 0 || s.onlyObserves(groups[i].ranked) {
+		return nil
+	}
+	g := &groups[i]
+	detail := "no standby could take over: " + s.describeOthers(g, g.server())
+	return []Finding{{newReason(CannotTakeOver, detail, remedyForMissingStandby(g), ByPerson, time.Time{}), p.Name}}
+}
+
+// onlyObserves reports whether no member may act yet, as in a new pool.
+func (s *State) onlyObserves(members []capture.RankedMember) bool {
+	return !slices.ContainsFunc(members, func(m capture.RankedMember) bool { return m.Change != capture.BarPolicy && s.isHeard(m.Node) })
+}
+
+func remedyForMissingStandby(g *group) string {
+	var steps []string
+	for _, m := range g.standbys() {
+		switch {
+		case m.Bar == capture.BarDrain && m.Drain:
+			steps = append(steps, "set maintenance.drain: false for "+m.Node)
+		case m.Bar == capture.BarDrain, m.Bar == "" && m.ShutsDown:
+			steps = append(steps, "run tasuki-agent undrain "+m.Node)
+		}
+	}
+	switch {
+	case len(steps) > 0:
+		return strings.Join(steps, ", and ") + " when the maintenance is over"
+	case g.pool.IsForReaders():
+		return "repair or add a replica. Or use a check that the primary passes, too, and remove health.replicasOnly"
+	}
+	return "repair or add a member"
+}
