@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -18,6 +19,9 @@ import (
 type connection struct {
 	state  string
 	output outputFormat
+
+	firstUse sync.Once
+	waitEnds time.Time // all requests of a command share one wait for the agent
 }
 
 func (c *connection) addFlags(cmd *cobra.Command) *cobra.Command {
@@ -28,7 +32,18 @@ func (c *connection) addFlags(cmd *cobra.Command) *cobra.Command {
 	return cmd
 }
 
-func (c *connection) client() *control.Client { return control.NewClient(control.SocketPath(c.state)) }
+// agentStartTime is how long a command waits for the socket, because a script may have just started the agent.
+const agentStartTime = 5 * time.Second
+
+func (c *connection) client() *control.Client {
+	c.firstUse.Do(func() { c.waitEnds = time.Now().Add(agentStartTime) })
+	return control.NewWaitingClient(control.SocketPath(c.state), c.waitEnds)
+}
+
+// completionClient does not wait for the agent, because a person is typing.
+func (c *connection) completionClient() *control.Client {
+	return control.NewClient(control.SocketPath(c.state))
+}
 
 // printAnswer writes an answer as JSON, or calls table to write it for people.
 func (c *connection) printAnswer(out io.Writer, answer any, table func(io.Writer)) error {

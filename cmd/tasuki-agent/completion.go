@@ -20,7 +20,7 @@ func (c *connection) completeAddress(cmd *cobra.Command, args []string, _ string
 	}
 	ctx, cancel := context.WithTimeout(cmd.Context(), completionTimeout)
 	defer cancel()
-	s, err := c.client().Status(ctx)
+	s, err := c.completionClient().Status(ctx)
 	if err != nil {
 		return cli.NothingToComplete(err)
 	}
@@ -37,7 +37,7 @@ func (c *connection) completeNode(cmd *cobra.Command, args []string, _ string) (
 	}
 	ctx, cancel := context.WithTimeout(cmd.Context(), completionTimeout)
 	defer cancel()
-	s, err := c.client().Status(ctx)
+	s, err := c.completionClient().Status(ctx)
 	if err != nil {
 		return cli.NothingToComplete(err)
 	}
@@ -53,7 +53,7 @@ func (c *connection) completeAction(states ...string) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
 		ctx, cancel := context.WithTimeout(cmd.Context(), completionTimeout)
 		defer cancel()
-		list, err := c.client().Actions(ctx, q)
+		list, err := c.completionClient().Actions(ctx, q)
 		if err != nil {
 			return cli.NothingToComplete(err)
 		}

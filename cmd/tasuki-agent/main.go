@@ -76,6 +76,7 @@ func newRootCommand(stdout, stderr io.Writer) *cobra.Command {
 		Long: `Keep floating IP addresses on exactly one host.
 
 "run" starts the agent of this host. All other commands ask the running agent through its socket in the state directory.
+They wait up to five seconds for an agent that is still starting.
 A command line that begins with a flag, such as "tasuki-agent --config /etc/tasuki --node edge-a", means "run".
 
 ` + exitCodes,

@@ -146,13 +146,17 @@ func (r *rig) startIn(h *Host, program string, args ...string) {
 	h.Agent, r.stop = p, append(r.stop, p.Kill)
 }
 
+func (r *rig) runArguments(h *Host) []string {
+	return []string{"run", "--config", r.configPath(h), "--node", h.Name, "--state", h.State(), "--metrics-bind-address", metricsAddress, "--log-format", "text"}
+}
+
 // startAgents starts the agents of some hosts, or restarts them.
 func (r *rig) startAgents(hosts ...*Host) {
 	for _, h := range hosts {
 		if h.Agent != nil {
 			h.Agent.Stop()
 		}
-		r.startIn(h, r.agent, "run", "--config", r.configPath(h), "--node", h.Name, "--state", h.State(), "--metrics-bind-address", metricsAddress, "--log-format", "text")
+		r.startIn(h, r.agent, r.runArguments(h)...)
 		r.says(h, "status", "Node")
 	}
 }

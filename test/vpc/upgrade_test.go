@@ -42,13 +42,14 @@ func TestMixedPair(t *testing.T) {
 			check(t, released)
 		})
 	}
-	for _, commit := range []string{"264b255", "b699267", "6a356932", "f2e8790d", "d492a874"} {
+	for _, commit := range []string{"264b255", "b699267", "6a356932", "f2e8790d", "d492a874", "863c0d51"} {
 		run(commit, commit, checkMixedPair)
 	}
 	run("f2e8790d-with-a-primary", "f2e8790d", checkMixedPrimary)
 	run("f2e8790d-upgrade-of-a-primary", "f2e8790d", checkUpgradeOfPrimary)
 	run("d492a874-upgrade-of-a-primary", "d492a874", checkUpgradeOfPrimary)
 	run("d492a874-with-a-former-primary", "d492a874", checkMixedFormerPrimary)
+	run("863c0d51-upgrade-steps", "863c0d51", checkUpgradeSteps)
 	t.Parallel()
 }
 

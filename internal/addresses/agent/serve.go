@@ -17,6 +17,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/coreos/go-systemd/v22/daemon"
 	"github.com/gofrs/flock"
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
@@ -35,6 +36,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/addresses/journal"
 	"github.com/tasuki-io/tasuki/internal/addresses/kubernode"
 	"github.com/tasuki-io/tasuki/internal/addresses/lan"
+	"github.com/tasuki-io/tasuki/internal/addresses/outbound"
 	"github.com/tasuki-io/tasuki/internal/addresses/provider"
 	"github.com/tasuki-io/tasuki/internal/addresses/provider/linux"
 	"github.com/tasuki-io/tasuki/internal/addresses/wake"
@@ -154,6 +156,7 @@ func Serve(ctx context.Context, o Options) error {
 		}
 		group.Go(func() error { return serveHTTP(ctx, metrics, &http.Server{Handler: a.monitoringHandler()}) })
 	}
+	notifySystemd(o.Log)
 	group.Go(func() error { return a.Run(ctx) })
 	group.Go(func() error { return a.reloadConfig(ctx, &files, hup) })
 	group.Go(func() error {
@@ -161,6 +164,15 @@ func Serve(ctx context.Context, o Options) error {
 		return serveHTTP(ctx, socket, &http.Server{Handler: server.Handler(), ConnContext: control.WithPeer})
 	})
 	return group.Wait()
+}
+
+// notifySystemd lets "systemctl start" return, once the socket accepts commands. It does not wait for the claims store, so that an outage
+// of the store neither holds up a boot nor makes systemd end the agent.
+func notifySystemd(log *slog.Logger) {
+	const hideFromCommands = true
+	if _, err := daemon.SdNotify(hideFromCommands, daemon.SdNotifyReady); err != nil {
+		log.Warn("systemd cannot be told that the agent has started: let the agent write to NOTIFY_SOCKET", "error", err)
+	}
 }
 
 // configFiles reads the configuration of this host.
@@ -180,6 +192,7 @@ func (f *configFiles) load(ctx context.Context) (*config.Config, error) {
 	if err != nil {
 		return nil, ConfigError{err}
 	}
+	avoidAsSource(c)
 	if c.HasNodeSelector() {
 		f.selectsNodes = true
 		if f.node == nil {
@@ -209,6 +222,18 @@ func (f *configFiles) load(ctx context.Context) (*config.Config, error) {
 		return nil, fmt.Errorf("the configuration names no provider or no NIC for node %s, and the metadata service of the cloud cannot be read: if this host is in no cloud, set providerRef and nicRef: %w", f.Node, err)
 	}
 	return c, c.CompleteFrom(host, f.Node)
+}
+
+// avoidAsSource keeps the calls of the agent away from all addresses that come and go with a pool.
+func avoidAsSource(c *config.Config) {
+	for i := range c.Pools {
+		for _, address := range c.Pools[i].Addresses {
+			outbound.Avoid(address.Addr)
+			for _, private := range address.PrivateAddresses {
+				outbound.Avoid(private.Addr())
+			}
+		}
+	}
 }
 
 func openClaims(c config.ClaimsStore, o Options) (claims.Store, error) {

@@ -25,7 +25,10 @@ func (a *Agent) prepareTraffic() {
 		}
 	}
 	// The pool may have another name now, or be gone.
-	a.traffic.Apply(plan, func(addr netip.Addr) bool { return a.view.MayHaveAddress(addr) || a.view.WasThereBefore(addr) })
+	hasRemoved := a.traffic.Apply(plan, func(addr netip.Addr) bool { return a.view.MayHaveAddress(addr) || a.view.WasThereBefore(addr) })
+	if hasRemoved { // routes may have gone with the address, and the rest of this pass may need onRelease to restore them
+		a.runAddressCommands()
+	}
 }
 
 // lacksOwnAddress reports whether the kernel lacks an address that the journal has on this host, as after a boot.

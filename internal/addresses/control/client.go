@@ -12,6 +12,9 @@ import (
 	"net/url"
 	"path/filepath"
 	"syscall"
+	"time"
+
+	"github.com/tasuki-io/tasuki/internal/addresses/wake"
 )
 
 // SocketPath returns the socket of the agent with a state directory.
@@ -27,12 +30,32 @@ type Client struct {
 }
 
 // NewClient returns a client of the agent that listens at a socket.
-func NewClient(socket string) *Client {
+func NewClient(socket string) *Client { return NewWaitingClient(socket, time.Time{}) }
+
+// NewWaitingClient returns a client that waits until some time for an agent that is still starting.
+func NewWaitingClient(socket string, until time.Time) *Client {
 	c := &Client{socket: socket}
 	c.http.Transport = &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-		return (&net.Dialer{}).DialContext(ctx, "unix", socket)
+		return dialAgent(ctx, socket, until)
 	}}
 	return c
+}
+
+func dialAgent(ctx context.Context, socket string, until time.Time) (net.Conn, error) {
+	for {
+		conn, err := (&net.Dialer{}).DialContext(ctx, "unix", socket)
+		if !isNotListening(err) || time.Now().After(until) {
+			return conn, err
+		}
+		if wake.Sleep(ctx, 50*time.Millisecond) != nil {
+			return nil, err
+		}
+	}
+}
+
+// isNotListening reports whether the socket is missing, or is left over from an agent that was killed.
+func isNotListening(err error) bool {
+	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ECONNREFUSED)
 }
 
 // Status returns what the agent says about itself and its addresses.
@@ -135,7 +158,7 @@ func (c *Client) send(ctx context.Context, method, path string, body []byte, ans
 	}
 	resp, err := c.http.Do(r)
 	switch {
-	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ECONNREFUSED):
+	case isNotListening(err):
 		return fmt.Errorf("no agent answers at %s: start tasuki-agent, or name its state directory with --state", c.socket)
 	case errors.Is(err, fs.ErrPermission):
 		return fmt.Errorf("the agent's socket %s is not open to this user: run as the user of the agent", c.socket)

@@ -105,7 +105,8 @@ func (k *Keeper) LacksAny(addrs []netip.Addr) bool {
 }
 
 // Apply changes the host if the plan is new. The host keeps an address that the plan no longer makes local while stays reports true.
-func (k *Keeper) Apply(plan Plan, stays func(netip.Addr) bool) {
+// Apply reports whether the host has given up an address.
+func (k *Keeper) Apply(plan Plan, stays func(netip.Addr) bool) (hasRemoved bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for addr, before := range k.plan {
@@ -116,6 +117,9 @@ func (k *Keeper) Apply(plan Plan, stays func(netip.Addr) bool) {
 		default:
 			k.logFailure(k.Host.RemoveLocalAddress(addr))
 		}
+		if before.IsLocal() && !plan[addr].IsLocal() {
+			hasRemoved = true
+		}
 		if now := plan[addr]; before.IsLocal() && before.Private.IsValid() && (!now.IsLocal() || now.Private != before.Private) {
 			k.logFailure(k.Host.RemoveLocalAddress(before.Private))
 		}
@@ -124,6 +128,7 @@ func (k *Keeper) Apply(plan Plan, stays func(netip.Addr) bool) {
 		k.plan = plan
 		k.compare()
 	}
+	return hasRemoved
 }
 
 // Repair compares the host with the last plan.

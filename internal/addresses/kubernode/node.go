@@ -25,6 +25,7 @@ import (
 	"k8s.io/client-go/tools/cache"
 	"k8s.io/client-go/tools/clientcmd"
 
+	"github.com/tasuki-io/tasuki/internal/addresses/outbound"
 	"github.com/tasuki-io/tasuki/internal/addresses/wake"
 )
 
@@ -66,6 +67,7 @@ func Watch(ctx context.Context, name string, log *slog.Logger) (*Node, error) {
 	if err != nil {
 		return nil, fmt.Errorf("find the Kubernetes API server: %w", err)
 	}
+	config.Dial = outbound.NewDialer(30 * time.Second).DialContext
 	client, err := dynamic.NewForConfig(config)
 	if err != nil {
 		return nil, err

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/addresses/capture"
+	"github.com/tasuki-io/tasuki/internal/addresses/outbound"
 	"github.com/tasuki-io/tasuki/internal/addresses/wake"
 )
 
@@ -106,7 +107,7 @@ func (p *Prober) record(h *host, missed int) {
 }
 
 func answers(ctx context.Context, addr netip.Addr) bool {
-	conn, err := (&net.Dialer{Timeout: interval}).DialContext(ctx, "tcp", netip.AddrPortFrom(addr, Port).String())
+	conn, err := outbound.NewDialer(interval).DialContext(ctx, "tcp", netip.AddrPortFrom(addr, Port).String())
 	if err == nil {
 		conn.Close()
 	}

@@ -3,11 +3,11 @@ package bucket
 import (
 	"context"
 	"io"
-	"net"
 	"net/http"
 	"strings"
 	"time"
 
+	"github.com/tasuki-io/tasuki/internal/addresses/outbound"
 	"github.com/tasuki-io/tasuki/internal/addresses/wake"
 )
 
@@ -55,7 +55,7 @@ func Put(ctx context.Context, identity *Identity, url, etag, text string) (Answe
 var transport = func() *http.Transport {
 	t := &http.Transport{
 		Proxy:               http.ProxyFromEnvironment,
-		DialContext:         (&net.Dialer{Timeout: 5 * time.Second}).DialContext,
+		DialContext:         outbound.NewDialer(5 * time.Second).DialContext,
 		TLSHandshakeTimeout: 5 * time.Second,
 		IdleConnTimeout:     15 * time.Second,
 		MaxIdleConnsPerHost: 16,

@@ -43,7 +43,7 @@ func (s *Store) connect() (*clientv3.Client, error) {
 		DialTimeout: s.options.Timeout / attemptsPerCall, DialKeepAliveTime: pingInterval, DialKeepAliveTimeout: pingTimeout,
 		MaxUnaryRetries: 1, // the client would also repeat writes
 		Logger:          zap.NewNop(),
-		DialOptions:     []grpc.DialOption{grpc.WithChainUnaryInterceptor(failWithoutConnection)},
+		DialOptions:     []grpc.DialOption{grpc.WithContextDialer(dialMember), grpc.WithChainUnaryInterceptor(failWithoutConnection)},
 	})
 	if err != nil {
 		return nil, err

@@ -11,7 +11,6 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"net"
 	"os"
 	"strings"
 	"time"
@@ -27,6 +26,7 @@ import (
 	"k8s.io/client-go/util/connrotation"
 
 	"github.com/tasuki-io/tasuki/internal/addresses/claims/document"
+	"github.com/tasuki-io/tasuki/internal/addresses/outbound"
 )
 
 // Options say where the claims are.
@@ -75,7 +75,7 @@ func newBackend(config *rest.Config, o Options) (*backend, error) {
 	config.NegotiatedSerializer = serializer.NewCodecFactory(scheme).WithoutConversion()
 	config.GroupVersion = &schema.GroupVersion{Version: "v1"}
 	config.QPS = -1 // a takeover must not wait
-	dialer := connrotation.NewDialer((&net.Dialer{Timeout: document.RequestTimeout}).DialContext)
+	dialer := connrotation.NewDialer(outbound.NewDialer(document.RequestTimeout).DialContext)
 	config.Dial = dialer.DialContext
 	client, err := rest.UnversionedRESTClientFor(config)
 	return &backend{

@@ -3,7 +3,6 @@ package aws
 import (
 	"cmp"
 	"context"
-	"net"
 	"net/http"
 	"net/netip"
 	"net/url"
@@ -14,6 +13,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 
+	"github.com/tasuki-io/tasuki/internal/addresses/outbound"
 	"github.com/tasuki-io/tasuki/internal/addresses/provider"
 )
 
@@ -41,7 +41,7 @@ func (s *session) checkWayOut(ctx context.Context, here *nic, tables map[string]
 		return []provider.Result{provider.Resultf(provider.OutcomeRetry, "", "%s: EC2 shows no route table of %s", subject, here.subnet)}
 	}
 	if resolve == nil {
-		resolve = net.DefaultResolver.LookupNetIP
+		resolve = outbound.Resolver.LookupNetIP
 	}
 	var lost []string
 	for name, endpoints := range map[string][]string{"EC2": {s.endpoint(ctx)}, "the claims store": provider.ScopeOf(ctx).Store} {

@@ -12,6 +12,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/tasuki-io/tasuki/internal/addresses/outbound"
 )
 
 // Wire sends the requests of one session. It counts them, and knows whether the last one can have left this host.
@@ -124,7 +126,7 @@ type conn struct {
 }
 
 func dial(ctx context.Context, network, address string) (net.Conn, error) {
-	c, err := (&net.Dialer{Timeout: 5 * time.Second}).DialContext(ctx, network, address)
+	c, err := outbound.NewDialer(5*time.Second).DialContext(ctx, network, address)
 	if err != nil {
 		return nil, err
 	}

@@ -74,15 +74,17 @@ func removeAddress(a netip.Addr, isMeant func(*netlink.Addr) bool) error {
 	if err != nil {
 		return err
 	}
+	var lostRoutes error // the address has to go in any case
 	for _, p := range present {
 		if !isMeant(&p) {
 			continue
 		}
+		lostRoutes = detachRoutes(a)
 		if err := netlink.AddrDel(&netlink.GenericLink{LinkAttrs: netlink.LinkAttrs{Index: p.LinkIndex}}, &p); err != nil && !errors.Is(err, unix.EADDRNOTAVAIL) {
 			return kernelError(err, "remove %s from interface %d", a, p.LinkIndex)
 		}
 	}
-	return nil
+	return lostRoutes
 }
 
 // findLocalAddress returns an address as each interface has it.

@@ -15,6 +15,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/credentials/endpointcreds"
 	"github.com/aws/aws-sdk-go-v2/feature/ec2/imds"
 	"github.com/aws/smithy-go/logging"
+
+	"github.com/tasuki-io/tasuki/internal/addresses/outbound"
 )
 
 // Load returns the default configuration of the SDK. If neither the caller nor the environment names a region, it is that of the instance.
@@ -23,7 +25,7 @@ func Load(ctx context.Context, region string) (aws.Config, error) {
 	if err != nil {
 		return aws.Config{}, err
 	}
-	return config.LoadDefaultConfig(ctx, config.WithRegion(region), config.WithLogger(logging.Nop{}),
+	return config.LoadDefaultConfig(ctx, config.WithRegion(region), config.WithHTTPClient(newClient()), config.WithLogger(logging.Nop{}),
 		config.WithEC2IMDSRegion(func(o *config.UseEC2IMDSRegion) { o.Client = service }),
 		config.WithEC2RoleCredentialOptions(func(o *ec2rolecreds.Options) { o.Client = service }),
 		config.WithEndpointCredentialOptions(func(o *endpointcreds.Options) { o.HTTPClient = newDirectClient() }), // EKS Pod Identity
@@ -40,5 +42,9 @@ func NewMetadataClient(ctx context.Context) (*imds.Client, error) {
 }
 
 func newDirectClient() *awshttp.BuildableClient {
-	return awshttp.NewBuildableClient().WithTransportOptions(func(t *http.Transport) { t.Proxy = nil })
+	return newClient().WithTransportOptions(func(t *http.Transport) { t.Proxy = nil })
+}
+
+func newClient() *awshttp.BuildableClient {
+	return awshttp.NewBuildableClient().WithDialerOptions(outbound.Configure)
 }
