@@ -9,7 +9,6 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/labels"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
@@ -17,9 +16,9 @@ import (
 
 // draft is the pod that an owner would create next.
 type draft struct {
-	pod      *corev1.Pod // nil if the pod or its owner is gone
+	pod      *corev1.Pod // nil if the pod or its owner is gone, or nothing shows what the owner would create
 	realName string      // that the owner would choose; it is taken while the old pod runs
-	isCopy   bool        // of the running pod, because the template of its owner cannot be read
+	isCopy   bool        // of what its creator wrote in the running pod, because the template of its owner cannot be read
 
 	newRevision string   // of a StatefulSet, if the running pod has another one
 	claims      []string // the PersistentVolumeClaims that its owner would not create again
@@ -35,8 +34,9 @@ func draftSuccessor(ctx context.Context, from client.Reader, key rotation.Succes
 	if !found || owner == nil {
 		return draft{}, err
 	}
-	d := draft{pod: newPod(old.Namespace, *owner, copyOf(&old)), realName: old.Name, isCopy: true}
+	d := draft{realName: old.Name, isCopy: true}
 	if owner.Kind != "StatefulSet" || owner.APIVersion != appsv1.SchemeGroupVersion.String() {
+		d.pod = copyOf(&old, *owner)
 		return d, nil
 	}
 	var set appsv1.StatefulSet
@@ -45,11 +45,13 @@ func draftSuccessor(ctx context.Context, from client.Reader, key rotation.Succes
 		return draft{}, err
 	}
 	d.claims = claimsIn(set.Spec.Template, set.Spec.VolumeClaimTemplates)
-	if !keepsOldRevision(&set, &old) {
-		d.pod, d.isCopy = newPod(old.Namespace, *owner, templateFor(&set, &old)), false
-		if old.Labels[appsv1.StatefulSetRevisionLabel] != set.Status.UpdateRevision {
-			d.newRevision = set.Status.UpdateRevision
-		}
+	if keepsOldRevision(&set, &old) {
+		d.pod = copyOf(&old, *owner)
+		return d, nil
+	}
+	d.pod, d.isCopy = newPod(old.Namespace, *owner, templateFor(&set, &old)), false
+	if old.Labels[appsv1.StatefulSetRevisionLabel] != set.Status.UpdateRevision {
+		d.newRevision = set.Status.UpdateRevision
 	}
 	return d, nil
 }
@@ -85,12 +87,16 @@ func newPod(namespace string, owner metav1.OwnerReference, t corev1.PodTemplateS
 	}}
 }
 
-// copyOf returns a running pod without the fields that the API server refuses in a new one.
-func copyOf(old *corev1.Pod) corev1.PodTemplateSpec {
-	t := corev1.PodTemplateSpec{ObjectMeta: old.ObjectMeta, Spec: old.Spec}
+// copyOf returns a new pod with what the creator of a running one wrote, or nil if that is not known. Admission may refuse in a new pod what
+// others have added since, as EKS does with the annotation of a security group.
+func copyOf(old *corev1.Pod, owner metav1.OwnerReference) *corev1.Pod {
+	t, isKnown := asCreated(old)
+	if !isKnown {
+		return nil
+	}
 	t.Spec.NodeName, t.Spec.EphemeralContainers = "", nil
 	t.Spec.Priority, t.Spec.PreemptionPolicy, t.Spec.Overhead = nil, nil, nil
-	return t
+	return newPod(old.Namespace, owner, t)
 }
 
 // keepsOldRevision reports whether the pod is below the partition of an update.
@@ -106,7 +112,11 @@ func keepsOldRevision(set *appsv1.StatefulSet, pod *corev1.Pod) bool {
 // templateFor returns the template of a StatefulSet with the identity and the volumes of one of its pods.
 func templateFor(set *appsv1.StatefulSet, old *corev1.Pod) corev1.PodTemplateSpec {
 	t := set.Spec.Template
-	t.Labels = labels.Merge(old.Labels, t.Labels)
+	for _, key := range []string{appsv1.StatefulSetPodNameLabel, appsv1.PodIndexLabel, appsv1.StatefulSetRevisionLabel} {
+		if old.Labels[key] != "" {
+			metav1.SetMetaDataLabel(&t.ObjectMeta, key, old.Labels[key])
+		}
+	}
 	t.Spec.Hostname, t.Spec.Subdomain = old.Spec.Hostname, old.Spec.Subdomain
 	isClaimed := func(v corev1.Volume) bool { return isCreatedFrom(set.Spec.VolumeClaimTemplates, v) }
 	t.Spec.Volumes = slices.DeleteFunc(t.Spec.Volumes, isClaimed)

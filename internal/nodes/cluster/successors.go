@@ -77,12 +77,15 @@ func (r *Reading) trySuccessor(ctx context.Context, key rotation.SuccessorOf) (t
 	if lacksRight(err) {
 		return trial{whyUntried: "the right to read their owners is missing"}, nil
 	}
-	if next.pod == nil {
+	if next.pod == nil && !next.isCopy {
 		return trial{}, err
 	}
 	deleted, err := r.findDeletedClaim(ctx, key.Namespace, next.claims)
 	if deleted != "" || err != nil {
 		return trial{Successor: pods.Successor{DeletedClaim: deleted}}, err
+	}
+	if next.pod == nil {
+		return trial{whyUntried: fmt.Sprintf("the managedFields of pod %s/%s do not show what its creator wrote", key.Namespace, key.Pod)}, nil
 	}
 	t, err := askAdmission(ctx, r.DryRuns.creator(ctx, r.Namespace), next)
 	t.NewRevision = next.newRevision
@@ -128,7 +131,7 @@ func askAdmission(ctx context.Context, creator client.Client, next draft) (trial
 		return trial{whyUntried: "the right to create pods in a dry run is missing"}, nil
 	case LacksDryRun(err), isTimeout(err):
 		return trial{whyUntried: err.Error()}, nil
-	case next.isCopy && apierrors.IsInvalid(err) && !IsDenial(err): // a webhook has added something for the second time
+	case next.isCopy && apierrors.IsInvalid(err) && !IsDenial(err): // it lacks a field that somebody else has changed since
 		return trial{whyUntried: err.Error()}, nil
 	case !refusesEveryPod(err):
 		return trial{}, err
