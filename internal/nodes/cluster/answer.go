@@ -87,6 +87,7 @@ func (r *Reading) read(ctx context.Context, nodes []rotation.PodsOn, needs known
 		func() error { return fill(ctx, needs, t.Quotas, r.readQuotas) },
 		func() error { return fill(ctx, needs, t.Volumes, r.readVolumes) },
 		func() error { return fill(ctx, needs, t.OtherNodes, r.readOtherNodes) },
+		func() error { return fill(ctx, needs, t.OtherPools, r.readOtherPools) },
 		func() error { return fill(ctx, needs, t.Peers, r.readPeers) },
 		func() error { return fill(ctx, needs, t.AttachLimits, r.readAttachLimits) },
 		func() error { return fill(ctx, needs, t.DaemonSets, r.readDaemonSet) },

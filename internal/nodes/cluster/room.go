@@ -106,3 +106,14 @@ func (r *Reading) readDaemonSet(ctx context.Context, key place.DaemonSetNamed) (
 	}
 	return &set.Spec.Template.Spec, nil
 }
+
+func (r *Reading) readOtherPools(ctx context.Context, _ rotation.OtherPools) (others []rotation.NodePool, err error) {
+	var list karpv1.NodePoolList
+	err = r.Live.List(ctx, &list)
+	for i := range list.Items {
+		if list.Items[i].Name != r.s.NodePool.Name {
+			others = append(others, NodePoolFrom(&list.Items[i]))
+		}
+	}
+	return others, err
+}

@@ -132,8 +132,6 @@ func (h Hold) options() []string {
 		return []string{"narrow the selector of the budget to the pods of one Deployment or StatefulSet"}
 	case h.isStranded() && !p.Way().Surges && h.pool.WhyNoRoomAfter(h.claim) != "":
 		return []string{"raise spec.limits of the NodePool"}
-	case h.isStranded() && h.pool.SuccessorOf(h.pod).DescribeGrowth(h.pod) != "":
-		return []string{"lower the requests that admission gives the pod", "let the NodePool launch larger nodes"}
 	case h.NeverStarts:
 		return []string{"repair or delete the pod"}
 	case !h.Until.IsZero() && IsJob(h.pod) && h.IsGuess:

@@ -26,7 +26,7 @@ type Blocker struct {
 	// NeverStarts marks a job that does not end because it does not start.
 	NeverStarts bool `json:"-"`
 
-	// Passes marks a budget that is closed only until a pod is back.
+	// Passes marks a blocker that lasts only until a pod is back, such as a closed budget.
 	Passes bool `json:"-"`
 
 	// CordonMayEnd marks a blocker that an operator may remove when it sees a cordon, for example by moving the primary of a database.

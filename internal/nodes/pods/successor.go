@@ -17,6 +17,8 @@ type Successor struct {
 	Refusal string  // what admission says against it
 	Excess  *Excess // if only a ResourceQuota objects, as it does to any further pod when it is full
 
+	NoNode string // why no node would take it, although one would take the old pod
+
 	DeletedClaim string // a PersistentVolumeClaim of it that ends with the old pod
 	NewRevision  string // of a StatefulSet, if the old pod has another one
 
@@ -117,4 +119,9 @@ func DescribeRequests(pod *corev1.Pod) string {
 	}
 	slices.Sort(parts)
 	return cmp.Or(strings.Join(parts, " and "), "nothing")
+}
+
+// WithoutGuess returns what is known of the successor without its dry run.
+func (s Successor) WithoutGuess() Successor {
+	return Successor{DeletedClaim: s.DeletedClaim, NewRevision: s.NewRevision}
 }

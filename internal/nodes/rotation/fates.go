@@ -36,6 +36,12 @@ func (s *Snapshot) DrainOf(p *Policy, c *NodeClaim) (workload.Drain, workload.Cl
 		GivenUp: attempt.GivenUp, NotEvictable: attempt.NotEvictable,
 		Foreseen: s.Reads.Foreseen,
 	}
+	if c.ExpireAfter != nil {
+		d.IsLastWindow = func(now time.Time) bool {
+			last, _ := p.LastChance(c.Life(), now)
+			return !now.Before(last)
+		}
+	}
 	return d, &aroundNode{pool: s, claim: c, stranded: s.strandedIn(d, c)}
 }
 
@@ -94,7 +100,11 @@ func (a *aroundNode) QuotasIn(namespace string) pods.Quotas {
 	return a.pool.Reads.Quotas.Get(QuotasIn(namespace), a.pool.needs)
 }
 
-func (a *aroundNode) SuccessorOf(pod *corev1.Pod) pods.Successor { return a.pool.SuccessorOf(pod) }
+func (a *aroundNode) SuccessorOf(pod *corev1.Pod) pods.Successor {
+	next := a.pool.SuccessorOf(pod)
+	next.NoNode = a.stranded.byDryRun[pods.KeyOf(pod)]
+	return next
+}
 
 func (a *aroundNode) TryHandOver(pod *corev1.Pod, deployment *workload.State) workload.Obstacle {
 	return a.pool.Reads.DryRuns.Get(DryRunOf{pods.KeyOf(pod), deployment.UID}, a.pool.needs)
@@ -111,7 +121,7 @@ func (a *aroundNode) FitsBeside(pod *corev1.Pod) bool {
 		return true
 	}
 	s, node := a.pool, a.claim.NodeName
-	successor, order := new(*s.SuccessorOf(pod).InPlaceOf(pod)), s.orderFor(a.claim)
+	successor, order := new(*s.demandsOn(node)(pod).InPlaceOf(pod)), s.orderFor(a.claim)
 	successor.Name += "/successor"
 	order.Pods = []*corev1.Pod{successor}
 	s.addHosts(&order, node)

@@ -83,7 +83,8 @@ func (s *Snapshot) HeadroomFinding(p *Policy, c *NodeClaim, group ...*Rotation) 
 		return Reason{}, false
 	}
 	inUse := s.inUseWithSurges(group)
-	size := placeholder.Size(s.grownFor(c.NodeName, c.Allocatable), s.arrivingFrom(c.NodeName), p.WholeNodeReservation)
+	next := s.demandsOn(c.NodeName)
+	size := placeholder.Size(s.grownFor(c.NodeName, c.Allocatable, next), s.arrivingFrom(c.NodeName, next), p.WholeNodeReservation)
 	lack, fits := placeholder.CheckLimits(s.NodePool.Limits, inUse, size)
 	if fits {
 		return Reason{}, false

@@ -53,10 +53,14 @@ func (s *Snapshot) placeholdersFor(p *Policy, c *NodeClaim, q request, avoidsDue
 
 // orderFor describes the node of c and its pool.
 func (s *Snapshot) orderFor(c *NodeClaim) placeholder.Order {
+	return s.orderWith(c, s.demandsOn(c.NodeName))
+}
+
+func (s *Snapshot) orderWith(c *NodeClaim, next demands) placeholder.Order {
 	node := s.Nodes[c.NodeName]
 	return placeholder.Order{
-		NodePool: s.NodePool.Name, Claim: c.Name, ClaimUID: c.UID, Pods: s.arrivingFrom(c.NodeName), Volumes: s.places().VolumesFor(s.PodsOn(c.NodeName)),
-		Labels: node.Labels, ClaimLabels: c.Labels, Estimate: s.grownFor(c.NodeName, c.Allocatable), Actual: s.grownFor(c.NodeName, node.Allocatable),
+		NodePool: s.NodePool.Name, Claim: c.Name, ClaimUID: c.UID, Pods: s.arrivingFrom(c.NodeName, next), Volumes: s.places().VolumesFor(s.PodsOn(c.NodeName)),
+		Labels: node.Labels, ClaimLabels: c.Labels, Estimate: s.grownFor(c.NodeName, c.Allocatable, next), Actual: s.grownFor(c.NodeName, node.Allocatable, next),
 		OfClaim: c.Requirements, OfPool: s.NodePool.Requirements, Taints: s.NodePool.Taints, NodeTaints: node.Taints,
 		Others: func(yield func(map[string]string) bool) {
 			for name, other := range s.Nodes {

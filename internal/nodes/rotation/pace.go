@@ -113,7 +113,8 @@ func restIsHeldUp(r *Underway) answer {
 	}
 	draining := slices.DeleteFunc(slices.Clone(r.others), func(o *Rotation) bool { return !o.DrainBegan.IsSet })
 	why := s.WhyNotDrain(p, r.Old, r.now, draining...)
-	if why.Passes { // Karpenter waits for the budget, too
+	isOfPod := func(b pods.Blocker) bool { return b.Kind == "Pod" }
+	if why.Passes && !slices.ContainsFunc(s.BlockersOf(p, r.Old, r.now), isOfPod) { // Karpenter waits for a budget, too
 		why = Reason{Message: s.WorkloadAtRisk(p, r.Old, r.now, draining...)}
 	}
 	expires := r.Old.ExpireAfter != nil && r.hasPassed(r.Old.Deadline().Add(-terms.LongestDrain(r.Old.GracePeriod)))

@@ -44,7 +44,7 @@ func (r *Underway) search() (q place.Search, due bool) {
 // searchFor leaves out stranded pods. They hold up the drain themselves, unless the policy forces it (N-56).
 func (s *Snapshot) searchFor(old string, surges []string) place.Search {
 	stranded := s.StrandedOn(s.ClaimOnNode(old))
-	moving := slices.DeleteFunc(slices.Clone(s.arrivingFrom(old)), func(pod *corev1.Pod) bool { return !pods.NeedsPlace(pod) || stranded.Has(pod) })
+	moving := slices.DeleteFunc(slices.Clone(s.arrivingFrom(old, s.demandsOn(old))), func(pod *corev1.Pod) bool { return !pods.NeedsPlace(pod) || stranded.Has(pod) })
 	return place.Search{Moving: moving, Old: old, Surges: surges, Cluster: s.places()}
 }
 

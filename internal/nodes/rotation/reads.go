@@ -24,6 +24,7 @@ type Reads struct {
 	DryRuns         known.Table[DryRunOf, workload.Obstacle]
 	Successors      known.Table[SuccessorOf, pods.Successor]
 	OtherNodes      known.Table[OtherNodes, []Node]
+	OtherPools      known.Table[OtherPools, []NodePool]
 	Refusals        known.Table[RefusalOf, LaunchRefusal]
 	Unschedulable   known.Table[UnschedulablePods, []*corev1.Pod]
 	OtherController known.Table[OtherController, string] // the name of its pod, or ""
@@ -39,7 +40,7 @@ type Reads struct {
 func (t *Reads) tables() []known.AnyTable {
 	return []known.AnyTable{
 		&t.Pods, &t.Replicas, &t.Workloads, &t.Volumes, &t.OtherNodes, &t.Peers, &t.AttachLimits, &t.DaemonSets, &t.Devices, &t.Refusals, &t.Unschedulable, &t.OtherController,
-		&t.Quotas, &t.DryRuns, &t.Successors,
+		&t.Quotas, &t.DryRuns, &t.Successors, &t.OtherPools,
 	}
 }
 
@@ -74,6 +75,7 @@ type (
 	RefusalOf string // the UID of a placeholder: why Karpenter launches no node for it
 
 	OtherNodes        struct{} // those of the cluster that are not of the pool
+	OtherPools        struct{}
 	UnschedulablePods struct{}
 	OtherController   struct{} // node-rotation-controller, which would write the same annotations
 

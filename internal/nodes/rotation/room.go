@@ -37,6 +37,10 @@ func (s *Snapshot) isAbandoned(pod *corev1.Pod) bool {
 type Stranded struct {
 	Why map[types.NamespacedName]string
 
+	// byDryRun has the pods for whose dry run there is no place, and why. That is "" if another NodePool would launch one. The other fields go by
+	// the running pod then.
+	byDryRun map[types.NamespacedName]string
+
 	last         map[types.NamespacedName]string // also those that can start elsewhere once their node is gone
 	withoutPeers []*corev1.Pod                   // were taken to keep their domains
 }
@@ -53,24 +57,15 @@ func (s *Snapshot) StrandedOn(c *NodeClaim) (st Stranded) {
 	if c == nil || !c.Deleting.IsZero() || len(s.PodsOn(c.NodeName)) == 0 {
 		return st
 	}
-	knowsPeers := func(tied []*corev1.Pod) bool { return len(tied) > 0 && s.Knows(func() { s.places().PeersOf(tied) }) }
-	if st, known := s.Reads.Stranded.Peek(PodsOn(c.NodeName)); known && !knowsPeers(st.withoutPeers) {
+	if st, known := s.Reads.Stranded.Peek(PodsOn(c.NodeName)); known && !s.knowsPeers(st.withoutPeers) {
 		return st
 	}
 	lacking := s.Ask(func() {
-		order := s.orderFor(c)
-		tied := pods.WithTopology(order.Pods)
-		abandoned := slices.ContainsFunc(tied, s.isAbandoned)
-		if abandoned || knowsPeers(tied) {
-			s.addHosts(&order, c.NodeName)
-		} else {
-			st.withoutPeers = tied
-		}
-		st.Why = s.withoutPlace(c, s.withoutNewNode(c, &order))
-		if abandoned { // the old node keeps its domain in a spread (N-293)
-			order.Hosts = append(order.Hosts, s.places().DrainedHost(tied, c.NodeName)...)
-			st.last = s.withoutPlace(c, order.WithoutNewNode())
-			st.Why = s.OnNode(c.NodeName).AddDeadlocked(st.Why, st.Has)
+		st = s.findStranded(c, s.SuccessorOf)
+		unmet := s.unmetDryRuns(c, st)
+		if len(unmet) > 0 {
+			st = s.findStranded(c, s.demandsWithout(unmet))
+			st.byDryRun = unmet
 		}
 	})
 	if len(lacking) == 0 {
@@ -79,15 +74,56 @@ func (s *Snapshot) StrandedOn(c *NodeClaim) (st Stranded) {
 	return st
 }
 
+func (s *Snapshot) knowsPeers(tied []*corev1.Pod) bool {
+	return len(tied) > 0 && s.Knows(func() { s.places().PeersOf(tied) })
+}
+
+func (s *Snapshot) findStranded(c *NodeClaim, next demands) (st Stranded) {
+	order := s.orderWith(c, next)
+	tied := pods.WithTopology(order.Pods)
+	abandoned := slices.ContainsFunc(tied, s.isAbandoned)
+	if abandoned || s.knowsPeers(tied) {
+		s.addHosts(&order, c.NodeName)
+	} else {
+		st.withoutPeers = tied
+	}
+	st.Why = s.withoutPlace(c, order.Pods, s.withoutNewNode(c, &order, next))
+	if abandoned { // the old node keeps its domain in a spread (N-293)
+		order.Hosts = append(order.Hosts, s.places().DrainedHost(tied, c.NodeName)...)
+		st.last = s.withoutPlace(c, order.Pods, order.WithoutNewNode())
+		st.Why = s.OnNode(c.NodeName).AddDeadlocked(st.Why, st.Has)
+	}
+	return st
+}
+
+// unmetDryRuns returns Stranded.byDryRun.
+func (s *Snapshot) unmetDryRuns(c *NodeClaim, st Stranded) map[types.NamespacedName]string {
+	if len(st.Why) == 0 {
+		return nil
+	}
+	unmet := map[types.NamespacedName]string{}
+	for _, pod := range s.PodsOn(c.NodeName) {
+		why := st.Why[pods.KeyOf(pod)]
+		if why == "" || s.SuccessorOf(pod).InPlaceOf(pod) == pod {
+			continue
+		}
+		if s.otherPoolLaunches(pod) {
+			why = ""
+		}
+		unmet[pods.KeyOf(pod)] = why
+	}
+	return unmet
+}
+
 // withoutNewNode returns the pods on the node of c for which the NodePool would launch no node, and why.
-func (s *Snapshot) withoutNewNode(c *NodeClaim, order *placeholder.Order) map[types.NamespacedName]string {
+func (s *Snapshot) withoutNewNode(c *NodeClaim, order *placeholder.Order, next demands) map[types.NamespacedName]string {
 	noRoom := ""
 	if s.Governance.Policy != nil && !s.Governance.Policy.Way().Surges {
 		noRoom = s.WhyNoRoomAfter(c)
 	}
 	found := map[types.NamespacedName]string{}
 	for _, pod := range s.PodsOn(c.NodeName) {
-		why := cmp.Or(s.whyTooLarge(pod), noRoom)
+		why := cmp.Or(s.whyTooLarge(pod, next(pod)), noRoom)
 		if why != "" && workload.AsksForSuccessor(pod) {
 			found[pods.KeyOf(pod)] = why
 		}
@@ -97,12 +133,12 @@ func (s *Snapshot) withoutNewNode(c *NodeClaim, order *placeholder.Order) map[ty
 }
 
 // withoutPlace returns those of the pods that no new node would take which no other node takes, either.
-func (s *Snapshot) withoutPlace(c *NodeClaim, noNewNode map[types.NamespacedName]string) map[types.NamespacedName]string {
+func (s *Snapshot) withoutPlace(c *NodeClaim, arriving []*corev1.Pod, noNewNode map[types.NamespacedName]string) map[types.NamespacedName]string {
 	if len(noNewNode) == 0 {
 		return nil
 	}
 	withDevices := s.OnNode(c.NodeName).WithDevices()
-	q := place.Search{Cluster: s.places(), Old: c.NodeName, Moving: slices.DeleteFunc(slices.Clone(s.arrivingFrom(c.NodeName)), func(pod *corev1.Pod) bool {
+	q := place.Search{Cluster: s.places(), Old: c.NodeName, Moving: slices.DeleteFunc(slices.Clone(arriving), func(pod *corev1.Pod) bool {
 		return noNewNode[pods.KeyOf(pod)] == "" || !pods.NeedsPlace(pod) && !slices.ContainsFunc(withDevices, pods.HasKeyOf(pod))
 	})}
 	stranded := map[types.NamespacedName]string{}

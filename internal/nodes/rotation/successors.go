@@ -8,6 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
@@ -36,26 +37,64 @@ func (s *Snapshot) SuccessorOf(pod *corev1.Pod) pods.Successor {
 	return s.Reads.Successors.Get(key, s.needs)
 }
 
+// demands returns the successor for which a pod gets room.
+type demands func(*corev1.Pod) pods.Successor
+
+// demandsOn goes by the dry runs of the pods of a node, except by those that no node of the pool could meet.
+func (s *Snapshot) demandsOn(node string) demands {
+	isChanged := func(pod *corev1.Pod) bool { return s.SuccessorOf(pod).InPlaceOf(pod) != pod }
+	if !s.triesSuccessors() || !slices.ContainsFunc(s.PodsOn(node), isChanged) {
+		return s.SuccessorOf
+	}
+	return s.demandsWithout(s.StrandedOn(s.ClaimOnNode(node)).byDryRun)
+}
+
+func (s *Snapshot) demandsWithout(unmet map[types.NamespacedName]string) demands {
+	return func(pod *corev1.Pod) pods.Successor {
+		_, isUnmet := unmet[pods.KeyOf(pod)]
+		if isUnmet {
+			return pods.Successor{}
+		}
+		return s.SuccessorOf(pod)
+	}
+}
+
 // arrivingFrom returns the pods of a node, each with what its successor demands. Do not change the result.
-func (s *Snapshot) arrivingFrom(node string) []*corev1.Pod {
+func (s *Snapshot) arrivingFrom(node string, successorOf demands) []*corev1.Pod {
 	if !s.triesSuccessors() {
 		return s.PodsOn(node)
 	}
 	all := slices.Clone(s.PodsOn(node))
 	for i, pod := range all {
-		all[i] = s.SuccessorOf(pod).InPlaceOf(pod)
+		all[i] = successorOf(pod).InPlaceOf(pod)
 	}
 	return all
 }
 
+// otherPoolLaunches reports whether admission only sends the successor of a pod to another NodePool, which can launch a node for it. Then it
+// does not matter whether the real successor gets the same answer.
+func (s *Snapshot) otherPoolLaunches(pod *corev1.Pod) bool {
+	next := s.SuccessorOf(pod)
+	if len(next.Growth(pod)) > 0 { // the sizes of its nodes are not known
+		return false
+	}
+	arriving := []*corev1.Pod{next.InPlaceOf(pod)}
+	return slices.ContainsFunc(s.Reads.OtherPools.Get(OtherPools{}, s.needs), func(other NodePool) bool {
+		order := placeholder.Order{NodePool: other.Name, Pods: arriving, Volumes: s.places().VolumesFor(arriving), OfPool: other.Requirements, Taints: other.Taints}
+		_, hasRoom := placeholder.CheckLimits(other.Limits, other.InUse, placeholder.Sizing{Requests: pods.Requests(pod)})
+		launches := !other.Static && other.Readiness.Status == corev1.ConditionTrue && other.Readiness.DeletionBegan.IsZero()
+		return launches && hasRoom && len(order.WithoutNewNode()) == 0
+	})
+}
+
 // grownFor returns the size of a node after its pods have grown. Otherwise no placeholder would ask for a larger node than the old one (N-42).
-func (s *Snapshot) grownFor(node string, size corev1.ResourceList) corev1.ResourceList {
+func (s *Snapshot) grownFor(node string, size corev1.ResourceList, successorOf demands) corev1.ResourceList {
 	if !s.triesSuccessors() {
 		return size
 	}
 	grown := size.DeepCopy()
 	for _, pod := range s.PodsOn(node) {
-		growth := s.SuccessorOf(pod).Growth(pod)
+		growth := successorOf(pod).Growth(pod)
 		maps.DeleteFunc(growth, func(name corev1.ResourceName, _ resource.Quantity) bool { return !hasResource(size, name) })
 		pods.AddResources(grown, growth)
 	}
@@ -68,8 +107,7 @@ func hasResource(all corev1.ResourceList, name corev1.ResourceName) bool {
 }
 
 // whyTooLarge says why the NodePool can launch no node for the successor of a pod, or returns "". It knows only the sizes of the nodes that exist.
-func (s *Snapshot) whyTooLarge(pod *corev1.Pod) string {
-	next := s.SuccessorOf(pod)
+func (s *Snapshot) whyTooLarge(pod *corev1.Pod, next pods.Successor) string {
 	growth, requests := next.Growth(pod), corev1.ResourceList(nil)
 	if len(growth) > 0 {
 		requests = pods.Requests(next.InPlaceOf(pod))
@@ -115,8 +153,9 @@ func (s *Snapshot) LargeSuccessorFinding(c *NodeClaim) Reason {
 	if !s.triesSuccessors() {
 		return Reason{}
 	}
+	successorOf := s.demandsOn(c.NodeName)
 	for _, pod := range s.PodsOn(c.NodeName) {
-		next := s.SuccessorOf(pod)
+		next := successorOf(pod)
 		for _, name := range slices.Sorted(maps.Keys(next.Growth(pod))) {
 			want, largest := pods.Requests(next.InPlaceOf(pod))[name], s.largestNode(name)
 			if want.Cmp(largest) <= 0 || s.StrandedOn(c).Has(pod) {

@@ -15,11 +15,12 @@ func (j judge) blockersOf(f Fate) (all []pods.Blocker) {
 		all = append(all, j.blockersOfBarePod(f.Pod)...)
 	}
 	why := j.cluster.Stranded()[pods.KeyOf(f.Pod)]
-	if f.PreventsReturn() {
+	passes := why == "" && f.Cause == AwaitsReplica
+	if f.PreventsReturn() || passes {
 		why = f.Why()
 	}
 	if why != "" {
-		all = append(all, pods.Blocker{Kind: "Pod", Name: pods.KeyOf(f.Pod).String(), Owner: workloadOf(f.Pod).String(), Why: why})
+		all = append(all, pods.Blocker{Kind: "Pod", Name: pods.KeyOf(f.Pod).String(), Owner: workloadOf(f.Pod).String(), Why: why, Passes: passes})
 	}
 	return all
 }

@@ -29,6 +29,8 @@ type Drain struct {
 	GivenUp      map[string]string // the Deployments whose successors did not come up beside the old pod, and why
 	NotEvictable map[string]string // the pods that the cluster does not let tasuki evict, and why
 
+	IsLastWindow func(time.Time) bool // of the node; nil means never
+
 	Foreseen *Foreseen // only in a forecast
 }
 
@@ -68,12 +70,12 @@ type Cluster interface {
 
 // Fates returns what happens to each pod of the node (N-182).
 func (d Drain) Fates(c Cluster, now time.Time) Fates {
-	return judge{&d, c, now}.fatesOf(d.On.Pods)
+	return d.judgeAt(c, now).fatesOf(d.On.Pods)
 }
 
 // FateOf returns the entry of Fates for one pod, without the budgets that only all pods together would break.
 func (d Drain) FateOf(c Cluster, pod *corev1.Pod, now time.Time) Fate {
-	return judge{&d, c, now}.fateOf(pod)
+	return d.judgeAt(c, now).fateOf(pod)
 }
 
 // Blockers returns Fates(c, now).Blockers(). It skips the pods that cannot hold up the node, because a forecast asks thousands of times.
@@ -82,7 +84,7 @@ func (d Drain) Blockers(c Cluster, now time.Time) []pods.Blocker {
 	if d.mayLackSuccessors() || len(c.Stranded()) > 0 {
 		doubtful = d.On.Pods
 	}
-	return judge{&d, c, now}.fatesOf(doubtful).Blockers()
+	return d.judgeAt(c, now).fatesOf(doubtful).Blockers()
 }
 
 // mayLackSuccessors reports whether a read or a dry run can show that a pod would not come back.

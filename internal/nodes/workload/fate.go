@@ -32,6 +32,9 @@ type Fate struct {
 	// Blockers say why the pod cannot leave now. It is HeldUp unless all of them pass in a moment.
 	Blockers []pods.Blocker
 
+	// InLastWindow is set if only a dry run holds up the pod, and it is worth a try when its node has no later window (N-323).
+	InLastWindow *Fate
+
 	isWanted bool // somebody wants it handed over, and the drain may do that
 	isForced bool // its node goes even if it is HeldUp
 	guard    guard
@@ -51,7 +54,11 @@ type judge struct {
 	*Drain
 	cluster Cluster
 	now     time.Time
+
+	doubtsDryRun bool // it judges as if no successor had got one
 }
+
+func (d *Drain) judgeAt(c Cluster, now time.Time) judge { return judge{Drain: d, cluster: c, now: now} }
 
 func (j judge) fatesOf(some []*corev1.Pod) Fates {
 	all := make(Fates, len(some))
@@ -63,7 +70,15 @@ func (j judge) fatesOf(some []*corev1.Pod) Fates {
 }
 
 func (j judge) fateOf(pod *corev1.Pod) Fate {
-	f := Fate{Pod: pod, Obstacle: j.obstacleOf(pod), isWanted: j.isWanted(pod), isForced: j.Forces, guard: j.guardOf(pod)}
+	f := j.fateWith(pod, j.obstacleOf(pod))
+	if f.PreventsReturn() {
+		return j.unlessWorthATry(f)
+	}
+	return f
+}
+
+func (j judge) fateWith(pod *corev1.Pod, o Obstacle) Fate {
+	f := Fate{Pod: pod, Obstacle: o, isWanted: j.isWanted(pod), isForced: j.Forces, guard: j.guardOf(pod)}
 	isRefused := j.isEvictionRefused(pod)
 
 	// The pace can end before the turn of a pod that waits for its neighbour. Then an eviction has to work.
@@ -109,7 +124,7 @@ func (j judge) guardOf(pod *corev1.Pod) guard {
 // obstacleOf begins with what would keep the pod away for good.
 func (j judge) obstacleOf(pod *corev1.Pod) Obstacle {
 	if j.Foreseen != nil {
-		foreseen := j.Foreseen.obstacleOf(pod)
+		foreseen := j.Foreseen.obstacleOf(pod, j.doubtsDryRun)
 		if !j.Surges && (foreseen.Cause == NoCause || foreseen.Cause == NeighbourGoesFirst) { // time has run out for the hand-over
 			return Obstacle{Cause: NoSpareNode}
 		}

@@ -60,7 +60,7 @@ func newScene(changes ...func(*scene)) *scene {
 	return c
 }
 
-// N-182
+// N-182, N-323
 func TestFateOfAPod(t *testing.T) {
 	budgetWants := func(n int) func(*scene) {
 		return func(c *scene) {
@@ -118,6 +118,19 @@ func TestFateOfAPod(t *testing.T) {
 			c.others = append(c.others, other)
 		}
 	}
+	window := func(isLast bool) func(*scene) {
+		return func(c *scene) { c.IsLastWindow = func(time.Time) bool { return isLast } }
+	}
+	last, earlier := window(true), window(false)
+	replica := func(other Pod) func(*scene) {
+		return func(c *scene) {
+			c.deployment.Replicas, c.replicas = 2, append(c.replicas, other)
+			c.deployment.SetPods(c.replicas)
+		}
+	}
+	here, elsewhere, drained := replica(Pod{Ready: true, Node: Node{Name: "old"}}), replica(Pod{Ready: true}), replica(Pod{Ready: true, Node: Node{Leaving: true}})
+	starting, crashing := replica(Pod{Since: noon, Revision: "v2"}), replica(Pod{Since: noon, Revision: "v2", BacksOff: true})
+	noNode, updates := func(c *scene) { c.successor.NoNode = "spot" }, func(c *scene) { c.successor.NewRevision = "v2" }
 	for name, want := range map[string]struct {
 		in         *scene
 		route      Route
@@ -168,6 +181,19 @@ func TestFateOfAPod(t *testing.T) {
 		"two replicas":                        {newScene(two), Paced, NotSingle, NoCause},
 		"two replicas without a pace":         {newScene(two, noPace), Evicted, NotSingle, AllOnOneNode},
 		"two that tolerate everything":        {newScene(two, tolerant, budgetWants(1)), LeftToKarpenter, NotSingle, EndsWithNode},
+		"a guess before the last window":      {newScene(refused, earlier), HeldUp, PodRefused, NoCause},
+		"a guess in the last window":          {newScene(refused, last), HandedOver, NoCause, NoCause},
+		"a guess about its node":              {newScene(noNode, last), HandedOver, NoCause, NoCause},
+		"a guess, and no second pod":          {newScene(noNode, last, recreates), HeldUp, NoNodeForIt, NoCause},
+		"a guess, and a replica elsewhere":    {newScene(refused, last, elsewhere, noPace), Evicted, NotSingle, NoCause},
+		"a guess, and a replica that leaves":  {newScene(refused, last, drained), HeldUp, PodRefused, NoCause},
+		"a guess, and replicas take turns":    {newScene(refused, last, here), Paced, NotSingle, NoCause},
+		"a guess, and they go together":       {newScene(refused, last, here, noPace), HeldUp, PodRefused, NoCause},
+		"a guess, and a replica starts":       {newScene(refused, last, starting), Paced, AwaitsReplica, NoCause},
+		"a guess, and a replica crashes":      {newScene(refused, last, crashing), HeldUp, PodRefused, NoCause},
+		"a quota is no guess":                 {newScene(overdrawn, last), HeldUp, QuotaOverdrawn, NoCause},
+		"an update starts":                    {newScene(statefulSet, updates, starting), Paced, AwaitsReplica, NoCause},
+		"an update crashes":                   {newScene(statefulSet, updates, crashing, last), HeldUp, UpdateFails, NoCause},
 		"a pod that is down":                  {newScene(unready), Paced, NotSingle, NoCause},
 		"a move under way goes on":            {newScene(handedOver, two, unready, fullQuota), HandedOver, NoCause, NoCause},
 		"a move that is given up":             {newScene(handedOver, func(c *scene) { c.GivenUp = map[string]string{"Deployment shop/web": "a lock"} }), Paced, GivenUp, GivenUp},
@@ -183,7 +209,7 @@ func TestFateOfAPod(t *testing.T) {
 			t.Errorf("%s: route %d, obstacle %+v and gap %+v; want route %d, cause %d and gap %d", name, got.Route, got.Obstacle, gap, want.route, want.cause, want.gap)
 		}
 		blockers := want.in.Blockers(want.in, noon)
-		if !slices.Equal(blockers, all.Blockers()) || (len(blockers) > 0) != (len(all.Along(HeldUp)) > 0) {
+		if !slices.Equal(blockers, all.Blockers()) || (len(blockers) > 0) != (len(all.Along(HeldUp)) > 0 || got.Cause == AwaitsReplica) {
 			t.Errorf("%s: the short way finds the blockers %v, and the list has %v", name, blockers, all.Blockers())
 		}
 	}

@@ -74,7 +74,7 @@ func (all Fates) Gaps(c Cluster) (gaps []Gap) {
 		if isListed || !serves(f.Pod) {
 			continue
 		}
-		why := f.gapAmong(c.ReplicasOf(f.Pod))
+		why := f.inTheEnd().gapAmong(c.ReplicasOf(f.Pod))
 		if why.Cause != NoCause {
 			gaps = append(gaps, Gap{w, why})
 		}
@@ -87,8 +87,10 @@ func (all Fates) TwoPods() (found []pods.Workload) {
 	if slices.ContainsFunc(all, Fate.keepsNodeForGood) {
 		return nil
 	}
-	for _, pod := range all.Along(HandedOver) {
-		found = append(found, workloadOf(pod))
+	for _, f := range all {
+		if f.inTheEnd().Route == HandedOver {
+			found = append(found, workloadOf(f.Pod))
+		}
 	}
 	return found
 }
@@ -96,14 +98,14 @@ func (all Fates) TwoPods() (found []pods.Workload) {
 // keepsNodeForGood reports whether only a person can end what holds up the pod.
 func (f Fate) keepsNodeForGood() bool {
 	stays := func(b pods.Blocker) bool { return !b.Passes && !b.Ends }
-	return !f.isForced && slices.ContainsFunc(f.Blockers, stays)
+	return !f.isForced && slices.ContainsFunc(f.inTheEnd().Blockers, stays)
 }
 
 // gapAmong returns why the workload of the pod has no ready one for a moment, or no cause.
 func (f Fate) gapAmong(replicas []Pod) Obstacle {
 	servesElsewhere := func(r Pod) bool { return r.Ready && r.Node.Name != f.Pod.Spec.NodeName }
 	switch {
-	case slices.ContainsFunc(replicas, servesElsewhere):
+	case slices.ContainsFunc(replicas, servesElsewhere), f.Cause == AwaitsReplica:
 		return Obstacle{}
 	case f.Route == HandedOver && pods.ToleratesCordon(f.Pod):
 		return Obstacle{Cause: ToleratesCordon}
@@ -125,4 +127,8 @@ func (f Fate) leavesInTurns() bool {
 		return f.Route == Paced
 	}
 	return f.guard == budgetKeepsAPod && f.Route != HeldUp
+}
+
+func (all Fates) awaitsReplica(pod *corev1.Pod) bool {
+	return slices.ContainsFunc(all, func(f Fate) bool { return f.Pod == pod && f.Cause == AwaitsReplica })
 }

@@ -46,7 +46,7 @@ func (d Drain) Next(c MovingCluster, now time.Time) []Outlook {
 }
 
 func (d *Drain) handOversOf(leaving []*corev1.Pod, c MovingCluster, now time.Time) *handOvers {
-	h := &handOvers{Drain: d, cluster: c, now: now, fates: judge{d, c, now}.fatesOf(leaving), budgets: slices.Clone(d.On.Budgets)}
+	h := &handOvers{Drain: d, cluster: c, now: now, fates: d.judgeAt(c, now).fatesOf(leaving), budgets: slices.Clone(d.On.Budgets)}
 	for _, pod := range d.On.Pods {
 		if pods.IsHandedOver(pod) && !pods.HasFinished(pod) {
 			h.doubled = append(h.doubled, pod)

@@ -1,5 +1,9 @@
 package workload
 
+import (
+	"slices"
+)
+
 // Cause says why a pod gets no successor before it leaves.
 type Cause int
 
@@ -28,6 +32,8 @@ const (
 	QuotaOverdrawn  // the same with a quota
 	ClaimIsDeleted  // the same with a PersistentVolumeClaim
 	UpdateFails     // it would come back in a revision of its StatefulSet that does not start
+	NoNodeForIt     // admission gives its successor demands that no node meets
+	AwaitsReplica   // its successor is in doubt, so it stays until another replica has started
 	GivenUp         // its successor did not come in this attempt
 	ToleratesCordon // it is handed over, but that can be in vain
 )
@@ -54,6 +60,8 @@ var causes = map[Cause]struct{ why, remedy string }{
 	QuotaOverdrawn:     {"a ResourceQuota has no room for its successor even when it is gone", "raise the quota to what it and the other pods need"},
 	ClaimIsDeleted:     {"its PersistentVolumeClaim is being deleted, so it would not come back", "save its data, and give the workload another claim"},
 	UpdateFails:        {"its successor would get a revision that has not started", "if the update of the StatefulSet hangs, repair or undo it"},
+	NoNodeForIt:        {"admission changes its successor so that it would get no node", "change what admission gives the pod, or let a NodePool launch such a node"},
+	AwaitsReplica:      {"it is the last ready pod of its workload, and waits until another one has started", ""},
 	GivenUp:            {"its successor did not come up beside it", ""},
 	ToleratesCordon:    {"only if its successor lands on the old node, whose cordon it tolerates", "let it tolerate only the taints that it needs"},
 }
@@ -74,7 +82,7 @@ func (o Obstacle) Why() string {
 
 // PreventsReturn reports whether the pod would get no successor even after its eviction. Such a pod holds up its node.
 func (o Obstacle) PreventsReturn() bool {
-	return o.Cause == PodRefused || o.Cause == QuotaOverdrawn || o.Cause == ClaimIsDeleted || o.Cause == UpdateFails
+	return slices.Contains([]Cause{PodRefused, QuotaOverdrawn, ClaimIsDeleted, UpdateFails, NoNodeForIt}, o.Cause)
 }
 
 // Remedy returns what removes the obstacle, or "" if nothing does.

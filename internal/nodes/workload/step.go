@@ -46,8 +46,10 @@ type Step struct {
 
 // Left returns the pods that still have to move, by name. It leaves to Karpenter what may not be evicted, and what has come to the node in spite of
 // the cordon, because that would come back.
-func (p Pace) Left() (left []*corev1.Pod) {
-	for _, pod := range p.Fates().Along(Paced) {
+func (p Pace) Left() []*corev1.Pod { return p.leftOf(p.Fates()) }
+
+func (p Pace) leftOf(fates Fates) (left []*corev1.Pod) {
+	for _, pod := range fates.Along(Paced) {
 		if !pod.CreationTimestamp.After(p.Began) {
 			left = append(left, pod)
 		}
@@ -61,7 +63,8 @@ func (p Pace) Left() (left []*corev1.Pod) {
 // Next chooses the pods of the first tier that can go now.
 func (p Pace) Next() Step {
 	byTier := make([][]*corev1.Pod, criticalSingles+1)
-	for _, pod := range p.Left() {
+	fates := p.Fates()
+	for _, pod := range p.leftOf(fates) {
 		t := p.tierOf(pod)
 		byTier[t] = append(byTier[t], pod)
 	}
@@ -72,7 +75,7 @@ func (p Pace) Next() Step {
 	if why := p.whyTierWaits(first); len(why) > 0 {
 		return Step{WaitsFor: why}
 	}
-	step := p.takeAllowed(byTier[first])
+	step := p.takeAllowed(byTier[first], fates)
 	if first == singles || first == criticalSingles {
 		step.Pods = p.oneFirst(step.Pods)
 	}
@@ -121,12 +124,15 @@ func (p Pace) oneFirst(all []*corev1.Pod) (step []*corev1.Pod) {
 }
 
 // takeAllowed returns as many of the pods as their PodDisruptionBudgets allow, or else the steps of their workloads.
-func (p Pace) takeAllowed(all []*corev1.Pod) (step Step) {
+func (p Pace) takeAllowed(all []*corev1.Pod, fates Fates) (step Step) {
 	budgets, spare, leaving := slices.Clone(p.On.Budgets), map[pods.Workload]int{}, p.Leaving()
 	for _, pod := range all {
 		var why []string
 		for _, b := range pods.EvictionBlockers([]*corev1.Pod{pod}, budgets, p.Now) {
 			why = append(why, b.String())
+		}
+		if fates.awaitsReplica(pod) {
+			why = append(why, fmt.Sprintf("pod %s waits until another pod of %s has started", pods.KeyOf(pod), workloadOf(pod)))
 		}
 		budget := slices.IndexFunc(budgets, func(b pods.Budget) bool { return b.Selects(pod) })
 		switch e, ok := p.entryOf(pod); {

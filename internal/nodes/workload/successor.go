@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"cmp"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -22,7 +23,10 @@ func (j judge) obstacleToReturn(pod *corev1.Pod) Obstacle {
 		return Obstacle{}
 	}
 	next := j.cluster.SuccessorOf(pod)
-	short, failure := j.quotasAfterOthers(pod, next).ShortageAfter(pod, next), j.failureOf(pod, next.NewRevision)
+	if j.doubtsDryRun {
+		next = next.WithoutGuess()
+	}
+	short := j.quotasAfterOthers(pod, next).ShortageAfter(pod, next)
 	switch {
 	case next.Refusal != "":
 		return Obstacle{PodRefused, next.Refusal}
@@ -30,10 +34,10 @@ func (j judge) obstacleToReturn(pod *corev1.Pod) Obstacle {
 		return Obstacle{ClaimIsDeleted, next.DeletedClaim}
 	case short.Quota != "":
 		return Obstacle{QuotaOverdrawn, short.Numbers}
-	case failure != "":
-		return Obstacle{UpdateFails, failure}
+	case next.NoNode != "":
+		return Obstacle{NoNodeForIt, next.NoNode}
 	}
-	return Obstacle{}
+	return j.obstacleInUpdate(pod, next.NewRevision)
 }
 
 // quotasAfterOthers adds the growth of the other successors of the node. If the sum is too much, each pod that grows shows that.
@@ -50,26 +54,31 @@ func (j judge) quotasAfterOthers(pod *corev1.Pod, next pods.Successor) pods.Quot
 	return quotas
 }
 
-// failureOf says why a revision of the pod's workload has not started. It is "" if one of its pods is ready. A pod that may still start
-// gets the benefit of the doubt, unless the workload has only one ready pod.
-func (j judge) failureOf(pod *corev1.Pod, revision string) (why string) {
+// obstacleInUpdate returns an obstacle if a revision of the pod's workload has pods, but no ready one. While they may still start, only the last
+// ready pod of the workload waits for them.
+func (j judge) obstacleInUpdate(pod *corev1.Pod, revision string) Obstacle {
 	if revision == "" {
-		return ""
+		return Obstacle{}
 	}
 	w := j.cluster.Workload(workloadOf(pod), true)
 	if w == nil {
-		return ""
+		return Obstacle{}
 	}
+	var failure, start Obstacle
 	for _, p := range w.Pods {
+		if p.Revision != revision || p.Terminating {
+			continue
+		}
 		switch {
-		case p.Revision != revision, p.Terminating, p.IsOnItsWay(j.now) && w.Ready > 1:
 		case p.Ready:
-			return ""
-		default:
-			why = "pod " + p.Name + ": " + p.Why
+			return Obstacle{}
+		case !p.IsOnItsWay(j.now):
+			failure = Obstacle{UpdateFails, "pod " + p.Name + ": " + p.Why}
+		case w.Ready <= 1:
+			start = Obstacle{AwaitsReplica, "pod " + p.Name + ": " + p.Why}
 		}
 	}
-	return why
+	return cmp.Or(failure, start)
 }
 
 // obstacleInAdmission returns what admission or a quota says against a second pod.
