@@ -14,6 +14,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
 func waitingPlaceholder() *corev1.Pod {
@@ -93,7 +94,7 @@ func TestFallbackWithAGracePeriodOfADay(t *testing.T) {
 	policy, c := cluster.ReadPolicy(webPolicy(), now), cluster.NodeClaimFrom(claim("a", 0, nil))
 	policy.ForcefulFallback, c.GracePeriod = true, new(24*time.Hour)
 	for left, want := range map[time.Duration]bool{21*time.Hour + 40*time.Minute: false, 77 * time.Minute: false, 76 * time.Minute: true} {
-		if got := !policy.WayFor(&c, c.Deadline().Add(-left)).Surges; got != want {
+		if got := !new(rotation.Snapshot).WayFor(policy, &c, c.Deadline().Add(-left)).Surges; got != want {
 			t.Errorf("%s before the deadline, the surge is skipped: %t", left, got)
 		}
 	}

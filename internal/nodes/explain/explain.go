@@ -317,7 +317,7 @@ func ageNumbers(p *rotation.Policy, c *rotation.NodeClaim, now time.Time) []rota
 // headroomReasons returns one reason if the limits of the NodePool leave no room for the surge, else none.
 func headroomReasons(s *rotation.Snapshot, p *rotation.Policy, c *rotation.NodeClaim, now time.Time) []rotation.Reason {
 	f, short := s.HeadroomFinding(p, c)
-	if !short || !p.WayFor(c, now).Surges {
+	if !short || !s.WayFor(p, c, now).Surges {
 		return nil
 	}
 	return []rotation.Reason{{Code: reason.InsufficientHeadroom, Message: f.String(), Numbers: f.Numbers}}

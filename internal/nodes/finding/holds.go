@@ -53,7 +53,7 @@ func HoldsOn(s *rotation.Snapshot, c *rotation.NodeClaim, now time.Time) (all []
 // MissedHandOver reports whether pods hold up a node only because it is too late for a surge, and so for their hand-over (N-81).
 func MissedHandOver(s *rotation.Snapshot, c *rotation.NodeClaim, now time.Time) bool {
 	p := s.Governance.Policy
-	return p.WayFor(c, now) != p.Way() && len(s.BlockersOf(p, c, now)) > 0 && len(s.BlockersOf(p.WithoutFallback(), c, now)) == 0
+	return s.WayFor(p, c, now) != p.Way() && len(s.BlockersOf(p, c, now)) > 0 && len(s.BlockersOf(p.WithoutFallback(), c, now)) == 0
 }
 
 func (h *Hold) findPod(on *pods.OnNode) {

@@ -365,7 +365,7 @@ func (f *forecast) nextCandidate(now time.Time) (first *simulatedClaim, changes 
 
 // missedHandOver reports whether a node that was eligible is held up now, because its time for a surge is over.
 func (f *forecast) missedHandOver(c *simulatedClaim, now time.Time) bool {
-	if f.policy.WayFor(&c.NodeClaim, now).Surges || !f.policy.Way().Surges {
+	if f.pool.WayFor(f.policy, &c.NodeClaim, now).Surges || !f.policy.Way().Surges {
 		return false
 	}
 	s := f.pool

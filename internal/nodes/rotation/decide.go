@@ -268,7 +268,7 @@ func (s *Snapshot) decideStart(p *Policy, v PoolSurvey, group []*Rotation, now t
 		d.Warnings = append(d.Warnings, refusalWarning(s.whyPlaceholderRefused(v.refused[0].Name)))
 	}
 	if r.Way.Surges {
-		d.Wake = times.EarlierOf(d.Wake, p.fallbackFrom(c))
+		d.Wake = times.EarlierOf(d.Wake, p.nextFallback(c, now))
 	}
 	d.Wake = times.EarlierOf(d.Wake, v.Next) // another NodeClaim may become the candidate
 	return d

@@ -54,7 +54,7 @@ func (s *Snapshot) FatesOn(p *Policy, c *NodeClaim, now time.Time) workload.Fate
 // BlockersOf returns what holds up a rotation of c that starts now.
 func (s *Snapshot) BlockersOf(p *Policy, c *NodeClaim, now time.Time) []pods.Blocker {
 	d, cluster := s.DrainOf(p, c)
-	way := p.WayFor(c, now)
+	way := s.WayFor(p, c, now)
 	if d.Paces = way.Paced; d.Surges && !way.Surges { // a fallback hands over no pod, so no budget opens (N-81)
 		d.Surges = s.beganWithSurge(c)
 	}

@@ -108,7 +108,7 @@ func (s *Snapshot) startAnother(p *Policy, group []*Rotation, now time.Time) Dec
 	if s.askAboutCandidates(p, v, group, now) {
 		return Decision{}
 	}
-	if c := v.First(); c != nil && !p.WayFor(c, now).Surges { // it would be drained at once
+	if c := v.First(); c != nil && !s.WayFor(p, c, now).Surges { // it would be drained at once
 		return Decision{}
 	}
 	return s.decideStart(p, v, group, now)

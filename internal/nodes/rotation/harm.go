@@ -15,7 +15,7 @@ import (
 // ready pods (N-29). Such a node is left for later as long as it has another chance. The pods of the rotations in ahead move first.
 func (s *Snapshot) WhyNotDrain(p *Policy, c *NodeClaim, now time.Time, ahead ...*Rotation) Reason {
 	blockers := s.BlockersOf(p, c, now)
-	if len(blockers) > 0 && p.WayFor(c, now).Paced && s.podsMoveBeside(ahead) { // they keep the budgets closed most of the time
+	if len(blockers) > 0 && s.WayFor(p, c, now).Paced && s.podsMoveBeside(ahead) { // they keep the budgets closed most of the time
 		blockers = pods.Lasting(blockers)
 	}
 	r := Reason{Code: reason.DrainBlocked, Passes: len(pods.Lasting(blockers)) == 0}
@@ -57,7 +57,7 @@ func (s *Snapshot) WorkloadAtRisk(p *Policy, c *NodeClaim, now time.Time, ahead 
 	if len(d.On.Budgets)+len(d.On.Unguarded) == 0 {
 		return ""
 	}
-	if p.WayFor(c, now).Paced {
+	if s.WayFor(p, c, now).Paced {
 		return d.WhyTooFewAreUp(func(r workload.Pod) bool {
 			if othersMove {
 				return !r.IsBroken(now)

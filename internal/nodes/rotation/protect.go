@@ -214,7 +214,7 @@ func (p *Protection) Judge(node string) {
 	} else if c != nil {
 		why := s.WhyNotDrain(policy, c, p.now)
 		_, lacksRoom := s.HeadroomFinding(policy, c)
-		o.isHeldUp = why.Applies() && !why.passesBeside(len(s.Elsewhere) > 0) || lacksRoom && policy.WayFor(c, p.now).Surges
+		o.isHeldUp = why.Applies() && !why.passesBeside(len(s.Elsewhere) > 0) || lacksRoom && s.WayFor(policy, c, p.now).Surges
 	}
 	if p.pool.storedPurpose(s.Nodes[node]) == ForReplicas {
 		o.isShort = s.runsShortWorkload(node)

@@ -83,7 +83,7 @@ func (r *Underway) Decide() (d Decision) {
 
 // newRotation returns a rotation of c that has no anchor yet.
 func (s *Snapshot) newRotation(p *Policy, c *NodeClaim, group []*Rotation, now time.Time) *Underway {
-	r := &Rotation{Old: c, node: c.NodeName, Way: p.WayFor(c, now)}
+	r := &Rotation{Old: c, node: c.NodeName, Way: s.WayFor(p, c, now)}
 	r.Record = record.Record{Slot: 1, Claim: c.Name, Mode: r.Way.mode, Announced: record.ReadStamp(s.Nodes[c.NodeName].Annotations, record.AnnotationLeavingAt)}
 	for r.Slot.Claim(s.NodePool.Annotations) != "" {
 		r.Slot++

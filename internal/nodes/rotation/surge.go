@@ -49,7 +49,8 @@ func (r *Underway) continueSurge(d Decision) Decision {
 const noticeTime = 30 * time.Second
 
 func placeholderIsRefused(r *Underway) answer {
-	if why := r.Pool.whyPlaceholderRefused(r.Claim); why != "" {
+	why := r.Pool.whyPlaceholderRefused(r.Claim)
+	if why != "" && r.Way.Surges {
 		return answer{verdict: takeBack, why: Reason{Code: reason.WriteFailed, Message: why}}
 	}
 	return answer{}

@@ -1,6 +1,7 @@
 package rotation
 
 import (
+	"slices"
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
@@ -43,20 +44,44 @@ func (p *Policy) Way() Way {
 }
 
 // WayFor returns the way of a rotation of c that starts now.
-func (p *Policy) WayFor(c *NodeClaim, now time.Time) Way {
-	if times.HasPassed(p.fallbackFrom(c), now) {
+func (s *Snapshot) WayFor(p *Policy, c *NodeClaim, now time.Time) Way {
+	ifNoSurge, always := p.fallbackFrom(c)
+	if times.HasPassed(always, now) || times.HasPassed(ifNoSurge, now) && s.getsNoSurge(p, c) {
 		return p.wayOf(record.ModeFallback)
 	}
 	return p.Way()
 }
 
-// fallbackFrom returns from when c is too close to its deadline for a surge (N-81), or the zero time. The drain counts with at most one hour: with
-// a grace period of a day, a surge still has time on the last day.
-func (p *Policy) fallbackFrom(c *NodeClaim) time.Time {
-	if !p.ForcefulFallback || p.Surgeless || c.ExpireAfter == nil {
-		return time.Time{}
+// getsNoSurge reports whether the limits, admission or its last attempt show that c gets no new node first.
+func (s *Snapshot) getsNoSurge(p *Policy, c *NodeClaim) bool {
+	if slices.Contains(record.ActiveClaims(s.NodePool.Annotations), c.Name) { // its own surge may have filled the limits
+		return !s.beganWithSurge(c)
 	}
-	return c.Deadline().Add(1 - times.AddDurations(p.ReadyTimeout, min(terms.LongestDrain(c.GracePeriod), terms.LongestDrain(nil))))
+	_, lacksRoom := s.HeadroomFinding(p, c)
+	failedBeforeMoves := c.RotationState() == record.StateFailed && !s.LifeOf(c).IsHalfEmpty
+	return lacksRoom || failedBeforeMoves || s.whyPlaceholderRefused(c.Name) != ""
+}
+
+// fallbackFrom returns from when c is drained without a surge (N-81): if it gets none, and in any case. For the second time the drain counts with at
+// most one hour: with a grace period of a day, a surge still has time on the last day. Both are zero without forcefulFallback.
+func (p *Policy) fallbackFrom(c *NodeClaim) (ifNoSurge, always time.Time) {
+	if !p.ForcefulFallback || p.Surgeless || c.ExpireAfter == nil {
+		return time.Time{}, time.Time{}
+	}
+	before := func(drain time.Duration) time.Time {
+		return c.Deadline().Add(1 - times.AddDurations(p.ReadyTimeout, drain))
+	}
+	drain := terms.LongestDrain(c.GracePeriod)
+	return before(drain), before(min(drain, terms.LongestDrain(nil)))
+}
+
+// nextFallback returns the next of these times.
+func (p *Policy) nextFallback(c *NodeClaim, now time.Time) time.Time {
+	ifNoSurge, always := p.fallbackFrom(c)
+	if now.Before(ifNoSurge) {
+		return ifNoSurge
+	}
+	return always
 }
 
 // WithoutPace returns a copy of the policy that leaves the whole drain to Karpenter.

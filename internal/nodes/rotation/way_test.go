@@ -1,0 +1,43 @@
+package rotation_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
+	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	. "github.com/tasuki-io/tasuki/test/poolmodel"
+)
+
+// The node has a grace period of a day, and expires after its window has closed (N-81).
+func TestFallbackOfANodeWithoutASurge(t *testing.T) {
+	atLimit := func(w *World) {
+		w.NodePool.Limits, w.NodePool.InUse = ResourceList("nodes", "1"), ResourceList("nodes", "1")
+	}
+	for name, tt := range map[string]struct {
+		change func(*World)
+		left   time.Duration
+		want   string
+	}{
+		"it can get one":        {func(*World) {}, 12 * time.Hour, record.ModeSurge},
+		"the limit":             {atLimit, 12 * time.Hour, record.ModeFallback},
+		"the same, a day early": {atLimit, 25 * time.Hour, ""},
+		"a failed launch":       {func(w *World) { w.MarkFailed("blue-0", w.Now.Add(-Day)) }, 12 * time.Hour, record.ModeFallback},
+		"admission":             {func(w *World) { w.RefusedPods = map[string]PodRefusal{placeholder.Name("blue-0"): {Message: "no"}} }, 12 * time.Hour, record.ModeFallback},
+	} {
+		w := NewPoolWithDueNodes(t, 1, 1)
+		c := w.ClaimNamed("blue-0")
+		w.Governance.Policy.ForcefulFallback, c.GracePeriod, c.Created = true, new(Day), w.Now.Add(tt.left-*c.ExpireAfter)
+		tt.change(w)
+		got := ""
+		for _, st := range w.Decide().Plan {
+			if st.Act == ActClaimAnchor {
+				got = st.Facts.Mode
+			}
+		}
+		if got != tt.want {
+			t.Errorf("%s: the mode is %q, want %q", name, got, tt.want)
+		}
+	}
+}
