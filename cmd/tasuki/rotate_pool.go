@@ -112,7 +112,7 @@ func (r *poolRequest) mark(ctx context.Context, to client.Writer, s *rotation.Sn
 			step, err := request.RequestRotation(*s, c.Name, r.request, r.user, time.Now())
 			if err != nil {
 				r.failed = append(r.failed, refusal(err))
-			} else if err := controller.WriteAnnotations(ctx, to, step); err != nil {
+			} else if err := controller.WriteAnnotations(ctx, to, request.ForAllBefore(s, step, r.before)); err != nil {
 				r.failed = append(r.failed, err)
 			} else {
 				r.written[c.Name] = true

@@ -55,7 +55,24 @@ func RequestRotation(s rotation.Snapshot, name, request, by string, now time.Tim
 		return rotation.Step{}, fmt.Errorf("NodeClaim %s is already requested (%s=%s, by %s): kubectl annotate nodeclaim %s %s- takes that back",
 			name, strings.TrimPrefix(record.AnnotationRequested, record.Prefix), earlier, cmp.Or(c.Annotations[record.AnnotationRequestedBy], "somebody"), name, record.AnnotationRequested)
 	}
-	return rotation.Step{On: c.Object, Set: map[string]string{record.AnnotationRequested: request, record.AnnotationRequestedBy: by}}, nil
+	return rotation.Step{
+		On: c.Object, Set: map[string]string{record.AnnotationRequested: request, record.AnnotationRequestedBy: by},
+		Clear: record.KeysPresent(c.Annotations, record.AnnotationRequestedUpTo),
+	}, nil
+}
+
+// ForAllBefore makes the step of RequestRotation a part of a request for all NodeClaims that were created before a time. The controller can begin
+// after the first write, and has to know the others by then, or it would move pods to them (N-47).
+func ForAllBefore(s *rotation.Snapshot, step rotation.Step, before time.Time) rotation.Step {
+	var youngest time.Time
+	for i := range s.NodeClaims {
+		if s.NodeClaims[i].Created.Before(before) {
+			youngest = times.LaterOf(youngest, s.NodeClaims[i].Created)
+		}
+	}
+	step.Set, step.Clear = maps.Clone(step.Set), nil
+	step.Set[record.AnnotationRequestedUpTo] = times.FormatTime(youngest)
+	return step
 }
 
 // CheckRequests returns an error if no request for a node of the pool could take effect.

@@ -24,8 +24,9 @@ func (r *Underway) nodesToAvoid() (nodes []Node) {
 	for i := range r.Pool.NodeClaims {
 		c := &r.Pool.NodeClaims[i]
 		n, registered := r.Pool.Nodes[c.NodeName]
+		isWanted := r.Pool.wantsReplaced(r.policy, c, r.now) || r.Old.isRequestedWith(c)
 		// With an ageThreshold below the time that a node needs to start, the surge node itself is due.
-		isDue := r.Pool.wantsReplaced(r.policy, c, r.now) && c.Name != r.Claim && !c.CreatedDuring(r.start()) && !n.optsOut()
+		isDue := isWanted && c.Name != r.Claim && !c.CreatedDuring(r.start()) && !n.optsOut()
 		takesPods := registered && c.Deleting.IsZero() && !n.Unschedulable
 		// Karpenter does not count on a tainted node. It would buy another one for the pods of a drain, also of a stuck one.
 		isInUse := r.otherUserOfClaim(c) != "" || !slices.Contains([]string{"", r.Claim, c.Name}, n.protectedFor())
@@ -69,7 +70,7 @@ func (r *Underway) markDue(nodes []Node) (plan []Step) {
 	return plan
 }
 
-// LateDueMarks returns the steps that mark the nodes which have become due since the placeholders were created, as after a request for a whole pool.
+// LateDueMarks returns the steps that mark the nodes which have become due since the placeholders were created.
 // Pods that move count on the room of other nodes, so only a rotation that still prepares adds marks.
 func (p *Protection) LateDueMarks() []Step {
 	i := slices.IndexFunc(p.group, func(r *Rotation) bool { return r.State == record.Preparing && r.Placeholder != nil })
@@ -128,4 +129,10 @@ func (n Node) avoidedFor() string { return n.Annotations[record.AnnotationAvoide
 
 func withoutDueTaint(taints []corev1.Taint) []corev1.Taint {
 	return slices.DeleteFunc(slices.Clone(taints), func(t corev1.Taint) bool { return t.Key == placeholder.LabelDue })
+}
+
+// isRequestedWith reports whether the request for this NodeClaim is also meant for another one. That one gets its own annotation a moment later.
+func (c *NodeClaim) isRequestedWith(other *NodeClaim) bool {
+	upTo := record.ReadStamp(c.Annotations, record.AnnotationRequestedUpTo).At
+	return c.RequestedRotation() != "" && !upTo.IsZero() && !other.Created.After(upTo)
 }

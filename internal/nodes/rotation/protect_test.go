@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
+	"github.com/tasuki-io/tasuki/internal/nodes/request"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/terms"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
@@ -255,5 +256,20 @@ func TestProtectionEndsWithARotation(t *testing.T) {
 		if got := len(w.Rotations()) > 0; got != tt.isReplaced {
 			t.Errorf("%s: a rotation begins: %t", name, got)
 		}
+	}
+}
+
+// The controller begins after the first write of the command (N-47).
+func TestRequestForAPoolNamesAllItsNodes(t *testing.T) {
+	w := NewPoolWithDueNodes(t, 1, 1)
+	w.AddNode("blue-1", Day)
+	w.AddNode("blue-young", time.Minute)
+	step, err := request.RequestRotation(w.CopySnapshot(), "blue-0", record.RequestWindow, "admin", w.Now)
+	if err != nil {
+		t.Fatal(err)
+	}
+	writeAll(t, w, []Step{request.ForAllBefore(&w.Snapshot, step, w.Now.Add(-time.Hour))})
+	if got := targetsOf(w.Decide().Plan, ActMarkDue); got != "node-1" {
+		t.Errorf("it marks %q, want node-1", got)
 	}
 }

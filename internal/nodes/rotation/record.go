@@ -364,7 +364,7 @@ func failOrphan(c *NodeClaim, now time.Time) Step {
 }
 
 // requestSet are the annotations that are removed when the requested attempt ends.
-var requestSet = []string{record.AnnotationRequested, record.AnnotationRequestedBy}
+var requestSet = []string{record.AnnotationRequested, record.AnnotationRequestedBy, record.AnnotationRequestedUpTo}
 
 // RequestedRotation returns RequestWindow, RequestNow, or "" if there is no request that can be read.
 func (c *NodeClaim) RequestedRotation() string {
