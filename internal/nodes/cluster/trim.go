@@ -9,6 +9,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 )
 
 // Trim removes the large fields of an object that no decision reads. It changes no slice or map, because others may share them.
@@ -29,9 +30,10 @@ func Trim(o client.Object) {
 func TrimPod(pod *corev1.Pod) {
 	createdOnNode := slices.ContainsFunc(pod.ManagedFields, setsNodeName)
 	Trim(pod)
-	mirror, isMirror := pod.Annotations[corev1.MirrorPodAnnotationKey]
-	if pod.Annotations = ownAnnotations(pod.Annotations); isMirror {
-		pod.Annotations[corev1.MirrorPodAnnotationKey] = mirror
+	all := pod.Annotations
+	pod.Annotations = ownAnnotations(all)
+	for _, key := range record.KeysPresent(all, corev1.MirrorPodAnnotationKey, pods.VirtualNamespace, pods.VirtualOwner) {
+		pod.Annotations[key] = all[key]
 	}
 	if createdOnNode {
 		metav1.SetMetaDataAnnotation(&pod.ObjectMeta, pods.CreatedOnNode, "true")

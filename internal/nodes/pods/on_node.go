@@ -170,16 +170,16 @@ func (n *OnNode) With(other *OnNode) *OnNode {
 	return NewOnNode(slices.Concat(n.Pods, other.Pods), budgets)
 }
 
-// OwnerOf returns the UID of the controller of a pod, or "".
+// OwnerOf returns the UID of the controller of a pod, or "". Each workload of a virtual cluster has a value of its own.
 func OwnerOf(pod *corev1.Pod) string {
 	owner := metav1.GetControllerOfNoCopy(pod)
 	switch {
 	case owner == nil:
 		return ""
 	case owner.UID == "": // a file may leave it out
-		return owner.Kind + "/" + owner.Name
+		return owner.Kind + "/" + owner.Name + virtualSuffix(pod, owner)
 	}
-	return string(owner.UID)
+	return string(owner.UID) + virtualSuffix(pod, owner)
 }
 
 // Siblings names the pods of one owner. They all have this value of the label, unless that is "".

@@ -21,7 +21,7 @@ func WorkloadOf(pod *corev1.Pod) (Workload, bool) {
 	if owner == nil {
 		return Workload{}, false
 	}
-	w := Workload{Kind: owner.Kind, Namespace: pod.Namespace, Name: owner.Name}
+	w := Workload{Kind: owner.Kind, Namespace: pod.Namespace, Name: owner.Name + virtualSuffix(pod, owner)}
 	if deployment, ok := strings.CutSuffix(owner.Name, "-"+pod.Labels["pod-template-hash"]); ok && owner.Kind == "ReplicaSet" {
 		w.Kind, w.Name = "Deployment", deployment
 	}
@@ -48,7 +48,7 @@ func BelongsTo(pod *corev1.Pod, w Workload) bool {
 	if owner != nil && w == (Workload{Kind: owner.Kind, Namespace: pod.Namespace, Name: owner.Name}) {
 		return true
 	}
-	if w.Kind != "Deployment" {
+	if w.Kind != "Deployment" && w.Kind != "Service" {
 		return false
 	}
 	of, _ := WorkloadOf(pod)
