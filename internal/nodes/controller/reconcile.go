@@ -59,6 +59,7 @@ type PoolReconciler struct {
 	gentle     *gentleDrains // nil without the webhook
 
 	protections sync.Map // NodePool name -> *protectionPauses
+	waits       sync.Map // NodePool name -> rotation.Waits
 }
 
 // decider decides about a snapshot again after it has changed.
@@ -84,6 +85,7 @@ func (r *PoolReconciler) Reconcile(ctx context.Context, req reconcile.Request) (
 		r.announcer.forgetPool(req.Name)
 		r.verdicts.forget(req.Name)
 		r.protections.Delete(req.Name)
+		r.waits.Delete(req.Name)
 		return reconcile.Result{}, r.sweepDeletedPool(ctx, req.Name)
 	}
 	defer func() { // the rotations are served first
@@ -107,7 +109,8 @@ func (r *PoolReconciler) Reconcile(ctx context.Context, req reconcile.Request) (
 			return afterFailedRead(err)
 		}
 	}
-	if len(d.Plan) == 0 && len(d.Needs) == 0 && r.announcer.knowsWarnings(poolRef(cached), d.Warnings) {
+	isIdle := len(d.Plan) == 0 && len(d.Needs) == 0 && len(r.countWaits(cached, d, now)) == 0
+	if isIdle && r.announcer.knowsWarnings(poolRef(cached), d.Warnings) {
 		r.announcer.announceDecision(ctx, poolRef(cached), d)
 		return sleepUntilNextChange(d, r.Now()), nil
 	}
@@ -166,8 +169,10 @@ func (r *PoolReconciler) reconcileLive(ctx context.Context, name string, verdict
 		return afterFailedRead(err)
 	}
 	r.announcer.announceDecision(ctx, pool, d)
+	notes := r.countWaits(s, d, now)
 	if len(d.Plan) == 0 {
-		if d.Reason.Code == reason.WriteFailed { // the commands read it in the status of the policy
+		_ = r.applyPlan(ctx, notes, func(rotation.Step) {}) // they are optional, and the next pass repeats them
+		if d.Reason.Code == reason.WriteFailed {            // the commands read it in the status of the policy
 			r.lastErrors.Store(name, d.Reason.Message)
 		} else if d.Active == "" {
 			r.lastErrors.Delete(name)
@@ -276,3 +281,12 @@ func sleepUntilNextChange(d rotation.Decision, now time.Time) reconcile.Result {
 }
 
 func poolRef(s *rotation.Snapshot) *metav1.PartialObjectMetadata { return objectRef(s.NodePool.Object) }
+
+// countWaits adds the time since the last pass to the waits of a pool, and returns the writes about long ones (N-264).
+func (r *PoolReconciler) countWaits(s *rotation.Snapshot, d rotation.Decision, now time.Time) []rotation.Step {
+	stored, _ := r.waits.Load(s.NodePool.Name)
+	before, _ := stored.(rotation.Waits)
+	after, notes := before.After(s, d, now)
+	r.waits.Store(s.NodePool.Name, after)
+	return notes
+}

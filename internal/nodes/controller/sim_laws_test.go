@@ -278,6 +278,8 @@ func act(w simWrite) string {
 			return "deleteNodeClaim"
 		}
 		return "deleteSurge"
+	case w.Kind == simClaims && before == after && changes(record.AnnotationWaitingSince):
+		return "noteLongWait"
 	case w.Kind == simNodes && loses(record.AnnotationKeptFor):
 		return "releaseNode"
 	case w.Kind == simNodes && changes(record.AnnotationKeptFor):

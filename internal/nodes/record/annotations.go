@@ -26,17 +26,18 @@ const (
 	AnnotationNotRecovered  = Prefix + "not-recovered"         // freezes the pool until somebody unfreezes it: which workloads did not recover (N-151)
 
 	// On the NodeClaim that is being replaced.
-	AnnotationState         = Prefix + "state"        // pending, draining, failed, expired
-	AnnotationStartedAt     = Prefix + "started-at"   // RFC 3339, start of the attempt
-	AnnotationFailedAt      = Prefix + "failed-at"    // RFC 3339
-	AnnotationRetryCount    = Prefix + "retry-count"  // number of failed attempts
-	AnnotationSurgeClaim    = Prefix + "surge-claim"  // name of the surge node's NodeClaim
-	AnnotationRollbackAt    = Prefix + "rollback-at"  // RFC 3339, when a rollback began
-	AnnotationFirstHandOver = Prefix + "restarted-at" // RFC 3339, when the first single replica was handed over
-	AnnotationEvictedAt     = Prefix + "evicted-at"   // RFC 3339, the last step of a paced drain, or its start
-	AnnotationEvicted       = Prefix + "evicted"      // namespace and name of the first pod of that step
-	AnnotationAttempt       = Prefix + "attempt"      // JSON with a version: the pods that tasuki may not evict, and the hand-overs that it has given up
-	AnnotationLastError     = Prefix + "last-error"   // why the last attempt failed
+	AnnotationState         = Prefix + "state"         // pending, draining, failed, expired
+	AnnotationStartedAt     = Prefix + "started-at"    // RFC 3339, start of the attempt
+	AnnotationFailedAt      = Prefix + "failed-at"     // RFC 3339
+	AnnotationRetryCount    = Prefix + "retry-count"   // number of failed attempts
+	AnnotationSurgeClaim    = Prefix + "surge-claim"   // name of the surge node's NodeClaim
+	AnnotationRollbackAt    = Prefix + "rollback-at"   // RFC 3339, when a rollback began
+	AnnotationFirstHandOver = Prefix + "restarted-at"  // RFC 3339, when the first single replica was handed over
+	AnnotationEvictedAt     = Prefix + "evicted-at"    // RFC 3339, the last step of a paced drain, or its start
+	AnnotationEvicted       = Prefix + "evicted"       // namespace and name of the first pod of that step
+	AnnotationAttempt       = Prefix + "attempt"       // JSON with a version: the pods that tasuki may not evict, and the hand-overs that it has given up
+	AnnotationLastError     = Prefix + "last-error"    // why the last attempt failed
+	AnnotationWaitingSince  = Prefix + "waiting-since" // RFC 3339; written when its rotation could have begun for 30 minutes, and has not (N-264)
 
 	// On the protected Nodes.
 	AnnotationSurgeFor          = Prefix + "surge-for"            // name of the NodeClaim that is being replaced

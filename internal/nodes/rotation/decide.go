@@ -38,6 +38,8 @@ type Decision struct {
 	hooksSince time.Time // since when a drain waits for hooks
 	order      *request  // for the placeholders that the plan creates, until they are filled in
 
+	Waiting []*NodeClaim // could begin now, but for their pods or another disruption (N-264)
+
 	Warnings []Reason // announced as Events of type Warning
 	Gauges   Gauges
 }
@@ -114,6 +116,7 @@ func (s *Snapshot) addPoolState(d Decision, now time.Time) Decision {
 		return d
 	}
 	v := s.SurveyClaims(p, now)
+	d.Waiting = s.waitingClaims(p, v, now)
 	o, open := p.Windows.At(now)
 	if open {
 		d.Wake = times.EarlierOf(times.EarlierOf(d.Wake, o.End), p.TooLateFrom(v.First(), now))

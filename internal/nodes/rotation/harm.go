@@ -15,11 +15,11 @@ import (
 // ready pods (N-29). Such a node is left for later as long as it has another chance. The pods of the rotations in ahead move first.
 func (s *Snapshot) WhyNotDrain(p *Policy, c *NodeClaim, now time.Time, ahead ...*Rotation) Reason {
 	blockers := s.BlockersOf(p, c, now)
-	if len(blockers) > 0 && s.WayFor(p, c, now).Paced && s.podsMoveBeside(ahead) { // they keep the budgets closed most of the time
+	if len(blockers) > 0 && s.WayFor(p, c, now).Paced { // each step waits for what passes (N-260)
 		blockers = pods.Lasting(blockers)
 	}
-	r := Reason{Code: reason.DrainBlocked, Passes: len(pods.Lasting(blockers)) == 0}
-	if r.Message, r.Until = JoinBlockers(blockers), s.OnNode(c.NodeName).ProtectionEnds(now); r.Message == "" {
+	r := Reason{Code: reason.DrainBlocked, Message: JoinBlockers(blockers), Passes: len(pods.Lasting(blockers)) == 0, Until: s.OnNode(c.NodeName).ProtectionEnds(now)}
+	if len(blockers) == 0 {
 		r = Reason{Code: reason.WorkloadAtRisk, Message: s.whyWorkloadIsAtRisk(p, c, now, ahead...)}
 	}
 	if r.Message == "" {
@@ -27,21 +27,30 @@ func (s *Snapshot) WhyNotDrain(p *Policy, c *NodeClaim, now time.Time, ahead ...
 	}
 	r.Message += s.describeWait(p, c, now)
 	last, expires := p.LastChance(c.Life(), now)
-	switch {
-	case !expires, now.Before(last):
+	if !expires || now.Before(last) {
 		r.Until = times.EarlierOf(r.Until, last)
-	case r.Code == reason.WorkloadAtRisk && len(ahead) > 0: // the nodes of a group must not take a workload down together
-	case r.Code == reason.WorkloadAtRisk:
-		return Reason{}
-	case !p.ForceBlockedNodes && r.Passes:
-	case !p.ForceBlockedNodes:
-		r.Message += "; this is the last chance before the node expires, and the policy does not force it (surge.forceBlockedNodes)"
-	case c.GracePeriod == nil:
-		r.Message += "; nothing would end the drain, because the NodeClaim has no terminationGracePeriod"
-	default:
-		return Reason{}
+		return r
 	}
-	return r
+	if r.Code == reason.DrainBlocked {
+		return p.unlessForced(c, r)
+	}
+	if len(ahead) > 0 { // the nodes of a group must not take a workload down together
+		return r
+	}
+	return Reason{}
+}
+
+// unlessForced returns what is left of a blocked drain in the last window of c (N-28).
+func (p *Policy) unlessForced(c *NodeClaim, blocked Reason) Reason {
+	switch {
+	case p.ForceBlockedNodes && c.GracePeriod != nil:
+		return Reason{}
+	case p.ForceBlockedNodes:
+		blocked.Message += "; nothing would end the drain, because the NodeClaim has no terminationGracePeriod"
+	case !blocked.Passes:
+		blocked.Message += "; this is the last chance before the node expires, and the policy does not force it (surge.forceBlockedNodes)"
+	}
+	return blocked
 }
 
 // WorkloadAtRisk says which workload must not lose its pods on the node of c now, or returns "". It is about workloads
@@ -62,7 +71,7 @@ func (s *Snapshot) WorkloadAtRisk(p *Policy, c *NodeClaim, now time.Time, ahead 
 			if othersMove {
 				return !r.IsBroken(now)
 			}
-			return s.isLeaving(r.Node)
+			return s.isLeaving(r.Node) || r.IsOnItsWay(now) || r.Terminating
 		})
 	}
 	for _, o := range ahead {

@@ -267,7 +267,7 @@ func (r *Rotation) markClaim(act Act, key, value string, others ...string) Step 
 
 // markPending returns the step that begins an attempt.
 func (r *Underway) markPending() Step {
-	step := r.markClaim(ActMarkPending, record.AnnotationState, record.StatePending, record.AnnotationLastError)
+	step := r.markClaim(ActMarkPending, record.AnnotationState, record.StatePending, record.AnnotationLastError, record.AnnotationWaitingSince)
 	step.Set[record.AnnotationStartedAt] = times.FormatTime(r.now)
 	return step
 }
