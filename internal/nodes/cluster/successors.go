@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -161,4 +162,28 @@ func isTimeout(err error) bool {
 // about the pod, and nobody could exempt us. Admission also answers for a pod that does not exist.
 func isGuarded(ctx context.Context, c client.Client, namespace string) bool {
 	return isEvictionDenied(ctx, c, &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "tasuki-dry-run"}})
+}
+
+// ForgetOldConsents makes the next decision try again the successors of the workloads whose last ready pod the plan ends. Nothing could undo
+// that, so a consent of an earlier pass is not enough. It reports whether there was one.
+func (r *Reading) ForgetOldConsents(plan []rotation.Step) (hasForgotten bool) {
+	var ending []pods.Workload
+	for _, st := range plan {
+		ending = append(ending, st.Facts.LastPodsOf...)
+	}
+	if r.DryRuns == nil || len(ending) == 0 {
+		return false
+	}
+	for key := range r.s.Reads.Successors.All() {
+		mayBeOf := func(w pods.Workload) bool {
+			return w.Namespace == key.Namespace && (key.Pod != "" || strings.HasPrefix(key.ReplicaSet, w.Name))
+		}
+		if slices.ContainsFunc(ending, mayBeOf) {
+			r.DryRuns.successors.remember(key, trial{}, r.now, 0)
+			r.s.Reads.Successors.Forget(key)
+			hasForgotten = true
+		}
+	}
+	r.s.Reads.Stranded.Reset()
+	return hasForgotten
 }

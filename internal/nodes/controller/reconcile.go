@@ -162,6 +162,9 @@ func (r *PoolReconciler) reconcileLive(ctx context.Context, name string, verdict
 		s.Unswept = true // nothing could be removed, so decide without the strays
 		d, err = decide()
 	}
+	if err == nil && reading.ForgetOldConsents(d.Plan) {
+		d, err = decide()
+	}
 	if err == nil {
 		d, err = r.withoutRefusedPods(ctx, s, d, decide)
 	}
