@@ -46,6 +46,8 @@ func protectionEnd(n rotation.ProtectedNode, now time.Time) string {
 	switch {
 	case n.IsOver:
 		return "until the controller or tasuki cleanup runs"
+	case len(n.Workloads) > 0:
+		return n.For.Ends() + ", for " + human.Some(n.Workloads, maxPodsInTable)
 	case n.Until.IsZero():
 		return n.For.Ends()
 	}

@@ -23,8 +23,8 @@ import (
 )
 
 var (
-	outageSeed  = flag.Uint64("outage.seed", 1, "the `number` from which BenchmarkOutage draws")
-	outageDraws = flag.Int("outage.draws", 40, "how many `pools` it draws")
+	outageSeed  = flag.Uint64("outage.seed", 1, "the `number` from which the benchmarks of outages draw")
+	outageDraws = flag.Int("outage.draws", 40, "how many `pools` each draws")
 )
 
 // drawsInLab is small, because Karpenter consolidates one node of a cluster at a time.
@@ -105,12 +105,14 @@ var outageEndings = map[string]func(*pool, *kit.User){
 type outage struct {
 	number               int
 	cause, kind, ending  string
+	isLate               bool // the cause arises during the attempt, when the dry runs have passed
 	allowsOtherInstances bool // of which the pool has no node
 }
 
 func drawOutage(r *rand.Rand, number int) outage {
 	pick := func(names []string) string { return names[r.IntN(len(names))] }
 	o := outage{number: number, cause: pick(slices.Sorted(maps.Keys(outageCauses))), ending: pick(slices.Sorted(maps.Keys(outageEndings))), allowsOtherInstances: r.IntN(2) == 0}
+	o.isLate = number%2 == 1
 	o.kind = pick(slices.DeleteFunc(slices.Sorted(maps.Keys(outageKinds)), func(kind string) bool { return o.cause == crash && !outageKinds[kind].runsTwice }))
 	return o
 }
@@ -134,7 +136,10 @@ func BenchmarkOutage(b *testing.B) {
 				free <- struct{}{}
 				defer func() { <-free }()
 				playOutages(b, batch, func(o outage, hasBegun bool, without []string) {
-					fmt.Printf("%2d  %-18s  %-14s  %-17s  an attempt: %-5t  without a ready pod: %v\n", o.number, o.cause, o.kind, o.ending, hasBegun, without)
+					fmt.Printf("%2d  %-18s  %-14s  %-17s  late: %-5t  an attempt: %-5t  without a ready pod: %v\n", o.number, o.cause, o.kind, o.ending, o.isLate, hasBegun, without)
+					if o.isLate && !hasBegun {
+						b.Errorf("draw %d was healthy, and began no attempt", o.number)
+					}
 					judged.Add(1)
 					down.Add(int64(min(1, len(without))))
 				})
@@ -186,10 +191,17 @@ func playOutages(b testing.TB, draws []outage, report func(o outage, hasBegun bo
 		pools[i] = c.newPool(t, fmt.Sprint("outage", o.number))
 	}
 	each(func(i int, p *pool) { users[i] = draws[i].setUp(p) })
+	c.SetBootTime(t, "default", 30*time.Second) // a late cause arises in this time
 	each(func(i int, p *pool) {
 		p.beginChange()
 		users[i].Run("bin/tasuki rotate nodepool " + p.name)
-		hasBegun[i] = p.awaitFirstMoves()
+		hasBegun[i] = kit.Wait(45*time.Second, p.isRotating)
+		if draws[i].isLate {
+			outageCauses[draws[i].cause](p)
+		}
+		if hasBegun[i] {
+			p.awaitFirstMoves()
+		}
 		outageEndings[draws[i].ending](p, users[i])
 	})
 	if draws[0].ending == killed {
@@ -206,7 +218,7 @@ func playOutages(b testing.TB, draws []outage, report func(o outage, hasBegun bo
 	})
 }
 
-// setUp returns when all pods serve under the policy of the README, with shorter timeouts, and the cause is in place.
+// setUp returns when all pods serve under the policy of the README, with shorter timeouts, and an early cause is in place.
 func (o outage) setUp(p *pool) *kit.User {
 	kind := outageKinds[o.kind]
 	sick := p.workload("sick", kind.replicas)
@@ -225,17 +237,15 @@ func (o outage) setUp(p *pool) *kit.User {
 	}
 	u := p.adopt()
 	p.setSurge(`{"readyTimeout": "2m", "verify": {"timeout": "1m"}}`)
-	outageCauses[o.cause](p)
+	if !o.isLate {
+		outageCauses[o.cause](p)
+	}
 	time.Sleep(5 * time.Second) // admission has caches
 	return u
 }
 
-// awaitFirstMoves returns when the first successors have had the time to become ready. It reports whether an attempt has begun.
-func (p *pool) awaitFirstMoves() bool {
-	if !kit.Wait(45*time.Second, p.isRotating) {
-		return false
-	}
-	kit.Wait(time.Minute, func() bool { return p.past().Created(p.changed) > 0 })
+// awaitFirstMoves returns when the first successors have had the time to become ready.
+func (p *pool) awaitFirstMoves() {
+	kit.Wait(90*time.Second, func() bool { return p.past().Created(p.changed) > 0 })
 	time.Sleep(15 * time.Second)
-	return true
 }

@@ -123,6 +123,8 @@ func updateHangsAndClaimEnds(p *pool) {
 	p.await("the pod of the new revision", func() bool {
 		return strings.Contains(u.Run("kubectl get pods -o jsonpath={..annotations} -n "+p.name), "86400")
 	})
+	u.Run(`kubectl patch pod db-1 --subresource status -n ` + p.name +
+		` -p '{"status": {"containerStatuses": [{"name": "c", "state": {"waiting": {"reason": "ImagePullBackOff"}}}]}}'`)
 	p.expectHeldUp(u, "revision that has not started (pod db-1", "is being deleted, so it would not come back (data-wiki-0)")
 }
 
