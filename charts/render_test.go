@@ -112,7 +112,7 @@ var settings = []struct{ values, object, path, want string }{
 	{`controller: {movePods: true}`, controller, container + "ports[*].name}", "metrics health"},
 	{`controller: {movePods: true}`, "ClusterRole tasuki-controller", `{.rules[?(@.apiGroups[0]=="admissionregistration.k8s.io")].verbs}`, ""},
 	{gentle, controller, container + "args[8]} " + container + "ports[2].containerPort}", "--gentle-drains 9443"},
-	{gentle, "ValidatingWebhookConfiguration tasuki-gentle-drains", "{.webhooks[0]['failurePolicy', 'timeoutSeconds']} {.webhooks[0].clientConfig.service.path}", "Ignore 10 /evictions"},
+	{gentle, "ValidatingWebhookConfiguration tasuki-gentle-drains", "{.webhooks[0]['failurePolicy', 'timeoutSeconds']} {.webhooks[0].clientConfig.service.path}", "Ignore 5 /evictions"},
 	{gentle, "ClusterRole tasuki-controller", `{.rules[?(@.apiGroups[0]=="admissionregistration.k8s.io")]['resourceNames', 'verbs']}`, `["tasuki-gentle-drains"] ["get","watch","patch"]`},
 	{gentle, "ValidatingAdmissionPolicyBinding tasuki-certificates-only", "{.spec.validationActions}", `["Deny"]`},
 	{`{networkPolicy: {enabled: true}, metrics: {enabled: false}, ` + gentle + `}`, policy, "{.spec.ingress[*].ports[*].port}", "webhook"},

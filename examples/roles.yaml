@@ -41,6 +41,9 @@ rules:
 - apiGroups: ["*"] # to say whether a workload was scaled down
   resources: ["*/scale"]
   verbs: [get]
+- apiGroups: [admissionregistration.k8s.io] # to say whether another webhook rewrites evictions, with gentleDrains
+  resources: [mutatingwebhookconfigurations, mutatingadmissionpolicies]
+  verbs: [list]
 - apiGroups: [""] # past rotations and expiries
   resources: [configmaps]
   resourceNames: [tasuki-history]

@@ -5,7 +5,7 @@
       {{ $old }}.orValue({}).all(k, k in {{ toJson .except }} || k in {{ $new }}.orValue({}))
     message: tasuki-controller may change only {{ .only | default "who controls a pod" }}
 {{- end }}
-{{- /* Whether do-not-disrupt on the old or the new pod ends within five minutes after its hand-over. */}}
+{{- /* Whether do-not-disrupt on the old or the new pod ends within five minutes after its handed-over-at. A policy has no clock to check that time. */}}
 {{- define "tasuki.hasTimedMark" }}
   - name: {{ . }}HasTimedMark
     expression: >-
@@ -44,7 +44,7 @@ spec:
   - {name: set, expression: 'variables.handsOver ? variables.was[0] : variables.is[0]'}
   - {name: deployment, expression: 'variables.handsOver ? variables.is[0] : variables.was[0]'}
   - {name: managers, expression: 'variables.new.metadata.?managedFields.orValue([])'}
-  {{- $annotations := list "noderotation.io/handed-over-at" }}
+  {{- $annotations := list "noderotation.io/handed-over-at" "noderotation.io/eviction-grace-period" "noderotation.io/former-do-not-disrupt" }}
   {{- if .Values.controller.gentleDrains }}
   {{- $annotations = append $annotations "karpenter.sh/do-not-disrupt" }}
   {{- range list "old" "new" }}
@@ -56,9 +56,10 @@ spec:
   {{- if .Values.controller.gentleDrains }}
   - expression: >-
       variables.newMark == variables.oldMark ||
-      variables.handsOver && !variables.oldMark.hasValue() && variables.newHasTimedMark ||
-      !variables.handsOver && !variables.newMark.hasValue() && variables.oldHasTimedMark
-    message: tasuki-controller may set or remove karpenter.sh/do-not-disrupt only for the five minutes of a hand-over
+      variables.handsOver && variables.oldMark.orValue("") != "true" && variables.newHasTimedMark ||
+      !variables.handsOver && variables.newMark.orValue("") != "true" && variables.oldHasTimedMark &&
+      variables.newMark == variables.old.metadata.?annotations[?"noderotation.io/former-do-not-disrupt"]
+    message: tasuki-controller may change karpenter.sh/do-not-disrupt only to a duration in a hand-over and back, and never from or to "true"
   {{- end }}
   {{- include "tasuki.sameExcept" (dict "path" ".?metadata" "except" (list "ownerReferences" "annotations" "managedFields")) }}
   {{- include "tasuki.sameExcept" (dict "path" ".?metadata.?annotations" "except" $annotations) }}

@@ -21,9 +21,9 @@ webhooks:
 - name: evictions.noderotation.io
   admissionReviewVersions: [v1]
   sideEffects: NoneOnDryRun
-  # Without an answer, the eviction goes on. With a longer timeout, the API server would give up first, and kubectl drain would abort.
+  # Without an answer, the eviction goes on. That must happen before its caller gives up, as Cluster API does after ten seconds.
   failurePolicy: Ignore
-  timeoutSeconds: 10
+  timeoutSeconds: 5
   clientConfig:
     service: {namespace: {{ .Release.Namespace | quote }}, name: tasuki-gentle-drains, path: /evictions, port: 443}
   rules:

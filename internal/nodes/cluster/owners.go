@@ -64,6 +64,7 @@ func patchOwners(ctx context.Context, to client.Writer, pod *corev1.Pod, step ro
 	case changesMark(step) && IsDenial(err): // some clusters forbid do-not-disrupt; it only saves a launch, and ends by itself
 		step.Set, step.Clear = maps.Clone(step.Set), nil
 		delete(step.Set, record.AnnotationDoNotDisrupt)
+		delete(step.Set, record.AnnotationFormerMark)
 		return patchOwners(ctx, to, pod, step, options...)
 	case apierrors.IsForbidden(err) && strings.Contains(err.Error(), "blockOwnerDeletion"): // that needs a right on the finalizers of the ReplicaSet
 		step.Owners = pods.WithoutBlockedDeletion(step.Owners)
@@ -74,12 +75,13 @@ func patchOwners(ctx context.Context, to client.Writer, pod *corev1.Pod, step ro
 }
 
 func changesMark(step rotation.Step) bool {
-	return step.Set[record.AnnotationDoNotDisrupt] != "" || slices.Contains(step.Clear, record.AnnotationDoNotDisrupt)
+	_, setsMark := step.Set[record.AnnotationDoNotDisrupt]
+	return setsMark || slices.Contains(step.Clear, record.AnnotationDoNotDisrupt)
 }
 
 // OwnersPatch returns the patch that hands a pod over or gives it back. The API server refuses it for any other version of the pod.
 func OwnersPatch(step rotation.Step) client.Patch {
-	annotations := map[string]*string{pods.HandedOverAt: nil}
+	annotations := map[string]*string{pods.HandedOverAt: nil, record.AnnotationEvictionGrace: nil, record.AnnotationFormerMark: nil}
 	for _, key := range step.Clear {
 		annotations[key] = nil
 	}

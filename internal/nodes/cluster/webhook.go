@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
@@ -22,26 +24,56 @@ const (
 	WebhookName = "tasuki-gentle-drains" // of its ValidatingWebhookConfiguration and its Service
 	WebhookPort = 9443
 
-	// ProbePod does not exist. The webhook refuses its eviction with ProbeAnswer.
-	ProbePod    = "tasuki-gentle-drains-probe"
-	ProbeAnswer = "the webhook of tasuki is reached"
+	// ProbePod does not exist. The webhook answers its eviction with ProbeAnswer: in a warning if the Eviction has the annotation ProbeReadsWarnings,
+	// and otherwise in a refusal, which older commands expect. The API server counts refusals, and people have alerts on that count.
+	ProbePod           = "tasuki-gentle-drains-probe"
+	ProbeAnswer        = "the webhook of tasuki is reached"
+	ProbeReadsWarnings = "reads-warnings"
 )
 
-// probeTimeout is much longer than the answer of the webhook takes, and shorter than the API server waits for it.
+// probeTimeout is longer than the API server waits for the webhook.
 const probeTimeout = 8 * time.Second
+
+// Configured is a client that shows its configuration. Only with that can a probe read the warnings of its request.
+type Configured interface{ RESTConfig() *rest.Config }
+
+// warnings is a rest.WarningHandlerWithContext for one request.
+type warnings []string
+
+func (w *warnings) HandleWarningHeaderWithContext(_ context.Context, _ int, _, text string) {
+	*w = append(*w, text)
+}
+
+// evictProbePod makes the dry run, and reports whether the webhook has answered it.
+func evictProbePod(ctx context.Context, c client.Client, namespace string) (isAnswered bool, err error) {
+	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: ProbePod}}
+	eviction := &policyv1.Eviction{ObjectMeta: pod.ObjectMeta, DeleteOptions: &metav1.DeleteOptions{DryRun: []string{metav1.DryRunAll}}}
+	var heard warnings
+	configured, readsWarnings := c.(Configured)
+	if readsWarnings {
+		eviction.Annotations = map[string]string{ProbeReadsWarnings: "true"}
+		config := rest.CopyConfig(configured.RESTConfig())
+		config.WarningHandlerWithContext = &heard
+		c, err = client.New(config, client.Options{Scheme: c.Scheme(), Mapper: c.RESTMapper()})
+		if err != nil {
+			return false, err
+		}
+	}
+	err = c.SubResource("eviction").Create(ctx, pod, eviction, client.DryRunAll)
+	isRefused := err != nil && strings.Contains(err.Error(), ProbeAnswer)
+	return isRefused || slices.Contains(heard, ProbeAnswer), err
+}
 
 // ProbeWebhook proves the path from the API server to the webhook with a dry run (N-335). It returns why that path is broken, or "". An error says
 // that the dry run has shown neither.
 func ProbeWebhook(ctx context.Context, c client.Client, namespace string) (string, error) {
 	limited, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: ProbePod}}
-	eviction := &policyv1.Eviction{ObjectMeta: pod.ObjectMeta, DeleteOptions: &metav1.DeleteOptions{DryRun: []string{metav1.DryRunAll}}}
-	err := c.SubResource("eviction").Create(limited, pod, eviction, client.DryRunAll)
+	isAnswered, err := evictProbePod(limited, c, namespace)
 	const broken = "evictions do not reach the webhook of tasuki, so single replicas have gaps when others drain their nodes: %s. " +
 		"The API server has to reach port %d of the pods of tasuki-controller"
 	switch {
-	case err != nil && strings.Contains(err.Error(), ProbeAnswer):
+	case isAnswered:
 		return "", nil
 	case err == nil, apierrors.IsNotFound(err):
 		return fmt.Sprintf(broken, "a dry run has gone past it", WebhookPort), nil
@@ -55,6 +87,8 @@ func ProbeWebhook(ctx context.Context, c client.Client, namespace string) (strin
 type WebhookPath struct {
 	IsWanted  bool   // the controller runs with gentleDrains
 	WhyBroken string // empty if a dry run has reached the webhook
+
+	Reservation string // why real evictions may fare worse than the dry run; can be empty
 }
 
 // FindWebhookPath makes the dry run if the status of a policy shows a webhook. If the user may not, the controller's own dry run counts.
@@ -63,15 +97,20 @@ func FindWebhookPath(ctx context.Context, from client.Reader, status v1alpha1.Ro
 	if published == nil {
 		return WebhookPath{}
 	}
-	c, isCluster := from.(client.Client)
-	if isCluster && status.Controller != nil {
-		why, err := ProbeWebhook(ctx, c, status.Controller.Namespace)
-		if err == nil {
-			return WebhookPath{IsWanted: true, WhyBroken: why}
-		}
-	}
+	path := WebhookPath{IsWanted: true}
 	if published.Status != metav1.ConditionTrue {
-		return WebhookPath{IsWanted: true, WhyBroken: published.Message}
+		path.WhyBroken = published.Message
 	}
-	return WebhookPath{IsWanted: true}
+	c, isCluster := from.(client.Client)
+	if !isCluster || status.Controller == nil {
+		return path
+	}
+	why, err := ProbeWebhook(ctx, c, status.Controller.Namespace)
+	if err == nil {
+		path.WhyBroken = why
+	}
+	if path.WhyBroken == "" {
+		path.Reservation = reservationAboutRewrites(ctx, c)
+	}
+	return path
 }

@@ -133,7 +133,7 @@ func (r *PoolReconciler) writeStep(ctx context.Context, step rotation.Step) (str
 	case rotation.ActGiveBackPod:
 		return "", cluster.ChangeOwner(ctx, r.Live, r.Client, step)
 	case rotation.ActEvictPod:
-		return "", evictPod(ctx, r.Client, step.On)
+		return "", evictPod(ctx, r.Client, step)
 	case rotation.ActDeleteNodeClaim, rotation.ActDeleteSurge:
 		for _, node := range step.Empty {
 			if err := r.refuseIfOccupied(ctx, node); err != nil {

@@ -19,13 +19,15 @@ import (
 const evictionTimeout = 5 * time.Second
 
 // evictPod asks the Eviction API to end a pod. The UID protects the successor of a StatefulSet's pod, which has the same name.
-func evictPod(ctx context.Context, c client.Client, on rotation.Object) error {
+func evictPod(ctx context.Context, c client.Client, step rotation.Step) error {
 	ctx, cancel := context.WithTimeout(ctx, evictionTimeout)
 	defer cancel()
-	pod := cluster.PodNamed(on)
-	return c.SubResource("eviction").Create(ctx, pod, &policyv1.Eviction{
-		ObjectMeta: pod.ObjectMeta, DeleteOptions: &metav1.DeleteOptions{Preconditions: metav1.NewUIDPreconditions(on.UID)},
-	})
+	pod := cluster.PodNamed(step.On)
+	options := &metav1.DeleteOptions{Preconditions: metav1.NewUIDPreconditions(step.On.UID)}
+	if step.GraceSeconds > 0 {
+		options.GracePeriodSeconds = &step.GraceSeconds
+	}
+	return c.SubResource("eviction").Create(ctx, pod, &policyv1.Eviction{ObjectMeta: pod.ObjectMeta, DeleteOptions: options})
 }
 
 // isFinalRefusal reports whether another try would get the same answer. A budget asks for one with 429, and so does a webhook that moves the pod

@@ -7,45 +7,25 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/log"
-	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
-	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/webhook"
+	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 )
 
 // gentleDrains hands pods over in the drains of other programs (N-330). It is the webhook.Judge of every replica. The sweep of the leader makes
 // the same pass, so that a move ends although nobody asks again.
 type gentleDrains struct {
 	*PoolReconciler
+	*podLocator
 	moves *moveAnnouncer
 }
 
-// Locate implements webhook.Judge. It reads from the API server, because Karpenter evicts within 200 ms after its taint.
-func (g *gentleDrains) Locate(ctx context.Context, e webhook.Eviction) (webhook.Place, bool, error) {
-	var pod corev1.Pod
-	found, err := cluster.GetObject(ctx, g.Live, e.Pod, &pod)
-	owner, _ := pods.WorkloadOf(&pod)
-	isMeant := found && (e.UID == "" || e.UID == pod.UID)
-	isOnNode := pod.Spec.NodeName != "" && pod.DeletionTimestamp == nil
-	if !isMeant || !isOnNode || owner.Kind != "Deployment" {
-		return webhook.Place{}, false, err
-	}
-	var node corev1.Node
-	_, err = cluster.GetObject(ctx, g.Live, client.ObjectKey{Name: pod.Spec.NodeName}, &node)
-	return webhook.Place{Node: node.Name, CordonedAt: cluster.NodeFrom(&node).CordonedAt()}, isDrainedInPool(&node), err
-}
-
-func isDrainedInPool(node *corev1.Node) bool {
-	return node.Labels[karpv1.NodePoolLabelKey] != "" && cluster.NodeFrom(node).IsDrained()
-}
-
 // Judge implements webhook.Judge.
-func (g *gentleDrains) Judge(ctx context.Context, node string, since map[types.NamespacedName]time.Time) (map[types.NamespacedName]webhook.Verdict, error) {
-	d, pool, err := g.pass(ctx, node, since)
+func (g *gentleDrains) Judge(ctx context.Context, node string, asked workload.Evictions) (map[types.NamespacedName]webhook.Verdict, error) {
+	d, pool, err := g.pass(ctx, node, asked)
 	if err != nil {
 		return nil, err
 	}
@@ -65,7 +45,7 @@ func (g *gentleDrains) follow(ctx context.Context, node string, handedOver []*co
 	for _, pod := range handedOver {
 		since[pods.KeyOf(pod)] = time.Time{}
 	}
-	d, _, err := g.pass(ctx, node, since, rotation.ActHandOverPod)
+	d, _, err := g.pass(ctx, node, workload.Evictions{Since: since}, rotation.ActHandOverPod)
 	if err != nil {
 		return nil, err
 	}
@@ -74,13 +54,13 @@ func (g *gentleDrains) follow(ctx context.Context, node string, handedOver []*co
 
 // pass observes a node, decides about some of its pods, acts and announces. It leaves out some kinds of writes. A write that fails is left to the
 // next pass. None needs the lease, because each is conditional, and none undoes another.
-func (g *gentleDrains) pass(ctx context.Context, node string, since map[types.NamespacedName]time.Time, without ...rotation.Act) (d rotation.GentleDrain, pool string, err error) {
+func (g *gentleDrains) pass(ctx context.Context, node string, asked workload.Evictions, without ...rotation.Act) (d rotation.GentleDrain, pool string, err error) {
 	now := g.Now()
 	s, err := g.ObserveAroundNode(ctx, node, now)
 	if s == nil {
 		return d, "", err
 	}
-	err = g.NewReading(s, now).Answer(ctx, func() { d = s.DecideGentleDrain(node, since, now) })
+	err = g.NewReading(s, now).Answer(ctx, func() { d = s.DecideGentleDrain(node, asked, now) })
 	if err != nil {
 		return d, "", err
 	}

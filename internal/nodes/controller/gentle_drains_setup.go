@@ -8,7 +8,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/rest"
 	toolscache "k8s.io/client-go/tools/cache"
+	"k8s.io/client-go/util/flowcontrol"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/manager"
@@ -21,7 +23,14 @@ import (
 
 // setUpGentleDrains adds the webhook to this replica, and returns the check of its path.
 func (r *PoolReconciler) setUpGentleDrains(mgr ctrl.Manager, direct client.WithWatch, address, replica string) (*webhookCheck, error) {
-	r.gentle = &gentleDrains{PoolReconciler: r, moves: newMoveAnnouncer(r.announcer.events, ctrlmetrics.Registry)}
+	// Anybody can cause these reads. With a rate limit of their own, they take no requests from the rotations.
+	config := rest.CopyConfig(mgr.GetConfig())
+	config.RateLimiter = flowcontrol.NewTokenBucketRateLimiter(webhook.ReadsPerSecond, 2*webhook.ReadsPerSecond)
+	forRequests, err := client.New(config, client.Options{Scheme: direct.Scheme(), Mapper: direct.RESTMapper()})
+	if err != nil {
+		return nil, err
+	}
+	r.gentle = &gentleDrains{PoolReconciler: r, podLocator: r.newPodLocator(forRequests), moves: newMoveAnnouncer(r.announcer.events, ctrlmetrics.Registry)}
 	certificate, err := webhook.NewCertificate(direct, r.Namespace, replica)
 	if err != nil {
 		return nil, err
@@ -31,7 +40,7 @@ func (r *PoolReconciler) setUpGentleDrains(mgr ctrl.Manager, direct client.WithW
 		return nil, err
 	}
 	watchNodes := func(ctx context.Context) error { return r.noteDrainedNodes(ctx, mgr) }
-	check := &webhookCheck{client: direct, namespace: r.Namespace, moves: r.gentle.moves}
+	check := &webhookCheck{client: configuredClient{direct, mgr.GetConfig()}, namespace: r.Namespace, moves: r.gentle.moves}
 	return check, cmp.Or(mgr.Add(server), mgr.Add(certificate), mgr.Add(manager.RunnableFunc(watchNodes)), mgr.AddReadyzCheck("webhook", certificate.CheckPublished))
 }
 
@@ -50,6 +59,14 @@ func (r *PoolReconciler) noteDrainedNodes(ctx context.Context, mgr ctrl.Manager)
 	_, err = nodes.AddEventHandler(toolscache.ResourceEventHandlerFuncs{AddFunc: note, UpdateFunc: func(before, after any) { note(before); note(after) }})
 	return err
 }
+
+// configuredClient is a cluster.Configured.
+type configuredClient struct {
+	client.Client
+	config *rest.Config
+}
+
+func (c configuredClient) RESTConfig() *rest.Config { return c.config }
 
 // webhookCheck proves the path from the API server to the webhook, because a broken one fails in silence (N-335). Only one goroutine may use it.
 type webhookCheck struct {

@@ -130,7 +130,7 @@ func (s *sim) lead(missing int, of string) {
 		i.r.HandOverNamespaces = []string{"default"}
 	}
 	if s.evictions != nil {
-		i.r.gentle = &gentleDrains{PoolReconciler: i.r, moves: newMoveAnnouncer(i, prometheus.NewRegistry())}
+		i.r.gentle = &gentleDrains{PoolReconciler: i.r, podLocator: i.r.newPodLocator(i.r.Live), moves: newMoveAnnouncer(i, prometheus.NewRegistry())}
 	}
 	for k := range i.caches {
 		i.caches[k].kind = simKind(k)

@@ -18,6 +18,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/webhook"
+	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 )
 
 // From simGentleWorlds on, the kinds of the earlier worlds repeat with controller.gentleDrains. Karpenter and kubectl then ask the leader before
@@ -30,6 +31,9 @@ const simWebhook = "webhook"
 var simGentleCount = flag.Int("sim.gentle", 4, "how many `worlds` TestSimulationOfGentleDrains draws at least")
 
 func TestSimulationOfGentleDrains(t *testing.T) {
+	if broken := playPatientDrain(nil); broken != "" {
+		t.Fatal(broken)
+	}
 	must := []string{
 		"an eviction is delayed", "an eviction waits beside a rotation", "an eviction passes at its limit", "a timed mark", "kubectl evicts", "a move of a drain ends",
 		"outcome success", "giveBackPod",
@@ -54,6 +58,39 @@ func TestSimulationOfGentleDrains(t *testing.T) {
 	if never := missed(must, seen); len(never) > 0 {
 		t.Errorf("it never came to this: %s", strings.Join(never, ", "))
 	}
+}
+
+const simDelayLaw = "a drain is delayed, and never stopped"
+
+func TestLawsOfGentleDrainsFindFaults(t *testing.T) {
+	for law, spoil := range map[string]func(*webhook.Verdict){
+		simDelayLaw:   func(v *webhook.Verdict) { v.Delays, v.Until = true, v.Until.Add(time.Minute) },
+		simLastPodLaw: func(v *webhook.Verdict) { v.Until = v.Until.Add(-time.Minute) },
+	} {
+		if broken := playPatientDrain(spoil); !strings.HasPrefix(broken, law) {
+			t.Errorf("want a breach of %q, got %q", law, broken)
+		}
+	}
+}
+
+// playPatientDrain lets kubectl ask until the end for a pod whose successor never comes, and returns the law that this breaks. In a random
+// schedule, some fault nearly always ends the delay before its limit, and excuses that.
+func playPatientDrain(spoil func(*webhook.Verdict)) string {
+	s := newSim(simGentleWorlds+simHandOverWorlds, map[string]int{})
+	defer s.close()
+	s.spoilVerdict = spoil
+	pod := s.moment().workloadPods(isSingle)[0]
+	s.do(move{"person", "cordon", pod.Spec.NodeName})
+	for range 70 {
+		for _, kind := range simKindNames {
+			s.do(move{s.leader.name, "hear", kind, "9"})
+		}
+		s.do(move{"kubectl", "ask", pod.Name})
+		s.do(move{s.leader.name, "finish", simWebhook})
+		s.do(move{"clock", "+5s"})
+	}
+	s.do(move{"expect", "60", "an eviction is delayed"})
+	return s.laws.broken
 }
 
 // simEviction is what a caller and the webhook remember of an eviction.
@@ -101,12 +138,16 @@ func (s *sim) ask(caller, name string) bool {
 		var verdicts map[types.NamespacedName]webhook.Verdict
 		place, mayWait, err := i.r.gentle.Locate(ctx, webhook.Eviction{Pod: pods.KeyOf(pod), UID: pod.UID})
 		if mayWait && err == nil {
-			verdicts, _ = i.r.gentle.Judge(ctx, place.Node, map[types.NamespacedName]time.Time{pods.KeyOf(pod): since})
+			verdicts, _ = i.r.gentle.Judge(ctx, place.Node, workload.Evictions{Since: map[types.NamespacedName]time.Time{pods.KeyOf(pod): since}})
 		}
 		if i.dead {
 			return
 		}
-		if v := verdicts[pods.KeyOf(pod)]; v.Delays && s.api.now.Before(v.Until) { // as package webhook does
+		v := verdicts[pods.KeyOf(pod)]
+		if s.spoilVerdict != nil {
+			s.spoilVerdict(&v)
+		}
+		if v.Delays && s.api.now.Before(v.Until) { // as package webhook does
 			s.laws.delay(pod, since, p)
 			return
 		}
@@ -133,7 +174,7 @@ func (l *simLaws) delay(pod *corev1.Pod, since time.Time, p *simPass) {
 	}
 	s.evictions[pod.Name] = simEviction{since: since, asked: s.api.now}
 	if s.api.now.Sub(since) >= 5*time.Minute {
-		l.breaks("a drain is delayed, and never stopped", "pod %s waits since %s", pod.Name, since)
+		l.breaks(simDelayLaw, "pod %s waits since %s", pod.Name, since)
 	}
 	s.saw("an eviction is delayed")
 	if poolForClaim(s.api.get(simPools, poolOf(pod)), simClaimName(pod.Spec.NodeName)) != nil {

@@ -183,7 +183,7 @@ func evictionInstead(ctx context.Context, from *cluster.Observer, refused rotati
 		return rotation.Step{}, false
 	}
 	m, err := readMove(ctx, from, pod, now)
-	return rotation.Step{Act: rotation.ActEvictPod, On: refused.On, Facts: refused.Facts}, err == nil && m.IsFinished()
+	return rotation.Step{Act: rotation.ActEvictPod, On: refused.On, Facts: refused.Facts, GraceSeconds: refused.GraceSeconds}, err == nil && m.IsFinished()
 }
 
 func readMove(ctx context.Context, from *cluster.Observer, pod *corev1.Pod, now time.Time) (m workload.Move, err error) {

@@ -49,7 +49,7 @@ func removeMark(ctx context.Context, c client.Client, step rotation.Step) error 
 	case rotation.ActGiveBackPod:
 		return cluster.ChangeOwner(ctx, c, c, step)
 	case rotation.ActEvictPod:
-		return evictPod(ctx, c, step.On)
+		return evictPod(ctx, c, step)
 	}
 	_, err := patchObject(ctx, c, step)
 	return err

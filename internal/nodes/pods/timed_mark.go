@@ -10,13 +10,12 @@ import (
 // While a pod waits on a node that Karpenter drains, Karpenter seeks room for it beside its successor, and launches a needless node. It does not
 // for a pod with do-not-disrupt. So the hand-over sets that annotation with a duration, which ends by itself (N-333).
 
-// LongestDelay is how long tasuki lets an eviction of another program wait. The admission policy of the chart has the same limit.
+// LongestDelay is how long tasuki lets an eviction of another program wait.
 const LongestDelay = 5 * time.Minute
 
 // TimedMark returns the value of do-not-disrupt that lasts until the end. It is "" if the pod cannot get one, or has one already.
 func TimedMark(pod *corev1.Pod, end time.Time) string {
-	_, hasMark := pod.Annotations[doNotDisrupt]
-	if hasMark || pod.Status.StartTime == nil {
+	if HasTimedMark(pod) || pod.Status.StartTime == nil {
 		return ""
 	}
 	seconds := int64(end.Sub(pod.Status.StartTime.Time).Seconds())

@@ -63,7 +63,9 @@ const (
 	AnnotationSettings  = Prefix + "settings"         // a hash of what the controller adds: image, pull secrets, user, labels and annotations
 
 	// On the pod of a Deployment with one replica, while its successor starts.
-	AnnotationHandedOverAt = Prefix + "handed-over-at" // RFC 3339
+	AnnotationHandedOverAt  = Prefix + "handed-over-at"        // RFC 3339
+	AnnotationEvictionGrace = Prefix + "eviction-grace-period" // the seconds that a delayed eviction has asked for
+	AnnotationFormerMark    = Prefix + "former-do-not-disrupt" // the value of do-not-disrupt before a gentle drain, such as "false"
 
 	// On Deployments.
 	AnnotationHandOver       = Prefix + "restart-single-replica"   // "true" or "false", written by their owners

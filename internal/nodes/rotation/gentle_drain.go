@@ -2,11 +2,11 @@ package rotation
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
@@ -51,8 +51,17 @@ func (g GentleDrain) Follows(pod *corev1.Pod) bool {
 	return g.hasBegunToMove || slices.ContainsFunc(g.Replies, isFollowed)
 }
 
-// DecideGentleDrain answers evictions on a node. since says for each pod when its eviction was first delayed, or has the zero time.
-func (s *Snapshot) DecideGentleDrain(node string, since map[types.NamespacedName]time.Time, now time.Time) GentleDrain {
+// MayDelayEviction reports whether DecideGentleDrain can hand over a pod on a drained node of the NodePool. It asks for no reads.
+func (g Governance) MayDelayEviction(pod *corev1.Pod, deployment *workload.State, namespaces workload.Namespaces, now time.Time) bool {
+	p := g.Policy
+	if p == nil || p.Invalid != "" {
+		return false
+	}
+	return workload.Drain{Surges: p.Way().Surges, HandsOver: p.HandsOver, Namespaces: namespaces}.MayHandOver(pod, deployment, now)
+}
+
+// DecideGentleDrain answers evictions on a node.
+func (s *Snapshot) DecideGentleDrain(node string, asked workload.Evictions, now time.Time) GentleDrain {
 	n, claim, p := s.Nodes[node], s.ClaimOnNode(node), s.Governance.Policy
 	state := s.stateOfRotation(claim)
 	g := GentleDrain{hasBegunToMove: state >= record.HandingOver, now: now}
@@ -61,27 +70,64 @@ func (s *Snapshot) DecideGentleDrain(node string, since map[types.NamespacedName
 		return g
 	}
 	drain, cluster := s.DrainOf(p, claim)
-	asked := workload.Evictions{Since: since, NodeEnds: claim.endOfNode(), Notice: claim.spotNotice()}
-	g.Replies = drain.Replies(aroundDrain{Cluster: cluster, pool: s, node: node}, asked, now)
+	g.Replies = drain.Replies(aroundDrain{Cluster: cluster, pool: s, node: node}, claim.WithEndOfNode(asked), now)
 	if g.hasBegunToMove && state.HasAttempt() { // the attempt writes, and the evictions only wait for it
+		g.Replies = slices.DeleteFunc(g.Replies, func(r workload.Reply) bool { return attemptCutsGrace(r.Pod, asked) })
 		return g
 	}
 	for _, r := range g.Replies {
+		grace := asked.GraceOf(r.Pod)
 		switch r.Needs {
 		case workload.HandOver:
 			w, _ := pods.WorkloadOf(r.Pod)
 			step := HandOverStep(r.Pod, cluster.Workload(w, false).UID, workload.BeginOfDelayedMove(r.Pod, now))
-			mark := pods.TimedMark(r.Pod, r.Until)
-			if mark != "" && n.hasDisruptedTaint() {
-				step.Set[record.AnnotationDoNotDisrupt] = mark
+			if n.hasDisruptedTaint() {
+				step.setTimedMark(r.Pod, r.Until)
+			}
+			if grace > 0 {
+				step.Set[record.AnnotationEvictionGrace] = strconv.FormatInt(grace, 10)
 			}
 			step.Facts.Deadline = r.Until
 			g.Plan = append(g.Plan, step)
 		case workload.Evict:
-			g.Plan = append(g.Plan, podStep(ActEvictPod, r.Pod))
+			step := podStep(ActEvictPod, r.Pod)
+			step.GraceSeconds = grace
+			g.Plan = append(g.Plan, step)
 		}
 	}
 	return g
+}
+
+// attemptCutsGrace reports whether a rotation would give the pod less time to stop than the caller does. It knows only what the pod says.
+func attemptCutsGrace(pod *corev1.Pod, asked workload.Evictions) bool {
+	wanted := time.Duration(asked.GraceOf(pod)) * time.Second
+	return pods.EvictionGraceOf(pod) == 0 && wanted > workload.PodFrom(pod).Grace
+}
+
+// setTimedMark adds the mark of N-333 to a hand-over. An earlier value protects nothing, or the pod would not be handed over.
+func (s *Step) setTimedMark(pod *corev1.Pod, end time.Time) {
+	mark := pods.TimedMark(pod, end)
+	if mark == "" {
+		return
+	}
+	s.Set[record.AnnotationDoNotDisrupt] = mark
+	former, hasFormer := pod.Annotations[record.AnnotationDoNotDisrupt]
+	if hasFormer {
+		s.Set[record.AnnotationFormerMark] = former
+	}
+}
+
+// undoTimedMark lets the return of a pod leave do-not-disrupt as it was before the hand-over.
+func (s *Step) undoTimedMark(pod *corev1.Pod) {
+	if !pods.HasTimedMark(pod) {
+		return
+	}
+	former, hasFormer := pod.Annotations[record.AnnotationFormerMark]
+	if hasFormer {
+		s.Set = map[string]string{record.AnnotationDoNotDisrupt: former}
+		return
+	}
+	s.Clear = append(s.Clear, record.AnnotationDoNotDisrupt)
 }
 
 // stateOfRotation returns record.Anchored if the NodeClaim, which may be nil, has no rotation.
@@ -94,8 +140,14 @@ func (s *Snapshot) stateOfRotation(c *NodeClaim) record.State {
 	return record.Anchored
 }
 
-// endOfNode returns when the node of a NodeClaim that is being deleted can end with its pods, or the zero time. Nothing shows a spot notice, so
-// each deletion of a spot node counts as one.
+// WithEndOfNode adds to the evictions what the NodeClaim says about the end of its node.
+func (c *NodeClaim) WithEndOfNode(asked workload.Evictions) workload.Evictions {
+	asked.NodeEnds = c.endOfNode()
+	asked.Notice = c.notice()
+	return asked
+}
+
+// endOfNode returns when the node of a NodeClaim that is being deleted can end with its pods, or the zero time.
 func (c *NodeClaim) endOfNode() (end time.Time) {
 	if c.Deleting.IsZero() {
 		return end
@@ -103,15 +155,35 @@ func (c *NodeClaim) endOfNode() (end time.Time) {
 	if c.GracePeriod != nil {
 		end = c.Deleting.Add(*c.GracePeriod)
 	}
-	if c.spotNotice() > 0 {
-		end = times.EarlierOf(end, c.Deleting.Add(c.spotNotice()))
+	if c.notice() > 0 {
+		end = times.EarlierOf(end, c.Deleting.Add(c.notice()))
 	}
 	return times.EarlierOf(end, c.ForcedAt)
 }
 
-// spotNotice returns how long before its end the cloud announces that it takes the node, or 0 if that is no spot node.
-func (c *NodeClaim) spotNotice() time.Duration {
-	if c.Labels["karpenter.sh/capacity-type"] != "spot" {
+// isInterruptible reports whether the cloud can take the node back.
+func (c *NodeClaim) isInterruptible() bool {
+	for key, value := range c.Labels {
+		if strings.HasSuffix(key, "/capacity-reservation-interruptible") && value == "true" {
+			return true
+		}
+	}
+	return c.Labels["karpenter.sh/capacity-type"] == "spot"
+}
+
+// leavesByChoice reports whether Karpenter removes the node for a reason of its own: consolidation, drift or expiry.
+func (c *NodeClaim) leavesByChoice() bool {
+	if c.Deleting.IsZero() {
+		return false
+	}
+	hasExpired := c.ExpireAfter != nil && !c.Deleting.Before(c.Created.Add(*c.ExpireAfter))
+	return hasExpired || !c.Disrupted.IsZero()
+}
+
+// notice returns how long before its end the cloud announces that it takes the node, or 0 if the drain has another cause. Nothing shows a notice,
+// so each drain without a known cause counts as one.
+func (c *NodeClaim) notice() time.Duration {
+	if !c.isInterruptible() || c.leavesByChoice() {
 		return 0
 	}
 	for key := range c.Labels {

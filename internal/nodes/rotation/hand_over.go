@@ -232,13 +232,13 @@ func HandOverStep(pod *corev1.Pod, deployment string, at time.Time) Step {
 func giveBack(m workload.Move) Step {
 	step := podStep(ActGiveBackPod, m.Pod)
 	step.Owners, step.Clear = pods.OwnersAfterReturn(m.Pod, m.ReplicaSet.UID), []string{record.AnnotationHandedOverAt}
-	if pods.HasTimedMark(m.Pod) {
-		step.Clear = append(step.Clear, record.AnnotationDoNotDisrupt)
-	}
+	step.undoTimedMark(m.Pod)
 	return step
 }
 
 func podStep(act Act, pod *corev1.Pod) Step {
 	w, _ := pods.WorkloadOf(pod)
-	return Step{Act: act, On: Object{KindPod, pods.KeyOf(pod).String(), string(pod.UID), pod.ResourceVersion}, Facts: Facts{Node: pod.Spec.NodeName, Workload: w.String()}}
+	step := Step{Act: act, On: Object{KindPod, pods.KeyOf(pod).String(), string(pod.UID), pod.ResourceVersion}, Facts: Facts{Node: pod.Spec.NodeName, Workload: w.String()}}
+	step.GraceSeconds = pods.EvictionGraceOf(pod)
+	return step
 }

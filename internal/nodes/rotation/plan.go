@@ -82,6 +82,7 @@ type Step struct {
 	Create        *placeholder.Set // only for ActCreatePlaceholder
 	Further       []Object         // the other pods of an ActDeletePlaceholder
 	Pull          *Pull            // only for ActPullImage
+	GraceSeconds  int64            // for the eviction of a pod; 0 leaves it its own grace period
 
 	// Empty names the nodes that must not run any workload (see OccupiesNode), or the step is refused. Only
 	// ActDeleteSurge uses it, because a pod may arrive after the decision.

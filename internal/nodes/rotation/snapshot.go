@@ -187,7 +187,7 @@ type NodeClaim struct {
 	Created      time.Time
 	Terminating  time.Time      // since when the node is drained and the cloud shuts the instance down; zero before that
 	Drifted      time.Time      // since when it differs from the template of the NodePool; zero if it does not
-	Disrupted    time.Time      // since when Karpenter means to remove it, for example to consolidate; only problems depend on it
+	Disrupted    time.Time      // since when Karpenter means to remove it, for example to consolidate; no rotation depends on it
 	Deleting     time.Time      // deletionTimestamp; zero if it is not being deleted
 	ForcedAt     time.Time      // when Karpenter deletes the pods that are left; zero until it says so
 	ExpireAfter  *time.Duration // nil means Never

@@ -9,21 +9,30 @@ import (
 
 	"golang.org/x/sync/semaphore"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/util/flowcontrol"
 	"sigs.k8s.io/controller-runtime/pkg/log"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
+	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 )
 
 // Eviction is what a request asks for.
 type Eviction struct {
-	Pod types.NamespacedName
-	UID types.UID // empty for any pod of that name
+	Pod   types.NamespacedName
+	UID   types.UID // empty for any pod of that name
+	Grace int64     // in seconds; 0 leaves the pod its own grace period
 }
 
-// Place is where a pod runs whose eviction may have to wait.
+// Means reports whether the eviction is for the pod of its name that has this UID.
+func (e Eviction) Means(uid types.UID) bool { return e.UID == "" || e.UID == uid }
+
+// Place is what the API server says about a pod whose eviction may have to wait.
 type Place struct {
+	UID        types.UID
 	Node       string
 	CordonedAt time.Time // zero if that is not known
+	Until      time.Time // no delay may last longer
 }
 
 // Verdict is the answer to an eviction. The zero value lets it go on.
@@ -35,22 +44,24 @@ type Verdict struct {
 
 // Judge decides by what the API server says. After an error, the evictions go on.
 type Judge interface {
-	// Locate reads little. It returns false if the eviction cannot have to wait.
+	// Locate reads little, and makes no dry run. It returns true only for a single replica on a governed node that is being drained.
 	Locate(ctx context.Context, e Eviction) (Place, bool, error)
-	// Judge decides about the pods of one node together, and begins or ends their moves. since says for each when its eviction was first delayed,
-	// or has the zero time.
-	Judge(ctx context.Context, node string, since map[types.NamespacedName]time.Time) (map[types.NamespacedName]Verdict, error)
+	// Judge decides about the pods of one node together, and begins or ends their moves.
+	Judge(ctx context.Context, node string, asked workload.Evictions) (map[types.NamespacedName]Verdict, error)
 }
 
 const (
-	// answerTime is how long a request waits for its verdict. The API server takes a late answer for consent (N-331).
-	answerTime = 2500 * time.Millisecond
+	// How long after its arrival a request waits for its place, and for its verdict. The API server takes a late answer for consent (N-331).
+	locateTime, answerTime = 4 * time.Second, 2500 * time.Millisecond
 
-	// After these times, the evictions go on without a verdict. Until an eviction is located, it may be one that tasuki must not delay at all.
-	locateTime, judgeTime = 15 * time.Second, time.Minute
+	// After this time, the evictions of a node go on without a verdict.
+	judgeTime = time.Minute
 
 	// How long a verdict serves further requests. Karpenter repeats a new eviction several times a second, and consent may come after the answer.
 	delayStands, consentStands = time.Second, 30 * time.Second
+
+	// placeStands is how long a pod is not located again. One slow read must not end a pod whose successor is starting.
+	placeStands = 30 * time.Second
 
 	// A caller that gives up and begins again within this time gets only the rest of its delay. kured does that once an hour.
 	memoryTime = 2 * time.Hour
@@ -58,125 +69,93 @@ const (
 
 // The limits of the work under way (N-334).
 const (
-	mostWaiting    = 256  // evictions
-	mostLocating   = 16   // evictions
+	mostLocating   = 64   // evictions
 	mostJudging    = 4    // nodes
 	mostRemembered = 5000 // evictions
 )
 
-// delays answers each eviction in time, and bounds its delay even if the Judge never answers.
+// delays answers each eviction in time, and bounds its delay even if the Judge never answers. A request leaves no trace here until its pod is
+// located, so one that is made up changes no other answer.
 type delays struct {
 	judge Judge
 	now   func() time.Time
 
-	waiting, locating, judging *semaphore.Weighted
+	locating, judging *semaphore.Weighted
+	logLines          flowcontrol.PassiveRateLimiter // that a request can cause
 
 	mu      sync.Mutex
 	delayed map[types.NamespacedName]*delay
-	rounds  map[string]*round // the next one of each node that is being judged; nil if no request waits for one
+	batches map[string]*batch // the next one of each node that is being judged; nil if no request waits for one
 	tidied  time.Time
 }
 
 // delay is what is remembered of an eviction that has not gone on yet.
 type delay struct {
-	asked          time.Time
+	Eviction // with the UID of the pod
+
+	place          Place
+	located        time.Time // or confirmed by a verdict
 	since, refused time.Time // its first and its last refusal; zero before that
 
-	inquiry chan struct{} // is closed when the next verdict is there; nil if none is under way
+	batch   *batch // that brings its next verdict, or nil
 	verdict Verdict
 	judged  time.Time // zero without a verdict
 }
 
-// round is one judgement of a node, for all requests that came before it began.
-type round struct {
-	pods []types.NamespacedName
-	done chan struct{}
+// batch is one judgement of a node, for all requests that came before it began.
+type batch struct {
+	delays []*delay
+	done   chan struct{}
 }
 
 func newDelays(judge Judge, now func() time.Time) *delays {
 	return &delays{
-		judge: judge, now: now, delayed: map[types.NamespacedName]*delay{}, rounds: map[string]*round{},
-		waiting: semaphore.NewWeighted(mostWaiting), locating: semaphore.NewWeighted(mostLocating), judging: semaphore.NewWeighted(mostJudging),
+		judge: judge, now: now, delayed: map[types.NamespacedName]*delay{}, batches: map[string]*batch{},
+		locating: semaphore.NewWeighted(mostLocating), judging: semaphore.NewWeighted(mostJudging),
+		logLines: flowcontrol.NewTokenBucketPassiveRateLimiter(1, 20),
 	}
 }
 
-func (d *delays) answer(ctx context.Context, e Eviction) Verdict {
-	inquiry, hasRoom := d.admit(e)
-	if !hasRoom { // nothing would bound its delay
+func (d *delays) answer(e Eviction) Verdict {
+	timeout := time.After(answerTime)
+	place, mayWait := d.placeOf(e)
+	if !mayWait {
 		return Verdict{}
 	}
-	if inquiry != nil {
-		ctx, cancel := context.WithTimeout(ctx, answerTime)
-		defer cancel()
+	known, next := d.admit(e, place)
+	if next != nil {
 		select {
-		case <-inquiry:
-		case <-ctx.Done():
+		case <-next.done:
+		case <-timeout:
 		}
 	}
-	return d.conclude(e.Pod)
+	return d.conclude(known)
 }
 
-// admit remembers a request, and returns the inquiry for which it can wait. There is none if a verdict still stands, or too many are under way.
-func (d *delays) admit(e Eviction) (inquiry <-chan struct{}, hasRoom bool) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	now := d.now()
-	d.tidy(now)
-	if d.delayed[e.Pod] == nil && len(d.delayed) >= mostRemembered {
-		return nil, false
+// placeOf returns false unless the eviction is known to be that of a single replica on a drained node.
+func (d *delays) placeOf(e Eviction) (Place, bool) {
+	place, isKnown := d.recallPlace(e)
+	if isKnown {
+		return place, true
 	}
-	if d.delayed[e.Pod] == nil {
-		d.delayed[e.Pod] = &delay{}
-	}
-	known := d.delayed[e.Pod]
-	known.asked = now
-	if known.stands(now) {
-		return nil, true
-	}
-	if known.inquiry == nil && d.waiting.TryAcquire(1) {
-		known.inquiry = make(chan struct{})
-		go d.inquire(e, known, known.refused)
-	}
-	return known.inquiry, true
-}
-
-// tidy forgets the evictions for which nobody asks any more, and sooner if there is no room for others.
-func (d *delays) tidy(now time.Time) {
-	if now.Sub(d.tidied) < time.Minute {
-		return
-	}
-	longestPause := memoryTime
-	if len(d.delayed) > mostRemembered/2 {
-		longestPause = pods.LongestDelay
-	}
-	maps.DeleteFunc(d.delayed, func(_ types.NamespacedName, known *delay) bool { return now.Sub(known.asked) > longestPause })
-	d.tidied = now
-}
-
-func (known *delay) stands(now time.Time) bool {
-	if known.verdict.Delays {
-		return now.Sub(known.judged) < delayStands && now.Before(known.verdict.Until)
-	}
-	return now.Sub(known.judged) < consentStands
-}
-
-// inquire gets an eviction its next verdict. It outlasts the request, so that a slow cluster has verdicts, too.
-func (d *delays) inquire(e Eviction, known *delay, refusedBefore time.Time) {
-	defer d.waiting.Release(1)
 	place, mayWait, err := d.locate(e)
-	if err != nil {
+	if err != nil && d.logLines.TryAccept() {
 		log.Log.Info("an eviction goes on without a judgement", "pod", e.Pod.String(), "because", err.Error())
 	}
-	if err == nil && mayWait {
-		<-d.joinRound(e.Pod, place, refusedBefore)
-	} else {
-		d.record([]types.NamespacedName{e.Pod}, nil)
-	}
+	return place, mayWait && err == nil
+}
+
+func (d *delays) recallPlace(e Eviction) (Place, bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	close(known.inquiry)
-	known.inquiry = nil
+	known := d.delayed[e.Pod]
+	if known == nil || !e.Means(known.UID) {
+		return Place{}, false
+	}
+	return known.place, known.hasPlace(d.now())
 }
+
+func (known *delay) hasPlace(now time.Time) bool { return now.Sub(known.located) < placeStands }
 
 func (d *delays) locate(e Eviction) (place Place, mayWait bool, err error) {
 	defer recoverInto(&err)
@@ -196,101 +175,161 @@ func recoverInto(err *error) {
 	}
 }
 
-// conclude returns the answer. Without a verdict, the eviction waits, but never beyond its limit.
-func (d *delays) conclude(pod types.NamespacedName) Verdict {
+// admit remembers a located eviction, or returns nil if there is no room. It also returns the batch to wait for, unless a verdict still stands.
+func (d *delays) admit(e Eviction, place Place) (*delay, *batch) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	known, now := d.delayed[pod], d.now()
-	if known == nil { // another request for the pod has just gone on
+	now := d.now()
+	d.tidy(now)
+	known := d.delayed[e.Pod]
+	if known == nil && len(d.delayed) >= mostRemembered {
+		return nil, nil
+	}
+	if known == nil || known.UID != place.UID {
+		known = &delay{Eviction: Eviction{Pod: e.Pod, UID: place.UID}}
+		d.delayed[e.Pod] = known
+	}
+	known.Grace = e.Grace
+	if !known.hasPlace(now) {
+		known.setPlace(place, now)
+	}
+	if known.batch == nil && !known.stands(now) {
+		d.joinBatch(known, place.Node)
+	}
+	return known, known.batch
+}
+
+func (known *delay) setPlace(place Place, now time.Time) {
+	if !known.refused.IsZero() && known.refused.Before(place.CordonedAt) {
+		known.resume(now)
+	}
+	place.Until = times.EarlierOf(place.Until, known.place.Until) // a notice counts from the first request
+	known.place, known.located = place, now
+}
+
+// resume continues a delay in a new drain. The pause between the two drains does not count.
+func (known *delay) resume(now time.Time) {
+	waited := known.refused.Sub(known.since)
+	*known = delay{Eviction: known.Eviction, batch: known.batch, since: now.Add(-waited), refused: now}
+}
+
+func (known *delay) stands(now time.Time) bool {
+	if known.verdict.Delays {
+		return now.Sub(known.judged) < delayStands && now.Before(known.verdict.Until)
+	}
+	return now.Sub(known.judged) < consentStands
+}
+
+// tidy forgets the evictions for which nobody asks any more, and sooner if there is no room for others.
+func (d *delays) tidy(now time.Time) {
+	if now.Sub(d.tidied) < time.Minute {
+		return
+	}
+	longestPause := memoryTime
+	if len(d.delayed) > mostRemembered/2 {
+		longestPause = pods.LongestDelay
+	}
+	maps.DeleteFunc(d.delayed, func(_ types.NamespacedName, known *delay) bool { return now.Sub(known.located) > longestPause })
+	d.tidied = now
+}
+
+// conclude returns the answer, which is consent if known is nil. Without a verdict, the eviction waits, but never beyond its limit.
+func (d *delays) conclude(known *delay) Verdict {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if known == nil || d.hasGoneOn(known) {
 		return Verdict{}
 	}
+	now := d.now()
 	known.refused = now
 	if known.since.IsZero() {
 		known.since = now
 	}
 	v := known.verdict
 	if !v.Delays && !known.stands(now) {
-		v = Verdict{Delays: true, Until: known.since.Add(pods.LongestDelay), Why: "it is still reading the cluster"}
+		v = Verdict{Delays: true, Until: known.since.Add(pods.LongestDelay), Why: "it is checking whether this single replica can start its new pod first"}
 	}
+	v.Until = times.EarlierOf(v.Until, known.place.Until)
 	if !v.Delays || !now.Before(v.Until) {
-		delete(d.delayed, pod)
+		delete(d.delayed, known.Pod)
 		return Verdict{}
 	}
 	return v
 }
 
-// joinRound returns a channel that is closed when the pod is judged. refusedBefore is its last refusal before this inquiry.
-func (d *delays) joinRound(pod types.NamespacedName, place Place, refusedBefore time.Time) <-chan struct{} {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	known := d.delayed[pod]
-	if known != nil && !known.since.IsZero() && refusedBefore.Before(place.CordonedAt) { // the pause between two drains does not count
-		known.since = d.now().Add(-max(0, refusedBefore.Sub(known.since)))
-		known.verdict, known.judged = Verdict{}, time.Time{}
-	}
-	next, isBeingJudged := d.rounds[place.Node]
+// hasGoneOn reports whether another request for the pod has got consent.
+func (d *delays) hasGoneOn(known *delay) bool { return d.delayed[known.Pod] != known }
+
+// joinBatch gets an eviction its next verdict. The judgement outlasts the request, so that a slow cluster has verdicts, too.
+func (d *delays) joinBatch(known *delay, node string) {
+	next, isBeingJudged := d.batches[node]
 	if next == nil {
-		next = &round{done: make(chan struct{})}
-		d.rounds[place.Node] = next
+		next = &batch{done: make(chan struct{})}
+		d.batches[node] = next
 	}
-	next.pods = append(next.pods, pod)
+	next.delays = append(next.delays, known)
+	known.batch = next
 	if !isBeingJudged {
-		go d.judgeRounds(place.Node)
+		go d.judgeBatches(node)
 	}
-	return next.done
 }
 
-// judgeRounds judges a node for as long as requests wait.
-func (d *delays) judgeRounds(node string) {
+// judgeBatches judges a node for as long as requests wait.
+func (d *delays) judgeBatches(node string) {
 	for {
 		_ = d.judging.Acquire(context.Background(), 1) // fails only if its context ends
-		next, since := d.takeRound(node)
+		next, asked := d.takeBatch(node)
 		if next == nil {
 			d.judging.Release(1)
 			return
 		}
-		verdicts, err := d.judgeNode(node, since)
+		verdicts, err := d.judgeNode(node, asked)
 		d.judging.Release(1)
 		if err != nil {
 			log.Log.Info("evictions go on without a judgement", "node", node, "because", err.Error())
 		}
-		d.record(next.pods, verdicts)
-		close(next.done)
+		d.record(next, verdicts)
 	}
 }
 
-func (d *delays) takeRound(node string) (*round, map[types.NamespacedName]time.Time) {
+func (d *delays) takeBatch(node string) (*batch, workload.Evictions) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	next := d.rounds[node]
+	next := d.batches[node]
 	if next == nil {
-		delete(d.rounds, node)
-		return nil, nil
+		delete(d.batches, node)
+		return nil, workload.Evictions{}
 	}
-	d.rounds[node] = nil
-	since := map[types.NamespacedName]time.Time{}
-	for _, pod := range next.pods {
-		if known := d.delayed[pod]; known != nil {
-			since[pod] = known.since
+	d.batches[node] = nil
+	asked := workload.Evictions{Since: map[types.NamespacedName]time.Time{}, Grace: map[types.NamespacedName]int64{}}
+	for _, known := range next.delays {
+		if !d.hasGoneOn(known) {
+			asked.Since[known.Pod] = known.since
+			asked.Grace[known.Pod] = known.Grace
 		}
 	}
-	return next, since
+	return next, asked
 }
 
-func (d *delays) judgeNode(node string, since map[types.NamespacedName]time.Time) (verdicts map[types.NamespacedName]Verdict, err error) {
+func (d *delays) judgeNode(node string, asked workload.Evictions) (verdicts map[types.NamespacedName]Verdict, err error) {
 	defer recoverInto(&err)
 	ctx, cancel := context.WithTimeout(log.IntoContext(context.Background(), log.Log.WithName("evictions")), judgeTime)
 	defer cancel()
-	return d.judge.Judge(ctx, node, since)
+	return d.judge.Judge(ctx, node, asked)
 }
 
 // record gives each pod its verdict. One that has none may go.
-func (d *delays) record(judged []types.NamespacedName, verdicts map[types.NamespacedName]Verdict) {
+func (d *delays) record(judged *batch, verdicts map[types.NamespacedName]Verdict) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for _, pod := range judged {
-		if known := d.delayed[pod]; known != nil {
-			known.verdict, known.judged = verdicts[pod], d.now()
+	for _, known := range judged.delays {
+		known.verdict = verdicts[known.Pod]
+		known.judged = d.now()
+		known.batch = nil
+		if known.verdict.Delays {
+			known.located = known.judged
+			known.place.Until = known.verdict.Until
 		}
 	}
+	close(judged.done)
 }

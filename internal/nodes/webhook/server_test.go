@@ -2,11 +2,13 @@ package webhook
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -22,6 +24,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 )
 
 // fakeJudge delays each eviction on one node for as long as the real one would.
@@ -32,27 +35,30 @@ type fakeJudge struct {
 	fails      func() error  // may be nil
 	consents   bool
 	cordonedAt time.Time
+	spareTime  time.Duration // of the node; 0 if it has no end
 
-	located, judged atomic.Int64
+	located, judged, grace atomic.Int64
 }
 
-func (j *fakeJudge) Locate(ctx context.Context, _ Eviction) (Place, bool, error) {
+func (j *fakeJudge) Locate(ctx context.Context, e Eviction) (Place, bool, error) {
 	j.located.Add(1)
 	select {
 	case <-time.After(j.reads):
 	case <-ctx.Done():
 	}
-	return Place{Node: "old", CordonedAt: j.cordonedAt}, !j.isForeign, ctx.Err()
+	place := Place{UID: "real", Node: "old", CordonedAt: j.cordonedAt, Until: time.Now().Add(cmp.Or(j.spareTime, pods.LongestDelay))}
+	return place, !j.isForeign && e.Means(place.UID) && !strings.HasPrefix(e.Pod.Name, "other"), ctx.Err()
 }
 
-func (j *fakeJudge) Judge(_ context.Context, _ string, since map[types.NamespacedName]time.Time) (map[types.NamespacedName]Verdict, error) {
+func (j *fakeJudge) Judge(_ context.Context, _ string, asked workload.Evictions) (map[types.NamespacedName]Verdict, error) {
 	j.judged.Add(1)
 	time.Sleep(j.takes)
 	if j.fails != nil {
 		return nil, j.fails()
 	}
 	verdicts := map[types.NamespacedName]Verdict{}
-	for pod, began := range since {
+	for pod, began := range asked.Since {
+		j.grace.Store(asked.Grace[pod])
 		if began.IsZero() {
 			began = time.Now()
 		}
@@ -70,7 +76,7 @@ type port struct {
 // withPort plays in simulated time, and lets the last judgement end.
 func withPort(t *testing.T, judge *fakeJudge, play func(port)) {
 	synctest.Test(t, func(t *testing.T) {
-		play(port{t, newHandler("tasuki", newDelays(judge, time.Now))})
+		play(port{t, reviewer{"tasuki", newDelays(judge, time.Now)}})
 		time.Sleep(3*judge.takes + locateTime)
 	})
 }
@@ -95,7 +101,7 @@ func (p port) waits(pod string, changes ...func(*admissionv1.AdmissionRequest)) 
 	body, _ := json.Marshal(admissionv1.AdmissionReview{TypeMeta: metav1.TypeMeta{APIVersion: "admission.k8s.io/v1", Kind: "AdmissionReview"}, Request: r})
 	began := time.Now()
 	_, response := p.post(bytes.NewReader(body))
-	if time.Since(began) >= 3*time.Second {
+	if time.Since(began) > requestTime-time.Second {
 		p.t.Errorf("the answer took %s", time.Since(began))
 	}
 	if response == nil || response.UID != r.UID { // the API server ignores the webhook
@@ -143,7 +149,7 @@ func TestSomeRequestsAreNotJudged(t *testing.T) {
 	}
 }
 
-func TestProbeIsRefused(t *testing.T) {
+func TestProbeOfAnOlderCommandIsRefused(t *testing.T) {
 	withPort(t, &fakeJudge{consents: true}, func(p port) {
 		if !p.waits(cluster.ProbePod, func(r *admissionv1.AdmissionRequest) { r.Namespace, r.DryRun = "tasuki", new(true) }) {
 			t.Error("the probe gets no words of the webhook")
@@ -161,8 +167,9 @@ func TestEachDelayEnds(t *testing.T) {
 		"the caller seldom asks":         {&fakeJudge{}, 7 * time.Minute, limit, 7 * time.Minute},
 		"the judge hangs":                {&fakeJudge{takes: time.Hour}, 5 * time.Second, limit, limit + 15*time.Second},
 		"consent comes after an answer":  {&fakeJudge{takes: 8 * time.Second, consents: true}, 10 * time.Second, 8 * time.Second, 15 * time.Second},
-		"a slow read shows another node": {&fakeJudge{reads: 6 * time.Second, isForeign: true}, 5 * time.Second, 0, 10 * time.Second},
-		"the API server does not answer": {&fakeJudge{reads: time.Hour}, 5 * time.Second, 0, 25 * time.Second},
+		"a slow read shows another node": {&fakeJudge{reads: 6 * time.Second, isForeign: true}, 5 * time.Second, 0, locateTime},
+		"the API server does not answer": {&fakeJudge{reads: time.Hour}, 5 * time.Second, 0, locateTime},
+		"it hangs, and the node ends":    {&fakeJudge{takes: time.Hour, spareTime: 20 * time.Second}, 5 * time.Second, 20 * time.Second, 30 * time.Second},
 		"the judge fails":                {&fakeJudge{fails: func() error { return errors.New("no right") }}, time.Second, 0, 0},
 		"the judge panics":               {&fakeJudge{fails: func() error { panic("a fault") }}, time.Second, 0, 0},
 	} {
@@ -194,13 +201,13 @@ func TestRepeatedDrainsShareOneDelay(t *testing.T) {
 	})
 }
 
-// N-334: the requests for a node share their judgements, and those beyond the limits cause no work.
+// N-334: the requests for a node share their judgements.
 func TestWorkIsLimited(t *testing.T) {
 	judge := &fakeJudge{takes: time.Second}
 	withPort(t, judge, func(p port) {
 		var all sync.WaitGroup
 		var delayed atomic.Int64
-		for n := range mostRequests {
+		for n := range mostConnections {
 			all.Go(func() {
 				if p.waits(fmt.Sprint("web-", n)) {
 					delayed.Add(1)
@@ -208,31 +215,115 @@ func TestWorkIsLimited(t *testing.T) {
 			})
 		}
 		all.Wait()
-		if delayed.Load() != mostRequests || judge.located.Load() != mostWaiting || judge.judged.Load() > 2 {
+		if delayed.Load() != mostConnections || judge.judged.Load() > 2 {
 			t.Errorf("%d evictions wait after %d reads and %d judgements", delayed.Load(), judge.located.Load(), judge.judged.Load())
 		}
 	})
 }
 
-func TestSilentClientsAreLimited(t *testing.T) {
+func TestProbeGetsAWarning(t *testing.T) {
 	withPort(t, &fakeJudge{}, func(p port) {
-		silent, end := io.Pipe()
-		defer end.Close()
-		for range mostRequests {
-			go p.post(silent)
-		}
-		synctest.Wait()
-		if code, _ := p.post(strings.NewReader("{}")); code != http.StatusServiceUnavailable {
-			t.Errorf("one more request gets %d", code)
+		const review = `{"request": {"namespace": "tasuki", "name": %q, "object": {"metadata": {"annotations": {%q: "true"}}}}}`
+		_, got := p.post(strings.NewReader(fmt.Sprintf(review, cluster.ProbePod, cluster.ProbeReadsWarnings)))
+		if !got.Allowed || strings.Join(got.Warnings, "") != cluster.ProbeAnswer {
+			t.Errorf("the probe gets %+v", got)
 		}
 	})
+}
+
+func withOptions(options string) func(*admissionv1.AdmissionRequest) {
+	return func(r *admissionv1.AdmissionRequest) { r.Object.Raw = []byte(`{"deleteOptions": ` + options + `}`) }
+}
+
+func TestGracePeriodReachesTheJudge(t *testing.T) {
+	for asked, want := range map[string]int64{"null": 0, "120": 120, "0": 1, "-5": 1, "9000000000000": 1<<31 - 1} {
+		judge := &fakeJudge{}
+		withPort(t, judge, func(p port) { p.waits("web", withOptions(`{"gracePeriodSeconds": `+asked+`}`)) })
+		if judge.grace.Load() != want {
+			t.Errorf("%s becomes %d, want %d", asked, judge.grace.Load(), want)
+		}
+	}
+}
+
+// N-330: requests for other pods and UIDs neither wait for a judgement, nor change the answer for a single replica.
+func TestOnlyALocatedPodIsRefused(t *testing.T) {
+	withPort(t, &fakeJudge{reads: 50 * time.Millisecond, takes: 20 * time.Second}, func(p port) {
+		for range 3 {
+			var all sync.WaitGroup
+			for n := range 400 {
+				all.Go(func() {
+					if p.waits(fmt.Sprint("other-", n)) || p.waits("web", withOptions(`{"preconditions": {"uid": "another"}}`)) {
+						t.Error("a request for no single replica is refused")
+					}
+				})
+			}
+			synctest.Wait()
+			if !p.waits("web") {
+				t.Error("the real eviction goes on")
+			}
+			all.Wait()
+			time.Sleep(10 * time.Second)
+		}
+	})
+}
+
+func TestMoveOutlastsASlowRead(t *testing.T) {
+	judge := &fakeJudge{}
+	withPort(t, judge, func(p port) {
+		p.waits("web")
+		judge.reads = time.Hour
+		if p.waits("shop") {
+			t.Error("an unknown pod is refused")
+		}
+		got := p.delayOf("web", time.Second)
+		if got < pods.LongestDelay-locateTime {
+			t.Errorf("the eviction waits for %s", got)
+		}
+	})
+}
+
+func TestHeadersAndConnectionsAreLimited(t *testing.T) {
+	server := httptest.NewUnstartedServer(nil)
+	server.Config = newHTTPServer(reviewer{})
+	server.Config.ReadTimeout = 0 // on a busy machine, it would make room
+	server.Start()
+	defer server.Close()
+	dial := func() net.Conn {
+		c, err := net.Dial("tcp", server.Listener.Addr().String())
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { c.Close() })
+		return c
+	}
+	answerTo := func(c net.Conn, header string) string {
+		fmt.Fprintf(c, "POST %s HTTP/1.0\r\nContent-Length: 2\r\nX: %s\r\n\r\n{}", Path, header)
+		answer, _ := io.ReadAll(c)
+		return string(answer)
+	}
+	var open []net.Conn
+	for range mostConnections {
+		open = append(open, dial())
+	}
+	if got := answerTo(dial(), "a"); got != "" {
+		t.Errorf("one more connection gets %q", got)
+	}
+	if got := answerTo(open[0], strings.Repeat("a", 3*largestHeader)); !strings.Contains(got, " 431 ") {
+		t.Errorf("a long header gets %q", got)
+	}
+	for _, c := range open[1:] {
+		answerTo(c, "a")
+	}
+	if got := answerTo(dial(), "a"); !strings.Contains(got, `"allowed":true`) {
+		t.Errorf("after the others have gone, a request gets %q", got)
+	}
 }
 
 func TestMemoryIsLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newDelays(&fakeJudge{}, time.Now)
 		delays := func(n int) bool {
-			return d.answer(t.Context(), Eviction{Pod: types.NamespacedName{Name: fmt.Sprint(n)}}).Delays
+			return d.answer(Eviction{Pod: types.NamespacedName{Name: fmt.Sprint(n)}}).Delays
 		}
 		for n := range mostRemembered {
 			delays(n)

@@ -17,9 +17,11 @@ import (
 type Evictions struct {
 	// Since says for each pod when its eviction was first delayed. That is the zero time for a new one.
 	Since map[types.NamespacedName]time.Time
+	// Grace has the gracePeriodSeconds of the evictions that name one.
+	Grace map[types.NamespacedName]int64
 
-	NodeEnds time.Time     // with all its pods; zero if nothing says so
-	Notice   time.Duration // after which the cloud can take a spot node; 0 for another node
+	NodeEnds time.Time     // with all its pods, while Karpenter drains it; zero if nothing says so
+	Notice   time.Duration // after which the cloud may take the node; 0 if the drain cannot be the result of a notice
 }
 
 // Reply is the answer to one eviction. It goes on now unless Delays is set.
@@ -32,9 +34,6 @@ type Reply struct {
 	Why    string    // for people, if it is delayed or late
 }
 
-// askInterval is how long Karpenter takes at most to repeat an eviction.
-const askInterval = 10 * time.Second
-
 // Replies answers the evictions with the same hand-overs as Next. It leaves out the pods that no hand-over concerns, and those that have to be
 // given back.
 func (d Drain) Replies(c MovingCluster, asked Evictions, now time.Time) (all []Reply) {
@@ -44,10 +43,11 @@ func (d Drain) Replies(c MovingCluster, asked Evictions, now time.Time) (all []R
 		return !isAsked
 	})
 	h := d.handOversOf(leaving, c, now)
+	h.isPatient = true
 	h.hasWaited = func(pod *corev1.Pod) bool { return !asked.Since[pods.KeyOf(pod)].IsZero() }
 	for _, o := range h.outlooks() {
 		if o.Needs != GiveBack {
-			all = append(all, replyTo(o, asked.endOfDelay(o.Pod, d.Since(o.Pod, now)), now))
+			all = append(all, replyTo(o, asked.EndOfDelay(o.Pod, d.On.Pods, now), now))
 		}
 	}
 	return all
@@ -83,15 +83,24 @@ func replyTo(o Outlook, end, now time.Time) Reply {
 	return r
 }
 
-// endOfDelay leaves the pod its whole grace period before the node can end (N-331).
-func (e Evictions) endOfDelay(pod *corev1.Pod, moveBegan time.Time) time.Time {
-	began := times.EarlierOf(e.Since[pods.KeyOf(pod)], moveBegan).Truncate(time.Second)
-	end, nodeEnds := began.Add(pods.LongestDelay), e.NodeEnds
-	if e.Notice > 0 {
-		nodeEnds = times.EarlierOf(nodeEnds, began.Add(e.Notice))
-	}
-	if nodeEnds.IsZero() {
-		return end
-	}
-	return times.EarlierOf(end, nodeEnds.Add(-PodFrom(pod).Grace-askInterval))
+// MayHandOver reports whether Replies can hand the pod over, as far as the pod and its Deployment show. It needs no further read and no dry run.
+func (d Drain) MayHandOver(pod *corev1.Pod, deployment *State, now time.Time) bool {
+	d.On = pods.NewOnNode([]*corev1.Pod{pod}, nil)
+	f := d.FateOf(withoutObstacles{deployment}, pod, now)
+	return f.isWanted && f.Route == HandedOver
 }
+
+// withoutObstacles is a Cluster that has one Deployment, and admits and places every pod.
+type withoutObstacles struct{ deployment *State }
+
+func (c withoutObstacles) Workload(pods.Workload, bool) *State { return c.deployment }
+func (withoutObstacles) ReplicasOf(*corev1.Pod) []Pod          { return nil }
+func (withoutObstacles) QuotasIn(string) pods.Quotas           { return nil }
+func (withoutObstacles) SuccessorOf(*corev1.Pod) pods.Successor {
+	return pods.Successor{IsAdmitted: true}
+}
+func (withoutObstacles) TryHandOver(*corev1.Pod, *State) Obstacle  { return Obstacle{} }
+func (withoutObstacles) Stranded() map[types.NamespacedName]string { return nil }
+func (withoutObstacles) FitsBeside(*corev1.Pod) bool               { return true }
+func (withoutObstacles) LeavesWithNode(*corev1.Pod) bool           { return false }
+func (withoutObstacles) HasHookFrom(string) bool                   { return false }

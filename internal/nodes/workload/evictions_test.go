@@ -39,6 +39,18 @@ func TestReplyToAnEviction(t *testing.T) {
 			metav1.SetMetaDataAnnotation(&c.pod.ObjectMeta, "karpenter.sh/do-not-disrupt", value)
 		}
 	}
+	endsIn := func(d time.Duration) func(*drained) { return func(c *drained) { c.NodeEnds = noon.Add(d) } }
+	beside := func(kind, class string, grace int64, tolerations ...corev1.Toleration) func(*drained) {
+		return func(c *drained) {
+			other := readyPod()
+			other.Name, other.OwnerReferences[0].Kind = "other", kind
+			other.Spec.PriorityClassName, other.Spec.TerminationGracePeriodSeconds, other.Spec.Tolerations = class, &grace, tolerations
+			c.On = pods.NewOnNode(append(c.On.Pods, other), nil)
+		}
+	}
+	const critical = "system-cluster-critical"
+	logs, dns := beside("DaemonSet", "", 30), beside("ReplicaSet", critical, 30)
+	runs := Pod{Name: "web-2", Revision: "abc", Node: Node{Name: "new"}, IsSteady: true}
 	type changes = []func(*drained)
 	for name, want := range map[string]struct {
 		in     changes
@@ -53,6 +65,19 @@ func TestReplyToAnEviction(t *testing.T) {
 		"a spot node":                   {changes{func(c *drained) { c.Notice = 2 * time.Minute }}, HandOver, 80 * time.Second, false},
 		"a notice of 30 seconds":        {changes{func(c *drained) { c.Notice = 30 * time.Second }}, Wait, goesOn, false},
 		"the node ends soon":            {changes{func(c *drained) { c.NodeEnds = noon.Add(time.Minute) }}, HandOver, 20 * time.Second, false},
+		"a DaemonSet comes later":       {changes{endsIn(2 * time.Minute), logs}, HandOver, 45 * time.Second, false},
+		"two stop together":             {changes{endsIn(2 * time.Minute), logs, beside("DaemonSet", "", 40)}, HandOver, 35 * time.Second, false},
+		"two stop in turn":              {changes{endsIn(2 * time.Minute), logs, beside("DaemonSet", critical, 30)}, HandOver, 10 * time.Second, false},
+		"one needs all the time":        {changes{endsIn(time.Hour), beside("DaemonSet", "", 3600)}, Wait, goesOn, false},
+		"one is never evicted":          {changes{endsIn(2 * time.Minute), beside("DaemonSet", "", 30, corev1.Toleration{Operator: "Exists"})}, HandOver, 80 * time.Second, false},
+		"a later pod needs a successor": {changes{endsIn(10 * time.Minute), dns}, Wait, goesOn, false},
+		"it has time for that":          {changes{endsIn(time.Hour), dns}, HandOver, 5 * time.Minute, false},
+		"its node has no end":           {changes{dns}, HandOver, 5 * time.Minute, false},
+		"it is in the same round":       {changes{endsIn(2 * time.Minute), dns, func(c *drained) { c.pod.Spec.PriorityClassName = critical }}, HandOver, 80 * time.Second, false},
+		"kubectl knows no rounds":       {changes{dns, func(c *drained) { c.Notice = 2 * time.Minute }}, HandOver, 80 * time.Second, false},
+		"the caller grants more time":   {changes{endsIn(2 * time.Minute), func(c *drained) { c.Grace = map[types.NamespacedName]int64{key: 90} }}, HandOver, 20 * time.Second, false},
+		"the successor is slow":         {changes{handedOver(270*time.Second, runs)}, Wait, 30 * time.Second, false},
+		"it waits for a lock":           {changes{handedOver(5*time.Minute, runs)}, Wait, goesOn, true},
 		"two replicas":                  {changes{func(c *drained) { c.deployment.Replicas = 2 }}, Wait, goesOn, false},
 		"its owner has opted out":       {changes{func(c *drained) { c.deployment.NoSecondPod = OptedOut }}, Wait, goesOn, false},
 		"the policy does not ask":       {changes{func(c *drained) { c.HandsOver = false }}, Wait, goesOn, false},

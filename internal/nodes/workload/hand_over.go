@@ -34,6 +34,7 @@ type handOvers struct {
 	budgets []pods.Budget // without the evictions of this step
 
 	hasWaited func(*corev1.Pod) bool // for the turns of others
+	isPatient bool                   // see surroundings
 }
 
 // Next returns what each hand-over needs for which the drain has to wait.
@@ -148,7 +149,7 @@ func (h *handOvers) takesOver(m Move, successor Pod) bool {
 
 func (h *handOvers) surroundingsOf(pod *corev1.Pod) surroundings {
 	return surroundings{
-		timeout: h.Timeout, trustsNode: h.trustsNewNodes(),
+		timeout: h.Timeout, isPatient: h.isPatient, trustsNode: h.trustsNewNodes(),
 		endMakesRoom: func(successor Pod) bool { return h.cluster.EndMakesRoom(pod, successor.Name) },
 	}
 }

@@ -102,6 +102,8 @@ type Outlook struct {
 type surroundings struct {
 	timeout time.Duration
 
+	// isPatient is set if the drain needs no part of the timeout for itself, as that of another program does not.
+	isPatient bool
 	// trustsNode is set if a successor that runs and is not Ready says nothing about its node.
 	trustsNode bool
 	// endMakesRoom reports whether a successor without a node would get one if the old pod were gone.
@@ -113,6 +115,14 @@ func (m Move) wholeTime(p surroundings) time.Duration { return p.timeout + m.Dep
 
 // early returns when a move is given up at the latest. The drain needs time to go on.
 func (p surroundings) early() time.Duration { return p.timeout - min(time.Minute, p.timeout/4) }
+
+// untilSuspicion returns when tasuki assumes that a slow successor waits for the end of the old pod. A rotation does so after d at the latest.
+func (p surroundings) untilSuspicion(d time.Duration) time.Duration {
+	if p.isPatient {
+		return p.timeout
+	}
+	return min(d, p.early())
+}
 
 // after returns the outlook of a move that waits until it has lasted for d.
 func (m Move) after(d time.Duration, then Action, format string, args ...any) Outlook {
@@ -167,7 +177,7 @@ func (m Move) awaitNode(next Pod, p surroundings) Outlook {
 		return m.after(m.wholeTime(p), Keep, "%s keeps its pod, because the new one gets no node (pod %s requests %s: %s)", m.Deployment, next.Name, next.Requests, next.Why)
 	}
 	late := max(0, next.Created.Sub(pods.HandOverTime(m.Pod, m.Now))) // it may be a second successor, whose forerunner was lost
-	return m.after(min(late+bindingLimit, p.early()), GiveUp, "it gets no node while the old pod runs: %s", next.Why)
+	return m.after(p.untilSuspicion(late+bindingLimit), GiveUp, "it gets no node while the old pod runs: %s", next.Why)
 }
 
 func (m Move) awaitReadiness(next Pod, p surroundings) Outlook {
@@ -175,7 +185,7 @@ func (m Move) awaitReadiness(next Pod, p surroundings) Outlook {
 	case next.Node.Name == m.Pod.Spec.NodeName && pods.ToleratesCordon(m.Pod):
 		return m.after(0, GiveUp, "it tolerates the cordon, and has landed on the old node")
 	case next.IsSteady && p.trustsNode:
-		return m.after(p.early(), GiveUp, "it runs and is not Ready, perhaps because the old pod holds a lock")
+		return m.after(p.untilSuspicion(p.timeout), GiveUp, "it runs and is not Ready, perhaps because the old pod holds a lock")
 	case m.isAvailable(next):
 		return m.after(m.wholeTime(p), Keep, "%s keeps its pod, because the new one is on node %s, which is leaving", m.Deployment, next.Node.Name)
 	case next.Ready:
