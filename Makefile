@@ -15,7 +15,7 @@ export TASUKI_SLOW_TESTS := 1
 .DEFAULT_GOAL := build
 .PHONY: help build install simulator demo demo-addresses demo-capture demo-gateway lab lint generate verify alerts image release \
 	check compile test test-small test-only test-short test-all test-rest test-large test-journey test-karpenters test-aws test-race test-release test-demos test-benchmarks test-variants test-long \
-	test-busy-benchmarks test-waiting-benchmarks test-failover-benchmark bench bench-outcome bench-large-pool bench-adverse-pools bench-twins bench-platform bench-days bench-outage bench-prepull bench-scale bench-agent bench-failover bench-seize chaos-capture clean
+	test-busy-benchmarks test-waiting-benchmarks test-failover-benchmark bench bench-outcome bench-large-pool bench-adverse-pools bench-twins bench-platform bench-days bench-drains bench-outage bench-prepull bench-scale bench-agent bench-failover bench-seize chaos-capture clean
 
 help: ## list the targets
 	@sed -n 's/^\([a-z-]*\):[^#]*## /\1\t/p' Makefile | expand -t 17
@@ -139,10 +139,13 @@ test-release:
 # The version of the lab lies between these two.
 OLDEST_KARPENTER := v1.0.8
 NEWEST_KARPENTER := v1.15.2
+GENTLE_DRAINS    := TestGentleDrainInTime/(quick-successor|reservation|spot-rounds)
 
-test-karpenters: demo ## replace a node with the newest and the oldest Karpenter
+test-karpenters: demo ## replace a node, and drain some gently, with the newest and the oldest Karpenter
 	$(GO) run ./test/demo/nodes -karpenter $(NEWEST_KARPENTER)
 	$(GO) run ./test/demo/nodes -karpenter $(OLDEST_KARPENTER)
+	$(TEST) ./test/cases -run '$(GENTLE_DRAINS)' -cases.karpenter $(NEWEST_KARPENTER)
+	$(TEST) ./test/cases -run '$(GENTLE_DRAINS)' -cases.karpenter $(OLDEST_KARPENTER)
 
 # A build tag keeps test/awsprovider out of all other runs: the provider takes minutes to compile.
 ALL_TAGS := grpcnotrace,awsprovider
@@ -171,7 +174,7 @@ test-long: alerts test-variants test-demos test-karpenters test-aws test-benchma
 	$(TEST) ./test/cases -timeout 30m -run TestProtection/image -cases.frozen 15m
 	$(TEST) ./test/scheduler -scheduler.combinations 1000
 	RAPID_SEED=0 RAPID_CHECKS=10000 $(TEST) -timeout 60m ./internal/nodes/rotation ./internal/nodes/explain ./internal/nodes/placeholder
-	$(MAKE) --no-print-directory bench-twins bench-platform bench-days bench-outage
+	$(MAKE) --no-print-directory bench-twins bench-platform bench-days bench-drains bench-outage
 
 test-short: ## run the tests that need no real control plane, etcd, keepalived or browser
 	$(GO) test -short ./...
@@ -237,6 +240,9 @@ bench-platform: ## replace the nodes of ordinary clusters with the commands of t
 
 bench-days: ## let Karpenter consolidate ordinary clusters for three days, with and without gentleDrains (an hour)
 	$(CHECK_SKIPS) $(GO) test ./test/platform -run '^$$' -bench Days -benchtime 1x -timeout 180m $(PLATFORM_FLAGS)
+
+bench-drains: ## drain 40 drawn nodes with and without gentleDrains, and compare every pod (12 minutes)
+	$(CHECK_SKIPS) $(GO) test ./test/cases -run '^$$' -bench Drains -benchtime 1x -timeout 60m $(DRAINS_FLAGS)
 
 bench-outage: ## rotate 40 pools that each have a workload that cannot start again (15 minutes)
 	$(CHECK_SKIPS) $(GO) test ./test/cases -run '^$$' -bench Outage -benchtime 1x -timeout 60m $(OUTAGE_FLAGS)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+	admissionv1 "k8s.io/api/admission/v1"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
@@ -41,6 +42,8 @@ func TestGentleDrains(t *testing.T) {
 		"quota-for-one-more": quotaHasRoomForOne,
 		"beside-a-rotation":  drainBesideARotation,
 		"mark-is-forbidden":  markIsForbidden,
+		"grace-period":       callerNamesAGracePeriod,
+		"slow-admission":     admissionIsSlow,
 		"rights":             tokenMayOnlyPublishAndMark,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -58,7 +61,6 @@ func TestGentleDisruptions(t *testing.T) {
 	var running errgroup.Group
 	running.SetLimit(2)
 	for name, play := range map[string]func(*pool){
-		"consolidation-deletes":  consolidationDeletes,
 		"consolidation-replaces": consolidationReplaces,
 		"drift":                  nodeDrifts,
 		"expiry":                 nodeExpires,
@@ -248,12 +250,8 @@ func evictionsPass(p *pool) {
 	p.stopConsolidation()
 	u := p.govern()
 	passes := func(what string, pod corev1.Pod, options metav1.DeleteOptions, how ...client.SubResourceCreateOption) {
-		var err error
-		isJudged := func() bool { // a busy machine can delay any eviction for a moment
-			err = p.evict(pod, options, how...)
-			return !strings.Contains(fmt.Sprint(err), "still reading")
-		}
-		if !kit.Wait(time.Minute, isJudged) || err != nil && !apierrors.IsConflict(err) {
+		err := p.evict(pod, options, how...)
+		if err != nil && !apierrors.IsConflict(err) {
 			p.t.Errorf("%s: %v", what, err)
 		}
 	}
@@ -278,6 +276,42 @@ func evictionsPass(p *pool) {
 	}
 }
 
+// The second caller asks only once, so the sweep ends its move. That knows no more of the request than another replica would.
+func callerNamesAGracePeriod(p *pool) {
+	u := p.deploySingles()
+	p.stopConsolidation()
+	plain, guarded := p.podOf("plain"), p.podOf("guarded")
+	u.Run(p.drainCommand() + " --grace-period=120 --pod-selector app=plain")
+	if err := p.evict(guarded, *metav1.NewDeleteOptions(7)); !apierrors.IsTooManyRequests(err) {
+		p.t.Fatalf("the eviction gets %v, want 429", err)
+	}
+	p.expectGentleDrain(1)
+	long, short := p.stopOf(plain, time.Now()).grace, p.stopOf(guarded, time.Now()).grace
+	if long != 120*time.Second || short != 7*time.Second {
+		p.t.Errorf("the pods get %s and %s to stop", long, short)
+	}
+}
+
+// Each dry run takes longer than tasuki may wait with its answer.
+func admissionIsSlow(p *pool) {
+	recreated := p.workload("recreated", 1).Deployment()
+	recreated.Spec.Strategy.Type = appsv1.RecreateDeploymentStrategyType
+	p.deploy(5, recreated, p.workload("web", 3).Deployment(), p.workload("single", 1).Deployment())
+	p.stopConsolidation()
+	ungoverned := p.newPool(p.t, p.name+"-no-policy")
+	ungoverned.deploy(1, ungoverned.workload("other", 1).Deployment())
+	p.govern()
+	p.addWebhook(func(*admissionv1.AdmissionRequest) bool { time.Sleep(4 * time.Second); return true })
+	time.Sleep(2 * time.Second) // the API server has a cache
+	for _, pod := range []corev1.Pod{p.podOf("single"), p.podOf("web"), p.podOf("recreated"), ungoverned.podOf("other")} {
+		p.cordon(pod.Spec.NodeName, true)
+		err := p.evict(pod, metav1.DeleteOptions{})
+		if apierrors.IsTooManyRequests(err) != (pod.Labels["app"] == "single") {
+			p.t.Errorf("the eviction of %s gets %v", pod.Name, err)
+		}
+	}
+}
+
 func quotaHasRoomForOne(p *pool) {
 	quota := &corev1.ResourceQuota{ObjectMeta: metav1.ObjectMeta{Namespace: p.name, Name: "pods"}}
 	quota.Spec.Hard = corev1.ResourceList{corev1.ResourcePods: resource.MustParse("4")}
@@ -298,24 +332,27 @@ func drainBesideARotation(p *pool) {
 	p.expectMoves(2)
 }
 
-// A large pod has made a second node necessary, and leaves. Then the pods of both nodes fit on one.
+// A large pod has made a second node necessary, and leaves. Then the pods of both nodes fit on one, but not together with their successors.
+// They have do-not-disrupt: "false", as some charts render it.
 func consolidationDeletes(p *pool) {
-	large := func(name string) *appsv1.Deployment {
+	single := func(name string, milli int, mark string) *appsv1.Deployment {
 		w := p.workload(name, 1)
-		w.Milli = 1500
+		w.Milli, w.Start = milli, 20*time.Second
+		w.Change = func(t *corev1.PodTemplateSpec) { t.Annotations[record.AnnotationDoNotDisrupt] = mark }
 		return w.Deployment()
 	}
-	p.deploy(3, append(p.singles(), large("ballast"))...)
-	p.Apply(p.t, large("late"))
+	ballast := single("ballast", 800, "false")
+	p.deploy(3, single("shop", 450, "false"), single("wiki", 450, "false"), ballast)
+	p.Apply(p.t, single("db", 800, "true"))
+	p.hurryPods(4)
 	p.awaitPods(4)
 	p.govern()
-	kit.Must(p.t, p.Client.Delete(p.t.Context(), large("ballast")))
+	kit.Must(p.t, p.Client.Delete(p.t.Context(), ballast))
 	p.await("one node", func() bool { return len(p.claims()) == 1 })
-	p.expectNoGap()
+	p.awaitPods(3)
+	p.expectFewest(map[string]int{"shop": 1, "wiki": 1, "db": 1})
 	p.expectLaunches(0)
-	if p.past().Created(p.changed) == 0 {
-		p.t.Error("no pod has moved")
-	}
+	p.expectMoves(2)
 }
 
 // A large pod has made a large node necessary, and leaves.

@@ -143,7 +143,11 @@ func TestSuccessorNeverStarts(t *testing.T) {
 func (p *pool) breakSuccessors(changes ...kit.PoolChange) *kit.User {
 	p.Apply(p.t, kit.Namespace(p.name), p.workload("web", 1).Deployment(), kit.Pool(p.name, append(changes, kit.Require(corev1.LabelInstanceTypeStable, "c-2x-amd64-linux"))...))
 	p.awaitPods(1)
+	p.keepNewPodsPending()
+	return p.govern()
+}
+
+func (p *pool) keepNewPodsPending() {
 	p.addAdmission("Mutating", "CREATE", "pods", "true", `reinvocationPolicy: Never,
 		mutations: [{patchType: ApplyConfiguration, applyConfiguration: {expression: 'Object{metadata: Object.metadata{annotations: {"`+lab.StartAnnotation+`": "86400"}}}'}}]`, "")
-	return p.govern()
 }

@@ -2,6 +2,7 @@ package cases
 
 import (
 	"fmt"
+	"maps"
 	"strings"
 	"time"
 
@@ -97,4 +98,24 @@ func (p *pool) checkMarkPolicy(controller client.Client) {
 	giveBack, _ := rotation.EndMove(workload.Move{Pod: pod, ReplicaSet: set})
 	kit.Must(p.t, controller.Patch(ctx, &corev1.Pod{ObjectMeta: pod.ObjectMeta}, nodes.OwnersPatch(giveBack)))
 	p.expectNoTrace()
+
+	// A value without effect gives way to the mark, and comes back.
+	p.awaitPods(1)
+	pod = new(p.podOf("web"))
+	kit.Must(p.t, p.Client.Patch(ctx, pod, setMark(`"false"`)))
+	step := rotation.HandOverStep(pod, string(web.UID), now)
+	step.Set[record.AnnotationDoNotDisrupt] = pods.TimedMark(pod, now.Add(time.Minute))
+	step.Set[record.AnnotationFormerMark] = "false"
+	step.Set[record.AnnotationEvictionGrace] = "120"
+	before := maps.Clone(pod.Annotations)
+	kit.Must(p.t, controller.Patch(ctx, pod, nodes.OwnersPatch(step)))
+	giveBack, _ = rotation.EndMove(workload.Move{Pod: pod, ReplicaSet: set})
+	protect := giveBack
+	protect.Set = map[string]string{record.AnnotationDoNotDisrupt: "true"}
+	isDenied("a return with another value", nodes.OwnersPatch(protect))
+	returned := nodes.PodNamed(giveBack.On)
+	kit.Must(p.t, controller.Patch(ctx, returned, nodes.OwnersPatch(giveBack)))
+	if !maps.Equal(returned.Annotations, before) {
+		p.t.Errorf("the pod comes back with %v, want %v", returned.Annotations, before)
+	}
 }

@@ -125,7 +125,9 @@ func renderStages(o Options) ([]byte, error) {
 			`(.status.conditions // [] | .[] | select(.type == "PodScheduled" and .status == "True") | .lastTransitionTime | fromdate)`)
 	}
 	if o.PodDeleteDelay > 0 {
-		slow.DeleteDelay = delay(o.PodDeleteDelay, `(.metadata.deletionTimestamp | fromdate) - (.metadata.deletionGracePeriodSeconds // 0)`)
+		usual := int(o.PodDeleteDelay.Seconds())
+		slow.DeleteDelay = delay(o.PodDeleteDelay, fmt.Sprintf(`((.metadata.annotations[%q] // %d | tonumber) - %[2]d) + `, StopAnnotation, usual)+
+			`(.metadata.deletionTimestamp | fromdate) - (.metadata.deletionGracePeriodSeconds // 0)`)
 	}
 	err = t.Execute(&text, []speed{{"quick", "NotIn", "{}", "{}"}, slow})
 	return text.Bytes(), err

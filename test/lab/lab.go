@@ -36,6 +36,9 @@ const EndlessLabel = "lab.tasuki.io/endless"
 // StartAnnotation says how many seconds a slow pod takes to become Ready. It replaces PodReadyDelay, unless that is 0.
 const StartAnnotation = "lab.tasuki.io/start"
 
+// StopAnnotation says how many seconds a slow pod takes to stop. It replaces PodDeleteDelay, unless that is 0.
+const StopAnnotation = "lab.tasuki.io/stop"
+
 // Options are the settings of a lab. The zero value is a lab in which every pod is ready at once.
 type Options struct {
 	// PodReadyDelay is the time from the binding of a slow pod until it is Ready. It may take a second longer.

@@ -27,19 +27,19 @@ func withNice(level int, s stage) stage {
 
 var install = stage{"programs", ". .ci/programs && install_programs", ". .ci/programs && install_programs"}
 
-// ciSchedule keeps two cores busy. The many labs of test/e2e and test/cases slow down every API server. The trials miss their short timeouts
-// beside them, and the clients of the address tests lose requests. So these come in later phases.
+// ciSchedule keeps two cores busy. The many labs of test/e2e and test/cases slow down every API server. The trials and the webhook of gentle drains
+// miss their short timeouts beside them, and the clients of the address tests lose requests. So these come in later phases.
 var ciSchedule = schedule{
 	{{ofCI("verify", "make -s verify")}}, // it writes files that the others read
 	{{ofCI("compile", "make -s compile")}},
 	{
-		{yielding(ofCI("e2e", withoutVariants("test/e2e"))), yielding(ofCI("cases", withoutVariants("test/cases")))},
+		{yielding(ofCI("e2e", withoutVariants("test/e2e"))), yielding(ofCI("cases", withoutVariants("test/cases", "TestGentleDrains", "TestGentleDrainsAlone")))},
 		{ofCI("twins", tests("./test/twins")), yielding(ofCI("release", "make -s test-release")), whenIdle(ofCI("lint", "make -s lint"))},
 	},
 	{
 		{yielding(ofCI("small", "make -s test-small"))},
 		{ofCI("trial", withoutVariants("test/trial"))},
-		{ofCI("platform", tests("./test/platform"))},
+		{ofCI("platform", tests("./test/platform")), ofCI("gentle", variantsIn["test/cases"].othersIn("test/cases -run ^TestGentleDrains"))},
 		{ofCI("journey", withoutVariants("test/journey")), ofCI("demos", "make -s test-demos ROOT_DEMOS=demo-addresses")}, // test/gateway plays demo-gateway
 	},
 	{

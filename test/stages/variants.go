@@ -47,11 +47,12 @@ var variantsIn = map[string]variants{
 	},
 	"test/cases": {
 		"TestCases/successors-are-refused":          {"TestFullNodeBesideAWebhook"},
-		"TestGentleDrains/deleted-nodeclaim":        {"TestGentleDisruptions", "TestGentleDrains/mark-is-forbidden", "TestGentleDrains/beside-a-rotation"},
+		"TestGentleDrains/deleted-nodeclaim":        {"TestGentleDisruptions", "TestGentleDrainInTime", "TestGentleDrains/mark-is-forbidden", "TestGentleDrains/beside-a-rotation"},
 		"TestGentleDrains/kubectl-drain":            {"TestBrokenWebhook", "TestSuccessorNeverStarts", "TestGentleDrains/quota-for-one-more", "TestGentleDrains/abandoned-drain"},
 		"TestCases/last-window-tries-a-pod":         under("TestCases", "webhook-counts-replicas", "budgets-take-turns", "statefulset-is-updated", "half-empty-node-is-due"),
 		"TestCases/copy-of-a-pod-is-refused":        under("TestCases", "virtual-cluster", "request-for-a-pool"),
 		"TestProtection/mark-follows-the-label":     {"TestProtection/label-outlasts-consolidation", "TestProtection/label-outlasts-drift", "TestUninstallEndsTheMarksOfTheLabel"},
+		"TestGentleDrains/evictions-pass":           under("TestGentleDrains", "slow-admission", "grace-period"),
 		"TestCases/quota-is-overdrawn":              under("TestCases", "successors-share-a-quota", "update-hangs-claim-ends"),
 		"TestCases/only-controllers-create":         {"TestCases/webhook-reads-the-ordinal"},
 		"TestProtection/successor-fits-no-node":     under("TestProtection", "successor-grows-too-late", "refusal-shows-too-late"),
@@ -114,16 +115,18 @@ func (v variants) names() []string {
 	return slices.Sorted(slices.Values(slices.Concat(slices.Collect(maps.Values(v))...)))
 }
 
-// othersIn returns the command that runs all tests of a package but these variants.
-func (v variants) othersIn(dir string) string {
+// othersIn returns the command that runs all tests of a package but these variants, and those that another stage runs.
+func (v variants) othersIn(dir string, elsewhere ...string) string {
 	var patterns []string
-	for _, name := range v.names() {
+	for _, name := range append(v.names(), elsewhere...) {
 		patterns = append(patterns, "^"+strings.ReplaceAll(regexp.QuoteMeta(name), "/", "$/^")+"$")
 	}
 	return tests("./" + dir + " -skip '" + strings.Join(patterns, "|") + "'")
 }
 
-func withoutVariants(dir string) string { return variantsIn[dir].othersIn(dir) }
+func withoutVariants(dir string, elsewhere ...string) string {
+	return variantsIn[dir].othersIn(dir, elsewhere...)
+}
 
 // wholePackages runs the packages that have variants, one after the other.
 func wholePackages() schedule {
