@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"time"
 
@@ -29,7 +28,9 @@ func writeExplanation(to io.Writer, x explain.Explanation, now time.Time) error 
 		policy = "governed by RotationPolicy " + x.Policy
 	}
 	printf(w, "%s, %s\nTimes are those of %s\n\n  %s\n", about, policy, zone, withLabel(out, x.Code, messageOf(x, x.Reason)))
-	if !x.Until.IsZero() {
+	if x.Code == reason.OutOfWindow && !x.Until.IsZero() { // below "opens at", "until" would read as the end of the window
+		printf(w, "  opens\tin %s\n", roughly(x.Until.Sub(now)))
+	} else if !x.Until.IsZero() {
 		printf(w, "  until\t%s\n", clock.withDistance(x.Until))
 	}
 	writeNumbers(w, x.Numbers, x.Zone)
@@ -38,11 +39,7 @@ func writeExplanation(to io.Writer, x explain.Explanation, now time.Time) error 
 		if i == 0 {
 			printf(w, "\n  Also in the way:\n")
 		}
-		until := ""
-		if !b.Until.IsZero() {
-			until = ", until " + clock.withDistance(b.Until)
-		}
-		printf(w, "  %s\t%s%s\n", label(out, b.Code), messageOf(x, b), until)
+		printf(w, "  %s\t%s%s\n", label(out, b.Code), messageOf(x, b), clock.endOf(b))
 	}
 	if x.Rotation != nil {
 		writeRotation(w, x.Rotation, x.Message, clock)
@@ -57,19 +54,8 @@ func writeExplanation(to io.Writer, x explain.Explanation, now time.Time) error 
 		return err
 	}
 	writeHeldUp(out, x.HeldUp, x.Zone, layout)
-	heading := "\n  Findings:\n"
-	for _, f := range x.Findings {
-		if f.Code == string(reason.AttemptsKeepFailing) { // it is among the problems
-			continue
-		}
-		text := describeProblem(out, explain.Problem{Cause: reason.Code(f.Code), Severity: f.Severity, Text: f.Message}, x.Zone)
-		printf(out, heading+"  %s\n      to change that: %s\n", text, human.Advice(f.Remedy))
-		heading = ""
-	}
-	isTold := func(p explain.Problem) bool {
-		return slices.ContainsFunc(x.Findings, func(f rotation.Finding) bool { return f.Message == p.Text })
-	}
-	for _, section := range explain.Assess(slices.DeleteFunc(slices.Clone(x.Problems), isTold)).Sections() {
+	printf(out, "\nVerdict for NodePool %s\n  %s\n", x.NodePool, x.Verdict)
+	for _, section := range explain.Assess(x.Problems, x.Advice).Sections() {
 		writeProblems(out, section.Title, section.Problems, x.Zone)
 	}
 	return out.Err()
@@ -136,11 +122,8 @@ func writeOutlook(w io.Writer, x explain.Explanation, whyLost string, clock wall
 	case !o.Start.IsZero():
 		printf(w, "  forecast\tits rotation starts at %s (%s)\n", clock.withDistance(o.Start), o.Mode)
 	}
-	isProblem := slices.ContainsFunc(x.Problems, func(p explain.Problem) bool { return p.Text == explain.AtRiskPrefix+o.AtRisk })
-	if isProblem {
+	if o.AtRisk != "" {
 		printf(w, "  AT RISK\tsee below\n")
-	} else if o.AtRisk != "" {
-		printf(w, "  AT RISK\t%s\n", inZone(clock.zone, o.AtRisk))
 	}
 	if !o.Drifted.IsZero() {
 		printf(w, "  drifted\t%s\n", clock.withDistance(o.Drifted))
@@ -181,6 +164,19 @@ type wallClock struct {
 func (c wallClock) format(t time.Time) string {
 	_, layout := describeZone(c.zone, times.EarlierOf(c.now, t), times.LaterOf(c.now, t))
 	return t.In(c.zone).Format(layout)
+}
+
+// endOf returns when a reason ends, as the end of its message. If that ends with the time already, it only adds how far away that is.
+func (c wallClock) endOf(r rotation.Reason) string {
+	switch {
+	case r.Until.IsZero():
+		return ""
+	case strings.HasSuffix(r.Message, times.FormatTime(r.Until)):
+		return ", in " + roughly(r.Until.Sub(c.now))
+	case strings.Contains(r.Message, times.FormatTime(r.Until)):
+		return ""
+	}
+	return ", until " + c.withDistance(r.Until)
 }
 
 // withDistance returns a time, and how far away it is.

@@ -16,6 +16,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/human"
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/report"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -69,14 +70,16 @@ func (f *outputFlags) write(out io.Writer, answer any, writeTable func(io.Writer
 	return writeTable(out)
 }
 
-// writeStatusTable writes one row for each NodePool. Those that need a person come first.
-func writeStatusTable(to io.Writer, overviews []explain.Overview, now time.Time) error {
+// writeStatusTable writes the verdict, and one row for each NodePool. Those that need a person come first.
+func writeStatusTable(to io.Writer, status report.Status, now time.Time) error {
+	overviews := status.Rows
 	out := tellStatus(to, overviews)
 	overviews = slices.SortedStableFunc(slices.Values(overviews), func(a, b explain.Overview) int { return urgency(b) - urgency(a) })
 	if len(overviews) == 0 {
 		_, err := fmt.Fprintln(out, "There is no NodePool in this cluster.")
 		return err
 	}
+	printf(out, "%s\n\n", status.Headline())
 	w := cli.NewTable(out)
 	fmt.Fprintln(w, "NODEPOOL\tPOLICY\tWINDOW\tDUE\tON THE ROTATION\tLAST\tSTATE\tNEXT\tOLDEST")
 	for _, o := range overviews {

@@ -98,10 +98,11 @@ func (p *planCommand) run(cmd *cobra.Command, pools []string) error {
 	in.ReadAt = time.Now()
 	to := now.AddDate(0, 0, p.days)
 	stop := cli.ShowProgress(cmd.ErrOrStderr(), func() string { return "planning" })
-	plans, err := in.PlanPools(cmd.Context(), pools, now, to)
+	answer, err := in.Answer(cmd.Context(), pools, now, to)
 	if stop(); err != nil {
 		return err
 	}
+	plans := answer.Plans
 	var poolsOf human.Groups[string] // by note
 	zone := cmp.Or(p.output.zone, report.CommonZone(plans))
 	for i, plan := range plans {
@@ -121,14 +122,14 @@ func (p *planCommand) run(cmd *cobra.Command, pools []string) error {
 		writeTable = writePlanScreen
 	}
 	if p.output.format == "html" {
-		err = writePage(cli.Raw(cmd.OutOrStdout()), in, page.Page{Plans: plans, From: now, To: to, Pools: pools, Zone: p.output.timezone})
+		err = writePage(cli.Raw(cmd.OutOrStdout()), in, page.Page{Answer: answer, From: now, To: to, Pools: pools, Zone: p.output.timezone})
 	} else {
-		err = p.output.write(cmd.OutOrStdout(), plans, func(out io.Writer) error { return writeTable(out, plans, now, to) })
+		err = p.output.write(cmd.OutOrStdout(), plans, func(out io.Writer) error { return writeTable(out, answer, now, to) })
 	}
 	if err != nil {
 		return err
 	}
-	text, kind := report.WhyPlansFail(plans)
+	text, kind := answer.Failure()
 	if kind == report.NoFailure {
 		return nil
 	}

@@ -17,18 +17,15 @@ import (
 )
 
 // writePlanScreen writes the verdict, what needs a person, what happens next, and a row for each policy.
-func writePlanScreen(w io.Writer, plans []report.Plan, from, to time.Time) error {
+func writePlanScreen(w io.Writer, a report.Answer, from, to time.Time) error {
+	plans := a.Plans
 	out := tellPlans(w, plans)
 	s := screen{out, wallClock{from, report.CommonZone(plans)}}
-	all := report.AssessAll(plans)
-	verdict, _ := report.Verdict(plans)
-	writeWrapped(out, "", verdict)
-	s.writeProblems(explain.TitleForPerson, all.ForPerson())
-	s.writeProblems(explain.TitleAtRisk, all.LeadingTo(explain.Retrying))
+	s.writeVerdict(a)
 	s.writeTable("Next", "  ", firstEvents(s.nextEvents(plans)))
 	s.writeTable("", "", policyRows(plans))
-	writeGaps(out, plans, someNames)
-	s.writeRemarks(explain.TitleAdvice, all.LeadingTo(explain.Advice))
+	writeGaps(out, a.Gaps(), someNames)
+	s.writeRemarks(explain.TitleAdvice, a.LeadingTo(explain.Advice))
 	s.writeFooter(fmt.Sprintf("The plan ends on %s. --all shows each node, the windows and the cost.", to.In(s.zone).Format(time.DateOnly)))
 	return out.Err()
 }
@@ -92,7 +89,16 @@ func policyRows(plans []report.Plan) [][]string {
 		if len(margins) > 0 {
 			margin = roughly(slices.Min(margins))
 		}
-		rows = append(rows, []string{policy, strconv.Itoa(nodes), strconv.Itoa(rotations), strconv.Itoa(losses), margin, someNames(pools)})
+		rows = append(rows, []string{policy, strconv.Itoa(nodes), strconv.Itoa(rotations), lostCell(policy, losses), margin, someNames(pools)})
 	}
+	slices.SortFunc(rows[1:], slices.Compare)
 	return rows
+}
+
+// lostCell has no number for pools without a policy: their nodes expire, too, but no forecast counts them.
+func lostCell(policy string, lost int) string {
+	if policy == "-" {
+		return "-"
+	}
+	return strconv.Itoa(lost)
 }

@@ -19,14 +19,14 @@ import (
 )
 
 // writePlans writes plans for people: the verdict, what needs a person, the schedules, and then the formulas.
-func writePlans(w io.Writer, plans []report.Plan, from, to time.Time) error {
+func writePlans(w io.Writer, a report.Answer, from, to time.Time) error {
+	plans := a.Plans
 	out := tellPlans(w, plans)
-	verdict, _ := report.Verdict(plans)
-	printf(out, "%s\n", verdict)
+	printf(out, "%s\n", a.Headline())
 	if len(plans) > 1 {
 		writePlanSummary(out, plans)
 	}
-	if len(report.AssessAll(plans).Problems) == 0 && slices.ContainsFunc(plans, func(p report.Plan) bool { return p.Policy != nil }) {
+	if len(a.Problems) == 0 && slices.ContainsFunc(plans, func(p report.Plan) bool { return p.Policy != nil }) {
 		printf(out, "\n  No findings.\n")
 	}
 	for i, heading := range poolHeadings {
@@ -34,7 +34,7 @@ func writePlans(w io.Writer, plans []report.Plan, from, to time.Time) error {
 			writeProblems(out, fmt.Sprintf(heading, p.NodePool), p.Sections()[i].Problems, p.Zone)
 		}
 	}
-	writeGaps(out, plans, func(names []string) string { return strings.Join(names, ", ") })
+	writeGaps(out, a.Gaps(), func(names []string) string { return strings.Join(names, ", ") })
 	writeTwoPods(out, plans)
 	for _, p := range plans {
 		writeSchedule(out, p, from, to)
@@ -106,7 +106,8 @@ func writePlanSummary(out io.Writer, plans []report.Plan) {
 	for _, p := range plans {
 		text, _ := p.Summary()
 		rotated, lost := p.CountTurns()
-		printf(w, "%s\t%s\t%d\t%d\t%d\t%s\n", p.NodePool, ptr.Deref(p.Policy, "-"), p.Nodes, rotated, lost, text)
+		policy := ptr.Deref(p.Policy, "-")
+		printf(w, "%s\t%s\t%d\t%d\t%s\t%s\n", p.NodePool, policy, p.Nodes, rotated, lostCell(policy, lost), text)
 	}
 	_ = w.Flush()
 }
@@ -198,6 +199,7 @@ func writeTwoPods(out io.Writer, plans []report.Plan) {
 	for _, p := range plans {
 		names = append(names, p.TwoPods...)
 	}
+	slices.Sort(names)
 	if len(names) > 0 {
 		printf(out, "\nDeployments that run two pods while their node is replaced\n")
 		writeWrapped(out, "  ", strings.ReplaceAll(strings.Join(names, ", "), "Deployment ", ""))
@@ -206,12 +208,10 @@ func writeTwoPods(out io.Writer, plans []report.Plan) {
 }
 
 // writeGaps lists the workloads that will have no ready pod for a moment, by the cause.
-func writeGaps(out io.Writer, plans []report.Plan, some func([]string) string) {
+func writeGaps(out io.Writer, gaps []report.Gap, some func([]string) string) {
 	var workloads human.Groups[string]
-	for _, p := range plans {
-		for _, gap := range p.Gaps {
-			workloads.Add(strings.TrimSuffix(gap.Why+"; "+gap.Remedy, "; "), gap.Workload)
-		}
+	for _, gap := range gaps {
+		workloads.Add(strings.TrimSuffix(gap.Why+"; "+gap.Remedy, "; "), gap.Workload)
 	}
 	heading := "\nWorkloads that have a gap while their node is replaced\n"
 	for why, names := range workloads.All {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -15,7 +14,6 @@ import (
 	"github.com/tasuki-io/tasuki/internal/cli"
 	"github.com/tasuki-io/tasuki/internal/nodes/controller"
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
-	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/request"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
@@ -68,10 +66,10 @@ func whoAsks(ctx context.Context, c client.Client) (string, error) {
 
 // warnOfRisks says why the requested attempts may fail. Without a claim, it is about all nodes of the pool.
 func warnOfRisks(cmd *cobra.Command, s *rotation.Snapshot, claim string) {
-	for _, risk := range finding.Risks(s, time.Now()) {
-		if risk.IsOfPool() && (claim == "" || slices.Contains(risk.NodeClaims, claim)) {
-			problem := explain.NewProblem(s.NodePool.Name, explain.AtRisk, risk.Reason)
-			writeNotes(cmd.ErrOrStderr(), []string{problem.Text + "; to change that: " + problem.Remedy})
+	for _, risk := range explain.PoolRisks(s, time.Now()) {
+		why := risk.RiskOf[cmp.Or(claim, cmp.Or(risk.Nodes...))]
+		if why != "" {
+			writeNotes(cmd.ErrOrStderr(), []string{why + "; to change that: " + risk.Remedy})
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/human"
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/report"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
@@ -119,6 +120,13 @@ func (c cause) title() string {
 		return pools
 	}
 	return pools + " (" + c.code.Words() + ")"
+}
+
+// writeVerdict writes the headline of an answer, and the problems that are more than advice.
+func (s screen) writeVerdict(a report.Answer) {
+	writeWrapped(s.out, "", a.Headline())
+	s.writeProblems(explain.TitleForPerson, a.ForPerson())
+	s.writeProblems(explain.TitleAtRisk, a.LeadingTo(explain.Retrying))
 }
 
 // writeProblems writes each of the worst causes once, with its remedy.

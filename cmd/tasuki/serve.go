@@ -66,7 +66,7 @@ func (s *planServer) handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("GET /{$}", s.respondWith(writePage))
 	mux.Handle("GET /"+page.Fragment, s.respondWith(func(out io.Writer, _ report.Objects, p page.Page) error {
-		return page.WritePlans(out, p.Plans, p.From, p.To)
+		return page.WritePlans(out, p.Answer, p.From, p.To)
 	}))
 	// The check of the name keeps other web sites from reading the cluster through a name that they point to this machine.
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -116,7 +116,7 @@ func (s *planServer) latestPlans(ctx context.Context) (report.Objects, page.Page
 		now := s.now()
 		s.objects.Source, s.page = "the cluster as it is", page.Page{From: now, To: now.AddDate(0, 0, report.DefaultDays), Live: pageRefreshInterval}
 		if s.err == nil && len(s.objects.NodePools) > 0 {
-			s.page.Plans, s.err = s.objects.PlanPools(ctx, nil, now, s.page.To)
+			s.page.Answer, s.err = s.objects.Answer(ctx, nil, now, s.page.To)
 		}
 	}
 	return s.objects, s.page, s.err

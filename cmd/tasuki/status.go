@@ -34,7 +34,7 @@ func newStatusCommand() *cobra.Command {
 		Short: "Show the rotations of all NodePools",
 		Long: `Show for all NodePools, or for those that you name: the policy, the open or next window, the NodeClaims that may be rotated
 now, the rotation under way, the result of the last one, and why the next one does not start yet. It also shows every freeze, and
-all that is at risk or needs a person according to tasuki plan. Nothing is written.
+the verdict, the doubts and the problems of tasuki plan. Nothing is written, but admission webhooks see dry runs of pods.
 
 On a terminal it fits on one screen, and pools with the same policy share a row. With --all, or in a pipe, each pool has one.
 
@@ -73,7 +73,7 @@ Exit codes: 0 shown, or interrupted; 1 the cluster cannot be read; 2 a mistake i
 				return (&planServer{readCluster: read, now: time.Now}).run(cmd.Context(), serve, cmd.OutOrStdout())
 			}
 			inspector.LookAhead = !watch
-			overviews, err := inspector.Overviews(cmd.Context(), pools)
+			status, err := inspector.Status(cmd.Context(), pools)
 			if err != nil {
 				return err
 			}
@@ -86,7 +86,7 @@ Exit codes: 0 shown, or interrupted; 1 the cluster cannot be read; 2 a mistake i
 				watchStatus(cmd.Context(), cmd.OutOrStdout(), inspector, pools, writeTable)
 				return nil
 			}
-			return output.write(cmd.OutOrStdout(), overviews, func(out io.Writer) error { return writeTable(out, overviews, time.Now()) })
+			return output.write(cmd.OutOrStdout(), status.Rows, func(out io.Writer) error { return writeTable(out, status, time.Now()) })
 		},
 	}
 	flags.addWithNamespaceTo(cmd)
@@ -110,14 +110,14 @@ func noteOldDefinition(cmd *cobra.Command, flags *clusterFlags) {
 var watchInterval = 2 * time.Second
 
 // watchStatus shows the NodePools until ctx ends.
-func watchStatus(ctx context.Context, out io.Writer, inspector *report.Inspector, pools []string, writeTable func(io.Writer, []explain.Overview, time.Time) error) {
-	var overviews []explain.Overview
+func watchStatus(ctx context.Context, out io.Writer, inspector *report.Inspector, pools []string, writeTable func(io.Writer, report.Status, time.Time) error) {
+	var status report.Status
 	watch := report.Watch{Inspector: *inspector, Names: pools}
 	var printed map[string]string
 	wait.UntilWithContext(ctx, func(ctx context.Context) {
-		latest, err := watch.Overviews(ctx)
+		latest, err := watch.Status(ctx)
 		if err == nil {
-			overviews = latest
+			status = latest
 		}
 		switch {
 		case ctx.Err() != nil:
@@ -125,13 +125,13 @@ func watchStatus(ctx context.Context, out io.Writer, inspector *report.Inspector
 			const clearScreen = "\x1b[H\x1b[2J"
 			frame := bytes.NewBufferString(clearScreen)
 			screen := &cli.Screen{Out: frame, Width: cli.Width(cli.Raw(out))} // people resize the terminal
-			_ = writeTable(screen, overviews, time.Now())                     // a buffer does not fail
+			_ = writeTable(screen, status, time.Now())                        // a buffer does not fail
 			if err != nil {
 				printf(screen, "\nThis is out of date, as the cluster cannot be read: %v\n", err)
 			}
 			_, _ = frame.WriteTo(cli.Raw(out))
 		default:
-			printed = printChanges(out, overviews, err, printed)
+			printed = printChanges(out, status.Rows, err, printed)
 		}
 	}, watchInterval)
 }
@@ -161,7 +161,7 @@ func printChanges(out io.Writer, overviews []explain.Overview, err error, before
 		} else if !o.IsAllClear() {
 			text += fmt.Sprintf("; at risk (%s)", o.Problems[0].Cause)
 		}
-		now["NodePool "+o.NodePool] = text
+		now["NodePool "+o.NodePool] = text + "; verdict: " + o.Verdict
 	}
 	lines := maps.Clone(now)
 	for what := range before {

@@ -17,20 +17,20 @@ import (
 )
 
 // writeStatusScreen writes the verdict, what needs a person, what happens now, and a row for each policy.
-func writeStatusScreen(w io.Writer, overviews []explain.Overview, now time.Time) error {
+func writeStatusScreen(w io.Writer, status report.Status, now time.Time) error {
+	overviews := status.Rows
 	if len(overviews) == 0 {
-		return writeStatusTable(w, overviews, now)
+		return writeStatusTable(w, status, now)
 	}
 	out := tellStatus(w, overviews)
 	s := screen{out, wallClock{now, zoneOfPools(overviews)}}
-	var problems, waiting []explain.Problem
+	var waiting []explain.Problem
 	var frozen human.Groups[string]
 	var rotations [][]string
 	for _, o := range overviews {
-		switch why := reason.Code(o.Reason); {
-		case !o.IsAllClear():
-			problems = append(problems, o.Problems...)
-		case o.Rotation == nil && !slices.Contains([]reason.Code{reason.Ungoverned, reason.OutOfWindow, reason.NoCandidate, reason.Frozen}, why): // the tables say these
+		why := reason.Code(o.Reason)
+		isInTables := o.Rotation != nil || slices.Contains([]reason.Code{reason.Ungoverned, reason.OutOfWindow, reason.NoCandidate, reason.Frozen}, why)
+		if o.IsAllClear() && !isInTables {
 			waiting = append(waiting, explain.Problem{NodePool: o.NodePool, Cause: why, Text: o.Detail})
 		}
 		for _, r := range o.Rotations() {
@@ -40,10 +40,7 @@ func writeStatusScreen(w io.Writer, overviews []explain.Overview, now time.Time)
 			frozen.Add(inZone(s.zone, freeze), o.NodePool)
 		}
 	}
-	writeWrapped(out, "", statusVerdict(overviews, len(rotations)))
-	all := explain.Assess(problems)
-	s.writeProblems(explain.TitleForPerson, all.ForPerson())
-	s.writeProblems(explain.TitleAtRisk, all.LeadingTo(explain.Retrying))
+	s.writeVerdict(status.Answer)
 	heading := "\nFrozen\n"
 	for freeze, pools := range frozen.All {
 		fmt.Fprint(out, heading)
@@ -56,34 +53,8 @@ func writeStatusScreen(w io.Writer, overviews []explain.Overview, now time.Time)
 	writeGentleDrains(out, overviews)
 	s.writeRemarks("Waiting", waiting)
 	s.writeTable("", "", statusRows(overviews, now))
-	s.writeFooter("--all shows each NodePool, and tasuki explain says why.")
+	s.writeFooter(fmt.Sprintf("The verdict covers %d days. --all shows each NodePool, and tasuki explain says why.", report.DefaultDays))
 	return out.Err()
-}
-
-func statusVerdict(overviews []explain.Overview, rotations int) string {
-	problems, atRisk := 0, 0
-	for _, o := range overviews {
-		if o.NeedsPerson {
-			problems++
-		} else if !o.IsAllClear() {
-			atRisk++
-		}
-	}
-	verdict := "Nothing needs a person now."
-	switch {
-	case problems > 0:
-		verdict = fmt.Sprintf("A person is needed in %d of %s.", problems, human.Count(len(overviews), "NodePool"))
-	case atRisk > 0:
-		verdict = fmt.Sprintf("Nodes are at risk in %d of %s. Another try can still succeed.", atRisk, human.Count(len(overviews), "NodePool"))
-	case !slices.ContainsFunc(overviews, func(o explain.Overview) bool { return o.Policy != "" }):
-		verdict = "No policy selects a NodePool. tasuki init writes one."
-	default:
-		verdict = strings.Join(append([]string{verdict}, overviews[0].Doubts...), " ")
-	}
-	if rotations > 0 {
-		verdict += fmt.Sprintf(" tasuki is replacing %s.", human.Count(rotations, "node"))
-	}
-	return verdict
 }
 
 // statusRows returns one row for all pools of a policy.
@@ -112,6 +83,7 @@ func statusRows(overviews []explain.Overview, now time.Time) [][]string {
 		o := *sums[policy]
 		rows = append(rows, []string{cmp.Or(policy, "-"), windowState(o, now), dueCount(o.Census), oldestAge(o), lastResult(o, now), someNames(pools)})
 	}
+	slices.SortFunc(rows[1:], slices.Compare)
 	return rows
 }
 

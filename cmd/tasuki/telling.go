@@ -77,7 +77,7 @@ func label(out io.Writer, code reason.Code) string {
 	if cli.Width(out) == 0 {
 		return string(code)
 	}
-	return code.Words()
+	return code.Topic()
 }
 
 // withLabel returns a message after the label of its reason. On a terminal, it does not repeat the words with which the message begins.

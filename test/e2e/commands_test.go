@@ -37,7 +37,7 @@ func TestCommandsKnowTheController(t *testing.T) {
 	})
 	explainNow := func(name string) (reason string, start time.Time) {
 		t.Helper()
-		x, err := p.inspector.Explain(ctx, p.name, name)
+		x, err := p.explainWithForecast(name)
 		if err != nil || x.Outlook == nil || x.Outlook.Lost != "" || x.Code == "drainBlocked" || len(x.Also) > 0 {
 			t.Fatalf("explain %q: %v, %s, also %v, outlook %+v", name, err, x.Code, x.Also, x.Outlook)
 		}

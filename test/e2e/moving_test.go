@@ -66,7 +66,13 @@ func TestPoolGoesOnBesideAStuckNode(t *testing.T) {
 	pod, budget := p.podsOn(p.getClaim(stuck).Status.NodeName)[0], "PodDisruptionBudget "+workloads+"/"+db.Name
 	p.delete(p.getClaim(stuck))
 	p.requestRotations(other)
-	if x := p.waitExplanation(other, "disruptionInProgress", budget, pod); time.Until(x.Outlook.Start) < 11*time.Minute {
+	p.waitExplanation(other, "disruptionInProgress", budget, pod)
+	asked := time.Now()
+	x, err := p.explainWithForecast(other)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if x.Outlook.Start.Sub(asked) < 11*time.Minute {
 		t.Errorf("the forecast starts at %s, before the node counts as stuck", x.Outlook.Start)
 	}
 

@@ -520,6 +520,13 @@ func (p *pool) waitExplanation(claim, reason string, words ...string) (x explain
 	return x
 }
 
+// explainWithForecast returns all that "tasuki explain" says. It plays all pools of the cluster, which is too slow for a wait.
+func (p *pool) explainWithForecast(claim string) (explain.Explanation, error) {
+	inspector := *p.inspector
+	inspector.LookAhead = true
+	return inspector.Explain(ctx, p.name, claim)
+}
+
 // samples returns the metrics about the pool at an address, by name and other labels, without the common prefix:
 // completed_total{outcome="success"}.
 func (p *pool) samples(address string) map[string]float64 {

@@ -40,7 +40,11 @@ func TestIdlePoolsAreNotWrittenTo(t *testing.T) {
 		t.Errorf("the census is %q, want one node that is not due", census)
 	}
 	closed.waitReason("outOfWindow")
-	x := closed.waitExplanation(closed.initialClaims[0], "outOfWindow", opens.Format(time.RFC3339))
+	closed.waitExplanation(closed.initialClaims[0], "outOfWindow", opens.Format(time.RFC3339))
+	x, err := closed.explainWithForecast(closed.initialClaims[0])
+	if err != nil {
+		t.Fatal(err)
+	}
 	// The node lives for 30 days, and so through four or five weekly windows.
 	if o := x.Outlook; !x.Until.Equal(opens) || o == nil || o.Chances < 4 || o.Chances > 5 || !o.Start.Equal(opens) {
 		t.Errorf("the window opens at %s, and the outlook is %+v: want it to open at %s", x.Until, o, opens)

@@ -297,12 +297,12 @@ func TestLivePage(t *testing.T) {
 		var err error
 		switch {
 		case r.URL.Path != "/"+page.Fragment:
-			err = page.Page{Plans: plans, From: from, To: from.AddDate(0, 0, 1), Live: 50 * time.Millisecond}.Write(w)
+			err = page.Page{Answer: report.NewAnswer(plans...), From: from, To: from.AddDate(0, 0, 1), Live: 50 * time.Millisecond}.Write(w)
 		case down.Load() > 0:
 			http.Error(w, "the cluster cannot be shown: gone", http.StatusBadGateway)
 		default:
 			asked.Add(1)
-			err = page.WritePlans(w, plans, from, from.AddDate(0, 0, 1))
+			err = page.WritePlans(w, report.NewAnswer(plans...), from, from.AddDate(0, 0, 1))
 		}
 		if err != nil {
 			t.Error(err)

@@ -31,6 +31,13 @@ func newInspector(c client.Client) *report.Inspector {
 	return &report.Inspector{Client: c, Namespace: "node-rotation-system", Now: func() time.Time { return now }}
 }
 
+// newForecaster returns the Inspector of tasuki explain.
+func newForecaster(c client.Client) *report.Inspector {
+	i := newInspector(c)
+	i.LookAhead = true
+	return i
+}
+
 // readOnly fails the test if something is written.
 func readOnly(t *testing.T) interceptor.Funcs {
 	refuse := func(what string) error { t.Errorf("an inquiry writes: %s", what); return nil }
@@ -56,11 +63,11 @@ func TestExplainReadsPodsUnderALimit(t *testing.T) {
 	saturdays := webPolicy()
 	saturdays.Spec.MaintenanceWindows[0].Days = []v1alpha1.Weekday{"Sat"}
 	server := apiServer(readOnly(t), saturdays, limited, claim("a", 48*time.Hour, nil), node("a", nil), claim("b", 25*time.Hour, nil), node("b", nil), pod("web-1", "node-a", "3"))
-	x, err := newInspector(server).Explain(t.Context(), "web", "b")
+	x, err := newForecaster(server).Explain(t.Context(), "web", "b")
 	if err != nil || x.Code != reason.OutOfWindow || x.Outlook == nil || x.Outlook.Lost == "" {
 		t.Errorf("%v, %s: %s, outlook %+v", err, x.Code, x.Message, x.Outlook)
 	}
-	x, err = newInspector(server).Explain(t.Context(), "web", "")
+	x, err = newForecaster(server).Explain(t.Context(), "web", "")
 	if err != nil || len(x.Also) != 1 || x.Also[0].Code != reason.InsufficientHeadroom {
 		t.Errorf("%v, of the pool: %+v", err, x)
 	}
@@ -73,11 +80,11 @@ func TestExplainNamesPodsOutsideWindows(t *testing.T) {
 	job := pod("job", "node-a", "1")
 	job.Annotations = map[string]string{karpv1.DoNotDisruptAnnotationKey: "true"}
 	server := apiServer(readOnly(t), saturdays, pool(nil), claim("a", 300*time.Hour, nil), node("a", nil), job)
-	ofPool, err := newInspector(server).Explain(t.Context(), "web", "")
+	ofPool, err := newForecaster(server).Explain(t.Context(), "web", "")
 	if err != nil || !slices.ContainsFunc(ofPool.Also, func(r rotation.Reason) bool { return r.Code == reason.DrainBlocked }) {
 		t.Errorf("%v, of the pool: %s, also %+v", err, ofPool.Code, ofPool.Also)
 	}
-	ofClaim, err := newInspector(server).Explain(t.Context(), "web", "a")
+	ofClaim, err := newForecaster(server).Explain(t.Context(), "web", "a")
 	if err != nil || ofClaim.Outlook == nil || ofClaim.Outlook.Lost != string(reason.DrainBlocked) {
 		t.Errorf("%v, of the claim: %+v", err, ofClaim.Outlook)
 	}
@@ -136,7 +143,7 @@ func TestExplainNamesTheBudgetOfADrain(t *testing.T) {
 		budget("default", "web", "web"), budget("default", "api", "api"), budget("other", "web", "web"))
 	explain := func() string {
 		t.Helper()
-		x, err := newInspector(server).Explain(t.Context(), "web", "a")
+		x, err := newForecaster(server).Explain(t.Context(), "web", "a")
 		if err != nil || x.Rotation == nil {
 			t.Fatalf("%v, %+v", err, x)
 		}

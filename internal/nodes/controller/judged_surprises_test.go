@@ -157,9 +157,9 @@ func (j *judged) judgeEvidence(plan judgedPlan, seen map[string]int) (faults []s
 }
 
 // judgeConsolidation finds an alarm that a consolidation raises in a healthy cluster. The new node can really be born at a bad time: judgeForecast
-// checks each loss.
+// checks that.
 func (j *judged) judgeConsolidation(plan judgedPlan, seen map[string]int) (faults []string) {
-	if !plan.isConsolidating || !isAllClear(report.AssessAll(j.before.pools)) {
+	if !plan.isConsolidating || !isAllClear(report.NewAnswer(j.before.pools...).Assessment) {
 		return nil
 	}
 	seen["a plan during a consolidation"]++

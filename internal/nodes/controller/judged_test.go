@@ -15,7 +15,6 @@ import (
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
-	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/proposal"
@@ -32,10 +31,11 @@ var (
 // laterPlans is how many plans are made in each cluster while nodes are replaced, beside the one at the start.
 const laterPlans = 4
 
-// The controller plays three weeks, and judges the plans that are made at their start and at random moments of its rotations. No node that a
-// plan calls in time is lost, no node that it calls lost is replaced, and it calls for a person only if a fault lasts. The margin is a cluster
-// with more pools than may rotate at a time, because chance decides which one goes first (N-261). It asks status at the same moments.
-// Some clusters are played again with a surprise. Only the plans after it have to be right about each node.
+// mostExcused is the share of the plans that may be excused or uncertain. Otherwise a forecast could pass by doubting everything.
+const mostExcused = 1.0 / 20
+
+// The controller plays three weeks, and judges the JSON of plan and status at their start and at random moments of its rotations. The law is
+// in judged_law_test.go. Some clusters are played again with a surprise. Only the plans after it have to be right about the future.
 func TestControllerJudgesTheForecast(t *testing.T) {
 	clusters, seen := *judgedClusters, map[string]int{}
 	if testing.Short() {
@@ -45,6 +45,9 @@ func TestControllerJudgesTheForecast(t *testing.T) {
 		judgeWithAndWithoutSurprise(t, *judgedSeed+n, seen)
 	}
 	t.Log(seen)
+	if clusters >= 40 && float64(seen[seenExcused]) > mostExcused*float64(seen[seenPlan]) {
+		t.Errorf("%d of %d plans are excused or uncertain, which is more than 1 in 20", seen[seenExcused], seen[seenPlan])
+	}
 	must := []string{"in time", "lost", "a plan of a policy of init", "a plan while a node boots", "a plan while a pod starts", "a plan while an operator closes its budget",
 		"an all-clear inside a window", "an all-clear outside of windows", "an alarm inside a window", "an alarm outside of windows", "a freeze", "a job", "a dead Node",
 		"a full quota", "a release during a move", "a second replica during a move", "a scale to 0 during a move", "a deletion during a move", "a crash during a move",
@@ -81,8 +84,7 @@ type judgedPlan struct {
 	status  []explain.Overview
 	cluster string // for people
 
-	isMisled       bool // see hidesFacts
-	hasStartingPod bool
+	misled []string // see poolsWithHiddenFacts
 
 	failing         []string // the NodePools whose last attempt has failed
 	isConsolidating bool
@@ -99,20 +101,7 @@ func (j *judged) plan(t *testing.T) judgedPlan {
 	if err := errors.Join(err, statusErr); err != nil {
 		t.Fatal(err)
 	}
-	return judgedPlan{j.api.now, plans, status, j.String(), j.hidesFacts(), j.hasStartingPod(), j.poolsWithFailures(), j.consolidated != ""}
-}
-
-// hidesFacts reports whether the objects of this moment look exactly like those of a cluster with another future.
-func (j *judged) hidesFacts() bool {
-	return slices.ContainsFunc(j.workloads, func(w *judgedWorkload) bool {
-		seemsToStart := len(j.podsWhere(func(p *corev1.Pod) bool {
-			return j.workloadOf(p) == w && p.Labels[judgedBroken] != "" && j.api.now.Sub(p.CreationTimestamp.Time) < pods.RecoveryTime
-		})) > 0
-		seemsGone := w.replicas == 0 // it comes back in a minute
-		// The budget has long allowed nothing, so its condition does not show that the operator has just raised it.
-		seemsStricter := w.isBroken && j.api.now.Before(w.closedUntil) && j.api.now.Sub(w.closedSince) >= pods.RecoveryTime
-		return seemsToStart || seemsGone || seemsStricter
-	})
+	return judgedPlan{j.api.now, asPrinted(t, plans), asPrinted(t, status), j.String(), j.poolsWithHiddenFacts(), j.poolsWithFailures(), j.consolidated != ""}
 }
 
 func (j *judged) hasStartingPod() bool {
@@ -182,9 +171,9 @@ func judgeCluster(t *testing.T, number uint64, kind surprise, seen map[string]in
 		seen["a job"]++
 	}
 	for _, p := range plans {
-		faults := slices.Concat(j.judgeAlarms(p, seen), j.judgeEvidence(p, seen), j.judgeConsolidation(p, seen))
+		faults := slices.Concat(j.judgeCauses(p), judgeAgreement(p, seen), j.judgeEvidence(p, seen), j.judgeConsolidation(p, seen))
 		if !p.at.Before(j.surprisedAt) {
-			faults = slices.Concat(faults, j.judgeForecast(p, seen), j.judgeStatus(p, seen))
+			faults = slices.Concat(faults, j.judgeForecast(p, seen))
 		}
 		if len(faults) > 0 {
 			t.Error(strings.Join(faults, "\n"))
@@ -192,102 +181,6 @@ func judgeCluster(t *testing.T, number uint64, kind surprise, seen map[string]in
 			return
 		}
 	}
-}
-
-// judgeForecast compares what a plan says about each node with how that node has ended.
-func (j *judged) judgeForecast(plan judgedPlan, seen map[string]int) (faults []string) {
-	for _, p := range plan.pools {
-		surplus := 0 // of the nodes that the plan calls lost. Before placeholders are bound, nobody knows which new node gets which pods.
-		for _, turn := range p.Turns {
-			if got, ended := j.endings[turn.NodeClaim]; ended && turn.Lost != "" && !got.lost {
-				surplus++
-			} else if turn.Lost == "" && got.lost {
-				surplus--
-			}
-		}
-		startsGroup := len(p.Active) > 1 && slices.ContainsFunc(p.Active, func(r explain.Progress) bool { return r.Code == reason.AwaitingSurge })
-		// Whether a node may join a group depends on whether its pod is ready before the controller's next pass (N-202).
-		racesWithPod := plan.hasStartingPod && slices.ContainsFunc(p.Turns, func(t forecast.ExpectedRotation) bool { return t.Start.Equal(plan.at) })
-		for i, turn := range p.Turns {
-			switch got, ended := j.endings[turn.NodeClaim]; {
-			case !ended && turn.Start.After(j.api.now): // the controller has not played that far
-			case p.Forecast[i].AtRisk != "":
-				seen[fmt.Sprintf("at risk, and lost: %t", got.lost)]++
-			case slices.Contains(p.Unseen, report.UnseenPlaces) && ended && (turn.Lost != "") != got.lost:
-				seen["wrong, and says that it has not seen the pods of new nodes"]++
-			case (startsGroup || racesWithPod) && surplus == 0 && ended && (turn.Lost != "") != got.lost:
-				seen["the right number, but another node"]++
-			case plan.isMisled && ended && (turn.Lost != "") != got.lost:
-				seen["wrong, because its moment hides a fact"]++
-			case turn.Lost == "" && got.lost:
-				seen["BROKEN PROMISE"]++
-				faults = append(faults, fmt.Sprintf("the plan replaces %s at %s, but it expired at %s", turn.NodeClaim, turn.Start, got.at))
-			case turn.Lost == "":
-				seen["in time"]++
-			case ended && !got.lost && 0 < j.maxRotations && j.maxRotations < len(plan.pools):
-				seen["saved by the order of the pools"]++
-			case ended && !got.lost:
-				seen["FALSE ALARM"]++
-				faults = append(faults, fmt.Sprintf("the plan loses %s (%s), but it was replaced at %s", turn.NodeClaim, turn.Lost, got.at))
-			default:
-				seen["lost"]++
-			}
-		}
-	}
-	return faults
-}
-
-// judgeStatus finds a status that disagrees with the plan of its moment, and a node that has expired after an all-clear.
-func (j *judged) judgeStatus(plan judgedPlan, seen map[string]int) (faults []string) {
-	for i, o := range plan.status {
-		answer, when := "an all-clear", "outside of windows"
-		if o.NeedsPerson {
-			answer = "an alarm"
-		}
-		if o.WindowOpen {
-			when = "inside a window"
-		}
-		if seen[answer+" "+when]++; !o.Frozen.IsZero() {
-			seen["a freeze"]++
-		}
-		if p := plan.pools[i]; o.NeedsPerson != p.NeedsPerson {
-			seen["DISAGREEMENT"]++
-			faults = append(faults, fmt.Sprintf("status gives %s for NodePool %s, but the plan has the problems %+v", answer, o.NodePool, p.ForPerson()))
-		}
-		if slices.ContainsFunc(o.Doubts, func(d string) bool {
-			return strings.Contains(d, o.NodePool) && strings.Contains(d, "has not seen their pods")
-		}) {
-			continue // it says that this is no promise (N-261)
-		}
-		for name, got := range j.endings {
-			switch {
-			case o.NeedsPerson || !got.lost || !got.at.After(plan.at) || !strings.HasPrefix(name, o.NodePool):
-			case plan.isMisled: // it has to agree with the plan, which cannot know better
-				seen["wrong, because its moment hides a fact"]++
-			default:
-				seen["EXPIRY AFTER AN ALL-CLEAR"]++
-				faults = append(faults, fmt.Sprintf("status gives an all-clear, but %s expired at %s", name, got.at))
-			}
-		}
-	}
-	return faults
-}
-
-// judgeAlarms finds a plan that blames the workloads although none has a lasting fault, and one that loses nodes in silence.
-func (j *judged) judgeAlarms(plan judgedPlan, seen map[string]int) (faults []string) {
-	ofWorkloads := []reason.Code{reason.WorkloadDownAgain, reason.WorkloadAtRisk, reason.DrainBlocked, reason.NotReady}
-	for _, p := range plan.pools {
-		for _, problem := range p.ForPerson() {
-			if !j.hasLastingFault() && slices.Contains(ofWorkloads, problem.Cause) {
-				seen["FALSE ALARM"]++
-				faults = append(faults, fmt.Sprintf("NodePool %s needs a person for healthy workloads: %+v", p.NodePool, problem))
-			}
-		}
-		if p.LosesNodes() && !p.NeedsPerson {
-			faults = append(faults, fmt.Sprintf("NodePool %s loses nodes, and needs no person", p.NodePool))
-		}
-	}
-	return faults
 }
 
 func (j *judged) hasLastingFault() bool {
@@ -351,8 +244,8 @@ func (j *judged) describe(t *testing.T, plan judgedPlan) {
 	}
 	var planned []string
 	for _, p := range plan.pools {
-		for _, turn := range p.Turns {
-			planned = append(planned, fmt.Sprintf("%s %s %s", turn.Start.UTC().Format(time.DateTime), turn.NodeClaim, turn.Lost))
+		for _, turn := range p.Forecast {
+			planned = append(planned, fmt.Sprintf("%v %s %s %s", turn.Occurrence, turn.NodeClaim, turn.Margin, turn.Lost))
 		}
 	}
 	t.Logf("at %s:\n%s\nplan:\n%s\ncontroller:\n%s", plan.at, plan.cluster, strings.Join(planned, "\n"), strings.Join(j.story(), "\n"))

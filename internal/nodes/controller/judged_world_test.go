@@ -62,6 +62,7 @@ type judgedWorkload struct {
 	protected      bool
 	replicas       int
 	closedSince    time.Time
+	pools          []string // in which it has had pods
 
 	isBroken    bool // one of its replicas is never ready
 	hasOperator bool
@@ -111,6 +112,10 @@ func (j *judged) readyOf(w *judgedWorkload) int {
 // createPod adds a replica, which is not ready yet.
 func (j *judged) createPod(w *judgedWorkload, node string, broken bool) *corev1.Pod {
 	j.podNumber++
+	pool, _, _ := strings.Cut(node, "-")
+	if pool != "" && !slices.Contains(w.pools, pool) {
+		w.pools = append(w.pools, pool)
+	}
 	p := pod(fmt.Sprintf("%s-%d", w.name, j.podNumber), node, "100m")
 	p.Labels = map[string]string{"app": w.name, appsv1.DefaultDeploymentUniqueLabelKey: w.hash()}
 	p.OwnerReferences = []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "ReplicaSet", Name: w.name + "-" + w.hash(), UID: types.UID(w.name + w.hash()), Controller: new(true)}}

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/finding"
-	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
@@ -41,6 +40,10 @@ type Explanation struct {
 
 	Problems []Problem `json:"problems,omitempty"` // those of tasuki plan that are more than advice, unless they are about other NodeClaims
 
+	NeedsPerson bool `json:"needsPerson"` // whether the NodePool does
+	Conclusion
+
+	Advice   []Problem       `json:"-"` // the findings that are not among the problems
 	Census   rotation.Census `json:"-"`
 	Mentions Mentions        `json:"-"`
 
@@ -52,17 +55,16 @@ var startsSoon = rotation.Reason{Code: reason.Eligible, Message: "nothing is in 
 
 // whenItStarts returns startsSoon, unless the cluster shows why that attempt will fail.
 func whenItStarts(s *rotation.Snapshot, now time.Time) rotation.Reason {
-	for _, risk := range finding.Risks(s, now) {
-		if risk.IsOfPool() {
-			return rotation.Reason{Code: reason.Eligible, Message: "the controller tries within a minute, but " + risk.Code.Words()}
-		}
+	risks := PoolRisks(s, now)
+	if len(risks) > 0 {
+		return rotation.Reason{Code: reason.Eligible, Message: "the controller tries within a minute, but " + risks[0].Cause.Words()}
 	}
 	return startsSoon
 }
 
 // Explain answers for a NodeClaim, or for the NodePool if name is empty. It uses the same checks as Decide,
 // so the first reason for a NodePool is the one that the controller reports (N-121). Unlike Decide it
-// returns all reasons.
+// returns all reasons. It makes no forecast: package report adds the Prospect, the problems and the Conclusion.
 func Explain(s rotation.Snapshot, name string, e Evidence, now time.Time) Explanation {
 	s.Unswept = true // marks without an anchor do not hide the reasons
 	d := finding.Decide(s, now)
@@ -337,6 +339,11 @@ type Outlook struct {
 	Chances int      `json:"chances"`
 	Windows []Window `json:"windows"` // the first of these windows
 
+	Prospect
+}
+
+// Prospect is what the plan of the whole cluster expects of one NodeClaim.
+type Prospect struct {
 	Start time.Time `json:"start,omitzero"` // when the forecast starts its rotation
 	Mode  string    `json:"mode,omitempty"` // of that rotation
 	Lost  string    `json:"lost,omitempty"` // the reason, if the forecast does not rotate it before it expires
@@ -380,15 +387,6 @@ func outlook(s *rotation.Snapshot, p *rotation.Policy, c *rotation.NodeClaim, re
 			o.Chances = max(0, int(o.Latest.Sub(from)/window.Tick))
 		}
 	}
-	forecast.Foresees([]*rotation.Snapshot{s}, now, times.LaterOf(now, o.Deadline).Add(time.Second), func(_ int, r forecast.ExpectedRotation) bool {
-		if r.NodeClaim != c.Name {
-			return false
-		}
-		if o.Lost = r.Lost; r.Lost == "" {
-			o.Start, o.Mode, o.AtRisk = r.Start, r.Mode, finding.RiskOf(s, c, now).Message
-		}
-		return true
-	})
 	return o
 }
 
@@ -460,11 +458,11 @@ type Overview struct {
 	GentleDrains GentleDrains `json:"gentleDrains,omitempty"` // only with controller.gentleDrains: working, notReached or notInPolicy
 
 	Assessment // that of a plan of 30 days
+	Conclusion
 
 	Wake time.Time `json:"wake,omitzero"` // when this answer can change by itself
 
 	Mentions Mentions       `json:"-"`
-	Doubts   []string       `json:"-"` // what that plan has not seen, in any of the NodePools
 	Zone     *time.Location `json:"-"` // of the windows; UTC if they have several, or there is no policy
 }
 

@@ -163,6 +163,7 @@ func TestExplainOutlook(t *testing.T) {
 			if o == nil {
 				t.Fatal("there is no outlook")
 			}
+			o.Prospect = prospectOf(w.CopySnapshot(), o.NodeClaim, w.Now)
 			if o.NodeClaim != tt.who || o.Chances != tt.chances || o.Lost != tt.lost || formatTimeOr(o.Start.Truncate(time.Second), "") != tt.start {
 				t.Errorf("NodeClaim %s has %d chances and starts at %q (lost %q), want %s, %d, %q (%q)", o.NodeClaim, o.Chances, formatTimeOr(o.Start, ""), o.Lost, tt.who, tt.chances, tt.start, tt.lost)
 			}

@@ -1,11 +1,14 @@
 package explain
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/test/poolmodel"
 )
 
@@ -36,7 +39,9 @@ func TestHeldDeletionIsExplained(t *testing.T) {
 	namesBoth := func(text string) bool {
 		return strings.Contains(text, "default/db") && strings.Contains(text, "default/web-0")
 	}
-	if x := Explain(w.Snapshot, "", Evidence{}, early); !namesBoth(x.Message) || !x.Outlook.Start.Equal(stuck) {
+	x := Explain(w.Snapshot, "", Evidence{}, early)
+	x.Outlook.Prospect = prospectOf(w.Snapshot, x.Outlook.NodeClaim, early)
+	if !namesBoth(x.Message) || !x.Outlook.Start.Equal(stuck) {
 		t.Errorf("it starts at %s, want %s: %s", x.Outlook.Start, stuck, x.Message)
 	}
 	if Summarize(w.Snapshot, Evidence{}, early).NeedsPerson {
@@ -48,4 +53,14 @@ func TestHeldDeletionIsExplained(t *testing.T) {
 	if x := Explain(w.Snapshot, "", Evidence{}, stuck); len(x.Findings) == 0 || !namesBoth(x.Findings[0].Message) {
 		t.Errorf("findings %v", x.Findings)
 	}
+}
+
+// prospectOf returns what a forecast says about a node. The reasons and chances of an explanation have to fit it.
+func prospectOf(s rotation.Snapshot, name string, now time.Time) Prospect {
+	turns := forecast.Forecast(s, now, now.AddDate(0, 0, 30))
+	turn := turns[slices.IndexFunc(turns, func(t forecast.ExpectedRotation) bool { return t.NodeClaim == name })]
+	if turn.Lost != "" {
+		return Prospect{Lost: turn.Lost}
+	}
+	return Prospect{Start: turn.Start}
 }

@@ -51,6 +51,7 @@ type Problem struct {
 	Remedy  string    `json:"remedy"`
 
 	Severity rotation.Severity `json:"-"` // set if it is a finding
+	RiskOf   map[string]string `json:"-"` // why each of the nodes is at risk, if that is the consequence
 }
 
 // NewProblem returns a problem with the remedy of the reason, or else that of the table of reasons. Its commands are for the first of the nodes.
@@ -58,6 +59,13 @@ func NewProblem(pool string, leadsTo Consequence, why rotation.Reason, nodes ...
 	general := why.Code.Remedy(pool, cmp.Or(append(slices.Clip(nodes), "NODE")...))
 	remedy := cmp.Or(human.Advice(why.Remedy), general, "tasuki explain nodepool "+pool+" says more.")
 	return Problem{NodePool: pool, Cause: why.Code, Consequence: leadsTo, Nodes: nodes, Text: why.Message, Remedy: remedy}
+}
+
+// ProblemOf returns a finding as a problem.
+func ProblemOf(pool string, leadsTo Consequence, f rotation.Finding) Problem {
+	p := NewProblem(pool, leadsTo, rotation.Reason{Code: reason.Code(f.Code), Message: f.Message, Remedy: f.Remedy})
+	p.Severity = f.Severity
+	return p
 }
 
 const maxNodesInProblem = 5
@@ -180,7 +188,7 @@ func Faults(s *rotation.Snapshot, d rotation.Decision, active []Progress, now ti
 			add(Hindered, why)
 		}
 	}
-	return append(all, RiskProblems(s, now)...)
+	return append(all, risks(s, now)...)
 }
 
 // stayingTaints returns a reason for each node that Karpenter has begun to remove and has left, in a stable order.
@@ -192,28 +200,5 @@ func stayingTaints(s *rotation.Snapshot, now time.Time) (all []rotation.Reason) 
 		}
 	}
 	slices.SortFunc(all, func(a, b rotation.Reason) int { return strings.Compare(a.Message, b.Message) })
-	return all
-}
-
-// AtRiskPrefix stands between the nodes of a problem and their risk.
-const AtRiskPrefix = "at risk: "
-
-// RiskProblems returns the problems because of which the next attempt may fail.
-func RiskProblems(s *rotation.Snapshot, now time.Time) (all []Problem) {
-	for _, risk := range finding.Risks(s, now) {
-		leadsTo := Retrying
-		switch {
-		case len(risk.NodeClaims) == 0 && !risk.NeedsPerson:
-			continue
-		case len(risk.NodeClaims) == 0:
-			leadsTo = Hindered
-		case risk.NeedsPerson:
-			leadsTo = AtRisk
-		}
-		if leadsTo != Hindered {
-			risk.Message = AtRiskPrefix + risk.Message
-		}
-		all = append(all, NewProblem(s.NodePool.Name, leadsTo, risk.Reason, risk.NodeClaims...))
-	}
 	return all
 }

@@ -18,19 +18,15 @@ const lastingFailures = 2
 
 const failureRemedy = "repair the cause: see docs/nodes/runbook.md#rotationfailed"
 
-// failureRisks returns a risk for each node whose last attempt has failed, the most urgent first.
-func failureRisks(s *rotation.Snapshot, now time.Time) (risks []Risk) {
-	var failed []*rotation.NodeClaim
+// FailedNodes returns each node whose last attempt has failed, the most urgent first.
+func FailedNodes(s *rotation.Snapshot) (failed []*rotation.NodeClaim) {
 	for i := range s.NodeClaims {
 		if hasFailed(s, &s.NodeClaims[i]) {
 			failed = append(failed, &s.NodeClaims[i])
 		}
 	}
 	slices.SortFunc(failed, rotation.CompareDeadlines)
-	for _, c := range failed {
-		risks = append(risks, failureRisk(s, c, now))
-	}
-	return risks
+	return failed
 }
 
 // hasFailed reports whether a failure of c still counts. The time of a failure stays on the NodeClaim, also while the next attempt runs, and after
@@ -52,28 +48,28 @@ func keepsFailing(c *rotation.NodeClaim) bool {
 	return c.RetryCount() >= lastingFailures && c.RetryCountError() == nil
 }
 
-func failureRisk(s *rotation.Snapshot, c *rotation.NodeClaim, now time.Time) Risk {
-	risk := Risk{NodeClaims: []string{c.Name}, NeedsPerson: keepsFailing(c)}
-	risk.Code, risk.Message, risk.Remedy = reason.RotationFailed, "its last attempt has failed", failureRemedy
+// WhyFailed describes one of the FailedNodes. It needs a person if the cause is known to last, or the next chance is the last one.
+func WhyFailed(s *rotation.Snapshot, c *rotation.NodeClaim, now time.Time) (why rotation.Reason, needsPerson bool) {
+	why.Code, why.Message, why.Remedy = reason.RotationFailed, "its last attempt has failed", failureRemedy
 	if keepsFailing(c) {
-		risk.Code, risk.Message = reason.AttemptsKeepFailing, fmt.Sprintf("%d attempts have failed", c.RetryCount())
+		why.Code, why.Message = reason.AttemptsKeepFailing, fmt.Sprintf("%d attempts have failed", c.RetryCount())
 	}
-	risk.Message += ": " + cmp.Or(c.LastError(), s.PastErrors[c.Name], "tasuki history has the cause")
+	why.Message += ": " + cmp.Or(c.LastError(), s.PastErrors[c.Name], "tasuki history has the cause")
 
 	next := nextTry(s, c, now)
 	switch {
 	case next.IsZero():
-		risk.Message += "; no further try is in sight"
+		why.Message += "; no further try is in sight"
 	case isRetrying(c):
-		risk.Message += "; the next try is under way"
+		why.Message += "; the next try is under way"
 	default:
-		risk.Message += "; the next try is not before " + times.FormatTime(next)
+		why.Message += "; the next try is not before " + times.FormatTime(next)
 	}
 	if isLastChance(s.Governance.Policy, c, next, now) {
-		risk.Message += "; no later window is left before the node expires"
-		risk.NeedsPerson = true
+		why.Message += "; no later window is left before the node expires"
+		return why, true
 	}
-	return risk
+	return why, keepsFailing(c)
 }
 
 func isRetrying(c *rotation.NodeClaim) bool {
@@ -120,9 +116,10 @@ func isLastChance(p *rotation.Policy, c *rotation.NodeClaim, next, now time.Time
 
 // failureFindings returns those of the failures that are a finding, too.
 func failureFindings(s *rotation.Snapshot, now time.Time) (fs []rotation.Reason) {
-	for _, r := range failureRisks(s, now) {
+	for _, c := range FailedNodes(s) {
+		r, _ := WhyFailed(s, c, now)
 		if r.Code == reason.AttemptsKeepFailing {
-			fs = append(fs, warning(r.Code, r.Remedy, "NodeClaim %s: %s", r.NodeClaims[0], r.Message))
+			fs = append(fs, warning(r.Code, r.Remedy, "NodeClaim %s: %s", c.Name, r.Message))
 		}
 	}
 	return fs

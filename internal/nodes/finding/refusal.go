@@ -11,15 +11,15 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
-// placeholderRisks returns a risk if the cluster refuses the next placeholder. If the controller cannot write, that problem says it.
-func placeholderRisks(s *rotation.Snapshot) []Risk {
+// WhyNoPlaceholder returns a reason if the cluster refuses the next placeholder. If the controller cannot write, that problem says it.
+func WhyNoPlaceholder(s *rotation.Snapshot) rotation.Reason {
 	tried := s.ClaimNamed(s.DryRun.NodeClaim)
 	if tried == nil || IsLeaving(s, tried) || s.LastWriteError != "" || !s.Governance.Policy.Way().Surges {
-		return nil
+		return rotation.Reason{}
 	}
 	why := rotation.Reason{Code: reason.PlaceholderRefused, Message: rotation.RefusedPlaceholder + s.DryRun.Refusal}
 	why.Remedy = remedyForRefusal(s.DryRun.Refusal, s.DryRun.Namespace)
-	return []Risk{{Reason: why, NodeClaims: []string{tried.Name}, NeedsPerson: true}}
+	return why
 }
 
 // WhyWritesFail returns the last error of the controller, if there is one. A refused placeholder has a remedy of its own.

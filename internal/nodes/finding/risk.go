@@ -14,40 +14,6 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
-// Risk is why nodes may expire although a forecast replaces them: the forecast assumes that attempts succeed, and the cluster gives a reason
-// to doubt that (N-262).
-type Risk struct {
-	rotation.Reason
-	NodeClaims []string
-
-	// NeedsPerson is set if the cause is known to last, or the next chance is the last one. Otherwise a retry can still save the nodes.
-	NeedsPerson bool
-}
-
-// IsOfPool reports whether the cause is in the way of any attempt, and not only the end of an earlier one.
-func (r Risk) IsOfPool() bool {
-	return r.Code == reason.NodePoolNotReady || r.Code == reason.LaunchesFail || r.Code == reason.PlaceholderRefused
-}
-
-// Risks returns the risks of a governed NodePool: first those of the pool, and then its failed attempts.
-func Risks(s *rotation.Snapshot, now time.Time) []Risk {
-	p := s.Governance.Policy
-	if p == nil || !p.CanStart(s.NodePool) {
-		return nil
-	}
-	return slices.Concat(launchRisks(s, now), placeholderRisks(s), failureRisks(s, now))
-}
-
-// RiskOf returns the first risk of one node, if it has one.
-func RiskOf(s *rotation.Snapshot, c *rotation.NodeClaim, now time.Time) rotation.Reason {
-	for _, r := range Risks(s, now) {
-		if slices.Contains(r.NodeClaims, c.Name) {
-			return r.Reason
-		}
-	}
-	return WhyBroken(s, c, now)
-}
-
 // WhyBroken returns a reason if a node has been down for so long that nobody should count on its rotation (N-260).
 func WhyBroken(s *rotation.Snapshot, c *rotation.NodeClaim, now time.Time) rotation.Reason {
 	switch {
@@ -66,38 +32,31 @@ func IsLeaving(s *rotation.Snapshot, c *rotation.NodeClaim) bool {
 	return !c.Deleting.IsZero() || c.RotationState() == record.StateDraining || s.Nodes[c.NodeName].Brief().Leaving
 }
 
-// launchRisks returns a risk if Karpenter shows that the NodePool may get no new node. It asks for nobody while Karpenter may still be checking
+// WhyNoLaunch returns a reason if Karpenter shows that the NodePool may get no new node. It asks for nobody while Karpenter may still be checking
 // the NodePool, or removing its nodes.
-func launchRisks(s *rotation.Snapshot, now time.Time) []Risk {
-	var risk Risk
+func WhyNoLaunch(s *rotation.Snapshot, now time.Time) (why rotation.Reason, needsPerson bool) {
 	pool, r := s.NodePool.Name, s.NodePool.Readiness
 	switch {
 	case !r.DeletionBegan.IsZero():
-		risk.Code, risk.Message = reason.NodePoolNotReady, fmt.Sprintf("NodePool %s is being deleted, so Karpenter launches no node for it", pool)
-		risk.Remedy = "let the deletion end, and check that another NodePool takes the pods; kubectl get nodepool " + pool + " -o yaml shows its finalizers"
-		risk.NeedsPerson = now.Sub(r.DeletionBegan) >= pods.RecoveryTime && len(stayingNodes(s)) > 0
+		why.Code, why.Message = reason.NodePoolNotReady, fmt.Sprintf("NodePool %s is being deleted, so Karpenter launches no node for it", pool)
+		why.Remedy = "let the deletion end, and check that another NodePool takes the pods; kubectl get nodepool " + pool + " -o yaml shows its finalizers"
+		needsPerson = now.Sub(r.DeletionBegan) >= pods.RecoveryTime && len(StayingNodes(s)) > 0
 	case r.Status != "" && r.Status != corev1.ConditionTrue:
-		risk.Code, risk.Message = reason.NodePoolNotReady, fmt.Sprintf("NodePool %s is not Ready, so Karpenter launches no node for it: %s", pool, r.Why)
-		risk.NeedsPerson = r.Status == corev1.ConditionFalse || now.Sub(r.Since) >= pods.RecoveryTime
+		why.Code, why.Message = reason.NodePoolNotReady, fmt.Sprintf("NodePool %s is not Ready, so Karpenter launches no node for it: %s", pool, r.Why)
+		needsPerson = r.Status == corev1.ConditionFalse || now.Sub(r.Since) >= pods.RecoveryTime
 	case r.LaunchError != "" && !s.NodePool.LastRotation().At.After(r.LaunchesFail):
 		// Karpenter keeps this condition until several launches have worked, so the cause may be gone.
-		risk.Code, risk.Message = reason.LaunchesFail, fmt.Sprintf("new nodes of NodePool %s have failed to start since %s: %s", pool, times.FormatTime(r.LaunchesFail), r.LaunchError)
+		why.Code, why.Message = reason.LaunchesFail, fmt.Sprintf("new nodes of NodePool %s have failed to start since %s: %s", pool, times.FormatTime(r.LaunchesFail), r.LaunchError)
 		if c := nodeWithOneChance(s, now); c != nil {
-			risk.Message += "; " + c.Name + " has no window for a second try before it expires"
-			risk.NeedsPerson = true
+			why.Message += "; " + c.Name + " has no window for a second try before it expires"
+			needsPerson = true
 		}
-	default:
-		return nil
 	}
-	for _, c := range stayingNodes(s) {
-		risk.NodeClaims = append(risk.NodeClaims, c.Name)
-	}
-	slices.Sort(risk.NodeClaims)
-	return []Risk{risk}
+	return why, needsPerson
 }
 
-// stayingNodes returns the NodeClaims that are not leaving, the first to expire first.
-func stayingNodes(s *rotation.Snapshot) (staying []*rotation.NodeClaim) {
+// StayingNodes returns the NodeClaims that are not leaving, the first to expire first.
+func StayingNodes(s *rotation.Snapshot) (staying []*rotation.NodeClaim) {
 	for i := range s.NodeClaims {
 		if !IsLeaving(s, &s.NodeClaims[i]) {
 			staying = append(staying, &s.NodeClaims[i])
@@ -109,7 +68,7 @@ func stayingNodes(s *rotation.Snapshot) (staying []*rotation.NodeClaim) {
 
 // nodeWithOneChance returns the first node whose next try is its last one, or nil.
 func nodeWithOneChance(s *rotation.Snapshot, now time.Time) *rotation.NodeClaim {
-	for _, c := range stayingNodes(s) {
+	for _, c := range StayingNodes(s) {
 		if c.Ready && isLastChance(s.Governance.Policy, c, nextTry(s, c, now), now) {
 			return c
 		}

@@ -23,7 +23,7 @@ import (
 
 // Page is a web page with plans.
 type Page struct {
-	Plans    []report.Plan
+	Answer   report.Answer
 	From, To time.Time
 	Source   string // of the objects, for people
 	Notes    []string
@@ -76,7 +76,7 @@ type editableFile struct {
 func (p Page) Write(w io.Writer) error {
 	poolNames, _ := json.Marshal(append([]string{}, p.Pools...)) // of strings only
 	var body bytes.Buffer
-	if err := WritePlans(&body, p.Plans, p.From, p.To); err != nil {
+	if err := WritePlans(&body, p.Answer, p.From, p.To); err != nil {
 		return err
 	}
 	v := struct {

@@ -111,7 +111,7 @@ func TestWhatIsFoundIsText(t *testing.T) {
 		Active:     []explain.Progress{{NodeClaim: evil, Surge: evil, Mode: evil}},
 	}
 	out := write(t, Page{
-		Plans: []report.Plan{p}, From: from, To: from.AddDate(0, 0, 10), Source: evil, Notes: []string{evil}, Version: evil, Pools: []string{evil},
+		Answer: report.NewAnswer(p), From: from, To: from.AddDate(0, 0, 10), Source: evil, Notes: []string{evil}, Version: evil, Pools: []string{evil},
 		Files: []manifest.File{{Name: evil, Text: fmt.Appendf(nil, "kind: Pod\nmetadata: {name: %q}", evil)}}, Simulator: Simulator{Exec: "", Wasm: "AAAA"},
 	})
 	if strings.Contains(out, "<img") {
@@ -128,7 +128,7 @@ func TestWhatIsFoundIsText(t *testing.T) {
 // The page runs its own script and nothing else, and asks nobody for anything.
 func TestPolicyOfThePage(t *testing.T) {
 	plans, from, to := plansOf(t, policy, nodePool)
-	p := Page{Plans: plans, From: from, To: to, Simulator: Simulator{Exec: "exec()", Wasm: "AAAA"}}
+	p := Page{Answer: report.NewAnswer(plans...), From: from, To: to, Simulator: Simulator{Exec: "exec()", Wasm: "AAAA"}}
 	out := write(t, p)
 	content := regexp.MustCompile(`http-equiv="Content-Security-Policy" content="([^"]*)"`).FindStringSubmatch(out)
 	if content == nil {
@@ -162,7 +162,7 @@ func TestPolicyOfThePage(t *testing.T) {
 // Without a simulator the page says so, and has no fields that lead nowhere.
 func TestWithoutSimulator(t *testing.T) {
 	plans, from, to := plansOf(t, policy, nodePool)
-	out := write(t, Page{Plans: plans, From: from, To: to, Files: []manifest.File{{Name: "a.yaml", Text: []byte(policy)}}})
+	out := write(t, Page{Answer: report.NewAnswer(plans...), From: from, To: to, Files: []manifest.File{{Name: "a.yaml", Text: []byte(policy)}}})
 	if !strings.Contains(out, "This page has no simulator") || strings.Contains(out, "<textarea") {
 		t.Error("the page does not say that it has no simulator, or has fields for it")
 	}
@@ -172,7 +172,7 @@ func TestWithoutSimulator(t *testing.T) {
 func TestALargeFile(t *testing.T) {
 	plans, from, to := plansOf(t, policy, nodePool)
 	large := manifest.File{Name: "nodes.yaml", Text: []byte(strings.Repeat("kind: Node\nmetadata:\n  name: a line of a file that is so long\n---\n", 5_000))}
-	out := write(t, Page{Plans: plans, From: from, To: to, Files: []manifest.File{{Name: "a.yaml", Text: []byte(policy)}, large}, Simulator: Simulator{Wasm: "AAAA"}})
+	out := write(t, Page{Answer: report.NewAnswer(plans...), From: from, To: to, Files: []manifest.File{{Name: "a.yaml", Text: []byte(policy)}, large}, Simulator: Simulator{Wasm: "AAAA"}})
 	if strings.Count(out, "<textarea") != 1 || !strings.Contains(out, "nodes.yaml (322 KiB) is too large to be edited here") || strings.Contains(out, "a line of a file") {
 		t.Error("the large file is shown, or nothing is said of it")
 	}
@@ -187,7 +187,7 @@ func TestTenThousandNodes(t *testing.T) {
 		p.Problems = append(p.Problems, explain.Problem{Cause: "ShortLead", Consequence: explain.Advice, Severity: rotation.Warn, Text: fmt.Sprint(i)})
 	}
 	var all strings.Builder
-	if err := WritePlans(&all, plans, from, to); err != nil {
+	if err := WritePlans(&all, report.NewAnswer(plans...), from, to); err != nil {
 		t.Fatal(err)
 	}
 	out := all.String()
@@ -216,7 +216,7 @@ func TestManyNodePools(t *testing.T) {
 		plans = append(plans, p)
 	}
 	var all strings.Builder
-	if err := WritePlans(&all, plans, from, to); err != nil {
+	if err := WritePlans(&all, report.NewAnswer(plans...), from, to); err != nil {
 		t.Fatal(err)
 	}
 	out := all.String()
@@ -234,12 +234,12 @@ func TestManyNodePools(t *testing.T) {
 func TestSimulate(t *testing.T) {
 	claim := fmt.Sprintf(nodeClaim, "api-a", "2026-11-20T00:00:00Z")
 	a := Simulate(request(policy, nodePool, claim))
-	if a.Error != "" || !strings.Contains(a.HTML, "api-a") || a.Verdict != "Nothing is lost, and no finding is fatal." {
+	if a.Error != "" || !strings.Contains(a.HTML, "api-a") || !strings.HasPrefix(a.Verdict, "Every node is replaced before it expires") {
 		t.Errorf("error %q, verdict %q", a.Error, a.Verdict)
 	}
 	plans, from, to := plansOf(t, policy, nodePool, claim)
 	var same strings.Builder
-	if err := WritePlans(&same, plans, from, to); err != nil {
+	if err := WritePlans(&same, report.NewAnswer(plans...), from, to); err != nil {
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff(same.String(), a.HTML); diff != "" {
@@ -316,7 +316,7 @@ func TestAnswerComesFirst(t *testing.T) {
 	plans, from, to := plansOf(t, policy, nodePool, fmt.Sprintf(nodeClaim, "api-a", "2026-11-17T05:00:00Z"))
 	plans = append(plans, plans[0])
 	plans[1].Zone = time.UTC
-	out := write(t, Page{Plans: plans, From: from, To: to})
+	out := write(t, Page{Answer: report.NewAnswer(plans...), From: from, To: to})
 	rest := out
 	for _, want := range []string{
 		"2 of 2 nodes will expire", "All times are those of UTC", "Needs a person", "api-a will expire", ">Wed 2 Dec</text>",

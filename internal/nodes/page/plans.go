@@ -74,10 +74,10 @@ type problemSection struct {
 }
 
 // problemSections keeps advice apart from what needs a person. It leaves out empty sections.
-func problemSections(plans []report.Plan, zone *time.Location) (all []problemSection, err error) {
-	for i, section := range report.AssessAll(plans).Sections() {
+func problemSections(a report.Answer, zone *time.Location) (all []problemSection, err error) {
+	for i, section := range a.Sections() {
 		var views []problemView
-		for _, p := range plans {
+		for _, p := range a.Plans {
 			shown, more := explain.Excerpt(p.Sections()[i].Problems, maxFindings)
 			if len(shown) > 0 {
 				views = append(views, problemView{p.NodePool, zone, shown, more})
@@ -122,13 +122,12 @@ func zoneName(zone *time.Location) string {
 }
 
 // WritePlans writes the part of the page that shows plans.
-func WritePlans(w io.Writer, plans []report.Plan, from, to time.Time) error {
+func WritePlans(w io.Writer, a report.Answer, from, to time.Time) error {
+	plans := a.Plans
 	v := plansView{From: from, To: to, Zone: report.CommonZone(plans)}
-	v.Verdict, v.Timeline = newVerdict(report.Verdict(plans)), timeline{from, to}.view(plans, v.Zone)
-	var gaps []report.Gap
+	v.Verdict, v.Timeline = newVerdict(a.Headline(), a.Severity()), timeline{from, to}.view(plans, v.Zone)
 	for i, p := range plans {
 		p.Zone, v.PaceAdvice = v.Zone, p.PaceAdvice
-		gaps = append(gaps, p.Gaps...)
 		one, err := newPoolView(p, fmt.Sprintf("pool-%d", i), from, to)
 		if err != nil {
 			return err
@@ -137,9 +136,9 @@ func WritePlans(w io.Writer, plans []report.Plan, from, to time.Time) error {
 		v.Summary = append(v.Summary, one)
 	}
 	var errs [3]error
-	v.Problems, errs[0] = problemSections(plans, v.Zone)
+	v.Problems, errs[0] = problemSections(a, v.Zone)
 	v.Pools, errs[1] = newPagedList("pools", "NodePools", "pools.html", v.Summary, poolsPerPart)
-	v.Gaps, errs[2] = newPagedList("gaps", "workloads", "gaps.html", gaps, nodesPerPart)
+	v.Gaps, errs[2] = newPagedList("gaps", "workloads", "gaps.html", a.Gaps(), nodesPerPart)
 	if err := errors.Join(errs[:]...); err != nil {
 		return err
 	}
@@ -197,6 +196,10 @@ type nodeRow struct {
 // nodeRows returns the lost nodes, then the rotated ones in the order of their rotations, then the others.
 func nodeRows(p report.Plan, t timeline) []nodeRow {
 	var lost, others []nodeRow
+	risks := map[string]string{}
+	for _, n := range p.AtRisk {
+		risks[n.NodeClaim] = "AT RISK: " + reason.Code(n.Reason).Topic()
+	}
 	for _, l := range p.Lives {
 		n := nodeRow{Name: l.NodeClaim, Due: newTimestamp(l.Due, p.Zone), Deadline: newTimestamp(l.Deadline, p.Zone), Bar: t.barFor(l)}
 		if l.Standing != "" {
@@ -217,6 +220,7 @@ func nodeRows(p report.Plan, t timeline) []nodeRow {
 		default:
 			n.How, n.Rotates, n.Margin = turn.How(), newTimestamp(turn.Start, p.Zone), human.Duration(turn.Margin().Round(time.Second))
 		}
+		n.How = cmp.Or(risks[l.NodeClaim], n.How)
 		others = append(others, n) // Lives has those with a rotation first
 	}
 	return append(lost, others...)

@@ -59,7 +59,7 @@ func planRequest(r Request) (html, verdict string, err error) {
 		return "", "", err
 	}
 	to := from.AddDate(0, 0, r.Days)
-	plans, err := objects.PlanPools(context.Background(), r.Pools, from, to)
+	answer, err := objects.Answer(context.Background(), r.Pools, from, to)
 	if err != nil {
 		return "", "", err
 	}
@@ -68,21 +68,15 @@ func planRequest(r Request) (html, verdict string, err error) {
 		if err != nil {
 			return "", "", fmt.Errorf("time zone %q is not known here", r.Zone)
 		}
-		for i := range plans {
-			plans[i].Zone = zone
+		for i := range answer.Plans {
+			answer.Plans[i].Zone = zone
 		}
 	}
-	sentences := []string{"Nothing is lost, and no finding is fatal."}
-	failure, kind := report.WhyPlansFail(plans)
-	if kind == report.NothingRotates || kind == report.NodesExpire {
-		sentences[0] = failure + "."
-	} else if !report.AssessAll(plans).IsAllClear() {
-		sentences[0], _ = report.Verdict(plans)
-	}
+	sentences := []string{answer.Headline()}
 	for _, n := range objects.Notes {
 		sentences = append(sentences, n+".")
 	}
 	var out strings.Builder
-	err = WritePlans(&out, plans, from, to)
+	err = WritePlans(&out, answer, from, to)
 	return out.String(), strings.Join(sentences, " "), err
 }

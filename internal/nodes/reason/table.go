@@ -381,6 +381,11 @@ var (
 		Meaning: "Only in the commands: Karpenter launches no node for the NodePool, because it is not Ready or is being deleted. Its nodes are at risk.",
 		Remedy:  "Repair what the message names. `kubectl describe nodepool NODEPOOL` shows Karpenter's conditions.",
 	})
+	NodePoolNotFound = define(Row{
+		Code: "NodePoolNotFound", Scope: Warning, NeedsPerson: true,
+		Meaning: "Only in the commands: this NodePool has no policy, while a policy names a NodePool that is missing, or selects none. That looks like a misspelling.",
+		Remedy:  "Correct `spec.nodePoolSelector` of that policy, or remove what it no longer needs. If you plan from files, add the missing NodePool.",
+	})
 	LaunchesFail = define(Row{
 		Code: "LaunchesFail", Scope: Warning,
 		Meaning: "Only in the commands: the NodePool has `NodeRegistrationHealthy=False`, and no rotation has succeeded since. Its nodes are at risk.",

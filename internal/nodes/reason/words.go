@@ -52,6 +52,7 @@ var words = map[Code]string{
 	RotationFailed:      "an attempt has failed",
 	AttemptsKeepFailing: "attempts keep failing",
 	NodePoolNotReady:    "the NodePool is not Ready",
+	NodePoolNotFound:    "a policy misses its NodePool",
 	LaunchesFail:        "new nodes fail to start",
 	PlaceholderRefused:  "placeholders are refused",
 }

@@ -38,15 +38,6 @@ func readDurations(annotations map[string]string) []terms.Durations {
 
 // MeasuredDurations returns the medians of the last rotations, or zeros if there was none.
 func MeasuredDurations(annotations map[string]string) terms.Durations {
-	return pickDurations(annotations, median)
-}
-
-// QuickestDurations returns the shortest surge and the shortest drain of the last rotations, or zeros if there was none.
-func QuickestDurations(annotations map[string]string) terms.Durations {
-	return pickDurations(annotations, slices.Min)
-}
-
-func pickDurations(annotations map[string]string, pick func([]time.Duration) time.Duration) terms.Durations {
 	var surges, drains []time.Duration
 	for _, d := range readDurations(annotations) {
 		surges, drains = append(surges, d.Surge), append(drains, d.Drain)
@@ -54,7 +45,7 @@ func pickDurations(annotations map[string]string, pick func([]time.Duration) tim
 	if len(surges) == 0 {
 		return terms.Durations{}
 	}
-	return terms.Durations{Surge: pick(surges), Drain: pick(drains)}
+	return terms.Durations{Surge: median(surges), Drain: median(drains)}
 }
 
 func median(all []time.Duration) time.Duration {

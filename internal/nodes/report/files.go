@@ -142,6 +142,7 @@ func ObjectsFromManifests(read []manifest.Object) (o Objects, notes []string, er
 	o.fillGaps()
 	o.index = newPodIndex(o.Pods, o.Budgets)
 	o.fillBudgetStatus()
+	o.unjudged = o.unjudgedIn(read)
 	o.live, o.fromFiles = objectReader(o), true
 	ignored := map[string]int{}
 	for i := range o.NodeClaims {

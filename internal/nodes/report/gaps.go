@@ -32,5 +32,10 @@ func fatesIn(s *rotation.Snapshot, now time.Time) (gaps []Gap, twoPods []string)
 		}
 	}
 	slices.Sort(twoPods)
-	return gaps, slices.Compact(twoPods)
+	return sortGaps(gaps), slices.Compact(twoPods)
+}
+
+func sortGaps(gaps []Gap) []Gap {
+	slices.SortStableFunc(gaps, func(a, b Gap) int { return cmp.Compare(a.Workload, b.Workload) })
+	return slices.Compact(gaps)
 }

@@ -26,7 +26,7 @@ type Inspector struct {
 	Namespace string        // of the controller, unless it has published that
 	Now       func() time.Time
 
-	LookAhead  bool                 // Overviews and Explain read all pods, and have the problems of a plan
+	LookAhead  bool                 // Status and Explain read all pods, and show an Answer; without it, they know only the present
 	ReadPolicy cluster.PolicyReader // nil is ReadPolicy
 }
 
@@ -138,29 +138,47 @@ func (i *Inspector) Explain(ctx context.Context, name, claim string) (explain.Ex
 	}
 	var x explain.Explanation
 	own, now := pools[slices.IndexFunc(pools, func(p pool) bool { return p.NodePool.Name == name })], i.Now()
+	controller := objects.findController(ctx, i.Client, i.Namespace, now)
 	err = answer(ctx, []pool{own}, func() { x = explain.Explain(*own.Snapshot, claim, objects.evidence(), now) })
-	controller, problems := objects.findController(ctx, i.Client, i.Namespace, now), explain.RiskProblems(own.Snapshot, now)
 	if err == nil && i.LookAhead {
-		var plans []Plan
-		plans, err = objects.plan(ctx, pools, []string{name}, controller, now, now.AddDate(0, 0, DefaultDays), suggestSpeedIfQuick)
-		problems = AssessAll(plans).Problems
+		err = objects.addAnswer(ctx, &x, own, pools, controller, now)
 	}
 	if err != nil {
 		return explain.Explanation{}, err
 	}
-	x.Problems = problemsOf(claim, problems)
 	if controller.absence != "" && (x.Policy != "" || x.Rotation != nil) {
 		explainWithoutController(&x, controller.absence)
 	}
 	return x, nil
 }
 
-// problemsOf returns the problems without the advice. With a claim, it leaves out those of other nodes.
-func problemsOf(claim string, all []explain.Problem) []explain.Problem {
-	return slices.DeleteFunc(all, func(p explain.Problem) bool {
-		isOfOthers := claim != "" && len(p.Nodes) > 0 && !slices.Contains(p.Nodes, claim)
-		return isOfOthers || p.Consequence == explain.Advice
-	})
+// addAnswer adds its part of the answer to an explanation. For one NodeClaim, it leaves out the problems of other nodes.
+func (o Objects) addAnswer(ctx context.Context, x *explain.Explanation, own pool, pools []pool, controller presence, now time.Time) error {
+	q := usualQuestion([]string{x.NodePool}, now)
+	if x.Outlook != nil {
+		q.node = own.ClaimNamed(x.Outlook.NodeClaim)
+	}
+	plans, err := o.plan(ctx, pools, controller, q)
+	if err != nil {
+		return err
+	}
+	plan := plans[0]
+	x.NeedsPerson, x.Conclusion, x.Findings = plan.NeedsPerson, plan.Conclusion, plan.Findings
+	if x.Outlook != nil {
+		x.Outlook.Prospect = NewAnswer(plan).Node(x.Outlook.NodeClaim)
+	}
+	for _, p := range plan.Problems {
+		isOfOthers := x.NodeClaim != "" && len(p.Nodes) > 0 && !slices.Contains(p.Nodes, x.NodeClaim)
+		if isOfOthers {
+			continue
+		}
+		if p.Consequence != explain.Advice {
+			x.Problems = append(x.Problems, p)
+		} else if p.Severity != "" {
+			x.Advice = append(x.Advice, p)
+		}
+	}
+	return nil
 }
 
 func (i *Inspector) observer(o Objects) *cluster.Observer {

@@ -4,8 +4,11 @@ import (
 	"fmt"
 	"slices"
 
+	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
+
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/human"
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
@@ -53,4 +56,19 @@ func hasWorkloads(s *rotation.Snapshot) bool {
 		}
 	}
 	return false
+}
+
+// idlePolicies returns a sentence for each of the first policies that select no NodePool, or name one that does not exist.
+func (o Objects) idlePolicies() (sentences []string) {
+	for i, p := range o.Policies {
+		unknown := o.unknownNames(&p)
+		switch {
+		case slices.ContainsFunc(p.Spec.Exclude, func(e v1alpha1.Exclusion) bool { return e.AllPolicies }) && len(unknown) == 0: // it works without a pool
+		case !slices.ContainsFunc(o.NodePools, func(pool karpv1.NodePool) bool { return len(cluster.MatchingPolicies(&pool, o.Policies[i:i+1])) > 0 }):
+			sentences = append(sentences, fmt.Sprintf("The selector of RotationPolicy %s fits no NodePool.", p.Name))
+		case len(unknown) > 0:
+			sentences = append(sentences, fmt.Sprintf("RotationPolicy %s names NodePool %s, which was not found.", p.Name, human.Some(unknown, maxNamesInNote)))
+		}
+	}
+	return sentences[:min(len(sentences), maxNamesInNote)]
 }

@@ -36,6 +36,7 @@ type Objects struct {
 	live      client.Reader // for what only some decisions need
 	workloads *sync.Map     // by workloadKey; those of the files, or those that were read so far
 	fromFiles bool
+	unjudged  []string  // see unjudgedIn
 	index     *podIndex // nil if Pods has only the placeholders
 }
 

@@ -27,6 +27,7 @@ type Plan struct {
 	Policy   *string `json:"policy"` // null if none governs the pool
 
 	explain.Assessment
+	explain.Conclusion
 
 	// E: how long a node lives, as the NodePool's template says, or Never.
 	ExpireAfter string `json:"expireAfter"`
@@ -68,11 +69,6 @@ type Plan struct {
 	Stopped *rotation.Reason `json:"stopped,omitempty"`
 	// Nodes that the plan can neither promise to replace, nor call lost for sure.
 	AtRisk []NodeAtRisk `json:"atRisk"`
-	// What the plan has not seen, and assumes to be well: nodes, pods, budgets, or the places of pods that wait for new nodes.
-	Unseen []Unseen `json:"unseen"`
-	// What the plan could not check: whether a controller runs (controller), whether Karpenter calls the NodePool Ready (nodePool), or whether
-	// the cluster accepts its placeholder (placeholder). Omitted if it has checked all.
-	Unchecked []Check `json:"unchecked,omitempty"`
 	// When the forecast has reached its most rotations, and stops. Omitted if it covers the whole time.
 	ForecastStops time.Time `json:"forecastStops,omitzero"`
 
@@ -83,7 +79,6 @@ type Plan struct {
 
 	// For tables and pages.
 	Nodes      int                         `json:"-"` // NodeClaims now
-	Idle       []string                    `json:"-"` // policies of the input whose selector fits nothing, as sentences
 	PaceAdvice string                      `json:"-"` // about all plans; empty if a paced drain would not help
 	TooOld     string                      `json:"-"` // how much older than ageThreshold nodes get that never expire; empty if they stay near it
 	Choice     string                      `json:"-"` // which policy governs, and why
@@ -95,6 +90,8 @@ type Plan struct {
 	Active     []explain.Progress          `json:"-"` // rotations under way
 	Mentions   explain.Mentions            `json:"-"`
 	Reason     rotation.Reason             `json:"-"` // why the controller writes nothing now
+
+	further []forecast.ExpectedRotation // Turns, or a forecast that goes on after the end of the plan
 }
 
 // PlanOccurrence is one opening of a window. If it does not open or close within 400 days, it has the edges of the forecast.
@@ -172,43 +169,11 @@ func (o Objects) PlanPools(ctx context.Context, names []string, now, to time.Tim
 	if o.published().Controller == nil { // people plan before they replace node-rotation-controller
 		snapshotsToPlan(pools)
 	}
-	return o.plan(ctx, pools, names, controller, now, to, suggestSpeed)
+	return o.plan(ctx, pools, controller, question{pools: names, from: now, to: to, advise: suggestSpeed})
 }
 
 // speedAdviser is suggestSpeed, or something quicker.
 type speedAdviser func(s *rotation.Snapshot, turns []forecast.ExpectedRotation, shared bool, now, to time.Time) string
-
-// plan plays all pools, and returns the plans of those that are chosen.
-func (o Objects) plan(ctx context.Context, pools []pool, names []string, controller presence, now, to time.Time, advise speedAdviser) ([]Plan, error) {
-	ofController := make([][]explain.Problem, len(pools)) // the forecast shows what a controller would do
-	for i, p := range pools {
-		ofController[i] = controllerProblems(p.Snapshot, controller, now)
-	}
-	snapshots := snapshotsToPlan(pools)
-	var idle []string
-	if len(names) == 0 {
-		idle = o.idlePolicies()
-	}
-	var plans []Plan
-	err := answer(ctx, pools, func() {
-		plans = nil
-		turns := forecast.ForecastPools(snapshots, now, to)
-		further, uncertain := lookFurther(snapshots, turns, now, to), uncertainNodes(snapshots, turns, now, to)
-		advice := finding.PaceAdvice(snapshots, func(pool string) bool { return isChosen(names, pool) }, now)
-		for i, s := range snapshots {
-			if !isChosen(names, s.NodePool.Name) {
-				continue
-			}
-			plan := planPool(s, turns[i], further[i], uncertain, advise(s, turns[i], len(snapshots) > 1, now, to), now, to)
-			plan.Choice = explainChoice(cluster.MatchingPolicies(o.nodePool(plan.NodePool), o.Policies), plan.Policy)
-			plan.Unseen, plan.Idle, plan.PaceAdvice = o.unseen(s, now), idle, advice
-			plan.Unchecked, plan.Assessment = uncheckedIn(s, controller), explain.Assess(ofController[i], plan.Problems)
-			plan.Gaps, plan.TwoPods = fatesIn(s, now)
-			plans = append(plans, plan)
-		}
-	})
-	return plans, err
-}
 
 // explainChoice says which of the matching policies governs a NodePool, and why.
 func explainChoice(matching []*v1alpha1.RotationPolicy, governing *string) string {
@@ -233,13 +198,12 @@ func explainChoice(matching []*v1alpha1.RotationPolicy, governing *string) strin
 	return fmt.Sprintf("%s, with the most constraints of those that select this NodePool: %s", *governing, strings.Join(all, ", "))
 }
 
-func planPool(s *rotation.Snapshot, turns, further []forecast.ExpectedRotation, uncertain map[string]NodeAtRisk, faster string, now, to time.Time) Plan {
+func planPool(s *rotation.Snapshot, d rotation.Decision, turns, further []forecast.ExpectedRotation, now, to time.Time) Plan {
 	out := Plan{
-		NodePool: s.NodePool.Name, Nodes: len(s.NodeClaims), ExpireAfter: "Never", Occurrences: []PlanOccurrence{}, Findings: []rotation.Finding{}, Forecast: []PlanTurn{}, HeldUp: []explain.HeldUpNode{},
-		AtRisk: []NodeAtRisk{}, Turns: turns, Zone: time.UTC, Mentions: explain.MentionsOf(s), ForecastStops: forecast.StoppedAt(s, turns, now, to).UTC(),
+		NodePool: s.NodePool.Name, Nodes: len(s.NodeClaims), ExpireAfter: "Never", Occurrences: []PlanOccurrence{}, Findings: []rotation.Finding{}, HeldUp: []explain.HeldUpNode{},
+		Turns: turns, further: further, Zone: time.UTC, Mentions: explain.MentionsOf(s), ForecastStops: forecast.StoppedAt(s, turns, now, to).UTC(),
 	}
 	out.Lives = forecast.Lifetimes(*s, out.Turns, now)
-	d := finding.Decide(*s, now)
 	out.Active = explain.DescribeRotations(s, explain.Evidence{}, now)
 	out.FrozenUntil, out.NotRecovered = d.Gauges.FreezeUntil, s.NodePool.NotRecovered()
 	if len(out.Active) > 0 || len(d.Plan) == 0 {
@@ -268,7 +232,11 @@ func planPool(s *rotation.Snapshot, turns, further []forecast.ExpectedRotation, 
 		}
 		out.Notes, out.Cost = planNotes(s, through, now), forecast.EstimateCost(*s, turns, further, now, cmp.Or(out.ForecastStops, to))
 		out.HeldUp, out.DriftEnds = explain.HeldUpNodes(*s, now, to), driftEnds(s, turns)
-		out.addRisks(s, further, uncertain, now, to)
+		out.TooOld = howMuchTooOld(s, further, now, to)
+		why := finding.WhyStopped(s, now, to)
+		if why.Applies() {
+			out.Stopped = &why
+		}
 		for _, w := range p.Windows.Between(now, to) {
 			out.Occurrences = append(out.Occurrences, PlanOccurrence{cmp.Or(w.Start, now).UTC(), cmp.Or(w.End, to).UTC()})
 		}
@@ -279,13 +247,18 @@ func planPool(s *rotation.Snapshot, turns, further []forecast.ExpectedRotation, 
 	}
 	out.LeadTime, out.AgeThreshold = terms.LeadTime.String(), terms.Threshold.String()
 	out.Chances, out.Capacity = terms.Chances, through.Capacity
-	out.Assessment = out.assess(remedies{s, now, faster, map[string][]finding.Hold{}}, d)
-	out.AtRisk = out.nodesAtRisk()
+	out.Gaps, out.TwoPods = fatesIn(s, now)
+	return out
+}
+
+// planTurns returns the forecast as JSON has it.
+func (p Plan) planTurns(now time.Time) []PlanTurn {
 	risks := map[string]string{}
-	for _, r := range out.AtRisk {
+	for _, r := range p.AtRisk {
 		risks[r.NodeClaim] = r.Reason
 	}
-	for _, t := range out.Turns {
+	all := []PlanTurn{}
+	for _, t := range p.Turns {
 		turn := PlanTurn{NodeClaim: t.NodeClaim, Drifted: t.Drifted, Lost: t.Lost, AtRisk: risks[t.NodeClaim]}
 		if !t.Deadline.IsZero() {
 			turn.Margin = t.Margin().Round(time.Second).String()
@@ -293,10 +266,9 @@ func planPool(s *rotation.Snapshot, turns, further []forecast.ExpectedRotation, 
 		if t.Lost == "" {
 			turn.Occurrence = new(cmp.Or(t.Occurrence.Start, now).UTC())
 		}
-		out.Forecast = append(out.Forecast, turn)
+		all = append(all, turn)
 	}
-	out.Notes = append(out.Notes, lossNotes(s, out)...)
-	return out
+	return all
 }
 
 // driftEnds returns when the last node is replaced that has drifted by now, or the zero time if one of them is not.

@@ -3,6 +3,7 @@ package report
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/human"
@@ -13,38 +14,94 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
-// assess returns the one list of problems of a plan (N-261). d is the controller's decision at its start.
-func (p Plan) assess(r remedies, d rotation.Decision) explain.Assessment {
-	all := p.findingProblems()
-	hasCause := func(in []explain.Problem, code reason.Code) bool {
-		return slices.ContainsFunc(in, func(p explain.Problem) bool { return p.Cause == code })
-	}
-	all = append(all, slices.DeleteFunc(explain.Faults(r.pool, d, p.Active, r.now), func(f explain.Problem) bool { return hasCause(all, f.Cause) })...)
-	// The finding WorkloadDownAgain says the same as that stop, and a fatal one says more than any.
-	if why := p.Stopped; why != nil && why.Code != reason.WorkloadAtRisk && !hasCause(all, why.Code) && !p.HasFatalFinding() {
-		all = append(all, r.problem(explain.Stopped, why.Code, "it is stopped: "+why.Message))
-	}
-	if p.TooOld != "" {
-		all = append(all, r.problem(explain.TooOld, reason.ThroughputBelowArrival, "its nodes "+p.TooOld))
-	}
-	all = slices.Concat(all, p.lossProblems(r), p.riskProblems(r), p.holdProblems(r))
-	// A node that somebody has asked for can wait although it is not due in this time.
-	if why := d.Reason; why.Code.NeedsPerson() && !why.Passes && why.Code != reason.DrainBlocked && !explain.Assess(all).NeedsPerson {
-		all = append(all, r.problem(explain.Hindered, why.Code, why.Message))
-	}
-	return explain.Assess(all)
+// checks find all problems of a NodePool (N-261). Each one gets those that were found before, so that it does not tell a cause again.
+var checks = []func(f facts, known []explain.Problem) []explain.Problem{
+	checkController, // none runs, another one does, or its webhook is not reached
+	checkSelectors,  // the pool has no policy, and a policy lacks its pool
+	checkFindings,   // the settings cannot work, or are unwise
+	checkFaults,     // writes, launches or attempts fail, or a node is stuck
+	checkStop,       // a freeze or a budget outlasts the plan
+	checkAges,       // nodes that never expire get too old
+	checkLosses,     // nodes expire
+	checkRisks,      // nodes may expire
+	checkHolds,      // pods hold up nodes
+	checkRequest,    // a node that somebody has asked for cannot begin
 }
 
-func (p Plan) findingProblems() (all []explain.Problem) {
-	for _, f := range p.Findings {
-		if f.Code == string(reason.AttemptsKeepFailing) { // it is among the faults, with its node
-			continue
+func (f facts) assess() explain.Assessment {
+	var all []explain.Problem
+	for _, check := range checks {
+		all = append(all, check(f, all)...)
+	}
+	return explain.Assess(withoutRepeatedAdvice(all))
+}
+
+// withoutRepeatedAdvice leaves out a warning that has come true: the problem of the same cause names the nodes, and has the remedy.
+func withoutRepeatedAdvice(all []explain.Problem) []explain.Problem {
+	serious := explain.Assess(all).ForPerson()
+	return slices.DeleteFunc(all, func(p explain.Problem) bool {
+		isWarning := p.Consequence == explain.Advice && p.Severity != ""
+		return isWarning && hasCause(serious, p.Cause)
+	})
+}
+
+func hasCause(problems []explain.Problem, code reason.Code) bool {
+	return slices.ContainsFunc(problems, func(p explain.Problem) bool { return p.Cause == code })
+}
+
+func checkController(f facts, _ []explain.Problem) []explain.Problem { return f.ofController }
+
+// checkSelectors needs both signs of a misspelling. Files may have only some of the NodePools, and a NodePool may be meant to have no policy.
+func checkSelectors(f facts, _ []explain.Problem) []explain.Problem {
+	isSelected := f.plan.Policy != nil || len(f.pool.Governance.Conflict) > 0
+	if isSelected || len(f.idle) == 0 {
+		return nil
+	}
+	text := "no policy selects it, so tasuki replaces none of its nodes. " + strings.Join(f.idle, " ")
+	return []explain.Problem{f.problem(explain.Hindered, reason.NodePoolNotFound, strings.TrimSuffix(text, "."))}
+}
+
+func checkFindings(f facts, _ []explain.Problem) (all []explain.Problem) {
+	for _, found := range f.plan.Findings {
+		if found.Code != string(reason.AttemptsKeepFailing) { // that is among the faults, with its node
+			all = append(all, explain.ProblemOf(f.plan.NodePool, f.plan.consequenceOf(found), found))
 		}
-		problem := explain.NewProblem(p.NodePool, p.consequenceOf(f), rotation.Reason{Code: reason.Code(f.Code), Message: f.Message, Remedy: f.Remedy})
-		problem.Severity = f.Severity
-		all = append(all, problem)
 	}
 	return all
+}
+
+func checkFaults(f facts, known []explain.Problem) []explain.Problem {
+	all := explain.Faults(f.pool, f.decision, f.plan.Active, f.now)
+	return slices.DeleteFunc(all, func(p explain.Problem) bool { return hasCause(known, p.Cause) })
+}
+
+func checkStop(f facts, known []explain.Problem) []explain.Problem {
+	why := f.plan.Stopped
+	if why == nil || f.plan.HasFatalFinding() {
+		return nil
+	}
+	if why.Code == reason.WorkloadAtRisk || hasCause(known, why.Code) { // the first is the finding WorkloadDownAgain
+		return nil
+	}
+	return []explain.Problem{f.problem(explain.Stopped, why.Code, "it is stopped: "+why.Message)}
+}
+
+func checkAges(f facts, _ []explain.Problem) []explain.Problem {
+	if f.plan.TooOld == "" {
+		return nil
+	}
+	return []explain.Problem{f.problem(explain.TooOld, reason.ThroughputBelowArrival, "its nodes "+f.plan.TooOld)}
+}
+
+// checkRequest is needed because a node that somebody has asked for can wait although it is not due in this time.
+func checkRequest(f facts, known []explain.Problem) []explain.Problem {
+	why := f.decision.Reason
+	lasts := why.Code.NeedsPerson() && !why.Passes
+	isTold := why.Code == reason.DrainBlocked || explain.Assess(known).NeedsPerson
+	if !lasts || isTold {
+		return nil
+	}
+	return []explain.Problem{f.problem(explain.Hindered, why.Code, why.Message)}
 }
 
 func (p Plan) consequenceOf(f rotation.Finding) explain.Consequence {
@@ -71,13 +128,15 @@ type alike struct {
 	text, remedy string
 }
 
-func (p Plan) lossProblems(r remedies) (all []explain.Problem) {
+func checkLosses(f facts, _ []explain.Problem) (all []explain.Problem) {
+	p, r := f.plan, f.remedies
 	if p.HasFatalFinding() { // that is the cause of all losses
 		return nil
 	}
 	lost, first := human.Groups[alike]{}, map[alike]time.Time{}
 	for _, t := range p.Turns {
-		if why := reason.Code(t.Lost); why != "" {
+		if t.Lost != "" {
+			why := f.causeBehind(reason.Code(t.Lost), t.NodeClaim)
 			key := alike{why, r.describeLoss(why, t.NodeClaim), r.remedyFor(why, t.NodeClaim)}
 			lost.Add(key, t.NodeClaim)
 			first[key] = cmp.Or(first[key], t.Deadline.UTC())
@@ -91,21 +150,9 @@ func (p Plan) lossProblems(r remedies) (all []explain.Problem) {
 	return all
 }
 
-func (p Plan) riskProblems(r remedies) (all []explain.Problem) {
-	atRisk, first := human.Groups[alike]{}, map[alike]string{}
-	for _, n := range p.AtRisk {
-		key := alike{cause: reason.Code(n.Reason), remedy: r.remedyFor(reason.Code(n.Reason), n.NodeClaim)}
-		atRisk.Add(key, n.NodeClaim)
-		first[key] = cmp.Or(first[key], n.Detail)
-	}
-	for key, nodes := range atRisk.All {
-		all = append(all, r.problem(explain.AtRisk, key.cause, explain.AtRiskPrefix+first[key], nodes...))
-	}
-	return all
-}
-
-// holdProblems returns a problem for each thing that would hold up nodes now. It is as bad as on the worst of its nodes.
-func (p Plan) holdProblems(r remedies) (all []explain.Problem) {
+// checkHolds returns a problem for each thing that would hold up nodes now. It is as bad as on the worst of its nodes.
+func checkHolds(f facts, _ []explain.Problem) (all []explain.Problem) {
+	p, r := f.plan, f.remedies
 	whyLost := map[string]reason.Code{}
 	for _, t := range p.Turns {
 		whyLost[t.NodeClaim] = reason.Code(t.Lost)

@@ -106,7 +106,7 @@ func (r remedies) needsSurge(claim string) bool {
 func (r remedies) describeLoss(cause reason.Code, claim string) string {
 	const loss = "will expire without a replacement"
 	if cause != reason.DrainBlocked {
-		return loss
+		return loss + describeCause(cause)
 	}
 	var jobs []string
 	for _, h := range r.holdsOn(claim) {

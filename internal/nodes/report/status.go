@@ -13,15 +13,37 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
-// Overviews returns one row for each of these NodePools, or for all if there are no names, in the order of their names.
+// Status is what tasuki status shows.
+type Status struct {
+	Answer                    // zero without LookAhead
+	Rows   []explain.Overview // the present state of each NodePool, with its part of the answer
+}
+
+func newStatus(rows []explain.Overview, a Answer) Status {
+	for n, row := range rows {
+		at := slices.IndexFunc(a.Plans, func(p Plan) bool { return p.NodePool == row.NodePool })
+		if at >= 0 {
+			rows[n].Assessment, rows[n].Conclusion = a.Plans[at].Assessment, a.Plans[at].Conclusion
+		}
+	}
+	return Status{a, rows}
+}
+
+// Overviews returns the rows of Status.
 func (i *Inspector) Overviews(ctx context.Context, names []string) ([]explain.Overview, error) {
+	status, err := i.Status(ctx, names)
+	return status.Rows, err
+}
+
+// Status has one row for each of these NodePools, or for all if there are no names, in the order of their names.
+func (i *Inspector) Status(ctx context.Context, names []string) (Status, error) {
 	read := names
 	if i.LookAhead { // the other pools take turns with these
 		read = nil
 	}
 	pools, objects, err := i.pools(ctx, read, i.LookAhead)
 	if err := cmp.Or(err, objects.checkNames(names)); err != nil {
-		return nil, err
+		return Status{}, err
 	}
 	out, controller := []explain.Overview{}, objects.findController(ctx, i.Client, i.Namespace, i.Now())
 	past, _ := i.readHistory(ctx, objects) // the table is right without it, except for expiries
@@ -32,7 +54,7 @@ func (i *Inspector) Overviews(ctx context.Context, names []string) ([]explain.Ov
 		}
 		var o explain.Overview
 		if err := p.reading.Answer(ctx, func() { o = explain.Summarize(*p.Snapshot, evidence, now) }); err != nil {
-			return nil, err
+			return Status{}, err
 		}
 		if controller.absence != "" && (o.Policy != "" || o.Rotation != nil) {
 			o.Reason, o.Detail, o.Wake = string(reason.NoController), controller.absence, time.Time{}
@@ -43,17 +65,11 @@ func (i *Inspector) Overviews(ctx context.Context, names []string) ([]explain.Ov
 		o.Assessment = explain.Assess(controllerProblems(p.Snapshot, controller, now), o.Problems)
 		out = append(out, o)
 	}
-	if i.LookAhead && len(out) > 0 {
-		plans, err := objects.plan(ctx, pools, names, controller, now, now.AddDate(0, 0, DefaultDays), suggestSpeedIfQuick)
-		if err != nil {
-			return nil, err
-		}
-		doubts := doubtsAbout(plans, withPolicy(plans))
-		for n, p := range plans {
-			out[n].Assessment, out[n].Doubts = p.Assessment, doubts
-		}
+	if !i.LookAhead {
+		return Status{Rows: out}, nil
 	}
-	return out, nil
+	plans, err := objects.plan(ctx, pools, controller, usualQuestion(names, now))
+	return newStatus(out, NewAnswer(plans...)), err
 }
 
 func gentleDrainsUnder(p *rotation.Policy, path cluster.WebhookPath) explain.GentleDrains {
@@ -78,38 +94,33 @@ func suggestSpeedIfQuick(s *rotation.Snapshot, turns []forecast.ExpectedRotation
 	return suggestSpeed(s, turns, shared, now, to)
 }
 
-// Watch answers as Overviews does with LookAhead, for a caller that asks every few seconds. It reads all pods only once a minute, and when a
+// Watch answers as Inspector.Status does with LookAhead, for a caller that asks every few seconds. It reads all pods only once a minute, and when a
 // freeze or a fault begins or ends.
 type Watch struct {
 	Inspector Inspector
 	Names     []string
 
-	judged   []explain.Overview // the last answer with LookAhead
+	judged   Answer             // the last answer with LookAhead
 	glimpsed []explain.Overview // the answer without it, just before
 	judgedAt time.Time
 }
 
-// Overviews returns the present answer.
-func (w *Watch) Overviews(ctx context.Context) ([]explain.Overview, error) {
+// Status returns the present answer.
+func (w *Watch) Status(ctx context.Context) (Status, error) {
 	w.Inspector.LookAhead = false
 	latest, err := w.Inspector.Overviews(ctx, w.Names)
 	if err != nil {
-		return nil, err
+		return Status{}, err
 	}
 	if w.Inspector.Now().Sub(w.judgedAt) >= time.Minute || !slices.EqualFunc(latest, w.glimpsed, hasSameFaults) {
 		w.Inspector.LookAhead = true
-		judged, err := w.Inspector.Overviews(ctx, w.Names)
+		judged, err := w.Inspector.Status(ctx, w.Names)
 		if err != nil {
-			return nil, err
+			return Status{}, err
 		}
-		w.judged, w.glimpsed, w.judgedAt = judged, slices.Clone(latest), w.Inspector.Now()
+		w.judged, w.glimpsed, w.judgedAt = judged.Answer, slices.Clone(latest), w.Inspector.Now()
 	}
-	for n, o := range latest {
-		if at := slices.IndexFunc(w.judged, func(j explain.Overview) bool { return j.NodePool == o.NodePool }); at >= 0 {
-			latest[n].Assessment, latest[n].Doubts = w.judged[at].Assessment, w.judged[at].Doubts
-		}
-	}
-	return latest, nil
+	return newStatus(latest, w.judged), nil
 }
 
 func hasSameFaults(a, b explain.Overview) bool {

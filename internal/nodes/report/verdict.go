@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/tasuki-io/tasuki/internal/human"
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
@@ -33,53 +32,69 @@ var wordings = map[explain.Consequence]wording{
 	explain.Hindered:             {rotation.Warn, "", "It needs a person"},
 }
 
-// AssessAll returns the problems of all plans.
-func AssessAll(plans []Plan) explain.Assessment {
-	var all []explain.Problem
-	for _, p := range plans {
-		all = append(all, p.Problems...)
-	}
-	return explain.Assess(all)
+// Headline returns the verdict and the doubts. Every command and the web page show it.
+func (a Answer) Headline() string {
+	return strings.Join(slices.Concat(a.verdict(), a.doubtsInWords()), " ")
 }
 
-// Verdict returns the result of all plans, and what they have not seen. The severity is empty only if the result is a promise (N-261).
-func Verdict(plans []Plan) (text string, severity rotation.Severity) {
-	all, governed := AssessAll(plans), withPolicy(plans)
-	if fatal := all.LeadingTo(explain.NothingRotates); len(fatal) > 0 {
-		return headlineOf(fatal, plans), rotation.Fatal
+// Severity says how bad the headline is. It is empty only if that is a promise (N-261).
+func (a Answer) Severity() rotation.Severity {
+	switch {
+	case !a.IsAllClear():
+		return wordings[a.Problems[0].Consequence].severity
+	case len(a.Doubts) > 0, len(a.Plans) == 0:
+		return rotation.Warn
 	}
-	if len(governed) == 0 {
-		remedy := []string{"tasuki init writes a policy."}
-		if len(plans) > 0 && len(plans[0].Idle) > 0 {
-			remedy = plans[0].Idle[:min(len(plans[0].Idle), maxNamesInNote)]
-		}
-		return "No policy selects a NodePool, so no node is replaced. " + strings.Join(remedy, " "), rotation.Warn
+	return ""
+}
+
+func (a Answer) verdict() (sentences []string) {
+	governed, fatal := withPolicy(a.Plans), a.LeadingTo(explain.NothingRotates)
+	const noPolicy = "No policy selects a NodePool, so no node is replaced."
+	switch {
+	case len(fatal) > 0:
+		return []string{headlineOf(fatal, a.Plans)}
+	case len(governed) == 0 && a.IsAllClear():
+		return []string{noPolicy, "tasuki init writes a policy."}
+	case len(governed) == 0:
+		sentences = []string{noPolicy}
+	case a.IsAllClear():
+		return []string{promiseOf(governed)}
 	}
-	var sentences []string
 	for _, c := range explain.WorstFirst[:slices.Index(explain.WorstFirst, explain.Hindered)] {
-		if some := all.LeadingTo(c); len(some) > 0 {
+		some := a.LeadingTo(c)
+		if len(some) > 0 {
 			sentences = append(sentences, headlineOf(some, governed))
 		}
 	}
-	sentences = append(sentences, whoActs(all, governed)...)
-	if len(sentences) == 0 {
-		sentences = []string{promiseOf(governed)}
+	return append(sentences, whoActs(a.Assessment, governed)...)
+}
+
+// doubtsInWords only counts the NodePools without a policy, because the verdict says nothing about them.
+func (a Answer) doubtsInWords() (sentences []string) {
+	governed := withPolicy(a.Plans)
+	others := len(a.Plans) - len(governed)
+	if others > 0 && len(governed) > 0 {
+		sentences = []string{fmt.Sprintf("This leaves out %s without a policy.", human.Count(others, "NodePool"))}
 	}
-	doubts := doubtsAbout(plans, governed)
-	if !all.IsAllClear() {
-		severity = wordings[all.Problems[0].Consequence].severity
-	} else if len(doubts) > 0 || poolsWhere(governed, Plan.hasNodes) == "" {
-		severity = rotation.Warn
+	saysNoNodes := a.IsAllClear() && !slices.ContainsFunc(governed, Plan.hasNodes) // see promiseOf
+	var doubts []explain.Doubt
+	for _, p := range a.Plans {
+		for _, d := range p.Doubts {
+			matters := p.Policy != nil || d.Kind == explain.IdleSelector
+			isTold := d.Kind == explain.UnseenNodes && saysNoNodes
+			if matters && !isTold {
+				doubts = append(doubts, d)
+			}
+		}
 	}
-	return strings.Join(append(sentences, doubts...), " "), severity
+	return append(sentences, describeDoubts(doubts)...)
 }
 
 // whoActs ends a verdict. It says who has to act, unless the words about a worse problem leave no doubt.
 func whoActs(all explain.Assessment, governed []Plan) []string {
 	retrying := all.LeadingTo(explain.Retrying)
 	switch {
-	case all.IsAllClear():
-		return nil
 	case !all.NeedsPerson:
 		return []string{headlineOf(retrying, governed), "Another try can still succeed, so nobody has to act yet."}
 	case explain.CompareProblems(all.Problems[0], explain.Problem{Consequence: explain.AtRisk}) < 0:
@@ -130,9 +145,9 @@ const (
 	PersonNeeded // although no node is known to expire in this time
 )
 
-// WhyPlansFail returns the error with which tasuki plan ends, or "".
-func WhyPlansFail(plans []Plan) (text string, kind Failure) {
-	all := AssessAll(plans)
+// Failure returns the error with which tasuki plan ends, or "".
+func (a Answer) Failure() (text string, kind Failure) {
+	all := a.Assessment
 	pools := func(problems []explain.Problem) string { return strings.Join(poolsOf(problems), ", ") }
 	fatal, losses := all.LeadingTo(explain.NothingRotates), all.LeadingTo(explain.NodesExpire, explain.ExpireBetweenWindows)
 	switch {
@@ -160,17 +175,6 @@ func withPolicy(plans []Plan) []Plan {
 	return slices.DeleteFunc(slices.Clone(plans), func(p Plan) bool { return p.Policy == nil })
 }
 
-// poolsWhere names the first NodePools whose plans match. It is empty if none does.
-func poolsWhere(plans []Plan, match func(Plan) bool) string {
-	var names []string
-	for _, p := range plans {
-		if match(p) {
-			names = append(names, p.NodePool)
-		}
-	}
-	return human.Some(names, maxNamesInNote)
-}
-
 func (p Plan) hasNodes() bool { return p.Nodes > 0 }
 
 // promiseOf returns the verdict about plans without a problem.
@@ -181,7 +185,7 @@ func promiseOf(plans []Plan) string {
 		rotated += n
 	}
 	switch {
-	case poolsWhere(plans, Plan.hasNodes) == "":
+	case !slices.ContainsFunc(plans, Plan.hasNodes):
 		return "There are no NodeClaims, so only the settings were checked."
 	case rotated == 0:
 		return "No node is replaced or expires in this time."
@@ -200,7 +204,7 @@ func headlineOf(problems []explain.Problem, plans []Plan) string {
 		for _, p := range problems {
 			for _, name := range p.Nodes {
 				if !isNamed[name] {
-					isNamed[name], nodes = true, append(nodes, fmt.Sprintf("%s (%s)", name, p.Cause.Words()))
+					isNamed[name], nodes = true, append(nodes, fmt.Sprintf("%s (%s)", name, p.Cause.Topic()))
 				}
 			}
 		}
@@ -230,33 +234,4 @@ func countLosses(problems []explain.Problem, plans []Plan) string {
 		return "None of today's nodes, but " + human.Count(later, "later node")
 	}
 	return today + " and " + human.Count(later, "later node")
-}
-
-// doubtsAbout returns a sentence for each thing that the plans have not seen.
-func doubtsAbout(all, governed []Plan) (sentences []string) {
-	lacking := func(what Unseen) string {
-		return poolsWhere(governed, func(p Plan) bool { return slices.Contains(p.Unseen, what) })
-	}
-	if others := len(all) - len(governed); others > 0 {
-		sentences = append(sentences, fmt.Sprintf("This leaves out %s without a policy.", human.Count(others, "NodePool")))
-	}
-	if pools := lacking(UnseenNodes); pools != "" && poolsWhere(governed, Plan.hasNodes) != "" {
-		sentences = append(sentences, fmt.Sprintf("NodePool %s has no NodeClaims, so only its settings were checked.", pools))
-	}
-	if pools := lacking(UnseenPods); pools != "" {
-		sentences = append(sentences, fmt.Sprintf("The input has no pods of NodePool %s, and pods can hold up a node.", pools))
-	}
-	if pools := lacking(UnseenPlaces); pools != "" {
-		sentences = append(sentences, fmt.Sprintf("Karpenter is adding nodes to NodePool %s, and the plan has not seen their pods yet.", pools))
-	}
-	if lacking(UnseenBudgets) != "" {
-		sentences = append(sentences, "The plan has seen no PodDisruptionBudgets, which can hold up a node.")
-	}
-	for _, p := range governed {
-		if !p.ForecastStops.IsZero() {
-			sentences = append(sentences, fmt.Sprintf("The forecast of NodePool %s stops after %d rotations, on %s.", p.NodePool, len(p.Turns), p.ForecastStops.In(p.Zone).Format(time.DateOnly)))
-		}
-	}
-	sentences = append(sentences, describeUnchecked(governed)...)
-	return append(sentences, all[0].Idle[:min(len(all[0].Idle), maxNamesInNote)]...)
 }
