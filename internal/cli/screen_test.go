@@ -36,3 +36,18 @@ func TestNarrowTableBecomesParagraphs(t *testing.T) {
 		}
 	}
 }
+
+func TestNarrowTableMakesOnlyTheCutsThatItNeeds(t *testing.T) {
+	for width, want := range map[int]string{
+		50: "NODE AGE STATE general-purpose-arm64-on-demand 3d due general-purpose-amd64-on-demand 4d due",
+		40: "NODE STATE general-purpose-arm64-on-demand due general-purpose-amd64-on-demand due",
+		27: "NODE STATE genera\u2026m64-on-demand due genera\u2026d64-on-demand due",
+	} {
+		var out strings.Builder
+		table := NewTable(&Screen{Out: &out, Width: width}, Drop("AGE"), Shorten("NODE", 20))
+		fmt.Fprint(table, "NODE\tAGE\tSTATE\ngeneral-purpose-arm64-on-demand\t3d\tdue\ngeneral-purpose-amd64-on-demand\t4d\tdue\n")
+		if err := table.Flush(); err != nil || strings.Join(strings.Fields(out.String()), " ") != want {
+			t.Errorf("in %d columns: %v\n%s", width, err, &out)
+		}
+	}
+}

@@ -8,14 +8,15 @@ import (
 )
 
 // Table aligns columns that end with tabs. It writes nothing before Flush, and then everything at once. If a Screen is too narrow for the
-// rows below a heading in capitals, each of them becomes a paragraph.
+// rows below a heading in capitals, it makes its cuts until they fit. Only if those are not enough, each row becomes a paragraph.
 type Table struct {
 	*strings.Builder
-	out io.Writer
+	out  io.Writer
+	cuts []Cut
 }
 
-// NewTable returns an empty table.
-func NewTable(out io.Writer) Table { return Table{&strings.Builder{}, out} }
+// NewTable returns an empty table. Give the cut first that loses the least.
+func NewTable(out io.Writer, cuts ...Cut) Table { return Table{&strings.Builder{}, out, cuts} }
 
 // Flush writes the rows since the last call.
 func (t Table) Flush() error {
@@ -23,8 +24,9 @@ func (t Table) Flush() error {
 	t.Reset()
 	if s, ok := t.out.(*Screen); ok && s.Width > 0 {
 		text = rowsWithHeading.ReplaceAllStringFunc(text, func(rows string) string {
-			if fitsInColumns(rows, s.Width) {
-				return rows
+			narrow := cutToFit(rows, s.Width, t.cuts)
+			if fitsInColumns(narrow, s.Width) {
+				return narrow
 			}
 			return asParagraphs(rows)
 		})
