@@ -36,8 +36,8 @@ func newInitCommand() *cobra.Command {
 		Short: "Print a policy for your NodePools and your hours",
 		Long: `Print a RotationPolicy for the NodePools that you name, or for all that have none. It has the gentlest settings with which
 the forecast loses the fewest nodes. NodePools that need different settings get a policy each. If a NodePool that you name
-has a policy, you get that policy with the new hours and the settings of --move-pods. A comment says how long nodes will live.
-Nothing is written.
+has a policy, you get that policy with the new hours and the settings of --move-pods, and with an ageThreshold if these hours
+need one. A comment says how long nodes will live. Nothing is written.
 
 Notes on standard error list the workloads that will hold up a node. If the hours cannot work, a note names the smallest change
 that does. It reads the cluster or files, as tasuki plan does.

@@ -123,3 +123,11 @@ func (s search) waitingNotes(choices []choice) []string {
 	}
 	return []string{fmt.Sprintf("NodePool %s: %s will expire while other NodePools rotate; raise controller.maxRotations in the chart, or add hours", human.Some(names, 5), human.Count(lost, "node"))}
 }
+
+// imageNotes returns one line if Karpenter replaces drifted nodes by itself. People expect their windows to cover that, too.
+func imageNotes(choices []choice) []string {
+	if !slices.ContainsFunc(choices, func(c choice) bool { return !c.pool.NodePool.KeepsDrifted }) {
+		return nil
+	}
+	return []string{"new machine images still arrive at any hour: see docs/nodes/images.md"}
+}

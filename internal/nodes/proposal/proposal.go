@@ -61,6 +61,12 @@ func Propose(r Request) Proposal {
 			s.care[pool.NodePool.Name] = careFor(pool, r.Now)
 		}
 	}
+	out.Notes = s.advanceKept(r.Pools, thresholds)
+	for _, pool := range r.Pools {
+		if s.keeps(pool) {
+			actual[pool.NodePool.Name] = pool
+		}
+	}
 	var choices []choice
 	for _, pool := range r.Pools {
 		if s.obstacle(pool).Applies() {
@@ -118,7 +124,7 @@ func Propose(r Request) Proposal {
 	out.Policies = slices.DeleteFunc(out.Policies, func(p Policy) bool {
 		return p.kept != nil && slices.ContainsFunc(out.LeftOut, func(name string) bool { return actual[name].Governance.Policy.Name == p.Name })
 	})
-	out.Notes = slices.Concat(out.Notes, s.waitingNotes(choices), wider.notes(), heldUpNotes(choices, r.Now), paceNotes(choices, r.Now))
+	out.Notes = slices.Concat(out.Notes, s.waitingNotes(choices), wider.notes(), heldUpNotes(choices, r.Now), paceNotes(choices, r.Now), imageNotes(choices))
 	return out
 }
 
