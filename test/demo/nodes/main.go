@@ -9,26 +9,22 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"os/exec"
 	"os/signal"
 	"strings"
 	"syscall"
 	"time"
 
-	"k8s.io/client-go/kubernetes/scheme"
-	"sigs.k8s.io/controller-runtime/pkg/client"
-
 	"github.com/tasuki-io/tasuki/internal/nodes/story"
+	"github.com/tasuki-io/tasuki/test/internal/kit"
 	"github.com/tasuki-io/tasuki/test/lab"
-	"github.com/tasuki-io/tasuki/test/process"
+	"github.com/tasuki-io/tasuki/test/programs"
 )
 
 //go:embed workload.yaml
 var workload []byte
 
-//go:embed policy.yaml
-var policy []byte
-
-// replicas is the number of pods in workload.yaml.
+// replicas is the number of pods of web in workload.yaml.
 const replicas = 4
 
 var karpenterVersion = flag.String("karpenter", "", "a tag of Karpenter, such as v1.0.8, instead of the version of the lab")
@@ -44,68 +40,69 @@ func main() {
 }
 
 func runDemo(ctx context.Context) (err error) {
-	l, err := lab.Start(ctx, lab.Options{PodReadyDelay: time.Second, KarpenterVersion: *karpenterVersion, Progress: os.Stdout})
+	fmt.Println("The demo starts a cluster, and installs tasuki with the README's helm command. The first run builds Helm, which takes minutes.")
+	c, err := kit.Start(kit.Options{Lab: lab.Options{PodReadyDelay: time.Second, KarpenterVersion: *karpenterVersion, Progress: os.Stdout}})
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, l.Close()) }()
-	if err := l.InstallController(ctx); err != nil {
-		return err
-	}
-	config, err := l.AdminConfig()
-	if err != nil {
-		return err
-	}
-	c, err := client.NewWithWatch(config, client.Options{Scheme: scheme.Scheme}) // Karpenter registers its kinds there
-	if err != nil {
-		return err
-	}
-	history, err := lab.RecordHistory(ctx, c)
-	if err != nil {
-		return err
-	}
-	d := demo{lab: l, history: history, narrator: story.Narrator{Out: os.Stdout, IsWorkload: isWorkload, NodeName: shortName}}
+	defer func() { err = errors.Join(err, c.Close()) }()
+	d := demo{Cluster: c, narrator: story.Narrator{Out: os.Stdout, IsWorkload: isWorkload, NodeName: shortName}}
 
-	fmt.Printf("\nFour pods fill a node. A budget lets one of them be away at a time.\n\n")
-	if err := l.Apply(ctx, workload); err != nil {
+	fmt.Printf("\nFive pods fill a node. web has four, and its budget lets one be away at a time. wiki has a single replica.\n\n")
+	if err := c.Lab.Apply(ctx, workload); err != nil {
 		return err
 	}
-	if err := d.narrateUntil(ctx, func(s state) bool { return s.readyPods == replicas }); err != nil {
-		return fmt.Errorf("wait for %d ready pods: %w", replicas, err)
+	if err := d.narrateUntil(ctx, state.isServing); err != nil {
+		return fmt.Errorf("wait for the pods: %w", err)
 	}
-
-	fmt.Printf("\nA RotationPolicy asks to replace nodes that are older than ten seconds.\n\n")
-	if err := l.Apply(ctx, policy); err != nil {
+	if err := d.askForRotation(ctx); err != nil {
 		return err
 	}
-	if d.controller, err = l.StartController(ctx, "", "--leader-elect=false"); err != nil {
-		return err
-	}
-	late := d.narrateUntil(ctx, func(s state) bool { return s.rotationEnded && s.readyPods == replicas })
+	late := d.narrateUntil(ctx, func(s state) bool { return s.rotationEnded && s.isServing() && len(s.marks) == 0 })
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	writes, err := l.Writes(lab.ControllerUser)
+	broken := writePromises(os.Stdout, summarize(c.History.Versions()))
+	if late != nil || broken > 0 {
+		return errors.Join(fmt.Errorf("%d promises were broken: %s", broken, c.Controller().LogTail()), late)
+	}
+	return nil
+}
+
+// askForRotation applies the policy of tasuki init. The node would be due in three weeks, so it then asks for its replacement.
+func (d *demo) askForRotation(ctx context.Context) error {
+	fmt.Printf("\ntasuki init writes a policy whose window is always open. The node is not due yet, so tasuki rotate asks for it.\n\n")
+	policy, err := d.tasuki(ctx, "init", "--window", "daily 0-24", "--timezone", "UTC")
 	if err != nil {
 		return err
 	}
-	broken := brokenPromises(history.Versions(), writes)
-	if late == nil && len(broken) == 0 {
-		fmt.Printf("\nEvery promise was kept.\n")
-		return nil
+	if err := d.Lab.Apply(ctx, policy); err != nil {
+		return err
 	}
-	for _, promise := range broken {
-		fmt.Println("PROMISE BROKEN:", promise)
+	_, err = d.tasuki(ctx, "rotate", "nodepool", "web")
+	return err
+}
+
+// tasuki returns the output of a command.
+func (d *demo) tasuki(ctx context.Context, args ...string) ([]byte, error) {
+	program, err := programs.Tasuki()
+	if err != nil {
+		return nil, err
 	}
-	return errors.Join(fmt.Errorf("%d promises were broken: %s", len(broken), d.controller.LogTail()), late, l.CheckProcesses())
+	var notes strings.Builder
+	cmd := exec.CommandContext(ctx, program, append(args, "--kubeconfig", d.Lab.Kubeconfig())...)
+	cmd.Stderr = &notes
+	output, err := cmd.Output()
+	if err != nil {
+		return nil, fmt.Errorf("tasuki %s: %w: %s", args[0], err, &notes)
+	}
+	return output, nil
 }
 
 type demo struct {
-	lab        *lab.Lab
-	history    *lab.History
-	controller *process.Process
-	narrator   story.Narrator
-	told       int // versions that the narrator has seen
+	*kit.Cluster
+	narrator story.Narrator
+	told     int // versions that the narrator has seen
 }
 
 // narrateUntil prints what happens until the state is as wanted, at most three minutes.
@@ -113,7 +110,7 @@ func (d *demo) narrateUntil(ctx context.Context, wanted func(state) bool) error 
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Minute)
 	defer cancel()
 	for {
-		versions := d.history.Versions()
+		versions := d.History.Versions()
 		for _, v := range versions[d.told:] {
 			d.narrator.Tell(story.Change{Object: v.Object, Seen: v.Seen, Deleted: v.Deleted})
 		}
@@ -121,7 +118,7 @@ func (d *demo) narrateUntil(ctx context.Context, wanted func(state) bool) error 
 		if wanted(summarize(versions)) {
 			return nil
 		}
-		if d.controller != nil && d.controller.ExitState() != "" {
+		if d.Controller().ExitState() != "" {
 			return errors.New("the controller has ended")
 		}
 		select {

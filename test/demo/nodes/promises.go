@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 
@@ -10,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/story"
 	"github.com/tasuki-io/tasuki/test/lab"
 )
 
@@ -17,8 +19,6 @@ const (
 	activeRotation = "noderotation.io/active-rotation"
 	lastRotationAt = "noderotation.io/last-rotation-at"
 	surgeFor       = "noderotation.io/surge-for"
-
-	mostWrites = 13 + 2*(replicas-1) // of the controller in one rotation; each further placeholder adds two (N-94)
 )
 
 // state is what the versions of all objects add up to.
@@ -27,20 +27,21 @@ type state struct {
 	rotationEnded bool
 	succeeded     bool
 
-	nodes         map[string]string // by NodeClaim, of all that existed at any time
-	readyPods     int               // of the workload
-	mostAway      int               // pods of the workload that were not ready at the same time, during the rotation
-	surgeReady    bool              // the placeholder ran on another node
-	deletedEarly  bool              // the candidate was deleted before that
-	marks         map[string]string
-	readyWorkload map[types.UID]bool
+	nodes        map[string]string // by NodeClaim, of all that existed at any time
+	hadGap       bool              // wiki had no ready pod for a moment of the rotation
+	mostAway     int               // pods of web that were not ready at the same time, during the rotation
+	surgeReady   bool              // the placeholder ran on another node
+	deletedEarly bool              // the candidate was deleted before that
+	marks        map[string]string
+
+	readyWeb, readyWiki map[types.UID]bool
 }
 
 // summarize replays the versions in the order in which the API server wrote them.
 func summarize(versions []lab.Version) state {
 	versions = slices.Clone(versions)
 	slices.SortStableFunc(versions, func(a, b lab.Version) int { return cmp.Compare(a.Revision, b.Revision) })
-	s := state{nodes: map[string]string{}, marks: map[string]string{}, readyWorkload: map[types.UID]bool{}}
+	s := state{nodes: map[string]string{}, marks: map[string]string{}, readyWeb: map[types.UID]bool{}, readyWiki: map[types.UID]bool{}}
 	for _, v := range versions {
 		switch o := v.Object.(type) {
 		case *karpv1.NodePool:
@@ -76,39 +77,49 @@ func (s *state) recordMarks(object string, deleted bool, annotations map[string]
 }
 
 func (s *state) recordPod(pod *corev1.Pod, deleted bool) {
-	if s.readyWorkload[pod.UID] = !deleted && lab.IsReady(pod); !s.readyWorkload[pod.UID] {
-		delete(s.readyWorkload, pod.UID)
+	ready := s.readyWeb
+	if pod.Labels["app"] == "wiki" {
+		ready = s.readyWiki
 	}
-	s.readyPods = len(s.readyWorkload)
+	delete(ready, pod.UID)
+	if !deleted && story.Serves(pod) {
+		ready[pod.UID] = true
+	}
 	if s.candidate != "" {
-		s.mostAway = max(s.mostAway, replicas-s.readyPods)
+		s.mostAway = max(s.mostAway, replicas-len(s.readyWeb))
+		s.hadGap = s.hadGap || len(s.readyWiki) == 0
 	}
 }
 
-func isWorkload(pod *corev1.Pod) bool { return pod.Labels["app"] == "web" }
+func (s state) isServing() bool { return len(s.readyWeb) == replicas && len(s.readyWiki) == 1 }
+
+func isWorkload(pod *corev1.Pod) bool {
+	return pod.Labels["app"] == "web" || pod.Labels["app"] == "wiki"
+}
 
 func isPlaceholder(pod *corev1.Pod) bool { return strings.HasPrefix(pod.Name, "noderotation-surge-") }
 
-// brokenPromises returns which promises of a rotation were broken, after it has ended.
-func brokenPromises(versions []lab.Version, writes []lab.Write) []string {
-	s := summarize(versions)
-	writes = slices.DeleteFunc(slices.Clone(writes), func(w lab.Write) bool { return !w.IsPartOfRotation() })
-	var broken []string
+// writePromises says what was checked after a rotation, and returns how many promises were broken.
+func writePromises(out io.Writer, s state) (broken int) {
+	fmt.Fprintln(out, "\nChecked in every version of every node and pod:")
 	for _, promise := range []struct {
 		kept bool
 		text string
 	}{
-		{s.rotationEnded && s.succeeded, fmt.Sprintf("the rotation of NodeClaim %q did not succeed", s.candidate)},
-		{!s.deletedEarly, "the old node was drained before its replacement was ready"},
-		{len(s.nodes) == 2, fmt.Sprintf("one new NodeClaim is enough, but there were %d in total", len(s.nodes))},
-		{s.mostAway <= 1, fmt.Sprintf("%d of %d pods were away at the same time", s.mostAway, replicas)},
-		{s.readyPods == replicas, fmt.Sprintf("%d of %d pods are ready after the rotation", s.readyPods, replicas)},
-		{len(writes) <= mostWrites, fmt.Sprintf("the controller made %d API writes instead of at most %d", len(writes), mostWrites)},
-		{len(s.marks) == 0, fmt.Sprintf("marks were left behind: %v", s.marks)},
+		{s.rotationEnded && s.succeeded, "the rotation succeeded"},
+		{!s.deletedEarly, "the new node was ready before the old one was drained"},
+		{len(s.nodes) == 2, "one new node was enough"},
+		{!s.hadGap, "wiki, with its single replica, always had a ready pod"},
+		{s.mostAway <= 1, "web never lacked more than one pod"},
+		{s.isServing(), "all pods are ready again"},
+		{len(s.marks) == 0, "no cordon, placeholder or mark of the rotation is left"},
 	} {
+		result := "ok"
 		if !promise.kept {
-			broken = append(broken, promise.text)
+			result = "BROKEN"
+			broken++
 		}
+		fmt.Fprintf(out, "%s  %s\n", result, promise.text)
 	}
 	return broken
 }

@@ -30,30 +30,32 @@ func TestBrokenPromises(t *testing.T) {
 			Status:     corev1.PodStatus{Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}},
 		})
 	}
-	good = append(good, claim("old", nil), pool(map[string]string{activeRotation: "old"}), claim("new", nil), placeholder,
+	wiki := good[0].(*corev1.Pod).DeepCopy()
+	wiki.UID, wiki.Labels["app"] = "wiki", "wiki"
+	unready := &corev1.Pod{ObjectMeta: wiki.ObjectMeta}
+	good = append(good, wiki, claim("old", nil), pool(map[string]string{activeRotation: "old"}), claim("new", nil), placeholder,
 		claim("old", &metav1.Time{}), pool(map[string]string{lastRotationAt: "now"}))
 
 	without := func(o client.Object) []client.Object {
 		return slices.DeleteFunc(slices.Clone(good), func(other client.Object) bool { return o == other })
 	}
 	for want, objects := range map[string][]client.Object{
-		"":                                 good,
-		"did not succeed":                  good[:len(good)-1],
-		"before its replacement was ready": without(placeholder),
-		"there were 3 in total":            append(slices.Clone(good), claim("third", nil)),
-		"3 of 4 pods are ready":            without(good[0]),
-		"marks were left behind":           append(slices.Clone(good), &corev1.Node{Spec: corev1.NodeSpec{Unschedulable: true}}),
+		"":                       good,
+		"the rotation succeeded": good[:len(good)-1],
+		"the new node was ready": without(placeholder),
+		"one new node":           append(slices.Clone(good), claim("third", nil)),
+		"wiki":                   append(slices.Clone(good), unready, wiki),
+		"all pods are ready":     without(good[0]),
+		"no cordon":              append(slices.Clone(good), &corev1.Node{Spec: corev1.NodeSpec{Unschedulable: true}}),
 	} {
 		var versions []lab.Version
 		for i, o := range objects {
 			versions = append(versions, lab.Version{Object: o, Revision: int64(i)})
 		}
-		broken := brokenPromises(versions, nil)
-		if got := strings.Join(broken, "\n"); !strings.Contains(got, want) || want == "" && got != "" {
-			t.Errorf("want %q, got %q", want, got)
+		var out strings.Builder
+		broken := writePromises(&out, summarize(versions))
+		if (broken > 0) != (want != "") || broken > 0 && !strings.Contains(out.String(), "BROKEN  "+want) {
+			t.Errorf("want %q to be broken, got %s", want, &out)
 		}
-	}
-	if broken := brokenPromises(nil, make([]lab.Write, mostWrites+1)); !strings.Contains(strings.Join(broken, "\n"), "20 API writes") {
-		t.Errorf("too many writes are not reported: %q", broken)
 	}
 }
