@@ -44,7 +44,7 @@ func TestPlanOfAPoolThatIsNotReady(t *testing.T) {
 		"Karpenter is checking it":  {edited(t, checking, "01-29T09:00", "02-01T08:59"), 0, `\A1 node at risk`, "needs a person"},
 		"Karpenter never finds out": {checking, 4, `needs a person`, ""},
 		"Ready":                     {pool(`status: "False"`, `status: "True"`), 0, `\AEvery node[^\n]* Not checked: whether a controller runs, whether placeholders are accepted.\n`, "at risk"},
-		"no policy selects it":      {pool("names: [shop]", "names: [other]"), 0, `\ANo policy selects`, "SubnetsNotFound"},
+		"no policy selects it":      {pool("names: [shop]", "names: [other]"), 4, `\ANo policy selects`, "SubnetsNotFound"},
 	})
 }
 
@@ -136,34 +136,21 @@ func TestPlanRaisesNoFalseAlarm(t *testing.T) {
 }
 
 // Two nodes have one window of half an hour left. The second gets its turn only if the first is replaced in less than 20 minutes.
-func TestLossThatDependsOnSpeedIsUncertain(t *testing.T) {
+func TestNearMissIsALossAndNoRisk(t *testing.T) {
 	one := caseFile(t, "pool_not_ready", `status: "False"`, `status: "True"`, "2027-01-28T08", "2027-01-22T08", `end: "06:00"`, `end: "02:30"`)
 	two := one + "\n---\n" + strings.ReplaceAll(strings.Join(strings.Split(one, "---\n")[1:3], "---\n"), "shop-a", "shop-b")
 	measured := func(durations string) string {
 		return edited(t, two, "NodePool\nmetadata: {", "NodePool\nmetadata: {annotations: {noderotation.io/recent-durations: "+durations+"}, ")
 	}
-	const doubt = `shop-b.*it expires unless rotations are quicker than usual`
+	const loss, risk = `shop-b will expire`, "at risk"
 	checkPlans(t, map[string]planCase{
-		"one was quick enough":   {measured("10m/12m 10m/12m 5m/5m"), 3, doubt, ""},
-		"none was quick enough":  {measured("10m/12m 10m/12m 10m/11m"), 3, `will expire`, doubt},
-		"it expires in its turn": {strings.ReplaceAll(measured("5m/5m"), "2027-01-22T08:00", "2027-01-20T02:22"), 3, `shop-b.*starts only minutes before it expires`, doubt},
+		"one was quick enough":   {measured("10m/12m 10m/12m 5m/5m"), 3, loss, risk},
+		"none was quick enough":  {measured("10m/12m 10m/12m 10m/11m"), 3, loss, risk},
+		"it expires in its turn": {strings.ReplaceAll(measured("5m/5m"), "2027-01-22T08:00", "2027-01-20T02:22"), 3, loss, risk},
 		"one was slow":           {measured("5m/5m 5m/5m 10m/12m"), 0, `\AEvery node`, "at risk"},
 	})
 }
 
-// shop-a expires in the last window of shop-b, which has to wait until the pods are back.
-func TestPromiseAfterAnExpiryIsUncertain(t *testing.T) {
-	one := caseFile(t, "pool_not_ready", `status: "False"`, `status: "True"`, "2027-01-28T08", "2027-01-22T08", `end: "06:00"`, `end: "02:20"`)
-	other := strings.ReplaceAll(strings.Join(strings.Split(one, "---\n")[1:3], "---\n"), "shop-a", "shop-b")
-	two := strings.ReplaceAll(one, "2027-01-22T08:00", "2027-01-20T02:00") + "\n---\n" + other
-	const doubt = `shop-b.*the expiry of another node can delay it`
-	checkPlans(t, map[string]planCase{
-		"little time is left":  {two, 3, doubt, ""},
-		"hours are left":       {edited(t, two, `end: "02:20"`, `end: "06:00"`), 3, `shop-a will expire`, doubt},
-		"another window comes": {edited(t, two, "[Wed, Sat]", "[Wed, Thu, Sat]"), 3, `shop-a will expire`, doubt},
-		"nothing expires":      {one, 0, `\AEvery node`, "at risk"},
-	})
-}
 
 // A forecast has a bound, and says when it reaches it (N-263).
 func TestForecastStops(t *testing.T) {

@@ -90,7 +90,7 @@ func writeHistory(out io.Writer, entries []history.Entry, zone *time.Location) e
 	}
 	name, layout := describeZone(zone, entries[0].Time, entries[len(entries)-1].Time)
 	printf(out, "Times are those of %s\n", name)
-	w := cli.NewTable(out)
+	w := cli.NewTable(out, historyCuts...)
 	fmt.Fprintln(w, "TIME\tNODEPOOL\tNODE\tAGE\tSUCCESSOR\tDURATION\tOUTCOME")
 	for _, e := range entries {
 		outcome := string(e.Outcome)

@@ -80,7 +80,7 @@ func writeStatusTable(to io.Writer, status report.Status, now time.Time) error {
 		return err
 	}
 	printf(out, "%s\n\n", status.Headline())
-	w := cli.NewTable(out)
+	w := cli.NewTable(out, fullStatusCuts...)
 	fmt.Fprintln(w, "NODEPOOL\tPOLICY\tWINDOW\tDUE\tON THE ROTATION\tLAST\tSTATE\tNEXT\tOLDEST")
 	for _, o := range overviews {
 		var rotating []string

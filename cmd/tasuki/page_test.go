@@ -42,7 +42,7 @@ func TestPageHasOnlyWhatAPlanNeeds(t *testing.T) {
 			for _, m := range editableText.FindAllStringSubmatch(whole, -1) {
 				embedded += html.UnescapeString(m[1]) + "---\n"
 			}
-			unseen := regexp.MustCompile(`"unseen": \[[^]]*\]`) // only a cluster can say that a pool has no pods
+			unseen := regexp.MustCompile(`"unseen": \[[^]]*\]|\{\s*"kind": "pods",[^}]*\},\s*| The input has no pods[^.]*\.`) // only a cluster can say that a pool has no pods
 			if diff := cmp.Diff(unseen.ReplaceAllString(plan("json", "", source...), ""), unseen.ReplaceAllString(plan("json", embedded, "-f", "-"), "")); diff != "" {
 				t.Errorf("plans (-of the input +of the page):\n%s", diff)
 			}

@@ -45,7 +45,7 @@ func newPlanCommand() *cobra.Command {
 		Short: "Preview a policy before you apply it",
 		Long: `Preview what the controller will do with the RotationPolicies and NodePools of a cluster, or of files. A plan has the verdict,
 what needs a person, and what happens next. On a terminal it fits on one screen. With --all, or in a pipe, it also says for each
-node in which window it is replaced, and has the cost and the formulas. Nothing is written.
+node in which window it is replaced, and has the cost and the formulas. Nothing is written, but admission webhooks see dry runs of pods.
 
 Without -f it reads the cluster of the kubeconfig. --policy adds the policies of a file, as if you had applied them. With -f it reads RotationPolicies, NodePools and, if you have them,
 NodeClaims, Nodes, Pods, PodDisruptionBudgets, PersistentVolumes, Jobs and workloads, as 'kubectl get -o yaml' prints them.

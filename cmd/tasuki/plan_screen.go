@@ -23,7 +23,7 @@ func writePlanScreen(w io.Writer, a report.Answer, from, to time.Time) error {
 	s := screen{out, wallClock{from, report.CommonZone(plans)}}
 	s.writeVerdict(a)
 	s.writeTable("Next", "  ", firstEvents(s.nextEvents(plans)))
-	s.writeTable("", "", policyRows(plans))
+	s.writeTable("", "", policyRows(plans), planCuts...)
 	writeGaps(out, a.Gaps(), someNames)
 	s.writeRemarks(explain.TitleAdvice, a.LeadingTo(explain.Advice))
 	s.writeFooter(fmt.Sprintf("The plan ends on %s. --all shows each node, the windows and the cost.", to.In(s.zone).Format(time.DateOnly)))

@@ -101,7 +101,7 @@ func writeFormulas(out io.Writer, title string, numbers []rotation.NamedValue) {
 
 // writePlanSummary writes one row for each NodePool.
 func writePlanSummary(out io.Writer, plans []report.Plan) {
-	w := cli.NewTable(out)
+	w := cli.NewTable(out, planCuts...)
 	fmt.Fprintln(w, "\nNODEPOOL\tPOLICY\tNODES\tROTATED\tLOST\tSUMMARY")
 	for _, p := range plans {
 		text, _ := p.Summary()
@@ -167,7 +167,7 @@ func writeForecast(out io.Writer, p report.Plan, layout string) {
 	if len(p.Turns) == 0 {
 		return
 	}
-	w := cli.NewTable(out)
+	w := cli.NewTable(out, forecastCuts...)
 	fmt.Fprintln(w, "  NODECLAIM\tSTART\tDEADLINE\tMARGIN\tHOW")
 	shown, more := map[bool]int{}, 0 // lost or not
 	for i, t := range p.Turns {

@@ -42,14 +42,14 @@ func writeWrapped(out io.Writer, indent, text string) {
 }
 
 // writeTable writes a heading, unless it is empty, and rows.
-func (s screen) writeTable(heading, indent string, rows [][]string) {
+func (s screen) writeTable(heading, indent string, rows [][]string, cuts ...cli.Cut) {
 	if len(rows) == 0 {
 		return
 	}
 	if fmt.Fprintln(s.out); heading != "" {
 		fmt.Fprintln(s.out, heading)
 	}
-	table := cli.NewTable(s.out)
+	table := cli.NewTable(s.out, cuts...)
 	for _, row := range rows {
 		for i := range row {
 			row[i] = human.Line(row[i])
@@ -81,11 +81,28 @@ type cause struct {
 	code   reason.Code
 	pools  []string
 	texts  []string
-	remedy string // its commands are for the first pool
+	remedy string
 }
 
 // nameInCommand is what may differ in remedies that are the same.
-var nameInCommand = regexp.MustCompile(`(tasuki (?:unfreeze|rotate|explain nodepool)) \S+`)
+var nameInCommand = regexp.MustCompile(`(tasuki (?:unfreeze|rotate|explain nodepool)) [\w.-]*\w(?: --now)?`)
+
+// remedyForAll returns the remedy of problems whose remedies differ only in a name. It has the command for each of them.
+func remedyForAll(problems []explain.Problem) string {
+	var commands, pools []string
+	for _, p := range problems {
+		command := nameInCommand.FindString(p.Remedy)
+		if !slices.Contains(commands, command) {
+			commands = append(commands, command)
+			pools = append(pools, p.NodePool)
+		}
+	}
+	remedy := problems[0].Remedy
+	if len(commands) > maxTextsOfCause {
+		return strings.TrimSuffix(remedy, ".") + ". Do the same for " + strings.Join(pools[1:], ", ") + "."
+	}
+	return strings.Replace(remedy, commands[0], strings.Join(commands, " && "), 1)
+}
 
 func byCause(problems []explain.Problem) (all []cause) {
 	pools, members := human.Groups[string]{}, map[string][]explain.Problem{}
@@ -95,7 +112,7 @@ func byCause(problems []explain.Problem) (all []cause) {
 		members[key] = append(members[key], p)
 	}
 	for key, names := range pools.All {
-		c, poolsOf, joined := cause{code: members[key][0].Cause, pools: names, remedy: members[key][0].Remedy}, human.Groups[string]{}, map[string]explain.Problem{}
+		c, poolsOf, joined := cause{code: members[key][0].Cause, pools: names, remedy: remedyForAll(members[key])}, human.Groups[string]{}, map[string]explain.Problem{}
 		for _, p := range members[key] {
 			poolsOf.Add(p.Text, p.NodePool)
 			p.Nodes, p.Expires = append(joined[p.Text].Nodes, p.Nodes...), times.EarlierOf(joined[p.Text].Expires, p.Expires)

@@ -88,7 +88,7 @@ func TestAnswersFitOnOneScreen(t *testing.T) {
 		{1, []string{"plan"}, "policy-0 +30 "},
 		{10, []string{"plan"}, `\AEvery node is replaced before it expires`},
 		{1, []string{"status"}, `policy-0 +opens in .* of 30 `},
-		{10, []string{"status"}, `\ANothing needs a person`},
+		{10, []string{"status"}, `\AEvery node is replaced before it expires`},
 	} {
 		args := append(tt.args, "--kubeconfig", serveCluster(t, manyPools(tt.policies)))
 		lines := onTerminal(t, args...)
@@ -149,7 +149,7 @@ func TestStatusAgreesWithPlan(t *testing.T) {
 		kubeconfig := serveCluster(t, c.objects)
 		screen := strings.Join(onTerminal(t, "status", "--kubeconfig", kubeconfig), "\n")
 		pipe, _ := ask(t, kubeconfig, "status")
-		if !matches(c.shows, screen) || !matches(c.shows, pipe) || matches("Nothing needs a person", screen) == c.needsPerson || matches("needs a person", pipe) != c.needsPerson {
+		if !matches(c.shows, screen) || !matches(c.shows, pipe) || matches(`\AEvery node is replaced`, screen) == c.needsPerson || matches("needs a person", pipe) != c.needsPerson {
 			t.Errorf("%s: want %q:\n%s\n%s", name, c.shows, screen, pipe)
 		}
 		t.Log("\n" + screen)

@@ -52,7 +52,7 @@ func writeStatusScreen(w io.Writer, status report.Status, now time.Time) error {
 	writeHalfEmpty(out, overviews)
 	writeGentleDrains(out, overviews)
 	s.writeRemarks("Waiting", waiting)
-	s.writeTable("", "", statusRows(overviews, now))
+	s.writeTable("", "", statusRows(overviews, now), statusCuts...)
 	s.writeFooter(fmt.Sprintf("The verdict covers %d days. --all shows each NodePool, and tasuki explain says why.", report.DefaultDays))
 	return out.Err()
 }

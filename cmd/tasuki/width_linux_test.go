@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"unicode/utf8"
@@ -35,17 +36,31 @@ func troubledPool(t *testing.T, pool, node string) string {
 
 func TestEveryCommandFitsTheTerminal(t *testing.T) {
 	const pool, node = "general-purpose-arm64-on-demand-eu-central-1b-payments", "ip-10-120-130-140.eu-central-1.compute.internal"
-	lines := []string{
-		"plan", "plan --all", "plan --days 0", "status", "status --all", "explain nodepool " + pool, "explain node " + pool + "-a", "explain node " + pool + "-b", "explain node " + node,
-		"history", "init " + pool + " --window Sat_2-3 --timezone UTC --max-age 9d", "init --window daily_0-24 --timezone UTC " + pool, "try " + pool + " --dry-run", "rotate " + pool + "-a",
-		"rotate nodepool " + pool, "freeze " + pool + " --until 1h", "unfreeze " + pool, "cleanup --dry-run",
+	const table = `(?m)^ *[A-Z]+  [A-Z ]+$`
+	screens := []struct{ line, has string }{
+		{"plan", table}, {"plan --all", table}, {"status", table}, {"status --all", table}, {"history", table},
+		{"plan --days 0", `\Atasuki: --days 0`},
+		{"explain nodepool " + pool, "Verdict"},
+		{"explain node " + pool + "-a", "Verdict"},
+		{"explain node " + pool + "-b", "Verdict"},
+		{"explain node " + node + "-a", "Verdict"},
+		{"explain node " + node, `\Atasuki: there is no`},
+		{"init " + pool + " --window Sat_2-3 --timezone UTC --max-age 9d", "kind: RotationPolicy"},
+		{"init --window daily_0-24 --timezone UTC " + pool, "kind: RotationPolicy"},
+		{"try " + pool + " --dry-run", "NodePool"},
+		{"rotate " + pool + "-a", "rotate-requested"},
+		{"rotate nodepool " + pool, "request"},
+		{"freeze " + pool + " --until 1h", "freeze"},
+		{"unfreeze " + pool, "freeze"},
+		{"cleanup --dry-run", "Node"},
 	}
 	for _, cmd := range newRootCommand(io.Discard, io.Discard).Commands() {
-		lines = append(lines, cmd.Name()+" --help")
+		screens = append(screens, struct{ line, has string }{cmd.Name() + " --help", "Usage"})
 	}
 	for _, columns := range []int{80, 120} {
 		kubeconfig := serveCluster(t, troubledPool(t, pool, node))
-		for _, line := range lines {
+		for _, want := range screens {
+			line := want.line
 			args := strings.Fields(line)
 			for i := range args {
 				args[i] = strings.ReplaceAll(args[i], "_", " ")
@@ -54,12 +69,41 @@ func TestEveryCommandFitsTheTerminal(t *testing.T) {
 				args = append(args, "--kubeconfig", kubeconfig)
 			}
 			screen := inColumns(t, columns, false, args...)
-			t.Logf("tasuki %s:\n%s", line, strings.Join(screen, "\n"))
-			for _, shown := range screen {
-				if utf8.RuneCountInString(shown) > columns {
-					t.Errorf("tasuki %s has a line of more than %d columns: %s", line, columns, shown)
-				}
+			text := strings.Join(screen, "\n")
+			t.Logf("tasuki %s:\n%s", line, text)
+			if fault := faultOfScreen(text, want.has, columns); fault != "" {
+				t.Errorf("in %d columns, tasuki %s %s", columns, line, fault)
 			}
+		}
+	}
+}
+
+// faultOfScreen returns what is wrong with a screen, or "". It may begin with an error only if the pattern does.
+func faultOfScreen(text, pattern string, columns int) string {
+	isWide := func(line string) bool { return utf8.RuneCountInString(line) > columns }
+	switch {
+	case slices.ContainsFunc(strings.Split(text, "\n"), isWide):
+		return "is too wide"
+	case matches(`(?m)^ *(policy|nodepool|nodeclaim|time):\s[^;]+;\s+[a-z ]+:\s`, text):
+		return "has paragraphs for a table"
+	case strings.HasPrefix(text, "tasuki: ") && !strings.HasPrefix(pattern, `\Atasuki: `):
+		return "is an error"
+	case !matches(pattern, text):
+		return "lacks " + pattern
+	}
+	return ""
+}
+
+func TestFaultsOfScreensAreFound(t *testing.T) {
+	for text, want := range map[string]string{
+		"POLICY  WINDOW\napi     always open": "",
+		"policy: api; window: always open":    "has paragraphs for a table",
+		"tasuki: there is no NodePool api":    "is an error",
+		strings.Repeat("api ", 21):            "is too wide",
+		"":                                    "lacks api",
+	} {
+		if got := faultOfScreen(text, "api", 80); got != want {
+			t.Errorf("%q: got %q, want %q", text, got, want)
 		}
 	}
 }

@@ -3,8 +3,10 @@ package cases
 import (
 	"regexp"
 	"testing"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	rbacv1 "k8s.io/api/rbac/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -37,6 +39,8 @@ func TestAllClearNeedsEvidence(t *testing.T) {
 	const allClear = `\AEvery node is replaced before it expires: \d+ rotations?\.\n`
 	awaitPlan(allClear)
 
+	p.loseAndRegainRights(u, awaitPlan, allClear)
+
 	quota := &corev1.ResourceQuota{ObjectMeta: metav1.ObjectMeta{Namespace: lab.ControllerNamespace, Name: "small"}}
 	quota.Spec.Hard = corev1.ResourceList{corev1.ResourceRequestsCPU: resource.MustParse("300m")}
 	p.Apply(t, quota)
@@ -55,4 +59,21 @@ func TestAllClearNeedsEvidence(t *testing.T) {
 	awaitPlan(`\A1 node at risk(?s:.*)NodePool shop is not Ready, so Karpenter launches no node for it: KWOKNodeClass default: `)
 	p.SetBootTime(t, "default", 0)
 	awaitPlan(allClear)
+}
+
+// loseAndRegainRights deletes the ClusterRoleBinding of the controller, which keeps its lease (N-98).
+func (p *pool) loseAndRegainRights(u *kit.User, awaitPlan func(string), allClear string) {
+	binding := &rbacv1.ClusterRoleBinding{}
+	kit.Must(p.t, p.Client.Get(p.t.Context(), client.ObjectKey{Name: lab.ControllerAccount}, binding))
+	kit.Must(p.t, p.Client.Delete(p.t.Context(), binding))
+	began := time.Now()
+	awaitPlan(`\ANodePool shop is stopped(?s:.*)not allowed to list nodepools`)
+	p.t.Logf("the alarm came after %s", time.Since(began))
+	p.expectStatus(u, "NodePool shop needs a person")
+
+	binding.ResourceVersion = ""
+	p.Apply(p.t, binding)
+	began = time.Now()
+	awaitPlan(allClear)
+	p.t.Logf("the all-clear came after %s", time.Since(began))
 }

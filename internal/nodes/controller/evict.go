@@ -60,6 +60,13 @@ func (e *evictionRight) isGranted() bool {
 	return e.allowed
 }
 
+// forget makes the next isGranted ask again.
+func (e *evictionRight) forget() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.asked = time.Time{}
+}
+
 // lastAnswer asks nothing, so that a cluster without a paced drain stays quiet.
 func (e *evictionRight) lastAnswer() bool {
 	e.mu.Lock()

@@ -39,6 +39,14 @@ func (f *failedPasses) lasting(pool string) string {
 	return ""
 }
 
+// anyLasting returns one of the lasting errors, or "". It is the same one as long as they stay.
+func (f *failedPasses) anyLasting() (why string) {
+	for name := range f.byPool.Range {
+		why = max(why, f.lasting(name.(string)))
+	}
+	return why
+}
+
 // whyPoolFails returns what the status of a policy says about a NodePool, or "".
 func (r *PoolReconciler) whyPoolFails(pool string) string {
 	if why := r.failures.lasting(pool); why != "" {

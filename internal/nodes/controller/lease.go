@@ -4,9 +4,13 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	coordinationv1 "k8s.io/api/coordination/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/uuid"
+	coordinationclient "k8s.io/client-go/kubernetes/typed/coordination/v1"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/leaderelection/resourcelock"
 
@@ -28,6 +32,8 @@ type leaderLease struct {
 	resourcelock.Interface
 	now func() time.Time // must be monotonic
 
+	fault atomic.Value // why this replica cannot work, or ""; each renewal publishes it
+
 	mu    sync.Mutex
 	until time.Time
 }
@@ -37,7 +43,27 @@ type leaderLease struct {
 func newLeaderLease(config *rest.Config, namespace, host string) (*leaderLease, error) {
 	lock, err := resourcelock.NewFromKubeconfig(resourcelock.LeasesResourceLock, namespace, cluster.LeaseName,
 		resourcelock.ResourceLockConfig{Identity: host + "_" + string(uuid.NewUUID())}, config, renewDeadline)
-	return &leaderLease{Interface: lock, now: time.Now}, err
+	if err != nil {
+		return nil, err
+	}
+	l := &leaderLease{Interface: lock, now: time.Now}
+	inner := lock.(*resourcelock.LeaseLock)
+	inner.Client = leasesWithFault{inner.Client.Leases(namespace), &l.fault}
+	return l, nil
+}
+
+// leasesWithFault adds the fault to the writes of the leader election. A write of its own would conflict with them.
+type leasesWithFault struct {
+	coordinationclient.LeaseInterface
+	fault *atomic.Value
+}
+
+func (c leasesWithFault) Leases(string) coordinationclient.LeaseInterface { return c }
+
+func (c leasesWithFault) Update(ctx context.Context, lease *coordinationv1.Lease, options metav1.UpdateOptions) (*coordinationv1.Lease, error) {
+	fault, _ := c.fault.Load().(string)
+	cluster.SetLeaderFault(lease, fault)
+	return c.LeaseInterface.Update(ctx, lease, options)
 }
 
 // Create writes the lease for the first time.

@@ -108,6 +108,11 @@ func (c *placeholderChecks) publish(answers map[string]v1alpha1.PlaceholderDryRu
 		return
 	}
 	c.answers = answers
+	c.refreshStatus()
+}
+
+// refreshStatus starts a pass over the status of each policy.
+func (c *placeholderChecks) refreshStatus() {
 	select {
 	case c.changed <- event.GenericEvent{Object: &v1alpha1.RotationPolicy{}}:
 	default: // the last one still waits

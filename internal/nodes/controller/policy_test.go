@@ -172,7 +172,7 @@ func TestStatusOfAPolicy(t *testing.T) {
 			cluster.ReadPolicy(broken, now).Invalid},
 		{"unusable on any pool", negative, nil, nil, 0, 0, "Invalid", "KBelowOne: minRotationChances is 0; set minRotationChances to 2 or more"},
 		{"unusable on one pool", webPolicy(), nil, append(pools, short), 3, 1, "Invalid",
-			"NodePool web-short: OverrideGBelowOne: ageThreshold 24h0m0s leaves floor((expireAfter 25h0m0s - longest rotation 1h17m0s - 24h0m0s) / window period 1m0s) = -17 whole window periods before the deadline; set ageThreshold to auto; or set ageThreshold to at most 23h0m0s, which leaves a node one window"},
+			"NodePool web-short: OverrideGBelowOne: no node is rotated, because windows are too rare for these settings: ageThreshold 24h0m0s leaves floor((expireAfter 25h0m0s - longest rotation 1h17m0s - 24h0m0s) / window period 1m0s) = -17 whole window periods before the deadline; set ageThreshold to auto; or set ageThreshold to at most 23h0m0s, which leaves a node one window"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			all := []v1alpha1.RotationPolicy{*tt.policy}
@@ -280,7 +280,7 @@ func TestConditionsOfAPolicy(t *testing.T) {
 		{"all is well", func(*v1alpha1.RotationPolicy, *karpv1.NodePool) {}, many(2), "True NoFindings, True NoFindings, True NoFindings, True NoFindings", "the windows hold"},
 		{"it cannot keep its promise", func(_ *v1alpha1.RotationPolicy, p *karpv1.NodePool) {
 			p.Spec.Template.Spec.ExpireAfter = karpv1.MustParseNillableDuration("48h")
-		}, nil, "False ANonPositive, True NoFindings, True NoFindings, True NoFindings", "NodePool web: ANonPositive: ageThreshold = expireAfter 48h0m0s - "},
+		}, nil, "False ANonPositive, True NoFindings, True NoFindings, True NoFindings", "NodePool web: ANonPositive: no node is rotated, because windows are too rare for these settings: ageThreshold = expireAfter 48h0m0s - "},
 		{"a fixed number of nodes", func(_ *v1alpha1.RotationPolicy, p *karpv1.NodePool) { p.Spec.Replicas = new(int64(2)) }, nil,
 			"False StaticNodePool, True NoFindings, True NoFindings, True NoFindings", "spec.replicas is set"},
 		{"nothing bounds a drain", func(_ *v1alpha1.RotationPolicy, p *karpv1.NodePool) {

@@ -157,8 +157,11 @@ func Run(ctx context.Context, config *rest.Config, o Options) error {
 	status := &statusReconciler{
 		Client: mgr.GetClient(), Now: time.Now, MaxRotations: o.MaxRotations, Settings: settings, whyPoolFails: r.whyPoolFails, evictions: evictions,
 		placeholders: newPlaceholderChecks(r),
-		rights:       &selfCheck{ask: r.whyRightsAreMissing, asked: time.Now()},
 		definition:   &selfCheck{ask: func(ctx context.Context) (string, error) { return WhyDefinitionIsOld(ctx, config) }},
+	}
+	status.fitness = &fitness{
+		pools: r, evictions: evictions, lease: lease, refreshStatus: status.placeholders.refreshStatus,
+		rights: &selfCheck{ask: r.whyRightsAreMissing, every: rightsInterval, asked: time.Now()},
 	}
 	if o.GentleDrains {
 		status.webhook, err = r.setUpGentleDrains(mgr, direct, o.WebhookAddress, host)
@@ -171,6 +174,7 @@ func Run(ctx context.Context, config *rest.Config, o Options) error {
 		r.setup(mgr),
 		status.setup(mgr),
 		mgr.Add(status.placeholders),
+		mgr.Add(status.fitness),
 		mgr.Add(&sweeper{r, firstSweep}),
 		mgr.Add(r.announcer.history),
 		mgr.Add(manager.RunnableFunc(r.keepHistoryComplete)),

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -19,6 +20,7 @@ import (
 // selfCheck finds a fault of the installation while nothing rotates, so that no window is lost to it (N-98). A nil check finds none.
 type selfCheck struct {
 	ask   func(context.Context) (fault string, err error)
+	every time.Duration // between two questions while all is well; 0 is idleInterval
 	asked time.Time
 	fault string
 }
@@ -26,12 +28,12 @@ type selfCheck struct {
 // selfCheckTimeout is how long the status of a policy waits for a check. It is also how soon a fault is checked again.
 const selfCheckTimeout = 10 * time.Second
 
-// result asks at most every idleInterval while all is well. If it gets no answer, the last one stands. Only one goroutine may call it.
+// result asks if the last answer is old. If it gets no answer, the last one stands. Only one goroutine may call it.
 func (c *selfCheck) result(ctx context.Context) string {
 	if c == nil {
 		return ""
 	}
-	if age := time.Since(c.asked); age < selfCheckTimeout || age < idleInterval && c.fault == "" {
+	if age := time.Since(c.asked); age < selfCheckTimeout || age < cmp.Or(c.every, idleInterval) && c.fault == "" {
 		return c.fault
 	}
 	ctx, cancel := context.WithTimeout(ctx, selfCheckTimeout)

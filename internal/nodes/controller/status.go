@@ -31,17 +31,18 @@ import (
 // statusReconciler writes the status of RotationPolicies. Nothing is decided by a status, so it reads only the watch
 // caches (N-114).
 type statusReconciler struct {
-	Client             client.Client
-	Now                func() time.Time
-	MaxRotations       int
-	Settings           *v1alpha1.ControllerSettings
-	whyPoolFails       func(pool string) string
-	placeholders       *placeholderChecks // nil publishes none
-	evictions          *evictionRight     // nil leaves Settings as they are
-	webhook            *webhookCheck      // nil without gentleDrains
-	rights, definition *selfCheck
-	oldDefinition      bool // the API server drops the fields that its CustomResourceDefinition does not have yet
-	dropsDryRuns       bool // the same for a definition that lacks only the newest field
+	Client        client.Client
+	Now           func() time.Time
+	MaxRotations  int
+	Settings      *v1alpha1.ControllerSettings
+	whyPoolFails  func(pool string) string
+	placeholders  *placeholderChecks // nil publishes none
+	evictions     *evictionRight     // nil leaves Settings as they are
+	webhook       *webhookCheck      // nil without gentleDrains
+	definition    *selfCheck
+	fitness       *fitness
+	oldDefinition bool // the API server drops the fields that its CustomResourceDefinition does not have yet
+	dropsDryRuns  bool // the same for a definition that lacks only the newest field
 }
 
 // Reconcile writes the status of one policy if it has changed.
@@ -72,7 +73,7 @@ func (r *statusReconciler) Reconcile(ctx context.Context, req reconcile.Request)
 		}
 		status.Controller.MayEvict = r.evictions.lastAnswer()
 	}
-	r.addWriteErrors(&status, policy, policies.Items, pools.Items, r.rights.result(ctx))
+	r.addWriteErrors(&status, policy, policies.Items, pools.Items, r.fitness.missingRights())
 	status.PlaceholderDryRuns = r.placeholders.dryRunsOf(policy.Name, policies.Items, pools.Items)
 	again := reconcile.Result{RequeueAfter: r.webhook.addTo(ctx, &status)} // a write error or a broken path causes no event
 	keepTransitionTimes(status.Conditions, policy.Status.Conditions)
@@ -265,5 +266,5 @@ func (r *statusReconciler) setup(mgr ctrl.Manager) error {
 			return []any{c.Labels[karpv1.NodePoolLabelKey], v.ExpireAfter, v.GracePeriod, v.Deleting.IsZero()}
 		}))).
 		WatchesRawSource(source.Channel(r.placeholders.changed, everyPolicy)).
-		Complete(r)
+		Complete(r.fitness.observing(r))
 }

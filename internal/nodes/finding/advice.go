@@ -14,10 +14,14 @@ import (
 // WithAdvice adds to a reason not to start what to change, if the policy cannot work.
 func WithAdvice(s *rotation.Snapshot, r rotation.Reason) rotation.Reason {
 	if r.Code == reason.Infeasible {
-		r.Message += "; " + fatalFindings(s.Governance.Policy, s.NodePool)[0].Remedy
+		f := fatalFindings(s.Governance.Policy, s.NodePool)[0]
+		r.Message = fmt.Sprintf("%s: %s; %s", f.Code, f.Message, f.Remedy)
 	}
 	return r
 }
+
+// windowsTooRare stands before a formula that leaves a node no time.
+const windowsTooRare = "no node is rotated, because windows are too rare for these settings: "
 
 // fatalFindings returns the findings that stop every start in the NodePool, with their remedies.
 func fatalFindings(p *rotation.Policy, pool rotation.NodePool) []rotation.Reason {
@@ -31,6 +35,7 @@ func fatalFindings(p *rotation.Policy, pool rotation.NodePool) []rotation.Reason
 		case reason.OverrideNonPositive:
 			f.Remedy = "set ageThreshold to auto or to a positive duration"
 		default:
+			f.Message = windowsTooRare + f.Message
 			f.Remedy = remedyForAge(p, pool, p.TermsFor(pool.ExpireAfter, pool.GracePeriod), p.MinChances)
 		}
 	}

@@ -51,7 +51,7 @@ func Examine(s rotation.Snapshot, now time.Time) []rotation.Reason {
 	if p.Invalid != "" { // findings about the valid part of the policy would mislead
 		return []rotation.Reason{{Code: "PolicyInvalid", Severity: rotation.Fatal, Message: p.Invalid, Remedy: "correct the field that the message names"}}
 	}
-	fs := slices.Concat(rotation.StuckFindings(s.StuckNodes(now)), s.UncheckedFindings(), p.PaceFindings())
+	fs := slices.Concat(rotation.StuckFindings(s.StuckNodes(now)), s.UncheckedFindings(), paceFindings(&s))
 	if why := s.WhyLastWorkloadsStayDown(now); why != "" && len(record.ActiveClaims(s.NodePool.Annotations)) == 0 {
 		fs = append(fs, warning(reason.WorkloadDownAgain, "until then, each node waits for its last window, and one that never expires stays", "%s", why))
 	}

@@ -162,7 +162,7 @@ func (h Hold) options() []string {
 	case h.endsWithPace():
 		options = append(options, PaceOption(h.pool)+" if the budget opens when the other pods have left")
 	case fate.Route == workload.HandedOver:
-		options = append(options, whatToTurnOn("surge.restartSingleReplicas.enabled", p.HandsOver, h.pool.MayHandOverIn(h.pod.Namespace)))
+		options = append(options, whatToTurnOn(h.pool, "surge.restartSingleReplicas.enabled", p.HandsOver, h.pool.MayHandOverIn(h.pod.Namespace)))
 	case owner.Kind == "Deployment" && fate.Remedy() != "":
 		options = append(options, fate.Remedy())
 	case hasOperator(h.pod):
@@ -193,10 +193,12 @@ func (h Hold) endsWithPace() bool {
 }
 
 // whatToTurnOn names what is missing of a setting and of the right that it needs. Of the rights, movePods is the narrowest.
-func whatToTurnOn(setting string, isSet, hasRight bool) string {
+func whatToTurnOn(s *rotation.Snapshot, setting string, isSet, hasRight bool) string {
 	const right = "controller.movePods of the chart"
 	switch {
-	case hasRight:
+	case isSet && !hasRight && s.ChartMovesPods:
+		return RestoreRights
+	case hasRight, s.ChartMovesPods:
 		return "set " + setting + " (tasuki init --move-pods does)"
 	case isSet:
 		return "set " + right

@@ -17,7 +17,7 @@ import (
 
 // PaceOption says how to turn the paced drain on.
 func PaceOption(s *rotation.Snapshot) string {
-	return whatToTurnOn("surge.pacedDrain.enabled", s.Governance.Policy.PaceRefused, s.MayEvict)
+	return whatToTurnOn(s, "surge.pacedDrain.enabled", s.Governance.Policy.PaceRefused, s.MayEvict)
 }
 
 // PaceAdvice names the workloads of the chosen pools that a paced drain would help, or returns "". Replicas in all of the pools count.
@@ -111,4 +111,15 @@ func budgetsOfNodes(s *rotation.Snapshot, now time.Time) []string {
 		}
 	}
 	return slices.Sorted(maps.Keys(found))
+}
+
+// RestoreRights is the remedy if the controller lacks a right although the chart is set to grant it.
+const RestoreRights = "restore the roles of the chart with helm upgrade, and restart the controller"
+
+func paceFindings(s *rotation.Snapshot) []rotation.Reason {
+	fs := s.Governance.Policy.PaceFindings()
+	if len(fs) > 0 && s.ChartMovesPods {
+		fs[0].Remedy = RestoreRights
+	}
+	return fs
 }

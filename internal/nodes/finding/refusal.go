@@ -35,10 +35,16 @@ func WhyWritesFail(s *rotation.Snapshot) rotation.Reason {
 	return why
 }
 
+var missingPriorityClass = regexp.MustCompile(`no PriorityClass with name (\S+) was found`)
+
 var exceededQuota = regexp.MustCompile(`exceeded quota: (\S+), requested: (\S+), used: (\S+), limited: ([^\s;]+)`)
 
-// remedyForRefusal names the quota and what it lacks, if a quota is the cause.
+// remedyForRefusal names the PriorityClass that is missing, or the quota and what it lacks. Any other refusal comes from a rule.
 func remedyForRefusal(refusal, namespace string) string {
+	class := missingPriorityClass.FindStringSubmatch(refusal)
+	if class != nil {
+		return fmt.Sprintf("create the PriorityClass %s again; if it belongs to the chart, helm upgrade does that", class[1])
+	}
 	m := exceededQuota.FindStringSubmatch(refusal)
 	if m == nil {
 		return fmt.Sprintf("let the rule that the message names accept tasuki's pods in the namespace %s: see docs/nodes/admission.md", namespace)

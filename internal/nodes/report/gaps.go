@@ -5,7 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 )
 
 // Gap is a workload that has no ready pod while its node is replaced.
@@ -25,7 +27,11 @@ func fatesIn(s *rotation.Snapshot, now time.Time) (gaps []Gap, twoPods []string)
 		drain, cluster := s.DrainOf(p, &c)
 		fates := drain.Fates(cluster, now)
 		for _, gap := range fates.Gaps(cluster) {
-			gaps = append(gaps, Gap{gap.Workload.String(), gap.Why(), gap.Remedy()})
+			remedy := gap.Remedy()
+			if gap.Cause == workload.NoRight && s.ChartMovesPods {
+				remedy = finding.RestoreRights
+			}
+			gaps = append(gaps, Gap{gap.Workload.String(), gap.Why(), remedy})
 		}
 		for _, w := range fates.TwoPods() {
 			twoPods = append(twoPods, w.String())

@@ -138,7 +138,7 @@ func (i *Inspector) Explain(ctx context.Context, name, claim string) (explain.Ex
 	}
 	var x explain.Explanation
 	own, now := pools[slices.IndexFunc(pools, func(p pool) bool { return p.NodePool.Name == name })], i.Now()
-	controller := objects.findController(ctx, i.Client, i.Namespace, now)
+	controller := objects.findController(ctx, i.Client, pools, i.Namespace, now)
 	err = answer(ctx, []pool{own}, func() { x = explain.Explain(*own.Snapshot, claim, objects.evidence(), now) })
 	if err == nil && i.LookAhead {
 		err = objects.addAnswer(ctx, &x, own, pools, controller, now)

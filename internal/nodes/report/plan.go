@@ -161,7 +161,7 @@ func (o Objects) PlanPools(ctx context.Context, names []string, now, to time.Tim
 	}
 	var controller presence
 	if !o.fromFiles {
-		controller = o.findController(ctx, o.live, cluster.DefaultNamespace, cmp.Or(o.ReadAt, now))
+		controller = o.findController(ctx, o.live, pools, cluster.DefaultNamespace, cmp.Or(o.ReadAt, now))
 	}
 	if o.isPreview {
 		controller.absence = ""

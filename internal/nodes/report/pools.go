@@ -22,6 +22,7 @@ type pool struct {
 // pools returns these NodePools, or all if there are no names, in the order of their names.
 func (o Objects) pools(ctx context.Context, r *cluster.Observer, names []string, now time.Time) ([]pool, error) {
 	var out []pool
+	movesPods := slices.ContainsFunc(o.Pods, cluster.MovesPods)
 	past := sync.OnceValue(func() []history.Entry { return o.pastAttempts(ctx, r.Namespace) })
 	for i := range o.NodePools {
 		of := &o.NodePools[i]
@@ -35,6 +36,7 @@ func (o Objects) pools(ctx context.Context, r *cluster.Observer, names []string,
 		}
 		s.BudgetsUnread = o.index != nil && o.index.budgetsError != nil
 		s.MayEvict = r.MayEvict != nil && r.MayEvict()
+		s.ChartMovesPods = movesPods
 		s.DryRun = o.placeholderDryRun(of.Name, r.Namespace)
 		s.PastErrors = pastErrors(s, past)
 		var writeError string

@@ -26,6 +26,7 @@ const maxSilence = 30 * time.Second
 type presence struct {
 	runs    bool
 	absence string // what shows that none runs
+	fault   string // why the one that holds the lease cannot work
 	webhook cluster.WebhookPath
 }
 
@@ -34,10 +35,16 @@ func (i *Inspector) whyNoController(ctx context.Context, o Objects) string {
 	return o.findSignsOfLife(ctx, i.Client, i.Namespace, i.Now()).absence
 }
 
-// findController looks in namespace, unless the controller has published its own.
-func (o Objects) findController(ctx context.Context, from client.Reader, namespace string, now time.Time) presence {
+// findController looks in namespace, unless the controller has published its own. Its fault becomes the write error of each governed pool,
+// because it may be unable to say that in the status of their policies.
+func (o Objects) findController(ctx context.Context, from client.Reader, pools []pool, namespace string, now time.Time) presence {
 	found := o.findSignsOfLife(ctx, from, namespace, now)
 	found.webhook = cluster.FindWebhookPath(ctx, from, o.published())
+	for _, p := range pools {
+		if p.Governance.Policy != nil {
+			p.LastWriteError = cmp.Or(p.LastWriteError, found.fault)
+		}
+	}
 	return found
 }
 
@@ -51,12 +58,12 @@ func (o Objects) findSignsOfLife(ctx context.Context, from client.Reader, namesp
 	_, leaseErr := cluster.GetObject(ctx, from, key, &lease)
 	renewed := lease.Spec.RenewTime
 	if renewed != nil && !isOld(renewed.Time) {
-		return presence{runs: true}
+		return presence{runs: true, fault: cluster.LeaderFault(&lease)}
 	}
 	// A Ready pod outweighs an old lease, because the clock of this machine can be wrong.
 	replicas, err := cluster.ChartPods(ctx, from)
 	if err != nil || slices.ContainsFunc(replicas, func(p corev1.Pod) bool { return pods.IsReady(&p) }) {
-		return presence{runs: err == nil}
+		return presence{runs: err == nil, fault: cluster.LeaderFault(&lease)}
 	}
 	// Of a controller that publishes nothing, only its lease and its pods show how it runs.
 	settings := cmp.Or(o.published().Controller, &v1alpha1.ControllerSettings{LeaderElect: renewed != nil, FromChart: len(replicas) > 0})

@@ -86,11 +86,17 @@ func checkStop(f facts, known []explain.Problem) []explain.Problem {
 	return []explain.Problem{f.problem(explain.Stopped, why.Code, "it is stopped: "+why.Message)}
 }
 
-func checkAges(f facts, _ []explain.Problem) []explain.Problem {
+func checkAges(f facts, known []explain.Problem) []explain.Problem {
 	if f.plan.TooOld == "" {
 		return nil
 	}
-	return []explain.Problem{f.problem(explain.TooOld, reason.ThroughputBelowArrival, "its nodes "+f.plan.TooOld)}
+problem := f.problem(explain.TooOld, reason.ThroughputBelowArrival, "its nodes "+f.plan.TooOld)
+for _, warning := range known {
+if warning.Cause == problem.Cause { // it has the numbers
+problem.Text, problem.Remedy = warning.Text+"; "+problem.Text, warning.Remedy
+}
+}
+return []explain.Problem{problem}
 }
 
 // checkRequest is needed because a node that somebody has asked for can wait although it is not due in this time.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/proposal"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
@@ -58,7 +59,9 @@ func (o Objects) Propose(ctx context.Context, draft v1alpha1.RotationPolicy, nam
 	if o.index == nil || o.index.budgetsError != nil || len(o.Pods) == 0 {
 		notes = append(notes, "without pods and PodDisruptionBudgets, it is not known which workloads will hold up a node")
 	}
-	if lacksRights {
+	if lacksRights && slices.ContainsFunc(o.Pods, cluster.MovesPods) {
+		notes = append(notes, "the controller lacks the rights to move pods: "+finding.RestoreRights)
+	} else if lacksRights {
 		notes = append(notes, "this policy needs controller.movePods=true in the chart")
 	}
 	var out proposal.Proposal

@@ -45,7 +45,7 @@ func (i *Inspector) Status(ctx context.Context, names []string) (Status, error) 
 	if err := cmp.Or(err, objects.checkNames(names)); err != nil {
 		return Status{}, err
 	}
-	out, controller := []explain.Overview{}, objects.findController(ctx, i.Client, i.Namespace, i.Now())
+	out, controller := []explain.Overview{}, objects.findController(ctx, i.Client, pools, i.Namespace, i.Now())
 	past, _ := i.readHistory(ctx, objects) // the table is right without it, except for expiries
 	evidence, now := objects.evidence(), i.Now()
 	for _, p := range pools {

@@ -68,6 +68,8 @@ type Snapshot struct {
 
 	// MayEvict is set by commands if they know that the controller may evict pods. Only remedies depend on it.
 	MayEvict bool
+	// ChartMovesPods is set by commands if controller.movePods of the chart is on. Only remedies depend on it.
+	ChartMovesPods bool
 
 	// MixZones is set by forecasts, which show only some of the nodes, if DeadlinesPress says so of all.
 	MixZones bool

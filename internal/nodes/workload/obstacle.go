@@ -2,6 +2,7 @@ package workload
 
 import (
 	"slices"
+	"strings"
 )
 
 // Cause says why a pod gets no successor before it leaves.
@@ -86,4 +87,9 @@ func (o Obstacle) PreventsReturn() bool {
 }
 
 // Remedy returns what removes the obstacle, or "" if nothing does.
-func (o Obstacle) Remedy() string { return causes[o.Cause].remedy }
+func (o Obstacle) Remedy() string {
+	if o.Cause == PodRefused && strings.Contains(o.Detail, "no PriorityClass with name") { // the API server has no code for this
+		return "create that PriorityClass again, or repair the workload's priorityClassName"
+	}
+	return causes[o.Cause].remedy
+}
