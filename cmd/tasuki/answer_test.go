@@ -26,7 +26,7 @@ func TestMisspeltSelectorNeedsAPerson(t *testing.T) {
 	other := "---\n" + poolWithNodes("zoo", "", monthLong, nil)
 	checkPlans(t, map[string]planCase{
 		"a name":                    {misspelt, 4, person, ""},
-		"a label":                   {edited(t, misspelt, "names: [wbe]", "matchLabels: {team: wbe}"), 4, person, ""},
+		"a label is only a doubt":   {edited(t, misspelt, "names: [wbe]", "matchLabels: {team: wbe}"), 0, `\ANo policy selects.*web fits no NodePool`, "a person"},
 		"one of two names":          {edited(t, misspelt, "[wbe]", "[wbe, zoo]") + other, 4, `\ANodePool web needs a person.*\nweb +- +1 +0 +- `, ""},
 		"only some of the pools":    {edited(t, misspelt, "[wbe]", "[web, zoo]"), 0, `\AEvery node.*zoo, which was not found`, "a person"},
 		"a pool that is left alone": {edited(t, misspelt, "[wbe]", "[web]") + other, 0, `\AEvery node.*leaves out 1 NodePool`, "a person"},

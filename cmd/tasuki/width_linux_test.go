@@ -19,7 +19,7 @@ const schedulerSays = "0/12 nodes are available: 1 node(s) were unschedulable, 1
 func troubledPool(t *testing.T, pool, node string) string {
 	young := strings.SplitN(onePool{life: "720h", age: "700h"}.String(), "---", 3)[2]
 	rotating := edited(t, young, "{name: api-a, ", instants(`{name: api-b, annotations: {noderotation.io/state: pending, noderotation.io/started-at: "AGO(5m)"}, `),
-		"{name: node-a, ", `{name: node-b, annotations: {noderotation.io/surge-for: api-b, karpenter.sh/do-not-disrupt: "true", noderotation.io/do-not-disrupt-owned: "true"}, `, "node-a", "node-b")
+		"{name: node-a, ", `{name: node-b, ownerReferences: [{apiVersion: karpenter.sh/v1, kind: NodeClaim, name: api-b, uid: api-b}], annotations: {noderotation.io/surge-for: api-b, karpenter.sh/do-not-disrupt: "true", noderotation.io/do-not-disrupt-owned: "true"}, `, "node-a", "node-b")
 	entry := instants(`{"time":"AGO(1h)","nodePool":"api","nodeClaim":"api-a","age":"99h0m0s","successor":"api-c","duration":"15m0s","outcome":"failure","detail":"%s"}`)
 	objects := edited(t, withFailure(t, runningCluster(t), "Node node-a has had a hook for too long"), "annotations: {}", "annotations: {noderotation.io/active-rotation: api-b}") +
 		"---" + rotating + fmt.Sprintf(instants(`---
@@ -43,7 +43,7 @@ func TestEveryCommandFitsTheTerminal(t *testing.T) {
 		{"explain nodepool " + pool, "Verdict"},
 		{"explain node " + pool + "-a", "Verdict"},
 		{"explain node " + pool + "-b", "Verdict"},
-		{"explain node " + node + "-a", "Verdict"},
+		{"explain node " + node + "-b", "Verdict"},
 		{"explain node " + node, `\Atasuki: there is no`},
 		{"init " + pool + " --window Sat_2-3 --timezone UTC --max-age 9d", "kind: RotationPolicy"},
 		{"init --window daily_0-24 --timezone UTC " + pool, "kind: RotationPolicy"},
@@ -55,7 +55,11 @@ func TestEveryCommandFitsTheTerminal(t *testing.T) {
 		{"cleanup --dry-run", "Node"},
 	}
 	for _, cmd := range newRootCommand(io.Discard, io.Discard).Commands() {
-		screens = append(screens, struct{ line, has string }{cmd.Name() + " --help", "Usage"})
+		has := "Usage"
+		if slices.Contains([]string{"captures", "actions", "lab", "demo"}, cmd.Name()) { // they say where they have moved
+			has = `\Atasuki: `
+		}
+		screens = append(screens, struct{ line, has string }{cmd.Name() + " --help", has})
 	}
 	for _, columns := range []int{80, 120} {
 		kubeconfig := serveCluster(t, troubledPool(t, pool, node))

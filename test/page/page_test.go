@@ -120,7 +120,7 @@ func TestChangedPolicyIsPlannedInThePage(t *testing.T) {
 	before := evaluate[string](p, `document.querySelector('#pool-0').innerText`)
 	p.editFile("policy.yaml", "minRotationChances: 2", "minRotationChances: 1")
 	message, mistake := p.recomputePlans()
-	if mistake != "" || !strings.HasPrefix(message, "Recomputed. no node is rotated in NodePool short") {
+	if mistake != "" || !strings.HasPrefix(message, "Recomputed. No node of NodePool short") {
 		t.Fatalf("the page says %q, and shows the mistake %q", message, mistake)
 	}
 	text, err := os.ReadFile("testdata/policy.yaml")

@@ -2,6 +2,7 @@ package controller
 
 import (
 	"context"
+	"strings"
 	"testing"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/deploy"
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/explain"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/report"
@@ -161,8 +163,12 @@ func TestYAMLLeadsToTheSamePlan(t *testing.T) {
 	}
 	want, _ := o.PlanPools(context.Background(), nil, now, now.AddDate(0, 0, 20))
 	got, _ := again.PlanPools(context.Background(), nil, now, now.AddDate(0, 0, 20))
-	want[0].Unseen = []report.Unseen{report.UnseenBudgets} // only a cluster can say that it has none
-	if diff := cmp.Diff(want, got, cmp.Comparer(func(a, b *time.Location) bool { return a.String() == b.String() })); diff != "" {
+	noBudgets := got[0].Doubts[0] // only a cluster can say that it has none
+	if noBudgets.Kind != explain.UnseenBudgets {
+		t.Fatalf("the first doubt is %+v", noBudgets)
+	}
+	got[0].Conclusion = explain.Conclude(strings.Replace(got[0].Verdict, " "+noBudgets.Text, "", 1), got[0].Doubts[1:])
+	if diff := cmp.Diff(want, got, cmp.AllowUnexported(report.Plan{}), cmp.Comparer(func(a, b *time.Location) bool { return a.String() == b.String() })); diff != "" {
 		t.Errorf("plans (-of the cluster +of what is written):\n%s", diff)
 	}
 	if lost := len(want[0].Turns); lost == 0 {

@@ -383,7 +383,7 @@ var (
 	})
 	NodePoolNotFound = define(Row{
 		Code: "NodePoolNotFound", Scope: Warning, NeedsPerson: true,
-		Meaning: "Only in the commands: this NodePool has no policy, while a policy names a NodePool that is missing, or selects none. That looks like a misspelling.",
+		Meaning: "Only in the commands: this NodePool has no policy, while a policy names a NodePool that is missing. That looks like a misspelling.",
 		Remedy:  "Correct `spec.nodePoolSelector` of that policy, or remove what it no longer needs. If you plan from files, add the missing NodePool.",
 	})
 	LaunchesFail = define(Row{

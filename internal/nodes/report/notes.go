@@ -15,9 +15,16 @@ import (
 
 // UnknownNameNotes returns a note for each policy that names NodePools which are not among the objects.
 func (o Objects) UnknownNameNotes() (notes []string) {
+	for _, text := range o.missingPools() {
+		notes = append(notes, text+": check spec.nodePoolSelector.names")
+	}
+	return notes
+}
+
+func (o Objects) missingPools() (notes []string) {
 	for _, p := range o.Policies {
 		if unknown := o.unknownNames(&p); len(unknown) > 0 && len(o.NodePools) > 0 {
-			notes = append(notes, fmt.Sprintf("RotationPolicy %s names NodePool %s, which was not found: check spec.nodePoolSelector.names", p.Name, human.Some(unknown, maxNamesInNote)))
+			notes = append(notes, fmt.Sprintf("RotationPolicy %s names NodePool %s, which was not found", p.Name, human.Some(unknown, maxNamesInNote)))
 		}
 	}
 	return notes
@@ -63,7 +70,6 @@ func (o Objects) idlePolicies() (sentences []string) {
 	for i, p := range o.Policies {
 		unknown := o.unknownNames(&p)
 		switch {
-		case slices.ContainsFunc(p.Spec.Exclude, func(e v1alpha1.Exclusion) bool { return e.AllPolicies }) && len(unknown) == 0: // it works without a pool
 		case !slices.ContainsFunc(o.NodePools, func(pool karpv1.NodePool) bool { return len(cluster.MatchingPolicies(&pool, o.Policies[i:i+1])) > 0 }):
 			sentences = append(sentences, fmt.Sprintf("The selector of RotationPolicy %s fits no NodePool.", p.Name))
 		case len(unknown) > 0:

@@ -3,7 +3,6 @@ package report
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/human"
@@ -52,13 +51,15 @@ func hasCause(problems []explain.Problem, code reason.Code) bool {
 func checkController(f facts, _ []explain.Problem) []explain.Problem { return f.ofController }
 
 // checkSelectors needs both signs of a misspelling. Files may have only some of the NodePools, and a NodePool may be meant to have no policy.
+// Labels that fit no NodePool are only a doubt, because pools may opt in later.
 func checkSelectors(f facts, _ []explain.Problem) []explain.Problem {
 	isSelected := f.plan.Policy != nil || len(f.pool.Governance.Conflict) > 0
-	if isSelected || len(f.idle) == 0 {
+	missing := f.objects.missingPools()
+	if isSelected || len(missing) == 0 {
 		return nil
 	}
-	text := "no policy selects it, so tasuki replaces none of its nodes. " + strings.Join(f.idle, " ")
-	return []explain.Problem{f.problem(explain.Hindered, reason.NodePoolNotFound, strings.TrimSuffix(text, "."))}
+	text := "no policy selects it, so tasuki replaces none of its nodes; " + rotation.ListSome(missing, maxNamesInNote, "; ")
+	return []explain.Problem{f.problem(explain.Hindered, reason.NodePoolNotFound, text)}
 }
 
 func checkFindings(f facts, _ []explain.Problem) (all []explain.Problem) {
@@ -90,13 +91,13 @@ func checkAges(f facts, known []explain.Problem) []explain.Problem {
 	if f.plan.TooOld == "" {
 		return nil
 	}
-problem := f.problem(explain.TooOld, reason.ThroughputBelowArrival, "its nodes "+f.plan.TooOld)
-for _, warning := range known {
-if warning.Cause == problem.Cause { // it has the numbers
-problem.Text, problem.Remedy = warning.Text+"; "+problem.Text, warning.Remedy
-}
-}
-return []explain.Problem{problem}
+	problem := f.problem(explain.TooOld, reason.ThroughputBelowArrival, "its nodes "+f.plan.TooOld)
+	for _, warning := range known {
+		if warning.Cause == problem.Cause { // it has the numbers
+			problem.Text, problem.Remedy = warning.Text+"; "+problem.Text, warning.Remedy
+		}
+	}
+	return []explain.Problem{problem}
 }
 
 // checkRequest is needed because a node that somebody has asked for can wait although it is not due in this time.

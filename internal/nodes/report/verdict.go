@@ -50,14 +50,15 @@ func (a Answer) Severity() rotation.Severity {
 
 func (a Answer) verdict() (sentences []string) {
 	governed, fatal := withPolicy(a.Plans), a.LeadingTo(explain.NothingRotates)
+	hasPolicies := slices.ContainsFunc(a.Doubts, func(d explain.Doubt) bool { return d.Kind == explain.IdleSelector })
 	const noPolicy = "No policy selects a NodePool, so no node is replaced."
 	switch {
 	case len(fatal) > 0:
 		return []string{headlineOf(fatal, a.Plans)}
-	case len(governed) == 0 && a.IsAllClear():
+	case len(governed) == 0 && !hasPolicies && a.IsAllClear():
 		return []string{noPolicy, "tasuki init writes a policy."}
 	case len(governed) == 0:
-		sentences = []string{noPolicy}
+		return append([]string{noPolicy}, whoActs(a.Assessment, governed)...)
 	case a.IsAllClear():
 		return []string{promiseOf(governed)}
 	}
@@ -95,6 +96,8 @@ func (a Answer) doubtsInWords() (sentences []string) {
 func whoActs(all explain.Assessment, governed []Plan) []string {
 	retrying := all.LeadingTo(explain.Retrying)
 	switch {
+	case all.IsAllClear():
+		return nil
 	case !all.NeedsPerson:
 		return []string{headlineOf(retrying, governed), "Another try can still succeed, so nobody has to act yet."}
 	case explain.CompareProblems(all.Problems[0], explain.Problem{Consequence: explain.AtRisk}) < 0:
