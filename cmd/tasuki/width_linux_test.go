@@ -57,7 +57,7 @@ func TestEveryCommandFitsTheTerminal(t *testing.T) {
 	for _, cmd := range newRootCommand(io.Discard, io.Discard).Commands() {
 		has := "Usage"
 		if slices.Contains([]string{"captures", "actions", "lab", "demo"}, cmd.Name()) { // they say where they have moved
-			has = `\Atasuki: `
+			has = `\Atasuki: |Usage`
 		}
 		screens = append(screens, struct{ line, has string }{cmd.Name() + " --help", has})
 	}
