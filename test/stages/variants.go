@@ -76,7 +76,10 @@ var variantsIn = map[string]variants{
 	},
 	"test/vpc": {
 		"TestMixedPair/264b255/etcd":                   {"TestMixedPair/264b255/s3"},
-		"TestMixedPair/d492a874":                       under("TestMixedPair", "b699267", "6a356932", "f2e8790d"),
+		"TestMixedPair/d492a874":                       under("TestMixedPair", "b699267", "6a356932", "f2e8790d", "863c0d51"),
+		"TestUpgradeSteps/systemd":                     {"TestMixedPair/863c0d51-upgrade-steps"},
+		"TestAddressAsSource/manual":                   under("TestAddressAsSource", "without-onRelease", "second-nic"),
+		"TestDatabase/readers":                         {"TestDatabase/readers-and-switchovers"},
 		"TestMixedPair/d492a874-upgrade-of-a-primary":  {"TestMixedPair/f2e8790d-upgrade-of-a-primary"},
 		"TestMixedPair/d492a874-with-a-former-primary": {"TestMixedPair/f2e8790d-with-a-primary"},
 		"TestCases/adopted-address":                    {"TestCases/adopted-address-without-role"},
