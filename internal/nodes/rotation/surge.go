@@ -19,7 +19,8 @@ import (
 // continueSurge reserves room with placeholders, and replaces them if they are of no use.
 func (r *Underway) continueSurge(d Decision) Decision {
 	if p := r.Placeholder; p != nil {
-		if p.NodeName == "" && p.Launch != "" && p.Insists && !p.Deleting && !r.othersDrain() {
+		isRefused := p.NodeName == "" && p.Launch != "" && !p.Deleting
+		if isRefused && p.Insists && !r.othersDrain() && !r.waitsOutShortage(p.Launch) {
 			return r.createPlaceholders(d, request{alone: p.Alone, relaxed: true, why: p.Launch})
 		}
 		// The first placeholders are replaced at once. Later ones wait for as long as the attempt has taken so far,
@@ -43,6 +44,18 @@ func (r *Underway) continueSurge(d Decision) Decision {
 		return d
 	}
 	return r.createPlaceholders(d, request{})
+}
+
+// waitsOutShortage reports whether the placeholders still keep away from due nodes, although Karpenter launches no node. Replicas that gather on a
+// due node later leave it all at once, unless the drain is paced. A shortage is often over in minutes (N-242).
+func (r *Underway) waitsOutShortage(refusal string) bool {
+	end := r.start().Add(min(launchTime, r.deadline().Sub(r.start())*2/3))
+	if r.Way.Paced || r.hasPassed(end) || len(r.nodesToAvoid()) == 0 {
+		return false
+	}
+	order := r.Pool.orderFor(r.Old)
+	order.Relax(refusal)
+	return !order.TooNarrow && !order.UnknownLabel // no wait ends these
 }
 
 // noticeTime is how long Karpenter may take to react to a pod. By default it collects pods for up to 10 seconds.

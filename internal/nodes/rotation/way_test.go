@@ -1,6 +1,7 @@
 package rotation_test
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -39,5 +40,20 @@ func TestFallbackOfANodeWithoutASurge(t *testing.T) {
 		if got != tt.want {
 			t.Errorf("%s: the mode is %q, want %q", name, got, tt.want)
 		}
+	}
+}
+
+// Without the wait, the pods would gather on the other due node (N-242).
+func TestShortageIsWaitedOut(t *testing.T) {
+	w := NewPoolWithDueNodes(t, 2, 1)
+	StartGroup(t, w)
+	p := w.FirstPlaceholder()
+	p.Insists, p.Launch, p.Waiting = true, "no capacity", Reason{Code: "Unschedulable"}
+	for minute := range 5 {
+		isRelaxed := slices.ContainsFunc(w.Decide().Plan, func(st Step) bool { return st.Facts.Relaxed })
+		if isRelaxed != (minute == 4) {
+			t.Errorf("after %d minutes, the placeholders are relaxed: %t", minute, isRelaxed)
+		}
+		w.Now = w.Now.Add(time.Minute)
 	}
 }
