@@ -19,7 +19,7 @@ var variantsIn = map[string]variants{
 		"TestReadmeLeaderIsKilled":                    {"TestLeaderChangesDuringARotation/killed"},
 		"TestLeaderChangesDuringARotation/paused":     {"TestLeaderChangesDuringARotation/stopped"},
 		"TestAPIServerFailsOften":                     {"TestAPIServerIsDownForAMinute", "TestCachesAreLate"},
-		"TestManualUpgradesEachRelease/d492a874":      under("TestManualUpgradesEachRelease", "264b255", "b699267", "6a356932", "f2e8790d"), // the oldest stays, too
+		"TestManualUpgradesEachRelease/863c0d51":      under("TestManualUpgradesEachRelease", "264b255", "b699267", "6a356932", "f2e8790d", "d492a874"), // the oldest stays, too
 
 		"TestKarpenterLeavesTheCandidateAlone/consolidation": {"TestKarpenterLeavesTheCandidateAlone/drift"},
 		"TestKarpenterLeavesTheSurgeNodeAlone/drift":         {"TestKarpenterLeavesTheSurgeNodeAlone/emptiness"},
