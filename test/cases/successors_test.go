@@ -38,7 +38,7 @@ func init() {
 func (p *pool) problemsOf(u *kit.User, command string) string {
 	p.t.Helper()
 	var pools []explain.Assessment
-	kit.Must(p.t, json.Unmarshal([]byte(u.Run("bin/tasuki "+command+" -o json "+p.name, kit.NeedsPerson)), &pools))
+	kit.Must(p.t, json.Unmarshal([]byte(u.Run("bin/tasuki "+command+" -o json "+p.name, kit.NeedsPerson, kit.PersonNeeded)), &pools))
 	var text strings.Builder
 	for _, problem := range pools[0].ForPerson() {
 		fmt.Fprintf(&text, "%s -> %s\n", problem.Text, problem.Remedy)

@@ -126,7 +126,7 @@ func reasonsForPool(s *rotation.Snapshot, p *rotation.Policy, now time.Time) []r
 		r.Until = times.EarlierOf(r.Until, v.Next)
 		r.Message += waitAdvice(s, p, v.FirstHeldUp(), now)
 		if c != nil && r.Code == reason.NoCandidate {
-			r.Numbers = ageNumbers(p, c, now)
+			r.Numbers = ageNumbers(s, p, c, now)
 		}
 		return append(reasons, r)
 	}
@@ -250,7 +250,7 @@ func standingReason(s *rotation.Snapshot, p *rotation.Policy, c *rotation.NodeCl
 	switch standing {
 	case reason.NotDue:
 		r.Message = fmt.Sprintf("it is %s old, and due past %s", now.Sub(c.Created).Truncate(time.Second), p.TermsOf(c.Life()).Threshold)
-		r.Numbers = ageNumbers(p, c, now)
+		r.Numbers = ageNumbers(s, p, c, now)
 	case reason.Backoff:
 		failed, _ := c.FailedAt().Past(now) // with an error the standing would be Unreadable
 		r.Message = fmt.Sprintf("attempt %d failed at %s, and the next one may start at %s", c.RetryCount(), times.FormatTime(failed), times.FormatTime(changes))
@@ -303,7 +303,14 @@ func waitAdvice(s *rotation.Snapshot, p *rotation.Policy, c *rotation.NodeClaim,
 }
 
 // ageNumbers returns the age of a NodeClaim and the age from which it is due.
-func ageNumbers(p *rotation.Policy, c *rotation.NodeClaim, now time.Time) []rotation.NamedValue {
+func ageNumbers(s *rotation.Snapshot, p *rotation.Policy, c *rotation.NodeClaim, now time.Time) []rotation.NamedValue {
+	life := s.LifeOf(c)
+	switch {
+	case life.IsHalfEmpty:
+		return []rotation.NamedValue{{Name: "due because", Value: "an attempt has half emptied it, and tasuki protects it"}}
+	case life.IsKeptFromDrift && p.IsDueToDrift(life):
+		return []rotation.NamedValue{{Name: "due because", Value: "it has drifted, and tasuki protects it from Karpenter"}}
+	}
 	due, rotates := p.DueAfter(c.Life())
 	if !rotates {
 		return nil

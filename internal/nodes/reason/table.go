@@ -426,6 +426,11 @@ var (
 		Meaning: "With `controller.gentleDrains`: evictions do not reach the webhook, so single replicas have gaps when other programs drain their nodes. Rotations go on.",
 		Remedy:  "Check that the controller has a Ready pod, and [open port 9443 for the API server](gentle-drains.md#open-the-port).",
 	})
+	WaitsTooLong = define(Row{
+		Code: "WaitsTooLong", Scope: Warning, NeedsPerson: true,
+		Meaning: "Only in the commands: the rotation of a node could have begun for 30 minutes, and has not. Each cause passes by itself, but they take turns. The node is at risk.",
+		Remedy:  "Run `tasuki explain node NODE` in the window. If busy PodDisruptionBudgets are the cause, turn on the [paced drain](workloads.md#paced-drain), which needs only one open budget at a time.",
+	})
 	SuccessorIsLarger = define(Row{
 		Code: "SuccessorIsLarger", Scope: Warning,
 		Meaning: "Only in `tasuki plan` and `tasuki init`: admission gives the next pod of a workload more than any node of the pool has now. A vertical autoscaler or a LimitRange can do that.",

@@ -50,6 +50,7 @@ var words = map[Code]string{
 	Sweeping:       "tasuki removes old marks",
 
 	RotationFailed:      "an attempt has failed",
+	WaitsTooLong:        "its wait does not end",
 	AttemptsKeepFailing: "attempts keep failing",
 	NodePoolNotReady:    "the NodePool is not Ready",
 	NodePoolNotFound:    "a policy misses its NodePool",

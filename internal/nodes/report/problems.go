@@ -24,6 +24,7 @@ var checks = []func(f facts, known []explain.Problem) []explain.Problem{
 	checkLosses,     // nodes expire
 	checkRisks,      // nodes may expire
 	checkHolds,      // pods hold up nodes
+	checkLongWaits,  // causes that pass take turns
 	checkRequest,    // a node that somebody has asked for cannot begin
 }
 

@@ -22,7 +22,11 @@ func (s *Snapshot) waitingClaims(p *Policy, v PoolSurvey, now time.Time) (waitin
 	if len(s.WithoutStuck(s.Rotations(), now)) > 0 {
 		return nil
 	}
-	due := v.heldUp[:min(len(v.heldUp), mostWaiting)]
+	due := slices.DeleteFunc(slices.Clone(v.heldUp), func(c *NodeClaim) bool {
+		why := s.WhyHeldUp(p, c, now)
+		return why.Code == reason.DrainBlocked && !why.Passes // the plan has that hold, and knows whether it ends in time
+	})
+	due = due[:min(len(due), mostWaiting)]
 	if v.First() != nil && anotherNodeIsBeingRemoved(s, p, nil, now).Applies() {
 		due = slices.Concat(v.candidates[:1], due)
 	}
