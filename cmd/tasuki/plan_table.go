@@ -12,6 +12,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/cli"
 	"github.com/tasuki-io/tasuki/internal/human"
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/report"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
@@ -218,5 +219,8 @@ func writeGaps(out io.Writer, gaps []report.Gap, some func([]string) string) {
 		printf(out, heading)
 		writeWrapped(out, "  ", some(names)+": "+why)
 		heading = ""
+	}
+	if slices.ContainsFunc(gaps, func(g report.Gap) bool { return g.AtAnyHour }) {
+		writeWrapped(out, "  ", "Consolidation can cause such a gap at any hour. To keep it in the window, give the pods the label "+pods.LabelMoveInWindow+"=true.")
 	}
 }

@@ -32,6 +32,11 @@ func writeProtected(out io.Writer, overviews []explain.Overview, now time.Time) 
 			heading = ""
 		}
 	}
+	heading = "\n" + windowPodsHeading + "\n"
+	for _, row := range windowPodRows(overviews) {
+		printf(out, heading+"  %s\n", strings.Join(row, ": "))
+		heading = ""
+	}
 }
 
 func protectedUntil(o explain.Overview, now time.Time) *human.Groups[string] {
@@ -46,10 +51,22 @@ func protectionEnd(n rotation.ProtectedNode, now time.Time) string {
 	switch {
 	case n.IsOver:
 		return "until the controller or tasuki cleanup runs"
-	case len(n.Workloads) > 0:
-		return n.For.Ends() + ", for " + human.Some(n.Workloads, maxPodsInTable)
 	case n.Until.IsZero():
 		return n.For.Ends()
 	}
 	return "for up to " + roughly(n.Until.Sub(now))
+}
+
+const windowPodsHeading = "Workloads that move only in the window"
+
+// windowPodRows names the workloads for which each node is kept.
+func windowPodRows(overviews []explain.Overview) (rows [][]string) {
+	for _, o := range overviews {
+		for _, n := range o.Protected {
+			for _, name := range n.Workloads {
+				rows = append(rows, []string{cmp.Or(o.Mentions.ClaimOf[n.Node], n.Node), name})
+			}
+		}
+	}
+	return rows
 }

@@ -49,6 +49,7 @@ func writeStatusScreen(w io.Writer, status report.Status, now time.Time) error {
 	}
 	s.writeTable("Now", "  ", firstEvents(rotations))
 	s.writeTable(protectedHeading, "  ", firstEvents(protectedRows(overviews, now)))
+	s.writeTable(windowPodsHeading, "  ", firstEvents(windowPodRows(overviews)))
 	writeHalfEmpty(out, overviews)
 	writeGentleDrains(out, overviews)
 	s.writeRemarks("Waiting", waiting)

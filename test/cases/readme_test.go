@@ -25,8 +25,17 @@ var readmeCases = map[string]func(*pool){
 		guarded := p.workload("guarded", 1)
 		budget := guarded.Budget(0)
 		budget.Spec.MaxUnavailable, budget.Spec.MinAvailable = nil, new(intstr.FromInt(1))
-		p.deploy(2, p.workload("plain", 1).Deployment(), guarded.Deployment(), budget)
-		p.rotate(p.adopt())
+		plain := p.workload("plain", 1).Deployment()
+		plain.Spec.Strategy.RollingUpdate = &appsv1.RollingUpdateDeployment{MaxUnavailable: new(intstr.FromInt(1))}
+		p.deploy(2, plain, guarded.Deployment(), budget)
+		u := p.adopt()
+		plan := u.Run("bin/tasuki plan -o json " + p.name)
+		for _, want := range []string{"every release: Deployment " + p.name + `/plain"`, "from consolidation: Deployment " + p.name + `/guarded"`} {
+			if !strings.Contains(plan, want) {
+				p.t.Errorf("the plan lacks %q:\n%s", want, plan)
+			}
+		}
+		p.rotate(u)
 		p.expectFewest(map[string]int{"plain": 1, "guarded": 1})
 		p.expectMoves(2)
 		p.expectGaps()

@@ -128,6 +128,8 @@ func (r *Observer) ReadWorkload(ctx context.Context, key rotation.WorkloadNamed)
 		w.Replicas, w.Ready, selector = wantedReplicas(o.Spec.Replicas), int(o.Status.ReadyReplicas), o.Spec.Selector
 		minReady, available, template.Spec = o.Spec.MinReadySeconds, o.Status.AvailableReplicas, o.Spec.Template.Spec
 		w.WantsHandOver, w.NoSecondPod = o.Annotations[record.AnnotationHandOver] == "true", whyNoSecondPod(o)
+		_, mayMiss := limitsOfUpdate(o, 1)
+		w.ReleaseStopsFirst = mayMiss > 0
 		w.RestartedAt = record.ReadStamp(o.Spec.Template.Annotations, record.AnnotationKubectlRestart).At
 		w.Excused, refusal = excusedOfDeployment(o), cmp.Or(deploymentCondition(o, appsv1.DeploymentReplicaFailure).Message, refusal)
 		if c := deploymentCondition(o, appsv1.DeploymentProgressing); c.Reason == "ReplicaSetCreateError" {

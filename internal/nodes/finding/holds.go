@@ -139,6 +139,9 @@ func (h Hold) options() []string {
 	case !h.Until.IsZero() && IsJob(h.pod):
 		return []string{"let the job end before the node's last window"}
 	case h.Kind == "Pod" && pods.HasDoNotDisrupt(h.pod, h.now):
+		if owned && !pods.MovesInWindow(h.pod) {
+			return []string{"remove " + record.AnnotationDoNotDisrupt + " from the pod and its template (the pod label " + pods.LabelMoveInWindow + "=true keeps it until the window instead)"}
+		}
 		if owned { // else its successor has it again
 			return []string{"remove " + record.AnnotationDoNotDisrupt + " from the pod and its template"}
 		}

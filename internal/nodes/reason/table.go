@@ -431,6 +431,16 @@ var (
 		Meaning: "Only in the commands: the rotation of a node could have begun for 30 minutes, and has not. Each cause passes by itself, but they take turns. The node is at risk.",
 		Remedy:  "Run `tasuki explain node NODE` in the window. If busy PodDisruptionBudgets are the cause, turn on the [paced drain](workloads.md#paced-drain), which needs only one open budget at a time.",
 	})
+	GapInEveryRelease = define(Row{
+		Code: "GapInEveryRelease", Scope: Warning,
+		Meaning: "Only in `tasuki plan` and `tasuki init`: a Deployment has one replica, and its rolling update has `maxUnavailable: 1`. Kubernetes stops the old pod before the new one is ready.",
+		Remedy:  "Set `maxUnavailable` of its strategy to 0, or remove it.",
+	})
+	BudgetStopsConsolidation = define(Row{
+		Code: "BudgetStopsConsolidation", Scope: Warning,
+		Meaning: "Only in `tasuki plan` and `tasuki init`: a single replica has a PodDisruptionBudget with `minAvailable: 1`. tasuki can move it, but Karpenter never consolidates its node.",
+		Remedy:  "Add a replica. Or remove the budget, and use [gentle drains](gentle-drains.md) or [the label](applications.md#keep-the-gap-in-the-window).",
+	})
 	SuccessorIsLarger = define(Row{
 		Code: "SuccessorIsLarger", Scope: Warning,
 		Meaning: "Only in `tasuki plan` and `tasuki init`: admission gives the next pod of a workload more than any node of the pool has now. A vertical autoscaler or a LimitRange can do that.",

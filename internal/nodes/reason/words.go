@@ -93,6 +93,8 @@ var topics = map[Code]string{
 	RotationSpansNextWindow:               "a rotation can reach the next window",
 	ShortLead:                             "a node expires too soon",
 	PodStaysHandedOver:                    "a pod stays handed over",
+	GapInEveryRelease:                     "a gap in every release",
+	BudgetStopsConsolidation:              "a budget stops consolidation",
 	SuccessorIsLarger:                     "a new pod is larger",
 	WebhookNotReached:                     "evictions do not reach the webhook",
 	SuccessorNotTried:                     "a new pod was not tried",

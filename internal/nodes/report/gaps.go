@@ -15,6 +15,8 @@ type Gap struct {
 	Workload string `json:"workload"`
 	Why      string `json:"why"`
 	Remedy   string `json:"remedy,omitempty"`
+	// Consolidation can cause this gap at any hour, because the pods lack the label noderotation.io/move-in-window.
+	AtAnyHour bool `json:"atAnyHour,omitempty"`
 }
 
 // fatesIn returns the gaps that the replacement of each node would cause now, and the Deployments that would run two pods.
@@ -31,7 +33,8 @@ func fatesIn(s *rotation.Snapshot, now time.Time) (gaps []Gap, twoPods []string)
 			if gap.Cause == workload.NoRight && s.ChartMovesPods {
 				remedy = finding.RestoreRights
 			}
-			gaps = append(gaps, Gap{gap.Workload.String(), gap.Why(), remedy})
+			hasLabel := slices.Contains(s.WindowWorkloads[c.NodeName], gap.Workload)
+			gaps = append(gaps, Gap{gap.Workload.String(), gap.Why(), remedy, !hasLabel})
 		}
 		for _, w := range fates.TwoPods() {
 			twoPods = append(twoPods, w.String())

@@ -40,6 +40,8 @@ type State struct {
 	WantsHandOver bool  // the owner of a Deployment asks for that, whatever the policy says (N-180)
 	NoSecondPod   Cause // why two of its pods must not run together
 
+	ReleaseStopsFirst bool // the rolling update of a Deployment with one replica may end the old pod before the new one is ready
+
 	RestartedAt time.Time // of a Deployment, as its pod template says
 
 	Refused pods.Successor // of a ReplicaSet or a Deployment: what a quota or admission says to its new pod
