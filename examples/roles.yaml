@@ -52,6 +52,14 @@ rules:
   resources: [leases]
   resourceNames: [tasuki-controller]
   verbs: [get]
+# To say whether the controller has a right without its admission policy.
+- apiGroups: [admissionregistration.k8s.io]
+  resources: [validatingadmissionpolicies, validatingadmissionpolicybindings]
+  resourceNames: [tasuki-restarts-only, tasuki-dry-runs-only, tasuki-certificates-only]
+  verbs: [get]
+- apiGroups: [authorization.k8s.io]
+  resources: [subjectaccessreviews]
+  verbs: [create]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole

@@ -441,6 +441,11 @@ var (
 		Meaning: "Only in `tasuki plan` and `tasuki init`: a single replica has a PodDisruptionBudget with `minAvailable: 1`. tasuki can move it, but Karpenter never consolidates its node.",
 		Remedy:  "Add a replica. Or remove the budget, and use [gentle drains](gentle-drains.md) or [the label](applications.md#keep-the-gap-in-the-window).",
 	})
+	RightWithoutPolicy = define(Row{
+		Code: "RightWithoutPolicy", Scope: Warning, NeedsPerson: true,
+		Meaning: "Only in the commands: the controller has a right that is safe only with an admission policy of the chart, and that policy is not in force. A failed installation can leave that.",
+		Remedy:  "Run `helm upgrade` again until it succeeds, or uninstall tasuki.",
+	})
 	SuccessorIsLarger = define(Row{
 		Code: "SuccessorIsLarger", Scope: Warning,
 		Meaning: "Only in `tasuki plan` and `tasuki init`: admission gives the next pod of a workload more than any node of the pool has now. A vertical autoscaler or a LimitRange can do that.",

@@ -51,6 +51,7 @@ var words = map[Code]string{
 
 	RotationFailed:      "an attempt has failed",
 	WaitsTooLong:        "its wait does not end",
+	RightWithoutPolicy:  "a right lacks its policy",
 	AttemptsKeepFailing: "attempts keep failing",
 	NodePoolNotReady:    "the NodePool is not Ready",
 	NodePoolNotFound:    "a policy misses its NodePool",

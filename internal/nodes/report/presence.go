@@ -24,10 +24,11 @@ const maxSilence = 30 * time.Second
 
 // presence is what a command can find out about the controller (N-124). If it is zero, nothing shows whether one runs.
 type presence struct {
-	runs    bool
-	absence string // what shows that none runs
-	fault   string // why the one that holds the lease cannot work
-	webhook cluster.WebhookPath
+	runs      bool
+	absence   string // what shows that none runs
+	fault     string // why the one that holds the lease cannot work
+	webhook   cluster.WebhookPath
+	unguarded string // the rights that it has without their admission policies
 }
 
 // whyNoController returns what shows that no controller runs. It returns "" if one runs, or if the user cannot find out.
@@ -39,6 +40,7 @@ func (i *Inspector) whyNoController(ctx context.Context, o Objects) string {
 // because it may be unable to say that in the status of their policies.
 func (o Objects) findController(ctx context.Context, from client.Reader, pools []pool, namespace string, now time.Time) presence {
 	found := o.findSignsOfLife(ctx, from, namespace, now)
+	found.unguarded = cluster.WhyRightsAreUnguarded(ctx, from, o.namespaceOr(namespace))
 	found.webhook = cluster.FindWebhookPath(ctx, from, o.published())
 	for _, p := range pools {
 		if p.Governance.Policy != nil {
@@ -96,6 +98,9 @@ func controllerProblems(s *rotation.Snapshot, c presence, now time.Time) (all []
 	}
 	if c.absence != "" && (p != nil || len(s.Rotations()) > 0) {
 		all = append(all, explain.NewProblem(s.NodePool.Name, explain.NothingRotates, rotation.Reason{Code: reason.NoController, Message: c.absence}))
+	}
+	if c.unguarded != "" {
+		all = append(all, explain.NewProblem(s.NodePool.Name, explain.Hindered, rotation.Reason{Code: reason.RightWithoutPolicy, Message: c.unguarded}))
 	}
 	if c.webhook.WhyBroken != "" && p != nil {
 		all = append(all, explain.NewProblem(s.NodePool.Name, explain.Hindered, rotation.Reason{Code: reason.WebhookNotReached, Message: c.webhook.WhyBroken}))

@@ -3,6 +3,7 @@ package report
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -64,6 +65,9 @@ func (i *Inspector) Status(ctx context.Context, names []string) (Status, error) 
 		addLastExpiry(&o, past.Entries)
 		o.Assessment = explain.Assess(controllerProblems(p.Snapshot, controller, now), o.Problems)
 		out = append(out, o)
+	}
+	if len(out) == 0 && controller.unguarded != "" { // no row can show it
+		return Status{}, fmt.Errorf("%s: run helm upgrade again, or uninstall tasuki", controller.unguarded)
 	}
 	if !i.LookAhead {
 		return Status{Rows: out}, nil
