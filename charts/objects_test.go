@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	corev1 "k8s.io/api/core/v1"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -84,6 +85,12 @@ func read(t *testing.T, manifests string) (out []*unstructured.Unstructured) {
 		typed, _, err := strict.Decode(document, nil, nil)
 		if err != nil {
 			t.Fatalf("%v\n%s", err, document)
+		}
+		if list, isList := typed.(*corev1.List); isList {
+			for _, item := range list.Items {
+				out = append(out, read(t, string(item.Raw))...)
+			}
+			continue
 		}
 		o := &unstructured.Unstructured{}
 		if o.Object, err = runtime.DefaultUnstructuredConverter.ToUnstructured(typed); err != nil {

@@ -104,7 +104,10 @@ var settings = []struct{ values, object, path, want string }{
 	{`controller: {maxRotations: 0}`, controller, container + "args[6]}", "--max-rotations=0"},
 	{`controller: {restartNamespaces: [a, b]}`, controller, container + "args[7]}", "--restart-namespaces=a,b"},
 	{`controller: {movePods: true}`, controller, container + "args[7]}", "--restart-namespaces=*"},
-	{`controller: {movePods: true}`, "ClusterRole tasuki-controller", `{.rules[?(@.verbs[0]=="patch")].resources}`, `["pods"]`},
+	{`controller: {movePods: true}`, "ClusterRole tasuki-restarts-only", `{.rules[*]['resources', 'verbs']}`, `["pods"] ["patch"]`},
+	{`controller: {movePods: true}`, "ClusterRole tasuki-dry-runs-only", `{.rules[*]['resources', 'verbs']}`, `["pods"] ["create"]`},
+	{`controller: {movePods: true}`, "ClusterRole tasuki-controller", `{.rules[?(@.resources[0]=="pods")].verbs}`, `["get","list","watch"]`},
+	{gentle, "ClusterRole tasuki-certificates-only", `{.rules[*]['resourceNames', 'verbs']}`, `["tasuki-gentle-drains"] ["patch"]`},
 	{`controller: {movePods: true}`, "ValidatingAdmissionPolicyBinding tasuki-dry-runs-only", "{.spec.validationActions}", `["Deny"]`},
 	{`controller: {movePods: true}`, "ValidatingAdmissionPolicyBinding tasuki-restarts-only", "{.spec.validationActions}", `["Deny"]`},
 	{`controller: {movePods: true}`, "ValidatingWebhookConfiguration tasuki-gentle-drains", "", absent},
@@ -113,7 +116,7 @@ var settings = []struct{ values, object, path, want string }{
 	{`controller: {movePods: true}`, "ClusterRole tasuki-controller", `{.rules[?(@.apiGroups[0]=="admissionregistration.k8s.io")].verbs}`, ""},
 	{gentle, controller, container + "args[8]} " + container + "ports[2].containerPort}", "--gentle-drains 9443"},
 	{gentle, "ValidatingWebhookConfiguration tasuki-gentle-drains", "{.webhooks[0]['failurePolicy', 'timeoutSeconds']} {.webhooks[0].clientConfig.service.path}", "Ignore 5 /evictions"},
-	{gentle, "ClusterRole tasuki-controller", `{.rules[?(@.apiGroups[0]=="admissionregistration.k8s.io")]['resourceNames', 'verbs']}`, `["tasuki-gentle-drains"] ["get","watch","patch"]`},
+	{gentle, "ClusterRole tasuki-controller", `{.rules[?(@.apiGroups[0]=="admissionregistration.k8s.io")]['resourceNames', 'verbs']}`, `["tasuki-gentle-drains"] ["get","watch"]`},
 	{gentle, "ValidatingAdmissionPolicyBinding tasuki-certificates-only", "{.spec.validationActions}", `["Deny"]`},
 	{`{networkPolicy: {enabled: true}, metrics: {enabled: false}, ` + gentle + `}`, policy, "{.spec.ingress[*].ports[*].port}", "webhook"},
 	{`controller: {allowEvictions: true}`, "ClusterRole tasuki-controller", `{.rules[?(@.resources[0]=="pods/eviction")].verbs}`, `["create"]`},
@@ -417,7 +420,7 @@ agent: {enabled: true, config: x, secret: etcd}
 ` + onePolicy
 
 func TestLint(t *testing.T) {
-	for name, values := range map[string]string{"defaults": "{}", "everything": everything} {
+	for name, values := range map[string]string{"defaults": "{}", "everything": everything, "gentle": gentle} {
 		t.Run(name, func(t *testing.T) {
 			file := valuesFile(t)
 			if err := os.WriteFile(file, []byte(values), 0o600); err != nil {

@@ -18,6 +18,7 @@ var variantsIn = map[string]variants{
 		"TestRotationsWithRandomKills":                {"TestReadmeControllerIsKilledAtRandom"},
 		"TestReadmeLeaderIsKilled":                    {"TestLeaderChangesDuringARotation/killed"},
 		"TestLeaderChangesDuringARotation/paused":     {"TestLeaderChangesDuringARotation/stopped"},
+		"TestIncompleteInstallationIsNamed":           {"TestNoRightWithoutItsPolicy"},
 		"TestAPIServerFailsOften":                     {"TestAPIServerIsDownForAMinute", "TestCachesAreLate"},
 		"TestManualUpgradesEachRelease/863c0d51":      under("TestManualUpgradesEachRelease", "264b255", "b699267", "6a356932", "f2e8790d", "d492a874"), // the oldest stays, too
 

@@ -19,12 +19,13 @@
 {{- end }}
 # Whoever may patch a pod can change its image. This leaves the controller only the hand-over and its undo. It names the fields that may
 # differ, so it also covers those of a later Kubernetes.
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicy
-metadata:
-  name: tasuki-restarts-only
-  labels: {{- include "tasuki.labels" "controller" | nindent 4 }}
-spec:
+{{ include "tasuki.guardedRight" (dict "chart" . "name" "tasuki-restarts-only" "component" "controller" "rule" `{apiGroups: [""], resources: [pods], verbs: [patch]}`) }}
+---
+# Whoever may create a pod can read the Secrets of its namespace. This leaves the controller only the dry run, outside of its own namespace.
+{{ include "tasuki.guardedRight" (dict "chart" . "name" "tasuki-dry-runs-only" "component" "controller" "rule" `{apiGroups: [""], resources: [pods], verbs: [create]}`) }}
+{{- end }}
+
+{{- define "tasuki-restarts-only" }}
   failurePolicy: Fail
   matchConstraints:
     resourceRules:
@@ -83,21 +84,9 @@ spec:
       size(variables.managers) > 0 && ["f:ownerReferences", "f:annotations"].exists(k, e.?fieldsV1[?"f:metadata"][?k].hasValue()) ||
       e.operation == "Update" && variables.managers.exists(m, m.manager == "ancient-changes"))
     message: tasuki-controller may change only who controls a pod, and not who owns other fields
----
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicyBinding
-metadata:
-  name: tasuki-restarts-only
-  labels: {{- include "tasuki.labels" "controller" | nindent 4 }}
-spec: {policyName: tasuki-restarts-only, validationActions: [Deny]}
----
-# Whoever may create a pod can read the Secrets of its namespace. This leaves the controller only the dry run, outside of its own namespace.
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicy
-metadata:
-  name: tasuki-dry-runs-only
-  labels: {{- include "tasuki.labels" "controller" | nindent 4 }}
-spec:
+{{- end }}
+
+{{- define "tasuki-dry-runs-only" }}
   failurePolicy: Fail
   matchConstraints:
     resourceRules:
@@ -109,11 +98,4 @@ spec:
   - expression: request.namespace == "{{ .Release.Namespace }}" || has(request.dryRun) && request.dryRun
     message: tasuki-controller may create a pod here only as a dry run
     reason: Forbidden
----
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicyBinding
-metadata:
-  name: tasuki-dry-runs-only
-  labels: {{- include "tasuki.labels" "controller" | nindent 4 }}
-spec: {policyName: tasuki-dry-runs-only, validationActions: [Deny]}
 {{- end }}

@@ -34,19 +34,17 @@ webhooks:
     expression: request.userInfo.username != "{{ $controller }}" || request.name == "tasuki-gentle-drains-probe"
 ---
 # Whoever may patch a webhook can send all Secrets to another URL. This leaves the controller only the certificates.
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicy
-metadata:
-  name: tasuki-certificates-only
-  labels: {{- include "tasuki.labels" "webhook" | nindent 4 }}
-spec:
+{{ include "tasuki.guardedRight" (dict "chart" . "name" "tasuki-certificates-only" "component" "webhook" "rule" `{apiGroups: [admissionregistration.k8s.io], resources: [validatingwebhookconfigurations], resourceNames: [tasuki-gentle-drains], verbs: [patch]}`) }}
+{{- end }}
+
+{{- define "tasuki-certificates-only" }}
   failurePolicy: Fail
   matchConstraints:
     resourceRules:
     - {apiGroups: [admissionregistration.k8s.io], apiVersions: ["*"], operations: [CREATE, UPDATE], resources: [validatingwebhookconfigurations]}
   matchConditions:
   - name: is-the-controller
-    expression: request.userInfo.username == "{{ $controller }}"
+    expression: request.userInfo.username == "system:serviceaccount:{{ .Release.Namespace }}:tasuki-controller"
   variables:
   - {name: new, expression: dyn(object)}
   - {name: old, expression: dyn(oldObject)}
@@ -62,11 +60,4 @@ spec:
       size(variables.new.metadata.?managedFields.orValue([])) > 0 &&
       e.?fieldsV1[?"f:webhooks"][?'k:{"name":"evictions.noderotation.io"}'][?"f:clientConfig"][?"f:caBundle"].hasValue())
     message: tasuki-controller may change only {{ $only }}, and not who owns other fields
----
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicyBinding
-metadata:
-  name: tasuki-certificates-only
-  labels: {{- include "tasuki.labels" "webhook" | nindent 4 }}
-spec: {policyName: tasuki-certificates-only, validationActions: [Deny]}
 {{- end }}

@@ -29,21 +29,17 @@ rules:
   resources: [poddisruptionbudgets]
   verbs: [list]
 {{- if .Values.controller.movePods }}
-# The hand-over of a single replica, and the dry run of a successor. admission.yaml allows nothing else.
-- apiGroups: [""]
-  resources: [pods]
-  verbs: [patch, create]
-# Whether a second pod has room.
+# Whether a second pod has room. admission.yaml grants the hand-over, and the dry run of a successor.
 - apiGroups: [""]
   resources: [resourcequotas]
   verbs: [list]
 {{- end }}
 {{- if .Values.controller.gentleDrains }}
-# The certificate of the webhook. gentle-drains.yaml allows nothing else.
+# The certificate of the webhook. gentle-drains.yaml grants the right to write it.
 - apiGroups: [admissionregistration.k8s.io]
   resources: [validatingwebhookconfigurations]
   resourceNames: [tasuki-gentle-drains]
-  verbs: [get, watch, patch]
+  verbs: [get, watch]
 {{- end }}
 {{- if or .Values.controller.movePods .Values.controller.allowEvictions }}
 # The paced drain.

@@ -117,6 +117,7 @@ func Run(ctx context.Context, config *rest.Config, o Options) error {
 	if err := r.inheritFromOwnPod(ctx, host, o.PlaceholderOwnImage); err != nil {
 		return err
 	}
+	movesPods := slices.Contains(o.HandOverNamespaces, rotation.AllNamespaces)
 	if err := r.checkCluster(ctx); err != nil {
 		return err
 	}
@@ -184,6 +185,9 @@ func Run(ctx context.Context, config *rest.Config, o Options) error {
 		mgr.AddHealthzCheck("ping", healthz.Ping),
 		fillCaches(ctx, mgr),
 	)
+	if err == nil && movesPods && !slices.Contains(r.HandOverNamespaces, rotation.AllNamespaces) {
+		err = mgr.Add(manager.RunnableFunc(r.awaitLateRight))
+	}
 	if err != nil {
 		return fmt.Errorf("set up the controller: %w", err)
 	}

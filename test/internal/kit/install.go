@@ -72,11 +72,12 @@ func (c *Cluster) awaitChart(ctx context.Context) (err error) {
 	if err := c.routeWebhook(ctx); err != nil {
 		return err
 	}
-	var binding rbacv1.ClusterRoleBinding
-	if err := c.Client.Get(ctx, client.ObjectKey{Name: key.Name}, &binding); err != nil {
-		return err
+	var bindings rbacv1.ClusterRoleBindingList
+	err = c.Client.List(ctx, &bindings, client.MatchingLabels{"app.kubernetes.io/name": "tasuki"})
+	for i := range bindings.Items {
+		err = errors.Join(err, lab.WaitForRights(ctx, c.Client, &bindings.Items[i]))
 	}
-	return lab.WaitForRights(ctx, c.Client, &binding)
+	return err
 }
 
 // StartController starts a controller with the chart's account and arguments, and then these. The kubeconfig may be empty, or lead to a proxy.

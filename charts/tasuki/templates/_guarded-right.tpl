@@ -1,0 +1,40 @@
+{{- /*
+A right of the controller that is safe only with its admission policy. The template with the same name has the spec of that policy.
+Helm applies roles first and policies last, so a failed upgrade would leave the right alone. But it keeps the order inside a List.
+Argo CD goes by the wave instead.
+*/}}
+{{- define "tasuki.guardedRight" -}}
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: {{ .name }}
+  labels: {{- include "tasuki.labels" .component | nindent 4 }}
+rules:
+- {{ .rule }}
+---
+apiVersion: v1
+kind: List
+items:
+- apiVersion: admissionregistration.k8s.io/v1
+  kind: ValidatingAdmissionPolicy
+  metadata:
+    name: {{ .name }}
+    labels: {{- include "tasuki.labels" .component | nindent 6 }}
+    annotations: {argocd.argoproj.io/sync-wave: "-1"}
+  spec: {{- include .name .chart | trimPrefix "\n" | nindent 2 }}
+- apiVersion: admissionregistration.k8s.io/v1
+  kind: ValidatingAdmissionPolicyBinding
+  metadata:
+    name: {{ .name }}
+    labels: {{- include "tasuki.labels" .component | nindent 6 }}
+    annotations: {argocd.argoproj.io/sync-wave: "-1"}
+  spec: {policyName: {{ .name }}, validationActions: [Deny]}
+- apiVersion: rbac.authorization.k8s.io/v1
+  kind: ClusterRoleBinding
+  metadata:
+    name: {{ .name }}
+    labels: {{- include "tasuki.labels" .component | nindent 6 }}
+  roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: {{ .name }}}
+  subjects:
+  - {kind: ServiceAccount, name: tasuki-controller, namespace: {{ .chart.Release.Namespace | quote }}}
+{{- end }}

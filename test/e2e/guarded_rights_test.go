@@ -1,0 +1,38 @@
+package e2e
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/tasuki-io/tasuki/test/lab"
+)
+
+// A quota makes an upgrade fail at the Service of the webhook, after the roles and before the admission policies.
+func TestNoRightWithoutItsPolicy(t *testing.T) {
+	const ns = lab.ControllerNamespace
+	const upgrade = "helm upgrade tasuki charts/tasuki -n " + ns + " --reset-then-reuse-values --set controller.movePods=true,controller.gentleDrains=true"
+	const createPod = "kubectl --as " + lab.ControllerUser + " -n kube-system run extra --image example.test/idle:1"
+	i := newInstaller(t)
+	i.installRelease("d492a874")
+	i.run("kubectl -n %s create quota objects --hard services=1", ns)
+	i.await("kubectl get quota objects -n "+ns, "1/1", true)
+	if _, err := i.try(upgrade); err == nil {
+		t.Fatal("the upgrade has not failed")
+	}
+	if out, _ := i.try(createPod); !strings.Contains(out, "cannot create resource") {
+		t.Fatalf("after a failed upgrade: %s", out)
+	}
+
+	i.run("kubectl -n %s delete quota objects", ns)
+	i.run(upgrade)
+	i.await(createPod, "only as a dry run", true)
+	const alarm = "tasuki-dry-runs-only"
+	i.await("tasuki status", alarm, false)
+	i.run("kubectl delete validatingadmissionpolicybinding " + alarm)
+	i.await("tasuki status", alarm, true)
+	i.run("kubectl apply -f %s", i.file(`---
+{apiVersion: karpenter.sh/v1, kind: NodePool, metadata: {name: other}, spec: {limits: {cpu: "0"},
+  template: {spec: {requirements: [], nodeClassRef: {group: karpenter.kwok.sh, kind: KWOKNodeClass, name: default}}}}}`))
+	i.await("tasuki status -o json", "RightWithoutPolicy", true)
+	i.await("tasuki status -o json", `"needsPerson": true`, true)
+}
