@@ -221,7 +221,7 @@ func (f *forecast) makeNodeReady(c *simulatedClaim) {
 		}
 		f.nodes[c.Name] = n
 	}
-	c.Ready = true
+	c.Ready, c.NodeName = true, cmp.Or(c.NodeName, c.nodes[0])
 	f.recheckClaim(c)
 	n := f.nodes[c.nodes[0]]
 	n.Ready, n.Down = true, false

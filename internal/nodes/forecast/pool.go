@@ -97,7 +97,13 @@ func withoutTemporaryProblems(s rotation.Snapshot, down recovering, now time.Tim
 			s.Nodes[name] = n
 		}
 	}
-	surges := expectedSurges(s.Underway(s.Rotations(), now))
+	underway := s.Underway(s.Rotations(), now)
+	surges := expectedSurges(underway)
+	for i, r := range underway {
+		if s.PlaceholderOf(r.Claim) == nil { // resumeRotation lets no node start for it
+			surges[i] = nil
+		}
+	}
 	for i := range s.NodeClaims {
 		c := &s.NodeClaims[i]
 		standing, _, _ := s.StandingOf(s.Governance.Policy, c, now)

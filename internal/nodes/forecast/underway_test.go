@@ -6,6 +6,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
@@ -52,5 +53,19 @@ func TestHandOversCountOnceInARotation(t *testing.T) {
 		if got := Forecast(w.Snapshot, w.Now, w.Now.Add(Day))[1].Start.Sub(start); got != want {
 			t.Errorf("with a hand-over after %s: %s, want %s", handedOver, got, want)
 		}
+	}
+}
+
+// A busy Karpenter has not yet written the new Node into its NodeClaim, and the first placeholder has made room for a successor.
+func TestSurgeWithALateStatusIsNotLost(t *testing.T) {
+	w := NewPoolWithDueNodes(t, 1, 1)
+	w.SurgeFor(StartGroup(t, w)[0])
+	w.AnnotateClaim("blue-0", record.AnnotationSurgeClaim, "blue-0-new", record.AnnotationFirstHandOver, times.FormatTime(w.Now))
+	w.Placeholders[0].Name = placeholder.FurtherPrefix + "second"
+	surge := w.ClaimNamed("blue-0-new")
+	surge.NodeName, surge.Ready = "", false
+	turns := Forecast(w.Snapshot, w.Now, w.Now.Add(30*Day))
+	if CountLost(turns) > 0 || !turns[0].Start.Equal(w.Now) {
+		t.Errorf("the forecast is %+v", turns)
 	}
 }

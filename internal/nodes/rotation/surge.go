@@ -306,7 +306,7 @@ func (r *Underway) recordedSurges() (hosts []Node, unusable string) {
 	if surge == nil {
 		return nil, "the new node is gone"
 	}
-	host, ok := r.Pool.Nodes[surge.NodeName]
+	host, ok := r.Pool.Nodes[cmp.Or(surge.NodeName, r.Pool.FirstNodeOf(surge))] // a busy Karpenter names the Node late
 	if !ok {
 		return nil, "the new node is gone"
 	}
