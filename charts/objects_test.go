@@ -82,15 +82,16 @@ func read(t *testing.T, manifests string) (out []*unstructured.Unstructured) {
 		if content.Find(document) == nil {
 			continue
 		}
-		typed, _, err := strict.Decode(document, nil, nil)
-		if err != nil {
-			t.Fatalf("%v\n%s", err, document)
-		}
-		if list, isList := typed.(*corev1.List); isList {
+		var list corev1.List
+		if utilyaml.Unmarshal(document, &list) == nil && list.Kind == "List" {
 			for _, item := range list.Items {
 				out = append(out, read(t, string(item.Raw))...)
 			}
 			continue
+		}
+		typed, _, err := strict.Decode(document, nil, nil)
+		if err != nil {
+			t.Fatalf("%v\n%s", err, document)
 		}
 		o := &unstructured.Unstructured{}
 		if o.Object, err = runtime.DefaultUnstructuredConverter.ToUnstructured(typed); err != nil {

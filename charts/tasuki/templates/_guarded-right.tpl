@@ -14,6 +14,7 @@ rules:
 ---
 apiVersion: v1
 kind: List
+metadata: {name: {{ .name }}} # only for helm lint
 items:
 - apiVersion: admissionregistration.k8s.io/v1
   kind: ValidatingAdmissionPolicy
