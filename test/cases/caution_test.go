@@ -56,7 +56,7 @@ func BenchmarkOutageOfCaution(b *testing.B) {
 		}
 	}
 	var good atomic.Int64
-	for batch := range slices.Chunk(draws, drawsInLab*labsAtOnce) { // no draw waits for consolidation, so they share one lab
+	for batch := range slices.Chunk(draws, drawsInLab) {
 		t := &lifetime{TB: b}
 		c := startCluster(t, false)
 		var all sync.WaitGroup
