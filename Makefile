@@ -14,7 +14,7 @@ export TASUKI_SLOW_TESTS := 1
 
 .DEFAULT_GOAL := build
 .PHONY: help build install simulator demo demo-addresses demo-capture demo-gateway lab lint generate verify alerts image release \
-	check compile test test-small test-only test-short test-all test-rest test-large test-journey test-karpenters test-aws test-race test-release test-demos test-benchmarks test-variants test-long \
+	check compile test test-small test-only test-short test-all test-rest test-large soak test-journey test-karpenters test-aws test-race test-release test-demos test-benchmarks test-variants test-long \
 	test-busy-benchmarks test-waiting-benchmarks test-failover-benchmark bench bench-outcome bench-large-pool bench-adverse-pools bench-twins bench-platform bench-days bench-drains bench-outage bench-prepull bench-scale bench-agent bench-failover bench-seize chaos-capture clean
 
 help: ## list the targets
@@ -105,6 +105,9 @@ compile:
 	$(GO) -C test/lab/tools list -export tool ./... >/dev/null
 	GOOS=js GOARCH=wasm $(GO) list -trimpath -export ./internal/nodes/page/wasm >/dev/null
 	CGO_ENABLED=1 $(GO) list -race -test -export $(RACED) >/dev/null
+
+soak: ## send requests through rotations, consolidations, a crash and upgrades, on real kubelets (needs root; an hour)
+	$(CHECK_SKIPS) $(GO) test ./test/journey -run '^$$' -bench Soak -benchtime 1x -timeout 0 $(SOAK_FLAGS)
 
 test-journey: ## follow the manual on real kubelets (needs root)
 	@$(subst standard-quiet,standard-verbose,$(TEST)) ./test/journey
@@ -238,14 +241,14 @@ bench-twins: ## let tasuki and Karpenter's drift replace the nodes of random clu
 bench-platform: ## replace the nodes of ordinary clusters with the commands of the README, and with drift (an hour)
 	$(CHECK_SKIPS) $(GO) test ./test/platform -run '^$$' -bench Platform -benchtime 1x -timeout 180m $(PLATFORM_FLAGS)
 
-bench-days: ## let Karpenter consolidate ordinary clusters for three days, with and without gentleDrains (an hour)
+bench-days: ## count the gaps and the price of a week, with tasuki and with Karpenter alone (over an hour)
 	$(CHECK_SKIPS) $(GO) test ./test/platform -run '^$$' -bench Days -benchtime 1x -timeout 180m $(PLATFORM_FLAGS)
 
 bench-drains: ## drain 40 drawn nodes with and without gentleDrains, and compare every pod (12 minutes)
 	$(CHECK_SKIPS) $(GO) test ./test/cases -run '^$$' -bench Drains -benchtime 1x -timeout 60m $(DRAINS_FLAGS)
 
-bench-outage: ## rotate 40 pools that each have a workload that cannot start again (15 minutes)
-	$(CHECK_SKIPS) $(GO) test ./test/cases -run '^$$' -bench Outage -benchtime 1x -timeout 60m $(OUTAGE_FLAGS)
+bench-outage: ## rotate 40 pools that each have a workload that cannot start again, and 40 healthy ones (40 minutes)
+	$(CHECK_SKIPS) $(GO) test ./test/cases -run '^$$' -bench Outage -benchtime 1x -timeout 120m $(OUTAGE_FLAGS)
 
 bench-prepull: ## compare prePull with Karpenter's drift, on real kubelets and a slow registry (needs root)
 	$(CHECK_SKIPS) $(GO) test ./test/journey -v -run '^$$' -bench PrePull -benchtime 1x -timeout 30m

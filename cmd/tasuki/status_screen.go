@@ -113,9 +113,7 @@ func writeGentleDrains(out io.Writer, overviews []explain.Overview) {
 	for _, o := range overviews {
 		pools[o.GentleDrains] = append(pools[o.GentleDrains], o.NodePool)
 	}
-	if len(pools[explain.Working]) > 0 {
-		printf(out, "\nGentle drains work: the dry run of an eviction has reached the webhook.\n")
-	}
+	writeWorkingWebhook(out, overviews)
 	if len(pools[explain.NotInPolicy]) > 0 {
 		printf(out, "\nSingle replicas in %s still have gaps when others drain their nodes. Their policy needs a surge and surge.restartSingleReplicas.\n", human.Some(pools[explain.NotInPolicy], 3))
 	}

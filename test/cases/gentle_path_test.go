@@ -6,6 +6,9 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/tasuki-io/tasuki/test/internal/kit"
 )
@@ -24,6 +27,8 @@ func TestGentleDrainsAlone(t *testing.T) {
 		{"idle", probesAreNotRejected},
 		{"consolidation", consolidationDeletes},
 		{"silent-port", portIsSilent},
+		{"rewritten", evictionsAreRewritten},
+		{"stopped", everythingIsStopped},
 	} {
 		t.Run(step.name, func(t *testing.T) { step.play(c.newPool(t, step.name)) })
 	}
@@ -53,4 +58,26 @@ func portIsSilent(p *pool) {
 	p.awaitPods(3)
 	p.expectNoTrace()
 	kit.Must(p.t, p.SendEvictionsTo(p.t.Context(), p.WebhookPort))
+}
+
+func evictionsAreRewritten(p *pool) {
+	p.Apply(p.t, kit.Pool(p.name))
+	u := p.govern()
+	for _, o := range p.load(p.t, "drains/rewritten-evictions").objects {
+		p.Apply(p.t, o)
+		defer func() { kit.Must(p.t, p.Client.Delete(p.t.Context(), o)) }()
+	}
+	status := u.Run("bin/tasuki status " + p.name)
+	if strings.Contains(status, "Gentle drains work") || !strings.Contains(status, "slow-exit") {
+		p.t.Errorf("status has no reservation:\n%s", status)
+	}
+}
+
+func everythingIsStopped(p *pool) {
+	p.deploy(1, p.workload("web", 1).Deployment())
+	u := p.govern()
+	u.Run(u.Readme("kubectl delete validatingwebhookconfiguration"))
+	time.Sleep(5 * time.Second) // the API server has a cache
+	p.cordon(p.podOf("web").Spec.NodeName, true)
+	kit.Must(p.t, p.evict(p.podOf("web"), metav1.DeleteOptions{}))
 }

@@ -464,6 +464,8 @@ type Overview struct {
 
 	GentleDrains GentleDrains `json:"gentleDrains,omitempty"` // only with controller.gentleDrains: working, notReached or notInPolicy
 
+	GentleDrainsReservation string `json:"gentleDrainsReservation,omitempty"` // why they may not work for every pod
+
 	Assessment // that of a plan of 30 days
 	Conclusion
 

@@ -62,6 +62,9 @@ func (i *Inspector) Status(ctx context.Context, names []string) (Status, error) 
 			waitForController(o.Rotation, o.OtherRotations)
 		}
 		o.GentleDrains = gentleDrainsUnder(p.Governance.Policy, controller.webhook)
+		if o.GentleDrains == explain.Working {
+			o.GentleDrainsReservation = controller.webhook.Reservation
+		}
 		addLastExpiry(&o, past.Entries)
 		o.Assessment = explain.Assess(controllerProblems(p.Snapshot, controller, now), o.Problems)
 		out = append(out, o)
