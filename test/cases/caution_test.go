@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sync/errgroup"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
@@ -56,22 +57,28 @@ func BenchmarkOutageOfCaution(b *testing.B) {
 		}
 	}
 	var good atomic.Int64
+	var labs errgroup.Group
+	labs.SetLimit(labsAtOnce)
 	for batch := range slices.Chunk(draws, drawsInLab) {
-		t := &lifetime{TB: b}
-		c := startCluster(t, false)
-		var all sync.WaitGroup
-		for i, h := range batch {
-			all.Go(func() {
-				faults := h.play(c.newPool(t, fmt.Sprint("healthy", i)))
-				fmt.Printf("%2d  %-17s  %-14s  faults: %v\n", i, h.neighbour, h.kind, faults)
-				if len(faults) == 0 {
-					good.Add(1)
-				}
-			})
-		}
-		all.Wait()
-		t.end()
+		labs.Go(func() error {
+			t := &lifetime{TB: b}
+			defer t.end()
+			c := startCluster(t, false)
+			var all sync.WaitGroup
+			for i, h := range batch {
+				all.Go(func() {
+					faults := h.play(c.newPool(t, fmt.Sprint("healthy", i)))
+					fmt.Printf("%2d  %-17s  %-14s  faults: %v\n", i, h.neighbour, h.kind, faults)
+					if len(faults) == 0 {
+						good.Add(1)
+					}
+				})
+			}
+			all.Wait()
+			return nil
+		})
 	}
+	kit.Must(b, labs.Wait())
 	fmt.Printf("in %d of %d draws, the node is replaced and no plan calls it lost\n", good.Load(), len(draws))
 	if good.Load() != int64(len(draws)) {
 		b.Error("want all")
