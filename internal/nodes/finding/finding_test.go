@@ -75,13 +75,13 @@ func TestFatalFindings(t *testing.T) {
 		{
 			name: "ANonPositive", windows: "Sat 02:00-06:00 Asia/Tokyo",
 			want: []Finding{{Code: "ANonPositive", Severity: Fatal,
-				Message: "ageThreshold = expireAfter 336h0m0s - (2 x window period 168h0m0s + longest rotation 1h17m0s) = -1h17m0s, which is not positive",
+				Message: "no node is rotated, because windows are too rare for these settings: ageThreshold = expireAfter 336h0m0s - (2 x window period 168h0m0s + longest rotation 1h17m0s) = -1h17m0s, which is not positive",
 				Remedy:  "raise expireAfter to 506h0m0s (existing nodes then drift: see docs/nodes/images.md first) or let windows start at most 111h0m0s apart; or set minRotationChances to 1, which leaves a node no second window"}},
 		},
 		{
 			name: "ANonPositive because whole days that touch are one window", windows: "Mon,Tue,Wed,Thu,Fri 00:00-24:00 UTC",
 			want: []Finding{{Code: "ANonPositive", Severity: Fatal,
-				Message: "ageThreshold = expireAfter 336h0m0s - (2 x window period 168h0m0s + longest rotation 1h17m0s) = -1h17m0s, which is not positive",
+				Message: "no node is rotated, because windows are too rare for these settings: ageThreshold = expireAfter 336h0m0s - (2 x window period 168h0m0s + longest rotation 1h17m0s) = -1h17m0s, which is not positive",
 				Remedy:  "raise expireAfter to 506h0m0s (existing nodes then drift: see docs/nodes/images.md first) or let windows start at most 111h0m0s apart; or set minRotationChances to 1, which leaves a node no second window; days that touch are one window, here of at least 120h0m0s, and the window period 168h0m0s runs from its start to that of the next: end each day before the next begins, such as at 23:00, for a window a day"}},
 		},
 		{
@@ -91,7 +91,7 @@ func TestFatalFindings(t *testing.T) {
 			name: "ANonPositive at exactly zero", windows: "Sat 02:00-06:00 Asia/Tokyo",
 			pool: NodePool{ExpireAfter: new(14*Day + 77*time.Minute), GracePeriod: new(time.Hour)},
 			want: []Finding{{Code: "ANonPositive", Severity: Fatal,
-				Message: "ageThreshold = expireAfter 337h17m0s - (2 x window period 168h0m0s + longest rotation 1h17m0s) = 0s, which is not positive",
+				Message: "no node is rotated, because windows are too rare for these settings: ageThreshold = expireAfter 337h17m0s - (2 x window period 168h0m0s + longest rotation 1h17m0s) = 0s, which is not positive",
 				Remedy:  "raise expireAfter to 506h0m0s (existing nodes then drift: see docs/nodes/images.md first) or let windows start at most 112h0m0s apart; or set minRotationChances to 1, which leaves a node no second window"}},
 		},
 		{
@@ -105,7 +105,7 @@ func TestFatalFindings(t *testing.T) {
 		{
 			name: "OverrideGBelowOne", edit: func(p *Policy) { p.AgeThreshold = 11 * Day },
 			want: []Finding{{Code: "OverrideGBelowOne", Severity: Fatal,
-				Message: "ageThreshold 264h0m0s leaves floor((expireAfter 336h0m0s - longest rotation 1h17m0s - 264h0m0s) / window period 96h0m0s) = 0 whole window periods before the deadline",
+				Message: "no node is rotated, because windows are too rare for these settings: ageThreshold 264h0m0s leaves floor((expireAfter 336h0m0s - longest rotation 1h17m0s - 264h0m0s) / window period 96h0m0s) = 0 whole window periods before the deadline",
 				Remedy:  "set ageThreshold to auto; or set ageThreshold to at most 238h0m0s, which leaves a node one window"}},
 		},
 		{
@@ -201,7 +201,7 @@ func TestWarnings(t *testing.T) {
 		{
 			name: "a fatal finding hides only the warnings about throughput", windows: "Sat 02:00-02:10 UTC; Sat 02:20-02:30 UTC", edit: func(p *Policy) { p.RetryBackoff = time.Minute },
 			want: []Finding{
-				{Code: "ANonPositive", Severity: Fatal, Message: "ageThreshold = expireAfter 336h0m0s - (2 x window period 167h40m0s + longest rotation 1h17m0s) = -37m0s, which is not positive",
+				{Code: "ANonPositive", Severity: Fatal, Message: "no node is rotated, because windows are too rare for these settings: ageThreshold = expireAfter 336h0m0s - (2 x window period 167h40m0s + longest rotation 1h17m0s) = -37m0s, which is not positive",
 					Remedy: "raise expireAfter to 505h0m0s (existing nodes then drift: see docs/nodes/images.md first) or let windows start at most 111h0m0s apart; or set minRotationChances to 1, which leaves a node no second window"},
 				{Code: "RetryBackoffShort", Severity: Warn, Message: "retryBackoff 1m0s is below readyTimeout 15m0s: a node is tried again sooner than an attempt takes to fail", Remedy: "set retryBackoff to readyTimeout or more"},
 			},
