@@ -22,7 +22,7 @@ func (s *State) couldTakeOver(p *capture.Pool, m capture.RankedMember) bool {
 
 // isSilent reports whether another agent should be heard in the claims store, and is not.
 func (s *State) isSilent(node string) bool {
-	hasOwnStore := s.Absent.Unheard[node] && !s.Config.Store.IsShared()
+	hasOwnStore := s.Absent.Unheard[node]
 	return node != s.Node && !hasOwnStore && !s.isHeard(node)
 }
 
