@@ -26,12 +26,12 @@ func (s *State) isSilent(node string) bool {
 	return node != s.Node && !hasOwnStore && !s.isHeard(node)
 }
 
-// server returns the member that has the addresses. During a drain, that is not the holder yet.
+// server returns the member that has the addresses. During a move, that is not the holder yet.
 func (g *group) server() string {
 	holder := g.member(g.holders[0])
-	draining := slices.IndexFunc(g.ranked, func(m capture.RankedMember) bool { return m.Bar == capture.BarDrain && m.Has == capture.HasAll })
-	if holder != nil && holder.Has != capture.HasAll && draining >= 0 {
-		return g.ranked[draining].Node
+	former := slices.IndexFunc(g.ranked, func(m capture.RankedMember) bool { return m.Bar != capture.BarDead && m.Has == capture.HasAll })
+	if holder != nil && holder.Has != capture.HasAll && former >= 0 {
+		return g.ranked[former].Node
 	}
 	return string(g.holders[0])
 }
