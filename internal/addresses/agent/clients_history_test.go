@@ -22,6 +22,7 @@ const (
 type history struct {
 	*clientWorld
 	calmFor time.Duration // how long the holder has served since the last event
+	unused  int           // moves that the last event has justified, and not caused yet
 }
 
 func pick[T any](w *clientWorld, from ...T) T { return from[w.rng.IntN(len(from))] }
@@ -230,6 +231,7 @@ func simulateHistory(st *simStage, seed uint64, read bool) *sim {
 		if w.moves > justified {
 			w.breaks("law 5, needless moves: %s has caused %d, and justifies %d", event.name, w.moves, justified)
 		}
+		h.unused = justified - w.moves
 	}
 	h.playLastingFault()
 	return w.sim

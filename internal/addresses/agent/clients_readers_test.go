@@ -42,6 +42,9 @@ var readerEvents = []pastEvent{
 		old, next := h.primary(), pick(h.clientWorld, h.replicas()...)
 		h.change(old, promote, -1)
 		h.watchClient(time.Duration(pick(h.clientWorld, 0, 1, 8)) * time.Second)
+		if !h.isCalm() { // nobody is promoted yet, so a move until now belongs to the last event
+			h.moves -= min(h.moves, h.unused)
+		}
 		h.change(next, promote, 1)
 		if down := h.awaitService(); down > replacedWithin+h.writeTime+h.moveTime-fastMove {
 			h.breaks("law 5, bound: the promotion costs the readers %s", down)
