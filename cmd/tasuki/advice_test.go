@@ -99,8 +99,8 @@ func TestInitNamesOneChangeThatWorks(t *testing.T) {
 
 func TestInitDoubtsHoursAndZones(t *testing.T) {
 	for _, c := range []struct{ hours, zone, want string }{
-		{"Sat 9-5", "UTC", "lasts 20h.*write 17:00"}, {"Sat 22-5", "UTC", "^tasuki: without pods"}, {"Sat 2-6", "Etc/GMT+9", "is UTC-9"},
-		{"Sat 12:30-5", "UTC", "lasts 16h 30m.*write 17:00"}, {"Sat 12:30-0:15", "UTC", "^tasuki: without pods"},
+		{"Sat 9-5", "UTC", "lasts 20h.*write 17:00"}, {"Sat 22-5", "UTC", "^tasuki: new machine images"}, {"Sat 2-6", "Etc/GMT+9", "is UTC-9"},
+		{"Sat 12:30-5", "UTC", "lasts 16h 30m.*write 17:00"}, {"Sat 12:30-0:15", "UTC", "^tasuki: new machine images"},
 		{"Sat 2-6", "EST", "no daylight saving time.*America/New_York"},
 		{"Sat 2-6", "Tokyo", "mean Asia/Tokyo"}, {"Sat 2-6", "america/new york", "mean America/New_York"},
 	} {
