@@ -45,8 +45,9 @@ func (j *judged) judgeForecast(plan judgedPlan, seen map[string]int) (faults []s
 	isExcused := false
 	for _, p := range plan.pools {
 		mistake := j.mistakeOf(p, plan.at)
+		isTrueAlarm := p.NeedsPerson && mistake == "" // it stands, whatever the plan has not seen
 		switch {
-		case doubtsItsVerdict(p):
+		case doubtsItsVerdict(p) && !isTrueAlarm:
 			isExcused = true
 			seen["a pool with a doubt"]++
 		case mistake != "" && slices.Contains(plan.misled, p.NodePool):
