@@ -490,6 +490,22 @@ func TestExplainTellsWhatKeepalivedSays(t *testing.T) {
 	}
 }
 
+//
+func TestStandbyNeedsItsKeepalived(t *testing.T) {
+	for word, isAble := range map[vrrp.Word]bool{vrrp.Backup: true, vrrp.Fault: false, vrrp.Stop: false} {
+		g := newGateway(t, onLAN)
+		g.says(word)
+		g.settle()
+		g.publishState()
+		s := g.Agent.State()
+		for p, m := range s.Config.MembershipsOf(s.Node) {
+			if s.CountsAsAble(p, m) != isAble {
+				t.Errorf("keepalived says %s: want can_serve to be %t", word, isAble)
+			}
+		}
+	}
+}
+
 // Without a FIFO nothing is ever proven, and explain says why.
 func TestWithoutAFIFONothingIsProven(t *testing.T) {
 	if _, err := (lan.LinuxHost{}).WatchVRRP([]string{"VI_1"}, nil); err == nil {

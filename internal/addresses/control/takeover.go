@@ -6,18 +6,24 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/addresses/capture"
+	"github.com/tasuki-io/tasuki/internal/addresses/vrrp"
 )
 
 // couldTakeOver reports whether a member would get the addresses and serve them if the holder failed. A replica beside a primary
 // counts, because its database would promote it. Both doctor and the alert depend on this answer.
 func (s *State) couldTakeOver(p *capture.Pool, m capture.RankedMember) bool {
 	switch {
-	case m.Bar != "", m.ShutsDown, m.Change != "", s.isSilent(m.Node):
+	case m.Bar != "", m.ShutsDown, m.Change != "", s.isSilent(m.Node), s.cannotBecomeMaster(m.Member):
 		return false
 	case m.Service == "", m.Service == capture.BarDormant:
 		return true
 	}
 	return p.HasPrimary() && s.IsInReserve(p, m.Report, m.Domain())
+}
+
+// cannotBecomeMaster reports whether the keepalived of a member has left the election. Only its own agent knows that.
+func (s *State) cannotBecomeMaster(m *capture.Member) bool {
+	return m.Node == s.Node && slices.Contains([]vrrp.Word{vrrp.Fault, vrrp.Stop, vrrp.Deleted}, s.VRRP[m.Capture.Instance].Word)
 }
 
 // isSilent reports whether another agent should be heard in the claims store, and is not.
@@ -75,6 +81,10 @@ func (s *State) standsAside(p *capture.Pool, m capture.RankedMember) bool {
 
 // describeMissingStandby returns the finding about a pool whose next fault would be an outage.
 func (s *State) describeMissingStandby(p *capture.Pool, own *capture.Member) []Finding {
+	if s.cannotBecomeMaster(own) {
+		detail := "this host could not take over: keepalived says " + string(s.VRRP[own.Capture.Instance].Word)
+		return []Finding{{newReason(CannotTakeOver, detail, "start keepalived, or repair what it tracks", ByPerson, time.Time{}), p.Name}}
+	}
 	groups := s.groupsOf(p, own)
 	i := slices.IndexFunc(groups, s.lacksStandby)
 	if i < 0 || s.onlyObserves(groups[i].ranked) {

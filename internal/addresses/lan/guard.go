@@ -186,7 +186,7 @@ func (l *Guard) checkMasters() (confirmed map[string]bool) {
 		switch {
 		case !state.Proven:
 			delete(l.masters, instance)
-			if wasMaster {
+			if wasMaster || state.Word != before.Word {
 				l.PassNeeded.Send()
 			}
 		case !wasMaster || known.sequence != state.Sequence:
