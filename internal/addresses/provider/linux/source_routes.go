@@ -17,9 +17,6 @@ func detachRoutes(source netip.Addr) error {
 	}
 	var attached, others []netlink.Route
 	err := netlink.RouteListFilteredIter(netlink.FAMILY_V4, &netlink.Route{}, 0, func(r netlink.Route) bool {
-		if !isDefaultOrSubnet(r) {
-			return true
-		}
 		if addrOf(r.Src) == source {
 			attached = append(attached, r)
 		} else {
@@ -42,13 +39,11 @@ func detachRoutes(source netip.Addr) error {
 	return nil
 }
 
-func isDefaultOrSubnet(r netlink.Route) bool {
-	size, bits := r.Dst.Mask.Size()
-	return size == 0 || size < bits && r.Scope == netlink.SCOPE_LINK
-}
-
 func leadsSameWayAs(r netlink.Route) func(netlink.Route) bool {
 	return func(other netlink.Route) bool {
-		return other.LinkIndex == r.LinkIndex && other.Dst.String() == r.Dst.String()
+		size, _ := r.Dst.Mask.Size()
+		otherSize, _ := other.Dst.Mask.Size()
+		covers := otherSize <= size && other.Dst.Contains(r.Dst.IP)
+		return covers && other.LinkIndex == r.LinkIndex && other.Gw.Equal(r.Gw)
 	}
 }

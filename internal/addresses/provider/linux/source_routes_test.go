@@ -14,7 +14,8 @@ func TestRoutesOutliveTheirSource(t *testing.T) {
 		"default via 198.51.100.1 dev lan0 onlink":             true,
 		"192.0.2.0/24 dev lan0 scope link":                     true,
 		"192.0.2.0/24 dev lan0 scope link metric 5":            false, // the kernel's own route is still there
-		"198.51.100.0/24 via 192.0.2.254 dev lan0":             false,
+		"198.51.100.0/24 via 192.0.2.254 dev lan0":             true,
+		"192.0.2.128/25 dev lan0 scope link":                   false,
 	} {
 		t.Run(route, func(t *testing.T) {
 			newNamespace(t)
