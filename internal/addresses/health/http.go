@@ -29,7 +29,10 @@ import (
 // maxHeaderBytes limits how much of an answer is read.
 const maxHeaderBytes = 10 << 20
 
-var statusLine = regexp.MustCompile(`^(?i:HTTP)/\d(?:\.\d)?\s+((\d{3})(?:\D.*)?)$`)
+// bodyTime limits the wait for a service that keeps the connection open.
+const bodyTime = 100 * time.Millisecond
+
+var statusLine = regexp.MustCompile(`^(?i:HTTP)/\d(?:\.\d)?\s+(([1-9]\d\d)(?:\D.*)?)$`)
 
 type status struct {
 	code int
@@ -69,6 +72,7 @@ func newRequest(ctx context.Context, address string) (*http.Request, error) {
 	if err != nil {
 		return nil, err
 	}
+	r.URL = r.URL.ResolveReference(r.URL) // curl removes "." and ".." from the path
 	r.Close = true
 	r.Header.Set("Accept", "*/*")
 	if r.URL.User != nil {
@@ -94,16 +98,30 @@ func ask(r *http.Request, config *tls.Config) (status, error) {
 	lines := bufio.NewReader(http.MaxBytesReader(nil, conn, maxHeaderBytes))
 	for {
 		answer, err := readHeader(lines)
-		if err != nil || !answer.isInterim() {
+		if err != nil {
 			return answer, err
 		}
+		if !answer.isInterim() {
+			skipBody(conn, lines)
+			return answer, nil
+		}
 	}
+}
+
+// skipBody lets the service finish its answer. Otherwise, it would log a broken pipe for each check.
+func skipBody(conn net.Conn, body io.Reader) {
+	_ = conn.SetReadDeadline(time.Now().Add(bodyTime))
+	_, _ = io.Copy(io.Discard, body)
 }
 
 func connect(ctx context.Context, u *url.URL, config *tls.Config) (net.Conn, error) {
 	host, err := idna.Lookup.ToASCII(u.Hostname())
 	if err != nil { // an IPv6 address, or a name with an underscore
 		host = u.Hostname()
+	}
+	config.ServerName = host
+	if strings.HasSuffix(host, ".localhost") { // RFC 6761
+		host = "localhost"
 	}
 	if u.Scheme == "http" {
 		return (&net.Dialer{}).DialContext(ctx, "tcp", net.JoinHostPort(host, cmp.Or(u.Port(), "80")))

@@ -71,6 +71,7 @@ func TestCheckAgreesWithCurl(t *testing.T) {
 		"HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 200 OK\r\n\r\n":    true,
 		"HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 503 Sorry\r\n\r\n": false,
 		"HTTP/1.1 400 Bad Request\r\n\r\n":                        false,
+		"HTTP/1.1 000 None\r\n\r\n":                               false,
 		"+PONG\r\n":                                               false,
 		"":                                                        false,
 	} {
@@ -123,5 +124,18 @@ func TestRequestInBothVersionsOfHTTP(t *testing.T) {
 				t.Errorf("HTTP/%d with the password %q: %v", version, password, err)
 			}
 		}
+	}
+}
+
+func TestURLMeansWhatItMeansToCurl(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.RequestURI != "/health?deep=1" {
+			w.WriteHeader(http.StatusNotFound)
+		}
+	}))
+	t.Cleanup(server.Close)
+	_, port, _ := net.SplitHostPort(server.Listener.Addr().String())
+	if err := checkService(t.Context(), &capture.HealthCheck{HTTP: "http://app.localhost:" + port + "/a/../health?deep=1"}); err != nil {
+		t.Error(err)
 	}
 }
