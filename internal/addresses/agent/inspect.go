@@ -76,3 +76,10 @@ func (a *Agent) readNICsNow(ctx context.Context, s *control.State) map[capture.T
 	reading.Wait()
 	return shown
 }
+
+// waitForFirstPass keeps commands from taking the empty state of a new agent for an outage. It gives up if the claims store is slow.
+func (a *Agent) waitForFirstPass(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, inspectTime)
+	defer cancel()
+	_ = a.runBetweenPasses(ctx, func() {})
+}

@@ -160,6 +160,7 @@ func Serve(ctx context.Context, o Options) error {
 	group.Go(func() error { return a.Run(ctx) })
 	group.Go(func() error { return a.reloadConfig(ctx, &files, hup) })
 	group.Go(func() error {
+		a.waitForFirstPass(ctx)
 		server := control.Server{Agent: a, Journal: rows, Claims: store, Log: a.announcer.log}
 		return serveHTTP(ctx, socket, &http.Server{Handler: server.Handler(), ConnContext: control.WithPeer})
 	})
