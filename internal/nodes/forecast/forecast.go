@@ -241,13 +241,18 @@ func LacksTurn(cause reason.Code) bool {
 // "eligible" if nothing prevents a rotation any more, but the deadline comes first. If no window is open at the deadline, the last
 // one since the start of the forecast says why.
 func reasonForLoss(s *rotation.Snapshot, d rotation.Decision, c *rotation.NodeClaim, start, deadline time.Time) string {
+	p := s.Governance.Policy
+	_, short := s.HeadroomFinding(p, c)
+	lacksRoom := short && p.Way().Surges
+	couldBegin := !d.Reason.Applies() || len(d.Plan) > 0 && d.Plan[0].Act == rotation.ActClaimAnchor
 	switch {
-	case !d.Reason.Applies() || len(d.Plan) > 0 && d.Plan[0].Act == rotation.ActClaimAnchor:
+	case couldBegin && lacksRoom && p.ForcefulFallback: // only the fallback could begin, and it comes too late
+		return string(reason.InsufficientHeadroom)
+	case couldBegin:
 		return string(reason.Eligible)
 	case d.Reason.Code != reason.OutOfWindow:
 		return string(d.Reason.Code)
 	}
-	p := s.Governance.Policy
 	due, _ := p.DueAfter(s.LifeOf(c))
 	windows := p.Windows.Between(times.LaterOf(due, start), deadline)
 	if len(windows) == 0 {
@@ -255,7 +260,7 @@ func reasonForLoss(s *rotation.Snapshot, d rotation.Decision, c *rotation.NodeCl
 	}
 	lastMoment := times.EarlierOf(windows[len(windows)-1].End, deadline).Add(-1)
 	why := reason.OutOfWindow
-	if _, short := s.HeadroomFinding(p, c); short && p.Way().Surges {
+	if lacksRoom {
 		why = reason.InsufficientHeadroom
 	}
 	return string(cmp.Or(s.WhyOnHold(p, lastMoment).Code, why))
