@@ -151,7 +151,6 @@ func TestNearMissIsALossAndNoRisk(t *testing.T) {
 	})
 }
 
-
 // A forecast has a bound, and says when it reaches it (N-263).
 func TestForecastStops(t *testing.T) {
 	for age, stops := range map[string]bool{"45s": true, "10m": true, "24h": false} {
