@@ -69,7 +69,9 @@ func replace(t testing.TB, clusters []cluster, byTasuki bool) (results []*result
 		r.results[one.name] = &result{gaps: map[string]time.Duration{}, allGaps: map[string]time.Duration{}, named: sets.New[string](), recorded: map[string]time.Duration{}}
 	}
 	if byTasuki {
-		r.followReadme()
+		for pool, names := range r.followReadme() {
+			r.results[pool].named = names
+		}
 	}
 	r.record.Update(c.History.Versions())
 	old, began, u := maps.Clone(r.record.Claims), map[string]time.Time{}, c.User(t)
@@ -111,18 +113,21 @@ func replace(t testing.TB, clusters []cluster, byTasuki bool) (results []*result
 	return results
 }
 
-// followReadme applies a policy with a window that is open.
-func (r *run) followReadme() {
+// followReadme applies a policy with a window that is open. It returns the workloads for which the plan names a gap, by NodePool.
+func (r *run) followReadme() map[string]sets.Set[string] {
 	u := r.User(r)
 	u.Init("", kit.NeedsPerson) // a job holds up its node for now
 	var plans []report.Plan
 	kit.Must(r, json.Unmarshal([]byte(u.Run(u.Readme("bin/tasuki plan")+" -o json", kit.NeedsPerson, kit.PersonNeeded)), &plans))
+	named := map[string]sets.Set[string]{}
 	for _, p := range plans {
+		named[p.NodePool] = sets.New[string]()
 		for _, gap := range p.Gaps {
-			r.results[p.NodePool].named.Insert(gap.Workload[strings.LastIndex(gap.Workload, "/")+1:])
+			named[p.NodePool].Insert(gap.Workload[strings.LastIndex(gap.Workload, "/")+1:])
 		}
 	}
 	u.ApplyPolicy()
+	return named
 }
 
 // priceLabel is where Karpenter's KWOK provider writes the price of a node.

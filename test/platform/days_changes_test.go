@@ -1,0 +1,160 @@
+package platform
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/tasuki-io/tasuki/api/v1alpha1"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
+	"github.com/tasuki-io/tasuki/test/internal/kit"
+)
+
+const versionAnnotation = "example.com/version"
+
+func (c cluster) key(w workload) types.NamespacedName {
+	return types.NamespacedName{Namespace: c.name, Name: w.name}
+}
+
+func (c cluster) owner(w workload) client.Object {
+	if w.isStateful {
+		return c.build(w).StatefulSet()
+	}
+	return c.deployment(w)
+}
+
+// adopt applies the policy of the README with an open window, and sets the label if the set-up has it.
+func (w *week) adopt() {
+	named := w.followReadme()
+	if w.hasLabel {
+		for _, c := range w.clusters {
+			w.label(c, named[c.name])
+		}
+	}
+}
+
+func (w *week) label(c cluster, names sets.Set[string]) {
+	w.printf("%s: the plan names %v", c.name, sets.List(names))
+	for _, app := range c.workloads {
+		if names.Has(app.name) {
+			w.patch(c.owner(app), `{"spec": {"template": {"metadata": {"labels": {"noderotation.io/move-in-window": "true"}}}}}`)
+		}
+	}
+}
+
+// scale multiplies the Deployments that have several replicas, and waits for their pods.
+func (w *week) scale(times int) {
+	wanted := map[*kit.Pods]int{}
+	for _, c := range w.clusters {
+		for _, app := range c.workloads {
+			if app.replicas > 1 && !app.isStateful {
+				w.patch(c.owner(app), `{"spec": {"replicas": %d}}`, times*app.replicas)
+				wanted[w.record.App(c.name, app.name)] = times * app.replicas
+			}
+		}
+	}
+	for pods, replicas := range wanted {
+		w.await(func() bool { return pods.Ready() >= replicas })
+	}
+}
+
+// release gives a new version to a fifth of the workloads, the same in all set-ups. The single replicas that cannot run twice take turns,
+// so that each day some labelled pods can land on a node that only the peak needs.
+func (w *week) release() {
+	version := strconv.Itoa(w.day)
+	for _, c := range w.clusters {
+		draw := rand.New(rand.NewPCG(*seed, uint64(w.day)))
+		turn := w.day
+		for _, app := range c.workloads {
+			isReleased := draw.IntN(5) == 0
+			if app.replicas == 1 && !app.canStartSecondPod() {
+				turn++
+				isReleased = turn%5 == 0
+			}
+			if isReleased {
+				w.versions[c.key(app)] = version
+				w.patch(c.owner(app), `{"spec": {"template": {"metadata": {"annotations": {%q: %q}}}}}`, versionAnnotation, version)
+			}
+		}
+	}
+}
+
+// startJobs starts four short jobs that need a node.
+func (w *week) startJobs() {
+	for _, c := range w.clusters {
+		for n := range 4 {
+			w.Apply(w, c.build(workload{name: fmt.Sprintf("job%d-%d", w.day, n), milli: 1000, start: 60 / speed}).Job())
+		}
+	}
+}
+
+// setWindowEnd moves the two weekly windows of four hours, because a lab cannot move the clock. The next one ends after this time.
+func (w *week) setWindowEnd(after time.Duration) {
+	end := time.Now().UTC().Add(after)
+	start := end.Add(-4 * time.Hour)
+	var policies v1alpha1.RotationPolicyList
+	kit.Must(w, w.Client.List(w.Context(), &policies))
+	for _, policy := range policies.Items {
+		w.patch(&policy, `{"spec": {"maintenanceWindows": [{"timezone": "UTC", "days": [%q, %q], "start": %q, "end": %q}]}}`,
+			start.Format("Mon"), start.AddDate(0, 0, 3).Format("Mon"), start.Format("15:04"), end.Format("15:04"))
+	}
+}
+
+// openWindow returns when tasuki has no more work. All nodes count as old when the first window opens.
+func (w *week) openWindow() {
+	isFirst := w.day == *windowNight
+	if isFirst {
+		w.old = sets.KeySet(w.record.Claims)
+	}
+	if !w.hasTasuki {
+		return
+	}
+	if isFirst {
+		for _, c := range w.clusters {
+			w.User(w).Run("bin/tasuki rotate nodepool " + c.name)
+		}
+	}
+	w.setWindowEnd(4 * time.Hour)
+	w.await(func() bool {
+		return !sets.KeySet(w.record.Claims).HasAny(w.old.UnsortedList()...) && !w.hasProtectedNode()
+	})
+}
+
+func (w *week) hasProtectedNode() bool {
+	var nodes corev1.NodeList
+	kit.Must(w, w.Client.List(w.Context(), &nodes))
+	return slices.ContainsFunc(nodes.Items, func(n corev1.Node) bool { return n.Annotations[record.AnnotationDoNotDisrupt] != "" })
+}
+
+// closeWindow plays the last minutes of the window, in which the marks come back, and a consolidation that has begun can end.
+func (w *week) closeWindow() {
+	if !w.hasTasuki {
+		return
+	}
+	const lastMinutes, validation = 9 * time.Minute, 15 * time.Second
+	w.setWindowEnd(lastMinutes)
+	time.Sleep(validation)
+	w.Await(&w.record, lastMinutes-2*time.Minute, w.isSettled) // later gaps count as outside
+	w.setWindowEnd(24 * time.Hour)
+}
+
+// expireOldNodes does what Karpenter does at expireAfter: it deletes the NodeClaim. The nodes expire one after the other.
+func (w *week) expireOldNodes() {
+	for _, name := range sets.List(w.old) {
+		claim := w.record.Claims[name]
+		if claim == nil {
+			continue
+		}
+		w.printf("NodeClaim %s expires", name)
+		w.expired.Insert(name)
+		kit.Must(w, client.IgnoreNotFound(w.Client.Delete(w.Context(), claim.DeepCopy())))
+		w.await(func() bool { return w.record.Claims[name] == nil && w.isSettled() })
+	}
+}

@@ -1,0 +1,145 @@
+package platform
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
+	"github.com/tasuki-io/tasuki/test/internal/kit"
+	"github.com/tasuki-io/tasuki/test/lab"
+)
+
+// cause says what has ended the last ready pod of a workload.
+type cause string
+
+const (
+	byConsolidation cause = "consolidation"
+	byExpiry        cause = "expiry"
+	byRotation      cause = "rotation"
+	byUnknown       cause = "unknown"
+	byRelease       cause = "release"
+)
+
+// drains include unknown causes, so that a doubt counts against the goal.
+var drains = []cause{byConsolidation, byExpiry, byRotation, byUnknown}
+
+type countedGap struct {
+	cause    cause
+	inWindow bool
+	length   time.Duration
+}
+
+// daysResult is what happened to the clusters of one set-up.
+type daysResult struct {
+	gaps []countedGap
+	bill float64
+}
+
+func (d daysResult) count(inWindow bool, causes ...cause) (n int, length time.Duration) {
+	for _, gap := range d.gaps {
+		if gap.inWindow == inWindow && slices.Contains(causes, gap.cause) {
+			n++
+			length += gap.length
+		}
+	}
+	return n, length
+}
+
+func (d daysResult) describe(inWindow bool) string {
+	var parts []string
+	for _, c := range append(slices.Clip(drains), byRelease) {
+		n, length := d.count(inWindow, c)
+		parts = append(parts, fmt.Sprintf("%s %d (%.0f s)", c, n, length.Seconds()))
+	}
+	return strings.Join(parts, ", ")
+}
+
+func (d daysResult) String() string {
+	return fmt.Sprintf("price %.2f\n  gaps outside the windows: %s\n  gaps inside the windows:  %s", d.bill, d.describe(false), d.describe(true))
+}
+
+// countGaps adds the gaps of all workloads that the record has gained since the last call.
+func (w *week) countGaps(inWindow bool) {
+	from := w.countedUntil
+	for _, c := range w.clusters {
+		for _, app := range c.workloads {
+			for _, gap := range w.record.App(c.name, app.name).Gaps(from) {
+				why := w.causeOf(c, app, gap)
+				w.result.gaps = append(w.result.gaps, countedGap{why, inWindow, gap.Length})
+				if gap.From.After(w.countedUntil) {
+					w.countedUntil = gap.From
+				}
+				if w.hasTasuki && !inWindow && why != byRelease {
+					w.printf("%s: a gap by %s at %s on node %s: %+v", c.name, why, gap.From.Format(time.TimeOnly), gap.Node, app)
+				}
+			}
+		}
+	}
+}
+
+// causeOf judges by the pod and its NodeClaim, and not by the history of tasuki.
+func (w *week) causeOf(c cluster, app workload, gap kit.Gap) cause {
+	pod, claim := &corev1.Pod{}, &karpv1.NodeClaim{}
+	for v, p := range lab.VersionsOf(w.History, func(p *corev1.Pod) bool { return p.Spec.NodeName == gap.Node }) {
+		if v.Seen.Equal(gap.From) {
+			pod = p
+		}
+	}
+	for v, nc := range lab.VersionsOf(w.History, func(nc *karpv1.NodeClaim) bool { return nc.Status.NodeName == gap.Node }) {
+		if v.Seen.Before(gap.From) {
+			claim = nc
+		}
+	}
+	isEvicted := slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool { return c.Type == corev1.DisruptionTarget })
+	isOutdated := pod.Annotations[versionAnnotation] != w.versions[c.key(app)]
+	switch {
+	case isOutdated && !isEvicted:
+		return byRelease
+	case w.expired.Has(claim.Name):
+		return byExpiry
+	case isDisrupted(claim): // no node drifts in this week
+		return byConsolidation
+	case claim.Annotations[record.AnnotationState] != "":
+		return byRotation
+	default:
+		return byUnknown
+	}
+}
+
+func isDisrupted(claim *karpv1.NodeClaim) bool {
+	return claim.DeepCopy().StatusConditions().IsTrue(karpv1.ConditionTypeDisruptionReason)
+}
+
+// priceOf returns 0 before the launch.
+func priceOf(claim *karpv1.NodeClaim) (price float64) {
+	_, _ = fmt.Sscan(claim.Labels[priceLabel], &price)
+	return price
+}
+
+// costOf returns the price of the NodeClaims in a part of a day that began at that time.
+func (r *run) costOf(c cluster, began time.Time, hours float64) (bill float64) {
+	type life struct {
+		from, until time.Time
+		price       float64
+	}
+	end, lives := began.Add(time.Duration(hours*float64(time.Hour))), map[string]life{}
+	for v, claim := range lab.VersionsOf(r.History, func(claim *karpv1.NodeClaim) bool { return claim.Labels[karpv1.NodePoolLabelKey] == c.name }) {
+		l := life{from: claim.CreationTimestamp.Time, until: end, price: priceOf(claim)}
+		if v.Deleted {
+			l.until = v.Seen
+		}
+		lives[claim.Name] = l
+	}
+	for _, l := range lives {
+		if l.from.Before(began.Truncate(time.Second)) {
+			l.from = began
+		}
+		bill += max(0, l.until.Sub(l.from).Hours()) * l.price
+	}
+	return bill
+}

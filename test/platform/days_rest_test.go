@@ -1,0 +1,91 @@
+package platform
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
+
+	"github.com/tasuki-io/tasuki/test/internal/kit"
+)
+
+// quietTime is how long no pod and no NodeClaim changes if Karpenter is at rest. It looks every 10 seconds, and waits 15 before it acts.
+const quietTime = 40 * time.Second
+
+// Karpenter can go round in circles: it removes a node, the scheduler finds no room for one of its pods, and Karpenter launches another node.
+// That counts as rest when the nodes have not become cheaper for this long.
+const longestCircle = 2 * time.Minute
+
+// awaitRest waits until consolidation has ended. A pause of Karpenter looks like rest, so it keeps Karpenter awake.
+func (w *week) awaitRest() {
+	began := time.Now()
+	lowest, lowestSince := math.Inf(1), began
+	var woken time.Time
+	w.await(func() bool {
+		if time.Since(woken) > 10*time.Second {
+			woken = time.Now()
+			w.wakeKarpenter()
+		}
+		if time.Since(began) < quietTime || !w.isSettled() {
+			return false
+		}
+		price := w.price()
+		if price < lowest-1e-6 { // the order of a sum changes its last digits
+			lowest, lowestSince = price, time.Now()
+		}
+		return time.Since(w.lastChange()) > quietTime || time.Since(lowestSince) > longestCircle
+	})
+}
+
+const wakingPod = "wake-karpenter"
+
+// wakeKarpenter deletes a pod, after which Karpenter looks at all nodes again. A change of a NodePool would make that not Ready for a moment.
+func (w *week) wakeKarpenter() {
+	pod := &corev1.Pod{
+		ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, Name: wakingPod},
+		Spec:       corev1.PodSpec{SchedulerName: "none", Containers: []corev1.Container{{Name: "c", Image: "pause"}}},
+	}
+	w.Apply(w, pod)
+	kit.Must(w, w.Client.Delete(w.Context(), pod))
+}
+
+// isSettled reports whether no node comes or goes, and all workloads have their pods.
+func (w *week) isSettled() bool {
+	for _, claim := range w.record.Claims {
+		isBooting := !claim.DeepCopy().StatusConditions().IsTrue(karpv1.ConditionTypeInitialized)
+		if isBooting || isDisrupted(claim) || claim.DeletionTimestamp != nil {
+			return false
+		}
+	}
+	return !slices.ContainsFunc(w.clusters, w.lacksPods)
+}
+
+func (w *week) lastChange() time.Time {
+	for _, v := range slices.Backward(w.History.Versions()) {
+		switch v.Object.(type) {
+		case *corev1.Pod, *karpv1.NodeClaim:
+			if v.Object.GetName() != wakingPod {
+				return v.Seen
+			}
+		}
+	}
+	return time.Time{}
+}
+
+// price returns what the nodes cost in an hour.
+func (w *week) price() (sum float64) {
+	for _, claim := range w.record.Claims {
+		sum += priceOf(claim)
+	}
+	return sum
+}
+
+func (w *week) patch(o client.Object, format string, args ...any) {
+	kit.Must(w, w.Client.Patch(w.Context(), o, client.RawPatch(types.MergePatchType, fmt.Appendf(nil, format, args...))))
+}
