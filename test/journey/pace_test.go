@@ -51,20 +51,29 @@ func (u user) moveWithoutBudgets(node string) {
 
 // killControllers sends SIGKILL to the leader and its standby. Their kubelets start them again.
 func (u user) killControllers() {
-	if self, _ := os.Readlink("/proc/self"); self != "1" {
-		u.Fatal("/proc shows processes outside of the sandbox")
-	}
-	files, err := filepath.Glob("/proc/[0-9]*/cmdline")
-	u.must(err)
 	killed := 0
-	for _, file := range files {
-		command, _ := os.ReadFile(file) // the process may have ended
-		pid, _ := strconv.Atoi(filepath.Base(filepath.Dir(file)))
-		if strings.Contains(string(command), "\x00--restart-namespaces=") && syscall.Kill(pid, syscall.SIGKILL) == nil {
+	for _, pid := range u.controllerPIDs() {
+		if syscall.Kill(pid, syscall.SIGKILL) == nil {
 			killed++
 		}
 	}
 	if killed == 0 {
 		u.Error("no controller runs")
 	}
+}
+
+func (u user) controllerPIDs() (pids []int) {
+	if self, _ := os.Readlink("/proc/self"); self != "1" {
+		u.Fatal("/proc shows processes outside of the sandbox")
+	}
+	files, err := filepath.Glob("/proc/[0-9]*/cmdline")
+	u.must(err)
+	for _, file := range files {
+		command, _ := os.ReadFile(file) // the process may have ended
+		pid, _ := strconv.Atoi(filepath.Base(filepath.Dir(file)))
+		if strings.Contains(string(command), "\x00--restart-namespaces=") {
+			pids = append(pids, pid)
+		}
+	}
+	return pids
 }

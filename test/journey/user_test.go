@@ -27,13 +27,15 @@ type user struct {
 	source  string // the clone
 	dir     string // of the shell
 	began   time.Time
+
+	patience time.Duration // of waitUntil
 }
 
 func newUser(t testing.TB) user {
 	if errNoRealNodes != nil {
 		t.Skip(errNoRealNodes)
 	}
-	u := user{TB: t, dir: t.TempDir(), began: time.Now()}
+	u := user{TB: t, dir: t.TempDir(), began: time.Now(), patience: 4 * time.Minute}
 	var err error
 	u.source, err = filepath.Abs("../..")
 	u.must(err)
@@ -121,10 +123,10 @@ func (u user) apply(file, manifest string) {
 
 func (u user) waitUntil(what string, isTrue func() bool) {
 	u.Helper()
-	for deadline := time.Now().Add(4 * time.Minute); !isTrue(); time.Sleep(500 * time.Millisecond) {
+	for deadline := time.Now().Add(u.patience); !isTrue(); time.Sleep(500 * time.Millisecond) {
 		u.must(u.lab.CheckProcesses())
 		if time.Now().After(deadline) {
-			u.Fatalf("waited four minutes until %s", what)
+			u.Fatalf("waited %s until %s", u.patience, what)
 		}
 	}
 }
