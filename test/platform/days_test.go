@@ -13,6 +13,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/test/internal/kit"
 	"github.com/tasuki-io/tasuki/test/lab"
+	"github.com/tasuki-io/tasuki/test/process"
 )
 
 var (
@@ -25,7 +26,7 @@ var (
 // mostWeekPrice is the goal, as a multiple of the price with Karpenter alone.
 const mostWeekPrice = 1.10
 
-// speed divides the times in which pods and nodes start, so that a week fits into an hour. Gaps are shorter by as much.
+// speed divides the times in which pods and nodes start, so that a week takes about an hour. Gaps are shorter by as much.
 const speed = 3
 
 // setUp is one of the ways in which the same clusters are run. Each has a lab.
@@ -88,7 +89,8 @@ func compareWeeks(b *testing.B, clusters []cluster) {
 type week struct {
 	*run
 	setUp
-	clusters []cluster
+	clusters   []cluster
+	controller *process.Process // nil without tasuki
 
 	day          int                             // from 1
 	versions     map[types.NamespacedName]string // the last release of each workload
@@ -119,7 +121,8 @@ func partsOfDay(day int) []partOfDay {
 
 func (w *week) play(t testing.TB) {
 	o := kit.Options{
-		Lab: lab.Options{PodReadyDelay: 5 * time.Second}, Values: []string{kit.SharedByPools, kit.GentleDrains}, WithoutTasuki: !w.hasTasuki,
+		Lab: lab.Options{PodReadyDelay: 5 * time.Second}, Values: []string{kit.SharedByPools, kit.GentleDrains},
+		WithoutTasuki: !w.hasTasuki, WithoutController: true,
 	}
 	if *daysLogs != "" {
 		o.KeepLogs = *daysLogs + w.name
@@ -128,6 +131,11 @@ func (w *week) play(t testing.TB) {
 	kit.Must(t, err)
 	defer func() { kit.Must(t, c.Close()) }()
 	w.run = &run{TB: t, Cluster: c}
+	if w.hasTasuki {
+		// On a busy machine, a leader can lose its lease and exit. A lab has no kubelet that would start it again.
+		w.controller, err = c.StartController(t.Context(), "", "--leader-elect=false")
+		kit.Must(t, err)
+	}
 	w.createClusters()
 	w.countedUntil = time.Now()
 	for w.day = 1; w.day <= *days; w.day++ {
@@ -160,6 +168,9 @@ func (w *week) playPart(part partOfDay) {
 	w.awaitRest()
 	if part.isWindow {
 		w.closeWindow()
+	}
+	if w.hasTasuki && w.controller.ExitState() != "" {
+		w.Fatalf("%s: the controller has ended: %s", w.name, w.controller.LogTail())
 	}
 	w.countGaps(part.isWindow)
 	for _, c := range w.clusters {
