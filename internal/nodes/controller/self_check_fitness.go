@@ -27,7 +27,7 @@ type fitness struct {
 
 	missing      atomic.Value // the last result of rights
 	statusWrites failedPasses // by the name of the policy
-	wasFailing   bool
+	lastFailed   time.Time
 }
 
 // Start checks until ctx ends.
@@ -48,11 +48,13 @@ func (f *fitness) check(ctx context.Context) {
 	fault := cmp.Or(missing, f.statusWrites.anyLasting())
 	f.lease.fault.Store(fault)
 
-	isFailing := fault != "" || f.pools.failures.anyLasting() != ""
-	if isFailing || f.wasFailing { // neither a failure nor its end causes an event
+	if fault != "" || f.pools.failures.anyLasting() != "" {
+		f.lastFailed = time.Now()
+	}
+	// Neither a failure nor its end causes an event. One pass after the end is not enough: the cache may not show the last status yet.
+	if time.Since(f.lastFailed) < rightsInterval {
 		f.refreshStatus()
 	}
-	f.wasFailing = isFailing
 }
 
 func (f *fitness) missingRights() string {
