@@ -236,7 +236,7 @@ func (o outage) setUp(p *pool) *kit.User {
 		p.Apply(p.t, kit.Pool(p.name, kit.Require(corev1.LabelInstanceTypeStable, "lab-small", "lab-medium"), kit.Require(corev1.LabelTopologyZone, kit.ZoneB)))
 	}
 	u := p.adopt()
-	p.setSurge(`{"readyTimeout": "2m", "verify": {"timeout": "1m"}}`)
+	p.setSurge(`{"readyTimeout": "2m", "verify": {"timeout": "1m"}, "pacedDrain": {"timeout": "3m"}}`)
 	if !o.isLate {
 		outageCauses[o.cause](p)
 	}
