@@ -211,7 +211,11 @@ func writeTwoPods(out io.Writer, plans []report.Plan) {
 // writeGaps lists the workloads that will have no ready pod for a moment, by the cause.
 func writeGaps(out io.Writer, gaps []report.Gap, some func([]string) string) {
 	var workloads human.Groups[string]
+	var atAnyHour []string
 	for _, gap := range gaps {
+		if gap.AtAnyHour {
+			atAnyHour = append(atAnyHour, gap.Workload)
+		}
 		workloads.Add(strings.TrimSuffix(gap.Why+"; "+gap.Remedy, "; "), gap.Workload)
 	}
 	heading := "\nWorkloads that have a gap while their node is replaced\n"
@@ -220,7 +224,11 @@ func writeGaps(out io.Writer, gaps []report.Gap, some func([]string) string) {
 		writeWrapped(out, "  ", some(names)+": "+why)
 		heading = ""
 	}
-	if slices.ContainsFunc(gaps, func(g report.Gap) bool { return g.AtAnyHour }) {
-		writeWrapped(out, "  ", "Consolidation can cause such a gap at any hour. To keep it in the window, give the pods the label "+pods.LabelMoveInWindow+"=true.")
+	if len(atAnyHour) > 0 {
+		whose := "the pods"
+		if len(atAnyHour) < len(gaps) {
+			whose += " of " + some(atAnyHour)
+		}
+		writeWrapped(out, "  ", "Consolidation can cause such a gap at any hour. To keep it in the window, give "+whose+" the label "+pods.LabelMoveInWindow+"=true.")
 	}
 }
