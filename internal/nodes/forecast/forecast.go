@@ -246,7 +246,7 @@ func reasonForLoss(s *rotation.Snapshot, d rotation.Decision, c *rotation.NodeCl
 	lacksRoom := short && p.Way().Surges
 	couldBegin := !d.Reason.Applies() || len(d.Plan) > 0 && d.Plan[0].Act == rotation.ActClaimAnchor
 	switch {
-	case couldBegin && lacksRoom && p.ForcefulFallback: // only the fallback could begin, and it comes too late
+	case couldBegin && lacksRoom: // only a fallback could begin, and it comes too late
 		return string(reason.InsufficientHeadroom)
 	case couldBegin:
 		return string(reason.Eligible)
