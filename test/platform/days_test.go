@@ -44,6 +44,10 @@ var (
 )
 
 // BenchmarkDays plays a week in ordinary clusters, and counts every gap of every workload. docs/comparison.md has the method.
+//   - For twelve hours a day, Deployments with several replicas triple. At that peak, jobs run and a fifth of the workloads get a release.
+//   - Windows follow days 2 and 5. tasuki replaces all nodes in the first. With Karpenter alone, those nodes expire on day 3.
+//   - After each change, the benchmark waits until consolidation has ended. It counts the remaining nodes for the hours until the next change.
+//   - Pods and nodes start three times as fast as in BenchmarkPlatform, so compare the number of gaps and not their length.
 func BenchmarkDays(b *testing.B) {
 	kit.SkipIfShort(b)
 	var all []cluster
