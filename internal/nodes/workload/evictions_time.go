@@ -17,6 +17,9 @@ const (
 	// askInterval is how long Karpenter takes at most to repeat an eviction.
 	askInterval = 10 * time.Second
 
+	// noticeAge is how long another program may take from a notice to its first eviction. Unlike Karpenter, it leaves no time on the NodeClaim.
+	noticeAge = 15 * time.Second
+
 	// roundPause is for the kubelet to remove the last pod of a round, and for Karpenter to notice that.
 	roundPause = 5 * time.Second
 
@@ -38,7 +41,9 @@ func (e Evictions) EndOfDelay(pod *corev1.Pod, onNode []*corev1.Pod, now time.Ti
 		return end
 	}
 	var later []*corev1.Pod
-	if !e.NodeEnds.IsZero() {
+	if e.NodeEnds.IsZero() {
+		nodeEnds = nodeEnds.Add(-noticeAge)
+	} else {
 		later = pods.EvictedAfter(pod, onNode)
 	}
 	needed := askInterval + e.timeToStop(pod) + timeOfRounds(later)
