@@ -14,6 +14,7 @@ import (
 	"github.com/awslabs/operatorpkg/status"
 	"github.com/go-logr/logr"
 	"github.com/prometheus/client_golang/prometheus"
+	registrationv1 "k8s.io/api/admissionregistration/v1"
 	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -85,6 +86,13 @@ func (c fleetClient) Get(_ context.Context, key client.ObjectKey, into client.Ob
 	}
 	if _, isHistory := into.(*corev1.ConfigMap); isHistory { // and it keeps no history
 		return apierrors.NewNotFound(corev1.Resource("configmaps"), key.Name)
+	}
+	switch into := into.(type) { // the admission policies of the chart are in force
+	case *registrationv1.ValidatingAdmissionPolicy:
+		return nil
+	case *registrationv1.ValidatingAdmissionPolicyBinding:
+		into.Spec.PolicyName, into.Spec.ValidationActions = key.Name, []registrationv1.ValidationAction{registrationv1.Deny}
+		return nil
 	}
 	o := c.api.get(kindOf(into), key.Name)
 	if o == nil {

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	authorizationv1 "k8s.io/api/authorization/v1"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -42,7 +43,10 @@ func newForecaster(c client.Client) *report.Inspector {
 func readOnly(t *testing.T) interceptor.Funcs {
 	refuse := func(what string) error { t.Errorf("an inquiry writes: %s", what); return nil }
 	return interceptor.Funcs{
-		Create: func(context.Context, client.WithWatch, client.Object, ...client.CreateOption) error {
+		Create: func(_ context.Context, _ client.WithWatch, o client.Object, _ ...client.CreateOption) error {
+			if _, isQuestion := o.(*authorizationv1.SubjectAccessReview); isQuestion { // nothing is stored
+				return nil
+			}
 			return refuse("create")
 		},
 		Patch: func(context.Context, client.WithWatch, client.Object, client.Patch, ...client.PatchOption) error {
