@@ -135,17 +135,20 @@ func othersCauseGaps(p *pool) {
 	p.request(&first)
 	p.await("a launch", func() bool { return len(p.claims()) == 3 })
 	u.Run("bin/tasuki rotate " + second.Status.NodeName)
+	requested := time.Now()
 	p.await("its protection", func() bool { return p.countNodes(isProtected) >= 2 })
+	p.t.Log("the protection came after", time.Since(requested))
 	kit.Must(p.t, p.Client.Delete(p.t.Context(), &second))
 	p.awaitReplacement()
 	var got []string
-	want := []string{"success", "victim", "tolerant", "removed"}
+	want := []string{"success", "tolerant", "victim", "removed"}
 	if !kit.Wait(time.Minute, func() bool {
 		h, err := p.inspector().History(p.t.Context(), []string{p.name})
 		kit.Must(p.t, err)
 		got = nil
 		for _, e := range h.Entries {
 			got = append(got, string(e.Outcome))
+			slices.SortFunc(e.Gaps, func(a, b history.Gap) int { return strings.Compare(a.Name, b.Name) }) // the deletion races with the boot
 			for _, gap := range slices.DeleteFunc(e.Gaps, func(g history.Gap) bool { return g.Duration == "" || g.IsOpen }) {
 				got = append(got, gap.Name)
 			}
