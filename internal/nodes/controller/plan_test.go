@@ -10,7 +10,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
@@ -28,17 +27,7 @@ func TestPlanCluster(t *testing.T) {
 	stray.Spec.NodeSelector = map[string]string{karpv1.NodePoolLabelKey: "web"}
 	limited := pool(nil)
 	limited.Spec.Limits = karpv1.Limits{corev1.ResourceCPU: resource.MustParse("100")}
-	refuse := func(what string) { t.Errorf("a plan writes: %s", what) }
-	server := apiServer(interceptor.Funcs{
-		Create: func(context.Context, client.WithWatch, client.Object, ...client.CreateOption) error {
-			refuse("create")
-			return nil
-		},
-		Patch: func(context.Context, client.WithWatch, client.Object, client.Patch, ...client.PatchOption) error {
-			refuse("patch")
-			return nil
-		},
-	}, webPolicy(), limited, claim("a", 48*time.Hour, nil), node("a", nil), claim("b", 12*time.Hour, nil), node("b", nil), stray)
+	server := apiServer(readOnly(t), webPolicy(), limited, claim("a", 48*time.Hour, nil), node("a", nil), claim("b", 12*time.Hour, nil), node("b", nil), stray)
 	o, err := report.ReadCluster(context.Background(), server)
 	if err != nil {
 		t.Fatal(err)

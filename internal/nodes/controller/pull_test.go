@@ -42,7 +42,10 @@ func newPullingPool(timeout time.Duration, images ...string) *pullingPool {
 		objects = append(objects, moving)
 	}
 	c := apiServer(interceptor.Funcs{Create: func(ctx context.Context, c client.WithWatch, o client.Object, opts ...client.CreateOption) error {
-		pull := o.(*corev1.Pod)
+		pull, isPod := o.(*corev1.Pod)
+		if !isPod { // a command asks for the rights of the controller
+			return nil
+		}
 		image := pull.Spec.Containers[0].Image
 		pull.CreationTimestamp, pull.Status = metav1.NewTime(p.Now()), waitingFor("ContainerCreating", "")
 		switch image[:len(image)-1] {
