@@ -2,6 +2,7 @@ package controller
 
 import (
 	"context"
+	"net/http/httptrace"
 	"sync"
 	"time"
 
@@ -20,8 +21,10 @@ const evictionTimeout = 5 * time.Second
 
 // evictPod asks the Eviction API to end a pod. The UID protects the successor of a StatefulSet's pod, which has the same name.
 func evictPod(ctx context.Context, c client.Client, step rotation.Step) error {
-	ctx, cancel := context.WithTimeout(ctx, evictionTimeout)
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
+	// The short timeout begins with the first answer. Admission can be slower, and an eviction that is cut off can close its budget for two minutes.
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotFirstResponseByte: func() { time.AfterFunc(evictionTimeout, cancel) }})
 	pod := cluster.PodNamed(step.On)
 	options := &metav1.DeleteOptions{Preconditions: metav1.NewUIDPreconditions(step.On.UID)}
 	if step.GraceSeconds > 0 {
