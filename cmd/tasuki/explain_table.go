@@ -119,6 +119,8 @@ func writeOutlook(w io.Writer, x explain.Explanation, whyLost string, clock wall
 	switch {
 	case o.Lost != "":
 		printf(w, "  forecast\tLOST: it expires first (%s)\n", whyLost)
+	case !o.Start.IsZero() && clock.now.Sub(o.Start) >= time.Second:
+		printf(w, "  forecast\tits rotation started at %s (%s)\n", clock.withDistance(o.Start), o.Mode)
 	case !o.Start.IsZero():
 		printf(w, "  forecast\tits rotation starts at %s (%s)\n", clock.withDistance(o.Start), o.Mode)
 	}

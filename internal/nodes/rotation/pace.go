@@ -21,7 +21,8 @@ import (
 func (r *Underway) beginPace(d Decision) Decision {
 	f := r.surgeFacts()
 	f.Timeout = r.Way.PaceTime
-	d.Plan, d.Reason = slices.Concat(d.Plan, r.recordPace(f, r.pace().Open(r.Pool.PodsOn(r.node)))), Reason{Code: reason.Pacing}
+	d.Plan = slices.Concat(d.Plan, r.recordPace(f, r.pace().Open(r.Pool.PodsOn(r.node))))
+	d.Reason = Reason{Code: reason.Pacing, Message: "the first pods are about to move"}
 	d.Stage = Stage{Phase: PhaseDrain}
 	return d
 }
