@@ -50,7 +50,7 @@ func TestPlanAndInitNameTheCause(t *testing.T) {
 		"a written PDB":             {budget("", "maxUnavailable: 10%"), `No findings`, 0, 0},
 		"a written PDB that blocks": {budget("", "minAvailable: 1"), `1 of 1 healthy.*waitForPods is on.*restartSingleReplicas is on`, 3, 3},
 		"a PDB of a cluster":        {budget("uid: u", "maxUnavailable: 1"), `0 of 0 healthy`, 3, 3},
-		"a template that opts out":  {annotated("true"), `optedOut: web-n0, web-n0\+1 .*TemplateOptsOut`, 3, 2},
+		"a template that opts out":  {annotated("true"), `optedOut: web-n0, web-n0\+1 .*to every new node.*remove the annotation from the template`, 3, 2},
 		"a template that does not":  {annotated("false"), `No findings`, 0, 0},
 		"a limit":                   {pool("limits: {cpu: 0}", monthLong, 100) + pod, `mode to Never.*LOST: insufficientHeadroom`, 3, 3},
 		"a limit without pods":      {pool("limits: {cpu: 0}", monthLong, 100), `InsufficientHeadroom: spec.limits.cpu`, 4, 0},

@@ -11,7 +11,7 @@ func TestNoNodeIsLostToCaution(t *testing.T) {
 	labelled := edited(t, withRoom, "  name: cart-1\n", "  name: cart-1\n  labels: {noderotation.io/move-in-window: \"true\"}\n")
 	checkPlans(t, map[string]planCase{
 		"a fallback at the limit":  {atLimit, 4, `shop-a +Tue \S+ 02:00 .* forceful-fallback`, "will expire"},
-		"a fallback too late":      {edited(t, atLimit, "[Mon, Tue, Wed, Thu, Fri, Sat, Sun]", "[Tue, Fri]"), 3, "raise the limit", "LOST: eligible"},
+		"a fallback too late":      {edited(t, atLimit, "[Mon, Tue, Wed, Thu, Fri, Sat, Sun]", "[Tue, Fri]"), 3, "Raise spec.limits", "LOST: eligible"},
 		"a wait without an end":    {waits, 4, `at risk: shop-a \(its wait does not end`, ""},
 		"a gap at any hour":        {withRoom, 0, "at any hour.*move-in-window", "forceful-fallback"},
 		"a gap only in the window": {labelled, 0, "have a gap", "move-in-window"},

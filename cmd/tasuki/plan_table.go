@@ -65,8 +65,15 @@ func writeProblems(out io.Writer, heading string, problems []explain.Problem, zo
 	}
 	printf(out, "\n%s\n", heading)
 	shown, _ := explain.Excerpt(problems, maxFindingsInTable)
+	var byRemedy human.Groups[string]
 	for _, p := range shown {
-		printf(out, "  %s\n      to change that: %s\n", describeProblem(out, p, zone), p.Remedy)
+		byRemedy.Add(p.Remedy, describeProblem(out, p, zone))
+	}
+	for remedy, texts := range byRemedy.All {
+		for _, text := range texts {
+			printf(out, "  %s\n", text)
+		}
+		printf(out, "      to change that: %s\n", remedy)
 	}
 	if len(shown) < len(problems) {
 		printf(out, "  and %d more of these kinds; -o json has them all\n", len(problems)-len(shown))

@@ -114,9 +114,11 @@ func byCause(problems []explain.Problem) (all []cause) {
 	for key, names := range pools.All {
 		c, poolsOf, joined := cause{code: members[key][0].Cause, pools: names, remedy: remedyForAll(members[key])}, human.Groups[string]{}, map[string]explain.Problem{}
 		for _, p := range members[key] {
-			poolsOf.Add(p.Text, p.NodePool)
-			p.Nodes, p.Expires = append(joined[p.Text].Nodes, p.Nodes...), times.EarlierOf(joined[p.Text].Expires, p.Expires)
-			joined[p.Text] = p
+			text := explain.Problem{Text: p.Text, Because: p.Because}.String()
+			poolsOf.Add(text, p.NodePool)
+			p.Nodes = append(joined[text].Nodes, p.Nodes...)
+			p.Expires = times.EarlierOf(joined[text].Expires, p.Expires)
+			joined[text] = p
 		}
 		for text, some := range poolsOf.All {
 			if p := joined[text]; len(p.Nodes) > 0 {

@@ -47,7 +47,8 @@ type Problem struct {
 
 	Nodes   []string  `json:"nodeClaims,omitempty"` // the subject of the detail; omitted if that is the NodePool
 	Text    string    `json:"detail"`
-	Expires time.Time `json:"expires,omitzero"` // when the first of these nodes expires, if they do
+	Expires time.Time `json:"expires,omitzero"`  // when the first of these nodes expires, if they do
+	Because string    `json:"because,omitempty"` // the setting or the state of the NodePool that is behind it
 	Remedy  string    `json:"remedy"`
 
 	Severity rotation.Severity `json:"-"` // set if it is a finding
@@ -71,6 +72,13 @@ func ProblemOf(pool string, leadsTo Consequence, f rotation.Finding) Problem {
 const maxNodesInProblem = 5
 
 func (p Problem) String() string {
+	if p.Because == "" {
+		return p.describeEffect()
+	}
+	return p.describeEffect() + "; " + p.Because
+}
+
+func (p Problem) describeEffect() string {
 	text := strings.TrimSpace(human.Some(p.Nodes, maxNodesInProblem) + " " + p.Text)
 	switch {
 	case p.Expires.IsZero():

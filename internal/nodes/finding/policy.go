@@ -81,6 +81,9 @@ func driftFindings(p *rotation.Policy, pool rotation.NodePool) []rotation.Reason
 		"the policy replaces drifted nodes in its windows, but Karpenter can also replace them at any other time")}
 }
 
+// NarrowBudget is the remedy for a disruption budget that stops rotations.
+const NarrowBudget = `Add reasons: [Drifted, Empty, Underutilized] to the NodePool's budget with nodes: "0", so that it stops only Karpenter`
+
 // closedBudgetFindings returns a warning if a disruption budget never allows a rotation (N-38).
 func closedBudgetFindings(pool rotation.NodePool) []rotation.Reason {
 	i := slices.IndexFunc(pool.NoDisruption, func(b terms.BudgetPeriod) bool { return b.Starts == nil })
@@ -91,7 +94,7 @@ func closedBudgetFindings(pool rotation.NodePool) []rotation.Reason {
 		return []rotation.Reason{warning(reason.BudgetAllowsNothing, "correct the schedule; it is in UTC and takes no time zone, and its week runs from sun to sat, so a weekend is sat,sun",
 			"the disruption budget with %s has an invalid schedule (%s), so it stops every rotation, and nodes still expire", b.Text, b.Invalid)}
 	}
-	return []rotation.Reason{warning(reason.BudgetAllowsNothing, "give that budget reasons, so that it stops only Karpenter, or a schedule",
+	return []rotation.Reason{warning(reason.BudgetAllowsNothing, NarrowBudget,
 		"the disruption budget with %s stops every rotation, and nodes still expire", pool.NoDisruption[i].Text)}
 }
 

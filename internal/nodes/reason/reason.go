@@ -3,6 +3,7 @@
 package reason
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
@@ -41,6 +42,7 @@ type Row struct {
 	Scope       Scope
 	Lasts       Span
 	NeedsPerson bool // the commands point it out
+	Explains    Code // for a finding: the reason for which nodes wait because of it
 
 	Meaning, Remedy string // Markdown; links start in docs/nodes, and a bare #anchor is on the generated page
 	Progress        string // what a healthy rotation does while it waits for this
@@ -67,6 +69,9 @@ func (c Code) Lasts() Span { return byCode[c].Lasts }
 
 // NeedsPerson reports whether somebody should look at it.
 func (c Code) NeedsPerson() bool { return byCode[c].NeedsPerson }
+
+// Root returns the reason that a finding explains, or else the code itself.
+func (c Code) Root() Code { return cmp.Or(byCode[c].Explains, c) }
 
 // IsAdvice reports whether a finding is only about a risk. If it costs a node, the forecast says so.
 func (c Code) IsAdvice() bool { return c.Scope() == Warning && !c.NeedsPerson() }

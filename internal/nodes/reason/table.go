@@ -327,12 +327,12 @@ var (
 		Remedy:  "Use [a NodePool of your own](auto-mode.md).",
 	})
 	BudgetAllowsNothing = define(Row{
-		Code: "BudgetAllowsNothing", Scope: Obstacle,
+		Code: "BudgetAllowsNothing", Scope: Obstacle, Explains: DisruptionBudget,
 		Meaning: "A [disruption budget](#disruptionbudget) stops every rotation at all times, because its schedule is missing or invalid. `tasuki plan` and `tasuki init` also report schedules that cover every window of the next year. Nodes still expire.",
 		Remedy:  "Give it `reasons`, or a valid schedule that leaves the windows free. Schedules are in UTC.",
 	})
 	TemplateOptsOut = define(Row{
-		Code: "TemplateOptsOut", Scope: Obstacle,
+		Code: "TemplateOptsOut", Scope: Obstacle, Explains: OptedOut,
 		Meaning: "Only in `tasuki plan` and `tasuki init`: the template of the NodePool has `karpenter.sh/do-not-disrupt=true`, so tasuki replaces no new node.",
 		Remedy:  "Remove it from the template and the Nodes. To stop only Karpenter, use a budget with `reasons`.",
 	})
@@ -457,7 +457,7 @@ var (
 		Remedy:  "See [successors](admission.md#successors).",
 	})
 	NoHeadroom = define(Row{
-		Code: "InsufficientHeadroom", Scope: Warning, NeedsPerson: true,
+		Code: "InsufficientHeadroom", Scope: Warning, NeedsPerson: true, Explains: InsufficientHeadroom,
 		Meaning: "`spec.limits` of the NodePool leaves no room for a replacement.",
 		Remedy:  "See [insufficientHeadroom](#insufficientheadroom).",
 	})

@@ -33,20 +33,7 @@ func (f facts) assess() explain.Assessment {
 	for _, check := range checks {
 		all = append(all, check(f, all)...)
 	}
-	return explain.Assess(withoutRepeatedAdvice(all))
-}
-
-// withoutRepeatedAdvice leaves out a warning that has come true: the problem of the same cause names the nodes, and has the remedy.
-func withoutRepeatedAdvice(all []explain.Problem) []explain.Problem {
-	serious := explain.Assess(all).ForPerson()
-	return slices.DeleteFunc(all, func(p explain.Problem) bool {
-		isWarning := p.Consequence == explain.Advice && p.Severity != ""
-		return isWarning && hasCause(serious, p.Cause)
-	})
-}
-
-func hasCause(problems []explain.Problem, code reason.Code) bool {
-	return slices.ContainsFunc(problems, func(p explain.Problem) bool { return p.Cause == code })
+	return explain.Assess(joinByCause(all))
 }
 
 func checkController(f facts, _ []explain.Problem) []explain.Problem { return f.ofController }

@@ -60,7 +60,7 @@ func (r remedies) remedyFor(cause reason.Code, claim string) string {
 			return "Run tasuki unfreeze " + pool.Name + "."
 		}
 	case reason.DisruptionBudget:
-		return `Add reasons: [Drifted, Empty, Underutilized] to the NodePool's budget with nodes: "0", so that it stops only Karpenter.`
+		return finding.NarrowBudget + "."
 	case reason.InsufficientHeadroom:
 		if r.needsSurge(claim) {
 			return "Raise spec.limits of the NodePool by the size of one node."

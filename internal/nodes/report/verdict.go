@@ -103,7 +103,11 @@ func whoActs(all explain.Assessment, governed []Plan) []string {
 	case explain.CompareProblems(all.Problems[0], explain.Problem{Consequence: explain.AtRisk}) < 0:
 		return nil
 	}
-	return []string{fmt.Sprintf("NodePool %s needs a person.", human.Some(poolsOf(all.ForPerson()), maxNamesInNote))}
+	pools := poolsOf(all.ForPerson())
+	if len(pools) > 1 {
+		return []string{fmt.Sprintf("NodePools %s need a person.", human.Some(pools, maxNamesInNote))}
+	}
+	return []string{fmt.Sprintf("NodePool %s needs a person.", pools[0])}
 }
 
 // Summary says in a few words what a plan comes to, and how bad that is.
