@@ -15,9 +15,7 @@ import (
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/cli"
 	"github.com/tasuki-io/tasuki/internal/human"
-	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
 	"github.com/tasuki-io/tasuki/internal/nodes/proposal"
-	"github.com/tasuki-io/tasuki/internal/nodes/report"
 )
 
 // initCommand has the flags of tasuki init.
@@ -71,9 +69,8 @@ func (c *initCommand) run(cmd *cobra.Command, pools []string) error {
 			writeNotes(cmd.ErrOrStderr(), []string{note})
 		}
 	}
-	draft, err := report.ManifestReader().ReadFiles([]manifest.File{{Name: "--window and --timezone", Text: []byte(proposal.Draft(hours).YAML())}})
-	if err != nil {
-		return cli.UsageError{Err: err}
+	if _, err := draftFor(hours); err != nil { // before the cluster is read
+		return err
 	}
 	in, err := c.input.read(cmd, false)
 	if writeNotes(cmd.ErrOrStderr(), in.Notes); err != nil {
@@ -83,7 +80,7 @@ func (c *initCommand) run(cmd *cobra.Command, pools []string) error {
 		c.isGentle = in.MayMovePods()
 	}
 	stop := cli.ShowProgress(cmd.ErrOrStderr(), func() string { return "trying settings" })
-	p, err := in.Propose(cmd.Context(), *draft[0].Value.(*v1alpha1.RotationPolicy), pools, proposal.Request{Hours: hours, MaxAge: maxAge, Now: now, IsGentle: c.isGentle})
+	p, err := proposeBest(cmd.Context(), in, pools, proposal.Request{Hours: hours, MaxAge: maxAge, Now: now, IsGentle: c.isGentle})
 	if stop(); err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/bits"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -170,4 +171,17 @@ func (h Hours) Doubt() string {
 		return ""
 	}
 	return fmt.Sprintf("the window %s lasts %s and ends on the next day; for an end in the afternoon, write %s", h, human.Duration(h.length), formatClock(end+day/2))
+}
+
+// Separate returns the hours with an end that is a minute earlier wherever a window begins at that time of day. Windows that touch count as one
+// (N-11), so several whole days give a node only one chance a week.
+func Separate(all []Hours) []Hours {
+	apart := slices.Clone(all)
+	for i, h := range all {
+		follows := func(next Hours) bool { return next.start == (h.start+h.length)%day }
+		if h.length > time.Minute && slices.ContainsFunc(all, follows) {
+			apart[i].length -= time.Minute
+		}
+	}
+	return apart
 }

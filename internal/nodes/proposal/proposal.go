@@ -41,6 +41,11 @@ type Proposal struct {
 	Gaps          []string // NodePools whose nodes expire between two windows
 }
 
+// SavesMoreThan reports whether p leaves out fewer NodePools, or else loses fewer nodes.
+func (p Proposal) SavesMoreThan(other Proposal) bool {
+	return cmp.Or(len(p.LeftOut)-len(other.LeftOut), p.Lost-other.Lost) < 0
+}
+
 // maxNames is how many NodePools a selector can name.
 const maxNames = 64
 

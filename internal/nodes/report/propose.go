@@ -59,13 +59,13 @@ func (o Objects) Propose(ctx context.Context, draft v1alpha1.RotationPolicy, nam
 	if o.index == nil || o.index.budgetsError != nil || len(o.Pods) == 0 {
 		notes = append(notes, "without pods and PodDisruptionBudgets, it is not known which workloads will hold up a node")
 	}
-	if lacksRights && slices.ContainsFunc(o.Pods, cluster.MovesPods) {
-		notes = append(notes, "the controller lacks the rights to move pods: "+finding.RestoreRights)
-	} else if lacksRights {
-		notes = append(notes, "this policy needs controller.movePods=true in the chart")
-	}
 	var out proposal.Proposal
 	err = answer(ctx, pools, func() { out = proposal.Propose(r) })
+	if lacksRights && slices.ContainsFunc(o.Pods, cluster.MovesPods) {
+		notes = append(notes, "the controller lacks the rights to move pods: "+finding.RestoreRights)
+	} else if lacksRights && len(out.Policies) > 0 {
+		notes = append(notes, "this policy needs controller.movePods=true in the chart")
+	}
 	if o.fromFiles && slices.ContainsFunc(out.Policies, func(p proposal.Policy) bool { return r.Kept[p.Name] == nil }) {
 		notes = append(notes, "files may not show all policies of your cluster, and a new one can replace one or tie with it: check with tasuki plan --policy FILE")
 	}
