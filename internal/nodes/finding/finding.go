@@ -64,7 +64,7 @@ func Examine(s rotation.Snapshot, now time.Time) []rotation.Reason {
 	fs = append(fs, OfPolicy(p, s.NodePool, ClaimsWithoutSurge(s.NodePool, s.NodeClaims, now))...)
 	fatal := slices.ContainsFunc(fs, func(f rotation.Reason) bool { return f.Severity == rotation.Fatal })
 	if c := s.EarliestDeadline(); c != nil && len(record.ActiveClaims(s.NodePool.Annotations)) == 0 && p.Way().Surges {
-		if f, short := s.HeadroomFinding(p, c); short {
+		if f, short := s.HeadroomFinding(p, c); short && !s.NodePool.Static {
 			f.Remedy = s.HeadroomRemedy(c)
 			fs = append(fs, f)
 		}

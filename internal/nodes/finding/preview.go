@@ -74,19 +74,31 @@ func CoveredWindowsFinding(p *rotation.Policy, pool rotation.NodePool, now time.
 		"every window is closed by the disruption budget with %s; its schedule is in UTC, and nodes still expire", strings.Join(budgets, " or that with "))
 }
 
-// fullPoolFinding returns a warning if a limit is used up, and no pods show how much a surge would request.
+// fullPoolFinding returns a warning if a limit is used up, and the requests of the pods do not show that.
 func fullPoolFinding(s *rotation.Snapshot, p *rotation.Policy) rotation.Reason {
 	pool := s.NodePool
 	rotates := pool.ExpireAfter != nil || p.AgeThreshold > 0 || p.ReplaceDrifted
-	if c := s.EarliestDeadline(); !rotates || !p.Way().Surges || pool.Static || len(record.ActiveClaims(pool.Annotations)) > 0 || c != nil && len(s.PodsOn(c.NodeName)) > 0 {
+	addsNodes := rotates && p.Way().Surges && !pool.Static
+	if !addsNodes || len(record.ActiveClaims(pool.Annotations)) > 0 {
 		return rotation.Reason{}
+	}
+	next := s.EarliestDeadline()
+	effect := "the forecast needs the pods to show which nodes this stops"
+	hasPods := next != nil && len(s.PodsOn(next.NodeName)) > 0
+	if hasPods {
+		_, isTold := s.HeadroomFinding(p, next)
+		if isTold {
+			return rotation.Reason{}
+		}
+		effect = "a node is replaced only if its pods fit on the others"
 	}
 	for _, name := range slices.Sorted(maps.Keys(pool.Limits)) {
 		limit, used := pool.Limits[name], pool.InUse[name]
-		needed := !used.IsZero() || name == corev1.ResourceCPU || name == corev1.ResourceMemory // a limit of 0 GPUs stops no other node
+		isOnEveryNode := name == corev1.ResourceCPU || name == corev1.ResourceMemory
+		needed := isOnEveryNode || !hasPods && !used.IsZero() // a limit of GPUs stops no other node
 		if needed && used.Cmp(limit) >= 0 {
-			return warning(reason.NoHeadroom, s.HeadroomRemedy(s.EarliestDeadline()),
-				"spec.limits.%s of NodePool %s is %s and %s are in use, so no node can be added; the forecast needs the pods to show which nodes this stops", name, pool.Name, &limit, &used)
+			return warning(reason.NoHeadroom, s.HeadroomRemedy(next),
+				"spec.limits.%s of NodePool %s is %s and %s are in use, so no node can be added; %s", name, pool.Name, &limit, &used, effect)
 		}
 	}
 	return rotation.Reason{}

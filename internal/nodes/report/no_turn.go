@@ -1,30 +1,45 @@
 package report
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
-// causeBehind returns WindowTooShort for a node that gets no turn because its rotation fits into none of its windows (N-66). More speed would
-// not help it. Any other cause comes back as it is.
+// causeBehind says why a node gets no turn if more speed would not help it. Any other cause comes back as it is.
 func (f facts) causeBehind(cause reason.Code, claim string) reason.Code {
-	p := f.pool.Governance.Policy
-	if !p.FinishInWindow || !forecast.LacksTurn(cause) {
+	lacksRoom := func(found rotation.Finding) bool { return found.Code == string(reason.NoHeadroom) }
+	switch {
+	case !forecast.LacksTurn(cause):
 		return cause
+	case f.fitsNoWindow(claim):
+		return reason.WindowTooShort
+	case slices.ContainsFunc(f.plan.Findings, lacksRoom):
+		return reason.InsufficientHeadroom
+	}
+	return cause
+}
+
+// fitsNoWindow reports whether the rotation of a node has to end in its window, and is longer than each (N-66).
+func (f facts) fitsNoWindow(claim string) bool {
+	p := f.pool.Governance.Policy
+	if !p.FinishInWindow {
+		return false
 	}
 	name, _, _ := strings.Cut(claim, "+") // a later node takes as long as the one that it follows
 	c := f.pool.ClaimNamed(name)
 	if c == nil {
-		return cause
+		return false
 	}
 	for _, window := range p.Windows.Between(f.now, f.to.Add(p.Measure.Period)) {
 		if window.Start.IsZero() || !p.IsTooLate(c, window.Start) {
-			return cause
+			return false
 		}
 	}
-	return reason.WindowTooShort
+	return true
 }
 
 // describeCause returns the end of a sentence about a result of causeBehind, or "".
