@@ -112,3 +112,45 @@ func TestMoreHoursLoseNoMoreNodes(t *testing.T) {
 		t.Error(out)
 	}
 }
+
+func TestWholeDaysLoseNoMoreNodes(t *testing.T) {
+	for _, c := range []struct {
+		life, hours, end string
+	}{
+		{"168h", "Wed,Sat 0-24", "24:00"},
+		{"168h", "Wed-Sat 0-24", "23:59"},
+		{"168h", "Mon-Sat 0-24", "23:59"},
+		{"720h", "Mon-Sat 0-24", "24:00"},
+	} {
+		pool := poolWithNodes("web", wideBudget, "terminationGracePeriod: 1h, expireAfter: "+c.life, make([]int, 3))
+		code, policy, notes := runOnText(t, pool, "init", "--timezone", "UTC", "--window", c.hours)
+		isTold := strings.Contains(notes, "a minute earlier")
+		if code != exitOK || !strings.Contains(policy, c.end) || isTold != (c.end == "23:59") {
+			t.Errorf("%+v has the exit code %d:\n%s%s", c, code, policy, notes)
+		}
+	}
+}
+
+func TestUnseenRightsAreADoubt(t *testing.T) {
+	objects := caseFile(t, "single_replica", `end: "06:00"}`, `end: "06:00"}`+"\n  surge: {restartSingleReplicas: {enabled: true}}")
+	for controller, isDoubted := range map[string]bool{"": true, withMovePods: false} {
+		_, out := runCase(t, objects+controller, "plan -o json")
+		if strings.Contains(out, `"kind": "rights"`) != isDoubted {
+			t.Errorf("want a doubt: %t\n%s", isDoubted, out)
+		}
+	}
+}
+
+func TestVerdictOfOnePoolSaysNothingOfOthers(t *testing.T) {
+	_, out := runCase(t, poolWithNodes("other", "", monthLong, nil)+caseFile(t, "recreate"), "plan -o json")
+	if !strings.Contains(out, "No policy selects NodePool other") || strings.Contains(out, "selects a NodePool") {
+		t.Error(out)
+	}
+}
+
+func TestPageNamesTheLabel(t *testing.T) {
+	_, out := runCase(t, caseFile(t, "memory_limit", "LIMIT", "64Gi"), "plan -o html")
+	if !strings.Contains(out, "noderotation.io/move-in-window") {
+		t.Error("the page lists a gap without the label")
+	}
+}

@@ -12,7 +12,6 @@ import (
 	"github.com/tasuki-io/tasuki/internal/cli"
 	"github.com/tasuki-io/tasuki/internal/human"
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
-	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/report"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
@@ -161,14 +160,14 @@ func writeForecast(out io.Writer, p report.Plan, layout string) {
 			unchanged++
 		}
 	}
-	printf(out, "\n  Forecast: %d rotated, %d lost", rotated, lost)
+	summary := fmt.Sprintf("Forecast: %d rotated, %d lost", rotated, lost)
 	if unchanged > 0 {
-		printf(out, "; %d not in this time", unchanged)
+		summary += fmt.Sprintf("; %d not in this time", unchanged)
 	}
 	if never > 0 {
-		printf(out, "; %d never expire, and stay (ageThreshold would replace them)", never)
+		summary += fmt.Sprintf("; %d never expire, and stay (ageThreshold would replace them)", never)
 	}
-	fmt.Fprintln(out)
+	printf(out, "\n  %s\n", summary)
 	if !p.DriftEnds.IsZero() {
 		printf(out, "  The last node that has drifted by now is replaced at %s\n", p.DriftEnds.In(p.Zone).Format(layout))
 	}
@@ -218,11 +217,7 @@ func writeTwoPods(out io.Writer, plans []report.Plan) {
 // writeGaps lists the workloads that will have no ready pod for a moment, by the cause.
 func writeGaps(out io.Writer, gaps []report.Gap, some func([]string) string) {
 	var workloads human.Groups[string]
-	var atAnyHour []string
 	for _, gap := range gaps {
-		if gap.AtAnyHour {
-			atAnyHour = append(atAnyHour, gap.Workload)
-		}
 		workloads.Add(strings.TrimSuffix(gap.Why+"; "+gap.Remedy, "; "), gap.Workload)
 	}
 	heading := "\nWorkloads that have a gap while their node is replaced\n"
@@ -231,11 +226,8 @@ func writeGaps(out io.Writer, gaps []report.Gap, some func([]string) string) {
 		writeWrapped(out, "  ", some(names)+": "+why)
 		heading = ""
 	}
-	if len(atAnyHour) > 0 {
-		whose := "the pods"
-		if len(atAnyHour) < len(gaps) {
-			whose += " of " + some(atAnyHour)
-		}
-		writeWrapped(out, "  ", "Consolidation can cause such a gap at any hour. To keep it in the window, give "+whose+" the label "+pods.LabelMoveInWindow+"=true.")
+	advice := report.AdviseLabel(gaps, some)
+	if advice != "" {
+		writeWrapped(out, "  ", advice)
 	}
 }

@@ -10,6 +10,7 @@ const (
 	UnseenPods           DoubtKind = "pods"
 	UnseenPlaces         DoubtKind = "places" // of the pods for which Karpenter is launching nodes by itself
 	UnseenBudgets        DoubtKind = "budgets"
+	UnseenRights         DoubtKind = "rights"
 	UnjudgedObjects      DoubtKind = "objects"
 	UnknownEvictions     DoubtKind = "evictions"
 	ForecastStops        DoubtKind = "forecast"
@@ -23,7 +24,7 @@ const (
 type Doubt struct {
 	NodePool string `json:"-"`
 
-	// What is missing or unknown: policy, nodes, pods, places, budgets, objects, evictions, forecast, controller, nodePool, placeholder or selector.
+	// What is missing or unknown: policy, nodes, pods, places, budgets, rights, objects, evictions, forecast, controller, nodePool, placeholder or selector.
 	Kind DoubtKind `json:"kind"`
 	Text string    `json:"detail"`
 }

@@ -31,6 +31,7 @@ type plansView struct {
 	Verdict  verdict
 	Problems []problemSection
 	Gaps     pagedList
+	Label    string // advice about the gaps
 
 	PaceAdvice string
 
@@ -138,6 +139,7 @@ func WritePlans(w io.Writer, a report.Answer, from, to time.Time) error {
 	var errs [3]error
 	v.Problems, errs[0] = problemSections(a, v.Zone)
 	v.Pools, errs[1] = newPagedList("pools", "NodePools", "pools.html", v.Summary, poolsPerPart)
+	v.Label = report.AdviseLabel(a.Gaps(), func(names []string) string { return human.Some(names, nodesPerPart) })
 	v.Gaps, errs[2] = newPagedList("gaps", "workloads", "gaps.html", a.Gaps(), nodesPerPart)
 	if err := errors.Join(errs[:]...); err != nil {
 		return err

@@ -32,6 +32,7 @@ var doubtChecks = []doubtCheck{
 	{kind: explain.UnseenPods, applies: lacks(explain.UnseenPods), sentence: "The input has no pods of NodePool NODEPOOLS, and pods can hold up a node."},
 	{kind: explain.UnseenPlaces, applies: lacks(explain.UnseenPlaces), sentence: "Karpenter is adding nodes to NodePool NODEPOOLS, and the plan has not seen their pods yet."},
 	{kind: explain.UnseenBudgets, applies: lacks(explain.UnseenBudgets), sentence: "The plan has seen no PodDisruptionBudgets, which can hold up a node."},
+	{kind: explain.UnseenRights, applies: facts.lacksSignOfRights, sentence: "The input does not show controller.movePods, so the plan assumes that it is off."},
 	{kind: explain.UnjudgedObjects, applies: facts.hasUnjudgedObjects, describe: facts.describeUnjudgedObjects},
 	{kind: explain.UnknownEvictions, applies: facts.hasUncertainLoss, sentence: "Which nodes of NodePool NODEPOOLS expire " + dependsOnEvictions + "."},
 	{kind: explain.ForecastStops, applies: facts.stopsEarly, describe: facts.describeEarlyStop},
@@ -140,6 +141,12 @@ func (f facts) describeEarlyStop() string {
 }
 
 func (f facts) lacksSignOfController() bool { return !f.lacksPolicy() && f.controller == presence{} }
+
+func (f facts) lacksSignOfRights() bool {
+	o := f.objects
+	needsRights := !f.lacksPolicy() && f.pool.Governance.Policy.HandsOver && len(o.Pods) > 0
+	return needsRights && o.fromFiles && o.published().Controller == nil
+}
 
 func (f facts) lacksReadiness() bool {
 	return !f.lacksPolicy() && f.pool.NodePool.Readiness.Status == ""

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/finding"
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 )
@@ -15,8 +16,26 @@ type Gap struct {
 	Workload string `json:"workload"`
 	Why      string `json:"why"`
 	Remedy   string `json:"remedy,omitempty"`
-	// Consolidation can cause this gap at any hour, because the pods lack the label noderotation.io/move-in-window.
+	// The pods lack the label noderotation.io/move-in-window, so tasuki does not keep consolidation from causing this gap at any hour.
 	AtAnyHour bool `json:"atAnyHour,omitempty"`
+}
+
+// AdviseLabel returns what keeps these gaps in the window, or "" if all have the label. some names workloads.
+func AdviseLabel(gaps []Gap, some func([]string) string) string {
+	var atAnyHour []string
+	for _, gap := range gaps {
+		if gap.AtAnyHour {
+			atAnyHour = append(atAnyHour, gap.Workload)
+		}
+	}
+	if len(atAnyHour) == 0 {
+		return ""
+	}
+	whose := "the pods"
+	if len(atAnyHour) < len(gaps) {
+		whose += " of " + some(atAnyHour)
+	}
+	return "Consolidation can cause such a gap at any hour, unless a setting stops it. To keep the gap in the window, give " + whose + " the label " + pods.LabelMoveInWindow + "=true."
 }
 
 // fatesIn returns the gaps that the replacement of each node would cause now, and the Deployments that would run two pods.

@@ -51,7 +51,14 @@ func (a Answer) Severity() rotation.Severity {
 func (a Answer) verdict() (sentences []string) {
 	governed, fatal := withPolicy(a.Plans), a.LeadingTo(explain.NothingRotates)
 	hasPolicies := slices.ContainsFunc(a.Doubts, func(d explain.Doubt) bool { return d.Kind == explain.IdleSelector })
-	const noPolicy = "No policy selects a NodePool, so no node is replaced."
+	noPolicy := "No policy selects a NodePool, so no node is replaced."
+	if len(a.Plans) > 0 { // the cluster may have others
+		var names []string
+		for _, p := range a.Plans {
+			names = append(names, p.NodePool)
+		}
+		noPolicy = fmt.Sprintf("No policy selects NodePool %s, so no node is replaced there.", human.Some(names, maxNamesInNote))
+	}
 	switch {
 	case len(fatal) > 0:
 		return []string{headlineOf(fatal, a.Plans)}
