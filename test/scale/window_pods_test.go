@@ -6,6 +6,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
@@ -36,7 +37,11 @@ func BenchmarkWindowPods(b *testing.B) {
 		if !kit.Wait(kit.Patience, func() bool { return countKept() == kept }) {
 			b.Fatalf("%d nodes are kept, want %d", countKept(), kept)
 		}
-		return readUsage(b, running).peak
+		peak := readUsage(b, running).peak
+		if kept > 0 {
+			measureMarkOfNewPod(b, c, size.pods)
+		}
+		return peak
 	}
 	without := peakWith(0)
 	kit.Must(b, inParallel(size.pods, func(i int) error {
@@ -49,4 +54,30 @@ func BenchmarkWindowPods(b *testing.B) {
 	if with-without > mostGrowth {
 		b.Errorf("want at most %.1f MB more", mostGrowth)
 	}
+}
+
+// measureMarkOfNewPod empties a node, and waits for the mark after a labelled pod has come to it.
+func measureMarkOfNewPod(b *testing.B, c client.Client, number int) {
+	const longest = 5 * time.Second // N-315
+	pod := newPod(number, nodeName(1))
+	pod.Labels[pods.LabelMoveInWindow] = "true"
+	isKept := func() bool {
+		var node corev1.Node
+		kit.Must(b, c.Get(b.Context(), client.ObjectKey{Name: pod.Spec.NodeName}, &node))
+		return node.Annotations[record.AnnotationKeptFor] != ""
+	}
+	var onNode corev1.PodList
+	kit.Must(b, c.List(b.Context(), &onNode, client.MatchingFields{"spec.nodeName": pod.Spec.NodeName}))
+	for _, old := range onNode.Items {
+		kit.Must(b, c.Delete(b.Context(), &old, client.GracePeriodSeconds(0)))
+	}
+	if !kit.Wait(kit.Patience, func() bool { return !isKept() }) {
+		b.Fatal("the mark stays on an empty node")
+	}
+	began := time.Now()
+	kit.Must(b, c.Create(b.Context(), pod))
+	if !kit.Wait(longest, isKept) {
+		b.Fatalf("the mark has not followed a new pod within %s", longest)
+	}
+	b.Logf("the mark follows a new pod after %.1f s", time.Since(began).Seconds())
 }
