@@ -1,6 +1,7 @@
 package main
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -152,5 +153,17 @@ func TestPageNamesTheLabel(t *testing.T) {
 	_, out := runCase(t, caseFile(t, "memory_limit", "LIMIT", "64Gi"), "plan -o html")
 	if !strings.Contains(out, "noderotation.io/move-in-window") {
 		t.Error("the page lists a gap without the label")
+	}
+}
+
+func TestExcludedDatesAreNoLackOfSpeed(t *testing.T) {
+	const policy = `{apiVersion: noderotation.io/v1alpha1, kind: RotationPolicy, metadata: {name: web}, spec: {nodePoolSelector: {}, ageThreshold: 168h,
+  exclude: [{from: "2026-12-08", to: "2026-12-22"}], maintenanceWindows: [{timezone: UTC, days: [Mon, Tue, Wed, Thu, Fri, Sat, Sun], start: "02:00", end: "END"}]}}`
+	pool := poolWithNodes("web", wideBudget, "expireAfter: Never", slices.Repeat([]int{200}, 20))
+	for end, isTooSlow := range map[string]bool{"20:00": false, "02:10": true} {
+		_, out, notes := runOnText(t, pool+edited(t, policy, "END", end), "plan")
+		if strings.Contains(out, "although ageThreshold") != isTooSlow {
+			t.Errorf("with windows until %s, want an alarm: %t\n%s%s", end, isTooSlow, out, notes)
+		}
 	}
 }

@@ -61,10 +61,11 @@ func TestControllerJudgesTheForecast(t *testing.T) {
 func TestControllerJudgesRareClusters(t *testing.T) {
 	for _, number := range []uint64{
 		845998,
-		993253,  // a plan in the middle of a rollback
-		993545,  // an expiry delays the last turn of a window
-		1014137, // a rollback deletes the launch of another rotation of its group
-		1014263, // the pace waits for the last ready pod of a workload
+		993253,   // a plan in the middle of a rollback
+		993545,   // an expiry delays the last turn of a window
+		1014137,  // a rollback deletes the launch of another rotation of its group
+		1014263,  // the pace waits for the last ready pod of a workload
+		62406135, // excluded dates let nodes get old, and a consolidation changes their mean age
 	} {
 		judgeWithAndWithoutSurprise(t, number, map[string]int{})
 	}

@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/tasuki-io/tasuki/internal/human"
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
 	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
@@ -152,19 +151,6 @@ func (s riskSearch) riskOf(life forecast.Lifetime) (none rotation.Reason) {
 		return none
 	}
 	return rotation.Reason{Code: s.standings()[c.Name], Message: "it is due, and the forecast does not replace it"}
-}
-
-// howMuchTooOld returns the end of a sentence if nodes that never expire get much older than ageThreshold, or "".
-func howMuchTooOld(s *rotation.Snapshot, further []forecast.ExpectedRotation, now, to time.Time) string {
-	p := s.Governance.Policy
-	if s.NodePool.ExpireAfter != nil || p.AgeThreshold <= 0 {
-		return ""
-	}
-	age := forecast.AgesIn(s, further, now, to).Usual
-	if age <= p.AgeThreshold+p.Measure.Period+24*time.Hour {
-		return ""
-	}
-	return fmt.Sprintf("get %s old, although ageThreshold is %s", human.Duration(age.Round(time.Hour)), human.Duration(p.AgeThreshold))
 }
 
 // nodesAtRisk returns each node that a problem puts at risk, with the worst of them, unless the forecast loses it.
