@@ -49,6 +49,16 @@ func (w *week) label(c cluster, names sets.Set[string]) {
 	}
 }
 
+// addBudgets keeps Karpenter from evicting all replicas of a workload at once. Gentle drains delay only single replicas.
+func (w *week) addBudgets(c cluster) {
+	for _, app := range c.workloads {
+		hasSeveral := app.replicas > 1 || app.keeper == byAutoscaler
+		if hasSeveral && !app.hasBudget {
+			w.Apply(w, c.build(app).Budget(1))
+		}
+	}
+}
+
 // scale multiplies the Deployments that have several replicas, and waits for their pods.
 func (w *week) scale(times int) {
 	wanted := map[*kit.Pods]int{}

@@ -31,16 +31,18 @@ const speed = 3
 
 // setUp is one of the ways in which the same clusters are run. Each has a lab.
 type setUp struct {
-	name      string
-	hasTasuki bool // with gentle drains
-	hasLabel  bool // on the workloads that "tasuki plan" names
+	name       string
+	hasTasuki  bool // with gentle drains
+	hasLabel   bool // on the workloads that "tasuki plan" names
+	hasBudgets bool // for all workloads with several replicas
 }
 
 var (
 	withLabel      = setUp{name: "with the label", hasTasuki: true, hasLabel: true}
+	withBudgets    = setUp{name: "with the label and budgets", hasTasuki: true, hasLabel: true, hasBudgets: true}
 	withoutLabel   = setUp{name: "without the label", hasTasuki: true}
 	karpenterAlone = setUp{name: "Karpenter alone"}
-	setUps         = []setUp{withLabel, withoutLabel, karpenterAlone}
+	setUps         = []setUp{withBudgets, withLabel, withoutLabel, karpenterAlone}
 )
 
 // BenchmarkDays plays a week in ordinary clusters, and counts every gap of every workload. docs/comparison.md has the method.
@@ -73,7 +75,7 @@ func compareWeeks(b *testing.B, clusters []cluster) {
 	if b.Failed() {
 		return
 	}
-	ours, theirs := weeks[withLabel].result, weeks[karpenterAlone].result
+	theirs := weeks[karpenterAlone].result
 	fmt.Printf("%d days in %d clusters of seed %d\n", *days, len(clusters), *seed)
 	for _, s := range setUps {
 		fmt.Printf("%s: %.3f times the price of Karpenter alone; %s\n", s.name, weeks[s].result.bill/theirs.bill, weeks[s].result)
@@ -81,11 +83,17 @@ func compareWeeks(b *testing.B, clusters []cluster) {
 	if n, _ := theirs.count(false, drains...); n == 0 {
 		b.Error("Karpenter alone has caused no gap, so this run shows nothing")
 	}
+	weeks[withLabel].checkGoals(theirs)
+	weeks[withBudgets].checkGoals(theirs)
+}
+
+func (w *week) checkGoals(theirs daysResult) {
+	ours := w.result
 	if n, _ := ours.count(false, drains...); n > 0 {
-		b.Errorf("with the label, drains have caused %d gaps outside the windows; the goal is none", n)
+		w.Errorf("%s, drains have caused %d gaps outside the windows; the goal is none", w.name, n)
 	}
 	if ours.bill > mostWeekPrice*theirs.bill {
-		b.Errorf("with the label, the price is %.3f times that of Karpenter alone; the goal is at most %.2f", ours.bill/theirs.bill, mostWeekPrice)
+		w.Errorf("%s, the price is %.3f times that of Karpenter alone; the goal is at most %.2f", w.name, ours.bill/theirs.bill, mostWeekPrice)
 	}
 }
 
@@ -155,6 +163,9 @@ func (w *week) createClusters() {
 	for _, c := range w.clusters {
 		w.Apply(w, c.objects()...)
 		w.applyCharts(c)
+		if w.hasBudgets {
+			w.addBudgets(c)
+		}
 		w.Apply(w, c.nodePool("v1"))
 	}
 	w.await(w.isSettled)
