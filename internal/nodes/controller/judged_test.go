@@ -66,6 +66,7 @@ func TestControllerJudgesRareClusters(t *testing.T) {
 		1014137,  // a rollback deletes the launch of another rotation of its group
 		1014263,  // the pace waits for the last ready pod of a workload
 		62406135, // excluded dates let nodes get old, and a consolidation changes their mean age
+		62406293, // a fallback follows a failed surge
 	} {
 		judgeWithAndWithoutSurprise(t, number, map[string]int{})
 	}

@@ -297,6 +297,7 @@ func (j *judged) heard(w simWrite) {
 		for _, claim := range record.ActiveClaims(o.Annotations) {
 			if !isAnchored(w.Before, claim) {
 				j.started[claim] = j.api.now
+				j.surged[claim] = false // the surge of a failed attempt is not that of this one
 			}
 		}
 	case *corev1.Pod:
