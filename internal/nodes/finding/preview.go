@@ -32,7 +32,7 @@ func Preview(s rotation.Snapshot, now time.Time) []rotation.Reason {
 	for i := range s.NodeClaims {
 		add(s.LargeSuccessorFinding(&s.NodeClaims[i]))
 	}
-	fs = slices.Concat(fs, strayPodFindings(&s, now), singleReplicaFindings(&s, now))
+	fs = slices.Concat(fs, strayPodFindings(&s, now), singleReplicaFindings(&s, now), missingBudgetFindings(&s))
 	if pool.OptsOut {
 		add(warning(reason.TemplateOptsOut, "remove the annotation from the template ("+DriftWarning+") and from the Nodes; a disruption budget with reasons stops only Karpenter",
 			"spec.template of the NodePool gives %s=true to every new node, so tasuki replaces none of them", record.AnnotationDoNotDisrupt))

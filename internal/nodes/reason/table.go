@@ -441,6 +441,11 @@ var (
 		Meaning: "Only in `tasuki plan` and `tasuki init`: a single replica has a PodDisruptionBudget with `minAvailable: 1`. tasuki can move it, but Karpenter never consolidates its node.",
 		Remedy:  "Add a replica. Or remove the budget, and use [gentle drains](gentle-drains.md) or [the label](applications.md#keep-the-gap-in-the-window).",
 	})
+	ReplicasWithoutBudget = define(Row{
+		Code: "ReplicasWithoutBudget", Scope: Warning,
+		Meaning: "Only in `tasuki plan` and `tasuki init`: a workload has several replicas and no PodDisruptionBudget. Whenever they share a node, consolidation can evict all at once. Gentle drains delay only single replicas.",
+		Remedy:  "Add a PodDisruptionBudget with `maxUnavailable: 1`.",
+	})
 	RightWithoutPolicy = define(Row{
 		Code: "RightWithoutPolicy", Scope: Warning, NeedsPerson: true,
 		Meaning: "Only in the commands: the controller has a right that is safe only with an admission policy of the chart, and that policy is not in force. A failed installation can leave that.",

@@ -94,6 +94,7 @@ var topics = map[Code]string{
 	RotationSpansNextWindow:               "a rotation can reach the next window",
 	ShortLead:                             "a node expires too soon",
 	PodStaysHandedOver:                    "a pod stays handed over",
+	ReplicasWithoutBudget:                 "replicas without a budget",
 	GapInEveryRelease:                     "a gap in every release",
 	BudgetStopsConsolidation:              "a budget stops consolidation",
 	SuccessorIsLarger:                     "a new pod is larger",
