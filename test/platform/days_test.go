@@ -170,6 +170,7 @@ func (w *week) createClusters() {
 	}
 	w.await(w.isSettled)
 	if w.hasTasuki {
+		w.awaitRest() // the plan does not see a pod that is between two nodes
 		w.adopt()
 	}
 	w.awaitRest()
