@@ -167,3 +167,15 @@ func TestExcludedDatesAreNoLackOfSpeed(t *testing.T) {
 		}
 	}
 }
+
+func TestStartingPodHasTheGapOfAReadyOne(t *testing.T) {
+	const starting = "status: {phase: Running, conditions: [{type: Ready, status: 'False', lastTransitionTime: '2027-02-01T08:59:50Z'}]}\nspec: {nodeName"
+	for strategy, hasGap := range map[string]bool{"Recreate": true, "RollingUpdate": false} {
+		objects := caseFile(t, "single_replica", "spec: {nodeName", starting, "minAvailable", "maxUnavailable",
+			`end: "06:00"}`, `end: "06:00"}`+"\n  surge: {restartSingleReplicas: {enabled: true}}", "  replicas: 1\n", "  replicas: 1\n  strategy: {type: "+strategy+"}\n")
+		_, out := runCase(t, objects+withMovePods, "plan")
+		if strings.Contains(out, "have a gap") != hasGap {
+			t.Errorf("%s: want a gap: %t\n%s", strategy, hasGap, out)
+		}
+	}
+}

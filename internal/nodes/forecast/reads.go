@@ -82,6 +82,11 @@ func countRecovering(pools []*rotation.Snapshot, now time.Time) recovering {
 	return count
 }
 
+// WhenRecovered returns the pods of a node as they are when those that only start are Ready.
+func WhenRecovered(on *pods.OnNode, now time.Time) *pods.OnNode {
+	return recovering{}.assumeRecovery(on, now)
+}
+
 // assumeRecovery makes the pods Ready that are down only for a moment, and lets their budgets know.
 func (r recovering) assumeRecovery(on *pods.OnNode, now time.Time) *pods.OnNode {
 	back := func(b pods.Budget) int { return r[types.NamespacedName{Namespace: b.Namespace, Name: b.Name}] }

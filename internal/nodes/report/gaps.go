@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/finding"
+	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/workload"
@@ -46,6 +47,7 @@ func fatesIn(s *rotation.Snapshot, now time.Time) (gaps []Gap, twoPods []string)
 	}
 	for _, c := range slices.SortedFunc(slices.Values(s.NodeClaims), func(a, b rotation.NodeClaim) int { return cmp.Compare(a.NodeName, b.NodeName) }) {
 		drain, cluster := s.DrainOf(p, &c)
+		drain.On = forecast.WhenRecovered(drain.On, now)
 		fates := drain.Fates(cluster, now)
 		for _, gap := range fates.Gaps(cluster) {
 			remedy := gap.Remedy()
