@@ -35,6 +35,7 @@ var ciSchedule = schedule{
 	{
 		{yielding(ofCI("e2e", withoutVariants("test/e2e"))), yielding(ofCI("cases", withoutVariants("test/cases", "TestGentleDrains", "TestGentleDrainsAlone")))},
 		{ofCI("twins", tests("./test/twins")), yielding(ofCI("release", "make -s test-release")), whenIdle(ofCI("lint", "make -s lint"))},
+		{whenIdle(ofCI("alerts", "make -s alerts $(command -v promtool >/dev/null && echo PROMTOOL=promtool)"))},
 	},
 	{
 		{yielding(ofCI("small", "make -s test-small"))},
@@ -45,7 +46,7 @@ var ciSchedule = schedule{
 	{
 		// page comes late, because it adds the simulator to tasuki. Each later stage would have to build that again.
 		{ofCI("lan", tests("./test/lan ./test/chaos")), ofCI("gateway", tests("./test/gateway")), ofCI("page", tests("./test/page ./test/scheduler"))},
-		{yielding(ofCI("race", "make -s test-race")), yielding(ofCI("alerts", "make -s alerts $(command -v promtool >/dev/null && echo PROMTOOL=promtool)"))},
+		{yielding(ofCI("race", "make -s test-race"))},
 	},
 	{{ofCI("vpc", withoutVariants("test/vpc"))}}, // alone, because it counts every lost request
 }
