@@ -241,10 +241,10 @@ bench-twins: ## let tasuki and Karpenter's drift replace the nodes of random clu
 bench-platform: ## replace the nodes of ordinary clusters with the commands of the README, and with drift (an hour)
 	$(CHECK_SKIPS) $(GO) test ./test/platform -run '^$$' -bench Platform -benchtime 1x -timeout 180m $(PLATFORM_FLAGS)
 
-bench-days: ## count the gaps and the price of a week, with tasuki and with Karpenter alone (over an hour)
+bench-days: ## count the gaps and the price of a week, with tasuki and with Karpenter alone (an hour)
 	$(CHECK_SKIPS) $(GO) test ./test/platform -run '^$$' -bench Days -benchtime 1x -timeout 180m $(PLATFORM_FLAGS)
 
-bench-drains: ## drain 40 drawn nodes with and without gentleDrains, and compare every pod (12 minutes)
+bench-drains: ## drain 40 drawn nodes with and without gentleDrains, and compare every pod (ten minutes)
 	$(CHECK_SKIPS) $(GO) test ./test/cases -run '^$$' -bench Drains -benchtime 1x -timeout 60m $(DRAINS_FLAGS)
 
 bench-outage: ## rotate 40 pools that each have a workload that cannot start again, and 40 healthy ones (40 minutes)
