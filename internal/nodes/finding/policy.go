@@ -82,7 +82,7 @@ func driftFindings(p *rotation.Policy, pool rotation.NodePool) []rotation.Reason
 }
 
 // NarrowBudget is the remedy for a disruption budget that stops rotations.
-const NarrowBudget = `Add reasons: [Drifted, Empty, Underutilized] to the NodePool's budget with nodes: "0", so that it stops only Karpenter`
+const NarrowBudget = `add reasons: [Drifted, Empty, Underutilized] to the NodePool's budget with nodes: "0", so that it stops only Karpenter`
 
 // closedBudgetFindings returns a warning if a disruption budget never allows a rotation (N-38).
 func closedBudgetFindings(pool rotation.NodePool) []rotation.Reason {

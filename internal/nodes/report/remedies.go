@@ -60,7 +60,7 @@ func (r remedies) remedyFor(cause reason.Code, claim string) string {
 			return "Run tasuki unfreeze " + pool.Name + "."
 		}
 	case reason.DisruptionBudget:
-		return finding.NarrowBudget + "."
+		return finding.NarrowBudget
 	case reason.InsufficientHeadroom:
 		if r.needsSurge(claim) {
 			return "Raise spec.limits of the NodePool by the size of one node."
