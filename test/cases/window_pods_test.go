@@ -139,8 +139,9 @@ func TestUninstallEndsTheMarksOfTheLabel(t *testing.T) {
 	running.Stop()
 	_, err = charts.Tool(programs.Root(), "helm", "uninstall", "tasuki", "-n", lab.ControllerNamespace, "--kubeconfig", c.Lab.Kubeconfig())
 	kit.Must(t, err)
-	p.await("the cleanup", func() bool {
-		u.Run("bin/tasuki cleanup || true") // it refuses until the pods of the chart are gone
-		return p.countNodes(isProtected) == 0
-	})
+	u.Run("kubectl delete pod leftover -n team-a") // cleanup refuses beside a pod that looks like node-rotation-controller
+	out := u.Run("bin/tasuki cleanup")
+	if p.countNodes(isProtected) > 0 {
+		t.Errorf("a node is still protected after:\n%s", out)
+	}
 }
