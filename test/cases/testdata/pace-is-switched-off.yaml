@@ -12,7 +12,7 @@ spec:
     spec:
       expireAfter: 720h
       terminationGracePeriod: 20m
-      requirements: [{key: kubernetes.io/arch, operator: In, values: [amd64]}]
+      requirements: [{key: node.kubernetes.io/instance-type, operator: In, values: [lab-small]}] # one has room for all pods, also if they come in two batches
       nodeClassRef: {group: karpenter.kwok.sh, kind: KWOKNodeClass, name: default}
 ---
 apiVersion: apps/v1
