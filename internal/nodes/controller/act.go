@@ -41,9 +41,14 @@ func (r *PoolReconciler) applyPlan(ctx context.Context, plan []rotation.Step, an
 	forbidden := record.Reasons{}
 	var mark *rotation.Step // that announces the evictions
 	var refused error
+	began := r.Now()
 	for _, step := range plan {
 		if mark = cmp.Or(step.Mark, mark); step.Act == rotation.ActMarkStep {
 			mark = new(step)
+		}
+		isMove := step.Act == rotation.ActEvictPod && mark != nil // the next decision plans it again, unlike one that ends an attempt
+		if isMove && r.Now().Sub(began) >= evictionRound {
+			continue
 		}
 		planned := step.On
 		if version, ok := newVersions[planned]; ok {

@@ -19,6 +19,9 @@ import (
 // evictionTimeout keeps the client from waiting for a PodDisruptionBudget, which it would do for ten seconds at a time.
 const evictionTimeout = 5 * time.Second
 
+// evictionRound is how long one decision begins evictions. Behind slow admission, it would else miss a freeze or a replica that has failed since.
+const evictionRound = time.Minute
+
 // evictPod asks the Eviction API to end a pod. The UID protects the successor of a StatefulSet's pod, which has the same name.
 func evictPod(ctx context.Context, c client.Client, step rotation.Step) error {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)

@@ -180,7 +180,7 @@ func TestLeaderWithoutLeaseWritesNothing(t *testing.T) {
 	var fails error
 	l := &leaderLease{now: func() time.Time { return now }}
 	l.Interface = slowLock{write: func() error { now = now.Add(time.Second); return fails }}
-	r := &PoolReconciler{checkLease: l.check}
+	r := &PoolReconciler{checkLease: l.check, Now: l.now}
 	acts := func() error { return r.applyPlan(t.Context(), []rotation.Step{{}}, func(rotation.Step) {}) }
 
 	if err := acts(); !errors.Is(err, errLeaseOver) {
