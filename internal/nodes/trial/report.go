@@ -35,7 +35,7 @@ func (t *Trial) PrintReport(ctx context.Context, kubernetesVersion string) {
 	class := t.scratch.pool.Spec.Template.Spec.NodeClassRef
 	fmt.Fprintf(t.out, "\nHere is a report, with account IDs, addresses and secrets removed by patterns. Please read it, and paste it into an issue, whatever the result:\n%s\n\n", newIssueURL)
 	fmt.Fprintln(t.out, "----- report of tasuki try -----")
-	table := cli.NewTable(t.out)
+	table := t.newReportTable()
 	for _, row := range [][2]string{
 		{"tasuki", build.Version()},
 		{"controller", r.redact(cmp.Or(tagOf(t.installation.controllerImage), "unknown"))},
@@ -62,6 +62,9 @@ func (t *Trial) PrintReport(ctx context.Context, kubernetesVersion string) {
 	t.printEvents(ctx, r)
 	fmt.Fprintln(t.out, "----- end of the report -----")
 }
+
+// newReportTable ignores the width of the terminal. People paste the report elsewhere, and its reader needs every column.
+func (t *Trial) newReportTable() cli.Table { return cli.NewTable(cli.Unfolded(t.out)) }
 
 // Redact returns the error as the report shows it, with its remedies.
 func (t *Trial) Redact(err error) error {
@@ -114,7 +117,7 @@ func (t *Trial) printEvents(ctx context.Context, r redactor) {
 		fmt.Fprintf(t.out, "\nThe first %d Events are left out.\n", len(events)-mostEvents)
 		events = events[len(events)-mostEvents:]
 	}
-	table := cli.NewTable(t.out)
+	table := t.newReportTable()
 	fmt.Fprintln(table, "\nAFTER\tEVENT\tOBJECT\tMESSAGE")
 	for _, e := range events {
 		if e.Type == corev1.EventTypeNormal && strings.HasPrefix(e.Message, transition) {
