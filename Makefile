@@ -118,7 +118,7 @@ RACED = ./cmd/tasuki-agent $(addprefix ./internal/nodes/,controller cluster mani
 	$(filter-out %/capture,$(shell $(GO) list -e ./internal/addresses/...))
 
 test-race:
-	CGO_ENABLED=1 GOGC=400 $(GO) test -vet=off -count=1 -race -short -skip '$(UNRACED)' -timeout 20m $(RACED)
+	CGO_ENABLED=1 GOGC=400 $(GO) test -vet=off -count=1 -race -p 4 -short -skip '$(UNRACED)' -timeout 20m $(RACED)
 
 ROOT_DEMOS := demo-gateway demo-addresses
 

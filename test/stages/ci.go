@@ -45,7 +45,8 @@ var ciSchedule = schedule{
 	},
 	{
 		// page comes late, because it adds the simulator to tasuki. Each later stage would have to build that again.
-		{ofCI("lan", tests("./test/lan ./test/chaos")), ofCI("gateway", tests("./test/gateway")), ofCI("page", tests("./test/page ./test/scheduler"))},
+		{ofCI("lan", tests("./test/lan ./test/chaos")), ofCI("page", tests("./test/page ./test/scheduler"))},
+		{ofCI("gateway", tests("./test/gateway"))},
 		{yielding(ofCI("race", "make -s test-race"))},
 	},
 	{{ofCI("vpc", withoutVariants("test/vpc"))}}, // alone, because it counts every lost request
