@@ -126,6 +126,7 @@ func (p *pool) expectNoGap() {
 	var all appsv1.DeploymentList
 	kit.Must(p.t, p.Client.List(p.t.Context(), &all, client.InNamespace(p.namespace)))
 	p.awaitPods(len(all.Items))
+	p.awaitHistory()
 	var past kit.Record
 	past.Update(p.History.Versions())
 	for _, d := range all.Items {

@@ -200,7 +200,27 @@ func (p *pool) drift(key string, values ...string) {
 }
 
 // beginChange notes the nodes that have to be replaced.
+// awaitHistory lets the watches catch up. They can be slower than a read, and the start of a pod would then count as a gap in what follows.
+func (p *pool) awaitHistory() {
+	p.t.Helper()
+	var unseen []client.Object
+	for _, pod := range p.pods() {
+		unseen = append(unseen, &pod)
+	}
+	for _, c := range p.claims() {
+		unseen = append(unseen, &c)
+	}
+	hasCaughtUp := kit.Wait(kit.Patience, func() bool {
+		unseen = slices.DeleteFunc(unseen, p.History.HasSeen)
+		return len(unseen) == 0
+	})
+	if !hasCaughtUp {
+		p.t.Fatalf("the history is behind on %s", unseen[0].GetName())
+	}
+}
+
 func (p *pool) beginChange() {
+	p.awaitHistory()
 	p.old, p.changed = sets.New[string](), time.Now()
 	for _, c := range p.claims() {
 		if c.DeletionTimestamp == nil {
@@ -220,6 +240,7 @@ func (p *pool) awaitReplacement() {
 		marks := p.nodePool().Annotations
 		return len(p.oldClaims()) == 0 && len(record.ActiveClaims(marks)) == 0 && marks["noderotation.io/not-recovered"] == ""
 	})
+	p.awaitHistory()
 }
 
 func (p *pool) describeNodes() (nodes []string) {

@@ -20,6 +20,7 @@ const requestNow = `{"metadata": {"annotations": {"noderotation.io/rotate-reques
 
 // request asks for the rotation of one node.
 func (p *pool) request(c *karpv1.NodeClaim) {
+	p.awaitHistory()
 	p.old, p.changed = sets.New(c.Name), time.Now()
 	p.patch(c, requestNow)
 }
@@ -39,13 +40,20 @@ func isUnschedulable(c corev1.PodCondition) bool { return c.Reason == corev1.Pod
 // revisionOf returns the first write since the change that has left an object in some state.
 func revisionOf[T client.Object](p *pool, what string, holds func(T) bool) int64 {
 	p.t.Helper()
-	for v := range lab.VersionsOf(p.History, holds) {
-		if v.Seen.After(p.changed) {
-			return v.Revision
+	var revision int64
+	isShown := kit.Wait(kit.Patience, func() bool {
+		for v := range lab.VersionsOf(p.History, holds) {
+			if v.Seen.After(p.changed) {
+				revision = v.Revision
+				return true
+			}
 		}
+		return false
+	})
+	if !isShown {
+		p.t.Fatalf("the history does not show %s", what)
 	}
-	p.t.Fatalf("the history does not show %s", what)
-	return 0
+	return revision
 }
 
 func (p *pool) firstEviction(app string) int64 {
