@@ -132,11 +132,18 @@ func withoutVariants(dir string, elsewhere ...string) string {
 	return variantsIn[dir].othersIn(dir, elsewhere...)
 }
 
+// ofTheWebhook are the cases that get a run of their own, as in CI. They miss their short timeouts beside the many labs of the others.
+const ofTheWebhook = "'^Test(Gentle|BrokenWebhook|SuccessorNeverStarts)'"
+
 // wholePackages runs the packages that have variants, one after the other.
 func wholePackages() schedule {
 	var all lane
 	for _, dir := range slices.Sorted(maps.Keys(variantsIn)) {
-		all = append(all, stage{name: dir, command: tests("./" + dir)})
+		command := tests("./" + dir)
+		if dir == "test/cases" {
+			command = tests("./test/cases -skip "+ofTheWebhook) + " && " + tests("./test/cases -run "+ofTheWebhook)
+		}
+		all = append(all, stage{name: dir, command: command})
 	}
 	return schedule{{all}}
 }
