@@ -22,7 +22,9 @@ spec:
   replicas: 6
   selector: {matchLabels: {app: web}}
   template:
-    metadata: {labels: {app: web}}
+    metadata:
+      labels: {app: web}
+      annotations: {lab.tasuki.io/start: "20"} # so that the pace outlasts a slow read of the status
     spec:
       nodeSelector: {case: unpaced}
       containers: [{name: web, image: web, resources: {requests: {cpu: 200m}}}]
