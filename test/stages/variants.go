@@ -132,8 +132,15 @@ func withoutVariants(dir string, elsewhere ...string) string {
 	return variantsIn[dir].othersIn(dir, elsewhere...)
 }
 
-// ofTheWebhook are the cases that get a run of their own, as in CI. They miss their short timeouts beside the many labs of the others.
-const ofTheWebhook = "'^Test(Gentle|BrokenWebhook|SuccessorNeverStarts)'"
+// casesInTurns returns a command that runs all of test/cases. At once, they are more labs than two cores carry.
+func casesInTurns() string {
+	const inOneLab, ofTheWebhook = "^TestCases$", "^Test(Gentle|BrokenWebhook|SuccessorNeverStarts)"
+	command := "code=0"
+	for _, which := range []string{"-run '" + inOneLab + "'", "-run '" + ofTheWebhook + "'", "-skip '" + inOneLab + "|" + ofTheWebhook + "'"} {
+		command += "; " + tests("./test/cases "+which) + " || code=1"
+	}
+	return command + "; test $code = 0"
+}
 
 // wholePackages runs the packages that have variants, one after the other.
 func wholePackages() schedule {
@@ -141,7 +148,7 @@ func wholePackages() schedule {
 	for _, dir := range slices.Sorted(maps.Keys(variantsIn)) {
 		command := tests("./" + dir)
 		if dir == "test/cases" {
-			command = tests("./test/cases -skip "+ofTheWebhook) + " && " + tests("./test/cases -run "+ofTheWebhook)
+			command = casesInTurns()
 		}
 		all = append(all, stage{name: dir, command: command})
 	}
