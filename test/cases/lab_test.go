@@ -199,7 +199,6 @@ func (p *pool) drift(key string, values ...string) {
 	kit.Must(p.t, p.Client.Patch(p.t.Context(), np, client.MergeFrom(before)))
 }
 
-// beginChange notes the nodes that have to be replaced.
 // awaitHistory lets the watches catch up. They can be slower than a read, and the start of a pod would then count as a gap in what follows.
 func (p *pool) awaitHistory() {
 	p.t.Helper()
@@ -219,6 +218,7 @@ func (p *pool) awaitHistory() {
 	}
 }
 
+// beginChange notes the nodes that have to be replaced.
 func (p *pool) beginChange() {
 	p.awaitHistory()
 	p.old, p.changed = sets.New[string](), time.Now()

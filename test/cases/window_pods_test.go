@@ -114,7 +114,9 @@ func markFollowsTheLabel(p *pool) {
 	p.awaitKept()
 
 	first := p.claims()[0].Status.NodeName
-	u.Run("kubectl cordon " + first + " && kubectl delete pod orders-0 -n " + p.name)
+	u.Run("kubectl cordon " + first)
+	// Before 1.36, kubectl can take the next pod of a StatefulSet for the deleted one, and wait for ever.
+	u.Run("kubectl delete pod orders-0 --wait=false -n " + p.name)
 	p.awaitKept()
 	u.Run("kubectl annotate node " + first + " karpenter.sh/do-not-disrupt=true")
 	u.Run("kubectl label pods -l app=web " + pods.LabelMoveInWindow + "=true -n " + p.name)
