@@ -35,7 +35,7 @@ func TestReadme(t *testing.T) {
 	dir := t.TempDir()
 	kit.Must(t, os.Symlink(filepath.Dir(program), filepath.Join(dir, "bin")))
 	run := func(command string) {
-		cmd := exec.Command("bash", "-o", "pipefail", "-c", command)
+		cmd := kit.Command(t, "bash", "-o", "pipefail", "-c", command)
 		cmd.Dir, cmd.Env = dir, append(os.Environ(), "KUBECONFIG="+c.lab.Kubeconfig())
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Errorf("%s: %v\n%s", command, err, out)

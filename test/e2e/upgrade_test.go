@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/charts"
+	"github.com/tasuki-io/tasuki/test/internal/kit"
 	"github.com/tasuki-io/tasuki/test/lab"
 	"github.com/tasuki-io/tasuki/test/programs"
 )
@@ -50,7 +51,7 @@ func (i installer) try(format string, args ...any) (string, error) {
 	if words[0] == "helm" {
 		return charts.Tool("../..", "helm", words[1:]...)
 	}
-	cmd := exec.Command(strings.Replace(words[0], "tasuki", i.program, 1), words[1:]...)
+	cmd := kit.Command(i.T, strings.Replace(words[0], "tasuki", i.program, 1), words[1:]...)
 	cmd.Dir = "../.."
 	out, err := cmd.CombinedOutput()
 	return string(out), err

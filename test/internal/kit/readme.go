@@ -3,7 +3,6 @@ package kit
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -57,7 +56,7 @@ func (c *Cluster) User(t testing.TB) *User {
 func (u *User) Run(command string, otherCodes ...int) string {
 	u.t.Helper()
 	var complaints strings.Builder
-	cmd := exec.Command("bash", "-o", "pipefail", "-c", command)
+	cmd := Command(u.t, "bash", "-o", "pipefail", "-c", command)
 	cmd.Dir, cmd.Env, cmd.Stderr = u.dir, append(os.Environ(), "KUBECONFIG="+u.cluster.Lab.Kubeconfig()), &complaints
 	output, err := cmd.Output()
 	if err != nil && !slices.Contains(otherCodes, cmd.ProcessState.ExitCode()) {
