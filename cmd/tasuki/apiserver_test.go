@@ -38,8 +38,14 @@ type apiServer struct {
 	store client.WithWatch
 
 	mu     sync.Mutex
-	denied map[string]bool   // "verb resource"
-	moves  map[string]string // an annotation that somebody else writes right before a patch, by resource
+	denied map[string]bool // "verb resource"
+	moves  map[string]race // by resource
+}
+
+// race is an annotation that somebody else writes right before a patch.
+type race struct {
+	annotation string
+	isOnce     bool
 }
 
 // resources are those that it knows.
@@ -85,7 +91,7 @@ func newAPIServer(dir, objects string) (*apiServer, string, error) {
 		}
 		all = append(all, of)
 	}
-	s := &apiServer{denied: map[string]bool{}, moves: map[string]string{}}
+	s := &apiServer{denied: map[string]bool{}, moves: map[string]race{}}
 	s.store = fake.NewClientBuilder().WithScheme(scheme).WithObjects(all...).
 		WithIndex(&corev1.Pod{}, "spec.nodeName", func(o client.Object) []string { return []string{o.(*corev1.Pod).Spec.NodeName} }).Build()
 	s.Server = httptest.NewServer(http.HandlerFunc(s.serve))
@@ -163,6 +169,9 @@ func (s *apiServer) access(w http.ResponseWriter, r *http.Request, resource stri
 	}
 	s.mu.Lock()
 	denied, move := s.denied[verb+" "+resource], s.moves[resource]
+	if verb == "patch" && move.isOnce {
+		delete(s.moves, resource)
+	}
 	s.mu.Unlock()
 	if denied {
 		return nil, apierrors.NewForbidden(group, key.Name, errors.New("no such right"))
@@ -191,8 +200,8 @@ func (s *apiServer) access(w http.ResponseWriter, r *http.Request, resource stri
 			return nil, err
 		}
 		o.SetName(key.Name)
-		if move != "" {
-			if err := s.store.Patch(r.Context(), o, client.RawPatch(types.MergePatchType, annotation(move))); err != nil {
+		if move.annotation != "" {
+			if err := s.store.Patch(r.Context(), o, client.RawPatch(types.MergePatchType, annotation(move.annotation))); err != nil {
 				return nil, err
 			}
 		}

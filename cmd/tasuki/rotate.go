@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -18,6 +19,9 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/request"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
+
+// requestTries is how often a request is read, judged and written, because Karpenter changes NodeClaims all the time.
+const requestTries = 3
 
 func newRotateCommand() *cobra.Command {
 	var cluster clusterFlags
@@ -39,8 +43,14 @@ You need the rights of tasuki explain, and the right to patch NodeClaims.
   tasuki rotate nodepool api`,
 		Args:              cli.ExactOperands,
 		ValidArgsFunction: cluster.completeNames(&karpv1.NodeClaimList{}, 1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return requestRotation(cmd, &cluster, args[0], requestFor(outsideWindows))
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			for range requestTries {
+				err = requestRotation(cmd, &cluster, args[0], requestFor(outsideWindows))
+				if !errors.Is(err, controller.ErrChanged) {
+					break
+				}
+			}
+			return err
 		},
 	}
 	cluster.addWithNamespaceTo(cmd)

@@ -72,7 +72,7 @@ func (r *poolRequest) run(cmd *cobra.Command, cluster *clusterFlags) error {
 		return err
 	}
 	r.written, r.under = map[string]bool{}, map[string]bool{}
-	for tries := 0; tries < 3 && (tries == 0 || len(r.failed) > 0); tries++ { // Karpenter changes NodeClaims all the time
+	for tries := 0; tries < requestTries && (tries == 0 || len(r.failed) > 0); tries++ {
 		s, err := inspector.Snapshot(ctx, r.pool)
 		if err != nil {
 			return err

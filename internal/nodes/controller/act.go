@@ -215,13 +215,16 @@ func objectRef(on rotation.Object) *metav1.PartialObjectMetadata {
 	return o
 }
 
+// ErrChanged is the error of WriteAnnotations if somebody else has written first.
+var ErrChanged = errors.New("has changed meanwhile, and nothing is written: run this again")
+
 // WriteAnnotations writes the annotations that a person has asked for, such as a freeze. It fails if the object has changed
 // since it was read.
 func WriteAnnotations(ctx context.Context, to client.Writer, step rotation.Step) error {
 	_, err := patchObject(ctx, to, step)
 	switch {
 	case apierrors.IsConflict(err):
-		return fmt.Errorf("%s %s has changed meanwhile, and nothing is written: run this again", step.On.Kind, step.On.Name)
+		return fmt.Errorf("%s %s %w", step.On.Kind, step.On.Name, ErrChanged)
 	case err != nil:
 		return fmt.Errorf("annotate %s %s: %w", step.On.Kind, step.On.Name, err)
 	}
