@@ -89,7 +89,7 @@ test: test-small ## run the small tests, with a real rotation and real moves of 
 	@echo 'Left to .ci/run: the large tests in $(LARGE), the race detector, demos and the release.'
 
 test-small:
-	@$(TEST) -p 4 $(SMALL)
+	@$(TEST) -p 4 $(SMALL) $(SMALL_FLAGS)
 
 test-only: ## run some tests as CI does: make test-only ARGS='./test/e2e -run TestReadme'
 	@$(TEST) $(value ARGS)

@@ -13,7 +13,7 @@ func tests(args string) string { return `make -s test-only ARGS="` + args + `"` 
 // yielding lets a stage give way to those that need little processor time, but need it at once. With autogroups, their own sessions do that.
 func yielding(s stage) stage { return withNice(5, s) }
 
-// whenIdle gives a stage only the processor time that the others leave. It is not for tests, which have a timeout.
+// whenIdle gives a stage only the processor time that the others leave. It is not for tests that count real seconds.
 func whenIdle(s stage) stage {
 	s = withNice(19, s)
 	s.command = "echo 19 2>/dev/null >/proc/self/autogroup || true; " + s.command // with autogroups, nice counts only inside a session
@@ -27,6 +27,9 @@ func withNice(level int, s stage) stage {
 
 var install = stage{"programs", ". .ci/programs && install_programs", ". .ci/programs && install_programs"}
 
+// judges are the longest of the small tests. Their clock is simulated, so they can run while the labs wait.
+const judges = "^TestControllerJudges"
+
 // ciSchedule keeps two cores busy. The many labs of test/e2e and test/cases slow down every API server. The trials and the webhook of gentle drains
 // miss their short timeouts beside them, and the clients of the address tests lose requests. So these come in later phases.
 var ciSchedule = schedule{
@@ -36,9 +39,10 @@ var ciSchedule = schedule{
 		{yielding(ofCI("e2e", withoutVariants("test/e2e"))), yielding(ofCI("cases", withoutVariants("test/cases", "TestGentleDrains", "TestGentleDrainsAlone")))},
 		{ofCI("twins", tests("./test/twins")), yielding(ofCI("release", "make -s test-release")), whenIdle(ofCI("lint", "make -s lint"))},
 		{whenIdle(ofCI("alerts", "make -s alerts $(command -v promtool >/dev/null && echo PROMTOOL=promtool)"))},
+		{whenIdle(ofCI("judges", tests("./internal/nodes/controller -run "+judges)))},
 	},
 	{
-		{yielding(ofCI("small", "make -s test-small"))},
+		{yielding(ofCI("small", "make -s test-small SMALL_FLAGS=-skip="+judges))},
 		{ofCI("trial", withoutVariants("test/trial"))},
 		{ofCI("platform", tests("./test/platform")), ofCI("gentle", variantsIn["test/cases"].othersIn("test/cases -run ^TestGentleDrains"))},
 		{ofCI("journey", withoutVariants("test/journey")), ofCI("demos", "make -s test-demos ROOT_DEMOS=demo-addresses")}, // test/gateway plays demo-gateway
