@@ -36,6 +36,7 @@ func TestGentleDrains(t *testing.T) {
 	c := startCluster(t, false, withGentleDrains)
 	for name, play := range map[string]func(*pool){
 		"kubectl-drain":      kubectlDrains,
+		"ansible-drain":      ansibleRepeatsItsTask,
 		"deleted-nodeclaim":  nodeClaimIsDeleted,
 		"abandoned-drain":    drainIsAbandoned,
 		"evictions-pass":     evictionsPass,
