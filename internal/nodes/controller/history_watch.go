@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/apimachinery/pkg/watch"
 	toolscache "k8s.io/client-go/tools/cache"
@@ -32,11 +33,20 @@ type gapWatcher struct {
 	server    client.WithWatch
 	informers cache.Informers
 
+	nodes   *recentNodes
 	version string                 // up to which the pods are followed
 	rotated map[string]time.Time   // when each NodePool was last seen with a rotation
 	ended   chan loss              // machines that have stopped
 	lost    map[pods.Workload]loss // nobody has looked for their other pods yet
 	down    map[pods.Workload]loss
+
+	// serving has a pod of the workload that was ready at version, if the watch has shown one. A later read cannot tell that.
+	serving map[pods.Workload]servingPod
+}
+
+type servingPod struct {
+	uid   types.UID
+	since time.Time
 }
 
 // loss says where and when a ready pod has ended.
@@ -44,26 +54,29 @@ type loss struct {
 	pool, node string
 	at         time.Time
 
+	uid   types.UID     // of the pod, which looks ready also after its machine has stopped
 	owner pods.Workload // that controls the pod; for a Deployment, its ReplicaSet
 	name  pods.Workload // that the history gives to the workload; set by findGaps
 }
 
-// watchLingers is how long after a rotation its gaps can still get their end.
+// watchLingers is how long after a rotation its gaps can still get their end, and how long after a loss a failed read is repeated.
 const watchLingers = 2 * time.Minute
 
 // Start watches until ctx ends. Only the leader runs it.
 func (w *gapWatcher) Start(ctx context.Context) error {
 	w.rotated, w.ended, w.lost, w.down = map[string]time.Time{}, make(chan loss, 100), map[pods.Workload]loss{}, map[pods.Workload]loss{}
-	claims, err := w.informers.GetInformer(ctx, &karpv1.NodeClaim{})
-	if err == nil {
-		_, err = claims.AddEventHandler(toolscache.ResourceEventHandlerFuncs{UpdateFunc: w.noteClaim, DeleteFunc: func(o any) { w.noteClaim(o, nil) }})
-	}
+	w.nodes = newRecentNodes(w.Now)
+	err := cmp.Or(
+		w.handle(ctx, &corev1.Node{}, w.nodes),
+		w.handle(ctx, &karpv1.NodeClaim{}, toolscache.ResourceEventHandlerFuncs{UpdateFunc: w.noteClaim, DeleteFunc: func(o any) { w.noteClaim(o, nil) }}),
+	)
 	if err != nil && ctx.Err() == nil {
 		return err
 	}
 	wait.UntilWithContext(ctx, func(ctx context.Context) {
 		if !w.notePools(ctx) {
-			w.version = ""
+			w.version, w.serving = "", nil
+			clear(w.lost)
 			clear(w.down)
 			for len(w.ended) > 0 {
 				<-w.ended
@@ -73,6 +86,14 @@ func (w *gapWatcher) Start(ctx context.Context) error {
 		}
 	}, time.Second)
 	return nil
+}
+
+func (w *gapWatcher) handle(ctx context.Context, kind client.Object, handler toolscache.ResourceEventHandler) error {
+	informer, err := w.informers.GetInformer(ctx, kind)
+	if err == nil {
+		_, err = informer.AddEventHandler(handler)
+	}
+	return err
 }
 
 // notePools reports whether a NodePool rotates, or has just rotated.
@@ -99,11 +120,20 @@ func (w *gapWatcher) noteClaim(before, after any) {
 		return c != nil && c.Status.NodeName != "" && (c.DeletionTimestamp == nil || cluster.NodeClaimFrom(c).Terminating.IsZero())
 	}
 	if c, _ := before.(*karpv1.NodeClaim); runs(before) && !runs(after) {
-		select {
-		case w.ended <- loss{pool: c.Labels[karpv1.NodePoolLabelKey], node: c.Status.NodeName, at: w.Now()}:
-		default: // the informer must not wait
-		}
+		w.queueMachine(loss{pool: c.Labels[karpv1.NodePoolLabelKey], node: c.Status.NodeName, at: w.Now()})
 	}
+}
+
+func (w *gapWatcher) queueMachine(machine loss) {
+	select {
+	case w.ended <- machine:
+	default: // the informer must not wait
+	}
+}
+
+// readsAgain reports whether a read about a loss has failed, and gets another try.
+func (w *gapWatcher) readsAgain(l loss, err error) bool {
+	return err != nil && w.Now().Sub(l.at) < watchLingers
 }
 
 // follow returns when no pool rotates any more, or the API server ends the watch.
@@ -113,7 +143,7 @@ func (w *gapWatcher) follow(ctx context.Context) error {
 		if err := w.server.List(ctx, &list, client.InNamespace(w.Namespace), client.Limit(1)); err != nil {
 			return err
 		}
-		w.version = list.ResourceVersion
+		w.version, w.serving = list.ResourceVersion, map[pods.Workload]servingPod{}
 	}
 	changes, err := w.server.Watch(ctx, &list, &client.ListOptions{Raw: &metav1.ListOptions{ResourceVersion: w.version}})
 	if err != nil {
@@ -131,7 +161,7 @@ func (w *gapWatcher) follow(ctx context.Context) error {
 				return apierrors.FromObject(e.Object)
 			}
 			w.version = pod.ResourceVersion
-			w.notePod(ctx, pod, e.Type == watch.Deleted)
+			w.notePod(pod, e.Type == watch.Deleted)
 		case machine := <-w.ended:
 			err = w.noteMachine(ctx, machine)
 		case <-tick:
@@ -145,31 +175,43 @@ func (w *gapWatcher) follow(ctx context.Context) error {
 	}
 }
 
-func (w *gapWatcher) notePod(ctx context.Context, pod *corev1.Pod, isGone bool) {
+func (w *gapWatcher) notePod(pod *corev1.Pod, isGone bool) {
 	of, serves := servedWorkload(pod)
+	w.forgetServing(of, pod)
 	if !serves && !isRunningJob(pod) {
 		return
 	}
 	if pod.DeletionTimestamp == nil && !isGone {
-		l, isDown := w.down[of]
-		if serves && isDown && !workload.PodFrom(pod).Since.Before(l.at) {
-			w.recordGap(of, l, workload.PodFrom(pod).Since)
+		if serves {
+			w.noteServing(of, servingPod{uid: pod.UID, since: workload.PodFrom(pod).Since})
 		}
 		return
 	}
-	var node corev1.Node
-	found, _ := cluster.GetObject(ctx, w.Client, client.ObjectKey{Name: pod.Spec.NodeName}, &node)
-	if !found {
-		return
-	}
-	l := loss{pool: node.Labels[karpv1.NodePoolLabelKey], node: node.Name, at: w.Now()}
+	node := w.nodes.get(pod.Spec.NodeName)
+	l := loss{pool: node.pool, node: pod.Spec.NodeName, at: w.Now()}
 	if pod.DeletionTimestamp != nil { // which is the end of the grace period
 		l.at = pod.DeletionTimestamp.Add(-time.Duration(*cmp.Or(pod.DeletionGracePeriodSeconds, new(int64))) * time.Second)
 	}
-	if serves {
+	other, hasOther := w.serving[of]
+	switch {
+	case serves && hasOther && !other.since.After(l.at): // no gap
+	case serves:
 		w.noteLoss(pod, l)
-	} else if wasEvicted(pod) || node.DeletionTimestamp != nil { // else a person or its deadline has ended it
+	case wasEvicted(pod) || node.wasDeletedBy(l.at): // else a person or its deadline has ended the Job
 		w.recordJob(pod, l)
+	}
+}
+
+func (w *gapWatcher) noteServing(of pods.Workload, pod servingPod) {
+	w.serving[of] = pod
+	if l, isDown := w.down[of]; isDown && pod.uid != l.uid && !pod.since.Before(l.at) {
+		w.recordGap(of, l, pod.since)
+	}
+}
+
+func (w *gapWatcher) forgetServing(of pods.Workload, pod *corev1.Pod) {
+	if w.serving[of].uid == pod.UID {
+		delete(w.serving, of)
 	}
 }
 
@@ -178,8 +220,12 @@ func (w *gapWatcher) noteMachine(ctx context.Context, machine loss) error {
 		return nil
 	}
 	left, err := cluster.ListPodsOnNode(ctx, w.server, machine.node)
+	if w.readsAgain(machine, err) {
+		w.queueMachine(machine)
+	}
 	for _, pod := range left {
-		_, serves := servedWorkload(pod)
+		of, serves := servedWorkload(pod)
+		w.forgetServing(of, pod)
 		switch {
 		case pod.DeletionTimestamp != nil:
 		case serves:
@@ -221,6 +267,7 @@ func servedWorkload(pod *corev1.Pod) (pods.Workload, bool) {
 func (w *gapWatcher) noteLoss(pod *corev1.Pod, l loss) {
 	of, _ := pods.WorkloadOf(pod)
 	owner := metav1.GetControllerOf(pod)
+	l.uid = pod.UID
 	l.at, l.owner = l.at.UTC().Truncate(time.Second), pods.Workload{Kind: owner.Kind, Namespace: pod.Namespace, Name: owner.Name}
 	if _, isDown := w.down[of]; !isDown && !w.rotated[l.pool].IsZero() && l.at.After(w.lost[of].at) {
 		w.lost[of] = l
@@ -230,10 +277,12 @@ func (w *gapWatcher) noteLoss(pod *corev1.Pod, l loss) {
 // findGaps looks whether the workloads that have lost a pod had another one.
 func (w *gapWatcher) findGaps(ctx context.Context) error {
 	for of, l := range w.lost {
-		delete(w.lost, of)
 		state, err := w.ReadWithPods(ctx, of)
 		if err == nil && state == nil && l.owner != of { // the ReplicaSet has lost its Deployment, or never had one
 			state, err = w.ReadWithPods(ctx, l.owner)
+		}
+		if !w.readsAgain(l, err) {
+			delete(w.lost, of)
 		}
 		if err != nil {
 			return err
