@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/tasuki-io/tasuki/internal/human"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
@@ -178,8 +180,10 @@ func (r *Progress) describeDrain(of *rotation.Underway, e Evidence, now time.Tim
 	if c.Deleting.IsZero() { // the reason of a pace names what it waits for
 		return
 	}
-	blockers := pods.EvictionBlockers(left, s.BudgetsOn(c.NodeName), now)
-	r.Blockers, r.HeldUpBy = append(r.Blockers, blockers...), rotation.JoinBlockers(pods.Lasting(blockers))
+	budgets := s.BudgetsOn(c.NodeName)
+	r.Blockers = append(r.Blockers, pods.EvictionBlockers(left, budgets, now)...)
+	staying := slices.DeleteFunc(slices.Clone(left), func(pod *corev1.Pod) bool { return pods.IsShuttingDown(pod, now) })
+	r.HeldUpBy = rotation.JoinBlockers(pods.Lasting(pods.EvictionBlockers(staying, budgets, now)))
 	if s.BudgetsUnread {
 		r.Blockers = append(r.Blockers, pods.Blocker{Kind: "PodDisruptionBudget", Name: "*", Why: "you may not read PodDisruptionBudgets, so tasuki cannot say whether they are in the way"})
 	}

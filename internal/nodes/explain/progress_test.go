@@ -7,7 +7,11 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/known"
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/terms"
@@ -45,6 +49,32 @@ func TestProgress(t *testing.T) {
 			got := DescribeRotations(&s, Evidence{}, now)[0]
 			if diff := cmp.Diff(c.want, got, cmpopts.IgnoreFields(Progress{}, "NodeClaim", "Code", "WaitsFor", "Pods", "Blockers")); diff != "" {
 				t.Errorf("rotation (-want +got):\n%s", diff)
+			}
+		})
+	}
+}
+
+func TestPodThatStopsInTimeNeedsNobody(t *testing.T) {
+	now := time.Date(2026, 6, 10, 2, 0, 0, 0, time.UTC)
+	inTime, overdue := &metav1.Time{Time: now.Add(20 * time.Second)}, &metav1.Time{Time: now.Add(-5 * time.Minute)}
+	for name, c := range map[string]struct {
+		pod     metav1.ObjectMeta
+		isFault bool
+	}{
+		"in its grace period":  {metav1.ObjectMeta{DeletionTimestamp: inTime}, false},
+		"the same of a Job":    {metav1.ObjectMeta{DeletionTimestamp: inTime, Finalizers: []string{"batch.kubernetes.io/job-tracking"}}, false},
+		"a finalizer keeps it": {metav1.ObjectMeta{DeletionTimestamp: overdue, Finalizers: []string{"example.com/backup"}}, true},
+		"it is not evicted":    {metav1.ObjectMeta{Annotations: map[string]string{"karpenter.sh/do-not-disrupt": "true"}}, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			old := NodeClaim{Object: Object{Name: "a"}, NodeName: "node-a", Deleting: now, Annotations: map[string]string{record.AnnotationState: record.StateDraining}}
+			draining := map[string]string{record.AnnotationActive: "a", record.AnnotationActiveState: record.StateDraining, record.AnnotationDrainingAt: times.FormatTime(now)}
+			s := Snapshot{Reads: NothingElse(), NodePool: NodePool{Annotations: draining}, NodeClaims: []NodeClaim{old}}
+			s.Governance.Policy = &Policy{}
+			s.Reads.Pods = known.Complete(func(PodsOn) *pods.OnNode { return pods.NewOnNode([]*corev1.Pod{{ObjectMeta: c.pod}}, nil) })
+			got := DescribeRotations(&s, Evidence{}, now)[0]
+			if got.Fault().Applies() != c.isFault || len(got.Blockers) != 1 {
+				t.Errorf("the drain waits for %v, and its fault is %q; want one pod, and a fault: %t", got.Blockers, got.Fault().Message, c.isFault)
 			}
 		})
 	}
