@@ -54,6 +54,7 @@ var variantsIn = map[string]variants{
 		"TestCases/copy-of-a-pod-is-refused":        under("TestCases", "virtual-cluster", "request-for-a-pool"),
 		"TestProtection/mark-follows-the-label":     {"TestProtection/label-outlasts-consolidation", "TestProtection/label-outlasts-drift", "TestUninstallEndsTheMarksOfTheLabel"},
 		"TestGentleDrains/evictions-pass":           under("TestGentleDrains", "slow-admission", "grace-period", "ansible-drain"),
+		"TestCases/readme-gaps-are-named":           {"TestDrainInRounds"},
 		"TestCases/quota-is-overdrawn":              under("TestCases", "successors-share-a-quota", "update-hangs-claim-ends"),
 		"TestCases/only-controllers-create":         {"TestCases/webhook-reads-the-ordinal"},
 		"TestProtection/successor-fits-no-node":     under("TestProtection", "successor-grows-too-late", "refusal-shows-too-late"),

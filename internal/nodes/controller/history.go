@@ -179,7 +179,7 @@ func (w *historyWriter) measureGaps(ctx context.Context, e history.Entry) (gaps 
 func (w *historyWriter) addStep(pool string, st rotation.Step) {
 	f := st.Facts
 	c := history.Change{Entry: history.Entry{Time: time.Now(), NodePool: pool, NodeClaim: f.NodeClaim, Node: f.Node, Detail: f.Reason}}
-	for _, w := range f.LastPodsOf {
+	for _, w := range f.DownAtOnce { // gapWatcher sees the others, but only while there is a leader
 		c.Outcome, c.Gaps = history.Running, append(c.Gaps, history.Gap{Kind: w.Kind, Namespace: w.Namespace, Name: w.Name, Time: c.Time.UTC().Truncate(time.Second)})
 	}
 	switch st.Act {

@@ -12,7 +12,7 @@ func (g Gap) hasWorkloadOf(o Gap) bool {
 	return g.Kind == o.Kind && g.Namespace == o.Namespace && g.Name == o.Name
 }
 
-// isRecordOf reports whether g is about the gap that was seen. A drain records its gaps when it begins, and the pods may leave much later.
+// isRecordOf reports whether g is about the gap that was seen. A drain records its gaps when it begins, and the pods may leave later.
 func (g Gap) isRecordOf(seen Gap) bool {
 	length, err := time.ParseDuration(g.Duration)
 	return g.hasWorkloadOf(seen) && !seen.Time.Before(g.Time.Add(-gapSlack)) && (err != nil || seen.Time.Before(g.Time.Add(max(length, gapSlack))))
