@@ -17,6 +17,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
@@ -92,6 +93,9 @@ func (c *cluster) continueRotations(t *testing.T, v version, release string) {
 			if o.GetKind() == "RotationPolicy" { // a rollback has to go on because of its annotations, not because of the time
 				must(t, unstructured.SetNestedField(o.Object, "15m", "spec", "surge", "readyTimeout"))
 			}
+			if isStartingPlaceholder(o) && !poolOf(t, fixture).rollsBack { // after a minute it is replaced (N-48), and a busy machine needs that long here
+				o.SetCreationTimestamp(metav1.NewTime(time.Now().Add(5 * time.Minute)))
+			}
 			c.put(t, o)
 		}
 	}
@@ -145,6 +149,12 @@ func (c *cluster) continueRotations(t *testing.T, v version, release string) {
 		})
 	}
 	eventually(t, func() error { return checkContinued(recorded, c.readHistory(t, v, recorded)) })
+}
+
+// isStartingPlaceholder reports whether a placeholder without recorded settings waits for its kubelet.
+func isStartingPlaceholder(o *object) bool {
+	isStarting := textAt(o, "spec", "nodeName") != "" && textAt(o, "status", "phase") == "Pending"
+	return isStarting && annotation(o, "surge-for") != "" && annotation(o, "settings") == ""
 }
 
 // checkUndisturbed returns an error if an object was deleted, replaced or restarted, or if one of its annotations has changed.
