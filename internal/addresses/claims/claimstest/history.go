@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -72,7 +73,7 @@ func (h *History) Check(t *testing.T) {
 	t.Helper()
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	result, info := porcupine.CheckOperationsVerbose(storeModel, h.calls, maxWait)
+	result, info := porcupine.CheckOperationsVerbose(storeModel, withoutLosers(h.calls), maxWait)
 	if result == porcupine.Ok {
 		return
 	}
@@ -81,6 +82,29 @@ func (h *History) Check(t *testing.T) {
 		t.Error(err)
 	}
 	t.Errorf("no single store could have given these %d answers: %s; see %s (kept with -artifacts)", len(h.calls), result, picture)
+}
+
+// withoutLosers leaves out each write without an answer whose epoch another holder is known to have got. A correct store has not made it, and
+// each would double the orders to try. This excuses no store: the check has fewer ways to explain an answer.
+func withoutLosers(calls []porcupine.Operation) []porcupine.Operation {
+	type epochOfKey struct {
+		key   capture.Key
+		epoch capture.Epoch
+	}
+	winners := map[epochOfKey]capture.Claim{}
+	for _, op := range calls {
+		switch c, a := op.Input.(historyCall), op.Output.(historyAnswer); {
+		case a.raised:
+			winners[epochOfKey{c.key, c.to.Epoch}] = c.to
+		case !c.raises:
+			winners[epochOfKey{c.key, a.claim.Epoch}] = a.claim
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(calls), func(op porcupine.Operation) bool {
+		c := op.Input.(historyCall)
+		winner, isKnown := winners[epochOfKey{c.key, c.to.Epoch}]
+		return op.Output.(historyAnswer).lost && isKnown && winner.Holder != c.to.Holder
+	})
 }
 
 // storeModel is a correct store: one claim for each key.
