@@ -119,10 +119,15 @@ func TestClientCertificate(t *testing.T) {
 	forged.Cert, forged.Key = stranger.issue(t, "agent")
 	// If the members refuse a certificate, the client may only see that they close the connection.
 	for want, o := range map[string]Options{"unknown authority": foreign, "etcd at https://": nameless, "read /tasuki/claims/": forged} {
-		_, err := openStore(t, o).ReadClaim(t.Context(), capture.Key{Pool: "blue"})
-		if err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("want %q, got %v", want, err)
-		}
+		refused := openStore(t, o)
+		etcdtest.WaitUntil(t, "an error with "+want, func() bool { // on a busy machine, a call can end before the handshake
+			_, err := refused.ReadClaim(t.Context(), capture.Key{Pool: "blue"})
+			if err == nil {
+				t.Fatalf("the read succeeds, want an error with %q", want)
+			}
+			t.Log(err)
+			return strings.Contains(err.Error(), want)
+		})
 	}
 
 	// The next connection uses the certificate on disk, which is not valid any more.
