@@ -182,7 +182,10 @@ func (r *Progress) describeDrain(of *rotation.Underway, e Evidence, now time.Tim
 	}
 	budgets := s.BudgetsOn(c.NodeName)
 	r.Blockers = append(r.Blockers, pods.EvictionBlockers(left, budgets, now)...)
-	staying := slices.DeleteFunc(slices.Clone(left), func(pod *corev1.Pod) bool { return pods.IsShuttingDown(pod, now) })
+	stopsInTime := func(pod *corev1.Pod) bool {
+		return pods.IsShuttingDown(pod, now) && !pod.DeletionTimestamp.After(r.StuckAt)
+	}
+	staying := slices.DeleteFunc(slices.Clone(left), stopsInTime)
 	r.HeldUpBy = rotation.JoinBlockers(pods.Lasting(pods.EvictionBlockers(staying, budgets, now)))
 	if s.BudgetsUnread {
 		r.Blockers = append(r.Blockers, pods.Blocker{Kind: "PodDisruptionBudget", Name: "*", Why: "you may not read PodDisruptionBudgets, so tasuki cannot say whether they are in the way"})

@@ -63,6 +63,7 @@ func TestPodThatStopsInTimeNeedsNobody(t *testing.T) {
 	}{
 		"in its grace period":  {metav1.ObjectMeta{DeletionTimestamp: inTime}, false},
 		"the same of a Job":    {metav1.ObjectMeta{DeletionTimestamp: inTime, Finalizers: []string{"batch.kubernetes.io/job-tracking"}}, false},
+		"it may stop for days": {metav1.ObjectMeta{DeletionTimestamp: &metav1.Time{Time: now.AddDate(0, 0, 10)}}, true},
 		"a finalizer keeps it": {metav1.ObjectMeta{DeletionTimestamp: overdue, Finalizers: []string{"example.com/backup"}}, true},
 		"it is not evicted":    {metav1.ObjectMeta{Annotations: map[string]string{"karpenter.sh/do-not-disrupt": "true"}}, true},
 	} {
