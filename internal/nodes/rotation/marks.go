@@ -16,7 +16,7 @@ import (
 // false if that is done already.
 func joinRotation(n Node, claim string, cordon bool) (Step, bool) {
 	st := Step{Act: ActProtectNode, Facts: Facts{NodeClaim: claim}}
-	st = st.withMark(n, protectionMark{rotation: claim, keptFor: n.keptFor()})
+	st = st.withMark(n, markInRotation(claim, n.keptFor()))
 	if cordon && !n.Unschedulable {
 		st.Unschedulable = new(true)
 		st.setIfChanged(n, record.AnnotationCordoned, "true")
@@ -35,7 +35,7 @@ func leaveRotation(n Node, claim string, keptFor Purpose) Step {
 	if n.Labels[corev1.LabelNodeExcludeBalancers] == excludedByTasuki {
 		st.Labels = map[string]string{corev1.LabelNodeExcludeBalancers: ""}
 	}
-	return st.withMark(n, protectionMark{keptFor: keptFor})
+	return st.withMark(n, markInRotation("", keptFor))
 }
 
 const excludedByTasuki = "tasuki"

@@ -30,6 +30,7 @@ type Protection struct {
 	waiting     map[string]*NodeClaim // by node: its turn can come soon, unless its pods hold it up
 	leftToDrift map[string]bool       // drifted nodes that Karpenter may replace
 	isNew       map[string]bool       // nodes that were created during a rotation of the group, except its surge nodes
+	blocked     map[string]bool       // see SkipBlocked
 
 	isWindowShut  bool
 	WindowChanges time.Time // when the time alone changes which nodes are kept ForWindow; zero if it does not
@@ -42,6 +43,7 @@ type Sightings struct {
 }
 
 type occupancy struct {
+	keptFor           Purpose // when the pods were read
 	isEmpty, isHeldUp bool
 	isShort           bool // one of its workloads lacks a ready pod; only known for ForReplicas
 }
@@ -196,7 +198,7 @@ func (s *Snapshot) podsOf(c workload.Count) []workload.Pod {
 // ToJudge returns the nodes whose protection depends on their pods.
 func (p *Protection) ToJudge() (names []string) {
 	for name, n := range p.pool.Nodes {
-		mayHavePurpose := p.waiting[name] != nil || p.isNew[name] || p.purposeOf(n, len(p.waiting) > 0).followsRotation()
+		mayHavePurpose := p.waiting[name] != nil || p.isNew[name] || p.purposeOf(n, otherNodes{someWait: len(p.waiting) > 0}).followsRotation()
 		if n.protectedFor() == "" && n.mayBeKept() && mayHavePurpose {
 			names = append(names, name)
 		}
@@ -205,10 +207,24 @@ func (p *Protection) ToJudge() (names []string) {
 	return names
 }
 
+// SkipBlocked saves Judge the reads of the nodes that a rotation has just found blocked. It leaves out nodes with a mark, because no write may
+// rest on a verdict (N-251).
+func (p *Protection) SkipBlocked(verdicts map[string]*Verdict) {
+	p.blocked = map[string]bool{}
+	for node, c := range p.waiting {
+		v := verdicts[c.Name]
+		p.blocked[node] = v != nil && v.staysBlocked && v.about == c.subject() && v.applies(p.now, p.group) && p.pool.Nodes[node].keptFor() == ""
+	}
+}
+
 // Judge asks for the pods of a node, and notes whether it is empty or held up. Then the caller can forget the pods.
 func (p *Protection) Judge(node string) {
+	if p.blocked[node] {
+		p.judged[node] = occupancy{isHeldUp: true}
+		return
+	}
 	s, policy := p.pool, p.pool.Governance.Policy
-	o := occupancy{isEmpty: !slices.ContainsFunc(s.PodsOn(node), pods.OccupiesNode)}
+	o := occupancy{keptFor: s.Nodes[node].keptFor(), isEmpty: !slices.ContainsFunc(s.PodsOn(node), pods.OccupiesNode)}
 	if c := p.waiting[node]; c != nil && (len(p.group) > 0 || p.hasFrozen()) { // then we are the reason why workloads lack pods, or the pool is at its limits
 		o.isHeldUp = len(pods.Lasting(s.BlockersOf(policy, c, p.now))) > 0
 	} else if c != nil {
@@ -258,17 +274,24 @@ func (p *Protection) waits(node string) bool {
 	return p.waiting[node] != nil && !o.isHeldUp && (isJudged || p.pool.Nodes[node].keptFor().followsRotation())
 }
 
-// factsOf returns the facts about a node, apart from N-50.
-func (p *Protection) factsOf(n Node, someWait bool) nodeFacts {
+// factsOf returns all facts about a node, for the writes and for the screens.
+func (p *Protection) factsOf(n Node, others otherNodes) nodeFacts {
 	seen, isJudged := p.judged[n.Name]
+	if seen.keptFor != n.keptFor() { // an attempt has ended since, and knows more
+		seen, isJudged = occupancy{}, false
+	}
 	f := factsInMark(n, p.pool.storedPurpose(n))
+	if claim := n.protectedFor(); claim != "" && slices.Contains(record.ActiveClaims(p.pool.NodePool.Annotations), claim) {
+		f.rotation = claim
+	}
 	f.isExempt = f.isExempt || p.pool.Governance.Policy == nil || seen.isEmpty
 	f.isLeftToDrift = p.leftToDrift[n.Name]
 	f.mayLackPod = seen.isShort || !isJudged
 	f.getsPods = p.getsPods(n)
 	f.waitsForTurn = p.waits(n.Name)
 	f.hasWindowPod, f.isWindowShut = len(p.pool.WindowWorkloads[n.Name]) > 0, p.isWindowShut
-	f.poolRotates, f.poolHasFrozen, f.othersWait = len(p.group) > 0, p.hasFrozen(), someWait
+	f.poolRotates, f.poolHasFrozen, f.othersWait = len(p.group) > 0, p.hasFrozen(), others.someWait
+	f.isCrowdedOut = others.crowdedOut[n.Name]
 	return f
 }
 
@@ -285,34 +308,44 @@ func (p *Protection) getsPods(n Node) bool {
 }
 
 // purposeOf returns what a node is kept for, or "".
-func (p *Protection) purposeOf(n Node, someWait bool) Purpose {
+func (p *Protection) purposeOf(n Node, others otherNodes) Purpose {
 	replacesIt := func(r *Rotation) bool { return r.node == n.Name || r.Claim == n.Claim }
 	if slices.ContainsFunc(p.group, replacesIt) { // it needs no write before it goes
 		return n.keptFor()
 	}
-	return whyProtected(p.factsOf(n, someWait))
+	return markFor(p.factsOf(n, others)).keptFor
 }
 
 // Steps returns the writes that protect these nodes, and release all others. They do not depend on each other.
 func (p *Protection) Steps() (steps []Step) {
-	someWait := slices.ContainsFunc(slices.Collect(maps.Keys(p.waiting)), p.waits)
+	others := p.compareNodes()
+	for _, n := range p.pool.Nodes {
+		steps = append(steps, stepIf(keepFor(n, p.purposeOf(n, others)))...)
+	}
+	slices.SortFunc(steps, func(a, b Step) int { return strings.Compare(a.On.Name, b.On.Name) })
+	return steps
+}
+
+// otherNodes is what the protection of one node depends on in the others.
+type otherNodes struct {
+	someWait   bool
+	crowdedOut map[string]bool
+}
+
+// compareNodes lets only the youngest of the settled nodes count.
+func (p *Protection) compareNodes() otherNodes {
+	others := otherNodes{someWait: slices.ContainsFunc(slices.Collect(maps.Keys(p.waiting)), p.waits), crowdedOut: map[string]bool{}}
 	var settled []Node
 	for _, n := range p.pool.Nodes {
-		st, isNeeded := keepFor(n, p.purposeOf(n, someWait))
-		if isNeeded {
-			steps = append(steps, st)
-		} else if p.isSettled(n) {
+		if p.isSettled(n) && p.purposeOf(n, others) == ForPods {
 			settled = append(settled, n)
 		}
 	}
 	slices.SortFunc(settled, func(a, b Node) int { return cmp.Or(b.Created.Compare(a.Created), strings.Compare(a.Name, b.Name)) })
-	for _, n := range settled[min(len(settled), mostAvoided):] { // only the youngest ones count
-		f := p.factsOf(n, someWait)
-		f.hasMovedPods = false
-		steps = append(steps, stepIf(keepFor(n, whyProtected(f)))...)
+	for _, n := range settled[min(len(settled), mostAvoided):] {
+		others.crowdedOut[n.Name] = true
 	}
-	slices.SortFunc(steps, func(a, b Step) int { return strings.Compare(a.On.Name, b.On.Name) })
-	return steps
+	return others
 }
 
 // isSettled reports whether a node is kept only for pods that came with earlier rotations.

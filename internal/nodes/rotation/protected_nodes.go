@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
@@ -28,13 +27,11 @@ type ProtectedNode struct {
 
 // Nodes returns the nodes that are protected now, ordered by name.
 func (p *Protection) Nodes() (all []ProtectedNode) {
-	active := record.ActiveClaims(p.pool.NodePool.Annotations)
 	for _, n := range p.pool.Nodes {
 		if !n.hasDoNotDisrupt() || n.optsOut() {
 			continue
 		}
-		f := p.factsOf(n, len(p.waiting) > 0)
-		f.isInRotation = slices.Contains(active, n.protectedFor())
+		f := p.factsOf(n, otherNodes{someWait: len(p.waiting) > 0})
 		all = append(all, p.describe(n, whyProtected(f)))
 	}
 	slices.SortFunc(all, func(a, b ProtectedNode) int { return strings.Compare(a.Node, b.Node) })

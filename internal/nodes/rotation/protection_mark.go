@@ -21,13 +21,13 @@ func (st Step) withMark(n Node, want protectionMark) Step {
 	st.On, st.Facts.Node = n.Object, n.Name
 	st.setIfChanged(n, record.AnnotationSurgeFor, want.rotation)
 	st.setIfChanged(n, record.AnnotationKeptFor, string(want.keptFor))
-	protects := len(st.Set) > 0 || st.Act == ActProtectNode || st.Act == ActKeepNode
+	isOver := want == protectionMark{}
+	protects := !isOver && (len(st.Set) > 0 || st.Act == ActProtectNode || st.Act == ActKeepNode)
 	if protects && !n.hasDoNotDisrupt() { // a mark of a user stays theirs (N-51)
 		st.setIfChanged(n, record.AnnotationDoNotDisrupt, "true")
 		st.setIfChanged(n, record.AnnotationDoNotDisruptOwned, "true")
 	}
 
-	isOver := want == protectionMark{}
 	keyIf := func(isMeant bool, key string) []string {
 		if !isMeant {
 			return nil
@@ -61,7 +61,7 @@ func keepFor(n Node, why Purpose) (Step, bool) {
 	if why == n.keptFor() && !lacksMark {
 		return Step{}, false
 	}
-	return st.withMark(n, protectionMark{rotation: n.protectedFor(), keptFor: why}), true
+	return st.withMark(n, markInRotation(n.protectedFor(), why)), true
 }
 
 func (n Node) keptFor() Purpose { return Purpose(n.Annotations[record.AnnotationKeptFor]) }

@@ -30,9 +30,9 @@ type purposeRule struct {
 	endsWithWindow bool
 }
 
-// purposes has every reason to protect a node. The first one that holds names the mark.
+// purposes has every reason to protect a node. The first one that holds names the mark. The mark of a rotation also stores the next one.
 var purposes = []purposeRule{
-	{name: ForRotation, holds: func(f nodeFacts) bool { return f.isInRotation }, ends: "until the rotation ends"},
+	{name: ForRotation, holds: func(f nodeFacts) bool { return f.rotation != "" }, ends: "until the rotation ends"},
 	{name: ForHalfEmpty, holds: func(f nodeFacts) bool { return f.hasLostPods }, ends: "until it is replaced, empty or released"},
 	{name: ForReplicas, holds: keepsOldReplica, ends: "until a workload on it has recovered"},
 	{name: ForPods, holds: keepsMovedPods, ends: "while rotations go on", endsWithWindow: true},
@@ -42,9 +42,9 @@ var purposes = []purposeRule{
 
 // nodeFacts is all that the protection of one node depends on.
 type nodeFacts struct {
-	isInRotation  bool
-	isExempt      bool // it is empty or leaving, has no policy, or has the mark of a user
-	isLeftToDrift bool // it has drifted, and the budgets let Karpenter replace it now
+	rotation      string // the NodeClaim in whose rotation the node has a part
+	isExempt      bool   // it is empty or leaving, has no policy, or has the mark of a user
+	isLeftToDrift bool   // it has drifted, and the budgets let Karpenter replace it now
 
 	hasLostPods   bool // in an attempt that has ended early
 	hasOldReplica bool // of a workload that such an attempt has left short
@@ -53,6 +53,7 @@ type nodeFacts struct {
 	hasMovedPods bool // from a rotation of this window
 	getsPods     bool // from a rotation under way
 	waitsForTurn bool
+	isCrowdedOut bool // mostAvoided younger nodes have such moved pods, too
 
 	hasWindowPod bool // that moves only in a window
 	isWindowShut bool // or about to close, or the pool is frozen
@@ -64,24 +65,43 @@ func keepsOldReplica(f nodeFacts) bool { return f.hasOldReplica && (f.poolHasFro
 
 func keepsMovedPods(f nodeFacts) bool {
 	rotationsGoOn := f.poolRotates || f.othersWait && !f.poolHasFrozen
-	if f.hasMovedPods && rotationsGoOn {
+	if f.hasMovedPods && !f.isCrowdedOut && rotationsGoOn {
 		return true
 	}
 	return f.getsPods && !f.waitsForTurn
 }
 
-// whyProtected returns the purpose for which a node is protected, or "".
-func whyProtected(f nodeFacts) Purpose {
-	if f.isExempt && !f.isInRotation {
-		return ""
-	}
+// markFor returns the mark that a node should have.
+func markFor(f nodeFacts) (mark protectionMark) {
 	for _, rule := range purposes {
-		yields := rule.endsWithWindow && f.isLeftToDrift
-		if rule.holds(f) && !yields {
-			return rule.name
+		yields := f.isExempt || rule.endsWithWindow && f.isLeftToDrift
+		switch {
+		case !rule.holds(f):
+		case rule.name == ForRotation:
+			mark.rotation = f.rotation
+		case !yields:
+			mark.keptFor = rule.name
+			return mark
 		}
 	}
-	return ""
+	return mark
+}
+
+// markInRotation returns the mark of a node that has a part in the rotation of a NodeClaim, or in none. A rotation lacks the facts for the
+// other rows, so keptFor stands.
+func markInRotation(claim string, keptFor Purpose) protectionMark {
+	mark := markFor(nodeFacts{rotation: claim})
+	mark.keptFor = keptFor
+	return mark
+}
+
+// whyProtected returns the first purpose for which a node is protected, or "".
+func whyProtected(f nodeFacts) Purpose {
+	mark := markFor(f)
+	if mark.rotation != "" {
+		return ForRotation
+	}
+	return mark.keptFor
 }
 
 // factsInMark returns what the mark of a node remembers of earlier rotations.

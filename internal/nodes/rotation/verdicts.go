@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 )
 
@@ -16,8 +17,9 @@ type Verdict struct {
 	about  subject
 	beside []string // the rotations under way, if it may be held up only beside them
 
-	held Reason
-	wait waitCause
+	held         Reason
+	wait         waitCause
+	staysBlocked bool // by a pod or a budget, also when the rotations under way have ended
 
 	stuck StuckNode
 	ties  []string
@@ -113,6 +115,7 @@ func (s *Snapshot) judge(p *Policy, c *NodeClaim, now time.Time, ahead []*Rotati
 			v.beside = append(v.beside, r.Claim)
 		}
 	}
+	v.staysBlocked = v.held.Code == reason.DrainBlocked && !v.held.Passes && len(pods.Lasting(s.BlockersOf(p, c, now))) > 0
 	v.wait = s.causeToWait(p, c, now)
 	return v, true
 }
