@@ -114,7 +114,7 @@ test-journey: ## follow the manual on real kubelets (needs root)
 
 # test-long adds the other packages and the UNRACED tests. They start few goroutines, or test programs that are built without the race detector.
 UNRACED := ^Test(Simulation.*|DamagedBytes|ControllerJudges.*|ControllerDoesWhatThePlanSays)$$
-RACED = ./cmd/tasuki-agent $(addprefix ./internal/nodes/,controller cluster manifest page report trial) ./internal/cli ./test/fakes/... ./test/process \
+RACED = ./cmd/tasuki-agent $(addprefix ./internal/nodes/,controller/... cluster manifest page report trial) ./internal/cli ./test/fakes/... ./test/process \
 	$(filter-out %/capture,$(shell $(GO) list -e ./internal/addresses/...))
 
 test-race:

@@ -27,7 +27,7 @@ const (
 	alerts  = "../../charts/tasuki/files/alerts.yaml"
 )
 
-// literals are the string literals of a package, outside of its tests, by where they stand:
+// literals are the string literals of a package and those below it, outside of its tests, by where they stand:
 // the type of the constant that they are the value of, or "".
 func literals(t *testing.T, dir string) map[string]string {
 	t.Helper()
@@ -35,8 +35,9 @@ func literals(t *testing.T, dir string) map[string]string {
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no Go files in %s: %v", dir, err)
 	}
+	below, _ := filepath.Glob("../../" + dir + "/*/*.go") // the pattern is valid
 	found := map[string]string{}
-	for _, name := range files {
+	for _, name := range append(files, below...) {
 		if strings.HasSuffix(name, "_test.go") {
 			continue
 		}

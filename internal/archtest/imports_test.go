@@ -23,7 +23,7 @@ var cores = []string{
 	"internal/window", "internal/nodes/rotation", "internal/nodes/forecast", "internal/addresses/capture",
 	"internal/nodes/pods", "internal/nodes/placeholder", "internal/nodes/explain", "internal/human", "internal/nodes/proposal",
 	"internal/nodes/reason", "internal/nodes/finding", "internal/nodes/known", "internal/nodes/times", "internal/nodes/terms",
-	"internal/nodes/record", "internal/nodes/place", "internal/nodes/workload", "internal/nodes/request",
+	"internal/nodes/record", "internal/nodes/place", "internal/nodes/workload", "internal/nodes/request", "internal/nodes/gaps",
 }
 
 // notInCore lists what a core may not import: clients, files, loggers, contexts and goroutines.
@@ -106,6 +106,8 @@ func refuseImport(dir, imported string) string {
 		return "the node part and the address part do not know each other"
 	case slices.Contains(cores, dir) && !slices.Contains(cores, inside):
 		return "a core imports only other cores"
+	case strings.HasPrefix(dir, loopsFolder) && isLoopPackage(inside):
+		return "loops do not know each other; let the list in loops.go hand over a value"
 	case strings.HasPrefix(dir, "api/"), dir == "internal/window":
 		return "this package is imported by others and imports nothing of tasuki"
 	}
@@ -155,6 +157,10 @@ func TestRefuseImport(t *testing.T) {
 		{"internal/addresses/agent", module + "internal/nodes/rotation", true},
 		{"internal/addresses/agent", module + "internal/addresses/claims/claimstest", true},
 		{"internal/addresses/agent", module + "cmd/tasuki", true},
+		{"internal/nodes/controller/rotate", module + "internal/nodes/controller/protect", true},
+		{"internal/nodes/controller/act", module + "internal/nodes/controller/moves", true},
+		{"internal/nodes/controller/rotate", module + "internal/nodes/controller/act", false},
+		{"internal/nodes/controller", module + "internal/nodes/controller/rotate", false},
 		{"cmd/tasuki", module + "test/lab", true},
 		{"test/e2e", module + "test/lab", false},
 		{"api/v1alpha1", module + "internal/window", true},

@@ -36,3 +36,9 @@ func (k *keptAnswers[K, V]) remember(key K, value V, now time.Time, lasts time.D
 	}
 	k.byKey[key] = keptAnswer[V]{value, now.Add(lasts)}
 }
+
+func (k *keptAnswers[K, V]) forget() {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	clear(k.byKey)
+}

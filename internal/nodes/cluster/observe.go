@@ -36,6 +36,8 @@ type Observer struct {
 
 	// MayEvict reports whether the controller has the right for a paced drain. It is asked only if a policy wants one. nil means yes.
 	MayEvict func() bool
+	// Rights is set in the controller, whose rights can change at any time. It replaces HandOverNamespaces.
+	Rights func() Rights
 
 	WindowPods  *WindowPods // of the controller; a command finds them among all pods
 	AllPods     PodSource   // of a command that has read them all; nil asks Live
@@ -148,7 +150,8 @@ func (r *Observer) NewSnapshot(pool *karpv1.NodePool, o Lists, now time.Time) *r
 		s.Governance.Policy.PaceRefused = true
 	}
 	s.Elsewhere, s.MaxRotations = rotationsElsewhere(pool.Name, o.NodePools, o.Policies), r.MaxRotations
-	s.HandOverNamespaces, s.PlaceholderSettings = r.HandOverNamespaces, r.PlaceholderSettings
+	s.HandOverNamespaces, s.PlaceholderSettings = r.HandsOverIn(), r.PlaceholderSettings
+	s.MissingRights = r.MissingRights()
 	return s
 }
 

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"sync"
 
 	corev1 "k8s.io/api/core/v1"
 	metainternal "k8s.io/apimachinery/pkg/apis/meta/internalversion"
@@ -18,6 +19,7 @@ import (
 // WindowPods watches the pods with the label pods.LabelMoveInWindow (N-315). It keeps only their nodes and workloads, because there can be thousands.
 type WindowPods struct {
 	informer toolscache.SharedIndexInformer
+	run      sync.Once
 }
 
 // windowPod is what is kept of one pod.
@@ -45,10 +47,10 @@ func NewWindowPods(server client.WithWatch) *WindowPods {
 	from := windowPodSource{server}
 	both := toolscache.ToListWatcherWithWatchListSemantics(&toolscache.ListWatch{ListWithContextFunc: from.list, WatchFuncWithContext: from.watch}, from)
 	nodeOf := func(o any) ([]string, error) { return []string{o.(*windowPod).node}, nil }
-	return &WindowPods{toolscache.NewSharedIndexInformer(both, &windowPod{}, 0, toolscache.Indexers{byNode: nodeOf})}
+	return &WindowPods{informer: toolscache.NewSharedIndexInformer(both, &windowPod{}, 0, toolscache.Indexers{byNode: nodeOf})}
 }
 
-// Start returns when all pods are known. Until ctx ends, it reports each node that gains or loses one.
+// Start returns when all pods are known. Until ctx ends, it reports each node that gains or loses one. Several loops can call it.
 func (w *WindowPods) Start(ctx context.Context, changed func(node string)) error {
 	announce := func(o any) {
 		if missed, ok := o.(toolscache.DeletedFinalStateUnknown); ok {
@@ -75,7 +77,7 @@ func (w *WindowPods) Start(ctx context.Context, changed func(node string)) error
 	if err != nil {
 		return err
 	}
-	go w.informer.RunWithContext(ctx)
+	w.run.Do(func() { go w.informer.RunWithContext(ctx) })
 	toolscache.WaitForCacheSync(ctx.Done(), w.informer.HasSynced) // it fails only when the program ends
 	return nil
 }

@@ -3,7 +3,6 @@ package controller
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -20,6 +19,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/act"
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/loop"
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
@@ -42,7 +43,7 @@ func TestNodeClaimIsDeletedOnlyInDecidedVersion(t *testing.T) {
 	live := recordDeleteOptions(&asked, claim("a", 0, nil))
 	on := rotation.Object{Kind: rotation.KindNodeClaim, Name: "a", UID: "a", Version: "999"}
 	marked := ""
-	err := newReconciler(live, live, &eventLog{}).applyPlan(t.Context(), []rotation.Step{
+	err := newReconciler(live, live, &eventLog{}).writer.ApplyPlan(t.Context(), []rotation.Step{
 		{Act: rotation.ActMarkDraining, On: on, Set: map[string]string{record.AnnotationState: record.StateDraining}},
 		{Act: rotation.ActDeleteNodeClaim, On: on},
 	}, func(st rotation.Step) {
@@ -71,8 +72,8 @@ func TestWriteIsValidForOneVersion(t *testing.T) {
 		Act: rotation.ActClaimAnchor, On: rotation.Object{Kind: rotation.KindNodePool, Name: "web", UID: "pool", Version: "1"},
 		Set: map[string]string{record.AnnotationActive: "a"},
 	}
-	err := r.applyPlan(t.Context(), []rotation.Step{step}, func(rotation.Step) { t.Error("announced a refused step") })
-	if !errors.Is(err, errOutdated) {
+	err := r.writer.ApplyPlan(t.Context(), []rotation.Step{step}, func(rotation.Step) { t.Error("announced a refused step") })
+	if !errors.Is(err, act.ErrOutdated) {
 		t.Errorf("got %v, want a refusal", err)
 	}
 }
@@ -86,7 +87,7 @@ func TestPlaceholderIsDeletedWithoutGracePeriod(t *testing.T) {
 	var asked client.DeleteOptions
 	p := placeholderOn("node-b")
 	live := recordDeleteOptions(&asked, p)
-	if err := newReconciler(live, live, &eventLog{}).applyPlan(t.Context(), deletePlaceholder(string(p.UID)), ignoreStep); err != nil {
+	if err := newReconciler(live, live, &eventLog{}).writer.ApplyPlan(t.Context(), deletePlaceholder(string(p.UID)), ignoreStep); err != nil {
 		t.Fatal(err)
 	}
 	if asked.GracePeriodSeconds == nil || *asked.GracePeriodSeconds != 0 {
@@ -104,10 +105,10 @@ func TestTerminatingPlaceholderIsNotDeletedAgain(t *testing.T) {
 	held.Finalizers, held.DeletionTimestamp = []string{"example.com/audit"}, &metav1.Time{Time: now}
 	live := apiServer(w.hooks(), held)
 	r := newReconciler(live, live, &eventLog{})
-	if err := r.applyPlan(t.Context(), deletePlaceholder(string(held.UID)), ignoreStep); !errors.Is(err, errTerminating) {
+	if err := r.writer.ApplyPlan(t.Context(), deletePlaceholder(string(held.UID)), ignoreStep); !errors.Is(err, act.ErrTerminating) {
 		t.Errorf("%v, want it to wait", err)
 	}
-	if err := r.applyPlan(t.Context(), deletePlaceholder("an earlier one"), ignoreStep); err != nil {
+	if err := r.writer.ApplyPlan(t.Context(), deletePlaceholder("an earlier one"), ignoreStep); err != nil {
 		t.Errorf("%v, although the one that was decided on is gone", err)
 	}
 	if len(w.made) > 0 {
@@ -122,7 +123,7 @@ func TestHalfDeletedPlaceholderIsDeletedAgain(t *testing.T) {
 		defer o.SetDeletionTimestamp(&metav1.Time{Time: now}) // the fake cannot store such a pod
 		return c.Get(ctx, key, o, opts...)
 	}}, p)
-	err := newReconciler(live, live, &eventLog{}).applyPlan(t.Context(), deletePlaceholder(string(p.UID)), ignoreStep)
+	err := newReconciler(live, live, &eventLog{}).writer.ApplyPlan(t.Context(), deletePlaceholder(string(p.UID)), ignoreStep)
 	if err != nil {
 		t.Error(err)
 	}
@@ -138,8 +139,8 @@ func TestNodeClaimStaysWhilePlaceholderIsThere(t *testing.T) {
 	if got := w.made[len(w.made)-1]; got != "delete noderotation-surge-a" {
 		t.Errorf("last write %q, want the deletion of the placeholder", got)
 	}
-	if res.RequeueAfter != activeInterval {
-		t.Errorf("requeue after %s, want %s", res.RequeueAfter, activeInterval)
+	if res.RequeueAfter != loop.ActiveInterval {
+		t.Errorf("requeue after %s, want %s", res.RequeueAfter, loop.ActiveInterval)
 	}
 	var c karpv1.NodeClaim
 	if err := live.Get(t.Context(), client.ObjectKey{Name: "a"}, &c); err != nil || c.DeletionTimestamp != nil {
@@ -233,26 +234,6 @@ func TestTakenPlaceholderNameIsReported(t *testing.T) {
 	}
 }
 
-// A conflict does not replace the error that explains a failure.
-func TestLastErrorIsKeptUntilAPlanSucceeds(t *testing.T) {
-	var r PoolReconciler
-	for _, step := range []struct {
-		err  error
-		want string
-	}{
-		{errors.New("exceeded quota"), "exceeded quota"},
-		{fmt.Errorf("%w: moved on", errOutdated), "exceeded quota"},
-		{fmt.Errorf("%w: still there", errTerminating), "exceeded quota"},
-		{fmt.Errorf("%w: by another pod", errNameTaken), "the name is taken: by another pod"},
-		{nil, ""},
-	} {
-		r.rememberError("web", step.err)
-		if got, _ := r.lastErrors.Load("web"); got != step.want && (got != nil || step.want != "") {
-			t.Errorf("after %v: %q, want %q", step.err, got, step.want)
-		}
-	}
-}
-
 // A quota forbids the placeholder after its dry run. The Event of the failed attempt quotes the quota.
 func TestFailureQuotesWhyThePlaceholderWasRefused(t *testing.T) {
 	s := &eventLog{}
@@ -311,13 +292,13 @@ spec:
     securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
 `, &want)
 	set := &placeholder.Set{NodePool: "web", SurgeFor: "a", ClaimUID: "u", Pods: []placeholder.Spec{spec, spec}}
-	if diff := cmp.Diff(&want, newReconciler(nil, nil, nil).placeholderPod(set, 0)); diff != "" {
+	if diff := cmp.Diff(&want, newReconciler(nil, nil, nil).pods.PlaceholderPod(set, 0)); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)
 	}
 	// N-240: the others wait for a ConfigMap that does not exist.
 	parseYAML(t, `{volumes: [{name: never-starts, configMap: {name: tasuki-never-starts-this-placeholder}}]}`, &want.Spec)
 	parseYAML(t, `{volumeMounts: [{name: never-starts, mountPath: /never-starts, readOnly: true}]}`, &want.Spec.Containers[0])
-	if diff := cmp.Diff(&want, newReconciler(nil, nil, nil).placeholderPod(set, 1)); diff != "" {
+	if diff := cmp.Diff(&want, newReconciler(nil, nil, nil).pods.PlaceholderPod(set, 1)); diff != "" {
 		t.Errorf("the second one (-want +got):\n%s", diff)
 	}
 }

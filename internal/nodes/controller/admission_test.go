@@ -85,7 +85,7 @@ func TestSecondPlaceholderWaitsForTheQuota(t *testing.T) {
 		return nil
 	}))
 	step := rotation.Step{Act: rotation.ActCreatePlaceholder, Create: &placeholder.Set{Pods: []placeholder.Spec{{Name: "p"}}}, Facts: rotation.Facts{Again: true}}
-	if _, err := newReconciler(c, c, &eventLog{}).writeStep(t.Context(), step); err != nil {
+	if _, err := newReconciler(c, c, &eventLog{}).writer.WriteStep(t.Context(), step); err != nil {
 		t.Error(err)
 	}
 }
@@ -121,9 +121,9 @@ func TestAnswersToTheDryRun(t *testing.T) {
 		if err := c.Get(t.Context(), client.ObjectKeyFromObject(np), np); err != nil {
 			t.Fatal(err)
 		}
-		why, _ := r.lastErrors.Load(np.Name)
+		why := r.whyPoolFails(np.Name)
 		started, warned := len(record.ActiveClaims(np.Annotations)) > 0, strings.Contains(fmt.Sprint(events.events), "PlaceholderRefused")
-		if started != tc.starts || warned != tc.warns || strings.Contains(fmt.Sprint(why), tc.answer.Error()) == tc.starts {
+		if started != tc.starts || warned != tc.warns || strings.Contains(why, tc.answer.Error()) == tc.starts {
 			t.Errorf("%v: started %t, the status says %v, the Events %v (%v)", tc.answer, started, why, events.events, err)
 		}
 	}

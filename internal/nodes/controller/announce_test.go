@@ -24,6 +24,8 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/announce"
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/loop"
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
@@ -119,8 +121,8 @@ func TestAnnounceStep(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			s, w, reg := &eventLog{}, &logLines{}, prometheus.NewRegistry()
-			a := newAnnouncer(s, newMetrics(reg))
-			a.announceStep(w.in(t.Context()), objectRef(rotation.Object{Kind: rotation.KindNodePool, Name: "web", UID: "pool"}), tt.step)
+			a := announce.New(s, announce.NewMetrics(reg))
+			a.Step(w.in(t.Context()), loop.ObjectRef(rotation.Object{Kind: rotation.KindNodePool, Name: "web", UID: "pool"}), tt.step)
 			if diff := cmp.Diff(tt.log, strings.Join(w.lines, "\n")); diff != "" {
 				t.Errorf("log (-want +got):\n%s", diff)
 			}
@@ -179,7 +181,7 @@ func TestShortfallIsWarnedOfOnce(t *testing.T) {
 		t.Errorf("events (-want +got):\n%s", diff)
 	}
 	for name, want := range map[string]float64{"throughput_capacity": 2, "t_rot_estimate_seconds": 900, "short_lead_nodes": 0} {
-		if got := testutil.ToFloat64(r.announcer.metrics.gauges[name].WithLabelValues("web")); got != want {
+		if got := testutil.ToFloat64(r.announcer.Metrics.Gauges[name].WithLabelValues("web")); got != want {
 			t.Errorf("%s is %v, want %v", name, got, want)
 		}
 	}
@@ -302,7 +304,7 @@ func TestStuckDrainNamesItsPods(t *testing.T) {
 	if len(lines) != 1 || !strings.Contains(lines[0], `"drain is stuck"`) || !strings.Contains(lines[0], "still on the node: default/last") {
 		t.Errorf("logged %q, want one line that names default/last", lines)
 	}
-	if got := testutil.ToFloat64(r.announcer.metrics.gauges["drain_stuck"].WithLabelValues("web")); got != 1 {
+	if got := testutil.ToFloat64(r.announcer.Metrics.Gauges["drain_stuck"].WithLabelValues("web")); got != 1 {
 		t.Errorf("drain_stuck is %v, want 1", got)
 	}
 	if len(w.made) > 0 {
@@ -318,7 +320,7 @@ func TestStuckDeletionHasAMetric(t *testing.T) {
 		return []client.Object{webPolicy(), pool(nil), a, node("a", nil)}
 	}
 	r := newReconciler(apiServer(interceptor.Funcs{}, world()...), apiServer(interceptor.Funcs{}, append(world(), pod("last", "node-a", "600m"))...), &eventLog{})
-	stuck := r.announcer.metrics.stuck
+	stuck := r.announcer.Metrics.Stuck
 	for pass := range 2 {
 		reconcileOnce(t, r)
 		if testutil.ToFloat64(stuck.WithLabelValues("web", "a", "Pod default/last")) != 1 || testutil.CollectAndCount(stuck) != 1 {
@@ -343,11 +345,11 @@ func TestRefusedDrainIsLoggedOnce(t *testing.T) {
 		if _, err := r.Reconcile(log.in(t.Context()), reconcile.Request{NamespacedName: types.NamespacedName{Name: "web"}}); err == nil {
 			t.Fatal("no error, although the deletion was refused")
 		}
-		stuck := testutil.ToFloat64(r.announcer.metrics.gauges["drain_stuck"].WithLabelValues("web"))
+		stuck := testutil.ToFloat64(r.announcer.Metrics.Gauges["drain_stuck"].WithLabelValues("web"))
 		if want := at.Sub(now) >= time.Hour+2*time.Minute; (stuck == 1) != want {
 			t.Fatalf("%s after the transition drain_stuck is %v", at.Sub(now), stuck)
 		}
-		at = at.Add(activeInterval)
+		at = at.Add(loop.ActiveInterval)
 	}
 	var told []string
 	for _, l := range log.lines {
@@ -380,7 +382,7 @@ func TestMissedWindowIsAnnouncedOnce(t *testing.T) {
 	if diff := cmp.Diff(want, s.events); diff != "" {
 		t.Errorf("events (-want +got):\n%s", diff)
 	}
-	if got := testutil.ToFloat64(r.announcer.metrics.missed.WithLabelValues("web")); got != 1 {
+	if got := testutil.ToFloat64(r.announcer.Metrics.Missed.WithLabelValues("web")); got != 1 {
 		t.Errorf("window_missed_total is %v, want 1", got)
 	}
 	var after karpv1.NodePool
@@ -402,7 +404,7 @@ func TestShortLeadIsWarnedOfOnce(t *testing.T) {
 	if diff := cmp.Diff([]string{"Warning ShortLead a"}, s.told()); diff != "" {
 		t.Errorf("events (-want +got):\n%s", diff)
 	}
-	if got := testutil.ToFloat64(r.announcer.metrics.gauges["short_lead_nodes"].WithLabelValues("web")); got != 1 {
+	if got := testutil.ToFloat64(r.announcer.Metrics.Gauges["short_lead_nodes"].WithLabelValues("web")); got != 1 {
 		t.Errorf("short_lead_nodes is %v, want 1", got)
 	}
 }
@@ -499,8 +501,7 @@ func TestInsufficientHeadroomIsWarnedOfOnce(t *testing.T) {
 
 func TestSweepIsLogged(t *testing.T) {
 	live := apiServer(interceptor.Funcs{}, append(poolWithStrays(), webPolicy())...)
-	r, s, w := newReconciler(live, live, nil), &eventLog{}, &logLines{}
-	r.announcer = newAnnouncer(s, newMetrics(prometheus.NewRegistry()))
+	r, w := newReconciler(live, live, &eventLog{}), &logLines{}
 	if _, err := r.Reconcile(w.in(t.Context()), reconcile.Request{NamespacedName: client.ObjectKey{Name: "web"}}); err != nil {
 		t.Fatal(err)
 	}
@@ -525,8 +526,8 @@ func TestEventIsWrittenWhenTheControllerStops(t *testing.T) {
 	}})
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	on := objectRef(rotation.Object{Kind: rotation.KindNodePool, Name: "web"})
-	eventWriter{live, "here"}.record(ctx, on, corev1.EventTypeNormal, "RotationStarted", "Rotate", "note")
+	on := loop.ObjectRef(rotation.Object{Kind: rotation.KindNodePool, Name: "web"})
+	announce.EventWriter{Client: live, Replica: "here"}.Record(ctx, on, corev1.EventTypeNormal, "RotationStarted", "Rotate", "note")
 	var events eventsv1.EventList
 	if err := live.List(t.Context(), &events); err != nil || len(events.Items) != 1 {
 		t.Errorf("%v, %d Events; want 1", err, len(events.Items))

@@ -1,12 +1,6 @@
-// Package controller connects the rotation rules of internal/nodes/rotation to Kubernetes. One pass over a NodePool
-// runs from top to bottom through four steps:
+// Package controller starts tasuki-controller. loops.go lists all that runs, and the folders hold the loops. ARCHITECTURE.md has a table of
+// what each watches and writes.
 //
-//	(observe)     cluster.Observer reads the NodePool and what belongs to it into a rotation.Snapshot
-//	(decide)      rotation.Decide returns the next writes, the reason why there are none, or what has to be read first
-//	act.go        write one step after the other, each only to the version that the decision was based on
-//	announce.go   write Events, log lines and metrics for what was really written
-//
-// reconcile.go ties them together. It decides on the watch cache first, which costs nothing. If something is to be
-// written, it observes and decides again on the API server itself, so an old cache can delay a rotation but never start,
-// repeat or end one (N-93, decision 3 in docs/adr/README.md).
+// The packages of the loops do not import each other. They share the packages loop, act and announce, and the values that the list hands them.
+// The tests in this folder run several loops together.
 package controller

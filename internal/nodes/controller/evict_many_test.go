@@ -9,6 +9,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/act"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -22,7 +23,7 @@ func TestEvictionsOfOneDecisionHaveAnEnd(t *testing.T) {
 	}{
 		"healthy": {takes: 100 * time.Millisecond, asked: podsOnNode, announced: podsOnNode},
 		"slow":    {takes: 10 * time.Second, asked: 6, announced: 6},
-		"hanging": {takes: stepTimeout, answer: context.DeadlineExceeded, asked: 4},
+		"hanging": {takes: act.StepTimeout, answer: context.DeadlineExceeded, asked: 4},
 	} {
 		t.Run(name, func(t *testing.T) {
 			clock := time.Now()
@@ -41,7 +42,7 @@ func TestEvictionsOfOneDecisionHaveAnEnd(t *testing.T) {
 				plan = append(plan, rotation.Step{Act: rotation.ActEvictPod, On: rotation.Object{Name: fmt.Sprint("shop/web-", i)}})
 			}
 
-			err := r.applyPlan(t.Context(), plan, func(step rotation.Step) {
+			err := r.writer.ApplyPlan(t.Context(), plan, func(step rotation.Step) {
 				if step.Act == rotation.ActEvictPod {
 					announced++
 				}

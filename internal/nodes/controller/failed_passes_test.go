@@ -18,7 +18,7 @@ import (
 )
 
 // withFailingList returns a reconciler for a pool with a due node. The API server answers each list of one kind with *answer, unless it is nil.
-func withFailingList(kind client.ObjectList, answer *error) *PoolReconciler {
+func withFailingList(kind client.ObjectList, answer *error) *testController {
 	cache := apiServer(interceptor.Funcs{}, webPolicy(), pool(nil), claim("a", 300*time.Hour, nil), node("a", nil), pod("web", "node-a", "1"))
 	return newReconciler(cache, interceptor.NewClient(cache, interceptor.Funcs{
 		List: func(ctx context.Context, c client.WithWatch, list client.ObjectList, opts ...client.ListOption) error {
@@ -45,7 +45,7 @@ func TestReadsThatKeepFailingAreReported(t *testing.T) {
 				t.Errorf("after a minute with the error %v, the status says %q", err, r.whyPoolFails("web"))
 			}
 			for _, name := range []string{"candidates", "window_active"} { // of the alert TasukiWindowStalled
-				if got := testutil.ToFloat64(r.announcer.metrics.gauges[name].WithLabelValues("web")); got != 1 {
+				if got := testutil.ToFloat64(r.announcer.Metrics.Gauges[name].WithLabelValues("web")); got != 1 {
 					t.Errorf("the gauge %s is %v, want 1", name, got)
 				}
 			}
@@ -71,15 +71,5 @@ func TestFailingReadsAreReportedUntilOneWorks(t *testing.T) {
 	answer = nil
 	if reconcileOnce(t, r); r.whyPoolFails("web") != "" {
 		t.Errorf("after the repair, the status says %q", r.whyPoolFails("web"))
-	}
-}
-
-func TestScatteredFailuresAreNotReported(t *testing.T) {
-	var f failedPasses
-	lost := errors.New("connection reset")
-	for i, err := range []error{lost, lost, nil, lost, nil, lost, lost} {
-		if f.record("web", err, now.Add(time.Duration(i)*lastingFailure/2)); f.lasting("web") != "" {
-			t.Errorf("pass %d is reported", i)
-		}
 	}
 }

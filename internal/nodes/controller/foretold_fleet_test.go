@@ -13,7 +13,6 @@ import (
 
 	"github.com/awslabs/operatorpkg/status"
 	"github.com/go-logr/logr"
-	"github.com/prometheus/client_golang/prometheus"
 	registrationv1 "k8s.io/api/admissionregistration/v1"
 	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -28,6 +27,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/loop"
 	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
@@ -155,13 +155,12 @@ func (f *fleet) write(do func() error) error {
 }
 
 // controller is a new process of it.
-func (f *fleet) controller() *PoolReconciler {
+func (f *fleet) controller() *testController {
 	c := fleetClient{fleet: f}
-	return &PoolReconciler{
+	return newTestController(&eventLog{}, &loop.Env{
 		Observer: cluster.Observer{Live: c, Cache: c, Namespace: "node-rotation-system", MaxRotations: f.maxRotations, SequentialReads: true, ReadPolicy: f.readPolicy},
-		Client:   c, PlaceholderImage: "pause", Now: func() time.Time { return f.api.now },
-		announcer: newAnnouncer(&eventLog{}, newMetrics(prometheus.NewRegistry())),
-	}
+		Client:   c, Now: func() time.Time { return f.api.now },
+	})
 }
 
 // heard notes what follows from a write of the controller.

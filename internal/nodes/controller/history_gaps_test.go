@@ -8,6 +8,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/announce"
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/recorder"
 	"github.com/tasuki-io/tasuki/internal/nodes/history"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 )
@@ -28,7 +30,7 @@ func TestNewLeaderClosesWhatHasEnded(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := leaderWithRunningEntry(tt.cached, tt.live)
-			if err := r.completeHistory(t.Context()); err != nil {
+			if err := r.CompleteHistory(t.Context()); err != nil {
 				t.Fatal(err)
 			}
 			expectEntry(t, r, tt.outcome, tt.duration)
@@ -41,10 +43,10 @@ func TestLeaderClosesWhatItHasLost(t *testing.T) {
 	succeeded := map[string]string{record.AnnotationLastRotation: now.Add(-time.Minute).Format(time.RFC3339)}
 	r := leaderWithRunningEntry(succeeded, succeeded)
 	synctest.Test(t, func(t *testing.T) {
-		go func() { _ = r.keepHistoryComplete(t.Context()) }() // it returns no error
-		time.Sleep(historyCheckInterval / 2)
+		go func() { _ = r.Start(t.Context()) }() // it returns no error
+		time.Sleep(recorder.HistoryCheckInterval / 2)
 		expectEntry(t, r, history.Running, "")
-		time.Sleep(historyCheckInterval)
+		time.Sleep(recorder.HistoryCheckInterval)
 		expectEntry(t, r, history.Success, "59m0s")
 	})
 }
@@ -52,30 +54,29 @@ func TestLeaderClosesWhatItHasLost(t *testing.T) {
 // The anchor was lost while no controller ran. The sweep then fails the attempt.
 func TestLateEndReplacesUnknown(t *testing.T) {
 	r := leaderWithRunningEntry(nil, nil)
-	if err := r.completeHistory(t.Context()); err != nil {
+	if err := r.CompleteHistory(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	expectEntry(t, r, history.Unknown, "")
-	r.announcer.history.add(history.Change{Entry: history.Entry{Time: now, NodePool: "web", NodeClaim: "a", Outcome: history.Failure}}, nil)
+	r.History.Add(history.Change{Entry: history.Entry{Time: now, NodePool: "web", NodeClaim: "a", Outcome: history.Failure}}, nil)
 	expectEntry(t, r, history.Failure, "1h0m0s")
 }
 
 // leaderWithRunningEntry returns a controller whose NodePool has these annotations in the cache and at the API server.
-func leaderWithRunningEntry(cached, live map[string]string) *PoolReconciler {
+func leaderWithRunningEntry(cached, live map[string]string) *recorder.LostEntries {
 	stored := &corev1.ConfigMap{Data: map[string]string{
 		history.Key: history.Format([]history.Entry{{Time: now.Add(-time.Hour), NodePool: "web", NodeClaim: "a", Outcome: history.Running}}),
 	}}
 	stored.Namespace, stored.Name = "node-rotation-system", history.ConfigMap
 	server := apiServer(interceptor.Funcs{}, pool(live), stored)
 	r := newReconciler(apiServer(interceptor.Funcs{}, pool(cached)), server, &eventLog{})
-	r.announcer.history = newHistoryWriter(server, stored.Namespace)
-	return r
+	return &recorder.LostEntries{Env: r.Env, History: announce.NewHistoryWriter(server, stored.Namespace)}
 }
 
-func expectEntry(t *testing.T, r *PoolReconciler, outcome history.Outcome, duration string) {
+func expectEntry(t *testing.T, r *recorder.LostEntries, outcome history.Outcome, duration string) {
 	t.Helper()
-	r.announcer.history.flush(t.Context())
-	if got, err := r.announcer.history.read(t.Context()); len(got) != 1 || got[0].Outcome != outcome || got[0].Duration != duration {
+	r.History.Flush(t.Context())
+	if got, err := r.History.Read(t.Context()); len(got) != 1 || got[0].Outcome != outcome || got[0].Duration != duration {
 		t.Errorf("the history has %+v, want one entry %s with the duration %q: %v", got, outcome, duration, err)
 	}
 }

@@ -20,6 +20,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllertest"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/announce"
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/recorder"
 	"github.com/tasuki-io/tasuki/internal/nodes/history"
 )
 
@@ -89,7 +91,7 @@ func TestHistoryBesideABusyServer(t *testing.T) {
 				p := newWatchedPool(t)
 				tt.play(p)
 				p.showOneByOne()
-				time.Sleep(watchLingers + time.Minute)
+				time.Sleep(recorder.WatchLingers + time.Minute)
 				if got := p.recorded(); !slices.Equal(got, tt.want) {
 					t.Errorf("the history has %q, want %q", got, tt.want)
 				}
@@ -107,7 +109,7 @@ type watchedPool struct {
 	t         *testing.T
 	server    client.WithWatch
 	informers *informertest.FakeInformers
-	history   *historyWriter
+	history   *announce.HistoryWriter
 	node      *corev1.Node
 
 	unseen   []watch.Event
@@ -131,11 +133,11 @@ func newWatchedPool(t *testing.T) *watchedPool {
 		},
 	}, pool(anchorOn(nil)), p.node)
 	r := newReconciler(p.server, p.server, &eventLog{})
-	p.history = newHistoryWriter(p.server, r.Namespace)
-	r.Now, r.announcer.history = time.Now, p.history
-	p.history.add(history.Change{Begins: true, Entry: history.Entry{Time: time.Now(), NodePool: "web", NodeClaim: "a", Node: "node-a", Outcome: history.Running}}, nil)
+	p.history = announce.NewHistoryWriter(p.server, r.Namespace)
+	r.Now = time.Now
+	p.history.Add(history.Change{Begins: true, Entry: history.Entry{Time: time.Now(), NodePool: "web", NodeClaim: "a", Node: "node-a", Outcome: history.Running}}, nil)
 	go func() {
-		if err := (&gapWatcher{PoolReconciler: r, server: p.server, informers: p.informers}).Start(t.Context()); err != nil {
+		if err := (&recorder.Gaps{Env: r.Env, History: p.history, Server: p.server, Informers: p.informers}).Start(t.Context()); err != nil {
 			t.Error(err)
 		}
 	}()
@@ -218,8 +220,8 @@ func (p *watchedPool) showOneByOne() {
 }
 
 func (p *watchedPool) recorded() (lines []string) {
-	p.history.flush(p.t.Context())
-	entries, err := p.history.read(p.t.Context())
+	p.history.Flush(p.t.Context())
+	entries, err := p.history.Read(p.t.Context())
 	p.must(err)
 	for _, gap := range entries[0].Gaps {
 		lines = append(lines, gap.Name+" "+gap.Duration)

@@ -23,6 +23,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/loop"
 	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
@@ -367,7 +368,7 @@ func (j *judged) watchedVersion() int {
 // play lets the controller work until a time. It passes when it has asked to, after a change that it watches, and a minute after any other.
 func (j *judged) play(t *testing.T, to time.Time) {
 	t.Helper()
-	var r *PoolReconciler
+	var r *testController
 	ctx := log.IntoContext(context.Background(), logr.Discard())
 	wake, seen, seenAll := map[string]time.Time{}, -1, 0
 	for round := 0; j.api.now.Before(to); round++ {
@@ -388,7 +389,7 @@ func (j *judged) play(t *testing.T, to time.Time) {
 			if changed || !wake[name].IsZero() && !wake[name].After(j.api.now) {
 				wake[name] = j.pass(ctx, t, r, name)
 			} else if seenAll != written {
-				wake[name] = times.EarlierOf(wake[name], j.api.now.Add(idleInterval))
+				wake[name] = times.EarlierOf(wake[name], j.api.now.Add(loop.IdleInterval))
 			}
 			next = times.EarlierOf(next, wake[name])
 		}
@@ -402,14 +403,14 @@ func (j *judged) play(t *testing.T, to time.Time) {
 }
 
 // pass reconciles a pool, and returns when its decision can change without an event.
-func (j *judged) pass(ctx context.Context, t *testing.T, r *PoolReconciler, pool string) time.Time {
+func (j *judged) pass(ctx context.Context, t *testing.T, r *testController, pool string) time.Time {
 	t.Helper()
 	written := j.api.rv
 	result, err := r.Reconcile(ctx, reconcile.Request{NamespacedName: types.NamespacedName{Name: pool}})
 	if err != nil {
 		t.Fatalf("%s at %s: %v", pool, j.api.now, err)
 	}
-	if j.api.rv != written || result.RequeueAfter < idleInterval {
+	if j.api.rv != written || result.RequeueAfter < loop.IdleInterval {
 		return j.api.now.Add(result.RequeueAfter)
 	}
 	s, err := r.ObservePool(ctx, r.Live, pool, j.api.now)

@@ -19,6 +19,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/announce"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/terms"
@@ -27,15 +28,15 @@ import (
 
 func TestMetricsOfAPool(t *testing.T) {
 	reg := prometheus.NewRegistry()
-	m := newMetrics(reg)
+	m := announce.NewMetrics(reg)
 	d := rotation.Decision{Gauges: rotation.Gauges{
 		Governed: true, InProgress: 1, WindowOpen: true, DrainStuck: true, FreezeUntil: now, NextDeadline: now, NotRecovered: true, Retries: 3, ShortLead: 4, Period: 5 * time.Second, OldestAge: 12 * time.Second,
 		Census:     rotation.Census{reason.Eligible: 1, reason.Backoff: 2, reason.NotDue: 9},
 		Terms:      terms.Terms{Threshold: 6 * time.Second, Chances: 7, TRot: 8 * time.Second},
 		Throughput: rotation.Throughput{Capacity: 10, TRotEst: 11 * time.Second},
 	}}
-	m.setGauges("web", d)
-	m.duration.WithLabelValues("web", "drain").Observe(0.5)
+	m.SetGauges("web", d)
+	m.Duration.WithLabelValues("web", "drain").Observe(0.5)
 	want := `# TYPE noderotation_age_threshold_seconds gauge
 noderotation_age_threshold_seconds{nodepool="web"} 6
 # TYPE noderotation_candidates gauge
@@ -111,18 +112,18 @@ noderotation_workloads_not_recovered{nodepool="web"} 1
 
 	d.Reason.Code = reason.Infeasible
 	d.Gauges.FreezeUntil, d.Gauges.FreezeOpenEnded = time.Time{}, true
-	m.setGauges("web", d)
+	m.SetGauges("web", d)
 	for name, want := range map[string]string{"rotation_chances": "0", "freeze_until_timestamp": "+Inf"} {
-		if got := fmt.Sprint(testutil.ToFloat64(m.gauges[name].WithLabelValues("web"))); got != want {
+		if got := fmt.Sprint(testutil.ToFloat64(m.Gauges[name].WithLabelValues("web"))); got != want {
 			t.Errorf("%s of a policy that cannot work, under a freeze that cannot be read: %s, want %s", name, got, want)
 		}
 	}
-	m.setGauges("web", rotation.Decision{Gauges: rotation.Gauges{Conflict: true}})
-	if n, v := testutil.CollectAndCount(m.gauges["candidates"]), testutil.ToFloat64(m.conflict.WithLabelValues("web")); n != 0 || v != 1 {
+	m.SetGauges("web", rotation.Decision{Gauges: rotation.Gauges{Conflict: true}})
+	if n, v := testutil.CollectAndCount(m.Gauges["candidates"]), testutil.ToFloat64(m.Conflict.WithLabelValues("web")); n != 0 || v != 1 {
 		t.Errorf("in a conflict: %d gauges, policy_conflict %v", n, v)
 	}
-	m.setGauges("web", rotation.Decision{})
-	if n := testutil.CollectAndCount(m.conflict); n != 0 {
+	m.SetGauges("web", rotation.Decision{})
+	if n := testutil.CollectAndCount(m.Conflict); n != 0 {
 		t.Errorf("policy_conflict of a pool that no policy selects: %d series, want none", n)
 	}
 }
@@ -146,10 +147,10 @@ func TestCountersBeginAtZeroAndStay(t *testing.T) {
 	live := apiServer(interceptor.Funcs{}, webPolicy(), pool(nil), claim("a", time.Hour, nil), node("a", nil))
 	r := newReconciler(live, live, &eventLog{})
 	reconcileOnce(t, r)
-	m := r.announcer.metrics
+	m := r.announcer.Metrics
 	check := func(when string) {
 		t.Helper()
-		if c, f, w := testutil.CollectAndCount(m.completed), testutil.CollectAndCount(m.fallback), testutil.CollectAndCount(m.missed); c != 4 || f != 1 || w != 1 {
+		if c, f, w := testutil.CollectAndCount(m.Completed), testutil.CollectAndCount(m.Fallback), testutil.CollectAndCount(m.Missed); c != 4 || f != 1 || w != 1 {
 			t.Errorf("%s: %d outcomes, %d fallbacks, %d missed windows; want 4, 1, 1", when, c, f, w)
 		}
 	}
@@ -159,7 +160,7 @@ func TestCountersBeginAtZeroAndStay(t *testing.T) {
 	}
 	reconcileOnce(t, r)
 	check("in conflict")
-	if n := testutil.CollectAndCount(m.gauges["candidates"]); n != 0 {
+	if n := testutil.CollectAndCount(m.Gauges["candidates"]); n != 0 {
 		t.Errorf("%d gauges in a conflict, want none", n)
 	}
 }
@@ -168,14 +169,14 @@ func TestGaugesOfDeletedPoolDisappear(t *testing.T) {
 	live := apiServer(interceptor.Funcs{}, webPolicy(), pool(nil), claim("a", time.Hour, nil), node("a", nil))
 	r := newReconciler(live, live, &eventLog{})
 	reconcileOnce(t, r)
-	if n := testutil.CollectAndCount(r.announcer.metrics.gauges["candidates"]); n != 1 {
+	if n := testutil.CollectAndCount(r.announcer.Metrics.Gauges["candidates"]); n != 1 {
 		t.Fatalf("%d series, want 1", n)
 	}
 	if err := live.Delete(t.Context(), pool(nil)); err != nil {
 		t.Fatal(err)
 	}
 	reconcileOnce(t, r)
-	if n := testutil.CollectAndCount(r.announcer.metrics.gauges["candidates"]); n != 0 {
+	if n := testutil.CollectAndCount(r.announcer.Metrics.Gauges["candidates"]); n != 0 {
 		t.Errorf("%d series of a pool that is gone", n)
 	}
 }
@@ -216,12 +217,12 @@ func TestDashboard(t *testing.T) {
 
 // metricNames returns the names of all metrics that the controller defines.
 func metricNames() (names []string) {
-	m := newMetrics(prometheus.NewRegistry())
+	m := announce.NewMetrics(prometheus.NewRegistry())
 	descs := make(chan *prometheus.Desc, 100)
-	for _, c := range []prometheus.Collector{m.completed, m.fallback, m.missed, m.expired, m.duration, m.conflict, m.stuck} {
+	for _, c := range []prometheus.Collector{m.Completed, m.Fallback, m.Missed, m.Expired, m.Duration, m.Conflict, m.Stuck} {
 		c.Describe(descs)
 	}
-	for _, g := range m.gauges {
+	for _, g := range m.Gauges {
 		g.Describe(descs)
 	}
 	close(descs)
@@ -234,13 +235,13 @@ func metricNames() (names []string) {
 }
 
 func TestReferenceOfTheMetrics(t *testing.T) {
-	m := newMetrics(prometheus.NewRegistry())
-	all := []prometheus.Collector{m.completed, m.expired, m.missed, m.fallback, m.duration, m.conflict, m.stuck}
-	for _, name := range slices.Sorted(maps.Keys(m.gauges)) {
-		all = append(all, m.gauges[name])
+	m := announce.NewMetrics(prometheus.NewRegistry())
+	all := []prometheus.Collector{m.Completed, m.Expired, m.Missed, m.Fallback, m.Duration, m.Conflict, m.Stuck}
+	for _, name := range slices.Sorted(maps.Keys(m.Gauges)) {
+		all = append(all, m.Gauges[name])
 	}
-	gentle := newMoveAnnouncer(nil, prometheus.NewRegistry())
-	all = append(all, gentle.moves, gentle.reachable)
-	reference.Keep(t, "nodes/reference/metrics.md", reference.Page("Metrics of tasuki-controller", "internal/nodes/controller/metrics.go")+
+	gentle := announce.NewMoves(nil, prometheus.NewRegistry())
+	all = append(all, gentle.Ended, gentle.Reachable)
+	reference.Keep(t, "nodes/reference/metrics.md", reference.Page("Metrics of tasuki-controller", "internal/nodes/controller/announce/metrics.go")+
 		"What to do about them is in the [runbook](../runbook.md#metrics). Beside them there are those of controller-runtime, of Go and of the process.\n\n"+reference.Metrics(all...))
 }

@@ -22,6 +22,7 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/loop"
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
@@ -103,7 +104,7 @@ func TestRotationContinuesWhenAKindIsNotServed(t *testing.T) {
 		claim("b", 30*time.Second, nil), node("b", surgeMarks(nil)),
 	}
 	r := newReconciler(apiServer(interceptor.Funcs{}, world...), apiServer(hooks, world...), s)
-	if _, err := r.Reconcile(t.Context(), requestFor("web")[0]); err == nil || len(w.made)+len(s.events) > 0 {
+	if _, err := r.Reconcile(t.Context(), loop.RequestFor("web")[0]); err == nil || len(w.made)+len(s.events) > 0 {
 		t.Errorf("error %v; wrote %q and said %q", err, w.made, s.events)
 	}
 }

@@ -11,6 +11,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/loop"
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/status"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 )
 
@@ -37,7 +39,7 @@ func TestStatusHasTheDryRunOfThePlaceholder(t *testing.T) {
 			}
 			return nil
 		}), append(c.objects, webPolicy(), claim("old", 2*time.Hour, nil), node("old", nil), pod("large", "node-old", "3"), claim("new", time.Hour, nil), node("new", nil))...)
-		checks := newPlaceholderChecks(newReconciler(live, live, &eventLog{}))
+		checks := loopOf[*status.PlaceholderChecks](newReconciler(live, live, &eventLog{}).replica)
 		if got := publishDryRuns(t, checks, live); got != c.want {
 			t.Errorf("%s: the status has %s, want %s", name, got, c.want)
 		}
@@ -52,13 +54,13 @@ func TestStatusHasTheDryRunOfThePlaceholder(t *testing.T) {
 	}
 }
 
-func publishDryRuns(t *testing.T, checks *placeholderChecks, live client.Client) string {
+func publishDryRuns(t *testing.T, checks *status.PlaceholderChecks, live client.Client) string {
 	t.Helper()
-	if err := checks.checkDuePools(t.Context()); err != nil {
+	if err := checks.CheckDuePools(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	status := &statusReconciler{Client: live, Now: checks.Now, Settings: &v1alpha1.ControllerSettings{}, placeholders: checks}
-	if _, err := status.Reconcile(t.Context(), requestFor("web")[0]); err != nil {
+	writer := &status.Reconciler{Client: live, Now: checks.Now, Settings: &v1alpha1.ControllerSettings{}, DryRuns: checks.Answers, Failures: &loop.Failures{}}
+	if _, err := writer.Reconcile(t.Context(), loop.RequestFor("web")[0]); err != nil {
 		t.Fatal(err)
 	}
 	policy := webPolicy()

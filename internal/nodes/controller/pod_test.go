@@ -32,8 +32,8 @@ func TestPlaceholderInheritsFromTheControllersPod(t *testing.T) {
 	} {
 		c := apiServer(interceptor.Funcs{}, own)
 		r := newReconciler(c, c, &eventLog{})
-		err := r.inheritFromOwnPod(t.Context(), tc.host, tc.ownImage)
-		spec := r.placeholderPod(new(placeholder.For(placeholder.Order{})), 0).Spec
+		err := r.pods.InheritFromOwnPod(t.Context(), tc.host, tc.ownImage)
+		spec := r.pods.PlaceholderPod(new(placeholder.For(placeholder.Order{})), 0).Spec
 		if got := fmt.Sprintf("%s %v %v", spec.Containers[0].Image, spec.Containers[0].Command, spec.ImagePullSecrets); got != tc.want || err != nil {
 			t.Errorf("%+v: got %s (%v)", tc, got, err)
 		}
@@ -53,8 +53,8 @@ func TestPlaceholderRunsAsTheUserOfTheController(t *testing.T) {
 		parseYAML(t, securityContexts, &own.Spec)
 		c := apiServer(interceptor.Funcs{}, own)
 		r := newReconciler(c, c, &eventLog{})
-		err := r.inheritFromOwnPod(t.Context(), own.Name, false)
-		runs := r.placeholderPod(new(placeholder.For(placeholder.Order{})), 0).Spec.SecurityContext
+		err := r.pods.InheritFromOwnPod(t.Context(), own.Name, false)
+		runs := r.pods.PlaceholderPod(new(placeholder.For(placeholder.Order{})), 0).Spec.SecurityContext
 		if got := fmt.Sprintf("%d:%d", *runs.RunAsUser, *runs.RunAsGroup); got != want || err != nil {
 			t.Errorf("%s: got %s (%v), want %s", securityContexts, got, err, want)
 		}
@@ -86,16 +86,16 @@ func TestReasonNamesAnInjectedInitContainer(t *testing.T) {
 
 // A person corrects the chart while a placeholder does not start. The new controller replaces it, and leaves all others alone (N-48).
 func TestCorrectedChartReachesARotationUnderWay(t *testing.T) {
-	addSecret := func(own *corev1.Pod, _ *PoolReconciler) {
+	addSecret := func(own *corev1.Pod, _ *testController) {
 		own.Spec.ImagePullSecrets = []corev1.LocalObjectReference{{Name: "login"}}
 	}
-	useMirror := func(own *corev1.Pod, _ *PoolReconciler) { own.Spec.Containers[0].Image = "mirror/tasuki:1" }
-	optOut := func(_ *corev1.Pod, r *PoolReconciler) {
-		r.PlaceholderLabels = map[string]string{"sidecar.istio.io/inject": "false"}
+	useMirror := func(own *corev1.Pod, _ *testController) { own.Spec.Containers[0].Image = "mirror/tasuki:1" }
+	optOut := func(_ *corev1.Pod, r *testController) {
+		r.pods.Labels = map[string]string{"sidecar.istio.io/inject": "false"}
 	}
 	noPull := waitingFor("ImagePullBackOff", "401 Unauthorized")
 	for name, tc := range map[string]struct {
-		correct  func(*corev1.Pod, *PoolReconciler)
+		correct  func(*corev1.Pod, *testController)
 		status   corev1.PodStatus
 		replaced bool
 		later    time.Duration // than 50 seconds after the placeholder was created, the test looks
@@ -105,15 +105,15 @@ func TestCorrectedChartReachesARotationUnderWay(t *testing.T) {
 		"a sidecar that crashes":   {optOut, waitingFor("CrashLoopBackOff", "container=istio-validation"), true, 0},
 		"a volume that hangs":      {optOut, waitingFor("ContainerCreating", ""), true, time.Minute},
 		"an init container hangs":  {optOut, waitingFor("PodInitializing", ""), true, time.Minute},
-		"only a restart":           {func(*corev1.Pod, *PoolReconciler) {}, noPull, false, 5 * time.Minute},
+		"only a restart":           {func(*corev1.Pod, *testController) {}, noPull, false, 5 * time.Minute},
 		"a pull that is under way": {addSecret, waitingFor("ContainerCreating", ""), false, 0},
 		"no status yet":            {addSecret, corev1.PodStatus{Phase: corev1.PodPending}, false, 0},
 	} {
 		own := &corev1.Pod{Spec: corev1.PodSpec{Containers: []corev1.Container{{Image: "tasuki:1", Command: []string{"/tasuki-controller"}}}}}
 		own.Namespace, own.Name = "node-rotation-system", "controller-1"
-		start := func(r *PoolReconciler) {
+		start := func(r *testController) {
 			r.Live = apiServer(interceptor.Funcs{}, own.DeepCopy())
-			if err := r.inheritFromOwnPod(t.Context(), own.Name, true); err != nil {
+			if err := r.pods.InheritFromOwnPod(t.Context(), own.Name, true); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -121,7 +121,7 @@ func TestCorrectedChartReachesARotationUnderWay(t *testing.T) {
 		start(before)
 		objects := poolWithReadySurge()
 		stuck := objects[len(objects)-1].(*corev1.Pod)
-		maps.Copy(stuck.Annotations, before.placeholderPod(new(placeholder.For(placeholder.Order{Claim: "a"})), 0).Annotations)
+		maps.Copy(stuck.Annotations, before.pods.PlaceholderPod(new(placeholder.For(placeholder.Order{Claim: "a"})), 0).Annotations)
 		stuck.Spec.Containers[0].Image, stuck.Status = "rewritten-by-a-webhook", tc.status
 		stuck.CreationTimestamp = metav1.NewTime(now.Add(-30 * time.Second))
 
@@ -143,10 +143,10 @@ func TestCorrectedChartReachesARotationUnderWay(t *testing.T) {
 // The image of the controller does not run on Windows, and EKS gives a pod there an address only if it selects the operating system.
 func TestPodsOnWindows(t *testing.T) {
 	r := newReconciler(nil, nil, nil)
-	r.ownImage = "tasuki"
+	r.pods.OwnImage = "tasuki"
 	for os, image := range map[string]string{"windows": "pause", "linux": "tasuki"} {
-		pod := r.placeholderPod(new(placeholder.For(placeholder.Order{Labels: map[string]string{corev1.LabelOSStable: os}})), 0)
-		pull := r.pullPod(rotation.Step{Pull: &rotation.Pull{Image: "registry.example.com/iis:1", Beside: cluster.PlaceholderFrom(pod)}})
+		pod := r.pods.PlaceholderPod(new(placeholder.For(placeholder.Order{Labels: map[string]string{corev1.LabelOSStable: os}})), 0)
+		pull := r.pods.PullPod(rotation.Step{Pull: &rotation.Pull{Image: "registry.example.com/iis:1", Beside: cluster.PlaceholderFrom(pod)}})
 		if got := pod.Spec.Containers[0]; got.Image != image || (got.Command == nil) != (os == "windows") {
 			t.Errorf("on %s the placeholder runs %s %v", os, got.Image, got.Command)
 		}

@@ -23,6 +23,8 @@ import (
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/loop"
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/status"
 )
 
 // N-110, N-111: which policy governs a pool.
@@ -179,15 +181,15 @@ func TestStatusOfAPolicy(t *testing.T) {
 			for _, o := range tt.others {
 				all = append(all, *o)
 			}
-			status := metav1.ConditionFalse
+			wantStatus := metav1.ConditionFalse
 			if tt.reason == v1alpha1.ReasonAccepted {
-				status = metav1.ConditionTrue
+				wantStatus = metav1.ConditionTrue
 			}
 			want := v1alpha1.RotationPolicyStatus{
 				ObservedGeneration: 1, MatchedNodePools: tt.matched, RotatingNodePools: tt.rotating,
-				Conditions: []metav1.Condition{{Type: "Ready", Status: status, Reason: tt.reason, Message: tt.message, ObservedGeneration: 1, LastTransitionTime: metav1.NewTime(now)}},
+				Conditions: []metav1.Condition{{Type: "Ready", Status: wantStatus, Reason: tt.reason, Message: tt.message, ObservedGeneration: 1, LastTransitionTime: metav1.NewTime(now)}},
 			}
-			got := policyStatus(tt.policy, all, tt.pools, nil, now)
+			got := status.OfPolicy(tt.policy, all, tt.pools, nil, now)
 			governs := *got.DeepCopy()
 			governs.Conditions = governs.Conditions[:1] // the others are about findings
 			if diff := cmp.Diff(want, governs, cmpopts.IgnoreFields(metav1.Condition{}, "LastTransitionTime")); diff != "" {
@@ -196,7 +198,7 @@ func TestStatusOfAPolicy(t *testing.T) {
 			// Later, with the same to say, nothing in it moves.
 			shown := tt.policy.DeepCopy()
 			shown.Status = got
-			if diff := cmp.Diff(got, policyStatus(shown, all, tt.pools, nil, now.Add(time.Hour))); diff != "" {
+			if diff := cmp.Diff(got, status.OfPolicy(shown, all, tt.pools, nil, now.Add(time.Hour))); diff != "" {
 				t.Errorf("an hour later (-then +now):\n%s", diff)
 			}
 		})
@@ -213,7 +215,7 @@ func TestStatusIsWrittenWhenItChanges(t *testing.T) {
 		return c.SubResource(sub).Update(ctx, o, opts...)
 	}}
 	live := apiServer(hooks, webPolicy(), pool(nil))
-	r := &statusReconciler{Client: live, Now: func() time.Time { return now }}
+	r := &status.Reconciler{Client: live, Now: func() time.Time { return now }, Failures: &loop.Failures{}}
 	reconcileStatus := func(name string) reconcile.Result {
 		t.Helper()
 		res, err := r.Reconcile(t.Context(), reconcile.Request{NamespacedName: types.NamespacedName{Name: name}})
@@ -241,15 +243,15 @@ func TestStatusIsWrittenWhenItChanges(t *testing.T) {
 		t.Fatal(err)
 	}
 	fail = apierrors.NewConflict(schema.GroupResource{Resource: "rotationpolicies"}, "web", errors.New("moved on"))
-	if res := reconcileStatus("web"); res.RequeueAfter != nextPassDelay {
-		t.Errorf("requeue after %s on a conflict, want %s", res.RequeueAfter, nextPassDelay)
+	if res := reconcileStatus("web"); res.RequeueAfter != loop.NextPassDelay {
+		t.Errorf("requeue after %s on a conflict, want %s", res.RequeueAfter, loop.NextPassDelay)
 	}
 	fail = nil
 	reconcileStatus("web")
 	if err := live.Get(t.Context(), client.ObjectKey{Name: "web"}, &p); err != nil || p.Status.RotatingNodePools != 1 {
 		t.Errorf("%v: %+v", err, p.Status)
 	}
-	if got := requestsForAll(t.Context(), live, &v1alpha1.RotationPolicyList{}); len(got) != 1 || got[0].Name != "web" {
+	if got := loop.RequestsForAll(t.Context(), live, &v1alpha1.RotationPolicyList{}); len(got) != 1 || got[0].Name != "web" {
 		t.Errorf("a pool wakes %v", got)
 	}
 }
@@ -305,7 +307,7 @@ func TestConditionsOfAPolicy(t *testing.T) {
 			p, np := sound(), pool(nil)
 			tt.change(p, np)
 			var got, said []string
-			for _, c := range policyStatus(p, []v1alpha1.RotationPolicy{*p}, []karpv1.NodePool{*np}, tt.claims, now).Conditions {
+			for _, c := range status.OfPolicy(p, []v1alpha1.RotationPolicy{*p}, []karpv1.NodePool{*np}, tt.claims, now).Conditions {
 				if c.Type != v1alpha1.ConditionReady {
 					got, said = append(got, string(c.Status)+" "+c.Reason), append(said, c.Message)
 				}
@@ -330,11 +332,11 @@ func TestStatusPublishesSettings(t *testing.T) {
 			return c.SubResource(sub).Update(ctx, o, opts...)
 		}}, webPolicy(), pool(nil))
 		settings := &v1alpha1.ControllerSettings{Namespace: "ops", RestartNamespaces: []string{"shop"}}
-		pools := &PoolReconciler{}
-		pools.lastErrors.Store("web", "forbidden")
-		r := &statusReconciler{Client: live, Now: func() time.Time { return now }, Settings: settings, whyPoolFails: pools.whyPoolFails}
+		failures := &loop.Failures{}
+		failures.NoteWrite(loop.Pool("web"), "forbidden")
+		r := &status.Reconciler{Client: live, Now: func() time.Time { return now }, Settings: settings, Failures: failures}
 		for range 3 {
-			if _, err := r.Reconcile(t.Context(), requestFor("web")[0]); err != nil {
+			if _, err := r.Reconcile(t.Context(), loop.RequestFor("web")[0]); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -16,6 +16,7 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/loop"
 )
 
 // N-98: what the controller needs to start.
@@ -82,7 +83,7 @@ func TestPreflightWaitsForStartingAPIServer(t *testing.T) {
 		lists, creates := 0, 0
 		c := apiServer(interceptor.Funcs{
 			List: func(context.Context, client.WithWatch, client.ObjectList, ...client.ListOption) error {
-				if lists++; lists < maxDenials {
+				if lists++; lists < loop.MaxDenials {
 					return apierrors.NewForbidden(schema.GroupResource{Resource: "nodepools"}, "", nil)
 				}
 				return nil

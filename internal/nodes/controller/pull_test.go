@@ -22,7 +22,7 @@ import (
 
 // pullingPool is a rotation with a ready surge. The name of an image says what becomes of its pull.
 type pullingPool struct {
-	*PoolReconciler
+	*testController
 	eventLog
 	pulled    []string
 	fullUntil time.Time // until then, a quota counts the last pod of an image named "counted"
@@ -80,7 +80,7 @@ func newPullingPool(timeout time.Duration, images ...string) *pullingPool {
 		}
 		return c.Create(ctx, o, opts...)
 	}}, objects...)
-	p.PoolReconciler = newReconciler(c, c, &p.eventLog)
+	p.testController = newReconciler(c, c, &p.eventLog)
 	return p
 }
 
@@ -109,7 +109,7 @@ func TestDrainWaitsForImages(t *testing.T) {
 		t.Run(tc.images, func(t *testing.T) {
 			p, old := newPullingPool(tc.timeout, strings.Fields(tc.images)...), claim("a", 0, nil)
 			for p.Live.Get(t.Context(), client.ObjectKeyFromObject(old), old) == nil {
-				if _, err := reconcileFor(t, p.PoolReconciler, 1); err != nil || p.Now().Sub(now) > tc.waits+time.Second {
+				if _, err := reconcileFor(t, p.testController, 1); err != nil || p.Now().Sub(now) > tc.waits+time.Second {
 					t.Fatalf("no drain after %s: %v %v", p.Now().Sub(now), err, p.events)
 				}
 			}
@@ -133,7 +133,7 @@ func TestImagesLeaveTimeForHooks(t *testing.T) {
 		if err := errors.Join(err, p.Client.Update(t.Context(), old), p.Client.Update(t.Context(), n)); err != nil {
 			t.Fatal(err)
 		}
-		_, err = reconcileFor(t, p.PoolReconciler, 10*time.Second)
+		_, err = reconcileFor(t, p.testController, 10*time.Second)
 		if err := errors.Join(err, p.Live.Get(t.Context(), client.ObjectKeyFromObject(n), n)); err != nil || (n.Annotations[record.AnnotationLeavingAt] != "") != announced {
 			t.Errorf("%s before the deadline: %v %v (%v)", left, n.Annotations, p.events, err)
 		}
@@ -142,7 +142,7 @@ func TestImagesLeaveTimeForHooks(t *testing.T) {
 
 func TestCommandsShowThePulls(t *testing.T) {
 	p := newPullingPool(0, "good1", "slow1")
-	reconcileOnce(t, p.PoolReconciler)
+	reconcileOnce(t, p.testController)
 	x, err := (&report.Inspector{Client: p.Client, Namespace: p.Namespace, Now: p.Now}).Explain(t.Context(), "web", "")
 	if err != nil || x.Code != "awaitingImages" || x.Rotation.WaitsFor != "node node-b has 1 of 2 images, and pulls slow1" || !x.Rotation.Until.Equal(now.Add(5*time.Minute)) {
 		t.Errorf("%s: %+v (%v)", x.Code, x.Rotation, err)

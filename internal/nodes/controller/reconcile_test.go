@@ -18,8 +18,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/loop"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
-	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
 // N-91: the anchor is written first.
@@ -123,7 +123,7 @@ func TestCompletionIsAnnouncedOnce(t *testing.T) {
 	if diff := cmp.Diff([]string{"patch node-b", "patch web"}, w.made); diff != "" {
 		t.Errorf("writes (-want +got):\n%s", diff)
 	}
-	if got := testutil.ToFloat64(r.announcer.metrics.completed.WithLabelValues("web", "success")); got != 1 {
+	if got := testutil.ToFloat64(r.announcer.Metrics.Completed.WithLabelValues("web", "success")); got != 1 {
 		t.Errorf("completed_total{success} is %v after three passes over a lagging cache, want 1", got)
 	}
 	want := []string{"Normal RotationCompleted web: Rotated NodeClaim a (mode surge, surgePath provisioned) in 1m40s"}
@@ -141,8 +141,8 @@ func TestConflictEndsThePlan(t *testing.T) {
 	if len(w.made) != 0 || len(s.events) != 0 {
 		t.Errorf("wrote %q and said %q after a refused first write", w.made, s.events)
 	}
-	if res.RequeueAfter != nextPassDelay {
-		t.Errorf("requeue after %s, want %s", res.RequeueAfter, nextPassDelay)
+	if res.RequeueAfter != loop.NextPassDelay {
+		t.Errorf("requeue after %s, want %s", res.RequeueAfter, loop.NextPassDelay)
 	}
 }
 
@@ -168,30 +168,6 @@ func TestWarningIsNotRepeated(t *testing.T) {
 	reconcileOnce(t, r)
 	if len(s.events) != 1 || !strings.Contains(s.events[0], `FreezeInvalid web: annotation noderotation.io/freeze is "tomorrow"`) {
 		t.Errorf("events %q, want one FreezeInvalid that quotes the value", s.events)
-	}
-}
-
-func TestSleepUntilNextChange(t *testing.T) {
-	for _, tt := range []struct {
-		name   string
-		active string
-		wake   time.Duration // 0 is none
-		want   time.Duration
-	}{
-		{"at rest, nothing to wait for", "", 0, time.Minute},
-		{"at rest, a window opens tomorrow", "", 24 * time.Hour, time.Minute},
-		{"at rest, a threshold in a second", "", time.Second, time.Second},
-		{"in rotation, nothing to wait for", "a", 0, 30 * time.Second},
-		{"in rotation, readyTimeout in a while", "a", 45 * time.Second, 30 * time.Second},
-		{"it has passed meanwhile", "", -time.Second, time.Millisecond},
-	} {
-		d := rotation.Decision{Active: tt.active}
-		if tt.wake != 0 {
-			d.Wake = now.Add(tt.wake)
-		}
-		if got := sleepUntilNextChange(d, now).RequeueAfter; got != tt.want {
-			t.Errorf("%s: %s, want %s", tt.name, got, tt.want)
-		}
 	}
 }
 

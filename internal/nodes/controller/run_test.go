@@ -2,7 +2,6 @@ package controller
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -13,8 +12,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/client-go/rest"
-	"k8s.io/client-go/tools/leaderelection/resourcelock"
 	"k8s.io/client-go/util/workqueue"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
@@ -26,8 +23,8 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/loop"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
-	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
 func TestCacheHoldsOnlyPlaceholderPods(t *testing.T) {
@@ -55,31 +52,18 @@ func TestEventsThatStartAPass(t *testing.T) {
 		got  []string
 		want string
 	}{
-		{"a NodeClaim", names(requestPoolOfLabel(t.Context(), claim("a", time.Hour, nil))), "web"},
-		{"a Node", names(requestPoolOfLabel(t.Context(), node("a", nil))), "web"},
-		{"a Node of no pool", names(requestPoolOfLabel(t.Context(), &corev1.Node{})), ""},
-		{"a placeholder", names(requestPoolOfPlaceholder(t.Context(), placeholderOn("node-b"))), "web"},
-		{"a pod of no pool", names(requestPoolOfPlaceholder(t.Context(), &corev1.Pod{})), ""},
-		{"a policy", names(requestsForAll(t.Context(), live, &karpv1.NodePoolList{})), "web"},
+		{"a NodeClaim", names(loop.RequestPoolOfLabel(t.Context(), claim("a", time.Hour, nil))), "web"},
+		{"a Node", names(loop.RequestPoolOfLabel(t.Context(), node("a", nil))), "web"},
+		{"a Node of no pool", names(loop.RequestPoolOfLabel(t.Context(), &corev1.Node{})), ""},
+		{"a placeholder", names(loop.RequestPoolOfPlaceholder(t.Context(), placeholderOn("node-b"))), "web"},
+		{"a pod of no pool", names(loop.RequestPoolOfPlaceholder(t.Context(), &corev1.Pod{})), ""},
+		{"a policy", names(loop.RequestsForAll(t.Context(), live, &karpv1.NodePoolList{})), "web"},
 	} {
 		if diff := cmp.Diff(tt.want, strings.Join(tt.got, " ")); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", tt.what, diff)
 		}
 	}
-	for _, tt := range []struct {
-		d    rotation.Decision
-		want time.Duration
-	}{
-		{rotation.Decision{}, time.Minute},
-		{rotation.Decision{Wake: now.Add(time.Hour)}, time.Minute},
-		{rotation.Decision{Wake: now.Add(time.Second)}, time.Second},
-		{rotation.Decision{Active: "a", Wake: now.Add(time.Hour)}, 30 * time.Second},
-	} {
-		if got := sleepUntilNextChange(tt.d, now).RequeueAfter; got != tt.want {
-			t.Errorf("without an event it wakes in %s, want %s", got, tt.want)
-		}
-	}
-	read := changesIn(func(n *corev1.Node) any { v := cluster.NodeFrom(n); v.Version = ""; return v })
+	read := loop.ChangesIn(func(n *corev1.Node) any { v := cluster.NodeFrom(n); v.Version = ""; return v })
 	before, same, ready := node("a", nil), node("a", nil), node("a", nil)
 	same.ResourceVersion, same.Status.Conditions[0].LastHeartbeatTime = "2", metav1.Now()
 	ready.Status.Conditions[0].Status = corev1.ConditionFalse
@@ -100,7 +84,7 @@ func names(requests []reconcile.Request) (out []string) {
 
 func TestLogLinesNameTheNodePool(t *testing.T) {
 	w := &logLines{}
-	o := poolControllerOptions(log.FromContext(w.in(t.Context())))
+	o := loop.PoolOptions(log.FromContext(w.in(t.Context())))
 	o.LogConstructor(&reconcile.Request{NamespacedName: client.ObjectKey{Name: "web"}}).Info("hello")
 	o.LogConstructor(nil).Info("hello")
 	if diff := cmp.Diff([]string{`"hello" "nodepool"="web"`, `"hello"`}, w.lines); diff != "" {
@@ -122,7 +106,7 @@ func TestSlowPoolDelaysNoOther(t *testing.T) {
 		}}, objects...)
 		r := newReconciler(apiServer(interceptor.Funcs{}, objects...), live, &eventLog{})
 		r.Now = func() time.Time { return now.Add(300 * time.Hour) } // all are due
-		o := poolControllerOptions(logr.Discard())
+		o := loop.PoolOptions(logr.Discard())
 		o.Reconciler, o.SkipNameValidation = r, new(true)
 		passes, err := controller.NewUnmanaged("rotation", o)
 		if err != nil {
@@ -130,7 +114,7 @@ func TestSlowPoolDelaysNoOther(t *testing.T) {
 		}
 		err = passes.Watch(source.Func(func(_ context.Context, queue workqueue.TypedRateLimitingInterface[reconcile.Request]) error {
 			for i := range s.pools { // the slow one first
-				queue.Add(requestFor(s.pool(i))[0])
+				queue.Add(loop.RequestFor(s.pool(i))[0])
 			}
 			return nil
 		}))
@@ -162,58 +146,4 @@ func TestSlowPoolDelaysNoOther(t *testing.T) {
 			t.Error(err)
 		}
 	})
-}
-
-// slowLock takes time to write, or fails.
-type slowLock struct {
-	resourcelock.Interface
-	write func() error
-}
-
-func (s slowLock) Create(context.Context, resourcelock.LeaderElectionRecord) error { return s.write() }
-
-func (s slowLock) Update(context.Context, resourcelock.LeaderElectionRecord) error { return s.write() }
-
-// N-96: a leader whose lease may have ended writes nothing more, not even the rest of its plan.
-func TestLeaderWithoutLeaseWritesNothing(t *testing.T) {
-	now := time.Now()
-	var fails error
-	l := &leaderLease{now: func() time.Time { return now }}
-	l.Interface = slowLock{write: func() error { now = now.Add(time.Second); return fails }}
-	r := &PoolReconciler{checkLease: l.check, Now: l.now}
-	acts := func() error { return r.applyPlan(t.Context(), []rotation.Step{{}}, func(rotation.Step) {}) }
-
-	if err := acts(); !errors.Is(err, errLeaseOver) {
-		t.Errorf("before it leads: %v", err)
-	}
-	if err := l.Create(t.Context(), resourcelock.LeaderElectionRecord{}); err != nil {
-		t.Fatal(err)
-	}
-	now = now.Add(leaseDuration - 2*time.Second)
-	if err := l.check(); err != nil {
-		t.Errorf("within its lease: %v", err)
-	}
-	if err := l.Update(t.Context(), resourcelock.LeaderElectionRecord{}); err != nil {
-		t.Fatal(err)
-	}
-	fails = errors.New("it is another's")
-	_ = l.Update(t.Context(), resourcelock.LeaderElectionRecord{})
-	now = now.Add(leaseDuration - 2*time.Second)
-	if err := acts(); !errors.Is(err, errLeaseOver) {
-		t.Errorf("a lease after it was renewed last: %v", err)
-	}
-}
-
-func TestReplicasOnOneHostHaveDifferentNames(t *testing.T) {
-	var seen []string
-	for range 2 {
-		lock, err := newLeaderLease(&rest.Config{Host: "https://127.0.0.1:1"}, "node-rotation-system", "host")
-		if err != nil {
-			t.Fatal(err)
-		}
-		seen = append(seen, lock.Identity())
-	}
-	if seen[0] == seen[1] {
-		t.Errorf("both hold the lease as %s", seen[0])
-	}
 }

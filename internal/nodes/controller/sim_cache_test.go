@@ -9,6 +9,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/predicate"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/loop"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 )
 
@@ -40,7 +41,7 @@ func (c *simCache) behind(s *simServer) int { return len(s.history[c.kind]) - c.
 
 // watched are the predicates under which a change of a kind is heard.
 var watched = [simKinds]predicate.Predicate{
-	simPools: poolChanges, simClaims: claimChanges, simNodes: nodeChanges,
+	simPools: loop.PoolChanges, simClaims: loop.ClaimChanges, simNodes: loop.NodeChanges,
 	simPods: predicate.Funcs{}, simPolicies: predicate.GenerationChangedPredicate{},
 }
 
@@ -52,7 +53,7 @@ func wakes(w simWrite) []string {
 	o := w.Of()
 	switch w.Kind {
 	case simPools:
-		if w.Before == nil || w.After == nil || anchorChanges.Update(event.UpdateEvent{ObjectOld: w.Before, ObjectNew: w.After}) {
+		if w.Before == nil || w.After == nil || loop.AnchorChanges.Update(event.UpdateEvent{ObjectOld: w.Before, ObjectNew: w.After}) {
 			return simPoolNames
 		}
 		return []string{o.GetName()}

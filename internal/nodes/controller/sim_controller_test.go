@@ -23,6 +23,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/announce"
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/loop"
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/moves"
 )
 
 var errDead = errors.New("this incarnation is dead")
@@ -32,7 +35,7 @@ var errDead = errors.New("this incarnation is dead")
 type incarnation struct {
 	name   string
 	sim    *sim
-	r      *PoolReconciler
+	r      *testController
 	caches [simKinds]simCache
 	queue  map[string]time.Time // when a pool is due for a pass
 	fails  map[string]int
@@ -109,20 +112,19 @@ func (s *sim) lead(missing int, of string) {
 	}
 	s.leader = i
 	i.ctx, i.cancel = context.WithCancel(log.IntoContext(context.Background(), logr.Discard()))
-	i.r = &PoolReconciler{
+	i.r = newTestController(i, &loop.Env{
 		Observer: cluster.Observer{
 			Live: simReader{i}, Cache: simClient{of: i}, Namespace: "node-rotation-system",
 			MaxRotations: simMaxRotations, SequentialReads: true, ReadPolicy: simReadPolicy,
 		},
-		Client: simClient{of: i}, PlaceholderImage: "pause",
+		Client: simClient{of: i},
 		Now: func() time.Time {
 			if s.running != nil {
 				s.running.decided = s.api.now
 			}
 			return s.api.now
 		},
-		announcer: newAnnouncer(i, newMetrics(prometheus.NewRegistry())),
-	}
+	})
 	if s.furnished {
 		i.r.NodesAtOnce = 2
 	}
@@ -130,7 +132,8 @@ func (s *sim) lead(missing int, of string) {
 		i.r.HandOverNamespaces = []string{"default"}
 	}
 	if s.evictions != nil {
-		i.r.gentle = &gentleDrains{PoolReconciler: i.r, podLocator: i.r.newPodLocator(i.r.Live), moves: newMoveAnnouncer(i, prometheus.NewRegistry())}
+		i.r.gentle = moves.NewGentleDrains(i.r.writer, announce.NewMoves(i, prometheus.NewRegistry()), i.r.Live)
+		i.r.podSweep.Gentle = i.r.gentle
 	}
 	for k := range i.caches {
 		i.caches[k].kind = simKind(k)
@@ -140,12 +143,12 @@ func (s *sim) lead(missing int, of string) {
 			i.caches[k].fill(s.api, 0)
 		}
 	}
-	for _, pool := range simPoolNames {
+	for _, pool := range simQueues {
 		i.wake(pool, s.api.now)
 	}
 	s.laws.counts = append(s.laws.counts, i)
 	i.start("", func(ctx context.Context, p *simPass) {
-		p.err = i.r.sweep(ctx, "")
+		p.err = i.r.firstSweep.SweepOnce(ctx)
 	})
 }
 
@@ -156,11 +159,22 @@ func (i *incarnation) wake(pool string, at time.Time) {
 	}
 }
 
-// reconcile starts a pass.
-func (i *incarnation) reconcile(pool string) {
-	delete(i.queue, pool)
-	i.start(pool, func(ctx context.Context, p *simPass) {
-		p.result, p.err = i.r.Reconcile(ctx, reconcile.Request{NamespacedName: types.NamespacedName{Name: pool}})
+// simProtect comes before the name of a pool in the queue and the passes of its protection.
+const simProtect = "protect-"
+
+// simQueues names all passes that a queue starts. The schedule interleaves their calls.
+var simQueues = append(slices.Clone(simPoolNames), simProtect+"blue", simProtect+"green", simProtect+"red")
+
+// reconcile starts one of simQueues.
+func (i *incarnation) reconcile(name string) {
+	delete(i.queue, name)
+	pass := i.r.rotation.Reconcile
+	pool, protects := strings.CutPrefix(name, simProtect)
+	if protects {
+		pass = i.r.protection.Reconcile
+	}
+	i.start(name, func(ctx context.Context, p *simPass) {
+		p.result, p.err = pass(ctx, reconcile.Request{NamespacedName: types.NamespacedName{Name: pool}})
 	})
 }
 
@@ -228,20 +242,24 @@ func (p *simPass) advance(f fate) {
 		return
 	}
 	if p.err != nil { // the rate limiter
-		i.wake(p.pool, s.api.now.Add(min(activeInterval, nextPassDelay<<min(i.fails[p.pool], 20))))
+		i.wake(p.pool, s.api.now.Add(min(loop.ActiveInterval, loop.NextPassDelay<<min(i.fails[p.pool], 20))))
 		i.fails[p.pool]++
 	} else {
 		i.fails[p.pool] = 0
 		i.wake(p.pool, s.api.now.Add(p.result.RequeueAfter))
 	}
-	s.laws.passEnded(p)
+	if pool, protects := strings.CutPrefix(p.pool, simProtect); protects {
+		s.laws.protectionPassEnded(pool, p)
+	} else {
+		s.laws.passEnded(p)
+	}
 }
 
 // kill stops the incarnation for ever: no call of it arrives, and nothing is announced.
 func (i *incarnation) kill() {
 	i.dead = true
 	i.cancel()
-	for _, pool := range append([]string{"", simWebhook}, simPoolNames...) {
+	for _, pool := range append([]string{"", simWebhook}, simQueues...) {
 		if p := i.passes[pool]; p != nil {
 			i.sim.running = p
 			p.on.stop()
@@ -309,8 +327,8 @@ func (p *simPass) noteError() {
 	}
 }
 
-// record makes the incarnation the recorder of its Events: each is a call of its own.
-func (i *incarnation) record(ctx context.Context, on *metav1.PartialObjectMetadata, _, reason, _, _ string) {
+// Record makes the incarnation the recorder of its Events: each is a call of its own.
+func (i *incarnation) Record(ctx context.Context, on *metav1.PartialObjectMetadata, _, reason, _, _ string) {
 	_ = i.call(context.WithoutCancel(ctx), simCall{what: "create Event " + reason, do: func() error {
 		i.sim.saw("event " + reason)
 		return nil
@@ -371,7 +389,10 @@ func (r simReader) List(ctx context.Context, into client.ObjectList, opts ...cli
 		if p := s.running; p != nil {
 			p.saw[k], p.looked[k] = s.api.objects[k], true
 			if node := nodeAsked(opts); node != "" {
-				p.pods[node], r.of.looked[node], r.of.readBy[node] = s.api.objects[k], s.api.now, p
+				p.pods[node], r.of.looked[node] = s.api.objects[k], s.api.now
+				if !strings.HasPrefix(p.pool, simProtect) { // that leaves no verdict
+					r.of.readBy[node] = p
+				}
 			} else if k == simPods && !p.looked[simPolicies] { // the policies are listed next
 				p.placeholders = s.api.objects[k]
 			}

@@ -15,6 +15,7 @@ var simCommon = append(slices.DeleteFunc(slices.Clone(simActs), func(act string)
 	"commands say eligible", "commands say awaitingSurge", "commands say awaitingRestart", "commands say outOfWindow",
 	"a DaemonSet before a drain", "an image before a drain", "a host port before a drain", "an empty node is asked for", "others delete a placeholder",
 	"drained after a hook", "drained after a hand-over", "kills", "calls refused", "outage", "leader changes", "conflict",
+	"protection writes during a pass of the rotation", "protection writes with an old cache",
 	"deployment release", "deployment grow", "deployment stop", "deployment delete", "interrupted handOverPod",
 	"a drain of a spanning workload", "two pools pace one workload", "a pace stops its pool",
 	"interrupted announceDrain", "interrupted recordPace", "interrupted beginPace", "interrupted markStep", "interrupted evictPod",

@@ -133,7 +133,7 @@ func (s *sim) ask(caller, name string) bool {
 		s.evictWithinBudget(caller, name)
 		return true
 	}
-	i.r.strays.note(pod.Spec.NodeName, s.api.now) // as the watch of the Nodes does
+	i.r.handOvers.Note(pod.Spec.NodeName, s.api.now) // as the watch of the Nodes does
 	i.start(simWebhook, func(ctx context.Context, p *simPass) {
 		var verdicts map[types.NamespacedName]webhook.Verdict
 		place, mayWait, err := i.r.gentle.Locate(ctx, webhook.Eviction{Pod: pods.KeyOf(pod), UID: pod.UID})

@@ -9,6 +9,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/moves"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 )
 
@@ -92,7 +93,7 @@ func (l *simLaws) noPodStaysHandedOver() {
 // addSweepOfPods lets the timer of the leader fire. It leaves out the times at which no pod is handed over.
 func (i *incarnation) addSweepOfPods(add adder) {
 	if i.sim.singles != nil && i.passes[""] == nil && len(i.sim.moment().workloadPods(isHanded)) > 0 {
-		add(i.lastPass[""].ended.Add(strayInterval), 10, i.name, "sweep", "pods")
+		add(i.lastPass[""].ended.Add(moves.SweepInterval), 10, i.name, "sweep", "pods")
 	}
 }
 
@@ -100,7 +101,7 @@ func (i *incarnation) sweepPods() bool {
 	if i.passes[""] != nil || i.lost {
 		return false
 	}
-	i.start("", func(ctx context.Context, p *simPass) { p.err = i.r.sweepPods(ctx) })
+	i.start("", func(ctx context.Context, p *simPass) { p.err = i.r.podSweep.SweepPods(ctx) })
 	return true
 }
 

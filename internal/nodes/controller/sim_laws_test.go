@@ -14,6 +14,7 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/loop"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 )
 
@@ -220,7 +221,7 @@ func (l *simLaws) observe(w simWrite) {
 
 // dependsOnSize reports whether a rotation makes this write once for each further pod or image, or for each node that is due (N-94).
 func dependsOnSize(w simWrite) bool {
-	return w.Kind == simPods && (!starts(w.Of().(*corev1.Pod)) || isPull(w.Of().(*corev1.Pod))) || w.Kind == simNodes && slices.Contains([]string{"markDue", "unmarkDue", "keepNode", "releaseNode"}, act(w))
+	return w.Kind == simPods && (!starts(w.Of().(*corev1.Pod)) || isPull(w.Of().(*corev1.Pod))) || w.Kind == simNodes && slices.Contains([]string{"markDue", "unmarkDue", "keepNode", "releaseNode"}, actOf(w))
 }
 
 // owners remembers whose a cordon and a protection are.
@@ -254,8 +255,8 @@ func (l *simLaws) surgeReady(pool string) {
 	}
 }
 
-// act names what a write of ours does, by what it changes.
-func act(w simWrite) string {
+// actOf names what a write of ours does, by what it changes.
+func actOf(w simWrite) string {
 	gains := func(k string) bool { return annotation(w.Before, k) == "" && annotation(w.After, k) != "" }
 	loses := func(k string) bool { return annotation(w.Before, k) != "" && annotation(w.After, k) == "" }
 	changes := func(k string) bool { return annotation(w.Before, k) != annotation(w.After, k) }
@@ -356,7 +357,7 @@ func (l *simLaws) ours(w simWrite, pool string) {
 			}
 		}
 	}
-	did := act(w)
+	did := actOf(w)
 	l.made(did)
 	p.writes++
 	l.recount = true
@@ -792,7 +793,7 @@ func (l *simLaws) count() {
 			key := outcomeOf{pool, outcome}
 			sum := l.final[key]
 			for _, i := range l.counts {
-				n := testutil.ToFloat64(i.r.announcer.metrics.completed.WithLabelValues(pool, outcome))
+				n := testutil.ToFloat64(i.r.announcer.Metrics.Completed.WithLabelValues(pool, outcome))
 				if sum += n; hasEnded(i) {
 					l.final[key] += n
 				}
@@ -808,16 +809,16 @@ func (l *simLaws) count() {
 // passEnded judges a pass that had nothing to do while it knew everything.
 func (l *simLaws) passEnded(p *simPass) {
 	s := l.sim
-	for said := range p.of.r.announcer.pools[p.pool].reasons {
-		s.saw("reason " + said.code)
+	for _, code := range p.of.r.announcer.LastReasons(p.pool) {
+		s.saw("reason " + code)
 	}
 	l.sameReason(p.of, p.pool)
 	l.endsOfWaits(p.of, p.pool)
-	if p.err != nil || p.trouble || p.writes > 0 || !p.current || s.api.rv != p.began || p.result.RequeueAfter <= nextPassDelay {
+	if !p.isAtRest() {
 		return
 	}
 	l.strays(p.pool)
-	l.protectionEnds(s.api.get(simPools, p.pool), p)
+	l.protectionEnds(s.api.get(simPools, p.pool), p, func(n client.Object) bool { return !isKeptNode(n) })
 	l.staysCordoned(p.pool)
 	l.startable(p.pool, s.api.now)
 }
@@ -891,7 +892,7 @@ func (l *simLaws) startable(pool string, at time.Time) {
 	}
 	for _, c := range v.claims {
 		if v.closed(c, at) == "" && v.eligible(c, at) && !l.mayOversleep(v, c, at) {
-			l.breaks("no lost wake-up", "NodePool %s could rotate %s at %s, and is asleep; it has said %v", pool, c.Name, at.Format(time.RFC3339Nano), l.sim.leader.r.announcer.pools[pool].reasons)
+			l.breaks("no lost wake-up", "NodePool %s could rotate %s at %s, and is asleep; it has said %v", pool, c.Name, at.Format(time.RFC3339Nano), l.sim.leader.r.announcer.LastReasons(pool))
 		}
 	}
 }
@@ -911,7 +912,7 @@ func (l *simLaws) asleep(until time.Time) {
 		if !ok {
 			l.breaks("no lost wake-up", "NodePool %s has no pass ahead of it", pool)
 		}
-		if !due.After(l.sim.api.now.Add(nextPassDelay)) { // it may wait for its turn
+		if !due.After(l.sim.api.now.Add(loop.NextPassDelay)) { // it may wait for its turn
 			continue
 		}
 		if due.Before(until) {

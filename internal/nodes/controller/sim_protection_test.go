@@ -8,12 +8,33 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/loop"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 )
 
+// isAtRest reports whether a pass has seen the present state, and has found nothing to do.
+func (p *simPass) isAtRest() bool {
+	return p.err == nil && !p.trouble && p.writes == 0 && p.current && p.of.sim.api.rv == p.began && p.result.RequeueAfter > loop.NextPassDelay
+}
+
+func (l *simLaws) protectionPassEnded(pool string, p *simPass) {
+	if p.writes > 0 && p.of.passes[pool] != nil {
+		l.sim.saw("protection writes during a pass of the rotation")
+	}
+	if p.writes > 0 && !p.current {
+		l.sim.saw("protection writes with an old cache")
+	}
+	if p.isAtRest() {
+		l.protectionEnds(l.sim.api.get(simPools, pool), p, isKeptNode)
+	}
+}
+
+// isKeptNode tells the marks that the protection has to end from those that the rotation has to end.
+func isKeptNode(n client.Object) bool { return annotation(n, record.AnnotationKeptFor) != "" }
+
 // protectionEnds finds a node that is still protected although no rotation is under way, the window has closed and no freeze lasts (N-312).
 // Only an attempt that has moved pods excuses that (N-311).
-func (l *simLaws) protectionEnds(pool client.Object, p *simPass) {
+func (l *simLaws) protectionEnds(pool client.Object, p *simPass, isItsJob func(node client.Object) bool) {
 	s, v := l.sim, simView{pool: pool.(*karpv1.NodePool)}
 	v.rule(s.api.objects[simPolicies])
 	_, _, open := v.spec.occurrence(p.started) // a pass can take long
@@ -26,7 +47,7 @@ func (l *simLaws) protectionEnds(pool client.Object, p *simPass) {
 	}
 	for _, n := range s.api.objects[simNodes] {
 		isOurs := annotation(n, record.AnnotationDoNotDisrupt) != "" && l.protect[n.GetName()] == "controller"
-		if v.policy != nil && l.isKeptForMovedPods(n, p) {
+		if !isItsJob(n) || v.policy != nil && l.isKeptForMovedPods(n, p) {
 			continue
 		}
 		if poolOf(n) == pool.GetName() && (isOurs || annotation(n, record.AnnotationKeptFor) != "") {

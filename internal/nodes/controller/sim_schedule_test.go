@@ -8,12 +8,14 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/protect"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 )
 
 // A move is one line of a schedule: who, does what, to what, with what.
 //
 //	c1 reconcile blue                  a pass begins, and runs up to its first API call
+//	c1 reconcile protect-blue          the same for the protection of the pool
 //	c1 go blue                         its call is answered, and it runs up to the next
 //	c1 go blue lost                    ... refused, lost (applied, no answer), killed (applied, and dies)
 //	c1 reach blue                      its calls are answered until a write is on its way
@@ -137,7 +139,7 @@ func (r *random) controllers(s *sim, add adder) {
 		r.lease(add, now, 40)
 	} else {
 		i := s.leader
-		for _, pool := range simPoolNames {
+		for _, pool := range simQueues {
 			if due, ok := i.queue[pool]; ok && i.swept && i.passes[pool] == nil {
 				add(due, 25, i.name, "reconcile", pool)
 			}
@@ -176,7 +178,7 @@ func (r *random) lease(add adder, now time.Time, weight int) {
 }
 
 func (r *random) calls(s *sim, i *incarnation, add adder, weight int) {
-	for _, pool := range append([]string{"", simWebhook}, simPoolNames...) {
+	for _, pool := range append([]string{"", simWebhook}, simQueues...) {
 		p := i.passes[pool]
 		if p == nil {
 			continue
@@ -365,6 +367,7 @@ func (s *sim) controllerDoes(name, verb, on, with string) bool {
 			heard = true
 			for _, pool := range i.caches[k].deliver(s.api) {
 				i.wake(pool, s.api.now)
+				i.wake(simProtect+pool, s.api.now.Add(protect.EventDelay))
 			}
 		}
 		return heard

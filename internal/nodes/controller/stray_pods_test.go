@@ -18,7 +18,7 @@ import (
 func TestPodThatCannotBeGivenBack(t *testing.T) {
 	ends := map[string]func(client.Client) error{
 		"sweep": func(c client.Client) error {
-			return newReconciler(c, c, &eventLog{}).sweepPodsOn(t.Context(), "node-a")
+			return newReconciler(c, c, &eventLog{}).podSweep.SweepPodsOn(t.Context(), "node-a")
 		},
 		"cleanup": func(c client.Client) error { return RemoveMarks(t.Context(), c, func(rotation.Step) {}) },
 	}

@@ -19,6 +19,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/loop"
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/rotate"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 )
 
@@ -33,10 +35,11 @@ func poolWithStrays() []client.Object {
 	}
 }
 
-func sweep(t *testing.T, r *PoolReconciler) {
+func sweep(t *testing.T, r *testController) {
 	t.Helper()
 	done := make(chan struct{})
-	if err := (&sweeper{r, done}).Start(t.Context()); err != nil {
+	r.firstSweep.Done = done
+	if err := r.firstSweep.Start(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	<-done
@@ -59,7 +62,7 @@ func TestSweepRemovesAllStrays(t *testing.T) {
 	if diff := cmp.Diff([]string{"Warning RotationFailed a"}, s.told()); diff != "" {
 		t.Errorf("events (-want +got):\n%s", diff)
 	}
-	if got := testutil.ToFloat64(r.announcer.metrics.completed.WithLabelValues("web", "failure")); got != 1 {
+	if got := testutil.ToFloat64(r.announcer.Metrics.Completed.WithLabelValues("web", "failure")); got != 1 {
 		t.Errorf("completed_total{failure} is %v, want 1", got)
 	}
 	w.made = nil
@@ -119,7 +122,8 @@ func TestFirstPassWaitsForTheSweep(t *testing.T) {
 		return c.List(ctx, l, opts...)
 	}}, webPolicy(), pool(nil), claim("a", 300*time.Hour, nil), node("a", nil))
 	r := newReconciler(live, live, &eventLog{})
-	r.firstSweep = make(chan struct{})
+	r.rotation.Swept = make(loop.Gate)
+	r.protection.Swept = r.rotation.Swept
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 	defer cancel()
 	_, err := r.Reconcile(ctx, reconcile.Request{NamespacedName: types.NamespacedName{Name: "web"}})
@@ -146,7 +150,7 @@ func TestSweepWithoutAnchorsWritesNothing(t *testing.T) {
 }
 
 func TestOnlyTheLeaderSweeps(t *testing.T) {
-	if !(&sweeper{}).NeedLeaderElection() {
+	if !(&rotate.FirstSweep{}).NeedLeaderElection() {
 		t.Error("a standby would sweep under a leader")
 	}
 }
@@ -154,7 +158,9 @@ func TestOnlyTheLeaderSweeps(t *testing.T) {
 func TestPassesBeginAfterAFailedSweep(t *testing.T) {
 	live := apiServer(interceptor.Funcs{}, poolWithStrays()...)
 	done := make(chan struct{})
-	if err := (&sweeper{newReconciler(live, live, &eventLog{}), done}).Start(t.Context()); err != nil {
+	first := newReconciler(live, live, &eventLog{}).firstSweep
+	first.Done = done
+	if err := first.Start(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	select {

@@ -14,6 +14,8 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/act"
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/moves"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
@@ -26,7 +28,7 @@ func RemoveMarks(ctx context.Context, c client.Client, report func(rotation.Step
 		for _, step := range steps {
 			err := removeMark(ctx, c, step)
 			if step.Act == rotation.ActGiveBackPod && cluster.IsRefusal(err) {
-				if eviction, isSafe := evictionInstead(ctx, &cluster.Observer{Live: c, Cache: c}, step, time.Now()); isSafe {
+				if eviction, isSafe := moves.EvictionInstead(ctx, &cluster.Observer{Live: c, Cache: c}, step, time.Now()); isSafe {
 					step, err = eviction, removeMark(ctx, c, eviction)
 				}
 			}
@@ -49,9 +51,9 @@ func removeMark(ctx context.Context, c client.Client, step rotation.Step) error 
 	case rotation.ActGiveBackPod:
 		return cluster.ChangeOwner(ctx, c, c, step)
 	case rotation.ActEvictPod:
-		return evictPod(ctx, c, step)
+		return act.EvictPod(ctx, c, step)
 	}
-	_, err := patchObject(ctx, c, step)
+	_, err := act.PatchObject(ctx, c, step)
 	return err
 }
 
@@ -90,9 +92,9 @@ func FindMarks(ctx context.Context, from client.Reader) ([]rotation.Step, error)
 		left.NodePools = append(left.NodePools, cluster.NodePoolFrom(&pools.Items[i]))
 	}
 	var steps []rotation.Step
-	handedOver, err := listHandedOver(ctx, from)
+	handedOver, err := moves.ListHandedOver(ctx, from)
 	for _, pod := range handedOver {
-		step, stays := endOfMove(ctx, &cluster.Observer{Live: from, Cache: from}, pod, time.Now())
+		step, stays := moves.EndOfMove(ctx, &cluster.Observer{Live: from, Cache: from}, pod, time.Now())
 		if err = errors.Join(err, stays); stays == nil {
 			steps = append(steps, step)
 		}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"reflect"
 	"strings"
 	"sync"
 	"testing"
@@ -29,6 +30,11 @@ import (
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/announce"
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/loop"
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/moves"
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/protect"
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/rotate"
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
@@ -65,7 +71,7 @@ type eventLog struct {
 	events []string
 }
 
-func (s *eventLog) record(_ context.Context, on *metav1.PartialObjectMetadata, kind, reason, _, note string) {
+func (s *eventLog) Record(_ context.Context, on *metav1.PartialObjectMetadata, kind, reason, _, note string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.events = append(s.events, fmt.Sprintf("%s %s %s: %s", kind, reason, on.Name, note))
@@ -145,14 +151,49 @@ func denyWrite(verb, name string) func(string, client.Object) error {
 	}
 }
 
-func newReconciler(cache, live client.Client, s *eventLog) *PoolReconciler {
-	return &PoolReconciler{
-		Observer:         cluster.Observer{Live: live, Cache: cache, Namespace: "node-rotation-system"},
-		Client:           cachedClient{Client: live, cache: cache},
-		PlaceholderImage: "pause", PlaceholderPriorityClass: "noderotation-placeholder",
-		Now: func() time.Time { return now }, announcer: newAnnouncer(s, newMetrics(prometheus.NewRegistry())),
-	}
+func newReconciler(cache, live client.Client, s *eventLog) *testController {
+	return newTestController(s, &loop.Env{
+		Observer: cluster.Observer{Live: live, Cache: cache, Namespace: "node-rotation-system"},
+		Client:   cachedClient{Client: live, cache: cache}, Now: func() time.Time { return now },
+	})
 }
+
+// testController has the loops of one leader. They run only when a test calls them.
+type testController struct {
+	*replica
+	rotation   *rotate.Reconciler
+	protection *protect.Reconciler
+	firstSweep *rotate.FirstSweep
+	podSweep   *moves.Sweeper
+}
+
+func newTestController(events announce.EventRecorder, env *loop.Env) *testController {
+	r := newReplica(env, Options{PlaceholderImage: "pause", PlaceholderPriorityClass: "noderotation-placeholder"})
+	r.announcer, r.swept = announce.New(events, announce.NewMetrics(prometheus.NewRegistry())), nil
+	c := &testController{r, loopOf[*rotate.Reconciler](r), loopOf[*protect.Reconciler](r), loopOf[*rotate.FirstSweep](r), loopOf[*moves.Sweeper](r)}
+	c.firstSweep.CompleteHistory = func(context.Context) error { return nil } // it has no history
+	return c
+}
+
+// loopOf returns a new loop from the list of the product.
+func loopOf[T loop.Loop](r *replica) T {
+	for _, l := range r.loops(nil) {
+		if found, ok := l.(T); ok {
+			return found
+		}
+	}
+	panic(fmt.Sprintf("no %s runs", reflect.TypeFor[T]()))
+}
+
+// Reconcile makes a pass of the rotation, and then one of the protection. It returns the shorter pause.
+func (c *testController) Reconcile(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
+	result, err := c.rotation.Reconcile(ctx, req)
+	protected, unprotected := c.protection.Reconcile(ctx, req)
+	result.RequeueAfter = min(result.RequeueAfter, protected.RequeueAfter)
+	return result, errors.Join(err, unprotected)
+}
+
+func (c *testController) whyPoolFails(pool string) string { return c.failures.Why(loop.Pool(pool)) }
 
 // cachedClient reads from one client, the cache, and writes to another, as the client of a manager does.
 type cachedClient struct {
@@ -168,7 +209,7 @@ func (s cachedClient) List(ctx context.Context, l client.ObjectList, opts ...cli
 	return s.cache.List(ctx, l, opts...)
 }
 
-func reconcileOnce(t *testing.T, r *PoolReconciler) reconcile.Result {
+func reconcileOnce(t *testing.T, r *testController) reconcile.Result {
 	t.Helper()
 	res, err := r.Reconcile(context.Background(), reconcile.Request{NamespacedName: types.NamespacedName{Name: "web"}})
 	if err != nil {
@@ -178,15 +219,15 @@ func reconcileOnce(t *testing.T, r *PoolReconciler) reconcile.Result {
 }
 
 // reconcileFor runs the passes that the queue would start in this time, and counts them. After an error it waits for
-// activeInterval.
-func reconcileFor(t *testing.T, r *PoolReconciler, a time.Duration) (passes int, last error) {
+// loop.ActiveInterval.
+func reconcileFor(t *testing.T, r *testController, a time.Duration) (passes int, last error) {
 	t.Helper()
 	at := r.Now()
 	r.Now = func() time.Time { return at }
 	for end := at.Add(a); at.Before(end); passes++ {
 		res, err := r.Reconcile(t.Context(), reconcile.Request{NamespacedName: types.NamespacedName{Name: "web"}})
 		if last = err; err != nil {
-			res.RequeueAfter = activeInterval
+			res.RequeueAfter = loop.ActiveInterval
 		}
 		at = at.Add(max(time.Millisecond, res.RequeueAfter))
 	}

@@ -34,6 +34,7 @@ var stages = []stage{
 	{check: newNodesDoNotFit},                                                     // Karpenter would launch more and more of them (N-59)
 	{check: surgeIsLost},                                                          // when no placeholder asks for another one (N-180)
 	{check: poolIsOnHold, writes: (*Underway).holdStill},                          // because of a freeze or a disruption budget (N-38, N-101, N-283)
+	{check: rightIsLost, writes: (*Underway).holdStill},                           // that the installation has promised (N-98)
 	{check: surgeIsNotReady, writes: (*Underway).continueSurge},                   // the placeholder does not run on a suitable node (N-49, N-70)
 	{check: restartIsRolling, writes: (*Underway).keepRoom},                       // an earlier release has begun it
 	{check: singlesAreMoving, writes: (*Underway).continueHandOvers},              // the old pod of a Deployment with one replica still runs (N-180)

@@ -20,6 +20,7 @@ var checksBeforeStart = []func(*Snapshot, *Policy, *NodeClaim, time.Time) Reason
 	policyIsInvalid,           // the policy has a field that cannot be used (N-113)
 	poolHasFixedSize,          // Karpenter would not add a node for the placeholder (N-31)
 	policyCannotWork,          // a fatal finding, such as no windows (N-32)
+	rightIsMissing,            // that the installation has promised (N-98)
 	windowIsClosed,            // and nobody has asked for a rotation now (N-10, N-103)
 	poolIsFrozen,              // by an operator (N-100)
 	budgetAllowsNoDisruption,  // of the NodePool, for example during a sale (N-38)

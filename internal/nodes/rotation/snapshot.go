@@ -63,6 +63,9 @@ type Snapshot struct {
 	// HandOverNamespaces are those in which the controller may hand over pods.
 	HandOverNamespaces []string
 
+	// MissingRights names the rights that rotations rely on, and that the controller lacks although its installation has promised them.
+	MissingRights string
+
 	// BudgetsUnread is set if the user of a command may not read PodDisruptionBudgets.
 	BudgetsUnread bool
 

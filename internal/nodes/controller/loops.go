@@ -1,0 +1,40 @@
+package controller
+
+import (
+	"sigs.k8s.io/controller-runtime/pkg/cache"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/health"
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/loop"
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/moves"
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/protect"
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/recorder"
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/rotate"
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/status"
+)
+
+// loops returns all that runs in the controller, each loop with what it needs.
+func (r *replica) loops(informers cache.Informers) []loop.Loop {
+	env, history, dryRuns := r.Env, r.announcer.History, &status.DryRuns{}
+	lostEntries := &recorder.LostEntries{Env: env, History: history}
+	return []loop.Loop{
+		// In every replica:
+		r.rights,
+		&moves.Webhook{Judge: r.gentle, Server: r.direct, Address: r.options.WebhookAddress, Replica: r.host},
+
+		// In the leader:
+		&rotate.FirstSweep{Writer: r.writer, Announcer: r.announcer, CompleteHistory: lostEntries.CompleteHistory, Done: r.swept},
+		&rotate.Reconciler{Env: env, Writer: r.writer, Announcer: r.announcer, Failures: &r.failures, Verdicts: &r.verdicts, Swept: r.swept, Wake: r.wakePools},
+		&protect.Reconciler{Env: env, Writer: r.writer, Announcer: r.announcer, Verdicts: r.verdicts.Current, Swept: r.swept},
+		&moves.Sweeper{Env: env, Writer: r.writer, Announcer: r.announcer, Nodes: &r.handOvers, Gentle: r.gentle},
+		history,
+		lostEntries,
+		&recorder.Expiries{Env: env, Announcer: r.announcer, Informers: informers},
+		&recorder.Gaps{Env: env, History: history, Server: r.direct, Informers: informers},
+		&health.Fitness{Rights: r.Rights, Failures: &r.failures, Lease: r.lease, WakeStatus: r.wakeStatus},
+		&status.PlaceholderChecks{Env: env, Pods: r.pods, Answers: dryRuns, WakeStatus: r.wakeStatus},
+		&status.Reconciler{
+			Client: r.Client, Now: r.Now, MaxRotations: r.MaxRotations, Settings: r.settings, Rights: r.Rights, Failures: &r.failures,
+			DryRuns: dryRuns, Webhook: r.webhookCheck, Definition: r.definition, Wake: r.wakeStatus,
+		},
+	}
+}

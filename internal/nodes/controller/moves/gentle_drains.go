@@ -1,0 +1,92 @@
+// Package moves hands over pods in the drains of other programs, and ends the hand-overs that no rotation goes on with.
+package moves
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/log"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/act"
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/announce"
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/loop"
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/webhook"
+	"github.com/tasuki-io/tasuki/internal/nodes/workload"
+)
+
+// GentleDrains hands pods over in the drains of other programs (N-330). It is the webhook.Judge of every replica. The sweep of the leader makes
+// the same pass, so that a move ends although nobody asks again.
+type GentleDrains struct {
+	*loop.Env
+	*podLocator
+	writer *act.Writer
+	moves  *announce.Moves
+}
+
+// NewGentleDrains returns a judge that uses forRequests for the reads that anybody can cause.
+func NewGentleDrains(writer *act.Writer, moves *announce.Moves, forRequests client.Reader) *GentleDrains {
+	locator := &podLocator{observer: writer.Observer, now: writer.Now}
+	locator.observer.Live = forRequests
+	return &GentleDrains{Env: writer.Env, podLocator: locator, writer: writer, moves: moves}
+}
+
+// Judge implements webhook.Judge.
+func (g *GentleDrains) Judge(ctx context.Context, node string, asked workload.Evictions) (map[types.NamespacedName]webhook.Verdict, error) {
+	d, pool, err := g.pass(ctx, node, asked)
+	if err != nil {
+		return nil, err
+	}
+	verdicts := map[types.NamespacedName]webhook.Verdict{}
+	for _, r := range d.Replies {
+		verdicts[pods.KeyOf(r.Pod)] = webhook.Verdict{Delays: r.Delays, Until: r.Until, Why: r.Why}
+		if r.IsLate {
+			g.moves.Late(ctx, pool, r)
+		}
+	}
+	return verdicts, nil
+}
+
+// follow ends the moves on a node whose successors are available, and returns the pods that nobody goes on with.
+func (g *GentleDrains) follow(ctx context.Context, node string, handedOver []*corev1.Pod) (strays []*corev1.Pod, err error) {
+	since := map[types.NamespacedName]time.Time{}
+	for _, pod := range handedOver {
+		since[pods.KeyOf(pod)] = time.Time{}
+	}
+	d, _, err := g.pass(ctx, node, workload.Evictions{Since: since}, rotation.ActHandOverPod)
+	if err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(handedOver, d.Follows), nil
+}
+
+// pass observes a node, decides about some of its pods, acts and announces. It leaves out some kinds of writes. A write that fails is left to the
+// next pass. None needs the lease, because each is conditional, and none undoes another.
+func (g *GentleDrains) pass(ctx context.Context, node string, asked workload.Evictions, without ...rotation.Act) (d rotation.GentleDrain, pool string, err error) {
+	now := g.Now()
+	s, err := g.ObserveAroundNode(ctx, node, now)
+	if s == nil {
+		return d, "", err
+	}
+	err = g.NewReading(s, now).Answer(ctx, func() { d = s.DecideGentleDrain(node, asked, now) })
+	if err != nil {
+		return d, "", err
+	}
+	for _, step := range d.Plan {
+		if slices.Contains(without, step.Act) {
+			continue
+		}
+		_, err := g.writer.WriteStep(ctx, step)
+		if err != nil {
+			log.FromContext(ctx).Info("a write for the drain of another program has failed", "node", node, "write", step.String(), "because", err.Error())
+			continue
+		}
+		g.moves.Step(ctx, s.NodePool.Name, step)
+	}
+	return d, s.NodePool.Name, nil
+}

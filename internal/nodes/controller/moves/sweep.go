@@ -1,0 +1,193 @@
+package moves
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/wait"
+	toolscache "k8s.io/client-go/tools/cache"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/log"
+	"sigs.k8s.io/controller-runtime/pkg/manager"
+	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/act"
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/announce"
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/loop"
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+)
+
+// A pod that is handed over has no label, so only a list of all pods finds it. The leader makes that list seldom, and looks often at the nodes
+// on which it knows of such pods (N-183).
+const searchInterval, SweepInterval = 20 * time.Minute, 10 * time.Second
+
+// Nodes remembers where pods may be handed over.
+type Nodes struct {
+	mu    sync.Mutex
+	nodes map[string]time.Time // when one was last seen or written there
+}
+
+// Note makes the sweep look at a node.
+func (s *Nodes) Note(node string, now time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.nodes == nil {
+		s.nodes = map[string]time.Time{}
+	}
+	s.nodes[node] = now
+}
+
+func (s *Nodes) list() []string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Sorted(maps.Keys(s.nodes))
+}
+
+// forget keeps a node for as long as a write whose answer was lost can still arrive.
+func (s *Nodes) forget(node string, now time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if now.Sub(s.nodes[node]) > 2*act.StepTimeout {
+		delete(s.nodes, node)
+	}
+}
+
+// Sweeper sees to it that no pod stays handed over.
+type Sweeper struct {
+	*loop.Env
+	Writer    *act.Writer
+	Announcer *announce.Announcer
+	Nodes     *Nodes
+	Gentle    *GentleDrains // nil without the webhook
+
+	searched time.Time // when it last listed all pods
+}
+
+// Register implements loop.Loop.
+func (r *Sweeper) Register(mgr ctrl.Manager) error {
+	if r.Gentle == nil {
+		return mgr.Add(r)
+	}
+	watchNodes := func(ctx context.Context) error { return r.noteDrainedNodes(ctx, mgr) }
+	return cmp.Or(mgr.Add(r), mgr.Add(manager.RunnableFunc(watchNodes)))
+}
+
+// noteDrainedNodes tells the sweep of the leader where any replica may hand over pods, however short the cordon is.
+func (r *Sweeper) noteDrainedNodes(ctx context.Context, mgr ctrl.Manager) error {
+	nodes, err := mgr.GetCache().GetInformer(ctx, &corev1.Node{})
+	if err != nil {
+		return err
+	}
+	note := func(o any) {
+		node, isNode := o.(*corev1.Node)
+		if isNode && isDrainedInPool(node) {
+			r.Nodes.Note(node.Name, r.Now())
+		}
+	}
+	_, err = nodes.AddEventHandler(toolscache.ResourceEventHandlerFuncs{AddFunc: note, UpdateFunc: func(before, after any) { note(before); note(after) }})
+	return err
+}
+
+// Start sweeps until ctx ends.
+func (r *Sweeper) Start(ctx context.Context) error {
+	ctx = log.IntoContext(ctx, log.Log.WithName("sweep"))
+	wait.UntilWithContext(ctx, func(ctx context.Context) {
+		if err := r.SweepPods(ctx); err != nil && !errors.Is(err, act.ErrOutdated) && ctx.Err() == nil {
+			log.FromContext(ctx).Info("a pod may be handed over without a rotation; the sweep tries again", "because", err.Error())
+		}
+	}, SweepInterval)
+	return nil
+}
+
+// SweepPods ends the moves that no rotation goes on with: those of gentle drains, and those that nobody needs.
+func (r *Sweeper) SweepPods(ctx context.Context) (err error) {
+	if now := r.Now(); now.Sub(r.searched) >= searchInterval {
+		for _, namespace := range r.HandsOverIn() {
+			found, unread := ListHandedOver(ctx, r.Live, client.InNamespace(strings.TrimPrefix(namespace, rotation.AllNamespaces)))
+			for _, pod := range found {
+				r.Nodes.Note(pod.Spec.NodeName, now)
+			}
+			err = errors.Join(err, unread)
+		}
+		if err == nil {
+			r.searched = now
+		}
+	}
+	for _, node := range r.Nodes.list() {
+		err = errors.Join(err, r.SweepPodsOn(ctx, node))
+	}
+	return err
+}
+
+// SweepPodsOn does the same on one node.
+func (r *Sweeper) SweepPodsOn(ctx context.Context, name string) error {
+	now := r.Now()
+	found, err := ListHandedOver(ctx, r.Live, client.MatchingFields{"spec.nodeName": name})
+	if err != nil {
+		return err
+	}
+	if len(found) == 0 {
+		if r.awaitsEvictions(ctx, name) {
+			r.Nodes.Note(name, now)
+		}
+		r.Nodes.forget(name, now)
+		return nil
+	}
+	// The NodePool must be read last, as in ObservePool.
+	var node corev1.Node
+	var pool karpv1.NodePool
+	_, err = cluster.GetObject(ctx, r.Live, client.ObjectKey{Name: name}, &node)
+	if of := node.Labels[karpv1.NodePoolLabelKey]; of != "" {
+		_, err = cluster.GetObject(ctx, r.Live, client.ObjectKey{Name: of}, &pool)
+	}
+	n := cluster.NodeFrom(&node)
+	switch {
+	case err != nil:
+		return err
+	case r.Gentle != nil:
+		found, err = r.Gentle.follow(ctx, name, found)
+	case slices.Contains(record.ActiveClaims(pool.Annotations), n.Claim):
+		return nil
+	}
+	tell := func(st rotation.Step) {
+		r.Announcer.Sweep(ctx, pool.Name, st)
+		if r.Gentle != nil && st.Act == rotation.ActGiveBackPod {
+			r.Gentle.moves.Step(ctx, pool.Name, st)
+		}
+	}
+	for _, pod := range found {
+		if n.Brief().Leaving && now.Sub(pods.HandOverTime(pod, now)) < pods.RecoveryTime { // the drain ends the move, and needs the successor
+			continue
+		}
+		step, failed := EndOfMove(ctx, &r.Observer, pod, now)
+		if failed == nil {
+			failed = r.Writer.ApplyPlan(ctx, []rotation.Step{step}, tell)
+		}
+		if errors.Is(failed, act.ErrPodRefused) {
+			if eviction, isSafe := EvictionInstead(ctx, &r.Observer, step, now); isSafe {
+				failed = r.Writer.ApplyPlan(ctx, []rotation.Step{eviction}, tell)
+			}
+		}
+		if !errors.Is(failed, errLastReadyPod) {
+			err = errors.Join(err, failed)
+		}
+	}
+	return err
+}
+
+// awaitsEvictions reports whether any replica may hand over a pod of the node at any moment.
+func (r *Sweeper) awaitsEvictions(ctx context.Context, name string) bool {
+	var node corev1.Node
+	return r.Gentle != nil && r.Cache.Get(ctx, client.ObjectKey{Name: name}, &node) == nil && isDrainedInPool(&node)
+}
