@@ -71,9 +71,6 @@ SMALL    = $(addprefix ./,$(SLOWEST)) $(filter-out $(addprefix %/,$(LARGE) $(SLO
 
 BENCHMARKED = $(sort $(dir $(shell grep -rl --include '*_test.go' '^func Benchmark' .)))
 
-# Property tests draw the same cases in every run. 0 draws new ones.
-export RAPID_SEED ?= 1
-
 # CI sets FAIL_ON_SKIP=1. Then a skipped test fails the run, unless test/skips/allowed.yaml allows it. test-race skips on purpose.
 CHECK_SKIPS := $(if $(FAIL_ON_SKIP),$(GO) run ./test/skips)
 

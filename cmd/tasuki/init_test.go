@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/report"
+	_ "github.com/tasuki-io/tasuki/test/seeded"
 )
 
 // runOnText runs a command for the objects of a text, as of 2026-12-01.

@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/tasuki-io/tasuki/internal/window"
+	_ "github.com/tasuki-io/tasuki/test/seeded"
 )
 
 // fatal is the part of *testing.T, *testing.B and *rapid.T that a helper needs.

@@ -18,6 +18,8 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore/policy"
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore/runtime"
 	"pgregory.net/rapid"
+
+	_ "github.com/tasuki-io/tasuki/test/seeded"
 )
 
 // bearer is a credential.

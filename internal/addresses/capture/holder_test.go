@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	_ "github.com/tasuki-io/tasuki/test/seeded"
 )
 
 // chooseFrom chooses a holder from members that are written as "node priority site". Drains are by force.

@@ -8,6 +8,8 @@ import (
 
 	"golang.org/x/text/encoding/unicode"
 	"pgregory.net/rapid"
+
+	_ "github.com/tasuki-io/tasuki/test/seeded"
 )
 
 // poolText returns a pool whose addresses begin in line 8.

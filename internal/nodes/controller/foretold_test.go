@@ -21,6 +21,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	_ "github.com/tasuki-io/tasuki/test/seeded"
 )
 
 // The controller runs for some days, and some of what Karpenter launches for it never comes up.

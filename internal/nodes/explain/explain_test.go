@@ -17,6 +17,7 @@ import (
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
+	_ "github.com/tasuki-io/tasuki/test/seeded"
 )
 
 // TestExplainReasons shows the reasons for which a node or a pool is not rotated now, each with

@@ -17,6 +17,7 @@ import (
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
+	_ "github.com/tasuki-io/tasuki/test/seeded"
 )
 
 const twiceWeekly = "Wed,Sat 02:00-06:00 Asia/Tokyo"

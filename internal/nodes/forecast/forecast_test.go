@@ -22,6 +22,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
+	_ "github.com/tasuki-io/tasuki/test/seeded"
 )
 
 // rehearsal is a slow forecast. Decide sees the whole pool at every step, and the model performs

@@ -21,6 +21,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/human"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
+	_ "github.com/tasuki-io/tasuki/test/seeded"
 )
 
 type object = map[string]any

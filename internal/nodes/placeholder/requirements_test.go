@@ -9,6 +9,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	corev1 "k8s.io/api/core/v1"
 	"pgregory.net/rapid"
+
+	_ "github.com/tasuki-io/tasuki/test/seeded"
 )
 
 const zoneKey = corev1.LabelTopologyZone

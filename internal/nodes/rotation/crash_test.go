@@ -15,6 +15,7 @@ import (
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
+	_ "github.com/tasuki-io/tasuki/test/seeded"
 )
 
 // advanceCluster does the next thing that the scheduler, the kubelet or Karpenter would do for a
