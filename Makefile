@@ -14,7 +14,7 @@ export TASUKI_SLOW_TESTS := 1
 
 .DEFAULT_GOAL := build
 .PHONY: help build install simulator demo demo-addresses demo-capture demo-gateway lab lint generate verify alerts image release \
-	check compile test test-small test-only test-short test-all test-rest test-large soak test-journey test-karpenters test-aws test-race test-release test-demos test-benchmarks test-variants test-long \
+	check compile test test-small test-skipped test-only test-short test-all test-rest test-large soak test-journey test-karpenters test-aws test-race test-release test-demos test-benchmarks test-variants test-long \
 	test-busy-benchmarks test-waiting-benchmarks test-failover-benchmark bench bench-outcome bench-large-pool bench-adverse-pools bench-twins bench-platform bench-days bench-drains bench-outage bench-prepull bench-scale bench-agent bench-failover bench-seize chaos-capture clean
 
 help: ## list the targets
@@ -87,6 +87,10 @@ test: test-small ## run the small tests, with a real rotation and real moves of 
 
 test-small:
 	@$(TEST) -p 4 $(SMALL) $(SMALL_FLAGS)
+
+# This runs the small tests that ".ci/run readme" has skipped.
+test-skipped:
+	@set -f; skipped=$$($(GO) run ./test/stages skipped $(LARGE)) && $(TEST) -p 4 $$skipped
 
 test-only: ## run some tests as CI does: make test-only ARGS='./test/e2e -run TestReadme'
 	@$(TEST) $(value ARGS)

@@ -26,6 +26,10 @@ var (
 // build uses the settings of the Makefile, or those of a plain "go test". Other settings would compile every package again.
 func build(name string) (string, error) {
 	path := filepath.Join(Root(), "bin", "test", name)
+	isPlainTest := testing.Testing() && !slowtest.AreWanted()
+	if isPlainTest { // CI runs both kinds side by side
+		path = filepath.Join(Root(), "bin", "test", "plain", name)
+	}
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return "", err
 	}
@@ -35,7 +39,7 @@ func build(name string) (string, error) {
 	}
 	defer lock.Close()
 	cmd := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", path)
-	if isPlainTest := testing.Testing() && !slowtest.AreWanted(); !isPlainTest {
+	if !isPlainTest {
 		cmd.Args, cmd.Env = append(cmd.Args, "-tags=grpcnotrace"), append(os.Environ(), "CGO_ENABLED=0")
 	}
 	cmd.Dir, cmd.Args = Root(), append(cmd.Args, "./cmd/"+name)

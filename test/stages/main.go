@@ -3,6 +3,7 @@
 //	stages ci [-install] [STAGE...]
 //	stages check -large PACKAGES [-base COMMIT] [-changed FILES] [-n]
 //	stages variants [PACKAGE...]
+//	stages skipped [LARGE PACKAGE...]
 package main
 
 import (
@@ -35,8 +36,10 @@ func dispatch(ctx context.Context, args []string) error {
 		return check(ctx, args[1:])
 	case len(args) > 0 && args[0] == "variants":
 		return withVariants(ctx, args[1:])
+	case len(args) > 0 && args[0] == "skipped":
+		return printSkipped(args[1:])
 	}
-	return errors.New(`the first argument must be "ci", "check" or "variants": use .ci/run, make check or make test-variants`)
+	return errors.New(`the first argument must be "ci", "check", "variants" or "skipped": use .ci/run, make check or make test-variants`)
 }
 
 func ci(ctx context.Context, args []string) error {
