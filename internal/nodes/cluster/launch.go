@@ -22,6 +22,21 @@ func IsFromKarpenter(e *corev1.Event) bool {
 	return slices.Contains(karpenterSources, cmp.Or(e.Source.Component, e.ReportingController))
 }
 
+// AwaitsBootingNode reports whether an Event FailedScheduling only says that the node for the pod is on its way. Karpenter writes that whenever it
+// begins a consolidation or a drift, in any NodePool. All its other messages say why it finds no node to launch.
+func AwaitsBootingNode(e *corev1.Event) bool {
+	return strings.Contains(e.Message, "would schedule against uninitialized")
+}
+
+// refusalIn returns a refusal without a message if the Event ends an earlier one.
+func refusalIn(e *corev1.Event, pool string) rotation.LaunchRefusal {
+	refusal := rotation.LaunchRefusal{At: e.LastTimestamp.Time}
+	if !AwaitsBootingNode(e) {
+		refusal.Message = "Karpenter says: " + ShortenRefusal(e.Message, pool)
+	}
+	return refusal
+}
+
 // readRefusals adds what Karpenter last said about placeholders.
 func (r *Reading) readRefusals(ctx context.Context, asked []rotation.RefusalOf) error {
 	if len(asked) == 0 {
@@ -32,7 +47,7 @@ func (r *Reading) readRefusals(ctx context.Context, asked []rotation.RefusalOf) 
 		for _, e := range page.Items {
 			of, at := rotation.RefusalOf(e.InvolvedObject.UID), e.LastTimestamp.Time
 			if slices.Contains(asked, of) && IsFromKarpenter(&e) && !at.Before(said[of].At) {
-				said[of] = rotation.LaunchRefusal{Message: "Karpenter says: " + ShortenRefusal(e.Message, r.s.NodePool.Name), At: at}
+				said[of] = refusalIn(&e, r.s.NodePool.Name)
 			}
 		}
 	}, client.InNamespace(r.Namespace), client.MatchingFields{"reason": "FailedScheduling"})

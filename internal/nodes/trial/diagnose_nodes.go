@@ -82,7 +82,7 @@ func (t *Trial) whyNoNode(ctx context.Context, pod *corev1.Pod) *failure {
 		}
 	}
 	for _, e := range slices.Backward(t.readEvents(ctx, pod.Namespace, "FailedScheduling")) {
-		if e.InvolvedObject.UID != pod.UID || !cluster.IsFromKarpenter(&e) {
+		if e.InvolvedObject.UID != pod.UID || !cluster.IsFromKarpenter(&e) || cluster.AwaitsBootingNode(&e) {
 			continue
 		}
 		switch said := "Karpenter says: " + aboutPool(e.Message, t.name); {
