@@ -2,32 +2,44 @@ package cluster
 
 import (
 	"encoding/json"
+	"maps"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	applycorev1 "k8s.io/client-go/applyconfigurations/core/v1"
 )
 
-// asCreated returns the fields of a pod that belong to its creator. It returns false if managedFields do not tell.
-func asCreated(pod *corev1.Pod) (t corev1.PodTemplateSpec, isKnown bool) {
-	i := slices.IndexFunc(pod.ManagedFields, isOfCreator)
-	if i < 0 {
+// asWritten returns a pod without what admission has added, and without the annotations of others than its creator. Admission owns no fields, and
+// adds its sidecars and defaults again. Whatever else others own stays: a field leaves the entry of the creator as soon as somebody changes it.
+// It returns false if managedFields do not show the creator.
+func asWritten(pod *corev1.Pod) (t corev1.PodTemplateSpec, isKnown bool) {
+	creator := slices.IndexFunc(pod.ManagedFields, isOfCreator)
+	if creator < 0 {
 		return t, false
 	}
-	creator, withCreator := pod.ManagedFields[i], *pod
-	creator.Operation = metav1.ManagedFieldsOperationApply // ExtractPod reads no other entry
-	withCreator.ManagedFields = []metav1.ManagedFieldsEntry{creator}
-	own, err := applycorev1.ExtractPod(&withCreator, creator.Manager)
+	written := fieldSet{}
+	for _, e := range pod.ManagedFields {
+		written.add(fieldsOf(e))
+	}
+	var whole any
+	if convertJSON(pod, &whole) != nil || convertJSON(written.extract(whole), &t) != nil {
+		return t, false
+	}
+	own := fieldsOf(pod.ManagedFields[creator])["f:metadata"]["f:annotations"]
+	maps.DeleteFunc(t.Annotations, func(key, _ string) bool { return own["f:"+key] == nil })
+
+	isInjected := func(c corev1.Container) bool { return c.Name == "" } // and resized or upgraded since
+	t.Spec.Containers = slices.DeleteFunc(t.Spec.Containers, isInjected)
+	t.Spec.InitContainers = slices.DeleteFunc(t.Spec.InitContainers, isInjected)
+	return t, true
+}
+
+func convertJSON(from, into any) error {
+	text, err := json.Marshal(from)
 	if err != nil {
-		return t, false
+		return err
 	}
-	text, err := json.Marshal(own)
-	if err != nil || json.Unmarshal(text, &t) != nil {
-		return t, false
-	}
-	hasLostImage := func(c corev1.Container) bool { return c.Image == "" } // somebody else has changed it since
-	return t, !slices.ContainsFunc(slices.Concat(t.Spec.InitContainers, t.Spec.Containers), hasLostImage)
+	return json.Unmarshal(text, into)
 }
 
 // mixedManagers are the names under which the API server joins the fields of several writers.
@@ -35,19 +47,11 @@ var mixedManagers = []string{"ancient-changes", "before-first-apply"}
 
 // isOfCreator reports whether an entry has the name of a container, which nobody can write later.
 func isOfCreator(e metav1.ManagedFieldsEntry) bool {
-	if e.FieldsV1 == nil || e.Subresource != "" || slices.Contains(mixedManagers, e.Manager) {
+	if e.Subresource != "" || slices.Contains(mixedManagers, e.Manager) {
 		return false
 	}
-	var owned struct {
-		Spec struct {
-			Containers map[string]struct {
-				Name *struct{} `json:"f:name"`
-			} `json:"f:containers"`
-		} `json:"f:spec"`
-	}
-	_ = json.Unmarshal(e.FieldsV1.GetRawBytes(), &owned) // what cannot be read has no container
-	for _, c := range owned.Spec.Containers {
-		if c.Name != nil {
+	for _, container := range fieldsOf(e)["f:spec"]["f:containers"] {
+		if container["f:name"] != nil {
 			return true
 		}
 	}

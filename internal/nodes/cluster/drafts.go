@@ -18,7 +18,7 @@ import (
 type draft struct {
 	pod      *corev1.Pod // nil if the pod or its owner is gone, or nothing shows what the owner would create
 	realName string      // that the owner would choose; it is taken while the old pod runs
-	isCopy   bool        // of what its creator wrote in the running pod, because the template of its owner cannot be read
+	isCopy   bool        // of the running pod, because the template of its owner cannot be read
 
 	newRevision string   // of a StatefulSet, if the running pod has another one
 	claims      []string // the PersistentVolumeClaims that its owner would not create again
@@ -87,10 +87,10 @@ func newPod(namespace string, owner metav1.OwnerReference, t corev1.PodTemplateS
 	}}
 }
 
-// copyOf returns a new pod with what the creator of a running one wrote, or nil if that is not known. Admission may refuse in a new pod what
-// others have added since, as EKS does with the annotation of a security group.
+// copyOf returns a new pod like a running one, or nil if its creator is not known. Admission may refuse in a new pod the annotations that
+// others have added since, as EKS does with that of a security group.
 func copyOf(old *corev1.Pod, owner metav1.OwnerReference) *corev1.Pod {
-	t, isKnown := asCreated(old)
+	t, isKnown := asWritten(old)
 	if !isKnown {
 		return nil
 	}

@@ -132,7 +132,7 @@ func askAdmission(ctx context.Context, creator client.Client, next draft) (trial
 		return trial{whyUntried: "the right to create pods in a dry run is missing"}, nil
 	case LacksDryRun(err), isTimeout(err):
 		return trial{whyUntried: err.Error()}, nil
-	case next.isCopy && apierrors.IsInvalid(err) && !IsDenial(err): // it lacks a field that somebody else has changed since
+	case next.isCopy && apierrors.IsInvalid(err) && !IsDenial(err): // the fault is in the copy, because the running pod was valid
 		return trial{whyUntried: err.Error()}, nil
 	case !refusesEveryPod(err):
 		return trial{}, err
