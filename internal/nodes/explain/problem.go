@@ -51,6 +51,9 @@ type Problem struct {
 	Because string    `json:"because,omitempty"` // the setting or the state of the NodePool that is behind it
 	Remedy  string    `json:"remedy"`
 
+	// The reason of another problem that has the same cause. Screens show only that one.
+	PartOf reason.Code `json:"partOf,omitempty"`
+
 	Severity rotation.Severity `json:"-"` // set if it is a finding
 	RiskOf   map[string]string `json:"-"` // why each of the nodes is at risk, if that is the consequence
 }
@@ -115,14 +118,18 @@ func (a Assessment) IsAllClear() bool {
 	return len(a.Problems) == 0 || a.Problems[0].Consequence == Advice
 }
 
-// LeadingTo returns the problems that have one of the consequences.
+// LeadingTo returns the problems that have one of the consequences, without the parts of others.
 func (a Assessment) LeadingTo(these ...Consequence) []Problem {
-	return slices.DeleteFunc(slices.Clone(a.Problems), func(p Problem) bool { return !slices.Contains(these, p.Consequence) })
+	return slices.DeleteFunc(a.joined(), func(p Problem) bool { return !slices.Contains(these, p.Consequence) })
 }
 
-// ForPerson returns the problems that need a person.
+// ForPerson returns the problems that need a person, without the parts of others.
 func (a Assessment) ForPerson() []Problem {
-	return slices.DeleteFunc(slices.Clone(a.Problems), func(p Problem) bool { return !p.Consequence.NeedsPerson() })
+	return slices.DeleteFunc(a.joined(), func(p Problem) bool { return !p.Consequence.NeedsPerson() })
+}
+
+func (a Assessment) joined() []Problem {
+	return slices.DeleteFunc(slices.Clone(a.Problems), func(p Problem) bool { return p.PartOf != "" })
 }
 
 // Section is the problems that stand under one heading.

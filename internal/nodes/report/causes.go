@@ -7,19 +7,17 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 )
 
-// joinByCause makes one problem of what several checks have found about the same cause. The worst consequence stays, and the others explain it.
+// joinByCause makes one problem of what several checks have found about the same cause. The others explain the one with the worst consequence.
+// They stay in the list as its parts, because scripts alert on them.
 func joinByCause(found []explain.Problem) (all []explain.Problem) {
 	for _, p := range explain.Assess(found).Problems {
-		isJoined := false
 		for i, worse := range all {
-			if isPartOf(p, worse) {
+			if worse.PartOf == "" && isPartOf(p, worse) {
 				all[i] = explainedBy(worse, p)
-				isJoined = true
+				p.PartOf = worse.Cause
 			}
 		}
-		if !isJoined {
-			all = append(all, p)
-		}
+		all = append(all, p)
 	}
 	return all
 }
