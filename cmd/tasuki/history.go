@@ -24,6 +24,8 @@ type historyCommand struct {
 	since   string
 }
 
+const omittedGaps = "The list has only gaps during rotations. It leaves out crashes, and gaps\nat other times, such as by consolidation, drift, expiry or spot."
+
 func newHistoryCommand() *cobra.Command {
 	var c historyCommand
 	cmd := &cobra.Command{
@@ -33,9 +35,12 @@ func newHistoryCommand() *cobra.Command {
 the duration and the outcome. The newest is last. The controller keeps the last %d attempts and %d expiries of the cluster in
 the ConfigMap %s of its namespace. The table names NodeClaims; -o json also has their Nodes. Nothing is written.
 
+Workloads that had no ready pod are listed, too.
+%s
+
 You need the rights to list NodePools and RotationPolicies, and to get that ConfigMap.
 
-Exit codes: 0 shown, 1 the cluster cannot be read, 2 a mistake in the command or in what it names.`, history.MostRotations, history.MostExpiries, history.ConfigMap),
+Exit codes: 0 shown, 1 the cluster cannot be read, 2 a mistake in the command or in what it names.`, history.MostRotations, history.MostExpiries, history.ConfigMap, omittedGaps),
 		Example: `  tasuki history --since 12h
   tasuki history api --since 2026-12-01
   tasuki history -o json | jq '.[] | select(.outcome == "expired")'`,
@@ -119,6 +124,9 @@ func writeHistory(out io.Writer, entries []history.Entry, zone *time.Location) e
 		}
 		printf(w, heading+"%s\t%s %s/%s\t%s\n", gap.Time.In(zone).Format(layout), gap.Kind, gap.Namespace, gap.Name, length)
 		heading = ""
+	}
+	if len(gaps) > 0 {
+		printf(w, "%s\n", omittedGaps)
 	}
 	heading = "\nJobs that lost a running pod\nTIME\tJOB\n"
 	for _, e := range entries {
