@@ -126,7 +126,7 @@ func TestPlanRaisesNoFalseAlarm(t *testing.T) {
 		"an earlier one of its pod":   {edited(t, job, "nodeName: ci-a, restartPolicy", "nodeName: ci-a, activeDeadlineSeconds: 600, restartPolicy"), 0, `end by Mon 2027-02-01 09:05`, alarm},
 		"a Job that may run too long": {edited(t, job, "1800", "360000"), 3, `without a replacement because of Job ci/report`, "Add hours|guesses"},
 		"a guess about a Job":         {guessed, 3, `without a replacement because of Job ci/report.*activeDeadlineSeconds`, "Add hours|outOfWindow"},
-		"a forced node":               {forced, 0, `\AEvery node.*Advice.*queue-0.*forceBlockedNodes ends the pod`, alarm},
+		"a forced node":               {forced, 0, `\AEvery node.*Advice.*queue-0.*forceBlockedNodes begins the drain`, alarm},
 		"nothing ends a forced drain": {edited(t, forced, "terminationGracePeriod: 1h, ", ""), 3, `remove karpenter.sh/do-not-disrupt`, "ends the pod"},
 		"a pod without an owner":      {caseFile(t, "bare_pod"), 3, `\A1 of 1 node will expire.*delete the pod`, `later node|shop-a\+1 will`},
 		"the primary of an operator":  {primary, 3, `set surge.waitForPods.enabled`, ""},

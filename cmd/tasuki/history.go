@@ -126,7 +126,7 @@ func writeHistory(out io.Writer, entries []history.Entry, zone *time.Location) e
 		heading = ""
 	}
 	if len(gaps) > 0 {
-		printf(w, "%s\n", omittedGaps)
+		fmt.Fprintln(w, omittedGaps)
 	}
 	heading = "\nJobs that lost a running pod\nTIME\tJOB\n"
 	for _, e := range entries {

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -114,6 +115,7 @@ func writeStatusTable(to io.Writer, status report.Status, now time.Time) error {
 		separator = ""
 	}
 	writeProtected(out, overviews, now)
+	writeOutsideWindow(out, status.OutsideWindow(), zone, math.MaxInt)
 	writeHalfEmpty(out, overviews)
 	writeGentleDrains(out, overviews)
 	for i, heading := range poolHeadings[:2] { // the advice is for tasuki plan

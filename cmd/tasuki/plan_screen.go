@@ -25,6 +25,7 @@ func writePlanScreen(w io.Writer, a report.Answer, from, to time.Time) error {
 	s.writeTable("Next", "  ", firstEvents(s.nextEvents(plans)))
 	s.writeTable("", "", policyRows(plans), planCuts...)
 	writeGaps(out, a.Gaps(), someNames)
+	writeOutsideWindow(out, a.OutsideWindow(), s.zone, maxTextsOfCause)
 	s.writeRemarks(explain.TitleAdvice, a.LeadingTo(explain.Advice))
 	s.writeFooter(fmt.Sprintf("The plan ends on %s. --all shows each node, the windows and the cost.", to.In(s.zone).Format(time.DateOnly)))
 	return out.Err()

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"io"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -26,7 +27,7 @@ func writePlans(w io.Writer, a report.Answer, from, to time.Time) error {
 	if len(plans) > 1 {
 		writePlanSummary(out, plans)
 	}
-	if len(a.Problems) == 0 && slices.ContainsFunc(plans, func(p report.Plan) bool { return p.Policy != nil }) {
+	if len(a.Problems)+len(a.OutsideWindow()) == 0 && slices.ContainsFunc(plans, func(p report.Plan) bool { return p.Policy != nil }) {
 		printf(out, "\n  No findings.\n")
 	}
 	for i, heading := range poolHeadings {
@@ -35,6 +36,7 @@ func writePlans(w io.Writer, a report.Answer, from, to time.Time) error {
 		}
 	}
 	writeGaps(out, a.Gaps(), func(names []string) string { return strings.Join(names, ", ") })
+	writeOutsideWindow(out, a.OutsideWindow(), report.CommonZone(plans), math.MaxInt)
 	writeTwoPods(out, plans)
 	for _, p := range plans {
 		writeSchedule(out, p, from, to)

@@ -59,11 +59,18 @@ func protectionEnd(n rotation.ProtectedNode, now time.Time) string {
 
 const windowPodsHeading = "Workloads that move only in the window"
 
-// windowPodRows names the workloads for which each node is kept.
+// windowPodRows names the workloads for which each node is kept, unless a drain can stop them outside the window all the same.
 func windowPodRows(overviews []explain.Overview) (rows [][]string) {
 	for _, o := range overviews {
+		canStop := map[string]bool{}
+		for _, stop := range o.OutsideWindow {
+			canStop[stop.Workload] = true
+		}
 		for _, n := range o.Protected {
 			for _, name := range n.Workloads {
+				if canStop[name] {
+					continue
+				}
 				rows = append(rows, []string{cmp.Or(o.Mentions.ClaimOf[n.Node], n.Node), name})
 			}
 		}

@@ -50,6 +50,7 @@ func writeStatusScreen(w io.Writer, status report.Status, now time.Time) error {
 	s.writeTable("Now", "  ", firstEvents(rotations))
 	s.writeTable(protectedHeading, "  ", firstEvents(protectedRows(overviews, now)))
 	s.writeTable(windowPodsHeading, "  ", firstEvents(windowPodRows(overviews)))
+	writeOutsideWindow(out, status.OutsideWindow(), s.zone, maxTextsOfCause)
 	writeHalfEmpty(out, overviews)
 	writeGentleDrains(out, overviews)
 	s.writeRemarks("Waiting", waiting)

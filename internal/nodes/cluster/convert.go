@@ -62,6 +62,7 @@ func NodePoolFrom(p *karpv1.NodePool) rotation.NodePool {
 		KeepsDrifted: slices.ContainsFunc(p.Spec.Disruption.Budgets, func(b karpv1.Budget) bool {
 			return stopsDrift(b) && b.Schedule == nil
 		}),
+		NoConsolidation: periodsWithoutConsolidation(p.Spec.Disruption),
 	}
 	for _, key := range slices.Sorted(maps.Keys(p.Spec.Template.Labels)) {
 		out.Requirements = append(out.Requirements, placeholder.Requirement{Key: key, Operator: "In", Values: []string{p.Spec.Template.Labels[key]}})
@@ -81,6 +82,18 @@ func stopsDrift(b karpv1.Budget) bool {
 func periodsWithoutDrift(budgets []karpv1.Budget) (out []terms.BudgetPeriod) {
 	for _, b := range budgets {
 		if stopsDrift(b) {
+			out = append(out, budgetPeriod(b))
+		}
+	}
+	return out
+}
+
+func periodsWithoutConsolidation(d karpv1.Disruption) (out []terms.BudgetPeriod) {
+	if d.ConsolidationPolicy == karpv1.ConsolidationPolicyWhenEmpty || d.ConsolidateAfter.Duration == nil {
+		return []terms.BudgetPeriod{{}} // never ends
+	}
+	for _, b := range d.Budgets {
+		if allowsNothing(b) && (len(b.Reasons) == 0 || slices.Contains(b.Reasons, karpv1.DisruptionReasonUnderutilized)) {
 			out = append(out, budgetPeriod(b))
 		}
 	}

@@ -119,6 +119,7 @@ func (r *Observer) ReadWorkload(ctx context.Context, key rotation.WorkloadNamed)
 	}
 	r.keep(w.Kind, o)
 	w.UID, w.IsDeleted = string(o.GetUID()), o.GetDeletionTimestamp() != nil
+	w.LabelMistake = LabelMistakeIn(o)
 	var minReady, available int32
 	var selector *metav1.LabelSelector
 	var template corev1.Pod
@@ -166,6 +167,17 @@ func (r *Observer) ReadWorkload(ctx context.Context, key rotation.WorkloadNamed)
 		_, err = r.addPods(ctx, selected, &w)
 	}
 	return &w, err
+}
+
+// LabelMistakeIn says why the label pods.LabelMoveInWindow has no effect in a Deployment or a StatefulSet, or returns "".
+func LabelMistakeIn(o client.Object) string {
+	switch o := o.(type) {
+	case *appsv1.Deployment:
+		return pods.MistakeInOwner(&o.ObjectMeta, &o.Spec.Template.ObjectMeta)
+	case *appsv1.StatefulSet:
+		return pods.MistakeInOwner(&o.ObjectMeta, &o.Spec.Template.ObjectMeta)
+	}
+	return ""
 }
 
 func wantedReplicas(replicas *int32) int { return int(*cmp.Or(replicas, new(int32(1)))) }

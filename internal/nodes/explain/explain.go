@@ -462,6 +462,9 @@ type Overview struct {
 
 	Protected []rotation.ProtectedNode `json:"protected,omitempty"` // from consolidation, by tasuki
 
+	// Workloads with the label noderotation.io/move-in-window that a drain can stop outside a window all the same. Omitted if there is none.
+	OutsideWindow []StopOutsideWindow `json:"outsideWindow,omitempty"`
+
 	GentleDrains GentleDrains `json:"gentleDrains,omitempty"` // only with controller.gentleDrains: working, notReached or notInPolicy
 
 	GentleDrainsReservation string `json:"gentleDrainsReservation,omitempty"` // why they may not work for every pod

@@ -89,7 +89,7 @@ func (h Hold) CanCostNode() bool {
 // EndsWithNode reports whether it cannot hold up the successor of its node.
 func (h Hold) EndsWithNode() bool { return EndsWithNode(h.pod) }
 
-// IsForced reports whether the policy ends it in the last window of its node (N-28), and the pod comes back.
+// IsForced reports whether the policy drains its node in its last window all the same (N-28), and the pod comes back.
 func (h Hold) IsForced() bool { return h.pool.Governance.Policy.ForceBlockedNodes && h.forceHelps() }
 
 func (h Hold) forceHelps() bool {
@@ -108,7 +108,7 @@ func (h Hold) AwaitsCordon() bool {
 func (h Hold) Remedy() string {
 	options, p := h.options(), h.pool.Governance.Policy
 	if !p.ForceBlockedNodes && h.forceHelps() {
-		options = append(options, "set surge.forceBlockedNodes.enabled to end the pod in the node's last window")
+		options = append(options, "set surge.forceBlockedNodes.enabled to begin the drain in the node's last window and end the pod after terminationGracePeriod")
 	}
 	return strings.Join(options, ", or ")
 }

@@ -27,6 +27,8 @@ func Preview(s rotation.Snapshot, now time.Time) []rotation.Reason {
 		}
 	}
 	add(CoveredWindowsFinding(p, pool, now))
+	add(LabelMistakes(&s))
+	add(neverConsolidatedFinding(&s, p, now))
 	add(fullPoolFinding(&s, p))
 	add(sharedWorkloadFinding(&s, p))
 	for i := range s.NodeClaims {

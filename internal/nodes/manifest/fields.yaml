@@ -11,11 +11,11 @@ NodePool:
     ownerReferences: {apiVersion, kind, name, uid, controller}
   spec:
     <<: {replicas, limits}
-    disruption: {budgets, consolidateAfter}
+    disruption: {budgets, consolidateAfter, consolidationPolicy}
     template: {metadata: {labels, annotations: {karpenter.sh/do-not-disrupt}}, spec: {expireAfter, terminationGracePeriod, nodeClassRef, requirements, taints}}
   status: {resources, conditions: {type, status, reason, message, lastTransitionTime}}
 NodeClaim:
-  metadata: {<<: *metadata, labels: {karpenter.sh/nodepool, topology.kubernetes.io/zone}}
+  metadata: {<<: *metadata, labels: {karpenter.sh/nodepool, karpenter.sh/capacity-type, topology.kubernetes.io/zone}}
   spec: {expireAfter, terminationGracePeriod, nodeClassRef, requirements}
   status: {nodeName, allocatable, capacity, conditions: {type, status, lastTransitionTime}}
 Node:
@@ -60,10 +60,10 @@ PodDisruptionBudget:
   spec: {selector, minAvailable, maxUnavailable, unhealthyPodEvictionPolicy}
   status: {observedGeneration, disruptionsAllowed, currentHealthy, desiredHealthy, expectedPods, conditions: {type, status, reason, message, lastTransitionTime}}
 Deployment: &workload
-  metadata: {name, namespace, uid, labels: {serving.knative.dev/revision}, annotations: {noderotation.io/}}
+  metadata: {name, namespace, uid, labels: {serving.knative.dev/revision, noderotation.io/}, annotations: {noderotation.io/}}
   spec:
     <<: {replicas, selector, paused, minReadySeconds, strategy, updateStrategy, podManagementPolicy}
-    template: {metadata: {annotations: {kubectl.kubernetes.io/restartedAt, noderotation.io/}}, spec: {tolerations: {key, operator, value, effect}}}
+    template: {metadata: {labels: {noderotation.io/}, annotations: {kubectl.kubernetes.io/restartedAt, noderotation.io/}}, spec: {tolerations: {key, operator, value, effect}}}
   status: {replicas, readyReplicas, availableReplicas, updatedReplicas, currentReplicas, currentRevision, updateRevision, conditions: {type, status}}
 StatefulSet: *workload
 ReplicaSet: *workload

@@ -33,6 +33,8 @@ type plansView struct {
 	Gaps     pagedList
 	Label    string // advice about the gaps
 
+	OutsideWindow pagedList
+
 	PaceAdvice string
 
 	Timeline timelineView
@@ -136,11 +138,12 @@ func WritePlans(w io.Writer, a report.Answer, from, to time.Time) error {
 		one.Part = i / poolsPerPart
 		v.Summary = append(v.Summary, one)
 	}
-	var errs [3]error
+	var errs [4]error
 	v.Problems, errs[0] = problemSections(a, v.Zone)
 	v.Pools, errs[1] = newPagedList("pools", "NodePools", "pools.html", v.Summary, poolsPerPart)
 	v.Label = report.AdviseLabel(a.Gaps(), func(names []string) string { return human.Some(names, nodesPerPart) })
 	v.Gaps, errs[2] = newPagedList("gaps", "workloads", "gaps.html", a.Gaps(), nodesPerPart)
+	v.OutsideWindow, errs[3] = newPagedList("outside", "workloads", "outside_window.html", a.OutsideWindow(), nodesPerPart)
 	if err := errors.Join(errs[:]...); err != nil {
 		return err
 	}

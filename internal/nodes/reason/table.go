@@ -441,6 +441,16 @@ var (
 		Meaning: "Only in `tasuki plan` and `tasuki init`: a single replica has a PodDisruptionBudget with `minAvailable: 1`. tasuki can move it, but Karpenter never consolidates its node.",
 		Remedy:  "Add a replica. Or remove the budget, and use [gentle drains](gentle-drains.md) or [the label](applications.md#keep-the-gap-in-the-window).",
 	})
+	LabelHasNoEffect = define(Row{
+		Code: "LabelHasNoEffect", Scope: Warning,
+		Meaning: "Only in `tasuki plan` and `tasuki init`: the label `noderotation.io/move-in-window` is misspelt, is an annotation, or is on a workload instead of its pod template. For the last mistake, the plan checks at least the first 100 workloads of a NodePool.",
+		Remedy:  "Put [the label](applications.md#keep-the-gap-in-the-window) into the pod template.",
+	})
+	NeverConsolidated = define(Row{
+		Code: "NeverConsolidated", Scope: Warning,
+		Meaning: "Only in `tasuki plan` and `tasuki init`: the label `noderotation.io/move-in-window` allows consolidation only in the window, and the NodePool's disruption budgets allow it only at other hours.",
+		Remedy:  "Change the schedule of the budget, or move the window.",
+	})
 	ReplicasWithoutBudget = define(Row{
 		Code: "ReplicasWithoutBudget", Scope: Warning,
 		Meaning: "Only in `tasuki plan` and `tasuki init`: a workload has several replicas and no PodDisruptionBudget. Whenever they share a node, consolidation can evict all at once. Gentle drains delay only single replicas.",

@@ -94,6 +94,8 @@ var topics = map[Code]string{
 	RotationSpansNextWindow:               "a rotation can reach the next window",
 	ShortLead:                             "a node expires too soon",
 	PodStaysHandedOver:                    "a pod stays handed over",
+	LabelHasNoEffect:                      "a label without effect",
+	NeverConsolidated:                     "nodes are never consolidated",
 	ReplicasWithoutBudget:                 "replicas without a budget",
 	GapInEveryRelease:                     "a gap in every release",
 	BudgetStopsConsolidation:              "a budget stops consolidation",

@@ -133,6 +133,7 @@ func (p *Plan) judge(f facts) {
 	p.Assessment = f.assess()
 	p.Doubts = f.doubts()
 	p.AtRisk = p.nodesAtRisk()
+	p.OutsideWindow = f.stopsOutsideWindow()
 	p.Forecast = p.planTurns(f.now)
 	p.Notes = append(p.Notes, lossNotes(f.pool, *p)...)
 	p.Conclusion = explain.Conclude(NewAnswer(*p).Headline(), p.Doubts)

@@ -143,6 +143,7 @@ func ObjectsFromManifests(read []manifest.Object) (o Objects, notes []string, er
 	o.index = newPodIndex(o.Pods, o.Budgets)
 	o.fillBudgetStatus()
 	o.unjudged = o.unjudgedIn(read)
+	notes = append(notes, o.labelNotes(read)...)
 	o.live, o.fromFiles = objectReader(o), true
 	ignored := map[string]int{}
 	for i := range o.NodeClaims {

@@ -62,6 +62,9 @@ type Plan struct {
 	// Workloads that have no ready pod while their node is replaced. Omitted if there is none.
 	Gaps []Gap `json:"gaps,omitempty"`
 
+	// Workloads with the label noderotation.io/move-in-window that a drain can stop outside a window all the same. Omitted if there is none.
+	OutsideWindow []explain.StopOutsideWindow `json:"outsideWindow,omitempty"`
+
 	// TwoPods are the Deployments with one replica that start their new pod beside the old one.
 	TwoPods []string `json:"twoPods,omitempty"`
 

@@ -194,7 +194,7 @@ func describeHold(h finding.Hold, leadsTo explain.Consequence) rotation.Reason {
 		why.Message += "; the plan expects its operator to move the pod when tasuki cordons the node"
 		why.Remedy = "nothing, if the operator reacts to a cordon"
 	case h.IsForced() && h.CanCostNode():
-		why.Message += "; surge.forceBlockedNodes ends the pod in the node's last window"
+		why.Message += "; surge.forceBlockedNodes begins the drain in the node's last window, and the pod ends when terminationGracePeriod is over"
 		why.Remedy = "nothing; to spare the pod, " + why.Remedy
 	default:
 		why.Remedy = cmp.Or(h.Precaution(), "nothing, unless it takes longer")

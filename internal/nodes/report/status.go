@@ -25,6 +25,7 @@ func newStatus(rows []explain.Overview, a Answer) Status {
 		at := slices.IndexFunc(a.Plans, func(p Plan) bool { return p.NodePool == row.NodePool })
 		if at >= 0 {
 			rows[n].Assessment, rows[n].Conclusion = a.Plans[at].Assessment, a.Plans[at].Conclusion
+			rows[n].OutsideWindow = a.Plans[at].OutsideWindow
 		}
 	}
 	return Status{a, rows}

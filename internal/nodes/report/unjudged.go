@@ -1,6 +1,7 @@
 package report
 
 import (
+	"fmt"
 	"maps"
 	"path"
 	"slices"
@@ -16,6 +17,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/tasuki-io/tasuki/internal/human"
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
 )
 
@@ -51,6 +53,20 @@ func (o Objects) unjudgedIn(read []manifest.Object) (texts []string) {
 		texts = append(texts, kind+" "+human.Some(names[kind], 3))
 	}
 	return texts
+}
+
+// labelNotes names the mistakes in the label move-in-window of workloads without pods. With pods, they are a finding of their NodePool.
+func (o Objects) labelNotes(read []manifest.Object) (notes []string) {
+	hasPods := o.ownersOfPods()
+	for _, r := range read {
+		object := r.Value.(client.Object)
+		mistake := cluster.LabelMistakeIn(object)
+		if mistake != "" && !hasPods[workloadKey{r.Kind, client.ObjectKeyFromObject(object)}] {
+			name := path.Join(object.GetNamespace(), object.GetName())
+			notes = append(notes, fmt.Sprintf("%s: the label move-in-window does not keep the pods of %s %s: %s", r.Place(), r.Kind, name, mistake))
+		}
+	}
+	return notes
 }
 
 // wantsPods reports whether an object is a workload that is neither scaled to 0, nor done, nor a part of another workload.

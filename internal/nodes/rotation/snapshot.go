@@ -160,6 +160,9 @@ type NodePool struct {
 	Limits       corev1.ResourceList
 	InUse        corev1.ResourceList // status.resources
 	Readiness    Readiness           // only problems depend on it
+
+	// NoConsolidation says when Karpenter consolidates no node that has pods. Only findings depend on it.
+	NoConsolidation []terms.BudgetPeriod
 }
 
 // Readiness is what Karpenter says about a NodePool. It launches nodes only for one that is Ready.

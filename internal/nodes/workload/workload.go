@@ -42,6 +42,8 @@ type State struct {
 
 	ReleaseStopsFirst bool // the rolling update of a Deployment with one replica may end the old pod before the new one is ready
 
+	LabelMistake string // why the label pods.LabelMoveInWindow has no effect, if somebody has meant it; only findings depend on it
+
 	RestartedAt time.Time // of a Deployment, as its pod template says
 
 	Refused pods.Successor // of a ReplicaSet or a Deployment: what a quota or admission says to its new pod
