@@ -6,12 +6,26 @@ import (
 	"cmp"
 	"flag"
 	"os"
+	"testing"
 
-	_ "pgregory.net/rapid" // defines the flag
+	"pgregory.net/rapid"
 )
 
 func init() {
 	if err := flag.Set("rapid.seed", cmp.Or(os.Getenv("RAPID_SEED"), "1")); err != nil {
 		panic(err)
 	}
+}
+
+// Repeat checks a property with the one case of a seed. It changes flags, so it is not for parallel tests.
+func Repeat(t *testing.T, seed string, property func(*rapid.T)) {
+	t.Helper()
+	for name, value := range map[string]string{"rapid.seed": seed, "rapid.checks": "1"} {
+		before := flag.Lookup(name).Value.String()
+		defer func() { _ = flag.Set(name, before) }()
+		if err := flag.Set(name, value); err != nil {
+			t.Fatal(err)
+		}
+	}
+	rapid.Check(t, property)
 }

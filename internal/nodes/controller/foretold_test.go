@@ -21,7 +21,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
-	_ "github.com/tasuki-io/tasuki/test/seeded"
+	"github.com/tasuki-io/tasuki/test/seeded"
 )
 
 // The controller runs for some days, and some of what Karpenter launches for it never comes up.
@@ -43,6 +43,11 @@ func TestControllerDoesWhatThePlanSays(t *testing.T) {
 			t.Errorf("no fleet was %s: they are too tame", want)
 		}
 	}
+}
+
+// The API server drops the nanoseconds of a deletion, and the next rotation begins when that drain counts as stuck.
+func TestPlanKnowsWhenADrainIsStuck(t *testing.T) {
+	seeded.Repeat(t, "18096433515607600215", func(t *rapid.T) { planAndRun(t, map[string]int{}) })
 }
 
 func planAndRun(t *rapid.T, seen map[string]int) {

@@ -22,7 +22,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 	. "github.com/tasuki-io/tasuki/test/poolmodel"
-	_ "github.com/tasuki-io/tasuki/test/seeded"
+	"github.com/tasuki-io/tasuki/test/seeded"
 )
 
 // rehearsal is a slow forecast. Decide sees the whole pool at every step, and the model performs
@@ -63,6 +63,9 @@ func slowForecast(t *rapid.T, s Snapshot, from, to time.Time) []ExpectedRotation
 			r.startDrain(c)
 		}
 	}
+	for _, drain := range r.due {
+		r.heirs[drain.claim] = r.firstLaunchSince(r.ClaimNamed(drain.claim).Deleting)
+	}
 	if c := r.ClaimNamed(r.NodePool.Annotations[record.AnnotationActive]); c != nil {
 		if start := c.StartedAt(from); !start.IsZero() {
 			r.started = start
@@ -101,6 +104,16 @@ func slowForecast(t *rapid.T, s Snapshot, from, to time.Time) []ExpectedRotation
 	}
 	t.Fatalf("no end at %s", times.FormatTime(r.Now))
 	return nil
+}
+
+// firstLaunchSince returns the NodeClaim that Karpenter has launched for the pods of a node that it deleted then, or "".
+func (r *rehearsal) firstLaunchSince(deleted time.Time) string {
+	later := slices.DeleteFunc(slices.Clone(r.NodeClaims), func(c NodeClaim) bool { return c.Created.Before(deleted) || !c.Deleting.IsZero() })
+	if len(later) == 0 {
+		return ""
+	}
+	slices.SortFunc(later, func(a, b NodeClaim) int { return CompareDeadlines(&a, &b) })
+	return slices.MinFunc(later, func(a, b NodeClaim) int { return a.Created.Compare(b.Created) }).Name
 }
 
 func (r *rehearsal) performSteps(t *rapid.T, plan []Step) {
@@ -144,6 +157,7 @@ func (r *rehearsal) startDrain(c *NodeClaim) {
 		c.Deleting = r.Now
 	}
 	d := expectDeletion(&r.Snapshot, c, r.Governance.Policy.UsualDurations(terms.Durations{}, c.GracePeriod).Drain, r.Now)
+	c.Deleting = c.Deleting.Truncate(time.Second)
 	if len(d.evicted.Pods) > 0 {
 		r.Pods[c.NodeName], r.evicted[c.Name] = d.staying.Pods, d.evicted.Pods
 	}
@@ -337,7 +351,7 @@ func giveOwner(pod *corev1.Pod) *corev1.Pod {
 // pool at every step.
 func TestForecastMatchesDecide(t *testing.T) {
 	lost, rotated, successors := 0, 0, 0
-	rapid.Check(t, func(t *rapid.T) {
+	compare := func(t *rapid.T) {
 		s, now := drawFleet(t)
 		to := now.Add(time.Duration(rapid.IntRange(0, 30).Draw(t, "days")) * Day)
 		want, got := slowForecast(t, s, now, to), Forecast(s, now, to)
@@ -355,7 +369,9 @@ func TestForecastMatchesDecide(t *testing.T) {
 				successors++
 			}
 		}
-	})
+	}
+	seeded.Repeat(t, "18428401930759509688", compare) // the pods of a deleted node hold up one that was launched since
+	rapid.Check(t, compare)
 	if !testing.Short() && (lost == 0 || rotated == 0 || successors == 0) {
 		t.Errorf("%d nodes were lost, %d rotated, %d were successors: the drawn pools do not cover all cases", lost, rotated, successors)
 	}

@@ -114,6 +114,7 @@ func (f *forecast) deleteClaim(c *simulatedClaim, now time.Time) {
 	}
 	f.drainAtOnce(c)
 	d := expectDeletion(&f.pool, &c.NodeClaim, f.restOfDrain(c), now)
+	c.Deleting = c.Deleting.Truncate(time.Second) // as the API server stores it; a drain counts as stuck from this time
 	c.goneAt, c.evicted, f.pods[rotation.PodsOn(c.NodeName)] = d.ends, d.evicted, d.staying
 	f.replicas.beginLeaving(c.NodeName, d.staying)
 	f.moveEvicted(c)
