@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tasuki-io/tasuki/internal/human"
+	"github.com/tasuki-io/tasuki/internal/nodes/explain"
 	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
@@ -21,6 +23,26 @@ func (f facts) causeBehind(cause reason.Code, claim string) reason.Code {
 		return reason.InsufficientHeadroom
 	}
 	return cause
+}
+
+// symptom is a reason of the forecast, and the result of causeBehind for it.
+type symptom struct{ reason, cause reason.Code }
+
+// symptomsAsParts keeps the reasons of the forecast in the list of problems, because scripts alert on them.
+func (f facts) symptomsAsParts(leadsTo explain.Consequence, nodesOf *human.Groups[symptom]) (parts []explain.Problem) {
+	for s, nodes := range nodesOf.All {
+		if s.reason == s.cause {
+			continue
+		}
+		part := f.problem(leadsTo, s.cause, "will get no turn"+describeCause(s.cause), nodes...)
+		part.Cause, part.PartOf = s.reason, s.cause
+		if leadsTo == explain.NodesExpire {
+			first, _ := turnOf(nodes[0], f.plan.Turns)
+			part.Expires = first.Deadline.UTC()
+		}
+		parts = append(parts, part)
+	}
+	return parts
 }
 
 // fitsNoWindow reports whether the rotation of a node has to end in its window, and is longer than each (N-66).

@@ -129,9 +129,11 @@ func checkLosses(f facts, _ []explain.Problem) (all []explain.Problem) {
 		return nil
 	}
 	lost, first := human.Groups[alike]{}, map[alike]time.Time{}
+	var symptoms human.Groups[symptom]
 	for _, t := range p.Turns {
 		if t.Lost != "" {
 			why := f.causeBehind(reason.Code(t.Lost), t.NodeClaim)
+			symptoms.Add(symptom{reason.Code(t.Lost), why}, t.NodeClaim)
 			key := alike{why, r.describeLoss(why, t.NodeClaim), r.remedyFor(why, t.NodeClaim)}
 			lost.Add(key, t.NodeClaim)
 			first[key] = cmp.Or(first[key], t.Deadline.UTC())
@@ -142,7 +144,7 @@ func checkLosses(f facts, _ []explain.Problem) (all []explain.Problem) {
 		problem.Expires = first[key]
 		all = append(all, problem)
 	}
-	return all
+	return append(all, f.symptomsAsParts(explain.NodesExpire, &symptoms)...)
 }
 
 // checkHolds returns a problem for each thing that would hold up nodes now. It is as bad as on the worst of its nodes.

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/tasuki-io/tasuki/internal/human"
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
 	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
@@ -82,12 +83,15 @@ const dependsOnEvictions = "depends on how many evictions a PodDisruptionBudget 
 func checkRisks(f facts, _ []explain.Problem) (all []explain.Problem) {
 	search := newRiskSearch(f)
 	position := map[alike]int{}
+	var symptoms human.Groups[symptom]
 	for _, life := range f.plan.Lives {
 		name, why := life.NodeClaim, search.riskOf(life)
 		if !why.Applies() {
 			continue
 		}
-		why.Code = f.causeBehind(why.Code, name)
+		cause := f.causeBehind(why.Code, name)
+		symptoms.Add(symptom{why.Code, cause}, name)
+		why.Code = cause
 		why.Message += describeCause(why.Code)
 		why.Remedy = f.remedyFor(why.Code, name)
 		key := alike{cause: why.Code, remedy: why.Remedy}
@@ -100,7 +104,7 @@ func checkRisks(f facts, _ []explain.Problem) (all []explain.Problem) {
 		all[i].Nodes = append(all[i].Nodes, name)
 		all[i].RiskOf[name] = why.Message
 	}
-	return all
+	return append(all, f.symptomsAsParts(explain.AtRisk, &symptoms)...)
 }
 
 // riskSearch has the facts of a pool by the name of the NodeClaim.
