@@ -42,6 +42,9 @@ const (
 // is not in the list, because it must not break connections.
 var leavingTaints = []string{"karpenter.sh/disrupted", "ToBeDeletedByClusterAutoscaler", "aws-node-termination-handler/"}
 
+// requestTimeout outlasts an admission webhook that does not answer, which takes 10 seconds by default.
+const requestTimeout = 15 * time.Second
+
 // Node is the Kubernetes Node of this host.
 type Node struct {
 	name   string
@@ -67,7 +70,7 @@ func Watch(ctx context.Context, name string, log *slog.Logger) (*Node, error) {
 	if err != nil {
 		return nil, fmt.Errorf("find the Kubernetes API server: %w", err)
 	}
-	config.Dial = outbound.NewDialer(30 * time.Second).DialContext
+	outbound.ConfigureKubernetes(config, requestTimeout)
 	client, err := dynamic.NewForConfig(config)
 	if err != nil {
 		return nil, err
@@ -76,7 +79,9 @@ func Watch(ctx context.Context, name string, log *slog.Logger) (*Node, error) {
 		name: name, client: client.Resource(schema.GroupVersionResource{Version: "v1", Resource: "nodes"}), log: log,
 		Changed: wake.New(), hookUpdate: wake.New(),
 	}
-	first, err := n.client.Get(ctx, name, metav1.GetOptions{})
+	limited, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	first, err := n.client.Get(limited, name, metav1.GetOptions{})
 	switch {
 	case errors.IsNotFound(err):
 		return nil, fmt.Errorf("there is no Kubernetes Node %s: give --node the name of the Node of this host", name)
@@ -210,7 +215,9 @@ func (n *Node) keepHook(ctx context.Context) {
 			owner = hookOwner
 		}
 		patch, _ := json.Marshal(map[string]any{"metadata": map[string]any{"uid": uid, "annotations": map[string]any{hookAnnotation: owner}}})
-		_, err := n.client.Patch(ctx, n.name, types.MergePatchType, patch, metav1.PatchOptions{FieldManager: hookOwner})
+		limited, cancel := context.WithTimeout(ctx, requestTimeout)
+		_, err := n.client.Patch(limited, n.name, types.MergePatchType, patch, metav1.PatchOptions{FieldManager: hookOwner})
+		cancel()
 		if err != nil && !errors.IsNotFound(err) && ctx.Err() == nil { // if the Node is created again, the next event leads here
 			n.log.Error("the pre-drain hook of this node cannot be changed: it is tried again", "node", n.name, "wanted", wanted, "error", err)
 			retry = time.After(time.Second)

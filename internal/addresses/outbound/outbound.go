@@ -1,4 +1,5 @@
-// Package outbound opens the agent's own connections from an address that stays on this host.
+// Package outbound opens the agent's own connections from an address that stays on this host, and drops them after a
+// timeout.
 //
 // A route can make a floating address the source of all new connections. After a move, their answers go to the new holder, so the former
 // one would never learn that it has lost the address.

@@ -50,21 +50,12 @@ func Put(ctx context.Context, identity *Identity, url, etag, text string) (Answe
 	return send(identity, r)
 }
 
-// transport follows no redirect, so a token goes only to the endpoint. It speaks HTTP/1.1, so a request that times out closes its
-// connection and the next one gets another.
-var transport = func() *http.Transport {
-	t := &http.Transport{
-		Proxy:               http.ProxyFromEnvironment,
-		DialContext:         outbound.NewDialer(5 * time.Second).DialContext,
-		TLSHandshakeTimeout: 5 * time.Second,
-		IdleConnTimeout:     15 * time.Second,
-		MaxIdleConnsPerHost: 16,
-		DisableCompression:  true, // a compressed answer may have another ETag
-		Protocols:           new(http.Protocols),
-	}
-	t.Protocols.SetHTTP1(true)
-	return t
-}()
+// transport follows no redirect, so a token goes only to the endpoint.
+var transport = outbound.NewTransport(&http.Transport{
+	Proxy:              http.ProxyFromEnvironment,
+	DialContext:        outbound.NewDialer(5 * time.Second).DialContext,
+	DisableCompression: true, // a compressed answer may have another ETag
+})
 
 func send(identity *Identity, r *http.Request) (Answer, error) {
 	credential, err := identity.Credential(r.Context())

@@ -23,7 +23,6 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
-	"k8s.io/client-go/util/connrotation"
 
 	"github.com/tasuki-io/tasuki/internal/addresses/claims/document"
 	"github.com/tasuki-io/tasuki/internal/addresses/outbound"
@@ -49,7 +48,6 @@ type backend struct {
 	configMaps string // the path of the resource in the namespace
 	leases     string
 	place      string
-	dialer     *connrotation.Dialer
 }
 
 // Open returns a store in the cluster of this pod, or in that of the file that the variable KUBECONFIG names.
@@ -75,11 +73,10 @@ func newBackend(config *rest.Config, o Options) (*backend, error) {
 	config.NegotiatedSerializer = serializer.NewCodecFactory(scheme).WithoutConversion()
 	config.GroupVersion = &schema.GroupVersion{Version: "v1"}
 	config.QPS = -1 // a takeover must not wait
-	dialer := connrotation.NewDialer(outbound.NewDialer(document.RequestTimeout).DialContext)
-	config.Dial = dialer.DialContext
+	outbound.ConfigureKubernetes(config, document.RequestTimeout)
 	client, err := rest.UnversionedRESTClientFor(config)
 	return &backend{
-		client: client, dialer: dialer, name: o.Name, configMaps: "/api/v1/namespaces/" + o.Namespace + "/configmaps",
+		client: client, name: o.Name, configMaps: "/api/v1/namespaces/" + o.Namespace + "/configmaps",
 		leases: "/apis/coordination.k8s.io/v1/namespaces/" + o.Namespace + "/leases",
 		place:  fmt.Sprintf("ConfigMap %s/%s", o.Namespace, o.Name),
 	}, err
@@ -113,9 +110,6 @@ func (b *backend) send(ctx context.Context, r *rest.Request) (o object, err erro
 	defer cancel()
 	result := r.MaxRetries(0).Do(ctx)
 	if err := result.Error(); err != nil { // Raw has a shorter one
-		if errors.Is(err, context.DeadlineExceeded) {
-			b.dialer.CloseAll() // all requests share a connection, and its API server may be gone
-		}
 		return o, b.explain(err)
 	}
 	body, err := result.Raw()

@@ -73,18 +73,15 @@ func refuseRedirect(r *http.Request, _ []*http.Request) error {
 
 // transport asks no proxy for plain http, which is for metadata services and loopback. It speaks HTTP/1.1 only, so that
 // a connection has one request at a time.
-var transport = &http.Transport{
+var transport = outbound.NewTransport(&http.Transport{
 	Proxy: func(r *http.Request) (*url.URL, error) {
 		if r.URL.Scheme == "http" {
 			return nil, nil
 		}
 		return http.ProxyFromEnvironment(r)
 	},
-	DialContext:         dial,
-	TLSHandshakeTimeout: 5 * time.Second,
-	IdleConnTimeout:     15 * time.Second,
-	MaxIdleConnsPerHost: 16,
-}
+	DialContext: dial,
+})
 
 // outgoing is the request that a connection carries.
 type outgoing struct {

@@ -7,6 +7,7 @@ package identity
 import (
 	"context"
 	"net/http"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
@@ -25,11 +26,23 @@ func Load(ctx context.Context, region string) (aws.Config, error) {
 	if err != nil {
 		return aws.Config{}, err
 	}
-	return config.LoadDefaultConfig(ctx, config.WithRegion(region), config.WithHTTPClient(newClient()), config.WithLogger(logging.Nop{}),
+	c, err := config.LoadDefaultConfig(ctx, config.WithRegion(region), config.WithHTTPClient(newClient()), config.WithLogger(logging.Nop{}),
 		config.WithEC2IMDSRegion(func(o *config.UseEC2IMDSRegion) { o.Client = service }),
 		config.WithEC2RoleCredentialOptions(func(o *ec2rolecreds.Options) { o.Client = service }),
 		config.WithEndpointCredentialOptions(func(o *endpointcreds.Options) { o.HTTPClient = newDirectClient() }), // EKS Pod Identity
 	)
+	if err != nil {
+		return aws.Config{}, err
+	}
+	c.HTTPClient = withOwnTransport(c.HTTPClient.(*awshttp.BuildableClient))
+	return c, nil
+}
+
+// withOwnTransport keeps the SDK's rules for redirects, and AWS_CA_BUNDLE, which the SDK adds only to a client of its own type.
+func withOwnTransport(loaded *awshttp.BuildableClient) *http.Client {
+	client := loaded.Freeze().(*http.Client)
+	client.Transport = outbound.NewTransport(loaded.GetTransport())
+	return client
 }
 
 // NewMetadataClient returns a client of the instance metadata service.
@@ -45,6 +58,12 @@ func newDirectClient() *awshttp.BuildableClient {
 	return newClient().WithTransportOptions(func(t *http.Transport) { t.Proxy = nil })
 }
 
+// answerTime limits requests for credentials. The SDK sends them without the deadline of the caller, and later callers wait for them.
+const answerTime = 10 * time.Second
+
 func newClient() *awshttp.BuildableClient {
-	return awshttp.NewBuildableClient().WithDialerOptions(outbound.Configure)
+	return awshttp.NewBuildableClient().WithDialerOptions(outbound.Configure).WithTransportOptions(func(t *http.Transport) {
+		outbound.ConfigureTransport(t)
+		t.ResponseHeaderTimeout = answerTime
+	})
 }
