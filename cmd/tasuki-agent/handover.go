@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"slices"
 	"time"
 
@@ -22,8 +23,8 @@ func newHandover() *cobra.Command {
 		Use:     "handover",
 		Short:   "Hand the addresses of this host over before it shuts down",
 		Example: "  tasuki-agent handover && poweroff",
-		Long: `Hand the addresses of this host over before it shuts down, and wait until their traffic has followed. The systemd unit
-tasuki-handover runs this command at each shutdown.
+		Long: `Hand the addresses of this host over before it shuts down, and wait until their traffic has followed and onRelease has ended.
+The systemd unit tasuki-handover runs this command at each shutdown. There, the stop of the agent waits for onRelease instead.
 
 Unlike a drain, a handover ends by itself: when the agent starts again, or after ten minutes. If no other member can serve the
 addresses, or the next holder waits for an approval, the command fails within seconds and the host keeps them.
@@ -79,7 +80,10 @@ func (c *connection) awaitRelease(ctx context.Context, progress io.Writer, node 
 		case h.Outage != "":
 			left = h.Outage + ". Run tasuki-agent undrain " + node
 		case h.Waits == "" && h.Stuck == "":
-			return nil
+			if h.Command == "" || isStoppingUnit() {
+				return nil
+			}
+			left, moving = h.Command, time.Now()
 		case h.Stuck == "" || drained:
 			left, moving = cmp.Or(h.Stuck, h.Waits), time.Now()
 		case time.Since(moving) > stuckTime:
@@ -95,6 +99,10 @@ func (c *connection) awaitRelease(ctx context.Context, progress io.Writer, node 
 		}
 	}
 }
+
+// isStoppingUnit reports whether systemd runs this process as ExecStop or ExecStopPost. Other units may stop only after it, so an
+// onRelease that calls "systemctl stop" would wait for this process until it is killed (A-184).
+func isStoppingUnit() bool { return os.Getenv("SERVICE_RESULT") != "" }
 
 // readHandover adds what only the agent of a drained node knows.
 func readHandover(ctx context.Context, client *control.Client, node string, drained bool) (control.Handover, error) {

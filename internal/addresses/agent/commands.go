@@ -65,18 +65,12 @@ func (a *Agent) runAddressCommands() {
 		for i := range p.Addresses {
 			key := capture.Key{Pool: p.Name, Address: p.Addresses[i].Addr, Domain: m.Domain()}
 			listed[key] = true
-			h := a.view.History(key)
-			claim, hasLeft := h.CurrentClaim(), a.hasLeft(key, a.config.TargetOf(m))
-			held := claim.Holder == capture.Holder(a.node) && h.Acquired.Epoch == claim.Epoch
-			switch {
-			case a.isLost(key, a.config.TargetOf(m)):
-				claim, held = h.LastClaim(), false
-			case a.traffic.Findings().Withheld[key.Address] && a.isTakenOver(key): // after a boot, no traffic has to follow
-			case claim.Epoch == 0, held && hasLeft, !held && a.view.MayHaveAddress(key.Address) && !hasLeft:
-				continue // it is not known, or the address is coming or leaving
+			event, isSettled := a.eventOf(key, a.config.TargetOf(m))
+			if !isSettled {
+				continue
 			}
-			needsStart := held && known && !healthy && a.HasLease()
-			a.commands.update(key, addressEvent{held, claim.Epoch}, needsStart, func(e addressEvent) error {
+			needsStart := event.held && known && !healthy && a.HasLease()
+			a.commands.update(key, event, needsStart, func(e addressEvent) error {
 				words := p.OnRelease
 				if e.held {
 					words = p.OnAcquire
@@ -90,6 +84,45 @@ func (a *Agent) runAddressCommands() {
 			})
 		}
 	}
+}
+
+// eventOf returns what a command has to be told about an address. It reports false while that is not known, or the address is coming
+// or leaving.
+func (a *Agent) eventOf(key capture.Key, t capture.Target) (event addressEvent, isSettled bool) {
+	h := a.view.History(key)
+	claim, hasLeft := h.CurrentClaim(), a.hasLeft(key, t)
+	held := claim.Holder == capture.Holder(a.node) && h.Acquired.Epoch == claim.Epoch
+	switch {
+	case a.isLost(key, t):
+		claim, held = h.LastClaim(), false
+	case a.traffic.Findings().Withheld[key.Address] && a.isTakenOver(key): // after a boot, no traffic has to follow
+	case claim.Epoch == 0, held && hasLeft, !held && a.view.MayHaveAddress(key.Address) && !hasLeft:
+		return addressEvent{}, false
+	}
+	return addressEvent{held, claim.Epoch}, true
+}
+
+// poolsInOnRelease returns the pools whose onRelease runs, or begins after this pass.
+func (a *Agent) poolsInOnRelease() (pools []string) {
+	for p, m := range a.config.MembershipsOf(a.node) {
+		isUnfinished := func(address capture.Address) bool {
+			key := capture.Key{Pool: p.Name, Address: address.Addr, Domain: m.Domain()}
+			event, isSettled := a.eventOf(key, a.config.TargetOf(m))
+			return isSettled && !event.held && !a.commands.hasReleased(key)
+		}
+		if len(p.OnRelease) > 0 && a.config.Policy.AllowsChanges(p.Name) && slices.ContainsFunc(p.Addresses, isUnfinished) {
+			pools = append(pools, p.Name)
+		}
+	}
+	return pools
+}
+
+// hasReleased reports whether the last command of an address was onRelease, and has ended.
+func (c *addressCommands) hasReleased(key capture.Key) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	s := c.states[key]
+	return s != nil && !s.isRunning && !s.told.held
 }
 
 // update calls run in the background if the state of an address has changed. While the service needs a start, it also repeats a
@@ -135,6 +168,9 @@ func (c *addressCommands) startIfNews(key capture.Key, s *commandState) {
 			c.mu.Lock()
 			if s.isTold && !s.now.isNewsAfter(s.told) {
 				s.isRunning = false
+				if !s.told.held {
+					c.news.Send() // a drain may wait for this
+				}
 				c.mu.Unlock()
 				return
 			}

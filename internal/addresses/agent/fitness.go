@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/addresses/capture"
@@ -35,7 +36,9 @@ func (a *Agent) assessSelf() {
 		a.assessAgain = earliest(a.assessAgain, a.self.Fitness[p.Name].Until)
 	}
 	a.own = a.localSnapshot().OwnReports(now)
+	inOnRelease := a.poolsInOnRelease()
 	for pool, r := range a.own {
+		r.InOnRelease = slices.Contains(inOnRelease, pool)
 		r.Declines = (r.Service == capture.BarHealth || r.Service == capture.BarDormant) && a.health.Declines(pool)
 		r.Rival = a.isRival(pool)
 		a.own[pool] = r

@@ -39,6 +39,7 @@ func (a *Agent) Run(ctx context.Context) error {
 	workers.Wait()
 	for l.unfinished > 0 { // attempts have a deadline
 		l.applyResult(ctx, <-l.results)
+		a.runAddressCommands() // the attempt may have moved an address
 	}
 	a.commands.running.Wait() // nobody else would end them
 	return nil
@@ -75,9 +76,19 @@ func (l *loop) makePass(ctx context.Context) (jobs []job, next time.Time) {
 	l.reportPass(err)
 	l.runAddressCommands()
 	if err == nil && l.setDrainHook != nil {
-		l.setDrainHook(l.view.MayHaveAddresses())
+		l.updateDrainHook()
 	}
 	return jobs, next
+}
+
+// updateDrainHook keeps the hook while the host may have addresses, and then until onRelease has ended.
+func (l *loop) updateDrainHook() {
+	switch {
+	case l.view.MayHaveAddresses():
+		l.setDrainHook(true)
+	case len(l.poolsInOnRelease()) == 0:
+		l.setDrainHook(false)
+	}
 }
 
 // retryDelay returns how long to wait after some failures. The first one may be over at once, as when the store elects another

@@ -24,6 +24,8 @@ type Report struct {
 	Stopped bool `json:"stopped,omitempty"`
 	// Hangs means that its health check has timed out. So the service has failed some seconds before this report (A-172).
 	Hangs bool `json:"hangs,omitempty"`
+	// InOnRelease means that its onRelease has not ended yet. It chooses no holder (A-184).
+	InOnRelease bool `json:"inOnRelease,omitempty"`
 
 	Has    Share `json:"has,omitempty"`
 	Lacks  bool  `json:"lacks,omitempty"`  // an address that it holds lacks its Elastic IP or a route

@@ -13,8 +13,10 @@ import (
 // Handover says how far a node that is drained or shutting down has got.
 type Handover struct {
 	Node string `json:"node"`
-	// Waits is what has not happened yet. It is empty when the node can be switched off.
+	// Waits is what has not happened yet. It is empty when the addresses have left the node.
 	Waits string `json:"waits,omitempty"`
+	// Command says which onRelease has not ended yet.
+	Command string `json:"command,omitempty"`
 	// Stuck says why addresses stay on the node, after all others have left.
 	Stuck string `json:"stuck,omitempty"`
 	// Outage says why clients are not served, if only the end of this drain can help them.
@@ -55,6 +57,9 @@ func (s *State) describeHandover(node string, isDrained bool, now time.Time) Han
 				h.Outage = why.Detail
 			}
 			own, isHolder := g.member(capture.Holder(node)), slices.Contains(g.holders, capture.Holder(node))
+			if own.InOnRelease && s.isHeard(node) {
+				h.Command = fmt.Sprintf("onRelease of MobilityPool %s still runs on %s", p.Name, node)
+			}
 			approval := s.describeMissingApproval(&g, node, now)
 			switch hasSome, why := isHolder || own.Placed && s.isHeard(node), s.whyNobodyFollows(&g, node); {
 			case hasSome && why != "" && !absent.Forced[node] && !s.hasArrived(&g, node):
