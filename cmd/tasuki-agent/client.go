@@ -45,6 +45,9 @@ func (c *connection) completionClient() *control.Client {
 	return control.NewClient(control.SocketPath(c.state))
 }
 
+// tableCuts make a table fit a narrow terminal. They keep addresses, nodes and IDs whole, because people copy those into commands.
+var tableCuts = []cli.Cut{cli.Drop("LIVES AT"), cli.Drop("EPOCH"), cli.Shorten("VERB", 21), cli.Shorten("POOL", 12)}
+
 // printAnswer writes an answer as JSON, or calls table to write it for people.
 func (c *connection) printAnswer(out io.Writer, answer any, table func(io.Writer)) error {
 	if c.output == "json" {
@@ -53,7 +56,7 @@ func (c *connection) printAnswer(out io.Writer, answer any, table func(io.Writer
 		e.SetEscapeHTML(false)
 		return e.Encode(answer)
 	}
-	w := cli.NewTable(out)
+	w := cli.NewTable(cli.NewScreen(out), tableCuts...)
 	table(w)
 	return w.Flush()
 }

@@ -62,7 +62,7 @@ Exit codes: 0 nothing is wrong, 4 something is, 1 no agent answers, 2 a mistake 
 			if c.output == "json" {
 				notes = cmd.ErrOrStderr()
 			}
-			printTakeoverChecks(notes, checks)
+			printTakeoverChecks(cli.NewScreen(notes), checks)
 			if err == nil && len(list) > 0 {
 				err = fmt.Errorf("%w: %d", errProblems, len(list))
 			}

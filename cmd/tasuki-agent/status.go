@@ -64,7 +64,11 @@ func printAgent(w io.Writer, s control.Status) {
 		}
 	}
 	fmt.Fprintf(w, "Policy\t%s\n", s.Policy)
-	fmt.Fprintf(w, "Drained\t%s\n", cmp.Or(strings.Join(s.Drained, ", "), "none"))
+	drained := cmp.Or(strings.Join(s.Drained, ", "), "none")
+	if s.StoreUnread {
+		drained = "unknown"
+	}
+	fmt.Fprintf(w, "Drained\t%s\n", drained)
 	fmt.Fprintf(w, "Attempts\t%d under way\n", s.Running)
 	if len(s.Failed) > 0 {
 		fmt.Fprintf(w, "Failed\t%d: tasuki-agent actions show %s\n", len(s.Failed), s.Failed[0])

@@ -143,7 +143,7 @@ func (a *Agent) Now() time.Time { return a.now() }
 func (a *Agent) publishState() {
 	s := &control.State{
 		Node: a.node, Config: a.config, ConfigProblems: a.configProblems, PassFailure: a.passFailure, Store: a.storeState, Absent: a.absent,
-		Own: a.own, Delivery: a.traffic.Findings(), FailedCommands: a.commands.failures(), MemberNICs: a.memberNICs, Unhealthy: map[string]string{},
+		StoreUnread: a.storeRead.IsZero(), Own: a.own, Delivery: a.traffic.Findings(), FailedCommands: a.commands.failures(), MemberNICs: a.memberNICs, Unhealthy: map[string]string{},
 		Addresses: map[capture.Key]control.KnownAddress{}, Open: a.view.OpenActions(), Releases: a.view.Markers(), Running: a.running, Decision: a.decision, VRRP: map[string]vrrp.State{},
 	}
 	for p, m := range a.config.MembershipsOf(a.node) {

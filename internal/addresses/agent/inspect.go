@@ -77,7 +77,7 @@ func (a *Agent) readNICsNow(ctx context.Context, s *control.State) map[capture.T
 	return shown
 }
 
-// waitForFirstPass keeps commands from taking the empty state of a new agent for an outage. It gives up if the claims store is slow.
+// waitForFirstPass spares commands the answer that a new agent knows nothing. It gives up if the claims store is slow.
 func (a *Agent) waitForFirstPass(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, inspectTime)
 	defer cancel()

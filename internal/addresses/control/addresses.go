@@ -34,8 +34,10 @@ type Status struct {
 	NICs []Reason `json:"nics,omitempty"`
 	// Blind repeats them in another form. Prefer nics.
 	Blind []FailedRead `json:"blind,omitempty"`
-	// Failure is why the last pass failed. Nothing is begun until one succeeds.
+	// Failure is why the last pass failed, or that the first one has not ended. Nothing is begun until one succeeds.
 	Failure string `json:"failure,omitempty"`
+	// StoreUnread says that the agent has not read the claims store since its start. It does not know the holders and the drains.
+	StoreUnread bool `json:"storeUnread,omitempty"`
 	// Outages say why clients may not be served, or why this node takes no address at all.
 	Outages []Finding `json:"outages,omitempty"`
 	// Wake is when time alone is the next reason to act.
@@ -164,6 +166,9 @@ func (s *State) Summarize(now time.Time) Status {
 			out.NICs = append(out.NICs, *r)
 			out.Blind = append(out.Blind, *s.NICs[i].failedRead())
 		}
+	}
+	if s.StoreUnread {
+		out.StoreUnread, out.Failure = true, errStoreUnread.Error()
 	}
 	if s.PassFailure != nil {
 		out.Failure = s.PassFailure.Error()

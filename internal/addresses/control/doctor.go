@@ -27,8 +27,8 @@ const takeoverTime = time.Minute
 func (s *State) FindProblems(hasLease bool, now time.Time) []Finding {
 	findings := []Finding{}
 	add := func(about string, r Reason) { findings = append(findings, Finding{r, about}) }
-	if s.PassFailure != nil {
-		add("", newReason(PassFails, fmt.Sprintf("the last pass failed: %v", s.PassFailure), "tries again, and begins nothing until a pass succeeds", s.Node, time.Time{}))
+	if why := s.whyBlind(); why != nil {
+		add("", newReason(PassFails, why.Error(), "tries again, and begins nothing until a pass succeeds", s.Node, time.Time{}))
 	}
 	for _, problem := range s.ConfigProblems {
 		add("", newReason(ConfigRefused, problem, "correct the files; the configuration before them is in force until then", ByPerson, time.Time{}))

@@ -41,8 +41,8 @@ func (s Server) showHandover(r *http.Request) (any, error) {
 func (s *State) describeHandover(node string, isDrained bool, now time.Time) Handover {
 	h, absent := Handover{Node: node}, s.absent()
 	switch {
-	case s.PassFailure != nil:
-		h.Stuck = "the last pass failed: " + s.PassFailure.Error()
+	case s.whyBlind() != nil:
+		h.Stuck = s.whyBlind().Error()
 		return h
 	case isDrained && !absent.Drained[node]:
 		h.Waits = "the claims store does not show the drain"

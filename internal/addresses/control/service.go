@@ -42,14 +42,17 @@ func (s *State) groupsOf(p *capture.Pool, m *capture.Member) (groups []group) {
 
 // FindOutages says why clients of a pool may not be served, and what happens next.
 func (s *State) FindOutages(p *capture.Pool, m *capture.Member) (outages []Reason) {
-	if own := s.Own[p.Name]; s.PassFailure != nil {
+	if own := s.Own[p.Name]; s.whyBlind() != nil {
 		nic := s.nic(s.Config.TargetOf(m))
 		isShown := nic != nil && nic.Error == nil && slices.ContainsFunc(p.Addresses, func(a capture.Address) bool { return nic.Shown.Addresses[a.Addr] })
 		if own.Has == capture.HasAll && own.Service == "" && isShown {
 			return nil
 		}
-		return []Reason{newReason(ServiceUnknown, "clients may not be served: this host cannot see who has the addresses",
-			"finds out with the next pass that succeeds", s.Node, time.Time{})}
+		detail := "clients may not be served: this host cannot see who has the addresses"
+		if s.StoreUnread {
+			detail = "unknown: this host cannot see who has the addresses until it has read the claims store"
+		}
+		return []Reason{newReason(ServiceUnknown, detail, "finds out with the next pass that succeeds", s.Node, time.Time{})}
 	}
 	for _, g := range s.groupsOf(p, m) {
 		for _, holder := range g.holders {
@@ -163,7 +166,7 @@ func (s *State) describeOutages(p *capture.Pool, own *capture.Member) (findings 
 
 // findPoolProblems lists what clients notice, or will notice at the next failure.
 func (s *State) findPoolProblems(p *capture.Pool, m *capture.Member) (findings []Finding) {
-	if findings = s.describeOutages(p, m); s.PassFailure != nil {
+	if findings = s.describeOutages(p, m); s.whyBlind() != nil {
 		return findings
 	}
 	for _, g := range s.groupsOf(p, m) {

@@ -31,7 +31,7 @@ func (s *State) FindSigns(p *capture.Pool, m *capture.Member) (signs Signs) {
 
 // whoFinds returns the possible successors of a live holder whose probes of it have one of some results.
 func (s *State) whoFinds(g *group, holder capture.Holder, results ...capture.Reach) (nodes []string) {
-	if s.PassFailure != nil || !s.isHeard(string(holder)) {
+	if s.whyBlind() != nil || !s.isHeard(string(holder)) {
 		return nil
 	}
 	for _, m := range g.ranked {

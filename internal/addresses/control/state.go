@@ -3,6 +3,8 @@
 package control
 
 import (
+	"errors"
+	"fmt"
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/addresses/capture"
@@ -20,9 +22,10 @@ type State struct {
 	ConfigProblems []string // of the files, if they were refused; Config is the one before
 	PassFailure    error    // why the last pass failed: nothing is begun until one succeeds
 
-	Store     claims.State
-	Absent    capture.Absent    // members that cannot hold addresses now
-	Unhealthy map[string]string // why the service of a pool does not work on this host
+	StoreUnread bool // since the start of the agent, so Store is empty
+	Store       claims.State
+	Absent      capture.Absent    // members that cannot hold addresses now
+	Unhealthy   map[string]string // why the service of a pool does not work on this host
 
 	Own            map[string]capture.OwnReport // by pool; also up to date while passes fail
 	Delivery       *delivery.Findings
@@ -38,6 +41,19 @@ type State struct {
 	NICs  []NIC
 	VRRP  map[string]vrrp.State // by instance
 	Rates []Rate
+}
+
+var errStoreUnread = errors.New("the agent has not read the claims store yet, so it does not know who has the addresses")
+
+// whyBlind returns why the state does not tell what the claims store has now, nil if it does.
+func (s *State) whyBlind() error {
+	switch {
+	case s.PassFailure != nil:
+		return fmt.Errorf("the last pass failed: %w", s.PassFailure)
+	case s.StoreUnread:
+		return errStoreUnread
+	}
+	return nil
 }
 
 // FailedCommand is the last command of onAcquire or onRelease for an address, if it failed.
