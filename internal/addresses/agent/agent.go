@@ -21,6 +21,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/addresses/config"
 	"github.com/tasuki-io/tasuki/internal/addresses/control"
 	"github.com/tasuki-io/tasuki/internal/addresses/delivery"
+	"github.com/tasuki-io/tasuki/internal/addresses/dependency"
 	"github.com/tasuki-io/tasuki/internal/addresses/health"
 	"github.com/tasuki-io/tasuki/internal/addresses/journal"
 	"github.com/tasuki-io/tasuki/internal/addresses/lan"
@@ -58,6 +59,8 @@ type Agent struct {
 	news         wake.Signal // of the health checks, the probes, the commands or the network of this host
 	commands     addressCommands
 	traffic      *delivery.Keeper
+	network      dependency.Network // nil in a simulation
+	openedStore  config.ClaimsStore // a changed ClaimsStore needs a restart
 	state        atomic.Pointer[control.State]
 
 	// Only the goroutine that makes the passes uses the following fields.
@@ -109,7 +112,7 @@ func newAgent(node string, c *config.Config, store claims.Store, j Journal, open
 		news: news, health: health.New(announcer.log, news), prober: probe.New(news), traffic: delivery.New(announcer.log, news),
 		commands: addressCommands{log: announcer.log, news: news}, calls: map[providerCall]int{},
 		unread: map[capture.Target]capture.Setback{}, reports: map[string]storedReport{}, questions: map[string]*question{},
-		view: capture.NewView(), journalUnsure: true,
+		view: capture.NewView(), journalUnsure: true, openedStore: c.Store,
 		nics: map[capture.Target]capture.NIC{}, nicReads: map[capture.Target]nicRead{}, claimed: map[capture.Key]bool{}, rates: map[callClass]*rate{},
 	}
 	a.lan = lan.New(lan.LinuxHost{}, announcer.log)

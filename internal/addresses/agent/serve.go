@@ -33,6 +33,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/addresses/claims/sqlite"
 	"github.com/tasuki-io/tasuki/internal/addresses/config"
 	"github.com/tasuki-io/tasuki/internal/addresses/control"
+	"github.com/tasuki-io/tasuki/internal/addresses/dependency"
 	"github.com/tasuki-io/tasuki/internal/addresses/journal"
 	"github.com/tasuki-io/tasuki/internal/addresses/kubernode"
 	"github.com/tasuki-io/tasuki/internal/addresses/lan"
@@ -141,6 +142,7 @@ func Serve(ctx context.Context, o Options) error {
 	a := newAgent(o.Node, c, store, rows, o.Providers, newAnnouncer(o.Log, o.Node))
 	a.useNode(files.node)
 	a.lan.Host, a.traffic.Host = lan.LinuxHost{FIFO: o.VRRPFIFO, Advert: o.VRRPAdvert}, linux.Host{}
+	a.network = dependency.Host{}
 	a.announcer.announceConfig(c, o.Node)
 
 	socket, err := listenOnSocket(control.SocketPath(o.State))

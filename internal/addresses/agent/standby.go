@@ -52,6 +52,7 @@ func (a *Agent) CheckTakeover(ctx context.Context) []provider.TakeoverCheck {
 			checks[i].Unchecked = append(checks[i].Unchecked, unchecked[t]...)
 		})
 	}
+	ofHost := a.checkDependencies(ctx, s.Config)
 	asking.Wait()
-	return checks
+	return append(checks, ofHost...)
 }

@@ -67,6 +67,22 @@ func (p *Pool) MayHold(m *Member, home string) bool {
 	return p.NeedsHolder(home) && (home == "" || home != m.Site)
 }
 
+// AddressesBehindHolder returns the addresses that the members at a site reach only through the holder. An address of another
+// site counts only if the agent installs its route: otherwise each standby has a route of its own.
+func (p *Pool) AddressesBehindHolder(site string) (addrs []netip.Addr) {
+	for _, a := range p.Addresses {
+		isRouted := a.Owner.Site != site && slices.ContainsFunc(p.Sites, func(s Site) bool { return s.Name == a.Owner.Site })
+		if p.Deliver != DeliverToHost && !isRouted {
+			continue
+		}
+		addrs = append(addrs, a.Addr)
+		for _, private := range a.PrivateAddresses {
+			addrs = append(addrs, private.Addr())
+		}
+	}
+	return addrs
+}
+
 // HasPrimary reports whether the user has declared that only one member passes the health check at a time.
 func (p *Pool) HasPrimary() bool { return p.Health != nil && p.Health.PrimaryOnly }
 

@@ -14,6 +14,8 @@ func (s ClaimsStore) Endpoints() []string {
 		return []string{cmp.Or(s.S3.Endpoint, "https://s3.amazonaws.com")}
 	case s.Azure != nil:
 		return []string{cmp.Or(s.Azure.Endpoint, "https://"+s.Azure.Account+".blob.core.windows.net")}
+	case s.OCI != nil && s.OCI.Endpoint != "":
+		return []string{s.OCI.Endpoint}
 	}
 	return nil
 }

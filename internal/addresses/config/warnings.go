@@ -3,6 +3,7 @@ package config
 import (
 	"fmt"
 	"net/netip"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -27,6 +28,9 @@ func findWarnings(c *Config, docs []*document) (texts []string) {
 			if !slices.Contains(refs, d.name) {
 				w.warn(d, "", "no member uses it: it has no effect")
 			}
+			w.checkEndpoints(d, "endpoint", spec.Endpoint)
+		case *ClaimsStore:
+			w.checkStore(d, spec)
 		case *policy:
 			w.checkPolicy(d, &spec.Policy, refs, providers)
 		}
@@ -75,6 +79,36 @@ func (w *warner) checkPool(d *document, p *capture.Pool) {
 	case shared:
 		w.warn(d, "members", "replace each other, but have no ClaimsStore that they share: hosts do not take over from each other: add one of type kubernetes, s3, azure, oci or etcd")
 	}
+}
+
+func (w *warner) checkStore(d *document, s *ClaimsStore) {
+	field := s.Type + ".endpoint"
+	if s.Etcd != nil {
+		field = "etcd.endpoints"
+	}
+	w.checkEndpoints(d, field, s.Endpoints()...)
+}
+
+// checkEndpoints warns if all endpoints of a service are floating addresses. Only doctor looks up names.
+func (w *warner) checkEndpoints(d *document, path string, endpoints ...string) {
+	var floating []netip.Addr
+	for i := range w.config.Pools {
+		floating = append(floating, w.config.Pools[i].AddressesBehindHolder("")...)
+	}
+	stays := func(endpoint string) bool { return !slices.Contains(floating, addressInURL(endpoint)) }
+	if len(endpoints) > 0 && !slices.ContainsFunc(endpoints, stays) {
+		w.warn(d, path, "is at the floating address %s: when the holder dies, nobody can take over: use an address that does not move", addressInURL(endpoints[0]))
+	}
+}
+
+// addressInURL returns the zero Addr if the host of a URL is no IP address.
+func addressInURL(text string) netip.Addr {
+	u, err := url.Parse(text)
+	if err != nil {
+		return netip.Addr{}
+	}
+	addr, _ := netip.ParseAddr(u.Hostname())
+	return addr.Unmap()
 }
 
 // checkStart asks whether the service starts with the address, if only the user can know.

@@ -6,6 +6,7 @@
 package outbound
 
 import (
+	"context"
 	"net"
 	"net/netip"
 	"sync"
@@ -29,7 +30,22 @@ func isFloating(addr netip.Addr) bool {
 }
 
 // Resolver asks the name servers from an address that stays.
-var Resolver = &net.Resolver{Dial: (&net.Dialer{Control: bindSource}).DialContext}
+var Resolver = &net.Resolver{Dial: dialNameServer}
+
+// floatingServerTime is how long a name server at a floating address may take. It dies with the holder, and the default of 5 seconds
+// would use up the time of each connection before the next server is asked.
+const floatingServerTime = 2 * time.Second
+
+func dialNameServer(ctx context.Context, network, address string) (net.Conn, error) {
+	conn, err := (&net.Dialer{Control: bindSource}).DialContext(ctx, network, address)
+	if err != nil {
+		return nil, err
+	}
+	if server, err := netip.ParseAddrPort(address); err == nil && isFloating(server.Addr()) {
+		time.AfterFunc(floatingServerTime, func() { conn.Close() }) // the resolver would replace a deadline
+	}
+	return conn, nil
+}
 
 // NewDialer returns a dialer that connects from an address that stays. Without a timeout, only the context limits it.
 func NewDialer(timeout time.Duration) *net.Dialer {

@@ -14,9 +14,14 @@ import (
 	"github.com/tasuki-io/tasuki/internal/addresses/outbound"
 )
 
+// Proxy returns the proxy for a member, nil if there is none. As in gRPC, HTTPS_PROXY also counts for a member without TLS.
+func Proxy(r *http.Request) (*url.URL, error) {
+	return http.ProxyFromEnvironment(&http.Request{URL: &url.URL{Scheme: "https", Host: r.URL.Host}})
+}
+
 // dialMember connects to a member from an address that stays. gRPC leaves HTTPS_PROXY to a dialer that replaces its own.
 func dialMember(ctx context.Context, member string) (net.Conn, error) {
-	proxy, err := http.ProxyFromEnvironment(&http.Request{URL: &url.URL{Scheme: "https", Host: member}})
+	proxy, err := Proxy(&http.Request{URL: &url.URL{Host: member}})
 	if err != nil {
 		return nil, err
 	}

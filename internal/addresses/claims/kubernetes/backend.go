@@ -50,9 +50,14 @@ type backend struct {
 	place      string
 }
 
-// Open returns a store in the cluster of this pod, or in that of the file that the variable KUBECONFIG names.
+// Cluster returns the cluster of this pod, or that of the file that the variable KUBECONFIG names.
+func Cluster() clientcmd.ClientConfig {
+	return clientcmd.NewNonInteractiveDeferredLoadingClientConfig(&clientcmd.ClientConfigLoadingRules{ExplicitPath: os.Getenv("KUBECONFIG")}, nil)
+}
+
+// Open returns a store in the Cluster.
 func Open(o Options, agent string) (*document.Store, error) {
-	loader := clientcmd.NewNonInteractiveDeferredLoadingClientConfig(&clientcmd.ClientConfigLoadingRules{ExplicitPath: os.Getenv("KUBECONFIG")}, nil)
+	loader := Cluster()
 	config, err := loader.ClientConfig()
 	if err == nil && o.Namespace == "" {
 		o.Namespace, _, err = loader.Namespace()
