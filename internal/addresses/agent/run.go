@@ -37,9 +37,10 @@ func (a *Agent) Run(ctx context.Context) error {
 	}
 	stop()
 	workers.Wait()
+	a.runAddressCommands() // no pass follows the last results
 	for l.unfinished > 0 { // attempts have a deadline
 		l.applyResult(ctx, <-l.results)
-		a.runAddressCommands() // the attempt may have moved an address
+		a.runAddressCommands()
 	}
 	a.commands.running.Wait() // nobody else would end them
 	return nil

@@ -3,6 +3,8 @@ package agent
 import (
 	"context"
 	"net/netip"
+	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -38,6 +40,57 @@ func TestAStopLosesNoEnding(t *testing.T) {
 	if left := h.rows(capture.Running); err != nil || len(left) > 0 || len(h.rows(capture.Succeeded)) != 2 {
 		t.Errorf("left running: %v (%v), succeeded: %v", left, err, h.rows(capture.Succeeded))
 	}
+}
+
+// the address arrives while the agent stops.
+func TestAStopRunsTheCommandOfItsLastCall(t *testing.T) {
+	s := newSite(t)
+	c, ended := s.pool(automatic), filepath.Join(s.dir, "ended")
+	c.Pools[0].OnAcquire = []string{"touch", ended}
+	h := s.host("a", c)
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	h.openProvider = func(provider.Profile) provider.Provider {
+		return stubProvider{func(c provider.Change) provider.Result {
+			if c.Verb == capture.Assign {
+				stop()
+			}
+			return provider.Result{Outcome: provider.OutcomeDone}
+		}}
+	}
+	if err := h.Run(ctx); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := os.Stat(ended); err != nil {
+		t.Errorf("onAcquire has not run: %v", err)
+	}
+}
+
+//
+func TestReportAndHookWaitForOnRelease(t *testing.T) {
+	s := newSite(t)
+	h := s.host("a", s.pool(automatic))
+	h.settle()
+	drained, mayEnd := s.pool(automatic, "a", "b"), filepath.Join(s.dir, "may-end")
+	drained.Pools[0].OnRelease = []string{"sh", "-c", "until test -e " + mayEnd + "; do sleep 0.05; done"}
+	h.useConfig(drained)
+	hasHook := true
+	h.setDrainHook = func(wanted bool) { hasHook = wanted }
+	expectWait := func(when string, want bool) {
+		h.settle()
+		(&loop{Agent: h.Agent}).updateDrainHook()
+		if told := h.reports["a"].Pools["p"].InOnRelease; told != want || hasHook != want {
+			t.Errorf("%s onRelease, the report says %t and the hook %t, want %t", when, told, hasHook, want)
+		}
+	}
+	expectWait("before", true)
+	h.runAddressCommands()
+	expectWait("during", true)
+	if err := os.WriteFile(mayEnd, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	h.commands.running.Wait()
+	expectWait("after", false)
 }
 
 // a change waits for its turn on the NIC, and the epoch may rise in the meantime. The provider can ask the gate again.
