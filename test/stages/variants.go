@@ -79,7 +79,9 @@ var variantsIn = map[string]variants{
 	},
 	"test/vpc": {
 		"TestMixedPair/264b255/etcd":                   {"TestMixedPair/264b255/s3"},
-		"TestMixedPair/d492a874":                       under("TestMixedPair", "b699267", "6a356932", "f2e8790d", "863c0d51"),
+		"TestMixedPair/d492a874":                       under("TestMixedPair", "b699267", "6a356932", "f2e8790d", "863c0d51", "789e3cfc", "789e3cfc-with-onRelease"),
+		"TestOnReleaseGetsItsTime/shutdown":            under("TestOnReleaseGetsItsTime", "drain", "drain-from-standby", "handover"),
+		"TestTakeoverNeedsTheAddress/name-server":      under("TestTakeoverNeedsTheAddress", "store", "proxy", "second-name-server"),
 		"TestUpgradeSteps/systemd":                     {"TestMixedPair/863c0d51-upgrade-steps"},
 		"TestAddressAsSource/manual":                   under("TestAddressAsSource", "without-onRelease", "second-nic"),
 		"TestDatabase/readers":                         {"TestDatabase/readers-and-switchovers"},

@@ -42,7 +42,7 @@ func TestMixedPair(t *testing.T) {
 			check(t, released)
 		})
 	}
-	for _, commit := range []string{"264b255", "b699267", "6a356932", "f2e8790d", "d492a874", "863c0d51"} {
+	for _, commit := range []string{"264b255", "b699267", "6a356932", "f2e8790d", "d492a874", "863c0d51", "789e3cfc"} {
 		run(commit, commit, checkMixedPair)
 	}
 	run("f2e8790d-with-a-primary", "f2e8790d", checkMixedPrimary)
@@ -50,6 +50,7 @@ func TestMixedPair(t *testing.T) {
 	run("d492a874-upgrade-of-a-primary", "d492a874", checkUpgradeOfPrimary)
 	run("d492a874-with-a-former-primary", "d492a874", checkMixedFormerPrimary)
 	run("863c0d51-upgrade-steps", "863c0d51", checkUpgradeSteps)
+	run("789e3cfc-with-onRelease", "789e3cfc", checkMixedOnRelease)
 	t.Parallel()
 }
 
@@ -76,6 +77,21 @@ func checkMixedPair(t *testing.T, released string) {
 			r.says(r.a, "status", "held +a +3 ")
 		})
 	}
+}
+
+// the released agent on b reads a report with a field that it does not know.
+func checkMixedOnRelease(t *testing.T, released string) {
+	r := newRig(t, "s3", 2, nil)
+	current := r.agent
+	r.agent = released
+	r.beginWithOnRelease("sleep 4")
+	r.agent = current
+	r.startAgents(r.a)
+	r.a.Command("drain", "a", "--wait")
+	r.expectOnReleaseEnded()
+	r.a.Command("undrain", "a")
+	r.b.Command("drain", "b", "--wait")
+	r.WaitForHolder(r.a)
 }
 
 // the released agent refuses primaryOnly, so only the upgraded host has the field.
