@@ -2,6 +2,7 @@
 package gaps
 
 import (
+	"slices"
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
@@ -16,4 +17,12 @@ func ReadySince(state *workload.State) (since time.Time) {
 		}
 	}
 	return since
+}
+
+// hadNoReadyPod reports whether today's pods prove a gap at that time. The watch can be minutes late. A pod that was created after the first
+// one was back replaces a replica that may have served meanwhile.
+func hadNoReadyPod(state *workload.State, at time.Time) bool {
+	back := ReadySince(state)
+	replacesAnother := func(p workload.Pod) bool { return state.Replicas > 1 && !p.Created.Before(back) }
+	return back.IsZero() || back.After(at) && !slices.ContainsFunc(state.Pods, replacesAnother)
 }

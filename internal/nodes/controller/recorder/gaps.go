@@ -3,13 +3,11 @@ package recorder
 import (
 	"cmp"
 	"context"
-	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/apimachinery/pkg/watch"
 	toolscache "k8s.io/client-go/tools/cache"
@@ -24,9 +22,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/controller/loop"
 	"github.com/tasuki-io/tasuki/internal/nodes/gaps"
 	"github.com/tasuki-io/tasuki/internal/nodes/history"
-	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
-	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 )
 
 // Gaps records each workload that loses its last ready pod in a pool that rotates, whoever has ended the pod (N-313). It follows the changes
@@ -38,29 +34,10 @@ type Gaps struct {
 	Informers cache.Informers
 
 	nodes   *recentNodes
-	version string                 // up to which the pods are followed
-	rotated map[string]time.Time   // when each NodePool was last seen with a rotation
-	ended   chan loss              // machines that have stopped
-	lost    map[pods.Workload]loss // nobody has looked for their other pods yet
-	down    map[pods.Workload]loss
-
-	// serving has a pod of the workload that was ready at version, if the watch has shown one. A later read cannot tell that.
-	serving map[pods.Workload]servingPod
-}
-
-type servingPod struct {
-	uid   types.UID
-	since time.Time
-}
-
-// loss says where and when a ready pod has ended.
-type loss struct {
-	pool, node string
-	at         time.Time
-
-	uid   types.UID     // of the pod, which looks ready also after its machine has stopped
-	owner pods.Workload // that controls the pod; for a Deployment, its ReplicaSet
-	name  pods.Workload // that the history gives to the workload; set by findGaps
+	version string               // up to which the pods are followed
+	rotated map[string]time.Time // when each NodePool was last seen with a rotation
+	ended   chan gaps.Place      // machines that have stopped
+	tracker *gaps.Tracker
 }
 
 // WatchLingers is how long after a rotation its gaps can still get their end, and how long after a loss a failed read is repeated.
@@ -71,7 +48,7 @@ func (w *Gaps) Register(mgr ctrl.Manager) error { return mgr.Add(w) }
 
 // Start watches until ctx ends. Only the leader runs it.
 func (w *Gaps) Start(ctx context.Context) error {
-	w.rotated, w.ended, w.lost, w.down = map[string]time.Time{}, make(chan loss, 100), map[pods.Workload]loss{}, map[pods.Workload]loss{}
+	w.rotated, w.ended, w.tracker = map[string]time.Time{}, make(chan gaps.Place, 100), gaps.NewTracker()
 	w.nodes = newRecentNodes(w.Now)
 	err := cmp.Or(
 		w.handle(ctx, &corev1.Node{}, w.nodes),
@@ -82,9 +59,7 @@ func (w *Gaps) Start(ctx context.Context) error {
 	}
 	wait.UntilWithContext(ctx, func(ctx context.Context) {
 		if !w.notePools(ctx) {
-			w.version, w.serving = "", nil
-			clear(w.lost)
-			clear(w.down)
+			w.version, w.tracker = "", gaps.NewTracker()
 			for len(w.ended) > 0 {
 				<-w.ended
 			}
@@ -127,11 +102,11 @@ func (w *Gaps) noteClaim(before, after any) {
 		return c != nil && c.Status.NodeName != "" && (c.DeletionTimestamp == nil || cluster.NodeClaimFrom(c).Terminating.IsZero())
 	}
 	if c, _ := before.(*karpv1.NodeClaim); runs(before) && !runs(after) {
-		w.queueMachine(loss{pool: c.Labels[karpv1.NodePoolLabelKey], node: c.Status.NodeName, at: w.Now()})
+		w.queueMachine(gaps.Place{Pool: c.Labels[karpv1.NodePoolLabelKey], Node: c.Status.NodeName, At: w.Now()})
 	}
 }
 
-func (w *Gaps) queueMachine(machine loss) {
+func (w *Gaps) queueMachine(machine gaps.Place) {
 	select {
 	case w.ended <- machine:
 	default: // the informer must not wait
@@ -139,8 +114,8 @@ func (w *Gaps) queueMachine(machine loss) {
 }
 
 // readsAgain reports whether a read about a loss has failed, and gets another try.
-func (w *Gaps) readsAgain(l loss, err error) bool {
-	return err != nil && w.Now().Sub(l.at) < WatchLingers
+func (w *Gaps) readsAgain(l gaps.Place, err error) bool {
+	return err != nil && w.Now().Sub(l.At) < WatchLingers
 }
 
 // follow returns when no pool rotates any more, or the API server ends the watch.
@@ -150,7 +125,8 @@ func (w *Gaps) follow(ctx context.Context) error {
 		if err := w.Server.List(ctx, &list, client.InNamespace(w.Namespace), client.Limit(1)); err != nil {
 			return err
 		}
-		w.version, w.serving = list.ResourceVersion, map[pods.Workload]servingPod{}
+		w.version = list.ResourceVersion
+		w.tracker.EventsMissed()
 	}
 	changes, err := w.Server.Watch(ctx, &list, &client.ListOptions{Raw: &metav1.ListOptions{ResourceVersion: w.version}})
 	if err != nil {
@@ -183,142 +159,53 @@ func (w *Gaps) follow(ctx context.Context) error {
 }
 
 func (w *Gaps) notePod(pod *corev1.Pod, isGone bool) {
-	of, serves := servedWorkload(pod)
-	w.forgetServing(of, pod)
-	if !serves && !isRunningJob(pod) {
-		return
-	}
-	if pod.DeletionTimestamp == nil && !isGone {
-		if serves {
-			w.noteServing(of, servingPod{uid: pod.UID, since: workload.PodFrom(pod).Since})
-		}
-		return
-	}
 	node := w.nodes.get(pod.Spec.NodeName)
-	l := loss{pool: node.pool, node: pod.Spec.NodeName, at: w.Now()}
-	if pod.DeletionTimestamp != nil { // which is the end of the grace period
-		l.at = pod.DeletionTimestamp.Add(-time.Duration(*cmp.Or(pod.DeletionGracePeriodSeconds, new(int64))) * time.Second)
+	e := gaps.Event{Pod: pod, IsGone: isGone, Seen: w.Now(), NodeDeleted: node.deleted}
+	if !w.rotated[node.pool].IsZero() {
+		e.Pool = node.pool
 	}
-	other, hasOther := w.serving[of]
-	switch {
-	case serves && hasOther && !other.since.After(l.at): // no gap
-	case serves:
-		w.noteLoss(pod, l)
-	case wasEvicted(pod) || node.wasDeletedBy(l.at): // else a person or its deadline has ended the Job
-		w.recordJob(pod, l)
-	}
+	w.record(w.tracker.PodChanged(e))
 }
 
-func (w *Gaps) noteServing(of pods.Workload, pod servingPod) {
-	w.serving[of] = pod
-	if l, isDown := w.down[of]; isDown && pod.uid != l.uid && !pod.since.Before(l.at) {
-		w.recordGap(of, l, pod.since)
-	}
-}
-
-func (w *Gaps) forgetServing(of pods.Workload, pod *corev1.Pod) {
-	if w.serving[of].uid == pod.UID {
-		delete(w.serving, of)
-	}
-}
-
-func (w *Gaps) noteMachine(ctx context.Context, machine loss) error {
-	if w.rotated[machine.pool].IsZero() {
+func (w *Gaps) noteMachine(ctx context.Context, machine gaps.Place) error {
+	if w.rotated[machine.Pool].IsZero() {
 		return nil
 	}
-	left, err := cluster.ListPodsOnNode(ctx, w.Server, machine.node)
+	left, err := cluster.ListPodsOnNode(ctx, w.Server, machine.Node)
 	if w.readsAgain(machine, err) {
 		w.queueMachine(machine)
 	}
-	for _, pod := range left {
-		of, serves := servedWorkload(pod)
-		w.forgetServing(of, pod)
-		switch {
-		case pod.DeletionTimestamp != nil:
-		case serves:
-			w.noteLoss(pod, machine)
-		case isRunningJob(pod):
-			w.recordJob(pod, machine)
-		}
-	}
+	w.record(w.tracker.MachineStopped(machine, left))
 	return err
 }
 
-func isRunningJob(pod *corev1.Pod) bool {
-	of, _ := pods.WorkloadOf(pod)
-	return of.Kind == "Job" && pod.Status.Phase == corev1.PodRunning
-}
-
-func wasEvicted(pod *corev1.Pod) bool {
-	return slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
-		return c.Type == corev1.DisruptionTarget && c.Status == corev1.ConditionTrue
-	})
-}
-
-// recordJob adds the Job of a pod to the attempt on its node, if there is one.
-func (w *Gaps) recordJob(pod *corev1.Pod, l loss) {
-	if w.rotated[l.pool].IsZero() {
-		return
-	}
-	of, _ := pods.WorkloadOf(pod)
-	job := history.Job{Namespace: of.Namespace, Name: of.Name, Time: l.at.UTC().Truncate(time.Second)}
-	w.History.Add(history.Change{Entry: history.Entry{NodePool: l.pool, Node: l.node}, EndedJob: &job}, nil)
-}
-
-// servedWorkload returns the workload of a pod that is ready and is meant to keep running.
-func servedWorkload(pod *corev1.Pod) (pods.Workload, bool) {
-	of, isOwned := pods.WorkloadOf(pod)
-	return of, isOwned && pods.IsReady(pod) && pods.OccupiesNode(pod) && !pods.CanEnd(pod)
-}
-
-func (w *Gaps) noteLoss(pod *corev1.Pod, l loss) {
-	of, _ := pods.WorkloadOf(pod)
-	owner := metav1.GetControllerOf(pod)
-	l.uid = pod.UID
-	l.at, l.owner = l.at.UTC().Truncate(time.Second), pods.Workload{Kind: owner.Kind, Namespace: pod.Namespace, Name: owner.Name}
-	if _, isDown := w.down[of]; !isDown && !w.rotated[l.pool].IsZero() && l.at.After(w.lost[of].at) {
-		w.lost[of] = l
-	}
-}
-
-// findGaps looks whether the workloads that have lost a pod had another one.
+// findGaps reads the workloads that have lost a pod.
 func (w *Gaps) findGaps(ctx context.Context) error {
-	for of, l := range w.lost {
-		state, err := w.ReadWithPods(ctx, of)
-		if err == nil && state == nil && l.owner != of { // the ReplicaSet has lost its Deployment, or never had one
-			state, err = w.ReadWithPods(ctx, l.owner)
+	for _, l := range w.tracker.Unsettled() {
+		state, err := w.ReadWithPods(ctx, l.Of)
+		if err == nil && state == nil && l.Owner != l.Of { // the ReplicaSet has lost its Deployment, or never had one
+			state, err = w.ReadWithPods(ctx, l.Owner)
 		}
-		if !w.readsAgain(l, err) {
-			delete(w.lost, of)
+		if !w.readsAgain(l.Place, err) {
+			w.record(w.tracker.Settle(l, state))
 		}
 		if err != nil {
 			return err
-		}
-		if state == nil || state.Replicas == 0 { // its owner wants no pod
-			continue
-		}
-		if hadNoReadyPod(state, l.at) {
-			l.name = state.Workload
-			w.recordGap(of, l, gaps.ReadySince(state))
 		}
 	}
 	return nil
 }
 
-// hadNoReadyPod reports whether today's pods prove a gap at that time. The watch can be minutes late. A pod that was created after the first
-// one was back replaces a replica that may have served meanwhile.
-func hadNoReadyPod(state *workload.State, at time.Time) bool {
-	back := gaps.ReadySince(state)
-	replacesAnother := func(p workload.Pod) bool { return state.Replicas > 1 && !p.Created.Before(back) }
-	return back.IsZero() || back.After(at) && !slices.ContainsFunc(state.Pods, replacesAnother)
-}
-
-// recordGap adds a gap to the history. Its end is zero while it lasts.
-func (w *Gaps) recordGap(of pods.Workload, l loss, end time.Time) {
-	gap := history.Gap{Kind: l.name.Kind, Namespace: l.name.Namespace, Name: l.name.Name, Time: l.at}
-	if w.down[of] = l; !end.IsZero() {
-		gap.Duration = end.Sub(l.at).String()
-		delete(w.down, of)
+func (w *Gaps) record(found gaps.Found) {
+	for _, g := range found.Gaps {
+		gap := history.Gap{Kind: g.Name.Kind, Namespace: g.Name.Namespace, Name: g.Name.Name, Time: g.At}
+		if !g.End.IsZero() {
+			gap.Duration = g.End.Sub(g.At).String()
+		}
+		w.History.Add(history.Change{Entry: history.Entry{NodePool: g.Pool, Node: g.Node}, Seen: &gap}, nil)
 	}
-	w.History.Add(history.Change{Entry: history.Entry{NodePool: l.pool, Node: l.node}, Seen: &gap}, nil)
+	for _, ended := range found.Jobs {
+		job := history.Job{Namespace: ended.Job.Namespace, Name: ended.Job.Name, Time: ended.At.UTC().Truncate(time.Second)}
+		w.History.Add(history.Change{Entry: history.Entry{NodePool: ended.Pool, Node: ended.Node}, EndedJob: &job}, nil)
+	}
 }

@@ -67,7 +67,3 @@ func (n *recentNodes) get(name string) recentNode {
 	defer n.mu.Unlock()
 	return n.byName[name]
 }
-
-func (n recentNode) wasDeletedBy(at time.Time) bool {
-	return !n.deleted.IsZero() && !n.deleted.After(at)
-}
