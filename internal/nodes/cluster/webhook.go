@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	registrationv1 "k8s.io/api/admissionregistration/v1"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -75,12 +76,24 @@ func ProbeWebhook(ctx context.Context, c client.Client, namespace string) (strin
 	switch {
 	case isAnswered:
 		return "", nil
+	case isWebhookGone(ctx, c):
+		return whyWebhookIsGone, nil
 	case err == nil, apierrors.IsNotFound(err):
 		return fmt.Sprintf(broken, "a dry run has gone past it", WebhookPort), nil
 	case errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil:
 		return fmt.Sprintf(broken, "a dry run got no answer in time", WebhookPort), nil
 	}
 	return "", err
+}
+
+const whyWebhookIsGone = "the ValidatingWebhookConfiguration " + WebhookName + " is gone, so single replicas have gaps when others drain their nodes"
+
+// RestoreWebhook is the remedy for a webhook that IsGone.
+const RestoreWebhook = "Run helm upgrade, or a sync of Argo CD or Flux. That restores the webhook."
+
+func isWebhookGone(ctx context.Context, from client.Reader) bool {
+	found, err := GetObject(ctx, from, client.ObjectKey{Name: WebhookName}, &registrationv1.ValidatingWebhookConfiguration{})
+	return !found && err == nil
 }
 
 // WebhookPath is what a command knows about the path from the API server to the webhook.
@@ -90,6 +103,9 @@ type WebhookPath struct {
 
 	Reservation string // why real evictions may fare worse than the dry run; can be empty
 }
+
+// IsGone reports whether the path is broken because somebody has deleted the webhook.
+func (p WebhookPath) IsGone() bool { return p.WhyBroken == whyWebhookIsGone }
 
 // FindWebhookPath makes the dry run if the status of a policy shows a webhook. If the user may not, the controller's own dry run counts.
 func FindWebhookPath(ctx context.Context, from client.Reader, status v1alpha1.RotationPolicyStatus) WebhookPath {
@@ -106,7 +122,7 @@ func FindWebhookPath(ctx context.Context, from client.Reader, status v1alpha1.Ro
 		return path
 	}
 	why, err := ProbeWebhook(ctx, c, status.Controller.Namespace)
-	if err == nil {
+	if err == nil && (why == "" || !path.IsGone()) { // the user may lack the right to see that it is gone
 		path.WhyBroken = why
 	}
 	if path.WhyBroken == "" {

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"regexp"
 	"time"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 )
 
 // cause is a kind of reason for which a step fails.
@@ -49,6 +51,7 @@ var (
 	notRemoved       = &cause{"something is left", "Nodes that are left cost money. Repair the cause, and then run: tasuki try --cleanup", atOnce}
 	disturbed        = &cause{"something else has changed the scratch pool", "A spot interruption does this, and so does a program that deletes or scales down unknown objects. Try again.", 10 * time.Second}
 	webhookUnreached = &cause{"evictions do not reach the webhook", "Open the port for the API server: docs/nodes/gentle-drains.md#open-the-port says where.", 45 * time.Second}
+	webhookGone      = &cause{"the webhook is deleted", cluster.RestoreWebhook, atOnce}
 	tooSlow          = &cause{"a timeout", "If your nodes need longer, give a longer --timeout.", 0}
 	broken           = &cause{"the controller has not done what it should", "Please open an issue with the report.", atOnce}
 	interruption     = &cause{"an interruption", "Run it again when you want.", atOnce}

@@ -124,7 +124,12 @@ func (t *Trial) reachWebhook(ctx context.Context, policy v1alpha1.RotationPolicy
 		path = cluster.FindWebhookPath(ctx, t.client, policy.Status)
 		return path.WhyBroken == ""
 	}
-	err := t.await(ctx, isReached, func(context.Context) *failure { return &failure{webhookUnreached, path.WhyBroken} })
+	err := t.await(ctx, isReached, func(context.Context) *failure {
+		if path.IsGone() {
+			return &failure{webhookGone, path.WhyBroken}
+		}
+		return &failure{webhookUnreached, path.WhyBroken}
+	})
 	if err == nil && path.IsWanted {
 		story.Say(t.out, time.Now(), "passed: the dry run of an eviction has reached the webhook of gentleDrains")
 	}
