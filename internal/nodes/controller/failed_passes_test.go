@@ -73,3 +73,22 @@ func TestFailingReadsAreReportedUntilOneWorks(t *testing.T) {
 		t.Errorf("after the repair, the status says %q", r.whyPoolFails("web"))
 	}
 }
+
+func TestRefusedWriteIsForgottenWithItsCause(t *testing.T) {
+	for name, gone := range map[string]client.Object{"the due node": claim("a", 0, nil), "the policy": webPolicy(), "the NodePool": pool(nil)} {
+		w := &writeLog{fail: denyWrite("patch", "web")}
+		live := apiServer(w.hooks(), webPolicy(), pool(nil), claim("a", 300*time.Hour, nil), node("a", nil))
+		r := newReconciler(live, live, &eventLog{})
+		if _, err := reconcileFor(t, r, 1); !strings.Contains(r.whyPoolFails("web"), "locked") {
+			t.Fatalf("after the error %v, the status says %q", err, r.whyPoolFails("web"))
+		}
+		w.fail = nil
+		if err := live.Delete(t.Context(), gone); err != nil {
+			t.Fatal(err)
+		}
+		reconcileOnce(t, r)
+		if why := r.whyPoolFails("web"); why != "" {
+			t.Errorf("%s is gone, and the status still says %q", name, why)
+		}
+	}
+}

@@ -125,6 +125,7 @@ func (s *sim) lead(missing int, of string) {
 			return s.api.now
 		},
 	})
+	i.r.Rights = i.currentRights
 	if s.furnished {
 		i.r.NodesAtOnce = 2
 	}

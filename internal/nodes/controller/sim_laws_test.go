@@ -812,8 +812,10 @@ func (l *simLaws) passEnded(p *simPass) {
 	for _, code := range p.of.r.announcer.LastReasons(p.pool) {
 		s.saw("reason " + code)
 	}
-	l.sameReason(p.of, p.pool)
-	l.endsOfWaits(p.of, p.pool)
+	if s.rightLostAt == 0 { // the commands hear of that through the lease, which is not simulated
+		l.sameReason(p.of, p.pool)
+		l.endsOfWaits(p.of, p.pool)
+	}
 	if !p.isAtRest() {
 		return
 	}
@@ -882,7 +884,7 @@ func (l *simLaws) strays(pool string) {
 // startable finds a pool that could start a rotation at this instant and does not know it.
 func (l *simLaws) startable(pool string, at time.Time) {
 	o, ok := l.sim.api.get(simPools, pool).(*karpv1.NodePool)
-	if !ok || len(poolPerRotation(o)) > 0 {
+	if !ok || len(poolPerRotation(o)) > 0 || l.sim.rightLostAt > 0 {
 		return
 	}
 	v := simView{pool: o, claims: l.sim.claims(pool), node: l.sim.node, pods: l.sim.pods, elsewhere: l.sim.anchored(pool)}

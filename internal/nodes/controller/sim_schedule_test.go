@@ -26,6 +26,7 @@ import (
 //	lease take 3                       another incarnation leads; its lists miss the last three writes
 //	lease take 1 NodePool              ... of this kind only
 //	api down
+//	right gone                         the controller lacks a promised right, until "right back"
 //	quota tight                        from now on, the cluster takes only one placeholder for each rotation
 //	clock +30s
 //	karpenter register blue-7
@@ -260,6 +261,9 @@ func (s *sim) try(m move) bool {
 		return true
 	case "end":
 		s.laws.end(s.mustGo)
+		return true
+	case "right":
+		s.changeRight(verb == "gone")
 		return true
 	case "quota":
 		s.tightQuota = true

@@ -158,6 +158,7 @@ type sim struct {
 	tightQuota         bool                      // the cluster takes only one placeholder for each rotation
 	weather            bool                      // faults and people; fair when false
 	outage             bool                      // the API server answers nobody
+	rightLostAt        int                       // the resourceVersion since which the controller lacks a promised right; 0 if it has all
 	fair               time.Time                 // since when nothing is in the way
 	mustGo             []string                  // claims that have to be rotated before the end
 	seen               map[string]int
@@ -193,7 +194,10 @@ func newSim(world uint64, seen map[string]int) *sim {
 	start := now.Truncate(24 * time.Hour).Add(time.Duration(r.IntN(24*60)) * time.Minute)
 	s.api = &simServer{now: start}
 	s.laws = newLaws(s)
-	s.api.observe = s.laws.observe
+	s.api.observe = func(w simWrite) {
+		s.laws.nothingBeginsWithoutRights(w)
+		s.laws.observe(w)
+	}
 	for _, x := range simSpecs {
 		x.pods += (simMaxUnavailable - 1) * x.pods / x.nodes
 		x.nodes += simMaxUnavailable - 1
