@@ -28,6 +28,8 @@ cluster                storage.k8s.io       csinodes                 get
 cluster                resource.k8s.io      resourceslices           list
 cluster                *                    */scale                  get
 cluster                authorization.k8s.io subjectaccessreviews     create
+cluster                admissionregistration.k8s.io validatingadmissionpolicies:tasuki-restarts-only:tasuki-dry-runs-only:tasuki-certificates-only get
+cluster                admissionregistration.k8s.io validatingadmissionpolicybindings:tasuki-restarts-only:tasuki-dry-runs-only:tasuki-certificates-only get
 cluster                apps                 daemonsets               get
 cluster                events.k8s.io        events                   create patch
 cluster                noderotation.io      rotationpolicies         get list watch

@@ -276,5 +276,20 @@ tests:
     - exp_labels: {severity: warning}
       exp_annotations:
         summary: Evictions do not reach the webhook of tasuki
-        description: Single replicas have gaps when other programs drain their nodes. The API server has to reach port 9443 of the pods of tasuki-controller.
+        description: Single replicas have gaps when other programs drain their nodes. If the webhook was deleted, helm upgrade restores it. Otherwise the API server has to reach port 9443 of the pods of tasuki-controller.
         runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/gentle-drains.md#open-the-port
+
+- name: a right without its admission policy
+  interval: 1m
+  input_series:
+  - {series: 'noderotation_right_without_policy{policy="tasuki-dry-runs-only"}', values: '1x2 0x10 1x20'} # an upgrade succeeds, and a later one fails
+  alert_rule_test:
+  - {eval_time: 6m, alertname: TasukiRightWithoutPolicy}
+  - eval_time: 25m
+    alertname: TasukiRightWithoutPolicy
+    exp_alerts:
+    - exp_labels: {severity: warning, policy: tasuki-dry-runs-only}
+      exp_annotations:
+        summary: tasuki-controller has a right without the admission policy tasuki-dry-runs-only
+        description: A stolen token of the controller could read every Secret. Run helm upgrade again until it succeeds, or uninstall tasuki.
+        runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/runbook.md#rightwithoutpolicy

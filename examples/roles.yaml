@@ -44,6 +44,10 @@ rules:
 - apiGroups: [admissionregistration.k8s.io] # to say whether another webhook rewrites evictions, with gentleDrains
   resources: [mutatingwebhookconfigurations, mutatingadmissionpolicies]
   verbs: [list]
+- apiGroups: [admissionregistration.k8s.io] # to say whether the webhook of gentleDrains is deleted
+  resources: [validatingwebhookconfigurations]
+  resourceNames: [tasuki-gentle-drains]
+  verbs: [get]
 - apiGroups: [""] # past rotations and expiries
   resources: [configmaps]
   resourceNames: [tasuki-history]
@@ -52,7 +56,7 @@ rules:
   resources: [leases]
   resourceNames: [tasuki-controller]
   verbs: [get]
-# To say whether the controller has a right without its admission policy.
+# To say whether the controller has a right without its admission policy, or lacks one that movePods needs.
 - apiGroups: [admissionregistration.k8s.io]
   resources: [validatingadmissionpolicies, validatingadmissionpolicybindings]
   resourceNames: [tasuki-restarts-only, tasuki-dry-runs-only, tasuki-certificates-only]

@@ -80,4 +80,8 @@ func everythingIsStopped(p *pool) {
 	time.Sleep(5 * time.Second) // the API server has a cache
 	p.cordon(p.podOf("web").Spec.NodeName, true)
 	kit.Must(p.t, p.evict(p.podOf("web"), metav1.DeleteOptions{}))
+	said := u.Run("bin/tasuki status " + p.name)
+	if !strings.Contains(said, "is gone") || !strings.Contains(said, "helm upgrade") || strings.Contains(said, "9443") {
+		p.t.Errorf("status does not say how to restore the webhook:\n%s", said)
+	}
 }

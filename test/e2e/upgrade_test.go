@@ -104,7 +104,7 @@ func (i installer) follow(section, words string) {
 	}
 }
 
-func (i installer) installRelease(commit string) {
+func (i installer) installRelease(commit string, flags ...string) {
 	if err := exec.Command("git", "cat-file", "-e", commit).Run(); err != nil {
 		i.Skipf("this checkout lacks commit %s: run git fetch --unshallow", commit)
 	}
@@ -112,7 +112,7 @@ func (i installer) installRelease(commit string) {
 	if out, err := exec.Command("sh", "-ec", `git -C ../.. archive "$1" charts/tasuki | tar -x -C "$2"`, "sh", commit, dir).CombinedOutput(); err != nil {
 		i.Fatalf("%v\n%s", err, out)
 	}
-	i.run("helm install tasuki %s/charts/tasuki -n %s --create-namespace", dir, lab.ControllerNamespace)
+	i.run("helm install tasuki %s/charts/tasuki -n %s --create-namespace %s", dir, lab.ControllerNamespace, strings.Join(flags, " "))
 	i.run("kubectl wait --for condition=Established crd/rotationpolicies.noderotation.io")
 	i.run("kubectl apply -f %s", i.file(`---
 {apiVersion: noderotation.io/v1alpha1, kind: RotationPolicy, metadata: {name: api}, spec: {

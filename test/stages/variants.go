@@ -18,7 +18,7 @@ var variantsIn = map[string]variants{
 		"TestRotationsWithRandomKills":                {"TestReadmeControllerIsKilledAtRandom"},
 		"TestReadmeLeaderIsKilled":                    {"TestLeaderChangesDuringARotation/killed"},
 		"TestLeaderChangesDuringARotation/paused":     {"TestLeaderChangesDuringARotation/stopped"},
-		"TestIncompleteInstallationIsNamed":           {"TestNoRightWithoutItsPolicy"},
+		"TestIncompleteInstallationIsNamed":           {"TestNoRightWithoutItsPolicy", "TestFailedUpgradeKeepsTheRights"},
 		"TestAPIServerFailsOften":                     {"TestAPIServerIsDownForAMinute", "TestCachesAreLate"},
 		"TestManualUpgradesEachRelease/863c0d51":      under("TestManualUpgradesEachRelease", "264b255", "b699267", "6a356932", "f2e8790d", "d492a874"), // the oldest stays, too
 
@@ -47,7 +47,7 @@ var variantsIn = map[string]variants{
 		},
 	},
 	"test/cases": {
-		"TestCases/successors-are-refused":          {"TestFullNodeBesideAWebhook"},
+		"TestCases/successors-are-refused":          {"TestFullNodeBesideAWebhook", "TestRightsComeAndGo"},
 		"TestGentleDrains/deleted-nodeclaim":        {"TestGentleDisruptions", "TestGentleDrainInTime", "TestGentleDrains/mark-is-forbidden", "TestGentleDrains/beside-a-rotation"},
 		"TestGentleDrains/kubectl-drain":            {"TestBrokenWebhook", "TestSuccessorNeverStarts", "TestGentleDrains/quota-for-one-more", "TestGentleDrains/abandoned-drain"},
 		"TestCases/last-window-tries-a-pod":         under("TestCases", "webhook-counts-replicas", "budgets-take-turns", "statefulset-is-updated", "half-empty-node-is-due"),

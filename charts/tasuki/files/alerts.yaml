@@ -155,8 +155,17 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: "Evictions do not reach the webhook of tasuki"
-      description: "Single replicas have gaps when other programs drain their nodes. The API server has to reach port 9443 of the pods of tasuki-controller."
+      description: "Single replicas have gaps when other programs drain their nodes. If the webhook was deleted, helm upgrade restores it. Otherwise the API server has to reach port 9443 of the pods of tasuki-controller."
       runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/gentle-drains.md#open-the-port
+
+  - alert: TasukiRightWithoutPolicy
+    expr: max by (policy) (noderotation_right_without_policy) == 1
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: "tasuki-controller has a right without the admission policy {{ $labels.policy }}"
+      description: "A stolen token of the controller could read every Secret. Run helm upgrade again until it succeeds, or uninstall tasuki."
+      runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/runbook.md#rightwithoutpolicy
 
   # Without a controller nothing of the above can fire.
   - alert: TasukiAbsent

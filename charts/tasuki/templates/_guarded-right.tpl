@@ -1,7 +1,7 @@
 {{- /*
 A right of the controller that is safe only with its admission policy. The template with the same name has the spec of that policy.
 Helm applies roles first and policies last, so a failed upgrade would leave the right alone. But it keeps the order inside a List.
-Argo CD goes by the wave instead.
+Argo CD goes by the wave instead. SECURITY.md says for which installers the order holds.
 */}}
 {{- define "tasuki.guardedRight" -}}
 apiVersion: rbac.authorization.k8s.io/v1

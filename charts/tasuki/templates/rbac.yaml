@@ -72,6 +72,11 @@ rules:
 - apiGroups: [authorization.k8s.io]
   resources: [subjectaccessreviews]
   verbs: [create]
+# Whether a failed upgrade has left the controller a right without its admission policy.
+- apiGroups: [admissionregistration.k8s.io]
+  resources: [validatingadmissionpolicies, validatingadmissionpolicybindings]
+  resourceNames: [tasuki-restarts-only, tasuki-dry-runs-only, tasuki-certificates-only]
+  verbs: [get]
 # Events about cluster-scoped objects, which live in the default namespace.
 - apiGroups: [events.k8s.io]
   resources: [events]

@@ -7,19 +7,16 @@ import (
 	"strings"
 
 	registrationv1 "k8s.io/api/admissionregistration/v1"
-	authorizationv1 "k8s.io/api/authorization/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// guardedRights are the rights of the controller that are safe only with the admission policy of that name.
-var guardedRights = []struct {
-	policy string
-	right  authorizationv1.ResourceAttributes
-}{
-	{"tasuki-restarts-only", authorizationv1.ResourceAttributes{Verb: "patch", Resource: "pods"}},
-	{"tasuki-dry-runs-only", authorizationv1.ResourceAttributes{Verb: "create", Resource: "pods"}},
-	{"tasuki-certificates-only", authorizationv1.ResourceAttributes{Verb: "patch", Group: registrationv1.GroupName, Resource: "validatingwebhookconfigurations", Name: WebhookName}},
-}
+const dryRunsOnly = "tasuki-dry-runs-only"
+
+// GuardedRights are the rights of the controller that are safe only with the admission policy of that name.
+var GuardedRights = []struct {
+	Policy string
+	Right  Right
+}{{"tasuki-restarts-only", PatchPods}, {dryRunsOnly, CreatePods}, {"tasuki-certificates-only", writeCertificate}}
 
 // WhyRightsAreUnguarded names the rights that the controller of a namespace has without their policies. It returns "" if there is none, or
 // if the user may not find out.
@@ -29,22 +26,19 @@ func WhyRightsAreUnguarded(ctx context.Context, from client.Reader, namespace st
 		return ""
 	}
 	var parts []string
-	for _, g := range guardedRights {
-		if !lacksPolicy(ctx, c, g.policy) {
+	for _, g := range GuardedRights {
+		if !LacksPolicy(ctx, c, g.Policy) {
 			continue
 		}
-		review := authorizationv1.SubjectAccessReview{Spec: authorizationv1.SubjectAccessReviewSpec{
-			User: "system:serviceaccount:" + namespace + ":" + AccountName, ResourceAttributes: &g.right,
-		}}
-		if c.Create(ctx, &review) == nil && review.Status.Allowed {
-			parts = append(parts, fmt.Sprintf("the account %s may %s %s without a limit, because the ValidatingAdmissionPolicy %s is not in force", AccountName, g.right.Verb, g.right.Resource, g.policy))
+		if isAllowed, _ := controllerMay(ctx, c, namespace, g.Right); isAllowed {
+			parts = append(parts, fmt.Sprintf("the account %s may %s %s without a limit, because the ValidatingAdmissionPolicy %s is not in force", AccountName, g.Right.Verb, g.Right.Resource, g.Policy))
 		}
 	}
 	return strings.Join(parts, "; ")
 }
 
-// lacksPolicy reports whether a policy or its binding is known to be missing, or denies nothing.
-func lacksPolicy(ctx context.Context, from client.Reader, name string) bool {
+// LacksPolicy reports whether a policy or its binding is known to be missing, or denies nothing.
+func LacksPolicy(ctx context.Context, from client.Reader, name string) bool {
 	var binding registrationv1.ValidatingAdmissionPolicyBinding
 	for _, o := range []client.Object{&binding, &registrationv1.ValidatingAdmissionPolicy{}} {
 		found, err := GetObject(ctx, from, client.ObjectKey{Name: name}, o)

@@ -28,7 +28,6 @@ var (
 
 var (
 	writeStatus      = Right{Group: v1alpha1.GroupVersion.Group, Resource: "rotationpolicies", Subresource: "status", Verb: "update"}
-	deleteNodeClaims = Right{Group: karpapis.Group, Resource: "nodeclaims", Verb: "delete"}
 	writeCertificate = Right{Group: registrationv1.GroupName, Resource: "validatingwebhookconfigurations", Name: WebhookName, Verb: "patch"}
 )
 
@@ -63,7 +62,7 @@ func (i Installation) Basic() []Right {
 		{Resource: "pods", Verb: "list"},
 		{Group: karpapis.Group, Resource: "nodepools", Verb: "patch"},
 		{Group: karpapis.Group, Resource: "nodeclaims", Verb: "patch"},
-		deleteNodeClaims,
+		{Group: karpapis.Group, Resource: "nodeclaims", Verb: "delete"},
 		{Resource: "nodes", Verb: "patch"},
 		CreatePods.In(i.Namespace),
 		{Resource: "pods", Verb: "delete", Namespace: i.Namespace},

@@ -95,12 +95,12 @@ func (r *replica) useManager(ctx context.Context, mgr ctrl.Manager) error {
 		return err
 	}
 	r.Client, r.Cache = mgr.GetClient(), mgr.GetClient()
-	r.followRights(forDryRuns)
 
 	events := announce.EventWriter{Client: mgr.GetClient(), Replica: r.host}
 	r.announcer = announce.New(events, announce.NewMetrics(ctrlmetrics.Registry))
 	r.announcer.History = announce.NewHistoryWriter(r.direct, r.Namespace)
 	r.announcer.History.ReadWorkload = r.ReadWithPods
+	r.followRights(forDryRuns)
 
 	replicas, _ := cluster.ChartPods(ctx, r.direct) // after an error the commands do not go by the pods
 	r.settings = &v1alpha1.ControllerSettings{Namespace: r.Namespace, LeaderElect: r.options.LeaderElect}
@@ -119,6 +119,7 @@ func (r *replica) followRights(forDryRuns client.Client) {
 	r.DryRuns = &cluster.DryRuns{Client: r.rights.Observing(forDryRuns)}
 	r.Rights = r.rights.Current
 	r.MayEvict = func() bool { return r.Rights().MayEvict }
+	r.rights.ShowUnguarded = r.announcer.Metrics.SetUnguarded
 	r.rights.Changed = func() {
 		r.DryRuns.Forget()
 		r.failures.Clear() // else the errors from before a repair would be published after it

@@ -458,7 +458,7 @@ var (
 	})
 	RightWithoutPolicy = define(Row{
 		Code: "RightWithoutPolicy", Scope: Warning, NeedsPerson: true,
-		Meaning: "Only in the commands: the controller has a right that is safe only with an admission policy of the chart, and that policy is not in force. A failed installation can leave that.",
+		Meaning: "In the commands and as an alert: the controller has a right that is safe only with an admission policy of the chart, and that policy is not in force. A failed installation can leave that.",
 		Remedy:  "Run `helm upgrade` again until it succeeds, or uninstall tasuki.",
 	})
 	SuccessorIsLarger = define(Row{

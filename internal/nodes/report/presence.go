@@ -42,6 +42,12 @@ func (o Objects) findController(ctx context.Context, from client.Reader, pools [
 	found := o.findSignsOfLife(ctx, from, namespace, now)
 	found.unguarded = cluster.WhyRightsAreUnguarded(ctx, from, o.namespaceOr(namespace))
 	found.webhook = cluster.FindWebhookPath(ctx, from, o.published())
+	if found.fault == "" && (o.MayMovePods() || slices.ContainsFunc(o.Pods, cluster.MovesPods)) {
+		found.fault = cluster.MissingForMoves(ctx, from, o.namespaceOr(namespace)).Why()
+	}
+	if found.fault != "" && found.webhook.IsWanted && found.webhook.WhyBroken == "" {
+		found.webhook.Reservation = "the controller may be unable to move pods: " + found.fault
+	}
 	for _, p := range pools {
 		if p.Governance.Policy != nil {
 			p.LastWriteError = cmp.Or(p.LastWriteError, found.fault)
@@ -103,7 +109,11 @@ func controllerProblems(s *rotation.Snapshot, c presence, now time.Time) (all []
 		all = append(all, explain.NewProblem(s.NodePool.Name, explain.Hindered, rotation.Reason{Code: reason.RightWithoutPolicy, Message: c.unguarded}))
 	}
 	if c.webhook.WhyBroken != "" && p != nil {
-		all = append(all, explain.NewProblem(s.NodePool.Name, explain.Hindered, rotation.Reason{Code: reason.WebhookNotReached, Message: c.webhook.WhyBroken}))
+		problem := explain.NewProblem(s.NodePool.Name, explain.Hindered, rotation.Reason{Code: reason.WebhookNotReached, Message: c.webhook.WhyBroken})
+		if c.webhook.IsGone() {
+			problem.Remedy = cluster.RestoreWebhook
+		}
+		all = append(all, problem)
 	}
 	return all
 }

@@ -22,6 +22,7 @@ type Metrics struct {
 	Gauges    map[string]*prometheus.GaugeVec
 	Conflict  *prometheus.GaugeVec
 	Stuck     *prometheus.GaugeVec // one series for each node that is stuck
+	Unguarded *prometheus.GaugeVec // one series for each admission policy
 }
 
 var gaugeHelp = map[string]string{
@@ -61,12 +62,13 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 			Namespace: ns, Name: "duration_seconds", Help: "Duration of the phases of a rotation.",
 			Buckets: []float64{1, 5, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 14400, 28800, 86400},
 		}, []string{"nodepool", "phase"}),
-		Fallback: counter("forceful_fallback_total", "Rotations started without a surge.", "nodepool"),
-		Missed:   counter("window_missed_total", "Maintenance windows that closed on a NodeClaim that should have been rotated, without a rotation.", "nodepool"),
-		Expired:  counter("nodes_expired_total", "Nodes that Karpenter expired before tasuki had replaced them.", "nodepool"),
-		Conflict: gauge("policy_conflict", "1 while RotationPolicies of equal specificity select the pool.", "nodepool"),
-		Stuck:    gauge("deletion_stuck", "1 for each NodeClaim that is stuck in deletion, whoever deleted it. The label blocker names the first pod or PodDisruptionBudget that holds it.", "nodepool", "nodeclaim", "blocker"),
-		Gauges:   map[string]*prometheus.GaugeVec{},
+		Fallback:  counter("forceful_fallback_total", "Rotations started without a surge.", "nodepool"),
+		Missed:    counter("window_missed_total", "Maintenance windows that closed on a NodeClaim that should have been rotated, without a rotation.", "nodepool"),
+		Expired:   counter("nodes_expired_total", "Nodes that Karpenter expired before tasuki had replaced them.", "nodepool"),
+		Conflict:  gauge("policy_conflict", "1 while RotationPolicies of equal specificity select the pool.", "nodepool"),
+		Stuck:     gauge("deletion_stuck", "1 for each NodeClaim that is stuck in deletion, whoever deleted it. The label blocker names the first pod or PodDisruptionBudget that holds it.", "nodepool", "nodeclaim", "blocker"),
+		Unguarded: gauge("right_without_policy", "1 while the controller has a right that is safe only with this admission policy, and the policy is not in force. Every replica checks it.", "policy"),
+		Gauges:    map[string]*prometheus.GaugeVec{},
 	}
 	for name, help := range gaugeHelp {
 		m.Gauges[name] = gauge(name, help, "nodepool")
@@ -139,6 +141,11 @@ func (m *Metrics) SetWaitGauges(pool string, g rotation.Gauges) {
 	} {
 		m.Gauges[name].WithLabelValues(pool).Set(v)
 	}
+}
+
+// SetUnguarded shows whether the controller has a right without this admission policy.
+func (m *Metrics) SetUnguarded(policy string, is bool) {
+	m.Unguarded.WithLabelValues(policy).Set(zeroOrOne(is))
 }
 
 // dropPool removes the gauges of a pool.

@@ -33,9 +33,10 @@ const (
 
 // Owner compares the rights that the installation has promised with those that it has. Every replica runs it.
 type Owner struct {
-	Client       client.Client // asks the API server
-	Installation cluster.Installation
-	Changed      func() // is called when Current has a new answer; may be nil
+	Client        client.Client // asks the API server
+	Installation  cluster.Installation
+	Changed       func() // is called when Current has a new answer; may be nil
+	ShowUnguarded func(policy string, isUnguarded bool)
 
 	asking  sync.Mutex // keeps an older answer from replacing a newer one
 	granted map[cluster.Right]bool
@@ -69,6 +70,7 @@ func (o *Owner) NeedLeaderElection() bool { return false }
 
 // Start asks until ctx ends. If the API server gives no answer, the last one stands.
 func (o *Owner) Start(ctx context.Context) error {
+	go wait.UntilWithContext(ctx, o.checkGuards, guardInterval)
 	asked := time.Now()
 	wait.UntilWithContext(ctx, func(ctx context.Context) {
 		if time.Since(asked) < interval && len(o.Current().Missing) == 0 {
