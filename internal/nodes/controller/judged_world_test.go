@@ -53,6 +53,8 @@ type judged struct {
 	podNumber int
 	podStart  time.Duration
 
+	week *week // nil in the clusters that judge the forecast
+
 	meanwhile func(until time.Time) // is called while nothing happens, and may let time pass
 }
 
@@ -73,6 +75,8 @@ type judgedWorkload struct {
 	isHandedOver bool
 	isDeleted    bool
 	revision     int
+
+	weekTraits
 }
 
 // judgedBroken is the label of a replica that is never ready. Its successor has it, too.
@@ -126,6 +130,7 @@ func (j *judged) createPod(w *judgedWorkload, node string, broken bool) *corev1.
 	if broken {
 		p.Labels[judgedBroken] = "true"
 	}
+	w.weekTraits.addTo(p)
 	_ = j.api.create("workload", simPods, p)
 	return p
 }
@@ -196,6 +201,10 @@ func (j *judged) mayEvict(p *corev1.Pod) bool {
 
 // move ends a pod. Its successor starts on the node that has taken over, when that is up.
 func (j *judged) move(p *corev1.Pod) {
+	if j.week != nil {
+		j.week.drainPod(p)
+		return
+	}
 	j.endPod(p)
 	w := j.workloadOf(p)
 	if !w.jobEnds.IsZero() || hasLeftItsSet(p) {
@@ -268,7 +277,7 @@ func (j *judged) drain(c *karpv1.NodeClaim) {
 			next = began.Add(grace.Duration)
 		}
 		for _, p := range j.podsWhere(func(p *corev1.Pod) bool { return p.Spec.NodeName == c.Name }) {
-			if w := j.workloadOf(p); grace != nil && !j.api.now.Before(began.Add(grace.Duration)) || !w.protected && j.mayEvict(p) {
+			if w := j.workloadOf(p); grace != nil && !j.api.now.Before(began.Add(grace.Duration)) || !w.protected && !j.week.delaysEviction(p) && j.mayEvict(p) {
 				j.move(p)
 			} else {
 				left, waits = left+1, waits || !w.protected && j.api.now.Sub(began) < time.Hour
@@ -280,6 +289,8 @@ func (j *judged) drain(c *karpv1.NodeClaim) {
 			j.after(max(0, end.Sub(j.api.now)), func() { j.end(c.Name) })
 		case waits:
 			j.after(21*time.Second, step)
+		case j.week != nil: // a repair can open a budget at any time
+			j.week.afterNextStart(next, step)
 		case !next.IsZero():
 			j.after(next.Sub(j.api.now), step)
 		}
@@ -324,6 +335,9 @@ func (j *judged) heard(w simWrite) {
 
 // replaceIfNeeded launches a node for the pods of one that goes without a surge.
 func (j *judged) replaceIfNeeded(c *karpv1.NodeClaim) {
+	if j.week != nil { // it launches nodes for Pending pods
+		return
+	}
 	if heir := j.api.get(simClaims, j.heirs[c.Name]); heir == nil || heir.GetDeletionTimestamp() != nil {
 		j.launchAfter(c, func(string) {})
 	}

@@ -1,0 +1,121 @@
+package controller
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	coordinationv1 "k8s.io/api/coordination/v1"
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+)
+
+// weekClient adds StatefulSets, admission and Karpenter's Events to the client of a judged cluster.
+type weekClient struct {
+	judgedClient
+	w *week
+}
+
+func (w *week) weekClient() weekClient { return weekClient{w.client(), w} }
+
+const weekRefusal = `admission webhook "rules.example.com" denied the request`
+
+func (c weekClient) Create(ctx context.Context, o client.Object, opts ...client.CreateOption) error {
+	if p, isPod := o.(*corev1.Pod); isPod && p.Labels["app"] != "" {
+		if app := c.w.workloadOf(p); app.isRefused || app.isDryRunRefused {
+			return apierrors.NewBadRequest(weekRefusal)
+		}
+	}
+	return c.judgedClient.Create(ctx, o, opts...)
+}
+
+func (c weekClient) SubResource(name string) client.SubResourceClient {
+	return evictions{evict: func(ctx context.Context, pod string, e *policyv1.Eviction) error {
+		p := c.api.get(simPods, pod)
+		if p == nil {
+			return apierrors.NewNotFound(corev1.Resource("pods"), pod)
+		}
+		return c.judgedClient.SubResource(name).Create(ctx, p, e)
+	}}
+}
+
+func (c weekClient) Get(ctx context.Context, key client.ObjectKey, into client.Object, opts ...client.GetOption) error {
+	switch o := into.(type) {
+	case *appsv1.StatefulSet, *appsv1.ReplicaSet, *appsv1.Deployment:
+		return c.readOwner(key, into)
+	case *coordinationv1.Lease:
+		if key.Name != cluster.LeaseName {
+			return c.fleetClient.Get(ctx, key, into)
+		}
+		if c.w.faults[deadController] {
+			o.Spec.RenewTime = &metav1.MicroTime{Time: c.api.now.Add(-time.Hour)}
+			return nil
+		}
+	}
+	return c.judgedClient.Get(ctx, key, into, opts...)
+}
+
+func (c weekClient) readOwner(key client.ObjectKey, into client.Object) error {
+	name, _, _ := strings.Cut(key.Name, "-")
+	sample := pod(name, "", "100m")
+	sample.Labels = map[string]string{"app": name}
+	app, template := c.w.workloadOf(sample), corev1.PodTemplateSpec{ObjectMeta: sample.ObjectMeta, Spec: sample.Spec}
+	existing := c.w.podsWhere(func(p *corev1.Pod) bool { return p.Labels["app"] == name && !hasLeftItsSet(p) })
+	failsToCreate := app.isRefused && len(existing) < app.replicas
+	err := c.w.getOwner(key, into)
+	switch o := into.(type) {
+	case *appsv1.StatefulSet:
+		o.ObjectMeta = sample.ObjectMeta
+		o.Spec = appsv1.StatefulSetSpec{Replicas: new(int32(app.replicas)), Selector: &metav1.LabelSelector{MatchLabels: sample.Labels}, Template: template}
+		o.Status.ReadyReplicas = int32(c.w.readyOf(app))
+	case *appsv1.ReplicaSet:
+		o.Spec.Template = template
+		if failsToCreate {
+			o.Status.Conditions = []appsv1.ReplicaSetCondition{{Type: appsv1.ReplicaSetReplicaFailure, Message: weekRefusal}}
+		}
+	case *appsv1.Deployment:
+		if failsToCreate {
+			o.Status.Conditions = []appsv1.DeploymentCondition{{Type: appsv1.DeploymentReplicaFailure, Message: weekRefusal}}
+		}
+	}
+	return err
+}
+
+func (c weekClient) List(ctx context.Context, into client.ObjectList, opts ...client.ListOption) error {
+	err := c.judgedClient.List(ctx, into, opts...)
+	asked := (&client.ListOptions{}).ApplyOptions(opts)
+	switch all := into.(type) {
+	case *corev1.EventList:
+		all.Items = c.w.refusalsOfKarpenter()
+	case *corev1.PodList:
+		if asked.LabelSelector != nil && asked.LabelSelector.String() == pods.LabelPlaceholder+"=true" { // stands for the watch of labelled pods
+			list(c.api.objects[simPods], all, []client.ListOption{client.HasLabels{pods.LabelMoveInWindow}})
+		}
+	}
+	return err
+}
+
+func (w *week) refusalsOfKarpenter() (events []corev1.Event) {
+	message := `Failed to schedule pod, all available instance types exceed limits for nodepool (NodePool=shop)`
+	if w.faults[refusedLaunches] {
+		message = "Failed to schedule pod, no instance type has the required offering"
+	}
+	booting := w.claimsWhere(func(c *karpv1.NodeClaim) bool { return isStaying(c) && c.Status.NodeName == "" })
+	if w.mayLaunch() || len(booting) > 0 {
+		return nil
+	}
+	for _, p := range w.allOn("") {
+		events = append(events, corev1.Event{
+			InvolvedObject: corev1.ObjectReference{UID: p.UID}, Source: corev1.EventSource{Component: "karpenter"}, Reason: "FailedScheduling", Message: message, LastTimestamp: p.CreationTimestamp,
+		})
+	}
+	return events
+}

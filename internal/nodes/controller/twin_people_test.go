@@ -1,0 +1,247 @@
+package controller
+
+import (
+	"regexp"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/labels"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
+
+	"github.com/tasuki-io/tasuki/api/v1alpha1"
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/loop"
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
+	"github.com/tasuki-io/tasuki/internal/nodes/report"
+	"github.com/tasuki-io/tasuki/internal/nodes/request"
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+)
+
+// This file plays the faults of a history, and what people do.
+
+func (w *week) scheduleHistory() {
+	h := w.history
+	for _, f := range h.faults {
+		w.at(f.at, func() { w.setFault(f, true) })
+		w.at(f.at.Add(f.lasts), func() { w.setFault(f, false) })
+	}
+	for _, a := range h.acts {
+		w.at(a.at, func() { w.act(a) })
+	}
+	for night := h.start.Add(10 * time.Hour); night.Before(h.start.Add(weekLength)); night = night.AddDate(0, 0, 1) {
+		w.at(night, func() {}) // a scheduled budget opens
+	}
+}
+
+func (w *week) setFault(f timed[weekFault], isOn bool) {
+	w.logf("%s: %t", f.what, isOn)
+	w.faults[f.what] = true
+	if !isOn {
+		delete(w.faults, f.what)
+		delete(w.shownAt, f.what)
+	}
+	switch app := w.workloads[f.target%len(w.workloads)]; f.what {
+	case badImage:
+		w.noteDrift()
+	case nodesNeverJoin: // the repair includes the machines that hang
+		for _, name := range w.deadClaims {
+			w.end(name)
+		}
+	case limitAtUsage, limitBelowNode:
+		w.setLimits()
+	case refusedWorkload:
+		app.isRefused = isOn
+	case refusedDryRun:
+		app.isDryRunRefused = isOn
+	case deadController:
+		w.process = nil
+	}
+	w.editPool("person", func(*karpv1.NodePool) {}) // stands for the next idle pass
+	w.after(2*loop.IdleInterval, func() { w.editPool("person", func(*karpv1.NodePool) {}) })
+	if len(w.faults) == 0 {
+		w.noteRepair()
+		w.after(readingTime, w.followStatus)
+	}
+}
+
+func (w *week) setLimits() {
+	var limits corev1.ResourceList
+	switch {
+	case w.faults[limitBelowNode]:
+		limits = sizeOfNodes(0)
+		w.show(limitBelowNode)
+	case w.faults[limitAtUsage]:
+		limits = sizeOfNodes(len(w.claimsWhere(isStaying)))
+	}
+	w.editPool("person", func(p *karpv1.NodePool) { p.Spec.Limits = karpv1.Limits(limits) })
+}
+
+func (w *week) act(a timed[weekAct]) {
+	w.logf("%s (%s)", a.what, a.lasts)
+	switch app := w.workloads[a.target%len(w.workloads)]; a.what {
+	case actNewImage:
+		w.goodImages++
+		w.noteDrift()
+	case actRestart:
+		w.restart(w.workloads[0])
+	case actRelease:
+		if app.isStateful {
+			w.restart(app)
+		}
+		app.revision++
+	case actScale:
+		if !app.isStateful {
+			app.replicas = 2 + a.target%3
+		}
+	case actReclaimSpot:
+		w.reclaim(w.chooseNode(a.target))
+	default:
+		if len(w.api.objects[simPolicies]) > 0 {
+			w.actOnTasuki(a)
+		}
+	}
+}
+
+func (w *week) chooseNode(target int) string {
+	nodes := w.api.objects[simNodes]
+	if len(nodes) == 0 {
+		return ""
+	}
+	return nodes[target%len(nodes)].GetName()
+}
+
+// restart leaves the node without the pod for longer than Karpenter needs.
+func (w *week) restart(app *judgedWorkload) {
+	app.restartsAt = w.api.now.Add(2 * validationTime)
+	w.at(app.restartsAt, func() {})
+	for _, p := range w.podsWhere(func(p *corev1.Pod) bool { return p.Labels["app"] == app.name }) {
+		w.api.end("person", simPods, p)
+		w.noteRestart(app, p)
+	}
+}
+
+func (w *week) reclaim(node string) {
+	w.deleteClaim("cloud", node)
+	w.after(2*time.Minute, func() {
+		for _, p := range w.workloadPodsOn(node) {
+			w.drainPod(p)
+		}
+		w.end(node)
+	})
+}
+
+func (w *week) actOnTasuki(a timed[weekAct]) {
+	pool, policy := cluster.NodePoolFrom(w.pool(weekPool)), w.api.objects[simPolicies][0].GetName()
+	switch a.what {
+	case actFreeze:
+		step, _, err := request.FreezePool(pool, w.api.now.Add(a.lasts), false, w.api.now)
+		if err == nil {
+			w.annotate(simPools, step)
+		}
+	case actUnfreeze:
+		step, _ := request.UnfreezePool(pool)
+		w.annotate(simPools, step)
+		if pool.NotRecovered() != "" {
+			w.noteUnfreeze()
+		}
+	case actRotate:
+		w.requestRotation(w.chooseNode(a.target), record.RequestWindow)
+	case actRotateNow:
+		w.requestRotation(w.chooseNode(a.target), record.RequestNow)
+	case actRenamePolicy:
+		_ = w.api.create("person", simPolicies, w.history.policy(policy+"-renamed"))
+		w.after(a.lasts, func() { w.deletePolicy(policy) })
+	case actSpoilPolicy:
+		w.setTimezone(policy, "Europe/Atlantis")
+		w.after(a.lasts, func() { w.setTimezone(policy, "UTC") })
+	case actDeletePolicy:
+		w.deletePolicy(policy)
+	}
+}
+
+func (w *week) deletePolicy(name string) {
+	if p := w.api.get(simPolicies, name); p != nil {
+		w.api.end("person", simPolicies, p)
+	}
+}
+
+func (w *week) setTimezone(policy, zone string) {
+	clear(w.policies)
+	if p := w.api.get(simPolicies, policy); p != nil {
+		w.api.change("person", simPolicies, p, func(o client.Object) { o.(*v1alpha1.RotationPolicy).Spec.MaintenanceWindows[0].Timezone = zone })
+	}
+}
+
+func (w *week) requestRotation(node, urgency string) {
+	observer := cluster.Observer{SequentialReads: true, ReadPolicy: w.readPolicy}
+	s, err := observer.ObservePool(w.t.Context(), w.weekClient(), weekPool, w.api.now)
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	step, err := request.RequestRotation(*s, node, urgency, "a person", w.api.now)
+	if err == nil {
+		w.annotate(simClaims, step)
+		w.askedFor[node] = urgency
+	}
+}
+
+func (w *week) annotate(kind simKind, step rotation.Step) {
+	w.api.change("person", kind, w.api.get(kind, step.On.Name), func(o client.Object) {
+		o.SetAnnotations(labels.Merge(o.GetAnnotations(), step.Set))
+		for _, key := range step.Clear {
+			delete(o.GetAnnotations(), key)
+		}
+	})
+}
+
+// readingTime is how long a person needs to run tasuki status, and what it prints.
+const readingTime = time.Minute
+
+var (
+	cordonCommand    = regexp.MustCompile(`kubectl cordon ([\w-]+)`)
+	deletePodCommand = regexp.MustCompile(`kubectl -n default delete pod ([\w-]+)`)
+)
+
+// followStatus is the person who has repaired the last fault. For an hour, they run the commands that status prints while a pod is down.
+func (w *week) followStatus() {
+	if !w.isInstalled || len(w.faults) > 0 {
+		return
+	}
+	isDown := len(w.podsWhere(func(p *corev1.Pod) bool { return !pods.IsReady(p) })) > 0
+	crashes := len(w.podsWhere(func(p *corev1.Pod) bool { return len(p.Status.ContainerStatuses) > 0 })) > 0
+	remedies := ""
+	if crashes && w.api.now.Sub(w.lastWrite) <= readingTime || !isDown { // status takes long, and would say nothing new
+		remedies = strings.Join(w.remediesOfStatus(), "\n")
+	}
+	for _, command := range cordonCommand.FindAllStringSubmatch(remedies, -1) {
+		w.editNode("person", command[1], func(n *corev1.Node) { n.Spec.Unschedulable = true })
+	}
+	for _, command := range deletePodCommand.FindAllStringSubmatch(remedies, -1) {
+		if p := w.api.get(simPods, command[1]); p != nil {
+			w.api.end("person", simPods, p)
+		}
+	}
+	if !isDown && strings.Contains(remedies, "tasuki unfreeze") {
+		w.act(timed[weekAct]{what: actUnfreeze})
+	}
+	if isDown && w.api.now.Sub(w.repairs[len(w.repairs)-1]) < time.Hour {
+		w.after(readingTime, w.followStatus)
+	}
+}
+
+func (w *week) remediesOfStatus() (remedies []string) {
+	inspector := report.Inspector{Client: w.weekClient(), Now: func() time.Time { return w.api.now }, LookAhead: true}
+	status, err := inspector.Overviews(w.t.Context(), nil)
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	for _, pool := range asPrinted(w.t, status) {
+		for _, problem := range pool.Problems {
+			remedies = append(remedies, problem.Remedy)
+		}
+	}
+	return remedies
+}

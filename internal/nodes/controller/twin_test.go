@@ -1,0 +1,97 @@
+package controller
+
+import (
+	"flag"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+var (
+	twinSeed      = flag.Uint64("twin.seed", 1, "the `number` of the first history of TestControllerJudgesItsTwin")
+	twinHistories = flag.Int("twin.histories", 400, "how many `histories` it draws; a tenth under -short")
+	twinStory     = flag.Bool("twin.story", false, "print what has happened in each of them")
+)
+
+// Each drawn history is played twice: with the real controller, and with Karpenter alone. The laws are in twin_laws_test.go.
+func TestControllerJudgesItsTwin(t *testing.T) {
+	histories, met := *twinHistories, map[weekPair]int{}
+	if testing.Short() {
+		histories /= 10
+	}
+	for n := range uint64(histories) {
+		t.Run(fmt.Sprint(*twinSeed+n), func(t *testing.T) {
+			h := drawHistory(*twinSeed + n)
+			for fault := range judgeHistory(t, h).met {
+				for _, setting := range h.settings {
+					met[weekPair{setting, fault}]++
+				}
+			}
+		})
+	}
+	if histories >= 400 {
+		requireEveryPair(t, met)
+	}
+}
+
+type weekPair struct {
+	setting weekSetting
+	fault   weekFault
+}
+
+func requireEveryPair(t *testing.T, met map[weekPair]int) {
+	t.Logf("how often these faults have met a rotation: %q", weekFaults)
+	for _, setting := range slices.Compact(slices.Concat(weekChoices...)) {
+		if setting == "" {
+			continue
+		}
+		var counts []int
+		for _, fault := range weekFaults {
+			counts = append(counts, met[weekPair{setting, fault}])
+		}
+		t.Logf("%-22s %3d", setting, counts)
+		if i := slices.Index(counts, 0); i >= 0 {
+			t.Errorf("no rotation has met %s together with %s", weekFaults[i], setting)
+		}
+	}
+}
+
+// judgeHistory fails the test for each law that a history breaks. It returns the week with tasuki.
+func judgeHistory(t *testing.T, h *weekHistory) *week {
+	ours, twin := newWeek(t, h, true), newWeek(t, h, false)
+	ours.playWeek()
+	twin.playWeek()
+	if untimely := ours.untimely; len(untimely) > 0 {
+		ours = newWeek(t, h, true)
+		ours.warnings = map[time.Time][]string{}
+		for _, began := range untimely {
+			ours.warnings[began] = nil
+		}
+		ours.playWeek()
+	}
+	ours.judgeRecovery(twin)
+	ours.judgeExpiries()
+	if *twinStory {
+		t.Logf("deadlines: %v\n%s", h.deadlines, strings.Join(ours.diary, "\n"))
+	}
+	for _, b := range ours.broken {
+		t.Error(b.text)
+	}
+	if t.Failed() {
+		t.Logf("%s; repeat it with -twin.seed %d -twin.histories 1 -twin.story", h, h.number)
+	}
+	return ours
+}
+
+func (h *weekHistory) String() string {
+	var events []string
+	for _, f := range h.faults {
+		events = append(events, string(f.what))
+	}
+	for _, a := range h.acts {
+		events = append(events, string(a.what))
+	}
+	return fmt.Sprintf("%q with %q", events, h.settings)
+}
