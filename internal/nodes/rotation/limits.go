@@ -2,11 +2,11 @@ package rotation
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
@@ -62,9 +62,8 @@ func (s *Snapshot) fitsAfter(c *NodeClaim, size corev1.ResourceList) (placeholde
 		left.Sub(c.capacity()[name])
 		inUse[name] = left
 	}
-	limits := maps.Clone(s.NodePool.Limits)
-	delete(limits, placeholder.ResourceNodes) // the old node frees one
-	return placeholder.CheckLimits(limits, inUse, placeholder.Sizing{Requests: size})
+	inUse[placeholder.ResourceNodes] = *resource.NewQuantity(int64(max(0, s.NodePool.NodesInUse()-1)), resource.DecimalSI)
+	return placeholder.CheckLimits(s.NodePool.Limits, inUse, placeholder.Sizing{Requests: size})
 }
 
 func holds(size, requests corev1.ResourceList) bool {

@@ -208,6 +208,20 @@ func (r *Underway) stopPool(why string) Step {
 	return Step{Act: ActStopPool, On: r.Pool.NodePool.Object, Set: map[string]string{record.AnnotationNotRecovered: why}, Facts: Facts{NodeClaim: r.Claim, Reason: why}}
 }
 
+// recordLaunchFault returns the step that keeps what the rollback is about to remove. Only a fallback needs it.
+func (r *Underway) recordLaunchFault() []Step {
+	if !r.policy.ForcefulFallback || r.RolledBack.IsSet {
+		return nil
+	}
+	step, fault := Step{Act: ActRecordLaunchFault, On: r.Pool.NodePool.Object, Facts: r.facts()}, string(r.launchFault())
+	if fault != "" {
+		step.Set = map[string]string{record.AnnotationLaunchFault: fault}
+	} else if r.placed {
+		step.Clear = []string{record.AnnotationLaunchFault}
+	}
+	return stepIf(step, step.ChangesAnything() && fault != r.Pool.NodePool.Annotations[record.AnnotationLaunchFault])
+}
+
 // recordDrained returns the step that begins the time to recover.
 func (r *Underway) recordDrained(f Facts) Step {
 	return Step{Act: ActRecordDrained, On: r.Pool.NodePool.Object, Set: map[string]string{r.DrainEnded.Key: times.FormatTime(r.now)}, Facts: f}
@@ -236,6 +250,7 @@ func (r *Underway) recordFailure(at time.Time) Step {
 func (r *Underway) recordOutcome(f Facts, timed bool) Step {
 	step := r.removeAnchor(f)
 	step.Set = map[string]string{record.AnnotationLastRotation: times.FormatTime(r.now)}
+	step.Clear = append(step.Clear, record.KeysPresent(r.Pool.NodePool.Annotations, record.AnnotationLaunchFault)...)
 	if f.Outcome == NotRecovered {
 		step.Set[record.AnnotationNotRecovered] = f.Reason
 	}

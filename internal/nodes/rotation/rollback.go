@@ -47,11 +47,11 @@ func (r *Underway) rollBack(v verdict, why string) Decision {
 	// If Karpenter keeps launching nodes, it may be ordering the next one now. So the placeholder goes a moment before the NodeClaims are counted.
 	began, err := r.RolledBack.Past(r.now)
 	if end := cmp.Or(began, r.now).Add(orderTime); err == nil && !r.hasPassed(end) && r.launchesInVain(r.start()) {
-		return Decision{Reason: Reason{Code: reason.Finishing}, Wake: end, Plan: append(stepIf(r.beginRollback(nil, why), !r.RolledBack.IsSet), r.deletePlaceholder()...)}
+		return Decision{Reason: Reason{Code: reason.Finishing}, Wake: end, Plan: slices.Concat(r.recordLaunchFault(), stepIf(r.beginRollback(nil, why), !r.RolledBack.IsSet), r.deletePlaceholder())}
 	}
 	plan, kept := r.undoAttempt(why)
-	plan = slices.Concat(stepIf(r.stopPool(why), v == failAndFreeze), survivors, plan) // first, so that no crash loses it
-	retries, at := r.Old.RetryCount()+1, r.now.UTC().Truncate(time.Second)             // as the annotation will show it
+	plan = slices.Concat(stepIf(r.stopPool(why), v == failAndFreeze), r.recordLaunchFault(), survivors, plan) // first, so that no crash loses it
+	retries, at := r.Old.RetryCount()+1, r.now.UTC().Truncate(time.Second)                                    // as the annotation will show it
 	return Decision{Plan: append(plan, r.markFailed(Facts{
 		NodeClaim: r.Claim, Node: r.node, Outcome: Failure, Reason: why, Kept: kept, Timeout: r.policy.ReadyTimeout,
 		RetryCount: retries, BackoffUntil: at.Add(r.policy.RetryWait(at, retries, r.now)),

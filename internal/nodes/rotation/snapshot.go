@@ -159,7 +159,7 @@ type NodePool struct {
 	Taints       []corev1.Taint            // spec.template.spec.taints, without startupTaints
 	Limits       corev1.ResourceList
 	InUse        corev1.ResourceList // status.resources
-	Readiness    Readiness           // only problems depend on it
+	Readiness    Readiness
 
 	// NoConsolidation says when Karpenter consolidates no node that has pods. Only findings depend on it.
 	NoConsolidation []terms.BudgetPeriod

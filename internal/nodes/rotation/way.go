@@ -1,12 +1,9 @@
 package rotation
 
 import (
-	"slices"
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
-	"github.com/tasuki-io/tasuki/internal/nodes/terms"
-	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 // Way says how the pods leave a node. Only this file knows which fields of a policy, and which mode of a record, lead to which way.
@@ -45,43 +42,10 @@ func (p *Policy) Way() Way {
 
 // WayFor returns the way of a rotation of c that starts now.
 func (s *Snapshot) WayFor(p *Policy, c *NodeClaim, now time.Time) Way {
-	ifNoSurge, always := p.fallbackFrom(c)
-	if times.HasPassed(always, now) || times.HasPassed(ifNoSurge, now) && s.getsNoSurge(p, c) {
+	if s.fallsBack(p, c, now) {
 		return p.wayOf(record.ModeFallback)
 	}
 	return p.Way()
-}
-
-// getsNoSurge reports whether the limits, admission or its last attempt show that c gets no new node first.
-func (s *Snapshot) getsNoSurge(p *Policy, c *NodeClaim) bool {
-	if slices.Contains(record.ActiveClaims(s.NodePool.Annotations), c.Name) { // its own surge may have filled the limits
-		return !s.beganWithSurge(c)
-	}
-	_, lacksRoom := s.HeadroomFinding(p, c)
-	failedBeforeMoves := c.RotationState() == record.StateFailed && !s.LifeOf(c).IsHalfEmpty
-	return lacksRoom || failedBeforeMoves || s.whyPlaceholderRefused(c.Name) != ""
-}
-
-// fallbackFrom returns from when c is drained without a surge (N-81): if it gets none, and in any case. For the second time the drain counts with at
-// most one hour: with a grace period of a day, a surge still has time on the last day. Both are zero without forcefulFallback.
-func (p *Policy) fallbackFrom(c *NodeClaim) (ifNoSurge, always time.Time) {
-	if !p.ForcefulFallback || p.Surgeless || c.ExpireAfter == nil {
-		return time.Time{}, time.Time{}
-	}
-	before := func(drain time.Duration) time.Time {
-		return c.Deadline().Add(1 - times.AddDurations(p.ReadyTimeout, drain))
-	}
-	drain := terms.LongestDrain(c.GracePeriod)
-	return before(drain), before(min(drain, terms.LongestDrain(nil)))
-}
-
-// nextFallback returns the next of these times.
-func (p *Policy) nextFallback(c *NodeClaim, now time.Time) time.Time {
-	ifNoSurge, always := p.fallbackFrom(c)
-	if now.Before(ifNoSurge) {
-		return ifNoSurge
-	}
-	return always
 }
 
 // WithoutPace returns a copy of the policy that leaves the whole drain to Karpenter.

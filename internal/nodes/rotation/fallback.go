@@ -1,0 +1,105 @@
+package rotation
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
+	"github.com/tasuki-io/tasuki/internal/nodes/terms"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
+)
+
+// A fallback stops pods before their next node exists. That is better than the expiry only if such a node can come (N-81).
+
+// fallsBack reports whether a rotation of c that starts now has no surge, because the node expires soon.
+func (s *Snapshot) fallsBack(p *Policy, c *NodeClaim, now time.Time) bool {
+	ifNoSurge, always := p.fallbackFrom(c)
+	switch {
+	case !times.HasPassed(ifNoSurge, now):
+		return false
+	case slices.Contains(record.ActiveClaims(s.NodePool.Annotations), c.Name): // its own surge may have filled the limits
+		return times.HasPassed(always, now) || !s.beganWithSurge(c)
+	case s.launchFaultSince(c) == record.NotJoined, s.WhyNoRoomAfter(c) != "":
+		return false
+	case times.HasPassed(always, now): // the old node may hold the quota or the reservation that a launch lacks
+		return true
+	}
+	return s.launchFaultSince(c) == "" && s.getsNoSurge(p, c, now)
+}
+
+// getsNoSurge reports whether the limits, admission or its attempts show that c gets no new node first.
+func (s *Snapshot) getsNoSurge(p *Policy, c *NodeClaim, now time.Time) bool {
+	_, lacksRoom := s.HeadroomFinding(p, c)
+	failedBeforeMoves := c.RotationState() == record.StateFailed && !s.LifeOf(c).IsHalfEmpty
+	return lacksRoom || s.whyPlaceholderRefused(c.Name) != "" || failedBeforeMoves && p.isOutOfSurges(c, now)
+}
+
+// isOutOfSurges reports whether an attempt has failed in the open window, and that has no time for another surge. After two failures, a surge
+// also has to leave time for the fallback.
+func (p *Policy) isOutOfSurges(c *NodeClaim, now time.Time) bool {
+	needed := p.ReadyTimeout
+	if c.RetryCount() > 1 {
+		needed = times.AddDurations(needed, max(p.RetryBackoff, p.FailurePause))
+	}
+	o, _ := p.Windows.At(now)
+	return o.Contains(c.FailedAt().At) && times.HasPassed(o.End, now.Add(needed))
+}
+
+// launchFaultSince returns why the pool got no node when it last asked for one. A node that is younger than that failure proves it to be over.
+func (s *Snapshot) launchFaultSince(c *NodeClaim) record.LaunchFault {
+	recorded, ready := record.LaunchFault(s.NodePool.Annotations[record.AnnotationLaunchFault]), s.NodePool.Readiness
+	switch {
+	case recorded != "" && c.Created.Before(s.NodePool.LastFailure().At):
+		return recorded
+	case ready.Status == corev1.ConditionFalse, ready.LaunchError != "":
+		return record.NotLaunched
+	}
+	return ""
+}
+
+// launchFault returns what an attempt that fails now says about new nodes, or "". The limits are no such fault: a fallback frees them.
+func (r *Underway) launchFault() record.LaunchFault {
+	p := r.Placeholder
+	switch {
+	case p == nil, r.hasReleasedRoom():
+		return ""
+	case p.NodeName != "":
+		if r.Pool.Nodes[p.NodeName].Ready && daemonSetIsNotReady(r).verdict == goOn {
+			return ""
+		}
+		return record.NotJoined
+	case len(r.causedClaims(r.start())) > 0, len(r.LateLaunches()) > 0:
+		return record.NotJoined
+	case strings.Contains(p.Launch, "exceed limits"), strings.Contains(p.Launch, "node limits"): // Karpenter's Event has no code
+		return ""
+	}
+	return record.NotLaunched
+}
+
+// fallbackFrom returns from when c is drained without a surge (N-81): if it gets none, and in any case. For the second time the drain counts with at
+// most one hour: with a grace period of a day, a surge still has time on the last day. Both are zero without forcefulFallback.
+func (p *Policy) fallbackFrom(c *NodeClaim) (ifNoSurge, always time.Time) {
+	if !p.ForcefulFallback || p.Surgeless || c.ExpireAfter == nil {
+		return time.Time{}, time.Time{}
+	}
+	before := func(drain time.Duration) time.Time {
+		return c.Deadline().Add(1 - times.AddDurations(p.ReadyTimeout, drain))
+	}
+	drain := terms.LongestDrain(c.GracePeriod)
+	return before(drain), before(min(drain, terms.LongestDrain(nil)))
+}
+
+// nextFallback returns the next of these times, or the zero time.
+func (p *Policy) nextFallback(c *NodeClaim, now time.Time) time.Time {
+	ifNoSurge, always := p.fallbackFrom(c)
+	if now.Before(ifNoSurge) {
+		return ifNoSurge
+	}
+	if now.Before(always) {
+		return always
+	}
+	return time.Time{}
+}
