@@ -190,6 +190,9 @@ func Faults(s *rotation.Snapshot, d rotation.Decision, active []Progress, now ti
 	for _, why := range stayingTaints(s, now) {
 		add(Stuck, why)
 	}
+	for _, workload := range s.RefusedAsForetold(now) {
+		add(WorkloadDown, rotation.Reason{Code: reason.SuccessorRefused, Message: workload})
+	}
 	for _, r := range active {
 		for _, workload := range r.Refused {
 			add(WorkloadDown, rotation.Reason{Code: reason.SuccessorRefused, Message: workload})

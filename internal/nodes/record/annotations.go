@@ -12,7 +12,7 @@ const (
 	AnnotationSurgeWait     = Prefix + "surge-wait"            // Go duration
 	AnnotationSurgePath     = Prefix + "surge-path"            // "provisioned" or "absorbed"
 	AnnotationMode          = Prefix + "rotation-mode"         // "forceful-fallback" or "surgeless"; absent for a rotation with a surge
-	AnnotationWorkloads     = Prefix + "workloads"             // ready replicas before the drain, such as "Deployment/shop/web=3"
+	AnnotationWorkloads     = Prefix + "workloads"             // ready replicas before the drain, such as "Deployment/shop/web=3"; a further word with "=doubted" says that its dry run was overruled
 	AnnotationDrainedAt     = Prefix + "drained-at"            // RFC 3339, written only if the workloads do not recover at once
 	AnnotationPacedAt       = Prefix + "paced-at"              // RFC 3339, when tasuki began to evict the pods itself
 	AnnotationSuccesses     = Prefix + "paced-successes"       // how many paced drains in a row have succeeded (N-286)
@@ -20,7 +20,7 @@ const (
 	AnnotationLastFailure   = Prefix + "last-failure-at"       // RFC 3339
 	AnnotationLaunchFault   = Prefix + "launch-fault"          // "notLaunched" or "notJoined", if the last attempt got no new node; it stops forcefulFallback (N-81)
 	AnnotationDurations     = Prefix + "recent-durations"      // surge and drain of the last rotations, such as "34s/44s 31s/50s"
-	AnnotationLastWorkloads = Prefix + "last-workloads"        // the workloads of the last rotation or group; the next drain waits for them (N-153)
+	AnnotationLastWorkloads = Prefix + "last-workloads"        // the workloads of the last rotation or group, also if it has ended early; the next drain waits for them (N-153)
 	AnnotationLastDrain     = Prefix + "last-drain-at"         // RFC 3339, when the drain of these workloads began
 	AnnotationWindowOpened  = Prefix + "window-opened-at"      // RFC 3339, when tasuki saw the window open with a node that is due
 	AnnotationFreeze        = Prefix + "freeze"                // RFC 3339, written by operators

@@ -10,14 +10,19 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 )
 
+// doubted ends a second word about a workload, which sorts after the first. Earlier releases skip it.
+const doubted = "=doubted"
+
 // ReadWorkloads returns what FormatWorkloads has written. It leaves out what it cannot read.
 func ReadWorkloads(text string) workload.Counts {
 	var found workload.Counts
-	for _, word := range strings.Fields(text) {
+	words := strings.Fields(text)
+	for i, word := range words {
 		name, count, _ := strings.Cut(word, "=")
 		parts := strings.Split(name, "/")
 		if ready, err := strconv.Atoi(count); err == nil && len(parts) == 3 {
-			found = append(found, workload.Count{Workload: pods.Workload{Kind: parts[0], Namespace: parts[1], Name: parts[2]}, Ready: ready})
+			isDoubted := i+1 < len(words) && words[i+1] == name+doubted
+			found = append(found, workload.Count{Workload: pods.Workload{Kind: parts[0], Namespace: parts[1], Name: parts[2]}, Ready: ready, IsDoubted: isDoubted})
 		}
 	}
 	return found
@@ -27,7 +32,11 @@ func ReadWorkloads(text string) workload.Counts {
 func FormatWorkloads(all workload.Counts) string {
 	var words []string
 	for _, w := range all {
-		words = append(words, fmt.Sprintf("%s/%s/%s=%d", w.Kind, w.Namespace, w.Name, w.Ready))
+		name := w.Kind + "/" + w.Namespace + "/" + w.Name
+		words = append(words, fmt.Sprintf("%s=%d", name, w.Ready))
+		if w.IsDoubted {
+			words = append(words, name+doubted)
+		}
 	}
 	slices.Sort(words)
 	return strings.Join(words, " ")

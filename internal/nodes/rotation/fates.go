@@ -36,13 +36,15 @@ func (s *Snapshot) DrainOf(p *Policy, c *NodeClaim) (workload.Drain, workload.Cl
 		GivenUp: attempt.GivenUp, NotEvictable: attempt.NotEvictable,
 		Foreseen: s.Reads.Foreseen,
 	}
-	if c.ExpireAfter != nil {
-		d.IsLastWindow = func(now time.Time) bool {
-			last, _ := p.LastChance(c.Life(), now)
-			return !now.Before(last)
-		}
+	if c.ExpireAfter != nil && !s.hasHadItsTry(p, c) {
+		d.IsLastWindow = func(now time.Time) bool { return p.isLastWindow(c, now) }
 	}
 	return d, &aroundNode{pool: s, claim: c, stranded: s.strandedIn(d, c)}
+}
+
+// hasHadItsTry reports whether an attempt in the last window of c has moved pods, and has failed (N-323).
+func (s *Snapshot) hasHadItsTry(p *Policy, c *NodeClaim) bool {
+	return c.RotationState() == record.StateFailed && s.LifeOf(c).IsHalfEmpty && p.isLastWindow(c, c.FailedAt().At)
 }
 
 // FatesOn returns what happens to each pod on the node of c.
@@ -91,7 +93,12 @@ type aroundNode struct {
 }
 
 func (a *aroundNode) Workload(w pods.Workload, withPods bool) *workload.State {
-	return a.pool.reader(withPods)(workload.Count{Workload: w})
+	state := a.pool.reader(withPods)(workload.Count{Workload: w})
+	if state != nil && state.Counted { // its pods do not show one that the operator cannot create
+		state = new(*state)
+		state.Replicas = max(state.Replicas, a.pool.readyBefore(w))
+	}
+	return state
 }
 
 func (a *aroundNode) ReplicasOf(pod *corev1.Pod) []workload.Pod { return a.pool.ReplicasOf(pod) }

@@ -106,3 +106,12 @@ func aftermathOfOrphan(n Node, claims []NodeClaim) aftermath {
 	}
 	return aftermath{}
 }
+
+func (s *Snapshot) hasHalfEmptyNode() bool {
+	for _, n := range s.Nodes {
+		if s.storedPurpose(n) == ForHalfEmpty {
+			return true
+		}
+	}
+	return false
+}

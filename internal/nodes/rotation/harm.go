@@ -57,7 +57,7 @@ func (p *Policy) unlessForced(c *NodeClaim, blocked Reason) Reason {
 // with other pods. If a PodDisruptionBudget selects the pod, that decides instead.
 func (s *Snapshot) WorkloadAtRisk(p *Policy, c *NodeClaim, now time.Time, ahead ...*Rotation) string {
 	othersMove := s.podsMoveBeside(ahead)
-	if !othersMove && !c.IsPaced() { // else these drains may be the cause
+	if (!othersMove || s.LifeOf(c).IsHalfEmpty) && !c.IsPaced() { // else these drains may be the cause
 		if why := s.WhyLastWorkloadsAreDown(now); why != "" {
 			return why
 		}

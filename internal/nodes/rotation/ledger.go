@@ -17,6 +17,7 @@ import (
 // reader returns how a ledger reads a workload.
 func (s *Snapshot) reader(withPods bool) func(workload.Count) *workload.State {
 	return func(c workload.Count) *workload.State {
+		c.IsDoubted = false // it needs no other read
 		return s.Reads.Workloads.Get(WorkloadNamed{c, withPods}, s.needs)
 	}
 }
@@ -93,11 +94,24 @@ func (s *Snapshot) WhyLastWorkloadsStayDown(now time.Time) string {
 }
 
 func (s *Snapshot) whyLastWorkloadsMiss(read func(workload.Count) *workload.State, now time.Time) string {
-	p := s.Governance.Policy
-	if p == nil || p.Verify == nil {
+	missing := s.lastLedger(read, now).Missing()
+	if len(missing) == 0 {
 		return ""
 	}
-	l := workload.Ledger{Now: now, Read: read, Before: s.NodePool.lastWorkloads(), Began: s.NodePool.lastDrain(), IsUnrelated: func(node string) bool {
+	what := "a workload of the last replaced node is down again"
+	if s.hasHalfEmptyNode() {
+		what = "a pod that tasuki has evicted is not back"
+	}
+	return fmt.Sprintf("%s: %s; repair it, or go on with kubectl annotate nodepool %s %s-", what, missing[0], s.NodePool.Name, record.AnnotationLastWorkloads)
+}
+
+// lastLedger follows the workloads of the last drain, also of one that has ended early.
+func (s *Snapshot) lastLedger(read func(workload.Count) *workload.State, now time.Time) *workload.Ledger {
+	p := s.Governance.Policy
+	if p == nil || p.Verify == nil {
+		return &workload.Ledger{}
+	}
+	return &workload.Ledger{Now: now, Read: read, Before: s.NodePool.lastWorkloads(), Began: s.NodePool.lastDrain(), IsUnrelated: func(node string) bool {
 		c := s.ClaimOnNode(node)
 		if c == nil {
 			return true
@@ -105,12 +119,24 @@ func (s *Snapshot) whyLastWorkloadsMiss(read func(workload.Count) *workload.Stat
 		due, rotates := p.DueAfter(s.LifeOf(c))
 		return rotates && now.After(due)
 	}}
-	missing := l.Missing()
-	if len(missing) == 0 {
-		return ""
+}
+
+// openLedger returns what the workloads of the old node have to come back to, and which of them a dry run has warned of.
+func (r *Underway) openLedger(l *workload.Ledger) workload.Counts {
+	counts := l.Open(r.Pool.PodsOn(r.node))
+	if r.Pool.triesSuccessors() {
+		counts.NoteDoubts(r.Pool.FatesOn(r.policy, r.Old, r.now))
 	}
-	return fmt.Sprintf("a workload of the last replaced node is down again: %s; repair it, or go on with kubectl annotate nodepool %s %s-",
-		missing[0], s.NodePool.Name, record.AnnotationLastWorkloads)
+	return counts
+}
+
+// readyBefore returns how many ready pods a workload had before the drains that the pool remembers.
+func (s *Snapshot) readyBefore(w pods.Workload) int {
+	ready := s.NodePool.lastWorkloads().Of(w)
+	for _, r := range s.Rotations() {
+		ready = max(ready, r.Workloads.Of(w))
+	}
+	return ready
 }
 
 // lastPodsOf returns the workloads that have no ready pod when these have left at once. Before is what they had.

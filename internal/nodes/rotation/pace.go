@@ -21,7 +21,7 @@ import (
 func (r *Underway) beginPace(d Decision) Decision {
 	f := r.surgeFacts()
 	f.Timeout = r.Way.PaceTime
-	d.Plan = slices.Concat(d.Plan, r.recordPace(f, r.pace().Open(r.Pool.PodsOn(r.node))))
+	d.Plan = slices.Concat(d.Plan, r.recordPace(f, r.openLedger(r.pace().Ledger)))
 	d.Reason = Reason{Code: reason.Pacing, Message: "the first pods are about to move"}
 	d.Stage = Stage{Phase: PhaseDrain}
 	return d
@@ -121,6 +121,9 @@ func restIsHeldUp(r *Underway) answer {
 	expires := r.Old.ExpireAfter != nil && r.hasPassed(r.Old.Deadline().Add(-terms.LongestDrain(r.Old.GracePeriod)))
 	if why.Message == "" || expires && why.Code != reason.DrainBlocked {
 		return answer{}
+	}
+	if refused := r.pace().Foretold(); len(refused) > 0 && why.Code == reason.DrainBlocked { // a wait would only take the window from other nodes
+		return failBecause("the dry run was right: " + JoinBlockers(refused))
 	}
 	end, then := r.deadline(), fail
 	if times.HasPassed(r.mustDrainBy(), times.LaterOf(end, r.now)) { // the next window goes on with the rest

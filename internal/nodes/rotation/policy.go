@@ -90,3 +90,9 @@ func (p *Policy) TooLateFrom(c *NodeClaim, now time.Time) time.Time {
 	}
 	return p.latestStart(o, c).Add(1)
 }
+
+// isLastWindow reports whether c has no later window before it expires (N-28).
+func (p *Policy) isLastWindow(c *NodeClaim, now time.Time) bool {
+	last, expires := p.LastChance(c.Life(), now)
+	return expires && !now.Before(last)
+}

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"time"
 
+	"k8s.io/apimachinery/pkg/labels"
+
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/terms"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
@@ -188,7 +190,7 @@ func (r *Underway) recordWorkloads(set map[string]string) {
 	if r.policy.Verify == nil {
 		return
 	}
-	if text := record.FormatWorkloads(r.ledger().Open(r.Pool.PodsOn(r.node))); text != "" {
+	if text := record.FormatWorkloads(r.openLedger(r.ledger())); text != "" {
 		set[r.Slot.Key(record.AnnotationWorkloads)] = text
 	}
 }
@@ -235,13 +237,28 @@ func (r *Underway) forgetDrained(f Facts) Step {
 // announces it, which can be late but never comes twice (N-120).
 func (r *Underway) removeAnchor(f Facts) Step {
 	f.NodeClaim = r.Claim
-	return Step{Act: ActReleaseAnchor, On: r.Pool.NodePool.Object, Clear: r.Slot.KeysIn(r.Pool.NodePool.Annotations), Facts: f}
+	step := Step{Act: ActReleaseAnchor, On: r.Pool.NodePool.Object, Clear: r.Slot.KeysIn(r.Pool.NodePool.Annotations), Facts: f}
+	if r.PaceBegan.IsSet && !r.DrainBegan.IsSet && len(r.Workloads) > 0 { // the next attempt waits for the pods that have left (N-153)
+		step.Set = r.lastWorkloadsAfter()
+	}
+	return step
+}
+
+// lastWorkloadsAfter returns the annotations that name what the next drain waits for.
+func (r *Underway) lastWorkloadsAfter() map[string]string {
+	earlier := r.earlierWorkloads()
+	set := map[string]string{record.AnnotationLastWorkloads: record.FormatWorkloads(append(slices.DeleteFunc(slices.Clone(earlier), r.moves), r.Workloads...))}
+	began, _ := r.PodsLeftFrom().Past(r.now)
+	if !began.IsZero() && !r.followsOthers() && len(earlier) == 0 {
+		set[record.AnnotationLastDrain] = times.FormatTime(began)
+	}
+	return set
 }
 
 // recordFailure returns the step that ends the rotation after an attempt has failed at the given time.
 func (r *Underway) recordFailure(at time.Time) Step {
 	step := r.removeAnchor(Facts{})
-	step.Set = map[string]string{record.AnnotationLastFailure: times.FormatTime(at)}
+	step.Set = labels.Merge(step.Set, labels.Set{record.AnnotationLastFailure: times.FormatTime(at)})
 	step.Clear = append(step.Clear, record.KeysPresent(r.Pool.NodePool.Annotations, record.AnnotationSuccesses)...)
 	return step
 }
@@ -259,12 +276,10 @@ func (r *Underway) recordOutcome(f Facts, timed bool) Step {
 	} else {
 		step.Clear = append(step.Clear, record.KeysPresent(r.Pool.NodePool.Annotations, record.AnnotationSuccesses)...)
 	}
-	if text := record.FormatWorkloads(r.workloadsToRemember()); text != "" && f.Outcome == Success {
-		step.Set[record.AnnotationLastWorkloads] = text
+	if last := r.lastWorkloadsAfter(); last[record.AnnotationLastWorkloads] != "" && f.Outcome == Success {
+		maps.Copy(step.Set, last)
 		if began, _ := r.PodsLeftFrom().Past(r.now); began.IsZero() {
 			step.Clear = append(step.Clear, record.KeysPresent(r.Pool.NodePool.Annotations, record.AnnotationLastDrain)...)
-		} else if !r.followsOthers() {
-			step.Set[record.AnnotationLastDrain] = times.FormatTime(began)
 		}
 	} else { // after a freeze, a person decides when the pool goes on
 		step.Clear = append(step.Clear, record.KeysPresent(r.Pool.NodePool.Annotations, record.AnnotationLastWorkloads, record.AnnotationLastDrain)...)

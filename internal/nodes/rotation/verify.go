@@ -59,12 +59,16 @@ func (r *Underway) othersMoveWorkloads() bool {
 // capacity.
 const launchTime = 4 * time.Minute
 
-// workloadsToRemember returns the workloads of this rotation, and of those of its group that have ended since its drain began.
-func (r *Underway) workloadsToRemember() workload.Counts {
-	if r.followsOthers() {
-		return append(slices.DeleteFunc(r.Pool.NodePool.lastWorkloads(), r.moves), r.Workloads...)
+// earlierWorkloads returns those that the pool still remembers after this rotation: of the rotations of its group that have ended since its drain
+// began, or those that have left a half-empty node and are not back.
+func (r *Underway) earlierWorkloads() workload.Counts {
+	switch {
+	case r.followsOthers():
+		return r.Pool.NodePool.lastWorkloads()
+	case r.Pool.hasHalfEmptyNode():
+		return r.Pool.lastLedger(r.Pool.reader(false), r.now).Owed()
 	}
-	return r.Workloads
+	return nil
 }
 
 // followsOthers reports whether another rotation of the group has ended since the drain began. Paced drains form no group that ends.

@@ -35,6 +35,7 @@ type Fate struct {
 	// InLastWindow is set if only a dry run holds up the pod, and it is worth a try when its node has no later window (N-323).
 	InLastWindow *Fate
 
+	isTry    bool // it leaves in spite of its dry run
 	isWanted bool // somebody wants it handed over, and the drain may do that
 	isForced bool // its node goes even if it is HeldUp
 	guard    guard

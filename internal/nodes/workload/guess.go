@@ -3,6 +3,7 @@ package workload
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 )
@@ -21,6 +22,7 @@ func (j judge) unlessWorthATry(held Fate) Fate {
 		return held
 	}
 	if j.IsLastWindow(j.now) {
+		tried.isTry = true
 		return tried
 	}
 	held.InLastWindow = &tried
@@ -38,6 +40,10 @@ func (j judge) safeTry(pod *corev1.Pod) (Fate, bool) {
 		return f, f.Cause == NoCause // one that waits for its neighbour can still be evicted
 	case j.Foreseen != nil: // it was safe when the forecast began
 		return f, f.Cause != NoSpareNode
+	}
+	if w := j.cluster.Workload(workloadOf(pod), true); w != nil && w.count(Pod.hasPlace) < w.Replicas { // an earlier try has no successor yet
+		mayStillCome := func(p Pod) bool { return p.Terminating || !p.hasPlace() && !p.getsNoNode(j.now) }
+		return j.fateWith(pod, Obstacle{Cause: AwaitsReplica}), w.Refused.Refusal == "" && slices.ContainsFunc(w.Pods, mayStillCome)
 	}
 	others := j.replicasThatOutlast(f)
 	if slices.ContainsFunc(others, func(p Pod) bool { return p.Ready }) {
@@ -68,3 +74,21 @@ func (j judge) replicasThatOutlast(f Fate) (others []Pod) {
 
 // inTheEnd returns the fate with which the pod leaves, if it ever does.
 func (f Fate) inTheEnd() Fate { return *cmp.Or(f.InLastWindow, &f) }
+
+func (p Pod) hasPlace() bool { return !p.Terminating && p.Node.Name != "" }
+
+func (p Pod) getsNoNode(now time.Time) bool {
+	return !p.Terminating && p.Node.Name == "" && now.Sub(p.Created) >= bindingLimit
+}
+
+// isTry reports whether the pod leaves in spite of its dry run.
+func (all Fates) isTry(pod *corev1.Pod) bool {
+	return slices.ContainsFunc(all, func(f Fate) bool { return f.Pod == pod && f.isTry })
+}
+
+// NoteDoubts sets IsDoubted for the workloads whose pods are tried, or forced.
+func (all Counts) NoteDoubts(fates Fates) {
+	for i, c := range all {
+		all[i].IsDoubted = slices.ContainsFunc(fates, func(f Fate) bool { return (f.isTry || f.PreventsReturn()) && workloadOf(f.Pod) == c.Workload })
+	}
+}

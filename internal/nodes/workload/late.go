@@ -36,7 +36,7 @@ func (l *Ledger) Late() (late []string, from time.Time) {
 // tooFewComeFrom returns from when the workload stays short of replicas even if all pods come up that still have time, or the zero time.
 func (e entry) tooFewComeFrom() time.Time {
 	l := e.ledger
-	short := e.needs(e.count(e.isBystander)) - e.available()
+	short := e.needs(e.count(e.isBystander)) - e.available() - e.foretold()
 	var chancesEnd []time.Time
 	for _, p := range e.Pods {
 		switch {

@@ -59,7 +59,7 @@ func (l *Ledger) entryOf(pod *corev1.Pod) (entry, bool) {
 		return entry{}, false
 	}
 	before := l.Before.Of(w)
-	s := l.Read(Count{w, before})
+	s := l.Read(Count{Workload: w, Ready: before})
 	return entry{s, before, l}, s != nil
 }
 
@@ -71,7 +71,7 @@ func (l *Ledger) Open(onNode []*corev1.Pod) (found Counts) {
 		}
 		if e, ok := l.entryOf(pod); ok && found.Of(e.Workload) == 0 {
 			if ready := max(e.Ready, l.Beside.Of(e.Workload)); ready > 0 {
-				found = append(found, Count{e.Workload, ready})
+				found = append(found, Count{Workload: e.Workload, Ready: ready})
 			}
 		}
 	}
@@ -80,6 +80,14 @@ func (l *Ledger) Open(onNode []*corev1.Pod) (found Counts) {
 
 // Missing describes each workload that is not back (N-150).
 func (l *Ledger) Missing() []string { return l.describe(func(e entry) bool { return !e.isBack() }) }
+
+// Owed returns the counts of the workloads that are not back, whatever the cause.
+func (l *Ledger) Owed() Counts {
+	return slices.DeleteFunc(slices.Clone(l.Before), func(c Count) bool {
+		e := entry{l.Read(c), c.Ready, l}
+		return e.State == nil || e.isBack() && e.foretold() == 0
+	})
+}
 
 // Failing is Missing without the workloads whose evicted pods still shut down.
 func (l *Ledger) Failing() []string {
@@ -100,7 +108,7 @@ func (e entry) isBack() bool {
 	if e.isShared() {
 		excused += e.movedByOthers()
 	}
-	return e.available() >= e.needs(excused)
+	return e.available()+e.foretold() >= e.needs(excused)
 }
 
 // needs returns how many replicas have to be available: as many as before, or as many as the workload wants by now. A rolling update and pods

@@ -131,7 +131,8 @@ func (p Pace) takeAllowed(all []*corev1.Pod, fates Fates) (step Step) {
 		for _, b := range pods.EvictionBlockers([]*corev1.Pod{pod}, budgets, p.Now) {
 			why = append(why, b.String())
 		}
-		if fates.awaitsReplica(pod) {
+		isSibling := func(other *corev1.Pod) bool { return workloadOf(other) == workloadOf(pod) }
+		if fates.awaitsReplica(pod) || fates.isTry(pod) && slices.ContainsFunc(step.Pods, isSibling) {
 			why = append(why, fmt.Sprintf("pod %s waits until another pod of %s has started", pods.KeyOf(pod), workloadOf(pod)))
 		}
 		budget := slices.IndexFunc(budgets, func(b pods.Budget) bool { return b.Selects(pod) })

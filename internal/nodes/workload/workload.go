@@ -147,6 +147,8 @@ func (s *State) Settled(now time.Time) *State {
 type Count struct {
 	pods.Workload
 	Ready int
+
+	IsDoubted bool // its pods leave although a dry run says that they would not come back (N-323)
 }
 
 // Counts lists workloads that lose pods in a drain. One without a ready replica is not among them.
