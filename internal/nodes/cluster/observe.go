@@ -143,7 +143,7 @@ func (r *Observer) NewSnapshot(pool *karpv1.NodePool, o Lists, now time.Time) *r
 			s.Placeholders = append(s.Placeholders, PlaceholderFrom(p))
 		}
 	}
-	s.WindowWorkloads = r.windowWorkloadsOn(s.Nodes, o.Pods)
+	r.addWindowPods(s, o.Pods)
 	s.Governance = GoverningPolicy(pool, o.Policies, now, r.ReadPolicy)
 	if p := s.Governance.Policy; p != nil && p.Way().Paced && r.MayEvict != nil && !r.MayEvict() {
 		s.Governance.Policy = p.WithoutPace()

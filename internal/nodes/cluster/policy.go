@@ -57,7 +57,11 @@ func GoverningPolicy(pool metav1.Object, all []v1alpha1.RotationPolicy, now time
 	case 1:
 		return rotation.Governance{Policy: AddSharedExclusions(read(top[0], now), all)}
 	default:
-		return rotation.Governance{Conflict: PolicyNames(top)}
+		g := rotation.Governance{Conflict: PolicyNames(top)}
+		for _, p := range top {
+			g.Tied = append(g.Tied, AddSharedExclusions(read(p, now), all))
+		}
+		return g
 	}
 }
 

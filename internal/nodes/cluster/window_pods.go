@@ -27,6 +27,7 @@ type windowPod struct {
 	metav1.PartialObjectMetadata
 	node     string // empty if the pod keeps no node
 	workload pods.Workload
+	rotation.WindowPod
 }
 
 func (p *windowPod) DeepCopyObject() runtime.Object { return new(*p) }
@@ -34,8 +35,14 @@ func (p *windowPod) DeepCopyObject() runtime.Object { return new(*p) }
 func windowPodFrom(pod *corev1.Pod) *windowPod {
 	p := &windowPod{}
 	p.Namespace, p.Name, p.ResourceVersion = pod.Namespace, pod.Name, pod.ResourceVersion
-	if pods.MovesInWindow(pod) {
-		p.node, p.workload = pod.Spec.NodeName, pods.WorkloadOrPod(pod)
+	running := *pod
+	running.DeletionTimestamp = nil
+	if !pods.MovesInWindow(&running) {
+		return p
+	}
+	p.node, p.workload, p.FailsFrom = pod.Spec.NodeName, pods.WorkloadOrPod(pod), pods.FailsFrom(pod)
+	if pod.DeletionTimestamp != nil {
+		p.StopsBy = pod.DeletionTimestamp.Time
 	}
 	return p
 }
@@ -50,7 +57,7 @@ func NewWindowPods(server client.WithWatch) *WindowPods {
 	return &WindowPods{informer: toolscache.NewSharedIndexInformer(both, &windowPod{}, 0, toolscache.Indexers{byNode: nodeOf})}
 }
 
-// Start returns when all pods are known. Until ctx ends, it reports each node that gains or loses one. Several loops can call it.
+// Start returns when all pods are known. Until ctx ends, it reports each node on which one comes, fails or goes. Several loops can call it.
 func (w *WindowPods) Start(ctx context.Context, changed func(node string)) error {
 	announce := func(o any) {
 		if missed, ok := o.(toolscache.DeletedFinalStateUnknown); ok {
@@ -67,7 +74,7 @@ func (w *WindowPods) Start(ctx context.Context, changed func(node string)) error
 			}
 		},
 		UpdateFunc: func(before, after any) {
-			if before.(*windowPod).node != after.(*windowPod).node {
+			if was, is := before.(*windowPod), after.(*windowPod); was.node != is.node || was.WindowPod != is.WindowPod {
 				announce(before)
 				announce(after)
 			}
@@ -114,28 +121,33 @@ func (s windowPodSource) watch(ctx context.Context, options metav1.ListOptions) 
 	}), nil
 }
 
-// windowWorkloadsOn returns rotation.Snapshot.WindowWorkloads, from the listed pods and from the watch.
-func (r *Observer) windowWorkloadsOn(nodes map[string]rotation.Node, listed []corev1.Pod) (found map[string][]pods.Workload) {
+// addWindowPods adds to a snapshot those of the listed pods, and those of the watch.
+func (r *Observer) addWindowPods(s *rotation.Snapshot, listed []corev1.Pod) {
 	add := func(p *windowPod) {
-		if found == nil {
-			found = map[string][]pods.Workload{}
+		if s.Nodes[p.node].Name != "" {
+			s.AddWindowPod(p.node, p.workload, p.WindowPod)
 		}
-		found[p.node] = append(found[p.node], p.workload)
 	}
 	for i := range listed {
-		pod := &listed[i]
-		if pods.MovesInWindow(pod) && nodes[pod.Spec.NodeName].Name != "" {
-			add(windowPodFrom(pod))
+		if listed[i].Labels[pods.LabelMoveInWindow] != "" {
+			add(windowPodFrom(&listed[i]))
 		}
 	}
-	if r.WindowPods == nil {
-		return found
-	}
-	for node := range nodes {
-		watched, _ := r.WindowPods.informer.GetIndexer().ByIndex(byNode, node) // the index exists
-		for _, p := range watched {
+	for node := range s.Nodes {
+		for _, p := range r.WindowPods.on(node) {
 			add(p.(*windowPod))
 		}
 	}
-	return found
+	for i := range s.NodeClaims {
+		s.NodeClaims[i].HasWindowPod = len(s.WindowWorkloads[s.NodeClaims[i].NodeName]) > 0
+	}
+}
+
+// on returns the pods of a node. w may be nil.
+func (w *WindowPods) on(node string) []any {
+	if w == nil {
+		return nil
+	}
+	watched, _ := w.informer.GetIndexer().ByIndex(byNode, node) // the index exists
+	return watched
 }

@@ -177,6 +177,7 @@ func (f *forecast) newSuccessor(of *simulatedClaim, now time.Time) *simulatedCla
 	return &simulatedClaim{NodeClaim: rotation.NodeClaim{
 		Object: rotation.Object{Kind: rotation.KindNodeClaim, Name: name, UID: name}, Created: now.Truncate(time.Second),
 		ExpireAfter: pool.ExpireAfter, GracePeriod: pool.GracePeriod, Requirements: pool.Requirements, Allocatable: of.Allocatable, Labels: of.Labels,
+		HasWindowPod: of.HasWindowPod,
 	}}
 }
 

@@ -353,8 +353,13 @@ var (
 	})
 	WorkloadDownAgain = define(Row{
 		Code: "WorkloadDownAgain", Scope: Warning, NeedsPerson: true,
-		Meaning: "A workload of the last replaced node has lost replicas again. Each node waits for its last window.",
+		Meaning: "A workload of the last replaced node has lost replicas again, or a pod is not back after an attempt that ended early. Each node waits for its last window.",
 		Remedy:  "Repair the pods that it names. If the new node is not the cause, run the command in the message.",
+	})
+	CrashOnDriftedNode = define(Row{
+		Code: "CrashOnDriftedNode", Scope: Warning, NeedsPerson: true,
+		Meaning: "Only in `tasuki status` and `tasuki plan`: a pod crashes on a node that has drifted, and Karpenter may not replace that node now. It is only advice unless tasuki protects the node.",
+		Remedy:  "If the node is the cause, for example because you have taken back its image, run the commands in the message. They also work in a freeze.",
 	})
 	SuccessorRefused = define(Row{
 		Code: "SuccessorRefused", Scope: Warning, NeedsPerson: true,

@@ -1,6 +1,8 @@
 package reason
 
-import "cmp"
+import (
+	"cmp"
+)
 
 // These Events are also the cause of a problem.
 const (
@@ -85,6 +87,7 @@ var topics = map[Code]string{
 	GroupsLimitedByWorkload:               "a workload limits groups",
 	EvictionNotAllowed:                    "the controller may not evict pods",
 	WorkloadDownAgain:                     "a workload is down again",
+	CrashOnDriftedNode:                    "a pod crashes on a drifted node",
 	SuccessorRefused:                      "a new pod is refused",
 	NoWindowBeforeExpiry:                  "no window before an expiry",
 	GapLongerThanLife:                     "a long gap between windows",

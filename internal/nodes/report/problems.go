@@ -19,6 +19,7 @@ var checks = []func(f facts, known []explain.Problem) []explain.Problem{
 	checkSelectors,  // the pool has no policy, and a policy lacks its pool
 	checkFindings,   // the settings cannot work, or are unwise
 	checkFaults,     // writes, launches or attempts fail, or a node is stuck
+	checkCrashes,    // pods crash on a node that has drifted, and stays
 	checkStop,       // a freeze or a budget outlasts the plan
 	checkAges,       // nodes that never expire get too old
 	checkLosses,     // nodes expire
@@ -62,6 +63,20 @@ func checkFindings(f facts, _ []explain.Problem) (all []explain.Problem) {
 func checkFaults(f facts, known []explain.Problem) []explain.Problem {
 	all := explain.Faults(f.pool, f.decision, f.plan.Active, f.now)
 	return slices.DeleteFunc(all, func(p explain.Problem) bool { return hasCause(known, p.Cause) })
+}
+
+func checkCrashes(f facts, _ []explain.Problem) (all []explain.Problem) {
+	if f.plan.Policy == nil && len(f.pool.Governance.Conflict) == 0 {
+		return nil
+	}
+	keptByUs, keptByOthers := finding.CrashesOnDriftedNodes(f.pool, f.now)
+	for _, why := range keptByUs {
+		all = append(all, explain.NewProblem(f.plan.NodePool, explain.Hindered, why))
+	}
+	for _, why := range keptByOthers {
+		all = append(all, explain.NewProblem(f.plan.NodePool, explain.Advice, why))
+	}
+	return all
 }
 
 func checkStop(f facts, known []explain.Problem) []explain.Problem {

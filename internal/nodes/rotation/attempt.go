@@ -33,6 +33,7 @@ var stages = []stage{
 	{check: podNeedsOldNode},                                                      // which is cordoned, and no new node comes (N-52)
 	{check: newNodesDoNotFit},                                                     // Karpenter would launch more and more of them (N-59)
 	{check: surgeIsLost},                                                          // when no placeholder asks for another one (N-180)
+	{check: windowPodMustStay},                                                    // until the next window (N-317)
 	{check: poolIsOnHold, writes: (*Underway).holdStill},                          // because of a freeze or a disruption budget (N-38, N-101, N-283)
 	{check: rightIsLost, writes: (*Underway).holdStill},                           // that the installation has promised (N-98)
 	{check: surgeIsNotReady, writes: (*Underway).continueSurge},                   // the placeholder does not run on a suitable node (N-49, N-70)

@@ -27,6 +27,10 @@ func (r *Underway) continueFinish() Decision {
 // crash (N-112).
 func (r *Underway) leaveUngoverned() Decision {
 	d := r.Pool.WhyUngoverned()
+	var kept []Step
+	if len(r.Pool.Governance.Tied) > 0 { // N-114
+		kept, r = r.recordAftermath(r.survivors(false))
+	}
 	d.Plan = r.cleanupSteps()
 	if c := r.Old; c != nil && c.isInFlight() && c.Deleting.IsZero() {
 		if c.RotationState() == record.StatePending {
@@ -36,7 +40,7 @@ func (r *Underway) leaveUngoverned() Decision {
 	}
 	release := r.removeAnchor(Facts{Reason: string(d.Reason.Code), IsDeleted: r.DrainBegan.IsSet && (r.Old == nil || !r.Old.Deleting.IsZero())})
 	release.Clear = append(release.Clear, record.KeysPresent(r.Pool.NodePool.Annotations, record.AnnotationWindowOpened)...)
-	d.Plan = append(d.Plan, release)
+	d.Plan = slices.Concat(kept, d.Plan, []Step{release})
 	return d
 }
 

@@ -1,6 +1,7 @@
 package rotation
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -51,10 +52,20 @@ func (g GentleDrain) Follows(pod *corev1.Pod) bool {
 	return g.hasBegunToMove || slices.ContainsFunc(g.Replies, isFollowed)
 }
 
+// forGentleDrains returns the policy that says how pods leave, or nil. Of those that tie, one that hands pods over is enough (N-114).
+func (g Governance) forGentleDrains() *Policy {
+	for _, p := range g.policies() {
+		if p.HandsOver && p.Way().Surges {
+			return p
+		}
+	}
+	return cmp.Or(g.policies()...)
+}
+
 // MayDelayEviction reports whether DecideGentleDrain can hand over a pod on a drained node of the NodePool. It asks for no reads.
 func (g Governance) MayDelayEviction(pod *corev1.Pod, deployment *workload.State, namespaces workload.Namespaces, now time.Time) bool {
-	p := g.Policy
-	if p == nil || p.Invalid != "" {
+	p := g.forGentleDrains()
+	if p == nil {
 		return false
 	}
 	return workload.Drain{Surges: p.Way().Surges, HandsOver: p.HandsOver, Namespaces: namespaces}.MayHandOver(pod, deployment, now)
@@ -62,11 +73,10 @@ func (g Governance) MayDelayEviction(pod *corev1.Pod, deployment *workload.State
 
 // DecideGentleDrain answers evictions on a node.
 func (s *Snapshot) DecideGentleDrain(node string, asked workload.Evictions, now time.Time) GentleDrain {
-	n, claim, p := s.Nodes[node], s.ClaimOnNode(node), s.Governance.Policy
+	n, claim, p := s.Nodes[node], s.ClaimOnNode(node), s.Governance.forGentleDrains()
 	state := s.stateOfRotation(claim)
 	g := GentleDrain{hasBegunToMove: state >= record.HandingOver, now: now}
-	isGoverned := p != nil && p.Invalid == ""
-	if claim == nil || !isGoverned || !n.IsDrained() {
+	if claim == nil || p == nil || !n.IsDrained() {
 		return g
 	}
 	drain, cluster := s.DrainOf(p, claim)

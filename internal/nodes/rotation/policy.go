@@ -6,7 +6,6 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/terms"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
-	"github.com/tasuki-io/tasuki/internal/window"
 )
 
 // Policy is a RotationPolicy with its defaults applied.
@@ -63,32 +62,6 @@ func (p *Policy) ThroughputFor(pool NodePool) Throughput {
 		t.Capacity = int((shortest-1)/perRotation+1) * p.UsualGroupLimit(pool, pool.NodesInUse()).Nodes // rounded up: the last rotation may end after the window
 	}
 	return t
-}
-
-// latestStart returns when a rotation of c has to start so that it is expected to end inside the window.
-func (p *Policy) latestStart(o window.Occurrence, c *NodeClaim) time.Time {
-	drain := p.DrainTime(c.GracePeriod)
-	pace := min(p.Way().PaceTime, drain) // else the last node would leave no time to the pace (N-283)
-	return o.End.Add(-times.AddDurations(times.AddDurations(p.SurgeTime(), drain), pace))
-}
-
-// IsTooLate reports whether the rotation of c is expected to end after the open window although the policy does not want that
-// (N-66).
-func (p *Policy) IsTooLate(c *NodeClaim, now time.Time) bool {
-	if !p.FinishInWindow || c.RequestedRotation() == record.RequestNow {
-		return false
-	}
-	o, open := p.Windows.At(now)
-	return open && !o.End.IsZero() && now.After(p.latestStart(o, c))
-}
-
-// TooLateFrom returns when IsTooLate becomes true for c in the open window, or the zero time.
-func (p *Policy) TooLateFrom(c *NodeClaim, now time.Time) time.Time {
-	o, open := p.Windows.At(now)
-	if c == nil || !p.FinishInWindow || !open || o.End.IsZero() || now.After(p.latestStart(o, c)) {
-		return time.Time{}
-	}
-	return p.latestStart(o, c).Add(1)
 }
 
 // isLastWindow reports whether c has no later window before it expires (N-28).

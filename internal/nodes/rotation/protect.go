@@ -51,13 +51,13 @@ type occupancy struct {
 // Protection asks for nothing.
 func (s *Snapshot) Protection(now time.Time) *Protection {
 	p := &Protection{pool: s, now: now, waiting: map[string]*NodeClaim{}, isNew: map[string]bool{}, leftToDrift: map[string]bool{}, Sightings: Sightings{judged: map[string]occupancy{}}}
+	p.noteWindow()
 	if s.Governance.Policy == nil {
 		return p
 	}
 	p.group = s.WithoutStuck(s.Rotations(), now)
-	p.isWindowShut, p.WindowChanges = s.isWindowShut(now)
 	var due []*NodeClaim
-	goesOn, allowsDrift := p.mayGoOn(), s.NodePool.allowsDrift(now)
+	goesOn, allowsDrift := p.mayGoOn(), s.NodePool.AllowsDrift(now)
 	for i := range s.NodeClaims {
 		c := &s.NodeClaims[i]
 		launchedIt := func(r *Rotation) bool { return c != r.Old && c.CreatedDuring(r.began()) }
@@ -138,8 +138,8 @@ func (p *Protection) mayGetTurn(c *NodeClaim) bool {
 	return start.Before(p.pauseEnd()) && (isInWindow || c.RequestedRotation() == record.RequestNow)
 }
 
-// allowsDrift reports whether the disruption budgets let Karpenter replace a drifted node now.
-func (n *NodePool) allowsDrift(now time.Time) bool {
+// AllowsDrift reports whether the disruption budgets let Karpenter replace a drifted node now.
+func (n *NodePool) AllowsDrift(now time.Time) bool {
 	return !n.KeepsDrifted && !slices.ContainsFunc(n.NoDrift, func(b terms.BudgetPeriod) bool {
 		_, isActive := b.End(now)
 		return isActive
@@ -152,7 +152,7 @@ func (p *Protection) mayGetPods() bool {
 		return false
 	}
 	for _, n := range p.pool.Nodes {
-		if n.isOpenToKarpenter() && !n.Deleting {
+		if !n.hasDoNotDisrupt() && !n.Deleting {
 			return true
 		}
 	}
@@ -284,12 +284,12 @@ func (p *Protection) factsOf(n Node, others otherNodes) nodeFacts {
 	if claim := n.protectedFor(); claim != "" && slices.Contains(record.ActiveClaims(p.pool.NodePool.Annotations), claim) {
 		f.rotation = claim
 	}
-	f.isExempt = f.isExempt || p.pool.Governance.Policy == nil || seen.isEmpty
+	f.isExempt = f.isExempt || len(p.pool.Governance.policies()) == 0 || seen.isEmpty
 	f.isLeftToDrift = p.leftToDrift[n.Name]
 	f.mayLackPod = seen.isShort || !isJudged
 	f.getsPods = p.getsPods(n)
 	f.waitsForTurn = p.waits(n.Name)
-	f.hasWindowPod, f.isWindowShut = len(p.pool.WindowWorkloads[n.Name]) > 0, p.isWindowShut
+	p.addWindowFacts(n, &f)
 	f.poolRotates, f.poolHasFrozen, f.othersWait = len(p.group) > 0, p.hasFrozen(), others.someWait
 	f.isCrowdedOut = others.crowdedOut[n.Name]
 	return f
@@ -320,7 +320,8 @@ func (p *Protection) purposeOf(n Node, others otherNodes) Purpose {
 func (p *Protection) Steps() (steps []Step) {
 	others := p.compareNodes()
 	for _, n := range p.pool.Nodes {
-		steps = append(steps, stepIf(keepFor(n, p.purposeOf(n, others)))...)
+		_, until := p.pool.awaitsWindowPod(n, p.now)
+		steps = append(steps, stepIf(keepUntil(n, p.purposeOf(n, others), until))...)
 	}
 	slices.SortFunc(steps, func(a, b Step) int { return strings.Compare(a.On.Name, b.On.Name) })
 	return steps

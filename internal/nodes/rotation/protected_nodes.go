@@ -28,7 +28,7 @@ type ProtectedNode struct {
 // Nodes returns the nodes that are protected now, ordered by name.
 func (p *Protection) Nodes() (all []ProtectedNode) {
 	for _, n := range p.pool.Nodes {
-		if !n.hasDoNotDisrupt() || n.optsOut() {
+		if !n.IsProtected() {
 			continue
 		}
 		f := p.factsOf(n, otherNodes{someWait: len(p.waiting) > 0})
@@ -47,6 +47,7 @@ func (p *Protection) describe(n Node, why Purpose) ProtectedNode {
 		for _, w := range p.pool.WindowWorkloads[n.Name] {
 			one.Workloads = append(one.Workloads, w.String())
 		}
+		one.Until = n.keptUntil()
 		slices.Sort(one.Workloads)
 		one.Workloads = slices.Compact(one.Workloads)
 	}

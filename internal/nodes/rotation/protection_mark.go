@@ -2,10 +2,12 @@ package rotation
 
 import (
 	"slices"
+	"time"
 
 	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 // Only this file reads and writes karpenter.sh/do-not-disrupt on a Node, and the annotations that say why it is there.
@@ -26,6 +28,11 @@ func (st Step) withMark(n Node, want protectionMark) Step {
 	if protects && !n.hasDoNotDisrupt() { // a mark of a user stays theirs (N-51)
 		st.setIfChanged(n, record.AnnotationDoNotDisrupt, "true")
 		st.setIfChanged(n, record.AnnotationDoNotDisruptOwned, "true")
+		st.setIfChanged(n, record.AnnotationFormerMark, n.Annotations[record.AnnotationDoNotDisrupt])
+	}
+	former, endsOurs := n.Annotations[record.AnnotationFormerMark], isOver && n.IsProtected()
+	if endsOurs {
+		st.setIfChanged(n, record.AnnotationDoNotDisrupt, former)
 	}
 
 	keyIf := func(isMeant bool, key string) []string {
@@ -38,7 +45,9 @@ func (st Step) withMark(n Node, want protectionMark) Step {
 		keyIf(want.rotation == "", record.AnnotationSurgeFor),
 		keyIf(isOver, record.AnnotationDoNotDisruptOwned),
 		st.Clear,
-		keyIf(isOver && n.hasOurMark(), record.AnnotationDoNotDisrupt),
+		keyIf(endsOurs && former == "", record.AnnotationDoNotDisrupt),
+		keyIf(isOver, record.AnnotationFormerMark),
+		keyIf(want.keptFor != ForWindow, record.AnnotationKeptUntil),
 		keyIf(want.keptFor == "", record.AnnotationKeptFor),
 	)
 	return st
@@ -57,11 +66,30 @@ func keepFor(n Node, why Purpose) (Step, bool) {
 	if why == "" {
 		st.Act = ActReleaseNode
 	}
-	lacksMark := why != "" && n.isOpenToKarpenter()
+	lacksMark := why != "" && !n.hasDoNotDisrupt()
 	if why == n.keptFor() && !lacksMark {
 		return Step{}, false
 	}
 	return st.withMark(n, markInRotation(n.protectedFor(), why)), true
+}
+
+// keepUntil is keepFor, and also stores until when a node waits for a pod that restarts. That time is zero if it does not wait.
+func keepUntil(n Node, why Purpose, until time.Time) (Step, bool) {
+	st, isNeeded := keepFor(n, why)
+	if isNeeded || why != ForWindow || until.Equal(n.keptUntil()) {
+		return st, isNeeded
+	}
+	st = Step{Act: ActKeepNode, On: n.Object, Facts: Facts{Node: n.Name, Reason: string(why)}}
+	if until.IsZero() {
+		st.Clear = []string{record.AnnotationKeptUntil}
+	} else {
+		st.Set = map[string]string{record.AnnotationKeptUntil: times.FormatTime(until)}
+	}
+	return st, true
+}
+
+func (n Node) keptUntil() time.Time {
+	return record.ReadStamp(n.Annotations, record.AnnotationKeptUntil).At
 }
 
 func (n Node) keptFor() Purpose { return Purpose(n.Annotations[record.AnnotationKeptFor]) }
@@ -90,15 +118,15 @@ func (n Node) hasDoNotDisrupt() bool { return n.Annotations[record.AnnotationDoN
 
 func (n Node) hasOurMark() bool { return n.Annotations[record.AnnotationDoNotDisruptOwned] == "true" }
 
-// isOpenToKarpenter reports whether do-not-disrupt has no value at all.
-func (n Node) isOpenToKarpenter() bool { return n.Annotations[record.AnnotationDoNotDisrupt] == "" }
+// IsProtected reports whether tasuki keeps Karpenter from the node.
+func (n Node) IsProtected() bool { return n.hasDoNotDisrupt() && n.hasOurMark() }
 
 // protectedFor returns the NodeClaim whose rotation protects the node, or "".
 func (n Node) protectedFor() string { return n.Annotations[record.AnnotationSurgeFor] }
 
-// mayBeKept reports whether the node stays, and do-not-disrupt has no value of somebody else.
+// mayBeKept reports whether the node stays, and has no mark of somebody else. Karpenter counts only the value "true".
 func (n Node) mayBeKept() bool {
-	return !n.Deleting && (n.isOpenToKarpenter() || n.hasOurMark())
+	return !n.Deleting && !n.optsOut()
 }
 
 // optsOut reports whether somebody other than tasuki has set do-not-disrupt to "true" on the Node (N-23).

@@ -37,7 +37,7 @@ var purposes = []purposeRule{
 	{name: ForReplicas, holds: keepsOldReplica, ends: "until a workload on it has recovered"},
 	{name: ForPods, holds: keepsMovedPods, ends: "while rotations go on", endsWithWindow: true},
 	{name: ForTurn, holds: func(f nodeFacts) bool { return f.waitsForTurn }, ends: "while rotations go on", endsWithWindow: true},
-	{name: ForWindow, holds: func(f nodeFacts) bool { return f.hasWindowPod && f.isWindowShut }, ends: "until the next window"},
+	{name: ForWindow, holds: keepsWindowPod, ends: "until the next window"},
 }
 
 // nodeFacts is all that the protection of one node depends on.
@@ -55,13 +55,19 @@ type nodeFacts struct {
 	waitsForTurn bool
 	isCrowdedOut bool // mostAvoided younger nodes have such moved pods, too
 
-	hasWindowPod bool // that moves only in a window
-	isWindowShut bool // or about to close, or the pool is frozen
+	hasWindowPod     bool // that moves only in a window
+	awaitsWindowPod  bool // the last one has just gone
+	crashesOnDrifted bool // all such pods crash, and the node has drifted
+	isWindowShut     bool // or about to close, or the pool is frozen
 
 	poolRotates, poolHasFrozen, othersWait bool
 }
 
 func keepsOldReplica(f nodeFacts) bool { return f.hasOldReplica && (f.poolHasFrozen || f.mayLackPod) }
+
+func keepsWindowPod(f nodeFacts) bool {
+	return f.isWindowShut && (f.hasWindowPod || f.awaitsWindowPod) && !f.crashesOnDrifted
+}
 
 func keepsMovedPods(f nodeFacts) bool {
 	rotationsGoOn := f.poolRotates || f.othersWait && !f.poolHasFrozen

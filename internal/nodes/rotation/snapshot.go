@@ -28,7 +28,8 @@ type Snapshot struct {
 	PlaceholderSettings string
 
 	// WindowWorkloads has, by node, the workloads whose pods have the label pods.LabelMoveInWindow.
-	WindowWorkloads map[string][]pods.Workload
+	WindowWorkloads  map[string][]pods.Workload
+	ailingWindowPods map[string][]WindowPod // those of them that are not ready, and those that stop
 
 	// Unswept makes Decide ignore strays. The caller sets it after it failed to remove them.
 	Unswept bool
@@ -115,10 +116,19 @@ func RotationIn(pool NodePool, policy string) (RotationElsewhere, bool) {
 	return r, len(all) > 0
 }
 
-// Governance says which RotationPolicy governs the pool (N-110). If both fields are empty, no policy selects it.
+// Governance says which RotationPolicy governs the pool (N-110). If it is empty, no policy selects it.
 type Governance struct {
 	Policy   *Policy
-	Conflict []string // names of the policies that tie, sorted
+	Conflict []string  // names of the policies that tie, sorted
+	Tied     []*Policy // these policies
+}
+
+// policies returns all that people may mean for the pool. An unclear policy is not the absence of one (N-114).
+func (g Governance) policies() []*Policy {
+	if g.Policy != nil {
+		return []*Policy{g.Policy}
+	}
+	return g.Tied
 }
 
 // Object identifies one version of an API object.
@@ -206,6 +216,8 @@ type NodeClaim struct {
 	ReadySince   time.Time           // later than that of its Node, by the time for startup taints and devices
 	Allocatable  corev1.ResourceList // status.allocatable, which Karpenter estimates
 	Capacity     corev1.ResourceList // status.capacity
+
+	HasWindowPod bool // a pod on its node has the label pods.LabelMoveInWindow
 }
 
 // Life returns what the terms of the NodeClaim depend on. When it is due also depends on its Node: see Snapshot.LifeOf.

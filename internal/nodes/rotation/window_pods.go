@@ -1,7 +1,12 @@
 package rotation
 
 import (
+	"slices"
 	"time"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 // This file says when Karpenter may move a pod with the label pods.LabelMoveInWindow (N-315).
@@ -10,27 +15,105 @@ import (
 // gives only a quarter of its time to that.
 const consolidationTime = 10 * time.Minute
 
-// isWindowShut reports whether these pods have to stay now, and when that can change. A policy that can never open a window keeps no pod,
-// because that would have no end.
-func (s *Snapshot) isWindowShut(now time.Time) (isShut bool, changes time.Time) {
-	p := s.Governance.Policy
-	if len(s.WindowWorkloads) == 0 || p.Invalid != "" {
+// restartTime is how long a node stays protected after its last such pod has gone. The next one may be about to come.
+const restartTime = 3 * time.Minute
+
+// WindowPod is the state of such a pod. It is zero for one that serves.
+type WindowPod struct {
+	FailsFrom time.Time // see pods.FailsFrom
+	StopsBy   time.Time // its deletionTimestamp
+}
+
+// AddWindowPod notes such a pod.
+func (s *Snapshot) AddWindowPod(node string, of pods.Workload, state WindowPod) {
+	if s.WindowWorkloads == nil {
+		s.WindowWorkloads = map[string][]pods.Workload{}
+	}
+	if s.ailingWindowPods == nil {
+		s.ailingWindowPods = map[string][]WindowPod{}
+	}
+	if state.StopsBy.IsZero() {
+		s.WindowWorkloads[node] = append(s.WindowWorkloads[node], of)
+	}
+	if state != (WindowPod{}) {
+		s.ailingWindowPods[node] = append(s.ailingWindowPods[node], state)
+	}
+}
+
+// windowPodsCrash reports whether the node has such pods, and all of them crash.
+func (s *Snapshot) windowPodsCrash(node string, now time.Time) bool {
+	crashing := 0
+	for _, pod := range s.ailingWindowPods[node] {
+		if pod.StopsBy.IsZero() && times.HasPassed(pod.FailsFrom, now) {
+			crashing++
+		}
+	}
+	return crashing > 0 && crashing == len(s.WindowWorkloads[node])
+}
+
+// awaitsWindowPod reports whether a node that was kept for such a pod waits for the next one. It also returns until when, unless the old pod still stops.
+func (s *Snapshot) awaitsWindowPod(n Node, now time.Time) (awaits bool, until time.Time) {
+	if n.keptFor() != ForWindow || len(s.WindowWorkloads[n.Name]) > 0 || n.IsDrained() {
 		return false, time.Time{}
 	}
-	freeze := poolIsFrozen(s, p, nil, now)
-	if freeze.Applies() {
+	if slices.ContainsFunc(s.ailingWindowPods[n.Name], func(pod WindowPod) bool { return now.Before(pod.StopsBy) }) {
+		return true, time.Time{}
+	}
+	until = n.keptUntil()
+	if latest := now.Add(restartTime); until.IsZero() || until.After(latest.Add(record.ClockSkew)) {
+		until = latest
+	}
+	return now.Before(until), until
+}
+
+// isWindowShut reports whether these pods have to stay now, and when that can change. If policies tie, they stay while all windows are closed.
+// An invalid policy counts as a closed window (N-114). A valid one that can never open a window keeps no pod, because that would have no end.
+func (s *Snapshot) isWindowShut(now time.Time) (isShut bool, changes time.Time) {
+	if freeze := poolIsFrozen(s, nil, nil, now); freeze.Applies() {
 		return true, freeze.Until
 	}
-	o, isOpen := p.Windows.At(now)
-	if isOpen && o.End.IsZero() {
-		return false, time.Time{}
+	for _, p := range s.Governance.policies() {
+		if p.Invalid != "" {
+			isShut = true
+			continue
+		}
+		o, isOpen := p.Windows.At(now)
+		if isOpen && o.End.IsZero() {
+			return false, time.Time{}
+		}
+		shuts := o.End.Add(-min(consolidationTime, o.End.Sub(o.Start)/4))
+		if isOpen && now.Before(shuts) {
+			return false, shuts
+		}
+		next, opens := p.Windows.Next(now)
+		isShut, changes = isShut || opens, times.EarlierOf(changes, next.Start)
 	}
-	shuts := o.End.Add(-min(consolidationTime, o.End.Sub(o.Start)/4))
-	if isOpen && now.Before(shuts) {
-		return false, shuts
+	return isShut, changes
+}
+
+// noteWindow finds out whether the window is shut, if that matters to a node.
+func (p *Protection) noteWindow() {
+	matters := len(p.pool.WindowWorkloads) > 0
+	for _, n := range p.pool.Nodes {
+		if awaits, until := p.pool.awaitsWindowPod(n, p.now); awaits {
+			matters, p.WindowChanges = true, times.EarlierOf(p.WindowChanges, until)
+		}
 	}
-	next, opens := p.Windows.Next(now)
-	return opens, next.Start
+	if matters {
+		isShut, changes := p.pool.isWindowShut(p.now)
+		p.isWindowShut, p.WindowChanges = isShut, times.EarlierOf(p.WindowChanges, changes)
+	}
+}
+
+// addWindowFacts completes the facts about a node.
+func (p *Protection) addWindowFacts(n Node, f *nodeFacts) {
+	s := p.pool
+	f.hasWindowPod, f.isWindowShut = len(s.WindowWorkloads[n.Name]) > 0, p.isWindowShut
+	f.awaitsWindowPod, _ = s.awaitsWindowPod(n, p.now)
+	if s.windowPodsCrash(n.Name, p.now) {
+		c := s.ClaimOnNode(n.Name)
+		f.crashesOnDrifted = c != nil && !c.Drifted.IsZero()
+	}
 }
 
 // isKeptBetweenWindows reports whether the node has such a pod, and its policy has times without a window.

@@ -8,7 +8,6 @@ package workload
 import (
 	"math"
 	"slices"
-	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -111,9 +110,7 @@ func PodFrom(pod *corev1.Pod) Pod {
 	}
 	if p.Ready = !p.Terminating && pods.IsReady(pod); !p.Ready && !p.Terminating {
 		p.Why = pods.WhyNotReady(pod)
-		p.BacksOff = slices.ContainsFunc(slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses), func(c corev1.ContainerStatus) bool {
-			return c.State.Waiting != nil && strings.HasSuffix(c.State.Waiting.Reason, "BackOff")
-		})
+		p.BacksOff = slices.ContainsFunc(slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses), pods.BacksOff)
 		p.IsSteady = pod.Status.Phase == corev1.PodRunning &&
 			!slices.ContainsFunc(pod.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool { return c.State.Running == nil || c.RestartCount > 0 })
 	}

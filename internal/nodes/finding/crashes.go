@@ -1,0 +1,54 @@
+package finding
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/reason"
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
+	"github.com/tasuki-io/tasuki/internal/nodes/workload"
+)
+
+// CrashesOnDriftedNodes returns a reason for each drifted node on which a pod crashes, unless Karpenter is free to replace it (N-316). After a bad
+// image was taken back, such a pod only needs another node. The second result has the nodes that something other than tasuki keeps.
+func CrashesOnDriftedNodes(s *rotation.Snapshot, now time.Time) (keptByUs, keptByOthers []rotation.Reason) {
+	for i := range s.NodeClaims {
+		c := &s.NodeClaims[i]
+		if c.Drifted.IsZero() || !c.Deleting.IsZero() {
+			continue
+		}
+		crashing := slices.DeleteFunc(slices.Clone(s.PodsOn(c.NodeName)), func(pod *corev1.Pod) bool {
+			return !workload.AsksForSuccessor(pod) || !times.HasPassed(pods.FailsFrom(pod), now)
+		})
+		switch {
+		case len(crashing) == 0:
+		case s.Nodes[c.NodeName].IsProtected():
+			keptByUs = append(keptByUs, crashOn(c, crashing, "tasuki protects"))
+		case !s.NodePool.AllowsDrift(now), len(pods.EvictionBlockers(s.PodsOn(c.NodeName), s.BudgetsOn(c.NodeName), now)) > 0, hasClosedBudget(s, c):
+			keptByOthers = append(keptByOthers, crashOn(c, crashing, "a budget or a pod keeps"))
+		}
+	}
+	return keptByUs, keptByOthers
+}
+
+// hasClosedBudget goes by Karpenter, which also stops at a budget that would let a pod go because it is not ready.
+func hasClosedBudget(s *rotation.Snapshot, c *rotation.NodeClaim) bool {
+	return slices.ContainsFunc(s.BudgetsOn(c.NodeName), func(b pods.Budget) bool { return b.Allowed == 0 })
+}
+
+// crashOn prints commands of kubectl, because a frozen pool accepts no rotation.
+func crashOn(c *rotation.NodeClaim, crashing []*corev1.Pod, whoKeeps string) rotation.Reason {
+	commands := []string{"kubectl cordon " + c.NodeName}
+	for _, pod := range crashing {
+		commands = append(commands, fmt.Sprintf("kubectl -n %s delete pod %s", pod.Namespace, pod.Name))
+	}
+	remedy := fmt.Sprintf("if the node is the cause, move these pods: %s; or move all its pods, also those that serve: kubectl delete nodeclaim %s", strings.Join(commands, " && "), c.Name)
+	return warning(reason.CrashOnDriftedNode, remedy, "%s the drifted node %s, on which pods crash: %s",
+		whoKeeps, c.NodeName, rotation.ListSome(pods.Names(crashing), rotation.MaxBlockersInMessage, ", "))
+}
