@@ -53,7 +53,7 @@ var variantsIn = map[string]variants{
 		"TestCases/last-window-tries-a-pod":         under("TestCases", "webhook-counts-replicas", "budgets-take-turns", "statefulset-is-updated", "half-empty-node-is-due"),
 		"TestCases/copy-of-a-pod-is-refused":        under("TestCases", "virtual-cluster", "request-for-a-pool", "variable-set-twice", "resized-pod"),
 		"TestCases/urgent-image":                    under("TestCases", "own-mark-on-a-kept-node", "blocked-pod-ends-late", "consolidation-elsewhere"),
-		"TestProtection/mark-follows-the-label":     {"TestProtection/label-outlasts-consolidation", "TestProtection/label-outlasts-drift", "TestUninstallEndsTheMarksOfTheLabel"},
+		"TestProtection/mark-follows-the-label":     {"TestProtection/label-outlasts-consolidation", "TestProtection/label-outlasts-drift", "TestUninstallEndsTheMarksOfTheLabel", "TestBadWeek"},
 		"TestGentleDrains/evictions-pass":           under("TestGentleDrains", "slow-admission", "grace-period", "ansible-drain"),
 		"TestCases/readme-gaps-are-named":           {"TestDrainInRounds"},
 		"TestCases/quota-is-overdrawn":              under("TestCases", "successors-share-a-quota", "update-hangs-claim-ends"),

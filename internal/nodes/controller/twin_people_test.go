@@ -13,6 +13,7 @@ import (
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/controller/loop"
+	"github.com/tasuki-io/tasuki/internal/nodes/explain"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/report"
@@ -214,7 +215,9 @@ func (w *week) followStatus() {
 	crashes := len(w.podsWhere(func(p *corev1.Pod) bool { return len(p.Status.ContainerStatuses) > 0 })) > 0
 	remedies := ""
 	if crashes && w.api.now.Sub(w.lastWrite) <= readingTime || !isDown { // status takes long, and would say nothing new
-		remedies = strings.Join(w.remediesOfStatus(), "\n")
+		for _, problem := range w.status().Problems {
+			remedies += problem.Remedy + "\n"
+		}
 	}
 	for _, command := range cordonCommand.FindAllStringSubmatch(remedies, -1) {
 		w.editNode("person", command[1], func(n *corev1.Node) { n.Spec.Unschedulable = true })
@@ -232,16 +235,11 @@ func (w *week) followStatus() {
 	}
 }
 
-func (w *week) remediesOfStatus() (remedies []string) {
+func (w *week) status() explain.Overview {
 	inspector := report.Inspector{Client: w.weekClient(), Now: func() time.Time { return w.api.now }, LookAhead: true}
 	status, err := inspector.Overviews(w.t.Context(), nil)
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	for _, pool := range asPrinted(w.t, status) {
-		for _, problem := range pool.Problems {
-			remedies = append(remedies, problem.Remedy)
-		}
-	}
-	return remedies
+	return asPrinted(w.t, status)[0]
 }

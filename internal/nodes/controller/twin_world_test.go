@@ -90,9 +90,10 @@ func newWeek(t *testing.T, h *weekHistory, hasTasuki bool) *week {
 
 func (w *week) at(t time.Time, do func()) { w.after(t.Sub(w.api.now), do) }
 
-// playWeek lets everybody work until nothing changes, and then goes to the next event.
-func (w *week) playWeek() {
-	end := w.history.start.Add(weekLength)
+func (w *week) playWeek() { w.playUntil(w.history.start.Add(weekLength)) }
+
+// playUntil lets everybody work until nothing changes, and then goes to the next event.
+func (w *week) playUntil(end time.Time) {
 	for round := 0; w.api.now.Before(end); round++ {
 		if round > 200_000 {
 			w.t.Fatalf("no end at %s:\n%s", w.api.now, w.judged)
