@@ -141,7 +141,7 @@ func (j *judged) judgeCauses(plan judgedPlan) (faults []string) {
 	return faults
 }
 
-// hasCause goes by what was drawn. Only an expiry proves a lack of time, so mistakeOf judges that. judgeEvidence judges failed attempts.
+// hasCause goes by what was drawn, and accepts no cause that it does not know. Only an expiry proves a lack of time, so mistakeOf judges that. judgeEvidence judges failed attempts.
 func (j *judged) hasCause(cause reason.Code, name string) bool {
 	pool := j.pool(name)
 	switch cause {
@@ -155,10 +155,22 @@ func (j *judged) hasCause(cause reason.Code, name string) bool {
 		return len(j.api.objects[simPools]) > 1
 	case reason.WindowTooShort:
 		return j.api.get(simPolicies, name).(*v1alpha1.RotationPolicy).Spec.Surge.FinishInWindow.Enabled
-	case reason.NoController, reason.WriteFailed, reason.NodePoolNotFound, reason.NodePoolNotReady, reason.PlaceholderRefused, reason.InsufficientHeadroom:
-		return false
+	case reason.RotationFailed, reason.AttemptsKeepFailing, reason.Backoff, reason.FailurePause:
+		return j.hasEverFailed(name)
+	case reason.OutOfWindow, reason.ExpiresBeforeWindow, reason.NoWindowBeforeExpiry, reason.GapLongerThanLife, reason.ThroughputBelowArrival: // a lack of time
+		return true
+	case reason.Eligible, reason.Cooldown, reason.Disruption, reason.InFlight, reason.AwaitingSurge, reason.AwaitingGroup, reason.Pacing, reason.AwaitingDrain: // the same
+		return true
+	case explain.DeletionStuck:
+		return j.hasLastingFault()
 	}
-	return true
+	return false
+}
+
+func (j *judged) hasEverFailed(pool string) bool {
+	return slices.ContainsFunc(j.api.history[simClaims], func(w simWrite) bool {
+		return poolOf(w.Of()) == pool && annotation(w.After, record.AnnotationLastError) != ""
+	})
 }
 
 // judgeAgreement finds a status that differs from the plan of its moment.

@@ -2,6 +2,7 @@ package controller
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"time"
 
@@ -28,8 +29,20 @@ func (w *week) weekClient() weekClient { return weekClient{w.client(), w} }
 
 const weekRefusal = `admission webhook "rules.example.com" denied the request`
 
+var errNoRightOnPods = apierrors.NewForbidden(corev1.Resource("pods"), "", errors.New(`User "tasuki-controller" cannot create resource "pods"`))
+
+func (c weekClient) Patch(ctx context.Context, o client.Object, patch client.Patch, opts ...client.PatchOption) error {
+	if o.GetNamespace() == metav1.NamespaceDefault && c.w.faults[lostRight] {
+		return errNoRightOnPods
+	}
+	return c.judgedClient.Patch(ctx, o, patch, opts...)
+}
+
 func (c weekClient) Create(ctx context.Context, o client.Object, opts ...client.CreateOption) error {
 	if p, isPod := o.(*corev1.Pod); isPod && p.Labels["app"] != "" {
+		if c.w.faults[lostRight] {
+			return errNoRightOnPods
+		}
 		if app := c.w.workloadOf(p); app.isRefused || app.isDryRunRefused {
 			return apierrors.NewBadRequest(weekRefusal)
 		}
@@ -39,6 +52,9 @@ func (c weekClient) Create(ctx context.Context, o client.Object, opts ...client.
 
 func (c weekClient) SubResource(name string) client.SubResourceClient {
 	return evictions{evict: func(ctx context.Context, pod string, e *policyv1.Eviction) error {
+		if c.w.faults[lostRight] {
+			return errNoRightOnPods
+		}
 		p := c.api.get(simPods, pod)
 		if p == nil {
 			return apierrors.NewNotFound(corev1.Resource("pods"), pod)
@@ -54,6 +70,9 @@ func (c weekClient) Get(ctx context.Context, key client.ObjectKey, into client.O
 	case *coordinationv1.Lease:
 		if key.Name != cluster.LeaseName {
 			return c.fleetClient.Get(ctx, key, into)
+		}
+		if !c.w.history.has(withoutMovePods) {
+			cluster.SetLeaderFault(o, c.w.rights().Missing.Why())
 		}
 		if c.w.faults[deadController] {
 			o.Spec.RenewTime = &metav1.MicroTime{Time: c.api.now.Add(-time.Hour)}

@@ -37,12 +37,22 @@ func (w *week) startController() {
 	r.Client, r.Live, r.Cache = c, c, c
 	if !w.history.has(withoutMovePods) {
 		r.HandOverNamespaces, r.DryRuns = []string{rotation.AllNamespaces}, &cluster.DryRuns{Client: c}
+		r.Rights = w.rights
 	}
 	if w.history.has(withGentleDrains) {
 		r.gentle = moves.NewGentleDrains(r.writer, announce.NewMoves(&eventLog{}, prometheus.NewRegistry()), c)
 		r.podSweep.Gentle = r.gentle
 	}
 	w.process, w.wake, w.askedSince = r, w.api.now, map[string]time.Time{}
+}
+
+// rights is what the owner of the rights finds in an installation with movePods.
+func (w *week) rights() cluster.Rights {
+	rights := cluster.Rights{MayEvict: true, HandOverNamespaces: []string{rotation.AllNamespaces}}
+	if w.faults[lostRight] {
+		rights.Missing = cluster.MissingRights{cluster.PatchPods, cluster.CreatePods, cluster.EvictPods}
+	}
+	return rights
 }
 
 func (w *week) quietContext() context.Context { return log.IntoContext(w.t.Context(), logr.Discard()) }

@@ -77,10 +77,11 @@ const (
 	limitBelowNode  weekFault = "a limit below one node"
 	refusedWorkload weekFault = "a refused workload"
 	refusedDryRun   weekFault = "a refused dry run"
+	lostRight       weekFault = "a lost right"
 	deadController  weekFault = "a dead controller"
 )
 
-var weekFaults = []weekFault{badImage, refusedLaunches, nodesNeverJoin, limitAtUsage, limitBelowNode, refusedWorkload, refusedDryRun, deadController}
+var weekFaults = []weekFault{badImage, refusedLaunches, nodesNeverJoin, limitAtUsage, limitBelowNode, refusedWorkload, refusedDryRun, deadController, lostRight}
 
 // weekAct is something that a person or the cloud does.
 type weekAct string
