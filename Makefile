@@ -163,6 +163,7 @@ test-variants: ## run the large tests of which CI leaves out variants, whole; PA
 test-long: alerts test-variants test-demos test-karpenters test-aws test-benchmarks bench-prepull ## run each benchmark once, and the simulations, chaos and idle tests at full length
 	$(TEST) -timeout 60m ./internal/nodes/controller -run 'TestSimulation$$' -sim.steps 1000000
 	$(TEST) -timeout 60m ./internal/nodes/controller -run JudgesTheForecast -judge.clusters 1000
+	$(TEST) -timeout 60m ./internal/nodes/controller -run JudgesItsTwin -twin.histories 1000
 	$(TEST) -timeout 60m ./internal/addresses/agent -run 'TestSimulation(WithClients|OfPrices)?$$' -sim.runs 100000
 	$(TEST) -timeout 60m ./internal/addresses/agent -run TestSimulationOfHistories -sim.runs 1500
 	$(CHECK_SKIPS) $(GO) test -run '^$$' -bench Failover -benchtime 1x -timeout 30m ./test/vpc
