@@ -33,6 +33,7 @@ const (
 	withSpot           weekSetting = "spot"
 	withBlockedPod     weekSetting = "a blocked pod"
 	withFalseMark      weekSetting = "do-not-disrupt false"
+	withEarlyAge       weekSetting = "an early ageThreshold"
 	withConsolidation  weekSetting = "consolidation"
 
 	withoutGrace    weekSetting = "no grace period"
@@ -61,9 +62,10 @@ var weekChoices = [][]weekSetting{
 	{withBlockedPod, "", "", "", "", ""},
 	{withFalseMark, "", "", ""},
 	{withConsolidation, ""},
+	{withEarlyAge, ""},
 	{withoutGrace, withHourOfGrace, withDayOfGrace, withDayOfGrace},
 	{withDailyWindow, withDailyWindow, withShortWindow, withRareWindow, withTouchingWindows},
-	{withDefaultBudget, withDefaultBudget, withNightlyBudget, withoutDrift},
+	{withDefaultBudget, withDefaultBudget, withNightlyBudget, withoutDrift, withoutDrift},
 }
 
 // weekFault is something that goes wrong, until somebody repairs it.
@@ -123,6 +125,13 @@ type weekHistory struct {
 	workloads []judgedWorkload
 	faults    []timed[weekFault]
 	acts      []timed[weekAct]
+	reaction  reaction
+}
+
+// reaction is what a person does when a rotation has first shown a fault, and nobody has repaired it.
+type reaction struct {
+	what  weekAct // may be empty
+	after time.Duration
 }
 
 func (h *weekHistory) has(s weekSetting) bool { return slices.Contains(h.settings, s) }
@@ -147,13 +156,14 @@ func drawHistory(number uint64) *weekHistory {
 	if h.has(withSpot) {
 		h.acts = append(h.acts, timed[weekAct]{what: actReclaimSpot, at: h.drawMoment(r), target: r.IntN(60)})
 	}
+	h.reaction = oneOf(r, reaction{}, reaction{actFreeze, 2 * time.Minute}, reaction{actUnfreeze, 20 * time.Minute}, reaction{oneOf(r, actRenamePolicy, actRotateNow), 3 * time.Minute})
 	return h
 }
 
 // drawDeadlines leaves each node a window. So a healthy week has no excuse for an expiry.
 func (h *weekHistory) drawDeadlines(r *rand.Rand) {
 	const day = 24 * time.Hour
-	deadline := h.opening(0).Add(oneOf(r, 20*time.Hour, 20*time.Hour, 44*time.Hour, 3*day))
+	deadline := h.opening(0).Add(oneOf(r, 20*time.Hour, 20*time.Hour, 44*time.Hour, 3*day, 6*day))
 	for range 2 + r.IntN(3) {
 		h.deadlines = append(h.deadlines, deadline)
 		deadline = deadline.Add(oneOf(r, time.Minute, time.Minute, day, 4*day))
@@ -188,9 +198,21 @@ func (h *weekHistory) drawFault(r *rand.Rand) {
 	f := timed[weekFault]{what: oneOf(r, append([]weekFault{badImage, badImage, refusedWorkload}, weekFaults...)...), target: r.IntN(60)}
 	f.at = oneOf(r, h.drawMoment(r), h.opening(0).Add(-7*time.Minute))
 	f.lasts = oneOf(r, 25*time.Minute, 2*time.Hour, 8*time.Hour, 30*time.Hour, 80*time.Hour)
+	if f.what == refusedWorkload || f.what == refusedDryRun { // nobody notices that until a pod moves
+		f.lasts += oneOf(r, 0, 120*time.Hour)
+		f.target = h.drawOwnerOfPod(r)
+	}
 	if !slices.ContainsFunc(h.faults, func(other timed[weekFault]) bool { return other.what == f.what }) {
 		h.faults = append(h.faults, f)
 	}
+}
+
+func (h *weekHistory) drawOwnerOfPod(r *rand.Rand) int {
+	var owners []int
+	for i, w := range h.workloads {
+		owners = append(owners, slices.Repeat([]int{i}, w.replicas)...)
+	}
+	return oneOf(r, owners...)
 }
 
 // drawMoment prefers the edges of the first windows, where rotations begin and end.
@@ -266,6 +288,9 @@ func (h *weekHistory) policy(name string) *v1alpha1.RotationPolicy {
 	s.FinishInWindow.Enabled = h.has(withFinishInWindow)
 	s.ForceBlockedNodes.Enabled = h.has(withForce)
 	s.ForcefulFallback.Enabled = h.has(withFallback)
+	if h.has(withEarlyAge) {
+		p.Spec.AgeThreshold = "480h"
+	}
 	if h.has(withTwoAtATime) {
 		s.MaxUnavailable = intstr.FromInt(2)
 	}

@@ -106,6 +106,13 @@ func (w *week) act(a timed[weekAct]) {
 	}
 }
 
+func (w *week) react() {
+	if r := w.history.reaction; r.what != "" && !w.hasReacted {
+		w.hasReacted = true
+		w.after(r.after, func() { w.act(timed[weekAct]{what: r.what, lasts: time.Minute}) })
+	}
+}
+
 func (w *week) chooseNode(target int) string {
 	nodes := w.api.objects[simNodes]
 	if len(nodes) == 0 {

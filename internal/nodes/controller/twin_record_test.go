@@ -168,6 +168,7 @@ func (w *week) exposedByPlan() (names []string) {
 func (w *week) show(fault weekFault) {
 	if w.faults[fault] && w.shownAt[fault].IsZero() {
 		w.shownAt[fault] = w.api.now
+		w.react()
 	}
 }
 

@@ -93,5 +93,5 @@ func (h *weekHistory) String() string {
 	for _, a := range h.acts {
 		events = append(events, string(a.what))
 	}
-	return fmt.Sprintf("%q with %q", events, h.settings)
+	return fmt.Sprintf("%q and the reaction %q with %q", events, h.reaction.what, h.settings)
 }

@@ -27,10 +27,11 @@ type week struct {
 	weekKarpenter
 	weekTasuki
 	weekRecord
-	t       *testing.T
-	history *weekHistory
-	faults  map[weekFault]bool // that are not repaired yet
-	parked  []func()           // drains that wait for a pod to start
+	t          *testing.T
+	history    *weekHistory
+	faults     map[weekFault]bool // that are not repaired yet
+	hasReacted bool
+	parked     []func() // drains that wait for a pod to start
 }
 
 // weekTraits are those of a workload that only a week draws.
