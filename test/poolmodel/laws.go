@@ -167,6 +167,7 @@ func violatedProtectionLaw(st rotation.Step, n rotation.Node) string {
 
 func violatedReleaseLaw(st rotation.Step, n rotation.Node, active string) string {
 	mine := func(marker string) bool { return n.Annotations[marker] == "true" }
+	formerValue := map[string]string{record.AnnotationDoNotDisrupt: n.Annotations[record.AnnotationFormerMark]}
 	for _, k := range st.Clear {
 		if !strings.HasPrefix(k, Prefix) && (k != record.AnnotationDoNotDisrupt || !mine(record.AnnotationDoNotDisruptOwned)) {
 			return "it removes an operator's " + k
@@ -175,7 +176,7 @@ func violatedReleaseLaw(st rotation.Step, n rotation.Node, active string) string
 	return cmp.Or(
 		violationUnless(n.Annotations[record.AnnotationSurgeFor] == active, "the node belongs to %q", n.Annotations[record.AnnotationSurgeFor]),
 		violationUnless(st.Unschedulable == nil || mine(record.AnnotationCordoned), "it undoes an operator's cordon"),
-		violationUnless(len(st.Set) == 0, "it sets something"),
+		violationUnless(len(st.Set) == 0 || maps.Equal(st.Set, formerValue), "it sets something that the node did not have"),
 	)
 }
 

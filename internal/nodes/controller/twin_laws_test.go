@@ -9,6 +9,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
@@ -161,6 +162,22 @@ func (w *week) judgeExpiries() {
 			w.breaks(law, "%s has expired at %s", node, w.endings[node].at.Format("Mon 02 15:04:05"))
 		}
 	}
+}
+
+// judgePromise finds a plan that excuses a stop in a healthy week. Otherwise it could keep the law of the window by promising nothing.
+func (w *week) judgePromise() {
+	h := w.history
+	if len(h.faults) > 0 || h.has(withSpot) || h.has(withBlockedPod) || h.stopsRotations() || !h.has(withLabel) || w.isPolicyUnclear() {
+		return
+	}
+	if exposed := w.exposedByPlan(); len(exposed) > 0 {
+		w.breaks(lawOfWindow, "the plan of a healthy week makes no promise for %v", exposed)
+	}
+}
+
+func (w *week) isPolicyUnclear() bool {
+	all := w.api.objects[simPolicies]
+	return len(all) != 1 || all[0].(*v1alpha1.RotationPolicy).Spec.MaintenanceWindows[0].Timezone != "UTC"
 }
 
 // stopsRotations reports whether people have taken a window away. A short one has time for one attempt, and for none with finishInWindow.

@@ -3,6 +3,7 @@ package controller
 import (
 	"fmt"
 	"maps"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
+	"github.com/tasuki-io/tasuki/internal/nodes/report"
 )
 
 // weekRecord is what a user could have seen of a week.
@@ -146,7 +148,11 @@ func (w *week) passTime(to time.Time) {
 	if len(w.faults) > 0 && w.isTimeToRotate(to) {
 		maps.Copy(w.met, w.faults)
 	}
-	if _, isWanted := w.warnings[to]; isWanted {
+	_, isWanted := w.warnings[to]
+	if isWanted || w.isInstalled && w.history.isOpen(to) != w.history.isOpen(w.api.now) && to.Before(w.history.opening(1)) {
+		w.judgePromise()
+	}
+	if isWanted {
 		w.warnings[to] = w.exposedByPlan()
 	}
 	w.api.now = to
@@ -161,7 +167,19 @@ func (w *week) isTimeToRotate(until time.Time) bool {
 
 // exposedByPlan returns the labelled workloads of which tasuki plan says that a drain can stop them outside a window.
 func (w *week) exposedByPlan() (names []string) {
-	return nil // EXPOSED
+	objects, err := report.ReadCluster(w.t.Context(), w.weekClient())
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	plans, err := objects.PlanPools(w.t.Context(), nil, w.api.now, w.api.now.AddDate(0, 0, report.DefaultDays))
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	for _, stop := range asPrinted(w.t, plans)[0].OutsideWindow {
+		w.logf("the plan makes no promise: %+v", stop)
+		names = append(names, path.Base(stop.Workload))
+	}
+	return names
 }
 
 // show notes that a fault has shown itself, if the cluster has it.

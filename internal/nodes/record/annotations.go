@@ -18,7 +18,7 @@ const (
 	AnnotationSuccesses     = Prefix + "paced-successes"       // how many paced drains in a row have succeeded (N-286)
 	AnnotationLastRotation  = Prefix + "last-rotation-at"      // RFC 3339
 	AnnotationLastFailure   = Prefix + "last-failure-at"       // RFC 3339
-	AnnotationLaunchFault   = Prefix + "launch-fault"          // "notLaunched" or "notJoined", if the last attempt got no new node; it stops forcefulFallback (N-81)
+	AnnotationLaunchFault   = Prefix + "launch-fault"          // "true" if the last attempt got no new node; it stops an early fallback (N-81)
 	AnnotationDurations     = Prefix + "recent-durations"      // surge and drain of the last rotations, such as "34s/44s 31s/50s"
 	AnnotationLastWorkloads = Prefix + "last-workloads"        // the workloads of the last rotation or group, also if it has ended early; the next drain waits for them (N-153)
 	AnnotationLastDrain     = Prefix + "last-drain-at"         // RFC 3339, when the drain of these workloads began

@@ -20,14 +20,12 @@ func (s *Snapshot) fallsBack(p *Policy, c *NodeClaim, now time.Time) bool {
 	switch {
 	case !times.HasPassed(ifNoSurge, now):
 		return false
-	case slices.Contains(record.ActiveClaims(s.NodePool.Annotations), c.Name): // its own surge may have filled the limits
-		return times.HasPassed(always, now) || !s.beganWithSurge(c)
-	case s.launchFaultSince(c) == record.NotJoined, s.WhyNoRoomAfter(c) != "":
-		return false
-	case times.HasPassed(always, now): // the old node may hold the quota or the reservation that a launch lacks
+	case times.HasPassed(always, now): // the expiry is about to stop the same pods
 		return true
+	case slices.Contains(record.ActiveClaims(s.NodePool.Annotations), c.Name): // its own surge may have filled the limits
+		return !s.beganWithSurge(c)
 	}
-	return s.launchFaultSince(c) == "" && s.getsNoSurge(p, c, now)
+	return s.getsNoSurge(p, c, now) && s.mayGetNodeAfter(c)
 }
 
 // getsNoSurge reports whether the limits, admission or its attempts show that c gets no new node first.
@@ -48,35 +46,25 @@ func (p *Policy) isOutOfSurges(c *NodeClaim, now time.Time) bool {
 	return o.Contains(c.FailedAt().At) && times.HasPassed(o.End, now.Add(needed))
 }
 
-// launchFaultSince returns why the pool got no node when it last asked for one. A node that is younger than that failure proves it to be over.
-func (s *Snapshot) launchFaultSince(c *NodeClaim) record.LaunchFault {
-	recorded, ready := record.LaunchFault(s.NodePool.Annotations[record.AnnotationLaunchFault]), s.NodePool.Readiness
-	switch {
-	case recorded != "" && c.Created.Before(s.NodePool.LastFailure().At):
-		return recorded
-	case ready.Status == corev1.ConditionFalse, ready.LaunchError != "":
-		return record.NotLaunched
-	}
-	return ""
+// mayGetNodeAfter reports whether nothing says that the pool gets no node when c is gone. A node that is younger than a failure proves that to be over.
+func (s *Snapshot) mayGetNodeAfter(c *NodeClaim) bool {
+	pool := &s.NodePool
+	gotNone := pool.gotNoNode() && c.Created.Before(pool.LastFailure().At)
+	karpenterFails := pool.Readiness.Status == corev1.ConditionFalse || pool.Readiness.LaunchError != ""
+	return !gotNone && !karpenterFails && s.WhyNoRoomAfter(c) == ""
 }
 
-// launchFault returns what an attempt that fails now says about new nodes, or "". The limits are no such fault: a fallback frees them.
-func (r *Underway) launchFault() record.LaunchFault {
+// getsNoNode reports whether the attempt has asked in vain for a node that takes pods. The limits do not count, because a fallback frees them.
+func (r *Underway) getsNoNode() bool {
 	p := r.Placeholder
 	switch {
 	case p == nil, r.hasReleasedRoom():
-		return ""
+		return false
 	case p.NodeName != "":
-		if r.Pool.Nodes[p.NodeName].Ready && daemonSetIsNotReady(r).verdict == goOn {
-			return ""
-		}
-		return record.NotJoined
-	case len(r.causedClaims(r.start())) > 0, len(r.LateLaunches()) > 0:
-		return record.NotJoined
-	case strings.Contains(p.Launch, "exceed limits"), strings.Contains(p.Launch, "node limits"): // Karpenter's Event has no code
-		return ""
+		return !r.Pool.Nodes[p.NodeName].Ready || daemonSetIsNotReady(r).verdict != goOn
 	}
-	return record.NotLaunched
+	isAtLimit := strings.Contains(p.Launch, "exceed limits") || strings.Contains(p.Launch, "node limits") // Karpenter's Event has no code
+	return !isAtLimit || len(r.causedClaims(r.start())) > 0 || len(r.LateLaunches()) > 0
 }
 
 // fallbackFrom returns from when c is drained without a surge (N-81): if it gets none, and in any case. For the second time the drain counts with at

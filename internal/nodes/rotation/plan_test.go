@@ -43,7 +43,7 @@ func TestProtectNode(t *testing.T) {
 		{"protected by an operator", nodeWith(true, record.AnnotationDoNotDisrupt, "true"), true,
 			step + " surge-for=blue-a"},
 		{"do-not-disrupt=false protects nothing", nodeWith(true, record.AnnotationDoNotDisrupt, "false"), true,
-			step + " karpenter.sh/do-not-disrupt=true do-not-disrupt-owned=true surge-for=blue-a"},
+			step + " karpenter.sh/do-not-disrupt=true do-not-disrupt-owned=true former-do-not-disrupt=false surge-for=blue-a"},
 		{"protected in an earlier rotation", nodeWith(true, record.AnnotationDoNotDisrupt, "true", record.AnnotationDoNotDisruptOwned, "true", record.AnnotationSurgeFor, "blue-z"), true,
 			step + " surge-for=blue-a"},
 		{"ours, but uncordoned by somebody", nodeWith(false, record.AnnotationDoNotDisrupt, "true", record.AnnotationDoNotDisruptOwned, "true", record.AnnotationSurgeFor, "blue-a", record.AnnotationCordoned, "true"), true,

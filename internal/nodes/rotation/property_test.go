@@ -178,9 +178,6 @@ func TestProtectAndUnprotectNode(t *testing.T) {
 		}
 		w.Nodes["node-a"] = n
 		want := maps.Clone(n.Annotations)
-		if want[record.AnnotationDoNotDisrupt] != "true" {
-			delete(want, record.AnnotationDoNotDisrupt) // any other value protects nothing, so it is replaced
-		}
 		for range rapid.IntRange(1, 3).Draw(t, "passes") {
 			if st, missing := ProtectNode(w.Nodes["node-a"], "blue-a", rapid.Bool().Draw(t, "candidate")); missing {
 				if _, err := w.PatchObject(st); err != nil {

@@ -215,14 +215,16 @@ func (r *Underway) recordLaunchFault() []Step {
 	if !r.policy.ForcefulFallback || r.RolledBack.IsSet {
 		return nil
 	}
-	step, fault := Step{Act: ActRecordLaunchFault, On: r.Pool.NodePool.Object, Facts: r.facts()}, string(r.launchFault())
-	if fault != "" {
-		step.Set = map[string]string{record.AnnotationLaunchFault: fault}
-	} else if r.placed {
-		step.Clear = []string{record.AnnotationLaunchFault}
+	step, isRecorded := Step{Act: ActRecordLaunchFault, On: r.Pool.NodePool.Object, Facts: r.facts()}, r.Pool.NodePool.gotNoNode()
+	if r.getsNoNode() {
+		step.Set = map[string]string{record.AnnotationLaunchFault: "true"}
+		return stepIf(step, !isRecorded)
 	}
-	return stepIf(step, step.ChangesAnything() && fault != r.Pool.NodePool.Annotations[record.AnnotationLaunchFault])
+	step.Clear = []string{record.AnnotationLaunchFault}
+	return stepIf(step, isRecorded && r.placed)
 }
+
+func (n *NodePool) gotNoNode() bool { return n.Annotations[record.AnnotationLaunchFault] != "" }
 
 // recordDrained returns the step that begins the time to recover.
 func (r *Underway) recordDrained(f Facts) Step {

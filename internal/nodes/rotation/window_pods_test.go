@@ -24,6 +24,9 @@ func poolWithDatabase(t *testing.T, clock string) *World {
 func TestPodMovesInWindow(t *testing.T) {
 	const kept = "0=window"
 	after := func(d time.Duration) func(*World) { return func(w *World) { w.Now = w.Now.Add(d) } }
+	tie := func(w *World) {
+		w.Governance = Governance{Conflict: []string{"a", "b"}, Tied: []*Policy{w.Governance.Policy, w.Governance.Policy}}
+	}
 	for name, tt := range map[string]struct {
 		change func(*World)
 		want   string
@@ -33,9 +36,11 @@ func TestPodMovesInWindow(t *testing.T) {
 		"10 minutes are left":   {after(4*time.Hour + 50*time.Minute), kept},
 		"the node drifts":       {func(w *World) { w.ClaimNamed("blue-0").Drifted = w.Now }, kept},
 		"a freeze in a window":  {func(w *World) { after(time.Hour)(w); w.AnnotatePool(record.AnnotationFreeze, "2099-01-01T00:00:00Z") }, kept},
-		"the pod moves":         {func(w *World) { w.WindowWorkloads = map[string][]pods.Workload{"node-1": w.WindowWorkloads["node-0"]} }, "1=window"},
+		"the pod moves":         {func(w *World) { w.WindowWorkloads = map[string][]pods.Workload{"node-1": w.WindowWorkloads["node-0"]} }, "0=window 1=window"},
 		"the policy is gone":    {func(w *World) { w.Governance = Governance{} }, ""},
-		"the policy is invalid": {func(w *World) { w.Governance.Policy.Invalid = "no such time zone" }, ""},
+		"the policy is invalid": {func(w *World) { w.Governance.Policy.Invalid = "no such time zone"; after(time.Hour)(w) }, kept},
+		"two policies tie":      {tie, kept},
+		"their window opens":    {func(w *World) { tie(w); after(time.Hour)(w) }, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := poolWithDatabase(t, "01:00")
@@ -58,5 +63,58 @@ func TestDriftedNodeOfSuchAPodIsDue(t *testing.T) {
 	due := w.SurveyClaims(w.Governance.Policy, w.Now).Candidates()
 	if len(due) != 1 || due[0].Name != "blue-0" {
 		t.Errorf("due are %v, want only blue-0", due)
+	}
+}
+
+// N-316
+func TestMarkOutlastsARestart(t *testing.T) {
+	w := poolWithDatabase(t, "00:00")
+	database := w.WindowWorkloads["node-0"][0]
+	expectAfter := func(d time.Duration, want string) {
+		t.Helper()
+		w.Now = w.Now.Add(d)
+		expectProtected(t, w, want)
+	}
+	expectAfter(0, "0=window")
+	w.WindowWorkloads = nil
+	expectAfter(0, "0=window")
+	w.AddWindowPod("node-0", database, WindowPod{})
+	expectAfter(time.Minute, "0=window")
+
+	w.WindowWorkloads = nil
+	w.AddWindowPod("node-0", database, WindowPod{StopsBy: w.Now.Add(10 * time.Minute)})
+	expectAfter(0, "0=window")
+	expectAfter(10*time.Minute, "0=window")
+	expectAfter(179*time.Second, "0=window")
+	expectAfter(time.Second, "")
+	if left := w.Nodes["node-0"].Annotations; len(left) > 0 {
+		t.Errorf("the node keeps %v", left)
+	}
+}
+
+// N-316
+func TestCrashKeepsNoDriftedNode(t *testing.T) {
+	for name, tt := range map[string]struct {
+		failsIn                  time.Duration
+		hasDrifted, hasNeighbour bool
+		want                     string
+	}{
+		"it crashes":           {0, true, false, ""},
+		"it only starts":       {time.Minute, true, false, "0=window"},
+		"the node is current":  {0, false, false, "0=window"},
+		"another one is ready": {0, true, true, "0=window"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := poolWithDatabase(t, "00:00")
+			expectProtected(t, w, "0=window")
+			if !tt.hasNeighbour {
+				w.WindowWorkloads = nil
+			}
+			if tt.hasDrifted {
+				w.ClaimNamed("blue-0").Drifted = w.Now
+			}
+			w.AddWindowPod("node-0", pods.Workload{Name: "orders"}, WindowPod{FailsFrom: w.Now.Add(tt.failsIn)})
+			expectProtected(t, w, tt.want)
+		})
 	}
 }

@@ -120,7 +120,7 @@ func (e entry) needs(excused int) int {
 
 // wants returns how many replicas the workload should have.
 func (e entry) wants() int {
-	if e.Counted && !e.mayBeScaledDown() {
+	if e.Counted && (e.isDoubted() || !e.mayBeScaledDown()) {
 		return max(e.Replicas, e.before)
 	}
 	return e.Replicas

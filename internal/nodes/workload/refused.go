@@ -24,7 +24,7 @@ func (l *Ledger) Foretold() []string {
 
 // foretold returns how many pods are missing as a dry run had said. They say nothing about the new node, so they freeze nothing (N-323).
 func (e entry) foretold() int {
-	if !slices.ContainsFunc(e.ledger.Before, func(c Count) bool { return c.IsDoubted && c.Workload == e.Workload }) || e.Ready >= min(e.before, e.wants()) {
+	if !e.isDoubted() || e.Ready >= min(e.before, e.wants()) {
 		return 0
 	}
 	missing := e.count(func(p Pod) bool { return p.getsNoNode(e.ledger.Now) })
@@ -32,6 +32,10 @@ func (e entry) foretold() int {
 		missing += e.uncreated()
 	}
 	return missing
+}
+
+func (e entry) isDoubted() bool {
+	return slices.ContainsFunc(e.ledger.Before, func(c Count) bool { return c.IsDoubted && c.Workload == e.Workload })
 }
 
 // isRefused reports whether the owner tries in vain to create a pod.
