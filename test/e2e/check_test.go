@@ -99,6 +99,11 @@ func (p *pool) withoutProtectionOfWindow(n *corev1.Node) *corev1.Node {
 	}
 	n = n.DeepCopy()
 	maps.DeleteFunc(n.Annotations, func(key, _ string) bool { return key == keptFor || key == protectedByUs || key == doNotDisrupt })
+	const former = "noderotation.io/former-do-not-disrupt"
+	if value, hadOne := n.Annotations[former]; hadOne {
+		n.Annotations[doNotDisrupt] = value
+		delete(n.Annotations, former)
+	}
 	return n
 }
 

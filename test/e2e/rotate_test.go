@@ -243,7 +243,11 @@ func TestMarksOfAnOperator(t *testing.T) {
 						t.Errorf("RotationFailed does not say that the placeholder was not scheduled: %s", note)
 					}
 					p.checkRolledBack(began)
-					p.checkNode(p.getNode(node), tt.cordoned, nil)
+					own := map[string]string{}
+					for key, value := range tt.annotations {
+						own[key] = value.(string)
+					}
+					p.checkNode(p.getNode(node), tt.cordoned, own)
 				}
 				if diff := cmp.Diff(tt.overwritten, p.valuesOf(node, doNotDisrupt)); diff != "" {
 					t.Errorf("%s over time (-want +got):\n%s", doNotDisrupt, diff)

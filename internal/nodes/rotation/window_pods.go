@@ -81,7 +81,7 @@ func (s *Snapshot) isWindowShut(now time.Time) (isShut bool, changes time.Time) 
 		if isOpen && o.End.IsZero() {
 			return false, time.Time{}
 		}
-		shuts := o.End.Add(-min(consolidationTime, o.End.Sub(o.Start)/4))
+		shuts := o.End.Add(-MarginOfWindow(o.End.Sub(o.Start)))
 		if isOpen && now.Before(shuts) {
 			return false, shuts
 		}
