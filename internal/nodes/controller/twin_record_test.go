@@ -145,6 +145,9 @@ func (w *week) passTime(to time.Time) {
 			w.outages = append(w.outages, outage{app.name, w.api.now, to, w.isBudgetUsedUp(), len(w.faults) > 0})
 		}
 	}
+	if w.faults[badImage] && !w.hasStartingPod() { // its victims are back on older nodes, so nothing tells it from a fault that has passed
+		delete(w.shownAt, badImage)
+	}
 	if len(w.faults) > 0 && w.isTimeToRotate(to) {
 		maps.Copy(w.met, w.faults)
 	}
