@@ -241,6 +241,11 @@ func LacksTurn(cause reason.Code) bool {
 // "eligible" if nothing prevents a rotation any more, but the deadline comes first. If no window is open at the deadline, the last
 // one since the start of the forecast says why.
 func reasonForLoss(s *rotation.Snapshot, d rotation.Decision, c *rotation.NodeClaim, start, deadline time.Time) string {
+	if d.Reason.Code == reason.Sweeping { // that takes a moment, and costs no node
+		swept := *s
+		swept.Unswept = true
+		d = swept.Outline(deadline)
+	}
 	p := s.Governance.Policy
 	_, short := s.HeadroomFinding(p, c)
 	lacksRoom := short && p.Way().Surges
