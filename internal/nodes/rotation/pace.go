@@ -86,6 +86,8 @@ func podsAreMoving(r *Underway) answer {
 	end, failing := r.deadline(), JoinBlockers(r.pace().Failing())
 	cannotWaitLonger := times.HasPassed(r.mustDeleteClaimBy(), times.LaterOf(end, r.now))
 	switch {
+	case cannotWaitLonger && len(r.pace().Crashing()) > 0 && !r.policy.isLastWindow(r.Old, r.start()): // Karpenter's drain would send the rest there, too
+		return r.waitInSteps(end, takeBack, missing)
 	case failing == "", cannotWaitLonger:
 		return r.waitInSteps(end, goOn, missing)
 	case r.hasPassed(end):

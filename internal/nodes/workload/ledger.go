@@ -89,6 +89,13 @@ func (l *Ledger) Owed() Counts {
 	})
 }
 
+// Crashing is Missing without the workloads whose successors may only be slow.
+func (l *Ledger) Crashing() []string {
+	return l.describe(func(e entry) bool {
+		return !e.isBack() && e.count(func(p Pod) bool { return p.BacksOff && !e.isBystander(p) }) > 0
+	})
+}
+
 // Failing is Missing without the workloads whose evicted pods still shut down.
 func (l *Ledger) Failing() []string {
 	return l.describe(func(e entry) bool { return !e.isBack() && !e.hasTerminatingPod() })
