@@ -55,12 +55,12 @@ func imageIsReverted(p *pool, hasNeighbour bool) {
 	const crash = `{"status": {"conditions": [{"type": "Ready", "status": "False"}],
 		"containerStatuses": [{"name": "c", "image": "pause", "restartCount": 3, "state": {"waiting": {"reason": "CrashLoopBackOff"}}}]}}`
 	kit.Must(p.t, p.Client.Status().Patch(p.t.Context(), &crashed, client.RawPatch(types.MergePatchType, []byte(crash))))
-	p.patch(p.nodePool(), `{"metadata": {"annotations": {%q: "orders is down"}}}`, record.AnnotationNotRecovered)
 	p.await("the crash", func() bool { return p.app("orders").Ready() == 0 })
+	p.patch(p.nodePool(), `{"metadata": {"annotations": {%q: "orders is down"}}}`, record.AnnotationNotRecovered)
 	p.drift("")
 	if hasNeighbour {
 		var commands string
-		p.await("the commands of status", func() bool {
+		kit.Wait(kit.Patience, func() bool {
 			status := strings.Join(strings.Fields(u.Run("bin/tasuki status "+p.name)), " ")
 			commands = regexp.MustCompile(`kubectl cordon [^;]*`).FindString(status)
 			return commands != ""
@@ -68,7 +68,9 @@ func imageIsReverted(p *pool, hasNeighbour bool) {
 		u.Run(commands + " --wait=false")
 		defer p.expectFewest(map[string]int{"stock": 1})
 	}
-	p.await("the database", func() bool { return p.app("orders").Ready() == 1 })
+	if !kit.Wait(kit.Patience, func() bool { return p.app("orders").Ready() == 1 }) {
+		p.t.Fatalf("the database stays down:\n%s", u.Run("bin/tasuki status "+p.name))
+	}
 	p.t.Log("it is back after", time.Since(p.changed).Round(time.Second))
 }
 
