@@ -46,7 +46,7 @@ func (p *pool) awaitDrift() {
 	})
 }
 
-// N-114
+// N-115
 func policyIsRenamed(p *pool) {
 	control := p.control()
 	p.deploy(2, append(p.labelledDatabase("orders", 300), p.workload("invoices", 1).Deployment())...)

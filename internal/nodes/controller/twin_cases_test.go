@@ -88,7 +88,7 @@ func weekCases() map[string]weekCase {
 	}
 }
 
-// N-81, N-114, N-153, N-316, N-317, N-323
+// N-81, N-115, N-153, N-316, N-317, N-323
 func TestReportedWeeks(t *testing.T) {
 	for name, c := range weekCases() {
 		t.Run(name, func(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 )
 
 // FailsFrom returns from when a pod counts as crashing if nothing changes, or the zero time if it is ready. One restart is no crash: the
-// kubelet backs off, a container has run and ended without the pod becoming ready, or that has not happened for RecoveryTime.
+// kubelet backs off, a container has ended twice without the pod becoming ready, or that has not happened for RecoveryTime.
 func FailsFrom(pod *corev1.Pod) time.Time {
 	if IsReady(pod) {
 		return time.Time{}
@@ -22,7 +22,7 @@ func FailsFrom(pod *corev1.Pod) time.Time {
 	}
 	for _, c := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
 		last := c.LastTerminationState.Terminated
-		endsAgain := !c.Ready && c.RestartCount > 1 && last != nil && !last.StartedAt.Time.Before(downSince)
+		endsAgain := !c.Ready && c.State.Terminated != nil && last != nil && !last.FinishedAt.Time.Before(downSince)
 		if BacksOff(c) || endsAgain {
 			return downSince
 		}

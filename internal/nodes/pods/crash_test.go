@@ -10,16 +10,16 @@ import (
 
 func TestFailsFrom(t *testing.T) {
 	down := time.Date(2026, 6, 10, 2, 0, 0, 0, time.UTC)
-	endedAfterStartAt := func(d time.Duration) corev1.ContainerState {
-		return corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{StartedAt: metav1.NewTime(down.Add(d))}}
+	endedAt := func(d time.Duration) corev1.ContainerState {
+		return corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{FinishedAt: metav1.NewTime(down.Add(d))}}
 	}
 	for name, tt := range map[string]struct {
 		container corev1.ContainerStatus
 		after     time.Duration
 	}{
 		"it starts":               {corev1.ContainerStatus{}, RecoveryTime},
-		"it was killed once more": {corev1.ContainerStatus{RestartCount: 9, LastTerminationState: endedAfterStartAt(-time.Hour)}, RecoveryTime},
-		"between two back-offs":   {corev1.ContainerStatus{RestartCount: 3, LastTerminationState: endedAfterStartAt(time.Minute)}, 0},
+		"it was killed once more": {corev1.ContainerStatus{State: endedAt(0), LastTerminationState: endedAt(-time.Hour)}, RecoveryTime},
+		"between two back-offs":   {corev1.ContainerStatus{State: endedAt(2 * time.Minute), LastTerminationState: endedAt(time.Minute)}, 0},
 		"it gets no image":        {corev1.ContainerStatus{State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: "ImagePullBackOff"}}}, 0},
 	} {
 		pod := &corev1.Pod{Status: corev1.PodStatus{

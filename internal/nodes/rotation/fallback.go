@@ -70,7 +70,7 @@ func (r *Underway) getsNoNode() bool {
 // fallbackFrom returns from when c is drained without a surge (N-81): if it gets none, and in any case. For the second time the drain counts with at
 // most one hour: with a grace period of a day, a surge still has time on the last day. Both are zero without forcefulFallback.
 func (p *Policy) fallbackFrom(c *NodeClaim) (ifNoSurge, always time.Time) {
-	if !p.ForcefulFallback || p.Surgeless || c.ExpireAfter == nil {
+	if !p.mayFallBack() || c.ExpireAfter == nil {
 		return time.Time{}, time.Time{}
 	}
 	before := func(drain time.Duration) time.Time {

@@ -28,7 +28,7 @@ func (r *Underway) continueFinish() Decision {
 func (r *Underway) leaveUngoverned() Decision {
 	d := r.Pool.WhyUngoverned()
 	var kept []Step
-	if len(r.Pool.Governance.Tied) > 0 { // N-114
+	if len(r.Pool.Governance.Tied) > 0 { // N-115
 		kept, r = r.recordAftermath(r.survivors(false))
 	}
 	d.Plan = r.cleanupSteps()

@@ -52,7 +52,7 @@ func (g GentleDrain) Follows(pod *corev1.Pod) bool {
 	return g.hasBegunToMove || slices.ContainsFunc(g.Replies, isFollowed)
 }
 
-// forGentleDrains returns the policy that says how pods leave, or nil. Of those that tie, one that hands pods over is enough (N-114).
+// forGentleDrains returns the policy that says how pods leave, or nil. Of those that tie, one that hands pods over is enough (N-115).
 func (g Governance) forGentleDrains() *Policy {
 	for _, p := range g.policies() {
 		if p.HandsOver && p.Way().Surges {

@@ -212,7 +212,7 @@ func (r *Underway) stopPool(why string) Step {
 
 // recordLaunchFault returns the step that keeps what the rollback is about to remove. Only a fallback needs it.
 func (r *Underway) recordLaunchFault() []Step {
-	if !r.policy.ForcefulFallback || r.RolledBack.IsSet {
+	if !r.policy.mayFallBack() || r.RolledBack.IsSet {
 		return nil
 	}
 	step, isRecorded := Step{Act: ActRecordLaunchFault, On: r.Pool.NodePool.Object, Facts: r.facts()}, r.Pool.NodePool.gotNoNode()

@@ -123,7 +123,7 @@ type Governance struct {
 	Tied     []*Policy // these policies
 }
 
-// policies returns all that people may mean for the pool. An unclear policy is not the absence of one (N-114).
+// policies returns all that people may mean for the pool. An unclear policy is not the absence of one (N-115).
 func (g Governance) policies() []*Policy {
 	if g.Policy != nil {
 		return []*Policy{g.Policy}

@@ -48,6 +48,8 @@ func (s *Snapshot) WayFor(p *Policy, c *NodeClaim, now time.Time) Way {
 	return p.Way()
 }
 
+func (p *Policy) mayFallBack() bool { return p.ForcefulFallback && !p.Surgeless }
+
 // WithoutPace returns a copy of the policy that leaves the whole drain to Karpenter.
 func (p *Policy) WithoutPace() *Policy {
 	plain := *p

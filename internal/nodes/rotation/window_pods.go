@@ -67,7 +67,7 @@ func (s *Snapshot) awaitsWindowPod(n Node, now time.Time) (awaits bool, until ti
 }
 
 // isWindowShut reports whether these pods have to stay now, and when that can change. If policies tie, they stay while all windows are closed.
-// An invalid policy counts as a closed window (N-114). A valid one that can never open a window keeps no pod, because that would have no end.
+// An invalid policy counts as a closed window (N-115). A valid one that can never open a window keeps no pod, because that would have no end.
 func (s *Snapshot) isWindowShut(now time.Time) (isShut bool, changes time.Time) {
 	if freeze := poolIsFrozen(s, nil, nil, now); freeze.Applies() {
 		return true, freeze.Until

@@ -191,6 +191,7 @@ func TestFateOfAPod(t *testing.T) {
 		"a guess, and they go together":       {newScene(refused, last, here, noPace), HeldUp, PodRefused, NoCause},
 		"a guess, and a replica starts":       {newScene(refused, last, starting), Paced, AwaitsReplica, NoCause},
 		"a guess, and a replica crashes":      {newScene(refused, last, crashing), HeldUp, PodRefused, NoCause},
+		"a guess that has cost a pod":         {newScene(refused, last, here, func(c *scene) { c.deployment.Replicas = 3 }), HeldUp, PodRefused, NoCause},
 		"a quota is no guess":                 {newScene(overdrawn, last), HeldUp, QuotaOverdrawn, NoCause},
 		"an update starts":                    {newScene(statefulSet, updates, starting), Paced, AwaitsReplica, NoCause},
 		"an update crashes":                   {newScene(statefulSet, updates, crashing, last), HeldUp, UpdateFails, NoCause},

@@ -42,7 +42,7 @@ func (j judge) safeTry(pod *corev1.Pod) (Fate, bool) {
 		return f, f.Cause != NoSpareNode
 	}
 	if w := j.cluster.Workload(workloadOf(pod), true); w != nil && w.count(Pod.hasPlace) < w.Replicas { // an earlier try has no successor yet
-		mayStillCome := func(p Pod) bool { return p.Terminating || !p.hasPlace() && !p.getsNoNode(j.now) }
+		mayStillCome := func(p Pod) bool { return p.Terminating || !p.hasPlace() && p.IsOnItsWay(j.now) && !p.getsNoNode(j.now) }
 		return j.fateWith(pod, Obstacle{Cause: AwaitsReplica}), w.Refused.Refusal == "" && slices.ContainsFunc(w.Pods, mayStillCome)
 	}
 	others := j.replicasThatOutlast(f)
@@ -75,10 +75,10 @@ func (j judge) replicasThatOutlast(f Fate) (others []Pod) {
 // inTheEnd returns the fate with which the pod leaves, if it ever does.
 func (f Fate) inTheEnd() Fate { return *cmp.Or(f.InLastWindow, &f) }
 
-func (p Pod) hasPlace() bool { return !p.Terminating && p.Node.Name != "" }
+func (p Pod) hasPlace() bool { return p.Ready || !p.Terminating && p.Node.Name != "" }
 
 func (p Pod) getsNoNode(now time.Time) bool {
-	return !p.Terminating && p.Node.Name == "" && now.Sub(p.Created) >= bindingLimit
+	return !p.Terminating && !p.hasPlace() && now.Sub(p.Since) >= bindingLimit
 }
 
 // isTry reports whether the pod leaves in spite of its dry run.
