@@ -136,8 +136,13 @@ func (r *rehearsal) performSteps(t *rapid.T, plan []Step) {
 		case ActCreatePlaceholder:
 			c := r.ClaimNamed(st.Create.SurgeFor)
 			r.launchSurge(c, r.ClaimNamed(c.Annotations[record.AnnotationSurgeClaim]), r.Now)
-		case ActDeleteNodeClaim, ActDeleteSurge:
+		case ActDeleteSurge:
 			r.startDrain(c)
+		case ActDeleteNodeClaim:
+			r.startDrain(c)
+			if r.rotations[len(r.rotations)-1].Mode != record.ModeSurge {
+				r.launchForEvicted(c.Name)
+			}
 		}
 	}
 }
@@ -162,6 +167,22 @@ func (r *rehearsal) startDrain(c *NodeClaim) {
 		r.Pods[c.NodeName], r.evicted[c.Name] = d.staying.Pods, d.evicted.Pods
 	}
 	r.due = append(r.due, karpenterEvent{d.ends, "ends", c.Name})
+	r.moveEvicted(c.Name)
+}
+
+// moveEvicted lets the evicted pods of a NodeClaim start on its heir, although other pods may keep the old node for ever.
+func (r *rehearsal) moveEvicted(claim string) {
+	heir := r.ClaimNamed(r.heirs[claim])
+	if heir == nil || heir.NodeName == "" {
+		return
+	}
+	r.Pods[heir.NodeName] = slices.Concat(r.Pods[heir.NodeName], returning(r.evicted[claim]))
+	delete(r.evicted, claim)
+}
+
+// returning leaves out the pods that nobody makes again.
+func returning(all []*corev1.Pod) []*corev1.Pod {
+	return slices.DeleteFunc(slices.Clone(all), func(p *corev1.Pod) bool { return len(p.OwnerReferences) == 0 })
 }
 
 func (r *rehearsal) launchSurge(c, surge *NodeClaim, asked time.Time) {
@@ -182,6 +203,13 @@ func (r *rehearsal) launchSurge(c, surge *NodeClaim, asked time.Time) {
 		at = r.Now
 	}
 	r.due = append(r.due, karpenterEvent{at, "registers", surge.Name})
+}
+
+// launchForEvicted launches a node for the pods of a NodeClaim that is drained without a surge.
+func (r *rehearsal) launchForEvicted(claim string) {
+	r.heirs[claim] = r.createSuccessor(claim, r.Now)
+	boot := r.Governance.Policy.UsualDurations(terms.Durations{}, nil).Surge
+	r.due = append(r.due, karpenterEvent{r.Now.Add(boot), "registers", r.heirs[claim]})
 }
 
 func (r *rehearsal) createSuccessor(after string, at time.Time) string {
@@ -224,8 +252,7 @@ func (r *rehearsal) advanceKarpenter() {
 		switch {
 		case c == nil:
 		case next.what == "ends":
-			pods := slices.Concat(r.Pods[c.NodeName], r.evicted[c.Name])
-			pods = slices.DeleteFunc(pods, func(p *corev1.Pod) bool { return len(p.OwnerReferences) == 0 }) // nobody makes them again
+			pods := returning(slices.Concat(r.Pods[c.NodeName], r.evicted[c.Name]))
 			delete(r.evicted, c.Name)
 			r.FinishDeletion(next.claim)
 			if heir := r.ClaimNamed(r.heirs[next.claim]); heir != nil && heir.NodeName != "" {
@@ -233,7 +260,7 @@ func (r *rehearsal) advanceKarpenter() {
 			}
 		case c.Deleting.IsZero():
 			r.finishRegistration(next.claim)
-			if p := r.FirstPlaceholder(); p != nil && (p.NodeName == "" || p.NodeName == r.FirstNodeOf(c)) {
+			if p := r.FirstPlaceholder(); p != nil && r.heirs[p.SurgeFor] == next.claim && (p.NodeName == "" || p.NodeName == r.FirstNodeOf(c)) {
 				r.BindPlaceholder(r.FirstNodeOf(r.ClaimNamed(next.claim)), corev1.PodRunning)
 			}
 		}
@@ -274,6 +301,7 @@ func (r *rehearsal) expireAtDeadline(c *NodeClaim) {
 	if !slices.Contains(record.ActiveClaims(r.NodePool.Annotations), name) {
 		r.heirs[name] = r.createSuccessor(name, r.Now)
 		r.finishRegistration(r.heirs[name])
+		r.moveEvicted(name)
 	}
 }
 
@@ -371,6 +399,8 @@ func TestForecastMatchesDecide(t *testing.T) {
 		}
 	}
 	seeded.Repeat(t, "18428401930759509688", compare) // the pods of a deleted node hold up one that was launched since
+	seeded.Repeat(t, "8376346605763206836", compare)  // an evicted pod ties its new node to a stuck one
+	seeded.Repeat(t, "3057936446429142442", compare)  // the node after a fallback is replaced, too
 	rapid.Check(t, compare)
 	if !testing.Short() && (lost == 0 || rotated == 0 || successors == 0) {
 		t.Errorf("%d nodes were lost, %d rotated, %d were successors: the drawn pools do not cover all cases", lost, rotated, successors)
