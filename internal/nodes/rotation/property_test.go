@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	. "github.com/tasuki-io/tasuki/internal/nodes/rotation"
@@ -137,7 +138,7 @@ func TestDecisionHoldsUntilWake(t *testing.T) {
 			left = d.Wake.Sub(w.Now)
 		}
 		for _, later := range []time.Duration{left - 1, time.Duration(rapid.Int64Range(0, int64(left)-1).Draw(t, "later"))} {
-			if again := Decide(w.CopySnapshot(), w.Now.Add(later)); !reflect.DeepEqual(describeDecision(d), describeDecision(again)) {
+			if again := finding.Decide(w.CopySnapshot(), w.Now.Add(later)); !reflect.DeepEqual(describeDecision(d), describeDecision(again)) {
 				t.Fatalf("%s later, before its wake-up after %s:\n%s", later, left, cmp.Diff(describeDecision(d), describeDecision(again)))
 			}
 		}
