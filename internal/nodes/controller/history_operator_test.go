@@ -34,7 +34,7 @@ func TestGapOfAPodThatItsOperatorRolls(t *testing.T) {
 				p.must(p.server.Get(t.Context(), pods.KeyOf(old), old))
 				p.events <- watch.Event{Type: watch.Modified, Object: old.DeepCopy()}
 				time.Sleep(c.stops)
-				old.Finalizers = nil
+				old.Finalizers, old.Status.Conditions = nil, nil // a pod that has stopped is not ready
 				p.must(p.server.Update(t.Context(), old.DeepCopy()))
 				p.events <- watch.Event{Type: watch.Deleted, Object: old}
 				time.Sleep(c.pauses)
