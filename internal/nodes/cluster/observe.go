@@ -143,12 +143,12 @@ func (r *Observer) NewSnapshot(pool *karpv1.NodePool, o Lists, now time.Time) *r
 			s.Placeholders = append(s.Placeholders, PlaceholderFrom(p))
 		}
 	}
-	r.addWindowPods(s, o.Pods)
 	s.Governance = GoverningPolicy(pool, o.Policies, now, r.ReadPolicy)
 	if p := s.Governance.Policy; p != nil && p.Way().Paced && r.MayEvict != nil && !r.MayEvict() {
 		s.Governance.Policy = p.WithoutPace()
 		s.Governance.Policy.PaceRefused = true
 	}
+	r.addWindowPods(s, o.Pods)
 	s.Elsewhere, s.MaxRotations = rotationsElsewhere(pool.Name, o.NodePools, o.Policies), r.MaxRotations
 	s.HandOverNamespaces, s.PlaceholderSettings = r.HandsOverIn(), r.PlaceholderSettings
 	s.MissingRights = r.MissingRights()

@@ -138,9 +138,7 @@ func (r *Observer) addWindowPods(s *rotation.Snapshot, listed []corev1.Pod) {
 			add(p.(*windowPod))
 		}
 	}
-	for i := range s.NodeClaims {
-		s.NodeClaims[i].HasWindowPod = len(s.WindowWorkloads[s.NodeClaims[i].NodeName]) > 0
-	}
+	s.NoteWindowClaims()
 }
 
 // on returns the pods of a node. w may be nil.

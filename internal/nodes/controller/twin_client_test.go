@@ -7,6 +7,7 @@ import (
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
+	authorizationv1 "k8s.io/api/authorization/v1"
 	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
@@ -39,6 +40,10 @@ func (c weekClient) Patch(ctx context.Context, o client.Object, patch client.Pat
 }
 
 func (c weekClient) Create(ctx context.Context, o client.Object, opts ...client.CreateOption) error {
+	if review, isReview := o.(*authorizationv1.SubjectAccessReview); isReview {
+		review.Status.Allowed = !c.w.faults[lostRight] && !c.w.history.has(withoutMovePods)
+		return nil
+	}
 	if p, isPod := o.(*corev1.Pod); isPod && p.Labels["app"] != "" {
 		if c.w.faults[lostRight] {
 			return errNoRightOnPods

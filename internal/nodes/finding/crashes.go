@@ -16,8 +16,9 @@ import (
 )
 
 // CrashesOnDriftedNodes returns a reason for each drifted node on which a pod crashes, unless Karpenter is free to replace it (N-316). After a bad
-// image was taken back, such a pod only needs another node. The second result has the nodes that something other than tasuki keeps.
-func CrashesOnDriftedNodes(s *rotation.Snapshot, now time.Time) (keptByUs, keptByOthers []rotation.Reason) {
+// image was taken back, such a pod only needs another node. It is only advice if something else keeps the node, or if the pods
+// are merely not ready, as a standby is by design.
+func CrashesOnDriftedNodes(s *rotation.Snapshot, now time.Time) (urgent, advice []rotation.Reason) {
 	for i := range s.NodeClaims {
 		c := &s.NodeClaims[i]
 		if c.Drifted.IsZero() || !c.Deleting.IsZero() {
@@ -28,13 +29,15 @@ func CrashesOnDriftedNodes(s *rotation.Snapshot, now time.Time) (keptByUs, keptB
 		})
 		switch {
 		case len(crashing) == 0:
+		case s.Nodes[c.NodeName].IsProtected() && slices.ContainsFunc(crashing, pods.HasFailingContainer):
+			urgent = append(urgent, crashOn(c, crashing, "tasuki protects"))
 		case s.Nodes[c.NodeName].IsProtected():
-			keptByUs = append(keptByUs, crashOn(c, crashing, "tasuki protects"))
+			advice = append(advice, crashOn(c, crashing, "tasuki protects"))
 		case !s.NodePool.AllowsDrift(now), len(pods.EvictionBlockers(s.PodsOn(c.NodeName), s.BudgetsOn(c.NodeName), now)) > 0, hasClosedBudget(s, c):
-			keptByOthers = append(keptByOthers, crashOn(c, crashing, "a budget or a pod keeps"))
+			advice = append(advice, crashOn(c, crashing, "a budget or a pod keeps"))
 		}
 	}
-	return keptByUs, keptByOthers
+	return urgent, advice
 }
 
 // hasClosedBudget goes by Karpenter, which also stops at a budget that would let a pod go because it is not ready.
@@ -49,6 +52,6 @@ func crashOn(c *rotation.NodeClaim, crashing []*corev1.Pod, whoKeeps string) rot
 		commands = append(commands, fmt.Sprintf("kubectl -n %s delete pod %s", pod.Namespace, pod.Name))
 	}
 	remedy := fmt.Sprintf("if the node is the cause, move these pods: %s; or move all its pods, also those that serve: kubectl delete nodeclaim %s", strings.Join(commands, " && "), c.Name)
-	return warning(reason.CrashOnDriftedNode, remedy, "%s the drifted node %s, on which pods crash: %s",
+	return warning(reason.CrashOnDriftedNode, remedy, "%s the drifted node %s, on which pods crash or stay unready: %s",
 		whoKeeps, c.NodeName, rotation.ListSome(pods.Names(crashing), rotation.MaxBlockersInMessage, ", "))
 }

@@ -44,7 +44,7 @@ func WhyNoLaunch(s *rotation.Snapshot, now time.Time) (why rotation.Reason, need
 	case r.Status != "" && r.Status != corev1.ConditionTrue:
 		why.Code, why.Message = reason.NodePoolNotReady, fmt.Sprintf("NodePool %s is not Ready, so Karpenter launches no node for it: %s", pool, r.Why)
 		needsPerson = r.Status == corev1.ConditionFalse || now.Sub(r.Since) >= pods.RecoveryTime
-	case r.LaunchError != "" && !s.NodePool.LastRotation().At.After(r.LaunchesFail):
+	case s.NodePool.FailsToLaunch():
 		// Karpenter keeps this condition until several launches have worked, so the cause may be gone.
 		why.Code, why.Message = reason.LaunchesFail, fmt.Sprintf("new nodes of NodePool %s have failed to start since %s: %s", pool, times.FormatTime(r.LaunchesFail), r.LaunchError)
 		if c := nodeWithOneChance(s, now); c != nil {

@@ -176,8 +176,9 @@ func (f *forecast) newSuccessor(of *simulatedClaim, now time.Time) *simulatedCla
 	name, pool := successorName(of.Name, func(name string) bool { return f.claims[name] != nil }), f.pool.NodePool
 	return &simulatedClaim{NodeClaim: rotation.NodeClaim{
 		Object: rotation.Object{Kind: rotation.KindNodeClaim, Name: name, UID: name}, Created: now.Truncate(time.Second),
-		ExpireAfter: pool.ExpireAfter, GracePeriod: pool.GracePeriod, Requirements: pool.Requirements, Allocatable: of.Allocatable, Labels: of.Labels,
-		HasWindowPod: of.HasWindowPod,
+		ExpireAfter: pool.ExpireAfter, GracePeriod: pool.GracePeriod, Requirements: pool.Requirements, Allocatable: of.Allocatable,
+		Labels:       map[string]string{corev1.LabelTopologyZone: of.Labels[corev1.LabelTopologyZone]},
+		HasWindowPod: of.HasWindowPod, WindowsOfOthers: of.WindowsOfOthers,
 	}}
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/known"
@@ -181,6 +182,9 @@ func newForecast(s rotation.Snapshot, shared *replicas, from, to time.Time) *for
 	for i := range s.NodeClaims {
 		c := &simulatedClaim{NodeClaim: s.NodeClaims[i], nodes: nodesOf[s.NodeClaims[i].Name]}
 		c.Annotations, c.Labels = maps.Clone(c.Annotations), map[string]string{corev1.LabelTopologyZone: s.ZoneOf(&c.NodeClaim)}
+		if len(s.NodePool.Limits) > 0 { // a fallback depends on the instance type
+			c.Labels = labels.Merge(s.NodeClaims[i].Labels, c.Labels)
+		}
 		if _, exists := f.nodes[c.NodeName]; exists && !slices.Contains(c.nodes, c.NodeName) {
 			c.nodes = append(c.nodes, c.NodeName)
 		}

@@ -69,11 +69,11 @@ func checkCrashes(f facts, _ []explain.Problem) (all []explain.Problem) {
 	if f.plan.Policy == nil && len(f.pool.Governance.Conflict) == 0 {
 		return nil
 	}
-	keptByUs, keptByOthers := finding.CrashesOnDriftedNodes(f.pool, f.now)
-	for _, why := range keptByUs {
+	urgent, advice := finding.CrashesOnDriftedNodes(f.pool, f.now)
+	for _, why := range urgent {
 		all = append(all, explain.NewProblem(f.plan.NodePool, explain.Hindered, why))
 	}
-	for _, why := range keptByOthers {
+	for _, why := range advice {
 		all = append(all, explain.NewProblem(f.plan.NodePool, explain.Advice, why))
 	}
 	return all

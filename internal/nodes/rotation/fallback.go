@@ -1,8 +1,8 @@
 package rotation
 
 import (
+	"regexp"
 	"slices"
-	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -50,7 +50,7 @@ func (p *Policy) isOutOfSurges(c *NodeClaim, now time.Time) bool {
 func (s *Snapshot) mayGetNodeAfter(c *NodeClaim) bool {
 	pool := &s.NodePool
 	gotNone := pool.gotNoNode() && c.Created.Before(pool.LastFailure().At)
-	karpenterFails := pool.Readiness.Status == corev1.ConditionFalse || pool.Readiness.LaunchError != ""
+	karpenterFails := pool.Readiness.Status == corev1.ConditionFalse || pool.FailsToLaunch()
 	return !gotNone && !karpenterFails && s.WhyNoRoomAfter(c) == ""
 }
 
@@ -63,8 +63,20 @@ func (r *Underway) getsNoNode() bool {
 	case p.NodeName != "":
 		return !r.Pool.Nodes[p.NodeName].Ready || daemonSetIsNotReady(r).verdict != goOn
 	}
-	isAtLimit := strings.Contains(p.Launch, "exceed limits") || strings.Contains(p.Launch, "node limits") // Karpenter's Event has no code
+	isAtLimit := isLimitOf(r.Pool.NodePool.Name, p.Launch)
 	return !isAtLimit || len(r.causedClaims(r.start())) > 0 || len(r.LateLaunches()) > 0
+}
+
+// limitInRefusal finds the NodePools whose limits Karpenter names. Its Event has no code, and is about all pools.
+var limitInRefusal = regexp.MustCompile(`(?:exceed limits|limits have been exhausted) for nodepool:? (?:\(NodePool=|")([a-z0-9.-]+)`)
+
+func isLimitOf(pool, refusal string) bool {
+	return slices.ContainsFunc(limitInRefusal.FindAllStringSubmatch(refusal, -1), func(match []string) bool { return match[1] == pool })
+}
+
+// FailsToLaunch reports whether Karpenter says that new nodes fail, and no rotation has succeeded since.
+func (n *NodePool) FailsToLaunch() bool {
+	return n.Readiness.LaunchError != "" && !n.LastRotation().At.After(n.Readiness.LaunchesFail)
 }
 
 // fallbackFrom returns from when c is drained without a surge (N-81): if it gets none, and in any case. For the second time the drain counts with at

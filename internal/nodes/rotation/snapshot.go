@@ -217,7 +217,8 @@ type NodeClaim struct {
 	Allocatable  corev1.ResourceList // status.allocatable, which Karpenter estimates
 	Capacity     corev1.ResourceList // status.capacity
 
-	HasWindowPod bool // a pod on its node has the label pods.LabelMoveInWindow
+	HasWindowPod    bool // a pod on its node has the label pods.LabelMoveInWindow
+	WindowsOfOthers int  // how many windows the nodes fill that expire soon after it; only with HasWindowPod
 }
 
 // Life returns what the terms of the NodeClaim depend on. When it is due also depends on its Node: see Snapshot.LifeOf.

@@ -1,6 +1,7 @@
 package rotation
 
 import (
+	"slices"
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
@@ -38,8 +39,31 @@ func (p *Policy) TooLateFrom(c *NodeClaim, now time.Time) time.Time {
 	return p.latestStart(o, c).Add(1)
 }
 
+// NoteWindowClaims tells the NodeClaims what KeepsToWindow needs. Call it when the snapshot has its policy and its labelled pods.
+func (s *Snapshot) NoteWindowClaims() {
+	p := s.Governance.Policy
+	if p == nil || len(s.WindowWorkloads) == 0 {
+		return
+	}
+	var queue []*NodeClaim
+	for i := range s.NodeClaims {
+		c := &s.NodeClaims[i]
+		c.HasWindowPod = len(s.WindowWorkloads[c.NodeName]) > 0
+		if c.ExpireAfter != nil && c.Deleting.IsZero() {
+			queue = append(queue, c)
+		}
+	}
+	slices.SortFunc(queue, CompareDeadlines)
+	perWindow := max(1, p.ThroughputFor(s.NodePool).Capacity)
+	for i, c := range queue {
+		soon := c.Deadline().Add(p.Measure.Period)
+		behind, _ := slices.BinarySearchFunc(queue[i+1:], soon, func(other *NodeClaim, t time.Time) int { return other.Deadline().Compare(t) })
+		c.WindowsOfOthers = behind / perWindow
+	}
+}
+
 // KeepsToWindow reports whether a rotation of c that starts at this time moves its labelled pods only while a window is open (N-317). That
-// must not cost the node, so it needs a later window that is long enough.
+// must cost no node, so it needs a later window that is long enough, and that other nodes do not fill.
 func (p *Policy) KeepsToWindow(c *NodeClaim, start time.Time) bool {
 	if !c.HasWindowPod || c.RequestedRotation() == record.RequestNow {
 		return false
@@ -49,8 +73,12 @@ func (p *Policy) KeepsToWindow(c *NodeClaim, start time.Time) bool {
 	if c.ExpireAfter != nil {
 		latest = times.EarlierOf(latest, c.Deadline().Add(-p.TermsOf(c.Life()).TRot))
 	}
+	needed := 1 + c.WindowsOfOthers
 	for o, opens := p.Windows.Next(start); opens && o.Start.Before(latest); o, opens = p.Windows.Next(o.Start) {
 		if o.End.IsZero() || p.latestStart(o, c).After(o.Start) {
+			needed--
+		}
+		if needed == 0 {
 			return true
 		}
 	}
