@@ -45,7 +45,7 @@ type apiServer struct {
 // race is an annotation that somebody else writes right before a patch.
 type race struct {
 	annotation string
-	isOnce     bool
+	times      int // 0 means before every patch
 }
 
 // resources are those that it knows.
@@ -169,8 +169,10 @@ func (s *apiServer) access(w http.ResponseWriter, r *http.Request, resource stri
 	}
 	s.mu.Lock()
 	denied, move := s.denied[verb+" "+resource], s.moves[resource]
-	if verb == "patch" && move.isOnce {
+	if verb == "patch" && move.times == 1 {
 		delete(s.moves, resource)
+	} else if verb == "patch" && move.times > 1 {
+		s.moves[resource] = race{move.annotation, move.times - 1}
 	}
 	s.mu.Unlock()
 	if denied {

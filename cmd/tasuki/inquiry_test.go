@@ -29,7 +29,7 @@ import (
 //	                                and DAY(3) the weekday in three days
 //	exits CODE ARGUMENTS            runs tasuki on that cluster, and expects an exit code
 //	deny VERB RESOURCE              takes a right away
-//	races RESOURCE KEY=VALUE [once] somebody annotates the object right before it is patched
+//	races RESOURCE KEY=VALUE [once] somebody annotates the object right before it is patched; "often" does so five times
 //	annotated RESOURCE NAME REGEXP  expects that its annotations match; with !, that they do not
 func TestInquiries(t *testing.T) {
 	testscript.Run(t, testscript.Params{
@@ -113,7 +113,7 @@ func siteDeny(ts *testscript.TestScript, _ bool, args []string) {
 }
 
 func siteRaces(ts *testscript.TestScript, _ bool, args []string) {
-	siteOf(ts).server.moves[args[0]] = race{annotation: args[1], isOnce: args[len(args)-1] == "once"}
+	siteOf(ts).server.moves[args[0]] = race{annotation: args[1], times: map[string]int{"once": 1, "often": 5}[args[len(args)-1]]}
 }
 
 func siteAnnotated(ts *testscript.TestScript, not bool, args []string) {

@@ -112,7 +112,7 @@ func requestRotation(cmd *cobra.Command, cluster *clusterFlags, name, urgency st
 	if err != nil {
 		return refusal(err)
 	}
-	if err := controller.WriteAnnotations(ctx, to, step); err != nil {
+	if err := writeRequest(ctx, to, *s.ClaimNamed(claim), step); err != nil {
 		return err
 	}
 	before := s.ClaimNamed(claim).Annotations[record.AnnotationRequested]

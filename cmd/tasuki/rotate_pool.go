@@ -13,7 +13,6 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/cli"
 	"github.com/tasuki-io/tasuki/internal/human"
-	"github.com/tasuki-io/tasuki/internal/nodes/controller"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/request"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
@@ -100,7 +99,7 @@ func (r *poolRequest) run(cmd *cobra.Command, cluster *clusterFlags) error {
 	return nil
 }
 
-func (r *poolRequest) mark(ctx context.Context, to client.Writer, s *rotation.Snapshot) {
+func (r *poolRequest) mark(ctx context.Context, to client.Client, s *rotation.Snapshot) {
 	r.failed = nil
 	active := record.ActiveClaims(s.NodePool.Annotations)
 	for i := range s.NodeClaims {
@@ -112,7 +111,7 @@ func (r *poolRequest) mark(ctx context.Context, to client.Writer, s *rotation.Sn
 			step, err := request.RequestRotation(*s, c.Name, r.request, r.user, time.Now())
 			if err != nil {
 				r.failed = append(r.failed, refusal(err))
-			} else if err := controller.WriteAnnotations(ctx, to, request.ForAllBefore(s, step, r.before)); err != nil {
+			} else if err := writeRequest(ctx, to, *c, request.ForAllBefore(s, step, r.before)); err != nil {
 				r.failed = append(r.failed, err)
 			} else {
 				r.written[c.Name] = true
