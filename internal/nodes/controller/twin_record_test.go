@@ -203,6 +203,7 @@ func (w *week) noteUnfreeze() {
 }
 
 func (w *week) noteRestart(app *judgedWorkload, p *corev1.Pod) {
+	delete(w.movedIn, app) // the scheduler may put the next pod on a node that is due
 	if app.hasLabel && pods.IsReady(p) {
 		w.restarting[p.Spec.NodeName] = app
 		w.at(app.restartsAt, func() { delete(w.restarting, p.Spec.NodeName) })

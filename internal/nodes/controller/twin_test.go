@@ -36,6 +36,19 @@ func TestControllerJudgesItsTwin(t *testing.T) {
 	}
 }
 
+// These histories have pairs that are too rare for a short run.
+func TestControllerJudgesRareHistories(t *testing.T) {
+	for _, number := range []uint64{
+		312,      // a dry run is overruled, and was right
+		472,      // a short freeze after the first crash
+		1142,     // a fallback after a failure that has passed
+		41170524, // a node drifts after it has received pods
+		41170539, // the policy is renamed while a drain meets a refusal
+	} {
+		t.Run(fmt.Sprint(number), func(t *testing.T) { judgeHistory(t, drawHistory(number)) })
+	}
+}
+
 type weekPair struct {
 	setting weekSetting
 	fault   weekFault

@@ -240,7 +240,8 @@ func (r *Underway) forgetDrained(f Facts) Step {
 func (r *Underway) removeAnchor(f Facts) Step {
 	f.NodeClaim = r.Claim
 	step := Step{Act: ActReleaseAnchor, On: r.Pool.NodePool.Object, Clear: r.Slot.KeysIn(r.Pool.NodePool.Annotations), Facts: f}
-	if r.PaceBegan.IsSet && !r.DrainBegan.IsSet && len(r.Workloads) > 0 { // the next attempt waits for the pods that have left (N-153)
+	isUnverified := r.PaceBegan.IsSet && !r.DrainBegan.IsSet || r.DrainBegan.IsSet && len(r.Pool.Governance.Tied) > 0
+	if isUnverified && len(r.Workloads) > 0 { // the next attempt waits for the pods that have left (N-153)
 		step.Set = r.lastWorkloadsAfter()
 	}
 	return step

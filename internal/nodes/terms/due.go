@@ -15,7 +15,7 @@ func (p *Settings) DueAfter(c Life) (time.Time, bool) {
 	t := p.TermsOf(c)
 	due, rotates := p.dueEarlierForExclusions(c, c.Created.Add(t.Threshold)), t.Expires || t.Threshold > 0
 	if (p.ReplaceDrifted || c.IsKeptFromDrift) && !c.Drifted.IsZero() {
-		if drifted := times.LaterOf(c.Drifted, p.endOfBirthWindow(c)); !rotates || drifted.Before(due) {
+		if drifted := p.dueByDrift(c); !rotates || drifted.Before(due) {
 			return drifted, true
 		}
 	}
@@ -55,10 +55,21 @@ func (p *Settings) endOfBirthWindow(c Life) time.Time {
 	return times.LaterOf(c.Created, o.End)
 }
 
+// dueByDrift returns from when its drift makes a NodeClaim due. Unless the policy asks for that, a drift in an open window waits for the next one:
+// the node may just have received pods, which would move again (N-314).
+func (p *Settings) dueByDrift(c Life) time.Time {
+	due := times.LaterOf(c.Drifted, p.endOfBirthWindow(c))
+	if p.ReplaceDrifted {
+		return due
+	}
+	o, _ := p.Windows.At(c.Drifted)
+	return times.LaterOf(due, o.End)
+}
+
 // IsDueToDrift reports whether the NodeClaim is due earlier because it has drifted.
 func (p *Settings) IsDueToDrift(c Life) bool {
 	due, rotates := p.DueAfter(c)
-	return rotates && !c.Drifted.IsZero() && due.Equal(times.LaterOf(c.Drifted, p.endOfBirthWindow(c)))
+	return rotates && !c.Drifted.IsZero() && due.Equal(p.dueByDrift(c))
 }
 
 // LastChance returns the start of the last window in which c can be replaced before it expires. Once that window is over, it
