@@ -90,7 +90,7 @@ test-small:
 
 # This runs the small tests that ".ci/run readme" has skipped.
 test-skipped:
-	@set -f; skipped=$$($(GO) run ./test/stages skipped $(LARGE)) && $(TEST) -p 4 $$skipped
+	@set -f; skipped=$$($(GO) run ./test/stages skipped $(LARGE)) && $(TEST) -p 4 $$skipped $(SMALL_FLAGS)
 
 test-only: ## run some tests as CI does: make test-only ARGS='./test/e2e -run TestReadme'
 	@$(TEST) $(value ARGS)

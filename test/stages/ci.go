@@ -27,6 +27,9 @@ func withNice(level int, s stage) stage {
 
 var install = stage{"programs", ". .ci/programs && install_programs", ". .ci/programs && install_programs"}
 
+// judges are the longest of the small tests. Their clock is simulated, so they can run while the labs wait.
+const judges = "^TestControllerJudges"
+
 // ciSchedule keeps two cores busy. The many labs of test/e2e and test/cases slow down every API server. The trials and the webhook of gentle drains
 // miss their short timeouts beside them, and the clients of the address tests lose requests. So these come in later phases.
 var ciSchedule = schedule{
@@ -36,19 +39,21 @@ var ciSchedule = schedule{
 		{yielding(ofCI("e2e", withoutVariants("test/e2e"))), yielding(ofCI("cases", withoutVariants("test/cases", "TestGentleDrains", "TestGentleDrainsAlone")))},
 		{ofCI("twins", tests("./test/twins")), yielding(ofCI("release", "make -s test-release")), whenIdle(ofCI("lint", "make -s lint"))},
 		{whenIdle(ofCI("alerts", "make -s alerts $(command -v promtool >/dev/null && echo PROMTOOL=promtool)"))},
+		{whenIdle(ofCI("judges", tests("./internal/nodes/controller -run "+judges)))},
 		{withoutMake(whenIdle(ofCI("plain", "go list -test -export ./... >/dev/null")))}, // for readme: with cgo, Go compiles most packages again
 	},
+	{{readmeStage()}}, // alone, because Go gives each package only ten minutes
 	{
-		{readmeStage()}, // not beside many labs, because Go gives each package only ten minutes
-		{ofCI("lan", tests("./test/lan ./test/chaos"))},
-		{ofCI("gateway", tests("./test/gateway"))},
-	},
-	{
-		{yielding(ofCI("skipped", "make -s test-skipped")), yielding(ofCI("race", "make -s test-race"))},
-		// page comes late, because it adds the simulator to tasuki. Each later stage would have to build that again.
-		{ofCI("trial", withoutVariants("test/trial")), ofCI("page", tests("./test/page ./test/scheduler"))},
+		{yielding(ofCI("skipped", "make -s test-skipped SMALL_FLAGS=-skip="+judges))},
+		{ofCI("trial", withoutVariants("test/trial"))},
 		{ofCI("platform", tests("./test/platform")), ofCI("gentle", variantsIn["test/cases"].othersIn("test/cases -run ^TestGentleDrains"))},
 		{ofCI("journey", withoutVariants("test/journey")), ofCI("demos", "make -s test-demos ROOT_DEMOS=demo-addresses")}, // test/gateway plays demo-gateway
+	},
+	{
+		// page comes late, because it adds the simulator to tasuki. Each later stage would have to build that again.
+		{ofCI("lan", tests("./test/lan ./test/chaos")), ofCI("page", tests("./test/page ./test/scheduler"))},
+		{ofCI("gateway", tests("./test/gateway"))},
+		{yielding(ofCI("race", "make -s test-race"))},
 	},
 	{{ofCI("vpc", withoutVariants("test/vpc"))}}, // alone, because it counts every lost request
 }

@@ -23,6 +23,7 @@ type judgedGap struct{ workload, node string }
 // A plan that is made while the new node boots lists each gap that the replacement then causes, and no other (N-182). That includes nodes that are
 // forced or have a hook. It lists none on a node that a pod keeps for good.
 func TestControllerJudgesTheGaps(t *testing.T) {
+	skipInPlainRun(t)
 	clusters, seen := *judgedClusters, map[string]int{}
 	if testing.Short() {
 		clusters /= 5

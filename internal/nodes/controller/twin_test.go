@@ -17,6 +17,7 @@ var (
 
 // Each drawn history is played twice: with the real controller, and with Karpenter alone. The laws are in twin_laws_test.go.
 func TestControllerJudgesItsTwin(t *testing.T) {
+	skipInPlainRun(t)
 	histories, met := *twinHistories, map[weekPair]int{}
 	if testing.Short() {
 		histories /= 10
@@ -38,6 +39,7 @@ func TestControllerJudgesItsTwin(t *testing.T) {
 
 // These histories have pairs that are too rare for a short run.
 func TestControllerJudgesRareHistories(t *testing.T) {
+	skipInPlainRun(t)
 	for _, number := range []uint64{
 		312,      // a dry run is overruled, and was right
 		472,      // a short freeze after the first crash
