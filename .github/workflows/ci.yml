@@ -39,7 +39,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stages: [lint alerts, readme skipped, race, e2e, cases, trial, twins, platform gentle, journey, vpc, lan gateway, page, demos release]
+        stages: [lint alerts, readme skipped judges, race, e2e, cases, trial, twins, platform gentle, journey, vpc, lan gateway, page, demos release]
     runs-on: ubuntu-latest
     timeout-minutes: 60
     container:
