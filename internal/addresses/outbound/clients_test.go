@@ -106,7 +106,8 @@ func TestClientsDropDeadConnections(t *testing.T) {
 				t.Fatal("the client has not used its open connection")
 			}
 			// With HTTP/2, one request can fail at once, because it meets the connection while that closes.
-			if !arrives(10*time.Second) && !arrives(10*time.Second) {
+			firstArrives := arrives(10 * time.Second)
+			if !firstArrives && !arrives(10*time.Second) {
 				t.Error("after a timeout, the client still uses a dead connection")
 			}
 		})

@@ -14,6 +14,7 @@ import (
 	"github.com/awslabs/operatorpkg/status"
 	"github.com/go-logr/logr"
 	registrationv1 "k8s.io/api/admissionregistration/v1"
+	authorizationv1 "k8s.io/api/authorization/v1"
 	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -110,6 +111,10 @@ func (c fleetClient) List(_ context.Context, into client.ObjectList, opts ...cli
 }
 
 func (c fleetClient) Create(_ context.Context, o client.Object, opts ...client.CreateOption) error {
+	if review, isReview := o.(*authorizationv1.SubjectAccessReview); isReview {
+		review.Status.Allowed = true
+		return nil
+	}
 	if isDryRun(opts) {
 		return nil
 	}

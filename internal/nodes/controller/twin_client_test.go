@@ -30,7 +30,7 @@ func (w *week) weekClient() weekClient { return weekClient{w.client(), w} }
 
 const weekRefusal = `admission webhook "rules.example.com" denied the request`
 
-var errNoRightOnPods = apierrors.NewForbidden(corev1.Resource("pods"), "", errors.New(`User "tasuki-controller" cannot create resource "pods"`))
+var errNoRightOnPods = apierrors.NewForbidden(corev1.Resource("pods"), "", errors.New(`user "tasuki-controller" cannot create resource "pods"`))
 
 func (c weekClient) Patch(ctx context.Context, o client.Object, patch client.Patch, opts ...client.PatchOption) error {
 	if o.GetNamespace() == metav1.NamespaceDefault && c.w.faults[lostRight] {
