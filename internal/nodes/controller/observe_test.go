@@ -176,6 +176,7 @@ func TestReadNodePoolAndNodeClaim(t *testing.T) {
 	parseYAML(t, `
 metadata: {name: blue, uid: u1, resourceVersion: "7", annotations: {noderotation.io/freeze: x, example.com/owner: y}}
 spec:
+  disruption: {consolidateAfter: 0s}
   replicas: 3
   limits: {cpu: "8", nodes: "3"}
   template:
