@@ -151,6 +151,8 @@ func (j *judged) hasCause(cause reason.Code, name string) bool {
 		return annotation(pool, record.AnnotationFreeze) != "" || annotation(pool, record.AnnotationNotRecovered) != ""
 	case reason.DisruptionBudget, reason.BudgetAllowsNothing:
 		return len(pool.Spec.Disruption.Budgets) > 0
+	case "FreezeInvalid":
+		return annotation(pool, record.AnnotationFreeze) == "tomorrow"
 	case reason.MaxRotations:
 		return len(j.api.objects[simPools]) > 1
 	case reason.WindowTooShort:
