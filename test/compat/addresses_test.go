@@ -131,7 +131,7 @@ func recordHandover(t *testing.T, release version, fixture string) {
 	writeJSON(t, answers, fixture, "answers.json")
 }
 
-// In 87add9e, every member without a group held the addresses, here in two networks. docs/upgrading.md says how to keep that.
+// In 87add9e, every member without a group held the addresses, here in two networks. docs/reference/older-releases.md says how to keep that.
 func TestMembersWithoutGroup(t *testing.T) {
 	const fixture, address = "testdata/87add9e/no-group", "10.20.0.10"
 	const assignAgain = "AssignPrivateIpAddresses" // for the new domain; it changes nothing

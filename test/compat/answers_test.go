@@ -70,7 +70,7 @@ func compareJSON(path string, was, now any) error {
 			switch field := path + "." + name; {
 			case strings.HasSuffix(field, ".shown.stale"): // is there only for 30 seconds after a change
 			case name == "wake": // is there only if something waits for a time
-			case name == "until" && was["wait"] == "awaitingTakeover": // see "Handovers" in docs/upgrading.md
+			case name == "until" && was["wait"] == "awaitingTakeover": // see "Handovers" in docs/reference/older-releases.md
 			default:
 				errs = append(errs, compareJSON(field, value, fields[name]))
 			}

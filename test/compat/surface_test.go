@@ -46,7 +46,7 @@ func readSurface(t *testing.T, v version) surface {
 type exception struct {
 	Facts   *regexp.Regexp
 	Reason  string
-	Section string // of docs/upgrading.md
+	Section string // the bold title of a row in docs/upgrading.md or docs/reference/older-releases.md
 }
 
 func TestSurface(t *testing.T) {
@@ -59,7 +59,7 @@ func TestSurface(t *testing.T) {
 	now := readSurface(t, v)
 	var exceptions map[string][]exception
 	must(t, yaml.UnmarshalStrict(readFile(t, "testdata/exceptions.yaml"), &exceptions))
-	manual := string(readFile(t, v.source, "docs/upgrading.md"))
+	manual := string(readFile(t, v.source, "docs/upgrading.md")) + string(readFile(t, v.source, "docs/reference/older-releases.md"))
 
 	forEachFixture(t, "surface.txt", func(t *testing.T, path string) {
 		facts := strings.Split(strings.TrimSpace(string(readFile(t, path))), "\n")
@@ -68,8 +68,8 @@ func TestSurface(t *testing.T) {
 			if !slices.ContainsFunc(broken, e.Facts.MatchString) {
 				t.Errorf("exception %s matches nothing that is broken: remove it", e.Facts)
 			}
-			if e.Reason == "" || !strings.Contains(manual, "# "+e.Section+"\n") {
-				t.Errorf("exception %s needs a reason, and the section %q in docs/upgrading.md", e.Facts, e.Section)
+			if e.Reason == "" || !strings.Contains(manual, "| **"+e.Section+".**") {
+				t.Errorf("exception %s needs a reason, and a row that begins with **%s.** in docs/upgrading.md or docs/reference/older-releases.md", e.Facts, e.Section)
 			}
 			broken = slices.DeleteFunc(broken, e.Facts.MatchString)
 		}

@@ -56,7 +56,7 @@ const bindingsHaveOwners = `---
 func TestFailedUpgradeKeepsTheRights(t *testing.T) {
 	i := newInstaller(t)
 	i.installRelease("863c0d51", "--set controller.movePods=true,controller.gentleDrains=true")
-	page, err := os.ReadFile("../../docs/upgrading.md")
+	page, err := os.ReadFile("../../docs/reference/older-releases.md")
 	steps := regexp.MustCompile(`(?m)^    kubectl .* tasuki-upgrade.*$`).FindAllString(string(page), -1)
 	if len(steps) < 2 {
 		t.Fatalf("the manual has the steps %q: %v", steps, err)

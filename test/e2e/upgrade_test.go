@@ -129,7 +129,7 @@ policies:
 
 func TestManualUpgradesEachRelease(t *testing.T) {
 	i := newInstaller(t)
-	for _, commit := range []string{"87add9e", "264b255", "b699267", "6a356932", "f2e8790d", "d492a874", "863c0d51"} {
+	for _, commit := range []string{"87add9e", "264b255", "b699267", "6a356932", "f2e8790d", "d492a874", "863c0d51", "789e3cfc"} {
 		t.Run(commit, func(t *testing.T) {
 			i := installer{t, i.lab, i.program}
 			i.installRelease(commit)

@@ -1,5 +1,5 @@
-# Facts in the surface.txt of a release that cannot come back. "facts" is a regular expression. "section" is the heading in
-# docs/upgrading.md that tells users what to do.
+# Facts in the surface.txt of a release that cannot come back. "facts" is a regular expression. "section" is the bold title of the row in
+# docs/upgrading.md or docs/reference/older-releases.md that tells users what to do.
 87add9e:
 - facts: '^go api/v1alpha1\.\w+\.MaxUnavailable: int32$'
   reason: 264b255 has released the field with a type that also holds percentages.
@@ -22,4 +22,4 @@
 6a35693:
 - facts: '^go test/poolmodel\.(Cluster\.(Replicas|Workloads)|\(\*World\)\.WorkloadsAsked): '
   reason: They hold internal types for workloads and their pods, which package workload has replaced.
-  section: From 6a35693
+  section: The Go package poolmodel
