@@ -38,7 +38,7 @@ controller:
   # Namespaces in which the controller may hand over single replicas, so that their successors start first
   # (docs/nodes/workloads.md). It gets the right to evict and patch all pods there, and with it to run any image.
   restartNamespaces: []
-  # The right to evict pods in all namespaces, which surge.pacedDrain needs (docs/nodes/workloads.md#paced-drain).
+  # The right to evict pods in all namespaces, which surge.pacedDrain needs (docs/nodes/paced-drain.md).
   allowEvictions: false
   # Hands over single replicas also when Karpenter or a person drains their node (docs/nodes/gentle-drains.md). It adds a webhook on
   # evictions, so the API server has to reach port 9443 of the controller's pods. It needs movePods.
