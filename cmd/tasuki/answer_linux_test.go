@@ -206,5 +206,5 @@ func TestScreensAfterTheStepsOfTheReadme(t *testing.T) {
 	expect("status", `Run tasuki unfreeze data && tasuki unfreeze general\.`, "")
 
 	kubeconfig = serveCluster(t, caseFile(t, "two_rotations"))
-	expect("history -n records", `TIME NODE AGE SUCCESSOR DURATION OUTCOME .* shop-x7k2p`, "time:")
+	expect("history -n records", `TIME NODE AGE NEW NODE DURATION OUTCOME .* shop-x7k2p`, "time:")
 }

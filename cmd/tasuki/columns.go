@@ -26,7 +26,7 @@ var (
 		cli.Drop("MARGIN"), cli.Shorten("NODECLAIM", longName), cli.Drop("DEADLINE"), cli.Shorten("NODECLAIM", shortName),
 	}
 	historyCuts = []cli.Cut{
-		cli.Drop("NODEPOOL"), cli.Drop("SUCCESSOR"), cli.Drop("AGE"), cli.Shorten("NODE", longName), cli.Drop("DURATION"), cli.Shorten("NODE", shortName),
+		cli.Drop("NODEPOOL"), cli.Drop("NEW NODE"), cli.Drop("AGE"), cli.Shorten("NODE", longName), cli.Drop("DURATION"), cli.Shorten("NODE", shortName),
 		cli.Shorten("WORKLOAD", shortName), cli.Shorten("JOB", shortName), cli.Shorten("OUTCOME", longName),
 	}
 )

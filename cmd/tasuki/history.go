@@ -31,7 +31,7 @@ func newHistoryCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "history [NODEPOOL...]",
 		Short: "Show the past rotations and expiries",
-		Long: fmt.Sprintf(`Show each attempt to replace a node, and each node that Karpenter expired first: the time, the node, its age, its successor,
+		Long: fmt.Sprintf(`Show each attempt to replace a node, and each node that Karpenter expired first: the time, the node, its age, the new node,
 the duration and the outcome. The newest is last. The controller keeps the last %d attempts and %d expiries of the cluster in
 the ConfigMap %s of its namespace. The table names NodeClaims; -o json also has their Nodes. Nothing is written.
 
@@ -96,7 +96,7 @@ func writeHistory(out io.Writer, entries []history.Entry, zone *time.Location) e
 	name, layout := describeZone(zone, entries[0].Time, entries[len(entries)-1].Time)
 	printf(out, "Times are those of %s\n", name)
 	w := cli.NewTable(out, historyCuts...)
-	fmt.Fprintln(w, "TIME\tNODEPOOL\tNODE\tAGE\tSUCCESSOR\tDURATION\tOUTCOME")
+	fmt.Fprintln(w, "TIME\tNODEPOOL\tNODE\tAGE\tNEW NODE\tDURATION\tOUTCOME")
 	for _, e := range entries {
 		outcome := string(e.Outcome)
 		if cli.Width(out) > 0 { // a pipe gets the codes, as with label

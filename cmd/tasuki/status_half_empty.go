@@ -10,7 +10,7 @@ import (
 
 // writeHalfEmpty says of each half-empty node why it stays protected, and how to release it.
 func writeHalfEmpty(out io.Writer, overviews []explain.Overview) {
-	heading := "\nHalf-empty nodes\n"
+	heading := "\nHalf-drained nodes\n"
 	for _, o := range overviews {
 		for _, n := range o.Protected {
 			if n.For != rotation.ForHalfEmpty || n.IsOver {

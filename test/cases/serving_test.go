@@ -71,7 +71,7 @@ func (p *pool) release(u *kit.User) {
 	p.t.Helper()
 	status := u.Run("bin/tasuki status " + p.name)
 	command := regexp.MustCompile(`kubectl annotate node \S+ \S+`).FindString(status)
-	if !strings.Contains(command, p.oldClaims()[0].Status.NodeName) || !strings.Contains(status, "Half-empty") {
+	if !strings.Contains(command, p.oldClaims()[0].Status.NodeName) || !strings.Contains(status, "Half-drained") {
 		p.t.Fatalf("the status does not say how to release the old node:\n%s", status)
 	}
 	u.Run(command)

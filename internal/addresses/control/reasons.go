@@ -41,7 +41,7 @@ const (
 	Flapping capture.Code = "flapping"
 	// ProbeBlocked means that the holder has never answered a probe. Remedy: Allow TCP port 9481 between the members.
 	ProbeBlocked capture.Code = "probeBlocked"
-	// DrainWaits means that a drained holder has no successor. Remedy: Repair a member. On a primary, switch over.
+	// DrainWaits means that a drained holder has no member that can take over. Remedy: Repair a member. On a primary, switch over.
 	DrainWaits capture.Code = "drainWaits"
 	// PoolSplit means that the addresses of a pool have several holders. Remedy: Nothing: the best of them takes all addresses.
 	PoolSplit capture.Code = "poolSplit"

@@ -307,7 +307,7 @@ func ageNumbers(s *rotation.Snapshot, p *rotation.Policy, c *rotation.NodeClaim,
 	life := s.LifeOf(c)
 	switch {
 	case life.IsHalfEmpty:
-		return []rotation.NamedValue{{Name: "due because", Value: "an attempt has half emptied it, and tasuki protects it"}}
+		return []rotation.NamedValue{{Name: "due because", Value: "an attempt has half drained it, and tasuki protects it"}}
 	case life.IsKeptFromDrift && p.IsDueToDrift(life):
 		return []rotation.NamedValue{{Name: "due because", Value: "it has drifted, and tasuki protects it from Karpenter"}}
 	}
