@@ -34,3 +34,14 @@ func TestEndOfADrainedNode(t *testing.T) {
 		}
 	}
 }
+
+// Azure and Google announce the end of a spot machine 30 seconds before.
+func TestShortNoticeOfOtherClouds(t *testing.T) {
+	deleted := time.Date(2026, 1, 2, 0, 0, 0, 0, time.UTC)
+	for _, label := range []string{"kubernetes.azure.com/cluster", "karpenter.azure.com/sku-name", "cloud.google.com/gke-spot"} {
+		claim := NodeClaim{Labels: map[string]string{"karpenter.sh/capacity-type": "spot", label: "a"}, Deleting: deleted}
+		if left := claim.WithEndOfNode(workload.Evictions{}).NodeEnds.Sub(deleted); left != 30*time.Second {
+			t.Errorf("with the label %s, the node ends after %s", label, left)
+		}
+	}
+}

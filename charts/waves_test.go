@@ -1,0 +1,28 @@
+package charts_test
+
+import (
+	"slices"
+	"strconv"
+	"testing"
+)
+
+// SECURITY.md says that Argo CD applies each admission policy before its right.
+func TestPoliciesAreInAnEarlierSyncWave(t *testing.T) {
+	all, err := render(t, "controller: {movePods: true, gentleDrains: true}")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var guards, rights []int
+	for _, o := range all {
+		wave, _ := strconv.Atoi(o.GetAnnotations()["argocd.argoproj.io/sync-wave"]) // none is wave 0
+		switch o.GetKind() {
+		case "ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding":
+			guards = append(guards, wave)
+		case "ClusterRoleBinding":
+			rights = append(rights, wave)
+		}
+	}
+	if len(guards) < 6 || slices.Max(guards) >= slices.Min(rights) {
+		t.Errorf("the policies and their bindings are in the waves %v, and the rights in %v", guards, rights)
+	}
+}
