@@ -24,7 +24,7 @@ import (
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/charts"
 	"github.com/tasuki-io/tasuki/deploy"
-	"github.com/tasuki-io/tasuki/test/slowtest"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 const root = ".." // of the source tree
@@ -44,7 +44,7 @@ func helm(t *testing.T, args ...string) (string, error) {
 
 func tool(t *testing.T, name string, args ...string) (string, error) {
 	t.Helper()
-	slowtest.Skip(t, name+", whose first build takes minutes")
+	tier.Declare(t, tier.CI)
 	return charts.Tool(root, name, args...)
 }
 

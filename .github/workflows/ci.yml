@@ -23,7 +23,7 @@ jobs:
       with:
         persist-credentials: false
     - uses: ./.github/actions/prepare
-    - run: .ci/run verify compile plain
+    - run: .ci/run verify compile
     - uses: actions/cache/save@v5
       if: ${{ !cancelled() }}
       with:
@@ -39,7 +39,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stages: [lint alerts, readme skipped judges, race, e2e, cases, trial, twins, platform gentle, journey, vpc, lan gateway, page, demos release]
+        stages: [lint alerts, readme rest, simulations, race, e2e, cases, trial, journey, vpc, lan gateway, page, demos release]
     runs-on: ubuntu-latest
     timeout-minutes: 60
     container:

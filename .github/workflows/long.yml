@@ -9,6 +9,20 @@ permissions:
 
 jobs:
   test:
+    name: ${{ matrix.target }}
+    strategy:
+      fail-fast: false
+      matrix:
+        target: # together, they are "make test-long"
+        - long-tier
+        - long-simulations
+        - long-faults
+        - long-versions
+        - long-benchmarks
+        - bench-twins
+        - bench-platform
+        - bench-days
+        - bench-outage
     runs-on: ubuntu-latest
     timeout-minutes: 240
     container:
@@ -26,5 +40,5 @@ jobs:
         micromamba-binary-path: /usr/local/bin/micromamba
         init-shell: none
         generate-run-shell: false
-    - run: . .ci/programs && install_programs && make test-long FAIL_ON_SKIP=1
+    - run: . .ci/programs && install_programs && make ${{ matrix.target }} FAIL_ON_SKIP=1
       shell: bash

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/fakes"
 )
 
@@ -28,9 +29,7 @@ func startOCIBucket(t *testing.T) string {
 }
 
 func TestTwoHostsNeedOnlyABucket(t *testing.T) {
-	if testing.Short() {
-		t.Skip("waits for a lease to end")
-	}
+	tier.Declare(t, tier.CI) // waits for a lease to end
 	p := &pair{host: newHost(t)}
 	p.configureStore(fmt.Sprintf("oci: {bucket: claims, endpoint: %q}", startOCIBucket(t)))
 	a := p.starts("a")

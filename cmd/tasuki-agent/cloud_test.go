@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/fakes"
 )
 
@@ -30,9 +31,7 @@ spec: {provider: azure, subscription: %s, resourceGroup: %s, endpoint: %q}
 
 // The metadata service answers, so the message must name what is wrong with ARM, and nothing else.
 func TestStartOnAzureNamesTheCause(t *testing.T) {
-	if testing.Short() {
-		t.Skip("waits ten seconds for ARM")
-	}
+	tier.Declare(t, tier.CI) // waits ten seconds for ARM
 	t.Parallel()
 	const right, wayOut = "Microsoft.Compute/virtualMachines/read", "ARM does not answer: if this lasts, give the subnet of this host a way out, such as a NAT gateway"
 	for name, c := range map[string]struct {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/addresses/capture"
 	"github.com/tasuki-io/tasuki/internal/addresses/control"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/fakes"
 )
 
@@ -99,9 +100,7 @@ func TestAReleaseSurvivesAKill(t *testing.T) {
 // A kill while EC2 is being asked: the call ends with the agent, nobody knows what came of
 // the call, and the next attempt reads before it asks.
 func TestAKilledCallIsRepeatedAfterItsDeadline(t *testing.T) {
-	if testing.Short() {
-		t.Skip("the deadline of a call is half a minute")
-	}
+	tier.Declare(t, tier.CI) // the deadline of a call is half a minute
 	t.Parallel()
 	h := newHost(t)
 	h.ec2.InjectFault(fakes.Rule{Match: fakes.HasAction("AssignPrivateIpAddresses"), Times: 1, Fault: fakes.Fault{Carry: true, Hang: true}})

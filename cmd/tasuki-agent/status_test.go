@@ -13,13 +13,12 @@ import (
 	"github.com/tasuki-io/tasuki/internal/addresses/capture"
 	"github.com/tasuki-io/tasuki/internal/addresses/control"
 	"github.com/tasuki-io/tasuki/internal/cli"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 //
 func TestFirstStatusWithoutTheStore(t *testing.T) {
-	if testing.Short() {
-		t.Skip("waits for a store that does not answer")
-	}
+	tier.Declare(t, tier.CI) // waits for a store that does not answer
 	t.Parallel()
 	silent := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }))
 	t.Cleanup(silent.Close)

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/report"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 // Above 60 nodes, init tries fewer settings, and looks for other hours on a sample of the nodes. These tests judge its advice by
@@ -61,6 +62,7 @@ func TestInitKeepsTheDefaultsForALargePoolWithTime(t *testing.T) {
 
 // The policy loses no node, and the next gentler value of each setting would.
 func TestInitHurriesALargePoolNoMoreThanNeeded(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	t.Parallel()
 	for name, c := range map[string]struct {
 		budget, hours string
@@ -88,6 +90,7 @@ func TestInitHurriesALargePoolNoMoreThanNeeded(t *testing.T) {
 
 // The advised hours lose no node, and an hour less is not enough.
 func TestInitWidensTheHoursOfALargePool(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	t.Parallel()
 	const advised = "Tue,Sat 02:00-04:00"
 	pool := poolOf64("3")

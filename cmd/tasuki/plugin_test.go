@@ -18,6 +18,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tasuki-io/tasuki/internal/reference"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/programs"
 )
 
@@ -247,9 +248,10 @@ func TestCompletion(t *testing.T) {
 
 // kubectl runs the plugin, and completes it through the program that tasuki writes.
 func TestInKubectl(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	kubectl, err := exec.LookPath("kubectl")
-	if err != nil || testing.Short() {
-		t.Skip("needs kubectl, and builds tasuki")
+	if err != nil {
+		t.Skip("needs kubectl")
 	}
 	dir := t.TempDir()
 	program, err := programs.Tasuki()

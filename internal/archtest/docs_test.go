@@ -198,7 +198,7 @@ func TestAlerts(t *testing.T) {
 		t.Fatal(err)
 	}
 	exists["kube_pod_owner"] = true // of kube-state-metrics
-	tested := contents(t, "../../docs/alerts_test.yaml")
+	tested := contents(t, "../../charts/testdata/alerts_test.yaml")
 	seen := map[string]bool{}
 	for _, g := range file.Groups {
 		for _, r := range g.Rules {
@@ -224,7 +224,7 @@ func TestAlerts(t *testing.T) {
 				}
 			}
 			if !strings.Contains(tested, "alertname: "+r.Alert+"\n") {
-				t.Errorf("docs/alerts_test.yaml does not test %s", r.Alert)
+				t.Errorf("charts/testdata/alerts_test.yaml does not test %s", r.Alert)
 			}
 		}
 	}

@@ -91,13 +91,13 @@ func TestImports(t *testing.T) {
 // refuseImport returns why a package may not import another one, or "".
 func refuseImport(dir, imported string) string {
 	inside, ours := strings.CutPrefix(imported, module)
-	isTest := strings.HasPrefix(dir, "test/") || strings.HasSuffix(dir, "test")
+	isTest := strings.Contains(dir, "test/") || strings.HasSuffix(dir, "test")
 	switch {
 	case slices.Contains(cores, dir) && hasAnyPrefix(imported, notInCore):
 		return "a core decides on values; pass it what it needs"
 	case !ours || isTest:
 		return ""
-	case strings.HasPrefix(inside, "test/") || strings.HasSuffix(inside, "test"):
+	case strings.Contains(inside, "test/") || strings.HasSuffix(inside, "test"):
 		return "nothing that ships imports test code"
 	case strings.HasPrefix(inside, "cmd/"):
 		return "commands only wire packages together; nothing imports them"

@@ -76,7 +76,7 @@ func (p *pool) awaitEndOfAttempt() {
 func (p *pool) awaitRest() {
 	p.t.Helper()
 	p.WakeConsolidation(p.t, p.name)
-	time.Sleep(45 * time.Second) // it looks every 10 seconds, and waits 15 before it acts
+	p.AwaitKarpenter(p.t)
 	var r kit.Record
 	if !p.Await(&r, 2*kit.Patience, r.IsAtRest) {
 		p.t.Fatal("Karpenter does not come to rest")

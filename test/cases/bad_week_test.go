@@ -14,34 +14,27 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/internal/kit"
 )
 
 // badWeekCases are pairs of a setting and a fault or a repair. The twin of the controller's tests plays them in simulated time, too.
-var badWeekCases = map[string]func(*pool){
-	"image-is-reverted":         func(p *pool) { imageIsReverted(p, false) },
-	"crash-beside-a-database":   func(p *pool) { imageIsReverted(p, true) },
-	"fallback-nodes-never-join": fallbackWhileNodesNeverJoin,
-	"fallback-below-one-node":   fallbackBelowOneNode,
-	"dry-run-was-right":         dryRunWasRight,
-	"policy-is-renamed":         policyIsRenamed,
-	"labelled-pod-restarts":     labelledPodRestarts,
-	"template-says-false":       templateSaysFalse,
-	"window-is-about-to-close":  windowIsAboutToClose,
+var badWeekCases = scenarios{
+	"image-is-reverted":         inCI(func(p *pool) { imageIsReverted(p, false) }),
+	"crash-beside-a-database":   long(func(p *pool) { imageIsReverted(p, true) }),
+	"fallback-nodes-never-join": long(fallbackWhileNodesNeverJoin),
+	"fallback-below-one-node":   long(fallbackBelowOneNode),
+	"dry-run-was-right":         long(dryRunWasRight),
+	"policy-is-renamed":         inCI(policyIsRenamed),
+	"labelled-pod-restarts":     long(labelledPodRestarts),
+	"template-says-false":       long(templateSaysFalse),
+	"window-is-about-to-close":  long(windowIsAboutToClose),
 }
 
 func TestBadWeek(t *testing.T) {
-	if kit.SkipIfShort(t); *onlyQuick {
-		return
-	}
+	tier.Declare(t, tier.CI)
 	t.Parallel()
-	c := startCluster(t, false, withGentleDrains)
-	for name, play := range badWeekCases {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			play(c.newPool(t, name))
-		})
-	}
+	badWeekCases.playIn(t, gentleClusters, (*cluster).newPool)
 }
 
 // The node stands for one with a bad image, and its drift for the revert (N-316).

@@ -10,7 +10,7 @@ import (
 	"github.com/tasuki-io/tasuki/test/lab"
 )
 
-func init() { readmeCases["consolidation-elsewhere"] = consolidationElsewhere }
+func init() { readmeCases["consolidation-elsewhere"] = long(consolidationElsewhere) }
 
 // Karpenter consolidates another pool while the first new node boots. Each old node has room for the database of the other (N-242).
 func consolidationElsewhere(p *pool) {

@@ -17,8 +17,8 @@ import (
 const family, small = "karpenter.kwok.sh/instance-family", "lab-small on-demand"
 
 // cases are named after their files.
-var cases = map[string]func(*pool){
-	"spot-becomes-on-demand": func(p *pool) {
+var cases = scenarios{
+	"spot-becomes-on-demand": long(func(p *pool) {
 		p.start(9)
 		p.expectNodes("r5.large spot")
 		p.endSpotCapacity(p.t, "r5.large")
@@ -26,38 +26,38 @@ var cases = map[string]func(*pool){
 			p.replace("")
 			p.expectNodes("r6.large spot")
 		}
-	},
-	"aks-priority-label": func(p *pool) {
+	}).alone(),
+	"aks-priority-label": long(func(p *pool) {
 		p.start(2)
 		p.replace("")
 		p.expectNodes("m5.large on-demand")
-	},
-	"family-changed": func(p *pool) {
+	}).alone(),
+	"family-changed": long(func(p *pool) {
 		p.start(14)
 		p.expectNodes("m5.large on-demand")
 		p.replace(family, "m7")
 		p.expectNodes("m7.large on-demand")
-	},
-	"min-values": func(p *pool) {
+	}).alone(),
+	"min-values": long(func(p *pool) {
 		p.start(14)
 		before := p.describeNodes()
 		p.replace("")
 		p.expectNodes(before[0])
-	},
-	"several-architectures": func(p *pool) {
+	}).alone(),
+	"several-architectures": long(func(p *pool) {
 		p.start(2)
 		p.replace("")
 		p.expectNodes("m5.large on-demand")
-	},
-	"several-capacity-types": func(p *pool) {
+	}).alone(),
+	"several-capacity-types": long(func(p *pool) {
 		p.start(2)
 		p.replace("")
-	},
-	"several-zones": func(p *pool) {
+	}),
+	"several-zones": long(func(p *pool) {
 		p.start(2)
 		p.replace("")
-	},
-	"size-is-inherited": func(p *pool) {
+	}),
+	"size-is-inherited": long(func(p *pool) {
 		p.start(9)
 		p.expectNodes("m5.2xlarge on-demand")
 		p.patch(p.object("Deployment", "size"), `{"spec": {"strategy": {"type": "Recreate", "rollingUpdate": null},
@@ -70,22 +70,22 @@ var cases = map[string]func(*pool){
 			p.replace("")
 			p.expectNodes("m5.large on-demand")
 		}
-	},
-	"smaller-instance-types": func(p *pool) {
+	}).alone(),
+	"smaller-instance-types": long(func(p *pool) {
 		p.start(6)
 		p.replace(corev1.LabelInstanceTypeStable, "lab-small", "lab-medium")
 		p.expectNodes("lab-medium on-demand", "lab-medium on-demand")
 		p.expectReady(5)
-	},
-	"new-daemonset-on-full-nodes": func(p *pool) {
+	}).alone(),
+	"new-daemonset-on-full-nodes": long(func(p *pool) {
 		p.start(6, "agent")
 		p.expectNodes(small, small)
 		p.apply()
 		p.replace("")
 		p.expectNodes(small, small, small)
 		p.expectReady(5)
-	},
-	"soft-anti-affinity": func(p *pool) {
+	}).alone(),
+	"soft-anti-affinity": long(func(p *pool) {
 		p.start(2)
 		p.separate()
 		p.replace("")
@@ -94,54 +94,54 @@ var cases = map[string]func(*pool){
 		}
 		p.expectReady(1)
 		p.expectMoves(2)
-	},
-	"spread-over-capacity-types": func(p *pool) {
+	}),
+	"spread-over-capacity-types": long(func(p *pool) {
 		p.start(4)
 		p.replace("")
 		p.expectNodes(small, small, "lab-small spot", "lab-small spot")
 		p.expectReady(3)
-	},
-	"one-way-anti-affinity-size": func(p *pool) {
+	}).alone(),
+	"one-way-anti-affinity-size": long(func(p *pool) {
 		p.start(1, "web")
 		p.start(2)
 		p.replace(corev1.LabelInstanceTypeStable, "lab-small", "lab-large")
 		p.expectNodes(small, small)
-	},
-	"shared-host-port": func(p *pool) {
+	}).alone(),
+	"shared-host-port": long(func(p *pool) {
 		p.start(2)
 		p.replace(corev1.LabelInstanceTypeStable, "lab-small", "lab-large")
 		p.expectNodes(small, small)
-	},
-	"group-of-shared-nodes": func(p *pool) {
+	}).alone(),
+	"group-of-shared-nodes": long(func(p *pool) {
 		p.start(15)
 		p.expectNodes(slices.Repeat([]string{small}, 5)...)
 		p.replace("")
 		p.expectNodes(slices.Repeat([]string{small}, 5)...)
-	},
-	"spread-of-one-replica": func(p *pool) {
+	}).alone(),
+	"spread-of-one-replica": long(func(p *pool) {
 		p.start(3)
 		p.replace(karpv1.CapacityTypeLabelKey, karpv1.CapacityTypeOnDemand, karpv1.CapacityTypeSpot)
 		p.expectNodes("lab-small spot")
-	},
-	"zone-skew-after-scale-in":    zoneSkewAfterScaleIn,
-	"autoscaled-operator-freezes": autoscaledOperator,
-	"one-sick-replica-stops-pool": oneSickReplica,
-	"instance-shuts-down":         instanceShutsDown,
-	"storage-agent-budget":        storageAgentBudget,
-	"dra-device":                  podsWithDevices,
+	}).alone(),
+	"zone-skew-after-scale-in":    long(zoneSkewAfterScaleIn).alone(),
+	"autoscaled-operator-freezes": long(autoscaledOperator),
+	"one-sick-replica-stops-pool": long(oneSickReplica),
+	"instance-shuts-down":         long(instanceShutsDown),
+	"storage-agent-budget":        long(storageAgentBudget).alone(),
+	"dra-device":                  long(podsWithDevices).alone(),
 
-	"consolidation-takes-the-room":       consolidationTakesTheRoom,
-	"forbidden-eviction-stalls-the-pace": forbiddenEviction,
-	"paced-node-stays-in-load-balancer":  pacedNodeLeavesLoadBalancers,
-	"shortage-drops-the-selector":        shortageKeepsTheSelector,
-	"spread-counts-the-old-node":         spreadCountsTheOldNode,
-	"spread-waits-for-the-old-node":      spreadWaitsForTheOldNode,
+	"consolidation-takes-the-room":       long(consolidationTakesTheRoom).alone(),
+	"forbidden-eviction-stalls-the-pace": long(forbiddenEviction),
+	"paced-node-stays-in-load-balancer":  inCI(pacedNodeLeavesLoadBalancers),
+	"shortage-drops-the-selector":        inCI(shortageKeepsTheSelector).alone(),
+	"spread-counts-the-old-node":         long(spreadCountsTheOldNode),
+	"spread-waits-for-the-old-node":      long(spreadWaitsForTheOldNode),
 
-	"plan-foretells-a-freeze":              planWhileSuccessorsStart,
-	"operator-closes-its-budget":           planWhileABudgetIsClosed,
-	"replaced-node-recorded-as-taken-back": policyGoesDuringTheDrain,
-	"pace-is-switched-off":                 paceIsSwitchedOff,
-	"pool-is-deleted":                      poolIsDeleted,
+	"plan-foretells-a-freeze":              long(planWhileSuccessorsStart),
+	"operator-closes-its-budget":           long(planWhileABudgetIsClosed),
+	"replaced-node-recorded-as-taken-back": long(policyGoesDuringTheDrain),
+	"pace-is-switched-off":                 long(paceIsSwitchedOff),
+	"pool-is-deleted":                      long(poolIsDeleted),
 }
 
 // start creates the NodePool when the scheduler has seen all pods, so that Karpenter plans for them together.

@@ -18,6 +18,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/history"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/internal/kit"
 )
 
@@ -31,14 +32,14 @@ func init() {
 		"statefulset-is-updated":   {"rolling update", "single replica"},
 		"half-empty-node-is-due":   {"short freeze", "three replicas"},
 	} {
-		readmeCases[name] = func(p *pool) {
+		readmeCases[name] = long(func(p *pool) {
 			for _, fault := range c.play(p) {
 				p.t.Error(fault)
 			}
-		}
+		})
 	}
-	readmeCases["virtual-cluster"] = virtualCluster
-	readmeCases["request-for-a-pool"] = requestForAPool
+	readmeCases["virtual-cluster"] = long(virtualCluster)
+	readmeCases["request-for-a-pool"] = long(requestForAPool)
 }
 
 // healthyPool has a key of harmlessNeighbours and one of outageKinds.
@@ -46,7 +47,7 @@ type healthyPool struct{ neighbour, kind string }
 
 // BenchmarkOutageOfCaution gives each pool healthy workloads and a harmless neighbour. It fails if a node is not replaced, or a plan calls one lost.
 func BenchmarkOutageOfCaution(b *testing.B) {
-	kit.SkipIfShort(b)
+	tier.Declare(b, tier.Long)
 	r := rand.New(rand.NewPCG(*outageSeed, 1))
 	pick := func(names []string) string { return names[r.IntN(len(names))] }
 	var draws []healthyPool

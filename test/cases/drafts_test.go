@@ -9,8 +9,8 @@ import (
 
 // In these cases an operator has created the pod, so its successor is drafted from a copy (N-320).
 func init() {
-	readmeCases["variable-set-twice"] = variableSetTwice
-	readmeCases["resized-pod"] = resizedPod
+	readmeCases["variable-set-twice"] = long(variableSetTwice)
+	readmeCases["resized-pod"] = long(resizedPod)
 }
 
 func variableSetTwice(p *pool) {

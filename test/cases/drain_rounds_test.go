@@ -8,15 +8,14 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/history"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/internal/kit"
 	"github.com/tasuki-io/tasuki/test/lab"
 )
 
 // Karpenter drains a node on which one pod stops slowly. Two critical pods serve meanwhile, and the owner of one moves it without a gap.
 func TestDrainInRounds(t *testing.T) {
-	if kit.SkipIfShort(t); *onlyQuick {
-		return
-	}
+	tier.Declare(t, tier.Long)
 	t.Parallel()
 	p := startCluster(t, true, func(o *kit.Options) { o.Lab.PodDeleteDelay = time.Second }).newPool(t, "rounds")
 	slow, stays, moves := p.workload("slow", 1), p.workload("stays", 1), p.workload("moves", 1)

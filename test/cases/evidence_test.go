@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/internal/kit"
 	"github.com/tasuki-io/tasuki/test/lab"
 )
@@ -19,7 +20,7 @@ import (
 // The commands quote a real API server and a real Karpenter before any attempt, and give the all-clear again after each repair (N-262).
 // The quota would stop all other cases, so this one has a cluster of its own.
 func TestAllClearNeedsEvidence(t *testing.T) {
-	kit.SkipIfShort(t)
+	tier.Declare(t, tier.Long)
 	t.Parallel()
 	p := startCluster(t, true).newPool(t, "shop")
 	web := p.workload("web", 4)

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"golang.org/x/sync/errgroup"
 	admissionv1 "k8s.io/api/admission/v1"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -21,58 +20,44 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/internal/kit"
 	"github.com/tasuki-io/tasuki/test/lab"
 )
 
 func withGentleDrains(o *kit.Options) { o.Values = append(o.Values, kit.GentleDrains) }
 
+var gentleClusters = share(withGentleDrains)
+
 // Other programs drain the nodes of these cases (N-330).
 func TestGentleDrains(t *testing.T) {
-	if kit.SkipIfShort(t); *onlyQuick {
-		return
-	}
+	tier.Declare(t, tier.CI)
 	t.Parallel()
-	c := startCluster(t, false, withGentleDrains)
-	for name, play := range map[string]func(*pool){
-		"kubectl-drain":      kubectlDrains,
-		"ansible-drain":      ansibleRepeatsItsTask,
-		"deleted-nodeclaim":  nodeClaimIsDeleted,
-		"abandoned-drain":    drainIsAbandoned,
-		"evictions-pass":     evictionsPass,
-		"quota-for-one-more": quotaHasRoomForOne,
-		"beside-a-rotation":  drainBesideARotation,
-		"mark-is-forbidden":  markIsForbidden,
-		"grace-period":       callerNamesAGracePeriod,
-		"slow-admission":     admissionIsSlow,
-		"rights":             tokenMayOnlyPublishAndMark,
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			play(c.newPool(t, name))
-		})
-	}
+	scenarios{
+		"kubectl-drain":      inCI(kubectlDrains),
+		"ansible-drain":      long(ansibleRepeatsItsTask),
+		"deleted-nodeclaim":  inCI(nodeClaimIsDeleted),
+		"abandoned-drain":    long(drainIsAbandoned),
+		"evictions-pass":     inCI(evictionsPass),
+		"quota-for-one-more": long(quotaHasRoomForOne),
+		"beside-a-rotation":  long(drainBesideARotation),
+		"mark-is-forbidden":  long(markIsForbidden),
+		"grace-period":       long(callerNamesAGracePeriod),
+		"slow-admission":     long(admissionIsSlow),
+		"rights":             inCI(tokenMayOnlyPublishAndMark),
+	}.playIn(t, gentleClusters, (*cluster).newPool)
 }
 
 // Karpenter's disruptions depend on the whole cluster, so each of these has its own.
 func TestGentleDisruptions(t *testing.T) {
-	if kit.SkipIfShort(t); *onlyQuick {
-		return
-	}
-	var running errgroup.Group
-	running.SetLimit(2)
-	for name, play := range map[string]func(*pool){
-		"consolidation-replaces": consolidationReplaces,
-		"drift":                  nodeDrifts,
-		"expiry":                 nodeExpires,
-		"fifty-singles":          fiftySingles,
-	} {
-		running.Go(func() error {
-			t.Run(name, func(t *testing.T) { play(startCluster(t, true, withGentleDrains).newPool(t, name)) })
-			return nil
-		})
-	}
-	kit.Must(t, running.Wait())
+	tier.Declare(t, tier.Long)
+	t.Parallel()
+	scenarios{
+		"consolidation-replaces": long(consolidationReplaces),
+		"drift":                  long(nodeDrifts),
+		"expiry":                 long(nodeExpires),
+		"fifty-singles":          long(fiftySingles),
+	}.playAlone(t, (*cluster).newPool, withGentleDrains)
 }
 
 // govern applies the policy of the README, which leaves drift to Karpenter.

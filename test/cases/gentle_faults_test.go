@@ -14,6 +14,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/workload"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/internal/kit"
 	"github.com/tasuki-io/tasuki/test/lab"
 	"github.com/tasuki-io/tasuki/test/process"
@@ -21,9 +22,7 @@ import (
 
 // A webhook that does not work costs the gap that Karpenter alone has, and status names it (N-335).
 func TestBrokenWebhook(t *testing.T) {
-	if kit.SkipIfShort(t); *onlyQuick {
-		return
-	}
+	tier.Declare(t, tier.Long)
 	t.Parallel()
 	c := startCluster(t, false, withGentleDrains, func(o *kit.Options) { o.WithoutController = true })
 	var controller *process.Process
@@ -86,9 +85,7 @@ func (p *pool) drainWithin(u *kit.User, limit time.Duration) (took time.Duration
 
 // tasuki delays a drain, and never stops it (N-331, N-332).
 func TestSuccessorNeverStarts(t *testing.T) {
-	if kit.SkipIfShort(t); *onlyQuick {
-		return
-	}
+	tier.Declare(t, tier.Long)
 	t.Parallel()
 	const margin = 25 * time.Second // for the next request, and the end of the pod
 	// The instance types of the cases have labels of Azure, whose notice is too short for any delay.

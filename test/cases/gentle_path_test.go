@@ -10,14 +10,13 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/internal/kit"
 )
 
 // Each of these steps concerns the whole cluster. They take turns in one lab, so that CI has time for them.
 func TestGentleDrainsAlone(t *testing.T) {
-	if kit.SkipIfShort(t); *onlyQuick {
-		return
-	}
+	tier.Declare(t, tier.CI)
 	t.Parallel()
 	c := startCluster(t, true, withGentleDrains)
 	for _, step := range []struct {

@@ -12,6 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/internal/kit"
 	"github.com/tasuki-io/tasuki/test/lab"
 )
@@ -20,9 +21,7 @@ var karpenterVersion = flag.String("cases.karpenter", "", "the `tag` of Karpente
 
 // A delay spends all the time that no other pod needs, and no more (N-331).
 func TestGentleDrainInTime(t *testing.T) {
-	if kit.SkipIfShort(t); *onlyQuick {
-		return
-	}
+	tier.Declare(t, tier.Long)
 	t.Parallel()
 	c := startCluster(t, false, withGentleDrains, withTimedStops, func(o *kit.Options) { o.Lab.KarpenterVersion = *karpenterVersion })
 	for name, play := range map[string]func(*pool){

@@ -27,11 +27,11 @@ import (
 )
 
 func init() {
-	maps.Copy(readmeCases, map[string]func(*pool){
-		"hand-over-beside-owners":    handOverBesideOwners,
-		"hand-over-beside-changes":   handOverBesideChanges,
-		"hand-over-beside-obstacles": handOverBesideObstacles,
-		"hand-over-and-a-freeze":     handOverAndAFreeze,
+	maps.Copy(readmeCases, scenarios{
+		"hand-over-beside-owners":    inCI(handOverBesideOwners),
+		"hand-over-beside-changes":   long(handOverBesideChanges),
+		"hand-over-beside-obstacles": long(handOverBesideObstacles),
+		"hand-over-and-a-freeze":     long(handOverAndAFreeze),
 	})
 }
 

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -32,14 +33,24 @@ type cluster struct {
 	*kit.Cluster
 	types   string // the file of instance types
 	isAlone bool   // it has only one case
+
+	hasLookalike sync.Once
 }
+
+const instanceTypes = "testdata/instance-types.json"
 
 func startCluster(t testing.TB, isAlone bool, changes ...func(*kit.Options)) *cluster {
 	c := &cluster{types: filepath.Join(t.TempDir(), "types.json"), isAlone: isAlone}
-	text, err := os.ReadFile("testdata/instance-types.json")
+	text, err := os.ReadFile(instanceTypes)
 	kit.Must(t, errors.Join(err, os.WriteFile(c.types, text, 0o600)))
+	c.Cluster = kit.New(t, c.options(changes))
+	c.addLookalike(t)
+	return c
+}
+
+func (c *cluster) options(changes []func(*kit.Options)) kit.Options {
 	o := kit.Options{Lab: lab.Options{PodReadyDelay: 4 * time.Second, KarpenterEnv: map[string]string{"INSTANCE_TYPES_FILE_PATH": c.types}}}
-	if isAlone { // Karpenter must see all pods of the case in one batch, also if a busy machine makes a pause among them
+	if c.isAlone { // Karpenter must see all pods of the case in one batch, also if a busy machine makes a pause among them
 		o.Lab.KarpenterEnv["BATCH_IDLE_DURATION"], o.Lab.KarpenterEnv["BATCH_MAX_DURATION"] = "3s", "2m"
 	} else {
 		o.Values = []string{kit.SharedByPools}
@@ -47,10 +58,12 @@ func startCluster(t testing.TB, isAlone bool, changes ...func(*kit.Options)) *cl
 	for _, change := range changes {
 		change(&o)
 	}
-	c.Cluster = kit.New(t, o)
-	// Every case also shows that a pod of some team with the label of node-rotation-controller stops no pool (N-99).
-	c.Apply(t, kit.Namespace("team-a"), c.load(t, "label-stops-all-pools").objects[0])
-	return c
+	return o
+}
+
+// addLookalike lets every case show that a pod of some team with the label of node-rotation-controller stops no pool (N-99).
+func (c *cluster) addLookalike(t testing.TB) {
+	c.hasLookalike.Do(func() { c.Apply(t, kit.Namespace("team-a"), c.load(t, "label-stops-all-pools").objects[0]) })
 }
 
 // endSpotCapacity restarts Karpenter without the spot offerings of an instance type.
@@ -254,7 +267,7 @@ func (p *pool) describeNodes() (nodes []string) {
 func (p *pool) expectNodes(want ...string) {
 	p.t.Helper()
 	if !p.isAlone {
-		p.t.Fatal("Karpenter has one batch for all pools, so another case can change which nodes this one gets: add it to the list alone")
+		p.t.Fatal("Karpenter has one batch for all pools, so another case can change which nodes this one gets: declare it with alone()")
 	}
 	if got := p.describeNodes(); !slices.Equal(got, want) {
 		for _, c := range p.claims() {

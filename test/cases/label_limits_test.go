@@ -13,9 +13,9 @@ import (
 
 // These cases check what the manual and the plan say about the limits of the label noderotation.io/move-in-window (N-319).
 func init() {
-	readmeCases["urgent-image"] = urgentImage
-	readmeCases["own-mark-on-a-kept-node"] = ownMarkOnAKeptNode
-	readmeCases["blocked-pod-ends-late"] = blockedPodEndsLate
+	readmeCases["urgent-image"] = inCI(urgentImage)
+	readmeCases["own-mark-on-a-kept-node"] = long(ownMarkOnAKeptNode)
+	readmeCases["blocked-pod-ends-late"] = long(blockedPodEndsLate)
 }
 
 // keepDatabase returns when a labelled database runs on a node with the grace period of EKS Auto Mode, and the window is closed.
@@ -31,9 +31,10 @@ func (p *pool) keepDatabase() *kit.User {
 }
 
 func urgentImage(p *pool) {
+	control := p.control()
 	u := p.keepDatabase()
 	p.drift("")
-	p.awaitRest()
+	p.expectOnlyControlGoes(control)
 	p.expectMoves(0)
 	u.Run("bin/tasuki rotate --now " + p.claims()[0].Name)
 	p.awaitReplacement()

@@ -19,6 +19,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/internal/kit"
 )
 
@@ -120,7 +121,7 @@ func drawOutage(r *rand.Rand, number int) outage {
 // BenchmarkOutage gives each pool one workload that cannot start again, among healthy ones, and asks for a rotation. It fails if a workload has no
 // ready pod when the attempt has ended and Karpenter is at rest.
 func BenchmarkOutage(b *testing.B) {
-	kit.SkipIfShort(b)
+	tier.Declare(b, tier.Long)
 	r := rand.New(rand.NewPCG(*outageSeed, 0))
 	byKill := map[bool][]outage{} // a killed controller ends the attempts of the whole lab
 	for n := range *outageDraws {

@@ -17,6 +17,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/history"
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/internal/kit"
 	"github.com/tasuki-io/tasuki/test/lab"
 )
@@ -24,27 +25,19 @@ import (
 var frozenFor = flag.Duration("cases.frozen", 0, "how long the old pods have to serve after a freeze, when Karpenter is at rest")
 
 // protectionCases have spare room and Karpenter's default consolidation (N-310 to N-313).
-var protectionCases = map[string]func(*pool){
-	"nodes-wait-for-their-turn":     nodesWaitForTheirTurn,
-	"successor-needs-a-second-node": successorNeedsSecondNode,
-	"image-of-a-single-is-gone":     func(p *pool) { successorsFail(p, 1) },
-	"machine-image-is-broken":       func(p *pool) { successorsFail(p, 3) },
-	"others-cause-gaps":             othersCauseGaps,
+var protectionCases = scenarios{
+	"nodes-wait-for-their-turn":     inCI(nodesWaitForTheirTurn),
+	"successor-needs-a-second-node": long(successorNeedsSecondNode),
+	"image-of-a-single-is-gone":     long(func(p *pool) { successorsFail(p, 1) }),
+	"machine-image-is-broken":       inCI(func(p *pool) { successorsFail(p, 3) }),
+	"others-cause-gaps":             inCI(othersCauseGaps),
 }
 
 // Karpenter consolidates one node of a cluster at a time, so these cases share theirs with no others.
 func TestProtection(t *testing.T) {
-	if kit.SkipIfShort(t); *onlyQuick {
-		return
-	}
+	tier.Declare(t, tier.CI)
 	t.Parallel()
-	c := startCluster(t, false)
-	for name, play := range protectionCases {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			play(c.newPool(t, name))
-		})
-	}
+	protectionCases.playIn(t, share(), (*cluster).newPool)
 }
 
 // The first new node has room for all pods, and the first rotation begins before the other requests.

@@ -20,8 +20,8 @@ import (
 )
 
 // readmeCases have only what the README leads to: the policy of init, and a NodePool with Karpenter's defaults.
-var readmeCases = map[string]func(*pool){
-	"readme-single-replicas": func(p *pool) {
+var readmeCases = scenarios{
+	"readme-single-replicas": inCI(func(p *pool) {
 		guarded := p.workload("guarded", 1)
 		budget := guarded.Budget(0)
 		budget.Spec.MaxUnavailable, budget.Spec.MinAvailable = nil, new(intstr.FromInt(1))
@@ -39,15 +39,15 @@ var readmeCases = map[string]func(*pool){
 		p.expectFewest(map[string]int{"plain": 1, "guarded": 1})
 		p.expectMoves(2)
 		p.expectGaps()
-	},
-	"readme-replicas-without-a-budget": func(p *pool) {
+	}),
+	"readme-replicas-without-a-budget": inCI(func(p *pool) {
 		p.deploy(5, p.workload("web", 3).Deployment(), p.workload("operated", 2).Operator())
 		p.rotate(p.adopt())
 		p.expectFewest(map[string]int{"web": 2, "operated": 1})
 		p.expectMoves(5)
 		p.expectGaps()
-	},
-	"readme-gaps-are-named": func(p *pool) {
+	}),
+	"readme-gaps-are-named": inCI(func(p *pool) {
 		db, queue := p.workload("db", 1), p.workload("queue", 1).Deployment()
 		queue.Spec.Strategy.Type = appsv1.RecreateDeploymentStrategyType
 		p.deploy(3, append(db.Volume(0, kit.ZoneB), db.StatefulSet(), queue, p.workload("web", 1).Deployment())...)
@@ -61,8 +61,8 @@ var readmeCases = map[string]func(*pool){
 		p.rotate(u)
 		p.expectFewest(map[string]int{"web": 1})
 		p.expectGaps("db", "queue")
-	},
-	"readme-quota-has-no-room": func(p *pool) {
+	}),
+	"readme-quota-has-no-room": inCI(func(p *pool) {
 		quota := &corev1.ResourceQuota{ObjectMeta: metav1.ObjectMeta{Namespace: p.name, Name: "memory"}}
 		quota.Spec.Hard = corev1.ResourceList{corev1.ResourceRequestsMemory: resource.MustParse("1Gi")}
 		large := p.workload("large", 1)
@@ -71,16 +71,16 @@ var readmeCases = map[string]func(*pool){
 		p.rotate(p.adopt())
 		p.expectFewest(map[string]int{"small": 1})
 		p.expectGaps("large")
-	},
-	"readme-two-full-nodes": func(p *pool) {
+	}),
+	"readme-two-full-nodes": long(func(p *pool) {
 		web := p.workload("web", 2)
 		web.Milli = 1500
 		p.deploy(2, web.Deployment(), web.Budget(1))
 		p.rotate(p.adopt())
 		p.expectFewest(map[string]int{"web": 1})
 		p.expectMoves(2)
-	},
-	"readme-job-ends-first": func(p *pool) {
+	}),
+	"readme-job-ends-first": inCI(func(p *pool) {
 		report := p.workload("report", 1)
 		report.Start = 45 * time.Second // until it ends
 		job := report.Job()
@@ -99,8 +99,8 @@ var readmeCases = map[string]func(*pool){
 			p.t.Errorf("the job has had %d pods, and has the status %+v", pods, job.Status)
 		}
 		p.expectFewest(map[string]int{"web": 1})
-	},
-	"readme-freeze": func(p *pool) {
+	}),
+	"readme-freeze": inCI(func(p *pool) {
 		p.deploy(1, p.workload("web", 1).Deployment())
 		u := p.adopt()
 		u.Run("bin/tasuki freeze " + p.name + " --until 1h")
@@ -112,7 +112,7 @@ var readmeCases = map[string]func(*pool){
 		u.Run("bin/tasuki unfreeze " + p.name)
 		p.awaitReplacement()
 		p.expectFewest(map[string]int{"web": 1})
-	},
+	}),
 }
 
 // newPool returns a case without a file. Its NodePool and its namespace have its name.

@@ -9,15 +9,14 @@ import (
 	rbacv1 "k8s.io/api/rbac/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/internal/kit"
 	"github.com/tasuki-io/tasuki/test/lab"
 )
 
 // A failed upgrade leaves the roles of movePods without their bindings (N-98).
 func TestRightsComeAndGo(t *testing.T) {
-	if kit.SkipIfShort(t); *onlyQuick {
-		return
-	}
+	tier.Declare(t, tier.Long)
 	t.Parallel()
 	c := startCluster(t, true, withGentleDrains)
 	t.Run("hold", func(t *testing.T) { holdOutlastsTheRights(c.newPool(t, "hold")) })

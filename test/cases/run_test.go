@@ -1,86 +1,95 @@
 package cases
 
 import (
-	"flag"
 	"maps"
-	"slices"
+	"path/filepath"
 	"testing"
 
-	"golang.org/x/sync/errgroup"
-	"k8s.io/apimachinery/pkg/util/sets"
-
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/internal/kit"
 )
 
-var onlyQuick = flag.Bool("cases.quick", false, `run only the scenarios of "make check"`)
+func TestMain(m *testing.M) { kit.Main(m) }
 
-// alone are the cases whose answer depends on the whole cluster. Karpenter has one batch of pods for all pools, and consolidates one node at a time.
-// They begin in this order, so the long ones come first.
-var alone = []string{
-	"consolidation-takes-the-room", "group-of-shared-nodes", "zone-skew-after-scale-in", "spread-over-capacity-types", "size-is-inherited", "shortage-drops-the-selector",
-	"spot-becomes-on-demand", "dra-device", "storage-agent-budget", "new-daemonset-on-full-nodes", "one-way-anti-affinity-size", "shared-host-port",
-	"smaller-instance-types", "family-changed", "min-values", "spread-of-one-replica", "several-architectures", "aks-priority-label",
+// scenario is what a case does, and when it runs.
+type scenario struct {
+	play    func(*pool)
+	tier    tier.Tier
+	isAlone bool
 }
 
-// quick are the cases that "make check" runs beside those of the README.
-var quick = sets.New(
-	"consolidation-takes-the-room", "shortage-drops-the-selector", "smaller-instance-types",
-	"paced-node-stays-in-load-balancer", "forbidden-eviction-stalls-the-pace", "spread-waits-for-the-old-node", "autoscaled-operator-freezes",
-	"operator-closes-its-budget", "plan-foretells-a-freeze", "pace-is-switched-off", "replaced-node-recorded-as-taken-back", "pool-is-deleted",
-)
+func inCI(play func(*pool)) scenario { return scenario{play: play, tier: tier.CI} }
 
-func TestMain(m *testing.M) {
-	flag.Parse()
-	if err := flag.Set("test.parallel", "100"); err != nil { // the cases mostly wait
-		panic(err)
+func long(play func(*pool)) scenario { return scenario{play: play, tier: tier.Long} }
+
+// alone is for a case whose answer depends on the whole cluster. Karpenter has one batch of pods for all pools, and consolidates one node at a time.
+func (s scenario) alone() scenario {
+	s.isAlone = true
+	return s
+}
+
+// scenarios are cases by their names.
+type scenarios map[string]scenario
+
+// poolMaker returns the pool for the case with this name.
+type poolMaker func(*cluster, testing.TB, string) *pool
+
+// share returns clusters for ten cases each. Each command of a case reads all pools, so twice the cases take four times the work.
+func share(changes ...func(*kit.Options)) *kit.Shared[*cluster] {
+	return &kit.Shared[*cluster]{Clusters: 2, AtOnce: 10, InAll: 10, Start: func() (*cluster, error) {
+		types, err := filepath.Abs(instanceTypes)
+		if err != nil {
+			return nil, err
+		}
+		c := &cluster{types: types}
+		c.Cluster, err = kit.Start(c.options(changes))
+		return c, err
+	}}
+}
+
+func (all scenarios) playIn(t *testing.T, clusters *kit.Shared[*cluster], makePool poolMaker) {
+	for name, s := range all {
+		t.Run(name, func(t *testing.T) {
+			tier.Declare(t, s.tier)
+			c := clusters.Use(t)
+			defer c.LogIfFailed(t)
+			c.addLookalike(t)
+			s.play(makePool(c, t, name))
+		})
 	}
-	m.Run()
 }
 
-func isChosen(name string) bool { return !*onlyQuick || quick.Has(name) }
+// playAlone gives each case a new cluster.
+func (all scenarios) playAlone(t *testing.T, makePool poolMaker, changes ...func(*kit.Options)) {
+	for name, s := range all {
+		t.Run(name, func(t *testing.T) {
+			tier.Declare(t, s.tier)
+			t.Parallel()
+			s.play(makePool(startCluster(t, true, changes...), t, name))
+		})
+	}
+}
+
+func (all scenarios) split() (shared, alone scenarios) {
+	shared, alone = maps.Clone(all), maps.Clone(all)
+	maps.DeleteFunc(shared, func(_ string, s scenario) bool { return s.isAlone })
+	maps.DeleteFunc(alone, func(_ string, s scenario) bool { return !s.isAlone })
+	return shared, alone
+}
 
 // The file of a case has the NodePool and the policy as they were reported.
 func TestCases(t *testing.T) {
-	kit.SkipIfShort(t)
+	tier.Declare(t, tier.CI)
 	t.Parallel()
-	c := startCluster(t, false)
-	for name, play := range cases {
-		if isChosen(name) && !slices.Contains(alone, name) {
-			t.Run(name, func(t *testing.T) {
-				t.Parallel()
-				play(c.load(t, name))
-			})
-		}
-	}
-	for name, play := range readmeCases {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			play(c.newPool(t, name))
-		})
-	}
+	clusters := share()
+	withFiles, _ := cases.split()
+	withFiles.playIn(t, clusters, (*cluster).load)
+	readmeCases.playIn(t, clusters, (*cluster).newPool)
 }
 
 func TestCasesAlone(t *testing.T) {
-	kit.SkipIfShort(t)
+	tier.Declare(t, tier.CI)
 	t.Parallel()
-	playAlone(t, slices.DeleteFunc(slices.Clone(alone), func(name string) bool { return !isChosen(name) }), cases)
-}
-
-// playAlone gives each case a new cluster, and runs a few at a time.
-func playAlone(t *testing.T, names []string, plays map[string]func(*pool)) {
-	var running errgroup.Group
-	running.SetLimit(5)
-	for _, name := range names {
-		running.Go(func() error {
-			t.Run(name, func(t *testing.T) { plays[name](startCluster(t, true).load(t, name)) })
-			return nil
-		})
-	}
-	kit.Must(t, running.Wait())
-}
-
-func TestListsNameCases(t *testing.T) {
-	if unknown := quick.Union(sets.New(alone...)).Delete(slices.Collect(maps.Keys(cases))...); len(unknown) > 0 {
-		t.Errorf("there are no cases %v", sets.List(unknown))
-	}
+	_, alone := cases.split()
+	alone.playAlone(t, (*cluster).load)
 }

@@ -26,16 +26,16 @@ import (
 
 // In these cases an attempt ends early, and each test goes on until Karpenter is at rest (N-181, N-311).
 func init() {
-	maps.Copy(protectionCases, map[string]func(*pool){
-		"freeze-by-hand":             personStopsACrash,
-		"refusal-shows-too-late":     refusalShowsTooLate,
-		"successor-fits-no-node":     func(p *pool) { successorFitsNoNode(p, "true") },
-		"successor-grows-too-late":   func(p *pool) { successorFitsNoNode(p, "!request.dryRun") },
-		"second-release-in-a-move":   secondReleaseInAMove,
-		"person-keeps-a-marked-node": personKeepsAMarkedNode,
-		"drift-is-allowed-again":     driftIsAllowedAgain,
+	maps.Copy(protectionCases, scenarios{
+		"freeze-by-hand":             long(personStopsACrash),
+		"refusal-shows-too-late":     long(refusalShowsTooLate),
+		"successor-fits-no-node":     long(func(p *pool) { successorFitsNoNode(p, "true") }),
+		"successor-grows-too-late":   long(func(p *pool) { successorFitsNoNode(p, "!request.dryRun") }),
+		"second-release-in-a-move":   long(secondReleaseInAMove),
+		"person-keeps-a-marked-node": inCI(personKeepsAMarkedNode),
+		"drift-is-allowed-again":     long(driftIsAllowedAgain),
 	})
-	readmeCases["orphan-and-job-in-the-history"] = orphanAndJobInTheHistory
+	readmeCases["orphan-and-job-in-the-history"] = long(orphanAndJobInTheHistory)
 }
 
 func personStopsACrash(p *pool) {

@@ -21,16 +21,16 @@ import (
 
 // In these cases the cluster shows before the first move that a pod could not come back (N-320, N-321, N-322).
 func init() {
-	maps.Copy(readmeCases, map[string]func(*pool){
-		"successors-are-refused":      successorsAreRefused,
-		"quota-is-overdrawn":          quotaIsOverdrawn,
-		"successor-outgrows-the-pool": successorOutgrowsThePool,
-		"limit-has-no-room-after":     limitHasNoRoomAfter,
-		"budget-is-not-computed":      budgetIsNotComputed,
-		"only-controllers-create":     onlyControllersCreatePods,
-		"successors-share-a-quota":    successorsShareAQuota,
-		"update-hangs-claim-ends":     updateHangsAndClaimEnds,
-		"webhook-reads-the-ordinal":   webhookReadsTheOrdinal,
+	maps.Copy(readmeCases, scenarios{
+		"successors-are-refused":      inCI(successorsAreRefused),
+		"quota-is-overdrawn":          long(quotaIsOverdrawn),
+		"successor-outgrows-the-pool": long(successorOutgrowsThePool),
+		"limit-has-no-room-after":     long(limitHasNoRoomAfter),
+		"budget-is-not-computed":      long(budgetIsNotComputed),
+		"only-controllers-create":     long(onlyControllersCreatePods),
+		"successors-share-a-quota":    long(successorsShareAQuota),
+		"update-hangs-claim-ends":     long(updateHangsAndClaimEnds),
+		"webhook-reads-the-ordinal":   long(webhookReadsTheOrdinal),
 	})
 }
 

@@ -18,14 +18,13 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/internal/kit"
 )
 
 // The dry runs of successors must not keep a healthy node from being replaced (N-320).
 func TestFullNodeBesideAWebhook(t *testing.T) {
-	if kit.SkipIfShort(t); *onlyQuick {
-		return
-	}
+	tier.Declare(t, tier.Long)
 	for name, effects := range map[string]registration.SideEffectClass{"slow": registration.SideEffectClassNone, "no-dry-run": registration.SideEffectClassSome} {
 		t.Run(name, func(t *testing.T) {
 			p := startCluster(t, true).newPool(t, name)

@@ -13,6 +13,7 @@ import (
 	"github.com/tasuki-io/tasuki/charts"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/internal/kit"
 	"github.com/tasuki-io/tasuki/test/lab"
 	"github.com/tasuki-io/tasuki/test/programs"
@@ -20,10 +21,10 @@ import (
 
 // In these cases a database has the label noderotation.io/move-in-window (N-315).
 func init() {
-	maps.Copy(protectionCases, map[string]func(*pool){
-		"label-outlasts-consolidation": labelOutlastsConsolidation,
-		"label-outlasts-drift":         labelOutlastsDrift,
-		"mark-follows-the-label":       markFollowsTheLabel,
+	maps.Copy(protectionCases, scenarios{
+		"label-outlasts-consolidation": long(labelOutlastsConsolidation),
+		"label-outlasts-drift":         long(labelOutlastsDrift),
+		"mark-follows-the-label":       inCI(markFollowsTheLabel),
 	})
 }
 
@@ -68,7 +69,7 @@ func labelOutlastsConsolidation(p *pool) {
 	p.expectStatus(u, p.name+"/orders")
 	p.beginChange()
 	kit.Must(p.t, p.Client.Delete(p.t.Context(), filler.Deployment()))
-	time.Sleep(45 * time.Second) // Karpenter looks every 10 seconds, and waits 15 before it acts
+	p.AwaitKarpenter(p.t)
 	u.Run("bin/tasuki freeze " + p.name + " --until 1h")
 	p.setWindow(-time.Hour, 3*time.Hour)
 	p.awaitRest()
@@ -127,9 +128,8 @@ func markFollowsTheLabel(p *pool) {
 }
 
 func TestUninstallEndsTheMarksOfTheLabel(t *testing.T) {
-	if kit.SkipIfShort(t); *onlyQuick {
-		return
-	}
+	tier.Declare(t, tier.Long)
+	t.Parallel()
 	c := startCluster(t, true, func(o *kit.Options) { o.WithoutController = true })
 	running, err := c.StartController(t.Context(), "")
 	kit.Must(t, err)

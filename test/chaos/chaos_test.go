@@ -18,7 +18,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tasuki-io/tasuki/test/slowtest"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 var (
@@ -33,7 +33,7 @@ var (
 // Three hosts hold two hundred addresses. After the last fault of a round, every address has to be held within the lease TTL
 // and two seconds.
 func TestChaos(t *testing.T) {
-	slowtest.Skip(t, "a network of hosts")
+	tier.Declare(t, tier.CI)
 	if os.Geteuid() != 0 {
 		t.Skip("time namespaces, which change the clocks of an agent, need root")
 	}

@@ -242,7 +242,7 @@ func (h *host) setEtcdFault(withoutAnswers, cutOff bool) {
 	}
 }
 
-// buildAgent builds the agent as it is shipped.
+// buildAgent builds the agent with these further flags.
 func buildAgent(t testing.TB, flags ...string) string {
 	t.Helper()
 	if len(flags) == 0 {
@@ -253,8 +253,8 @@ func buildAgent(t testing.TB, flags ...string) string {
 		return path
 	}
 	path := filepath.Join(t.TempDir(), "tasuki-agent")
-	build := exec.Command("go", append(append([]string{"build", "-tags", "grpcnotrace", "-o", path}, flags...), "./cmd/tasuki-agent")...)
-	build.Dir, build.Env = programs.Root(), append(os.Environ(), "CGO_ENABLED=0")
+	build := exec.Command("go", append(append([]string{"build", "-o", path}, flags...), "./cmd/tasuki-agent")...)
+	build.Dir = programs.Root()
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build tasuki-agent: %v\n%s", err, out)
 	}

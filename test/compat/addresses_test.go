@@ -13,12 +13,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/fakes"
 )
 
 // The agents of a release were stopped in the middle of a handover from a to b. The current agents know everything that those knew,
 // and finish it.
 func TestStoredAddresses(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	if release, fixtures, ok := releaseToRecord(); ok {
 		for name := range stores {
 			t.Run(name, func(t *testing.T) { recordHandover(t, release, filepath.Join(fixtures, "handover", name)) })

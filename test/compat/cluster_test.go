@@ -18,8 +18,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/log"
 
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/lab"
-	"github.com/tasuki-io/tasuki/test/slowtest"
 )
 
 type object = unstructured.Unstructured
@@ -63,7 +63,7 @@ var startShared = sync.OnceValue(func() (err error) {
 
 func sharedCluster(t *testing.T) *cluster {
 	t.Helper()
-	slowtest.Skip(t, "a lab")
+	tier.Declare(t, tier.CI)
 	must(t, startShared())
 	return &shared
 }

@@ -11,12 +11,14 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/lab"
 )
 
 // A quota that is too small stops neither the controller nor the old node (N-230). With a larger one, the placeholder and the pod of prePull
 // pass it, a LimitRange and the restricted Pod Security Standard (N-45, N-220).
 func TestQuotaAndLimitRange(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	c := useExclusiveCluster(t)
 	p, _, node := newPoolWithPod(t, c, "quota")
 	ours := metav1.ObjectMeta{Namespace: lab.ControllerNamespace, Name: p.name}
@@ -65,6 +67,7 @@ func TestQuotaAndLimitRange(t *testing.T) {
 
 // A quota that was written for one placeholder allows one pod. It stands for all pods then, and the node is replaced (N-241).
 func TestQuotaForOnePlaceholder(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	c := useExclusiveCluster(t)
 	p := newPool(t, c, "one-pod")
 	p.deploy("web", 5, cpu("500m"))

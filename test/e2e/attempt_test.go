@@ -17,6 +17,7 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/lab"
 )
 
@@ -31,6 +32,7 @@ func newPoolWithoutSurge(t *testing.T, c *cluster, name string, changes ...func(
 // Three nodes were created together, more than fit into the windows before their deadline. A warning says so before any of
 // them is replaced. A fourth node is younger but expires first. They go in the order of their deadlines (N-24).
 func TestNodesGoInTheOrderOfTheirDeadlines(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	// If the rotations were slow, the warning would end and come again for the new nodes.
 	p := newPool(t, useUndistractedKarpenter(t), "ordered", withoutDisruption)
 	p.deploy("batch", 3, cpu("3"))
@@ -81,6 +83,7 @@ func TestNodesGoInTheOrderOfTheirDeadlines(t *testing.T) {
 // Two attempts fail early in a window. After the second one the node would have to wait for twice retryBackoff, until the
 // window is closed. It is tried again inside the window (N-76).
 func TestRetryIsBroughtForwardIntoTheWindow(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	p, claim, _ := newPoolWithoutSurge(t, useSharedCluster(t), "retried", withExpiry("720h"))
 	// The second failure comes after 2 x timeout + backoff. From there one backoff fits into the window, and two do not.
 	const timeout, backoff = 10 * time.Second, 80 * time.Second
@@ -139,6 +142,7 @@ func newExpiringPool(t *testing.T, c *cluster, name string, life time.Duration, 
 // Too little time is left to wait for a surge and to drain the node before it expires. It is drained without a surge, and
 // before its deadline (N-81).
 func TestNodeCloseToItsDeadlineIsDrainedWithoutASurge(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	const timeout, grace, buffer = 30 * time.Second, time.Minute, 2 * time.Minute
 	p, claim, deadline := newExpiringPool(t, useSharedCluster(t), "forced", timeout+grace+buffer+30*time.Second, withGracePeriod(&metav1.Duration{Duration: grace}))
 	time.Sleep(time.Until(deadline.Add(-timeout - grace - buffer + time.Second)))
@@ -178,6 +182,7 @@ func TestNodeCloseToItsDeadlineIsDrainedWithoutASurge(t *testing.T) {
 
 // The node expires while the rotation waits for its surge. The rotation ends as neither a success nor a failure (N-80).
 func TestNodeExpiresBeforeItsSurgeIsReady(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	c := useSharedCluster(t)
 	p, claim, deadline := newExpiringPool(t, c, "expired", 75*time.Second, withNodeClass(t, c, "expired"))
 	node := p.listNodes()[0].Name
@@ -298,6 +303,7 @@ func (p *pool) bindPod(pod *corev1.Pod, node string) {
 
 // A preempted placeholder is created again in the same attempt, which succeeds when there is room again (N-48).
 func TestPreemptedPlaceholderIsCreatedAgain(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	p, claim, room, winner := newPoolWithPreemption(t, "preempted", 5*time.Minute)
 	p.delete(winner)
 	p.patch(p.getNode(room), `{"spec": {"unschedulable": false}}`)
@@ -314,6 +320,7 @@ func TestPreemptedPlaceholderIsCreatedAgain(t *testing.T) {
 
 // The attempt ends at readyTimeout after its start, not after the preemption. The node that existed before stays (N-72).
 func TestPreemptionDoesNotProlongTheAttempt(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	const timeout = 45 * time.Second
 	p, claim, room, _ := newPoolWithPreemption(t, "preempted-late", timeout)
 	p.waitRolledBack(claim)
@@ -409,6 +416,7 @@ func (p *pool) checkDisruptedAfterRotation(claim, node string) {
 // A rotation waits for a surge that does not come. Its candidate has drifted, or its pods would fit on a cheaper node.
 // Karpenter leaves it alone until the rotation releases it (N-50).
 func TestKarpenterLeavesTheCandidateAlone(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	t.Parallel()
 	for name, tt := range map[string]struct {
 		condition string
@@ -450,6 +458,7 @@ func TestKarpenterLeavesTheCandidateAlone(t *testing.T) {
 // A budget holds up the drain of the candidate. The surge node is empty, or has drifted. Karpenter leaves it alone until
 // the rotation is over (N-50).
 func TestKarpenterLeavesTheSurgeNodeAlone(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	t.Parallel()
 	for name, tt := range map[string]struct {
 		condition     string

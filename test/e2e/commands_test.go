@@ -8,12 +8,14 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/lab"
 )
 
 // The only pod of a Deployment may never be evicted, but the controller may restart it. The commands know that, and so they give the
 // answer of the controller (N-121). When the controller is gone, they say so (N-124).
 func TestCommandsKnowTheController(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	c := useExclusiveCluster(t)
 	c.allowRestarts(t)
 	leader := c.startController(t, "", "--restart-namespaces", workloads)
@@ -79,6 +81,7 @@ func (c *cluster) allowRestarts(t *testing.T) {
 
 // The restarted pod does not start on the new node. The old one keeps running, and the pool stops (N-154).
 func TestRestartOnABrokenImageFreezesThePool(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	c := useExclusiveCluster(t)
 	c.allowRestarts(t)
 	c.startOnlyController(t, "", "--restart-namespaces", workloads)

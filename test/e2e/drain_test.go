@@ -14,6 +14,7 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/lab"
 )
 
@@ -31,6 +32,7 @@ func (p *pool) checkDrainExplained(claim string, web *appsv1.Deployment, bounded
 // A budget never allows to evict the only pod, and the policy forces such nodes in their last window (N-28). Karpenter forces
 // the drain when the terminationGracePeriod is over. That is a success, and its real duration is reported.
 func TestDrainIsForcedAfterTheGracePeriod(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	const grace = time.Minute
 	p := newPool(t, useSharedCluster(t), "forced-drain", withGracePeriod(&metav1.Duration{Duration: grace}), withLastChance)
 	web := p.deploy("web", 1, cpu("1"))
@@ -105,6 +107,7 @@ func (p *pool) fromNewNodeToSuccess() time.Duration {
 // pod. Only then it replaces another node (N-62, N-63, N-216). The test changes the time of the deletion, because it
 // cannot wait for an hour.
 func TestStuckDrainIsReported(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	p := newPool(t, useSharedCluster(t), "stuck-drain", withGracePeriod(nil))
 	web := p.deploy("held", 2, cpu("1500m"), slow)
 	p.createBudget(web, 1)

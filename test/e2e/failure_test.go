@@ -17,6 +17,7 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/lab"
 	"github.com/tasuki-io/tasuki/test/process"
 )
@@ -121,6 +122,7 @@ func (m *mortalController) killDuringRotation(p killedPool, changes ...func(*v1a
 
 // The controller is killed at each of its writes. The next one finishes the same rotation at the same price (N-90).
 func TestControllerIsKilledAtAnyWrite(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	c := useExclusiveCluster(t)
 	m := startMortalController(t, c)
 	defer func() { m.Kill() }()
@@ -146,6 +148,7 @@ func TestControllerIsKilledAtAnyWrite(t *testing.T) {
 // The controller is killed while it rolls back an attempt whose surge has not come. The next one finishes the rollback, and
 // the failure counts once (N-74).
 func TestControllerIsKilledDuringARollback(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	c := useExclusiveCluster(t)
 	m := startMortalController(t, c)
 	defer func() { m.Kill() }()
@@ -179,6 +182,7 @@ func newRandom(t *testing.T) *rand.Rand {
 // A pool is rotated again and again while the controller is killed at random moments. Every rotation needs one NodeClaim and is
 // recorded once.
 func TestRotationsWithRandomKills(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	rotations := *killedRotations
 	c, random := useExclusiveCluster(t), newRandom(t)
 	p := newPool(t, c, "endurance")
@@ -248,6 +252,7 @@ func TestRotationsWithRandomKills(t *testing.T) {
 // During the whole rotation a share of the controller's requests fails, some of them after they were carried out, and for 20
 // seconds all of them. The rotation takes longer, and nothing else is different.
 func TestAPIServerFailsOften(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	c := useExclusiveCluster(t)
 	proxy := startProxy(t, c)
 	setShare := proxy.failRequests(newRandom(t))
@@ -326,6 +331,7 @@ func (p *pool) writesOf(r replica) []lab.Write {
 // The leader is killed, stopped or paused during a rotation. Its standby had written nothing before; it continues the same
 // attempt. The first leader writes nothing more, also when it continues (N-96).
 func TestLeaderChangesDuringARotation(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	t.Parallel()
 	for name, exit := range map[string]string{"killed": "signal: killed", "stopped": "exit status 0", "paused": "exit status 1"} {
 		t.Run(name, func(t *testing.T) {
@@ -424,6 +430,7 @@ func (s *supervisor) run(c *cluster, kubeconfig string, stop <-chan struct{}) {
 // The API server is down for a minute while one pool drains and another waits for its surge. The leader loses its lease and
 // ends. It is started again, and both rotations continue.
 func TestAPIServerIsDownForAMinute(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	c := useExclusiveCluster(t)
 	draining, pending := newPool(t, c, "outage-drain", withLastChance), newPool(t, c, "outage-pending")
 	both := []*pool{draining, pending}
@@ -506,6 +513,7 @@ func pauseComponent(t *testing.T, c *cluster, name string) (resume func()) {
 // A scheduler that hears of the cordon too late puts the placeholder on the candidate's own node, where it reserves nothing.
 // It is replaced long before readyTimeout (N-48). The test pauses the scheduler and binds the placeholder itself.
 func TestPlaceholderOnTheCandidateIsReplaced(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	c := useExclusiveCluster(t)
 	c.startOnlyController(t, "")
 	p, _, node := newPoolWithPod(t, c, "late-cordon")
@@ -528,6 +536,7 @@ func TestPlaceholderOnTheCandidateIsReplaced(t *testing.T) {
 // The controller's caches show every object as it was 30 seconds ago. Its rotations take longer, and nothing else is
 // different (N-93).
 func TestCachesAreLate(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	const delay = 30 * time.Second
 	c := useExclusiveCluster(t)
 	proxy := startProxy(t, c)

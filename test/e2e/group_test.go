@@ -13,6 +13,7 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/lab"
 )
 
@@ -21,6 +22,7 @@ var groupNodes = flag.Int("group.nodes", 10, "how many `nodes` TestNodesAreRepla
 // Five nodes of a pool may be replaced at a time. Each node runs one pod. Two pods belong to a Deployment whose budget lets one of them be away. No
 // budget is violated, and each rotation needs one NodeClaim (N-200 to N-204), also when the controller is killed.
 func TestNodesAreReplacedInGroups(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	const atATime = 5
 	nodes, c := *groupNodes, useExclusiveCluster(t)
 	p := newPool(t, c, "groups", withNodeClass(t, c, "groups"), func(np *karpv1.NodePool) { np.Spec.Disruption.Budgets = []karpv1.Budget{{Nodes: "100%"}} })

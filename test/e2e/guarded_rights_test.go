@@ -6,12 +6,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/internal/kit"
 	"github.com/tasuki-io/tasuki/test/lab"
 )
 
 // A quota makes an upgrade fail at the Service of the webhook, after the roles and before the admission policies.
 func TestNoRightWithoutItsPolicy(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	const ns = lab.ControllerNamespace
 	const upgrade = "helm upgrade tasuki charts/tasuki -n " + ns + " --reset-then-reuse-values --set controller.movePods=true,controller.gentleDrains=true"
 	const createPod = "kubectl --as " + lab.ControllerUser + " -n kube-system run extra --image example.test/idle:1"
@@ -38,6 +40,11 @@ func TestNoRightWithoutItsPolicy(t *testing.T) {
   template: {spec: {requirements: [], nodeClassRef: {group: karpenter.kwok.sh, kind: KWOKNodeClass, name: default}}}}}`))
 	i.await("tasuki status -o json", "RightWithoutPolicy", true)
 	i.await("tasuki status -o json", `"needsPerson": true`, true)
+
+	// The README says that an upgrade ends "Stop everything".
+	i.run("kubectl delete validatingwebhookconfiguration tasuki-gentle-drains")
+	i.run(upgrade)
+	i.run("kubectl get validatingwebhookconfiguration tasuki-gentle-drains")
 }
 
 const bindingsHaveOwners = `---
@@ -54,6 +61,7 @@ const bindingsHaveOwners = `---
 // The upgrade fails after it has narrowed the old ClusterRole. The steps of the manual keep the rights. Without them, the commands name the
 // rights, although no controller does.
 func TestFailedUpgradeKeepsTheRights(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	i := newInstaller(t)
 	i.installRelease("863c0d51", "--set controller.movePods=true,controller.gentleDrains=true")
 	page, err := os.ReadFile("../../docs/reference/older-releases.md")

@@ -23,6 +23,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/workload"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/internal/kit"
 	"github.com/tasuki-io/tasuki/test/lab"
 )
@@ -69,6 +70,7 @@ func changesOf(value any) (patches []any) {
 // With controller.movePods, the token of the controller can hand a pod over and give it back. It can change nothing else, neither alone nor in
 // the same write.
 func TestControllerMayOnlyHandOver(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	i := newInstaller(t)
 	i.run("helm install tasuki charts/tasuki -n %s --create-namespace --set controller.movePods=true", lab.ControllerNamespace)
 	i.run("kubectl apply --server-side -f %s", i.file(guardedDeployment))

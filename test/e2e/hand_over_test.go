@@ -15,11 +15,13 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/history"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/internal/kit"
 )
 
 // A node has thirty single replicas. A hand-over that cannot begin costs only its Deployment (N-181).
 func TestRestartsBesideObstacles(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	c := useExclusiveCluster(t)
 	c.allowRestarts(t)
 	c.startOnlyController(t, "", "--restart-namespaces", workloads)
@@ -61,6 +63,7 @@ func TestRestartsBesideObstacles(t *testing.T) {
 
 // The controller dies during a hand-over, and the record of its rotation is lost. The next leader and cleanup each find the pod (N-183).
 func TestNoPodStaysHandedOver(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	p := newReadmePool(t, "strays")
 	p.breakNewNodes(poolLabel, p.name)
 	awaitController := func(kind string) {

@@ -13,6 +13,7 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/lab"
 )
 
@@ -25,6 +26,7 @@ func protected(pod *corev1.PodTemplateSpec) {
 // The node that is due first runs a job with do-not-disrupt. The other node goes first. When the job loses its protection, its
 // node is replaced, too (N-27).
 func TestNodeWithProtectedPodIsLeftForLater(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	p := newPool(t, useSharedCluster(t), "job")
 	p.deploy("job", 1, cpu("3"), protected)
 	p.waitSettled(1, 1)
@@ -59,6 +61,7 @@ func TestNodeWithProtectedPodIsLeftForLater(t *testing.T) {
 // A workload has one pod in each of two zones, and no PodDisruptionBudget. Each zone has its own NodePool, and both become due
 // at the same moment. One pod is always Ready (N-29).
 func TestWorkloadInTwoZonesKeepsAReadyPod(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	c := useSharedCluster(t)
 	a := newPool(t, c, "zone-a")
 	b := newPool(t, c, "zone-b", withRequirement(corev1.LabelTopologyZone, zoneB), func(np *karpv1.NodePool) { np.Labels[poolLabel] = a.name })
@@ -93,6 +96,7 @@ func TestWorkloadInTwoZonesKeepsAReadyPod(t *testing.T) {
 
 // Three NodePools are due at the same moment, and the controller may rotate one at a time (N-39).
 func TestFewPoolsRotateAtATime(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	c := useExclusiveCluster(t)
 	var pools []*pool
 	for _, name := range []string{"few-a", "few-b", "few-c"} {
@@ -121,6 +125,7 @@ func TestFewPoolsRotateAtATime(t *testing.T) {
 
 // While the surge of one node comes up, another node of the pool begins to leave. The drain waits until that is over (N-65).
 func TestDrainWaitsForAnotherDisruption(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	c := useSharedCluster(t)
 	p := newPool(t, c, "beside", withNodeClass(t, c, "beside"))
 	p.deploy("web", 1, cpu("3"))
@@ -156,6 +161,7 @@ func (p *pool) deletedRevision(claim string) int64 {
 // A disruption budget of zero stops Karpenter before a sale. It stops rotations, too. With reasons it is about Karpenter's own
 // work, and rotations go on (N-38).
 func TestDisruptionBudgetOfZeroStopsRotations(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	p, claim, _ := newPoolWithPod(t, useSharedCluster(t), "sale", func(np *karpv1.NodePool) {
 		np.Spec.Disruption.Budgets = []karpv1.Budget{{Nodes: "0"}}
 	})
@@ -171,6 +177,7 @@ func TestDisruptionBudgetOfZeroStopsRotations(t *testing.T) {
 // Two nodes run a pod that uses the same host port. The second node has room for a placeholder, but not for the pod. So the
 // rotation of the first one gets a new node before the drain (N-44).
 func TestPodWithHostPortGetsANewNode(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	p := newPool(t, useSharedCluster(t), "port")
 	p.deploy("proxy", 2, cpu("1"), func(pod *corev1.PodTemplateSpec) {
 		pod.Spec.Containers[0].Ports = []corev1.ContainerPort{{ContainerPort: 443, HostPort: 443}}
@@ -194,6 +201,7 @@ func TestPodWithHostPortGetsANewNode(t *testing.T) {
 
 // expireAfter is Never, and the policy sets an age. The node is replaced at that age (N-21).
 func TestNodesThatNeverExpireAreRotatedAtAnAge(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	p, _, _ := newPoolWithPod(t, useSharedCluster(t), "aged", withExpiry(karpv1.Never))
 	p.applyPolicy()
 	p.waitRotated()
@@ -204,6 +212,7 @@ func TestNodesThatNeverExpireAreRotatedAtAnAge(t *testing.T) {
 // The NodePool no longer allows an instance type that is large enough. The failure quotes Karpenter, also in an Event about the
 // NodePool, and explain says it until the next attempt (N-79).
 func TestFailureSaysWhyThereIsNoNode(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	p := newPool(t, useSharedCluster(t), "too-large", withoutDisruption)
 	p.deploy("web", 1, cpu("3"))
 	p.waitSettled(1, 1)
@@ -229,6 +238,7 @@ func TestFailureSaysWhyThereIsNoNode(t *testing.T) {
 // Karpenter can launch no new node, and a pod restarts. It gets the room of the old node back long before readyTimeout is over
 // (N-52).
 func TestRestartedPodGetsTheOldNodeBack(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	p := newPool(t, useSharedCluster(t), "no-new-node", withoutDisruption)
 	p.deploy("web", 1, cpu("3"))
 	p.waitSettled(1, 1)
@@ -257,6 +267,7 @@ func TestRestartedPodGetsTheOldNodeBack(t *testing.T) {
 // Somebody freezes the pool while a rotation waits for its surge. The attempt is taken back, and does not count as a failure
 // (N-78).
 func TestFreezeDuringASurgeIsNoFailure(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	p, claim, node := newPoolWithoutSurge(t, useSharedCluster(t), "frozen-late")
 	p.applyPolicy(withReadyTimeout(surgeTimeout))
 	p.waitPending(claim, node)
@@ -281,6 +292,7 @@ func (p *pool) surplusClaims() string {
 
 // The window closes in five minutes, and a rotation takes about fifteen. With finishInWindow none starts (N-66).
 func TestRotationIsNotStartedTooLateForItsWindow(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	p, claim, _ := newPoolWithPod(t, useSharedCluster(t), "finish", withExpiry("720h"))
 	now := time.Now()
 	began := p.applyPolicy(withWindow(now.Add(-time.Hour), now.Add(5*time.Minute)), func(policy *v1alpha1.RotationPolicy) {

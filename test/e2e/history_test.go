@@ -11,6 +11,7 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/history"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/lab"
 )
 
@@ -33,6 +34,7 @@ func (p *pool) waitHistory(outcomes ...history.Outcome) (entries []history.Entry
 
 // Karpenter expires a node outside the windows (N-270). A pool without a policy is none of our business.
 func TestExpiryIsOnRecord(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	c := useSharedCluster(t)
 	p, other := newPool(t, c, "on-record", withoutDisruption, withExpiry("45s")), newPool(t, c, "off-record", withoutDisruption, withExpiry("45s"))
 	opens := time.Now().Add(3 * time.Hour).Truncate(time.Minute)
@@ -60,6 +62,7 @@ func TestExpiryIsOnRecord(t *testing.T) {
 
 // A controller that crashes loses what it has not written yet. The next one takes it from the annotations (N-271).
 func TestHistoryIsCompleteAfterACrash(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	c := useExclusiveCluster(t)
 	controller := c.startOnlyController(t, "")
 	p, claim, node := newPoolWithPod(t, c, "crashed")

@@ -20,6 +20,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/lab"
 )
 
@@ -70,6 +71,7 @@ func (p *pool) checkDrainedAfterHook(claim, node, hook string) {
 // The node runs the primary of a database. The drain begins when the owner of the hook has moved it, with a surge node and without
 // (N-190, N-193).
 func TestDrainWaitsForAHook(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	t.Parallel()
 	for name, mode := range map[string]v1alpha1.SurgeMode{"hook": v1alpha1.SurgeAlways, "hook-surgeless": v1alpha1.SurgeNever} {
 		t.Run(name, func(t *testing.T) {
@@ -101,6 +103,7 @@ func TestDrainWaitsForAHook(t *testing.T) {
 
 // Nobody removes the hook. The policy says what follows (N-192).
 func TestHookIsNeverRemoved(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	t.Parallel()
 	const timeout = 15 * time.Second
 	t.Run("hook-kept", func(t *testing.T) {
@@ -132,6 +135,7 @@ func TestHookIsNeverRemoved(t *testing.T) {
 
 // The controller is killed while it waits for a hook. The next one continues the same wait (N-90).
 func TestControllerIsKilledWhileItWaitsForAHook(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	c := useExclusiveCluster(t)
 	p, claim, node := newPoolWithHook(t, c, "hook-killed")
 	first := c.startOnlyController(t, "")
@@ -155,6 +159,7 @@ func TestControllerIsKilledWhileItWaitsForAHook(t *testing.T) {
 // The script of docs/nodes/hooks.md looks after the primary of a database with two pods. A budget never allows to evict the primary. The
 // test stands in for Patroni: instead of a command in the pod, it makes the other pod the primary (N-191).
 func TestExampleOfAHookMovesThePrimary(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	const hook = "pre-drain.noderotation.io/orders" // the script removes it from all other nodes, so no other test may use it
 	kubectl, err := exec.LookPath("kubectl")
 	if err != nil {

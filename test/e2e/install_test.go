@@ -13,23 +13,17 @@ import (
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/charts"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
+	"github.com/tasuki-io/tasuki/test/internal/kit"
 	"github.com/tasuki-io/tasuki/test/lab"
 )
 
 // In an empty cluster, one helm install of the packaged chart creates the CustomResourceDefinition and a policy, which the
 // controller then applies to a NodePool. A mistake in a policy fails the next helm upgrade.
 func TestPackagedChartInstallsPolicies(t *testing.T) {
-	skipWithoutLab(t)
+	tier.Declare(t, tier.Long)
 	t.Parallel()
-	l, err := lab.Start(ctx, lab.Options{Progress: os.Stderr}) // the other clusters already have the objects of the chart
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := l.Close(); err != nil {
-			t.Error(err)
-		}
-	})
+	l := kit.New(t, kit.Options{WithoutTasuki: true}).Lab
 	dir := t.TempDir()
 	helm := func(args ...string) error {
 		_, err := charts.Tool("../..", "helm", append(args, "--kubeconfig", l.Kubeconfig(), "--namespace", lab.ControllerNamespace)...)

@@ -17,6 +17,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/nodes/history"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/internal/kit"
 	"github.com/tasuki-io/tasuki/test/lab"
 	"github.com/tasuki-io/tasuki/test/process"
@@ -35,7 +36,7 @@ type readmePool struct {
 }
 
 func newReadmePool(t *testing.T, name string) *readmePool {
-	c := useCluster(t, readmeSlots)
+	c := readmeClusters.Use(t)
 	p := &readmePool{pool: &pool{cluster: c, t: t, name: name}, kit: c.kit, user: c.kit.User(t)}
 	t.Cleanup(func() { p.remove(t) })
 	p.create(kit.Pool(name, kit.Require(corev1.LabelInstanceTypeStable, fourCPUs)))
@@ -179,6 +180,7 @@ func (p *readmePool) killAtEachWrite(meanwhile func()) int {
 
 // The node also has a hook, whose owner answers as soon as the drain is announced (N-90).
 func TestReadmeControllerIsKilledAtEachWrite(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	p := newReadmePool(t, "each-write")
 	p.annotate(p.getNode(p.node), map[string]any{hook: "shop/orders-db"})
 	p.request()
@@ -201,6 +203,7 @@ func TestReadmeControllerIsKilledAtEachWrite(t *testing.T) {
 
 // No pod starts on the new node. The old pods stay, and the failure counts once (N-74, N-154).
 func TestReadmeControllerIsKilledDuringARollback(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	p := newReadmePool(t, "broken-image")
 	p.patch(p.policy(), `{"spec": {"surge": {"readyTimeout": "40s"}}}`) // instead of 15 minutes
 	p.breakNewNodes(poolLabel, p.name)
@@ -224,6 +227,7 @@ func TestReadmeControllerIsKilledDuringARollback(t *testing.T) {
 }
 
 func TestReadmeControllerIsKilledAtRandom(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	p, random := newReadmePool(t, "at-random"), newRandom(t)
 	for p.request(); !p.hasEnded() && time.Since(p.began) < waitLimit; {
 		controller := p.start("", withoutLease)
@@ -236,6 +240,7 @@ func TestReadmeControllerIsKilledAtRandom(t *testing.T) {
 
 // The standby of the chart continues a paced drain (N-96).
 func TestReadmeLeaderIsKilled(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	p := newReadmePool(t, "leader")
 	previous := p.leaseHolder()
 	leader := p.start("")

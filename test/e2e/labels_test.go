@@ -14,11 +14,13 @@ import (
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/lab"
 )
 
 // AKS Automatic lets no user change the labels of a node. A rotation goes on without the marks of N-47.
 func TestDueNodesMayNotBeMarked(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	p := newPool(t, useSharedCluster(t), "no-labels")
 	p.deploy("first", 1, cpu("3"))
 	p.waitSettled(1, 1) // nodes of the same second go in the order of their random names
@@ -34,6 +36,7 @@ func TestDueNodesMayNotBeMarked(t *testing.T) {
 
 // Paced drains go on without the label of N-285.
 func TestSurgeNodesMayNotBeMarked(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	c := useExclusiveCluster(t)
 	p := newPool(t, c, "paced-no-labels", func(np *karpv1.NodePool) { np.Spec.Disruption.Budgets = []karpv1.Budget{{Nodes: "100%"}} })
 	// Other tests of this cluster expect the default rights, so these end with the pool.

@@ -10,6 +10,7 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 func (p *pool) requestRotations(claims ...string) {
@@ -21,6 +22,7 @@ func (p *pool) requestRotations(claims ...string) {
 
 // The policy and the PodDisruptionBudget allow several nodes at a time, but the NodePool allows one (N-210, N-211).
 func TestBudgetOfOneNodeLimitsAGroup(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	p := newPool(t, useSharedCluster(t), "budget-of-one", func(np *karpv1.NodePool) { np.Spec.Disruption.Budgets = []karpv1.Budget{{Nodes: "1"}} })
 	p.createBudget(p.deploy("web", 3, cpu("3")), 3)
 	p.waitSettled(3, 3)
@@ -35,6 +37,7 @@ func TestBudgetOfOneNodeLimitsAGroup(t *testing.T) {
 
 // The test is the operator of a database: it opens the budget when it sees the cordon (N-212).
 func TestNodeIsReplacedWhenACordonOpensItsBudget(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	p := newPool(t, useSharedCluster(t), "cordon-opens")
 	db := p.deploy("db", 1, cpu("3"))
 	p.createBudget(db, 0)
@@ -55,6 +58,7 @@ func TestNodeIsReplacedWhenACordonOpensItsBudget(t *testing.T) {
 
 // Somebody deletes a node whose budget never allows the drain. Another node is replaced all the same (N-214, N-215).
 func TestPoolGoesOnBesideAStuckNode(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	p := newPool(t, useSharedCluster(t), "beside-stuck", withGracePeriod(nil))
 	db := p.deploy("db", 1, cpu("3"))
 	p.createBudget(db, 0)

@@ -18,6 +18,7 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
+	"github.com/tasuki-io/tasuki/test/internal/kit"
 	"github.com/tasuki-io/tasuki/test/lab"
 	"github.com/tasuki-io/tasuki/test/process"
 )
@@ -33,14 +34,13 @@ func (p *pool) waitFor(what string, missing func() string) {
 
 func (p *pool) waitWithin(limit time.Duration, what string, missing func() string) {
 	p.t.Helper()
-	for deadline := time.Now().Add(limit); ; time.Sleep(500 * time.Millisecond) {
-		m := missing()
-		if m == "" {
-			return
-		}
-		if time.Now().After(deadline) {
-			p.t.Fatalf("%s: not within %s: %s", what, limit, m)
-		}
+	var last string
+	isThere := kit.Poll(limit, 500*time.Millisecond, func() bool {
+		last = missing()
+		return last == ""
+	})
+	if !isThere {
+		p.t.Fatalf("%s: not within %s: %s", what, limit, last)
 	}
 }
 

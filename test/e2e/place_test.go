@@ -15,6 +15,7 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/lab"
 )
 
@@ -24,6 +25,7 @@ const twoCPUs, eightCPUs = "c-2x-amd64-linux", "c-8x-amd64-linux"
 
 // The new node suits the pods, and is there before the drain. It is the only new one, and no larger than the old one.
 func TestNewNodeSuitsThePods(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	t.Parallel()
 	own := func(pod *corev1.PodTemplateSpec) *metav1.LabelSelector {
 		return &metav1.LabelSelector{MatchLabels: maps.Clone(pod.Labels)}
@@ -97,6 +99,7 @@ func (p *pool) checkHeldUp(words string, changes ...func(*v1alpha1.RotationPolic
 
 // The zone of a database was removed from the pool. The commands say so days ahead, and the node is replaced when the zone is back.
 func TestVolumeInARemovedZoneHoldsItsNode(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	both := withRequirement(corev1.LabelTopologyZone, zoneA, zoneB)
 	p := newPool(t, useSharedCluster(t), "zone-removed", withoutDisruption, withExpiry("240h"), both)
 	p.deploy("db", 1, cpu("1"), p.withVolume(corev1.LabelTopologyZone, zoneB))
@@ -120,6 +123,7 @@ func TestVolumeInARemovedZoneHoldsItsNode(t *testing.T) {
 }
 
 func TestLocalVolumeHoldsItsNode(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	p, _, node := newPoolWithPod(t, useSharedCluster(t), "local-volume")
 	p.deploy("db", 1, cpu("1"), p.withVolume(corev1.LabelHostname, p.getNode(node).Labels[corev1.LabelHostname]))
 	p.waitSettled(1, 2)
@@ -127,6 +131,7 @@ func TestLocalVolumeHoldsItsNode(t *testing.T) {
 }
 
 func TestBarePodHoldsItsNode(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	p := newPool(t, useSharedCluster(t), "bare-pod")
 	pod := p.createPod("bare", "1", func(*corev1.Pod) {})
 	p.waitSettled(1, 0)
@@ -135,6 +140,7 @@ func TestBarePodHoldsItsNode(t *testing.T) {
 }
 
 func TestLongGracePeriodsHoldTheirNode(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	p := newPool(t, useSharedCluster(t), "long-grace")
 	p.createBudget(p.deploy("db", 4, cpu("100m"), func(pod *corev1.PodTemplateSpec) { pod.Spec.TerminationGracePeriodSeconds = new(int64(600)) }), 1)
 	p.waitSettled(1, 4)
@@ -158,6 +164,7 @@ func (p *pool) checkFailsWithoutHarm(began time.Time, claim, words string, repli
 }
 
 func TestBrokenDaemonSetCostsNoPod(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	p, claim, _ := newPoolWithPod(t, useSharedCluster(t), "broken-agent")
 	set := &appsv1.DaemonSet{ObjectMeta: metav1.ObjectMeta{Namespace: workloads, Name: p.name}}
 	set.Spec.Selector, set.Spec.Template = p.podsOfApp(p.name, "10m")
@@ -170,6 +177,7 @@ func TestBrokenDaemonSetCostsNoPod(t *testing.T) {
 
 // New nodes are smaller than Karpenter believes, so it launches one after the other.
 func TestNodesThatAreTooSmallEndTheAttempt(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	c := useSharedCluster(t)
 	p := newPool(t, c, "too-small", withNodeClass(t, c, "too-small"))
 	p.deploy("web", 1, cpu("3800m"))
@@ -187,6 +195,7 @@ func TestNodesThatAreTooSmallEndTheAttempt(t *testing.T) {
 
 // Nothing removes the startup taint of the new node, and a new pod needs the room of the cordoned one (N-52).
 func TestStartupTaintThatStays(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	p := newPool(t, useSharedCluster(t), "taint-stays", withoutDisruption)
 	d := p.deploy("web", 1, cpu("1"))
 	p.waitSettled(1, 1)
@@ -201,6 +210,7 @@ func TestStartupTaintThatStays(t *testing.T) {
 
 // A controller with the rights of an older chart keeps rotating, and says what it cannot check (N-58).
 func TestRotationWithoutTheRightsToCheckPlaces(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	c := useExclusiveCluster(t)
 	p := newPool(t, c, "old-rights")
 	role := &rbacv1.ClusterRole{}

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/internal/kit"
 	"github.com/tasuki-io/tasuki/test/programs"
 )
@@ -17,6 +18,7 @@ import (
 // The commands of README.md write, preview and apply a policy, and freeze and unfreeze all NodePools. Those of the documents that only
 // look work, too.
 func TestReadme(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	if _, err := exec.LookPath("kubectl"); err != nil {
 		t.Skip("there is no kubectl")
 	}

@@ -14,6 +14,7 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 // These tests show when the workloads of a drained node count as recovered (N-150 to N-153).
@@ -63,6 +64,7 @@ func (p *pool) checkFrozenAfterOneNode(words string) {
 
 // The namespace refuses new pods. The Deployment then has too few pods of its current template, as during a rollout.
 func TestRefusedSuccessorsFreezeThePool(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	p, namespace := poolWithNamespace(t, "refused-successors")
 	d := &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Namespace: p.name, Name: "web"}, Spec: appsv1.DeploymentSpec{Replicas: new(int32(3))}}
 	d.Spec.Selector, d.Spec.Template = p.podsOfApp("web", "3")
@@ -79,6 +81,7 @@ func TestRefusedSuccessorsFreezeThePool(t *testing.T) {
 
 // Karpenter does not evict these pods. They end with their node, and Kubernetes shows them as Ready for another minute.
 func TestPodsThatTolerateTheDrainMustComeBack(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	p, namespace := poolWithNamespace(t, "tolerant")
 	d := &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Namespace: p.name, Name: "web"}, Spec: appsv1.DeploymentSpec{Replicas: new(int32(3))}}
 	d.Spec.Selector, d.Spec.Template = p.podsOfApp("web", "3")
@@ -93,6 +96,7 @@ func TestPodsThatTolerateTheDrainMustComeBack(t *testing.T) {
 
 // A StatefulSet with OnDelete keeps two revisions in its status for ever. Its pods do not start on new nodes.
 func TestUpdatedOnDeleteStatefulSetFreezesThePool(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	p, _ := poolWithNamespace(t, "on-delete")
 	var sets []*appsv1.StatefulSet
 	for _, name := range []string{"a", "b", "c"} {
@@ -117,6 +121,7 @@ func TestUpdatedOnDeleteStatefulSetFreezesThePool(t *testing.T) {
 
 // A slow rollout begins during the drain, and takes one of four pods away, as its strategy allows.
 func TestRolloutDuringADrainFreezesNothing(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	p := newPool(t, useSharedCluster(t), "slow-rollout")
 	d := p.deploy("web", 4, cpu("500m"))
 	last := p.createPod("last", "100m", func(pod *corev1.Pod) { pod.Finalizers = []string{"example.com/hold-the-drain"} })
@@ -167,6 +172,7 @@ func (p *pool) operate(replicas int32, changes ...func(*corev1.PodTemplateSpec))
 
 // The pods of an operator do not start on new nodes (N-152). After the freeze, their last ready pod is not taken either (N-29).
 func TestPodsOfAnOperatorFreezeThePool(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	p := newPool(t, useSharedCluster(t), "operator", withoutDisruption, withExpiry("720h"))
 	p.operate(2)
 	p.waitSettled(2, 2)
@@ -180,6 +186,7 @@ func TestPodsOfAnOperatorFreezeThePool(t *testing.T) {
 
 // A ReplicaSet as Argo Rollouts labels it has one pod in each of two pools that rotate at the same time (N-29).
 func TestRolloutInTwoPoolsKeepsOnePod(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	c := useSharedCluster(t)
 	shared := func(np *karpv1.NodePool) { np.Spec.Template.Labels = map[string]string{"e2e-group": "argo"} }
 	a, b := newPool(t, c, "argo-a", shared), newPool(t, c, "argo-b", shared, withRequirement(corev1.LabelTopologyZone, zoneB))
@@ -203,6 +210,7 @@ func TestRolloutInTwoPoolsKeepsOnePod(t *testing.T) {
 
 // A pod counts when it is available (N-150). It crashes later, and the next node waits (N-153).
 func TestPodThatCrashesLaterHoldsTheNextNode(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	p := newPool(t, useSharedCluster(t), "late-crash", withoutDisruption, withExpiry("720h"))
 	for _, name := range []string{"a", "b"} {
 		p.patch(p.deploy(name, 1, cpu("3")), `{"spec": {"minReadySeconds": 15}}`)

@@ -15,6 +15,7 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/lab"
 )
 
@@ -27,6 +28,7 @@ var idleTime = flag.Duration("idle.for", 150*time.Second, "how long TestIdlePool
 // For minutes there is nothing to do in two pools: in one no node is due, in the other the window is closed. The
 // controller writes nothing about them, not even an Event or the status of a policy (N-94).
 func TestIdlePoolsAreNotWrittenTo(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	c := useSharedCluster(t)
 	open, closed := newPool(t, c, "idle-open"), newPool(t, c, "idle-closed", withExpiry("720h"))
 	for _, p := range []*pool{open, closed} {
@@ -77,6 +79,7 @@ func TestIdlePoolsAreNotWrittenTo(t *testing.T) {
 
 // The limits of the pool leave less than the candidate's pods need. One Event says so with the numbers (N-35).
 func TestLimitsLeaveNoRoom(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	t.Parallel()
 	for name, tt := range map[string]struct {
 		limit func(*karpv1.NodePool)
@@ -108,6 +111,7 @@ func TestLimitsLeaveNoRoom(t *testing.T) {
 // Somebody writes "tomorrow" where a time belongs. The pool is frozen, an Event quotes the value, and the pool rotates when
 // the annotation is removed (N-100).
 func TestUnreadableFreezeFreezes(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	p, claim, _ := newPoolWithPod(t, useSharedCluster(t), "frozen")
 	p.annotate(p.getNodePool(), map[string]any{freezeUntil: "tomorrow"})
 
@@ -138,6 +142,7 @@ func TestUnreadableFreezeFreezes(t *testing.T) {
 //
 // Karpenter also waits for pending pods of other pools, so the test needs a cluster for itself.
 func TestRotationWaitsForKarpentersOwnReplacement(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	c := useExclusiveCluster(t)
 	c.startOnlyController(t, "")
 	p := newPool(t, c, "drifted", withRequirement(corev1.LabelTopologyZone, zoneB))
@@ -188,6 +193,7 @@ func isDisrupted(n *corev1.Node) bool {
 
 // A NodePool of a fixed size gets no surge. One Event says so, even when the policy is created again (N-31).
 func TestNodePoolOfFixedSizeIsLeftAlone(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	p := newPool(t, useSharedCluster(t), "static", func(np *karpv1.NodePool) { np.Spec.Replicas = new(int64(1)) })
 	p.waitSettled(1, 0)
 	p.deploy("web", 1, cpu("1"))
@@ -212,6 +218,7 @@ func TestNodePoolOfFixedSizeIsLeftAlone(t *testing.T) {
 
 // Nodes that never expire are no candidates if the policy sets no age, not even for a drain without a surge (N-21).
 func TestNodesThatNeverExpireAreLeftAlone(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	p, _, _ := newPoolWithPod(t, useSharedCluster(t), "eternal", withExpiry(karpv1.Never))
 	began := p.applyPolicy(withForcefulFallback, func(policy *v1alpha1.RotationPolicy) { policy.Spec.AgeThreshold = v1alpha1.AgeThresholdAuto })
 	if census := p.waitReason("noCandidate"); census != "neverExpires=1" {
@@ -243,6 +250,7 @@ func rivalPolicy(p *pool) func(*v1alpha1.RotationPolicy) {
 // Two policies select the pool, and neither has more constraints. Both say so, and the pool rotates as soon as one of them
 // is deleted (N-111).
 func TestPoliciesThatTieStartNothing(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	p := newPool(t, useSharedCluster(t), "tied")
 	began := p.applyPolicy()
 	p.applyPolicy(rivalPolicy(p))
@@ -278,6 +286,7 @@ func TestPoliciesThatTieStartNothing(t *testing.T) {
 // A second policy is created while a rotation waits for its surge. The rotation is rolled back, which does not count as a
 // failure (N-112).
 func TestPoliciesThatTieRollBackARotation(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	p, claim, node := newPoolWithoutSurge(t, useSharedCluster(t), "tied-late")
 	began := p.applyPolicy()
 	p.waitPending(claim, node)
@@ -310,6 +319,7 @@ func TestPoliciesThatTieRollBackARotation(t *testing.T) {
 // The policy is deleted during a drain and created again a second later. No second rotation begins before the drain is over
 // (N-62).
 func TestPolicyIsReplacedDuringADrain(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	p := newPool(t, useSharedCluster(t), "replaced", withLastChance)
 	first := p.deploy("first", 1, cpu("3"))
 	p.createBudget(first, 0)

@@ -18,12 +18,14 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/tasuki-io/tasuki/charts"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/lab"
 )
 
 // Six pods fill a node. A budget lets one of them be away at a time, and each takes 12 s to become Ready. The rotation
 // needs one NodeClaim, and never more than one pod is away.
 func TestFullNodeIsReplacedByOneNode(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	p := newPool(t, useSharedCluster(t), "full")
 	web := p.deploy("web", 6, cpuAnd("600m", corev1.ResourceMemory, "256Mi"), slow)
 	p.createBudget(web, 1)
@@ -51,6 +53,7 @@ func TestFullNodeIsReplacedByOneNode(t *testing.T) {
 
 // Another node of the pool has room for all pods of the candidate: the rotation launches nothing.
 func TestSpareRoomIsUsed(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	p := newPool(t, useSharedCluster(t), "spare")
 	p.deploy("stays", 2, cpu("1"))
 	p.waitSettled(1, 2)
@@ -73,6 +76,7 @@ func TestSpareRoomIsUsed(t *testing.T) {
 
 // The API server accepts an extended resource only with limits equal to the requests, and only a GPU node has it.
 func TestNodeWithGPUIsReplaced(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	const gpu corev1.ResourceName = "nvidia.com/gpu"
 	p := newPool(t, useSharedCluster(t), "gpu", withRequirement(corev1.LabelInstanceTypeStable, fourCPUs, fourCPUsWithGPU))
 	p.deploy("train", 1, cpuAnd("1", gpu, "1"), withLimits)
@@ -96,6 +100,7 @@ func TestNodeWithGPUIsReplaced(t *testing.T) {
 
 // Pods that do not have to move are on the candidate: the placeholder requests only what the others need (N-41).
 func TestPlaceholderCountsOnlyPodsThatMove(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	p := newPool(t, useSharedCluster(t), "moving")
 	p.deploy("web", 2, cpuAnd("500m", corev1.ResourceMemory, "64Mi"))
 	p.waitSettled(1, 2)
@@ -158,6 +163,7 @@ func TestPlaceholderCountsOnlyPodsThatMove(t *testing.T) {
 
 // The volumes of two pods are in zone A. The pool may also launch in zone B, but there the pods could not start.
 func TestSurgeIsInTheZoneOfTheVolumes(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	p := newPool(t, useSharedCluster(t), "volumes", withRequirement(corev1.LabelTopologyZone, zoneA, zoneB))
 	const replicas = 2
 	app, size := p.name+"-db", corev1.ResourceList{corev1.ResourceStorage: resource.MustParse("1Gi")}
@@ -209,6 +215,7 @@ func TestSurgeIsInTheZoneOfTheVolumes(t *testing.T) {
 // An operator has put something on the candidate's Node. That does not stop a rotation (N-23), and a rollback takes back
 // only what the rotation has put there (N-51).
 func TestMarksOfAnOperator(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	t.Parallel()
 	for name, tt := range map[string]struct {
 		cordoned    bool
@@ -268,6 +275,7 @@ const surgeTimeout = 20 * time.Second
 
 // An operator protects the node that is due first. The rotation takes the other one and leaves the protected one alone.
 func TestNodeProtectedByAnOperatorIsLeftAlone(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	p := newPool(t, useSharedCluster(t), "protected")
 	p.deploy("first", 1, cpu("3"))
 	p.waitSettled(1, 1)
@@ -298,6 +306,7 @@ func TestNodeProtectedByAnOperatorIsLeftAlone(t *testing.T) {
 
 // Two pools have a node that is due. They rotate at the same time (N-36).
 func TestTwoPoolsRotateAtTheSameTime(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	c := useSharedCluster(t)
 	var pools []*pool
 	for _, name := range []string{"pair-a", "pair-b"} {
@@ -324,6 +333,7 @@ func TestTwoPoolsRotateAtTheSameTime(t *testing.T) {
 
 // After a rotation the metrics say what has happened. When the policy is deleted, gauges go and counters stay (N-123).
 func TestMetricsOfARotation(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	p, _, _ := newPoolWithPod(t, useSharedCluster(t), "metrics")
 	began := p.applyPolicy()
 	p.waitRotated()
@@ -393,6 +403,7 @@ func (p *pool) checkAllMetrics(want map[string]float64) {
 // The API server accepts all objects that Helm renders and admits the pods of the Deployment. A controller with the
 // arguments of that Deployment and the rights of its ServiceAccount rotates a node.
 func TestChartRenderedByHelm(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	c := useExclusiveCluster(t)
 	manifest, err := charts.Tool("../..", "helm", "template", "tasuki", "charts/tasuki", "-n", lab.ControllerNamespace, "--include-crds",
 		"--set", "namespace.create=true,networkPolicy.enabled=true,metrics.dashboards.enabled=true",

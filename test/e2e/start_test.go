@@ -19,6 +19,7 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 	"sigs.k8s.io/yaml"
 
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/lab"
 	"github.com/tasuki-io/tasuki/test/process"
 )
@@ -26,6 +27,7 @@ import (
 // The controller exits with status 1 and says what is missing if it cannot work in a cluster. It is never ready (N-98). While a
 // rotation is under way, it starts without its PriorityClass.
 func TestControllerRefusesToStart(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	c := useExclusiveCluster(t)
 	reads := map[string]string{"nodepools": "karpenter.sh", "nodeclaims": "karpenter.sh", "nodes": "", "pods": "", "rotationpolicies": "noderotation.io"}
 	for missing := range reads {
@@ -106,6 +108,7 @@ func isHealthy(address, probe string) bool {
 
 // A controller is alive and not ready while it fills its caches, whether it leads or not. Once it is ready it stays so.
 func TestControllerIsReadyWhenItsCachesAreFilled(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	const delay = 6 * time.Second
 	c := useExclusiveCluster(t)
 	for _, role := range []string{"leader", "standby"} { // the first is still the leader when the second starts
@@ -136,6 +139,7 @@ func TestControllerIsReadyWhenItsCachesAreFilled(t *testing.T) {
 
 // The API server refuses a policy that cannot work, and says which field to change and how.
 func TestInvalidPoliciesAreRefused(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	c := useSharedCluster(t)
 	const good = `{timezone: UTC, days: [Mon], start: "02:00", end: "06:00"}`
 	for name, tt := range map[string]struct{ windows, more, want string }{
@@ -167,6 +171,7 @@ func TestInvalidPoliciesAreRefused(t *testing.T) {
 
 // The chart grants the controller no right to launch a node, to read a secret or to touch a pod but its placeholders.
 func TestControllerHasNoOtherRights(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	c := useSharedCluster(t)
 	path, err := c.lab.KubeconfigFor(ctx, lab.ControllerNamespace, lab.ControllerAccount)
 	if err != nil {

@@ -12,12 +12,14 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/lab"
 )
 
 // Somebody removes all annotations of the NodePool while its rotation is pending. What the rotation has put on other objects
 // is removed, and only then does the next rotation begin, with the node that has not failed (N-95).
 func TestLostAnchorIsCleanedUpBeforeTheNextRotation(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	c := useSharedCluster(t)
 	p := newPool(t, c, "lost-anchor", withNodeClass(t, c, "lost-anchor"))
 	p.deploy("first", 1, cpu("3"))
@@ -83,6 +85,7 @@ func (p *pool) waitRotationOf(claim string) (revision int64) {
 // A NodePool without a rotation has the annotations of one that drained without a surge long ago. The rotation that follows
 // ignores them (N-91).
 func TestRotationIgnoresAnnotationsThatItHasNotWritten(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	p, claim, _ := newPoolWithPod(t, useSharedCluster(t), "inherited")
 	const longAgo = "2026-01-01T00:00:00Z"
 	p.annotate(p.getNodePool(), map[string]any{rotationMode: "forceful-fallback", activeRotationState: "draining", drainingAt: longAgo})
@@ -115,6 +118,7 @@ func TestRotationIgnoresAnnotationsThatItHasNotWritten(t *testing.T) {
 // Placeholders that belong to no rotation appear in a pool that rests. One has the name that the next rotation would use.
 // Both are deleted, and nothing rotates because of them (N-95).
 func TestStrayPlaceholdersAreDeleted(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	p, rotated, _ := newPoolWithPod(t, useSharedCluster(t), "stray")
 	p.applyPolicy()
 	p.waitRotated()
@@ -175,6 +179,7 @@ func (p *pool) strayPlaceholder(name string, annotations map[string]string) *cor
 // The NodePool is deleted while its rotation is pending. The controller no longer looks at it, so the placeholder is deleted
 // with the NodeClaim that owns it.
 func TestNodePoolIsDeletedDuringARotation(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	p, claim, node := newPoolWithoutSurge(t, useSharedCluster(t), "pool-deleted")
 	p.applyPolicy()
 	placeholder := p.waitPending(claim, node)

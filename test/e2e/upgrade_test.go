@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/charts"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/internal/kit"
 	"github.com/tasuki-io/tasuki/test/lab"
 	"github.com/tasuki-io/tasuki/test/programs"
@@ -24,20 +25,11 @@ type installer struct {
 }
 
 func newInstaller(t *testing.T) installer {
-	skipWithoutLab(t)
 	if _, err := exec.LookPath("kubectl"); err != nil {
 		t.Skip("there is no kubectl")
 	}
 	t.Parallel()
-	l, err := lab.Start(ctx, lab.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := l.Close(); err != nil {
-			t.Error(err)
-		}
-	})
+	l := kit.New(t, kit.Options{WithoutTasuki: true}).Lab
 	program, err := programs.Tasuki()
 	if err != nil {
 		t.Fatal(err)
@@ -128,9 +120,14 @@ policies:
 `
 
 func TestManualUpgradesEachRelease(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	i := newInstaller(t)
-	for _, commit := range []string{"87add9e", "264b255", "b699267", "6a356932", "f2e8790d", "d492a874", "863c0d51", "789e3cfc"} {
+	releases := []string{"87add9e", "264b255", "b699267", "6a356932", "f2e8790d", "d492a874", "863c0d51", "789e3cfc"}
+	for _, commit := range releases {
 		t.Run(commit, func(t *testing.T) {
+			if commit != releases[0] && commit != releases[len(releases)-1] {
+				tier.Declare(t, tier.Long)
+			}
 			i := installer{t, i.lab, i.program}
 			i.installRelease(commit)
 			i.follow("Upgrade", "kubectl|helm")
@@ -148,6 +145,7 @@ func TestManualUpgradesEachRelease(t *testing.T) {
 
 // Somebody upgrades without the CRD, and later takes a right away. No window is open.
 func TestIncompleteInstallationIsNamed(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	i := newInstaller(t)
 	i.installRelease("b699267")
 	const old = "the CRD rotationpolicies.noderotation.io is older than this release"

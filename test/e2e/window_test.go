@@ -12,6 +12,7 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/lab"
 )
 
@@ -53,6 +54,7 @@ func onlyDrift(policy *v1alpha1.RotationPolicy) {
 
 // A new template on Tuesday moves nothing. In the window all nodes are replaced, one after the other (N-130).
 func TestDriftWaitsForTheWindow(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	p := poolOfThree(t, useSharedCluster(t), "drift")
 	now := time.Now()
 	began := p.applyPolicy(onlyDrift, withWindow(now.Add(2*time.Hour), now.Add(3*time.Hour)))
@@ -85,6 +87,7 @@ func TestDriftWaitsForTheWindow(t *testing.T) {
 // On new nodes the pods do not start. Exactly one node is replaced. The Event names the pods, and the pool goes on only when somebody
 // says so (N-150, N-151).
 func TestBrokenNodesStopAfterTheFirst(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	p := poolOfThree(t, useSharedCluster(t), "broken")
 	p.breakNewNodes(poolLabel, p.name)
 	p.changeTemplate("2")
@@ -117,6 +120,7 @@ func TestBrokenNodesStopAfterTheFirst(t *testing.T) {
 
 // A long job runs on the only node that is due. The node takes no new pods, and is replaced when the job has ended (N-170).
 func TestNodeIsReplacedWhenItsJobHasEnded(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	p := newPool(t, useSharedCluster(t), "long-job", withoutDisruption, withExpiry("720h"))
 	job := p.createPod("job", "3", func(pod *corev1.Pod) {
 		pod.Annotations, pod.Spec.RestartPolicy = map[string]string{doNotDisrupt: "true"}, corev1.RestartPolicyNever
@@ -143,6 +147,7 @@ func TestNodeIsReplacedWhenItsJobHasEnded(t *testing.T) {
 
 // The pool is at its limit, so no second node can come up. The old node goes first (N-140).
 func TestPoolAtItsLimitIsRotatedWithoutASurge(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	p, claim, _ := newPoolWithPod(t, useSharedCluster(t), "at-limit", withLimit("nodes", "1"))
 	p.applyPolicy(func(policy *v1alpha1.RotationPolicy) { policy.Spec.Surge.Mode = v1alpha1.SurgeNever })
 	p.waitRotated()
@@ -157,6 +162,7 @@ func TestPoolAtItsLimitIsRotatedWithoutASurge(t *testing.T) {
 
 // Today is excluded by another policy, for all of them (N-160).
 func TestExcludedDateStopsRotations(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	c := useExclusiveCluster(t)
 	c.startOnlyController(t, "")
 	p, claim, _ := newPoolWithPod(t, c, "holiday")
@@ -177,6 +183,7 @@ func TestExcludedDateStopsRotations(t *testing.T) {
 
 // An on-demand node is replaced by a spot node, because the NodePool allows both and Karpenter prefers spot (N-46).
 func TestReplacementGoesBackToSpot(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	p, _, _ := newPoolWithPod(t, useSharedCluster(t), "spot", withoutDisruption)
 	p.changeNodePool(withRequirement(karpv1.CapacityTypeLabelKey, karpv1.CapacityTypeSpot, karpv1.CapacityTypeOnDemand))
 	p.applyPolicy()

@@ -14,10 +14,10 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/fakes"
 	"github.com/tasuki-io/tasuki/test/lab"
 	"github.com/tasuki-io/tasuki/test/programs"
-	"github.com/tasuki-io/tasuki/test/slowtest"
 	"github.com/tasuki-io/tasuki/test/vpc"
 )
 
@@ -40,7 +40,7 @@ type gatewayTest struct {
 // The address moves before its node is removed: when somebody deletes the node, in rotations during which the controller and agents are killed, and in a
 // rotation that the hook of another program delays.
 func TestAddressOutlivesItsNodes(t *testing.T) {
-	slowtest.Skip(t, "a lab")
+	tier.Declare(t, tier.CI)
 	if err := vpc.CheckRequirements(); err != nil {
 		t.Skip(err)
 	}

@@ -10,6 +10,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/internal/kit"
 )
 
@@ -17,6 +18,7 @@ const gentlePage = "docs/nodes/gentle-drains.md"
 
 // The evictions of kubectl drain go through the Service of the chart, and a single replica loses no request.
 func TestGentleDrains(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	u := newUser(t)
 	u.deploy(service{Name: "single", Replicas: 1, NoBudget: true})
 	// A node of the lab boots within the grace period of the old pod, so a pod has to be slow to cause a gap.

@@ -9,10 +9,12 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/lab"
 )
 
 func TestJourney(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	u := newUser(t)
 	u.deploy(service{Name: "api", Replicas: 2})
 	waitForPacedNode := u.deployWithoutBudgets()

@@ -5,9 +5,9 @@ import (
 	"flag"
 	"testing"
 
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/lab"
 	"github.com/tasuki-io/tasuki/test/lab/machine"
-	"github.com/tasuki-io/tasuki/test/slowtest"
 )
 
 // errNoRealNodes is the reason to skip everything, or nil.
@@ -15,8 +15,7 @@ var errNoRealNodes error
 
 func TestMain(m *testing.M) {
 	flag.Parse()
-	errNoRealNodes = slowtest.WhySkipped("a lab with real nodes")
-	if errNoRealNodes == nil || machine.InSandbox() { // each machine is a copy of this program, without its flags and variables
+	if tier.CI.Runs() || machine.InSandbox() { // each machine is a copy of this program, without its flags and variables
 		errNoRealNodes = lab.EnterSandbox()
 	}
 	m.Run()

@@ -15,6 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/lab"
 )
 
@@ -32,6 +33,7 @@ type user struct {
 }
 
 func newUser(t testing.TB) user {
+	tier.Declare(t, tier.CI)
 	if errNoRealNodes != nil {
 		t.Skip(errNoRealNodes)
 	}

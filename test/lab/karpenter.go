@@ -94,3 +94,8 @@ func (l *Lab) unpackKarpenter(ctx context.Context, name string) (string, error) 
 	}
 	return source, err
 }
+
+// KarpenterMetricsURL returns where Karpenter serves its metrics.
+func (l *Lab) KarpenterMetricsURL() string {
+	return "http://" + l.address(karpenterMetricsPort) + "/metrics"
+}

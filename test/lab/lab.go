@@ -3,7 +3,8 @@
 // are real, too.
 //
 // A lab listens on loopback with RBAC enabled, and each component acts as a user of its own, so that the audit log tells
-// who wrote what. Several labs can run side by side. A lab dies with the process that started it.
+// who wrote what. Three labs for every two cores can run side by side, and further ones wait.
+// A lab dies with the process that started it.
 package lab
 
 import (
@@ -72,6 +73,7 @@ type Lab struct {
 	firstPort int
 	authority *authority
 	karpenter karpenterRelease
+	turn      io.Closer      // see awaitTurn
 	closers   []func() error // of the registry and the real nodes
 
 	mu           sync.Mutex
@@ -130,6 +132,10 @@ func (l *Lab) startAll(ctx context.Context) (err error) {
 	if l.karpenter, err = l.buildKarpenter(ctx); err != nil {
 		return err
 	}
+	l.turn, err = awaitTurn(ctx, "/tmp", mostLabs, func() { l.logProgress("waiting until one of the %d labs of this machine ends", mostLabs) })
+	if err != nil {
+		return err
+	}
 	if l.firstPort, err = l.reservePorts(); err != nil {
 		return err
 	}
@@ -183,6 +189,9 @@ func (l *Lab) Close() (err error) {
 	clear(l.running)
 	for _, r := range l.reservations {
 		r.Close()
+	}
+	if l.turn != nil {
+		err = errors.Join(err, l.turn.Close())
 	}
 	return errors.Join(err, os.RemoveAll(l.dir))
 }

@@ -15,8 +15,8 @@ import (
 	"k8s.io/client-go/kubernetes/scheme"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/lab/internal/build"
-	"github.com/tasuki-io/tasuki/test/slowtest"
 )
 
 // Two pods ask for a node. One of them is slow.
@@ -42,7 +42,7 @@ spec: {terminationGracePeriodSeconds: 1, containers: [{name: main, image: none, 
 `
 
 func TestLab(t *testing.T) {
-	slowtest.Skip(t, "a lab")
+	tier.Declare(t, tier.Long)
 	const delay = 3 * time.Second
 	ctx := t.Context()
 	l, err := Start(ctx, Options{PodReadyDelay: delay, PodDeleteDelay: delay, Progress: os.Stderr})
@@ -149,7 +149,7 @@ func describeWrites(writes []Write) string {
 
 // A component that cannot start is reported with the end of its log, and nothing is left of the lab.
 func TestStartReportsADeadComponent(t *testing.T) {
-	slowtest.Skip(t, "a lab")
+	tier.Declare(t, tier.Long)
 	_, err := Start(context.Background(), Options{KarpenterEnv: map[string]string{"LOG_LEVEL": "nonsense"}})
 	if err == nil || !strings.Contains(err.Error(), "karpenter ended") || !strings.Contains(err.Error(), "nonsense") {
 		t.Errorf("got %v, want the end of Karpenter's log", err)

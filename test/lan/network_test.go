@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tasuki-io/tasuki/test/slowtest"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 // waitLimit is the limit of every wait.
@@ -45,7 +45,7 @@ type host struct {
 
 func startNetwork(t *testing.T) *network {
 	t.Helper()
-	slowtest.Skip(t, "a network of hosts")
+	tier.Declare(t, tier.CI)
 	switch _, err := exec.LookPath("keepalived"); {
 	case os.Geteuid() != 0:
 		t.Skip("network namespaces need root")

@@ -17,6 +17,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/internal/kit"
 )
 
@@ -168,7 +169,7 @@ func (a *adversePool) observe() (failed []string) {
 
 // BenchmarkAdversePools replaces paced pools whose new nodes are late, too few, or taken by other pods (N-288).
 func BenchmarkAdversePools(b *testing.B) {
-	kit.SkipIfShort(b)
+	tier.Declare(b, tier.Long)
 	pattern, err := regexp.Compile(*adversities)
 	kit.Must(b, err)
 	r := startRun(b, true, policy(byPace, fourAtATime+withPace),

@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/internal/kit"
 )
 
@@ -110,7 +111,7 @@ func (l *largePool) failedAttempt() string {
 
 // BenchmarkLargePool replaces twin pools with the same disruption budget: one with a paced drain, one with Karpenter's drift.
 func BenchmarkLargePool(b *testing.B) {
-	kit.SkipIfShort(b)
+	tier.Declare(b, tier.Long)
 	pairs := kit.Twins[int, *largePool]{Together: 1, Labs: 2, Play: func(_ []int, twin kit.Twin) []*largePool {
 		m := byDrift
 		if twin.ByTasuki {

@@ -13,6 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/internal/kit"
 	"github.com/tasuki-io/tasuki/test/lab"
 )
@@ -29,7 +30,7 @@ const stagger = 6 * time.Second
 
 // BenchmarkOutcome gives each kind of workload four equal pools, changes them, and prints a table.
 func BenchmarkOutcome(b *testing.B) {
-	kit.SkipIfShort(b)
+	tier.Declare(b, tier.Long)
 	selected := selectKinds(b)
 	play := func(some []kind, twin kit.Twin) []seen { return observe(b, some, twin) }
 	pairs := kit.Twins[kind, seen]{Together: len(selected), Labs: 2, Play: play}.Compare(selected)

@@ -19,7 +19,7 @@ import (
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
 
-	"github.com/tasuki-io/tasuki/test/slowtest"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 var binaryDir string
@@ -72,7 +72,7 @@ type tab struct {
 // openBrowser skips the test if there is no browser.
 func openBrowser(t *testing.T) tab {
 	t.Helper()
-	slowtest.Skip(t, "a browser and the simulator")
+	tier.Declare(t, tier.CI)
 	path := ""
 	for _, name := range []string{"chromium", "chromium-browser", "google-chrome"} {
 		if found, err := exec.LookPath(name); err == nil {

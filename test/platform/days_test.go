@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
 
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/internal/kit"
 	"github.com/tasuki-io/tasuki/test/lab"
 	"github.com/tasuki-io/tasuki/test/process"
@@ -51,7 +52,7 @@ var (
 //   - After each change, the benchmark waits until consolidation has ended. It counts the remaining nodes for the hours until the next change.
 //   - Pods and nodes start three times as fast as in BenchmarkPlatform, so compare the number of gaps and not their length.
 func BenchmarkDays(b *testing.B) {
-	kit.SkipIfShort(b)
+	tier.Declare(b, tier.Long)
 	var all []cluster
 	for i := range *dayClusters {
 		c := drawCluster(*seed, i, ordinary)

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/internal/kit"
 )
 
@@ -21,7 +22,7 @@ var (
 const mostTime, mostGaps, mostPrice, gapMargin = 3, 0.2, 1.03, 5 * time.Second
 
 func compare(t testing.TB, n int, s shape) {
-	kit.SkipIfShort(t)
+	tier.Declare(t, tier.Long)
 	var all []cluster
 	for i := range n {
 		all = append(all, drawCluster(*seed, i, s))

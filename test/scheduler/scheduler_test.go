@@ -24,8 +24,8 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/known"
 	"github.com/tasuki-io/tasuki/internal/nodes/place"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/lab"
-	"github.com/tasuki-io/tasuki/test/slowtest"
 )
 
 var (
@@ -44,7 +44,7 @@ func must(t *testing.T, err error) {
 
 // TestSchedulerAgrees starts the scheduler after all objects exist, so that it never decides on an old cache.
 func TestSchedulerAgrees(t *testing.T) {
-	slowtest.Skip(t, "a lab")
+	tier.Declare(t, tier.CI)
 	log.SetLogger(logr.Discard())
 	l, err := lab.Start(t.Context(), lab.Options{OnlyAPIServer: true})
 	must(t, err)

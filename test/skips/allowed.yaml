@@ -4,9 +4,6 @@
 #   message: a part of what the test gives to t.Skip
 #   onlyIf:  optional; the entry counts only if this environment variable is set
 #   reason:  why CI cannot or need not run the test
-- package: test/cases
-  message: left to make test-long
-  reason: TestReports takes too long for each change. The nightly workflow runs it.
 - package: internal/addresses/claims
   message: the machine paused for longer than a lease
   reason: The test renews a real lease. If a busy machine lets the lease end, the test can prove nothing.

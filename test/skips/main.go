@@ -18,6 +18,8 @@ import (
 	"strings"
 
 	"sigs.k8s.io/yaml"
+
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 const module = "github.com/tasuki-io/tasuki/"
@@ -112,11 +114,17 @@ func (a allowance) allows(s skip) bool {
 	return strings.HasPrefix(s.dir+"/", a.Package+"/") && strings.Contains(s.lastLog, a.Message) && (a.OnlyIf == "" || os.Getenv(a.OnlyIf) != "")
 }
 
+func (s skip) isOfLaterTier() bool {
+	return slices.ContainsFunc([]tier.Tier{tier.CI, tier.Long}, func(t tier.Tier) bool {
+		return !t.Runs() && strings.Contains(s.lastLog, t.SkipMessage())
+	})
+}
+
 // refuseSkips returns an error that names each skip that is not allowed, or nil if there is none.
 func refuseSkips(skips []skip, allowed []allowance) error {
 	var refused []string
 	for _, s := range skips {
-		if !slices.ContainsFunc(allowed, func(a allowance) bool { return a.allows(s) }) {
+		if !s.isOfLaterTier() && !slices.ContainsFunc(allowed, func(a allowance) bool { return a.allows(s) }) {
 			refused = append(refused, fmt.Sprintf("  %s %s: %s", s.dir, s.test, s.lastLog))
 		}
 	}

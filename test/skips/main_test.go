@@ -4,13 +4,13 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 // The real "go test" runs here, because the check rests on the events that it writes.
 func TestRun(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles a test")
-	}
+	tier.Declare(t, tier.CI) // compiles a test
 	for name, c := range map[string]struct {
 		args             string
 		asJSON           bool

@@ -1,26 +1,18 @@
-// Package slowtest keeps the tests out of a plain "go test ./..." that need a lab, a network of hosts, or a long build. Side by side, they would
-// starve each other and run into Go's time limit.
+// Package slowtest keeps the tests of other modules out of a plain "go test ./..." if they need a lab. The tests of tasuki declare a tier instead.
 package slowtest
 
 import (
-	"flag"
 	"fmt"
-	"os"
 	"testing"
+
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
-// Variable switches the slow tests on if it is not empty. The Makefile sets it.
-const Variable = "TASUKI_SLOW_TESTS"
+// Variable switches the slow tests on if it is not empty.
+const Variable = tier.OlderVariable
 
-// AreWanted reports whether Variable is set, or the command line chooses tests or benchmarks by name.
-func AreWanted() bool {
-	return os.Getenv(Variable) != "" || hasFlag("test.run") || hasFlag("test.bench")
-}
-
-func hasFlag(name string) bool {
-	f := flag.Lookup(name)
-	return f != nil && f.Value.String() != ""
-}
+// AreWanted reports whether this run has more than the quick tests.
+func AreWanted() bool { return tier.CI.Runs() }
 
 // WhySkipped returns how to run a test that needs something slow, such as "a lab". It returns nil if the test runs now.
 func WhySkipped(needs string) error {

@@ -3,12 +3,13 @@ package slowtest
 import (
 	"flag"
 	"fmt"
-	"os"
-	"strings"
 	"testing"
+
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 func TestWhySkipped(t *testing.T) {
+	t.Setenv(tier.Variable, "")
 	for _, c := range []struct{ variable, run, bench, short, want string }{
 		{"", "", "", "false", "needs a lab: name the test with -run, or set TASUKI_SLOW_TESTS=1"},
 		{"1", "", "", "false", "<nil>"},
@@ -32,13 +33,5 @@ func setFlag(t *testing.T, name, value string) {
 	t.Cleanup(func() { _ = f.Set(was) })
 	if err := f.Set(value); err != nil {
 		t.Fatal(err)
-	}
-}
-
-// Without this line, "make test" would pass without its slow tests.
-func TestMakeWantsSlowTests(t *testing.T) {
-	text, err := os.ReadFile("../../Makefile")
-	if line := "\nexport " + Variable + " := 1\n"; !strings.Contains(string(text), line) {
-		t.Errorf("the Makefile lacks %q: %v", line, err)
 	}
 }

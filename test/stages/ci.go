@@ -3,12 +3,29 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"strings"
+
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 // ofCI returns a stage that ".ci/run NAME" repeats.
-func ofCI(name, command string) stage { return stage{name, command, ".ci/run " + name} }
+func ofCI(name, command string) stage {
+	return stage{name: name, command: command, repeat: ".ci/run " + name}
+}
 
-func tests(args string) string { return `make -s test-only ARGS="` + args + `"` }
+// tests returns the command that runs the tests of a tier, and of those before it.
+func tests(upTo tier.Tier, args string) string {
+	return fmt.Sprintf(`make -s test-only TIER=%s ARGS="%s"`, upTo, args)
+}
+
+func relative(dirs []string) string { return "./" + strings.Join(dirs, " ./") }
+
+// ofPackages returns a stage that has these packages to itself.
+func ofPackages(name string, dirs ...string) stage {
+	s := ofCI(name, tests(tier.CI, relative(dirs)))
+	s.packages = dirs
+	return s
+}
 
 // yielding lets a stage give way to those that need little processor time, but need it at once. With autogroups, their own sessions do that.
 func yielding(s stage) stage { return withNice(5, s) }
@@ -25,35 +42,41 @@ func withNice(level int, s stage) stage {
 	return s
 }
 
-var install = stage{"programs", ". .ci/programs && install_programs", ". .ci/programs && install_programs"}
+var install = stage{name: "programs", command: ". .ci/programs && install_programs"}
 
-// judges are the longest of the small tests. Their clock is simulated, so they can run while the labs wait.
-const judges = "^TestControllerJudges"
-
-// ciSchedule keeps two cores busy. The many labs of test/e2e and test/cases slow down every API server. The trials and the webhook of gentle drains
-// miss their short timeouts beside them, and the clients of the address tests lose requests. So these come in later phases.
+// ciSchedule says when a package runs, and not which of its tests: those declare their tiers. The stage "rest" has all packages that are not named here.
+//
+// Labs mostly wait, so the stages that only compute run beside them. The clients of the address tests lose requests on a busy machine, so these come last.
 var ciSchedule = schedule{
 	{{ofCI("verify", "make -s verify")}}, // it writes files that the others read
 	{{ofCI("compile", "make -s compile")}},
+	{{readmeStage()}},
 	{
-		{yielding(ofCI("e2e", withoutVariants("test/e2e"))), yielding(ofCI("cases", withoutVariants("test/cases", "TestGentleDrains", "TestGentleDrainsAlone")))},
-		{ofCI("twins", tests("./test/twins")), yielding(ofCI("release", "make -s test-release")), whenIdle(ofCI("lint", "make -s lint"))},
-		{whenIdle(ofCI("alerts", "make -s alerts $(command -v promtool >/dev/null && echo PROMTOOL=promtool)"))},
-		{whenIdle(ofCI("judges", tests("./internal/nodes/controller -run "+judges)))},
-		{withoutMake(whenIdle(ofCI("plain", "go list -test -export ./... >/dev/null")))}, // for readme: with cgo, Go compiles most packages again
-	},
-	{{readmeStage()}}, // alone, because Go gives each package only ten minutes
-	{
-		{yielding(ofCI("skipped", "make -s test-skipped SMALL_FLAGS=-skip="+judges))},
-		{ofCI("trial", withoutVariants("test/trial"))},
-		{ofCI("platform", tests("./test/platform")), ofCI("gentle", variantsIn["test/cases"].othersIn("test/cases -run ^TestGentleDrains"))},
-		{ofCI("journey", withoutVariants("test/journey")), ofCI("demos", "make -s test-demos ROOT_DEMOS=demo-addresses")}, // test/gateway plays demo-gateway
+		{ofPackages("journey", "test/journey"), ofPackages("trial", "test/trial"), ofCI("demos", "make -s test-demos ROOT_DEMOS=demo-addresses")}, // test/gateway plays demo-gateway
+		{ofPackages("cases", "test/cases")},
+		{ofPackages("e2e", "test/e2e")},
+		{whenIdle(ofPackages("simulations", "internal/nodes/controller"))},
+		{
+			whenIdle(ofCI("alerts", "make -s alerts $(command -v promtool >/dev/null && echo PROMTOOL=promtool)")),
+			whenIdle(ofCI("lint", "make -s lint")),
+			whenIdle(ofCI("release", "make -s test-release")),
+		},
 	},
 	{
-		// page comes late, because it adds the simulator to tasuki. Each later stage would have to build that again.
-		{ofCI("lan", tests("./test/lan ./test/chaos")), ofCI("page", tests("./test/page ./test/scheduler"))},
-		{ofCI("gateway", tests("./test/gateway"))},
+		{yielding(ofCI("rest", "make -s test-skipped"))},
 		{yielding(ofCI("race", "make -s test-race"))},
+		{ofPackages("lan", "test/lan", "test/chaos"), ofPackages("gateway", "test/gateway")},
 	},
-	{{ofCI("vpc", withoutVariants("test/vpc"))}}, // alone, because it counts every lost request
+	{
+		{ofPackages("vpc", "test/vpc")},
+		{yielding(ofPackages("page", "test/page"))}, // it adds the simulator to tasuki, which each later stage would have to build again
+	},
+}
+
+// packages returns those that have a stage of their own.
+func (s schedule) packages() (dirs []string) {
+	for _, st := range s.stages() {
+		dirs = append(dirs, st.packages...)
+	}
+	return dirs
 }

@@ -1,9 +1,8 @@
 // Command stages runs the stages of ".ci/run" and of "make check". It goes on after a failure, and ends with a table.
 //
 //	stages ci [-install] [STAGE...]
-//	stages check -large PACKAGES [-base COMMIT] [-changed FILES] [-n]
-//	stages variants [PACKAGE...]
-//	stages skipped [LARGE PACKAGE...]
+//	stages check [-base COMMIT] [-changed FILES] [-n]
+//	stages skipped
 package main
 
 import (
@@ -34,12 +33,10 @@ func dispatch(ctx context.Context, args []string) error {
 		return ci(ctx, args[1:])
 	case len(args) > 0 && args[0] == "check":
 		return check(ctx, args[1:])
-	case len(args) > 0 && args[0] == "variants":
-		return withVariants(ctx, args[1:])
 	case len(args) > 0 && args[0] == "skipped":
-		return printSkipped(args[1:])
+		return printSkipped()
 	}
-	return errors.New(`the first argument must be "ci", "check", "variants" or "skipped": use .ci/run, make check or make test-variants`)
+	return errors.New(`the first argument must be "ci", "check" or "skipped": use .ci/run or make check`)
 }
 
 func ci(ctx context.Context, args []string) error {
@@ -55,20 +52,11 @@ func ci(ctx context.Context, args []string) error {
 	if *installs {
 		chosen = slices.Insert(chosen, 0, phase{{install}})
 	}
-	return chosen.run(ctx, os.Stdout, "Left to make test-variants: the further variants of scenarios that test/stages/variants.go lists.\n\n")
-}
-
-func withVariants(ctx context.Context, packages []string) error {
-	chosen, err := wholePackages().only(packages)
-	if err != nil {
-		return err
-	}
-	return chosen.run(ctx, os.Stdout, "")
+	return chosen.run(ctx, os.Stdout, "Left to make test-long: the tests of the tier long.\n\n")
 }
 
 func check(ctx context.Context, args []string) error {
 	flags := flag.NewFlagSet("check", flag.ExitOnError)
-	large := flags.String("large", "", "the `packages` of the large tests")
 	base := flags.String("base", "", "the `commit` to compare with")
 	changed := flags.String("changed", "", "take these `files` as the change")
 	dry := flags.Bool("n", false, "only print what would run")
@@ -83,7 +71,7 @@ func check(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	chosen, leftOut := chooseCheck(packages.reachOf(c.files), c.files, strings.Fields(*large))
+	chosen, leftOut := chooseCheck(packages.reachOf(c.files), c.files)
 	fmt.Println(c)
 	for _, s := range chosen.stages() {
 		fmt.Printf("%s: %s\n", s.name, cmp.Or(s.repeat, s.command))

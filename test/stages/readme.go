@@ -8,37 +8,33 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
-// CI runs the small tests in two stages. The first is the command of the README. The second runs what the first has skipped, and checks the skips.
+// The command of the README runs the quick tests. So that none runs twice, the stage "rest" asks only for those that it has skipped.
 
 const (
 	readmeCommand = "go test ./..."
 	readmeEvents  = "bin/readme-tests.json"
 )
 
-// withoutMake removes the variables of the Makefile, which "make test-all" passes on.
-func withoutMake(s stage) stage {
-	s.command = "unset CGO_ENABLED TASUKI_SLOW_TESTS; GOFLAGS=${GOFLAGS//-tags=grpcnotrace}; " + s.command
-	return s
-}
-
 // readmeStage adds only -json to the command, to learn which tests it skips.
 func readmeStage() stage {
 	const summarize = "go tool -modfile=tools/go.mod gotestsum --format standard-quiet --hide-summary skipped --jsonfile " + readmeEvents
 	s := yielding(ofCI("readme", summarize+" --raw-command -- "+readmeCommand+" -json"))
-	s.command = "mkdir -p bin; go clean -testcache; " + s.command
-	return withoutMake(s)
+	s.command = "unset " + tier.Variable + " " + tier.OlderVariable + "; mkdir -p bin; go clean -testcache; " + s.command
+	return s
 }
 
-// printSkipped prints the arguments with which go test runs the small tests that the README's command has skipped.
-func printSkipped(large []string) error {
+// printSkipped prints the arguments with which go test runs the tests that the README's command has skipped, and that have no stage of their own.
+func printSkipped() error {
 	events, err := os.Open(readmeEvents)
 	if err != nil {
 		return fmt.Errorf("%w: run .ci/run readme first", err)
 	}
 	defer events.Close()
-	args, err := argumentsForSkipped(events, large)
+	args, err := argumentsForSkipped(events, ciSchedule.packages())
 	if err != nil {
 		return fmt.Errorf("%s: %w: run .ci/run readme again", readmeEvents, err)
 	}
@@ -46,15 +42,15 @@ func printSkipped(large []string) error {
 	return nil
 }
 
-func argumentsForSkipped(events io.Reader, large []string) (string, error) {
+func argumentsForSkipped(events io.Reader, elsewhere []string) (string, error) {
 	var packages, patterns []string
 	for decoder := json.NewDecoder(events); decoder.More(); {
 		var event struct{ Action, Package, Test string }
 		if err := decoder.Decode(&event); err != nil {
 			return "", err
 		}
-		isLarge := slices.ContainsFunc(large, func(dir string) bool { return strings.HasSuffix(event.Package, "/"+dir) })
-		if event.Action != "skip" || event.Test == "" || isLarge {
+		isElsewhere := slices.ContainsFunc(elsewhere, func(dir string) bool { return strings.HasSuffix(event.Package, "/"+dir) })
+		if event.Action != "skip" || event.Test == "" || isElsewhere {
 			continue
 		}
 		packages = append(packages, event.Package)

@@ -10,14 +10,8 @@ func TestCIRunsTheCommandOfTheReadme(t *testing.T) {
 	if !strings.Contains(read(t, "README.md"), "`"+readmeCommand+"`") {
 		t.Errorf("the README does not print %q", readmeCommand)
 	}
-	exports := regexp.MustCompile(`(?m)^export (\w+) \S*= (.*)`).FindAllStringSubmatch(read(t, "Makefile"), -1)
-	for _, export := range exports {
-		name, value := export[1], export[2]
-		t.Setenv(name, value)
-		r, out := withoutMake(stage{command: "printenv " + name + " || true"}).run(t.Context())
-		if r.err != nil || strings.TrimSpace(string(out)) != "" {
-			t.Errorf("the command gets %s=%s from the Makefile: %v", name, out, r.err)
-		}
+	if export := regexp.MustCompile(`(?m)^export .*`).FindString(read(t, "Makefile")); export != "" {
+		t.Errorf("the Makefile has %q: its targets would no longer share the settings and the build cache of that command", export)
 	}
 }
 

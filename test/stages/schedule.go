@@ -17,7 +17,8 @@ import (
 // stage is a shell command with a name.
 type stage struct {
 	name, command string
-	repeat        string // the command for a person, if that is another one
+	repeat        string   // the command for a person, if that is another one
+	packages      []string // whose tests of the tier CI it runs
 }
 
 type (

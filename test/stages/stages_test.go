@@ -24,10 +24,6 @@ func read(t *testing.T, path string) string {
 	return string(text)
 }
 
-func largePackages(t *testing.T) []string {
-	return strings.Fields(regexp.MustCompile(`(?m)^LARGE +:= (.*)`).FindStringSubmatch(read(t, "Makefile"))[1])
-}
-
 var ownPackages = sync.OnceValues(func() (packages, error) { return listPackages(root) })
 
 func TestCheckChoosesByTheChange(t *testing.T) {
@@ -36,8 +32,8 @@ func TestCheckChoosesByTheChange(t *testing.T) {
 		t.Fatal(err)
 	}
 	for file, want := range map[string]struct{ runs, not string }{
-		"internal/nodes/workload/step.go":                                 {"lint ./internal/nodes/rotation ./cmd/tasuki ./test/cases ./test/e2e ./test/compat", "./test/vpc ./test/gateway ./cmd/tasuki-agent verify"},
-		"internal/addresses/capture/rules.go":                             {"lint ./cmd/tasuki-agent ./test/vpc ./test/gateway ./test/compat", "./test/cases ./test/e2e ./test/lab ./cmd/tasuki ./test/scale"},
+		"internal/nodes/workload/step.go":                                 {"lint ./internal/nodes/rotation ./cmd/tasuki ./test/cases ./test/compat", "./test/vpc ./test/gateway ./cmd/tasuki-agent verify"},
+		"internal/addresses/capture/rules.go":                             {"lint ./cmd/tasuki-agent ./test/vpc ./test/compat", "./test/cases ./test/e2e ./test/lab ./cmd/tasuki ./test/scale"},
 		"internal/nodes/workload/gone.go":                                 {"./internal/nodes/rotation ./test/cases", "./test/vpc"},
 		"internal/nodes/rotation/group_test.go":                           {"./internal/nodes/rotation", "./internal/nodes/controller ./test/cases"},
 		"test/cases/testdata/min-values.yaml":                             {"./test/cases", "./test/e2e ./internal/nodes/rotation"},
@@ -49,12 +45,10 @@ func TestCheckChoosesByTheChange(t *testing.T) {
 		".github/workflows/ci.yml":                                        {"./test/stages lint", "./test/cases"},
 		"go.mod":                                                          {"verify ./test/cases ./test/vpc ./internal/window", "-skip"},
 	} {
-		s, _ := chooseCheck(all.reachOf([]string{file}), []string{file}, largePackages(t))
+		s, _ := chooseCheck(all.reachOf([]string{file}), []string{file})
 		var words []string
 		for _, st := range s.stages() {
-			if st.name != "compile" {
-				words = append(words, strings.Fields(strings.ReplaceAll(st.command, `"`, " "))...)
-			}
+			words = append(words, strings.Fields(strings.ReplaceAll(st.command, `"`, " "))...)
 		}
 		for _, word := range strings.Fields(want.runs + " " + want.not) {
 			if got := slices.Contains(words, word); got != slices.Contains(strings.Fields(want.runs), word) {
@@ -64,36 +58,19 @@ func TestCheckChoosesByTheChange(t *testing.T) {
 	}
 }
 
-// go test passes if -run matches nothing.
-func TestSamplesExist(t *testing.T) {
-	for _, s := range samples {
-		listed, err := outputOf(root, "git", "grep", "--no-index", "-h", "^func Test", s.dir)
-		for _, name := range s.tests {
-			if !strings.Contains(listed, "func "+name+"(") {
-				t.Errorf("%s has no test %s: %v", s.dir, name, err)
-			}
-		}
-	}
-}
-
 func TestCIRunsEverything(t *testing.T) {
-	workflow, commands := read(t, ".github/workflows/ci.yml"), ""
+	workflow := read(t, ".github/workflows/ci.yml")
 	var onGitHub []string
 	for _, match := range regexp.MustCompile(`stages: \[(.*)\]|run: \.ci/run ([a-z ]+)`).FindAllStringSubmatch(workflow, -1) {
 		onGitHub = append(onGitHub, strings.Fields(strings.ReplaceAll(match[1]+match[2], ",", " "))...)
 	}
 	for _, st := range ciSchedule.stages() {
-		if commands += st.command + "\n"; !slices.Contains(onGitHub, st.name) {
+		if !slices.Contains(onGitHub, st.name) {
 			t.Errorf("the workflow ci.yml lacks the stage %s", st.name)
 		}
 	}
 	if _, err := ciSchedule.only(onGitHub); err != nil {
 		t.Errorf("the workflow ci.yml: %v", err)
-	}
-	for _, dir := range largePackages(t) {
-		if !regexp.MustCompile(`test[/-]` + filepath.Base(dir) + `\b`).MatchString(commands) {
-			t.Errorf("no stage runs %s", dir)
-		}
 	}
 }
 
@@ -140,5 +117,14 @@ func TestChangeIsWhatAPushWouldSend(t *testing.T) {
 	}
 	if _, err := findChange(dir, "", []string{"typo.go"}); err == nil {
 		t.Error("a file that does not exist counts as a change")
+	}
+}
+
+func TestNightRunsAllLongTargets(t *testing.T) {
+	workflow := read(t, ".github/workflows/long.yml")
+	for _, target := range strings.Fields(regexp.MustCompile(`(?m)^test-long:([^#]*)`).FindStringSubmatch(read(t, "Makefile"))[1]) {
+		if !strings.Contains(workflow, "- "+target) {
+			t.Errorf("the workflow long.yml lacks the target %s", target)
+		}
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/lab"
 )
 
@@ -26,6 +27,7 @@ func (c *cluster) expectNoNode(t *testing.T, trial string) {
 }
 
 func TestNoController(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	c := useCluster(t)
 	c.controller.Stop()
 	c.controller = nil
@@ -35,6 +37,7 @@ func TestNoController(t *testing.T) {
 }
 
 func TestUserLacksRights(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	c := useCluster(t)
 	out := c.try(t, "", "general-purpose", "--yes", "--kubeconfig", c.lab.Kubeconfig(), "--as", "arn:aws:iam::123456789012:role/reader").
 		expect(1, "a missing right: you may not watch, create, patch, delete nodepools", "delete leases", "the role tasuki-try")
@@ -44,6 +47,7 @@ func TestUserLacksRights(t *testing.T) {
 }
 
 func TestControllerLacksARight(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	for resource, verb := range map[string]string{"nodes": "patch", "pods": "list"} {
 		t.Run(resource, func(t *testing.T) {
 			c := useCluster(t)
@@ -90,6 +94,7 @@ func (c *cluster) waitUntilPodsAre(t *testing.T, refused bool, name string) {
 }
 
 func TestAdmissionRefuses(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	c := useCluster(t)
 	for prefix, step := range map[string]string{"tasuki-try-": "check rights and admission", "noderotation-": "replace a node"} {
 		t.Run(step, func(t *testing.T) {
@@ -106,6 +111,7 @@ func TestAdmissionRefuses(t *testing.T) {
 }
 
 func TestAdmissionAsksForALabelOnNodePools(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	c := useCluster(t)
 	var original karpv1.NodePool
 	must(t, c.client.Get(t.Context(), client.ObjectKey{Name: "general-purpose"}, &original))
@@ -123,6 +129,7 @@ func TestAdmissionAsksForALabelOnNodePools(t *testing.T) {
 }
 
 func TestQuotaIsFull(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	c := useCluster(t)
 	for most, step := range map[int]string{1: "start two replicas", 2: "replace a node"} {
 		t.Run(step, func(t *testing.T) {
@@ -133,6 +140,7 @@ func TestQuotaIsFull(t *testing.T) {
 }
 
 func TestKarpenterLaunchesNoNode(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	c := useCluster(t)
 	c.applyForTest(t, `{apiVersion: admissionregistration.k8s.io/v1, kind: MutatingAdmissionPolicy, metadata: {name: select}, spec: {reinvocationPolicy: Never,
 		matchConstraints: {objectSelector: {matchLabels: {select: "true"}}, resourceRules: [{apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [pods]}]},
@@ -166,6 +174,7 @@ func TestKarpenterLaunchesNoNode(t *testing.T) {
 }
 
 func TestSomebodyScalesTheReplicasDown(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	c := useCluster(t)
 	run := c.tryUntil(t, []string{"tasuki starts to replace"})
 	deployment := &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Namespace: lab.ControllerNamespace, Name: run.name()}}

@@ -28,10 +28,10 @@ import (
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/nodes/controller"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/lab"
 	"github.com/tasuki-io/tasuki/test/process"
 	"github.com/tasuki-io/tasuki/test/programs"
-	"github.com/tasuki-io/tasuki/test/slowtest"
 )
 
 // cluster is the lab with testdata/cluster.yaml.
@@ -106,7 +106,7 @@ func (c *cluster) start() (err error) {
 // own objects must be unchanged.
 func useCluster(t *testing.T) *cluster {
 	t.Helper()
-	slowtest.Skip(t, "a lab")
+	tier.Declare(t, tier.CI)
 	must(t, startCluster())
 	c := &shared
 	if c.controller == nil {

@@ -7,10 +7,13 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 // A pod that tolerates every taint lands on the new node. It is not evicted, and the pool is removed when it has gone.
 func TestPodOfTheUserOnAScratchNode(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	c := useCluster(t)
 	run := c.tryUntil(t, []string{"tasuki replaces the node"})
 	node := strings.Fields(run.readUntil("joins the cluster"))[2]
@@ -28,6 +31,7 @@ func TestPodOfTheUserOnAScratchNode(t *testing.T) {
 
 // A scanner runs a job on each new node. The trial waits for the job before a drain and before the removal, and evicts none.
 func TestJobsOfTheUserOnScratchNodes(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	c := useCluster(t)
 	for name, job := range map[string]struct {
 		step     string
@@ -59,6 +63,7 @@ func TestJobsOfTheUserOnScratchNodes(t *testing.T) {
 
 // Such a pod waits because its own pool is at its limit, and the copy would have room.
 func TestWaitingPodWouldGetAScratchNode(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	c := useCluster(t)
 	c.applyForTest(t, `{apiVersion: karpenter.sh/v1, kind: NodePool, metadata: {name: full}, spec: {limits: {cpu: 0}, template: {metadata: {labels: {pool: full}}, spec: {
 		nodeClassRef: {group: karpenter.kwok.sh, kind: KWOKNodeClass, name: default}, requirements: [{key: kubernetes.io/os, operator: Exists}]}}}}`,

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"syscall"
 	"testing"
+
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 // moments are the lines after which a test interrupts a trial. Each list of patterns is read in its order.
@@ -34,9 +36,13 @@ func (c *cluster) tryUntil(t *testing.T, lines []string) *command {
 }
 
 func TestCtrlCLeavesNothing(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	c := useCluster(t)
 	for name, lines := range moments {
 		t.Run(name, func(t *testing.T) {
+			if name != "pool" && name != "placeholders" {
+				tier.Declare(t, tier.Long)
+			}
 			t.Parallel()
 			run := c.tryUntil(t, lines)
 			must(t, run.Process.Signal(syscall.SIGINT))
@@ -60,6 +66,7 @@ func TestCtrlCLeavesNothing(t *testing.T) {
 }
 
 func TestCleanupAfterAKill(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	c := useCluster(t)
 	t.Run("kill", func(t *testing.T) {
 		for name, lines := range moments {
@@ -77,6 +84,7 @@ func TestCleanupAfterAKill(t *testing.T) {
 }
 
 func TestNextTrialCleansUpAfterASecondCtrlC(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	c := useCluster(t)
 	first := c.tryUntil(t, moments["drain"])
 	must(t, first.Process.Signal(syscall.SIGINT))

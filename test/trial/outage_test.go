@@ -13,6 +13,8 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
+
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 // tunnel is the user's way to the API server, as a VPN is.
@@ -50,6 +52,7 @@ func (c *cluster) openTunnel(t *testing.T) *tunnel {
 
 // The connection breaks for longer than a step may take. The trial names the cause, and removes everything when it is back.
 func TestAPIServerDoesNotAnswer(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	c := useCluster(t)
 	tun := c.openTunnel(t)
 	run := c.try(t, "", "general-purpose", "--yes", "--timeout", "15s", "--kubeconfig", tun.kubeconfig)

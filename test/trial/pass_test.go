@@ -7,11 +7,13 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/lab"
 )
 
 // The trials run at the same time, so each also has to leave the objects of the others alone.
 func TestTrialPasses(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	c := useCluster(t)
 	for _, pool := range []string{"general-purpose", "system-surge", "closed"} {
 		t.Run(pool, func(t *testing.T) {
@@ -54,6 +56,7 @@ func TestTrialPasses(t *testing.T) {
 }
 
 func TestNothingIsCreatedWithoutConsent(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	c := useCluster(t)
 	for _, run := range []struct {
 		input string

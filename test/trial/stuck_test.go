@@ -10,10 +10,13 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 // A longer timeout would help in none of these cases, so the trial has to say more.
 func TestNodeIsStuck(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	c := useCluster(t)
 	c.applyForTest(t, `{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingAdmissionPolicy, metadata: {name: stuck}, spec: {
 		matchConstraints: {objectSelector: {matchLabels: {stuck: "true"}}, resourceRules: [{apiGroups: [""], apiVersions: [v1], operations: ["*"], resources: [nodes, pods/status]}]},

@@ -12,8 +12,8 @@ import (
 
 	"sigs.k8s.io/yaml"
 
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/internal/kit"
-	"github.com/tasuki-io/tasuki/test/slowtest"
 )
 
 var (
@@ -201,7 +201,7 @@ func reportFault(t testing.TB, catalog []instanceType, pairs []pair) {
 		smallest = smaller[i]
 	}
 	t.Fail()
-	fmt.Printf("\n%s\nTo repeat it, save this cluster as FILE, and run: make bench-twins TWINS_FLAGS='-twins.seed %d -twins.file FILE'\n\n%s\n",
+	fmt.Printf("\n%s\nTo repeat it, save this cluster as FILE, and run: make bench NAME=twins TWINS_FLAGS='-twins.seed %d -twins.file FILE'\n\n%s\n",
 		strings.Join(smallest.faults(), "; "), *seed, smallest.cluster)
 }
 
@@ -214,7 +214,7 @@ func drawClusters(catalog []instanceType, n int) (all []cluster) {
 
 // BenchmarkTwins compares many clusters, and fails if tasuki misses a goal.
 func BenchmarkTwins(b *testing.B) {
-	slowtest.Skip(b, "a lab")
+	tier.Declare(b, tier.Long)
 	catalog := drawCatalog(*seed)
 	all := drawClusters(catalog, *clusters)
 	if !*isCalm {
@@ -253,7 +253,7 @@ func BenchmarkTwins(b *testing.B) {
 
 // TestTwins is the short form, without weather. The cost of so few clusters depends on single choices of the scheduler, so only the benchmark judges it.
 func TestTwins(t *testing.T) {
-	slowtest.Skip(t, "a lab")
+	tier.Declare(t, tier.Long)
 	catalog := drawCatalog(*seed)
 	pairs := compare(t, catalog, drawClusters(catalog, 6))
 	if total := sum(pairs); total.nodes == 0 || total.atFirstAttempt < total.nodes {

@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"strings"
 	"testing"
+
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 // beginWithApproval lets a serve, and then asks for approvals on some hosts.
@@ -20,6 +22,7 @@ func beginWithApproval(t *testing.T, hosts func(*rig) []*Host) *rig {
 
 // nobody approves during a reboot. A command that waits for its timeout prints other words.
 func TestHandoverAwaitsNoApproval(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	r := beginWithApproval(t, func(r *rig) []*Host { return r.Hosts })
 	r.wantOnce(r.a, "handover --timeout 50s", true, "node a keeps addresses: an approval on b is missing")
 	r.WaitForHolder(r.a)
@@ -33,6 +36,7 @@ func TestHandoverAwaitsNoApproval(t *testing.T) {
 }
 
 func TestHandoverToHostThatAloneNeedsApproval(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	r := beginWithApproval(t, func(r *rig) []*Host { return []*Host{r.b} })
 	r.wantOnce(r.a, "handover --timeout 50s", true, "node a keeps addresses", "an approval on b is probably missing")
 }

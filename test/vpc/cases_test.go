@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/fakes"
 )
 
@@ -27,43 +28,46 @@ func observing(spec string) string { return strings.Replace(spec, "automatic", "
 
 // Clients are served through a second fault, with real packets and the default times.
 func TestCases(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	t.Parallel()
 	for _, c := range []struct {
+		tier  tier.Tier
 		name  string
 		hosts int
 		play  func(*rig)
 	}{
-		{"cut-off-holder", 2, cutOffHolder},
-		{"clean-shutdown", 2, cleanShutdown},
-		{"adopted-address", 2, func(r *rig) { adoptAddress(r, false) }},
-		{"adopted-address-without-role", 2, func(r *rig) { adoptAddress(r, true) }},
-		{"api-blip", 2, apiBlip},
-		{"drain-without-successor", 2, drainWithoutSuccessor},
-		{"hanging-command", 2, hangingCommand},
-		{"long-hostname", 2, longHostname},
-		{"private-certificate", 2, privateCertificate},
-		{"sick-standby", 2, func(r *rig) { sickStandby(r, func() { r.a.Agent.Stop() }) }},
-		{"sick-standby-and-cut-off-holder", 2, func(r *rig) { sickStandby(r, func() { r.store.cut.Store(r.a.primary, true) }) }},
-		{"service-starts-on-acquire", 2, serviceStartsOnAcquire},
-		{"dormant-standby-and-dead-service", 2, dormantStandbyAndDeadService},
-		{"dormant-standby-and-shutdown", 2, dormantStandbyAndShutdown},
-		{"check-of-the-address", 2, checkOfTheAddress},
-		{"check-of-the-address-and-sick-standby", 2, checkOfTheAddressAndSickStandby},
-		{"start-fails-at-first", 2, startFailsAtFirst},
-		{"standby-shuts-down", 2, standbyShutsDown},
-		{"source-check", 2, sourceCheck},
-		{"split-pool", 2, splitPool},
-		{"store-lost-with-holder", 2, storeLostWithHolder},
-		{"store-lost-with-holder-and-restart", 2, storeLostDuringRestart},
-		{"stranger-on-loopback", 3, strangerOnLoopback},
-		{"tunnel-gone", 2, tunnelGone},
-		{"unfit-standby", 3, standbyWithoutRole},
-		{"unfit-standby-that-observes", 3, standbyThatObserves},
-		{"second-nic", 2, secondNIC},
-		{"default-route-gone", 2, defaultRouteGone},
-		{"harmless-faults", 2, harmlessFaults},
+		{tier.CI, "cut-off-holder", 2, cutOffHolder},
+		{tier.CI, "clean-shutdown", 2, cleanShutdown},
+		{tier.Long, "adopted-address", 2, func(r *rig) { adoptAddress(r, false) }},
+		{tier.Long, "adopted-address-without-role", 2, func(r *rig) { adoptAddress(r, true) }},
+		{tier.CI, "api-blip", 2, apiBlip},
+		{tier.Long, "drain-without-successor", 2, drainWithoutSuccessor},
+		{tier.CI, "hanging-command", 2, hangingCommand},
+		{tier.Long, "long-hostname", 2, longHostname},
+		{tier.Long, "private-certificate", 2, privateCertificate},
+		{tier.CI, "sick-standby", 2, func(r *rig) { sickStandby(r, func() { r.a.Agent.Stop() }) }},
+		{tier.Long, "sick-standby-and-cut-off-holder", 2, func(r *rig) { sickStandby(r, func() { r.store.cut.Store(r.a.primary, true) }) }},
+		{tier.CI, "service-starts-on-acquire", 2, serviceStartsOnAcquire},
+		{tier.Long, "dormant-standby-and-dead-service", 2, dormantStandbyAndDeadService},
+		{tier.Long, "dormant-standby-and-shutdown", 2, dormantStandbyAndShutdown},
+		{tier.Long, "check-of-the-address", 2, checkOfTheAddress},
+		{tier.Long, "check-of-the-address-and-sick-standby", 2, checkOfTheAddressAndSickStandby},
+		{tier.Long, "start-fails-at-first", 2, startFailsAtFirst},
+		{tier.Long, "standby-shuts-down", 2, standbyShutsDown},
+		{tier.Long, "source-check", 2, sourceCheck},
+		{tier.Long, "split-pool", 2, splitPool},
+		{tier.CI, "store-lost-with-holder", 2, storeLostWithHolder},
+		{tier.Long, "store-lost-with-holder-and-restart", 2, storeLostDuringRestart},
+		{tier.Long, "stranger-on-loopback", 3, strangerOnLoopback},
+		{tier.Long, "tunnel-gone", 2, tunnelGone},
+		{tier.Long, "unfit-standby", 3, standbyWithoutRole},
+		{tier.Long, "unfit-standby-that-observes", 3, standbyThatObserves},
+		{tier.Long, "second-nic", 2, secondNIC},
+		{tier.Long, "default-route-gone", 2, defaultRouteGone},
+		{tier.CI, "harmless-faults", 2, harmlessFaults},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			tier.Declare(t, c.tier)
 			t.Parallel()
 			c.play(newRig(t, "etcd", c.hosts, nil))
 		})
@@ -420,6 +424,7 @@ func harmlessFaults(r *rig) {
 
 // A-124: replies from an Elastic IP need a default route.
 func TestElasticIPWithoutDefaultRoute(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	t.Parallel()
 	if _, err := exec.LookPath("iptables"); err != nil {
 		t.Skip("needs iptables")
@@ -437,6 +442,7 @@ var writeTime = flag.Duration("azure.write", 31*time.Second, "how long a write t
 
 // A-144: each of the two writes of a move outlasts an attempt.
 func TestSlowAzure(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	t.Parallel()
 	arm := fakes.StartARM(t)
 	r := newRig(t, "etcd", 3, ARM{arm})

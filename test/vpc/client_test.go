@@ -3,9 +3,12 @@ package vpc
 import (
 	"testing"
 	"time"
+
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 func TestWatchCountsAGapThatDoesNotEnd(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	t.Parallel()
 	r := newRig(t, "s3", 2, nil)
 	r.begin(service + pair)

@@ -10,23 +10,28 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 // Pools of a database, in which some members pass the check and others do not.
 func TestDatabase(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	t.Parallel()
 	for _, c := range []struct {
+		tier        tier.Tier
 		name, store string
 		hosts       int
 		play        func(*rig)
 	}{
-		{"replica-dies", "etcd", 2, replicaDies},
-		{"readers", "s3", 3, readers},
-		{"readers-and-switchovers", "s3", 3, readersAndSwitchovers},
-		{"former-primary", "s3", 2, formerPrimaryAndShortFaults},
-		{"former-primary-and-lasting-fault", "etcd", 2, formerPrimaryAndLastingFault},
+		{tier.Long, "replica-dies", "etcd", 2, replicaDies},
+		{tier.Long, "readers", "s3", 3, readers},
+		{tier.Long, "readers-and-switchovers", "s3", 3, readersAndSwitchovers},
+		{tier.CI, "former-primary", "s3", 2, formerPrimaryAndShortFaults},
+		{tier.Long, "former-primary-and-lasting-fault", "etcd", 2, formerPrimaryAndLastingFault},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			tier.Declare(t, c.tier)
 			t.Parallel()
 			c.play(newRig(t, c.store, c.hosts, nil))
 		})

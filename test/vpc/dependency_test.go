@@ -8,10 +8,13 @@ import (
 	"testing"
 
 	"golang.org/x/net/dns/dnsmessage"
+
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 //
 func TestTakeoverNeedsTheAddress(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	t.Parallel()
 	for name, check := range map[string]func(*testing.T, *rig){
 		"store": func(t *testing.T, r *rig) {
@@ -46,6 +49,9 @@ func TestTakeoverNeedsTheAddress(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if name != "name-server" {
+				tier.Declare(t, tier.Long)
+			}
 			t.Parallel()
 			r := newRig(t, "s3", 2, nil)
 			r.begin(service + pair)

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/fakes"
 )
 
@@ -33,6 +34,7 @@ func wantDoctor(t *testing.T, h *Host, findsProblem bool, words ...string) {
 
 // a standby knows before the first failure that it could not take over.
 func TestDoctorChecksRoom(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	t.Parallel()
 	ec2 := fakes.StartEC2(t)
 	h := startStandby(t, EC2{ec2})
@@ -47,6 +49,7 @@ func TestDoctorChecksRoom(t *testing.T) {
 }
 
 func TestDoctorChecksRights(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	forBothWays(t, func(t *testing.T, z Zones) {
 		h, action := startStandby(t, z), "AssociateAddress"
 		if z.IsRouted {

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/fakes"
 )
 
@@ -34,6 +35,7 @@ func (r *rig) expectDrainTakenBack(from *Host) {
 
 //
 func TestDrainThatDropsTheAddress(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	r := beginWithStandbyThatCannotAdd(t)
 	r.expectDrainTakenBack(r.b)
 	r.WaitForHolder(r.a)
@@ -42,6 +44,7 @@ func TestDrainThatDropsTheAddress(t *testing.T) {
 
 // nobody waits for the drain, and a later command does not end a drain of somebody else.
 func TestDoctorNamesTheDrainedHost(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	r := beginWithStandbyThatCannotAdd(t)
 	r.a.Command("drain", "a")
 	for _, h := range r.Hosts {
@@ -54,6 +57,7 @@ func TestDoctorNamesTheDrainedHost(t *testing.T) {
 
 // the service of the successor does not start.
 func TestDrainToDormantHostThatStaysDown(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	t.Parallel()
 	r := newRig(t, "etcd", 2, nil)
 	r.beginWithDormantStandby()

@@ -3,6 +3,8 @@ package vpc
 import (
 	"testing"
 	"time"
+
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 // restartInTurns restarts the service of both hosts, and again 90 seconds later, as two changes of its configuration do.
@@ -37,6 +39,7 @@ func (r *rig) switchOver(times int) {
 
 // with the wait of A-170, the first switchover would take five seconds, and with the rests of A-172 the third more than twenty.
 func TestQuickSwitchBack(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	t.Parallel()
 	r := newRig(t, "s3", 2, nil)
 	r.begin(database + pair)

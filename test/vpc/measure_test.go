@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/process"
 )
 
@@ -52,6 +53,7 @@ func (r *rig) measure(script string, seconds int, event func(*rig)) string {
 
 // The script of the guide tells a move without a gap from a failover, and both from an outage that has not ended.
 func TestGuideMeasuresTheGap(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	t.Parallel()
 	script, drain := readMeasurement(t)
 	if _, err := exec.LookPath("curl"); err != nil {
@@ -73,6 +75,9 @@ func TestGuideMeasuresTheGap(t *testing.T) {
 		{name: "no recovery", event: func(r *rig) { r.b.StopService(); r.a.StopService() }, seconds: 7, least: 3, most: 7, staysDown: true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			if c.name != "power-off" {
+				tier.Declare(t, tier.Long)
+			}
 			t.Parallel()
 			r := newRig(t, "s3", 2, nil)
 			r.begin(service + pair)

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/fakes"
 )
 
@@ -29,6 +30,7 @@ func (r *rig) awaitAnswerOf(h *Host) {
 
 // the clients of the other table are still served.
 func TestOneForeignRoute(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	r, spec := newRoutedRig(t, 2)
 	r.begin(spec + pair)
 	r.a.StopService() // after a takeover, the holder looks at the tables more often
@@ -41,6 +43,7 @@ func TestOneForeignRoute(t *testing.T) {
 
 // b may change only one of the tables.
 func TestHalfOfATakeover(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	r, spec := newRoutedRig(t, 3)
 	r.begin(spec + trio)
 	c := r.Hosts[2]
@@ -60,6 +63,7 @@ func TestHalfOfATakeover(t *testing.T) {
 
 // the routes stay, but nobody answers.
 func TestReleasedRouteIsNotServed(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	r, spec := newRoutedRig(t, 2)
 	nic := r.ec2.NIC(r.a.NIC)
 	nic.Forwards = true
@@ -74,6 +78,7 @@ func TestReleasedRouteIsNotServed(t *testing.T) {
 
 // no other member would find the Elastic IP, so the working address stays.
 func TestWrongAllocationMovesNothing(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	t.Parallel()
 	r := newRig(t, "etcd", 2, nil)
 	r.ec2.UsePolicies(fakes.PolicyGateway, fakes.PolicyElasticIP)

@@ -5,26 +5,30 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/fakes"
 )
 
 // An address moves only if that helps the clients, with real packets, a bucket and the default times.
 func TestPrice(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	t.Parallel()
 	for _, c := range []struct {
+		tier  tier.Tier
 		name  string
 		hosts int
 		play  func(*rig)
 	}{
-		{"overload", 2, overload},
-		{"shared-backend", 2, sharedBackend},
-		{"notify-hook", 2, notifyHook},
-		{"probe-blocked", 2, probeBlocked},
-		{"probe-slow-store", 2, probeAndSlowStore},
-		{"recovery-before-the-call", 2, recoveryBeforeTheCall},
-		{"cut-off-from-two", 3, cutOffFromTwo},
+		{tier.Long, "overload", 2, overload},
+		{tier.CI, "shared-backend", 2, sharedBackend},
+		{tier.Long, "notify-hook", 2, notifyHook},
+		{tier.Long, "probe-blocked", 2, probeBlocked},
+		{tier.Long, "probe-slow-store", 2, probeAndSlowStore},
+		{tier.Long, "recovery-before-the-call", 2, recoveryBeforeTheCall},
+		{tier.Long, "cut-off-from-two", 3, cutOffFromTwo},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			tier.Declare(t, c.tier)
 			t.Parallel()
 			c.play(newRig(t, "s3", c.hosts, nil))
 		})
@@ -50,6 +54,7 @@ func (r *rig) expectNoMove(fault func()) {
 
 // a move that has begun would show only after a minute, so the test looks at the claim.
 func TestAzurePause(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	t.Parallel()
 	arm := fakes.StartARM(t)
 	r := newRig(t, "etcd", 2, ARM{arm})
@@ -155,6 +160,7 @@ func recoveryBeforeTheCall(r *rig) {
 
 // two members cannot know which of them is cut off, so a person decides.
 func TestCutOffZone(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	r, spec := newRoutedRig(t, 2)
 	r.begin(spec + pair)
 	r.exports(r.b, "holder_unreachable", 0)

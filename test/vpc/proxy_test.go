@@ -3,11 +3,13 @@ package vpc
 import (
 	"testing"
 
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/fakes"
 )
 
 // The region, the NIC and the credentials come from the metadata service, although the proxy refuses all connections.
 func TestMetadataServiceWithoutProxy(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	t.Parallel()
 	n := newNetwork(t, EC2{fakes.StartEC2(t)}, 1)
 	h := n.Hosts[0]

@@ -1,9 +1,14 @@
 package vpc
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/tasuki-io/tasuki/internal/test/tier"
+)
 
 // eth0 is the second NIC, with the rules of nm-cloud-setup. The client is in another subnet, so it needs the last one.
 func TestRulesOfNetworkManager(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	t.Parallel()
 	r := newRig(t, "s3", 2, nil)
 	for _, h := range r.Hosts {

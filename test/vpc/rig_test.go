@@ -17,9 +17,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/fakes"
 	"github.com/tasuki-io/tasuki/test/process"
-	"github.com/tasuki-io/tasuki/test/slowtest"
 )
 
 var agentProgram = flag.String("agent", "", "run the cases and the benchmark with this tasuki-agent, such as that of a release")
@@ -48,7 +48,7 @@ const (
 
 // newRig starts hosts without agents. The store is etcd or s3. Without a cloud, it is EC2.
 func newRig(t testing.TB, store string, hosts int, cloud Cloud) *rig {
-	slowtest.Skip(t, "a network of hosts")
+	tier.Declare(t, tier.CI)
 	if err := CheckRequirements(); err != nil {
 		t.Skip(err)
 	}

@@ -7,12 +7,14 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/fakes"
 )
 
 // The network itself must lose nothing in a move. A client meets a gap of some milliseconds only by chance, so this test asks the kernel
 // of the router. Both hosts always answer, and no agent runs.
 func TestRouterMovesTrafficWithoutGap(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	if err := CheckRequirements(); err != nil {
 		t.Skip(err)
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/fakes"
 )
 
@@ -30,6 +31,7 @@ func (r *rig) awaitRoutesTo(h *Host) {
 
 // as terraform apply does, again and again. The agents would read their NICs only after a minute, and then wait longer each time.
 func TestDoctorSeesAndRepairsResets(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	r, spec := newRoutedRig(t, 2)
 	r.begin(spec + pair)
 	checkOn := func() { r.ec2.SetSourceCheck(r.a.NIC, true) }
@@ -66,6 +68,7 @@ func TestDoctorSeesAndRepairsResets(t *testing.T) {
 
 // the failover needs only the routes, and the missing table stops none of them.
 func TestPreparedStandbyMovesTheTablesThatExist(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	r, spec := newRoutedRig(t, 2)
 	const missing = "rtb-0dead000000000000"
 	r.begin(strings.Replace(spec, "rtb-2", "rtb-2, "+missing, 1) + pair)

@@ -15,6 +15,7 @@ import (
 
 	"k8s.io/client-go/util/cert"
 
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/fakes"
 )
 
@@ -54,6 +55,7 @@ func newRemoteRig(t *testing.T, store string) *rig {
 
 // the service sends from the floating address, and the agent does not.
 func TestAddressAsSource(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	t.Parallel()
 	if _, err := exec.LookPath("iptables"); err != nil {
 		t.Skip("needs iptables")

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/process"
 )
 
@@ -18,9 +19,13 @@ var (
 
 // a store that loses or delays one request in twenty, single failed health checks and busy processors move nothing.
 func TestNoNeedlessMove(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	t.Parallel()
 	for _, store := range []string{"etcd", "s3"} {
 		t.Run(store, func(t *testing.T) {
+			if store == "etcd" {
+				tier.Declare(t, tier.Long)
+			}
 			t.Parallel()
 			r := newRig(t, store, 2, nil)
 			r.begin(service + pair)
@@ -41,6 +46,7 @@ func TestNoNeedlessMove(t *testing.T) {
 
 // no host could renew its lease, and the standby is the first that can again.
 func TestRefusedWritesMoveNothing(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	t.Parallel()
 	r := newRig(t, "s3", 2, nil)
 	r.begin(service + pair)

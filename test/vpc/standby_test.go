@@ -9,11 +9,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/fakes"
 )
 
 // Hosts without the address neither raise a false alarm nor disturb the holder.
 func TestStandbys(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	t.Parallel()
 	for name, play := range map[string]func(*rig){
 		"doctor-on-good-standby":         doctorOnGoodStandby,
@@ -167,6 +169,7 @@ func returnedHolder(r *rig, withoutStore bool) {
 
 // nobody has taken over, so the NIC still gets the traffic.
 func TestHolderBootsWithoutStore(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	t.Parallel()
 	for _, store := range []string{"etcd", "s3"} {
 		t.Run(store, func(t *testing.T) {
@@ -205,6 +208,7 @@ func (r *rig) renamePool(from, to string, holder *Host) {
 
 //
 func TestRenameTakenBack(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	t.Parallel()
 	r := newRig(t, "s3", 2, nil)
 	r.begin(service + pair)
@@ -238,6 +242,7 @@ func renameWithCommand(r *rig) {
 
 // a lost assignment is repeated by the same member within seconds.
 func TestUnansweredCall(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	t.Parallel()
 	for name, fault := range map[string]fakes.Fault{"reset": {}, "hang": {Hang: true}} {
 		t.Run(name, func(t *testing.T) {

@@ -7,10 +7,13 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 //
 func TestOnReleaseGetsItsTime(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	t.Parallel()
 	for name, leave := range map[string]func(*rig){
 		"drain":              func(r *rig) { r.a.Command("drain", "a", "--wait") },
@@ -18,6 +21,7 @@ func TestOnReleaseGetsItsTime(t *testing.T) {
 		"handover":           func(r *rig) { r.a.Command("handover") },
 	} {
 		t.Run(name, func(t *testing.T) {
+			tier.Declare(t, tier.Long)
 			t.Parallel()
 			r := newRig(t, "s3", 2, nil)
 			r.beginWithOnRelease("sleep 4")

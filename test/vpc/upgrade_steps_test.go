@@ -8,10 +8,13 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 // a script follows docs/addresses/hosts.md#upgrade on both hosts, without a pause.
 func TestUpgradeSteps(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	t.Parallel()
 	for name, start := range map[string]func(*rig, *Host){"systemd": (*rig).startAsSystemd, "no-systemd": (*rig).startSlowly} {
 		t.Run(name, func(t *testing.T) {
@@ -107,6 +110,7 @@ func (r *rig) startAsSystemd(h *Host) {
 
 //
 func TestForgottenDrain(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	t.Parallel()
 	r := newRig(t, "s3", 2, nil)
 	r.begin(service + pair)

@@ -9,12 +9,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tasuki-io/tasuki/test/slowtest"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 // buildRelease builds the agent of a commit, unless the cache has it.
 func buildRelease(t *testing.T, commit string) string {
-	slowtest.Skip(t, "a network of hosts")
+	tier.Declare(t, tier.CI)
 	if err := CheckRequirements(); err != nil {
 		t.Skip("needs root, and a minute")
 	}
@@ -35,22 +35,25 @@ func buildRelease(t *testing.T, commit string) string {
 
 // An agent of a release and a new one replace each other, and an upgrade of either moves no address.
 func TestMixedPair(t *testing.T) {
-	run := func(name, commit string, check func(t *testing.T, released string)) {
+	tier.Declare(t, tier.CI)
+	run := func(when tier.Tier, name, commit string, check func(t *testing.T, released string)) {
 		t.Run(name, func(t *testing.T) {
+			tier.Declare(t, when)
 			released := buildRelease(t, commit) // before the parallel tests begin: beside a compiler, their clients lose requests
 			t.Parallel()
 			check(t, released)
 		})
 	}
-	for _, commit := range []string{"264b255", "b699267", "6a356932", "f2e8790d", "d492a874", "863c0d51", "789e3cfc"} {
-		run(commit, commit, checkMixedPair)
+	run(tier.CI, "789e3cfc", "789e3cfc", checkMixedPair)
+	for _, commit := range []string{"264b255", "b699267", "6a356932", "f2e8790d", "d492a874", "863c0d51"} {
+		run(tier.Long, commit, commit, checkMixedPair)
 	}
-	run("f2e8790d-with-a-primary", "f2e8790d", checkMixedPrimary)
-	run("f2e8790d-upgrade-of-a-primary", "f2e8790d", checkUpgradeOfPrimary)
-	run("d492a874-upgrade-of-a-primary", "d492a874", checkUpgradeOfPrimary)
-	run("d492a874-with-a-former-primary", "d492a874", checkMixedFormerPrimary)
-	run("863c0d51-upgrade-steps", "863c0d51", checkUpgradeSteps)
-	run("789e3cfc-with-onRelease", "789e3cfc", checkMixedOnRelease)
+	run(tier.Long, "f2e8790d-with-a-primary", "f2e8790d", checkMixedPrimary)
+	run(tier.Long, "f2e8790d-upgrade-of-a-primary", "f2e8790d", checkUpgradeOfPrimary)
+	run(tier.Long, "d492a874-upgrade-of-a-primary", "d492a874", checkUpgradeOfPrimary)
+	run(tier.Long, "d492a874-with-a-former-primary", "d492a874", checkMixedFormerPrimary)
+	run(tier.Long, "863c0d51-upgrade-steps", "863c0d51", checkUpgradeSteps)
+	run(tier.Long, "789e3cfc-with-onRelease", "789e3cfc", checkMixedOnRelease)
 	t.Parallel()
 }
 

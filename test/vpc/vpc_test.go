@@ -8,14 +8,14 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/addresses/claims/etcd/etcdtest"
 	"github.com/tasuki-io/tasuki/internal/addresses/control"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/fakes"
-	"github.com/tasuki-io/tasuki/test/slowtest"
 )
 
 // newNetwork starts a network without agents.
 func newNetwork(t *testing.T, cloud Cloud, hosts int) *Network {
 	t.Helper()
-	slowtest.Skip(t, "a network of hosts")
+	tier.Declare(t, tier.CI)
 	if err := CheckRequirements(); err != nil {
 		t.Skip(err)
 	}
@@ -53,6 +53,7 @@ func (n *Network) waitUntilHealthy() {
 // Traffic reaches the service through everything that can happen to a host. The limits are very generous, because the machine may be busy:
 // the log has the real values.
 func TestTrafficFindsTheService(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	t.Parallel()
 	ec2 := fakes.StartEC2(t)
 	n := start(t, EC2{ec2}, 3)
@@ -128,6 +129,7 @@ func TestTrafficFindsTheService(t *testing.T) {
 
 // a drain loses no request although the traffic follows late, and the host is switched off as soon as the command returns.
 func TestDrainWithLateTraffic(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	t.Parallel()
 	checkLateDrain(t, start(t, EC2{fakes.StartEC2(t)}, 2), 3*time.Second) // longer than the time between two reads of a drained host
 }
@@ -151,6 +153,7 @@ func checkLateDrain(t *testing.T, n *Network, delay time.Duration) {
 
 // Traffic reaches the service in the other clouds, too.
 func TestTrafficInOtherClouds(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	t.Parallel()
 	for name, cloud := range map[string]func(t *testing.T) Cloud{
 		"azure": func(t *testing.T) Cloud { return ARM{fakes.StartARM(t)} },

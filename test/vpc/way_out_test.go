@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/fakes"
 )
 
@@ -32,6 +33,7 @@ func newPublicRig(t *testing.T) (r *rig, spec string) {
 
 // the warning comes before anything has moved, and it is true.
 func TestDoctorWarnsOfLostWayOut(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	r, spec := newPublicRig(t)
 	const warning = "will lose its way out when Elastic IP 203.0.113.7 leaves it.*privateAddresses"
 	r.configure(observing(spec), r.Hosts...)
@@ -51,6 +53,7 @@ func TestDoctorWarnsOfLostWayOut(t *testing.T) {
 
 // with the remedy of the warning, the address moves there and back.
 func TestPrivateAddressesKeepTheWayOut(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	r, spec := newPublicRig(t)
 	r.begin(strings.Replace(spec, "allocationID", "privateAddresses: [10.0.1.50/24, 10.0.2.50/24], allocationID", 1))
 	for _, h := range r.Hosts {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/addresses/capture"
 	"github.com/tasuki-io/tasuki/internal/addresses/control"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/fakes"
 )
 
@@ -29,6 +30,7 @@ func forBothWays(t *testing.T, test func(*testing.T, Zones)) {
 
 // Hosts a and c are in one zone, and b is in the other.
 func TestTrafficAcrossZones(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	forBothWays(t, func(t *testing.T, z Zones) {
 		n := start(t, z, 3)
 		tell := func(name string, story func(holder *Host)) {
@@ -70,11 +72,13 @@ func TestTrafficAcrossZones(t *testing.T) {
 }
 
 func TestDrainAcrossZones(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	forBothWays(t, func(t *testing.T, z Zones) { checkLateDrain(t, start(t, z, 2), 3*time.Second) })
 }
 
 // the traffic follows later than the allowance of A-123, and the metadata service says so.
 func TestDrainWithSlowRemap(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	t.Parallel()
 	const remap = 2 * capture.TrafficFollows
 	ec2 := fakes.StartEC2(t)
@@ -86,6 +90,7 @@ func TestDrainWithSlowRemap(t *testing.T) {
 
 // A call of the old holder arrives after the takeover. Of the routes, it changes only one.
 func TestLateCallAcrossZones(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	forBothWays(t, func(t *testing.T, z Zones) {
 		n := start(t, z, 2)
 		n.waitUntilHealthy()
@@ -104,6 +109,7 @@ func TestLateCallAcrossZones(t *testing.T) {
 
 // the Elastic IP of a private address comes back after the VPC CNI has unassigned that address.
 func TestLostElasticIPComesBack(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	t.Parallel()
 	ec2 := fakes.StartEC2(t)
 	ec2.UsePolicies(fakes.PolicyGateway, fakes.PolicyElasticIP)

@@ -1,6 +1,6 @@
 # Prometheus rules for tasuki: examples to start from. Every alert is about one NodePool and
 # links to the page of the runbook that says what to do. `make alerts` checks this file and
-# runs docs/alerts_test.yaml with promtool; the chart makes a PrometheusRule of it.
+# runs charts/testdata/alerts_test.yaml with promtool; the chart makes a PrometheusRule of it.
 #
 # critical: somebody should look now. warning: somebody should look on the next working day. info: to
 # know. docs/nodes/runbook.md#alerts says why.

@@ -1,5 +1,5 @@
 # Prometheus rules for tasuki-agent: examples to start from. They expect the agents under the job
-# name tasuki-agent. `make alerts` checks this file and runs docs/capture-alerts_test.yaml with
+# name tasuki-agent. `make alerts` checks this file and runs charts/testdata/capture-alerts_test.yaml with
 # promtool.
 #
 # critical: somebody should look tonight. warning: on the next working day. info: to know.

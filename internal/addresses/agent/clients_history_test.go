@@ -9,6 +9,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/addresses/capture"
 	"github.com/tasuki-io/tasuki/internal/addresses/control"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 // The numbers of A-172.
@@ -273,6 +274,7 @@ func (h *history) playLastingFault() {
 // the price of a fault does not depend on what came before, except within the bound.
 // the alerts follow the faults.
 func TestSimulationOfHistories(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	must := []string{"the last move waits", switchovers.name, noAnswer, noStandby, doctorWarns, keepsMoving, allIsWell}
 	must = append(must, quietWithEquals, quietWithPrimary, quietWithReaders, quietBesideFault, twoPrimaries)
 	for _, fault := range shortFaults {

@@ -10,6 +10,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/addresses/control"
 	"github.com/tasuki-io/tasuki/internal/addresses/provider"
 	"github.com/tasuki-io/tasuki/internal/addresses/provider/azure"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 // What the providers declare.
@@ -119,6 +120,7 @@ func simulatePrice(st *simStage, seed uint64, read bool) *sim {
 
 // the law knows only the answers that the client has got, and the writes that the provider has carried out.
 func TestSimulationOfPrices(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	must := []string{"a move pays", "staying pays"}
 	for _, f := range pricedFaults {
 		must = append(must, f.name)

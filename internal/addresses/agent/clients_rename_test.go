@@ -5,6 +5,8 @@ import (
 	"net/netip"
 	"testing"
 	"time"
+
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 // Declines implements healthChecks. Only a polledCheck gets answers.
@@ -62,5 +64,6 @@ func simulateRenames(st *simStage, seed uint64, read bool) *sim {
 
 // no series of renames moves an address or interrupts a client, and no drain between them does the latter.
 func TestSimulationWithRenames(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	runSchedules(t, simulateRenames, 300, []string{"a drain", "a rename"})
 }

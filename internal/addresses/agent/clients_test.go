@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/addresses/capture"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 // clientFault begins with by = 1, and ends with by = -1.
@@ -164,6 +165,7 @@ func simulateClients(st *simStage, seed uint64, read bool) *sim {
 // TestSimulationWithClients judges real agents by what a client sees, under pairs of faults, with slow providers and replaced hosts.
 //
 func TestSimulationWithClients(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	must := []string{"law 2", "law 3", "a write outlasts its attempt"}
 	for _, f := range clientFaults {
 		must = append(must, f.name)
@@ -181,9 +183,6 @@ func runSchedules(t *testing.T, simulate func(st *simStage, seed uint64, read bo
 		return
 	}
 	runs := cmp.Or(*simRuns, defaultRuns)
-	if *simRuns == 0 && testing.Short() {
-		runs = 200
-	}
 	defer debug.SetGCPercent(debug.SetGCPercent(1000))
 	st, seen, broken := newSimStage(), map[string]int{}, map[string][]uint64{}
 	defer st.close()

@@ -79,7 +79,7 @@ func readAlerts(t *testing.T) (file alertFile) {
 // somewhere.
 func TestCaptureAlerts(t *testing.T) {
 	file := readAlerts(t)
-	tested, known, n := contents(t, "../../../docs/capture-alerts_test.yaml"), metricNames(), 0
+	tested, known, n := contents(t, "../../../charts/testdata/capture-alerts_test.yaml"), metricNames(), 0
 	for _, m := range regexp.MustCompile(`(?m)^#+ (.+)$`).FindAllStringSubmatch(contents(t, runbook), -1) {
 		known = append(known, "#"+strings.ReplaceAll(strings.ToLower(m[1]), " ", "-"))
 	}

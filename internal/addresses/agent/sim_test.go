@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 var (
@@ -24,6 +26,7 @@ var (
 // while people change their minds.
 // safety depends on no clock and no lease.
 func TestSimulation(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	if *simSeed != 0 {
 		steps, err := parseSteps(*simSteps)
 		if err != nil {
@@ -38,9 +41,7 @@ func TestSimulation(t *testing.T) {
 	}
 	runs := *simRuns
 	if runs == 0 {
-		if runs = 2000; testing.Short() {
-			runs = 200
-		}
+		runs = 2000
 	}
 	seen, broken := simulateAll(uint64(runs))
 	if broken != nil {

@@ -11,12 +11,14 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/addresses/capture"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 // A host whose disk is full can still take over addresses, because the journal has reserved space.
 func TestTakeoverOnFullDisk(t *testing.T) {
-	if testing.Short() || os.Geteuid() != 0 {
-		t.Skip("it needs root, for a file system of its own, and no -short")
+	tier.Declare(t, tier.CI)
+	if os.Geteuid() != 0 {
+		t.Skip("it needs root, for a file system of its own")
 	}
 	dir := t.TempDir()
 	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=20m"); err != nil {

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 // FuzzOpen changes a journal by some bytes at one place, or cuts it off. It is refused, or
@@ -34,14 +36,12 @@ var damageStride = flag.Int("damage.stride", 7, "the distance between the `bytes
 
 // The bytes of a journal are changed, one after the other.
 func TestDamagedBytes(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	whole, err := os.ReadFile(version1File)
 	if err != nil {
 		t.Fatal(err)
 	}
 	want, stride := loaded(t), max(1, *damageStride)
-	if testing.Short() {
-		stride = 97
-	}
 	for at := 0; at < len(whole); at += stride {
 		if whole[at] != 0 { // most of the rest is empty space
 			b := slices.Clone(whole)

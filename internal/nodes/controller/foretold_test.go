@@ -21,6 +21,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/seeded"
 )
 
@@ -31,7 +32,7 @@ import (
 // fleets take ten seconds.
 func TestControllerDoesWhatThePlanSays(t *testing.T) {
 	seen := map[string]int{}
-	if checks := flag.Lookup("rapid.checks").Value; !testing.Short() { // several rounds would repeat the fleets of one seed
+	if checks := flag.Lookup("rapid.checks").Value; tier.CI.Runs() { // several rounds would repeat the fleets of one seed
 		usual := checks.String()
 		_ = checks.Set(usual + "0")
 		defer func() { _ = checks.Set(usual) }()
@@ -39,7 +40,7 @@ func TestControllerDoesWhatThePlanSays(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) { planAndRun(t, seen) })
 	t.Log(seen)
 	for _, want := range []string{"at rest", "anchored pending", "anchored draining", "lost outOfWindow", "lost insufficientHeadroom", "lost frozen", "rotated surge", "rotated forceful-fallback"} {
-		if seen[want] == 0 && !testing.Short() {
+		if seen[want] == 0 && tier.CI.Runs() {
 			t.Errorf("no fleet was %s: they are too tame", want)
 		}
 	}

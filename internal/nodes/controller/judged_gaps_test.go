@@ -15,6 +15,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/report"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 // judgedGap says that a workload has lost its last ready pod on a node.
@@ -23,17 +24,14 @@ type judgedGap struct{ workload, node string }
 // A plan that is made while the new node boots lists each gap that the replacement then causes, and no other (N-182). That includes nodes that are
 // forced or have a hook. It lists none on a node that a pod keeps for good.
 func TestControllerJudgesTheGaps(t *testing.T) {
-	skipInPlainRun(t)
+	tier.Declare(t, tier.CI)
 	clusters, seen := *judgedClusters, map[string]int{}
-	if testing.Short() {
-		clusters /= 5
-	}
 	for n := range uint64(clusters) {
 		t.Run(fmt.Sprint(*judgedSeed+n), func(t *testing.T) { judgeGaps(t, *judgedSeed+n, seen) })
 	}
 	t.Log(seen)
 	must := []string{"a gap", "no gap", "a gap of a forced pod", "a gap after a hook", "a node that is kept for good"}
-	if never := missed(must, seen); !testing.Short() && clusters >= 40 && len(never) > 0 {
+	if never := missed(must, seen); clusters >= 40 && len(never) > 0 {
 		t.Errorf("the clusters are too tame for %q", never)
 	}
 }

@@ -21,21 +21,13 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/report"
-	"github.com/tasuki-io/tasuki/test/slowtest"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 var (
 	judgedSeed     = flag.Uint64("judge.seed", 1, "the `number` of the first cluster of TestControllerJudgesTheForecast")
 	judgedClusters = flag.Int("judge.clusters", 40, "how many `clusters` it draws; a fifth under -short")
 )
-
-// skipInPlainRun keeps the package within the ten minutes of a plain "go test". CI has a stage for these tests, and -short plays a small sample.
-func skipInPlainRun(t *testing.T) {
-	t.Helper()
-	if !testing.Short() {
-		slowtest.Skip(t, "minutes of processor time")
-	}
-}
 
 // laterPlans is how many plans are made in each cluster while nodes are replaced, beside the one at the start.
 const laterPlans = 4
@@ -46,11 +38,8 @@ const mostExcused = 1.0 / 20
 // The controller plays three weeks, and judges the JSON of plan and status at their start and at random moments of its rotations. The law is
 // in judged_law_test.go. Some clusters are played again with a surprise. Only the plans after it have to be right about the future.
 func TestControllerJudgesTheForecast(t *testing.T) {
-	skipInPlainRun(t)
+	tier.Declare(t, tier.CI)
 	clusters, seen := *judgedClusters, map[string]int{}
-	if testing.Short() {
-		clusters /= 5
-	}
 	for n := range uint64(clusters) {
 		judgeWithAndWithoutSurprise(t, *judgedSeed+n, seen)
 	}
@@ -62,14 +51,14 @@ func TestControllerJudgesTheForecast(t *testing.T) {
 		"an all-clear inside a window", "an all-clear outside of windows", "an alarm inside a window", "an alarm outside of windows", "a freeze", "a job", "a dead Node",
 		"a full quota", "a release during a move", "a second replica during a move", "a scale to 0 during a move", "a deletion during a move", "a crash during a move",
 		"a plan after a failed attempt", "a plan during a consolidation"}
-	if never := missed(must, seen); !testing.Short() && clusters >= 40 && len(never) > 0 {
+	if never := missed(must, seen); clusters >= 40 && len(never) > 0 {
 		t.Errorf("the clusters are too tame for %q", never)
 	}
 }
 
 // These clusters have situations that are too rare for a short run.
 func TestControllerJudgesRareClusters(t *testing.T) {
-	skipInPlainRun(t)
+	tier.Declare(t, tier.CI)
 	for _, number := range []uint64{
 		845998,
 		993253,   // a plan in the middle of a rollback

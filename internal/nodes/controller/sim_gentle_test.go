@@ -19,6 +19,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/webhook"
 	"github.com/tasuki-io/tasuki/internal/nodes/workload"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 // From simGentleWorlds on, the kinds of the earlier worlds repeat with controller.gentleDrains. Karpenter and kubectl then ask the leader before
@@ -31,6 +32,7 @@ const simWebhook = "webhook"
 var simGentleCount = flag.Int("sim.gentle", 4, "how many `worlds` TestSimulationOfGentleDrains draws at least")
 
 func TestSimulationOfGentleDrains(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	if broken := playPatientDrain(nil); broken != "" {
 		t.Fatal(broken)
 	}
@@ -39,9 +41,6 @@ func TestSimulationOfGentleDrains(t *testing.T) {
 		"outcome success", "giveBackPod",
 	}
 	worlds, seen := uint64(*simGentleCount), map[string]int{}
-	if testing.Short() {
-		worlds, must = 1, nil
-	}
 	for n := uint64(0); n < worlds || n < 5*worlds && len(missed(must, seen)) > 0; n++ {
 		world := simGentleWorlds + simHandOverWorlds + n%5*1_000_000 + n%2*simPacedWorlds + (*simSeed+n)%1_000_000
 		s := newSim(world, seen)

@@ -7,13 +7,12 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 // N-98: a promised right goes at a drawn moment of a rotation, and comes back. The other laws hold, and all that is due is rotated in the end.
 func TestSimulationOfALostRight(t *testing.T) {
-	if testing.Short() {
-		t.Skip("each world takes seconds")
-	}
+	tier.Declare(t, tier.CI) // each world takes seconds
 	seen := map[string]int{}
 	for n := range uint64(2) {
 		world := simHandOverWorlds + n%2*simPacedWorlds + (*simSeed+n)%1_000_000

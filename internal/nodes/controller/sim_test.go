@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 var (
@@ -28,7 +30,7 @@ func TestSimulation(t *testing.T) {
 	want := *simSteps
 	if want == 0 {
 		want = 150_000
-		if testing.Short() {
+		if !tier.CI.Runs() {
 			want = 8_000
 		}
 	}

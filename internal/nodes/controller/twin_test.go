@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 var (
@@ -17,11 +19,8 @@ var (
 
 // Each drawn history is played twice: with the real controller, and with Karpenter alone. The laws are in twin_laws_test.go.
 func TestControllerJudgesItsTwin(t *testing.T) {
-	skipInPlainRun(t)
+	tier.Declare(t, tier.CI)
 	histories, met := *twinHistories, map[weekPair]int{}
-	if testing.Short() {
-		histories /= 10
-	}
 	for n := range uint64(histories) {
 		t.Run(fmt.Sprint(*twinSeed+n), func(t *testing.T) {
 			h := drawHistory(*twinSeed + n)
@@ -39,7 +38,7 @@ func TestControllerJudgesItsTwin(t *testing.T) {
 
 // These histories have pairs that are too rare for a short run.
 func TestControllerJudgesRareHistories(t *testing.T) {
-	skipInPlainRun(t)
+	tier.Declare(t, tier.CI)
 	for _, number := range []uint64{
 		312,      // a dry run is overruled, and was right
 		472,      // a short freeze after the first crash

@@ -22,9 +22,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/log"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/lab"
 	"github.com/tasuki-io/tasuki/test/process"
-	"github.com/tasuki-io/tasuki/test/slowtest"
 )
 
 func init() {
@@ -39,6 +39,9 @@ type Options struct {
 	Lab    lab.Options
 	Values []string // of the chart, each as for --set
 
+	ControllerArgs []string // after those of the chart
+
+	FromManifest      bool // install deploy/tasuki.yaml, which has the defaults of the chart, without its pods
 	WithoutTasuki     bool // Karpenter is alone
 	WithoutController bool // the test calls StartController itself
 
@@ -54,7 +57,8 @@ type Cluster struct {
 	Client  client.WithWatch // as the administrator
 	History *lab.History
 
-	WebhookPort int // of the controller; 0 without GentleDrains
+	Metrics     string // the address of the metrics of Controller
+	WebhookPort int    // of the controller; 0 without GentleDrains
 
 	options        Options
 	stopHistory    context.CancelFunc
@@ -65,25 +69,17 @@ type Cluster struct {
 	controllers []*process.Process
 }
 
-// New starts a cluster that ends with the test. It skips the test unless slow tests are wanted.
+// New starts a cluster that ends with the test. A test with a cluster is never quick.
 func New(t testing.TB, o Options) *Cluster {
 	t.Helper()
-	SkipIfShort(t)
+	tier.Declare(t, tier.CI)
 	c, err := Start(o)
 	Must(t, err)
 	t.Cleanup(func() {
-		if t.Failed() {
-			c.logControllers(t)
-		}
+		c.LogIfFailed(t)
 		Must(t, c.Close())
 	})
 	return c
-}
-
-// SkipIfShort skips a test that needs a lab, under -short or if slow tests are not wanted.
-func SkipIfShort(t testing.TB) {
-	t.Helper()
-	slowtest.Skip(t, "a lab")
 }
 
 // Start starts a cluster. The caller closes it.
@@ -113,10 +109,20 @@ func (c *Cluster) setUp(ctx context.Context) error {
 	if c.History, err = lab.RecordHistory(ctx, c.Client); err != nil || c.options.WithoutTasuki {
 		return err
 	}
-	if err := c.install(ctx, c.options.Values); err != nil || c.options.WithoutController {
+	if c.options.FromManifest {
+		err = c.Lab.InstallController(ctx)
+	} else {
+		err = c.install(ctx, c.options.Values)
+	}
+	if err != nil || c.options.WithoutController {
 		return err
 	}
-	c.ownController, err = c.StartController(ctx, "")
+	port, err := c.Lab.ReservePort()
+	if err != nil {
+		return err
+	}
+	c.Metrics = fmt.Sprint("127.0.0.1:", port)
+	c.ownController, err = c.StartController(ctx, "", append([]string{"--metrics-bind-address", c.Metrics}, c.options.ControllerArgs...)...)
 	return err
 }
 
@@ -151,7 +157,11 @@ func (c *Cluster) keepLogs() error {
 	return err
 }
 
-func (c *Cluster) logControllers(t testing.TB) {
+// LogIfFailed adds the last lines of each controller to a test that has failed.
+func (c *Cluster) LogIfFailed(t testing.TB) {
+	if !t.Failed() {
+		return
+	}
 	for _, p := range c.controllers {
 		t.Logf("the log of a controller ends with:\n%s", p.LogTail())
 	}

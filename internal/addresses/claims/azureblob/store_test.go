@@ -22,6 +22,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/addresses/claims"
 	"github.com/tasuki-io/tasuki/internal/addresses/claims/bucket"
 	"github.com/tasuki-io/tasuki/internal/addresses/claims/bucket/buckettest"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/process"
 )
 
@@ -74,9 +75,7 @@ func writeCertificate(t *testing.T, dir string) http.RoundTripper {
 // startAzurite returns the endpoint of an account with the container "claims". Azurite accepts tokens only over TLS, so the endpoint
 // is a proxy that trusts its certificate.
 func startAzurite(t *testing.T) string {
-	if testing.Short() {
-		t.Skip("needs Azurite")
-	}
+	tier.Declare(t, tier.CI) // needs Azurite
 	program, err := exec.LookPath("azurite-blob")
 	if err != nil {
 		t.Skip("this machine has no azurite-blob: install it with npm install --global azurite@3.35.0")

@@ -22,8 +22,8 @@ import (
 	"github.com/tasuki-io/tasuki/internal/addresses/claims"
 	"github.com/tasuki-io/tasuki/internal/addresses/claims/claimstest"
 	"github.com/tasuki-io/tasuki/internal/addresses/claims/document"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/lab"
-	"github.com/tasuki-io/tasuki/test/slowtest"
 )
 
 //go:embed role.yaml
@@ -44,7 +44,7 @@ type cluster struct {
 }
 
 func startCluster(t *testing.T) *cluster {
-	slowtest.Skip(t, "a lab")
+	tier.Declare(t, tier.CI)
 	l, err := lab.Start(t.Context(), lab.Options{OnlyAPIServer: true})
 	must(t, err)
 	t.Cleanup(func() { _ = l.Close() })

@@ -14,6 +14,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/addresses/claims"
 	"github.com/tasuki-io/tasuki/internal/addresses/claims/bucket"
 	"github.com/tasuki-io/tasuki/internal/addresses/claims/bucket/buckettest"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/fakes"
 )
 
@@ -47,9 +48,7 @@ func connect(t *testing.T, options Options) *objects {
 }
 
 func TestStore(t *testing.T) {
-	if testing.Short() {
-		t.Skip("waits for leases to end")
-	}
+	tier.Declare(t, tier.CI) // waits for leases to end
 	storage := cloud.ObjectStorage("claims")
 	var writes atomic.Int64
 	server := serve(t, func(w http.ResponseWriter, r *http.Request) {

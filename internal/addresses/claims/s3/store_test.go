@@ -23,6 +23,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/addresses/claims"
 	"github.com/tasuki-io/tasuki/internal/addresses/claims/bucket/buckettest"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/process"
 )
 
@@ -45,9 +46,7 @@ func setCredentials(t *testing.T) {
 // startServer starts an S3 server that others wrote, creates a bucket and returns the options of a store in it. It skips the
 // test if the machine does not have the program.
 func startServer(t *testing.T, program, install string, args func(dir string, ports []string) []string) Options {
-	if testing.Short() {
-		t.Skip("needs a real S3 server")
-	}
+	tier.Declare(t, tier.CI) // needs a real S3 server
 	path, err := exec.LookPath(program)
 	if err != nil {
 		t.Skipf("this machine has no %s: install it with %s", program, install)

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/tasuki-io/tasuki/internal/addresses/sqlitefile"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 // a damaged file is refused.
@@ -58,13 +59,10 @@ func expectNoLowerEpoch(t *testing.T, harm func([]byte) []byte) {
 }
 
 func TestNoDamagedByteLowersAnEpoch(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	content, err := os.ReadFile(version1File)
 	must(t, err)
-	stride := 1
-	if testing.Short() {
-		stride = 97
-	}
-	for i := 0; i < len(content); i += stride {
+	for i := range content {
 		if content[i] == 0 {
 			continue // mostly unused space
 		}

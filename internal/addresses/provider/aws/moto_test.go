@@ -20,15 +20,17 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/addresses/capture"
 	"github.com/tasuki-io/tasuki/internal/addresses/provider"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/process"
 )
 
 // TestAgainstMoto is a second opinion: moto is a simulation of AWS that others wrote. It leaves an address on its former NIC when it is
 // reassigned, and finds NICs only by their primary address. So no secondary address is taken or located here.
 func TestAgainstMoto(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	program, err := exec.LookPath("moto_server")
-	if err != nil || testing.Short() {
-		t.Skip("it needs moto_server (pip install 'moto[server]'), and no -short")
+	if err != nil {
+		t.Skip("it needs moto_server (pip install 'moto[server]')")
 	}
 	for name, value := range map[string]string{
 		"AWS_ACCESS_KEY_ID": "test", "AWS_SECRET_ACCESS_KEY": "test", "AWS_EC2_METADATA_DISABLED": "true",

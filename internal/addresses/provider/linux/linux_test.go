@@ -21,6 +21,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/addresses/capture"
 	"github.com/tasuki-io/tasuki/internal/addresses/provider"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 var (
@@ -33,8 +34,9 @@ var (
 // reached over wan0.
 func newNamespace(t *testing.T) {
 	t.Helper()
-	if testing.Short() || os.Geteuid() != 0 {
-		t.Skip("it needs root, for a network namespace, and no -short")
+	tier.Declare(t, tier.CI)
+	if os.Geteuid() != 0 {
+		t.Skip("it needs root, for a network namespace")
 	}
 	runtime.LockOSThread() // and never unlocked: the thread ends with the test, and its namespace with it
 	if err := unix.Unshare(unix.CLONE_NEWNET); err != nil {

@@ -22,8 +22,8 @@ import (
 // KubernetesVersion is what the API server reports. It has to match test/lab/tools/go.mod.
 const KubernetesVersion = "v1.36.3"
 
-// settings are those of the Makefile. Other settings would compile every package again.
-var settings = []string{"-buildvcs=false", "-tags=grpcnotrace"}
+// settings compile the same as a plain "go test". A tag or another CGO_ENABLED would compile every package again.
+var settings = []string{"-buildvcs=false"}
 
 // Programs returns the folder of the lab's programs, which it builds unless the cache has them. It first compiles ownPackages of tasuki, while
 // the lab's modules are downloaded. Progress may be nil.
@@ -100,7 +100,7 @@ func Lock(ctx context.Context, path string, progress io.Writer) (io.Closer, erro
 	return lock, nil
 }
 
-// GoBuild runs go build with the settings of the Makefile.
+// GoBuild runs go build with the settings of the lab.
 func GoBuild(ctx context.Context, dir string, args ...string) error {
 	_, err := RunGo(ctx, dir, slices.Concat([]string{"build"}, settings, args)...)
 	return err
@@ -114,7 +114,7 @@ func RunGo(ctx context.Context, dir string, args ...string) (string, error) {
 func goCommand(ctx context.Context, dir string, args []string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, "go", args...)
 	// With more memory, the compiler and the linker need less time, and write the same. A GOGC of the user comes later, and wins.
-	cmd.Dir, cmd.Env = dir, slices.Concat([]string{"GOGC=400"}, os.Environ(), []string{"CGO_ENABLED=0"})
+	cmd.Dir, cmd.Env = dir, slices.Concat([]string{"GOGC=400"}, os.Environ())
 	return cmd
 }
 

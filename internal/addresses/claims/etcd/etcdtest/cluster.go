@@ -25,8 +25,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/programs"
-	"github.com/tasuki-io/tasuki/test/slowtest"
 )
 
 func must(t testing.TB, err error) {
@@ -92,7 +92,7 @@ var (
 // NewCluster starts a cluster, and does not wait until it is ready.
 func NewCluster(t testing.TB, members int, flags ...string) *Cluster {
 	t.Helper()
-	slowtest.Skip(t, "a real etcd cluster")
+	tier.Declare(t, tier.CI)
 	server, err := findServer()
 	must(t, err)
 	c := &Cluster{}

@@ -1,6 +1,6 @@
 # Every alert of capture-alerts.yaml once in a situation in which it fires and once in the nearest
 # one in which it must not: agent bad has the trouble, agent good comes close to it.
-rule_files: [../charts/tasuki/files/capture-alerts.yaml]
+rule_files: [../tasuki/files/capture-alerts.yaml]
 evaluation_interval: 1m
 
 tests:

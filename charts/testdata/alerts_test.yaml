@@ -1,6 +1,6 @@
 # Every alert of alerts.yaml once in a situation in which it fires and once in the nearest one
 # in which it must not. Pool bad has the trouble; pool good comes close to it.
-rule_files: [../charts/tasuki/files/alerts.yaml]
+rule_files: [../tasuki/files/alerts.yaml]
 evaluation_interval: 1m
 
 tests:

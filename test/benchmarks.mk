@@ -1,0 +1,54 @@
+# "make bench NAME=days" runs bench.days. FLAGS adds flags of that benchmark.
+
+# Comparisons with Karpenter alone.
+
+# The gaps and the price of a week.
+bench.days = ./test/platform -bench Days $(PLATFORM_FLAGS)
+# Ordinary clusters, with the commands of the README (an hour).
+bench.platform = ./test/platform -bench Platform $(PLATFORM_FLAGS)
+# Random clusters (40 minutes).
+bench.twins = ./test/twins -bench Twins $(TWINS_FLAGS)
+# What workloads notice of tasuki, of drift and of expiry.
+bench.outcome = ./test/outcome -bench Outcome $(OUTCOME_FLAGS)
+# 40 nodes with a paced drain (25 minutes).
+bench.large-pool = ./test/outcome -bench LargePool $(OUTCOME_FLAGS)
+# New nodes that are slow, dead, or taken by other pods (ten minutes).
+bench.adverse-pools = ./test/outcome -bench AdversePools $(OUTCOME_FLAGS)
+
+# Drawn cases.
+
+# 40 drains with and without gentleDrains (ten minutes).
+bench.drains = ./test/cases -bench Drains $(DRAINS_FLAGS)
+# 40 pools with a workload that cannot start again, and 40 healthy ones (40 minutes).
+bench.outage = ./test/cases -bench Outage $(OUTAGE_FLAGS)
+
+# Real kubelets. These need root.
+
+# prePull with a slow registry.
+bench.prepull = ./test/journey -v -bench PrePull
+# Requests through rotations, consolidations, a crash and upgrades (an hour).
+bench.soak = ./test/journey -bench Soak $(SOAK_FLAGS)
+
+# Size and speed.
+
+# The controller and the commands in large clusters (35 minutes).
+bench.scale = ./test/scale -bench . $(SCALE_FLAGS)
+# The agent with a thousand addresses (ten minutes).
+bench.agent = ./test/chaos -bench Idle
+# The takeover of a thousand addresses.
+bench.seize = ./test/chaos -bench Seize
+# Gaps and needless moves, beside keepalived (needs root; 36 minutes).
+bench.failover = ./test/vpc -bench Failover -failover.rounds 9
+
+BENCH = $(SETTINGS) $(CHECK_SKIPS) $(GO) test -vet=off -run '^$$' -benchtime 1x -timeout 0
+BENCHMARKS = $(sort $(patsubst bench.%,%,$(filter bench.%,$(.VARIABLES))))
+
+# These measure memory.
+bench-scale bench-agent test-benchmarks long-benchmarks: SETTINGS = $(AS_SHIPPED)
+
+bench-%:
+	$(BENCH) $(or $(bench.$*),$(error there is no benchmark "$*": choose from $(BENCHMARKS))) $(FLAGS)
+
+# This shows that the benchmarks still run.
+test-benchmarks:
+	$(BENCH) -short -bench . -p 1 ./api/... ./cmd/... ./internal/... ./test/scale
