@@ -126,6 +126,8 @@ var settings = []struct{ values, object, path, want string }{
 	{`controller: {resources: {requests: {memory: 1Gi}}}`, controller, container + "resources.requests.memory}", "1Gi"},
 	{`controller: {resources: {limits: {memory: 1Gi}}}`, controller, container + "resources.limits.memory}", "1Gi"},
 	{`controller: {priorityClassName: ""}`, controller, pod + "priorityClassName}", ""},
+	{`controller: {nodeSelector: {a: b}}`, controller, pod + `nodeSelector.kubernetes\.io/os}`, "linux"},
+	{gentle, controller, `{.spec.template.metadata.annotations.noderotation\.io/gentle-drains}`, "true"},
 	{`controller: {nodeSelector: {pool: system}}`, controller, pod + "nodeSelector.pool}", "system"},
 	{`controller: {tolerations: [{key: system, operator: Exists}]}`, controller, pod + "tolerations[*].key}", "system"},
 	{`controller: {affinity: {nodeAffinity: {requiredDuringSchedulingIgnoredDuringExecution: {nodeSelectorTerms: [{matchExpressions: [{key: a, operator: Exists}]}]}}}}`, controller, pod + "affinity.nodeAffinity..key}", "a"},

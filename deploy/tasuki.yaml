@@ -1172,6 +1172,8 @@ spec:
             - ALL
           readOnlyRootFilesystem: true
       priorityClassName: system-cluster-critical
+      nodeSelector:
+        kubernetes.io/os: linux
       topologySpreadConstraints:
       - topologyKey: kubernetes.io/hostname
         maxSkew: 1

@@ -49,7 +49,7 @@ controller:
     requests: {cpu: 10m, memory: 64Mi}
     limits: {memory: 256Mi}
   priorityClassName: system-cluster-critical
-  nodeSelector: {}
+  nodeSelector: {} # beside kubernetes.io/os: linux
   tolerations: []
   affinity: {}
   # By default, the replicas run on different nodes and in different zones if possible. Your

@@ -25,6 +25,9 @@ spec:
         {{- if .movePods }}
         noderotation.io/moves-pods: "true" # for the commands, until a policy has a status
         {{- end }}
+        {{- if .gentleDrains }}
+        noderotation.io/gentle-drains: "true"
+        {{- end }}
         {{- with .podAnnotations }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
@@ -98,9 +101,7 @@ spec:
       {{- with .priorityClassName }}
       priorityClassName: {{ . }}
       {{- end }}
-      {{- with .nodeSelector }}
-      nodeSelector: {{- toYaml . | nindent 8 }}
-      {{- end }}
+      nodeSelector: {{- toYaml (merge (dict) (.nodeSelector | default dict) (dict "kubernetes.io/os" "linux")) | nindent 8 }}
       {{- with .tolerations }}
       tolerations: {{- toYaml . | nindent 6 }}
       {{- end }}
