@@ -45,9 +45,11 @@ func RequestRotation(s rotation.Snapshot, name, request, by string, now time.Tim
 	var standing rotation.Code
 	var err error
 	s.Knows(func() { standing, _, err = s.StandingOf(p, &requested, now) }) // its pods can leave until then
-	switch {
+	switch node := s.Nodes[c.NodeName]; {
 	case standing.Lasts() == reason.ForGood:
 		return rotation.Step{}, fmt.Errorf("NodeClaim %s is never rotated (%s): %s", name, standing, rotation.NeverRotated[standing])
+	case c.Ready && node.Down && request == record.RequestNow, node.IsDead(now):
+		return rotation.Step{}, fmt.Errorf("the Node of NodeClaim %s is not Ready, and tasuki replaces only nodes that are: ask again when it has recovered, or run kubectl delete nodeclaim %[1]s", name)
 	case err != nil:
 		return rotation.Step{}, fmt.Errorf("NodeClaim %s cannot be judged: %w", name, err)
 	}
