@@ -32,6 +32,11 @@ func MovesPods(pod corev1.Pod) bool {
 	return pod.Annotations["noderotation.io/moves-pods"] == "true" && pod.Labels["app.kubernetes.io/name"] == "tasuki"
 }
 
+// DrainsGently does the same for controller.gentleDrains.
+func DrainsGently(pod corev1.Pod) bool {
+	return MovesPods(pod) && pod.Annotations["noderotation.io/gentle-drains"] == "true"
+}
+
 // IsAllowed asks the API server whether the client has a right.
 func IsAllowed(ctx context.Context, c client.Writer, right authorizationv1.ResourceAttributes) (bool, error) {
 	review := authorizationv1.SelfSubjectAccessReview{Spec: authorizationv1.SelfSubjectAccessReviewSpec{ResourceAttributes: &right}}

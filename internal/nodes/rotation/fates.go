@@ -104,7 +104,7 @@ func (a *aroundNode) Workload(w pods.Workload, withPods bool) *workload.State {
 func (a *aroundNode) ReplicasOf(pod *corev1.Pod) []workload.Pod { return a.pool.ReplicasOf(pod) }
 
 func (a *aroundNode) QuotasIn(namespace string) pods.Quotas {
-	return a.pool.Reads.Quotas.Get(QuotasIn(namespace), a.pool.needs)
+	return a.pool.QuotasOf(namespace)
 }
 
 func (a *aroundNode) SuccessorOf(pod *corev1.Pod) pods.Successor {

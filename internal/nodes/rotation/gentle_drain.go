@@ -52,8 +52,8 @@ func (g GentleDrain) Follows(pod *corev1.Pod) bool {
 	return g.hasBegunToMove || slices.ContainsFunc(g.Replies, isFollowed)
 }
 
-// forGentleDrains returns the policy that says how pods leave, or nil. Of those that tie, one that hands pods over is enough (N-115).
-func (g Governance) forGentleDrains() *Policy {
+// ForGentleDrains returns the policy that says how pods leave, or nil. Of those that tie, one that hands pods over is enough (N-115).
+func (g Governance) ForGentleDrains() *Policy {
 	for _, p := range g.policies() {
 		if p.HandsOver && p.Way().Surges {
 			return p
@@ -64,7 +64,7 @@ func (g Governance) forGentleDrains() *Policy {
 
 // MayDelayEviction reports whether DecideGentleDrain can hand over a pod on a drained node of the NodePool. It asks for no reads.
 func (g Governance) MayDelayEviction(pod *corev1.Pod, deployment *workload.State, namespaces workload.Namespaces, now time.Time) bool {
-	p := g.forGentleDrains()
+	p := g.ForGentleDrains()
 	if p == nil {
 		return false
 	}
@@ -73,7 +73,7 @@ func (g Governance) MayDelayEviction(pod *corev1.Pod, deployment *workload.State
 
 // DecideGentleDrain answers evictions on a node.
 func (s *Snapshot) DecideGentleDrain(node string, asked workload.Evictions, now time.Time) GentleDrain {
-	n, claim, p := s.Nodes[node], s.ClaimOnNode(node), s.Governance.forGentleDrains()
+	n, claim, p := s.Nodes[node], s.ClaimOnNode(node), s.Governance.ForGentleDrains()
 	state := s.stateOfRotation(claim)
 	g := GentleDrain{hasBegunToMove: state >= record.HandingOver, now: now}
 	if claim == nil || p == nil || !n.IsDrained() {

@@ -166,3 +166,13 @@ func (s *Snapshot) replicasNamed(key pods.Siblings) []workload.Pod {
 func (s *Snapshot) OtherControllerPod() string {
 	return s.Reads.OtherController.Get(OtherController{}, s.needs)
 }
+
+// WorkloadState returns a workload without its pods, or nil if it does not exist.
+func (s *Snapshot) WorkloadState(w pods.Workload) *workload.State {
+	return s.reader(false)(workload.Count{Workload: w})
+}
+
+// QuotasOf returns the ResourceQuotas of a namespace.
+func (s *Snapshot) QuotasOf(namespace string) pods.Quotas {
+	return s.Reads.Quotas.Get(QuotasIn(namespace), s.needs)
+}

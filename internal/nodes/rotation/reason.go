@@ -19,6 +19,7 @@ type Reason struct {
 	On      Object       `json:"-"`                 // the object that has the problem; zero for the NodePool
 
 	Since time.Time `json:"-"` // when it began, if that is known
+	Brief string    `json:"-"` // a shorter Message for a terminal; may be empty
 
 	// Severity is set if somebody has to correct something. It makes the reason a finding.
 	Severity Severity `json:"-"`
@@ -60,11 +61,12 @@ type Finding struct {
 	Severity Severity `json:"severity"`
 	Message  string   `json:"message"` // the calculation with its values
 	Remedy   string   `json:"remedy"`  // what to change
+	Brief    string   `json:"-"`
 }
 
 // Finding returns the reason in its JSON form.
 func (r Reason) Finding() Finding {
-	return Finding{Code: string(r.Code), Severity: r.Severity, Message: r.Message, Remedy: r.Remedy}
+	return Finding{Code: string(r.Code), Severity: r.Severity, Message: r.Message, Remedy: r.Remedy, Brief: r.Brief}
 }
 
 // ListSome returns the first items and says how many more there are, so that a reason stays readable in one line.

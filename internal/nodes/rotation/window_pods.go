@@ -40,8 +40,8 @@ func (s *Snapshot) AddWindowPod(node string, of pods.Workload, state WindowPod) 
 	}
 }
 
-// windowPodsCrash reports whether the node has such pods, and all of them crash.
-func (s *Snapshot) windowPodsCrash(node string, now time.Time) bool {
+// WindowPodsCrash reports whether the node has such pods, and all of them crash.
+func (s *Snapshot) WindowPodsCrash(node string, now time.Time) bool {
 	crashing := 0
 	for _, pod := range s.ailingWindowPods[node] {
 		if pod.StopsBy.IsZero() && times.HasPassed(pod.FailsFrom, now) {
@@ -110,7 +110,7 @@ func (p *Protection) addWindowFacts(n Node, f *nodeFacts) {
 	s := p.pool
 	f.hasWindowPod, f.isWindowShut = len(s.WindowWorkloads[n.Name]) > 0, p.isWindowShut
 	f.awaitsWindowPod, _ = s.awaitsWindowPod(n, p.now)
-	if s.windowPodsCrash(n.Name, p.now) {
+	if s.WindowPodsCrash(n.Name, p.now) {
 		c := s.ClaimOnNode(n.Name)
 		f.crashesOnDrifted = c != nil && !c.Drifted.IsZero()
 	}

@@ -158,10 +158,8 @@ func (j judge) obstacleToSecondPod(pod *corev1.Pod, deployment *State) Obstacle 
 	switch {
 	case deployment == nil, deployment.IsDeleted, deployment.Replicas != 1, !pods.OwnedBy(pod, "ReplicaSet"):
 		return Obstacle{Cause: NotSingle}
-	case deployment.NoSecondPod != NoCause:
-		return Obstacle{Cause: deployment.NoSecondPod}
-	case len(pods.ClaimsOf(pod)) > 0:
-		return Obstacle{Cause: HasVolume}
+	case causeInSpec(pod, deployment) != NoCause:
+		return Obstacle{Cause: causeInSpec(pod, deployment)}
 	case !j.WantsHandOver(j.cluster, pod):
 		return Obstacle{Cause: NotAsked}
 	case !pods.SuccessorOpensBudgets(j.On.Budgets, pod, j.now):
