@@ -25,6 +25,22 @@ rules:
 - apiGroups: [""] # to say which single replicas have no room for a second pod
   resources: [resourcequotas]
   verbs: [list]
+# To say which workloads a drain can interrupt.
+- apiGroups: [autoscaling]
+  resources: [horizontalpodautoscalers]
+  verbs: [list]
+- apiGroups: [""]
+  resources: [services]
+  verbs: [list]
+- apiGroups: [networking.k8s.io]
+  resources: [ingresses]
+  verbs: [list]
+- apiGroups: [elbv2.k8s.aws, eks.amazonaws.com]
+  resources: [targetgroupbindings]
+  verbs: [list]
+- apiGroups: [karpenter.k8s.aws]
+  resources: [ec2nodeclasses]
+  verbs: [list]
 # To say whether the pods of a node can run on another one.
 - apiGroups: [""]
   resources: [persistentvolumes]

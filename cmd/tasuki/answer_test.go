@@ -37,12 +37,12 @@ func TestMisspeltSelectorNeedsAPerson(t *testing.T) {
 func TestPlanNamesWhatItHasNotJudged(t *testing.T) {
 	fromGit := shifted(t, caseFile(t, "workload_from_git"), "2026-12-01T00:00:00Z", caseTime)
 	wiki := "---\n" + fromGit[strings.Index(fromGit, "apiVersion: apps/v1"):]
-	const both = `\A[^\n]*Not judged[^\n]*pods: Deployment docs/wiki; PodDisruptionBudget docs/wiki\.`
+	const both = `\A[^\n]*leaves these out[^\n]*pods: Deployment docs/wiki; PodDisruptionBudget docs/wiki\.`
 	checkPlans(t, map[string]planCase{
 		"no pods":                 {fromGit, 0, both, ""},
 		"the pods of others":      {caseFile(t, "single_replica") + wiki, 3, both, ""},
 		"a StatefulSet":           {edited(t, fromGit, "kind: Deployment", "kind: StatefulSet", "  strategy: {type: Recreate}\n", ""), 0, "pods: .*StatefulSet docs/wiki", ""},
-		"a workload with its pod": {caseFile(t, "single_replica"), 3, "held up", "Not judged"},
+		"a workload with its pod": {caseFile(t, "single_replica"), 3, "held up", "leaves these out"},
 	})
 }
 

@@ -60,6 +60,8 @@ var resources = map[string]schema.GroupVersionKind{
 	"poddisruptionbudgets": {Group: "policy", Version: "v1", Kind: "PodDisruptionBudget"},
 	"deployments":          {Group: "apps", Version: "v1", Kind: "Deployment"},
 	"replicasets":          {Group: "apps", Version: "v1", Kind: "ReplicaSet"},
+	"statefulsets":         {Group: "apps", Version: "v1", Kind: "StatefulSet"},
+	"services":             {Version: "v1", Kind: "Service"},
 	"jobs":                 {Group: "batch", Version: "v1", Kind: "Job"},
 	"resourcequotas":       {Version: "v1", Kind: "ResourceQuota"},
 	"leases":               {Group: "coordination.k8s.io", Version: "v1", Kind: "Lease"},
@@ -176,7 +178,7 @@ func (s *apiServer) access(w http.ResponseWriter, r *http.Request, resource stri
 	}
 	s.mu.Unlock()
 	if denied {
-		return nil, apierrors.NewForbidden(group, key.Name, errors.New("no such right"))
+		return nil, apierrors.NewForbidden(group, key.Name, fmt.Errorf(`no such right: User "ken" cannot %s resource %q`, verb, resource))
 	}
 	if resource == "selfsubjectreviews" {
 		return map[string]any{"kind": gvk.Kind, "apiVersion": gvk.GroupVersion().String(), "status": map[string]any{"userInfo": map[string]any{"username": "ken@example.com"}}}, nil
@@ -297,7 +299,7 @@ func resourcesOf(group, version string) metav1.APIResourceList {
 	for name, gvk := range resources {
 		if gvk.GroupVersion() == gv {
 			l.APIResources = append(l.APIResources, metav1.APIResource{
-				Name: name, Kind: gvk.Kind, Namespaced: name == "pods" || name == "poddisruptionbudgets" || group == "apps" || group == "batch" || name == "resourcequotas" || name == "leases" || name == "configmaps", Verbs: metav1.Verbs{"get", "list", "watch", "patch", "create"},
+				Name: name, Kind: gvk.Kind, Namespaced: name == "pods" || name == "services" || name == "poddisruptionbudgets" || group == "apps" || group == "batch" || name == "resourcequotas" || name == "leases" || name == "configmaps", Verbs: metav1.Verbs{"get", "list", "watch", "patch", "create"},
 			})
 		}
 	}

@@ -95,14 +95,14 @@ func (c *clusterFlags) restConfig() (*rest.Config, error) {
 	return config, nil
 }
 
-func (c *clusterFlags) newClient() (client.Client, error) {
+func (c *clusterFlags) newClient() (personalClient, error) {
 	config, err := c.restConfig()
 	if err != nil {
-		return nil, err
+		return personalClient{}, err
 	}
 	own, err := client.New(config, client.Options{Scheme: controller.Scheme()})
 	if err != nil {
-		return nil, err
+		return personalClient{}, err
 	}
 	return personalClient{own, config}, nil
 }
@@ -119,7 +119,7 @@ func (c personalClient) As(user string) (client.Client, error) {
 	return client.New(config, client.Options{Scheme: c.Scheme(), Mapper: c.RESTMapper()})
 }
 
-func (c *clusterFlags) newInspector() (*report.Inspector, client.Client, error) {
+func (c *clusterFlags) newInspector() (*report.Inspector, personalClient, error) {
 	from, err := c.newClient()
 	return &report.Inspector{Client: from, Namespace: c.namespace, Now: time.Now}, from, err
 }
@@ -134,7 +134,7 @@ func explainMissingKind(err error) error {
 	case errors.As(err, &noKind) && noKind.GroupKind.Group == karpapis.Group, errors.As(err, &noResource) && noResource.PartialResource.Group == karpapis.Group:
 		return fmt.Errorf("this cluster has no Karpenter that serves %s/v1: %w", karpapis.Group, err)
 	}
-	return fmt.Errorf("tasuki is not installed in this cluster (install its Helm chart; tasuki plan -f plans without): %w", err)
+	return fmt.Errorf("tasuki is not installed in this cluster (install its Helm chart; tasuki plan works without): %w", err)
 }
 
 // completionTimeout is short, because a person waits for the completion.

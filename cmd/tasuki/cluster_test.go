@@ -39,7 +39,7 @@ func TestAClusterThatCannotBeAsked(t *testing.T) {
 	}
 	for kind, want := range map[schema.GroupKind]string{
 		{Group: "karpenter.sh", Kind: "NodePool"}:          "this cluster has no Karpenter that serves karpenter.sh/v1: list: no matches for kind \"NodePool\"",
-		{Group: "noderotation.io", Kind: "RotationPolicy"}: "tasuki is not installed in this cluster (install its Helm chart; tasuki plan -f plans without): list: no matches",
+		{Group: "noderotation.io", Kind: "RotationPolicy"}: "tasuki is not installed in this cluster (install its Helm chart; tasuki plan works without): list: no matches",
 	} {
 		if err := explainMissingKind(fmt.Errorf("list: %w", &meta.NoKindMatchError{GroupKind: kind})); !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("%s: %v", kind, err)

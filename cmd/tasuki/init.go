@@ -28,7 +28,7 @@ type initCommand struct {
 }
 
 func newInitCommand() *cobra.Command {
-	c := initCommand{input: inputFlags{beforeInstall: true}}
+	var c initCommand
 	cmd := &cobra.Command{
 		Use:   "init [NODEPOOL...]",
 		Short: "Print a policy for your NodePools and your hours",
@@ -143,7 +143,7 @@ func writeProposal(out io.Writer, p proposal.Proposal, now time.Time) error {
 }
 
 // optionalPolicies reads a cluster in which tasuki is not installed as one without policies.
-type optionalPolicies struct{ client.Client }
+type optionalPolicies struct{ personalClient }
 
 func (c optionalPolicies) List(ctx context.Context, list client.ObjectList, opts ...client.ListOption) error {
 	err := c.Client.List(ctx, list, opts...)

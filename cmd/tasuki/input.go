@@ -28,7 +28,7 @@ type inputFlags struct {
 	recursive bool
 	at        string
 
-	beforeInstall bool // the cluster does not have to know RotationPolicies
+	takesWorkloads bool // files do not have to have a NodePool
 }
 
 func (f *inputFlags) addTo(cmd *cobra.Command) {
@@ -93,7 +93,6 @@ func (f *inputFlags) readWithPolicies(cmd *cobra.Command, files []string, forPag
 	if len(read.Empty) > 0 {
 		return report.Objects{}, emptyFileError(read.Empty[0])
 	}
-	f.beforeInstall = true
 	in, err := f.read(cmd, false)
 	in.Source += " with " + strings.Join(files, ", ")
 	if others := len(read.Objects) - len(policies); others > 0 {
@@ -104,6 +103,9 @@ func (f *inputFlags) readWithPolicies(cmd *cobra.Command, files []string, forPag
 
 // emptyFileError is for the file that a failed "tasuki init > policy.yaml" leaves.
 func emptyFileError(name string) error {
+	if name == manifest.Stdin {
+		return errors.New("stdin is empty: check the command in front of the pipe")
+	}
 	return fmt.Errorf("%s is empty: if it should hold a policy, run tasuki init again and read its notes; otherwise leave it out", human.Line(name))
 }
 
@@ -116,13 +118,23 @@ func (f *inputFlags) read(cmd *cobra.Command, forPage bool) (report.Objects, err
 	if err != nil {
 		return report.Objects{}, err
 	}
-	if f.beforeInstall {
-		from = optionalPolicies{from}
-	}
-	return report.ReadCluster(cmd.Context(), from) // without progress, which would overwrite the prompt of a login
+	return report.ReadCluster(cmd.Context(), optionalPolicies{from}) // without progress, which would overwrite the prompt of a login
 }
 
+// readFiles accepts a tree of kustomize only if it has NodePools, and can be read as plain files.
 func (f *inputFlags) readFiles(cmd *cobra.Command, forPage bool) (report.Objects, error) {
+	in, err := f.readPlainFiles(cmd, forPage)
+	switch advice := adviseKustomize(f.files); {
+	case advice == "":
+	case err != nil, in.HasOnlyWorkloads():
+		err = errors.Join(errors.New(advice), err)
+	default:
+		in.Notes = append(in.Notes, advice)
+	}
+	return in, err
+}
+
+func (f *inputFlags) readPlainFiles(cmd *cobra.Command, forPage bool) (report.Objects, error) {
 	sources, err := manifest.Find(f.files, f.recursive, cmd.InOrStdin())
 	if err != nil {
 		return report.Objects{}, err
@@ -130,8 +142,13 @@ func (f *inputFlags) readFiles(cmd *cobra.Command, forPage bool) (report.Objects
 	var size atomic.Int64
 	defer cli.ShowProgress(cmd.ErrOrStderr(), func() string { return fmt.Sprintf("reading: %d MiB", size.Load()>>20) })()
 	in, err := report.ReadManifests(sources, forPage, &size)
-	if in.Source = strings.Join(f.files, ", "); err == nil && len(in.NodePools) == 0 {
-		err = fmt.Errorf("there is no NodePool to plan for in %s: write --policy instead of -f to plan on your cluster, add a file with the NodePools, or -R for subdirectories", in.Source)
+	in.Source = strings.Join(f.files, ", ")
+	switch {
+	case err != nil:
+	case slices.Contains(in.Empty, manifest.Stdin):
+		err = emptyFileError(manifest.Stdin)
+	case len(in.NodePools) == 0 && !(f.takesWorkloads && in.HasOnlyWorkloads()):
+		err = fmt.Errorf("there is no NodePool to plan for in %s: write --policy instead of -f to plan a policy on your cluster, add a file with NodePools, Deployments or StatefulSets, or -R for subdirectories", in.Source)
 	}
 	return in, err
 }

@@ -25,8 +25,8 @@ func TestPlanNamesReplicasWithoutABudget(t *testing.T) {
 		"one replica":           {database + pod("cache", 0, ""), false},
 		"nobody uses the label": {pair, false},
 	} {
-		code, out := runCase(t, caseFile(t, "memory_limit", "LIMIT", "64Gi")+c.objects, "plan")
-		if code != exitOK || matches("ReplicasWithoutBudget.*any hour: StatefulSet shop/cache\n", out) != c.isNamed {
+		code, out := runCase(t, caseFile(t, "memory_limit", "LIMIT", "64Gi")+c.objects, "plan -o json")
+		if code != exitOK || matches("ReplicasWithoutBudget.*any hour: StatefulSet shop/cache\"", out) != c.isNamed {
 			t.Errorf("%s: exit code %d:\n%s", name, code, out)
 		}
 	}

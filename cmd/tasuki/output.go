@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"math"
 	"slices"
 	"strings"
 	"time"
@@ -80,7 +79,8 @@ func writeStatusTable(to io.Writer, status report.Status, now time.Time) error {
 		_, err := fmt.Fprintln(out, "There is no NodePool in this cluster.")
 		return err
 	}
-	printf(out, "%s\n\n", status.Headline())
+	outside := status.OutsideWindow()
+	printf(out, "%s\n%s\n\n", status.Headline(), outside.Text)
 	w := cli.NewTable(out, fullStatusCuts...)
 	fmt.Fprintln(w, "NODEPOOL\tPOLICY\tWINDOW\tDUE\tON THE ROTATION\tLAST\tSTATE\tNEXT\tOLDEST")
 	for _, o := range overviews {
@@ -115,7 +115,6 @@ func writeStatusTable(to io.Writer, status report.Status, now time.Time) error {
 		separator = ""
 	}
 	writeProtected(out, overviews, now)
-	writeOutsideWindow(out, status.OutsideWindow(), zone, math.MaxInt)
 	writeHalfEmpty(out, overviews)
 	writeGentleDrains(out, overviews)
 	for i, heading := range poolHeadings[:2] { // the advice is for tasuki plan
@@ -123,6 +122,7 @@ func writeStatusTable(to io.Writer, status report.Status, now time.Time) error {
 			writeProblems(out, fmt.Sprintf(heading, o.NodePool), o.Sections()[i].Problems, zone)
 		}
 	}
+	writeAllTasks(out, outside, zone)
 	name, _ := describeZone(zone, now, now)
 	printf(out, "\nTimes are those of %s\n", name)
 	return out.Err()

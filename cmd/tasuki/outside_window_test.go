@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tasuki-io/tasuki/internal/nodes/explain"
+	"github.com/tasuki-io/tasuki/internal/nodes/exposure"
 )
 
 const budgetOfOrders = `---
@@ -28,14 +28,15 @@ func TestPlanSaysWhereTheLabelPromisesNothing(t *testing.T) {
 	rival := "---" + edited(t, strings.Split(pool(), "---")[2], "nightly", "renamed")
 	const forced = "gracePeriod Sun 14 02:04"
 	for name, c := range map[string]struct{ objects, want string }{
-		"healthy":                {pool(), ""},
-		"drifted":                {drifted, ""},
-		"spot":                   {pool("on-demand", "spot"), "spot"},
-		"spot without the label": {pool("on-demand", "spot", `window: "true"`, `window: "false"`), ""},
-		"no policy":              {pool("[shop]", "[other]"), "noPolicy"},
-		"two policies":           {pool() + rival, "expiry Mon 15 08:00"},
-		"frozen":                 {pool("{name: shop}", `{name: shop, annotations: {noderotation.io/freeze: "2099-01-01T00:00:00Z"}}`), "expiry Mon 15 08:00"},
-		"being deleted":          {pool(deleted...), "deletion Mon 01 09:00"},
+		"healthy":                   {pool(), ""},
+		"drifted":                   {drifted, ""},
+		"crashes on a drifted node": {drifted + "status: {phase: Running, conditions: [{type: Ready, status: 'False', lastTransitionTime: '2027-02-01T08:00:00Z'}]}\n", "drift"},
+		"spot":                      {pool("on-demand", "spot"), "spot"},
+		"spot without the label":    {pool("on-demand", "spot", `window: "true"`, `window: "false"`), "consolidation, drift, spot"},
+		"no policy":                 {pool("[shop]", "[other]"), "consolidation, drift, expiry"},
+		"two policies":              {pool() + rival, "expiry Mon 15 08:00"},
+		"frozen":                    {pool("{name: shop}", `{name: shop, annotations: {noderotation.io/freeze: "2099-01-01T00:00:00Z"}}`), "expiry Mon 15 08:00"},
+		"being deleted":             {pool(deleted...), "deletion Mon 01 09:00"},
 		"the end of the last window": {
 			pool("01-16T08", "01-04T08", "[Wed, Sat]", "[Mon, Fri]", `"06:00"`, `"09:01"`), "lateRotation Mon 01 09:15",
 		},
@@ -54,7 +55,7 @@ func TestPlanSaysWhereTheLabelPromisesNothing(t *testing.T) {
 			}
 			for _, command := range []string{"plan", "plan -o html"} {
 				_, out := runCase(t, c.objects, command)
-				isShown := matches(explain.TitleOutsideWindow+".*StatefulSet shop/orders on shop-a", out)
+				isShown := matches("interrupt 1 of 1 workload.*To do for.*StatefulSet shop/orders: ", out)
 				if isShown != (c.want != "") || isShown && matches("No findings|pod in the node's last window", out) {
 					t.Errorf("%s:\n%.2000s", command, out)
 				}
@@ -65,12 +66,12 @@ func TestPlanSaysWhereTheLabelPromisesNothing(t *testing.T) {
 
 func stopsInPlan(t *testing.T, objects string) string {
 	t.Helper()
-	var plans []struct{ OutsideWindow []explain.StopOutsideWindow }
+	var plans []struct{ OutsideWindow exposure.Verdict }
 	if _, out := runCase(t, objects, "plan -o json"); json.NewDecoder(strings.NewReader(out)).Decode(&plans) != nil {
 		t.Fatal(out)
 	}
 	var texts []string
-	for _, stop := range plans[0].OutsideWindow {
+	for _, stop := range plans[0].OutsideWindow.Workloads[0].Drains {
 		text := string(stop.Cause)
 		if !stop.At.IsZero() {
 			text += stop.At.Format(" Mon 02 15:04")
@@ -92,14 +93,14 @@ func TestStatusPromisesOnlyWhatHolds(t *testing.T) {
 {apiVersion: v1, kind: Node, metadata: {name: node-a, labels: {karpenter.sh/nodepool: shop},
   annotations: {karpenter.sh/do-not-disrupt: "true", noderotation.io/do-not-disrupt-owned: "true", noderotation.io/kept-for: window}}}`
 	healthy := instants(caseFile(t, "labelled", "2027-01-16T08:00:00Z", "AGO(48h)", "Wed, Sat", "DAY(2)", "surge: {", "minRotationChances: 2\n  surge: {readyTimeout: 15m, ")) + keptNode
-	for cause, objects := range map[explain.StopCause]string{
-		"":                            healthy,
-		explain.StopBySpot:            edited(t, healthy, "on-demand", "spot"),
-		explain.StopWithoutController: edited(t, healthy, "{name: nightly}", instants(`{name: nightly, generation: 1, creationTimestamp: "AGO(1h)"}`)),
+	for cause, objects := range map[exposure.Cause]string{
+		"":              healthy,
+		exposure.Spot:   edited(t, healthy, "on-demand", "spot"),
+		exposure.Expiry: edited(t, healthy, "{name: nightly}", instants(`{name: nightly, generation: 1, creationTimestamp: "AGO(1h)"}`)),
 	} {
 		kubeconfig := serveCluster(t, objects)
 		out, _ := ask(t, kubeconfig, "status")
-		if strings.Contains(out, windowPodsHeading) != (cause == "") || strings.Contains(out, explain.TitleOutsideWindow) != (cause != "") {
+		if strings.Contains(out, windowPodsHeading) != (cause == "") || strings.Contains(out, "interrupt 1 of 1") != (cause != "") {
 			t.Errorf("with the cause %q:\n%s", cause, out)
 		}
 		out, _ = ask(t, kubeconfig, "status -o json")

@@ -47,7 +47,8 @@ func TestPageHasOnlyWhatAPlanNeeds(t *testing.T) {
 				t.Errorf("plans (-of the input +of the page):\n%s", diff)
 			}
 			const advice = "keeps its node from consolidation: Deployment blog/blog"
-			if plans := strings.ReplaceAll(plan("json", "", source...), advice, ""); !strings.Contains(plans, "shop/db") || strings.Count(plans, "blog/blog") != 1 || !regexp.MustCompile(`"twoPods": \[\s*"Deployment blog/blog"`).MatchString(plans) {
+			const judged = `"workload": "Deployment blog/blog",` + "\n          \"drains\""
+			if plans := strings.NewReplacer(advice, "", judged, "").Replace(plan("json", "", source...)); !strings.Contains(plans, "shop/db") || strings.Count(plans, "blog/blog") != 1 || !regexp.MustCompile(`"twoPods": \[\s*"Deployment blog/blog"`).MatchString(plans) {
 				t.Errorf("only the budget of the pod that is not handed over holds up a node:\n%s", plans)
 			}
 			noPods := regexp.MustCompile(` The input has no pods of NodePool api, and pods can hold up a node\.`)

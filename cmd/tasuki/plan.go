@@ -26,6 +26,7 @@ const (
 	exitPlanFatal       = 2
 	exitPlanLoses       = 3
 	exitPlanNeedsPerson = 4
+	exitPlanGaps        = 5 // only with --fail-on-gaps
 )
 
 var exitCodeOf = map[report.Failure]int{report.NothingRotates: exitPlanFatal, report.NodesExpire: exitPlanLoses, report.PersonNeeded: exitPlanNeedsPerson}
@@ -36,26 +37,32 @@ type planCommand struct {
 	output   outputFlags
 	days     int
 	policies []string
+
+	failsOnGaps bool
 }
 
 func newPlanCommand() *cobra.Command {
-	var p planCommand
+	p := planCommand{input: inputFlags{takesWorkloads: true}}
 	cmd := &cobra.Command{
 		Use:   "plan [NODEPOOL...]",
-		Short: "Preview a policy before you apply it",
-		Long: `Preview what the controller will do with the RotationPolicies and NodePools of a cluster, or of files. A plan has the verdict,
-what needs a person, and what happens next. On a terminal it fits on one screen. With --all, or in a pipe, it also says for each
+		Short: "Show what drains can interrupt, and preview a policy",
+		Long: `Preview what the controller will do with the RotationPolicies and NodePools of a cluster, or of files. A plan has two verdicts:
+whether every node is replaced in time, and how many workloads a drain can interrupt outside the window. Then come the remedies,
+and what happens next. The cluster needs neither tasuki nor a policy. On a terminal it fits on one screen. With --all, or in a pipe, it also says for each
 node in which window it is replaced, and has the cost and the formulas. Nothing is written, but admission webhooks see dry runs of pods.
 
 Without -f it reads the cluster of the kubeconfig. --policy adds the policies of a file, as if you had applied them. With -f it reads RotationPolicies, NodePools and, if you have them,
 NodeClaims, Nodes, Pods, PodDisruptionBudgets, PersistentVolumes, Jobs and workloads, as 'kubectl get -o yaml' prints them.
+Deployments and StatefulSets need no pods and no NodePool: it judges their templates, with their autoscalers, budgets and Services.
 It skips other kinds, and refuses what an API server would refuse. The limit is 1 GiB.
 
 Exit codes: 0 nobody has to act, although a node may be at risk until its next try; 1 a mistake in the command line or the input, or
 the cluster cannot be read; 2 a fatal finding, or no controller runs: no node of that NodePool is rotated; 3 a node will expire
-before its rotation; 4 something else needs a person.`,
+before its rotation; 4 something else needs a person; 5 only with --fail-on-gaps, and if no other code applies: a drain can
+interrupt a workload outside the window, or that could not be checked.`,
 		Example: `  tasuki plan
   tasuki plan --policy policy.yaml
+  helm template shop ./chart | tasuki plan -f -
   tasuki plan api --days 90 --tz Local
   tasuki plan -f policy.yaml -f nodepool.yaml
   tasuki plan -f policy.yaml -f nodepool.yaml -f nodeclaims.yaml --at 2026-12-01T00:00:00Z
@@ -67,6 +74,7 @@ before its rotation; 4 something else needs a person.`,
 	p.output.addTo(cmd, "html")
 	cmd.Flags().StringArrayVarP(&p.policies, "policy", "p", nil, "`file` with policies that replace those of the same name, - for stdin; may be repeated")
 	cmd.Flags().IntVar(&p.days, "days", report.DefaultDays, "how many days to plan for, at most 400")
+	cmd.Flags().BoolVar(&p.failsOnGaps, "fail-on-gaps", false, "exit with 5 unless drains can interrupt no workload outside the window")
 	p.output.addAllTo(cmd)
 	p.output.addZoneTo(cmd, "the table and the page")
 	return cmd
@@ -87,12 +95,13 @@ func (p *planCommand) run(cmd *cobra.Command, pools []string) error {
 	if err != nil {
 		return err
 	}
+	lacksPolicy := len(in.Policies) == 0 && !in.HasOnlyWorkloads()
 	for _, file := range in.Empty { // a directory may have one beside the policies
-		if len(in.Policies) == 0 || slices.Contains(p.input.files, file) {
+		if lacksPolicy || slices.Contains(p.input.files, file) {
 			return emptyFileError(file)
 		}
 	}
-	if len(in.Policies) == 0 {
+	if lacksPolicy {
 		notes = append(notes, fmt.Sprintf("there is no RotationPolicy in %s: tasuki init writes one", in.Source))
 	}
 	in.ReadAt = time.Now()
@@ -117,23 +126,32 @@ func (p *planCommand) run(cmd *cobra.Command, pools []string) error {
 	if advice := plans[0].PaceAdvice; advice != "" {
 		notes = append(notes, advice)
 	}
-	writeTable := writePlans
-	if p.output.isBrief(cmd.OutOrStdout()) {
-		writeTable = writePlanScreen
-	}
 	if p.output.format == "html" {
 		err = writePage(cli.Raw(cmd.OutOrStdout()), in, page.Page{Answer: answer, From: now, To: to, Pools: pools, Zone: p.output.timezone})
 	} else {
-		err = p.output.write(cmd.OutOrStdout(), plans, func(out io.Writer) error { return writeTable(out, answer, now, to) })
+		err = p.output.write(cmd.OutOrStdout(), plans, func(out io.Writer) error { return p.writeTable(out, answer, now, to) })
 	}
 	if err != nil {
 		return err
 	}
 	text, kind := answer.Failure()
-	if kind == report.NoFailure {
-		return nil
+	switch {
+	case kind != report.NoFailure:
+		return exitCodeError{exitCodeOf[kind], errors.New(text)}
+	case p.failsOnGaps:
+		return failOnGaps(answer.OutsideWindow())
 	}
-	return exitCodeError{exitCodeOf[kind], errors.New(text)}
+	return nil
+}
+
+func (p *planCommand) writeTable(out io.Writer, a report.Answer, from, to time.Time) error {
+	switch isBrief := p.output.isBrief(out); {
+	case a.HasOnlyWorkloads():
+		return writeWorkloadPlan(out, a.OutsideWindow(), isBrief)
+	case isBrief:
+		return writePlanScreen(out, a, from, to)
+	}
+	return writePlans(out, a, from, to)
 }
 
 // parseZone returns the time zone of the flag --tz, or nil if that is empty.

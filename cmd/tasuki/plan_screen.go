@@ -21,11 +21,12 @@ func writePlanScreen(w io.Writer, a report.Answer, from, to time.Time) error {
 	plans := a.Plans
 	out := tellPlans(w, plans)
 	s := screen{out, wallClock{from, report.CommonZone(plans)}}
+	outside := a.OutsideWindow()
 	s.writeVerdict(a)
+	writeTasksInBrief(out, outside)
 	s.writeTable("Next", "  ", firstEvents(s.nextEvents(plans)))
 	s.writeTable("", "", policyRows(plans), planCuts...)
-	writeGaps(out, a.Gaps(), someNames)
-	writeOutsideWindow(out, a.OutsideWindow(), s.zone, maxTextsOfCause)
+	writeGaps(out, gapsOnlyInWindow(a.Gaps(), outside), someNames)
 	s.writeRemarks(explain.TitleAdvice, a.LeadingTo(explain.Advice))
 	s.writeFooter(fmt.Sprintf("The plan ends on %s. --all shows each node, the windows and the cost.", to.In(s.zone).Format(time.DateOnly)))
 	return out.Err()

@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"io"
-	"math"
 	"slices"
 	"strings"
 	"time"
@@ -23,11 +22,12 @@ import (
 func writePlans(w io.Writer, a report.Answer, from, to time.Time) error {
 	plans := a.Plans
 	out := tellPlans(w, plans)
-	printf(out, "%s\n", a.Headline())
+	outside := a.OutsideWindow()
+	printf(out, "%s\n%s\n", a.Headline(), outside.Text)
 	if len(plans) > 1 {
 		writePlanSummary(out, plans)
 	}
-	if len(a.Problems)+len(a.OutsideWindow()) == 0 && slices.ContainsFunc(plans, func(p report.Plan) bool { return p.Policy != nil }) {
+	if len(a.Problems)+len(outside.Sections()) == 0 && slices.ContainsFunc(plans, func(p report.Plan) bool { return p.Policy != nil }) {
 		printf(out, "\n  No findings.\n")
 	}
 	for i, heading := range poolHeadings {
@@ -35,8 +35,8 @@ func writePlans(w io.Writer, a report.Answer, from, to time.Time) error {
 			writeProblems(out, fmt.Sprintf(heading, p.NodePool), p.Sections()[i].Problems, p.Zone)
 		}
 	}
-	writeGaps(out, a.Gaps(), func(names []string) string { return strings.Join(names, ", ") })
-	writeOutsideWindow(out, a.OutsideWindow(), report.CommonZone(plans), math.MaxInt)
+	writeAllTasks(out, outside, report.CommonZone(plans))
+	writeGaps(out, a.Gaps(), allNames)
 	writeTwoPods(out, plans)
 	for _, p := range plans {
 		writeSchedule(out, p, from, to)
@@ -227,9 +227,5 @@ func writeGaps(out io.Writer, gaps []report.Gap, some func([]string) string) {
 		printf(out, heading)
 		writeWrapped(out, "  ", some(names)+": "+why)
 		heading = ""
-	}
-	advice := report.AdviseLabel(gaps, some)
-	if advice != "" {
-		writeWrapped(out, "  ", advice)
 	}
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"regexp"
@@ -114,6 +115,7 @@ func byCause(problems []explain.Problem) (all []cause) {
 	for key, names := range pools.All {
 		c, poolsOf, joined := cause{code: members[key][0].Cause, pools: names, remedy: remedyForAll(members[key])}, human.Groups[string]{}, map[string]explain.Problem{}
 		for _, p := range members[key] {
+			p.Text = cmp.Or(p.Brief, p.Text)
 			text := explain.Problem{Text: p.Text, Because: p.Because}.String()
 			poolsOf.Add(text, p.NodePool)
 			p.Nodes = append(joined[text].Nodes, p.Nodes...)
@@ -141,9 +143,11 @@ func (c cause) title() string {
 	return pools + " (" + c.code.Words() + ")"
 }
 
-// writeVerdict writes the headline of an answer, and the problems that are more than advice.
+// writeVerdict writes both verdicts of an answer, and the problems that are more than advice.
 func (s screen) writeVerdict(a report.Answer) {
 	writeWrapped(s.out, "", a.Headline())
+	outside := a.OutsideWindow()
+	writeWrapped(s.out, "", strings.Join(append([]string{outside.Text}, outside.Remarks(someNames)...), " "))
 	s.writeProblems(explain.TitleForPerson, a.ForPerson())
 	s.writeProblems(explain.TitleAtRisk, a.LeadingTo(explain.Retrying))
 }

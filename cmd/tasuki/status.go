@@ -34,7 +34,7 @@ func newStatusCommand() *cobra.Command {
 		Short: "Show the rotations of all NodePools",
 		Long: `Show for all NodePools, or for those that you name: the policy, the open or next window, the NodeClaims that may be rotated
 now, the rotation under way, the result of the last one, and why the next one does not start yet. It also shows every freeze, and
-the verdict, the doubts and the problems of tasuki plan. Nothing is written, but admission webhooks see dry runs of pods.
+both verdicts, the problems and the remedies of tasuki plan. Nothing is written, but admission webhooks see dry runs of pods.
 
 On a terminal it fits on one screen, and pools with the same policy share a row. With --all, or in a pipe, each pool has one.
 

@@ -63,8 +63,8 @@ const windowPodsHeading = "Workloads that move only in the window"
 func windowPodRows(overviews []explain.Overview) (rows [][]string) {
 	for _, o := range overviews {
 		canStop := map[string]bool{}
-		for _, stop := range o.OutsideWindow {
-			canStop[stop.Workload] = true
+		for _, w := range o.OutsideWindow.Workloads {
+			canStop[w.Name] = w.IsExposed()
 		}
 		for _, n := range o.Protected {
 			for _, name := range n.Workloads {

@@ -50,11 +50,11 @@ func writeStatusScreen(w io.Writer, status report.Status, now time.Time) error {
 	s.writeTable("Now", "  ", firstEvents(rotations))
 	s.writeTable(protectedHeading, "  ", firstEvents(protectedRows(overviews, now)))
 	s.writeTable(windowPodsHeading, "  ", firstEvents(windowPodRows(overviews)))
-	writeOutsideWindow(out, status.OutsideWindow(), s.zone, maxTextsOfCause)
 	writeHalfEmpty(out, overviews)
 	writeGentleDrains(out, overviews)
 	s.writeRemarks("Waiting", waiting)
 	s.writeTable("", "", statusRows(overviews, now), statusCuts...)
+	writeTasksInBrief(out, status.OutsideWindow())
 	s.writeFooter(fmt.Sprintf("The verdict covers %d days. --all shows each NodePool, and tasuki explain says why.", report.DefaultDays))
 	return out.Err()
 }

@@ -72,7 +72,7 @@ var code = regexp.MustCompile(`^([A-Z]{2,}[a-z]|[A-Z][a-z]+[A-Z])[A-Za-z]*$`)
 var noCode = []string{
 	"DaemonSet", "DoesNotExist", "FailedScheduling", "InstanceTerminating", "NodeClaim", "NodePool", "NotIn", "PersistentVolume", "PodDisruptionBudget", "ReplicaSet", "RollBack", "RotationPolicy", "StatefulSet",
 	"VolumesDetached", "ContainerCreating", "PodInitializing", "ReplicaSetCreateError", "ReplicationController", "ResourceQuota",
-	"MutatingAdmissionPolicy", "MutatingWebhookConfiguration", "BackOff",
+	"MutatingAdmissionPolicy", "MutatingWebhookConfiguration", "BackOff", "HorizontalPodAutoscaler", "ScaledObject", "TargetGroupBinding",
 }
 
 // Each word that tasuki may say has a row in the reference, and an anchor in the runbook, to which programs link.

@@ -24,6 +24,7 @@ var cores = []string{
 	"internal/nodes/pods", "internal/nodes/placeholder", "internal/nodes/explain", "internal/human", "internal/nodes/proposal",
 	"internal/nodes/reason", "internal/nodes/finding", "internal/nodes/known", "internal/nodes/times", "internal/nodes/terms",
 	"internal/nodes/record", "internal/nodes/place", "internal/nodes/workload", "internal/nodes/request", "internal/nodes/gaps",
+	"internal/nodes/exposure",
 }
 
 // notInCore lists what a core may not import: clients, files, loggers, contexts and goroutines.

@@ -2,12 +2,13 @@ package cases
 
 import (
 	"encoding/json"
+	"slices"
 	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/tasuki-io/tasuki/internal/nodes/explain"
+	"github.com/tasuki-io/tasuki/internal/nodes/exposure"
 	"github.com/tasuki-io/tasuki/test/internal/kit"
 )
 
@@ -57,7 +58,7 @@ func blockedPodEndsLate(p *pool) {
 	p.Apply(p.t, p.workload("orders", 1).Budget(0))
 	p.setSurge(`{"forceBlockedNodes": {"enabled": true}}`)
 	p.drift("")
-	p.awaitStop(u, "plan", explain.StopByDrift, time.Now().Add(26*time.Hour))
+	p.awaitStop(u, "plan", exposure.Drift, time.Now().Add(26*time.Hour))
 
 	p.setWindow(-time.Hour, 3*time.Hour)
 	const forcedAt = "karpenter.sh/nodeclaim-termination-timestamp"
@@ -65,20 +66,20 @@ func blockedPodEndsLate(p *pool) {
 	ends, err := time.Parse(time.RFC3339, p.oldClaims()[0].Annotations[forcedAt])
 	kit.Must(p.t, err)
 	p.setWindow(2*time.Hour, 6*time.Hour)
-	p.awaitStop(u, "status", explain.StopByGracePeriod, ends)
+	p.awaitStop(u, "status", exposure.GracePeriod, ends)
 	if out := u.Run("bin/tasuki status " + p.name); strings.Contains(out, "only in the window") {
 		p.t.Errorf("status promises too much:\n%s", out)
 	}
 }
 
 // awaitStop returns when a command names a stop outside the window at about this time.
-func (p *pool) awaitStop(u *kit.User, command string, cause explain.StopCause, at time.Time) {
+func (p *pool) awaitStop(u *kit.User, command string, cause exposure.Cause, at time.Time) {
 	p.t.Helper()
 	p.await("the stop in tasuki "+command, func() bool {
-		var pools []struct{ OutsideWindow []explain.StopOutsideWindow }
+		var pools []struct{ OutsideWindow exposure.Verdict }
 		kit.Must(p.t, json.Unmarshal([]byte(u.Run("bin/tasuki "+command+" -o json "+p.name, kit.NeedsPerson, kit.PersonNeeded)), &pools))
-		for _, stop := range pools[0].OutsideWindow {
-			if stop.Cause == cause && stop.At.Sub(at).Abs() < 10*time.Minute {
+		for _, w := range pools[0].OutsideWindow.Workloads {
+			if slices.ContainsFunc(w.Drains, func(d exposure.Drain) bool { return d.Cause == cause && d.At.Sub(at).Abs() < 10*time.Minute }) {
 				return true
 			}
 		}

@@ -18,6 +18,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/intstr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/log"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
@@ -509,6 +510,7 @@ func (c judgedClient) List(ctx context.Context, into client.ObjectList, opts ...
 			b.Generation++ // by its operator
 		}
 		b.Spec.Selector = &metav1.LabelSelector{MatchLabels: map[string]string{"app": w.name}}
+		b.Spec.MaxUnavailable = new(intstr.FromInt(w.maxUnavailable))
 		b.Status = policyv1.PodDisruptionBudgetStatus{
 			ObservedGeneration: b.Generation,
 			DisruptionsAllowed: int32(c.j.allowed(w)), CurrentHealthy: int32(c.j.readyOf(w)), DesiredHealthy: int32(c.j.desired(w)), ExpectedPods: int32(w.replicas),

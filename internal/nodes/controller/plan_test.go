@@ -16,6 +16,7 @@ import (
 	"github.com/tasuki-io/tasuki/deploy"
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
+	"github.com/tasuki-io/tasuki/internal/nodes/exposure"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/report"
@@ -157,7 +158,7 @@ func TestYAMLLeadsToTheSamePlan(t *testing.T) {
 		t.Fatalf("the first doubt is %+v", noBudgets)
 	}
 	got[0].Conclusion = explain.Conclude(strings.Replace(got[0].Verdict, " "+noBudgets.Text, "", 1), got[0].Doubts[1:])
-	if diff := cmp.Diff(want, got, cmp.AllowUnexported(report.Plan{}), cmp.Comparer(func(a, b *time.Location) bool { return a.String() == b.String() })); diff != "" {
+	if diff := cmp.Diff(want, got, cmp.AllowUnexported(report.Plan{}), cmp.Comparer(func(a, b *time.Location) bool { return a.String() == b.String() }), cmp.AllowUnexported(exposure.Workload{})); diff != "" {
 		t.Errorf("plans (-of the cluster +of what is written):\n%s", diff)
 	}
 	if lost := len(want[0].Turns); lost == 0 {

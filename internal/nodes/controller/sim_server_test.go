@@ -13,6 +13,7 @@ import (
 	policyv1 "k8s.io/api/policy/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
@@ -224,7 +225,7 @@ func precondition(k simKind, name string, o client.Object, uid *types.UID, rv *s
 // neverThere reports whether the server stores no objects of this kind.
 func neverThere(l client.ObjectList) bool {
 	switch l.(type) {
-	case *policyv1.PodDisruptionBudgetList, *corev1.EventList, *corev1.ResourceQuotaList, *batchv1.JobList:
+	case *policyv1.PodDisruptionBudgetList, *corev1.EventList, *corev1.ResourceQuotaList, *batchv1.JobList, *unstructured.UnstructuredList:
 		return true
 	}
 	return false

@@ -12,6 +12,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
@@ -27,6 +28,9 @@ type weekClient struct {
 }
 
 func (w *week) weekClient() weekClient { return weekClient{w.client(), w} }
+
+// RESTMapper knows no kind, so nothing in a week rewrites evictions.
+func (weekClient) RESTMapper() meta.RESTMapper { return meta.NewDefaultRESTMapper(nil) }
 
 const weekRefusal = `admission webhook "rules.example.com" denied the request`
 
@@ -57,6 +61,9 @@ func (c weekClient) Create(ctx context.Context, o client.Object, opts ...client.
 
 func (c weekClient) SubResource(name string) client.SubResourceClient {
 	return evictions{evict: func(ctx context.Context, pod string, e *policyv1.Eviction) error {
+		if pod == cluster.ProbePod {
+			return apierrors.NewBadRequest(cluster.ProbeAnswer)
+		}
 		if c.w.faults[lostRight] {
 			return errNoRightOnPods
 		}

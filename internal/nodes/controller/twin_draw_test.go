@@ -48,6 +48,8 @@ const (
 	withDefaultBudget weekSetting = "the default budget"
 	withNightlyBudget weekSetting = "a scheduled budget"
 	withoutDrift      weekSetting = "no drift"
+
+	withImagesInWindow weekSetting = "images left to tasuki" // only on the advice of a plan
 )
 
 // weekChoices has one row for each draw. The empty setting leaves the default, and a repeated one is more likely.
@@ -297,6 +299,12 @@ func (h *weekHistory) policy(name string) *v1alpha1.RotationPolicy {
 	if !h.has(withoutMovePods) {
 		s.PacedDrain.Enabled, s.RestartSingleReplicas.Enabled = true, true
 		p.Status.Controller.RestartNamespaces, p.Status.Controller.MayEvict = []string{rotation.AllNamespaces}, true
+	}
+	if h.has(withGentleDrains) {
+		p.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionGentleDrains, Status: metav1.ConditionTrue}}
+	}
+	if h.has(withImagesInWindow) {
+		p.Spec.Reasons = append(p.Spec.Reasons[:0:0], v1alpha1.ReasonAge, v1alpha1.ReasonDrift)
 	}
 	return p
 }

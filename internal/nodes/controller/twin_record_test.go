@@ -3,7 +3,6 @@ package controller
 import (
 	"fmt"
 	"maps"
-	"path"
 	"slices"
 	"strings"
 	"time"
@@ -11,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/exposure"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/report"
@@ -27,8 +27,9 @@ type weekRecord struct {
 	askedFor  map[string]string   // by NodeClaim: how urgently a person has asked for its rotation
 	expired   map[string][]*judgedWorkload
 
-	repairs []time.Time // at which the last fault ended
-	outages []outage
+	repairs     []time.Time // at which the last fault ended
+	outages     []outage
+	interrupted []string // the workloads whose last ready pod a drain has ended outside a window
 
 	shownAt    map[weekFault]time.Time
 	owed       map[*judgedWorkload][]taking // that have no successor yet
@@ -170,6 +171,16 @@ func (w *week) isTimeToRotate(until time.Time) bool {
 
 // exposedByPlan returns the labelled workloads of which tasuki plan says that a drain can stop them outside a window.
 func (w *week) exposedByPlan() (names []string) {
+	for _, judged := range w.secondVerdict().Workloads {
+		if app := w.history.workloadNamed(judged.Name); judged.IsExposed() && app.hasLabel {
+			w.logf("the plan makes no promise: %+v", judged)
+			names = append(names, app.name)
+		}
+	}
+	return names
+}
+
+func (w *week) secondVerdict() exposure.Verdict {
 	objects, err := report.ReadCluster(w.t.Context(), w.weekClient())
 	if err != nil {
 		w.t.Fatal(err)
@@ -178,11 +189,7 @@ func (w *week) exposedByPlan() (names []string) {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	for _, stop := range asPrinted(w.t, plans)[0].OutsideWindow {
-		w.logf("the plan makes no promise: %+v", stop)
-		names = append(names, path.Base(stop.Workload))
-	}
-	return names
+	return asPrinted(w.t, plans)[0].OutsideWindow
 }
 
 // show notes that a fault has shown itself, if the cluster has it.

@@ -273,6 +273,7 @@ func (w *week) drainPod(p *corev1.Pod) {
 		return
 	}
 	w.judgeStop(p)
+	w.noteInterruption(p)
 	w.api.end("drain", simPods, p)
 	w.noteBudgets()
 }

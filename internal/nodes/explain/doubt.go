@@ -13,6 +13,7 @@ const (
 	UnseenRights         DoubtKind = "rights"
 	UnjudgedObjects      DoubtKind = "objects"
 	UnknownEvictions     DoubtKind = "evictions"
+	UnreadyNodes         DoubtKind = "recovery"
 	ForecastStops        DoubtKind = "forecast"
 	UncheckedController  DoubtKind = "controller"
 	UncheckedNodePool    DoubtKind = "nodePool"
@@ -24,7 +25,7 @@ const (
 type Doubt struct {
 	NodePool string `json:"-"`
 
-	// What is missing or unknown: policy, nodes, pods, places, budgets, rights, objects, evictions, forecast, controller, nodePool, placeholder or selector.
+	// What is missing or unknown: policy, nodes, pods, places, budgets, rights, objects, evictions, recovery, forecast, controller, nodePool, placeholder or selector.
 	Kind DoubtKind `json:"kind"`
 	Text string    `json:"detail"`
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/exposure"
 	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
@@ -462,8 +463,8 @@ type Overview struct {
 
 	Protected []rotation.ProtectedNode `json:"protected,omitempty"` // from consolidation, by tasuki
 
-	// Workloads with the label noderotation.io/move-in-window that a drain can stop outside a window all the same. Omitted if there is none.
-	OutsideWindow []StopOutsideWindow `json:"outsideWindow,omitempty"`
+	// The second verdict: which workloads a drain can interrupt outside the window, and their remedies.
+	OutsideWindow exposure.Verdict `json:"outsideWindow,omitzero"`
 
 	GentleDrains GentleDrains `json:"gentleDrains,omitempty"` // only with controller.gentleDrains: working, notReached or notInPolicy
 

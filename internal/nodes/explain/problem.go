@@ -55,6 +55,7 @@ type Problem struct {
 	PartOf reason.Code `json:"partOf,omitempty"`
 
 	Severity rotation.Severity `json:"-"` // set if it is a finding
+	Brief    string            `json:"-"` // Text with only the first of its workloads; may be empty
 	RiskOf   map[string]string `json:"-"` // why each of the nodes is at risk, if that is the consequence
 }
 
@@ -68,7 +69,7 @@ func NewProblem(pool string, leadsTo Consequence, why rotation.Reason, nodes ...
 // ProblemOf returns a finding as a problem.
 func ProblemOf(pool string, leadsTo Consequence, f rotation.Finding) Problem {
 	p := NewProblem(pool, leadsTo, rotation.Reason{Code: reason.Code(f.Code), Message: f.Message, Remedy: f.Remedy})
-	p.Severity = f.Severity
+	p.Severity, p.Brief = f.Severity, f.Brief
 	return p
 }
 
@@ -128,8 +129,9 @@ func (a Assessment) ForPerson() []Problem {
 	return slices.DeleteFunc(a.joined(), func(p Problem) bool { return !p.Consequence.NeedsPerson() })
 }
 
+// joined also leaves out the advice that the verdict about workloads gives.
 func (a Assessment) joined() []Problem {
-	return slices.DeleteFunc(slices.Clone(a.Problems), func(p Problem) bool { return p.PartOf != "" })
+	return slices.DeleteFunc(slices.Clone(a.Problems), func(p Problem) bool { return p.PartOf != "" || p.Cause == reason.ReplicasWithoutBudget })
 }
 
 // Section is the problems that stand under one heading.

@@ -1,6 +1,7 @@
 package finding
 
 import (
+	"github.com/tasuki-io/tasuki/internal/nodes/exposure"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
@@ -22,7 +23,7 @@ func builtInFindings(pool rotation.NodePool) []rotation.Reason {
 }
 
 func weeklyImages(pool rotation.NodePool) rotation.Reason {
-	remedy := `set reasons: [Age, Drift] in the policy, and add {nodes: "0", reasons: [Drifted]} to spec.disruption.budgets of the NodePool, beside an entry such as {nodes: "10%"}`
+	remedy := exposure.ImageSettings
 	if isBuiltIn(pool) {
 		remedy = ownPoolRemedy
 	}

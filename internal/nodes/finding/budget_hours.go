@@ -1,6 +1,7 @@
 package finding
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -24,6 +25,34 @@ func FirstChanceOfKarpenter(p *rotation.Policy, closed []terms.BudgetPeriod, fro
 		}
 	}
 	return time.Time{}
+}
+
+// IsConfined reports whether these budgets stop Karpenter whenever no window is open. Without a policy, the hours that they leave count as
+// the window, if those are the smaller part of the time.
+func IsConfined(p *rotation.Policy, closed []terms.BudgetPeriod, from, to time.Time) bool {
+	if p == nil {
+		return isMostlyCovered(closed, from, to)
+	}
+	for _, o := range p.Windows.Between(from, to) {
+		if !firstTimeWithout(closed, from, o.Start).IsZero() {
+			return false
+		}
+		from = cmp.Or(o.End, to)
+	}
+	return firstTimeWithout(closed, from, to).IsZero()
+}
+
+func isMostlyCovered(periods []terms.BudgetPeriod, from, to time.Time) bool {
+	var free time.Duration
+	for at := firstTimeWithout(periods, from, to); !at.IsZero(); {
+		closes := to
+		for _, period := range periods {
+			closes = times.EarlierOf(closes, period.NextStart(at))
+		}
+		free += closes.Sub(at)
+		at = firstTimeWithout(periods, closes, to)
+	}
+	return free < to.Sub(from)/2
 }
 
 // firstTimeWithout returns the zero time if the periods cover all the time until end.

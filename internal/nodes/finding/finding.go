@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
@@ -98,6 +99,13 @@ func Examine(s rotation.Snapshot, now time.Time) []rotation.Reason {
 
 func warning(code rotation.Code, remedy, format string, args ...any) rotation.Reason {
 	return rotation.Reason{Code: code, Severity: rotation.Warn, Message: fmt.Sprintf(format, args...), Remedy: remedy}
+}
+
+// warningAbout returns a warning whose text ends with workloads. It names all of them, because each one has to change.
+func warningAbout(code rotation.Code, remedy, text string, workloads []string) rotation.Reason {
+	w := warning(code, remedy, "%s %s", text, strings.Join(workloads, ", "))
+	w.Brief = text + " " + rotation.ListSome(workloads, rotation.MaxBlockersInMessage, ", ")
+	return w
 }
 
 // annotationFinding returns the finding about an annotation that cannot be read.

@@ -44,6 +44,6 @@ func LabelMistakes(s *rotation.Snapshot) (none rotation.Reason) {
 		return none
 	}
 	slices.Sort(found)
-	return warning(reason.LabelHasNoEffect, "write "+pods.LabelMoveInWindow+`: "true" under spec.template.metadata.labels`,
-		"the label move-in-window does not keep the pods of %s", rotation.ListSome(found, rotation.MaxBlockersInMessage, ", "))
+	return warningAbout(reason.LabelHasNoEffect, "write "+pods.LabelMoveInWindow+`: "true" under spec.template.metadata.labels`,
+		"the label move-in-window does not keep the pods of", found)
 }

@@ -36,7 +36,7 @@ func singleReplicaFindings(s *rotation.Snapshot, now time.Time) (fs []rotation.R
 	add := func(code reason.Code, workloads []string, text, remedy string) {
 		slices.Sort(workloads)
 		if len(workloads) > 0 {
-			fs = append(fs, warning(code, remedy, "%s: %s", text, rotation.ListSome(slices.Compact(workloads), rotation.MaxBlockersInMessage, ", ")))
+			fs = append(fs, warningAbout(code, remedy, text+":", slices.Compact(workloads)))
 		}
 	}
 	add(reason.GapInEveryRelease, stopFirst, "a single replica with maxUnavailable: 1 has a gap in every release", "set maxUnavailable of its rolling update to 0")

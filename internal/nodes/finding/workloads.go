@@ -44,7 +44,7 @@ func sharedWorkloadFinding(s *rotation.Snapshot, p *rotation.Policy) rotation.Re
 	if len(names) == 0 {
 		return rotation.Reason{}
 	}
-	return warning(reason.GroupsLimitedByWorkload, "give each a PodDisruptionBudget, or "+PaceOption(s),
-		"surge.maxUnavailable asks for %d of %d nodes at a time, but nodes go one at a time if they share a workload without a PodDisruptionBudget: %s",
-		wanted, size, rotation.ListSome(names, rotation.MaxBlockersInMessage, ", "))
+	return warningAbout(reason.GroupsLimitedByWorkload, "give each a PodDisruptionBudget, or "+PaceOption(s),
+		fmt.Sprintf("surge.maxUnavailable asks for %d of %d nodes at a time, but nodes go one at a time if they share a workload without a PodDisruptionBudget:",
+			wanted, size), names)
 }

@@ -30,7 +30,7 @@ func (r *Reader) check(it item, k *Kind) (Object, []error) {
 	value := k.New().(metav1.Object)
 	unknown, err := kjson.UnmarshalStrict(o.json, value, kjson.DisallowUnknownFields)
 	for _, e := range unknown {
-		if field, ok := e.(kjson.FieldError); ok {
+		if field, ok := e.(kjson.FieldError); ok && !k.Lenient {
 			o.Unknown = append(o.Unknown, field.FieldPath())
 		}
 	}

@@ -3,7 +3,7 @@
 RotationPolicy:
   metadata: {name}
   spec:
-  status: {observedGeneration, maxRotations, controller, placeholderDryRuns}
+  status: {observedGeneration, maxRotations, controller, placeholderDryRuns, conditions}
 NodePool:
   metadata: &metadata
     <<: {name, namespace, uid, creationTimestamp, deletionTimestamp, finalizers, labels}
@@ -24,8 +24,8 @@ Node:
   status: {allocatable, conditions: {type, status, lastTransitionTime}}
 Pod: &pod
   metadata: *metadata
-  spec:
-    <<: {nodeName, nodeSelector, schedulerName, priorityClassName, topologySpreadConstraints, terminationGracePeriodSeconds, activeDeadlineSeconds, resourceClaims: {name}, restartPolicy, overhead, resources: {requests}}
+  spec: &podSpec
+    <<: {nodeName, readinessGates, nodeSelector, schedulerName, priorityClassName, topologySpreadConstraints, terminationGracePeriodSeconds, activeDeadlineSeconds, resourceClaims: {name}, restartPolicy, overhead, resources: {requests}}
     schedulingGroup: {}
     tolerations: {key, operator, value, effect, tolerationSeconds}
     affinity:
@@ -60,10 +60,30 @@ PodDisruptionBudget:
   spec: {selector, minAvailable, maxUnavailable, unhealthyPodEvictionPolicy}
   status: {observedGeneration, disruptionsAllowed, currentHealthy, desiredHealthy, expectedPods, conditions: {type, status, reason, message, lastTransitionTime}}
 Deployment: &workload
-  metadata: {name, namespace, uid, labels: {serving.knative.dev/revision, noderotation.io/}, annotations: {noderotation.io/}}
+  metadata: {name, namespace, uid, labels: {serving.knative.dev/revision, noderotation.io/}, annotations: {noderotation.io/}, ownerReferences: {apiVersion, kind, name, uid, controller}}
   spec:
     <<: {replicas, selector, paused, minReadySeconds, strategy, updateStrategy, podManagementPolicy}
-    template: {metadata: {labels: {noderotation.io/}, annotations: {kubectl.kubernetes.io/restartedAt, noderotation.io/}}, spec: {tolerations: {key, operator, value, effect}}}
+    template: {metadata: {labels, annotations: {kubectl.kubernetes.io/restartedAt, noderotation.io/, karpenter.sh/do-not-disrupt}}, spec: *podSpec}
   status: {replicas, readyReplicas, availableReplicas, updatedReplicas, currentReplicas, currentRevision, updateRevision, conditions: {type, status}}
 StatefulSet: *workload
 ReplicaSet: *workload
+HorizontalPodAutoscaler: &autoscaler
+  metadata: {name, namespace}
+  spec: {scaleTargetRef: {kind, name}, minReplicas, maxReplicas, minReplicaCount, maxReplicaCount}
+ScaledObject: *autoscaler
+Service:
+  metadata: &balanced
+    <<: {name, namespace}
+    annotations: {alb.ingress.kubernetes.io/target-type, service.beta.kubernetes.io/aws-load-balancer-type, service.beta.kubernetes.io/aws-load-balancer-nlb-target-type}
+  spec: {selector, loadBalancerClass}
+Ingress:
+  metadata: *balanced
+  spec: {defaultBackend: {service: {name}}, rules: {http: {paths: {backend: {service: {name}}}}}}
+TargetGroupBinding:
+  metadata: {name, namespace}
+  spec: {targetType, serviceRef: {name}}
+Namespace:
+  metadata: {name, labels: {elbv2.k8s.aws/pod-readiness-gate-inject}}
+EC2NodeClass:
+  metadata: {name}
+  spec: {amiSelectorTerms: {alias, name, ssmParameter}}

@@ -26,6 +26,8 @@ type Kind struct {
 	// Foreign says that a cluster can have a newer definition. An object that a cluster printed is then read if it can be.
 	Foreign bool
 
+	// Lenient says that a plan needs only a few fields. Every version of the group is read, and an object with a mistake is skipped.
+	Lenient bool
 	// Amend changes the schema of the definition. It can be nil.
 	Amend func(*apiextensionsv1.JSONSchemaProps)
 
@@ -36,7 +38,7 @@ type Kind struct {
 func (r *Reader) kindOf(it item) (*Kind, error) {
 	version, kind := stringOf(it.APIVersion), stringOf(it.Kind)
 	for i, k := range r.kinds {
-		if k.APIVersion == version && k.Kind == kind {
+		if k.Kind == kind && (k.APIVersion == version || k.Lenient && groupOf(k.APIVersion) == groupOf(version)) {
 			return &r.kinds[i], nil
 		}
 	}
@@ -54,6 +56,7 @@ func (r *Reader) kindOf(it item) (*Kind, error) {
 		project, _, hasDomain := strings.Cut(group, ".")
 		related := human.LooksAlike(group, groupOf(k.APIVersion)) || strings.HasPrefix(k.APIVersion, project+".")
 		switch {
+		case k.Lenient:
 		case kind == "List", kind == k.Kind+"List":
 			return nil, it.placeOf("").errorf("%s has no items", kind)
 		case kind == k.Kind && (related || !hasDomain):

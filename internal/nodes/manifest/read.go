@@ -78,6 +78,13 @@ type Input struct {
 	Objects []Object
 	Skipped map[string]int // objects of other kinds, by kind and apiVersion
 	Empty   []string       // the files that have nothing but comments
+	Unread  []Unread
+}
+
+// Unread is an object of a lenient kind that has a mistake.
+type Unread struct {
+	Kind    string
+	Mistake error
 }
 
 // Notes says which objects were skipped.
@@ -117,6 +124,7 @@ var errTooManyMistakes = fmt.Errorf("there are more than %d mistakes: correct th
 type outcome struct {
 	objects  []Object
 	skipped  []string
+	unread   []Unread
 	mistakes []error
 	waiting  []item // for the kind of their list
 }
@@ -208,7 +216,9 @@ func (r *Reader) readItems(items []item, out *outcome) {
 			out.skipped = append(out.skipped, fmt.Sprintf("%.100s (%.100s)", stringOf(it.Kind), stringOf(it.APIVersion)))
 		default:
 			o, errs := r.check(it, k)
-			if out.mistakes = append(out.mistakes, errs...); len(errs) == 0 {
+			if k.Lenient && len(errs) > 0 {
+				out.unread = append(out.unread, Unread{k.Kind, errs[0]})
+			} else if out.mistakes = append(out.mistakes, errs...); len(errs) == 0 {
 				out.objects = append(out.objects, o)
 			}
 		}
@@ -222,12 +232,13 @@ func collect(outcomes []*outcome) (Input, error) {
 	var errs []error
 	for _, out := range outcomes {
 		errs, in.Objects = append(errs, out.mistakes...), append(in.Objects, out.objects...)
+		in.Unread = append(in.Unread, out.unread...)
 		for _, kind := range out.skipped {
 			in.Skipped[kind]++
 		}
 		for _, o := range out.objects {
 			id := identity{o.Kind, o.namespace, o.Name}
-			if there, ok := first[id]; ok {
+			if there, ok := first[id]; ok && !o.kind.Lenient {
 				errs = append(errs, o.place.errorf("%s %s is there already, at %s: remove one", o.Kind, o.Name, there))
 			} else {
 				first[id] = o.place

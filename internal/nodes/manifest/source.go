@@ -92,8 +92,11 @@ func expandNames(names []string) (all []string) {
 	return all
 }
 
+// Stdin is the name of the source "-".
+const Stdin = "stdin"
+
 func stdinSource(stdin io.Reader) Source {
-	s := Source{name: "stdin", open: func() (io.ReadCloser, error) { return io.NopCloser(stdin), nil }}
+	s := Source{name: Stdin, open: func() (io.ReadCloser, error) { return io.NopCloser(stdin), nil }}
 	if file, ok := stdin.(*os.File); ok {
 		if info, err := file.Stat(); err == nil {
 			s.size = info.Size()

@@ -31,9 +31,8 @@ type plansView struct {
 	Verdict  verdict
 	Problems []problemSection
 	Gaps     pagedList
-	Label    string // advice about the gaps
 
-	OutsideWindow pagedList
+	OutsideWindow outsideView
 
 	PaceAdvice string
 
@@ -127,6 +126,9 @@ func zoneName(zone *time.Location) string {
 // WritePlans writes the part of the page that shows plans.
 func WritePlans(w io.Writer, a report.Answer, from, to time.Time) error {
 	plans := a.Plans
+	if a.HasOnlyWorkloads() {
+		plans = nil
+	}
 	v := plansView{From: from, To: to, Zone: report.CommonZone(plans)}
 	v.Verdict, v.Timeline = newVerdict(a.Headline(), a.Severity()), timeline{from, to}.view(plans, v.Zone)
 	for i, p := range plans {
@@ -141,9 +143,8 @@ func WritePlans(w io.Writer, a report.Answer, from, to time.Time) error {
 	var errs [4]error
 	v.Problems, errs[0] = problemSections(a, v.Zone)
 	v.Pools, errs[1] = newPagedList("pools", "NodePools", "pools.html", v.Summary, poolsPerPart)
-	v.Label = report.AdviseLabel(a.Gaps(), func(names []string) string { return human.Some(names, nodesPerPart) })
 	v.Gaps, errs[2] = newPagedList("gaps", "workloads", "gaps.html", a.Gaps(), nodesPerPart)
-	v.OutsideWindow, errs[3] = newPagedList("outside", "workloads", "outside_window.html", a.OutsideWindow(), nodesPerPart)
+	v.OutsideWindow, errs[3] = newOutsideView(a.OutsideWindow(), v.Zone)
 	if err := errors.Join(errs[:]...); err != nil {
 		return err
 	}

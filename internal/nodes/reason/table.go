@@ -318,7 +318,7 @@ var (
 	})
 	DriftOutsideWindows = define(Row{
 		Code: "DriftOutsideWindows", Scope: Warning,
-		Meaning: "The policy replaces drifted nodes in its windows, but Karpenter may do so at any time. In [EKS Auto Mode](auto-mode.md) this happens about weekly, with any policy.",
+		Meaning: "The policy replaces drifted nodes in its windows, but Karpenter may do so at any time. In [EKS Auto Mode](auto-mode.md) this happens about weekly, with any policy. `tasuki plan` says the same of an EC2NodeClass that follows the newest image.",
 		Remedy:  "Add a [budget](images.md#leave-new-images-to-tasuki) to the NodePool.",
 	})
 	BuiltInNodePool = define(Row{
@@ -458,7 +458,7 @@ var (
 	})
 	ReplicasWithoutBudget = define(Row{
 		Code: "ReplicasWithoutBudget", Scope: Warning,
-		Meaning: "Only in `tasuki plan` and `tasuki init`: a workload has several replicas and no PodDisruptionBudget. Whenever they share a node, consolidation can evict all at once. Gentle drains delay only single replicas.",
+		Meaning: "In JSON and `tasuki init`, where a plan shows [its second verdict](gaps.md): a workload has several replicas and no PodDisruptionBudget. Whenever they share a node, consolidation can evict all at once. Gentle drains delay only single replicas.",
 		Remedy:  "Add a PodDisruptionBudget with `maxUnavailable: 1`.",
 	})
 	RightWithoutPolicy = define(Row{

@@ -7,6 +7,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
+	"github.com/tasuki-io/tasuki/internal/nodes/exposure"
 	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
@@ -71,6 +72,8 @@ type question struct {
 	from, to time.Time
 	node     *rotation.NodeClaim // is followed until its deadline, also if that is later; may be nil
 	advise   speedAdviser
+
+	isOnlyAboutNodes bool // it needs no second verdict
 }
 
 // usualQuestion returns the question of tasuki status and tasuki explain.
@@ -86,6 +89,8 @@ type facts struct {
 	objects      *Objects
 	controller   presence
 	ofController []explain.Problem
+	installation exposure.Installation
+	census       *census                    // nil if the question is only about nodes
 	decision     rotation.Decision          // of the controller, now
 	plan         *Plan                      // without its problems and doubts
 	uncertain    map[string]rotation.Reason // see uncertainNodes
@@ -101,6 +106,12 @@ func (o Objects) plan(ctx context.Context, pools []pool, controller presence, q 
 	}
 	snapshots := snapshotsToPlan(pools)
 	f := facts{to: q.to, objects: &o, controller: controller, idle: o.idlePolicies(), isOfAll: len(q.pools) == 0}
+	if !q.isOnlyAboutNodes {
+		f.installation = o.installation(ctx, controller)
+		if f.census, err = o.takeCensus(ctx, pools, q.pools, q.from); err != nil {
+			return nil, err
+		}
+	}
 	err = answer(ctx, pools, func() {
 		plans = nil
 		turns := forecast.ForecastPools(snapshots, q.from, q.to)
@@ -130,12 +141,15 @@ func (o Objects) plan(ctx context.Context, pools []pool, controller presence, q 
 // judge runs the checks, and fills the fields of the plan that are filters of their results.
 func (p *Plan) judge(f facts) {
 	f.plan = p
+	p.Findings = f.withNewestImage()
 	p.Assessment = f.assess()
 	p.Doubts = f.doubts()
 	p.AtRisk = p.nodesAtRisk()
-	p.OutsideWindow = f.stopsOutsideWindow()
+	if f.census != nil {
+		p.OutsideWindow = f.judgeWorkloads()
+	}
 	p.Forecast = p.planTurns(f.now)
-	p.Notes = append(p.Notes, lossNotes(f.pool, *p)...)
+	p.Notes = append(p.Notes, f.objects.lossNotes(f.pool, *p)...)
 	p.Conclusion = explain.Conclude(NewAnswer(*p).Headline(), p.Doubts)
 }
 

@@ -8,8 +8,10 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/human"
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
+	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
 // doubtCheck finds one kind of doubt about a NodePool.
@@ -35,6 +37,7 @@ var doubtChecks = []doubtCheck{
 	{kind: explain.UnseenRights, applies: facts.lacksSignOfRights, sentence: "The input does not show controller.movePods, so the plan assumes that it is off."},
 	{kind: explain.UnjudgedObjects, applies: facts.hasUnjudgedObjects, describe: facts.describeUnjudgedObjects},
 	{kind: explain.UnknownEvictions, applies: facts.hasUncertainLoss, sentence: "Which nodes of NodePool NODEPOOLS expire " + dependsOnEvictions + "."},
+	{kind: explain.UnreadyNodes, applies: facts.expectsRecovery, sentence: "A Node of NodePool NODEPOOLS is not Ready, and is replaced only if it recovers."},
 	{kind: explain.ForecastStops, applies: facts.stopsEarly, describe: facts.describeEarlyStop},
 	{kind: explain.UncheckedController, applies: facts.lacksSignOfController, sentence: notChecked + "whether a controller runs."},
 	{kind: explain.UncheckedNodePool, applies: facts.lacksReadiness, sentence: notChecked + "whether NodePools are Ready."},
@@ -126,11 +129,19 @@ func (f facts) lacksPolicy() bool { return f.plan.Policy == nil }
 func (f facts) hasUnjudgedObjects() bool { return len(f.objects.unjudged) > 0 }
 
 func (f facts) describeUnjudgedObjects() string {
-	return "Not judged, because the input has none of their pods: " + strings.Join(f.objects.unjudged, "; ") + "."
+	return "The forecast of the nodes leaves these out, because the input has none of their pods: " + strings.Join(f.objects.unjudged, "; ") + "."
 }
 
 func (f facts) hasUncertainLoss() bool {
 	return slices.ContainsFunc(f.plan.Turns, func(t forecast.ExpectedRotation) bool { return t.Lost != "" && f.uncertain[t.NodeClaim].Applies() })
+}
+
+// expectsRecovery reports whether the forecast takes a Node for Ready that has gone down a short time ago (N-260).
+func (f facts) expectsRecovery() bool {
+	return slices.ContainsFunc(f.pool.NodeClaims, func(c rotation.NodeClaim) bool {
+		n := f.pool.Nodes[c.NodeName]
+		return c.Ready && n.Down && !n.IsDead(f.now) && !finding.IsLeaving(f.pool, &c)
+	})
 }
 
 func (f facts) stopsEarly() bool { return !f.plan.ForecastStops.IsZero() }

@@ -24,6 +24,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	karpapis "sigs.k8s.io/karpenter/pkg/apis"
@@ -40,7 +41,7 @@ import (
 // RotationPolicies.
 func ManifestKinds(policyDefinition []byte) []manifest.Kind {
 	const karpenter = karpapis.Group + "/v1"
-	return []manifest.Kind{
+	kinds := []manifest.Kind{
 		{APIVersion: v1alpha1.GroupVersion.String(), Kind: "RotationPolicy", Definition: policyDefinition, New: func() any { return &v1alpha1.RotationPolicy{} }},
 		{APIVersion: karpenter, Kind: "NodePool", Definition: karpapis.NodePoolCRD, Default: defaultAutoMode, Foreign: true, Amend: amendNodePool, New: func() any { return &karpv1.NodePool{} }},
 		{APIVersion: karpenter, Kind: "NodeClaim", Definition: karpapis.NodeClaimCRD, Generated: true, New: func() any { return &karpv1.NodeClaim{} }},
@@ -54,6 +55,10 @@ func ManifestKinds(policyDefinition []byte) []manifest.Kind {
 		{APIVersion: "apps/v1", Kind: "StatefulSet", New: func() any { return &appsv1.StatefulSet{} }},
 		{APIVersion: "apps/v1", Kind: "ReplicaSet", New: func() any { return &appsv1.ReplicaSet{} }},
 	}
+	for _, k := range relatedKinds {
+		kinds = append(kinds, manifest.Kind{APIVersion: k.apiVersion, Kind: k.kind, Lenient: true, New: func() any { return &relatedObject{} }})
+	}
+	return kinds
 }
 
 // ManifestReader returns the reader of ManifestKinds. It is made only once, because it takes long to compile their rules.
@@ -77,6 +82,9 @@ func ReadManifests(sources []manifest.Source, forPage bool, progress *atomic.Int
 	if err != nil {
 		return Objects{}, err
 	}
+	for _, object := range read.Unread {
+		o.related.unread[relatedKindOf(object.Kind).topic] = "of a mistake at " + object.Mistake.Error()
+	}
 	if o.Notes, o.Empty = append(read.Notes(), notes...), read.Empty; forPage {
 		o.Files = manifest.ShareableFiles(read.Objects)
 	}
@@ -89,6 +97,9 @@ func amendNodePool(schema *apiextensionsv1.JSONSchemaProps) {
 	reasons := disruption.Properties["budgets"].Items.Schema.Properties["reasons"].Items.Schema
 	reasons.Enum = append(reasons.Enum, apiextensionsv1.JSON{Raw: []byte(`"Unhealthy"`)})
 	disruption.Required = slices.DeleteFunc(disruption.Required, func(name string) bool { return name == "consolidateAfter" })
+	after := disruption.Properties["consolidateAfter"]
+	after.Default = &apiextensionsv1.JSON{Raw: []byte(`"0s"`)} // without a value, it would be read as Never
+	disruption.Properties["consolidateAfter"] = after
 	schema.Properties["spec"].Properties["disruption"] = disruption
 }
 
@@ -108,6 +119,7 @@ var listIndex = regexp.MustCompile(`\[\d+\]`)
 func ObjectsFromManifests(read []manifest.Object) (o Objects, notes []string, err error) {
 	unknown, jobs := map[string]bool{}, jobEnds{}
 	o.workloads, o.Pods = &sync.Map{}, make([]corev1.Pod, 0, len(read)) // most objects of a large input are pods
+	o.related = newRelated()
 	for _, r := range read {
 		for _, field := range r.Unknown {
 			unknown[r.Kind+" "+listIndex.ReplaceAllString(field, "[]")] = true
@@ -133,6 +145,9 @@ func ObjectsFromManifests(read []manifest.Object) (o Objects, notes []string, er
 			o.Budgets = append(o.Budgets, *v)
 		case *batchv1.Job:
 			jobs.add(v)
+		case *relatedObject:
+			o.related.add(v)
+			o.keep(r.Kind, v)
 		case client.Object:
 			o.workloads.Store(workloadKey{r.Kind, client.ObjectKeyFromObject(v)}, v)
 		}
@@ -145,6 +160,7 @@ func ObjectsFromManifests(read []manifest.Object) (o Objects, notes []string, er
 	o.unjudged = o.unjudgedIn(read)
 	notes = append(notes, o.labelNotes(read)...)
 	o.live, o.fromFiles = objectReader(o), true
+	o.drafts = o.draftsIn(read)
 	ignored := map[string]int{}
 	for i := range o.NodeClaims {
 		if pool := o.NodeClaims[i].Labels[karpv1.NodePoolLabelKey]; o.nodePool(pool) == nil {
@@ -197,7 +213,7 @@ func sortObjects[T any, P interface {
 
 // fillGaps adds what files usually leave out.
 func (o *Objects) fillGaps() {
-	withoutNodes := len(o.Nodes) == 0
+	withoutNodes, ofDrivers := len(o.Nodes) == 0, o.zoneLabelsOfDrivers()
 	for i := range o.NodeClaims {
 		c := &o.NodeClaims[i]
 		if c.Status.NodeName == "" && len(c.Status.Conditions) == 0 {
@@ -208,7 +224,7 @@ func (o *Objects) fillGaps() {
 			pool := c.Labels[karpv1.NodePoolLabelKey]
 			template := cmp.Or(o.nodePool(pool), &karpv1.NodePool{}).Spec.Template
 			o.Nodes = append(o.Nodes, corev1.Node{
-				ObjectMeta: metav1.ObjectMeta{Name: c.Status.NodeName, Labels: map[string]string{karpv1.NodePoolLabelKey: pool}, Annotations: template.Annotations},
+				ObjectMeta: metav1.ObjectMeta{Name: c.Status.NodeName, Labels: labels.Merge(ofDrivers, labels.Set{karpv1.NodePoolLabelKey: pool}), Annotations: template.Annotations},
 				Status:     corev1.NodeStatus{Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}}},
 			})
 		}
@@ -223,6 +239,21 @@ func (o *Objects) fillGaps() {
 			p.Status.Resources = o.resourcesInUse(p.Name)
 		}
 	}
+}
+
+// zoneLabelsOfDrivers returns the labels by which the volumes name their zones. Only Nodes have these. An empty value stands for the zone of the node.
+func (o *Objects) zoneLabelsOfDrivers() labels.Set {
+	found := labels.Set{}
+	for _, volume := range allOfType[corev1.PersistentVolume](o.workloads) {
+		for _, term := range cmp.Or(pods.VolumeFrom(&volume).Affinity, &corev1.NodeSelector{}).NodeSelectorTerms {
+			for _, e := range term.MatchExpressions {
+				if strings.HasSuffix(e.Key, "/zone") && e.Key != corev1.LabelTopologyZone {
+					found[e.Key] = ""
+				}
+			}
+		}
+	}
+	return found
 }
 
 // resourcesInUse returns what Karpenter would show in status.resources of the NodePool.
@@ -260,6 +291,7 @@ func (o Objects) ToFiles() ([]manifest.File, error) {
 		if err != nil {
 			return nil, err
 		}
+		delete(byKind, k.Kind) // two groups can have a kind of one name
 		if f := &files[min(i, 1)]; string(items) != "null" && string(items) != "[]" {
 			f.Text = fmt.Appendf(f.Text, `{"apiVersion": %q, "kind": "%sList", "items": %s}`+"\n", k.APIVersion, k.Kind, items)
 		}

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
@@ -18,25 +20,8 @@ type Gap struct {
 	Why      string `json:"why"`
 	Remedy   string `json:"remedy,omitempty"`
 	// The pods lack the label noderotation.io/move-in-window, so tasuki does not keep consolidation from causing this gap at any hour.
+	// outsideWindow says whether it can, and what helps.
 	AtAnyHour bool `json:"atAnyHour,omitempty"`
-}
-
-// AdviseLabel returns what keeps these gaps in the window, or "" if all have the label. some names workloads.
-func AdviseLabel(gaps []Gap, some func([]string) string) string {
-	var atAnyHour []string
-	for _, gap := range gaps {
-		if gap.AtAnyHour {
-			atAnyHour = append(atAnyHour, gap.Workload)
-		}
-	}
-	if len(atAnyHour) == 0 {
-		return ""
-	}
-	whose := "the pods"
-	if len(atAnyHour) < len(gaps) {
-		whose += " of " + some(atAnyHour)
-	}
-	return "Consolidation can cause such a gap at any hour, unless a setting stops it. To keep the gap in the window, give " + whose + " the label " + pods.LabelMoveInWindow + "=true."
 }
 
 // fatesIn returns the gaps that the replacement of each node would cause now, and the Deployments that would run two pods.
@@ -50,6 +35,10 @@ func fatesIn(s *rotation.Snapshot, now time.Time) (gaps []Gap, twoPods []string)
 		drain.On = forecast.WhenRecovered(drain.On, now)
 		fates := drain.Fates(cluster, now)
 		for _, gap := range fates.Gaps(cluster) {
+			if gap.Cause == workload.NoRight { // the right does not help a pod that cannot run twice
+				i := slices.IndexFunc(drain.On.Pods, func(pod *corev1.Pod) bool { return pods.BelongsTo(pod, gap.Workload) })
+				gap.Obstacle = cmp.Or(workload.ObstacleAtBest(drain.On.Pods[i], s.WorkloadState(gap.Workload), nil), gap.Obstacle)
+			}
 			remedy := gap.Remedy()
 			if gap.Cause == workload.NoRight && s.ChartMovesPods {
 				remedy = finding.RestoreRights

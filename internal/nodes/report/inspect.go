@@ -155,6 +155,7 @@ func (i *Inspector) Explain(ctx context.Context, name, claim string) (explain.Ex
 // addAnswer adds its part of the answer to an explanation. For one NodeClaim, it leaves out the problems of other nodes.
 func (o Objects) addAnswer(ctx context.Context, x *explain.Explanation, own pool, pools []pool, controller presence, now time.Time) error {
 	q := usualQuestion([]string{x.NodePool}, now)
+	q.isOnlyAboutNodes = true
 	if x.Outlook != nil {
 		q.node = own.ClaimNamed(x.Outlook.NodeClaim)
 	}
@@ -166,6 +167,9 @@ func (o Objects) addAnswer(ctx context.Context, x *explain.Explanation, own pool
 	x.NeedsPerson, x.Conclusion, x.Findings = plan.NeedsPerson, plan.Conclusion, plan.Findings
 	if x.Outlook != nil {
 		x.Outlook.Prospect = NewAnswer(plan).Node(x.Outlook.NodeClaim)
+	}
+	if q.node != nil && own.Nodes[q.node.NodeName].Down { // nobody knows when it recovers
+		x.Outlook.Start, x.Outlook.Mode = time.Time{}, ""
 	}
 	for _, p := range plan.Problems {
 		isOfOthers := x.NodeClaim != "" && len(p.Nodes) > 0 && !slices.Contains(p.Nodes, x.NodeClaim)

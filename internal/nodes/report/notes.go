@@ -35,7 +35,7 @@ func (o Objects) unknownNames(p *v1alpha1.RotationPolicy) []string {
 }
 
 // lossNotes explains the losses whose code alone would mislead.
-func lossNotes(s *rotation.Snapshot, plan Plan) (notes []string) {
+func (o Objects) lossNotes(s *rotation.Snapshot, plan Plan) (notes []string) {
 	if !slices.ContainsFunc(plan.Forecast, func(t PlanTurn) bool { return t.Lost == string(reason.DrainBlocked) }) {
 		return notes
 	}
@@ -49,7 +49,7 @@ func lossNotes(s *rotation.Snapshot, plan Plan) (notes []string) {
 	if p.WaitForPods && budgets {
 		notes = append(notes, "surge.waitForPods is on, but the forecast cannot know when a budget opens: a node that it holds up is replaced if that happens before its last window closes")
 	}
-	if p.HandsOver && budgets && (len(s.HandOverNamespaces) == 0 || !hasWorkloads(s)) {
+	if p.HandsOver && budgets && (o.published().Controller == nil || o.fromFiles && !hasWorkloads(s)) {
 		notes = append(notes, "surge.restartSingleReplicas is on, but the forecast needs the Deployments, and the rights of the controller from the status of the policy: apply it, then run tasuki plan on the cluster")
 	}
 	return notes

@@ -36,7 +36,9 @@ type Objects struct {
 	live      client.Reader // for what only some decisions need
 	workloads *sync.Map     // by workloadKey; those of the files, or those that were read so far
 	fromFiles bool
-	unjudged  []string  // see unjudgedIn
+	unjudged  []string // see unjudgedIn
+	drafts    []draft  // see draftsIn
+	related   related
 	index     *podIndex // nil if Pods has only the placeholders
 }
 
@@ -54,6 +56,7 @@ func ReadCluster(ctx context.Context, from client.Reader) (Objects, error) {
 	if err := o.readJobs(ctx); err != nil {
 		return Objects{}, err
 	}
+	o.readRelated(ctx)
 	err = cluster.EachPage(ctx, from, func(page *policyv1.PodDisruptionBudgetList) {
 		for _, b := range page.Items {
 			cluster.Trim(&b)

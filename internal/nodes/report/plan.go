@@ -13,6 +13,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/human"
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
+	"github.com/tasuki-io/tasuki/internal/nodes/exposure"
 	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
@@ -62,8 +63,8 @@ type Plan struct {
 	// Workloads that have no ready pod while their node is replaced. Omitted if there is none.
 	Gaps []Gap `json:"gaps,omitempty"`
 
-	// Workloads with the label noderotation.io/move-in-window that a drain can stop outside a window all the same. Omitted if there is none.
-	OutsideWindow []explain.StopOutsideWindow `json:"outsideWindow,omitempty"`
+	// The second verdict: which workloads a drain can interrupt outside the window, and their remedies.
+	OutsideWindow exposure.Verdict `json:"outsideWindow,omitzero"`
 
 	// TwoPods are the Deployments with one replica that start their new pod beside the old one.
 	TwoPods []string `json:"twoPods,omitempty"`
@@ -158,6 +159,9 @@ func (o Objects) PlanPools(ctx context.Context, names []string, now, to time.Tim
 	}
 	if err := o.checkNames(names); err != nil {
 		return nil, errors.New(err.Error()) // the exit code of ErrNotFound would mean a fatal finding
+	}
+	if o.HasOnlyWorkloads() {
+		return o.planWorkloads(ctx, now, to)
 	}
 	if len(pools) == 0 {
 		return nil, errors.New("there is no NodePool to plan for")

@@ -21,7 +21,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
 )
 
-// unjudgedIn names the objects of files that can change no plan, one text for each kind. A plan goes by running pods, so it cannot judge a
+// unjudgedIn names the objects of files that can change no forecast, one text for each kind. A forecast goes by running pods, so it cannot judge a
 // manifest from Git: nothing says on which nodes its pods would run.
 func (o Objects) unjudgedIn(read []manifest.Object) (texts []string) {
 	names, lacksPods := map[string][]string{}, map[string]bool{} // by kind, and by namespace

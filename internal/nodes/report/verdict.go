@@ -60,6 +60,8 @@ func (a Answer) verdict() (sentences []string) {
 		noPolicy = fmt.Sprintf("No policy selects NodePool %s, so no node is replaced there.", human.Some(names, maxNamesInNote))
 	}
 	switch {
+	case a.HasOnlyWorkloads():
+		return []string{onlyWorkloads}
 	case len(fatal) > 0:
 		return []string{headlineOf(fatal, a.Plans)}
 	case len(governed) == 0 && !hasPolicies && a.IsAllClear():

@@ -1,0 +1,195 @@
+package exposure
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+)
+
+// Action names a remedy.
+type Action string
+
+// The actions.
+const (
+	AllowEviction   Action = "allowEviction"
+	AddBudget       Action = "addBudget"
+	NarrowBudget    Action = "narrowBudget"
+	RaiseGrace      Action = "raiseGracePeriod"
+	AddPolicy       Action = "addPolicy"
+	StartController Action = "startController"
+	SetMovePods     Action = "setMovePods"
+	SetGentleDrains Action = "setGentleDrains"
+	RepairWebhook   Action = "repairWebhook"
+	SetHandOver     Action = "setRestartSingleReplicas"
+	RepairPod       Action = "repairPod"
+	LeaveImages     Action = "leaveImages"
+	AddLabel        Action = "addLabel"
+	SaveNode        Action = "saveNode"
+	WidenWindows    Action = "widenWindows"
+	AwaitDrain      Action = "awaitDrain"
+	UseOnDemand     Action = "useOnDemand"
+	SpreadReplicas  Action = "spreadReplicas"
+)
+
+// Actor says who has to act.
+type Actor string
+
+// The actors.
+const (
+	Platform Actor = "platform"
+	Owner    Actor = "owner"
+)
+
+// Remedy is one change that a workload needs.
+type Remedy struct {
+	Action Action `json:"action"` // docs/nodes/gaps.md lists them
+	Who    Actor  `json:"who"`    // platform or owner
+	Text   string `json:"detail"`
+
+	RestartsPods bool `json:"restartsPods,omitempty"` // of the workload
+	DriftsNodes  bool `json:"driftsNodes,omitempty"`
+}
+
+func (r Remedy) String() string {
+	text := strings.ToUpper(r.Text[:1]) + r.Text[1:] + "."
+	switch {
+	case r.RestartsPods:
+		return text + " That restarts the pods."
+	case r.DriftsNodes:
+		return text + " That drifts all its nodes."
+	}
+	return text
+}
+
+// ImageSettings are the two settings of docs/nodes/images.md.
+const ImageSettings = `set reasons: [Age, Drift] in the policy, and add {nodes: "0", reasons: [Drifted]} to spec.disruption.budgets of the NodePool, beside an entry such as {nodes: "10%"}`
+
+// rule says when a remedy helps a workload that still has gaps, and what it changes.
+type rule struct {
+	Remedy
+	helps func(Facts) bool
+	apply func(*Facts)
+}
+
+// rules has every remedy. Each rule sees the facts as the earlier ones have left them, so one run finds all that a workload needs. Of two that
+// close the same gap, the cheaper one comes first.
+var rules = []rule{
+	{
+		Remedy{Action: AllowEviction, Who: Owner, Text: "allow an eviction: keep one PodDisruptionBudget with maxUnavailable: 1, and remove karpenter.sh/do-not-disrupt (a change of the pod template restarts the pods)"},
+		func(f Facts) bool { return f.blocksNode() && f.hasGapByKarpenter() },
+		func(f *Facts) { f.Blocker = ""; f.forget(Drift, Expiry, GracePeriod) },
+	},
+	{
+		Remedy{Action: AddBudget, Who: Owner, Text: "add a PodDisruptionBudget with maxUnavailable: 1"},
+		func(f Facts) bool { return f.Budget == NoBudget && f.needsBudget() },
+		func(f *Facts) { f.Budget = KeepsAPod },
+	},
+	{
+		Remedy{Action: NarrowBudget, Who: Owner, Text: "let the PodDisruptionBudget keep a pod: set maxUnavailable: 1"},
+		func(f Facts) bool { return f.Budget == KeepsNoPod && f.needsBudget() },
+		func(f *Facts) { f.Budget = KeepsAPod },
+	},
+	{
+		Remedy{Action: RaiseGrace, Who: Platform, Text: "raise terminationGracePeriod of the NodePool to 15m more than the pods need to stop", DriftsNodes: true},
+		func(f Facts) bool { return f.LacksTime && (f.needsHandOver() || f.Fewest > 1 && f.needsBudget()) },
+		func(f *Facts) { f.LacksTime = false },
+	},
+	{
+		Remedy{Action: AddPolicy, Who: Platform, Text: "give the NodePool a policy: tasuki init writes one, once the chart is installed"},
+		func(f Facts) bool { return !f.HasPolicy && f.hasGapByKarpenter() },
+		(*Facts).addPolicy,
+	},
+	{
+		Remedy{Action: StartController, Who: Platform, Text: "start the controller"},
+		func(f Facts) bool { return f.IsAbsent && f.hasGapByKarpenter() },
+		func(f *Facts) { f.IsAbsent, f.IsWebhookBroken = false, false; f.forget(Expiry) },
+	},
+	{
+		Remedy{Action: SetMovePods, Who: Platform, Text: "set controller.movePods and controller.gentleDrains of the chart"},
+		func(f Facts) bool { return !f.MovesPods && f.needsHandOver() },
+		func(f *Facts) { f.MovesPods, f.HasWebhook = true, true },
+	},
+	{
+		Remedy{Action: SetGentleDrains, Who: Platform, Text: "set controller.gentleDrains of the chart"},
+		func(f Facts) bool { return !f.HasWebhook && f.needsHandOver() },
+		func(f *Facts) { f.HasWebhook = true },
+	},
+	{
+		Remedy{Action: RepairWebhook, Who: Platform, Text: "repair gentle drains: tasuki status says what they lack"},
+		func(f Facts) bool { return f.IsWebhookBroken && f.needsHandOver() },
+		func(f *Facts) { f.IsWebhookBroken = false },
+	},
+	{
+		Remedy{Action: SetHandOver, Who: Platform, Text: "set surge.restartSingleReplicas.enabled in the policy"},
+		func(f Facts) bool { return !f.HandsOver && f.needsHandOver() },
+		func(f *Facts) { f.HandsOver = true },
+	},
+	{
+		Remedy{Action: RepairPod, Who: Owner, Text: "repair the pod: while it crashes, its label does not keep a drifted node"},
+		func(f Facts) bool { return f.HasLabel && f.CrashesOnDrifted && f.hasGapBy(Drift) },
+		func(f *Facts) { f.CrashesOnDrifted = false },
+	},
+	{
+		Remedy{Action: LeaveImages, Who: Platform, Text: "leave new images to tasuki: " + ImageSettings},
+		func(f Facts) bool { return f.hasGapBy(Drift) && !f.hasGapBy(Consolidation) },
+		func(f *Facts) { f.Drifts = false; f.forget(Drift) },
+	},
+	{
+		Remedy{Action: AddLabel, Who: Owner, Text: "add the label " + pods.LabelMoveInWindow + `: "true" to the pod template`, RestartsPods: true},
+		func(f Facts) bool { return !f.HasLabel && f.hasGapBy(Consolidation, LateRotation) },
+		func(f *Facts) { f.HasLabel, f.CrashesOnDrifted = true, false; f.forget(Drift) },
+	},
+	{
+		Remedy{Action: SaveNode, Who: Platform, Text: "solve the problems of the NodePool, so that tasuki replaces the node in time"},
+		func(f Facts) bool { return f.hasGapBy(Expiry, GracePeriod) },
+		func(f *Facts) { f.forget(Expiry, GracePeriod) },
+	},
+	{
+		Remedy{Action: WidenWindows, Who: Platform, Text: "make the windows longer"},
+		func(f Facts) bool { return f.hasGapBy(LateRotation) },
+		func(f *Facts) { f.forget(LateRotation) },
+	},
+	{
+		Remedy{Action: AwaitDrain, Who: Owner, Text: "expect one gap: it is too late to stop this drain"},
+		func(f Facts) bool { return f.hasGapBy(Deletion) },
+		func(f *Facts) { f.forget(Deletion) },
+	},
+	{
+		Remedy{Action: UseOnDemand, Who: Owner, Text: "add the nodeSelector karpenter.sh/capacity-type: on-demand, once a NodePool offers that", RestartsPods: true},
+		func(f Facts) bool { return f.Fewest == 1 && f.hasGapBy(Spot) },
+		func(f *Facts) { f.MayUseSpot = false },
+	},
+	{
+		Remedy{Action: SpreadReplicas, Who: Owner, Text: "spread the replicas over nodes with a required anti-affinity or topology spread, or run them on demand", RestartsPods: true},
+		func(f Facts) bool { return f.hasGapBy(Spot) },
+		func(f *Facts) { f.AreSpread = true },
+	},
+}
+
+func (f Facts) hasGapBy(causes ...Cause) bool { return hasCause(f.gaps(), causes...) }
+
+func (f Facts) hasGapByKarpenter() bool {
+	return slices.ContainsFunc(f.gaps(), func(d Drain) bool { return d.Cause != Spot })
+}
+
+func (f Facts) needsBudget() bool {
+	return !f.EndsWithNode && slices.ContainsFunc(f.drains(), func(d Drain) bool { return d.Cause != Spot && f.stopsSeveral(d.Cause) })
+}
+
+func (f Facts) needsHandOver() bool { return f.canRunTwice() && f.hasGapByKarpenter() }
+
+func (f *Facts) forget(causes ...Cause) {
+	f.Forecast = slices.DeleteFunc(slices.Clone(f.Forecast), func(d Drain) bool { return slices.Contains(causes, d.Cause) })
+}
+
+// cure returns the remedies, and the facts after all of them.
+func (f Facts) cure() (remedies []Remedy, cured Facts) {
+	for _, r := range rules {
+		if r.helps(f) {
+			remedies = append(remedies, r.Remedy)
+			r.apply(&f)
+		}
+	}
+	return remedies, f
+}

@@ -1,0 +1,141 @@
+package report
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
+	"k8s.io/utils/ptr"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/explain"
+	"github.com/tasuki-io/tasuki/internal/nodes/exposure"
+	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+)
+
+// draft is a workload that has no pod on a node: one of a file, or one whose pods wait for the scheduler. One pod stands for all replicas.
+type draft struct {
+	pod      *corev1.Pod
+	replicas int
+	inFile   pods.Workload // as the file names it; zero for a pod that waits
+	budgets  []pods.Budget
+}
+
+// draftsIn makes a pod from the template of each workload that has none in the files.
+func (o Objects) draftsIn(read []manifest.Object) (all []draft) {
+	hasPods := o.ownersOfPods()
+	for _, r := range read {
+		object := r.Value.(client.Object)
+		template, replicas := templateOf(object)
+		if template == nil || !wantsPods(object) || o.placesPods() && hasPods[workloadKey{r.Kind, client.ObjectKeyFromObject(object)}] {
+			continue
+		}
+		pod := &corev1.Pod{ObjectMeta: template.ObjectMeta, Spec: template.Spec}
+		pod.Namespace, pod.Name = namespaceOf(object), r.Name
+		pod.OwnerReferences = []metav1.OwnerReference{{Kind: r.Kind, Name: r.Name, Controller: new(true)}}
+		count := cmp.Or(o.related.scales[pods.WorkloadOrPod(pod)].fewest, int(ptr.Deref(replicas, 1)))
+		all = append(all, draft{pod: pod, replicas: count, inFile: pods.Workload{Kind: r.Kind, Namespace: object.GetNamespace(), Name: r.Name}})
+	}
+	return all
+}
+
+// placesPods reports whether the objects say in which NodePool a pod runs. If not, templates count instead of pods.
+func (o Objects) placesPods() bool {
+	return !o.fromFiles || len(o.NodePools) > 0 && len(o.NodeClaims) > 0
+}
+
+func templateOf(object client.Object) (template *corev1.PodTemplateSpec, replicas *int32) {
+	switch w := object.(type) {
+	case *appsv1.Deployment:
+		return &w.Spec.Template, w.Spec.Replicas
+	case *appsv1.StatefulSet:
+		return &w.Spec.Template, w.Spec.Replicas
+	case *appsv1.ReplicaSet:
+		return &w.Spec.Template, w.Spec.Replicas
+	}
+	return nil, nil
+}
+
+// addBudgets gives the drafts their PodDisruptionBudgets, as those will be when all replicas are ready.
+func (o Objects) addBudgets(drafts []draft) {
+	if len(drafts) == 0 {
+		return
+	}
+	ready, draftOf := make([]corev1.Pod, len(drafts)), map[*corev1.Pod]*draft{}
+	for i := range drafts {
+		ready[i] = *drafts[i].pod
+		ready[i].Status = corev1.PodStatus{Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}}
+		drafts[i].pod, draftOf[&ready[i]] = &ready[i], &drafts[i]
+	}
+	index := newPodIndex(ready, nil)
+	for _, b := range o.Budgets {
+		expected := len(slices.DeleteFunc(selectedBy(&b, o.index), func(pod *corev1.Pod) bool { return pod.Spec.NodeName == "" || pods.HasFinished(pod) }))
+		b.Namespace = namespaceOf(&b)
+		selected := selectedBy(&b, index)
+		for _, pod := range selected {
+			expected += draftOf[pod].replicas
+		}
+		allowed := evictionsAllowed(&b, expected)
+		for _, pod := range selected {
+			draftOf[pod].budgets = append(draftOf[pod].budgets, pods.Budget{
+				Namespace: b.Namespace, Name: b.Name, Pods: []string{pod.Name}, Expected: expected, Healthy: expected, Desired: expected - allowed, Allowed: max(0, allowed),
+			})
+		}
+	}
+}
+
+// evictionsAllowed returns how many of so many healthy pods a budget lets go. It is negative if the budget wants more pods.
+func evictionsAllowed(b *policyv1.PodDisruptionBudget, healthy int) int {
+	number, err := intstr.GetScaledValueFromIntOrPercent(cmp.Or(b.Spec.MaxUnavailable, b.Spec.MinAvailable), healthy, true)
+	switch {
+	case err != nil: // without a valid number, Kubernetes allows no eviction either
+		return 0
+	case b.Spec.MaxUnavailable != nil:
+		return min(healthy, number)
+	}
+	return healthy - number
+}
+
+// assumedPool is the name of the NodePool that a plan makes up for files that have only workloads.
+const assumedPool = "(assumed)"
+
+// HasOnlyWorkloads reports whether the objects are workloads of files without a NodePool.
+func (o Objects) HasOnlyWorkloads() bool { return len(o.NodePools) == 0 && len(o.drafts) > 0 }
+
+// planWorkloads returns a plan that has only the second verdict. Owners of workloads cannot change the platform, so it assumes the README's.
+func (o Objects) planWorkloads(ctx context.Context, now, to time.Time) ([]Plan, error) {
+	c := o.newCensus(now)
+	if err := c.addDrafts(ctx, func(*corev1.Pod) []string { return []string{assumedPool} }); err != nil {
+		return nil, err
+	}
+	var judged []exposure.Workload
+	for _, r := range c.byPool[assumedPool] {
+		f := exposure.Facts{Name: r.name, Replicas: r.Replicas, Pool: exposure.Pool{Consolidates: true, Drifts: true, Expires: true}}
+		f.MayUseSpot = mayUseSpot(r.pod, nil)
+		judged = append(judged, exposure.Judge(f.WithSetUp()))
+	}
+	basis := c.basisOf(assumedPool)
+	basis.AssumesSetUp = true
+	basis.Assumed = slices.Insert(basis.Assumed, 0, "Assumed: on-demand nodes with Karpenter's defaults, and tasuki as the README sets it up.")
+
+	p := planPool(&rotation.Snapshot{NodePool: rotation.NodePool{Object: rotation.Object{Name: assumedPool}}}, rotation.Decision{}, nil, nil, now, to)
+	p.Assessment, p.AtRisk, p.Forecast = explain.Assess(), []NodeAtRisk{}, []PlanTurn{}
+	p.Conclusion = explain.Conclude(onlyWorkloads, nil)
+	p.OutsideWindow = exposure.NewVerdict(judged, basis)
+	return []Plan{p}, nil
+}
+
+const onlyWorkloads = "The input has no NodePool, so only its workloads were checked."
+
+// HasOnlyWorkloads reports whether the answer says nothing about nodes.
+func (a Answer) HasOnlyWorkloads() bool {
+	return len(a.Plans) == 1 && a.Plans[0].NodePool == assumedPool
+}
