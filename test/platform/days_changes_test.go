@@ -3,7 +3,6 @@ package platform
 import (
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"strconv"
 	"time"
 
@@ -30,32 +29,20 @@ func (c cluster) owner(w workload) client.Object {
 	return c.deployment(w)
 }
 
-// adopt applies the policy of the README with an open window, and sets the label if the set-up has it.
-func (w *week) adopt() {
-	named := w.followReadme()
-	if w.hasLabel {
-		for _, c := range w.clusters {
-			w.label(c, named[c.name])
-		}
+func (w *week) beginPeak() {
+	w.scale(3)
+	w.release()
+	w.startJobs()
+	if w.day == *imageDay {
+		w.changeTemplates(w.allPools(), "v2")
 	}
 }
 
-func (w *week) label(c cluster, names sets.Set[string]) {
-	w.printf("%s: the plan names %v", c.name, sets.List(names))
-	for _, app := range c.workloads {
-		if names.Has(app.name) {
-			w.patch(c.owner(app), `{"spec": {"template": {"metadata": {"labels": {"noderotation.io/move-in-window": "true"}}}}}`)
-		}
-	}
-}
-
-// addBudgets keeps Karpenter from evicting all replicas of a workload at once. Gentle drains delay only single replicas.
-func (w *week) addBudgets(c cluster) {
-	for _, app := range c.workloads {
-		hasSeveral := app.replicas > 1 || app.keeper == byAutoscaler
-		if hasSeveral && !app.hasBudget {
-			w.Apply(w, c.build(app).Budget(1))
-		}
+// changeTemplates lets all nodes of the pools drift.
+func (w *week) changeTemplates(pools []string, image string) {
+	for _, name := range pools {
+		w.images[name] = image
+		w.patch(kit.Pool(name), `{"spec": {"template": {"metadata": {"labels": {%q: %q}}}}}`, kit.ImageLabel, image)
 	}
 }
 
@@ -80,7 +67,7 @@ func (w *week) scale(times int) {
 func (w *week) release() {
 	version := strconv.Itoa(w.day)
 	for _, c := range w.clusters {
-		draw := rand.New(rand.NewPCG(*seed, uint64(w.day)))
+		draw := rand.New(rand.NewPCG(w.seed, uint64(w.day)))
 		turn := w.day
 		for _, app := range c.workloads {
 			isReleased := draw.IntN(5) == 0
@@ -119,40 +106,57 @@ func (w *week) setWindowEnd(after time.Duration) {
 
 // openWindow returns when tasuki has no more work. All nodes count as old when the first window opens.
 func (w *week) openWindow() {
-	isFirst := w.day == *windowNight
-	if isFirst {
-		w.old = sets.KeySet(w.record.Claims)
+	w.isOpen = true
+	if w.day == *windowNight {
+		w.renewNodes()
 	}
-	if !w.hasTasuki {
+	if !w.hasTasuki() {
+		w.scheduleBudgets(4 * time.Hour)
 		return
-	}
-	if isFirst {
-		for _, c := range w.clusters {
-			w.User(w).Run("bin/tasuki rotate nodepool " + c.name)
-		}
 	}
 	w.setWindowEnd(4 * time.Hour)
 	w.await(func() bool {
-		return !sets.KeySet(w.record.Claims).HasAny(w.old.UnsortedList()...) && !w.hasProtectedNode()
+		return !sets.KeySet(w.record.Claims).HasAny(w.old.UnsortedList()...) && len(w.protectedNodes()) == 0
 	})
 }
 
-func (w *week) hasProtectedNode() bool {
-	var nodes corev1.NodeList
-	kit.Must(w, w.Client.List(w.Context(), &nodes))
-	return slices.ContainsFunc(nodes.Items, func(n corev1.Node) bool { return n.Annotations[record.AnnotationDoNotDisrupt] != "" })
-}
-
-// closeWindow plays the last minutes of the window, in which the marks come back, and a consolidation that has begun can end.
-func (w *week) closeWindow() {
-	if !w.hasTasuki {
+func (w *week) renewNodes() {
+	w.old = sets.KeySet(w.record.Claims)
+	if !w.hasTasuki() {
+		w.changeTemplates(w.scheduledPools(), "renewed")
 		return
 	}
+	for _, name := range w.allPools() {
+		w.User(w).Run("bin/tasuki rotate nodepool " + name)
+	}
+}
+
+func (w *week) protectedNodes() (names []string) {
+	var nodes corev1.NodeList
+	kit.Must(w, w.Client.List(w.Context(), &nodes))
+	for _, n := range nodes.Items {
+		if n.Annotations[record.AnnotationDoNotDisrupt] != "" {
+			names = append(names, n.Name)
+		}
+	}
+	return names
+}
+
+// closeWindow plays the last minutes of the window, in which the marks or the budgets come back, and a consolidation that has begun can end.
+func (w *week) closeWindow() {
 	const lastMinutes, validation = 9 * time.Minute, 15 * time.Second
-	w.setWindowEnd(lastMinutes)
+	w.isOpen = false
+	switch w.setUp {
+	case withDefaults:
+		return
+	case withTasuki:
+		w.setWindowEnd(lastMinutes)
+		defer w.setWindowEnd(24 * time.Hour)
+	default:
+		w.scheduleBudgets(0)
+	}
 	time.Sleep(validation)
 	w.Await(&w.record, lastMinutes-2*time.Minute, w.isSettled) // later gaps count as outside
-	w.setWindowEnd(24 * time.Hour)
 }
 
 // expireOldNodes does what Karpenter does at expireAfter: it deletes the NodeClaim. The nodes expire one after the other.

@@ -19,6 +19,7 @@ type cause string
 
 const (
 	byConsolidation cause = "consolidation"
+	byDrift         cause = "drift"
 	byExpiry        cause = "expiry"
 	byRotation      cause = "rotation"
 	byUnknown       cause = "unknown"
@@ -26,25 +27,26 @@ const (
 )
 
 // drains include unknown causes, so that a doubt counts against the goal.
-var drains = []cause{byConsolidation, byExpiry, byRotation, byUnknown}
+var drains = []cause{byConsolidation, byDrift, byExpiry, byRotation, byUnknown}
 
 type countedGap struct {
-	cause    cause
-	inWindow bool
-	length   time.Duration
+	Cause    cause
+	InWindow bool
+	Length   time.Duration
 }
 
 // daysResult is what happened to the clusters of one set-up.
 type daysResult struct {
-	gaps []countedGap
-	bill float64
+	Gaps    []countedGap
+	Bill    float64
+	Unnamed []string // workloads with a gap outside the windows that the plan had not named
 }
 
 func (d daysResult) count(inWindow bool, causes ...cause) (n int, length time.Duration) {
-	for _, gap := range d.gaps {
-		if gap.inWindow == inWindow && slices.Contains(causes, gap.cause) {
+	for _, gap := range d.Gaps {
+		if gap.InWindow == inWindow && slices.Contains(causes, gap.Cause) {
 			n++
-			length += gap.length
+			length += gap.Length
 		}
 	}
 	return n, length
@@ -60,7 +62,7 @@ func (d daysResult) describe(inWindow bool) string {
 }
 
 func (d daysResult) String() string {
-	return fmt.Sprintf("price %.2f\n  gaps outside the windows: %s\n  gaps inside the windows:  %s", d.bill, d.describe(false), d.describe(true))
+	return fmt.Sprintf("price %.2f\n  gaps outside the windows: %s\n  gaps inside the windows:  %s", d.Bill, d.describe(false), d.describe(true))
 }
 
 // countGaps adds the gaps of all workloads that the record has gained since the last call.
@@ -70,11 +72,12 @@ func (w *week) countGaps(inWindow bool) {
 		for _, app := range c.workloads {
 			for _, gap := range w.record.App(c.name, app.name).Gaps(from) {
 				why := w.causeOf(c, app, gap)
-				w.result.gaps = append(w.result.gaps, countedGap{why, inWindow, gap.Length})
+				w.result.Gaps = append(w.result.Gaps, countedGap{why, inWindow, gap.Length})
 				if gap.From.After(w.countedUntil) {
 					w.countedUntil = gap.From
 				}
-				if w.hasTasuki && !inWindow && why != byRelease {
+				if !inWindow && why != byRelease && !w.judged[c.key(app)].IsExposed() {
+					w.result.Unnamed = append(w.result.Unnamed, c.key(app).String())
 					w.printf("%s: a gap by %s at %s on node %s: %+v", c.name, why, gap.From.Format(time.TimeOnly), gap.Node, app)
 				}
 			}
@@ -102,7 +105,9 @@ func (w *week) causeOf(c cluster, app workload, gap kit.Gap) cause {
 		return byRelease
 	case w.expired.Has(claim.Name):
 		return byExpiry
-	case isDisrupted(claim): // no node drifts in this week
+	case isDisrupted(claim) && claim.DeepCopy().StatusConditions().Get(karpv1.ConditionTypeDisruptionReason).Reason == string(karpv1.DisruptionReasonDrifted):
+		return byDrift
+	case isDisrupted(claim):
 		return byConsolidation
 	case claim.Annotations[record.AnnotationState] != "":
 		return byRotation
@@ -128,7 +133,9 @@ func (r *run) costOf(c cluster, began time.Time, hours float64) (bill float64) {
 		price       float64
 	}
 	end, lives := began.Add(time.Duration(hours*float64(time.Hour))), map[string]life{}
-	for v, claim := range lab.VersionsOf(r.History, func(claim *karpv1.NodeClaim) bool { return claim.Labels[karpv1.NodePoolLabelKey] == c.name }) {
+	for v, claim := range lab.VersionsOf(r.History, func(claim *karpv1.NodeClaim) bool {
+		return slices.Contains(c.pools(), claim.Labels[karpv1.NodePoolLabelKey])
+	}) {
 		l := life{from: claim.CreationTimestamp.Time, until: end, price: priceOf(claim)}
 		if v.Deleted {
 			l.until = v.Seen

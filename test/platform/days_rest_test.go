@@ -32,6 +32,10 @@ func (w *week) awaitRest() {
 			woken = time.Now()
 			w.wakeKarpenter()
 		}
+		if w.awaitsDrift() {
+			lowest = math.Inf(1) // consolidation comes after it
+			return false
+		}
 		if time.Since(began) < quietTime || !w.isSettled() {
 			return false
 		}
@@ -41,6 +45,27 @@ func (w *week) awaitRest() {
 		}
 		return time.Since(w.lastChange()) > quietTime || time.Since(lowestSince) > longestCircle
 	})
+}
+
+// awaitsDrift reports whether a node has an old template, and may be replaced now.
+func (w *week) awaitsDrift() bool {
+	for _, claim := range w.record.Claims {
+		pool := claim.Labels[karpv1.NodePoolLabelKey]
+		if claim.Labels[kit.ImageLabel] == w.images[pool] {
+			continue
+		}
+		if w.isOpen || !slices.Contains(w.scheduledPools(), pool) && !slices.Contains(w.protectedNodes(), claim.Status.NodeName) {
+			return true
+		}
+	}
+	return false
+}
+
+// await ends a week that does not come to rest, so that it leaves no result.
+func (w *week) await(holds func() bool) {
+	if !w.Await(&w.record, patience, holds) {
+		w.Fatalf("seed %d, %s: the lab is not at rest after %s", w.seed, w.setUp, patience)
+	}
 }
 
 const wakingPod = "wake-karpenter"

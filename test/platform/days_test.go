@@ -1,9 +1,12 @@
 package platform
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
+	"os"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -11,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/exposure"
 	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/internal/kit"
 	"github.com/tasuki-io/tasuki/test/lab"
@@ -21,93 +25,104 @@ var (
 	days        = flag.Int("days.days", 7, "how many days BenchmarkDays plays")
 	dayClusters = flag.Int("days.clusters", 1, "in how many clusters")
 	windowNight = flag.Int("days.window", 2, "the first window is in the night after this day, and the second three days later")
+	imageDay    = flag.Int("days.image", 4, "a new machine image comes at the peak of this day")
+	onlySeeds   = flag.String("days.seeds", "", "play only these of the three seeds, with commas")
+	onlySetUps  = flag.String("days.setups", "", "play only these set-ups, with commas: defaults, budget, two-pools, tasuki; or none, to sum up")
+	dayLabs     = flag.Int("days.labs", 3, "how many weeks are played at the same time, each in a lab")
+	daysResults = flag.String("days.results", "", "keep the result of each week in this folder, and do not play those that it has")
 	daysLogs    = flag.String("days.logs", "", "keep the logs of the controllers and of Karpenter in files that begin with this path")
 )
 
-// mostWeekPrice is the goal, as a multiple of the price with Karpenter alone.
-const mostWeekPrice = 1.10
+// weekSeeds were drawn before any of them was played. Do not replace one because of its result.
+var weekSeeds = []uint64{305301, 557344, 828113}
 
 // speed divides the times in which pods and nodes start, so that a week takes about an hour. Gaps are shorter by as much.
 const speed = 3
 
-// setUp is one of the ways in which the same clusters are run. Each has a lab.
-type setUp struct {
-	name       string
-	hasTasuki  bool // with gentle drains
-	hasLabel   bool // on the workloads that "tasuki plan" names
-	hasBudgets bool // for all workloads with several replicas
-}
-
-var (
-	withLabel      = setUp{name: "with the label", hasTasuki: true, hasLabel: true}
-	withBudgets    = setUp{name: "with the label and budgets", hasTasuki: true, hasLabel: true, hasBudgets: true}
-	withoutLabel   = setUp{name: "without the label", hasTasuki: true}
-	karpenterAlone = setUp{name: "Karpenter alone"}
-	setUps         = []setUp{withBudgets, withLabel, withoutLabel, karpenterAlone}
-)
-
 // BenchmarkDays plays a week in ordinary clusters, and counts every gap of every workload. docs/comparison.md has the method.
 //   - For twelve hours a day, Deployments with several replicas triple. At that peak, jobs run and a fifth of the workloads get a release.
-//   - Windows follow days 2 and 5. tasuki replaces all nodes in the first. With Karpenter alone, those nodes expire on day 3.
+//   - Windows follow days 2 and 5. In the first, tasuki replaces all nodes, and a new template renews those of a pool with a scheduled budget.
+//     All other nodes expire on day 3. A new image comes on day 4.
 //   - After each change, the benchmark waits until consolidation has ended. It counts the remaining nodes for the hours until the next change.
 //   - Pods and nodes start three times as fast as in BenchmarkPlatform, so compare the number of gaps and not their length.
 func BenchmarkDays(b *testing.B) {
 	tier.Declare(b, tier.Long)
-	var all []cluster
+	folder := cmp.Or(*daysResults, b.TempDir())
+	kit.Must(b, os.MkdirAll(folder, 0o755))
+	played := loadResults(b, folder, weekSeeds)
+	var playing sync.WaitGroup
+	slots := make(chan struct{}, max(1, *dayLabs))
+	for _, seed := range chosen(b, weekSeeds, *onlySeeds) {
+		for _, s := range chosen(b, setUps, *onlySetUps) {
+			w := newWeek(weekName{seed, s})
+			if _, isPlayed := played[w.weekName]; isPlayed {
+				continue
+			}
+			slots <- struct{}{}
+			playing.Go(func() {
+				defer func() { <-slots }()
+				w.play(b)
+				w.result.save(b, w.file(folder))
+			})
+		}
+	}
+	playing.Wait()
+
+	played = loadResults(b, folder, weekSeeds)
+	fmt.Printf("%d of %d weeks of %d days; rivals are compared when a seed has all set-ups\n%s", len(played), len(weekSeeds)*len(setUps), *days, played.table())
+	for _, seed := range weekSeeds {
+		for _, text := range played.misses(seed) {
+			b.Errorf("seed %d: %s", seed, text)
+		}
+	}
+}
+
+// chosen returns the values that a flag names, or all if it is empty.
+func chosen[T any](t testing.TB, all []T, names string) (some []T) {
+	switch names {
+	case "":
+		return all
+	case "none":
+		return nil
+	}
+	for name := range strings.SplitSeq(names, ",") {
+		i := slices.IndexFunc(all, func(one T) bool { return fmt.Sprint(one) == name })
+		if i < 0 {
+			t.Fatalf("%q is unknown: write some of %v", name, all)
+		}
+		some = append(some, all[i])
+	}
+	return some
+}
+
+func newWeek(name weekName) *week {
+	w := &week{weekName: name, versions: map[types.NamespacedName]string{}, images: map[string]string{}, expired: sets.New[string]()}
 	for i := range *dayClusters {
-		c := drawCluster(*seed, i, ordinary)
+		c := drawCluster(name.seed, i, ordinary)
 		for n := range c.workloads {
 			c.workloads[n].start = (c.workloads[n].start + speed - 1) / speed
 		}
-		all = append(all, c)
+		if name.setUp == withTwoPools {
+			c.stablePool = c.name + "-stable"
+		}
+		w.clusters = append(w.clusters, c)
 	}
-	compareWeeks(b, all)
-}
-
-func compareWeeks(b *testing.B, clusters []cluster) {
-	weeks := map[setUp]*week{}
-	var playing sync.WaitGroup
-	for _, s := range setUps {
-		w := &week{setUp: s, clusters: clusters, versions: map[types.NamespacedName]string{}, expired: sets.New[string]()}
-		weeks[s] = w
-		playing.Go(func() { w.play(b) })
-	}
-	playing.Wait()
-	if b.Failed() {
-		return
-	}
-	theirs := weeks[karpenterAlone].result
-	fmt.Printf("%d days in %d clusters of seed %d\n", *days, len(clusters), *seed)
-	for _, s := range setUps {
-		fmt.Printf("%s: %.3f times the price of Karpenter alone; %s\n", s.name, weeks[s].result.bill/theirs.bill, weeks[s].result)
-	}
-	if n, _ := theirs.count(false, drains...); n == 0 {
-		b.Error("Karpenter alone has caused no gap, so this run shows nothing")
-	}
-	weeks[withLabel].checkGoals(theirs)
-	weeks[withBudgets].checkGoals(theirs)
-}
-
-func (w *week) checkGoals(theirs daysResult) {
-	ours := w.result
-	if n, _ := ours.count(false, drains...); n > 0 {
-		w.Errorf("%s, drains have caused %d gaps outside the windows; the goal is none", w.name, n)
-	}
-	if ours.bill > mostWeekPrice*theirs.bill {
-		w.Errorf("%s, the price is %.3f times that of Karpenter alone; the goal is at most %.2f", w.name, ours.bill/theirs.bill, mostWeekPrice)
-	}
+	return w
 }
 
 // week is the run of one set-up.
 type week struct {
 	*run
-	setUp
+	weekName
 	clusters   []cluster
 	controller *process.Process // nil without tasuki
 
-	day          int                             // from 1
-	versions     map[types.NamespacedName]string // the last release of each workload
-	old, expired sets.Set[string]                // NodeClaims
+	day          int                                        // from 1
+	versions     map[types.NamespacedName]string            // the last release of each workload
+	old, expired sets.Set[string]                           // NodeClaims
+	images       map[string]string                          // by NodePool
+	isOpen       bool                                       // the window
+	judged       map[types.NamespacedName]exposure.Workload // by the plan before the first day
 	countedUntil time.Time
 	result       daysResult
 }
@@ -122,7 +137,7 @@ type partOfDay struct {
 
 // partsOfDay returns 24 hours that begin at 06:00.
 func partsOfDay(day int) []partOfDay {
-	peak := partOfDay{name: "peak", hours: 12, change: func(w *week) { w.scale(3); w.release(); w.startJobs() }}
+	peak := partOfDay{name: "peak", hours: 12, change: (*week).beginPeak}
 	evening := partOfDay{name: "evening", hours: 12, change: func(w *week) { w.expireOldNodes(); w.scale(1) }}
 	if !slices.Contains([]int{*windowNight, *windowNight + 3}, day) {
 		return []partOfDay{peak, evening}
@@ -135,16 +150,16 @@ func partsOfDay(day int) []partOfDay {
 func (w *week) play(t testing.TB) {
 	o := kit.Options{
 		Lab: lab.Options{PodReadyDelay: 5 * time.Second}, Values: []string{kit.SharedByPools, kit.GentleDrains},
-		WithoutTasuki: !w.hasTasuki, WithoutController: true,
+		WithoutTasuki: !w.hasTasuki(), WithoutController: true,
 	}
 	if *daysLogs != "" {
-		o.KeepLogs = *daysLogs + w.name
+		o.KeepLogs = fmt.Sprint(*daysLogs, w.seed, "-", w.setUp)
 	}
 	c, err := kit.Start(o)
 	kit.Must(t, err)
 	defer func() { kit.Must(t, c.Close()) }()
 	w.run = &run{TB: t, Cluster: c}
-	if w.hasTasuki {
+	if w.hasTasuki() {
 		// On a busy machine, a leader can lose its lease and exit. A lab has no kubelet that would start it again.
 		w.controller, err = c.StartController(t.Context(), "", "--leader-elect=false")
 		kit.Must(t, err)
@@ -164,18 +179,28 @@ func (w *week) createClusters() {
 	for _, c := range w.clusters {
 		w.Apply(w, c.objects()...)
 		w.applyCharts(c)
-		if w.hasBudgets {
+		if w.setUp == withTwoPools {
 			w.addBudgets(c)
 		}
-		w.Apply(w, c.nodePool("v1"))
+		for _, name := range c.pools() {
+			w.images[name] = "v1"
+			pool := c.nodePool(w.images[name])
+			pool.Name = name
+			w.Apply(w, pool)
+		}
 	}
 	w.await(w.isSettled)
-	if w.hasTasuki {
-		w.awaitRest() // the plan does not see a pod that is between two nodes
+	if w.hasTasuki() {
 		w.adopt()
 	}
 	w.awaitRest()
 	w.closeWindow()
+	w.judged = w.askPlan()
+	for _, one := range w.judged {
+		if w.hasTasuki() && one.IsExposed() {
+			w.Fatalf("advice is left: %+v", one)
+		}
+	}
 	w.printf("%d nodes cost %.3f an hour", len(w.record.Claims), w.price())
 }
 
@@ -186,16 +211,16 @@ func (w *week) playPart(part partOfDay) {
 	if part.isWindow {
 		w.closeWindow()
 	}
-	if w.hasTasuki && w.controller.ExitState() != "" {
-		w.Fatalf("%s: the controller has ended: %s", w.name, w.controller.LogTail())
+	if w.hasTasuki() && w.controller.ExitState() != "" {
+		w.Fatalf("%s: the controller has ended: %s", w.setUp, w.controller.LogTail())
 	}
 	w.countGaps(part.isWindow)
 	for _, c := range w.clusters {
-		w.result.bill += w.costOf(c, began, part.hours)
+		w.result.Bill += w.costOf(c, began, part.hours)
 	}
 	w.printf("%s: at rest after %.0f s; %d nodes cost %.3f an hour", part.name, time.Since(began).Seconds(), len(w.record.Claims), w.price())
 }
 
 func (w *week) printf(format string, args ...any) {
-	fmt.Printf("%s %s, day %d: %s\n", time.Now().Format(time.TimeOnly), w.name, w.day, fmt.Sprintf(format, args...))
+	fmt.Printf("%s seed %d, %s, day %d: %s\n", time.Now().Format(time.TimeOnly), w.seed, w.setUp, w.day, fmt.Sprintf(format, args...))
 }

@@ -3,6 +3,7 @@ package platform
 import (
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -29,10 +30,22 @@ type workload struct {
 
 func (w workload) canStartSecondPod() bool { return !w.isStateful && !w.recreates }
 
+// isSingle leaves out the Deployments that their autoscaler holds at two replicas.
+func (w workload) isSingle() bool { return w.replicas == 1 && w.keeper != byAutoscaler }
+
 // cluster is one NodePool with a namespace of its name.
 type cluster struct {
 	name      string
 	workloads []workload
+
+	stablePool string // a second NodePool, for the single replicas; may be empty
+}
+
+func (c cluster) pools() []string {
+	if c.stablePool == "" {
+		return []string{c.name}
+	}
+	return []string{c.name, c.stablePool}
 }
 
 func drawCluster(seed uint64, n int, s shape) cluster {
@@ -67,14 +80,22 @@ func (c cluster) nodePool(image string) *karpv1.NodePool {
 }
 
 func (c cluster) build(w workload) kit.Workload {
-	return kit.Workload{Namespace: c.name, Name: w.name, Replicas: w.replicas, Milli: w.milli, Mebibytes: 64, Start: time.Duration(w.start) * time.Second}
+	built := kit.Workload{Namespace: c.name, Name: w.name, Replicas: w.replicas, Milli: w.milli, Mebibytes: 64, Start: time.Duration(w.start) * time.Second}
+	if w.isSingle() {
+		built.Pool = c.stablePool
+	}
+	return built
 }
 
 // objects returns all but the NodePool, the jobs and what applyCharts writes.
 func (c cluster) objects() []client.Object {
 	all := []client.Object{kit.Namespace(c.name)}
 	for _, name := range []string{"network", "logs"} {
-		all = append(all, c.build(workload{name: name, milli: 50, start: 5}).DaemonSet())
+		for _, pool := range c.pools() {
+			daemon := c.build(workload{name: name + strings.TrimPrefix(pool, c.name), milli: 50, start: 5})
+			daemon.Pool = pool
+			all = append(all, daemon.DaemonSet())
+		}
 	}
 	for n, w := range c.workloads {
 		built := c.build(w)
