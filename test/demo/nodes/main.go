@@ -41,7 +41,7 @@ func main() {
 
 func runDemo(ctx context.Context) (err error) {
 	fmt.Println("The demo starts a cluster, and installs tasuki with the README's helm command. The first run builds Helm, which takes minutes.")
-	c, err := kit.Start(kit.Options{Lab: lab.Options{PodReadyDelay: time.Second, KarpenterVersion: *karpenterVersion, Progress: os.Stdout}})
+	c, err := kit.Start(kit.Options{Values: []string{kit.GentleDrains}, Lab: lab.Options{PodReadyDelay: time.Second, KarpenterVersion: *karpenterVersion, Progress: os.Stdout}})
 	if err != nil {
 		return err
 	}

@@ -2,7 +2,8 @@
 // and a runner of twins.
 //
 // Its default is the README: the chart with movePods and its account, the policy of "tasuki init", and Karpenter's default consolidation.
-// A test that wants less says so.
+// A test that wants less says so. Only GentleDrains is off unless a test asks for it: the webhook would hide the gaps of a rotation, and only
+// one controller can have its port.
 package kit
 
 import (

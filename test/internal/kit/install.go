@@ -27,7 +27,7 @@ const SystemNode = "system"
 func (c *Cluster) createSystemNode(ctx context.Context) error {
 	room := corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("4"), corev1.ResourceMemory: resource.MustParse("8Gi"), corev1.ResourcePods: resource.MustParse("2")}
 	return c.Client.Create(ctx, &corev1.Node{
-		ObjectMeta: metav1.ObjectMeta{Name: SystemNode, Annotations: map[string]string{"kwok.x-k8s.io/node": "fake"}},
+		ObjectMeta: metav1.ObjectMeta{Name: SystemNode, Labels: map[string]string{corev1.LabelOSStable: "linux"}, Annotations: map[string]string{"kwok.x-k8s.io/node": "fake"}},
 		Status:     corev1.NodeStatus{Capacity: room, Allocatable: room},
 	})
 }
@@ -40,6 +40,9 @@ func (c *Cluster) install(ctx context.Context, values []string) error {
 		return err
 	}
 	args := append(strings.Fields(helm)[1:], "--kubeconfig", c.Lab.Kubeconfig())
+	if !slices.Contains(values, GentleDrains) {
+		args = append(args, "--set", NoGentleDrains)
+	}
 	for _, value := range values {
 		args = append(args, "--set", value)
 	}

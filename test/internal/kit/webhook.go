@@ -19,6 +19,9 @@ import (
 // GentleDrains is the value of the chart that adds the webhook on evictions.
 const GentleDrains = "controller.gentleDrains=true"
 
+// NoGentleDrains takes that value of the README back.
+const NoGentleDrains = "controller.gentleDrains=false"
+
 // Webhook returns the name of that webhook's configuration.
 func Webhook() *registrationv1.ValidatingWebhookConfiguration {
 	return &registrationv1.ValidatingWebhookConfiguration{ObjectMeta: metav1.ObjectMeta{Name: cluster.WebhookName}}
