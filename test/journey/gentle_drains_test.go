@@ -23,7 +23,7 @@ func TestGentleDrains(t *testing.T) {
 	u.deploy(service{Name: "single", Replicas: 1, NoBudget: true})
 	// A node of the lab boots within the grace period of the old pod, so a pod has to be slow to cause a gap.
 	u.run(`kubectl patch deployment single --type json -p '[{"op": "add", "path": "/spec/template/spec/containers/0/readinessProbe/initialDelaySeconds", "value": 10}]'`)
-	u.install()
+	u.install("--set", kit.NoGentleDrains)
 	u.waitForPods("single", 1)
 	u.run(u.block(readme, "tasuki init"))
 

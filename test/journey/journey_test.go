@@ -44,9 +44,10 @@ func TestJourney(t *testing.T) {
 	}
 }
 
-func (u user) install() {
+// install follows the README. The flags are further ones of helm.
+func (u user) install(flags ...string) {
 	u.run(fmt.Sprintf("cd %q; %s NATIVE=1", u.source, u.command(readme, "IMAGE=")))
-	u.run(u.command(readme, "helm install tasuki "))
+	u.run(u.command(readme, "helm install tasuki ") + " " + strings.Join(flags, " "))
 	u.run(u.command(readme, "kubectl label namespace"))
 	u.waitForController()
 }
@@ -80,6 +81,9 @@ func (u user) upgradeDuringRotation() {
 	u.waitForHook(node)
 	u.run(u.replace(u.block(installPage, "NEW_TAG"), "NEW_TAG", "next"))
 	u.waitForController()
+	u.waitUntil("the old controller has stopped", func() bool { // it answers evictions for a few more seconds
+		return !strings.Contains(u.run("kubectl -n node-rotation-system get pods -l app.kubernetes.io/component=controller"), "Terminating")
+	})
 	u.expect("kubectl -n node-rotation-system get deployment tasuki-controller -o wide", "tasuki:next")
 	u.checkFurtherPlaceholders()
 	u.run("kubectl annotate node " + node + " " + hook + "-")

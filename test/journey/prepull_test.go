@@ -9,6 +9,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/tasuki-io/tasuki/test/internal/kit"
 	"github.com/tasuki-io/tasuki/test/lab"
 )
 
@@ -66,7 +67,7 @@ func BenchmarkPrePull(b *testing.B) {
 		b.Fatal("use -benchtime 1x, and -count for more runs")
 	}
 	u := newUser(b)
-	u.install()
+	u.install("--set", kit.NoGentleDrains)
 	services := []service{
 		{Name: "drift", Replicas: 1},
 		{Name: "surge", Replicas: 1, PrePull: "{enabled: false}"},
