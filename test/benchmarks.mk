@@ -3,17 +3,17 @@
 # Comparisons with Karpenter alone.
 
 # The gaps and the price of a week.
-bench.days = ./test/platform -bench Days $(PLATFORM_FLAGS)
+bench.days = ./test/comparisons/platform -bench Days $(PLATFORM_FLAGS)
 # Ordinary clusters, with the commands of the README (an hour).
-bench.platform = ./test/platform -bench Platform $(PLATFORM_FLAGS)
+bench.platform = ./test/comparisons/platform -bench Platform $(PLATFORM_FLAGS)
 # Random clusters (40 minutes).
-bench.twins = ./test/twins -bench Twins $(TWINS_FLAGS)
+bench.twins = ./test/comparisons/twins -bench Twins $(TWINS_FLAGS)
 # What workloads notice of tasuki, of drift and of expiry.
-bench.outcome = ./test/outcome -bench Outcome $(OUTCOME_FLAGS)
+bench.outcome = ./test/comparisons/outcome -bench Outcome $(OUTCOME_FLAGS)
 # 40 nodes with a paced drain (25 minutes).
-bench.large-pool = ./test/outcome -bench LargePool $(OUTCOME_FLAGS)
+bench.large-pool = ./test/comparisons/outcome -bench LargePool $(OUTCOME_FLAGS)
 # New nodes that are slow, dead, or taken by other pods (ten minutes).
-bench.adverse-pools = ./test/outcome -bench AdversePools $(OUTCOME_FLAGS)
+bench.adverse-pools = ./test/comparisons/outcome -bench AdversePools $(OUTCOME_FLAGS)
 
 # Drawn cases.
 
