@@ -6,8 +6,10 @@ import (
 	"strconv"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/tasuki-io/tasuki/test/internal/kit"
@@ -24,7 +26,7 @@ func ansibleRepeatsItsTask(p *pool) {
 	}
 	for ; err != nil && retries > 0; retries-- {
 		time.Sleep(delay)
-		err = p.drainLikeAnsible(node)
+		err = client.IgnoreNotFound(p.drainLikeAnsible(node)) // Karpenter can remove the node between two tries
 	}
 	kit.Must(p.t, err)
 	p.expectGentleDrain(1)
@@ -33,7 +35,10 @@ func ansibleRepeatsItsTask(p *pool) {
 
 // drainLikeAnsible sends the writes of the module k8s_drain, which ends at the first refusal and leaves the node cordoned.
 func (p *pool) drainLikeAnsible(node string) error {
-	p.cordon(node, true)
+	cordon := client.RawPatch(types.MergePatchType, []byte(`{"spec": {"unschedulable": true}}`))
+	if err := p.Client.Patch(p.t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: node}}, cordon); err != nil {
+		return err
+	}
 	for _, pod := range p.podsOn(node) {
 		if err := client.IgnoreNotFound(p.evict(pod, metav1.DeleteOptions{})); err != nil {
 			return err
