@@ -21,7 +21,9 @@ jobs:
         - long-benchmarks
         - bench-twins
         - bench-platform
-        - bench-days
+        - bench-days FLAGS=-days.seeds=305301
+        - bench-days FLAGS=-days.seeds=557344
+        - bench-days FLAGS=-days.seeds=828113
         - bench-outage
     runs-on: ubuntu-latest
     timeout-minutes: 240

@@ -9,7 +9,7 @@ import (
 )
 
 // Variable switches the slow tests on if it is not empty.
-const Variable = tier.OlderVariable
+const Variable = "TASUKI_SLOW_TESTS"
 
 // AreWanted reports whether this run has more than the quick tests.
 func AreWanted() bool { return tier.CI.Runs() }

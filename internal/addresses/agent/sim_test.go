@@ -18,7 +18,7 @@ import (
 var (
 	simSeed  = flag.Uint64("sim.seed", 0, "replay this one schedule of TestSimulation")
 	simSteps = flag.String("sim.steps", "", "of the schedule that is replayed, these steps alone: 2,5-9")
-	simRuns  = flag.Int("sim.runs", 0, "how many schedules TestSimulation runs; 0 is 200 with -short and 2,000 without")
+	simRuns  = flag.Int("sim.runs", 0, "how many schedules TestSimulation runs; 0 is 2,000")
 )
 
 // TestSimulation lets real agents hand addresses to each other while they crash, pause and lose

@@ -26,7 +26,7 @@ import (
 
 var (
 	judgedSeed     = flag.Uint64("judge.seed", 1, "the `number` of the first cluster of TestControllerJudgesTheForecast")
-	judgedClusters = flag.Int("judge.clusters", 40, "how many `clusters` it draws; a fifth under -short")
+	judgedClusters = flag.Int("judge.clusters", 40, "how many `clusters` it draws")
 )
 
 // laterPlans is how many plans are made in each cluster while nodes are replaced, beside the one at the start.

@@ -18,7 +18,7 @@ import (
 
 var (
 	simSeed   = flag.Uint64("sim.seed", 1, "the first `world` of TestSimulation")
-	simSteps  = flag.Int("sim.steps", 0, "how many `steps` TestSimulation takes at least; 0 is 150,000, and 8,000 under -short; from 1,000,000 on it has to come to the rare situations, too")
+	simSteps  = flag.Int("sim.steps", 0, "how many `steps` TestSimulation takes at least; 0 is 150,000, and 8,000 in the tier quick; from 1,000,000 on it has to come to the rare situations, too")
 	simShrink = flag.Bool("sim.shrink", true, "shorten the schedule of a world that breaks a law, and write it to testdata/simulation")
 )
 

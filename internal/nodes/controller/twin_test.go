@@ -13,7 +13,7 @@ import (
 
 var (
 	twinSeed      = flag.Uint64("twin.seed", 1, "the `number` of the first history of TestControllerJudgesItsTwin")
-	twinHistories = flag.Int("twin.histories", 150, "how many `histories` it draws; a tenth under -short")
+	twinHistories = flag.Int("twin.histories", 150, "how many `histories` it draws")
 	twinStory     = flag.Bool("twin.story", false, "print what has happened in each of them")
 )
 
