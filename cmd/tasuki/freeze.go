@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -13,7 +14,6 @@ import (
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/cli"
-	"github.com/tasuki-io/tasuki/internal/nodes/controller"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/request"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
@@ -147,8 +147,9 @@ func (c *poolChoice) change(cmd *cobra.Command, names []string, needsZone bool, 
 }
 
 // changeFreeze writes what change returns for the NodePool, and prints the freeze before and after.
-func changeFreeze(cmd *cobra.Command, to client.Writer, pool rotation.NodePool, zone *time.Location, change freezeChange) error {
-	name := pool.Name
+func changeFreeze(cmd *cobra.Command, to client.Client, pool rotation.NodePool, zone *time.Location, change freezeChange) error {
+	name, judged := pool.Name, pool
+	judged.Annotations = maps.Clone(pool.Annotations) // change may hide some
 	step, before, err := change(pool, zone)
 	switch {
 	case errors.Is(err, request.ErrShortens):
@@ -159,7 +160,7 @@ func changeFreeze(cmd *cobra.Command, to client.Writer, pool rotation.NodePool, 
 		fmt.Fprintf(cmd.OutOrStdout(), "NodePool %s: freeze %s, unchanged\n", name, withOffset(zone, before))
 		return nil
 	}
-	if err := controller.WriteAnnotations(cmd.Context(), to, step); err != nil {
+	if err := writeFreeze(cmd.Context(), to, judged, step); err != nil {
 		return err
 	}
 	after := step.Set[record.AnnotationFreeze]
