@@ -107,6 +107,10 @@ func TestRemediesOfWorkloads(t *testing.T) {
 		"a pod without its NodeClaim": {database + "---\n{apiVersion: v1, kind: Pod, metadata: {name: app-0, ownerReferences: [{kind: StatefulSet, name: app}]}, spec: {nodeName: a}}", byKarpenter + " +addLabel"},
 		"KEDA":                        {single + objectOfApp("keda.sh/v1alpha1", "ScaledObject", "scaleTargetRef: {name: app}"), byKarpenter + " +addBudget"},
 
+		"alone in its zone": {edited(t, app("Deployment", 1, "", "", "nodeSelector: {zone: a}, "+apartByHost), "kubernetes.io/hostname", "zone"), byKarpenter + " +addLabel"},
+		"alone on its node": {app("Deployment", 1, "", "", "nodeSelector: {zone: a}, "+apartByHost), ""},
+		"nothing rotates":   {regexp.MustCompile(`expireAfter: \w+`).ReplaceAllString(readmePlatform(t), "expireAfter: 24h") + labelled, " expiry +saveNode"},
+
 		"WhenEmpty":              {readmePlatform(t, "OrUnderutilized", "") + database, " drift +leaveImages"},
 		"Never, and no drift":    {edited(t, closed("reasons: [Drifted]"), "30s", "Never") + database, ""},
 		"no consolidateAfter":    {readmePlatform(t, ", consolidateAfter: 30s", "") + database, byKarpenter + " +addLabel"},
@@ -143,6 +147,7 @@ func TestReportedGaps(t *testing.T) {
 		"a preview":                             {preview, 0, `gentleDrains of the chart.\s+Deployment store/cart: .*restarts the pods.\s+Deployment store/wiki: [^\n]*\n\n.*wiki: its strategy is Recreate`, `wiki[^\n]*movePods`},
 		"workloads in Git":                      {file("cache_and_front"), 0, `maxUnavailable: 1.\s+Deployment default/front.*move-in-window.*StatefulSet default/cache.*Assumed`, "Not judged"},
 		"the chart in Git":                      {file("office") + chart, 0, "interrupt 2 of 3", "Set controller"},
+		"a Rollout":                             {app("Deployment", 1) + objectOfApp("argoproj.io/v1alpha1", "Rollout", "replicas: 1"), 0, "It is not known.*Not checked: Argo Rollouts", "none of"},
 		"a blocked node":                        {file("vault"), 0, "would block their node.*PodDisruptionBudget default/archive allows no eviction", ""},
 		"no pool for it":                        {file("office", "nodepool: office", "nodepool: other"), 0, "No NodePool of the input takes Deployment default/forms", "none of 2"},
 		"the newest image":                      {file("newest_image"), 0, `drift will come before most rotations.*reasons: \[Age, Drift\].*reasons: \[Drifted\]`, "No findings"},

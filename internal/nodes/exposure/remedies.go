@@ -76,7 +76,7 @@ type rule struct {
 // close the same gap, the cheaper one comes first.
 var rules = []rule{
 	{
-		Remedy{Action: AllowEviction, Who: Owner, Text: "allow an eviction: keep one PodDisruptionBudget with maxUnavailable: 1, and remove karpenter.sh/do-not-disrupt (a change of the pod template restarts the pods)"},
+		Remedy{Action: AllowEviction, Who: Owner, Text: "allow an eviction: keep one PodDisruptionBudget with maxUnavailable: 1, and remove karpenter.sh/do-not-disrupt if the pods have it (a change of the pod template restarts the pods)"},
 		func(f Facts) bool { return f.blocksNode() && f.hasGapByKarpenter() },
 		func(f *Facts) { f.Blocker = ""; f.forget(Drift, Expiry, GracePeriod) },
 	},

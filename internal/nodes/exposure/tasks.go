@@ -127,7 +127,7 @@ func (v Verdict) Remarks(some func([]string) string) []string {
 	}
 	remarks := slices.Clone(v.Assumed)
 	if len(relying) > 0 {
-		remarks = append(remarks, "These have no gap only with controller.gentleDrains: "+some(relying)+".")
+		remarks = append(remarks, "These need no change if the platform team has set controller.gentleDrains: "+some(relying)+".")
 	}
 	return append(remarks, Scope)
 }

@@ -87,3 +87,5 @@ Namespace:
 EC2NodeClass:
   metadata: {name}
   spec: {amiSelectorTerms: {alias, name, ssmParameter}}
+Rollout:
+  metadata: {name, namespace}

@@ -9,17 +9,25 @@ import (
 )
 
 // KeepsApart reports whether no node takes two replicas of the pod.
-func KeepsApart(pod *corev1.Pod) bool {
-	if UsesHostPort(pod) {
-		return true
-	}
+func KeepsApart(pod *corev1.Pod) bool { return UsesHostPort(pod) || len(avoidsItselfBy(pod)) > 0 }
+
+// HasOnePlace reports whether the pod selects one zone or other domain, which it does not share with another replica.
+func HasOnePlace(pod *corev1.Pod) bool {
+	return slices.ContainsFunc(avoidsItselfBy(pod), func(key string) bool { return pod.Spec.NodeSelector[key] != "" })
+}
+
+// avoidsItselfBy returns the topology keys of the pod's required anti-affinity to its own replicas.
+func avoidsItselfBy(pod *corev1.Pod) (keys []string) {
 	a := pod.Spec.Affinity
 	if a == nil || a.PodAntiAffinity == nil {
-		return false
+		return nil
 	}
-	return slices.ContainsFunc(a.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution, func(t corev1.PodAffinityTerm) bool {
-		return selectsItself(pod, t.LabelSelector) && (len(t.Namespaces) == 0 || slices.Contains(t.Namespaces, pod.Namespace))
-	})
+	for _, t := range a.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution {
+		if selectsItself(pod, t.LabelSelector) && (len(t.Namespaces) == 0 || slices.Contains(t.Namespaces, pod.Namespace)) {
+			keys = append(keys, t.TopologyKey)
+		}
+	}
+	return keys
 }
 
 // MustSpread reports whether so many replicas of the pod have to use more than one node.

@@ -263,6 +263,9 @@ func (c *census) basisOf(pool string) (b exposure.Basis) {
 		return b
 	}
 	b.Unchecked = append(b.Unchecked, others.doubtAbout(ofAutoscalers)...)
+	if len(c.podsOf) == 0 {
+		b.Unchecked = append(b.Unchecked, others.doubtAbout(ofRollouts)...)
+	}
 	if c.objects.index.budgetsError != nil {
 		b.Unchecked = append(b.Unchecked, notChecked+"PodDisruptionBudgets, because you may not list them.")
 	}

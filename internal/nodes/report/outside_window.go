@@ -10,6 +10,7 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/explain"
 	"github.com/tasuki-io/tasuki/internal/nodes/exposure"
 	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
@@ -31,6 +32,7 @@ func (a Answer) OutsideWindow() exposure.Verdict {
 
 func (f facts) judgeWorkloads() exposure.Verdict {
 	pool, foreseen := f.poolFacts(), f.newDrainForecast()
+	nothingRotates := len(f.plan.LeadingTo(explain.NothingRotates)) > 0
 	var judged []exposure.Workload
 	for _, r := range f.census.byPool[f.plan.NodePool] {
 		one := exposure.Facts{Name: r.name, Pool: pool, Installation: f.installation, Replicas: r.Replicas}
@@ -40,6 +42,8 @@ func (f facts) judgeWorkloads() exposure.Verdict {
 		one.IsForecast = pool.HasPolicy && len(r.places) > 0
 		if one.IsForecast {
 			one.Forecast = foreseen.drainsOf(r)
+		} else if pool.HasPolicy && pool.Expires && nothingRotates {
+			one.Forecast = []exposure.Drain{{Cause: exposure.Expiry}}
 		}
 		for _, place := range r.places {
 			f.addNode(&one, r, place)
@@ -47,6 +51,9 @@ func (f facts) judgeWorkloads() exposure.Verdict {
 		judged = append(judged, exposure.Judge(one))
 	}
 	basis := f.census.basisOf(f.plan.NodePool)
+	if len(judged) > 0 && len(f.pool.NodeClaims) == 0 && !namesCapacityType(f.pool.NodePool.Requirements) {
+		basis.Assumed = append(basis.Assumed, "Assumed: on-demand nodes. NodePool "+f.plan.NodePool+" names no capacity type, so Karpenter may also choose spot.")
+	}
 	relies := slices.ContainsFunc(judged, func(w exposure.Workload) bool { return w.NeedsGentleDrains })
 	if relies && f.controller.webhook.Reservation != "" {
 		basis.Unchecked = append(basis.Unchecked, "Gentle drains may not work for every pod: tasuki status says why.")
@@ -85,11 +92,14 @@ func (f facts) lacksTime(r *resident, ofNode *time.Duration, onNode []*corev1.Po
 // mayUseSpot reports whether the pod or its NodePool asks for spot. If neither names a capacity type, only the nodes can show that.
 func mayUseSpot(pod *corev1.Pod, ofPool []placeholder.Requirement) bool {
 	const key = karpv1.CapacityTypeLabelKey
-	isNamed := slices.ContainsFunc(ofPool, func(r placeholder.Requirement) bool { return r.Key == key })
-	if !isNamed && placeholder.Accepts(pod, key, karpv1.CapacityTypeOnDemand) {
+	if !namesCapacityType(ofPool) && placeholder.Accepts(pod, key, karpv1.CapacityTypeOnDemand) {
 		return false
 	}
 	return placeholder.Accepts(pod, key, karpv1.CapacityTypeSpot) && placeholder.Allows(ofPool, key, karpv1.CapacityTypeSpot)
+}
+
+func namesCapacityType(ofPool []placeholder.Requirement) bool {
+	return slices.ContainsFunc(ofPool, func(r placeholder.Requirement) bool { return r.Key == karpv1.CapacityTypeLabelKey })
 }
 
 // validPolicy returns nil unless one valid policy governs the pool.

@@ -40,6 +40,7 @@ const (
 	ofAutoscalers   topic = "autoscalers"
 	ofLoadBalancers topic = "load balancers"
 	ofImages        topic = "machine images"
+	ofRollouts      topic = "Argo Rollouts"
 )
 
 var relatedKinds = []relatedKind{
@@ -51,6 +52,7 @@ var relatedKinds = []relatedKind{
 	{"eks.amazonaws.com/v1", "TargetGroupBinding", (*related).addBinding, ofLoadBalancers, false},
 	{"v1", "Namespace", (*related).addNamespace, ofLoadBalancers, true},
 	{"karpenter.k8s.aws/v1", "EC2NodeClass", (*related).addNodeClass, ofImages, false},
+	{"argoproj.io/v1alpha1", "Rollout", (*related).addRollout, ofRollouts, true},
 }
 
 // related is what these objects say.
@@ -81,6 +83,11 @@ func (r *related) add(o *relatedObject) {
 	if err, isMistyped := errors.AsType[*json.UnmarshalTypeError](k.add(r, o)); isMistyped {
 		r.unread[k.topic] = fmt.Sprintf("spec.%s of %s %s must not be of type %s", err.Field, o.Kind, o.Name, err.Value)
 	}
+}
+
+func (r *related) addRollout(*relatedObject) error {
+	r.unread[ofRollouts] = "a plan judges only their running pods"
+	return nil
 }
 
 // doubtAbout returns a sentence if objects of a topic could not be read.

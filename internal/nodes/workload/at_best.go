@@ -18,7 +18,8 @@ func ObstacleAtBest(pod *corev1.Pod, deployment *State, quotas pods.Quotas) Obst
 	if cause := causeInSpec(pod, cmp.Or(deployment, &State{})); cause != NoCause {
 		return Obstacle{Cause: cause}
 	}
-	if !pods.NeedsNewNode(pod) && pod.DeletionTimestamp == nil { // it is pinned to its node
+	isPinned := !pods.NeedsNewNode(pod) && pod.DeletionTimestamp == nil
+	if isPinned || pods.HasOnePlace(pod) {
 		return Obstacle{Cause: NoPlaceBeside}
 	}
 	if len(quotas) > 0 && quotas.FullFor(pod) != "" {
