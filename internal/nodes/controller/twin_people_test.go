@@ -209,7 +209,7 @@ func (w *week) annotate(kind simKind, step rotation.Step) {
 const readingTime = time.Minute
 
 var (
-	cordonCommand    = regexp.MustCompile(`kubectl cordon ([\w-]+)`)
+	cordonCommand    = regexp.MustCompile(`kubectl cordon ([\w -]+)`)
 	deletePodCommand = regexp.MustCompile(`kubectl -n default delete pod ([\w-]+)`)
 )
 
@@ -227,7 +227,9 @@ func (w *week) followStatus() {
 		}
 	}
 	for _, command := range cordonCommand.FindAllStringSubmatch(remedies, -1) {
-		w.editNode("person", command[1], func(n *corev1.Node) { n.Spec.Unschedulable = true })
+		for _, node := range strings.Fields(command[1]) {
+			w.editNode("person", node, func(n *corev1.Node) { n.Spec.Unschedulable = true })
+		}
 	}
 	for _, command := range deletePodCommand.FindAllStringSubmatch(remedies, -1) {
 		if p := w.api.get(simPods, command[1]); p != nil {

@@ -1,6 +1,7 @@
 package finding
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -30,11 +31,11 @@ func CrashesOnDriftedNodes(s *rotation.Snapshot, now time.Time) (urgent, advice 
 		switch {
 		case len(crashing) == 0:
 		case s.Nodes[c.NodeName].IsProtected() && slices.ContainsFunc(crashing, pods.HasFailingContainer):
-			urgent = append(urgent, crashOn(c, crashing, "tasuki protects"))
+			urgent = append(urgent, crashOn(s, c, crashing, "tasuki protects"))
 		case s.Nodes[c.NodeName].IsProtected():
-			advice = append(advice, crashOn(c, crashing, "tasuki protects"))
+			advice = append(advice, crashOn(s, c, crashing, "tasuki protects"))
 		case !s.NodePool.AllowsDrift(now), len(pods.EvictionBlockers(s.PodsOn(c.NodeName), s.BudgetsOn(c.NodeName), now)) > 0, hasClosedBudget(s, c):
-			advice = append(advice, crashOn(c, crashing, "a budget or a pod keeps"))
+			advice = append(advice, crashOn(s, c, crashing, "a budget or a pod keeps"))
 		}
 	}
 	return urgent, advice
@@ -46,12 +47,35 @@ func hasClosedBudget(s *rotation.Snapshot, c *rotation.NodeClaim) bool {
 }
 
 // crashOn prints commands of kubectl, because a frozen pool accepts no rotation.
-func crashOn(c *rotation.NodeClaim, crashing []*corev1.Pod, whoKeeps string) rotation.Reason {
-	commands := []string{"kubectl cordon " + c.NodeName}
+func crashOn(s *rotation.Snapshot, c *rotation.NodeClaim, crashing []*corev1.Pod, whoKeeps string) rotation.Reason {
+	commands := []string{"kubectl cordon " + strings.Join(suspectNodes(s, c), " ")}
 	for _, pod := range crashing {
 		commands = append(commands, fmt.Sprintf("kubectl -n %s delete pod %s", pod.Namespace, pod.Name))
 	}
 	remedy := fmt.Sprintf("if the node is the cause, move these pods: %s; or move all its pods, also those that serve: kubectl delete nodeclaim %s", strings.Join(commands, " && "), c.Name)
 	return warning(reason.CrashOnDriftedNode, remedy, "%s the drifted node %s, on which pods crash or stay unready: %s",
 		whoKeeps, c.NodeName, rotation.ListSome(pods.Names(crashing), rotation.MaxBlockersInMessage, ", "))
+}
+
+// mostSuspects keeps a command from cordoning a large pool in which all nodes have drifted.
+const mostSuspects = 10
+
+// suspectNodes returns the node of c, and the drifted nodes that were launched nearest to it. They probably have the same image, so the next pod would
+// crash there, too.
+func suspectNodes(s *rotation.Snapshot, c *rotation.NodeClaim) []string {
+	var others []*rotation.NodeClaim
+	for i := range s.NodeClaims {
+		other := &s.NodeClaims[i]
+		if other != c && other.NodeName != "" && !other.Drifted.IsZero() && other.Deleting.IsZero() {
+			others = append(others, other)
+		}
+	}
+	slices.SortFunc(others, func(a, b *rotation.NodeClaim) int {
+		return cmp.Or(cmp.Compare(a.Created.Sub(c.Created).Abs(), b.Created.Sub(c.Created).Abs()), cmp.Compare(a.Name, b.Name))
+	})
+	names := []string{c.NodeName}
+	for _, other := range others[:min(len(others), mostSuspects-1)] {
+		names = append(names, other.NodeName)
+	}
+	return names
 }
