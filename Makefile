@@ -135,7 +135,7 @@ long-tier:
 long-simulations:
 	$(TEST) ./internal/nodes/controller -run 'TestSimulation$$' -sim.steps 1000000
 	$(TEST) ./internal/nodes/controller -run JudgesTheForecast -judge.clusters 1000
-	$(TEST) ./internal/nodes/controller -run JudgesItsTwin -twin.histories 1000
+	$(TEST) ./internal/nodes/controller -run 'JudgesIts(Twin|Advice)' -twin.histories 1000
 	$(TEST) ./internal/addresses/agent -run 'TestSimulation(WithClients|OfPrices)?$$' -sim.runs 100000
 	$(TEST) ./internal/addresses/agent -run TestSimulationOfHistories -sim.runs 1500
 	$(TEST) ./internal/addresses/journal -run TestDamagedBytes -damage.stride 1

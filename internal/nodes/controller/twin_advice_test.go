@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"fmt"
 	"path"
 	"slices"
 	"strings"
@@ -13,6 +14,21 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
+
+// Plans take long, so this has every fourth history of TestControllerJudgesItsTwin.
+func TestControllerJudgesItsAdvice(t *testing.T) {
+	tier.Declare(t, tier.CI)
+	histories, foretold := *twinHistories, 0
+	for n := range uint64(histories) {
+		if number := *twinSeed + n; number%4 == 0 {
+			t.Run(fmt.Sprint(number), func(t *testing.T) { foretold += judgeAdvice(t, drawHistory(number)) })
+		}
+	}
+	t.Logf("plans have foretold %d gaps outside a window", foretold)
+	if histories >= 40 && foretold == 0 {
+		t.Error("without such a gap, their advice shows nothing")
+	}
+}
 
 // judgeAdvice plays a history without its faults twice (N-340). As it was drawn, the first plan has to name each workload that then has a gap outside
 // the window. After its remedies, there is no such gap, and no advice. It returns the number of gaps before.

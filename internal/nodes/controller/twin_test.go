@@ -21,23 +21,15 @@ var (
 func TestControllerJudgesItsTwin(t *testing.T) {
 	tier.Declare(t, tier.CI)
 	histories, met := *twinHistories, map[weekPair]int{}
-	foretold := 0
 	for n := range uint64(histories) {
 		t.Run(fmt.Sprint(*twinSeed+n), func(t *testing.T) {
 			h := drawHistory(*twinSeed + n)
-			if h.number%4 == 0 { // that takes two more weeks
-				foretold += judgeAdvice(t, drawHistory(h.number))
-			}
 			for fault := range judgeHistory(t, h).met {
 				for _, setting := range h.settings {
 					met[weekPair{setting, fault}]++
 				}
 			}
 		})
-	}
-	t.Logf("plans have foretold %d gaps outside a window", foretold)
-	if histories >= 40 && foretold == 0 {
-		t.Error("without such a gap, their advice shows nothing")
 	}
 	if never := logPairs(t, met); histories >= 1000 && len(never) > 0 { // a rare pair comes once in 150 histories
 		t.Errorf("no rotation has met %v", never)
@@ -53,6 +45,7 @@ func TestControllerJudgesRareHistories(t *testing.T) {
 		1142,     // a fallback after a failure that has passed
 		41170524, // a node drifts after it has received pods
 		41170539, // the policy is renamed while a drain meets a refusal
+		72930405, // three nodes get a bad image before a pod shows it
 	} {
 		t.Run(fmt.Sprint(number), func(t *testing.T) { judgeHistory(t, drawHistory(number)) })
 	}
