@@ -47,6 +47,9 @@ func (w *week) judgeStop(p *corev1.Pod) {
 		w.judgeHour(app, node)
 	}
 	deleted, isDeleted := w.deletions[node]
+	if deleted.by == "cloud" { // a spot notice is a fault, and can send the pod back to an old node
+		delete(w.movedIn, app)
+	}
 	if isDeleted && deleted.by != "controller" {
 		return
 	}

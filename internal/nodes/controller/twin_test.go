@@ -46,6 +46,9 @@ func TestControllerJudgesRareHistories(t *testing.T) {
 		41170524, // a node drifts after it has received pods
 		41170539, // the policy is renamed while a drain meets a refusal
 		72930405, // three nodes get a bad image before a pod shows it
+		72930426, // the policy is renamed while a group meets a refusal
+		72930495, // a spot notice takes the new node
+		72930902, // the policy is deleted before the image is reverted
 	} {
 		t.Run(fmt.Sprint(number), func(t *testing.T) { judgeHistory(t, drawHistory(number)) })
 	}

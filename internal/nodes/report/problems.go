@@ -65,10 +65,8 @@ func checkFaults(f facts, known []explain.Problem) []explain.Problem {
 	return slices.DeleteFunc(all, func(p explain.Problem) bool { return hasCause(known, p.Cause) })
 }
 
+// checkCrashes is also about a pool without a policy: people delete that after a bad night, and the nodes stay.
 func checkCrashes(f facts, _ []explain.Problem) (all []explain.Problem) {
-	if f.plan.Policy == nil && len(f.pool.Governance.Conflict) == 0 {
-		return nil
-	}
 	urgent, advice := finding.CrashesOnDriftedNodes(f.pool, f.now)
 	for _, why := range urgent {
 		all = append(all, explain.NewProblem(f.plan.NodePool, explain.Hindered, why))

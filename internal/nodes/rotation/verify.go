@@ -60,15 +60,19 @@ func (r *Underway) othersMoveWorkloads() bool {
 const launchTime = 4 * time.Minute
 
 // earlierWorkloads returns those that the pool still remembers after this rotation: of the rotations of its group that have ended since its drain
-// began, or those that have left a half-empty node and are not back.
+// began, or those that an earlier attempt has left short.
 func (r *Underway) earlierWorkloads() workload.Counts {
 	switch {
-	case r.followsOthers():
+	case r.followsOthers(), len(r.Pool.Governance.Tied) > 0: // a tie ends all rotations of a group
 		return r.Pool.NodePool.lastWorkloads()
-	case r.Pool.hasHalfEmptyNode():
+	case r.Pool.hasHalfEmptyNode(), r.Pool.keepsOldReplicas():
 		return r.Pool.lastLedger(r.Pool.reader(false), r.now).Owed()
 	}
 	return nil
+}
+
+func (s *Snapshot) keepsOldReplicas() bool {
+	return slices.ContainsFunc(s.NodeClaims, func(c NodeClaim) bool { return s.storedPurpose(s.Nodes[c.NodeName]) == ForReplicas })
 }
 
 // followsOthers reports whether another rotation of the group has ended since the drain began. Paced drains form no group that ends.
