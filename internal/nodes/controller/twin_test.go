@@ -45,6 +45,8 @@ func TestControllerJudgesRareHistories(t *testing.T) {
 		1142,     // a fallback after a failure that has passed
 		41170524, // a node drifts after it has received pods
 		41170539, // the policy is renamed while a drain meets a refusal
+		58610392, // a pod waits for the node that a rollback would delete
+		58610577, // pods that crash make a drain stuck
 		72930405, // three nodes get a bad image before a pod shows it
 		72930426, // the policy is renamed while a group meets a refusal
 		72930495, // a spot notice takes the new node

@@ -43,6 +43,21 @@ func (r *Underway) deadLaunches() (found []*NodeClaim) {
 	return found
 }
 
+// podAwaiting returns a Pending pod for which Karpenter may count on a launch that is not late, or "". Without that node, its wait would begin
+// again. A pod that fits the old node gets that back instead (N-73).
+func (r *Underway) podAwaiting(c *NodeClaim) string {
+	if c.Ready || r.policy == nil || r.hasPassed(c.Created.Add(r.policy.ReadyTimeout/2)) {
+		return ""
+	}
+	s, old := r.Pool, r.Pool.Nodes[r.node].asHost()
+	for _, pod := range s.Reads.Unschedulable.Get(UnschedulablePods{}, s.needs) {
+		if place.NeedsOldNode(pod, old, r.Old.Created) && !s.places().HasRoomFor(old, pod) {
+			return pod.Namespace + "/" + pod.Name
+		}
+	}
+	return ""
+}
+
 // whyNoNodeComes returns what the scheduler's message about a placeholder leaves out, as the end of a sentence.
 func (r *Underway) whyNoNodeComes() string {
 	if late := r.LateLaunches(); len(late) > 0 {

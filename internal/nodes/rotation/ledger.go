@@ -96,7 +96,7 @@ func (s *Snapshot) WhyLastWorkloadsStayDown(now time.Time) string {
 func (s *Snapshot) whyLastWorkloadsMiss(read func(workload.Count) *workload.State, now time.Time) string {
 	missing := s.lastLedger(read, now).Missing()
 	if len(missing) == 0 {
-		return ""
+		return s.whyStuckDrainsMiss(read, now)
 	}
 	what := "a workload of the last replaced node is down again"
 	if s.hasHalfEmptyNode() {
@@ -105,13 +105,33 @@ func (s *Snapshot) whyLastWorkloadsMiss(read func(workload.Count) *workload.Stat
 	return fmt.Sprintf("%s: %s; repair it, or go on with kubectl annotate nodepool %s %s-", what, missing[0], s.NodePool.Name, record.AnnotationLastWorkloads)
 }
 
+// whyStuckDrainsMiss checks the pods that have left in a drain which never gets to its own check. They are often why it is stuck (N-216).
+func (s *Snapshot) whyStuckDrainsMiss(read func(workload.Count) *workload.State, now time.Time) string {
+	if len(s.stuckClaims(now)) == 0 {
+		return ""
+	}
+	for _, r := range s.Rotations() {
+		if !s.IsStuck(r.Old, now) {
+			continue
+		}
+		if failing := s.ledgerSince(r.PodsLeftFrom().At, r.Workloads, read, now).Failing(); len(failing) > 0 {
+			return fmt.Sprintf("a pod that has left the stuck node %s is not back: %s", r.node, failing[0])
+		}
+	}
+	return ""
+}
+
 // lastLedger follows the workloads of the last drain, also of one that has ended early.
 func (s *Snapshot) lastLedger(read func(workload.Count) *workload.State, now time.Time) *workload.Ledger {
+	return s.ledgerSince(s.NodePool.lastDrain(), s.NodePool.lastWorkloads(), read, now)
+}
+
+func (s *Snapshot) ledgerSince(began time.Time, before workload.Counts, read func(workload.Count) *workload.State, now time.Time) *workload.Ledger {
 	p := s.Governance.Policy
 	if p == nil || p.Verify == nil {
 		return &workload.Ledger{}
 	}
-	return &workload.Ledger{Now: now, Read: read, Before: s.NodePool.lastWorkloads(), Began: s.NodePool.lastDrain(), IsUnrelated: func(node string) bool {
+	return &workload.Ledger{Now: now, Read: read, Before: before, Began: began, IsUnrelated: func(node string) bool {
 		c := s.ClaimOnNode(node)
 		if c == nil {
 			return true

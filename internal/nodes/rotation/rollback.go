@@ -73,6 +73,10 @@ func (r *Underway) undoAttempt(reason string) (plan []Step, kept string) {
 		release = slices.Delete(release, i, i+1)
 	}
 	for _, surge := range append(r.withSpareClaims(surge), r.deadLaunches()...) {
+		if pod := r.podAwaiting(surge); pod != "" {
+			kept = fmt.Sprintf("NodeClaim %s is starting, and pod %s waits for a node: it stays", surge.Name, pod)
+			continue
+		}
 		plan = append(plan, Step{Act: ActDeleteSurge, On: surge.Object, Empty: r.Pool.nodesOfClaim(surge), Facts: Facts{NodeClaim: r.Claim, SurgeNode: surge.NodeName}})
 	}
 	return append(plan, release...), kept
