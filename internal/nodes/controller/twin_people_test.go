@@ -229,6 +229,7 @@ func (w *week) followStatus() {
 	for _, command := range cordonCommand.FindAllStringSubmatch(remedies, -1) {
 		for _, node := range strings.Fields(command[1]) {
 			w.editNode("person", node, func(n *corev1.Node) { n.Spec.Unschedulable = true })
+			w.cordoned[node] = true
 		}
 	}
 	for _, command := range deletePodCommand.FindAllStringSubmatch(remedies, -1) {

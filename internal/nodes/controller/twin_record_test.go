@@ -25,12 +25,14 @@ type weekRecord struct {
 
 	deletions map[string]deletion // by NodeClaim
 	askedFor  map[string]string   // by NodeClaim: how urgently a person has asked for its rotation
+	cordoned  map[string]bool     // by a person
 	expired   map[string][]*judgedWorkload
 
 	repairs     []time.Time // at which the last fault ended
 	outages     []outage
 	interrupted []string // the workloads whose last ready pod a drain has ended outside a window
 
+	victims    []*judgedWorkload // that tasuki has taken to a bad image
 	shownAt    map[weekFault]time.Time
 	owed       map[*judgedWorkload][]taking // that have no successor yet
 	successors map[string]taking            // by the name of the new pod
@@ -46,7 +48,7 @@ func newWeekRecord() weekRecord {
 	return weekRecord{
 		met: map[weekFault]bool{}, deletions: map[string]deletion{}, askedFor: map[string]string{}, expired: map[string][]*judgedWorkload{},
 		shownAt: map[weekFault]time.Time{}, owed: map[*judgedWorkload][]taking{}, successors: map[string]taking{},
-		movedIn: map[*judgedWorkload]time.Time{}, restarting: map[string]*judgedWorkload{},
+		movedIn: map[*judgedWorkload]time.Time{}, restarting: map[string]*judgedWorkload{}, cordoned: map[string]bool{},
 	}
 }
 
@@ -146,7 +148,7 @@ func (w *week) passTime(to time.Time) {
 			w.outages = append(w.outages, outage{app.name, w.api.now, to, w.isBudgetUsedUp(), len(w.faults) > 0})
 		}
 	}
-	if w.faults[badImage] && !w.hasStartingPod() { // its victims are back on older nodes, so nothing tells it from a fault that has passed
+	if w.faults[badImage] && !w.hasVictimDown() { // its victims are back on older nodes, so nothing tells it from a fault that has passed
 		delete(w.shownAt, badImage)
 	}
 	if len(w.faults) > 0 && w.isTimeToRotate(to) {
@@ -210,8 +212,8 @@ func (w *week) noteUnfreeze() {
 }
 
 func (w *week) noteRestart(app *judgedWorkload, p *corev1.Pod) {
-	delete(w.movedIn, app) // the scheduler may put the next pod on a node that is due
-	if app.hasLabel && pods.IsReady(p) {
+	delete(w.movedIn, app)                                               // the scheduler may put the next pod on a node that is due
+	if app.hasLabel && pods.IsReady(p) && !w.cordoned[p.Spec.NodeName] { // else the next pod cannot use that node
 		w.restarting[p.Spec.NodeName] = app
 		w.at(app.restartsAt, func() { delete(w.restarting, p.Spec.NodeName) })
 	}
@@ -236,6 +238,11 @@ func (w *week) noteSuccessor(app *judgedWorkload, p *corev1.Pod) {
 func (w *week) noteCrash(p *corev1.Pod) {
 	w.logf("pod %s crashes", p.Name)
 	if taken, isOurs := w.successors[p.Name]; isOurs {
+		w.victims = append(w.victims, w.workloadOf(p))
 		w.judgeVictim(taken, badImage)
 	}
+}
+
+func (w *week) hasVictimDown() bool {
+	return len(w.podsWhere(func(p *corev1.Pod) bool { return !pods.IsReady(p) && slices.Contains(w.victims, w.workloadOf(p)) })) > 0
 }

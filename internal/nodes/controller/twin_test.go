@@ -47,6 +47,8 @@ func TestControllerJudgesRareHistories(t *testing.T) {
 		41170539, // the policy is renamed while a drain meets a refusal
 		58610392, // a pod waits for the node that a rollback would delete
 		58610577, // pods that crash make a drain stuck
+		64420223, // a second attempt begins while a pod of the first is missing
+		64420758, // two forced drains last for their grace period
 		72930405, // three nodes get a bad image before a pod shows it
 		72930426, // the policy is renamed while a group meets a refusal
 		72930495, // a spot notice takes the new node

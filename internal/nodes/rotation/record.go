@@ -250,7 +250,12 @@ func (r *Underway) removeAnchor(f Facts) Step {
 // lastWorkloadsAfter returns the annotations that name what the next drain waits for.
 func (r *Underway) lastWorkloadsAfter() map[string]string {
 	earlier := r.earlierWorkloads()
-	set := map[string]string{record.AnnotationLastWorkloads: record.FormatWorkloads(append(slices.DeleteFunc(slices.Clone(earlier), r.moves), r.Workloads...))}
+	counts := slices.DeleteFunc(slices.Clone(earlier), r.moves)
+	for _, count := range r.Workloads {
+		count.Ready = max(count.Ready, earlier.Of(count.Workload)) // this drain may have begun while a pod was still missing
+		counts = append(counts, count)
+	}
+	set := map[string]string{record.AnnotationLastWorkloads: record.FormatWorkloads(counts)}
 	began, _ := r.PodsLeftFrom().Past(r.now)
 	if !began.IsZero() && !r.followsOthers() && len(earlier) == 0 {
 		set[record.AnnotationLastDrain] = times.FormatTime(began)

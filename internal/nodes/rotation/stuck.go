@@ -68,10 +68,10 @@ func (s *Snapshot) WithoutStuck(all []*Rotation, now time.Time) []*Rotation {
 	return slices.DeleteFunc(slices.Clone(all), func(r *Rotation) bool { return s.IsStuck(r.Old, now) })
 }
 
-func tooManyDrainsAreStuck(s *Snapshot, _ *Policy, _ *NodeClaim, now time.Time) Reason {
+func tooManyDrainsAreStuck(s *Snapshot, p *Policy, _ *NodeClaim, now time.Time) Reason {
 	var ours []string
 	for _, c := range s.stuckClaims(now) {
-		if c.RotationState() == record.StateDraining && !c.isShuttingDown() {
+		if c.RotationState() == record.StateDraining && !c.isShuttingDown() && !p.mayHaveForced(c) {
 			ours = append(ours, c.Name)
 		}
 	}
@@ -79,6 +79,12 @@ func tooManyDrainsAreStuck(s *Snapshot, _ *Policy, _ *NodeClaim, now time.Time) 
 		return Reason{}
 	}
 	return Reason{Code: reason.Disruption, Message: fmt.Sprintf("tasuki starts no rotation while %d of its drains are stuck: %s", len(ours), ListSome(ours, MaxBlockersInMessage, ", "))}
+}
+
+// mayHaveForced reports whether the drain of c could begin in spite of a blocked pod (N-28). It is then meant to last for the grace period.
+func (p *Policy) mayHaveForced(c *NodeClaim) bool {
+	last, expires := p.LastChance(c.Life(), c.Deleting)
+	return p.ForceBlockedNodes && c.GracePeriod != nil && expires && !c.Deleting.Before(last)
 }
 
 // whyWorkloadIsAtRisk says what c shares with a stuck node (N-215). If there is nothing, it returns WorkloadAtRisk.
