@@ -98,7 +98,7 @@ RACED = ./cmd/tasuki-agent $(addprefix ./internal/nodes/,controller/... cluster 
 	$(filter-out %/capture,$(shell $(GO) list -e ./internal/addresses/...))
 
 test-race:
-	CGO_ENABLED=1 GOGC=400 $(GO) test -vet=off -count=1 -race -p 4 -short -timeout 20m $(RACED)
+	CGO_ENABLED=1 GOGC=400 $(GO) test -vet=off -count=1 -race -p 2 -short -timeout 20m $(RACED)
 
 ROOT_DEMOS := demo-gateway demo-addresses
 
@@ -150,7 +150,7 @@ long-faults:
 	$(TEST) ./test/cases -run TestProtection/image -cases.frozen 15m
 	CGO_ENABLED=1 $(TEST) -race -count=100 ./internal/addresses/agent -run TestServeChainMobilityCancelsPendingDeprovisionWhenDesiredAgain
 	CGO_ENABLED=1 $(TEST) -race ./internal/nodes/controller -run '^TestSimulation$$' -sim.steps 20000
-	$(MAKE) --no-print-directory test-race RACED='./api/... ./cmd/... ./internal/... ./test/compat'
+	TASUKI_TIER=long $(MAKE) --no-print-directory test-race RACED='./api/... ./cmd/... ./internal/... ./test/compat'
 
 long-versions: alerts test-demos test-karpenters test-aws
 

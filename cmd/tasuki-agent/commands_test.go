@@ -17,10 +17,11 @@ import (
 	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
-
 	"github.com/spf13/cobra"
+
 	"github.com/tasuki-io/tasuki/internal/addresses/control"
 	"github.com/tasuki-io/tasuki/internal/reference"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/fakes"
 )
 
@@ -34,6 +35,7 @@ import (
 //	exits CODE ARGUMENTS    run tasuki-agent and check the exit code
 //	await REGEXP ARGUMENTS  run tasuki-agent until its output matches
 //	wide N                  check that no line of the last output is longer
+//	[!ci] skip              put the script into the tier ci
 func TestCommands(t *testing.T) {
 	testscript.Run(t, testscript.Params{
 		Dir:           "testdata",
@@ -42,6 +44,12 @@ func TestCommands(t *testing.T) {
 			e.Values[scriptHostsKey{}] = &scriptHosts{agents: map[string]*exec.Cmd{}}
 			e.Setenv("TZ", "UTC")
 			return nil
+		},
+		Condition: func(name string) (bool, error) {
+			if name != tier.CI.String() {
+				return false, fmt.Errorf("the condition %q is unknown: write %s", name, tier.CI)
+			}
+			return tier.CI.Runs(), nil
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"ec2":       scriptCommand((*scriptHosts).startEC2),

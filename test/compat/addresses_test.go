@@ -135,6 +135,7 @@ func recordHandover(t *testing.T, release version, fixture string) {
 
 // In 87add9e, every member without a group held the addresses, here in two networks. docs/reference/older-releases.md says how to keep that.
 func TestMembersWithoutGroup(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	const fixture, address = "testdata/87add9e/no-group", "10.20.0.10"
 	const assignAgain = "AssignPrivateIpAddresses" // for the new domain; it changes nothing
 	configuration := readFile(t, "testdata/agent/no-group.yaml")

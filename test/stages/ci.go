@@ -50,11 +50,14 @@ var install = stage{name: "programs", command: ". .ci/programs && install_progra
 var ciSchedule = schedule{
 	{{ofCI("verify", "make -s verify")}}, // it writes files that the others read
 	{{ofCI("compile", "make -s compile")}},
-	{{readmeStage()}},
 	{
-		{ofPackages("journey", "test/journey"), ofPackages("trial", "test/trial"), ofCI("demos", "make -s test-demos ROOT_DEMOS=demo-addresses")}, // test/gateway plays demo-gateway
-		{ofPackages("cases", "test/cases")},
-		{ofPackages("e2e", "test/e2e")},
+		{readmeStage()},
+		{yielding(ofCI("race", "make -s test-race"))},
+	},
+	{
+		{ofPackages("journey", "test/journey")},
+		{ofPackages("cases", "test/cases"), ofPackages("trial", "test/trial")},
+		{ofPackages("e2e", "test/e2e"), ofCI("demos", "make -s test-demos ROOT_DEMOS=demo-addresses")}, // test/gateway plays demo-gateway
 		{whenIdle(ofPackages("simulations", "internal/nodes/controller"))},
 		{
 			whenIdle(ofCI("alerts", "make -s alerts $(command -v promtool >/dev/null && echo PROMTOOL=promtool)")),
@@ -64,7 +67,6 @@ var ciSchedule = schedule{
 	},
 	{
 		{yielding(ofCI("rest", "make -s test-skipped"))},
-		{yielding(ofCI("race", "make -s test-race"))},
 		{ofPackages("lan", "test/lan", "test/chaos"), ofPackages("gateway", "test/gateway")},
 	},
 	{

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/addresses/control"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 // freezeHolders lets the service of one holder after the other hang until the address has left.
@@ -34,6 +35,7 @@ func (w *clientWorld) announcedMoves() (times []time.Duration) {
 
 // from its second outage on, doctor knows when a crash loop loses the address.
 func TestCrashLoopAfterFutileMoves(t *testing.T) {
+	tier.RaceAtNight(t)
 	const s = time.Second
 	for _, tt := range []struct {
 		move, down, up time.Duration

@@ -353,6 +353,7 @@ func TestQuickSwitchBack(t *testing.T) {
 
 // under overload, too, one member begins to pass when the holder fails. That is no switchover, even if the load follows slowly.
 func TestOverloadIsNoSwitchover(t *testing.T) {
+	tier.RaceAtNight(t)
 	const s = time.Second
 	for _, load := range []struct{ arrives, drains time.Duration }{{0, 0}, {0, 3 * s}, {0, 8 * s}, {3 * s, 5 * s}, {6 * s, 8 * s}, {12 * s, 5 * s}, {20 * s, 5 * s}} {
 		eachKindOfCheck(t, func(t *testing.T, w *clientWorld) {

@@ -158,6 +158,7 @@ func (h *clientHost) finds(code capture.Code) bool {
 
 // the check fails on whichever host has the address. Without a pause, nobody can tell that from a dead service.
 func TestOverloadMovesRarely(t *testing.T) {
+	tier.RaceAtNight(t)
 	t.Run("with pauses", func(t *testing.T) { playOverload(t, 3*time.Second, 3, 28) })
 	t.Run("without a pause", func(t *testing.T) { playOverload(t, 0, 6, int(28*time.Minute/overloadMoves)) })
 }

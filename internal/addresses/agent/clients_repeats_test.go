@@ -8,6 +8,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/addresses/capture"
 	"github.com/tasuki-io/tasuki/internal/addresses/control"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 // The times of the checks, as the configuration fills them in.
@@ -252,6 +253,7 @@ func TestServiceDiesAfterOverload(t *testing.T) {
 
 // outages add up.
 func TestCrashLoops(t *testing.T) {
+	tier.RaceAtNight(t)
 	const s, total = time.Second, 5 * time.Minute
 	for name, tt := range map[string]struct {
 		move, down, up time.Duration

@@ -9,6 +9,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/addresses/capture"
 	"github.com/tasuki-io/tasuki/internal/addresses/control"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 func stopAgent(h *clientHost, by int) { h.noAgent += by }
@@ -87,6 +88,7 @@ func (w *clientWorld) failOverAndReturn(beside time.Duration) (former, promoted 
 
 //
 func TestShortFaultBesideFormerPrimary(t *testing.T) {
+	tier.RaceAtNight(t)
 	for _, fault := range shortFaults {
 		t.Run(fault.name, func(t *testing.T) {
 			eachKindOfCheck(t, func(t *testing.T, w *clientWorld) {

@@ -182,12 +182,15 @@ func runSchedules(t *testing.T, simulate func(st *simStage, seed uint64, read bo
 		}
 		return
 	}
-	runs := cmp.Or(*simRuns, defaultRuns)
+	least, most := cmp.Or(*simRuns, tier.Sample(defaultRuns)), cmp.Or(*simRuns, defaultRuns)
 	defer debug.SetGCPercent(debug.SetGCPercent(1000))
 	st, seen, broken := newSimStage(), map[string]int{}, map[string][]uint64{}
 	defer st.close()
-	for seed := range uint64(runs) {
-		s := simulate(st, seed+1, false)
+	isUnseen := func(what string) bool { return seen[what] == 0 }
+	runs := 0
+	for runs < least || runs < most && slices.ContainsFunc(must, isUnseen) {
+		runs++
+		s := simulate(st, uint64(runs), false)
 		for what, n := range s.seen {
 			seen[what] += n
 		}
@@ -199,7 +202,7 @@ func runSchedules(t *testing.T, simulate func(st *simStage, seed uint64, read bo
 		t.Errorf("%s is broken in %d of %d schedules; replay one of %v with -sim.seed", law, len(seeds), runs, seeds[:min(len(seeds), 12)])
 	}
 	for _, what := range must {
-		if seen[what] == 0 {
+		if isUnseen(what) {
 			t.Errorf("it never came to %q: the simulation tests less than it says", what)
 		}
 	}

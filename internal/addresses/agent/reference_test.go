@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/tasuki-io/tasuki/internal/reference"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 func TestReferenceOfTheMetrics(t *testing.T) {
@@ -101,6 +102,7 @@ func findConstants(t *testing.T, dir, name string) *ast.GenDecl {
 // The comment of a field ends with "Required.", with "Default: ...", or with neither. The tests of package config compare the page with
 // the fields and limits that the agent accepts.
 func TestReferenceOfTheFields(t *testing.T) {
+	tier.RaceAtNight(t)
 	page := reference.Page("Fields of the configuration", "the comments of the types that internal/addresses/config reads") +
 		"Each object has `apiVersion: mobility.tasuki.io/v1alpha1`, a `kind`, a `metadata.name` and a `spec`. The\n" +
 		"[configuration](../configuration.md) says what each kind is for.\n"

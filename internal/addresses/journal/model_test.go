@@ -16,11 +16,13 @@ import (
 	"github.com/tasuki-io/tasuki/internal/addresses/capture"
 	"github.com/tasuki-io/tasuki/internal/addresses/journal"
 	"github.com/tasuki-io/tasuki/internal/addresses/journal/journaltest"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	_ "github.com/tasuki-io/tasuki/test/seeded"
 )
 
 // Simulations use journaltest.Memory. It must do exactly what the file does.
 func TestMemoryBehavesLikeFile(t *testing.T) {
+	tier.RaceAtNight(t)
 	dir, n := t.TempDir(), 0
 	rapid.Check(t, func(t *rapid.T) {
 		n++

@@ -31,8 +31,9 @@ import (
 // same windows, to the nanosecond, and loses the same ones. A thousand
 // fleets take ten seconds.
 func TestControllerDoesWhatThePlanSays(t *testing.T) {
+	tier.RaceAtNight(t)
 	seen := map[string]int{}
-	if checks := flag.Lookup("rapid.checks").Value; tier.CI.Runs() { // several rounds would repeat the fleets of one seed
+	if checks := flag.Lookup("rapid.checks").Value; tier.Long.Runs() { // several rounds would repeat the fleets of one seed
 		usual := checks.String()
 		_ = checks.Set(usual + "0")
 		defer func() { _ = checks.Set(usual) }()
@@ -40,7 +41,7 @@ func TestControllerDoesWhatThePlanSays(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) { planAndRun(t, seen) })
 	t.Log(seen)
 	for _, want := range []string{"at rest", "anchored pending", "anchored draining", "lost outOfWindow", "lost insufficientHeadroom", "lost frozen", "rotated surge", "rotated forceful-fallback"} {
-		if seen[want] == 0 && tier.CI.Runs() {
+		if seen[want] == 0 && tier.Long.Runs() {
 			t.Errorf("no fleet was %s: they are too tame", want)
 		}
 	}

@@ -25,7 +25,7 @@ type judgedGap struct{ workload, node string }
 // forced or have a hook. It lists none on a node that a pod keeps for good.
 func TestControllerJudgesTheGaps(t *testing.T) {
 	tier.Declare(t, tier.CI)
-	clusters, seen := *judgedClusters, map[string]int{}
+	clusters, seen := clustersToJudge(), map[string]int{}
 	for n := range uint64(clusters) {
 		t.Run(fmt.Sprint(*judgedSeed+n), func(t *testing.T) { judgeGaps(t, *judgedSeed+n, seen) })
 	}

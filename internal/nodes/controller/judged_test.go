@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -26,8 +27,10 @@ import (
 
 var (
 	judgedSeed     = flag.Uint64("judge.seed", 1, "the `number` of the first cluster of TestControllerJudgesTheForecast")
-	judgedClusters = flag.Int("judge.clusters", 40, "how many `clusters` it draws")
+	judgedClusters = flag.Int("judge.clusters", 0, "how many `clusters` it draws; 0 is 40, and 10 in the tier ci")
 )
+
+func clustersToJudge() int { return cmp.Or(*judgedClusters, tier.Sample(40)) }
 
 // laterPlans is how many plans are made in each cluster while nodes are replaced, beside the one at the start.
 const laterPlans = 4
@@ -39,7 +42,7 @@ const mostExcused = 1.0 / 20
 // in judged_law_test.go. Some clusters are played again with a surprise. Only the plans after it have to be right about the future.
 func TestControllerJudgesTheForecast(t *testing.T) {
 	tier.Declare(t, tier.CI)
-	clusters, seen := *judgedClusters, map[string]int{}
+	clusters, seen := clustersToJudge(), map[string]int{}
 	for n := range uint64(clusters) {
 		judgeWithAndWithoutSurprise(t, *judgedSeed+n, seen)
 	}
@@ -58,7 +61,7 @@ func TestControllerJudgesTheForecast(t *testing.T) {
 
 // These clusters have situations that are too rare for a short run.
 func TestControllerJudgesRareClusters(t *testing.T) {
-	tier.Declare(t, tier.CI)
+	tier.Declare(t, tier.Long)
 	for _, number := range []uint64{
 		845998,
 		993253,   // a plan in the middle of a rollback

@@ -20,6 +20,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/report"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 // A cluster is planned without a write. Pods that are not placeholders are not taken for placeholders.
@@ -114,6 +115,7 @@ func TestWhatFilesLeaveOut(t *testing.T) {
 
 // The objects of a cluster lead to the same plan after they were written to files.
 func TestYAMLLeadsToTheSamePlan(t *testing.T) {
+	tier.RaceAtNight(t)
 	limited := pool(nil)
 	limited.Spec.Limits = karpv1.Limits{corev1.ResourceCPU: resource.MustParse("10")}
 	limited.Status.Resources = corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("9")}

@@ -18,6 +18,7 @@ import (
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/report"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 // pullingPool is a rotation with a ready surge. The name of an image says what becomes of its pull.
@@ -86,6 +87,7 @@ func newPullingPool(timeout time.Duration, images ...string) *pullingPool {
 
 // The drain waits for the images (N-220), but not for ever, and no image fails the attempt (N-221).
 func TestDrainWaitsForImages(t *testing.T) {
+	tier.RaceAtNight(t)
 	for _, tc := range []struct {
 		images, pulled, warning string
 		timeout, waits          time.Duration

@@ -6,11 +6,14 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 // Incidents, each replayed in a world of its own. The schedule of one that was found by
 // TestSimulation stays here for ever, with a paragraph that tells what happened.
 func TestSimulationTranscripts(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	files, err := filepath.Glob("testdata/simulation/*.txt")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("%d transcripts: %v", len(files), err)

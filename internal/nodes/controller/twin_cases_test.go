@@ -8,6 +8,7 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 // weekCase is a history that is written down, with more than the laws demand.
@@ -90,6 +91,7 @@ func weekCases() map[string]weekCase {
 
 // N-81, N-115, N-153, N-316, N-317, N-323
 func TestReportedWeeks(t *testing.T) {
+	tier.RaceAtNight(t)
 	for name, c := range weekCases() {
 		t.Run(name, func(t *testing.T) {
 			h := &weekHistory{start: firstWindow.Add(-14 * time.Hour), settings: c.settings, workloads: c.workloads, faults: c.faults, acts: c.acts}

@@ -21,6 +21,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/human"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	_ "github.com/tasuki-io/tasuki/test/seeded"
 )
 
@@ -62,6 +63,7 @@ func drawFile(t *rapid.T) (text string, notes []string) {
 
 // However a file is laid out and saved, all its objects are read, and a mistake is shown with its line.
 func TestFormOfAFileDoesNotMatter(t *testing.T) {
+	tier.RaceAtNight(t)
 	r := newReader(t)
 	rapid.Check(t, func(t *rapid.T) {
 		text, want := drawFile(t)
@@ -163,6 +165,7 @@ func TestReplicasKeepTheirDifferences(t *testing.T) {
 }
 
 func TestLimits(t *testing.T) {
+	tier.RaceAtNight(t)
 	r, sparse := newReader(t), filepath.Join(t.TempDir(), "large.yaml")
 	if err := os.WriteFile(sparse, nil, 0o600); err != nil {
 		t.Fatal(err)

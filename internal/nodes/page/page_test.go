@@ -16,6 +16,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/report"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 const policy = `apiVersion: noderotation.io/v1alpha1
@@ -180,6 +181,7 @@ func TestALargeFile(t *testing.T) {
 
 // Ten thousand nodes are a page of a hundred rows, which says so, and carries the others.
 func TestTenThousandNodes(t *testing.T) {
+	tier.RaceAtNight(t)
 	plans, from, to := plansOf(t, policy, nodePool)
 	p := &plans[0]
 	for i := range 10_000 {

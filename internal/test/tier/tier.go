@@ -39,6 +39,22 @@ func Declare(t testing.TB, tier Tier) {
 	}
 }
 
+// RaceAtNight is for a test that mostly computes, one step after the other. The race detector makes it ten times slower, and has little to find.
+func RaceAtNight(t testing.TB) {
+	t.Helper()
+	if isRaced && os.Getenv(Variable) != Long.String() && flagValue("test.run") == "" {
+		t.Skipf("runs with the race detector only if %s=%s", Variable, Long)
+	}
+}
+
+// Sample returns how many of its draws a simulation plays: all in the tier long, and otherwise a quarter.
+func Sample(all int) int {
+	if Long.Runs() {
+		return all
+	}
+	return max(1, all/4)
+}
+
 // SkipMessage says how to run a test of this tier.
 func (t Tier) SkipMessage() string {
 	return fmt.Sprintf("is in the tier %s: set %s=%[1]s, and run without -short", t, Variable)
