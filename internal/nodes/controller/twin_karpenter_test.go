@@ -120,6 +120,11 @@ func (w *week) provision() {
 			sets[annotation(p, record.AnnotationSurgeFor)] = true
 		}
 	}
+	for _, c := range w.claimsWhere(isStaying) {
+		if len(pending) > 0 && w.isDisrupted(c) { // Karpenter counts the pods that wait for a replacement, too
+			pending = append(pending, w.workloadPodsOn(c.Name)...)
+		}
+	}
 	lacksRoom := cpuOf(pending...) > int64(len(booting))*podsPerNode*podCPU || len(sets) > len(booting)
 	if lacksRoom && w.mayLaunch() {
 		w.launchNode(len(sets) > 0)

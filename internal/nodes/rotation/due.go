@@ -24,7 +24,7 @@ func (r *Underway) nodesToAvoid() (nodes []Node) {
 	for i := range r.Pool.NodeClaims {
 		c := &r.Pool.NodeClaims[i]
 		n, registered := r.Pool.Nodes[c.NodeName]
-		isWanted := r.Pool.wantsReplaced(r.policy, c, r.now) || r.Old.isRequestedWith(c)
+		isWanted := r.Pool.wantsReplaced(r.policy, c, r.policy.lastTurnInWindow(c, r.now)) || r.Old.isRequestedWith(c)
 		// With an ageThreshold below the time that a node needs to start, the surge node itself is due.
 		isDue := isWanted && c.Name != r.Claim && !c.CreatedDuring(r.start()) && !n.optsOut()
 		takesPods := registered && c.Deleting.IsZero() && !n.Unschedulable
@@ -46,11 +46,24 @@ func (s *Snapshot) wantsReplaced(p *Policy, c *NodeClaim, now time.Time) bool {
 	return rotates && now.After(after) || c.RequestedRotation() != ""
 }
 
+// lastTurnInWindow returns the end of the open window, because a node that is due by then can still get its turn. For a node that was launched in
+// this window it returns now: pods have no younger place to go.
+func (p *Policy) lastTurnInWindow(c *NodeClaim, now time.Time) time.Time {
+	if p.Invalid != "" || p.Measure.Continuous {
+		return now
+	}
+	o, isOpen := p.Windows.At(now)
+	if !isOpen || o.End.IsZero() || !c.Created.Before(o.Start) {
+		return now
+	}
+	return o.End
+}
+
 // keepsDueMark reports whether the turn of a marked node can still come in this window. Monitoring copies the labels of a node into all its series, so
 // the mark does not come and go with each rotation.
 func (s *Snapshot) keepsDueMark(n Node, now time.Time) bool {
 	p, c := s.Governance.Policy, s.ClaimOnNode(n.Name)
-	return c != nil && s.isDue(c, now) && !windowIsClosed(s, p, c, now).Applies() && !s.WhyOnHold(p, now).Applies()
+	return c != nil && p != nil && s.isDue(c, p.lastTurnInWindow(c, now)) && !windowIsClosed(s, p, c, now).Applies() && !s.WhyOnHold(p, now).Applies()
 }
 
 // avoids reports whether the placeholders should not be on a node, because it is marked.
