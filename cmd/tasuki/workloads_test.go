@@ -111,7 +111,7 @@ func TestRemediesOfWorkloads(t *testing.T) {
 		"alone on its node": {app("Deployment", 1, "", "", "nodeSelector: {zone: a}, "+apartByHost), ""},
 		"nothing rotates":   {regexp.MustCompile(`expireAfter: \w+`).ReplaceAllString(readmePlatform(t), "expireAfter: 24h") + labelled, " expiry +saveNode"},
 
-		"WhenEmpty":              {readmePlatform(t, "OrUnderutilized", "") + database, " drift +leaveImages"},
+		"WhenEmpty":              {readmePlatform(t, "OrUnderutilized", "") + database, " drift +leaveImages +setFinishInWindow"},
 		"Never, and no drift":    {edited(t, closed("reasons: [Drifted]"), "30s", "Never") + database, ""},
 		"no consolidateAfter":    {readmePlatform(t, ", consolidateAfter: 30s", "") + database, byKarpenter + " +addLabel"},
 		"confined to the window": {closed(byDay+"20h") + database, ""},

@@ -51,22 +51,14 @@ func judgeAdvice(t *testing.T, h *weekHistory) int {
 		}
 	}
 	h.followAll(t, advice)
-	// A remedy can change how nodes are replaced. Only a second plan can show that the windows are then too short.
-	for _, action := range h.followAll(t, newWeek(t, h, true).secondVerdict()) {
-		if action != exposure.SaveNode && action != exposure.WidenWindows {
-			t.Errorf("only the second plan has the remedy %s, with %s", action, h)
-		}
-	}
 
 	advised := newWeek(t, h, true)
 	if v := advised.secondVerdict(); !v.IsAllClear() || len(v.Sections()) > 0 {
 		t.Errorf("advice is left with %s: %s %+v", h, v.Text, v.Sections())
 	}
 	advised.playWeek()
-	// After the week, a plan sees other nodes and later days. A window that has time for one node can be too short for those.
-	isShort := h.has(withShortWindow)
 	for _, judged := range advised.secondVerdict().Workloads {
-		if slices.ContainsFunc(judged.Drains, func(d exposure.Drain) bool { return !isShort || d.Cause != exposure.LateRotation }) {
+		if judged.IsExposed() {
 			t.Errorf("advice has come back with %s: %+v", h, judged)
 		}
 	}
@@ -76,10 +68,17 @@ func judgeAdvice(t *testing.T, h *weekHistory) int {
 	return len(drawn.interrupted)
 }
 
-func TestAdviceInAShortWindow(t *testing.T) {
+func TestAdviceInKnownHistories(t *testing.T) {
 	tier.Declare(t, tier.CI)
-	for _, number := range []uint64{86, 131} {
-		judgeAdvice(t, drawHistory(number))
+	for name, number := range map[string]uint64{
+		"a short window":       86,
+		"another short window": 131,
+		"drift takes the only minutes of a last window": 336,
+		"an image in the last minutes of a window":      72930096,
+		"a blocked pod moves to another node":           72930328,
+		"a launch outlasts a gentle drain":              72930384,
+	} {
+		t.Run(name, func(t *testing.T) { judgeAdvice(t, drawHistory(number)) })
 	}
 }
 
@@ -95,14 +94,12 @@ func (h *weekHistory) workloadNamed(name string) *judgedWorkload {
 	return &h.workloads[slices.IndexFunc(h.workloads, func(w judgedWorkload) bool { return w.name == path.Base(name) })]
 }
 
-func (h *weekHistory) followAll(t *testing.T, advice exposure.Verdict) (done []exposure.Action) {
+func (h *weekHistory) followAll(t *testing.T, advice exposure.Verdict) {
 	for _, judged := range advice.Workloads {
 		for _, remedy := range judged.Remedies {
 			h.follow(t, remedy.Action, h.workloadNamed(judged.Name))
-			done = append(done, remedy.Action)
 		}
 	}
-	return done
 }
 
 // follow is the person who reads a remedy.
@@ -117,6 +114,8 @@ func (h *weekHistory) follow(t *testing.T, action exposure.Action, app *judgedWo
 	case exposure.LeaveImages:
 		h.replace(withoutDrift, withDefaultBudget, withNightlyBudget)
 		h.replace(withImagesInWindow)
+	case exposure.FinishInWindow:
+		h.replace(withFinishInWindow)
 	case exposure.SaveNode, exposure.WidenWindows: // the other problem of a healthy pool is a blocked pod, which has its own remedy
 		h.replace(withDailyWindow, withShortWindow)
 	case exposure.UseOnDemand, exposure.SpreadReplicas:

@@ -13,10 +13,13 @@ type Facts struct {
 	Pool
 	Installation
 	Replicas
+	Rotations
 
 	// Forecast has the drains of its present nodes, and of those that follow them, that end outside a window.
 	Forecast   []Drain
 	IsForecast bool // its pods have nodes, and a policy governs those
+
+	outgrowsWindows bool // a remedy needs more time than the windows have
 }
 
 // Pool is what the NodePool and its policy allow.
@@ -30,6 +33,20 @@ type Pool struct {
 	HandsOver    bool // single replicas
 	Paces        bool
 	HasNoSurge   bool // the old node goes first, so no pod is handed over
+}
+
+// Rotations is what can happen to any node of the pool. It concerns every workload, because a restart can put a pod on any node.
+type Rotations struct {
+	LosesNodes  bool // to their expiry
+	EndsLate    bool // a rotation of the forecast does
+	MustEndLate bool // even with a labelled pod, because no later window has time for its node
+	IsTight     bool // with finishInWindow, a node misses its last window if it has to wait for one drain of Karpenter
+
+	ReplacesDrifted  bool // so a rotation can start in the last minute of any window
+	FinishesInWindow bool
+
+	FitNoWindow      bool
+	PacedFitNoWindow bool // the same with controller.movePods
 }
 
 // Installation is what the controller can do for the workload.
@@ -48,9 +65,17 @@ type Replicas struct {
 	Budget       Budget
 	EndsWithNode bool // Karpenter does not evict the pods, so neither a budget nor the webhook is asked
 	LacksTime    bool // the terminationGracePeriod of the node ends the pod before a successor can start
+	LacksNode    bool // gentle drains do not wait long enough for a launch and a start
 	AreApart     bool // no node takes two of them
 	AreSpread    bool // no node takes all of them
 	MayUseSpot   bool
+
+	IsPinned        bool // to a node by its name, so a gap that begins in a window does not end
+	SharesVolume    bool // that only one node can attach, so no replica starts elsewhere until all have stopped
+	StartsSlowly    bool // its probes keep a successor from being Ready for as long as gentle drains wait
+	HasLocalTraffic bool // a load balancer reaches a pod only through its node, which leaves the load balancer when the drain begins
+
+	IdleBudget string // a PodDisruptionBudget of its namespace that selects no pod, or ""
 
 	Blocker           string // why no pod may be evicted, or ""
 	SuccessorUnblocks bool

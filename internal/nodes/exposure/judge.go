@@ -50,12 +50,20 @@ const whyApart = "no budget, but one replica on each node"
 
 func (f Facts) why() string {
 	switch {
+	case f.IsPinned:
+		return "pinned to a node"
+	case f.SharesVolume:
+		return "replicas share a volume that only one node can attach"
 	case f.blocksNode():
 		return "blocks its node"
 	case f.EndsWithNode:
 		return "tolerates Karpenter's taint"
 	case f.Fewest == 1 && f.NoSecondPod.Cause != workload.NoCause:
 		return "cannot run twice (" + f.whyNoSecondPod() + ")"
+	case f.Fewest == 1 && f.StartsSlowly:
+		return "its probes delay a new pod for longer than gentle drains wait"
+	case f.HasLocalTraffic && (f.Fewest == 1 || !f.AreSpread):
+		return "a drain cuts it off from its load balancer (externalTrafficPolicy: Local)"
 	case f.Fewest == 1 && f.Most > 1:
 		return fmt.Sprintf("scales from 1 to %d replicas", f.Most)
 	case f.Fewest == 1:
@@ -66,6 +74,8 @@ func (f Facts) why() string {
 		return "its budget keeps no pod"
 	case f.Budget == KeepsAPod:
 		return "no time for its budget"
+	case f.IdleBudget != "":
+		return "no budget (PodDisruptionBudget " + f.IdleBudget + " selects no pod)"
 	case f.AreApart:
 		return whyApart
 	}

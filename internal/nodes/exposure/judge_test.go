@@ -13,11 +13,14 @@ func drawFacts(r *rand.Rand) (f Facts) {
 	for _, fact := range []*bool{
 		&f.Consolidates, &f.Drifts, &f.Expires, &f.ForcesPods, &f.HasPolicy, &f.HandsOver, &f.Paces, &f.HasNoSurge, &f.IsAbsent, &f.MovesPods, &f.HasWebhook,
 		&f.IsWebhookBroken, &f.EndsWithNode, &f.LacksTime, &f.AreSpread, &f.MayUseSpot, &f.SuccessorUnblocks, &f.HasLabel, &f.CrashesOnDrifted, &f.IsForecast,
+		&f.LacksNode, &f.LosesNodes, &f.IsTight, &f.EndsLate, &f.MustEndLate, &f.ReplacesDrifted, &f.FinishesInWindow, &f.FitNoWindow, &f.PacedFitNoWindow,
 	} {
 		*fact = r.IntN(2) == 0
 	}
 	f.Fewest = 1 + r.IntN(2)
 	f.Most, f.Budget = f.Fewest+r.IntN(2), Budget(r.IntN(3))
+	f.IsPinned, f.StartsSlowly, f.HasLocalTraffic = r.IntN(8) == 0, r.IntN(8) == 0, r.IntN(8) == 0
+	f.SharesVolume = f.Most > 1 && r.IntN(8) == 0
 	f.Blocker = []string{"", "a budget"}[r.IntN(2)]
 	f.NoSecondPod.Cause = []workload.Cause{workload.NoCause, workload.Recreates}[r.IntN(2)]
 	for _, cause := range []Cause{Drift, Expiry, GracePeriod, LateRotation, Deletion} {
@@ -39,7 +42,7 @@ func TestOneRunHasAllRemedies(t *testing.T) {
 		}
 		for _, remedy := range remedies {
 			isGiven[remedy.Action] = true
-			if remedy.Action == AddLabel && f.canRunTwice() {
+			if remedy.Action == AddLabel && f.canRunTwice() && !f.StartsSlowly && !f.HasLocalTraffic {
 				t.Fatalf("%+v gets the label, which would only keep its node", f)
 			}
 		}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 )
 
 // Action names a remedy.
@@ -12,6 +13,8 @@ type Action string
 
 // The actions.
 const (
+	Unpin           Action = "unpin"
+	SeparateVolumes Action = "separateVolumes"
 	AllowEviction   Action = "allowEviction"
 	AddBudget       Action = "addBudget"
 	NarrowBudget    Action = "narrowBudget"
@@ -24,6 +27,7 @@ const (
 	SetHandOver     Action = "setRestartSingleReplicas"
 	RepairPod       Action = "repairPod"
 	LeaveImages     Action = "leaveImages"
+	FinishInWindow  Action = "setFinishInWindow"
 	AddLabel        Action = "addLabel"
 	SaveNode        Action = "saveNode"
 	WidenWindows    Action = "widenWindows"
@@ -76,9 +80,19 @@ type rule struct {
 // close the same gap, the cheaper one comes first.
 var rules = []rule{
 	{
-		Remedy{Action: AllowEviction, Who: Owner, Text: "allow an eviction: keep one PodDisruptionBudget with maxUnavailable: 1, and remove karpenter.sh/do-not-disrupt if the pods have it (a change of the pod template restarts the pods)"},
+		Remedy{Action: Unpin, Who: Owner, Text: "select nodes by a label that new nodes have, too, instead of nodeName or kubernetes.io/hostname: the pods cannot come back once their node is gone", RestartsPods: true},
+		func(f Facts) bool { return f.IsPinned && len(f.gaps()) > 0 },
+		(*Facts).unpin,
+	},
+	{
+		Remedy{Action: SeparateVolumes, Who: Owner, Text: "give each replica its own volume, as a StatefulSet does, or share one that is ReadWriteMany", RestartsPods: true},
+		func(f Facts) bool { return f.SharesVolume && len(f.gaps()) > 0 },
+		func(f *Facts) { f.SharesVolume = false },
+	},
+	{
+		Remedy{Action: AllowEviction, Who: Owner, Text: "allow an eviction: keep one PodDisruptionBudget with maxUnavailable: 1 that selects only these pods, and remove karpenter.sh/do-not-disrupt if the pods have it (a change of the pod template restarts the pods)"},
 		func(f Facts) bool { return f.blocksNode() && f.hasGapByKarpenter() },
-		func(f *Facts) { f.Blocker = ""; f.forget(Drift, Expiry, GracePeriod) },
+		func(f *Facts) { f.Blocker, f.LosesNodes = "", false; f.forget(Drift, Expiry, GracePeriod) },
 	},
 	{
 		Remedy{Action: AddBudget, Who: Owner, Text: "add a PodDisruptionBudget with maxUnavailable: 1"},
@@ -86,9 +100,16 @@ var rules = []rule{
 		func(f *Facts) { f.Budget = KeepsAPod },
 	},
 	{
-		Remedy{Action: NarrowBudget, Who: Owner, Text: "let the PodDisruptionBudget keep a pod: set maxUnavailable: 1"},
+		Remedy{Action: NarrowBudget, Who: Owner, Text: "let the PodDisruptionBudget keep a pod: set maxUnavailable: 1, and select only these pods"},
 		func(f Facts) bool { return f.Budget == KeepsNoPod && f.needsBudget() },
 		func(f *Facts) { f.Budget = KeepsAPod },
+	},
+	{
+		Remedy{Action: SpreadReplicas, Who: Owner, Text: "spread the replicas over nodes with a required anti-affinity or topology spread (against spot notices, on-demand nodes help, too)", RestartsPods: true},
+		func(f Facts) bool {
+			return f.Fewest > 1 && !f.AreSpread && (f.hasGapBy(Spot) || f.HasLocalTraffic && f.hasGapByKarpenter())
+		},
+		func(f *Facts) { f.AreSpread = true },
 	},
 	{
 		Remedy{Action: RaiseGrace, Who: Platform, Text: "raise terminationGracePeriod of the NodePool to 15m more than the pods need to stop", DriftsNodes: true},
@@ -103,12 +124,12 @@ var rules = []rule{
 	{
 		Remedy{Action: StartController, Who: Platform, Text: "start the controller"},
 		func(f Facts) bool { return f.IsAbsent && f.hasGapByKarpenter() },
-		func(f *Facts) { f.IsAbsent, f.IsWebhookBroken = false, false; f.forget(Expiry) },
+		func(f *Facts) { f.IsAbsent, f.IsWebhookBroken, f.LosesNodes = false, false, false; f.forget(Expiry) },
 	},
 	{
 		Remedy{Action: SetMovePods, Who: Platform, Text: "set controller.movePods and controller.gentleDrains of the chart"},
 		func(f Facts) bool { return !f.MovesPods && f.needsHandOver() },
-		func(f *Facts) { f.MovesPods, f.HasWebhook = true, true },
+		func(f *Facts) { f.MovesPods, f.HasWebhook, f.outgrowsWindows = true, true, f.PacedFitNoWindow },
 	},
 	{
 		Remedy{Action: SetGentleDrains, Who: Platform, Text: "set controller.gentleDrains of the chart"},
@@ -133,22 +154,32 @@ var rules = []rule{
 	{
 		Remedy{Action: LeaveImages, Who: Platform, Text: "leave new images to tasuki: " + ImageSettings},
 		func(f Facts) bool { return f.hasGapBy(Drift) && !f.hasGapBy(Consolidation) },
-		func(f *Facts) { f.Drifts = false; f.forget(Drift) },
+		func(f *Facts) { f.Drifts, f.ReplacesDrifted = false, true; f.forget(Drift) },
+	},
+	{
+		Remedy{Action: FinishInWindow, Who: Platform, Text: "set surge.finishInWindow.enabled in the policy, because a new image can arrive in the last minutes of a window"},
+		func(f Facts) bool { return f.ReplacesDrifted && f.isLateByChoice() && !f.hasGapBy(Consolidation) },
+		func(f *Facts) {
+			f.FinishesInWindow = true
+			f.outgrowsWindows = f.PacedFitNoWindow || f.MustEndLate
+		},
 	},
 	{
 		Remedy{Action: AddLabel, Who: Owner, Text: "add the label " + pods.LabelMoveInWindow + `: "true" to the pod template`, RestartsPods: true},
-		func(f Facts) bool { return !f.HasLabel && f.hasGapBy(Consolidation, LateRotation) },
+		func(f Facts) bool { return !f.HasLabel && f.hasGapBy(Consolidation) || f.isLateByChoice() },
 		func(f *Facts) { f.HasLabel, f.CrashesOnDrifted = true, false; f.forget(Drift) },
+	},
+	{
+		Remedy{Action: WidenWindows, Who: Platform, Text: "make the windows longer"},
+		func(f Facts) bool {
+			return f.hasGapBy(LateRotation) || f.IsTight && f.hasGapBy(Expiry) || f.outgrowsWindows
+		},
+		func(f *Facts) { f.FitNoWindow, f.MustEndLate, f.IsTight = false, false, false; f.forget(LateRotation) },
 	},
 	{
 		Remedy{Action: SaveNode, Who: Platform, Text: "solve the problems of the NodePool, so that tasuki replaces the node in time"},
 		func(f Facts) bool { return f.hasGapBy(Expiry, GracePeriod) },
-		func(f *Facts) { f.forget(Expiry, GracePeriod) },
-	},
-	{
-		Remedy{Action: WidenWindows, Who: Platform, Text: "make the windows longer"},
-		func(f Facts) bool { return f.hasGapBy(LateRotation) },
-		func(f *Facts) { f.forget(LateRotation) },
+		func(f *Facts) { f.LosesNodes = false; f.forget(Expiry, GracePeriod) },
 	},
 	{
 		Remedy{Action: AwaitDrain, Who: Owner, Text: "expect one gap: it is too late to stop this drain"},
@@ -160,11 +191,6 @@ var rules = []rule{
 		func(f Facts) bool { return f.Fewest == 1 && f.hasGapBy(Spot) },
 		func(f *Facts) { f.MayUseSpot = false },
 	},
-	{
-		Remedy{Action: SpreadReplicas, Who: Owner, Text: "spread the replicas over nodes with a required anti-affinity or topology spread, or run them on demand", RestartsPods: true},
-		func(f Facts) bool { return f.hasGapBy(Spot) },
-		func(f *Facts) { f.AreSpread = true },
-	},
 }
 
 func (f Facts) hasGapBy(causes ...Cause) bool { return hasCause(f.gaps(), causes...) }
@@ -173,11 +199,28 @@ func (f Facts) hasGapByKarpenter() bool {
 	return slices.ContainsFunc(f.gaps(), func(d Drain) bool { return d.Cause != Spot })
 }
 
+// isLateByChoice reports whether a late rotation causes a gap, and neither the pod nor the policy has asked to avoid that.
+func (f Facts) isLateByChoice() bool {
+	return !f.HasLabel && !f.FinishesInWindow && f.hasGapBy(LateRotation)
+}
+
 func (f Facts) needsBudget() bool {
 	return !f.EndsWithNode && slices.ContainsFunc(f.drains(), func(d Drain) bool { return d.Cause != Spot && f.stopsSeveral(d.Cause) })
 }
 
-func (f Facts) needsHandOver() bool { return f.canRunTwice() && f.hasGapByKarpenter() }
+// needsHandOver is also true if a hand-over only opens the budget of the pod.
+func (f Facts) needsHandOver() bool {
+	return f.canRunTwice() && (!f.isHandOverInVain() || f.Blocker != "") && f.hasGapByKarpenter()
+}
+
+// unpin also frees the node, which such a pod holds up until it expires.
+func (f *Facts) unpin() {
+	f.IsPinned, f.LosesNodes = false, false
+	f.forget(Expiry)
+	if f.NoSecondPod.Cause == workload.NoPlaceBeside {
+		f.NoSecondPod = workload.Obstacle{}
+	}
+}
 
 func (f *Facts) forget(causes ...Cause) {
 	f.Forecast = slices.DeleteFunc(slices.Clone(f.Forecast), func(d Drain) bool { return slices.Contains(causes, d.Cause) })

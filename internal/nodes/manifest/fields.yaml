@@ -48,9 +48,18 @@ PersistentVolume:
   spec: {accessModes, nodeAffinity, claimRef: {namespace, name}}
   status: {phase}
 Job:
-  metadata: {name, namespace, uid}
-  spec: {activeDeadlineSeconds}
+  metadata: {name, namespace, uid, annotations: {helm.sh/hook-delete-policy, argocd.argoproj.io/hook-delete-policy}}
+  spec: {activeDeadlineSeconds, ttlSecondsAfterFinished, template: {metadata: {labels}}}
   status: {startTime}
+CronJob:
+  metadata: {name, namespace}
+  spec: {jobTemplate: {spec: {template: {metadata: {labels}}}}}
+DaemonSet:
+  metadata: {name, namespace}
+  spec: {template: {metadata: {labels}}}
+PersistentVolumeClaim:
+  metadata: {name, namespace}
+  spec: {accessModes}
 ResourceQuota:
   metadata: {name, namespace}
   spec: {hard, scopes, scopeSelector}
@@ -63,7 +72,12 @@ Deployment: &workload
   metadata: {name, namespace, uid, labels: {serving.knative.dev/revision, noderotation.io/}, annotations: {noderotation.io/}, ownerReferences: {apiVersion, kind, name, uid, controller}}
   spec:
     <<: {replicas, selector, paused, minReadySeconds, strategy, updateStrategy, podManagementPolicy}
-    template: {metadata: {labels, annotations: {kubectl.kubernetes.io/restartedAt, noderotation.io/, karpenter.sh/do-not-disrupt}}, spec: *podSpec}
+    template:
+      metadata: {labels, annotations: {kubectl.kubernetes.io/restartedAt, noderotation.io/, karpenter.sh/do-not-disrupt}}
+      spec:
+        <<: *podSpec
+        containers: &probed {<<: *container, startupProbe: {initialDelaySeconds}, readinessProbe: {initialDelaySeconds}}
+        initContainers: *probed
   status: {replicas, readyReplicas, availableReplicas, updatedReplicas, currentReplicas, currentRevision, updateRevision, conditions: {type, status}}
 StatefulSet: *workload
 ReplicaSet: *workload
@@ -75,7 +89,7 @@ Service:
   metadata: &balanced
     <<: {name, namespace}
     annotations: {alb.ingress.kubernetes.io/target-type, service.beta.kubernetes.io/aws-load-balancer-type, service.beta.kubernetes.io/aws-load-balancer-nlb-target-type}
-  spec: {selector, loadBalancerClass}
+  spec: {selector, loadBalancerClass, type, externalTrafficPolicy}
 Ingress:
   metadata: *balanced
   spec: {defaultBackend: {service: {name}}, rules: {http: {paths: {backend: {service: {name}}}}}}

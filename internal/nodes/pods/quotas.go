@@ -32,6 +32,20 @@ func (all Quotas) FullFor(some ...*corev1.Pod) string {
 	return ""
 }
 
+// Charge adds so many copies of a pod to status.used, which must not be nil.
+func (all Quotas) Charge(pod *corev1.Pod, copies int) {
+	for _, q := range all {
+		if !countsFor(q.Spec, pod) {
+			continue
+		}
+		for name, amount := range quotaUsage(pod) {
+			amount = amount.DeepCopy()
+			amount.Mul(int64(copies))
+			AddResources(q.Status.Used, corev1.ResourceList{name: amount})
+		}
+	}
+}
+
 func quotaUsage(pod *corev1.Pod) corev1.ResourceList {
 	one := resource.MustParse("1")
 	usage := corev1.ResourceList{corev1.ResourcePods: one, "count/pods": one}

@@ -32,6 +32,9 @@ type census struct {
 
 	byPool   map[string][]*resident
 	homeless []string // workloads of files that no NodePool takes
+
+	idleBudgets    map[string][]string // that select no pod, by namespace
+	refusedBudgets []string            // a sentence for each
 }
 
 // resident is a workload in one NodePool.
@@ -40,6 +43,9 @@ type resident struct {
 	exposure.Replicas
 	pod    *corev1.Pod // stands for all
 	places []podPlace  // empty for a draft
+
+	probeDelay    time.Duration // of a single replica
+	unknownVolume string        // a sentence, if its replicas share a volume that the plan has not seen
 
 	isFromFile, isOwnerUnread, wantsHandOver bool
 }
@@ -56,7 +62,7 @@ func (o Objects) newCensus(now time.Time) *census {
 		o.Pods, o.index = nil, newPodIndex(nil, o.Budgets)
 	}
 	c := &census{
-		objects: o, now: now, byPool: map[string][]*resident{},
+		objects: o, now: now, byPool: map[string][]*resident{}, idleBudgets: map[string][]string{},
 		podsOf: map[pods.Workload][]*corev1.Pod{}, budgets: map[client.ObjectKey]*policyv1.PodDisruptionBudget{},
 	}
 	for i := range o.Pods {
@@ -89,7 +95,7 @@ func (o Objects) takeCensus(ctx context.Context, pools []pool, names []string, n
 			return nil, err
 		}
 	}
-	return c, c.addDrafts(ctx, func(pod *corev1.Pod) (suiting []string) {
+	return c, c.complete(ctx, func(pod *corev1.Pod) (suiting []string) {
 		for _, p := range pools {
 			order := placeholder.Order{NodePool: p.NodePool.Name, OfPool: p.NodePool.Requirements, Taints: p.NodePool.Taints}
 			if order.MayLaunchFor(pod) {
@@ -162,6 +168,11 @@ func (c *census) newResident(pod *corev1.Pod, owner *workload.State, count int) 
 		Fewest: min(size.fewest, max(replicas, count)), Most: size.most, NoSecondPod: workload.ObstacleAtBest(pod, owner, nil),
 		EndsWithNode: !pods.IsEvicted(pod), AreApart: pods.KeepsApart(pod), AreSpread: pods.MustSpread(pod, max(2, size.fewest)),
 	}
+	r.IsPinned, r.HasLocalTraffic = isPinned(pod), c.objects.related.hasLocalTraffic(pod)
+	if owner != nil && r.Fewest == 1 {
+		r.probeDelay = c.objects.probeDelayOf(owner.Workload)
+		r.StartsSlowly = r.probeDelay >= pods.LongestDelay
+	}
 	if state.MinReady == 0 {
 		r.HastyBehind = c.objects.related.ungatedService(pod)
 	}
@@ -171,6 +182,13 @@ func (c *census) newResident(pod *corev1.Pod, owner *workload.State, count int) 
 	r.wantsHandOver = state.WantsHandOver
 	r.isOwnerUnread = owner == nil && r.Fewest == 1 && r.NoSecondPod.Cause == workload.NoCause
 	return r
+}
+
+// isPinned reports whether the template of a pod names its node. An operator can choose another node for the next pod.
+func isPinned(pod *corev1.Pod) bool {
+	hasTemplate := slices.Contains([]string{"Deployment", "StatefulSet", "ReplicaSet"}, pods.WorkloadOrPod(pod).Kind)
+	selectsNode := !pods.NeedsNewNode(pod) && pod.DeletionTimestamp == nil
+	return hasTemplate && (selectsNode || pod.Annotations[pods.CreatedOnNode] != "")
 }
 
 // addPod adds what can differ between replicas, and reports whether the pod may not be evicted. The budgets count so many pods of the workload.
@@ -189,14 +207,19 @@ func (c *census) addPod(r *resident, pod *corev1.Pod, budgets []pods.Budget, cou
 	case !isBlocked, isTimed: // an operator's primary stays, but its other replicas leave in turns
 		r.Blocker = ""
 	case isFirst:
-		r.Blocker = describeBlocker(blockers[0])
+		r.Blocker = describeBlocker(blockers[0], budgets)
 		r.SuccessorUnblocks = !pods.HasDoNotDisrupt(pod, c.now) && pods.SuccessorOpensBudgets(budgets, pod, c.now)
 	}
 	return isBlocked
 }
 
 // describeBlocker names no pod, because a draft has none.
-func describeBlocker(b pods.Blocker) string {
+func describeBlocker(b pods.Blocker, budgets []pods.Budget) string {
+	for _, budget := range budgets {
+		if b.Protects != "" && budget.WhyNotComputed != "" && b.Name == budget.Namespace+"/"+budget.Name {
+			return b.Kind + " " + b.Name + " allows no eviction: " + budget.WhyNotComputed
+		}
+	}
 	if b.Protects != "" {
 		return b.Kind + " " + b.Name + " allows no eviction"
 	}
@@ -217,10 +240,27 @@ func (c *census) strengthOf(b pods.Budget, r *resident, count int) exposure.Budg
 	return exposure.KeepsNoPod
 }
 
+// complete adds the drafts, and then the facts that they have in common with running pods.
+func (c *census) complete(ctx context.Context, poolsFor func(*corev1.Pod) []string) error {
+	if err := c.addDrafts(ctx, poolsFor); err != nil {
+		return err
+	}
+	c.addSharedVolumes(ctx)
+	for _, residents := range c.byPool {
+		for _, r := range residents {
+			if idle := c.idleBudgets[namespaceOf(r.pod)]; len(idle) > 0 {
+				r.IdleBudget = human.Some(idle, maxNamesInNote)
+			}
+		}
+	}
+	return nil
+}
+
 // addDrafts adds each workload without a node to all NodePools that may take it.
 func (c *census) addDrafts(ctx context.Context, poolsFor func(*corev1.Pod) []string) error {
 	drafts := slices.Concat(c.objects.drafts, c.waiting())
-	c.objects.addBudgets(drafts)
+	c.addBudgets(drafts)
+	quotas := c.objects.quotasOfDrafts()
 	observer := c.objects.observer(cluster.DefaultNamespace)
 	for _, d := range drafts {
 		owner, err := observer.ReadWorkload(ctx, rotation.WorkloadNamed{Count: workload.Count{Workload: cmp.Or(d.inFile, pods.WorkloadOrPod(d.pod))}})
@@ -229,6 +269,8 @@ func (c *census) addDrafts(ctx context.Context, poolsFor func(*corev1.Pod) []str
 		}
 		r := c.newResident(d.pod, owner, d.replicas)
 		r.isFromFile = d.inFile != pods.Workload{}
+		r.IsPinned = r.IsPinned || d.pod.Spec.NodeName != ""
+		r.NoSecondPod = workload.ObstacleAtBest(d.pod, owner, quotas[d.pod.Namespace])
 		c.addPod(r, d.pod, d.budgets, d.replicas)
 		names := poolsFor(d.pod)
 		for _, name := range names {
@@ -262,7 +304,10 @@ func (c *census) basisOf(pool string) (b exposure.Basis) {
 	if len(residents) == 0 {
 		return b
 	}
-	b.Unchecked = append(b.Unchecked, others.doubtAbout(ofAutoscalers)...)
+	b.Unchecked = slices.Concat(b.Unchecked, c.refusedBudgets, others.doubtAbout(ofAutoscalers), others.doubtAbout(ofBystanders), others.doubtAbout(ofVolumes))
+	if i := slices.IndexFunc(residents, func(r *resident) bool { return r.unknownVolume != "" }); i >= 0 {
+		b.Unchecked = append(b.Unchecked, residents[i].unknownVolume)
+	}
 	if len(c.podsOf) == 0 {
 		b.Unchecked = append(b.Unchecked, others.doubtAbout(ofRollouts)...)
 	}

@@ -3,6 +3,7 @@ package report
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -40,6 +41,7 @@ func (o Objects) draftsIn(read []manifest.Object) (all []draft) {
 		}
 		pod := &corev1.Pod{ObjectMeta: template.ObjectMeta, Spec: template.Spec}
 		pod.Namespace, pod.Name = namespaceOf(object), r.Name
+		pod.Spec.Containers, pod.Spec.InitContainers = withDefaultRequests(pod.Spec.Containers), withDefaultRequests(pod.Spec.InitContainers)
 		pod.OwnerReferences = []metav1.OwnerReference{{Kind: r.Kind, Name: r.Name, Controller: new(true)}}
 		count := cmp.Or(o.related.scales[pods.WorkloadOrPod(pod)].fewest, int(ptr.Deref(replicas, 1)))
 		all = append(all, draft{pod: pod, replicas: count, inFile: pods.Workload{Kind: r.Kind, Namespace: object.GetNamespace(), Name: r.Name}})
@@ -64,32 +66,83 @@ func templateOf(object client.Object) (template *corev1.PodTemplateSpec, replica
 	return nil, nil
 }
 
-// addBudgets gives the drafts their PodDisruptionBudgets, as those will be when all replicas are ready.
-func (o Objects) addBudgets(drafts []draft) {
-	if len(drafts) == 0 {
-		return
-	}
+// addBudgets gives the drafts their PodDisruptionBudgets, as those will be when all replicas are ready. It notes the budgets that have no effect.
+func (c *census) addBudgets(drafts []draft) {
+	o := c.objects
 	ready, draftOf := make([]corev1.Pod, len(drafts)), map[*corev1.Pod]*draft{}
 	for i := range drafts {
 		ready[i] = *drafts[i].pod
 		ready[i].Status = corev1.PodStatus{Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}}
 		drafts[i].pod, draftOf[&ready[i]] = &ready[i], &drafts[i]
 	}
-	index := newPodIndex(ready, nil)
+	index, bystanders := newPodIndex(ready, nil), newPodIndex(o.related.bystanders, nil)
 	for _, b := range o.Budgets {
-		expected := len(slices.DeleteFunc(selectedBy(&b, o.index), func(pod *corev1.Pod) bool { return pod.Spec.NodeName == "" || pods.HasFinished(pod) }))
+		present := selectedBy(&b, o.index)
 		b.Namespace = namespaceOf(&b)
-		selected := selectedBy(&b, index)
-		for _, pod := range selected {
-			expected += draftOf[pod].replicas
+		name := client.ObjectKeyFromObject(&b).String()
+		if why := whyRefused(&b); why != "" {
+			c.refusedBudgets = append(c.refusedBudgets, "Kubernetes refuses PodDisruptionBudget "+name+": "+why+".")
+			continue
 		}
-		allowed := evictionsAllowed(&b, expected)
+		selected, others := selectedBy(&b, index), selectedBy(&b, bystanders)
+		if len(present)+len(selected)+len(others) == 0 {
+			c.idleBudgets[b.Namespace] = append(c.idleBudgets[b.Namespace], name)
+		}
+		replicas := len(slices.DeleteFunc(present, func(pod *corev1.Pod) bool { return pod.Spec.NodeName == "" || pods.HasFinished(pod) }))
 		for _, pod := range selected {
-			draftOf[pod].budgets = append(draftOf[pod].budgets, pods.Budget{
-				Namespace: b.Namespace, Name: b.Name, Pods: []string{pod.Name}, Expected: expected, Healthy: expected, Desired: expected - allowed, Allowed: max(0, allowed),
-			})
+			replicas += draftOf[pod].replicas
+		}
+		budget := draftBudget(&b, replicas, others)
+		for _, pod := range selected {
+			budget.Pods = []string{pod.Name}
+			draftOf[pod].budgets = append(draftOf[pod].budgets, budget)
 		}
 	}
+}
+
+// draftBudget expects the worst of bystanders: they do not open a closed budget, but while they run, they count in the place of replicas.
+func draftBudget(b *policyv1.PodDisruptionBudget, replicas int, others []*bystander) pods.Budget {
+	allowed := evictionsAllowed(b, replicas)
+	budget := pods.Budget{Namespace: b.Namespace, Name: b.Name, Expected: replicas, Healthy: replicas, Desired: replicas - allowed, WhyNotComputed: whyNotComputed(b, others)}
+	if allowed > 0 && budget.WhyNotComputed == "" {
+		budget.Allowed = allowed + len(others)
+		budget.Expected += len(others)
+		budget.Healthy += len(others)
+	}
+	return budget
+}
+
+// quotasOfDrafts returns the ResourceQuotas of files by namespace. One without a status is used by the drafts.
+func (o Objects) quotasOfDrafts() map[string]pods.Quotas {
+	if len(o.drafts) == 0 {
+		return nil
+	}
+	all, unused := map[string]pods.Quotas{}, map[string]pods.Quotas{}
+	for _, q := range allOfType[corev1.ResourceQuota](o.workloads) {
+		namespace := namespaceOf(&q)
+		if len(q.Status.Used) == 0 {
+			q.Status.Used = corev1.ResourceList{}
+			unused[namespace] = append(unused[namespace], q)
+		}
+		all[namespace] = append(all[namespace], q)
+	}
+	for _, d := range o.drafts {
+		unused[d.pod.Namespace].Charge(d.pod, d.replicas)
+	}
+	return all
+}
+
+// withDefaultRequests does what the API server does for a pod, but not for a template: a limit without a request is the request, too.
+func withDefaultRequests(all []corev1.Container) []corev1.Container {
+	all = slices.Clone(all)
+	for i := range all {
+		if r := &all[i].Resources; len(r.Limits) > 0 {
+			requests := maps.Clone(r.Limits)
+			maps.Copy(requests, r.Requests)
+			r.Requests = requests
+		}
+	}
+	return all
 }
 
 // evictionsAllowed returns how many of so many healthy pods a budget lets go. It is negative if the budget wants more pods.
@@ -113,7 +166,7 @@ func (o Objects) HasOnlyWorkloads() bool { return len(o.NodePools) == 0 && len(o
 // planWorkloads returns a plan that has only the second verdict. Owners of workloads cannot change the platform, so it assumes the README's.
 func (o Objects) planWorkloads(ctx context.Context, now, to time.Time) ([]Plan, error) {
 	c := o.newCensus(now)
-	if err := c.addDrafts(ctx, func(*corev1.Pod) []string { return []string{assumedPool} }); err != nil {
+	if err := c.complete(ctx, func(*corev1.Pod) []string { return []string{assumedPool} }); err != nil {
 		return nil, err
 	}
 	var judged []exposure.Workload

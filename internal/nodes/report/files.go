@@ -145,6 +145,7 @@ func ObjectsFromManifests(read []manifest.Object) (o Objects, notes []string, er
 			o.Budgets = append(o.Budgets, *v)
 		case *batchv1.Job:
 			jobs.add(v)
+			o.related.addJob(v)
 		case *relatedObject:
 			o.related.add(v)
 			o.keep(r.Kind, v)

@@ -162,15 +162,19 @@ func (w followedPod) stopByRisk() (none exposure.Drain) {
 func (w followedPod) stopInForecast() (none exposure.Drain) {
 	isHeld := w.blocked != nil && w.policy != nil && w.holdsUpRotation()
 	for _, t := range w.turns {
-		then, pool := w, w.pool.NodePool
-		if t.NodeClaim != w.claim.Name {
-			then.claim = &rotation.NodeClaim{Object: rotation.Object{Name: t.NodeClaim}, Created: t.Created, ExpireAfter: pool.ExpireAfter, GracePeriod: pool.GracePeriod}
-		}
-		if stop := then.stopInTurn(t, isHeld); stop.Cause != "" {
+		if stop := w.inTurn(t).stopInTurn(t, isHeld); stop.Cause != "" {
 			return stop
 		}
 	}
 	return none
+}
+
+// inTurn returns the pod on the node of a turn, which can be a future one.
+func (w followedPod) inTurn(t forecast.ExpectedRotation) followedPod {
+	if pool := w.pool.NodePool; t.NodeClaim != w.claim.Name {
+		w.claim = &rotation.NodeClaim{Object: rotation.Object{Name: t.NodeClaim}, Created: t.Created, ExpireAfter: pool.ExpireAfter, GracePeriod: pool.GracePeriod}
+	}
+	return w
 }
 
 // holdsUpRotation reports whether the blocked pod is still there when tasuki drains its node. A hand-over or an operator can move it first.

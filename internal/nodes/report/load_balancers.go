@@ -14,11 +14,12 @@ import (
 type loadBalancers struct {
 	selectors     map[client.ObjectKey]labels.Set // of all Services
 	hasPodTargets map[string][]string             // the names of Services, by namespace
+	areLocal      map[string][]string             // the same for load balancers with externalTrafficPolicy: Local
 	injectsGates  map[string]bool                 // by namespace
 }
 
 func newLoadBalancers() loadBalancers {
-	return loadBalancers{map[client.ObjectKey]labels.Set{}, map[string][]string{}, map[string]bool{}}
+	return loadBalancers{map[client.ObjectKey]labels.Set{}, map[string][]string{}, map[string][]string{}, map[string]bool{}}
 }
 
 const targetTypeOfIngress = "alb.ingress.kubernetes.io/target-type"
@@ -29,11 +30,16 @@ func (l loadBalancers) addTarget(from *relatedObject, service string) {
 
 func (l loadBalancers) addService(o *relatedObject) error {
 	var spec struct {
-		Selector          labels.Set
-		LoadBalancerClass string
+		Selector              labels.Set
+		LoadBalancerClass     string
+		Type                  corev1.ServiceType
+		ExternalTrafficPolicy corev1.ServiceExternalTrafficPolicy
 	}
 	err := json.Unmarshal(o.Spec, &spec)
 	l.selectors[client.ObjectKey{Namespace: namespaceOf(o), Name: o.Name}] = spec.Selector
+	if spec.Type == corev1.ServiceTypeLoadBalancer && spec.ExternalTrafficPolicy == corev1.ServiceExternalTrafficPolicyLocal {
+		l.areLocal[namespaceOf(o)] = append(l.areLocal[namespaceOf(o)], o.Name)
+	}
 	const prefix = "service.beta.kubernetes.io/aws-load-balancer-"
 	targets := cmp.Or(o.Annotations[prefix+"nlb-target-type"], o.Annotations[targetTypeOfIngress])
 	isDefault := o.Annotations[prefix+"type"] == "nlb-ip" || spec.LoadBalancerClass == "eks.amazonaws.com/nlb"
@@ -89,11 +95,22 @@ func (l loadBalancers) ungatedService(pod *corev1.Pod) string {
 	}
 	var found []string
 	for _, name := range l.hasPodTargets[namespace] {
-		key := client.ObjectKey{Namespace: namespace, Name: name}
-		if selector := l.selectors[key]; len(selector) > 0 && labels.ValidatedSetSelector(selector).Matches(labels.Set(pod.Labels)) {
-			found = append(found, "Service "+key.String())
+		if l.selects(name, pod) {
+			found = append(found, "Service "+namespace+"/"+name)
 		}
 	}
 	slices.Sort(found)
 	return cmp.Or(found...)
+}
+
+// hasLocalTraffic reports whether a load balancer has nodes as targets, and reaches the pod only through its own.
+func (l loadBalancers) hasLocalTraffic(pod *corev1.Pod) bool {
+	return slices.ContainsFunc(l.areLocal[namespaceOf(pod)], func(name string) bool {
+		return l.selects(name, pod) && !slices.Contains(l.hasPodTargets[namespaceOf(pod)], name)
+	})
+}
+
+func (l loadBalancers) selects(service string, pod *corev1.Pod) bool {
+	selector := l.selectors[client.ObjectKey{Namespace: namespaceOf(pod), Name: service}]
+	return len(selector) > 0 && labels.ValidatedSetSelector(selector).Matches(labels.Set(pod.Labels))
 }

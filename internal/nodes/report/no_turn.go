@@ -53,9 +53,12 @@ func (f facts) fitsNoWindow(claim string) bool {
 	}
 	name, _, _ := strings.Cut(claim, "+") // a later node takes as long as the one that it follows
 	c := f.pool.ClaimNamed(name)
-	if c == nil {
-		return false
-	}
+	return c != nil && f.outlastsEveryWindow(*p, c)
+}
+
+// outlastsEveryWindow reports whether no window has time for the rotation of a node, by the measure of finishInWindow and of the label.
+func (f facts) outlastsEveryWindow(p rotation.Policy, c *rotation.NodeClaim) bool {
+	p.FinishInWindow = true
 	for _, window := range p.Windows.Between(f.now, f.to.Add(p.Measure.Period)) {
 		if window.Start.IsZero() || !p.IsTooLate(c, window.Start) {
 			return false

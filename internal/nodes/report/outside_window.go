@@ -10,10 +10,11 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
-	"github.com/tasuki-io/tasuki/internal/nodes/explain"
 	"github.com/tasuki-io/tasuki/internal/nodes/exposure"
 	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	"github.com/tasuki-io/tasuki/internal/nodes/workload"
@@ -32,18 +33,17 @@ func (a Answer) OutsideWindow() exposure.Verdict {
 
 func (f facts) judgeWorkloads() exposure.Verdict {
 	pool, foreseen := f.poolFacts(), f.newDrainForecast()
-	nothingRotates := len(f.plan.LeadingTo(explain.NothingRotates)) > 0
+	rotations := foreseen.rotationFacts()
 	var judged []exposure.Workload
 	for _, r := range f.census.byPool[f.plan.NodePool] {
-		one := exposure.Facts{Name: r.name, Pool: pool, Installation: f.installation, Replicas: r.Replicas}
+		one := exposure.Facts{Name: r.name, Pool: pool, Rotations: rotations, Installation: f.installation, Replicas: r.Replicas}
 		one.HandsOver = pool.HandsOver || r.wantsHandOver
 		one.MayUseSpot = mayUseSpot(r.pod, f.pool.NodePool.Requirements)
 		one.LacksTime = f.lacksTime(r, f.pool.NodePool.GracePeriod, nil)
+		one.LacksNode = f.lacksNode(r)
 		one.IsForecast = pool.HasPolicy && len(r.places) > 0
 		if one.IsForecast {
 			one.Forecast = foreseen.drainsOf(r)
-		} else if pool.HasPolicy && pool.Expires && nothingRotates {
-			one.Forecast = []exposure.Drain{{Cause: exposure.Expiry}}
 		}
 		for _, place := range r.places {
 			f.addNode(&one, r, place)
@@ -72,9 +72,6 @@ func (f facts) addNode(to *exposure.Facts, r *resident, place podPlace) {
 	to.CrashesOnDrifted = to.CrashesOnDrifted || !c.Drifted.IsZero() && f.pool.WindowPodsCrash(c.NodeName, f.now)
 }
 
-// shortestStart is the least time that a drain has to leave for a successor.
-const shortestStart = time.Minute
-
 // lacksTime reports whether the grace period of a node, which may be nil, cuts the wait for a budget or for the webhook short.
 func (f facts) lacksTime(r *resident, ofNode *time.Duration, onNode []*corev1.Pod) bool {
 	if ofNode == nil {
@@ -86,7 +83,17 @@ func (f facts) lacksTime(r *resident, ofNode *time.Duration, onNode []*corev1.Po
 	fresh := &corev1.Pod{Spec: r.pod.Spec} // without a hand-over that is under way
 	fresh.Spec.TerminationGracePeriodSeconds = cmp.Or(fresh.Spec.TerminationGracePeriodSeconds, new(int64(corev1.DefaultTerminationGracePeriodSeconds)))
 	end := workload.Evictions{NodeEnds: f.now.Add(*ofNode)}.EndOfDelay(fresh, onNode, f.now)
-	return end.Sub(f.now) < shortestStart
+	return end.Sub(f.now) < r.timeToStart()
+}
+
+// lacksNode reports whether a successor that needs a new node comes too late for gentle drains. Without a policy, nothing says how long a launch takes.
+func (f facts) lacksNode(r *resident) bool {
+	p := f.pool.Governance.ForGentleDrains()
+	if p == nil {
+		return true
+	}
+	launch := p.UsualDurations(record.MeasuredDurations(f.pool.NodePool.Annotations), nil).Surge
+	return launch > pods.LongestDelay-r.timeToStart()
 }
 
 // mayUseSpot reports whether the pod or its NodePool asks for spot. If neither names a capacity type, only the nodes can show that.

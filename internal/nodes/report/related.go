@@ -41,6 +41,8 @@ const (
 	ofLoadBalancers topic = "load balancers"
 	ofImages        topic = "machine images"
 	ofRollouts      topic = "Argo Rollouts"
+	ofVolumes       topic = "volumes that replicas share"
+	ofBystanders    topic = "whether budgets select the pods of CronJobs or DaemonSets"
 )
 
 var relatedKinds = []relatedKind{
@@ -53,12 +55,17 @@ var relatedKinds = []relatedKind{
 	{"v1", "Namespace", (*related).addNamespace, ofLoadBalancers, true},
 	{"karpenter.k8s.aws/v1", "EC2NodeClass", (*related).addNodeClass, ofImages, false},
 	{"argoproj.io/v1alpha1", "Rollout", (*related).addRollout, ofRollouts, true},
+	{"v1", "PersistentVolumeClaim", (*related).addClaim, ofVolumes, true},
+	{"batch/v1", "CronJob", (*related).addCronJob, ofBystanders, true},
+	{"apps/v1", "DaemonSet", (*related).addDaemonSet, ofBystanders, true},
 }
 
 // related is what these objects say.
 type related struct {
 	scales       map[pods.Workload]scale
 	newestImages map[string]string // by EC2NodeClass: the term that follows the newest image
+	claims       pods.Volumes      // as the PersistentVolumeClaims of files ask for them
+	bystanders   []bystander
 	loadBalancers
 
 	unread map[topic]string // why
@@ -68,7 +75,7 @@ type related struct {
 type scale struct{ fewest, most int }
 
 func newRelated() related {
-	return related{map[pods.Workload]scale{}, map[string]string{}, newLoadBalancers(), map[topic]string{}}
+	return related{map[pods.Workload]scale{}, map[string]string{}, pods.Volumes{}, nil, newLoadBalancers(), map[topic]string{}}
 }
 
 func relatedKindOf(name string) relatedKind {

@@ -39,15 +39,35 @@ func (o *Objects) fillBudgetStatus() {
 
 // failIfUnscalable does what Kubernetes does with a budget that depends on the number of replicas, if a pod has an owner without one.
 func failIfUnscalable(b *policyv1.PodDisruptionBudget, selected []*corev1.Pod) {
-	needsScale := b.Spec.MaxUnavailable != nil || b.Spec.MinAvailable.Type == intstr.String
-	lacksScale := func(pod *corev1.Pod) bool { return pods.OwnedBy(pod, "Job") || pods.OwnedBy(pod, "DaemonSet") }
-	if needsScale && slices.ContainsFunc(selected, lacksScale) {
+	if why := whyNotComputed(b, selected); why != "" {
 		b.Status.DisruptionsAllowed = 0
 		b.Status.Conditions = []metav1.Condition{{
 			Type: policyv1.DisruptionAllowedCondition, Status: metav1.ConditionFalse, Reason: policyv1.SyncFailedReason,
-			Message: "it selects a pod of a Job or a DaemonSet, which have no scale subresource",
+			Message: why,
 		}}
 	}
+}
+
+func whyNotComputed(b *policyv1.PodDisruptionBudget, selected []*corev1.Pod) string {
+	needsScale := b.Spec.MaxUnavailable != nil || b.Spec.MinAvailable != nil && b.Spec.MinAvailable.Type == intstr.String
+	lacksScale := func(pod *corev1.Pod) bool { return pods.OwnedBy(pod, "Job") || pods.OwnedBy(pod, "DaemonSet") }
+	if needsScale && slices.ContainsFunc(selected, lacksScale) {
+		return "it selects a pod of a Job or a DaemonSet, which have no scale subresource"
+	}
+	return ""
+}
+
+// whyRefused returns what the API server has against the numbers of a budget, or "".
+func whyRefused(b *policyv1.PodDisruptionBudget) string {
+	if b.Spec.MinAvailable != nil && b.Spec.MaxUnavailable != nil {
+		return "it has both minAvailable and maxUnavailable, so remove one"
+	}
+	limit := cmp.Or(b.Spec.MinAvailable, b.Spec.MaxUnavailable, &intstr.IntOrString{})
+	number, err := intstr.GetScaledValueFromIntOrPercent(limit, 100, true)
+	if err != nil || number < 0 || limit.Type == intstr.String && number > 100 {
+		return "instead of " + limit.String() + ", write a number from 0 without quotes, or a percentage up to 100%"
+	}
+	return ""
 }
 
 func selectedBy(b *policyv1.PodDisruptionBudget, all *podIndex) (selected []*corev1.Pod) {

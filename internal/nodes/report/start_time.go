@@ -1,0 +1,48 @@
+package report
+
+import (
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+)
+
+// shortestStart is the least time that a drain has to leave for a successor.
+const shortestStart = time.Minute
+
+// timeToStart returns how long a drain has to wait for a successor that has a node, if any drain waits that long.
+func (r *resident) timeToStart() time.Duration {
+	if r.StartsSlowly {
+		return shortestStart
+	}
+	return max(shortestStart, r.probeDelay)
+}
+
+// probeDelayOf returns how long the probes of a Deployment that was read keep a new pod from being Ready. A delay counts from the start of its
+// container, and a container starts only when the sidecars before it have passed their startup probes.
+func (o Objects) probeDelayOf(w pods.Workload) (ready time.Duration) {
+	kept, _ := o.workloads.Load(workloadKey{w.Kind, client.ObjectKey{Namespace: w.Namespace, Name: w.Name}})
+	deployment, isRead := kept.(*appsv1.Deployment)
+	if !isRead {
+		return 0
+	}
+	var start time.Duration
+	for _, c := range deployment.Spec.Template.Spec.InitContainers {
+		ready = max(ready, start+delayOf(c.ReadinessProbe))
+		start += delayOf(c.StartupProbe)
+	}
+	for _, c := range deployment.Spec.Template.Spec.Containers {
+		ready = max(ready, start+delayOf(c.ReadinessProbe), start+delayOf(c.StartupProbe))
+	}
+	return ready
+}
+
+func delayOf(probe *corev1.Probe) time.Duration {
+	if probe == nil {
+		return 0
+	}
+	return time.Duration(probe.InitialDelaySeconds) * time.Second
+}
