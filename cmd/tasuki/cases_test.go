@@ -43,7 +43,9 @@ func runCase(t *testing.T, objects, line string) (int, string) {
 }
 
 func matches(pattern, text string) bool {
-	return pattern != "" && regexp.MustCompile("(?s)"+pattern).MatchString(text)
+	const longestLine = 1 << 20 // a page can have the simulator in one line, and a search of that takes seconds
+	lines := slices.DeleteFunc(strings.Split(text, "\n"), func(line string) bool { return len(line) > longestLine })
+	return pattern != "" && regexp.MustCompile("(?s)"+pattern).MatchString(strings.Join(lines, "\n"))
 }
 
 // withMovePods adds the controller of a chart that has movePods.
