@@ -136,7 +136,7 @@ func (w *week) tell(write simWrite) {
 			changes = append(changes, strings.TrimPrefix(key, record.Prefix)+"="+annotation(write.After, key))
 		}
 	}
-	if len(changes) > 0 && write.Of().GetLabels()[pods.LabelPlaceholder] == "" {
+	if len(changes) > 0 {
 		w.logf("  %s: %s %s %s", write.By, write.Kind, write.Of().GetName(), strings.Join(changes, ", "))
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"reflect"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -96,9 +97,9 @@ func (w *week) playWeek() { w.playUntil(w.history.start.Add(weekLength)) }
 
 // playUntil lets everybody work until nothing changes, and then goes to the next event.
 func (w *week) playUntil(end time.Time) {
-	for round := 0; w.api.now.Before(end); round++ {
-		if round > 200_000 {
-			w.t.Fatalf("no end at %s:\n%s", w.api.now, w.judged)
+	for round, atOnce := 0, 0; w.api.now.Before(end); round++ {
+		if atOnce++; round > 200_000 || atOnce > 500 {
+			w.t.Fatalf("no end at %s with %s; repeat it with -twin.seed %d -twin.histories 1 -twin.story:\n%s", w.api.now, w.history, w.history.number, strings.Join(w.diary, "\n"))
 		}
 		written := w.api.rv
 		w.work()
@@ -108,6 +109,7 @@ func (w *week) playUntil(end time.Time) {
 		w.lookForDisruption()
 		next := times.EarlierOf(w.runController(), w.work())
 		if w.api.rv == written {
+			atOnce = 0
 			w.passTime(times.EarlierOf(next, end))
 		}
 	}
@@ -230,7 +232,7 @@ func (w *week) fits(p *corev1.Pod, n *corev1.Node) bool {
 func (w *week) preemptFor(p *corev1.Pod) {
 	for _, n := range w.openNodes() {
 		for _, other := range w.allOn(n.Name) {
-			if isPlaceholder(other) {
+			if isPlaceholder(other) && w.roomOn(n.Name)+cpuOf(other) >= cpuOf(p) { // the placeholder of an empty node frees nothing
 				w.api.end("scheduler", simPods, other)
 				w.bind(p)
 				return
