@@ -43,6 +43,7 @@ func TestControllerJudgesRareHistories(t *testing.T) {
 		312,      // a dry run is overruled, and was right
 		472,      // a short freeze after the first crash
 		1142,     // a fallback after a failure that has passed
+		15860628, // a node becomes due late in a short window
 		27190535, // a node becomes due a moment after the window has opened
 		41170524, // a node drifts after it has received pods
 		41170539, // the policy is renamed while a drain meets a refusal

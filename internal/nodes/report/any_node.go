@@ -27,7 +27,9 @@ func (d drainForecast) rotationFacts() (r exposure.Rotations) {
 	}
 	fresh, paced := &rotation.NodeClaim{GracePeriod: d.pool.NodePool.GracePeriod}, *p
 	paced.PaceTimeout = cmp.Or(p.PaceTimeout, p.DrainTime(fresh.GracePeriod))
-	r.FitNoWindow, r.PacedFitNoWindow = d.outlastsEveryWindow(*p, fresh), d.outlastsEveryWindow(paced, fresh)
+	unpaced := *p
+	unpaced.PaceTimeout = 0 // the label keeps no reserve for the pace in a short window
+	r.FitNoWindow, r.PacedFitNoWindow = d.outlastsEveryWindow(unpaced, fresh), d.outlastsEveryWindow(paced, fresh)
 	return r
 }
 

@@ -56,7 +56,7 @@ func (f facts) fitsNoWindow(claim string) bool {
 	return c != nil && f.outlastsEveryWindow(*p, c)
 }
 
-// outlastsEveryWindow reports whether no window has time for the rotation of a node, by the measure of finishInWindow and of the label.
+// outlastsEveryWindow reports whether no window has time for the rotation of a node, by the measure of finishInWindow.
 func (f facts) outlastsEveryWindow(p rotation.Policy, c *rotation.NodeClaim) bool {
 	p.FinishInWindow = true
 	for _, window := range p.Windows.Between(f.now, f.to.Add(p.Measure.Period)) {

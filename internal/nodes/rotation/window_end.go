@@ -17,7 +17,12 @@ import (
 func (p *Policy) latestStart(o window.Occurrence, c *NodeClaim) time.Time {
 	drain := p.DrainTime(c.GracePeriod)
 	pace := min(p.Way().PaceTime, drain) // else the last node would leave no time to the pace (N-283)
-	return o.End.Add(-times.AddDurations(times.AddDurations(p.SurgeTime(), drain), pace))
+	unpaced := times.AddDurations(p.SurgeTime(), drain)
+	latest := o.End.Add(-times.AddDurations(unpaced, pace))
+	if !p.FinishInWindow && !latest.After(o.Start) { // in a short window, the label does without that reserve
+		return o.End.Add(-unpaced)
+	}
+	return latest
 }
 
 // IsTooLate reports whether the rotation of c is expected to end after the open window although the policy or a pod does not want that
