@@ -37,7 +37,7 @@ func TestSimulationOfGentleDrains(t *testing.T) {
 		t.Fatal(broken)
 	}
 	must := []string{
-		"an eviction is delayed", "an eviction waits beside a rotation", "an eviction passes at its limit", "a timed mark", "kubectl evicts", "a move of a drain ends",
+		"an eviction is delayed", "an eviction waits beside a rotation", "a timed mark", "kubectl evicts", "a move of a drain ends",
 		"outcome success", "giveBackPod",
 	}
 	worlds, seen := uint64(*simGentleCount), map[string]int{}
@@ -75,7 +75,8 @@ func TestLawsOfGentleDrainsFindFaults(t *testing.T) {
 // playPatientDrain lets kubectl ask until the end for a pod whose successor never comes, and returns the law that this breaks. In a random
 // schedule, some fault nearly always ends the delay before its limit, and excuses that.
 func playPatientDrain(spoil func(*webhook.Verdict)) string {
-	s := newSim(simGentleWorlds+simHandOverWorlds, map[string]int{})
+	seen := map[string]int{}
+	s := newSim(simGentleWorlds+simHandOverWorlds, seen)
 	defer s.close()
 	s.spoilVerdict = spoil
 	pod := s.moment().workloadPods(isSingle)[0]
@@ -89,6 +90,9 @@ func playPatientDrain(spoil func(*webhook.Verdict)) string {
 		s.do(move{"clock", "+5s"})
 	}
 	s.do(move{"expect", "60", "an eviction is delayed"})
+	if s.laws.broken == "" && seen["an eviction passes at its limit"] == 0 {
+		return "no eviction has passed at its limit"
+	}
 	return s.laws.broken
 }
 

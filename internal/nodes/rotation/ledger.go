@@ -121,6 +121,22 @@ func (s *Snapshot) whyStuckDrainsMiss(read func(workload.Count) *workload.State,
 	return ""
 }
 
+// hasPodOfRefused reports whether the node has a pod of a workload that gets no new pods since the last drain. That stands in for a dry run where
+// tasuki may not make one. A forecast does not know which pods exist.
+func (s *Snapshot) hasPodOfRefused(node string, now time.Time) bool {
+	if s.Reads.Foreseen != nil {
+		return false
+	}
+	l := s.lastLedger(s.reader(false), now)
+	l.Before = slices.DeleteFunc(l.Before, func(c workload.Count) bool {
+		return !slices.ContainsFunc(s.PodsOn(node), func(pod *corev1.Pod) bool {
+			w, _ := pods.WorkloadOf(pod)
+			return w == c.Workload && pods.IsReady(pod) && !s.MayHandOverIn(pod.Namespace)
+		})
+	})
+	return len(l.WithoutSuccessors()) > 0
+}
+
 // lastLedger follows the workloads of the last drain, also of one that has ended early.
 func (s *Snapshot) lastLedger(read func(workload.Count) *workload.State, now time.Time) *workload.Ledger {
 	return s.ledgerSince(s.NodePool.lastDrain(), s.NodePool.lastWorkloads(), read, now)
