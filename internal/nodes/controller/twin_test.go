@@ -48,6 +48,7 @@ func TestControllerJudgesRareHistories(t *testing.T) {
 		41170524, // a node drifts after it has received pods
 		41170539, // the policy is renamed while a drain meets a refusal
 		47290179, // a rename skips the check of a drain that has met a refusal, in the last window
+		47290963, // a node of a group is ready while a pod of another one crashes
 		58610392, // a pod waits for the node that a rollback would delete
 		58610577, // pods that crash make a drain stuck
 		64420223, // a second attempt begins while a pod of the first is missing

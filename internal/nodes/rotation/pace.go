@@ -61,6 +61,26 @@ func successorIsLate(r *Underway) answer {
 	return r.until(from, goOn, failAndFreeze, Reason{Message: JoinBlockers(late)})
 }
 
+// podOfGroupCrashes waits while a successor of another paced drain crashes. That rotation freezes the pool unless its pod comes up.
+func podOfGroupCrashes(r *Underway) answer {
+	for _, o := range r.others {
+		if r.policy.Verify == nil || !inSteps(o) || o.LastEvicted == "" {
+			continue
+		}
+		other := Underway{Rotation: o, Pool: r.Pool, policy: r.policy, now: r.now}
+		crashing := JoinBlockers(other.pace().Crashing())
+		if crashing == "" {
+			continue
+		}
+		why := "a pod that has left node " + o.node + " crashes: " + crashing
+		if inSteps(r.Rotation) {
+			return r.waitInSteps(r.deadline(), takeBack, why)
+		}
+		return r.waitUntil(r.deadline(), takeBack, Reason{Code: reason.AwaitingGroup, Message: why})
+	}
+	return answer{}
+}
+
 // nextStep returns the pods that can go now. There are none when the time of the pace is over.
 func (r *Underway) nextStep() workload.Step {
 	if r.hasPassed(r.paceEnd()) {
