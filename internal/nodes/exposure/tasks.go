@@ -78,7 +78,7 @@ func (v Verdict) taskFor(r Remedy, isTold map[string]bool) Task {
 		if !slices.Contains(w.Remedies, r) {
 			continue
 		}
-		names, why := usual, w.Why+"; by "+w.causes()
+		names, why := usual, w.Why+"; by "+w.causesFor(r)
 		if w.Why == whyApart {
 			names = apart
 		}
@@ -105,10 +105,14 @@ func groupsOf(names map[string][]string) (all []Group) {
 	return all
 }
 
-func (w Workload) causes() string {
+// causesFor leaves out a late rotation if the workload needs the remedy against Karpenter anyway. Else one node's hour would split a group.
+func (w Workload) causesFor(r Remedy) string {
+	isNeededAnyway := r.Who == Owner && hasCause(w.Drains, Consolidation, Drift)
 	var names []string
 	for _, d := range w.Drains {
-		names = append(names, causeWords[d.Cause].name)
+		if d.Cause != LateRotation || !isNeededAnyway {
+			names = append(names, causeWords[d.Cause].name)
+		}
 	}
 	slices.Sort(names)
 	return strings.Join(slices.Compact(names), ", ")
