@@ -70,7 +70,7 @@ func literals(t *testing.T, dir string) map[string]string {
 var code = regexp.MustCompile(`^([A-Z]{2,}[a-z]|[A-Z][a-z]+[A-Z])[A-Za-z]*$`)
 
 var noCode = []string{
-	"DaemonSet", "DoesNotExist", "FailedScheduling", "InstanceTerminating", "NodeClaim", "NodePool", "NotIn", "PersistentVolume", "PodDisruptionBudget", "ReplicaSet", "RollBack", "RotationPolicy", "StatefulSet",
+	"CronJob", "HookSucceeded", "PersistentVolumeClaim", "DaemonSet", "DoesNotExist", "FailedScheduling", "InstanceTerminating", "NodeClaim", "NodePool", "NotIn", "PersistentVolume", "PodDisruptionBudget", "ReplicaSet", "RollBack", "RotationPolicy", "StatefulSet",
 	"VolumesDetached", "ContainerCreating", "PodInitializing", "ReplicaSetCreateError", "ReplicationController", "ResourceQuota",
 	"MutatingAdmissionPolicy", "MutatingWebhookConfiguration", "BackOff", "HorizontalPodAutoscaler", "ScaledObject", "TargetGroupBinding",
 }
