@@ -54,7 +54,7 @@ func Examine(s rotation.Snapshot, now time.Time) []rotation.Reason {
 	}
 	fs := slices.Concat(rotation.StuckFindings(s.StuckNodes(now)), s.UncheckedFindings(), paceFindings(&s))
 	if why := s.WhyLastWorkloadsStayDown(now); why != "" && len(record.ActiveClaims(s.NodePool.Annotations)) == 0 {
-		fs = append(fs, warning(reason.WorkloadDownAgain, "until then, each node waits for its last window, and one that never expires stays", "%s", why))
+		fs = append(fs, warning(reason.WorkloadDownAgain, "until then, each node waits at least for its last window, and one that never expires stays", "%s", why))
 	}
 	if s.NodePool.Static && p.Way().Surges {
 		fs = append(fs, rotation.StaticPool)

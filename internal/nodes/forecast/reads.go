@@ -36,6 +36,7 @@ func lastingReads(s *rotation.Snapshot, down recovering, now time.Time) rotation
 	reads := rotation.NothingElse()
 	reads.Pods, reads.Stranded, reads.Foreseen = lookUpIn(onNode), lookUpIn(stranded), workload.Foresee(fates)
 	if s.WhyLastWorkloadsStayDown(now) != "" {
+		reads.RefusedToday = s.RefusedWorkloads(now)
 		last := s.Reads.Workloads
 		reads.Workloads = known.Complete(func(key rotation.WorkloadNamed) *workload.State {
 			w, _ := last.Peek(key)

@@ -353,7 +353,7 @@ var (
 	})
 	WorkloadDownAgain = define(Row{
 		Code: "WorkloadDownAgain", Scope: Warning, NeedsPerson: true,
-		Meaning: "A workload of the last replaced node has lost replicas again, or a pod is not back after an attempt that ended early. Each node waits for its last window.",
+		Meaning: "A workload of the last replaced node has lost replicas again, or a pod is not back after an attempt that ended early. Each node waits for its last window. If new pods of the workload are refused, the nodes of its other pods can expire.",
 		Remedy:  "Repair the pods that it names. If the new node is not the cause, run the command in the message.",
 	})
 	CrashOnDriftedNode = define(Row{

@@ -33,7 +33,9 @@ type Reads struct {
 	Stranded  known.Table[PodsOn, Stranded]
 	abandoned known.Table[string, bool] // by label, see isAbandoned
 
-	Foreseen *workload.Foreseen // nil except in a forecast
+	// These are nil except in a forecast.
+	Foreseen     *workload.Foreseen
+	RefusedToday workload.Counts // see RefusedWorkloads
 }
 
 // tables returns those that somebody has to read.
