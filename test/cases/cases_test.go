@@ -27,7 +27,7 @@ var cases = scenarios{
 			p.expectNodes("r6.large spot")
 		}
 	}).alone(),
-	"aks-priority-label": long(func(p *pool) {
+	"aks-priority-label": inCI(func(p *pool) {
 		p.start(2)
 		p.replace("")
 		p.expectNodes("m5.large on-demand")
