@@ -40,7 +40,7 @@ func (p *pool) startOnce(w kit.Workload, objects ...client.Object) {
 
 // recommend does to some new pods what the admission controller of a vertical autoscaler does.
 func (p *pool) recommend(cpu, when string) {
-	p.addAdmission("Mutating", "CREATE", "pods", when, fmt.Sprintf(`reinvocationPolicy: Never, mutations: [{patchType: JSONPatch,
+	p.addAdmission(kit.Mutating, "CREATE", "pods", when, fmt.Sprintf(`reinvocationPolicy: Never, mutations: [{patchType: JSONPatch,
 		jsonPatch: {expression: '[JSONPatch{op: "add", path: "/spec/containers/0/resources/requests/cpu", value: "%s"}]'}}]`, cpu), "")
 }
 

@@ -289,7 +289,6 @@ func admissionIsSlow(p *pool) {
 	ungoverned.deploy(1, ungoverned.workload("other", 1).Deployment())
 	p.govern()
 	p.addWebhook(func(*admissionv1.AdmissionRequest) bool { time.Sleep(4 * time.Second); return true })
-	time.Sleep(2 * time.Second) // the API server has a cache
 	for _, pod := range []corev1.Pod{p.podOf("single"), p.podOf("web"), p.podOf("recreated"), ungoverned.podOf("other")} {
 		p.cordon(pod.Spec.NodeName, true)
 		err := p.evict(pod, metav1.DeleteOptions{})

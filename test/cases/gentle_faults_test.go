@@ -145,6 +145,6 @@ func (p *pool) breakSuccessors(changes ...kit.PoolChange) *kit.User {
 }
 
 func (p *pool) keepNewPodsPending() {
-	p.addAdmission("Mutating", "CREATE", "pods", "true", `reinvocationPolicy: Never,
+	p.addAdmission(kit.Mutating, "CREATE", "pods", "true", `reinvocationPolicy: Never,
 		mutations: [{patchType: ApplyConfiguration, applyConfiguration: {expression: 'Object{metadata: Object.metadata{annotations: {"`+lab.StartAnnotation+`": "86400"}}}'}}]`, "")
 }

@@ -204,21 +204,21 @@ func (p *pool) plan(u *kit.User) fates {
 }
 
 func (p *pool) deny(operation, resource, when string) {
-	p.addAdmission("Validating", operation, resource, when, `validations: [{expression: "false", message: image is not verified}]`, "validationActions: [Deny]")
+	p.addAdmission(kit.Validating, operation, resource, when, `validations: [{expression: "false", message: image is not verified}]`, "validationActions: [Deny]")
 }
 
 func (p *pool) annotateOnUpdate(resource, when string) {
-	p.addAdmission("Mutating", "UPDATE", resource, when, `reinvocationPolicy: Never,
+	p.addAdmission(kit.Mutating, "UPDATE", resource, when, `reinvocationPolicy: Never,
 		mutations: [{patchType: ApplyConfiguration, applyConfiguration: {expression: 'Object{metadata: Object.metadata{annotations: {"example.com/monitor": "true"}}}'}}]`, "")
 }
 
 // addAdmission gives the namespace an admission policy.
-func (p *pool) addAdmission(kind, operation, resource, when, ofPolicy, ofBinding string) {
+func (p *pool) addAdmission(kind kit.PolicyKind, operation, resource, when, ofPolicy, ofBinding string) {
 	p.t.Helper()
 	const object = `{apiVersion: admissionregistration.k8s.io/v1, kind: %s, metadata: {name: %s}, spec: {%s}}`
 	policy := fmt.Sprintf(`matchConditions: [{name: when, expression: %q}], %s, matchConstraints: {namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: %s}},
 		resourceRules: [{apiGroups: ["*"], apiVersions: [v1], operations: [%s], resources: [%s]}]}`, when, ofPolicy, p.name, operation, resource)
-	kit.Must(p.t, p.Lab.Apply(p.t.Context(), fmt.Appendf(nil, object, kind+"AdmissionPolicy", p.name, policy),
-		fmt.Appendf(nil, object, kind+"AdmissionPolicyBinding", p.name, "policyName: "+p.name+", "+ofBinding)))
-	time.Sleep(5 * time.Second) // the API server loads policies once a second, and later if it is busy
+	kit.Must(p.t, p.Lab.Apply(p.t.Context(), fmt.Appendf(nil, object, kind, p.name, policy),
+		fmt.Appendf(nil, object, kind+"Binding", p.name, "policyName: "+p.name+", "+ofBinding)))
+	p.AwaitPolicies(p.t, kind)
 }

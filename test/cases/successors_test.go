@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -92,7 +91,9 @@ func quotaIsOverdrawn(p *pool) {
 	u := p.adopt()
 	p.overdraw(corev1.ResourceList{corev1.ResourceRequestsCPU: resource.MustParse("250m")})
 	kit.Must(p.t, p.Client.Delete(p.t.Context(), class))
-	time.Sleep(2 * time.Second) // admission has a cache
+	probe := p.probePod()
+	probe.Spec.PriorityClassName = class.Name
+	p.awaitRefusal(probe, "no PriorityClass")
 	p.expectHeldUp(u, "team allows requests.cpu=250m, other pods use 200m, and it needs 100m", "no PriorityClass")
 	if gaps := p.plan(u).Gaps; len(gaps) > 0 {
 		p.t.Errorf("a node that is never replaced has the gaps %+v", gaps)

@@ -58,7 +58,6 @@ func webhookReadsTheOrdinal(p *pool) {
 	p.deploy(1, append(db.Volume(0, kit.ZoneB), db.StatefulSet())...)
 	u := p.adopt()
 	p.addWebhook(func(request *admissionv1.AdmissionRequest) bool { return request.Name == "db-0" })
-	time.Sleep(2 * time.Second) // the API server has a cache
 	p.rotate(u)
 }
 
@@ -70,7 +69,7 @@ func (p *pool) addWebhook(works func(*admissionv1.AdmissionRequest) bool) *regis
 			http.Error(w, err.Error(), http.StatusBadRequest)
 			return
 		}
-		if !works(review.Request) {
+		if review.Request.Name == probeName || !works(review.Request) {
 			http.Error(w, "the webhook has crashed", http.StatusInternalServerError)
 			return
 		}
@@ -88,7 +87,23 @@ func (p *pool) addWebhook(works func(*admissionv1.AdmissionRequest) bool) *regis
 		}},
 	}}}
 	p.Apply(p.t, hook)
+	p.awaitRefusal(p.probePod(), "the webhook has crashed")
 	return hook
+}
+
+const probeName = "probe"
+
+func (p *pool) probePod() *corev1.Pod {
+	return &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: p.name, Name: probeName}, Spec: p.workload(probeName, 1).Template().Spec}
+}
+
+// awaitRefusal returns when a dry run of the pod fails with these words. Admission has caches, so a new rule takes a moment.
+func (p *pool) awaitRefusal(pod *corev1.Pod, words string) {
+	p.t.Helper()
+	p.await("refusal with "+words, func() bool {
+		err := p.Client.Create(p.t.Context(), pod.DeepCopy(), client.DryRunAll)
+		return err != nil && strings.Contains(err.Error(), words)
+	})
 }
 
 // addSlowWebhook lets each new or changed pod of the namespace wait for half a second. It returns the number of dry runs so far.
@@ -112,6 +127,8 @@ func (p *pool) addSlowWebhook(effects registration.SideEffectClass) *atomic.Int6
 	defer etcd.Close()
 	_, err = etcd.Put(p.t.Context(), "/registry/validatingwebhookconfigurations/"+p.name, string(text))
 	kit.Must(p.t, err)
-	time.Sleep(2 * time.Second) // the API server has a cache
+	if effects == registration.SideEffectClassSome || effects == registration.SideEffectClassUnknown {
+		p.awaitRefusal(p.probePod(), "does not support dry run")
+	}
 	return dryRuns
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/test/tier"
+	"github.com/tasuki-io/tasuki/test/internal/kit"
 )
 
 // These tests show when the workloads of a drained node count as recovered (N-150 to N-153).
@@ -151,7 +152,7 @@ func (p *pool) breakNewNodes(label, value string) {
 		validations: [{expression: "object.status.phase != 'Running' || object.spec.nodeName in [%s]"}]}}`, p.name, label, value, strings.Join(nodes, ","))
 	p.applyYAML(`{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingAdmissionPolicyBinding, metadata: {name: %[1]s},
 		spec: {policyName: %[1]s, validationActions: [Deny]}}`, p.name)
-	time.Sleep(2 * time.Second) // the API server loads policies once a second
+	p.kit.AwaitPolicies(p.t, kit.Validating)
 }
 
 func (p *pool) applyYAML(format string, args ...any) {
