@@ -147,7 +147,6 @@ func useFakeIdentities(t *testing.T) {
 	}))
 	t.Cleanup(anyAudience.Close)
 	t.Setenv("AZURE_POD_IDENTITY_AUTHORITY_HOST", anyAudience.URL)
-	t.Setenv("AWS_CA_BUNDLE", "")
 }
 
 // service offers HTTP/2. It counts requests and refuses them.
