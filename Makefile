@@ -63,7 +63,7 @@ CHECK_SKIPS := $(if $(FAIL_ON_SKIP),$(GO) run ./test/skips)
 
 # This is go test with a summary, which names each skipped test and the reason. Tests run out of processor time long before they run out of
 # memory, so they and their labs collect garbage less often.
-TIER ?= long
+TIER = long
 TEST = TASUKI_TIER=$(TIER) GOGC=400 $(TOOLS) gotestsum --format standard-quiet $(if $(FAIL_ON_SKIP),--hide-summary skipped --raw-command -- $(CHECK_SKIPS) -json $(GO) test,--) -vet=off -count=1 -timeout $(if $(filter long,$(TIER)),120m,30m)
 
 check: ## may I push this? lint, and the tests that the change can affect; BASE=COMMIT or CHANGED=FILES names another change
@@ -91,14 +91,17 @@ compile:
 	$(PREPARE_LAB)
 	$(AS_SHIPPED) $(GO) list -export ./cmd/... >/dev/null
 	GOOS=js GOARCH=wasm $(GO) list -trimpath -export ./internal/nodes/page/wasm >/dev/null
-	CGO_ENABLED=1 $(GO) list -race -test -export $(RACED) >/dev/null
+	CGO_ENABLED=1 $(GO) list $(RACE) -test -export $(RACED) >/dev/null
+
+# SQLite keeps its data outside of Go's heap, where the race detector sees nothing. It would only be slow.
+RACE = -race '-gcflags=modernc.org/sqlite/lib=-race=false -d=checkptr=0' '-gcflags=modernc.org/libc=-race=false -d=checkptr=0'
 
 # long-faults adds the other packages. They start few goroutines.
 RACED = ./cmd/tasuki-agent $(addprefix ./internal/nodes/,controller/... cluster manifest page report trial) ./internal/cli ./test/fakes/... ./test/process \
 	$(filter-out %/capture,$(shell $(GO) list -e ./internal/addresses/...))
 
 test-race:
-	CGO_ENABLED=1 GOGC=400 $(GO) test -vet=off -count=1 -race -p 2 -short -timeout 20m $(RACED)
+	CGO_ENABLED=1 GOGC=400 $(GO) test -vet=off -count=1 $(RACE) -p 2 -short -timeout 20m $(RACED)
 
 ROOT_DEMOS := demo-gateway demo-addresses
 
@@ -150,7 +153,7 @@ long-faults:
 	$(TEST) ./test/cases -run TestProtection/image -cases.frozen 15m
 	CGO_ENABLED=1 $(TEST) -race -count=100 ./internal/addresses/agent -run TestServeChainMobilityCancelsPendingDeprovisionWhenDesiredAgain
 	CGO_ENABLED=1 $(TEST) -race ./internal/nodes/controller -run '^TestSimulation$$' -sim.steps 20000
-	TASUKI_TIER=long $(MAKE) --no-print-directory test-race RACED='./api/... ./cmd/... ./internal/... ./test/compat'
+	TASUKI_TIER=long $(MAKE) --no-print-directory test-race RACE=-race RACED='./api/... ./cmd/... ./internal/... ./test/compat'
 
 long-versions: alerts test-demos test-karpenters test-aws
 
@@ -201,8 +204,11 @@ image: ## build the image without Docker and push it: make image IMAGE=registry.
 release: ## write the files of a release into dist/: make release VERSION=0.1.0
 	cd tools/release && $(GO) run . files '$(VERSION)'
 
-bench: ## run a benchmark: make bench NAME=days; without a name, those of functions, for benchstat
-	$(if $(NAME),@$(MAKE) --no-print-directory bench-$(NAME),$(GO) test -short -run '^$$' -bench . -benchmem ./internal/...)
+# Some systems export NAME, so only the command line counts.
+CHOSEN := $(if $(filter command line,$(origin NAME)),$(NAME))
+
+bench: $(addprefix bench-,$(CHOSEN)) ## run a benchmark: make bench NAME=days; without a name, those of functions, for benchstat
+	$(if $(CHOSEN),,$(GO) test -short -run '^$$' -bench . -benchmem ./internal/...)
 
 clean: ## remove built files
 	rm -rf bin dist internal/nodes/page/simulator/assets/*wasm*

@@ -4,6 +4,7 @@ demo-capture: demo-addresses
 soak: bench-soak
 test-variants: long-tier
 test-busy-benchmarks test-waiting-benchmarks: test-benchmarks
+test-benchmarks: test-failover-benchmark
 
 test-all test-rest test-large:
 	@$(GO) run ./test/stages ci

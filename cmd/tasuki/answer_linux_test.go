@@ -20,6 +20,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
 	"github.com/tasuki-io/tasuki/internal/nodes/report"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 // servedNow returns a case as a cluster would have it now: with the defaults of its policy, its Nodes, and a window in two days.
@@ -148,6 +149,7 @@ func drawCluster(r *rand.Rand) string {
 }
 
 func TestEveryCommandShowsOneAnswer(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	var verdicts string
 	for seed := range uint64(24) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

@@ -18,6 +18,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/human"
 	"github.com/tasuki-io/tasuki/internal/nodes/page"
 	"github.com/tasuki-io/tasuki/internal/nodes/report"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 var planFiles = []string{"-f", "testdata/policy.yaml", "-f", "testdata/cluster.yaml"}
@@ -234,6 +235,7 @@ func TestKeyboard(t *testing.T) {
 
 // With ten thousand nodes the page has no more elements than with a hundred, and shows all of them on request.
 func TestPageWithManyNodes(t *testing.T) {
+	tier.Declare(t, tier.Long)
 	p := openBrowser(t)
 	policy, err := os.ReadFile("testdata/policy.yaml")
 	if err != nil {

@@ -55,23 +55,21 @@ var ciSchedule = schedule{
 		{yielding(ofCI("race", "make -s test-race"))},
 	},
 	{
-		{ofPackages("journey", "test/journey")},
-		{ofPackages("cases", "test/cases"), ofPackages("trial", "test/trial")},
-		{ofPackages("e2e", "test/e2e"), ofCI("demos", "make -s test-demos ROOT_DEMOS=demo-addresses")}, // test/gateway plays demo-gateway
-		{whenIdle(ofPackages("simulations", "internal/nodes/controller"))},
+		{ofPackages("journey", "test/journey"), ofPackages("lan", "test/lan", "test/chaos")},
 		{
-			whenIdle(ofCI("alerts", "make -s alerts $(command -v promtool >/dev/null && echo PROMTOOL=promtool)")),
-			whenIdle(ofCI("lint", "make -s lint")),
-			whenIdle(ofCI("release", "make -s test-release")),
+			ofPackages("cases", "test/cases"),
+			ofPackages("trial", "test/trial"),
+			ofCI("demos", "make -s test-demos ROOT_DEMOS=demo-addresses"),
+			ofPackages("gateway", "test/gateway"), // it plays demo-gateway
 		},
-	},
-	{
-		{yielding(ofCI("rest", "make -s test-skipped"))},
-		{ofPackages("lan", "test/lan", "test/chaos"), ofPackages("gateway", "test/gateway")},
+		{ofPackages("e2e", "test/e2e"), yielding(ofCI("rest", "make -s test-skipped"))},
+		{whenIdle(ofPackages("simulations", "internal/nodes/controller"))},
+		{whenIdle(ofCI("lint", "make -s lint")), whenIdle(ofCI("release", "make -s test-release"))},
 	},
 	{
 		{ofPackages("vpc", "test/vpc")},
 		{yielding(ofPackages("page", "test/page"))}, // it adds the simulator to tasuki, which each later stage would have to build again
+		{whenIdle(ofCI("alerts", "make -s alerts $(command -v promtool >/dev/null && echo PROMTOOL=promtool)"))},
 	},
 }
 

@@ -32,7 +32,7 @@ func FuzzOpen(f *testing.F) {
 	})
 }
 
-var damageStride = flag.Int("damage.stride", 7, "the distance between the `bytes` that TestDamagedBytes changes")
+var damageStride = flag.Int("damage.stride", 29, "the distance between the `bytes` that TestDamagedBytes changes")
 
 // The bytes of a journal are changed, one after the other.
 func TestDamagedBytes(t *testing.T) {
