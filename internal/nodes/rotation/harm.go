@@ -31,7 +31,7 @@ func (s *Snapshot) WhyNotDrain(p *Policy, c *NodeClaim, now time.Time, ahead ...
 		r.Until = times.EarlierOf(r.Until, last)
 		return r
 	}
-	if r.Code == reason.DrainBlocked || s.hasPodOfRefused(c.NodeName, now) {
+	if r.Code == reason.DrainBlocked || s.successorsFail(c.NodeName, now) {
 		return p.unlessForced(c, r)
 	}
 	if len(ahead) > 0 { // the nodes of a group must not take a workload down together

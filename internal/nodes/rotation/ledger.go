@@ -121,30 +121,6 @@ func (s *Snapshot) whyStuckDrainsMiss(read func(workload.Count) *workload.State,
 	return ""
 }
 
-// hasPodOfRefused reports whether the node has a pod of a workload that gets no new pods since the last drain. That stands in for a dry run where
-// tasuki may not make one.
-func (s *Snapshot) hasPodOfRefused(node string, now time.Time) bool {
-	return slices.ContainsFunc(s.NodePool.lastWorkloads(), func(c workload.Count) bool {
-		servesHere := slices.ContainsFunc(s.PodsOn(node), func(pod *corev1.Pod) bool {
-			w, _ := pods.WorkloadOf(pod)
-			return w == c.Workload && pods.IsReady(pod) && !s.MayHandOverIn(pod.Namespace)
-		})
-		return servesHere && s.isRefused(c, now)
-	})
-}
-
-// RefusedWorkloads returns the workloads of the last drain that get no new pods.
-func (s *Snapshot) RefusedWorkloads(now time.Time) workload.Counts {
-	return slices.DeleteFunc(s.NodePool.lastWorkloads(), func(c workload.Count) bool { return !s.isRefused(c, now) })
-}
-
-func (s *Snapshot) isRefused(c workload.Count, now time.Time) bool {
-	if s.Reads.Foreseen != nil { // a forecast does not know which pods exist
-		return s.Reads.RefusedToday.Of(c.Workload) > 0
-	}
-	return len(s.ledgerSince(s.NodePool.lastDrain(), workload.Counts{c}, s.reader(false), now).WithoutSuccessors()) > 0
-}
-
 // lastLedger follows the workloads of the last drain, also of one that has ended early.
 func (s *Snapshot) lastLedger(read func(workload.Count) *workload.State, now time.Time) *workload.Ledger {
 	return s.ledgerSince(s.NodePool.lastDrain(), s.NodePool.lastWorkloads(), read, now)

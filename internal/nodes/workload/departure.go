@@ -3,8 +3,10 @@ package workload
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 )
@@ -109,6 +111,32 @@ func (d *Departure) WhyTooFewAreUp(isOnItsWay func(Pod) bool) string {
 		}
 	}
 	return ""
+}
+
+// HasLastPodOfCrashing reports whether the node has all ready pods of a ReplicaSet without a budget, while a younger pod fails to start on another
+// node (N-29). The pods of other owners differ from each other, so one of them says little about the next.
+func (d *Departure) HasLastPodOfCrashing(now time.Time) bool {
+	for i, pod := range d.On.Unguarded {
+		owner := metav1.GetControllerOfNoCopy(pod)
+		if owner == nil || owner.Kind != "ReplicaSet" {
+			continue
+		}
+		var servesHere, servesElsewhere, crashes bool
+		for _, r := range d.ReplicasOf(d.On.Siblings[i]) {
+			switch {
+			case r.Node.Name == d.Node:
+				servesHere = servesHere || r.Ready
+			case r.Ready:
+				servesElsewhere = true
+			case r.Node.Name != "" && r.IsBroken(now) && r.Created.After(pod.CreationTimestamp.Time):
+				crashes = true
+			}
+		}
+		if servesHere && crashes && !servesElsewhere {
+			return true
+		}
+	}
+	return false
 }
 
 func areAllReady(replicas []Pod) bool {

@@ -12,7 +12,21 @@ const silenceTime = 30 * time.Second
 
 // WithoutSuccessors describes each workload that is not back because its new pods are refused.
 func (l *Ledger) WithoutSuccessors() []string {
-	return l.describe(func(e entry) bool { return e.foretold() > 0 || !e.Counted && !e.isBack() && e.isRefused() })
+	return l.describe(entry.getsNoSuccessor)
+}
+
+// Refused returns the counts of the same workloads.
+func (l *Ledger) Refused() (found Counts) {
+	for e := range l.entries {
+		if e.getsNoSuccessor() {
+			found = append(found, Count{Workload: e.Workload, Ready: e.before})
+		}
+	}
+	return found
+}
+
+func (e entry) getsNoSuccessor() bool {
+	return e.foretold() > 0 || !e.Counted && !e.isBack() && e.isRefused()
 }
 
 // Foretold describes each workload that lacks a pod as its dry run had said.
