@@ -38,7 +38,7 @@ func newReplicas(pools []*rotation.Snapshot, now time.Time) *replicas {
 			kept := make([]workload.Pod, len(all))
 			for i, one := range all {
 				kept[i].Ready, kept[i].Since, kept[i].Node.Name = !one.IsBroken(now), one.Since, one.Node.Name
-				kept[i].Created = one.Created
+				kept[i].Created, kept[i].IsSteady = one.Created, one.IsSteady
 			}
 			r.broken[owner{key.Namespace, key.Owner}] = kept
 		}

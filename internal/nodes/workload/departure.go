@@ -128,6 +128,7 @@ func (d *Departure) HasLastPodOfCrashing(now time.Time) bool {
 				servesHere = servesHere || r.Ready
 			case r.Ready:
 				servesElsewhere = true
+			case r.IsSteady: // a standby may never be ready
 			case r.Node.Name != "" && r.IsBroken(now) && r.Created.After(pod.CreationTimestamp.Time):
 				crashes = true
 			}
