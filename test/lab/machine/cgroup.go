@@ -64,6 +64,17 @@ func (groups cgroups) create(name string) error {
 	return nil
 }
 
+// weigh lets a cgroup have as much of a busy processor as so many programs. By default, all that is in it counts as one.
+func (groups cgroups) weigh(name string, programs int) error {
+	const sharesOfProgram = 1024
+	for _, g := range groups {
+		if slices.Contains(strings.Split(g.controllers, ","), "cpu") {
+			return os.WriteFile(filepath.Join(g.child(name), "cpu.shares"), fmt.Append(nil, programs*sharesOfProgram), 0)
+		}
+	}
+	return nil
+}
+
 func (groups cgroups) join(name string) (err error) {
 	for _, g := range groups {
 		err = errors.Join(err, os.WriteFile(filepath.Join(g.child(name), "cgroup.procs"), []byte("0"), 0))

@@ -34,6 +34,10 @@ const (
 
 const sandboxNamespaces = unix.CLONE_NEWNET | unix.CLONE_NEWNS | unix.CLONE_NEWPID
 
+// programsOfSandbox stands for eight machines with three programs each. If they counted as one, a pod would get too little processor time
+// beside other tests to answer its probes.
+const programsOfSandbox = 24
+
 // InSandbox reports whether RunInSandbox or Start has started this process.
 func InSandbox() bool { return os.Getpid() == 1 && os.Getenv(sandboxVariable) != "" }
 
@@ -54,6 +58,9 @@ func RunInSandbox(dir string) (code int, err error) {
 	name := fmt.Sprint(cgroupPrefix, os.Getpid())
 	defer func() { err = errors.Join(err, groups.remove(name)) }()
 	if err := groups.create(name); err != nil {
+		return 0, err
+	}
+	if err := groups.weigh(name, programsOfSandbox); err != nil {
 		return 0, err
 	}
 	cmd := exec.CommandContext(ctx, program, os.Args[1:]...)
