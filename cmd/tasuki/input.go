@@ -148,7 +148,7 @@ func (f *inputFlags) readPlainFiles(cmd *cobra.Command, forPage bool) (report.Ob
 	case slices.Contains(in.Empty, manifest.Stdin):
 		err = emptyFileError(manifest.Stdin)
 	case len(in.NodePools) == 0 && !(f.takesWorkloads && in.HasOnlyWorkloads()):
-		err = fmt.Errorf("there is no NodePool to plan for in %s: write --policy instead of -f to plan a policy on your cluster, add a file with NodePools, Deployments or StatefulSets, or -R for subdirectories", in.Source)
+		err = fmt.Errorf("there is no NodePool to plan for in %s: write --policy instead of -f to plan a policy on your cluster, add a file with NodePools, Deployments or StatefulSets, or -R for subdirectories; Argo Rollouts and the pods of operators are judged only in a cluster", in.Source)
 	}
 	return in, err
 }

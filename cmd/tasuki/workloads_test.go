@@ -147,7 +147,7 @@ func TestReportedGaps(t *testing.T) {
 		"a preview":                             {preview, 0, `gentleDrains of the chart.\s+Deployment store/cart: .*restarts the pods.\s+Deployment store/wiki: [^\n]*\n\n.*wiki: its strategy is Recreate`, `wiki[^\n]*movePods`},
 		"workloads in Git":                      {file("cache_and_front"), 0, `maxUnavailable: 1.\s+Deployment default/front.*move-in-window.*StatefulSet default/cache.*Assumed`, "Not judged"},
 		"the chart in Git":                      {file("office") + chart, 0, "interrupt 2 of 3", "Set controller"},
-		"a Rollout":                             {app("Deployment", 1) + objectOfApp("argoproj.io/v1alpha1", "Rollout", "replicas: 1"), 0, "It is not known.*Not checked: Argo Rollouts", "none of"},
+		"a Rollout":                             {app("Deployment", 1) + objectOfApp("argoproj.io/v1alpha1", "Rollout", "replicas: 1"), 0, "It is not known.*Not checked: Rollout app", "none of"},
 		"a blocked node":                        {file("vault"), 0, "would block their node.*PodDisruptionBudget default/archive allows no eviction", ""},
 		"no pool for it":                        {file("office", "nodepool: office", "nodepool: other"), 0, "No NodePool of the input takes Deployment default/forms", "none of 2"},
 		"the newest image":                      {file("newest_image"), 0, `drift will come before most rotations.*reasons: \[Age, Drift\].*reasons: \[Drifted\]`, "No findings"},
@@ -190,7 +190,7 @@ func TestFailOnGaps(t *testing.T) {
 
 func TestAnEmptyPipeIsAnError(t *testing.T) {
 	for _, line := range []string{"plan", "plan -f testdata/cases/office.yaml"} {
-		for _, nothing := range []string{"", "---\n# Source: shop/templates/web.yaml\n"} {
+		for _, nothing := range []string{"", pulled, "---\n# Source: shop/templates/web.yaml\n"} {
 			if code, out := runCase(t, nothing, line); code != exitPlanInput || !matches("stdin is empty", out) {
 				t.Errorf("%s: exit code %d:\n%s", line, code, out)
 			}

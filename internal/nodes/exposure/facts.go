@@ -27,6 +27,7 @@ type Pool struct {
 	Consolidates, Drifts bool // outside the window
 	Expires              bool
 	ForcesPods           bool // it has a terminationGracePeriod
+	HasBudgetHours       bool // a disruption budget has a schedule, whose open hours can count as the window
 
 	HasPolicy    bool
 	IsAlwaysOpen bool

@@ -18,8 +18,8 @@ type Workload struct {
 	// A Service whose load balancer has these pods as targets, while they have neither a readiness gate nor minReadySeconds.
 	HastyBehind string `json:"unguardedLoadBalancer,omitempty"`
 
-	hasPolicy, isAlwaysOpen      bool
-	isExposedAlone, staysExposed bool // without tasuki, and with the README's set-up
+	hasPolicy, hasBudgetHours, isAlwaysOpen bool
+	isExposedAlone, staysExposed            bool // without tasuki, and with the README's set-up
 }
 
 // IsExposed reports whether a drain can interrupt the workload outside the window.
@@ -31,7 +31,7 @@ func Judge(f Facts) Workload {
 	alone.HasPolicy, withoutWebhook.HasWebhook = false, false
 	w := Workload{
 		Name: f.Name.String(), Drains: f.gaps(), HastyBehind: f.HastyBehind,
-		hasPolicy: f.HasPolicy, isAlwaysOpen: f.IsAlwaysOpen, isExposedAlone: len(alone.gaps()) > 0,
+		hasPolicy: f.HasPolicy, hasBudgetHours: f.HasBudgetHours, isAlwaysOpen: f.IsAlwaysOpen, isExposedAlone: len(alone.gaps()) > 0,
 	}
 	if f.blocksNode() && !f.IsForecast {
 		w.BlocksNode = f.Blocker

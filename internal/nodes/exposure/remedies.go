@@ -105,14 +105,14 @@ var rules = []rule{
 		func(f *Facts) { f.Budget = KeepsAPod },
 	},
 	{
-		Remedy{Action: SpreadReplicas, Who: Owner, Text: "spread the replicas over nodes with a required anti-affinity or topology spread (against spot notices, on-demand nodes help, too)", RestartsPods: true},
+		Remedy{Action: SpreadReplicas, Who: Owner, Text: "spread the replicas over nodes with a required anti-affinity, or a required topology spread with maxSkew: 1 and minDomains: 2 (against spot notices, on-demand nodes help, too)", RestartsPods: true},
 		func(f Facts) bool {
 			return f.Fewest > 1 && !f.AreSpread && (f.hasGapBy(Spot) || f.HasLocalTraffic && f.hasGapByKarpenter())
 		},
 		func(f *Facts) { f.AreSpread = true },
 	},
 	{
-		Remedy{Action: RaiseGrace, Who: Platform, Text: "raise terminationGracePeriod of the NodePool to 15m more than the pods need to stop", DriftsNodes: true},
+		Remedy{Action: RaiseGrace, Who: Platform, Text: "raise terminationGracePeriod of the NodePool to 15m more than the pods need to start and to stop", DriftsNodes: true},
 		func(f Facts) bool { return f.LacksTime && (f.needsHandOver() || f.Fewest > 1 && f.needsBudget()) },
 		func(f *Facts) { f.LacksTime = false },
 	},

@@ -60,6 +60,7 @@ func (w *Workload) add(other Workload) {
 	w.Drains, w.Remedies = union(w.Drains, other.Drains), union(w.Remedies, other.Remedies)
 	w.Why, w.BlocksNode = cmp.Or(w.Why, other.Why), cmp.Or(w.BlocksNode, other.BlocksNode)
 	w.hasPolicy = w.hasPolicy || other.hasPolicy
+	w.hasBudgetHours = w.hasBudgetHours || other.hasBudgetHours
 	w.isAlwaysOpen = w.isAlwaysOpen && other.isAlwaysOpen
 	w.staysExposed = w.staysExposed || other.staysExposed
 }
@@ -104,6 +105,8 @@ func (v Verdict) number() string {
 		return fmt.Sprintf("Drains can interrupt %d of %s %s.", v.Exposed, all, when)
 	case !v.IsAllClear():
 		return fmt.Sprintf("It is not known whether drains can interrupt a workload %s.", when)
+	case !v.hasWindow() && v.count(func(w Workload) bool { return w.hasBudgetHours }) > 0:
+		when = "outside the hours that disruption budgets leave open"
 	}
 	return fmt.Sprintf("Drains can interrupt none of %s %s.", all, when)
 }

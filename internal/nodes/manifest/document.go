@@ -2,6 +2,7 @@ package manifest
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 
 	"github.com/go-json-experiment/json"
@@ -55,8 +56,15 @@ type header struct {
 	Items      jsontext.Value `json:"items"`
 }
 
+// pullsOfHelm matches what some versions of helm template print before a chart from an OCI registry.
+var pullsOfHelm = regexp.MustCompile(`\A(Pulled: \S+\s+Digest: \S+\s*)+\z`)
+
 // items returns the object of the document, or those of its list.
 func (d *document) items() ([]item, error) {
+	if pullsOfHelm.Match(d.text) {
+		d.isEmpty = true
+		return nil, nil
+	}
 	raw, err := d.toJSON()
 	if err != nil || raw.Kind() == 'n' && d.itemOf == nil {
 		d.isEmpty = err == nil

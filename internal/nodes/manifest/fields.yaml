@@ -56,7 +56,7 @@ CronJob:
   spec: {jobTemplate: {spec: {template: {metadata: {labels}}}}}
 DaemonSet:
   metadata: {name, namespace}
-  spec: {template: {metadata: {labels}}}
+  spec: {template: {metadata: {labels, annotations: {karpenter.sh/do-not-disrupt}}}}
 PersistentVolumeClaim:
   metadata: {name, namespace}
   spec: {accessModes}
@@ -82,7 +82,7 @@ Deployment: &workload
 StatefulSet: *workload
 ReplicaSet: *workload
 HorizontalPodAutoscaler: &autoscaler
-  metadata: {name, namespace}
+  metadata: {name, namespace, annotations: {autoscaling.keda.sh/paused-replicas}}
   spec: {scaleTargetRef: {kind, name}, minReplicas, maxReplicas, minReplicaCount, maxReplicaCount}
 ScaledObject: *autoscaler
 Service:
@@ -101,5 +101,13 @@ Namespace:
 EC2NodeClass:
   metadata: {name}
   spec: {amiSelectorTerms: {alias, name, ssmParameter}}
-Rollout:
+Rollout: &operated
   metadata: {name, namespace}
+CloneSet: *operated
+Cluster: *operated
+postgresql: *operated
+Kafka: *operated
+RabbitmqCluster: *operated
+Elasticsearch: *operated
+Prometheus: *operated
+Alertmanager: *operated

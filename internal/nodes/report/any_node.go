@@ -15,7 +15,11 @@ import (
 // and one that may not be evicted takes the expiry with it.
 func (d drainForecast) rotationFacts() (r exposure.Rotations) {
 	willExpire := func(t forecast.ExpectedRotation) bool { return t.Lost != "" && t.Deadline.After(d.now) }
-	r.LosesNodes = slices.ContainsFunc(d.plan.Turns, willExpire) || len(d.plan.LeadingTo(explain.NothingRotates, explain.AtRisk)) > 0
+	losing := []explain.Consequence{explain.NothingRotates, explain.AtRisk, explain.LeftToExpiry, explain.ExpireBetweenWindows}
+	if len(d.plan.Turns) == 0 { // no forecast says whether the stop ends in time
+		losing = append(losing, explain.Stopped)
+	}
+	r.LosesNodes = slices.ContainsFunc(d.plan.Turns, willExpire) || len(d.plan.LeadingTo(losing...)) > 0
 	r.LosesNodes = r.LosesNodes && d.pool.Governance.ForGentleDrains() != nil
 	p := d.validPolicy()
 	if p == nil {

@@ -7,6 +7,7 @@ import (
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 )
 
 // bystander is a pod of a Job or a DaemonSet of the files. It gets no verdict, but it changes a PodDisruptionBudget that selects it.
@@ -39,5 +40,8 @@ func (r *related) addDaemonSet(o *relatedObject) error {
 	var spec struct{ Template corev1.PodTemplateSpec }
 	err := json.Unmarshal(o.Spec, &spec)
 	r.addBystander("DaemonSet", o, spec.Template)
+	if spec.Template.Annotations[karpv1.DoNotDisruptAnnotationKey] == "true" {
+		r.blockingDaemons = append(r.blockingDaemons, nameInFile(o.Kind, o)+" would block each of its nodes until it expires: remove karpenter.sh/do-not-disrupt from its pods.")
+	}
 	return err
 }

@@ -35,6 +35,7 @@ type census struct {
 
 	idleBudgets    map[string][]string // that select no pod, by namespace
 	refusedBudgets []string            // a sentence for each
+	strays         []string            // budgets and autoscalers that only a missing namespace keeps from their workload
 }
 
 // resident is a workload in one NodePool.
@@ -44,7 +45,7 @@ type resident struct {
 	pod    *corev1.Pod // stands for all
 	places []podPlace  // empty for a draft
 
-	probeDelay    time.Duration // of a single replica
+	probeDelay    time.Duration // if its owner was read
 	unknownVolume string        // a sentence, if its replicas share a volume that the plan has not seen
 
 	isFromFile, isOwnerUnread, wantsHandOver bool
@@ -138,7 +139,8 @@ func (c *census) newRunning(s *rotation.Snapshot, claim *rotation.NodeClaim, pod
 	name, others := pods.WorkloadOrPod(pod), c.objects.related
 	count := len(c.podsOf[name])
 	var owner *workload.State
-	matters := !showReplicas(c.podsOf[name]) || others.scales[name].fewest == 1 || others.ungatedService(pod) != ""
+	hasLittleTime := isShortGrace(claim.GracePeriod) || isShortGrace(s.NodePool.GracePeriod)
+	matters := !showReplicas(c.podsOf[name]) || hasLittleTime || others.scales[name].fewest == 1 || others.ungatedService(pod) != ""
 	if matters && (name.Kind == "Deployment" || name.Kind == "StatefulSet") {
 		owner = s.WorkloadState(name)
 	}
@@ -163,15 +165,15 @@ func (c *census) newResident(pod *corev1.Pod, owner *workload.State, count int) 
 	r := &resident{name: pods.WorkloadOrPod(pod), pod: pod}
 	state := cmp.Or(owner, &workload.State{Replicas: count})
 	replicas := max(1, state.Replicas)
-	size := cmp.Or(c.objects.related.scales[r.name], scale{replicas, replicas})
+	size := cmp.Or(c.objects.related.scales[r.name], scale{fewest: replicas, most: replicas})
 	r.Replicas = exposure.Replicas{
 		Fewest: min(size.fewest, max(replicas, count)), Most: size.most, NoSecondPod: workload.ObstacleAtBest(pod, owner, nil),
-		EndsWithNode: !pods.IsEvicted(pod), AreApart: pods.KeepsApart(pod), AreSpread: pods.MustSpread(pod, max(2, size.fewest)),
+		EndsWithNode: !pods.IsEvicted(pod), AreApart: pods.KeepsApart(pod), AreSpread: areSpread(pod, max(2, size.fewest), c.podsOf[r.name]),
 	}
 	r.IsPinned, r.HasLocalTraffic = isPinned(pod), c.objects.related.hasLocalTraffic(pod)
-	if owner != nil && r.Fewest == 1 {
+	if owner != nil {
 		r.probeDelay = c.objects.probeDelayOf(owner.Workload)
-		r.StartsSlowly = r.probeDelay >= pods.LongestDelay
+		r.StartsSlowly = r.Fewest == 1 && r.probeDelay >= pods.LongestDelay
 	}
 	if state.MinReady == 0 {
 		r.HastyBehind = c.objects.related.ungatedService(pod)
@@ -260,6 +262,7 @@ func (c *census) complete(ctx context.Context, poolsFor func(*corev1.Pod) []stri
 func (c *census) addDrafts(ctx context.Context, poolsFor func(*corev1.Pod) []string) error {
 	drafts := slices.Concat(c.objects.drafts, c.waiting())
 	c.addBudgets(drafts)
+	c.noteStrayAutoscalers()
 	quotas := c.objects.quotasOfDrafts()
 	observer := c.objects.observer(cluster.DefaultNamespace)
 	for _, d := range drafts {
@@ -304,12 +307,12 @@ func (c *census) basisOf(pool string) (b exposure.Basis) {
 	if len(residents) == 0 {
 		return b
 	}
-	b.Unchecked = slices.Concat(b.Unchecked, c.refusedBudgets, others.doubtAbout(ofAutoscalers), others.doubtAbout(ofBystanders), others.doubtAbout(ofVolumes))
+	b.Unchecked = slices.Concat(b.Unchecked, c.refusedBudgets, c.doubtAboutStrays(), others.doubtAbout(ofAutoscalers), others.doubtAbout(ofBystanders), others.doubtAbout(ofVolumes))
 	if i := slices.IndexFunc(residents, func(r *resident) bool { return r.unknownVolume != "" }); i >= 0 {
 		b.Unchecked = append(b.Unchecked, residents[i].unknownVolume)
 	}
 	if len(c.podsOf) == 0 {
-		b.Unchecked = append(b.Unchecked, others.doubtAbout(ofRollouts)...)
+		b.Unchecked = slices.Concat(b.Unchecked, others.doubtAboutUndrafted(), others.blockingDaemons)
 	}
 	if c.objects.index.budgetsError != nil {
 		b.Unchecked = append(b.Unchecked, notChecked+"PodDisruptionBudgets, because you may not list them.")
@@ -318,7 +321,7 @@ func (c *census) basisOf(pool string) (b exposure.Basis) {
 		b.Unchecked = append(b.Unchecked, notChecked+"whether single replicas can run twice, because the plan has not seen all their Deployments.")
 	}
 	if slices.ContainsFunc(residents, func(r *resident) bool { return r.isFromFile }) {
-		b.Assumed = append(b.Assumed, "Assumed: pods are as their templates say, no quota or webhook refuses them, and the input has all their budgets and autoscalers.")
+		b.Assumed = append(b.Assumed, "Assumed: pods are as their templates say, no quota or webhook refuses them, and the input has all their budgets and autoscalers. No operator adds pods.")
 	}
 	if len(others.selectors) == 0 && others.unread[ofLoadBalancers] == "" {
 		b.Assumed = append(b.Assumed, notChecked+"load balancers, because the plan has seen no Service.")

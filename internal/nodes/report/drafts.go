@@ -36,14 +36,16 @@ func (o Objects) draftsIn(read []manifest.Object) (all []draft) {
 	for _, r := range read {
 		object := r.Value.(client.Object)
 		template, replicas := templateOf(object)
-		if template == nil || !wantsPods(object) || o.placesPods() && hasPods[workloadKey{r.Kind, client.ObjectKeyFromObject(object)}] {
+		scaled := o.related.scales[pods.Workload{Kind: r.Kind, Namespace: namespaceOf(object), Name: r.Name}]
+		getsPods := wantsPods(object) || scaled.startsFromZero()
+		if template == nil || !getsPods || o.placesPods() && hasPods[workloadKey{r.Kind, client.ObjectKeyFromObject(object)}] {
 			continue
 		}
 		pod := &corev1.Pod{ObjectMeta: template.ObjectMeta, Spec: template.Spec}
 		pod.Namespace, pod.Name = namespaceOf(object), r.Name
 		pod.Spec.Containers, pod.Spec.InitContainers = withDefaultRequests(pod.Spec.Containers), withDefaultRequests(pod.Spec.InitContainers)
 		pod.OwnerReferences = []metav1.OwnerReference{{Kind: r.Kind, Name: r.Name, Controller: new(true)}}
-		count := cmp.Or(o.related.scales[pods.WorkloadOrPod(pod)].fewest, int(ptr.Deref(replicas, 1)))
+		count := cmp.Or(scaled.fewest, int(ptr.Deref(replicas, 1)))
 		all = append(all, draft{pod: pod, replicas: count, inFile: pods.Workload{Kind: r.Kind, Namespace: object.GetNamespace(), Name: r.Name}})
 	}
 	return all
@@ -76,7 +78,7 @@ func (c *census) addBudgets(drafts []draft) {
 		drafts[i].pod, draftOf[&ready[i]] = &ready[i], &drafts[i]
 	}
 	index, bystanders := newPodIndex(ready, nil), newPodIndex(o.related.bystanders, nil)
-	for _, b := range o.Budgets {
+	for i, b := range o.Budgets {
 		present := selectedBy(&b, o.index)
 		b.Namespace = namespaceOf(&b)
 		name := client.ObjectKeyFromObject(&b).String()
@@ -86,7 +88,7 @@ func (c *census) addBudgets(drafts []draft) {
 		}
 		selected, others := selectedBy(&b, index), selectedBy(&b, bystanders)
 		if len(present)+len(selected)+len(others) == 0 {
-			c.idleBudgets[b.Namespace] = append(c.idleBudgets[b.Namespace], name)
+			c.noteIdleBudget(&o.Budgets[i])
 		}
 		replicas := len(slices.DeleteFunc(present, func(pod *corev1.Pod) bool { return pod.Spec.NodeName == "" || pods.HasFinished(pod) }))
 		for _, pod := range selected {

@@ -141,6 +141,7 @@ func ObjectsFromManifests(read []manifest.Object) (o Objects, notes []string, er
 			o.Nodes = append(o.Nodes, *v)
 		case *corev1.Pod:
 			o.Pods = append(o.Pods, *v)
+			o.related.addPod(v)
 		case *policyv1.PodDisruptionBudget:
 			o.Budgets = append(o.Budgets, *v)
 		case *batchv1.Job:

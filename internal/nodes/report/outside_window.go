@@ -16,6 +16,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/terms"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 )
@@ -83,7 +84,11 @@ func (f facts) lacksTime(r *resident, ofNode *time.Duration, onNode []*corev1.Po
 	fresh := &corev1.Pod{Spec: r.pod.Spec} // without a hand-over that is under way
 	fresh.Spec.TerminationGracePeriodSeconds = cmp.Or(fresh.Spec.TerminationGracePeriodSeconds, new(int64(corev1.DefaultTerminationGracePeriodSeconds)))
 	end := workload.Evictions{NodeEnds: f.now.Add(*ofNode)}.EndOfDelay(fresh, onNode, f.now)
-	return end.Sub(f.now) < r.timeToStart()
+	wait := end.Sub(f.now)
+	if r.Fewest > 1 && wait > pods.LongestDelay-time.Second { // only the webhook gives up that early
+		wait = *ofNode - time.Duration(*fresh.Spec.TerminationGracePeriodSeconds)*time.Second
+	}
+	return wait < r.timeToStart()
 }
 
 // lacksNode reports whether a successor that needs a new node comes too late for gentle drains. Without a policy, nothing says how long a launch takes.
@@ -128,6 +133,8 @@ func (f facts) poolFacts() exposure.Pool {
 		IsAlwaysOpen: isInOneWindow(valid, f.now, to),
 		HasNoSurge:   n.Static,
 	}
+	isScheduled := func(b terms.BudgetPeriod) bool { return b.Starts != nil }
+	pool.HasBudgetHours = slices.ContainsFunc(slices.Concat(n.NoConsolidation, n.NoDrift), isScheduled)
 	if p := f.pool.Governance.ForGentleDrains(); p != nil {
 		pool.HasPolicy, pool.HandsOver = true, p.HandsOver
 		pool.Paces, pool.HasNoSurge = p.Way().Paced, !p.Way().Surges

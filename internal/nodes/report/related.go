@@ -40,7 +40,7 @@ const (
 	ofAutoscalers   topic = "autoscalers"
 	ofLoadBalancers topic = "load balancers"
 	ofImages        topic = "machine images"
-	ofRollouts      topic = "Argo Rollouts"
+	ofOperators     topic = "the pods of operators"
 	ofVolumes       topic = "volumes that replicas share"
 	ofBystanders    topic = "whether budgets select the pods of CronJobs or DaemonSets"
 )
@@ -54,28 +54,38 @@ var relatedKinds = []relatedKind{
 	{"eks.amazonaws.com/v1", "TargetGroupBinding", (*related).addBinding, ofLoadBalancers, false},
 	{"v1", "Namespace", (*related).addNamespace, ofLoadBalancers, true},
 	{"karpenter.k8s.aws/v1", "EC2NodeClass", (*related).addNodeClass, ofImages, false},
-	{"argoproj.io/v1alpha1", "Rollout", (*related).addRollout, ofRollouts, true},
 	{"v1", "PersistentVolumeClaim", (*related).addClaim, ofVolumes, true},
 	{"batch/v1", "CronJob", (*related).addCronJob, ofBystanders, true},
 	{"apps/v1", "DaemonSet", (*related).addDaemonSet, ofBystanders, true},
+	operated("argoproj.io/v1alpha1", "Rollout"),
+	operated("apps.kruise.io/v1alpha1", "CloneSet"),
+	operated("postgresql.cnpg.io/v1", "Cluster"),
+	operated("acid.zalan.do/v1", "postgresql"),
+	operated("kafka.strimzi.io/v1beta2", "Kafka"),
+	operated("rabbitmq.com/v1beta1", "RabbitmqCluster"),
+	operated("elasticsearch.k8s.elastic.co/v1", "Elasticsearch"),
+	operated("monitoring.coreos.com/v1", "Prometheus"),
+	operated("monitoring.coreos.com/v1", "Alertmanager"),
 }
 
 // related is what these objects say.
 type related struct {
-	scales       map[pods.Workload]scale
-	newestImages map[string]string // by EC2NodeClass: the term that follows the newest image
-	claims       pods.Volumes      // as the PersistentVolumeClaims of files ask for them
-	bystanders   []bystander
+	scales          map[pods.Workload]scale
+	newestImages    map[string]string // by EC2NodeClass: the term that follows the newest image
+	claims          pods.Volumes      // as the PersistentVolumeClaims of files ask for them
+	bystanders      []bystander
+	undrafted       []string
+	blockingDaemons []string // a sentence for each
 	loadBalancers
 
 	unread map[topic]string // why
 }
 
-// scale is the range of an autoscaler.
-type scale struct{ fewest, most int }
-
 func newRelated() related {
-	return related{map[pods.Workload]scale{}, map[string]string{}, pods.Volumes{}, nil, newLoadBalancers(), map[topic]string{}}
+	return related{
+		scales: map[pods.Workload]scale{}, newestImages: map[string]string{}, claims: pods.Volumes{},
+		loadBalancers: newLoadBalancers(), unread: map[topic]string{},
+	}
 }
 
 func relatedKindOf(name string) relatedKind {
@@ -90,11 +100,6 @@ func (r *related) add(o *relatedObject) {
 	if err, isMistyped := errors.AsType[*json.UnmarshalTypeError](k.add(r, o)); isMistyped {
 		r.unread[k.topic] = fmt.Sprintf("spec.%s of %s %s must not be of type %s", err.Field, o.Kind, o.Name, err.Value)
 	}
-}
-
-func (r *related) addRollout(*relatedObject) error {
-	r.unread[ofRollouts] = "a plan judges only their running pods"
-	return nil
 }
 
 // doubtAbout returns a sentence if objects of a topic could not be read.
@@ -148,22 +153,3 @@ func (o *Objects) listRelated(ctx context.Context, k relatedKind) error {
 
 // namespaceOf returns where kubectl would put an object of a file by default.
 func namespaceOf(o metav1.Object) string { return cmp.Or(o.GetNamespace(), metav1.NamespaceDefault) }
-
-// mostReplicasOfKEDA is the default of a ScaledObject.
-const mostReplicasOfKEDA = 100
-
-// addAutoscaler counts from one replica, because a workload that is scaled to 0 has no pod to lose.
-func (r *related) addAutoscaler(o *relatedObject) error {
-	var spec struct {
-		ScaleTargetRef                   struct{ Kind, Name string }
-		MinReplicas, MaxReplicas         int
-		MinReplicaCount, MaxReplicaCount int
-	}
-	if err := json.Unmarshal(o.Spec, &spec); err != nil {
-		return err
-	}
-	target := pods.Workload{Kind: cmp.Or(spec.ScaleTargetRef.Kind, "Deployment"), Namespace: namespaceOf(o), Name: spec.ScaleTargetRef.Name}
-	fewest := max(1, spec.MinReplicas, spec.MinReplicaCount)
-	r.scales[target] = scale{fewest, max(fewest, cmp.Or(spec.MaxReplicas, spec.MaxReplicaCount, mostReplicasOfKEDA))}
-	return nil
-}
