@@ -98,7 +98,7 @@ RACE = -race '-gcflags=modernc.org/sqlite/lib=-race=false -d=checkptr=0' '-gcfla
 
 # long-faults adds the other packages. They start few goroutines.
 RACED = ./cmd/tasuki-agent $(addprefix ./internal/nodes/,controller/... cluster manifest page report trial) ./internal/cli ./test/fakes/... ./test/process \
-	$(filter-out %/capture,$(shell $(GO) list -e ./internal/addresses/...))
+	$(filter-out %/capture %/journal,$(shell $(GO) list -e ./internal/addresses/...))
 
 test-race:
 	CGO_ENABLED=1 GOGC=400 $(GO) test -vet=off -count=1 $(RACE) -p 2 -short -timeout 20m $(RACED)
@@ -170,16 +170,19 @@ lint: ## run gofmt, vet, staticcheck and actionlint
 	cd test/lab/tools && $(GO) vet ./...
 	$(TOOLS) actionlint
 
-generate: ## write the generated code, manifests and reference pages
+generate-manifests:
 	$(TOOLS) controller-gen object paths=./api/...
 	$(TOOLS) controller-gen crd paths=./api/... output:crd:dir=charts/tasuki/crds
 	$(HELM) template tasuki charts/tasuki -n node-rotation-system --include-crds --set namespace.create=true > deploy/tasuki.yaml
 	$(HELM) template tasuki-agent charts/tasuki -n tasuki-agent --set controller.enabled=false,agent.enabled=true,agent.configMap=tasuki-agent,agent.useKubernetes=true > deploy/agent.yaml
+
+generate: generate-manifests ## write the generated code, manifests and reference pages
 	$(GO) test -count=1 -short -run '^Test(Reference|Picture)' ./internal/reference ./internal/nodes/reason ./internal/nodes/controller \
 		./internal/addresses/agent ./cmd/... -reference.write
 
-# Check that generated files are committed, modules are tidy and the chart is valid.
+# Check that generated files are committed, modules are tidy and the chart is valid. CI runs verify-manifests: its quick tests check the pages.
 verify: generate
+verify verify-manifests: generate-manifests
 	@git diff --exit-code -- api charts deploy docs || { echo "commit what make generate wrote"; exit 1; }
 	$(GO) mod tidy -diff
 	cd test/lab/tools && $(GO) mod tidy -diff

@@ -31,9 +31,14 @@ func ofPackages(name string, dirs ...string) stage {
 func yielding(s stage) stage { return withNice(5, s) }
 
 // whenIdle gives a stage only the processor time that the others leave. It is not for tests that count real seconds.
-func whenIdle(s stage) stage {
-	s = withNice(19, s)
-	s.command = "echo 19 2>/dev/null >/proc/self/autogroup || true; " + s.command // with autogroups, nice counts only inside a session
+func whenIdle(s stage) stage { return inBackground(19, s) }
+
+// firstWhenIdle is for the longest of these stages. With an equal share, it would end last, alone on one processor.
+func firstWhenIdle(s stage) stage { return inBackground(14, s) }
+
+func inBackground(level int, s stage) stage {
+	s = withNice(level, s)
+	s.command = fmt.Sprintf("echo %d 2>/dev/null >/proc/self/autogroup || true; %s", level, s.command) // with autogroups, nice counts only inside a session
 	return s
 }
 
@@ -48,7 +53,7 @@ var install = stage{name: "programs", command: ". .ci/programs && install_progra
 //
 // Labs mostly wait, so the stages that only compute run beside them. The clients of the address tests lose requests on a busy machine, so these come last.
 var ciSchedule = schedule{
-	{{ofCI("verify", "make -s verify")}}, // it writes files that the others read
+	{{ofCI("verify", "make -s verify-manifests")}}, // it writes files that the others read
 	{{ofCI("compile", "make -s compile")}},
 	{
 		{readmeStage()},
@@ -63,7 +68,7 @@ var ciSchedule = schedule{
 			ofPackages("gateway", "test/gateway"), // it plays demo-gateway
 		},
 		{ofPackages("e2e", "test/e2e"), yielding(ofCI("rest", "make -s test-skipped"))},
-		{whenIdle(ofPackages("simulations", "internal/nodes/controller"))},
+		{firstWhenIdle(ofPackages("simulations", "internal/nodes/controller"))},
 		{whenIdle(ofCI("lint", "make -s lint")), whenIdle(ofCI("release", "make -s test-release"))},
 	},
 	{
