@@ -77,12 +77,33 @@ func testImage(t *testing.T, programs string) {
 	}
 }
 
-// testFiles writes a release in which all platforms have the programs of this machine.
+// standIns returns a folder with a small program under the name of each of these. Real ones take long to compress.
+func standIns(t *testing.T, programs string) string {
+	t.Helper()
+	entries, err := os.ReadDir(programs)
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := t.TempDir()
+	for _, e := range entries {
+		build := exec.Command("go", "build", "-ldflags=-s -w", "-o", filepath.Join(dir, e.Name()), "./testdata/empty")
+		if out, err := build.CombinedOutput(); err != nil {
+			t.Fatalf("%v\n%s", err, out)
+		}
+	}
+	return dir
+}
+
+// testFiles writes a release in which only the platform of this machine has the real programs.
 func testFiles(t *testing.T, programs string) {
-	platforms, dist := t.TempDir(), t.TempDir()
+	platforms, dist, small := t.TempDir(), t.TempDir(), standIns(t, programs)
 	for _, goos := range systems {
 		for _, arch := range architectures {
-			if err := os.Symlink(programs, filepath.Join(platforms, goos+"-"+arch)); err != nil {
+			source := small
+			if goos == runtime.GOOS && arch == runtime.GOARCH {
+				source = programs
+			}
+			if err := os.Symlink(source, filepath.Join(platforms, goos+"-"+arch)); err != nil {
 				t.Fatal(err)
 			}
 		}

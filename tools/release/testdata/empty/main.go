@@ -1,0 +1,4 @@
+// This program stands for those of other platforms.
+package main
+
+func main() {}
