@@ -10,6 +10,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/addresses/capture"
 	"github.com/tasuki-io/tasuki/internal/addresses/control"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/fakes"
 )
 
@@ -44,6 +45,7 @@ func TestC05InEtcdThePausedAgentIsRefused(t *testing.T) {
 // releases what it has got too late, and b takes the address back, once.
 // the holder repairs the effect of a late call.
 func TestC05InEtcdALateCallIsRepaired(t *testing.T) {
+	tier.Declare(t, tier.Long) // in simulated time: TestC05ALateCallIsTakenBackSoon
 	t.Parallel()
 	p := newPair(t)
 	a, b := p.handsOver()
@@ -77,6 +79,7 @@ func TestC05InEtcdALateCallIsRepaired(t *testing.T) {
 // Somebody moves the address to the NIC of the standby. The holder takes it back once, at the epoch that it holds, and the standby does
 // nothing.
 func TestC09InEtcdTheHolderAloneTakesItBack(t *testing.T) {
+	tier.Declare(t, tier.Long) // in simulated time: TestC09AnAddressTakenByHandIsTakenBackOnce
 	t.Parallel()
 	p := newPair(t)
 	p.handsOver()
@@ -96,6 +99,7 @@ func TestC09InEtcdTheHolderAloneTakesItBack(t *testing.T) {
 // priority it takes the address back, before the other lets go of it.
 // a member that returns reads the claims first.
 func TestC17InEtcdAnEqualThatReturnsTakesNothing(t *testing.T) {
+	tier.Declare(t, tier.Long) // in simulated time: TestC17AnEqualThatReturnsTakesNothing
 	t.Parallel()
 	p := newPair(t)
 	a := p.starts("a")
@@ -132,6 +136,7 @@ func TestC17InEtcdAnEqualThatReturnsTakesNothing(t *testing.T) {
 // yet to release at epoch 3. The line goes on above what journal and outbox know, with the holder
 // that it had, and the release happens.
 func TestC24InEtcdAnOlderSnapshotIsReseeded(t *testing.T) {
+	tier.Declare(t, tier.Long) // in simulated time: TestC24AStoreThatHasLostEpochsIsReseeded
 	t.Parallel()
 	p := newPair(t)
 	p.starts("a")

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 const monthLong = "expireAfter: 720h, terminationGracePeriod: 1h"
@@ -77,6 +79,7 @@ func TestPlanAndInitNameTheCause(t *testing.T) {
 }
 
 func TestInitNamesOneChangeThatWorks(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	var many string
 	for i := range 12 {
 		many += poolWithNodes(fmt.Sprint("p", i), "", "expireAfter: 336h", []int{100, 100})

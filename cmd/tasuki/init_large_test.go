@@ -52,6 +52,7 @@ func initWithoutLosses(t *testing.T, pool, hours string) string {
 }
 
 func TestInitKeepsTheDefaultsForALargePoolWithTime(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	t.Parallel()
 	policy := initWithoutLosses(t, poolOf64("50%"), "daily 0-20")
 	if !strings.Contains(policy, "minRotationChances: 2 ") || !strings.Contains(policy, "maxUnavailable: 1 ") ||

@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/report"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	_ "github.com/tasuki-io/tasuki/test/seeded"
 )
 
@@ -40,6 +41,7 @@ var advisedWindow = regexp.MustCompile(`smallest change that works is --window "
 // The CustomResourceDefinition accepts what init prints, its plan has no fatal finding, and a random other policy loses no fewer
 // nodes. If init refuses the hours, the hours that it names work.
 func TestInitPrintsAGoodPolicy(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	rapid.Check(t, func(r *rapid.T) {
 		oneOf := func(what string, values ...string) string { return rapid.SampledFrom(values).Draw(r, what) }
 		life := rapid.SampledFrom([]int{720, 336, 168, 480}).Draw(r, "expireAfter")
@@ -91,6 +93,7 @@ func TestInitAdvisesTwoWindowsADay(t *testing.T) {
 }
 
 func TestInitForCrowdedWindows(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	pool := func(name, spec string, nodes int) string {
 		return poolWithNodes(name, spec, "expireAfter: 336h", slices.Repeat([]int{100}, nodes))
 	}

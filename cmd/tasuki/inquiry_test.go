@@ -20,6 +20,7 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/internal/reference"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 // The commands that ask a cluster, and those that write down a person's wish, as scripts. Beside
@@ -145,6 +146,7 @@ func (l *loud) String() string {
 // A change of the cluster is told as a line once it has happened, and an interrupted watch has
 // done what it was asked for.
 func TestStatusWatchTellsChanges(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	var objects []string
 	for _, file := range []string{"policy", "pool", "claims"} {
 		text, err := os.ReadFile("testdata/inquiry/" + file + ".yaml")

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
@@ -24,7 +25,8 @@ func TestMain(m *testing.M) {
 	if os.Getenv(asProgram) != "" {
 		main()
 	}
-	time.Local = time.UTC // tables show local time
+	debug.SetGCPercent(400) // a plan makes much garbage and keeps little
+	time.Local = time.UTC   // tables show local time
 	os.Exit(m.Run())
 }
 

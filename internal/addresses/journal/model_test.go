@@ -22,7 +22,7 @@ import (
 
 // Simulations use journaltest.Memory. It must do exactly what the file does.
 func TestMemoryBehavesLikeFile(t *testing.T) {
-	tier.RaceAtNight(t)
+	tier.Declare(t, tier.CI)
 	dir, n := t.TempDir(), 0
 	rapid.Check(t, func(t *rapid.T) {
 		n++

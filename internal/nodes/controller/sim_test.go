@@ -18,7 +18,7 @@ import (
 
 var (
 	simSeed   = flag.Uint64("sim.seed", 1, "the first `world` of TestSimulation")
-	simSteps  = flag.Int("sim.steps", 0, "how many `steps` TestSimulation takes at least; 0 is 150,000, a quarter of that in the tier ci, and 8,000 in the tier quick; from 1,000,000 on it has to come to the rare situations, too")
+	simSteps  = flag.Int("sim.steps", 0, "how many `steps` TestSimulation takes at least; 0 is 150,000, and a quarter of that in the tier ci; from 1,000,000 on it has to come to the rare situations, too")
 	simShrink = flag.Bool("sim.shrink", true, "shorten the schedule of a world that breaks a law, and write it to testdata/simulation")
 )
 
@@ -26,14 +26,11 @@ var (
 const simWeather = 5000
 
 func TestSimulation(t *testing.T) {
-	tier.RaceAtNight(t)
+	tier.Declare(t, tier.CI)
 	defer debug.SetGCPercent(debug.SetGCPercent(400)) // a world is small, and nearly all that a pass allocates is garbage
 	want := *simSteps
 	if want == 0 {
 		want = tier.Sample(150_000)
-		if !tier.CI.Runs() {
-			want = 8_000
-		}
 	}
 	seen := map[string]int{}
 	begun, steps, worlds := time.Now(), 0, 0

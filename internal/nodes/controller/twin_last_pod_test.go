@@ -12,7 +12,7 @@ import (
 // A drain takes one pod of auth into a fault, and gets stuck on the budget of web. A day of grace makes this the last window of the node with
 // the other pod, although the fault ends long before that node expires (N-29, N-153).
 func TestLastWindowLeavesTheLastPod(t *testing.T) {
-	tier.RaceAtNight(t)
+	tier.Declare(t, tier.CI)
 	const lasts = 8 * time.Hour
 	after := firstWindow.Add
 	refusal := func(target int) timed[weekFault] {

@@ -11,6 +11,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/addresses/capture"
 	"github.com/tasuki-io/tasuki/internal/addresses/provider"
 	"github.com/tasuki-io/tasuki/internal/addresses/provider/cloud"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 // follow calls the provider until a change has ended. Before each call, it calls prepare.
@@ -29,6 +30,7 @@ func isSuccess(r provider.Result) bool {
 
 // a move takes as long as its two writes, and no call fails on the way.
 func TestMoveWithSlowWrites(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	for _, seconds := range []time.Duration{10, 20, 30, 45, 90, 120} {
 		for _, restarts := range []bool{false, true} {
 			write := seconds * time.Second
@@ -55,6 +57,7 @@ func TestMoveWithSlowWrites(t *testing.T) {
 }
 
 func TestMoveWaitsForOtherWrites(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	for _, busy := range []string{"nic-a", "nic-b"} {
 		h := newHost(t)
 		h.PlaceAddress("nic-b", mobile)

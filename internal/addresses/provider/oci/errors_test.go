@@ -14,6 +14,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/addresses/capture"
 	"github.com/tasuki-io/tasuki/internal/addresses/provider"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/fakes"
 )
 
@@ -181,6 +182,7 @@ func TestNoSecretInMessage(t *testing.T) {
 }
 
 func TestHostWithoutIdentity(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	for name, c := range map[string]struct {
 		fails  string
 		status int

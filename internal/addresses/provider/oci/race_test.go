@@ -10,6 +10,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/addresses/capture"
 	"github.com/tasuki-io/tasuki/internal/addresses/provider"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/fakes"
 )
 
@@ -58,6 +59,7 @@ func TestNaiveReleaseWouldStripNewHolder(t *testing.T) {
 }
 
 func TestAddressMovesDuringRelease(t *testing.T) {
+	tier.Declare(t, tier.CI)
 	for _, a := range both {
 		for _, stale := range []time.Duration{0, 3 * time.Second, time.Minute} {
 			// The reads of the VNIC, of the list and of the object, and the deletion.
