@@ -162,6 +162,7 @@ func TestASecondAgentOfOneNodeOnOneClaimsFileIsRefused(t *testing.T) {
 
 // Case c23: an agent guesses no epoch. It names the file and the way out, and leaves it as it is.
 func TestADamagedFileIsRefused(t *testing.T) {
+	tier.RaceAtNight(t)
 	for _, name := range []string{"journal.db", "claims.db"} {
 		for damage, do := range map[string]func([]byte) []byte{
 			"truncated": func(b []byte) []byte { return b[:len(b)/2] },

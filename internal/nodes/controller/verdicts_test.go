@@ -15,10 +15,12 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 // Each pass reads a bounded number of nodes, and the next one goes on from there, although Karpenter changes their NodeClaims (N-251).
 func TestSearchGoesOnInTheNextPass(t *testing.T) {
+	tier.RaceAtNight(t)
 	const held = 400
 	objects := []client.Object{webPolicy(), pool(nil), claim("free", 100*time.Hour, nil), node("free", nil)}
 	for i := range held {
