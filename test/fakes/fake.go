@@ -78,6 +78,8 @@ type Fault struct {
 	Hang          bool // there is no answer until the caller gives up
 	Status        int  // is answered if there is a Code
 	Code, Message string
+	// TimesOut is the clock of a caller whose time is up as soon as its call hangs.
+	TimesOut *Clock
 }
 
 // Rule makes some calls fail, in the order in which they arrive.
@@ -291,6 +293,9 @@ func (f *fake) failCall(w http.ResponseWriter, r *http.Request, n int, fault *Fa
 	f.calls[n].Code = fault.Code
 	f.mu.Unlock()
 	if fault.Hang {
+		if fault.TimesOut != nil {
+			fault.TimesOut.TimeOut()
+		}
 		select {
 		case <-r.Context().Done():
 		case <-f.closed:

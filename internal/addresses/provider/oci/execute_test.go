@@ -103,7 +103,6 @@ var fails = map[string]fakes.Fault{
 	"the connection is reset": {},
 	"500":                     {Status: 500, Code: "InternalServerError", Message: "An internal server error occurred."},
 	"503":                     {Status: 503, Code: "ServiceUnavailable", Message: "The service is currently unavailable."},
-	"no answer":               {Hang: true},
 }
 
 func TestFullVNIC(t *testing.T) {
@@ -177,8 +176,7 @@ func TestReadsFailForAWhile(t *testing.T) {
 
 func TestHangingReadIsNotRepeated(t *testing.T) {
 	h := newHost(t)
-	h.clock.SetTimeout(300 * time.Millisecond)
-	h.InjectFault(fakes.Rule{Fault: fails["no answer"]})
+	h.InjectFault(fakes.Rule{Fault: fakes.Fault{Hang: true, TimesOut: h.clock}})
 	r := h.ReadNIC(context.Background(), "vnic-a")
 	h.Want(r.Result, provider.OutcomeRetry)
 	if r.Calls != 1 {

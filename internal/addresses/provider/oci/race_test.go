@@ -164,12 +164,11 @@ func TestDelayedCreation(t *testing.T) {
 		arrived, gate := make(chan struct{}), make(chan struct{})
 		h.beforeChange(func() {
 			close(arrived)
+			h.clock.TimeOut()
 			<-gate
 		})
-		h.clock.SetTimeout(300 * time.Millisecond)
 		h.Want(h.change(capture.Assign, a), provider.OutcomeUnknown)
 		<-arrived
-		h.clock.SetTimeout(time.Minute)
 		h.Want(h.change(capture.Assign, a, readFirst), provider.OutcomeDone)
 		h.Want(h.change(capture.Unassign, a), provider.OutcomeDone)
 		close(gate)

@@ -302,16 +302,8 @@ func lawsOfLostAnswers() (all []law) {
 	return all
 }
 
-// limitTime makes requests without an answer end soon.
-func limitTime(t *trial, fault fakes.Fault) {
-	if fault.Hang {
-		t.read(t.here) // the identity of the host takes longer
-		t.clock.SetTimeout(300 * time.Millisecond)
-	}
-}
-
 func checkLostChange(t *trial, fault fakes.Fault) {
-	limitTime(t, fault)
+	fault.TimesOut = t.clock
 	t.InjectFault(fakes.Rule{Match: fakes.IsChange, Times: 1, Fault: fault})
 	t.Want(t.change(capture.Assign), provider.OutcomeUnknown, t.address.String(), t.here, "may be done yet")
 	t.wantChanges(1, 0)
@@ -320,7 +312,7 @@ func checkLostChange(t *trial, fault fakes.Fault) {
 }
 
 func checkLostAnswers(t *trial, fault fakes.Fault) {
-	limitTime(t, fault)
+	fault.TimesOut = t.clock
 	t.SetLag(5 * time.Second)
 	t.InjectFault(fakes.Rule{Match: fakes.IsChange, Fault: fault})
 	t.Want(t.change(capture.Assign), provider.OutcomeDone)
