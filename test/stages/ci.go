@@ -36,6 +36,12 @@ func whenIdle(s stage) stage { return inBackground(19, s) }
 // firstWhenIdle is for the longest of these stages. With an equal share, it would end last, alone on one processor.
 func firstWhenIdle(s stage) stage { return inBackground(14, s) }
 
+// overlapping lets a stage go on during later phases. Otherwise, they would wait while it uses one processor.
+func overlapping(s stage) stage {
+	s.overlaps = true
+	return s
+}
+
 func inBackground(level int, s stage) stage {
 	s = withNice(level, s)
 	s.command = fmt.Sprintf("echo %d 2>/dev/null >/proc/self/autogroup || true; %s", level, s.command) // with autogroups, nice counts only inside a session
@@ -58,6 +64,7 @@ var ciSchedule = schedule{
 	{
 		{readmeStage()},
 		{yielding(ofCI("race", "make -s test-race"))},
+		{overlapping(whenIdle(ofCI("alerts", "make -s alerts $(command -v promtool >/dev/null && echo PROMTOOL=promtool)")))},
 	},
 	{
 		{ofPackages("journey", "test/journey"), ofPackages("lan", "test/lan", "test/chaos")},
@@ -68,13 +75,12 @@ var ciSchedule = schedule{
 			ofPackages("gateway", "test/gateway"), // it plays demo-gateway
 		},
 		{ofPackages("e2e", "test/e2e"), yielding(ofCI("rest", "make -s test-skipped"))},
-		{firstWhenIdle(ofPackages("simulations", "internal/nodes/controller"))},
+		{overlapping(firstWhenIdle(ofPackages("simulations", "internal/nodes/controller")))},
 		{whenIdle(ofCI("lint", "make -s lint")), whenIdle(ofCI("release", "make -s test-release"))},
 	},
 	{
 		{ofPackages("vpc", "test/vpc")},
 		{yielding(ofPackages("page", "test/page"))}, // it adds the simulator to tasuki, which each later stage would have to build again
-		{whenIdle(ofCI("alerts", "make -s alerts $(command -v promtool >/dev/null && echo PROMTOOL=promtool)"))},
 	},
 }
 

@@ -19,6 +19,7 @@ type stage struct {
 	name, command string
 	repeat        string   // the command for a person, if that is another one
 	packages      []string // whose tests of the tier CI it runs
+	overlaps      bool     // later phases do not wait for it, nor for the rest of its lane
 }
 
 type (
@@ -60,11 +61,18 @@ type result struct {
 func (s schedule) run(ctx context.Context, out io.Writer, note string) error {
 	var mu sync.Mutex
 	began, results := time.Now(), map[string]result{}
+	var lanes sync.WaitGroup
 	for _, p := range s {
-		var lanes sync.WaitGroup
+		var awaited sync.WaitGroup
 		for _, l := range p {
+			awaited.Add(1)
 			lanes.Go(func() {
+				release := sync.OnceFunc(awaited.Done)
+				defer release()
 				for _, st := range l {
+					if st.overlaps {
+						release()
+					}
 					r, output := st.run(ctx)
 					mu.Lock()
 					results[st.name] = r
@@ -73,8 +81,9 @@ func (s schedule) run(ctx context.Context, out io.Writer, note string) error {
 				}
 			})
 		}
-		lanes.Wait()
+		awaited.Wait()
 	}
+	lanes.Wait()
 	fmt.Fprintf(out, "\n%s", note)
 	return printTable(out, s.stages(), results, time.Since(began))
 }

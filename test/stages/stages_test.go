@@ -86,6 +86,19 @@ func TestFailureStopsNoOtherStage(t *testing.T) {
 	}
 }
 
+func TestStageOverlapsLaterPhasesAndStillCounts(t *testing.T) {
+	t.Chdir(t.TempDir())
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	err := schedule{
+		{{{name: "first", command: "touch first"}, overlapping(stage{name: "slow", command: "until test -e later; do sleep 0.05; done; false"})}},
+		{{{name: "later", command: "mv first later"}}},
+	}.run(ctx, io.Discard, "")
+	if err == nil || err.Error() != "failed: slow" {
+		t.Errorf("got the error %v, want only the failure of the stage slow", err)
+	}
+}
+
 // The output of a stage stays open until its last program has ended.
 func TestInterruptionEndsAllProgramsOfAStage(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
