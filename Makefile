@@ -198,7 +198,7 @@ bin/promtool: tools/promtool/go.mod
 # Check the alerts and dashboards of the chart; PROMTOOL=promtool uses an installed one.
 alerts: $(filter bin/promtool,$(PROMTOOL))
 	$(PROMTOOL) check rules charts/tasuki/files/alerts.yaml charts/tasuki/files/capture-alerts.yaml
-	$(PROMTOOL) test rules charts/testdata/alerts_test.yaml charts/testdata/capture-alerts_test.yaml
+	$(PROMTOOL) test rules charts/testdata/*alerts_test.yaml
 	cd tools/promtool && $(GO) run ./dashboards $(CURDIR)/charts/tasuki/files/rotation.json $(CURDIR)/charts/tasuki/files/capture.json
 
 image: ## build the image without Docker and push it: make image IMAGE=registry.example.com/tasuki:0.1.0; NATIVE=1 for this machine only

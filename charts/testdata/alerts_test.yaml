@@ -1,5 +1,6 @@
 # Every alert of alerts.yaml once in a situation in which it fires and once in the nearest one
 # in which it must not. Pool bad has the trouble; pool good comes close to it.
+# Those that need days are in slow-alerts_test.yaml.
 rule_files: [../tasuki/files/alerts.yaml]
 evaluation_interval: 1m
 
@@ -131,43 +132,6 @@ tests:
         description: Too little time was left before its deadline for a surge, and the policy allows the fallback.
         runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/runbook.md#forcefulfallback
   - {eval_time: 75m, alertname: TasukiForcefulFallback}
-
-# The window period is fourteen hours. In bad a node has been due for longer than two of them;
-# in always since it is known; in good there has been an hour without; busy is new; continuous
-# has a period of a minute.
-- name: candidates across two periods
-  interval: 10m
-  input_series:
-  - {series: 'noderotation_candidates{nodepool="bad"}', values: '0x60 2x240'} # due since 10h10m
-  - {series: 'noderotation_candidates{nodepool="good"}', values: '0x60 1x100 0x5 1x140'}
-  - {series: 'noderotation_candidates{nodepool="always"}', values: '1x300'}
-  - {series: 'noderotation_candidates{nodepool="busy"}', values: '_x120 1x180'}
-  - {series: 'noderotation_candidates{nodepool="continuous"}', values: '0x100 1x200'}
-  - {series: 'noderotation_window_period_seconds{nodepool="bad"}', values: '50400x300'}
-  - {series: 'noderotation_window_period_seconds{nodepool="good"}', values: '50400x300'}
-  - {series: 'noderotation_window_period_seconds{nodepool="always"}', values: '50400x300'}
-  - {series: 'noderotation_window_period_seconds{nodepool="busy"}', values: '50400x300'}
-  - {series: 'noderotation_window_period_seconds{nodepool="continuous"}', values: '60x300'}
-  alert_rule_test:
-  - {eval_time: 27h50m, alertname: TasukiCandidatesWait}
-  - eval_time: 38h
-    alertname: TasukiCandidatesWait
-    exp_alerts:
-    - exp_labels: {severity: warning, nodepool: always}
-      exp_annotations: &waits
-        summary: Nodes of NodePool always have been due for two window periods
-        description: "Due now: 1. The windows do not hold enough rotations for this pool, or something keeps them from starting."
-        runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/runbook.md#candidates-wait
-  - eval_time: 38h20m
-    alertname: TasukiCandidatesWait
-    exp_alerts:
-    - exp_labels: {severity: warning, nodepool: always}
-      exp_annotations: *waits
-    - exp_labels: {severity: warning, nodepool: bad}
-      exp_annotations:
-        summary: Nodes of NodePool bad have been due for two window periods
-        description: "Due now: 2. The windows do not hold enough rotations for this pool, or something keeps them from starting."
-        runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/runbook.md#candidates-wait
 
 # The window opens at 10m, with nodes that are due. Bad stands still, though one of its nodes
 # waits out a backoff; good rotates, frozen is frozen, idle has nothing to do, shut is shut.

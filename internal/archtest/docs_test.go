@@ -199,7 +199,7 @@ func TestAlerts(t *testing.T) {
 		t.Fatal(err)
 	}
 	exists["kube_pod_owner"] = true // of kube-state-metrics
-	tested := contents(t, "../../charts/testdata/alerts_test.yaml")
+	tested := contents(t, "../../charts/testdata/alerts_test.yaml") + contents(t, "../../charts/testdata/slow-alerts_test.yaml")
 	seen := map[string]bool{}
 	for _, g := range file.Groups {
 		for _, r := range g.Rules {
