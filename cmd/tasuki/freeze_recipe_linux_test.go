@@ -18,6 +18,7 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 type fakeAlert struct {
@@ -46,6 +47,7 @@ func alertmanagerWith(alerts ...fakeAlert) http.HandlerFunc {
 
 // TestFreezeWhileAlertsFire runs the script of the runbook.
 func TestFreezeWhileAlertsFire(t *testing.T) {
+	tier.Declare(t, tier.CI) // runs curl, and waits for its timeout
 	if _, err := exec.LookPath("curl"); err != nil {
 		t.Skip("needs curl")
 	}

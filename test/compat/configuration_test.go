@@ -17,9 +17,15 @@ func TestConfigurations(t *testing.T) {
 		return
 	}
 	v := current(t)
+	checked := map[string]result{} // most files are the same in all releases
 	forEachFixture(t, "configurations.txtar", func(t *testing.T, path string) {
 		for _, file := range txtar.Parse(readFile(t, path)).Files {
-			if r := checkConfiguration(t, v, file.Data); r.code != 0 {
+			r, ok := checked[string(file.Data)]
+			if !ok {
+				r = checkConfiguration(t, v, file.Data)
+				checked[string(file.Data)] = r
+			}
+			if r.code != 0 {
 				t.Errorf("%s is refused: %s", file.Name, r.stderr)
 			}
 		}

@@ -67,6 +67,7 @@ func replaceLink(t *testing.T, to, name string) {
 }
 
 func TestWatchSeesEditsOfADirectory(t *testing.T) {
+	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "conf")
 	writeFile(t, filepath.Join(dir, "m.yaml"), minimalConfig("m1"))
 	w := watchPath(t, dir)
@@ -87,6 +88,7 @@ func TestWatchSeesEditsOfADirectory(t *testing.T) {
 }
 
 func TestWatchSeesEditsOfAFile(t *testing.T) {
+	t.Parallel()
 	name := filepath.Join(t.TempDir(), "agent.conf")
 	writeFile(t, name, minimalConfig("m1"))
 	w := watchPath(t, name)
@@ -105,6 +107,7 @@ func TestWatchSeesEditsOfAFile(t *testing.T) {
 // Kubernetes writes a new directory, points ..data at it, and removes the old one. The files
 // themselves are links through ..data that never change.
 func TestWatchSeesAConfigMapThatIsReplaced(t *testing.T) {
+	t.Parallel()
 	for _, of := range []string{"", "m.yaml"} {
 		dir := t.TempDir()
 		writeFile(t, filepath.Join(dir, "..1", "m.yaml"), minimalConfig("m1"))
@@ -125,6 +128,7 @@ func TestWatchSeesAConfigMapThatIsReplaced(t *testing.T) {
 
 // A release that is switched by a link, and a file that is a link to where it is edited.
 func TestWatchFollowsLinks(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	writeFile(t, filepath.Join(dir, "r1", "m.yaml"), minimalConfig("m1"))
 	writeFile(t, filepath.Join(dir, "r2", "m.yaml"), minimalConfig("m2"))
@@ -151,6 +155,7 @@ func TestWatchFollowsLinks(t *testing.T) {
 
 // Somebody moves the directory away and puts another there.
 func TestWatchFollowsADirectoryThatIsReplaced(t *testing.T) {
+	t.Parallel()
 	parent := t.TempDir()
 	dir := filepath.Join(parent, "conf")
 	writeFile(t, filepath.Join(dir, "m.yaml"), minimalConfig("m1"))

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
 // failureRecorder notes a failure instead of failing the test.
@@ -18,6 +20,7 @@ func (r *failureRecorder) Errorf(format string, args ...any) {
 }
 
 func TestHangingCommandFailsItsTest(t *testing.T) {
+	tier.Declare(t, tier.CI) // waits for a real timeout
 	r := &failureRecorder{TB: t}
 	cmd := commandWithin(r, 3*time.Second, "bash", "-c", "trap '' QUIT; exec sleep 60")
 	if err := cmd.Run(); err == nil || cmd.ProcessState.Success() {

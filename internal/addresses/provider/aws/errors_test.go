@@ -8,6 +8,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/addresses/capture"
 	"github.com/tasuki-io/tasuki/internal/addresses/provider"
+	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/fakes"
 )
 
@@ -103,6 +104,7 @@ func TestHostWithoutIdentity(t *testing.T) {
 }
 
 func TestMetadataServiceIsAway(t *testing.T) {
+	tier.Declare(t, tier.CI) // the SDK pauses between its attempts
 	h := newHost(t)
 	t.Setenv("AWS_EC2_METADATA_SERVICE_ENDPOINT", "http://127.0.0.1:1")
 	h.profile.Region = "eu-test-1"

@@ -3,12 +3,15 @@ package act
 import (
 	"context"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"google.golang.org/grpc/test/bufconn"
 	"k8s.io/apimachinery/pkg/api/meta/testrestmapper"
 	clientscheme "k8s.io/client-go/kubernetes/scheme"
 	"k8s.io/client-go/rest"
@@ -17,20 +20,26 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
-func evictThrough(t *testing.T, answer http.HandlerFunc) error {
-	server := httptest.NewServer(answer)
-	defer server.Close()
-	c, err := client.New(&rest.Config{Host: server.URL}, client.Options{Mapper: testrestmapper.TestOnlyStaticRESTMapper(clientscheme.Scheme)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), StepTimeout)
-	defer cancel()
-	return EvictPod(ctx, c, rotation.Step{On: rotation.Object{Name: "shop/web"}})
+// evictThrough evicts a pod in simulated time. That passes only without real sockets.
+func evictThrough(t *testing.T, answer http.HandlerFunc) (evictionErr error) {
+	synctest.Test(t, func(t *testing.T) {
+		listener := bufconn.Listen(4096)
+		server := &httptest.Server{Listener: listener, Config: &http.Server{Handler: answer}}
+		server.Start()
+		defer server.Close()
+		transport := &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return listener.DialContext(ctx) }}
+		c, err := client.New(&rest.Config{Host: server.URL, Transport: transport}, client.Options{Mapper: testrestmapper.TestOnlyStaticRESTMapper(clientscheme.Scheme)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), StepTimeout)
+		defer cancel()
+		evictionErr = EvictPod(ctx, c, rotation.Step{On: rotation.Object{Name: "shop/web"}})
+	})
+	return evictionErr
 }
 
 func TestEvictionOutlastsSlowAdmission(t *testing.T) {
-	t.Parallel()
 	err := evictThrough(t, func(w http.ResponseWriter, _ *http.Request) {
 		time.Sleep(evictionTimeout + time.Second)
 		w.Header().Set("Content-Type", "application/json")
@@ -42,7 +51,6 @@ func TestEvictionOutlastsSlowAdmission(t *testing.T) {
 }
 
 func TestEvictionDoesNotWaitForABudget(t *testing.T) {
-	t.Parallel()
 	var requests atomic.Int32
 	err := evictThrough(t, func(w http.ResponseWriter, _ *http.Request) {
 		requests.Add(1)
