@@ -50,6 +50,9 @@ func share(changes ...func(*kit.Options)) *kit.Shared[*cluster] {
 func (all scenarios) playIn(t *testing.T, clusters *kit.Shared[*cluster], makePool poolMaker) {
 	for name, s := range all {
 		t.Run(name, func(t *testing.T) {
+			if s.isAlone {
+				t.Fatal("this case needs a cluster alone, but its table shares one: move it to readmeCases")
+			}
 			tier.Declare(t, s.tier)
 			c := clusters.Use(t)
 			defer c.LogIfFailed(t)
@@ -84,12 +87,15 @@ func TestCases(t *testing.T) {
 	clusters := share()
 	withFiles, _ := cases.split()
 	withFiles.playIn(t, clusters, (*cluster).load)
-	readmeCases.playIn(t, clusters, (*cluster).newPool)
+	ofReadme, _ := readmeCases.split()
+	ofReadme.playIn(t, clusters, (*cluster).newPool)
 }
 
 func TestCasesAlone(t *testing.T) {
 	tier.Declare(t, tier.CI)
 	t.Parallel()
-	_, alone := cases.split()
-	alone.playAlone(t, (*cluster).load)
+	_, withFiles := cases.split()
+	withFiles.playAlone(t, (*cluster).load)
+	_, ofReadme := readmeCases.split()
+	ofReadme.playAlone(t, (*cluster).newPool)
 }

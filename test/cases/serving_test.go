@@ -66,7 +66,7 @@ func (p *pool) expectKept(sick string, neighbours ...string) {
 	}
 }
 
-// release runs the command that status prints for the half-empty node, and checks that the protection ends.
+// release runs the command that status prints for the half-drained node, and checks that the protection ends.
 func (p *pool) release(u *kit.User) {
 	p.t.Helper()
 	status := u.Run("bin/tasuki status " + p.name)
@@ -80,6 +80,11 @@ func (p *pool) release(u *kit.User) {
 		return p.countNodes(func(n corev1.Node) bool { return n.Name == old && isProtected(n) }) == 0
 	}) {
 		p.t.Errorf("%s is still protected", old)
+	}
+	// The control: the pods fit on one node, so Karpenter had a reason to drain.
+	p.patch(p.nodePool(), `{"spec": {"weight": 2}}`) // see WakeConsolidation
+	if !kit.Wait(kit.Patience, func() bool { return len(p.claims()) == 1 }) {
+		p.t.Errorf("Karpenter does not consolidate %v, so the protection has shown nothing", p.describeNodes())
 	}
 }
 
@@ -186,6 +191,8 @@ func personKeepsAMarkedNode(p *pool) {
 	if p.isRotating() || p.countNodes(stays) != 1 {
 		p.t.Errorf("node %s is not kept: the pool has %v", kept, p.nodePool().Annotations)
 	}
+	u.Run("kubectl annotate node " + kept + " karpenter.sh/do-not-disrupt-")
+	p.await("the rotation that only the annotation has held", p.isRotating)
 }
 
 // For an urgent image, a person removes the budget that has left drift to tasuki.

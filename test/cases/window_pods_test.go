@@ -22,7 +22,7 @@ import (
 // In these cases a database has the label noderotation.io/move-in-window (N-315).
 func init() {
 	maps.Copy(protectionCases, scenarios{
-		"label-outlasts-consolidation": long(labelOutlastsConsolidation),
+		"label-outlasts-consolidation": inCI(labelOutlastsConsolidation),
 		"label-outlasts-drift":         long(labelOutlastsDrift),
 		"mark-follows-the-label":       inCI(markFollowsTheLabel),
 	})
@@ -88,8 +88,9 @@ func labelOutlastsDrift(p *pool) {
 	p.adopt()
 	p.setWindow(2*time.Hour, 6*time.Hour)
 	p.awaitKept()
+	control := p.control()
 	p.drift("")
-	p.awaitRest()
+	p.expectOnlyControlGoes(control)
 	p.expectMoves(0)
 
 	p.patch(p.nodePool(), `{"spec": {"disruption": {"budgets": [{"nodes": "0", "reasons": ["Drifted"], "schedule": "0 %d * * *", "duration": "6h"}]}}}`, time.Now().UTC().Hour())
