@@ -76,6 +76,7 @@ test-small: TIER = quick
 test-small:
 	@$(TEST) ./... $(SMALL_FLAGS)
 
+test-only: TIER = $(or $(TASUKI_TIER),long)
 test-only: ## run some tests: make test-only ARGS='./test/e2e -run TestReadme'; TIER=ci leaves out the long ones
 	@$(TEST) $(value ARGS)
 
