@@ -38,6 +38,10 @@ func (r *Reader) check(it item, k *Kind) (Object, []error) {
 	if k.Definition == nil { // the custom kinds belong to no namespace
 		o.namespace = value.GetNamespace()
 	}
+	if k.Definition == nil && k.Kind != "Node" { // other objects refer to a Node or a custom kind by its name
+		o.Name = nameOrPattern(o.Name, value.GetGenerateName())
+		o.mayShareName = mayShareName(value)
+	}
 	if err == nil && k.Foreign && wasPrinted(value) {
 		for _, p := range broken {
 			o.Newer = append(o.Newer, it.describe(p))
@@ -51,7 +55,8 @@ func (r *Reader) check(it item, k *Kind) (Object, []error) {
 	if err != nil && len(problems) == 0 { // else it follows from them
 		problems = []problem{decodingProblem(err)}
 	}
-	if !wasPrinted(value) {
+	isBuiltInOfChart := k.Definition == nil && o.place.isFromHelm()
+	if !wasPrinted(value) && !isBuiltInOfChart {
 		var misspelt []problem
 		for _, path := range o.Unknown {
 			misspelt = append(misspelt, problem{path, "unknown field" + movedFields[k.Kind+" "+path]})
@@ -66,11 +71,11 @@ func (r *Reader) check(it item, k *Kind) (Object, []error) {
 		return o, errs
 	}
 	needed, err := neededFields(it.json, k.Kind, value.GetLabels())
-	if err == nil && r.KeepText {
-		o.text, err = toYAML(needed, k)
-	}
 	if err != nil {
 		return o, []error{o.place.errorf("%v", err)}
+	}
+	if r.KeepText {
+		o.text = needed
 	}
 	if k.Definition == nil && !r.KeepAllFields {
 		o.json = needed

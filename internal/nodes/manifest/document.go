@@ -2,7 +2,6 @@ package manifest
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
 
 	"github.com/go-json-experiment/json"
@@ -55,9 +54,6 @@ type header struct {
 	Kind       any            `json:"kind"`
 	Items      jsontext.Value `json:"items"`
 }
-
-// pullsOfHelm matches what some versions of helm template print before a chart from an OCI registry.
-var pullsOfHelm = regexp.MustCompile(`\A(Pulled: \S+\s+Digest: \S+\s*)+\z`)
 
 // items returns the object of the document, or those of its list.
 func (d *document) items() ([]item, error) {

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/go-json-experiment/json/jsontext"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	kjson "sigs.k8s.io/json"
 	"sigs.k8s.io/yaml"
 
@@ -79,9 +80,12 @@ func (t fieldTree) appendField(to []byte, from *jsontext.Decoder) ([]byte, error
 }
 
 // toYAML returns the needed fields of an object as a document.
-func toYAML(needed []byte, k *Kind) ([]byte, error) {
-	object := map[string]any{"apiVersion": k.APIVersion, "kind": k.Kind}
-	if err := kjson.UnmarshalCaseSensitivePreserveInts(needed, &object); err != nil {
+func (o Object) toYAML() ([]byte, error) {
+	object := map[string]any{"apiVersion": o.kind.APIVersion, "kind": o.Kind}
+	if err := kjson.UnmarshalCaseSensitivePreserveInts(o.text, &object); err != nil {
+		return nil, err
+	}
+	if err := unstructured.SetNestedField(object, o.Name, "metadata", "name"); err != nil {
 		return nil, err
 	}
 	return yaml.Marshal(object)

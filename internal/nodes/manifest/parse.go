@@ -24,14 +24,14 @@ func (d *document) toJSON() (jsontext.Value, error) {
 	}
 	raw, err := yaml.YAMLToJSONStrict(d.text)
 	if err != nil && strings.Contains(err.Error(), "already set in map") { // it also says so if a key overrides one from <<
-		if key := repeatedKey(d.tree()); key != nil {
+		if key := repeatedKey(d.tree()); key != nil && !d.mayRepeat(key) {
 			remedy := ""
 			if key.Value == "apiVersion" {
 				remedy = ": write --- between two objects"
 			}
 			return nil, d.placeOfLine(key.Line).errorf("this is not YAML: key %q already set in map%s", key.Value, remedy)
 		}
-		if bytes.Contains(d.text, []byte("<<")) {
+		if d.isFromHelm() || bytes.Contains(d.text, []byte("<<")) {
 			raw, err = yaml.YAMLToJSON(d.text)
 		}
 	}
@@ -48,6 +48,11 @@ func (d *document) toJSON() (jsontext.Value, error) {
 		return raw[1 : len(raw)-1], nil
 	}
 	return raw, nil
+}
+
+// mayRepeat reports whether the last value of a key counts. A second apiVersion or kind begins a second object, which would hide the first.
+func (d *document) mayRepeat(key *yamlv4.Node) bool {
+	return d.isFromHelm() && key.Value != "apiVersion" && key.Value != "kind"
 }
 
 // isOneDocument reports whether the parser reads the text to its end.

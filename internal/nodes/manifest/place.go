@@ -14,10 +14,14 @@ import (
 // place is a line of a file.
 type place struct {
 	file         string
-	number, line int // of the document, and of the line in the file; both from 1
+	number, line int    // of the document, and of the line in the file; both from 1
+	template     string // of a chart; empty if Helm has not printed the document
 }
 
 func (p place) String() string {
+	if p.isFromHelm() {
+		return fmt.Sprintf("%s: document %d, line %d (%s)", p.file, p.number, p.line, p.template)
+	}
 	return fmt.Sprintf("%s: document %d, line %d", p.file, p.number, p.line)
 }
 

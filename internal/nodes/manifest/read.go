@@ -17,6 +17,7 @@ import (
 	"sync/atomic"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	kjson "sigs.k8s.io/json"
 
@@ -28,7 +29,7 @@ type Object struct {
 	Kind, Name string
 	Value      any // as New of the Kind returns it; do not change a pod, because replicas share memory
 
-	// Unknown are the fields that a cluster printed and the Go type does not have. A person's file is refused for them.
+	// Unknown are the fields that a cluster or Helm printed and the Go type does not have. A person's file is refused for them.
 	Unknown []string
 
 	// Newer lists the values that a cluster printed and the definition does not allow, each with its path.
@@ -38,7 +39,9 @@ type Object struct {
 	namespace string
 	place     place
 	json      []byte // becomes Value
-	text      []byte // with KeepText: the fields of fields.yaml, without defaults
+	text      []byte // with KeepText: the fields of fields.yaml, without defaults; JSON until decode makes it YAML
+
+	mayShareName bool
 }
 
 // Place returns the file, document and line of the object, for people.
@@ -77,13 +80,14 @@ func NewReader(kinds ...Kind) (*Reader, error) {
 type Input struct {
 	Objects []Object
 	Skipped map[string]int // objects of other kinds, by kind and apiVersion
+	Others  []Other        // the same objects, one by one
 	Empty   []string       // the files that have nothing but comments
 	Unread  []Unread
 }
 
 // Unread is an object of a lenient kind that has a mistake.
 type Unread struct {
-	Kind    string
+	Other
 	Mistake error
 }
 
@@ -123,7 +127,7 @@ var errTooManyMistakes = fmt.Errorf("there are more than %d mistakes: correct th
 // outcome is the result of reading one document.
 type outcome struct {
 	objects  []Object
-	skipped  []string
+	others   []Other
 	unread   []Unread
 	mistakes []error
 	waiting  []item // for the kind of their list
@@ -206,18 +210,22 @@ func (r *Reader) readDocument(d *document, out *outcome) {
 func (r *Reader) readItems(items []item, out *outcome) {
 	out.waiting = nil
 	for _, it := range items {
-		it = it.withKindOfList()
+		it, err := it.withKindOfList().withCurrentBudget()
+		if err != nil {
+			out.mistakes = append(out.mistakes, err)
+			continue
+		}
 		switch k, err := r.kindOf(it); {
 		case len(out.mistakes) > maxMistakes:
 			return
 		case err != nil:
 			out.mistakes = append(out.mistakes, err)
 		case k == nil:
-			out.skipped = append(out.skipped, fmt.Sprintf("%.100s (%.100s)", stringOf(it.Kind), stringOf(it.APIVersion)))
+			out.others = append(out.others, it.other())
 		default:
 			o, errs := r.check(it, k)
 			if k.Lenient && len(errs) > 0 {
-				out.unread = append(out.unread, Unread{k.Kind, errs[0]})
+				out.unread = append(out.unread, Unread{it.other(), errs[0]})
 			} else if out.mistakes = append(out.mistakes, errs...); len(errs) == 0 {
 				out.objects = append(out.objects, o)
 			}
@@ -227,22 +235,21 @@ func (r *Reader) readItems(items []item, out *outcome) {
 
 // collect joins the outcomes in the order of the input, and refuses an object that is there twice.
 func collect(outcomes []*outcome) (Input, error) {
-	type identity struct{ kind, namespace, name string }
-	in, first := Input{Objects: make([]Object, 0, len(outcomes)), Skipped: map[string]int{}}, map[identity]place{}
+	in := Input{Objects: make([]Object, 0, len(outcomes)), Skipped: map[string]int{}}
+	names := usedNames{}
 	var errs []error
 	for _, out := range outcomes {
-		errs, in.Objects = append(errs, out.mistakes...), append(in.Objects, out.objects...)
+		errs = append(errs, out.mistakes...)
 		in.Unread = append(in.Unread, out.unread...)
-		for _, kind := range out.skipped {
-			in.Skipped[kind]++
+		in.Others = append(in.Others, out.others...)
+		for _, o := range out.others {
+			in.Skipped[fmt.Sprintf("%.100s (%.100s)", o.Kind, o.APIVersion)]++
 		}
 		for _, o := range out.objects {
-			id := identity{o.Kind, o.namespace, o.Name}
-			if there, ok := first[id]; ok && !o.kind.Lenient {
-				errs = append(errs, o.place.errorf("%s %s is there already, at %s: remove one", o.Kind, o.Name, there))
-			} else {
-				first[id] = o.place
+			if err := names.add(&o); err != nil {
+				errs = append(errs, err)
 			}
+			in.Objects = append(in.Objects, o)
 		}
 		if len(errs) > maxMistakes {
 			return in, errors.Join(append(errs[:maxMistakes], errTooManyMistakes)...)
@@ -259,9 +266,7 @@ func decodeValues(objects []Object) error {
 	for i := range objects {
 		do(func() {
 			o := &objects[i]
-			o.Value = o.kind.New()
-			errs[i], o.json = kjson.UnmarshalCaseSensitivePreserveInts(o.json, o.Value), nil
-			o.Value.(schema.ObjectKind).SetGroupVersionKind(schema.FromAPIVersionAndKind(o.kind.APIVersion, o.Kind))
+			errs[i] = o.decode()
 			if pod, ok := o.Value.(*corev1.Pod); ok {
 				seen.Share(pod)
 			}
@@ -269,4 +274,20 @@ func decodeValues(objects []Object) error {
 	}
 	wait()
 	return errors.Join(errs...)
+}
+
+// decode fills Value and text, now that the object has its final name.
+func (o *Object) decode() error {
+	o.Value = o.kind.New()
+	err := kjson.UnmarshalCaseSensitivePreserveInts(o.json, o.Value)
+	if err != nil {
+		return err
+	}
+	o.json = nil
+	o.Value.(schema.ObjectKind).SetGroupVersionKind(schema.FromAPIVersionAndKind(o.kind.APIVersion, o.Kind))
+	o.Value.(metav1.Object).SetName(o.Name)
+	if o.text != nil {
+		o.text, err = o.toYAML()
+	}
+	return err
 }

@@ -107,6 +107,7 @@ func (c *itemCutter) takeLine(line []byte) error {
 	var err error
 	switch {
 	case isBlank(content):
+		c.noteTemplate(line)
 	case c.state == beforeItems && indent == 0 && itemsKey.Match(line):
 		c.state = atItems
 	case c.state == atItems && beginsItem:
@@ -136,6 +137,14 @@ func (c *itemCutter) takeLine(line []byte) error {
 	c.passed.WriteByte('\n')
 	c.item = c.item[:0]
 	return err
+}
+
+// noteTemplate keeps the first source of a document. A later one is a comment that the template has copied from elsewhere.
+func (c *itemCutter) noteTemplate(comment []byte) {
+	match := sourceOfHelm.FindSubmatch(comment)
+	if match != nil && !c.document.isFromHelm() {
+		c.document.template = string(match[1])
+	}
 }
 
 // itemHasAnchor asks the parser, because annotations and variables often hold YAML as text.
