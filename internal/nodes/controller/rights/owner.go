@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/errgroup"
 	authorizationv1 "k8s.io/api/authorization/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -29,6 +30,8 @@ const (
 	interval, intervalWhileMissing = 30 * time.Second, 5 * time.Second
 	// timeout is how long one round of questions may take.
 	timeout = 20 * time.Second
+	// questionsAtOnce lets a round for 300 namespaces end in that time if each answer takes 3 seconds.
+	questionsAtOnce = 128
 )
 
 // Owner compares the rights that the installation has promised with those that it has. Every replica runs it.
@@ -120,11 +123,10 @@ func (o *Owner) askAll(ctx context.Context) error {
 	answers := map[cluster.Right]bool{}
 	maps.Copy(answers, o.granted)
 	isNewlyDenied := func(r cluster.Right) bool { return !answers[r] && (o.granted == nil || o.granted[r]) }
-	err := loop.AskUntilAnswered(ctx, func(ctx context.Context) (err error) {
-		for _, right := range o.questions() {
-			if answers[right], err = o.ask(ctx, right); err != nil {
-				return err
-			}
+	err := loop.AskUntilAnswered(ctx, func(ctx context.Context) error {
+		err := o.askTogether(ctx, o.questions(), answers)
+		if err != nil {
+			return err
 		}
 		if slices.ContainsFunc(o.Installation.Basic(), isNewlyDenied) {
 			return errBasicRight
@@ -136,6 +138,27 @@ func (o *Owner) askAll(ctx context.Context) error {
 	}
 	o.granted = answers
 	o.publish(ctx)
+	return nil
+}
+
+// askTogether notes in answers which of the rights are granted. A webhook that authorizes requests can need seconds for each question.
+func (o *Owner) askTogether(ctx context.Context, rights []cluster.Right, answers map[cluster.Right]bool) error {
+	granted := make([]bool, len(rights))
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(questionsAtOnce)
+	for i, right := range rights {
+		group.Go(func() (err error) {
+			granted[i], err = o.ask(ctx, right)
+			return err
+		})
+	}
+	err := group.Wait()
+	if err != nil {
+		return err
+	}
+	for i, right := range rights {
+		answers[right] = granted[i]
+	}
 	return nil
 }
 
