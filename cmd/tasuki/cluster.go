@@ -104,7 +104,7 @@ func (c *clusterFlags) newClient() (personalClient, error) {
 	if err != nil {
 		return personalClient{}, err
 	}
-	return personalClient{own, config}, nil
+	return personalClient{cluster.NewWrittenReasons(config).Reordering(own), config}, nil
 }
 
 // personalClient is a cluster.Impersonator.

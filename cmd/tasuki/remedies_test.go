@@ -118,7 +118,7 @@ func TestRemediesThatAreSettingsWork(t *testing.T) {
 		{reason.OverrideGBelowK, edited(t, monthly, policy("ageThreshold: 600h")...), `set ageThreshold to (auto)`, []string{"600h", "$1"}},
 		{reason.StaticNodePool, edited(t, monthly, pool("replicas: 1")...), `surge.mode to (\w+)`, policy("surge: {mode: $1}")},
 		{reason.InsufficientHeadroom, edited(t, monthly, pool("limits: {nodes: 1}")...), `surge.mode to (\w+)`, policy("surge: {mode: $1}")},
-		{reason.DisruptionBudget, edited(t, monthly, pool(`disruption: {budgets: [{nodes: "0"}]}`)...), `add (reasons: \[.*\])`, []string{`"0"`, `"0", $1`}},
+		{reason.DisruptionBudget, edited(t, monthly, pool(`disruption: {budgets: [{nodes: "0"}]}`)...), `set (reasons: \[.*\])`, []string{`"0"`, `"0", $1`}},
 		{reason.GapLongerThanLife, edited(t, monthly, policy("exclude: [{from: 2027-03-01, to: 2027-04-05}]")...), `raise expireAfter to (\w+)`, []string{"720h", "$1"}},
 		{reason.OutOfWindow, crowded, `surge.(maxUnavailable: \d+), 0 nodes`, policy("surge: {$1}")},
 		{reason.DrainBlocked, single + withMovePods, `set surge.(restartSingleReplicas).enabled`, policy("surge: {$1: {enabled: true}}")},

@@ -142,7 +142,7 @@ func TestStatusAgreesWithPlan(t *testing.T) {
 		"a short freeze":       {frozen("AGO(-2h)"), "api: frozen until", false},
 		"frozen until 2099":    {frozen("2099-01-01T00:00:00Z"), "api: frozen until Thu 2099", true},
 		"an unreadable freeze": {frozen("tomorrow"), "api: frozen without an end", true},
-		"a budget of zero":     {edited(t, healthy, "spec: {template", `spec: {disruption: {budgets: [{nodes: "0"}]}, template`), "add reasons", true},
+		"a budget of zero":     {edited(t, healthy, "spec: {template", `spec: {disruption: {budgets: [{nodes: "0"}]}, template`), "set reasons", true},
 		"an early deadline":    {onePool{"", "720h", "700h", ""}.String(), "tasuki rotate api-a --now", true},
 		"a dead Node":          {edited(t, healthy, `status: "True"}]`, `status: Unknown}]`), "not ?Ready", true},
 	} {

@@ -1,14 +1,12 @@
 package cluster
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/robfig/cron/v3"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -18,7 +16,6 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
-	"github.com/tasuki-io/tasuki/internal/nodes/terms"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
@@ -73,80 +70,6 @@ func NodePoolFrom(p *karpv1.NodePool) rotation.NodePool {
 		out.GracePeriod = new(autoModeGracePeriod)
 	}
 	return out
-}
-
-func stopsDrift(b karpv1.Budget) bool {
-	return allowsNothing(b) && (len(b.Reasons) == 0 || slices.Contains(b.Reasons, karpv1.DisruptionReasonDrifted))
-}
-
-func periodsWithoutDrift(budgets []karpv1.Budget) (out []terms.BudgetPeriod) {
-	for _, b := range budgets {
-		if stopsDrift(b) {
-			out = append(out, budgetPeriod(b))
-		}
-	}
-	return out
-}
-
-func periodsWithoutConsolidation(d karpv1.Disruption) (out []terms.BudgetPeriod) {
-	if d.ConsolidationPolicy == karpv1.ConsolidationPolicyWhenEmpty || d.ConsolidateAfter.Duration == nil {
-		return []terms.BudgetPeriod{{}} // never ends
-	}
-	for _, b := range d.Budgets {
-		if allowsNothing(b) && (len(b.Reasons) == 0 || slices.Contains(b.Reasons, karpv1.DisruptionReasonUnderutilized)) {
-			out = append(out, budgetPeriod(b))
-		}
-	}
-	return out
-}
-
-// allowsNothing reports whether a budget allows no disruption. A percentage above 0 always allows one node, because Karpenter
-// rounds up.
-func allowsNothing(b karpv1.Budget) bool { return b.Nodes == "0" || b.Nodes == "0%" }
-
-// closedPeriods returns the budgets that allow no disruption for any reason (N-38). A budget with reasons is about
-// Karpenter's own work.
-func closedPeriods(budgets []karpv1.Budget) []terms.BudgetPeriod {
-	var out []terms.BudgetPeriod
-	for _, b := range budgets {
-		if len(b.Reasons) == 0 && allowsNothing(b) {
-			out = append(out, budgetPeriod(b))
-		}
-	}
-	return out
-}
-
-// nodeBudgets returns the budgets that allow some disruptions for any reason (N-210).
-func nodeBudgets(budgets []karpv1.Budget) []terms.NodeBudget {
-	var out []terms.NodeBudget
-	for _, b := range budgets {
-		if len(b.Reasons) > 0 || allowsNothing(b) {
-			continue
-		}
-		budget := terms.NodeBudget{BudgetPeriod: budgetPeriod(b)}
-		number, isPercent := strings.CutSuffix(b.Nodes, "%")
-		if n, _ := strconv.Atoi(number); isPercent { // the API server has checked it
-			budget.Percent = n
-		} else {
-			budget.Nodes = n
-		}
-		out = append(out, budget)
-	}
-	return out
-}
-
-func budgetPeriod(b karpv1.Budget) terms.BudgetPeriod {
-	p := terms.BudgetPeriod{Text: fmt.Sprintf("nodes %q", b.Nodes)}
-	if b.Schedule != nil && b.Duration != nil {
-		schedule, err := cron.ParseStandard("TZ=UTC " + *b.Schedule)
-		if err != nil { // it is always active: Karpenter allows nothing at any time
-			p.Invalid = err.Error()
-		} else {
-			p.Starts, p.Lasts = schedule, b.Duration.Duration
-		}
-		p.Text += fmt.Sprintf(", schedule %q, duration %s", *b.Schedule, b.Duration.Duration)
-	}
-	return p
 }
 
 // NodeClaimsOf converts those of the NodeClaims that belong to a NodePool.

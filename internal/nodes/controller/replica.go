@@ -34,6 +34,7 @@ type replica struct {
 	host    string
 	direct  client.WithWatch
 	lease   *health.Lease
+	reasons *cluster.WrittenReasons
 
 	rights    *rights.Owner
 	pods      *act.Pods
@@ -70,9 +71,11 @@ func connect(config *rest.Config, o Options) (*replica, error) {
 	if err != nil {
 		return nil, fmt.Errorf("set up the client: %w", err)
 	}
-	observer := cluster.Observer{Live: direct, Namespace: o.Namespace, MaxRotations: o.MaxRotations, WindowPods: cluster.NewWindowPods(direct)}
+	reasons := cluster.NewWrittenReasons(config)
+	observer := cluster.Observer{Live: reasons.Reordering(direct), Namespace: o.Namespace, MaxRotations: o.MaxRotations, WindowPods: cluster.NewWindowPods(direct)}
 	r := newReplica(&loop.Env{Observer: observer, Client: direct, Now: time.Now}, o)
 	r.direct = direct
+	r.reasons = reasons
 	if r.host, err = os.Hostname(); err != nil {
 		return nil, fmt.Errorf("name this replica: %w", err)
 	}
@@ -94,7 +97,8 @@ func (r *replica) useManager(ctx context.Context, mgr ctrl.Manager) error {
 	if err != nil {
 		return err
 	}
-	r.Client, r.Cache = mgr.GetClient(), mgr.GetClient()
+	cached := r.reasons.Reordering(mgr.GetClient())
+	r.Client, r.Cache = cached, cached
 
 	events := announce.EventWriter{Client: mgr.GetClient(), Replica: r.host}
 	r.announcer = announce.New(events, announce.NewMetrics(ctrlmetrics.Registry))

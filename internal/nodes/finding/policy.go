@@ -82,7 +82,10 @@ func driftFindings(p *rotation.Policy, pool rotation.NodePool) []rotation.Reason
 }
 
 // NarrowBudget is the remedy for a disruption budget that stops rotations.
-const NarrowBudget = `add reasons: [Drifted, Empty, Underutilized] to the NodePool's budget with nodes: "0", so that it stops only Karpenter`
+const NarrowBudget = "set " + onlyKarpenter + ` in the NodePool's budget with nodes: "0", so that it stops only Karpenter`
+
+// onlyKarpenter leaves out Empty, because all three reasons can be the default of Karpenter 1.16 (N-38).
+const onlyKarpenter = "reasons: [Drifted, Underutilized]"
 
 // closedBudgetFindings returns a warning if a disruption budget never allows a rotation (N-38).
 func closedBudgetFindings(pool rotation.NodePool) []rotation.Reason {

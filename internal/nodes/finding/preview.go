@@ -36,7 +36,7 @@ func Preview(s rotation.Snapshot, now time.Time) []rotation.Reason {
 	}
 	fs = slices.Concat(fs, strayPodFindings(&s, now), singleReplicaFindings(&s, now), missingBudgetFindings(&s))
 	if pool.OptsOut {
-		add(warning(reason.TemplateOptsOut, "remove the annotation from the template ("+DriftWarning+") and from the Nodes; a disruption budget with reasons stops only Karpenter",
+		add(warning(reason.TemplateOptsOut, "remove the annotation from the template ("+DriftWarning+") and from the Nodes; a disruption budget with "+onlyKarpenter+" stops only Karpenter",
 			"spec.template of the NodePool gives %s=true to every new node, so tasuki replaces none of them", record.AnnotationDoNotDisrupt))
 	}
 	if pool.AutoMode && pool.ExpireAfter == nil && (p.AgeThreshold == 0 || times.AddDurations(p.AgeThreshold, p.Measure.Period) > rotation.MaxNodeAge) {
@@ -72,7 +72,7 @@ func CoveredWindowsFinding(p *rotation.Policy, pool rotation.NodePool, now time.
 	if len(budgets) == 0 {
 		return rotation.Reason{}
 	}
-	return warning(reason.BudgetAllowsNothing, "give that budget reasons, such as [Drifted, Empty, Underutilized], so that it stops only Karpenter, or move the windows",
+	return warning(reason.BudgetAllowsNothing, "give that budget "+onlyKarpenter+", so that it stops only Karpenter, or move the windows",
 		"every window is closed by the disruption budget with %s; its schedule is in UTC, and nodes still expire", strings.Join(budgets, " or that with "))
 }
 

@@ -120,7 +120,7 @@ func budgetFindings(p *rotation.Policy, pool rotation.NodePool, claims []rotatio
 	if limit.Budget.Percent == defaultBudgetPercent {
 		budget += ", Karpenter's default"
 	}
-	return []rotation.Reason{warning(reason.BudgetLimitsGroup, fmt.Sprintf("raise that budget to %d nodes, give it reasons so that it limits only Karpenter, or lower surge.maxUnavailable", wanted),
+	return []rotation.Reason{warning(reason.BudgetLimitsGroup, fmt.Sprintf("raise that budget to %d nodes, give it %s so that it limits only Karpenter, or lower surge.maxUnavailable", wanted, onlyKarpenter),
 		"surge.maxUnavailable asks for %d nodes at a time, but spec.disruption.budgets of the NodePool (%s) allows %d of %d nodes", wanted, budget, limit.Nodes, size)}
 }
 

@@ -39,8 +39,8 @@ var (
 	})
 	DisruptionBudget = define(Row{
 		Code: "disruptionBudget", Scope: OfPool,
-		Meaning: "`spec.disruption.budgets` of the NodePool has an entry with `nodes: \"0\"` and without `reasons`. It stops Karpenter and tasuki. Nodes still expire.",
-		Remedy:  "Wait until it ends, or remove it. To stop only Karpenter's own replacements, add `reasons` to the entry.",
+		Meaning: "`spec.disruption.budgets` of the NodePool has an entry with `nodes: \"0\"` and without `reasons`. It stops Karpenter and tasuki. Nodes still expire. Karpenter 1.16 fills in `[Empty, Drifted, Underutilized]`, so that list, in that order, counts as no `reasons`, except in a cluster with an older Karpenter. An entry with `reasons: []` stops only tasuki.",
+		Remedy:  "Wait until it ends, or remove it. To stop only Karpenter's own replacements, set `reasons: [Drifted, Underutilized]` in the entry. To keep empty nodes, too, add a second entry with `reasons: [Empty]`.",
 	})
 	Cooldown = define(Row{
 		Code: "cooldownAfterSuccess", Scope: OfPool,
@@ -329,17 +329,17 @@ var (
 	BudgetAllowsNothing = define(Row{
 		Code: "BudgetAllowsNothing", Scope: Obstacle, Explains: DisruptionBudget,
 		Meaning: "A [disruption budget](#disruptionbudget) stops every rotation at all times, because its schedule is missing or invalid. `tasuki plan` and `tasuki init` also report schedules that cover every window of the next year. Nodes still expire.",
-		Remedy:  "Give it `reasons`, or a valid schedule that leaves the windows free. Schedules are in UTC.",
+		Remedy:  "Give it `reasons: [Drifted, Underutilized]`, or a valid schedule that leaves the windows free. Schedules are in UTC.",
 	})
 	TemplateOptsOut = define(Row{
 		Code: "TemplateOptsOut", Scope: Obstacle, Explains: OptedOut,
 		Meaning: "Only in `tasuki plan` and `tasuki init`: the template of the NodePool has `karpenter.sh/do-not-disrupt=true`, so tasuki replaces no new node.",
-		Remedy:  "Remove it from the template and the Nodes. To stop only Karpenter, use a budget with `reasons`.",
+		Remedy:  "Remove it from the template and the Nodes. To stop only Karpenter, use a budget with `reasons: [Drifted, Underutilized]`.",
 	})
 	BudgetLimitsGroup = define(Row{
 		Code: "BudgetLimitsGroup", Scope: Warning,
 		Meaning: "An entry of `spec.disruption.budgets` of the NodePool allows fewer nodes at a time than `surge.maxUnavailable`. Karpenter's default is 10%.",
-		Remedy:  "Raise the budget, or give it `reasons` so that it limits only Karpenter. Or lower `maxUnavailable`.",
+		Remedy:  "Raise the budget, or give it `reasons: [Drifted, Underutilized]` so that it limits only Karpenter. Or lower `maxUnavailable`.",
 	})
 	GroupsLimitedByWorkload = define(Row{
 		Code: "GroupsLimitedByWorkload", Scope: Warning,

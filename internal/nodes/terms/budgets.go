@@ -41,7 +41,7 @@ func (c BudgetPeriod) NextStart(now time.Time) time.Time {
 	return c.Starts.Next(now.UTC())
 }
 
-// NodeBudget is a disruption budget of a NodePool that has no reasons and allows at least one node (N-210).
+// NodeBudget is a disruption budget of a NodePool that binds tasuki and allows at least one node (N-210).
 type NodeBudget struct {
 	BudgetPeriod
 	Nodes, Percent int // one of them is 0
