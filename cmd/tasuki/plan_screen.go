@@ -39,8 +39,13 @@ func (s screen) nextEvents(plans []report.Plan) (rows [][]string) {
 		for _, r := range p.Active {
 			rows = append(rows, []string{"now", r.NodeClaim + ": " + inZone(s.zone, r.Summary)})
 		}
+		if left := p.LeftToKarpenter; len(left) > 0 {
+			rows = append(rows, []string{"now", fmt.Sprintf("Karpenter may replace %s: %s", human.Count(len(left), "drifted node"), someNames(left))})
+		}
 		for _, t := range p.Turns {
-			if !slices.ContainsFunc(p.Active, func(r explain.Progress) bool { return r.NodeClaim == t.NodeClaim }) {
+			isActive := slices.ContainsFunc(p.Active, func(r explain.Progress) bool { return r.NodeClaim == t.NodeClaim })
+			isLeftToKarpenter := t.Lost == "" && slices.Contains(p.LeftToKarpenter, t.NodeClaim)
+			if !isActive && !isLeftToKarpenter {
 				turns = append(turns, t)
 			}
 		}

@@ -170,6 +170,9 @@ func writeForecast(out io.Writer, p report.Plan, layout string) {
 		summary += fmt.Sprintf("; %d never expire, and stay (ageThreshold would replace them)", never)
 	}
 	printf(out, "\n  %s\n", summary)
+	if left := p.LeftToKarpenter; len(left) > 0 {
+		printf(out, "  Karpenter may replace %s now, before tasuki does: %s\n", human.Count(len(left), "drifted node"), someNames(left))
+	}
 	if !p.DriftEnds.IsZero() {
 		printf(out, "  The last node that has drifted by now is replaced at %s\n", p.DriftEnds.In(p.Zone).Format(layout))
 	}

@@ -64,7 +64,7 @@ func (w *World) violatedLaw(st rotation.Step) string {
 	case rotation.ActProtectNode:
 		return violatedProtectionLaw(st, w.Nodes[st.On.Name])
 	case rotation.ActUnprotectNode:
-		return violatedReleaseLaw(st, w.Nodes[st.On.Name], active)
+		return w.violatedReleaseLaw(st, w.Nodes[st.On.Name], active)
 	case rotation.ActDeleteSurge:
 		return w.violatedDeletionLaw(st, c)
 	case rotation.ActReleaseAnchor:
@@ -165,8 +165,9 @@ func violatedProtectionLaw(st rotation.Step, n rotation.Node) string {
 	)
 }
 
-func violatedReleaseLaw(st rotation.Step, n rotation.Node, active string) string {
+func (w *World) violatedReleaseLaw(st rotation.Step, n rotation.Node, active string) string {
 	mine := func(marker string) bool { return n.Annotations[marker] == "true" }
+	keepsForWindow := len(w.WindowWorkloads[n.Name]) > 0 && maps.Equal(st.Set, AnnotationsOf(record.AnnotationKeptFor, "window"))
 	formerValue := map[string]string{record.AnnotationDoNotDisrupt: n.Annotations[record.AnnotationFormerMark]}
 	for _, k := range st.Clear {
 		if !strings.HasPrefix(k, Prefix) && (k != record.AnnotationDoNotDisrupt || !mine(record.AnnotationDoNotDisruptOwned)) {
@@ -176,7 +177,7 @@ func violatedReleaseLaw(st rotation.Step, n rotation.Node, active string) string
 	return cmp.Or(
 		violationUnless(n.Annotations[record.AnnotationSurgeFor] == active, "the node belongs to %q", n.Annotations[record.AnnotationSurgeFor]),
 		violationUnless(st.Unschedulable == nil || mine(record.AnnotationCordoned), "it undoes an operator's cordon"),
-		violationUnless(len(st.Set) == 0 || maps.Equal(st.Set, formerValue), "it sets something that the node did not have"),
+		violationUnless(len(st.Set) == 0 || maps.Equal(st.Set, formerValue) || keepsForWindow, "it sets something that the node did not have"),
 	)
 }
 

@@ -149,3 +149,14 @@ func (w *WindowPods) on(node string) []any {
 	watched, _ := w.informer.GetIndexer().ByIndex(byNode, node) // the index exists
 	return watched
 }
+
+// NodesWithWindowPods lists the nodes of these pods, for a caller that may run before the watch.
+func NodesWithWindowPods(ctx context.Context, from client.Reader) (map[string]bool, error) {
+	nodes := map[string]bool{}
+	err := EachPage(ctx, from, func(page *corev1.PodList) {
+		for i := range page.Items {
+			nodes[windowPodFrom(&page.Items[i]).node] = true
+		}
+	}, onlyWindowPods)
+	return nodes, err
+}

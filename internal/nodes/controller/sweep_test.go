@@ -45,6 +45,19 @@ func sweep(t *testing.T, r *testController) {
 	<-done
 }
 
+// N-315
+func TestSweepKeepsTheMarkOfALabelledPod(t *testing.T) {
+	database := &corev1.Pod{}
+	parseYAML(t, `{metadata: {namespace: shop, name: db, labels: {noderotation.io/move-in-window: "true"}}, spec: {nodeName: node-a}}`, database)
+	live := apiServer(new(writeLog).hooks(), append(poolWithStrays(), database)...)
+	sweep(t, newReconciler(live, live, &eventLog{}))
+	var n corev1.Node
+	err := live.Get(t.Context(), client.ObjectKey{Name: "node-a"}, &n)
+	if err != nil || n.Spec.Unschedulable || n.Annotations[record.AnnotationDoNotDisrupt] != "true" {
+		t.Errorf("node-a: %v, unschedulable %t, annotations %v", err, n.Spec.Unschedulable, n.Annotations)
+	}
+}
+
 func TestSweepRemovesAllStrays(t *testing.T) {
 	w, s := &writeLog{}, &eventLog{}
 	live := apiServer(w.hooks(), poolWithStrays()...)

@@ -57,6 +57,8 @@ type Plan struct {
 	NotRecovered string `json:"notRecovered,omitempty"`
 	// When the last of the nodes that have drifted by now is replaced. Omitted if the forecast does not replace all of them.
 	DriftEnds time.Time `json:"driftEnds,omitzero"`
+	// The drifted NodeClaims with labelled pods that Karpenter may replace now, before their turn in the forecast.
+	LeftToKarpenter []string `json:"-"`
 	// Nodes that are due in this time, and that their pods would hold up now.
 	HeldUp []explain.HeldUpNode `json:"heldUp"`
 
@@ -239,6 +241,7 @@ func planPool(s *rotation.Snapshot, d rotation.Decision, turns, further []foreca
 		}
 		out.Notes, out.Cost = planNotes(s, through, now), forecast.EstimateCost(*s, turns, further, now, cmp.Or(out.ForecastStops, to))
 		out.HeldUp, out.DriftEnds = explain.HeldUpNodes(*s, now, to), driftEnds(s, turns)
+		out.LeftToKarpenter = s.LeftToKarpenter(now)
 		out.TooOld = howMuchTooOld(s, further, now, to)
 		why := finding.WhyStopped(s, now, to)
 		if why.Applies() {

@@ -57,7 +57,8 @@ func (r *Underway) unprotectNodes() (plan []Step) {
 	for _, name := range slices.Sorted(maps.Keys(r.Pool.Nodes)) {
 		n := r.Pool.Nodes[name]
 		if n.protectedFor() == r.Claim {
-			plan = append(plan, leaveRotation(n, r.Claim, n.keptFor()))
+			keptFor := purposeAfterRotation(n, n.keptFor(), r.Pool.hasWindowPod(name))
+			plan = append(plan, leaveRotation(n, r.Claim, keptFor))
 		}
 		if n.avoidedFor() == r.Claim {
 			plan = append(plan, unmarkDue(n))

@@ -57,13 +57,17 @@ func (s *Snapshot) Protection(now time.Time) *Protection {
 	}
 	p.group = s.WithoutStuck(s.Rotations(), now)
 	var due []*NodeClaim
+	replacesDrifted := p.replacesDriftedItself()
 	goesOn, allowsDrift := p.mayGoOn(), s.NodePool.AllowsDrift(now)
 	for i := range s.NodeClaims {
 		c := &s.NodeClaims[i]
 		launchedIt := func(r *Rotation) bool { return c != r.Old && c.CreatedDuring(r.began()) }
 		usesIt := func(r *Rotation) bool { return slices.Contains(r.hosts, c.NodeName) }
+		karpenterWantsIt := !c.Drifted.IsZero() && allowsDrift
 		switch {
-		case !c.Drifted.IsZero() && allowsDrift:
+		case karpenterWantsIt && replacesDrifted && p.hasWaitedForWindow(c):
+			p.waiting[c.NodeName] = c
+		case karpenterWantsIt:
 			p.leftToDrift[c.NodeName] = true
 		case slices.ContainsFunc(p.group, launchedIt):
 			p.isNew[c.NodeName] = !slices.ContainsFunc(p.group, usesIt)
@@ -271,7 +275,7 @@ func (p *Protection) KeepsUnjudged() bool {
 // waits reports whether a node waits for its turn. If it is not judged, its mark says so.
 func (p *Protection) waits(node string) bool {
 	o, isJudged := p.judged[node]
-	return p.waiting[node] != nil && !o.isHeldUp && (isJudged || p.pool.Nodes[node].keptFor().followsRotation())
+	return p.waiting[node] != nil && !o.isHeldUp && (isJudged || p.pool.Nodes[node].keptFor() != "")
 }
 
 // factsOf returns all facts about a node, for the writes and for the screens.

@@ -101,6 +101,15 @@ func markInRotation(claim string, keptFor Purpose) protectionMark {
 	return mark
 }
 
+// purposeAfterRotation returns what a node is kept for when it leaves a rotation. Karpenter needs only a moment without the mark to take a labelled
+// pod, and the same plan may freeze the pool. So the mark stays, and Protection removes it if the window is open (N-315).
+func purposeAfterRotation(n Node, keptFor Purpose, hasWindowPod bool) Purpose {
+	if keptFor == "" && hasWindowPod && n.IsProtected() && !n.Deleting {
+		return ForWindow
+	}
+	return keptFor
+}
+
 // whyProtected returns the first purpose for which a node is protected, or "".
 func whyProtected(f nodeFacts) Purpose {
 	mark := markFor(f)

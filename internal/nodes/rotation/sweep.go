@@ -29,13 +29,14 @@ type Remains struct {
 	NodeClaims   []NodeClaim
 	Nodes        []Node
 	Placeholders []Placeholder
+	HasWindowPod map[string]bool // by node: one of its pods moves only in a window
 
 	noLongerDue map[string]bool // only a pass over their NodePool knows which nodes lose its mark
 }
 
 // sweepSteps returns the steps that remove the strays of this pool. They come before all other steps of a pass.
 func (s *Snapshot) sweepSteps(group []*Rotation, now time.Time) []Step {
-	left := Remains{NodePools: []NodePool{s.NodePool}, NodeClaims: s.NodeClaims, noLongerDue: map[string]bool{}}
+	left := Remains{NodePools: []NodePool{s.NodePool}, NodeClaims: s.NodeClaims, HasWindowPod: map[string]bool{}, noLongerDue: map[string]bool{}}
 	for _, p := range s.Placeholders {
 		if !p.Deleting && !slices.ContainsFunc(group, func(r *Rotation) bool {
 			return slices.ContainsFunc(r.Placeholders, func(own *Placeholder) bool { return own.Name == p.Name })
@@ -45,6 +46,7 @@ func (s *Snapshot) sweepSteps(group []*Rotation, now time.Time) []Step {
 	}
 	for _, n := range s.Nodes {
 		if hasOurAnnotations(n) {
+			left.HasWindowPod[n.Name] = s.hasWindowPod(n.Name)
 			left.Nodes, left.noLongerDue[n.Name] = append(left.Nodes, n), len(group) == 0 && n.avoidedFor() != "" && !s.keepsDueMark(n, now)
 		}
 	}
@@ -78,9 +80,10 @@ func SweepSteps(anchors Anchors, left Remains, now time.Time) []Step {
 		var keptFor Purpose
 		if hasPool {
 			keptFor = aftermathOfOrphan(n, left.NodeClaims).purposeOf(n)
+			keptFor = purposeAfterRotation(n, keptFor, left.HasWindowPod[n.Name])
 		}
 		st := leaveRotation(n, candidate, keptFor)
-		steps = append(steps, stepIf(st, len(st.Clear) > 0)...)
+		steps = append(steps, stepIf(st, len(st.Clear) > 0 || keptFor != n.keptFor())...)
 	}
 	for i := range left.NodeClaims {
 		c := &left.NodeClaims[i]

@@ -121,3 +121,8 @@ func (s *Snapshot) isKeptBetweenWindows(node string) bool {
 	p := s.Governance.Policy
 	return len(s.WindowWorkloads[node]) > 0 && p != nil && !p.Measure.Continuous
 }
+
+// hasWindowPod reports whether the node has such a pod, also one that stops.
+func (s *Snapshot) hasWindowPod(node string) bool {
+	return len(s.WindowWorkloads[node]) > 0 || len(s.ailingWindowPods[node]) > 0
+}

@@ -3,6 +3,7 @@ package rotate
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -85,7 +86,15 @@ func (r sweeper) sweep(ctx context.Context, pool string) error {
 	if pool == "" {
 		left.NodePools = all
 	}
-	for _, step := range rotation.SweepSteps(rotation.AnchorsOf(all), left, r.Now()) {
+	anchors := rotation.AnchorsOf(all)
+	unprotects := func(st rotation.Step) bool { return st.Act == rotation.ActUnprotectNode }
+	if len(left.NodePools) > 0 && slices.ContainsFunc(rotation.SweepSteps(anchors, left, r.Now()), unprotects) {
+		left.HasWindowPod, err = cluster.NodesWithWindowPods(ctx, r.Live)
+		if err != nil {
+			return err
+		}
+	}
+	for _, step := range rotation.SweepSteps(anchors, left, r.Now()) {
 		pool := poolOf[step.On]
 		ctx := log.IntoContext(ctx, log.FromContext(ctx).WithValues("nodepool", pool))
 		err = errors.Join(err, r.writer.ApplyPlan(ctx, []rotation.Step{step}, func(st rotation.Step) { r.announcer.Sweep(ctx, pool, st) }))
