@@ -26,11 +26,14 @@ rules:
   resources: [resourcequotas]
   verbs: [list]
 # To say which workloads a drain can interrupt.
+- apiGroups: [apps]
+  resources: [deployments, statefulsets]
+  verbs: [list]
 - apiGroups: [autoscaling]
   resources: [horizontalpodautoscalers]
   verbs: [list]
 - apiGroups: [""]
-  resources: [services]
+  resources: [services, namespaces]
   verbs: [list]
 - apiGroups: [networking.k8s.io]
   resources: [ingresses]
@@ -41,6 +44,9 @@ rules:
 - apiGroups: [karpenter.k8s.aws]
   resources: [ec2nodeclasses]
   verbs: [list]
+- apiGroups: [monitoring.coreos.com, postgresql.cnpg.io, argoproj.io] # to read accept-gaps on them; add the kinds of your operators
+  resources: [prometheuses, alertmanagers, clusters, rollouts]
+  verbs: [get]
 # To say whether the pods of a node can run on another one.
 - apiGroups: [""]
   resources: [persistentvolumes]

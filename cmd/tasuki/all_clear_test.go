@@ -33,10 +33,10 @@ func TestOutputOfCharts(t *testing.T) {
 		"other autoscalers do not":     {app("Deployment", 0) + autoscaler + renamed(single, "b"), 0, "none of 1", ""},
 		"KEDA is paused":               {pausedAt("1"), 0, "cannot run twice", ""},
 		"KEDA is paused at zero":       {pausedAt("0"), 0, "none of 1", ""},
-		"a database of an operator":    {single + objectOfApp("postgresql.cnpg.io/v1", "Cluster", "instances: 1"), 0, "It is not known.*Not checked: Cluster app", ""},
+		"a database of an operator":    {single + objectOfApp("postgresql.cnpg.io/v1", "Cluster", "instances: 1"), 0, "It is not known.*Not judged: 1.*Cluster default/app", ""},
 		"another kind of that name":    {single + objectOfApp("cluster.x-k8s.io/v1beta1", "Cluster", ""), 0, "none of 1", ""},
-		"a DaemonSet that stays":       {single + objectOfApp("apps/v1", "DaemonSet", `template: {metadata: {annotations: {karpenter.sh/do-not-disrupt: "true"}}}`), 0, "It is not known.*DaemonSet app would block", ""},
-		"a pod":                        {single + objectOfApp("v1", "Pod", ""), 0, "It is not known.*Not checked: Pod app", ""},
+		"a DaemonSet that stays":       {single + objectOfApp("apps/v1", "DaemonSet", `template: {metadata: {annotations: {karpenter.sh/do-not-disrupt: "true"}}}`), 0, "It is not known.*DaemonSet default/app would block", ""},
+		"a pod":                        {single + objectOfApp("v1", "Pod", ""), 0, "1 of 2.*nothing starts again.*Pod default/app", ""},
 		"a test of the chart":          {single + objectOfApp("v1", "Pod", "restartPolicy: Never"), 0, "none of 1", ""},
 	})
 }

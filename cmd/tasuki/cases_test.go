@@ -72,7 +72,7 @@ func TestReportedPlans(t *testing.T) {
 		code             int
 		has, lacks       string
 	}{
-		"a job of an hour":              {job(), "plan", 0, `\AEvery node is replaced`, "a person|build-17"},
+		"a job of an hour":              {job(), "plan", 0, `\AEvery node is replaced`, "a person|held up|a drain can end"},
 		"init beside that job":          {job(), "init builds", 0, "0 lost", "build-17"},
 		"a job that ends in the window": {job("3600", "412000"), "plan", 0, `Advice.*build-17.*builds-a +Sat 2027-02-06 03:16`, "a person|waitForPods"},
 		"a job of a month":              {job("3600", "2592000"), "plan", 3, `\A1 of 1 node will expire.*let the job end`, "replica|waitForPods"},

@@ -6,6 +6,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/cli"
+	"github.com/tasuki-io/tasuki/internal/nodes/input"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
 	"github.com/tasuki-io/tasuki/internal/nodes/proposal"
 	"github.com/tasuki-io/tasuki/internal/nodes/report"
@@ -38,7 +39,7 @@ func propose(ctx context.Context, o report.Objects, pools []string, r proposal.R
 
 // draftFor returns a policy with these hours and the defaults of the API server.
 func draftFor(hours []proposal.Hours) (*v1alpha1.RotationPolicy, error) {
-	read, err := report.ManifestReader().ReadFiles([]manifest.File{{Name: "--window and --timezone", Text: []byte(proposal.Draft(hours).YAML())}})
+	read, err := input.ManifestReader().ReadFiles([]manifest.File{{Name: "--window and --timezone", Text: []byte(proposal.Draft(hours).YAML())}})
 	if err != nil {
 		return nil, cli.UsageError{Err: err}
 	}

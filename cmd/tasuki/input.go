@@ -17,6 +17,7 @@ import (
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/cli"
 	"github.com/tasuki-io/tasuki/internal/human"
+	"github.com/tasuki-io/tasuki/internal/nodes/input"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
 	"github.com/tasuki-io/tasuki/internal/nodes/report"
 )
@@ -77,7 +78,7 @@ func (f *inputFlags) readWithPolicies(cmd *cobra.Command, files []string, forPag
 	if err != nil {
 		return report.Objects{}, err
 	}
-	read, err := report.ManifestReader().ReadSources(sources, new(atomic.Int64))
+	read, err := input.ManifestReader().ReadSources(sources, new(atomic.Int64))
 	if err != nil {
 		return report.Objects{}, err
 	}
@@ -148,7 +149,7 @@ func (f *inputFlags) readPlainFiles(cmd *cobra.Command, forPage bool) (report.Ob
 	case slices.Contains(in.Empty, manifest.Stdin):
 		err = emptyFileError(manifest.Stdin)
 	case len(in.NodePools) == 0 && !(f.takesWorkloads && in.HasOnlyWorkloads()):
-		err = fmt.Errorf("there is no NodePool to plan for in %s: write --policy instead of -f to plan a policy on your cluster, add a file with NodePools, Deployments or StatefulSets, or -R for subdirectories; Argo Rollouts and the pods of operators are judged only in a cluster", in.Source)
+		err = fmt.Errorf("there is no NodePool to plan for in %s: write --policy instead of -f to plan a policy on your cluster, add a file with NodePools, Deployments or StatefulSets, or -R for subdirectories", in.Source)
 	}
 	return in, err
 }

@@ -14,6 +14,7 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 	"sigs.k8s.io/yaml"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/input"
 	"github.com/tasuki-io/tasuki/internal/nodes/report"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
@@ -99,7 +100,7 @@ func firstPlaceholder(t *testing.T, policy map[string]any) (*rotation.Policy, []
 	}
 	written, err := yaml.Marshal(policy)
 	must(err)
-	read, err := report.ManifestReader().Read([]string{"-"}, strings.NewReader(string(written)))
+	read, err := input.ManifestReader().Read([]string{"-"}, strings.NewReader(string(written)))
 	must(err)
 	stored, err := json.Marshal(read[0].Value)
 	must(err)

@@ -11,12 +11,14 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/tasuki-io/tasuki/deploy"
+	"github.com/tasuki-io/tasuki/internal/nodes/input"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
 	"github.com/tasuki-io/tasuki/internal/nodes/page"
-	"github.com/tasuki-io/tasuki/internal/nodes/report"
 )
 
 var editableText = regexp.MustCompile(`(?s)<textarea [^>]*>(.*?)</textarea>`)
+
+var sourceInJSON = regexp.MustCompile(`\s*"source": \{[^}]*\},`)
 
 // A page contains no secret of its input, and what it does contain leads to the same plan.
 func TestPageHasOnlyWhatAPlanNeeds(t *testing.T) {
@@ -32,7 +34,7 @@ func TestPageHasOnlyWhatAPlanNeeds(t *testing.T) {
 				if code := run(t.Context(), args, strings.NewReader(stdin), &out, &errs); code != exitPlanLoses {
 					t.Fatalf("%v: exit code %d: %s", args, code, &errs)
 				}
-				return out.String()
+				return sourceInJSON.ReplaceAllString(out.String(), "")
 			}
 			whole := plan("html", "", source...)
 			for _, line := range regexp.MustCompile(`.*(MADE-UP|DB_PASSWORD|example.com/shop).*`).FindAllString(whole, -1) {
@@ -47,7 +49,7 @@ func TestPageHasOnlyWhatAPlanNeeds(t *testing.T) {
 				t.Errorf("plans (-of the input +of the page):\n%s", diff)
 			}
 			const advice = "keeps its node from consolidation: Deployment blog/blog"
-			const judged = `"workload": "Deployment blog/blog",` + "\n          \"drains\""
+			const judged = `"workload": "Deployment blog/blog",` + "\n          \"outcome\""
 			if plans := strings.NewReplacer(advice, "", judged, "").Replace(plan("json", "", source...)); !strings.Contains(plans, "shop/db") || strings.Count(plans, "blog/blog") != 1 || !regexp.MustCompile(`"twoPods": \[\s*"Deployment blog/blog"`).MatchString(plans) {
 				t.Errorf("only the budget of the pod that is not handed over holds up a node:\n%s", plans)
 			}
@@ -68,7 +70,7 @@ func TestPageHasOnlyWhatAPlanNeeds(t *testing.T) {
 // serveFile serves the objects of a file with their defaults, and returns the kubeconfig.
 func serveFile(t *testing.T, file string) string {
 	t.Helper()
-	reader, err := manifest.NewReader(report.ManifestKinds(deploy.CRD())...)
+	reader, err := manifest.NewReader(input.ManifestKinds(deploy.CRD())...)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/build"
 	"github.com/tasuki-io/tasuki/internal/cli"
 	"github.com/tasuki-io/tasuki/internal/human"
+	"github.com/tasuki-io/tasuki/internal/nodes/input"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
 	"github.com/tasuki-io/tasuki/internal/nodes/page"
 	"github.com/tasuki-io/tasuki/internal/nodes/page/simulator"
@@ -187,7 +188,7 @@ func shareableFiles(objects report.Objects) ([]manifest.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	kinds := report.ManifestKinds(nil)
+	kinds := input.ManifestKinds(nil)
 	for i := range kinds {
 		kinds[i].Definition = nil // the cluster has accepted the objects, and its rules can be newer
 	}

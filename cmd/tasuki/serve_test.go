@@ -16,6 +16,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/deploy"
 	"github.com/tasuki-io/tasuki/internal/cli"
+	"github.com/tasuki-io/tasuki/internal/nodes/input"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/report"
@@ -24,7 +25,7 @@ import (
 // examplePool is a NodePool in rotation.
 func examplePool(t *testing.T) report.Objects {
 	t.Helper()
-	reader, err := manifest.NewReader(report.ManifestKinds(deploy.CRD())...)
+	reader, err := manifest.NewReader(input.ManifestKinds(deploy.CRD())...)
 	if err != nil {
 		t.Fatal(err)
 	}

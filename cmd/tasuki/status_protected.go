@@ -62,10 +62,7 @@ const windowPodsHeading = "Workloads that move only in the window"
 // windowPodRows names the workloads for which each node is kept, unless a drain can stop them outside the window all the same.
 func windowPodRows(overviews []explain.Overview) (rows [][]string) {
 	for _, o := range overviews {
-		canStop := map[string]bool{}
-		for _, w := range o.OutsideWindow.Workloads {
-			canStop[w.Name] = w.IsExposed()
-		}
+		canStop := o.OutsideWindow.Unproven()
 		for _, n := range o.Protected {
 			for _, name := range n.Workloads {
 				if canStop[name] {

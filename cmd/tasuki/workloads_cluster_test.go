@@ -18,8 +18,8 @@ import (
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/input"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
-	"github.com/tasuki-io/tasuki/internal/nodes/report"
 )
 
 var workloadsFile = flag.String("workloads", "../../examples/workloads.yaml", "the `file` of TestAFileAndItsClusterGetTheSameRemedies")
@@ -27,7 +27,7 @@ var workloadsFile = flag.String("workloads", "../../examples/workloads.yaml", "t
 // serveRunning serves the objects with what Kubernetes would add: namespaces, pods on node-1, and the status of budgets.
 func serveRunning(t *testing.T, objects string) (*apiServer, string) {
 	t.Helper()
-	reader := *report.ManifestReader()
+	reader := *input.ManifestReader()
 	reader.KeepAllFields = true
 	objects = instants(strings.ReplaceAll(objects, "2027-01-26T00:00:00Z", "AGO(48h)"))
 	read, err := reader.ReadFiles([]manifest.File{{Name: "objects", Text: []byte(objects)}})
@@ -152,6 +152,9 @@ func TestClusterWithoutGentleDrains(t *testing.T) {
 		expectAnswer(t, before, command, exitOK, "interrupt 2 of 2.*gentleDrains.*default/forms.*PodDisruptionBudget.*default/portal", "")
 		expectAnswer(t, after, command, exitOK, "interrupt none of 2 workloads outside the window", "To do")
 	}
+	server.allow("list deployments", false) // as in the role of earlier releases
+	server.allow("list statefulsets", false)
+	expectAnswer(t, after, "plan --fail-on-gaps", exitOK, "none of 2.*may not list the kind Deployment", "")
 	for _, right := range []string{"list poddisruptionbudgets", "get deployments"} {
 		server.allow(right, false)
 		expectAnswer(t, after, "plan --fail-on-gaps", exitPlanGaps, "It is not known.*Not checked", "none of")

@@ -12,8 +12,8 @@ import (
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/nodes/exposure"
+	"github.com/tasuki-io/tasuki/internal/nodes/input"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
-	"github.com/tasuki-io/tasuki/internal/nodes/report"
 )
 
 // app returns a workload named app. The three texts are further fields of its spec, of its template's metadata, and of its pods.
@@ -104,7 +104,7 @@ func TestRemediesOfWorkloads(t *testing.T) {
 		"an autoscaler":               {single + scaled("autoscaling/v1", "maxReplicas: 4"), byKarpenter + " +addBudget"},
 		"that, and a budget":          {single + scaled("autoscaling/v2", "maxReplicas: 4") + guard, ""},
 		"a budget for the peak":       {app("Deployment", 9) + scaled("autoscaling/v2", "minReplicas: 2, maxReplicas: 9") + budgetOfApp("maxUnavailable: 2"), byKarpenter + " +narrowBudget"},
-		"a pod without its NodeClaim": {database + "---\n{apiVersion: v1, kind: Pod, metadata: {name: app-0, ownerReferences: [{kind: StatefulSet, name: app}]}, spec: {nodeName: a}}", byKarpenter + " +addLabel"},
+		"a pod without its NodeClaim": {database + "---\n{apiVersion: v1, kind: Pod, metadata: {name: app-0, ownerReferences: [{kind: StatefulSet, name: app, controller: true}]}, spec: {nodeName: a}}", byKarpenter + " +addLabel"},
 		"KEDA":                        {single + objectOfApp("keda.sh/v1alpha1", "ScaledObject", "scaleTargetRef: {name: app}"), byKarpenter + " +addBudget"},
 
 		"alone in its zone": {edited(t, app("Deployment", 1, "", "", "nodeSelector: {zone: a}, "+apartByHost), "kubernetes.io/hostname", "zone"), byKarpenter + " +addLabel"},
@@ -147,9 +147,9 @@ func TestReportedGaps(t *testing.T) {
 		"a preview":                             {preview, 0, `gentleDrains of the chart.\s+Deployment store/cart: .*restarts the pods.\s+Deployment store/wiki: [^\n]*\n\n.*wiki: its strategy is Recreate`, `wiki[^\n]*movePods`},
 		"workloads in Git":                      {file("cache_and_front"), 0, `maxUnavailable: 1.\s+Deployment default/front.*move-in-window.*StatefulSet default/cache.*Assumed`, "Not judged"},
 		"the chart in Git":                      {file("office") + chart, 0, "interrupt 2 of 3", "Set controller"},
-		"a Rollout":                             {app("Deployment", 1) + objectOfApp("argoproj.io/v1alpha1", "Rollout", "replicas: 1"), 0, "It is not known.*Not checked: Rollout app", "none of"},
+		"a Rollout":                             {app("Deployment", 1) + objectOfApp("argoproj.io/v1alpha1", "Rollout", "replicas: 1"), 0, "It is not known.*Not judged: 1.*Rollout default/app", "none of"},
 		"a blocked node":                        {file("vault"), 0, "would block their node.*PodDisruptionBudget default/archive allows no eviction", ""},
-		"no pool for it":                        {file("office", "nodepool: office", "nodepool: other"), 0, "No NodePool of the input takes Deployment default/forms", "none of 2"},
+		"no pool for it":                        {file("office", "nodepool: office", "nodepool: other"), 0, "Not counted: 2 workloads that no NodePool takes", "none of 2"},
 		"the newest image":                      {file("newest_image"), 0, `drift will come before most rotations.*reasons: \[Age, Drift\].*reasons: \[Drifted\]`, "No findings"},
 		"a pinned image":                        {file("newest_image", "@latest", "@v20261101"), 0, "No findings", ""},
 		"no drift":                              {file("newest_image", "30s}", `30s, budgets: [{nodes: "0", reasons: [Drifted]}]}`), 0, "No findings", ""},
@@ -205,7 +205,7 @@ func BenchmarkWorkloads(b *testing.B) {
 	for i := range 5000 {
 		text = append(text, renamed(kinds[i%len(kinds)], fmt.Sprint("app", i))...)
 	}
-	reader := report.ManifestReader()
+	reader := input.ManifestReader()
 	var reading, planning time.Duration
 	for b.Loop() {
 		began := time.Now()

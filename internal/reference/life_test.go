@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/deploy"
+	"github.com/tasuki-io/tasuki/internal/nodes/input"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
 	"github.com/tasuki-io/tasuki/internal/nodes/report"
 )
@@ -34,7 +35,7 @@ func read(t *testing.T, file string) string {
 
 // The life of a node under examples/policy.yaml, as tasuki plan has it.
 func TestPictureOfALife(t *testing.T) {
-	reader, err := manifest.NewReader(report.ManifestKinds(deploy.CRD())...)
+	reader, err := manifest.NewReader(input.ManifestKinds(deploy.CRD())...)
 	if err != nil {
 		t.Fatal(err)
 	}

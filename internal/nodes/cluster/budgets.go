@@ -100,6 +100,10 @@ func closedSince(b *policyv1.PodDisruptionBudget) time.Time {
 
 // whyNotComputed quotes why Kubernetes cannot compute a budget, or returns "".
 func whyNotComputed(b *policyv1.PodDisruptionBudget) string {
+	hasNoLimit := b.Spec.MinAvailable == nil && b.Spec.MaxUnavailable == nil
+	if hasNoLimit && b.Status.DisruptionsAllowed == 0 && b.Status.DesiredHealthy == 0 {
+		return pods.WhyNoLimit
+	}
 	c := meta.FindStatusCondition(b.Status.Conditions, policyv1.DisruptionAllowedCondition)
 	if c == nil || c.Reason != policyv1.SyncFailedReason {
 		return ""

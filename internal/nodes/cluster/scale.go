@@ -8,9 +8,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// readScale returns how many replicas an owner of any kind wants, if it has the subresource through which autoscalers change that. After any
+// ReadScale returns how many replicas an owner of any kind wants, if it has the subresource through which autoscalers change that. After any
 // error it returns false, because counting the pods still works (N-152).
-func (r *Observer) readScale(ctx context.Context, namespace string, owner *metav1.OwnerReference) (replicas int, ok bool) {
+func (r *Observer) ReadScale(ctx context.Context, namespace string, owner *metav1.OwnerReference) (replicas int, ok bool) {
 	server, ok := r.Live.(client.SubResourceClientConstructor)
 	if !ok || owner == nil {
 		return 0, false

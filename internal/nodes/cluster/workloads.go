@@ -51,7 +51,7 @@ func (r *Reading) readWorkloads(ctx context.Context, asked []rotation.WorkloadNa
 	}
 	for i, key := range asked {
 		if w := found[i]; w != nil && w.Counted && w.Replicas < key.Ready { // either it was scaled down, or successors are missing
-			wanted, ok := r.readScale(ctx, w.Namespace, owners[w.Workload])
+			wanted, ok := r.ReadScale(ctx, w.Namespace, owners[w.Workload])
 			w.Counted = !ok || wanted > w.Replicas
 		}
 		r.s.Reads.Workloads.Set(key, found[i])

@@ -14,11 +14,13 @@ import (
 	"github.com/awslabs/operatorpkg/status"
 	"github.com/go-logr/logr"
 	registrationv1 "k8s.io/api/admissionregistration/v1"
+	appsv1 "k8s.io/api/apps/v1"
 	authorizationv1 "k8s.io/api/authorization/v1"
 	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
 	"pgregory.net/rapid"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -88,8 +90,11 @@ func (c fleetClient) Get(_ context.Context, key client.ObjectKey, into client.Ob
 	if _, isHistory := into.(*corev1.ConfigMap); isHistory { // and it keeps no history
 		return apierrors.NewNotFound(corev1.Resource("configmaps"), key.Name)
 	}
+	if _, isOfOperator := into.(*unstructured.Unstructured); isOfOperator { // the model has only its pods
+		return apierrors.NewNotFound(corev1.Resource("owners"), key.Name)
+	}
 	switch into := into.(type) { // the admission policies of the chart are in force
-	case *registrationv1.ValidatingAdmissionPolicy:
+	case *registrationv1.ValidatingAdmissionPolicy, *registrationv1.ValidatingWebhookConfiguration:
 		return nil
 	case *registrationv1.ValidatingAdmissionPolicyBinding:
 		into.Spec.PolicyName, into.Spec.ValidationActions = key.Name, []registrationv1.ValidationAction{registrationv1.Deny}
@@ -104,6 +109,10 @@ func (c fleetClient) Get(_ context.Context, key client.ObjectKey, into client.Ob
 }
 
 func (c fleetClient) List(_ context.Context, into client.ObjectList, opts ...client.ListOption) error {
+	switch into.(type) {
+	case *appsv1.DeploymentList, *appsv1.StatefulSetList: // as under an older role, which may only get them
+		return apierrors.NewForbidden(appsv1.Resource("workloads"), "", errors.New("no such right"))
+	}
 	if !neverThere(into) {
 		list(c.api.objects[kindOf(into)], into, opts)
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
+	"github.com/tasuki-io/tasuki/internal/nodes/input"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/proposal"
@@ -229,7 +230,7 @@ func (j *judged) judgeInit(t *testing.T, r *rand.Rand, seen map[string]int) (fau
 }
 
 func readPolicy(t *testing.T, p proposal.Policy) v1alpha1.RotationPolicy {
-	read, err := report.ManifestReader().ReadFiles([]manifest.File{{Name: "init", Text: []byte(p.YAML())}})
+	read, err := input.ManifestReader().ReadFiles([]manifest.File{{Name: "init", Text: []byte(p.YAML())}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/deploy"
+	"github.com/tasuki-io/tasuki/internal/nodes/input"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
 	"github.com/tasuki-io/tasuki/internal/nodes/report"
 )
@@ -42,7 +43,7 @@ spec:
 
 func objectsIn(t testing.TB, text string) report.Objects {
 	t.Helper()
-	r, err := manifest.NewReader(report.ManifestKinds(deploy.CRD())...)
+	r, err := manifest.NewReader(input.ManifestKinds(deploy.CRD())...)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
 	"github.com/tasuki-io/tasuki/internal/nodes/exposure"
+	"github.com/tasuki-io/tasuki/internal/nodes/input"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/report"
@@ -55,7 +56,7 @@ func TestPlanCluster(t *testing.T) {
 }
 
 func TestNodeClaimWithoutAge(t *testing.T) {
-	r, err := manifest.NewReader(report.ManifestKinds(deploy.CRD())...)
+	r, err := manifest.NewReader(input.ManifestKinds(deploy.CRD())...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -141,7 +142,7 @@ func TestYAMLLeadsToTheSamePlan(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r, err := manifest.NewReader(report.ManifestKinds(deploy.CRD())...)
+	r, err := manifest.NewReader(input.ManifestKinds(deploy.CRD())...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -160,7 +161,8 @@ func TestYAMLLeadsToTheSamePlan(t *testing.T) {
 		t.Fatalf("the first doubt is %+v", noBudgets)
 	}
 	got[0].Conclusion = explain.Conclude(strings.Replace(got[0].Verdict, " "+noBudgets.Text, "", 1), got[0].Doubts[1:])
-	if diff := cmp.Diff(want, got, cmp.AllowUnexported(report.Plan{}), cmp.Comparer(func(a, b *time.Location) bool { return a.String() == b.String() }), cmp.AllowUnexported(exposure.Workload{})); diff != "" {
+	anySource := cmp.Comparer(func(_, _ exposure.Source) bool { return true }) // a cluster has no lines
+	if diff := cmp.Diff(want, got, cmp.AllowUnexported(report.Plan{}), cmp.Comparer(func(a, b *time.Location) bool { return a.String() == b.String() }), cmp.AllowUnexported(exposure.Workload{}), anySource); diff != "" {
 		t.Errorf("plans (-of the cluster +of what is written):\n%s", diff)
 	}
 	if lost := len(want[0].Turns); lost == 0 {

@@ -1,95 +1,209 @@
 package exposure
 
 import (
+	"cmp"
 	"fmt"
-
-	"github.com/tasuki-io/tasuki/internal/nodes/workload"
+	"slices"
 )
 
-// Workload is the answer about one workload.
-type Workload struct {
-	Name     string   `json:"workload"`
-	Drains   []Drain  `json:"drains,omitempty"`   // that can interrupt it outside the window; omitted if none can
-	Why      string   `json:"why,omitempty"`      // a drain takes its last ready pod
-	Remedies []Remedy `json:"remedies,omitempty"` // it needs all of them
-
-	NeedsGentleDrains bool   `json:"needsGentleDrains,omitempty"` // only controller.gentleDrains keeps it from having gaps
-	BlocksNode        string `json:"blocksNode,omitempty"`        // why its pods would hold up a rotation; only if no forecast has them
-	// A Service whose load balancer has these pods as targets, while they have neither a readiness gate nor minReadySeconds.
-	HastyBehind string `json:"unguardedLoadBalancer,omitempty"`
-
-	hasPolicy, hasBudgetHours, isAlwaysOpen bool
-	isExposedAlone, staysExposed            bool // without tasuki, and with the README's set-up
+// JudgePool judges the workloads of one NodePool. One that holds a node until it expires is a threat to all, because a restart can put any pod there.
+func JudgePool(all []Facts) []Workload {
+	blocker := slices.IndexFunc(all, Facts.losesNode)
+	judged := make([]Workload, len(all))
+	for i, f := range all {
+		if blocker >= 0 && !f.losesNode() {
+			f.blockingNeighbour = all[blocker].Name
+		}
+		judged[i] = Judge(f)
+	}
+	return judged
 }
 
-// IsExposed reports whether a drain can interrupt the workload outside the window.
-func (w Workload) IsExposed() bool { return len(w.Drains) > 0 }
+// losesNode reports whether the workload costs the pool a node that the forecast does not lose. A pool without a policy is going to get one.
+func (f Facts) losesNode() bool {
+	if !f.HasPolicy {
+		f = f.WithSetUp()
+	}
+	return !f.RunsElsewhere && !f.ForcesNodes && f.atAnySize(threat.holdsNodeUnforeseen)
+}
 
 // Judge returns what can interrupt a workload outside the window, and all that has to change.
 func Judge(f Facts) Workload {
-	alone, withoutWebhook := f, f
-	alone.HasPolicy, withoutWebhook.HasWebhook = false, false
-	w := Workload{
-		Name: f.Name.String(), Drains: f.gaps(), HastyBehind: f.HastyBehind,
-		hasPolicy: f.HasPolicy, hasBudgetHours: f.HasBudgetHours, isAlwaysOpen: f.IsAlwaysOpen, isExposedAlone: len(alone.gaps()) > 0,
+	w := f.newWorkload()
+	found := f.prove()
+	if found.has(Deletion) && (found.has(Consolidation) || found.has(Drift)) { // one of these is under way, which is no news
+		f.forget(Deletion)
+		found = f.prove()
 	}
-	if f.blocksNode() && !f.IsForecast {
-		w.BlocksNode = f.Blocker
+	switch {
+	case len(found.unmet) > 0:
+		w.Outcome = Exposed
+		w.Drains = found.drains()
+		w.Why = found.why()
+		w.Remedies, _ = f.cure()
+		w.staysExposed = f.WithSetUp().isExposed()
+	case found.doubt != "":
+		w.Outcome = NotJudged
+		w.Why = found.doubt
+		w.Remedies = f.remediesForDoubt()
+	default:
+		w.Outcome = Safe
+		w.Proofs = found.decidingProofs()
+		w.NeedsGentleDrains = slices.Contains(w.Proofs, ByHandOver) && f.withoutWebhook().isExposed()
 	}
-	if !w.IsExposed() {
-		w.NeedsGentleDrains = len(withoutWebhook.gaps()) > 0
+	if w.holdsNode && w.Outcome != Safe && f.Acceptance != "" {
+		w.Why += " (accept-gaps does not excuse a pod that keeps its node)"
 		return w
 	}
-	w.Why, w.staysExposed = f.why(), len(f.WithSetUp().gaps()) > 0
-	w.Remedies, _ = f.cure()
+	return w.accept(f.Acceptance)
+}
+
+// newWorkload returns the part of the answer that depends on no proof.
+func (f Facts) newWorkload() Workload {
+	w := Workload{
+		Name: f.Name, Source: f.Source, ReplicaSets: f.ReplicaSets, HastyBehind: f.Ungated.Name, missingGateLabel: f.Ungated.MissingLabel,
+		hasPolicy: f.HasPolicy, hasBudgetHours: f.HasBudgetHours, isAlwaysOpen: f.IsAlwaysOpen,
+		holdsNode: f.atAnySize(threat.holdsNode),
+	}
+	for _, t := range f.sizes() {
+		if t.blocksNode() && !t.isBlockerForecast() {
+			w.BlocksNode = t.blocker()
+		}
+		if t.isSingle && t.canRunTwice() {
+			w.UnprobedBehind = f.UnprobedBehind
+		}
+	}
+	f.HasPolicy = false
+	w.isExposedAlone = f.isExposed()
 	return w
 }
 
-// whyApart comes last in every list, because only a drain of several nodes takes such replicas together.
-const whyApart = "no budget, but one replica on each node"
-
-func (f Facts) why() string {
-	switch {
-	case f.IsPinned:
-		return "pinned to a node"
-	case f.SharesVolume:
-		return "replicas share a volume that only one node can attach"
-	case f.blocksNode():
-		return "blocks its node"
-	case f.EndsWithNode:
-		return "tolerates Karpenter's taint"
-	case f.Fewest == 1 && f.NoSecondPod.Cause != workload.NoCause:
-		return "cannot run twice (" + f.whyNoSecondPod() + ")"
-	case f.Fewest == 1 && f.StartsSlowly:
-		return "its probes delay a new pod for longer than gentle drains wait"
-	case f.HasLocalTraffic && (f.Fewest == 1 || !f.AreSpread):
-		return "a drain cuts it off from its load balancer (externalTrafficPolicy: Local)"
-	case f.Fewest == 1 && f.Most > 1:
-		return fmt.Sprintf("scales from 1 to %d replicas", f.Most)
-	case f.Fewest == 1:
-		return "one replica"
-	case !f.hasGapByKarpenter():
-		return "replicas can share a node"
-	case f.Budget == KeepsNoPod:
-		return "its budget keeps no pod"
-	case f.Budget == KeepsAPod:
-		return "no time for its budget"
-	case f.IdleBudget != "":
-		return "no budget (PodDisruptionBudget " + f.IdleBudget + " selects no pod)"
-	case f.AreApart:
-		return whyApart
-	}
-	return "no budget"
+func (f Facts) withoutWebhook() Facts {
+	f.HasWebhook = false
+	return f
 }
 
-func (f Facts) whyNoSecondPod() string {
-	switch f.NoSecondPod.Cause {
-	case workload.NoDeployment:
-		return f.Name.Kind
-	case workload.HasVolume:
-		return "a volume"
-	case workload.Recreates:
-		return "Recreate"
+func (f Facts) isExposed() bool {
+	return slices.ContainsFunc(f.threats(), func(t threat) bool { return t.prove().hasFailed })
+}
+
+// evidence is what the proofs say about all threats to a workload.
+type evidence struct {
+	proofs []Proof
+	unmet  []threat
+	doubt  string
+}
+
+func (f *Facts) prove() (found evidence) {
+	for _, t := range f.threats() {
+		best := t.prove()
+		switch {
+		case best.hasFailed:
+			found.unmet = append(found.unmet, t)
+		case best.doubt != "":
+			found.doubt = cmp.Or(found.doubt, best.doubt)
+		case best.proof != NoDrain:
+			found.proofs = union(found.proofs, []Proof{best.proof})
+		}
 	}
-	return workload.Obstacle{Cause: f.NoSecondPod.Cause}.Why()
+	return found
+}
+
+// prove returns a proof that holds. Without one, it returns one that may hold, and without that a failure.
+func (t threat) prove() attempt {
+	best := attempt{hasFailed: true}
+	for _, prove := range []func(threat) attempt{threat.proveNoDrain, threat.proveNoGap, threat.proveLabel} {
+		a := prove(t)
+		if a.hasFailed {
+			continue
+		}
+		if a.doubt == "" {
+			return a
+		}
+		best = a
+	}
+	return best
+}
+
+// proveNoGap tries the proof under which a workload of this size has no gap at any hour.
+func (t threat) proveNoGap() attempt {
+	hasStandIn := t.Budget.HasStandIn && !t.canRunTwice()
+	if t.isSingle && !hasStandIn {
+		return t.proveHandOver()
+	}
+	return t.proveBudget()
+}
+
+// decidingProofs names NoDrain only if it stands alone, because every workload needs it against some cause.
+func (e evidence) decidingProofs() []Proof {
+	if len(e.proofs) == 0 {
+		return []Proof{NoDrain}
+	}
+	return e.proofs
+}
+
+func (e evidence) has(cause Cause) bool {
+	return slices.ContainsFunc(e.unmet, func(t threat) bool { return t.Cause == cause })
+}
+
+func (e evidence) drains() (all []Drain) {
+	for _, t := range e.unmet {
+		all = append(all, t.Drain)
+	}
+	return slices.Compact(all)
+}
+
+func (e evidence) why() string {
+	var why string
+	for _, t := range e.unmet {
+		if why == "" || t.blocksNode() {
+			why = cmp.Or(t.proveNoGap().why, why)
+		}
+	}
+	f := e.unmet[0].Facts
+	if why == "" && f.Most > 1 {
+		why = fmt.Sprintf("scales from 1 to %d replicas", f.Most)
+	}
+	return cmp.Or(why, "one replica")
+}
+
+// cure follows one remedy after the other until each threat has a proof. So one run finds all that a workload needs.
+func (f Facts) cure() (remedies []Remedy, cured Facts) {
+	for range changes {
+		next := f.prove().nextRemedy()
+		if next == noRemedy {
+			break
+		}
+		remedies = append(remedies, f.follow(next))
+	}
+	if f.outgrowsWindows {
+		remedies = append(remedies, f.follow(WidenWindows))
+	}
+	slices.SortStableFunc(remedies, compareRemedies)
+	return slices.Compact(remedies), f
+}
+
+// nextRemedy chooses for each threat the first proof that remedies can complete. The label costs money, so it comes last unless the workload needs
+// it anyway.
+func (e evidence) nextRemedy() (next Action) {
+	for _, t := range e.unmet {
+		choices := []attempt{t.proveNoGap(), t.proveNoDrain(), t.proveLabel()}
+		if t.HasLabel || t.UnlabelledPod != "" || e.has(Consolidation) {
+			slices.Reverse(choices[1:])
+		}
+		chosen := slices.IndexFunc(choices, func(a attempt) bool { return !a.isHopeless })
+		if chosen >= 0 {
+			next = earlierOf(next, choices[chosen].remedy)
+		}
+	}
+	return next
+}
+
+// remediesForDoubt returns the label if that is a proof.
+func (f Facts) remediesForDoubt() []Remedy {
+	label := f.follow(f.labelAction())
+	if f.prove().doubt != "" {
+		return nil
+	}
+	return []Remedy{label}
 }

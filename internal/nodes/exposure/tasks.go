@@ -1,6 +1,7 @@
 package exposure
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -11,9 +12,27 @@ import (
 // Task is one remedy with all workloads that need it. Every screen and the web page show these.
 type Task struct {
 	Remedy
-	Groups   []Group
+	Entries  []Entry
+	Groups   []Group  // the same workloads by their reason
 	Forecast []string // the drains of known nodes, the earliest first; times are in UTC
 }
+
+// Entry is one workload of a task.
+type Entry struct {
+	Name, Why string
+	Source    Source
+
+	rank rank
+}
+
+// rank puts a workload that causes a problem before those that suffer from it.
+type rank int
+
+const (
+	holdsNode rank = iota
+	usual
+	livesApart
+)
 
 // Group is the workloads that need a remedy for one reason.
 type Group struct {
@@ -25,64 +44,62 @@ type Group struct {
 type Section struct {
 	Title string
 	Tasks []Task
+
+	NeedsNoChange bool
 }
 
-// Sections returns all remedies by who has to act, and then what is wrong at any hour. No section is empty.
+// Sections returns all remedies by who has to act, then what is wrong at any hour, and then what needs no change. No section is empty.
 func (v Verdict) Sections() []Section {
-	tasks, isTold := map[Actor][]Task{}, map[string]bool{}
-	for _, r := range rules {
-		if task := v.taskFor(r.Remedy, isTold); len(task.Groups) > 0 {
-			tasks[r.Who] = append(tasks[r.Who], task)
-		}
-	}
-	all := []Section{
-		{"To do for the platform team", tasks[Platform]},
-		{"To do for the owners of workloads", tasks[Owner]},
-		{"Workloads that would block their node", v.caution(unblock, func(w Workload) string { return w.BlocksNode })},
-		{"Workloads whose pods can leave before a load balancer has the new ones", v.caution(awaitTargets, func(w Workload) string { return w.HastyBehind })},
-	}
+	all := append(v.remedySections(),
+		Section{Title: "Workloads that would block their node", Tasks: tasksOf(v.Workloads, Workload.aboutBlocker)},
+		Section{Title: "Not judged", Tasks: tasksOf(v.NotJudged, Workload.aboutDoubt)},
+		Section{Title: "Workloads whose pods can leave before a load balancer has the new ones", Tasks: tasksOf(v.Workloads, Workload.aboutGates)},
+		Section{Title: "Single replicas whose new pod gets requests before it listens", Tasks: tasksOf(v.Workloads, Workload.aboutProbe)},
+		Section{Title: "Running jobs, which are not counted", Tasks: tasksOf(v.NotCounted, Workload.aboutJob)},
+		Section{Title: "Accepted gaps", Tasks: tasksOf(v.Workloads, Workload.aboutAcceptance), NeedsNoChange: true},
+		Section{Title: "Not counted", Tasks: tasksOf(v.NotCounted, Workload.aboutRest), NeedsNoChange: true},
+	)
 	return slices.DeleteFunc(all, func(s Section) bool { return len(s.Tasks) == 0 })
 }
 
-const (
-	unblock      = "the node is not replaced until the pods may be evicted"
-	awaitTargets = "set minReadySeconds to the time that a new target needs, or label the namespace elbv2.k8s.aws/pod-readiness-gate-inject=enabled and restart the pods"
-)
-
-func (v Verdict) caution(text string, why func(Workload) string) []Task {
-	var names human.Groups[string]
-	for _, w := range v.Workloads {
-		if why(w) != "" {
-			names.Add(why(w), w.Name)
+// remedySections begins with the owners if one of them holds a node, because the platform team cannot save that.
+func (v Verdict) remedySections() []Section {
+	var remedies []Remedy
+	needing := map[Remedy][]*Workload{}
+	for i, w := range v.Workloads {
+		for _, r := range w.Remedies {
+			if needing[r] == nil {
+				remedies = append(remedies, r)
+			}
+			needing[r] = append(needing[r], &v.Workloads[i])
 		}
 	}
-	task := Task{Remedy: Remedy{Text: text}}
-	for why, some := range names.All {
-		task.Groups = append(task.Groups, Group{why, some})
+	slices.SortStableFunc(remedies, compareRemedies)
+	tasks := map[Actor][]Task{}
+	isTold := map[string]bool{}
+	for _, r := range remedies {
+		tasks[r.Who] = append(tasks[r.Who], taskFor(r, needing[r], isTold))
 	}
-	if len(task.Groups) == 0 {
-		return nil
+	sections := []Section{
+		{Title: "To do for the platform team", Tasks: tasks[Platform]},
+		{Title: "To do for the owners of workloads", Tasks: tasks[Owner]},
 	}
-	return []Task{task}
+	if slices.ContainsFunc(remedies, func(r Remedy) bool { return r.Action == Unpin || r.Action == AllowEviction }) {
+		slices.Reverse(sections)
+	}
+	return sections
 }
 
 // taskFor tells the forecast of a workload only with its first remedy.
-func (v Verdict) taskFor(r Remedy, isTold map[string]bool) Task {
+func taskFor(r Remedy, needing []*Workload, isTold map[string]bool) Task {
 	type foreseen struct {
 		Drain
 		workload string
 	}
 	var forecast []foreseen
-	usual, apart := map[string][]string{}, map[string][]string{}
-	for _, w := range v.Workloads {
-		if !slices.Contains(w.Remedies, r) {
-			continue
-		}
-		names, why := usual, w.Why+"; by "+w.causesFor(r)
-		if w.Why == whyApart {
-			names = apart
-		}
-		names[why] = append(names[why], w.Name)
+	var entries []Entry
+	for _, w := range needing {
+		entries = append(entries, w.entry(w.Why+"; by "+w.causesFor(r)))
 		for _, d := range w.Drains {
 			if d.NodeClaim != "" && !isTold[w.Name] {
 				forecast = append(forecast, foreseen{d, w.Name})
@@ -90,7 +107,7 @@ func (v Verdict) taskFor(r Remedy, isTold map[string]bool) Task {
 		}
 		isTold[w.Name] = true
 	}
-	task := Task{Remedy: r, Groups: append(groupsOf(usual), groupsOf(apart)...)}
+	task := newTask(r, entries)
 	slices.SortStableFunc(forecast, func(a, b foreseen) int { return a.At.Compare(b.At) })
 	for _, d := range forecast {
 		task.Forecast = append(task.Forecast, d.describe(d.workload))
@@ -98,11 +115,81 @@ func (v Verdict) taskFor(r Remedy, isTold map[string]bool) Task {
 	return task
 }
 
-func groupsOf(names map[string][]string) (all []Group) {
-	for _, why := range slices.Sorted(maps.Keys(names)) {
-		all = append(all, Group{why, names[why]})
+func (w Workload) entry(why string) Entry {
+	e := Entry{w.Name, why, w.Source, usual}
+	switch {
+	case w.holdsNode:
+		e.rank = holdsNode
+	case w.Why == whyApart:
+		e.rank = livesApart
 	}
-	return all
+	return e
+}
+
+func newTask(r Remedy, entries []Entry) Task {
+	slices.SortStableFunc(entries, func(a, b Entry) int { return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.Why, b.Why)) })
+	task := Task{Remedy: r, Entries: entries}
+	var names human.Groups[string]
+	for _, e := range entries {
+		names.Add(e.Why, e.Name)
+	}
+	for why, some := range names.All {
+		task.Groups = append(task.Groups, Group{why, some})
+	}
+	return task
+}
+
+// tasksOf groups workloads by their advice. It leaves out those for which about gives no reason.
+func tasksOf(all []Workload, about func(Workload) (advice, why string)) (tasks []Task) {
+	entries := map[string][]Entry{}
+	for _, w := range all {
+		advice, why := about(w)
+		if why != "" {
+			entries[advice] = append(entries[advice], w.entry(why))
+		}
+	}
+	for _, advice := range slices.Sorted(maps.Keys(entries)) {
+		tasks = append(tasks, newTask(Remedy{Text: advice}, entries[advice]))
+	}
+	return tasks
+}
+
+func (w Workload) aboutBlocker() (advice, why string) {
+	return "the node is not replaced until the pods may be evicted", w.BlocksNode
+}
+
+func (w Workload) aboutDoubt() (advice, why string) {
+	const accept = `, or accept gaps with the annotation noderotation.io/accept-gaps: "REASON"`
+	if len(w.Remedies) == 0 {
+		return "make a proof possible" + accept, w.Why
+	}
+	return w.Remedies[0].Text + accept, w.Why
+}
+
+func (w Workload) aboutGates() (advice, why string) {
+	return UngatedService{w.HastyBehind, w.missingGateLabel}.advice(), w.HastyBehind
+}
+
+func (w Workload) aboutProbe() (advice, why string) {
+	return "add a readiness probe, a startup probe or minReadySeconds", w.UnprobedBehind
+}
+
+func (w Workload) aboutJob() (advice, why string) {
+	if !w.isUnprotectedJob() {
+		return "", ""
+	}
+	return protectJob.Text, w.Why
+}
+
+func (w Workload) aboutAcceptance() (advice, why string) {
+	return "their owners have set noderotation.io/accept-gaps", w.AcceptedBecause
+}
+
+func (w Workload) aboutRest() (advice, why string) {
+	if w.isUnprotectedJob() {
+		return "", ""
+	}
+	return "these change no exit code", w.Why
 }
 
 // causesFor leaves out a late rotation if the workload needs the remedy against Karpenter anyway. Else one node's hour would split a group.
@@ -120,16 +207,26 @@ func (w Workload) causesFor(r Remedy) string {
 
 // Remarks returns the sentences that end the sections. some lists names.
 func (v Verdict) Remarks(some func([]string) string) []string {
-	if len(v.Workloads) == 0 {
-		return nil
+	var relying, kinds, remarks []string
+	for _, w := range v.NotCounted {
+		if w.Outcome == UnknownKind {
+			kind, _, _ := strings.Cut(w.Name, " ")
+			kinds = append(kinds, kind)
+		}
 	}
-	var relying []string
+	if len(kinds) > 0 {
+		remarks = append(remarks, "If these custom kinds make pods, only a plan of the cluster judges them: "+some(slices.Compact(kinds))+".")
+	}
+	if len(v.Workloads) == 0 {
+		return remarks
+	}
 	for _, w := range v.Workloads {
-		if w.NeedsGentleDrains && v.AssumesSetUp {
+		hasCaution := w.UnprobedBehind != "" || w.HastyBehind != ""
+		if w.NeedsGentleDrains && v.AssumesSetUp && !hasCaution {
 			relying = append(relying, w.Name)
 		}
 	}
-	remarks := slices.Clone(v.Assumed)
+	remarks = append(remarks, v.Assumed...)
 	if len(relying) > 0 {
 		remarks = append(remarks, "These need no change if the platform team has set controller.gentleDrains: "+some(relying)+".")
 	}

@@ -1,20 +1,25 @@
 package exposure
 
 import (
-	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
 	"github.com/tasuki-io/tasuki/internal/human"
 )
 
-// Verdict is the answer about all workloads of one NodePool, or of several.
+// Verdict is the answer about all workloads of one NodePool, or of several. Each of them is in one of its three lists.
 type Verdict struct {
-	Text       string     `json:"verdict"`       // the second line of a plan
-	Exposed    int        `json:"interruptible"` // how many workloads a drain can interrupt outside the window
-	AfterSetUp int        `json:"afterSetUp"`    // how many of them remain with a policy, controller.movePods and controller.gentleDrains
-	Workloads  []Workload `json:"workloads"`     // all that were judged, by name
+	Text       string `json:"verdict"`       // the second line of a plan
+	Exposed    int    `json:"interruptible"` // how many workloads a drain can interrupt outside the window, without the accepted ones
+	AfterSetUp int    `json:"afterSetUp"`    // how many of them remain with a policy, controller.movePods and controller.gentleDrains
+	Safe       int    `json:"safe"`          // how many have a proof
+	Accepted   int    `json:"accepted"`      // how many have noderotation.io/accept-gaps instead
+
+	Workloads  []Workload `json:"workloads"`            // all that are safe, exposed or accepted, by name
+	NotJudged  []Workload `json:"notJudged,omitempty"`  // with one of these, the verdict is no all-clear
+	NotCounted []Workload `json:"notCounted,omitempty"` // these change no exit code
 	Basis
 }
 
@@ -29,59 +34,96 @@ type Basis struct {
 // Scope says what no verdict covers.
 const Scope = "A release, a crash or a preemption can still cause a gap at any hour."
 
-// NewVerdict counts workloads. One that runs in several NodePools counts once, and needs the remedies of all.
-func NewVerdict(judged []Workload, basis Basis) Verdict {
-	v := Verdict{Workloads: []Workload{}, Basis: basis}
-	for _, w := range slices.SortedStableFunc(slices.Values(judged), func(a, b Workload) int { return cmp.Compare(a.Name, b.Name) }) {
-		if last := len(v.Workloads) - 1; last >= 0 && v.Workloads[last].Name == w.Name {
-			v.Workloads[last].add(w)
-		} else {
+// notJudgedPrefix begins the sentence of Unchecked about NotJudged. Scripts that know only Unchecked must not see an all-clear.
+const notJudgedPrefix = "No proof was possible for "
+
+// NewVerdict counts workloads. One that can run in several NodePools counts once, and needs the remedies of all.
+func NewVerdict(all []Workload, basis Basis) Verdict {
+	v := Verdict{Workloads: make([]Workload, 0, len(all)), Basis: basis}
+	for _, w := range joinByName(all) {
+		switch w.Outcome {
+		case Safe, Exposed, Accepted:
 			v.Workloads = append(v.Workloads, w)
+		case NotJudged:
+			v.NotJudged = append(v.NotJudged, w)
+		default:
+			v.NotCounted = append(v.NotCounted, w)
 		}
 	}
-	v.Exposed = v.count(Workload.IsExposed)
-	v.AfterSetUp = v.count(func(w Workload) bool { return w.staysExposed })
-	v.Text = strings.Join(slices.Concat([]string{v.number()}, v.comparison(), v.Unchecked), " ")
+	v.Exposed = count(v.Workloads, Exposed.isOf)
+	v.Safe = count(v.Workloads, Safe.isOf)
+	v.Accepted = count(v.Workloads, Accepted.isOf)
+	v.AfterSetUp = count(v.Workloads, func(w Workload) bool { return w.staysExposed })
+	if len(v.NotJudged) > 0 {
+		v.Unchecked = append(slices.Clip(v.Unchecked), notJudgedPrefix+human.Some(namesOf(v.NotJudged), 3)+".")
+	}
+	v.Text = strings.Join(append([]string{v.Headline()}, v.Unchecked...), " ")
 	return v
+}
+
+// joinByName keeps the jobs of an owner apart from its other pods.
+func joinByName(all []Workload) []Workload {
+	positions := map[string][]int{}
+	for i, w := range all {
+		key := w.Name
+		if w.Outcome == Job {
+			key += " jobs"
+		}
+		positions[key] = append(positions[key], i)
+	}
+	joined := make([]Workload, len(positions))
+	for n, key := range slices.Sorted(maps.Keys(positions)) {
+		joined[n] = all[positions[key][0]]
+		for _, i := range positions[key][1:] {
+			joined[n] = joined[n].joinedWith(all[i])
+		}
+	}
+	return joined
 }
 
 // Join returns one verdict about several NodePools.
 func Join(all ...Verdict) Verdict {
-	var judged []Workload
+	if len(all) == 1 && all[0].Text != "" {
+		return all[0]
+	}
+	var lists [][]Workload
 	var basis Basis
 	for _, v := range all {
-		judged = append(judged, v.Workloads...)
+		lists = append(lists, v.Workloads, v.NotJudged, v.NotCounted)
 		basis = Basis{union(basis.Assumed, v.Assumed), union(basis.Unchecked, v.Unchecked), v.AssumesSetUp}
 	}
-	return NewVerdict(judged, basis)
+	basis.Unchecked = slices.DeleteFunc(basis.Unchecked, func(text string) bool { return strings.HasPrefix(text, notJudgedPrefix) })
+	return NewVerdict(slices.Concat(lists...), basis)
 }
 
-func (w *Workload) add(other Workload) {
-	w.Drains, w.Remedies = union(w.Drains, other.Drains), union(w.Remedies, other.Remedies)
-	w.Why, w.BlocksNode = cmp.Or(w.Why, other.Why), cmp.Or(w.BlocksNode, other.BlocksNode)
-	w.hasPolicy = w.hasPolicy || other.hasPolicy
-	w.hasBudgetHours = w.hasBudgetHours || other.hasBudgetHours
-	w.isAlwaysOpen = w.isAlwaysOpen && other.isAlwaysOpen
-	w.staysExposed = w.staysExposed || other.staysExposed
+// IsAllClear reports whether each workload that counts is safe or accepted.
+func (v Verdict) IsAllClear() bool { return !v.isEmpty() && v.Exposed == 0 && len(v.Unchecked) == 0 }
+
+// isEmpty reports whether the input has NodePools, and nothing that runs on nodes. Then somebody has left out the workloads.
+func (v Verdict) isEmpty() bool {
+	found := len(v.Workloads) + len(v.NotJudged) + len(v.NotCounted) - count(v.NotCounted, UnknownKind.isOf)
+	return found == 0 && !v.AssumesSetUp
 }
 
-func union[T comparable](all, more []T) []T {
-	all = slices.Clip(all)
-	for _, one := range more {
-		if !slices.Contains(all, one) {
-			all = append(all, one)
+// Unproven returns the names of the workloads that count and are not safe, and those of their ReplicaSets.
+func (v Verdict) Unproven() map[string]bool {
+	names := map[string]bool{}
+	for _, w := range slices.Concat(v.Workloads, v.NotJudged) {
+		if w.Outcome == Safe {
+			continue
+		}
+		names[w.Name] = true
+		for _, name := range w.ReplicaSets {
+			names[name] = true
 		}
 	}
-	return all
+	return names
 }
 
-// IsAllClear reports whether there is evidence that no drain can interrupt a workload outside the window.
-func (v Verdict) IsAllClear() bool {
-	return len(v.Workloads) > 0 && v.Exposed == 0 && len(v.Unchecked) == 0
-}
+func (o Outcome) isOf(w Workload) bool { return w.Outcome == o }
 
-func (v Verdict) count(is func(Workload) bool) (n int) {
-	for _, w := range v.Workloads {
+func count(all []Workload, is func(Workload) bool) (n int) {
+	for _, w := range all {
 		if is(w) {
 			n++
 		}
@@ -89,23 +131,53 @@ func (v Verdict) count(is func(Workload) bool) (n int) {
 	return n
 }
 
-func (v Verdict) hasWindow() bool { return v.count(func(w Workload) bool { return w.hasPolicy }) > 0 }
+func namesOf(all []Workload) (names []string) {
+	for _, w := range all {
+		names = append(names, w.Name)
+	}
+	return names
+}
+
+// Headline gives the numbers.
+func (v Verdict) Headline() string {
+	sentences := append([]string{v.number()}, v.comparison()...)
+	if v.Accepted > 0 {
+		sentences = append(sentences, fmt.Sprintf("Accepted: %d.", v.Accepted))
+	}
+	if len(v.NotJudged) > 0 {
+		sentences = append(sentences, fmt.Sprintf("Safe: %d. Not judged: %d.", v.Safe, len(v.NotJudged)))
+	}
+	if len(v.NotCounted) > 0 {
+		sentences = append(sentences, "Not counted: "+v.describeNotCounted()+".")
+	}
+	return strings.Join(sentences, " ")
+}
+
+func (v Verdict) hasWindow() bool {
+	hasPolicy := func(w Workload) bool { return w.hasPolicy }
+	return v.AssumesSetUp || slices.ContainsFunc(v.Workloads, hasPolicy) || slices.ContainsFunc(v.NotJudged, hasPolicy)
+}
 
 func (v Verdict) number() string {
-	all, when := human.Count(len(v.Workloads), "workload"), "outside the window"
+	all := human.Count(v.Safe+v.Exposed, "workload")
+	when := "outside the window"
 	if !v.hasWindow() {
 		when = "at any hour"
 	}
 	switch {
-	case len(v.Workloads) == 0:
+	case v.isEmpty():
 		return "No workload was found, so none was checked for gaps."
-	case v.count(func(w Workload) bool { return !w.isAlwaysOpen }) == 0:
-		return "The window never closes, so every gap lies inside it."
 	case v.Exposed > 0:
 		return fmt.Sprintf("Drains can interrupt %d of %s %s.", v.Exposed, all, when)
 	case !v.IsAllClear():
 		return fmt.Sprintf("It is not known whether drains can interrupt a workload %s.", when)
-	case !v.hasWindow() && v.count(func(w Workload) bool { return w.hasBudgetHours }) > 0:
+	case len(v.Workloads) == 0:
+		return "No workload needs protection from drains."
+	case v.Safe == 0:
+		return fmt.Sprintf("Drains can interrupt only accepted workloads %s.", when)
+	case count(v.Workloads, func(w Workload) bool { return !w.isAlwaysOpen }) == 0:
+		return "The window never closes, so every gap lies inside it."
+	case !v.hasWindow() && count(v.Workloads, func(w Workload) bool { return w.hasBudgetHours }) > 0:
 		when = "outside the hours that disruption budgets leave open"
 	}
 	return fmt.Sprintf("Drains can interrupt none of %s %s.", all, when)
@@ -113,7 +185,7 @@ func (v Verdict) number() string {
 
 // comparison tells people who have no policy yet what they would gain.
 func (v Verdict) comparison() []string {
-	alone := v.count(func(w Workload) bool { return w.isExposedAlone })
+	alone := count(v.Workloads, func(w Workload) bool { return w.isExposedAlone })
 	switch {
 	case v.AssumesSetUp && alone > v.Exposed:
 		return []string{fmt.Sprintf("Without tasuki: %d.", alone)}
@@ -122,3 +194,26 @@ func (v Verdict) comparison() []string {
 	}
 	return nil
 }
+
+func (v Verdict) describeNotCounted() string {
+	var parts []string
+	add := func(n int, noun, rest string) {
+		if n > 0 {
+			parts = append(parts, human.Count(n, noun)+rest)
+		}
+	}
+	unprotected := count(v.NotCounted, Workload.isUnprotectedJob)
+	add(unprotected, "running job", " that a drain can end")
+	jobs := "job"
+	if unprotected > 0 {
+		jobs = "other job"
+	}
+	add(count(v.NotCounted, Job.isOf)-unprotected, jobs, "")
+	add(count(v.NotCounted, DaemonSet.isOf), "DaemonSet", "")
+	add(count(v.NotCounted, OtherNodes.isOf), "workload", " that no NodePool takes")
+	add(count(v.NotCounted, NoReplicas.isOf), "workload", " without replicas")
+	add(count(v.NotCounted, UnknownKind.isOf), "custom object", "")
+	return strings.Join(parts, ", ")
+}
+
+func (w Workload) isUnprotectedJob() bool { return slices.Contains(w.Remedies, protectJob) }

@@ -128,6 +128,10 @@ func (h Hold) options() []string {
 	switch {
 	case fate.PreventsReturn():
 		return []string{fate.Remedy()}
+	case h.budget.WhyNotComputed == pods.WhyNoLimit && !hasOperator(h.pod):
+		return []string{"give the budget maxUnavailable: 1"}
+	case h.budget.WhyNotComputed != "" && hasOperator(h.pod):
+		return []string{"give the budget a minAvailable that is a number, and one less than its pods"}
 	case h.budget.WhyNotComputed != "":
 		return []string{"narrow the selector of the budget to the pods of one Deployment or StatefulSet"}
 	case h.isStranded() && !p.Way().Surges && h.pool.WhyNoRoomAfter(h.claim) != "":
@@ -158,7 +162,9 @@ func (h Hold) options() []string {
 		return []string{"ask the owner of the pod to change this"}
 	}
 	options := []string{"let the budget allow one eviction"}
-	if h.budget.Healthy == 1 && owned && !pods.BelongsToNode(h.pod) {
+	hasOnePod := h.budget.Healthy == 1 && owned && !pods.BelongsToNode(h.pod)
+	isPrimary := hasOnePod && owner.Kind != "Deployment" && len(h.pool.ReplicasOf(h.pod)) > 1
+	if hasOnePod && !isPrimary {
 		options[0] += " (with minAvailable: 1, a second replica does that)"
 	}
 	switch {
@@ -168,7 +174,7 @@ func (h Hold) options() []string {
 		options = append(options, whatToTurnOn(h.pool, "surge.restartSingleReplicas.enabled", p.HandsOver, h.pool.MayHandOverIn(h.pod.Namespace)))
 	case owner.Kind == "Deployment" && fate.Remedy() != "":
 		options = append(options, fate.Remedy())
-	case hasOperator(h.pod):
+	case hasOperator(h.pod), isPrimary:
 		if options = append(options, "use a hook (docs/nodes/hooks.md)"); !p.WaitForPods {
 			options = append(options, "set surge.waitForPods.enabled if its operator reacts to a cordon")
 		}

@@ -100,6 +100,7 @@ func (f *forecast) movePods(c *simulatedClaim, node string, moving *pods.OnNode)
 	following := moving.Without(stranded.Has).Without(f.pool.Reads.Foreseen.IsLostWithNode).Without(finding.EndsWithNode)
 	f.pods[rotation.PodsOn(next.nodes[0])] = f.pool.OnNode(next.nodes[0]).With(following)
 	f.replicas.move(node, next.nodes[0])
+	f.moveHooks(node, next.nodes[0])
 	if next.standing == reason.Eligible { // its new pods can hold it up
 		f.recheckClaim(next)
 	}

@@ -7,7 +7,7 @@ RotationPolicy:
 NodePool:
   metadata: &metadata
     <<: {name, namespace, uid, creationTimestamp, deletionTimestamp, finalizers, labels}
-    annotations: {noderotation.io/, pre-drain.noderotation.io/, karpenter.sh/do-not-disrupt, kubernetes.io/config.mirror}
+    annotations: {noderotation.io/, pre-drain.noderotation.io/, karpenter.sh/do-not-disrupt, kubernetes.io/config.mirror, helm.sh/hook}
     ownerReferences: {apiVersion, kind, name, uid, controller}
   spec:
     <<: {replicas, limits}
@@ -48,15 +48,17 @@ PersistentVolume:
   spec: {accessModes, nodeAffinity, claimRef: {namespace, name}}
   status: {phase}
 Job:
-  metadata: {name, namespace, uid, annotations: {helm.sh/hook-delete-policy, argocd.argoproj.io/hook-delete-policy}}
-  spec: {activeDeadlineSeconds, ttlSecondsAfterFinished, template: {metadata: {labels}}}
+  metadata: {name, namespace, uid, annotations: {noderotation.io/, helm.sh/hook-delete-policy, argocd.argoproj.io/hook-delete-policy}}
+  spec:
+    <<: {activeDeadlineSeconds, ttlSecondsAfterFinished}
+    template: &template {metadata: {labels, annotations: {karpenter.sh/do-not-disrupt}}, spec: *podSpec}
   status: {startTime}
 CronJob:
   metadata: {name, namespace}
-  spec: {jobTemplate: {spec: {template: {metadata: {labels}}}}}
+  spec: {jobTemplate: {spec: {template: *template}}}
 DaemonSet:
   metadata: {name, namespace}
-  spec: {template: {metadata: {labels, annotations: {karpenter.sh/do-not-disrupt}}}}
+  spec: {template: *template}
 PersistentVolumeClaim:
   metadata: {name, namespace}
   spec: {accessModes}
@@ -65,7 +67,7 @@ ResourceQuota:
   spec: {hard, scopes, scopeSelector}
   status: {used}
 PodDisruptionBudget:
-  metadata: {name, namespace, uid, generation, creationTimestamp}
+  metadata: {name, namespace, uid, generation, creationTimestamp, ownerReferences: {apiVersion, kind, name, uid}}
   spec: {selector, minAvailable, maxUnavailable, unhealthyPodEvictionPolicy}
   status: {observedGeneration, disruptionsAllowed, currentHealthy, desiredHealthy, expectedPods, conditions: {type, status, reason, message, lastTransitionTime}}
 Deployment: &workload
@@ -82,32 +84,54 @@ Deployment: &workload
 StatefulSet: *workload
 ReplicaSet: *workload
 HorizontalPodAutoscaler: &autoscaler
-  metadata: {name, namespace, annotations: {autoscaling.keda.sh/paused-replicas}}
+  metadata: {name, namespace, labels: {scaledobject.keda.sh/name}, annotations: {autoscaling.keda.sh/paused-replicas}}
   spec: {scaleTargetRef: {kind, name}, minReplicas, maxReplicas, minReplicaCount, maxReplicaCount}
 ScaledObject: *autoscaler
 Service:
   metadata: &balanced
     <<: {name, namespace}
-    annotations: {alb.ingress.kubernetes.io/target-type, service.beta.kubernetes.io/aws-load-balancer-type, service.beta.kubernetes.io/aws-load-balancer-nlb-target-type}
+    annotations: {noderotation.io/, kubernetes.io/ingress.class, alb.ingress.kubernetes.io/target-type, service.beta.kubernetes.io/aws-load-balancer-type, service.beta.kubernetes.io/aws-load-balancer-nlb-target-type}
   spec: {selector, loadBalancerClass, type, externalTrafficPolicy}
 Ingress:
   metadata: *balanced
-  spec: {defaultBackend: {service: {name}}, rules: {http: {paths: {backend: {service: {name}}}}}}
+  spec: {ingressClassName, defaultBackend: {service: {name}}, rules: {http: {paths: {backend: {service: {name}}}}}}
 TargetGroupBinding:
   metadata: {name, namespace}
   spec: {targetType, serviceRef: {name}}
 Namespace:
-  metadata: {name, labels: {elbv2.k8s.aws/pod-readiness-gate-inject}}
+  metadata: {name, labels}
+IngressClass:
+  metadata: {name, annotations: {ingressclass.kubernetes.io/is-default-class}}
+  spec: {controller}
+ValidatingWebhookConfiguration:
+  metadata: {name}
+  webhooks: {namespaceSelector, objectSelector, matchConditions: {name}}
 EC2NodeClass:
   metadata: {name}
   spec: {amiSelectorTerms: {alias, name, ssmParameter}}
 Rollout: &operated
-  metadata: {name, namespace}
+  metadata: {name, namespace, annotations: {noderotation.io/}}
 CloneSet: *operated
+ReplicationController: *operated
 Cluster: *operated
 postgresql: *operated
+PostgresCluster: *operated
 Kafka: *operated
+KafkaConnect: *operated
 RabbitmqCluster: *operated
 Elasticsearch: *operated
+Kibana: *operated
 Prometheus: *operated
 Alertmanager: *operated
+ThanosRuler: *operated
+VMSingle: *operated
+VMCluster: *operated
+VMAgent: *operated
+VMAlert: *operated
+VMAlertmanager: *operated
+RayCluster: *operated
+RayService: *operated
+HelmRelease: *operated
+Kustomization: *operated
+Application: *operated
+ApplicationSet: *operated

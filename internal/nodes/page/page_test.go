@@ -12,6 +12,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
 	"github.com/tasuki-io/tasuki/internal/nodes/forecast"
+	"github.com/tasuki-io/tasuki/internal/nodes/input"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/report"
@@ -69,7 +70,7 @@ func plansOf(t *testing.T, texts ...string) (plans []report.Plan, from, to time.
 	for _, text := range texts {
 		files = append(files, manifest.File{Name: "stdin", Text: []byte(text)})
 	}
-	read, err := report.ManifestReader().ReadFiles(files)
+	read, err := input.ManifestReader().ReadFiles(files)
 	if err != nil {
 		t.Fatal(err)
 	}

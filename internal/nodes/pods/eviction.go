@@ -59,6 +59,9 @@ type Budget struct {
 	InDrain     bool      // it has closed during a drain that concerns its pods, as the budget of an operator does; only the commands find that out
 }
 
+// WhyNoLimit is the WhyNotComputed of a budget that expects no pod, and so never opens.
+const WhyNoLimit = "it has neither minAvailable nor maxUnavailable"
+
 // RecoveryTime is how long a pod may be down until it counts as broken.
 const RecoveryTime = 30 * time.Minute
 

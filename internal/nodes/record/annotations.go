@@ -69,6 +69,9 @@ const (
 	AnnotationEvictionGrace = Prefix + "eviction-grace-period" // the seconds that a delayed eviction has asked for
 	AnnotationFormerMark    = Prefix + "former-do-not-disrupt" // the value of do-not-disrupt before a gentle drain, such as "false"; also on a protected Node
 
+	// On a workload, its pod template or the object of its operator. Only the commands read it.
+	AnnotationAcceptGaps = Prefix + "accept-gaps" // why gaps outside the window are acceptable, written by the owner
+
 	// On Deployments.
 	AnnotationHandOver       = Prefix + "restart-single-replica"   // "true" or "false", written by their owners
 	AnnotationKubectlRestart = "kubectl.kubernetes.io/restartedAt" // on the pod template; only earlier releases write it

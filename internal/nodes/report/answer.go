@@ -90,7 +90,7 @@ type facts struct {
 	controller   presence
 	ofController []explain.Problem
 	installation exposure.Installation
-	census       *census                    // nil if the question is only about nodes
+	residents    *residents                 // nil if the question is only about nodes
 	decision     rotation.Decision          // of the controller, now
 	plan         *Plan                      // without its problems and doubts
 	uncertain    map[string]rotation.Reason // see uncertainNodes
@@ -108,7 +108,7 @@ func (o Objects) plan(ctx context.Context, pools []pool, controller presence, q 
 	f := facts{to: q.to, objects: &o, controller: controller, idle: o.idlePolicies(), isOfAll: len(q.pools) == 0}
 	if !q.isOnlyAboutNodes {
 		f.installation = o.installation(ctx, controller)
-		if f.census, err = o.takeCensus(ctx, pools, q.pools, q.from); err != nil {
+		if f.residents, err = o.findResidents(ctx, pools, q.from); err != nil {
 			return nil, err
 		}
 	}
@@ -128,7 +128,7 @@ func (o Objects) plan(ctx context.Context, pools []pool, controller presence, q 
 			f.decision = finding.Decide(*s, q.from)
 
 			plan := planPool(s, f.decision, turns[i], further[i], q.from, q.to)
-			plan.Choice = explainChoice(cluster.MatchingPolicies(o.nodePool(plan.NodePool), o.Policies), plan.Policy)
+			plan.Choice = explainChoice(cluster.MatchingPolicies(o.NodePool(plan.NodePool), o.Policies), plan.Policy)
 			plan.PaceAdvice = advice
 			plan.judge(f)
 			plan.follow(q.node, snapshots, q.from)
@@ -145,7 +145,7 @@ func (p *Plan) judge(f facts) {
 	p.Assessment = f.assess()
 	p.Doubts = f.doubts()
 	p.AtRisk = p.nodesAtRisk()
-	if f.census != nil {
+	if f.residents != nil {
 		p.OutsideWindow = f.judgeWorkloads()
 	}
 	p.Forecast = p.planTurns(f.now)

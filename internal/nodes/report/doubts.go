@@ -109,14 +109,14 @@ func (f facts) firstUnseen() explain.DoubtKind {
 	}
 	hasPods := false
 	for node := range s.Nodes {
-		hasPods = hasPods || o.index != nil && len(o.index.byNode[node]) > 0
+		hasPods = hasPods || o.Index != nil && len(o.Index.ByNode[node]) > 0
 	}
 	switch {
 	case len(s.NodeClaims) == 0:
 		return explain.UnseenNodes
-	case o.fromFiles && !hasPods:
+	case o.FromFiles && !hasPods:
 		return explain.UnseenPods
-	case o.fromFiles && len(o.Budgets) == 0, s.BudgetsUnread:
+	case o.FromFiles && len(o.Budgets) == 0, s.BudgetsUnread:
 		return explain.UnseenBudgets
 	case booting > len(s.Rotations()):
 		return explain.UnseenPlaces
@@ -126,10 +126,10 @@ func (f facts) firstUnseen() explain.DoubtKind {
 
 func (f facts) lacksPolicy() bool { return f.plan.Policy == nil }
 
-func (f facts) hasUnjudgedObjects() bool { return len(f.objects.unjudged) > 0 }
+func (f facts) hasUnjudgedObjects() bool { return len(f.objects.Unforecast) > 0 }
 
 func (f facts) describeUnjudgedObjects() string {
-	return "The forecast of the nodes leaves these out, because the input has none of their pods: " + strings.Join(f.objects.unjudged, "; ") + "."
+	return "The forecast of the nodes leaves these out, because the input has none of their pods: " + strings.Join(f.objects.Unforecast, "; ") + "."
 }
 
 func (f facts) hasUncertainLoss() bool {
@@ -156,7 +156,7 @@ func (f facts) lacksSignOfController() bool { return !f.lacksPolicy() && f.contr
 func (f facts) lacksSignOfRights() bool {
 	o := f.objects
 	needsRights := !f.lacksPolicy() && f.pool.Governance.Policy.HandsOver && len(o.Pods) > 0
-	return needsRights && o.fromFiles && o.published().Controller == nil
+	return needsRights && o.FromFiles && o.Published().Controller == nil
 }
 
 func (f facts) lacksReadiness() bool {

@@ -52,8 +52,11 @@ func (f facts) newDrainForecast() drainForecast {
 }
 
 // drainsOf returns the first drain of each cause.
-func (d drainForecast) drainsOf(r *resident) (all []exposure.Drain) {
+func (d drainForecast) drainsOf(r resident) (all []exposure.Drain) {
 	for _, place := range r.places {
+		if !r.isBlocked() || place.pod.DeletionTimestamp != nil {
+			place.pod = nil // all such pods of a node leave together
+		}
 		all = append(all, d.drainsAt(place)...)
 	}
 	slices.SortFunc(all, func(a, b exposure.Drain) int {
@@ -63,9 +66,6 @@ func (d drainForecast) drainsOf(r *resident) (all []exposure.Drain) {
 }
 
 func (d drainForecast) drainsAt(place podPlace) []exposure.Drain {
-	if !place.isBlocked {
-		place.pod = nil // all such pods of a node leave together
-	}
 	all, isKnown := d.known[place]
 	if isKnown {
 		return all

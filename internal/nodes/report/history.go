@@ -18,6 +18,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
 	"github.com/tasuki-io/tasuki/internal/nodes/history"
+	"github.com/tasuki-io/tasuki/internal/nodes/input"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
@@ -40,13 +41,13 @@ func (i *Inspector) History(ctx context.Context, names []string) (History, error
 			return History{}, err
 		}
 	}
-	objects := Objects{Lists: cluster.Lists{Policies: policies.Items, NodePools: pools.Items}}
+	objects := Objects{input.Objects{Lists: cluster.Lists{Policies: policies.Items, NodePools: pools.Items}}}
 	h, err := i.readHistory(ctx, objects)
 	if err != nil {
 		return History{}, err
 	}
 	for _, name := range names { // the history outlives a NodePool
-		if objects.nodePool(name) == nil && !slices.ContainsFunc(h.Entries, func(e history.Entry) bool { return e.NodePool == name }) {
+		if objects.NodePool(name) == nil && !slices.ContainsFunc(h.Entries, func(e history.Entry) bool { return e.NodePool == name }) {
 			return History{}, notFoundError{"NodePool", name}
 		}
 	}
@@ -64,7 +65,7 @@ func (i *Inspector) History(ctx context.Context, names []string) (History, error
 	for n, e := range h.Entries {
 		switch {
 		case e.Outcome != history.Running, slices.Contains(active, e.NodeClaim):
-		case objects.nodePool(e.NodePool) == nil: // also that of a trial which was interrupted
+		case objects.NodePool(e.NodePool) == nil: // also that of a trial which was interrupted
 			h.Entries[n].Outcome, h.Entries[n].Detail = history.Interrupted, "the NodePool was deleted"
 		case nobodyRecords():
 			h.Entries[n].Outcome = history.Unknown
@@ -111,10 +112,10 @@ func (i *Inspector) readHistory(ctx context.Context, o Objects) (History, error)
 
 // pastAttempts returns the history of a cluster. It is empty if the user may not read it.
 func (o Objects) pastAttempts(ctx context.Context, namespace string) []history.Entry {
-	if o.fromFiles {
+	if o.FromFiles {
 		return nil
 	}
-	h, _ := (&Inspector{Client: o.live, Namespace: namespace}).readHistory(ctx, o)
+	h, _ := (&Inspector{Client: o.Live, Namespace: namespace}).readHistory(ctx, o)
 	return h.Entries
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/explain"
+	"github.com/tasuki-io/tasuki/internal/nodes/input"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
@@ -120,7 +121,7 @@ func (i *Inspector) pools(ctx context.Context, names []string, allPods bool) ([]
 	if allPods {
 		objects, err = ReadCluster(ctx, i.Client)
 	} else {
-		objects, err = readObjects(ctx, i.Client, cluster.OnlyPlaceholders)
+		objects.Objects, err = input.ReadNodes(ctx, i.Client)
 	}
 	if err != nil {
 		return nil, Objects{}, err
@@ -186,7 +187,7 @@ func (o Objects) addAnswer(ctx context.Context, x *explain.Explanation, own pool
 }
 
 func (i *Inspector) observer(o Objects) *cluster.Observer {
-	r := o.observer(i.Namespace)
+	r := o.Observer(i.Namespace)
 	r.ReadPolicy = i.ReadPolicy
 	return r
 }

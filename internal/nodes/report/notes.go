@@ -31,7 +31,7 @@ func (o Objects) missingPools() (notes []string) {
 }
 
 func (o Objects) unknownNames(p *v1alpha1.RotationPolicy) []string {
-	return slices.DeleteFunc(slices.Clone(p.Spec.NodePoolSelector.Names), func(name string) bool { return o.nodePool(name) != nil })
+	return slices.DeleteFunc(slices.Clone(p.Spec.NodePoolSelector.Names), func(name string) bool { return o.NodePool(name) != nil })
 }
 
 // lossNotes explains the losses whose code alone would mislead.
@@ -49,7 +49,7 @@ func (o Objects) lossNotes(s *rotation.Snapshot, plan Plan) (notes []string) {
 	if p.WaitForPods && budgets {
 		notes = append(notes, "surge.waitForPods is on, but the forecast cannot know when a budget opens: a node that it holds up is replaced if that happens before its last window closes")
 	}
-	if p.HandsOver && budgets && (o.published().Controller == nil || o.fromFiles && !hasWorkloads(s)) {
+	if p.HandsOver && budgets && (o.Published().Controller == nil || o.FromFiles && !hasWorkloads(s)) {
 		notes = append(notes, "surge.restartSingleReplicas is on, but the forecast needs the Deployments, and the rights of the controller from the status of the policy: apply it, then run tasuki plan on the cluster")
 	}
 	return notes

@@ -14,11 +14,9 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
-	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/terms"
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
-	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 )
 
 // Package exposure says what can interrupt a workload. This file tells it what a plan knows.
@@ -33,72 +31,97 @@ func (a Answer) OutsideWindow() exposure.Verdict {
 }
 
 func (f facts) judgeWorkloads() exposure.Verdict {
-	pool, foreseen := f.poolFacts(), f.newDrainForecast()
-	rotations := foreseen.rotationFacts()
-	var judged []exposure.Workload
-	for _, r := range f.census.byPool[f.plan.NodePool] {
-		one := exposure.Facts{Name: r.name, Pool: pool, Rotations: rotations, Installation: f.installation, Replicas: r.Replicas}
-		one.HandsOver = pool.HandsOver || r.wantsHandOver
-		one.MayUseSpot = mayUseSpot(r.pod, f.pool.NodePool.Requirements)
-		one.LacksTime = f.lacksTime(r, f.pool.NodePool.GracePeriod, nil)
-		one.LacksNode = f.lacksNode(r)
-		one.IsForecast = pool.HasPolicy && len(r.places) > 0
-		if one.IsForecast {
-			one.Forecast = foreseen.drainsOf(r)
+	all := slices.Clone(f.residents.others)
+	inPool := f.newPoolView()
+	var toProve []exposure.Facts
+	for _, r := range f.residents.byPool[f.plan.NodePool] {
+		if r.NeedsProof() {
+			toProve = append(toProve, inPool.factsOf(r))
+		} else {
+			all = append(all, r.withoutProof())
 		}
-		for _, place := range r.places {
-			f.addNode(&one, r, place)
-		}
-		judged = append(judged, exposure.Judge(one))
 	}
-	basis := f.census.basisOf(f.plan.NodePool)
-	if len(judged) > 0 && len(f.pool.NodeClaims) == 0 && !namesCapacityType(f.pool.NodePool.Requirements) {
-		basis.Assumed = append(basis.Assumed, "Assumed: on-demand nodes. NodePool "+f.plan.NodePool+" names no capacity type, so Karpenter may also choose spot.")
+	judged := exposure.JudgePool(toProve)
+	return exposure.NewVerdict(append(judged, all...), f.basisOf(judged))
+}
+
+func (f facts) basisOf(judged []exposure.Workload) exposure.Basis {
+	basis := f.residents.Basis
+	if len(judged) == 0 {
+		return exposure.Basis{Unchecked: basis.Unchecked}
+	}
+	if len(f.pool.NodeClaims) == 0 && !namesCapacityType(f.pool.NodePool.Requirements) {
+		basis.Assumed = append(slices.Clip(basis.Assumed), "Assumed: on-demand nodes. NodePool "+f.plan.NodePool+" names no capacity type, so Karpenter may also choose spot.")
 	}
 	relies := slices.ContainsFunc(judged, func(w exposure.Workload) bool { return w.NeedsGentleDrains })
 	if relies && f.controller.webhook.Reservation != "" {
-		basis.Unchecked = append(basis.Unchecked, "Gentle drains may not work for every pod: tasuki status says why.")
+		basis.Unchecked = append(slices.Clip(basis.Unchecked), "Gentle drains may not work for every pod: tasuki status says why.")
 	}
-	return exposure.NewVerdict(judged, basis)
+	return basis
 }
 
-// addNode adds what a present node says. It can differ from the template of its NodePool.
-func (f facts) addNode(to *exposure.Facts, r *resident, place podPlace) {
-	const key = karpv1.CapacityTypeLabelKey
-	c := place.claim
-	to.MayUseSpot = to.MayUseSpot || cmp.Or(f.pool.Nodes[c.NodeName].Labels[key], c.Labels[key]) == karpv1.CapacityTypeSpot
-	to.Expires = to.Expires || c.ExpireAfter != nil
-	to.ForcesPods = to.ForcesPods || c.GracePeriod != nil
-	to.LacksTime = to.LacksTime || f.lacksTime(r, c.GracePeriod, f.pool.PodsOn(c.NodeName))
-	to.CrashesOnDrifted = to.CrashesOnDrifted || !c.Drifted.IsZero() && f.pool.WindowPodsCrash(c.NodeName, f.now)
+// poolView is what a NodePool means for any workload. The next pod can land on any node, and nodes can differ from their template.
+type poolView struct {
+	drainForecast
+	neighbours
+	settings  exposure.Pool
+	rotations exposure.Rotations
+
+	gracePeriod *time.Duration // the shortest; nil if no node has one
+	launch      time.Duration
+	hasSpot     bool
 }
 
-// lacksTime reports whether the grace period of a node, which may be nil, cuts the wait for a budget or for the webhook short.
-func (f facts) lacksTime(r *resident, ofNode *time.Duration, onNode []*corev1.Pod) bool {
-	if ofNode == nil {
-		return false
+func (f facts) newPoolView() poolView {
+	v := poolView{drainForecast: f.newDrainForecast(), settings: f.poolFacts(), launch: f.timeToLaunch()}
+	v.neighbours = neighboursAmong(f.residents.byPool[f.plan.NodePool])
+	v.rotations = v.rotationFacts()
+	v.addGracePeriod(f.pool.NodePool.GracePeriod)
+	for i := range f.pool.NodeClaims {
+		const key = karpv1.CapacityTypeLabelKey
+		c := &f.pool.NodeClaims[i]
+		v.hasSpot = v.hasSpot || cmp.Or(f.pool.Nodes[c.NodeName].Labels[key], c.Labels[key]) == karpv1.CapacityTypeSpot
+		v.settings.Expires = v.settings.Expires || c.ExpireAfter != nil
+		v.addGracePeriod(c.GracePeriod)
 	}
-	if r.Fewest > 1 {
-		onNode = nil // a budget leaves no time to later rounds
-	}
-	fresh := &corev1.Pod{Spec: r.pod.Spec} // without a hand-over that is under way
-	fresh.Spec.TerminationGracePeriodSeconds = cmp.Or(fresh.Spec.TerminationGracePeriodSeconds, new(int64(corev1.DefaultTerminationGracePeriodSeconds)))
-	end := workload.Evictions{NodeEnds: f.now.Add(*ofNode)}.EndOfDelay(fresh, onNode, f.now)
-	wait := end.Sub(f.now)
-	if r.Fewest > 1 && wait > pods.LongestDelay-time.Second { // only the webhook gives up that early
-		wait = *ofNode - time.Duration(*fresh.Spec.TerminationGracePeriodSeconds)*time.Second
-	}
-	return wait < r.timeToStart()
+	return v
 }
 
-// lacksNode reports whether a successor that needs a new node comes too late for gentle drains. Without a policy, nothing says how long a launch takes.
-func (f facts) lacksNode(r *resident) bool {
-	p := f.pool.Governance.ForGentleDrains()
-	if p == nil {
-		return true
+func (v *poolView) addGracePeriod(period *time.Duration) {
+	if period == nil {
+		return
 	}
-	launch := p.UsualDurations(record.MeasuredDurations(f.pool.NodePool.Annotations), nil).Surge
-	return launch > pods.LongestDelay-r.timeToStart()
+	if v.gracePeriod == nil || *period < *v.gracePeriod {
+		v.gracePeriod = period
+	}
+	v.settings.ForcesPods = true
+	if p := v.validPolicy(); p != nil && *period > rotation.MarginOfWindow(p.Measure.ShortestOccurrence) {
+		v.settings.ForcesLate = true
+	}
+}
+
+func (v poolView) factsOf(r resident) exposure.Facts {
+	one := r.factsOn(v.pool.NodePool.ExpireAfter)
+	one.Pool, one.Rotations, one.Installation = v.settings, v.rotations, v.installation
+	one.HandsOver = one.HandsOver || r.WantsHandOver
+	fitsSpotNode := v.hasSpot && placeholder.Accepts(r.Sample, karpv1.CapacityTypeLabelKey, karpv1.CapacityTypeSpot)
+	one.MayUseSpot = fitsSpotNode || mayUseSpot(r.Sample, v.pool.NodePool.Requirements)
+	one.LacksNode = v.launch > pods.LongestDelay-r.timeToStart()
+	if v.gracePeriod != nil {
+		v.addDeadline(&one.Placement, r, *v.gracePeriod, v.now)
+	}
+	if one.HasLocalTraffic || one.WaitsForNeighbour {
+		one.DrainTogether = v.drainsTogether(one)
+	}
+	one.RunsElsewhere = r.runsElsewhere()
+	one.IsForecast = one.HasPolicy && len(r.places) > 0
+	if one.IsForecast {
+		one.Forecast = v.drainsOf(r)
+	}
+	one.CrashesOnDrifted = slices.ContainsFunc(r.places, func(place podPlace) bool {
+		return !place.claim.Drifted.IsZero() && v.pool.WindowPodsCrash(place.claim.NodeName, v.now)
+	})
+	return one
 }
 
 // mayUseSpot reports whether the pod or its NodePool asks for spot. If neither names a capacity type, only the nodes can show that.
@@ -129,7 +152,6 @@ func (f facts) poolFacts() exposure.Pool {
 		Consolidates: !n.OptsOut && !n.Static && !finding.IsConfined(valid, n.NoConsolidation, f.now, to),
 		Drifts:       !n.OptsOut && !finding.IsConfined(valid, n.NoDrift, f.now, to),
 		Expires:      n.ExpireAfter != nil || n.AutoMode,
-		ForcesPods:   n.GracePeriod != nil,
 		IsAlwaysOpen: isInOneWindow(valid, f.now, to),
 		HasNoSurge:   n.Static,
 	}
@@ -138,15 +160,16 @@ func (f facts) poolFacts() exposure.Pool {
 	if p := f.pool.Governance.ForGentleDrains(); p != nil {
 		pool.HasPolicy, pool.HandsOver = true, p.HandsOver
 		pool.Paces, pool.HasNoSurge = p.Way().Paced, !p.Way().Surges
+		pool.ForcesNodes = p.ForceBlockedNodes && n.GracePeriod != nil
 	}
 	return pool
 }
 
 // installation goes by the status of a policy. Before there is one, the chart shows its values: in its pods, or in its rendered Deployment.
 func (o Objects) installation(ctx context.Context, controller presence) exposure.Installation {
-	status, webhook := o.published(), controller.webhook
-	if o.fromFiles {
-		webhook = cluster.FindWebhookPath(ctx, o.live, status)
+	status, webhook := o.Published(), controller.webhook
+	if o.FromFiles {
+		webhook = cluster.FindWebhookPath(ctx, o.Live, status)
 	}
 	found := exposure.Installation{
 		IsAbsent: controller.absence != "", MovesPods: o.MayMovePods() || webhook.IsWanted,
@@ -155,11 +178,6 @@ func (o Objects) installation(ctx context.Context, controller presence) exposure
 	if status.ObservedGeneration > 0 {
 		return found
 	}
-	found.HasWebhook = slices.ContainsFunc(o.Pods, cluster.DrainsGently)
-	for _, d := range o.drafts {
-		if cluster.MovesPods(*d.pod) {
-			found.MovesPods, found.HasWebhook = true, cluster.DrainsGently(*d.pod)
-		}
-	}
+	found.HasWebhook = o.ChartPod(cluster.DrainsGently) != nil
 	return found
 }

@@ -155,7 +155,7 @@ const DefaultDays = 30
 
 // PlanPools forecasts these NodePools, or all if there are no names, in the order of their names.
 func (o Objects) PlanPools(ctx context.Context, names []string, now, to time.Time) ([]Plan, error) {
-	pools, err := o.pools(ctx, o.observer(cluster.DefaultNamespace), nil, now)
+	pools, err := o.pools(ctx, o.Observer(cluster.DefaultNamespace), nil, now)
 	if err != nil {
 		return nil, err
 	}
@@ -169,13 +169,13 @@ func (o Objects) PlanPools(ctx context.Context, names []string, now, to time.Tim
 		return nil, errors.New("there is no NodePool to plan for")
 	}
 	var controller presence
-	if !o.fromFiles {
-		controller = o.findController(ctx, o.live, pools, cluster.DefaultNamespace, cmp.Or(o.ReadAt, now))
+	if !o.FromFiles {
+		controller = o.findController(ctx, o.Live, pools, cluster.DefaultNamespace, cmp.Or(o.ReadAt, now))
 	}
-	if o.isPreview {
+	if o.IsPreview {
 		controller.absence = ""
 	}
-	if o.published().Controller == nil { // people plan before they replace node-rotation-controller
+	if o.Published().Controller == nil { // people plan before they replace node-rotation-controller
 		snapshotsToPlan(pools)
 	}
 	return o.plan(ctx, pools, controller, question{pools: names, from: now, to: to, advise: suggestSpeed})

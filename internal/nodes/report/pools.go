@@ -35,20 +35,20 @@ func (o Objects) pools(ctx context.Context, r *cluster.Observer, names []string,
 		if err := r.FindPlaceholders(ctx, s); err != nil {
 			return nil, err
 		}
-		s.BudgetsUnread = o.index != nil && o.index.budgetsError != nil
+		s.BudgetsUnread = o.Index != nil && o.Index.BudgetsError != nil
 		s.MayEvict = r.MayEvict != nil && r.MayEvict()
 		s.ChartMovesPods = movesPods
-		s.DryRun = o.placeholderDryRun(of.Name, r.Namespace)
+		s.DryRun = o.PlaceholderDryRun(of.Name, r.Namespace)
 		s.PastErrors = pastErrors(s, past)
 		var writeError string
 		err := p.reading.Answer(ctx, func() {
 			if len(record.ActiveClaims(of.Annotations)) == 0 { // people want to know it also while nothing else could start
 				s.OtherControllerPod()
 			}
-			if o.index != nil {
+			if o.Index != nil {
 				askAboutAllNodes(s, now)
 			}
-			writeError = o.writeError(of, s, now)
+			writeError = o.WriteError(of, s, now)
 		})
 		if err != nil {
 			return nil, err

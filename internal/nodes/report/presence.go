@@ -40,10 +40,10 @@ func (i *Inspector) whyNoController(ctx context.Context, o Objects) string {
 // because it may be unable to say that in the status of their policies.
 func (o Objects) findController(ctx context.Context, from client.Reader, pools []pool, namespace string, now time.Time) presence {
 	found := o.findSignsOfLife(ctx, from, namespace, now)
-	found.unguarded = cluster.WhyRightsAreUnguarded(ctx, from, o.namespaceOr(namespace))
-	found.webhook = cluster.FindWebhookPath(ctx, from, o.published())
+	found.unguarded = cluster.WhyRightsAreUnguarded(ctx, from, o.NamespaceOr(namespace))
+	found.webhook = cluster.FindWebhookPath(ctx, from, o.Published())
 	if found.fault == "" && (o.MayMovePods() || slices.ContainsFunc(o.Pods, cluster.MovesPods)) {
-		found.fault = cluster.MissingForMoves(ctx, from, o.namespaceOr(namespace)).Why()
+		found.fault = cluster.MissingForMoves(ctx, from, o.NamespaceOr(namespace)).Why()
 	}
 	if found.fault != "" && found.webhook.IsWanted && found.webhook.WhyBroken == "" {
 		found.webhook.Reservation = "the controller may be unable to move pods: " + found.fault
@@ -62,7 +62,7 @@ func (o Objects) findSignsOfLife(ctx context.Context, from client.Reader, namesp
 		return presence{absence: "no controller runs: " + fmt.Sprintf(format, args...)}
 	}
 	var lease coordinationv1.Lease
-	key := client.ObjectKey{Namespace: o.namespaceOr(namespace), Name: cluster.LeaseName}
+	key := client.ObjectKey{Namespace: o.NamespaceOr(namespace), Name: cluster.LeaseName}
 	_, leaseErr := cluster.GetObject(ctx, from, key, &lease)
 	renewed := lease.Spec.RenewTime
 	if renewed != nil && !isOld(renewed.Time) {
@@ -74,7 +74,7 @@ func (o Objects) findSignsOfLife(ctx context.Context, from client.Reader, namesp
 		return presence{runs: err == nil, fault: cluster.LeaderFault(&lease)}
 	}
 	// Of a controller that publishes nothing, only its lease and its pods show how it runs.
-	settings := cmp.Or(o.published().Controller, &v1alpha1.ControllerSettings{LeaderElect: renewed != nil, FromChart: len(replicas) > 0})
+	settings := cmp.Or(o.Published().Controller, &v1alpha1.ControllerSettings{LeaderElect: renewed != nil, FromChart: len(replicas) > 0})
 	switch {
 	case settings.LeaderElect && renewed != nil:
 		return absent("its lease %s was last renewed at %s", key, renewed.UTC().Format(time.RFC3339))

@@ -23,7 +23,7 @@ func (o Objects) Propose(ctx context.Context, draft v1alpha1.RotationPolicy, nam
 	if len(o.NodePools) == 0 {
 		return proposal.Proposal{}, errors.New("there is no NodePool to write a policy for")
 	}
-	observer, lacksRights := o.observer(cluster.DefaultNamespace), r.IsGentle && !o.MayMovePods()
+	observer, lacksRights := o.Observer(cluster.DefaultNamespace), r.IsGentle && !o.MayMovePods()
 	if r.Kept = map[string]proposal.Kept{}; r.IsGentle {
 		observer.HandOverNamespaces, observer.MayEvict = []string{rotation.AllNamespaces}, func() bool { return true }
 	}
@@ -56,7 +56,7 @@ func (o Objects) Propose(ctx context.Context, draft v1alpha1.RotationPolicy, nam
 			r.Others = append(r.Others, s)
 		}
 	}
-	if o.index == nil || o.index.budgetsError != nil || len(o.Pods) == 0 {
+	if o.Index == nil || o.Index.BudgetsError != nil || len(o.Pods) == 0 {
 		notes = append(notes, "without pods and PodDisruptionBudgets, it is not known which workloads will hold up a node")
 	}
 	var out proposal.Proposal
@@ -66,7 +66,7 @@ func (o Objects) Propose(ctx context.Context, draft v1alpha1.RotationPolicy, nam
 	} else if lacksRights && len(out.Policies) > 0 {
 		notes = append(notes, "this policy needs controller.movePods=true in the chart")
 	}
-	if o.fromFiles && slices.ContainsFunc(out.Policies, func(p proposal.Policy) bool { return r.Kept[p.Name] == nil }) {
+	if o.FromFiles && slices.ContainsFunc(out.Policies, func(p proposal.Policy) bool { return r.Kept[p.Name] == nil }) {
 		notes = append(notes, "files may not show all policies of your cluster, and a new one can replace one or tie with it: check with tasuki plan --policy FILE")
 	}
 	for _, p := range out.Policies {

@@ -1,4 +1,4 @@
-package report
+package input
 
 import (
 	"cmp"
@@ -8,14 +8,12 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 )
 
-// scale is the range of an autoscaler.
-type scale struct {
-	fewest, most int
-	by           *relatedObject // nil without an autoscaler
+// Autoscaler is the range of a HorizontalPodAutoscaler or a ScaledObject.
+type Autoscaler struct {
+	pods.Workload  // its own name; a file may give it no namespace
+	Fewest, Most   int
+	StartsFromZero bool // most leave a workload without replicas alone
 }
-
-// startsFromZero is false for a HorizontalPodAutoscaler, which leaves a workload without replicas alone.
-func (s scale) startsFromZero() bool { return s.by != nil && s.by.Kind == "ScaledObject" }
 
 const (
 	mostReplicasOfKEDA   = 100 // the default of a ScaledObject
@@ -23,7 +21,7 @@ const (
 )
 
 // addAutoscaler counts from one replica, because a workload that is scaled to 0 has no pod to lose.
-func (r *related) addAutoscaler(o *relatedObject) error {
+func (r *Related) addAutoscaler(o *relatedObject) error {
 	var spec struct {
 		ScaleTargetRef                   struct{ Kind, Name string }
 		MinReplicas, MaxReplicas         int
@@ -32,12 +30,17 @@ func (r *related) addAutoscaler(o *relatedObject) error {
 	if err := json.Unmarshal(o.Spec, &spec); err != nil {
 		return err
 	}
-	target := pods.Workload{Kind: cmp.Or(spec.ScaleTargetRef.Kind, "Deployment"), Namespace: namespaceOf(o), Name: spec.ScaleTargetRef.Name}
+	target := pods.Workload{Kind: cmp.Or(spec.ScaleTargetRef.Kind, "Deployment"), Namespace: NamespaceOf(o), Name: spec.ScaleTargetRef.Name}
 	fewest := max(1, spec.MinReplicas, spec.MinReplicaCount)
 	most := max(fewest, cmp.Or(spec.MaxReplicas, spec.MaxReplicaCount, mostReplicasOfKEDA))
 	if paused, err := strconv.Atoi(o.Annotations[pausedReplicasOfKEDA]); err == nil && paused > 0 {
 		fewest, most = min(fewest, paused), max(most, paused)
 	}
-	r.scales[target] = scale{fewest, most, o}
+	isOfKEDA := o.Kind == "ScaledObject" || o.Labels["scaledobject.keda.sh/name"] != ""
+	if other, exists := r.Autoscalers[target]; exists {
+		fewest, most = min(fewest, other.Fewest), max(most, other.Most)
+		isOfKEDA = isOfKEDA || other.StartsFromZero
+	}
+	r.Autoscalers[target] = Autoscaler{pods.Workload{Kind: o.Kind, Namespace: o.Namespace, Name: o.Name}, fewest, most, isOfKEDA}
 	return nil
 }

@@ -1,4 +1,4 @@
-package report
+package input
 
 import (
 	"cmp"
@@ -20,7 +20,7 @@ func (o *Objects) fillBudgetStatus() {
 		if s := b.Status; b.UID != "" || s.ObservedGeneration != 0 || s.DisruptionsAllowed != 0 || s.CurrentHealthy != 0 || s.DesiredHealthy != 0 {
 			continue
 		}
-		selected := selectedBy(b, o.index)
+		selected := o.Index.SelectedBy(b)
 		healthy := len(slices.DeleteFunc(slices.Clone(selected), func(pod *corev1.Pod) bool { return pod.DeletionTimestamp != nil || pods.HasFinished(pod) }))
 		desired, err := intstr.GetScaledValueFromIntOrPercent(cmp.Or(b.Spec.MaxUnavailable, b.Spec.MinAvailable), healthy, true)
 		if err != nil { // without a valid number, Kubernetes allows no eviction either
@@ -39,7 +39,7 @@ func (o *Objects) fillBudgetStatus() {
 
 // failIfUnscalable does what Kubernetes does with a budget that depends on the number of replicas, if a pod has an owner without one.
 func failIfUnscalable(b *policyv1.PodDisruptionBudget, selected []*corev1.Pod) {
-	if why := whyNotComputed(b, selected); why != "" {
+	if why := WhyNotComputed(b, selected); why != "" {
 		b.Status.DisruptionsAllowed = 0
 		b.Status.Conditions = []metav1.Condition{{
 			Type: policyv1.DisruptionAllowedCondition, Status: metav1.ConditionFalse, Reason: policyv1.SyncFailedReason,
@@ -48,17 +48,23 @@ func failIfUnscalable(b *policyv1.PodDisruptionBudget, selected []*corev1.Pod) {
 	}
 }
 
-func whyNotComputed(b *policyv1.PodDisruptionBudget, selected []*corev1.Pod) string {
-	needsScale := b.Spec.MaxUnavailable != nil || b.Spec.MinAvailable != nil && b.Spec.MinAvailable.Type == intstr.String
+// NeedsScale reports whether Kubernetes has to ask the owners of a budget's pods for their replicas.
+func NeedsScale(b *policyv1.PodDisruptionBudget) bool {
+	isPercentage := b.Spec.MinAvailable != nil && b.Spec.MinAvailable.Type == intstr.String
+	return b.Spec.MaxUnavailable != nil || isPercentage
+}
+
+// WhyNotComputed says why Kubernetes cannot compute a budget that selects these pods, or returns "".
+func WhyNotComputed(b *policyv1.PodDisruptionBudget, selected []*corev1.Pod) string {
 	lacksScale := func(pod *corev1.Pod) bool { return pods.OwnedBy(pod, "Job") || pods.OwnedBy(pod, "DaemonSet") }
-	if needsScale && slices.ContainsFunc(selected, lacksScale) {
+	if NeedsScale(b) && slices.ContainsFunc(selected, lacksScale) {
 		return "it selects a pod of a Job or a DaemonSet, which have no scale subresource"
 	}
 	return ""
 }
 
-// whyRefused returns what the API server has against the numbers of a budget, or "".
-func whyRefused(b *policyv1.PodDisruptionBudget) string {
+// WhyRefused returns what the API server has against the numbers of a budget, or "".
+func WhyRefused(b *policyv1.PodDisruptionBudget) string {
 	if b.Spec.MinAvailable != nil && b.Spec.MaxUnavailable != nil {
 		return "it has both minAvailable and maxUnavailable, so remove one"
 	}
@@ -70,12 +76,13 @@ func whyRefused(b *policyv1.PodDisruptionBudget) string {
 	return ""
 }
 
-func selectedBy(b *policyv1.PodDisruptionBudget, all *podIndex) (selected []*corev1.Pod) {
+// SelectedBy returns the pods of a budget, also those that have finished.
+func (x *PodIndex) SelectedBy(b *policyv1.PodDisruptionBudget) (selected []*corev1.Pod) {
 	selector, err := metav1.LabelSelectorAsSelector(b.Spec.Selector)
 	if err != nil {
 		return nil
 	}
-	_ = all.EachPod(context.Background(), b.Namespace, selector, func(pod *corev1.Pod) { // an index does not fail
+	_ = x.EachPod(context.Background(), b.Namespace, selector, func(pod *corev1.Pod) { // an index does not fail
 		if pod.Namespace == b.Namespace {
 			selected = append(selected, pod)
 		}

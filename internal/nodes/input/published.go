@@ -1,10 +1,11 @@
-package report
+package input
 
 import (
 	"slices"
 	"strings"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
@@ -14,37 +15,50 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
-// published returns a status into which the controller has written its settings, or the defaults. Controller is nil if the controller or
+// Published returns a status into which the controller has written its settings, or the defaults. Controller is nil if the controller or
 // the CustomResourceDefinition is older than that field.
-func (o Objects) published() v1alpha1.RotationPolicyStatus {
+func (o Objects) Published() v1alpha1.RotationPolicyStatus {
 	for i := range o.Policies {
 		if s := o.Policies[i].Status; s.ObservedGeneration > 0 {
 			return s
 		}
 	}
 	status := v1alpha1.RotationPolicyStatus{MaxRotations: cluster.DefaultMaxRotations}
-	if i := slices.IndexFunc(o.Pods, cluster.MovesPods); i >= 0 { // before the first policy
-		status.Controller = &v1alpha1.ControllerSettings{Namespace: o.Pods[i].Namespace, RestartNamespaces: []string{rotation.AllNamespaces}, MayEvict: true}
+	if pod := o.ChartPod(cluster.MovesPods); pod != nil { // before the first policy
+		status.Controller = &v1alpha1.ControllerSettings{Namespace: pod.Namespace, RestartNamespaces: []string{rotation.AllNamespaces}, MayEvict: true}
 	}
 	return status
 }
 
+// ChartPod returns a pod that shows a value of tasuki's chart, or nil. In files, the template of the rendered Deployment counts, too.
+func (o Objects) ChartPod(shows func(corev1.Pod) bool) *corev1.Pod {
+	if i := slices.IndexFunc(o.Pods, shows); i >= 0 {
+		return &o.Pods[i]
+	}
+	for _, owner := range o.owners {
+		if owner.Template != nil && owner.Replicas > 0 && shows(*owner.Template) {
+			return owner.Template
+		}
+	}
+	return nil
+}
+
 // MayMovePods reports whether the installation may evict and hand over pods in all namespaces.
 func (o Objects) MayMovePods() bool {
-	c := o.published().Controller
+	c := o.Published().Controller
 	return c != nil && c.MayEvict && slices.Contains(c.RestartNamespaces, rotation.AllNamespaces)
 }
 
-// observer returns an Observer with the settings of the controller. It uses namespace unless the controller names its own.
-func (o Objects) observer(namespace string) *cluster.Observer {
-	status := o.published()
-	r := &cluster.Observer{Live: o.live, Cache: objectReader(o), Namespace: namespace, MaxRotations: int(status.MaxRotations), ForCommand: true, Keep: o.keep}
+// Observer returns an Observer with the settings of the controller. It uses namespace unless the controller names its own.
+func (o Objects) Observer(namespace string) *cluster.Observer {
+	status := o.Published()
+	r := &cluster.Observer{Live: o.Live, Cache: objectReader(o), Namespace: namespace, MaxRotations: int(status.MaxRotations), ForCommand: true, Keep: o.keep}
 	r.Drains = cluster.DrainsIn(o.Lists)
-	if c, isCluster := o.live.(client.Client); isCluster {
+	if c, isCluster := o.Live.(client.Client); isCluster {
 		r.DryRuns = &cluster.DryRuns{Client: c}
 	}
-	if o.index != nil {
-		r.AllPods = o.index
+	if o.Index != nil {
+		r.AllPods = o.Index
 	}
 	if c := status.Controller; c != nil {
 		r.Namespace, r.HandOverNamespaces = c.Namespace, c.RestartNamespaces
@@ -53,8 +67,8 @@ func (o Objects) observer(namespace string) *cluster.Observer {
 	return r
 }
 
-// writeError returns why the controller could not write for a NodePool, as it says in the status of the policy.
-func (o Objects) writeError(pool *karpv1.NodePool, s *rotation.Snapshot, now time.Time) string {
+// WriteError returns why the controller could not write for a NodePool, as it says in the status of the policy.
+func (o Objects) WriteError(pool *karpv1.NodePool, s *rotation.Snapshot, now time.Time) string {
 	top := cluster.MostSpecificPolicies(pool, o.Policies)
 	if len(top) != 1 {
 		return ""
@@ -71,17 +85,17 @@ func (o Objects) writeError(pool *karpv1.NodePool, s *rotation.Snapshot, now tim
 	return ""
 }
 
-// namespaceOr returns the namespace that the controller has published, or the given one.
-func (o Objects) namespaceOr(namespace string) string {
-	c := o.published().Controller
+// NamespaceOr returns the namespace that the controller has published, or the given one.
+func (o Objects) NamespaceOr(namespace string) string {
+	c := o.Published().Controller
 	if c == nil {
 		return namespace
 	}
 	return c.Namespace
 }
 
-// placeholderDryRun returns what the controller has published about the next placeholder of a NodePool. A preview may give the pool another policy.
-func (o Objects) placeholderDryRun(pool, namespace string) rotation.PlaceholderDryRun {
+// PlaceholderDryRun returns what the controller has published about the next placeholder of a NodePool. A preview may give the pool another policy.
+func (o Objects) PlaceholderDryRun(pool, namespace string) rotation.PlaceholderDryRun {
 	for _, p := range o.Policies {
 		for _, run := range p.Status.PlaceholderDryRuns {
 			if run.NodePool == pool {

@@ -1,4 +1,4 @@
-package report
+package input
 
 import (
 	"cmp"
@@ -83,12 +83,23 @@ func ReadManifests(sources []manifest.Source, forPage bool, progress *atomic.Int
 		return Objects{}, err
 	}
 	for _, object := range read.Unread {
-		o.related.unread[relatedKindOf(object.Kind).topic] = "of a mistake at " + object.Mistake.Error()
+		o.Related.unread[relatedKindOf(object.APIVersion, object.Kind).topic] = "of a mistake at " + object.Mistake.Error()
 	}
-	if o.Notes, o.Empty = append(read.Notes(), notes...), read.Empty; forPage {
+	o.addCustomObjects(&read)
+	o.Notes = append(read.Notes(), notes...)
+	o.Empty = read.Empty
+	o.hasObjects = o.hasObjects || len(read.Others) > 0
+	if forPage {
 		o.Files = manifest.ShareableFiles(read.Objects)
 	}
 	return o, nil
+}
+
+// HasOnlyWorkloads reports whether the objects are the files of an application. A policy or a NodeClaim without workloads lacks its NodePool.
+func (o Objects) HasOnlyWorkloads() bool {
+	isOfPlatform := len(o.Policies)+len(o.NodeClaims)+len(o.Nodes) > 0
+	hasTemplates := slices.ContainsFunc(o.owners, func(owner *Owner) bool { return owner.Template != nil })
+	return o.hasObjects && len(o.NodePools) == 0 && (hasTemplates || !isOfPlatform)
 }
 
 // amendNodePool adds what Karpenter 1.15 allows to the definition of the version that tasuki is built with.
@@ -118,8 +129,8 @@ var listIndex = regexp.MustCompile(`\[\d+\]`)
 // is Ready, and if there are no Nodes at all, each NodeClaim has one. The notes say which objects are ignored.
 func ObjectsFromManifests(read []manifest.Object) (o Objects, notes []string, err error) {
 	unknown, jobs := map[string]bool{}, jobEnds{}
-	o.workloads, o.Pods = &sync.Map{}, make([]corev1.Pod, 0, len(read)) // most objects of a large input are pods
-	o.related = newRelated()
+	o.kept, o.Pods = &sync.Map{}, make([]corev1.Pod, 0, len(read)) // most objects of a large input are pods
+	o.Related = newRelated()
 	for _, r := range read {
 		for _, field := range r.Unknown {
 			unknown[r.Kind+" "+listIndex.ReplaceAllString(field, "[]")] = true
@@ -141,31 +152,29 @@ func ObjectsFromManifests(read []manifest.Object) (o Objects, notes []string, er
 			o.Nodes = append(o.Nodes, *v)
 		case *corev1.Pod:
 			o.Pods = append(o.Pods, *v)
-			o.related.addPod(v)
 		case *policyv1.PodDisruptionBudget:
 			o.Budgets = append(o.Budgets, *v)
 		case *batchv1.Job:
 			jobs.add(v)
-			o.related.addJob(v)
 		case *relatedObject:
-			o.related.add(v)
-			o.keep(r.Kind, v)
+			o.Related.add(v)
 		case client.Object:
-			o.workloads.Store(workloadKey{r.Kind, client.ObjectKeyFromObject(v)}, v)
+			o.kept.Store(workloadKey{r.Kind, client.ObjectKeyFromObject(v)}, v)
 		}
+		o.addOwner(r)
 	}
 	o.sortByName()
 	jobs.applyTo(o.Pods)
 	o.fillGaps()
-	o.index = newPodIndex(o.Pods, o.Budgets)
+	o.Index = NewPodIndex(o.Pods, o.Budgets)
 	o.fillBudgetStatus()
-	o.unjudged = o.unjudgedIn(read)
+	o.Unforecast = o.unforecastIn(read)
 	notes = append(notes, o.labelNotes(read)...)
-	o.live, o.fromFiles = objectReader(o), true
-	o.drafts = o.draftsIn(read)
+	o.Live, o.FromFiles = objectReader(o), true
+	o.hasObjects = len(read) > 0
 	ignored := map[string]int{}
 	for i := range o.NodeClaims {
-		if pool := o.NodeClaims[i].Labels[karpv1.NodePoolLabelKey]; o.nodePool(pool) == nil {
+		if pool := o.NodeClaims[i].Labels[karpv1.NodePoolLabelKey]; o.NodePool(pool) == nil {
 			ignored[pool]++
 		}
 	}
@@ -224,7 +233,7 @@ func (o *Objects) fillGaps() {
 		}
 		if withoutNodes && c.Status.NodeName != "" {
 			pool := c.Labels[karpv1.NodePoolLabelKey]
-			template := cmp.Or(o.nodePool(pool), &karpv1.NodePool{}).Spec.Template
+			template := cmp.Or(o.NodePool(pool), &karpv1.NodePool{}).Spec.Template
 			o.Nodes = append(o.Nodes, corev1.Node{
 				ObjectMeta: metav1.ObjectMeta{Name: c.Status.NodeName, Labels: labels.Merge(ofDrivers, labels.Set{karpv1.NodePoolLabelKey: pool}), Annotations: template.Annotations},
 				Status:     corev1.NodeStatus{Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}}},
@@ -246,7 +255,7 @@ func (o *Objects) fillGaps() {
 // zoneLabelsOfDrivers returns the labels by which the volumes name their zones. Only Nodes have these. An empty value stands for the zone of the node.
 func (o *Objects) zoneLabelsOfDrivers() labels.Set {
 	found := labels.Set{}
-	for _, volume := range allOfType[corev1.PersistentVolume](o.workloads) {
+	for _, volume := range allOfType[corev1.PersistentVolume](o.kept) {
 		for _, term := range cmp.Or(pods.VolumeFrom(&volume).Affinity, &corev1.NodeSelector{}).NodeSelectorTerms {
 			for _, e := range term.MatchExpressions {
 				if strings.HasSuffix(e.Key, "/zone") && e.Key != corev1.LabelTopologyZone {
@@ -282,10 +291,14 @@ func (o Objects) ToFiles() ([]manifest.File, error) {
 		}
 	}
 	byKind := map[string]any{"RotationPolicy": o.Policies, "NodePool": o.NodePools, "NodeClaim": claims, "Node": o.Nodes, "Pod": o.Pods, "PodDisruptionBudget": o.Budgets}
-	for key, w := range cmp.Or(o.workloads, &sync.Map{}).Range {
+	for key, w := range cmp.Or(o.kept, &sync.Map{}).Range {
 		kind := key.(workloadKey).kind
 		others, _ := byKind[kind].([]any)
 		byKind[kind] = append(others, w)
+	}
+	for _, object := range o.Related.objects {
+		others, _ := byKind[object.Kind].([]any)
+		byKind[object.Kind] = append(others, object)
 	}
 	files := []manifest.File{{Name: "policies.yaml"}, {Name: "cluster.yaml"}}
 	for i, k := range ManifestKinds(nil) { // the policies are first
@@ -308,9 +321,9 @@ type objectReader Objects
 func (o objectReader) Get(_ context.Context, key client.ObjectKey, into client.Object, _ ...client.GetOption) error {
 	target := reflect.ValueOf(into).Elem()
 	kind := target.Type().Name()
-	found, _ := o.workloads.Load(workloadKey{kind, key})
-	for i := range o.Nodes {
-		if o.Nodes[i].Name == key.Name && kind == "Node" {
+	found, _ := o.kept.Load(workloadKey{kind, key})
+	for i := 0; kind == "Node" && i < len(o.Nodes); i++ {
+		if o.Nodes[i].Name == key.Name {
 			found = &o.Nodes[i]
 		}
 	}
@@ -321,15 +334,15 @@ func (o objectReader) Get(_ context.Context, key client.ObjectKey, into client.O
 	return nil
 }
 
-// List reads Nodes, PersistentVolumes or ResourceQuotas. Other lists are empty: the podIndex has the pods.
+// List reads Nodes, PersistentVolumes or ResourceQuotas. Other lists are empty: the PodIndex has the pods.
 func (o objectReader) List(_ context.Context, into client.ObjectList, _ ...client.ListOption) error {
 	switch list := into.(type) {
 	case *corev1.NodeList:
 		list.Items = o.Nodes
 	case *corev1.PersistentVolumeList:
-		list.Items = allOfType[corev1.PersistentVolume](o.workloads)
+		list.Items = allOfType[corev1.PersistentVolume](o.kept)
 	case *corev1.ResourceQuotaList:
-		list.Items = allOfType[corev1.ResourceQuota](o.workloads)
+		list.Items = allOfType[corev1.ResourceQuota](o.kept)
 	}
 	return nil
 }

@@ -1,4 +1,4 @@
-package report
+package input
 
 import (
 	"context"
@@ -35,20 +35,21 @@ func (r allPodsReader) List(ctx context.Context, into client.ObjectList, which .
 	}, append(slices.Clip(which), client.Limit(500))...) // as kubectl does
 }
 
-// podIndex is the cluster.PodSource of a command that has all pods.
-type podIndex struct {
+// PodIndex is the cluster.PodSource of a command that has all pods.
+type PodIndex struct {
 	pods         []corev1.Pod
 	budgets      []policyv1.PodDisruptionBudget
-	budgetsError error // a missing right
+	BudgetsError error // a missing right
 
-	byNode  map[string][]*corev1.Pod
+	ByNode  map[string][]*corev1.Pod
 	byLabel func() map[cluster.Label][]int32 // positions in pods; without a key, all of the namespace
 }
 
-func newPodIndex(all []corev1.Pod, budgets []policyv1.PodDisruptionBudget) *podIndex {
-	x := &podIndex{pods: all, budgets: budgets, byNode: map[string][]*corev1.Pod{}}
+// NewPodIndex returns an index that points into the slices.
+func NewPodIndex(all []corev1.Pod, budgets []policyv1.PodDisruptionBudget) *PodIndex {
+	x := &PodIndex{pods: all, budgets: budgets, ByNode: map[string][]*corev1.Pod{}}
 	for i := range all {
-		x.byNode[all[i].Spec.NodeName] = append(x.byNode[all[i].Spec.NodeName], &all[i])
+		x.ByNode[all[i].Spec.NodeName] = append(x.ByNode[all[i].Spec.NodeName], &all[i])
 	}
 	x.byLabel = sync.OnceValue(func() map[cluster.Label][]int32 {
 		found := map[cluster.Label][]int32{}
@@ -64,11 +65,13 @@ func newPodIndex(all []corev1.Pod, budgets []policyv1.PodDisruptionBudget) *podI
 	return x
 }
 
-func (x *podIndex) OnNode(_ context.Context, node string) ([]*corev1.Pod, error) {
-	return x.byNode[node], nil
+// OnNode implements cluster.PodSource.
+func (x *PodIndex) OnNode(_ context.Context, node string) ([]*corev1.Pod, error) {
+	return x.ByNode[node], nil
 }
 
-func (x *podIndex) EachPod(_ context.Context, namespace string, selector labels.Selector, use func(*corev1.Pod)) error {
+// EachPod implements cluster.PodSource.
+func (x *PodIndex) EachPod(_ context.Context, namespace string, selector labels.Selector, use func(*corev1.Pod)) error {
 	try := func(i int) {
 		if selector.Matches(labels.Set(x.pods[i].Labels)) {
 			use(&x.pods[i])
@@ -90,9 +93,10 @@ func (x *podIndex) EachPod(_ context.Context, namespace string, selector labels.
 	return nil
 }
 
-func (x *podIndex) EachBudget(_ context.Context, use func(*policyv1.PodDisruptionBudget)) error {
+// EachBudget implements cluster.PodSource.
+func (x *PodIndex) EachBudget(_ context.Context, use func(*policyv1.PodDisruptionBudget)) error {
 	for i := range x.budgets {
 		use(&x.budgets[i])
 	}
-	return x.budgetsError
+	return x.BudgetsError
 }

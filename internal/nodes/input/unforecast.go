@@ -1,4 +1,4 @@
-package report
+package input
 
 import (
 	"fmt"
@@ -21,9 +21,9 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
 )
 
-// unjudgedIn names the objects of files that can change no forecast, one text for each kind. A forecast goes by running pods, so it cannot judge a
+// unforecastIn names the objects of files that can change no forecast, one text for each kind. A forecast goes by running pods, so it cannot judge a
 // manifest from Git: nothing says on which nodes its pods would run.
-func (o Objects) unjudgedIn(read []manifest.Object) (texts []string) {
+func (o Objects) unforecastIn(read []manifest.Object) (texts []string) {
 	names, lacksPods := map[string][]string{}, map[string]bool{} // by kind, and by namespace
 	note := func(kind string, object client.Object) {
 		names[kind] = append(names[kind], path.Join(object.GetNamespace(), object.GetName()))

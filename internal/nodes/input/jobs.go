@@ -1,4 +1,4 @@
-package report
+package input
 
 import (
 	"cmp"
@@ -59,7 +59,7 @@ func (o *Objects) readJobs(ctx context.Context) error {
 		return nil
 	}
 	ends := jobEnds{}
-	err := cluster.EachPage(ctx, o.live, func(page *batchv1.JobList) {
+	err := cluster.EachPage(ctx, o.Live, func(page *batchv1.JobList) {
 		for i := range page.Items {
 			ends.add(&page.Items[i])
 		}

@@ -1,0 +1,140 @@
+package exposure
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+)
+
+// Outcome says how a verdict counts a workload.
+type Outcome string
+
+// The outcomes that are counted.
+const (
+	Safe      Outcome = "safe"
+	Accepted  Outcome = "accepted"
+	NotJudged Outcome = "notJudged"
+	Exposed   Outcome = "exposed"
+)
+
+// The outcomes that change no exit code.
+const (
+	Job         Outcome = "job"
+	DaemonSet   Outcome = "daemonSet"
+	OtherNodes  Outcome = "otherNodes"
+	NoReplicas  Outcome = "noReplicas"
+	UnknownKind Outcome = "unknownKind"
+)
+
+// severity is -1 for an outcome that is not counted.
+func (o Outcome) severity() int {
+	return slices.Index([]Outcome{Safe, Accepted, NotJudged, Exposed}, o)
+}
+
+// Source says where the files have an object.
+type Source struct {
+	File     string `json:"file,omitempty"`
+	Line     int    `json:"line,omitempty"`
+	Template string `json:"template,omitempty"` // as Helm's comment "# Source:" names it
+}
+
+// String is empty for an object of a cluster.
+func (s Source) String() string {
+	switch {
+	case s.File == "", s.File == "stdin" && s.Template != "":
+		return s.Template
+	case s.Template == "":
+		return fmt.Sprintf("%s:%d", s.File, s.Line)
+	}
+	return fmt.Sprintf("%s:%d (%s)", s.File, s.Line, s.Template)
+}
+
+// Workload is the answer about one workload.
+type Workload struct {
+	Name string `json:"workload"`
+	// safe, exposed, accepted or notJudged. If it is not counted: job, daemonSet, otherNodes, noReplicas or unknownKind.
+	Outcome     Outcome  `json:"outcome"`
+	Source      Source   `json:"source,omitzero"`       // omitted in a cluster
+	ReplicaSets []string `json:"replicaSets,omitempty"` // through which an owner such as a Rollout has its pods
+
+	Proofs   []Proof  `json:"proofs,omitempty"`   // that it is safe: noDrain, handOver, budget or label
+	Drains   []Drain  `json:"drains,omitempty"`   // that can interrupt it outside the window; omitted if none can
+	Why      string   `json:"why,omitempty"`      // a drain takes its last ready pod, or it has no proof
+	Remedies []Remedy `json:"remedies,omitempty"` // it needs all of them
+
+	AcceptedBecause string `json:"acceptedBecause,omitempty"` // the value of noderotation.io/accept-gaps
+
+	NeedsGentleDrains bool   `json:"needsGentleDrains,omitempty"` // only controller.gentleDrains keeps it from having gaps
+	BlocksNode        string `json:"blocksNode,omitempty"`        // why its pods would hold up a rotation; only if no forecast has them
+	// A Service whose load balancer has these pods as targets, while they have neither a readiness gate nor minReadySeconds.
+	HastyBehind string `json:"unguardedLoadBalancer,omitempty"`
+	// A Service of this single replica, which has neither a probe nor minReadySeconds.
+	UnprobedBehind string `json:"serviceWithoutProbe,omitempty"`
+
+	missingGateLabel                        string
+	holdsNode                               bool
+	hasPolicy, hasBudgetHours, isAlwaysOpen bool
+	isExposedAlone, staysExposed            bool // without tasuki, and with the README's set-up
+}
+
+// IsExposed reports whether a drain can interrupt the workload outside the window. Its owner may have accepted that.
+func (w Workload) IsExposed() bool { return len(w.Drains) > 0 }
+
+// WithoutProof returns the answer about something to which no proof applies.
+func WithoutProof(s Subject, outcome Outcome, why string) Workload {
+	w := Workload{Name: s.Name, Source: s.Source, Outcome: outcome, Why: why}
+	return w.accept(s.Acceptance)
+}
+
+// UnprotectedJob returns the answer about a running job that a drain can end.
+func UnprotectedJob(s Subject) Workload {
+	w := WithoutProof(s, Job, "a drain can end it")
+	w.AcceptedBecause = s.Acceptance
+	if s.Acceptance == "" {
+		w.Remedies = []Remedy{protectJob}
+	}
+	return w
+}
+
+var protectJob = Remedy{Action: ProtectJob, Who: Owner, Text: `if a job must not start again, give its pods the annotation karpenter.sh/do-not-disrupt: "true"`}
+
+func (w Workload) accept(reason string) Workload {
+	if reason == "" || w.Outcome.severity() < Accepted.severity() {
+		return w
+	}
+	w.Outcome = Accepted
+	w.AcceptedBecause = reason
+	w.Remedies = nil
+	w.isExposedAlone, w.staysExposed = false, false
+	return w
+}
+
+// joinedWith returns one answer about a workload that has two NodePools or two roles. The worse outcome counts.
+func (w Workload) joinedWith(other Workload) Workload {
+	if other.Outcome.severity() > w.Outcome.severity() {
+		w, other = other, w
+	}
+	if w.Outcome == other.Outcome {
+		w.Proofs = union(w.Proofs, other.Proofs)
+		w.Drains = union(w.Drains, other.Drains)
+		w.Remedies = union(w.Remedies, other.Remedies)
+		w.NeedsGentleDrains = w.NeedsGentleDrains || other.NeedsGentleDrains
+	}
+	w.BlocksNode = cmp.Or(w.BlocksNode, other.BlocksNode)
+	w.holdsNode = w.holdsNode || other.holdsNode
+	w.hasPolicy = w.hasPolicy || other.hasPolicy
+	w.hasBudgetHours = w.hasBudgetHours || other.hasBudgetHours
+	w.isAlwaysOpen = w.isAlwaysOpen && other.isAlwaysOpen
+	w.staysExposed = w.staysExposed || other.staysExposed
+	return w
+}
+
+func union[T comparable](all, more []T) []T {
+	all = slices.Clip(all)
+	for _, one := range more {
+		if !slices.Contains(all, one) {
+			all = append(all, one)
+		}
+	}
+	return all
+}

@@ -1,0 +1,65 @@
+package input
+
+import (
+	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
+)
+
+// podMakers are known to make pods that files do not show. No such list is complete, so a plan names all other custom kinds, too.
+var podMakers = []relatedKind{
+	podMaker("argoproj.io/v1alpha1", "Rollout"),
+	podMaker("apps.kruise.io/v1alpha1", "CloneSet"),
+	podMaker("apps.kruise.io/v1beta1", "StatefulSet"),
+	podMaker("serving.knative.dev/v1", "Service"),
+	podMaker("v1", "ReplicationController"),
+	podMaker("postgresql.cnpg.io/v1", "Cluster"),
+	podMaker("acid.zalan.do/v1", "postgresql"),
+	podMaker("postgres-operator.crunchydata.com/v1beta1", "PostgresCluster"),
+	podMaker("kafka.strimzi.io/v1beta2", "Kafka"),
+	podMaker("kafka.strimzi.io/v1beta2", "KafkaConnect"),
+	podMaker("rabbitmq.com/v1beta1", "RabbitmqCluster"),
+	podMaker("elasticsearch.k8s.elastic.co/v1", "Elasticsearch"),
+	podMaker("kibana.k8s.elastic.co/v1", "Kibana"),
+	podMaker("monitoring.coreos.com/v1", "Prometheus"),
+	podMaker("monitoring.coreos.com/v1", "Alertmanager"),
+	podMaker("monitoring.coreos.com/v1", "ThanosRuler"),
+	podMaker("operator.victoriametrics.com/v1beta1", "VMSingle"),
+	podMaker("operator.victoriametrics.com/v1beta1", "VMCluster"),
+	podMaker("operator.victoriametrics.com/v1beta1", "VMAgent"),
+	podMaker("operator.victoriametrics.com/v1beta1", "VMAlert"),
+	podMaker("operator.victoriametrics.com/v1beta1", "VMAlertmanager"),
+	podMaker("ray.io/v1", "RayCluster"),
+	podMaker("ray.io/v1", "RayService"),
+	podMaker("helm.toolkit.fluxcd.io/v2", "HelmRelease"),
+	podMaker("kustomize.toolkit.fluxcd.io/v1", "Kustomization"),
+	podMaker("argoproj.io/v1alpha1", "Application"),
+	podMaker("argoproj.io/v1alpha1", "ApplicationSet"),
+}
+
+func podMaker(apiVersion, kind string) relatedKind {
+	return relatedKind{apiVersion, kind, func(*Related, *relatedObject) error { return nil }, OfOperators, true}
+}
+
+// addCustomObjects takes them out of the skipped kinds, because nothing shows that a plan does not need them.
+func (o *Objects) addCustomObjects(read *manifest.Input) {
+	for _, other := range read.Others {
+		if !mayMakePods(groupOf(other.APIVersion)) {
+			continue
+		}
+		owner := newOwner(other.Kind, &metav1.ObjectMeta{Namespace: other.Namespace, Name: other.Name, Annotations: other.Annotations})
+		owner.Location = other.Location
+		owner.IsUnknown = true
+		o.owners = append(o.owners, owner)
+		delete(read.Skipped, other.Kind+" ("+other.APIVersion+")")
+	}
+}
+
+// mayMakePods is false for the groups of Kubernetes, whose workloads a plan reads, and for NodeClasses.
+func mayMakePods(group string) bool {
+	isOfKubernetes := !strings.Contains(group, ".") || strings.HasSuffix(group, ".k8s.io")
+	isOfNodes := strings.HasPrefix(group, "karpenter.") || group == autoModeGroup
+	return !isOfKubernetes && !isOfNodes
+}
