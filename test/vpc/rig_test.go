@@ -56,6 +56,7 @@ func newRig(t testing.TB, store string, hosts int, cloud Cloud) *rig {
 	agent, err := buildAgent()
 	if r.must(err); cloud == nil {
 		r.ec2 = fakes.StartEC2(t)
+		r.ec2.LimitRates()
 		cloud = faultyCloud{EC2{r.ec2}, r}
 	}
 	r.Network = New(cloud, cmp.Or(*agentProgram, agent), hosts, r.must)
@@ -138,7 +139,8 @@ func (r *rig) configure(spec string, hosts ...*Host) {
 func (r *rig) startIn(h *Host, program string, args ...string) {
 	cmd := exec.Command("ip", append([]string{"netns", "exec", r.prefix + h.id, program}, args...)...)
 	cmd.Env = append(os.Environ(), r.Cloud.IdentityEnvironment()...)
-	if _, isAzure := r.Cloud.(ARM); isAzure { // the simulated bucket is one of S3, and this cloud has no role for it
+	switch r.Cloud.(type) {
+	case ARM, OCI: // the simulated bucket is one of S3, and this cloud has no role for it
 		cmd.Env = append(cmd.Env, "AWS_ACCESS_KEY_ID=test", "AWS_SECRET_ACCESS_KEY=test", "AWS_EC2_METADATA_DISABLED=true")
 	}
 	p, err := process.Start(cmd, filepath.Join(r.dir, fmt.Sprintf("%s-%d.log", h.id, len(r.stop))))

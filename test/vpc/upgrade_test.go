@@ -45,7 +45,7 @@ func TestMixedPair(t *testing.T) {
 		})
 	}
 	run(tier.CI, "789e3cfc", "789e3cfc", checkMixedPair)
-	for _, commit := range []string{"264b255", "b699267", "6a356932", "f2e8790d", "d492a874", "863c0d51"} {
+	for _, commit := range []string{"264b255", "b699267", "6a356932", "f2e8790d", "d492a874", "863c0d51", "85b648e7"} {
 		run(tier.Long, commit, commit, checkMixedPair)
 	}
 	run(tier.Long, "f2e8790d-with-a-primary", "f2e8790d", checkMixedPrimary)
@@ -53,6 +53,7 @@ func TestMixedPair(t *testing.T) {
 	run(tier.Long, "d492a874-upgrade-of-a-primary", "d492a874", checkUpgradeOfPrimary)
 	run(tier.Long, "d492a874-with-a-former-primary", "d492a874", checkMixedFormerPrimary)
 	run(tier.Long, "863c0d51-upgrade-steps", "863c0d51", checkUpgradeSteps)
+	run(tier.Long, "85b648e7-with-Elastic-IPs", "85b648e7", checkMixedElasticIPs)
 	run(tier.Long, "789e3cfc-with-onRelease", "789e3cfc", checkMixedOnRelease)
 	t.Parallel()
 }
@@ -80,6 +81,21 @@ func checkMixedPair(t *testing.T, released string) {
 			r.says(r.a, "status", "held +a +3 ")
 		})
 	}
+}
+
+// checkMixedElasticIPs moves a pool from a released agent to a new one, and on to a released one.
+func checkMixedElasticIPs(t *testing.T, released string) {
+	p := manyElasticIPs(t, 5)
+	current := p.agent
+	p.agent = released
+	p.beginOnSlowCloud()
+	p.agent = current
+	p.startAgents(p.b)
+	p.WaitForHealth(p.b)
+	p.failOver()
+	p.awaitAllOn(p.b)
+	p.b.Command("drain", "b", "--wait")
+	p.awaitHeld(p.WaitForHolder(p.Hosts[2]), 3)
 }
 
 // the released agent on b reads a report with a field that it does not know.

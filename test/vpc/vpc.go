@@ -61,6 +61,7 @@ type Network struct {
 	address   netip.Addr // the floating one
 	elasticIP string     // the allocation ID of its Elastic IP, if it has one
 	zones     *Zones     // nil if all hosts are in one subnet
+	moreZones int        // beside the first
 
 	hostByNIC    sync.Map     // for the router, which runs while hosts are added
 	trafficDelay atomic.Int64 // a time.Duration
@@ -133,7 +134,7 @@ func (n *Network) AddHost(name string) *Host {
 	id := string(rune('a' + i))
 	zone := byte(1)
 	if n.zones != nil {
-		zone += byte(i % 2)
+		zone += byte(i % (1 + n.moreZones))
 	}
 	primary := netip.AddrFrom4([4]byte{10, 0, zone, byte(10 + i)})
 	h := &Host{Name: name, NIC: "nic-" + id, id: id, network: n, primary: primary}

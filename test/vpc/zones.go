@@ -29,7 +29,7 @@ func (z Zones) AddMachine(nic string, primary netip.Addr) {
 // prepareZones gives the cloud and the router what docs/addresses/zones.md asks for.
 func (n *Network) prepareZones(z Zones) {
 	n.zones = &z
-	n.ip("vpc", "addr add 10.0.2.1/32 dev lo")
+	n.addZone()
 	if z.IsRouted {
 		n.address = routedAddress
 		z.UsePolicies(fakes.PolicyGateway, fakes.PolicyRoutes)
@@ -42,6 +42,12 @@ func (n *Network) prepareZones(z Zones) {
 	z.UsePolicies(fakes.PolicyGateway, fakes.PolicyElasticIP)
 	z.AllocateElasticIP(elasticAddress)
 	n.changeNAT("-A PREROUTING -j ACCEPT")
+}
+
+// addZone adds a subnet for the hosts that are added later.
+func (n *Network) addZone() {
+	n.moreZones++
+	n.ip("vpc", fmt.Sprintf("addr add 10.0.%d.1/32 dev lo", 1+n.moreZones))
 }
 
 // addressFields returns the lines of the MobilityPool that describe the address.

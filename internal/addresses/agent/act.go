@@ -178,6 +178,7 @@ func (t *attempt) run(ctx context.Context) result {
 		if err != nil {
 			return result{Ending: journal.Ending{State: capture.Failed, Reason: err.Error(), Answered: true, Unasked: !called}}
 		}
+		t.agent.progress.noteOutcome(t.action.Target, answer.Outcome, t.agent.now())
 		if answer.Outcome != provider.OutcomeAgain {
 			r := resultOf(answer)
 			r.Preexisting = t.untouched && !called && answer.Outcome == provider.OutcomeAlready
@@ -304,6 +305,10 @@ func (a *Agent) endAttempt(ctx context.Context, t *attempt, r result) error {
 		a.noteResult(changesOf(t.action.Target), r.outcome, r.retryAfter, t.action.Updated)
 	}
 	now := a.now()
+	if a.progress.onlyLackedTime(&t.action, r.outcome, now) { // the next attempt continues it
+		r.outcome = provider.OutcomePending
+		r.State = capture.Approved
+	}
 	if r.outcome != provider.OutcomeUnknown || t.action.Attempts > 1 { // one lost call may still arrive, so the same host repeats it
 		a.noteSetback(&t.action, r, now)
 	}

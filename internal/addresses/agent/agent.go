@@ -13,6 +13,7 @@ package agent
 import (
 	"context"
 	"errors"
+	"net/netip"
 	"sync/atomic"
 	"time"
 
@@ -53,6 +54,7 @@ type Agent struct {
 	announcer    *announcer
 	requests     chan func() // to run between two passes
 	lease        lease
+	progress     progress
 	lan          *lan.Guard
 	health       healthChecks
 	prober       prober
@@ -162,6 +164,10 @@ func (a *Agent) publishState() {
 		if healthy, known, problem := a.health.Result(p.Name); known && !healthy {
 			s.Unhealthy[p.Name] = problem
 		}
+	}
+	s.MemberHosts = make(map[string]netip.Addr, len(a.reports))
+	for node, report := range a.reports {
+		s.MemberHosts[node] = report.Host
 	}
 	for _, t := range a.watchedNICs() {
 		s.NICs = append(s.NICs, control.NIC{Target: t, Shown: a.nics[t], Tried: a.nicReads[t].began, Next: a.nicReads[t].began.Add(a.readInterval(t)), Error: a.nicReads[t].err})

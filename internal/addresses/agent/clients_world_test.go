@@ -208,7 +208,11 @@ func (h *clientHost) ReadNIC(ctx context.Context, nic string, addresses ...netip
 
 // ChangeNIC implements provider.Provider. Like the real ones, it waits 25 seconds for a write, and begins none while another is under way.
 func (h *clientHost) ChangeNIC(_ context.Context, q provider.Change) provider.Result {
-	w, giveUp := h.world, h.clock+25*time.Second
+	return h.changeUntil(q, h.clock+25*time.Second)
+}
+
+func (h *clientHost) changeUntil(q provider.Change, giveUp time.Duration) provider.Result {
+	w := h.world
 	h.asked(h.simNode, q)
 	awaitWrite := func(then provider.Outcome) provider.Result {
 		end := w.writes[q.Address]

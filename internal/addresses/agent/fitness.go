@@ -72,13 +72,16 @@ func (a *Agent) noteSetback(action *capture.Action, r result, now time.Time) {
 	before := a.setbacks[action.Key]
 	switch {
 	case !action.Verb.Acquires():
-	case r.State == capture.Succeeded || r.Taken || r.misconfigured: // no other member could do better
+	case r.State == capture.Succeeded:
+		delete(a.setbacks, action.Key)
+		a.forgiveFailures(action.Key.Pool)
+	case r.Taken || r.misconfigured: // no other member could do better
 		delete(a.setbacks, action.Key)
 	case r.outcome == provider.OutcomePending:
 		a.setbacks[action.Key] = before.Pending(action.Epoch, action.Updated, now, r.Reason)
 	case r.State != capture.Failed:
 	case r.outcome != "" || r.permanent && a.traffic.Findings().NoWay[action.Key.Address] == "":
-		a.setbacks[action.Key] = before.Failed(action.Epoch, action.Updated, now, r.permanent, r.Reason)
+		a.setbacks[action.Key] = before.Failed(action.Epoch, a.progress.stalledSince(action), now, r.permanent, r.Reason)
 	}
 }
 

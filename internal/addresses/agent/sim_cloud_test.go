@@ -216,11 +216,12 @@ func (n *simNode) ReadNIC(ctx context.Context, id string, addresses ...netip.Add
 	if lag > 0 {
 		on = n.cloud.asOf(n.clock - lag)
 	}
-	for _, a := range [...]netip.Addr{simAddr(1), simAddr(2), simAddr(3)} {
-		if on[a] == id {
+	for a, owner := range on {
+		if owner == id {
 			nic.Addresses = append(nic.Addresses, a)
 		}
 	}
+	slices.SortFunc(nic.Addresses, netip.Addr.Compare)
 	r := provider.Reading{Result: provider.Result{Outcome: provider.OutcomeDone}, NIC: &nic}
 	if len(addresses) > 0 {
 		r.Places = map[netip.Addr][]string{}

@@ -47,6 +47,14 @@ func (s Setback) Pending(epoch Epoch, began, now time.Time, detail string) Setba
 	return s
 }
 
+// AfterProgress returns the setback after another address of the pool has arrived. Only a permanent failure still counts.
+func (s Setback) AfterProgress() Setback {
+	if s.Permanent {
+		return s
+	}
+	return Setback{Epoch: s.Epoch, pauses: s.pauses}
+}
+
 // IsPassing reports whether the fault may still end by itself.
 func (s Setback) IsPassing() bool { return s.Last.Sub(s.Since) < PassingFault }
 

@@ -33,7 +33,7 @@ const (
 	// ServiceUnknown means that this member cannot know whether clients get an answer. Remedy: Try the address yourself.
 	ServiceUnknown capture.Code = "serviceUnknown"
 	// CannotTakeOver means that a member is passed over, the cloud would refuse a takeover by this host, clients would not reach it, a
-	// route table is missing, the host would lose its way out, a takeover needs the floating address itself, or no standby could take
+	// route table is missing, the host would lose its way out, a takeover needs the holder itself, or no standby could take
 	// over. Remedy: Do what the message says, or look up the word of the member on this page.
 	CannotTakeOver capture.Code = "cannotTakeOver"
 	// Flapping means that the addresses move again and again. Remedy: Find the cause that follows them. See

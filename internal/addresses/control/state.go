@@ -5,6 +5,7 @@ package control
 import (
 	"errors"
 	"fmt"
+	"net/netip"
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/addresses/capture"
@@ -31,6 +32,7 @@ type State struct {
 	Delivery       *delivery.Findings
 	FailedCommands []FailedCommand
 	MemberNICs     []capture.MemberNIC
+	MemberHosts    map[string]netip.Addr // the primary address that each node has published
 
 	Addresses map[capture.Key]KnownAddress // that the node may hold
 	Open      []capture.Action             // unfinished, sorted by key

@@ -4,7 +4,7 @@
 // call is under way. A change that arrives late could take an address from its new holder. Five
 // things prevent that, as far as software on this host can:
 //
-//  1. A change begins only after the gate was asked while it was its turn on the NIC, and it makes at most one
+//  1. A change begins only after the gate was asked at the end of its wait for other changes, and it makes at most one
 //     request that changes something; a move of two steps returns OutcomeAgain between them.
 //  2. Each call has a deadline, and its connection refuses to write once that deadline, or the lease under which
 //     the gate agreed, has passed: a process that was suspended finds it closed when it continues.
@@ -148,7 +148,7 @@ const (
 	OutcomeDone      Outcome = "done"      // the provider shows the result
 	OutcomeAlready   Outcome = "already"   // nothing had to be changed
 	OutcomeAgain     Outcome = "again"     // the first of two changes is done; the agent asks the gate, then calls again
-	OutcomePending   Outcome = "pending"   // the provider is still working, on Azure for up to minutes; the agent calls again at once
+	OutcomePending   Outcome = "pending"   // the provider is still working on this change or on those before it, on Azure for up to minutes; the agent calls again at once
 	OutcomeThrottled Outcome = "throttled" // the provider gets too many requests, and asks to wait; this is not a failure
 	OutcomeRetry     Outcome = "retry"     // it failed, but may succeed the next time
 	OutcomePermanent Outcome = "permanent" // it fails until a person changes something; the reason says what

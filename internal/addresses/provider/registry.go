@@ -77,9 +77,9 @@ type guarded struct {
 }
 
 const (
-	// callTime is how long a call may take. It leaves the agent time to record the result within
+	// CallTime is how long a call may take. It leaves the agent time to record the result within
 	// capture.AttemptTimeout.
-	callTime = capture.AttemptTimeout - margin
+	CallTime = capture.AttemptTimeout - margin
 	margin   = 2 * time.Second
 	// returnTime is how long a call may take to return after its context has ended.
 	returnTime = margin / 2
@@ -127,7 +127,7 @@ func callInTime[T any](ctx context.Context, g *guarded, nic string, call func(co
 	if g.registry.isBlocked(id) {
 		return result, errBlocked
 	}
-	deadline := began.Add(callTime)
+	deadline := began.Add(CallTime)
 	if end, ok := ctx.Deadline(); ok && end.Add(-margin).Before(deadline) {
 		deadline = end.Add(-margin)
 	}

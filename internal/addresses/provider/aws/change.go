@@ -65,18 +65,7 @@ func (s *session) assignAlone(ctx context.Context) provider.Result {
 	case s.DryRun:
 		return s.DryRunResult("%s is free, and %s exists", s.Address, s.NIC)
 	}
-	request, addresses := "AssignPrivateIpAddresses", []string{s.Address.String()}
-	err = s.SendInTurn(ctx, s.NIC, func(ctx context.Context) (err error) {
-		if s.Address.Is6() {
-			request = "AssignIpv6Addresses"
-			_, err = s.ec2.AssignIpv6Addresses(ctx, &ec2.AssignIpv6AddressesInput{NetworkInterfaceId: &s.NIC, Ipv6Addresses: addresses}, s.withID)
-			return err
-		}
-		_, err = s.ec2.AssignPrivateIpAddresses(ctx, &ec2.AssignPrivateIpAddressesInput{
-			NetworkInterfaceId: &s.NIC, PrivateIpAddresses: addresses, AllowReassignment: aws.Bool(owner != nil && s.MayTakeFrom(owner.id)),
-		}, s.withID)
-		return err
-	})
+	request, err := s.sendAssignment(ctx, owner != nil && s.MayTakeFrom(owner.id))
 	switch errorCode(err) {
 	case "PrivateIpAddressLimitExceeded":
 		return s.nicIsFull(ctx, err)
@@ -88,6 +77,41 @@ func (s *session) assignAlone(ctx context.Context) provider.Result {
 		r.Outcome = provider.OutcomeAlready
 	}
 	return r
+}
+
+// sendAssignment asks EC2 for the address of the session, and returns the name of the request. IPv6 addresses have no batches, so they
+// do not wait for each other.
+func (s *session) sendAssignment(ctx context.Context, reassign bool) (string, error) {
+	addresses := []string{s.Address.String()}
+	if s.Address.Is6() {
+		const request = "AssignIpv6Addresses"
+		return request, s.sendWithinLimit(ctx, request, func(ctx context.Context) error {
+			_, err := s.ec2.AssignIpv6Addresses(ctx, &ec2.AssignIpv6AddressesInput{NetworkInterfaceId: &s.NIC, Ipv6Addresses: addresses}, s.withID)
+			return err
+		})
+	}
+	return "AssignPrivateIpAddresses", s.SendInTurn(ctx, s.NIC, func(ctx context.Context) error {
+		_, err := s.ec2.AssignPrivateIpAddresses(ctx, &ec2.AssignPrivateIpAddressesInput{
+			NetworkInterfaceId: &s.NIC, PrivateIpAddresses: addresses, AllowReassignment: &reassign,
+		}, s.withID)
+		return err
+	})
+}
+
+// sendRemoval is the opposite of sendAssignment, for any NIC.
+func (s *session) sendRemoval(ctx context.Context, nicID string) (string, error) {
+	addresses := []string{s.Address.String()}
+	if s.Address.Is6() {
+		const request = "UnassignIpv6Addresses"
+		return request, s.sendWithinLimit(ctx, request, func(ctx context.Context) error {
+			_, err := s.ec2.UnassignIpv6Addresses(ctx, &ec2.UnassignIpv6AddressesInput{NetworkInterfaceId: &nicID, Ipv6Addresses: addresses}, s.withID)
+			return err
+		})
+	}
+	return "UnassignPrivateIpAddresses", s.SendInTurn(ctx, nicID, func(ctx context.Context) error {
+		_, err := s.ec2.UnassignPrivateIpAddresses(ctx, &ec2.UnassignPrivateIpAddressesInput{NetworkInterfaceId: &nicID, PrivateIpAddresses: addresses}, s.withID)
+		return err
+	})
 }
 
 func (s *session) isHere(here *nic) provider.Result {
@@ -153,7 +177,7 @@ func (s *session) explainRefusal(ctx context.Context, refusal error) provider.Re
 func (s *session) nicIsFull(ctx context.Context, refusal error) provider.Result {
 	count := 0
 	if here, err := s.readNIC(ctx, s.NIC); err == nil {
-		for _, a := range append(here.Addresses, here.Primary) {
+		for _, a := range append(slices.Clone(here.Addresses), here.Primary) {
 			if a.IsValid() && a.Is6() == s.Address.Is6() {
 				count++
 			}
@@ -211,16 +235,7 @@ func (s *session) releaseAlone(ctx context.Context) provider.Result {
 
 // removeFrom takes the address of the session from one NIC. The outcome is OutcomeAlready if EC2 says that it is not there.
 func (s *session) removeFrom(ctx context.Context, from *nic) provider.Result {
-	request, addresses := "UnassignPrivateIpAddresses", []string{s.Address.String()}
-	err := s.SendInTurn(ctx, from.id, func(ctx context.Context) (err error) {
-		if s.Address.Is6() {
-			request = "UnassignIpv6Addresses"
-			_, err = s.ec2.UnassignIpv6Addresses(ctx, &ec2.UnassignIpv6AddressesInput{NetworkInterfaceId: &from.id, Ipv6Addresses: addresses}, s.withID)
-			return err
-		}
-		_, err = s.ec2.UnassignPrivateIpAddresses(ctx, &ec2.UnassignPrivateIpAddressesInput{NetworkInterfaceId: &from.id, PrivateIpAddresses: addresses}, s.withID)
-		return err
-	})
+	request, err := s.sendRemoval(ctx, from.id)
 	if isRefusedWith(err, "not assigned") {
 		return provider.Resultf(provider.OutcomeAlready, errorCode(err), "")
 	}

@@ -3,6 +3,7 @@ package aws
 import (
 	"context"
 	"net/netip"
+	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
@@ -49,16 +50,16 @@ func (n *nic) elasticIPAt(public netip.Addr) elasticIP {
 	return elasticIP{}
 }
 
-// privateAddressOf returns the address of the NIC to which the Elastic IP of a way should lead. It is zero if the way has
-// none for the subnet of the NIC.
-func (n *nic) privateAddressOf(way provider.Way) netip.Addr {
+// privateAddressOf returns where the Elastic IP of a way should lead on the NIC with a primary address. It is zero if the way has
+// no address for the subnet of the NIC.
+func privateAddressOf(way provider.Way, primary netip.Addr) netip.Addr {
 	switch {
 	case way.ElasticIP != "":
 		return way.Addr
 	case len(way.PrivateAddresses) > 0:
-		return way.PrivateAddressFor(n.Primary)
+		return way.PrivateAddressFor(primary)
 	}
-	return n.Primary
+	return primary
 }
 
 // lacksElasticIP reports whether the NIC has a private address without the Elastic IP that belongs to it.
@@ -70,8 +71,10 @@ func (n *nic) lacksElasticIP(way provider.Way) bool {
 func (s *session) readElasticIPs(ctx context.Context, allocations ...string) (map[string]elasticIP, error) {
 	all := map[string]elasticIP{}
 	for _, filter := range filtersOf("allocation-id", allocations) {
-		out, err := cloud.RepeatRead(ctx, s.Session, func(ctx context.Context) (*ec2.DescribeAddressesOutput, error) {
-			return s.ec2.DescribeAddresses(ctx, &ec2.DescribeAddressesInput{Filters: []types.Filter{filter}}, s.withID)
+		out, err := s.elasticReads.Read(ctx, s.Session, strings.Join(filter.Values, " "), func() (*ec2.DescribeAddressesOutput, error) {
+			return cloud.RepeatRead(ctx, s.Session, func(ctx context.Context) (*ec2.DescribeAddressesOutput, error) {
+				return s.ec2.DescribeAddresses(ctx, &ec2.DescribeAddressesInput{Filters: []types.Filter{filter}}, s.withID)
+			})
 		})
 		if err != nil {
 			return nil, err
@@ -83,12 +86,22 @@ func (s *session) readElasticIPs(ctx context.Context, allocations ...string) (ma
 	return all, nil
 }
 
+// allocations returns the IDs of all Elastic IPs in the pools of the NIC. A change asks for all of them, so that others can share its read.
+func (s *session) allocations() (ids []string) {
+	for _, way := range s.ways {
+		if way.Allocation() != "" {
+			ids = append(ids, way.Allocation())
+		}
+	}
+	return ids
+}
+
 // codeNoAllocation is the code of EC2 for an Elastic IP that does not exist.
 const codeNoAllocation = "InvalidAllocationID.NotFound"
 
 // findElasticIP reads the Elastic IP of an address. The result has an outcome if that fails, or if the configuration is wrong.
 func (s *session) findElasticIP(ctx context.Context, way provider.Way) (elasticIP, provider.Result) {
-	all, err := s.readElasticIPs(ctx, way.Allocation())
+	all, err := s.readElasticIPs(ctx, s.allocations()...)
 	e, exists := all[way.Allocation()]
 	switch {
 	case err != nil:
@@ -103,7 +116,13 @@ func (s *session) findElasticIP(ctx context.Context, way provider.Way) (elasticI
 
 // associateElasticIP leads an Elastic IP to a private address that this NIC has.
 func (s *session) associateElasticIP(ctx context.Context, way provider.Way) provider.Result {
-	release, err := s.TakeTurn(ctx, s.NIC) // until EC2 shows it, or a second Elastic IP would find the same place free
+	fixed, err := s.readFixedFacts(ctx)
+	if err != nil {
+		return s.UnreadResult(err)
+	}
+	private := privateAddressOf(way, fixed.primary)
+	// The turn lasts until EC2 shows the change, or a second Elastic IP would find the same private address free.
+	release, err := s.TakeTurn(ctx, private.String()+" on "+s.NIC)
 	if err != nil {
 		return s.FailedResult(err)
 	}
@@ -116,7 +135,6 @@ func (s *session) associateElasticIP(ctx context.Context, way provider.Way) prov
 	if failed.Outcome != "" {
 		return failed
 	}
-	private := here.privateAddressOf(way)
 	isHere := e.nic == s.NIC && e.private == private
 	if isHere && s.ReadFirst && !s.DryRun {
 		return provider.Result{Outcome: provider.OutcomeAlready}
@@ -133,7 +151,7 @@ func (s *session) associateElasticIP(ctx context.Context, way provider.Way) prov
 	if !s.DryRun { // a standby does not have the floating address
 		in.PrivateIpAddress = aws.String(private.String())
 	}
-	err = s.SendChange(ctx, func(ctx context.Context) error {
+	err = s.sendWithinLimit(ctx, request, func(ctx context.Context) error {
 		_, err := s.ec2.AssociateAddress(ctx, in, s.withID)
 		return err
 	})
@@ -212,7 +230,7 @@ func (s *session) disassociateElasticIP(ctx context.Context, allocation string) 
 	}
 	association := all[allocation].association
 	const request = "DisassociateAddress"
-	err = s.SendInTurn(ctx, s.NIC, func(ctx context.Context) error {
+	err = s.sendWithinLimit(ctx, request, func(ctx context.Context) error {
 		_, err := s.ec2.DisassociateAddress(ctx, &ec2.DisassociateAddressInput{AssociationId: &association, DryRun: &s.DryRun}, s.withID)
 		return err
 	})

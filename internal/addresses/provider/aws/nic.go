@@ -72,15 +72,35 @@ func (s *session) readAll(ctx context.Context, addresses []netip.Addr) (r provid
 }
 
 func (s *session) readNIC(ctx context.Context, id string) (*nic, error) {
-	list, err := s.listNICs(ctx, &ec2.DescribeNetworkInterfacesInput{NetworkInterfaceIds: []string{id}})
+	list, err := s.nicReads.Read(ctx, s.Session, id, func() ([]*nic, error) {
+		return s.listNICs(ctx, &ec2.DescribeNetworkInterfacesInput{NetworkInterfaceIds: []string{id}})
+	})
 	if err == nil && len(list) != 1 {
 		err = fmt.Errorf("EC2 shows %d network interfaces for %s", len(list), id)
 	}
 	if err != nil {
 		return nil, err
 	}
-	s.subnets.Store(id, list[0].subnet)
+	s.fixedFacts.Store(id, fixedFacts{list[0].subnet, list[0].Primary})
 	return list[0], nil
+}
+
+// fixedFacts are the properties of a NIC that never change.
+type fixedFacts struct {
+	subnet  string
+	primary netip.Addr
+}
+
+// readFixedFacts asks EC2 only if the NIC of the session was never read.
+func (s *session) readFixedFacts(ctx context.Context) (fixedFacts, error) {
+	if known, ok := s.fixedFacts.Load(s.NIC); ok {
+		return known.(fixedFacts), nil
+	}
+	here, err := s.readNIC(ctx, s.NIC)
+	if err != nil {
+		return fixedFacts{}, err
+	}
+	return fixedFacts{here.subnet, here.Primary}, nil
 }
 
 // locateAddress returns the NIC that has the address of the session, nil if none of its subnet shows it. While two NICs show it, the
@@ -92,15 +112,17 @@ func (s *session) locateAddress(ctx context.Context) (*nic, error) {
 
 // locateAddresses is locateAddress for several addresses of one family.
 func (s *session) locateAddresses(ctx context.Context, addresses ...netip.Addr) (map[netip.Addr]*nic, error) {
-	subnet, known := s.subnets.Load(s.NIC)
-	if !known || s.DryRun {
-		here, err := s.readNIC(ctx, s.NIC)
+	if s.DryRun { // it also checks that the NIC still exists
+		_, err := s.readNIC(ctx, s.NIC)
 		if err != nil {
 			return nil, err
 		}
-		subnet = here.subnet
 	}
-	shown, err := s.findOwners(ctx, subnet.(string), addresses)
+	fixed, err := s.readFixedFacts(ctx)
+	if err != nil {
+		return nil, err
+	}
+	shown, err := s.findOwners(ctx, fixed.subnet, addresses)
 	owners := map[netip.Addr]*nic{}
 	for _, n := range shown {
 		for _, a := range addresses {

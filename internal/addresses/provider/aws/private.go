@@ -17,7 +17,7 @@ func (s *session) assignBehindPrivateAddress(ctx context.Context, way provider.W
 	if err != nil {
 		return s.UnreadResult(err)
 	}
-	private := here.privateAddressOf(way)
+	private := privateAddressOf(way, here.Primary)
 	switch {
 	case !private.IsValid():
 		return provider.Resultf(provider.OutcomePermanent, "", "privateAddresses of %s has no address in the subnet of %s (%s, %s): add a free one", way.Addr, s.NIC, here.subnet, here.Primary)
@@ -33,7 +33,7 @@ func (s *session) assignBehindPrivateAddress(ctx context.Context, way provider.W
 	if failed.Outcome != "" {
 		return failed
 	}
-	r := s.changeAddress(private, func() provider.Result { return s.assignAlone(ctx) })
+	r := s.withAddress(private).assignSecondary(ctx)
 	switch {
 	case r.Outcome != provider.OutcomeDone && r.Outcome != provider.OutcomeAlready:
 		return r
@@ -48,12 +48,14 @@ func (s *session) assignBehindPrivateAddress(ctx context.Context, way provider.W
 
 // releasePrivateAddress unassigns the private address of an Elastic IP. That also ends the association, if it still leads here.
 func (s *session) releasePrivateAddress(ctx context.Context, private netip.Addr) provider.Result {
-	return s.changeAddress(private, func() provider.Result { return s.releaseAlone(ctx) })
+	return s.withAddress(private).ReleaseAddress(ctx)
 }
 
-// changeAddress makes a change of another address than that of the session.
-func (s *session) changeAddress(a netip.Addr, change func() provider.Result) provider.Result {
-	defer func(before netip.Addr) { s.Address = before }(s.Address)
-	s.Address = a
-	return change()
+// withAddress returns a session that makes the same change for another address. It is a copy, because the leader of a batch may still
+// read it after this call has ended.
+func (s *session) withAddress(a netip.Addr) *session {
+	other := *s
+	other.Session = new(*s.Session)
+	other.Address = a
+	return &other
 }

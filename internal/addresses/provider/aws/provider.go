@@ -32,10 +32,20 @@ type ec2Provider struct {
 	profile provider.Profile
 	clock   cloud.Clock
 	client  atomic.Pointer[client]
-	subnets sync.Map // of the NICs, which never change
-	batches cloud.Batches[*session]
-	routed  sync.Map // a routeProgress for each address whose move is between two tables
-	lookUp  lookUp   // nil is the resolver of the host
+	lookUp  lookUp // nil is the resolver of the host
+	shared  sharedState
+}
+
+// sharedState is what the sessions of a profile have in common.
+type sharedState struct {
+	fixedFacts    sync.Map // by the ID of the NIC
+	routed        sync.Map // a routeProgress for each address whose move is between two tables
+	bucketsFullAt sync.Map // by action: when EC2 has refilled what this agent has used of its rate limit
+	batches       cloud.Batches[*session]
+
+	nicReads     cloud.SharedReads[[]*nic]
+	elasticReads cloud.SharedReads[*ec2.DescribeAddressesOutput]
+	tableReads   cloud.SharedReads[map[string]routeTable]
 }
 
 // New returns the provider of a profile. It looks for the identity of the host when it is first called.
@@ -71,11 +81,9 @@ func (p *ec2Provider) ChangeNIC(ctx context.Context, c provider.Change) provider
 // session is one call on its way.
 type session struct {
 	*cloud.Session
+	*sharedState
 	ec2      *ec2.Client
 	metadata *imds.Client
-	subnets  *sync.Map
-	batches  *cloud.Batches[*session]
-	routed   *sync.Map
 	ways     map[netip.Addr]provider.Way
 }
 
@@ -100,7 +108,7 @@ func (p *ec2Provider) beginSession(ctx context.Context, c provider.Change) (_ co
 		return ctx, nil, nil, noIdentity(err)
 	}
 	ctx, common := cloud.NewSession(ctx, p.profile, c, p.clock, dialect{})
-	return ctx, &session{common, client.Client, client.metadata, &p.subnets, &p.batches, &p.routed, provider.ScopeOf(ctx).Ways()}, []string{credentials.SecretAccessKey, credentials.SessionToken}, provider.Result{}
+	return ctx, &session{common, &p.shared, client.Client, client.metadata, provider.ScopeOf(ctx).Ways()}, []string{credentials.SecretAccessKey, credentials.SessionToken}, provider.Result{}
 }
 
 // newClient makes a client with the host's identity, which the SDK's default chain finds.

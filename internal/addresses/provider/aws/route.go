@@ -114,13 +114,20 @@ func (s *session) checkTargets(ctx context.Context, way provider.Way, tables map
 	return provider.Result{}
 }
 
+func routeRequest(replaces bool) string {
+	if replaces {
+		return "ReplaceRoute"
+	}
+	return "CreateRoute"
+}
+
 func (s *session) sendRoute(ctx context.Context, table string, replaces bool) error {
 	var to6 *string
 	to4 := aws.String(netip.PrefixFrom(s.Address, s.Address.BitLen()).String())
 	if s.Address.Is6() {
 		to4, to6 = nil, to4
 	}
-	return s.SendInTurn(ctx, s.NIC, func(ctx context.Context) (err error) {
+	return s.sendWithinLimit(ctx, routeRequest(replaces), func(ctx context.Context) (err error) {
 		if replaces {
 			_, err = s.ec2.ReplaceRoute(ctx, &ec2.ReplaceRouteInput{RouteTableId: &table, DestinationCidrBlock: to4, DestinationIpv6CidrBlock: to6, NetworkInterfaceId: &s.NIC, DryRun: &s.DryRun}, s.withID)
 		} else {
@@ -149,11 +156,9 @@ func (s *session) awaitRoutes(ctx context.Context, ids []string, err error) prov
 // rehearseRoutes asks for each table, because a policy can allow some and not others.
 func (s *session) rehearseRoutes(ctx context.Context, way provider.Way, tables map[string]routeTable) (r provider.Result) {
 	for _, id := range way.RouteTables {
-		request, replaces := "CreateRoute", tables[id].routes[s.Address].isStatic
-		if replaces {
-			request = "ReplaceRoute"
-		}
-		if r = s.dryRunResultOf(request, s.sendRoute(ctx, id, replaces)); r.Outcome != provider.OutcomeDone {
+		replaces := tables[id].routes[s.Address].isStatic
+		r = s.dryRunResultOf(routeRequest(replaces), s.sendRoute(ctx, id, replaces))
+		if r.Outcome != provider.OutcomeDone {
 			break
 		}
 	}

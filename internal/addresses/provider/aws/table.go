@@ -40,7 +40,9 @@ type route struct {
 
 // readTables returns the tables that exist, by their IDs.
 func (s *session) readTables(ctx context.Context, ids []string) (map[string]routeTable, error) {
-	return s.findTables(ctx, filtersOf("route-table-id", ids))
+	return s.tableReads.Read(ctx, s.Session, strings.Join(ids, " "), func() (map[string]routeTable, error) {
+		return s.findTables(ctx, filtersOf("route-table-id", ids))
+	})
 }
 
 // findTables returns the tables that match any of the filters, by their IDs.

@@ -38,7 +38,7 @@ func (s *session) readWays(ctx context.Context, here *nic, asked []netip.Addr) (
 			on[a] = here.addRoutes(way, tables)
 		case way.AllocationID != "" && here.elasticIPAt(a).association != "":
 			here.Addresses, on[a] = append(here.Addresses, a), []string{cmp.Or(e.nic, here.id)}
-			if at, want := here.elasticIPAt(a).private, here.privateAddressOf(way); at != want { // privateAddresses has changed
+			if at, want := here.elasticIPAt(a).private, privateAddressOf(way, here.Primary); at != want { // privateAddresses has changed
 				here.addLack(a, true, "Elastic IP %s leads to %s, and not to the private address of this pool", way.AllocationID, at)
 			}
 		case way.AllocationID != "" && e.nic != "":
@@ -99,8 +99,14 @@ func (s *session) dryRunResultOf(request string, err error) provider.Result {
 // afterFirstPart returns the result of a step whose predecessor has already led traffic to the NIC. A plain failure would tell the agent
 // that nothing has arrived, and the host would stop answering.
 func afterFirstPart(r provider.Result) provider.Result {
-	if slices.Contains([]provider.Outcome{provider.OutcomeRetry, provider.OutcomeThrottled, provider.OutcomePermanent, provider.OutcomeTaken}, r.Outcome) {
-		r.Outcome, r.Message = provider.OutcomeUnknown, "only a part of the move is done: "+r.Message
+	switch r.Outcome {
+	case provider.OutcomeThrottled: // not a failure
+		r.Outcome = provider.OutcomePending
+	case provider.OutcomeRetry, provider.OutcomePermanent, provider.OutcomeTaken:
+		r.Outcome = provider.OutcomeUnknown
+	default:
+		return r
 	}
+	r.Message = "only a part of the move is done: " + r.Message
 	return r
 }

@@ -7,19 +7,19 @@ import (
 	"time"
 )
 
-// turns has a channel with room for one for each NIC that was changed.
+// turns has a channel with room for one for each subject that was changed.
 var turns sync.Map
 
-// TakeTurn waits until no other change of a NIC is in progress. The caller calls release when its own is over.
-func (s *Session) TakeTurn(ctx context.Context, nic string) (release func(), err error) {
+// TakeTurn waits until no other change of a subject, such as a NIC, is in progress. The caller calls release when its own is over.
+func (s *Session) TakeTurn(ctx context.Context, subject string) (release func(), err error) {
 	s.sent.Store(false)
-	value, _ := turns.LoadOrStore(s.Profile.Provider+" "+nic, make(chan struct{}, 1))
+	value, _ := turns.LoadOrStore(s.Profile.Provider+" "+subject, make(chan struct{}, 1))
 	turn := value.(chan struct{})
 	select {
 	case turn <- struct{}{}:
 		return func() { <-turn }, nil
 	case <-ctx.Done():
-		return nil, fmt.Errorf("another change of %s is in progress: %w", nic, ctx.Err())
+		return nil, fmt.Errorf("another change of %s is in progress: %w", subject, ctx.Err())
 	}
 }
 
