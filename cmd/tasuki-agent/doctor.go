@@ -26,7 +26,7 @@ you. Each host knows only its own NICs and its own addresses, so ask all of them
 In a cloud, the agent first reads its NICs and routes. If somebody has changed them, it says so and repairs them.
 
 It also checks whether this host could take over: the room on its NIC, and its rights where the cloud has a
-dry run. It says if the claims store, the API of the cloud, a proxy or all name servers are behind a floating address.
+dry run. It says if the claims store, the API of the cloud, a proxy or all name servers would fail with the holder.
 It lists what it could not check; with -o json, on standard error.
 
 Exit codes: 0 nothing is wrong, 4 something is, 1 no agent answers, 2 a mistake in the command.`,

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/net/dns/dnsmessage"
 
+	"github.com/tasuki-io/tasuki/internal/addresses/claims/etcd/etcdtest"
 	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
@@ -58,6 +59,39 @@ func TestTakeoverNeedsTheAddress(t *testing.T) {
 			check(t, r)
 		})
 	}
+}
+
+// A-186
+func TestTakeoverNeedsTheHolder(t *testing.T) {
+	tier.Declare(t, tier.Long)
+	t.Parallel()
+	t.Run("endpoint", func(t *testing.T) {
+		t.Parallel()
+		r := newRig(t, "etcd", 2, nil)
+		r.store.forwardAll(r, r.a.listen(":2379"))
+		r.store.spec = `etcd: {endpoints: ["http://10.0.1.10:2379"]}`
+		r.begin(service + pair)
+		wantDoctor(t, r.b, true, "cannotTakeOver", "the claims store", "endpoint 10.0.1.10 is on the holder a")
+
+		r.store.spec = `etcd: {endpoints: ["http://10.0.1.10:2379", "http://10.0.9.1:2379"]}`
+		r.begin(service + pair)
+		wantDoctor(t, r.b, false, "nothing is wrong")
+		r.a.Die()
+		r.WaitForHolder(r.b)
+	})
+	t.Run("quorum", func(t *testing.T) {
+		t.Parallel()
+		r := newRig(t, "etcd", 2, nil)
+		cluster := etcdtest.StartCluster(t, 1)
+		list, err := cluster.Admin.MemberList(t.Context())
+		r.must(err)
+		// The endpoint is elsewhere, like a load balancer. The only member never calls its own peer URL.
+		_, err = cluster.Admin.MemberUpdate(t.Context(), list.Members[0].ID, []string{"http://10.0.1.10:2380"})
+		r.must(err)
+		r.store.target.Store(strings.TrimPrefix(cluster.Members[0].Client, "http://"))
+		r.begin(service + pair)
+		wantDoctor(t, r.b, true, "cannotTakeOver", "etcd loses its quorum")
+	})
 }
 
 // restartThrough lets a program start the agent.

@@ -48,14 +48,20 @@ func startStore(r *rig, kind string) *faultyStore {
 		r.serve(l, s)
 		return s
 	}
-	s.spec, r.stop = `etcd: {endpoints: ["http://`+address+`"]}`, append(r.stop, func() { l.Close() })
+	s.spec = `etcd: {endpoints: ["http://` + address + `"]}`
 	s.startEmptyEtcd(r.t)
+	s.forwardAll(r, l)
+	return s
+}
+
+// forwardAll makes a listener an endpoint of etcd.
+func (s *faultyStore) forwardAll(r *rig, l net.Listener) {
+	r.stop = append(r.stop, func() { l.Close() })
 	go func() {
 		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
 			go s.forward(conn)
 		}
 	}()
-	return s
 }
 
 func (s *faultyStore) startEmptyEtcd(t testing.TB) {

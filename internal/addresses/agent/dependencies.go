@@ -3,15 +3,19 @@ package agent
 import (
 	"cmp"
 	"context"
+	"fmt"
+	"maps"
 	"slices"
 
-	"github.com/tasuki-io/tasuki/internal/addresses/config"
+	"github.com/tasuki-io/tasuki/internal/addresses/claims/etcd"
+	"github.com/tasuki-io/tasuki/internal/addresses/control"
 	"github.com/tasuki-io/tasuki/internal/addresses/dependency"
 	"github.com/tasuki-io/tasuki/internal/addresses/provider"
 )
 
-// checkDependencies says whether this host needs a floating address to take over. It returns nothing if it does not.
-func (a *Agent) checkDependencies(ctx context.Context, c *config.Config) []provider.TakeoverCheck {
+// checkDependencies says whether this host needs the holder to take over. It returns nothing if it does not.
+func (a *Agent) checkDependencies(ctx context.Context, state *control.State) []provider.TakeoverCheck {
+	c := state.Config
 	checker := dependency.Checker{Network: a.network}
 	var services []dependency.Service
 	var region string
@@ -24,7 +28,8 @@ func (a *Agent) checkDependencies(ctx context.Context, c *config.Config) []provi
 			services = append(services, cloud)
 		}
 	}
-	if a.network == nil || len(checker.Floating) == 0 {
+	holders := otherHolders(state)
+	if a.network == nil || len(checker.Floating)+len(holders) == 0 {
 		return nil
 	}
 	check := provider.TakeoverCheck{NIC: "this host"}
@@ -32,16 +37,54 @@ func (a *Agent) checkDependencies(ctx context.Context, c *config.Config) []provi
 	if err != nil {
 		check.Unchecked = append(check.Unchecked, "where the claims store is: "+err.Error())
 	}
-	for _, s := range append(services, store) {
-		switch obstacle, err := checker.FindObstacle(ctx, s); {
-		case err != nil:
-			check.Unchecked = append(check.Unchecked, err.Error())
-		case obstacle != "":
+	note := func(obstacle string, doubt error) {
+		switch {
+		case doubt != nil && !slices.Contains(check.Unchecked, doubt.Error()):
+			check.Unchecked = append(check.Unchecked, doubt.Error())
+		case obstacle != "" && !slices.Contains(check.Obstacles, obstacle):
 			check.Obstacles = append(check.Obstacles, obstacle)
 		}
+	}
+	if len(holders) == 0 {
+		holders = []dependency.Holder{{}}
+	}
+	for _, holder := range holders { // one fault ends only one of them
+		checker.Holder = holder
+		for _, s := range append(services, store) {
+			note(checker.FindObstacle(ctx, s))
+		}
+		note(a.findLostQuorum(ctx, checker))
 	}
 	if len(check.Obstacles)+len(check.Unchecked) == 0 {
 		return nil
 	}
 	return []provider.TakeoverCheck{check}
+}
+
+// findLostQuorum says whether the claims store is an etcd that stops when the holder dies.
+func (a *Agent) findLostQuorum(ctx context.Context, checker dependency.Checker) (string, error) {
+	store, isEtcd := a.store.(*etcd.Store)
+	if !isEtcd || !checker.Holder.Addr.IsValid() {
+		return "", nil
+	}
+	voters, err := store.ListVoters(ctx)
+	if err != nil {
+		return "", fmt.Errorf("whether etcd keeps its quorum without the holder: %w", err)
+	}
+	return checker.FindLostQuorum(ctx, voters)
+}
+
+// otherHolders returns the members that this host may have to replace now, if they have published their own address.
+func otherHolders(state *control.State) (holders []dependency.Holder) {
+	nodes := map[string]bool{}
+	for _, known := range state.Addresses {
+		nodes[string(known.Claim.Holder)] = true
+	}
+	delete(nodes, state.Node)
+	for _, node := range slices.Sorted(maps.Keys(nodes)) {
+		if addr := state.MemberHosts[node]; addr.IsValid() {
+			holders = append(holders, dependency.Holder{Node: node, Addr: addr})
+		}
+	}
+	return holders
 }

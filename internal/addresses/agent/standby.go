@@ -52,7 +52,7 @@ func (a *Agent) CheckTakeover(ctx context.Context) []provider.TakeoverCheck {
 			checks[i].Unchecked = append(checks[i].Unchecked, unchecked[t]...)
 		})
 	}
-	ofHost := a.checkDependencies(ctx, s.Config)
+	ofHost := a.checkDependencies(ctx, s)
 	asking.Wait()
 	return append(checks, ofHost...)
 }

@@ -1,4 +1,4 @@
-// Package dependency finds out whether a takeover needs a floating address itself. Then nobody can replace a dead holder.
+// Package dependency finds out whether a takeover needs the holder: one of its floating addresses, or its own. Then nobody can replace a dead holder.
 package dependency
 
 import (
@@ -31,9 +31,16 @@ type Network interface {
 type Checker struct {
 	Network  Network
 	Floating []netip.Addr
+	Holder   Holder // zero if only the floating addresses count
 }
 
-// FindObstacle says how a service depends on a floating address, and what to do. It returns "" if it does not, and an error if that
+// Holder is another member whose addresses this host would have to take over.
+type Holder struct {
+	Node string
+	Addr netip.Addr // its own
+}
+
+// FindObstacle says how a service depends on the holder, and what to do. It returns "" if it does not, and an error if that
 // is not known.
 func (c Checker) FindObstacle(ctx context.Context, s Service) (string, error) {
 	var causes []string
@@ -67,8 +74,8 @@ func (c Checker) checkEndpoint(ctx context.Context, s Service, endpoint string) 
 		return c.checkHost(ctx, "endpoint", target.Hostname())
 	}
 	// The proxy has its own name servers and routes, so this host need not find the endpoint.
-	if addrs, _ := c.Network.LookUp(ctx, target.Hostname()); all(addrs, c.isFloating) {
-		return describeFloating("endpoint", addrs[0]), nil
+	if addrs, _ := c.Network.LookUp(ctx, target.Hostname()); all(addrs, c.isOnHolder) {
+		return c.describePlace("endpoint", addrs[0]), nil
 	}
 	return c.checkHost(ctx, "proxy", proxy.Hostname())
 }
@@ -77,30 +84,45 @@ func (c Checker) checkEndpoint(ctx context.Context, s Service, endpoint string) 
 func (c Checker) checkHost(ctx context.Context, role, host string) (cause string, err error) {
 	servers := c.Network.NameServers(ctx, host)
 	if all(servers, c.needsHolder) {
-		return fmt.Sprintf("all name servers %v are behind a floating address: add one that is not, or put %s into /etc/hosts", servers, host), nil
+		return fmt.Sprintf("all name servers %v are behind %s: add one that is not", servers, c.describeWay(servers)), nil
 	}
 	addrs, err := c.Network.LookUp(ctx, host)
 	switch {
 	case err != nil:
 		return "", err
-	case all(addrs, c.isFloating):
-		return describeFloating(role, addrs[0]), nil
+	case all(addrs, c.isOnHolder):
+		return c.describePlace(role, addrs[0]), nil
 	case all(addrs, c.needsHolder):
-		return fmt.Sprintf("the router to its %s %s is a floating address: add a route through another router", role, host), nil
+		return fmt.Sprintf("the router to its %s %s is %s: add a route through another router", role, host, c.describeWay(addrs)), nil
 	case all(servers, func(a netip.Addr) bool { return a.IsLoopback() || c.needsHolder(a) }):
 		return "", fmt.Errorf("it is not known whom the name server on this host asks for %s", host)
 	}
 	return "", nil
 }
 
-func describeFloating(role string, addr netip.Addr) string {
+// describeWay names the reason why some addresses need the holder.
+func (c Checker) describeWay(addrs []netip.Addr) string {
+	if all(addrs, func(a netip.Addr) bool { return c.isFloating(a) || c.isFloating(c.Network.Router(a)) }) {
+		return "a floating address"
+	}
+	return "the holder " + c.Holder.Node
+}
+
+func (c Checker) describePlace(role string, addr netip.Addr) string {
+	if !c.isFloating(addr) {
+		return fmt.Sprintf("its %s %s is on the holder %s: provide one on another machine, and restart the agent", role, addr.Unmap(), c.Holder.Node)
+	}
 	return fmt.Sprintf("its %s is at the floating address %s: use an address that does not move, and restart the agent", role, addr.Unmap())
 }
 
 func (c Checker) isFloating(a netip.Addr) bool { return slices.Contains(c.Floating, a.Unmap()) }
 
+func (c Checker) isOnHolder(a netip.Addr) bool {
+	return c.isFloating(a) || (a.IsValid() && a.Unmap() == c.Holder.Addr)
+}
+
 func (c Checker) needsHolder(a netip.Addr) bool {
-	return c.isFloating(a) || c.isFloating(c.Network.Router(a))
+	return c.isOnHolder(a) || c.isOnHolder(c.Network.Router(a))
 }
 
 // all reports whether there are addresses, and each of them fits.

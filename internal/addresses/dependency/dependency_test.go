@@ -48,7 +48,40 @@ func (fakeNetwork) Router(to netip.Addr) netip.Addr {
 	if to.IsPrivate() || to.IsLoopback() {
 		return netip.Addr{}
 	}
+	if to.String() == "198.51.100.1" {
+		return netip.MustParseAddr("10.0.1.11")
+	}
 	return netip.MustParseAddr("10.0.1.50")
+}
+
+func newChecker(nameServers string) Checker {
+	return Checker{fakeNetwork{nameServers}, addresses("10.0.1.50 fd00::50"), Holder{"db-a", netip.MustParseAddr("10.0.1.11")}}
+}
+
+//
+func TestFindLostQuorum(t *testing.T) {
+	for hosts, want := range map[string]string{
+		"fixed":                         "",
+		"10.0.1.11 10.0.1.12 fixed":     "",
+		"10.0.1.11":                     "1 of its 1",
+		"10.0.1.11 10.0.1.12":           "1 of its 2",
+		"10.0.1.11:1 10.0.1.11:2 fixed": "2 of its 3",
+		"10.0.1.11 missing":             "1 of its 2",
+		"10.0.1.11 missing fixed":       "no such host",
+		"10.0.1.12 missing fixed":       "",
+	} {
+		var voters []string
+		for host := range strings.FieldsSeq(hosts) {
+			voters = append(voters, "https://"+host)
+		}
+		got, err := newChecker("").FindLostQuorum(t.Context(), voters)
+		if err != nil {
+			got = err.Error()
+		}
+		if (got == "") != (want == "") || !strings.Contains(got, want) {
+			t.Errorf("%s: got %q, want %q", hosts, got, want)
+		}
+	}
 }
 
 //
@@ -69,6 +102,12 @@ func TestFindObstacle(t *testing.T) {
 		"no name":                       {hosts: "10.0.9.1", servers: "10.0.1.50"},
 		"the proxy finds the name":      {hosts: "fixed", proxy: "10.0.9.1", servers: "10.0.1.50"},
 		"the name of the proxy":         {hosts: "10.0.9.1", proxy: "fixed", servers: "10.0.1.50", obstacle: atServers},
+		"the holder":                    {hosts: "10.0.1.11:2379", obstacle: "endpoint 10.0.1.11 is on the holder db-a"},
+		"the holder and another host":   {hosts: "10.0.1.11 fixed"},
+		"both addresses of the holder":  {hosts: "10.0.1.11 floating", obstacle: "on the holder db-a"},
+		"a proxy on the holder":         {hosts: "fixed", proxy: "10.0.1.11:3128", obstacle: "proxy 10.0.1.11 is on the holder"},
+		"a name server on the holder":   {hosts: "fixed", servers: "10.0.1.11 10.0.1.50", obstacle: "behind the holder db-a"},
+		"the holder as the router":      {hosts: "198.51.100.1", obstacle: "198.51.100.1 is the holder db-a"},
 		"a local cache":                 {hosts: "fixed", servers: "127.0.0.1", doubt: "name server on this host"},
 		"the router":                    {hosts: "192.0.2.1", obstacle: "the router to its endpoint"},
 		"the router to the name server": {hosts: "fixed", servers: "192.0.2.1", obstacle: atServers},
@@ -80,9 +119,12 @@ func TestFindObstacle(t *testing.T) {
 		if tt.proxy != "" {
 			s.Proxy = http.ProxyURL(&url.URL{Host: tt.proxy})
 		}
-		obstacle, err := Checker{fakeNetwork{tt.servers}, addresses("10.0.1.50 fd00::50")}.FindObstacle(t.Context(), s)
+		obstacle, err := newChecker(tt.servers).FindObstacle(t.Context(), s)
 		if (obstacle == "") != (tt.obstacle == "") || !strings.Contains(obstacle, tt.obstacle) {
 			t.Errorf("%s: the obstacle is %q, want %q", name, obstacle, tt.obstacle)
+		}
+		if strings.Contains(obstacle, "/etc/hosts") {
+			t.Errorf("%s: %q advises to pin an address that can change", name, obstacle)
 		}
 		if (err == nil) != (tt.doubt == "") || !strings.Contains(fmt.Sprint(err), tt.doubt) {
 			t.Errorf("%s: the doubt is %v, want %q", name, err, tt.doubt)
