@@ -207,7 +207,7 @@ func (l *simLaws) consent(pod *corev1.Pod, since time.Time, p *simPass) {
 		return
 	}
 	isExcused := func(m simMoment) bool { return !m.isDrainedWithTimeLeft(pod.Spec.NodeName, s.api.now) }
-	if !slices.ContainsFunc(p.moments[:1], isExcused) && !isExcused(s.moment()) && p.wasGoverned(poolOf(pod)) {
+	if !slices.ContainsFunc(p.moments[:min(1, len(p.moments))], isExcused) && !isExcused(s.moment()) && p.wasGoverned(poolOf(pod)) {
 		l.breaks(simLastPodLaw, "the webhook lets pod %s go", pod.Name)
 	}
 }

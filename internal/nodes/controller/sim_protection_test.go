@@ -8,6 +8,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
+	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/nodes/controller/loop"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 )
@@ -45,9 +46,12 @@ func (l *simLaws) protectionEnds(pool client.Object, p *simPass, isItsJob func(n
 	if len(poolPerRotation(pool)) > 0 || v.policy != nil && (open || opens || isRequested || annotation(pool, record.AnnotationNotRecovered) != "") {
 		return
 	}
+	isSelected := slices.ContainsFunc(s.api.objects[simPolicies], func(o client.Object) bool { // also by two that tie (N-115)
+		return string(o.(*v1alpha1.RotationPolicy).Spec.NodePoolSelector.MatchLabels["pool"]) == pool.GetName()
+	})
 	for _, n := range s.api.objects[simNodes] {
 		isOurs := annotation(n, record.AnnotationDoNotDisrupt) != "" && l.protect[n.GetName()] == "controller"
-		if !isItsJob(n) || v.policy != nil && l.isKeptForMovedPods(n, p) {
+		if !isItsJob(n) || (isSelected && l.isKeptForMovedPods(n, p)) {
 			continue
 		}
 		if poolOf(n) == pool.GetName() && (isOurs || annotation(n, record.AnnotationKeptFor) != "") {
