@@ -1,17 +1,14 @@
 package cluster
 
 import (
-	"go/ast"
-	"go/parser"
-	"go/token"
-	"path/filepath"
+	"go/types"
 	"reflect"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
+	"golang.org/x/tools/go/packages"
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/randfill"
@@ -72,7 +69,7 @@ func checkTrim[T any, P interface {
 	}
 }
 
-// Decisions read the pods of a node without a conversion. So this test looks for the names of the trimmed fields in their source.
+// Decisions read the pods of a node without a conversion. So this test looks for the trimmed fields in their source.
 func TestNoDecisionNamesATrimmedFieldOfAPod(t *testing.T) {
 	var pod corev1.Pod
 	newFiller(1).Fill(&pod)
@@ -80,24 +77,26 @@ func TestNoDecisionNamesATrimmedFieldOfAPod(t *testing.T) {
 	TrimPod(trimmed)
 	removed := map[string]bool{}
 	addRemovedFields(removed, reflect.ValueOf(pod), reflect.ValueOf(*trimmed))
-	if !removed["Env"] || !removed["PodIPs"] {
+	if !removed["Container.Env"] || !removed["PodStatus.PodIPs"] || !removed["ContainerStateRunning.StartedAt"] {
 		t.Fatalf("the trimmed fields are %v", removed)
 	}
-	for _, dir := range []string{"rotation", "workload", "place", "pods", "finding", "forecast", "explain"} {
-		files, _ := filepath.Glob("../" + dir + "/*.go")
-		if len(files) == 0 {
-			t.Fatalf("no Go files in %s", dir)
-		}
-		for _, name := range files {
-			if strings.HasSuffix(name, "_test.go") {
-				continue
+	dirs := []string{"../rotation", "../workload", "../place", "../pods", "../finding", "../forecast", "../explain"}
+	loaded, err := packages.Load(&packages.Config{Mode: packages.LoadSyntax}, dirs...)
+	if err != nil || packages.PrintErrors(loaded) > 0 {
+		t.Fatalf("the decisions cannot be loaded: %v", err)
+	}
+	read := map[string]bool{}
+	for _, p := range loaded {
+		for expression, selection := range p.TypesInfo.Selections {
+			field := selectedField(selection)
+			read[field] = true
+			if removed[field] {
+				t.Errorf("%s reads the field %s, which TrimPod removes", p.Fset.Position(expression.Pos()), field)
 			}
-			for _, field := range selectedFields(t, name) {
-				if removed[field] {
-					t.Errorf("%s reads the field %s, which TrimPod removes", name, field)
-				}
-			}
 		}
+	}
+	if !read["ObjectMeta.Labels"] || !read["ContainerStateTerminated.StartedAt"] {
+		t.Errorf("decisions read only %v", read)
 	}
 }
 
@@ -117,7 +116,7 @@ func addRemovedFields(names map[string]bool, whole, trimmed reflect.Value) {
 			if field := whole.Type().Field(i); !field.IsExported() || keptInPart[field.Name] || field.Type == reflect.TypeFor[time.Time]() {
 				continue
 			} else if trimmed.Field(i).IsZero() && !whole.Field(i).IsZero() {
-				names[field.Name] = true
+				names[whole.Type().Name()+"."+field.Name] = true
 			}
 			addRemovedFields(names, whole.Field(i), trimmed.Field(i))
 		}
@@ -127,19 +126,19 @@ func addRemovedFields(names map[string]bool, whole, trimmed reflect.Value) {
 // keptInPart lists the fields of a pod of which TrimPod keeps only certain entries.
 var keptInPart = map[string]bool{"Annotations": true, "Volumes": true, "Conditions": true}
 
-// selectedFields returns the names after a dot in a Go file, except those of functions that are called.
-func selectedFields(t *testing.T, name string) (fields []string) {
-	file, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.SkipObjectResolution)
-	if err != nil {
-		t.Fatal(err)
+// selectedField returns a field with the name of the struct that declares it, or "" for a method.
+func selectedField(s *types.Selection) (name string) {
+	if s.Kind() != types.FieldVal {
+		return ""
 	}
-	called := map[ast.Node]bool{}
-	for n := range ast.Preorder(file) {
-		if call, ok := n.(*ast.CallExpr); ok {
-			called[call.Fun] = true
-		} else if selector, ok := n.(*ast.SelectorExpr); ok && !called[n] {
-			fields = append(fields, selector.Sel.Name)
+	owner := s.Recv()
+	for _, i := range s.Index() {
+		if pointer, isPointer := owner.Underlying().(*types.Pointer); isPointer {
+			owner = pointer.Elem()
 		}
+		field := owner.Underlying().(*types.Struct).Field(i)
+		name = types.TypeString(types.Unalias(owner), func(*types.Package) string { return "" }) + "." + field.Name()
+		owner = field.Type()
 	}
-	return fields
+	return name
 }

@@ -40,7 +40,9 @@ func windowPodFrom(pod *corev1.Pod) *windowPod {
 	if !pods.MovesInWindow(&running) {
 		return p
 	}
-	p.node, p.workload, p.FailsFrom = pod.Spec.NodeName, pods.WorkloadOrPod(pod), pods.FailsFrom(pod)
+	p.node = pod.Spec.NodeName
+	p.workload = pods.WorkloadOrPod(pod)
+	p.FailsFrom = pods.LabelYieldsFrom(pod)
 	if pod.DeletionTimestamp != nil {
 		p.StopsBy = pod.DeletionTimestamp.Time
 	}

@@ -142,7 +142,8 @@ func (r *Observer) ReadWorkload(ctx context.Context, key rotation.WorkloadNamed)
 	case *appsv1.StatefulSet:
 		w.Replicas, w.Ready, selector = wantedReplicas(o.Spec.Replicas), int(o.Status.ReadyReplicas), o.Spec.Selector
 		minReady, available, template.Spec = o.Spec.MinReadySeconds, o.Status.AvailableReplicas, o.Spec.Template.Spec
-		w.Excused, w.Ordered = excusedOfStatefulSet(o), o.Spec.PodManagementPolicy == appsv1.OrderedReadyPodManagement
+		w.Excused = excusedOfStatefulSet(o)
+		w.Ordered = o.Spec.PodManagementPolicy != appsv1.ParallelPodManagement // a file can lack the default
 	case *appsv1.ReplicaSet:
 		w.Replicas, w.Ready, selector = wantedReplicas(o.Spec.Replicas), int(o.Status.ReadyReplicas), o.Spec.Selector
 		minReady, available, template.Spec = o.Spec.MinReadySeconds, o.Status.AvailableReplicas, o.Spec.Template.Spec

@@ -122,7 +122,7 @@ func (j *judged) createPod(w *judgedWorkload, node string, broken bool) *corev1.
 	if pool != "" && !slices.Contains(w.pools, pool) {
 		w.pools = append(w.pools, pool)
 	}
-	p := pod(fmt.Sprintf("%s-%d", w.name, j.podNumber), node, "100m")
+	p := pod(j.nextPodName(w), node, "100m")
 	p.Labels = map[string]string{"app": w.name, appsv1.DefaultDeploymentUniqueLabelKey: w.hash()}
 	p.OwnerReferences = []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "ReplicaSet", Name: w.name + "-" + w.hash(), UID: types.UID(w.name + w.hash()), Controller: new(true)}}
 	if w.protected {

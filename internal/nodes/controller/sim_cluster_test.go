@@ -105,6 +105,7 @@ func (s *sim) workload(pool string, withPort bool) *corev1.Pod {
 // statefulSet is a workload with its pods in all pools, as the API server shows it now.
 func (s *sim) statefulSet(name string) appsv1.StatefulSet {
 	set := appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name}}
+	set.Spec.PodManagementPolicy = appsv1.ParallelPodManagement // see evict
 	if s.reportsReady() {
 		set.Spec.Selector = &metav1.LabelSelector{MatchLabels: map[string]string{"web": name}}
 	}

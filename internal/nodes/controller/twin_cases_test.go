@@ -18,9 +18,11 @@ type weekCase struct {
 	workloads []judgedWorkload
 	faults    []timed[weekFault]
 	acts      []timed[weekAct]
+	prepare   func(*week) // adds what no history draws; may be nil
 
 	at          time.Time // at which the test looks
 	ready, old  int       // pods; and first nodes that are left
+	expired     int
 	needsPerson bool
 	mostDown    time.Duration // of all workloads together, until then
 }
@@ -29,7 +31,7 @@ type weekCase struct {
 var firstWindow = time.Date(2026, 10, 2, 2, 0, 0, 0, time.UTC)
 
 func weekCases() map[string]weekCase {
-	const minute, hour, oneStart = time.Minute, time.Hour, 20 * time.Second
+	const minute, hour = time.Minute, time.Hour
 	after := firstWindow.Add
 	app := func(name string, replicas int, traits weekTraits) judgedWorkload {
 		return judgedWorkload{name: name, replicas: replicas, maxUnavailable: -1, weekTraits: traits}
@@ -92,13 +94,23 @@ func weekCases() map[string]weekCase {
 // N-81, N-115, N-153, N-316, N-317, N-323
 func TestReportedWeeks(t *testing.T) {
 	tier.RaceAtNight(t)
-	for name, c := range weekCases() {
+	playCases(t, weekCases())
+}
+
+func playCases(t *testing.T, cases map[string]weekCase) {
+	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
 			h := &weekHistory{start: firstWindow.Add(-14 * time.Hour), settings: c.settings, workloads: c.workloads, faults: c.faults, acts: c.acts}
 			for _, left := range c.left {
 				h.deadlines = append(h.deadlines, firstWindow.Add(left))
 			}
+			if h.has(withSecondPool) {
+				h.addSecondPool(firstWindow.Add(600 * time.Hour))
+			}
 			w := newWeek(t, h, true)
+			if c.prepare != nil {
+				c.prepare(w)
+			}
 			w.playUntil(c.at)
 			c.check(t, w)
 		})
@@ -114,6 +126,9 @@ func (c weekCase) check(t *testing.T, w *week) {
 	}
 	if ready != c.ready || old != c.old || down > c.mostDown || len(w.broken) > 0 {
 		t.Errorf("%d ready pods, %d old nodes, and gaps of %s; want %d, %d and at most %s:\n%s", ready, old, down, c.ready, c.old, c.mostDown, strings.Join(w.diary, "\n"))
+	}
+	if len(w.expired) != c.expired {
+		t.Errorf("%d nodes have expired, want %d", len(w.expired), c.expired)
 	}
 	if status := w.status(); status.NeedsPerson != c.needsPerson {
 		t.Errorf("the status needs a person: %t, with the problems %v", status.NeedsPerson, status.Problems)

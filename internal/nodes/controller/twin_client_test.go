@@ -15,7 +15,6 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
@@ -106,6 +105,7 @@ func (c weekClient) readOwner(key client.ObjectKey, into client.Object) error {
 	case *appsv1.StatefulSet:
 		o.ObjectMeta = sample.ObjectMeta
 		o.Spec = appsv1.StatefulSetSpec{Replicas: new(int32(app.replicas)), Selector: &metav1.LabelSelector{MatchLabels: sample.Labels}, Template: template}
+		o.Spec.PodManagementPolicy = appsv1.OrderedReadyPodManagement
 		o.Status.ReadyReplicas = int32(c.w.readyOf(app))
 	case *appsv1.ReplicaSet:
 		o.Spec.Template = template
@@ -139,11 +139,10 @@ func (w *week) refusalsOfKarpenter() (events []corev1.Event) {
 	if w.faults[refusedLaunches] {
 		message = "Failed to schedule pod, no instance type has the required offering"
 	}
-	booting := w.claimsWhere(func(c *karpv1.NodeClaim) bool { return isStaying(c) && c.Status.NodeName == "" })
-	if w.mayLaunch() || len(booting) > 0 {
-		return nil
-	}
 	for _, p := range w.allOn("") {
+		if w.mayLaunch(poolFor(p)) || len(w.claimsIn(poolFor(p), isBooting)) > 0 {
+			continue
+		}
 		events = append(events, corev1.Event{
 			InvolvedObject: corev1.ObjectReference{UID: p.UID}, Source: corev1.EventSource{Component: "karpenter"}, Reason: "FailedScheduling", Message: message, LastTimestamp: p.CreationTimestamp,
 		})

@@ -70,9 +70,13 @@ func (w *week) runController() time.Time {
 	}
 	w.wake = time.Time{}
 	ctx, r := w.quietContext(), w.process
-	next := w.pass(ctx, w.t, r, weekPool)
-	if len(record.ActiveClaims(w.pool(weekPool).Annotations)) > 0 && !next.IsZero() {
-		next = times.LaterOf(next, w.nextPoll())
+	var next time.Time
+	for _, pool := range w.history.pools() {
+		again := w.pass(ctx, w.t, r, pool)
+		if w.isRotating(pool) && !again.IsZero() {
+			again = times.LaterOf(again, w.nextPoll())
+		}
+		next = times.EarlierOf(next, again)
 	}
 	s, _ := r.ObservePool(ctx, r.Live, weekPool, w.api.now)
 	next = times.EarlierOf(next, s.Protection(w.api.now).WindowChanges)
@@ -82,6 +86,10 @@ func (w *week) runController() time.Time {
 	}
 	w.wake = times.EarlierOf(w.wake, times.EarlierOf(next, w.nextIdlePass()))
 	return w.wake
+}
+
+func (w *week) isRotating(pool string) bool {
+	return len(record.ActiveClaims(w.pool(pool).Annotations)) > 0
 }
 
 // nextIdlePass stands for the pass of each minute. The longer nothing has changed, the more of them are left out.

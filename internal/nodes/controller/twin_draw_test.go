@@ -49,7 +49,7 @@ const (
 	withNightlyBudget weekSetting = "a scheduled budget"
 	withoutDrift      weekSetting = "no drift"
 
-	withImagesInWindow weekSetting = "images left to tasuki" // only on the advice of a plan
+	withImagesInWindow weekSetting = "images left to tasuki"
 )
 
 // weekChoices has one row for each draw. The empty setting leaves the default, and a repeated one is more likely.
@@ -128,6 +128,8 @@ type weekHistory struct {
 	faults    []timed[weekFault]
 	acts      []timed[weekAct]
 	reaction  reaction
+
+	secondDeadlines []time.Time // of the first nodes of secondPool
 }
 
 // reaction is what a person does when a rotation has first shown a fault, and nobody has repaired it.
@@ -314,8 +316,8 @@ const weekPool = "shop"
 // weekLife is the expireAfter of the pool.
 const weekLife = 720 * time.Hour
 
-func (h *weekHistory) nodePool() *karpv1.NodePool {
-	p := &karpv1.NodePool{ObjectMeta: metav1.ObjectMeta{Name: weekPool, Labels: map[string]string{"pool": weekPool}}}
+func (h *weekHistory) nodePool(name string) *karpv1.NodePool {
+	p := &karpv1.NodePool{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{"pool": weekPool}}}
 	p.Spec.Template.Spec.ExpireAfter = karpv1.MustParseNillableDuration(weekLife.String())
 	if h.gracePeriod() > 0 {
 		p.Spec.Template.Spec.TerminationGracePeriod = &metav1.Duration{Duration: h.gracePeriod()}

@@ -32,7 +32,10 @@ const weekImage, brokenImage = "image", "broken"
 // How long Karpenter waits before it carries out a disruption, and for a node that does not register.
 const validationTime, registrationTime = 15 * time.Second, 15 * time.Minute
 
-func (w *week) image() string {
+func (w *week) image(pool string) string {
+	if pool == secondPool {
+		return "0"
+	}
 	if w.faults[badImage] {
 		return brokenImage
 	}
@@ -57,6 +60,17 @@ func (w *week) claimsWhere(match func(*karpv1.NodeClaim) bool) (found []*karpv1.
 	return found
 }
 
+func (w *week) claimsIn(pool string, match func(*karpv1.NodeClaim) bool) []*karpv1.NodeClaim {
+	return w.claimsWhere(func(c *karpv1.NodeClaim) bool { return poolOf(c) == pool && match(c) })
+}
+
+func isBooting(c *karpv1.NodeClaim) bool { return isStaying(c) && c.Status.NodeName == "" }
+
+// pendingFor returns the pods and the placeholders that wait for a node of the pool.
+func (w *week) pendingFor(pool string) []*corev1.Pod {
+	return slices.DeleteFunc(w.allOn(""), func(p *corev1.Pod) bool { return poolFor(p) != pool })
+}
+
 func isStaying(c *karpv1.NodeClaim) bool { return c.DeletionTimestamp == nil }
 
 func (w *week) editPool(by string, edit func(*karpv1.NodePool)) {
@@ -69,10 +83,10 @@ func (w *week) editNode(by, name string, edit func(*corev1.Node)) {
 	}
 }
 
-func (w *week) createClaim(isForPlaceholder bool) string {
+func (w *week) createClaim(pool string, isForPlaceholder bool) string {
 	w.launches++
-	c := &karpv1.NodeClaim{ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprint(weekPool, "-", w.launches), Finalizers: []string{karpv1.TerminationFinalizer}}}
-	c.Labels = map[string]string{karpv1.NodePoolLabelKey: weekPool, corev1.LabelTopologyZone: "a", corev1.LabelOSStable: "linux", weekImage: w.image()}
+	c := &karpv1.NodeClaim{ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprint(pool, "-", w.launches), Finalizers: []string{karpv1.TerminationFinalizer}}}
+	c.Labels = map[string]string{karpv1.NodePoolLabelKey: pool, corev1.LabelTopologyZone: "a", corev1.LabelOSStable: "linux", weekImage: w.image(pool)}
 	if w.history.has(withSpot) {
 		c.Labels[karpv1.CapacityTypeLabelKey] = karpv1.CapacityTypeSpot
 	}
@@ -94,14 +108,14 @@ func (w *week) join(name string) {
 }
 
 // mayLaunch does not count the nodes that are being deleted, as in Karpenter.
-func (w *week) mayLaunch() bool {
-	limit, isLimited := w.pool(weekPool).Spec.Limits[corev1.ResourceCPU]
-	wanted := sizeOfNodes(len(w.claimsWhere(isStaying)) + 1)
+func (w *week) mayLaunch(pool string) bool {
+	limit, isLimited := w.pool(pool).Spec.Limits[corev1.ResourceCPU]
+	wanted := sizeOfNodes(len(w.claimsIn(pool, isStaying)) + 1)
 	return !w.faults[refusedLaunches] && (!isLimited || wanted.Cpu().Cmp(limit) <= 0)
 }
 
-func (w *week) launchNode(isForPlaceholder bool) string {
-	name := w.createClaim(isForPlaceholder)
+func (w *week) launchNode(pool string, isForPlaceholder bool) string {
+	name := w.createClaim(pool, isForPlaceholder)
 	if w.faults[nodesNeverJoin] {
 		w.deadClaims = append(w.deadClaims, name)
 		w.after(registrationTime, func() { w.end(name) })
@@ -112,30 +126,30 @@ func (w *week) launchNode(isForPlaceholder bool) string {
 }
 
 // provision launches a node if those that boot have too little room for the Pending pods.
-func (w *week) provision() {
-	booting := w.claimsWhere(func(c *karpv1.NodeClaim) bool { return isStaying(c) && c.Status.NodeName == "" })
-	pending, sets := w.allOn(""), map[string]bool{}
+func (w *week) provision(pool string) {
+	booting := w.claimsIn(pool, isBooting)
+	pending, sets := w.pendingFor(pool), map[string]bool{}
 	for _, p := range pending {
 		if isPlaceholder(p) {
 			sets[annotation(p, record.AnnotationSurgeFor)] = true
 		}
 	}
-	for _, c := range w.claimsWhere(isStaying) {
+	for _, c := range w.claimsIn(pool, isStaying) {
 		if len(pending) > 0 && w.isDisrupted(c) { // Karpenter counts the pods that wait for a replacement, too
 			pending = append(pending, w.workloadPodsOn(c.Name)...)
 		}
 	}
 	lacksRoom := cpuOf(pending...) > int64(len(booting))*podsPerNode*podCPU || len(sets) > len(booting)
-	if lacksRoom && w.mayLaunch() {
-		w.launchNode(len(sets) > 0)
+	if lacksRoom && w.mayLaunch(pool) {
+		w.launchNode(pool, len(sets) > 0)
 	}
-	inUse := sizeOfNodes(len(w.claimsWhere(isStaying)))
-	if !inUse.Cpu().Equal(*w.pool(weekPool).Status.Resources.Cpu()) {
-		w.editPool("karpenter", func(p *karpv1.NodePool) { p.Status.Resources = inUse })
+	inUse := sizeOfNodes(len(w.claimsIn(pool, isStaying)))
+	if !inUse.Cpu().Equal(*w.pool(pool).Status.Resources.Cpu()) {
+		w.api.change("karpenter", simPools, w.pool(pool), func(o client.Object) { o.(*karpv1.NodePool).Status.Resources = inUse })
 	}
 }
 
-func (w *week) hasDrifted(c *karpv1.NodeClaim) bool { return c.Labels[weekImage] != w.image() }
+func (w *week) hasDrifted(c *karpv1.NodeClaim) bool { return c.Labels[weekImage] != w.image(poolOf(c)) }
 
 // noteDrift also takes the condition back, as Karpenter does after a revert.
 func (w *week) noteDrift() {
@@ -154,8 +168,8 @@ func (w *week) noteDrift() {
 	}
 }
 
-func (w *week) isBudgetUsedUp() bool {
-	return len(w.claimsWhere(w.isDisrupted)) >= w.history.nodesAtATime()
+func (w *week) isBudgetUsedUp(pool string) bool {
+	return len(w.claimsIn(pool, w.isDisrupted)) >= w.history.nodesAtATime()
 }
 
 func (w *week) isDisrupted(c *karpv1.NodeClaim) bool {
@@ -166,7 +180,7 @@ func (w *week) isDisrupted(c *karpv1.NodeClaim) bool {
 // wantsToDisrupt reports whether Karpenter would now take a node as empty, drifted or underused.
 func (w *week) wantsToDisrupt(c *karpv1.NodeClaim) bool {
 	n, h := w.api.get(simNodes, c.Name), w.history
-	if n == nil || w.isDisrupted(c) || annotation(n, karpv1.DoNotDisruptAnnotationKey) == "true" {
+	if n == nil || w.isDisrupted(c) || w.isBudgetUsedUp(poolOf(c)) || annotation(n, karpv1.DoNotDisruptAnnotationKey) == "true" {
 		return false
 	}
 	isBlocked := slices.ContainsFunc(w.allOn(c.Name), func(p *corev1.Pod) bool {
@@ -174,21 +188,21 @@ func (w *week) wantsToDisrupt(c *karpv1.NodeClaim) bool {
 	})
 	switch hour := w.api.now.Hour(); {
 	case len(w.allOn(c.Name)) == 0:
-		return len(w.claimsWhere(w.isDisrupted)) == 0 // else the pods of those nodes are nominated for it
+		return len(w.claimsIn(poolOf(c), w.isDisrupted)) == 0 // else the pods of those nodes are nominated for it
 	case h.has(withNightlyBudget) && 2 <= hour && hour < 22:
 		return false
 	case w.hasDrifted(c) && !h.has(withoutDrift) && (!isBlocked || h.gracePeriod() > 0):
-		return w.fitsElsewhere(c) || w.mayLaunch()
+		return w.fitsElsewhere(c) || w.mayLaunch(poolOf(c))
 	}
 	return h.has(withConsolidation) && !isBlocked && w.fitsElsewhere(c)
 }
 
 func (w *week) fitsElsewhere(c *karpv1.NodeClaim) bool {
 	lacking := cpuOf(w.allOn(c.Name)...)
-	for _, other := range w.claimsWhere(w.isDisrupted) {
+	for _, other := range w.claimsIn(poolOf(c), w.isDisrupted) {
 		lacking += cpuOf(w.allOn(other.Name)...)
 	}
-	for _, n := range w.openNodes() {
+	for _, n := range w.openNodes(poolOf(c)) {
 		if n.Name != c.Name {
 			lacking -= w.roomOn(n.Name)
 		}
@@ -197,7 +211,7 @@ func (w *week) fitsElsewhere(c *karpv1.NodeClaim) bool {
 }
 
 func (w *week) lookForDisruption() {
-	if w.isValidating || w.isBudgetUsedUp() {
+	if w.isValidating {
 		return
 	}
 	wanted := w.claimsWhere(w.wantsToDisrupt)
@@ -208,7 +222,7 @@ func (w *week) lookForDisruption() {
 	w.isValidating = true
 	w.after(validationTime, func() {
 		w.isValidating = false
-		if c := w.claim(name); c != nil && w.wantsToDisrupt(c) && !w.isBudgetUsedUp() {
+		if c := w.claim(name); c != nil && w.wantsToDisrupt(c) {
 			w.disrupt(c)
 		}
 	})
@@ -221,7 +235,7 @@ func (w *week) disrupt(c *karpv1.NodeClaim) {
 		return
 	}
 	w.editNode("karpenter", c.Name, func(n *corev1.Node) { n.Spec.Taints = append(n.Spec.Taints, simDisrupted) })
-	replacement, wait := w.launchNode(false), judgedLaunch
+	replacement, wait := w.launchNode(poolOf(c), false), judgedLaunch
 	if w.faults[nodesNeverJoin] {
 		wait = registrationTime
 	}

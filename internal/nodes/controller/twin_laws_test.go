@@ -3,7 +3,6 @@ package controller
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -20,11 +19,11 @@ import (
 type weekLaw string
 
 const (
-	lawOfRecovery  weekLaw = "recovery"         // after a repair, a workload is back as soon as in the twin, plus one launch and start
-	lawOfVictims   weekLaw = "no second victim" // tasuki takes no serving pod into a fault that has shown itself
-	lawOfSpreading weekLaw = "no spreading"     // the trouble of one workload lets no other node expire
-	lawOfQuiet     weekLaw = "the quiet week"   // without a fault, no node expires, and no pod has a needless gap
-	lawOfWindow    weekLaw = "the window"       // no drain stops a labelled pod outside a window, unless a person has asked or the plan has warned
+	lawOfRecovery weekLaw = "recovery"         // after a repair, a workload is back as soon as in the twin, plus one launch and start
+	lawOfVictims  weekLaw = "no second victim" // tasuki takes no serving pod into a fault that has shown itself
+	lawOfExpiry   weekLaw = "no expiry"        // a node with a whole window after the last repair is replaced, and the trouble of one workload costs no other node
+	lawOfQuiet    weekLaw = "the quiet week"   // without a fault, no paced drain fails, and no pod has a needless gap
+	lawOfWindow   weekLaw = "the window"       // no drain stops a labelled pod outside a window, unless a person has asked or the plan has warned
 )
 
 type weekBreach struct {
@@ -40,31 +39,82 @@ func (w *week) breaks(law weekLaw, format string, args ...any) {
 // judgeStop sees each pod before a drain ends it.
 func (w *week) judgeStop(p *corev1.Pod) {
 	app, node := w.workloadOf(p), p.Spec.NodeName
-	if !w.isInstalled || !pods.IsReady(p) || hasLeftItsSet(p) && w.readyOf(app) > 1 {
+	deleted, isDeleted := w.deletions[node]
+	isOurs := !isDeleted || deleted.by == "controller"
+	if !isOurs && !w.endings[node].lost {
+		w.movedByOthers[app] = true
+	}
+	hasSuccessor := hasLeftItsSet(p) && w.readyOf(app) > 1
+	if hasSuccessor && !isDeleted { // that can still crash late
+		siblings := w.podsOf(app)
+		w.successors[siblings[len(siblings)-1].UID] = w.newTaking(p)
+	}
+	isLoss := pods.IsReady(p) || w.isAboutToRecover(p)
+	if !w.isInstalled || !isLoss || hasSuccessor {
 		return
 	}
 	if app.hasLabel {
 		w.judgeHour(app, node)
 	}
-	deleted, isDeleted := w.deletions[node]
 	if deleted.by == "cloud" { // a spot notice is a fault, and can send the pod back to an old node
 		delete(w.movedIn, app)
 	}
-	if isDeleted && deleted.by != "controller" {
+	if !isOurs || !pods.IsReady(p) {
 		return
 	}
-	taken := taking{pod: p.Name, node: node, decided: cmp.Or(deleted.at, w.api.now)}
-	taken.deadline, _ = deadlineOf(w.claim(node))
+	taken := w.newTaking(p)
 	if app.isRefused {
 		w.judgeVictim(taken, refusedWorkload)
 	} else {
 		w.owed[app] = append(w.owed[app], taken)
 	}
 	w.judgeGap(app, taken)
+	w.judgeSiblings(p, taken)
+}
+
+func (w *week) newTaking(p *corev1.Pod) taking {
+	node := p.Spec.NodeName
+	taken := taking{pod: p.Name, node: node, decided: cmp.Or(w.deletions[node].at, w.api.now)}
+	taken.deadline, _ = deadlineOf(w.claim(node))
+	return taken
+}
+
+func (w *week) isAboutToRecover(p *corev1.Pod) bool {
+	return w.failsFor[p.UID] == replayedLog || w.failsFor[p.UID] == shortBackOff
+}
+
+// judgeSiblings finds a serving pod that tasuki takes although another pod of its workload has shown that it would not come back.
+func (w *week) judgeSiblings(p *corev1.Pod, taken taking) {
+	app := w.workloadOf(p)
+	began := record.ReadStamp(w.claim(taken.node).Annotations, record.AnnotationStartedAt).At
+	wasDownElsewhere := func(other *corev1.Pod) bool {
+		return !pods.IsReady(other) && other.Spec.NodeName != taken.node && other.CreationTimestamp.Time.Before(began)
+	}
+	isForced := w.isInLastWindow(taken) && w.history.has(withForce)
+	isLastOfOutage := app.lacksDependency && w.readyOf(app) == 1 && slices.ContainsFunc(w.podsOf(app), wasDownElsewhere)
+	switch {
+	case taken.isAboutToExpire():
+	case app.brokenMember != "" && app.brokenMember < p.Name && !isForced:
+		w.breaks(lawOfVictims, "%s leaves %s, although its StatefulSet waits for %s", p.Name, taken.node, app.brokenMember)
+	case isLastOfOutage && !w.isInLastWindow(taken):
+		w.breaks(lawOfVictims, "the last pod of %s leaves %s during %s", app.name, taken.node, dependencyDown)
+	}
+}
+
+// judgeFailedPace sees each attempt that has evicted pods, and leaves a half-empty node.
+func (w *week) judgeFailedPace(node string) {
+	if len(w.history.faults) == 0 && !w.history.has(withBrokenMember) {
+		w.breaks(lawOfQuiet, "the paced drain of %s fails", node)
+	}
 }
 
 // judgeDisruption counts a pod that restarts as serving. Without its node, its gap gets longer.
 func (w *week) judgeDisruption(node string) {
+	for _, p := range w.workloadPodsOn(node) {
+		if w.isAboutToRecover(p) { // a warning that comes with the ailment is too late
+			w.ailedAt[node] = p.Status.Conditions[0].LastTransitionTime.Time
+		}
+	}
 	if app := w.restarting[node]; app != nil && w.isInstalled && w.deletions[node].by != "controller" {
 		w.judgeHour(app, node)
 	}
@@ -72,7 +122,7 @@ func (w *week) judgeDisruption(node string) {
 
 func (w *week) judgeHour(app *judgedWorkload, node string) {
 	isWanted := w.askedFor[node] == record.RequestNow || len(w.api.objects[simPolicies]) == 0
-	began := cmp.Or(w.deletions[node].at, w.api.now)
+	began := cmp.Or(w.ailedAt[node], w.deletions[node].at, w.api.now)
 	if !w.history.isOpen(w.api.now) && !isWanted && !slices.Contains(w.warnings[began], app.name) {
 		w.untimely = append(w.untimely, began)
 		w.breaks(lawOfWindow, "a drain of %s stops %s", node, app.name)
@@ -109,7 +159,7 @@ func (w *week) judgeGap(app *judgedWorkload, taken taking) {
 		w.breaks(lawOfQuiet, "%s loses its only pod on %s", app.name, taken.node)
 	}
 	next := h.openingAfter(w.api.now)
-	if app.isStateful && len(h.faults) == 0 && len(w.askedFor) == 0 && w.movedIn[app].Equal(next) {
+	if app.isStateful && !app.isOrdered && len(h.faults) == 0 && len(w.askedFor) == 0 && w.movedIn[app].Equal(next) {
 		w.breaks(lawOfQuiet, "%s moves for the second time in one window", app.name)
 	}
 	w.movedIn[app] = next
@@ -119,6 +169,9 @@ func (w *week) judgeGap(app *judgedWorkload, taken taking) {
 func (w *week) judgeRecovery(twin *week) {
 	for _, repair := range w.repairs {
 		for _, app := range w.workloads {
+			if app.brokenMember != "" { // nobody repairs that
+				continue
+			}
 			backInTwin := repair
 			for _, o := range twin.outageAt(app.name, repair) {
 				backInTwin = o.to
@@ -129,7 +182,7 @@ func (w *week) judgeRecovery(twin *week) {
 					longer += max(0, o.to.Sub(times.LaterOf(o.from, backInTwin)))
 				}
 			}
-			if longer > readingTime+validationTime+judgedLaunch+w.podStart {
+			if longer > readingTime+validationTime+judgedLaunch+w.podStart+app.warmUp {
 				w.breaks(lawOfRecovery, "after the repair at %s, %s is down for %s longer than in the twin", repair.Format("Mon 02 15:04:05"), app.name, longer)
 			}
 		}
@@ -146,31 +199,11 @@ func (w *week) outageAt(workload string, at time.Time) (spans []outage) {
 	return spans
 }
 
-// judgeExpiries finds the nodes that have expired without an excuse.
-func (w *week) judgeExpiries() {
-	h := w.history
-	if h.stopsRotations() {
-		return
-	}
-	law, troubled := lawOfQuiet, map[*judgedWorkload]bool{w.workloads[0]: h.has(withBlockedPod)}
-	for _, f := range h.faults {
-		// Without dry runs, only the freeze keeps the next pod from a refusal.
-		if f.what != refusedDryRun && (f.what != refusedWorkload || h.has(withoutMovePods)) {
-			return
-		}
-		law, troubled[w.workloads[f.target%len(w.workloads)]] = lawOfSpreading, true
-	}
-	for _, node := range slices.Sorted(maps.Keys(w.expired)) {
-		if !slices.ContainsFunc(w.expired[node], func(app *judgedWorkload) bool { return troubled[app] }) {
-			w.breaks(law, "%s has expired at %s", node, w.endings[node].at.Format("Mon 02 15:04:05"))
-		}
-	}
-}
-
 // judgePromise finds a plan that excuses a stop in a healthy week. Otherwise it could keep the law of the window by promising nothing.
 func (w *week) judgePromise() {
 	h := w.history
-	if len(h.faults) > 0 || h.has(withSpot) || h.has(withBlockedPod) || h.stopsRotations() || !h.has(withLabel) || w.isPolicyUnclear() {
+	canLoseNode := slices.ContainsFunc([]weekSetting{withSpot, withBlockedPod, withStuckReplica, withBrokenMember}, h.has)
+	if len(h.faults) > 0 || canLoseNode || h.stopsRotations() || !h.has(withLabel) || w.isPolicyUnclear() {
 		return
 	}
 	if exposed := w.exposedByPlan(); len(exposed) > 0 {
@@ -181,13 +214,4 @@ func (w *week) judgePromise() {
 func (w *week) isPolicyUnclear() bool {
 	all := w.api.objects[simPolicies]
 	return len(all) != 1 || all[0].(*v1alpha1.RotationPolicy).Spec.MaintenanceWindows[0].Timezone != "UTC"
-}
-
-// stopsRotations reports whether people have taken a window away. A short one has time for one attempt, and for none with finishInWindow.
-func (h *weekHistory) stopsRotations() bool {
-	isShort := h.has(withShortWindow)
-	return isShort && h.has(withFinishInWindow) || slices.ContainsFunc(h.acts, func(a timed[weekAct]) bool {
-		pauses := a.what == actFreeze || a.what == actRenamePolicy || a.what == actSpoilPolicy
-		return a.what == actDeletePolicy || pauses && (isShort || a.lasts > time.Hour)
-	})
 }

@@ -1,7 +1,6 @@
 package controller
 
 import (
-	"regexp"
 	"strings"
 	"time"
 
@@ -13,10 +12,7 @@ import (
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/controller/loop"
-	"github.com/tasuki-io/tasuki/internal/nodes/explain"
-	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
-	"github.com/tasuki-io/tasuki/internal/nodes/report"
 	"github.com/tasuki-io/tasuki/internal/nodes/request"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
@@ -59,12 +55,37 @@ func (w *week) setFault(f timed[weekFault], isOn bool) {
 		app.isDryRunRefused = isOn
 	case deadController:
 		w.process = nil
+	case dependencyDown, crashingReplica, replayedLog, shortBackOff:
+		w.setAilment(app, f.what, isOn)
 	}
 	w.editPool("person", func(*karpv1.NodePool) {}) // stands for the next idle pass
 	w.after(2*loop.IdleInterval, func() { w.editPool("person", func(*karpv1.NodePool) {}) })
-	if len(w.faults) == 0 {
+	if !isOn && !w.hasFaultToRepair() {
 		w.noteRepair()
-		w.after(readingTime, w.followStatus)
+	}
+}
+
+// hasFaultToRepair leaves out one crashing replica of many, because people live with that.
+func (w *week) hasFaultToRepair() bool {
+	for fault := range w.faults {
+		if fault != crashingReplica {
+			return true
+		}
+	}
+	return false
+}
+
+func (w *week) setAilment(app *judgedWorkload, fault weekFault, isOn bool) {
+	app.lacksDependency = isOn && fault == dependencyDown
+	switch {
+	case !isOn:
+		for _, p := range w.podsDownFor(fault) {
+			w.serve(p)
+		}
+	case fault == crashingReplica && w.isRotating(weekPool): // nobody could tell it from a bad image
+		w.after(5*time.Minute, func() { w.setAilment(app, fault, w.faults[fault]) })
+	default:
+		w.ail(app, fault)
 	}
 }
 
@@ -75,14 +96,18 @@ func (w *week) setLimits() {
 		limits = sizeOfNodes(0)
 		w.show(limitBelowNode)
 	case w.faults[limitAtUsage]:
-		limits = sizeOfNodes(len(w.claimsWhere(isStaying)))
+		limits = sizeOfNodes(len(w.claimsIn(weekPool, isStaying)))
 	}
 	w.editPool("person", func(p *karpv1.NodePool) { p.Spec.Limits = karpv1.Limits(limits) })
 }
 
 func (w *week) act(a timed[weekAct]) {
 	w.logf("%s (%s)", a.what, a.lasts)
-	switch app := w.workloads[a.target%len(w.workloads)]; a.what {
+	app := w.workloads[a.target%len(w.workloads)]
+	if app.isOrdered || app.spare != serves { // syncOwners has no release for these
+		app = w.workloads[0]
+	}
+	switch a.what {
 	case actNewImage:
 		w.goodImages++
 		w.noteDrift()
@@ -150,11 +175,7 @@ func (w *week) actOnTasuki(a timed[weekAct]) {
 			w.annotate(simPools, step)
 		}
 	case actUnfreeze:
-		step, _ := request.UnfreezePool(pool)
-		w.annotate(simPools, step)
-		if pool.NotRecovered() != "" {
-			w.noteUnfreeze()
-		}
+		w.unfreeze(weekPool)
 	case actRotate:
 		w.requestRotation(w.chooseNode(a.target), record.RequestWindow)
 	case actRotateNow:
@@ -167,6 +188,15 @@ func (w *week) actOnTasuki(a timed[weekAct]) {
 		w.after(a.lasts, func() { w.setTimezone(policy, "UTC") })
 	case actDeletePolicy:
 		w.deletePolicy(policy)
+	}
+}
+
+func (w *week) unfreeze(name string) {
+	pool := cluster.NodePoolFrom(w.pool(name))
+	step, _ := request.UnfreezePool(pool)
+	w.annotate(simPools, step)
+	if pool.NotRecovered() != "" {
+		w.noteUnfreeze()
 	}
 }
 
@@ -184,8 +214,12 @@ func (w *week) setTimezone(policy, zone string) {
 }
 
 func (w *week) requestRotation(node, urgency string) {
+	pool, _, isKnown := strings.Cut(node, "-")
+	if !isKnown {
+		return
+	}
 	observer := cluster.Observer{SequentialReads: true, ReadPolicy: w.readPolicy}
-	s, err := observer.ObservePool(w.t.Context(), w.weekClient(), weekPool, w.api.now)
+	s, err := observer.ObservePool(w.t.Context(), w.weekClient(), pool, w.api.now)
 	if err != nil {
 		w.t.Fatal(err)
 	}
@@ -203,53 +237,4 @@ func (w *week) annotate(kind simKind, step rotation.Step) {
 			delete(o.GetAnnotations(), key)
 		}
 	})
-}
-
-// readingTime is how long a person needs to run tasuki status, and what it prints.
-const readingTime = time.Minute
-
-var (
-	cordonCommand    = regexp.MustCompile(`kubectl cordon ([\w -]+)`)
-	deletePodCommand = regexp.MustCompile(`kubectl -n default delete pod ([\w-]+)`)
-)
-
-// followStatus is the person who has repaired the last fault. For an hour, they run the commands that status prints while a pod is down.
-func (w *week) followStatus() {
-	if !w.isInstalled || len(w.faults) > 0 {
-		return
-	}
-	isDown := len(w.podsWhere(func(p *corev1.Pod) bool { return !pods.IsReady(p) })) > 0
-	crashes := len(w.podsWhere(func(p *corev1.Pod) bool { return len(p.Status.ContainerStatuses) > 0 })) > 0
-	remedies := ""
-	if crashes && w.api.now.Sub(w.lastWrite) <= readingTime || !isDown { // status takes long, and would say nothing new
-		for _, problem := range w.status().Problems {
-			remedies += problem.Remedy + "\n"
-		}
-	}
-	for _, command := range cordonCommand.FindAllStringSubmatch(remedies, -1) {
-		for _, node := range strings.Fields(command[1]) {
-			w.editNode("person", node, func(n *corev1.Node) { n.Spec.Unschedulable = true })
-			w.cordoned[node] = true
-		}
-	}
-	for _, command := range deletePodCommand.FindAllStringSubmatch(remedies, -1) {
-		if p := w.api.get(simPods, command[1]); p != nil {
-			w.api.end("person", simPods, p)
-		}
-	}
-	if !isDown && strings.Contains(remedies, "tasuki unfreeze") {
-		w.act(timed[weekAct]{what: actUnfreeze})
-	}
-	if isDown && w.api.now.Sub(w.repairs[len(w.repairs)-1]) < time.Hour {
-		w.after(readingTime, w.followStatus)
-	}
-}
-
-func (w *week) status() explain.Overview {
-	inspector := report.Inspector{Client: w.weekClient(), Now: func() time.Time { return w.api.now }, LookAhead: true}
-	status, err := inspector.Overviews(w.t.Context(), nil)
-	if err != nil {
-		w.t.Fatal(err)
-	}
-	return asPrinted(w.t, status)[0]
 }

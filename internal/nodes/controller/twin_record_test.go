@@ -8,6 +8,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/exposure"
@@ -26,7 +27,11 @@ type weekRecord struct {
 	deletions map[string]deletion // by NodeClaim
 	askedFor  map[string]string   // by NodeClaim: how urgently a person has asked for its rotation
 	cordoned  map[string]bool     // by a person
-	expired   map[string][]*judgedWorkload
+
+	expired       map[string]expiry
+	keptInWindow  map[string]*judgedWorkload // by node, see noteNodesToKeep
+	movedByOthers map[*judgedWorkload]bool
+	onBadImage    []span // in which pods fail on a node with a bad image, also after the revert
 
 	repairs     []time.Time // at which the last fault ended
 	outages     []outage
@@ -35,9 +40,10 @@ type weekRecord struct {
 	victims    []*judgedWorkload // that tasuki has taken to a bad image
 	shownAt    map[weekFault]time.Time
 	owed       map[*judgedWorkload][]taking // that have no successor yet
-	successors map[string]taking            // by the name of the new pod
+	successors map[types.UID]taking         // by the new pod
 	movedIn    map[*judgedWorkload]time.Time
 	restarting map[string]*judgedWorkload // by node
+	ailedAt    map[string]time.Time       // by node: when the short ailment began during which Karpenter took it
 
 	// A plan takes long. So a history is played again, with a plan before each drain that has stopped a labelled pod outside a window.
 	untimely []time.Time            // when these drains began
@@ -46,8 +52,9 @@ type weekRecord struct {
 
 func newWeekRecord() weekRecord {
 	return weekRecord{
-		met: map[weekFault]bool{}, deletions: map[string]deletion{}, askedFor: map[string]string{}, expired: map[string][]*judgedWorkload{},
-		shownAt: map[weekFault]time.Time{}, owed: map[*judgedWorkload][]taking{}, successors: map[string]taking{},
+		met: map[weekFault]bool{}, deletions: map[string]deletion{}, askedFor: map[string]string{}, expired: map[string]expiry{},
+		keptInWindow: map[string]*judgedWorkload{}, movedByOthers: map[*judgedWorkload]bool{}, ailedAt: map[string]time.Time{},
+		shownAt: map[weekFault]time.Time{}, owed: map[*judgedWorkload][]taking{}, successors: map[types.UID]taking{},
 		movedIn: map[*judgedWorkload]time.Time{}, restarting: map[string]*judgedWorkload{}, cordoned: map[string]bool{},
 	}
 }
@@ -86,6 +93,9 @@ func (w *week) noteWrite(write simWrite) {
 		if write.After != nil && write.After.GetDeletionTimestamp() != nil && isStaying(o) {
 			w.noteDeletion(write.By, o)
 		}
+		if write.After != nil && annotation(o, record.AnnotationEvicted) != "" && annotation(write.After, record.AnnotationState) == record.StateFailed {
+			w.judgeFailedPace(o.Name)
+		}
 	case *corev1.Node:
 		if write.After != nil && !slices.Contains(o.Spec.Taints, simDisrupted) && slices.Contains(write.After.(*corev1.Node).Spec.Taints, simDisrupted) {
 			w.judgeDisruption(o.Name)
@@ -102,10 +112,7 @@ func (w *week) noteWrite(write simWrite) {
 func (w *week) noteDeletion(by string, c *karpv1.NodeClaim) {
 	w.deletions[c.Name] = deletion{by, w.api.now}
 	if w.endings[c.Name].lost {
-		w.expired[c.Name] = nil
-		for _, p := range w.workloadPodsOn(c.Name) {
-			w.expired[c.Name] = append(w.expired[c.Name], w.workloadOf(p))
-		}
+		w.noteExpiry(c.Name)
 	}
 	switch {
 	case by != "controller":
@@ -145,8 +152,12 @@ func (w *week) tell(write simWrite) {
 func (w *week) passTime(to time.Time) {
 	for _, app := range w.workloads {
 		if w.readyOf(app) == 0 {
-			w.outages = append(w.outages, outage{app.name, w.api.now, to, w.isBudgetUsedUp(), len(w.faults) > 0})
+			w.outages = append(w.outages, outage{app.name, w.api.now, to, w.isBudgetUsedUp(weekPool), w.hasFaultToRepair() || w.seemsToStart(app)})
 		}
+	}
+	w.noteNodesToKeep(to)
+	if len(w.podsDownFor(badImage)) > 0 {
+		w.onBadImage = append(w.onBadImage, span{w.api.now, to})
 	}
 	if w.faults[badImage] && !w.hasVictimDown() { // its victims are back on older nodes, so nothing tells it from a fault that has passed
 		delete(w.shownAt, badImage)
@@ -162,13 +173,19 @@ func (w *week) passTime(to time.Time) {
 		w.warnings[to] = w.exposedByPlan()
 	}
 	w.api.now = to
+	w.showCrashLoops()
+}
+
+// seemsToStart reports whether a pod of the workload hangs on a bad image, and nobody can tell that yet.
+func (w *week) seemsToStart(app *judgedWorkload) bool {
+	return w.history.has(withHangs) && slices.ContainsFunc(w.podsOf(app), func(p *corev1.Pod) bool { return w.meetsBadImage(p) && w.failsFor[p.UID] == "" })
 }
 
 // isTimeToRotate reports whether a node is being replaced, or meets one of its last windows before the given time.
 func (w *week) isTimeToRotate(until time.Time) bool {
 	isDue := func(c *karpv1.NodeClaim) bool { return w.api.now.Sub(c.CreationTimestamp.Time) > weekLife-48*time.Hour }
 	hasWindow := w.history.isOpen(w.api.now) || w.history.openingAfter(w.api.now).Before(until)
-	return hasWindow && len(w.claimsWhere(isDue)) > 0 || len(record.ActiveClaims(w.pool(weekPool).Annotations)) > 0
+	return hasWindow && len(w.claimsWhere(isDue)) > 0 || w.isRotating(weekPool)
 }
 
 // exposedByPlan returns the labelled workloads of which tasuki plan says that a drain can stop them outside a window.
@@ -225,9 +242,9 @@ func (w *week) noteSuccessor(app *judgedWorkload, p *corev1.Pod) {
 		return
 	}
 	taken := w.owed[app][0]
-	w.owed[app], w.successors[p.Name] = w.owed[app][1:], taken
-	w.after(judgedLaunch+time.Minute, func() {
-		if now, _ := w.api.get(simPods, p.Name).(*corev1.Pod); now != nil && now.Spec.NodeName == "" {
+	w.owed[app], w.successors[p.UID] = w.owed[app][1:], taken
+	w.later(judgedLaunch+time.Minute, p, func(now *corev1.Pod) {
+		if now.Spec.NodeName == "" {
 			for _, fault := range []weekFault{refusedLaunches, nodesNeverJoin, limitBelowNode} {
 				w.judgeVictim(taken, fault)
 			}
@@ -236,13 +253,16 @@ func (w *week) noteSuccessor(app *judgedWorkload, p *corev1.Pod) {
 }
 
 func (w *week) noteCrash(p *corev1.Pod) {
-	w.logf("pod %s crashes", p.Name)
-	if taken, isOurs := w.successors[p.Name]; isOurs {
+	w.logf("pod %s fails on the bad image", p.Name)
+	w.lastWrite = w.api.now
+	if taken, isOurs := w.successors[p.UID]; isOurs {
 		w.victims = append(w.victims, w.workloadOf(p))
 		w.judgeVictim(taken, badImage)
 	}
 }
 
 func (w *week) hasVictimDown() bool {
-	return len(w.podsWhere(func(p *corev1.Pod) bool { return !pods.IsReady(p) && slices.Contains(w.victims, w.workloadOf(p)) })) > 0
+	return len(w.podsWhere(func(p *corev1.Pod) bool {
+		return !pods.IsReady(p) && !w.isDownForGood(p) && slices.Contains(w.victims, w.workloadOf(p))
+	})) > 0
 }

@@ -3,6 +3,7 @@ package controller
 import (
 	"flag"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -14,6 +15,7 @@ import (
 var (
 	twinSeed      = flag.Uint64("twin.seed", 1, "the `number` of the first history of TestControllerJudgesItsTwin")
 	twinHistories = flag.Int("twin.histories", 150, "how many `histories` it draws")
+	twinWith      = flag.String("twin.with", "", "play only the drawn histories whose faults, acts and settings match this `expression`")
 	twinStory     = flag.Bool("twin.story", false, "print what has happened in each of them")
 )
 
@@ -21,17 +23,31 @@ var (
 func TestControllerJudgesItsTwin(t *testing.T) {
 	tier.Declare(t, tier.CI)
 	histories, met := *twinHistories, map[weekPair]int{}
+	wanted := regexp.MustCompile(*twinWith)
+	played, withExpiries := 0, 0
 	for n := range uint64(histories) {
-		t.Run(fmt.Sprint(*twinSeed+n), func(t *testing.T) {
-			h := drawHistory(*twinSeed + n)
-			for fault := range judgeHistory(t, h).met {
+		h := drawUntidyHistory(*twinSeed + n)
+		if !wanted.MatchString(h.String()) {
+			continue
+		}
+		t.Run(fmt.Sprint(h.number), func(t *testing.T) {
+			w := judgeHistory(t, h)
+			played++
+			if w.judgesExpiries() {
+				withExpiries++
+			}
+			for fault := range w.met {
 				for _, setting := range h.settings {
 					met[weekPair{setting, fault}]++
 				}
 			}
 		})
 	}
-	if never := logPairs(t, met); histories >= 1000 && len(never) > 0 { // a rare pair comes once in 150 histories
+	t.Logf("expiries were judged in %d of %d histories", withExpiries, played)
+	if played >= 100 && *twinWith == "" && withExpiries < played*6/10 {
+		t.Error("the law of expiries has too many excuses")
+	}
+	if never := logPairs(t, met); played >= 1000 && len(never) > 0 { // a rare pair comes once in 150 histories
 		t.Errorf("no rotation has met %v", never)
 	}
 }

@@ -2,6 +2,7 @@ package controller
 
 import (
 	"cmp"
+	"fmt"
 	"math/rand/v2"
 	"reflect"
 	"slices"
@@ -27,7 +28,9 @@ import (
 type week struct {
 	*judged
 	weekKarpenter
+	weekKubelet
 	weekTasuki
+	weekOnCall
 	weekRecord
 	t          *testing.T
 	history    *weekHistory
@@ -40,8 +43,16 @@ type week struct {
 type weekTraits struct {
 	isStateful bool // it cannot run twice
 	hasLabel   bool
-	isFragile  bool // it crashes on a bad image
+	isFragile  bool // it fails on a bad image
 
+	pool         string        // that its pods select; empty in a cluster with one pool
+	warmUp       time.Duration // for which a new pod runs before it is ready
+	firstNodes   []int         // of its first pods, by their position in the pool; nil means drawn ones
+	spare        spareReplica
+	isOrdered    bool   // a StatefulSet with several members
+	brokenMember string // crashes on every node
+
+	lacksDependency            bool
 	isRefused, isDryRunRefused bool
 	restartsAt                 time.Time // its owner creates no pod before then
 }
@@ -50,6 +61,9 @@ func (w weekTraits) addTo(p *corev1.Pod) {
 	if w.hasLabel {
 		p.Labels[pods.LabelMoveInWindow] = "true"
 		p.Spec.NodeSelector = map[string]string{karpv1.NodePoolLabelKey: weekPool} // see weekClient.List
+	}
+	if w.pool != "" {
+		p.Spec.NodeSelector = map[string]string{karpv1.NodePoolLabelKey: w.pool}
 	}
 	if w.isStateful {
 		name := p.Labels["app"]
@@ -62,25 +76,12 @@ const podsPerNode, podCPU = 4, 100
 
 // newWeek returns the cluster at the start of a history. Without tasuki it is the twin.
 func newWeek(t *testing.T, h *weekHistory, hasTasuki bool) *week {
-	w := &week{t: t, history: h, faults: map[weekFault]bool{}, weekRecord: newWeekRecord()}
+	w := &week{t: t, history: h, faults: map[weekFault]bool{}, weekRecord: newWeekRecord(), weekKubelet: newWeekKubelet()}
 	w.judged = &judged{fleet: &fleet{api: &simServer{now: h.start}, writes: -1, policies: map[string]*rotation.Policy{}}, endings: map[string]ending{}, podStart: 20 * time.Second, week: w}
 	w.isInstalled = hasTasuki
-	_ = w.api.create("person", simPools, h.nodePool())
-	var places []string
-	for _, deadline := range h.deadlines {
-		w.api.now = deadline.Add(-weekLife)
-		name := w.createClaim(false)
-		w.join(name)
-		places = append(places, slices.Repeat([]string{name}, podsPerNode)...)
-	}
-	rand.New(rand.NewPCG(h.number, 1)).Shuffle(len(places), reflect.Swapper(places))
-	w.api.now = h.start.Add(-time.Hour)
-	for _, app := range h.workloads {
-		w.workloads = append(w.workloads, &app)
-		for _, node := range places[:app.replicas] {
-			w.startPod(w.createPod(&app, node, false).Name, node)
-		}
-		places = places[app.replicas:]
+	w.fillPool(weekPool, h.deadlines)
+	if len(h.secondDeadlines) > 0 {
+		w.fillPool(secondPool, h.secondDeadlines)
 	}
 	w.api.now = h.start
 	if hasTasuki {
@@ -89,6 +90,43 @@ func newWeek(t *testing.T, h *weekHistory, hasTasuki bool) *week {
 	w.api.observe = w.noteWrite
 	w.scheduleHistory()
 	return w
+}
+
+// fillPool creates a pool with its first nodes and pods.
+func (w *week) fillPool(pool string, deadlines []time.Time) {
+	h := w.history
+	w.api.now = h.start
+	_ = w.api.create("person", simPools, h.nodePool(pool))
+	var places []string
+	for _, deadline := range deadlines {
+		w.api.now = deadline.Add(-weekLife)
+		name := w.createClaim(pool, false)
+		w.join(name)
+		places = append(places, slices.Repeat([]string{name}, podsPerNode)...)
+	}
+	nodesOf := map[string][]string{}
+	for _, app := range h.workloads {
+		for _, position := range app.firstNodes {
+			if i := slices.Index(places, w.chooseNode(position)); i >= 0 {
+				nodesOf[app.name] = append(nodesOf[app.name], places[i])
+				places = slices.Delete(places, i, i+1)
+			}
+		}
+	}
+	rand.New(rand.NewPCG(h.number, 1)).Shuffle(len(places), reflect.Swapper(places))
+	w.api.now = h.start.Add(-time.Hour)
+	for _, app := range h.workloads {
+		if cmp.Or(app.pool, weekPool) != pool {
+			continue
+		}
+		if app.firstNodes == nil {
+			nodesOf[app.name], places = places[:app.replicas], places[app.replicas:]
+		}
+		w.workloads = append(w.workloads, &app)
+		for _, node := range nodesOf[app.name] {
+			w.tryToServe(w.createPod(&app, node, false))
+		}
+	}
 }
 
 func (w *week) at(t time.Time, do func()) { w.after(t.Sub(w.api.now), do) }
@@ -105,7 +143,11 @@ func (w *week) playUntil(end time.Time) {
 		w.work()
 		w.syncOwners()
 		w.bindPods()
-		w.provision()
+		w.unblockPods()
+		for _, pool := range w.history.pools() {
+			w.provision(pool)
+		}
+		w.callPerson()
 		w.lookForDisruption()
 		next := times.EarlierOf(w.runController(), w.work())
 		if w.api.rv == written {
@@ -118,6 +160,10 @@ func (w *week) playUntil(end time.Time) {
 // syncOwners does the work of ReplicaSets and StatefulSets. A release ends an old pod when a new one is ready.
 func (w *week) syncOwners() {
 	for _, app := range w.workloads {
+		if app.isOrdered {
+			w.createNextMember(app)
+			continue
+		}
 		own := w.podsWhere(func(p *corev1.Pod) bool { return p.Labels["app"] == app.name && !hasLeftItsSet(p) })
 		slices.SortStableFunc(own, func(a, b *corev1.Pod) int { return cmp.Compare(rankToKeep(a), rankToKeep(b)) })
 		var current, old []*corev1.Pod
@@ -137,6 +183,41 @@ func (w *week) syncOwners() {
 		}
 	}
 	w.noteBudgets()
+}
+
+// createNextMember is a StatefulSet with OrderedReady.
+func (w *week) createNextMember(app *judgedWorkload) {
+	for ordinal := range app.replicas {
+		p, _ := w.api.get(simPods, memberName(app, ordinal)).(*corev1.Pod)
+		if p == nil && !app.isRefused {
+			w.noteSuccessor(app, w.createPod(app, "", false))
+		}
+		if p == nil || !pods.IsReady(p) {
+			return
+		}
+	}
+}
+
+func memberName(app *judgedWorkload, ordinal int) string { return fmt.Sprint(app.name, "-", ordinal) }
+
+// nextPodName returns the name of the first missing member, or a new name.
+func (j *judged) nextPodName(app *judgedWorkload) string {
+	for ordinal := range app.replicas {
+		if app.isOrdered && j.api.get(simPods, memberName(app, ordinal)) == nil {
+			return memberName(app, ordinal)
+		}
+	}
+	return memberName(app, j.podNumber)
+}
+
+func (w *week) podsOf(app *judgedWorkload) []*corev1.Pod {
+	return w.podsWhere(func(p *corev1.Pod) bool { return p.Labels["app"] == app.name })
+}
+
+// poolFor returns the pool that takes a pod or a placeholder.
+func poolFor(p *corev1.Pod) string {
+	ofOldNode, _, _ := strings.Cut(annotation(p, record.AnnotationSurgeFor), "-")
+	return cmp.Or(ofOldNode, p.Spec.NodeSelector[karpv1.NodePoolLabelKey], weekPool)
 }
 
 func rankToKeep(p *corev1.Pod) int {
@@ -167,9 +248,9 @@ func cpuOf(some ...*corev1.Pod) (sum int64) {
 func (w *week) roomOn(node string) int64 { return podsPerNode*podCPU - cpuOf(w.allOn(node)...) }
 
 // openNodes returns the nodes that take pods, as the scheduler prefers them: without a soft taint, and with much room.
-func (w *week) openNodes() (open []*corev1.Node) {
+func (w *week) openNodes(pool string) (open []*corev1.Node) {
 	for _, o := range w.api.objects[simNodes] {
-		if n := o.(*corev1.Node); !n.Spec.Unschedulable && !slices.Contains(n.Spec.Taints, simDisrupted) {
+		if n := o.(*corev1.Node); poolOf(n) == pool && !n.Spec.Unschedulable && !slices.Contains(n.Spec.Taints, simDisrupted) {
 			open = append(open, n)
 		}
 	}
@@ -200,7 +281,7 @@ func (w *week) editPod(by string, p *corev1.Pod, edit func(*corev1.Pod)) {
 }
 
 func (w *week) bind(p *corev1.Pod) bool {
-	open := w.openNodes()
+	open := w.openNodes(poolFor(p))
 	i := slices.IndexFunc(open, func(n *corev1.Node) bool { return w.fits(p, n) })
 	if i < 0 {
 		return false
@@ -209,10 +290,12 @@ func (w *week) bind(p *corev1.Pod) bool {
 		p.Spec.NodeName, p.Status.Conditions = open[i].Name, nil
 		if isPlaceholder(p) {
 			p.Status.Phase = corev1.PodRunning
+		} else {
+			w.setContainer(p, waitingContainer("ContainerCreating"))
 		}
 	})
 	if !isPlaceholder(p) {
-		w.after(w.podStart, func() { w.startOrCrash(p.Name, open[i]) })
+		w.later(w.podStart, p, w.startContainer)
 	}
 	return true
 }
@@ -230,7 +313,7 @@ func (w *week) fits(p *corev1.Pod, n *corev1.Node) bool {
 }
 
 func (w *week) preemptFor(p *corev1.Pod) {
-	for _, n := range w.openNodes() {
+	for _, n := range w.openNodes(poolFor(p)) {
 		for _, other := range w.allOn(n.Name) {
 			if isPlaceholder(other) && w.roomOn(n.Name)+cpuOf(other) >= cpuOf(p) { // the placeholder of an empty node frees nothing
 				w.api.end("scheduler", simPods, other)
@@ -239,26 +322,6 @@ func (w *week) preemptFor(p *corev1.Pod) {
 			}
 		}
 	}
-}
-
-func (w *week) startOrCrash(name string, n *corev1.Node) {
-	p, _ := w.api.get(simPods, name).(*corev1.Pod)
-	if p == nil {
-		return
-	}
-	if n.Labels[weekImage] == brokenImage && w.workloadOf(p).isFragile {
-		w.editPod("kubelet", p, func(p *corev1.Pod) {
-			p.Status.Phase = corev1.PodRunning
-			p.Status.ContainerStatuses = []corev1.ContainerStatus{{Name: "c", RestartCount: 2, State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: "CrashLoopBackOff"}}}}
-		})
-		w.noteCrash(p)
-		return
-	}
-	w.startPod(name, n.Name)
-	for _, step := range w.parked {
-		w.after(0, step)
-	}
-	w.parked = nil
 }
 
 // afterNextStart lets a drain go on when a pod has started, or at the given time unless that is zero.

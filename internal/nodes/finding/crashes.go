@@ -12,33 +12,57 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
-	"github.com/tasuki-io/tasuki/internal/nodes/times"
 	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 )
 
-// CrashesOnDriftedNodes returns a reason for each drifted node on which a pod crashes, unless Karpenter is free to replace it (N-316). After a bad
-// image was taken back, such a pod only needs another node. It is only advice if something else keeps the node, or if the pods
-// are merely not ready, as a standby is by design.
+// CrashesOnDriftedNodes returns a reason for each drifted node on which a pod fails, unless Karpenter is free to replace it (N-316). After a bad
+// image was taken back, such a pod only needs another node.
 func CrashesOnDriftedNodes(s *rotation.Snapshot, now time.Time) (urgent, advice []rotation.Reason) {
 	for i := range s.NodeClaims {
 		c := &s.NodeClaims[i]
 		if c.Drifted.IsZero() || !c.Deleting.IsZero() {
 			continue
 		}
-		crashing := slices.DeleteFunc(slices.Clone(s.PodsOn(c.NodeName)), func(pod *corev1.Pod) bool {
-			return !workload.AsksForSuccessor(pod) || !times.HasPassed(pods.FailsFrom(pod), now)
+		failing := slices.DeleteFunc(slices.Clone(s.PodsOn(c.NodeName)), func(pod *corev1.Pod) bool {
+			return !workload.AsksForSuccessor(pod) || !workload.PodFrom(pod).Fails(now)
 		})
-		switch {
-		case len(crashing) == 0:
-		case s.Nodes[c.NodeName].IsProtected() && slices.ContainsFunc(crashing, pods.HasFailingContainer):
-			urgent = append(urgent, crashOn(s, c, crashing, "tasuki protects"))
-		case s.Nodes[c.NodeName].IsProtected():
-			advice = append(advice, crashOn(s, c, crashing, "tasuki protects"))
-		case !s.NodePool.AllowsDrift(now), len(pods.EvictionBlockers(s.PodsOn(c.NodeName), s.BudgetsOn(c.NodeName), now)) > 0, hasClosedBudget(s, c):
-			advice = append(advice, crashOn(s, c, crashing, "a budget or a pod keeps"))
+		if len(failing) == 0 || whoKeeps(s, c, now) == "" {
+			continue
+		}
+		why := crashOn(s, c, failing, whoKeeps(s, c, now))
+		if slices.ContainsFunc(failing, func(pod *corev1.Pod) bool { return isUrgent(s, pod, now) }) {
+			urgent = append(urgent, why)
+		} else {
+			advice = append(advice, why)
 		}
 	}
 	return urgent, advice
+}
+
+// whoKeeps says why Karpenter does not replace a drifted node, or returns "".
+func whoKeeps(s *rotation.Snapshot, c *rotation.NodeClaim, now time.Time) string {
+	switch {
+	case s.Nodes[c.NodeName].IsProtected():
+		return "tasuki protects"
+	case !s.NodePool.AllowsDrift(now), len(pods.EvictionBlockers(s.PodsOn(c.NodeName), s.BudgetsOn(c.NodeName), now)) > 0, hasClosedBudget(s, c):
+		return "a budget or a pod keeps"
+	}
+	return ""
+}
+
+// oldOutage is after how long a workload without a ready pod is no news to its owners.
+const oldOutage = 7 * 24 * time.Hour
+
+// isUrgent reports whether a failing pod needs a person. If tasuki has no part in it, only a recent outage of its whole workload does.
+func isUrgent(s *rotation.Snapshot, pod *corev1.Pod, now time.Time) bool {
+	if !pods.HealthOf(pod).CannotRun() { // it can be a standby
+		return false
+	}
+	if s.Nodes[pod.Spec.NodeName].IsProtected() || s.NodePool.NotRecovered() != "" || len(s.Losses(now)) > 0 {
+		return true
+	}
+	isDown := !slices.ContainsFunc(s.ReplicasOf(pod), func(other workload.Pod) bool { return other.Ready })
+	return isDown && now.Sub(pods.ReadyChangedAt(pod)) < oldOutage
 }
 
 // hasClosedBudget goes by Karpenter, which also stops at a budget that would let a pod go because it is not ready.

@@ -53,7 +53,7 @@ func Examine(s rotation.Snapshot, now time.Time) []rotation.Reason {
 		return []rotation.Reason{{Code: "PolicyInvalid", Severity: rotation.Fatal, Message: p.Invalid, Remedy: "correct the field that the message names"}}
 	}
 	fs := slices.Concat(rotation.StuckFindings(s.StuckNodes(now)), s.UncheckedFindings(), paceFindings(&s))
-	if why := s.WhyLastWorkloadsStayDown(now); why != "" && len(record.ActiveClaims(s.NodePool.Annotations)) == 0 {
+	if why := s.WhyLossStopsPool(now); why != "" {
 		fs = append(fs, warning(reason.WorkloadDownAgain, "until then, each node waits at least for its last window, and one that never expires stays", "%s", why))
 	}
 	if s.NodePool.Static && p.Way().Surges {

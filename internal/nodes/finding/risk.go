@@ -108,7 +108,7 @@ func WhyStopped(s *rotation.Snapshot, now, until time.Time) rotation.Reason {
 			return r
 		}
 	}
-	if why := s.WhyLastWorkloadsStayDown(now); why != "" && len(record.ActiveClaims(s.NodePool.Annotations)) == 0 {
+	if why := s.WhyLossStopsPool(now); why != "" {
 		return rotation.Reason{Code: reason.WorkloadAtRisk, Message: why}
 	}
 	return rotation.Reason{}

@@ -149,9 +149,7 @@ func readyNode(name, claim string) rotation.Node {
 
 func newForecast(s rotation.Snapshot, shared *replicas, from, to time.Time) *forecast {
 	policy := *s.Governance.Policy
-	if s.WhyLastWorkloadsAreDown(from) == "" { // else applyStep does this when the hold has ended
-		policy.Verify = nil // the workloads always recover
-	}
+	policy.Verify = nil    // the pods that a rotation moves always come back
 	policy.PullTimeout = 0 // the time of a surge includes its images
 	policy.PreDrainTimeout, policy.DrainDespiteHooks = 0, true
 	policy.MaxUnavailable, policy.MaxUnavailablePercent = policy.NodesAtATime(usualSize(&s, from)), 0 // a percentage would be of the part that a forecast looks at

@@ -24,8 +24,9 @@ func lastingReads(s *rotation.Snapshot, down recovering, now time.Time) rotation
 	var fates workload.Fates
 	for i := range s.NodeClaims {
 		c := &s.NodeClaims[i]
-		if len(s.HandOverNamespaces) > 0 { // else no owner is read, and admission is not asked
-			fates = append(fates, s.FatesOn(s.Governance.Policy, c, now)...)
+		drain, cluster := s.DrainOf(s.Governance.Policy, c)
+		if drain.MayLackSuccessors() { // else no owner is read, and admission is not asked
+			fates = append(fates, drain.Fates(cluster, now)...)
 		}
 		fates = append(fates, finding.StartingSingles(s, c, now)...)
 		why := s.StrandedOn(c).Why
@@ -35,17 +36,7 @@ func lastingReads(s *rotation.Snapshot, down recovering, now time.Time) rotation
 	}
 	reads := rotation.NothingElse()
 	reads.Pods, reads.Stranded, reads.Foreseen = lookUpIn(onNode), lookUpIn(stranded), workload.Foresee(fates)
-	if s.WhyLastWorkloadsStayDown(now) != "" {
-		reads.RefusedToday = s.RefusedWorkloads(now)
-		last := s.Reads.Workloads
-		reads.Workloads = known.Complete(func(key rotation.WorkloadNamed) *workload.State {
-			w, _ := last.Peek(key)
-			if w = w.Settled(now); w == nil || key.Ready == 0 {
-				return nil
-			}
-			return &workload.State{Workload: w.Workload, Replicas: w.Replicas, Ready: w.Ready} // no later node excuses it
-		})
-	}
+	reads.LossesToday = s.LastingLosses(now)
 	if s.Reads.OtherController.Has(rotation.OtherController{}) {
 		reads.OtherController = s.Reads.OtherController
 	}

@@ -30,15 +30,17 @@ type owner struct{ namespace, uid string }
 
 func newReplicas(pools []*rotation.Snapshot, now time.Time) *replicas {
 	r := &replicas{leaving: map[owner][]workload.Pod{}, broken: map[owner][]workload.Pod{}}
+	// Many pods crash a few times while they start. That must not cost a node in a forecast of weeks.
+	staysDown := func(one workload.Pod) bool { return one.Fails(now) && now.Sub(one.Since) >= pods.ShortWait }
 	for _, s := range pools {
 		for key, all := range s.Reads.Replicas.All() {
-			if !slices.ContainsFunc(all, func(one workload.Pod) bool { return one.IsBroken(now) }) {
+			if !slices.ContainsFunc(all, staysDown) {
 				continue
 			}
 			kept := make([]workload.Pod, len(all))
 			for i, one := range all {
-				kept[i].Ready, kept[i].Since, kept[i].Node.Name = !one.IsBroken(now), one.Since, one.Node.Name
-				kept[i].Created, kept[i].IsSteady = one.Created, one.IsSteady
+				kept[i].Ready, kept[i].Since, kept[i].Node.Name = !staysDown(one), one.Since, one.Node.Name
+				kept[i].Created, kept[i].Health = one.Created, one.Health
 			}
 			r.broken[owner{key.Namespace, key.Owner}] = kept
 		}
@@ -79,12 +81,13 @@ func (r *replicas) hasLastReadyPod(node string, on *pods.OnNode) bool {
 	})
 }
 
-// move notes that the pods of a node are on another one. A broken replica stays broken.
-func (r *replicas) move(from, to string) {
+// move notes that the pods of a node are on another one. They are new pods, and a broken replica stays broken.
+func (r *replicas) move(from, to string, at time.Time) {
 	for _, all := range r.broken {
 		for i := range all {
 			if all[i].Node.Name == from {
 				all[i].Node.Name = to
+				all[i].Created = at
 			}
 		}
 	}
@@ -99,7 +102,7 @@ func (f *forecast) movePods(c *simulatedClaim, node string, moving *pods.OnNode)
 	stranded, _ := f.pool.Reads.Stranded.Peek(rotation.PodsOn(node))
 	following := moving.Without(stranded.Has).Without(f.pool.Reads.Foreseen.IsLostWithNode).Without(finding.EndsWithNode)
 	f.pods[rotation.PodsOn(next.nodes[0])] = f.pool.OnNode(next.nodes[0]).With(following)
-	f.replicas.move(node, next.nodes[0])
+	f.replicas.move(node, next.nodes[0], next.Created)
 	f.moveHooks(node, next.nodes[0])
 	if next.standing == reason.Eligible { // its new pods can hold it up
 		f.recheckClaim(next)
@@ -180,10 +183,11 @@ func (f *forecast) eligibleInTime(now time.Time) iter.Seq[*rotation.NodeClaim] {
 
 // endHold lets all nodes go when a rotation has ended the wait for the workloads of the one before (N-153).
 func (f *forecast) endHold(now time.Time) {
-	if f.policy.Verify == nil || f.pool.WhyLastWorkloadsAreDown(now) != "" {
+	left := f.pool.Losses(now)
+	if len(left) == len(f.pool.Reads.LossesToday) {
 		return
 	}
-	f.policy.Verify = nil
+	f.pool.Reads.LossesToday = left
 	for _, c := range f.fleet {
 		f.recheckClaim(c)
 	}

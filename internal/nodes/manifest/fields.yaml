@@ -38,7 +38,7 @@ Pod: &pod
   status:
     <<: {phase, startTime, allocatedResources, resources: {requests}, extendedResourceClaimStatus: {}}
     conditions: {type, status, reason, lastTransitionTime}
-    containerStatuses: &containerStatus {name, state: {waiting: {reason}, running: {}}, allocatedResources, resources: {requests}}
+    containerStatuses: &containerStatus {name, ready, restartCount, state: {waiting: {reason}, running: {}, terminated: &run {startedAt, finishedAt}}, lastState: {terminated: *run}, allocatedResources, resources: {requests}}
     initContainerStatuses: *containerStatus
 Placeholder: # a pod of tasuki; the plan quotes why the scheduler finds no node for it
   <<: *pod

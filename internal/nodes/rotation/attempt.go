@@ -47,7 +47,7 @@ var stages = []stage{
 	{check: devicesAreMissing, only: beforeSteps, writes: (*Underway).askForRoom}, // for pods with a ResourceClaim (N-244)
 	{check: imagesAreMissing, writes: (*Underway).continuePulls},                  // on the surge node, for prePull (N-220)
 	{check: othersHoldDrain, only: beforeSteps, writes: (*Underway).keepRoom},     // pods, other disruptions or the group (N-27, N-65, N-201)
-	{check: podOfGroupCrashes, writes: (*Underway).keepRoom},                      // the new nodes of a group have the same image (N-282)
+	{check: lossHoldsPace, only: inSteps, writes: (*Underway).keepRoom},           // a workload that tasuki has moved is not back (N-153)
 	{check: hooksAreLeft, writes: (*Underway).continueHooks, withoutSurge: true},  // their programs are asked when nothing else is in the way (N-190)
 	{check: podsAreMoving, only: inSteps, writes: (*Underway).continuePace},       // N-281
 	{check: restIsHeldUp, only: inSteps, writes: (*Underway).continuePace},        // what is left for Karpenter's drain (N-283)

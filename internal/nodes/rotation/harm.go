@@ -31,13 +31,28 @@ func (s *Snapshot) WhyNotDrain(p *Policy, c *NodeClaim, now time.Time, ahead ...
 		r.Until = times.EarlierOf(r.Until, last)
 		return r
 	}
-	if r.Code == reason.DrainBlocked || s.successorsFail(c.NodeName, now) {
+	if r.Code == reason.DrainBlocked || s.staysInLastWindow(c, now) {
 		return p.unlessForced(c, r)
 	}
 	if len(ahead) > 0 { // the nodes of a group must not take a workload down together
 		return r
 	}
 	return Reason{}
+}
+
+// staysInLastWindow reports whether other pods have shown that a serving pod of the node would not come back. The fault may be repaired before the
+// node expires (N-29, N-153).
+func (s *Snapshot) staysInLastWindow(c *NodeClaim, now time.Time) bool {
+	d := s.departureFrom(c, now)
+	return d.HasLastPodOfCrashing(now) || s.whyLossHolds(c.NodeName, true, now) != ""
+}
+
+func (s *Snapshot) departureFrom(c *NodeClaim, now time.Time) workload.Departure {
+	d := workload.Departure{Node: c.NodeName, On: s.OnNode(c.NodeName), ReplicasOf: s.replicasNamed, ReadyBefore: s.readyBefore}
+	if c.IsPaced() {
+		d.PacedSince = c.StartedAt(now)
+	}
+	return d
 }
 
 // unlessForced returns what is left of a blocked drain in the last window of c (N-28).
@@ -56,23 +71,17 @@ func (p *Policy) unlessForced(c *NodeClaim, blocked Reason) Reason {
 // WorkloadAtRisk says which workload must not lose its pods on the node of c now, or returns "". It is about workloads
 // with other pods. If a PodDisruptionBudget selects the pod, that decides instead.
 func (s *Snapshot) WorkloadAtRisk(p *Policy, c *NodeClaim, now time.Time, ahead ...*Rotation) string {
-	othersMove := s.podsMoveBeside(ahead)
-	if (!othersMove || s.LifeOf(c).IsHalfEmpty) && !c.IsPaced() { // else these drains may be the cause
-		if why := s.WhyLastWorkloadsAreDown(now); why != "" {
+	if !c.IsPaced() { // else lossHoldsPace has asked
+		if why := s.whyLossHolds(c.NodeName, false, now); why != "" {
 			return why
 		}
 	}
-	d := workload.Departure{Node: c.NodeName, On: s.OnNode(c.NodeName), ReplicasOf: s.replicasNamed}
+	d := s.departureFrom(c, now)
 	if len(d.On.Budgets)+len(d.On.Unguarded) == 0 {
 		return ""
 	}
 	if s.WayFor(p, c, now).Paced {
-		return d.WhyTooFewAreUp(func(r workload.Pod) bool {
-			if othersMove {
-				return !r.IsBroken(now)
-			}
-			return s.isLeaving(r.Node) || r.IsOnItsWay(now) || r.Terminating
-		})
+		return d.WhyTooFewAreUp(func(r workload.Pod) bool { return s.isLeaving(r.Node) || !r.Fails(now) })
 	}
 	for _, o := range ahead {
 		d.Ahead = append(d.Ahead, workload.Neighbour{Node: o.node, On: s.OnNode(o.node)})
@@ -93,11 +102,6 @@ func (s *Snapshot) WorkloadAtRisk(p *Policy, c *NodeClaim, now time.Time, ahead 
 		}
 	}
 	return d.WhyTooFewAreUp(func(workload.Pod) bool { return false })
-}
-
-// podsMoveBeside reports whether there are rotations ahead, or paced drains in other pools.
-func (s *Snapshot) podsMoveBeside(ahead []*Rotation) bool {
-	return len(ahead) > 0 || slices.ContainsFunc(s.Elsewhere, func(r RotationElsewhere) bool { return len(r.Paced) > 0 })
 }
 
 // isLeaving reports whether a node of any NodePool is being drained. Karpenter taints the node a moment after its NodeClaim

@@ -1,7 +1,6 @@
 package rotation
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
@@ -82,50 +81,12 @@ func (s *Snapshot) leavingNodesBeside(node string) map[string]bool {
 // moves reports whether the workload loses pods in this rotation.
 func (r *Rotation) moves(c workload.Count) bool { return r.Workloads.Of(c.Workload) > 0 }
 
-// WhyLastWorkloadsAreDown says which workload of the last drain has lost replicas again, or returns "" (N-153). A node says nothing about
-// the replacement if it is of another pool, or is still to be replaced.
-func (s *Snapshot) WhyLastWorkloadsAreDown(now time.Time) string {
-	return s.whyLastWorkloadsMiss(s.reader(false), now)
-}
-
-// WhyLastWorkloadsStayDown is WhyLastWorkloadsAreDown without the pods that are on their way (N-260).
-func (s *Snapshot) WhyLastWorkloadsStayDown(now time.Time) string {
-	return s.whyLastWorkloadsMiss(func(c workload.Count) *workload.State { return s.reader(false)(c).Settled(now) }, now)
-}
-
-func (s *Snapshot) whyLastWorkloadsMiss(read func(workload.Count) *workload.State, now time.Time) string {
-	missing := s.lastLedger(read, now).Missing()
-	if len(missing) == 0 {
-		return s.whyStuckDrainsMiss(read, now)
-	}
-	what := "a workload of the last replaced node is down again"
-	if s.hasHalfEmptyNode() {
-		what = "a pod that tasuki has evicted is not back"
-	}
-	return fmt.Sprintf("%s: %s; repair it, or go on with kubectl annotate nodepool %s %s-", what, missing[0], s.NodePool.Name, record.AnnotationLastWorkloads)
-}
-
-// whyStuckDrainsMiss checks the pods that have left in a drain which never gets to its own check. They are often why it is stuck (N-216).
-func (s *Snapshot) whyStuckDrainsMiss(read func(workload.Count) *workload.State, now time.Time) string {
-	if len(s.stuckClaims(now)) == 0 {
-		return ""
-	}
-	for _, r := range s.Rotations() {
-		if !s.IsStuck(r.Old, now) {
-			continue
-		}
-		if failing := s.ledgerSince(r.PodsLeftFrom().At, r.Workloads, read, now).Failing(); len(failing) > 0 {
-			return fmt.Sprintf("a pod that has left the stuck node %s is not back: %s", r.node, failing[0])
-		}
-	}
-	return ""
-}
-
 // lastLedger follows the workloads of the last drain, also of one that has ended early.
 func (s *Snapshot) lastLedger(read func(workload.Count) *workload.State, now time.Time) *workload.Ledger {
 	return s.ledgerSince(s.NodePool.lastDrain(), s.NodePool.lastWorkloads(), read, now)
 }
 
+// ledgerSince follows workloads after their drain. A node says nothing about the replacement if it is of another pool, or is still to be replaced.
 func (s *Snapshot) ledgerSince(began time.Time, before workload.Counts, read func(workload.Count) *workload.State, now time.Time) *workload.Ledger {
 	p := s.Governance.Policy
 	if p == nil || p.Verify == nil {
@@ -143,11 +104,19 @@ func (s *Snapshot) ledgerSince(began time.Time, before workload.Counts, read fun
 
 // openLedger returns what the workloads of the old node have to come back to, and which of them a dry run has warned of.
 func (r *Underway) openLedger(l *workload.Ledger) workload.Counts {
-	counts := l.Open(r.Pool.PodsOn(r.node))
+	counts := l.Open(slices.Concat(r.Pool.PodsOn(r.node), r.arrivedSingles()))
 	if r.Pool.triesSuccessors() {
 		counts.NoteDoubts(r.Pool.FatesOn(r.policy, r.Old, r.now))
 	}
 	return counts
+}
+
+// arrivedSingles returns the successors of the hand-overs. Their old pods have left already, and they can still crash.
+func (r *Underway) arrivedSingles() []*corev1.Pod {
+	return slices.DeleteFunc(r.arrivedPods(), func(pod *corev1.Pod) bool {
+		drain, cluster := r.drain()
+		return !drain.WantsHandOver(cluster, pod)
+	})
 }
 
 // readyBefore returns how many ready pods a workload had before the drains that the pool remembers.

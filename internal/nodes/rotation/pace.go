@@ -61,26 +61,6 @@ func successorIsLate(r *Underway) answer {
 	return r.until(from, goOn, failAndFreeze, Reason{Message: JoinBlockers(late)})
 }
 
-// podOfGroupCrashes waits while a successor of another paced drain crashes. That rotation freezes the pool unless its pod comes up.
-func podOfGroupCrashes(r *Underway) answer {
-	for _, o := range r.others {
-		if r.policy.Verify == nil || !inSteps(o) || o.LastEvicted == "" {
-			continue
-		}
-		other := Underway{Rotation: o, Pool: r.Pool, policy: r.policy, now: r.now}
-		crashing := JoinBlockers(other.pace().Crashing())
-		if crashing == "" {
-			continue
-		}
-		why := "a pod that has left node " + o.node + " crashes: " + crashing
-		if inSteps(r.Rotation) {
-			return r.waitInSteps(r.deadline(), takeBack, why)
-		}
-		return r.waitUntil(r.deadline(), takeBack, Reason{Code: reason.AwaitingGroup, Message: why})
-	}
-	return answer{}
-}
-
 // nextStep returns the pods that can go now. There are none when the time of the pace is over.
 func (r *Underway) nextStep() workload.Step {
 	if r.hasPassed(r.paceEnd()) {
@@ -106,8 +86,6 @@ func podsAreMoving(r *Underway) answer {
 	end, failing := r.deadline(), JoinBlockers(r.pace().Failing())
 	cannotWaitLonger := times.HasPassed(r.mustDeleteClaimBy(), times.LaterOf(end, r.now))
 	switch {
-	case cannotWaitLonger && len(r.pace().Crashing()) > 0 && !r.policy.isLastWindow(r.Old, r.start()): // Karpenter's drain would send the rest there, too
-		return r.waitInSteps(end, takeBack, missing)
 	case failing == "", cannotWaitLonger:
 		return r.waitInSteps(end, goOn, missing)
 	case r.hasPassed(end):

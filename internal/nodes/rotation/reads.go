@@ -34,8 +34,8 @@ type Reads struct {
 	abandoned known.Table[string, bool] // by label, see isAbandoned
 
 	// These are nil except in a forecast.
-	Foreseen     *workload.Foreseen
-	RefusedToday workload.Counts // see RefusedWorkloads
+	Foreseen    *workload.Foreseen
+	LossesToday []Loss
 }
 
 // tables returns those that somebody has to read.

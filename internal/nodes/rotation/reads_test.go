@@ -136,6 +136,7 @@ func TestVerdictBesideAGroup(t *testing.T) {
 	}
 	s := w.CopySnapshot()
 	s.Reads = NothingRead()
+	s.Reads.Workloads.SetEmpty() // the losses are read once for the pool
 	for node := range w.Nodes {
 		s.Reads.Pods.Set(PodsOn(node), w.OnNode(node))
 	}

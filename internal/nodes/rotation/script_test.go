@@ -216,7 +216,10 @@ func (r *transcriber) playDeployment(l *line) error {
 	w.Pods = nil
 	if text := l.takeWord(); text != "" {
 		name, why, _ := strings.Cut(strings.TrimPrefix(text, "pod "), ": ")
-		w.Pods = []workload.Pod{{Name: name, Node: workload.Node{Name: node}, Created: r.Now, Why: why, BacksOff: strings.Contains(why, "BackOff")}}
+		w.Pods = []workload.Pod{{Name: name, Node: workload.Node{Name: node}, Created: r.Now, Why: why}}
+		if strings.Contains(why, "BackOff") {
+			w.Pods[0].Health = pods.Crashing
+		}
 	}
 	return errors.Join(l.readNumber("replicas", &w.Replicas), l.readNumber("ready", &w.Ready))
 }

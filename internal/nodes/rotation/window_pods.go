@@ -20,7 +20,7 @@ const restartTime = 3 * time.Minute
 
 // WindowPod is the state of such a pod. It is zero for one that serves.
 type WindowPod struct {
-	FailsFrom time.Time // see pods.FailsFrom
+	FailsFrom time.Time // see pods.LabelYieldsFrom
 	StopsBy   time.Time // its deletionTimestamp
 }
 
@@ -97,6 +97,13 @@ func (p *Protection) noteWindow() {
 	for _, n := range p.pool.Nodes {
 		if awaits, until := p.pool.awaitsWindowPod(n, p.now); awaits {
 			matters, p.WindowChanges = true, times.EarlierOf(p.WindowChanges, until)
+		}
+	}
+	for _, ailing := range p.pool.ailingWindowPods {
+		for _, pod := range ailing {
+			if pod.FailsFrom.After(p.now) {
+				p.WindowChanges = times.EarlierOf(p.WindowChanges, pod.FailsFrom)
+			}
 		}
 	}
 	if matters {

@@ -20,6 +20,10 @@ type Departure struct {
 	Ahead []Neighbour // the nodes of its pool whose pods move first
 
 	ReplicasOf func(pods.Siblings) []Pod
+
+	// ReadyBefore returns how many ready pods a workload had before the last or current drains of the pool, or 0.
+	ReadyBefore func(pods.Workload) int
+	PacedSince  time.Time // the start of the attempt, once its pace has begun
 }
 
 // Neighbour is another node with its pods.
@@ -97,20 +101,36 @@ func (d *Departure) WhyTooFewAreUp(isOnItsWay func(Pod) bool) string {
 		if areAllReady(replicas) { // that spares a comparison of names for each of thousands
 			continue
 		}
-		others, up := 0, 0
-		for _, r := range replicas {
-			if r.Node.Name == d.Node {
-				continue
-			}
-			if others++; r.Ready || isOnItsWay(r) {
-				up++
-			}
-		}
+		others, up := d.countOthers(workloadOf(pod), replicas, isOnItsWay)
 		if down := others - up; 4*down > others { // a Deployment allows a quarter, too, unless it says otherwise
 			return fmt.Sprintf("%s has %d of %d other pods ready, and no PodDisruptionBudget", workloadOf(pod), up, others)
 		}
 	}
 	return ""
+}
+
+// countOthers returns how many pods of a workload on other nodes count, and how many of them are up.
+//
+// If drains have cost the workload no ready pod, an unready one can be a standby. So the last ready pods do not begin to leave in the hope that it
+// comes up, and a pace that has moved it does not wait for it.
+func (d *Departure) countOthers(w pods.Workload, replicas []Pod, isOnItsWay func(Pod) bool) (others, up int) {
+	var now State
+	now.SetPods(replicas)
+	hasLostNone := now.Ready > 0 && now.Ready >= d.ReadyBefore(w)
+	servesElsewhere := slices.ContainsFunc(replicas, func(r Pod) bool { return r.Ready && r.Node.Name != d.Node })
+	for _, r := range replicas {
+		mayStayDown := hasLostNone && !r.Ready && !r.Terminating
+		isOfThisPace := !d.PacedSince.IsZero() && !r.Created.Before(d.PacedSince)
+		if r.Node.Name == d.Node || (mayStayDown && isOfThisPace) {
+			continue
+		}
+		others++
+		isExpected := isOnItsWay(r) && (servesElsewhere || !mayStayDown)
+		if r.Ready || isExpected {
+			up++
+		}
+	}
+	return others, up
 }
 
 // HasLastPodOfCrashing reports whether the node has all ready pods of a ReplicaSet without a budget, while a younger pod fails to start on another
@@ -128,8 +148,8 @@ func (d *Departure) HasLastPodOfCrashing(now time.Time) bool {
 				servesHere = servesHere || r.Ready
 			case r.Ready:
 				servesElsewhere = true
-			case r.IsSteady: // a standby may never be ready
-			case r.Node.Name != "" && r.IsBroken(now) && r.Created.After(pod.CreationTimestamp.Time):
+			case r.Health == pods.Steady: // a standby may never be ready
+			case r.Node.Name != "" && r.Fails(now) && r.Created.After(pod.CreationTimestamp.Time):
 				crashes = true
 			}
 		}

@@ -81,18 +81,18 @@ func (d Drain) FateOf(c Cluster, pod *corev1.Pod, now time.Time) Fate {
 // Blockers returns Fates(c, now).Blockers(). It skips the pods that cannot hold up the node, because a forecast asks thousands of times.
 func (d Drain) Blockers(c Cluster, now time.Time) []pods.Blocker {
 	doubtful := d.On.MayBlock(d.forcedAfter())
-	if d.mayLackSuccessors() || len(c.Stranded()) > 0 {
+	if d.MayLackSuccessors() || len(c.Stranded()) > 0 {
 		doubtful = d.On.Pods
 	}
 	return d.judgeAt(c, now).fatesOf(doubtful).Blockers()
 }
 
-// mayLackSuccessors reports whether a read or a dry run can show that a pod would not come back.
-func (d *Drain) mayLackSuccessors() bool {
+// MayLackSuccessors reports whether a read or a dry run can show that a pod would not come back.
+func (d *Drain) MayLackSuccessors() bool {
 	if d.Foreseen != nil {
 		return d.Foreseen.keepsPods
 	}
-	return len(d.Namespaces) > 0
+	return len(d.Namespaces) > 0 || slices.ContainsFunc(d.On.Pods, pods.IsLaterMember)
 }
 
 // forcedAfter returns after how long Karpenter deletes pods without an eviction, or nil. In a paced drain they have left before that.

@@ -50,7 +50,7 @@ func TestReplyToAnEviction(t *testing.T) {
 	}
 	const critical = "system-cluster-critical"
 	logs, dns := beside("DaemonSet", "", 30), beside("ReplicaSet", critical, 30)
-	runs := Pod{Name: "web-2", Revision: "abc", Node: Node{Name: "new"}, IsSteady: true}
+	runs := Pod{Name: "web-2", Revision: "abc", Node: Node{Name: "new"}, Health: pods.Steady}
 	type changes = []func(*drained)
 	for name, want := range map[string]struct {
 		in     changes

@@ -129,7 +129,7 @@ func TestFateOfAPod(t *testing.T) {
 		}
 	}
 	here, elsewhere, drained := replica(Pod{Ready: true, Node: Node{Name: "old"}}), replica(Pod{Ready: true}), replica(Pod{Ready: true, Node: Node{Leaving: true}})
-	starting, crashing := replica(Pod{Since: noon, Revision: "v2"}), replica(Pod{Since: noon, Revision: "v2", BacksOff: true})
+	starting, crashing := replica(Pod{Since: noon, Revision: "v2"}), replica(Pod{Since: noon, Revision: "v2", Health: pods.Crashing})
 	noNode, updates := func(c *scene) { c.successor.NoNode = "spot" }, func(c *scene) { c.successor.NewRevision = "v2" }
 	for name, want := range map[string]struct {
 		in         *scene

@@ -47,7 +47,7 @@ func (e entry) tooFewComeFrom() time.Time {
 			chancesEnd = append(chancesEnd, p.Since.Add(*l.Timeout))
 		}
 	}
-	if e.hasTerminatingPod() { // the owner may wait for it
+	if e.HasTerminatingPod() { // the owner may wait for it
 		short -= e.uncreated()
 	} else {
 		lastChange := times.LaterOf(l.LastStep, e.youngest())

@@ -89,16 +89,9 @@ func (l *Ledger) Owed() Counts {
 	})
 }
 
-// Crashing is Missing without the workloads whose successors may only be slow.
-func (l *Ledger) Crashing() []string {
-	return l.describe(func(e entry) bool {
-		return !e.isBack() && e.count(func(p Pod) bool { return p.BacksOff && !e.isBystander(p) }) > 0
-	})
-}
-
 // Failing is Missing without the workloads whose evicted pods still shut down.
 func (l *Ledger) Failing() []string {
-	return l.describe(func(e entry) bool { return !e.isBack() && !e.hasTerminatingPod() })
+	return l.describe(func(e entry) bool { return !e.isBack() && !e.HasTerminatingPod() })
 }
 
 func (l *Ledger) describe(isMeant func(entry) bool) (parts []string) {
@@ -176,10 +169,6 @@ func (e entry) isBystander(p Pod) bool {
 	return p.Created.Before(l.Began) || l.IsUnrelated != nil && p.Node.Name != "" && l.IsUnrelated(p.Node.Name)
 }
 
-func (e entry) hasTerminatingPod() bool {
-	return slices.ContainsFunc(e.Pods, func(p Pod) bool { return p.Terminating })
-}
-
 func (e entry) existing() int { return e.count(func(p Pod) bool { return !p.Terminating }) }
 
 // uncreated returns how many pods the owner still has to create.
@@ -214,7 +203,7 @@ func (e entry) describe() string {
 	}
 	if e.Refusal != "" && e.uncreated() > 0 {
 		why := e.Refusal
-		if e.hasTerminatingPod() {
+		if e.HasTerminatingPod() {
 			why = "an old pod still shuts down"
 		}
 		details = append(details, fmt.Sprintf("%d of %d pods exist: %s", e.existing(), e.wants(), why))

@@ -184,7 +184,7 @@ func (m Move) awaitReadiness(next Pod, p surroundings) Outlook {
 	switch {
 	case next.Node.Name == m.Pod.Spec.NodeName && pods.ToleratesCordon(m.Pod):
 		return m.after(0, GiveUp, "it tolerates the cordon, and has landed on the old node")
-	case next.IsSteady && p.trustsNode:
+	case next.Health == pods.Steady && p.trustsNode:
 		return m.after(p.untilSuspicion(p.timeout), GiveUp, "it runs and is not Ready, perhaps because the old pod holds a lock")
 	case m.isAvailable(next):
 		return m.after(m.wholeTime(p), Keep, "%s keeps its pod, because the new one is on node %s, which is leaving", m.Deployment, next.Node.Name)

@@ -37,6 +37,8 @@ const (
 	AwaitsReplica   // its successor is in doubt, so it stays until another replica has started
 	GivenUp         // its successor did not come in this attempt
 	ToleratesCordon // it is handed over, but that can be in vain
+
+	EarlierMemberFails // its StatefulSet creates pods in order
 )
 
 var causes = map[Cause]struct{ why, remedy string }{
@@ -61,6 +63,7 @@ var causes = map[Cause]struct{ why, remedy string }{
 	QuotaOverdrawn:     {"a ResourceQuota has no room for its successor even when it is gone", "raise the quota to what it and the other pods need"},
 	ClaimIsDeleted:     {"its PersistentVolumeClaim is being deleted, so it would not come back", "save its data, and give the workload another claim"},
 	UpdateFails:        {"its successor would get a revision that has not started", "if the update of the StatefulSet hangs, repair or undo it"},
+	EarlierMemberFails: {"its StatefulSet would not create it again while an earlier member is not ready", "repair that member"},
 	NoNodeForIt:        {"admission changes its successor so that it would get no node", "change what admission gives the pod, or let a NodePool launch such a node"},
 	AwaitsReplica:      {"it is the last ready pod of its workload, and waits until another one has started", ""},
 	GivenUp:            {"its successor did not come up beside it", ""},
@@ -83,7 +86,7 @@ func (o Obstacle) Why() string {
 
 // PreventsReturn reports whether the pod would get no successor even after its eviction. Such a pod holds up its node.
 func (o Obstacle) PreventsReturn() bool {
-	return slices.Contains([]Cause{PodRefused, QuotaOverdrawn, ClaimIsDeleted, UpdateFails, NoNodeForIt}, o.Cause)
+	return slices.Contains([]Cause{PodRefused, QuotaOverdrawn, ClaimIsDeleted, UpdateFails, NoNodeForIt, EarlierMemberFails}, o.Cause)
 }
 
 // Remedy returns what removes the obstacle, or "" if nothing does.

@@ -15,16 +15,6 @@ func (l *Ledger) WithoutSuccessors() []string {
 	return l.describe(entry.getsNoSuccessor)
 }
 
-// Refused returns the counts of the same workloads.
-func (l *Ledger) Refused() (found Counts) {
-	for e := range l.entries {
-		if e.getsNoSuccessor() {
-			found = append(found, Count{Workload: e.Workload, Ready: e.before})
-		}
-	}
-	return found
-}
-
 func (e entry) getsNoSuccessor() bool {
 	return e.foretold() > 0 || !e.Counted && !e.isBack() && e.isRefused()
 }
@@ -60,12 +50,12 @@ func (e entry) isRefused() bool {
 	case e.Refused.Refusal != "":
 		return true
 	case e.Refused.Excess != nil: // a quota has room again when the old pod has ended
-		return !e.hasTerminatingPod()
+		return !e.HasTerminatingPod()
 	}
 	l, allowed := e.ledger, silenceTime
 	if e.Counted {
 		allowed = successorTime
 	}
-	ownerWaits := e.hasTerminatingPod() || e.Ordered && e.count(e.isDown) > 0
+	ownerWaits := e.HasTerminatingPod() || e.Ordered && e.count(e.isDown) > 0
 	return !ownerWaits && l.Now.Sub(times.LaterOf(l.Began, l.LastStep)) >= allowed
 }

@@ -50,7 +50,7 @@ func (p Pace) Left() []*corev1.Pod { return p.leftOf(p.Fates()) }
 
 func (p Pace) leftOf(fates Fates) (left []*corev1.Pod) {
 	for _, pod := range fates.Along(Paced) {
-		if !pod.CreationTimestamp.After(p.Began) {
+		if !pod.CreationTimestamp.After(p.Began) && !p.waitsInVain(pod) {
 			left = append(left, pod)
 		}
 	}
@@ -58,6 +58,21 @@ func (p Pace) leftOf(fates Fates) (left []*corev1.Pod) {
 		return cmp.Or(strings.Compare(a.Namespace, b.Namespace), strings.Compare(a.Name, b.Name))
 	})
 	return left
+}
+
+// waitsInVain reports whether a pod is the last ready one of a workload without a budget, and no other one is expected any more. No step takes such a
+// pod, so N-29 decides when the others have left.
+func (p Pace) waitsInVain(pod *corev1.Pod) bool {
+	e, ok := p.entryOf(pod)
+	if !ok || e.before != 1 || e.Ready != 1 || e.fullSize() < 2 || !slices.Contains(p.On.Unguarded, pod) {
+		return false
+	}
+	isExpected := func(other Pod) bool {
+		standsBy := other.Health == pods.Steady && p.Now.Sub(other.Since) >= pods.ShortWait
+		return other.Terminating || (other.IsOnItsWay(p.Now) && !standsBy)
+	}
+	isAboutToCreate := e.uncreated() > 0 && p.Now.Sub(p.LastStep) < silenceTime
+	return !isAboutToCreate && !slices.ContainsFunc(e.Pods, isExpected)
 }
 
 // Next chooses the pods of the first tier that can go now.
@@ -174,7 +189,9 @@ func (e entry) staying(leaving map[string]bool) int {
 // spare returns how many more ready pods may be evicted now (N-281). The last available one never goes.
 func (e entry) spare(leaving map[string]bool) int {
 	l, full := e.ledger, e.fullSize()
-	if e.Ordered && e.Ready < full { // it would create no successor until then
+	// An ordered set creates no successor while a member starts. One that fails holds up the later members by itself (N-156).
+	failing := e.count(func(p Pod) bool { return p.Fails(l.Now) })
+	if e.Ordered && e.Ready+failing < full {
 		return 0
 	}
 	// Its pods leave one node at a time. So it never misses more than in Karpenter's drain of that node.
@@ -183,7 +200,7 @@ func (e entry) spare(leaving map[string]bool) int {
 		return 0
 	}
 	// Replicas that were missing before the drain, and still are, do not use up the step.
-	sick := e.count(func(p Pod) bool { return !p.Ready && (e.isBystander(p) || p.IsBroken(l.Now)) })
+	sick := e.count(func(p Pod) bool { return !p.Ready && (e.isBystander(p) || p.Fails(l.Now)) })
 	missingBefore, stillMissing := max(0, full-e.before), sick+max(0, full-e.existing())
 	size, staying := full-min(missingBefore, stillMissing), e.staying(leaving)
 	onTheirWay := max(0, size-staying)

@@ -19,8 +19,12 @@ func mustReturn(pod *corev1.Pod, now time.Time) bool {
 
 // obstacleToReturn returns why the pod would get no successor even after its eviction.
 func (j judge) obstacleToReturn(pod *corev1.Pod) Obstacle {
-	if !j.Namespaces.Has(pod.Namespace) || !mustReturn(pod, j.now) {
+	if !mustReturn(pod, j.now) {
 		return Obstacle{}
+	}
+	inOrder := j.obstacleInOrder(pod)
+	if inOrder.Cause != NoCause || !j.Namespaces.Has(pod.Namespace) {
+		return inOrder
 	}
 	next := j.cluster.SuccessorOf(pod)
 	if j.doubtsDryRun {
@@ -38,6 +42,24 @@ func (j judge) obstacleToReturn(pod *corev1.Pod) Obstacle {
 		return Obstacle{NoNodeForIt, next.NoNode}
 	}
 	return j.obstacleInUpdate(pod, next.NewRevision)
+}
+
+// obstacleInOrder returns an obstacle if the StatefulSet of the pod would wait for an earlier member that fails (N-156).
+func (j judge) obstacleInOrder(pod *corev1.Pod) Obstacle {
+	if !pods.IsLaterMember(pod) {
+		return Obstacle{}
+	}
+	set := j.cluster.Workload(workloadOf(pod), false)
+	if set == nil || !set.Ordered || set.Ready >= set.Replicas {
+		return Obstacle{}
+	}
+	set = cmp.Or(j.cluster.Workload(workloadOf(pod), true), set)
+	for _, member := range set.Pods {
+		if member.Fails(j.now) && pods.Ordinal(member.Name) < pods.Ordinal(pod.Name) {
+			return Obstacle{EarlierMemberFails, "pod " + member.Name + ": " + member.Why}
+		}
+	}
+	return Obstacle{}
 }
 
 // quotasAfterOthers adds the growth of the other successors of the node. If the sum is too much, each pod that grows shows that.

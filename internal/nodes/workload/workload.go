@@ -63,6 +63,11 @@ func (s *State) count(is func(Pod) bool) (n int) {
 	return n
 }
 
+// HasTerminatingPod reports whether one of the pods shuts down. s may be nil.
+func (s *State) HasTerminatingPod() bool {
+	return s != nil && slices.ContainsFunc(s.Pods, func(p Pod) bool { return p.Terminating })
+}
+
 // AvailableBy returns when a pod is available that takes the whole timeout to become ready.
 func (s *State) AvailableBy(created time.Time, timeout time.Duration) time.Time {
 	return created.Add(timeout).Add(s.MinReady)
@@ -79,8 +84,7 @@ type Pod struct {
 	Requests    string        // for people; only while it has no node
 	Ready       bool          // and not terminating
 	Terminating bool
-	IsSteady    bool // its containers run, and none has ever ended
-	BacksOff    bool // the kubelet waits before it tries a container again
+	Health      pods.Health // while it is not ready
 
 	IsHandedOver bool
 	Revision     string
@@ -94,37 +98,32 @@ type Node struct {
 
 // PodFrom returns what this package needs to know of a pod. Of its node, that is only the name.
 func PodFrom(pod *corev1.Pod) Pod {
-	p := Pod{Name: pod.Name, Node: Node{Name: pod.Spec.NodeName}, Created: pod.CreationTimestamp.Time, Since: pod.CreationTimestamp.Time, Terminating: pod.DeletionTimestamp != nil}
+	p := Pod{Name: pod.Name, Node: Node{Name: pod.Spec.NodeName}, Created: pod.CreationTimestamp.Time, Since: pods.ReadyChangedAt(pod), Terminating: pod.DeletionTimestamp != nil}
 	_, p.Revision = pods.RevisionOf(pod)
 	p.IsHandedOver = pods.IsHandedOver(pod)
 	if pod.Spec.NodeName == "" {
 		p.Requests = pods.DescribeRequests(pod)
 	}
-	for _, c := range pod.Status.Conditions {
-		if c.Type == corev1.PodReady && c.LastTransitionTime.After(p.Since) {
-			p.Since = c.LastTransitionTime.Time
-		}
-	}
 	if seconds := pod.Spec.TerminationGracePeriodSeconds; seconds != nil {
 		p.Grace = time.Duration(min(*seconds, math.MaxInt32)) * time.Second
 	}
-	if p.Ready = !p.Terminating && pods.IsReady(pod); !p.Ready && !p.Terminating {
+	p.Ready = !p.Terminating && pods.IsReady(pod)
+	if !p.Ready && !p.Terminating {
 		p.Why = pods.WhyNotReady(pod)
-		p.BacksOff = slices.ContainsFunc(slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses), pods.BacksOff)
-		p.IsSteady = pod.Status.Phase == corev1.PodRunning &&
-			!slices.ContainsFunc(pod.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool { return c.State.Running == nil || c.RestartCount > 0 })
+		p.Health = pods.HealthOf(pod)
 	}
 	return p
 }
 
-// IsBroken reports whether the pod is known not to have been ready for pods.RecoveryTime (N-260).
-func (p Pod) IsBroken(now time.Time) bool {
-	return !p.Ready && !p.Terminating && !p.Since.IsZero() && now.Sub(p.Since) >= pods.RecoveryTime
+// Fails reports whether the pod crashes, or is known to have been unready for too long (N-155).
+func (p Pod) Fails(now time.Time) bool {
+	isLate := !p.Since.IsZero() && now.Sub(p.Since) >= p.Health.FailsAfter()
+	return !p.Ready && !p.Terminating && (p.Health == pods.Crashing || isLate)
 }
 
 // IsOnItsWay reports whether the pod is down only for a moment (N-260).
 func (p Pod) IsOnItsWay(now time.Time) bool {
-	return !p.Ready && !p.Terminating && !p.IsBroken(now) && !p.BacksOff
+	return !p.Ready && !p.Terminating && !p.Fails(now)
 }
 
 // Settled returns the workload as it is when the pods on their way are back, and those that shut down have their successors. s may be nil.

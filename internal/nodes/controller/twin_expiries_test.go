@@ -1,0 +1,158 @@
+package controller
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/explain"
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+)
+
+// This file says which nodes may expire in a week.
+
+// expiry is what a node had when it expired.
+type expiry struct {
+	workloads []*judgedWorkload
+	keptFor   *judgedWorkload // lacks a pod, and might not get those of the node back; may be nil
+}
+
+// span is a time in which no rotation can be expected.
+type span struct{ from, to time.Time }
+
+func (w *week) noteExpiry(node string) {
+	e := expiry{keptFor: w.keptInWindow[node]}
+	for _, p := range w.workloadPodsOn(node) {
+		e.workloads = append(e.workloads, w.workloadOf(p))
+	}
+	w.expired[node] = e
+}
+
+// noteNodesToKeep remembers which nodes had a pod in the last window that a careful person would not have evicted either.
+func (w *week) noteNodesToKeep(until time.Time) {
+	opens := w.history.openingAfter(w.api.now).Compare(until) <= 0
+	if opens {
+		clear(w.keptInWindow)
+	}
+	if opens || w.history.isOpen(w.api.now) {
+		for _, p := range w.podsWhere(w.mayNotComeBack) {
+			w.keptInWindow[p.Spec.NodeName] = w.workloadOf(p)
+		}
+	}
+}
+
+// mayNotComeBack reports whether a crashing sibling closes the budget of a pod, keeps its StatefulSet from creating it, or leaves no replica elsewhere.
+func (w *week) mayNotComeBack(p *corev1.Pod) bool {
+	app := w.workloadOf(p)
+	siblings := w.podsOf(app)
+	crashes := func(other *corev1.Pod) bool { return w.crashLoops[other.UID] != nil }
+	servesElsewhere := func(other *corev1.Pod) bool { return pods.IsReady(other) && other.Spec.NodeName != p.Spec.NodeName }
+	switch {
+	case !slices.ContainsFunc(siblings, crashes):
+		return false
+	case !w.mayEvict(p):
+		return true
+	case app.isOrdered:
+		return w.followsCrashingMember(p)
+	}
+	return pods.IsReady(p) && !slices.ContainsFunc(siblings, servesElsewhere)
+}
+
+func (w *week) followsCrashingMember(p *corev1.Pod) bool {
+	app := w.workloadOf(p)
+	return app.isOrdered && slices.ContainsFunc(w.podsOf(app), func(other *corev1.Pod) bool { return other.Name < p.Name && w.crashLoops[other.UID] != nil })
+}
+
+// judgeExpiries finds the nodes that have expired without an excuse.
+func (w *week) judgeExpiries() {
+	for _, node := range slices.Sorted(maps.Keys(w.expired)) {
+		e, at := w.expired[node], w.endings[node].at
+		switch {
+		case !w.hadWholeWindow(at), slices.ContainsFunc(e.workloads, func(app *judgedWorkload) bool { return w.wasBlocked(app, at) }):
+		case e.keptFor == nil:
+			w.breaks(lawOfExpiry, "%s has expired at %s", node, at.Format("Mon 02 15:04:05"))
+		case w.wasForeseeable(e.keptFor) && len(newWeek(w.t, w.history, true).status().LeadingTo(explain.NodesExpire)) == 0:
+			w.breaks(lawOfExpiry, "%s has expired for the sake of %s, and the first plan has not said so", node, e.keptFor.name)
+		}
+	}
+}
+
+// judgesExpiries reports whether a node would have broken the law by its expiry.
+func (w *week) judgesExpiries() bool {
+	return slices.ContainsFunc(w.history.deadlines, func(deadline time.Time) bool { return deadline.Before(w.api.now) && w.hadWholeWindow(deadline) })
+}
+
+// wasForeseeable reports whether nothing but the rotations of tasuki has happened to a workload.
+func (w *week) wasForeseeable(app *judgedWorkload) bool {
+	reorders := func(a timed[weekAct]) bool {
+		return a.what == actRotate || a.what == actRotateNow || a.what == actNewImage
+	}
+	h := w.history
+	return len(h.faults) == 0 && !h.stopsRotations() && !slices.ContainsFunc(h.acts, reorders) && !w.movedByOthers[app]
+}
+
+// wasBlocked reports whether a budget or admission has kept a workload in the last window before a deadline.
+func (w *week) wasBlocked(app *judgedWorkload, deadline time.Time) bool {
+	var refusals []span
+	for _, f := range w.history.faults {
+		isRefusal := f.what == refusedWorkload || f.what == refusedDryRun
+		if isRefusal && w.workloads[f.target%len(w.workloads)] == app {
+			refusals = append(refusals, span{f.at, f.at.Add(f.lasts)})
+		}
+	}
+	return app.maxUnavailable == 0 || !w.history.hasWindowAfter(refusals, deadline)
+}
+
+// hadWholeWindow reports whether a window lies between the last repair and a deadline.
+func (w *week) hadWholeWindow(deadline time.Time) bool {
+	h := w.history
+	stops := slices.Concat(h.pauses(), w.onBadImage)
+	for _, f := range h.faults {
+		if w.stopsPool(f.what) {
+			stops = append(stops, span{f.at, f.at.Add(f.lasts)})
+		}
+	}
+	return h.hasWindowAfter(stops, deadline)
+}
+
+// stopsPool reports whether a fault is more than the trouble of one workload.
+func (w *week) stopsPool(fault weekFault) bool {
+	switch fault {
+	case refusedDryRun, crashingReplica:
+		return false
+	case refusedWorkload: // without dry runs, only the freeze keeps the next pod from a refusal
+		return w.history.has(withoutMovePods)
+	}
+	return true
+}
+
+// hasWindowAfter reports whether none of the spans touches the last window before a deadline.
+func (h *weekHistory) hasWindowAfter(stops []span, deadline time.Time) bool {
+	opens := h.opening(0)
+	for h.openingAfter(opens).Add(h.windowLength()).Before(deadline) {
+		opens = h.openingAfter(opens)
+	}
+	return !slices.ContainsFunc(stops, func(s span) bool { return s.to.After(opens) && s.from.Before(opens.Add(h.windowLength())) })
+}
+
+// pauses returns when people have taken a window away. A short one has time for one attempt, and for none with finishInWindow.
+func (h *weekHistory) pauses() (all []span) {
+	isShort, end := h.has(withShortWindow), h.start.Add(weekLength)
+	if isShort && h.has(withFinishInWindow) {
+		return []span{{h.start, end}}
+	}
+	for _, a := range h.acts {
+		pauses := a.what == actFreeze || a.what == actRenamePolicy || a.what == actSpoilPolicy
+		switch {
+		case a.what == actDeletePolicy:
+			all = append(all, span{a.at, end})
+		case pauses && (isShort || a.lasts > time.Hour):
+			all = append(all, span{a.at, a.at.Add(a.lasts)})
+		}
+	}
+	return all
+}
+
+func (h *weekHistory) stopsRotations() bool { return len(h.pauses()) > 0 }
