@@ -6,6 +6,7 @@ import (
 	"errors"
 	"time"
 
+	registrationv1 "k8s.io/api/admissionregistration/v1"
 	appsv1 "k8s.io/api/apps/v1"
 	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -34,6 +35,7 @@ func (r simCommandReader) Get(_ context.Context, key client.ObjectKey, into clie
 		return s.getOwner(key.Name, into)
 	case *appsv1.StatefulSet:
 		*into = s.statefulSet(key.Name)
+	case *registrationv1.ValidatingWebhookConfiguration: // it leaves out no namespace
 	case *appsv1.DaemonSet:
 		*into = simDaemonSet()
 	default:
