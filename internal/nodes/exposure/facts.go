@@ -29,6 +29,8 @@ type Subject struct {
 
 // Pool is what the NodePool and its policy allow.
 type Pool struct {
+	NodePool string
+
 	Consolidates, Drifts bool // outside the window
 	Expires              bool
 	ForcesPods           bool // it has a terminationGracePeriod

@@ -51,6 +51,9 @@ func Judge(f Facts) Workload {
 		w.Proofs = found.decidingProofs()
 		w.NeedsGentleDrains = slices.Contains(w.Proofs, ByHandOver) && f.withoutWebhook().isExposed()
 	}
+	if w.Outcome == Exposed && f.RunsElsewhere {
+		w.Why += ", and NodePool " + f.NodePool + " may take its next pod"
+	}
 	if w.holdsNode && w.Outcome != Safe && f.Acceptance != "" {
 		w.Why += " (accept-gaps does not excuse a pod that keeps its node)"
 		return w
@@ -63,7 +66,7 @@ func (f Facts) newWorkload() Workload {
 	w := Workload{
 		Name: f.Name, Source: f.Source, ReplicaSets: f.ReplicaSets, HastyBehind: f.Ungated.Name, missingGateLabel: f.Ungated.MissingLabel,
 		hasPolicy: f.HasPolicy, hasBudgetHours: f.HasBudgetHours, isAlwaysOpen: f.IsAlwaysOpen,
-		holdsNode: f.atAnySize(threat.holdsNode),
+		holdsNode: f.atAnySize(threat.holdsNode), runsElsewhere: f.RunsElsewhere,
 	}
 	for _, t := range f.sizes() {
 		if t.blocksNode() && !t.isBlockerForecast() {

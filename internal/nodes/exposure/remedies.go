@@ -164,6 +164,7 @@ var changes = []change{
 	{
 		Remedy: Remedy{Action: SaveNode, Who: Platform, Text: "solve the problems of the NodePool, so that tasuki replaces the node in time"},
 		apply:  (*Facts).saveNodes,
+		word:   wordSaveNode,
 	},
 	{
 		Remedy: Remedy{Action: AwaitDrain, Who: Owner, Text: "expect one gap: it is too late to stop this drain"},

@@ -72,7 +72,7 @@ type Workload struct {
 	UnprobedBehind string `json:"serviceWithoutProbe,omitempty"`
 
 	missingGateLabel                        string
-	holdsNode                               bool
+	holdsNode, runsElsewhere                bool
 	hasPolicy, hasBudgetHours, isAlwaysOpen bool
 	isExposedAlone, staysExposed            bool // without tasuki, and with the README's set-up
 }
@@ -111,7 +111,8 @@ func (w Workload) accept(reason string) Workload {
 
 // joinedWith returns one answer about a workload that has two NodePools or two roles. The worse outcome counts.
 func (w Workload) joinedWith(other Workload) Workload {
-	if other.Outcome.severity() > w.Outcome.severity() {
+	isNearer := other.Outcome == w.Outcome && w.runsElsewhere && !other.runsElsewhere
+	if other.Outcome.severity() > w.Outcome.severity() || isNearer {
 		w, other = other, w
 	}
 	if w.Outcome == other.Outcome {

@@ -169,7 +169,7 @@ func ObjectsFromManifests(read []manifest.Object) (o Objects, notes []string, er
 	o.Index = NewPodIndex(o.Pods, o.Budgets)
 	o.fillBudgetStatus()
 	o.Unforecast = o.unforecastIn(read)
-	notes = append(notes, o.labelNotes(read)...)
+	notes = slices.Concat(notes, o.labelNotes(read), acceptanceNotes(read))
 	o.Live, o.FromFiles = objectReader(o), true
 	o.hasObjects = len(read) > 0
 	ignored := map[string]int{}

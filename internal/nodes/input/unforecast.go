@@ -19,6 +19,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/human"
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
 )
 
 // unforecastIn names the objects of files that can change no forecast, one text for each kind. A forecast goes by running pods, so it cannot judge a
@@ -64,6 +65,17 @@ func (o Objects) labelNotes(read []manifest.Object) (notes []string) {
 		if mistake != "" && !hasPods[workloadKey{r.Kind, client.ObjectKeyFromObject(object)}] {
 			name := path.Join(object.GetNamespace(), object.GetName())
 			notes = append(notes, fmt.Sprintf("%s: the label move-in-window does not keep the pods of %s %s: %s", r.Place(), r.Kind, name, mistake))
+		}
+	}
+	return notes
+}
+
+// acceptanceNotes names the objects whose annotation accept-gaps is empty.
+func acceptanceNotes(read []manifest.Object) (notes []string) {
+	for _, r := range read {
+		value, isSet := r.Value.(client.Object).GetAnnotations()[record.AnnotationAcceptGaps]
+		if isSet && strings.TrimSpace(value) == "" {
+			notes = append(notes, fmt.Sprintf("%s: %s of %s %s is empty, and so accepts nothing: write the reason", r.Place(), record.AnnotationAcceptGaps, r.Kind, r.Name))
 		}
 	}
 	return notes

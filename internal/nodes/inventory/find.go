@@ -137,12 +137,18 @@ func outcomeOfPod(name pods.Workload, pod *corev1.Pod) exposure.Outcome {
 	return outcomeOfKind(name.Kind)
 }
 
-// addObjectsWithoutPods adds the custom objects of files that control no entry. A cluster shows their pods instead.
+// addObjectsWithoutPods adds the custom objects that control no entry: those of files, and the targets of autoscalers.
 func (l *lister) addObjectsWithoutPods() {
 	isCounted := map[pods.Workload]bool{}
 	for _, w := range l.Workloads {
 		for _, name := range l.chainOf(w.key) {
 			isCounted[name] = true
+		}
+	}
+	for target, scaler := range l.objects.Related.Autoscalers { // an entry of another name may have its pods, and lack its range
+		if !isCounted[target] && !slices.Contains(scalableKinds, target.Kind) {
+			l.add(group{target, exposure.NotJudged}).Why = scaler.Kind + " " + scaler.Name + " scales it, but the plan cannot tell which pods it has"
+			isCounted[target] = true
 		}
 	}
 	for _, owner := range l.declared.Owners {

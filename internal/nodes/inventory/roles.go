@@ -67,17 +67,19 @@ func (w *Workload) roles() (all []*Workload) {
 func roleOf(pod *corev1.Pod) labels.Set {
 	role := labels.Set{}
 	for key, value := range pod.Labels {
-		isName := value == pod.Name && value != pods.WorkloadOrPod(pod).Name // a draft has the name of its owner
-		isIdentity := isName || value == pod.Spec.NodeName || strings.Trim(value, "0123456789") == ""
-		isPassing := slices.ContainsFunc(passingLabels, func(word string) bool { return strings.Contains(key, word) })
-		if !isIdentity && !isPassing {
+		isName := value == pod.Name && value != pods.WorkloadOrPod(pod).Name && mentions(key, "name", "pod", "id") // a draft has the name of its owner
+		isPlace := value != "" && (value == pod.Spec.NodeName || strings.Trim(value, "0123456789") == "")
+		isPassing := mentions(key, "hash", "revision", "version", "instance-id", "topology.kubernetes.io/", "noderotation.io/")
+		if !isName && !isPlace && !isPassing {
 			role[key] = value
 		}
 	}
 	return role
 }
 
-var passingLabels = []string{"hash", "revision", "version", "instance-id", "topology.kubernetes.io/", "noderotation.io/"}
+func mentions(key string, words ...string) bool {
+	return slices.ContainsFunc(words, func(word string) bool { return strings.Contains(strings.ToLower(key), word) })
+}
 
 // mayStandInFor reports whether two workloads look like the replicas of one program. Some operators give each replica its own StatefulSet.
 func (w *Workload) mayStandInFor(other *Workload) bool {

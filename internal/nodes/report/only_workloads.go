@@ -26,7 +26,7 @@ func (o Objects) planWorkloads(ctx context.Context, now, to time.Time) ([]Plan, 
 	}
 	judged := make([]exposure.Workload, len(all.Workloads))
 	for i, w := range all.Workloads {
-		judged[i] = resident{Workload: w}.judgeInAssumedPool()
+		judged[i] = resident{Workload: w}.judgeInAssumedPool(now)
 	}
 	all.AssumesSetUp = true
 	all.Assumed = slices.Insert(all.Assumed, 0, "Assumed: on-demand nodes with Karpenter's defaults, and tasuki as the README sets it up.")
@@ -38,9 +38,9 @@ func (o Objects) planWorkloads(ctx context.Context, now, to time.Time) ([]Plan, 
 	return []Plan{p}, nil
 }
 
-func (r resident) judgeInAssumedPool() exposure.Workload {
+func (r resident) judgeInAssumedPool(now time.Time) exposure.Workload {
 	if !r.NeedsProof() {
-		return r.withoutProof()
+		return r.withoutProof(now)
 	}
 	f := r.factsOn(new(assumedLife))
 	f.Pool = exposure.Pool{Consolidates: true, Drifts: true, Expires: true}

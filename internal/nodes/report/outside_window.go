@@ -38,7 +38,7 @@ func (f facts) judgeWorkloads() exposure.Verdict {
 		if r.NeedsProof() {
 			toProve = append(toProve, inPool.factsOf(r))
 		} else {
-			all = append(all, r.withoutProof())
+			all = append(all, r.withoutProof(f.now))
 		}
 	}
 	judged := exposure.JudgePool(toProve)
@@ -149,6 +149,7 @@ func (f facts) poolFacts() exposure.Pool {
 	n, valid := f.pool.NodePool, f.validPolicy()
 	to := times.LaterOf(f.to, f.now.AddDate(0, 0, DefaultDays)) // a short plan could miss the day on which a budget is open
 	pool := exposure.Pool{
+		NodePool:     n.Name,
 		Consolidates: !n.OptsOut && !n.Static && !finding.IsConfined(valid, n.NoConsolidation, f.now, to),
 		Drifts:       !n.OptsOut && !finding.IsConfined(valid, n.NoDrift, f.now, to),
 		Expires:      n.ExpireAfter != nil || n.AutoMode,

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/exposure"
 	"github.com/tasuki-io/tasuki/internal/nodes/inventory"
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 	"github.com/tasuki-io/tasuki/internal/nodes/workload"
@@ -133,8 +135,9 @@ func (r resident) isBlocked() bool {
 }
 
 // withoutProof returns the answer about a resident that needs none. No annotation keeps a job from an expiry, and the first verdict says that.
-func (r resident) withoutProof() exposure.Workload {
-	if r.Outcome == exposure.Job && r.IsPlaced() && r.Protection == 0 && !r.HasLabel {
+func (r resident) withoutProof(now time.Time) exposure.Workload {
+	isUnprotected := func(pod *corev1.Pod) bool { return pod.Spec.NodeName != "" && !pods.HasDoNotDisrupt(pod, now) }
+	if r.Outcome == exposure.Job && !r.HasLabel && slices.ContainsFunc(r.Pods, isUnprotected) {
 		return exposure.UnprotectedJob(r.Subject)
 	}
 	return exposure.WithoutProof(r.Subject, r.Outcome, r.Why)
