@@ -86,7 +86,8 @@ func simulateLargePool(st *simStage, seed uint64, read bool) *sim {
 	// A move has up to two writes, and one more call for each write that outlasts its attempt.
 	limit := servedAfterFault + time.Duration(3*(count/lanes+1))*w.writeTime
 	takeovers := 1
-	if w.rng.IntN(4) == 0 {
+	// A dormant member never replaces one that serves a part of the pool, so a passive service cannot get over a stuck takeover.
+	if w.rng.IntN(4) == 0 && !w.passive {
 		stuckAfter := time.Duration(w.rng.IntN(60)) * time.Second
 		providers[1].hangsAt = w.clock + stuckAfter
 		limit += stuckAfter + 2*time.Minute
@@ -103,8 +104,10 @@ func simulateLargePool(st *simStage, seed uint64, read bool) *sim {
 	isInTime := w.isServed()
 	end = w.clock + time.Minute
 	w.runUntil(func() bool { return w.clock > end })
+	// A stuck member with a better priority claims the pool again after its pause, but it moves nothing.
+	triesAgain := providers[1].hangsAt > 0 && len(w.config.priority) > 0
 	switch changes := int(w.store.claims[simKey(simAddr(1))].Epoch - epoch); {
-	case changes > takeovers || w.moves > takeovers*count:
+	case changes > takeovers && !triesAgain, w.moves > takeovers*count:
 		w.breaks("needless: %d changes of the holder, and %d moves of %d addresses", changes, w.moves, count)
 	case !isInTime:
 		w.breaks("law 1: not all addresses are served after %s", limit)
