@@ -151,6 +151,15 @@ var settings = []struct{ values, object, path, want string }{
 	{`placeholder: {priorityClassName: low}`, controller, container + "args[5]}", "--placeholder-priority-class=low"},
 	{`placeholder: {priorityClassName: low}`, "PriorityClass noderotation-placeholder", "", absent},
 
+	{`{}`, gapCheck, "", absent},
+	{`gapCheck: null`, "ClusterRole tasuki-gap-check", "", absent},
+	{withGapCheck, gapCheck, "{.spec.schedule} " + gapCheckPod + "serviceAccountName} " + gapCheckPod + "containers[0].args[*]}", "17 * * * * tasuki-gap-check plan --fail-on-gaps"},
+	{`gapCheck: {enabled: true, schedule: "@daily"}`, gapCheck, "{.spec.schedule}", "@daily"},
+	{`gapCheck: {enabled: true, resources: {requests: {cpu: 20m, memory: 1Gi}, limits: {memory: 2Gi}}}`, gapCheck, gapCheckPod + "containers[0].resources}",
+		`{"limits":{"memory":"2Gi"},"requests":{"cpu":"20m","memory":"1Gi"}}`},
+	{`{imagePullSecrets: [{name: a}], controller: {nodeSelector: {pool: b}, tolerations: [{key: c, operator: Exists}]}, ` + withGapCheck + `}`, gapCheck,
+		gapCheckPod + "imagePullSecrets[*].name} " + gapCheckPod + "nodeSelector.pool} " + gapCheckPod + "tolerations[*].key}", "a b c"},
+
 	{`metrics: {enabled: false}`, controller, container + "args[2]}", "--metrics-bind-address=0"},
 	{`metrics: {enabled: false}`, "Service tasuki-controller", "", absent},
 	{`{metrics: {enabled: false}` + andAgent, agent, container + "args[3]}", "--metrics-bind-address=127.0.0.1:9480"},
@@ -368,6 +377,7 @@ func TestRefusedValues(t *testing.T) {
 		`image: {digest: 0123}`:                                      {"/image/digest"},
 		`image: {repository: ""}`:                                    {"/image/repository"},
 		`image: {repository: "example.com:5000/tasuki:1.0"}`:         {"image.repository example.com:5000/tasuki:1.0 has a tag: move it to image.tag"},
+		`gapCheck: {schedule: hourly}`:                               {`gapCheck.schedule is "hourly": write the five fields`},
 		`enabled: false`:                                             {"enabled is only for the condition of a parent chart"},
 		`imagePullSecrets: [registry]`:                               {"/imagePullSecrets/0", "got string, want object"},
 		`podDisruptionBudget: {maxUnavailable: 0}`:                   {"/podDisruptionBudget/maxUnavailable"},
@@ -418,6 +428,7 @@ const everything = `
 namespace: {create: true}
 metrics: {serviceMonitor: {enabled: true}, prometheusRule: {enabled: true}, dashboards: {enabled: true}}
 networkPolicy: {enabled: true}
+gapCheck: {enabled: true}
 agent: {enabled: true, config: x, secret: etcd}
 ` + onePolicy
 

@@ -75,6 +75,17 @@ podDisruptionBudget: # of the controller
   enabled: true
   maxUnavailable: 1
 
+# A CronJob runs "tasuki plan --fail-on-gaps", so that you hear of a new workload that a drain can interrupt
+# (docs/nodes/runbook.md#gapcheckfailing). Its account can only read. Its pods get the controller's podLabels,
+# podAnnotations, nodeSelector, tolerations, node affinity and security contexts.
+gapCheck:
+  enabled: false
+  schedule: "17 * * * *" # hourly
+  # The check reads all pods. A small request keeps Karpenter from launching a node for it.
+  resources:
+    requests: {cpu: 10m, memory: 64Mi}
+    limits: {memory: 1Gi}
+
 # Placeholder pods reserve room on a new node until the old node is drained.
 placeholder:
   # They run the image of tasuki, so a private cluster needs no second image. They run the image

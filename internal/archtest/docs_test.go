@@ -198,7 +198,9 @@ func TestAlerts(t *testing.T) {
 	if err := yaml.UnmarshalStrict([]byte(contents(t, alerts)), &file); err != nil {
 		t.Fatal(err)
 	}
-	exists["kube_pod_owner"] = true // of kube-state-metrics
+	for _, name := range []string{"pod_owner", "cronjob_status_last_schedule_time", "cronjob_status_last_successful_time", "cronjob_next_schedule_time", "cronjob_spec_suspend"} {
+		exists["kube_"+name] = true // of kube-state-metrics
+	}
 	tested := contents(t, "../../charts/testdata/alerts_test.yaml") + contents(t, "../../charts/testdata/slow-alerts_test.yaml")
 	seen := map[string]bool{}
 	for _, g := range file.Groups {

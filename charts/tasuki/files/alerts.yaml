@@ -167,6 +167,22 @@ groups:
       description: "A stolen token of the controller could read every Secret. Run helm upgrade again until it succeeds, or uninstall tasuki."
       runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/runbook.md#rightwithoutpolicy
 
+  # For gapCheck.enabled, from kube-state-metrics. The last scheduled run has not passed, the next one is overdue, or the
+  # CronJob is suspended. This fits any schedule. The 300 seconds are for one so tight that a run is always under way.
+  - alert: TasukiGapCheckFailing
+    expr: >-
+      count by (namespace) (
+      (kube_cronjob_status_last_schedule_time{cronjob="tasuki-gap-check"}
+      unless kube_cronjob_status_last_successful_time > kube_cronjob_status_last_schedule_time - 300)
+      or kube_cronjob_next_schedule_time{cronjob="tasuki-gap-check"} < time() - 300
+      or kube_cronjob_spec_suspend{cronjob="tasuki-gap-check"} == 1)
+    for: 90m
+    labels: {severity: warning}
+    annotations:
+      summary: "The check for gaps keeps failing, or does not run"
+      description: "A drain may interrupt a workload outside the window. The log of the last Job of the CronJob tasuki-gap-check names it."
+      runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/runbook.md#gapcheckfailing
+
   # Without a controller nothing of the above can fire.
   - alert: TasukiAbsent
     expr: absent(noderotation_window_active)

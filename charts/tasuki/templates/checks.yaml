@@ -15,6 +15,11 @@
 {{- if and .controller.enabled .controller.gentleDrains (not .controller.movePods) }}
 {{- fail "controller.gentleDrains hands over pods in all namespaces: also set controller.movePods" }}
 {{- end }}
+{{- with (.gapCheck).schedule }}
+{{- if not (regexMatch `^(@.+|\S+(\s+\S+){4})$` (trim .)) }}
+{{- fail (printf "gapCheck.schedule is %q: write the five fields of cron, such as \"17 * * * *\", or @daily" .) }}
+{{- end }}
+{{- end }}
 {{- $alerts := print ($.Files.Get "files/alerts.yaml") ($.Files.Get "files/capture-alerts.yaml") }}
 {{- range $setting := list "customRules" "disabled" }}
 {{- range $alert, $_ := get $.Values.metrics.prometheusRule $setting }}
