@@ -61,7 +61,7 @@ func TestShortWindowIsOneProblem(t *testing.T) {
 }
 
 func TestGapsAreSortedByName(t *testing.T) {
-	checkPlans(t, map[string]planCase{"on two nodes": {caseFile(t, "three_gaps"), 0, `shop/accounts, StatefulSet shop/mail, StatefulSet shop/stock`, ""}})
+	checkPlans(t, map[string]planCase{"on two nodes": {caseFile(t, "three_gaps"), 0, `is replaced.  StatefulSet shop/accounts:.*shop/mail:.*shop/stock:`, ""}})
 }
 
 func TestRemedyFitsItsCase(t *testing.T) {

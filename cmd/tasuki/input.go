@@ -125,7 +125,11 @@ func (f *inputFlags) read(cmd *cobra.Command, forPage bool) (report.Objects, err
 // readFiles accepts a tree of kustomize only if it has NodePools, and can be read as plain files.
 func (f *inputFlags) readFiles(cmd *cobra.Command, forPage bool) (report.Objects, error) {
 	in, err := f.readPlainFiles(cmd, forPage)
-	switch advice := adviseKustomize(f.files); {
+	advice := adviseKustomize(f.files)
+	if advice == "" && err != nil {
+		advice = adviseHelm(f.files)
+	}
+	switch {
 	case advice == "":
 	case err != nil, in.HasOnlyWorkloads():
 		err = errors.Join(errors.New(advice), err)

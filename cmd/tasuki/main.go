@@ -98,9 +98,10 @@ func newRootCommand(stdout, stderr io.Writer) *cobra.Command {
 	root := &cobra.Command{
 		Use:   strings.ReplaceAll(programName, " ", "-"),
 		Short: "Replace Karpenter nodes inside maintenance windows",
-		Long: `Replace the nodes of a Karpenter cluster inside maintenance windows. Begin with:
+		Long: `Keep Karpenter's drains from interrupting your workloads. Begin with:
 
-  tasuki try NODEPOOL     prove it on a scratch copy of a NodePool
+  tasuki plan             see what a drain can interrupt; this only reads
+  tasuki try NODEPOOL     replace a node in a scratch copy of a NodePool
   tasuki init --window "Wed,Sat 02:00-06:00" --timezone Asia/Tokyo > policy.yaml
 
 Floating IP addresses are the work of tasuki-agent, which has commands of its own.`,
@@ -113,7 +114,7 @@ Floating IP addresses are the work of tasuki-agent, which has commands of its ow
 		SilenceErrors: true,
 	}
 	cli.AddVersionFlag(root, programName+" "+build.Version())
-	root.AddCommand(newTryCommand(), newInitCommand(), newPlanCommand(), newStatusCommand(), newExplainCommand(), newHistoryCommand(), newRotateCommand(), newFreezeCommand(), newUnfreezeCommand(), newCleanupCommand(), &cobra.Command{
+	root.AddCommand(newPlanCommand(), newTryCommand(), newInitCommand(), newStatusCommand(), newExplainCommand(), newHistoryCommand(), newRotateCommand(), newFreezeCommand(), newUnfreezeCommand(), newCleanupCommand(), &cobra.Command{
 		Use: "version", Short: "Print the version", Args: cli.ExactOperands, Example: "  tasuki version",
 		Run: func(cmd *cobra.Command, _ []string) { fmt.Fprintln(cmd.OutOrStdout(), programName, build.Version()) },
 	})

@@ -17,7 +17,7 @@ func TestExitCodes(t *testing.T) {
 		"version":       {exitOK, "tasuki " + build.Version()},
 		"--version":     {exitOK, "tasuki " + build.Version()},
 		"version extra": {exitUsage, `unexpected argument "extra"`},
-		"":              {exitOK, "Begin with:\n\n  tasuki try"},
+		"":              {exitOK, "Begin with:\n\n  tasuki plan"},
 		"nonsense":      {exitUsage, `unknown command "nonsense"`},
 		"demo --keep":   {exitUsage, "run 'make demo'"},
 		"demo capture":  {exitUsage, "run 'make demo-capture'"},

@@ -46,11 +46,27 @@ func (f *outputFlags) addZoneTo(cmd *cobra.Command, of string) {
 }
 
 func (f *outputFlags) addAllTo(cmd *cobra.Command) {
-	cmd.Flags().BoolVar(&f.all, "all", false, "show everything on a terminal, as in a pipe")
+	cmd.Flags().BoolVar(&f.all, "all", false, "show everything, also the workloads that need no change")
 }
 
-// isBrief reports whether the answer has to fit on one screen.
-func (f *outputFlags) isBrief(out io.Writer) bool { return !f.all && cli.IsTerminal(out) }
+// detail says how much of an answer is shown.
+type detail int
+
+const (
+	brief      detail = iota // on a terminal: the beginning of each list
+	allChanges               // in a pipe: what needs no change is a count
+	everything               // with --all
+)
+
+func (f *outputFlags) detailFor(out io.Writer) detail {
+	switch {
+	case f.all:
+		return everything
+	case cli.IsTerminal(out):
+		return brief
+	}
+	return allChanges
+}
 
 // write writes the answer as JSON or YAML, or calls writeTable.
 func (f *outputFlags) write(out io.Writer, answer any, writeTable func(io.Writer) error) error {
@@ -71,7 +87,7 @@ func (f *outputFlags) write(out io.Writer, answer any, writeTable func(io.Writer
 }
 
 // writeStatusTable writes the verdict, and one row for each NodePool. Those that need a person come first.
-func writeStatusTable(to io.Writer, status report.Status, now time.Time) error {
+func writeStatusTable(to io.Writer, status report.Status, level detail, now time.Time) error {
 	overviews := status.Rows
 	out := tellStatus(to, overviews)
 	overviews = slices.SortedStableFunc(slices.Values(overviews), func(a, b explain.Overview) int { return urgency(b) - urgency(a) })
@@ -122,7 +138,8 @@ func writeStatusTable(to io.Writer, status report.Status, now time.Time) error {
 			writeProblems(out, fmt.Sprintf(heading, o.NodePool), o.Sections()[i].Problems, zone)
 		}
 	}
-	writeAllTasks(out, outside, zone)
+	writeTasks(out, outside, level, zone)
+	writeBasis(out, outside.Remarks(allNames))
 	name, _ := describeZone(zone, now, now)
 	printf(out, "\nTimes are those of %s\n", name)
 	return out.Err()

@@ -14,47 +14,51 @@ import (
 
 func allNames(names []string) string { return strings.Join(names, ", ") }
 
-// writeAllTasks writes the remedies of the second verdict, and names every workload.
-func writeAllTasks(out io.Writer, v exposure.Verdict, zone *time.Location) {
-	writeTasks(out, v, func(task exposure.Task) (lines []string) {
-		for _, group := range task.Groups {
-			lines = append(lines, allNames(group.Workloads)+": "+group.Why)
-		}
-		for _, drain := range task.Forecast {
-			lines = append(lines, inZone(zone, drain))
-		}
-		return lines
-	})
-	writeBasis(out, v.Remarks(allNames))
-}
+// maxEntriesOnScreen is how many workloads of one remedy a terminal shows without --all.
+const maxEntriesOnScreen = 4
 
-// writeTasksInBrief writes all remedies, too, but only the first workloads of each.
-func writeTasksInBrief(out io.Writer, v exposure.Verdict) {
-	writeTasks(out, v, func(task exposure.Task) (lines []string) {
-		var others []string
-		for i, group := range task.Groups {
-			if i < maxTextsOfCause {
-				lines = append(lines, someNames(group.Workloads)+": "+group.Why)
-			} else {
-				others = append(others, group.Workloads...)
-			}
-		}
-		if len(others) > 0 {
-			lines = append(lines, someNames(others))
-		}
-		return lines
-	})
-}
-
-func writeTasks(out io.Writer, v exposure.Verdict, linesOf func(exposure.Task) []string) {
+// writeTasks writes all remedies of the second verdict, each with its workloads.
+func writeTasks(out io.Writer, v exposure.Verdict, level detail, zone *time.Location) {
 	for _, section := range v.Sections() {
+		if section.IsDetail && level != everything {
+			continue
+		}
 		printf(out, "\n%s\n", section.Title)
 		for _, task := range section.Tasks {
 			printf(out, "  %s\n", task)
-			for _, line := range linesOf(task) {
-				printf(out, "    %s\n", line)
+			if level == brief {
+				writeFirstEntries(out, task)
+			} else {
+				writeAllEntries(out, task, zone)
 			}
 		}
+	}
+}
+
+func writeAllEntries(out io.Writer, task exposure.Task, zone *time.Location) {
+	for _, entry := range task.Entries {
+		printf(out, "    %s\n", entry)
+	}
+	for _, drain := range task.Forecast {
+		printf(out, "    %s\n", inZone(zone, drain))
+	}
+}
+
+// writeFirstEntries only counts a long list of the platform team, because one change serves all its workloads.
+func writeFirstEntries(out io.Writer, task exposure.Task) {
+	shown := task.Entries
+	if len(shown) > maxEntriesOnScreen {
+		if task.Who == exposure.Platform {
+			printf(out, "    for %d workloads\n", len(shown))
+			return
+		}
+		shown = shown[:maxEntriesOnScreen-1]
+	}
+	for _, entry := range shown {
+		printf(out, "    %s\n", entry)
+	}
+	if more := len(task.Entries) - len(shown); more > 0 {
+		printf(out, "    and %d more, which --all names\n", more)
 	}
 }
 
@@ -76,15 +80,11 @@ func gapsOnlyInWindow(gaps []report.Gap, v exposure.Verdict) []report.Gap {
 }
 
 // writeWorkloadPlan writes the answer about files that have no NodePool.
-func writeWorkloadPlan(w io.Writer, v exposure.Verdict, isBrief bool) error {
+func writeWorkloadPlan(w io.Writer, v exposure.Verdict, level detail) error {
 	out := cli.NewScreen(w)
 	printf(out, "%s\n", v.Text)
-	if isBrief {
-		writeTasksInBrief(out, v)
-		writeBasis(out, append(v.Remarks(someNames), "--all names every workload."))
-	} else {
-		writeAllTasks(out, v, time.UTC)
-	}
+	writeTasks(out, v, level, time.UTC)
+	writeBasis(out, v.Remarks(allNames))
 	return out.Err()
 }
 

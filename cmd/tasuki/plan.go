@@ -49,13 +49,16 @@ func newPlanCommand() *cobra.Command {
 		Short: "Show what drains can interrupt, and preview a policy",
 		Long: `Preview what the controller will do with the RotationPolicies and NodePools of a cluster, or of files. A plan has two verdicts:
 whether every node is replaced in time, and how many workloads a drain can interrupt outside the window. Then come the remedies,
-and what happens next. The cluster needs neither tasuki nor a policy. On a terminal it fits on one screen. With --all, or in a pipe, it also says for each
-node in which window it is replaced, and has the cost and the formulas. Nothing is written, but admission webhooks see dry runs of pods.
+and what happens next. The cluster needs neither tasuki nor a policy. On a terminal, the last screen has the verdicts and the next step.
+A pipe gets every workload that needs a change, the window of each node, the cost and the formulas. --all shows these, too, and names
+the workloads that need no change. Nothing is written, but admission webhooks see dry runs of pods.
 
 Without -f it reads the cluster of the kubeconfig. --policy adds the policies of a file, as if you had applied them. With -f it reads RotationPolicies, NodePools and, if you have them,
 NodeClaims, Nodes, Pods, PodDisruptionBudgets, PersistentVolumes, Jobs and workloads, as 'kubectl get -o yaml' prints them.
 Deployments and StatefulSets need no pods and no NodePool: it judges their templates, with their autoscalers, budgets and Services.
 It skips other kinds, and refuses what an API server would refuse. The limit is 1 GiB.
+
+The annotation noderotation.io/accept-gaps: "REASON" on a workload or its pod template lets it pass --fail-on-gaps.
 
 Exit codes: 0 nobody has to act, although a node may be at risk until its next try; 1 a mistake in the command line or the input, or
 the cluster cannot be read; 2 a fatal finding, or no controller runs: no node of that NodePool is rotated; 3 a node will expire
@@ -127,14 +130,24 @@ func (p *planCommand) run(cmd *cobra.Command, pools []string) error {
 	if advice := plans[0].PaceAdvice; advice != "" {
 		notes = append(notes, advice)
 	}
-	if p.output.format == "html" {
-		err = writePage(cli.Raw(cmd.OutOrStdout()), in, page.Page{Answer: answer, From: now, To: to, Pools: pools, Zone: p.output.timezone})
-	} else {
-		err = p.output.write(cmd.OutOrStdout(), plans, func(out io.Writer) error { return p.writeTable(out, answer, now, to) })
+	failure := p.failureOf(answer)
+	out := cmd.OutOrStdout()
+	writeTable := func(w io.Writer) error { return writePlanTable(w, answer, p.output.detailFor(out), now, to) }
+	switch {
+	case p.output.format == "html":
+		err = writePage(cli.Raw(out), in, page.Page{Answer: answer, From: now, To: to, Pools: pools, Zone: p.output.timezone})
+	case p.output.format == "table" && cli.IsTerminal(out):
+		end := ending{answer: answer, previewed: p.policies, notes: notes, failure: failure}
+		notes = nil
+		err = end.writeAfter(writeTable, out, cmd.ErrOrStderr())
+	default:
+		err = p.output.write(out, plans, writeTable)
 	}
-	if err != nil {
-		return err
-	}
+	return cmp.Or(err, failure)
+}
+
+// failureOf returns the error with the exit code of an answer, or nil.
+func (p *planCommand) failureOf(answer report.Answer) error {
 	text, kind := answer.Failure()
 	switch {
 	case kind != report.NoFailure:
@@ -145,14 +158,14 @@ func (p *planCommand) run(cmd *cobra.Command, pools []string) error {
 	return nil
 }
 
-func (p *planCommand) writeTable(out io.Writer, a report.Answer, from, to time.Time) error {
-	switch isBrief := p.output.isBrief(out); {
+func writePlanTable(out io.Writer, a report.Answer, level detail, from, to time.Time) error {
+	switch {
 	case a.HasOnlyWorkloads():
-		return writeWorkloadPlan(out, a.OutsideWindow(), isBrief)
-	case isBrief:
+		return writeWorkloadPlan(out, a.OutsideWindow(), level)
+	case level == brief:
 		return writePlanScreen(out, a, from, to)
 	}
-	return writePlans(out, a, from, to)
+	return writePlans(out, a, level, from, to)
 }
 
 // parseZone returns the time zone of the flag --tz, or nil if that is empty.

@@ -19,7 +19,7 @@ import (
 )
 
 // writePlans writes plans for people: the verdict, what needs a person, the schedules, and then the formulas.
-func writePlans(w io.Writer, a report.Answer, from, to time.Time) error {
+func writePlans(w io.Writer, a report.Answer, level detail, from, to time.Time) error {
 	plans := a.Plans
 	out := tellPlans(w, plans)
 	outside := a.OutsideWindow()
@@ -35,9 +35,10 @@ func writePlans(w io.Writer, a report.Answer, from, to time.Time) error {
 			writeProblems(out, fmt.Sprintf(heading, p.NodePool), p.Sections()[i].Problems, p.Zone)
 		}
 	}
-	writeAllTasks(out, outside, report.CommonZone(plans))
-	writeGaps(out, a.Gaps(), allNames)
-	writeTwoPods(out, plans)
+	writeTasks(out, outside, level, report.CommonZone(plans))
+	writeBasis(out, outside.Remarks(allNames))
+	writeGaps(out, a.Gaps(), level)
+	writeTwoPods(out, plans, level)
 	for _, p := range plans {
 		writeSchedule(out, p, from, to)
 	}
@@ -206,21 +207,27 @@ func writeForecast(out io.Writer, p report.Plan, layout string) {
 }
 
 // writeTwoPods lists the single replicas that will have a second pod for a moment, so that their owners can opt out in time.
-func writeTwoPods(out io.Writer, plans []report.Plan) {
+func writeTwoPods(out io.Writer, plans []report.Plan, level detail) {
 	var names []string
 	for _, p := range plans {
 		names = append(names, p.TwoPods...)
 	}
 	slices.Sort(names)
-	if len(names) > 0 {
-		printf(out, "\nDeployments that run two pods while their node is replaced\n")
-		writeWrapped(out, "  ", strings.ReplaceAll(strings.Join(names, ", "), "Deployment ", ""))
-		writeWrapped(out, "  ", `To opt out, add the annotation noderotation.io/restart-single-replica: "false" to the Deployment, in Git`)
+	if len(names) == 0 {
+		return
 	}
+	if level != everything {
+		names = []string{human.Count(len(names), "Deployment") + ", which --all names"}
+	}
+	printf(out, "\nDeployments that run two pods while their node is replaced\n")
+	for _, name := range names {
+		printf(out, "  %s\n", strings.TrimPrefix(name, "Deployment "))
+	}
+	writeWrapped(out, "  ", `To opt out, add the annotation noderotation.io/restart-single-replica: "false" to the Deployment, in Git`)
 }
 
 // writeGaps lists the workloads that will have no ready pod for a moment, by the cause.
-func writeGaps(out io.Writer, gaps []report.Gap, some func([]string) string) {
+func writeGaps(out io.Writer, gaps []report.Gap, level detail) {
 	var workloads human.Groups[string]
 	for _, gap := range gaps {
 		workloads.Add(strings.TrimSuffix(gap.Why+"; "+gap.Remedy, "; "), gap.Workload)
@@ -228,7 +235,12 @@ func writeGaps(out io.Writer, gaps []report.Gap, some func([]string) string) {
 	heading := "\nWorkloads that have a gap while their node is replaced\n"
 	for why, names := range workloads.All {
 		printf(out, heading)
-		writeWrapped(out, "  ", some(names)+": "+why)
+		if level == brief && len(names) > 1 {
+			names = []string{human.Count(len(names), "workload")}
+		}
+		for _, name := range names {
+			printf(out, "  %s: %s\n", name, why)
+		}
 		heading = ""
 	}
 }

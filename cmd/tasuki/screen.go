@@ -25,6 +25,7 @@ const (
 	maxTextsOfCause   = 3
 	maxAdviceOnScreen = 3
 	maxEventsOnScreen = 6
+	maxRowsOfPlan     = 4
 )
 
 // screen writes the short form of an answer, for a person at a terminal.
@@ -70,9 +71,12 @@ func someNames(names []string) string {
 }
 
 // firstEvents returns as many rows as a screen has room for.
-func firstEvents(rows [][]string) [][]string {
-	if more := len(rows) - maxEventsOnScreen + 1; more > 1 {
-		return append(rows[:maxEventsOnScreen-1], []string{fmt.Sprintf("and %d more", more)})
+func firstEvents(rows [][]string) [][]string { return firstRows(rows, maxEventsOnScreen) }
+
+// firstRows returns at most so many rows. The last one counts the rest.
+func firstRows(rows [][]string, most int) [][]string {
+	if more := len(rows) - most + 1; more > 1 {
+		return append(rows[:most-1], []string{fmt.Sprintf("and %d more", more)})
 	}
 	return rows
 }

@@ -36,7 +36,7 @@ func newStatusCommand() *cobra.Command {
 now, the rotation under way, the result of the last one, and why the next one does not start yet. It also shows every freeze, and
 both verdicts, the problems and the remedies of tasuki plan. Nothing is written, but admission webhooks see dry runs of pods.
 
-On a terminal it fits on one screen, and pools with the same policy share a row. With --all, or in a pipe, each pool has one.
+On a terminal, the last screen has the verdicts and the next step, and pools with the same policy share a row. With --all, or in a pipe, each pool has one.
 
 With --watch the table is updated every 2 seconds, and the forecast every minute. If the output is not a terminal, only changes are printed.
 
@@ -77,9 +77,9 @@ Exit codes: 0 shown, or interrupted; 1 the cluster cannot be read; 2 a mistake i
 			if err != nil {
 				return err
 			}
-			writeTable := writeStatusTable
-			if output.isBrief(cmd.OutOrStdout()) {
-				writeTable = writeStatusScreen
+			level := output.detailFor(cmd.OutOrStdout())
+			writeTable := func(out io.Writer, status report.Status, now time.Time) error {
+				return writeStatus(out, status, level, now)
 			}
 			defer noteOldDefinition(cmd, &flags)
 			if watch {
@@ -95,6 +95,19 @@ Exit codes: 0 shown, or interrupted; 1 the cluster cannot be read; 2 a mistake i
 	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "update the table until you interrupt it")
 	cmd.Flags().StringVar(&serve, "serve", "", "serve pages of it at this loopback `address`, such as 127.0.0.1:8088")
 	return cmd
+}
+
+func writeStatus(out io.Writer, status report.Status, level detail, now time.Time) error {
+	writeBody := func(w io.Writer) error {
+		if level == brief {
+			return writeStatusScreen(w, status, now)
+		}
+		return writeStatusTable(w, status, level, now)
+	}
+	if cli.Width(out) == 0 || len(status.Rows) == 0 {
+		return writeBody(out)
+	}
+	return ending{answer: status.Answer}.writeAfter(writeBody, out, io.Discard)
 }
 
 // noteOldDefinition says if the cluster would drop settings of this release. Its errors are left to the command.
@@ -124,8 +137,8 @@ func watchStatus(ctx context.Context, out io.Writer, inspector *report.Inspector
 		case cli.IsTerminal(out):
 			const clearScreen = "\x1b[H\x1b[2J"
 			frame := bytes.NewBufferString(clearScreen)
-			screen := &cli.Screen{Out: frame, Width: cli.Width(cli.Raw(out))} // people resize the terminal
-			_ = writeTable(screen, status, time.Now())                        // a buffer does not fail
+			screen := &cli.Screen{Out: frame, Width: cli.Width(cli.Raw(out)), Height: cli.Height(cli.Raw(out))} // people resize the terminal
+			_ = writeTable(screen, status, time.Now())                                                          // a buffer does not fail
 			if err != nil {
 				printf(screen, "\nThis is out of date, as the cluster cannot be read: %v\n", err)
 			}

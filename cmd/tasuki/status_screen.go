@@ -20,7 +20,7 @@ import (
 func writeStatusScreen(w io.Writer, status report.Status, now time.Time) error {
 	overviews := status.Rows
 	if len(overviews) == 0 {
-		return writeStatusTable(w, status, now)
+		return writeStatusTable(w, status, brief, now)
 	}
 	out := tellStatus(w, overviews)
 	s := screen{out, wallClock{now, zoneOfPools(overviews)}}
@@ -54,7 +54,7 @@ func writeStatusScreen(w io.Writer, status report.Status, now time.Time) error {
 	writeGentleDrains(out, overviews)
 	s.writeRemarks("Waiting", waiting)
 	s.writeTable("", "", statusRows(overviews, now), statusCuts...)
-	writeTasksInBrief(out, status.OutsideWindow())
+	writeTasks(out, status.OutsideWindow(), brief, s.zone)
 	s.writeFooter(fmt.Sprintf("The verdict covers %d days. --all shows each NodePool, and tasuki explain says why.", report.DefaultDays))
 	return out.Err()
 }

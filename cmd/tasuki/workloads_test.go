@@ -142,7 +142,7 @@ func TestReportedGaps(t *testing.T) {
 		"{name: app}", "{name: app, annotations: {alb.ingress.kubernetes.io/target-type: ip}}")
 	chart := edited(t, app("Deployment", 2, "", `annotations: {noderotation.io/moves-pods: "true", noderotation.io/gentle-drains: "true"}`), "{labels: {", "{labels: {app.kubernetes.io/name: tasuki, ")
 	checkPlans(t, map[string]planCase{
-		"replicas that share a node come first": {file("four_without_budget"), 0, `shop/web: no budget;.*shop/api, Deployment shop/auth, Deployment shop/cache: no budget, but`, "whenever replicas"},
+		"replicas that share a node come first": {file("four_without_budget"), 0, `shop/web: no budget;.*shop/api: no budget, but.*shop/auth: no budget, but.*shop/cache: no budget, but`, "whenever replicas"},
 		"no gentle drains":                      {file("without_gentle_drains"), 0, `\nDrains can interrupt 2 of 2.*Set controller.gentleDrains of the chart.\s+Deployment store/cart: one replica; by consolidation`, "No findings"},
 		"a preview":                             {preview, 0, `gentleDrains of the chart.\s+Deployment store/cart: .*restarts the pods.\s+Deployment store/wiki: [^\n]*\n\n.*wiki: its strategy is Recreate`, `wiki[^\n]*movePods`},
 		"workloads in Git":                      {file("cache_and_front"), 0, `maxUnavailable: 1.\s+Deployment default/front.*move-in-window.*StatefulSet default/cache.*Assumed`, "Not judged"},

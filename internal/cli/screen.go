@@ -21,15 +21,18 @@ const leastColumns = 20
 
 // Screen writes text for people. Write whole lines to it.
 type Screen struct {
-	Out   io.Writer
-	Width int                      // at which it folds lines; 0 in a pipe, where it folds none
-	Edit  func(line string) string // comes before that; may be nil
+	Out    io.Writer
+	Width  int                      // at which it folds lines; 0 in a pipe, where it folds none
+	Height int                      // of its terminal; 0 if that is not known
+	Edit   func(line string) string // comes before that; may be nil
 
 	err error
 }
 
 // NewScreen returns a Screen as wide as out. If that is a Screen itself, the new one takes its place.
-func NewScreen(out io.Writer) *Screen { return &Screen{Out: Unfolded(out), Width: Width(out)} }
+func NewScreen(out io.Writer) *Screen {
+	return &Screen{Out: Unfolded(out), Width: Width(out), Height: Height(out)}
+}
 
 // Unfolded undoes NewScreen, for text that programs read.
 func Unfolded(out io.Writer) io.Writer {
@@ -52,6 +55,24 @@ func Width(out io.Writer) int {
 		return MostColumns
 	}
 	return min(max(columns, 2*leastColumns), MostColumns)
+}
+
+// usualRows is the height of a terminal that does not tell its size.
+const usualRows = 24
+
+// Height returns how many rows a person sees at once, or 0 if the output goes to no terminal.
+func Height(out io.Writer) int {
+	if s, ok := out.(*Screen); ok {
+		return s.Height
+	}
+	if !IsTerminal(out) {
+		return 0
+	}
+	_, rows, err := term.GetSize(int(Raw(out).(*os.File).Fd()))
+	if err != nil || rows == 0 {
+		return usualRows
+	}
+	return rows
 }
 
 func (s *Screen) Write(p []byte) (int, error) {

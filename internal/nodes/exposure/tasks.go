@@ -13,7 +13,6 @@ import (
 type Task struct {
 	Remedy
 	Entries  []Entry
-	Groups   []Group  // the same workloads by their reason
 	Forecast []string // the drains of known nodes, the earliest first; times are in UTC
 }
 
@@ -25,6 +24,14 @@ type Entry struct {
 	rank rank
 }
 
+// String returns the entry as a line of a list.
+func (e Entry) String() string {
+	if e.Source.File == "" {
+		return e.Name + ": " + e.Why
+	}
+	return e.Name + ": " + e.Why + "; at " + e.Source.String()
+}
+
 // rank puts a workload that causes a problem before those that suffer from it.
 type rank int
 
@@ -34,18 +41,13 @@ const (
 	livesApart
 )
 
-// Group is the workloads that need a remedy for one reason.
-type Group struct {
-	Why       string
-	Workloads []string
-}
-
 // Section is the tasks that stand under one heading.
 type Section struct {
 	Title string
 	Tasks []Task
 
 	NeedsNoChange bool
+	IsDetail      bool // the headline or a remark has its count, which is enough for most readers
 }
 
 // Sections returns all remedies by who has to act, then what is wrong at any hour, and then what needs no change. No section is empty.
@@ -57,7 +59,8 @@ func (v Verdict) Sections() []Section {
 		Section{Title: "Single replicas whose new pod gets requests before it listens", Tasks: tasksOf(v.Workloads, Workload.aboutProbe)},
 		Section{Title: "Running jobs, which are not counted", Tasks: tasksOf(v.NotCounted, Workload.aboutJob)},
 		Section{Title: "Accepted gaps", Tasks: tasksOf(v.Workloads, Workload.aboutAcceptance), NeedsNoChange: true},
-		Section{Title: "Not counted", Tasks: tasksOf(v.NotCounted, Workload.aboutRest), NeedsNoChange: true},
+		Section{Title: "Not counted", Tasks: tasksOf(v.NotCounted, Workload.aboutRest), NeedsNoChange: true, IsDetail: true},
+		Section{Title: "Workloads that need no change", Tasks: tasksOf(v.Workloads, v.aboutGentleDrains), NeedsNoChange: true, IsDetail: true},
 	)
 	return slices.DeleteFunc(all, func(s Section) bool { return len(s.Tasks) == 0 })
 }
@@ -128,15 +131,7 @@ func (w Workload) entry(why string) Entry {
 
 func newTask(r Remedy, entries []Entry) Task {
 	slices.SortStableFunc(entries, func(a, b Entry) int { return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.Why, b.Why)) })
-	task := Task{Remedy: r, Entries: entries}
-	var names human.Groups[string]
-	for _, e := range entries {
-		names.Add(e.Why, e.Name)
-	}
-	for why, some := range names.All {
-		task.Groups = append(task.Groups, Group{why, some})
-	}
-	return task
+	return Task{Remedy: r, Entries: entries}
 }
 
 // tasksOf groups workloads by their advice. It leaves out those for which about gives no reason.
@@ -192,6 +187,19 @@ func (w Workload) aboutRest() (advice, why string) {
 	return "these change no exit code", w.Why
 }
 
+func (v Verdict) aboutGentleDrains(w Workload) (advice, why string) {
+	if !v.reliesOnSetUp(w) {
+		return "", ""
+	}
+	return "these rely on controller.gentleDrains", "its new pod starts first"
+}
+
+// reliesOnSetUp reports whether a workload needs nothing but the gentle drains that a plan without a NodePool assumes.
+func (v Verdict) reliesOnSetUp(w Workload) bool {
+	hasCaution := w.UnprobedBehind != "" || w.HastyBehind != ""
+	return w.NeedsGentleDrains && v.AssumesSetUp && !hasCaution
+}
+
 // causesFor leaves out a late rotation if the workload needs the remedy against Karpenter anyway. Else one node's hour would split a group.
 func (w Workload) causesFor(r Remedy) string {
 	isNeededAnyway := r.Who == Owner && hasCause(w.Drains, Consolidation, Drift)
@@ -207,7 +215,7 @@ func (w Workload) causesFor(r Remedy) string {
 
 // Remarks returns the sentences that end the sections. some lists names.
 func (v Verdict) Remarks(some func([]string) string) []string {
-	var relying, kinds, remarks []string
+	var kinds, remarks []string
 	for _, w := range v.NotCounted {
 		if w.Outcome == UnknownKind {
 			kind, _, _ := strings.Cut(w.Name, " ")
@@ -220,15 +228,9 @@ func (v Verdict) Remarks(some func([]string) string) []string {
 	if len(v.Workloads) == 0 {
 		return remarks
 	}
-	for _, w := range v.Workloads {
-		hasCaution := w.UnprobedBehind != "" || w.HastyBehind != ""
-		if w.NeedsGentleDrains && v.AssumesSetUp && !hasCaution {
-			relying = append(relying, w.Name)
-		}
-	}
 	remarks = append(remarks, v.Assumed...)
-	if len(relying) > 0 {
-		remarks = append(remarks, "These need no change if the platform team has set controller.gentleDrains: "+some(relying)+".")
+	if relying := count(v.Workloads, v.reliesOnSetUp); relying > 0 {
+		remarks = append(remarks, "No change is needed for "+human.Count(relying, "single replica")+" if the platform team has set controller.gentleDrains.")
 	}
 	return append(remarks, Scope)
 }

@@ -1,6 +1,7 @@
 package manifest_test
 
 import (
+	"fmt"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -43,21 +44,22 @@ func TestNamesAndLocations(t *testing.T) {
 	hook := job("name: a, annotations: {helm.sh/hook: pre-upgrade}")
 	for name, c := range map[string]struct{ file, text, want string }{
 		"a file":                {"a.yaml", "# Source: https://example.com/templates/a\n\n" + job("name: a"), "a a.yaml:3"},
-		"a pipe of Helm":        {"stdin", fromHelm + job("name: a") + "---\n" + job("name: b"), "a shop/templates/job.yaml, b stdin:5"},
-		"a file from Helm":      {"all.yaml", fromHelm + job("name: a"), "a all.yaml:3 (shop/templates/job.yaml)"},
-		"an empty template":     {"stdin", "---\n# Source: shop/templates/off.yaml\n" + fromHelm + job("name: a"), "a shop/templates/job.yaml"},
-		"lines of Windows":      {"stdin", strings.ReplaceAll(fromHelm+job("name: a"), "\n", "\r\n"), "a shop/templates/job.yaml"},
-		"a list of a chart":     {"stdin", fromHelm + "kind: List\nitems:\n- " + job("name: a") + "- " + job("name: b"), "a shop/templates/job.yaml, b shop/templates/job.yaml"},
+		"a pipe of Helm":        {"stdin", fromHelm + job("name: a") + "---\n" + job("name: b"), "a stdin:3 shop/templates/job.yaml, b stdin:5"},
+		"a file from Helm":      {"all.yaml", fromHelm + job("name: a"), "a all.yaml:3 shop/templates/job.yaml"},
+		"an empty template":     {"stdin", "---\n# Source: shop/templates/off.yaml\n" + fromHelm + job("name: a"), "a stdin:5 shop/templates/job.yaml"},
+		"lines of Windows":      {"stdin", strings.ReplaceAll(fromHelm+job("name: a"), "\n", "\r\n"), "a stdin:3 shop/templates/job.yaml"},
+		"a list of a chart":     {"stdin", fromHelm + "kind: List\nitems:\n- " + job("name: a") + "- " + job("name: b"), "a stdin:5 shop/templates/job.yaml, b stdin:6 shop/templates/job.yaml"},
 		"a chart's empty list":  {"stdin", fromHelm + "apiVersion: v1\nkind: List\nitems:\n", ""},
-		"a chart repeats a key": {"stdin", fromHelm + job("name: a, name: b"), "b shop/templates/job.yaml"},
-		"a chart's stray field": {"stdin", fromHelm + job("name: a, team: b"), "a shop/templates/job.yaml"},
+		"a chart repeats a key": {"stdin", fromHelm + job("name: a, name: b"), "b stdin:3 shop/templates/job.yaml"},
+		"a chart's stray field": {"stdin", fromHelm + job("name: a, team: b"), "a stdin:3 shop/templates/job.yaml"},
 		"generated names":       {"a.yaml", job("generateName: a-") + "---\n" + job("generateName: a-"), "a-* a.yaml:1, a-*#2 a.yaml:3"},
 		"hooks of one name":     {"a.yaml", hook + "---\n" + hook, "a a.yaml:1, a#2 a.yaml:3"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var found []string
 			for _, o := range readRepository(t, c.file, c.text).Objects {
-				found = append(found, o.Value.(*batchv1.Job).Name+" "+o.Location().String())
+				at := o.Location()
+				found = append(found, strings.TrimSpace(fmt.Sprintf("%s %s:%d %s", o.Value.(*batchv1.Job).Name, at.File, at.Line, at.Template)))
 			}
 			if got := strings.Join(found, ", "); got != c.want {
 				t.Errorf("got %q, want %q", got, c.want)

@@ -7,12 +7,10 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/human"
 	"github.com/tasuki-io/tasuki/internal/nodes/exposure"
-	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
-// outsideView has the second verdict.
+// outsideView has the remedies of the second verdict.
 type outsideView struct {
-	Verdict  verdict
 	Sections []taskSection
 	Remarks  []string
 }
@@ -29,10 +27,7 @@ type taskView struct {
 }
 
 func newOutsideView(v exposure.Verdict, zone *time.Location) (outsideView, error) {
-	out := outsideView{Verdict: newVerdict(v.Text, rotation.Warn), Remarks: v.Remarks(func(names []string) string { return strings.Join(names, ", ") })}
-	if v.IsAllClear() {
-		out.Verdict = newVerdict(v.Text, "")
-	}
+	out := outsideView{Remarks: v.Remarks(func(names []string) string { return strings.Join(names, ", ") })}
 	for i, section := range v.Sections() {
 		shown := taskSection{Title: section.Title}
 		for j, task := range section.Tasks {
@@ -47,11 +42,10 @@ func newOutsideView(v exposure.Verdict, zone *time.Location) (outsideView, error
 	return out, nil
 }
 
+// linesOf leaves out the sources, because the page has its own copies of the files, with other lines.
 func linesOf(task exposure.Task, zone *time.Location) (lines []string) {
-	for _, group := range task.Groups {
-		for _, name := range group.Workloads {
-			lines = append(lines, name+": "+group.Why)
-		}
+	for _, entry := range task.Entries {
+		lines = append(lines, entry.Name+": "+entry.Why)
 	}
 	for _, drain := range task.Forecast {
 		lines = append(lines, human.Times(zone, drain))

@@ -26,11 +26,11 @@ const (
 
 // plansView has the values of plans.html.
 type plansView struct {
-	From, To time.Time
-	Zone     *time.Location // of all plans; UTC if they are of several
-	Verdict  verdict
-	Problems []problemSection
-	Gaps     pagedList
+	From, To  time.Time
+	Zone      *time.Location // of all plans; UTC if they are of several
+	Headlines [2]badge
+	Problems  []problemSection
+	Gaps      pagedList
 
 	OutsideWindow outsideView
 
@@ -41,9 +41,9 @@ type plansView struct {
 	Pools    pagedList
 }
 
-// verdict is the result of a plan in a few words.
-type verdict struct {
-	Level string // fatal, warn or ok, for its colour
+// badge is the result of a plan in a few words.
+type badge struct {
+	Level string // fatal, warn or ok, for its colour; empty for plain text
 	Text  string
 }
 
@@ -53,7 +53,7 @@ type poolView struct {
 	ID            string
 	Part          int // of the list of NodePools
 	Rotated, Lost int
-	Verdict       verdict
+	Verdict       badge
 	Now           string // why the controller writes nothing
 
 	Months  pagedList
@@ -130,7 +130,8 @@ func WritePlans(w io.Writer, a report.Answer, from, to time.Time) error {
 		plans = nil
 	}
 	v := plansView{From: from, To: to, Zone: report.CommonZone(plans)}
-	v.Verdict, v.Timeline = newVerdict(a.Headline(), a.Severity()), timeline{from, to}.view(plans, v.Zone)
+	v.Headlines = headlinesOf(a)
+	v.Timeline = timeline{from, to}.view(plans, v.Zone)
 	for i, p := range plans {
 		p.Zone, v.PaceAdvice = v.Zone, p.PaceAdvice
 		one, err := newPoolView(p, fmt.Sprintf("pool-%d", i), from, to)
@@ -151,8 +152,25 @@ func WritePlans(w io.Writer, a report.Answer, from, to time.Time) error {
 	return html.ExecuteTemplate(w, "plans.html", v)
 }
 
+// headlinesOf returns both verdicts. The one about workloads leads if only it is bad news, or if there are no nodes.
+func headlinesOf(a report.Answer) [2]badge {
+	outside := a.OutsideWindow()
+	nodes := newBadge(a.Headline(), a.Severity())
+	workloads := newBadge(outside.Text, rotation.Warn)
+	if outside.IsAllClear() {
+		workloads = newBadge(outside.Text, "")
+	}
+	switch {
+	case a.HasOnlyWorkloads():
+		return [2]badge{workloads, {Text: nodes.Text}}
+	case a.Severity() == "" && !outside.IsAllClear():
+		return [2]badge{workloads, nodes}
+	}
+	return [2]badge{nodes, workloads}
+}
+
 func newPoolView(p report.Plan, id string, from, to time.Time) (poolView, error) {
-	out := poolView{Plan: p, ID: id, Verdict: newVerdict(p.Summary()), Now: describeReason(p.Reason)}
+	out := poolView{Plan: p, ID: id, Verdict: newBadge(p.Summary()), Now: describeReason(p.Reason)}
 	out.Rotated, out.Lost = p.CountTurns()
 	var errs [3]error
 	out.Months, errs[0] = newPagedList(id+"-months", "months", "months.html", planMonths(p, from, to), monthsPerPart)
@@ -169,8 +187,8 @@ func describeReason(r rotation.Reason) string {
 	return strings.TrimSuffix(r.Code.Topic()+": "+r.Message, ": ")
 }
 
-func newVerdict(text string, severity rotation.Severity) verdict {
-	return verdict{cmp.Or(string(severity), "ok"), text}
+func newBadge(text string, severity rotation.Severity) badge {
+	return badge{cmp.Or(string(severity), "ok"), text}
 }
 
 func windowRows(p report.Plan) []windowRow {

@@ -72,7 +72,8 @@ func planRequest(r Request) (html, verdict string, err error) {
 			answer.Plans[i].Zone = zone
 		}
 	}
-	sentences := []string{answer.Headline()}
+	headlines := headlinesOf(answer)
+	sentences := []string{headlines[0].Text, headlines[1].Text}
 	for _, n := range objects.Notes {
 		sentences = append(sentences, n+".")
 	}

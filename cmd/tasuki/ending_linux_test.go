@@ -1,0 +1,61 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// manyApps returns nine workloads of each of three kinds. Two of the kinds need a change.
+func manyApps() (objects string) {
+	for i := range 9 {
+		objects += renamed(app("StatefulSet", 1), fmt.Sprint("database-", i))
+		objects += renamed(app("Deployment", 2), fmt.Sprint("pair-", i))
+		objects += renamed(app("Deployment", 1), fmt.Sprint("single-", i))
+	}
+	return objects
+}
+
+func TestLastScreenHasTheVerdictsAndTheNextStep(t *testing.T) {
+	save := func(objects string) string {
+		file := filepath.Join(t.TempDir(), "a.yaml")
+		if err := os.WriteFile(file, []byte(objects), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return file
+	}
+	on := func(objects string) string { return " --kubeconfig " + serveCluster(t, objects) }
+	policy, _, _ := strings.Cut(manyPools(1), "---")
+	troubled := on(troubledPool(t, "api", "node"))
+	for line, want := range map[string]string{
+		"plan" + on(manyPools(0)):                          `No policy selects.* Drains can interrupt 10 of 10.* Next step: `,
+		"plan --policy " + save(policy) + on(manyPools(0)): `Every node is replaced.* Drains can interrupt.* Next step: Run kubectl apply -f`,
+		"plan --all --fail-on-gaps" + on(manyPools(10)):    `Every node is replaced.* Drains can interrupt.* Next step: `,
+		"status" + on(manyPools(10)):                       `Every node is replaced.* Drains can interrupt.* Next step: `,
+		"plan" + troubled:                                  `will expire.* Next step: NodePool api`,
+		"status --all" + troubled:                          `will expire.* Next step: NodePool api`,
+		"plan --fail-on-gaps -f " + save(manyApps()):       `Drains can interrupt 18 of 27.* Next step: Deployment \S*pair-0 and 8 more: Add a PodDisruptionBudget`,
+		"plan -f " + save(app("Deployment", 1)):            `\ADrains can interrupt none.* at any hour. Next step: `,
+	} {
+		const rowsAbovePrompt = 23
+		rows := inColumns(t, 80, false, strings.Fields(line)...)
+		visible := strings.Join(rows[max(0, len(rows)-rowsAbovePrompt):], "\n")
+		if !matches(want, strings.Join(strings.Fields(visible), " ")) {
+			t.Errorf("tasuki %s: want %q in:\n%s", line, want, visible)
+		}
+	}
+}
+
+func TestPipeHasOneWorkloadToALine(t *testing.T) {
+	const twoInALine = `(database|pair|single)-\d[^\n]*(database|pair|single)-\d`
+	_, out := runCase(t, manyApps(), "plan")
+	if matches(twoInALine+"|single-", out) || !matches(`pair-8.*database-8.*No change is needed for 9 `, out) {
+		t.Errorf("want a line for each change, and a count of the rest:\n%s", out)
+	}
+	_, out = runCase(t, manyApps(), "plan --all")
+	if matches(twoInALine, out) || strings.Count(out, "single-") != 9 {
+		t.Errorf("want a line for each workload:\n%s", out)
+	}
+}
