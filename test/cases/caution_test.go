@@ -90,8 +90,8 @@ func BenchmarkOutageOfCaution(b *testing.B) {
 func (h healthyPool) play(p *pool) (faults []string) {
 	u, neighbour := h.setUp(p), harmlessNeighbours[h.neighbour]
 	checkPlan := func(when string) {
-		plan := u.Run("bin/tasuki plan " + p.name + " || echo exit $?")
-		_, code, hasFailed := strings.Cut(plan, "exit ")
+		plan := u.Run("bin/tasuki plan " + p.name + " || echo exit=$?")
+		_, code, hasFailed := strings.Cut(plan, "exit=")
 		isExpected := h.neighbour == refusesByCaller && strings.TrimSpace(code) == fmt.Sprint(kit.PersonNeeded)
 		if hasFailed && !isExpected {
 			faults = append(faults, fmt.Sprintf("%s, the plan says:\n%s", when, plan))
