@@ -13,8 +13,8 @@ import (
 
 // This file says which nodes may expire in a week.
 
-// expiry is what a node had when it expired.
-type expiry struct {
+// windowLoad is what a node had in a window.
+type windowLoad struct {
 	workloads []*judgedWorkload
 	keptFor   *judgedWorkload // lacks a pod, and might not get those of the node back; may be nil
 }
@@ -22,23 +22,23 @@ type expiry struct {
 // span is a time in which no rotation can be expected.
 type span struct{ from, to time.Time }
 
-func (w *week) noteExpiry(node string) {
-	e := expiry{keptFor: w.keptInWindow[node]}
-	for _, p := range w.workloadPodsOn(node) {
-		e.workloads = append(e.workloads, w.workloadOf(p))
+// noteWindowLoads remembers the pods of each node in the latest window. A pod that comes later is no excuse for an expiry.
+func (w *week) noteWindowLoads(until time.Time) {
+	if w.history.openingAfter(w.api.now.Add(-1)).Before(until) {
+		clear(w.inLastWindow)
+	} else if !w.history.isOpen(w.api.now) {
+		return
 	}
-	w.expired[node] = e
-}
-
-// noteNodesToKeep remembers which nodes had a pod in the last window that a careful person would not have evicted either.
-func (w *week) noteNodesToKeep(until time.Time) {
-	opens := w.history.openingAfter(w.api.now).Compare(until) <= 0
-	if opens {
-		clear(w.keptInWindow)
-	}
-	if opens || w.history.isOpen(w.api.now) {
-		for _, p := range w.podsWhere(w.mayNotComeBack) {
-			w.keptInWindow[p.Spec.NodeName] = w.workloadOf(p)
+	for _, app := range w.workloads {
+		for _, p := range w.podsOf(app) {
+			load := w.inLastWindow[p.Spec.NodeName]
+			if !slices.Contains(load.workloads, app) {
+				load.workloads = append(load.workloads, app)
+			}
+			if len(w.crashLoops) > 0 && w.mayNotComeBack(p) {
+				load.keptFor = app
+			}
+			w.inLastWindow[p.Spec.NodeName] = load
 		}
 	}
 }

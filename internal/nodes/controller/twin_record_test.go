@@ -28,8 +28,8 @@ type weekRecord struct {
 	askedFor  map[string]string   // by NodeClaim: how urgently a person has asked for its rotation
 	cordoned  map[string]bool     // by a person
 
-	expired       map[string]expiry
-	keptInWindow  map[string]*judgedWorkload // by node, see noteNodesToKeep
+	expired       map[string]windowLoad
+	inLastWindow  map[string]windowLoad // by node, see noteWindowLoads
 	movedByOthers map[*judgedWorkload]bool
 	onBadImage    []span // in which pods fail on a node with a bad image, also after the revert
 
@@ -52,8 +52,8 @@ type weekRecord struct {
 
 func newWeekRecord() weekRecord {
 	return weekRecord{
-		met: map[weekFault]bool{}, deletions: map[string]deletion{}, askedFor: map[string]string{}, expired: map[string]expiry{},
-		keptInWindow: map[string]*judgedWorkload{}, movedByOthers: map[*judgedWorkload]bool{}, ailedAt: map[string]time.Time{},
+		met: map[weekFault]bool{}, deletions: map[string]deletion{}, askedFor: map[string]string{}, expired: map[string]windowLoad{},
+		inLastWindow: map[string]windowLoad{}, movedByOthers: map[*judgedWorkload]bool{}, ailedAt: map[string]time.Time{},
 		shownAt: map[weekFault]time.Time{}, owed: map[*judgedWorkload][]taking{}, successors: map[types.UID]taking{},
 		movedIn: map[*judgedWorkload]time.Time{}, restarting: map[string]*judgedWorkload{}, cordoned: map[string]bool{},
 	}
@@ -112,7 +112,7 @@ func (w *week) noteWrite(write simWrite) {
 func (w *week) noteDeletion(by string, c *karpv1.NodeClaim) {
 	w.deletions[c.Name] = deletion{by, w.api.now}
 	if w.endings[c.Name].lost {
-		w.noteExpiry(c.Name)
+		w.expired[c.Name] = w.inLastWindow[c.Name]
 	}
 	switch {
 	case by != "controller":
@@ -155,7 +155,7 @@ func (w *week) passTime(to time.Time) {
 			w.outages = append(w.outages, outage{app.name, w.api.now, to, w.isBudgetUsedUp(weekPool), w.hasFaultToRepair() || w.seemsToStart(app)})
 		}
 	}
-	w.noteNodesToKeep(to)
+	w.noteWindowLoads(to)
 	if len(w.podsDownFor(badImage)) > 0 {
 		w.onBadImage = append(w.onBadImage, span{w.api.now, to})
 	}

@@ -78,6 +78,23 @@ func TestControllerJudgesRareHistories(t *testing.T) {
 	}
 }
 
+// Each of these histories breaks a law if one of the rules about failing pods is missing, or is made simpler.
+func TestControllerJudgesRareUntidyHistories(t *testing.T) {
+	tier.Declare(t, tier.CI)
+	for _, number := range []uint64{
+		242,      // a budget keeps the broken node after the revert
+		333,      // a stuck replica moves before its sibling
+		368,      // a labelled pod backs off for a moment
+		503,      // the first member of an ordered set is broken
+		544,      // a labelled database replays its log
+		743,      // a standby shares the node of its leader
+		882,      // pods hang on a protected node
+		52710516, // the node of a leader waits for its last window
+	} {
+		t.Run(fmt.Sprint(number), func(t *testing.T) { judgeHistory(t, drawUntidyHistory(number)) })
+	}
+}
+
 type weekPair struct {
 	setting weekSetting
 	fault   weekFault
@@ -124,7 +141,7 @@ func judgeHistory(t *testing.T, h *weekHistory) *week {
 		t.Error(b.text)
 	}
 	if t.Failed() {
-		t.Logf("%s; repeat it with -twin.seed %d -twin.histories 1 -twin.story", h, h.number)
+		t.Logf("%s; repeat it with -twin.seed %d -twin.histories 1 -twin.story -run %s$", h, h.number, t.Name())
 	}
 	return ours
 }

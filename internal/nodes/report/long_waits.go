@@ -21,7 +21,11 @@ func checkLongWaits(f facts, before []explain.Problem) []explain.Problem {
 		if c.WaitingSince().At.IsZero() || finding.IsLeaving(f.pool, c) || slices.ContainsFunc(before, namesIt) {
 			continue
 		}
-		waiting, since = append(waiting, c.Name), times.EarlierOf(since, c.WaitingSince().At)
+		if f.pool.WaitsForLastWindow(c, f.now) { // the forecast knows whether that is in time
+			continue
+		}
+		waiting = append(waiting, c.Name)
+		since = times.EarlierOf(since, c.WaitingSince().At)
 	}
 	if len(waiting) == 0 || f.plan.Policy == nil {
 		return nil

@@ -47,6 +47,12 @@ func (s *Snapshot) staysInLastWindow(c *NodeClaim, now time.Time) bool {
 	return d.HasLastPodOfCrashing(now) || s.whyLossHolds(c.NodeName, true, now) != ""
 }
 
+// WaitsForLastWindow reports whether pods that stay down, such as a standby, keep a node until its last window (N-29).
+func (s *Snapshot) WaitsForLastWindow(c *NodeClaim, now time.Time) bool {
+	d := s.departureFrom(c, now)
+	return c.ExpireAfter != nil && d.WhyTooFewAreUp(func(r workload.Pod) bool { return !r.Fails(now) }) != ""
+}
+
 func (s *Snapshot) departureFrom(c *NodeClaim, now time.Time) workload.Departure {
 	d := workload.Departure{Node: c.NodeName, On: s.OnNode(c.NodeName), ReplicasOf: s.replicasNamed, ReadyBefore: s.readyBefore}
 	if c.IsPaced() {
