@@ -79,6 +79,11 @@ func TestBudgetsAreJudgedAtEverySize(t *testing.T) {
 		return verdictFile(t, "budget-closes-when-the-autoscaler-shrinks", edits...) + readmePolicy(t, "shop")
 	}
 	const shared = "shared-budget-opens-when-a-neighbour-grows"
+	crowded := verdictFile(t, shared, "25%", "1")
+	closedSince := func(clock string) string {
+		status := `currentHealthy: 1, desiredHealthy: 1, conditions: [{type: DisruptionAllowed, status: "False", lastTransitionTime: "2027-03-02T` + clock + `:00Z"}]`
+		return verdictFile(t, "sound-budget-is-said-to-keep-no-pod") + "status: {expectedPods: 2, " + status + "}"
+	}
 	checkOutcomes(t, map[string]outcomeCase{
 		"closed at night":       {cart(), 5, "cart exposed +allowEviction", "allows no eviction at 2 replicas", ""},
 		"closed in the middle":  {cart("minReplicas: 2", "minReplicas: 1", "minAvailable: 2", "minAvailable: 80%"), 5, "cart exposed +allowEviction", "", ""},
@@ -88,6 +93,10 @@ func TestBudgetsAreJudgedAtEverySize(t *testing.T) {
 		"no limit":              {verdictFile(t, "budget-without-a-limit-never-opens"), 5, "wiki exposed +allowEviction", "blocks its node", "do-not-disrupt"},
 		"a neighbour grows":     {verdictFile(t, shared), 5, "front exposed +narrowBudget; worker safe budget", "of their own", ""},
 		"it does not":           {verdictFile(t, shared, "maxReplicas: 8", "maxReplicas: 2"), 0, "front safe budget; worker safe budget", "", ""},
+		"time for all turns":    {readmePlatform(t, "01-26", "02-26") + "---\n" + crowded, 0, "front safe budget; worker safe budget", "", ""},
+		"no time for them":      {readmePlatform(t, "01-26", "02-26", "Period: 1h", "Period: 5m") + "---\n" + crowded, 5, "front exposed +narrowBudget; worker safe budget", "its turn", ""},
+		"a pod is on its way":   {closedSince("11:55"), 0, "gateway safe budget", "", ""},
+		"a pod stays down":      {closedSince("09:00"), 5, "gateway notJudged", "pods are down", ""},
 		"a sound budget":        {verdictFile(t, "sound-budget-is-said-to-keep-no-pod"), 0, "gateway safe budget", "", ""},
 		"a Rollout":             {verdictFile(t, "autoscaler-of-a-rollout-is-ignored") + readmePolicy(t, "shop"), 5, "offers exposed +addLabel", "Rollout default/offers", ""},
 	})

@@ -117,7 +117,7 @@ type Budget struct {
 	Exists       bool
 	KeepsAPod    bool
 	Doubt        string // why nobody can tell whether it does, or ""
-	MayNeverOpen bool   // the doubt is whether Kubernetes can compute it
+	MayNeverOpen bool   // the doubt is whether it allows any eviction
 
 	ForOne, ForSeveral Refusal
 	SuccessorOpens     bool // the refusal for one replica ends when a second pod is ready
@@ -149,7 +149,7 @@ const (
 type Placement struct {
 	// Forecast has the drains of its present nodes, and of those that follow them, that end outside a window.
 	Forecast      []Drain
-	IsForecast    bool // its pods have nodes here, and a policy governs those
+	IsForecast    bool // it has these pods, and knows that they may not be evicted
 	RunsElsewhere bool // so only its next pod may come here
 
 	MayUseSpot       bool
@@ -158,6 +158,7 @@ type Placement struct {
 
 	// The terminationGracePeriod of a node can end a pod before it has a successor.
 	LacksTimeForOne, LacksTimeForSeveral bool
+	MissesTurn                           bool // in a budget that it shares
 	OutlastsDrain                        bool // its do-not-disrupt has a longer duration
 	WaitsForNeighbour                    bool // Karpenter evicts a critical pod last, and another pod of the pool may not be evicted
 

@@ -22,7 +22,7 @@ func drawFacts(r *rand.Rand) (f Facts) {
 	f.Fewest = 1 + r.IntN(2)
 	f.Most = f.Fewest + r.IntN(2)
 	f.Budget.KeepsAPod = f.Budget.Exists && r.IntN(2) == 0
-	for _, rare := range []*bool{&f.IsPinned, &f.StartsSlowly, &f.HasLocalTraffic, &f.OutlastsDrain, &f.WaitsForNeighbour, &f.IsOwnerUnread, &f.Budget.HasStandIn} {
+	for _, rare := range []*bool{&f.IsPinned, &f.StartsSlowly, &f.HasLocalTraffic, &f.OutlastsDrain, &f.MissesTurn, &f.WaitsForNeighbour, &f.IsOwnerUnread, &f.Budget.HasStandIn} {
 		*rare = r.IntN(8) == 0
 	}
 	for _, text := range []*string{&f.DoNotDisrupt, &f.UnlabelledPod, &f.UnseenVolume, &f.Budget.Doubt, &f.blockingNeighbour} {
@@ -86,7 +86,7 @@ func TestAWorkloadInTwoPoolsCountsOnce(t *testing.T) {
 
 func hasAlready(f Facts, a Action) bool {
 	return map[Action]bool{
-		AddLabel: f.HasLabel || f.UnlabelledPod != "", LabelPods: f.HasLabel, AddBudget: f.Budget.Exists, NarrowBudget: f.Budget.KeepsAPod, SpreadReplicas: f.AreSpread,
+		AddLabel: f.HasLabel || f.UnlabelledPod != "", LabelPods: f.HasLabel, AddBudget: f.Budget.Exists, NarrowBudget: f.Budget.KeepsAPod && !f.MissesTurn, SpreadReplicas: f.AreSpread,
 		AddPolicy: f.HasPolicy, SetMovePods: f.MovesPods, SetGentleDrains: f.HasWebhook, FinishInWindow: f.FinishesInWindow,
 	}[a]
 }

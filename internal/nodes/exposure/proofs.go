@@ -155,6 +155,7 @@ func (t threat) proveBudget() attempt {
 	a.know(t.Budget.Doubt == "", t.Budget.Doubt)
 	a.know(!t.isSingle, "the plan cannot tell whether the pods under its budget stand in for each other")
 	a.need(!t.LacksTimeForSeveral, RaiseGrace, "no time for its budget")
+	a.need(!t.MissesTurn, NarrowBudget, "no time for its turn in a shared budget")
 	return a
 }
 

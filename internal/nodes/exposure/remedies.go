@@ -204,7 +204,10 @@ func (f *Facts) allowEviction() {
 	f.forget(Drift)
 }
 
-func (f *Facts) repairBudget() { f.Budget = Budget{Exists: true, KeepsAPod: true} }
+func (f *Facts) repairBudget() {
+	f.Budget = Budget{Exists: true, KeepsAPod: true}
+	f.MissesTurn = false
+}
 
 func (f *Facts) addLabel() {
 	f.HasLabel = true

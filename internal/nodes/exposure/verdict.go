@@ -172,7 +172,7 @@ func (v Verdict) number() string {
 	case !v.IsAllClear():
 		return fmt.Sprintf("It is not known whether drains can interrupt a workload %s.", when)
 	case len(v.Workloads) == 0:
-		return "No workload needs protection from drains."
+		return "There is no workload to judge."
 	case v.Safe == 0:
 		return fmt.Sprintf("Drains can interrupt only accepted workloads %s.", when)
 	case count(v.Workloads, func(w Workload) bool { return !w.isAlwaysOpen }) == 0:

@@ -104,11 +104,36 @@ func (b *budget) whyNotComputed() string {
 	return ""
 }
 
-// isClosedByOperator reports whether an operator has just changed its budget, as those of Ceph and Elasticsearch do until a moved pod is back.
-func (b *budget) isClosedByOperator(now time.Time) bool {
+// closedFor returns for how long the status has allowed no eviction.
+func (b *budget) closedFor(now time.Time) (age time.Duration, isClosed bool) {
 	condition := meta.FindStatusCondition(b.Status.Conditions, policyv1.DisruptionAllowedCondition)
-	hasJustClosed := condition != nil && condition.Status == metav1.ConditionFalse && now.Sub(condition.LastTransitionTime.Time) < pods.RecoveryTime
-	return hasJustClosed && b.whyNever == "" && len(b.OwnerReferences) > 0 && b.Generation > 1
+	if condition == nil || condition.Status != metav1.ConditionFalse || b.whyNever != "" {
+		return 0, false
+	}
+	return now.Sub(condition.LastTransitionTime.Time), true
+}
+
+// isClosedByOperator reports whether an operator has just changed its budget, which it does until a moved pod is back.
+func (b *budget) isClosedByOperator(now time.Time) bool {
+	age, isClosed := b.closedFor(now)
+	return isClosed && age < pods.RecoveryTime && len(b.OwnerReferences) > 0 && b.Generation > 1
+}
+
+// isStuck reports whether a sound budget keeps its healthy pods because others have been down for longer than a release or a drain explains.
+func (b *budget) isStuck(now time.Time) bool {
+	age, isClosed := b.closedFor(now)
+	return isClosed && age >= pods.RecoveryTime && b.Status.CurrentHealthy > 0 && b.allows(b.present) > 0
+}
+
+// turnsBefore returns how often the pods of other workloads can use up the budget before a pod of this one leaves.
+func (b *budget) turnsBefore(w *Workload) int {
+	others := 0
+	for _, other := range b.members {
+		if other.key != w.key {
+			others += other.Most
+		}
+	}
+	return others / max(1, b.allows(b.most))
 }
 
 // refusalFor judges the sizes of a workload from one number to another.

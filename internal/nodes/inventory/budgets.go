@@ -81,6 +81,9 @@ func (l *lister) matchBudgets() map[*Workload][]*budget {
 			b.podsOf[w]++
 		}
 		b.sumUp()
+		if b.isStuck(l.now) {
+			b.doubt = "PodDisruptionBudget " + b.name() + " has allowed no eviction for over 30 minutes, because pods are down"
+		}
 	}
 	return budgetsOf
 }
@@ -135,6 +138,7 @@ func (l *lister) applyBudget(w *Workload, b *budget) {
 		return
 	}
 	own.KeepsAPod = b.keepsAPodOf(w)
+	w.TurnsOfOthers = b.turnsBefore(w)
 	if !b.isClosedByOperator(l.now) {
 		own.ForSeveral = b.refusalFor(w, max(2, w.Fewest), w.Most)
 	}

@@ -33,6 +33,7 @@ type Workload struct {
 
 	Protection    time.Duration // for how long do-not-disrupt keeps a new pod
 	ProbeDelay    time.Duration // for how long its probes keep a new pod from being Ready
+	TurnsOfOthers int           // for how many starts of other pods a shared budget can let it wait
 	WantsHandOver bool          // whatever the policy says
 
 	key      pods.Workload

@@ -54,6 +54,7 @@ func timeToStop(sample *corev1.Pod) time.Duration { return workload.PodFrom(samp
 func (n neighbours) addDeadline(to *exposure.Placement, r resident, ofNode time.Duration, now time.Time) {
 	spare := ofNode - timeToStop(r.Sample) - r.timeToStart()
 	to.LacksTimeForSeveral = spare < 0
+	to.MissesTurn = r.TurnsOfOthers > int(max(0, spare)/r.timeToStart())
 	to.OutlastsDrain = r.Protection > max(0, spare)
 	to.WaitsForNeighbour = pods.RoundOf(r.Sample) == pods.CriticalPods && n.protection > max(0, spare)
 	if r.Fewest > 1 || r.StartsSlowly {

@@ -114,8 +114,8 @@ func (v poolView) factsOf(r resident) exposure.Facts {
 		one.DrainTogether = v.drainsTogether(one)
 	}
 	one.RunsElsewhere = r.runsElsewhere()
-	one.IsForecast = one.HasPolicy && len(r.places) > 0
-	if one.IsForecast {
+	if one.HasPolicy && len(r.places) > 0 {
+		one.IsForecast = r.isBlocked()
 		one.Forecast = v.drainsOf(r)
 	}
 	one.CrashesOnDrifted = slices.ContainsFunc(r.places, func(place podPlace) bool {
