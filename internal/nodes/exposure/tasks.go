@@ -173,7 +173,11 @@ func (w Workload) aboutJob() (advice, why string) {
 	if !w.isUnprotectedJob() {
 		return "", ""
 	}
-	return protectJob.Text, w.Why
+	var steps []string
+	for _, r := range w.Remedies {
+		steps = append(steps, r.Text)
+	}
+	return strings.Join(steps, "; "), w.Why
 }
 
 func (w Workload) aboutAcceptance() (advice, why string) {

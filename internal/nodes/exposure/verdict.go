@@ -216,4 +216,4 @@ func (v Verdict) describeNotCounted() string {
 	return strings.Join(parts, ", ")
 }
 
-func (w Workload) isUnprotectedJob() bool { return slices.Contains(w.Remedies, protectJob) }
+func (w Workload) isUnprotectedJob() bool { return w.Outcome == Job && len(w.Remedies) > 0 }

@@ -86,15 +86,23 @@ func WithoutProof(s Subject, outcome Outcome, why string) Workload {
 	return w.accept(s.Acceptance)
 }
 
-// UnprotectedJob returns the answer about a running job that a drain can end.
-func UnprotectedJob(s Subject) Workload {
+// RunningJob returns the answer about a job without the label. The annotation keeps drift from it only for the node's terminationGracePeriod.
+func RunningJob(s Subject, lacksAnnotation, outlastsDrift bool) Workload {
 	w := WithoutProof(s, Job, "a drain can end it")
 	w.AcceptedBecause = s.Acceptance
-	if s.Acceptance == "" {
-		w.Remedies = []Remedy{protectJob}
+	if s.Acceptance != "" {
+		return w
+	}
+	if lacksAnnotation {
+		w.Remedies = append(w.Remedies, protectJob)
+	}
+	if outlastsDrift {
+		w.Remedies = append(w.Remedies, labelJob)
 	}
 	return w
 }
+
+var labelJob = Remedy{Action: AddLabel, Who: Owner, Text: `if a job outlasts the node's terminationGracePeriod, keep drift to the window with the pod label noderotation.io/move-in-window: "true"`}
 
 var protectJob = Remedy{Action: ProtectJob, Who: Owner, Text: `if a job must not start again, give its pods the annotation karpenter.sh/do-not-disrupt: "true"`}
 

@@ -40,7 +40,7 @@ func (o Objects) planWorkloads(ctx context.Context, now, to time.Time) ([]Plan, 
 
 func (r resident) judgeInAssumedPool(now time.Time) exposure.Workload {
 	if !r.NeedsProof() {
-		return r.withoutProof(now)
+		return r.withoutProof(nil, now)
 	}
 	f := r.factsOn(new(assumedLife))
 	f.Pool = exposure.Pool{Consolidates: true, Drifts: true, Expires: true}

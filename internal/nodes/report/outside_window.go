@@ -33,12 +33,16 @@ func (a Answer) OutsideWindow() exposure.Verdict {
 func (f facts) judgeWorkloads() exposure.Verdict {
 	all := slices.Clone(f.residents.others)
 	inPool := f.newPoolView()
+	var forcedAfter *time.Duration
+	if inPool.settings.Drifts {
+		forcedAfter = inPool.gracePeriod
+	}
 	var toProve []exposure.Facts
 	for _, r := range f.residents.byPool[f.plan.NodePool] {
 		if r.NeedsProof() {
 			toProve = append(toProve, inPool.factsOf(r))
 		} else {
-			all = append(all, r.withoutProof(f.now))
+			all = append(all, r.withoutProof(forcedAfter, f.now))
 		}
 	}
 	judged := exposure.JudgePool(toProve)

@@ -134,11 +134,16 @@ func (r resident) isBlocked() bool {
 	return r.Protection == inventory.ForEver || r.Budget.ForOne.IsNow || r.Budget.ForSeveral.IsNow
 }
 
-// withoutProof returns the answer about a resident that needs none. No annotation keeps a job from an expiry, and the first verdict says that.
-func (r resident) withoutProof(now time.Time) exposure.Workload {
-	isUnprotected := func(pod *corev1.Pod) bool { return pod.Spec.NodeName != "" && !pods.HasDoNotDisrupt(pod, now) }
-	if r.Outcome == exposure.Job && !r.HasLabel && slices.ContainsFunc(r.Pods, isUnprotected) {
-		return exposure.UnprotectedJob(r.Subject)
+// withoutProof returns the answer about a resident that needs none. forcedAfter is how long a drift outside the window waits for a protected pod.
+// It is nil if no such drift ends one.
+func (r resident) withoutProof(forcedAfter *time.Duration, now time.Time) exposure.Workload {
+	if r.Outcome == exposure.Job && r.IsPlaced() && !r.HasLabel {
+		lacksAnnotation := slices.ContainsFunc(r.Pods, func(pod *corev1.Pod) bool { return !pods.HasDoNotDisrupt(pod, now) })
+		deadline := r.Sample.Spec.ActiveDeadlineSeconds
+		outlastsDrift := forcedAfter != nil && (deadline == nil || float64(*deadline) > forcedAfter.Seconds())
+		if lacksAnnotation || outlastsDrift {
+			return exposure.RunningJob(r.Subject, lacksAnnotation, outlastsDrift)
+		}
 	}
 	return exposure.WithoutProof(r.Subject, r.Outcome, r.Why)
 }
