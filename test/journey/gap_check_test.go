@@ -36,7 +36,7 @@ spec:
 func TestGapCheck(t *testing.T) {
 	tier.Declare(t, tier.Long)
 	u := newUser(t)
-	u.deploy(service{Name: "api", Replicas: 2})
+	u.deploy(service{Name: "api", Replicas: 2, OnDemand: true})
 	u.deploy(service{Name: "single", Replicas: 1, SharesPool: "api", NoBudget: true})
 	u.install()
 	u.waitForPods("api", 2)

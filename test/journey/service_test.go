@@ -20,6 +20,7 @@ type service struct {
 	PrePull    string // this field of its policy, in YAML; empty for no policy
 	SharesPool string // with this service
 	NoBudget   bool
+	OnDemand   bool // else its NodePool launches spot nodes
 }
 
 func (u user) deploy(s service) {
