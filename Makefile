@@ -131,7 +131,7 @@ ALL_TAGS := awsprovider
 test-aws:
 	@$(subst standard-quiet,standard-verbose,$(TEST)) -timeout 60m -tags $(ALL_TAGS) ./test/awsprovider
 
-test-long: long-tier long-simulations long-faults long-versions long-benchmarks bench-twins bench-platform bench-days bench-outage ## run all that runs at night (hours)
+test-long: long-tier long-simulations long-faults long-versions long-benchmarks bench-twins bench-platform bench-days bench-outage bench-verdict ## run all that runs at night (hours)
 
 long-tier:
 	$(TEST) -p 1 $(addprefix ./,$(or $(PACKAGES),...))

@@ -21,6 +21,8 @@ bench.adverse-pools = ./test/comparisons/outcome -bench AdversePools $(OUTCOME_F
 bench.drains = ./test/cases -bench Drains $(DRAINS_FLAGS)
 # 40 pools with a workload that cannot start again, and 40 healthy ones (40 minutes).
 bench.outage = ./test/cases -bench Outage $(OUTAGE_FLAGS)
+# What "tasuki plan" says about 300 workloads, beside what Karpenter does to them. It needs two idle cores.
+bench.verdict = ./test/comparisons/verdict -bench Verdict
 
 # Real kubelets. These need root.
 
@@ -37,6 +39,8 @@ bench.scale = ./test/scale -bench . $(SCALE_FLAGS)
 bench.agent = ./test/chaos -bench Idle
 # The takeover of a thousand addresses.
 bench.seize = ./test/chaos -bench Seize
+# The takeover of 20 Elastic IPs or routes on a slow cloud, beside that of one (needs root; five minutes).
+bench.many-addresses = ./test/vpc -bench ManyAddresses
 # Gaps and needless moves, beside keepalived (needs root; 36 minutes).
 bench.failover = ./test/vpc -bench Failover -failover.rounds 9
 

@@ -25,6 +25,7 @@ jobs:
         - bench-days FLAGS=-days.seeds=557344
         - bench-days FLAGS=-days.seeds=828113
         - bench-outage
+        - bench-verdict
     runs-on: ubuntu-latest
     timeout-minutes: 240
     container:

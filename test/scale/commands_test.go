@@ -37,7 +37,7 @@ func (p *duePool) run(b *testing.B, word, program string, args ...string) comman
 	began := time.Now()
 	out, _ := cmd.CombinedOutput() // the exit code says that nodes are lost
 	state := cmd.ProcessState
-	if state == nil || !slices.Contains([]int{0, 2, 3, 4}, state.ExitCode()) || !strings.Contains(string(out), word) {
+	if state == nil || !slices.Contains([]int{0, 2, 3, 4, 5}, state.ExitCode()) || !strings.Contains(string(out), word) {
 		b.Fatalf("%s %s: %v: %.2000s", program, args[0], state, out)
 	}
 	return commandRun{time.Since(began), state.UserTime() + state.SystemTime(), float64(state.SysUsage().(*syscall.Rusage).Maxrss) * 1024 / 1e6}
@@ -95,6 +95,7 @@ func BenchmarkStatus(b *testing.B) {
 	pods := best(situations[0].name, "kubectl", everywhere, kubectl, "get", "pods", "-A")
 	status := best(situations[0].name, "status", p.poolOf(0), tasuki, "status")
 	best(situations[0].name, "explain", p.poolOf(0), tasuki, "explain", "nodepool", p.poolOf(0))
+	p.printRow(situations[0].name, "plan", p.run(b, "workloads", tasuki, "plan", "--fail-on-gaps"))
 	p.addPoolWithShortAge(b)
 	beside := best("45s beside", "status", shortAgePool, tasuki, "status")
 

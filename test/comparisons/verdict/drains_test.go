@@ -1,0 +1,99 @@
+package verdict
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"k8s.io/apimachinery/pkg/util/sets"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/tasuki-io/tasuki/test/internal/kit"
+	"github.com/tasuki-io/tasuki/test/lab"
+)
+
+// consolidationTime lets Karpenter decide about twice. It waits 15 seconds before it acts, but can then take many nodes.
+const consolidationTime = 50 * time.Second
+
+// interruption is the first gap of a workload.
+type interruption struct {
+	kit.Gap
+	replicas int
+	cause    cause
+	ending   ending
+}
+
+func (i interruption) String() string {
+	return fmt.Sprintf("at size %d, its last ready pod %s (%s, node %s, %s)", i.replicas, i.ending, i.From.Format(time.TimeOnly), i.Node, i.cause)
+}
+
+// outcome is what the drains have done.
+type outcome struct {
+	interrupted map[*workload]interruption
+	reached     map[cause]sets.Set[string] // the workloads that have lost a pod
+}
+
+// drainAtBothSizes lets Karpenter consolidate and drift all pools, at the smallest and at the largest size of each workload.
+func (r *run) drainAtBothSizes() outcome {
+	o := outcome{map[*workload]interruption{}, map[cause]sets.Set[string]{consolidation: {}, drift: {}, expiry: {}}}
+	r.scale(func(s size) int { return s.fewest })
+	r.settle("the workloads have their smallest size")
+	clear(r.blockers)
+	r.drain(o)
+	r.scale(func(s size) int { return s.most })
+	r.settle("the workloads have their largest size")
+	r.drain(o)
+	return o
+}
+
+func (r *run) scale(choose func(size) int) {
+	for _, w := range r.workloads {
+		if w.replicas != choose(w.size) {
+			w.replicas = choose(w.size)
+			r.applyOwner(w)
+		}
+	}
+}
+
+func (r *run) drain(into outcome) {
+	began := time.Now()
+	clear(r.seen.endings)
+	r.offerSpareNodes()
+	for _, p := range r.pools {
+		p.image++
+		r.Apply(r, p.nodePool())
+	}
+	r.settle("Karpenter has consolidated, and replaced the drifted nodes")
+	for at := range r.seen.endings {
+		if reached, counts := into.reached[r.seen.causes[at.node]]; counts && at.workload != "" {
+			reached.Insert(at.workload)
+		}
+	}
+	for _, w := range r.workloads {
+		for _, gap := range r.seen.App(w.pool.name, w.name).Gaps(began) {
+			how := r.seen.endings[placement{w.name, gap.Node}]
+			if _, isKnown := into.interrupted[w]; !isKnown && how != removedByUs {
+				into.interrupted[w] = interruption{gap, w.replicas, r.seen.causes[gap.Node], how}
+			}
+		}
+	}
+}
+
+// offerSpareNodes gives consolidation a reason in every pool at once.
+func (r *run) offerSpareNodes() {
+	var spares []client.Object
+	for _, p := range r.pools {
+		spares = append(spares, p.sparePods()...)
+	}
+	r.Apply(r, spares...)
+	r.await("the spare nodes", func() bool {
+		return !slices.ContainsFunc(spares, func(spare client.Object) bool {
+			pod := r.seen.pods[""][spare.GetName()]
+			return pod == nil || !lab.IsReady(pod)
+		})
+	})
+	r.playUntil(consolidationTime, func() bool { return false })
+	for _, pod := range spares {
+		r.remove(pod)
+	}
+}
