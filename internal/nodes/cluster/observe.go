@@ -49,6 +49,7 @@ type Observer struct {
 	ForCommand bool                               // reads for a person, who may have fewer rights than the controller
 	Drains     Drains                             // of a command
 	Keep       func(kind string, o client.Object) // of a command; gets the workloads and volumes that are read
+	Kept       client.Reader                      // of a command; has the workloads that it has read or listed before
 }
 
 // Lists are the objects from which a snapshot begins.

@@ -110,7 +110,7 @@ func (r *Observer) ReadWorkload(ctx context.Context, key rotation.WorkloadNamed)
 	default:
 		return nil, nil
 	}
-	found, err := GetObject(ctx, r.Live, client.ObjectKey{Namespace: w.Namespace, Name: w.Name}, o)
+	found, err := r.getWorkload(ctx, client.ObjectKey{Namespace: w.Namespace, Name: w.Name}, o)
 	if r.ForCommand && apierrors.IsForbidden(err) {
 		return nil, nil
 	}
@@ -168,6 +168,17 @@ func (r *Observer) ReadWorkload(ctx context.Context, key rotation.WorkloadNamed)
 		_, err = r.addPods(ctx, selected, &w)
 	}
 	return &w, err
+}
+
+// getWorkload spares a command a request for each of thousands of workloads.
+func (r *Observer) getWorkload(ctx context.Context, key client.ObjectKey, into client.Object) (bool, error) {
+	if r.Kept != nil {
+		found, err := GetObject(ctx, r.Kept, key, into)
+		if found {
+			return true, err
+		}
+	}
+	return GetObject(ctx, r.Live, key, into)
 }
 
 // LabelMistakeIn says why the label pods.LabelMoveInWindow has no effect in a Deployment or a StatefulSet, or returns "".

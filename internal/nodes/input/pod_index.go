@@ -23,7 +23,7 @@ func (r allPodsReader) List(ctx context.Context, into client.ObjectList, which .
 		return r.Reader.List(ctx, into, which...)
 	}
 	var seen manifest.Replicas
-	return cluster.EachPage(ctx, r.Reader, func(page *corev1.PodList) {
+	add := func(page *corev1.PodList) {
 		if more := page.RemainingItemCount; more != nil {
 			all.Items = slices.Grow(all.Items, len(page.Items)+int(*more))
 		}
@@ -32,6 +32,13 @@ func (r allPodsReader) List(ctx context.Context, into client.ObjectList, which .
 			seen.Share(&pod)
 			all.Items = append(all.Items, pod)
 		}
+	}
+	// A page is trimmed while the API server sends the next one.
+	var trimming sync.WaitGroup
+	defer trimming.Wait()
+	return cluster.EachPage(ctx, r.Reader, func(page *corev1.PodList) {
+		trimming.Wait()
+		trimming.Go(func() { add(page) })
 	}, append(slices.Clip(which), client.Limit(500))...) // as kubectl does
 }
 

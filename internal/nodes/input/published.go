@@ -59,6 +59,7 @@ func (o Objects) Observer(namespace string) *cluster.Observer {
 	}
 	if o.Index != nil {
 		r.AllPods = o.Index
+		r.Kept = objectReader{kept: o.kept}
 	}
 	if c := status.Controller; c != nil {
 		r.Namespace, r.HandOverNamespaces = c.Namespace, c.RestartNamespaces

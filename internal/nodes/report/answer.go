@@ -112,6 +112,18 @@ func (o Objects) plan(ctx context.Context, pools []pool, controller presence, q 
 			return nil, err
 		}
 	}
+	// The fates ask for many workloads. They come before the forecast, which every further read would repeat.
+	gaps := make([][]Gap, len(pools))
+	twoPods := make([][]string, len(pools))
+	for i, p := range pools {
+		if !isChosen(q.pools, p.NodePool.Name) {
+			continue
+		}
+		err = p.reading.Answer(ctx, func() { gaps[i], twoPods[i] = fatesIn(p.Snapshot, q.from) })
+		if err != nil {
+			return nil, err
+		}
+	}
 	err = answer(ctx, pools, func() {
 		plans = nil
 		turns := forecast.ForecastPools(snapshots, q.from, q.to)
@@ -130,6 +142,7 @@ func (o Objects) plan(ctx context.Context, pools []pool, controller presence, q 
 			plan := planPool(s, f.decision, turns[i], further[i], q.from, q.to)
 			plan.Choice = explainChoice(cluster.MatchingPolicies(o.NodePool(plan.NodePool), o.Policies), plan.Policy)
 			plan.PaceAdvice = advice
+			plan.Gaps, plan.TwoPods = gaps[i], twoPods[i]
 			plan.judge(f)
 			plan.follow(q.node, snapshots, q.from)
 			plans = append(plans, plan)

@@ -257,7 +257,6 @@ func planPool(s *rotation.Snapshot, d rotation.Decision, turns, further []foreca
 	}
 	out.LeadTime, out.AgeThreshold = terms.LeadTime.String(), terms.Threshold.String()
 	out.Chances, out.Capacity = terms.Chances, through.Capacity
-	out.Gaps, out.TwoPods = fatesIn(s, now)
 	return out
 }
 

@@ -141,23 +141,35 @@ func (d *Departure) HasLastPodOfCrashing(now time.Time) bool {
 		if owner == nil || owner.Kind != "ReplicaSet" {
 			continue
 		}
-		var servesHere, servesElsewhere, crashes bool
-		for _, r := range d.ReplicasOf(d.On.Siblings[i]) {
+		replicas := d.ReplicasOf(d.On.Siblings[i])
+		if !d.hasAllReadyPods(replicas) {
+			continue
+		}
+		for _, r := range replicas {
 			switch {
 			case r.Node.Name == d.Node:
-				servesHere = servesHere || r.Ready
-			case r.Ready:
-				servesElsewhere = true
 			case r.Health == pods.Steady: // a standby may never be ready
 			case r.Node.Name != "" && r.Fails(now) && r.Created.After(pod.CreationTimestamp.Time):
-				crashes = true
+				return true
 			}
-		}
-		if servesHere && crashes && !servesElsewhere {
-			return true
 		}
 	}
 	return false
+}
+
+// hasAllReadyPods reports whether a replica is ready on the node, and none on another. It copies none, because they can be thousands.
+func (d *Departure) hasAllReadyPods(replicas []Pod) bool {
+	servesHere := false
+	for i := range replicas {
+		if !replicas[i].Ready {
+			continue
+		}
+		if replicas[i].Node.Name != d.Node {
+			return false
+		}
+		servesHere = true
+	}
+	return servesHere
 }
 
 func areAllReady(replicas []Pod) bool {
