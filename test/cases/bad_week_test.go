@@ -1,7 +1,6 @@
 package cases
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -9,7 +8,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
@@ -45,20 +43,12 @@ func imageIsReverted(p *pool, hasNeighbour bool) {
 		p.deploy(2, p.labelledDatabase("stock", 300)...)
 	}
 	u := p.adoptWithClosedWindow()
-	const crash = `{"status": {"conditions": [{"type": "Ready", "status": "False"}],
-		"containerStatuses": [{"name": "c", "image": "pause", "restartCount": 3, "state": {"waiting": {"reason": "CrashLoopBackOff"}}}]}}`
-	kit.Must(p.t, p.Client.Status().Patch(p.t.Context(), &crashed, client.RawPatch(types.MergePatchType, []byte(crash))))
+	p.reportContainer(&crashed, crashesAfterServing())
 	p.await("the crash", func() bool { return p.app("orders").Ready() == 0 })
 	p.patch(p.nodePool(), `{"metadata": {"annotations": {%q: "orders is down"}}}`, record.AnnotationNotRecovered)
 	p.drift("")
 	if hasNeighbour {
-		var commands string
-		kit.Wait(kit.Patience, func() bool {
-			status := strings.Join(strings.Fields(u.Run("bin/tasuki status "+p.name)), " ")
-			commands = regexp.MustCompile(`kubectl cordon [^;]*`).FindString(status)
-			return commands != ""
-		})
-		u.Run(commands + " --wait=false")
+		p.followStatus(u)
 		defer p.expectFewest(map[string]int{"stock": 1})
 	}
 	if !kit.Wait(kit.Patience, func() bool { return p.app("orders").Ready() == 1 }) {

@@ -42,14 +42,11 @@ func (l *Lab) buildKarpenter(ctx context.Context) (release karpenterRelease, err
 	if err != nil {
 		return release, fmt.Errorf("get Karpenter %q, which must be a tag such as v1.0.8: %w", version, err)
 	}
-	files, _ := filepath.Glob(filepath.Join(source, "*/apis/crds/*.yaml")) // the pattern is valid
-	for _, file := range files {
-		crd, err := os.ReadFile(file)
-		if err != nil {
-			return release, err
-		}
-		release.crds = append(release.crds, crd)
+	crds, err := readDefinitions(source)
+	if err != nil {
+		return release, err
 	}
+	release.crds = append(release.crds, crds...)
 	release.program = filepath.Join(filepath.Dir(l.programs), filepath.Base(source)+"-"+runtime.Version())
 	lock, err := build.Lock(ctx, release.program, nil)
 	if err != nil {
@@ -65,6 +62,31 @@ func (l *Lab) buildKarpenter(ctx context.Context) (release karpenterRelease, err
 		return release, err
 	}
 	return release, os.Rename(release.program+".partial", release.program)
+}
+
+func readDefinitions(source string) (crds [][]byte, err error) {
+	files, _ := filepath.Glob(filepath.Join(source, "*/apis/crds/*.yaml")) // the pattern is valid
+	for _, file := range files {
+		crd, err := os.ReadFile(file)
+		if err != nil {
+			return nil, err
+		}
+		crds = append(crds, crd)
+	}
+	return crds, nil
+}
+
+// UpgradeKarpenterDefinitions applies the CustomResourceDefinitions of another tag, which is the first step of an upgrade.
+func (l *Lab) UpgradeKarpenterDefinitions(ctx context.Context, version string) error {
+	source, err := l.unpackKarpenter(ctx, "sigs.k8s.io/karpenter@"+version)
+	if err != nil {
+		return err
+	}
+	crds, err := readDefinitions(source)
+	if err != nil {
+		return err
+	}
+	return l.Apply(ctx, crds...)
 }
 
 // unpackKarpenter returns a folder with the source of module@tag. Karpenter requires the newest patch release of Go, which a machine may be
