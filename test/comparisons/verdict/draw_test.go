@@ -130,7 +130,11 @@ func draw(seed uint64, workloads int) []*pool {
 		for i := first; i < min(first+workloadsPerPool, workloads); i++ {
 			p.workloads = append(p.workloads, drawWorkload(d, p, fmt.Sprintf("w%03d", i)))
 		}
-		drawBudgets(d, p)
+		if len(pools)%2 == 0 {
+			drawBudgets(d, p)
+		} else {
+			drawWithoutBlockers(d, p)
+		}
 		pools = append(pools, p)
 	}
 	return pools
@@ -173,6 +177,25 @@ func drawBudgets(d dice, p *pool) {
 		case twoBudgets:
 			p.addBudget(pick(d, limits), w.name)
 			p.addBudget(pick(d, limits), w.name)
+		}
+	}
+}
+
+// drawWithoutBlockers lets every pod of a pool be evicted. Among ten freely drawn workloads, one nearly always blocks its node. Karpenter then
+// consolidates nothing, and the plan warns of the node's expiry, so that few all-clears are left to check.
+func drawWithoutBlockers(d dice, p *pool) {
+	for _, w := range p.workloads {
+		w.doNotDisrupt = ""
+		hasScale := w.owner != plainOperator && w.owner != job && w.owner != noOwner
+		var open []limit
+		if hasScale {
+			open = append(open, maxUnavailable("1"), maxUnavailable("2"), maxUnavailable("25%"), maxUnavailable("60%"))
+		}
+		if w.size.fewest > 1 {
+			open = append(open, minAvailable("1"))
+		}
+		if len(open) > 0 && !d.oneIn(3) {
+			p.addBudget(pick(d, open), w.name)
 		}
 	}
 }
