@@ -164,7 +164,9 @@ func (c *NodeClaim) IsBroken(now time.Time) bool {
 }
 
 // IsDead reports whether the Node has been down for longer than a restart takes (N-260).
-func (n Node) IsDead(now time.Time) bool { return n.Down && now.Sub(n.ReadySince) >= pods.RecoveryTime }
+func (n Node) IsDead(now time.Time) bool {
+	return n.Down && now.Sub(times.LaterOf(n.Created, n.ReadySince)) >= pods.RecoveryTime
+}
 
 // CompareDeadlines orders NodeClaims by deadline, then by creation time, then by name (N-24). NodeClaims that
 // never expire come last.
