@@ -67,7 +67,7 @@ func (e ending) verdicts() []string {
 
 // nextStep returns the most urgent remedy of the answer.
 func (e ending) nextStep() string {
-	causes := byCause(e.answer.ForPerson())
+	causes := byCause(e.answer.InOrderOfRepair())
 	outside := e.answer.OutsideWindow()
 	changes := slices.DeleteFunc(outside.Sections(), func(s exposure.Section) bool { return s.NeedsNoChange })
 	hasUnproven := outside.Exposed+len(outside.NotJudged) > 0

@@ -24,7 +24,13 @@ func TestPlansWithFailingPods(t *testing.T) {
 		"the container backs off": {inPhase("{waiting: {reason: CrashLoopBackOff}}"), duringLoop, 3, oneExpires},
 		"the container has ended": {inPhase("{terminated: {exitCode: 1}}"), duringLoop, 3, oneExpires},
 		"a standby":               {caseFile(t, "crash_loop", "restartCount: 9", "restartCount: 0"), duringLoop, 0, allGo},
+		"a standby has restarted once, and moves first": {
+			caseFile(t, "crash_loop", "restartCount: 9", "restartCount: 1", "11-28T", "11-19T", "11-12T", "11-06T"), duringLoop, 0, allGo,
+		},
 
+		"the first member does not end": {
+			edited(t, asMembers("replicas: 2,"), "name: api-0,", `name: api-0, deletionTimestamp: "2026-11-29T00:00:00Z",`), duringLoop, 3, "it does not end",
+		},
 		"the first member of an ordered set": {asMembers("replicas: 2,"), duringLoop, 3, "earlier member is not ready"},
 		"the first member of a parallel set": {asMembers("replicas: 2, podManagementPolicy: Parallel,"), duringLoop, 0, allGo},
 

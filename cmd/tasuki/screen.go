@@ -152,7 +152,7 @@ func (s screen) writeVerdict(a report.Answer) {
 	writeWrapped(s.out, "", a.Headline())
 	outside := a.OutsideWindow()
 	writeWrapped(s.out, "", strings.Join(append([]string{outside.Text}, outside.Remarks(someNames)...), " "))
-	s.writeProblems(explain.TitleForPerson, a.ForPerson())
+	s.writeProblems(explain.TitleForPerson, a.InOrderOfRepair())
 	s.writeProblems(explain.TitleAtRisk, a.LeadingTo(explain.Retrying))
 }
 

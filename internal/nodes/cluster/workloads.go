@@ -75,6 +75,7 @@ func (r *Observer) addPods(ctx context.Context, selector labels.Selector, worklo
 			}
 			if r.hasOutlivedNode(ctx, pod) {
 				p.Ready, p.Terminating, p.Why = false, true, "its node is gone"
+				p.Since = time.Time{} // it has no grace period
 			}
 			owners[of], found[i] = metav1.GetControllerOf(pod), append(found[i], p)
 		}

@@ -22,10 +22,15 @@ type windowLoad struct {
 // span is a time in which no rotation can be expected.
 type span struct{ from, to time.Time }
 
-// noteWindowLoads remembers the pods of each node in the latest window. A pod that comes later is no excuse for an expiry.
+// noteWindowLoads remembers the pods of each node in its latest whole window. A pod that comes later is no excuse for an expiry.
 func (w *week) noteWindowLoads(until time.Time) {
-	if w.history.openingAfter(w.api.now.Add(-1)).Before(until) {
-		clear(w.inLastWindow)
+	opens := w.history.openingAfter(w.api.now.Add(-1))
+	if opens.Before(until) {
+		for _, c := range w.claimsWhere(isStaying) {
+			if deadline, _ := deadlineOf(c); opens.Add(w.history.windowLength()).Before(deadline) {
+				delete(w.inLastWindow, c.Name)
+			}
+		}
 	} else if !w.history.isOpen(w.api.now) {
 		return
 	}

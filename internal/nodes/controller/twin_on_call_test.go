@@ -1,7 +1,9 @@
 package controller
 
 import (
+	"maps"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -18,7 +20,7 @@ import (
 // readingTime is how long a person needs to run tasuki status, and what it prints.
 const readingTime = time.Minute
 
-// causesOnScreen is how many problems the screen shows with their remedies.
+// causesOnScreen is how many remedies the screen shows. Problems with the same reason and remedy share one.
 const causesOnScreen = 6
 
 var (
@@ -27,16 +29,17 @@ var (
 )
 
 type weekOnCall struct {
-	isReading bool
-	lastRead  time.Time
+	hasRepaired bool
+	isReading   bool
+	lastRead    time.Time
 }
 
 // callPerson lets the person look after each change, while pods fail on a bad image or tasuki has frozen the pool.
 func (w *week) callPerson() {
-	if !w.isInstalled || len(w.repairs) == 0 || w.isReading || w.lastWrite.Before(w.lastRead) {
+	if !w.isInstalled || !w.hasRepaired || w.isReading || w.lastWrite.Before(w.lastRead) {
 		return
 	}
-	if w.hasFaultToRepair() || len(w.podsDownFor(badImage))+len(w.frozenPools()) == 0 {
+	if w.isPoolBroken() || len(w.podsDownFor(badImage))+len(w.frozenPools()) == 0 {
 		return
 	}
 	w.isReading = true
@@ -45,6 +48,10 @@ func (w *week) callPerson() {
 		w.lastRead = w.api.now
 		w.followStatus()
 	})
+}
+
+func (w *week) isPoolBroken() bool {
+	return slices.ContainsFunc(slices.Collect(maps.Keys(w.faults)), w.stopsPool)
 }
 
 func (w *week) frozenPools() (names []string) {
@@ -57,7 +64,7 @@ func (w *week) frozenPools() (names []string) {
 }
 
 func (w *week) followStatus() {
-	if w.hasFaultToRepair() {
+	if w.isPoolBroken() {
 		return
 	}
 	screen := w.remediesOnScreen()
@@ -87,15 +94,19 @@ func (w *week) isDownForGood(p *corev1.Pod) bool {
 	return w.blocked[p.UID] || p.Name == w.workloadOf(p).brokenMember || w.failsFor[p.UID] == crashingReplica
 }
 
-func (w *week) remediesOnScreen() (screen string) {
-	problems := w.status().ForPerson()
-	for _, problem := range problems[:min(len(problems), causesOnScreen)] {
-		screen += problem.Remedy + "\n"
+func (w *week) remediesOnScreen() string {
+	problems := w.status().InOrderOfRepair()
+	var causes []string
+	for _, problem := range problems {
+		cause := string(problem.Cause) + ": " + problem.Remedy
+		if !slices.Contains(causes, cause) {
+			causes = append(causes, cause)
+		}
 	}
 	if *twinStory {
 		w.logf("the status needs a person for %v", problems)
 	}
-	return screen
+	return strings.Join(causes[:min(len(causes), causesOnScreen)], "\n")
 }
 
 // status returns the problems of all pools.

@@ -37,6 +37,7 @@ func (w *week) setFault(f timed[weekFault], isOn bool) {
 	w.logf("%s: %t", f.what, isOn)
 	w.faults[f.what] = true
 	if !isOn {
+		w.hasRepaired = true
 		delete(w.faults, f.what)
 		delete(w.shownAt, f.what)
 	}

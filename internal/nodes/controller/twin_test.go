@@ -89,6 +89,9 @@ func TestControllerJudgesRareUntidyHistories(t *testing.T) {
 		544,      // a labelled database replays its log
 		743,      // a standby shares the node of its leader
 		882,      // pods hang on a protected node
+		31850062, // the screen has more problems than room
+		31850190, // the successor of a hand-over crashes before the pace begins
+		31850207, // the policy forces a later member of an ordered set
 		52710516, // the node of a leader waits for its last window
 	} {
 		t.Run(fmt.Sprint(number), func(t *testing.T) { judgeHistory(t, drawUntidyHistory(number)) })

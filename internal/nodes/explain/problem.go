@@ -129,6 +129,20 @@ func (a Assessment) ForPerson() []Problem {
 	return slices.DeleteFunc(a.joined(), func(p Problem) bool { return !p.Consequence.NeedsPerson() })
 }
 
+// InOrderOfRepair is ForPerson for a screen that shows only the first problems. Pods that need another node come first, because most of the other
+// problems end with them.
+func (a Assessment) InOrderOfRepair() (all []Problem) {
+	var rest []Problem
+	for _, p := range a.ForPerson() {
+		if p.Cause == reason.CrashOnDriftedNode {
+			all = append(all, p)
+		} else {
+			rest = append(rest, p)
+		}
+	}
+	return append(all, rest...)
+}
+
 // joined also leaves out the advice that the verdict about workloads gives.
 func (a Assessment) joined() []Problem {
 	return slices.DeleteFunc(slices.Clone(a.Problems), func(p Problem) bool { return p.PartOf != "" || p.Cause == reason.ReplicasWithoutBudget })

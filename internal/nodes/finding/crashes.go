@@ -55,7 +55,7 @@ const oldOutage = 7 * 24 * time.Hour
 
 // isUrgent reports whether a failing pod needs a person. If tasuki has no part in it, only a recent outage of its whole workload does.
 func isUrgent(s *rotation.Snapshot, pod *corev1.Pod, now time.Time) bool {
-	if !pods.HealthOf(pod).CannotRun() { // it can be a standby
+	if pod.Status.Phase == corev1.PodRunning && !pods.HealthOf(pod).CannotRun() { // it can be a standby
 		return false
 	}
 	if s.Nodes[pod.Spec.NodeName].IsProtected() || s.NodePool.NotRecovered() != "" || len(s.Losses(now)) > 0 {

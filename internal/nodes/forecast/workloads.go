@@ -41,6 +41,7 @@ func newReplicas(pools []*rotation.Snapshot, now time.Time) *replicas {
 			for i, one := range all {
 				kept[i].Ready, kept[i].Since, kept[i].Node.Name = !staysDown(one), one.Since, one.Node.Name
 				kept[i].Created, kept[i].Health = one.Created, one.Health
+				kept[i].IsRunning = one.IsRunning
 			}
 			r.broken[owner{key.Namespace, key.Owner}] = kept
 		}
@@ -85,9 +86,13 @@ func (r *replicas) hasLastReadyPod(node string, on *pods.OnNode) bool {
 func (r *replicas) move(from, to string, at time.Time) {
 	for _, all := range r.broken {
 		for i := range all {
-			if all[i].Node.Name == from {
-				all[i].Node.Name = to
-				all[i].Created = at
+			if all[i].Node.Name != from {
+				continue
+			}
+			all[i].Node.Name = to
+			all[i].Created = at
+			if all[i].IsRunning && all[i].Health == pods.Starting { // the new pod of a standby has never restarted
+				all[i].Health = pods.Steady
 			}
 		}
 	}

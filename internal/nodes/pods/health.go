@@ -1,6 +1,7 @@
 package pods
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -36,6 +37,8 @@ func HealthOf(pod *corev1.Pod) Health {
 			hangs = true
 		}
 	}
+	awaitsRestart := func(c corev1.ContainerStatus) bool { return c.State.Terminated != nil && !CanEnd(pod) }
+	hangs = hangs || slices.ContainsFunc(pod.Status.ContainerStatuses, awaitsRestart)
 	if hangs || (awaitsInit && !runs) {
 		return Hanging
 	}
@@ -67,17 +70,25 @@ func LabelYieldsFrom(pod *corev1.Pod) time.Time {
 		return time.Time{}
 	}
 	since := ReadyChangedAt(pod)
-	wasReadyInLastRun := func(c corev1.ContainerStatus) bool {
-		return isInCrashLoop(c, since) && c.State.Running == nil && isShort(lastRun(c)) && lastRun(c).StartedAt.Time.Before(since)
+	wait := RecoveryTime
+	for _, c := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
+		if isInCrashLoop(c, since) {
+			wait = min(wait, waitForCrashLoop(c, since))
+		}
 	}
+	return since.Add(wait)
+}
+
+// waitForCrashLoop returns after how long a crash loop has lasted for ShortWait. Back-offs double, so each one is about half of the time until its end.
+func waitForCrashLoop(c corev1.ContainerStatus, downSince time.Time) time.Duration {
+	run := cmp.Or(c.State.Terminated, c.LastTerminationState.Terminated, &corev1.ContainerStateTerminated{})
 	switch {
-	case HealthOf(pod) != Crashing:
-		return since.Add(RecoveryTime)
-	case slices.ContainsFunc(pod.Status.ContainerStatuses, wasReadyInLastRun):
-		// Such a pod is never unready for longer than one back-off. These double, so the earlier ones make up the other half.
-		return since.Add(ShortWait / 2)
+	case c.State.Running != nil && run.FinishedAt.Sub(downSince) < ShortWait/2: // it has failed only at first, and may replay its log now
+		return RecoveryTime
+	case isShort(run) && run.StartedAt.Time.Before(downSince) && c.State.Running == nil: // it is ready in each run, so it is down for only one back-off
+		return ShortWait / 2
 	}
-	return since.Add(ShortWait)
+	return ShortWait
 }
 
 // ReadyChangedAt returns when the pod last became ready or unready.
@@ -111,16 +122,8 @@ func isInCrashLoop(c corev1.ContainerStatus, downSince time.Time) bool {
 	return c.RestartCount > 1 && (wasNeverReady || (tookPodDown && isShort(earlier)))
 }
 
-// lastRun returns the latest run of a container that has ended, or nil.
-func lastRun(c corev1.ContainerStatus) *corev1.ContainerStateTerminated {
-	if c.State.Terminated != nil {
-		return c.State.Terminated
-	}
-	return c.LastTerminationState.Terminated
-}
-
-// isShort reports whether a run has ended before the kubelet forgets the failures before it. The run may be nil.
+// isShort reports whether a run has ended before the kubelet forgets the failures before it.
 func isShort(run *corev1.ContainerStateTerminated) bool {
 	const backOffReset = 10 * time.Minute
-	return run != nil && !run.StartedAt.IsZero() && run.FinishedAt.Sub(run.StartedAt.Time) < backOffReset
+	return !run.StartedAt.IsZero() && run.FinishedAt.Sub(run.StartedAt.Time) < backOffReset
 }

@@ -104,19 +104,39 @@ func (s *Snapshot) ledgerSince(began time.Time, before workload.Counts, read fun
 
 // openLedger returns what the workloads of the old node have to come back to, and which of them a dry run has warned of.
 func (r *Underway) openLedger(l *workload.Ledger) workload.Counts {
-	counts := l.Open(slices.Concat(r.Pool.PodsOn(r.node), r.arrivedSingles()))
-	if r.Pool.triesSuccessors() {
+	counts := l.Open(r.Pool.PodsOn(r.node))
+	for _, w := range r.handedOverWorkloads() {
+		if counts.Of(w) == 0 {
+			counts = append(counts, workload.Count{Workload: w, Ready: 1})
+		}
+	}
+	if len(counts) > 0 && (r.Pool.triesSuccessors() || slices.ContainsFunc(r.Pool.PodsOn(r.node), pods.IsLaterMember)) {
 		counts.NoteDoubts(r.Pool.FatesOn(r.policy, r.Old, r.now))
 	}
 	return counts
 }
 
-// arrivedSingles returns the successors of the hand-overs. Their old pods have left already, and they can still crash.
-func (r *Underway) arrivedSingles() []*corev1.Pod {
-	return slices.DeleteFunc(r.arrivedPods(), func(pod *corev1.Pod) bool {
-		drain, cluster := r.drain()
-		return !drain.WantsHandOver(cluster, pod)
-	})
+// handedOverWorkloads returns the single replicas whose successors are on a surge node. Their old pods have left already, and the new ones can
+// still crash. A pod that is down already is known for a successor only if it came with the first hand-overs.
+func (r *Underway) handedOverWorkloads() (all []pods.Workload) {
+	const creationTime = 10 * time.Second
+	if !r.FirstHandOver.IsSet || !r.Pool.playsHandOvers() {
+		return nil
+	}
+	for _, host := range r.hosts {
+		for _, pod := range r.Pool.PodsOn(host) {
+			of := pods.WorkloadOrPod(pod)
+			delay := pod.CreationTimestamp.Sub(r.FirstHandOver.At)
+			mayBeSuccessor := delay >= 0 && (pods.IsReady(pod) || delay < creationTime)
+			if of.Kind != "Deployment" || !mayBeSuccessor {
+				continue
+			}
+			if w := r.Pool.WorkloadState(of); w != nil && w.Replicas == 1 {
+				all = append(all, of)
+			}
+		}
+	}
+	return all
 }
 
 // readyBefore returns how many ready pods a workload had before the drains that the pool remembers.

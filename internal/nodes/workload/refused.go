@@ -26,13 +26,14 @@ func (l *Ledger) Foretold() []string {
 	return doubted.describe(func(e entry) bool { return e.foretold() > 0 })
 }
 
-// foretold returns how many pods are missing as a dry run had said. They say nothing about the new node, so they freeze nothing (N-323).
+// foretold returns how many pods are missing as a dry run or a failing member had shown. They say nothing about the new node, so they freeze nothing (N-323).
 func (e entry) foretold() int {
 	if !e.isDoubted() || e.Ready >= min(e.before, e.wants()) {
 		return 0
 	}
 	missing := e.count(func(p Pod) bool { return p.getsNoNode(e.ledger.Now) })
-	if e.isRefused() {
+	awaitsMember := e.Ordered && e.count(func(p Pod) bool { return p.Fails(e.ledger.Now) }) > 0
+	if e.isRefused() || awaitsMember {
 		missing += e.uncreated()
 	}
 	return missing

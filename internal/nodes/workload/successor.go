@@ -55,8 +55,9 @@ func (j judge) obstacleInOrder(pod *corev1.Pod) Obstacle {
 	}
 	set = cmp.Or(j.cluster.Workload(workloadOf(pod), true), set)
 	for _, member := range set.Pods {
-		if member.Fails(j.now) && pods.Ordinal(member.Name) < pods.Ordinal(pod.Name) {
-			return Obstacle{EarlierMemberFails, "pod " + member.Name + ": " + member.Why}
+		isStuck := member.Terminating && !member.Since.IsZero() && j.now.Sub(member.Since) >= pods.ShortWait
+		if (isStuck || member.Fails(j.now)) && pods.Ordinal(member.Name) < pods.Ordinal(pod.Name) {
+			return Obstacle{EarlierMemberFails, "pod " + member.Name + ": " + cmp.Or(member.Why, "it does not end")}
 		}
 	}
 	return Obstacle{}

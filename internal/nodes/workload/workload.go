@@ -78,12 +78,13 @@ type Pod struct {
 	Name        string
 	Node        Node
 	Created     time.Time
-	Since       time.Time     // when Ready last changed
+	Since       time.Time     // when Ready last changed; for a terminating pod, when its grace period ends
 	Grace       time.Duration // how long it may take to shut down
 	Why         string        // it is not ready
 	Requests    string        // for people; only while it has no node
 	Ready       bool          // and not terminating
 	Terminating bool
+	IsRunning   bool        // as its phase says
 	Health      pods.Health // while it is not ready
 
 	IsHandedOver bool
@@ -107,6 +108,10 @@ func PodFrom(pod *corev1.Pod) Pod {
 	if seconds := pod.Spec.TerminationGracePeriodSeconds; seconds != nil {
 		p.Grace = time.Duration(min(*seconds, math.MaxInt32)) * time.Second
 	}
+	if p.Terminating {
+		p.Since = pod.DeletionTimestamp.Time
+	}
+	p.IsRunning = pod.Status.Phase == corev1.PodRunning
 	p.Ready = !p.Terminating && pods.IsReady(pod)
 	if !p.Ready && !p.Terminating {
 		p.Why = pods.WhyNotReady(pod)
