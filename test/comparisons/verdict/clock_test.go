@@ -50,7 +50,7 @@ func (r *run) endGracePeriod(p *pool, c *karpv1.NodeClaim) {
 func (r *run) freeNode(p *pool, c *karpv1.NodeClaim) {
 	for _, w := range r.awaitedOn(p, c) {
 		for _, pod := range r.podsOn(w, c) {
-			if pod.Annotations[karpv1.DoNotDisruptAnnotationKey] == forHours {
+			if w.owner != job && pod.Annotations[karpv1.DoNotDisruptAnnotationKey] == forHours {
 				r.patch(pod.DeepCopy(), `{"metadata": {"annotations": {%q: null}}}`, karpv1.DoNotDisruptAnnotationKey)
 				continue
 			}
