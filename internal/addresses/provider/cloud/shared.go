@@ -2,6 +2,7 @@ package cloud
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -38,14 +39,17 @@ func (r *SharedReads[T]) Read(ctx context.Context, s *Session, key string, read 
 	defer r.running.Delete(key)
 	own.value, own.err = read()
 	outcome, _ := s.OutcomeOf(own.err)
-	own.isUsable = outcome != provider.OutcomeUnknown && outcome != provider.OutcomeRetry
+	own.isUsable = !slices.Contains(unluckyOutcomes, outcome)
 	return own.value, own.err
 }
+
+// unluckyOutcomes are not shared. If one throttled request failed all changes, they would all pause for longer and longer.
+var unluckyOutcomes = []provider.Outcome{provider.OutcomeUnknown, provider.OutcomeRetry, provider.OutcomeThrottled}
 
 // shareTime is how long a change waits for the read of another one. One lost request must not fail a whole pool.
 const shareTime = 1500 * time.Millisecond
 
-// await returns the answer of the shared read. If that is late or lost, it calls readAlone.
+// await returns the answer of the shared read. If that is late, lost or throttled, it calls readAlone.
 func (r *sharedRead[T]) await(ctx context.Context, readAlone func() (T, error)) (T, error) {
 	select {
 	case <-r.done:
