@@ -154,8 +154,19 @@ func (f *inputFlags) readPlainFiles(cmd *cobra.Command, forPage bool) (report.Ob
 		err = emptyFileError(manifest.Stdin)
 	case len(in.NodePools) == 0 && !(f.takesWorkloads && in.HasOnlyWorkloads()):
 		err = fmt.Errorf("there is no NodePool to plan for in %s: write --policy instead of -f to plan a policy on your cluster, add a file with NodePools, Deployments or StatefulSets, or -R for subdirectories", in.Source)
+	case !in.HasOnlyWorkloads() || !f.skipsSubdirectories(sources):
+	case in.HasReplicas():
+		in.Notes = append(in.Notes, "the files in subdirectories are not checked: -R reads them")
+	default:
+		err = fmt.Errorf("there is no NodePool, Deployment or StatefulSet at the top of %s: add -R for its subdirectories, or name the files", in.Source)
 	}
 	return in, err
+}
+
+// skipsSubdirectories reports whether -R may find more files than these.
+func (f *inputFlags) skipsSubdirectories(read []manifest.Source) bool {
+	all, err := manifest.Find(f.files, true, nil)
+	return err != nil || len(all) > len(read)
 }
 
 func writeNotes(out io.Writer, notes []string) {

@@ -1,8 +1,13 @@
 package input
 
 import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"slices"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
@@ -11,6 +16,7 @@ import (
 // podMakers are known to make pods that files do not show. No such list is complete, so a plan names all other custom kinds, too.
 var podMakers = []relatedKind{
 	podMaker("argoproj.io/v1alpha1", "Rollout"),
+	podMaker("flagger.app/v1beta1", "Canary"),
 	podMaker("apps.kruise.io/v1alpha1", "CloneSet"),
 	podMaker("apps.kruise.io/v1beta1", "StatefulSet"),
 	podMaker("serving.knative.dev/v1", "Service"),
@@ -43,15 +49,48 @@ func podMaker(apiVersion, kind string) relatedKind {
 	return relatedKind{apiVersion, kind, func(*Related, *relatedObject) error { return nil }, OfOperators, true}
 }
 
+// kustomizeGroup has the instructions for kustomize, which can add or change any workload.
+const kustomizeGroup = "kustomize.config.k8s.io"
+
+// ownerFromOperator reads the metadata for pods from the fields in which most operators have it.
+func ownerFromOperator(o *relatedObject) *Owner {
+	var spec struct {
+		Replicas                       int
+		Template, PodTemplate          struct{ Metadata *metav1.ObjectMeta }
+		PodMetadata, InheritedMetadata *metav1.ObjectMeta
+	}
+	_ = json.Unmarshal(o.Spec, &spec) // an operator may give these names another meaning
+	owner := newOwner(o.Kind, o)
+	owner.Replicas = spec.Replicas
+	metadata := cmp.Or(spec.Template.Metadata, spec.PodTemplate.Metadata, spec.PodMetadata, spec.InheritedMetadata)
+	if metadata != nil {
+		owner.PartialPod = &corev1.Pod{ObjectMeta: *metadata}
+		owner.Acceptance = cmp.Or(owner.Acceptance, AcceptanceOf(metadata))
+	}
+	return owner
+}
+
+// noteWrongVersion notes an object of a needed kind whose apiVersion is missing, or cannot be that of another project.
+func (r *Related) noteWrongVersion(other manifest.Other) {
+	i := slices.IndexFunc(relatedKinds, func(k relatedKind) bool { return k.kind == other.Kind })
+	if i < 0 || strings.Contains(groupOf(other.APIVersion), ".") {
+		return
+	}
+	k := relatedKinds[i]
+	r.unread[k.topic] = fmt.Sprintf("the %s at %s:%d has apiVersion %q: write one such as %s", k.kind, other.Location.File, other.Location.Line, other.APIVersion, k.apiVersion)
+}
+
 // addCustomObjects takes them out of the skipped kinds, because nothing shows that a plan does not need them.
 func (o *Objects) addCustomObjects(read *manifest.Input) {
 	for _, other := range read.Others {
-		if !mayMakePods(groupOf(other.APIVersion)) {
+		o.Related.noteWrongVersion(other)
+		group := groupOf(other.APIVersion)
+		if !mayMakePods(group) {
 			continue
 		}
-		owner := newOwner(other.Kind, &metav1.ObjectMeta{Namespace: other.Namespace, Name: other.Name, Annotations: other.Annotations})
+		owner := newOwner(other.Kind, &metav1.ObjectMeta{Namespace: other.Namespace, Name: cmp.Or(other.Name, "(unnamed)"), Annotations: other.Annotations})
 		owner.Location = other.Location
-		owner.IsUnknown = true
+		owner.IsUnknown = group != kustomizeGroup
 		o.owners = append(o.owners, owner)
 		delete(read.Skipped, other.Kind+" ("+other.APIVersion+")")
 	}
@@ -61,5 +100,5 @@ func (o *Objects) addCustomObjects(read *manifest.Input) {
 func mayMakePods(group string) bool {
 	isOfKubernetes := !strings.Contains(group, ".") || strings.HasSuffix(group, ".k8s.io")
 	isOfNodes := strings.HasPrefix(group, "karpenter.") || group == autoModeGroup
-	return !isOfKubernetes && !isOfNodes
+	return group == kustomizeGroup || (!isOfKubernetes && !isOfNodes)
 }

@@ -86,6 +86,7 @@ func ReadManifests(sources []manifest.Source, forPage bool, progress *atomic.Int
 		o.Related.unread[relatedKindOf(object.APIVersion, object.Kind).topic] = "of a mistake at " + object.Mistake.Error()
 	}
 	o.addCustomObjects(&read)
+	o.numberOwners()
 	o.Notes = append(read.Notes(), notes...)
 	o.Empty = read.Empty
 	o.hasObjects = o.hasObjects || len(read.Others) > 0
@@ -100,6 +101,11 @@ func (o Objects) HasOnlyWorkloads() bool {
 	isOfPlatform := len(o.Policies)+len(o.NodeClaims)+len(o.Nodes) > 0
 	hasTemplates := slices.ContainsFunc(o.owners, func(owner *Owner) bool { return owner.Template != nil })
 	return o.hasObjects && len(o.NodePools) == 0 && (hasTemplates || !isOfPlatform)
+}
+
+// HasReplicas reports whether the files have a Deployment, a StatefulSet or a ReplicaSet.
+func (o Objects) HasReplicas() bool {
+	return slices.ContainsFunc(o.owners, func(owner *Owner) bool { return owner.HasScale })
 }
 
 // amendNodePool adds what Karpenter 1.15 allows to the definition of the version that tasuki is built with.

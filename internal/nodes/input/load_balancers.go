@@ -17,7 +17,8 @@ import (
 // Service is a Service with what its load balancers do.
 type Service struct {
 	client.ObjectKey
-	Selector labels.Set
+	Selector         labels.Set
+	WrittenNamespace string // empty if its file has none
 
 	// GateLabel is set if its pods are the targets of a load balancer of AWS. Such a pod is Ready before it gets traffic, unless its namespace has
 	// this label.
@@ -56,7 +57,7 @@ func (r *Related) addService(o *relatedObject) error {
 	err := json.Unmarshal(o.Spec, &spec)
 	key := client.ObjectKey{Namespace: NamespaceOf(o), Name: o.Name}
 	r.services = append(r.services, Service{
-		ObjectKey: key, Selector: spec.Selector,
+		ObjectKey: key, Selector: spec.Selector, WrittenNamespace: o.Namespace,
 		isLocal: spec.ExternalTrafficPolicy == corev1.ServiceExternalTrafficPolicyLocal, targetType: o.Annotations[targetTypeOfIngress],
 	})
 	const prefix = "service.beta.kubernetes.io/aws-load-balancer-"

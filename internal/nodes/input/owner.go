@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
@@ -32,7 +34,11 @@ type Owner struct {
 
 	Template *corev1.Pod // nil for a custom kind
 	HasScale bool
-	Replicas int // only with HasScale
+	Replicas int // without HasScale: what the file of an operator says, or 0
+
+	PartialPod   *corev1.Pod // the metadata that the file of an operator has for its pods, or nil
+	FirstOrdinal int         // of a StatefulSet
+	Parallelism  int         // how many pods a Job runs at once
 
 	IsUnknown     bool // nothing says whether its kind makes pods
 	HasStarted    bool // a Job
@@ -65,13 +71,33 @@ func (o *Objects) addOwner(read manifest.Object) {
 	}
 }
 
+// numberOwners gives "#2" to the second owner of one name, so that neither hides the other. Kubernetes's own kinds come first.
+func (o *Objects) numberOwners() {
+	uses := make(map[pods.Workload]int, len(o.owners))
+	for _, isBuiltIn := range []bool{true, false} {
+		for _, owner := range o.owners {
+			if isBuiltIn != (owner.Template != nil) {
+				continue
+			}
+			uses[owner.Workload]++
+			if n := uses[owner.Workload]; n > 1 {
+				owner.Name = fmt.Sprintf("%s#%d", owner.Name, n)
+			}
+		}
+	}
+}
+
 // ownerFrom returns nil for an object that makes no pods.
 func (o Objects) ownerFrom(kind string, object client.Object) *Owner {
 	switch v := object.(type) {
 	case *appsv1.Deployment:
 		return o.ownerOfReplicas(kind, v, &v.Spec.Template)
 	case *appsv1.StatefulSet:
-		return o.ownerOfReplicas(kind, v, &v.Spec.Template)
+		owner := o.ownerOfReplicas(kind, v, &v.Spec.Template)
+		if v.Spec.Ordinals != nil {
+			owner.FirstOrdinal = int(v.Spec.Ordinals.Start)
+		}
+		return owner
 	case *appsv1.ReplicaSet:
 		return o.ownerOfReplicas(kind, v, &v.Spec.Template)
 	case *batchv1.Job:
@@ -83,10 +109,10 @@ func (o Objects) ownerFrom(kind string, object client.Object) *Owner {
 	case *relatedObject:
 		switch relatedKindOf(v.APIVersion, kind).topic {
 		case OfOperators:
-			return newOwner(kind, v)
+			return ownerFromOperator(v)
 		case OfOtherPods:
-			template, _ := templateIn(v) // checkTemplate has noted the mistake
-			return newOwner(kind, v).withTemplate(template)
+			owner, _ := ownerOfOtherPods(v) // checkTemplate has noted the mistake
+			return owner
 		}
 	}
 	return nil
@@ -110,22 +136,30 @@ func ownerFromJob(job *batchv1.Job) *Owner {
 	owner := newOwner("Job", job).withTemplate(&job.Spec.Template)
 	owner.IsDeletedSoon = isHook || job.Spec.TTLSecondsAfterFinished != nil
 	owner.HasStarted = job.Status.StartTime != nil
+	owner.Parallelism = parallelismOf(&job.Spec)
 	return owner
 }
 
+func parallelismOf(job *batchv1.JobSpec) int {
+	parallelism := ptr.Deref(job.Parallelism, 1)
+	return int(min(parallelism, ptr.Deref(job.Completions, parallelism)))
+}
+
 func checkTemplate(_ *Related, o *relatedObject) error {
-	_, err := templateIn(o)
+	_, err := ownerOfOtherPods(o)
 	return err
 }
 
-// templateIn takes a DaemonSet or a CronJob.
-func templateIn(o *relatedObject) (*corev1.PodTemplateSpec, error) {
+// ownerOfOtherPods takes a DaemonSet or a CronJob.
+func ownerOfOtherPods(o *relatedObject) (*Owner, error) {
 	var spec struct {
 		Template    *corev1.PodTemplateSpec
 		JobTemplate batchv1.JobTemplateSpec
 	}
 	err := json.Unmarshal(o.Spec, &spec)
-	return cmp.Or(spec.Template, &spec.JobTemplate.Spec.Template), err
+	owner := newOwner(o.Kind, o).withTemplate(cmp.Or(spec.Template, &spec.JobTemplate.Spec.Template))
+	owner.Parallelism = parallelismOf(&spec.JobTemplate.Spec)
+	return owner, err
 }
 
 // withTemplate drafts the pod that the owner would create.

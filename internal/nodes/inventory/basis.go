@@ -1,6 +1,7 @@
 package inventory
 
 import (
+	"cmp"
 	"path"
 	"slices"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/exposure"
 	"github.com/tasuki-io/tasuki/internal/nodes/input"
 	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 )
 
 // mostNames is how many objects a sentence names.
@@ -30,7 +32,7 @@ func (l *lister) addBasis() {
 	for _, w := range l.Workloads {
 		switch {
 		case !l.objects.FromFiles, len(w.Pods) > 0:
-		case w.NeedsProof():
+		case w.NeedsProof(), w.Outcome == exposure.NoReplicas && w.owner != nil:
 			drafts = append(drafts, w)
 		case w.Outcome == exposure.DaemonSet && w.Protection == ForEver: // no forecast has its pods
 			l.Unchecked = append(l.Unchecked, w.Name+" would block each of its nodes until it expires: remove karpenter.sh/do-not-disrupt from its pods.")
@@ -40,7 +42,7 @@ func (l *lister) addBasis() {
 		l.Unchecked = append(l.Unchecked, "Not checked: "+human.Some(strays, mostNames)+
 			", because either it or its workload has no namespace. Before you follow a remedy, give both the same one, or run helm template with --namespace default.")
 	}
-	if len(drafts) > 0 {
+	if slices.ContainsFunc(drafts, (*Workload).NeedsProof) {
 		l.Assumed = slices.Insert(l.Assumed, 0, "Assumed: pods are as their templates say, no quota or webhook refuses them, and the input has all their budgets and autoscalers. No operator adds pods.")
 	}
 	if kinds := l.declared.Unlisted; len(kinds) > 0 {
@@ -52,11 +54,14 @@ func (l *lister) addBasis() {
 	l.Assumed = slices.Concat(l.Assumed, related.DoubtAbout(input.OfLoadBalancers), related.DoubtAbout(input.OfImages))
 }
 
-// straysOf names the budgets and autoscalers that only a missing namespace keeps from their workload. Many charts write the namespace into only some
+// straysOf names the objects that only a missing namespace keeps from their workload. Many charts write the namespace into only some
 // of their objects. Helm installs them together, but the files do not say so.
 func (l *lister) straysOf(drafts []*Workload) (names []string) {
 	noteIf := func(object pods.Workload, fits func(*Workload) bool) {
-		mayMeet := func(w *Workload) bool { return w.owner.HasNamespace != (object.Namespace != "") && fits(w) }
+		mayMeet := func(w *Workload) bool {
+			isParted := w.key.Namespace != cmp.Or(object.Namespace, metav1.NamespaceDefault)
+			return isParted && w.owner.HasNamespace != (object.Namespace != "") && fits(w)
+		}
 		if slices.ContainsFunc(drafts, mayMeet) {
 			names = append(names, object.Kind+" "+path.Join(object.Namespace, object.Name))
 		}
@@ -65,14 +70,28 @@ func (l *lister) straysOf(drafts []*Workload) (names []string) {
 		if len(b.selected) > 0 {
 			continue
 		}
-		selector, err := metav1.LabelSelectorAsSelector(b.Spec.Selector)
-		selects := func(w *Workload) bool { return err == nil && selector.Matches(labels.Set(w.Sample.Labels)) }
+		selects := func(w *Workload) bool { return w.NeedsProof() && slices.ContainsFunc(w.labelSets(), b.matches) }
 		noteIf(pods.Workload{Kind: "PodDisruptionBudget", Namespace: b.Namespace, Name: b.Name}, selects)
 	}
 	for target, scaler := range l.objects.Related.Autoscalers {
 		if l.owners[target] == nil {
-			noteIf(scaler.Workload, func(w *Workload) bool { return w.key != target && w.Kind == target.Kind && w.key.Name == target.Name })
+			scales := func(w *Workload) bool {
+				return w.Kind == target.Kind && w.key.Name == target.Name && (w.NeedsProof() || scaler.StartsFromZero)
+			}
+			noteIf(scaler.Workload, scales)
 		}
+	}
+	for _, s := range l.objects.Services() {
+		if !s.HasLocalTraffic || len(s.Selector) == 0 { // no proof depends on it
+			continue
+		}
+		matches := func(set labels.Set) bool { return labels.ValidatedSetSelector(s.Selector).Matches(set) }
+		selects := func(w *Workload) bool { return w.NeedsProof() && slices.ContainsFunc(w.labelSets(), matches) }
+		noteIf(pods.Workload{Kind: "Service", Namespace: s.WrittenNamespace, Name: s.Name}, selects)
+	}
+	mayRunTwice := func(w *Workload) bool { return w.Fewest == 1 && w.NoSecondPod.Cause == workload.NoCause }
+	for _, q := range l.declared.Quotas {
+		noteIf(pods.Workload{Kind: "ResourceQuota", Namespace: q.Namespace, Name: q.Name}, mayRunTwice)
 	}
 	slices.Sort(names)
 	return names

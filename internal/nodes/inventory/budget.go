@@ -68,7 +68,7 @@ func (b *budget) sumUp() {
 		fewest, present, most := w.Fewest, w.size, w.Most
 		switch {
 		case !w.NeedsProof():
-			fewest, present, most = 0, n, n
+			fewest, present, most = 0, n, max(n, w.mostAtOnce())
 		case b.selectsPartOf(w):
 			fewest, present, most = n, n, n
 		}
@@ -84,7 +84,9 @@ func (b *budget) sumUp() {
 	}
 }
 
-func (b *budget) selectsPartOf(w *Workload) bool { return b.podsOf[w] < len(w.Pods) }
+func (b *budget) selectsPartOf(w *Workload) bool {
+	return b.podsOf[w] < cmp.Or(len(w.Pods), w.draftCount())
+}
 
 func (b *budget) whyNotComputed() string {
 	condition := meta.FindStatusCondition(b.Status.Conditions, policyv1.DisruptionAllowedCondition)

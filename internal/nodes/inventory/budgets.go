@@ -116,6 +116,7 @@ func (l *lister) applyBudgets(w *Workload, all []*budget) {
 		own.Exists, own.KeepsAPod = false, false
 	case partial >= 0:
 		own.Doubt = "PodDisruptionBudget " + names[partial] + " selects only some of its pods, such as a primary"
+		own.MayNeverOpen = len(w.Pods) == 0 // no forecast shows whether it does
 	case len(all) > 1:
 		why := "PodDisruptionBudgets " + strings.Join(names, " and ") + " select it, and the eviction API refuses a pod of more than one"
 		own.ForOne = exposure.Refusal{Why: why, IsNow: true, IsAlways: true}

@@ -167,7 +167,7 @@ func whyNoPods(kind string) string {
 	switch kind {
 	case "HelmRelease":
 		return "render its chart with its values: helm template NAME CHART -f VALUES | tasuki plan -f -"
-	case "Kustomization":
+	case "Kustomization", "Component":
 		return "render its path: kubectl kustomize PATH | tasuki plan -f -"
 	case "Application", "ApplicationSet":
 		return "render it with helm template, or: argocd app manifests NAME | tasuki plan -f -"

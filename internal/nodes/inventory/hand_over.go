@@ -3,6 +3,7 @@ package inventory
 import (
 	"cmp"
 	"maps"
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -59,7 +60,7 @@ func delayOf(probe *corev1.Probe) time.Duration {
 	return time.Duration(probe.InitialDelaySeconds) * time.Second
 }
 
-// addQuotas finds the single replicas whose ResourceQuota has no room for a second pod once each workload has the pods that it wants.
+// addQuotas finds the single replicas whose ResourceQuota has no room for a second pod while the other workloads are at their largest.
 func (l *lister) addQuotas() {
 	counted := map[string]pods.Quotas{} // by Kubernetes
 	uncounted := map[string]pods.Quotas{}
@@ -73,16 +74,28 @@ func (l *lister) addQuotas() {
 		q.Status.Used = used
 		into[input.NamespaceOf(&q)] = append(into[input.NamespaceOf(&q)], q)
 	}
-	for _, w := range l.needingProof() {
-		wanted := max(w.size, w.Fewest)
-		uncounted[w.key.Namespace].Charge(w.Sample, wanted)
-		if w.allPods > 0 || !l.objects.FromFiles { // files may lack the pods that the status counts
-			counted[w.key.Namespace].Charge(w.Sample, wanted-w.allPods)
+	for _, w := range l.Workloads {
+		if w.Outcome == exposure.Job && w.Sample != nil && w.owner != nil && !w.owner.IsDeletedSoon {
+			uncounted[w.key.Namespace].Charge(w.Sample, w.mostAtOnce())
 		}
 	}
 	for _, w := range l.needingProof() {
-		full := cmp.Or(counted[w.key.Namespace].FullFor(w.Sample), uncounted[w.key.Namespace].FullFor(w.Sample))
-		if full != "" && w.size <= 1 { // a larger one frees that room when it shrinks
+		inStatus := w.allPods
+		if inStatus == 0 && l.objects.FromFiles { // files may lack the pods that the status counts
+			inStatus = w.size
+		}
+		uncounted[w.key.Namespace].Charge(w.Sample, w.Most)
+		counted[w.key.Namespace].Charge(w.Sample, w.Most-inStatus)
+	}
+	for _, w := range l.needingProof() {
+		if w.Fewest > 1 {
+			continue
+		}
+		quotas := slices.Concat(counted[w.key.Namespace], uncounted[w.key.Namespace])
+		quotas.Charge(w.Sample, 1-w.Most) // it needs a hand-over only at one replica
+		full := quotas.FullFor(w.Sample)
+		quotas.Charge(w.Sample, w.Most-1)
+		if full != "" {
 			w.NoSecondPod = cmp.Or(w.NoSecondPod, workload.Obstacle{Cause: workload.QuotaFull, Detail: full})
 		}
 	}

@@ -83,6 +83,7 @@ func List(objects input.Objects, declared input.Declarations, now time.Time) Inv
 		l.describe(w)
 	}
 	l.addBudgets()
+	l.addBlockingOperators()
 	l.addQuotas()
 	l.addServices()
 	l.addBasis()

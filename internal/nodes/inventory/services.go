@@ -30,16 +30,6 @@ func (l *lister) addServices() {
 	}
 }
 
-func indexSamples(all []*Workload) (*input.PodIndex, map[*corev1.Pod]*Workload) {
-	samples := make([]corev1.Pod, len(all))
-	workloadOf := make(map[*corev1.Pod]*Workload, len(all))
-	for i, w := range all {
-		samples[i] = *w.Sample
-		workloadOf[&samples[i]] = w
-	}
-	return input.NewPodIndex(samples, nil), workloadOf
-}
-
 func (l *lister) addService(w *Workload, s input.Service) {
 	w.HasLocalTraffic = w.HasLocalTraffic || s.HasLocalTraffic
 	if w.owner != nil && w.owner.State != nil && w.owner.State.MinReady > 0 {

@@ -43,6 +43,9 @@ func (l *lister) measure(w *Workload) {
 		scaler, isScaled := l.objects.Related.Autoscalers[name]
 		if isScaled && (w.size > 0 || scaler.StartsFromZero) {
 			w.Fewest, w.Most = scaler.Fewest, scaler.Most
+			if scaler.IsPaused && w.size > 0 {
+				w.Fewest, w.Most = min(w.Fewest, w.size), max(w.Most, w.size)
+			}
 			w.hasScale = w.hasScale || name == w.key
 			break
 		}

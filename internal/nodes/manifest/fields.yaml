@@ -50,12 +50,12 @@ PersistentVolume:
 Job:
   metadata: {name, namespace, uid, annotations: {noderotation.io/, helm.sh/hook-delete-policy, argocd.argoproj.io/hook-delete-policy}}
   spec:
-    <<: {activeDeadlineSeconds, ttlSecondsAfterFinished}
+    <<: {activeDeadlineSeconds, ttlSecondsAfterFinished, parallelism, completions}
     template: &template {metadata: {labels, annotations: {karpenter.sh/do-not-disrupt}}, spec: *podSpec}
   status: {startTime}
 CronJob:
   metadata: {name, namespace}
-  spec: {jobTemplate: {spec: {template: *template}}}
+  spec: {jobTemplate: {spec: {parallelism, completions, template: *template}}}
 DaemonSet:
   metadata: {name, namespace}
   spec: {template: *template}
@@ -73,7 +73,7 @@ PodDisruptionBudget:
 Deployment: &workload
   metadata: {name, namespace, uid, labels: {serving.knative.dev/revision, noderotation.io/}, annotations: {noderotation.io/}, ownerReferences: {apiVersion, kind, name, uid, controller}}
   spec:
-    <<: {replicas, selector, paused, minReadySeconds, strategy, updateStrategy, podManagementPolicy}
+    <<: {replicas, selector, paused, minReadySeconds, strategy, updateStrategy, podManagementPolicy, ordinals}
     template:
       metadata: {labels, annotations: {kubectl.kubernetes.io/restartedAt, noderotation.io/, karpenter.sh/do-not-disrupt}}
       spec:
@@ -84,14 +84,16 @@ Deployment: &workload
 StatefulSet: *workload
 ReplicaSet: *workload
 HorizontalPodAutoscaler: &autoscaler
-  metadata: {name, namespace, labels: {scaledobject.keda.sh/name}, annotations: {autoscaling.keda.sh/paused-replicas}}
-  spec: {scaleTargetRef: {kind, name}, minReplicas, maxReplicas, minReplicaCount, maxReplicaCount}
+  metadata: {name, namespace, labels: {scaledobject.keda.sh/name}, annotations: {autoscaling.keda.sh/paused-replicas, autoscaling.keda.sh/paused}}
+  spec: {scaleTargetRef: {kind, name}, minReplicas, maxReplicas, minReplicaCount, maxReplicaCount, idleReplicaCount}
 ScaledObject: *autoscaler
 Service:
   metadata: &balanced
     <<: {name, namespace}
     annotations: {noderotation.io/, kubernetes.io/ingress.class, alb.ingress.kubernetes.io/target-type, service.beta.kubernetes.io/aws-load-balancer-type, service.beta.kubernetes.io/aws-load-balancer-nlb-target-type}
-  spec: {selector, loadBalancerClass, type, externalTrafficPolicy}
+  spec:
+    <<: {selector, loadBalancerClass, type, externalTrafficPolicy}
+    template: {metadata: &podMetadata {labels, annotations: {noderotation.io/, karpenter.sh/do-not-disrupt}}} # of Knative
 Ingress:
   metadata: *balanced
   spec: {ingressClassName, defaultBackend: {service: {name}}, rules: {http: {paths: {backend: {service: {name}}}}}}
@@ -111,6 +113,8 @@ EC2NodeClass:
   spec: {amiSelectorTerms: {alias, name, ssmParameter}}
 Rollout: &operated
   metadata: {name, namespace, annotations: {noderotation.io/}}
+  spec: {replicas, template: {metadata: *podMetadata}, podTemplate: {metadata: *podMetadata}, podMetadata: *podMetadata, inheritedMetadata: *podMetadata}
+Canary: *operated
 CloneSet: *operated
 ReplicationController: *operated
 Cluster: *operated

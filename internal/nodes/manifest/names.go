@@ -20,7 +20,7 @@ func mayShareName(o metav1.Object) bool {
 	return o.GetName() == "" || annotations["helm.sh/hook"] != "" || annotations["argocd.argoproj.io/hook"] != ""
 }
 
-type identity struct{ kind, namespace, name string }
+type identity struct{ group, kind, namespace, name string }
 
 type nameUse struct {
 	first place
@@ -32,7 +32,7 @@ type usedNames map[identity]nameUse
 
 // add refuses an object that is there already. If the object may share its name, it gets a number instead.
 func (u usedNames) add(o *Object) error {
-	id := identity{o.Kind, o.namespace, o.Name}
+	id := identity{groupOf(o.kind.APIVersion), o.Kind, o.namespace, o.Name}
 	use := u[id]
 	use.count++
 	switch {
