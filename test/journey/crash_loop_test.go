@@ -28,7 +28,7 @@ func TestAnswerOutlastsACrashLoop(t *testing.T) {
 
 	u.must(u.lab.PushImage(u.Context(), lab.Image{Repository: "broken", Programs: []string{"sh", "sleep"}, Entrypoint: []string{"sh", "-c", "sleep 15; exit 1"}}))
 	u.run("kubectl set image pod/" + pod.Name + " server=registry.example.com/broken")
-	u.waitUntil("the container has crashed twice", func() bool { return u.containerOf(pod).RestartCount >= 3 })
+	u.waitForStatus("1 of 2 nodes will expire") // a forecast counts a crash only after five minutes
 
 	answers := map[string]int{} // by phase
 	u.waitUntil("the commands have answered in each phase", func() bool {
