@@ -19,6 +19,7 @@ import (
 // The younger of two replicas crashes, so the other one holds its node. The commands say so whether the container runs, has ended or backs off.
 func TestAnswerOutlastsACrashLoop(t *testing.T) {
 	tier.Declare(t, tier.Long)
+	const answer = "1 of 2 nodes and 1 later node will expire"
 	u := newUser(t)
 	u.patience = 10 * time.Minute
 	u.installWithoutImage()
@@ -28,14 +29,14 @@ func TestAnswerOutlastsACrashLoop(t *testing.T) {
 
 	u.must(u.lab.PushImage(u.Context(), lab.Image{Repository: "broken", Programs: []string{"sh", "sleep"}, Entrypoint: []string{"sh", "-c", "sleep 15; exit 1"}}))
 	u.run("kubectl set image pod/" + pod.Name + " server=registry.example.com/broken")
-	u.waitForStatus("1 of 2 nodes will expire") // a forecast counts a crash only after five minutes
+	u.waitForStatus(answer) // a forecast counts a crash only after five minutes
 
 	answers := map[string]int{} // by phase
 	u.waitUntil("the commands have answered in each phase", func() bool {
 		phase := phaseOf(u.containerOf(pod))
 		for _, command := range []string{"tasuki plan", "tasuki status"} {
 			out, _ := u.try(command)
-			if !strings.HasPrefix(out, "1 of 2 nodes will expire") {
+			if !strings.HasPrefix(out, answer) {
 				t.Fatalf("while the container is %s, %s says:\n%s", phase, command, out)
 			}
 		}
