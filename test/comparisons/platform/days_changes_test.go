@@ -71,7 +71,7 @@ func (w *week) release() {
 		turn := w.day
 		for _, app := range c.workloads {
 			isReleased := draw.IntN(5) == 0
-			if app.replicas == 1 && !app.canStartSecondPod() {
+			if app.needsLabel() {
 				turn++
 				isReleased = turn%5 == 0
 			}
@@ -83,10 +83,10 @@ func (w *week) release() {
 	}
 }
 
-// startJobs starts four short jobs that need a node.
+// startJobs starts short jobs that need a node, four for each ordinary cluster.
 func (w *week) startJobs() {
 	for _, c := range w.clusters {
-		for n := range 4 {
+		for n := range 4 * w.rules.size {
 			w.Apply(w, c.build(workload{name: fmt.Sprintf("job%d-%d", w.day, n), milli: 1000, start: 60 / speed}).Job())
 		}
 	}
@@ -149,7 +149,7 @@ func (w *week) closeWindow() {
 	switch w.setUp {
 	case withDefaults:
 		return
-	case withTasuki:
+	case withTasuki, withOwnPool:
 		w.setWindowEnd(lastMinutes)
 		defer w.setWindowEnd(24 * time.Hour)
 	default:

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -22,8 +23,8 @@ type weekName struct {
 }
 
 // file has the shape of the week in its name, so that a short run is never summed up with a full one.
-func (n weekName) file(folder string) string {
-	return filepath.Join(folder, fmt.Sprintf("days%d-window%d-image%d-clusters%d-seed%d-%s.json", *days, *windowNight, *imageDay, *dayClusters, n.seed, n.setUp))
+func (c contest) file(folder string, n weekName) string {
+	return filepath.Join(folder, fmt.Sprintf("days%d-window%d-image%d-clusters%d-size%d-seed%d-%s.json", c.days, *windowNight, *imageDay, *dayClusters, c.size, n.seed, n.setUp))
 }
 
 // weekResults are those of the weeks that have been played.
@@ -35,11 +36,11 @@ func (d daysResult) save(t testing.TB, file string) {
 	kit.Must(t, os.WriteFile(file, text, 0o644))
 }
 
-func loadResults(t testing.TB, folder string, seeds []uint64) weekResults {
+func (c contest) loadResults(t testing.TB, folder string) weekResults {
 	all := weekResults{}
-	for _, seed := range seeds {
-		for _, s := range setUps {
-			text, err := os.ReadFile(weekName{seed, s}.file(folder))
+	for _, seed := range c.seeds {
+		for _, s := range c.setUps() {
+			text, err := os.ReadFile(c.file(folder, weekName{seed, s}))
 			if errors.Is(err, fs.ErrNotExist) {
 				continue
 			}
@@ -57,9 +58,9 @@ func (d daysResult) byDrains(inWindow bool) int {
 }
 
 // table has the range over the seeds. A price is a multiple of that with Karpenter's defaults and the same seed.
-func (all weekResults) table() string {
+func (c contest) table(all weekResults) string {
 	text := "| set-up | seeds | gaps outside the windows | inside | price |\n|---|---|---|---|---|\n"
-	for _, s := range slices.Backward(setUps) {
+	for _, s := range slices.Backward(c.setUps()) {
 		var outside, inside []int
 		var prices []float64
 		for name, result := range all {
@@ -87,33 +88,10 @@ func rangeOf[T cmp.Ordered](format string, values []T) string {
 	return strings.Join(slices.Compact(ends), " to ")
 }
 
-// misses says which goals the weeks of a seed miss, and by how much. The best rival is the one with fewer gaps inside the windows.
-func (all weekResults) misses(seed uint64) (texts []string) {
-	missIf := func(isMissed bool, format string, args ...any) {
-		if isMissed {
-			texts = append(texts, fmt.Sprintf(format, args...))
-		}
-	}
-	of := map[setUp]daysResult{}
-	for _, s := range setUps {
-		if result, isPlayed := all[weekName{seed, s}]; isPlayed {
-			of[s] = result
-			missIf(len(result.Unnamed) > 0, "%s: the plan had not named %v", s, result.Unnamed)
-			missIf(s == withDefaults && result.byDrains(false) == 0, "Karpenter's defaults have caused no gap, so this week shows nothing")
-		}
-	}
-	ours := of[withTasuki]
-	missIf(ours.byDrains(false) > 0, "%d gaps outside the windows; the goal is none", ours.byDrains(false))
-	if len(of) < len(setUps) {
-		return texts
-	}
-	name := slices.MinFunc([]setUp{withSchedule, withTwoPools}, func(a, b setUp) int {
-		return cmp.Or(cmp.Compare(of[a].byDrains(true), of[b].byDrains(true)), cmp.Compare(of[a].Bill, of[b].Bill))
-	})
-	best := of[name]
-	missIf(3*ours.byDrains(true) > best.byDrains(true), "%d gaps inside the windows; the goal is a third of the %d of %s", ours.byDrains(true), best.byDrains(true), name)
-	missIf(ours.Bill > best.Bill, "%.3f times the price of %s; the goal is at most 1", ours.Bill/best.Bill, name)
-	return texts
+func (all weekResults) ofSeed(seed uint64) weekResults {
+	some := maps.Clone(all)
+	maps.DeleteFunc(some, func(name weekName, _ daysResult) bool { return name.seed != seed })
+	return some
 }
 
 func TestWeeksAreSummedUpFromFiles(t *testing.T) {
@@ -121,22 +99,35 @@ func TestWeeksAreSummedUpFromFiles(t *testing.T) {
 		gaps := slices.Concat(slices.Repeat([]countedGap{{Cause: byDrift}}, outside), slices.Repeat([]countedGap{{Cause: byRotation, InWindow: true}}, inside))
 		return daysResult{append(gaps, countedGap{Cause: byRelease}), bill, unnamed}
 	}
+	rules := wholeWeek
+	rules.seeds = []uint64{1, 2, 3}
 	folder := t.TempDir()
 	for name, one := range (weekResults{
 		{1, withDefaults}: result(9, 0, 10), {1, withSchedule}: result(0, 30, 14), {1, withTwoPools}: result(0, 11, 10), {1, withTasuki}: result(0, 4, 11),
 		{2, withDefaults}: result(7, 0, 20), {2, withTasuki}: result(2, 1, 21, "c0/app1"),
 	}) {
-		one.save(t, name.file(folder))
+		one.save(t, rules.file(folder, name))
 	}
-	all := loadResults(t, folder, []uint64{1, 2, 3})
-	if !strings.Contains(all.table(), "| tasuki | 2 | 0 to 2 | 1 to 4 | 1.05 to 1.10 |") {
-		t.Error(all.table())
+	all := rules.loadResults(t, folder)
+	if !strings.Contains(rules.table(all), "| tasuki | 2 | 0 to 2 | 1 to 4 | 1.05 to 1.10 |") {
+		t.Error(rules.table(all))
 	}
 	want := []string{
 		"4 gaps inside the windows; the goal is a third of the 11 of two-pools", "1.100 times the price of two-pools; the goal is at most 1",
-		"tasuki: the plan had not named [c0/app1]", "2 gaps outside the windows; the goal is none",
+		"tasuki: the plan had not named [c0/app1]", "tasuki: 2 gaps outside the windows; the goal is none",
 	}
-	if got := slices.Concat(all.misses(1), all.misses(2), all.misses(3)); !slices.Equal(got, want) {
+	if got := slices.Concat(rules.misses(all, 1), rules.misses(all, 2), rules.misses(all, 3)); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestTheCheaperOfOurSetUpsCounts(t *testing.T) {
+	all := weekResults{
+		{1, withDefaults}: {Bill: 100, Gaps: []countedGap{{Cause: byConsolidation}}},
+		{1, withTwoPools}: {Bill: 108}, {1, withTasuki}: {Bill: 115}, {1, withOwnPool}: {Bill: 107},
+	}
+	want := []string{"1.070 times the price of the defaults; the goal is at most 1.05"}
+	if got := twoDays(4).misses(all, 1); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -20,11 +20,10 @@ const (
 	withSchedule setUp = "budget"    // it stops consolidation and drift outside the window
 	withTwoPools setUp = "two-pools" // single replicas run in a pool with that budget, and all others have PodDisruptionBudgets
 	withTasuki   setUp = "tasuki"    // after the README, and the advice of "tasuki plan"
+	withOwnPool  setUp = "own-pool"  // the same, but the labelled pods have a NodePool of their own
 )
 
-var setUps = []setUp{withTasuki, withTwoPools, withSchedule, withDefaults}
-
-func (s setUp) hasTasuki() bool { return s == withTasuki }
+func (s setUp) hasTasuki() bool { return s == withTasuki || s == withOwnPool }
 
 // allPools returns the names of the NodePools.
 func (w *week) allPools() (names []string) {
@@ -62,7 +61,7 @@ func (w *week) addBudgets(c cluster) {
 	}
 }
 
-// askPlan returns the second verdict of "tasuki plan". The rivals have no tasuki installed.
+// askPlan returns what "tasuki plan" says about each workload. The rivals have no tasuki installed.
 func (w *week) askPlan() (judged map[types.NamespacedName]exposure.Workload) {
 	var plans []struct{ OutsideWindow exposure.Verdict }
 	kit.Must(w, json.Unmarshal([]byte(w.User(w).Run("bin/tasuki plan -o json")), &plans))

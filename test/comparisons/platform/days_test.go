@@ -22,19 +22,17 @@ import (
 )
 
 var (
-	days        = flag.Int("days.days", 7, "how many days BenchmarkDays plays")
+	days        = flag.Int("days.days", 0, "how many days BenchmarkDays plays; 0 means seven, or two with -days.size")
+	daysSize    = flag.Int("days.size", 0, "instead of the week, play two days with so many times the workloads, and also with nodes of 2 CPUs")
 	dayClusters = flag.Int("days.clusters", 1, "in how many clusters")
 	windowNight = flag.Int("days.window", 2, "the first window is in the night after this day, and the second three days later")
 	imageDay    = flag.Int("days.image", 4, "a new machine image comes at the peak of this day")
-	onlySeeds   = flag.String("days.seeds", "", "play only these of the three seeds, with commas")
-	onlySetUps  = flag.String("days.setups", "", "play only these set-ups, with commas: defaults, budget, two-pools, tasuki; or none, to sum up")
+	onlySeeds   = flag.String("days.seeds", "", "play only these of the fixed seeds, with commas")
+	onlySetUps  = flag.String("days.setups", "", "play only these set-ups, with commas: defaults, budget, two-pools, tasuki, own-pool; or none, to sum up")
 	dayLabs     = flag.Int("days.labs", 3, "how many weeks are played at the same time, each in a lab")
 	daysResults = flag.String("days.results", "", "keep the result of each week in this folder, and do not play those that it has")
 	daysLogs    = flag.String("days.logs", "", "keep the logs of the controllers and of Karpenter in files that begin with this path")
 )
-
-// weekSeeds were drawn before any of them was played. Do not replace one because of its result.
-var weekSeeds = []uint64{305301, 557344, 828113}
 
 // speed divides the times in which pods and nodes start, so that a week takes about an hour. Gaps are shorter by as much.
 const speed = 3
@@ -49,12 +47,13 @@ func BenchmarkDays(b *testing.B) {
 	tier.Declare(b, tier.Long)
 	folder := cmp.Or(*daysResults, b.TempDir())
 	kit.Must(b, os.MkdirAll(folder, 0o755))
-	played := loadResults(b, folder, weekSeeds)
+	rules := chosenContest()
+	played := rules.loadResults(b, folder)
 	var playing sync.WaitGroup
 	slots := make(chan struct{}, max(1, *dayLabs))
-	for _, seed := range chosen(b, weekSeeds, *onlySeeds) {
-		for _, s := range chosen(b, setUps, *onlySetUps) {
-			w := newWeek(weekName{seed, s})
+	for _, seed := range chosen(b, rules.seeds, *onlySeeds) {
+		for _, s := range chosen(b, rules.setUps(), *onlySetUps) {
+			w := newWeek(rules, weekName{seed, s})
 			if _, isPlayed := played[w.weekName]; isPlayed {
 				continue
 			}
@@ -62,16 +61,17 @@ func BenchmarkDays(b *testing.B) {
 			playing.Go(func() {
 				defer func() { <-slots }()
 				w.play(b)
-				w.result.save(b, w.file(folder))
+				w.result.save(b, rules.file(folder, w.weekName))
 			})
 		}
 	}
 	playing.Wait()
 
-	played = loadResults(b, folder, weekSeeds)
-	fmt.Printf("%d of %d weeks of %d days; rivals are compared when a seed has all set-ups\n%s", len(played), len(weekSeeds)*len(setUps), *days, played.table())
-	for _, seed := range weekSeeds {
-		for _, text := range played.misses(seed) {
+	played = rules.loadResults(b, folder)
+	fmt.Printf("%d of %d weeks of %d days; rivals are compared when a seed has all set-ups\n%s", len(played), len(rules.seeds)*len(rules.setUps()), rules.days, rules.table(played))
+	for _, seed := range rules.seeds {
+		fmt.Printf("seed %d: a replacement of all nodes causes at least %d gaps\n%s", seed, rules.fewestGaps(seed), rules.table(played.ofSeed(seed)))
+		for _, text := range rules.misses(played, seed) {
 			b.Errorf("seed %d: %s", seed, text)
 		}
 	}
@@ -95,15 +95,21 @@ func chosen[T any](t testing.TB, all []T, names string) (some []T) {
 	return some
 }
 
-func newWeek(name weekName) *week {
-	w := &week{weekName: name, versions: map[types.NamespacedName]string{}, images: map[string]string{}, expired: sets.New[string]()}
+func newWeek(rules contest, name weekName) *week {
+	w := &week{rules: rules, weekName: name, versions: map[types.NamespacedName]string{}, images: map[string]string{}, expired: sets.New[string]()}
 	for i := range *dayClusters {
-		c := drawCluster(name.seed, i, ordinary)
+		c := drawCluster(name.seed, i, rules.shape())
+		c.hasSmallNodes = rules.hasSmallNodes
 		for n := range c.workloads {
 			c.workloads[n].start = (c.workloads[n].start + speed - 1) / speed
 		}
-		if name.setUp == withTwoPools {
+		switch name.setUp {
+		case withTwoPools:
 			c.stablePool = c.name + "-stable"
+			c.isStable = workload.isSingle
+		case withOwnPool:
+			c.stablePool = c.name + "-stable"
+			c.isStable = workload.needsLabel
 		}
 		w.clusters = append(w.clusters, c)
 	}
@@ -114,6 +120,7 @@ func newWeek(name weekName) *week {
 type week struct {
 	*run
 	weekName
+	rules      contest
 	clusters   []cluster
 	controller *process.Process // nil without tasuki
 
@@ -166,7 +173,7 @@ func (w *week) play(t testing.TB) {
 	}
 	w.createClusters()
 	w.countedUntil = time.Now()
-	for w.day = 1; w.day <= *days; w.day++ {
+	for w.day = 1; w.day <= w.rules.days; w.day++ {
 		for _, part := range partsOfDay(w.day) {
 			w.playPart(part)
 		}
@@ -218,7 +225,7 @@ func (w *week) playPart(part partOfDay) {
 	for _, c := range w.clusters {
 		w.result.Bill += w.costOf(c, began, part.hours)
 	}
-	w.printf("%s: at rest after %.0f s; %d nodes cost %.3f an hour", part.name, time.Since(began).Seconds(), len(w.record.Claims), w.price())
+	w.printf("%s: at rest after %.0f s; %d nodes cost %.3f an hour; %d are protected", part.name, time.Since(began).Seconds(), len(w.record.Claims), w.price(), len(w.protectedNodes()))
 }
 
 func (w *week) printf(format string, args ...any) {

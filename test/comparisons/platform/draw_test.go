@@ -30,6 +30,8 @@ type workload struct {
 
 func (w workload) canStartSecondPod() bool { return !w.isStateful && !w.recreates }
 
+func (w workload) needsLabel() bool { return w.replicas == 1 && !w.canStartSecondPod() }
+
 // isSingle leaves out the Deployments that their autoscaler holds at two replicas.
 func (w workload) isSingle() bool { return w.replicas == 1 && w.keeper != byAutoscaler }
 
@@ -38,7 +40,10 @@ type cluster struct {
 	name      string
 	workloads []workload
 
-	stablePool string // a second NodePool, for the single replicas; may be empty
+	hasSmallNodes bool // of 2 CPUs, beside those of 4 and 8
+
+	stablePool string              // a second NodePool; may be empty
+	isStable   func(workload) bool // chooses its workloads
 }
 
 func (c cluster) pools() []string {
@@ -75,13 +80,17 @@ var zones = []string{kit.ZoneA, kit.ZoneB}
 const nodeClass = "booting"
 
 func (c cluster) nodePool(image string) *karpv1.NodePool {
+	types := []string{"c-4x-amd64-linux", "c-8x-amd64-linux"}
+	if c.hasSmallNodes {
+		types = append(types, "c-2x-amd64-linux")
+	}
 	return kit.Pool(c.name, kit.WithImage(image), kit.WithNodeClass(nodeClass),
-		kit.Require(corev1.LabelInstanceTypeStable, "c-4x-amd64-linux", "c-8x-amd64-linux"), kit.Require(corev1.LabelTopologyZone, zones...))
+		kit.Require(corev1.LabelInstanceTypeStable, types...), kit.Require(corev1.LabelTopologyZone, zones...))
 }
 
 func (c cluster) build(w workload) kit.Workload {
 	built := kit.Workload{Namespace: c.name, Name: w.name, Replicas: w.replicas, Milli: w.milli, Mebibytes: 64, Start: time.Duration(w.start) * time.Second}
-	if w.isSingle() {
+	if c.stablePool != "" && c.isStable(w) {
 		built.Pool = c.stablePool
 	}
 	return built
