@@ -111,6 +111,9 @@ func (w *week) act(a timed[weekAct]) {
 	switch a.what {
 	case actNewImage:
 		w.goodImages++
+		if w.history.has(withImagesInWindow) { // the policy asks for this image in the open window, so one more move is not needless (N-130)
+			clear(w.movedIn)
+		}
 		w.noteDrift()
 	case actRestart:
 		w.restart(w.workloads[0])

@@ -89,6 +89,7 @@ func TestControllerJudgesRareUntidyHistories(t *testing.T) {
 		544,      // a labelled database replays its log
 		743,      // a standby shares the node of its leader
 		882,      // pods hang on a protected node
+		31850009, // the only pod of a half-drained node has the label, and restarts
 		31850062, // the screen has more problems than room
 		31850190, // the successor of a hand-over crashes before the pace begins
 		31850207, // the policy forces a later member of an ordered set

@@ -45,7 +45,7 @@ const (
 	AnnotationDoNotDisrupt      = "karpenter.sh/do-not-disrupt"   // "true"
 	AnnotationDoNotDisruptOwned = Prefix + "do-not-disrupt-owned" // "true" if tasuki has set do-not-disrupt
 	AnnotationKeptFor           = Prefix + "kept-for"             // why the protection outlasts one rotation: turn, pods, halfEmpty, replicas or window (N-310)
-	AnnotationKeptUntil         = Prefix + "kept-until"           // RFC 3339, until when the purpose window waits for a pod that restarts (N-316)
+	AnnotationKeptUntil         = Prefix + "kept-until"           // RFC 3339, until when the purpose window waits for a pod that restarts; "pod-ends" while another purpose names the mark (N-316)
 	AnnotationCordoned          = Prefix + "cordoned"             // "true" if tasuki has cordoned the Node
 	AnnotationWaitsForPods      = Prefix + "waits-for-pods"       // RFC 3339, since when the Node takes no new pods until its jobs have ended
 	AnnotationBudgetWaitAt      = Prefix + "budget-wait-at"       // RFC 3339, when the Node was last cordoned for a PodDisruptionBudget; stays after the cordon

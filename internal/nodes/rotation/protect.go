@@ -288,7 +288,8 @@ func (p *Protection) factsOf(n Node, others otherNodes) nodeFacts {
 	if claim := n.protectedFor(); claim != "" && slices.Contains(record.ActiveClaims(p.pool.NodePool.Annotations), claim) {
 		f.rotation = claim
 	}
-	f.isExempt = f.isExempt || len(p.pool.Governance.policies()) == 0 || seen.isEmpty
+	f.isExempt = f.isExempt || len(p.pool.Governance.policies()) == 0
+	f.isEmpty = seen.isEmpty
 	f.isLeftToDrift = p.leftToDrift[n.Name]
 	f.mayLackPod = seen.isShort || !isJudged
 	f.getsPods = p.getsPods(n)
@@ -324,8 +325,8 @@ func (p *Protection) purposeOf(n Node, others otherNodes) Purpose {
 func (p *Protection) Steps() (steps []Step) {
 	others := p.compareNodes()
 	for _, n := range p.pool.Nodes {
-		_, until := p.pool.awaitsWindowPod(n, p.now)
-		steps = append(steps, stepIf(keepUntil(n, p.purposeOf(n, others), until))...)
+		why := p.purposeOf(n, others)
+		steps = append(steps, stepIf(keepUntil(n, why, p.endOfWait(n, why)))...)
 	}
 	slices.SortFunc(steps, func(a, b Step) int { return strings.Compare(a.On.Name, b.On.Name) })
 	return steps

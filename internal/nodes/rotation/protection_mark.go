@@ -7,7 +7,6 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
-	"github.com/tasuki-io/tasuki/internal/nodes/times"
 )
 
 // Only this file reads and writes karpenter.sh/do-not-disrupt on a Node, and the annotations that say why it is there.
@@ -47,7 +46,7 @@ func (st Step) withMark(n Node, want protectionMark) Step {
 		st.Clear,
 		keyIf(endsOurs && former == "", record.AnnotationDoNotDisrupt),
 		keyIf(isOver, record.AnnotationFormerMark),
-		keyIf(want.keptFor != ForWindow, record.AnnotationKeptUntil),
+		keyIf(want.keptFor == "", record.AnnotationKeptUntil),
 		keyIf(want.keptFor == "", record.AnnotationKeptFor),
 	)
 	return st
@@ -73,19 +72,27 @@ func keepFor(n Node, why Purpose) (Step, bool) {
 	return st.withMark(n, markInRotation(n.protectedFor(), why)), true
 }
 
-// keepUntil is keepFor, and also stores until when a node waits for a pod that restarts. That time is zero if it does not wait.
-func keepUntil(n Node, why Purpose, until time.Time) (Step, bool) {
+// keepUntil is keepFor, and also stores until when a node waits for a pod that restarts. That value is empty if it does not wait.
+func keepUntil(n Node, why Purpose, until string) (Step, bool) {
 	st, isNeeded := keepFor(n, why)
-	if isNeeded || why != ForWindow || until.Equal(n.keptUntil()) {
+	if isNeeded || why == "" || until == n.Annotations[record.AnnotationKeptUntil] {
 		return st, isNeeded
 	}
 	st = Step{Act: ActKeepNode, On: n.Object, Facts: Facts{Node: n.Name, Reason: string(why)}}
-	if until.IsZero() {
+	if until == "" {
 		st.Clear = []string{record.AnnotationKeptUntil}
 	} else {
-		st.Set = map[string]string{record.AnnotationKeptUntil: times.FormatTime(until)}
+		st.Set = map[string]string{record.AnnotationKeptUntil: until}
 	}
 	return st, true
+}
+
+// untilPodEnds records that ForWindow holds behind another purpose. If the pod then restarts, nothing else shows that the node has had it.
+const untilPodEnds = "pod-ends"
+
+func (n Node) isKeptForWindow() bool {
+	isBehindAnother := n.keptFor() != "" && n.Annotations[record.AnnotationKeptUntil] != ""
+	return n.keptFor() == ForWindow || isBehindAnother
 }
 
 func (n Node) keptUntil() time.Time {

@@ -43,8 +43,9 @@ var purposes = []purposeRule{
 // nodeFacts is all that the protection of one node depends on.
 type nodeFacts struct {
 	rotation      string // the NodeClaim in whose rotation the node has a part
-	isExempt      bool   // it is empty or leaving, has no policy, or has the mark of a user
-	isLeftToDrift bool   // it has drifted, and the budgets let Karpenter replace it now
+	isExempt      bool   // it is leaving, has no policy, or has the mark of a user
+	isEmpty       bool
+	isLeftToDrift bool // it has drifted, and the budgets let Karpenter replace it now
 
 	hasLostPods   bool // in an attempt that has ended early
 	hasOldReplica bool // of a workload that such an attempt has left short
@@ -80,7 +81,7 @@ func keepsMovedPods(f nodeFacts) bool {
 // markFor returns the mark that a node should have.
 func markFor(f nodeFacts) (mark protectionMark) {
 	for _, rule := range purposes {
-		yields := f.isExempt || rule.endsWithWindow && f.isLeftToDrift
+		yields := f.isExempt || (f.isEmpty && rule.name.followsRotation()) || (rule.endsWithWindow && f.isLeftToDrift)
 		switch {
 		case !rule.holds(f):
 		case rule.name == ForRotation:

@@ -53,7 +53,7 @@ func (s *Snapshot) WindowPodsCrash(node string, now time.Time) bool {
 
 // awaitsWindowPod reports whether a node that was kept for such a pod waits for the next one. It also returns until when, unless the old pod still stops.
 func (s *Snapshot) awaitsWindowPod(n Node, now time.Time) (awaits bool, until time.Time) {
-	if n.keptFor() != ForWindow || len(s.WindowWorkloads[n.Name]) > 0 || n.IsDrained() {
+	if !n.isKeptForWindow() || len(s.WindowWorkloads[n.Name]) > 0 || n.IsDrained() {
 		return false, time.Time{}
 	}
 	if slices.ContainsFunc(s.ailingWindowPods[n.Name], func(pod WindowPod) bool { return now.Before(pod.StopsBy) }) {
@@ -64,6 +64,20 @@ func (s *Snapshot) awaitsWindowPod(n Node, now time.Time) (awaits bool, until ti
 		until = latest
 	}
 	return now.Before(until), until
+}
+
+// endOfWait returns the value of record.AnnotationKeptUntil for a node that is kept for this purpose.
+func (p *Protection) endOfWait(n Node, why Purpose) string {
+	awaits, until := p.pool.awaitsWindowPod(n, p.now)
+	switch {
+	case !p.isWindowShut:
+		return ""
+	case awaits && !until.IsZero():
+		return times.FormatTime(until)
+	case why != ForWindow && p.pool.hasWindowPod(n.Name):
+		return untilPodEnds
+	}
+	return ""
 }
 
 // isWindowShut reports whether these pods have to stay now, and when that can change. If policies tie, they stay while all windows are closed.
