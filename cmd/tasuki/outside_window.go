@@ -17,7 +17,7 @@ func allNames(names []string) string { return strings.Join(names, ", ") }
 // maxEntriesOnScreen is how many workloads of one remedy a terminal shows without --all.
 const maxEntriesOnScreen = 4
 
-// writeTasks writes all remedies of the second verdict, each with its workloads.
+// writeTasks writes all remedies of the verdict about workloads, each with its workloads.
 func writeTasks(out io.Writer, v exposure.Verdict, level detail, zone *time.Location) {
 	for _, section := range v.Sections() {
 		if section.IsDetail && level != everything {
@@ -71,12 +71,12 @@ func writeBasis(out io.Writer, remarks []string) {
 }
 
 // gapsOnlyInWindow leaves out the workloads that a screen has named with their remedies.
-func gapsOnlyInWindow(gaps []report.Gap, v exposure.Verdict) []report.Gap {
+func gapsOnlyInWindow(gaps []report.ForetoldGap, v exposure.Verdict) []report.ForetoldGap {
 	isNamed := map[string]bool{}
 	for _, w := range v.Workloads {
 		isNamed[w.Name] = w.IsExposed()
 	}
-	return slices.DeleteFunc(gaps, func(gap report.Gap) bool { return isNamed[gap.Workload] })
+	return slices.DeleteFunc(gaps, func(gap report.ForetoldGap) bool { return isNamed[gap.Workload] })
 }
 
 // writeWorkloadPlan writes the answer about files that have no NodePool.

@@ -227,7 +227,7 @@ func writeTwoPods(out io.Writer, plans []report.Plan, level detail) {
 }
 
 // writeGaps lists the workloads that will have no ready pod for a moment, by the cause.
-func writeGaps(out io.Writer, gaps []report.Gap, level detail) {
+func writeGaps(out io.Writer, gaps []report.ForetoldGap, level detail) {
 	var workloads human.Groups[string]
 	for _, gap := range gaps {
 		workloads.Add(strings.TrimSuffix(gap.Why+"; "+gap.Remedy, "; "), gap.Workload)

@@ -137,7 +137,7 @@ func handOverBesideObstacles(p *pool) {
 	u := p.adopt()
 	want := map[string]string{"lonely": "no node takes a second pod", "mutated": "a mutating webhook", "tolerant": "whose cordon it tolerates"}
 	gaps := p.plan(u).Gaps
-	isWrong := func(g report.Gap) bool {
+	isWrong := func(g report.ForetoldGap) bool {
 		why, isWanted := want[strings.TrimPrefix(g.Workload, "Deployment "+p.name+"/")]
 		return !isWanted || !strings.Contains(g.Why, why) || g.Remedy == ""
 	}
@@ -191,7 +191,7 @@ func (p *pool) handedOver() map[string]*corev1.Pod {
 
 // fates is the part of a plan that is about pods.
 type fates struct {
-	Gaps    []report.Gap
+	Gaps    []report.ForetoldGap
 	TwoPods []string
 	HeldUp  any
 }

@@ -15,14 +15,14 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
-// The pods of so many nodes are read before those that are held up give way to verdicts (N-251). A small pool needs less memory with fewer, and
+// The pods of so many nodes are read before those that are held up give way to memos (N-251). A small pool needs less memory with fewer, and
 // a large one fewer decisions with more.
 const fewestNodesAtOnce, MostNodesAtOnce = 8, 50
 
-// verdictsPerPass is after how many new verdicts a pass of the controller ends.
-const verdictsPerPass = 250
+// memosPerPass is after how many new memos a pass of the controller ends.
+const memosPerPass = 250
 
-// ErrUnfinished says that a pass has read as much as it may. The verdicts in the snapshot let the next one go on from there.
+// ErrUnfinished says that a pass has read as much as it may. The memos in the snapshot let the next one go on from there.
 var ErrUnfinished = errors.New("more nodes have to be read")
 
 // Reading reads what the decisions about one snapshot ask for (N-250).
@@ -33,7 +33,7 @@ type Reading struct {
 
 	budgets *budgetIndex
 	others  map[string]rotation.Node // by name
-	judged  int                      // nodes whose pods have given way to a verdict
+	judged  int                      // nodes whose pods have given way to a memo
 }
 
 // NewReading begins to read for a snapshot from NewSnapshot.
@@ -43,7 +43,7 @@ func (r *Observer) NewReading(s *rotation.Snapshot, now time.Time) *Reading {
 
 // Answer runs use until it has all that it asks for, so only its last run counts. For a command it never returns ErrUnfinished.
 func (r *Reading) Answer(ctx context.Context, use func()) error {
-	atOnce, perPass := min(max(len(r.s.NodeClaims)/40, fewestNodesAtOnce), MostNodesAtOnce), verdictsPerPass
+	atOnce, perPass := min(max(len(r.s.NodeClaims)/40, fewestNodesAtOnce), MostNodesAtOnce), memosPerPass
 	if r.NodesAtOnce > 0 {
 		atOnce, perPass = r.NodesAtOnce, r.NodesAtOnce
 	}
@@ -54,7 +54,7 @@ func (r *Reading) Answer(ctx context.Context, use func()) error {
 		}
 		nodes := known.Of[rotation.PodsOn](needs)
 		if r.AllPods == nil && len(nodes) > 0 && r.s.Reads.Pods.Len()+len(nodes) > atOnce {
-			if r.judged += r.s.KeepVerdicts(r.now); r.judged >= perPass && !r.ForCommand {
+			if r.judged += r.s.KeepMemos(r.now); r.judged >= perPass && !r.ForCommand {
 				return ErrUnfinished
 			}
 			nodes = nodes[:min(len(nodes), atOnce)]
@@ -68,8 +68,8 @@ func (r *Reading) Answer(ctx context.Context, use func()) error {
 // Decide returns the decision of decide when it lacks nothing. With ErrUnfinished, it can still have a plan.
 func (r *Reading) Decide(ctx context.Context, decide func(rotation.Snapshot, time.Time) rotation.Decision) (d rotation.Decision, err error) {
 	err = r.Answer(ctx, func() { d = decide(*r.s, r.now) })
-	if len(r.s.Verdicts) > 0 { // so that the next pass does not read the last nodes again
-		r.s.KeepVerdicts(r.now)
+	if len(r.s.Memos) > 0 { // so that the next pass does not read the last nodes again
+		r.s.KeepMemos(r.now)
 	}
 	return d, err
 }

@@ -94,7 +94,7 @@ func (j *judged) listedGaps(t *testing.T) map[judgedGap]bool {
 	for _, w := range j.workloads {
 		own := j.podsWhere(func(p *corev1.Pod) bool { return p.Labels["app"] == w.name })
 		isListed := slices.ContainsFunc(plans, func(p report.Plan) bool {
-			return slices.ContainsFunc(p.Gaps, func(g report.Gap) bool { return strings.HasSuffix(g.Workload, "/"+w.name) })
+			return slices.ContainsFunc(p.Gaps, func(g report.ForetoldGap) bool { return strings.HasSuffix(g.Workload, "/"+w.name) })
 		})
 		ready := slices.DeleteFunc(slices.Clone(own), func(p *corev1.Pod) bool { return !pods.IsReady(p) })
 		isSpread := slices.ContainsFunc(ready, func(p *corev1.Pod) bool { return p.Spec.NodeName != ready[0].Spec.NodeName })

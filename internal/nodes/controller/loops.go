@@ -23,8 +23,8 @@ func (r *replica) loops(informers cache.Informers) []loop.Loop {
 
 		// In the leader:
 		&rotate.FirstSweep{Writer: r.writer, Announcer: r.announcer, CompleteHistory: lostEntries.CompleteHistory, Done: r.swept},
-		&rotate.Reconciler{Env: env, Writer: r.writer, Announcer: r.announcer, Failures: &r.failures, Verdicts: &r.verdicts, Swept: r.swept, Wake: r.wakePools},
-		&protect.Reconciler{Env: env, Writer: r.writer, Announcer: r.announcer, Verdicts: r.verdicts.Current, Swept: r.swept},
+		&rotate.Reconciler{Env: env, Writer: r.writer, Announcer: r.announcer, Failures: &r.failures, Memos: &r.memos, Swept: r.swept, Wake: r.wakePools},
+		&protect.Reconciler{Env: env, Writer: r.writer, Announcer: r.announcer, Memos: r.memos.Current, Swept: r.swept},
 		&moves.Sweeper{Env: env, Writer: r.writer, Announcer: r.announcer, Nodes: &r.handOvers, Gentle: r.gentle},
 		history,
 		lostEntries,

@@ -44,7 +44,7 @@ type replica struct {
 
 	// One loop leaves these for another.
 	failures              loop.Failures
-	verdicts              rotate.Verdicts
+	memos                 rotate.Memos
 	handOvers             moves.Nodes
 	swept                 loop.Gate
 	wakePools, wakeStatus loop.Signal

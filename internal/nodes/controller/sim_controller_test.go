@@ -391,7 +391,7 @@ func (r simReader) List(ctx context.Context, into client.ObjectList, opts ...cli
 			p.saw[k], p.looked[k] = s.api.objects[k], true
 			if node := nodeAsked(opts); node != "" {
 				p.pods[node], r.of.looked[node] = s.api.objects[k], s.api.now
-				if !strings.HasPrefix(p.pool, simProtect) { // that leaves no verdict
+				if !strings.HasPrefix(p.pool, simProtect) { // that leaves no memo
 					r.of.readBy[node] = p
 				}
 			} else if k == simPods && !p.looked[simPolicies] { // the policies are listed next

@@ -16,7 +16,7 @@ import (
 )
 
 // simFurnishedWorlds is the first world with what a surge can lack: a DaemonSet, images for prePull, and a place for pods with a host port or
-// with a node of their own. The controller also reads only two nodes at once there, so that it keeps verdicts.
+// with a node of their own. The controller also reads only two nodes at once there, so that it keeps memos.
 const simFurnishedWorlds = 10_000_000
 
 // simPull is how long a drain waits for images.

@@ -62,9 +62,9 @@ func TestSimulationOfGentleDrains(t *testing.T) {
 const simDelayLaw = "a drain is delayed, and never stopped"
 
 func TestLawsOfGentleDrainsFindFaults(t *testing.T) {
-	for law, spoil := range map[string]func(*webhook.Verdict){
-		simDelayLaw:   func(v *webhook.Verdict) { v.Delays, v.Until = true, v.Until.Add(time.Minute) },
-		simLastPodLaw: func(v *webhook.Verdict) { v.Until = v.Until.Add(-time.Minute) },
+	for law, spoil := range map[string]func(*webhook.Decision){
+		simDelayLaw:   func(v *webhook.Decision) { v.Delays, v.Until = true, v.Until.Add(time.Minute) },
+		simLastPodLaw: func(v *webhook.Decision) { v.Until = v.Until.Add(-time.Minute) },
 	} {
 		if broken := playPatientDrain(spoil); !strings.HasPrefix(broken, law) {
 			t.Errorf("want a breach of %q, got %q", law, broken)
@@ -74,11 +74,11 @@ func TestLawsOfGentleDrainsFindFaults(t *testing.T) {
 
 // playPatientDrain lets kubectl ask until the end for a pod whose successor never comes, and returns the law that this breaks. In a random
 // schedule, some fault nearly always ends the delay before its limit, and excuses that.
-func playPatientDrain(spoil func(*webhook.Verdict)) string {
+func playPatientDrain(spoil func(*webhook.Decision)) string {
 	seen := map[string]int{}
 	s := newSim(simGentleWorlds+simHandOverWorlds, seen)
 	defer s.close()
-	s.spoilVerdict = spoil
+	s.spoilDecision = spoil
 	pod := s.moment().workloadPods(isSingle)[0]
 	s.do(move{"person", "cordon", pod.Spec.NodeName})
 	for range 70 {
@@ -138,17 +138,17 @@ func (s *sim) ask(caller, name string) bool {
 	}
 	i.r.handOvers.Note(pod.Spec.NodeName, s.api.now) // as the watch of the Nodes does
 	i.start(simWebhook, func(ctx context.Context, p *simPass) {
-		var verdicts map[types.NamespacedName]webhook.Verdict
+		var decisions map[types.NamespacedName]webhook.Decision
 		place, mayWait, err := i.r.gentle.Locate(ctx, webhook.Eviction{Pod: pods.KeyOf(pod), UID: pod.UID})
 		if mayWait && err == nil {
-			verdicts, _ = i.r.gentle.Judge(ctx, place.Node, workload.Evictions{Since: map[types.NamespacedName]time.Time{pods.KeyOf(pod): since}})
+			decisions, _ = i.r.gentle.Judge(ctx, place.Node, workload.Evictions{Since: map[types.NamespacedName]time.Time{pods.KeyOf(pod): since}})
 		}
 		if i.dead {
 			return
 		}
-		v := verdicts[pods.KeyOf(pod)]
-		if s.spoilVerdict != nil {
-			s.spoilVerdict(&v)
+		v := decisions[pods.KeyOf(pod)]
+		if s.spoilDecision != nil {
+			s.spoilDecision(&v)
 		}
 		if v.Delays && s.api.now.Before(v.Until) { // as package webhook does
 			s.laws.delay(pod, since, p)

@@ -13,8 +13,8 @@ import (
 
 // The laws let a due node wait only if they find the reason in the pods themselves. What the controller says does not count.
 
-// simVerdictLife is how long the controller may keep a verdict in the largest pool (N-251).
-const simVerdictLife = 2 * time.Second
+// simMemoLife is how long the controller may keep a memo in the largest pool (N-251).
+const simMemoLife = 2 * time.Second
 
 // mayOversleep reports whether a pool may sleep at this instant although c is eligible. Pods cause no event, so a reason that the last
 // pass could see excuses the pool for one minute (N-97).
@@ -27,16 +27,16 @@ func (l *simLaws) mayOversleep(v simView, c *karpv1.NodeClaim, at time.Time) boo
 	return last != nil && !at.After(last.ended.Add(time.Minute)) && l.wasHeldUp(v, c, at, last)
 }
 
-// wasHeldUp reports whether c was held up when the pass read its pods, or when an earlier pass left a verdict about it (N-251).
+// wasHeldUp reports whether c was held up when the pass read its pods, or when an earlier pass left a memo about it (N-251).
 func (l *simLaws) wasHeldUp(v simView, c *karpv1.NodeClaim, at time.Time, p *simPass) bool {
 	s, reader := l.sim, p.of.readBy[c.Status.NodeName]
 	if reader == nil {
 		return false
 	}
-	// The life of a verdict begins when a decision is complete. In bad weather, slow answers put that off.
-	isRecent := s.weather || !p.decided.After(reader.ended.Add(simVerdictLife)) || !p.decided.After(s.fair.Add(simVerdictLife))
-	keepsVerdict := s.furnished && isRecent
-	return (reader == p || keepsVerdict) && l.isHeldUp(v, c, at, reader.moments)
+	// The life of a memo begins when a decision is complete. In bad weather, slow answers put that off.
+	isRecent := s.weather || !p.decided.After(reader.ended.Add(simMemoLife)) || !p.decided.After(s.fair.Add(simMemoLife))
+	keepsMemo := s.furnished && isRecent
+	return (reader == p || keepsMemo) && l.isHeldUp(v, c, at, reader.moments)
 }
 
 // isHeldUp reports whether the design lets c wait because of pods. A pass reads the pods of the node and their replicas one after the

@@ -560,7 +560,7 @@ func (l *simLaws) start(pool *karpv1.NodePool, name string, surgeless bool, p *s
 	for _, o := range view.claims {
 		if _, looked := p.pods[o.Status.NodeName]; o.DeletionTimestamp != nil && o.Status.NodeName != "" && (!view.own(o.Name) || simStuck(o, p.decided)) {
 			l.sim.saw("a start beside a stuck node")
-			// It may keep a verdict from the time in which the node was stuck (N-251). A node without pods shares nothing with it.
+			// It may keep a memo from the time in which the node was stuck (N-251). A node without pods shares nothing with it.
 			keeps := l.sim.furnished && (simStuck(o, p.of.looked[o.Status.NodeName]) || len(view.pods(simNodeName(name))) == 0)
 			if !looked && !keeps {
 				l.breaks(law, "NodeClaim %s is being deleted, and nobody looked what runs on it", o.Name)

@@ -152,7 +152,7 @@ type sim struct {
 	broken             map[string]bool           // pools whose new pods do not start
 	singles            map[string]*simDeployment // by pool; nil in a world without restarts
 	evictions          map[string]simEviction    // by pod; nil in a world without gentle drains
-	spoilVerdict       func(*webhook.Verdict)    // nil unless a test breaks the webhook on purpose
+	spoilDecision      func(*webhook.Decision)   // nil unless a test breaks the webhook on purpose
 	furnished          bool                      // see simFurnishedWorlds
 	spanning           bool                      // see simSpanningWorlds
 	tightQuota         bool                      // the cluster takes only one placeholder for each rotation

@@ -39,7 +39,7 @@ func judgeAdvice(t *testing.T, h *weekHistory) int {
 	h.acts = append(h.acts, timed[weekAct]{what: actNewImage, at: h.start.Add(50 * time.Hour)})
 
 	drawn := newWeek(t, h, true)
-	advice := drawn.secondVerdict()
+	advice := drawn.verdictAboutWorkloads()
 	drawn.playWeek()
 	if len(advice.Workloads) != len(h.workloads) {
 		t.Errorf("the plan has judged %d of %d workloads", len(advice.Workloads), len(h.workloads))
@@ -53,11 +53,11 @@ func judgeAdvice(t *testing.T, h *weekHistory) int {
 	h.followAll(t, advice)
 
 	advised := newWeek(t, h, true)
-	if v := advised.secondVerdict(); !v.IsAllClear() || len(v.Sections()) > 0 {
+	if v := advised.verdictAboutWorkloads(); !v.IsAllClear() || len(v.Sections()) > 0 {
 		t.Errorf("advice is left with %s: %s %+v", h, v.Text, v.Sections())
 	}
 	advised.playWeek()
-	for _, judged := range advised.secondVerdict().Workloads {
+	for _, judged := range advised.verdictAboutWorkloads().Workloads {
 		if judged.IsExposed() {
 			t.Errorf("advice has come back with %s: %+v", h, judged)
 		}

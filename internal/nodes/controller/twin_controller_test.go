@@ -124,6 +124,6 @@ func (w *week) delaysEviction(p *corev1.Pod) bool {
 		return false
 	}
 	w.askedSince[p.Name] = times.EarlierOf(w.askedSince[p.Name], w.api.now)
-	verdicts, err := judge.Judge(w.quietContext(), place.Node, workload.Evictions{Since: map[types.NamespacedName]time.Time{key: w.askedSince[p.Name]}})
-	return err == nil && verdicts[key].Delays && w.api.now.Before(verdicts[key].Until)
+	decisions, err := judge.Judge(w.quietContext(), place.Node, workload.Evictions{Since: map[types.NamespacedName]time.Time{key: w.askedSince[p.Name]}})
+	return err == nil && decisions[key].Delays && w.api.now.Before(decisions[key].Until)
 }

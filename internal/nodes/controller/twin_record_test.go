@@ -190,7 +190,7 @@ func (w *week) isTimeToRotate(until time.Time) bool {
 
 // exposedByPlan returns the labelled workloads of which tasuki plan says that a drain can stop them outside a window.
 func (w *week) exposedByPlan() (names []string) {
-	for _, judged := range w.secondVerdict().Workloads {
+	for _, judged := range w.verdictAboutWorkloads().Workloads {
 		if app := w.history.workloadNamed(judged.Name); judged.IsExposed() && app.hasLabel {
 			w.logf("the plan makes no promise: %+v", judged)
 			names = append(names, app.name)
@@ -199,7 +199,7 @@ func (w *week) exposedByPlan() (names []string) {
 	return names
 }
 
-func (w *week) secondVerdict() exposure.Verdict {
+func (w *week) verdictAboutWorkloads() exposure.Verdict {
 	objects, err := report.ReadCluster(w.t.Context(), w.weekClient())
 	if err != nil {
 		w.t.Fatal(err)

@@ -463,7 +463,7 @@ type Overview struct {
 
 	Protected []rotation.ProtectedNode `json:"protected,omitempty"` // from consolidation, by tasuki
 
-	// The second verdict: which workloads a drain can interrupt outside the window, and their remedies.
+	// The verdict about workloads: which workloads a drain can interrupt outside the window, and their remedies.
 	OutsideWindow exposure.Verdict `json:"outsideWindow,omitzero"`
 
 	GentleDrains GentleDrains `json:"gentleDrains,omitempty"` // only with controller.gentleDrains: working, notReached or notInPolicy

@@ -65,7 +65,7 @@ func wordLabelPods(f *Facts, r *Remedy) {
 	r.Text = "the template has the label " + pods.LabelMoveInWindow + ", but pod " + f.UnlabelledPod + " does not: label or delete the pod"
 }
 
-// wordSaveNode names the cause if the first verdict does not have it.
+// wordSaveNode names the cause if the verdict about nodes does not have it.
 func wordSaveNode(f *Facts, r *Remedy) {
 	if f.blockingNeighbour != "" && !f.LosesNodes {
 		r.Text = "see that " + f.blockingNeighbour + " no longer blocks its node, because any pod can be there when it expires"

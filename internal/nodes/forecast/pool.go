@@ -85,7 +85,7 @@ type simulatedClaim struct {
 // become unready. Every NodeClaim that is not due yet, or not broken, gets a Ready node, except for the surge of a rotation under way. Without
 // this, the forecast would report a node that is just starting as lost.
 func withoutTemporaryProblems(s rotation.Snapshot, down recovering, now time.Time) rotation.Snapshot {
-	s.Reads, s.Verdicts = lastingReads(&s, down, now), nil
+	s.Reads, s.Memos = lastingReads(&s, down, now), nil
 	s.Elsewhere = nil
 	s.NodeClaims, s.Nodes = slices.Clone(s.NodeClaims), maps.Collect(maps.All(s.Nodes)) // never nil
 	s.Placeholders = slices.Clone(s.Placeholders)

@@ -124,7 +124,7 @@ func (r Related) DoubtAbout(t Topic) []string {
 	return []string{fmt.Sprintf("Not checked: %s, because %s.", t, r.unread[t])}
 }
 
-// readRelated never fails, because the first verdict does not need these objects.
+// readRelated never fails, because the verdict about nodes does not need these objects.
 func (o *Objects) readRelated(ctx context.Context) {
 	o.Related = newRelated()
 	o.readWebhook(ctx)

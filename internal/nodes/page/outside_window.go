@@ -9,7 +9,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/exposure"
 )
 
-// outsideView has the remedies of the second verdict.
+// outsideView has the remedies of the verdict about workloads.
 type outsideView struct {
 	Sections []taskSection
 	Remarks  []string

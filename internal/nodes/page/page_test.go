@@ -107,7 +107,7 @@ func TestWhatIsFoundIsText(t *testing.T) {
 			{NodePool: evil, Cause: evil, Consequence: explain.NothingRotates, Severity: rotation.Fatal, Text: evil, Remedy: evil},
 			{Cause: evil, Consequence: explain.NodesExpire, Nodes: []string{evil}, Text: evil, Remedy: evil},
 		}),
-		Gaps:       []report.Gap{{Workload: evil, Why: evil}},
+		Gaps:       []report.ForetoldGap{{Workload: evil, Why: evil}},
 		Arithmetic: []rotation.NamedValue{{Name: evil, Value: evil, Formula: evil}},
 		Lives:      []forecast.Lifetime{{NodeClaim: evil, Created: from, Rotation: &forecast.ExpectedRotation{NodeClaim: evil, Start: from, Lost: evil}}},
 		Active:     []explain.Progress{{NodeClaim: evil, Surge: evil, Mode: evil}},

@@ -458,7 +458,7 @@ var (
 	})
 	ReplicasWithoutBudget = define(Row{
 		Code: "ReplicasWithoutBudget", Scope: Warning,
-		Meaning: "In JSON and `tasuki init`, where a plan shows [its second verdict](gaps.md): a workload has several replicas and no PodDisruptionBudget. Whenever they share a node, consolidation can evict all at once. Gentle drains delay only single replicas.",
+		Meaning: "In JSON and `tasuki init`, where a plan shows [its verdict about workloads](gaps.md): a workload has several replicas and no PodDisruptionBudget. Whenever they share a node, consolidation can evict all at once. Gentle drains delay only single replicas.",
 		Remedy:  "Add a PodDisruptionBudget with `maxUnavailable: 1`.",
 	})
 	RightWithoutPolicy = define(Row{

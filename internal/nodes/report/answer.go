@@ -59,7 +59,7 @@ func (a Answer) Node(name string) (prospect explain.Prospect) {
 }
 
 // Gaps returns the workloads of all plans that will have a gap, sorted by name.
-func (a Answer) Gaps() (all []Gap) {
+func (a Answer) Gaps() (all []ForetoldGap) {
 	for _, p := range a.Plans {
 		all = append(all, p.Gaps...)
 	}
@@ -73,7 +73,7 @@ type question struct {
 	node     *rotation.NodeClaim // is followed until its deadline, also if that is later; may be nil
 	advise   speedAdviser
 
-	isOnlyAboutNodes bool // it needs no second verdict
+	isOnlyAboutNodes bool // it needs no verdict about workloads
 }
 
 // usualQuestion returns the question of tasuki status and tasuki explain.
@@ -113,7 +113,7 @@ func (o Objects) plan(ctx context.Context, pools []pool, controller presence, q 
 		}
 	}
 	// The fates ask for many workloads. They come before the forecast, which every further read would repeat.
-	gaps := make([][]Gap, len(pools))
+	gaps := make([][]ForetoldGap, len(pools))
 	twoPods := make([][]string, len(pools))
 	for i, p := range pools {
 		if !isChosen(q.pools, p.NodePool.Name) {

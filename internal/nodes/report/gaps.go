@@ -14,8 +14,8 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 )
 
-// Gap is a workload that has no ready pod while its node is replaced.
-type Gap struct {
+// ForetoldGap is a workload that has no ready pod while its node is replaced.
+type ForetoldGap struct {
 	Workload string `json:"workload"`
 	Why      string `json:"why"`
 	Remedy   string `json:"remedy,omitempty"`
@@ -25,7 +25,7 @@ type Gap struct {
 }
 
 // fatesIn returns the gaps that the replacement of each node would cause now, and the Deployments that would run two pods.
-func fatesIn(s *rotation.Snapshot, now time.Time) (gaps []Gap, twoPods []string) {
+func fatesIn(s *rotation.Snapshot, now time.Time) (gaps []ForetoldGap, twoPods []string) {
 	p := s.Governance.Policy
 	if p == nil {
 		return nil, nil
@@ -44,7 +44,7 @@ func fatesIn(s *rotation.Snapshot, now time.Time) (gaps []Gap, twoPods []string)
 				remedy = finding.RestoreRights
 			}
 			hasLabel := slices.Contains(s.WindowWorkloads[c.NodeName], gap.Workload)
-			gaps = append(gaps, Gap{gap.Workload.String(), gap.Why(), remedy, !hasLabel})
+			gaps = append(gaps, ForetoldGap{gap.Workload.String(), gap.Why(), remedy, !hasLabel})
 		}
 		for _, w := range fates.TwoPods() {
 			twoPods = append(twoPods, w.String())
@@ -54,7 +54,7 @@ func fatesIn(s *rotation.Snapshot, now time.Time) (gaps []Gap, twoPods []string)
 	return sortGaps(gaps), slices.Compact(twoPods)
 }
 
-func sortGaps(gaps []Gap) []Gap {
-	slices.SortStableFunc(gaps, func(a, b Gap) int { return cmp.Compare(a.Workload, b.Workload) })
+func sortGaps(gaps []ForetoldGap) []ForetoldGap {
+	slices.SortStableFunc(gaps, func(a, b ForetoldGap) int { return cmp.Compare(a.Workload, b.Workload) })
 	return slices.Compact(gaps)
 }

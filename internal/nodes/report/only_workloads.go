@@ -18,7 +18,7 @@ const (
 	onlyWorkloads = "The input has no NodePool, so only its workloads were checked."
 )
 
-// planWorkloads returns a plan that has only the second verdict. Owners of workloads cannot change the platform, so it assumes the README's.
+// planWorkloads returns a plan that has only the verdict about workloads. Owners of workloads cannot change the platform, so it assumes the README's.
 func (o Objects) planWorkloads(ctx context.Context, now, to time.Time) ([]Plan, error) {
 	all, err := o.listWorkloads(ctx, now)
 	if err != nil {

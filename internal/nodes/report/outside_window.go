@@ -21,7 +21,7 @@ import (
 
 // Package exposure says what can interrupt a workload. This file tells it what a plan knows.
 
-// OutsideWindow returns the second verdict, about the workloads of all plans.
+// OutsideWindow returns the verdict about the workloads of all plans.
 func (a Answer) OutsideWindow() exposure.Verdict {
 	var all []exposure.Verdict
 	for _, p := range a.Plans {

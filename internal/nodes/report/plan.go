@@ -63,9 +63,9 @@ type Plan struct {
 	HeldUp []explain.HeldUpNode `json:"heldUp"`
 
 	// Workloads that have no ready pod while their node is replaced. Omitted if there is none.
-	Gaps []Gap `json:"gaps,omitempty"`
+	Gaps []ForetoldGap `json:"gaps,omitempty"`
 
-	// The second verdict: which workloads a drain can interrupt outside the window, and their remedies.
+	// The verdict about workloads: which workloads a drain can interrupt outside the window, and their remedies.
 	OutsideWindow exposure.Verdict `json:"outsideWindow,omitzero"`
 
 	// TwoPods are the Deployments with one replica that start their new pod beside the old one.

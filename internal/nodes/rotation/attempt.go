@@ -56,11 +56,11 @@ var stages = []stage{
 func inSteps(r *Rotation) bool     { return r.State == record.Pacing }
 func beforeSteps(r *Rotation) bool { return !inSteps(r) }
 
-// verdict is what a check says about an attempt.
-type verdict int
+// ruling is what a check says about an attempt.
+type ruling int
 
 const (
-	goOn verdict = iota
+	goOn ruling = iota
 	wait
 	takeBack // roll back, but count no failure (N-78)
 	fail
@@ -69,36 +69,36 @@ const (
 
 // answer is the result of a check. The zero answer lets the attempt go on.
 type answer struct {
-	verdict verdict
-	why     Reason
+	ruling ruling
+	why    Reason
 
-	// If only time passes, the verdict changes to then at the end. The zero time means "never".
+	// If only time passes, the ruling changes to then at the end. The zero time means "never".
 	end  time.Time
-	then verdict
+	then ruling
 
 	phase Phase     // of a wait; empty means PhaseSurge, since the attempt began
 	since time.Time // when that phase began
 }
 
-// until returns the answer of a check whose verdict changes at the end.
-func (r *Underway) until(end time.Time, before, then verdict, why Reason) answer {
+// until returns the answer of a check whose ruling changes at the end.
+func (r *Underway) until(end time.Time, before, then ruling, why Reason) answer {
 	if r.hasPassed(end) {
-		return answer{verdict: then, why: why}
+		return answer{ruling: then, why: why}
 	}
-	return answer{verdict: before, why: why, end: end, then: then}
+	return answer{ruling: before, why: why, end: end, then: then}
 }
 
-// waitUntil says goOn if there is no reason. Otherwise the attempt waits until the end, and then gets the given verdict.
-func (r *Underway) waitUntil(end time.Time, then verdict, why Reason) answer {
+// waitUntil says goOn if there is no reason. Otherwise the attempt waits until the end, and then gets the given ruling.
+func (r *Underway) waitUntil(end time.Time, then ruling, why Reason) answer {
 	if !why.Applies() {
 		return answer{}
 	}
 	return r.until(end, wait, then, why)
 }
 
-func failBecause(why string) answer { return answer{verdict: fail, why: Reason{Message: why}} }
+func failBecause(why string) answer { return answer{ruling: fail, why: Reason{Message: why}} }
 
-// judgeAttempt returns the stage in which the attempt is, and what its check says. A wait also ends when an earlier check changes its verdict, or
+// judgeAttempt returns the stage in which the attempt is, and what its check says. A wait also ends when an earlier check changes its ruling, or
 // the node expires.
 func (r *Underway) judgeAttempt() (stage, answer) {
 	if r.hasFrozenItsPool() {
@@ -114,11 +114,11 @@ func (r *Underway) judgeAttempt() (stage, answer) {
 			first = a
 		}
 		switch a.end, a.then = first.end, first.then; {
-		case a.verdict >= fail && r.Pool.WhyOnHold(r.policy, r.now).Applies(): // N-78
-			return st, answer{verdict: takeBack, why: r.Pool.WhyOnHold(r.policy, r.now)}
-		case a.verdict == wait && !r.Way.Surges && !st.withoutSurge: // no surge node is lost (N-193)
-			return st, answer{verdict: takeBack, why: a.why}
-		case a.verdict != goOn:
+		case a.ruling >= fail && r.Pool.WhyOnHold(r.policy, r.now).Applies(): // N-78
+			return st, answer{ruling: takeBack, why: r.Pool.WhyOnHold(r.policy, r.now)}
+		case a.ruling == wait && !r.Way.Surges && !st.withoutSurge: // no surge node is lost (N-193)
+			return st, answer{ruling: takeBack, why: a.why}
+		case a.ruling != goOn:
 			return st, a
 		}
 	}
@@ -128,18 +128,18 @@ func (r *Underway) judgeAttempt() (stage, answer) {
 // hasFrozenItsPool reports whether the controller has stopped between the freeze and the rollback of this attempt. A freeze by anybody else takes an
 // attempt back, but this one has failed (N-78).
 func (r *Underway) hasFrozenItsPool() bool {
-	return r.Pool.NodePool.NotRecovered() != "" && (inSteps(r.Rotation) && successorIsLate(r).verdict == failAndFreeze || singlesAreMoving(r).verdict == failAndFreeze)
+	return r.Pool.NodePool.NotRecovered() != "" && (inSteps(r.Rotation) && successorIsLate(r).ruling == failAndFreeze || singlesAreMoving(r).ruling == failAndFreeze)
 }
 
 // continueAttempt keeps the old Node protected (N-50), unless the attempt has ended. Then it adds the writes of the stage that the attempt waits
 // in, or begins the next part of the drain.
 func (r *Underway) continueAttempt(st stage, a answer) Decision {
 	switch {
-	case a.verdict >= takeBack && !r.State.HasAttempt(): // nothing is to be taken back
+	case a.ruling >= takeBack && !r.State.HasAttempt(): // nothing is to be taken back
 		return r.endRotation(Facts{})
-	case a.verdict >= takeBack:
-		return r.rollBack(a.verdict, a.why.Message)
-	case a.verdict == goOn && !r.Way.Surges:
+	case a.ruling >= takeBack:
+		return r.rollBack(a.ruling, a.why.Message)
+	case a.ruling == goOn && !r.Way.Surges:
 		return r.beginDrain(Decision{})
 	}
 	d := Decision{Reason: a.why, Wake: times.EarlierOf(a.end, a.why.Until), Plan: stepIf(r.markPending(), !r.State.HasAttempt() || r.Started.At.IsZero())}
@@ -248,7 +248,7 @@ func personKeepsNode(r *Underway) answer {
 	if !n.optsOut() {
 		return answer{}
 	}
-	return answer{verdict: takeBack, why: Reason{Code: reason.OptedOut, Message: "somebody has set " + record.AnnotationDoNotDisrupt + " on node " + n.Name}}
+	return answer{ruling: takeBack, why: Reason{Code: reason.OptedOut, Message: "somebody has set " + record.AnnotationDoNotDisrupt + " on node " + n.Name}}
 }
 
 // poolIsOnHold does not wait once pods move. The old node keeps its other pods, and should not stay cordoned. No pod should stay handed over.
@@ -265,7 +265,7 @@ func laterStartIsBetter(r *Underway) answer {
 	hasOwnEnd := why.Code == reason.DrainBlocked || why.Code == reason.AwaitingGroup
 	switch {
 	case why.Applies() && !r.Way.Surges:
-		return answer{verdict: takeBack, why: why}
+		return answer{ruling: takeBack, why: why}
 	case why.Applies() && !hasOwnEnd:
 		return r.until(r.leaveToLaterWindowAt(), goOn, takeBack, why)
 	}

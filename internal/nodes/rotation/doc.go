@@ -7,7 +7,7 @@
 // Read the files in this order:
 //
 //   - decide.go: Decide, the entry point
-//   - reads.go and verdicts.go: what a decision asks for, and what is kept of it
+//   - reads.go and memos.go: what a decision asks for, and what is kept of it
 //   - checks.go and obstacles.go: why a rotation may not start yet
 //   - candidate.go: which node is replaced next, and why the others are not
 //   - harm.go: whether a drain would do harm now

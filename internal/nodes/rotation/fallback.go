@@ -61,7 +61,7 @@ func (r *Underway) getsNoNode() bool {
 	case p == nil, r.hasReleasedRoom():
 		return false
 	case p.NodeName != "":
-		return !r.Pool.Nodes[p.NodeName].Ready || daemonSetIsNotReady(r).verdict != goOn
+		return !r.Pool.Nodes[p.NodeName].Ready || daemonSetIsNotReady(r).ruling != goOn
 	}
 	isAtLimit := isLimitOf(r.Pool.NodePool.Name, p.Launch)
 	return !isAtLimit || len(r.causedClaims(r.start())) > 0 || len(r.LateLaunches()) > 0

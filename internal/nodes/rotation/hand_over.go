@@ -130,7 +130,7 @@ func singlesAreMoving(r *Underway) answer {
 		}
 	}
 	if r.hasPassed(end) {
-		return answer{verdict: then, why: Reason{Message: why}}
+		return answer{ruling: then, why: Reason{Message: why}}
 	}
 	a := r.waitUntil(end, then, Reason{Code: reason.AwaitingHandOver, Until: end, Message: fmt.Sprintf("the old pod of %s runs until its new one is available", w)})
 	if inSteps(r.Rotation) {

@@ -31,10 +31,10 @@ func hooksAreLeft(r *Underway) answer {
 	case hooks == "":
 		return answer{}
 	case r.hasPassed(r.hooksEnd()):
-		return answer{verdict: then, why: Reason{Message: fmt.Sprintf("these hooks were left on node %s after %s: %s", r.node, r.policy.PreDrainTimeout, hooks)}}
+		return answer{ruling: then, why: Reason{Message: fmt.Sprintf("these hooks were left on node %s after %s: %s", r.node, r.policy.PreDrainTimeout, hooks)}}
 	}
 	why := Reason{Code: reason.AwaitingHooks, Until: r.hooksEnd(), Message: fmt.Sprintf("node %s is leaving, and these hooks are left on it: %s", r.node, hooks)}
-	a := answer{verdict: wait, why: why, end: end, then: then}
+	a := answer{ruling: wait, why: why, end: end, then: then}
 	if latest := r.mustDrainBy(); !latest.IsZero() && latest.Before(end) { // the next window goes on with the rest of a pace
 		a = r.waitUntil(latest, takeBack, why)
 	}

@@ -95,7 +95,7 @@ func podsAreMoving(r *Underway) answer {
 }
 
 // waitInSteps is waitUntil for the phase in which pods leave.
-func (r *Underway) waitInSteps(end time.Time, then verdict, why string) answer {
+func (r *Underway) waitInSteps(end time.Time, then ruling, why string) answer {
 	if why == "" {
 		return answer{}
 	}

@@ -212,11 +212,11 @@ func (p *Protection) ToJudge() (names []string) {
 }
 
 // SkipBlocked saves Judge the reads of the nodes that a rotation has just found blocked. It leaves out nodes with a mark, because no write may
-// rest on a verdict (N-251).
-func (p *Protection) SkipBlocked(verdicts map[string]*Verdict) {
+// rest on a memo (N-251).
+func (p *Protection) SkipBlocked(memos map[string]*Memo) {
 	p.blocked = map[string]bool{}
 	for node, c := range p.waiting {
-		v := verdicts[c.Name]
+		v := memos[c.Name]
 		p.blocked[node] = v != nil && v.staysBlocked && v.about == c.subject() && v.applies(p.now, p.group) && p.pool.Nodes[node].keptFor() == ""
 	}
 }

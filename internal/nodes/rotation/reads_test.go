@@ -75,7 +75,7 @@ func TestUnreadPodsPassNoCheck(t *testing.T) {
 	s.PodsOn("node-a")
 }
 
-// Reading on demand, with or without verdicts, changes no write.
+// Reading on demand, with or without memos, changes no write.
 func TestOnDemandDecidesTheSame(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := DrawWorld(t)
@@ -91,7 +91,7 @@ func TestOnDemandDecidesTheSame(t *testing.T) {
 			return describeDecision(d)
 		}
 		want := writes(w.Decide())
-		for name, between := range map[string]func(*Snapshot){"pods": nil, "verdicts": func(s *Snapshot) { s.KeepVerdicts(w.Now) }} {
+		for name, between := range map[string]func(*Snapshot){"pods": nil, "memos": func(s *Snapshot) { s.KeepMemos(w.Now) }} {
 			if got, _ := w.DecideOnDemand(between); !slices.Equal(writes(got), want) {
 				t.Fatalf("with %s (-all read +on demand):\n%s", name, cmp.Diff(want, writes(got)))
 			}
@@ -99,8 +99,8 @@ func TestOnDemandDecidesTheSame(t *testing.T) {
 	})
 }
 
-// A verdict only lets a node wait (N-251).
-func TestOldVerdicts(t *testing.T) {
+// A memo only lets a node wait (N-251).
+func TestOldMemos(t *testing.T) {
 	for name, tt := range map[string]struct {
 		change func(*World)
 		asks   bool
@@ -116,19 +116,19 @@ func TestOldVerdicts(t *testing.T) {
 		s := w.CopySnapshot()
 		s.Reads.Pods.Reset()
 		s.Reads.Pods.Set("node-a", w.OnNode("node-a"))
-		if added := s.KeepVerdicts(w.Now); added != 1 || s.Reads.Pods.Len() != 0 {
-			t.Fatalf("%d verdicts, and the pods of %d nodes are left", added, s.Reads.Pods.Len())
+		if added := s.KeepMemos(w.Now); added != 1 || s.Reads.Pods.Len() != 0 {
+			t.Fatalf("%d memos, and the pods of %d nodes are left", added, s.Reads.Pods.Len())
 		}
 		tt.change(w)
-		w.Verdicts = s.Verdicts
+		w.Memos = s.Memos
 		if d, _ := w.DecideOnDemand(nil); slices.Contains(w.NodesAsked(), "node-a") != tt.asks || !tt.asks && d.Reason.Code != reason.DrainBlocked {
 			t.Errorf("%s: it asks for %v, and says %s", name, w.NodesAsked(), d.Reason.Code)
 		}
 	}
 }
 
-// A node that shares a workload with the group needs no replicas for its verdict. The verdict ends with the group.
-func TestVerdictBesideAGroup(t *testing.T) {
+// A node that shares a workload with the group needs no replicas for its memo. The memo ends with the group.
+func TestMemoBesideAGroup(t *testing.T) {
 	w := NewPoolWithDueNodes(t, 3, 2)
 	w.Pods["node-1"][0].OwnerReferences, w.Pods["node-2"][0].OwnerReferences = w.Pods["node-0"][0].OwnerReferences, w.Pods["node-0"][0].OwnerReferences
 	if group := StartGroup(t, w); len(group) != 1 {
@@ -140,8 +140,8 @@ func TestVerdictBesideAGroup(t *testing.T) {
 	for node := range w.Nodes {
 		s.Reads.Pods.Set(PodsOn(node), w.OnNode(node))
 	}
-	if added := s.KeepVerdicts(w.Now); added != 2 {
-		t.Errorf("%d verdicts, want 2", added)
+	if added := s.KeepMemos(w.Now); added != 2 {
+		t.Errorf("%d memos, want 2", added)
 	}
 	p, c := s.Governance.Policy, s.ClaimNamed("blue-1")
 	var beside, alone Code

@@ -37,7 +37,7 @@ func (r *Underway) retryOrEnd() Decision {
 const orderTime = 5 * time.Second
 
 // rollBack ends an attempt that fails (N-71) or is taken back (N-78).
-func (r *Underway) rollBack(v verdict, why string) Decision {
+func (r *Underway) rollBack(v ruling, why string) Decision {
 	survivors, r := r.recordAftermath(r.survivors(v == failAndFreeze || r.Pool.NodePool.NotRecovered() != ""))
 	if v == takeBack {
 		plan, kept := r.undoAttempt("")

@@ -98,10 +98,10 @@ func (r *Underway) begin(f Facts) Decision {
 		return Decision{Reason: Reason{Code: reason.InsufficientHeadroom, Message: lack.String()}, Warnings: []Reason{lack}}
 	}
 	st, a := r.judgeAttempt()
-	if a.verdict >= takeBack && st.warning != nil {
+	if a.ruling >= takeBack && st.warning != nil {
 		return Decision{Reason: a.why, Warnings: []Reason{st.warning(a.why.Message)}}
 	}
-	if a.verdict >= takeBack {
+	if a.ruling >= takeBack {
 		return Decision{Reason: a.why}
 	}
 	d := r.continueAttempt(st, a)

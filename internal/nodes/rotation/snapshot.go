@@ -54,10 +54,10 @@ type Snapshot struct {
 	Elsewhere    []RotationElsewhere
 	MaxRotations int
 
-	Reads      Reads               // what is read only when a decision asks for it
-	Verdicts   map[string]*Verdict // by NodeClaim, see KeepVerdicts; may be nil
-	Unchecked  []string            // what could not be read because of a missing right
-	WhyUntried string              // why a successor got no dry run; empty if all got one
+	Reads      Reads            // what is read only when a decision asks for it
+	Memos      map[string]*Memo // by NodeClaim, see KeepMemos; may be nil
+	Unchecked  []string         // what could not be read because of a missing right
+	WhyUntried string           // why a successor got no dry run; empty if all got one
 
 	needs *known.Needs // of the decision that is being made
 

@@ -98,7 +98,7 @@ func (s *Snapshot) whyWorkloadIsAtRisk(p *Policy, c *NodeClaim, now time.Time, a
 			own = s.OnNode(c.NodeName).Ties()
 		}
 		var theirs []string
-		if v, kept := s.keptVerdict(stuck, now, nil); kept {
+		if v, kept := s.keptMemo(stuck, now, nil); kept {
 			theirs = v.ties
 		} else {
 			theirs = s.OnNode(stuck.NodeName).Ties()
@@ -123,7 +123,7 @@ type StuckNode struct {
 func (s *Snapshot) StuckNodes(now time.Time) (nodes []StuckNode) {
 	for _, c := range s.stuckClaims(now) {
 		var node StuckNode
-		if v, kept := s.keptVerdict(c, now, nil); kept {
+		if v, kept := s.keptMemo(c, now, nil); kept {
 			nodes = append(nodes, v.stuck)
 		} else if len(s.Ask(func() { node = s.describeStuck(c, now) })) == 0 {
 			nodes = append(nodes, node)

@@ -64,7 +64,7 @@ const noticeTime = 30 * time.Second
 func placeholderIsRefused(r *Underway) answer {
 	why := r.Pool.whyPlaceholderRefused(r.Claim)
 	if why != "" && r.Way.Surges {
-		return answer{verdict: takeBack, why: Reason{Code: reason.WriteFailed, Message: why}}
+		return answer{ruling: takeBack, why: Reason{Code: reason.WriteFailed, Message: why}}
 	}
 	return answer{}
 }

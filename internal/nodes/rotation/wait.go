@@ -28,7 +28,7 @@ const (
 )
 
 func (s *Snapshot) causeToWait(p *Policy, c *NodeClaim, now time.Time) waitCause {
-	if v, ok := s.keptVerdict(c, now, nil); ok {
+	if v, ok := s.keptMemo(c, now, nil); ok {
 		return v.wait
 	}
 	blockers := s.BlockersOf(p, c, now)
@@ -89,7 +89,7 @@ func (w waitingForPods) nodes() (waiting []Node) {
 
 // check says whether a node waits on. It does not when the window closes, unless the policy says otherwise, when somebody has stopped the
 // pool, when the node is no longer due, and when a budget has not opened in time. Without a policy no node waits.
-func (w waitingForPods) check(n Node) verdict {
+func (w waitingForPods) check(n Node) ruling {
 	s, p, now := w.pool, w.policy, w.now
 	if p == nil || !p.WaitForPods || s.WhyOnHold(p, now).Applies() {
 		return takeBack

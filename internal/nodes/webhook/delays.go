@@ -35,8 +35,8 @@ type Place struct {
 	Until      time.Time // no delay may last longer
 }
 
-// Verdict is the answer to an eviction. The zero value lets it go on.
-type Verdict struct {
+// Decision is the answer to an eviction. The zero value lets it go on.
+type Decision struct {
 	Delays bool
 	Until  time.Time // at the latest
 	Why    string
@@ -47,17 +47,17 @@ type Judge interface {
 	// Locate reads little, and makes no dry run. It returns true only for a single replica on a governed node that is being drained.
 	Locate(ctx context.Context, e Eviction) (Place, bool, error)
 	// Judge decides about the pods of one node together, and begins or ends their moves.
-	Judge(ctx context.Context, node string, asked workload.Evictions) (map[types.NamespacedName]Verdict, error)
+	Judge(ctx context.Context, node string, asked workload.Evictions) (map[types.NamespacedName]Decision, error)
 }
 
 const (
-	// How long after its arrival a request waits for its place, and for its verdict. The API server takes a late answer for consent (N-331).
+	// How long after its arrival a request waits for its place, and for its decision. The API server takes a late answer for consent (N-331).
 	locateTime, answerTime = 4 * time.Second, 2500 * time.Millisecond
 
-	// After this time, the evictions of a node go on without a verdict.
+	// After this time, the evictions of a node go on without a decision.
 	judgeTime = time.Minute
 
-	// How long a verdict serves further requests. Karpenter repeats a new eviction several times a second, and consent may come after the answer.
+	// How long a decision serves further requests. Karpenter repeats a new eviction several times a second, and consent may come after the answer.
 	delayStands, consentStands = time.Second, 30 * time.Second
 
 	// placeStands is how long a pod is not located again. One slow read must not end a pod whose successor is starting.
@@ -94,12 +94,12 @@ type delay struct {
 	Eviction // with the UID of the pod
 
 	place          Place
-	located        time.Time // or confirmed by a verdict
+	located        time.Time // or confirmed by a decision
 	since, refused time.Time // its first and its last refusal; zero before that
 
-	batch   *batch // that brings its next verdict, or nil
-	verdict Verdict
-	judged  time.Time // zero without a verdict
+	batch    *batch // that brings its next decision, or nil
+	decision Decision
+	judged   time.Time // zero without a decision
 }
 
 // batch is one judgement of a node, for all requests that came before it began.
@@ -116,11 +116,11 @@ func newDelays(judge Judge, now func() time.Time) *delays {
 	}
 }
 
-func (d *delays) answer(e Eviction) Verdict {
+func (d *delays) answer(e Eviction) Decision {
 	timeout := time.After(answerTime)
 	place, mayWait := d.placeOf(e)
 	if !mayWait {
-		return Verdict{}
+		return Decision{}
 	}
 	known, next := d.admit(e, place)
 	if next != nil {
@@ -175,7 +175,7 @@ func recoverInto(err *error) {
 	}
 }
 
-// admit remembers a located eviction, or returns nil if there is no room. It also returns the batch to wait for, unless a verdict still stands.
+// admit remembers a located eviction, or returns nil if there is no room. It also returns the batch to wait for, unless a decision still stands.
 func (d *delays) admit(e Eviction, place Place) (*delay, *batch) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -214,8 +214,8 @@ func (known *delay) resume(now time.Time) {
 }
 
 func (known *delay) stands(now time.Time) bool {
-	if known.verdict.Delays {
-		return now.Sub(known.judged) < delayStands && now.Before(known.verdict.Until)
+	if known.decision.Delays {
+		return now.Sub(known.judged) < delayStands && now.Before(known.decision.Until)
 	}
 	return now.Sub(known.judged) < consentStands
 }
@@ -233,26 +233,26 @@ func (d *delays) tidy(now time.Time) {
 	d.tidied = now
 }
 
-// conclude returns the answer, which is consent if known is nil. Without a verdict, the eviction waits, but never beyond its limit.
-func (d *delays) conclude(known *delay) Verdict {
+// conclude returns the answer, which is consent if known is nil. Without a decision, the eviction waits, but never beyond its limit.
+func (d *delays) conclude(known *delay) Decision {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if known == nil || d.hasGoneOn(known) {
-		return Verdict{}
+		return Decision{}
 	}
 	now := d.now()
 	known.refused = now
 	if known.since.IsZero() {
 		known.since = now
 	}
-	v := known.verdict
+	v := known.decision
 	if !v.Delays && !known.stands(now) {
-		v = Verdict{Delays: true, Until: known.since.Add(pods.LongestDelay), Why: "it is checking whether this single replica can start its new pod first"}
+		v = Decision{Delays: true, Until: known.since.Add(pods.LongestDelay), Why: "it is checking whether this single replica can start its new pod first"}
 	}
 	v.Until = times.EarlierOf(v.Until, known.place.Until)
 	if !v.Delays || !now.Before(v.Until) {
 		delete(d.delayed, known.Pod)
-		return Verdict{}
+		return Decision{}
 	}
 	return v
 }
@@ -260,7 +260,7 @@ func (d *delays) conclude(known *delay) Verdict {
 // hasGoneOn reports whether another request for the pod has got consent.
 func (d *delays) hasGoneOn(known *delay) bool { return d.delayed[known.Pod] != known }
 
-// joinBatch gets an eviction its next verdict. The judgement outlasts the request, so that a slow cluster has verdicts, too.
+// joinBatch gets an eviction its next decision. The judgement outlasts the request, so that a slow cluster has decisions, too.
 func (d *delays) joinBatch(known *delay, node string) {
 	next, isBeingJudged := d.batches[node]
 	if next == nil {
@@ -283,12 +283,12 @@ func (d *delays) judgeBatches(node string) {
 			d.judging.Release(1)
 			return
 		}
-		verdicts, err := d.judgeNode(node, asked)
+		decisions, err := d.judgeNode(node, asked)
 		d.judging.Release(1)
 		if err != nil {
 			log.Log.Info("evictions go on without a judgement", "node", node, "because", err.Error())
 		}
-		d.record(next, verdicts)
+		d.record(next, decisions)
 	}
 }
 
@@ -311,24 +311,24 @@ func (d *delays) takeBatch(node string) (*batch, workload.Evictions) {
 	return next, asked
 }
 
-func (d *delays) judgeNode(node string, asked workload.Evictions) (verdicts map[types.NamespacedName]Verdict, err error) {
+func (d *delays) judgeNode(node string, asked workload.Evictions) (decisions map[types.NamespacedName]Decision, err error) {
 	defer recoverInto(&err)
 	ctx, cancel := context.WithTimeout(log.IntoContext(context.Background(), log.Log.WithName("evictions")), judgeTime)
 	defer cancel()
 	return d.judge.Judge(ctx, node, asked)
 }
 
-// record gives each pod its verdict. One that has none may go.
-func (d *delays) record(judged *batch, verdicts map[types.NamespacedName]Verdict) {
+// record gives each pod its decision. One that has none may go.
+func (d *delays) record(judged *batch, decisions map[types.NamespacedName]Decision) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, known := range judged.delays {
-		known.verdict = verdicts[known.Pod]
+		known.decision = decisions[known.Pod]
 		known.judged = d.now()
 		known.batch = nil
-		if known.verdict.Delays {
+		if known.decision.Delays {
 			known.located = known.judged
-			known.place.Until = known.verdict.Until
+			known.place.Until = known.decision.Until
 		}
 	}
 	close(judged.done)

@@ -50,21 +50,21 @@ func (j *fakeJudge) Locate(ctx context.Context, e Eviction) (Place, bool, error)
 	return place, !j.isForeign && e.Means(place.UID) && !strings.HasPrefix(e.Pod.Name, "other"), ctx.Err()
 }
 
-func (j *fakeJudge) Judge(_ context.Context, _ string, asked workload.Evictions) (map[types.NamespacedName]Verdict, error) {
+func (j *fakeJudge) Judge(_ context.Context, _ string, asked workload.Evictions) (map[types.NamespacedName]Decision, error) {
 	j.judged.Add(1)
 	time.Sleep(j.takes)
 	if j.fails != nil {
 		return nil, j.fails()
 	}
-	verdicts := map[types.NamespacedName]Verdict{}
+	decisions := map[types.NamespacedName]Decision{}
 	for pod, began := range asked.Since {
 		j.grace.Store(asked.Grace[pod])
 		if began.IsZero() {
 			began = time.Now()
 		}
-		verdicts[pod] = Verdict{Delays: !j.consents, Until: began.Add(pods.LongestDelay), Why: "its successor starts"}
+		decisions[pod] = Decision{Delays: !j.consents, Until: began.Add(pods.LongestDelay), Why: "its successor starts"}
 	}
-	return verdicts, nil
+	return decisions, nil
 }
 
 // port is the webhook without a network, so that its time can be simulated.

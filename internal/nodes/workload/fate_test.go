@@ -200,7 +200,7 @@ func TestFateOfAPod(t *testing.T) {
 		"a move that is given up":             {newScene(handedOver, func(c *scene) { c.GivenUp = map[string]string{"Deployment shop/web": "a lock"} }), Paced, GivenUp, GivenUp},
 	} {
 		all := want.in.Fates(want.in, noon)
-		got, gap := all[0], Gap{}
+		got, gap := all[0], GapCause{}
 		for _, g := range all.Gaps(want.in) {
 			if g.Workload == workloadOf(got.Pod) {
 				gap = g

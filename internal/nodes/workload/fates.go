@@ -57,26 +57,26 @@ func withProtectedPod(budgets []pods.Blocker, b pods.Blocker) []pods.Blocker {
 	return budgets
 }
 
-// Gap says why a workload has no ready pod for a moment.
-type Gap struct {
+// GapCause says why a workload has no ready pod for a moment.
+type GapCause struct {
 	pods.Workload
 	Obstacle
 }
 
 // Gaps returns the workloads that lose their last ready pod in the drain. There are none if the node is never drained.
-func (all Fates) Gaps(c Cluster) (gaps []Gap) {
+func (all Fates) Gaps(c Cluster) (gaps []GapCause) {
 	if slices.ContainsFunc(all, Fate.keepsNodeForGood) {
 		return nil
 	}
 	for _, f := range all {
 		w := workloadOf(f.Pod)
-		isListed := slices.ContainsFunc(gaps, func(g Gap) bool { return g.Workload == w })
+		isListed := slices.ContainsFunc(gaps, func(g GapCause) bool { return g.Workload == w })
 		if isListed || !serves(f.Pod) {
 			continue
 		}
 		why := f.inTheEnd().gapAmong(c.ReplicasOf(f.Pod))
 		if why.Cause != NoCause {
-			gaps = append(gaps, Gap{w, why})
+			gaps = append(gaps, GapCause{w, why})
 		}
 	}
 	return gaps

@@ -37,19 +37,19 @@ func NewGentleDrains(writer *act.Writer, moves *announce.Moves, forRequests clie
 }
 
 // Judge implements webhook.Judge.
-func (g *GentleDrains) Judge(ctx context.Context, node string, asked workload.Evictions) (map[types.NamespacedName]webhook.Verdict, error) {
+func (g *GentleDrains) Judge(ctx context.Context, node string, asked workload.Evictions) (map[types.NamespacedName]webhook.Decision, error) {
 	d, pool, err := g.pass(ctx, node, asked)
 	if err != nil {
 		return nil, err
 	}
-	verdicts := map[types.NamespacedName]webhook.Verdict{}
+	decisions := map[types.NamespacedName]webhook.Decision{}
 	for _, r := range d.Replies {
-		verdicts[pods.KeyOf(r.Pod)] = webhook.Verdict{Delays: r.Delays, Until: r.Until, Why: r.Why}
+		decisions[pods.KeyOf(r.Pod)] = webhook.Decision{Delays: r.Delays, Until: r.Until, Why: r.Why}
 		if r.IsLate {
 			g.moves.Late(ctx, pool, r)
 		}
 	}
-	return verdicts, nil
+	return decisions, nil
 }
 
 // follow ends the moves on a node whose successors are available, and returns the pods that nobody goes on with.

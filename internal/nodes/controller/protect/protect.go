@@ -36,8 +36,8 @@ type Reconciler struct {
 	*loop.Env
 	Writer    *act.Writer
 	Announcer *announce.Announcer
-	Verdicts  func(pool string, now time.Time) map[string]*rotation.Verdict // about the nodes that the rotation has read
-	Swept     loop.Gate                                                     // the first pass waits for it
+	Memos     func(pool string, now time.Time) map[string]*rotation.Memo // about the nodes that the rotation has read
+	Swept     loop.Gate                                                  // the first pass waits for it
 
 	pauses sync.Map // NodePool name -> *protectionPauses
 }
@@ -85,7 +85,7 @@ func (r *Reconciler) protect(ctx context.Context, cached *rotation.Snapshot) tim
 // collectFacts reads all that the protection of a pool depends on. After an error, its result knows no pods, but still ends a protection in time.
 func (r *Reconciler) collectFacts(ctx context.Context, s *rotation.Snapshot, pauses *protectionPauses) (*rotation.Protection, error) {
 	p := s.Protection(r.Now())
-	p.SkipBlocked(r.Verdicts(s.NodePool.Name, r.Now()))
+	p.SkipBlocked(r.Memos(s.NodePool.Name, r.Now()))
 	if err := r.sightPods(ctx, s, p, pauses); err != nil {
 		return s.Protection(r.Now()), err
 	}

@@ -33,7 +33,7 @@ type Reconciler struct {
 	Writer    *act.Writer
 	Announcer *announce.Announcer
 	Failures  *loop.Failures
-	Verdicts  *Verdicts
+	Memos     *Memos
 	Swept     loop.Gate   // the first pass waits for it
 	Wake      loop.Signal // starts a pass over every NodePool
 
@@ -71,13 +71,13 @@ func (r *Reconciler) pass(ctx context.Context, name string) (reconcile.Result, e
 	}
 	if cached == nil {
 		r.Announcer.ForgetPool(name)
-		r.Verdicts.forget(name)
+		r.Memos.forget(name)
 		r.waits.Delete(name)
 		r.Failures.NoteWrite(loop.Pool(name), "")
 		return reconcile.Result{}, r.sweeper().sweepDeletedPool(ctx, name)
 	}
-	kept := r.Verdicts.of(name, now)
-	cached.Verdicts = kept.byClaim
+	kept := r.Memos.of(name, now)
+	cached.Memos = kept.byClaim
 	result, err := r.reconcileCached(ctx, cached, now)
 	if len(kept.byClaim) > 0 && !kept.until.IsZero() { // what has started this pass may have outdated them
 		result.RequeueAfter = min(result.RequeueAfter, max(loop.NextPassDelay, kept.until.Sub(r.Now())))
@@ -92,7 +92,7 @@ func (r *Reconciler) reconcileCached(ctx context.Context, cached *rotation.Snaps
 	name := cached.NodePool.Name
 	if r.Failures.Lasting(loop.Pool(name)) != "" { // alerts must not rest on the last good pass, and only the API server can show that the fault is over
 		r.Announcer.Metrics.SetWaitGauges(name, cached.GaugesSoFar(now))
-		return r.reconcileLive(ctx, name, cached.Verdicts)
+		return r.reconcileLive(ctx, name, cached.Memos)
 	}
 	d := finding.Decide(*cached, now)
 	// In a large pool, the Nodes cost more than the pods that a decision needs. So they are read again only if there is something to write.
@@ -107,13 +107,13 @@ func (r *Reconciler) reconcileCached(ctx context.Context, cached *rotation.Snaps
 		r.Announcer.Decision(ctx, loop.PoolRef(cached), d)
 		return sleepUntilNextChange(d, r.Now()), nil
 	}
-	return r.reconcileLive(ctx, name, cached.Verdicts)
+	return r.reconcileLive(ctx, name, cached.Memos)
 }
 
-// decide reads what the decision asks for, and remembers the verdicts. A plan does not wait until all stuck nodes are read.
+// decide reads what the decision asks for, and remembers the memos. A plan does not wait until all stuck nodes are read.
 func (r *Reconciler) decide(ctx context.Context, reading *cluster.Reading, s *rotation.Snapshot) (rotation.Decision, error) {
 	d, err := reading.Decide(ctx, finding.Decide)
-	r.Verdicts.keep(s.NodePool.Name, s.Verdicts, err == nil, r.Now())
+	r.Memos.keep(s.NodePool.Name, s.Memos, err == nil, r.Now())
 	if errors.Is(err, cluster.ErrUnfinished) && len(d.Plan) > 0 {
 		return d, nil
 	}
@@ -129,7 +129,7 @@ func afterFailedRead(err error) (reconcile.Result, error) {
 }
 
 // reconcileLive observes the NodePool at the API server, decides, acts and announces.
-func (r *Reconciler) reconcileLive(ctx context.Context, name string, verdicts map[string]*rotation.Verdict) (reconcile.Result, error) {
+func (r *Reconciler) reconcileLive(ctx context.Context, name string, memos map[string]*rotation.Memo) (reconcile.Result, error) {
 	now, seen := r.Now(), turnsSeen{r.turns.count(), r.steps.count()}
 	s, err := r.ObservePool(ctx, cluster.PoolInPages(r.Live, name), name, now)
 	if err != nil {
@@ -142,7 +142,7 @@ func (r *Reconciler) reconcileLive(ctx context.Context, name string, verdicts ma
 		return reconcile.Result{}, err
 	}
 	s.LastWriteError = r.Failures.LastWrite(loop.Pool(name))
-	s.Verdicts = verdicts
+	s.Memos = memos
 	reading, pool := r.NewReading(s, now), loop.PoolRef(s)
 	decide := func() (rotation.Decision, error) { return r.decide(ctx, reading, s) }
 	d, err := decide()

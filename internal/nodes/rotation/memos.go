@@ -9,11 +9,11 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/reason"
 )
 
-// The pods of thousands of nodes do not fit into memory. So a node that is held up or stuck can be known by its Verdict alone (N-251).
-// Whatever is written to a node rests on its own pods, and never on its verdict.
+// The pods of thousands of nodes do not fit into memory. So a node that is held up or stuck can be known by its Memo alone (N-251).
+// Whatever is written to a node rests on its own pods, and never on its memo.
 
-// Verdict is what is left of the pods of a node that is held up or stuck.
-type Verdict struct {
+// Memo is what is left of the pods of a node that is held up or stuck.
+type Memo struct {
 	about  subject
 	beside []string // the rotations under way, if it may be held up only beside them
 
@@ -25,7 +25,7 @@ type Verdict struct {
 	ties  []string
 }
 
-// subject is what a verdict depends on in its NodeClaim. The resourceVersion would not do: Karpenter changes it whenever a pod comes or goes.
+// subject is what a memo depends on in its NodeClaim. The resourceVersion would not do: Karpenter changes it whenever a pod comes or goes.
 type subject struct {
 	uid, state, request string
 	deleting            bool
@@ -35,25 +35,25 @@ func (c *NodeClaim) subject() subject {
 	return subject{c.UID, c.RotationState(), c.RequestedRotation(), !c.Deleting.IsZero()}
 }
 
-// keptVerdict returns the verdict about c, if it still applies and the pods are not read.
-func (s *Snapshot) keptVerdict(c *NodeClaim, now time.Time, ahead []*Rotation) (*Verdict, bool) {
-	v, ok := s.Verdicts[c.Name]
+// keptMemo returns the memo about c, if it still applies and the pods are not read.
+func (s *Snapshot) keptMemo(c *NodeClaim, now time.Time, ahead []*Rotation) (*Memo, bool) {
+	v, ok := s.Memos[c.Name]
 	if !ok || v.about != c.subject() || s.Reads.Pods.Has(PodsOn(c.NodeName)) {
 		return nil, false
 	}
 	return v, v.applies(now, ahead)
 }
 
-func (v *Verdict) applies(now time.Time, ahead []*Rotation) bool {
+func (v *Memo) applies(now time.Time, ahead []*Rotation) bool {
 	hasEnded := func(claim string) bool {
 		return !slices.ContainsFunc(ahead, func(r *Rotation) bool { return r.Claim == claim })
 	}
 	return (v.held.Until.IsZero() || now.Before(v.held.Until)) && !slices.ContainsFunc(v.beside, hasEnded)
 }
 
-// WhyHeldUp returns WhyNotDrain, or the verdict about c. It returns NotRead if it has to ask for something.
+// WhyHeldUp returns WhyNotDrain, or the memo about c. It returns NotRead if it has to ask for something.
 func (s *Snapshot) WhyHeldUp(p *Policy, c *NodeClaim, now time.Time, ahead ...*Rotation) (why Reason) {
-	if v, ok := s.keptVerdict(c, now, ahead); ok {
+	if v, ok := s.keptMemo(c, now, ahead); ok {
 		return v.held
 	}
 	lacking := s.Ask(func() {
@@ -67,42 +67,42 @@ func (s *Snapshot) WhyHeldUp(p *Policy, c *NodeClaim, now time.Time, ahead ...*R
 	return why
 }
 
-// KeepVerdicts replaces the pods of the nodes that are held up or stuck by verdicts, and returns how many these are. It keeps the pods that a
-// decision has asked for in spite of a verdict.
-func (s *Snapshot) KeepVerdicts(now time.Time) (added int) {
+// KeepMemos replaces the pods of the nodes that are held up or stuck by memos, and returns how many these are. It keeps the pods that a
+// decision has asked for in spite of a memo.
+func (s *Snapshot) KeepMemos(now time.Time) (added int) {
 	p, ahead := s.Governance.Policy, s.WithoutStuck(s.Rotations(), now)
 	if p == nil {
 		return 0
 	}
-	verdicts := map[string]*Verdict{}
-	maps.Copy(verdicts, s.Verdicts)
+	memos := map[string]*Memo{}
+	maps.Copy(memos, s.Memos)
 	var done []PodsOn
 	for i := range s.NodeClaims {
 		c := &s.NodeClaims[i]
-		var v Verdict
+		var v Memo
 		var found bool
 		if !s.Reads.Pods.Has(PodsOn(c.NodeName)) || !s.Knows(func() { v, found = s.judge(p, c, now, ahead) }) {
 			continue
 		}
-		old, had := verdicts[c.Name]
-		if delete(verdicts, c.Name); !found || !v.applies(now, ahead) {
+		old, had := memos[c.Name]
+		if delete(memos, c.Name); !found || !v.applies(now, ahead) {
 			continue
 		}
-		if verdicts[c.Name] = &v; !had || old.about != c.subject() || !old.applies(now, ahead) {
+		if memos[c.Name] = &v; !had || old.about != c.subject() || !old.applies(now, ahead) {
 			done = append(done, PodsOn(c.NodeName))
 		}
 	}
-	for _, node := range done { // only now, because a verdict can depend on the pods of other nodes
+	for _, node := range done { // only now, because a memo can depend on the pods of other nodes
 		s.Reads.Pods.Forget(node)
 		s.Reads.Stranded.Forget(node)
 	}
-	s.Verdicts = verdicts
+	s.Memos = memos
 	return len(done)
 }
 
-// judge returns the verdict about a node, if it is held up or stuck.
-func (s *Snapshot) judge(p *Policy, c *NodeClaim, now time.Time, ahead []*Rotation) (Verdict, bool) {
-	v := Verdict{about: c.subject()}
+// judge returns the memo about a node, if it is held up or stuck.
+func (s *Snapshot) judge(p *Policy, c *NodeClaim, now time.Time, ahead []*Rotation) (Memo, bool) {
+	v := Memo{about: c.subject()}
 	if s.IsStuck(c, now) {
 		v.stuck, v.ties = s.describeStuck(c, now), s.OnNode(c.NodeName).Ties()
 		return v, true
