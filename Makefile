@@ -137,9 +137,9 @@ long-tier:
 	$(TEST) -p 1 $(addprefix ./,$(or $(PACKAGES),...))
 
 long-simulations:
-	$(TEST) ./internal/nodes/controller -run 'TestSimulation$$' -sim.steps 1000000
-	$(TEST) ./internal/nodes/controller -run JudgesTheForecast -judge.clusters 1000
-	$(TEST) ./internal/nodes/controller -run 'JudgesIts(Twin|Advice)' -twin.histories 1000
+	$(TEST) ./internal/nodes/controller/simulation -run 'TestSimulation$$' -sim.steps 1000000
+	$(TEST) ./internal/nodes/controller/simulation -run JudgesTheForecast -judge.clusters 1000
+	$(TEST) ./internal/nodes/controller/simulation -run 'JudgesIts(Twin|Advice)' -twin.histories 1000
 	$(TEST) ./internal/addresses/agent -run 'TestSimulation(WithClients|OfPrices)?$$' -sim.runs 100000
 	$(TEST) ./internal/addresses/agent -run TestSimulationOfHistories -sim.runs 1500
 	$(TEST) ./internal/addresses/journal -run TestDamagedBytes -damage.stride 1
@@ -153,7 +153,7 @@ long-faults:
 	$(TEST) ./test/e2e -run 'TestControllerIsKilled|RandomKills' -kills.all -kills.rotations 20
 	$(TEST) ./test/cases -run TestProtection/image -cases.frozen 15m
 	CGO_ENABLED=1 $(TEST) -race -count=100 ./internal/addresses/agent -run TestServeChainMobilityCancelsPendingDeprovisionWhenDesiredAgain
-	CGO_ENABLED=1 $(TEST) -race ./internal/nodes/controller -run '^TestSimulation$$' -sim.steps 20000
+	CGO_ENABLED=1 $(TEST) -race ./internal/nodes/controller/simulation -run '^TestSimulation$$' -sim.steps 20000
 	TASUKI_TIER=long $(MAKE) --no-print-directory test-race RACE=-race RACED='./api/... ./cmd/... ./internal/... ./test/compat'
 
 long-versions: alerts test-demos test-karpenters test-aws
@@ -178,7 +178,7 @@ generate-manifests:
 	$(HELM) template tasuki-agent charts/tasuki -n tasuki-agent --set controller.enabled=false,agent.enabled=true,agent.configMap=tasuki-agent,agent.useKubernetes=true > deploy/agent.yaml
 
 generate: generate-manifests ## write the generated code, manifests and reference pages
-	$(GO) test -count=1 -short -run '^Test(Reference|Picture)' ./internal/reference ./internal/nodes/reason ./internal/nodes/controller \
+	$(GO) test -count=1 -short -run '^Test(Reference|Picture)' ./internal/reference ./internal/nodes/reason ./internal/nodes/controller/announce \
 		./internal/addresses/agent ./cmd/... -reference.write
 
 # Check that generated files are committed, modules are tidy and the chart is valid. CI runs verify-manifests: its quick tests check the pages.

@@ -38,7 +38,7 @@ func literals(t *testing.T, dir string) map[string]string {
 	below, _ := filepath.Glob("../../" + dir + "/*/*.go") // the pattern is valid
 	found := map[string]string{}
 	for _, name := range append(files, below...) {
-		if strings.HasSuffix(name, "_test.go") {
+		if strings.HasSuffix(name, "_test.go") || strings.HasSuffix(filepath.Dir(name), "test") {
 			continue
 		}
 		file, err := parser.ParseFile(token.NewFileSet(), name, nil, 0)

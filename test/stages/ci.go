@@ -75,7 +75,7 @@ var ciSchedule = schedule{
 			ofPackages("gateway", "test/gateway"), // it plays demo-gateway
 		},
 		{ofPackages("e2e", "test/e2e"), yielding(ofCI("rest", "make -s test-skipped"))},
-		{overlapping(firstWhenIdle(ofPackages("simulations", "internal/nodes/controller")))},
+		{overlapping(firstWhenIdle(ofPackages("simulations", "internal/nodes/controller/simulation")))},
 		{whenIdle(ofCI("lint", "make -s lint")), whenIdle(ofCI("release", "make -s test-release"))},
 	},
 	{

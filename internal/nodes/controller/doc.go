@@ -2,5 +2,5 @@
 // what each watches and writes.
 //
 // The packages of the loops do not import each other. They share the packages loop, act and announce, and the values that the list hands them.
-// The tests in this folder run several loops together.
+// The tests of a loop lie beside it, and use looptest. The folder simulation runs the loops together.
 package controller

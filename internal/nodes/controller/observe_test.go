@@ -1,4 +1,4 @@
-package controller
+package controller_test
 
 import (
 	"context"
@@ -22,7 +22,9 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/controller"
 	"github.com/tasuki-io/tasuki/internal/nodes/controller/loop"
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/looptest"
 	"github.com/tasuki-io/tasuki/internal/nodes/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
@@ -31,11 +33,11 @@ import (
 // Another leader starts a rotation while the pool is observed. Its marks must not look like strays.
 func TestNodePoolIsReadLast(t *testing.T) {
 	started := false
-	live := apiServer(interceptor.Funcs{Get: func(ctx context.Context, c client.WithWatch, key client.ObjectKey, o client.Object, opts ...client.GetOption) error {
+	live := looptest.APIServer(interceptor.Funcs{Get: func(ctx context.Context, c client.WithWatch, key client.ObjectKey, o client.Object, opts ...client.GetOption) error {
 		err := c.Get(ctx, key, o, opts...)
 		if _, ok := o.(*karpv1.NodePool); ok && !started {
 			started = true
-			for o, set := range map[client.Object]map[string]string{pool(nil): anchorOn(nil), claim("a", 0, nil): pendingMarks(0, nil)} {
+			for o, set := range map[client.Object]map[string]string{looptest.Pool(nil): looptest.AnchorOn(nil), looptest.Claim("a", 0, nil): looptest.PendingMarks(0, nil)} {
 				if err := c.Get(ctx, client.ObjectKeyFromObject(o), o); err != nil {
 					return err
 				}
@@ -46,8 +48,8 @@ func TestNodePoolIsReadLast(t *testing.T) {
 			}
 		}
 		return err
-	}}, webPolicy(), pool(nil), claim("a", 300*time.Hour, nil), node("a", nil))
-	reconcileOnce(t, newReconciler(apiServer(interceptor.Funcs{}, webPolicy(), pool(nil), claim("a", 300*time.Hour, nil), node("a", nil)), live, &eventLog{}))
+	}}, looptest.WebPolicy(), looptest.Pool(nil), looptest.Claim("a", 300*time.Hour, nil), looptest.Node("a", nil))
+	looptest.ReconcileOnce(t, looptest.LeaderWithCache(looptest.APIServer(interceptor.Funcs{}, looptest.WebPolicy(), looptest.Pool(nil), looptest.Claim("a", 300*time.Hour, nil), looptest.Node("a", nil)), live, &looptest.EventLog{}))
 	var c karpv1.NodeClaim
 	if err := live.Get(t.Context(), client.ObjectKey{Name: "a"}, &c); err != nil || c.Annotations[record.AnnotationState] != record.StatePending {
 		t.Errorf("%v: the rotation of the other leader is %q", err, c.Annotations[record.AnnotationState])
@@ -56,34 +58,34 @@ func TestNodePoolIsReadLast(t *testing.T) {
 
 // The pool rotates b. A running placeholder of a does not make the surge for b ready.
 func TestPlaceholderOfEndedRotationIsStray(t *testing.T) {
-	w := &writeLog{}
-	live := apiServer(w.hooks(), webPolicy(), pool(map[string]string{record.AnnotationActive: "b"}),
-		claim("b", 300*time.Hour, pendingMarks(time.Minute, nil)), node("b", nil), claim("c", time.Second, nil), node("c", nil), placeholderOn("node-c"))
-	reconcileOnce(t, newReconciler(live, live, &eventLog{}))
-	if diff := cmp.Diff([]string{"delete noderotation-surge-a"}, w.made); diff != "" {
+	w := &looptest.WriteLog{}
+	live := looptest.APIServer(w.Hooks(), looptest.WebPolicy(), looptest.Pool(map[string]string{record.AnnotationActive: "b"}),
+		looptest.Claim("b", 300*time.Hour, looptest.PendingMarks(time.Minute, nil)), looptest.Node("b", nil), looptest.Claim("c", time.Second, nil), looptest.Node("c", nil), looptest.PlaceholderOn("node-c"))
+	looptest.ReconcileOnce(t, looptest.LeaderWithCache(live, live, &looptest.EventLog{}))
+	if diff := cmp.Diff([]string{"delete noderotation-surge-a"}, w.Made); diff != "" {
 		t.Errorf("writes (-want +got):\n%s", diff)
 	}
 }
 
 func TestPlaceholderOfOtherPoolStays(t *testing.T) {
-	w, s := &writeLog{}, &eventLog{}
-	other := placeholderOn("")
+	w, s := &looptest.WriteLog{}, &looptest.EventLog{}
+	other := looptest.PlaceholderOn("")
 	other.Spec.NodeSelector[karpv1.NodePoolLabelKey] = "api"
-	live := apiServer(w.hooks(), webPolicy(), pool(nil), claim("b", time.Minute, nil), node("b", nil), other)
-	reconcileOnce(t, newReconciler(live, live, s))
-	if len(w.made) != 0 {
-		t.Errorf("wrote %q", w.made)
+	live := looptest.APIServer(w.Hooks(), looptest.WebPolicy(), looptest.Pool(nil), looptest.Claim("b", time.Minute, nil), looptest.Node("b", nil), other)
+	looptest.ReconcileOnce(t, looptest.LeaderWithCache(live, live, s))
+	if len(w.Made) != 0 {
+		t.Errorf("wrote %q", w.Made)
 	}
 }
 
 func TestIdlePoolReadsOnlyTheCache(t *testing.T) {
 	asked := 0
-	live := apiServer(interceptor.Funcs{List: func(ctx context.Context, c client.WithWatch, l client.ObjectList, opts ...client.ListOption) error {
+	live := looptest.APIServer(interceptor.Funcs{List: func(ctx context.Context, c client.WithWatch, l client.ObjectList, opts ...client.ListOption) error {
 		asked++
 		return c.List(ctx, l, opts...)
 	}})
-	cache := apiServer(interceptor.Funcs{}, webPolicy(), pool(nil), claim("a", time.Hour, nil), node("a", nil))
-	reconcileOnce(t, newReconciler(cache, live, &eventLog{}))
+	cache := looptest.APIServer(interceptor.Funcs{}, looptest.WebPolicy(), looptest.Pool(nil), looptest.Claim("a", time.Hour, nil), looptest.Node("a", nil))
+	looptest.ReconcileOnce(t, looptest.LeaderWithCache(cache, live, &looptest.EventLog{}))
 	if asked > 0 {
 		t.Errorf("%d lists for a pool in which nothing is due", asked)
 	}
@@ -91,8 +93,8 @@ func TestIdlePoolReadsOnlyTheCache(t *testing.T) {
 
 // While the definition of NodeClaims is replaced, the API server answers "page not found". The NodeClaims still exist.
 func TestRotationContinuesWhenAKindIsNotServed(t *testing.T) {
-	w, s := &writeLog{}, &eventLog{}
-	hooks := w.hooks()
+	w, s := &looptest.WriteLog{}, &looptest.EventLog{}
+	hooks := w.Hooks()
 	hooks.List = func(ctx context.Context, c client.WithWatch, l client.ObjectList, opts ...client.ListOption) error {
 		if _, ok := l.(*karpv1.NodeClaimList); ok {
 			return apierrors.NewGenericServerResponse(http.StatusNotFound, "list", schema.GroupResource{}, "", "404 page not found", 0, true)
@@ -100,44 +102,44 @@ func TestRotationContinuesWhenAKindIsNotServed(t *testing.T) {
 		return c.List(ctx, l, opts...)
 	}
 	world := []client.Object{
-		webPolicy(), pool(anchorOn(map[string]string{record.AnnotationActiveState: record.StateDraining})),
-		claim("b", 30*time.Second, nil), node("b", surgeMarks(nil)),
+		looptest.WebPolicy(), looptest.Pool(looptest.AnchorOn(map[string]string{record.AnnotationActiveState: record.StateDraining})),
+		looptest.Claim("b", 30*time.Second, nil), looptest.Node("b", looptest.SurgeMarks(nil)),
 	}
-	r := newReconciler(apiServer(interceptor.Funcs{}, world...), apiServer(hooks, world...), s)
-	if _, err := r.Reconcile(t.Context(), loop.RequestFor("web")[0]); err == nil || len(w.made)+len(s.events) > 0 {
-		t.Errorf("error %v; wrote %q and said %q", err, w.made, s.events)
+	r := looptest.LeaderWithCache(looptest.APIServer(interceptor.Funcs{}, world...), looptest.APIServer(hooks, world...), s)
+	if _, err := r.Reconcile(t.Context(), loop.RequestFor("web")[0]); err == nil || len(w.Made)+len(s.Events) > 0 {
+		t.Errorf("error %v; wrote %q and said %q", err, w.Made, s.Events)
 	}
 }
 
 // Somebody wrote an anchor that cannot be the name of an object.
 func TestInvalidAnchorIsRemoved(t *testing.T) {
-	w := &writeLog{}
-	hooks := w.hooks()
+	w := &looptest.WriteLog{}
+	hooks := w.Hooks()
 	hooks.Get = func(ctx context.Context, c client.WithWatch, key client.ObjectKey, o client.Object, opts ...client.GetOption) error {
 		if strings.Contains(key.Name, "/") {
 			return fmt.Errorf("invalid resource name %q", key.Name)
 		}
 		return c.Get(ctx, key, o, opts...)
 	}
-	live := apiServer(hooks, webPolicy(), pool(map[string]string{record.AnnotationActive: "a/b"}))
-	reconcileOnce(t, newReconciler(live, live, &eventLog{}))
-	if diff := cmp.Diff([]string{"patch web"}, w.made); diff != "" {
+	live := looptest.APIServer(hooks, looptest.WebPolicy(), looptest.Pool(map[string]string{record.AnnotationActive: "a/b"}))
+	looptest.ReconcileOnce(t, looptest.LeaderWithCache(live, live, &looptest.EventLog{}))
+	if diff := cmp.Diff([]string{"patch web"}, w.Made); diff != "" {
 		t.Errorf("writes (-want +got):\n%s", diff)
 	}
 }
 
 // Somebody removed the label of the placeholder. It is not created again, and it is deleted with its rotation.
 func TestPlaceholderWithoutLabelIsFound(t *testing.T) {
-	w, s := &writeLog{}, &eventLog{}
-	p := placeholderOn("")
+	w, s := &looptest.WriteLog{}, &looptest.EventLog{}
+	p := looptest.PlaceholderOn("")
 	p.Labels, p.Status.Phase = nil, corev1.PodPending
-	live := apiServer(w.hooks(), webPolicy(), pool(anchorOn(nil)),
-		claim("a", 300*time.Hour, pendingMarks(time.Minute, nil)), node("a", surgeMarks(map[string]string{record.AnnotationCordoned: "true"})), p)
-	r := newReconciler(live, live, s)
-	if passes, err := reconcileFor(t, r, time.Minute); err != nil || passes > 3 || strings.Contains(strings.Join(w.made, " "), "create") {
-		t.Errorf("%d passes in a minute, writes %q, %v", passes, w.made, err)
+	live := looptest.APIServer(w.Hooks(), looptest.WebPolicy(), looptest.Pool(looptest.AnchorOn(nil)),
+		looptest.Claim("a", 300*time.Hour, looptest.PendingMarks(time.Minute, nil)), looptest.Node("a", looptest.SurgeMarks(map[string]string{record.AnnotationCordoned: "true"})), p)
+	r := looptest.LeaderWithCache(live, live, s)
+	if passes, err := looptest.ReconcileFor(t, r, time.Minute); err != nil || passes > 3 || strings.Contains(strings.Join(w.Made, " "), "create") {
+		t.Errorf("%d passes in a minute, writes %q, %v", passes, w.Made, err)
 	}
-	reconcileFor(t, r, 15*time.Minute)
+	looptest.ReconcileFor(t, r, 15*time.Minute)
 	var np karpv1.NodePool
 	if err := live.Get(t.Context(), client.ObjectKey{Name: "web"}, &np); err != nil || np.Annotations[record.AnnotationActive] != "" {
 		t.Fatalf("%v: the rotation has not ended: %v", err, np.Annotations)
@@ -152,13 +154,13 @@ func TestListsAreReadTogether(t *testing.T) {
 	const wait = 100 * time.Millisecond
 	for sequential, want := range map[bool]time.Duration{false: wait, true: 5 * wait} {
 		synctest.Test(t, func(t *testing.T) {
-			live := apiServer(interceptor.Funcs{List: func(ctx context.Context, c client.WithWatch, list client.ObjectList, opts ...client.ListOption) error {
+			live := looptest.APIServer(interceptor.Funcs{List: func(ctx context.Context, c client.WithWatch, list client.ObjectList, opts ...client.ListOption) error {
 				time.Sleep(wait)
 				return c.List(ctx, list, opts...)
-			}}, webPolicy(), pool(nil), claim("a", time.Hour, nil), node("a", nil))
-			begun, r := time.Now(), newReconciler(live, live, &eventLog{})
+			}}, looptest.WebPolicy(), looptest.Pool(nil), looptest.Claim("a", time.Hour, nil), looptest.Node("a", nil))
+			begun, r := time.Now(), looptest.LeaderWithCache(live, live, &looptest.EventLog{})
 			r.SequentialReads = sequential
-			s, err := r.ObservePool(t.Context(), live, "web", now)
+			s, err := r.ObservePool(t.Context(), live, "web", looptest.Now)
 			if err != nil || len(s.NodeClaims) != 1 || len(s.Nodes) != 1 {
 				t.Fatalf("%v, snapshot %+v", err, s)
 			}
@@ -173,7 +175,7 @@ func TestListsAreReadTogether(t *testing.T) {
 func TestReadNodePoolAndNodeClaim(t *testing.T) {
 	hour, died := time.Hour, time.Date(2026, 6, 10, 3, 0, 0, 0, time.UTC)
 	var p karpv1.NodePool
-	parseYAML(t, `
+	looptest.ParseYAML(t, `
 metadata: {name: blue, uid: u1, resourceVersion: "7", annotations: {noderotation.io/freeze: x, example.com/owner: y}}
 spec:
   disruption: {consolidateAfter: 0s}
@@ -202,7 +204,7 @@ status: {resources: {cpu: "4", nodes: "1"}}
 	}
 
 	var c karpv1.NodeClaim
-	parseYAML(t, `
+	looptest.ParseYAML(t, `
 metadata: {name: blue-a, uid: u2, resourceVersion: "8", creationTimestamp: "2026-06-01T00:00:00Z", deletionTimestamp: "2026-06-10T03:00:00Z", annotations: {noderotation.io/state: pending}}
 spec:
   expireAfter: Never
@@ -232,7 +234,7 @@ status:
 
 func TestReadNodeAndPlaceholder(t *testing.T) {
 	var n corev1.Node
-	parseYAML(t, `
+	looptest.ParseYAML(t, `
 metadata:
   name: node-a
   creationTimestamp: "2026-06-01T00:01:00Z"
@@ -252,7 +254,7 @@ status: {allocatable: {cpu: "4"}, conditions: [{type: MemoryPressure, status: "F
 		t.Errorf("Node (-want +got):\n%s", diff)
 	}
 	n.Status.Images, n.ManagedFields = []corev1.ContainerImage{{SizeBytes: 1}}, []metav1.ManagedFieldsEntry{{Manager: "kubelet"}}
-	if _, err := dropUnreadFields(&n); err != nil || n.Status.Images != nil || n.ManagedFields != nil {
+	if _, err := controller.DropUnreadFields(&n); err != nil || n.Status.Images != nil || n.ManagedFields != nil {
 		t.Errorf("%v: the cache keeps images %v and managed fields %v", err, n.Status.Images, n.ManagedFields)
 	}
 	if diff := cmp.Diff(want, cluster.NodeFrom(&n)); diff != "" {
@@ -260,7 +262,7 @@ status: {allocatable: {cpu: "4"}, conditions: [{type: MemoryPressure, status: "F
 	}
 
 	var pod corev1.Pod
-	parseYAML(t, `
+	looptest.ParseYAML(t, `
 metadata: {name: noderotation-surge-a, annotations: {noderotation.io/surge-for: a}, deletionTimestamp: "2026-06-10T03:00:00Z"}
 spec: {nodeName: node-b, nodeSelector: {karpenter.sh/nodepool: blue}}
 status: {phase: Pending, conditions: [{type: PodScheduled, status: "False", reason: Unschedulable, message: no room}]}
@@ -286,11 +288,11 @@ func TestOtherControllerRuns(t *testing.T) {
 		{"node-rotation-system", corev1.PodRunning, false, true}, {"node-rotation-system", corev1.PodSucceeded, true, false}, {"kube-system", corev1.PodPending, false, true},
 		{"platform", corev1.PodRunning, true, true}, {"team-a", corev1.PodRunning, true, false}, {"team-a", corev1.PodRunning, false, false},
 	} {
-		other := pod("node-rotation-controller-1", "node-x", "1")
+		other := looptest.Pod("node-rotation-controller-1", "node-x", "1")
 		other.Namespace, other.Labels = tt.namespace, map[string]string{"app.kubernetes.io/name": "node-rotation-controller"}
 		other.Spec.ServiceAccountName, other.Status.Phase = "default", tt.phase
-		w := &writeLog{}
-		hooks := w.hooks()
+		w := &looptest.WriteLog{}
+		hooks := w.Hooks()
 		create := hooks.Create
 		hooks.Create = func(ctx context.Context, c client.WithWatch, o client.Object, opts ...client.CreateOption) error {
 			review, ok := o.(*authorizationv1.SubjectAccessReview)
@@ -303,10 +305,10 @@ func TestOtherControllerRuns(t *testing.T) {
 			review.Status.Allowed = review.Spec.User == privileged
 			return nil
 		}
-		live := apiServer(hooks, webPolicy(), pool(nil), claim("a", 300*time.Hour, nil), node("a", nil), other)
-		reconcileOnce(t, newReconciler(live, live, &eventLog{}))
-		if waits := len(w.made) == 0; waits != tt.waits {
-			t.Errorf("%+v: wrote %q", tt, w.made)
+		live := looptest.APIServer(hooks, looptest.WebPolicy(), looptest.Pool(nil), looptest.Claim("a", 300*time.Hour, nil), looptest.Node("a", nil), other)
+		looptest.ReconcileOnce(t, looptest.LeaderWithCache(live, live, &looptest.EventLog{}))
+		if waits := len(w.Made) == 0; waits != tt.waits {
+			t.Errorf("%+v: wrote %q", tt, w.Made)
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package controller
+package controller_test
 
 import (
 	"context"
@@ -17,6 +17,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/nodes/controller/loop"
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/looptest"
 )
 
 // N-98: what the controller needs to start.
@@ -48,13 +49,13 @@ func TestPreflightNamesWhatIsMissing(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := apiServer(interceptor.Funcs{List: func(ctx context.Context, c client.WithWatch, l client.ObjectList, opts ...client.ListOption) error {
+				c := looptest.APIServer(interceptor.Funcs{List: func(ctx context.Context, c client.WithWatch, l client.ObjectList, opts ...client.ListOption) error {
 					if err := tc.fails(l); err != nil {
 						return err
 					}
 					return c.List(ctx, l, opts...)
 				}})
-				err := newReconciler(c, c, &eventLog{}).checkCluster(t.Context())
+				err := looptest.LeaderWithCache(c, c, &looptest.EventLog{}).CheckCluster(t.Context())
 				switch {
 				case tc.want == "" && err != nil:
 					t.Errorf("refused a cluster that has everything: %v", err)
@@ -67,12 +68,12 @@ func TestPreflightNamesWhatIsMissing(t *testing.T) {
 }
 
 func TestPreflightEndsWithItsContext(t *testing.T) {
-	c := apiServer(interceptor.Funcs{List: func(context.Context, client.WithWatch, client.ObjectList, ...client.ListOption) error {
+	c := looptest.APIServer(interceptor.Funcs{List: func(context.Context, client.WithWatch, client.ObjectList, ...client.ListOption) error {
 		return apierrors.NewServiceUnavailable("starting")
 	}})
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := newReconciler(c, c, &eventLog{}).checkCluster(ctx); err == nil {
+	if err := looptest.LeaderWithCache(c, c, &looptest.EventLog{}).CheckCluster(ctx); err == nil {
 		t.Error("no error although the API server never answered")
 	}
 }
@@ -81,7 +82,7 @@ func TestPreflightEndsWithItsContext(t *testing.T) {
 func TestPreflightWaitsForStartingAPIServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		lists, creates := 0, 0
-		c := apiServer(interceptor.Funcs{
+		c := looptest.APIServer(interceptor.Funcs{
 			List: func(context.Context, client.WithWatch, client.ObjectList, ...client.ListOption) error {
 				if lists++; lists < loop.MaxDenials {
 					return apierrors.NewForbidden(schema.GroupResource{Resource: "nodepools"}, "", nil)
@@ -95,7 +96,7 @@ func TestPreflightWaitsForStartingAPIServer(t *testing.T) {
 				return nil
 			},
 		})
-		if err := newReconciler(c, c, &eventLog{}).checkCluster(t.Context()); err != nil {
+		if err := looptest.LeaderWithCache(c, c, &looptest.EventLog{}).CheckCluster(t.Context()); err != nil {
 			t.Errorf("gave up after %d lists and %d creations: %v", lists, creates, err)
 		}
 	})
@@ -103,14 +104,16 @@ func TestPreflightWaitsForStartingAPIServer(t *testing.T) {
 
 func TestPreflightTriesAPlaceholder(t *testing.T) {
 	dry := false
-	c := apiServer(interceptor.Funcs{Create: func(_ context.Context, _ client.WithWatch, o client.Object, opts ...client.CreateOption) error {
+	c := looptest.APIServer(interceptor.Funcs{Create: func(_ context.Context, _ client.WithWatch, o client.Object, opts ...client.CreateOption) error {
 		var all client.CreateOptions
 		all.ApplyOptions(opts)
 		dry = len(all.DryRun) == 1
 		return apierrors.NewForbidden(schema.GroupResource{Resource: "pods"}, o.GetName(), errors.New("no PriorityClass with name nope was found"))
 	}})
 	var err error
-	synctest.Test(t, func(t *testing.T) { err = newReconciler(c, c, &eventLog{}).checkCluster(t.Context()) })
+	synctest.Test(t, func(t *testing.T) {
+		err = looptest.LeaderWithCache(c, c, &looptest.EventLog{}).CheckCluster(t.Context())
+	})
 	if !dry {
 		t.Error("the probe was no dry run")
 	}
@@ -128,17 +131,17 @@ func TestPreflightAllowsRotationUnderWay(t *testing.T) {
 		answer error
 		starts bool
 	}{
-		"a rotation is under way": {anchorOn(nil), noClass, true},
+		"a rotation is under way": {looptest.AnchorOn(nil), noClass, true},
 		"none is":                 {nil, noClass, false},
 		"the quota is used up":    {nil, full, true},
 		"a webhook refuses":       {nil, apierrors.NewBadRequest("denied the request"), true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := apiServer(interceptor.Funcs{Create: func(context.Context, client.WithWatch, client.Object, ...client.CreateOption) error {
+				c := looptest.APIServer(interceptor.Funcs{Create: func(context.Context, client.WithWatch, client.Object, ...client.CreateOption) error {
 					return tc.answer
-				}}, pool(tc.pool))
-				if err := newReconciler(c, c, &eventLog{}).checkCluster(t.Context()); (err == nil) != tc.starts {
+				}}, looptest.Pool(tc.pool))
+				if err := looptest.LeaderWithCache(c, c, &looptest.EventLog{}).CheckCluster(t.Context()); (err == nil) != tc.starts {
 					t.Errorf("preflight ends with %v", err)
 				}
 			})

@@ -1,4 +1,4 @@
-package controller
+package controller_test
 
 import (
 	"context"
@@ -21,13 +21,15 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/looptest"
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/rights"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
 )
 
 // rightsLab is a controller whose account can lose rights. Its pool has a due node, with the only pod of a Deployment.
 type rightsLab struct {
-	*testController
+	*looptest.Leader
 	denied      sync.Map    // of cluster.Right
 	refusesPods atomic.Bool // as Pod Security does
 }
@@ -39,20 +41,20 @@ func newRightsLab(t *testing.T, handOverIn []string, denied ...cluster.Right) *r
 	}
 	deployment, set, only := &appsv1.Deployment{}, &appsv1.ReplicaSet{}, &corev1.Pod{}
 	const spec = `spec: {replicas: 1, selector: {matchLabels: {app: web}}, template: {spec: {containers: [{name: c}]}}}, status: {replicas: 1, readyReplicas: 1}`
-	parseYAML(t, `{metadata: {namespace: shop, name: web}, `+spec+`}`, deployment)
-	parseYAML(t, `{metadata: {namespace: shop, name: web-abc}, `+spec+`}`, set)
-	parseYAML(t, `{metadata: {namespace: shop, name: only, labels: {app: web, pod-template-hash: abc},
+	looptest.ParseYAML(t, `{metadata: {namespace: shop, name: web}, `+spec+`}`, deployment)
+	looptest.ParseYAML(t, `{metadata: {namespace: shop, name: web-abc}, `+spec+`}`, set)
+	looptest.ParseYAML(t, `{metadata: {namespace: shop, name: only, labels: {app: web, pod-template-hash: abc},
 		ownerReferences: [{apiVersion: apps/v1, kind: ReplicaSet, name: web-abc, controller: true}]},
 		spec: {nodeName: node-a}, status: {phase: Running, conditions: [{type: Ready, status: "True"}]}}`, only)
-	stored := apiServer(interceptor.Funcs{}, webPolicy(), pool(nil), claim("a", 30*time.Hour, nil), node("a", nil), deployment, set, only)
+	stored := looptest.APIServer(interceptor.Funcs{}, looptest.WebPolicy(), looptest.Pool(nil), looptest.Claim("a", 30*time.Hour, nil), looptest.Node("a", nil), deployment, set, only)
 	live := interceptor.NewClient(stored, interceptor.Funcs{Create: l.create, SubResourceCreate: evictNothing})
-	l.testController = newReconciler(live, live, &eventLog{})
-	l.rights.Installation.HandOverNamespaces = handOverIn
-	if err := l.rights.Preflight(t.Context()); err != nil {
+	l.Leader = looptest.LeaderWithCache(live, live, &looptest.EventLog{})
+	looptest.LoopOf[*rights.Owner](l.Leader).Installation.HandOverNamespaces = handOverIn
+	if err := looptest.LoopOf[*rights.Owner](l.Leader).Preflight(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	l.followRights(live)
-	go func() { _ = l.rights.Start(t.Context()) }() // it returns no error
+	l.FollowRights(live)
+	go func() { _ = looptest.LoopOf[*rights.Owner](l.Leader).Start(t.Context()) }() // it returns no error
 	synctest.Wait()
 	return l
 }
@@ -80,11 +82,11 @@ func (l *rightsLab) create(ctx context.Context, c client.WithWatch, o client.Obj
 // expectStart runs the passes of 90 seconds. The clock of the owner of the rights stands still meanwhile.
 func (l *rightsLab) expectStart(t *testing.T, when string, want bool) {
 	t.Helper()
-	_, err := reconcileFor(t, l.testController, 90*time.Second)
-	p := pool(nil)
+	_, err := looptest.ReconcileFor(t, l.Leader, 90*time.Second)
+	p := looptest.Pool(nil)
 	err = errors.Join(err, l.Live.Get(t.Context(), client.ObjectKeyFromObject(p), p))
 	if has := len(record.ActiveClaims(p.Annotations)) > 0; has != want || err != nil {
-		t.Fatalf("%s: a rotation has begun: %t; reasons %v; error %v", when, has, l.announcer.LastReasons("web"), err)
+		t.Fatalf("%s: a rotation has begun: %t; reasons %v; error %v", when, has, l.Announcer.LastReasons("web"), err)
 	}
 }
 
@@ -132,7 +134,7 @@ func TestLateRightNeedsNoRestart(t *testing.T) {
 				if diff := cmp.Diff(cluster.Rights{Missing: cluster.MissingRights{}, MayEvict: true, HandOverNamespaces: c.handOverIn}, l.Rights()); diff != "" {
 					t.Errorf("rights (-want +got):\n%s", diff)
 				}
-				if l.rights.NeedLeaderElection() {
+				if looptest.LoopOf[*rights.Owner](l.Leader).NeedLeaderElection() {
 					t.Error("a standby would not notice the right")
 				}
 			})
@@ -147,7 +149,7 @@ func TestRightWithoutItsPolicyHasAMetric(t *testing.T) {
 		expect := func(when string, want float64) {
 			time.Sleep(3 * time.Minute)
 			synctest.Wait()
-			if got := testutil.ToFloat64(l.announcer.Metrics.Unguarded.WithLabelValues(name)); got != want {
+			if got := testutil.ToFloat64(l.Announcer.Metrics.Unguarded.WithLabelValues(name)); got != want {
 				t.Errorf("%s: the gauge is %v, want %v", when, got, want)
 			}
 		}
@@ -156,7 +158,7 @@ func TestRightWithoutItsPolicyHasAMetric(t *testing.T) {
 		expect("after a failed upgrade", 1)
 		guard, binding := &registrationv1.ValidatingAdmissionPolicy{}, &registrationv1.ValidatingAdmissionPolicyBinding{}
 		guard.Name = name
-		parseYAML(t, `{metadata: {name: `+name+`}, spec: {policyName: `+name+`, validationActions: [Deny]}}`, binding)
+		looptest.ParseYAML(t, `{metadata: {name: `+name+`}, spec: {policyName: `+name+`, validationActions: [Deny]}}`, binding)
 		if err := errors.Join(l.Client.Create(t.Context(), guard), l.Client.Create(t.Context(), binding)); err != nil {
 			t.Fatal(err)
 		}

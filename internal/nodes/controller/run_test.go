@@ -1,7 +1,8 @@
-package controller
+package controller_test
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -12,10 +13,11 @@ import (
 	"github.com/google/go-cmp/cmp"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/util/workqueue"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
-	"sigs.k8s.io/controller-runtime/pkg/controller"
+	ctrlcontroller "sigs.k8s.io/controller-runtime/pkg/controller"
 	"sigs.k8s.io/controller-runtime/pkg/event"
 	"sigs.k8s.io/controller-runtime/pkg/log"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
@@ -23,12 +25,14 @@ import (
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/controller"
 	"github.com/tasuki-io/tasuki/internal/nodes/controller/loop"
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/looptest"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 )
 
 func TestCacheHoldsOnlyPlaceholderPods(t *testing.T) {
-	for o, by := range cacheOptions("node-rotation-system").ByObject {
+	for o, by := range controller.CacheOptions("node-rotation-system").ByObject {
 		if _, ok := o.(*corev1.Pod); !ok {
 			continue
 		}
@@ -46,16 +50,16 @@ func TestCacheHoldsOnlyPlaceholderPods(t *testing.T) {
 // An object starts a pass over its NodePool, and a policy over all. Updates that change nothing that a snapshot holds start
 // none.
 func TestEventsThatStartAPass(t *testing.T) {
-	live := apiServer(interceptor.Funcs{}, webPolicy(), pool(nil))
+	live := looptest.APIServer(interceptor.Funcs{}, looptest.WebPolicy(), looptest.Pool(nil))
 	for _, tt := range []struct {
 		what string
 		got  []string
 		want string
 	}{
-		{"a NodeClaim", names(loop.RequestPoolOfLabel(t.Context(), claim("a", time.Hour, nil))), "web"},
-		{"a Node", names(loop.RequestPoolOfLabel(t.Context(), node("a", nil))), "web"},
+		{"a NodeClaim", names(loop.RequestPoolOfLabel(t.Context(), looptest.Claim("a", time.Hour, nil))), "web"},
+		{"a Node", names(loop.RequestPoolOfLabel(t.Context(), looptest.Node("a", nil))), "web"},
 		{"a Node of no pool", names(loop.RequestPoolOfLabel(t.Context(), &corev1.Node{})), ""},
-		{"a placeholder", names(loop.RequestPoolOfPlaceholder(t.Context(), placeholderOn("node-b"))), "web"},
+		{"a placeholder", names(loop.RequestPoolOfPlaceholder(t.Context(), looptest.PlaceholderOn("node-b"))), "web"},
 		{"a pod of no pool", names(loop.RequestPoolOfPlaceholder(t.Context(), &corev1.Pod{})), ""},
 		{"a policy", names(loop.RequestsForAll(t.Context(), live, &karpv1.NodePoolList{})), "web"},
 	} {
@@ -64,7 +68,7 @@ func TestEventsThatStartAPass(t *testing.T) {
 		}
 	}
 	read := loop.ChangesIn(func(n *corev1.Node) any { v := cluster.NodeFrom(n); v.Version = ""; return v })
-	before, same, ready := node("a", nil), node("a", nil), node("a", nil)
+	before, same, ready := looptest.Node("a", nil), looptest.Node("a", nil), looptest.Node("a", nil)
 	same.ResourceVersion, same.Status.Conditions[0].LastHeartbeatTime = "2", metav1.Now()
 	ready.Status.Conditions[0].Status = corev1.ConditionFalse
 	if read.Update(event.UpdateEvent{ObjectOld: before, ObjectNew: same}) {
@@ -83,11 +87,11 @@ func names(requests []reconcile.Request) (out []string) {
 }
 
 func TestLogLinesNameTheNodePool(t *testing.T) {
-	w := &logLines{}
-	o := loop.PoolOptions(log.FromContext(w.in(t.Context())))
+	w := &looptest.LogLines{}
+	o := loop.PoolOptions(log.FromContext(w.In(t.Context())))
 	o.LogConstructor(&reconcile.Request{NamespacedName: client.ObjectKey{Name: "web"}}).Info("hello")
 	o.LogConstructor(nil).Info("hello")
-	if diff := cmp.Diff([]string{`"hello" "nodepool"="web"`, `"hello"`}, w.lines); diff != "" {
+	if diff := cmp.Diff([]string{`"hello" "nodepool"="web"`, `"hello"`}, w.Lines); diff != "" {
 		t.Errorf("log (-want +got):\n%s", diff)
 	}
 }
@@ -97,18 +101,18 @@ func TestSlowPoolDelaysNoOther(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := fleetSize{4, 4}
 		objects := s.objects()
-		live := apiServer(interceptor.Funcs{Get: func(ctx context.Context, c client.WithWatch, key client.ObjectKey, o client.Object, opts ...client.GetOption) error {
+		live := looptest.APIServer(interceptor.Funcs{Get: func(ctx context.Context, c client.WithWatch, key client.ObjectKey, o client.Object, opts ...client.GetOption) error {
 			if _, ok := o.(*karpv1.NodePool); ok && key.Name == s.pool(0) {
 				<-ctx.Done()
 				return ctx.Err()
 			}
 			return c.Get(ctx, key, o, opts...)
 		}}, objects...)
-		r := newReconciler(apiServer(interceptor.Funcs{}, objects...), live, &eventLog{})
-		r.Now = func() time.Time { return now.Add(300 * time.Hour) } // all are due
+		r := looptest.LeaderWithCache(looptest.APIServer(interceptor.Funcs{}, objects...), live, &looptest.EventLog{})
+		r.Now = func() time.Time { return looptest.Now.Add(300 * time.Hour) } // all are due
 		o := loop.PoolOptions(logr.Discard())
 		o.Reconciler, o.SkipNameValidation = r, new(true)
-		passes, err := controller.NewUnmanaged("rotation", o)
+		passes, err := ctrlcontroller.NewUnmanaged("rotation", o)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -147,3 +151,25 @@ func TestSlowPoolDelaysNoOther(t *testing.T) {
 		}
 	})
 }
+
+// fleetSize is the size of a cluster of equal pools.
+type fleetSize struct{ pools, nodes int } // nodes are those of all pools
+
+// objects returns a cluster in which no node is due.
+func (s fleetSize) objects() (all []client.Object) {
+	all = append(all, looptest.WebPolicy())
+	for i := range s.pools {
+		p := looptest.Pool(nil)
+		p.Name, p.UID = s.pool(i), types.UID(s.pool(i))
+		all = append(all, p)
+	}
+	for i := range s.nodes {
+		name, labels := fmt.Sprintf("c%05d", i), map[string]string{karpv1.NodePoolLabelKey: s.pool(i % s.pools)}
+		c, n := looptest.Claim(name, time.Hour, map[string]string{"example.com/note": "x"}), looptest.Node(name, nil)
+		c.Labels, n.Labels = labels, labels
+		all = append(all, c, n)
+	}
+	return all
+}
+
+func (s fleetSize) pool(i int) string { return fmt.Sprintf("pool-%d", i) }

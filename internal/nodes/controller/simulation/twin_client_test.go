@@ -1,0 +1,152 @@
+package simulation
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	authorizationv1 "k8s.io/api/authorization/v1"
+	coordinationv1 "k8s.io/api/coordination/v1"
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/looptest"
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+)
+
+// weekClient adds StatefulSets, admission and Karpenter's Events to the client of a judged cluster.
+type weekClient struct {
+	judgedClient
+	w *week
+}
+
+func (w *week) weekClient() weekClient { return weekClient{w.client(), w} }
+
+// RESTMapper knows no kind, so nothing in a week rewrites evictions.
+func (weekClient) RESTMapper() meta.RESTMapper { return meta.NewDefaultRESTMapper(nil) }
+
+const weekRefusal = `admission webhook "rules.example.com" denied the request`
+
+var errNoRightOnPods = apierrors.NewForbidden(corev1.Resource("pods"), "", errors.New(`user "tasuki-controller" cannot create resource "pods"`))
+
+func (c weekClient) Patch(ctx context.Context, o client.Object, patch client.Patch, opts ...client.PatchOption) error {
+	if o.GetNamespace() == metav1.NamespaceDefault && c.w.faults[lostRight] {
+		return errNoRightOnPods
+	}
+	return c.judgedClient.Patch(ctx, o, patch, opts...)
+}
+
+func (c weekClient) Create(ctx context.Context, o client.Object, opts ...client.CreateOption) error {
+	if review, isReview := o.(*authorizationv1.SubjectAccessReview); isReview {
+		review.Status.Allowed = !c.w.faults[lostRight] && !c.w.history.has(withoutMovePods)
+		return nil
+	}
+	if p, isPod := o.(*corev1.Pod); isPod && p.Labels["app"] != "" {
+		if c.w.faults[lostRight] {
+			return errNoRightOnPods
+		}
+		if app := c.w.workloadOf(p); app.isRefused || app.isDryRunRefused {
+			return apierrors.NewBadRequest(weekRefusal)
+		}
+	}
+	return c.judgedClient.Create(ctx, o, opts...)
+}
+
+func (c weekClient) SubResource(name string) client.SubResourceClient {
+	return evictions{evict: func(ctx context.Context, pod string, e *policyv1.Eviction) error {
+		if pod == cluster.ProbePod {
+			return apierrors.NewBadRequest(cluster.ProbeAnswer)
+		}
+		if c.w.faults[lostRight] {
+			return errNoRightOnPods
+		}
+		p := c.api.get(simPods, pod)
+		if p == nil {
+			return apierrors.NewNotFound(corev1.Resource("pods"), pod)
+		}
+		return c.judgedClient.SubResource(name).Create(ctx, p, e)
+	}}
+}
+
+func (c weekClient) Get(ctx context.Context, key client.ObjectKey, into client.Object, opts ...client.GetOption) error {
+	switch o := into.(type) {
+	case *appsv1.StatefulSet, *appsv1.ReplicaSet, *appsv1.Deployment:
+		return c.readOwner(key, into)
+	case *coordinationv1.Lease:
+		if key.Name != cluster.LeaseName {
+			return c.fleetClient.Get(ctx, key, into)
+		}
+		if !c.w.history.has(withoutMovePods) {
+			cluster.SetLeaderFault(o, c.w.rights().Missing.Why())
+		}
+		if c.w.faults[deadController] {
+			o.Spec.RenewTime = &metav1.MicroTime{Time: c.api.now.Add(-time.Hour)}
+			return nil
+		}
+	}
+	return c.judgedClient.Get(ctx, key, into, opts...)
+}
+
+func (c weekClient) readOwner(key client.ObjectKey, into client.Object) error {
+	name, _, _ := strings.Cut(key.Name, "-")
+	sample := looptest.Pod(name, "", "100m")
+	sample.Labels = map[string]string{"app": name}
+	app, template := c.w.workloadOf(sample), corev1.PodTemplateSpec{ObjectMeta: sample.ObjectMeta, Spec: sample.Spec}
+	existing := c.w.podsWhere(func(p *corev1.Pod) bool { return p.Labels["app"] == name && !hasLeftItsSet(p) })
+	failsToCreate := app.isRefused && len(existing) < app.replicas
+	err := c.w.getOwner(key, into)
+	switch o := into.(type) {
+	case *appsv1.StatefulSet:
+		o.ObjectMeta = sample.ObjectMeta
+		o.Spec = appsv1.StatefulSetSpec{Replicas: new(int32(app.replicas)), Selector: &metav1.LabelSelector{MatchLabels: sample.Labels}, Template: template}
+		o.Spec.PodManagementPolicy = appsv1.OrderedReadyPodManagement
+		o.Status.ReadyReplicas = int32(c.w.readyOf(app))
+	case *appsv1.ReplicaSet:
+		o.Spec.Template = template
+		if failsToCreate {
+			o.Status.Conditions = []appsv1.ReplicaSetCondition{{Type: appsv1.ReplicaSetReplicaFailure, Message: weekRefusal}}
+		}
+	case *appsv1.Deployment:
+		if failsToCreate {
+			o.Status.Conditions = []appsv1.DeploymentCondition{{Type: appsv1.DeploymentReplicaFailure, Message: weekRefusal}}
+		}
+	}
+	return err
+}
+
+func (c weekClient) List(ctx context.Context, into client.ObjectList, opts ...client.ListOption) error {
+	err := c.judgedClient.List(ctx, into, opts...)
+	asked := (&client.ListOptions{}).ApplyOptions(opts)
+	switch all := into.(type) {
+	case *corev1.EventList:
+		all.Items = c.w.refusalsOfKarpenter()
+	case *corev1.PodList:
+		if asked.LabelSelector != nil && asked.LabelSelector.String() == pods.LabelPlaceholder+"=true" { // stands for the watch of labelled pods
+			list(c.api.objects[simPods], all, []client.ListOption{client.HasLabels{pods.LabelMoveInWindow}})
+		}
+	}
+	return err
+}
+
+func (w *week) refusalsOfKarpenter() (events []corev1.Event) {
+	message := `Failed to schedule pod, all available instance types exceed limits for nodepool (NodePool=shop)`
+	if w.faults[refusedLaunches] {
+		message = "Failed to schedule pod, no instance type has the required offering"
+	}
+	for _, p := range w.allOn("") {
+		if w.mayLaunch(poolFor(p)) || len(w.claimsIn(poolFor(p), isBooting)) > 0 {
+			continue
+		}
+		events = append(events, corev1.Event{
+			InvolvedObject: corev1.ObjectReference{UID: p.UID}, Source: corev1.EventSource{Component: "karpenter"}, Reason: "FailedScheduling", Message: message, LastTimestamp: p.CreationTimestamp,
+		})
+	}
+	return events
+}

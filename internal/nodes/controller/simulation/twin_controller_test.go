@@ -1,0 +1,129 @@
+package simulation
+
+import (
+	"context"
+	"time"
+
+	"github.com/go-logr/logr"
+	"github.com/prometheus/client_golang/prometheus"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/log"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/announce"
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/loop"
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/looptest"
+	"github.com/tasuki-io/tasuki/internal/nodes/controller/moves"
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
+	"github.com/tasuki-io/tasuki/internal/nodes/webhook"
+	"github.com/tasuki-io/tasuki/internal/nodes/workload"
+)
+
+// weekTasuki is the installation in a week.
+type weekTasuki struct {
+	isInstalled bool
+	process     *looptest.Leader // nil before it starts
+	wake        time.Time
+	askedSince  map[string]time.Time // by pod: its first eviction that the webhook has seen
+}
+
+func (w *week) isControllerRunning() bool { return w.isInstalled && !w.faults[deadController] }
+
+func (w *week) startController() {
+	r, c := w.controller(), w.weekClient()
+	r.Client, r.Live, r.Cache = c, c, c
+	if !w.history.has(withoutMovePods) {
+		r.HandOverNamespaces, r.DryRuns = []string{rotation.AllNamespaces}, &cluster.DryRuns{Client: c}
+		r.Rights = w.rights
+	}
+	if w.history.has(withGentleDrains) {
+		r.PodSweep.Gentle = moves.NewGentleDrains(r.Writer, announce.NewMoves(&looptest.EventLog{}, prometheus.NewRegistry()), c)
+	}
+	w.process, w.wake, w.askedSince = r, w.api.now, map[string]time.Time{}
+}
+
+// rights is what the owner of the rights finds in an installation with movePods.
+func (w *week) rights() cluster.Rights {
+	rights := cluster.Rights{MayEvict: true, HandOverNamespaces: []string{rotation.AllNamespaces}}
+	if w.faults[lostRight] {
+		rights.Missing = cluster.MissingRights{cluster.PatchPods, cluster.CreatePods, cluster.EvictPods}
+	}
+	return rights
+}
+
+func (w *week) quietContext() context.Context { return log.IntoContext(w.t.Context(), logr.Discard()) }
+
+// runController makes a pass if one is due, and returns when the next one is.
+func (w *week) runController() time.Time {
+	if !w.isControllerRunning() {
+		return time.Time{}
+	}
+	if w.process == nil {
+		w.startController()
+	}
+	if !times.HasPassed(w.wake, w.api.now) {
+		return w.wake
+	}
+	w.wake = time.Time{}
+	ctx, r := w.quietContext(), w.process
+	var next time.Time
+	for _, pool := range w.history.pools() {
+		again := w.pass(ctx, w.t, r, pool)
+		if w.isRotating(pool) && !again.IsZero() {
+			again = times.LaterOf(again, w.nextPoll())
+		}
+		next = times.EarlierOf(next, again)
+	}
+	s, _ := r.ObservePool(ctx, r.Live, weekPool, w.api.now)
+	next = times.EarlierOf(next, s.Protection(w.api.now).WindowChanges)
+	if len(w.podsWhere(hasLeftItsSet)) > 0 {
+		_ = r.PodSweep.SweepPods(ctx) // the next sweep tries again
+		next = times.EarlierOf(next, w.api.now.Add(loop.IdleInterval))
+	}
+	w.wake = times.EarlierOf(w.wake, times.EarlierOf(next, w.nextIdlePass()))
+	return w.wake
+}
+
+func (w *week) isRotating(pool string) bool {
+	return len(record.ActiveClaims(w.pool(pool).Annotations)) > 0
+}
+
+// nextIdlePass stands for the pass of each minute. The longer nothing has changed, the more of them are left out.
+func (w *week) nextIdlePass() time.Time {
+	return w.api.now.Add(max(loop.IdleInterval, 4*w.api.now.Sub(w.lastWrite)))
+}
+
+// nextPoll leaves out most of the passes in which a rotation only waits, as a busy controller would.
+func (w *week) nextPoll() time.Time {
+	quiet := w.api.now.Sub(w.lastWrite)
+	pause := max(5*time.Second, min(quiet, time.Minute), quiet/4-5*time.Minute)
+	return times.EarlierOf(w.api.now.Add(pause), w.history.openingAfter(w.api.now))
+}
+
+// wakeController starts a pass at once after a change that the controller watches.
+func (w *week) wakeController(write simWrite) {
+	delay := time.Duration(0)
+	if p, isPod := write.Of().(*corev1.Pod); isPod && !isPlaceholder(p) && p.Labels[pods.LabelMoveInWindow] == "" {
+		delay = loop.IdleInterval
+	}
+	w.wake = times.EarlierOf(w.wake, w.api.now.Add(delay))
+}
+
+// delaysEviction asks the webhook of gentle drains. w may be nil.
+func (w *week) delaysEviction(p *corev1.Pod) bool {
+	if w == nil || w.process == nil || w.process.PodSweep.Gentle == nil {
+		return false
+	}
+	judge, key := w.process.PodSweep.Gentle, pods.KeyOf(p)
+	place, mayWait, err := judge.Locate(w.quietContext(), webhook.Eviction{Pod: key})
+	if err != nil || !mayWait {
+		return false
+	}
+	w.askedSince[p.Name] = times.EarlierOf(w.askedSince[p.Name], w.api.now)
+	decisions, err := judge.Judge(w.quietContext(), place.Node, workload.Evictions{Since: map[types.NamespacedName]time.Time{key: w.askedSince[p.Name]}})
+	return err == nil && decisions[key].Delays && w.api.now.Before(decisions[key].Until)
+}

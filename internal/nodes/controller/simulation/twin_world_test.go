@@ -1,0 +1,345 @@
+package simulation
+
+import (
+	"cmp"
+	"fmt"
+	"math/rand/v2"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/component-helpers/scheduling/corev1/nodeaffinity"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/record"
+	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/times"
+)
+
+// week extends a judged cluster by what a bad week needs: nodes that fill up, owners whose pods fail, and a Karpenter that drifts and consolidates.
+type week struct {
+	*judged
+	weekKarpenter
+	weekKubelet
+	weekTasuki
+	weekOnCall
+	weekRecord
+	t          *testing.T
+	history    *weekHistory
+	faults     map[weekFault]bool // that are not repaired yet
+	hasReacted bool
+	parked     []func() // drains that wait for a pod to start
+}
+
+// weekTraits are those of a workload that only a week draws.
+type weekTraits struct {
+	isStateful bool // it cannot run twice
+	hasLabel   bool
+	isFragile  bool // it fails on a bad image
+
+	pool         string        // that its pods select; empty in a cluster with one pool
+	warmUp       time.Duration // for which a new pod runs before it is ready
+	firstNodes   []int         // of its first pods, by their position in the pool; nil means drawn ones
+	spare        spareReplica
+	isOrdered    bool   // a StatefulSet with several members
+	brokenMember string // crashes on every node
+
+	lacksDependency            bool
+	isRefused, isDryRunRefused bool
+	restartsAt                 time.Time // its owner creates no pod before then
+}
+
+func (w weekTraits) addTo(p *corev1.Pod) {
+	if w.hasLabel {
+		p.Labels[pods.LabelMoveInWindow] = "true"
+		p.Spec.NodeSelector = map[string]string{karpv1.NodePoolLabelKey: weekPool} // see weekClient.List
+	}
+	if w.pool != "" {
+		p.Spec.NodeSelector = map[string]string{karpv1.NodePoolLabelKey: w.pool}
+	}
+	if w.isStateful {
+		name := p.Labels["app"]
+		p.OwnerReferences[0].Kind, p.OwnerReferences[0].Name, p.OwnerReferences[0].UID = "StatefulSet", name, types.UID(name)
+	}
+}
+
+// A pod requests podCPU millicores.
+const podsPerNode, podCPU = 4, 100
+
+// newWeek returns the cluster at the start of a history. Without tasuki it is the twin.
+func newWeek(t *testing.T, h *weekHistory, hasTasuki bool) *week {
+	w := &week{t: t, history: h, faults: map[weekFault]bool{}, weekRecord: newWeekRecord(), weekKubelet: newWeekKubelet()}
+	w.judged = &judged{fleet: &fleet{api: &simServer{now: h.start}, writes: -1, policies: map[string]*rotation.Policy{}}, endings: map[string]ending{}, podStart: 20 * time.Second, week: w}
+	w.isInstalled = hasTasuki
+	w.fillPool(weekPool, h.deadlines)
+	if len(h.secondDeadlines) > 0 {
+		w.fillPool(secondPool, h.secondDeadlines)
+	}
+	w.api.now = h.start
+	if hasTasuki {
+		_ = w.api.create("person", simPolicies, h.policy("first"))
+	}
+	w.api.observe = w.noteWrite
+	w.scheduleHistory()
+	return w
+}
+
+// fillPool creates a pool with its first nodes and pods.
+func (w *week) fillPool(pool string, deadlines []time.Time) {
+	h := w.history
+	w.api.now = h.start
+	_ = w.api.create("person", simPools, h.nodePool(pool))
+	var places []string
+	for _, deadline := range deadlines {
+		w.api.now = deadline.Add(-weekLife)
+		name := w.createClaim(pool, false)
+		w.join(name)
+		places = append(places, slices.Repeat([]string{name}, podsPerNode)...)
+	}
+	nodesOf := map[string][]string{}
+	for _, app := range h.workloads {
+		for _, position := range app.firstNodes {
+			if i := slices.Index(places, w.chooseNode(position)); i >= 0 {
+				nodesOf[app.name] = append(nodesOf[app.name], places[i])
+				places = slices.Delete(places, i, i+1)
+			}
+		}
+	}
+	rand.New(rand.NewPCG(h.number, 1)).Shuffle(len(places), reflect.Swapper(places))
+	w.api.now = h.start.Add(-time.Hour)
+	for _, app := range h.workloads {
+		if cmp.Or(app.pool, weekPool) != pool {
+			continue
+		}
+		if app.firstNodes == nil {
+			nodesOf[app.name], places = places[:app.replicas], places[app.replicas:]
+		}
+		w.workloads = append(w.workloads, &app)
+		for _, node := range nodesOf[app.name] {
+			w.tryToServe(w.createPod(&app, node, false))
+		}
+	}
+}
+
+func (w *week) at(t time.Time, do func()) { w.after(t.Sub(w.api.now), do) }
+
+func (w *week) playWeek() { w.playUntil(w.history.start.Add(weekLength)) }
+
+// playUntil lets everybody work until nothing changes, and then goes to the next event.
+func (w *week) playUntil(end time.Time) {
+	for round, atOnce := 0, 0; w.api.now.Before(end); round++ {
+		if atOnce++; round > 200_000 || atOnce > 500 {
+			w.t.Fatalf("no end at %s with %s; repeat it with -twin.seed %d -twin.histories 1 -twin.story:\n%s", w.api.now, w.history, w.history.number, strings.Join(w.diary, "\n"))
+		}
+		written := w.api.rv
+		w.work()
+		w.syncOwners()
+		w.bindPods()
+		w.unblockPods()
+		for _, pool := range w.history.pools() {
+			w.provision(pool)
+		}
+		w.callPerson()
+		w.lookForDisruption()
+		next := times.EarlierOf(w.runController(), w.work())
+		if w.api.rv == written {
+			atOnce = 0
+			w.passTime(times.EarlierOf(next, end))
+		}
+	}
+}
+
+// syncOwners does the work of ReplicaSets and StatefulSets. A release ends an old pod when a new one is ready.
+func (w *week) syncOwners() {
+	for _, app := range w.workloads {
+		if app.isOrdered {
+			w.createNextMember(app)
+			continue
+		}
+		own := w.podsWhere(func(p *corev1.Pod) bool { return p.Labels["app"] == app.name && !hasLeftItsSet(p) })
+		slices.SortStableFunc(own, func(a, b *corev1.Pod) int { return cmp.Compare(rankToKeep(a), rankToKeep(b)) })
+		var current, old []*corev1.Pod
+		for _, p := range own {
+			if p.Labels[simHash] == app.hash() {
+				current = append(current, p)
+			} else {
+				old = append(old, p)
+			}
+		}
+		ready := len(slices.DeleteFunc(slices.Clone(current), func(p *corev1.Pod) bool { return !pods.IsReady(p) }))
+		for _, p := range slices.Concat(current[min(len(current), app.replicas):], old[min(len(old), max(0, app.replicas-ready)):]) {
+			w.api.end("workload", simPods, p)
+		}
+		if len(current) < app.replicas && !app.isRefused && !w.api.now.Before(app.restartsAt) {
+			w.noteSuccessor(app, w.createPod(app, "", false))
+		}
+	}
+	w.noteBudgets()
+}
+
+// createNextMember is a StatefulSet with OrderedReady.
+func (w *week) createNextMember(app *judgedWorkload) {
+	for ordinal := range app.replicas {
+		p, _ := w.api.get(simPods, memberName(app, ordinal)).(*corev1.Pod)
+		if p == nil && !app.isRefused {
+			w.noteSuccessor(app, w.createPod(app, "", false))
+		}
+		if p == nil || !pods.IsReady(p) {
+			return
+		}
+	}
+}
+
+func memberName(app *judgedWorkload, ordinal int) string { return fmt.Sprint(app.name, "-", ordinal) }
+
+// nextPodName returns the name of the first missing member, or a new name.
+func (j *judged) nextPodName(app *judgedWorkload) string {
+	for ordinal := range app.replicas {
+		if app.isOrdered && j.api.get(simPods, memberName(app, ordinal)) == nil {
+			return memberName(app, ordinal)
+		}
+	}
+	return memberName(app, j.podNumber)
+}
+
+func (w *week) podsOf(app *judgedWorkload) []*corev1.Pod {
+	return w.podsWhere(func(p *corev1.Pod) bool { return p.Labels["app"] == app.name })
+}
+
+// poolFor returns the pool that takes a pod or a placeholder.
+func poolFor(p *corev1.Pod) string {
+	ofOldNode, _, _ := strings.Cut(annotation(p, record.AnnotationSurgeFor), "-")
+	return cmp.Or(ofOldNode, p.Spec.NodeSelector[karpv1.NodePoolLabelKey], weekPool)
+}
+
+func rankToKeep(p *corev1.Pod) int {
+	return slices.Index([]bool{pods.IsReady(p), p.Spec.NodeName != "", true}, true)
+}
+
+// allOn returns the pods and the placeholders of a node, or those without one.
+func (w *week) allOn(node string) (found []*corev1.Pod) {
+	for _, o := range w.api.objects[simPods] {
+		if p := o.(*corev1.Pod); p.Spec.NodeName == node {
+			found = append(found, p)
+		}
+	}
+	return found
+}
+
+func (w *week) workloadPodsOn(node string) []*corev1.Pod {
+	return w.podsWhere(func(p *corev1.Pod) bool { return p.Spec.NodeName == node })
+}
+
+func cpuOf(some ...*corev1.Pod) (sum int64) {
+	for _, p := range some {
+		sum += p.Spec.Containers[0].Resources.Requests.Cpu().MilliValue()
+	}
+	return sum
+}
+
+func (w *week) roomOn(node string) int64 { return podsPerNode*podCPU - cpuOf(w.allOn(node)...) }
+
+// openNodes returns the nodes that take pods, as the scheduler prefers them: without a soft taint, and with much room.
+func (w *week) openNodes(pool string) (open []*corev1.Node) {
+	for _, o := range w.api.objects[simNodes] {
+		if n := o.(*corev1.Node); poolOf(n) == pool && !n.Spec.Unschedulable && !slices.Contains(n.Spec.Taints, simDisrupted) {
+			open = append(open, n)
+		}
+	}
+	slices.SortStableFunc(open, func(a, b *corev1.Node) int {
+		return cmp.Or(cmp.Compare(len(a.Spec.Taints), len(b.Spec.Taints)), cmp.Compare(w.roomOn(b.Name), w.roomOn(a.Name)))
+	})
+	return open
+}
+
+// bindPods is the scheduler. The pods of workloads come first, and preempt placeholders.
+func (w *week) bindPods() {
+	for _, p := range w.workloadPodsOn("") {
+		if !w.bind(p) {
+			w.preemptFor(p)
+		}
+	}
+	for _, p := range w.allOn("") {
+		if !w.bind(p) && len(p.Status.Conditions) == 0 {
+			w.editPod("scheduler", p, func(p *corev1.Pod) {
+				p.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Reason: corev1.PodReasonUnschedulable, Message: "no node has room", LastTransitionTime: metav1.NewTime(w.api.now)}}
+			})
+		}
+	}
+}
+
+func (w *week) editPod(by string, p *corev1.Pod, edit func(*corev1.Pod)) {
+	w.api.change(by, simPods, p, func(o client.Object) { edit(o.(*corev1.Pod)) })
+}
+
+func (w *week) bind(p *corev1.Pod) bool {
+	open := w.openNodes(poolFor(p))
+	i := slices.IndexFunc(open, func(n *corev1.Node) bool { return w.fits(p, n) })
+	if i < 0 {
+		return false
+	}
+	w.editPod("scheduler", p, func(p *corev1.Pod) {
+		p.Spec.NodeName, p.Status.Conditions = open[i].Name, nil
+		if isPlaceholder(p) {
+			p.Status.Phase = corev1.PodRunning
+		} else {
+			w.setContainer(p, waitingContainer("ContainerCreating"))
+		}
+	})
+	if !isPlaceholder(p) {
+		w.later(w.podStart, p, w.startContainer)
+	}
+	return true
+}
+
+func (w *week) fits(p *corev1.Pod, n *corev1.Node) bool {
+	repels := func(other *corev1.Pod) bool {
+		isForeign := annotation(other, record.AnnotationSurgeFor) != annotation(p, record.AnnotationSurgeFor)
+		return isPlaceholder(p) && isForeign && (isPlaceholder(other) || annotation(p, record.AnnotationAlone) != "")
+	}
+	if w.roomOn(n.Name) < cpuOf(p) || slices.ContainsFunc(w.allOn(n.Name), repels) {
+		return false
+	}
+	matches, _ := nodeaffinity.GetRequiredNodeAffinity(p).Match(n)
+	return matches
+}
+
+func (w *week) preemptFor(p *corev1.Pod) {
+	for _, n := range w.openNodes(poolFor(p)) {
+		for _, other := range w.allOn(n.Name) {
+			if isPlaceholder(other) && w.roomOn(n.Name)+cpuOf(other) >= cpuOf(p) { // the placeholder of an empty node frees nothing
+				w.api.end("scheduler", simPods, other)
+				w.bind(p)
+				return
+			}
+		}
+	}
+}
+
+// afterNextStart lets a drain go on when a pod has started, or at the given time unless that is zero.
+func (w *week) afterNextStart(latest time.Time, step func()) {
+	once := sync.OnceFunc(step)
+	w.parked = append(w.parked, once)
+	if !latest.IsZero() {
+		w.at(latest, once)
+	}
+}
+
+// drainPod ends a pod in a drain.
+func (w *week) drainPod(p *corev1.Pod) {
+	if w.api.get(simPods, p.Name) == nil { // the webhook has evicted it
+		return
+	}
+	w.judgeStop(p)
+	w.noteInterruption(p)
+	w.api.end("drain", simPods, p)
+	w.noteBudgets()
+}
