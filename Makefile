@@ -37,9 +37,13 @@ simulator:
 # This builds the lab the first time, and shows how far it is. It compiles the packages that follow it, too.
 PREPARE_LAB := @$(GO) run ./test/lab/prepare ./cmd/tasuki-controller
 
+# The demo uses installed programs where it can. Tests keep the pinned versions, and so does "make demo QUICK=false".
+QUICK = true
+test-demos test-karpenters: QUICK = false
+
 demo: ## replace a real Karpenter node on this machine
-	$(PREPARE_LAB) ./test/demo/nodes
-	$(GO) run ./test/demo/nodes
+	@$(GO) run ./test/lab/prepare -quick=$(QUICK) ./cmd/tasuki-controller ./cmd/tasuki ./test/demo/nodes
+	$(GO) run ./test/demo/nodes -quick=$(QUICK)
 
 # Only the demo runs as root. Under "sudo make", Go is often not in the PATH, and root would own the built files.
 AS_ROOT := $(if $(filter 0,$(shell id -u)),,-exec sudo)

@@ -61,6 +61,8 @@ type Options struct {
 	RealNodes bool
 	// OnlyAPIServer starts no more than etcd and kube-apiserver.
 	OnlyAPIServer bool
+	// QuickBuild prefers installed or packaged programs to the pinned ones. It is for the demo, and needs Progress.
+	QuickBuild bool
 	// Progress receives a line for each step. Nil means none.
 	Progress io.Writer
 }
@@ -94,7 +96,11 @@ func Start(ctx context.Context, o Options) (*Lab, error) {
 	if o.AWSProvider != "" && !inNetworkNamespace() {
 		return nil, errors.New("AWS's provider must not reach the real AWS: call lab.EnterNetworkNamespace first")
 	}
-	programs, err := build.Programs(ctx, o.Progress)
+	prepare := build.Programs
+	if o.QuickBuild {
+		prepare = build.QuickPrograms
+	}
+	programs, err := prepare(ctx, o.Progress)
 	if err != nil {
 		return nil, err
 	}
@@ -195,6 +201,9 @@ func (l *Lab) Close() (err error) {
 	}
 	return errors.Join(err, os.RemoveAll(l.dir))
 }
+
+// Program returns where the lab keeps a program, if it has it.
+func (l *Lab) Program(name string) string { return filepath.Join(l.programs, name) }
 
 // Kubeconfig returns the path of the administrator's kubeconfig.
 func (l *Lab) Kubeconfig() string { return l.kubeconfigPath(adminUser) }

@@ -27,7 +27,10 @@ var workload []byte
 // replicas is the number of pods of web in workload.yaml.
 const replicas = 4
 
-var karpenterVersion = flag.String("karpenter", "", "a tag of Karpenter, such as v1.0.8, instead of the version of the lab")
+var (
+	quick            = flag.Bool("quick", false, "use an installed helm and the control plane of conda-forge, instead of building the pinned versions")
+	karpenterVersion = flag.String("karpenter", "", "a tag of Karpenter, such as v1.0.8, instead of the version of the lab")
+)
 
 func main() {
 	flag.Parse()
@@ -40,8 +43,9 @@ func main() {
 }
 
 func runDemo(ctx context.Context) (err error) {
-	fmt.Println("The demo starts a cluster, and installs tasuki with the README's helm command. The first run builds Helm, which takes minutes.")
-	c, err := kit.Start(kit.Options{Values: []string{kit.GentleDrains}, Lab: lab.Options{PodReadyDelay: time.Second, KarpenterVersion: *karpenterVersion, Progress: os.Stdout}})
+	fmt.Println("The demo starts a cluster, and installs tasuki with the README's helm command.")
+	options := lab.Options{PodReadyDelay: time.Second, KarpenterVersion: *karpenterVersion, QuickBuild: *quick, Progress: os.Stdout}
+	c, err := kit.Start(kit.Options{Values: []string{kit.GentleDrains}, Lab: options})
 	if err != nil {
 		return err
 	}

@@ -15,10 +15,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/tasuki-io/tasuki/charts"
 	"github.com/tasuki-io/tasuki/test/lab"
 	"github.com/tasuki-io/tasuki/test/process"
-	"github.com/tasuki-io/tasuki/test/programs"
 )
 
 // SystemNode belongs to no NodePool. It has room only for the two pods of the chart, so these are on no node of a test.
@@ -46,7 +44,7 @@ func (c *Cluster) install(ctx context.Context, values []string) error {
 	for _, value := range values {
 		args = append(args, "--set", value)
 	}
-	if _, err := charts.Tool(programs.Root(), "helm", args...); err != nil {
+	if err := c.helm(ctx, args); err != nil {
 		return fmt.Errorf("%s: %w", helm, err)
 	}
 	words := strings.Fields(label)

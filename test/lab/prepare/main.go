@@ -1,11 +1,12 @@
 // Command prepare builds the programs of the lab unless the cache has them, and shows its progress. It then also compiles the packages that it
 // is given, which "go run" would do for minutes without a word.
 //
-//	prepare [PACKAGE...]
+//	prepare [-quick] [PACKAGE...]
 package main
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"os"
 
@@ -13,7 +14,13 @@ import (
 )
 
 func main() {
-	if _, err := build.Programs(context.Background(), os.Stdout, os.Args[1:]...); err != nil {
+	quick := flag.Bool("quick", false, "take the control plane from conda-forge if micromamba is installed")
+	flag.Parse()
+	prepare := build.Programs
+	if *quick {
+		prepare = build.QuickPrograms
+	}
+	if _, err := prepare(context.Background(), os.Stdout, flag.Args()...); err != nil {
 		fmt.Fprintln(os.Stderr, "prepare:", err)
 		os.Exit(1)
 	}

@@ -30,7 +30,21 @@ var settings = []string{"-buildvcs=false"}
 //
 // The module test/lab/tools uses the same versions and build settings as tasuki, so that the go command compiles most packages once for both.
 func Programs(ctx context.Context, progress io.Writer, ownPackages ...string) (string, error) {
-	source := SourceDir("test/lab/tools")
+	dir, err := cacheDir()
+	if err != nil {
+		return "", err
+	}
+	r := recipe{dir: dir, title: "Kubernetes, etcd, KWOK and Karpenter"}
+	for _, name := range controlPlane {
+		r.commands = append(r.commands, "k8s.io/kubernetes/cmd/"+name)
+	}
+	return r.build(ctx, progress, ownPackages)
+}
+
+var source = SourceDir("test/lab/tools")
+
+// cacheDir returns the folder of the pinned programs. Its name changes with their versions.
+func cacheDir() (string, error) {
 	key := sha256.New()
 	for _, file := range []string{"go.mod", "go.sum", "etcd/main.go"} {
 		content, err := os.ReadFile(filepath.Join(source, file))
@@ -43,7 +57,18 @@ func Programs(ctx context.Context, progress io.Writer, ownPackages ...string) (s
 	if err != nil {
 		return "", err
 	}
-	dir := filepath.Join(cache, "tasuki", fmt.Sprintf("lab-%s-%x", runtime.Version(), key.Sum(nil)[:8]))
+	return filepath.Join(cache, "tasuki", fmt.Sprintf("lab-%s-%x", runtime.Version(), key.Sum(nil)[:8])), nil
+}
+
+// recipe says what a folder gets beside etcd, KWOK and Karpenter.
+type recipe struct {
+	dir, title string
+	commands   []string // packages to build
+	links      []string // programs that exist
+}
+
+func (r recipe) build(ctx context.Context, progress io.Writer, ownPackages []string) (string, error) {
+	dir := r.dir
 	lock, err := Lock(ctx, dir, progress)
 	if err != nil {
 		return "", err
@@ -60,12 +85,17 @@ func Programs(ctx context.Context, progress io.Writer, ownPackages ...string) (s
 	const version = " -X k8s.io/component-base/version."
 	flags := "-s -w" + version + "gitVersion=" + KubernetesVersion + version + "gitMajor=1" + version + "gitMinor=36"
 	steps = append(steps,
-		linking(source, flags, dir+".partial/", "./etcd", "k8s.io/kubernetes/cmd/kube-apiserver",
-			"k8s.io/kubernetes/cmd/kube-controller-manager", "k8s.io/kubernetes/cmd/kube-scheduler", "sigs.k8s.io/kwok/cmd/kwok"),
+		linking(source, flags, dir+".partial/", append([]string{"./etcd", "sigs.k8s.io/kwok/cmd/kwok"}, r.commands...)...),
 		linking(source, "-s -w", dir+".partial/karpenter", "sigs.k8s.io/karpenter/kwok"),
 	)
-	if err := runShown(ctx, steps, progress, "building Kubernetes, etcd, KWOK and Karpenter; only the first run does this"); err != nil {
+	if err := runShown(ctx, steps, progress, "building "+r.title+"; only the first run does this"); err != nil {
 		return "", err
+	}
+	for _, program := range r.links {
+		err := os.Symlink(program, filepath.Join(dir+".partial", filepath.Base(program)))
+		if err != nil && !os.IsExist(err) {
+			return "", err
+		}
 	}
 	return dir, os.Rename(dir+".partial", dir)
 }
