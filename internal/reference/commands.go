@@ -243,11 +243,17 @@ func CheckDocumentedCommands(t *testing.T, program string, root func() *cobra.Co
 	if err != nil {
 		t.Fatal(err)
 	}
+	references, _ := filepath.Glob("../../docs/*/reference/*.md") // the pattern is valid
+	for _, page := range references {
+		// The page of a program shows its usage, which is no command.
+		if !strings.HasPrefix(filepath.Base(page), "tasuki") {
+			documents = append(documents, page)
+		}
+	}
 	code := regexp.MustCompile("(?m)^ {4,}(.*)|`([^`\n]+)`")
 	shown := regexp.MustCompile(`(?:^|[|;&] )(?:bin/|kubectl )?` + program + ` ([a-z][^\\|#>;&]*)`)
 	checked := 0
-	for _, file := range append(documents, "../../README.md", "../../README.ja.md", "../../docs/nodes/reference/reasons.md",
-		"../../docs/addresses/reference/reasons.md", "../../charts/tasuki/templates/NOTES.txt") {
+	for _, file := range append(documents, "../../README.md", "../../README.ja.md", "../../charts/tasuki/templates/NOTES.txt") {
 		text, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)

@@ -71,7 +71,7 @@ func (o *Owner) Register(mgr ctrl.Manager) error { return mgr.Add(o) }
 // NeedLeaderElection lets a standby ask, too. It answers evictions, and can lead at any moment.
 func (o *Owner) NeedLeaderElection() bool { return false }
 
-// Start asks until ctx ends. If the API server gives no answer, the last one stands.
+// Start checks the controller's rights until ctx ends. If a check fails, Current keeps the previous result.
 func (o *Owner) Start(ctx context.Context) error {
 	go wait.UntilWithContext(ctx, o.checkGuards, guardInterval)
 	asked := time.Now()

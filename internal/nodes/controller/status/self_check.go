@@ -20,7 +20,7 @@ type SelfCheck struct {
 // selfCheckTimeout is how long the status of a policy waits for a check. It is also how soon a fault is checked again.
 const selfCheckTimeout = 10 * time.Second
 
-// Result asks if the last answer is old. If it gets no answer, the last one stands. Only one goroutine may call it.
+// Result repeats the check if its result is old. If the check fails, it returns the previous result. Only one goroutine may call it.
 func (c *SelfCheck) Result(ctx context.Context) string {
 	if c == nil {
 		return ""
