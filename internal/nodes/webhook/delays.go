@@ -134,11 +134,15 @@ func (d *delays) answer(e Eviction) Decision {
 
 // placeOf returns false unless the eviction is known to be that of a single replica on a drained node.
 func (d *delays) placeOf(e Eviction) (Place, bool) {
-	place, isKnown := d.recallPlace(e)
-	if isKnown {
-		return place, true
+	last, isFresh := d.recallPlace(e)
+	if isFresh {
+		return last, true
 	}
 	place, mayWait, err := d.locate(e)
+	// A read that fails is no reason to end a delay before its limit.
+	if err != nil && d.now().Before(last.Until) {
+		return last, true
+	}
 	if err != nil && d.logLines.TryAccept() {
 		log.Log.Info("an eviction goes on without a judgement", "pod", e.Pod.String(), "because", err.Error())
 	}

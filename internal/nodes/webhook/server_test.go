@@ -267,19 +267,22 @@ func TestOnlyALocatedPodIsRefused(t *testing.T) {
 	})
 }
 
+// A busy API server can also delay the next request for longer than placeStands.
 func TestMoveOutlastsASlowRead(t *testing.T) {
-	judge := &fakeJudge{}
-	withPort(t, judge, func(p port) {
-		p.waits("web")
-		judge.reads = time.Hour
-		if p.waits("shop") {
-			t.Error("an unknown pod is refused")
-		}
-		got := p.delayOf("web", time.Second)
-		if got < pods.LongestDelay-locateTime {
-			t.Errorf("the eviction waits for %s", got)
-		}
-	})
+	for _, pause := range []time.Duration{time.Second, 40 * time.Second} {
+		judge := &fakeJudge{}
+		withPort(t, judge, func(p port) {
+			p.waits("web")
+			judge.reads = time.Hour
+			if p.waits("shop") {
+				t.Error("an unknown pod is refused")
+			}
+			got := p.delayOf("web", pause)
+			if got < pods.LongestDelay-locateTime || got > pods.LongestDelay+pause+locateTime {
+				t.Errorf("with a request every %s, the eviction waits for %s", pause, got)
+			}
+		})
+	}
 }
 
 func TestHeadersAndConnectionsAreLimited(t *testing.T) {

@@ -116,9 +116,10 @@ func (l *podLocator) endOfDelay(ctx context.Context, pod *corev1.Pod, claimName 
 	asked := claim.WithEndOfNode(workload.Evictions{Grace: map[types.NamespacedName]int64{pods.KeyOf(pod): grace}})
 	var onNode []*corev1.Pod
 	if !asked.NodeEnds.IsZero() {
-		onNode, err = l.podsOn(ctx, pod.Spec.NodeName)
+		// The other pods can only shorten the delay. If a busy API server does not list them in time, Judge does that.
+		onNode, _ = l.podsOn(ctx, pod.Spec.NodeName)
 	}
-	return asked.EndOfDelay(pod, onNode, l.now()), err
+	return asked.EndOfDelay(pod, onNode, l.now()), nil
 }
 
 // podsOn makes one list for the evictions of a node that come together.
