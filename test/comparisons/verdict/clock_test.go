@@ -24,7 +24,7 @@ func (r *run) skipWaiting(p *pool) {
 			r.endGracePeriod(p, c)
 		case c.DeletionTimestamp != nil:
 			r.freeNode(p, c)
-		case !hasDeadline && p.hasOldImage(c) && !isLeaving(c) && !r.seen.isProtected(c):
+		case !hasDeadline && !p.leavesImages && p.hasOldImage(c) && !isLeaving(c) && !r.seen.isProtected(c):
 			// Karpenter leaves a drifted node alone if a pod blocks it, until the node expires.
 			r.seen.causes[c.Status.NodeName] = expiry
 			r.remove(c)

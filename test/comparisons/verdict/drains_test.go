@@ -15,6 +15,10 @@ import (
 // consolidationTime lets Karpenter decide about twice. It waits 15 seconds before it acts, but can then take many nodes.
 const consolidationTime = 50 * time.Second
 
+// pauseBetweenPools keeps Karpenter from draining a node of every pool in the same second. On two cores, the API server then needs more than four
+// seconds for a single read, and gentle drains promise nothing.
+const pauseBetweenPools = 3 * time.Second
+
 // interruption is the first gap of a workload.
 type interruption struct {
 	kit.Gap
@@ -79,13 +83,15 @@ func (r *run) drain(into outcome) {
 	}
 }
 
-// offerSpareNodes gives consolidation a reason in every pool at once.
+// offerSpareNodes gives consolidation a reason in every pool.
 func (r *run) offerSpareNodes() {
 	var spares []client.Object
 	for _, p := range r.pools {
-		spares = append(spares, p.sparePods()...)
+		own := p.sparePods()
+		r.Apply(r, own...)
+		spares = append(spares, own...)
+		r.playUntil(pauseBetweenPools, func() bool { return false })
 	}
-	r.Apply(r, spares...)
 	r.await("the spare nodes", func() bool {
 		return !slices.ContainsFunc(spares, func(spare client.Object) bool {
 			pod := r.seen.pods[""][spare.GetName()]

@@ -80,10 +80,11 @@ const workloadsPerPool = 10
 
 // pool is a NodePool and the namespace of the same name.
 type pool struct {
-	name        string
-	gracePeriod time.Duration // 0 means none
-	nodeBudget  string
-	image       int
+	name         string
+	gracePeriod  time.Duration // 0 means none
+	nodeBudget   string
+	image        int
+	leavesImages bool // to tasuki
 
 	workloads []*workload
 	budgets   []*budget
@@ -159,6 +160,7 @@ func drawWorkload(d dice, p *pool, name string) *workload {
 	case job, noOwner:
 		w.size = size{1, 1}
 		w.moment = atRest
+		w.onNodeGroup = false // such a pod ends with its node group, and the plan has never seen the next run
 	case plainOperator:
 		w.size.fewest = w.size.most
 	}

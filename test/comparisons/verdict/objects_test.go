@@ -40,7 +40,7 @@ const (
 
 func (p *pool) nodePool() *karpv1.NodePool {
 	np := kit.Pool(p.name,
-		kit.WithImage(strconv.Itoa(p.image)), kit.WithBudget(p.nodeBudget, true), kit.Require(zoneLabel, kit.ZoneA, kit.ZoneB),
+		kit.WithImage(strconv.Itoa(p.image)), kit.WithBudget(p.nodeBudget, !p.leavesImages), kit.Require(zoneLabel, kit.ZoneA, kit.ZoneB),
 		kit.Require(laneKey, string(commonLane), string(labelLane), string(jobLane)), kit.Require(spareLabel),
 	)
 	np.Spec.Template.Labels[teamLabel] = p.name

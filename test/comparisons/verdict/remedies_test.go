@@ -65,6 +65,10 @@ func (r *run) follow(one remedy, w *workload) {
 		w.spreadOver = corev1.LabelHostname
 	case "raiseGracePeriod":
 		r.raiseGracePeriod(w.pool)
+	case "leaveImages":
+		r.leaveImages(w.pool)
+	case "setFinishInWindow":
+		r.patch(r.ownPolicy(w.pool), `{"spec": {"surge": {"finishInWindow": {"enabled": true}}}}`)
 	case "saveNode", "awaitDrain":
 		// The first asks for the remedies of the neighbours, and the second for nothing.
 	default:

@@ -104,6 +104,11 @@ func (r *run) openWindow() {
 		r.patch(&policy, `{"spec": {"maintenanceWindows": [{"timezone": "UTC", "days": ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"], "start": "00:00", "end": "24:00"}]}}`)
 	}
 	r.isWindowOpen = true
+	for _, p := range r.pools {
+		if p.leavesImages {
+			r.endJobs(p)
+		}
+	}
 }
 
 // duringMoments calls ask while each workload is in its drawn moment. A finalizer keeps the old pods of a release from stopping.
@@ -169,7 +174,8 @@ func (r *run) unsettledIn(p *pool) []string {
 		}
 	}
 	for _, c := range r.seen.claimsOf(p) {
-		mayStay := !p.hasOldImage(c) || (r.seen.isProtected(c) && !r.isWindowOpen)
+		awaitsWindow := p.leavesImages || r.seen.isProtected(c)
+		mayStay := !p.hasOldImage(c) || (awaitsWindow && !r.isWindowOpen)
 		if isLeaving(c) || !mayStay {
 			names = append(names, "NodeClaim "+c.Name)
 		}
