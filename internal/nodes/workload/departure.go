@@ -149,12 +149,29 @@ func (d *Departure) HasLastPodOfCrashing(now time.Time) bool {
 			switch {
 			case r.Node.Name == d.Node:
 			case r.Health == pods.Steady: // a standby may never be ready
-			case r.Node.Name != "" && r.Fails(now) && r.Created.After(pod.CreationTimestamp.Time):
+			case r.Node.Name != "" && r.Fails(now) && d.isYounger(r, pod, replicas):
 				return true
 			}
 		}
 	}
 	return false
+}
+
+// takeoverTime is in how long a crashing pod gets a lock that has become free: the longest back-off, and a start.
+const takeoverTime = 2 * pods.ShortWait
+
+// isYounger reports whether a replica has started later than a ready pod. A pod that became ready in the place of the replica's predecessor has
+// started last. It shows that pods of the workload can still start, and that the replica only lacks a lock.
+func (d *Departure) isYounger(r Pod, pod *corev1.Pod, replicas []Pod) bool {
+	var now State
+	now.SetPods(replicas)
+	tookOver := func(other Pod) bool {
+		return other.Ready && !other.Since.Before(r.Created) && other.Since.Sub(r.Created) < takeoverTime
+	}
+	if now.Ready >= d.ReadyBefore(workloadOf(pod)) && slices.ContainsFunc(replicas, tookOver) {
+		return false
+	}
+	return r.Created.After(pod.CreationTimestamp.Time)
 }
 
 // hasAllReadyPods reports whether a replica is ready on the node, and none on another. It copies none, because they can be thousands.
