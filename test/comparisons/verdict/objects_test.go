@@ -138,6 +138,9 @@ func (w *workload) ownerObject() client.Object {
 		return s
 	case job:
 		j := w.builder().Job()
+		// Under a former name, the Job controller could still wait for a pod of the deleted Job.
+		j.GenerateName = j.Name + "-"
+		j.Name = ""
 		j.Spec.ActiveDeadlineSeconds = new(int64(6 * 60 * 60))
 		return j
 	case scalableOperator, plainOperator:

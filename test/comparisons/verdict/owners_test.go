@@ -3,7 +3,6 @@ package verdict
 import (
 	"fmt"
 	"slices"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -54,13 +53,12 @@ func (r *run) playOwners() {
 }
 
 // restartEndedJob spares the next drain the wait for a Job's backoff, which doubles each time.
-// It also repeats a restart that gets no pod: the Job controller can still wait for a pod of the former Job of that name.
 func (r *run) restartEndedJob(w *workload) {
 	isRunning := slices.ContainsFunc(r.seen.livePods(w), func(pod *corev1.Pod) bool { return metav1.IsControlledBy(pod, r.owners[w]) })
 	uid := r.owners[w].GetUID()
 	if isRunning {
 		r.startedJobs.Insert(uid)
-	} else if r.startedJobs.Has(uid) || time.Since(r.owners[w].GetCreationTimestamp().Time) > stallTime {
+	} else if r.startedJobs.Has(uid) {
 		r.applyOwner(w)
 	}
 }

@@ -67,7 +67,7 @@ func (p plan) add(entries []entry, ofList claim) {
 		if hasWarning && ofList != notJudged {
 			e.claim = warned
 		}
-		name := path.Base(e.Workload)
+		name, _, _ := strings.Cut(path.Base(e.Workload), "-") // a Job has a suffix
 		p[name] = slices.MaxFunc([]entry{p[name], e}, func(a, b entry) int { return cmp.Compare(a.claim, b.claim) })
 	}
 }
