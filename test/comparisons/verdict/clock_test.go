@@ -17,22 +17,43 @@ func (r *run) skipWaiting(p *pool) {
 	if time.Since(r.seen.lastChange[p.name]) < stallTime || slices.ContainsFunc(p.workloads, r.seen.lacksReadyPods) {
 		return
 	}
-	for _, c := range r.seen.claimsOf(p) {
-		hasDeadline := c.Spec.TerminationGracePeriod != nil
-		switch {
-		case c.DeletionTimestamp != nil && hasDeadline:
-			r.endGracePeriod(p, c)
-		case c.DeletionTimestamp != nil:
-			r.freeNode(p, c)
-		case !hasDeadline && !p.leavesImages && p.hasOldImage(c) && !isLeaving(c) && !r.seen.isProtected(c):
-			// Karpenter leaves a drifted node alone if a pod blocks it, until the node expires.
-			r.seen.causes[c.Status.NodeName] = expiry
-			r.remove(c)
-		default:
-			continue
-		}
-		r.seen.lastChange[p.name] = time.Now()
+	waiting := slices.DeleteFunc(r.seen.claimsOf(p), func(c *karpv1.NodeClaim) bool { return c.DeletionTimestamp == nil && !r.awaitsExpiry(p, c) })
+	if len(waiting) == 0 {
+		return
 	}
+	changed := r.lastChangeOfBudgets(p)
+	if time.Since(changed) < stallTime {
+		r.seen.lastChange[p.name] = changed
+		return
+	}
+	for _, c := range waiting {
+		switch {
+		case c.DeletionTimestamp == nil:
+			r.expire(p, c)
+		case c.Spec.TerminationGracePeriod != nil:
+			r.endGracePeriod(p, c)
+		default:
+			r.freeNode(p, c)
+		}
+	}
+	r.seen.lastChange[p.name] = time.Now()
+}
+
+// awaitsExpiry reports whether Karpenter has left a drifted node alone. Without a terminationGracePeriod, it does that if a pod blocks the node.
+func (r *run) awaitsExpiry(p *pool, c *karpv1.NodeClaim) bool {
+	mayDrift := p.hasOldImage(c) && !p.leavesImages && !r.seen.isProtected(c)
+	return mayDrift && c.Spec.TerminationGracePeriod == nil && !isLeaving(c)
+}
+
+// expire skips the weeks until the end of a node. A protected job has finished by then.
+func (r *run) expire(p *pool, c *karpv1.NodeClaim) {
+	for _, w := range p.workloads {
+		if w.owner == job && w.doNotDisrupt != "" && len(r.podsOn(w, c)) > 0 {
+			r.seen.endings[placement{w.name, c.Status.NodeName}] = removedByUs
+		}
+	}
+	r.seen.causes[c.Status.NodeName] = expiry
+	r.remove(c)
 }
 
 // endGracePeriod moves the deadline of a drain to the moment at which Karpenter deletes the remaining pods.

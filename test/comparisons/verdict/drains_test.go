@@ -15,10 +15,6 @@ import (
 // consolidationTime lets Karpenter decide about twice. It waits 15 seconds before it acts, but can then take many nodes.
 const consolidationTime = 50 * time.Second
 
-// pauseBetweenPools keeps Karpenter from draining a node of every pool in the same second. On two cores, the API server then needs more than four
-// seconds for a single read, and gentle drains promise nothing.
-const pauseBetweenPools = 3 * time.Second
-
 // interruption is the first gap of a workload.
 type interruption struct {
 	kit.Gap
@@ -62,11 +58,17 @@ func (r *run) scale(choose func(size) int) {
 func (r *run) drain(into outcome) {
 	began := time.Now()
 	clear(r.seen.endings)
-	r.offerSpareNodes()
-	for _, p := range r.pools {
+	spares := r.offerSpareNodes()
+	r.inTurns(func(p *pool) {
+		for _, pod := range spares {
+			if pod.GetNamespace() == p.name {
+				r.remove(pod)
+			}
+		}
 		p.image++
 		r.Apply(r, p.nodePool())
-	}
+		r.seen.lastChange[p.name] = time.Now()
+	})
 	r.settle("Karpenter has consolidated, and replaced the drifted nodes")
 	for at := range r.seen.endings {
 		if reached, counts := into.reached[r.seen.causes[at.node]]; counts && at.workload != "" {
@@ -83,15 +85,13 @@ func (r *run) drain(into outcome) {
 	}
 }
 
-// offerSpareNodes gives consolidation a reason in every pool.
-func (r *run) offerSpareNodes() {
-	var spares []client.Object
-	for _, p := range r.pools {
+// offerSpareNodes gives consolidation a reason in every pool. It returns the pods that keep these nodes.
+func (r *run) offerSpareNodes() (spares []client.Object) {
+	r.inTurns(func(p *pool) {
 		own := p.sparePods()
 		r.Apply(r, own...)
 		spares = append(spares, own...)
-		r.playUntil(pauseBetweenPools, func() bool { return false })
-	}
+	})
 	r.await("the spare nodes", func() bool {
 		return !slices.ContainsFunc(spares, func(spare client.Object) bool {
 			pod := r.seen.pods[""][spare.GetName()]
@@ -99,7 +99,5 @@ func (r *run) offerSpareNodes() {
 		})
 	})
 	r.playUntil(consolidationTime, func() bool { return false })
-	for _, pod := range spares {
-		r.remove(pod)
-	}
+	return spares
 }
