@@ -20,7 +20,7 @@ import (
 
 // The goals of tasuki status.
 const (
-	mostTimesKubectl = 2               // as long as kubectl get pods -A
+	mostTimesKubectl = 0.5             // as long as kubectl get pods -A
 	mostForShortAge  = 2 * time.Second // of CPU time, for one more pool with ageThreshold 45s
 )
 
@@ -104,7 +104,7 @@ func BenchmarkStatus(b *testing.B) {
 	b.ReportMetric(added.Seconds(), "cpu-s-for-45s")
 	b.ReportMetric(0, "ns/op")
 	if !testing.Short() && (ratio > mostTimesKubectl || added > mostForShortAge) {
-		b.Errorf("status takes %.1f times as long as kubectl, and the short age adds %s: want at most %d times and %s", ratio, added, mostTimesKubectl, mostForShortAge)
+		b.Errorf("status takes %.2f times as long as kubectl, and the short age adds %s: want at most %.1f times and %s", ratio, added, mostTimesKubectl, mostForShortAge)
 	}
 }
 

@@ -14,6 +14,9 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
 )
 
+// podsPerPage is large, because the cache of the API server goes through all remaining pods for each page.
+const podsPerPage = 2000
+
 // allPodsReader lists pods page by page, and keeps only what a decision reads of them.
 type allPodsReader struct{ client.Reader }
 
@@ -39,7 +42,7 @@ func (r allPodsReader) List(ctx context.Context, into client.ObjectList, which .
 	return cluster.EachPage(ctx, r.Reader, func(page *corev1.PodList) {
 		trimming.Wait()
 		trimming.Go(func() { add(page) })
-	}, append(slices.Clip(which), client.Limit(500))...) // as kubectl does
+	}, append(slices.Clip(which), client.Limit(podsPerPage))...)
 }
 
 // PodIndex is the cluster.PodSource of a command that has all pods.

@@ -17,7 +17,7 @@ func (w Workload) String() string { return fmt.Sprintf("%s %s/%s", w.Kind, w.Nam
 // and not the ReplicaSet, because people know it, and because it outlives a new version. It returns false for a pod without a
 // controller.
 func WorkloadOf(pod *corev1.Pod) (Workload, bool) {
-	owner := metav1.GetControllerOf(pod)
+	owner := metav1.GetControllerOfNoCopy(pod)
 	if owner == nil {
 		return Workload{}, false
 	}

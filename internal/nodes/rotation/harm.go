@@ -92,11 +92,14 @@ func (s *Snapshot) WorkloadAtRisk(p *Policy, c *NodeClaim, now time.Time, ahead 
 	for _, o := range ahead {
 		d.Ahead = append(d.Ahead, workload.Neighbour{Node: o.node, On: s.OnNode(o.node)})
 	}
-	isDrained := func(n workload.Node) bool {
-		isPaced := func(r RotationElsewhere) bool { return slices.Contains(r.Paced, n.Claim) }
-		return s.isLeaving(n) || !c.IsPaced() && slices.ContainsFunc(s.Elsewhere, isPaced) // two paced nodes would wait for each other
+	var drained []string
+	for _, other := range s.Elsewhere {
+		drained = append(drained, other.Draining...)
+		if !c.IsPaced() { // two paced nodes would wait for each other
+			drained = append(drained, other.Paced...)
+		}
 	}
-	if why := d.WhyNotAtOnce(isDrained); why != "" {
+	if why := d.WhyNotAtOnce(drained); why != "" {
 		return why
 	}
 	for _, other := range s.Elsewhere {

@@ -34,7 +34,8 @@ type Neighbour struct {
 
 // WhyNotAtOnce says why the pods may not all go in one step, or returns "" (N-29, N-202). Karpenter would evict them together with those of
 // another node.
-func (d *Departure) WhyNotAtOnce(isDrained func(Node) bool) string {
+// drainedElsewhere has the NodeClaims that other pools drain.
+func (d *Departure) WhyNotAtOnce(drainedElsewhere []string) string {
 	if why := d.sharedBudget(); why != "" || len(d.On.Unguarded) == 0 {
 		return why
 	}
@@ -49,7 +50,8 @@ func (d *Departure) WhyNotAtOnce(isDrained func(Node) bool) string {
 		for k := range replicas {
 			node := &replicas[k].Node
 			isAhead := func(o Neighbour) bool { return o.Node != "" && o.Node == node.Name }
-			if (isDrained(*node) || slices.ContainsFunc(d.Ahead, isAhead)) && node.Name != d.Node {
+			isDrained := node.Leaving || slices.Contains(drainedElsewhere, node.Claim) || slices.ContainsFunc(d.Ahead, isAhead)
+			if isDrained && node.Name != d.Node {
 				return fmt.Sprintf(leaving, workloadOf(pod), node.Name)
 			}
 		}
