@@ -60,7 +60,7 @@ func (r *Underway) othersMoveWorkloads() bool {
 const launchTime = 4 * time.Minute
 
 // earlierWorkloads returns those that the pool still remembers after this rotation: of the rotations of its group that have ended since its drain
-// began, or those that an earlier attempt has left short.
+// began, those that an earlier attempt has left short, or those whose successors still fail.
 func (r *Underway) earlierWorkloads() workload.Counts {
 	switch {
 	case r.followsOthers(), len(r.Pool.Governance.Tied) > 0: // a tie ends all rotations of a group
@@ -68,7 +68,7 @@ func (r *Underway) earlierWorkloads() workload.Counts {
 	case r.Pool.hasHalfEmptyNode(), r.Pool.keepsOldReplicas():
 		return r.Pool.lastLedger(r.Pool.reader(false), r.now).Owed()
 	}
-	return nil
+	return r.Pool.stillFailing(r.now)
 }
 
 func (s *Snapshot) keepsOldReplicas() bool {
