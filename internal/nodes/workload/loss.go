@@ -8,6 +8,7 @@ type Loss struct {
 	Why       string
 	FailsOn   []string // the nodes on which its successors fail; "" stands for a pod that gets none
 	IsRefused bool     // it gets no successor
+	IsLarge   bool     // more than a quarter of its pods are missing
 }
 
 // Losses returns the workloads that are not back. One that a drain is moving counts only if a successor fails or is refused.
@@ -17,6 +18,7 @@ func (l *Ledger) Losses(moving Counts) (all []Loss) {
 			continue
 		}
 		loss := Loss{Workload: e.Workload, Why: e.describe(), IsRefused: e.getsNoSuccessor()}
+		loss.IsLarge = 4*e.available() < 3*e.needs(0)
 		for _, p := range e.Pods {
 			isSuccessor := !p.Created.Before(l.Began) || e.Replicas == 1 // a hand-over comes before the drain
 			if isSuccessor && p.Fails(l.Now) {
