@@ -141,6 +141,17 @@ func TestDrainsThatAskNobody(t *testing.T) {
 	})
 }
 
+// Karpenter turns to critical pods when all others have left, and deletes them together if the node's time is over by then.
+func TestCriticalPodsWaitForTheTurnsOfOthers(t *testing.T) {
+	alone := verdictFile(t, "protected-job-takes-critical-replicas-with-it", `disrupt: "true"`, `disrupt: "false"`) + readmePolicy(t, "shop")
+	beside := alone + app("StatefulSet", 4, "", "")
+	checkOutcomes(t, map[string]outcomeCase{
+		"three minutes":      {beside, 5, "resolver exposed +raiseGracePeriod; app exposed +addBudget; report job", "no time for its budget", ""},
+		"after the remedy":   {edited(t, beside, "Period: 3m", "Period: 16m"), 5, "resolver safe budget; app exposed +addBudget; report job", "", ""},
+		"a hundred replicas": {edited(t, alone, "Period: 3m", "Period: 16m") + app("StatefulSet", 100, "", ""), 5, "resolver safe budget; app exposed +addBudget; report job", "", ""},
+	})
+}
+
 func TestReadyPodsWithoutRequests(t *testing.T) {
 	const autoMode, gateways = "auto-mode-has-another-label-for-readiness-gates", "gateways-leave-the-load-balancer-together"
 	checkOutcomes(t, map[string]outcomeCase{

@@ -18,10 +18,14 @@ import (
 // shortestStart is the least time that a drain has to leave for a successor.
 const shortestStart = time.Minute
 
+// longestTurns limits the time in which the replicas of one workload leave a node. A large workload has only some of them there.
+const longestTurns = 10 * time.Minute
+
 // neighbours is what the pods of a pool can do to each other in a drain. Consolidation can put any of them on one node.
 type neighbours struct {
 	slowest    []*corev1.Pod // of each round of Karpenter's drain
 	protection time.Duration // the longest time for which a pod of the first round may not be evicted
+	firstRound time.Duration // how long that round takes if replicas leave one by one
 }
 
 func neighboursAmong(all []resident) (n neighbours) {
@@ -39,6 +43,12 @@ func neighboursAmong(all []resident) (n neighbours) {
 			continue
 		}
 		n.protection = max(n.protection, r.Protection)
+		// Replicas without a budget count, too, because the same plan advises one.
+		var turns time.Duration
+		if r.Most > 1 {
+			turns = time.Duration(r.Most) * r.timeToStart()
+		}
+		n.firstRound = max(n.firstRound, min(longestTurns, turns)+timeToStop(r.Sample))
 		isHandedOver := r.Budget.SuccessorOpens && r.NoSecondPod.Cause == workload.NoCause
 		if r.Budget.ForSeveral.Why != "" || (r.Budget.ForOne.Why != "" && !isHandedOver) {
 			n.protection = inventory.ForEver
@@ -63,6 +73,11 @@ func (n neighbours) addDeadline(to *exposure.Placement, r resident, ofNode time.
 	fresh := &corev1.Pod{Spec: r.Sample.Spec} // without a hand-over that is under way
 	end := workload.Evictions{NodeEnds: now.Add(ofNode)}.EndOfDelay(fresh, n.slowest, now)
 	to.LacksTimeForOne = end.Sub(now) < r.timeToStart()
+}
+
+// delayTooLong reports whether a critical workload has no time left for its budget when Karpenter has drained all other pods.
+func (n neighbours) delayTooLong(r resident, ofNode time.Duration) bool {
+	return pods.RoundOf(r.Sample) == pods.CriticalPods && n.firstRound+r.timeToStart()+timeToStop(r.Sample) > ofNode
 }
 
 // timeToStart returns how long a drain has to wait for a successor that has a node.

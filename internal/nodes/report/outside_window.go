@@ -113,6 +113,9 @@ func (v poolView) factsOf(r resident) exposure.Facts {
 	one.LacksNode = v.launch > pods.LongestDelay-r.timeToStart()
 	if v.gracePeriod != nil {
 		v.addDeadline(&one.Placement, r, *v.gracePeriod, v.now)
+		if v.delayTooLong(r, *v.gracePeriod) && (!one.AreSpread || v.drainsTogether(one)) {
+			one.LacksTimeForSeveral = true
+		}
 	}
 	if one.HasLocalTraffic || one.WaitsForNeighbour {
 		one.DrainTogether = v.drainsTogether(one)
