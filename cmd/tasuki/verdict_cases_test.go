@@ -110,14 +110,15 @@ func TestRemediesWorkForOperators(t *testing.T) {
 	}
 	const failed = `observedGeneration: 1, conditions: [{type: DisruptionAllowed, status: "False", reason: SyncFailed, message: no scale}]`
 	checkOutcomes(t, map[string]outcomeCase{
-		"no budget":        {ray, 5, "ranker exposed +addLabel +addBudget", "minAvailable: 2.*node-type=head", "Budget with maxUnavailable"},
-		"only the budget":  {ray + budget("minAvailable: 2", ""), 5, "ranker exposed +addLabel", "", ""},
-		"both":             {labelled + budget("minAvailable: 2", ""), 0, "ranker safe label budget", "", ""},
-		"it may not open":  {labelled + budget("maxUnavailable: 1", ""), 5, "ranker notJudged", "minAvailable as a number", ""},
-		"it does not open": {labelled + budget("maxUnavailable: 1", failed), 3, "ranker exposed +allowEviction", "minAvailable that is a number.*minAvailable: 2", "with maxUnavailable"},
-		"a pair":           {verdictFile(t, "pair-in-two-statefulsets-is-a-false-alarm"), 5, "events-0 notJudged +addLabel; events-1 notJudged +addLabel", "stand in for each other", ""},
-		"a primary":        {verdictFile(t, "primary-of-three-is-told-to-add-a-replica"), 3, "orders notJudged", "hook.*waitForPods", "second replica"},
-		"its hook":         {verdictFile(t, "hook-is-forgotten-for-later-nodes"), 5, "orders notJudged +addLabel", `Every node is replaced.*db-0\+2`, "LOST|a person"},
+		"no budget":          {ray, 5, "ranker exposed +addLabel +addBudget", "minAvailable: 2.*node-type=head", "Budget with maxUnavailable"},
+		"only the budget":    {ray + budget("minAvailable: 2", ""), 5, "ranker exposed +addLabel", "", ""},
+		"both":               {labelled + budget("minAvailable: 2", ""), 0, "ranker safe label budget", "", ""},
+		"it may not open":    {labelled + budget("maxUnavailable: 1", ""), 5, "ranker notJudged", "minAvailable as a number", ""},
+		"it does not open":   {labelled + budget("maxUnavailable: 1", failed), 3, "ranker exposed +allowEviction", "minAvailable that is a number.*minAvailable: 2", "with maxUnavailable"},
+		"no cordon opens it": {edited(t, labelled, "  surge:\n", "  surge:\n    waitForPods: {enabled: true}\n") + budget("maxUnavailable: 1", failed), 3, "ranker exposed +allowEviction", "", ""},
+		"a pair":             {verdictFile(t, "pair-in-two-statefulsets-is-a-false-alarm"), 5, "events-0 notJudged +addLabel; events-1 notJudged +addLabel", "stand in for each other", ""},
+		"a primary":          {verdictFile(t, "primary-of-three-is-told-to-add-a-replica"), 3, "orders notJudged", "hook.*waitForPods", "second replica"},
+		"its hook":           {verdictFile(t, "hook-is-forgotten-for-later-nodes"), 5, "orders notJudged +addLabel", `Every node is replaced.*db-0\+2`, "LOST|a person"},
 	})
 }
 

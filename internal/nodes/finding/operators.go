@@ -31,7 +31,7 @@ func AfterCordon(s *rotation.Snapshot, node string) *pods.OnNode {
 	}
 	opens := func(b pods.Budget) bool {
 		hasOtherPod := slices.ContainsFunc(on.Pods, func(pod *corev1.Pod) bool { return b.Selects(pod) && !hasOperator(pod) })
-		return b.Allowed <= 0 && b.Healthy >= b.Desired && !hasOtherPod
+		return b.Allowed <= 0 && b.HasItsPods() && !hasOtherPod
 	}
 	return pods.NewOnNode(on.Pods, slices.DeleteFunc(slices.Clone(on.Budgets), opens))
 }

@@ -100,8 +100,8 @@ func CordonMayOpenBudget(blockers []Blocker) bool {
 	return len(blockers) > 0 && !OnlyJobs(blockers) && !slices.ContainsFunc(blockers, stays)
 }
 
-// hasItsPods reports whether the budget has all the healthy pods that it wants, so that one more would open it.
-func (b Budget) hasItsPods() bool { return b.WhyNotComputed == "" && b.Healthy >= b.Desired }
+// HasItsPods reports whether the budget has all the healthy pods that it wants, so that one more would open it.
+func (b Budget) HasItsPods() bool { return b.WhyNotComputed == "" && b.Healthy >= b.Desired }
 
 // blockerFor returns the blocker of a budget that allows no eviction of these pods.
 func (b Budget) blockerFor(names []string, now time.Time) Blocker {
@@ -111,7 +111,7 @@ func (b Budget) blockerFor(names []string, now time.Time) Blocker {
 	}
 	return Blocker{
 		Kind: "PodDisruptionBudget", Name: b.Namespace + "/" + b.Name, Why: why + ", and protects " + strings.Join(names, ", "), Protects: names[0],
-		CordonMayEnd: b.hasItsPods(), // a cordon heals no pod
+		CordonMayEnd: b.HasItsPods(), // a cordon heals no pod
 		Passes:       b.IsRecovering(now),
 	}
 }
@@ -256,5 +256,5 @@ func SuccessorOpensBudgets(budgets []Budget, pod *corev1.Pod, now time.Time) boo
 	if len(own) != 1 {
 		return len(own) == 0
 	}
-	return own[0].hasItsPods() || own[0].IsRecovering(now)
+	return own[0].HasItsPods() || own[0].IsRecovering(now)
 }
