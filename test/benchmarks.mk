@@ -2,7 +2,7 @@
 
 # Comparisons with Karpenter alone.
 
-# The gaps and the price of a week.
+# The gaps and the price of a week. FLAGS=-days.size=4 plays two days in a larger cluster.
 bench.days = ./test/comparisons/platform -bench Days $(PLATFORM_FLAGS)
 # Ordinary clusters, with the commands of the README (an hour).
 bench.platform = ./test/comparisons/platform -bench Platform $(PLATFORM_FLAGS)
@@ -21,7 +21,7 @@ bench.adverse-pools = ./test/comparisons/outcome -bench AdversePools $(OUTCOME_F
 bench.drains = ./test/cases -bench Drains $(DRAINS_FLAGS)
 # 40 pools with a workload that cannot start again, and 40 healthy ones (40 minutes).
 bench.outage = ./test/cases -bench Outage $(OUTAGE_FLAGS)
-# What "tasuki plan" says about 300 workloads, beside what Karpenter does to them. It needs two idle cores.
+# What "tasuki plan" says about 300 workloads, beside what Karpenter does to them. It needs two idle cores (an hour).
 bench.verdict = ./test/comparisons/verdict -bench Verdict
 
 # Real kubelets. These need root.
