@@ -108,24 +108,34 @@ func (l Lifetime) MissesWindow(p *rotation.Policy, from, to time.Time) bool {
 // longestForecast is how far Further looks.
 const longestForecast = 400 * 24 * time.Hour
 
-// Further returns forecasts of pools that go on until today's nodes and their successors have ended. A pool that is behind shows only then
-// which nodes it loses, and how old its nodes get.
+// Further returns forecasts of pools that go on until EndOfSuccessors. A pool that is behind shows only then which nodes it loses, and how old
+// its nodes get.
 func Further(pools []*rotation.Snapshot, from time.Time) [][]ExpectedRotation {
-	nodes, lastDeadline, to := 0, from, from
+	nodes := 0
+	for _, s := range pools {
+		nodes += len(s.NodeClaims)
+	}
+	lastDeadline, to := EndOfSuccessors(pools, from)
+	found, n := make([][]ExpectedRotation, len(pools)), 0
+	Foresees(pools, from, to, func(pool int, r ExpectedRotation) bool {
+		found[pool], n = append(found[pool], r), n+1
+		return n >= 3*nodes && r.Start.After(lastDeadline)
+	})
+	return found
+}
+
+// EndOfSuccessors returns when the last of today's nodes has ended, and when the last of their successors has.
+func EndOfSuccessors(pools []*rotation.Snapshot, from time.Time) (ofToday, ofSuccessors time.Time) {
+	ofToday, ofSuccessors = from, from
 	for _, s := range pools {
 		for i := range s.NodeClaims {
-			lastDeadline = times.LaterOf(lastDeadline, s.NodePool.EndOfLife(&s.NodeClaims[i]))
+			ofToday = times.LaterOf(ofToday, s.NodePool.EndOfLife(&s.NodeClaims[i]))
 		}
 		life := longestForecast
 		if e := s.NodePool.ExpireAfter; e != nil {
 			life = min(life, *e)
 		}
-		nodes, to = nodes+len(s.NodeClaims), times.LaterOf(to, lastDeadline.Add(life))
+		ofSuccessors = times.LaterOf(ofSuccessors, ofToday.Add(life))
 	}
-	found, n := make([][]ExpectedRotation, len(pools)), 0
-	Foresees(pools, from, times.EarlierOf(to, from.Add(longestForecast)), func(pool int, r ExpectedRotation) bool {
-		found[pool], n = append(found[pool], r), n+1
-		return n >= 3*nodes && r.Start.After(lastDeadline)
-	})
-	return found
+	return ofToday, times.EarlierOf(ofSuccessors, from.Add(longestForecast))
 }

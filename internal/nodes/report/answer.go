@@ -74,6 +74,7 @@ type question struct {
 	advise   speedAdviser
 
 	isOnlyAboutNodes bool // it needs no verdict about workloads
+	wantsFates       bool // Gaps and TwoPods of each plan
 }
 
 // usualQuestion returns the question of tasuki status and tasuki explain.
@@ -112,23 +113,24 @@ func (o Objects) plan(ctx context.Context, pools []pool, controller presence, q 
 			return nil, err
 		}
 	}
-	// The fates ask for many workloads. They come before the forecast, which every further read would repeat.
-	gaps := make([][]ForetoldGap, len(pools))
-	twoPods := make([][]string, len(pools))
+	// Every further read repeats its step, so the slow steps are separate.
+	surveys := make([]survey, len(pools))
 	for i, p := range pools {
-		if !isChosen(q.pools, p.NodePool.Name) {
-			continue
-		}
-		err = p.reading.Answer(ctx, func() { gaps[i], twoPods[i] = fatesIn(p.Snapshot, q.from) })
-		if err != nil {
+		if surveys[i], err = p.survey(ctx, q); err != nil {
 			return nil, err
 		}
 	}
+	var turns, further [][]forecast.ExpectedRotation
+	err = answer(ctx, pools, func() {
+		turns = forecast.ForecastPools(snapshots, q.from, q.to)
+		further = lookFurther(snapshots, turns, q.from, q.to)
+		f.uncertain = uncertainNodes(snapshots, turns, q.from, q.to)
+	})
+	if err != nil {
+		return nil, err
+	}
 	err = answer(ctx, pools, func() {
 		plans = nil
-		turns := forecast.ForecastPools(snapshots, q.from, q.to)
-		further := lookFurther(snapshots, turns, q.from, q.to)
-		f.uncertain = uncertainNodes(snapshots, turns, q.from, q.to)
 		advice := finding.PaceAdvice(snapshots, func(pool string) bool { return isChosen(q.pools, pool) }, q.from)
 		for i, s := range snapshots {
 			if !isChosen(q.pools, s.NodePool.Name) {
@@ -139,16 +141,37 @@ func (o Objects) plan(ctx context.Context, pools []pool, controller presence, q 
 			f.ofController = ofController[i]
 			f.decision = finding.Decide(*s, q.from)
 
-			plan := planPool(s, f.decision, turns[i], further[i], q.from, q.to)
+			plan := planPool(s, f.decision, surveys[i].findings, turns[i], further[i], q.from, q.to)
 			plan.Choice = explainChoice(cluster.MatchingPolicies(o.NodePool(plan.NodePool), o.Policies), plan.Policy)
 			plan.PaceAdvice = advice
-			plan.Gaps, plan.TwoPods = gaps[i], twoPods[i]
+			plan.Gaps, plan.TwoPods = surveys[i].gaps, surveys[i].twoPods
 			plan.judge(f)
 			plan.follow(q.node, snapshots, q.from)
 			plans = append(plans, plan)
 		}
 	})
 	return plans, err
+}
+
+// survey is what the present pods of a pool show, without a forecast.
+type survey struct {
+	findings []rotation.Reason
+	gaps     []ForetoldGap
+	twoPods  []string
+}
+
+func (p pool) survey(ctx context.Context, q question) (found survey, err error) {
+	if !isChosen(q.pools, p.NodePool.Name) {
+		return found, nil
+	}
+	if q.wantsFates {
+		err = p.reading.Answer(ctx, func() { found.gaps, found.twoPods = fatesIn(p.Snapshot, q.from) })
+		if err != nil {
+			return found, err
+		}
+	}
+	err = p.reading.Answer(ctx, func() { found.findings = finding.Preview(*p.Snapshot, q.from) })
+	return found, err
 }
 
 // judge runs the checks, and fills the fields of the plan that are filters of their results.

@@ -31,7 +31,7 @@ func (o Objects) planWorkloads(ctx context.Context, now, to time.Time) ([]Plan, 
 	all.AssumesSetUp = true
 	all.Assumed = slices.Insert(all.Assumed, 0, "Assumed: on-demand nodes with Karpenter's defaults, and tasuki as the README sets it up.")
 
-	p := planPool(&rotation.Snapshot{NodePool: rotation.NodePool{Object: rotation.Object{Name: assumedPool}}}, rotation.Decision{}, nil, nil, now, to)
+	p := planPool(&rotation.Snapshot{NodePool: rotation.NodePool{Object: rotation.Object{Name: assumedPool}}}, rotation.Decision{}, nil, nil, nil, now, to)
 	p.Assessment, p.AtRisk, p.Forecast = explain.Assess(), []NodeAtRisk{}, []PlanTurn{}
 	p.Conclusion = explain.Conclude(onlyWorkloads, nil)
 	p.OutsideWindow = exposure.NewVerdict(judged, all.Basis)

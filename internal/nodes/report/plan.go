@@ -178,7 +178,7 @@ func (o Objects) PlanPools(ctx context.Context, names []string, now, to time.Tim
 	if o.Published().Controller == nil { // people plan before they replace node-rotation-controller
 		snapshotsToPlan(pools)
 	}
-	return o.plan(ctx, pools, controller, question{pools: names, from: now, to: to, advise: suggestSpeed})
+	return o.plan(ctx, pools, controller, question{pools: names, from: now, to: to, advise: suggestSpeed, wantsFates: true})
 }
 
 // speedAdviser is suggestSpeed, or something quicker.
@@ -207,7 +207,7 @@ func explainChoice(matching []*v1alpha1.RotationPolicy, governing *string) strin
 	return fmt.Sprintf("%s, with the most constraints of those that select this NodePool: %s", *governing, strings.Join(all, ", "))
 }
 
-func planPool(s *rotation.Snapshot, d rotation.Decision, turns, further []forecast.ExpectedRotation, now, to time.Time) Plan {
+func planPool(s *rotation.Snapshot, d rotation.Decision, findings []rotation.Reason, turns, further []forecast.ExpectedRotation, now, to time.Time) Plan {
 	out := Plan{
 		NodePool: s.NodePool.Name, Nodes: len(s.NodeClaims), ExpireAfter: "Never", Occurrences: []PlanOccurrence{}, Findings: []rotation.Finding{}, HeldUp: []explain.HeldUpNode{},
 		Turns: turns, further: further, Zone: time.UTC, Mentions: explain.MentionsOf(s), ForecastStops: forecast.StoppedAt(s, turns, now, to).UTC(),
@@ -227,7 +227,7 @@ func planPool(s *rotation.Snapshot, d rotation.Decision, turns, further []foreca
 	if g := s.NodePool.GracePeriod; g != nil {
 		out.TerminationGracePeriod = new(g.String())
 	}
-	for _, f := range finding.Preview(*s, now) {
+	for _, f := range findings {
 		out.Findings = append(out.Findings, f.Finding())
 	}
 	var period time.Duration

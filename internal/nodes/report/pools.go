@@ -67,7 +67,9 @@ func askAboutAllNodes(s *rotation.Snapshot, now time.Time) {
 		return
 	}
 	for node := range s.Nodes {
-		s.OnNode(node)
+		for _, pod := range s.OnNode(node).Unguarded {
+			s.ReplicasOf(pod)
+		}
 	}
 	if s.Lacks() {
 		return

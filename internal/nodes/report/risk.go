@@ -35,6 +35,9 @@ func lookFurther(pools []*rotation.Snapshot, turns [][]forecast.ExpectedRotation
 			behind = append(behind, s)
 		}
 	}
+	if _, end := forecast.EndOfSuccessors(behind, now); !end.After(to) {
+		return turns
+	}
 	further := slices.Clone(turns)
 	for i, longer := range forecast.Further(behind, now) {
 		if at := slices.Index(pools, behind[i]); len(longer) > len(turns[at]) {
