@@ -45,10 +45,15 @@ func MeasuredDurations(annotations map[string]string) terms.Durations {
 	if len(surges) == 0 {
 		return terms.Durations{}
 	}
-	return terms.Durations{Surge: median(surges), Drain: median(drains)}
+	estimates := terms.DefaultEstimates()
+	return terms.Durations{Surge: median(surges, estimates.Surge), Drain: median(drains, estimates.Drain)}
 }
 
-func median(all []time.Duration) time.Duration {
+// median lets the estimate break a tie. So one slow rotation of two does not count as the usual one.
+func median(all []time.Duration, estimate time.Duration) time.Duration {
+	if len(all)%2 == 0 {
+		all = append(all, estimate)
+	}
 	slices.Sort(all)
 	return all[len(all)/2]
 }

@@ -25,3 +25,16 @@ func TestRecentDurations(t *testing.T) {
 		t.Errorf("medians are %v, want %v", got, want)
 	}
 }
+
+func TestTheEstimateBreaksATie(t *testing.T) {
+	for recorded, want := range map[string]time.Duration{
+		"5m/1m 20m/1m":        5 * time.Minute,
+		"1m/1m 2m/1m":         2 * time.Minute,
+		"12m/1m 20m/1m":       12 * time.Minute,
+		"5m/1m 20m/1m 20m/1m": 20 * time.Minute,
+	} {
+		if got := MeasuredDurations(map[string]string{AnnotationDurations: recorded}).Surge; got != want {
+			t.Errorf("%s: the usual surge takes %s, want %s", recorded, got, want)
+		}
+	}
+}

@@ -12,6 +12,11 @@ type Durations struct {
 	Drain time.Duration
 }
 
+// DefaultEstimates returns the durations for a policy that gives none.
+func DefaultEstimates() Durations {
+	return Durations{defaultProvisioningEstimate, defaultDrainEstimate}
+}
+
 // ProvisioningTime returns how long a new node usually takes. After readyTimeout the attempt would fail.
 func (p *Settings) ProvisioningTime() time.Duration {
 	if d := p.ProvisioningEstimate; d != nil {
