@@ -163,7 +163,7 @@ func (e Evidence) startupBlockers(c *rotation.NodeClaim) []pods.Blocker {
 func (r *Progress) describeDrain(of *rotation.Underway, e Evidence, now time.Time) {
 	s, c := of.Pool, of.Old
 	if c.Deleting.IsZero() && r.Code != reason.Pacing {
-		r.WaitsFor = cmp.Or(r.WaitsFor, "the deletion of the NodeClaim is what the controller writes next")
+		r.WaitsFor = cmp.Or(r.WaitsFor, "the controller is about to delete the NodeClaim")
 		return
 	}
 	left := s.OnNode(c.NodeName).ToEvict()
