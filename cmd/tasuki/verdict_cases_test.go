@@ -153,6 +153,34 @@ func TestCriticalPodsWaitForTheTurnsOfOthers(t *testing.T) {
 	})
 }
 
+func TestARaisedGracePeriodIsNotAdvisedAgain(t *testing.T) {
+	short := readmePlatform(t, "Period: 1h", "Period: 30s", "01-26", "02-26") + app("Deployment", 2) + budgetOfApp("maxUnavailable: 1")
+	inTemplate := func(period string) string { return strings.Replace(short, "terminationGracePeriod: 30s,", period, 1) }
+	const exposed, raise, replace = "app exposed +raiseGracePeriod", "Raise terminationGracePeriod", "Replace the nodes"
+	checkOutcomes(t, map[string]outcomeCase{
+		"not raised":        {short, 5, exposed, raise, replace},
+		"raised too little": {inTemplate("terminationGracePeriod: 40s,"), 5, exposed, raise, replace},
+		"raised":            {inTemplate("terminationGracePeriod: 1h,"), 5, exposed, replace, raise + "|drifts all"},
+		"removed":           {inTemplate(""), 5, exposed, replace, raise},
+	})
+}
+
+func TestAnAllClearSaysThatItNeedsNodesOfDifferentAges(t *testing.T) {
+	documents := strings.Split(readmePlatform(t), "---\n")
+	objects := documents[0] + "---\n" + documents[2] + app("Deployment", 1)
+	for _, day := range []string{"10", "17", "24"} {
+		objects += "---\n" + edited(t, documents[1], "a1b2c", day, "node-1", "node-"+day, "01-26", "02-"+day)
+	}
+	short := edited(t, objects, `end: "06:00"`, `end: "02:20"`)
+	const safe, assumed = "app safe handOver", "differ in age"
+	checkOutcomes(t, map[string]outcomeCase{
+		"short windows":    {short, 0, safe, assumed + ".*minRotationChances to 3", ""},
+		"after the advice": {edited(t, short, "  surge:", "  minRotationChances: 3\n  surge:"), 0, safe, "", assumed},
+		"long windows":     {objects, 0, safe, "", assumed},
+		"no drift":         {edited(t, short, "disruption: {", `disruption: {budgets: [{nodes: "0", reasons: [Drifted]}], `), 0, safe, "", assumed},
+	})
+}
+
 func TestReadyPodsWithoutRequests(t *testing.T) {
 	const autoMode, gateways = "auto-mode-has-another-label-for-readiness-gates", "gateways-leave-the-load-balancer-together"
 	checkOutcomes(t, map[string]outcomeCase{

@@ -158,6 +158,7 @@ type Placement struct {
 
 	// The terminationGracePeriod of a node can end a pod before it has a successor.
 	LacksTimeForOne, LacksTimeForSeveral bool
+	HasTimeOnNewNodes                    bool // the template of the NodePool has a period that is long enough
 	MissesTurn                           bool // in a budget that it shares
 	OutlastsDrain                        bool // its do-not-disrupt has a longer duration
 	WaitsForNeighbour                    bool // Karpenter evicts a critical pod last, and another pod of the pool may not be evicted

@@ -101,6 +101,7 @@ var changes = []change{
 	{
 		Remedy: Remedy{Action: RaiseGrace, Who: Platform, Text: "raise terminationGracePeriod of the NodePool to 15m more than the pods need to start and to stop", DriftsNodes: true},
 		apply:  func(f *Facts) { f.LacksTimeForOne, f.LacksTimeForSeveral = false, false },
+		word:   wordRaiseGrace,
 	},
 	{
 		Remedy: Remedy{Action: AddPolicy, Who: Platform, Text: "give the NodePool a policy: tasuki init writes one, once the chart is installed"},

@@ -66,6 +66,13 @@ func wordLabelPods(f *Facts, r *Remedy) {
 }
 
 // wordSaveNode names the cause if the verdict about nodes does not have it.
+func wordRaiseGrace(f *Facts, r *Remedy) {
+	if f.HasTimeOnNewNodes {
+		r.Text = "replace the nodes that still have a shorter terminationGracePeriod than their NodePool: tasuki rotate NODE does that in the next window"
+		r.DriftsNodes = false
+	}
+}
+
 func wordSaveNode(f *Facts, r *Remedy) {
 	if f.blockingNeighbour != "" && !f.LosesNodes {
 		r.Text = "see that " + f.blockingNeighbour + " no longer blocks its node, because any pod can be there when it expires"

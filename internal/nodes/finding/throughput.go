@@ -60,19 +60,8 @@ func throughputFindings(p *rotation.Policy, pool rotation.NodePool, terms terms.
 	} else if m.Continuous {
 		fs = backlogFindings(p, pool, terms, claims)
 	}
-	rounds := max(p.MinChances, terms.Chances)
-	if m.Continuous { // a chance lasts only a minute
-		rounds = max(p.MinChances, int((terms.LeadTime-terms.TRot)/max(m.Period, times.AddDurations(t.TRotEst, p.CooldownAfter))))
-	}
-	if possible := rounds * t.Capacity; possible < burst {
-		more := ""
-		chances := (burst + t.Capacity - 1) / t.Capacity
-		if m.Continuous && p.AgeThreshold == 0 {
-			more = ", or set ageThreshold some days below expireAfter"
-		} else if p.AgeThreshold == 0 && times.AddDurations(*pool.ExpireAfter, -terms.TRot) >= times.MultiplyDuration(m.Period, chances+1) {
-			more = fmt.Sprintf(", or set minRotationChances to %d", chances)
-		}
-		fs = append(fs, warning(reason.ThroughputBurstShortfall, remedy+more,
+	if possible := turnsBeforeDeadline(p, terms, t); possible < burst {
+		fs = append(fs, warning(reason.ThroughputBurstShortfall, remedyForBurst(p, pool, terms, burst),
 			"%d nodes have their deadlines within one window period %s, but only %d rotations fit between the time when they are due and then",
 			burst, m.Period, possible))
 	}
@@ -153,4 +142,41 @@ func ClaimsWithoutSurge(p rotation.NodePool, claims []rotation.NodeClaim, now ti
 		return claims
 	}
 	return slices.DeleteFunc(slices.Clone(claims), func(c rotation.NodeClaim) bool { return !slices.Contains(active, c.Name) && c.CreatedDuring(start) })
+}
+
+// turnsBeforeDeadline returns how many nodes of one age are replaced in time.
+func turnsBeforeDeadline(p *rotation.Policy, terms terms.Terms, t rotation.Throughput) int {
+	rounds := terms.Chances
+	if m := p.Measure; m.Continuous { // a chance lasts only a minute
+		rounds = int((terms.LeadTime - terms.TRot) / max(m.Period, times.AddDurations(t.TRotEst, p.CooldownAfter)))
+	}
+	return max(p.MinChances, rounds) * t.Capacity
+}
+
+func remedyForBurst(p *rotation.Policy, pool rotation.NodePool, terms terms.Terms, burst int) string {
+	remedy := remedyForThroughput(p, pool)
+	capacity := p.ThroughputFor(pool).Capacity
+	chances := (burst + capacity - 1) / capacity
+	switch {
+	case p.AgeThreshold != 0:
+	case p.Measure.Continuous:
+		remedy += ", or set ageThreshold some days below expireAfter"
+	case times.AddDurations(*pool.ExpireAfter, -terms.TRot) >= times.MultiplyDuration(p.Measure.Period, chances+1):
+		remedy += fmt.Sprintf(", or set minRotationChances to %d", chances)
+	}
+	return remedy
+}
+
+// RemedyForOneAge returns what a pool needs if all its nodes get the same age. It returns "" if it needs nothing, or if a finding says so already.
+func RemedyForOneAge(p *rotation.Policy, pool rotation.NodePool, claims []rotation.NodeClaim) string {
+	terms := p.TermsFor(pool.ExpireAfter, pool.GracePeriod)
+	if !terms.Expires || len(fatalFindings(p, pool)) > 0 {
+		return ""
+	}
+	nodes, burst := countDeadlines(claims, p.Measure.Period)
+	possible := turnsBeforeDeadline(p, terms, p.ThroughputFor(pool))
+	if possible < burst || nodes <= possible {
+		return ""
+	}
+	return remedyForBurst(p, pool, terms, nodes)
 }

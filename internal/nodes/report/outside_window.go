@@ -46,7 +46,25 @@ func (f facts) judgeWorkloads() exposure.Verdict {
 		}
 	}
 	judged := exposure.JudgePool(toProve)
-	return exposure.NewVerdict(append(judged, all...), f.basisOf(judged))
+	basis := f.basisOf(judged)
+	if inPool.settings.Drifts && len(judged) > 0 {
+		basis.Assumed = slices.Concat(basis.Assumed, f.assumptionAboutAges())
+	}
+	return exposure.NewVerdict(append(judged, all...), basis)
+}
+
+// assumptionAboutAges returns a sentence if the windows suffice only while the nodes differ in age. That is no gap yet: after a new image, the
+// forecast shows the loss for the whole life of a node.
+func (f facts) assumptionAboutAges() []string {
+	p := f.validPolicy()
+	if p == nil {
+		return nil
+	}
+	remedy := finding.RemedyForOneAge(p, f.pool.NodePool, f.pool.NodeClaims)
+	if remedy == "" {
+		return nil
+	}
+	return []string{"Assumed: the nodes of NodePool " + f.plan.NodePool + " differ in age. A new image gives them one age, and then some expire. To prevent that, " + remedy + "."}
 }
 
 func (f facts) basisOf(judged []exposure.Workload) exposure.Basis {
@@ -104,6 +122,18 @@ func (v *poolView) addGracePeriod(period *time.Duration) {
 	}
 }
 
+// withDeadline returns the placement of a workload on a node with this terminationGracePeriod, which may be nil.
+func (v poolView) withDeadline(one exposure.Facts, r resident, period *time.Duration) exposure.Placement {
+	if period == nil {
+		return one.Placement
+	}
+	v.addDeadline(&one.Placement, r, *period, v.now)
+	if v.delayTooLong(r, *period) && (!one.AreSpread || v.drainsTogether(one)) {
+		one.LacksTimeForSeveral = true
+	}
+	return one.Placement
+}
+
 func (v poolView) factsOf(r resident) exposure.Facts {
 	one := r.factsOn(v.pool.NodePool.ExpireAfter)
 	one.Pool, one.Rotations, one.Installation = v.settings, v.rotations, v.installation
@@ -111,12 +141,9 @@ func (v poolView) factsOf(r resident) exposure.Facts {
 	fitsSpotNode := v.hasSpot && placeholder.Accepts(r.Sample, karpv1.CapacityTypeLabelKey, karpv1.CapacityTypeSpot)
 	one.MayUseSpot = fitsSpotNode || mayUseSpot(r.Sample, v.pool.NodePool.Requirements)
 	one.LacksNode = v.launch > pods.LongestDelay-r.timeToStart()
-	if v.gracePeriod != nil {
-		v.addDeadline(&one.Placement, r, *v.gracePeriod, v.now)
-		if v.delayTooLong(r, *v.gracePeriod) && (!one.AreSpread || v.drainsTogether(one)) {
-			one.LacksTimeForSeveral = true
-		}
-	}
+	onNewNode := v.withDeadline(one, r, v.pool.NodePool.GracePeriod)
+	one.Placement = v.withDeadline(one, r, v.gracePeriod)
+	one.HasTimeOnNewNodes = !onNewNode.LacksTimeForOne && !onNewNode.LacksTimeForSeveral
 	if one.HasLocalTraffic || one.WaitsForNeighbour {
 		one.DrainTogether = v.drainsTogether(one)
 	}

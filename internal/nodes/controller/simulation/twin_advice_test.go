@@ -77,6 +77,8 @@ func TestAdviceInKnownHistories(t *testing.T) {
 		"an image in the last minutes of a window":      72930096,
 		"a blocked pod moves to another node":           72930328,
 		"a launch outlasts a gentle drain":              72930384,
+		"one slow rotation of two":                      10379,
+		"an image gives all nodes one age":              46120284,
 	} {
 		t.Run(name, func(t *testing.T) { judgeAdvice(t, drawHistory(number)) })
 	}
@@ -95,6 +97,9 @@ func (h *weekHistory) workloadNamed(name string) *judgedWorkload {
 }
 
 func (h *weekHistory) followAll(t *testing.T, advice exposure.Verdict) {
+	if strings.Contains(strings.Join(advice.Assumed, " "), "widen the windows") {
+		h.follow(t, exposure.WidenWindows, nil)
+	}
 	for _, judged := range advice.Workloads {
 		for _, remedy := range judged.Remedies {
 			h.follow(t, remedy.Action, h.workloadNamed(judged.Name))
