@@ -156,7 +156,7 @@ func TestCriticalPodsWaitForTheTurnsOfOthers(t *testing.T) {
 func TestARaisedGracePeriodIsNotAdvisedAgain(t *testing.T) {
 	short := readmePlatform(t, "Period: 1h", "Period: 30s", "01-26", "02-26") + app("Deployment", 2) + budgetOfApp("maxUnavailable: 1")
 	inTemplate := func(period string) string { return strings.Replace(short, "terminationGracePeriod: 30s,", period, 1) }
-	const exposed, raise, replace = "app exposed +raiseGracePeriod", "Raise terminationGracePeriod", "Replace the nodes"
+	const exposed, raise, replace = "app exposed +raiseGracePeriod", "Raise terminationGracePeriod", "Replace the older nodes of NodePool web"
 	checkOutcomes(t, map[string]outcomeCase{
 		"not raised":        {short, 5, exposed, raise, replace},
 		"raised too little": {inTemplate("terminationGracePeriod: 40s,"), 5, exposed, raise, replace},
@@ -174,10 +174,11 @@ func TestAnAllClearSaysThatItNeedsNodesOfDifferentAges(t *testing.T) {
 	short := edited(t, objects, `end: "06:00"`, `end: "02:20"`)
 	const safe, assumed = "app safe handOver", "differ in age"
 	checkOutcomes(t, map[string]outcomeCase{
-		"short windows":    {short, 0, safe, assumed + ".*minRotationChances to 3", ""},
-		"after the advice": {edited(t, short, "  surge:", "  minRotationChances: 3\n  surge:"), 0, safe, "", assumed},
-		"long windows":     {objects, 0, safe, "", assumed},
-		"no drift":         {edited(t, short, "disruption: {", `disruption: {budgets: [{nodes: "0", reasons: [Drifted]}], `), 0, safe, "", assumed},
+		"short windows":       {short, 0, safe, assumed + ".*minRotationChances to 3", ""},
+		"after the advice":    {edited(t, short, "  surge:", "  minRotationChances: 3\n  surge:"), 0, safe, "", assumed},
+		"drift in the window": {edited(t, short, "disruption: {", `disruption: {budgets: [{nodes: "0", reasons: [Drifted], schedule: "20 2 * * *", duration: 23h40m}], `, "[Wed, Sat]", "[Mon, Tue, Wed, Thu, Fri, Sat, Sun]"), 0, "app safe handOver", assumed, ""},
+		"long windows":        {objects, 0, safe, "", assumed},
+		"no drift":            {edited(t, short, "disruption: {", `disruption: {budgets: [{nodes: "0", reasons: [Drifted]}], `), 0, safe, "", assumed},
 	})
 }
 

@@ -65,14 +65,14 @@ func wordLabelPods(f *Facts, r *Remedy) {
 	r.Text = "the template has the label " + pods.LabelMoveInWindow + ", but pod " + f.UnlabelledPod + " does not: label or delete the pod"
 }
 
-// wordSaveNode names the cause if the verdict about nodes does not have it.
 func wordRaiseGrace(f *Facts, r *Remedy) {
 	if f.HasTimeOnNewNodes {
-		r.Text = "replace the nodes that still have a shorter terminationGracePeriod than their NodePool: tasuki rotate NODE does that in the next window"
+		r.Text = "replace the older nodes of NodePool " + f.NodePool + " in a window, because they keep their shorter terminationGracePeriod (docs/nodes/images.md)"
 		r.DriftsNodes = false
 	}
 }
 
+// wordSaveNode names the cause if the verdict about nodes does not have it.
 func wordSaveNode(f *Facts, r *Remedy) {
 	if f.blockingNeighbour != "" && !f.LosesNodes {
 		r.Text = "see that " + f.blockingNeighbour + " no longer blocks its node, because any pod can be there when it expires"

@@ -47,7 +47,7 @@ func (f facts) judgeWorkloads() exposure.Verdict {
 	}
 	judged := exposure.JudgePool(toProve)
 	basis := f.basisOf(judged)
-	if inPool.settings.Drifts && len(judged) > 0 {
+	if len(judged) > 0 {
 		basis.Assumed = slices.Concat(basis.Assumed, f.assumptionAboutAges())
 	}
 	return exposure.NewVerdict(append(judged, all...), basis)
@@ -57,14 +57,14 @@ func (f facts) judgeWorkloads() exposure.Verdict {
 // forecast shows the loss for the whole life of a node.
 func (f facts) assumptionAboutAges() []string {
 	p := f.validPolicy()
-	if p == nil {
+	if p == nil || f.pool.NodePool.KeepsDrifted {
 		return nil
 	}
 	remedy := finding.RemedyForOneAge(p, f.pool.NodePool, f.pool.NodeClaims)
 	if remedy == "" {
 		return nil
 	}
-	return []string{"Assumed: the nodes of NodePool " + f.plan.NodePool + " differ in age. A new image gives them one age, and then some expire. To prevent that, " + remedy + "."}
+	return []string{"Assumed: the nodes of NodePool " + f.plan.NodePool + " differ in age. A new image gives them one age, and then some can expire. To prevent that, " + remedy + "."}
 }
 
 func (f facts) basisOf(judged []exposure.Workload) exposure.Basis {
