@@ -8,6 +8,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
+	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/test/internal/kit"
 )
@@ -65,6 +66,9 @@ func (r *run) follow(one remedy, w *workload) {
 		w.spreadOver = corev1.LabelHostname
 	case "raiseGracePeriod":
 		r.raiseGracePeriod(w.pool)
+		if strings.HasPrefix(one.Detail, "replace the older nodes") {
+			r.replaceOlderNodes(w.pool)
+		}
 	case "leaveImages":
 		r.leaveImages(w.pool)
 	case "setFinishInWindow":
@@ -118,4 +122,21 @@ func (r *run) raiseGracePeriod(p *pool) {
 		p.image++
 		r.Apply(r, p.nodePool())
 	}
+}
+
+// replaceOlderNodes stands for the next window. Until then, labelled pods keep nodes that have the former grace period.
+func (r *run) replaceOlderNodes(p *pool) {
+	for _, c := range r.seen.claimsOf(p) {
+		if p.hasShorterGrace(c) {
+			r.remove(c)
+		}
+	}
+	r.await("the drain of the older nodes of "+p.name, func() bool {
+		return !slices.ContainsFunc(r.seen.claimsOf(p), func(c *karpv1.NodeClaim) bool { return p.hasShorterGrace(c) && !isLeaving(c) })
+	})
+}
+
+func (p *pool) hasShorterGrace(c *karpv1.NodeClaim) bool {
+	period := c.Spec.TerminationGracePeriod
+	return period != nil && period.Duration < p.gracePeriod
 }
