@@ -44,7 +44,7 @@ type Decision struct {
 
 // Judge decides by what the API server says. After an error, the evictions go on.
 type Judge interface {
-	// Locate reads little, and makes no dry run. It returns true only for a single replica on a governed node that is being drained.
+	// Locate reads little, and makes no dry run. It returns true only for a pod that may be a single replica, on a governed node that is being drained.
 	Locate(ctx context.Context, e Eviction) (Place, bool, error)
 	// Judge decides about the pods of one node together, and begins or ends their moves.
 	Judge(ctx context.Context, node string, asked workload.Evictions) (map[types.NamespacedName]Decision, error)
@@ -132,7 +132,7 @@ func (d *delays) answer(e Eviction) Decision {
 	return d.conclude(known)
 }
 
-// placeOf returns false unless the eviction is known to be that of a single replica on a drained node.
+// placeOf returns false unless the eviction may be that of a single replica, and its node is known to be drained.
 func (d *delays) placeOf(e Eviction) (Place, bool) {
 	last, isFresh := d.recallPlace(e)
 	if isFresh {

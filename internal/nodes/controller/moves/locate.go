@@ -25,8 +25,18 @@ type podLocator struct {
 	lists    singleflight.Group // of pods, by node
 }
 
-// Locate implements webhook.Judge. It uses the cache where it can, because a slow answer costs a gap. Judge reads everything again.
+const (
+	// detailTime is how long Locate waits for the Deployment and the other pods. They can only shorten a delay, and Judge reads them again.
+	detailTime = 2 * time.Second
+
+	// longestDoubt limits the delay of a pod that may have other replicas.
+	longestDoubt = time.Minute
+)
+
+// Locate implements webhook.Judge. It uses the cache where it can, because a slow answer costs a gap.
 func (l *podLocator) Locate(ctx context.Context, e webhook.Eviction) (webhook.Place, bool, error) {
+	forDetails, cancel := context.WithTimeout(ctx, detailTime)
+	defer cancel()
 	pod, err := l.readPodOfDeployment(ctx, e)
 	if pod == nil {
 		return webhook.Place{}, false, err
@@ -35,16 +45,25 @@ func (l *podLocator) Locate(ctx context.Context, e webhook.Eviction) (webhook.Pl
 	if node == nil {
 		return webhook.Place{}, false, err
 	}
-	isWanted, err := l.mayHandOver(ctx, pod, node.Labels[karpv1.NodePoolLabelKey])
-	if !isWanted {
+	governance, err := l.governanceOf(ctx, node.Labels[karpv1.NodePoolLabelKey])
+	if governance.ForGentleDrains() == nil {
 		return webhook.Place{}, false, err
 	}
 	n := cluster.NodeFrom(node)
-	until, err := l.endOfDelay(ctx, pod, n.Claim, e.Grace)
+	claim, err := l.readClaim(ctx, n.Claim)
 	if err != nil {
 		return webhook.Place{}, false, err
 	}
-	needsJudgement := l.now().Before(until) || pods.IsHandedOver(pod) // that announces a late successor
+	deployment, isAssumed := l.deploymentOf(forDetails, pod)
+	if !governance.MayDelayEviction(pod, deployment, l.observer.HandsOverIn(), l.now()) {
+		return webhook.Place{}, false, err
+	}
+	until := l.endOfDelay(forDetails, pod, claim, e.Grace)
+	left := until.Sub(l.now())
+	if isAssumed && left > 0 && !pods.IsHandedOver(pod) {
+		until = l.now().Add(min(longestDoubt, left/2))
+	}
+	needsJudgement := left > 0 || pods.IsHandedOver(pod) // that announces a late successor
 	return webhook.Place{UID: pod.UID, Node: n.Name, CordonedAt: n.CordonedAt(), Until: until}, needsJudgement, nil
 }
 
@@ -82,44 +101,53 @@ func (l *podLocator) readPodOfDeployment(ctx context.Context, e webhook.Eviction
 	return pod, nil
 }
 
-// mayHandOver reports whether the policy of the NodePool and the Deployment allow a hand-over.
-func (l *podLocator) mayHandOver(ctx context.Context, pod *corev1.Pod, poolName string) (bool, error) {
+func (l *podLocator) governanceOf(ctx context.Context, poolName string) (rotation.Governance, error) {
 	var pool karpv1.NodePool
 	found, err := cluster.GetObject(ctx, l.observer.Cache, client.ObjectKey{Name: poolName}, &pool)
 	if !found {
-		return false, err
+		return rotation.Governance{}, err
 	}
 	var policies v1alpha1.RotationPolicyList
 	if err := cluster.WithoutCopies(l.observer.Cache).List(ctx, &policies); err != nil {
-		return false, err
+		return rotation.Governance{}, err
 	}
-	owner, _ := pods.WorkloadOf(pod)
-	deployment, err := l.observer.ReadWorkload(ctx, rotation.WorkloadNamed{Count: workload.Count{Workload: owner}})
-	if err != nil {
-		return false, err
-	}
-	governance := cluster.GoverningPolicy(&pool, policies.Items, l.now(), l.observer.ReadPolicy)
-	return governance.MayDelayEviction(pod, deployment, l.observer.HandsOverIn(), l.now()), nil
+	return cluster.GoverningPolicy(&pool, policies.Items, l.now(), l.observer.ReadPolicy), nil
 }
 
-// endOfDelay returns the zero time if the node has no NodeClaim.
-func (l *podLocator) endOfDelay(ctx context.Context, pod *corev1.Pod, claimName string, grace int64) (time.Time, error) {
-	if claimName == "" {
-		return time.Time{}, nil
+// deploymentOf assumes a single replica if the read fails. If it also fails in Judge, the eviction goes on.
+func (l *podLocator) deploymentOf(ctx context.Context, pod *corev1.Pod) (state *workload.State, isAssumed bool) {
+	owner, _ := pods.WorkloadOf(pod)
+	state, err := l.observer.ReadWorkload(ctx, rotation.WorkloadNamed{Count: workload.Count{Workload: owner}})
+	if err != nil {
+		return &workload.State{Workload: owner, Replicas: 1, Ready: 1}, true
+	}
+	return state, false
+}
+
+// readClaim returns nil if the node has no NodeClaim.
+func (l *podLocator) readClaim(ctx context.Context, name string) (*rotation.NodeClaim, error) {
+	if name == "" {
+		return nil, nil
 	}
 	var object karpv1.NodeClaim
-	found, err := cluster.GetObject(ctx, l.observer.Cache, client.ObjectKey{Name: claimName}, &object)
+	found, err := cluster.GetObject(ctx, l.observer.Cache, client.ObjectKey{Name: name}, &object)
 	if !found {
-		return time.Time{}, err
+		return nil, err
 	}
-	claim := cluster.NodeClaimFrom(&object)
+	return new(cluster.NodeClaimFrom(&object)), nil
+}
+
+// endOfDelay returns the zero time without a NodeClaim.
+func (l *podLocator) endOfDelay(ctx context.Context, pod *corev1.Pod, claim *rotation.NodeClaim, grace int64) time.Time {
+	if claim == nil {
+		return time.Time{}
+	}
 	asked := claim.WithEndOfNode(workload.Evictions{Grace: map[types.NamespacedName]int64{pods.KeyOf(pod): grace}})
 	var onNode []*corev1.Pod
 	if !asked.NodeEnds.IsZero() {
-		// The other pods can only shorten the delay. If a busy API server does not list them in time, Judge does that.
-		onNode, _ = l.podsOn(ctx, pod.Spec.NodeName)
+		onNode, _ = l.podsOn(ctx, pod.Spec.NodeName) // see detailTime
 	}
-	return asked.EndOfDelay(pod, onNode, l.now()), nil
+	return asked.EndOfDelay(pod, onNode, l.now())
 }
 
 // podsOn makes one list for the evictions of a node that come together.
