@@ -49,7 +49,7 @@ func (r *Reading) readReplicas(ctx context.Context, asked []rotation.ReplicasOf)
 			if err := r.addNodes(ctx, byOwner[key.Owner]); err != nil {
 				return err
 			}
-			r.s.Reads.Replicas.Set(key, byOwner[key.Owner])
+			r.s.Reads.Replicas.Set(key, slices.Clone(byOwner[key.Owner])) // without spare capacity
 		}
 	}
 	return nil

@@ -2,9 +2,11 @@ package cluster
 
 import (
 	"bytes"
+	"maps"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -41,7 +43,8 @@ func TrimPod(pod *corev1.Pod) {
 	if len(pod.Annotations) == 0 {
 		pod.Annotations = nil
 	}
-	pod.Status.ContainerStatuses, pod.Status.InitContainerStatuses = trimStatuses(pod.Status.ContainerStatuses), trimStatuses(pod.Status.InitContainerStatuses)
+	pod.Status.ContainerStatuses = trimStatuses(pod.Status.ContainerStatuses, pod.Spec.Containers)
+	pod.Status.InitContainerStatuses = trimStatuses(pod.Status.InitContainerStatuses, pod.Spec.InitContainers)
 	pod.Status.Conditions = trimConditions(pod.Status.Conditions)
 	var volumes []corev1.Volume
 	for _, v := range pod.Spec.Volumes {
@@ -81,13 +84,27 @@ func trimContainers(all []corev1.Container) []corev1.Container {
 	return all
 }
 
-func trimStatuses(all []corev1.ContainerStatus) []corev1.ContainerStatus {
+func trimStatuses(all []corev1.ContainerStatus, specs []corev1.Container) []corev1.ContainerStatus {
 	all = slices.Clone(all)
 	for i := range all {
 		c := &all[i]
 		if c.ContainerID, c.VolumeMounts, c.User = "", nil, nil; c.State.Running != nil {
 			c.State.Running = &corev1.ContainerStateRunning{} // without the time, replicas have equal statuses
 		}
+		if repeatsResources(c, specs) {
+			c.Resources, c.AllocatedResources = nil, nil
+		}
 	}
 	return all
+}
+
+// repeatsResources reports whether a container has what its spec asks for. During a resize, the two differ.
+func repeatsResources(status *corev1.ContainerStatus, specs []corev1.Container) bool {
+	at := slices.IndexFunc(specs, func(c corev1.Container) bool { return c.Name == status.Name })
+	if at < 0 || status.Resources == nil {
+		return false
+	}
+	asked := specs[at].Resources
+	equal := func(a, b corev1.ResourceList) bool { return maps.EqualFunc(a, b, resource.Quantity.Equal) }
+	return equal(status.Resources.Requests, asked.Requests) && equal(status.AllocatedResources, asked.Requests) && equal(status.Resources.Limits, asked.Limits)
 }

@@ -10,9 +10,11 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 	"golang.org/x/tools/go/packages"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/randfill"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/workload"
 )
 
@@ -141,4 +143,22 @@ func selectedField(s *types.Selection) (name string) {
 		owner = field.Type()
 	}
 	return name
+}
+
+func TestTrimKeepsTheRequestsOfAResizedPod(t *testing.T) {
+	cpus := func(n int64) corev1.ResourceList {
+		return corev1.ResourceList{corev1.ResourceCPU: *resource.NewQuantity(n, resource.DecimalSI)}
+	}
+	for _, c := range []struct{ asked, allocated, applied int64 }{{1, 1, 1}, {1, 1, 2}, {1, 2, 1}, {2, 1, 1}} {
+		var pod corev1.Pod
+		pod.Spec.Containers = []corev1.Container{{Name: "app", Resources: corev1.ResourceRequirements{Requests: cpus(c.asked)}}}
+		pod.Status.ContainerStatuses = []corev1.ContainerStatus{
+			{Name: "app", AllocatedResources: cpus(c.allocated), Resources: &corev1.ResourceRequirements{Requests: cpus(c.applied)}},
+		}
+		TrimPod(&pod)
+		requests := pods.Requests(&pod)
+		if got, want := requests.Cpu().Value(), max(c.asked, c.allocated, c.applied); got != want {
+			t.Errorf("%+v: the pod counts with %d CPUs, want %d", c, got, want)
+		}
+	}
 }

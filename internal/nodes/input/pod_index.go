@@ -30,11 +30,11 @@ func (r allPodsReader) List(ctx context.Context, into client.ObjectList, which .
 		if more := page.RemainingItemCount; more != nil {
 			all.Items = slices.Grow(all.Items, len(page.Items)+int(*more))
 		}
-		for _, pod := range page.Items {
-			cluster.TrimPod(&pod)
-			seen.Share(&pod)
-			all.Items = append(all.Items, pod)
+		for i := range page.Items {
+			cluster.TrimPod(&page.Items[i])
+			seen.Share(&page.Items[i])
 		}
+		all.Items = append(all.Items, page.Items...)
 	}
 	// A page is trimmed while the API server sends the next one.
 	var trimming sync.WaitGroup

@@ -1,6 +1,7 @@
 package manifest
 
 import (
+	"maps"
 	"reflect"
 	"sync"
 
@@ -15,12 +16,16 @@ func (r *Replicas) Share(pod *corev1.Pod) {
 	if len(pod.OwnerReferences) == 0 {
 		return
 	}
-	value, found := r.first.LoadOrStore(pod.OwnerReferences[0].UID, pod)
+	owner := pod.OwnerReferences[0].UID
+	value, found := r.first.Load(owner)
 	if !found {
+		r.first.Store(owner, new(*pod)) // a copy, or the list around the pod would stay in memory
 		return
 	}
 	first := value.(*corev1.Pod)
-	shareIfEqual(&pod.Labels, first.Labels)
+	if maps.Equal(pod.Labels, first.Labels) {
+		pod.Labels = first.Labels
+	}
 	shareIfEqual(&pod.Annotations, first.Annotations)
 	shareIfEqual(&pod.OwnerReferences, first.OwnerReferences)
 	shareIfEqual(&pod.Spec.Affinity, first.Spec.Affinity)

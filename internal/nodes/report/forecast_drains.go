@@ -62,7 +62,8 @@ func (d drainForecast) drainsOf(r resident) (all []exposure.Drain) {
 	slices.SortFunc(all, func(a, b exposure.Drain) int {
 		return cmp.Or(cmp.Compare(a.Cause, b.Cause), a.At.Compare(b.At), cmp.Compare(a.NodeClaim, b.NodeClaim))
 	})
-	return slices.CompactFunc(all, func(a, b exposure.Drain) bool { return a.Cause == b.Cause })
+	first := slices.CompactFunc(all, func(a, b exposure.Drain) bool { return a.Cause == b.Cause })
+	return slices.Clone(first) // frees the others
 }
 
 func (d drainForecast) drainsAt(place podPlace) []exposure.Drain {

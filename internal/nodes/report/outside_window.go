@@ -37,8 +37,9 @@ func (f facts) judgeWorkloads() exposure.Verdict {
 	if inPool.settings.Drifts {
 		forcedAfter = inPool.gracePeriod
 	}
-	var toProve []exposure.Facts
-	for _, r := range f.residents.byPool[f.plan.NodePool] {
+	own := f.residents.byPool[f.plan.NodePool]
+	toProve := make([]exposure.Facts, 0, len(own))
+	for _, r := range own {
 		if r.NeedsProof() {
 			toProve = append(toProve, inPool.factsOf(r))
 		} else {

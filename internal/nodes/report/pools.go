@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
-	"github.com/tasuki-io/tasuki/internal/nodes/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/history"
 	"github.com/tasuki-io/tasuki/internal/nodes/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/rotation"
@@ -74,7 +73,6 @@ func askAboutAllNodes(s *rotation.Snapshot, now time.Time) {
 	if s.Lacks() {
 		return
 	}
-	finding.LabelMistakes(s)
 	ahead := s.WithoutStuck(s.Rotations(), now)
 	for i := range s.NodeClaims {
 		if s.WhyNotDrain(p, &s.NodeClaims[i], now); len(ahead) > 0 {

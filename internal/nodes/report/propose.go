@@ -59,6 +59,11 @@ func (o Objects) Propose(ctx context.Context, draft v1alpha1.RotationPolicy, nam
 	if o.Index == nil || o.Index.BudgetsError != nil || len(o.Pods) == 0 {
 		notes = append(notes, "without pods and PodDisruptionBudgets, it is not known which workloads will hold up a node")
 	}
+	for _, p := range pools { // a later read would repeat the whole search
+		if _, err := p.survey(ctx, question{pools: names, from: r.Now}); err != nil {
+			return proposal.Proposal{}, err
+		}
+	}
 	var out proposal.Proposal
 	err = answer(ctx, pools, func() { out = proposal.Propose(r) })
 	if lacksRights && slices.ContainsFunc(o.Pods, cluster.MovesPods) {

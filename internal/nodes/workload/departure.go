@@ -45,10 +45,14 @@ func (d *Departure) WhyNotAtOnce(drainedElsewhere []string) string {
 			return fmt.Sprintf(leaving, workloadOf(pod), o.Node)
 		}
 	}
+	isAlone := len(d.Ahead)+len(drainedElsewhere) == 0
 	for i, pod := range d.On.Unguarded {
 		replicas := d.ReplicasOf(d.On.Siblings[i])
 		for k := range replicas {
 			node := &replicas[k].Node
+			if isAlone && !node.Leaving {
+				continue
+			}
 			isAhead := func(o Neighbour) bool { return o.Node != "" && o.Node == node.Name }
 			isDrained := node.Leaving || slices.Contains(drainedElsewhere, node.Claim) || slices.ContainsFunc(d.Ahead, isAhead)
 			if isDrained && node.Name != d.Node {
