@@ -157,7 +157,7 @@ func (t *Trial) replaceNode(ctx context.Context) error {
 	old := w.candidate()
 	w.fewestReady, w.singleWasDown = replicas, false
 	err := t.rotate(ctx, old, func() bool {
-		return w.pool.LastRotation().Value != "" && w.isLeaving(old.Name) && w.candidate() != nil
+		return w.pool.LastRotation().Value != "" && w.haveMovedFrom(old)
 	})
 	if err != nil {
 		return err

@@ -161,6 +161,13 @@ func (w *world) candidate() *karpv1.NodeClaim {
 	return nil
 }
 
+// haveMovedFrom reports whether all replicas are ready on other nodes. The watch of the pods can lag behind that of the NodeClaims.
+func (w *world) haveMovedFrom(old *karpv1.NodeClaim) bool {
+	isOnOld := func(p *corev1.Pod) bool { return p.Spec.NodeName == old.Status.NodeName }
+	ready := append(w.readySingles(), w.readyReplicas()...)
+	return w.isLeaving(old.Name) && w.candidate() != nil && !slices.ContainsFunc(ready, isOnOld)
+}
+
 // isLeaving reports whether a NodeClaim is gone or is being deleted.
 func (w *world) isLeaving(claim string) bool {
 	return w.claims[claim] == nil || w.claims[claim].DeletionTimestamp != nil
