@@ -56,7 +56,7 @@ func (l *podLocator) Locate(ctx context.Context, e webhook.Eviction) (webhook.Pl
 	}
 	deployment, isAssumed := l.deploymentOf(forDetails, pod)
 	if !governance.MayDelayEviction(pod, deployment, l.observer.HandsOverIn(), l.now()) {
-		return webhook.Place{}, false, err
+		return webhook.Place{}, false, nil
 	}
 	until := l.endOfDelay(forDetails, pod, claim, e.Grace)
 	left := until.Sub(l.now())
