@@ -42,9 +42,9 @@ func main() {
 	}
 }
 
-// heapGrowth is by how many percent the heap grows between garbage collections, a third of Go's default. The controller mostly
+// heapGrowth is by how many percent the heap grows between garbage collections, a fifth of Go's default. The controller mostly
 // waits, so memory matters more than processor time.
-const heapGrowth = 33
+const heapGrowth = 20
 
 type usageError struct{ error }
 

@@ -31,12 +31,9 @@ func EachPage[L any, P interface {
 }
 
 // InPages returns a reader for the API server that lists Nodes and NodeClaims page by page, without the fields that nobody reads.
-func InPages(live client.Reader) client.Reader { return PoolInPages(live, "") }
+func InPages(live client.Reader) client.Reader { return pagedReader{live} }
 
-type pagedReader struct {
-	client.Reader
-	pool string
-}
+type pagedReader struct{ client.Reader }
 
 func (r pagedReader) List(ctx context.Context, into client.ObjectList, which ...client.ListOption) error {
 	switch all := into.(type) {
@@ -44,26 +41,17 @@ func (r pagedReader) List(ctx context.Context, into client.ObjectList, which ...
 		return EachPage(ctx, r.Reader, func(page *corev1.NodeList) { all.Items = appendTrimmed(all.Items, page.Items) }, append(slices.Clip(which), client.Limit(nodesPerPage))...)
 	case *karpv1.NodeClaimList:
 		return EachPage(ctx, r.Reader, func(page *karpv1.NodeClaimList) { all.Items = appendTrimmed(all.Items, page.Items) }, which...)
-	case *corev1.PodList:
-		if r.pool == "" {
-			break
-		}
-		ofOtherPool := func(p corev1.Pod) bool { return p.Spec.NodeSelector[karpv1.NodePoolLabelKey] != r.pool }
-		return EachPage(ctx, r.Reader, func(page *corev1.PodList) {
-			all.Items = appendTrimmed(all.Items, slices.DeleteFunc(page.Items, ofOtherPool))
-		}, append(slices.Clip(which), client.Limit(placeholdersPerPage))...)
 	}
 	return r.Reader.List(ctx, into, which...)
 }
 
-// PoolInPages is InPages for a pass over one NodePool. Of a list of placeholders, it keeps only those of this pool: no label says
-// which they are, so the API server sends those of all pools.
-func PoolInPages(live client.Reader, pool string) client.Reader { return pagedReader{live, pool} }
-
-func appendTrimmed[T any, P interface {
+// pointerTo is the pointer to an item of a list.
+type pointerTo[T any] interface {
 	*T
 	client.Object
-}](all, page []T) []T {
+}
+
+func appendTrimmed[T any, P pointerTo[T]](all, page []T) []T {
 	for i := range page {
 		Trim(P(&page[i]))
 	}

@@ -118,7 +118,7 @@ func (r *Reconciler) writeProtection(ctx context.Context, pool string, cached *r
 	if len(cached.Steps()) == 0 && (r.Now().Before(pauses.nextLabel) || len(cached.LateDueMarks()) == 0) {
 		return nil
 	}
-	s, err := r.ObservePool(ctx, cluster.PoolInPages(r.Live, pool), pool, r.Now())
+	s, err := r.ObservePool(ctx, cluster.PoolInPages(r.Live, r.Cache, pool), pool, r.Now())
 	if s == nil || err != nil {
 		return err
 	}

@@ -43,7 +43,7 @@ func (r *LostEntries) CompleteHistory(ctx context.Context) error {
 		ofPool := slices.DeleteFunc(slices.Clone(entries), func(e history.Entry) bool { return e.NodePool != pool.Name || !e.Outcome.IsOfAttempt() })
 		lost := lostEnds(ofPool, pool)
 		if len(lost) > 0 { // nor would it show how
-			from = cluster.PoolInPages(r.Live, pool.Name)
+			from = cluster.PoolInPages(r.Live, r.Cache, pool.Name)
 		}
 		s, err := r.ObservePool(ctx, from, pool.Name, r.Now())
 		if err != nil {

@@ -131,7 +131,7 @@ func afterFailedRead(err error) (reconcile.Result, error) {
 // reconcileLive observes the NodePool at the API server, decides, acts and announces.
 func (r *Reconciler) reconcileLive(ctx context.Context, name string, memos map[string]*rotation.Memo) (reconcile.Result, error) {
 	now, seen := r.Now(), turnsSeen{r.turns.count(), r.steps.count()}
-	s, err := r.ObservePool(ctx, cluster.PoolInPages(r.Live, name), name, now)
+	s, err := r.ObservePool(ctx, cluster.PoolInPages(r.Live, r.Cache, name), name, now)
 	if err != nil {
 		return reconcile.Result{}, err
 	}
