@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"os"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"time"
@@ -95,7 +97,14 @@ func (c *clusterFlags) restConfig() (*rest.Config, error) {
 	return config, nil
 }
 
+// heapGrowth is by how many percent the heap grows between garbage collections. A command holds all pods of the cluster, and with Go's
+// default of 100 it would need as much memory again for garbage.
+const heapGrowth = 70
+
 func (c *clusterFlags) newClient() (personalClient, error) {
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(heapGrowth)
+	}
 	config, err := c.restConfig()
 	if err != nil {
 		return personalClient{}, err

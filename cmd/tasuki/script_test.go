@@ -25,8 +25,9 @@ func TestMain(m *testing.M) {
 	if os.Getenv(asProgram) != "" {
 		main()
 	}
-	debug.SetGCPercent(400) // a plan makes much garbage and keeps little
-	time.Local = time.UTC   // tables show local time
+	debug.SetGCPercent(400)      // a plan makes much garbage and keeps little
+	_ = os.Setenv("GOGC", "400") // or the first test with a cluster would change that
+	time.Local = time.UTC        // tables show local time
 	os.Exit(m.Run())
 }
 
