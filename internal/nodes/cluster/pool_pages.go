@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"reflect"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
@@ -62,18 +63,19 @@ func (l *growingLimit) ApplyToList(o *client.ListOptions) {
 	o.Limit = int64(min(first+l.read/20, l.most))
 }
 
-// appendShared takes an object from the cache if that has the same version. Otherwise each pass would hold a second copy of its pool.
+// appendShared takes an object from the cache if it is equal there. Otherwise each pass would hold a second copy of its pool.
 func appendShared[T any, P pointerTo[T]](ctx context.Context, cache client.Reader, all, page []T) []T {
 	for i := range page {
 		listed, cached := P(&page[i]), P(new(T))
-		err := cache.Get(ctx, client.ObjectKeyFromObject(listed), cached, client.UnsafeDisableDeepCopy)
-		if err == nil && isSameVersion(cached, listed) {
+		Trim(listed)
+		if cache.Get(ctx, client.ObjectKeyFromObject(listed), cached, client.UnsafeDisableDeepCopy) != nil {
+			continue
+		}
+		kind := listed.GetObjectKind().GroupVersionKind() // only some decoders fill it in
+		cached.GetObjectKind().SetGroupVersionKind(kind)
+		if reflect.DeepEqual(cached, listed) {
 			page[i] = *cached
 		}
 	}
-	return appendTrimmed[T, P](all, page)
-}
-
-func isSameVersion(a, b client.Object) bool {
-	return a.GetUID() == b.GetUID() && a.GetResourceVersion() == b.GetResourceVersion()
+	return append(all, page...)
 }

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"reflect"
 	"slices"
 	"strconv"
 	"testing"
@@ -9,7 +10,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 )
@@ -40,32 +40,35 @@ func (p podPages) Get(_ context.Context, key client.ObjectKey, into client.Objec
 	return nil
 }
 
-func TestPassSharesOnlyTheSameVersionWithTheCache(t *testing.T) {
-	pod := func(name string, uid types.UID, version, source string) corev1.Pod {
+func TestPassSharesOnlyEqualObjectsWithTheCache(t *testing.T) {
+	newPod := func() corev1.Pod {
 		return corev1.Pod{
-			ObjectMeta: metav1.ObjectMeta{Name: name, UID: uid, ResourceVersion: version},
-			Spec:       corev1.PodSpec{NodeSelector: map[string]string{karpv1.NodePoolLabelKey: "web"}},
-			Status:     corev1.PodStatus{Message: source},
+			ObjectMeta: metav1.ObjectMeta{Name: "a", ResourceVersion: "5"},
+			Spec:       corev1.PodSpec{NodeSelector: map[string]string{karpv1.NodePoolLabelKey: "web"}, Priority: new(int32(-1))},
 		}
 	}
-	live := podPages{pods: []corev1.Pod{pod("a", "1", "5", "live")}}
 	for name, c := range map[string]struct {
-		cached corev1.Pod
-		want   string
+		inCache  func(*corev1.Pod)
+		isShared bool
 	}{
-		"the same":     {pod("a", "1", "5", "cache"), "cache"},
-		"older":        {pod("a", "1", "4", "cache"), "live"},
-		"newer":        {pod("a", "1", "6", "cache"), "live"},
-		"a namesake":   {pod("a", "2", "5", "cache"), "live"},
-		"only another": {pod("b", "3", "5", "cache"), "live"},
+		"equal":         {func(*corev1.Pod) {}, true},
+		"with its kind": {func(p *corev1.Pod) { p.Kind = "Pod" }, true},
+		"older":         {func(p *corev1.Pod) { p.ResourceVersion = "4" }, false},
+		"other content": {func(p *corev1.Pod) { p.Spec.NodeName = "old" }, false},
+		"missing":       {func(p *corev1.Pod) { p.Name = "b" }, false},
 	} {
+		cached := newPod()
+		c.inCache(&cached)
+		live, cache := podPages{pods: []corev1.Pod{newPod()}}, podPages{pods: []corev1.Pod{cached}}
 		var list corev1.PodList
-		cache := podPages{pods: []corev1.Pod{c.cached}}
 		if err := PoolInPages(live, cache, "web").List(t.Context(), &list); err != nil {
 			t.Fatal(err)
 		}
-		if len(list.Items) != 1 || list.Items[0].Status.Message != c.want {
-			t.Errorf("%s: got %v, want one pod from %s", name, list.Items, c.want)
+		if !reflect.DeepEqual(list.Items, live.pods) {
+			t.Fatalf("%s: got %v, want the pod of the API server", name, list.Items)
+		}
+		if isShared := list.Items[0].Spec.Priority == cached.Spec.Priority; isShared != c.isShared {
+			t.Errorf("%s: shared is %t, want %t", name, isShared, c.isShared)
 		}
 	}
 }
