@@ -135,10 +135,16 @@ ALL_TAGS := awsprovider
 test-aws:
 	@$(subst standard-quiet,standard-verbose,$(TEST)) -timeout 60m -tags $(ALL_TAGS) ./test/awsprovider
 
-test-long: long-tier long-simulations long-faults long-versions long-benchmarks bench-twins bench-platform bench-days bench-outage bench-verdict ## run all that runs at night (hours)
+test-long: long-tier long-simulations long-faults long-versions long-benchmarks bench-twins bench-platform bench-days bench-outage bench-verdict bench-scale ## run all that runs at night (hours)
 
 long-tier:
 	$(TEST) -p 1 $(addprefix ./,$(or $(PACKAGES),...))
+
+# With the first build of the lab, all of long-tier comes close to the limit of a job at night. So each of these packages has its own job.
+OWN_JOBS := test/cases test/e2e test/journey test/trial
+
+long-tier-rest:
+	$(TEST) -p 1 $(filter-out $(addprefix %/,$(OWN_JOBS)),$(shell $(GO) list -e ./...))
 
 long-simulations:
 	$(TEST) ./internal/nodes/controller/simulation -run 'TestSimulation$$' -sim.steps 1000000

@@ -14,7 +14,11 @@ jobs:
       fail-fast: false
       matrix:
         target: # together, they are "make test-long"
-        - long-tier
+        - long-tier PACKAGES=test/cases
+        - long-tier PACKAGES=test/e2e
+        - long-tier PACKAGES=test/journey
+        - long-tier PACKAGES=test/trial
+        - long-tier-rest
         - long-simulations
         - long-faults
         - long-versions
@@ -26,6 +30,7 @@ jobs:
         - bench-days FLAGS=-days.seeds=828113
         - bench-outage
         - bench-verdict
+        - bench-scale
     runs-on: ubuntu-latest
     timeout-minutes: 240
     container:

@@ -141,3 +141,17 @@ func TestNightRunsAllLongTargets(t *testing.T) {
 		}
 	}
 }
+
+func TestNightRunsEveryPackageOfTheLongTier(t *testing.T) {
+	ownJobs := regexp.MustCompile(`(?m)^OWN_JOBS := (.*)`).FindStringSubmatch(read(t, "Makefile"))[1]
+	jobs := []string{"long-tier-rest"}
+	for _, folder := range strings.Fields(ownJobs) {
+		jobs = append(jobs, "long-tier PACKAGES="+folder)
+	}
+	workflow := read(t, ".github/workflows/long.yml")
+	for _, job := range jobs {
+		if !strings.Contains(workflow, "- "+job+"\n") {
+			t.Errorf("the workflow long.yml lacks the job %s", job)
+		}
+	}
+}
