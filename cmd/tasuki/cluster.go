@@ -99,7 +99,7 @@ func (c *clusterFlags) restConfig() (*rest.Config, error) {
 
 // heapGrowth is by how many percent the heap grows between garbage collections. A command holds all pods of the cluster, and with Go's
 // default of 100 it would need as much memory again for garbage.
-const heapGrowth = 70
+const heapGrowth = 60
 
 func (c *clusterFlags) newClient() (personalClient, error) {
 	if os.Getenv("GOGC") == "" {

@@ -66,8 +66,11 @@ type ownerReader struct {
 }
 
 func (r *ownerReader) list(ctx context.Context) error {
+	sizes := sharedResources{}
 	ofDeployments := cluster.EachPage(ctx, r.objects.Live, func(page *appsv1.DeploymentList) {
 		for _, d := range page.Items {
+			dropEnvironment(d.Spec.Template.Spec.Containers)
+			sizes.share(d.Spec.Template.Spec.Containers)
 			r.addBuiltIn("Deployment", &d)
 		}
 	}, client.Limit(500))
@@ -77,6 +80,13 @@ func (r *ownerReader) list(ctx context.Context) error {
 		}
 	}, client.Limit(500))
 	return cmp.Or(r.noteUnlisted("Deployment", ofDeployments), r.noteUnlisted("StatefulSet", ofStatefulSets))
+}
+
+// dropEnvironment saves memory. It is only for Deployments: a dry run sends the whole template of a ReplicaSet or a StatefulSet.
+func dropEnvironment(containers []corev1.Container) {
+	for i := range containers {
+		containers[i].Env = nil
+	}
 }
 
 func (r *ownerReader) noteUnlisted(kind string, err error) error {

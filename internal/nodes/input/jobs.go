@@ -3,7 +3,6 @@ package input
 import (
 	"cmp"
 	"context"
-	"slices"
 	"time"
 
 	batchv1 "k8s.io/api/batch/v1"
@@ -53,9 +52,18 @@ func isRunByJob(pod *corev1.Pod) bool {
 	return owner != nil && owner.Kind == "Job" && !pods.HasFinished(pod)
 }
 
+func (o *Objects) hasRunningJob() bool {
+	for i := range o.Pods { // slices.ContainsFunc would copy each pod to the heap
+		if isRunByJob(&o.Pods[i]) {
+			return true
+		}
+	}
+	return false
+}
+
 // readJobs applies the deadlines of the cluster's Jobs to their pods. Without the right, a plan guesses when they end.
 func (o *Objects) readJobs(ctx context.Context) error {
-	if !slices.ContainsFunc(o.Pods, func(pod corev1.Pod) bool { return isRunByJob(&pod) }) {
+	if !o.hasRunningJob() {
 		return nil
 	}
 	ends := jobEnds{}

@@ -181,7 +181,9 @@ func withDefaultRequests(all []corev1.Container) []corev1.Container {
 		if r := &all[i].Resources; len(r.Limits) > 0 {
 			requests := maps.Clone(r.Limits)
 			maps.Copy(requests, r.Requests)
-			r.Requests = requests
+			if len(requests) > len(r.Requests) { // or keep the list, which others may share
+				r.Requests = requests
+			}
 		}
 	}
 	return all

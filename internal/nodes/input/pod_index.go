@@ -26,12 +26,14 @@ func (r allPodsReader) List(ctx context.Context, into client.ObjectList, which .
 		return r.Reader.List(ctx, into, which...)
 	}
 	var seen manifest.Replicas
+	sizes := sharedResources{}
 	add := func(page *corev1.PodList) {
 		if more := page.RemainingItemCount; more != nil {
 			all.Items = slices.Grow(all.Items, len(page.Items)+int(*more))
 		}
 		for i := range page.Items {
 			cluster.TrimPod(&page.Items[i])
+			sizes.share(page.Items[i].Spec.Containers)
 			seen.Share(&page.Items[i])
 		}
 		all.Items = append(all.Items, page.Items...)

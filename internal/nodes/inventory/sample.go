@@ -48,17 +48,21 @@ func (l *lister) describe(w *Workload) {
 	l.addSharedVolumes(w)
 }
 
-// chooseSample prefers the newest pod to the template, because admission can change it. The copy has no trace of a drain.
+// chooseSample prefers the newest pod to the template, because admission can change it. The sample has no trace of a drain. Do not change it.
 func (w *Workload) chooseSample() *corev1.Pod {
-	var sample corev1.Pod
+	var chosen *corev1.Pod
 	switch {
 	case len(w.Pods) > 0:
-		sample = *slices.MaxFunc(w.Pods, func(a, b *corev1.Pod) int { return a.CreationTimestamp.Compare(b.CreationTimestamp.Time) })
+		chosen = slices.MaxFunc(w.Pods, func(a, b *corev1.Pod) int { return a.CreationTimestamp.Compare(b.CreationTimestamp.Time) })
 	case w.template() != nil && !w.owner.HasStarted && w.Outcome != exposure.NoReplicas:
-		sample = *w.template()
+		chosen = w.template()
 	default:
 		return nil
 	}
+	if chosen.Namespace == w.key.Namespace && chosen.DeletionTimestamp == nil && chosen.Spec.TerminationGracePeriodSeconds != nil {
+		return chosen
+	}
+	sample := *chosen
 	sample.Namespace = w.key.Namespace
 	sample.DeletionTimestamp = nil
 	sample.Spec.TerminationGracePeriodSeconds = cmp.Or(sample.Spec.TerminationGracePeriodSeconds, new(int64(corev1.DefaultTerminationGracePeriodSeconds)))

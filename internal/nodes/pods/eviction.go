@@ -133,7 +133,7 @@ func (b Budget) blocksEviction(pod *corev1.Pod) bool {
 // pods that have a reason of their own.
 func EvictionBlockers(pods []*corev1.Pod, budgets []Budget, now time.Time) []Blocker {
 	var fromPods, fromBudgets []Blocker
-	protected := map[string][]string{} // pods by the name of the budget that blocks their eviction
+	protected := map[int][]string{} // pods by the position of the budget that blocks their eviction
 	for _, pod := range pods {
 		block := func(why string) {
 			owner := ""
@@ -143,11 +143,11 @@ func EvictionBlockers(pods []*corev1.Pod, budgets []Budget, now time.Time) []Blo
 			fromPods = append(fromPods, Blocker{Kind: "Pod", Name: KeyOf(pod).String(), Why: why, Owner: owner})
 		}
 		var selecting []string
-		blocked := false
+		blocked, last := false, 0
 		for i := range budgets {
 			if b := &budgets[i]; b.Selects(pod) {
 				selecting = append(selecting, b.Namespace+"/"+b.Name)
-				blocked = b.blocksEviction(pod)
+				blocked, last = b.blocksEviction(pod), i
 			}
 		}
 		switch {
@@ -167,13 +167,12 @@ func EvictionBlockers(pods []*corev1.Pod, budgets []Budget, now time.Time) []Blo
 		case len(selecting) > 1:
 			block("PodDisruptionBudgets " + strings.Join(selecting, " and ") + " select it, and the eviction API refuses a pod of more than one")
 		case blocked:
-			protected[selecting[0]] = append(protected[selecting[0]], KeyOf(pod).String())
+			protected[last] = append(protected[last], KeyOf(pod).String())
 		}
 	}
-	for _, b := range budgets {
-		names := protected[b.Namespace+"/"+b.Name]
-		if len(names) > 0 {
-			fromBudgets = append(fromBudgets, b.blockerFor(names, now))
+	for i := range budgets {
+		if names := protected[i]; len(names) > 0 {
+			fromBudgets = append(fromBudgets, budgets[i].blockerFor(names, now))
 		}
 	}
 	slices.SortFunc(fromBudgets, func(a, b Blocker) int { return strings.Compare(a.Name, b.Name) })
