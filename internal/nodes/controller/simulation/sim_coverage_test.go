@@ -27,7 +27,7 @@ var simMust = func() []string {
 	must := []string{
 		"outcome success", "outcome failure", "outcome expired", "success provisioned", "success absorbed", "undisturbed success",
 		"outcome notRecovered", "awaitPods", "recordDrained", "karpenter drift", "fallback", "governance lost", "retry under the old anchor", "forgetAttempt", "failOrphan", "clearOrphan", "reason stuck",
-		"drained after a hand-over", "a hand-over is rolled back", "a start beside a stuck node", "event DeletionStuck", "event BudgetLimitsGroup",
+		"drained after a hand-over", "a hand-over is rolled back", "a start beside a stuck node", "a start beside a stuck drain", "event DeletionStuck", "event BudgetLimitsGroup",
 		"kills", "calls refused", "outage", "leader changes", "writes of a leader that was", "conflict",
 		"preemption", "bound to a node just cordoned", "karpenter disrupt", "karpenter expire",
 		"event WindowMissed", "event WorkloadsNotRecovered", "event GovernanceLost", "event ForcefulFallback", "event FreezeInvalid", "event AnnotationInvalid",

@@ -153,8 +153,12 @@ func (s *sim) termination(add adder, c *karpv1.NodeClaim, n *corev1.Node) {
 			add(forced, 12, "karpenter", "evict", p.Name)
 		}
 	}
+	goes := s.api.now
+	if c.Name == s.jammed {
+		goes = forced.Add(simJamTime)
+	}
 	if left == 0 {
-		add(s.api.now, 12, "karpenter", "finalize", c.Name)
+		add(goes, 12, "karpenter", "finalize", c.Name)
 	}
 }
 

@@ -195,6 +195,9 @@ func (s *sim) personDoes(verb, on, with string) bool {
 		return true
 	}
 	switch verb {
+	case "jam":
+		s.jammed = on
+		return true
 	case "crowd":
 		return s.crowd(on)
 	case "break", "repair":

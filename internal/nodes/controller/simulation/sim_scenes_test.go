@@ -16,6 +16,8 @@ type scene func(*sim) []move
 // sceneOf returns the scene that a world plays once in fair weather. Most worlds have none, so that their rotations stay undisturbed.
 func sceneOf(world uint64) scene {
 	switch {
+	case world%8 == 3:
+		return (*sim).jamOwnDrain
 	case world%4 != 1:
 		return nil
 	case simPaced:
@@ -62,6 +64,19 @@ func (s *sim) crowd(node string) bool {
 		s.clusterDoes("bind", s.workload(poolOf(n), false).Name, node)
 	}
 	return true
+}
+
+// simJamTime is how long a jammed node outlasts its terminationGracePeriod.
+const simJamTime = 30 * time.Minute
+
+// jamOwnDrain keeps Karpenter from removing a node that a rotation has deleted, so that its drain is stuck (N-214).
+func (s *sim) jamOwnDrain() []move {
+	for _, c := range s.api.objects[simClaims] {
+		if c.GetDeletionTimestamp() != nil && annotation(c, record.AnnotationState) == record.StateDraining && s.node(simNodeName(c.GetName())) != nil {
+			return []move{{"person", "jam", c.GetName()}}
+		}
+	}
+	return nil
 }
 
 // simJobTime is how long the job of guardJobOnDueNode runs at most.

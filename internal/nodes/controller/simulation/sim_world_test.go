@@ -167,6 +167,7 @@ type sim struct {
 	lines              []move
 	scene              scene     // that has not been played yet
 	jobEnds            time.Time // see guardJobOnDueNode
+	jammed             string    // the NodeClaim of jamOwnDrain
 }
 
 // saw counts a situation.
