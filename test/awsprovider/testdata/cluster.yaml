@@ -65,3 +65,5 @@ spec:
       - {key: karpenter.sh/capacity-type, operator: In, values: [on-demand]}
       - {key: karpenter.k8s.aws/instance-category, operator: In, values: [c, m, r]}
       - {key: karpenter.k8s.aws/instance-generation, operator: Gt, values: ["4"]}
+      # The provider writes a launch template for each pod limit, in random order. Unlike EC2, its simulated fleet reads only the first one.
+      - {key: karpenter.k8s.aws/instance-size, operator: In, values: [large]}
