@@ -45,7 +45,7 @@ func makeRelease(ctx context.Context, programs, version string) error {
 	if err := writeRelease(ctx, programs, dist, version); err != nil {
 		return err
 	}
-	return warnWithoutTag(filepath.Join(programs, "linux-amd64", "tasuki"), version)
+	return warnWithoutTag(programs, version)
 }
 
 // writeRelease writes the files of a release into an empty directory.
@@ -164,10 +164,18 @@ func writeChecksums(dist string) error {
 }
 
 // warnWithoutTag warns if the programs report another version than their files. Go takes the version from the tag of the commit.
-func warnWithoutTag(program, version string) error {
-	built, err := readBuild(program)
-	if err == nil && built.version != "v"+version {
-		fmt.Fprintf(os.Stderr, "warning: the programs report %s. Before you publish them, tag the commit with v%s and build again.\n", built.version, version)
+func warnWithoutTag(programs, version string) error {
+	for _, goos := range systems {
+		for _, arch := range architectures { // the clone can change between two builds
+			platform := goos + "-" + arch
+			built, err := readBuild(filepath.Join(programs, platform, "tasuki"))
+			if err != nil {
+				return err
+			}
+			if built.version != "v"+version {
+				fmt.Fprintf(os.Stderr, "warning: the programs for %s report %s. Before you publish them, tag the commit with v%s and build again.\n", platform, built.version, version)
+			}
+		}
 	}
-	return err
+	return nil
 }
