@@ -23,6 +23,8 @@ type OnNode struct {
 	Unguarded []*corev1.Pod
 	// Siblings has an entry for each unguarded pod. A forecast asks for it millions of times, and a pod is slow to look into.
 	Siblings []Siblings
+	// HasLaterMember says that IsLaterMember holds for one of the pods.
+	HasLaterMember bool
 
 	doubtful     []*corev1.Pod // see MayBlock
 	longestGrace time.Duration
@@ -48,7 +50,8 @@ var hashSeed = maphash.MakeSeed()
 
 // NewOnNode keeps those of the budgets that select one of the pods.
 func NewOnNode(onNode []*corev1.Pod, budgets []Budget) *OnNode {
-	n := &OnNode{Pods: onNode}
+	n := &OnNode{Pods: onNode, HasLaterMember: slices.ContainsFunc(onNode, IsLaterMember)}
+	n.owners = make([]ownedPod, 0, len(onNode))
 	selecting, closed := make([]int, len(onNode)), make([]bool, len(onNode))
 	for _, b := range budgets {
 		selects, e := false, eviction{hash: maphash.Comparable(hashSeed, b.key()), budget: len(n.Budgets)}

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/times"
+	"github.com/tasuki-io/tasuki/internal/window"
 )
 
 // DueAfter returns the time after which the NodeClaim is due (N-20, N-130, N-314). It returns false if the NodeClaim is never due,
@@ -82,7 +83,14 @@ func (p *Settings) LastChance(c Life, now time.Time) (start time.Time, expires b
 	if _, open := p.Windows.At(latest.Add(-1)); open && p.Measure.Continuous { // each period of such a window counts as a chance
 		return latest.Add(-p.Measure.Period), true
 	}
-	if windows := p.Windows.Between(now, latest); len(windows) > 0 {
+	var windows []window.Occurrence
+	if recent := latest.Add(-p.Measure.Period); recent.After(now) { // a shortcut: the last period nearly always has a window
+		windows = p.Windows.Between(recent, latest)
+	}
+	if len(windows) == 0 {
+		windows = p.Windows.Between(now, latest)
+	}
+	if len(windows) > 0 {
 		start = windows[len(windows)-1].Start
 	}
 	return start, true

@@ -92,7 +92,7 @@ func (d *Drain) MayLackSuccessors() bool {
 	if d.Foreseen != nil {
 		return d.Foreseen.keepsPods
 	}
-	return len(d.Namespaces) > 0 || slices.ContainsFunc(d.On.Pods, pods.IsLaterMember)
+	return len(d.Namespaces) > 0 || d.On.HasLaterMember
 }
 
 // forcedAfter returns after how long Karpenter deletes pods without an eviction, or nil. In a paced drain they have left before that.
