@@ -53,6 +53,9 @@ func (a *Agent) localSnapshot() *capture.Snapshot {
 func (a *Agent) memberReports() map[capture.PoolMember]capture.Report {
 	reports := make(map[capture.PoolMember]capture.Report, len(a.storeState.Members))
 	for member, record := range a.storeState.Members {
+		if a.reports[member.Node].isValid { // its record of a pool that it has left is not kept up to date
+			continue
+		}
 		r := capture.Report{Leaving: record.Leaving}
 		if record.Unhealthy {
 			r.Service = capture.BarHealth

@@ -34,7 +34,7 @@ func (a *Agent) publishReport(ctx context.Context) error {
 			return fmt.Errorf("write the report of node %s to the claims store: %w", a.node, err)
 		}
 		a.announcer.announceReports(before.Pools, a.own)
-		a.reports[a.node] = storedReport{r, record}
+		a.reports[a.node] = storedReport{r, record, true}
 	}
 	a.noteAsked(a.now().Sub(began))
 	return nil

@@ -458,3 +458,12 @@ func TestAPersonEndsABackoff(t *testing.T) {
 	p.goOn(a, 1000)
 	p.isOn("eni-a")
 }
+
+// The record of a pool that a host had left kept saying that its Node leaves.
+func TestRareScheduleWithAFormerMember(t *testing.T) {
+	st := newSimStage()
+	defer st.close()
+	if s := simulate(st, 72303, nil, false); s.broken != "" {
+		t.Error(s.broken)
+	}
+}
