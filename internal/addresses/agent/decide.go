@@ -91,9 +91,10 @@ func (a *Agent) absentMembers(now time.Time) (capture.Absent, time.Time) {
 	if len(absent.Excused) > 0 { // a renewal ends this, and leads to no pass
 		next = earliest(next, now.Add(leaseTTL(a.config, a.node)/10))
 	}
-	absent.SilentFor = map[string]time.Duration{}
+	absent.SilentFor, absent.Restarted = map[string]time.Duration{}, map[string]bool{}
 	for node := range absent.Dead {
 		absent.SilentFor[node] = leaseTTL(a.config, a.node) * 2 / 3 // its next renewal was due after a third
+		absent.Restarted[node] = a.liveness.MayHaveRestarted(node, leaseTTL(a.config, node))
 	}
 	return absent, earliest(next, a.addUnanswering(&absent, now))
 }

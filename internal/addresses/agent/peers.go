@@ -46,7 +46,9 @@ func (a *Agent) probePeers(ctx context.Context) {
 			}
 		}
 	}
+	before := a.reach
 	a.reach = a.prober.Probe(ctx, addrs)
+	a.liveness.RecordProbes(before, a.reach, a.now())
 	maps.DeleteFunc(a.questions, func(node string, _ *question) bool { return waitsForLease || a.reach[node] != capture.ReachDown })
 	for node, reach := range a.reach {
 		if reach == capture.ReachDown && !waitsForLease && a.questions[node] == nil {

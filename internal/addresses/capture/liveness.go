@@ -12,6 +12,8 @@ type Liveness struct {
 	began time.Time
 	seen  map[string]time.Time // when each node was last alive
 	alive map[string]bool
+	ended map[string]time.Time // when the lease of each node was last found to have ended
+	back  map[string]time.Time // when the host of each node last ended a silence on the network
 	// excused has the nodes that are not dead until this host has renewed its own lease so often.
 	excused map[string]int
 
@@ -22,7 +24,7 @@ type Liveness struct {
 // RecordAlive stores which nodes are alive at this time.
 func (l *Liveness) RecordAlive(alive []string, now time.Time) {
 	if l.began.IsZero() {
-		l.began, l.seen = now, map[string]time.Time{}
+		l.began, l.seen, l.ended = now, map[string]time.Time{}, map[string]time.Time{}
 	}
 	before := l.alive
 	l.alive = make(map[string]bool, len(alive))
@@ -32,6 +34,29 @@ func (l *Liveness) RecordAlive(alive []string, now time.Time) {
 		}
 		l.alive[node], l.seen[node] = true, now
 	}
+	for node := range before {
+		if !l.alive[node] {
+			l.ended[node] = now
+		}
+	}
+}
+
+// RecordProbes stores which hosts answer probes again after a silence in which their agents did not answer either.
+func (l *Liveness) RecordProbes(before, after map[string]Reach, now time.Time) {
+	if l.back == nil {
+		l.back = map[string]time.Time{}
+	}
+	for node, reach := range after {
+		if before[node] == ReachDown && reach == ReachUp {
+			l.back[node] = now
+		}
+	}
+}
+
+// MayHaveRestarted reports whether the host of a dead node has come back from a silence, and its agent has not renewed the lease since.
+func (l *Liveness) MayHaveRestarted(node string, leaseTTL time.Duration) bool {
+	back, wasDown := l.back[node]
+	return wasDown && !l.ended[node].After(back.Add(leaseTTL))
 }
 
 // Renewals says how the lease of this host has fared.

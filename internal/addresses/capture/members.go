@@ -20,6 +20,8 @@ type Absent struct {
 
 	SilentFor map[string]time.Duration    // for how long each dead node has been silent, at least
 	Probes    map[string]map[string]Reach // the probes that each node has reported, by that node
+	// Restarted lists the dead nodes whose hosts have come back without their agents. After a restart, the kernel has no floating address.
+	Restarted map[string]bool
 }
 
 // RankedMember is a member of a domain, with the reason why it cannot hold an address.
@@ -135,7 +137,7 @@ func (a *Absent) MayServe(p *Pool, m *RankedMember, next Report) bool {
 	case !a.Dead[m.Node]:
 		return works || m.Service == BarDormant && (m.Has == HasAll || m.Has == HasComing) // it is starting
 	case next.Service == BarDormant: // a standby that cannot be healthy without the address must not wait for ever
-		return works && a.Reach[m.Node] == ReachUp
+		return works && a.Reach[m.Node] == ReachUp && !a.Restarted[m.Node]
 	case p.StartsWithAddress():
 		return a.Reach[m.Node] != ReachDown
 	}
