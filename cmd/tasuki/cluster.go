@@ -4,8 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"time"
@@ -97,14 +95,8 @@ func (c *clusterFlags) restConfig() (*rest.Config, error) {
 	return config, nil
 }
 
-// heapGrowth is by how many percent the heap grows between garbage collections. A command holds all pods of the cluster, and with Go's
-// default of 100 it would need as much memory again for garbage.
-const heapGrowth = 60
-
 func (c *clusterFlags) newClient() (personalClient, error) {
-	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(heapGrowth)
-	}
+	paceCollector()
 	config, err := c.restConfig()
 	if err != nil {
 		return personalClient{}, err
