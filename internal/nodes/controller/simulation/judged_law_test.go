@@ -130,7 +130,7 @@ func (j *judged) poolsWithHiddenFacts() (pools []string) {
 func (j *judged) judgeCauses(plan judgedPlan) (faults []string) {
 	for _, p := range plan.pools {
 		for _, problem := range p.ForPerson() {
-			if !j.hasCause(problem.Cause, p.NodePool) {
+			if !j.hasCause(plan, problem.Cause, p.NodePool) {
 				faults = append(faults, fmt.Sprintf("NodePool %s needs a person for a false cause (%s): %s", p.NodePool, problem.Cause, problem))
 			}
 		}
@@ -142,7 +142,7 @@ func (j *judged) judgeCauses(plan judgedPlan) (faults []string) {
 }
 
 // hasCause goes by what was drawn, and accepts no cause that it does not know. Only an expiry proves a lack of time, so mistakeOf judges that. judgeEvidence judges failed attempts.
-func (j *judged) hasCause(cause reason.Code, name string) bool {
+func (j *judged) hasCause(plan judgedPlan, cause reason.Code, name string) bool {
 	pool := j.pool(name)
 	switch cause {
 	case reason.WorkloadDownAgain, reason.WorkloadAtRisk, reason.DrainBlocked, reason.NotReady:
@@ -164,9 +164,20 @@ func (j *judged) hasCause(cause reason.Code, name string) bool {
 	case reason.Eligible, reason.Cooldown, reason.Disruption, reason.InFlight, reason.AwaitingSurge, reason.AwaitingGroup, reason.Pacing, reason.AwaitingDrain: // the same
 		return true
 	case explain.DeletionStuck:
-		return j.hasLastingFault()
+		return j.hasLastingFault() || slices.Contains(plan.heldAfterExpiry, name)
 	}
 	return false
+}
+
+// poolsHeldAfterExpiry returns the pools in which an expired node has a pod that only the hand-over of a rotation could have moved.
+func (j *judged) poolsHeldAfterExpiry() (pools []string) {
+	for _, c := range j.api.objects[simClaims] {
+		holds := func(p *corev1.Pod) bool { return p.Spec.NodeName == c.GetName() && j.workloadOf(p).maxUnavailable == 0 }
+		if j.endings[c.GetName()].lost && len(j.podsWhere(holds)) > 0 {
+			pools = append(pools, poolOf(c))
+		}
+	}
+	return pools
 }
 
 func (j *judged) hasEverFailed(pool string) bool {

@@ -64,6 +64,7 @@ func TestControllerJudgesTheForecast(t *testing.T) {
 func TestControllerJudgesRareClusters(t *testing.T) {
 	tier.Declare(t, tier.Long)
 	for _, number := range []uint64{
+		174, // a node expires with a single replica whose budget allows no eviction
 		845998,
 		993253,   // a plan in the middle of a rollback
 		993545,   // an expiry delays the last turn of a window
@@ -93,6 +94,7 @@ type judgedPlan struct {
 	misled []string // see poolsWithHiddenFacts
 
 	failing         []string // the NodePools whose last attempt has failed
+	heldAfterExpiry []string
 	isConsolidating bool
 }
 
@@ -107,7 +109,7 @@ func (j *judged) plan(t *testing.T) judgedPlan {
 	if err := errors.Join(err, statusErr); err != nil {
 		t.Fatal(err)
 	}
-	return judgedPlan{j.api.now, asPrinted(t, plans), asPrinted(t, status), j.String(), j.poolsWithHiddenFacts(), j.poolsWithFailures(), j.consolidated != ""}
+	return judgedPlan{j.api.now, asPrinted(t, plans), asPrinted(t, status), j.String(), j.poolsWithHiddenFacts(), j.poolsWithFailures(), j.poolsHeldAfterExpiry(), j.consolidated != ""}
 }
 
 func (j *judged) hasStartingPod() bool {
