@@ -13,7 +13,8 @@ type Liveness struct {
 	seen  map[string]time.Time // when each node was last alive
 	alive map[string]bool
 	ended map[string]time.Time // when the lease of each node was last found to have ended
-	back  map[string]time.Time // when the host of each node last ended a silence on the network
+	gone  map[string]time.Time // when the host of each node last went silent on the network
+	back  map[string]time.Time // when it last ended a silence of at least shortestRestart
 	// excused has the nodes that are not dead until this host has renewed its own lease so often.
 	excused map[string]int
 
@@ -41,19 +42,26 @@ func (l *Liveness) RecordAlive(alive []string, now time.Time) {
 	}
 }
 
+// shortestRestart is for how long a host that restarts is taken to be silent. Probes cannot tell a restart from a live migration or a
+// flapping link, after which the host still has its addresses. But those usually last only a few seconds.
+const shortestRestart = 10 * time.Second
+
 // RecordProbes stores which hosts answer probes again after a silence in which their agents did not answer either.
 func (l *Liveness) RecordProbes(before, after map[string]Reach, now time.Time) {
 	if l.back == nil {
-		l.back = map[string]time.Time{}
+		l.gone, l.back = map[string]time.Time{}, map[string]time.Time{}
 	}
 	for node, reach := range after {
-		if before[node] == ReachDown && reach == ReachUp {
+		switch wasDown := before[node] == ReachDown; {
+		case !wasDown && reach == ReachDown:
+			l.gone[node] = now
+		case wasDown && reach == ReachUp && now.Sub(l.gone[node]) >= shortestRestart:
 			l.back[node] = now
 		}
 	}
 }
 
-// MayHaveRestarted reports whether the host of a dead node has come back from a silence, and its agent has not renewed the lease since.
+// MayHaveRestarted reports whether the host of a dead node has come back from a long silence, and its agent has not renewed the lease since.
 func (l *Liveness) MayHaveRestarted(node string, leaseTTL time.Duration) bool {
 	back, wasDown := l.back[node]
 	return wasDown && !l.ended[node].After(back.Add(leaseTTL))
