@@ -19,7 +19,9 @@ func (r *Replicas) Share(pod *corev1.Pod) {
 	owner := pod.OwnerReferences[0].UID
 	value, found := r.first.Load(owner)
 	if !found {
-		r.first.Store(owner, new(*pod)) // a copy, or the list around the pod would stay in memory
+		value, found = r.first.LoadOrStore(owner, new(*pod)) // a copy, or the list around the pod would stay in memory
+	}
+	if !found {
 		return
 	}
 	first := value.(*corev1.Pod)
