@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -113,16 +114,21 @@ func writeRotation(w io.Writer, r *explain.Progress, headline string, clock wall
 	}
 }
 
+func isRotating(x explain.Explanation, claim string) bool {
+	isOwn := func(p explain.Progress) bool { return p.NodeClaim == claim }
+	return x.Rotation != nil && isOwn(*x.Rotation) || slices.ContainsFunc(x.OtherRotations, isOwn)
+}
+
 func writeOutlook(w io.Writer, x explain.Explanation, whyLost string, clock wallClock) {
 	o := x.Outlook
 	printf(w, "\n  When: NodeClaim %s\n", o.NodeClaim)
 	switch {
 	case o.Lost != "":
 		printf(w, "  forecast\tLOST: it expires first (%s)\n", whyLost)
-	case !o.Start.IsZero() && clock.now.Sub(o.Start) >= time.Second:
+	case !o.Start.IsZero() && o.Start.Before(clock.now) && isRotating(x, o.NodeClaim):
 		printf(w, "  forecast\tits rotation started at %s (%s)\n", clock.withDistance(o.Start), o.Mode)
 	case !o.Start.IsZero():
-		printf(w, "  forecast\tits rotation starts at %s (%s)\n", clock.withDistance(o.Start), o.Mode)
+		printf(w, "  forecast\tits rotation starts at %s (%s)\n", clock.withDistance(times.LaterOf(o.Start, clock.now)), o.Mode)
 	}
 	if o.AtRisk != "" {
 		printf(w, "  AT RISK\tsee below\n")
