@@ -57,7 +57,8 @@ var install = stage{name: "programs", command: ". .ci/programs && install_progra
 
 // ciSchedule says when a package runs, and not which of its tests: those declare their tiers. The stage "rest" has all packages that are not named here.
 //
-// Labs mostly wait, so the stages that only compute run beside them. The clients of the address tests lose requests on a busy machine, so these come last.
+// Labs mostly wait, so the stages that only compute run beside them.
+// The stage vpc has a phase to itself: its clients wait 300 ms for an answer, and lose requests beside a linker or a browser.
 var ciSchedule = schedule{
 	{{ofCI("verify", "make -s verify-manifests")}}, // it writes files that the others read
 	{{ofCI("compile", "make -s compile")}},
@@ -78,10 +79,8 @@ var ciSchedule = schedule{
 		{overlapping(firstWhenIdle(ofPackages("simulations", "internal/nodes/controller/simulation")))},
 		{whenIdle(ofCI("lint", "make -s lint")), whenIdle(ofCI("release", "make -s test-release"))},
 	},
-	{
-		{ofPackages("vpc", "test/vpc")},
-		{yielding(ofPackages("page", "test/page"))}, // it adds the simulator to tasuki, which each later stage would have to build again
-	},
+	{{ofPackages("page", "test/page")}}, // it adds the simulator to tasuki, which a later lab would have to build again
+	{{ofPackages("vpc", "test/vpc")}},
 }
 
 // packages returns those that have a stage of their own.

@@ -17,10 +17,17 @@ type Report struct {
 	Lost       int           // without an answer at the second try, too
 	LongestGap time.Duration // without a request that was answered at the first try
 	FirstLoss  error         // when and why the first request was lost
+
+	// LongestStall is how late the client itself was with a request. The web servers and the router are in its process, so they were late, too.
+	LongestStall time.Duration
 }
 
 func (r Report) String() string {
-	return fmt.Sprintf("longest gap %d ms; %d of %d requests failed, and %d of them also when they were repeated", r.LongestGap.Milliseconds(), r.Failed, r.Requests, r.Lost)
+	text := fmt.Sprintf("longest gap %d ms; %d of %d requests failed, and %d of them also when they were repeated", r.LongestGap.Milliseconds(), r.Failed, r.Requests, r.Lost)
+	if r.LongestStall > requestTimeout/3 {
+		text += fmt.Sprintf("; this machine is busy: the client itself stood still for %d ms", r.LongestStall.Milliseconds())
+	}
+	return text
 }
 
 const (
@@ -39,6 +46,7 @@ func (n *Network) Watch(f func()) (report Report) {
 		ticker := time.NewTicker(requestInterval)
 		defer ticker.Stop()
 		for ctx.Err() == nil {
+			next := time.Now().Add(requestInterval)
 			asking.Go(func() {
 				began := time.Now()
 				_, err := n.ask(requestTimeout)
@@ -63,6 +71,7 @@ func (n *Network) Watch(f func()) (report Report) {
 				}
 			})
 			<-ticker.C
+			report.LongestStall = max(report.LongestStall, time.Since(next))
 		}
 	})
 	time.Sleep(500 * time.Millisecond) // an outage begins after an answer
