@@ -82,6 +82,9 @@ func openBrowser(t *testing.T) tab {
 	if path == "" {
 		t.Skip("there is no browser: apt-get install chromium")
 	}
+	if _, err := buildTasuki(); err != nil { // a first build can take all the time that the browser has
+		t.Fatal(err)
+	}
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path))
 	if os.Getuid() == 0 {
 		options = append(options, chromedp.NoSandbox)
