@@ -114,7 +114,7 @@ func metricNames() (names []string) {
 	m := newMetrics()
 	m.register(registry, nil)
 	descs := make(chan *prometheus.Desc, 100)
-	for _, c := range []prometheus.Collector{m.actions, m.fenced, m.drift, m.duration, m.success, m.failing, m.alive, m.refused, stateCollector(nil)} {
+	for _, c := range []prometheus.Collector{m.actions, m.fenced, m.drift, m.duration, m.success, m.alive, stateCollector(nil)} {
 		c.Describe(descs)
 	}
 	close(descs)

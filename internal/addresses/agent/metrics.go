@@ -14,9 +14,7 @@ type metrics struct {
 	drift    *prometheus.CounterVec   // by kind
 	duration *prometheus.HistogramVec // seconds, by verb
 	success  prometheus.Gauge
-	failing  prometheus.Gauge
 	alive    prometheus.Gauge
-	refused  prometheus.Gauge
 }
 
 const namespace = "tasuki_capture"
@@ -42,12 +40,6 @@ func newMetrics() *metrics {
 		alive: prometheus.NewGauge(prometheus.GaugeOpts{
 			Namespace: namespace, Name: "lease_held", Help: "1 while this node's lease has certainly not ended.",
 		}),
-		failing: prometheus.NewGauge(prometheus.GaugeOpts{
-			Namespace: namespace, Name: "pass_failing", Help: "1 while the last pass could not be completed.",
-		}),
-		refused: prometheus.NewGauge(prometheus.GaugeOpts{
-			Namespace: namespace, Name: "config_refused", Help: "1 while the configuration on disk is refused and an older one is in force.",
-		}),
 	}
 	for kind := range control.DriftDetails {
 		m.drift.WithLabelValues(string(kind)) // a series that begins with its first drift shows no increase
@@ -56,7 +48,7 @@ func newMetrics() *metrics {
 }
 
 func (m *metrics) register(r prometheus.Registerer, state func() *control.State) {
-	r.MustRegister(m.actions, m.fenced, m.drift, m.duration, m.success, m.failing, m.alive, m.refused, stateCollector(state))
+	r.MustRegister(m.actions, m.fenced, m.drift, m.duration, m.success, m.alive, stateCollector(state))
 }
 
 func gauge(b bool) float64 {
@@ -66,10 +58,12 @@ func gauge(b bool) float64 {
 	return 0
 }
 
-// stateCollector returns metrics of the published state.
+// stateCollector returns metrics of the published state. The status shows the same state, so the two never disagree.
 type stateCollector func() *control.State
 
 var (
+	failingDesc  = prometheus.NewDesc(namespace+"_pass_failing", "1 while the last pass could not be completed.", nil, nil)
+	refusedDesc  = prometheus.NewDesc(namespace+"_config_refused", "1 while the configuration on disk is refused and an older one is in force.", nil, nil)
 	epochDesc    = prometheus.NewDesc(namespace+"_epoch", "captureEpoch of an address, as this node knows it.", []string{"pool", "address", "domain"}, nil)
 	holdsDesc    = prometheus.NewDesc(namespace+"_holder", "1 while this node is the holder of an address.", []string{"pool", "address", "domain"}, nil)
 	vrrpDesc     = prometheus.NewDesc(namespace+"_vrrp_master", "1 while this node is proven to be MASTER of a VRRP instance.", []string{"instance"}, nil)
@@ -85,7 +79,7 @@ var (
 
 // Describe implements prometheus.Collector.
 func (c stateCollector) Describe(to chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{epochDesc, holdsDesc, vrrpDesc, rateDesc, servedDesc, ableDesc, flappingDesc, cutDesc, blockedDesc, commandsDesc, openDesc} {
+	for _, d := range []*prometheus.Desc{failingDesc, refusedDesc, epochDesc, holdsDesc, vrrpDesc, rateDesc, servedDesc, ableDesc, flappingDesc, cutDesc, blockedDesc, commandsDesc, openDesc} {
 		to <- d
 	}
 }
@@ -96,6 +90,8 @@ func (c stateCollector) Collect(to chan<- prometheus.Metric) {
 	send := func(d *prometheus.Desc, value float64, labels ...string) {
 		to <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, labels...)
 	}
+	send(failingDesc, gauge(s.PassFailure != nil))
+	send(refusedDesc, gauge(len(s.ConfigProblems) > 0))
 	for k, known := range s.Addresses {
 		send(epochDesc, float64(known.Claim.Epoch), k.Pool, k.Address.String(), string(k.Domain))
 		send(holdsDesc, gauge(known.Claim.Epoch > 0 && known.Claim.Holder == capture.Holder(s.Node)), k.Pool, k.Address.String(), string(k.Domain))

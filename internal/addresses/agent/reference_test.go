@@ -19,7 +19,7 @@ func TestReferenceOfTheMetrics(t *testing.T) {
 	m := newMetrics()
 	reference.Keep(t, "addresses/reference/metrics.md", reference.Page("Metrics of tasuki-agent", "internal/addresses/agent/metrics.go")+
 		"The [runbook](../runbook.md#metrics-and-alerts) says how to scrape them. The [alerts](alerts.md) use them.\n\n"+
-		reference.Metrics(m.actions, m.duration, m.fenced, m.drift, m.success, m.failing, m.alive, m.refused, stateCollector(nil)))
+		reference.Metrics(m.actions, m.duration, m.fenced, m.drift, m.success, m.alive, stateCollector(nil)))
 }
 
 func TestReferenceOfTheAlerts(t *testing.T) {

@@ -125,7 +125,6 @@ func (l *loop) reportPass(err error) {
 		l.passFailure = l.journalFailure // a pass that wrote nothing does not prove that the journal can be written
 	}
 	l.publishState()
-	l.announcer.failing.Set(gauge(l.passFailure != nil))
 	if err == nil {
 		if l.failures > 0 && l.passFailure == nil {
 			l.announcer.log.Info("passes succeed again", "failed", l.failures)

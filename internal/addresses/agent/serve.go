@@ -338,11 +338,10 @@ func (a *Agent) reloadConfig(ctx context.Context, files *configFiles, hup <-chan
 		if err != nil && !errors.As(err, &ConfigError{}) {
 			again = time.After(10 * time.Second)
 		}
-		a.announcer.refused.Set(gauge(err != nil))
 		if err != nil {
 			problems := problemsOf(err)
-			a.announcer.log.Error("the configuration is refused, the old one stays in force", "problems", problems)
 			_ = a.runBetweenPasses(ctx, func() { a.configProblems = problems; a.publishState() })
+			a.announcer.log.Error("the configuration is refused, the old one stays in force", "problems", problems)
 			continue
 		}
 		old := a.State()
