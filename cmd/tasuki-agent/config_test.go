@@ -80,6 +80,27 @@ func TestAConfigurationIsRefusedWhileTheAgentRuns(t *testing.T) {
 	p.ends(0)
 }
 
+// The agent keeps the store that it has opened, so it must not say that files with another one are in force.
+// A-113: a configuration is used completely or not at all.
+func TestAChangedStoreIsRefusedUntilARestart(t *testing.T) {
+	h := newHost(t)
+	address := freeAddress(t)
+	p := h.up("--metrics-bind-address", address)
+	h.held()
+	withStore := func(spec string) {
+		h.write(fmt.Sprintf(configuration+"---\napiVersion: mobility.tasuki.io/v1alpha1\nkind: ClaimsStore\nmetadata: {name: c}\nspec: {%s}\n", h.ec2.URL(), false, spec))
+	}
+	withStore(fmt.Sprintf("etcd: {endpoints: [%q]}", "http://"+freeAddress(t)))
+	p.says("the configuration is refused", "restart the agent")
+	if s, err := h.client.Status(t.Context()); err != nil || len(s.Refused) != 1 || !strings.HasPrefix(s.Refused[0], "the ClaimsStore is not the one") {
+		t.Errorf("the status lists the problems %q (%v)", s.Refused, err)
+	}
+	h.metric(address, "tasuki_capture_config_refused", "1")
+	h.held()
+	withStore("type: sqlite") // the default, written out
+	h.metric(address, "tasuki_capture_config_refused", "0")
+}
+
 func TestMistakesInTheCommandLine(t *testing.T) {
 	h := newHost(t)
 	h.run("extra").ends(2, `unexpected argument "extra": write 'tasuki-agent run`)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"iter"
 	"net/netip"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -40,6 +41,12 @@ type ClaimsStore struct {
 	OCI        *ocibucket.Options  `yaml:"oci"`
 }
 
+// Equals reports whether both name the same store, with the same settings.
+func (s ClaimsStore) Equals(other ClaimsStore) bool {
+	s.Type, other.Type = "", "" // it has a default
+	return reflect.DeepEqual(s, other)
+}
+
 // IsShared reports whether the agents of all hosts use this store. A local file serves the agents of one host.
 func (s ClaimsStore) IsShared() bool {
 	return s.Etcd != nil || s.Kubernetes != nil || s.S3 != nil || s.Azure != nil || s.OCI != nil
@@ -48,11 +55,28 @@ func (s ClaimsStore) IsShared() bool {
 // Load reads a file, or all *.yaml and *.yml files of a directory. Warnings name valid settings
 // that have no effect or a surprising one. The error joins all problems of all files.
 func Load(path string) (config *Config, warnings []string, err error) {
+	return Read(path).Parse()
+}
+
+// Reading is what the files of a configuration were at one time.
+type Reading struct {
+	path  string
+	files []file
+	err   error
+}
+
+// Read reads a file, or the files of a directory. If that fails, Parse says why.
+func Read(path string) Reading {
 	files, err := readFiles(path)
-	if err != nil {
-		return nil, nil, fmt.Errorf("configuration: %w", err)
+	return Reading{path, files, err}
+}
+
+// Parse returns what Load would have returned at the time of the reading.
+func (r Reading) Parse() (config *Config, warnings []string, err error) {
+	if r.err != nil {
+		return nil, nil, fmt.Errorf("configuration: %w", r.err)
 	}
-	return parseFiles(path, files)
+	return parseFiles(r.path, r.files)
 }
 
 func parseFiles(path string, files []file) (*Config, []string, error) {

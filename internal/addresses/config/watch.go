@@ -1,126 +1,50 @@
 package config
 
 import (
+	"bytes"
 	"context"
 	"fmt"
-	"os"
-	"path/filepath"
+	"slices"
 	"time"
-
-	"github.com/fsnotify/fsnotify"
 
 	"github.com/tasuki-io/tasuki/internal/addresses/wake"
 )
 
-// Watch calls onChange once at the start, and again after each change of the configuration
-// files: when a file is written, replaced, added or removed, and when Kubernetes updates a mounted
-// ConfigMap. Several changes in a short time are one call. Watch returns nil when ctx ends, and an
-// error if the path cannot be watched.
-//
-// If the path or a file is a symbolic link, its target is watched, too. Links in the parent
-// directories are not.
-func Watch(ctx context.Context, path string, onChange func()) error {
-	path, err := filepath.Abs(path)
-	if err != nil {
-		return fmt.Errorf("watch the configuration: %w", err)
-	}
-	notifier, err := fsnotify.NewWatcher()
-	if err != nil {
-		return fmt.Errorf("watch the configuration: %w", err)
-	}
-	defer notifier.Close()
-	w := &watcher{path: path, notifier: notifier}
-	if err := w.watchDirectories(); err != nil {
-		return fmt.Errorf("watch the configuration %s: %w", path, err)
-	}
-	changes, ended := wake.New(), make(chan struct{})
-	changes.Send()
-	go func() {
-		defer close(ended)
-		callWhenQuiet(ctx, changes, onChange)
-	}()
-	w.forwardChanges(ctx, changes)
-	<-ended
-	return nil
-}
-
-// watcher selects the file system events that concern a configuration.
-type watcher struct {
-	path     string
-	notifier *fsnotify.Watcher
-	files    map[string]bool // the path, its files, and the targets of links
-}
-
-func (w *watcher) forwardChanges(ctx context.Context, changes wake.Signal) {
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case e := <-w.notifier.Events:
-			if !w.isRelevant(e.Name) {
-				continue
-			}
-			if e.Name == w.path { // it may be a new directory with the same name
-				_ = w.notifier.Remove(w.path)
-			}
-		case <-w.notifier.Errors: // events were lost
-		}
-		_ = w.watchDirectories() // a file that is gone may come back: its directory is still watched
-		changes.Send()
-	}
-}
-
-func (w *watcher) isRelevant(name string) bool {
-	base := filepath.Base(name)
-	return w.files[name] || base == configMapLink || w.files[filepath.Dir(name)] && isConfigFile(base)
-}
-
-// watchDirectories watches the directories of all files, which may have changed. It fails only if
-// the directory of the path itself cannot be watched.
-func (w *watcher) watchDirectories() error {
-	w.files = map[string]bool{w.path: true}
-	names, _ := listFiles(w.path)
-	for _, name := range append(names, w.path) {
-		w.files[name] = true
-		if target, err := filepath.EvalSymlinks(name); err == nil {
-			w.files[target] = true
-		}
-	}
-	for name := range w.files {
-		if err := w.notifier.Add(filepath.Dir(name)); err != nil && filepath.Dir(name) == filepath.Dir(w.path) {
-			return err
-		}
-	}
-	if info, err := os.Stat(w.path); err == nil && info.IsDir() {
-		return w.notifier.Add(w.path)
-	}
-	return nil
-}
-
 const (
-	quietTime = 250 * time.Millisecond // files must be unchanged for this long before they are read
+	readEvery = time.Second
+	quietTime = 250 * time.Millisecond // a change is over when the files stay the same for this long
 	maxDelay  = 5 * time.Second        // unless changes do not stop
 )
 
-func callWhenQuiet(ctx context.Context, changes <-chan struct{}, onChange func()) {
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-changes:
+// WaitForChange returns nil when the files are no longer as in this reading, or an error when ctx ends. Several changes in a short time are one.
+//
+// It reads the files again and again. The kernel's notifications belong to an inode, so they end silently when a link or a directory on the
+// path is replaced.
+func (r Reading) WaitForChange(ctx context.Context) error {
+	last := r
+	for last.equals(r) {
+		if err := wake.Sleep(ctx, readEvery); err != nil {
+			return err
 		}
-		latest := time.After(maxDelay)
-		for waiting := true; waiting; {
-			select {
-			case <-ctx.Done():
-				return
-			case <-changes:
-			case <-latest:
-				waiting = false
-			case <-time.After(quietTime):
-				waiting = false
-			}
-		}
-		onChange()
+		last = Read(r.path)
 	}
+	for range maxDelay / quietTime {
+		if err := wake.Sleep(ctx, quietTime); err != nil {
+			return err
+		}
+		next := Read(r.path)
+		if next.equals(last) {
+			break
+		}
+		last = next
+	}
+	return nil
 }
+
+func (r Reading) equals(other Reading) bool {
+	return isSameError(r.err, other.err) && slices.EqualFunc(r.files, other.files, func(a, b file) bool {
+		return a.name == b.name && bytes.Equal(a.data, b.data) && isSameError(a.err, b.err)
+	})
+}
+
+func isSameError(a, b error) bool { return fmt.Sprint(a) == fmt.Sprint(b) }

@@ -9,40 +9,34 @@ import (
 	"time"
 )
 
-// watchedPath is a path that is watched. Whenever it has changed it is loaded again.
+// watchedPath is a path that is read again whenever it has changed.
 type watchedPath struct {
-	t     *testing.T
-	pools chan string // the first pool of each configuration that was loaded
+	t       *testing.T
+	reading Reading
 }
 
-func watchPath(t *testing.T, path string) watchedPath {
-	t.Helper()
-	w := watchedPath{t, make(chan string, 1000)}
-	ctx, cancel := context.WithCancel(t.Context())
-	ended := make(chan error)
-	go func() {
-		ended <- Watch(ctx, path, func() {
-			if c, _, err := Load(path); err == nil {
-				w.pools <- c.Pools[0].Name
-			}
-		})
-	}()
-	t.Cleanup(func() {
-		cancel()
-		if err := <-ended; err != nil {
-			t.Error(err)
-		}
+func watchPath(t *testing.T, path string) *watchedPath { return &watchedPath{t, Read(path)} }
+
+// hasChanged waits for a change, in simulated time.
+func (w *watchedPath) hasChanged() (changed bool) {
+	synctest.Test(w.t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+		defer cancel()
+		changed = w.reading.WaitForChange(ctx) == nil
 	})
-	return w
+	if changed {
+		w.reading = Read(w.reading.path)
+	}
+	return changed
 }
 
-// sees waits until a configuration was loaded. It gives up with the test binary.
-func (w watchedPath) waitFor(pool string) {
+// waitFor fails unless the first pool has this name, at the latest after the next change.
+func (w *watchedPath) waitFor(pool string) {
 	w.t.Helper()
-	for got := range w.pools {
-		if got == pool {
-			return
-		}
+	w.hasChanged()
+	c, _, err := w.reading.Parse()
+	if err != nil || c.Pools[0].Name != pool {
+		w.t.Fatalf("want pool %s, got %+v (%v)", pool, c, err)
 	}
 }
 
@@ -173,55 +167,78 @@ func TestWatchFollowsADirectoryThatIsReplaced(t *testing.T) {
 	w.waitFor("m3")
 }
 
-func TestWatchOfNothing(t *testing.T) {
-	if err := Watch(t.Context(), filepath.Join(t.TempDir(), "no", "conf"), func() {}); err == nil {
-		t.Error("a path in a directory that is not there is watched")
+// Git removes a file before it writes the new one, and a deployment may remove or switch a directory above the path.
+func TestWatchOutlastsWhatIsOnThePath(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	target := filepath.Join(dir, "checkout", "m.yaml")
+	writeFile(t, target, minimalConfig("m1"))
+	writeFile(t, filepath.Join(dir, "r1", "conf", "README"), "")
+	replaceLink(t, target, filepath.Join(dir, "r1", "conf", "m.yaml"))
+	replaceLink(t, "r1", filepath.Join(dir, "current"))
+	watches := []*watchedPath{watchPath(t, filepath.Join(dir, "current", "conf")), watchPath(t, filepath.Join(dir, "current", "conf", "m.yaml"))}
+	for _, step := range []struct{ removed, written, pool string }{
+		{"checkout/m.yaml", "checkout/m.yaml", "m2"}, {"checkout", "checkout/m.yaml", "m3"}, {"r1", "r1/conf/m.yaml", "m4"},
+	} {
+		if err := os.RemoveAll(filepath.Join(dir, step.removed)); err != nil {
+			t.Fatal(err)
+		}
+		for _, w := range watches {
+			if !w.hasChanged() || w.hasChanged() {
+				t.Errorf("%s: the removal of %s is not one change", w.reading.path, step.removed)
+			}
+		}
+		writeFile(t, filepath.Join(dir, step.written), minimalConfig(step.pool))
+		for _, w := range watches {
+			w.waitFor(step.pool)
+		}
+	}
+	writeFile(t, filepath.Join(dir, "r2", "conf", "m.yaml"), minimalConfig("m5"))
+	replaceLink(t, "r2", filepath.Join(dir, "current"))
+	for _, w := range watches {
+		w.waitFor("m5")
 	}
 }
 
-// What else happens in the directory is no reason to read it again.
+// What else happens in the directory is no change.
 func TestWatchLeavesOthersAlone(t *testing.T) {
-	dir := &watcher{path: "/etc/tasuki", files: map[string]bool{"/etc/tasuki": true, "/srv/x": true}}
-	file := &watcher{path: "/etc/tasuki/a.yaml", files: map[string]bool{"/etc/tasuki/a.yaml": true}}
-	for _, c := range []struct {
-		watch *watcher
-		name  string
-		want  bool
-	}{
-		{dir, "/etc/tasuki", true}, {dir, "/etc/tasuki/new.yml", true}, {dir, "/etc/tasuki/..data", true}, {dir, "/srv/x", true},
-		{dir, "/etc/tasuki/.a.yaml.swp", false}, {dir, "/etc/tasuki/.#a.yaml", false}, {dir, "/etc/other.yaml", false}, {dir, "/srv/y.yaml", false},
-		{file, "/etc/tasuki/a.yaml", true}, {file, "/etc/tasuki/..data", true}, {file, "/etc/tasuki/b.yaml", false},
-	} {
-		if got := c.watch.isRelevant(c.name); got != c.want {
-			t.Errorf("%s concerns %s: %v", c.name, c.watch.path, got)
+	t.Parallel()
+	dir := filepath.Join(t.TempDir(), "conf")
+	writeFile(t, filepath.Join(dir, "a.yaml"), minimalConfig("a1"))
+	all, one := watchPath(t, dir), watchPath(t, filepath.Join(dir, "a.yaml"))
+	for _, name := range []string{".a.yaml.swp", ".#a.yaml", "../other.yaml", "a.yaml"} {
+		writeFile(t, filepath.Join(dir, name), minimalConfig("a1"))
+		if all.hasChanged() || one.hasChanged() {
+			t.Errorf("writing %s is a change", name)
 		}
+	}
+	writeFile(t, filepath.Join(dir, "b.yml"), minimalConfig("b1"))
+	if !all.hasChanged() || one.hasChanged() {
+		t.Error("a new file must change the directory, and only that")
 	}
 }
 
 // Writes that follow each other are one change; writes without end are read all the same.
 func TestWatchWaitsForRest(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		ctx, cancel := context.WithCancel(t.Context())
-		changes, calls := make(chan struct{}), 0
-		go callWhenQuiet(ctx, changes, func() { calls++ })
-		for range 10 {
-			changes <- struct{}{}
-			time.Sleep(quietTime / 2)
-		}
-		time.Sleep(quietTime)
-		synctest.Wait()
-		if calls != 1 {
-			t.Errorf("ten writes are %d changes", calls)
-		}
-		for range 2 * maxDelay / quietTime {
-			changes <- struct{}{}
-			time.Sleep(quietTime - time.Millisecond)
-		}
-		synctest.Wait()
-		if calls < 2 {
-			t.Error("writes without end are never read")
-		}
-		cancel()
-		synctest.Wait()
-	})
+	for _, c := range []struct{ writing, least, most time.Duration }{
+		{2 * time.Second, 2 * time.Second, 2*time.Second + 2*quietTime},
+		{time.Minute, maxDelay, readEvery + maxDelay},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			name := filepath.Join(t.TempDir(), "m.yaml")
+			reading, began, took := Read(name), time.Now(), make(chan time.Duration, 1)
+			go func() {
+				if err := reading.WaitForChange(t.Context()); err != nil {
+					t.Error(err)
+				}
+				took <- time.Since(began)
+			}()
+			for ; time.Since(began) < c.writing; time.Sleep(quietTime/2 - time.Millisecond) {
+				writeFile(t, name, time.Now().String())
+			}
+			if got := <-took; got < c.least || got > c.most {
+				t.Errorf("writes for %s are a change after %s, want %s to %s", c.writing, got, c.least, c.most)
+			}
+		})
+	}
 }
