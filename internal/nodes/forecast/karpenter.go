@@ -133,11 +133,8 @@ func (f *forecast) deleteClaim(c *simulatedClaim, now time.Time) {
 func (f *forecast) restOfDrain(c *simulatedClaim) time.Duration {
 	usual, began := f.policy.UsualDurations(f.measured, c.GracePeriod), c.Deleting
 	for _, r := range f.pool.Rotations() {
-		if r.Claim != c.Name || !r.PaceBegan.IsSet {
-			continue
-		}
-		if began = times.EarlierOf(began, r.PaceBegan.At); f.replicas.hasLastReadyPod(c.NodeName, f.pool.OnNode(c.NodeName)) {
-			usual.Drain = max(usual.Drain, r.Way.PaceTime) // no step takes that pod (N-281)
+		if r.Claim == c.Name && r.PaceBegan.IsSet {
+			began = times.EarlierOf(began, r.PaceBegan.At)
 		}
 	}
 	if moved := c.FirstHandOver(); !moved.IsZero() {

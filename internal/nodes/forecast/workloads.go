@@ -74,14 +74,6 @@ func (r *replicas) endLeaving(node string, on *pods.OnNode) {
 	r.departures += min(1, len(on.Unguarded))
 }
 
-// hasLastReadyPod reports whether a node has the only ready pod of a workload whose other replicas are broken.
-func (r *replicas) hasLastReadyPod(node string, on *pods.OnNode) bool {
-	return slices.ContainsFunc(on.Siblings, func(key pods.Siblings) bool {
-		ready := slices.DeleteFunc(slices.Clone(r.broken[owner{key.Namespace, key.Owner}]), func(one workload.Pod) bool { return !one.Ready })
-		return len(ready) == 1 && ready[0].Node.Name == node
-	})
-}
-
 // move notes that the pods of a node are on another one. They are new pods, and a broken replica stays broken.
 func (r *replicas) move(from, to string, at time.Time) {
 	for _, all := range r.broken {

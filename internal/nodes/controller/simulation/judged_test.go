@@ -69,7 +69,7 @@ func TestControllerJudgesRareClusters(t *testing.T) {
 		993253,   // a plan in the middle of a rollback
 		993545,   // an expiry delays the last turn of a window
 		1014137,  // a rollback deletes the launch of another rotation of its group
-		1014263,  // the pace waits for the last ready pod of a workload
+		1014263,  // the pace does not wait for the last ready pod of a workload whose other pod fails
 		62406135, // excluded dates let nodes get old, and a consolidation changes their mean age
 		62406293, // a fallback follows a failed surge
 	} {
