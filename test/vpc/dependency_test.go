@@ -43,6 +43,8 @@ func TestTakeoverNeedsTheAddress(t *testing.T) {
 			r.serveNames("vpc", "10.0.9.1:53")
 			const servers = "nameserver 10.0.1.50\nnameserver 10.0.9.1\n"
 			r.findStoreByName(servers)
+			r.restartWithNameServers(r.a, servers) // a changed ClaimsStore needs a restart on every host
+			r.says(r.a, "status", " held ")
 			wantDoctor(t, r.b, false, "nothing is wrong")
 			r.a.Die()
 			r.restartWithNameServers(r.b, servers) // it has no connection left
