@@ -24,6 +24,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/cli"
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/controller"
+	"github.com/tasuki-io/tasuki/internal/nodes/input/podlist"
 	"github.com/tasuki-io/tasuki/internal/nodes/report"
 )
 
@@ -103,6 +104,9 @@ func (c *clusterFlags) newClient() (personalClient, error) {
 	}
 	own, err := client.New(config, client.Options{Scheme: controller.Scheme()})
 	if err != nil {
+		return personalClient{}, err
+	}
+	if own, err = podlist.NewClient(own, config); err != nil {
 		return personalClient{}, err
 	}
 	return personalClient{cluster.NewWrittenReasons(config).Reordering(own), config}, nil

@@ -8,11 +8,11 @@ import (
 	"sync"
 )
 
-// A command holds all pods of the cluster, and reading them makes ten times as much garbage. So a small heap may grow much between
+// A command holds all pods of the cluster, and reading them makes several times as much garbage. So a small heap may grow much between
 // garbage collections, which saves time, and a large one only a little.
 const (
 	leastGrowth, mostGrowth = 60, 200 // percent, as in GOGC
-	modestHeap              = 380e6   // bytes
+	modestHeap              = 300e6   // bytes
 )
 
 // heapGrowth returns the value of GOGC for a heap with so many live bytes.

@@ -11,6 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/input/podlist"
 	"github.com/tasuki-io/tasuki/internal/nodes/manifest"
 )
 
@@ -27,24 +28,20 @@ func (r allPodsReader) List(ctx context.Context, into client.ObjectList, which .
 	}
 	var seen manifest.Replicas
 	sizes := sharedResources{}
-	add := func(page *corev1.PodList) {
+	keep := func(pod *corev1.Pod) {
+		cluster.TrimPod(pod)
+		sizes.share(pod.Spec.Containers)
+		seen.Share(pod)
+		all.Items = append(all.Items, *pod)
+	}
+	return cluster.EachPage(ctx, r.Reader, func(page *corev1.PodList) {
 		if more := page.RemainingItemCount; more != nil {
 			all.Items = slices.Grow(all.Items, len(page.Items)+int(*more))
 		}
 		for i := range page.Items {
-			cluster.TrimPod(&page.Items[i])
-			sizes.share(page.Items[i].Spec.Containers)
-			seen.Share(&page.Items[i])
+			keep(&page.Items[i])
 		}
-		all.Items = append(all.Items, page.Items...)
-	}
-	// A page is trimmed while the API server sends the next one.
-	var trimming sync.WaitGroup
-	defer trimming.Wait()
-	return cluster.EachPage(ctx, r.Reader, func(page *corev1.PodList) {
-		trimming.Wait()
-		trimming.Go(func() { add(page) })
-	}, append(slices.Clip(which), client.Limit(podsPerPage))...)
+	}, append(slices.Clip(which), client.Limit(podsPerPage), podlist.Receiver(keep))...)
 }
 
 // PodIndex is the cluster.PodSource of a command that has all pods.
