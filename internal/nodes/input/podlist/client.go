@@ -8,8 +8,10 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/serializer"
@@ -52,12 +54,13 @@ func NewClient(plain client.Client, config *rest.Config) (client.Client, error) 
 		return nil, err
 	}
 	answers := &sync.Pool{New: func() any { return new(bytes.Buffer) }}
-	return podClient{Client: plain, api: api, anyFormat: codecs.UniversalDeserializer(), answers: answers}, nil
+	return podClient{Client: plain, api: api, timeout: config.Timeout, anyFormat: codecs.UniversalDeserializer(), answers: answers}, nil
 }
 
 type podClient struct {
 	client.Client
 	api       rest.Interface
+	timeout   time.Duration // of --request-timeout
 	anyFormat runtime.Decoder
 	answers   *sync.Pool // of *bytes.Buffer: a page has about 10 MB
 }
@@ -67,6 +70,11 @@ func (c podClient) List(ctx context.Context, into client.ObjectList, which ...cl
 	receive := receiverIn(which)
 	if !arePods || receive == nil {
 		return c.Client.List(ctx, into, which...)
+	}
+	if c.timeout > 0 { // Stream applies it to each attempt, and would wait for a busy server ten times
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, c.timeout)
+		defer cancel()
 	}
 	options := new(client.ListOptions).ApplyOptions(which)
 	request := c.api.Get().NamespaceIfScoped(options.Namespace, options.Namespace != "").Resource("pods")
@@ -89,9 +97,21 @@ func (c podClient) List(ctx context.Context, into client.ObjectList, which ...cl
 	if encoded, ok := unwrap(answer.Bytes()); ok {
 		return decodeList(encoded, &list.ListMeta, receive)
 	}
-	err = runtime.DecodeInto(c.anyFormat, answer.Bytes(), list) // a proxy may answer in JSON
-	if err != nil || list.Kind == "" && list.Items == nil {
-		return fmt.Errorf("%s answers with %d bytes that are no list of pods: check the kubeconfig, and any proxy on the way", request.URL().Host, answer.Len())
+	return c.decodeOtherFormat(answer.Bytes(), list)
+}
+
+// decodeOtherFormat reads the answer of a proxy, which may be JSON, or a refusal with the status 200.
+func (c podClient) decodeOtherFormat(answer []byte, list *corev1.PodList) error {
+	const remedy = "try again, and check any proxy on the way"
+	decoded, _, err := c.anyFormat.Decode(answer, nil, list)
+	if err != nil {
+		return fmt.Errorf("the answer of the API server is no list of pods (%w): %s", err, remedy)
+	}
+	if refusal, ok := decoded.(*metav1.Status); ok {
+		return apierrors.FromObject(refusal)
+	}
+	if decoded != list || list.Kind == "" && list.Items == nil {
+		return fmt.Errorf("the answer of the API server is no list of pods: %s", remedy)
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package podlist
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -9,6 +10,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -23,9 +25,14 @@ import (
 // serve returns a client of this package and a plain one, for a server with these answers.
 func serve(t *testing.T, answer http.HandlerFunc) (own, plain client.Client) {
 	t.Helper()
+	return serveWithTimeout(t, answer, 0)
+}
+
+func serveWithTimeout(t *testing.T, answer http.HandlerFunc, timeout time.Duration) (own, plain client.Client) {
+	t.Helper()
 	server := httptest.NewServer(answer)
 	t.Cleanup(server.Close)
-	config, mapper := &rest.Config{Host: server.URL, BearerToken: "secret"}, meta.NewDefaultRESTMapper(nil)
+	config, mapper := &rest.Config{Host: server.URL, BearerToken: "secret", Timeout: timeout}, meta.NewDefaultRESTMapper(nil)
 	mapper.Add(corev1.SchemeGroupVersion.WithKind("Pod"), meta.RESTScopeNamespace)
 	plain, err := client.New(config, client.Options{Mapper: mapper})
 	if err != nil {
@@ -114,26 +121,46 @@ func TestARefusalKeepsItsReason(t *testing.T) {
 	}
 }
 
+func TestTheTimeoutEndsTheWaitForABusyServer(t *testing.T) {
+	own, _ := serveWithTimeout(t, func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Retry-After", "1")
+		w.WriteHeader(http.StatusTooManyRequests)
+	}, 300*time.Millisecond)
+	if err := own.List(t.Context(), &corev1.PodList{}, keepTrimmed(&corev1.PodList{})); !errors.Is(err, context.DeadlineExceeded) {
+		t.Errorf("the error is %v, want the end of the timeout", err)
+	}
+}
+
 // A cluster without pods would get an all-clear.
 func TestAnotherAnswerIsNoEmptyList(t *testing.T) {
 	whole := encodeAnswer(t, runtime.ContentTypeProtobuf, twoPods())
-	failure := &metav1.Status{Status: metav1.StatusFailure}
-	for name, answer := range map[string]http.HandlerFunc{
-		"nothing":              answerWith(http.StatusOK, runtime.ContentTypeProtobuf, nil),
-		"half of a list":       answerWith(http.StatusOK, runtime.ContentTypeProtobuf, whole[:len(whole)/2]),
-		"a Status":             answerWith(http.StatusOK, runtime.ContentTypeProtobuf, encodeAnswer(t, runtime.ContentTypeProtobuf, failure)),
-		"a Status in JSON":     answerWith(http.StatusOK, runtime.ContentTypeJSON, encodeAnswer(t, runtime.ContentTypeJSON, failure)),
-		"a page for a login":   answerWith(http.StatusOK, "text/html", []byte("<html>Sign in</html>")),
-		"a message of a proxy": answerWith(http.StatusOK, runtime.ContentTypeJSON, []byte(`{"error": "sign in"}`)),
-		"a closed connection": func(w http.ResponseWriter, _ *http.Request) {
+	failure := &metav1.Status{Status: metav1.StatusFailure, Message: "your session has expired"}
+	protobuf := func(body []byte) http.HandlerFunc {
+		return answerWith(http.StatusOK, runtime.ContentTypeProtobuf, body)
+	}
+	json := func(body []byte) http.HandlerFunc { return answerWith(http.StatusOK, runtime.ContentTypeJSON, body) }
+	for name, c := range map[string]struct {
+		answer http.HandlerFunc
+		want   string
+	}{
+		"nothing":              {protobuf(nil), "no list of pods"},
+		"half of a list":       {protobuf(whole[:len(whole)/2]), "unexpected EOF"},
+		"a Status":             {protobuf(encodeAnswer(t, runtime.ContentTypeProtobuf, failure)), failure.Message},
+		"a Status in JSON":     {json(encodeAnswer(t, runtime.ContentTypeJSON, failure)), failure.Message},
+		"another kind":         {json(encodeAnswer(t, runtime.ContentTypeJSON, &corev1.NodeList{})), "no list of pods"},
+		"a mistyped field":     {json([]byte(`{"items": [{"spec": {"priority": "high"}}]}`)), "spec.priority"},
+		"a page for a login":   {answerWith(http.StatusOK, "text/html", []byte("<html>Sign in</html>")), "no list of pods"},
+		"a message of a proxy": {json([]byte(`{"error": "sign in"}`)), "no list of pods"},
+		"a closed connection": {func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Length", fmt.Sprint(len(whole)))
 			_, _ = w.Write(whole[:len(whole)/2])
-		},
+		}, "broke off"},
 	} {
-		own, _ := serve(t, answer)
+		own, _ := serve(t, c.answer)
 		var received corev1.PodList
-		if err := own.List(t.Context(), &corev1.PodList{}, keepTrimmed(&received)); err == nil || len(received.Items) > 0 {
-			t.Errorf("%s gives %d pods and the error %v, want no pod and an error", name, len(received.Items), err)
+		err := own.List(t.Context(), &corev1.PodList{}, keepTrimmed(&received))
+		if err == nil || !strings.Contains(err.Error(), c.want) || len(received.Items) > 0 {
+			t.Errorf("%s gives %d pods and the error %v, want no pod and %q", name, len(received.Items), err, c.want)
 		}
 	}
 }
