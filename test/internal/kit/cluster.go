@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -158,13 +159,23 @@ func (c *Cluster) keepLogs() error {
 	return err
 }
 
-// LogIfFailed adds the last lines of each controller to a test that has failed.
+// LogIfFailed adds the last lines of each controller to a test that has failed. It also says when the API server went on without the answer of a
+// webhook, because that leaves no line in the log of a controller.
 func (c *Cluster) LogIfFailed(t testing.TB) {
 	if !t.Failed() {
 		return
 	}
 	for _, p := range c.controllers {
 		t.Logf("the log of a controller ends with:\n%s", p.LogTail())
+	}
+	text, err := os.ReadFile(c.Lab.ComponentLog(lab.APIServer))
+	if err != nil {
+		t.Log(err)
+	}
+	for line := range strings.Lines(string(text)) {
+		if strings.Contains(line, "Failed calling webhook, failing open") {
+			t.Logf("the API server says: %s", line)
+		}
 	}
 }
 
