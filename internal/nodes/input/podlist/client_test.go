@@ -74,6 +74,7 @@ func TestEachPodArrivesOnce(t *testing.T) {
 		received, listed int
 	}{
 		"protobuf": {inProtobuf, 2, 0},
+		"no pods":  {answerWith(http.StatusOK, runtime.ContentTypeProtobuf, encodeAnswer(t, runtime.ContentTypeProtobuf, &corev1.PodList{ListMeta: twoPods().ListMeta})), 0, 0},
 		"JSON":     {answerWith(http.StatusOK, runtime.ContentTypeJSON, encodeAnswer(t, runtime.ContentTypeJSON, twoPods())), 0, 2},
 		"after a lost connection": {func(w http.ResponseWriter, r *http.Request) {
 			if requests.Add(1) == 1 {
@@ -161,6 +162,17 @@ func TestAnotherAnswerIsNoEmptyList(t *testing.T) {
 		err := own.List(t.Context(), &corev1.PodList{}, keepTrimmed(&received))
 		if err == nil || !strings.Contains(err.Error(), c.want) || len(received.Items) > 0 {
 			t.Errorf("%s gives %d pods and the error %v, want no pod and %q", name, len(received.Items), err, c.want)
+		}
+	}
+}
+
+func TestAnAnswerThatIsCutOffLosesNoPodSilently(t *testing.T) {
+	whole := encodeAnswer(t, runtime.ContentTypeProtobuf, twoPods())
+	for n := range len(whole) {
+		own, _ := serve(t, answerWith(http.StatusOK, runtime.ContentTypeProtobuf, whole[:n]))
+		var received corev1.PodList
+		if err := own.List(t.Context(), &corev1.PodList{}, keepTrimmed(&received)); err == nil && len(received.Items) != 2 {
+			t.Errorf("%d of %d bytes give %d pods and no error", n, len(whole), len(received.Items))
 		}
 	}
 }

@@ -2,6 +2,7 @@ package podlist
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -30,6 +31,9 @@ var unreadOfContainer = []protowire.Number{3, 4, 7, 9, 19}
 
 // decodeList gives each pod of a PodList to receive. A list is sorted by name, so replicas follow each other.
 func decodeList(message []byte, metadata *metav1.ListMeta, receive Receiver) error {
+	if len(message) == 0 { // even a list without pods has metadata
+		return errors.New("the answer of the API server broke off before the list of pods: try again")
+	}
 	var d podDecoder
 	err := eachField(message, func(f field) error {
 		switch f.number {

@@ -48,7 +48,7 @@ func unwrap(answer []byte) (list []byte, ok bool) {
 		}
 		return envelope.Unmarshal(f.whole)
 	})
-	return list, err == nil && list != nil && envelope.Kind == "PodList"
+	return list, err == nil && envelope.Kind == "PodList"
 }
 
 // unmarshaler is the pointer to a type of the Kubernetes API. Unmarshal adds the fields of a message to those that the value has.
