@@ -18,6 +18,12 @@ func (g Gap) isRecordOf(seen Gap) bool {
 	return g.hasWorkloadOf(seen) && !seen.Time.Before(g.Time.Add(-gapSlack)) && (err != nil || seen.Time.Before(g.Time.Add(max(length, gapSlack))))
 }
 
+// hasNoLength reports whether g has ended in the second in which it began. The times of pods cannot prove such a gap (N-313).
+func (g Gap) hasNoLength() bool {
+	length, err := time.ParseDuration(g.Duration)
+	return err == nil && length == 0
+}
+
 // endWith gives g the end of the gap that was seen, and reports whether that was new. A recorded time never changes.
 func (g *Gap) endWith(seen Gap) bool {
 	length, err := time.ParseDuration(seen.Duration)
@@ -43,14 +49,19 @@ func addSeenGap(all []Entry, pool, node string, seen Gap) bool {
 			continue
 		}
 		if known := slices.IndexFunc(e.Gaps, func(g Gap) bool { return g.isRecordOf(seen) }); known >= 0 {
-			return e.Gaps[known].endWith(seen)
+			isNew := e.Gaps[known].endWith(seen)
+			if isNew && seen.hasNoLength() && e.Gaps[known].hasNoLength() {
+				e.Gaps = slices.Delete(e.Gaps, known, known+1)
+			}
+			return isNew
 		}
 		if owner == nil || owner.Node != node {
 			owner = e
 		}
 	}
-	if owner != nil {
-		owner.Gaps = append(owner.Gaps, seen)
+	if owner == nil || seen.hasNoLength() {
+		return false
 	}
-	return owner != nil
+	owner.Gaps = append(owner.Gaps, seen)
+	return true
 }

@@ -2,6 +2,7 @@ package history
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -34,5 +35,28 @@ func TestSeenGaps(t *testing.T) {
 	}
 	if want := "a:db@110+30s a:late@300+1s b:web@120+5s b:db@150+7s"; strings.Join(got, " ") != want {
 		t.Errorf("the gaps are %s, want %s", got, want)
+	}
+}
+
+// The watcher and the end of the attempt report the same gaps, in any order. A gap may begin in the second in which another one has ended.
+func TestGapAtTheEndOfAnother(t *testing.T) {
+	began := time.Unix(100, 0).UTC()
+	first := Gap{Name: "db", Time: began, Duration: "54s"}
+	next := func(length string) Gap { return Gap{Name: "db", Time: began.Add(54 * time.Second), Duration: length} }
+	for name, tt := range map[string]struct{ seen, want []Gap }{
+		"it has no length":          {[]Gap{next("0s")}, []Gap{first}},
+		"it turns out to have none": {[]Gap{next(""), next("0s")}, []Gap{first}},
+		"it is reported twice":      {[]Gap{next(""), next("0s"), next(""), next("0s")}, []Gap{first}},
+		"it lasts":                  {[]Gap{next("")}, []Gap{first, next("")}},
+		"it has lasted a second":    {[]Gap{next(""), next("1s")}, []Gap{first, next("1s")}},
+		"it is followed by another": {[]Gap{next(""), next("0s"), next(""), next("30s")}, []Gap{first, next("30s")}},
+	} {
+		all := []Entry{{Time: began, NodePool: "shop", NodeClaim: "a", Node: "a", Outcome: Running, Gaps: []Gap{first}}}
+		for _, seen := range tt.seen {
+			all, _ = Apply(all, Change{Entry: Entry{NodePool: "shop", Node: "a"}, Seen: &seen})
+		}
+		if !slices.Equal(all[0].Gaps, tt.want) {
+			t.Errorf("%s: the gaps are %v, want %v", name, all[0].Gaps, tt.want)
+		}
 	}
 }

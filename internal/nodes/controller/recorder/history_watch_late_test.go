@@ -136,7 +136,7 @@ func newWatchedPool(t *testing.T) *watchedPool {
 	}, looptest.Pool(looptest.AnchorOn(nil)), p.node)
 	r := looptest.LeaderWithCache(p.server, p.server, &looptest.EventLog{})
 	p.history = announce.NewHistoryWriter(p.server, r.Namespace)
-	r.Now = time.Now
+	r.Now, p.history.ReadWorkload = time.Now, r.ReadWithPods
 	p.history.Add(history.Change{Begins: true, Entry: history.Entry{Time: time.Now(), NodePool: "web", NodeClaim: "a", Node: "node-a", Outcome: history.Running}}, nil)
 	go func() {
 		if err := (&recorder.Gaps{Env: r.Env, History: p.history, Server: p.server, Informers: p.informers}).Start(t.Context()); err != nil {
@@ -219,6 +219,7 @@ func (p *watchedPool) showOneByOne() {
 		p.events <- e
 		time.Sleep(2 * time.Second)
 	}
+	p.unseen = nil
 }
 
 func (p *watchedPool) recorded() (lines []string) {
