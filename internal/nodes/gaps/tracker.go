@@ -31,6 +31,7 @@ type Loss struct {
 }
 
 // Gap is a time in which a workload had no ready pod. It is found once more when it ends.
+// One without a length adds nothing to the history. It only ends a gap that is open there.
 type Gap struct {
 	Loss
 	Name pods.Workload // that the history gives to the workload
@@ -133,6 +134,9 @@ func (t *Tracker) Settle(l Loss, state *workload.State) Found {
 		t.vacant[l.Of] = l
 	case state.Replicas > 0 && hadNoReadyPod(state, l.At):
 		return t.noteGap(Gap{Loss: l, Name: state.Workload, End: ReadySince(state)})
+	case !ReadySince(state).Before(l.At): // no gap is proven, but a drain may have foretold one
+		l.At = ReadySince(state)
+		return Found{Gaps: []Gap{{Loss: l, Name: state.Workload, End: l.At}}}
 	}
 	return Found{}
 }
