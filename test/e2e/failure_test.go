@@ -458,13 +458,18 @@ func TestAPIServerIsDownForAMinute(t *testing.T) {
 	c.lab.StopComponent(lab.APIServer)
 	// KWOK gets new watches. Unlike a kubelet, it never starts a pod that it hears of while its watch of Leases still backs off.
 	c.lab.StopComponent(lab.KWOK)
+	// A real scheduler ends when it loses its lease, and starts with an empty cache. That of the lab has no lease. With its old cache,
+	// it crashes if a bound placeholder was replaced under the same name before its watch is back.
+	c.lab.StopComponent(lab.Scheduler)
 	time.Sleep(time.Minute)
 	if err := c.lab.StartComponent(ctx, lab.APIServer); err != nil {
 		t.Fatal(err)
 	}
 	down := time.Since(begun)
-	if err := c.lab.StartComponent(ctx, lab.KWOK); err != nil {
-		t.Fatal(err)
+	for _, name := range []string{lab.KWOK, lab.Scheduler} {
+		if err := c.lab.StartComponent(ctx, name); err != nil {
+			t.Fatal(err)
+		}
 	}
 	resumeKarpenter()
 	draining.waitFor("the components of the lab", func() string {
