@@ -11,6 +11,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/watch"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -38,6 +39,9 @@ func RecordHistory(ctx context.Context, c client.WithWatch) (*History, error) {
 	h := &History{}
 	for _, list := range []client.ObjectList{&karpv1.NodePoolList{}, &karpv1.NodeClaimList{}, &corev1.NodeList{}, &corev1.PodList{}} {
 		w, err := c.Watch(ctx, list)
+		if meta.IsNoMatchError(err) { // a lab without Karpenter
+			continue
+		}
 		if err != nil {
 			return nil, fmt.Errorf("watch %T: %w", list, err)
 		}

@@ -19,6 +19,13 @@ import (
 	"github.com/tasuki-io/tasuki/test/lab/internal/build"
 )
 
+// defaultNodeClass is the one that the KWOK provider needs.
+const defaultNodeClass = `
+apiVersion: karpenter.kwok.sh/v1alpha1
+kind: KWOKNodeClass
+metadata: {name: default}
+`
+
 // karpenterRelease is one version of Karpenter with its KWOK provider.
 type karpenterRelease struct {
 	program string
@@ -30,7 +37,7 @@ func (l *Lab) buildKarpenter(ctx context.Context) (release karpenterRelease, err
 	module, version := "sigs.k8s.io/karpenter", l.options.KarpenterVersion
 	if l.options.AWSProvider != "" {
 		module, version = "github.com/aws/karpenter-provider-aws", l.options.AWSProvider
-		release.crds = [][]byte{kwokapis.KWOKNodeClassCRD} // for platform.yaml
+		release.crds = [][]byte{kwokapis.KWOKNodeClassCRD} // for defaultNodeClass
 	}
 	if version == "" {
 		return karpenterRelease{filepath.Join(l.programs, Karpenter), [][]byte{

@@ -15,6 +15,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -62,6 +63,8 @@ type Options struct {
 	// RealNodes gives each Node containerd, a kubelet and kube-proxy instead of KWOK, and adds SystemNode and a registry. There is
 	// no cluster DNS, NetworkPolicy or CSI driver. The program must have called EnterSandbox.
 	RealNodes bool
+	// WithoutKarpenter starts no Karpenter, and leaves out its CustomResourceDefinitions. The test creates the Nodes.
+	WithoutKarpenter bool
 	// OnlyAPIServer starts no more than etcd and kube-apiserver.
 	OnlyAPIServer bool
 	// QuickBuild prefers installed or packaged programs to the pinned ones. It is for the demo, and needs Progress.
@@ -162,7 +165,11 @@ func (l *Lab) startAll(ctx context.Context) (err error) {
 	group.Go(func() error { return l.StartComponent(ctx, ControllerManager) })
 	group.Go(func() error { return l.StartComponent(ctx, Scheduler) })
 	group.Go(func() error {
-		if err := l.Apply(ctx, append(l.karpenter.crds, platform)...); err != nil {
+		manifests := [][]byte{platform}
+		if !l.options.WithoutKarpenter {
+			manifests = slices.Concat(l.karpenter.crds, manifests, [][]byte{[]byte(defaultNodeClass)})
+		}
+		if err := l.Apply(ctx, manifests...); err != nil {
 			return err
 		}
 		group.Go(func() error {
@@ -171,6 +178,9 @@ func (l *Lab) startAll(ctx context.Context) (err error) {
 			}
 			return l.StartComponent(ctx, KWOK)
 		})
+		if l.options.WithoutKarpenter {
+			return nil
+		}
 		return l.StartComponent(ctx, Karpenter)
 	})
 	return group.Wait()

@@ -1,5 +1,4 @@
-# What a lab holds besides the Karpenter CRDs: the rights of the two platform components, and the node class that the
-# KWOK provider of Karpenter needs.
+# The rights of the two platform components of a lab.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata:
@@ -15,8 +14,3 @@ subjects:
 - apiGroup: rbac.authorization.k8s.io
   kind: User
   name: kwok
----
-apiVersion: karpenter.kwok.sh/v1alpha1
-kind: KWOKNodeClass
-metadata:
-  name: default

@@ -159,7 +159,7 @@ groups:
 
   # This needs kube-state-metrics, and no controller.
   - alert: TasukiPodHandedOver
-    expr: max by (namespace, pod) (kube_pod_owner{owner_kind="Deployment", owner_is_controller="true"})
+    expr: max by (namespace, pod) (kube_pod_owner{owner_kind=~"Deployment|Rollout", owner_is_controller="true"})
     for: 30m
     labels: {severity: warning}
     annotations:

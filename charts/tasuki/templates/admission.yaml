@@ -21,7 +21,7 @@
 # differ, so it also covers those of a later Kubernetes.
 {{ include "tasuki.guardedRight" (dict "chart" . "name" "tasuki-restarts-only" "component" "controller" "rule" `{apiGroups: [""], resources: [pods], verbs: [patch]}`) }}
 ---
-# Whoever may create a pod can read the Secrets of its namespace. This leaves the controller only the dry run, outside of its own namespace.
+# Whoever may create a pod can read the Secrets of its namespace. This leaves the controller only the dry run, except for its placeholders.
 {{ include "tasuki.guardedRight" (dict "chart" . "name" "tasuki-dry-runs-only" "component" "controller" "rule" `{apiGroups: [""], resources: [pods], verbs: [create]}`) }}
 {{- end }}
 
@@ -41,11 +41,18 @@
   - {name: was, expression: 'variables.before.filter(o, o.?controller.orValue(false))'}
   - {name: is, expression: 'variables.after.filter(o, o.?controller.orValue(false))'}
   # The undo is the hand-over backwards, so one rule serves both.
-  - {name: handsOver, expression: 'variables.is[0].kind == "Deployment"'}
+  - {name: handsOver, expression: 'variables.is[0].kind in ["Deployment", "Rollout"]'}
   - {name: set, expression: 'variables.handsOver ? variables.was[0] : variables.is[0]'}
-  - {name: deployment, expression: 'variables.handsOver ? variables.is[0] : variables.was[0]'}
+  - {name: parent, expression: 'variables.handsOver ? variables.is[0] : variables.was[0]'}
+  - {name: isDeployment, expression: 'variables.parent.apiVersion == "apps/v1" && variables.parent.kind == "Deployment"'}
+  # Without controller.rollouts, the pod of a Rollout may still go back to its ReplicaSet.
+  - name: isRollout
+    expression: >-
+      variables.parent.apiVersion == "argoproj.io/v1alpha1" && variables.parent.kind == "Rollout"
+      {{- if not .Values.controller.rollouts }} && !variables.handsOver{{ end }}
+  - {name: hashLabel, expression: 'variables.isDeployment ? "pod-template-hash" : "rollouts-pod-template-hash"'}
   - {name: managers, expression: 'variables.new.metadata.?managedFields.orValue([])'}
-  {{- $annotations := list "noderotation.io/handed-over-at" "noderotation.io/eviction-grace-period" "noderotation.io/former-do-not-disrupt" }}
+  {{- $annotations := list "noderotation.io/handed-over-at" "noderotation.io/eviction-grace-period" "noderotation.io/former-do-not-disrupt" "noderotation.io/given-up-at" }}
   {{- if .Values.controller.gentleDrains }}
   {{- $annotations = append $annotations "karpenter.sh/do-not-disrupt" }}
   {{- range list "old" "new" }}
@@ -71,8 +78,8 @@
       variables.new.metadata == variables.old.metadata ||
       size(variables.was) == 1 && size(variables.is) == 1 &&
       variables.set.apiVersion == "apps/v1" && variables.set.kind == "ReplicaSet" &&
-      variables.deployment.apiVersion == "apps/v1" && variables.deployment.kind == "Deployment" && !variables.deployment.?blockOwnerDeletion.orValue(false) &&
-      variables.deployment.name + "-" + variables.old.metadata.?labels[?"pod-template-hash"].orValue("") == variables.set.name &&
+      (variables.isDeployment || variables.isRollout) && !variables.parent.?blockOwnerDeletion.orValue(false) &&
+      variables.parent.name + "-" + variables.old.metadata.?labels[?variables.hashLabel].orValue("") == variables.set.name &&
       variables.after.all(o, o == variables.is[0] || o in variables.before ||
       variables.handsOver && ["apiVersion", "kind", "name", "uid"].all(k, o[k] == variables.set[k])) &&
       variables.before.all(o, o == variables.was[0] || o in variables.after || !variables.handsOver && o.kind == "ReplicaSet" && o.name == variables.set.name) &&
@@ -95,7 +102,7 @@
   - name: is-the-controller
     expression: request.userInfo.username == "system:serviceaccount:{{ .Release.Namespace }}:tasuki-controller"
   validations:
-  - expression: request.namespace == "{{ .Release.Namespace }}" || has(request.dryRun) && request.dryRun
+  - expression: {{ if not .Values.controller.withoutKarpenter }}request.namespace == "{{ .Release.Namespace }}" || {{ end }}has(request.dryRun) && request.dryRun
     message: tasuki-controller may create a pod here only as a dry run
     reason: Forbidden
 {{- end }}

@@ -15,6 +15,19 @@
 {{- if and .controller.enabled .controller.gentleDrains (not .controller.movePods) }}
 {{- fail "controller.gentleDrains hands over pods in all namespaces: also set controller.movePods" }}
 {{- end }}
+{{- if .controller.enabled }}
+{{- range $value := list "otherNodes" "withoutKarpenter" }}
+{{- if and (get $.Values.controller $value) (not $.Values.controller.gentleDrains) }}
+{{- fail (printf "controller.%s makes gentle drains: also set controller.gentleDrains and controller.movePods" $value) }}
+{{- end }}
+{{- end }}
+{{- if and .controller.rollouts (not .controller.movePods) }}
+{{- fail "controller.rollouts hands over pods in all namespaces: also set controller.movePods" }}
+{{- end }}
+{{- if and .controller.withoutKarpenter (compact (values (.policies | default dict))) }}
+{{- fail "policies govern the NodePools of Karpenter: remove them, or set controller.otherNodes instead of controller.withoutKarpenter" }}
+{{- end }}
+{{- end }}
 {{- with (.gapCheck).schedule }}
 {{- if not (regexMatch `^(@.+|\S+(\s+\S+){4})$` (trim .)) }}
 {{- fail (printf "gapCheck.schedule is %q: write the five fields of cron, such as \"17 * * * *\", or @daily" .) }}

@@ -28,6 +28,15 @@ spec:
         {{- if .gentleDrains }}
         noderotation.io/gentle-drains: "true"
         {{- end }}
+        {{- if or .otherNodes .withoutKarpenter }}
+        noderotation.io/other-nodes: "true"
+        {{- end }}
+        {{- if .withoutKarpenter }}
+        noderotation.io/without-karpenter: "true"
+        {{- end }}
+        {{- if .rollouts }}
+        noderotation.io/rollouts: "true"
+        {{- end }}
         {{- with .podAnnotations }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
@@ -54,6 +63,14 @@ spec:
         {{- end }}
         {{- if .gentleDrains }}
         - --gentle-drains
+        {{- end }}
+        {{- if .withoutKarpenter }}
+        - --without-karpenter
+        {{- else if .otherNodes }}
+        - --other-nodes
+        {{- end }}
+        {{- if .rollouts }}
+        - --rollouts
         {{- end }}
         - --log-format={{ .logFormat }}
         {{- with $.Values.placeholder }}

@@ -1,4 +1,4 @@
-{{- if and .Values.controller.enabled (not .Values.placeholder.priorityClassName) }}
+{{- if and .Values.controller.enabled (not .Values.controller.withoutKarpenter) (not .Values.placeholder.priorityClassName) }}
 # Placeholders give way to every other pod and push none aside: that is how the room that
 # they hold passes to the pods it is meant for.
 apiVersion: scheduling.k8s.io/v1

@@ -1,4 +1,5 @@
 {{- if .Values.controller.enabled }}
+{{- $rotates := not .Values.controller.withoutKarpenter }}
 # Everything the controller may do, right by right. It cannot create a NodeClaim: only
 # Karpenter launches nodes. It reads no Secret and, by default, touches no pod outside its namespace.
 # A test compares this file with a table; widen both or neither.
@@ -8,6 +9,7 @@ metadata:
   name: tasuki-controller
   labels: {{- include "tasuki.labels" "controller" | nindent 4 }}
 rules:
+{{- if $rotates }}
 # The rotation: state in annotations, and the deletion of a NodeClaim, which Karpenter drains.
 - apiGroups: [karpenter.sh]
   resources: [nodeclaims]
@@ -20,6 +22,12 @@ rules:
 - apiGroups: [""]
   resources: [nodes]
   verbs: [get, list, watch, update, patch]
+{{- else }}
+# Whether a node is being drained.
+- apiGroups: [""]
+  resources: [nodes]
+  verbs: [get, list, watch]
+{{- end }}
 # How much room the pods of a node need.
 - apiGroups: [""]
   resources: [pods]
@@ -51,6 +59,19 @@ rules:
 - apiGroups: [apps]
   resources: [deployments, replicasets, statefulsets]
   verbs: [get]
+{{- if .Values.controller.rollouts }}
+# The replicas and the revisions of a Rollout.
+- apiGroups: [argoproj.io]
+  resources: [rollouts]
+  verbs: [get]
+{{- end }}
+{{- if or .Values.controller.otherNodes .Values.controller.withoutKarpenter }}
+# Whether an autoscaler adds a node for a successor.
+- apiGroups: [""]
+  resources: [events]
+  verbs: [list]
+{{- end }}
+{{- if $rotates }}
 # Whether the pods of a node can run on another one.
 - apiGroups: [""]
   resources: [persistentvolumes]
@@ -72,6 +93,7 @@ rules:
 - apiGroups: [authorization.k8s.io]
   resources: [subjectaccessreviews]
   verbs: [create]
+{{- end }}
 # Whether a failed upgrade has left the controller a right without its admission policy.
 - apiGroups: [admissionregistration.k8s.io]
   resources: [validatingadmissionpolicies, validatingadmissionpolicybindings]
@@ -81,12 +103,14 @@ rules:
 - apiGroups: [events.k8s.io]
   resources: [events]
   verbs: [create, patch]
+{{- if $rotates }}
 - apiGroups: [noderotation.io]
   resources: [rotationpolicies]
   verbs: [get, list, watch]
 - apiGroups: [noderotation.io]
   resources: [rotationpolicies/status]
   verbs: [get, update, patch]
+{{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
@@ -109,6 +133,7 @@ metadata:
   namespace: {{ .Release.Namespace }}
   labels: {{- include "tasuki.labels" "controller" | nindent 4 }}
 rules:
+{{- if $rotates }}
 # Placeholder pods.
 - apiGroups: [""]
   resources: [pods]
@@ -125,6 +150,12 @@ rules:
   resources: [configmaps]
   resourceNames: [tasuki-history]
   verbs: [get, update]
+{{- else }}
+# Its own pod, if its budget would stop the drain of the last node.
+- apiGroups: [""]
+  resources: [pods]
+  verbs: [delete]
+{{- end }}
 # Leader election.
 - apiGroups: [coordination.k8s.io]
   resources: [leases]

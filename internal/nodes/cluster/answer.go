@@ -93,6 +93,7 @@ func (r *Reading) read(ctx context.Context, nodes []rotation.PodsOn, needs known
 		func() error { return fill(ctx, needs, t.DaemonSets, r.readDaemonSet) },
 		func() error { return fill(ctx, needs, t.Devices, r.readDevices) },
 		func() error { return fill(ctx, needs, t.Unschedulable, r.readUnschedulable) },
+		func() error { return fill(ctx, needs, t.Launches, r.readLaunches) },
 		func() error { return fill(ctx, needs, t.OtherController, r.readOtherController) },
 	}
 	before := t.Count()

@@ -15,6 +15,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/selection"
+	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/pods"
 )
@@ -68,7 +69,7 @@ func (x *budgetIndex) add(b *policyv1.PodDisruptionBudget) {
 		Unhealthy: b.Spec.UnhealthyPodEvictionPolicy != nil && *b.Spec.UnhealthyPodEvictionPolicy == policyv1.AlwaysAllow,
 		Stale:     b.Status.ObservedGeneration < b.Generation,
 		Expected:  int(b.Status.ExpectedPods), ClosedSince: closedSince(b),
-		WhyNotComputed: whyNotComputed(b), SaysNever: SaysNever(b),
+		WhyNotComputed: whyNotComputed(b), SaysNever: SaysNever(b), WantsEveryPod: WantsEveryPod(b, int(b.Status.ExpectedPods)+1),
 	})
 }
 
@@ -78,6 +79,16 @@ func SaysNever(b *policyv1.PodDisruptionBudget) bool {
 		return limit.String() == "0" || limit.String() == "0%"
 	}
 	return b.Spec.MinAvailable != nil && b.Spec.MinAvailable.String() == "100%"
+}
+
+// WantsEveryPod reports whether a budget that expects so many pods allows no eviction although all of them are healthy.
+func WantsEveryPod(b *policyv1.PodDisruptionBudget, expected int) bool {
+	if b.Spec.MaxUnavailable != nil {
+		mayMiss, _ := intstr.GetScaledValueFromIntOrPercent(b.Spec.MaxUnavailable, expected, true) // the API server has checked the values
+		return mayMiss == 0
+	}
+	wanted, err := intstr.GetScaledValueFromIntOrPercent(b.Spec.MinAvailable, expected, true)
+	return err != nil || wanted >= expected // a budget without a limit never opens
 }
 
 // noteDrains finds the budgets that a drain has closed.

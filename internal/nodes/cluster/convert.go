@@ -164,6 +164,9 @@ func NodeFrom(n *corev1.Node) rotation.Node {
 		Unschedulable: n.Spec.Unschedulable,
 		Deleting:      n.DeletionTimestamp != nil,
 	}
+	if i := slices.IndexFunc(n.ManagedFields, setsCordon); i >= 0 {
+		out.CordonedBy = n.ManagedFields[i].Manager
+	}
 	for _, o := range n.OwnerReferences {
 		if o.Kind == "NodeClaim" {
 			out.Claim = o.Name

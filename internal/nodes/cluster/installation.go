@@ -6,6 +6,8 @@ import (
 	authorizationv1 "k8s.io/api/authorization/v1"
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/decide/pods"
 )
 
 // DefaultMaxRotations is how many NodePools rotate at the same time if nobody says otherwise.
@@ -23,7 +25,7 @@ const LeaseName = "tasuki-controller"
 // ChartPods returns the pods of the controller that the chart has installed, in any namespace.
 func ChartPods(ctx context.Context, from client.Reader) ([]corev1.Pod, error) {
 	var list corev1.PodList
-	err := from.List(ctx, &list, client.MatchingLabels{"app.kubernetes.io/name": "tasuki", "app.kubernetes.io/component": "controller"})
+	err := from.List(ctx, &list, client.MatchingLabels(pods.ControllerLabels))
 	return list.Items, err
 }
 
@@ -35,6 +37,21 @@ func MovesPods(pod corev1.Pod) bool {
 // DrainsGently does the same for controller.gentleDrains.
 func DrainsGently(pod corev1.Pod) bool {
 	return MovesPods(pod) && pod.Annotations["noderotation.io/gentle-drains"] == "true"
+}
+
+// DrainsOtherNodes does the same for controller.otherNodes. controller.withoutKarpenter includes that value.
+func DrainsOtherNodes(pod corev1.Pod) bool {
+	return DrainsGently(pod) && pod.Annotations["noderotation.io/other-nodes"] == "true"
+}
+
+// RunsWithoutKarpenter does the same for controller.withoutKarpenter.
+func RunsWithoutKarpenter(pod corev1.Pod) bool {
+	return DrainsOtherNodes(pod) && pod.Annotations["noderotation.io/without-karpenter"] == "true"
+}
+
+// MovesRollouts does the same for controller.rollouts.
+func MovesRollouts(pod corev1.Pod) bool {
+	return MovesPods(pod) && pod.Annotations["noderotation.io/rollouts"] == "true"
 }
 
 // IsAllowed asks the API server whether the client has a right.

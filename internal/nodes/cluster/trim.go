@@ -16,7 +16,11 @@ import (
 
 // Trim removes the large fields of an object that no decision reads. It changes no slice or map, because others may share them.
 func Trim(o client.Object) {
-	o.SetManagedFields(nil)
+	var managers []metav1.ManagedFieldsEntry
+	if n, isNode := o.(*corev1.Node); isNode && n.Spec.Unschedulable {
+		managers = slices.DeleteFunc(slices.Clone(n.ManagedFields), func(e metav1.ManagedFieldsEntry) bool { return !setsCordon(e) })
+	}
+	o.SetManagedFields(managers)
 	if pod, ok := o.(*corev1.Pod); ok && pod.Labels[pods.LabelPlaceholder] == "true" {
 		// There is one for each moving pod. Of its containers, only the requests count.
 		pod.Spec.Containers, pod.Spec.Volumes, pod.Spec.SecurityContext = onlyRequests(pod.Spec.Containers), nil, nil
@@ -59,6 +63,11 @@ func TrimPod(pod *corev1.Pod) {
 // setsNodeName reports whether a client has written spec.nodeName. A binding by the scheduler leaves no such entry.
 func setsNodeName(e metav1.ManagedFieldsEntry) bool {
 	return e.FieldsV1 != nil && bytes.Contains(e.FieldsV1.GetRawBytes(), []byte(`"f:nodeName"`))
+}
+
+// setsCordon reports whether a client has written spec.unschedulable of a Node.
+func setsCordon(e metav1.ManagedFieldsEntry) bool {
+	return e.FieldsV1 != nil && bytes.Contains(e.FieldsV1.GetRawBytes(), []byte(`"f:unschedulable"`))
 }
 
 // trimConditions keeps little of the usual conditions while they hold. minReadySeconds counts from the time of Ready.

@@ -19,6 +19,13 @@ import (
 // GentleDrains is the value of the chart that adds the webhook on evictions.
 const GentleDrains = "controller.gentleDrains=true"
 
+// These values of the chart widen what is handed over. The first two need GentleDrains.
+const (
+	OtherNodes       = "controller.otherNodes=true"
+	WithoutKarpenter = "controller.withoutKarpenter=true"
+	Rollouts         = "controller.rollouts=true"
+)
+
 // NoGentleDrains takes that value of the README back.
 const NoGentleDrains = "controller.gentleDrains=false"
 

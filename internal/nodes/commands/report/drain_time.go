@@ -71,7 +71,7 @@ func (n neighbours) addDeadline(to *exposure.Placement, r resident, ofNode time.
 		return
 	}
 	fresh := &corev1.Pod{Spec: r.Sample.Spec} // without a hand-over that is under way
-	end := workload.Evictions{NodeEnds: now.Add(ofNode)}.EndOfDelay(fresh, n.slowest, now)
+	end := workload.Evictions{Deadlines: workload.Deadlines{NodeEnds: now.Add(ofNode)}}.EndOfDelay(fresh, n.slowest, now)
 	to.LacksTimeForOne = end.Sub(now) < r.timeToStart()
 }
 

@@ -147,6 +147,8 @@ func (w *Writer) WriteStep(ctx context.Context, step rotation.Step) (string, err
 		return "", cluster.ChangeOwner(ctx, w.Live, w.Client, step)
 	case rotation.ActEvictPod:
 		return "", EvictPod(ctx, w.Client, step)
+	case rotation.ActDeleteOwnPod:
+		return "", w.Client.Delete(ctx, cluster.PodNamed(step.On), client.Preconditions{UID: (*types.UID)(&step.On.UID)})
 	case rotation.ActDeleteNodeClaim, rotation.ActDeleteSurge:
 		for _, node := range step.Empty {
 			if err := w.refuseIfOccupied(ctx, node); err != nil {

@@ -34,6 +34,8 @@ type Lease struct {
 
 	fault atomic.Value // why this replica cannot work, or ""; each renewal publishes it
 
+	webhook atomic.Pointer[metav1.Condition] // see PublishWebhook
+
 	mu    sync.Mutex
 	until time.Time
 }
@@ -48,21 +50,25 @@ func NewLease(config *rest.Config, namespace, host string) (*Lease, error) {
 	}
 	l := &Lease{Interface: lock, now: time.Now}
 	inner := lock.(*resourcelock.LeaseLock)
-	inner.Client = leasesWithFault{inner.Client.Leases(namespace), &l.fault}
+	inner.Client = leasesWithNotes{inner.Client.Leases(namespace), l}
 	return l, nil
 }
 
-// leasesWithFault adds the fault to the writes of the leader election. A write of its own would conflict with them.
-type leasesWithFault struct {
+// PublishWebhook makes each renewal publish the result of a probe of the webhook.
+func (l *Lease) PublishWebhook(probed metav1.Condition) { l.webhook.Store(&probed) }
+
+// leasesWithNotes adds the notes to the writes of the leader election. A write of its own would conflict with them.
+type leasesWithNotes struct {
 	coordinationclient.LeaseInterface
-	fault *atomic.Value
+	of *Lease
 }
 
-func (c leasesWithFault) Leases(string) coordinationclient.LeaseInterface { return c }
+func (c leasesWithNotes) Leases(string) coordinationclient.LeaseInterface { return c }
 
-func (c leasesWithFault) Update(ctx context.Context, lease *coordinationv1.Lease, options metav1.UpdateOptions) (*coordinationv1.Lease, error) {
-	fault, _ := c.fault.Load().(string)
+func (c leasesWithNotes) Update(ctx context.Context, lease *coordinationv1.Lease, options metav1.UpdateOptions) (*coordinationv1.Lease, error) {
+	fault, _ := c.of.fault.Load().(string)
 	cluster.SetLeaderFault(lease, fault)
+	cluster.SetWebhookCondition(lease, c.of.webhook.Load())
 	return c.LeaseInterface.Update(ctx, lease, options)
 }
 

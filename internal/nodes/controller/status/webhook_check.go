@@ -2,11 +2,14 @@ package status
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/rest"
+	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
@@ -23,12 +26,13 @@ type configuredClient struct {
 
 func (c configuredClient) RESTConfig() *rest.Config { return c.config }
 
-// WebhookCheck proves the path from the API server to the webhook, because a broken one fails in silence (N-335). Only one goroutine may use it.
+// WebhookCheck proves the path from the API server to the webhook, because a broken one fails in silence (N-335).
 type WebhookCheck struct {
 	client    client.Client
 	namespace string
 	moves     *announce.Moves
 
+	mu    sync.Mutex
 	asked time.Time
 	last  metav1.Condition
 }
@@ -44,13 +48,21 @@ func (c *WebhookCheck) addTo(ctx context.Context, status *v1alpha1.RotationPolic
 		meta.RemoveStatusCondition(&status.Conditions, v1alpha1.ConditionGentleDrains)
 		return loop.IdleInterval
 	}
+	found, pause := c.result(ctx)
+	found.ObservedGeneration = status.ObservedGeneration
+	meta.SetStatusCondition(&status.Conditions, found)
+	return pause
+}
+
+// result probes unless the last result still stands. It also returns when to ask again.
+func (c *WebhookCheck) result(ctx context.Context) (metav1.Condition, time.Duration) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	if time.Since(c.asked) >= c.pause() {
 		c.last = c.probe(ctx)
 		c.asked = time.Now()
 	}
-	c.last.ObservedGeneration = status.ObservedGeneration
-	meta.SetStatusCondition(&status.Conditions, c.last)
-	return c.pause()
+	return c.last, c.pause()
 }
 
 // pause is short after a fault, because the path is broken for a moment whenever the first replica starts.
@@ -72,4 +84,22 @@ func (c *WebhookCheck) probe(ctx context.Context) metav1.Condition {
 	}
 	c.moves.SetReachable(found.Status == metav1.ConditionTrue)
 	return found
+}
+
+// WebhookWatch checks the webhook of a controller that needs no policy, and so may write no status.
+type WebhookWatch struct {
+	Check   *WebhookCheck
+	Publish func(metav1.Condition)
+}
+
+// Register implements loop.Loop.
+func (w *WebhookWatch) Register(mgr ctrl.Manager) error { return mgr.Add(w) }
+
+// Start checks until ctx ends.
+func (w *WebhookWatch) Start(ctx context.Context) error {
+	wait.UntilWithContext(ctx, func(ctx context.Context) {
+		found, _ := w.Check.result(ctx)
+		w.Publish(found)
+	}, time.Second)
+	return nil
 }

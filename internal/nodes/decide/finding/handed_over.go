@@ -36,7 +36,7 @@ func strayPodFindings(s *rotation.Snapshot, now time.Time) (all []rotation.Reaso
 }
 
 func undoRemedy(m workload.Move) string {
-	if m.ReplicaSet == nil {
+	if m.ReplicaSet == nil || m.Deployment.Kind == pods.KindRollout {
 		return "release a version that starts"
 	}
 	return fmt.Sprintf("repair the release, or run kubectl -n %s rollout undo deployment/%s --to-revision=%s", m.Pod.Namespace, m.Deployment.Name, cmp.Or(m.ReplicaSet.Revision, "REVISION"))

@@ -55,6 +55,8 @@ type Budget struct {
 
 	// SaysNever is set if its owner has asked that no pod is ever evicted.
 	SaysNever bool
+	// WantsEveryPod is set if it would still want all pods if it expected one more, as it does during the hand-over of a Rollout's pod.
+	WantsEveryPod bool
 
 	WhyNotComputed string // Kubernetes cannot count its pods, so it allows nothing, however many are ready
 
@@ -278,6 +280,9 @@ func SuccessorOpensBudgets(budgets []Budget, pod *corev1.Pod, now time.Time) boo
 	own := slices.DeleteFunc(slices.Clone(budgets), func(b Budget) bool { return !b.Selects(pod) })
 	if len(own) != 1 {
 		return len(own) == 0
+	}
+	if own[0].WantsEveryPod && IsOfRollout(pod) {
+		return false
 	}
 	return own[0].HasItsPods() || own[0].IsRecovering(now)
 }

@@ -195,7 +195,7 @@ func SiblingsOf(pod *corev1.Pod) Siblings {
 }
 
 // revisionLabels have the same value on the pods of one owner.
-var revisionLabels = []string{appsv1.DefaultDeploymentUniqueLabelKey, appsv1.ControllerRevisionHashLabelKey, "rollouts-pod-template-hash"}
+var revisionLabels = []string{appsv1.DefaultDeploymentUniqueLabelKey, appsv1.ControllerRevisionHashLabelKey, LabelRolloutHash}
 
 // RevisionOf returns a label that all pods of the same owner have, if there is one. It only makes a list shorter.
 func RevisionOf(pod *corev1.Pod) (label, value string) {

@@ -10,7 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// A pod is handed over when its Deployment controls it instead of its ReplicaSet (N-180). The ReplicaSet then starts a successor, while the
+// A pod is handed over when its Deployment or its Rollout controls it instead of its ReplicaSet (N-180). The ReplicaSet then starts a successor, while the
 // pod keeps its labels and its traffic.
 
 // HandedOverAt is the annotation that says when a pod was handed over.
@@ -19,7 +19,13 @@ const HandedOverAt = "noderotation.io/handed-over-at"
 // IsHandedOver reports whether the pod is handed over. That does not depend on the annotation alone, because somebody can remove it.
 func IsHandedOver(pod *corev1.Pod) bool {
 	owner := metav1.GetControllerOfNoCopy(pod)
-	return owner != nil && owner.Kind == "Deployment" && (pod.Annotations[HandedOverAt] != "" || pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey] != "")
+	if owner == nil {
+		return false
+	}
+	if owner.Kind == "Deployment" {
+		return pod.Annotations[HandedOverAt] != "" || pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey] != ""
+	}
+	return isRolloutOf(pod, owner)
 }
 
 // HandOverTime returns when the pod was handed over. A time that cannot be read counts as long ago, so that the move ends.
@@ -31,20 +37,27 @@ func HandOverTime(pod *corev1.Pod, now time.Time) time.Time {
 	return at
 }
 
-// ReplicaSetOf returns the ReplicaSet that has created a pod of a Deployment. A pod that is handed over does not name it any more.
+// ReplicaSetOf returns the ReplicaSet that has created a pod of a Deployment or a Rollout. A pod that is handed over does not name it any more.
 func ReplicaSetOf(pod *corev1.Pod) Workload {
-	deployment, _ := WorkloadOf(pod)
-	return Workload{Kind: "ReplicaSet", Namespace: pod.Namespace, Name: deployment.Name + "-" + pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey]}
+	w, _ := WorkloadOf(pod)
+	if w.Kind == "ReplicaSet" {
+		return w
+	}
+	return Workload{Kind: "ReplicaSet", Namespace: pod.Namespace, Name: w.Name + "-" + pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey]}
 }
 
 func isController(o metav1.OwnerReference) bool { return o.Controller != nil && *o.Controller }
 
-// OwnersAfterHandOver returns the references in which the Deployment of this UID has the place of the ReplicaSet. With both of them, monitoring would
+// OwnersAfterHandOver returns the references in which the pod's parent, which has this UID, has the place of the ReplicaSet. With both of them, monitoring would
 // count the pod for two workloads.
-func OwnersAfterHandOver(pod *corev1.Pod, deployment string) []metav1.OwnerReference {
-	w, _ := WorkloadOf(pod)
+func OwnersAfterHandOver(pod *corev1.Pod, parent string) []metav1.OwnerReference {
+	w := ParentOf(pod)
+	version := "apps/v1"
+	if w.Kind == KindRollout {
+		version = RolloutVersion
+	}
 	others := slices.DeleteFunc(slices.Clone(pod.OwnerReferences), isController)
-	return append(others, metav1.OwnerReference{APIVersion: "apps/v1", Kind: "Deployment", Name: w.Name, UID: types.UID(deployment), Controller: new(true)})
+	return append(others, metav1.OwnerReference{APIVersion: version, Kind: w.Kind, Name: w.Name, UID: types.UID(parent), Controller: new(true)})
 }
 
 // OwnersAfterReturn returns the references with which the ReplicaSet of this UID controls the pod again. The pod is never without a controller,

@@ -6,6 +6,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
 )
 
 // Workload names the owner of pods that a rotation moves. It can be of any kind.
@@ -20,6 +21,9 @@ func WorkloadOf(pod *corev1.Pod) (Workload, bool) {
 	owner := metav1.GetControllerOfNoCopy(pod)
 	if owner == nil {
 		return Workload{}, false
+	}
+	if isRolloutOf(pod, owner) { // a hand-over does not change the workload
+		return Workload{Kind: "ReplicaSet", Namespace: pod.Namespace, Name: owner.Name + "-" + pod.Labels[LabelRolloutHash]}, true
 	}
 	w := Workload{Kind: owner.Kind, Namespace: pod.Namespace, Name: owner.Name + virtualSuffix(pod, owner)}
 	if deployment, ok := strings.CutSuffix(owner.Name, "-"+pod.Labels["pod-template-hash"]); ok && owner.Kind == "ReplicaSet" {
@@ -42,15 +46,25 @@ func HasKeyOf(pod *corev1.Pod) func(*corev1.Pod) bool {
 	return func(other *corev1.Pod) bool { return KeyOf(other) == KeyOf(pod) }
 }
 
-// BelongsTo reports whether the pod is of a workload. The pod of a Deployment is also that of its ReplicaSet.
+// BelongsTo reports whether the pod is of a workload. The pod of a Deployment or a Rollout is also that of its ReplicaSet.
 func BelongsTo(pod *corev1.Pod, w Workload) bool {
 	owner := metav1.GetControllerOfNoCopy(pod)
 	if owner != nil && w == (Workload{Kind: owner.Kind, Namespace: pod.Namespace, Name: owner.Name}) {
 		return true
 	}
-	if w.Kind != "Deployment" && w.Kind != "Service" {
-		return false
+	switch w.Kind {
+	case "Deployment", "Service", KindRollout:
+		return ParentOf(pod) == w
+	case "ReplicaSet":
+		return owner != nil && isRolloutOf(pod, owner) && ReplicaSetOf(pod) == w
 	}
-	of, _ := WorkloadOf(pod)
-	return of == w
+	return false
+}
+
+// ControllerLabels are those of the pods of tasuki-controller in the chart.
+var ControllerLabels = labels.Set{"app.kubernetes.io/name": "tasuki", "app.kubernetes.io/component": "controller"}
+
+// IsOfController reports whether the pod is a replica of the tasuki-controller that runs in this namespace.
+func IsOfController(pod *corev1.Pod, namespace string) bool {
+	return pod.Namespace == namespace && ControllerLabels.AsSelectorPreValidated().Matches(labels.Set(pod.Labels))
 }

@@ -67,15 +67,16 @@ const (
 	AnnotationInsists   = Prefix + "insists"          // "true" if they require something that is only desirable
 	AnnotationSettings  = Prefix + "settings"         // a hash of what the controller adds: image, pull secrets, user, labels and annotations
 
-	// On the pod of a Deployment with one replica, while its successor starts.
+	// On the pod of a Deployment or a Rollout with one replica, while its successor starts.
 	AnnotationHandedOverAt  = Prefix + "handed-over-at"        // RFC 3339
+	AnnotationGivenUpAt     = Prefix + "given-up-at"           // when a gentle drain has given the pod of a Rollout back, so that its eviction can go on
 	AnnotationEvictionGrace = Prefix + "eviction-grace-period" // the seconds that a delayed eviction has asked for
 	AnnotationFormerMark    = Prefix + "former-do-not-disrupt" // the value of do-not-disrupt before a gentle drain, such as "false"; also on a protected Node
 
 	// On a workload, its pod template or the object of its operator. The controller does not read the objects of operators.
 	AnnotationAcceptGaps = Prefix + "accept-gaps" // why gaps outside the window are acceptable, written by the owner
 
-	// On Deployments.
+	// On Deployments and Rollouts.
 	AnnotationHandOver       = Prefix + "restart-single-replica"   // "true" or "false", written by their owners
 	AnnotationKubectlRestart = "kubectl.kubernetes.io/restartedAt" // on the pod template; only earlier releases write it
 )

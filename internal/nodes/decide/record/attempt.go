@@ -22,7 +22,8 @@ type Attempt struct {
 	// GivenUp has the Deployments whose successors wait for the end of the old pod, by kind, namespace and name (N-181).
 	GivenUp Reasons `json:"givenUp,omitempty"`
 
-	// HandedOver has the Deployments whose pods the attempt has handed over, by namespace and name. Releases up to 703d68a do not write it.
+	// HandedOver has the Deployments whose pods the attempt has handed over, by namespace and name. The entry for the ReplicaSet of a Rollout
+	// ends with ofReplicaSet. Releases up to 703d68a do not write it.
 	HandedOver []string `json:"handedOver,omitempty"`
 }
 
@@ -47,20 +48,30 @@ func (a Attempt) Format(news Attempt) string {
 	return string(text)
 }
 
-// WithHandOver returns the attempt after it has handed over the pod of a Deployment.
-func (a Attempt) WithHandOver(deployment pods.Workload) Attempt {
-	name := deployment.Namespace + "/" + deployment.Name
+const ofReplicaSet = "/ReplicaSet"
+
+// WithHandOver returns the attempt after it has handed over the pod of a Deployment, or of a Rollout's ReplicaSet.
+func (a Attempt) WithHandOver(w pods.Workload) Attempt {
+	name := w.Namespace + "/" + w.Name
+	if w.Kind == "ReplicaSet" {
+		name += ofReplicaSet
+	}
 	if !slices.Contains(a.HandedOver, name) {
 		a.HandedOver = append(slices.Clip(a.HandedOver), name)
 	}
 	return a
 }
 
-// HandedOverWorkloads returns the Deployments of HandedOver.
+// HandedOverWorkloads returns the workloads of HandedOver.
 func (a Attempt) HandedOverWorkloads() (all []pods.Workload) {
 	for _, entry := range a.HandedOver {
+		kind := "Deployment"
+		entry, isReplicaSet := strings.CutSuffix(entry, ofReplicaSet)
+		if isReplicaSet {
+			kind = "ReplicaSet"
+		}
 		if namespace, name, isValid := strings.Cut(entry, "/"); isValid {
-			all = append(all, pods.Workload{Kind: "Deployment", Namespace: namespace, Name: name})
+			all = append(all, pods.Workload{Kind: kind, Namespace: namespace, Name: name})
 		}
 	}
 	return all

@@ -5,8 +5,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-
-	"github.com/tasuki-io/tasuki/internal/nodes/decide/workload"
 )
 
 // N-331
@@ -30,7 +28,7 @@ func TestEndOfADrainedNode(t *testing.T) {
 		"one of EKS Auto Mode": {NodeClaim{Labels: reserved("eks.amazonaws.com", "true")}, notice},
 	} {
 		c.claim.Created, c.claim.Deleting, c.claim.GracePeriod = deleted.Add(-24*time.Hour), deleted, new(grace)
-		got := c.claim.WithEndOfNode(workload.Evictions{})
+		got := c.claim.deadlines()
 		if got.NodeEnds.Sub(deleted) != c.want || (got.Notice > 0) != (c.want == notice) {
 			t.Errorf("%s: the node ends after %s, with a notice of %s", name, got.NodeEnds.Sub(deleted), got.Notice)
 		}
@@ -42,7 +40,7 @@ func TestShortNoticeOfOtherClouds(t *testing.T) {
 	deleted := time.Date(2026, 1, 2, 0, 0, 0, 0, time.UTC)
 	for _, label := range []string{"kubernetes.azure.com/cluster", "karpenter.azure.com/sku-name", "cloud.google.com/gke-spot"} {
 		claim := NodeClaim{Labels: map[string]string{"karpenter.sh/capacity-type": "spot", label: "a"}, Deleting: deleted}
-		if left := claim.WithEndOfNode(workload.Evictions{}).NodeEnds.Sub(deleted); left != 30*time.Second {
+		if left := claim.deadlines().NodeEnds.Sub(deleted); left != 30*time.Second {
 			t.Errorf("with the label %s, the node ends after %s", label, left)
 		}
 	}
@@ -54,7 +52,7 @@ func TestRebootIsADrain(t *testing.T) {
 		t.Error("the node does not count as drained")
 	}
 	claim := NodeClaim{RebootsAt: time.Date(2026, 1, 2, 0, 0, 0, 0, time.UTC), GracePeriod: new(time.Hour)}
-	if got := claim.WithEndOfNode(workload.Evictions{}).NodeEnds; got != claim.RebootsAt {
+	if got := claim.deadlines().NodeEnds; got != claim.RebootsAt {
 		t.Errorf("the pods end at %s", got)
 	}
 }

@@ -27,6 +27,7 @@ type Reads struct {
 	OtherPools      known.Table[OtherPools, []NodePool]
 	Refusals        known.Table[RefusalOf, LaunchRefusal]
 	Unschedulable   known.Table[UnschedulablePods, []*corev1.Pod]
+	Launches        known.Table[AllLaunches, pods.Launches]
 	OtherController known.Table[OtherController, string] // the name of its pod, or ""
 
 	// These follow from the others. Nobody has to read them.
@@ -42,7 +43,7 @@ type Reads struct {
 func (t *Reads) tables() []known.AnyTable {
 	return []known.AnyTable{
 		&t.Pods, &t.Replicas, &t.Workloads, &t.Volumes, &t.OtherNodes, &t.Peers, &t.AttachLimits, &t.DaemonSets, &t.Devices, &t.Refusals, &t.Unschedulable, &t.OtherController,
-		&t.Quotas, &t.DryRuns, &t.Successors, &t.OtherPools,
+		&t.Quotas, &t.DryRuns, &t.Successors, &t.OtherPools, &t.Launches,
 	}
 }
 
@@ -79,6 +80,7 @@ type (
 	OtherNodes        struct{} // those of the cluster that are not of the pool
 	OtherPools        struct{}
 	UnschedulablePods struct{}
+	AllLaunches       struct{} // what autoscalers say about those pods
 	OtherController   struct{} // node-rotation-controller, which would write the same annotations
 
 	DaemonSetNamed = place.DaemonSetNamed // as test/poolmodel has released it

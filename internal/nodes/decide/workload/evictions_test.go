@@ -96,7 +96,7 @@ func TestReplyToAnEviction(t *testing.T) {
 		for _, change := range want.in {
 			change(&c)
 		}
-		got, waits := append(c.Replies(c, c.Evictions, noon), Reply{})[0], time.Duration(goesOn)
+		got, waits := append(c.Replies(c, c.Evictions, Outside{}, noon), Reply{})[0], time.Duration(goesOn)
 		if got.Delays {
 			waits = got.Until.Sub(noon)
 		}

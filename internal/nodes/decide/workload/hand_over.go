@@ -6,6 +6,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/times"
@@ -35,6 +36,9 @@ type handOvers struct {
 
 	hasWaited func(*corev1.Pod) bool // for the turns of others
 	isPatient bool                   // see surroundings
+
+	// isNodeComing is nil if a NodePool launches a node for each successor.
+	isNodeComing func(successor types.NamespacedName) bool
 }
 
 // Next returns what each hand-over needs for which the drain has to wait.
@@ -113,7 +117,7 @@ func (h *handOvers) begin(f Fate) (Outlook, bool) {
 	}
 	// A quota shows the end of a turn only a moment later. So after one, its ReplicaSet finds out whether there is room.
 	isWorthATry := f.Route == HandedOver || h.hasWaited(f.Pod)
-	why := fmt.Sprintf("%s keeps its pod, because something undoes its hand-over", workloadOf(f.Pod))
+	why := fmt.Sprintf("%s keeps its pod, because something undoes its hand-over", pods.ParentOf(f.Pod))
 	return Outlook{Pod: f.Pod, Needs: HandOver, Until: h.endOfMove(f.Pod), Then: Keep, Why: why}, isWorthATry
 }
 
@@ -131,7 +135,7 @@ func (h *handOvers) follow(f Fate) (Outlook, bool) {
 	case m.isUnwanted():
 		return h.evict(o)
 	case !slices.ContainsFunc(m.successors(), func(p Pod) bool { return h.takesOver(m, p) }):
-		o = m.awaitSuccessor(h.surroundingsOf(f.Pod))
+		o = h.unlessInVain(m, m.awaitSuccessor(h.surroundingsOf(f.Pod)))
 		o.Awaits = m.describeSuccessor()
 		return o, true
 	}
@@ -167,7 +171,7 @@ func (h *handOvers) evict(o Outlook) (Outlook, bool) {
 	blockers := pods.EvictionBlockers([]*corev1.Pod{o.Pod}, h.budgets, h.now)
 	if len(blockers) > 0 {
 		o.Awaits = blockers[0].String()
-		o.Then, o.Why = Keep, fmt.Sprintf("%s has its new pod, but the old one may not be evicted: %s", workloadOf(o.Pod), blockers[0])
+		o.Then, o.Why = Keep, fmt.Sprintf("%s has its new pod, but the old one may not be evicted: %s", pods.ParentOf(o.Pod), blockers[0])
 		return o, true
 	}
 	i := slices.IndexFunc(h.budgets, func(b pods.Budget) bool { return b.Selects(o.Pod) })

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/pods"
@@ -14,7 +13,7 @@ import (
 // Move is a pod that is handed over, with its owners as they are now. It needs no other state (N-180).
 type Move struct {
 	Pod        *corev1.Pod
-	Deployment *State // with its pods; nil if it is gone
+	Deployment *State // or the Rollout, with its pods; nil if it is gone
 	ReplicaSet *State // nil if it is gone or being deleted
 	Now        time.Time
 }
@@ -25,7 +24,7 @@ func NewMove(pod *corev1.Pod, now time.Time, read func(w pods.Workload, withPods
 	if m.ReplicaSet != nil && m.ReplicaSet.IsDeleted { // it would take the pod with it
 		m.ReplicaSet = nil
 	}
-	m.Deployment = read(workloadOf(pod), true)
+	m.Deployment = read(pods.ParentOf(pod), true)
 	return m
 }
 
@@ -46,8 +45,17 @@ const (
 // EndsDrain reports whether the old pod stays, so that the drain cannot go on.
 func (a Action) EndsDrain() bool { return a == Keep || a == Freeze }
 
-// isUnwanted reports whether the Deployment was deleted or scaled to 0.
-func (m Move) isUnwanted() bool { return m.Deployment == nil || m.Deployment.Replicas == 0 }
+// isUnwanted reports whether the Deployment was deleted or scaled to 0, or the pod serves a revision that its Rollout has dropped.
+func (m Move) isUnwanted() bool {
+	return m.Deployment == nil || m.Deployment.Replicas == 0 || m.isReplacedRevision()
+}
+
+// isReplacedRevision reports whether another revision serves in place of a dropped one. A Rollout can neither stop nor relabel a pod that is
+// handed over, so the move has to end it.
+func (m Move) isReplacedRevision() bool {
+	servesInstead := func(p Pod) bool { return p.Ready && slices.Contains(m.Deployment.Revisions, p.Revision) }
+	return m.Deployment.hasDropped(m.Pod) && slices.ContainsFunc(m.Deployment.Pods, servesInstead)
+}
 
 // isSuperseded reports whether a release has ended the ReplicaSet of the pod.
 func (m Move) isSuperseded() bool { return m.ReplicaSet == nil || m.ReplicaSet.Replicas == 0 }
@@ -55,9 +63,10 @@ func (m Move) isSuperseded() bool { return m.ReplicaSet == nil || m.ReplicaSet.R
 // successors returns the pods that can take over. One of another revision counts only when the release has come so far: before that, it can be
 // the one that the Deployment is about to remove. Of two pods that are both handed over, only the younger one succeeds the other.
 func (m Move) successors() (found []Pod) {
+	_, revision := pods.RevisionOf(m.Pod)
 	for _, p := range m.Deployment.Pods {
 		isOlderMove := p.IsHandedOver && !p.Created.After(m.Pod.CreationTimestamp.Time)
-		if p.Name != m.Pod.Name && !p.Terminating && !isOlderMove && (m.isSuperseded() || p.Revision == m.Pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey]) {
+		if p.Name != m.Pod.Name && !p.Terminating && !isOlderMove && (m.isSuperseded() || p.Revision == revision) {
 			found = append(found, p)
 		}
 	}

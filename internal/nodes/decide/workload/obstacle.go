@@ -39,6 +39,7 @@ const (
 	ToleratesCordon // it is handed over, but that can be in vain
 
 	EarlierMemberFails // its StatefulSet creates pods in order
+	RoutesTraffic      // its Rollout has trafficRouting
 )
 
 var causes = map[Cause]struct{ why, remedy string }{
@@ -52,6 +53,7 @@ var causes = map[Cause]struct{ why, remedy string }{
 	Recreates:          {"its strategy is Recreate", "use RollingUpdate if two pods may run together"},
 	NoSurge:            {"its maxSurge is 0", "set maxSurge to 1 if two pods may run together"},
 	Knative:            {"Knative could fail its revision during a hand-over", "set its min-scale to 2"},
+	RoutesTraffic:      {"its Rollout has trafficRouting, which could take its traffic away during a hand-over", "add a replica"},
 	HasVolume:          {"two pods may not be able to use its volume at the same time", ""},
 	Protected:          {"it carries karpenter.sh/do-not-disrupt", `replace the annotation with the pod label noderotation.io/move-in-window: "true"`},
 	BudgetStaysClosed:  {"a second pod would not open its PodDisruptionBudget", "let one budget select it, which wants at most one pod"},

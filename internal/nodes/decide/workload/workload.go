@@ -50,9 +50,17 @@ type State struct {
 	// AcceptsGaps is set if the workload or its pod template has the annotation accept-gaps.
 	AcceptsGaps bool
 
+	// Revisions are those that a Rollout still wants to serve. The list is empty for other kinds, and while the status names none.
+	Revisions []string
+
 	RestartedAt time.Time // of a Deployment, as its pod template says
 
 	Refused pods.Successor // of a ReplicaSet or a Deployment: what a quota or admission says to its new pod
+}
+
+// hasDropped reports whether a Rollout has aborted the revision of the pod, or has promoted another one.
+func (s *State) hasDropped(pod *corev1.Pod) bool {
+	return len(s.Revisions) > 0 && !slices.Contains(s.Revisions, pod.Labels[pods.LabelRolloutHash])
 }
 
 // SetPods replaces what the status of the owner says, which shows a change only a moment later.
@@ -91,6 +99,7 @@ type Pod struct {
 	Requests    string        // for people; only while it has no node
 	Ready       bool          // and not terminating
 	Terminating bool
+	IsNominated bool        // the scheduler preempts other pods for it
 	IsRunning   bool        // as its phase says
 	Health      pods.Health // while it is not ready
 
@@ -111,6 +120,7 @@ func PodFrom(pod *corev1.Pod) Pod {
 	p.IsHandedOver = pods.IsHandedOver(pod)
 	if pod.Spec.NodeName == "" {
 		p.Requests = pods.DescribeRequests(pod)
+		p.IsNominated = pod.Status.NominatedNodeName != ""
 	}
 	if seconds := pod.Spec.TerminationGracePeriodSeconds; seconds != nil {
 		p.Grace = time.Duration(min(*seconds, math.MaxInt32)) * time.Second

@@ -1,0 +1,130 @@
+package rotation
+
+import (
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/decide/place"
+	"github.com/tasuki-io/tasuki/internal/nodes/decide/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/decide/times"
+	"github.com/tasuki-io/tasuki/internal/nodes/decide/workload"
+)
+
+// A node that no NodePool owns has no policy and no rotation, and nothing promises a new node to its pods. Its gentle drain must not keep
+// anybody waiting in vain (N-370).
+
+const (
+	// autoscalerTime is how long an autoscaler may take to say that it adds a node for a pod. It looks every ten seconds.
+	autoscalerTime = 20 * time.Second
+
+	// mostWaitingPods limits for how many pods without a node one decision reads the workload.
+	mostWaitingPods = 20
+)
+
+// drainOfOtherNode is DrainOf for a node that no NodePool owns.
+func (s *Snapshot) drainOfOtherNode(n Node, drained DrainedNode, now time.Time) (workload.Drain, workload.Cluster, workload.Outside) {
+	d := drained.Drain
+	d.On = s.OnNode(n.Name)
+	d.Namespaces = s.HandOverNamespaces
+	d.MovesRollouts = s.MovesRollouts
+	outside := workload.Outside{IsNodeComing: func(pod types.NamespacedName) bool { return s.isNodeComing(pod, now) }}
+	outside.Impatient, outside.Until = s.firstToWaitFor(n, now)
+	return d, aroundOtherNode{aroundAnyNode{pool: s, node: n.Name}}, outside
+}
+
+func (s *Snapshot) isNodeComing(pod types.NamespacedName, now time.Time) bool {
+	return s.Reads.Launches.Get(AllLaunches{}, s.needs).PromiseNodeTo(pod, now)
+}
+
+// waitingPods returns the pods for which the scheduler finds no node, those that have waited longest first.
+func (s *Snapshot) waitingPods() []*corev1.Pod {
+	all := slices.Clone(s.Reads.Unschedulable.Get(UnschedulablePods{}, s.needs))
+	all = slices.DeleteFunc(all, func(pod *corev1.Pod) bool { return pods.UnschedulableSince(pod).IsZero() })
+	slices.SortStableFunc(all, func(a, b *corev1.Pod) int { return pods.UnschedulableSince(a).Compare(pods.UnschedulableSince(b)) })
+	return all
+}
+
+// firstToWaitFor returns a workload that is down until the node is back or replaced, and when the delays end for its sake (N-373). Each delay
+// would make its gap longer.
+func (s *Snapshot) firstToWaitFor(n Node, now time.Time) (pods.Workload, time.Time) {
+	waiting := s.waitingPods()
+	if len(waiting) == 0 {
+		return pods.Workload{}, time.Time{}
+	}
+	began := s.beginOfDrains(now)
+	waiting = slices.DeleteFunc(waiting, func(pod *corev1.Pod) bool {
+		return !workload.AsksForSuccessor(pod) || !place.NeedsOldNode(pod, n.asHost(), began)
+	})
+	for _, pod := range waiting[:min(len(waiting), mostWaitingPods)] {
+		of, _ := pods.WorkloadOf(pod)
+		state := s.reader(true)(workload.Count{Workload: of})
+		isDown := state != nil && state.Ready == 0
+		if isDown && !s.isNodeComing(pods.KeyOf(pod), now) {
+			return pods.ParentOf(pod), pods.UnschedulableSince(pod).Add(autoscalerTime)
+		}
+	}
+	return pods.Workload{}, time.Time{}
+}
+
+// beginOfDrains returns before when a pod cannot have lost its node to the drains that are under way.
+func (s *Snapshot) beginOfDrains(now time.Time) time.Time {
+	const taintDelay = time.Minute // Kubernetes taints a node only after its cordon
+	first := now
+	for n := range s.allNodes {
+		first = times.EarlierOf(first, n.DrainedSince())
+	}
+	return times.LaterOf(first.Add(-taintDelay), now.Add(-pods.RecoveryTime))
+}
+
+// releaseOwnPods returns the steps that end the controller's own pods on the node if their budget would stop the drain for ever (N-374).
+// They stay until the last hand-over on the node has ended.
+func (s *Snapshot) releaseOwnPods(n Node, asked workload.Evictions, namespace string, now time.Time) (steps []Step) {
+	isOwn := func(pod *corev1.Pod) bool { return pods.IsOfController(pod, namespace) }
+	for _, pod := range s.PodsOn(n.Name) {
+		_, isAsked := asked.Since[pods.KeyOf(pod)]
+		switch {
+		case pod.DeletionTimestamp != nil:
+		case pods.IsHandedOver(pod):
+			return nil
+		case isAsked && isOwn(pod):
+			steps = append(steps, podStep(ActDeleteOwnPod, pod))
+		}
+	}
+	getsNoNode := func(pod *corev1.Pod) bool {
+		return isOwn(pod) && now.Sub(pods.UnschedulableSince(pod)) >= autoscalerTime && !s.isNodeComing(pods.KeyOf(pod), now)
+	}
+	if len(steps) == 0 || !slices.ContainsFunc(s.waitingPods(), getsNoNode) {
+		return nil
+	}
+	return steps
+}
+
+// aroundOtherNode is the workload.Cluster of such a node. It foretells no room, because the scheduler and the autoscalers soon show that.
+type aroundOtherNode struct{ aroundAnyNode }
+
+func (a aroundOtherNode) SuccessorOf(pod *corev1.Pod) pods.Successor { return a.pool.SuccessorOf(pod) }
+func (aroundOtherNode) Stranded() map[types.NamespacedName]string    { return nil }
+func (aroundOtherNode) LeavesWithNode(*corev1.Pod) bool              { return false }
+
+// FitsBeside reports whether a node that nobody drains suits the pod, however full that node is (N-371).
+func (a aroundOtherNode) FitsBeside(pod *corev1.Pod) bool {
+	suits := pods.SuitsAny([]*corev1.Pod{a.SuccessorOf(pod).InPlaceOf(pod)}, nil)
+	for n := range a.pool.allNodes {
+		if !n.IsDrained() && suits(n.afterItsStart()) {
+			return true
+		}
+	}
+	return false
+}
+
+// afterItsStart returns the node without the taints that Kubernetes and the cloud remove once it works.
+func (n Node) afterItsStart() *corev1.Node {
+	ofStart := []string{corev1.TaintNodeNotReady, "node.cloudprovider.kubernetes.io/uninitialized"}
+	node := &corev1.Node{}
+	node.Name, node.Labels = n.Name, n.Labels
+	node.Spec.Taints = slices.DeleteFunc(slices.Clone(n.Taints), func(t corev1.Taint) bool { return slices.Contains(ofStart, t.Key) })
+	return node
+}
