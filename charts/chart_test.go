@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	schedulingv1 "k8s.io/api/scheduling/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
 // rights is all that the controller may do. A verb that is missing here is missing on
@@ -41,8 +42,8 @@ node-rotation-system   core                 configmaps:tasuki-history get update
 node-rotation-system   coordination.k8s.io  leases                   create get update
 `
 
-// N-61: the controller may neither evict pods nor create NodeClaims.
-func TestRights(t *testing.T) {
+// grantedBy returns the rights in the roles among the objects, each as a line of the table.
+func grantedBy(t *testing.T, all []*unstructured.Unstructured) (lines []string) {
 	got := map[string][]string{} // scope, group and resource -> verbs
 	grant := func(scope string, rules []rbacv1.PolicyRule) {
 		for _, rule := range rules {
@@ -60,7 +61,7 @@ func TestRights(t *testing.T) {
 			}
 		}
 	}
-	for _, o := range objects(t) {
+	for _, o := range all {
 		switch o.GetKind() {
 		case "ClusterRole":
 			r := as[rbacv1.ClusterRole](t, o)
@@ -72,20 +73,61 @@ func TestRights(t *testing.T) {
 			grant(o.GetNamespace(), as[rbacv1.Role](t, o).Rules)
 		}
 	}
-	var lines []string
 	for key, verbs := range got {
 		slices.Sort(verbs)
 		lines = append(lines, key+" "+strings.Join(verbs, " "))
 	}
+	slices.Sort(lines)
+	return lines
+}
+
+func expectRights(t *testing.T, table string, got []string) {
+	t.Helper()
 	var want []string
-	for line := range strings.Lines(strings.TrimSpace(rights)) {
+	for line := range strings.Lines(strings.TrimSpace(table)) {
 		want = append(want, strings.Join(strings.Fields(line), " "))
 	}
-	slices.Sort(lines)
 	slices.Sort(want)
-	if diff := cmp.Diff(want, lines); diff != "" {
+	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("rights of the controller (-table +chart):\n%s", diff)
 	}
+}
+
+// N-61: the controller may neither evict pods nor create NodeClaims.
+func TestRights(t *testing.T) { expectRights(t, rights, grantedBy(t, objects(t))) }
+
+func grantedWith(t *testing.T, values string) []string {
+	t.Helper()
+	all, err := render(t, values)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return grantedBy(t, all)
+}
+
+// SECURITY.md says what each of these values allows.
+func TestRightsOfFurtherValues(t *testing.T) {
+	before := grantedWith(t, gentle)
+	for value, added := range map[string]string{"otherNodes": "cluster core events list", "rollouts": "cluster argoproj.io rollouts get"} {
+		expectRights(t, strings.Join(append(slices.Clip(before), added), "\n"), grantedWith(t, gentleAnd(value)))
+	}
+	expectRights(t, `
+cluster              core                 nodes                get list watch
+cluster              core                 pods                 create get list patch watch
+cluster              core                 pods/eviction        create
+cluster              core                 resourcequotas       list
+cluster              core                 events               list
+cluster              policy               poddisruptionbudgets list
+cluster              apps                 deployments          get
+cluster              apps                 replicasets          get
+cluster              apps                 statefulsets         get
+cluster              events.k8s.io        events               create patch
+cluster              admissionregistration.k8s.io validatingwebhookconfigurations:tasuki-gentle-drains get patch watch
+cluster              admissionregistration.k8s.io validatingadmissionpolicies:tasuki-restarts-only:tasuki-dry-runs-only:tasuki-certificates-only get
+cluster              admissionregistration.k8s.io validatingadmissionpolicybindings:tasuki-restarts-only:tasuki-dry-runs-only:tasuki-certificates-only get
+node-rotation-system core                 pods                 delete
+node-rotation-system coordination.k8s.io  leases               create get update
+`, grantedWith(t, gentleAnd("withoutKarpenter")))
 }
 
 // The rights go to the one ServiceAccount and to nobody else.

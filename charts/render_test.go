@@ -119,6 +119,12 @@ var settings = []struct{ values, object, path, want string }{
 	{gentle, "ClusterRole tasuki-controller", `{.rules[?(@.resources[0]=="validatingwebhookconfigurations")]['resourceNames', 'verbs']}`, `["tasuki-gentle-drains"] ["get","watch"]`},
 	{gentle, "ValidatingAdmissionPolicyBinding tasuki-certificates-only", "{.spec.validationActions}", `["Deny"]`},
 	{`{networkPolicy: {enabled: true}, metrics: {enabled: false}, ` + gentle + `}`, policy, "{.spec.ingress[*].ports[*].port}", "webhook"},
+	{gentleAnd("otherNodes"), controller, container + "args[9]} " + annotation + "other-nodes} " + annotation + "without-karpenter}", "--other-nodes true "},
+	{gentleAnd("withoutKarpenter"), controller, container + "args[9]} " + annotation + "other-nodes} " + annotation + "without-karpenter}", "--without-karpenter true true"},
+	{gentleAnd("withoutKarpenter"), "PriorityClass noderotation-placeholder", "", absent},
+	{gentleAnd("rollouts"), controller, container + "args[9]} " + annotation + "rollouts}", "--rollouts true"},
+	{`{metrics: {prometheusRule: {enabled: true}}, ` + gentleAnd("withoutKarpenter") + `}`, "PrometheusRule tasuki-controller",
+		`{.spec.groups[*].rules[?(@.alert=="TasukiAbsent")].expr}`, "absent(noderotation_webhook_reachable)"},
 	{`controller: {allowEvictions: true}`, "ClusterRole tasuki-controller", `{.rules[?(@.resources[0]=="pods/eviction")].verbs}`, `["create"]`},
 	{`controller: {restartNamespaces: [a]}`, "Role tasuki-controller-restart", "{.metadata.namespace} {.rules[*].resources[*]} {.rules[*].verbs[*]}", "a pods pods/eviction resourcequotas patch create list"},
 	{`controller: {logFormat: text}`, controller, container + "args[7]}", "--log-format=text"},
@@ -251,6 +257,14 @@ spec:
 	gentle   = `controller: {movePods: true, gentleDrains: true}`
 	andAgent = `, agent: {enabled: true, config: x}}`
 )
+
+// annotation begins the path of an annotation of tasuki on a pod template.
+const annotation = `{.spec.template.metadata.annotations.noderotation\.io/`
+
+// gentleAnd returns the values of gentle, and switches one more value of the controller on.
+func gentleAnd(value string) string {
+	return "controller: {movePods: true, gentleDrains: true, " + value + ": true}"
+}
 
 func TestSettings(t *testing.T) {
 	for _, c := range settings {
@@ -392,6 +406,10 @@ func TestRefusedValues(t *testing.T) {
 		`metrics: {prometheusRule: {customRules: {Tasuki: {}}}}`:     {"metrics.prometheusRule.customRules: there is no alert Tasuki"},
 		`agent: {state: var/lib}`:                                    {"/agent/state", "var/lib"},
 		`controller: {gentleDrains: true}`:                           {"also set controller.movePods"},
+		`controller: {movePods: true, otherNodes: true}`:             {"controller.otherNodes makes gentle drains: also set controller.gentleDrains"},
+		`controller: {withoutKarpenter: true}`:                       {"controller.withoutKarpenter makes gentle drains: also set controller.gentleDrains and controller.movePods"},
+		`controller: {rollouts: true}`:                               {"controller.rollouts hands over pods in all namespaces: also set controller.movePods"},
+		"{" + onePolicy + ", " + gentleAnd("withoutKarpenter") + "}": {"policies govern the NodePools of Karpenter"},
 		`controller: {enabled: false}`:                               {"nothing to install: set controller.enabled or agent.enabled"},
 		`agent: {enabled: true}`:                                     {"the agent needs a configuration: set agent.pools, agent.config, or agent.configMap"},
 		`agent: {enabled: true, config: x, configMap: z}`:            {"agent.config and agent.configMap are set: the agent reads one configuration"},

@@ -39,18 +39,21 @@ func TestGentleDrains(t *testing.T) {
 	tier.Declare(t, tier.CI)
 	t.Parallel()
 	scenarios{
-		"kubectl-drain":      inCI(kubectlDrains),
-		"ansible-drain":      long(ansibleRepeatsItsTask),
-		"deleted-nodeclaim":  inCI(nodeClaimIsDeleted),
-		"reboot":             long(nodeIsRebooted),
-		"abandoned-drain":    long(drainIsAbandoned),
-		"evictions-pass":     inCI(evictionsPass),
-		"quota-for-one-more": long(quotaHasRoomForOne),
-		"beside-a-rotation":  long(drainBesideARotation),
-		"mark-is-forbidden":  long(markIsForbidden),
-		"grace-period":       long(callerNamesAGracePeriod),
-		"slow-admission":     long(admissionIsSlow),
-		"rights":             inCI(tokenMayOnlyPublishAndMark),
+		"kubectl-drain":       inCI(kubectlDrains),
+		"ansible-drain":       long(ansibleRepeatsItsTask),
+		"deleted-nodeclaim":   inCI(nodeClaimIsDeleted),
+		"deleted-nodepool":    inCI(nodePoolIsDeleted),
+		"renamed-nodepool":    long(nodePoolIsRenamed),
+		"pool-without-policy": long(ungovernedPoolIsDeleted),
+		"reboot":              long(nodeIsRebooted),
+		"abandoned-drain":     long(drainIsAbandoned),
+		"evictions-pass":      inCI(evictionsPass),
+		"quota-for-one-more":  long(quotaHasRoomForOne),
+		"beside-a-rotation":   long(drainBesideARotation),
+		"mark-is-forbidden":   long(markIsForbidden),
+		"grace-period":        long(callerNamesAGracePeriod),
+		"slow-admission":      long(admissionIsSlow),
+		"rights":              inCI(tokenMayOnlyPublishAndMark),
 	}.playIn(t, clustersWithoutDrift, (*cluster).newPool)
 }
 

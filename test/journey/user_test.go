@@ -32,7 +32,9 @@ type user struct {
 	patience time.Duration // of waitUntil
 }
 
-func newUser(t testing.TB) user {
+func newUser(t testing.TB) user { return newUserWith(t, lab.Options{RealNodes: true}) }
+
+func newUserWith(t testing.TB, options lab.Options) user {
 	tier.Declare(t, tier.CI)
 	if errNoRealNodes != nil {
 		t.Skip(errNoRealNodes)
@@ -44,7 +46,7 @@ func newUser(t testing.TB) user {
 	for _, dir := range []string{"bin", "charts"} {
 		u.must(os.Symlink(filepath.Join(u.source, dir), filepath.Join(u.dir, dir)))
 	}
-	u.lab, err = lab.Start(t.Context(), lab.Options{RealNodes: true})
+	u.lab, err = lab.Start(t.Context(), options)
 	u.must(err)
 	t.Cleanup(func() {
 		if t.Failed() {

@@ -18,7 +18,9 @@ import (
 func Trim(o client.Object) {
 	var managers []metav1.ManagedFieldsEntry
 	if n, isNode := o.(*corev1.Node); isNode && n.Spec.Unschedulable {
-		managers = slices.DeleteFunc(slices.Clone(n.ManagedFields), func(e metav1.ManagedFieldsEntry) bool { return !setsCordon(e) })
+		if i := slices.IndexFunc(n.ManagedFields, setsCordon); i >= 0 {
+			managers = append(managers, n.ManagedFields[i]) // it says who drains the node
+		}
 	}
 	o.SetManagedFields(managers)
 	if pod, ok := o.(*corev1.Pod); ok && pod.Labels[pods.LabelPlaceholder] == "true" {

@@ -3,4 +3,6 @@
 //   - twin: drawn weeks with tasuki, beside the same weeks with Karpenter alone
 //   - judged: whether the verdict of a plan comes true in a drawn cluster
 //   - foretold: whether the controller starts each rotation when the forecast says
+//
+// Package groups does the same for the drains of nodes that no NodePool owns.
 package simulation

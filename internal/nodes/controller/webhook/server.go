@@ -55,6 +55,9 @@ func NewServer(address, namespace string, certificate *Certificate, judge Judge)
 	return &manager.Server{Name: "webhook", Server: server, Listener: listener, ShutdownTimeout: new(2 * requestTime)}, nil
 }
 
+// Offline returns what the server would answer to each eviction. It is for simulations, which have no network.
+func Offline(judge Judge) func(Eviction) Decision { return newDelays(judge, time.Now).answer }
+
 // newHTTPServer takes the place of controller-runtime's server, which accepts a megabyte of headers on any number of connections.
 func newHTTPServer(reviews http.Handler) *http.Server {
 	mux := http.NewServeMux()

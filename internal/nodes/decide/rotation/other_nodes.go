@@ -20,6 +20,9 @@ const (
 	// autoscalerTime is how long an autoscaler may take to say that it adds a node for a pod. It looks every ten seconds.
 	autoscalerTime = 20 * time.Second
 
+	// ownStartTime is how long a new replica of the controller may take to become ready on its node.
+	ownStartTime = time.Minute
+
 	// mostWaitingPods limits for how many pods without a node one decision reads the workload.
 	mostWaitingPods = 20
 )
@@ -31,7 +34,9 @@ func (s *Snapshot) drainOfOtherNode(n Node, drained DrainedNode, now time.Time) 
 	d.Namespaces = s.HandOverNamespaces
 	d.MovesRollouts = s.MovesRollouts
 	outside := workload.Outside{IsNodeComing: func(pod types.NamespacedName) bool { return s.isNodeComing(pod, now) }}
-	outside.Impatient, outside.Until = s.firstToWaitFor(n, now)
+	if !n.marks().IsScaledDown() { // nobody waits for the end of a scale-down
+		outside.Impatient, outside.Until = s.firstToWaitFor(n, now)
+	}
 	return d, aroundOtherNode{aroundAnyNode{pool: s, node: n.Name}}, outside
 }
 
@@ -47,16 +52,17 @@ func (s *Snapshot) waitingPods() []*corev1.Pod {
 	return all
 }
 
-// firstToWaitFor returns a workload that is down until the node is back or replaced, and when the delays end for its sake (N-373). Each delay
-// would make its gap longer.
+// firstToWaitFor returns a workload that is down until the drain of the node has ended, and when the delays end for its sake (N-373).
 func (s *Snapshot) firstToWaitFor(n Node, now time.Time) (pods.Workload, time.Time) {
 	waiting := s.waitingPods()
 	if len(waiting) == 0 {
 		return pods.Workload{}, time.Time{}
 	}
-	began := s.beginOfDrains(now)
+	cordoned, began := s.cordonedWith(n, now)
 	waiting = slices.DeleteFunc(waiting, func(pod *corev1.Pod) bool {
-		return !workload.AsksForSuccessor(pod) || !place.NeedsOldNode(pod, n.asHost(), began)
+		needs := func(host place.Node) bool { return place.NeedsOldNode(pod, host, began) }
+		staysUp := pods.OwnerOf(pod) != "" && !pods.OwnedBy(pod, "DaemonSet") && !pods.CanEnd(pod)
+		return !staysUp || !slices.ContainsFunc(cordoned, needs)
 	})
 	for _, pod := range waiting[:min(len(waiting), mostWaitingPods)] {
 		of, _ := pods.WorkloadOf(pod)
@@ -69,37 +75,51 @@ func (s *Snapshot) firstToWaitFor(n Node, now time.Time) (pods.Workload, time.Ti
 	return pods.Workload{}, time.Time{}
 }
 
-// beginOfDrains returns before when a pod cannot have lost its node to the drains that are under way.
-func (s *Snapshot) beginOfDrains(now time.Time) time.Time {
-	const taintDelay = time.Minute // Kubernetes taints a node only after its cordon
+// cordonedWith returns the node, and those that were cordoned together with it. People drain such nodes one after the other, and bring them back
+// at the end. It also returns before when a pod cannot have lost its node to any drain that is under way.
+func (s *Snapshot) cordonedWith(drained Node, now time.Time) (together []place.Node, began time.Time) {
+	const moment = time.Minute
 	first := now
 	for n := range s.allNodes {
+		if !n.IsOther() || !n.Unschedulable {
+			continue
+		}
 		first = times.EarlierOf(first, n.DrainedSince())
+		if n.DrainedSince().Sub(drained.DrainedSince()).Abs() < moment {
+			together = append(together, n.asHost())
+		}
 	}
-	return times.LaterOf(first.Add(-taintDelay), now.Add(-pods.RecoveryTime))
+	// Kubernetes taints a node only after its cordon.
+	return together, times.LaterOf(first.Add(-moment), now.Add(-pods.RecoveryTime))
 }
 
-// releaseOwnPods returns the steps that end the controller's own pods on the node if their budget would stop the drain for ever (N-374).
+// releaseOwnPods returns the steps that end the controller's own pods on the node if their budget would hold up the drain (N-374).
 // They stay until the last hand-over on the node has ended.
 func (s *Snapshot) releaseOwnPods(n Node, asked workload.Evictions, namespace string, now time.Time) (steps []Step) {
-	isOwn := func(pod *corev1.Pod) bool { return pods.IsOfController(pod, namespace) }
 	for _, pod := range s.PodsOn(n.Name) {
 		_, isAsked := asked.Since[pods.KeyOf(pod)]
 		switch {
 		case pod.DeletionTimestamp != nil:
 		case pods.IsHandedOver(pod):
 			return nil
-		case isAsked && isOwn(pod):
+		case isAsked && pods.IsOfController(pod, namespace) && s.hasLateReplica(pod, asked.Deadlines, now):
 			steps = append(steps, podStep(ActDeleteOwnPod, pod))
 		}
 	}
-	getsNoNode := func(pod *corev1.Pod) bool {
-		return isOwn(pod) && now.Sub(pods.UnschedulableSince(pod)) >= autoscalerTime && !s.isNodeComing(pods.KeyOf(pod), now)
-	}
-	if len(steps) == 0 || !slices.ContainsFunc(s.waitingPods(), getsNoNode) {
-		return nil
-	}
 	return steps
+}
+
+// hasLateReplica reports whether another pod of the controller has had its time to become ready. The wait for it is a delay like any other.
+func (s *Snapshot) hasLateReplica(own *corev1.Pod, deadlines workload.Deadlines, now time.Time) bool {
+	return slices.ContainsFunc(s.podsOf(workload.Count{Workload: pods.ParentOf(own)}), func(replica workload.Pod) bool {
+		limit := ownStartTime
+		if replica.Node.Name == "" {
+			limit = autoscalerTime
+		}
+		delay := workload.Evictions{Deadlines: deadlines, Since: map[types.NamespacedName]time.Time{pods.KeyOf(own): replica.Created}}
+		end := times.EarlierOf(replica.Created.Add(limit), delay.EndOfDelay(own, nil, now))
+		return !replica.Ready && !replica.Terminating && !now.Before(end)
+	})
 }
 
 // aroundOtherNode is the workload.Cluster of such a node. It foretells no room, because the scheduler and the autoscalers soon show that.

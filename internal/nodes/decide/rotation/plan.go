@@ -41,7 +41,7 @@ const (
 	ActLeaveBalancers     Act = "leaveBalancers"     // Node: load balancers send no more traffic to it
 	ActRecordForbidden    Act = "recordForbidden"    // NodeClaim: these pods are left to Karpenter
 	ActMarkStep           Act = "markStep"           // NodeClaim: evictions follow
-	ActDeleteOwnPod       Act = "deleteOwnPod"       // Pod of the controller, whose budget would stop a drain for ever
+	ActDeleteOwnPod       Act = "deleteOwnPod"       // Pod of the controller, whose budget would hold up a drain
 	ActEvictPod           Act = "evictPod"           // Pod of a workload
 	ActRecordSurgeClaim   Act = "recordSurgeClaim"   // NodeClaim: record which NodeClaim takes over
 	ActRecordDraining     Act = "recordDraining"     // NodePool: record the drain; from now on the rotation counts as a success

@@ -61,7 +61,7 @@ func (d Drain) Replies(c MovingCluster, asked Evictions, outside Outside, now ti
 		}
 		end, whyOver := asked.EndOfDelay(o.Pod, d.On.Pods, now), "the time is over"
 		if !outside.Until.IsZero() && outside.Until.Before(end) {
-			end, whyOver = outside.Until, fmt.Sprintf("%s is down, and its pod waits for this node", outside.Impatient)
+			end, whyOver = outside.Until, fmt.Sprintf("%s is down, and its pod waits for a cordoned node", outside.Impatient)
 		}
 		r := replyTo(o, end, whyOver, now)
 		if r.IsLate && d.closesBudget(r.Pod, now) {

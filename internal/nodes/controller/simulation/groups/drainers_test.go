@@ -1,0 +1,133 @@
+package groups
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+)
+
+// drainer has the facts of a program from its own source or documents. It does not use the table of the product, which it judges.
+type drainer struct {
+	name, manager, label string
+	asksAgain            time.Duration
+	givesUp              time.Duration // 0 means never
+	notice               time.Duration // of its cloud, if that is not the two minutes of AWS
+	isAutoscaler         bool          // it taints the node, and its limit is only for the evictions
+}
+
+var drainers = []drainer{
+	{name: "kubectl drain", manager: "kubectl", asksAgain: 5 * time.Second},
+	{name: "kured", manager: "kured", asksAgain: 5 * time.Second},
+	{name: "Cluster API", manager: "manager", asksAgain: 20 * time.Second},
+	{name: "cluster-autoscaler", asksAgain: 10 * time.Second, givesUp: 2 * time.Minute, isAutoscaler: true},
+	{name: "aws-node-termination-handler", manager: "node-termination-handler", asksAgain: 5 * time.Second, givesUp: 2 * time.Minute},
+	{name: "node groups of EKS", label: "eks.amazonaws.com/nodegroup", asksAgain: 10 * time.Second, givesUp: 15 * time.Minute},
+	{name: "node pools of AKS", label: "kubernetes.azure.com/agentpool", asksAgain: 10 * time.Second, givesUp: 30 * time.Minute, notice: 30 * time.Second},
+	{name: "node pools of GKE", label: "cloud.google.com/gke-nodepool", asksAgain: 10 * time.Second, givesUp: time.Hour, notice: 30 * time.Second},
+}
+
+const (
+	// forEver is when the simulation ends a drain that its drainer would not.
+	forEver = 20 * time.Minute
+	// repairTime is how long a drained node stays away.
+	repairTime = time.Minute
+	// restTime lets the slowest pod start on the slowest node.
+	restTime = 6 * time.Minute
+)
+
+// drain is what has become of the drain of one node.
+type drain struct {
+	node     string
+	took     time.Duration
+	hasEnded bool
+}
+
+// play lets the drainer do what the history says, and then waits until all pods are back.
+func (w *world) play() {
+	targets := slices.Clone(w.nodes)
+	switch w.course {
+	case oneNode:
+		targets = targets[:1]
+	case allButOne:
+		targets = targets[:max(1, len(targets)-1)]
+	}
+	w.pass(time.Minute)
+	for len(targets) > 0 {
+		together := targets
+		if w.course == inTurn {
+			together = targets[:1]
+		}
+		w.maintain(together)
+		targets = targets[len(together):]
+		w.pass(restTime)
+	}
+}
+
+// maintain marks all the nodes, drains one after the other, and then brings them back.
+func (w *world) maintain(nodes []*corev1.Node) {
+	for _, n := range nodes {
+		w.mark(n)
+	}
+	for _, n := range nodes {
+		d := w.drain(n)
+		w.drains = append(w.drains, d)
+		w.say("the drain of %s is over after %s; it has ended: %t", n.Name, d.took, d.hasEnded)
+		if !d.hasEnded {
+			break
+		}
+		if w.drainer.isAutoscaler {
+			return
+		}
+	}
+	w.pass(repairTime)
+	for _, n := range nodes {
+		n.Spec, n.ManagedFields = corev1.NodeSpec{}, nil
+	}
+}
+
+func (w *world) mark(n *corev1.Node) {
+	if w.drainer.isAutoscaler {
+		n.Spec.Taints = []corev1.Taint{{Key: "ToBeDeletedByClusterAutoscaler", Value: fmt.Sprint(time.Now().Unix()), Effect: corev1.TaintEffectNoSchedule}}
+		return
+	}
+	n.Spec.Unschedulable = true
+	n.Spec.Taints = []corev1.Taint{{Key: corev1.TaintNodeUnschedulable, Effect: corev1.TaintEffectNoSchedule, TimeAdded: new(metav1.Now())}}
+	n.ManagedFields = []metav1.ManagedFieldsEntry{{Manager: w.drainer.manager, FieldsV1: metav1.NewFieldsV1(`{"f:spec":{"f:unschedulable":{}}}`)}}
+}
+
+// drain evicts all pods of the node side by side, until they are gone or the time is over.
+func (w *world) drain(n *corev1.Node) drain {
+	began := time.Now()
+	for {
+		left, took := w.podsOn(n.Name), time.Since(began)
+		awaited := left
+		if w.drainer.isAutoscaler {
+			awaited = slices.DeleteFunc(slices.Clone(left), isTerminating)
+		}
+		if len(left) == 0 || len(awaited) > 0 && took >= w.timeForDrain() {
+			return drain{n.Name, took, len(left) == 0}
+		}
+		for _, p := range left {
+			if took%w.drainer.asksAgain == 0 && !isTerminating(p) && !w.delaysEviction(p) {
+				_ = w.evict(p) // a budget makes it ask again
+			}
+		}
+		w.pass(time.Second)
+	}
+}
+
+// timeForDrain takes each drain of a spot node for the answer to a notice, which came a moment before.
+func (w *world) timeForDrain() time.Duration {
+	limit := forEver
+	if w.drainer.givesUp > 0 {
+		limit = min(limit, w.drainer.givesUp)
+	}
+	if w.isSpot && !w.drainer.isAutoscaler {
+		limit = min(limit, cmp.Or(w.drainer.notice, 2*time.Minute)-5*time.Second)
+	}
+	return limit
+}

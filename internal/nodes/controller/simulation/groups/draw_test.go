@@ -1,0 +1,123 @@
+package groups
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"time"
+)
+
+// history is one cluster, and what somebody does to it.
+type history struct {
+	number uint64
+
+	size    int // how many nodes the group has at first
+	room    room
+	course  course
+	drainer drainer
+	isSpot  bool
+	boot    time.Duration // of a node that the autoscaler adds
+	apps    []app
+}
+
+// room says where the pods of a drained node can go.
+type room string
+
+const (
+	ample    room = "room for all pods"
+	tight    room = "room for some pods"
+	full     room = "a full group"
+	growing  room = "a full group that can grow"
+	atItsMax room = "a full group at its largest size"
+)
+
+// course says which nodes are drained.
+type course string
+
+const (
+	oneNode   course = "one node is drained"
+	inTurn    course = "each node is drained and comes back before the next"
+	asAWhole  course = "all nodes are cordoned, and then drained"
+	allButOne course = "all nodes but one are cordoned, and then drained"
+)
+
+type kind string
+
+const (
+	deployment  kind = "Deployment"
+	rollout     kind = "Rollout"
+	statefulSet kind = "StatefulSet"
+)
+
+// budget is the spec of a PodDisruptionBudget.
+type budget string
+
+const (
+	noBudget   budget = ""
+	oneMayMiss budget = "maxUnavailable: 1"
+	oneStays   budget = "minAvailable: 1"
+	allStay    budget = "maxUnavailable: 0"
+)
+
+// ailment says what happens to the new pods of a workload.
+type ailment string
+
+const (
+	healthy   ailment = ""
+	crashes   ailment = "crashes"
+	isRefused ailment = "is refused"
+	needsLock ailment = "needs a lock"
+	isPinned  ailment = "is pinned to its node"
+)
+
+type app struct {
+	name        string
+	kind        kind
+	replicas    int
+	slots       int // that each pod needs
+	start, stop time.Duration
+	budget      budget
+	ailment     ailment
+	firstNode   int
+}
+
+const gracePeriod = 30 * time.Second
+
+func oneOf[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }
+
+func drawHistory(number uint64) history {
+	r := rand.New(rand.NewPCG(number, 0))
+	h := history{
+		number: number, size: oneOf(r, 1, 2, 3, 3, 4, 5), drainer: oneOf(r, drainers...), boot: time.Duration(40+r.IntN(80)) * time.Second,
+		room: oneOf(r, ample, ample, ample, tight, full, growing, atItsMax), course: oneOf(r, oneNode, oneNode, oneNode, inTurn, asAWhole, allButOne),
+		isSpot: r.IntN(8) == 0,
+	}
+	if h.drainer.isAutoscaler { // it removes only a node whose pods fit elsewhere
+		h.size, h.room, h.course = max(2, h.size), ample, oneNode
+	}
+	isTidy := r.IntN(2) == 0
+	for n := range h.size * (1 + r.IntN(3)) {
+		a := app{
+			name: fmt.Sprint("app", n), kind: oneOf(r, deployment, deployment, deployment, rollout, rollout, statefulSet), replicas: oneOf(r, 1, 1, 1, 2),
+			slots: oneOf(r, 1, 1, 1, 3), start: oneOf[time.Duration](r, 3, 10, 25, 45, 90, 200) * time.Second, stop: oneOf(r, time.Second, 10*time.Second, gracePeriod),
+			budget: oneOf(r, noBudget, noBudget, oneMayMiss), firstNode: n % h.size,
+		}
+		if !isTidy {
+			a.budget = oneOf(r, a.budget, a.budget, a.budget, a.budget, a.budget, a.budget, a.budget, a.budget, a.budget, a.budget, oneStays, allStay)
+			a.ailment = oneOf(r, healthy, healthy, healthy, healthy, crashes, isRefused, needsLock, isPinned)
+		}
+		if (a.replicas > 1 && slices.Contains([]ailment{needsLock, isPinned}, a.ailment)) || (h.drainer.isAutoscaler && a.ailment == isPinned) {
+			a.ailment = healthy
+		}
+		h.apps = append(h.apps, a)
+	}
+	return h
+}
+
+func (h history) String() string {
+	return fmt.Sprintf("history %d: %d nodes, %s; %s by %s; spot: %t; %v", h.number, h.size, h.room, h.course, h.drainer.name, h.isSpot, h.apps)
+}
+
+func (a app) String() string {
+	return fmt.Sprintf("\n  %s %s on node %d: %d of size %d, starts in %s, stops in %s; %s; %s", a.kind, a.name, a.firstNode, a.replicas, a.slots, a.start, a.stop, a.budget, a.ailment)
+}

@@ -1,0 +1,181 @@
+package groups
+
+import (
+	"flag"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	table "github.com/tasuki-io/tasuki/internal/nodes/decide/drainer"
+)
+
+var (
+	firstHistory = flag.Uint64("groups.seed", 1, "the `number` of the first history")
+	histories    = flag.Int("groups.histories", 200, "how many `histories` are drawn")
+	tellsStory   = flag.Bool("groups.story", false, "print what has happened in each of them")
+)
+
+// mostHarm is how much longer a drain or a gap may last than without tasuki, where no successor can come.
+const mostHarm = time.Minute
+
+// Each drawn history is played twice: with the real webhook, and without tasuki (N-370 to N-374, N-376).
+func TestDrainsBesideTheirTwins(t *testing.T) {
+	met := map[string]int{}
+	for n := range uint64(*histories) {
+		h := drawHistory(*firstHistory + n)
+		t.Run(fmt.Sprint(h.number), func(t *testing.T) {
+			ours, twin := playHistory(t, h, true), playHistory(t, h, false)
+			for _, law := range laws {
+				if law.judge(t, ours, twin) {
+					met[law.name]++
+				}
+			}
+			if *tellsStory {
+				t.Logf("with tasuki:\n%s\nwithout:\n%s", strings.Join(ours.diary, "\n"), strings.Join(twin.diary, "\n"))
+			}
+			if t.Failed() {
+				t.Logf("%s\nrepeat it with -groups.seed %d -groups.histories 1 -groups.story", h, h.number)
+			}
+		})
+	}
+	t.Logf("in how many histories each law had something to judge: %v", met)
+	for _, law := range laws {
+		if met[law.name] < *histories/20 {
+			t.Errorf("the law %q has judged only %d of %d histories", law.name, met[law.name], *histories)
+		}
+	}
+}
+
+func playHistory(t *testing.T, h history, hasTasuki bool) (w *world) {
+	synctest.Test(t, func(t *testing.T) {
+		w = newWorld(t, h, hasTasuki)
+		w.play()
+	})
+	if w == nil {
+		t.FailNow()
+	}
+	return w
+}
+
+// Each law reports whether the history had something to judge.
+var laws = []struct {
+	name  string
+	judge func(t *testing.T, ours, twin *world) bool
+}{
+	{"every drain ends", everyDrainEnds},
+	{"no wait in vain", noWaitInVain},
+	{"no gap grows", noGapGrows},
+	{"single replicas stay up", singlesStayUp},
+	{"no hand-over without a node", noHandOverWithoutNode},
+	{"no pod stays handed over", noPodStaysHandedOver},
+}
+
+// comparable returns how many drains have met the same pods in both worlds. After the first drain, pods can land on other nodes.
+func (h history) comparable() int {
+	if h.course == inTurn {
+		return 1
+	}
+	return h.size
+}
+
+func everyDrainEnds(t *testing.T, ours, twin *world) bool {
+	for i, d := range twin.drains[:min(len(twin.drains), twin.comparable())] {
+		if d.hasEnded && !ours.drains[i].hasEnded {
+			t.Errorf("the drain of %s ends after %s without tasuki, and has not ended with it after %s", d.node, d.took, ours.drains[i].took)
+			break
+		}
+	}
+	return twin.drains[0].hasEnded
+}
+
+// hasNoSuccessors reports whether no single replica can get a second pod that runs.
+func (h history) hasNoSuccessors() bool {
+	hasNoNode := h.room == full || h.room == atItsMax || h.room != growing && (h.size == 1 || h.course == asAWhole)
+	mayRun := func(a app) bool {
+		return a.replicas == 1 && a.kind != statefulSet && (a.ailment == healthy || a.ailment == needsLock)
+	}
+	// That a successor crashes shows only on its node. While an autoscaler adds that node, the successor can still come.
+	return hasNoNode || h.room != growing && !slices.ContainsFunc(h.apps, mayRun)
+}
+
+func noWaitInVain(t *testing.T, ours, twin *world) bool {
+	if !twin.hasNoSuccessors() {
+		return false
+	}
+	for i, d := range twin.drains[:min(len(twin.drains), len(ours.drains), twin.comparable())] {
+		if d.hasEnded && ours.drains[i].took > d.took+mostHarm {
+			t.Errorf("no successor can come, and the drain of %s takes %s instead of %s", d.node, ours.drains[i].took, d.took)
+		}
+	}
+	return twin.drains[0].hasEnded
+}
+
+func noGapGrows(t *testing.T, ours, twin *world) (isJudged bool) {
+	hasFailed := func(d drain) bool { return !d.hasEnded }
+	if twin.course == inTurn || slices.ContainsFunc(twin.drains, hasFailed) {
+		return false
+	}
+	for _, a := range twin.apps {
+		neverReturns := a.ailment == crashes || a.ailment == isRefused
+		// A Rollout loses its successor when its pod is given back. Another pod can then take the last free place, which the manual says.
+		mayLoseItsPlace := a.kind == rollout && a.budget == oneMayMiss && twin.room == tight
+		// Replicas without a budget have a gap if two drains happen to follow each other closely.
+		dependsOnLuck := a.replicas > 1 && a.budget == noBudget && twin.course != oneNode
+		if !neverReturns && !mayLoseItsPlace && !dependsOnLuck && ours.down[a.name] > twin.down[a.name]+mostHarm {
+			t.Errorf("%s is down for %s instead of %s", a.name, ours.down[a.name], twin.down[a.name])
+		}
+		isJudged = isJudged || twin.down[a.name] > 0
+	}
+	return isJudged
+}
+
+// singlesStayUp is the purpose of gentle drains: a healthy single replica with room elsewhere has no gap, if it starts within the drainer's time.
+func singlesStayUp(t *testing.T, ours, twin *world) (isJudged bool) {
+	hasRoom := twin.room == ample || twin.room == growing
+	hasOpenNode := twin.size > 1 && twin.course != asAWhole
+	keepsNode := func(a app) bool { return a.ailment == isPinned }
+	if !hasRoom || !hasOpenNode || slices.ContainsFunc(twin.apps, keepsNode) {
+		return false
+	}
+	for _, a := range twin.apps {
+		needs := a.start + 15*time.Second
+		if twin.room == growing {
+			needs += twin.boot + 10*time.Second
+		}
+		hasTime := needs <= 5*time.Minute && needs+gracePeriod+30*time.Second <= twin.timeForDrain()
+		if a.replicas > 1 || a.kind == statefulSet || a.ailment != healthy || !hasTime {
+			continue
+		}
+		if ours.down[a.name] > 0 {
+			t.Errorf("%s is down for %s, although its successor could have come first", a.name, ours.down[a.name])
+		}
+		isJudged = isJudged || twin.down[a.name] > 0
+	}
+	return isJudged
+}
+
+func noHandOverWithoutNode(t *testing.T, ours, twin *world) bool {
+	hasNoOpenNode := twin.room != growing && (twin.size == 1 || twin.course == asAWhole)
+	if hasNoOpenNode && ours.handOvers > 0 {
+		t.Errorf("all nodes are cordoned, and %d pods are handed over", ours.handOvers)
+	}
+	return hasNoOpenNode
+}
+
+func noPodStaysHandedOver(t *testing.T, ours, _ *world) bool {
+	for _, p := range ours.podsWhere(hasLeftItsSet) {
+		t.Errorf("pod %s stays handed over", p.Name)
+	}
+	return ours.handOvers > 0
+}
+
+func TestEachDrainerIsDrawn(t *testing.T) {
+	for _, known := range table.All {
+		if !slices.ContainsFunc(drainers, func(d drainer) bool { return d.name == known.Name }) {
+			t.Errorf("the simulation does not draw %s", known.Name)
+		}
+	}
+}

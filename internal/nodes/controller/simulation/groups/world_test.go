@@ -1,0 +1,322 @@
+package groups
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/intstr"
+)
+
+// world is Kubernetes for one history. Its clock is that of a synctest bubble, and everybody works once a second.
+type world struct {
+	history
+	installation
+	t     *testing.T
+	began time.Time
+
+	nodes    []*corev1.Node
+	slots    map[string]int // by node
+	pods     []*corev1.Pod
+	budgets  map[string]*policyv1.PodDisruptionBudget // by workload
+	events   []corev1.Event
+	upcoming []time.Time // when the nodes join that the autoscaler adds
+	created  int
+
+	drains    []drain
+	down      map[string]time.Duration // by workload: for how long it had no ready pod
+	handOvers int
+	diary     []string
+}
+
+const hash = "abc"
+
+// newWorld returns the cluster at the start of a history. Without tasuki it is the twin.
+func newWorld(t *testing.T, h history, hasTasuki bool) *world {
+	w := &world{history: h, t: t, began: time.Now(), slots: map[string]int{}, budgets: map[string]*policyv1.PodDisruptionBudget{}, down: map[string]time.Duration{}}
+	if hasTasuki {
+		w.apps = append(slices.Clip(w.apps), controllerApp)
+	}
+	for range h.size {
+		w.addNode(0)
+	}
+	for _, a := range w.apps {
+		for n := range a.replicas {
+			p := w.createPod(a)
+			p.Spec.NodeName = w.nodes[(a.firstNode+n)%h.size].Name
+			w.slots[p.Spec.NodeName] += a.slots
+			setReady(p, true)
+		}
+	}
+	for name := range w.slots {
+		w.slots[name] += map[room]int{ample: 100, tight: 1}[h.room]
+	}
+	w.countBudgets()
+	return w
+}
+
+func (w *world) say(format string, args ...any) {
+	w.diary = append(w.diary, fmt.Sprintf("%6s ", time.Since(w.began))+fmt.Sprintf(format, args...))
+}
+
+func (w *world) addNode(slots int) {
+	n := &corev1.Node{}
+	n.Name = fmt.Sprint("node", len(w.nodes))
+	n.Labels = map[string]string{corev1.LabelHostname: n.Name}
+	if w.drainer.label != "" {
+		n.Labels[w.drainer.label] = "group"
+	}
+	if w.isSpot {
+		n.Labels["node.kubernetes.io/lifecycle"] = "spot"
+	}
+	w.nodes, w.slots[n.Name] = append(w.nodes, n), slots
+}
+
+func (w *world) appNamed(name string) (app, bool) {
+	i := slices.IndexFunc(w.apps, func(a app) bool { return a.name == name })
+	if i < 0 {
+		return app{}, false
+	}
+	return w.apps[i], true
+}
+
+func (w *world) appOf(p *corev1.Pod) app {
+	a, _ := w.appNamed(p.Labels["app"])
+	return a
+}
+
+func (w *world) podsWhere(is func(*corev1.Pod) bool) []*corev1.Pod {
+	return slices.DeleteFunc(slices.Clone(w.pods), func(p *corev1.Pod) bool { return !is(p) })
+}
+
+func (w *world) podsOn(node string) []*corev1.Pod {
+	return w.podsWhere(func(p *corev1.Pod) bool { return p.Spec.NodeName == node })
+}
+
+func (w *world) podsOf(a app) []*corev1.Pod {
+	return w.podsWhere(func(p *corev1.Pod) bool { return p.Labels["app"] == a.name })
+}
+
+func (w *world) readyOf(a app) int {
+	return len(w.podsWhere(func(p *corev1.Pod) bool { return p.Labels["app"] == a.name && serves(p) }))
+}
+
+func isTerminating(p *corev1.Pod) bool { return p.DeletionTimestamp != nil }
+
+func serves(p *corev1.Pod) bool {
+	return !isTerminating(p) && len(p.Status.ContainerStatuses) > 0 && p.Status.ContainerStatuses[0].Ready
+}
+
+func hasLeftItsSet(p *corev1.Pod) bool {
+	return slices.Contains([]kind{deployment, rollout}, kind(p.OwnerReferences[0].Kind))
+}
+
+func setReady(p *corev1.Pod, isReady bool) {
+	ready := corev1.PodCondition{Type: corev1.PodReady, Status: corev1.ConditionFalse, LastTransitionTime: metav1.Now()}
+	if isReady {
+		ready.Status = corev1.ConditionTrue
+	}
+	p.Status = corev1.PodStatus{
+		Phase: corev1.PodRunning, StartTime: cmp.Or(p.Status.StartTime, new(metav1.Now())), Conditions: []corev1.PodCondition{ready},
+		ContainerStatuses: []corev1.ContainerStatus{{Ready: isReady, State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{}}}},
+	}
+}
+
+func (w *world) createPod(a app) *corev1.Pod {
+	w.created++
+	p := &corev1.Pod{Status: corev1.PodStatus{Phase: corev1.PodPending}}
+	p.Namespace, p.Name = namespace, fmt.Sprint(a.name, "-", w.created)
+	p.UID, p.CreationTimestamp = types.UID(p.Name), metav1.Now()
+	p.Labels = map[string]string{"app": a.name}
+	p.Spec.TerminationGracePeriodSeconds = new(int64(gracePeriod.Seconds()))
+	owner := metav1.OwnerReference{APIVersion: "apps/v1", Kind: "ReplicaSet", Name: a.name + "-" + hash, Controller: new(true)}
+	switch a.kind {
+	case deployment:
+		p.Labels["pod-template-hash"] = hash
+	case rollout:
+		p.Labels["rollouts-pod-template-hash"] = hash
+	case statefulSet:
+		owner.Kind, owner.Name = string(statefulSet), a.name
+	}
+	owner.UID = types.UID(owner.Name)
+	p.OwnerReferences = []metav1.OwnerReference{owner}
+	if a.ailment == isPinned {
+		p.Spec.NodeSelector = map[string]string{corev1.LabelHostname: w.nodes[a.firstNode].Name}
+	}
+	if a.name == controllerApp.name {
+		p.Labels["app.kubernetes.io/name"], p.Labels["app.kubernetes.io/component"] = "tasuki", "controller"
+	}
+	w.pods = append(w.pods, p)
+	return p
+}
+
+// pass lets time go by.
+func (w *world) pass(d time.Duration) {
+	for range d / time.Second {
+		w.syncOwners()
+		w.bindPods()
+		time.Sleep(time.Second)
+		w.runKubelets()
+		w.countBudgets()
+		if time.Since(w.began)%(10*time.Second) == 3*time.Second {
+			w.autoscale()
+			w.sweep()
+		}
+		for _, a := range w.apps {
+			if w.readyOf(a) == 0 {
+				w.down[a.name] += time.Second
+			}
+		}
+	}
+}
+
+// syncOwners is the work of ReplicaSets and StatefulSets. The latter wait until a pod is gone.
+func (w *world) syncOwners() {
+	for _, a := range w.apps {
+		own := slices.DeleteFunc(w.podsOf(a), func(p *corev1.Pod) bool { return hasLeftItsSet(p) || isTerminating(p) && a.kind != statefulSet })
+		if len(own) < a.replicas && a.ailment != isRefused {
+			w.createPod(a)
+		}
+		if len(own) > a.replicas {
+			rank := func(p *corev1.Pod) int { return slices.Index([]bool{serves(p), p.Spec.NodeName != "", true}, true) }
+			w.stop(slices.MaxFunc(own, func(a, b *corev1.Pod) int { return cmp.Compare(rank(a), rank(b)) }))
+		}
+	}
+}
+
+func (w *world) roomOn(node string) int {
+	free := w.slots[node]
+	for _, p := range w.podsOn(node) {
+		free -= w.appOf(p).slots
+	}
+	return free
+}
+
+// bindPods is the scheduler. It prefers the node with the most room.
+func (w *world) bindPods() {
+	for _, p := range w.podsOn("") {
+		open := slices.DeleteFunc(slices.Clone(w.nodes), func(n *corev1.Node) bool {
+			return len(n.Spec.Taints) > 0 || w.roomOn(n.Name) < w.appOf(p).slots || cmp.Or(p.Spec.NodeSelector[corev1.LabelHostname], n.Name) != n.Name
+		})
+		switch {
+		case len(open) > 0:
+			p.Spec.NodeName = slices.MaxFunc(open, func(a, b *corev1.Node) int { return cmp.Compare(w.roomOn(a.Name), w.roomOn(b.Name)) }).Name
+			setReady(p, false)
+			w.say("%s is bound to %s", p.Name, p.Spec.NodeName)
+		case len(p.Status.Conditions) == 0:
+			p.Status.Conditions = []corev1.PodCondition{{
+				Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Reason: corev1.PodReasonUnschedulable, LastTransitionTime: metav1.Now(),
+			}}
+			w.say("%s gets no node", p.Name)
+		}
+	}
+}
+
+func (w *world) runKubelets() {
+	w.pods = slices.DeleteFunc(w.pods, func(p *corev1.Pod) bool {
+		return isTerminating(p) && (p.Spec.NodeName == "" || time.Since(p.DeletionTimestamp.Add(-gracePeriod)) >= w.appOf(p).stop)
+	})
+	for _, p := range w.pods {
+		if p.Spec.NodeName == "" || isTerminating(p) || serves(p) {
+			continue
+		}
+		a, age := w.appOf(p), time.Since(p.Status.StartTime.Time)
+		switch {
+		case a.ailment == crashes && age >= 15*time.Second:
+			p.Status.ContainerStatuses = []corev1.ContainerStatus{{RestartCount: 2, State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: "CrashLoopBackOff"}}}}
+		case a.ailment == crashes, a.ailment == needsLock && len(w.podsOf(a)) > 1:
+		case age >= a.start:
+			setReady(p, true)
+			w.say("%s is ready", p.Name)
+		}
+	}
+}
+
+func (w *world) stop(p *corev1.Pod) {
+	if !isTerminating(p) {
+		p.DeletionTimestamp = &metav1.Time{Time: time.Now().Add(gracePeriod)}
+		w.say("%s stops", p.Name)
+	}
+}
+
+var errBudget = errors.New("cannot evict pod as it would violate the pod's disruption budget")
+
+// evict is the Eviction API after admission.
+func (w *world) evict(p *corev1.Pod) error {
+	b := w.budgets[p.Labels["app"]]
+	switch {
+	case b == nil, isTerminating(p), p.Spec.NodeName == "":
+	case !serves(p) && (b.Name == controllerApp.name || b.Status.DesiredHealthy > 0 && b.Status.CurrentHealthy >= b.Status.DesiredHealthy):
+	case b.Status.DisruptionsAllowed > 0:
+		b.Status.DisruptionsAllowed--
+	default:
+		return errBudget
+	}
+	w.stop(p)
+	return nil
+}
+
+// countBudgets adds up the sizes of all controllers, as Kubernetes does. It counts the ReplicaSet of a Deployment as that Deployment.
+func (w *world) countBudgets() {
+	for _, a := range w.apps {
+		if a.budget == noBudget {
+			continue
+		}
+		b := &policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: a.name}}
+		b.Spec.Selector = &metav1.LabelSelector{MatchLabels: map[string]string{"app": a.name}}
+		expected, own := a.replicas, w.podsOf(a)
+		isInSet := func(p *corev1.Pod) bool { return !hasLeftItsSet(p) }
+		if a.kind == rollout && slices.ContainsFunc(own, hasLeftItsSet) && slices.ContainsFunc(own, isInSet) {
+			expected += a.replicas
+		}
+		desired := expected
+		switch a.budget {
+		case oneMayMiss:
+			b.Spec.MaxUnavailable, desired = new(intstr.FromInt32(1)), expected-1
+		case oneStays:
+			b.Spec.MinAvailable, desired, expected = new(intstr.FromInt32(1)), 1, len(own)
+		case allStay:
+			b.Spec.MaxUnavailable = new(intstr.FromInt32(0))
+		}
+		ready := w.readyOf(a)
+		b.Status = policyv1.PodDisruptionBudgetStatus{
+			ExpectedPods: int32(expected), DesiredHealthy: int32(desired), CurrentHealthy: int32(ready), DisruptionsAllowed: int32(max(0, ready-desired)),
+		}
+		w.budgets[a.name] = b
+	}
+}
+
+// newNodeSlots is the size of a node that the autoscaler adds.
+const newNodeSlots = 100
+
+// autoscale is cluster-autoscaler. It says nothing about a pod that fits on a node which is on its way.
+func (w *world) autoscale() {
+	if len(w.upcoming) > 0 && !time.Now().Before(w.upcoming[0]) {
+		w.upcoming = nil
+		w.addNode(newNodeSlots)
+		return
+	}
+	if w.room != growing && w.room != atItsMax {
+		return
+	}
+	isAdding := len(w.upcoming) > 0
+	for _, p := range w.podsOn("") {
+		reason := "NotTriggerScaleUp"
+		if w.room == growing && p.Spec.NodeSelector == nil {
+			if isAdding {
+				continue
+			}
+			reason, w.upcoming = "TriggeredScaleUp", []time.Time{time.Now().Add(w.boot)}
+		}
+		about := corev1.ObjectReference{Kind: "Pod", Namespace: p.Namespace, Name: p.Name}
+		w.events = slices.DeleteFunc(w.events, func(e corev1.Event) bool { return e.InvolvedObject == about && e.Reason == reason })
+		w.events = append(w.events, corev1.Event{InvolvedObject: about, Reason: reason, LastTimestamp: metav1.Now()})
+	}
+}

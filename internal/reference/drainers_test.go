@@ -1,0 +1,57 @@
+package reference
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/tasuki-io/tasuki/internal/human"
+	"github.com/tasuki-io/tasuki/internal/nodes/decide/drainer"
+)
+
+func TestReferenceOfTheDrainers(t *testing.T) {
+	out := Page("Programs that drain nodes", "internal/nodes/decide/drainer")
+	out += `On a node that no NodePool owns, a [gentle drain](../other-nodes.md) ends its delay before the drainer would give up.
+The table has the default settings of each drainer. tasuki takes a drainer that it does not recognise for kubectl.
+
+` + Row("drainer", "how tasuki recognises its drain", "repeats an eviction", "gives up") + "|---|---|---|---|\n"
+	for _, d := range drainer.All {
+		out += Row(d.Name, markOf(d), pauseOf(d), endOf(d))
+	}
+	out += "\n## Spot nodes\n\nKubernetes does not show a notice of the cloud. So tasuki [assumes one](hand-overs.md#deadlines-in-a-gentle-drain) in each drain of a node " +
+		"with one of these labels, unless cluster-autoscaler removes the node:\n\n"
+	for _, label := range drainer.SpotLabels {
+		out += fmt.Sprintf("- `%s`\n", strings.TrimSuffix(label.Key+": "+label.Value, ": "))
+	}
+	Keep(t, "nodes/reference/drainers.md", out)
+}
+
+func markOf(d drainer.Drainer) string {
+	switch {
+	case d.Taint != "":
+		return fmt.Sprintf("the taint `%s`, whose value is its time", d.Taint)
+	case d.Manager != "":
+		return fmt.Sprintf("a cordon by the field manager `%s`", d.Manager)
+	case d.Label != "":
+		return fmt.Sprintf("a cordon of a node with the label `%s`", d.Label)
+	}
+	return "a cordon"
+}
+
+func pauseOf(d drainer.Drainer) string {
+	if d.AsksAgain == 0 {
+		return "not documented"
+	}
+	return "every " + human.Duration(d.AsksAgain)
+}
+
+func endOf(d drainer.Drainer) string {
+	if d.GivesUp == 0 {
+		return "never"
+	}
+	condition := "an eviction has not passed"
+	if d.AwaitsStop {
+		condition = "a pod has not stopped"
+	}
+	return fmt.Sprintf("if %s after %s; it then %s", condition, human.Duration(d.GivesUp), d.Then)
+}

@@ -1,0 +1,173 @@
+package groups
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	policyv1 "k8s.io/api/policy/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/util/intstr"
+
+	"github.com/tasuki-io/tasuki/internal/test/tier"
+	"github.com/tasuki-io/tasuki/test/internal/kit"
+	"github.com/tasuki-io/tasuki/test/lab"
+)
+
+type scenario struct {
+	name string
+	tier tier.Tier
+	spec groupSpec
+	play func(group)
+}
+
+// tooSlow is a time to start that no impatient drainer waits for.
+const tooSlow = 130 * time.Second
+
+// In these cases, every pod gets a node, so they can run side by side.
+var withRoom = []scenario{
+	{"kubectl", tier.CI, groupSpec{}, kubectlDrains},
+	{"closed-budget", tier.CI, groupSpec{}, budgetOpens},
+	{"autoscaler", tier.CI, groupSpec{}, autoscalerDrains},
+	{"slow-pod", tier.Long, groupSpec{start: tooSlow}, kubectlDrains},
+	{"slow-pod-and-autoscaler", tier.Long, groupSpec{start: tooSlow}, autoscalerGetsItsNode},
+	{"slow-pod-on-spot", tier.Long, groupSpec{start: tooSlow, labels: map[string]string{"eks.amazonaws.com/capacityType": "SPOT"}}, noticeIsKept},
+	{"slow-pod-and-handler", tier.Long, groupSpec{start: tooSlow}, handlerEndsItsDrain},
+}
+
+// In these, a workload stays down. That would end the delays of all nodes that were cordoned at the same time (N-373).
+var withoutRoom = []scenario{
+	{"all-cordoned", tier.CI, groupSpec{}, wholeGroupIsCordoned},
+	{"full", tier.Long, groupSpec{isFull: true}, groupIsFull},
+}
+
+func (c cluster) play(t *testing.T, all []scenario) {
+	for _, s := range all {
+		t.Run(s.name, func(t *testing.T) {
+			tier.Declare(t, s.tier)
+			t.Parallel()
+			s.play(c.newGroup(t, s.spec))
+		})
+	}
+}
+
+// N-370
+func TestWithoutKarpenter(t *testing.T) {
+	tier.Declare(t, tier.CI)
+	c := startCluster(t, false, kit.WithoutKarpenter, kit.Rollouts)
+	t.Run("rights", func(t *testing.T) { c.checkToken(t, tokenRights{handsOverRollouts: true}) })
+	t.Run("refusal", c.controllerNamesTheValue)
+	t.Run("with room", func(t *testing.T) { c.play(t, withRoom) })
+	t.Run("last node", c.lastNodeIsDrained)
+	for _, s := range withoutRoom {
+		t.Run("without room", func(t *testing.T) { c.play(t, []scenario{s}) })
+	}
+}
+
+func TestBesideKarpenter(t *testing.T) {
+	tier.Declare(t, tier.Long)
+	c := startCluster(t, true, kit.OtherNodes)
+	t.Run("rights", func(t *testing.T) { c.checkToken(t, tokenRights{rotates: true}) })
+	t.Run("with room", func(t *testing.T) { c.play(t, withRoom[:3]) })
+}
+
+// An upgrade changes nothing until a value is set.
+func TestWithoutTheValue(t *testing.T) {
+	tier.Declare(t, tier.Long)
+	startCluster(t, true).play(t, []scenario{{"kubectl", tier.Long, groupSpec{}, func(g group) {
+		g.drain()
+		g.expectGaps(1)
+		if g.wasHandedOver() {
+			g.t.Error("the pod was handed over")
+		}
+	}}})
+}
+
+func kubectlDrains(g group) {
+	g.drain()
+	g.expectGaps(0)
+}
+
+func budgetOpens(g group) {
+	budget := g.workload("login", 1).Budget(0)
+	budget.Spec.MaxUnavailable, budget.Spec.MinAvailable = nil, new(intstr.FromInt(1))
+	g.Apply(g.t, budget)
+	kubectlDrains(g)
+}
+
+// scaleDown does what cluster-autoscaler does, and returns how long after the taint the pod is evicted.
+func (g group) scaleDown() time.Duration {
+	old, began := g.pods()[0], time.Now()
+	g.user.Run(fmt.Sprintf("kubectl taint node %s ToBeDeletedByClusterAutoscaler=%d:NoSchedule", g.node("a"), began.Unix()))
+	for time.Since(began) < 2*time.Minute {
+		err := g.Client.SubResource("eviction").Create(g.t.Context(), &old, &policyv1.Eviction{})
+		if err == nil || apierrors.IsNotFound(err) {
+			g.t.Logf("the eviction has passed after %.0f s", time.Since(began).Seconds())
+			return time.Since(began)
+		}
+		time.Sleep(10 * time.Second)
+	}
+	g.t.Fatal("no eviction has passed, so the autoscaler would keep the node")
+	return 0
+}
+
+func autoscalerDrains(g group) {
+	g.scaleDown()
+	g.expectGaps(0)
+}
+
+func autoscalerGetsItsNode(g group) {
+	if took := g.scaleDown(); took < 95*time.Second {
+		g.t.Errorf("the successor got only %s", took)
+	}
+}
+
+func noticeIsKept(g group) {
+	if took := g.drain(); took < time.Minute || took > 80*time.Second {
+		g.t.Errorf("the drain took %s, want a delay of 65 s", took)
+	}
+}
+
+// aws-node-termination-handler leaves only its name as the manager of the cordon.
+func handlerEndsItsDrain(g group) {
+	g.user.Run("kubectl patch node " + g.node("a") + ` --field-manager node-termination-handler -p '{"spec": {"unschedulable": true}}'`)
+	if took := g.drain("--timeout 120s"); took < 75*time.Second {
+		g.t.Errorf("the successor got only %s", took)
+	}
+}
+
+// N-371
+func wholeGroupIsCordoned(g group) {
+	g.user.Run("kubectl cordon " + g.node("b"))
+	g.drain("--timeout 25s")
+	g.user.Run("kubectl uncordon " + g.node("a") + " " + g.node("b"))
+	if g.wasHandedOver() {
+		g.t.Error("the pod was handed over")
+	}
+}
+
+// N-372
+func groupIsFull(g group) {
+	g.drain("--timeout 60s")
+	if !g.wasHandedOver() {
+		g.t.Error("no successor got its chance")
+	}
+}
+
+// Both replicas of the controller are on one node, and no other node suits them (N-374).
+func (c cluster) lastNodeIsDrained(t *testing.T) {
+	u := c.User(t)
+	began := time.Now()
+	u.Run("kubectl drain --ignore-daemonsets --timeout 60s " + kit.SystemNode)
+	t.Logf("the drain took %.0f s", time.Since(began).Seconds())
+	u.Run("kubectl uncordon " + kit.SystemNode)
+	u.Run("kubectl -n " + lab.ControllerNamespace + " rollout status deployment/tasuki-controller --timeout 2m")
+}
+
+func (c cluster) controllerNamesTheValue(t *testing.T) {
+	_, err := c.Lab.StartController(t.Context(), "")
+	if !strings.Contains(fmt.Sprint(err), "set controller.withoutKarpenter") {
+		t.Errorf("a controller without the value says: %v", err)
+	}
+}
