@@ -2,7 +2,9 @@
 
 # Comparisons with Karpenter alone.
 
-# The gaps and the price of a week. FLAGS=-days.size=4 plays two days in a larger cluster.
+# The gaps and the price from one window to the end of the next, with 260 workloads (hours).
+bench.price = ./test/comparisons/platform -bench Days -days.size=4
+# The same for a week in a small cluster.
 bench.days = ./test/comparisons/platform -bench Days $(PLATFORM_FLAGS)
 # Ordinary clusters, with the commands of the README (an hour).
 bench.platform = ./test/comparisons/platform -bench Platform $(PLATFORM_FLAGS)

@@ -33,7 +33,7 @@ func (w *week) beginPeak() {
 	w.scale(3)
 	w.release()
 	w.startJobs()
-	if w.day == *imageDay {
+	if w.day == w.rules.imageDay {
 		w.changeTemplates(w.allPools(), "v2")
 	}
 }
@@ -107,7 +107,7 @@ func (w *week) setWindowEnd(after time.Duration) {
 // openWindow returns when tasuki has no more work. All nodes count as old when the first window opens.
 func (w *week) openWindow() {
 	w.isOpen = true
-	if w.day == *windowNight {
+	if w.day == w.rules.windowNight {
 		w.renewNodes()
 	}
 	if !w.hasTasuki() {
@@ -149,7 +149,7 @@ func (w *week) closeWindow() {
 	switch w.setUp {
 	case withDefaults:
 		return
-	case withTasuki, withOwnPool:
+	case withTasuki, withAffinity:
 		w.setWindowEnd(lastMinutes)
 		defer w.setWindowEnd(24 * time.Hour)
 	default:

@@ -10,33 +10,40 @@ import (
 // Its seeds were drawn before any of them was played. Do not replace one because of its result.
 type contest struct {
 	days          int
+	windowNight   int // the first window is in the night after this day, and the second three days later
+	imageDay      int // a new machine image comes at the peak of this day; 0 means none
 	size          int // a multiple of the ordinary cluster
 	hasSmallNodes bool
 	seeds         []uint64
 
 	ours, rivals []setUp
-	mostPrice    float64 // a multiple of the price with Karpenter's defaults; 0 sets no such goal
+
+	// mostPrice is a multiple of the price with Karpenter's defaults, and mostGaps one of the least possible number of gaps inside the windows.
+	// If both are 0, the best rival sets the goals instead.
+	mostPrice, mostGaps float64
 }
 
 var wholeWeek = contest{
-	days: 7, size: 1, seeds: []uint64{305301, 557344, 828113},
+	days: 7, windowNight: 2, imageDay: 4, size: 1, seeds: []uint64{305301, 557344, 828113},
 	ours: []setUp{withTasuki}, rivals: []setUp{withTwoPools, withSchedule},
 }
 
-// twoDays returns the first two days of the week, with their window, in a cluster of this size.
-func twoDays(size int) contest {
+// betweenWindows returns the time from one window to the end of the next, in a cluster of this size. The README's windows lie up to four days apart.
+func betweenWindows(size int) contest {
 	return contest{
-		days: 2, size: size, hasSmallNodes: true, seeds: []uint64{158933, 311170},
-		ours: []setUp{withOwnPool, withTasuki}, rivals: []setUp{withTwoPools}, mostPrice: 1.05,
+		days: 4, windowNight: 4, size: size, hasSmallNodes: true, seeds: []uint64{423844, 440826},
+		ours: []setUp{withAffinity, withTasuki}, rivals: []setUp{withTwoPools}, mostPrice: 1.05, mostGaps: 1.15,
 	}
 }
 
 func chosenContest() contest {
 	c := wholeWeek
 	if *daysSize > 0 {
-		c = twoDays(*daysSize)
+		c = betweenWindows(*daysSize)
 	}
 	c.days = cmp.Or(*days, c.days)
+	c.windowNight = cmp.Or(*windowNight, c.windowNight)
+	c.imageDay = cmp.Or(*imageDay, c.imageDay)
 	return c
 }
 
@@ -74,12 +81,17 @@ func (c contest) misses(all weekResults, seed uint64) (texts []string) {
 		return cmp.Or(cmp.Compare(of[a].byDrains(true), of[b].byDrains(true)), byPrice(a, b))
 	}
 	ours := of[slices.MinFunc(c.ours, byPrice)]
+	inside := ours.byDrains(true)
+	if c.mostPrice > 0 {
+		price, fewest := ours.Bill/of[withDefaults].Bill, c.fewestGaps(seed)
+		missIf(price > c.mostPrice, "%.3f times the price of the defaults; the goal is at most %.2f", price, c.mostPrice)
+		missIf(float64(inside) > c.mostGaps*float64(fewest), "%d gaps inside the windows; the goal is at most %.2f times the least possible %d", inside, c.mostGaps, fewest)
+		return texts
+	}
 	name := slices.MinFunc(c.rivals, byGaps)
 	rival := of[name]
-	price := ours.Bill / of[withDefaults].Bill
-	missIf(3*ours.byDrains(true) > rival.byDrains(true), "%d gaps inside the windows; the goal is a third of the %d of %s", ours.byDrains(true), rival.byDrains(true), name)
+	missIf(3*inside > rival.byDrains(true), "%d gaps inside the windows; the goal is a third of the %d of %s", inside, rival.byDrains(true), name)
 	missIf(ours.Bill > rival.Bill, "%.3f times the price of %s; the goal is at most 1", ours.Bill/rival.Bill, name)
-	missIf(c.mostPrice > 0 && price > c.mostPrice, "%.3f times the price of the defaults; the goal is at most %.2f", price, c.mostPrice)
 	return texts
 }
 

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/tasuki-io/tasuki/test/internal/kit"
 )
@@ -24,7 +25,7 @@ type weekName struct {
 
 // file has the shape of the week in its name, so that a short run is never summed up with a full one.
 func (c contest) file(folder string, n weekName) string {
-	return filepath.Join(folder, fmt.Sprintf("days%d-window%d-image%d-clusters%d-size%d-seed%d-%s.json", c.days, *windowNight, *imageDay, *dayClusters, c.size, n.seed, n.setUp))
+	return filepath.Join(folder, fmt.Sprintf("days%d-window%d-image%d-clusters%d-size%d-seed%d-%s.json", c.days, c.windowNight, c.imageDay, *dayClusters, c.size, n.seed, n.setUp))
 }
 
 // weekResults are those of the weeks that have been played.
@@ -57,17 +58,25 @@ func (d daysResult) byDrains(inWindow bool) int {
 	return n
 }
 
+// timeDown adds up the gaps that drains have caused, inside and outside of the windows.
+func (d daysResult) timeDown() time.Duration {
+	_, outside := d.count(false, drains...)
+	_, inside := d.count(true, drains...)
+	return outside + inside
+}
+
 // table has the range over the seeds. A price is a multiple of that with Karpenter's defaults and the same seed.
 func (c contest) table(all weekResults) string {
-	text := "| set-up | seeds | gaps outside the windows | inside | price |\n|---|---|---|---|---|\n"
+	text := "| set-up | seeds | gaps outside the windows | inside | seconds without a ready pod | price |\n|---|---|---|---|---|---|\n"
 	for _, s := range slices.Backward(c.setUps()) {
 		var outside, inside []int
-		var prices []float64
+		var seconds, prices []float64
 		for name, result := range all {
 			if name.setUp != s {
 				continue
 			}
 			outside, inside = append(outside, result.byDrains(false)), append(inside, result.byDrains(true))
+			seconds = append(seconds, result.timeDown().Seconds())
 			if base, isPlayed := all[weekName{name.seed, withDefaults}]; isPlayed {
 				prices = append(prices, result.Bill/base.Bill)
 			}
@@ -75,7 +84,8 @@ func (c contest) table(all weekResults) string {
 		if len(prices) < len(outside) {
 			prices = nil
 		}
-		text += fmt.Sprintf("| %s | %d | %s | %s | %s |\n", s, len(outside), rangeOf("%d", outside), rangeOf("%d", inside), rangeOf("%.2f", prices))
+		text += fmt.Sprintf("| %s | %d | %s | %s | %s | %s |\n",
+			s, len(outside), rangeOf("%d", outside), rangeOf("%d", inside), rangeOf("%.0f", seconds), rangeOf("%.2f", prices))
 	}
 	return text
 }
@@ -96,8 +106,8 @@ func (all weekResults) ofSeed(seed uint64) weekResults {
 
 func TestWeeksAreSummedUpFromFiles(t *testing.T) {
 	result := func(outside, inside int, bill float64, unnamed ...string) daysResult {
-		gaps := slices.Concat(slices.Repeat([]countedGap{{Cause: byDrift}}, outside), slices.Repeat([]countedGap{{Cause: byRotation, InWindow: true}}, inside))
-		return daysResult{append(gaps, countedGap{Cause: byRelease}), bill, unnamed}
+		gaps := slices.Concat(slices.Repeat([]countedGap{{Cause: byDrift, Length: 10 * time.Second}}, outside), slices.Repeat([]countedGap{{Cause: byRotation, InWindow: true, Length: time.Second}}, inside))
+		return daysResult{append(gaps, countedGap{Cause: byRelease, Length: time.Hour}), bill, unnamed}
 	}
 	rules := wholeWeek
 	rules.seeds = []uint64{1, 2, 3}
@@ -109,7 +119,7 @@ func TestWeeksAreSummedUpFromFiles(t *testing.T) {
 		one.save(t, rules.file(folder, name))
 	}
 	all := rules.loadResults(t, folder)
-	if !strings.Contains(rules.table(all), "| tasuki | 2 | 0 to 2 | 1 to 4 | 1.05 to 1.10 |") {
+	if !strings.Contains(rules.table(all), "| tasuki | 2 | 0 to 2 | 1 to 4 | 4 to 21 | 1.05 to 1.10 |") {
 		t.Error(rules.table(all))
 	}
 	want := []string{
@@ -122,12 +132,18 @@ func TestWeeksAreSummedUpFromFiles(t *testing.T) {
 }
 
 func TestTheCheaperOfOurSetUpsCounts(t *testing.T) {
+	rules := betweenWindows(4)
+	fewest := rules.fewestGaps(1)
+	twiceAsMany := slices.Repeat([]countedGap{{Cause: byRotation, InWindow: true}}, 2*fewest)
 	all := weekResults{
 		{1, withDefaults}: {Bill: 100, Gaps: []countedGap{{Cause: byConsolidation}}},
-		{1, withTwoPools}: {Bill: 108}, {1, withTasuki}: {Bill: 115}, {1, withOwnPool}: {Bill: 107},
+		{1, withTwoPools}: {Bill: 108}, {1, withTasuki}: {Bill: 115}, {1, withAffinity}: {Bill: 107, Gaps: twiceAsMany},
 	}
-	want := []string{"1.070 times the price of the defaults; the goal is at most 1.05"}
-	if got := twoDays(4).misses(all, 1); !slices.Equal(got, want) {
+	want := []string{
+		"1.070 times the price of the defaults; the goal is at most 1.05",
+		fmt.Sprintf("%d gaps inside the windows; the goal is at most 1.15 times the least possible %d", 2*fewest, fewest),
+	}
+	if got := rules.misses(all, 1); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -20,10 +20,10 @@ const (
 	withSchedule setUp = "budget"    // it stops consolidation and drift outside the window
 	withTwoPools setUp = "two-pools" // single replicas run in a pool with that budget, and all others have PodDisruptionBudgets
 	withTasuki   setUp = "tasuki"    // after the README, and the advice of "tasuki plan"
-	withOwnPool  setUp = "own-pool"  // the same, but the labelled pods have a NodePool of their own
+	withAffinity setUp = "affinity"  // the same, but each labelled pod prefers a node that has another one
 )
 
-func (s setUp) hasTasuki() bool { return s == withTasuki || s == withOwnPool }
+func (s setUp) hasTasuki() bool { return s == withTasuki || s == withAffinity }
 
 // allPools returns the names of the NodePools.
 func (w *week) allPools() (names []string) {
@@ -93,11 +93,19 @@ func (w *week) adopt() {
 	}
 }
 
+// gathersLabelledPods is meant to let the labelled pods keep fewer nodes from consolidation.
+const gathersLabelledPods = `{"affinity": {"podAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": [{"weight": 100, "podAffinityTerm": {
+	"topologyKey": "kubernetes.io/hostname", "namespaceSelector": {}, "labelSelector": {"matchLabels": {"noderotation.io/move-in-window": "true"}}}}]}}}`
+
 func (w *week) follow(remedy exposure.Remedy, c cluster, app workload) {
 	w.printf("%s: %s", c.key(app), remedy)
 	switch remedy.Action {
 	case exposure.AddLabel:
-		w.patch(c.owner(app), `{"spec": {"template": {"metadata": {"labels": {"noderotation.io/move-in-window": "true"}}}}}`)
+		podSpec := "{}"
+		if w.setUp == withAffinity {
+			podSpec = gathersLabelledPods
+		}
+		w.patch(c.owner(app), `{"spec": {"template": {"metadata": {"labels": {"noderotation.io/move-in-window": "true"}}, "spec": %s}}}`, podSpec)
 	case exposure.AddBudget:
 		w.Apply(w, c.build(app).Budget(1))
 	default:

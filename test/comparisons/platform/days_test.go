@@ -22,13 +22,13 @@ import (
 )
 
 var (
-	days        = flag.Int("days.days", 0, "how many days BenchmarkDays plays; 0 means seven, or two with -days.size")
-	daysSize    = flag.Int("days.size", 0, "instead of the week, play two days with so many times the workloads, and also with nodes of 2 CPUs")
+	days        = flag.Int("days.days", 0, "how many days BenchmarkDays plays; 0 means seven, or four with -days.size")
+	daysSize    = flag.Int("days.size", 0, "instead of the week, play the four days between two windows with so many times the workloads, and also with nodes of 2 CPUs")
 	dayClusters = flag.Int("days.clusters", 1, "in how many clusters")
-	windowNight = flag.Int("days.window", 2, "the first window is in the night after this day, and the second three days later")
-	imageDay    = flag.Int("days.image", 4, "a new machine image comes at the peak of this day")
+	windowNight = flag.Int("days.window", 0, "the first window is in the night after this day, and the second three days later; 0 means 2, or 4 with -days.size")
+	imageDay    = flag.Int("days.image", 0, "a new machine image comes at the peak of this day; 0 means 4, or no image with -days.size")
 	onlySeeds   = flag.String("days.seeds", "", "play only these of the fixed seeds, with commas")
-	onlySetUps  = flag.String("days.setups", "", "play only these set-ups, with commas: defaults, budget, two-pools, tasuki, own-pool; or none, to sum up")
+	onlySetUps  = flag.String("days.setups", "", "play only these set-ups, with commas: defaults, budget, two-pools, tasuki, affinity; or none, to sum up")
 	dayLabs     = flag.Int("days.labs", 3, "how many weeks are played at the same time, each in a lab")
 	daysResults = flag.String("days.results", "", "keep the result of each week in this folder, and do not play those that it has")
 	daysLogs    = flag.String("days.logs", "", "keep the logs of the controllers and of Karpenter in files that begin with this path")
@@ -43,6 +43,8 @@ const speed = 3
 //     All other nodes expire on day 3. A new image comes on day 4.
 //   - After each change, the benchmark waits until consolidation has ended. It counts the remaining nodes for the hours until the next change.
 //   - Pods and nodes start three times as fast as in BenchmarkPlatform, so compare the number of gaps and not their length.
+//
+// With -days.size, it plays four such days in a larger cluster. They begin after a window, have no new image, and end with the window that replaces all nodes.
 func BenchmarkDays(b *testing.B) {
 	tier.Declare(b, tier.Long)
 	folder := cmp.Or(*daysResults, b.TempDir())
@@ -103,13 +105,8 @@ func newWeek(rules contest, name weekName) *week {
 		for n := range c.workloads {
 			c.workloads[n].start = (c.workloads[n].start + speed - 1) / speed
 		}
-		switch name.setUp {
-		case withTwoPools:
+		if name.setUp == withTwoPools {
 			c.stablePool = c.name + "-stable"
-			c.isStable = workload.isSingle
-		case withOwnPool:
-			c.stablePool = c.name + "-stable"
-			c.isStable = workload.needsLabel
 		}
 		w.clusters = append(w.clusters, c)
 	}
@@ -143,10 +140,10 @@ type partOfDay struct {
 }
 
 // partsOfDay returns 24 hours that begin at 06:00.
-func partsOfDay(day int) []partOfDay {
+func (c contest) partsOfDay(day int) []partOfDay {
 	peak := partOfDay{name: "peak", hours: 12, change: (*week).beginPeak}
 	evening := partOfDay{name: "evening", hours: 12, change: func(w *week) { w.expireOldNodes(); w.scale(1) }}
-	if !slices.Contains([]int{*windowNight, *windowNight + 3}, day) {
+	if !slices.Contains([]int{c.windowNight, c.windowNight + 3}, day) {
 		return []partOfDay{peak, evening}
 	}
 	window := partOfDay{name: "window", hours: 4, change: (*week).openWindow, isWindow: true}
@@ -174,7 +171,7 @@ func (w *week) play(t testing.TB) {
 	w.createClusters()
 	w.countedUntil = time.Now()
 	for w.day = 1; w.day <= w.rules.days; w.day++ {
-		for _, part := range partsOfDay(w.day) {
+		for _, part := range w.rules.partsOfDay(w.day) {
 			w.playPart(part)
 		}
 		w.printf("so far: %s", w.result)

@@ -42,8 +42,7 @@ type cluster struct {
 
 	hasSmallNodes bool // of 2 CPUs, beside those of 4 and 8
 
-	stablePool string              // a second NodePool; may be empty
-	isStable   func(workload) bool // chooses its workloads
+	stablePool string // a second NodePool, for the single replicas; may be empty
 }
 
 func (c cluster) pools() []string {
@@ -90,7 +89,7 @@ func (c cluster) nodePool(image string) *karpv1.NodePool {
 
 func (c cluster) build(w workload) kit.Workload {
 	built := kit.Workload{Namespace: c.name, Name: w.name, Replicas: w.replicas, Milli: w.milli, Mebibytes: 64, Start: time.Duration(w.start) * time.Second}
-	if c.stablePool != "" && c.isStable(w) {
+	if c.stablePool != "" && w.isSingle() {
 		built.Pool = c.stablePool
 	}
 	return built
