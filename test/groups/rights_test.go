@@ -31,6 +31,14 @@ func (c cluster) checkToken(t *testing.T, want tokenRights) {
 	token, err := client.New(config, client.Options{})
 	kit.Must(t, err)
 
+	// The API server begins to enforce an admission policy a moment after its creation.
+	label := client.RawPatch(types.MergePatchType, []byte(`{"metadata": {"labels": {"a": "b"}}}`))
+	pod := podOfRollout(metav1.NamespaceDefault)
+	c.Apply(t, pod)
+	if !kit.Wait(time.Minute, func() bool { return nodes.IsDenial(token.Patch(t.Context(), pod.DeepCopy(), label, client.DryRunAll)) }) {
+		t.Fatal("the token may label a pod")
+	}
+
 	cordon := client.RawPatch(types.MergePatchType, []byte(`{"spec": {"unschedulable": true}}`))
 	err = token.Patch(t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: kit.SystemNode}}, cordon, client.DryRunAll)
 	if apierrors.IsForbidden(err) == want.rotates {
@@ -44,7 +52,7 @@ func (c cluster) checkToken(t *testing.T, want tokenRights) {
 			t.Errorf("a real pod in the controller's namespace: %v", err)
 		}
 	}
-	c.checkPolicyForRollouts(t, token, want.handsOverRollouts)
+	c.checkPolicyForRollouts(t, token, pod, want.handsOverRollouts)
 }
 
 // podOfRollout returns a pod whose owners do not exist. Its finalizer keeps it from the garbage collector.
@@ -59,14 +67,13 @@ func podOfRollout(namespace string) *corev1.Pod {
 }
 
 // N-376
-func (c cluster) checkPolicyForRollouts(t *testing.T, token client.Client, mayHandOver bool) {
-	pod := podOfRollout(metav1.NamespaceDefault)
-	c.Apply(t, pod)
+func (c cluster) checkPolicyForRollouts(t *testing.T, token client.Client, pod *corev1.Pod, mayHandOver bool) {
 	expect := func(what string, isAllowed bool, step rotation.Step) {
 		t.Helper()
 		step.On.Version = ""
 		err := token.Patch(t.Context(), pod.DeepCopy(), nodes.OwnersPatch(step), client.DryRunAll, nodes.FieldOwner)
-		if isAllowed && err != nil || !isAllowed && !strings.Contains(fmt.Sprint(err), "tasuki-restarts-only") {
+		isDenied := strings.Contains(fmt.Sprint(err), "tasuki-restarts-only")
+		if (isAllowed && err != nil) || (!isAllowed && !isDenied) {
 			t.Errorf("%s: %v", what, err)
 		}
 	}
