@@ -115,7 +115,7 @@ EC2NodeClass:
   spec: {amiSelectorTerms: {alias, name, ssmParameter}}
 Rollout:
   metadata: {name, namespace, annotations: {noderotation.io/}}
-  spec: {replicas, minReadySeconds, workloadRef: {kind, name, scaleDown}, template: *replicaTemplate}
+  spec: {replicas, minReadySeconds, workloadRef: {kind, name, scaleDown}, template: *replicaTemplate, strategy: {canary: {maxSurge, trafficRouting: {maxTrafficWeight}}}}
 Canary: &operated
   metadata: {name, namespace, annotations: {noderotation.io/}}
   spec: {replicas, template: {metadata: *podMetadata}, podTemplate: {metadata: *podMetadata}, podMetadata: *podMetadata, inheritedMetadata: *podMetadata}

@@ -175,7 +175,7 @@ func (h Hold) options() []string {
 		options = append(options, PaceOption(h.pool)+" if the budget opens when the other pods have left")
 	case fate.Route == workload.HandedOver:
 		options = append(options, whatToTurnOn(h.pool, "surge.restartSingleReplicas.enabled", p.HandsOver, h.pool.MayHandOverIn(h.pod.Namespace)))
-	case owner.Kind == "Deployment" && fate.Remedy() != "":
+	case (workload.Drain{MovesRollouts: h.pool.MovesRollouts}).HasParent(h.pod) && fate.Remedy() != "":
 		options = append(options, fate.Remedy())
 	case hasOperator(h.pod), isPrimary:
 		if options = append(options, "use a hook (docs/nodes/hooks.md)"); !p.WaitForPods {

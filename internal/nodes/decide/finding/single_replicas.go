@@ -16,8 +16,8 @@ func singleReplicaFindings(s *rotation.Snapshot, now time.Time) (fs []rotation.R
 	for i := range s.NodeClaims {
 		drain, around := s.DrainOf(s.Governance.Policy, &s.NodeClaims[i])
 		for _, pod := range drain.On.Pods {
-			of, _ := pods.WorkloadOf(pod)
-			if of.Kind != "Deployment" || !pods.IsReady(pod) || len(around.ReplicasOf(pod)) != 1 {
+			of := pods.ParentOf(pod)
+			if !drain.HasParent(pod) || !pods.IsReady(pod) || len(around.ReplicasOf(pod)) != 1 {
 				continue
 			}
 			w := around.Workload(of, false)

@@ -9,10 +9,10 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/pods"
 )
 
-// ObstacleAtBest returns why a pod would not be handed over even as a healthy single replica that may be evicted, under a policy and with rights
-// that allow it. It needs no dry run. A Deployment that is nil counts as one with the defaults.
+// ObstacleAtBest returns why a pod would not be handed over even as a healthy single replica that may be evicted, under a policy, a chart
+// and rights that allow it. It needs no dry run. A Deployment or a Rollout that is nil counts as one with the defaults.
 func ObstacleAtBest(pod *corev1.Pod, deployment *State, quotas pods.Quotas) Obstacle {
-	if workloadOf(pod).Kind != "Deployment" {
+	if kind := pods.ParentOf(pod).Kind; kind != "Deployment" && kind != pods.KindRollout {
 		return Obstacle{Cause: NoDeployment}
 	}
 	if cause := causeInSpec(pod, cmp.Or(deployment, &State{})); cause != NoCause {
