@@ -17,12 +17,14 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/client/apiutil"
 	karpapis "sigs.k8s.io/karpenter/pkg/apis"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/internal/build"
 	"github.com/tasuki-io/tasuki/internal/cli"
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/commands/exposure"
 	"github.com/tasuki-io/tasuki/internal/nodes/commands/input/podlist"
 	"github.com/tasuki-io/tasuki/internal/nodes/commands/report"
 	"github.com/tasuki-io/tasuki/internal/nodes/controller"
@@ -129,17 +131,31 @@ func (c *clusterFlags) newInspector() (*report.Inspector, personalClient, error)
 	return &report.Inspector{Client: from, Namespace: c.namespace, Now: time.Now}, from, err
 }
 
-// explainMissingKind adds what to do to the error of a cluster without Karpenter or tasuki.
+// explainMissingKind replaces the client library's words about a cluster without Karpenter or tasuki by what to do.
 func explainMissingKind(err error) error {
-	var noKind *meta.NoKindMatchError
-	var noResource *meta.NoResourceMatchError
-	switch {
-	case !meta.IsNoMatchError(err):
-		return err
-	case errors.As(err, &noKind) && noKind.GroupKind.Group == karpapis.Group, errors.As(err, &noResource) && noResource.PartialResource.Group == karpapis.Group:
-		return fmt.Errorf("this cluster has no Karpenter that serves %s/v1: %w", karpapis.Group, err)
+	const (
+		noKarpenter = "this cluster has no Karpenter that serves " + karpapis.Group + "/v1: check the context of your kubeconfig, or install Karpenter. " +
+			"Without it, only tasuki plan, tasuki status and tasuki cleanup work, and they take no NodePool and no policy (" + exposure.OtherNodesGuide + ")"
+		noTasuki = "tasuki is not installed in this cluster (install its Helm chart; tasuki plan works without)"
+	)
+	var group string
+	var ofLibrary error
+	if noKind, is := errors.AsType[*meta.NoKindMatchError](err); is {
+		group, ofLibrary = noKind.GroupKind.Group, noKind
 	}
-	return fmt.Errorf("tasuki is not installed in this cluster (install its Helm chart; tasuki plan works without): %w", err)
+	if noResource, is := errors.AsType[*meta.NoResourceMatchError](err); is {
+		group, ofLibrary = noResource.PartialResource.Group, noResource
+	}
+	if noDiscovery, is := errors.AsType[*apiutil.ErrResourceDiscoveryFailed](err); is && ofLibrary != nil {
+		ofLibrary = noDiscovery
+	}
+	switch {
+	case ofLibrary == nil:
+		return err
+	case group == karpapis.Group:
+		return errors.New(strings.Replace(err.Error(), ofLibrary.Error(), noKarpenter, 1))
+	}
+	return fmt.Errorf("%s: %w", noTasuki, err)
 }
 
 // completionTimeout is short, because a person waits for the completion.

@@ -38,7 +38,7 @@ func TestAClusterThatCannotBeAsked(t *testing.T) {
 		t.Errorf("%v becomes %v", other, err)
 	}
 	for kind, want := range map[schema.GroupKind]string{
-		{Group: "karpenter.sh", Kind: "NodePool"}:          "this cluster has no Karpenter that serves karpenter.sh/v1: list: no matches for kind \"NodePool\"",
+		{Group: "karpenter.sh", Kind: "NodePool"}:          "list: this cluster has no Karpenter that serves karpenter.sh/v1: check the context of your kubeconfig, or install Karpenter.",
 		{Group: "noderotation.io", Kind: "RotationPolicy"}: "tasuki is not installed in this cluster (install its Helm chart; tasuki plan works without): list: no matches",
 	} {
 		if err := explainMissingKind(fmt.Errorf("list: %w", &meta.NoKindMatchError{GroupKind: kind})); !strings.HasPrefix(err.Error(), want) {

@@ -22,6 +22,11 @@ type ending struct {
 
 // writeAfter writes a body, the notes and the next step. It repeats the verdicts if they would scroll out of sight.
 func (e ending) writeAfter(writeBody func(io.Writer) error, out, errOut io.Writer) error {
+	// The outlook names the next step itself.
+	if endsWithOutlook(e.answer) {
+		writeNotes(errOut, e.notes)
+		return writeBody(out)
+	}
 	var body bytes.Buffer
 	err := writeBody(&cli.Screen{Out: &body, Width: cli.Width(out)})
 	if err != nil {
@@ -75,11 +80,13 @@ func (e ending) nextStep() string {
 	switch {
 	case len(causes) > 0:
 		return causes[0].title() + ": " + causes[0].remedy
+	case e.answer.OtherNodes != nil && e.answer.OtherNodes.NeedsPerson:
+		return e.answer.OtherNodes.Problems[0].Remedy
 	case len(e.previewed) > 0 && hasPolicy:
 		return fmt.Sprintf("Run kubectl apply -f %s, and then follow tasuki plan.", strings.Join(e.previewed, ","))
 	case hasUnproven && len(changes) > 0:
 		return describeTask(changes[0].Tasks[0])
-	case !hasPolicy && !e.answer.HasOnlyWorkloads():
+	case !hasPolicy && !e.answer.HasOnlyWorkloads() && e.answer.OtherNodes == nil:
 		return "Install the chart, and get a policy from tasuki init."
 	case len(outside.Unchecked) > 0:
 		return "Give the plan what it lacks. " + outside.Unchecked[0]

@@ -13,7 +13,7 @@ import (
 // isFirstLook reports whether somebody is at step 1 of the README: the cluster has no tasuki, and nothing in it needs a person.
 func isFirstLook(in report.Objects, a report.Answer) bool {
 	hasTasuki := len(in.Policies) > 0 || in.ChartPod(cluster.MovesPods) != nil
-	return !in.FromFiles && !hasTasuki && a.IsAllClear() && a.OutsideWindow().Exposed > 0
+	return !in.FromFiles && a.OtherNodes == nil && !hasTasuki && a.IsAllClear() && a.OutsideWindow().Exposed > 0
 }
 
 // writeFirstLook writes what the next steps of the README leave to do, and ends with what they gain.
@@ -32,8 +32,8 @@ func writeFirstLook(w, errOut io.Writer, v exposure.Verdict, notes []string) err
 		printf(out, "\n")
 	}
 	writeNotes(errOut, notes)
-	for _, doubt := range v.Unchecked {
-		writeWrapped(out, "", doubt)
+	for _, remark := range slices.Concat(v.Unchecked, v.Hints) {
+		writeWrapped(out, "", remark)
 	}
 	writeWrapped(out, "", "--all names each workload, and says what the plan has assumed.")
 	writeWrapped(out, "", v.Outlook()+" Next: step 2 of the README.")

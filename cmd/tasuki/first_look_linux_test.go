@@ -19,3 +19,20 @@ func TestStepOneEndsWithTheNumbers(t *testing.T) {
 		t.Errorf("want a short screen that ends with %q, got:\n%s", want, screen)
 	}
 }
+
+func TestTerminalWithoutKarpenterEndsWithTheNextStep(t *testing.T) {
+	removeResources(t, "nodepools", "nodeclaims")
+	workloads := nodeGroup + app("Deployment", 1) + renamed(app("Deployment", 2), "pair")
+	_, before := serveRunning(t, workloads)
+	for kubeconfig, want := range map[string]string{
+		before: "Next: docs/nodes/other-nodes.md.",
+		serveInstalled(t, workloads+chartWithoutKarpenter): "Next step: Deployment default/pair: Add a PodDisruptionBudget with maxUnavailable: 1.",
+	} {
+		for _, command := range []string{"plan", "status"} {
+			out := strings.Join(inColumns(t, 80, false, command, "--kubeconfig", kubeconfig), "\n")
+			if !strings.HasSuffix(strings.Join(strings.Fields(out), " "), want) || matches(ofKarpenter, out) {
+				t.Errorf("%s does not end with %q:\n%s", command, want, out)
+			}
+		}
+	}
+}

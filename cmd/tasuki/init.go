@@ -76,6 +76,9 @@ func (c *initCommand) run(cmd *cobra.Command, pools []string) error {
 	if writeNotes(cmd.ErrOrStderr(), in.Notes); err != nil {
 		return err
 	}
+	if in.NoKarpenter != nil {
+		return in.NoKarpenter
+	}
 	if !cmd.Flags().Changed("move-pods") {
 		c.isGentle = in.MayMovePods()
 	}

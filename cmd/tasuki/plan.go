@@ -54,6 +54,9 @@ and what happens next. The cluster needs neither tasuki nor a policy. On a termi
 A pipe gets every workload that needs a change, the window of each node, the cost and the formulas. --all shows these, too, and names
 the workloads that need no change. Nothing is written, but admission webhooks see dry runs of pods.
 
+In a cluster without Karpenter, or with controller.otherNodes of the chart, it also judges the nodes that no NodePool owns: can the
+drain of one node interrupt a workload, if another node has room?
+
 Without -f it reads the cluster of the kubeconfig. --policy adds the policies of a file, as if you had applied them. With -f it reads RotationPolicies, NodePools and, if you have them,
 NodeClaims, Nodes, Pods, PodDisruptionBudgets, PersistentVolumes, Jobs and workloads, as 'kubectl get -o yaml' prints them.
 Deployments and StatefulSets need no pods and no NodePool: it judges their templates, with their autoscalers, budgets and Services.
@@ -105,13 +108,16 @@ func (p *planCommand) run(cmd *cobra.Command, pools []string) error {
 	if err != nil {
 		return err
 	}
-	lacksPolicy := len(in.Policies) == 0 && !in.HasOnlyWorkloads()
+	lacksPolicy := len(in.Policies) == 0 && !in.HasOnlyWorkloads() && in.NoKarpenter == nil
 	for _, file := range in.Empty { // a directory may have one beside the policies
 		if lacksPolicy || slices.Contains(p.input.files, file) {
 			return emptyFileError(file)
 		}
 	}
 	noPolicy := fmt.Sprintf("there is no RotationPolicy in %s: tasuki init writes one", in.Source)
+	if len(p.policies) > 0 && in.NoKarpenter != nil {
+		return in.NoKarpenter
+	}
 	if lacksPolicy {
 		notes = append(notes, noPolicy)
 	}
@@ -135,8 +141,8 @@ func (p *planCommand) run(cmd *cobra.Command, pools []string) error {
 	for note, names := range poolsOf.All {
 		notes = append(notes, fmt.Sprintf("NodePool %s: %s", strings.Join(names, ", "), note))
 	}
-	if advice := plans[0].PaceAdvice; advice != "" {
-		notes = append(notes, advice)
+	if len(plans) > 0 && plans[0].PaceAdvice != "" {
+		notes = append(notes, plans[0].PaceAdvice)
 	}
 	failure := p.failureOf(answer)
 	out := cmd.OutOrStdout()
@@ -153,7 +159,7 @@ func (p *planCommand) run(cmd *cobra.Command, pools []string) error {
 		notes = nil
 		err = end.writeAfter(writeTable, out, cmd.ErrOrStderr())
 	default:
-		err = p.output.write(out, plans, writeTable)
+		err = p.output.write(out, answer.Entries(), writeTable)
 	}
 	return cmp.Or(err, failure)
 }
@@ -172,6 +178,8 @@ func (p *planCommand) failureOf(answer report.Answer) error {
 
 func writePlanTable(out io.Writer, a report.Answer, level detail, from, to time.Time) error {
 	switch {
+	case a.HasOnlyOtherNodes():
+		return writeOtherNodes(out, a, level)
 	case a.HasOnlyWorkloads():
 		return writeWorkloadPlan(out, a.OutsideWindow(), level)
 	case level == brief:
@@ -198,7 +206,11 @@ var readSimulator = simulator.Read
 // writePage writes plans as a web page in which users can edit the input.
 func writePage(out io.Writer, in report.Objects, p page.Page) (err error) {
 	p.Source, p.Notes, p.Files = in.Source, in.Notes, in.Files
-	p.Version, p.Simulator = build.Version(), readSimulator()
+	p.Version = build.Version()
+	// Without NodePools, there is no policy to edit.
+	if !p.Answer.HasOnlyOtherNodes() {
+		p.Simulator = readSimulator()
+	}
 	if p.Files == nil && p.Simulator.Wasm != "" {
 		if p.Files, err = shareableFiles(in); err != nil {
 			return err

@@ -115,8 +115,12 @@ func (s *planServer) latestPlans(ctx context.Context) (report.Objects, page.Page
 		s.objects, s.err = s.readCluster(ctx)
 		now := s.now()
 		s.objects.Source, s.page = "the cluster as it is", page.Page{From: now, To: now.AddDate(0, 0, report.DefaultDays), Live: pageRefreshInterval}
-		if s.err == nil && len(s.objects.NodePools) > 0 {
+		if s.err == nil {
 			s.page.Answer, s.err = s.objects.Answer(ctx, nil, now, s.page.To)
+		}
+		// The page says that there are no NodePools.
+		if errors.Is(s.err, report.ErrNoNodePool) {
+			s.err = nil
 		}
 	}
 	return s.objects, s.page, s.err

@@ -113,15 +113,28 @@ func FindWebhookPath(ctx context.Context, from client.Reader, status v1alpha1.Ro
 	if published == nil {
 		return WebhookPath{}
 	}
+	if status.Controller == nil {
+		return pathAsPublished(*published)
+	}
+	return CheckWebhookPath(ctx, from, *published, status.Controller.Namespace)
+}
+
+func pathAsPublished(published metav1.Condition) WebhookPath {
 	path := WebhookPath{IsWanted: true}
 	if published.Status != metav1.ConditionTrue {
 		path.WhyBroken = published.Message
 	}
+	return path
+}
+
+// CheckWebhookPath makes the dry run for the controller in a namespace. If the user may not, the result that the controller has published counts.
+func CheckWebhookPath(ctx context.Context, from client.Reader, published metav1.Condition, namespace string) WebhookPath {
+	path := pathAsPublished(published)
 	c, isCluster := from.(client.Client)
-	if !isCluster || status.Controller == nil {
+	if !isCluster {
 		return path
 	}
-	why, err := ProbeWebhook(ctx, c, status.Controller.Namespace)
+	why, err := ProbeWebhook(ctx, c, namespace)
 	if err == nil && (why == "" || !path.IsGone()) { // the user may lack the right to see that it is gone
 		path.WhyBroken = why
 	}

@@ -19,10 +19,12 @@ const (
 	GracePeriod   Cause = "gracePeriod"
 	LateRotation  Cause = "lateRotation"
 	Deletion      Cause = "deletion"
+	NodeDrain     Cause = "nodeDrain"
 )
 
 var causeWords = map[Cause]struct{ name, onNode string }{
 	Consolidation: {name: "consolidation"},
+	NodeDrain:     {name: "the drain of a node"},
 	Spot:          {name: "a spot notice"},
 	Drift:         {"drift", "Karpenter drains a drifted node although the pod may not be evicted, and ends the pod after terminationGracePeriod"},
 	Expiry:        {"expiry", "the node can expire before tasuki replaces it"},
@@ -34,6 +36,7 @@ var causeWords = map[Cause]struct{ name, onNode string }{
 // Drain is one way in which a workload can lose its last ready pod outside the window.
 type Drain struct {
 	// consolidation, drift (a new image or template), expiry, spot, lateRotation, deletion, or gracePeriod for a pod that may not be evicted.
+	// On a node that no NodePool owns: nodeDrain or spot.
 	Cause     Cause     `json:"cause"`
 	NodeClaim string    `json:"nodeClaim,omitempty"` // omitted if it can be any node; can be a future one of the forecast
 	Node      string    `json:"node,omitempty"`      // omitted for a future one

@@ -51,7 +51,7 @@ func Judge(f Facts) Workload {
 		w.Proofs = found.decidingProofs()
 		w.NeedsGentleDrains = slices.Contains(w.Proofs, ByHandOver) && f.withoutWebhook().isExposed()
 	}
-	w = f.withoutGuesses(w)
+	w = withoutGuesses(w, f.Subject, f.MissingRight)
 	if w.Outcome == Exposed && f.RunsElsewhere {
 		w.Why += ", and NodePool " + f.NodePool + " may take its next pod"
 	}
@@ -63,14 +63,14 @@ func Judge(f Facts) Workload {
 }
 
 // withoutGuesses names the right that an answer lacks, instead of remedies that an administrator might not get (N-361).
-func (f Facts) withoutGuesses(w Workload) Workload {
-	mayBeAccepted := f.UnreadKind != "" && f.Acceptance == "" && w.Outcome != Safe && !w.holdsNode
+func withoutGuesses(w Workload, s Subject, missingRight string) Workload {
+	mayBeAccepted := s.UnreadKind != "" && s.Acceptance == "" && w.Outcome != Safe && !w.holdsNode
 	switch {
 	case mayBeAccepted:
-		w.MissingRight = "get the kind " + f.UnreadKind
-		w.Why += ", but its " + f.UnreadKind + " may have accept-gaps"
-	case w.Outcome == NotJudged && f.MissingRight != "":
-		w.MissingRight = f.MissingRight
+		w.MissingRight = "get the kind " + s.UnreadKind
+		w.Why += ", but its " + s.UnreadKind + " may have accept-gaps"
+	case w.Outcome == NotJudged && missingRight != "":
+		w.MissingRight = missingRight
 	default:
 		return w
 	}

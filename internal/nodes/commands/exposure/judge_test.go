@@ -46,7 +46,7 @@ func drawFacts(r *rand.Rand) (f Facts) {
 	return f
 }
 
-// N-340, N-360
+// N-340, N-360, N-378
 func TestOneRunHasAllRemedies(t *testing.T) {
 	r, isGiven := rand.New(rand.NewPCG(1, 1)), map[Action]bool{}
 	for range 20_000 {
@@ -67,6 +67,11 @@ func TestOneRunHasAllRemedies(t *testing.T) {
 			if remedy.Action == AddLabel && f.canRunTwice() && !isHandOverInVain && !f.isProtected() {
 				t.Fatalf("%+v gets the label, which would only keep its node", f)
 			}
+		}
+	}
+	for range 20_000 {
+		for _, remedy := range checkRemediesOnOtherNodes(t, drawOnOtherNodes(r)) {
+			isGiven[remedy.Action] = true
 		}
 	}
 	page, err := os.ReadFile("../../../../docs/nodes/reference/proofs.md")

@@ -13,8 +13,12 @@ func (v Verdict) Outlook() string {
 	if v.Exposed == 0 {
 		return v.Headline()
 	}
+	threat := "Karpenter can interrupt %d of your %s at any hour."
+	if v.IsOfOtherNodes {
+		threat = "The drain of one node can interrupt %d of your %s."
+	}
 	sentences := []string{
-		fmt.Sprintf("Karpenter can interrupt %d of your %s at any hour.", v.Exposed, human.Count(v.Safe+v.Exposed, "workload")),
+		fmt.Sprintf(threat, v.Exposed, human.Count(v.Safe+v.Exposed, "workload")),
 		fmt.Sprintf("Installing tasuki protects %d.", v.Exposed-v.AfterSetUp),
 	}
 	if v.AfterSetUp > 0 {
@@ -30,6 +34,7 @@ func (v Verdict) Outlook() string {
 func (v Verdict) describeNeeds() string {
 	budgets := count(v.Workloads, func(w Workload) bool { return w.needsOnly(AddBudget, NarrowBudget) })
 	labels := count(v.Workloads, func(w Workload) bool { return w.needsOnly(AddLabel, LabelPods) })
+	replicas := count(v.Workloads, func(w Workload) bool { return w.needsOnly(AddReplica) })
 	var parts []string
 	add := func(n int, need string) {
 		switch {
@@ -44,7 +49,8 @@ func (v Verdict) describeNeeds() string {
 	}
 	add(budgets, "a budget")
 	add(labels, "a label")
-	add(v.AfterSetUp-budgets-labels, "the changes above")
+	add(replicas, "a second replica")
+	add(v.AfterSetUp-budgets-labels-replicas, "the changes above")
 	if last := len(parts) - 1; last > 0 {
 		parts[last] = "and " + parts[last]
 	}
@@ -60,5 +66,5 @@ func (w Workload) needsOnly(actions ...Action) bool {
 
 // IsOfSetUp reports whether the steps of the README include the remedy.
 func (r Remedy) IsOfSetUp() bool {
-	return slices.Contains([]Action{AddPolicy, StartController, SetMovePods, SetGentleDrains, SetHandOver}, r.Action)
+	return slices.Contains([]Action{AddPolicy, StartController, SetMovePods, SetGentleDrains, SetHandOver, SetOtherNodes}, r.Action)
 }

@@ -13,7 +13,7 @@ import (
 type Verdict struct {
 	Text       string `json:"verdict"`       // the second line of a plan
 	Exposed    int    `json:"interruptible"` // how many workloads a drain can interrupt outside the window, without the accepted ones
-	AfterSetUp int    `json:"afterSetUp"`    // how many of them remain with a policy, controller.movePods and controller.gentleDrains
+	AfterSetUp int    `json:"afterSetUp"`    // how many of them remain with a policy, controller.movePods and controller.gentleDrains; on other nodes, with the chart
 	Safe       int    `json:"safe"`          // how many have a proof
 	Accepted   int    `json:"accepted"`      // how many have noderotation.io/accept-gaps instead
 
@@ -27,8 +27,10 @@ type Verdict struct {
 type Basis struct {
 	Assumed   []string `json:"assumed,omitempty"`
 	Unchecked []string `json:"unchecked,omitempty"` // with one of these, the verdict is no all-clear
+	Hints     []string `json:"hints,omitempty"`     // values of the chart that are off, and would help; they change no count
 
-	AssumesSetUp bool `json:"-"` // the input has only workloads
+	AssumesSetUp   bool `json:"-"` // the input has only workloads
+	IsOfOtherNodes bool `json:"-"` // the verdict is only about nodes that no NodePool owns
 }
 
 // Scope says what no verdict covers.
@@ -87,10 +89,13 @@ func Join(all ...Verdict) Verdict {
 		return all[0]
 	}
 	var lists [][]Workload
-	var basis Basis
+	basis := Basis{IsOfOtherNodes: len(all) > 0}
 	for _, v := range all {
 		lists = append(lists, v.Workloads, v.NotJudged, v.NotCounted)
-		basis = Basis{union(basis.Assumed, v.Assumed), union(basis.Unchecked, v.Unchecked), v.AssumesSetUp}
+		basis = Basis{
+			Assumed: union(basis.Assumed, v.Assumed), Unchecked: union(basis.Unchecked, v.Unchecked), Hints: union(basis.Hints, v.Hints),
+			AssumesSetUp: v.AssumesSetUp, IsOfOtherNodes: basis.IsOfOtherNodes && v.IsOfOtherNodes,
+		}
 	}
 	basis.Unchecked = slices.DeleteFunc(basis.Unchecked, func(text string) bool { return strings.HasPrefix(text, notJudgedPrefix) })
 	return NewVerdict(slices.Concat(lists...), basis)
@@ -160,35 +165,39 @@ func (v Verdict) hasWindow() bool {
 
 func (v Verdict) number() string {
 	all := human.Count(v.Safe+v.Exposed, "workload")
-	when := "outside the window"
-	if !v.hasWindow() {
-		when = "at any hour"
+	drains, when := "Drains", " outside the window"
+	switch {
+	case v.IsOfOtherNodes:
+		drains, when = "The drain of one node", ""
+	case !v.hasWindow():
+		when = " at any hour"
 	}
 	switch {
 	case v.isEmpty():
 		return "No workload was found, so none was checked for gaps."
 	case v.Exposed > 0:
-		return fmt.Sprintf("Drains can interrupt %d of %s %s.", v.Exposed, all, when)
+		return fmt.Sprintf("%s can interrupt %d of %s%s.", drains, v.Exposed, all, when)
 	case !v.IsAllClear():
-		return fmt.Sprintf("It is not known whether drains can interrupt a workload %s.", when)
+		return fmt.Sprintf("It is not known whether %s can interrupt a workload%s.", strings.ToLower(drains), when)
 	case len(v.Workloads) == 0 && count(v.NotCounted, UnknownKind.isOf)+count(v.NotCounted, LeftToCluster.isOf) > 0:
 		return "The files show no pods to judge, but their custom objects may make some."
 	case len(v.Workloads) == 0:
 		return "There is no workload to judge."
 	case v.Safe == 0:
-		return fmt.Sprintf("Drains can interrupt only accepted workloads %s.", when)
+		return fmt.Sprintf("%s can interrupt only accepted workloads%s.", drains, when)
 	case count(v.Workloads, func(w Workload) bool { return !w.isAlwaysOpen }) == 0:
 		return "The window never closes, so every gap lies inside it."
 	case !v.hasWindow() && count(v.Workloads, func(w Workload) bool { return w.hasBudgetHours }) > 0:
-		when = "outside the hours that disruption budgets leave open"
+		when = " outside the hours that disruption budgets leave open"
 	}
-	return fmt.Sprintf("Drains can interrupt none of %s %s.", all, when)
+	return fmt.Sprintf("%s can interrupt none of %s%s.", drains, all, when)
 }
 
 // comparison tells people who have no policy yet what they would gain.
 func (v Verdict) comparison() []string {
 	alone := count(v.Workloads, func(w Workload) bool { return w.isExposedAlone })
 	switch {
+	case v.IsOfOtherNodes:
 	case v.AssumesSetUp && alone > v.Exposed:
 		return []string{fmt.Sprintf("Without tasuki: %d.", alone)}
 	case v.Exposed > 0 && !v.hasWindow():

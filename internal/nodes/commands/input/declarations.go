@@ -138,7 +138,11 @@ func (r *ownerReader) getOthers(ctx context.Context) error {
 	}
 	for i := range r.objects.Pods {
 		pod := &r.objects.Pods[i]
-		if name, isOwned := pods.WorkloadOf(pod); isOwned && !pods.CanEnd(pod) {
+		name, isOwned := pods.WorkloadOf(pod)
+		if pods.IsHandedOver(pod) {
+			name = pods.ParentOf(pod)
+		}
+		if isOwned && !pods.CanEnd(pod) {
 			ask(metav1.GetControllerOfNoCopy(pod).APIVersion, name)
 		}
 	}

@@ -326,6 +326,9 @@ type objectReader Objects
 
 // Get reads a Node or a workload.
 func (o objectReader) Get(_ context.Context, key client.ObjectKey, into client.Object, _ ...client.GetOption) error {
+	if custom, isCustom := into.(*unstructured.Unstructured); isCustom && custom.GetKind() == rolloutKind.kind {
+		return o.Related.getRollout(key, custom)
+	}
 	target := reflect.ValueOf(into).Elem()
 	kind := target.Type().Name()
 	found, _ := o.kept.Load(workloadKey{kind, key})

@@ -36,6 +36,9 @@ type Objects struct {
 
 	IsPreview bool // of policies for a cluster in which no controller has worked yet
 
+	// NoKarpenter is the error of a cluster that does not serve Karpenter's API. A command that needs NodePools returns it.
+	NoKarpenter error
+
 	Live       client.Reader // for what only some decisions need
 	FromFiles  bool
 	Unforecast []string // the objects of files that can change no forecast, one text for each kind
@@ -111,8 +114,12 @@ func ReadNodes(ctx context.Context, from client.Reader) (Objects, error) {
 
 // readObjects reads the policies, NodePools, NodeClaims and Nodes of a cluster, and these pods.
 func readObjects(ctx context.Context, from client.Reader, which ...client.ListOption) (Objects, error) {
-	l, err := (&cluster.Observer{SequentialReads: true}).ReadLists(ctx, allPodsReader{cluster.InPages(from)}, nil, which...)
-	return Objects{Lists: l, Source: "the cluster", Live: from, kept: &sync.Map{}}, err
+	missing := &missingKinds{Reader: allPodsReader{cluster.InPages(from)}}
+	l, err := (&cluster.Observer{SequentialReads: true}).ReadLists(ctx, missing, nil, which...)
+	if err == nil {
+		err = missing.check(l)
+	}
+	return Objects{Lists: l, Source: "the cluster", NoKarpenter: missing.ofPools, Live: from, kept: &sync.Map{}}, err
 }
 
 // keep remembers an object that was read, for the page of a plan.

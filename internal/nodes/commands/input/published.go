@@ -12,6 +12,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/decide/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/rotation"
 )
 
@@ -49,11 +50,28 @@ func (o Objects) MayMovePods() bool {
 	return c != nil && c.MayEvict && slices.Contains(c.RestartNamespaces, rotation.AllNamespaces)
 }
 
+// ReplicaWithout returns a Ready pod of the controller that lacks a value of the chart, or nil. An upgrade that hangs leaves such a pod.
+func (o Objects) ReplicaWithout(shows func(corev1.Pod) bool) *corev1.Pod {
+	for i := range o.Pods {
+		pod := &o.Pods[i]
+		if cluster.MovesPods(*pod) && pods.IsReady(pod) && pod.DeletionTimestamp == nil && !shows(*pod) {
+			return pod
+		}
+	}
+	return nil
+}
+
+// MovesRollouts reports whether all replicas of the controller have controller.rollouts.
+func (o Objects) MovesRollouts() bool {
+	return o.ChartPod(cluster.MovesRollouts) != nil && o.ReplicaWithout(cluster.MovesRollouts) == nil
+}
+
 // Observer returns an Observer with the settings of the controller. It uses namespace unless the controller names its own.
 func (o Objects) Observer(namespace string) *cluster.Observer {
 	status := o.Published()
 	r := &cluster.Observer{Live: o.Live, Cache: objectReader(o), Namespace: namespace, MaxRotations: int(status.MaxRotations), ForCommand: true, Keep: o.keep}
 	r.Drains = cluster.DrainsIn(o.Lists)
+	r.MovesRollouts = o.MovesRollouts()
 	if c, isCluster := o.Live.(client.Client); isCluster {
 		r.DryRuns = &cluster.DryRuns{Client: c}
 	}

@@ -77,7 +77,8 @@ type Related struct {
 	Namespaces   map[string]labels.Set
 	NewestImages map[string]string // by EC2NodeClass: the term that follows the newest image
 
-	claims          pods.Volumes // as the PersistentVolumeClaims of files ask for them
+	claims          pods.Volumes                        // as the PersistentVolumeClaims of files ask for them
+	rollouts        map[client.ObjectKey]*relatedObject // of files
 	webhooks        []webhookScope
 	isWebhookUnread bool
 	services        []Service
@@ -94,6 +95,7 @@ func newRelated() Related {
 	return Related{
 		Autoscalers: map[pods.Workload]Autoscaler{}, Namespaces: map[string]labels.Set{}, NewestImages: map[string]string{},
 		claims: pods.Volumes{}, ingressClasses: map[string]string{}, unread: map[Topic]string{}, isForbidden: map[Topic]bool{},
+		rollouts: map[client.ObjectKey]*relatedObject{},
 	}
 }
 

@@ -7,14 +7,19 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/utils/ptr"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/workload"
 )
 
 // rolloutKind is that of Argo Rollouts. A Rollout declares its pods as a Deployment does.
-var rolloutKind = podMaker("argoproj.io/v1alpha1", "Rollout")
+var rolloutKind = relatedKind{pods.RolloutVersion, pods.KindRollout, (*Related).addRollout, OfOperators, true}
 
 // workloadRef names the object from which a Rollout takes its template.
 type workloadRef struct {
@@ -41,11 +46,44 @@ func ownerFromRollout(o *relatedObject) *Owner {
 	owner.HasScale = true
 	owner.Replicas = ptr.Deref(spec.Replicas, 1)
 	owner.State = &workload.State{Workload: owner.Workload, Replicas: owner.Replicas, MinReady: time.Duration(spec.MinReadySeconds) * time.Second}
+	owner.addHandOverOf(o)
 	owner.templateFrom = spec.WorkloadRef
 	if spec.WorkloadRef.Name == "" && len(spec.Template.Labels) > 0 {
 		owner.withTemplate(&spec.Template)
 	}
 	return owner
+}
+
+// addHandOverOf lets the controller's own code say whether a Rollout may run twice. One that it cannot read may not.
+func (o *Owner) addHandOverOf(object *relatedObject) {
+	rollout := cluster.Rollout{Metadata: object.ObjectMeta}
+	if err := json.Unmarshal(object.Spec, &rollout.Spec); err != nil {
+		o.State.NoSecondPod = workload.NoDeployment
+		return
+	}
+	state := rollout.State()
+	o.State.NoSecondPod, o.State.WantsHandOver = state.NoSecondPod, state.WantsHandOver
+}
+
+// getRollout answers the read of an Observer from the files.
+func (r Related) getRollout(key client.ObjectKey, into *unstructured.Unstructured) error {
+	found := r.rollouts[key]
+	if found == nil {
+		return apierrors.NewNotFound(schema.GroupResource{Resource: pods.KindRollout}, key.Name)
+	}
+	text, err := json.Marshal(found)
+	if err != nil {
+		return err
+	}
+	return into.UnmarshalJSON(text)
+}
+
+// addRollout leaves out a Rollout that an Observer could not decode, because that would end the plan.
+func (r *Related) addRollout(o *relatedObject) error {
+	if json.Unmarshal(o.Spec, &cluster.RolloutSpec{}) == nil {
+		r.rollouts[client.ObjectKeyFromObject(o)] = o
+	}
+	return nil
 }
 
 // followWorkloadRefs gives each Rollout the template that it refers to, if the input has that.
@@ -61,6 +99,9 @@ func followWorkloadRefs(all []*Owner) {
 			continue
 		}
 		rollout.withTemplate(&corev1.PodTemplateSpec{ObjectMeta: source.Template.ObjectMeta, Spec: source.Template.Spec})
+		if source.State != nil && source.State.NoSecondPod == workload.OptedOut {
+			rollout.State.NoSecondPod = workload.OptedOut
+		}
 		source.IsOnlyTemplate = source.IsOnlyTemplate || ref.scalesDown()
 	}
 }

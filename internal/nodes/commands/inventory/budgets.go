@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/tasuki-io/tasuki/internal/human"
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/commands/exposure"
 	"github.com/tasuki-io/tasuki/internal/nodes/commands/input"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/pods"
@@ -51,8 +52,12 @@ func (l *lister) addBudgets() {
 	for _, w := range l.needingProof() {
 		w.Budget.Advised = w.advisedLimit(podsOfOwner[w.key])
 		w.Budget.Idle = human.Some(idle[w.key.Namespace], mostNames)
-		if !w.EndsWithNode { // else Karpenter asks no budget
-			l.applyBudgets(w, budgetsOf[w])
+		unasked := w.Replicas
+		l.applyBudgets(w, budgetsOf[w])
+		w.AskedBudget = w.Budget
+		// Karpenter asks no budget about a pod that it does not evict.
+		if w.EndsWithNode {
+			w.Replicas, w.TurnsOfOthers = unasked, 0
 		}
 	}
 }
@@ -137,6 +142,10 @@ func (l *lister) applyBudget(w *Workload, b *budget) {
 	if w.Fewest == 1 {
 		own.ForOne = b.refusalFor(w, 1, 1)
 		own.SuccessorOpens = b.whyNever == "" && b.allows(b.fewest) >= 0
+		// Kubernetes expects one pod more during the hand-over of a Rollout (N-376).
+		if w.Kind == pods.KindRollout && cluster.WantsEveryPod(b.PodDisruptionBudget, b.fewest.expected+1) {
+			own.SuccessorOpens = false
+		}
 	}
 	if w.Most == 1 {
 		own.HasStandIn = w.NoSecondPod.Cause != workload.NoCause && b.keepsAStandInFor(w)

@@ -42,6 +42,10 @@ func (l *lister) findWorkloads() {
 			continue
 		}
 		name := pods.WorkloadOrPod(pod)
+		// The ReplicaSet of a pod that is handed over may be gone.
+		if pods.IsHandedOver(pod) {
+			name = pods.ParentOf(pod)
+		}
 		name.Namespace = input.NamespaceOf(pod)
 		w := entryOf(name, outcomeOfPod(name, pod))
 		w.Pods = append(w.Pods, pod)

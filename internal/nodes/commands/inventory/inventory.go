@@ -36,6 +36,11 @@ type Workload struct {
 	TurnsOfOthers int           // for how many starts of other pods a shared budget can let it wait
 	WantsHandOver bool          // whatever the policy says
 
+	// AskedBudget is what the budgets do if a drain evicts the pods. It differs from Budget only if Karpenter would not evict them.
+	AskedBudget exposure.Budget
+	// IsRolloutLeftOut is set if NoSecondPod has no other cause than that the chart lacks controller.rollouts.
+	IsRolloutLeftOut bool
+
 	key      pods.Workload
 	owner    *input.Owner // nil if the input lacks it
 	size     int          // how many replicas it wants now
@@ -52,6 +57,11 @@ func (w *Workload) NeedsProof() bool { return w.Outcome == "" }
 // IsPlaced reports whether a pod has a node.
 func (w *Workload) IsPlaced() bool {
 	return slices.ContainsFunc(w.Pods, func(pod *corev1.Pod) bool { return pod.Spec.NodeName != "" })
+}
+
+// HasCommonClaim reports whether a further replica would use the same PersistentVolumeClaim.
+func (w *Workload) HasCommonClaim() bool {
+	return w.template() != nil && len(pods.ClaimsOf(w.template())) > 0
 }
 
 // template returns nil if the input has none.
@@ -71,11 +81,13 @@ type lister struct {
 
 	owners  map[pods.Workload]*input.Owner
 	budgets []*budget
+
+	movesRollouts bool
 }
 
 // List finds the workloads. The objects must have all pods.
 func List(objects input.Objects, declared input.Declarations, now time.Time) Inventory {
-	l := lister{objects: objects, declared: declared, now: now}
+	l := lister{objects: objects, declared: declared, now: now, movesRollouts: objects.MovesRollouts()}
 	l.findWorkloads()
 	l.findBudgets()
 	l.splitByRole()

@@ -26,11 +26,12 @@ const (
 
 // plansView has the values of plans.html.
 type plansView struct {
-	From, To  time.Time
-	Zone      *time.Location // of all plans; UTC if they are of several
-	Headlines [2]badge
-	Problems  []problemSection
-	Gaps      pagedList
+	From, To          time.Time
+	Zone              *time.Location // of all plans; UTC if they are of several
+	Headlines         [2]badge
+	HasOnlyOtherNodes bool // so there is no forecast
+	Problems          []problemSection
+	Gaps              pagedList
 
 	OutsideWindow outsideView
 
@@ -131,6 +132,7 @@ func WritePlans(w io.Writer, a report.Answer, from, to time.Time) error {
 	}
 	v := plansView{From: from, To: to, Zone: report.CommonZone(plans)}
 	v.Headlines = headlinesOf(a)
+	v.HasOnlyOtherNodes = a.HasOnlyOtherNodes()
 	v.Timeline = timeline{from, to}.view(plans, v.Zone)
 	for i, p := range plans {
 		p.Zone, v.PaceAdvice = v.Zone, p.PaceAdvice
@@ -163,6 +165,8 @@ func headlinesOf(a report.Answer) [2]badge {
 	switch {
 	case a.HasOnlyWorkloads():
 		return [2]badge{workloads, {Text: nodes.Text}}
+	case a.HasOnlyOtherNodes():
+		return [2]badge{workloads, nodes}
 	case a.Severity() == "" && !outside.IsAllClear():
 		return [2]badge{workloads, nodes}
 	}

@@ -18,6 +18,8 @@ import (
 type Answer struct {
 	Plans []Plan // in the order of the names of their NodePools
 
+	OtherNodes *OtherNodes // nil if the answer does not cover the nodes that no NodePool owns
+
 	explain.Assessment                 // the problems of all plans
 	Doubts             []explain.Doubt // of all plans
 }
@@ -31,12 +33,6 @@ func NewAnswer(plans ...Plan) Answer {
 	}
 	a.Assessment = explain.Assess(a.Problems)
 	return a
-}
-
-// Answer returns the answer about these NodePools, or about all if there are no names.
-func (o Objects) Answer(ctx context.Context, names []string, now, to time.Time) (Answer, error) {
-	plans, err := o.PlanPools(ctx, names, now, to)
-	return NewAnswer(plans...), err
 }
 
 // Node returns what happens to a NodeClaim. It is zero if the forecast neither replaces nor loses the node, and knows no risk.
@@ -73,6 +69,8 @@ type question struct {
 	node     *rotation.NodeClaim // is followed until its deadline, also if that is later; may be nil
 	advise   speedAdviser
 
+	otherNodes *OtherNodes // gets the verdict about its workloads; nil leaves them uncounted
+
 	isOnlyAboutNodes bool // it needs no verdict about workloads
 	wantsFates       bool // Gaps and TwoPods of each plan
 }
@@ -100,6 +98,14 @@ type facts struct {
 	isOfAll         bool                       // the question names no NodePools
 }
 
+// answerTo returns the plans, and what the question asks about other nodes.
+func (o Objects) answerTo(ctx context.Context, pools []pool, controller presence, q question) (Answer, error) {
+	plans, err := o.plan(ctx, pools, controller, q)
+	a := NewAnswer(plans...)
+	a.OtherNodes = q.otherNodes
+	return a, err
+}
+
 // plan plays all pools together, and returns the plans of those that the question is about. Every Answer comes from here.
 func (o Objects) plan(ctx context.Context, pools []pool, controller presence, q question) (plans []Plan, err error) {
 	ofController := make([][]explain.Problem, len(pools)) // the forecast shows what a controller would do
@@ -113,6 +119,11 @@ func (o Objects) plan(ctx context.Context, pools []pool, controller presence, q 
 	}
 	if f.residents, err = o.findResidents(ctx, pools, q); err != nil {
 		return nil, err
+	}
+	if q.otherNodes != nil {
+		if err := o.judgeOtherNodes(ctx, q.otherNodes, f.residents, q.from); err != nil || len(pools) == 0 {
+			return nil, err
+		}
 	}
 	// Every further read repeats its step, so the slow steps are separate.
 	surveys := make([]survey, len(pools))

@@ -37,7 +37,7 @@ func fatesIn(s *rotation.Snapshot, now time.Time) (gaps []ForetoldGap, twoPods [
 		for _, gap := range fates.Gaps(cluster) {
 			if gap.Cause == workload.NoRight { // the right does not help a pod that cannot run twice
 				i := slices.IndexFunc(drain.On.Pods, func(pod *corev1.Pod) bool { return pods.BelongsTo(pod, gap.Workload) })
-				gap.Obstacle = cmp.Or(workload.ObstacleAtBest(drain.On.Pods[i], s.WorkloadState(gap.Workload), nil), gap.Obstacle)
+				gap.Obstacle = cmp.Or(workload.ObstacleAtBest(drain.On.Pods[i], s.WorkloadState(pods.ParentOf(drain.On.Pods[i])), nil), gap.Obstacle)
 			}
 			remedy := gap.Remedy()
 			if gap.Cause == workload.NoRight && s.ChartMovesPods {

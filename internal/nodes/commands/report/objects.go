@@ -47,6 +47,9 @@ func isChosen(names []string, pool string) bool {
 // checkNames returns an error if one of the NodePools does not exist.
 func (o Objects) checkNames(names []string) error {
 	for _, name := range names {
+		if o.NoKarpenter != nil {
+			return o.NoKarpenter
+		}
 		if o.NodePool(name) == nil {
 			return notFoundError{"NodePool", name}
 		}

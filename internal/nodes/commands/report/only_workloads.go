@@ -19,7 +19,7 @@ const (
 )
 
 // planWorkloads returns a plan that has only the verdict about workloads. Owners of workloads cannot change the platform, so it assumes the README's.
-func (o Objects) planWorkloads(ctx context.Context, now, to time.Time) ([]Plan, error) {
+func (o Objects) planWorkloads(ctx context.Context, now time.Time) ([]Plan, error) {
 	all, err := o.listWorkloads(ctx, now)
 	if err != nil {
 		return nil, err
@@ -30,12 +30,19 @@ func (o Objects) planWorkloads(ctx context.Context, now, to time.Time) ([]Plan, 
 	}
 	all.AssumesSetUp = true
 	all.Assumed = slices.Insert(all.Assumed, 0, "Assumed: on-demand nodes with Karpenter's defaults, and tasuki as the README sets it up.")
+	all.Hints = hintAboutRollouts(all.Workloads)
 
-	p := planPool(&rotation.Snapshot{NodePool: rotation.NodePool{Object: rotation.Object{Name: assumedPool}}}, rotation.Decision{}, nil, nil, nil, now, to)
-	p.Assessment, p.AtRisk, p.Forecast = explain.Assess(), []NodeAtRisk{}, []PlanTurn{}
+	p := planWithoutPool(assumedPool, exposure.NewVerdict(judged, all.Basis))
 	p.Conclusion = explain.Conclude(onlyWorkloads, nil)
-	p.OutsideWindow = exposure.NewVerdict(judged, all.Basis)
 	return []Plan{p}, nil
+}
+
+// planWithoutPool returns an entry for JSON that has all fields of a plan, and only a verdict about workloads.
+func planWithoutPool(name string, v exposure.Verdict) Plan {
+	p := planPool(&rotation.Snapshot{NodePool: rotation.NodePool{Object: rotation.Object{Name: name}}}, rotation.Decision{}, nil, nil, nil, time.Time{}, time.Time{})
+	p.Assessment, p.AtRisk, p.Forecast = explain.Assess(), []NodeAtRisk{}, []PlanTurn{}
+	p.OutsideWindow = v
+	return p
 }
 
 func (r resident) judgeInAssumedPool(now time.Time) exposure.Workload {

@@ -24,8 +24,8 @@ import (
 // Plan is the forecast for one NodePool. Durations are Go durations. Values that follow from the policy are zero if no policy
 // governs the NodePool, or if its nodes never expire.
 type Plan struct {
-	NodePool string  `json:"nodePool"`
-	Policy   *string `json:"policy"` // null if none governs the pool
+	NodePool string  `json:"nodePool"` // "(other nodes)" in the entry about the nodes that no NodePool owns
+	Policy   *string `json:"policy"`   // null if none governs the pool
 
 	explain.Assessment
 	explain.Conclusion
@@ -155,23 +155,41 @@ func (p Plan) CountTurns() (rotated, lost int) {
 // DefaultDays is how far tasuki status looks ahead, and tasuki plan unless it is told otherwise.
 const DefaultDays = 30
 
+// ErrNoNodePool is returned, possibly wrapped, when an input has nothing to plan for.
+var ErrNoNodePool = errors.New("there is no NodePool to plan for")
+
 // PlanPools forecasts these NodePools, or all if there are no names, in the order of their names.
 func (o Objects) PlanPools(ctx context.Context, names []string, now, to time.Time) ([]Plan, error) {
+	a, err := o.Answer(ctx, names, now, to)
+	return a.Plans, err
+}
+
+// Answer returns the answer about these NodePools, or about all nodes if there are no names.
+func (o Objects) Answer(ctx context.Context, names []string, now, to time.Time) (Answer, error) {
 	pools, err := o.pools(ctx, o.Observer(cluster.DefaultNamespace), nil, now)
 	if err != nil {
-		return nil, err
+		return Answer{}, err
 	}
-	if err := o.checkNames(names); err != nil {
-		return nil, errors.New(err.Error()) // the exit code of ErrNotFound would mean a fatal finding
+	err = o.checkNames(names)
+	if errors.Is(err, ErrNotFound) {
+		err = errors.New(err.Error()) // the exit code of ErrNotFound would mean a fatal finding
 	}
-	if o.HasOnlyWorkloads() {
-		return o.planWorkloads(ctx, now, to)
+	if err != nil {
+		return Answer{}, err
 	}
-	if len(pools) == 0 {
-		return nil, errors.New("there is no NodePool to plan for")
+	others := o.findOtherNodes(ctx, names, now)
+	switch {
+	case others != nil:
+	case o.HasOnlyWorkloads():
+		plans, err := o.planWorkloads(ctx, now)
+		return NewAnswer(plans...), err
+	case len(pools) == 0 && o.FromFiles:
+		return Answer{}, ErrNoNodePool
+	case len(pools) == 0:
+		return Answer{}, fmt.Errorf("%w: with controller.otherNodes of the chart, a plan judges the other nodes (%s)", ErrNoNodePool, exposure.OtherNodesGuide)
 	}
 	var controller presence
-	if !o.FromFiles {
+	if !o.FromFiles && len(pools) > 0 {
 		controller = o.findController(ctx, o.Live, pools, cluster.DefaultNamespace, cmp.Or(o.ReadAt, now))
 	}
 	if o.IsPreview {
@@ -180,7 +198,7 @@ func (o Objects) PlanPools(ctx context.Context, names []string, now, to time.Tim
 	if o.Published().Controller == nil { // people plan before they replace node-rotation-controller
 		snapshotsToPlan(pools)
 	}
-	return o.plan(ctx, pools, controller, question{pools: names, from: now, to: to, advise: suggestSpeed, wantsFates: true})
+	return o.answerTo(ctx, pools, controller, question{pools: names, from: now, to: to, advise: suggestSpeed, otherNodes: others, wantsFates: true})
 }
 
 // speedAdviser is suggestSpeed, or something quicker.

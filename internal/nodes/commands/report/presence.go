@@ -39,19 +39,28 @@ func (i *Inspector) whyNoController(ctx context.Context, o Objects) string {
 // findController looks in namespace, unless the controller has published its own. Its fault becomes the write error of each governed pool,
 // because it may be unable to say that in the status of their policies.
 func (o Objects) findController(ctx context.Context, from client.Reader, pools []pool, namespace string, now time.Time) presence {
-	found := o.findSignsOfLife(ctx, from, namespace, now)
-	found.unguarded = cluster.WhyRightsAreUnguarded(ctx, from, o.NamespaceOr(namespace))
-	found.webhook = cluster.FindWebhookPath(ctx, from, o.Published())
-	if found.fault == "" && (o.MayMovePods() || slices.ContainsFunc(o.Pods, cluster.MovesPods)) {
-		found.fault = cluster.MissingForMoves(ctx, from, o.NamespaceOr(namespace)).Why()
-	}
-	if found.fault != "" && found.webhook.IsWanted && found.webhook.WhyBroken == "" {
-		found.webhook.Reservation = "the controller may be unable to move pods: " + found.fault
+	found := o.findPresence(ctx, from, cluster.FindWebhookPath(ctx, from, o.Published()), namespace, now)
+	if o.ChartPod(cluster.RunsWithoutKarpenter) != nil {
+		found.absence = cmp.Or(found.absence, "no controller runs for NodePools: the chart has controller.withoutKarpenter, so set controller.otherNodes instead")
 	}
 	for _, p := range pools {
 		if p.Governance.Policy != nil {
 			p.LastWriteError = cmp.Or(p.LastWriteError, found.fault)
 		}
+	}
+	return found
+}
+
+// findPresence adds the signs of life and the rights of the controller to what is known about its webhook.
+func (o Objects) findPresence(ctx context.Context, from client.Reader, webhook cluster.WebhookPath, namespace string, now time.Time) presence {
+	found := o.findSignsOfLife(ctx, from, namespace, now)
+	found.unguarded = cluster.WhyRightsAreUnguarded(ctx, from, o.NamespaceOr(namespace))
+	found.webhook = webhook
+	if found.fault == "" && (o.MayMovePods() || slices.ContainsFunc(o.Pods, cluster.MovesPods)) {
+		found.fault = cluster.MissingForMoves(ctx, from, o.NamespaceOr(namespace)).Why()
+	}
+	if found.fault != "" && found.webhook.IsWanted && found.webhook.WhyBroken == "" {
+		found.webhook.Reservation = "the controller may be unable to move pods: " + found.fault
 	}
 	return found
 }

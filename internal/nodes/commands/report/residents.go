@@ -11,6 +11,7 @@ import (
 	"k8s.io/utils/ptr"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/commands/exposure"
 	"github.com/tasuki-io/tasuki/internal/nodes/commands/inventory"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/pods"
@@ -24,6 +25,9 @@ type residents struct {
 	exposure.Basis
 	byPool map[string][]resident
 	others []exposure.Workload // are in no NodePool, so the plan of each one has them
+
+	all     []*inventory.Workload
+	hasPool map[*inventory.Workload]bool
 }
 
 // resident is a workload in one NodePool.
@@ -52,8 +56,8 @@ func (o Objects) findResidents(ctx context.Context, pools []pool, q question) (*
 	if err != nil {
 		return nil, err
 	}
-	found := &residents{Basis: all.Basis, byPool: map[string][]resident{}}
 	hasPool := map[*inventory.Workload]bool{}
+	found := &residents{Basis: all.Basis, byPool: map[string][]resident{}, all: all.Workloads, hasPool: hasPool}
 	for _, p := range pools {
 		own := residentsOf(p.Snapshot, all.Workloads)
 		if !q.isOnlyAboutNodes {
@@ -67,9 +71,16 @@ func (o Objects) findResidents(ctx context.Context, pools []pool, q question) (*
 		found.byPool[p.NodePool.Name] = own
 	}
 	for _, w := range all.Workloads {
-		if !hasPool[w] {
+		isJudgedOnOtherNodes := q.otherNodes != nil && w.NeedsProof()
+		if !hasPool[w] && !isJudgedOnOtherNodes {
 			found.others = append(found.others, exposure.WithoutProof(w.Subject, cmp.Or(w.Outcome, exposure.OtherNodes), cmp.Or(w.Why, "no NodePool of the input takes its pods")))
 		}
+	}
+	if len(pools) > 0 {
+		found.Hints = hintAboutRollouts(all.Workloads)
+	}
+	if len(pools) > 0 && o.ChartPod(cluster.DrainsOtherNodes) == nil {
+		found.Hints = append(found.Hints, o.hintAboutOtherNodes(all.Workloads, q.from)...)
 	}
 	return found, nil
 }
@@ -122,11 +133,16 @@ func (r resident) obstacleIn(s *rotation.Snapshot, now time.Time) (none workload
 	}
 	drain, around := s.DrainOf(policy, r.places[0].claim)
 	fate := drain.FateOf(around, r.places[0].pod, now)
-	isPassing := fate.Cause == workload.QuotaFull && s.QuotasOf(r.Sample.Namespace).FullFor(r.Sample) != "" // the inventory has found room
-	if !fate.IsOfCluster() || isPassing {
+	if !isLasting(fate.Obstacle, s, r.Sample) {
 		return none
 	}
 	return fate.Obstacle
+}
+
+// isLasting reports whether an obstacle is one that the inventory cannot find, and that does not pass.
+func isLasting(o workload.Obstacle, s *rotation.Snapshot, sample *corev1.Pod) bool {
+	isPassing := o.Cause == workload.QuotaFull && s.QuotasOf(sample.Namespace).FullFor(sample) != "" // the inventory has found room
+	return o.IsOfCluster() && !isPassing
 }
 
 func (r resident) runsElsewhere() bool { return len(r.places) == 0 && r.IsPlaced() }

@@ -16,7 +16,7 @@ import (
 
 // Status is what tasuki status shows.
 type Status struct {
-	Answer                    // zero without LookAhead
+	Answer                    // without LookAhead, it has only the state of OtherNodes
 	Rows   []explain.Overview // the present state of each NodePool, with its part of the answer
 }
 
@@ -70,14 +70,24 @@ func (i *Inspector) Status(ctx context.Context, names []string) (Status, error) 
 		o.Assessment = explain.Assess(controllerProblems(p.Snapshot, controller, now), o.Problems)
 		out = append(out, o)
 	}
-	if len(out) == 0 && controller.unguarded != "" { // no row can show it
+	// Without LookAhead, the objects have only the placeholders.
+	if !i.LookAhead && len(names) == 0 {
+		if objects.Pods, err = cluster.ChartPods(ctx, i.Client); err != nil {
+			return Status{}, fmt.Errorf("look for the pods of the controller: %w", err)
+		}
+	}
+	others := objects.findOtherNodes(ctx, names, now)
+	isShown := len(out) > 0 || (others != nil && others.NeedsPerson)
+	if !isShown && controller.unguarded != "" { // no row can show it
 		return Status{}, fmt.Errorf("%s: run helm upgrade again, or uninstall tasuki", controller.unguarded)
 	}
 	if !i.LookAhead {
-		return Status{Rows: out}, nil
+		return Status{Answer{OtherNodes: others}, out}, nil
 	}
-	plans, err := objects.plan(ctx, pools, controller, usualQuestion(names, now))
-	return newStatus(out, NewAnswer(plans...)), err
+	q := usualQuestion(names, now)
+	q.otherNodes = others
+	a, err := objects.answerTo(ctx, pools, controller, q)
+	return newStatus(out, a), err
 }
 
 func gentleDrainsUnder(p *rotation.Policy, path cluster.WebhookPath) explain.GentleDrains {
@@ -116,10 +126,11 @@ type Watch struct {
 // Status returns the present answer.
 func (w *Watch) Status(ctx context.Context) (Status, error) {
 	w.Inspector.LookAhead = false
-	latest, err := w.Inspector.Overviews(ctx, w.Names)
+	present, err := w.Inspector.Status(ctx, w.Names)
 	if err != nil {
 		return Status{}, err
 	}
+	latest := present.Entries()
 	if w.Inspector.Now().Sub(w.judgedAt) >= time.Minute || !slices.EqualFunc(latest, w.glimpsed, hasSameFaults) {
 		w.Inspector.LookAhead = true
 		judged, err := w.Inspector.Status(ctx, w.Names)
@@ -128,10 +139,10 @@ func (w *Watch) Status(ctx context.Context) (Status, error) {
 		}
 		w.judged, w.glimpsed, w.judgedAt = judged.Answer, slices.Clone(latest), w.Inspector.Now()
 	}
-	return newStatus(latest, w.judged), nil
+	return newStatus(present.Rows, w.judged), nil
 }
 
 func hasSameFaults(a, b explain.Overview) bool {
-	return a.NodePool == b.NodePool && a.Policy == b.Policy && slices.Equal(a.Freezes, b.Freezes) &&
+	return a.NodePool == b.NodePool && a.Verdict == b.Verdict && a.Policy == b.Policy && slices.Equal(a.Freezes, b.Freezes) &&
 		slices.EqualFunc(a.Problems, b.Problems, func(a, b explain.Problem) bool { return a.Cause == b.Cause })
 }

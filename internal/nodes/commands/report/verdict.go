@@ -34,7 +34,14 @@ var wordings = map[explain.Consequence]wording{
 
 // Headline returns the verdict and the doubts. Every command and the web page show it.
 func (a Answer) Headline() string {
-	return strings.Join(slices.Concat(a.verdict(), a.doubtsInWords()), " ")
+	if a.HasOnlyOtherNodes() {
+		return a.OtherNodes.Verdict
+	}
+	sentences := slices.Concat(a.verdict(), a.doubtsInWords())
+	if a.OtherNodes != nil {
+		sentences = append(sentences, a.OtherNodes.Verdict)
+	}
+	return strings.Join(sentences, " ")
 }
 
 // Severity says how bad the headline is. It is empty only if that is a promise (N-261).
@@ -42,7 +49,9 @@ func (a Answer) Severity() rotation.Severity {
 	switch {
 	case !a.IsAllClear():
 		return wordings[a.Problems[0].Consequence].severity
-	case len(a.Doubts) > 0, len(a.Plans) == 0:
+	case a.OtherNodes != nil && (a.OtherNodes.NeedsPerson || a.OtherNodes.GentleDrains != explain.Working):
+		return rotation.Warn
+	case len(a.Doubts) > 0, len(a.Plans) == 0 && a.OtherNodes == nil:
 		return rotation.Warn
 	}
 	return ""
@@ -175,6 +184,8 @@ func (a Answer) Failure() (text string, kind Failure) {
 		return fmt.Sprintf("the forecast loses nodes of NodePool %s to their expiry", pools(losses)), NodesExpire
 	case all.NeedsPerson:
 		return fmt.Sprintf("NodePool %s needs a person", pools(all.ForPerson())), PersonNeeded
+	case a.OtherNodes != nil && a.OtherNodes.NeedsPerson:
+		return "gentle drains need a person: " + a.OtherNodes.Problems[0].Text, PersonNeeded
 	}
 	return "", NoFailure
 }
