@@ -71,7 +71,7 @@ var ciSchedule = schedule{
 		{ofPackages("journey", "test/journey"), ofPackages("quiet", "test/quiet"), ofPackages("lan", "test/lan", "test/chaos")},
 		{
 			ofPackages("cases", "test/cases"),
-			ofPackages("trial", "test/trial"),
+			ofPackages("trial", "test/trial", "test/anywhere"),
 			ofCI("demos", "make -s test-demos ROOT_DEMOS=demo-addresses"),
 			ofPackages("gateway", "test/gateway"), // it plays demo-gateway
 		},
