@@ -90,7 +90,8 @@ func (c cluster) exposeSingles(t *testing.T) (services []string) {
 
 func (c cluster) awaitWorkloads(t *testing.T) {
 	var all corev1.PodList
-	isMissing := func(pod corev1.Pod) bool { return !lab.IsReady(&pod) }
+	// The system node has no room for the pods of DaemonSets.
+	isMissing := func(pod corev1.Pod) bool { return !lab.IsReady(&pod) && pod.OwnerReferences[0].Kind != "DaemonSet" }
 	if !kit.Wait(kit.Patience, func() bool {
 		kit.Must(t, c.Client.List(t.Context(), &all))
 		return !slices.ContainsFunc(all.Items, isMissing)

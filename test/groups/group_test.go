@@ -74,6 +74,7 @@ func (g group) workload(name string, replicas int) kit.Workload {
 
 func fakeNode(name, group, cpus string, labels map[string]string) *corev1.Node {
 	room := corev1.ResourceList{corev1.ResourceCPU: resource.MustParse(cpus), corev1.ResourceMemory: resource.MustParse("256Gi"), corev1.ResourcePods: resource.MustParse("110")}
+	room[corev1.ResourceEphemeralStorage] = resource.MustParse("100Gi")
 	n := &corev1.Node{
 		ObjectMeta: metav1.ObjectMeta{Name: name, Annotations: map[string]string{"kwok.x-k8s.io/node": "fake"}},
 		Status:     corev1.NodeStatus{Capacity: room, Allocatable: room},

@@ -68,7 +68,7 @@ var ciSchedule = schedule{
 		{overlapping(whenIdle(ofCI("alerts", "make -s alerts $(command -v promtool >/dev/null && echo PROMTOOL=promtool)")))},
 	},
 	{
-		{ofPackages("journey", "test/journey"), ofPackages("quiet", "test/quiet"), ofPackages("lan", "test/lan", "test/chaos")},
+		{ofPackages("journey", "test/journey"), ofPackages("quiet", "test/quiet", "test/groups"), ofPackages("lan", "test/lan", "test/chaos")},
 		{
 			ofPackages("cases", "test/cases"),
 			ofPackages("trial", "test/trial", "test/anywhere"),

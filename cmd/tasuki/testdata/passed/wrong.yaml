@@ -4,6 +4,13 @@
   inputs:
   - TestFilesThatPassedStillPass/autoscaler-from-zero-is-not-counted.yaml
   - TestWhatOwnersDeclare/scaled to 0
+- why: The budget exists only during a hook, so nothing keeps a pod after the installation.
+  inputs:
+  - TestWhatFilesShowOfOtherPrograms/a budget of a test
+  - TestWhatFilesShowOfOtherPrograms/a budget that Helm deletes
+- why: The brokers have do-not-disrupt, so they would block their nodes, which accept-gaps does not excuse.
+  inputs:
+  - TestWhatFilesShowOfOtherPrograms/protected brokers
 85b648e:
 - why: Karpenter ignores a disruption budget with an empty list of reasons, so drift takes the single replica.
   inputs:
@@ -90,3 +97,7 @@
   inputs:
   - TestDraftsHaveTheirLabelsAndSizes/a stray Service
   - TestDraftsHaveTheirLabelsAndSizes/a stray quota
+- why: The budget exists only during a hook, so nothing keeps a pod after the installation.
+  inputs:
+  - TestWhatFilesShowOfOtherPrograms/a budget of a test
+  - TestWhatFilesShowOfOtherPrograms/a budget that Helm deletes

@@ -32,6 +32,9 @@ func wordAllowEviction(f *Facts, r *Remedy) {
 		steps = append(steps, "remove karpenter.sh/do-not-disrupt from the pods")
 	}
 	r.Text = "allow an eviction: " + strings.Join(steps, ", and ")
+	if f.hasClosedBudget() && f.Budget.KeptJobs != "" {
+		r.Text = "give the pods of " + f.Budget.KeptJobs + ` the annotation karpenter.sh/do-not-disrupt: "true", set surge.waitForPods.enabled in the policy, and then ` + r.Text
+	}
 	if f.isProtected() && !f.HasLabel {
 		putLabelFirst(f, r)
 	}
@@ -52,12 +55,16 @@ func putLabelFirst(f *Facts, r *Remedy) {
 	r.RestartsPods = r.RestartsPods || label.RestartsPods
 }
 
+const leaveSharedBudget = "take the pods out of the PodDisruptionBudget that they share, and let one of their own have "
+
 func (b Budget) describeRepair() string {
 	switch {
 	case b.Advised == WithoutBudget:
 		return "let no PodDisruptionBudget select the pod"
+	case b.IsShared && b.LimitOfRest != "":
+		return leaveSharedBudget + string(b.Advised) + "; give the shared one " + string(b.LimitOfRest) + " in the same step, because it would otherwise close"
 	case b.IsShared:
-		return "take the pods out of the PodDisruptionBudget that they share, and let one of their own have " + string(b.Advised)
+		return leaveSharedBudget + string(b.Advised)
 	case b.HasAdvised:
 		return "keep one PodDisruptionBudget, and see that it selects only these pods"
 	}

@@ -54,15 +54,21 @@ const kustomizeGroup = "kustomize.config.k8s.io"
 
 // ownerFromOperator reads the metadata for pods from the fields in which most operators have it.
 func ownerFromOperator(o *relatedObject) *Owner {
+	type withMetadata struct{ Metadata *metav1.ObjectMeta }
+	type template struct {
+		withMetadata
+		Pod withMetadata // of Strimzi
+	}
 	var spec struct {
 		Replicas                       int
-		Template, PodTemplate          struct{ Metadata *metav1.ObjectMeta }
+		Template, PodTemplate          template
+		Kafka                          struct{ Template template }
 		PodMetadata, InheritedMetadata *metav1.ObjectMeta
 	}
 	_ = json.Unmarshal(o.Spec, &spec) // an operator may give these names another meaning
 	owner := newOwner(o.Kind, o)
 	owner.Replicas = spec.Replicas
-	metadata := cmp.Or(spec.Template.Metadata, spec.PodTemplate.Metadata, spec.PodMetadata, spec.InheritedMetadata)
+	metadata := cmp.Or(spec.Template.Metadata, spec.PodTemplate.Metadata, spec.PodMetadata, spec.InheritedMetadata, spec.Template.Pod.Metadata, spec.Kafka.Template.Pod.Metadata)
 	if metadata != nil {
 		owner.PartialPod = &corev1.Pod{ObjectMeta: *metadata}
 		owner.Acceptance = cmp.Or(owner.Acceptance, AcceptanceOf(metadata))
@@ -97,9 +103,16 @@ func (o *Objects) addCustomObjects(read *manifest.Input) {
 	}
 }
 
+// topicsOfKubernetes end its own groups, before k8s.io. The operators of Spark and Flink have groups in that domain, too.
+var topicsOfKubernetes = []string{
+	"admissionregistration", "apiextensions", "apiregistration", "apiserver", "audit", "authentication", "authorization", "autoscaling", "certificates", "config",
+	"coordination", "discovery", "events", "metrics", "migration", "networking", "node", "resource", "scheduling", "storage", "storagemigration",
+}
+
 // mayMakePods is false for the groups of Kubernetes, whose workloads a plan reads, and for NodeClasses.
 func mayMakePods(group string) bool {
-	isOfKubernetes := !strings.Contains(group, ".") || strings.HasSuffix(group, ".k8s.io")
+	isTopic := func(topic string) bool { return strings.HasSuffix("."+group, "."+topic+".k8s.io") }
+	isOfKubernetes := !strings.Contains(group, ".") || slices.ContainsFunc(topicsOfKubernetes, isTopic)
 	isOfNodes := strings.HasPrefix(group, "karpenter.") || group == autoModeGroup
 	return group == kustomizeGroup || (!isOfKubernetes && !isOfNodes)
 }

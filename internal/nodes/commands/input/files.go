@@ -159,6 +159,10 @@ func ObjectsFromManifests(read []manifest.Object) (o Objects, notes []string, er
 		case *corev1.Pod:
 			o.Pods = append(o.Pods, *v)
 		case *policyv1.PodDisruptionBudget:
+			if v.UID == "" && isOnlyForAHook(v) {
+				notes = append(notes, fmt.Sprintf("%s: PodDisruptionBudget %s is left aside, as it exists only during a hook", r.Place(), v.Name))
+				continue
+			}
 			o.Budgets = append(o.Budgets, *v)
 		case *batchv1.Job:
 			jobs.add(v)

@@ -55,7 +55,9 @@ type Owner struct {
 
 	State *workload.State // of a Deployment, a StatefulSet, a ReplicaSet or a Rollout
 
-	templateFrom workloadRef
+	// These are only of a Rollout.
+	templateFrom  workloadRef
+	ofServingPods *metav1.ObjectMeta
 }
 
 // AcceptanceOf returns the reason in the annotation accept-gaps, or "".
@@ -160,25 +162,12 @@ func (o Objects) ownerOfReplicas(kind string, object client.Object, template *co
 }
 
 func ownerFromJob(job *batchv1.Job) *Owner {
-	isDeletedHook := strings.Contains(job.Annotations["helm.sh/hook-delete-policy"], "hook-succeeded") ||
-		strings.Contains(job.Annotations["argocd.argoproj.io/hook-delete-policy"], "HookSucceeded")
 	owner := newOwner("Job", job).withTemplate(&job.Spec.Template)
-	owner.IsHook = isDeletedHook || isNeverInstalled(job)
+	owner.IsHook = isOnlyForAHook(job)
 	owner.IsDeletedSoon = owner.IsHook || job.Spec.TTLSecondsAfterFinished != nil
 	owner.HasStarted = job.Status.StartTime != nil
 	owner.addLimitsOf(&job.Spec)
 	return owner
-}
-
-// isNeverInstalled reports whether Helm creates an object only for a test, or when it removes the release.
-func isNeverInstalled(o metav1.Object) bool {
-	for hook := range strings.SplitSeq(o.GetAnnotations()[pods.HelmHook], ",") {
-		hook = strings.ToLower(strings.TrimSpace(hook))
-		if !slices.Contains([]string{"test", "test-success", "test-failure", "pre-delete", "post-delete"}, hook) {
-			return false
-		}
-	}
-	return true
 }
 
 // addLimitsOf says how many pods a job runs at once, and for how long.

@@ -1,6 +1,7 @@
 package input
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"strings"
@@ -8,7 +9,9 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -38,6 +41,10 @@ func ownerFromRollout(o *relatedObject) *Owner {
 		MinReadySeconds int
 		Template        corev1.PodTemplateSpec
 		WorkloadRef     workloadRef
+		Strategy        struct {
+			Canary    struct{ StableMetadata *metav1.ObjectMeta }
+			BlueGreen struct{ ActiveMetadata *metav1.ObjectMeta }
+		}
 	}
 	if err := json.Unmarshal(o.Spec, &spec); err != nil {
 		return ownerFromOperator(o)
@@ -48,10 +55,20 @@ func ownerFromRollout(o *relatedObject) *Owner {
 	owner.State = &workload.State{Workload: owner.Workload, Replicas: owner.Replicas, MinReady: time.Duration(spec.MinReadySeconds) * time.Second}
 	owner.addHandOverOf(o)
 	owner.templateFrom = spec.WorkloadRef
+	owner.ofServingPods = cmp.Or(spec.Strategy.Canary.StableMetadata, spec.Strategy.BlueGreen.ActiveMetadata)
 	if spec.WorkloadRef.Name == "" && len(spec.Template.Labels) > 0 {
-		owner.withTemplate(&spec.Template)
+		owner.withServingTemplate(spec.Template)
 	}
 	return owner
+}
+
+// withServingTemplate adds the labels and annotations that Argo gives to the pods of a Rollout between its releases.
+func (o *Owner) withServingTemplate(template corev1.PodTemplateSpec) {
+	if added := o.ofServingPods; added != nil {
+		template.Labels = labels.Merge(template.Labels, added.Labels)
+		template.Annotations = labels.Merge(template.Annotations, added.Annotations)
+	}
+	o.withTemplate(&template)
 }
 
 // addHandOverOf lets the controller's own code say whether a Rollout may run twice. One that it cannot read may not.
@@ -98,7 +115,7 @@ func followWorkloadRefs(all []*Owner) {
 		if source == nil || source.Template == nil {
 			continue
 		}
-		rollout.withTemplate(&corev1.PodTemplateSpec{ObjectMeta: source.Template.ObjectMeta, Spec: source.Template.Spec})
+		rollout.withServingTemplate(corev1.PodTemplateSpec{ObjectMeta: source.Template.ObjectMeta, Spec: source.Template.Spec})
 		if source.State != nil && source.State.NoSecondPod == workload.OptedOut {
 			rollout.State.NoSecondPod = workload.OptedOut
 		}

@@ -35,7 +35,8 @@ func (l *lister) addBasis() {
 		case w.NeedsProof(), w.Outcome == exposure.NoReplicas && w.owner != nil:
 			drafts = append(drafts, w)
 		case w.Outcome == exposure.DaemonSet && w.Protection == ForEver: // no forecast has its pods
-			l.Unchecked = append(l.Unchecked, w.Name+" would block each of its nodes until it expires: remove karpenter.sh/do-not-disrupt from its pods.")
+			l.Unchecked = append(l.Unchecked, w.Name+" would block each of its nodes until it expires. "+
+				"First follow the other remedies, and protect your jobs, because it also keeps their nodes. Then remove karpenter.sh/do-not-disrupt from its pods.")
 		}
 	}
 	if strays := l.straysOf(drafts); len(strays) > 0 {

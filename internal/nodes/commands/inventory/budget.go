@@ -149,6 +149,33 @@ func (b *budget) wantsAllPods() bool {
 	return cluster.SaysNever(b.PodDisruptionBudget) || (b.whyNever == "" && b.allows(b.most) <= 0)
 }
 
+// keptJobs names the jobs that would lose their only protection if the budget opened.
+func (b *budget) keptJobs() string {
+	if !b.wantsAllPods() {
+		return ""
+	}
+	var names []string
+	for _, w := range b.members {
+		if w.Outcome == exposure.Job && w.Protection == 0 && !b.hasCronJobOf(w) {
+			names = append(names, w.Name)
+		}
+	}
+	slices.Sort(names)
+	return human.Some(slices.Compact(names), mostNames)
+}
+
+// limitWithout returns the limit that an open budget needs to stay open when it loses the pods of a workload, or "".
+func (b *budget) limitWithout(w *Workload) exposure.Limit {
+	rest := b.fewest.plus(w, -w.Fewest)
+	if b.whyNever != "" || b.allows(b.fewest) <= 0 || rest.expected == 0 || b.allows(rest) > 0 {
+		return ""
+	}
+	if slices.ContainsFunc(b.members, func(other *Workload) bool { return other != w && !other.hasScale }) {
+		return exposure.Limit(fmt.Sprint("minAvailable: ", rest.expected+rest.unexpected-1))
+	}
+	return exposure.OneUnavailable
+}
+
 func (b *budget) selectsPartOf(w *Workload) bool {
 	return b.podsOf[w] < cmp.Or(len(w.Pods), w.draftCount())
 }

@@ -139,7 +139,11 @@ func (l *lister) applyBudget(w *Workload, b *budget) {
 	own.Doubt = cmp.Or(b.doubt, own.Doubt)
 	own.MayNeverOpen = b.doubt != ""
 	own.Strangers = b.closedBy
+	own.KeptJobs = b.keptJobs()
+	own.LimitOfRest = b.limitWithout(w)
 	if w.Fewest == 1 {
+		// An autoscaler opens such a budget at times, but the only pod is protected all the same.
+		own.IsClosedOnPurpose = own.IsClosedOnPurpose || (b.whyNever == "" && b.allows(b.fewest) == 0 && w.NoSecondPod.Cause != workload.NoCause)
 		own.ForOne = b.refusalFor(w, 1, 1)
 		own.SuccessorOpens = b.whyNever == "" && b.allows(b.fewest) >= 0
 		// Kubernetes expects one pod more during the hand-over of a Rollout (N-376).

@@ -48,7 +48,7 @@ PersistentVolume:
   spec: {accessModes, nodeAffinity, claimRef: {namespace, name}}
   status: {phase}
 Job:
-  metadata: {name, namespace, uid, annotations: {noderotation.io/, helm.sh/hook, helm.sh/hook-delete-policy, argocd.argoproj.io/hook-delete-policy}, ownerReferences: {apiVersion, kind, name, uid, controller}}
+  metadata: {name, namespace, uid, annotations: &hooks {noderotation.io/, helm.sh/hook, helm.sh/hook-delete-policy, argocd.argoproj.io/hook, argocd.argoproj.io/hook-delete-policy}, ownerReferences: {apiVersion, kind, name, uid, controller}}
   spec:
     <<: {activeDeadlineSeconds, ttlSecondsAfterFinished, parallelism, completions}
     template: &template {metadata: {labels, annotations: {karpenter.sh/do-not-disrupt}}, spec: *podSpec}
@@ -67,11 +67,11 @@ ResourceQuota:
   spec: {hard, scopes, scopeSelector}
   status: {used}
 PodDisruptionBudget:
-  metadata: {name, namespace, uid, generation, creationTimestamp, ownerReferences: {apiVersion, kind, name, uid}}
+  metadata: {name, namespace, uid, generation, creationTimestamp, annotations: *hooks, ownerReferences: {apiVersion, kind, name, uid}}
   spec: {selector, minAvailable, maxUnavailable, unhealthyPodEvictionPolicy}
   status: {observedGeneration, disruptionsAllowed, currentHealthy, desiredHealthy, expectedPods, conditions: {type, status, reason, message, lastTransitionTime}}
 Deployment: &workload
-  metadata: {name, namespace, uid, labels: {serving.knative.dev/revision, noderotation.io/}, annotations: {noderotation.io/, helm.sh/hook}, ownerReferences: {apiVersion, kind, name, uid, controller}}
+  metadata: {name, namespace, uid, labels: {serving.knative.dev/revision, noderotation.io/}, annotations: {noderotation.io/, helm.sh/hook, argocd.argoproj.io/hook}, ownerReferences: {apiVersion, kind, name, uid, controller}}
   spec:
     <<: {replicas, selector, paused, minReadySeconds, strategy, updateStrategy, podManagementPolicy, ordinals}
     volumeClaimTemplates: {metadata: {name}}
@@ -115,7 +115,9 @@ EC2NodeClass:
   spec: {amiSelectorTerms: {alias, name, ssmParameter}}
 Rollout:
   metadata: {name, namespace, annotations: {noderotation.io/}}
-  spec: {replicas, minReadySeconds, workloadRef: {kind, name, scaleDown}, template: *replicaTemplate, strategy: {canary: {maxSurge, trafficRouting: {maxTrafficWeight}}}}
+  spec:
+    <<: {replicas, minReadySeconds, workloadRef: {kind, name, scaleDown}, template: *replicaTemplate}
+    strategy: {canary: {maxSurge, trafficRouting: {maxTrafficWeight}, stableMetadata: *podMetadata}, blueGreen: {activeMetadata: *podMetadata}}
 Canary: &operated
   metadata: {name, namespace, annotations: {noderotation.io/}}
   spec: {replicas, template: {metadata: *podMetadata}, podTemplate: {metadata: *podMetadata}, podMetadata: *podMetadata, inheritedMetadata: *podMetadata}
@@ -124,8 +126,12 @@ ReplicationController: *operated
 Cluster: *operated
 postgresql: *operated
 PostgresCluster: *operated
-Kafka: *operated
-KafkaConnect: *operated
+Kafka:
+  <<: *operated
+  spec: {kafka: {template: &strimziTemplate {pod: {metadata: *podMetadata}}}}
+KafkaConnect:
+  <<: *operated
+  spec: {replicas, template: *strimziTemplate}
 RabbitmqCluster: *operated
 Elasticsearch: *operated
 Kibana: *operated
