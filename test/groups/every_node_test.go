@@ -37,8 +37,8 @@ func TestEveryNodeIsDrained(t *testing.T) {
 	for _, node := range append([]string{kit.SystemNode}, all...) {
 		c.awaitWorkloads(t)
 		began := time.Now()
-		u.Run("kubectl drain --ignore-daemonsets --delete-emptydir-data --timeout 4m " + node)
-		t.Logf("the drain of %s took %.0f s", node, time.Since(began).Seconds())
+		end := u.Run("kubectl drain --ignore-daemonsets --delete-emptydir-data --timeout 4m " + node + " 2>&1 | tail -n 4")
+		t.Logf("the drain of %s took %.0f s, and ended with:\n%s", node, time.Since(began).Seconds(), end)
 		u.Run("kubectl uncordon " + node)
 	}
 	c.awaitWorkloads(t)
