@@ -27,7 +27,8 @@ const (
 	Scheduler         = "kube-scheduler"
 	KWOK              = "kwok"
 	Karpenter         = "karpenter"
-	Registry          = "docker-registry" // only with real nodes
+	ArgoRollouts      = "rollouts-controller" // only with Options.WithArgoRollouts
+	Registry          = "docker-registry"     // only with real nodes
 )
 
 // component is how a program of the lab runs.
@@ -134,6 +135,13 @@ func (l *Lab) component(name string) component {
 			program: Registry,
 			health:  []string{"http://" + l.address(registryPort) + "/v2/"},
 			args:    []string{"serve", l.path(registryFile)},
+		}
+	case ArgoRollouts:
+		return component{
+			program: l.rollouts.program,
+			// Its two servers would listen on all addresses, and have no switch. With an invalid port, it logs an error and works without them.
+			args: []string{"--kubeconfig=" + l.rollouts.kubeconfig, "--leader-elect=false", "--metricsPort=-1", "--healthzPort=-1"},
+			env:  []string{"POD_NAMESPACE=" + argoName},
 		}
 	case Karpenter:
 		env := map[string]string{

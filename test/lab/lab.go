@@ -65,6 +65,8 @@ type Options struct {
 	RealNodes bool
 	// WithoutKarpenter starts no Karpenter, and leaves out its CustomResourceDefinitions. The test creates the Nodes.
 	WithoutKarpenter bool
+	// WithArgoRollouts adds the controller of Argo Rollouts. Its first build takes several minutes, so only long tests may ask for it.
+	WithArgoRollouts bool
 	// OnlyAPIServer starts no more than etcd and kube-apiserver.
 	OnlyAPIServer bool
 	// QuickBuild prefers installed or packaged programs to the pinned ones. It is for the demo, and needs Progress.
@@ -82,6 +84,7 @@ type Lab struct {
 	firstPort    int
 	authority    *authority
 	karpenter    karpenterRelease
+	rollouts     rolloutsRelease
 	turn         io.Closer      // see awaitTurn
 	closers      []func() error // of the registry and the real nodes
 
@@ -148,6 +151,11 @@ func (l *Lab) startAll(ctx context.Context) (err error) {
 	if l.karpenter, err = l.buildKarpenter(ctx); err != nil {
 		return err
 	}
+	if l.options.WithArgoRollouts {
+		if l.rollouts, err = l.buildArgoRollouts(ctx); err != nil {
+			return err
+		}
+	}
 	l.turn, err = awaitTurn(ctx, "/tmp", mostLabs, func() { l.logProgress("waiting until one of the %d labs of this machine ends", mostLabs) })
 	if err != nil {
 		return err
@@ -164,6 +172,9 @@ func (l *Lab) startAll(ctx context.Context) (err error) {
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return l.StartComponent(ctx, ControllerManager) })
 	group.Go(func() error { return l.StartComponent(ctx, Scheduler) })
+	if l.options.WithArgoRollouts {
+		group.Go(func() error { return l.startArgoRollouts(ctx) })
+	}
 	group.Go(func() error {
 		manifests := [][]byte{platform}
 		if !l.options.WithoutKarpenter {
