@@ -15,6 +15,7 @@ jobs:
       matrix:
         target: # together, they are "make test-long"
         - long-tier PACKAGES=test/cases
+        - long-tier PACKAGES=test/drainers
         - long-tier PACKAGES=test/e2e
         - long-tier PACKAGES=test/journey
         - long-tier PACKAGES=test/quiet
