@@ -7,6 +7,7 @@ spec:
   template:
     metadata: {labels: {app: shop}}
     spec:
+      terminationGracePeriodSeconds: 6
       containers:
       - name: server
         image: nginxinc/nginx-unprivileged:1.29
