@@ -39,8 +39,11 @@ func markOf(d drainer.Drainer) string {
 }
 
 func pauseOf(d drainer.Drainer) string {
-	if d.AsksAgain == 0 {
+	switch d.AsksAgain {
+	case 0:
 		return "not documented"
+	case drainer.AtOnce:
+		return "at once"
 	}
 	return "every " + human.Duration(d.AsksAgain)
 }

@@ -31,13 +31,16 @@ type Drainer struct {
 	AwaitsStop bool
 }
 
+// AtOnce is the pause of a drainer that makes none.
+const AtOnce = time.Nanosecond
+
 // ScaleDownTaint is that of cluster-autoscaler, which cordons by default only since 1.34. Its value is a Unix time.
 const ScaleDownTaint = "ToBeDeletedByClusterAutoscaler"
 
 // All lists the drainers that tasuki knows. Any other one counts as kubectl.
 var All = []Drainer{
 	{Name: "kubectl drain", AsksAgain: 5 * time.Second},
-	{Name: "kured", AsksAgain: 5 * time.Second},
+	{Name: "kured", AsksAgain: AtOnce},
 	{Name: "Cluster API", AsksAgain: 20 * time.Second},
 	{Name: "cluster-autoscaler", Taint: ScaleDownTaint, AsksAgain: 10 * time.Second, GivesUp: 2 * time.Minute, Then: "keeps the node"},
 	{

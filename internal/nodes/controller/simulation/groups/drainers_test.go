@@ -21,7 +21,7 @@ type drainer struct {
 
 var drainers = []drainer{
 	{name: "kubectl drain", manager: "kubectl", asksAgain: 5 * time.Second},
-	{name: "kured", manager: "kured", asksAgain: 5 * time.Second},
+	{name: "kured", manager: "kured", asksAgain: time.Second},
 	{name: "Cluster API", manager: "manager", asksAgain: 20 * time.Second},
 	{name: "cluster-autoscaler", asksAgain: 10 * time.Second, givesUp: 2 * time.Minute, isAutoscaler: true},
 	{name: "aws-node-termination-handler", manager: "node-termination-handler", asksAgain: 5 * time.Second, givesUp: 2 * time.Minute},
