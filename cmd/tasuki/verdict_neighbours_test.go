@@ -21,9 +21,16 @@ func TestRemediesSpareTheNeighbours(t *testing.T) {
 			app("Deployment", 2) + cronJob + budgetOfApp("maxUnavailable: 0"), 5, "app exposed +allowEviction +addLabel; nightly job",
 			`pods of CronJob default/nightly .*do-not-disrupt: "true", set surge.waitForPods.enabled.* and then allow an eviction`, "",
 		},
-		"a job under a mistake": {app("Deployment", 2) + cronJob + budgetOfApp("maxUnavailable: 1"), 5, "app exposed +allowEviction; nightly job", "", "waitForPods"},
-		"closed at one replica": {scaled + budgetOfApp("minAvailable: 1"), 5, "app exposed +allowEviction +addLabel", `move-in-window: "true"[^\n]*and then allow an eviction`, ""},
-		"a DaemonSet":           {daemons + app("Deployment", 1), 5, "app safe handOver; app daemonSet", "First follow the other remedies, and protect your jobs", ""},
+		"a job with the same labels": {
+			app("Deployment", 2) + cronJob, 5, "app exposed +addBudget; nightly job", "that selects only these pods: others, such as those of CronJob default/nightly, have all their labels", "",
+		},
+		"a canary with one more label": {
+			app("Deployment", 3) + part("canary", 2), 5, "app exposed +addBudget; canary exposed +addBudget", "such as those of Deployment default/canary", "those of Deployment default/app",
+		},
+		"neighbours with their own labels": {part("api", 3) + part("worker", 2) + cronJob, 5, "api exposed +addBudget; worker exposed +addBudget; nightly job", "", "all their labels"},
+		"a job under a mistake":            {app("Deployment", 2) + cronJob + budgetOfApp("maxUnavailable: 1"), 5, "app exposed +allowEviction; nightly job", "", "waitForPods"},
+		"closed at one replica":            {scaled + budgetOfApp("minAvailable: 1"), 5, "app exposed +allowEviction +addLabel", `move-in-window: "true"[^\n]*and then allow an eviction`, ""},
+		"a DaemonSet":                      {daemons + app("Deployment", 1), 5, "app safe handOver; app daemonSet", "First follow the other remedies, and protect your jobs", ""},
 	})
 }
 

@@ -14,6 +14,10 @@ func wordAddBudget(f *Facts, r *Remedy) {
 	if r.Budget != OneUnavailable {
 		r.Text += " for all its pods (for an owner without a scale subresource, Kubernetes can compute no other limit)"
 	}
+	if f.Budget.Lookalike != "" {
+		r.Text += " that selects only these pods: others, such as those of " + f.Budget.Lookalike + ", have all their labels, so first give the pod template a label of its own"
+		r.RestartsPods = true
+	}
 }
 
 func wordNarrowBudget(f *Facts, r *Remedy) {

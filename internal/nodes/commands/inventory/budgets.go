@@ -60,6 +60,7 @@ func (l *lister) addBudgets() {
 			w.Replicas, w.TurnsOfOthers = unasked, 0
 		}
 	}
+	l.findLookalikes()
 }
 
 // matchBudgets drafts a pod for each workload that has none.
