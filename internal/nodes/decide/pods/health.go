@@ -49,6 +49,14 @@ func HealthOf(pod *corev1.Pod) Health {
 	return Steady
 }
 
+// HasStartError reports whether a container waits for another reason than the usual steps of a start, such as a Secret that does not exist.
+func HasStartError(pod *corev1.Pod) bool {
+	usual := []string{"", "ContainerCreating", "PodInitializing"}
+	return slices.ContainsFunc(slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses), func(c corev1.ContainerStatus) bool {
+		return c.State.Waiting != nil && !slices.Contains(usual, c.State.Waiting.Reason)
+	})
+}
+
 // FailsAfter returns how long a pod may be unready in this state. One that runs may replay a log, or wait for another service.
 func (h Health) FailsAfter() time.Duration {
 	switch h {

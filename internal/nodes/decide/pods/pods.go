@@ -140,6 +140,16 @@ func WhyNotStarted(pod *corev1.Pod) string {
 	return strings.Trim(pod.Status.Reason+": "+pod.Status.Message, ": ")
 }
 
+// FitsInto reports whether an empty node with these allocatable resources has room for the pod.
+func FitsInto(pod *corev1.Pod, allocatable corev1.ResourceList) bool {
+	for name, request := range Requests(pod) {
+		if request.Cmp(allocatable[name]) > 0 {
+			return false
+		}
+	}
+	return true
+}
+
 // WhyNotReady returns what the kubelet or the scheduler says about a pod that is not Ready.
 func WhyNotReady(pod *corev1.Pod) string {
 	if why := WhyNotStarted(pod); why != "" {

@@ -23,8 +23,8 @@ const (
 	// ownStartTime is how long a new replica of the controller may take to become ready on its node.
 	ownStartTime = time.Minute
 
-	// mostWaitingPods limits for how many pods without a node one decision reads the workload.
-	mostWaitingPods = 20
+	// mostWaitingWorkloads limits how many workloads with a pod that has no node one decision reads.
+	mostWaitingWorkloads = 50
 )
 
 // drainOfOtherNode is DrainOf for a node that no NodePool owns.
@@ -33,7 +33,7 @@ func (s *Snapshot) drainOfOtherNode(n Node, drained DrainedNode, now time.Time) 
 	d.On = s.OnNode(n.Name)
 	d.Namespaces = s.HandOverNamespaces
 	d.MovesRollouts = s.MovesRollouts
-	outside := workload.Outside{IsNodeComing: func(pod types.NamespacedName) bool { return s.isNodeComing(pod, now) }}
+	outside := workload.Outside{IsNodeComing: func(pod types.NamespacedName) bool { return s.isNodeComing(pod, now) }, IsNodeDown: s.isNodeDown}
 	if !n.marks().IsScaledDown() { // nobody waits for the end of a scale-down
 		outside.Impatient, outside.Until = s.firstToWaitFor(n, now)
 	}
@@ -42,6 +42,15 @@ func (s *Snapshot) drainOfOtherNode(n Node, drained DrainedNode, now time.Time) 
 
 func (s *Snapshot) isNodeComing(pod types.NamespacedName, now time.Time) bool {
 	return s.Reads.Launches.Get(AllLaunches{}, s.needs).PromiseNodeTo(pod, now)
+}
+
+func (s *Snapshot) isNodeDown(name string) bool {
+	for n := range s.allNodes {
+		if n.Name == name {
+			return n.Down
+		}
+	}
+	return false
 }
 
 // waitingPods returns the pods for which the scheduler finds no node, those that have waited longest first.
@@ -60,15 +69,20 @@ func (s *Snapshot) firstToWaitFor(n Node, now time.Time) (pods.Workload, time.Ti
 	}
 	cordoned, began := s.cordonedWith(n, now)
 	waiting = slices.DeleteFunc(waiting, func(pod *corev1.Pod) bool {
-		needs := func(host place.Node) bool { return place.NeedsOldNode(pod, host, began) }
+		needs := func(host place.Node) bool {
+			return place.NeedsOldNode(pod, host, began) && pods.FitsInto(pod, host.Allocatable)
+		}
 		staysUp := pods.OwnerOf(pod) != "" && !pods.OwnedBy(pod, "DaemonSet") && !pods.CanEnd(pod)
 		return !staysUp || !slices.ContainsFunc(cordoned, needs)
 	})
-	for _, pod := range waiting[:min(len(waiting), mostWaitingPods)] {
+	isDown := map[pods.Workload]bool{}
+	for _, pod := range waiting {
 		of, _ := pods.WorkloadOf(pod)
-		state := s.reader(true)(workload.Count{Workload: of})
-		isDown := state != nil && state.Ready == 0
-		if isDown && !s.isNodeComing(pods.KeyOf(pod), now) {
+		if _, isRead := isDown[of]; !isRead && len(isDown) < mostWaitingWorkloads {
+			state := s.reader(true)(workload.Count{Workload: of})
+			isDown[of] = state != nil && state.Ready == 0
+		}
+		if isDown[of] && !s.isNodeComing(pods.KeyOf(pod), now) {
 			return pods.ParentOf(pod), pods.UnschedulableSince(pod).Add(autoscalerTime)
 		}
 	}

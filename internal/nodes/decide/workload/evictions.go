@@ -27,6 +27,8 @@ type Evictions struct {
 type Outside struct {
 	// IsNodeComing reports whether an autoscaler adds a node for a pod that has none.
 	IsNodeComing func(types.NamespacedName) bool
+	// IsNodeDown reports whether the condition Ready of a node is False or Unknown.
+	IsNodeDown func(name string) bool
 
 	// Impatient is a workload that is down until the drain has ended. The delays end at Until for its sake. Both are zero if there is none.
 	Impatient pods.Workload
@@ -54,6 +56,7 @@ func (d Drain) Replies(c MovingCluster, asked Evictions, outside Outside, now ti
 	h := d.handOversOf(leaving, c, now)
 	h.isPatient = true
 	h.isNodeComing = outside.IsNodeComing
+	h.isNodeDown = outside.IsNodeDown
 	h.hasWaited = func(pod *corev1.Pod) bool { return !asked.Since[pods.KeyOf(pod)].IsZero() }
 	for _, o := range h.outlooks() {
 		if o.Needs == GiveBack {

@@ -39,6 +39,7 @@ type handOvers struct {
 
 	// isNodeComing is nil if a NodePool launches a node for each successor.
 	isNodeComing func(successor types.NamespacedName) bool
+	isNodeDown   func(name string) bool
 }
 
 // Next returns what each hand-over needs for which the drain has to wait.

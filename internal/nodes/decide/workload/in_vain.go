@@ -26,8 +26,10 @@ func (h *handOvers) unlessInVain(m Move, patient Outlook) Outlook {
 	var waiting []types.NamespacedName
 	for _, next := range m.successors() {
 		switch {
-		case next.Health == pods.Crashing:
+		case next.Health == pods.Crashing, next.HasStartError:
 			why = fmt.Sprintf("pod %s does not start: %s", next.Name, next.Why)
+		case next.Node.Name != "" && !next.Ready && h.isNodeDown(next.Node.Name):
+			why = fmt.Sprintf("node %s of pod %s is not Ready", next.Node.Name, next.Name)
 		case next.Node.Name != "", next.IsNominated:
 			return patient
 		default:

@@ -103,6 +103,9 @@ type Pod struct {
 	IsRunning   bool        // as its phase says
 	Health      pods.Health // while it is not ready
 
+	// HasStartError is set if the kubelet names an error for a container that it cannot start.
+	HasStartError bool
+
 	IsHandedOver bool
 	Revision     string
 }
@@ -133,6 +136,7 @@ func PodFrom(pod *corev1.Pod) Pod {
 	if !p.Ready && !p.Terminating {
 		p.Why = pods.WhyNotReady(pod)
 		p.Health = pods.HealthOf(pod)
+		p.HasStartError = pods.HasStartError(pod)
 	}
 	return p
 }

@@ -18,6 +18,9 @@ type history struct {
 	isSpot  bool
 	boot    time.Duration // of a node that the autoscaler adds
 	apps    []app
+
+	// lastNodeDies is set if the kubelet of the last node stops when it gets a new pod.
+	lastNodeDies bool
 }
 
 // room says where the pods of a drained node can go.
@@ -68,6 +71,10 @@ const (
 	isRefused ailment = "is refused"
 	needsLock ailment = "needs a lock"
 	isPinned  ailment = "is pinned to its node"
+
+	lacksSecret ailment = "lacks a Secret"
+	hasOnePlace ailment = "gets a node for only one pod"
+	isTooLarge  ailment = "is larger than a node"
 )
 
 type app struct {
@@ -104,7 +111,7 @@ func drawHistory(number uint64) history {
 		}
 		if !isTidy {
 			a.budget = oneOf(r, a.budget, a.budget, a.budget, a.budget, a.budget, a.budget, a.budget, a.budget, a.budget, a.budget, oneStays, allStay)
-			a.ailment = oneOf(r, healthy, healthy, healthy, healthy, crashes, isRefused, needsLock, isPinned)
+			a.ailment = oneOf(r, healthy, healthy, healthy, healthy, healthy, crashes, lacksSecret, isRefused, needsLock, isPinned)
 		}
 		if (a.replicas > 1 && slices.Contains([]ailment{needsLock, isPinned}, a.ailment)) || (h.drainer.isAutoscaler && a.ailment == isPinned) {
 			a.ailment = healthy

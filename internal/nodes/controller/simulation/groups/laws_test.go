@@ -93,7 +93,7 @@ func everyDrainEnds(t *testing.T, ours, twin *world) bool {
 
 // hasNoSuccessors reports whether no single replica can get a second pod that runs.
 func (h history) hasNoSuccessors() bool {
-	hasNoNode := h.room == full || h.room == atItsMax || h.room != growing && (h.size == 1 || h.course == asAWhole)
+	hasNoNode := h.lastNodeDies || h.room == full || h.room == atItsMax || h.room != growing && (h.size == 1 || h.course == asAWhole)
 	mayRun := func(a app) bool {
 		return a.replicas == 1 && a.kind != statefulSet && (a.ailment == healthy || a.ailment == needsLock)
 	}
@@ -119,7 +119,7 @@ func noGapGrows(t *testing.T, ours, twin *world) (isJudged bool) {
 		return false
 	}
 	for _, a := range twin.apps {
-		neverReturns := a.ailment == crashes || a.ailment == isRefused
+		neverReturns := slices.Contains([]ailment{crashes, lacksSecret, isRefused, isTooLarge}, a.ailment) || twin.lastNodeDies
 		// A Rollout loses its successor when its pod is given back. Another pod can then take the last free place, which the manual says.
 		mayLoseItsPlace := a.kind == rollout && a.budget == oneMayMiss && twin.room == tight
 		// Replicas without a budget have a gap if two drains happen to follow each other closely.
@@ -135,7 +135,7 @@ func noGapGrows(t *testing.T, ours, twin *world) (isJudged bool) {
 // singlesStayUp is the purpose of gentle drains: a healthy single replica with room elsewhere has no gap, if it starts within the drainer's time.
 func singlesStayUp(t *testing.T, ours, twin *world) (isJudged bool) {
 	hasRoom := twin.room == ample || twin.room == growing
-	hasOpenNode := twin.size > 1 && twin.course != asAWhole
+	hasOpenNode := twin.size > 1 && twin.course != asAWhole && !twin.lastNodeDies
 	keepsNode := func(a app) bool { return a.ailment == isPinned }
 	if !hasRoom || !hasOpenNode || slices.ContainsFunc(twin.apps, keepsNode) {
 		return false

@@ -10,6 +10,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/intstr"
@@ -50,6 +51,9 @@ func newWorld(t *testing.T, h history, hasTasuki bool) *world {
 	for _, a := range w.apps {
 		for n := range a.replicas {
 			p := w.createPod(a)
+			if w.getsNoNode(a) {
+				continue
+			}
 			p.Spec.NodeName = w.nodes[(a.firstNode+n)%h.size].Name
 			w.slots[p.Spec.NodeName] += a.slots
 			setReady(p, true)
@@ -70,6 +74,7 @@ func (w *world) addNode(slots int) {
 	n := &corev1.Node{}
 	n.Name = fmt.Sprint("node", len(w.nodes))
 	n.Labels = map[string]string{corev1.LabelHostname: n.Name}
+	n.Status.Allocatable = corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("2")}
 	if w.drainer.label != "" {
 		n.Labels[w.drainer.label] = "group"
 	}
@@ -150,6 +155,9 @@ func (w *world) createPod(a app) *corev1.Pod {
 	if a.ailment == isPinned {
 		p.Spec.NodeSelector = map[string]string{corev1.LabelHostname: w.nodes[a.firstNode].Name}
 	}
+	if a.ailment == isTooLarge {
+		p.Spec.Containers = []corev1.Container{{Resources: corev1.ResourceRequirements{Requests: corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("64")}}}}
+	}
 	if a.name == controllerApp.name {
 		p.Labels["app.kubernetes.io/name"], p.Labels["app.kubernetes.io/component"] = "tasuki", "controller"
 	}
@@ -199,6 +207,10 @@ func (w *world) roomOn(node string) int {
 	return free
 }
 
+func (w *world) getsNoNode(a app) bool {
+	return a.ailment == isTooLarge || (a.ailment == hasOnePlace && w.readyOf(a) > 0)
+}
+
 // bindPods is the scheduler. It prefers the node with the most room.
 func (w *world) bindPods() {
 	for _, p := range w.podsOn("") {
@@ -206,7 +218,7 @@ func (w *world) bindPods() {
 			return len(n.Spec.Taints) > 0 || w.roomOn(n.Name) < w.appOf(p).slots || cmp.Or(p.Spec.NodeSelector[corev1.LabelHostname], n.Name) != n.Name
 		})
 		switch {
-		case len(open) > 0:
+		case len(open) > 0 && !w.getsNoNode(w.appOf(p)):
 			p.Spec.NodeName = slices.MaxFunc(open, func(a, b *corev1.Node) int { return cmp.Compare(w.roomOn(a.Name), w.roomOn(b.Name)) }).Name
 			setReady(p, false)
 			w.say("%s is bound to %s", p.Name, p.Spec.NodeName)
@@ -219,18 +231,36 @@ func (w *world) bindPods() {
 	}
 }
 
+// deadNode returns the name of the node whose kubelet has stopped, or "". Kubernetes notices that after 40 seconds.
+func (w *world) deadNode() string {
+	if !w.lastNodeDies {
+		return ""
+	}
+	n := w.nodes[w.size-1]
+	isStuck := func(p *corev1.Pod) bool { return !serves(p) && time.Since(p.Status.StartTime.Time) > 40*time.Second }
+	if slices.ContainsFunc(w.podsOn(n.Name), isStuck) {
+		n.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionUnknown}}
+		n.Spec.Taints = []corev1.Taint{{Key: corev1.TaintNodeUnreachable, Effect: corev1.TaintEffectNoSchedule}}
+	}
+	return n.Name
+}
+
 func (w *world) runKubelets() {
+	dead := w.deadNode()
 	w.pods = slices.DeleteFunc(w.pods, func(p *corev1.Pod) bool {
 		return isTerminating(p) && (p.Spec.NodeName == "" || time.Since(p.DeletionTimestamp.Add(-gracePeriod)) >= w.appOf(p).stop)
 	})
 	for _, p := range w.pods {
-		if p.Spec.NodeName == "" || isTerminating(p) || serves(p) {
+		if p.Spec.NodeName == "" || p.Spec.NodeName == dead || isTerminating(p) || serves(p) {
 			continue
 		}
 		a, age := w.appOf(p), time.Since(p.Status.StartTime.Time)
 		switch {
 		case a.ailment == crashes && age >= 15*time.Second:
 			p.Status.ContainerStatuses = []corev1.ContainerStatus{{RestartCount: 2, State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: "CrashLoopBackOff"}}}}
+		case a.ailment == lacksSecret:
+			p.Status.Phase = corev1.PodPending
+			p.Status.ContainerStatuses = []corev1.ContainerStatus{{State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: "CreateContainerConfigError"}}}}
 		case a.ailment == crashes, a.ailment == needsLock && len(w.podsOf(a)) > 1:
 		case age >= a.start:
 			setReady(p, true)

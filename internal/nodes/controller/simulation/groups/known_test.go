@@ -1,0 +1,36 @@
+package groups
+
+import (
+	"testing"
+	"time"
+)
+
+// These histories have what the draw leaves out: strangers that wait for a node, and a node that dies.
+func TestKnownHistories(t *testing.T) {
+	single := func(name string, start time.Duration, trouble ailment) app {
+		return app{name: name, kind: deployment, replicas: 1, slots: 1, start: start, stop: time.Second, ailment: trouble}
+	}
+	group := func(apps ...app) history {
+		return history{size: 2, room: ample, course: oneNode, drainer: drainers[0], apps: apps}
+	}
+	crowd := single("crowd", time.Second, hasOnePlace)
+	crowd.replicas, crowd.firstNode = 60, 1
+	dying := group(single("web", time.Minute, healthy))
+	dying.lastNodeDies = true
+	for name, h := range map[string]history{
+		"a crowd waits before a pinned pod": group(crowd, single("web", 150*time.Second, healthy), single("db", 8*time.Second, isPinned)),
+		"a pod that fits on no node":        group(single("web", 45*time.Second, healthy), single("giant", time.Second, isTooLarge)),
+		"a Secret is missing":               group(single("web", time.Second, lacksSecret)),
+		"the node of the successor dies":    dying,
+	} {
+		t.Run(name, func(t *testing.T) {
+			ours, twin := playHistory(t, h, true), playHistory(t, h, false)
+			for _, law := range laws {
+				law.judge(t, ours, twin)
+			}
+			if ours.handOvers == 0 {
+				t.Error("no pod was handed over, so the history shows nothing")
+			}
+		})
+	}
+}
