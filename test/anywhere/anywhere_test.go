@@ -11,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/tasuki-io/tasuki/test/internal/kit"
@@ -24,7 +25,7 @@ var inGroup = map[string]string{"group": "shop"}
 func nodeOfGroup(name string) *corev1.Node {
 	room := corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("4"), corev1.ResourceMemory: resource.MustParse("8Gi"), corev1.ResourcePods: resource.MustParse("20")}
 	return &corev1.Node{
-		ObjectMeta: metav1.ObjectMeta{Name: name, Labels: inGroup, Annotations: map[string]string{"kwok.x-k8s.io/node": "fake"}},
+		ObjectMeta: metav1.ObjectMeta{Name: name, Labels: labels.Merge(inGroup, labels.Set{corev1.LabelHostname: name, corev1.LabelTopologyZone: "one"}), Annotations: map[string]string{"kwok.x-k8s.io/node": "fake"}},
 		Status:     corev1.NodeStatus{Capacity: room, Allocatable: room},
 	}
 }
@@ -81,6 +82,12 @@ func TestCommandsWithoutKarpenter(t *testing.T) {
 	}
 	refuseHandOvers(t, c, "canary")
 	expect("bin/tasuki plan", "interrupt 1 of 4.*Rollout shop/canary: cannot run twice .its hand-over is refused")
+
+	c.Apply(t, withTopology()...)
+	for _, command := range []string{hourlyCheck, "bin/tasuki plan"} {
+		expect(command, `interrupt \d of 8.*Relax its affinity.*shop/alone-in-zone.*shop/beside-itself`)
+	}
+	expect("bin/tasuki plan", "interrupt 3 of 8")
 
 	kit.Must(t, c.Client.Delete(t.Context(), kit.Webhook()))
 	expect(hourlyCheck, "Gentle drains do not work.*is gone.*helm upgrade.*shop/cart.*exit code 4")

@@ -4,8 +4,10 @@ import (
 	"fmt"
 	"testing"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/yaml"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/pods"
@@ -47,4 +49,33 @@ func refuseHandOvers(t *testing.T, c *kit.Cluster, app string) {
   validations: [{expression: "false"}]}}`, app))
 	create(t, c, `{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingAdmissionPolicyBinding, metadata: {name: fixed},
   spec: {policyName: fixed, validationActions: [Deny]}}`)
+}
+
+// withTopology returns four single replicas. In a group with one zone, the pods of the first two keep their own successors out.
+func withTopology() []client.Object {
+	single := func(name string, change func(*corev1.PodSpec, *metav1.LabelSelector)) client.Object {
+		w := workloadInGroup(name, 1)
+		d := w.Deployment()
+		change(&d.Spec.Template.Spec, w.Selector())
+		return d
+	}
+	apartBy := func(key string) func(*corev1.PodSpec, *metav1.LabelSelector) {
+		return func(spec *corev1.PodSpec, own *metav1.LabelSelector) {
+			terms := []corev1.PodAffinityTerm{{TopologyKey: key, LabelSelector: own}}
+			spec.Affinity = &corev1.Affinity{PodAntiAffinity: &corev1.PodAntiAffinity{RequiredDuringSchedulingIgnoredDuringExecution: terms}}
+		}
+	}
+	return []client.Object{
+		single("alone-in-zone", apartBy(corev1.LabelTopologyZone)),
+		single("beside-itself", func(spec *corev1.PodSpec, own *metav1.LabelSelector) {
+			terms := []corev1.PodAffinityTerm{{TopologyKey: corev1.LabelHostname, LabelSelector: own}}
+			spec.Affinity = &corev1.Affinity{PodAffinity: &corev1.PodAffinity{RequiredDuringSchedulingIgnoredDuringExecution: terms}}
+		}),
+		single("alone-on-host", apartBy(corev1.LabelHostname)),
+		single("spread", func(spec *corev1.PodSpec, own *metav1.LabelSelector) {
+			spec.TopologySpreadConstraints = []corev1.TopologySpreadConstraint{
+				{MaxSkew: 1, TopologyKey: corev1.LabelTopologyZone, WhenUnsatisfiable: corev1.DoNotSchedule, LabelSelector: own},
+			}
+		}),
+	}
 }

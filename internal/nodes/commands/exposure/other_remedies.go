@@ -89,6 +89,9 @@ func (o *OnOtherNodes) wordAddReplica(r *Remedy) {
 	case o.Role != "":
 		replicas = "run two pods with " + o.Role
 	}
+	if o.NoSecondPod.Cause == workload.NoPlaceBeside {
+		replicas = "relax its affinity or its spread until a second pod gets a node, " + replicas
+	}
 	if o.HasClaim {
 		replicas += ", each with its own volume"
 	}

@@ -163,6 +163,7 @@ func (v otherView) assumptions() []string {
 		"Assumed: " + nodes + " are drained one at a time, and another node that suits the pods has room for them.",
 		fmt.Sprintf("Assumed: a new pod is ready within %s, or within %s if cluster-autoscaler removes the node.",
 			human.Duration(pods.LongestDelay), human.Duration(waitUnder(scaledDown, &corev1.Pod{}, v.now))),
+		"Assumed: the node has no single replica that can run only there, such as one with a local volume. Its gap would end the wait for the others.",
 	}
 }
 
@@ -181,8 +182,7 @@ func (o Objects) findObstacles(ctx context.Context, v otherView, all []*inventor
 				continue
 			}
 			found := s.ObstacleOnOtherNode(pod, v.now)
-			// The question assumes that another node takes the pod.
-			if found.Cause == workload.NoPlaceBeside || !isLasting(found, s, w.Sample) {
+			if !isLasting(found, s, w.Sample) {
 				found = workload.Obstacle{}
 			}
 			obstacles[i] = found
