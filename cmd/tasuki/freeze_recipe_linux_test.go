@@ -45,22 +45,22 @@ func alertmanagerWith(alerts ...fakeAlert) http.HandlerFunc {
 	}
 }
 
-// TestFreezeWhileAlertsFire runs the script of the runbook.
+// TestFreezeWhileAlertsFire runs the script of the monitoring recipes.
 func TestFreezeWhileAlertsFire(t *testing.T) {
 	tier.Declare(t, tier.CI) // runs curl, and waits for its timeout
 	if _, err := exec.LookPath("curl"); err != nil {
 		t.Skip("needs curl")
 	}
-	page, err := os.ReadFile("../../docs/nodes/runbook.md")
+	page, err := os.ReadFile("../../docs/nodes/reference/monitoring.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, section, _ := strings.Cut(string(page), "\n### Freeze while alerts fire\n")
+	_, section, _ := strings.Cut(string(page), "\n## Freeze while alerts fire\n")
 	section, _, _ = strings.Cut(section, "\n#")
 	script := regexp.MustCompile(`(?m)(^    .*\n)+`).FindString(section)
 	variant := regexp.MustCompile("write `(.+?)` for `(.+?)`").FindStringSubmatch(section)
 	if script == "" || variant == nil {
-		t.Fatalf("the runbook lacks the script or its variant:\n%s", section)
+		t.Fatalf("the page lacks the script or its variant:\n%s", section)
 	}
 	failOpen := strings.Replace(script, variant[2], variant[1], 1)
 

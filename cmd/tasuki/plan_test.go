@@ -39,11 +39,11 @@ func scriptUTF16(ts *testscript.TestScript, _ bool, args []string) {
 	ts.Check(os.WriteFile(ts.MkAbs(args[0]), []byte(text), 0o600))
 }
 
-// writeDocumentedYAML copies the policy of the guide and the NodePool of docs/nodes/plan.md into files.
+// writeDocumentedYAML copies the policy of the guide and the NodePool of the reference into files.
 func writeDocumentedYAML(dir string) error {
 	for _, example := range []struct{ document, firstLine, file string }{
 		{"docs/nodes/guide.md", "apiVersion: noderotation.io", "guide_policy.yaml"},
-		{"docs/nodes/plan.md", "apiVersion: karpenter.sh", "plan_pool.yaml"},
+		{"docs/nodes/reference/files.md", "apiVersion: karpenter.sh", "plan_pool.yaml"},
 	} {
 		text, err := os.ReadFile("../../" + example.document)
 		if err != nil {

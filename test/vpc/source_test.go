@@ -90,11 +90,11 @@ func TestAddressAsSource(t *testing.T) {
 	})
 }
 
-// printedSourceCommands returns the fields of a pool that docs/addresses/configuration.md prints.
+// printedSourceCommands returns the fields of a pool that the reference prints.
 func (r *rig) printedSourceCommands() (fields string) {
-	page, err := os.ReadFile("../../docs/addresses/configuration.md")
+	page, err := os.ReadFile("../../docs/addresses/reference/special-setups.md")
 	r.must(err)
-	_, section, _ := strings.Cut(string(page), "### Send from the floating address\n")
+	_, section, _ := strings.Cut(string(page), "## Send from the floating address\n")
 	section, _, _ = strings.Cut(section, "\n#")
 	for _, line := range regexp.MustCompile(`(?m)^ {4}(.+)`).FindAllStringSubmatch(section, -1) {
 		fields += line[1] + ", "
