@@ -84,6 +84,10 @@ func successorsOfMoves(versions []Version, ofTasuki []Write) sets.Set[types.UID]
 		if !isPod || metav1.GetControllerOf(pod) == nil || pod.Annotations[OutgrowsDryRunAnnotation] != "" {
 			continue
 		}
+		// The next pod of a DaemonSet replaces no drained pod. It comes with a new node, on which the scheduler may bind placeholders first (N-48).
+		if metav1.GetControllerOf(pod).Kind == "DaemonSet" {
+			continue
+		}
 		owner, isKnown := firstOwner[pod.UID]
 		if !isKnown {
 			owner = metav1.GetControllerOf(pod).UID

@@ -13,8 +13,8 @@ import (
 
 func TestOnlyPreemptionsForSuccessorsOfTasukiCount(t *testing.T) {
 	evicted := time.Unix(1000, 0)
-	replica := func(name string) *corev1.Pod {
-		owner := metav1.OwnerReference{Kind: "ReplicaSet", UID: "web", Controller: new(true)}
+	replica := func(kind, name string) *corev1.Pod {
+		owner := metav1.OwnerReference{Kind: kind, UID: "web", Controller: new(true)}
 		return &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: name, UID: types.UID(name), OwnerReferences: []metav1.OwnerReference{owner}}}
 	}
 	placeholder := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "room", UID: "room", Labels: map[string]string{pods.LabelPlaceholder: "true"}}}
@@ -25,20 +25,23 @@ func TestOnlyPreemptionsForSuccessorsOfTasukiCount(t *testing.T) {
 	refusedEviction.Code = 429
 
 	for name, tt := range map[string]struct {
+		ownerKind   string
 		ofTasuki    []Write
 		nominatedTo string
 		wantError   bool
 	}{
-		"tasuki has evicted the pod":           {[]Write{eviction}, "new", true},
-		"somebody else has evicted it":         {[]Write{refusedEviction}, "new", false},
-		"the successor preempts somebody else": {[]Write{eviction}, "other", false},
+		"tasuki has evicted the pod":           {"ReplicaSet", []Write{eviction}, "new", true},
+		"somebody else has evicted it":         {"ReplicaSet", []Write{refusedEviction}, "new", false},
+		"the successor preempts somebody else": {"ReplicaSet", []Write{eviction}, "other", false},
+		"a StatefulSet creates the pod again":  {"StatefulSet", []Write{eviction}, "new", true},
+		"a DaemonSet starts on a new node":     {"DaemonSet", []Write{eviction}, "new", false},
 	} {
-		successor := replica("successor")
+		successor := replica(tt.ownerKind, "successor")
 		successor.Status.NominatedNodeName = tt.nominatedTo
 		successor.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodScheduled, Reason: corev1.PodReasonUnschedulable}}
 		later := evicted.Add(time.Second)
 		versions := []Version{
-			{Object: replica("old"), Seen: evicted.Add(-time.Hour)}, {Object: replica("old"), Seen: later, Deleted: true},
+			{Object: replica(tt.ownerKind, "old"), Seen: evicted.Add(-time.Hour)}, {Object: replica(tt.ownerKind, "old"), Seen: later, Deleted: true},
 			{Object: successor, Seen: later}, {Object: placeholder, Seen: later},
 		}
 		if err := findPreemptions(versions, tt.ofTasuki); (err != nil) != tt.wantError {
