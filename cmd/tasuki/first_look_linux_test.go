@@ -36,3 +36,21 @@ func TestTerminalWithoutKarpenterEndsWithTheNextStep(t *testing.T) {
 		}
 	}
 }
+
+// One pod that blocks its node can expose a whole pool. The numbers alone would then say that tasuki protects nothing.
+func TestStepOneNamesTheWorkloadThatExposesOthers(t *testing.T) {
+	pool, _, _ := strings.Cut(readmePlatform(t), "---\napiVersion: noderotation")
+	blocker := renamed(app("Deployment", 2)+budgetOfApp("maxUnavailable: 0"), "worker")
+	const hint = "Begin with Deployment default/worker: it blocks its node, which exposes other workloads, too."
+	for neighbour, wantHint := range map[string]bool{
+		app("Deployment", 1):  true,
+		app("StatefulSet", 1): true,
+		"":                    false,
+	} {
+		_, kubeconfig := serveRunning(t, pool+nodeOfWeb+blocker+neighbour)
+		screen := strings.Join(inColumns(t, 80, false, "plan", "--kubeconfig", kubeconfig), "\n")
+		if strings.Contains(strings.Join(strings.Fields(screen), " "), hint) != wantHint {
+			t.Errorf("want the hint %q: %t, got:\n%s", hint, wantHint, screen)
+		}
+	}
+}

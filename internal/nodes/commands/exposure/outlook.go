@@ -24,10 +24,25 @@ func (v Verdict) Outlook() string {
 	if v.AfterSetUp > 0 {
 		sentences = append(sentences, v.describeNeeds())
 	}
+	if blocker := v.firstBlocker(); blocker != "" {
+		sentences = append(sentences, "Begin with "+blocker+": it blocks its node, which exposes other workloads, too.")
+	}
 	if len(v.NotJudged) > 0 {
 		sentences = append(sentences, fmt.Sprintf("Not judged: %d.", len(v.NotJudged)))
 	}
 	return strings.Join(sentences, " ")
+}
+
+// firstBlocker returns the name of a workload that exposes others by blocking its node, or "" if none does.
+func (v Verdict) firstBlocker() string {
+	for _, w := range v.Workloads {
+		for _, r := range w.Remedies {
+			if w.staysExposed && r.blocker != "" {
+				return r.blocker
+			}
+		}
+	}
+	return ""
 }
 
 // describeNeeds counts each workload that the set-up leaves exposed once.

@@ -105,6 +105,7 @@ func wordRaiseGrace(f *Facts, r *Remedy) {
 func wordSaveNode(f *Facts, r *Remedy) {
 	if f.blockingNeighbour != "" && !f.LosesNodes {
 		r.Text = "see that " + f.blockingNeighbour + " no longer blocks its node, because any pod can be there when it expires"
+		r.blocker = f.blockingNeighbour
 	}
 }
 
