@@ -18,7 +18,8 @@
 {{- if .controller.enabled }}
 {{- range $value := list "otherNodes" "withoutKarpenter" }}
 {{- if and (get $.Values.controller $value) (not $.Values.controller.gentleDrains) }}
-{{- fail (printf "controller.%s makes gentle drains: also set controller.gentleDrains and controller.movePods" $value) }}
+{{- $switchOff := ternary "uninstall tasuki, because it does nothing else without Karpenter" "remove controller.otherNodes, too" (eq $value "withoutKarpenter") }}
+{{- fail (printf "controller.%s makes gentle drains: also set controller.gentleDrains and controller.movePods. To switch gentle drains off, %s" $value $switchOff) }}
 {{- end }}
 {{- end }}
 {{- if and .controller.rollouts (not .controller.movePods) }}
