@@ -50,7 +50,7 @@ func WarningEvents() []Notice {
 		{
 			Code: "ImageNotPulled", On: "NodeClaim",
 			Meaning: "The new node did not get an image before the drain. Its pods start later.",
-			Remedy:  "See [the causes](workloads.md#when-an-image-does-not-arrive).",
+			Remedy:  "See [the causes](reference/pre-pull.md#when-an-image-does-not-arrive).",
 		},
 		{
 			Code: "ChecksIncomplete", On: "NodePool",
@@ -219,7 +219,7 @@ func Conditions() []Notice {
 // ImageStates returns the reasons that the kubelet gives for a container, and that tasuki quotes.
 func ImageStates() []Notice {
 	const (
-		notPulled  = "The pull has failed. Check the tag, the [credentials](workloads.md#private-registries) and the route to the registry."
+		notPulled  = "The pull has failed. Check the tag, the [credentials](reference/pre-pull.md#private-registries) and the route to the registry."
 		unreadable = "The node cannot read the name or the image."
 		notStarted = "The image is there, and the container does not start. For a pod of prePull, this is a success."
 	)
