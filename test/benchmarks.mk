@@ -2,7 +2,7 @@
 
 # Comparisons with Karpenter alone.
 
-# The gaps and the price from one window to the end of the next, with 260 workloads (hours).
+# The gaps and the price from one window to the end of the next, with 260 workloads (three hours).
 bench.price = ./test/comparisons/platform -bench Days -days.size=4
 # The same for a week in a small cluster.
 bench.days = ./test/comparisons/platform -bench Days $(PLATFORM_FLAGS)

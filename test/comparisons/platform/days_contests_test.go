@@ -19,7 +19,7 @@ type contest struct {
 	ours, rivals []setUp
 
 	// mostPrice is a multiple of the price with Karpenter's defaults, and mostGaps one of the least possible number of gaps inside the windows.
-	// If both are 0, the best rival sets the goals instead.
+	// If both are 0, the rival with the fewest gaps inside sets the goals instead: a third of those gaps, and no higher price.
 	mostPrice, mostGaps float64
 }
 

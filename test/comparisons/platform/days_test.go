@@ -37,7 +37,7 @@ var (
 // speed divides the times in which pods and nodes start, so that a week takes about an hour. Gaps are shorter by as much.
 const speed = 3
 
-// BenchmarkDays plays a week in ordinary clusters, and counts every gap of every workload. docs/comparison.md has the method.
+// BenchmarkDays plays a week in ordinary clusters, and counts every gap of every workload.
 //   - For twelve hours a day, Deployments with several replicas triple. At that peak, jobs run and a fifth of the workloads get a release.
 //   - Windows follow days 2 and 5. In the first, tasuki replaces all nodes, and a new template renews those of a pool with a scheduled budget.
 //     All other nodes expire on day 3. A new image comes on day 4.
@@ -45,6 +45,7 @@ const speed = 3
 //   - Pods and nodes start three times as fast as in BenchmarkPlatform, so compare the number of gaps and not their length.
 //
 // With -days.size, it plays four such days in a larger cluster. They begin after a window, have no new image, and end with the window that replaces all nodes.
+// docs/comparison.md has the figures of those four days.
 func BenchmarkDays(b *testing.B) {
 	tier.Declare(b, tier.Long)
 	folder := cmp.Or(*daysResults, b.TempDir())

@@ -90,6 +90,8 @@ func (t totals) String() string {
 		float64(t.workloads)/n, t.allGaps()/n, t.gaps.Seconds()/n, t.whileDue.Seconds()/n, t.afterwards.Seconds()/n, t.took.Seconds()/n, t.price/n, t.failures)
 }
 
+// BenchmarkPlatform replaces the nodes of ordinary clusters twice: with the README's set-up but without gentle drains, and by drift.
+// Several clusters share a control plane. Run it alone, because a slow control plane lengthens the gaps of drift most.
 func BenchmarkPlatform(b *testing.B) { compare(b, *clusters, ordinary) }
 
 func TestSmallPlatform(t *testing.T) { compare(t, 1, shape{9, 2, 1}) }
