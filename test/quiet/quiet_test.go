@@ -134,6 +134,7 @@ func (c *cluster) awaitReady(some []workload) {
 func (c *cluster) deploy() {
 	daemon := kit.Workload{Namespace: pool, Name: "logs", Milli: 50, Mebibytes: 32}
 	c.Apply(c.t, kit.Namespace(pool), daemon.DaemonSet(), kit.Pool(pool, kit.Require(corev1.LabelInstanceTypeStable, "c-4x-amd64-linux")))
+	c.createVolumes()
 	for _, some := range [][]workload{workloads[:1], workloads[1:]} {
 		for _, w := range some {
 			c.Apply(c.t, w.objects()...)
@@ -144,6 +145,20 @@ func (c *cluster) deploy() {
 	if len(c.past.Claims) != 2 {
 		c.t.Fatalf("the pool has %d nodes, want two, so that replicas share them", len(c.past.Claims))
 	}
+}
+
+// createVolumes returns when all PersistentVolumeClaims are bound.
+// A pod that comes earlier is unschedulable at first. Karpenter then launches a node for it, because the pod prefers a host of its own.
+func (c *cluster) createVolumes() {
+	for _, w := range workloads {
+		c.Apply(c.t, w.volumes()...)
+	}
+	isUnbound := func(claim corev1.PersistentVolumeClaim) bool { return claim.Status.Phase != corev1.ClaimBound }
+	c.await("the binding of the volumes", func() bool {
+		var claims corev1.PersistentVolumeClaimList
+		kit.Must(c.t, c.Client.List(c.t.Context(), &claims, client.InNamespace(pool)))
+		return !slices.ContainsFunc(claims.Items, isUnbound)
+	})
 }
 
 // replaceEveryNode returns when the old nodes are gone, and the last rotation has ended. No attempt may fail.

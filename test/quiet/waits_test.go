@@ -15,7 +15,7 @@ import (
 const bindTime = 20 * time.Second
 
 // waitsBesideRoom describes the successors that have waited for a node which was there: the one that they got in the end, or are nominated to.
-// The first pods are no successors. They also wait until their volumes are bound.
+// The first pods are no successors.
 func (c *cluster) waitsBesideRoom() (waits []string) {
 	now := time.Now()
 	type wait struct {

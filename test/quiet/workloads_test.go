@@ -43,12 +43,19 @@ func (w workload) objects() (all []client.Object) {
 	if !w.isStateful {
 		return append(all, w.Deployment())
 	}
-	for replica := range w.Replicas {
-		all = append(all, w.Volume(replica, kit.ZoneA)...)
-	}
 	set := w.StatefulSet()
 	set.Spec.PodManagementPolicy = appsv1.ParallelPodManagement
 	return append(all, set)
+}
+
+func (w workload) volumes() (all []client.Object) {
+	if !w.isStateful {
+		return nil
+	}
+	for replica := range w.Replicas {
+		all = append(all, w.Volume(replica, kit.ZoneA)...)
+	}
+	return all
 }
 
 func onHostOf(app string) corev1.PodAffinityTerm {
