@@ -36,8 +36,8 @@ You need the rights to get and patch NodePools. With --all or a date, you have t
 
 ` + exitCodes,
 		Example: `  tasuki freeze api --until 12h
-  tasuki freeze api --until 2026-12-27T00:00:00Z
-  tasuki freeze --all --until 2027-01-03
+  tasuki freeze api --until 2027-12-27T00:00:00Z
+  tasuki freeze --all --until 2028-01-03
   tasuki freeze --all --until 3d`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			now := time.Now()
