@@ -29,6 +29,7 @@ func tokenMayOnlyPublishAndMark(p *pool) {
 	controller, err := client.New(config, client.Options{})
 	kit.Must(p.t, err)
 	p.deploy(1, p.workload("web", 1).Deployment())
+	p.AwaitPolicies(p.t)
 	p.checkCertificatePolicy(controller)
 	p.checkMarkPolicy(controller)
 }

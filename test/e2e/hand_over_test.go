@@ -36,6 +36,7 @@ func TestRestartsBesideObstacles(t *testing.T) {
 		matchConstraints: {resourceRules: [{apiGroups: [""], apiVersions: [v1], operations: [UPDATE], resources: [pods]}]},
 		validations: [{expression: "!object.metadata.name.startsWith('restarts-sealed') || dyn(object).metadata.ownerReferences == dyn(oldObject).metadata.ownerReferences"}]}}`)
 	p.applyYAML(`{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingAdmissionPolicyBinding, metadata: {name: sealed}, spec: {policyName: sealed, validationActions: [Deny]}}`)
+	p.kit.AwaitPolicies(p.t)
 	p.deploy("quota", 1, cpu("20m"), func(pod *corev1.PodTemplateSpec) { pod.Spec.PriorityClassName = "rationed" })
 	p.deploy("sealed", 1, cpu("20m"))
 	p.deploy("port", 1, cpu("20m"), func(pod *corev1.PodTemplateSpec) {

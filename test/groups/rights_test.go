@@ -31,12 +31,12 @@ func (c cluster) checkToken(t *testing.T, want tokenRights) {
 	token, err := client.New(config, client.Options{})
 	kit.Must(t, err)
 
-	// The API server begins to enforce an admission policy a moment after its creation.
+	c.AwaitPolicies(t)
 	label := client.RawPatch(types.MergePatchType, []byte(`{"metadata": {"labels": {"a": "b"}}}`))
 	pod := podOfRollout(metav1.NamespaceDefault)
 	c.Apply(t, pod)
-	if !kit.Wait(time.Minute, func() bool { return nodes.IsDenial(token.Patch(t.Context(), pod.DeepCopy(), label, client.DryRunAll)) }) {
-		t.Fatal("the token may label a pod")
+	if err := token.Patch(t.Context(), pod.DeepCopy(), label, client.DryRunAll); !nodes.IsDenial(err) {
+		t.Fatalf("a label on a pod: %v", err)
 	}
 
 	cordon := client.RawPatch(types.MergePatchType, []byte(`{"spec": {"unschedulable": true}}`))
