@@ -6,7 +6,9 @@
 bench.price = ./test/comparisons/platform -bench Days -days.contest=four
 # The same for two days with 65 workloads (about 20 minutes).
 bench.price-short = ./test/comparisons/platform -bench Days -days.contest=short
-# The same for a week, with an expiry and a new image.
+# The price of workloads that were installed at a peak; FLAGS=-charts.file=PATH names them (an hour).
+bench.charts = ./test/comparisons/platform -bench Charts
+# The same as bench.price for a week, with an expiry and a new image.
 bench.days = ./test/comparisons/platform -bench Days $(PLATFORM_FLAGS)
 # Ordinary clusters, with the commands of the README (an hour).
 bench.platform = ./test/comparisons/platform -bench Platform $(PLATFORM_FLAGS)

@@ -3,18 +3,13 @@ package groups
 import (
 	"flag"
 	"fmt"
-	"os"
-	"regexp"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/util/intstr"
-	"sigs.k8s.io/yaml"
 
 	"github.com/tasuki-io/tasuki/internal/test/tier"
 	"github.com/tasuki-io/tasuki/test/internal/kit"
@@ -69,19 +64,7 @@ func (c cluster) applyWorkloads(t *testing.T) {
 		}
 		return
 	}
-	text, err := os.ReadFile(*workloadsFile)
-	kit.Must(t, err)
-	for _, match := range regexp.MustCompile(`namespace: ([a-z0-9-]+)`).FindAllSubmatch(text, -1) {
-		c.Apply(t, kit.Namespace(string(match[1])))
-	}
-	for document := range strings.SplitSeq(string(text), "\n---\n") {
-		o := &unstructured.Unstructured{}
-		kit.Must(t, yaml.Unmarshal([]byte(document), o))
-		if o.GetKind() == "Deployment" || o.GetKind() == "StatefulSet" { // their pods would start at once
-			kit.Must(t, unstructured.SetNestedField(o.Object, "true", "spec", "template", "metadata", "labels", lab.SlowLabel))
-		}
-		kit.Must(t, c.Client.Create(t.Context(), o))
-	}
+	c.CreateFromFile(t, *workloadsFile)
 }
 
 // exposeSingles gives a Service to each single replica whose spec allows a second pod, and returns their names when all have an endpoint.

@@ -121,7 +121,7 @@ func (c contest) partsOfDay(day int) []partOfDay {
 	return []partOfDay{peak, evening, window}
 }
 
-func (w *week) play(t testing.TB) weekResult {
+func (w *week) labOptions() kit.Options {
 	o := kit.Options{
 		Lab:    lab.Options{PodReadyDelay: 5 * time.Second, PodDeleteDelay: w.rules.stopTime},
 		Values: []string{kit.GentleDrains}, WithoutController: true,
@@ -129,14 +129,23 @@ func (w *week) play(t testing.TB) weekResult {
 	if *daysLogs != "" {
 		o.KeepLogs = fmt.Sprint(*daysLogs, w.seed)
 	}
-	c, err := kit.Start(o)
+	return o
+}
+
+// startController leaves out the election. On a busy machine, a leader can lose its lease and exit, and a lab has no kubelet that would start it again.
+func (w *week) startController() {
+	var err error
+	w.controller, err = w.StartController(w.Context(), "", "--leader-elect=false")
+	kit.Must(w, err)
+}
+
+func (w *week) play(t testing.TB) weekResult {
+	c, err := kit.Start(w.labOptions())
 	kit.Must(t, err)
 	defer func() { kit.Must(t, c.Close()) }()
 	w.run = &run{TB: t, Cluster: c}
 	w.keepWebhookFromRivals()
-	// On a busy machine, a leader can lose its lease and exit. A lab has no kubelet that would start it again.
-	w.controller, err = c.StartController(t.Context(), "", "--leader-elect=false")
-	kit.Must(t, err)
+	w.startController()
 	w.createClusters()
 	w.countedUntil = time.Now()
 	for w.day = 1; w.day <= w.rules.days; w.day++ {
