@@ -1,10 +1,12 @@
 package seats
 
 import (
+	"fmt"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	schedulingv1 "k8s.io/api/scheduling/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/tasuki-io/tasuki/test/internal/kit"
 	"github.com/tasuki-io/tasuki/test/lab"
@@ -12,11 +14,14 @@ import (
 
 // Each case here has a harm that a bar against all pods does (N-422).
 
+// addPriorityClass creates one with the name of the pool.
+func (p *pool) addPriorityClass(priority int32) {
+	p.Apply(p.t, &schedulingv1.PriorityClass{ObjectMeta: metav1.ObjectMeta{Name: p.name}, Value: priority})
+}
+
 func (p *pool) withPriority(w kit.Workload, priority int32) kit.Workload {
-	class := &schedulingv1.PriorityClass{Value: priority}
-	class.Name = p.name
-	p.Apply(p.t, class)
-	w.Change = func(t *corev1.PodTemplateSpec) { t.Spec.PriorityClassName = class.Name }
+	p.addPriorityClass(priority)
+	w.Change = func(t *corev1.PodTemplateSpec) { t.Spec.PriorityClassName = p.name }
 	return w
 }
 
@@ -47,14 +52,49 @@ func barredPodThatFitsPasses(p *pool) {
 	p.awaitFirst(bar)
 	first := p.podOf("small")
 	p.patch(small, `{"spec": {"replicas": 2}}`)
+	p.expectSecondPodAtHome(first)
+	p.expectAtHome("orders", true)
+}
+
+// releaseBesideBar changes the pod spec of a Deployment that the bar has found harmless. Only the barred node has room for the new pod,
+// and no launch helps it.
+func releaseBesideBar(p *pool, spec func() string) {
+	orders := p.beginFull(stopTime + promptly)
+	api := p.workload("api", 100).Deployment()
+	p.fillNode(p.workload("full", 1800).Deployment())
+	p.patch(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: p.home}}, `{"spec": {"taints": [{"key": "full", "effect": "PreferNoSchedule"}]}}`)
+	if p.fillNode(api) == p.home {
+		p.t.Fatal("api has begun on the node of the held pod")
+	}
+	p.setBootTime(time.Hour)
+	p.release(orders, unchanged)
+	p.awaitFirst(bar)
+	first := p.podOf("api")
+	p.patch(api, `{"spec": {"template": {"spec": %s}}}`, spec())
+	p.expectSecondPodAtHome(first)
+	p.expectAtHome("orders", true)
+}
+
+// expectSecondPodAtHome fails unless another pod of that workload promptly gets the node of the held pod.
+func (p *pool) expectSecondPodAtHome(first *corev1.Pod) {
 	latest := time.Now().Add(promptly)
 	bound := whenSeen(p, "a node for the second pod", func(_ lab.Version, pod *corev1.Pod) bool {
-		return pod.Namespace == p.name && pod.Labels["app"] == "small" && pod.UID != first.UID && pod.Spec.NodeName == p.home
+		return pod.Namespace == p.name && pod.Labels["app"] == first.Labels["app"] && pod.UID != first.UID && pod.Spec.NodeName == p.home
 	})
 	if bound.After(latest) {
 		p.t.Errorf("the second pod got its node %s too late", bound.Sub(latest))
 	}
-	p.expectAtHome("orders", true)
+}
+
+// N-426: no node has refused the new pod for its room, so the end of the bar does not wake it on Kubernetes 1.32 to 1.35.
+func pinnedPodOfReleasePasses(p *pool) {
+	releaseBesideBar(p, func() string { return fmt.Sprintf(`{"nodeSelector": {%q: %q}}`, corev1.LabelHostname, p.home) })
+}
+
+// N-425: the new pod could also preempt "full". The scheduler prefers the victim that has started last.
+func urgentPodOfReleasePreemptsOnlyTheBar(p *pool) {
+	p.addPriorityClass(1000)
+	releaseBesideBar(p, func() string { return fmt.Sprintf(`{"priorityClassName": %q}`, p.name) })
 }
 
 func endlessRestartsKeepNobodyWaiting(p *pool) {

@@ -51,6 +51,8 @@ var sideBySide = []scenario{
 var inTurn = []scenario{
 	{"at-the-limit", tier.Long, poolAtItsLimitGetsNoBar},
 	{"fits-beside", tier.Long, barredPodThatFitsPasses},
+	{"release-pins", tier.Long, pinnedPodOfReleasePasses},
+	{"release-raises-priority", tier.Long, urgentPodOfReleasePreemptsOnlyTheBar},
 	{"only-node", tier.Long, launchWakesBarredPod},
 	{"killed-controller", tier.Long, nextControllerSweeps},
 	{"never-returns", tier.Long, endOfBarWakesPod},
@@ -88,7 +90,7 @@ func (c *cluster) startController(t *testing.T) {
 }
 
 func playAll(t *testing.T, version string) {
-	options := kit.Options{WithoutController: true, Lab: lab.Options{KubernetesVersion: version, PodDeleteDelay: time.Second}}
+	options := kit.Options{Values: []string{kit.GentleDrains}, WithoutController: true, Lab: lab.Options{KubernetesVersion: version, PodDeleteDelay: time.Second}}
 	c := &cluster{Cluster: kit.New(t, options), whole: t}
 	c.startController(t)
 	t.Run("side-by-side", func(t *testing.T) {

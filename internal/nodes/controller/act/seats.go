@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -62,4 +63,11 @@ func (p *Pods) CreateSeat(ctx context.Context, node *corev1.Node, spec seat.Pod)
 // DeleteSeat deletes a seat or a bar at once.
 func (p *Pods) DeleteSeat(ctx context.Context, pod *corev1.Pod) error {
 	return client.IgnoreNotFound(p.Client.Delete(ctx, pod, client.GracePeriodSeconds(0)))
+}
+
+// EvictUnscheduled evicts a pod that has no node. The precondition spares it if it has got one since it was read.
+func (p *Pods) EvictUnscheduled(ctx context.Context, pod *corev1.Pod) error {
+	options := &metav1.DeleteOptions{Preconditions: &metav1.Preconditions{UID: &pod.UID, ResourceVersion: &pod.ResourceVersion}}
+	eviction := &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: pod.Name}, DeleteOptions: options}
+	return p.Client.SubResource("eviction").Create(ctx, pod, eviction)
 }

@@ -41,14 +41,15 @@ type Reconciler struct {
 
 	ledger *seat.Ledger // only inside of Watch.Between
 
-	paces        sync.Map // a *pace for each node with a restart
+	nodes        sync.Map // a *nodeState for each node with a restart
 	refusedUntil sync.Map // a time.Time for each seat.Kind
 }
 
-// pace limits the writes to one node.
-type pace struct {
-	writes int
-	next   time.Time
+// nodeState is what the passes over one node remember.
+type nodeState struct {
+	writes    int
+	nextWrite time.Time
+	goneBars  []seat.GoneBar // the oldest first
 }
 
 // Register implements loop.Loop. A standby listens to the pods, too, because it gets no new list when it begins to lead.
@@ -101,21 +102,26 @@ func (r *Reconciler) Reconcile(ctx context.Context, req reconcile.Request) (reco
 	}
 	wanted := seat.Wanted(site, restarts, queue, r.Now())
 	missing := slices.DeleteFunc(seat.Missing(wanted, present), r.isRefused)
-	pause := r.paceOf(node).next.Sub(r.Now())
+	state := r.stateOf(node)
+	pause := state.nextWrite.Sub(r.Now())
 	if pause <= 0 {
 		err = r.create(ctx, site.Node, missing)
 	} else if slices.ContainsFunc(missing, isBar) {
 		// The old bar stays until the new one is there, so that the room is never open in between.
 		return reconcile.Result{RequeueAfter: pause}, nil
 	}
-	err = errors.Join(unread, err)
+	err = errors.Join(unread, err, r.replaceForgotten(ctx, node, present))
 	for _, pod := range seat.Unwanted(wanted, present) {
 		err = errors.Join(err, r.Writer.DeleteSeat(ctx, pod))
+		if seat.IsBar(pod) && r.mayEvict() {
+			r.Watch.Between(func() { state.goneBars = append(state.goneBars, r.ledger.GoneBar(pod, r.Now())) })
+		}
 	}
-	if len(restarts) == 0 {
-		r.paces.Delete(node)
+	isDone := len(restarts) == 0 && len(state.goneBars) == 0
+	if isDone {
+		r.nodes.Delete(node)
 	}
-	if err != nil || len(restarts) == 0 {
+	if err != nil || isDone {
 		return reconcile.Result{}, err
 	}
 	if pause > 0 && len(missing) > 0 {
@@ -133,6 +139,9 @@ func (r *Reconciler) observe(node string) (restarts []seat.Restart, queue seat.Q
 			queue = r.ledger.Queue()
 		}
 	})
+	if !r.mayEvict() {
+		queue.Regulars = nil
+	}
 	return restarts, queue
 }
 
@@ -171,9 +180,9 @@ func (r *Reconciler) listSeats(ctx context.Context, node string) (found []*corev
 	return found, err
 }
 
-func (r *Reconciler) paceOf(node string) *pace {
-	stored, _ := r.paces.LoadOrStore(node, &pace{})
-	return stored.(*pace)
+func (r *Reconciler) stateOf(node string) *nodeState {
+	stored, _ := r.nodes.LoadOrStore(node, &nodeState{})
+	return stored.(*nodeState)
 }
 
 func (r *Reconciler) isRefused(pod seat.Pod) bool {
@@ -186,9 +195,9 @@ func (r *Reconciler) create(ctx context.Context, node *corev1.Node, missing []se
 	if len(missing) == 0 {
 		return nil
 	}
-	pace := r.paceOf(node.Name)
-	pace.writes++
-	pace.next = r.Now().Add(seat.Pause(pace.writes))
+	state := r.stateOf(node.Name)
+	state.writes++
+	state.nextWrite = r.Now().Add(seat.Pause(state.writes))
 	onNode, err := cluster.ListPodsOnNode(ctx, r.Live, node.Name)
 	if err != nil {
 		return err

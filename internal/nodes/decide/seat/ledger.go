@@ -176,14 +176,19 @@ func (l *Ledger) RestartsOn(node string, now time.Time) (found []Restart) {
 	return found
 }
 
-// Queue returns what a bar depends on. Its groups have a fixed order.
-func (l *Ledger) Queue() Queue {
-	q := Queue{SeatedNodes: sets.New[string]()}
+func (l *Ledger) seatedNodes() sets.Set[string] {
+	names := sets.New[string]()
 	for _, r := range l.restarts {
 		if r.Successor != nil {
-			q.SeatedNodes.Insert(r.Pod.Spec.NodeName)
+			names.Insert(r.Pod.Spec.NodeName)
 		}
 	}
+	return names
+}
+
+// Queue returns what a bar depends on. Its groups have a fixed order.
+func (l *Ledger) Queue() Queue {
+	q := Queue{SeatedNodes: l.seatedNodes()}
 	for r := range l.regulars.counts {
 		q.Regulars = append(q.Regulars, r.Value())
 	}

@@ -95,6 +95,9 @@ func isOfDeployment(pod *corev1.Pod) bool {
 
 // barredNames returns the labels that select only Regulars which a bar does no harm, and none of the pods that must pass.
 func barredNames(site Site, queue Queue, mustPass []*corev1.Pod) sets.Set[name] {
+	if queue.LowestPriority < 0 {
+		return nil // a release can raise the priority of its pod, which would then preempt that pod rather than the bar
+	}
 	barred, passing := sets.New[name](), sets.New[name]()
 	for _, pod := range mustPass {
 		passing.Insert(regularOf(pod).names()...)
@@ -107,7 +110,7 @@ func barredNames(site Site, queue Queue, mustPass []*corev1.Pod) sets.Set[name] 
 			hasOtherPlace[r.NodeRules] = err == nil && site.suitsNewNode(pod) && site.hasOpenNodeFor(pod, queue)
 		}
 		names := r.names()
-		if !hasOtherPlace[r.NodeRules] || r.Priority > queue.LowestPriority {
+		if !hasOtherPlace[r.NodeRules] || r.Priority > 0 {
 			passing.Insert(names...)
 		} else if len(names) > 0 {
 			barred.Insert(names[0])

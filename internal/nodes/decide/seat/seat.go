@@ -1,4 +1,4 @@
-// Package seat lets a held pod that restarts return to its node (N-420 to N-425 in docs/nodes/design.md). Otherwise a release at the daily peak
+// Package seat lets a held pod that restarts return to its node (N-420 to N-426 in docs/nodes/design.md). Otherwise a release at the daily peak
 // moves it to a node that only the peak needs, and it keeps that node until the window.
 //
 // tasuki puts two kinds of pods on the node, which request nothing and never start:

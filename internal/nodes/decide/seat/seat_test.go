@@ -10,7 +10,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/types"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 )
@@ -176,19 +175,8 @@ func named(app, name string) *corev1.Pod {
 }
 
 // bars reports whether the bar keeps a pod off the node.
-func (s *scene) bars(t *testing.T, pod *corev1.Pod) bool {
-	wanted := s.wanted()
-	if len(wanted) == 0 || wanted[len(wanted)-1].Kind != KindBar {
-		return false
-	}
-	terms := wanted[len(wanted)-1].Affinity.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution
-	return slices.ContainsFunc(terms, func(term corev1.PodAffinityTerm) bool {
-		selector, err := metav1.LabelSelectorAsSelector(term.LabelSelector)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return slices.Contains(term.Namespaces, pod.Namespace) && selector.Matches(labels.Set(pod.Labels))
-	})
+func (s *scene) bars(pod *corev1.Pod) bool {
+	return slices.ContainsFunc(s.wanted(), func(w Pod) bool { return refuses(&corev1.Pod{Spec: corev1.PodSpec{Affinity: w.Affinity}}, pod) })
 }
 
 // N-425: "api" runs, and its release is about to create a pod.
@@ -213,6 +201,7 @@ func TestWhichNewPodsAreBarred(t *testing.T) {
 		"a job with its name":       {func(r release) { delete(r.next.Labels, appsv1.DefaultDeploymentUniqueLabelKey) }, false},
 		"it has a priority":         {func(r release) { r.running.Spec.Priority = new(int32(1)) }, false},
 		"another pod has less":      {func(r release) { add(r, "balloon").Spec.Priority = new(int32(-1)) }, false},
+		"it has the least priority": {func(r release) { r.running.Spec.Priority = new(int32(-1)) }, false},
 		"it has a host port":        {func(r release) { r.running.Spec.Containers[0].Ports = []corev1.ContainerPort{{HostPort: 80}} }, false},
 		"it selects one host":       {func(r release) { r.running.Spec.NodeSelector = map[string]string{corev1.LabelHostname: "home"} }, false},
 		"the pool has no other":     {func(r release) { r.PoolNodes = r.PoolNodes[:1] }, false},
@@ -234,7 +223,7 @@ func TestWhichNewPodsAreBarred(t *testing.T) {
 			r.web.Status.Conditions = nil
 			r.others = append(r.others, r.running)
 			c.change(r)
-			if got := r.bars(t, r.next); got != c.want {
+			if got := r.bars(r.next); got != c.want {
 				t.Errorf("the new pod is barred: got %t, want %t", got, c.want)
 			}
 		})

@@ -1,0 +1,221 @@
+package seat
+
+import (
+	"flag"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+)
+
+var (
+	firstSeed = flag.Uint64("seats.seed", 1, "the seed of the first history")
+	histories = flag.Int("seats.histories", 300, "how many histories the simulation plays")
+)
+
+// N-420 to N-426: held pods restart, while Deployments grow and get releases. A release can raise the priority of its pod, or tie it to a node.
+func TestSimulation(t *testing.T) {
+	var returns, returnsAlone, evictions int
+	for seed := *firstSeed; seed < *firstSeed+uint64(*histories); seed++ {
+		with, alone := drawHistory(seed), drawHistory(seed)
+		with.play(true)
+		alone.play(false)
+		for _, harm := range with.harms {
+			t.Errorf("seed %d: %s", seed, harm)
+		}
+		returns += with.countReturns()
+		returnsAlone += alone.countReturns()
+		evictions += with.evictions
+	}
+	t.Logf("%d pods have returned, against %d without seats; %d forgotten pods were evicted", returns, returnsAlone, evictions)
+	if *histories >= 100 && (returns <= returnsAlone || evictions == 0) {
+		t.Error("seats do not help, or no history has a forgotten pod")
+	}
+}
+
+// history is a drawn world with what will happen in it.
+type history struct {
+	world
+	changes   map[int][]func() // by second
+	homes     map[string]string
+	goneBars  []GoneBar
+	created   int
+	evictions int
+}
+
+// app is the pod template of a workload.
+type app struct {
+	name, revision, host string
+	milli                int
+	priority             int32
+	isHeld               bool
+}
+
+func (h *history) newPod(a app) *simPod {
+	h.created++
+	pod := named(a.name, fmt.Sprint(a.name, "-", h.created))
+	pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey] = a.revision
+	if a.isHeld {
+		pod = podOf("StatefulSet", a.name, a.name+"-0")
+		pod.Labels[appsv1.StatefulSetPodNameLabel] = pod.Name
+		pod.UID = types.UID(fmt.Sprint(h.created))
+	}
+	pod.Spec.NodeName, pod.Spec.Priority = "", &a.priority
+	pod.Spec.Containers[0].Resources.Requests = cpu(fmt.Sprint(a.milli, "m"))
+	if a.host != "" {
+		pod.Spec.NodeSelector = map[string]string{corev1.LabelHostname: a.host}
+	}
+	return &simPod{Pod: pod, milli: a.milli}
+}
+
+func drawHistory(seed uint64) *history {
+	r := rand.New(rand.NewPCG(seed, 0))
+	h := &history{changes: map[int][]func(){}, homes: map[string]string{}}
+	h.world = world{now: now, ledger: listeningLedger(), forgets: r.IntN(2) == 0}
+	var apps []app
+	for n := range 1 + r.IntN(4) {
+		node := &simNode{name: fmt.Sprint("node", n)}
+		h.nodes = append(h.nodes, node)
+		for isFirst := true; h.free(node) >= 900 || h.free(node) >= 300 && r.IntN(4) > 0; isFirst = false {
+			a := app{name: fmt.Sprint("app", h.created), revision: "1", milli: min(h.free(node), 100+r.IntN(9)*100), isHeld: isFirst && (n == 0 || r.IntN(3) == 0)}
+			if !a.isHeld && r.IntN(12) == 0 {
+				a.priority = []int32{-1, 100}[r.IntN(2)]
+			}
+			p := h.newPod(a)
+			p.Spec.NodeName = node.name
+			h.add(p)
+			if a.isHeld {
+				h.drawRestart(r, a, p)
+			} else {
+				apps = append(apps, a)
+			}
+		}
+	}
+	if r.IntN(4) == 0 {
+		h.mostNodes = len(h.nodes) + r.IntN(3)
+	}
+	for n := range r.IntN(6) {
+		h.drawNewPod(r, apps[r.IntN(len(apps))], fmt.Sprint(2+n))
+	}
+	return h
+}
+
+func (h *history) at(second int, change func()) {
+	h.changes[second] = append(h.changes[second], change)
+}
+
+// drawRestart lets one successor in eight never come.
+func (h *history) drawRestart(r *rand.Rand, a app, old *simPod) {
+	begins := 5 + r.IntN(5)
+	ends := begins + 2 + r.IntN(15)
+	h.homes[old.Name] = old.Spec.NodeName
+	h.at(begins, func() {
+		old.DeletionTimestamp = new(metav1.NewTime(h.now.Add(time.Minute)))
+		h.ledger.Changed(old.Pod, !slices.Contains(h.pods, old), h.now)
+	})
+	h.at(ends, func() { h.remove(old) })
+	if r.IntN(8) > 0 {
+		h.at(ends+r.IntN(3), func() { h.add(h.newPod(a)) })
+	}
+}
+
+func (h *history) drawNewPod(r *rand.Rand, a app, revision string) {
+	switch r.IntN(6) {
+	case 0:
+		a.revision, a.host = revision, "node0"
+	case 1:
+		a.revision, a.priority = revision, 1000
+	case 2, 3:
+		a.revision = revision
+	}
+	h.at(r.IntN(30), func() { h.add(h.newPod(a)) })
+}
+
+// play checks the law: no bar keeps a pod from a free place for longer than a launch. preemptFor checks the other half.
+func (h *history) play(withSeats bool) {
+	const margin = 5 * time.Second
+	for second := range 150 {
+		for _, change := range h.changes[second] {
+			change()
+		}
+		h.schedule()
+		if withSeats {
+			h.writeSeats()
+			h.evictForgotten()
+		}
+		h.launch()
+		for _, p := range h.waiting() {
+			if len(h.placesFor(p)) == 0 {
+				continue
+			}
+			if p.barredFor += time.Second; p.barredFor == launchTime+margin {
+				h.harms = append(h.harms, fmt.Sprintf("%s has waited for %s beside a free place", p.Name, p.barredFor))
+			}
+		}
+		h.now = h.now.Add(time.Second)
+	}
+	if slices.ContainsFunc(h.nodes, func(n *simNode) bool { return len(n.seats) > 0 }) {
+		h.harms = append(h.harms, "a seat or a bar is left")
+	}
+}
+
+func (h *history) writeSeats() {
+	for uid, r := range h.ledger.restarts {
+		h.ledger.Expect(uid, SuccessorInStatefulSet(r.Pod, &appsv1.StatefulSet{}))
+	}
+	for _, n := range h.nodes {
+		restarts := h.ledger.RestartsOn(n.name, h.now)
+		if len(restarts) == 0 && len(n.seats) == 0 {
+			continue
+		}
+		wanted := Wanted(h.siteOf(n), restarts, h.ledger.Queue(), h.now)
+		for _, gone := range Unwanted(wanted, n.seats) {
+			n.seats = slices.DeleteFunc(n.seats, func(s *corev1.Pod) bool { return s == gone })
+			h.goneBars = append(h.goneBars, h.ledger.GoneBar(gone, h.now))
+			h.wakeAfterDeletion()
+		}
+		for _, s := range Missing(wanted, n.seats) {
+			n.seats = append(n.seats, &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: s.Name}, Spec: corev1.PodSpec{NodeName: n.name, Affinity: s.Affinity}})
+		}
+	}
+}
+
+func (h *history) evictForgotten() {
+	for ; len(h.goneBars) > 0 && h.goneBars[0].IsDue(h.now); h.goneBars = h.goneBars[1:] {
+		gone := h.goneBars[0]
+		node := h.nodes[slices.IndexFunc(h.nodes, func(n *simNode) bool { return n.name == gone.bar.Spec.NodeName })]
+		for _, group := range gone.Forgotten(node.seats, h.siteOf(node), h.ledger.Queue()) {
+			h.replace(group)
+		}
+	}
+}
+
+// replace evicts the pods, and creates them again as their ReplicaSet does. A new one inherits the time that the old one has waited.
+func (h *history) replace(group Waiting) {
+	for _, p := range h.waiting() {
+		if !maps.Equal(p.Labels, group.Pod.Labels) {
+			continue
+		}
+		h.evictions++
+		h.remove(p)
+		next := &simPod{Pod: p.DeepCopy(), milli: p.milli, barredFor: p.barredFor}
+		next.UID, next.Status = p.UID+"+", corev1.PodStatus{}
+		h.add(next)
+	}
+}
+
+func (h *history) countReturns() (n int) {
+	for _, p := range h.pods {
+		if home, isHeld := h.homes[p.Name]; isHeld && p.Spec.NodeName == home {
+			n++
+		}
+	}
+	return n
+}
