@@ -5,7 +5,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -156,7 +155,7 @@ func TestControllerIsKilledWhileItWaitsForAHook(t *testing.T) {
 	}
 }
 
-// The script of docs/nodes/hooks.md looks after the primary of a database with two pods. A budget never allows to evict the primary. The
+// The script of examples/patroni-hook.yaml looks after the primary of a database with two pods. A budget never allows to evict the primary. The
 // test stands in for Patroni: instead of a command in the pod, it makes the other pod the primary (N-191).
 func TestExampleOfAHookMovesThePrimary(t *testing.T) {
 	tier.Declare(t, tier.Long)
@@ -182,13 +181,11 @@ func TestExampleOfAHookMovesThePrimary(t *testing.T) {
 		},
 	})
 
-	text, err := os.ReadFile("../../docs/nodes/hooks.md")
+	text, err := os.ReadFile("../../examples/patroni-hook.yaml")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, manifest, _ := strings.Cut(string(text), "\n    apiVersion: apps/v1\n")
-	manifest, _, _ = strings.Cut("    apiVersion: apps/v1\n"+manifest, "\n\nReplace two lines")
-	manifest = strings.ReplaceAll(regexp.MustCompile(`(?m)^    `).ReplaceAllString(manifest, ""), "shop", workloads)
+	manifest := strings.ReplaceAll(string(text), "shop", workloads)
 	if err := c.lab.Apply(ctx, []byte(manifest)); err != nil {
 		t.Fatalf("the cluster refuses the example: %v", err)
 	}
