@@ -28,7 +28,7 @@ type Ledger struct {
 	groups   map[string]*group  // by namespace and labels
 	groupOf  map[types.UID]string
 	lowly    map[types.UID]int32 // the negative priorities
-	regulars regulars
+	regulars *regulars
 	isListed bool
 }
 
@@ -67,7 +67,7 @@ func (l *Ledger) Changed(pod *corev1.Pod, isGone bool, now time.Time) {
 	}
 	l.notePriority(pod, isGone)
 	l.noteWait(pod, isGone)
-	if l.regulars.note(pod, isGone) {
+	if l.regulars.note(pod, isGone, now) {
 		l.wakeAll()
 	}
 	if l.Wake != nil && l.isListed {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"time"
 	"unique"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -60,26 +61,35 @@ func (r Regular) names() (all []name) {
 	return all
 }
 
+// regularMemory is how long a pod still counts after its end. Otherwise a bar could name a Deployment again just before the pod that replaces
+// an evicted one comes (N-426).
+const regularMemory = time.Minute
+
 // regulars counts the pods of each Regular.
 type regulars struct {
 	of     map[types.UID]unique.Handle[Regular]
 	counts map[unique.Handle[Regular]]int
+	gone   []goneRegular // the oldest first
 }
 
-func newRegulars() regulars {
-	return regulars{of: map[types.UID]unique.Handle[Regular]{}, counts: map[unique.Handle[Regular]]int{}}
+// goneRegular is a pod that still counts.
+type goneRegular struct {
+	regular unique.Handle[Regular]
+	at      time.Time
+}
+
+func newRegulars() *regulars {
+	return &regulars{of: map[types.UID]unique.Handle[Regular]{}, counts: map[unique.Handle[Regular]]int{}}
 }
 
 // note reports whether the pod is the first of its Regular.
-func (all regulars) note(pod *corev1.Pod, isGone bool) (isFirst bool) {
+func (all *regulars) note(pod *corev1.Pod, isGone bool, now time.Time) (isFirst bool) {
+	all.forget(now.Add(-regularMemory))
 	r, isKnown := all.of[pod.UID]
 	switch {
 	case isGone && isKnown:
 		delete(all.of, pod.UID)
-		all.counts[r]--
-		if all.counts[r] == 0 {
-			delete(all.counts, r)
-		}
+		all.gone = append(all.gone, goneRegular{r, now})
 	case !isGone && !isKnown && isOfDeployment(pod):
 		r = unique.Make(regularOf(pod))
 		all.of[pod.UID] = r
@@ -87,6 +97,17 @@ func (all regulars) note(pod *corev1.Pod, isGone bool) (isFirst bool) {
 		return all.counts[r] == 1
 	}
 	return false
+}
+
+func (all *regulars) forget(goneBefore time.Time) {
+	for len(all.gone) > 0 && all.gone[0].at.Before(goneBefore) {
+		r := all.gone[0].regular
+		all.gone = all.gone[1:]
+		all.counts[r]--
+		if all.counts[r] == 0 {
+			delete(all.counts, r)
+		}
+	}
 }
 
 func isOfDeployment(pod *corev1.Pod) bool {

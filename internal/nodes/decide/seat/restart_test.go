@@ -151,6 +151,7 @@ func TestLedgerFollowsDrawnPods(t *testing.T) {
 			l.Changed(pod, true, now)
 		}
 		l.RestartsOn("home", now.Add(longestAbsence+time.Second))
+		l.Changed(ordersPod(), true, now.Add(regularMemory+time.Second))
 		if kept := len(l.restarts) + len(l.ended) + len(l.groups) + len(l.groupOf) + len(l.lowly) + len(l.regulars.of) + len(l.regulars.counts); kept > 0 {
 			t.Fatalf("seed %d: the ledger still has %+v", seed, l)
 		}

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -197,7 +198,7 @@ func (h *history) evictForgotten() {
 	}
 }
 
-// replace evicts the pods, and creates them again as their ReplicaSet does. A new one inherits the time that the old one has waited.
+// replace evicts the pods, and their ReplicaSet creates them again after the next pass. A new one inherits the time that the old one has waited.
 func (h *history) replace(group Waiting) {
 	for _, p := range h.waiting() {
 		if !maps.Equal(p.Labels, group.Pod.Labels) {
@@ -206,8 +207,11 @@ func (h *history) replace(group Waiting) {
 		h.evictions++
 		h.remove(p)
 		next := &simPod{Pod: p.DeepCopy(), milli: p.milli, barredFor: p.barredFor}
+		if strings.HasSuffix(string(p.UID), "++") {
+			h.harms = append(h.harms, p.Name+" is evicted again and again")
+		}
 		next.UID, next.Status = p.UID+"+", corev1.PodStatus{}
-		h.add(next)
+		h.at(int(h.now.Sub(now).Seconds())+2, func() { h.add(next) })
 	}
 }
 
