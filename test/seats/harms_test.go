@@ -58,11 +58,12 @@ func barredPodThatFitsPasses(p *pool) {
 
 // releaseBesideBar changes the pod spec of a Deployment that the bar has found harmless. Only the barred node has room for the new pod,
 // and no launch helps it.
-func releaseBesideBar(p *pool, spec func() string) {
+func releaseBesideBar(p *pool, spec string) {
 	orders := p.beginFull(stopTime + promptly)
 	api := p.workload("api", 100).Deployment()
 	p.fillNode(p.workload("full", 1800).Deployment())
-	p.patch(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: p.home}}, `{"spec": {"taints": [{"key": "full", "effect": "PreferNoSchedule"}]}}`)
+	p.patch(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: p.home}},
+		`{"metadata": {"labels": {"disk": "fast"}}, "spec": {"taints": [{"key": "disk", "effect": "PreferNoSchedule"}]}}`)
 	if p.fillNode(api) == p.home {
 		p.t.Fatal("api has begun on the node of the held pod")
 	}
@@ -70,7 +71,7 @@ func releaseBesideBar(p *pool, spec func() string) {
 	p.release(orders, unchanged)
 	p.awaitFirst(bar)
 	first := p.podOf("api")
-	p.patch(api, `{"spec": {"template": {"spec": %s}}}`, spec())
+	p.patch(api, `{"spec": {"template": {"spec": %s}}}`, spec)
 	p.expectSecondPodAtHome(first)
 	p.expectAtHome("orders", true)
 }
@@ -88,13 +89,13 @@ func (p *pool) expectSecondPodAtHome(first *corev1.Pod) {
 
 // N-426: no node has refused the new pod for its room, so the end of the bar does not wake it on Kubernetes 1.32 to 1.35.
 func pinnedPodOfReleasePasses(p *pool) {
-	releaseBesideBar(p, func() string { return fmt.Sprintf(`{"nodeSelector": {%q: %q}}`, corev1.LabelHostname, p.home) })
+	releaseBesideBar(p, `{"nodeSelector": {"disk": "fast"}}`)
 }
 
 // N-425: the new pod could also preempt "full". The scheduler prefers the victim that has started last.
 func urgentPodOfReleasePreemptsOnlyTheBar(p *pool) {
 	p.addPriorityClass(1000)
-	releaseBesideBar(p, func() string { return fmt.Sprintf(`{"priorityClassName": %q}`, p.name) })
+	releaseBesideBar(p, fmt.Sprintf(`{"priorityClassName": %q}`, p.name))
 }
 
 func endlessRestartsKeepNobodyWaiting(p *pool) {
