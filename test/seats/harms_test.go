@@ -7,6 +7,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	schedulingv1 "k8s.io/api/scheduling/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/tasuki-io/tasuki/test/internal/kit"
 	"github.com/tasuki-io/tasuki/test/lab"
@@ -27,7 +29,7 @@ func (p *pool) withPriority(w kit.Workload, priority int32) kit.Workload {
 
 // Karpenter would launch a node for a later pod that fits beside the bar, and one of a higher priority would preempt.
 func laterPodsPassTheBar(p *pool) {
-	orders := p.beginFull(stopTime + promptly)
+	orders := p.beginBesideFullNode(stopTime + promptly)
 	p.addWaitingPod(time.Hour)
 	p.release(orders, unchanged)
 	p.awaitFirst(bar)
@@ -38,7 +40,7 @@ func laterPodsPassTheBar(p *pool) {
 		p.t.Error("the pods have not started while the seat and the bar were there")
 	}
 	p.expectAtHome("orders", true)
-	p.expectNodes(2)
+	p.expectNodes(3)
 }
 
 // N-425: the bar names "small", and only the barred node has room for its second pod. No launch helps it, so the bar must let it pass.
@@ -59,9 +61,8 @@ func barredPodThatFitsPasses(p *pool) {
 // releaseBesideBar changes the pod spec of a Deployment that the bar has found harmless. Only the barred node has room for the new pod,
 // and no launch helps it.
 func releaseBesideBar(p *pool, spec string) {
-	orders := p.beginFull(stopTime + promptly)
+	orders := p.beginBesideFullNode(stopTime + promptly)
 	api := p.workload("api", 100).Deployment()
-	p.fillNode(p.workload("full", 1800).Deployment())
 	p.patch(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: p.home}},
 		`{"metadata": {"labels": {"disk": "fast"}}, "spec": {"taints": [{"key": "disk", "effect": "PreferNoSchedule"}]}}`)
 	if p.fillNode(api) == p.home {
@@ -70,10 +71,19 @@ func releaseBesideBar(p *pool, spec string) {
 	p.setBootTime(time.Hour)
 	p.release(orders, unchanged)
 	p.awaitFirst(bar)
+	p.letBarLookOld()
 	first := p.podOf("api")
 	p.patch(api, `{"spec": {"template": {"spec": %s}}}`, spec)
 	p.expectSecondPodAtHome(first)
 	p.expectAtHome("orders", true)
+}
+
+// letBarLookOld gives it the start time that KWOK leaves out. The scheduler preempts the pod that has started last.
+func (p *pool) letBarLookOld() {
+	started := fmt.Appendf(nil, `{"status": {"startTime": %q}}`, time.Now().Add(-time.Hour).UTC().Format(time.RFC3339))
+	for _, pod := range p.seats() {
+		kit.Must(p.t, client.IgnoreNotFound(p.Client.Status().Patch(p.t.Context(), &pod, client.RawPatch(types.MergePatchType, started))))
+	}
 }
 
 // expectSecondPodAtHome fails unless another pod of that workload promptly gets the node of the held pod.
@@ -87,19 +97,19 @@ func (p *pool) expectSecondPodAtHome(first *corev1.Pod) {
 	}
 }
 
-// N-426: no node has refused the new pod for its room, so the end of the bar does not wake it on Kubernetes 1.32 to 1.35.
+// N-425: no node would refuse the new pod for its room, so the end of a bar would not wake it on Kubernetes 1.32 to 1.35.
 func pinnedPodOfReleasePasses(p *pool) {
 	releaseBesideBar(p, `{"nodeSelector": {"disk": "fast"}}`)
 }
 
-// N-425: the new pod could also preempt "full". The scheduler prefers the victim that has started last.
-func urgentPodOfReleasePreemptsOnlyTheBar(p *pool) {
+// N-425: if the new pod were barred, it could preempt "full".
+func urgentPodOfReleasePasses(p *pool) {
 	p.addPriorityClass(1000)
 	releaseBesideBar(p, fmt.Sprintf(`{"priorityClassName": %q}`, p.name))
 }
 
 func endlessRestartsKeepNobodyWaiting(p *pool) {
-	orders := p.beginFull(stopTime)
+	orders := p.beginBesideFullNode(stopTime)
 	p.addWaitingPod(bootTime)
 	for end := time.Now().Add(bootTime + 2*promptly); time.Now().Before(end) && p.podOf("web").Spec.NodeName == ""; {
 		p.release(orders, unchanged)
@@ -119,9 +129,49 @@ func poolAtItsLimitGetsNoBar(p *pool) {
 	p.awaitFirst(seat)
 }
 
-// Before Kubernetes 1.36, the end of a bar does not wake a pod that only the bar has refused. The launch does.
-func launchWakesBarredPod(p *pool) {
+// Before Kubernetes 1.36, the end of a bar does not wake a pod that only the bar has refused. Its launch would, but this one hangs.
+func onlyNodeGetsNoBar(p *pool) {
 	orders := p.beginFull(stopTime)
+	p.addWaitingPod(time.Hour)
+	expectRoomForWeb(p, p.release(orders, neverReturns))
+	p.expectNever(bar)
+}
+
+// Pods that began before a default PriorityClass have the priority 0. The next ones have more, so a barred one would preempt.
+func defaultPriorityGetsNoBar(p *pool) {
+	orders := p.beginBesideFullNode(stopTime + promptly)
+	small := p.workload("small", 100).Deployment()
+	p.fillNode(small)
+	first := p.podOf("small")
+	class := &schedulingv1.PriorityClass{ObjectMeta: metav1.ObjectMeta{Name: p.name}, Value: 1000, GlobalDefault: true}
+	p.Apply(p.t, class)
+	p.await("the default", func() bool {
+		probe := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: p.name, Name: "probe"}, Spec: p.workload("probe", 100).Template().Spec}
+		kit.Must(p.t, p.Client.Create(p.t.Context(), probe, client.DryRunAll))
+		return *probe.Spec.Priority == class.Value
+	})
+	p.release(orders, unchanged)
+	p.awaitFirst(seat)
+	p.patch(small, `{"spec": {"replicas": 2}}`)
+	p.expectSecondPodAtHome(first)
+	p.expectAtHome("orders", true)
+	p.expectNever(bar)
+}
+
+// N-423: a seat and a bar would take the slots of the next pods.
+func lastSlotsStayFree(p *pool) {
+	orders := p.beginBesideFullNode(stopTime)
+	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: p.home}}
+	kit.Must(p.t, p.Client.Status().Patch(p.t.Context(), node, client.RawPatch(types.MergePatchType, []byte(`{"status": {"allocatable": {"pods": "5"}}}`))))
+	p.release(orders, unchanged)
+	p.expectAtHome("orders", true)
+	p.expectNever(seat)
+	p.expectNever(bar)
+}
+
+// The launch wakes the pod while the bar is still there.
+func launchWakesBarredPod(p *pool) {
+	orders := p.beginBesideFullNode(stopTime)
 	p.addWaitingPod(stopTime + longestAbsence + 10*time.Second)
 	p.release(orders, neverReturns)
 	p.awaitFirst(bar)
@@ -133,8 +183,7 @@ const longestAbsence = 30 * time.Second
 
 // N-421: the launch hangs, and the successor never comes. A full node has refused the pod, too, so the end of the bar wakes it.
 func endOfBarWakesPod(p *pool) {
-	orders := p.beginFull(stopTime)
-	p.fillNode(p.workload("full", 1800).Deployment())
+	orders := p.beginBesideFullNode(stopTime)
 	p.addWaitingPod(time.Hour)
 	old := p.release(orders, neverReturns)
 	p.awaitFirst(bar)
@@ -144,7 +193,7 @@ func endOfBarWakesPod(p *pool) {
 
 // N-424: the bar stays while no controller runs, and still keeps no pod from its launch.
 func nextControllerSweeps(p *pool) {
-	orders := p.beginFull(stopTime)
+	orders := p.beginBesideFullNode(stopTime)
 	p.addWaitingPod(bootTime)
 	p.release(orders, unchanged)
 	p.awaitFirst(bar)

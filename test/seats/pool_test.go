@@ -35,6 +35,7 @@ type pool struct {
 	name string
 
 	home string // the node on which the held pod began
+	full string // the second node of beginBesideFullNode
 }
 
 func (c *cluster) newPool(t *testing.T) *pool {
@@ -116,6 +117,14 @@ func (p *pool) beginFull(stop time.Duration) client.Object {
 	p.t.Helper()
 	orders := p.statefulSet(p.orders(900, stop))
 	p.begin(orders, p.workload("accounts", 700).Deployment())
+	return orders
+}
+
+// beginBesideFullNode is beginFull with a second node, which refuses pods for its room. Without it, nothing would wake a barred pod.
+func (p *pool) beginBesideFullNode(stop time.Duration) client.Object {
+	p.t.Helper()
+	orders := p.beginFull(stop)
+	p.full = p.fillNode(p.workload("full", 1800).Deployment())
 	return orders
 }
 
@@ -252,14 +261,14 @@ func (p *pool) expectNodeBy(app string, latest time.Time) {
 	}
 }
 
-// expectOneLaunch checks that "web" has waited only for the second node of the pool, and that there is no third one.
+// expectOneLaunch checks that "web" has waited only for the third node of the pool, and that there is no fourth one.
 func (p *pool) expectOneLaunch() {
 	p.t.Helper()
-	came := whenSeen(p, "the second node", func(_ lab.Version, n *corev1.Node) bool {
-		return n.Labels[karpv1.NodePoolLabelKey] == p.name && n.Name != p.home && len(n.Spec.Taints) == 0
+	came := whenSeen(p, "the third node", func(_ lab.Version, n *corev1.Node) bool {
+		return n.Labels[karpv1.NodePoolLabelKey] == p.name && n.Name != p.home && n.Name != p.full && len(n.Spec.Taints) == 0
 	})
 	p.expectNodeBy("web", came.Add(promptly))
-	p.expectNodes(2)
+	p.expectNodes(3)
 }
 
 // expectNoTrace ends each case: all seats and bars go, and the scheduler has preempted no pod.

@@ -51,7 +51,7 @@ func otherPodStrays(p *pool) {
 
 // N-422: the pod that waits would take the room first.
 func waitingPodGetsItsOwnNode(p *pool) {
-	orders := p.beginFull(stopTime)
+	orders := p.beginBesideFullNode(stopTime)
 	p.addWaitingPod(bootTime)
 	p.release(orders, unchanged)
 	p.expectAtHome("orders", true)
@@ -59,14 +59,14 @@ func waitingPodGetsItsOwnNode(p *pool) {
 	p.expectOneLaunch()
 }
 
-// N-425: the pods of a release come in the moment in which the room is free. A gate holds the successor back, so that this moment is long.
+// N-425: the pods of a scale-up come in the moment in which the room is free. A gate holds the successor back, so that this moment is long.
 func newPodsLeaveTheRoom(p *pool) {
 	orders := p.beginFull(stopTime)
 	api := p.workload("api", 900).Deployment()
 	p.fillNode(api, p.workload("full", 900).Deployment())
 	p.setBootTime(bootTime)
 	p.whenGone(p.release(orders, neverReturns))
-	p.patch(api, `{"spec": {"template": {"metadata": {"annotations": {"version": "2"}}}}}`)
+	p.patch(api, `{"spec": {"replicas": 2}}`)
 	p.await("a launch for the new pod", func() bool { return len(p.claims()) == 3 })
 	p.patch(p.podOf("orders"), `{"spec": {"schedulingGates": null}}`)
 	p.expectAtHome("orders", true)
@@ -111,7 +111,7 @@ func grownPodGetsAnotherNode(p *pool) {
 }
 
 func cordonEndsTheSeat(p *pool) {
-	orders := p.beginFull(time.Hour)
+	orders := p.beginBesideFullNode(time.Hour)
 	p.addWaitingPod(time.Hour)
 	p.release(orders, unchanged)
 	p.awaitFirst(bar)

@@ -43,6 +43,7 @@ var sideBySide = []scenario{
 	{"scaled-to-zero", tier.Long, scaleDownGetsNoSeat},
 	{"deleted", tier.Long, deletionGetsNoSeat},
 	{"grown", tier.Long, grownPodGetsAnotherNode},
+	{"last-slots", tier.Long, lastSlotsStayFree},
 	{"cordon", tier.Long, cordonEndsTheSeat},
 }
 
@@ -52,11 +53,13 @@ var inTurn = []scenario{
 	{"at-the-limit", tier.Long, poolAtItsLimitGetsNoBar},
 	{"fits-beside", tier.Long, barredPodThatFitsPasses},
 	{"release-pins", tier.Long, pinnedPodOfReleasePasses},
-	{"release-raises-priority", tier.Long, urgentPodOfReleasePreemptsOnlyTheBar},
-	{"only-node", tier.Long, launchWakesBarredPod},
+	{"release-raises-priority", tier.Long, urgentPodOfReleasePasses},
+	{"only-node", tier.Long, onlyNodeGetsNoBar},
+	{"launch", tier.Long, launchWakesBarredPod},
 	{"killed-controller", tier.Long, nextControllerSweeps},
 	{"never-returns", tier.Long, endOfBarWakesPod},
 	{"lower-priority", tier.Long, nobodyIsPreempted},
+	{"default-priority", tier.Long, defaultPriorityGetsNoBar}, // the last one: its class stays, and the controller pauses its bars
 }
 
 func TestMain(m *testing.M) { kit.Main(m) }
@@ -76,7 +79,7 @@ func TestSeats(t *testing.T) {
 	}
 }
 
-// cluster has the README's installation, and a controller that a case may kill.
+// cluster has the chart's defaults, and a controller that a case may kill.
 type cluster struct {
 	*kit.Cluster
 	whole      *testing.T
@@ -90,7 +93,7 @@ func (c *cluster) startController(t *testing.T) {
 }
 
 func playAll(t *testing.T, version string) {
-	options := kit.Options{Values: []string{kit.GentleDrains}, WithoutController: true, Lab: lab.Options{KubernetesVersion: version, PodDeleteDelay: time.Second}}
+	options := kit.Options{WithoutController: true, Lab: lab.Options{KubernetesVersion: version, PodDeleteDelay: time.Second}}
 	c := &cluster{Cluster: kit.New(t, options), whole: t}
 	c.startController(t)
 	t.Run("side-by-side", func(t *testing.T) {

@@ -51,7 +51,7 @@ func (r *Observer) ReadSite(ctx context.Context, name string, withPool bool) (se
 	return site, nil
 }
 
-// ReadSuccessor returns a selector for the next pod after one that stops on this node. It returns nil if the pod is not held, or none comes.
+// ReadSuccessor returns a selector for the next pod after one that stops on this node. It returns nil if the pod is not held, or none comes, or the next one prefers another node.
 func (r *Observer) ReadSuccessor(ctx context.Context, pod *corev1.Pod, node *corev1.Node, now time.Time) (*metav1.LabelSelector, error) {
 	s, _, err := r.readOwnersOf(ctx, r.Cache, NodeFrom(node), now)
 	if err != nil || !r.WindowPods.holdsStopping(pod, s, now) {
@@ -63,15 +63,18 @@ func (r *Observer) ReadSuccessor(ctx context.Context, pod *corev1.Pod, node *cor
 	switch {
 	case parent.Kind == "Deployment":
 		var deployment appsv1.Deployment
-		if found, err := GetObject(ctx, r.Live, key, &deployment); !found {
+		if found, err := GetObject(ctx, r.Live, key, &deployment); !found || seat.PrefersOtherNode(&deployment.Spec.Template.Spec, node) {
 			return nil, err
 		}
 		return seat.SuccessorInDeployment(&deployment), nil
 	case owner.APIVersion != appsv1.SchemeGroupVersion.String():
+		if seat.PrefersOtherNode(&pod.Spec, node) {
+			return nil, nil
+		}
 		return seat.SuccessorOfOperator(pod), nil
 	case owner.Kind == "StatefulSet":
 		var set appsv1.StatefulSet
-		if found, err := GetObject(ctx, r.Live, key, &set); !found {
+		if found, err := GetObject(ctx, r.Live, key, &set); !found || seat.PrefersOtherNode(&set.Spec.Template.Spec, node) {
 			return nil, err
 		}
 		return seat.SuccessorInStatefulSet(pod, &set), nil

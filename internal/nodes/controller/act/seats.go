@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	corev1 "k8s.io/api/core/v1"
-	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -39,6 +38,8 @@ func (p *Pods) SeatPod(node *corev1.Node, spec seat.Pod) *corev1.Pod {
 	if spec.Kind == seat.KindBar {
 		// With the priority of a placeholder, each barred pod would preempt it.
 		pod.Spec.PriorityClassName = ""
+		// The API server refuses this if the cluster has a default PriorityClass. The next pods would get that priority, and could preempt.
+		pod.Spec.Priority = new(int32(0))
 		pod.Spec.PreemptionPolicy = nil
 		pod.Spec.ActiveDeadlineSeconds = new(int64(barDeadline))
 	}
@@ -63,11 +64,4 @@ func (p *Pods) CreateSeat(ctx context.Context, node *corev1.Node, spec seat.Pod)
 // DeleteSeat deletes a seat or a bar at once.
 func (p *Pods) DeleteSeat(ctx context.Context, pod *corev1.Pod) error {
 	return client.IgnoreNotFound(p.Client.Delete(ctx, pod, client.GracePeriodSeconds(0)))
-}
-
-// EvictUnscheduled evicts a pod that has no node. The precondition spares it if it has got one since it was read.
-func (p *Pods) EvictUnscheduled(ctx context.Context, pod *corev1.Pod) error {
-	options := &metav1.DeleteOptions{Preconditions: &metav1.Preconditions{UID: &pod.UID, ResourceVersion: &pod.ResourceVersion}}
-	eviction := &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: pod.Name}, DeleteOptions: options}
-	return p.Client.SubResource("eviction").Create(ctx, pod, eviction)
 }

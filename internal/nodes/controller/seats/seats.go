@@ -41,15 +41,14 @@ type Reconciler struct {
 
 	ledger *seat.Ledger // only inside of Watch.Between
 
-	nodes        sync.Map // a *nodeState for each node with a restart
+	paces        sync.Map // a *pace for each node with a restart
 	refusedUntil sync.Map // a time.Time for each seat.Kind
 }
 
-// nodeState is what the passes over one node remember.
-type nodeState struct {
-	writes    int
-	nextWrite time.Time
-	goneBars  []seat.GoneBar // the oldest first
+// pace limits the writes to one node.
+type pace struct {
+	writes int
+	next   time.Time
 }
 
 // Register implements loop.Loop. A standby listens to the pods, too, because it gets no new list when it begins to lead.
@@ -102,26 +101,21 @@ func (r *Reconciler) Reconcile(ctx context.Context, req reconcile.Request) (reco
 	}
 	wanted := seat.Wanted(site, restarts, queue, r.Now())
 	missing := slices.DeleteFunc(seat.Missing(wanted, present), r.isRefused)
-	state := r.stateOf(node)
-	pause := state.nextWrite.Sub(r.Now())
+	pause := r.paceOf(node).next.Sub(r.Now())
 	if pause <= 0 {
 		err = r.create(ctx, site.Node, missing)
 	} else if slices.ContainsFunc(missing, isBar) {
 		// The old bar stays until the new one is there, so that the room is never open in between.
 		return reconcile.Result{RequeueAfter: pause}, nil
 	}
-	err = errors.Join(unread, err, r.replaceForgotten(ctx, node, present))
+	err = errors.Join(unread, err)
 	for _, pod := range seat.Unwanted(wanted, present) {
 		err = errors.Join(err, r.Writer.DeleteSeat(ctx, pod))
-		if seat.IsBar(pod) && r.mayEvict() {
-			r.Watch.Between(func() { state.goneBars = append(state.goneBars, r.ledger.GoneBar(pod, r.Now())) })
-		}
 	}
-	isDone := len(restarts) == 0 && len(state.goneBars) == 0
-	if isDone {
-		r.nodes.Delete(node)
+	if len(restarts) == 0 {
+		r.paces.Delete(node)
 	}
-	if err != nil || isDone {
+	if err != nil || len(restarts) == 0 {
 		return reconcile.Result{}, err
 	}
 	if pause > 0 && len(missing) > 0 {
@@ -139,9 +133,6 @@ func (r *Reconciler) observe(node string) (restarts []seat.Restart, queue seat.Q
 			queue = r.ledger.Queue()
 		}
 	})
-	if !r.mayEvict() {
-		queue.Regulars = nil
-	}
 	return restarts, queue
 }
 
@@ -180,9 +171,9 @@ func (r *Reconciler) listSeats(ctx context.Context, node string) (found []*corev
 	return found, err
 }
 
-func (r *Reconciler) stateOf(node string) *nodeState {
-	stored, _ := r.nodes.LoadOrStore(node, &nodeState{})
-	return stored.(*nodeState)
+func (r *Reconciler) paceOf(node string) *pace {
+	stored, _ := r.paces.LoadOrStore(node, &pace{})
+	return stored.(*pace)
 }
 
 func (r *Reconciler) isRefused(pod seat.Pod) bool {
@@ -195,9 +186,9 @@ func (r *Reconciler) create(ctx context.Context, node *corev1.Node, missing []se
 	if len(missing) == 0 {
 		return nil
 	}
-	state := r.stateOf(node.Name)
-	state.writes++
-	state.nextWrite = r.Now().Add(seat.Pause(state.writes))
+	pace := r.paceOf(node.Name)
+	pace.writes++
+	pace.next = r.Now().Add(seat.Pause(pace.writes))
 	onNode, err := cluster.ListPodsOnNode(ctx, r.Live, node.Name)
 	if err != nil {
 		return err

@@ -31,7 +31,6 @@ type restart struct {
 	*seats.Reconciler
 	t         *testing.T
 	server    client.WithWatch
-	ledger    *seat.Ledger
 	now       time.Time
 	creations int
 }
@@ -55,17 +54,16 @@ func newRestart(t *testing.T, admit func(*corev1.Pod) error) *restart {
 			return err
 		}
 		return c.Create(ctx, o, opts...)
-	}}, looptest.WebPolicy(), looptest.Pool(nil), looptest.Claim("a", time.Hour, nil), node, looptest.Node("b", nil), set)
-	r.lead()
-	r.ledger.Changed(old, false, r.now)
+	}}, looptest.WebPolicy(), looptest.Pool(nil), looptest.Claim("a", time.Hour, nil), node, set)
+	r.lead().Changed(old, false, r.now)
 	return r
 }
 
-// lead replaces the leader.
-func (r *restart) lead() {
+// lead replaces the leader, and returns the new one's listener.
+func (r *restart) lead() *seat.Ledger {
 	r.Reconciler = looptest.LoopOf[*seats.Reconciler](looptest.LeaderWithCache(r.server, r.server, &looptest.EventLog{}))
 	r.Now = func() time.Time { return r.now }
-	r.ledger = r.Listen()
+	return r.Listen()
 }
 
 // playFor makes the passes of this time, and returns the pods that exist afterwards.

@@ -61,14 +61,13 @@ func barredPods(site Site, restarts []Restart, queue Queue, now time.Time) (term
 			mustPass = append(mustPass, w.Pod)
 		}
 	}
-	names := barredNames(site, queue, mustPass)
+	revisions := barredRevisions(site, queue, mustPass)
 	for _, w := range barred {
-		isNamed := isOfDeployment(w.Pod) && names.HasAny(regularOf(w.Pod).names()...)
-		if !isNamed {
+		if !revisions.Has(revisionOf(w.Pod)) {
 			terms = append(terms, onSameNode(w.Pod.Namespace, &metav1.LabelSelector{MatchLabels: w.Pod.Labels}))
 		}
 	}
-	terms = append(terms, termsFor(names)...)
+	terms = append(terms, termsFor(revisions)...)
 	return terms[:min(len(terms), mostTerms)]
 }
 
@@ -109,10 +108,11 @@ func fitsAnywhere(pod *corev1.Pod) bool {
 	return pods.CanJudge(pod) && len(pods.ClaimsOf(pod)) == 0 && !needsNeighbour
 }
 
-// isTriedAgain reports whether something wakes the pod after the bar. Before Kubernetes 1.36, the deletion of a pod wakes only those that some
+// isTriedAgain reports whether the end of the bar wakes the pod. Before Kubernetes 1.36, the deletion of a pod wakes only those that some
 // node has refused for its room. Karpenter would see that the pod fits and launch nothing, so the pod would wait for five minutes.
+// A launch that is under way does not count, because it can fail.
 func isTriedAgain(site Site, pod *corev1.Pod, queue Queue) bool {
-	return (onlyNeedsRoom(pod) && site.hasOpenNodeFor(pod, queue)) || site.launchesNodeFor(pod)
+	return onlyNeedsRoom(pod) && site.hasOpenNodeFor(pod, queue)
 }
 
 // onlyNeedsRoom reports whether a node that suits the pod can refuse it for nothing but its requests.

@@ -28,7 +28,7 @@ type Ledger struct {
 	groups   map[string]*group  // by namespace and labels
 	groupOf  map[types.UID]string
 	lowly    map[types.UID]int32 // the negative priorities
-	regulars *regulars
+	regulars regulars
 	isListed bool
 }
 
@@ -62,12 +62,12 @@ func (l *Ledger) EndList() { l.isListed = true }
 
 // Changed notes a new version of a pod.
 func (l *Ledger) Changed(pod *corev1.Pod, isGone bool, now time.Time) {
-	if pod.Labels[pods.LabelPlaceholder] == pods.SeatLabelValue {
+	if isSeatOrBar(pod) {
 		return
 	}
 	l.notePriority(pod, isGone)
 	l.noteWait(pod, isGone)
-	if l.regulars.note(pod, isGone, now) {
+	if l.regulars.note(pod, isGone) {
 		l.wakeAll()
 	}
 	if l.Wake != nil && l.isListed {
@@ -176,19 +176,14 @@ func (l *Ledger) RestartsOn(node string, now time.Time) (found []Restart) {
 	return found
 }
 
-func (l *Ledger) seatedNodes() sets.Set[string] {
-	names := sets.New[string]()
-	for _, r := range l.restarts {
-		if r.Successor != nil {
-			names.Insert(r.Pod.Spec.NodeName)
-		}
-	}
-	return names
-}
-
 // Queue returns what a bar depends on. Its groups have a fixed order.
 func (l *Ledger) Queue() Queue {
-	q := Queue{SeatedNodes: l.seatedNodes()}
+	q := Queue{SeatedNodes: sets.New[string]()}
+	for _, r := range l.restarts {
+		if r.Successor != nil {
+			q.SeatedNodes.Insert(r.Pod.Spec.NodeName)
+		}
+	}
 	for r := range l.regulars.counts {
 		q.Regulars = append(q.Regulars, r.Value())
 	}

@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/component-helpers/scheduling/corev1/nodeaffinity"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/pods"
 )
@@ -84,13 +86,27 @@ func SuccessorInDeployment(d *appsv1.Deployment) *metav1.LabelSelector {
 }
 
 // SuccessorOfOperator selects pods with the labels of this one, apart from those that a release changes. tasuki may not read the owner.
+// It also leaves out roles such as "primary", which a pod gets only after its start.
 func SuccessorOfOperator(pod *corev1.Pod) *metav1.LabelSelector {
 	revision, _ := pods.RevisionOf(pod)
 	lasting := withoutLabels(pod.Labels, revision, "app.kubernetes.io/version", "helm.sh/chart", "version", "chart")
+	maps.DeleteFunc(lasting, func(key, _ string) bool { return strings.HasSuffix(strings.ToLower(key), "role") })
 	if len(lasting) == 0 {
 		return nil
 	}
 	return &metav1.LabelSelector{MatchLabels: lasting}
+}
+
+// PrefersOtherNode reports whether a node lacks what the heaviest preferred node affinity of a pod asks for. A seat would outweigh that preference.
+func PrefersOtherNode(spec *corev1.PodSpec, node *corev1.Node) bool {
+	affinity := cmp.Or(spec.Affinity, &corev1.Affinity{}).NodeAffinity
+	terms := cmp.Or(affinity, &corev1.NodeAffinity{}).PreferredDuringSchedulingIgnoredDuringExecution
+	if len(terms) == 0 {
+		return false
+	}
+	heaviest := slices.MaxFunc(terms, func(a, b corev1.PreferredSchedulingTerm) int { return cmp.Compare(a.Weight, b.Weight) })
+	preferred, err := nodeaffinity.NewPreferredSchedulingTerms(terms)
+	return err == nil && preferred.Score(node) < int64(heaviest.Weight)
 }
 
 func withoutLabels(all map[string]string, keys ...string) map[string]string {

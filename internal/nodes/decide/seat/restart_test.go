@@ -54,6 +54,7 @@ func TestWhichOwnersStartASuccessor(t *testing.T) {
 	}
 	ofOperator := podOf("Cluster", "db", "db-1")
 	ofOperator.Labels["app.kubernetes.io/version"] = "1"
+	ofOperator.Labels["cnpg.io/instanceRole"] = "primary"
 	const none = "<none>"
 	for name, c := range map[string]struct {
 		got  *metav1.LabelSelector
@@ -75,6 +76,24 @@ func TestWhichOwnersStartASuccessor(t *testing.T) {
 	}
 	if SuccessorInDeployment(&appsv1.Deployment{Spec: recreate}) != recreate.Selector {
 		t.Error("a Deployment with the strategy Recreate gets no successor")
+	}
+}
+
+// N-420
+func TestPodThatPrefersAnotherNode(t *testing.T) {
+	term := func(weight int32, disk string) corev1.PreferredSchedulingTerm {
+		has := corev1.NodeSelectorRequirement{Key: "disk", Operator: corev1.NodeSelectorOpIn, Values: []string{disk}}
+		return corev1.PreferredSchedulingTerm{Weight: weight, Preference: corev1.NodeSelectorTerm{MatchExpressions: []corev1.NodeSelectorRequirement{has}}}
+	}
+	preferred := &corev1.NodeAffinity{PreferredDuringSchedulingIgnoredDuringExecution: []corev1.PreferredSchedulingTerm{term(10, "slow"), term(100, "fast")}}
+	for disk, want := range map[string]bool{"fast": false, "slow": true, "none": true} {
+		node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{"disk": disk}}}
+		if got := PrefersOtherNode(&corev1.PodSpec{Affinity: &corev1.Affinity{NodeAffinity: preferred}}, node); got != want {
+			t.Errorf("on a node with the disk %s: got %t, want %t", disk, got, want)
+		}
+		if PrefersOtherNode(&corev1.PodSpec{}, node) {
+			t.Error("a pod without an affinity prefers another node")
+		}
 	}
 }
 
@@ -151,7 +170,6 @@ func TestLedgerFollowsDrawnPods(t *testing.T) {
 			l.Changed(pod, true, now)
 		}
 		l.RestartsOn("home", now.Add(longestAbsence+time.Second))
-		l.Changed(ordersPod(), true, now.Add(regularMemory+time.Second))
 		if kept := len(l.restarts) + len(l.ended) + len(l.groups) + len(l.groupOf) + len(l.lowly) + len(l.regulars.of) + len(l.regulars.counts); kept > 0 {
 			t.Fatalf("seed %d: the ledger still has %+v", seed, l)
 		}

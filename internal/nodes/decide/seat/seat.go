@@ -1,4 +1,4 @@
-// Package seat lets a held pod that restarts return to its node (N-420 to N-426 in docs/nodes/design.md). Otherwise a release at the daily peak
+// Package seat lets a held pod that restarts return to its node (N-420 to N-425 in docs/nodes/design.md). Otherwise a release at the daily peak
 // moves it to a node that only the peak needs, and it keeps that node until the window.
 //
 // tasuki puts two kinds of pods on the node, which request nothing and never start:
@@ -53,7 +53,16 @@ func Wanted(site Site, restarts []Restart, queue Queue, now time.Time) (wanted [
 		antiAffinity := &corev1.PodAntiAffinity{RequiredDuringSchedulingIgnoredDuringExecution: terms}
 		wanted = append(wanted, newPod(KindBar, site.Node.Name+antiAffinity.String(), &corev1.Affinity{PodAntiAffinity: antiAffinity}))
 	}
-	return wanted
+	if site.Pods == nil {
+		return wanted
+	}
+	// A pod that waits may lack only a slot.
+	others := slices.DeleteFunc(slices.Clone(site.Pods), isSeatOrBar)
+	return wanted[:min(len(wanted), SpareSlots(site.Node, others))]
+}
+
+func isSeatOrBar(pod *corev1.Pod) bool {
+	return pod.Labels[pods.LabelPlaceholder] == pods.SeatLabelValue
 }
 
 func newPod(kind Kind, identity string, affinity *corev1.Affinity) Pod {
@@ -71,17 +80,19 @@ func Missing(wanted []Pod, present []*corev1.Pod) []Pod {
 	})
 }
 
-// Unwanted returns the present pods that have to go.
+// Unwanted returns the present pods that have to go. A bar that has passed its deadline is one of them, so that the next pass can write it again.
 func Unwanted(wanted []Pod, present []*corev1.Pod) []*corev1.Pod {
 	return slices.DeleteFunc(slices.Clone(present), func(pod *corev1.Pod) bool {
-		return slices.ContainsFunc(wanted, func(p Pod) bool { return pod.Name == p.Name })
+		return !pods.HasFinished(pod) && slices.ContainsFunc(wanted, func(p Pod) bool { return pod.Name == p.Name })
 	})
 }
 
-// SpareSlots returns how many pods may be added to a node with these pods. One slot always stays free, because a pod that finds none would wait
-// or preempt another one (N-423).
+// freeSlots stay free for the pods that come at once. One that finds no slot would wait, or preempt another one (N-423).
+const freeSlots = 5
+
+// SpareSlots returns how many seats and bars may be added to a node with these pods.
 func SpareSlots(node *corev1.Node, onNode []*corev1.Pod) int {
-	spare := int(node.Status.Allocatable.Pods().Value()) - 1
+	spare := int(node.Status.Allocatable.Pods().Value()) - freeSlots
 	for _, pod := range onNode {
 		if !pods.HasFinished(pod) {
 			spare--

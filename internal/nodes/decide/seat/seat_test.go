@@ -7,6 +7,7 @@ import (
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
+	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -18,6 +19,11 @@ var now = time.Date(2026, 3, 4, 12, 0, 0, 0, time.UTC)
 
 func cpu(amount string) corev1.ResourceList {
 	return corev1.ResourceList{corev1.ResourceCPU: resource.MustParse(amount)}
+}
+
+// roomFor returns so much CPU, and slots for 20 pods.
+func roomFor(amount string) corev1.ResourceList {
+	return corev1.ResourceList{corev1.ResourceCPU: resource.MustParse(amount), corev1.ResourcePods: resource.MustParse("20")}
 }
 
 func podOf(kind, owner, name string) *corev1.Pod {
@@ -38,10 +44,16 @@ func ordersPod() *corev1.Pod {
 	return pod
 }
 
-// replicaOf returns a pod without any of the nameLabels.
 func replicaOf(deployment, name string) *corev1.Pod {
-	pod := podOf("ReplicaSet", deployment+"-abc", name)
-	pod.Labels = map[string]string{"team": deployment, appsv1.DefaultDeploymentUniqueLabelKey: "abc"}
+	pod := podOf("ReplicaSet", deployment+"-"+deployment+"-abc", name)
+	pod.Labels = map[string]string{"team": deployment, appsv1.DefaultDeploymentUniqueLabelKey: deployment + "-abc"}
+	return pod
+}
+
+// podOfJob returns a pod that a bar names only while it waits.
+func podOfJob(job, name string) *corev1.Pod {
+	pod := podOf("Job", job, name)
+	pod.Labels[batchv1.ControllerUidLabel] = job
 	return pod
 }
 
@@ -68,10 +80,10 @@ type scene struct {
 }
 
 func newScene() *scene {
-	s := &scene{web: unschedulable(replicaOf("web", "web-1"), now)}
+	s := &scene{web: unschedulable(podOfJob("web", "web-1"), now)}
 	s.Site = Site{Node: &corev1.Node{}, Claim: &karpv1.NodeClaim{}, Pool: &karpv1.NodePool{}, IsKept: true, PoolNodes: make([]corev1.Node, 2)}
 	s.Node.Name = "home"
-	s.Node.Status.Allocatable = cpu("900m")
+	s.Node.Status.Allocatable = roomFor("900m")
 	s.PoolNodes[0].Name = "home"
 	s.PoolNodes[1].Name = "full"
 	s.Claim.Status.Capacity = cpu("2")
@@ -112,7 +124,7 @@ func TestWhichPodsANodeGets(t *testing.T) {
 	none, onlySeat, both := []Kind(nil), []Kind{KindSeat}, []Kind{KindSeat, KindBar}
 	hostPort := func(s *scene) { s.web.Spec.Containers[0].Ports = []corev1.ContainerPort{{HostPort: 80}} }
 	lowly := func(s *scene) {
-		s.others = append(s.others, replicaOf("balloon", "balloon-1"))
+		s.others = append(s.others, podOfJob("balloon", "balloon-1"))
 		s.others[0].Spec.Priority = new(int32(-1))
 	}
 	for name, c := range map[string]struct {
@@ -126,7 +138,7 @@ func TestWhichPodsANodeGets(t *testing.T) {
 
 		"the scheduler has not tried the pod":  {func(s *scene) { s.web.Status.Conditions = nil }, onlySeat},
 		"the pod is nominated":                 {func(s *scene) { s.web.Status.NominatedNodeName = "full" }, onlySeat},
-		"its labels select other templates":    {func(s *scene) { delete(s.web.Labels, appsv1.DefaultDeploymentUniqueLabelKey) }, onlySeat},
+		"its labels select other templates":    {func(s *scene) { delete(s.web.Labels, batchv1.ControllerUidLabel) }, onlySeat},
 		"it belongs to the restarted workload": {func(s *scene) { s.web = unschedulable(ordersPod(), now); s.web.Name, s.web.UID = "orders-1", "1" }, onlySeat},
 
 		"it has a priority":         {func(s *scene) { s.web.Spec.Priority = new(int32(1)) }, onlySeat},
@@ -138,8 +150,8 @@ func TestWhichPodsANodeGets(t *testing.T) {
 		"no node is large enough":      {func(s *scene) { s.web.Spec.Containers[0].Resources.Requests = cpu("3") }, onlySeat},
 		"it selects one host":          {func(s *scene) { s.web.Spec.NodeSelector = map[string]string{corev1.LabelHostname: "home"} }, onlySeat},
 		"it has another scheduler":     {func(s *scene) { s.web.Spec.SchedulerName = "gang" }, onlySeat},
-		"it fits beside the successor": {func(s *scene) { s.Node.Status.Allocatable = cpu("1") }, onlySeat},
-		"another pod has that room":    {func(s *scene) { s.Node.Status.Allocatable = cpu("1"); s.Pods = append(s.Pods, replicaOf("a", "a")) }, both},
+		"it fits beside the successor": {func(s *scene) { s.Node.Status.Allocatable = roomFor("1") }, onlySeat},
+		"another pod has that room":    {func(s *scene) { s.Node.Status.Allocatable = roomFor("1"); s.Pods = append(s.Pods, replicaOf("a", "a")) }, both},
 		"the limit is near":            {func(s *scene) { s.Pool.Spec.Limits = karpv1.Limits(cpu("6")) }, onlySeat},
 		"the limit is far":             {func(s *scene) { s.Pool.Spec.Limits = karpv1.Limits(cpu("7")) }, both},
 		"the limit counts nodes":       {func(s *scene) { s.Pool.Spec.Limits = karpv1.Limits{"nodes": resource.MustParse("9")} }, onlySeat},
@@ -147,9 +159,9 @@ func TestWhichPodsANodeGets(t *testing.T) {
 		"the pool is not ready":        {func(s *scene) { s.Pool.Status.Conditions = nil }, onlySeat},
 		"nothing would wake it":        {func(s *scene) { s.PoolNodes = s.PoolNodes[:1] }, onlySeat},
 		"the other node is cordoned":   {func(s *scene) { s.PoolNodes[1].Spec.Unschedulable = true }, onlySeat},
-		"a launch wakes it":            {func(s *scene) { s.PoolNodes = s.PoolNodes[:1]; s.launch() }, both},
+		"only a launch would wake it":  {func(s *scene) { s.PoolNodes = s.PoolNodes[:1]; s.launch() }, onlySeat},
+		"it may lack a slot":           {func(s *scene) { s.Pods = slices.Repeat([]*corev1.Pod{replicaOf("a", "a")}, 20-freeSlots) }, none},
 		"it has a host port":           {hostPort, onlySeat},
-		"a host port and a launch":     {func(s *scene) { hostPort(s); s.launch() }, both},
 		"it has a claim": {func(s *scene) {
 			s.web.Spec.Volumes = []corev1.Volume{{VolumeSource: corev1.VolumeSource{PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: "c"}}}}
 		}, onlySeat},
@@ -179,7 +191,7 @@ func (s *scene) bars(pod *corev1.Pod) bool {
 	return slices.ContainsFunc(s.wanted(), func(w Pod) bool { return refuses(&corev1.Pod{Spec: corev1.PodSpec{Affinity: w.Affinity}}, pod) })
 }
 
-// N-425: "api" runs, and its release is about to create a pod.
+// N-425: "api" runs, and is about to get another pod.
 func TestWhichNewPodsAreBarred(t *testing.T) {
 	type release struct {
 		*scene
@@ -196,12 +208,12 @@ func TestWhichNewPodsAreBarred(t *testing.T) {
 		want   bool
 	}{
 		"an ordinary Deployment":    {func(release) {}, true},
-		"an unknown one":            {func(r release) { r.next.Labels["app"] = "new" }, false},
+		"a new revision":            {func(r release) { r.next.Labels[appsv1.DefaultDeploymentUniqueLabelKey] = "new" }, false},
 		"another namespace":         {func(r release) { r.next.Namespace = "other" }, false},
 		"a job with its name":       {func(r release) { delete(r.next.Labels, appsv1.DefaultDeploymentUniqueLabelKey) }, false},
 		"it has a priority":         {func(r release) { r.running.Spec.Priority = new(int32(1)) }, false},
 		"another pod has less":      {func(r release) { add(r, "balloon").Spec.Priority = new(int32(-1)) }, false},
-		"it has the least priority": {func(r release) { r.running.Spec.Priority = new(int32(-1)) }, false},
+		"it has the least priority": {func(r release) { r.running.Spec.Priority = new(int32(-1)) }, true},
 		"it has a host port":        {func(r release) { r.running.Spec.Containers[0].Ports = []corev1.ContainerPort{{HostPort: 80}} }, false},
 		"it selects one host":       {func(r release) { r.running.Spec.NodeSelector = map[string]string{corev1.LabelHostname: "home"} }, false},
 		"the pool has no other":     {func(r release) { r.PoolNodes = r.PoolNodes[:1] }, false},
@@ -210,16 +222,11 @@ func TestWhichNewPodsAreBarred(t *testing.T) {
 		"it restarts here, too":     {func(r release) { stopping(r.running) }, false},
 		"one of its pods waits":     {func(r release) { addWaiting(r, now) }, true},
 		"that has waited in vain":   {func(r release) { addWaiting(r, now.Add(-longestLaunch)) }, false},
-		"that fits on the node":     {func(r release) { addWaiting(r, now); r.Node.Status.Allocatable = cpu("1") }, false},
-		"an urgent one shares a label": {func(r release) {
-			urgent := add(r, "api")
-			urgent.Labels["app.kubernetes.io/name"] = "urgent"
-			urgent.Spec.Priority = new(int32(1))
-		}, false},
+		"that fits on the node":     {func(r release) { addWaiting(r, now); r.Node.Status.Allocatable = roomFor("1") }, false},
+		"one of its pods is urgent": {func(r release) { add(r, "api").Spec.Priority = new(int32(1)) }, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := release{newScene(), named("api", "running"), named("api", "next")}
-			r.next.Labels[appsv1.DefaultDeploymentUniqueLabelKey] = "new"
 			r.web.Status.Conditions = nil
 			r.others = append(r.others, r.running)
 			c.change(r)
@@ -233,12 +240,12 @@ func TestWhichNewPodsAreBarred(t *testing.T) {
 func TestBarChangesOnlyWithTheWaitingWorkloads(t *testing.T) {
 	s := newScene()
 	first := s.wanted()[1]
-	s.others = append(s.others, unschedulable(replicaOf("web", "web-2"), now))
+	s.others = append(s.others, unschedulable(podOfJob("web", "web-2"), now))
 	if got := s.wanted()[1]; got.Name != first.Name {
 		t.Errorf("a second replica has changed the bar to %v", got.Affinity)
 	}
 	for n := range 2 * mostTerms {
-		s.others = append(s.others, unschedulable(replicaOf(fmt.Sprint("app", n), fmt.Sprint("pod", n)), now))
+		s.others = append(s.others, unschedulable(podOfJob(fmt.Sprint("app", n), fmt.Sprint("pod", n)), now))
 	}
 	got := s.wanted()[1]
 	if terms := got.Affinity.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution; got.Name == first.Name || len(terms) != mostTerms {
@@ -247,12 +254,24 @@ func TestBarChangesOnlyWithTheWaitingWorkloads(t *testing.T) {
 }
 
 // N-423
-func TestOneSlotStaysFree(t *testing.T) {
-	node := &corev1.Node{Status: corev1.NodeStatus{Allocatable: corev1.ResourceList{corev1.ResourcePods: resource.MustParse("3")}}}
+func TestSomeSlotsStayFree(t *testing.T) {
+	node := &corev1.Node{Status: corev1.NodeStatus{Allocatable: corev1.ResourceList{corev1.ResourcePods: resource.MustParse("7")}}}
 	running, finished := &corev1.Pod{}, &corev1.Pod{Status: corev1.PodStatus{Phase: corev1.PodFailed}}
 	for count, want := range []int{2, 1, 0, 0} {
 		if got := SpareSlots(node, append(slices.Repeat([]*corev1.Pod{running}, count), finished)); got != want {
 			t.Errorf("beside %d pods: got %d slots, want %d", count, got, want)
+		}
+	}
+}
+
+// N-424: the kubelet ends a bar, although the held pod still stops.
+func TestBarAfterItsDeadlineGoes(t *testing.T) {
+	wanted := newScene().wanted()
+	bar := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: wanted[1].Name}}
+	for phase, want := range map[corev1.PodPhase]int{corev1.PodPending: 0, corev1.PodFailed: 1} {
+		bar.Status.Phase = phase
+		if got := Unwanted(wanted, []*corev1.Pod{bar}); len(got) != want {
+			t.Errorf("in the phase %s, %d bars go, want %d", phase, len(got), want)
 		}
 	}
 }

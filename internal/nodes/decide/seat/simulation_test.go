@@ -3,10 +3,8 @@ package seat
 import (
 	"flag"
 	"fmt"
-	"maps"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -21,9 +19,9 @@ var (
 	histories = flag.Int("seats.histories", 300, "how many histories the simulation plays")
 )
 
-// N-420 to N-426: held pods restart, while Deployments grow and get releases. A release can raise the priority of its pod, or tie it to a node.
+// N-420 to N-425: held pods restart, while Deployments grow and get releases. A release can raise the priority of its pod, or tie it to a node.
 func TestSimulation(t *testing.T) {
-	var returns, returnsAlone, evictions int
+	var returns, returnsAlone int
 	for seed := *firstSeed; seed < *firstSeed+uint64(*histories); seed++ {
 		with, alone := drawHistory(seed), drawHistory(seed)
 		with.play(true)
@@ -33,22 +31,19 @@ func TestSimulation(t *testing.T) {
 		}
 		returns += with.countReturns()
 		returnsAlone += alone.countReturns()
-		evictions += with.evictions
 	}
-	t.Logf("%d pods have returned, against %d without seats; %d forgotten pods were evicted", returns, returnsAlone, evictions)
-	if *histories >= 100 && (returns <= returnsAlone || evictions == 0) {
-		t.Error("seats do not help, or no history has a forgotten pod")
+	t.Logf("%d pods have returned, against %d without seats", returns, returnsAlone)
+	if *histories >= 100 && returns <= returnsAlone {
+		t.Error("seats do not help")
 	}
 }
 
 // history is a drawn world with what will happen in it.
 type history struct {
 	world
-	changes   map[int][]func() // by second
-	homes     map[string]string
-	goneBars  []GoneBar
-	created   int
-	evictions int
+	changes map[int][]func() // by second
+	homes   map[string]string
+	created int
 }
 
 // app is the pod template of a workload.
@@ -62,7 +57,7 @@ type app struct {
 func (h *history) newPod(a app) *simPod {
 	h.created++
 	pod := named(a.name, fmt.Sprint(a.name, "-", h.created))
-	pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey] = a.revision
+	pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey] = a.name + "-" + a.revision
 	if a.isHeld {
 		pod = podOf("StatefulSet", a.name, a.name+"-0")
 		pod.Labels[appsv1.StatefulSetPodNameLabel] = pod.Name
@@ -149,7 +144,6 @@ func (h *history) play(withSeats bool) {
 		h.schedule()
 		if withSeats {
 			h.writeSeats()
-			h.evictForgotten()
 		}
 		h.launch()
 		for _, p := range h.waiting() {
@@ -179,39 +173,11 @@ func (h *history) writeSeats() {
 		wanted := Wanted(h.siteOf(n), restarts, h.ledger.Queue(), h.now)
 		for _, gone := range Unwanted(wanted, n.seats) {
 			n.seats = slices.DeleteFunc(n.seats, func(s *corev1.Pod) bool { return s == gone })
-			h.goneBars = append(h.goneBars, h.ledger.GoneBar(gone, h.now))
 			h.wakeAfterDeletion()
 		}
 		for _, s := range Missing(wanted, n.seats) {
 			n.seats = append(n.seats, &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: s.Name}, Spec: corev1.PodSpec{NodeName: n.name, Affinity: s.Affinity}})
 		}
-	}
-}
-
-func (h *history) evictForgotten() {
-	for ; len(h.goneBars) > 0 && h.goneBars[0].IsDue(h.now); h.goneBars = h.goneBars[1:] {
-		gone := h.goneBars[0]
-		node := h.nodes[slices.IndexFunc(h.nodes, func(n *simNode) bool { return n.name == gone.bar.Spec.NodeName })]
-		for _, group := range gone.Forgotten(node.seats, h.siteOf(node), h.ledger.Queue()) {
-			h.replace(group)
-		}
-	}
-}
-
-// replace evicts the pods, and their ReplicaSet creates them again after the next pass. A new one inherits the time that the old one has waited.
-func (h *history) replace(group Waiting) {
-	for _, p := range h.waiting() {
-		if !maps.Equal(p.Labels, group.Pod.Labels) {
-			continue
-		}
-		h.evictions++
-		h.remove(p)
-		next := &simPod{Pod: p.DeepCopy(), milli: p.milli, barredFor: p.barredFor}
-		if strings.HasSuffix(string(p.UID), "++") {
-			h.harms = append(h.harms, p.Name+" is evicted again and again")
-		}
-		next.UID, next.Status = p.UID+"+", corev1.PodStatus{}
-		h.at(int(h.now.Sub(now).Seconds())+2, func() { h.add(next) })
 	}
 }
 

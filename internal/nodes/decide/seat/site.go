@@ -80,19 +80,6 @@ func (s Site) suitsNewNode(pod *corev1.Pod) bool {
 	return pods.FitsInto(pod, s.Claim.Status.Allocatable) && pods.SuitsAny([]*corev1.Pod{pod}, nil)(nodeOf(s.Claim))
 }
 
-// launchesNodeFor reports whether a node is on its way that suits the pod.
-func (s Site) launchesNodeFor(pod *corev1.Pod) bool {
-	suits := pods.SuitsAny([]*corev1.Pod{pod}, nil)
-	for i := range s.PoolClaims {
-		claim := &s.PoolClaims[i]
-		isComing := isTrue(claim, karpv1.ConditionTypeLaunched) && !isTrue(claim, karpv1.ConditionTypeInitialized) && claim.DeletionTimestamp == nil
-		if isComing && suits(nodeOf(claim)) {
-			return true
-		}
-	}
-	return false
-}
-
 // hasOpenNodeFor reports whether the labels and taints of another node allow the pod, and no bar can be there.
 func (s Site) hasOpenNodeFor(pod *corev1.Pod, queue Queue) bool {
 	suits := pods.SuitsAny([]*corev1.Pod{pod}, nil)

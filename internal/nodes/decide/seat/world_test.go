@@ -8,6 +8,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 )
 
@@ -70,6 +72,18 @@ func (n *simNode) bars(p *simPod) bool {
 	return slices.ContainsFunc(n.seats, func(bar *corev1.Pod) bool { return refuses(bar, p.Pod) })
 }
 
+func isBar(pod *corev1.Pod) bool { return pod.Spec.Affinity.PodAntiAffinity != nil }
+
+func refuses(bar, pod *corev1.Pod) bool {
+	selectsPod := func(term corev1.PodAffinityTerm) bool { return selects(term, pod) }
+	return isBar(bar) && slices.ContainsFunc(bar.Spec.Affinity.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution, selectsPod)
+}
+
+func selects(term corev1.PodAffinityTerm, pod *corev1.Pod) bool {
+	selector, err := metav1.LabelSelectorAsSelector(term.LabelSelector)
+	return err == nil && slices.Contains(term.Namespaces, pod.Namespace) && selector.Matches(labels.Set(pod.Labels))
+}
+
 // placesFor returns the nodes that would take the pod if they had no bar.
 func (w *world) placesFor(p *simPod) []*simNode {
 	return slices.DeleteFunc(slices.Clone(w.nodes), func(n *simNode) bool { return !w.isReady(n) || !p.suits(n) || w.free(n) < p.milli })
@@ -129,7 +143,7 @@ func (w *world) try(p *simPod) {
 // score prefers the seat of the pod, and then the emptiest node.
 func (w *world) score(p *simPod, n *simNode) int {
 	hasSeat := slices.ContainsFunc(n.seats, func(s *corev1.Pod) bool {
-		return !IsBar(s) && selects(s.Spec.Affinity.PodAffinity.PreferredDuringSchedulingIgnoredDuringExecution[0].PodAffinityTerm, p.Pod)
+		return !isBar(s) && selects(s.Spec.Affinity.PodAffinity.PreferredDuringSchedulingIgnoredDuringExecution[0].PodAffinityTerm, p.Pod)
 	})
 	if hasSeat {
 		return 2 * nodeMilli
@@ -137,7 +151,8 @@ func (w *world) score(p *simPod, n *simNode) int {
 	return w.free(n)
 }
 
-// preemptFor makes room with one victim, and returns its node. It prefers the lowest priority, and then a bar, which has started last.
+// preemptFor makes room with one victim, and returns its node. It prefers the lowest priority. It never chooses a bar, because
+// a real scheduler prefers any pod that has started later.
 func (w *world) preemptFor(p *simPod) []*simNode {
 	var victim *simPod
 	var where *simNode
@@ -150,11 +165,6 @@ func (w *world) preemptFor(p *simPod) []*simNode {
 		}
 	}
 	barred := w.placesFor(p)
-	if len(barred) > 0 && priorityOf(p.Pod) > 0 && (victim == nil || priorityOf(victim.Pod) >= 0) {
-		barred[0].seats = slices.DeleteFunc(barred[0].seats, IsBar)
-		w.wakeAfterDeletion()
-		return barred[:1]
-	}
 	if victim == nil {
 		return nil
 	}
@@ -187,7 +197,7 @@ func (w *world) siteOf(home *simNode) Site {
 	s.PoolNodes, s.PoolClaims = nil, nil
 	for _, n := range w.nodes {
 		claim := karpv1.NodeClaim{Status: karpv1.NodeClaimStatus{Capacity: cpu("2"), Allocatable: cpu("2")}}
-		node := corev1.Node{Status: corev1.NodeStatus{Allocatable: cpu("2")}}
+		node := corev1.Node{Status: corev1.NodeStatus{Allocatable: roomFor("2")}}
 		node.Name, node.Labels = n.name, map[string]string{corev1.LabelHostname: n.name}
 		if w.isReady(n) {
 			s.PoolNodes = append(s.PoolNodes, node)
