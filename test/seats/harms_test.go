@@ -33,7 +33,7 @@ func laterPodsPassTheBar(p *pool) {
 	p.addWaitingPod(time.Hour)
 	p.release(orders, unchanged)
 	p.awaitFirst(bar)
-	p.Apply(p.t, p.workload("later", 100).Deployment(), p.withPriority(p.workload("urgent", 100), 1000).Deployment())
+	p.Apply(p.t, p.workload("later", 150).Deployment(), p.withPriority(p.workload("urgent", 150), 1000).Deployment())
 	p.expectAtHome("later", true)
 	p.expectAtHome("urgent", true)
 	if len(p.seats()) != 2 {

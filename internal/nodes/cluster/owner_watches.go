@@ -17,6 +17,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/record"
+	"github.com/tasuki-io/tasuki/internal/nodes/decide/seat"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/workload"
 )
 
@@ -46,6 +47,7 @@ type ownerWatches struct {
 type shortOwner struct {
 	metav1.PartialObjectMetadata
 	ownerFacts
+	release *seat.Release // of a Deployment; usually nil
 }
 
 type ownerFacts struct {
@@ -71,6 +73,7 @@ func shortOwnerFrom(object runtime.Object) runtime.Object {
 	case *appsv1.Deployment:
 		ofPods = o.Spec.Template.Annotations
 		w.Replicas, w.NoSecondPod = wantedReplicas(o.Spec.Replicas), whyNoSecondPod(o)
+		short.release = seat.ReleaseOf(o)
 	case *appsv1.StatefulSet:
 		ofPods = o.Spec.Template.Annotations
 		w.Replicas = wantedReplicas(o.Spec.Replicas)
@@ -171,6 +174,22 @@ func (w *ownerWatches) get(kind string, name toolscache.ObjectName) (facts owner
 		facts = o.(*shortOwner).ownerFacts
 	}
 	return facts, true
+}
+
+// releases returns none while no watch of Deployments runs.
+func (w *ownerWatches) releases() (found []*seat.Release) {
+	w.mu.Lock()
+	informer := w.informers["Deployment"]
+	w.mu.Unlock()
+	if informer == nil {
+		return nil
+	}
+	for _, o := range informer.GetStore().List() {
+		if release := o.(*shortOwner).release; release != nil {
+			found = append(found, release)
+		}
+	}
+	return found
 }
 
 // ownerSource gives an informer the objects of one kind in their short form.

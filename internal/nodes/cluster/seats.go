@@ -83,6 +83,14 @@ func (r *Observer) ReadSuccessor(ctx context.Context, pod *corev1.Pod, node *cor
 	return nil, nil
 }
 
+// Releases returns the Deployments whose new template has no pod yet.
+func (w *WindowPods) Releases() []*seat.Release {
+	if w == nil {
+		return nil
+	}
+	return w.owners.releases()
+}
+
 // holdsStopping reports whether a pod that stops, or has just gone, is one that moves only in a window.
 func (w *WindowPods) holdsStopping(pod *corev1.Pod, s *rotation.Snapshot, now time.Time) bool {
 	p := windowPodFrom(pod)

@@ -133,6 +133,9 @@ func (r *Reconciler) observe(node string) (restarts []seat.Restart, queue seat.Q
 			queue = r.ledger.Queue()
 		}
 	})
+	if len(queue.Regulars) > 0 {
+		queue.Releases = r.WindowPods.Releases()
+	}
 	return restarts, queue
 }
 

@@ -25,6 +25,7 @@ const mostTerms = 100
 type Queue struct {
 	Groups   []Waiting
 	Regulars []Regular
+	Releases []*Release
 
 	// SeatedNodes have a seat, so they may have a bar.
 	SeatedNodes sets.Set[string]
@@ -61,13 +62,14 @@ func barredPods(site Site, restarts []Restart, queue Queue, now time.Time) (term
 			mustPass = append(mustPass, w.Pod)
 		}
 	}
-	revisions := barredRevisions(site, queue, mustPass)
+	j := newJudge(site, queue)
+	revisions := barredRevisions(j, mustPass)
 	for _, w := range barred {
 		if !revisions.Has(revisionOf(w.Pod)) {
 			terms = append(terms, onSameNode(w.Pod.Namespace, &metav1.LabelSelector{MatchLabels: w.Pod.Labels}))
 		}
 	}
-	terms = append(terms, termsFor(revisions)...)
+	terms = slices.Concat(terms, termsFor(revisions), termsForReleases(j, revisions, mustPass))
 	return terms[:min(len(terms), mostTerms)]
 }
 

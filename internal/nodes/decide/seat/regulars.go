@@ -11,10 +11,12 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/decide/pods"
 )
 
 // The scheduler places a new pod within milliseconds, so a bar has to name it before it exists (N-425). This file judges each revision of a
-// Deployment by the pods that it has. A bar never names a revision without a pod, because a release can raise the priority or tie its pod to a node.
+// Deployment by the pods that it has. A bar names no template that tasuki has not seen, because a release can raise the priority or tie its pod to a node.
 
 // mostRevisions limits the size of a bar.
 const mostRevisions = 1000
@@ -28,15 +30,16 @@ func revisionOf(pod *corev1.Pod) revision {
 
 // Regular stands for the pods of a revision that have the same needs. The controller keeps one for each, so it is no whole pod.
 type Regular struct {
-	revision revision
-	Priority int32
+	revision   revision
+	deployment string
+	Priority   int32
 
 	// NodeRules is an encoded PodSpec with the node selector, the node affinity and the tolerations. It is empty if the pods need more than that and room.
 	NodeRules string
 }
 
 func regularOf(pod *corev1.Pod) Regular {
-	r := Regular{revision: revisionOf(pod), Priority: priorityOf(pod)}
+	r := Regular{revision: revisionOf(pod), deployment: pods.ParentOf(pod).Name, Priority: priorityOf(pod)}
 	if !fitsAnywhere(pod) || !onlyNeedsRoom(pod) {
 		return r
 	}
@@ -79,20 +82,34 @@ func (all regulars) note(pod *corev1.Pod, isGone bool) (isFirst bool) {
 
 func isOfDeployment(pod *corev1.Pod) bool { return revisionOf(pod).hash != "" }
 
-// barredRevisions returns those that have only Regulars which a bar does no harm, and none of the pods that must pass.
-func barredRevisions(site Site, queue Queue, mustPass []*corev1.Pod) sets.Set[revision] {
+// judge says whether a bar would harm a Regular. Most have the same NodeRules, so it remembers its answers.
+type judge struct {
+	site          Site
+	queue         Queue
+	hasOtherPlace map[string]bool // by NodeRules
+}
+
+func newJudge(site Site, queue Queue) *judge {
+	return &judge{site: site, queue: queue, hasOtherPlace: map[string]bool{"": false}}
+}
+
+func (j *judge) isHarmless(r Regular) bool {
+	if _, isJudged := j.hasOtherPlace[r.NodeRules]; !isJudged {
+		pod := &corev1.Pod{}
+		err := pod.Spec.Unmarshal([]byte(r.NodeRules))
+		j.hasOtherPlace[r.NodeRules] = err == nil && j.site.suitsNewNode(pod) && j.site.hasOpenNodeFor(pod, j.queue)
+	}
+	return j.hasOtherPlace[r.NodeRules] && r.Priority <= j.queue.LowestPriority
+}
+
+// barredRevisions returns those that have only harmless Regulars, and none of the pods that must pass.
+func barredRevisions(j *judge, mustPass []*corev1.Pod) sets.Set[revision] {
 	barred, passing := sets.New[revision](), sets.New[revision]()
 	for _, pod := range mustPass {
 		passing.Insert(revisionOf(pod))
 	}
-	hasOtherPlace := map[string]bool{"": false} // by NodeRules
-	for _, r := range queue.Regulars {
-		if _, isJudged := hasOtherPlace[r.NodeRules]; !isJudged {
-			pod := &corev1.Pod{}
-			err := pod.Spec.Unmarshal([]byte(r.NodeRules))
-			hasOtherPlace[r.NodeRules] = err == nil && site.suitsNewNode(pod) && site.hasOpenNodeFor(pod, queue)
-		}
-		if hasOtherPlace[r.NodeRules] && r.Priority <= queue.LowestPriority {
+	for _, r := range j.queue.Regulars {
+		if j.isHarmless(r) {
 			barred.Insert(r.revision)
 		} else {
 			passing.Insert(r.revision)

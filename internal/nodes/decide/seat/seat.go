@@ -1,11 +1,11 @@
-// Package seat lets a held pod that restarts return to its node (N-420 to N-425 in docs/nodes/design.md). Otherwise a release at the daily peak
+// Package seat lets a held pod that restarts return to its node (N-420 to N-426 in docs/nodes/design.md). Otherwise a release at the daily peak
 // moves it to a node that only the peak needs, and it keeps that node until the window.
 //
 // tasuki puts two kinds of pods on the node, which request nothing and never start:
 //   - A seat prefers to be beside the successor. The scheduler also counts the preferences of the pods that a node has, so it draws the successor there.
 //   - A bar has an anti-affinity to pods that would take the room first, and that can do without it.
 //
-// The law is that these make no pod wait longer than one launch, and cost no pod its life. bar.go and regulars.go have the reasons.
+// The law is that these make no pod wait longer than one launch, and cost no pod its life. bar.go, regulars.go and releases.go have the reasons.
 package seat
 
 import (

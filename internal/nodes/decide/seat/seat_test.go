@@ -75,8 +75,9 @@ func unschedulable(pod *corev1.Pod, since time.Time) *corev1.Pod {
 // scene is a restart of "orders" while a pod of "web" waits, and another node of the pool is full.
 type scene struct {
 	Site
-	web    *corev1.Pod
-	others []*corev1.Pod
+	web      *corev1.Pod
+	others   []*corev1.Pod
+	releases []*Release
 }
 
 func newScene() *scene {
@@ -109,7 +110,9 @@ func (s *scene) wanted() []Pod {
 	for _, r := range l.restarts {
 		l.Expect(r.Pod.UID, &metav1.LabelSelector{MatchLabels: r.Pod.Labels})
 	}
-	return Wanted(s.Site, l.RestartsOn("home", now), l.Queue(), now)
+	queue := l.Queue()
+	queue.Releases = s.releases
+	return Wanted(s.Site, l.RestartsOn("home", now), queue, now)
 }
 
 func kindsOf(wanted []Pod) (kinds []Kind) {

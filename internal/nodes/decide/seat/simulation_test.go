@@ -3,6 +3,7 @@ package seat
 import (
 	"flag"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -19,7 +20,7 @@ var (
 	histories = flag.Int("seats.histories", 300, "how many histories the simulation plays")
 )
 
-// N-420 to N-425: held pods restart, while Deployments grow and get releases. A release can raise the priority of its pod, or tie it to a node.
+// N-420 to N-426: held pods restart, while Deployments grow and get releases. A release can raise the priority of its pod, or tie it to a node.
 func TestSimulation(t *testing.T) {
 	var returns, returnsAlone int
 	for seed := *firstSeed; seed < *firstSeed+uint64(*histories); seed++ {
@@ -41,9 +42,10 @@ func TestSimulation(t *testing.T) {
 // history is a drawn world with what will happen in it.
 type history struct {
 	world
-	changes map[int][]func() // by second
-	homes   map[string]string
-	created int
+	changes  map[int][]func() // by second
+	homes    map[string]string
+	releases map[string]*Release // by Deployment
+	created  int
 }
 
 // app is the pod template of a workload.
@@ -54,10 +56,24 @@ type app struct {
 	isHeld               bool
 }
 
+// deployment returns one whose template has no pod yet.
+func (a app) deployment() *appsv1.Deployment {
+	d := &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: a.name}}
+	d.Spec.Selector = &metav1.LabelSelector{MatchLabels: map[string]string{"app": a.name}}
+	if a.host != "" {
+		d.Spec.Template.Spec.NodeSelector = map[string]string{corev1.LabelHostname: a.host}
+	}
+	if a.priority != 0 {
+		d.Spec.Template.Spec.PriorityClassName = "other"
+	}
+	return d
+}
+
 func (h *history) newPod(a app) *simPod {
 	h.created++
 	pod := named(a.name, fmt.Sprint(a.name, "-", h.created))
 	pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey] = a.name + "-" + a.revision
+	pod.OwnerReferences[0].Name = a.name + "-" + a.name + "-" + a.revision
 	if a.isHeld {
 		pod = podOf("StatefulSet", a.name, a.name+"-0")
 		pod.Labels[appsv1.StatefulSetPodNameLabel] = pod.Name
@@ -73,7 +89,7 @@ func (h *history) newPod(a app) *simPod {
 
 func drawHistory(seed uint64) *history {
 	r := rand.New(rand.NewPCG(seed, 0))
-	h := &history{changes: map[int][]func(){}, homes: map[string]string{}}
+	h := &history{changes: map[int][]func(){}, homes: map[string]string{}, releases: map[string]*Release{}}
 	h.world = world{now: now, ledger: listeningLedger(), forgets: r.IntN(2) == 0}
 	var apps []app
 	for n := range 1 + r.IntN(4) {
@@ -122,6 +138,7 @@ func (h *history) drawRestart(r *rand.Rand, a app, old *simPod) {
 	}
 }
 
+// drawNewPod lets the pod come up to three seconds after the change of its Deployment.
 func (h *history) drawNewPod(r *rand.Rand, a app, revision string) {
 	switch r.IntN(6) {
 	case 0:
@@ -131,7 +148,12 @@ func (h *history) drawNewPod(r *rand.Rand, a app, revision string) {
 	case 2, 3:
 		a.revision = revision
 	}
-	h.at(r.IntN(30), func() { h.add(h.newPod(a)) })
+	changes := r.IntN(30)
+	h.at(changes, func() { h.releases[a.name] = ReleaseOf(a.deployment()) })
+	h.at(changes+r.IntN(4), func() {
+		delete(h.releases, a.name)
+		h.add(h.newPod(a))
+	})
 }
 
 // play checks the law: no bar keeps a pod from a free place for longer than a launch. preemptFor checks the other half.
@@ -170,7 +192,9 @@ func (h *history) writeSeats() {
 		if len(restarts) == 0 && len(n.seats) == 0 {
 			continue
 		}
-		wanted := Wanted(h.siteOf(n), restarts, h.ledger.Queue(), h.now)
+		queue := h.ledger.Queue()
+		queue.Releases = slices.DeleteFunc(slices.Collect(maps.Values(h.releases)), func(r *Release) bool { return r == nil })
+		wanted := Wanted(h.siteOf(n), restarts, queue, h.now)
 		for _, gone := range Unwanted(wanted, n.seats) {
 			n.seats = slices.DeleteFunc(n.seats, func(s *corev1.Pod) bool { return s == gone })
 			h.wakeAfterDeletion()

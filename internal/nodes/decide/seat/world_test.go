@@ -8,8 +8,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/labels"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 )
 
@@ -77,11 +75,6 @@ func isBar(pod *corev1.Pod) bool { return pod.Spec.Affinity.PodAntiAffinity != n
 func refuses(bar, pod *corev1.Pod) bool {
 	selectsPod := func(term corev1.PodAffinityTerm) bool { return selects(term, pod) }
 	return isBar(bar) && slices.ContainsFunc(bar.Spec.Affinity.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution, selectsPod)
-}
-
-func selects(term corev1.PodAffinityTerm, pod *corev1.Pod) bool {
-	selector, err := metav1.LabelSelectorAsSelector(term.LabelSelector)
-	return err == nil && slices.Contains(term.Namespaces, pod.Namespace) && selector.Matches(labels.Set(pod.Labels))
 }
 
 // placesFor returns the nodes that would take the pod if they had no bar.
