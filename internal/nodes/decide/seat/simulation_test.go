@@ -113,8 +113,12 @@ func drawHistory(seed uint64) *history {
 	if r.IntN(4) == 0 {
 		h.mostNodes = len(h.nodes) + r.IntN(3)
 	}
+	// N-426 assumes that a template gets its first pod before it changes again.
+	nextChange := map[string]int{}
 	for n := range r.IntN(6) {
-		h.drawNewPod(r, apps[r.IntN(len(apps))], fmt.Sprint(2+n))
+		a := apps[r.IntN(len(apps))]
+		second := max(r.IntN(30), nextChange[a.name])
+		nextChange[a.name] = h.drawNewPod(r, a, fmt.Sprint(2+n), second) + 1
 	}
 	return h
 }
@@ -138,8 +142,8 @@ func (h *history) drawRestart(r *rand.Rand, a app, old *simPod) {
 	}
 }
 
-// drawNewPod lets the pod come up to three seconds after the change of its Deployment.
-func (h *history) drawNewPod(r *rand.Rand, a app, revision string) {
+// drawNewPod lets the pod come up to three seconds after the change of its Deployment, and returns that second.
+func (h *history) drawNewPod(r *rand.Rand, a app, revision string, changes int) int {
 	switch r.IntN(6) {
 	case 0:
 		a.revision, a.host = revision, "node0"
@@ -148,12 +152,13 @@ func (h *history) drawNewPod(r *rand.Rand, a app, revision string) {
 	case 2, 3:
 		a.revision = revision
 	}
-	changes := r.IntN(30)
+	comes := changes + r.IntN(4)
 	h.at(changes, func() { h.releases[a.name] = ReleaseOf(a.deployment()) })
-	h.at(changes+r.IntN(4), func() {
+	h.at(comes, func() {
 		delete(h.releases, a.name)
 		h.add(h.newPod(a))
 	})
+	return comes
 }
 
 // play checks the law: no bar keeps a pod from a free place for longer than a launch. preemptFor checks the other half.
