@@ -140,7 +140,7 @@ func onlyNodeGetsNoBar(p *pool) {
 // Pods that began before a default PriorityClass have the priority 0. The next ones have more, so a barred one would preempt.
 func defaultPriorityGetsNoBar(p *pool) {
 	orders := p.beginBesideFullNode(stopTime + promptly)
-	small := p.workload("small", 100).Deployment()
+	small := p.workload("small", 150).Deployment()
 	p.fillNode(small)
 	first := p.podOf("small")
 	class := &schedulingv1.PriorityClass{ObjectMeta: metav1.ObjectMeta{Name: p.name}, Value: 1000, GlobalDefault: true}
