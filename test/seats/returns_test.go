@@ -5,6 +5,8 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/pods"
@@ -14,11 +16,15 @@ import (
 // stopTime leaves the controller time for its writes, also on a busy machine.
 const stopTime = 6 * time.Second
 
-// releaseAtPeak restarts "orders" while a second node is nearly empty. The scheduler prefers that one.
-func releaseAtPeak(p *pool, orders client.Object) {
+// beginAtPeak adds a second node that is nearly empty. The scheduler prefers that one.
+func (p *pool) beginAtPeak(orders client.Object) {
 	p.begin(orders, p.statefulSet(p.workload("accounts", 1100)))
 	p.fillNode(p.workload("web", 400).Deployment())
 	p.expectNodes(2)
+}
+
+func releaseAtPeak(p *pool, orders client.Object) {
+	p.beginAtPeak(orders)
 	p.release(orders, unchanged)
 }
 
@@ -71,6 +77,57 @@ func newPodsLeaveTheRoom(p *pool) {
 	p.patch(p.podOf("orders"), `{"spec": {"schedulingGates": null}}`)
 	p.expectAtHome("orders", true)
 	p.expectAtHome("api", false)
+}
+
+// N-426: a quota keeps the first pod of a release back until the room is free, as a busy controller does.
+func firstPodOfReleaseLeavesTheRoom(p *pool) {
+	orders := p.beginFull(stopTime)
+	api := p.workload("api", 900).Deployment()
+	p.fillNode(api, p.workload("full", 900).Deployment())
+	p.setBootTime(bootTime)
+	quota := &corev1.ResourceQuota{ObjectMeta: metav1.ObjectMeta{Namespace: p.name, Name: "no-pods"}}
+	quota.Spec.Hard = corev1.ResourceList{corev1.ResourcePods: resource.MustParse("0")}
+	p.Apply(p.t, quota)
+	p.await("the quota", func() bool {
+		kit.Must(p.t, p.Client.Get(p.t.Context(), client.ObjectKeyFromObject(quota), quota))
+		return len(quota.Status.Hard) > 0
+	})
+	old := p.release(orders, neverReturns)
+	p.patch(api, `{"spec": {"template": {"metadata": {"annotations": {"version": "2"}}}}}`)
+	p.whenGone(old)
+	kit.Must(p.t, p.Client.Delete(p.t.Context(), quota))
+	p.await("a launch for the new pod, and the successor", func() bool { return len(p.claims()) == 3 && p.podOf("orders") != nil })
+	p.patch(p.podOf("orders"), `{"spec": {"schedulingGates": null}}`)
+	p.expectAtHome("orders", true)
+	p.expectAtHome("api", false)
+}
+
+// The test is the operator. As CloudNativePG does, it gives the pod its role only after the start.
+func podOfOperatorReturns(p *pool) {
+	newPod := func() *corev1.Pod {
+		template := p.orders(500, stopTime).Template()
+		template.Namespace, template.Name = p.name, "orders"
+		template.Labels[pods.LabelMoveInWindow] = "true"
+		template.OwnerReferences = []metav1.OwnerReference{{APIVersion: "postgresql.cnpg.io/v1", Kind: "Cluster", Name: "orders", UID: "orders", Controller: new(true)}}
+		return &corev1.Pod{ObjectMeta: template.ObjectMeta, Spec: template.Spec}
+	}
+	p.beginAtPeak(newPod())
+	old := p.podOf("orders")
+	p.patch(old, `{"metadata": {"labels": {"cnpg.io/instanceRole": "primary", "role": "primary"}}}`)
+	kit.Must(p.t, p.Client.Delete(p.t.Context(), old))
+	p.whenGone(old)
+	p.Apply(p.t, newPod())
+	p.expectAtHome("orders", true)
+}
+
+func podFollowsItsOwnPreference(p *pool) {
+	orders := p.statefulSet(p.orders(500, stopTime))
+	p.beginAtPeak(orders)
+	p.patch(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: p.awaitNodeOf("web")}}, `{"metadata": {"labels": {"disk": "fast"}}}`)
+	p.release(orders, `{"affinity": {"nodeAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": [
+		{"weight": 100, "preference": {"matchExpressions": [{"key": "disk", "operator": "In", "values": ["fast"]}]}}]}}}`)
+	p.expectAtHome("orders", false)
+	p.expectNever(seat)
 }
 
 // expectRoomForWeb checks that "web" gets the room of the old pod as soon as that has gone.

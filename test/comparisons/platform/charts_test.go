@@ -206,7 +206,9 @@ func (w *chartsWeek) countGaps(from time.Time, released sets.Set[pods.Workload])
 		if released.Has(a.workload()) {
 			continue
 		}
-		isOfApp := func(pod *corev1.Pod) bool { return pod.Labels[lab.SlowLabel] != "" && pods.ParentOf(pod) == a.workload() }
+		isOfApp := func(pod *corev1.Pod) bool {
+			return pod.Labels[lab.SlowLabel] != "" && pods.ParentOf(pod) == a.workload()
+		}
 		for _, gap := range kit.PodsIn(w.History.Versions(), isOfApp).Gaps(from) {
 			w.printf("%s had the gap %+v", a.workload(), gap)
 			w.result[w.setUp].Gaps = append(w.result[w.setUp].Gaps, countedGap{Cause: byUnknown, Length: gap.Length})
