@@ -157,6 +157,7 @@ func TestWhichPodsANodeGets(t *testing.T) {
 		"another pod has that room":    {func(s *scene) { s.Node.Status.Allocatable = roomFor("1"); s.Pods = append(s.Pods, replicaOf("a", "a")) }, both},
 		"the limit is near":            {func(s *scene) { s.Pool.Spec.Limits = karpv1.Limits(cpu("6")) }, onlySeat},
 		"the limit is far":             {func(s *scene) { s.Pool.Spec.Limits = karpv1.Limits(cpu("7")) }, both},
+		"a launch has no size yet":     {func(s *scene) { s.Pool.Spec.Limits = karpv1.Limits(cpu("7")); s.launch() }, onlySeat},
 		"the limit counts nodes":       {func(s *scene) { s.Pool.Spec.Limits = karpv1.Limits{"nodes": resource.MustParse("9")} }, onlySeat},
 		"the pool has a fixed size":    {func(s *scene) { s.Pool.Spec.Replicas = new(int64(2)) }, onlySeat},
 		"the pool is not ready":        {func(s *scene) { s.Pool.Status.Conditions = nil }, onlySeat},

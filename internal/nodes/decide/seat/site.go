@@ -56,7 +56,11 @@ func (s Site) canLaunch(requests corev1.ResourceList) bool {
 	pods.AddResources(needed, s.Claim.Status.Capacity)
 	// The sum in the status of the NodePool can be five seconds old.
 	for i := range s.PoolClaims {
-		pods.AddResources(needed, s.PoolClaims[i].Status.Capacity)
+		capacity := s.PoolClaims[i].Status.Capacity
+		if len(capacity) == 0 { // Karpenter writes it only after the launch
+			capacity = s.Claim.Status.Capacity
+		}
+		pods.AddResources(needed, capacity)
 	}
 	for name, limit := range s.Pool.Spec.Limits {
 		// The requests do not say how many nodes they need.
