@@ -36,7 +36,7 @@ func laterPodsPassTheBar(p *pool) {
 	p.Apply(p.t, p.workload("later", 150).Deployment(), p.withPriority(p.workload("urgent", 150), 1000).Deployment())
 	p.expectAtHome("later", true)
 	p.expectAtHome("urgent", true)
-	if len(p.seats()) != 2 {
+	if len(p.seats()) < 2 { // a new bar comes before the old one goes
 		p.t.Error("the pods have not started while the seat and the bar were there")
 	}
 	p.expectAtHome("orders", true)

@@ -86,10 +86,11 @@ func SuccessorInDeployment(d *appsv1.Deployment) *metav1.LabelSelector {
 }
 
 // SuccessorOfOperator selects pods with the labels of this one, apart from those that a release changes. tasuki may not read the owner.
-// It also leaves out roles such as "primary", which a pod gets only after its start.
+// It also leaves out what a pod gets only on its node: roles such as "primary", and from Kubernetes 1.35 on its zone and region.
 func SuccessorOfOperator(pod *corev1.Pod) *metav1.LabelSelector {
 	revision, _ := pods.RevisionOf(pod)
-	lasting := withoutLabels(pod.Labels, revision, "app.kubernetes.io/version", "helm.sh/chart", "version", "chart")
+	lasting := withoutLabels(pod.Labels, revision, "app.kubernetes.io/version", "helm.sh/chart", "version", "chart",
+		corev1.LabelTopologyZone, corev1.LabelTopologyRegion)
 	maps.DeleteFunc(lasting, func(key, _ string) bool { return strings.HasSuffix(strings.ToLower(key), "role") })
 	if len(lasting) == 0 {
 		return nil

@@ -55,6 +55,7 @@ func TestWhichOwnersStartASuccessor(t *testing.T) {
 	ofOperator := podOf("Cluster", "db", "db-1")
 	ofOperator.Labels["app.kubernetes.io/version"] = "1"
 	ofOperator.Labels["cnpg.io/instanceRole"] = "primary"
+	ofOperator.Labels[corev1.LabelTopologyZone] = "a"
 	const none = "<none>"
 	for name, c := range map[string]struct {
 		got  *metav1.LabelSelector
