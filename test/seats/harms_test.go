@@ -6,6 +6,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	schedulingv1 "k8s.io/api/scheduling/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -120,9 +121,13 @@ func endlessRestartsKeepNobodyWaiting(p *pool) {
 
 // Karpenter can launch nothing, so a barred pod would wait for good.
 func poolAtItsLimitGetsNoBar(p *pool) {
-	p.patch(kit.Pool(p.name), `{"spec": {"limits": {"cpu": "4"}}}`)
-	orders := p.beginFull(stopTime)
-	p.fillNode(p.workload("full", 1800).Deployment())
+	orders := p.beginBesideFullNode(stopTime)
+	// KWOK reports the requests of its first pods as the capacity of a node, so no fixed number is the limit.
+	var used resource.Quantity
+	for _, claim := range p.claims() {
+		used.Add(*claim.Status.Capacity.Cpu())
+	}
+	p.patch(kit.Pool(p.name), `{"spec": {"limits": {"cpu": %q}}}`, used.String())
 	p.Apply(p.t, p.workload("web", 900).Deployment())
 	expectRoomForWeb(p, p.release(orders, neverReturns))
 	p.expectNever(bar)
