@@ -81,7 +81,7 @@ tests:
       exp_annotations:
         summary: A node of NodePool bad has failed to rotate 3 times
         description: What fails three times will fail again. The Event RotationFailed on the NodeClaim says why.
-        runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/runbook.md#rotationfailed
+        runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/reference/reasons.md#rotationfailed
   - eval_time: 30m
     alertname: TasukiPolicyConflict
     exp_alerts:
@@ -89,7 +89,7 @@ tests:
       exp_annotations:
         summary: RotationPolicies tie for NodePool bad
         description: The pool is not rotated until one of their selectors is narrowed.
-        runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/runbook.md#policyconflict
+        runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/reference/reasons.md#policyconflict
   - eval_time: 30m
     alertname: TasukiShortLead
     exp_alerts:
@@ -97,7 +97,7 @@ tests:
       exp_annotations:
         summary: "Nodes of NodePool bad live too short for their policy: 2"
         description: They are rotated at the first opportunity, without a promise. The Event ShortLead on each NodeClaim has the arithmetic.
-        runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/runbook.md#shortlead
+        runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/reference/reasons.md#shortlead
   - eval_time: 30m
     alertname: TasukiFreezeUnreadable
     exp_alerts:
@@ -105,7 +105,7 @@ tests:
       exp_annotations:
         summary: The freeze of NodePool bad cannot be read
         description: The pool stays frozen until somebody corrects or removes the annotation noderotation.io/freeze.
-        runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/runbook.md#freezeinvalid
+        runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/reference/reasons.md#freezeinvalid
 
 # What is counted begins at zero, and the first event is seen. An hour later it is over. A
 # second replica takes over in between, and what it counts starts at zero again.
@@ -130,7 +130,7 @@ tests:
       exp_annotations: &failed
         summary: A rotation in NodePool bad ended as failure
         description: "failure: no surge was ready in time, or pods needed the old node. All of it was rolled back, and another attempt follows. expired: Karpenter's expiry took the node first."
-        runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/runbook.md#rotationfailed
+        runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/reference/reasons.md#rotationfailed
   - eval_time: 50m
     alertname: TasukiRotationFailed
     exp_alerts:
@@ -145,7 +145,7 @@ tests:
       exp_annotations:
         summary: A maintenance window of NodePool bad has closed without a rotation
         description: A node was due, the pool was not frozen, and nothing was rotated. One of the promised chances is gone.
-        runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/runbook.md#windowmissed
+        runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/reference/reasons.md#windowmissed
   - {eval_time: 75m, alertname: TasukiWindowMissed}
   - {eval_time: 9m, alertname: TasukiForcefulFallback}
   - eval_time: 12m
@@ -155,7 +155,7 @@ tests:
       exp_annotations:
         summary: A node of NodePool bad was drained without a replacement
         description: Too little time was left before its deadline for a surge, and the policy allows the fallback.
-        runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/runbook.md#forcefulfallback
+        runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/reference/reasons.md#forcefulfallback
   - {eval_time: 75m, alertname: TasukiForcefulFallback}
 
 # The window opens at 10m, with nodes that are due. Bad stands still, though one of its nodes
@@ -194,7 +194,7 @@ tests:
       exp_annotations:
         summary: The window of NodePool bad has been open for an hour without a success
         description: Nodes are due and the pool is not frozen. The log line "no rotation candidate" has the reason; If noderotation_in_progress is not 0, a long rotation may be the cause.
-        runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/runbook.md#why-no-rotation-starts
+        runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/reference/reasons.md#why-no-rotation-starts
 
 - name: nobody reports
   interval: 1m
@@ -226,7 +226,7 @@ tests:
       exp_annotations:
         summary: Karpenter has expired a node of NodePool restarted before tasuki replaced it
         description: Its pods moved without reserved room. tasuki history restarted says why it was not replaced.
-        runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/runbook.md#nodeexpired
+        runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/reference/reasons.md#nodeexpired
   - eval_time: 135m
     alertname: TasukiNodeExpired
     exp_alerts:
@@ -234,7 +234,7 @@ tests:
       exp_annotations:
         summary: Karpenter has expired a node of NodePool bad before tasuki replaced it
         description: Its pods moved without reserved room. tasuki history bad says why it was not replaced.
-        runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/runbook.md#nodeexpired
+        runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/reference/reasons.md#nodeexpired
   - {eval_time: 200m, alertname: TasukiNodeExpired}
 
 - name: gaps
@@ -300,4 +300,4 @@ tests:
       exp_annotations:
         summary: tasuki-controller has a right without the admission policy tasuki-dry-runs-only
         description: A stolen token of the controller could read every Secret. Run helm upgrade again until it succeeds, or uninstall tasuki.
-        runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/runbook.md#rightwithoutpolicy
+        runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/reference/reasons.md#rightwithoutpolicy

@@ -35,7 +35,7 @@ func writeExplanation(to io.Writer, x explain.Explanation, now time.Time) error 
 		printf(w, "  until\t%s\n", clock.withDistance(x.Until))
 	}
 	writeNumbers(w, x.Numbers, x.Zone)
-	printf(w, "  see\tdocs/nodes/runbook.md#%s\n", strings.ToLower(string(x.Code)))
+	printf(w, "  see\t%s\n", x.Code.Link())
 	for i, b := range x.Also {
 		if i == 0 {
 			printf(w, "\n  Also in the way:\n")

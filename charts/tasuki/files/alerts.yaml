@@ -53,7 +53,7 @@ groups:
     annotations:
       summary: "Karpenter has expired a node of NodePool {{ $labels.nodepool }} before tasuki replaced it"
       description: "Its pods moved without reserved room. tasuki history {{ $labels.nodepool }} says why it was not replaced."
-      runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/runbook.md#nodeexpired
+      runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/reference/reasons.md#nodeexpired
 
   # The gauge comes from the stored record, so the alert also fires if the same drain has taken the controller.
   - alert: TasukiGapOutsideWindow
@@ -71,7 +71,7 @@ groups:
     annotations:
       summary: "A rotation in NodePool {{ $labels.nodepool }} ended as {{ $labels.outcome }}"
       description: "failure: no surge was ready in time, or pods needed the old node. All of it was rolled back, and another attempt follows. expired: Karpenter's expiry took the node first."
-      runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/runbook.md#rotationfailed
+      runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/reference/reasons.md#rotationfailed
 
   - alert: TasukiRetries
     expr: max by (nodepool) (noderotation_retry_count) >= 3
@@ -79,7 +79,7 @@ groups:
     annotations:
       summary: "A node of NodePool {{ $labels.nodepool }} has failed to rotate {{ $value }} times"
       description: "What fails three times will fail again. The Event RotationFailed on the NodeClaim says why."
-      runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/runbook.md#rotationfailed
+      runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/reference/reasons.md#rotationfailed
 
   - alert: TasukiWindowMissed
     expr: sum by (nodepool) (increase(noderotation_window_missed_total[1h])) > 0
@@ -87,7 +87,7 @@ groups:
     annotations:
       summary: "A maintenance window of NodePool {{ $labels.nodepool }} has closed without a rotation"
       description: "A node was due, the pool was not frozen, and nothing was rotated. One of the promised chances is gone."
-      runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/runbook.md#windowmissed
+      runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/reference/reasons.md#windowmissed
 
   # Since when a node has been waiting is the last time at which none did, or the first sample.
   # Two periods are at most 14 days and two hours. A window that never closes has a period of
@@ -119,7 +119,7 @@ groups:
     annotations:
       summary: "The window of NodePool {{ $labels.nodepool }} has been open for an hour without a success"
       description: "Nodes are due and the pool is not frozen. The log line \"no rotation candidate\" has the reason; If noderotation_in_progress is not 0, a long rotation may be the cause."
-      runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/runbook.md#why-no-rotation-starts
+      runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/reference/reasons.md#why-no-rotation-starts
 
   - alert: TasukiImageWaits
     expr: max by (nodepool) (noderotation_drifted_nodes_kept) > 0
@@ -137,7 +137,7 @@ groups:
     annotations:
       summary: "RotationPolicies tie for NodePool {{ $labels.nodepool }}"
       description: "The pool is not rotated until one of their selectors is narrowed."
-      runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/runbook.md#policyconflict
+      runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/reference/reasons.md#policyconflict
 
   - alert: TasukiShortLead
     expr: max by (nodepool) (noderotation_short_lead_nodes) > 0
@@ -146,7 +146,7 @@ groups:
     annotations:
       summary: "Nodes of NodePool {{ $labels.nodepool }} live too short for their policy: {{ $value }}"
       description: "They are rotated at the first opportunity, without a promise. The Event ShortLead on each NodeClaim has the arithmetic."
-      runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/runbook.md#shortlead
+      runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/reference/reasons.md#shortlead
 
   # A freeze that cannot be read does not end, and no window is missed under it.
   - alert: TasukiFreezeUnreadable
@@ -156,7 +156,7 @@ groups:
     annotations:
       summary: "The freeze of NodePool {{ $labels.nodepool }} cannot be read"
       description: "The pool stays frozen until somebody corrects or removes the annotation noderotation.io/freeze."
-      runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/runbook.md#freezeinvalid
+      runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/reference/reasons.md#freezeinvalid
 
   - alert: TasukiForcefulFallback
     expr: sum by (nodepool) (increase(noderotation_forceful_fallback_total[1h])) > 0
@@ -164,7 +164,7 @@ groups:
     annotations:
       summary: "A node of NodePool {{ $labels.nodepool }} was drained without a replacement"
       description: "Too little time was left before its deadline for a surge, and the policy allows the fallback."
-      runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/runbook.md#forcefulfallback
+      runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/reference/reasons.md#forcefulfallback
 
   # This needs kube-state-metrics, and no controller.
   - alert: TasukiPodHandedOver
@@ -193,7 +193,7 @@ groups:
     annotations:
       summary: "tasuki-controller has a right without the admission policy {{ $labels.policy }}"
       description: "A stolen token of the controller could read every Secret. Run helm upgrade again until it succeeds, or uninstall tasuki."
-      runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/runbook.md#rightwithoutpolicy
+      runbook_url: https://github.com/tasuki-io/tasuki/blob/main/docs/nodes/reference/reasons.md#rightwithoutpolicy
 
   # For gapCheck.enabled, from kube-state-metrics. The last scheduled run has not passed, the next one is overdue, or the
   # CronJob is suspended. This fits any schedule. The 300 seconds are for one so tight that a run is always under way.

@@ -39,7 +39,7 @@ var WorstFirst = []Consequence{NothingRotates, WorkloadDown, NodesExpire, Expire
 // Problem is one thing that is wrong in a NodePool. The times in its texts are in UTC.
 type Problem struct {
 	NodePool string      `json:"-"`
-	Cause    reason.Code `json:"reason"` // a word of the runbook
+	Cause    reason.Code `json:"reason"` // a word of docs/nodes/reference/reasons.md
 
 	// The worst first: nothingRotates, workloadDown, nodesExpire, expireBetweenWindows, stopped, leftToExpiry, stuck, atRisk, tooOld, hindered,
 	// retrying or advice. The last two need nobody: with retrying, nodes are at risk, but another try can still save them.

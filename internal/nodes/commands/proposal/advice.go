@@ -59,7 +59,7 @@ func (s search) advise(c choice, otherHours string) (notes []string) {
 		}
 	}
 	for _, why := range slices.Sorted(maps.Keys(byReason)) {
-		remedy := "see docs/nodes/runbook.md#" + strings.ToLower(why)
+		remedy := "see " + reason.Code(why).Link()
 		if rotation.Code(why) == reason.ExpiresBeforeWindow {
 			remedy = "apply the policy, then run tasuki rotate NODE --now"
 		}

@@ -20,7 +20,7 @@ import (
 // NodeAtRisk is a node that a plan cannot promise to replace.
 type NodeAtRisk struct {
 	NodeClaim string `json:"nodeClaim"`
-	Reason    string `json:"reason"` // a word of the runbook
+	Reason    string `json:"reason"` // a word of docs/nodes/reference/reasons.md
 	Detail    string `json:"detail"`
 }
 

@@ -40,8 +40,8 @@ var (
 	noAnswer         = &cause{"the API server does not answer", "Check your connection and your login, and try again.", 0}
 	notStarted       = &cause{"the rotation does not start", "The link says what to do.", 0}
 	cannotStart      = &cause{notStarted.name, notStarted.remedy, 30 * time.Second}
-	writeFails       = &cause{"a request of the controller fails", "docs/nodes/runbook.md#writefailed says what to check.", time.Minute}
-	attemptFailed    = &cause{"the attempt has failed", "docs/nodes/runbook.md#rotationfailed says what to check.", atOnce}
+	writeFails       = &cause{"a request of the controller fails", "docs/nodes/reference/reasons.md#writefailed says what to check.", time.Minute}
+	attemptFailed    = &cause{"the attempt has failed", "docs/nodes/reference/reasons.md#rotationfailed says what to check.", atOnce}
 	foreignPod       = &cause{"one of your pods runs on a scratch node", "It tolerates the taint " + Label + ". Try again when no such pod is about to start.", atOnce}
 	podStays         = &cause{foreignPod.name, "The node costs money. Let these pods end, or cordon the node and delete them. Then run: tasuki try --cleanup", atOnce}
 	foreignJob       = &cause{foreignPod.name, foreignPod.remedy, longestJob}

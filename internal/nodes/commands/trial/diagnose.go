@@ -188,7 +188,7 @@ func (t *Trial) explain(ctx context.Context) *failure {
 	if err != nil {
 		return nil
 	}
-	f := &failure{notStarted, fmt.Sprintf("%s: %s (docs/nodes/runbook.md#%s)", x.Code, x.Message, strings.ToLower(string(x.Code)))}
+	f := &failure{notStarted, fmt.Sprintf("%s: %s (%s)", x.Code, x.Message, x.Code.Link())}
 	switch {
 	case x.Code == reason.NoController:
 		f.cause = noController

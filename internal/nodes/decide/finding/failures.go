@@ -16,7 +16,7 @@ import (
 // lastingFailures is after how many failed attempts on one node their cause counts as lasting.
 const lastingFailures = 2
 
-const failureRemedy = "repair the cause: see docs/nodes/runbook.md#rotationfailed"
+const failureRemedy = "repair the cause: see docs/nodes/reference/reasons.md#rotationfailed"
 
 // FailedNodes returns each node whose last attempt has failed, the most urgent first.
 func FailedNodes(s *rotation.Snapshot) (failed []*rotation.NodeClaim) {

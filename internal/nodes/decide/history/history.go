@@ -66,7 +66,7 @@ type Entry struct {
 	Successor string    `json:"successor,omitempty"` // the node that took over; the youngest, if there were several
 	Duration  string    `json:"duration,omitempty"`  // of an attempt that has ended
 	Outcome   Outcome   `json:"outcome"`             // running, success, failure, notRecovered, takenBack, interrupted, unknown, expired, removed or drained
-	Reason    string    `json:"reason,omitempty"`    // of an expiry: why tasuki had not replaced the node, as a word of the runbook; of a removal: Karpenter's reason; of a drain: its cause
+	Reason    string    `json:"reason,omitempty"`    // of an expiry: why tasuki had not replaced the node, as a word of docs/nodes/reference/reasons.md; of a removal: Karpenter's reason; of a drain: its cause
 	Detail    string    `json:"detail,omitempty"`
 	Gaps      []Gap     `json:"gaps,omitempty"`
 	EndedJobs []Job     `json:"endedJobs,omitempty"` // whose running pods the attempt has ended

@@ -1,7 +1,7 @@
 package reason
 
 // Notice explains a word by which no code decides: the reason of an Event, of a condition or of a container.
-// TestRunbookExplainsEveryWord fails if the controller uses a word that is missing here, or never uses one of these.
+// TestReferenceExplainsEveryWord fails if the controller uses a word that is missing here, or never uses one of these.
 type Notice struct {
 	Code Code
 	On   string // the kinds of objects that get the Event, or the condition that has the reason

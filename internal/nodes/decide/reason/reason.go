@@ -87,8 +87,14 @@ func (c Code) Remedy(nodePool, nodeClaim string) string {
 	return strings.NewReplacer("NODEPOOL", nodePool, "NODE", nodeClaim).Replace(plainText(byCode[c].Remedy))
 }
 
+// page explains each code under an anchor of its name.
+const page = "docs/nodes/reference/reasons.md"
+
+// Link returns the place in the manual that explains the code.
+func (c Code) Link() string { return page + "#" + strings.ToLower(string(c)) }
+
 var link = regexp.MustCompile(`\[([^\]]+)\]\(([^)]+)\)`)
 
 func plainText(markdown string) string {
-	return strings.NewReplacer("`", "", "docs/nodes/#", "docs/nodes/runbook.md#").Replace(link.ReplaceAllString(markdown, "$1 (docs/nodes/$2)"))
+	return strings.NewReplacer("`", "", "docs/nodes/#", page+"#").Replace(link.ReplaceAllString(markdown, "$1 (docs/nodes/$2)"))
 }

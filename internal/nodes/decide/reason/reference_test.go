@@ -16,7 +16,6 @@ import (
 // section is one table of the page of reasons.
 type section struct {
 	title, intro string
-	hint         string // for people whom an alert sends to the index
 	on           string // the heading of the column for Notice.On; empty if there is none
 	words        []Notice
 }
@@ -32,8 +31,8 @@ func rowsOf(scopes ...Scope) (words []Notice) {
 
 func sections() []section {
 	return []section{
-		{title: "Why no rotation starts", words: rowsOf(OfPool, OfCandidate), hint: "`tasuki explain nodepool NAME` says which of these applies: ",
-			intro: "The log line `no rotation candidate` has a `reason`. It is the first of these that applies."},
+		{title: "Why no rotation starts", words: rowsOf(OfPool, OfCandidate),
+			intro: "The log line `no rotation candidate` has a `reason`. It is the first of these that applies. `tasuki explain nodepool NAME` shows it, too."},
 		{title: "Why a node is not replaced", words: rowsOf(OfNode, OfPods)},
 		{title: "Why a rotation waits", words: rowsOf(OfRotation),
 			intro: "If the replacement is ready but the drain would do harm now, the reason is `disruptionInProgress`, `workloadAtRisk` or `drainBlocked`."},
@@ -91,34 +90,6 @@ func TestReferenceOfReasons(t *testing.T) {
 	reference.Keep(t, "nodes/reference/reasons.md", reference.Page("Reasons, Events and findings", "internal/nodes/decide/reason")+fromReference(page))
 }
 
-// TestReferenceIndexOfTheRunbook keeps the end of the runbook. Programs and alerts link to runbook.md#word.
-func TestReferenceIndexOfTheRunbook(t *testing.T) {
-	const marker = "<!-- make generate writes the rest from internal/nodes/decide/reason. -->\n"
-	page, _, found := strings.Cut(contents(t, "docs/nodes/runbook.md"), marker)
-	if !found {
-		t.Fatalf("the runbook lacks the line %s", marker)
-	}
-	anchored := map[string]bool{} // a procedure of the runbook keeps its anchor
-	for _, m := range regexp.MustCompile(`(?m)^#+ (.+)$|<a id="(.+?)">`).FindAllStringSubmatch(page, -1) {
-		anchored[anchorOf(m[1]+m[2])] = true
-	}
-	page += marker
-	for _, s := range sections() {
-		var links []string
-		for _, n := range s.words {
-			anchor := anchorOf(n.Code)
-			if anchored[anchor] {
-				continue
-			}
-			anchored[anchor] = true
-			link := fmt.Sprintf("<a id=%q></a>[%s](reference/reasons.md#%[1]s)", anchor, n.Code)
-			links = append(links, link)
-		}
-		page += "\n### " + s.title + "\n\n" + s.hint + strings.Join(links, ",\n") + "\n"
-	}
-	reference.Keep(t, "nodes/runbook.md", page)
-}
-
 func TestReferenceOfAlerts(t *testing.T) {
 	const source = "charts/tasuki/files/alerts.yaml"
 	var file struct {
@@ -148,9 +119,10 @@ func TestReferenceOfAlerts(t *testing.T) {
 				return strings.ToUpper(variable.FindStringSubmatch(v)[1])
 			})
 			url, anchor, _ := strings.Cut(r.Annotations["runbook_url"], "#")
+			_, file, _ := strings.Cut(url, "docs/nodes/")
 			remedy := remedies[anchor]
 			if remedy == "" {
-				remedy = "See [the manual](../" + url[strings.LastIndex(url, "/")+1:] + "#" + anchor + ")."
+				remedy = "See [the manual](../" + file + "#" + anchor + ")."
 			}
 			page += reference.Row("`"+r.Alert+"`", r.Labels["severity"], meaning, remedy)
 		}
