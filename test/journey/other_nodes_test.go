@@ -43,6 +43,15 @@ func TestWithoutKarpenter(t *testing.T) {
 		}
 	}
 	u.run("tasuki plan --fail-on-gaps")
+
+	// After "Stop everything", new replicas of the controller become Ready, so that their budget holds up no drain (N-334).
+	u.run(u.command(readme, "kubectl delete validatingwebhookconfiguration"))
+	for _, node := range []string{"worker", "worker2"} {
+		u.run(fmt.Sprintf("kubectl drain --ignore-daemonsets --timeout 100s %s && kubectl uncordon %[1]s", node))
+	}
+	u.run("helm upgrade tasuki charts/tasuki -n node-rotation-system --reset-then-reuse-values --wait")
+	u.waitForGentleDrains()
+
 	u.run("kubectl cordon worker worker2; kubectl drain --ignore-daemonsets --timeout 100s worker worker2")
 }
 

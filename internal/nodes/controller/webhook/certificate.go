@@ -34,7 +34,8 @@ type Certificate struct {
 	namespace string
 	pair      tls.Certificate // its subject is the name of the replica's pod
 
-	isPublished atomic.Bool
+	isPublished     atomic.Bool
+	isWebhookAbsent atomic.Bool
 }
 
 // mostCertificates bounds the bundle if the replicas run in no pods, so that nothing shows which are gone.
@@ -63,8 +64,9 @@ func NewCertificate(c client.WithWatch, namespace, replica string) (*Certificate
 func (*Certificate) NeedLeaderElection() bool { return false }
 
 // CheckPublished keeps the Service away from a replica that the API server would not trust yet.
+// Without the webhook, nobody calls the replica. It then has to be Ready, or the controller's budget would hold up drains.
 func (c *Certificate) CheckPublished(*http.Request) error {
-	if !c.isPublished.Load() {
+	if !c.isPublished.Load() && !c.isWebhookAbsent.Load() {
 		return errors.New("the certificate of the webhook is not published yet")
 	}
 	return nil
@@ -89,8 +91,12 @@ func (c *Certificate) keepPublished(ctx context.Context) error {
 	defer cancel()
 	var config registrationv1.ValidatingWebhookConfiguration
 	if err := c.client.Get(ctx, client.ObjectKey{Name: cluster.WebhookName}, &config); err != nil {
+		if apierrors.IsNotFound(err) {
+			c.isWebhookAbsent.Store(true)
+		}
 		return err
 	}
+	c.isWebhookAbsent.Store(false)
 	if err := c.publish(ctx, &config); err != nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 
 	registrationv1 "k8s.io/api/admissionregistration/v1"
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	certutil "k8s.io/client-go/util/cert"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -63,4 +64,34 @@ func TestBundleHasTheLivingReplicas(t *testing.T) {
 		outside = append(outside, start("laptop"))
 	}
 	expect(outside[1:]...)
+}
+
+// N-334: after "Stop everything", a new replica has to become Ready, or the budget of the controller would hold up the drain of the other one.
+func TestReplicaIsReadyWithoutTheWebhook(t *testing.T) {
+	c := fake.NewClientBuilder().Build()
+	own, err := NewCertificate(c, "tasuki", "a")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if own.CheckPublished(nil) == nil {
+		t.Error("the replica is Ready before it has looked for the webhook")
+	}
+
+	if err := own.keepPublished(t.Context()); !apierrors.IsNotFound(err) {
+		t.Fatalf("want NotFound for the log, got %v", err)
+	}
+	if err := own.CheckPublished(nil); err != nil {
+		t.Errorf("without a webhook, the replica is not Ready: %v", err)
+	}
+
+	damaged := &registrationv1.ValidatingWebhookConfiguration{ObjectMeta: metav1.ObjectMeta{Name: cluster.WebhookName}}
+	if err := c.Create(t.Context(), damaged); err != nil {
+		t.Fatal(err)
+	}
+	if err := own.keepPublished(t.Context()); err == nil {
+		t.Fatal("the certificate is published in a configuration without a webhook")
+	}
+	if own.CheckPublished(nil) == nil {
+		t.Error("the replica stays Ready, although the webhook is back and lacks its certificate")
+	}
 }
