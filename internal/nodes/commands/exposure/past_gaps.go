@@ -2,6 +2,7 @@ package exposure
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/human"
@@ -49,5 +50,15 @@ func (w Workload) DescribePastGaps() string {
 }
 
 func (w Workload) aboutPastGaps() (advice, why string) {
+	if w.hadGapsOnlyByNodeDrains() {
+		return "kubectl drain and kured do not wait for the window, so drain the nodes of these workloads in a window", w.DescribePastGaps()
+	}
 	return "unless they or their pools have changed since, do not rely on the verdict; tasuki history has each gap", w.DescribePastGaps()
+}
+
+// hadGapsOnlyByNodeDrains reports whether the gaps agree with the verdict, because only its window protects the workload.
+func (w Workload) hadGapsOnlyByNodeDrains() bool {
+	waitsForWindow := slices.Contains(w.Proofs, ByHold) || slices.Contains(w.Proofs, ByLabel)
+	hadOtherCause := slices.ContainsFunc(w.PastGaps, func(g PastGap) bool { return g.Cause != gaps.NodeDrain })
+	return waitsForWindow && !hadOtherCause
 }
