@@ -46,7 +46,7 @@ func TestCommandsShowTheRecord(t *testing.T) {
 		gaps.Record{NodePool: "api", Time: time.Now().Add(-time.Hour), IsAvoided: true},
 	))
 	for line, want := range map[string]string{
-		"status":              `\nGaps in the last 7 days: 2 outside the window, 1 inside\. Hand-overs avoided 1\. Nobody watched for 1h\.\n`,
+		"status":              `\nGaps in the last 7 days: 2 outside the window, 1 inside\. Gaps that hand-overs prevented: 1\. Nobody watched for 1h\.\n`,
 		"status api":          `: 1 outside the window, 1 inside\.`,
 		"history":             `shop/web +42s +drift +outside\n.*shop/web +42s +rotation +inside\n.*shop/cart +no end yet +nodeDrain +outside\n.*has watched for gaps since .*Nobody watched from `,
 		"history --since 10m": `\ANo rotation, no expiry and no gap is on record for this time\.\nThe controller has watched for gaps since \S+\n\z`,

@@ -125,7 +125,7 @@ func (f *tryFlags) run(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return t.Remedies()
 	}
-	fmt.Fprintln(out, useProgramName(cmd.Root(), "\nThe trial has passed. For a first policy, run this with your hours:\n"+
+	fmt.Fprintln(out, useProgramName(cmd.Root(), "\nThe trial has passed. If you have no policy yet, run this with your hours:\n"+
 		`  tasuki init --window "Wed,Sat 02:00-06:00" --timezone UTC > policy.yaml`))
 	return nil
 }

@@ -100,7 +100,7 @@ func (r GapRecord) Summary(days int, now time.Time) string {
 	if r.book.Avoided.Since.After(times.LaterOf(from, r.book.Gaps.Since)) {
 		avoided = "at least " + avoided
 	}
-	line := fmt.Sprintf("%s %d outside the window, %d inside. Hand-overs avoided %s.", begin, len(all)-inside, inside, avoided)
+	line := fmt.Sprintf("%s %d outside the window, %d inside. Gaps that hand-overs prevented: %s.", begin, len(all)-inside, inside, avoided)
 	switch missed := now.Sub(from) - watched; {
 	case r.Unread != "":
 		line += " But " + r.Unread + "."

@@ -31,8 +31,8 @@ var examplesOfRows = map[string][]example{
 	"several replicas without a budget": {
 		{lastReadyOfTwo}, {ownedBy("StatefulSet"), lastReadyOfTwo}, {ownedByRollout, lastReadyOfTwo},
 	},
-	"the same, of an operator or with a shared volume":                              {{ownedBy("Cluster"), lastReadyOfTwo}, {mountsClaim, lastReadyOfTwo}},
-	"a Job, or a pod without a controller, unless you [protect it](#protect-a-job)": {{ownedBy("Job"), endsByItself}, {withoutOwner}},
+	"the same, of an operator or with a shared volume": {{ownedBy("Cluster"), lastReadyOfTwo}, {mountsClaim, lastReadyOfTwo}},
+	"a Job, or a pod without a controller":             {{ownedBy("Job"), endsByItself}, {withoutOwner}},
 }
 
 // cellsOfColumns has the answer of the rules for each kind of drain in that table.

@@ -15,7 +15,7 @@ func WarningEvents() []Notice {
 		{
 			Code: "RotationFailed", On: "NodePool, NodeClaim",
 			Meaning: "There was no ready replacement within `readyTimeout`, a pod had [no place](#noplace), a [DaemonSet](#awaitingdaemonsets) did not start, new nodes were too small, the drain had to wait for too long, a [hook](hooks.md) was not removed, or Karpenter launched no node and other pods needed the old one. tasuki has rolled back, and the old node keeps its pods. The message says why, also in the words of Karpenter, and when the next attempt can start.",
-			Remedy:  "Read Karpenter's log. Typical causes are no capacity, no matching instance type, or a quota. After 3 failures, repair the cause before the next window. If the pool can get no spare machine, set [`surge.mode: Never`](workloads.md#pools-without-a-spare-node).",
+			Remedy:  "`tasuki history NODEPOOL` shows the cause. If no node came, read Karpenter's log. Typical causes are no capacity, no matching instance type, or a quota. After 3 failures, repair the cause before the next window. If the pool can get no spare machine, set [`surge.mode: Never`](workloads.md#pools-without-a-spare-node).",
 		},
 		{
 			Code: "NodeExpired", On: "NodePool",
@@ -105,7 +105,7 @@ func WarningEvents() []Notice {
 		{
 			Code: "WindowMissed", On: "NodePool",
 			Meaning: "A window closed without a rotation, although a node was due.",
-			Remedy:  "Look for the reason in the log. The next window is the next chance.",
+			Remedy:  "Run `tasuki explain nodepool NODEPOOL` and `tasuki history NODEPOOL`. For a cause that has passed, search the [log](runbook.md#first-steps) for `no rotation candidate`. The next window is the next chance.",
 		},
 		{
 			Code: "ForcefulFallback", On: "NodePool",
