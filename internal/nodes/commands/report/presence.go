@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	coordinationv1 "k8s.io/api/coordination/v1"
@@ -51,6 +52,12 @@ func (o Objects) findController(ctx context.Context, from client.Reader, pools [
 	if o.ChartPod(cluster.RunsWithoutKarpenter) != nil {
 		found.absence = cmp.Or(found.absence, "no controller runs for NodePools: the chart has controller.withoutKarpenter, so set controller.gentleDrains instead")
 	}
+	// The lease gets a fault only with its next renewal, so the status of a policy can have it first.
+	for _, p := range pools {
+		if found.fault == "" && cluster.NamesMissingRights(p.LastWriteError) {
+			found.noteFault(strings.TrimPrefix(p.LastWriteError, "NodePool "+p.NodePool.Name+": "))
+		}
+	}
 	for _, p := range pools {
 		if p.Governance.Policy != nil {
 			p.LastWriteError = cmp.Or(p.LastWriteError, found.fault)
@@ -81,10 +88,16 @@ func (o Objects) findPresence(ctx context.Context, from client.Reader, webhook c
 	found := o.findSignsOfLife(ctx, from, namespace, now)
 	found.unguarded = cluster.WhyRightsAreUnguarded(ctx, from, o.NamespaceOr(namespace))
 	found.webhook = webhook
-	if found.fault != "" && found.webhook.IsWanted && found.webhook.WhyBroken == "" {
-		found.webhook.Reservation = "the controller may be unable to move pods: " + found.fault
-	}
+	found.noteFault(found.fault)
 	return found
+}
+
+// noteFault records why the controller cannot work. A webhook that answers is then no proof of gentle drains.
+func (p *presence) noteFault(fault string) {
+	p.fault = fault
+	if fault != "" && p.webhook.IsWanted && p.webhook.WhyBroken == "" {
+		p.webhook.Reservation = "the controller may be unable to move pods: " + fault
+	}
 }
 
 func (o Objects) findSignsOfLife(ctx context.Context, from client.Reader, namespace string, now time.Time) presence {
