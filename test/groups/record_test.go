@@ -155,7 +155,9 @@ var recordedDrains = map[string]func(cluster, *testing.T){
 	"hand-over": func(c cluster, t *testing.T) {
 		g := c.newGroup(t, groupSpec{})
 		kubectlDrains(g)
-		g.await("the count", func() bool { return strings.Contains(g.user.Run("bin/tasuki status"), "Gaps that hand-overs prevented: 1.") })
+		g.await("the count", func() bool {
+			return strings.Contains(g.user.Run("bin/tasuki status"), "Gaps that hand-overs prevented: 1.")
+		})
 	},
 	"no-drain": func(c cluster, t *testing.T) {
 		g := c.newPool(t, nil)
