@@ -50,6 +50,11 @@ func TestWaitAndGracePeriodFitIntoTheDrain(t *testing.T) {
 		"900 seconds with kubectl": {groupOf("a: b") + builds("900"), 0, "builds safe handOver", "", ""},
 		"a termination handler":    {groupOf("a: b") + builds("120") + handler, 5, "builds exposed +addReplica; aws-node-termination-handler daemonSet", "", ""},
 
+		"the only node of a group of EKS": {
+			otherNode("node-3", "eks.amazonaws.com/nodegroup: small") + groupOf(ofEKS) + builds("600"),
+			5, "builds exposed +addReplica", "the deletion of a node group of EKS, which has 5m for that", "",
+		},
+
 		"a probe on GKE":          {groupOf("cloud.google.com/gke-nodepool: a") + search, 5, "search exposed +addReplica", "probes wait 2m 10s.*cluster-autoscaler waits only 1m 40s", ""},
 		"a probe on AKS":          {groupOf("kubernetes.azure.com/agentpool: a") + search, 5, "search exposed +addReplica", "", ""},
 		"only the provider shows": {hosted + search, 5, "search exposed +addReplica", "", ""},

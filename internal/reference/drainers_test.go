@@ -24,12 +24,26 @@ The table has the default settings of each drainer. tasuki takes a drainer that 
 			out += fmt.Sprintf("- %s, if the name of a workload contains `%s`%s.\n", d.Name, d.Program, hostsOf(d))
 		}
 	}
+	out += deletionOfGroups()
 	out += "\n## Spot nodes\n\nKubernetes does not show a notice of the cloud. So tasuki [assumes one](hand-overs.md#deadlines-in-a-gentle-drain) in each drain of a node " +
 		"with one of these labels, unless cluster-autoscaler removes the node:\n\n"
 	for _, label := range drainer.SpotLabels {
 		out += fmt.Sprintf("- `%s`\n", strings.TrimSuffix(label.Key+": "+label.Value, ": "))
 	}
 	Keep(t, "nodes/reference/drainers.md", out)
+}
+
+func deletionOfGroups() string {
+	return fmt.Sprintf(`
+## The deletion of a node group of EKS
+
+EKS drains all nodes of the group at once, and [ends them after %[1]s](https://docs.aws.amazon.com/eks/latest/userguide/delete-managed-node-group.html). Nothing on a node shows a deletion.
+So tasuki assumes one while every node of the group is cordoned, and leaves each pod its grace period within those %[1]s. The first drain of an update with the strategy MINIMAL looks the same.
+
+It assumes none for a node with a taint from the table, or with a cordon by one of these field managers: %[2]s. If you cordon a group with such a program, also drain it before you delete it.
+
+A plan judges the drain of one node. So it expects a deletion only for a group with one node.
+`, human.Duration(drainer.GroupDeletion.GivesUp), "`"+strings.Join(drainer.OwnDrains, "`, `")+"`")
 }
 
 func markOf(d drainer.Drainer) string {

@@ -41,6 +41,8 @@ var withRoom = []scenario{
 	{"slow-pod-and-autoscaler", tier.Long, groupSpec{start: tooSlow}, autoscalerGetsItsNode},
 	{"slow-pod-on-spot", tier.Long, groupSpec{start: tooSlow, labels: map[string]string{"eks.amazonaws.com/capacityType": "SPOT"}}, noticeIsKept},
 	{"slow-pod-and-handler", tier.Long, groupSpec{start: tooSlow}, handlerEndsItsDrain},
+	{"deletion-of-eks", tier.Long, groupSpec{start: tooSlow, grace: 240}, deletionLeavesGracePeriod},
+	{"old-group-by-kubectl", tier.Long, groupSpec{start: tooSlow, grace: 240}, kubectlDrainsOldGroup},
 }
 
 // In these, a workload stays down. That would end the delays of all nodes that were cordoned at the same time (N-373).
@@ -97,8 +99,13 @@ func (g group) scaleDown() time.Duration {
 }
 
 func (g group) evictUnderTaint(taint string) time.Duration {
+	return g.evictAfter(fmt.Sprintf("kubectl taint node %s %s:NoSchedule", g.node("a"), taint))
+}
+
+// evictAfter runs the command that marks node a, and then asks for the eviction of login every ten seconds.
+func (g group) evictAfter(mark string) time.Duration {
 	old, began := g.pods()[0], time.Now()
-	g.user.Run(fmt.Sprintf("kubectl taint node %s %s:NoSchedule", g.node("a"), taint))
+	g.user.Run(mark)
 	for time.Since(began) < 2*time.Minute {
 		err := g.Client.SubResource("eviction").Create(g.t.Context(), &old, &policyv1.Eviction{})
 		if err == nil || apierrors.IsNotFound(err) {
@@ -107,7 +114,7 @@ func (g group) evictUnderTaint(taint string) time.Duration {
 		}
 		time.Sleep(10 * time.Second)
 	}
-	g.t.Fatal("no eviction has passed, so the autoscaler would keep the node")
+	g.t.Fatal("no eviction has passed in two minutes")
 	return 0
 }
 
@@ -119,6 +126,26 @@ func autoscalerDrains(g group) {
 func updateCordonsLast(g group) {
 	g.evictUnderTaint("eks.amazonaws.com/nodegroup=unschedulable")
 	g.expectGaps(0)
+}
+
+// makeOldGroup makes node a the only one of its group.
+func (g group) makeOldGroup() {
+	g.user.Run(fmt.Sprintf("kubectl label node %s --overwrite %s=%s-old", g.node("a"), groupLabel, g.name))
+}
+
+// EKS ends the node after 300 seconds, and the pod may need 240 of them to stop (N-370).
+func deletionLeavesGracePeriod(g group) {
+	g.makeOldGroup()
+	took := g.evictAfter(fmt.Sprintf(`kubectl patch node %s --field-manager=cloud --patch '{"spec":{"unschedulable":true}}'`, g.node("a")))
+	if took < 45*time.Second || took > 65*time.Second || !g.wasHandedOver() {
+		g.t.Errorf("the eviction has passed after %s; the pod was handed over: %t", took, g.wasHandedOver())
+	}
+	g.expectGaps(1)
+}
+
+func kubectlDrainsOldGroup(g group) {
+	g.makeOldGroup()
+	kubectlDrains(g)
 }
 
 // A pod that can run only on the drained node serves until the successor of its neighbour does (N-338).

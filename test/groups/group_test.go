@@ -47,6 +47,7 @@ type group struct {
 // groupSpec says how a group differs from the usual one.
 type groupSpec struct {
 	start  time.Duration // of the pods of login; 0 is the default of the lab
+	grace  int64         // of those pods, in seconds; 0 is the default of the lab
 	labels map[string]string
 	isFull bool // node b has no room for login
 }
@@ -55,6 +56,12 @@ func (c cluster) newGroup(t *testing.T, spec groupSpec) group {
 	g := group{cluster: c, t: t, name: t.Name()[strings.LastIndex(t.Name(), "/")+1:], user: c.User(t)}
 	login := g.workload("login", 1)
 	login.Start = spec.start
+	if inGroup := login.Change; spec.grace > 0 {
+		login.Change = func(template *corev1.PodTemplateSpec) {
+			inGroup(template)
+			template.Spec.TerminationGracePeriodSeconds = &spec.grace
+		}
+	}
 	c.Apply(t, kit.Namespace(g.name), fakeNode(g.node("a"), g.name, "2", spec.labels), login.Deployment(), serviceOf(g.name, "login", login.Selector().MatchLabels))
 	g.awaitEndpoint("login")
 	cpus := "2"

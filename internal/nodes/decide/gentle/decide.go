@@ -80,7 +80,8 @@ func decideMoves(s *rotation.Snapshot, node string, asked Evictions, ownNamespac
 }
 
 func newDrainedNode(s *rotation.Snapshot, node string, asked Evictions, now time.Time) drainedNode {
-	n := drainedNode{terms: TermsOf(s, node).afterNotice(s, s.ClaimOnNode(node)), asked: asked, now: now, hosts: hostsIn{s, now}}
+	terms := TermsOf(s, node).afterNotice(s, s.ClaimOnNode(node)).inGroup(s, s.Nodes[node])
+	n := drainedNode{terms: terms, asked: asked, now: now, hosts: hostsIn{s, now}}
 	n.book = &ticketBook{tickets: asked.Tickets.current(now)}
 	drain, around := drainOf(s, node, n.terms)
 	n.drain, n.cluster = drain, s.AroundDrain(node, around)

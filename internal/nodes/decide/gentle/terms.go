@@ -72,6 +72,20 @@ func (t Terms) afterNotice(s *rotation.Snapshot, claim *rotation.NodeClaim) Term
 	return t
 }
 
+// inGroup returns the terms of a node whose group EKS may be deleting (N-370). A node of that group that nobody drains rules this out.
+func (t Terms) inGroup(s *rotation.Snapshot, drained rotation.Node) Terms {
+	if !drained.IsOther() || !marksOf(drained).MayEndWithGroup() {
+		return t
+	}
+	for n := range s.AllNodes {
+		if drainer.GroupOf(n.Labels) == drainer.GroupOf(drained.Labels) && !n.IsDrained() {
+			return t
+		}
+	}
+	t.callers = append(t.callers, drainer.PatienceOfDeletion())
+	return t
+}
+
 func marksOf(n rotation.Node) drainer.Marks {
 	return drainer.Marks{Labels: n.Labels, Taints: n.Taints, CordonedBy: n.CordonedBy}
 }

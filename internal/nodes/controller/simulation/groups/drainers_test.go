@@ -20,6 +20,7 @@ type drainer struct {
 	program              string        // the name of its workload, if it has one in the cluster
 	asksOnce             bool          // its drain fails at the first refusal
 	cordonsLast          bool          // it marks the node with a taint of its own
+	endsGroup            bool          // it drains all nodes of its group side by side, and the last node is of another group
 }
 
 const (
@@ -41,6 +42,9 @@ var drainers = []drainer{
 
 // ansible takes the place of some drains of kubectl.
 var ansible = drainer{name: "Ansible's k8s_drain", manager: "OpenAPI-Generator", asksAgain: time.Second, asksOnce: true}
+
+// groupDeletion is how EKS deletes a node group.
+var groupDeletion = drainer{name: "the deletion of a node group of EKS", label: labelOfEKS, asksAgain: 10 * time.Second, givesUp: 5 * time.Minute, endsGroup: true}
 
 const (
 	// forEver is when the simulation ends a drain that its drainer would not.
@@ -79,16 +83,19 @@ func (w *world) play() {
 	}
 }
 
-// maintain marks all the nodes, drains one after the other, and then brings them back.
+// maintain marks all the nodes, drains them, and then brings them back.
 func (w *world) maintain(nodes []*corev1.Node) {
 	for _, n := range nodes {
 		w.mark(n)
 	}
-	for _, n := range nodes {
-		d := w.drain(n)
-		w.drains = append(w.drains, d)
-		w.say("the drain of %s is over after %s; it has ended: %t", n.Name, d.took, d.hasEnded)
-		if !d.hasEnded {
+	atOnce := 1
+	if w.drainer.endsGroup {
+		atOnce = len(nodes)
+	}
+	for some := range slices.Chunk(nodes, atOnce) {
+		drains := w.drain(some)
+		w.drains = append(w.drains, drains...)
+		if !drains[0].hasEnded {
 			break
 		}
 		if w.drainer.isAutoscaler {
@@ -116,28 +123,41 @@ func (w *world) mark(n *corev1.Node) {
 	n.ManagedFields = []metav1.ManagedFieldsEntry{{Manager: w.drainer.manager, FieldsV1: metav1.NewFieldsV1(`{"f:spec":{"f:unschedulable":{}}}`)}}
 }
 
-// drain evicts all pods of the node side by side, until they are gone or the time is over.
-func (w *world) drain(n *corev1.Node) drain {
-	began := time.Now()
+// drain empties the nodes side by side, until their pods are gone or the time is over.
+func (w *world) drain(nodes []*corev1.Node) []drain {
+	began, drains := time.Now(), make([]drain, len(nodes))
+	isUnderWay := func(d drain) bool { return d == drain{} }
 	for {
-		left, took := w.podsOn(n.Name), time.Since(began)
-		awaited := left
-		if w.drainer.isAutoscaler {
-			awaited = slices.DeleteFunc(slices.Clone(left), isTerminating)
-		}
-		if len(left) == 0 || len(awaited) > 0 && took >= w.timeForDrain() {
-			return drain{n.Name, took, len(left) == 0}
-		}
-		for _, p := range left {
-			if took%w.drainer.asksAgain == 0 && !isTerminating(p) && !w.delaysEviction(p) {
-				_ = w.evict(p) // a budget makes it ask again
+		for i, n := range nodes {
+			if !isUnderWay(drains[i]) || w.goOnDraining(n, time.Since(began)) {
+				continue
 			}
+			drains[i] = drain{n.Name, time.Since(began), len(w.podsOn(n.Name)) == 0}
+			w.say("the drain of %s is over after %s; it has ended: %t", n.Name, drains[i].took, drains[i].hasEnded)
 		}
-		if w.drainer.asksOnce && slices.ContainsFunc(left, func(p *corev1.Pod) bool { return !isTerminating(p) }) {
-			return drain{n.Name, took, false}
+		if !slices.ContainsFunc(drains, isUnderWay) {
+			return drains
 		}
 		w.pass(time.Second)
 	}
+}
+
+// goOnDraining evicts all pods of the node if it is time to ask. It returns false once the drain is over.
+func (w *world) goOnDraining(n *corev1.Node, took time.Duration) bool {
+	left := w.podsOn(n.Name)
+	awaited := left
+	if w.drainer.isAutoscaler {
+		awaited = slices.DeleteFunc(slices.Clone(left), isTerminating)
+	}
+	if len(left) == 0 || len(awaited) > 0 && took >= w.timeForDrain() {
+		return false
+	}
+	for _, p := range left {
+		if took%w.drainer.asksAgain == 0 && !isTerminating(p) && !w.delaysEviction(p) {
+			_ = w.evict(p) // a budget makes it ask again
+		}
+	}
+	return !w.drainer.asksOnce || !slices.ContainsFunc(left, func(p *corev1.Pod) bool { return !isTerminating(p) })
 }
 
 // timeForDrain takes each drain of a spot node for the answer to a notice, which came a moment before.

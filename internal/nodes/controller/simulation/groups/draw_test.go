@@ -209,6 +209,13 @@ func (h history) withMoreReplicas() history {
 	return h
 }
 
+// asDeletion lets EKS delete the group of all nodes but the last.
+func (h history) asDeletion() history {
+	h.drainer, h.course, h.size = groupDeletion, allButOne, max(2, h.size)
+	h.apps = slices.DeleteFunc(slices.Clone(h.apps), func(a app) bool { return a.kind == daemonSet }) // EKS evicts none
+	return h
+}
+
 func (a app) takesTurns() bool { return a.replicas > 1 && a.budget == noBudget && a.kind != daemonSet }
 
 func (h history) String() string {

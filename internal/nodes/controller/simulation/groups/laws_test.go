@@ -33,9 +33,7 @@ func TestDrainsBesideTheirTwins(t *testing.T) {
 					met[law.name]++
 				}
 			}
-			if *tellsStory {
-				t.Logf("with tasuki:\n%s\nwithout:\n%s", strings.Join(ours.diary, "\n"), strings.Join(twin.diary, "\n"))
-			}
+			tellStory(t, ours, twin)
 			if t.Failed() {
 				t.Logf("%s\nrepeat it with -groups.seed %d -groups.histories 1 -groups.story", h, h.number)
 			}
@@ -46,6 +44,12 @@ func TestDrainsBesideTheirTwins(t *testing.T) {
 		if met[law.name] < *histories/20 {
 			t.Errorf("the law %q has judged only %d of %d histories", law.name, met[law.name], *histories)
 		}
+	}
+}
+
+func tellStory(t *testing.T, ours, twin *world) {
+	if *tellsStory {
+		t.Logf("with tasuki:\n%s\nwithout:\n%s", strings.Join(ours.diary, "\n"), strings.Join(twin.diary, "\n"))
 	}
 }
 

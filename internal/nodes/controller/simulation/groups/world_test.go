@@ -103,6 +103,9 @@ func (w *world) addNode(slots int) {
 	if w.drainer.label != "" {
 		n.Labels[w.drainer.label] = "group"
 	}
+	if w.drainer.endsGroup && len(w.nodes) >= w.size-1 {
+		n.Labels[w.drainer.label] = "other"
+	}
 	if w.isSpot {
 		n.Labels["node.kubernetes.io/lifecycle"] = "spot"
 	}

@@ -1,0 +1,25 @@
+package drainer
+
+import (
+	"slices"
+	"time"
+)
+
+// EKS deletes a node group by draining all its nodes at once. It leaves no mark of its own, and waits less than in an update (N-370).
+
+// GroupDeletion is that drain. It is not among All, because one node does not show it.
+var GroupDeletion = Drainer{Name: "the deletion of a node group of EKS", Label: labelOfEKS, GivesUp: 5 * time.Minute, Then: "ends the node", AwaitsStop: true}
+
+// OwnDrains are the field managers of programs that drain the nodes which they have cordoned.
+var OwnDrains = []string{"kubectl", "eksctl", "kured"}
+
+// GroupOf returns the node group of EKS that the labels name, or "".
+func GroupOf(labels map[string]string) string { return labels[GroupDeletion.Label] }
+
+// MayEndWithGroup reports whether the node is of such a group, and nothing shows that another program drains it.
+func (m Marks) MayEndWithGroup() bool {
+	return GroupOf(m.Labels) != "" && !slices.ContainsFunc(m.Taints, IsTaintOfDrain) && !slices.Contains(OwnDrains, m.CordonedBy)
+}
+
+// PatienceOfDeletion says when GroupDeletion ends a node.
+func PatienceOfDeletion() Patience { return GroupDeletion.patience() }
