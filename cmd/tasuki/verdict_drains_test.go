@@ -45,15 +45,11 @@ func TestWaitAndGracePeriodFitIntoTheDrain(t *testing.T) {
 	const slowStart = "slow-start-is-called-safe-under-cluster-autoscaler"
 	hosted := edited(t, groupOf("a: b"), "status: {conditions: [{type: Ready, status: 'True'}]}", "spec: {providerID: 'gce://shop/zone/node'}")
 	checkBesideChart(t, map[string]outcomeCase{
-		"900 seconds on EKS":       {groupOf(ofEKS) + builds("900"), 5, "builds exposed +addReplica", "EKS, which has 15m for that and for a grace period of 15m", ""},
-		"600 seconds on EKS":       {groupOf(ofEKS) + builds("600"), 0, "builds safe handOver", "", ""},
+		"900 seconds on EKS":       {groupOf(ofEKS) + builds("900"), 5, "builds exposed +addReplica", "which has 5m for that and for a grace period of 15m", ""},
+		"300 seconds on EKS":       {groupOf(ofEKS) + builds("300"), 5, "builds exposed +addReplica", "EKS .when it deletes a node group., which has 5m", ""},
+		"200 seconds on EKS":       {groupOf(ofEKS) + builds("200"), 0, "builds safe handOver", "", ""},
 		"900 seconds with kubectl": {groupOf("a: b") + builds("900"), 0, "builds safe handOver", "", ""},
 		"a termination handler":    {groupOf("a: b") + builds("120") + handler, 5, "builds exposed +addReplica; aws-node-termination-handler daemonSet", "", ""},
-
-		"the only node of a group of EKS": {
-			otherNode("node-3", "eks.amazonaws.com/nodegroup: small") + groupOf(ofEKS) + builds("600"),
-			5, "builds exposed +addReplica", "the deletion of a node group of EKS, which has 5m for that", "",
-		},
 
 		"a probe on GKE":          {groupOf("cloud.google.com/gke-nodepool: a") + search, 5, "search exposed +addReplica", "probes wait 2m 10s.*cluster-autoscaler waits only 1m 40s", ""},
 		"a probe on AKS":          {groupOf("kubernetes.azure.com/agentpool: a") + search, 5, "search exposed +addReplica", "", ""},

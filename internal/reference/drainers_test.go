@@ -38,11 +38,13 @@ func deletionOfGroups() string {
 ## The deletion of a node group of EKS
 
 EKS drains all nodes of the group at once, and [ends them after %[1]s](https://docs.aws.amazon.com/eks/latest/userguide/delete-managed-node-group.html). Nothing on a node shows a deletion.
-So tasuki assumes one while every node of the group is cordoned, and leaves each pod its grace period within those %[1]s. The first drain of an update with the strategy MINIMAL looks the same.
+So tasuki assumes one while every node of the group is cordoned. It counts the %[1]s from the first eviction, and leaves each pod its grace period within them.
 
-It assumes none for a node with a taint from the table, or with a cordon by one of these field managers: %[2]s. If you cordon a group with such a program, also drain it before you delete it.
+A single replica with a grace period of almost %[1]s or more therefore has its usual gap. That also happens in an update with the strategy MINIMAL, until the first new node has joined.
+A plan names such workloads on every node group of EKS.
 
-A plan judges the drain of one node. So it expects a deletion only for a group with one node.
+tasuki assumes no deletion if cluster-autoscaler removes the node, or if one of these field managers has cordoned it: %[2]s.
+If you cordon a group with such a program, also drain it before you delete it. Otherwise a delay can last so long that the node ends before its pod has stopped.
 `, human.Duration(drainer.GroupDeletion.GivesUp), "`"+strings.Join(drainer.OwnDrains, "`, `")+"`")
 }
 

@@ -8,7 +8,7 @@ import (
 // EKS deletes a node group by draining all its nodes at once. It leaves no mark of its own, and waits less than in an update (N-370).
 
 // GroupDeletion is that drain. It is not among All, because one node does not show it.
-var GroupDeletion = Drainer{Name: "the deletion of a node group of EKS", Label: labelOfEKS, GivesUp: 5 * time.Minute, Then: "ends the node", AwaitsStop: true}
+var GroupDeletion = Drainer{Name: "EKS (when it deletes a node group)", Label: labelOfEKS, GivesUp: 5 * time.Minute, Then: "ends the node", AwaitsStop: true}
 
 // OwnDrains are the field managers of programs that drain the nodes which they have cordoned.
 var OwnDrains = []string{"kubectl", "eksctl", "kured"}
@@ -16,9 +16,9 @@ var OwnDrains = []string{"kubectl", "eksctl", "kured"}
 // GroupOf returns the node group of EKS that the labels name, or "".
 func GroupOf(labels map[string]string) string { return labels[GroupDeletion.Label] }
 
-// MayEndWithGroup reports whether the node is of such a group, and nothing shows that another program drains it.
+// MayEndWithGroup reports whether a cordoned node is of such a group, and nothing shows that another program drains it.
 func (m Marks) MayEndWithGroup() bool {
-	return GroupOf(m.Labels) != "" && !slices.ContainsFunc(m.Taints, IsTaintOfDrain) && !slices.Contains(OwnDrains, m.CordonedBy)
+	return GroupOf(m.Labels) != "" && !m.IsScaledDown() && !slices.Contains(OwnDrains, m.CordonedBy)
 }
 
 // PatienceOfDeletion says when GroupDeletion ends a node.

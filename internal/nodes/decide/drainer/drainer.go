@@ -144,6 +144,9 @@ func (running Programs) PatienceAt(n *corev1.Node) (all []Patience) {
 			all = append(all, d.patience())
 		}
 	}
+	if GroupOf(n.Labels) != "" {
+		all = append(all, PatienceOfDeletion())
+	}
 	return all
 }
 

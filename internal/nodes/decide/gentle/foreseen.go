@@ -68,16 +68,9 @@ type Group struct {
 // drainers run in the cluster.
 func GroupsOf(nodes []*corev1.Node, workloads []string) (groups []Group) {
 	running := drainer.ProgramsAmong(workloads)
-	sizes := map[string]int{}
-	for _, n := range nodes {
-		sizes[drainer.GroupOf(n.Labels)]++
-	}
 	for _, n := range nodes {
 		t := OnAnyNode()
 		t.capacity, t.callers = capacityOf(n.Labels), running.PatienceAt(n)
-		if group := drainer.GroupOf(n.Labels); group != "" && sizes[group] == 1 { // the drain of this node is one of its whole group
-			t.callers = append(t.callers, drainer.PatienceOfDeletion())
-		}
 		i := slices.IndexFunc(groups, func(g Group) bool {
 			return g.isInterruptible() == t.isInterruptible() && slices.Equal(g.callers, t.callers)
 		})

@@ -74,7 +74,7 @@ func (t Terms) afterNotice(s *rotation.Snapshot, claim *rotation.NodeClaim) Term
 
 // inGroup returns the terms of a node whose group EKS may be deleting (N-370). A node of that group that nobody drains rules this out.
 func (t Terms) inGroup(s *rotation.Snapshot, drained rotation.Node) Terms {
-	if !drained.IsOther() || !marksOf(drained).MayEndWithGroup() {
+	if !drained.IsOther() || !drained.Unschedulable || !marksOf(drained).MayEndWithGroup() {
 		return t
 	}
 	for n := range s.AllNodes {

@@ -31,6 +31,8 @@ func TestWhichDrainsCountAsDeletion(t *testing.T) {
 	}
 	tainting := update
 	tainting.cordonsLast, tainting.endsGroup = true, true
+	afterUpdate := groupDeletion
+	afterUpdate.findsTaint = true
 	for name, c := range map[string]struct {
 		drainer      drainer
 		start, grace time.Duration
@@ -40,6 +42,7 @@ func TestWhichDrainsCountAsDeletion(t *testing.T) {
 		"a deletion":                  {drainer: groupDeletion, start: 45 * time.Second, grace: 30 * time.Second},
 		"a deletion and a lock":       {drainer: groupDeletion, start: time.Second, grace: 30 * time.Second, ailment: needsLock, hasGap: true},
 		"a deletion and a long stop":  {drainer: groupDeletion, start: 45 * time.Second, grace: 290 * time.Second, hasGap: true},
+		"the same after an update":    {drainer: afterUpdate, start: 45 * time.Second, grace: 290 * time.Second, hasGap: true},
 		"an update beside a new node": {drainer: update, start: 45 * time.Second, grace: 5 * time.Minute},
 		"an update with its taint":    {drainer: tainting, start: 45 * time.Second, grace: 5 * time.Minute},
 		"kubectl for the whole group": {drainer: wholeGroup("kubectl"), start: 45 * time.Second, grace: 5 * time.Minute},

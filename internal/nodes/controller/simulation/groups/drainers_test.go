@@ -20,6 +20,7 @@ type drainer struct {
 	program              string        // the name of its workload, if it has one in the cluster
 	asksOnce             bool          // its drain fails at the first refusal
 	cordonsLast          bool          // it marks the node with a taint of its own
+	findsTaint           bool          // a failed update has left that taint on the node
 	endsGroup            bool          // it drains all nodes of its group side by side, and the last node is of another group
 }
 
@@ -114,12 +115,14 @@ func (w *world) mark(n *corev1.Node) {
 		n.Spec.Taints = []corev1.Taint{{Key: "ToBeDeletedByClusterAutoscaler", Value: fmt.Sprint(time.Now().Unix()), Effect: corev1.TaintEffectNoSchedule}}
 		return
 	}
-	if w.drainer.cordonsLast {
+	if w.drainer.cordonsLast || w.drainer.findsTaint {
 		n.Spec.Taints = []corev1.Taint{{Key: labelOfEKS, Value: "unschedulable", Effect: corev1.TaintEffectNoSchedule}}
+	}
+	if w.drainer.cordonsLast {
 		return
 	}
 	n.Spec.Unschedulable = true
-	n.Spec.Taints = []corev1.Taint{{Key: corev1.TaintNodeUnschedulable, Effect: corev1.TaintEffectNoSchedule, TimeAdded: new(metav1.Now())}}
+	n.Spec.Taints = append(n.Spec.Taints, corev1.Taint{Key: corev1.TaintNodeUnschedulable, Effect: corev1.TaintEffectNoSchedule, TimeAdded: new(metav1.Now())})
 	n.ManagedFields = []metav1.ManagedFieldsEntry{{Manager: w.drainer.manager, FieldsV1: metav1.NewFieldsV1(`{"f:spec":{"f:unschedulable":{}}}`)}}
 }
 
