@@ -67,6 +67,20 @@ func TestWaitAndGracePeriodFitIntoTheDrain(t *testing.T) {
 }
 
 // N-377
+func TestBudgetDoesNotOutlastTheDeletionOfAGroup(t *testing.T) {
+	const (
+		advice = "Drain a node group of EKS before you delete it.*after 5m, whatever a PodDisruptionBudget says"
+		budget = "---\n{apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {name: app}, spec: {maxUnavailable: 1, selector: {matchLabels: {app: app}}}}\n"
+	)
+	replicas := app("Deployment", 2, "", "", "terminationGracePeriodSeconds: 300") + budget
+	checkBesideChart(t, map[string]outcomeCase{
+		"on EKS":                {groupOf(ofEKS) + replicas, 0, "app safe budget", advice, ""},
+		"EKS beside other ones": {groupOf("a: b") + otherNode("node-3", ofEKS) + replicas, 0, "app safe budget", advice, ""},
+		"on GKE":                {groupOf("cloud.google.com/gke-nodepool: a") + replicas, 0, "app safe budget", "", "EKS"},
+	})
+}
+
+// N-377
 func TestSuccessorsTakeTurnsInAQuota(t *testing.T) {
 	five := func(room string) string {
 		rest, api, _ := strings.Cut(drainsFile(t, "quota-turns-outlast-the-delay", `pods: "6"`, "pods: "+room), "---\napiVersion: apps/v1")

@@ -40,8 +40,10 @@ func deletionOfGroups() string {
 EKS drains all nodes of the group at once, and [ends them after %[1]s](https://docs.aws.amazon.com/eks/latest/userguide/delete-managed-node-group.html). Nothing on a node shows a deletion.
 So tasuki assumes one while every node of the group is cordoned. It counts the %[1]s from the first eviction, and leaves each pod its grace period within them.
 
-A single replica with a grace period of almost %[1]s or more therefore has its usual gap. That also happens in an update with the strategy MINIMAL, until the first new node has joined.
-A plan names such workloads on every node group of EKS.
+A single replica therefore has a gap if its start and its grace period together take almost %[1]s or more. That also happens in an update with the strategy MINIMAL, until the first new node has joined.
+A plan names such workloads on every node group of EKS. It counts at least a minute for a start.
+
+A PodDisruptionBudget does not extend the %[1]s. So slow replicas can have a gap in a deletion, although a plan calls them safe in the drain of one node.
 
 tasuki assumes no deletion if cluster-autoscaler removes the node, or if one of these field managers has cordoned it: %[2]s.
 If you cordon a group with such a program, also drain it before you delete it. Otherwise a delay can last so long that the node ends before its pod has stopped.

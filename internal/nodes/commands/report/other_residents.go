@@ -8,10 +8,12 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/tasuki-io/tasuki/internal/human"
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/commands/explain"
 	"github.com/tasuki-io/tasuki/internal/nodes/commands/exposure"
 	"github.com/tasuki-io/tasuki/internal/nodes/commands/inventory"
+	"github.com/tasuki-io/tasuki/internal/nodes/decide/drainer"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/gentle"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/rotation"
@@ -176,10 +178,17 @@ func (v otherView) assumptions() []string {
 	if !v.installation.LacksKarpenter && len(v.known.Nodes) > 0 {
 		nodes = "nodes without a NodePool"
 	}
-	return []string{
+	assumed := []string{
 		"Assumed: " + nodes + " are drained one at a time, and another node that suits the pods has room for them.",
 		"Assumed: a new pod starts as fast as the last one, and only drainers that the workloads or the nodes show are at work (docs/nodes/reference/drainers.md).",
 	}
+	for _, n := range v.known.Nodes {
+		if n.IsOther() && drainer.GroupOf(n.Labels) != "" {
+			return append(assumed, "Drain a node group of EKS before you delete it. A deletion ends all its nodes after "+
+				human.Duration(drainer.GroupDeletion.GivesUp)+", whatever a PodDisruptionBudget says.")
+		}
+	}
+	return assumed
 }
 
 // findObstacles returns for each workload what only a dry run has against its hand-over, and the pods that no drain can evict.
