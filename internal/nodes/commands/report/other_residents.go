@@ -13,7 +13,6 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/commands/explain"
 	"github.com/tasuki-io/tasuki/internal/nodes/commands/exposure"
 	"github.com/tasuki-io/tasuki/internal/nodes/commands/inventory"
-	"github.com/tasuki-io/tasuki/internal/nodes/decide/drainer"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/gentle"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/rotation"
@@ -183,9 +182,9 @@ func (v otherView) assumptions() []string {
 		"Assumed: a new pod starts as fast as the last one, and only drainers that the workloads or the nodes show are at work (docs/nodes/reference/drainers.md).",
 	}
 	for _, n := range v.known.Nodes {
-		if n.IsOther() && drainer.GroupOf(n.Labels) != "" {
+		if limit, ok := gentle.LimitOfDeletion(n); ok {
 			return append(assumed, "Drain a node group of EKS before you delete it. A deletion ends all its nodes after "+
-				human.Duration(drainer.GroupDeletion.GivesUp)+", whatever a PodDisruptionBudget says.")
+				human.Duration(limit)+", whatever a PodDisruptionBudget says.")
 		}
 	}
 	return assumed

@@ -86,6 +86,11 @@ func (t Terms) inGroup(s *rotation.Snapshot, drained rotation.Node) Terms {
 	return t
 }
 
+// LimitOfDeletion returns how long the deletion of the node's group lets its pods stay, and false if the node is in no such group.
+func LimitOfDeletion(n rotation.Node) (time.Duration, bool) {
+	return drainer.GroupDeletion.GivesUp, n.IsOther() && drainer.GroupOf(n.Labels) != ""
+}
+
 func marksOf(n rotation.Node) drainer.Marks {
 	return drainer.Marks{Labels: n.Labels, Taints: n.Taints, CordonedBy: n.CordonedBy}
 }
