@@ -17,7 +17,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 60
     container:
-      image: golang:1.26
+      image: golang:1.27
     steps:
     - uses: actions/checkout@v7
       with:
@@ -43,7 +43,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 60
     container:
-      image: golang:1.26
+      image: golang:1.27
       options: --privileged # tests with keepalived create network namespaces
     steps:
     - uses: actions/checkout@v7

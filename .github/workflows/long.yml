@@ -36,7 +36,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 240
     container:
-      image: golang:1.26
+      image: golang:1.27
       options: --privileged # the chaos test creates time namespaces
     steps:
     - uses: actions/checkout@v7
@@ -45,6 +45,9 @@ jobs:
         persist-credentials: false
     - name: Let git read the files of another user
       run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+    - uses: actions/setup-node@v6
+      with:
+        node-version: 26
     - uses: mamba-org/setup-micromamba@v2
       with:
         micromamba-binary-path: /usr/local/bin/micromamba

@@ -18,7 +18,8 @@ jobs:
         persist-credentials: false
     - uses: actions/setup-go@v7
       with:
-        go-version-file: go.mod
+        go-version: '1.27'
+        check-latest: true # go.mod names the oldest patch release, which lacks the security fixes
         cache: false # other workflows can write to the cache
     - run: make release VERSION="${GITHUB_REF_NAME#v}"
     - uses: actions/upload-artifact@v7

@@ -76,7 +76,7 @@ func Row(cells ...string) string {
 	return "| " + strings.Join(cells, " | ") + " |\n"
 }
 
-var desc = regexp.MustCompile(`fqName: "([^"]*)", help: "((?:[^"\\]|\\.)*)", constLabels: \{\}, variableLabels: \{([^}]*)\}`)
+var desc = regexp.MustCompile(`fqName: "([^"]*)", help: "((?:[^"\\]|\\.)*)", unit: "", constLabels: \{\}, variableLabels: \{([^}]*)\}`)
 
 // Metrics is the table of the metrics of some collectors.
 func Metrics(collectors ...prometheus.Collector) string {

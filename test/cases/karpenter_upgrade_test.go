@@ -32,7 +32,7 @@ func (p *pool) requestRotation() {
 func TestUpgradeOfKarpenterLiftsNoStop(t *testing.T) {
 	tier.Declare(t, tier.Long)
 	t.Parallel()
-	c := startCluster(t, false)
+	c := startCluster(t, false, func(o *kit.Options) { o.Lab.KarpenterVersion = "v1.14.1" })
 	stopped := c.poolWithClosedBudget(t, "stopped", "null")
 	advised := c.poolWithClosedBudget(t, "advised", `["Drifted", "Empty", "Underutilized"]`)
 	written := c.poolWithClosedBudget(t, "written", `["Empty", "Drifted", "Underutilized"]`)

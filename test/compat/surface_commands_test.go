@@ -22,7 +22,7 @@ func (s surface) addPrograms(t *testing.T, v version) {
 var (
 	commandList = regexp.MustCompile(`(?s)\nAvailable Commands:\n(.*?)\n\n`)
 	// flagHelp matches a flag in the help of cobra, and in that of package flag.
-	flagHelp = regexp.MustCompile(`(?m)^ +(?:(-\w), )?(--?[\w-]+)(?: (\w+))?(?:  +|\n +\t).*?(?:\(default ([^()]+)\))?$`)
+	flagHelp = regexp.MustCompile(`(?m)^ +(?:(-\w), )?(--?[\w-]+)(?: (\w+)|\[=true\|false\])?(?:  +|\n +\t).*?(?:\(default ([^()]+)\))?$`)
 )
 
 // addCommand adds a command with its flags and subcommands, as its help shows them.

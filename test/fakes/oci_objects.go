@@ -8,7 +8,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/google/uuid"
+	"uuid"
 )
 
 // OCINamespace is the Object Storage namespace of the fake tenancy.
@@ -102,7 +102,7 @@ func (b *ociBucket) putObject(w http.ResponseWriter, r *http.Request, body []byt
 	case r.Header.Get("If-None-Match") == "*" && exists:
 		return refuse(http.StatusPreconditionFailed, "IfNoneMatchFailed", "The object exists")
 	}
-	o = ociObject{body, uuid.NewString()}
+	o = ociObject{body, uuid.New().String()}
 	b.objects[r.PathValue("object")] = o
 	w.Header().Set("ETag", o.etag)
 	return nil

@@ -16,7 +16,7 @@ func readAxe(t *testing.T) string {
 	t.Helper()
 	npm, err := exec.LookPath("npm")
 	if err != nil {
-		t.Skip("axe-core needs npm: apt-get install npm")
+		t.Skip("axe-core needs npm: install Node.js 26")
 	}
 	cache, err := os.UserCacheDir()
 	if err != nil {

@@ -28,7 +28,7 @@ func TestManualNamesTheTestedVersions(t *testing.T) {
 		{"Kubernetes", inCI[0] + " and later", strings.Join(inCI, ", "), strings.Join(atNight, ", ")},
 		{
 			"Karpenter", oldestKarpenter + " and later", minorIn(t, "test/lab/tools/go.mod", "sigs.k8s.io/karpenter v"),
-			oldestKarpenter + ", " + minorIn(t, "Makefile", "NEWEST_KARPENTER :="),
+			oldestKarpenter + ", " + minorIn(t, "Makefile", "OLDER_KARPENTER  :="),
 		},
 	} {
 		if want := "| " + strings.Join(row, " | ") + " |"; !slices.Contains(linesOf(t, "docs/nodes/install.md"), want) {

@@ -33,8 +33,8 @@ var versions = []struct {
 	{"1.33", tier.Long},
 	{"1.34", tier.CI},
 	{"v1.35.12", tier.Long},
+	{"v1.36.3", tier.Long},
 	{lab.PinnedKubernetes, tier.Long},
-	{"v1.37.3", tier.Long},
 }
 
 func TestMain(m *testing.M) { kit.Main(m) }

@@ -20,8 +20,8 @@ var versions = []struct {
 }{
 	{"1.30", tier.Long},
 	{"1.34", tier.Long},
+	{"v1.36.3", tier.Long},
 	{lab.PinnedKubernetes, tier.CI},
-	{"v1.37.3", tier.Long},
 }
 
 // scenario is one case. Its name is that of its NodePool.

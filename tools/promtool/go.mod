@@ -1,6 +1,6 @@
 module github.com/tasuki-io/tasuki/tools/promtool
 
-go 1.26.7
+go 1.27.0
 
 tool github.com/prometheus/prometheus/cmd/promtool
 

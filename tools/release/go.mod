@@ -1,11 +1,11 @@
 module github.com/tasuki-io/tasuki/tools/release
 
-go 1.26.6
+go 1.27.0
 
 require (
 	github.com/google/go-containerregistry v0.22.1
-	github.com/klauspost/compress v1.19.2
-	golang.org/x/crypto/x509roots/fallback v0.0.0-20261202032733-168022f7de66
+	github.com/klauspost/compress v1.21.1
+	golang.org/x/crypto/x509roots/fallback v0.0.0-20261222204925-9fdfd382df7f
 	sigs.k8s.io/yaml v1.6.0
 )
 

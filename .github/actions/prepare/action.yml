@@ -6,6 +6,9 @@ runs:
   - name: Let git read the files of another user
     run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
     shell: bash
+  - uses: actions/setup-node@v6 # for Azurite and axe-core
+    with:
+      node-version: 26
   - uses: mamba-org/setup-micromamba@v2 # .ci/run installs SeaweedFS, moto and kubectl with it
     with:
       micromamba-binary-path: /usr/local/bin/micromamba

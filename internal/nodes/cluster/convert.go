@@ -113,22 +113,16 @@ func NodeClaimFrom(c *karpv1.NodeClaim) rotation.NodeClaim {
 		if cond.Type == karpv1.ConditionTypeInstanceTerminating && cond.Status == metav1.ConditionTrue {
 			out.Terminating = times.LaterOf(cond.LastTransitionTime.Time, out.Deleting)
 		}
-		if cond.Type == conditionRebooting && cond.Status == metav1.ConditionTrue {
+		if cond.Type == karpv1.ConditionTypeRebooting && cond.Status == metav1.ConditionTrue {
 			out.RebootsAt = endOfRebootDrain(c, cond.LastTransitionTime.Time)
 		}
 	}
 	return out
 }
 
-// Karpenter 1.16 has added these names.
-const (
-	conditionRebooting    = "Rebooting"
-	annotationRebootGrace = "karpenter.sh/reboot-termination-grace-period"
-)
-
 // endOfRebootDrain returns the zero time if the drain has no limit.
 func endOfRebootDrain(c *karpv1.NodeClaim, requested time.Time) time.Time {
-	grace, err := time.ParseDuration(c.Annotations[annotationRebootGrace])
+	grace, err := time.ParseDuration(c.Annotations[karpv1.RebootTerminationGracePeriodAnnotationKey])
 	if err != nil {
 		return time.Time{}
 	}

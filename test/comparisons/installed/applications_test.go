@@ -48,8 +48,8 @@ func readApplications(t *testing.T) (all []*application) {
 	for _, path := range append(paths, filepath.Join(programs.Root(), "examples/workloads.yaml")) {
 		text, err := os.ReadFile(path)
 		kit.Must(t, err)
-		// The API server accepts such an autoscaler only since Kubernetes 1.37, which is newer than the pinned version.
-		if !strings.Contains(string(text), "minReplicas: 0") {
+		// The API server accepts such an autoscaler only since Kubernetes 1.37.
+		if lab.HasKubernetes(37) || !strings.Contains(string(text), "minReplicas: 0") {
 			add(filepath.Base(path), string(text))
 		}
 	}

@@ -78,7 +78,7 @@ func startAzurite(t *testing.T) string {
 	tier.Declare(t, tier.CI) // needs Azurite
 	program, err := exec.LookPath("azurite-blob")
 	if err != nil {
-		t.Skip("this machine has no azurite-blob: install it with npm install --global azurite@3.35.0")
+		t.Skip("this machine has no azurite-blob: install it with npm install --global azurite@3.38.0")
 	}
 	dir, address := t.TempDir(), process.FreeAddress()
 	forward := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "https", Host: address, Path: "/devstoreaccount1"})

@@ -3,7 +3,7 @@ package manifest
 import (
 	"fmt"
 
-	"github.com/go-json-experiment/json/jsontext"
+	"encoding/json/jsontext"
 	"k8s.io/apimachinery/pkg/api/validation"
 )
 

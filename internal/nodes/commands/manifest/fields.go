@@ -6,7 +6,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/go-json-experiment/json/jsontext"
+	"encoding/json/jsontext"
 	"sigs.k8s.io/yaml"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/pods"

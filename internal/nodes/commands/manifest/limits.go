@@ -7,7 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/go-json-experiment/json/jsontext"
+	"encoding/json/jsontext"
 	yamlv4 "go.yaml.in/yaml/v4"
 )
 

@@ -3,7 +3,7 @@ package manifest
 import (
 	"strings"
 
-	"github.com/go-json-experiment/json"
+	"encoding/json/v2"
 )
 
 // Other is an object of which only the name is read.

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"io"
 
-	"github.com/go-json-experiment/json/jsontext"
+	"encoding/json/jsontext"
 )
 
 // maxRewind is how far into a list the text can turn out to be YAML. Lists that people write are shorter.

@@ -20,7 +20,7 @@ import (
 )
 
 // KubernetesVersion is what the API server reports. It has to match test/lab/tools/go.mod.
-const KubernetesVersion = "v1.36.3"
+const KubernetesVersion = "v1.37.3"
 
 // settings compile the same as a plain "go test". A tag or another CGO_ENABLED would compile every package again.
 var settings = []string{"-buildvcs=false"}
