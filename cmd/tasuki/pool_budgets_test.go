@@ -30,3 +30,13 @@ func TestEmptyReasonsDoNotConfineKarpenter(t *testing.T) {
 		t.Error(out)
 	}
 }
+
+// N-38
+func TestFileGetsNoReasonsThatItLacks(t *testing.T) {
+	pool := edited(t, caseFile(t, "budget_with_default_reasons"), "[Empty, Drifted, Underutilized]", "null")
+	var out strings.Builder
+	run(t.Context(), strings.Fields("plan -f - --at 2027-01-04T09:00:00Z"), strings.NewReader(pool), &out, &out)
+	if !matches("will expire", out.String()) || matches("fills in", out.String()) {
+		t.Errorf("a closed budget without reasons has to stop tasuki, and the plan must not quote a list:\n%s", &out)
+	}
+}

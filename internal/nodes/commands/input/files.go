@@ -104,16 +104,12 @@ func (o Objects) HasReplicas() bool {
 	return slices.ContainsFunc(o.owners, func(owner *Owner) bool { return owner.HasScale })
 }
 
-// amendNodePool adds what Karpenter 1.15 allows to the definition of the version that tasuki is built with.
+// amendNodePool keeps a budget without reasons as its file has it. Karpenter fills in a list only since 1.16, and the plan would quote it.
 func amendNodePool(schema *apiextensionsv1.JSONSchemaProps) {
-	disruption := schema.Properties["spec"].Properties["disruption"]
-	reasons := disruption.Properties["budgets"].Items.Schema.Properties["reasons"].Items.Schema
-	reasons.Enum = append(reasons.Enum, apiextensionsv1.JSON{Raw: []byte(`"Unhealthy"`)})
-	disruption.Required = slices.DeleteFunc(disruption.Required, func(name string) bool { return name == "consolidateAfter" })
-	after := disruption.Properties["consolidateAfter"]
-	after.Default = &apiextensionsv1.JSON{Raw: []byte(`"0s"`)} // without a value, it would be read as Never
-	disruption.Properties["consolidateAfter"] = after
-	schema.Properties["spec"].Properties["disruption"] = disruption
+	budget := schema.Properties["spec"].Properties["disruption"].Properties["budgets"].Items.Schema
+	reasons := budget.Properties["reasons"]
+	reasons.Default = nil
+	budget.Properties["reasons"] = reasons
 }
 
 // defaultAutoMode sets the expireAfter that a NodePool gets in EKS Auto Mode, which is shorter than Karpenter's.
