@@ -71,8 +71,8 @@ func judgeAdvice(t *testing.T, h *weekHistory) int {
 func TestAdviceInKnownHistories(t *testing.T) {
 	tier.Declare(t, tier.CI)
 	for name, number := range map[string]uint64{
-		"a short window":       86,
-		"another short window": 131,
+		"a short window":                                86,
+		"another short window":                          131,
 		"drift takes the only minutes of a last window": 336,
 		"an image in the last minutes of a window":      72930096,
 		"a blocked pod moves to another node":           72930328,
