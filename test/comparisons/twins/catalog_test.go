@@ -68,6 +68,7 @@ func catalogFile(catalog []instanceType) ([]byte, error) {
 	type offering struct {
 		Price        float64
 		Available    bool
+		Compatible   bool
 		Requirements []corev1.NodeSelectorRequirement
 	}
 	type entry struct {
@@ -78,7 +79,7 @@ func catalogFile(catalog []instanceType) ([]byte, error) {
 		Offerings        []offering        `json:"offerings"`
 	}
 	offer := func(price float64, capacityType, zone string) offering {
-		return offering{price, true, []corev1.NodeSelectorRequirement{
+		return offering{price, true, true, []corev1.NodeSelectorRequirement{
 			{Key: karpv1.CapacityTypeLabelKey, Operator: corev1.NodeSelectorOpIn, Values: []string{capacityType}},
 			{Key: corev1.LabelTopologyZone, Operator: corev1.NodeSelectorOpIn, Values: []string{zone}},
 		}}
