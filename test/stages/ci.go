@@ -27,6 +27,12 @@ func ofPackages(name string, dirs ...string) stage {
 	return s
 }
 
+// patient gives a stage of ofPackages more time by the clock. One that runs when idle spends most of it waiting for the labs.
+func patient(s stage) stage {
+	s.command = tests(tier.CI, relative(s.packages)+" -timeout 90m")
+	return s
+}
+
 // yielding lets a stage give way to those that need little processor time, but need it at once. With autogroups, their own sessions do that.
 func yielding(s stage) stage { return withNice(5, s) }
 
@@ -77,7 +83,7 @@ var ciSchedule = schedule{
 			ofPackages("page", "test/page"),
 		},
 		{ofPackages("e2e", "test/e2e"), yielding(ofCI("rest", "make -s test-skipped"))},
-		{overlapping(firstWhenIdle(ofPackages("simulations", "internal/nodes/controller/simulation")))},
+		{overlapping(firstWhenIdle(patient(ofPackages("simulations", "internal/nodes/controller/simulation"))))},
 		{whenIdle(ofCI("lint", "make -s lint")), whenIdle(ofCI("release", "make -s test-release"))},
 	},
 	{{ofPackages("vpc", "test/vpc")}},
