@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"strings"
+	"testing"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -17,10 +18,15 @@ import (
 // In these cases Karpenter wants the drifted node of a labelled pod, and needs only a moment without the mark.
 func init() {
 	maps.Copy(badWeekCases, scenarios{
-		"window-closes-on-an-attempt": long(windowClosesOnAnAttempt),
-		"image-waits-for-the-window":  long(imageWaitsForTheWindow),
-		"image-comes-in-the-window":   long(imageComesInTheWindow),
+		"image-waits-for-the-window": long(imageWaitsForTheWindow),
+		"image-comes-in-the-window":  long(imageComesInTheWindow),
 	})
+}
+
+// Karpenter's drift in another pool also launches a node for a placeholder that is pending, and waits for it. Here, that node takes an hour to boot.
+func TestBadWeekAlone(t *testing.T) {
+	t.Parallel()
+	scenarios{"window-closes-on-an-attempt": long(windowClosesOnAnAttempt)}.playAlone(t, (*cluster).newPool, withGentleDrains)
 }
 
 // expectUnbrokenMark checks every version of a Node, from its first mark until its drain.
