@@ -118,6 +118,12 @@ type RotationPolicySpec struct {
 	// +optional
 	MoveInWindow MoveInWindow `json:"moveInWindow,omitzero"`
 
+	// finishJobs lets running Jobs finish before consolidation, drift or a rotation takes their node. It needs controller.gentleDrains of the chart.
+	// tasuki init switches it on.
+	//
+	// +optional
+	FinishJobs FinishJobs `json:"finishJobs,omitzero"`
+
 	// surge says how a node is replaced.
 	//
 	// +optional
@@ -129,6 +135,22 @@ type RotationPolicySpec struct {
 	// +optional
 	// +kubebuilder:default={}
 	PrePull PrePull `json:"prePull,omitzero"`
+}
+
+// FinishJobs says for how long tasuki waits for a pod whose restartPolicy is Never or OnFailure.
+type FinishJobs struct {
+	// enabled turns it on. A spot notice, an expiry, a repair and kubectl drain wait for no Job.
+	//
+	// +optional
+	Enabled bool `json:"enabled,omitempty"`
+
+	// limit counts from the start of each pod. Unset, it is 1h. Each drifted node can wait this long, so a new image can come about ten limits late.
+	//
+	// +optional
+	// +kubebuilder:validation:Type=string
+	// +kubebuilder:validation:MaxLength=32
+	// +kubebuilder:validation:XValidation:rule="self.matches('^([0-9]{1,5}([.][0-9]{1,3})?[hms])+$') && duration(self) >= duration('1m') && duration(self) <= duration('168h')",message="write a duration from 1m to 168h, such as 30m or 6h (there is no unit for days: 2 days are 48h)"
+	Limit metav1.Duration `json:"limit,omitzero"`
 }
 
 // MoveInWindow says where single replicas that cannot run twice keep their nodes until the window.

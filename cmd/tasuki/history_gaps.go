@@ -57,7 +57,7 @@ type datedRow struct {
 	cells    []string
 }
 
-var meansInWords = map[history.Means]string{history.ByHandOver: "hand-over", history.ByTurn: "turn"}
+var meansInWords = map[history.Means]string{history.ByHandOver: "hand-over", history.ByTurn: "turn", history.ByWait: "finished"}
 
 // writeInterruptions writes a table for each kind. They come after the prevented ones, which would push them off a terminal.
 func writeInterruptions(table io.Writer, entries []history.Entry, format func(time.Time) string) {

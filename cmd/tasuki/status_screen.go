@@ -14,6 +14,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/commands/report"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/decide/times"
 )
 
 // writeStatusScreen writes the verdict, what needs a person, what happens now, and a row for each policy.
@@ -48,6 +49,9 @@ func writeStatusScreen(w io.Writer, status report.Status, now time.Time) error {
 		heading = ""
 	}
 	s.writeTable("Now", "  ", firstEvents(rotations))
+	for _, awaited := range status.OutsideWindow().AwaitedJobs {
+		writeWrapped(out, "  ", inZone(s.zone, awaited.Describe(times.FormatTime)))
+	}
 	s.writeTable(protectedHeading, "  ", firstEvents(protectedRows(overviews, now)))
 	s.writeTable(windowPodsHeading, "  ", firstEvents(windowPodRows(overviews)))
 	writeHalfEmpty(out, overviews)

@@ -201,9 +201,10 @@ func TestReadyPodsWithoutRequests(t *testing.T) {
 func TestNothingDropsOut(t *testing.T) {
 	tasks := verdictFile(t, "none-while-consolidation-kills-tasks")
 	checkOutcomes(t, map[string]outcomeCase{
-		"tasks":             {tasks, 0, "console safe budget; load-orders job +protectJob +addLabel; nightly job +protectJob +addLabel", "2 running jobs that a drain can end.*do-not-disrupt", ""},
-		"a protected task":  {edited(t, tasks, "{app: task}", "{app: task}\n  annotations: {karpenter.sh/do-not-disrupt: 'true'}"), 0, "console safe budget; load-orders job +addLabel; nightly job +protectJob +addLabel", "", ""},
-		"short tasks":       {edited(t, tasks, "Policy: Never", "Policy: Never\n  activeDeadlineSeconds: 600"), 0, "console safe budget; load-orders job +protectJob; nightly job +protectJob", "", ""},
+		"tasks":             {tasks, 0, "console safe budget; load-orders job +setFinishJobs; nightly job +setFinishJobs", "2 running jobs that a drain can end.*finishJobs", ""},
+		"long tasks":        {edited(t, tasks, "Policy: Never", "Policy: Never\n  activeDeadlineSeconds: 259200"), 0, "console safe budget; load-orders job +protectJob +addLabel; nightly job +protectJob +addLabel", "2 running jobs that a drain can end.*do-not-disrupt", ""},
+		"a protected task":  {edited(t, tasks, "{app: task}", "{app: task}\n  annotations: {karpenter.sh/do-not-disrupt: 'true'}"), 0, "console safe budget; load-orders job +addLabel; nightly job +setFinishJobs", "", ""},
+		"short tasks":       {edited(t, tasks, "Policy: Never", "Policy: Never\n  activeDeadlineSeconds: 600"), 0, "console safe budget; load-orders job +setFinishJobs; nightly job +setFinishJobs", "", ""},
 		"Flux and Argo CD":  {verdictFile(t, "none-beside-unjudged-kinds"), 5, "kiosk safe handOver; archive notJudged; ledger-db notJudged; figures notJudged", "Not judged: 3.*helm template", "none of|does not need"},
 		"an unknown kind":   {app("Deployment", 1) + objectOfApp("example.com/v1", "Widget", ""), 0, "app safe handOver; app unknownKind", "custom kinds.*Widget", "does not need"},
 		"only a DaemonSet":  {objectOfApp("apps/v1", "DaemonSet", ""), 0, "app daemonSet", "", ""},

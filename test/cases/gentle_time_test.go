@@ -17,7 +17,7 @@ import (
 	"github.com/tasuki-io/tasuki/test/internal/kit"
 )
 
-var karpenterVersion = flag.String("cases.karpenter", "", "the `tag` of Karpenter for TestGentleDrainInTime, such as v1.0.8")
+var karpenterVersion = flag.String("cases.karpenter", "", "the `tag` of Karpenter for TestGentleDrainInTime and TestJobsFinish, such as v1.0.8")
 
 // A delay spends all the time that no other pod needs, and no more (N-331).
 func TestGentleDrainInTime(t *testing.T) {

@@ -395,7 +395,7 @@ func (p *pool) checkAllMetrics(want map[string]float64) {
 			got[oldestAge] = want[oldestAge]
 		}
 		maps.DeleteFunc(got, func(name string, _ float64) bool {
-			ofRecord := []string{"gap", "lost_majorities_total", "ended_jobs_total", "turns_total"} // no rotation counts these
+			ofRecord := []string{"gap", "lost_majorities_total", "ended_jobs_total", "finished_jobs_total", "turns_total"} // no rotation counts these
 			isOfRecord := slices.ContainsFunc(ofRecord, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
 			return isOfRecord || strings.HasPrefix(name, "duration_seconds_sum") || strings.HasPrefix(name, "duration_seconds_bucket")
 		})

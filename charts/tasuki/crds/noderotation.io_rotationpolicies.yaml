@@ -156,6 +156,27 @@ spec:
                 maxItems: 64
                 type: array
                 x-kubernetes-list-type: atomic
+              finishJobs:
+                description: |-
+                  finishJobs lets running Jobs finish before consolidation, drift or a rotation takes their node. It needs controller.gentleDrains of the chart.
+                  tasuki init switches it on.
+                properties:
+                  enabled:
+                    description: enabled turns it on. A spot notice, an expiry, a
+                      repair and kubectl drain wait for no Job.
+                    type: boolean
+                  limit:
+                    description: limit counts from the start of each pod. Unset, it
+                      is 1h. Each drifted node can wait this long, so a new image
+                      can come about ten limits late.
+                    maxLength: 32
+                    type: string
+                    x-kubernetes-validations:
+                    - message: 'write a duration from 1m to 168h, such as 30m or 6h
+                        (there is no unit for days: 2 days are 48h)'
+                      rule: self.matches('^([0-9]{1,5}([.][0-9]{1,3})?[hms])+$') &&
+                        duration(self) >= duration('1m') && duration(self) <= duration('168h')
+                type: object
               maintenanceWindows:
                 description: |-
                   maintenanceWindows say when a rotation may start; one under way may finish outside.

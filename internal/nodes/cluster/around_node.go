@@ -69,6 +69,7 @@ func (r *Observer) ReadTerms(ctx context.Context, node rotation.Node, isAskedByE
 	in.IsAskedByEKS = isAskedByEKS
 	if own != nil {
 		in.Owner = &gentle.Owner{Claim: gentleClaim(&own.claim), Pool: gentleSettings(NodePoolFrom(own.pool), own.governance)}
+		in.Owner.Jobs = own.poolWithoutNodes().WaitForJobs(&own.claim)
 	}
 	ctx, cancel := context.WithTimeout(ctx, noticeTime)
 	defer cancel()

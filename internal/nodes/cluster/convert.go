@@ -108,7 +108,7 @@ func NodeClaimFrom(c *karpv1.NodeClaim) rotation.NodeClaim {
 			out.Drifted = times.LaterOf(cond.LastTransitionTime.Time, out.Created)
 		}
 		if cond.Type == karpv1.ConditionTypeDisruptionReason && cond.Status == metav1.ConditionTrue {
-			out.Disrupted = cond.LastTransitionTime.Time
+			out.Disrupted, out.DisruptionReason = cond.LastTransitionTime.Time, cond.Reason
 		}
 		if cond.Type == karpv1.ConditionTypeInstanceTerminating && cond.Status == metav1.ConditionTrue {
 			out.Terminating = times.LaterOf(cond.LastTransitionTime.Time, out.Deleting)

@@ -14,7 +14,7 @@ func GentleInput(s *rotation.Snapshot, pool gentle.NodePool, node string) gentle
 	in := gentle.Input{Node: s.Nodes[node].View(), MayHandOver: s.MayHandOver, Cluster: &s.Cluster}
 	in.Node.Name = node // files can have a NodeClaim without its Node
 	if claim := s.ClaimOnNode(node); claim != nil {
-		in.Owner = &gentle.Owner{Claim: gentleClaim(claim), Pool: pool, Rules: rotation.DrainedClaim{Pool: s, Claim: claim}}
+		in.Owner = &gentle.Owner{Claim: gentleClaim(claim), Pool: pool, Jobs: s.WaitForJobs(claim), Rules: rotation.DrainedClaim{Pool: s, Claim: claim}}
 	}
 	return in
 }
@@ -49,6 +49,6 @@ func gentleClaim(c *rotation.NodeClaim) gentle.Claim {
 	return gentle.Claim{
 		Name: c.Name, Labels: c.Labels, Created: c.Created, Ready: c.Ready, ReadySince: c.ReadySince,
 		Disrupted: c.Disrupted, Deleting: c.Deleting, ForcedAt: c.ForcedAt, RebootsAt: c.RebootsAt,
-		ExpireAfter: c.ExpireAfter, GracePeriod: c.GracePeriod,
+		ExpireAfter: c.ExpireAfter, GracePeriod: c.GracePeriod, IsRotated: c.RotationState() == record.StateDraining,
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/tasuki-io/tasuki/internal/human"
+	"github.com/tasuki-io/tasuki/internal/nodes/decide/times"
 )
 
 // Task is one remedy with all workloads that need it. Every screen and the web page show these.
@@ -308,5 +309,8 @@ func (v Verdict) Remarks(some func([]string) string) []string {
 	if price := v.HeldNodes.String(); price != "" {
 		remarks = append(remarks, price)
 	}
-	return append(remarks, v.Scope)
+	for _, awaited := range v.AwaitedJobs {
+		remarks = append(remarks, awaited.Describe(times.FormatTime))
+	}
+	return append(append(remarks, v.AboutJobs()...), v.Scope)
 }

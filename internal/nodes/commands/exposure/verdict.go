@@ -33,7 +33,9 @@ type Basis struct {
 
 	Namespace string `json:"namespace,omitempty"` // the verdict is only about the workloads of this one
 
-	HeldNodes HeldNodes `json:"moveInWindow,omitzero"` // omitted if it keeps no node, and would keep none
+	HeldNodes   HeldNodes     `json:"moveInWindow,omitzero"` // omitted if it keeps no node, and would keep none
+	Jobs        JobTerms      `json:"finishJobs,omitzero"`   // omitted if no NodePool has a Job
+	AwaitedJobs []AwaitedJobs `json:"awaitedJobs,omitempty"` // by the drains that are under way
 
 	AssumesSetUp   bool `json:"-"` // the input has only workloads
 	IsOfOtherNodes bool `json:"-"` // the verdict is only about nodes that no NodePool owns
@@ -104,6 +106,7 @@ func Join(all ...Verdict) Verdict {
 		lists = append(lists, v.Workloads, v.NotJudged, v.NotCounted)
 		basis = Basis{
 			Assumed: union(basis.Assumed, v.Assumed), Unchecked: union(basis.Unchecked, v.givenBasis().Unchecked), HeldNodes: basis.HeldNodes.Plus(v.HeldNodes),
+			Jobs: basis.Jobs.Plus(v.Jobs), AwaitedJobs: slices.Concat(basis.AwaitedJobs, v.AwaitedJobs),
 			Namespace: v.Namespace, AssumesSetUp: v.AssumesSetUp, IsOfOtherNodes: basis.IsOfOtherNodes && v.IsOfOtherNodes,
 		}
 	}
@@ -264,11 +267,13 @@ func (v Verdict) describeNotCounted() string {
 	}
 	unprotected := count(v.NotCounted, Workload.isUnprotectedJob)
 	add(unprotected, "running job", " that a drain can end")
+	finishing := count(v.NotCounted, func(w Workload) bool { return w.Finishes })
+	add(finishing, "job", " that may finish")
 	jobs := "job"
-	if unprotected > 0 {
+	if unprotected+finishing > 0 {
 		jobs = "other job"
 	}
-	add(count(v.NotCounted, Job.isOf)-unprotected, jobs, "")
+	add(count(v.NotCounted, Job.isOf)-unprotected-finishing, jobs, "")
 	add(count(v.NotCounted, DaemonSet.isOf), "DaemonSet", "")
 	add(count(v.NotCounted, OtherNodes.isOf), "workload", " that no NodePool takes")
 	add(count(v.NotCounted, NoReplicas.isOf), "workload", " without replicas")

@@ -82,6 +82,10 @@ type Workload struct {
 	// Which drainers of its nodes leave its pods less than their grace period, and what happens then. That fails no check.
 	CutShort string `json:"gracePeriodCutShort,omitempty"`
 
+	// Only for a job: finishJobs lets it finish. Or why it needs longer than that waits, whether the policy has the field or not.
+	Finishes      bool   `json:"finishes,omitempty"`
+	OutlastsLimit string `json:"outlastsLimit,omitempty"`
+
 	missingGateLabel                        string
 	holdsNode, runsElsewhere, isDown        bool
 	hasPolicy, hasBudgetHours, isAlwaysOpen bool
@@ -101,26 +105,6 @@ func WithoutProof(s Subject, outcome Outcome, why string) Workload {
 	return w.accept(s.Acceptance)
 }
 
-// RunningJob returns the answer about a job without the label. The annotation keeps drift from it only for the node's terminationGracePeriod.
-func RunningJob(s Subject, lacksAnnotation, outlastsDrift bool) Workload {
-	w := WithoutProof(s, Job, "a drain can end it")
-	w.AcceptedBecause = s.Acceptance
-	if s.Acceptance != "" {
-		return w
-	}
-	if lacksAnnotation {
-		w.Remedies = append(w.Remedies, protectJob)
-	}
-	if outlastsDrift {
-		w.Remedies = append(w.Remedies, labelJob)
-	}
-	return w
-}
-
-var labelJob = Remedy{Action: AddLabel, Who: Owner, Text: `if a job outlasts the node's terminationGracePeriod, keep drift to the window with the pod label noderotation.io/move-in-window: "true"`}
-
-var protectJob = Remedy{Action: ProtectJob, Who: Owner, Text: `if a job must not start again, give its pods the annotation karpenter.sh/do-not-disrupt: "true"`}
-
 func (w Workload) accept(reason string) Workload {
 	if reason == "" || w.Outcome.severity() < Accepted.severity() {
 		return w
@@ -136,7 +120,7 @@ func (w Workload) accept(reason string) Workload {
 // joinedWith returns one answer about a workload that has two NodePools or two roles. The worse outcome counts.
 func (w Workload) joinedWith(other Workload) Workload {
 	isNearer := other.Outcome == w.Outcome && w.runsElsewhere && !other.runsElsewhere
-	if other.Outcome.severity() > w.Outcome.severity() || isNearer {
+	if other.Outcome.severity() > w.Outcome.severity() || isNearer || (w.Finishes && !other.Finishes) {
 		w, other = other, w
 	}
 	if w.Outcome == other.Outcome {
@@ -147,6 +131,7 @@ func (w Workload) joinedWith(other Workload) Workload {
 	}
 	w.OnlyBySpot = w.OnlyBySpot && (other.OnlyBySpot || other.Outcome.severity() <= Safe.severity())
 	w.staysExposedOnDemand = w.staysExposedOnDemand || other.staysExposedOnDemand
+	w.Finishes, w.OutlastsLimit = w.Finishes && other.Finishes, cmp.Or(w.OutlastsLimit, other.OutlastsLimit)
 	w.CutShort = cmp.Or(w.CutShort, other.CutShort)
 	w.BlocksNode = cmp.Or(w.BlocksNode, other.BlocksNode)
 	w.holdsNode = w.holdsNode || other.holdsNode

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
@@ -38,10 +39,11 @@ type Owner struct {
 	HasScale bool
 	Replicas int // without HasScale: what the file of an operator says, or 0
 
-	PartialPod   *corev1.Pod // the metadata that the file of an operator has for its pods, or nil
-	FirstOrdinal int         // of a StatefulSet
-	Parallelism  int         // how many pods a Job runs at once
-	MayOverlap   bool        // the runs of a CronJob
+	PartialPod   *corev1.Pod   // the metadata that the file of an operator has for its pods, or nil
+	FirstOrdinal int           // of a StatefulSet
+	Parallelism  int           // how many pods a Job runs at once
+	MayOverlap   bool          // the runs of a CronJob
+	LastRun      time.Duration // of a Job or a CronJob; 0 if its status shows none that has ended
 
 	isBudgetOff bool // by the switch of CloudNativePG
 
@@ -184,8 +186,17 @@ func ownerFromJob(job *batchv1.Job) *Owner {
 	owner.IsHook = isOnlyForAHook(job)
 	owner.IsDeletedSoon = owner.IsHook || job.Spec.TTLSecondsAfterFinished != nil
 	owner.HasStarted = job.Status.StartTime != nil
+	owner.LastRun = timeBetween(job.Status.StartTime, job.Status.CompletionTime)
 	owner.addLimitsOf(&job.Spec)
 	return owner
+}
+
+// timeBetween returns 0 unless both times are set, and in this order.
+func timeBetween(start, end *metav1.Time) time.Duration {
+	if start == nil || end == nil {
+		return 0
+	}
+	return max(0, end.Sub(start.Time))
 }
 
 // addLimitsOf says how many pods a job runs at once, and for how long.
@@ -222,6 +233,7 @@ func ownerOfOtherPods(o *relatedObject) (*Owner, error) {
 	err := json.Unmarshal(o.Spec, &spec)
 	owner := newOwner(o.Kind, o).withTemplate(cmp.Or(spec.Template, &spec.JobTemplate.Spec.Template))
 	owner.addLimitsOf(&spec.JobTemplate.Spec)
+	owner.LastRun = timeBetween(o.Status.LastScheduleTime, o.Status.LastSuccessfulTime)
 	owner.MayOverlap = o.Kind == "CronJob" && cmp.Or(spec.ConcurrencyPolicy, batchv1.AllowConcurrent) == batchv1.AllowConcurrent
 	return owner, err
 }

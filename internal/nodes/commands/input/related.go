@@ -15,6 +15,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/pods"
@@ -26,6 +27,13 @@ type relatedObject struct {
 	metav1.PartialObjectMetadata `json:",inline"`
 	Spec                         json.RawMessage `json:"spec,omitempty"`
 	Webhooks                     []webhookScope  `json:"webhooks,omitempty"`
+	Status                       relatedStatus   `json:"status,omitzero"`
+}
+
+// relatedStatus has the fields that a plan reads of any kind: those of a CronJob.
+type relatedStatus struct {
+	LastScheduleTime   *metav1.Time `json:"lastScheduleTime,omitempty"`
+	LastSuccessfulTime *metav1.Time `json:"lastSuccessfulTime,omitempty"`
 }
 
 // relatedKind says how to read one kind of them.
@@ -178,6 +186,9 @@ func relatedFrom(k relatedKind, item *unstructured.Unstructured) (*relatedObject
 		one.ManagedFields = item.GetManagedFields()
 	}
 	delete(one.Annotations, corev1.LastAppliedConfigAnnotation)
+	if status, hasStatus := item.Object["status"].(map[string]any); hasStatus && k.kind == cronJobKind.kind {
+		err = cmp.Or(err, runtime.DefaultUnstructuredConverter.FromUnstructured(status, &one.Status))
+	}
 	return one, err
 }
 

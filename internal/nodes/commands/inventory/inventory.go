@@ -19,6 +19,8 @@ import (
 type Inventory struct {
 	Workloads []*Workload // by name
 	exposure.Basis
+
+	HasOldKarpenter bool // that does not say why it drains a node
 }
 
 // Workload is the pods of one owner. If an operator gives its pods several roles, each role is a Workload, and all have one name.
@@ -37,6 +39,8 @@ type Workload struct {
 	Start         gentle.Start  // of a new pod
 	StartsAhead   int           // for how many starts of other pods a shared budget can let it wait
 	WantsHandOver bool          // whatever the policy says
+
+	RunTime RunTime // of a Job
 
 	// FailedSuccessor is the pod with which the workload has gone down after a move, or nil.
 	FailedSuccessor *corev1.Pod
@@ -111,6 +115,7 @@ func List(objects input.Objects, declared input.Declarations, now time.Time) Inv
 	l.addQuotas()
 	l.addServices()
 	l.addBasis()
+	l.HasOldKarpenter = hasOldKarpenter(l.Workloads)
 	return l.Inventory
 }
 

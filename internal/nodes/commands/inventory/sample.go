@@ -38,6 +38,10 @@ func (l *lister) describe(w *Workload) {
 		w.Protection = min(w.Protection, times.MultiplyDuration(time.Second, int(*seconds)))
 	}
 	w.addLabel(all)
+	if w.Outcome == exposure.Job {
+		l.addRunTime(w)
+		w.SkipsWebhook = l.skipsWebhook(w)
+	}
 	if !w.NeedsProof() {
 		return
 	}

@@ -17,7 +17,7 @@ NodePool:
 NodeClaim:
   metadata: {<<: *metadata, labels: {karpenter.sh/nodepool, karpenter.sh/capacity-type, topology.kubernetes.io/zone}}
   spec: {expireAfter, terminationGracePeriod, nodeClassRef, requirements}
-  status: {nodeName, allocatable, capacity, conditions: {type, status, lastTransitionTime}}
+  status: {nodeName, allocatable, capacity, conditions: {type, status, reason, lastTransitionTime}}
 Node:
   metadata: *metadata
   spec: {providerID, unschedulable, taints: {key, value, effect}}
@@ -32,7 +32,7 @@ Pod: &pod
       nodeAffinity: {requiredDuringSchedulingIgnoredDuringExecution}
       podAffinity: {requiredDuringSchedulingIgnoredDuringExecution}
       podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution}
-    containers: &container {name, restartPolicy, resources: {requests, limits}, ports: {hostPort, hostIP, protocol}}
+    containers: &container {name, image, restartPolicy, resources: {requests, limits}, ports: {hostPort, hostIP, protocol}}
     initContainers: *container
     volumes: {persistentVolumeClaim: {claimName}, ephemeral: {}, awsElasticBlockStore: {}, azureDisk: {}, gcePersistentDisk: {}}
   status:
@@ -52,10 +52,11 @@ Job:
   spec:
     <<: {activeDeadlineSeconds, ttlSecondsAfterFinished, parallelism, completions}
     template: &template {metadata: {labels, annotations: {karpenter.sh/do-not-disrupt}}, spec: *podSpec}
-  status: {startTime}
+  status: {startTime, completionTime}
 CronJob:
   metadata: {name, namespace, annotations: {noderotation.io/}}
   spec: {concurrencyPolicy, jobTemplate: {spec: {activeDeadlineSeconds, parallelism, completions, template: *template}}}
+  status: {lastScheduleTime, lastSuccessfulTime}
 DaemonSet:
   metadata: {name, namespace}
   spec: {template: *template}

@@ -135,6 +135,9 @@ func (r GapRecord) summaryOfOthers(from, now time.Time, watchedForGaps time.Dura
 		return "Lost majorities and ended Jobs: not known."
 	}
 	line := fmt.Sprintf("Lost majorities: %d. Ended pods of Jobs: %d. Interruptions that turns prevented: %s.", majorities, jobs, r.countPrevented(from, gaps.Turn, gaps.LostMajority))
+	if len(r.Since(from, gaps.FinishedJob)) > 0 {
+		line += " Jobs that tasuki has let finish: " + r.countPrevented(from, gaps.FinishedJob, gaps.EndedJob) + "."
+	}
 	if watched < watchedForGaps {
 		line += describeWatched(watched, now.Sub(from))
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/commands/exposure"
 	"github.com/tasuki-io/tasuki/internal/nodes/commands/inventory"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/gentle"
+	"github.com/tasuki-io/tasuki/internal/nodes/decide/jobs"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/rotation"
 )
 
@@ -34,6 +35,11 @@ func (o Objects) planWorkloads(ctx context.Context, now time.Time) ([]Plan, erro
 	needsPool := false
 	for _, w := range all.Workloads {
 		r := resident{Workload: w}
+		if r.isJob() && !shown.hasOnlyOtherNodes() {
+			judged = append(judged, exposure.JudgeJob(jobFacts(r, jobs.DefaultLimit, nil, now)))
+			all.Jobs = all.Jobs.Plus(jobTerms(&rotation.Snapshot{}, []resident{r}, now))
+			continue
+		}
 		if shown.hasPool[w] || !w.NeedsProof() {
 			judged = append(judged, r.judgeInAssumedPool(shown.mayUseSpot(w), o.AcceptsSpot, now))
 			needsPool = needsPool || w.NeedsProof()
@@ -92,6 +98,10 @@ func (o Objects) nodesOfFiles(all []*inventory.Workload, now time.Time) shownNod
 	return shown
 }
 
+func (s shownNodes) hasOnlyOtherNodes() bool {
+	return len(s.groups) > 0 && s.installation.LacksKarpenter
+}
+
 func (s shownNodes) mayUseSpot(w *inventory.Workload) bool {
 	return w.NeedsProof() && mayUse(w, s.spot)
 }
@@ -114,7 +124,7 @@ func planWithoutPool(name string, v exposure.Verdict) Plan {
 
 func (r resident) judgeInAssumedPool(mayUseSpot, acceptsSpot bool, now time.Time) exposure.Workload {
 	if !r.NeedsProof() {
-		return r.withoutProof(nil, now)
+		return exposure.WithoutProof(r.Subject, r.Outcome, r.Why)
 	}
 	f := factsOf(r, exposure.Installation{}, []gentle.Terms{gentle.InPool(gentle.NodePool{})}, now)
 	f.DoNotDisrupt = r.whyKarpenterSpares(new(assumedLife))

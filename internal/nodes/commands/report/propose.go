@@ -80,6 +80,7 @@ func (o Objects) Propose(ctx context.Context, draft v1alpha1.RotationPolicy, nam
 		notes = append(notes, fmt.Sprintf("moveInWindow would keep %d of today's %s from consolidation between windows; its exceptNamespaces leaves namespaces out",
 			price.WouldKeep, human.Count(price.Nodes, "node")))
 	}
+	notes = append(notes, notesAboutJobs(out, r, all.Workloads)...)
 	if lacksRights && slices.ContainsFunc(o.Pods, cluster.MovesPods) {
 		notes = append(notes, "the controller lacks the rights to move pods: "+finding.RestoreRights)
 	} else if lacksRights && len(out.Policies) > 0 {

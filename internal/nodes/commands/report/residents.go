@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -29,6 +28,8 @@ type residents struct {
 
 	all     []*inventory.Workload
 	hasPool map[*inventory.Workload]bool
+
+	hasOldKarpenter bool
 
 	stuck map[string]stuckPods // by NodePool; only of those that have no forecast
 }
@@ -61,6 +62,7 @@ func (o Objects) findResidents(ctx context.Context, pools []pool, q question) (*
 	}
 	hasPool := map[*inventory.Workload]bool{}
 	found := &residents{Basis: all.Basis, byPool: map[string][]resident{}, all: all.Workloads, hasPool: hasPool, stuck: map[string]stuckPods{}}
+	found.hasOldKarpenter = all.HasOldKarpenter
 	if !q.isOnlyAboutNodes {
 		o.doubtLabels(ctx, all.Workloads)
 	}
@@ -166,20 +168,6 @@ func (r resident) runsElsewhere() bool { return len(r.places) == 0 && r.IsPlaced
 // isBlocked reports whether Karpenter may not evict its present pods.
 func (r resident) isBlocked() bool {
 	return r.Protection == inventory.ForEver || r.Budget.ForOne.IsNow || r.Budget.ForSeveral.IsNow
-}
-
-// withoutProof returns the answer about a resident that needs none. forcedAfter is how long a drift outside the window waits for a protected pod.
-// It is nil if no such drift ends one.
-func (r resident) withoutProof(forcedAfter *time.Duration, now time.Time) exposure.Workload {
-	if r.Outcome == exposure.Job && r.IsPlaced() && !r.HasLabel {
-		lacksAnnotation := slices.ContainsFunc(r.Pods, func(pod *corev1.Pod) bool { return !pods.HasDoNotDisrupt(pod, now) })
-		deadline := r.Sample.Spec.ActiveDeadlineSeconds
-		outlastsDrift := forcedAfter != nil && (deadline == nil || float64(*deadline) > forcedAfter.Seconds())
-		if lacksAnnotation || outlastsDrift {
-			return exposure.RunningJob(r.Subject, lacksAnnotation, outlastsDrift)
-		}
-	}
-	return exposure.WithoutProof(r.Subject, r.Outcome, r.Why)
 }
 
 // factsOf returns what a workload declares, and what gentle drains do to it on nodes with any of these terms. It is the same for every kind of node.

@@ -38,7 +38,7 @@ func (t *Trial) PrintReport(ctx context.Context, kubernetesVersion string) {
 	table := t.newReportTable()
 	for _, row := range [][2]string{
 		{"tasuki", build.Version()},
-		{"controller", r.redact(cmp.Or(tagOf(t.installation.controllerImage), "unknown"))},
+		{"controller", r.redact(cmp.Or(cluster.TagOf(t.installation.controllerImage), "unknown"))},
 		{"Kubernetes", cmp.Or(kubernetesVersion, "unknown")},
 		{"Karpenter", r.redact(t.karpenterVersion(ctx))},
 		{"node class", class.Kind + "." + class.Group},
@@ -221,15 +221,8 @@ func (w *world) describeNodes() string {
 
 func (t *Trial) karpenterVersion(ctx context.Context) string {
 	var found corev1.PodList
-	if err := t.client.List(ctx, &found, client.MatchingLabels{"app.kubernetes.io/name": "karpenter"}); err != nil || len(found.Items) == 0 {
+	if err := t.client.List(ctx, &found, client.MatchingLabels{cluster.LabelName: "karpenter"}); err != nil || len(found.Items) == 0 {
 		return "has no pod in this cluster"
 	}
-	return cmp.Or(found.Items[0].Labels["app.kubernetes.io/version"], tagOf(found.Items[0].Spec.Containers[0].Image), "unknown")
-}
-
-// tagOf returns the tag of an image, or "".
-func tagOf(image string) string {
-	name, _, _ := strings.Cut(image, "@")
-	_, tag, _ := strings.Cut(name[strings.LastIndex(name, "/")+1:], ":")
-	return tag
+	return cmp.Or(cluster.VersionOf(&found.Items[0]), "unknown")
 }

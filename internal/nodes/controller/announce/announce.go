@@ -374,6 +374,8 @@ func (a *Announcer) Sweep(ctx context.Context, pool string, st rotation.Step) {
 		l.Info("node is protected from consolidation", "node", st.On.Name, "for", f.Reason)
 	case rotation.ActReleaseNode:
 		l.Info("node is no longer protected from consolidation", "node", st.On.Name)
+	case rotation.ActNoteJobs:
+		l.Info("the drain of a node waits only for Jobs", "node", f.Node, "until", times.FormatTime(f.Deadline))
 	case rotation.ActUnmarkDue:
 		l.Info("node is no longer marked as due", "node", st.On.Name)
 	case rotation.ActUnprotectNode:

@@ -18,7 +18,7 @@ type GapMetrics struct {
 	Seconds *prometheus.CounterVec
 	Avoided *prometheus.CounterVec
 
-	Majorities, Jobs, Turns *prometheus.CounterVec
+	Majorities, Jobs, Turns, FinishedJobs *prometheus.CounterVec
 
 	// LastUnaccepted is a gauge, because a counter ends with its replica, and the same drain can end that before the next scrape.
 	LastUnaccepted *prometheus.GaugeVec
@@ -32,12 +32,13 @@ func NewGapMetrics(reg prometheus.Registerer) *GapMetrics {
 		return registered.NewCounterVec(prometheus.CounterOpts{Namespace: ns, Name: name, Help: help}, labels)
 	}
 	return &GapMetrics{
-		Gaps:       counter("gaps_total", "Times that a drain has left a workload without a ready pod. One replica counts each, so take the sum of all.", "nodepool", "cause", "in_window"),
-		Seconds:    counter("gap_seconds_total", "The length of the gaps that have ended. One replica counts each.", "nodepool", "cause", "in_window"),
-		Avoided:    counter("gaps_avoided_total", "Hand-overs whose successor was ready before a drain ended the old pod. One replica counts each.", "nodepool"),
-		Majorities: counter("lost_majorities_total", "Times that a drain has taken the majority of a StatefulSet of three or more, and no budget allowed that. One replica counts each.", "nodepool", "cause", "in_window"),
-		Jobs:       counter("ended_jobs_total", "Running pods of Jobs, and others that would have ended by themselves, that a drain has ended. One replica counts each.", "nodepool", "cause", "in_window"),
-		Turns:      counter("turns_total", "Evictions that have waited for their turn, and then left enough replicas ready. One replica counts each.", "nodepool"),
+		Gaps:         counter("gaps_total", "Times that a drain has left a workload without a ready pod. One replica counts each, so take the sum of all.", "nodepool", "cause", "in_window"),
+		Seconds:      counter("gap_seconds_total", "The length of the gaps that have ended. One replica counts each.", "nodepool", "cause", "in_window"),
+		Avoided:      counter("gaps_avoided_total", "Hand-overs whose successor was ready before a drain ended the old pod. One replica counts each.", "nodepool"),
+		Majorities:   counter("lost_majorities_total", "Times that a drain has taken the majority of a StatefulSet of three or more, and no budget allowed that. One replica counts each.", "nodepool", "cause", "in_window"),
+		Jobs:         counter("ended_jobs_total", "Running pods of Jobs, and others that would have ended by themselves, that a drain has ended. One replica counts each.", "nodepool", "cause", "in_window"),
+		Turns:        counter("turns_total", "Evictions that have waited for their turn, and then left enough replicas ready. One replica counts each.", "nodepool"),
+		FinishedJobs: counter("finished_jobs_total", "Pods whose eviction has waited until they had ended by themselves (finishJobs). One replica counts each.", "nodepool"),
 		LastUnaccepted: registered.NewGaugeVec(prometheus.GaugeOpts{
 			Namespace: ns, Name: "last_unaccepted_gap_timestamp",
 			Help: "Unix seconds of the last gap outside the window in a pool with a policy, of a workload without accept-gaps. Every replica shows it.",
@@ -49,6 +50,7 @@ func NewGapMetrics(reg prometheus.Registerer) *GapMetrics {
 func (m *GapMetrics) Start(pool string) {
 	m.Avoided.WithLabelValues(pool)
 	m.Turns.WithLabelValues(pool)
+	m.FinishedJobs.WithLabelValues(pool)
 	for _, cause := range gaps.Causes {
 		for _, inWindow := range []string{"true", "false"} {
 			for _, counter := range []*prometheus.CounterVec{m.Gaps, m.Seconds, m.Majorities, m.Jobs} {
@@ -75,6 +77,8 @@ func (m *GapMetrics) Add(taken history.Uncounted) {
 			m.Avoided.WithLabelValues(r.NodePool).Inc()
 		case gaps.Turn:
 			m.Turns.WithLabelValues(r.NodePool).Inc()
+		case gaps.FinishedJob:
+			m.FinishedJobs.WithLabelValues(r.NodePool).Inc()
 		}
 	}
 	for _, r := range taken.Ended {

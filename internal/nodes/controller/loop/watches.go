@@ -68,13 +68,27 @@ func enqueueAfter(delay time.Duration, requests handler.MapFunc) handler.EventHa
 // watchWindowPods starts a pass when a node gains or loses a pod that moves only in a window. No pass begins before it returns: one that knew
 // no such pod would release their nodes.
 func (e *Env) watchWindowPods(ctx context.Context, passes queue) error {
-	return e.WindowPods.Start(ctx, func(name string) {
+	return e.WindowPods.Start(ctx, e.requestPoolOfNode(ctx, passes, 0))
+}
+
+// WatchJobs returns a source that starts a pass when a node gains or loses a running Job. The pass begins after delay.
+func (e *Env) WatchJobs(delay time.Duration) source.Source {
+	return source.Func(func(ctx context.Context, passes queue) error {
+		if e.Jobs != nil {
+			e.Jobs.Report(e.requestPoolOfNode(ctx, passes, delay))
+		}
+		return nil
+	})
+}
+
+func (e *Env) requestPoolOfNode(ctx context.Context, passes queue, delay time.Duration) func(node string) {
+	return func(name string) {
 		var node corev1.Node
 		_, _ = cluster.GetObject(ctx, e.Cache, client.ObjectKey{Name: name}, &node) // a Node that is missing starts a pass when it comes
 		for _, pool := range RequestPoolOfLabel(ctx, &node) {
-			passes.Add(pool)
+			passes.AddAfter(pool, delay)
 		}
-	})
+	}
 }
 
 // RequestEveryPool is the handler.MapFunc of a change that concerns all NodePools.

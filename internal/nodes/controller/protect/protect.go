@@ -45,7 +45,7 @@ type Reconciler struct {
 
 // Register implements loop.Loop.
 func (r *Reconciler) Register(mgr ctrl.Manager) error {
-	return r.WatchPools(mgr, "protection", EventDelay).Complete(r)
+	return r.WatchPools(mgr, "protection", EventDelay).WatchesRawSource(r.WatchJobs(EventDelay)).Complete(r)
 }
 
 // Reconcile makes one pass over the NodePool.

@@ -73,10 +73,10 @@ type volume struct {
 	nextRead, nextWrite time.Time
 }
 
-// NoteTurn takes a replica whose eviction waits for its turn. The webhook can call it before Start.
-func (r *GapRecord) NoteTurn(pod *corev1.Pod) {
+// NoteWait takes a pod whose eviction waits for its turn or for its end. The webhook can call it before Start.
+func (r *GapRecord) NoteWait(pod *corev1.Pod) {
 	r.listen()
-	r.watch.with(func(t *gaps.Tracker) { t.AwaitsTurn(pod, r.Now()) })
+	r.watch.with(func(t *gaps.Tracker) { t.Waits(pod, r.Now()) })
 }
 
 // NoteRequest takes the node of a pod that somebody wants to evict. The webhook can call it before Start.

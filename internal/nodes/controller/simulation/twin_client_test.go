@@ -193,7 +193,7 @@ func (c weekClient) List(ctx context.Context, into client.ObjectList, opts ...cl
 	asked := (&client.ListOptions{}).ApplyOptions(opts)
 	switch all := into.(type) {
 	case *corev1.EventList:
-		all.Items = c.w.refusalsOfKarpenter()
+		all.Items = append(c.w.refusalsOfKarpenter(), c.w.notices...)
 	case *corev1.PodList:
 		if asked.LabelSelector != nil && asked.LabelSelector.String() == pods.LabelPlaceholder+"=true" {
 			for _, p := range c.w.podsWhere(c.w.isWatched) {

@@ -288,6 +288,7 @@ func (h *weekHistory) policy(name string) *v1alpha1.RotationPolicy {
 	p.Spec.MaintenanceWindows, p.Spec.AgeThreshold = h.windows(), "auto"
 	p.Status = v1alpha1.RotationPolicyStatus{ObservedGeneration: 1, Controller: &v1alpha1.ControllerSettings{Namespace: cluster.DefaultNamespace, LeaderElect: true}}
 	p.Spec.MoveInWindow.Enabled = h.has(withHeldPods)
+	p.Spec.FinishJobs.Enabled = h.has(withFinishJobs)
 	s := &p.Spec.Surge
 	s.MaxUnavailable = intstr.FromInt(1)
 	s.Verify = v1alpha1.Verify{Enabled: true, Timeout: metav1.Duration{Duration: 10 * time.Minute}}

@@ -80,8 +80,7 @@ func TestBadImageHasOneVictim(t *testing.T) {
 func moveVictimBack(w *week) {
 	w.playUntil(imageArrives.Add(time.Hour))
 	victim := w.podsDownFor(badImage)[0]
-	w.editNode("person", victim.Spec.NodeName, func(n *corev1.Node) { n.Spec.Unschedulable = true })
-	w.cordoned[victim.Spec.NodeName] = true
+	w.cordonByHand(victim.Spec.NodeName)
 	w.workloads[len(w.workloads)-1].replicas--
 	w.playUntil(w.api.now.Add(time.Minute))
 	w.api.end("person", simPods, victim)

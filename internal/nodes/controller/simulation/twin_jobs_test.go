@@ -8,6 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/decide/times"
 )
 
 // This file draws CronJobs, and counts the runs that a drain ends.
@@ -19,12 +20,20 @@ const withJobs weekSetting = "Jobs"
 const lawOfJobs weekLaw = "Jobs end with their node"
 
 // cronJob has one run at a time. A run that a drain has ended begins again at once.
-type cronJob struct{ runsFor, pause time.Duration }
+type cronJob struct {
+	runsFor, pause time.Duration
+	season         span // in which its runs begin; zero means always
+}
+
+var endlessJob = cronJob{runsFor: 30 * time.Hour, pause: time.Minute}
 
 // weekJobs has the CronJobs of a week.
 type weekJobs struct {
 	jobs                    []*judgedWorkload
 	finishedJobs, endedJobs int
+
+	endedWithinLimit int
+	nodeTime         time.Duration
 }
 
 // drawJobs adds to a history from a source of its own.
@@ -35,13 +44,15 @@ func (h *weekHistory) drawJobs() {
 	}
 	h.settings = append(h.settings, withJobs)
 	for range 1 + r.IntN(2) {
-		h.jobs = append(h.jobs, oneOf(r, cronJob{40 * time.Minute, 5 * time.Hour}, cronJob{5 * time.Hour, time.Hour}, cronJob{30 * time.Hour, time.Minute}))
+		h.jobs = append(h.jobs, oneOf(r, cronJob{runsFor: 40 * time.Minute, pause: 5 * time.Hour}, cronJob{runsFor: 5 * time.Hour, pause: time.Hour}, endlessJob))
 	}
 }
 
 func (w *week) addJobs() {
 	for i, job := range w.history.jobs {
 		app := withoutBudget(fmt.Sprint("job", i), 1, weekTraits{cronJob: job, pool: w.history.workloads[0].pool})
+		app.restartsAt = job.season.from
+		w.at(times.LaterOf(w.api.now, app.restartsAt), func() {})
 		w.jobs = append(w.jobs, &app)
 	}
 }
@@ -51,7 +62,8 @@ func (t weekTraits) isJob() bool { return t.runsFor > 0 }
 // syncJobs does the work of the controllers of CronJobs and Jobs.
 func (w *week) syncJobs() {
 	for _, job := range w.jobs {
-		if len(w.podsOf(job)) == 0 && !w.api.now.Before(job.restartsAt) {
+		isDue := !w.api.now.Before(job.restartsAt) && !times.HasPassed(job.season.to, w.api.now)
+		if isDue && len(w.podsOf(job)) == 0 {
 			w.createPod(job, "", false)
 		}
 	}
@@ -72,6 +84,7 @@ func (w *week) drainJob(p *corev1.Pod) {
 		return
 	}
 	w.endedJobs++
+	w.judgeEndOfJob(p)
 	if c := w.claim(p.Spec.NodeName); c != nil && isStaying(c) {
 		w.breaks(lawOfJobs, "%s has to leave %s, which may still stay", p.Name, c.Name)
 	}

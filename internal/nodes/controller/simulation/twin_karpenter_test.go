@@ -24,6 +24,7 @@ type weekKarpenter struct {
 	goodImages   int      // that have been published
 	deadClaims   []string // whose nodes never join
 	isValidating bool
+	notices      []corev1.Event
 }
 
 // The label with the image of a node, and its value during the fault badImage.
@@ -237,6 +238,7 @@ func (w *week) lookForDisruption() {
 
 // disrupt launches a replacement first if one is needed. Karpenter does not look at do-not-disrupt again.
 func (w *week) disrupt(c *karpv1.NodeClaim) {
+	w.nameReason(c.Name, w.reasonFor(c))
 	if len(w.allOn(c.Name)) == 0 || w.fitsElsewhere(c) {
 		w.deleteClaim("karpenter", c.Name)
 		return
@@ -250,6 +252,7 @@ func (w *week) disrupt(c *karpv1.NodeClaim) {
 		if w.api.get(simNodes, replacement) != nil {
 			w.deleteClaim("karpenter", c.Name)
 		} else if old := w.claim(c.Name); old != nil && isStaying(old) {
+			w.nameReason(c.Name, "")
 			w.editNode("karpenter", c.Name, func(n *corev1.Node) {
 				n.Spec.Taints = slices.DeleteFunc(n.Spec.Taints, func(t corev1.Taint) bool { return t == simDisrupted })
 			})

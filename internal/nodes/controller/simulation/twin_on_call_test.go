@@ -8,6 +8,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/commands/explain"
 	"github.com/tasuki-io/tasuki/internal/nodes/commands/report"
@@ -72,8 +73,7 @@ func (w *week) followStatus() {
 	isAllWell := len(w.podsWhere(isRecovering)) == 0
 	for _, command := range cordonCommand.FindAllStringSubmatch(screen, -1) {
 		for _, node := range strings.Fields(command[1]) {
-			w.editNode("person", node, func(n *corev1.Node) { n.Spec.Unschedulable = true })
-			w.cordoned[node] = true
+			w.cordonByHand(node)
 		}
 	}
 	for _, command := range deletePodCommand.FindAllStringSubmatch(screen, -1) {
@@ -121,4 +121,15 @@ func (w *week) status() (all explain.Assessment) {
 		all = explain.Assess(all.Problems, row.Problems)
 	}
 	return all
+}
+
+// cordonByHand also adds the taint with which Kubernetes answers a cordon.
+func (w *week) cordonByHand(node string) {
+	w.editNode("person", node, func(n *corev1.Node) {
+		if !w.cordoned[node] {
+			n.Spec.Taints = append(n.Spec.Taints, corev1.Taint{Key: corev1.TaintNodeUnschedulable, Effect: corev1.TaintEffectNoSchedule, TimeAdded: &metav1.Time{Time: w.api.now}})
+		}
+		n.Spec.Unschedulable = true
+	})
+	w.cordoned[node] = true
 }

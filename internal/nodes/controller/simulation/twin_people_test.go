@@ -180,6 +180,7 @@ func (w *week) reclaim(node string) {
 	if old := annotation(w.api.get(simNodes, node), record.AnnotationSurgeFor); old != node {
 		w.lostNewNode[old] = true
 	}
+	w.announceNotice(node)
 	w.deleteClaim("cloud", node)
 	w.after(2*time.Minute, func() {
 		for _, p := range w.workloadPodsOn(node) {

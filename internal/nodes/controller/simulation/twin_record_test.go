@@ -174,6 +174,7 @@ func (w *week) passTime(to time.Time) {
 			w.outages = append(w.outages, outage{app.name, w.api.now, to, w.isBudgetUsedUp(weekPool), w.hasFaultToRepair() || w.seemsToStart(app)})
 		}
 	}
+	w.nodeTime += time.Duration(len(w.api.objects[simClaims])) * to.Sub(w.api.now)
 	w.noteWindowLoads(to)
 	w.judgeImages(to)
 	if len(w.podsDownFor(badImage)) > 0 {

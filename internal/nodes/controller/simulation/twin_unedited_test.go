@@ -74,7 +74,10 @@ func (w *week) isWatched(p *corev1.Pod) bool {
 		return false
 	}
 	app := w.workloadOf(p)
-	return app.hasLabel || (w.history.has(withHeldPods) && app.replicas == 1 && !app.isJob())
+	if app.isJob() {
+		return w.history.has(withFinishJobs)
+	}
+	return app.hasLabel || (w.history.has(withHeldPods) && app.replicas == 1)
 }
 
 // judgeTurn sees each serving pod that the drain of another program ends.

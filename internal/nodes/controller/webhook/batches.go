@@ -45,6 +45,8 @@ func (d *delays) judgeBatches(node string) {
 		if err != nil {
 			log.Log.Info("evictions go on without a judgement", "node", node, "because", err.Error())
 			d.releaseNextBatch(node)
+			d.release(next)
+			continue
 		}
 		d.record(next, decisions)
 	}
@@ -57,8 +59,21 @@ func (d *delays) releaseNextBatch(node string) {
 	d.batches[node] = nil
 	d.mu.Unlock()
 	if next != nil {
-		d.record(next, nil)
+		d.release(next)
 	}
+}
+
+// release ends a batch without a judgement. Only the Jobs that already wait keep their decisions.
+func (d *delays) release(failed *batch) {
+	d.mu.Lock()
+	kept := map[types.NamespacedName]Decision{}
+	for _, known := range failed.delays {
+		if known.decision.IsForJob {
+			kept[known.Pod] = known.decision
+		}
+	}
+	d.mu.Unlock()
+	d.record(failed, kept)
 }
 
 func (d *delays) takeBatch(node string) (*batch, gentle.Evictions) {
@@ -107,13 +122,22 @@ func (d *delays) record(judged *batch, decisions map[types.NamespacedName]Decisi
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, known := range judged.delays {
-		known.decision = decisions[known.Pod]
-		known.judged = d.now()
+		known.decide(decisions[known.Pod], d.now())
 		known.batch = nil
-		if known.decision.Delays {
-			known.located = known.judged
-			known.place.Until = known.decision.Until
+	}
+	// A judgement also covers the other Jobs of the node.
+	for pod, decision := range decisions {
+		if known := d.delayed[pod]; known != nil && known.decision.IsForJob && decision.IsForJob {
+			known.decide(decision, d.now())
 		}
 	}
 	close(judged.done)
+}
+
+func (known *delay) decide(decision Decision, now time.Time) {
+	known.decision, known.judged = decision, now
+	if decision.Delays {
+		known.located = now
+		known.place.Until = decision.Until
+	}
 }

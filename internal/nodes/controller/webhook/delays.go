@@ -43,6 +43,8 @@ type Decision struct {
 	Delays bool
 	Until  time.Time // at the latest
 	Why    string
+	// IsForJob is set for a delay that lasts until the pod has finished. That can take hours, so a judgement that fails does not end it.
+	IsForJob bool
 
 	Warning string // for the caller of an eviction that goes on
 }
@@ -65,6 +67,8 @@ const (
 	// How long a decision serves further requests. Karpenter repeats a new eviction several times a second, and consent may come after the answer.
 	delayStands, consentStands = time.Second, 30 * time.Second
 
+	// jobStands is the same for a Job. A spot notice has to end its delay in time.
+	jobStands = 5 * time.Second
 	// placeStands is how long a pod is not located again. One slow read must not end a pod whose successor is starting.
 	placeStands = 30 * time.Second
 
@@ -219,10 +223,14 @@ func (known *delay) resume(now time.Time) {
 }
 
 func (known *delay) stands(now time.Time) bool {
-	if known.decision.Delays {
-		return now.Sub(known.judged) < delayStands && now.Before(known.decision.Until)
+	age := now.Sub(known.judged)
+	switch {
+	case known.decision.IsForJob:
+		return age < jobStands && now.Before(known.decision.Until)
+	case known.decision.Delays:
+		return age < delayStands && now.Before(known.decision.Until)
 	}
-	return now.Sub(known.judged) < consentStands
+	return age < consentStands
 }
 
 // tidy forgets the evictions for which nobody asks any more, and sooner if there is no room for others.

@@ -34,6 +34,7 @@ type fakeJudge struct {
 	isForeign  bool          // the node
 	fails      func() error  // may be nil
 	consents   bool
+	hasJobs    bool // each pod may run for an hour
 	cordonedAt time.Time
 	spareTime  time.Duration // of the node; 0 if it has no end
 
@@ -65,6 +66,12 @@ func (j *fakeJudge) Judge(_ context.Context, _ string, asked gentle.Evictions) (
 			began = time.Now()
 		}
 		decisions[pod] = Decision{Delays: !j.consents, Until: began.Add(pods.LongestDelay), Why: "its successor starts"}
+		if j.hasJobs {
+			decisions[pod] = Decision{Delays: true, Until: began.Add(time.Hour), IsForJob: true}
+		}
+	}
+	for pod, began := range asked.Pending {
+		decisions[pod] = Decision{Delays: j.hasJobs, Until: began.Add(time.Hour), IsForJob: j.hasJobs}
 	}
 	return decisions, nil
 }
@@ -397,4 +404,33 @@ func (j silentJudge) Locate(_ context.Context, e Eviction) (Place, bool, error) 
 func (silentJudge) Judge(ctx context.Context, _ string, _ gentle.Evictions) (map[types.NamespacedName]Decision, error) {
 	<-ctx.Done()
 	return nil, ctx.Err()
+}
+
+// N-501
+func TestJobOutlastsAJudgementThatFails(t *testing.T) {
+	judge := &fakeJudge{hasJobs: true}
+	withPort(t, judge, func(p port) {
+		p.waits("report")
+		judge.fails = func() error { return errors.New("the API server is away") }
+		if got := p.delayOf("report", 10*time.Second); got != time.Hour {
+			t.Errorf("the Job has waited for %s, want its hour", got)
+		}
+	})
+}
+
+// Karpenter repeats each eviction every ten seconds, for as long as the Jobs run.
+func TestJobsOfANodeShareAJudgement(t *testing.T) {
+	judge := &fakeJudge{hasJobs: true}
+	withPort(t, judge, func(p port) {
+		const jobs, rounds = 20, 30
+		for i := range jobs * rounds {
+			if !p.waits(fmt.Sprint("build-", i%jobs)) {
+				t.Fatal("a Job is evicted")
+			}
+			time.Sleep(10 * time.Second / jobs)
+		}
+		if got := judge.judged.Load(); got > jobs+2*rounds {
+			t.Errorf("%d requests have needed %d judgements", jobs*rounds, got)
+		}
+	})
 }

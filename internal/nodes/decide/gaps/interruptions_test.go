@@ -111,6 +111,25 @@ func TestMajoritiesJobsAndTurns(t *testing.T) {
 			w.Changed(pod, false, w.now)
 			w.end(pod, byEviction)
 		}, nil},
+		"it succeeds while its eviction waits": {func(w *world) {
+			pod := w.create("Job", "", "a")
+			w.deleteClaim(drifted)
+			w.Waits(pod, w.now)
+			pod.Status.Phase = corev1.PodSucceeded
+			w.Changed(pod, false, w.now)
+		}, []string{"web finished in a drift"}},
+		"a runner deletes its pod while that waits": {func(w *world) {
+			pod := w.create("Job", "", "a")
+			w.deleteClaim(drifted)
+			w.Waits(pod, w.now)
+			w.end(pod, "")
+		}, []string{"web finished in a drift"}},
+		"it has waited until its limit": {func(w *world) {
+			pod := w.create("Job", "", "a")
+			w.deleteClaim(drifted)
+			w.Waits(pod, w.now)
+			w.end(pod, byEviction)
+		}, []string{"Job web drift"}},
 		"a Job has not started": {func(w *world) {
 			pod := w.create("Job", "", "a")
 			pod.Status.Phase = corev1.PodPending
@@ -145,24 +164,24 @@ func TestMajoritiesJobsAndTurns(t *testing.T) {
 		"the last replica waits for its turn": {func(w *world) {
 			first, last := w.web("a"), w.web("a")
 			w.end(first, byEviction)
-			w.AwaitsTurn(last, w.now)
+			w.Waits(last, w.now)
 			w.web("b")
 			w.end(last, byEviction)
 		}, []string{"web took turns"}},
 		"it waits in vain": {func(w *world) {
 			first, last := w.web("a"), w.web("a")
 			w.end(first, byEviction)
-			w.AwaitsTurn(last, w.now)
+			w.Waits(last, w.now)
 			w.end(last, byEviction)
 			w.web("b")
 		}, []string{"web nodeDrain 10"}},
 		"a member waits for its turn, and the next one in vain": {func(w *world) {
 			all := w.members(3)
 			w.end(all[0], byEviction)
-			w.AwaitsTurn(all[1], w.now)
+			w.Waits(all[1], w.now)
 			w.member()
 			w.end(all[1], byEviction)
-			w.AwaitsTurn(all[2], w.now)
+			w.Waits(all[2], w.now)
 			w.end(all[2], byEviction)
 			w.member()
 		}, []string{"web took turns", "web nodeDrain 10 with 1 of 3"}},

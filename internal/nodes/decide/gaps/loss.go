@@ -7,6 +7,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/decide/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/times"
 )
 
@@ -15,6 +16,7 @@ type way int
 
 const (
 	turnedUnready way = iota
+	finished          // a Job has ended by itself
 	evicted
 	deleted // without the eviction API
 	removed // by the kubelet, a taint, or the collector of pods without a node
@@ -34,6 +36,8 @@ func endingOf(pod *corev1.Pod, isGone bool, now time.Time) ending {
 	switch {
 	case pod.DeletionTimestamp != nil:
 		end.at = pod.DeletionTimestamp.Add(-seconds(pod.DeletionGracePeriodSeconds))
+	case !isGone && pods.CanEnd(pod) && pods.HasFinished(pod):
+		end.how = finished
 	case !isGone:
 		end.how = turnedUnready
 		end.at = cmp.Or(readySince(pod), now)
@@ -71,6 +75,7 @@ type loss struct {
 	// Whether a member of a StatefulSet takes the majority with it is known only when the set is read.
 	lacksSize, isHarmless bool
 	hasWaited             bool // for its turn
+	wasAwaited            bool // it is a Job, and its eviction was delayed
 
 	isNodeRead, wereMarksBehind bool
 
@@ -104,7 +109,7 @@ func (l *loss) decide(now time.Time) (cause Cause, isDecided bool) {
 		return noDrain, false
 	}
 	switch l.how {
-	case evicted, machineStopped:
+	case evicted, machineStopped, finished:
 		return drain, true
 	case deleted:
 		return l.decideDeletion(drain, now)

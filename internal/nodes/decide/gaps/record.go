@@ -15,8 +15,9 @@ const (
 	LostMajority
 	EndedJob
 
-	HandOver // the successor was ready before the drain ended the old pod
-	Turn     // the eviction of a replica has waited until enough others were ready
+	HandOver    // the successor was ready before the drain ended the old pod
+	Turn        // the eviction of a replica has waited until enough others were ready
+	FinishedJob // the eviction of a Job has waited until the Job ended by itself
 )
 
 // IsInterruption reports whether the workload has suffered.

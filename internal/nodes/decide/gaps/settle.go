@@ -105,13 +105,17 @@ func (l *loss) judge(now time.Time) verdict {
 		return l.askFor(needsSet, now)
 	}
 	cause, isDecided := l.decide(now)
+	// GitLab's runner, for example, deletes its pod when the build is done.
+	if isDecided && cause == noDrain && l.wasAwaited && l.how == deleted && isOnDrainedNode {
+		l.Event, cause = FinishedJob, l.on.drainAt(l.moment)
+	}
 	switch {
 	case !isDecided:
 		return needsTime
 	case cause != noDrain:
 		l.Cause, l.NodePool, l.NodeClaim = cause, l.on.Pool, l.on.Claim
 		return isRecorded
-	case isOnDrainedNode:
+	case isOnDrainedNode, l.Event == FinishedJob:
 		return isIgnored
 	}
 	return l.judgeWithoutDrain(now)

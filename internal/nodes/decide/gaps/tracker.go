@@ -297,12 +297,14 @@ func (t *Tracker) IsDrained(name string, now time.Time) bool {
 func (t *Tracker) lose(id podID, p keptPod, end ending, isHandedOver bool) *loss {
 	w := p.of.name
 	_, hasWaited := t.turns[id]
-	lost := &loss{ending: end, on: p.on, hasWaited: hasWaited && end.how == evicted, Record: Record{
+	lost := &loss{ending: end, on: p.on, hasWaited: hasWaited && end.how == evicted, wasAwaited: hasWaited && p.state == working, Record: Record{
 		ID: id.String(), Kind: w.Kind, Namespace: w.Namespace, Name: w.Name, Node: p.on.name,
 		Time: end.at.UTC().Truncate(time.Second), IsAccepted: p.accepted,
 	}}
 	switch {
-	case p.state == working && end.how == turnedUnready: // it has ended by itself
+	case lost.wasAwaited && end.how == finished:
+		lost.Event = FinishedJob
+	case p.state == working && (end.how == turnedUnready || end.how == finished): // it has ended by itself
 		return nil
 	case p.state == working:
 		lost.Event = EndedJob

@@ -57,6 +57,8 @@ func (w *world) lines() (all []string) {
 			all = append(all, r.Name+" avoided")
 		case r.Event == Turn:
 			all = append(all, r.Name+" took turns")
+		case r.Event == FinishedJob:
+			all = append(all, fmt.Sprintf("%s finished in a %s", r.Name, r.Cause))
 		case r.Event == EndedJob:
 			all = append(all, fmt.Sprintf("%s %s %s", r.Kind, r.Name, r.Cause))
 		case r.Event == LostMajority:

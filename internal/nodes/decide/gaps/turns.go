@@ -7,14 +7,14 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// A turn leaves no mark on a pod, so the webhook tells the Tracker of it. The Tracker sees for itself whether the wait has helped (N-466).
+// A turn or the wait for a Job leaves no mark on a pod, so the webhook tells the Tracker of it. The Tracker sees for itself whether the wait has helped (N-466).
 
 // turnMemory is how long after its last refusal an eviction still belongs to the same drain.
 const turnMemory = time.Minute
 
-// AwaitsTurn notes that the eviction of a replica is delayed, because too few others are ready.
-func (t *Tracker) AwaitsTurn(pod *corev1.Pod, now time.Time) {
-	if id := idOf(pod); t.pods[id].state == serving && len(t.turns) < mostLosses {
+// Waits notes that an eviction is delayed, because too few other replicas are ready, or because the pod may finish.
+func (t *Tracker) Waits(pod *corev1.Pod, now time.Time) {
+	if id := idOf(pod); t.pods[id].state != idle && len(t.turns) < mostLosses {
 		t.turns[id] = now
 	}
 }

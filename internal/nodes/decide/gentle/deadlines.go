@@ -75,6 +75,11 @@ func (q Question) endOfDelay(now time.Time) end {
 	if q.IsCutOff {
 		e.at = began
 	}
+	return q.withinDeadlines(e, began)
+}
+
+// withinDeadlines shortens a delay that has begun at a time, so that the drainers and the node leave the pods their time to stop.
+func (q Question) withinDeadlines(e end, began time.Time) end {
 	for _, caller := range q.Node.callers {
 		e = q.withinPatience(e, caller, began)
 	}

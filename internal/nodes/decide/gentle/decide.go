@@ -27,8 +27,8 @@ type Decision struct {
 	Departures []Departure
 	// Leaving has the pods whose successors the scheduler can forget. They have to be followed until they are gone.
 	Leaving []Departure
-	// CutOff has the pods that tasuki evicts itself, because they get no traffic, and a delay keeps their drainer from asking.
-	CutOff []*corev1.Pod
+	// BeforeTheirRound has the pods that tasuki evicts itself, because a delay keeps their drainer from asking. They get no traffic, or need the window.
+	BeforeTheirRound []*corev1.Pod
 
 	// NeedsTickets is set if the replies depend on Evictions.Tickets, and those are not read.
 	NeedsTickets bool
@@ -68,7 +68,7 @@ func decideMoves(in Input, asked Evictions, ownNamespace string, now time.Time) 
 		return d
 	}
 	d.Departures = lateDepartures(d.Replies, now)
-	d.CutOff = n.cutOffBehindDelays(d.Replies)
+	d.BeforeTheirRound = append(n.cutOffBehindDelays(d.Replies), n.heldBehindJobs(d.Replies, isHeldIn(in, now))...)
 	d.Leaving = askedDepartures(in, asked, now)
 	for _, r := range d.Replies {
 		// The mark of N-333 has the first limit, and Karpenter would not ask before that.

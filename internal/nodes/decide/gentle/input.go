@@ -5,6 +5,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/decide/jobs"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/view"
@@ -30,6 +31,8 @@ type Owner struct {
 	Claim
 	Pool NodePool
 
+	// Jobs is what the present drain grants to Jobs.
+	Jobs jobs.Wait
 	// Rules may be nil in an Input for TermsOf.
 	Rules PoolRules
 }
@@ -47,6 +50,8 @@ type Claim struct {
 	Deleting  time.Time
 	ForcedAt  time.Time // when Karpenter deletes the pods that are left
 	RebootsAt time.Time // the same for the drain before a reboot
+
+	IsRotated bool // tasuki has deleted it
 
 	ExpireAfter *time.Duration // nil means Never
 	GracePeriod *time.Duration // terminationGracePeriod; nil is unset

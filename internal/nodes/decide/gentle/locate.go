@@ -5,7 +5,9 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/decide/jobs"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/decide/times"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/workload"
 )
 
@@ -15,7 +17,7 @@ import (
 // IsOfInterest reports whether the eviction of a pod can wait or get a warning, as far as the pod shows.
 func IsOfInterest(pod *corev1.Pod) bool {
 	isOnNode := pod.Spec.NodeName != "" && pod.DeletionTimestamp == nil
-	return isOnNode && (pods.IsReady(pod) || workload.HasParent(pod) || pods.MovesInWindow(pod))
+	return isOnNode && (pods.IsReady(pod) || pods.CanEnd(pod) || workload.HasParent(pod) || pods.MovesInWindow(pod))
 }
 
 // Location is an eviction on a drained node, with what the webhook has read in time.
@@ -49,6 +51,10 @@ type Wait struct {
 // Locate returns how the eviction waits for a Decision, and whether it needs one.
 func Locate(l Location, now time.Time) (w Wait, needsDecision bool) {
 	l.IsAsked = true
+	// The cache may not show yet why the node goes, so each running Job gets a decision.
+	if !jobs.AwaitedUntil(l.Pod, l.Node.jobs.Limit, now).IsZero() {
+		return Wait{Neighbour, times.LaterOf(l.endOfDelay(now).at, l.endOfWaitForJob(now))}, true
+	}
 	isHandedOver := pods.IsHandedOver(l.Pod)
 	isSingle := isHandedOver || l.IsOwnerUnread || workload.IsOnlyPodOf(l.Pod, l.Owner)
 	if isSingle && l.allowsHandOver(now) {

@@ -5,10 +5,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/drainer"
+	"github.com/tasuki-io/tasuki/internal/nodes/decide/jobs"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/workload"
 )
@@ -32,7 +34,8 @@ var examplesOfRows = map[string][]example{
 		{lastReadyOfTwo}, {ownedBy("StatefulSet"), lastReadyOfTwo}, {ownedByRollout, lastReadyOfTwo},
 	},
 	"the same, of an operator or with a shared volume": {{ownedBy("Cluster"), lastReadyOfTwo}, {mountsClaim, lastReadyOfTwo}},
-	"a Job, or a pod without a controller":             {{ownedBy("Job"), endsByItself}, {withoutOwner}},
+	"a Job, or another pod that ends by itself":        {{isJob}, {isJob, withoutOwner}, {isJob, ownedBy("Workflow")}},
+	"any other pod without a controller":               {{withoutOwner}},
 }
 
 // cellsOfColumns has the answer of the rules for each kind of drain in that table.
@@ -41,11 +44,12 @@ var cellsOfColumns = map[string]func(*drained) string{
 		if workload.IsHeld(c.pod, &c.deployment) {
 			return "gap in the window"
 		}
-		return c.cellUnder(Claim{Deleting: noon, Disrupted: noon})
+		return c.cellUnder(*inDrift().Owner)
 	},
 	"`kubectl drain`, or a node group's update": func(c *drained) string { return c.cellUnder() },
 	"spot notice": func(c *drained) string {
-		return c.cellUnder(Claim{Deleting: noon, Labels: map[string]string{drainer.LabelCapacityType: "spot"}})
+		claim := Claim{Deleting: noon, Labels: map[string]string{drainer.LabelCapacityType: "spot"}}
+		return c.cellUnder(Owner{Claim: claim, Jobs: jobs.WaitIn(jobs.Deletion{Began: noon}, time.Hour)})
 	},
 	"tasuki's rotation": (*drained).cellOfRotation,
 }
@@ -92,11 +96,13 @@ func readTable(t *testing.T) (columns []string, rows [][]string) {
 	return rows[0], rows[1:]
 }
 
+const finishes = "finishes, up to a limit"
+
 // cellUnder says what another program's drain does. Without a NodeClaim, the node belongs to no NodePool.
-func (c *drained) cellUnder(claims ...Claim) string {
+func (c *drained) cellUnder(owners ...Owner) string {
 	in := Input{MayHandOver: c.drain.MayHandOver}
-	for _, claim := range claims {
-		in.Owner = &Owner{Claim: claim}
+	for _, owner := range owners {
+		in.Owner = &owner
 	}
 	q := Question{Pod: c.pod, Owner: &c.deployment, Node: TermsOf(in)}
 	single, turns := Ask(q, noon), AskTurns(q, noon)
@@ -105,6 +111,8 @@ func (c *drained) cellUnder(claims ...Claim) string {
 		condition = ", if time allows"
 	}
 	switch {
+	case q.endOfWaitForJob(noon).After(noon):
+		return finishes
 	case !workload.NeedsSuccessor(c.pod):
 		return "ends"
 	case c.deployment.Replicas == 1 && single.Code == workload.NoObstacle && single.WhyLate == "":
@@ -126,7 +134,7 @@ func (c *drained) cellOfRotation() string {
 	case route == workload.HandedOver:
 		return "new pod first"
 	case route == workload.LeftToKarpenter && pods.CanEnd(c.pod): // when the rotation deletes the NodeClaim
-		return "ends"
+		return c.cellUnder(Owner{Claim: Claim{Deleting: noon, IsRotated: true}, Jobs: jobs.WaitIn(jobs.Deletion{Began: noon, IsRotation: true}, time.Hour)})
 	case route != workload.Paced:
 		return "not moved by tasuki"
 	case !workload.NeedsSuccessor(c.pod):
@@ -153,7 +161,6 @@ func declares(cause workload.ObstacleCode) func(*drained) {
 
 func ownedByRollout(c *drained) { c.pod.Labels = map[string]string{pods.LabelRolloutHash: "abc"} }
 func withoutOwner(c *drained)   { c.pod.OwnerReferences = nil }
-func endsByItself(c *drained)   { c.pod.Spec.RestartPolicy = corev1.RestartPolicyNever }
 
 func mountsClaim(c *drained) {
 	claim := &corev1.PersistentVolumeClaimVolumeSource{ClaimName: "data"}

@@ -41,9 +41,9 @@ func (n drainedNode) isFirstOwnPod(p neighbour) bool {
 	return !n.terms.getsNodes && len(own) > 1 && own[0] == p.Pod
 }
 
-// DelaysWorkload reports whether the reply delays the eviction of any pod but those of the controller, which runs in this namespace.
+// DelaysWorkload reports whether the reply delays the eviction of a serving pod, except those of the controller, which runs in this namespace.
 func (r Reply) DelaysWorkload(ownNamespace string) bool {
-	return r.State.Delays() && !pods.IsOfController(r.Pod, ownNamespace)
+	return r.State.Delays() && r.State != AwaitsEnd && !pods.IsOfController(r.Pod, ownNamespace)
 }
 
 // hasLateReplica reports whether another pod of the controller has had its time to become ready. The wait for it is a delay like any other, and

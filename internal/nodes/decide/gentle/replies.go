@@ -50,20 +50,21 @@ func (e Evictions) withPending() Evictions {
 // State says where one eviction stands.
 type State int
 
-// An eviction goes from Begins through Waits to Moved, Late or GivenBack. Any other goes from Stays or AwaitsTurn to Passes.
+// An eviction goes from Begins through Waits to Moved, Late or GivenBack. Any other goes from Stays, AwaitsTurn or AwaitsEnd to Passes.
 const (
 	Passes     State = iota // no hand-over concerns it
 	Begins                  // the pod is handed over now
 	Waits                   // for room in a quota, for its successor or for its budget
 	Stays                   // until its neighbours have their successors
 	AwaitsTurn              // until enough other replicas of its workload are ready
+	AwaitsEnd               // until the pod has finished
 	Moved                   // the successor is available, and tasuki evicts the pod
 	Late                    // the eviction goes on without a successor
 	GivenBack               // the same, after the pod has returned to its ReplicaSet
 )
 
 // Delays reports whether the eviction gets a 429.
-func (s State) Delays() bool { return s == Begins || s == Waits || s == Stays || s == AwaitsTurn }
+func (s State) Delays() bool { return Begins <= s && s <= AwaitsEnd }
 
 // IsLate reports whether the eviction goes on although the pod has been handed over, and has no available successor.
 func (s State) IsLate() bool { return s == Late || s == GivenBack }
@@ -132,7 +133,7 @@ func (n drainedNode) replies() ([]Reply, Tickets) {
 		}
 	}
 	waiting, tickets := n.takeTurns(unanswered)
-	return append(all, waiting...), n.withStoppingReplicas(tickets, staying)
+	return n.withJobs(append(all, waiting...)), n.withStoppingReplicas(tickets, staying)
 }
 
 func indexOfReply(all []Reply, pod *corev1.Pod) int {

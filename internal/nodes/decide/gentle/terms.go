@@ -6,6 +6,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/drainer"
+	"github.com/tasuki-io/tasuki/internal/nodes/decide/jobs"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/times"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/view"
 )
@@ -27,6 +28,8 @@ type Terms struct {
 	hasLateNotice bool
 	// launch is how long a successor first waits for that node.
 	launch time.Duration
+
+	jobs jobs.Wait
 }
 
 // TermsOf returns the terms of a node that somebody drains. It reads nothing of the cluster.
@@ -52,6 +55,7 @@ func TermsOf(in Input) Terms {
 	t.nodeEnds = claim.endOfNode(t.notice)
 	t.getsNodes = !pool.IsStatic
 	t.hasRounds = !claim.Deleting.IsZero()
+	t.jobs = waitForJobs(in)
 	t.isExempt = pool.IsExempt
 	t.hasNoSurge = t.getsNodes && pool.HasNoSurge
 	return t
@@ -125,11 +129,11 @@ func (c Claim) endOfNode(notice time.Duration) (end time.Time) {
 	return times.EarlierOf(end, c.ForcedAt)
 }
 
-// leavesByChoice reports whether Karpenter removes the node for a reason of its own: consolidation, drift or expiry.
+// leavesByChoice reports whether Karpenter removes the node for a reason that is known: consolidation, drift, expiry or a rotation.
 func (c Claim) leavesByChoice() bool {
 	if c.Deleting.IsZero() {
 		return false
 	}
 	hasExpired := c.ExpireAfter != nil && !c.Deleting.Before(c.Created.Add(*c.ExpireAfter))
-	return hasExpired || !c.Disrupted.IsZero()
+	return hasExpired || !c.Disrupted.IsZero() || c.IsRotated
 }

@@ -13,8 +13,8 @@ const RecordLife = 90 * 24 * time.Hour
 
 // GapBook is the stored record of what drains have done to workloads (N-313). Every replica writes to it.
 type GapBook struct {
-	Gaps, Majorities, Jobs RecordList
-	HandOvers, Turns       RecordList
+	Gaps, Majorities, Jobs         RecordList
+	HandOvers, Turns, FinishedJobs RecordList
 }
 
 // RecordList has the records of one gaps.Event, in the order in which they were written.
@@ -26,12 +26,12 @@ type RecordList struct {
 
 // List returns the records of an event.
 func (b *GapBook) List(of gaps.Event) *RecordList {
-	return [...]*RecordList{gaps.Gap: &b.Gaps, gaps.LostMajority: &b.Majorities, gaps.EndedJob: &b.Jobs, gaps.HandOver: &b.HandOvers, gaps.Turn: &b.Turns}[of]
+	return b.Lists()[of]
 }
 
-// Lists returns all of them.
+// Lists returns all of them, in the order of their events.
 func (b *GapBook) Lists() []*RecordList {
-	return []*RecordList{&b.Gaps, &b.Majorities, &b.Jobs, &b.HandOvers, &b.Turns}
+	return []*RecordList{&b.Gaps, &b.Majorities, &b.Jobs, &b.HandOvers, &b.Turns, &b.FinishedJobs}
 }
 
 // Records returns those of all lists.

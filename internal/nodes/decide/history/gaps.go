@@ -52,6 +52,8 @@ func (e *Entry) add(r gaps.Record) {
 		prevent(ByHandOver)
 	case gaps.Turn:
 		prevent(ByTurn)
+	case gaps.FinishedJob:
+		prevent(ByWait)
 	}
 }
 

@@ -117,7 +117,7 @@ type Prevented struct {
 	Namespace string     `json:"namespace"`
 	Name      string     `json:"name"`
 	Time      time.Time  `json:"time"`
-	By        Means      `json:"by"` // handOver or turn
+	By        Means      `json:"by"` // handOver, turn, or wait for a Job that has finished
 	Cause     gaps.Cause `json:"cause"`
 }
 
@@ -128,6 +128,7 @@ type Means string
 const (
 	ByHandOver Means = "handOver"
 	ByTurn     Means = "turn"
+	ByWait     Means = "wait" // for a Job
 )
 
 // Change is news for the history: an Entry that is Running or Expired, or the successor or the end of the attempt on a NodeClaim.

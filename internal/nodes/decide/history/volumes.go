@@ -27,7 +27,9 @@ type Volume struct {
 // The volumes.
 var (
 	GapsVolume   = Volume{GapsConfigMap, WatchKey, []shelf{{gaps.Gap, "gaps", 700 << 10}, {gaps.HandOver, "avoided", 250 << 10}}}
-	DrainsVolume = Volume{DrainsConfigMap, "watched-2.json", []shelf{{gaps.LostMajority, "majorities", 150 << 10}, {gaps.EndedJob, "jobs", 400 << 10}, {gaps.Turn, "turns", 150 << 10}}}
+	DrainsVolume = Volume{DrainsConfigMap, "watched-2.json", []shelf{
+		{gaps.LostMajority, "majorities", 150 << 10}, {gaps.EndedJob, "jobs", 400 << 10}, {gaps.Turn, "turns", 150 << 10}, {gaps.FinishedJob, "finished-jobs", 150 << 10},
+	}}
 
 	Volumes = []Volume{GapsVolume, DrainsVolume}
 )

@@ -235,6 +235,9 @@ func HasDoNotDisrupt(pod *corev1.Pod, now time.Time) bool {
 	return value == "true" || err == nil && duration > 0 && (pod.Status.StartTime == nil || now.Before(pod.Status.StartTime.Add(duration)))
 }
 
+// NamesDoNotDisrupt reports whether the pod has that annotation with any value, also "false".
+func NamesDoNotDisrupt(pod *corev1.Pod) bool { return pod.Annotations[doNotDisrupt] != "" }
+
 // ProtectedUntil returns when do-not-disrupt ends on a pod, or the zero time if it does not end by itself.
 func ProtectedUntil(pod *corev1.Pod, now time.Time) time.Time {
 	if pod.Status.StartTime == nil || !HasDoNotDisrupt(pod, now) {

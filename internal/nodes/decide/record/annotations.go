@@ -46,12 +46,16 @@ const (
 	AnnotationLastError     = Prefix + "last-error"    // why the last attempt failed
 	AnnotationWaitingSince  = Prefix + "waiting-since" // RFC 3339; written when its rotation could have begun for 30 minutes, and has not (N-264)
 
+	// On a NodeClaim that is being deleted.
+	AnnotationOnlyJobsUntil = Prefix + "only-jobs-until" // RFC 3339; its drain waits only for Jobs, at most until then (N-503)
+
 	// On the protected Nodes.
 	AnnotationSurgeFor          = Prefix + "surge-for"            // name of the NodeClaim that is being replaced
 	AnnotationDoNotDisrupt      = "karpenter.sh/do-not-disrupt"   // "true"
 	AnnotationDoNotDisruptOwned = Prefix + "do-not-disrupt-owned" // "true" if tasuki has set do-not-disrupt
-	AnnotationKeptFor           = Prefix + "kept-for"             // why the protection outlasts one rotation: turn, pods, halfEmpty, replicas, image or window (N-310)
+	AnnotationKeptFor           = Prefix + "kept-for"             // why the protection outlasts one rotation: turn, pods, halfEmpty, replicas, image, window or jobs (N-310)
 	AnnotationKeptUntil         = Prefix + "kept-until"           // RFC 3339, until when the purpose window waits for a pod that restarts; "pod-ends" while another purpose names the mark, or another labelled pod crashes (N-316)
+	AnnotationJobsMarkEnds      = Prefix + "jobs-mark-ends"       // RFC 3339, when the purpose jobs ends at the latest, or has ended; stays after the protection (N-502)
 	AnnotationCordoned          = Prefix + "cordoned"             // "true" if tasuki has cordoned the Node
 	AnnotationWaitsForPods      = Prefix + "waits-for-pods"       // RFC 3339, since when the Node takes no new pods until its jobs have ended
 	AnnotationBudgetWaitAt      = Prefix + "budget-wait-at"       // RFC 3339, when the Node was last cordoned for a PodDisruptionBudget; stays after the cordon

@@ -52,6 +52,7 @@ var stages = []stage{
 	{check: lastPodStays, writes: (*Underway).keepRoom},                           // while its Deployment gets no other pod ready (N-440)
 	{check: hooksAreLeft, writes: (*Underway).continueHooks, withoutSurge: true},  // their programs are asked when nothing else is in the way (N-190)
 	{check: podsAreMoving, only: inSteps, writes: (*Underway).continuePace},       // N-281
+	{check: drainWouldEndJob, only: inSteps, writes: (*Underway).continuePace},    // because of the node's terminationGracePeriod (N-504)
 	{check: restIsHeldUp, only: inSteps, writes: (*Underway).continuePace},        // what is left for Karpenter's drain (N-283)
 }
 

@@ -162,7 +162,7 @@ func anotherNodeIsBeingRemoved(s *Snapshot, p *Policy, _ *NodeClaim, now time.Ti
 		return r
 	}
 	for i := range s.NodeClaims { // a broken image must not empty the pool (N-141)
-		if c := &s.NodeClaims[i]; !c.Ready && !s.IsStuck(c, now) && !c.isShuttingDown() {
+		if c := &s.NodeClaims[i]; !c.Ready && !s.IsStuck(c, now) && !c.isEmptied() {
 			return Reason{Code: reason.Disruption, Message: fmt.Sprintf("NodeClaim %s is not Ready, and this pool replaces nodes without adding one first (surge.mode: Never)", c.Name)}
 		}
 	}
@@ -170,12 +170,12 @@ func anotherNodeIsBeingRemoved(s *Snapshot, p *Policy, _ *NodeClaim, now time.Ti
 }
 
 // otherDisruption returns a reason if more nodes of the pool than tolerated are being disrupted, by tasuki or by anything else. It ignores the
-// nodes of the given NodeClaims, nodes that are stuck (N-215), and instances that shut down.
+// nodes of the given NodeClaims, nodes that are stuck (N-215), and nodes that are emptied.
 func (s *Snapshot) otherDisruption(ignored []string, tolerated int, now time.Time) Reason {
 	var deleted *NodeClaim
 	leaving := 0
 	for i := range s.NodeClaims {
-		if c := &s.NodeClaims[i]; !c.Deleting.IsZero() && !s.IsStuck(c, now) && !c.isShuttingDown() && !slices.Contains(ignored, c.Name) {
+		if c := &s.NodeClaims[i]; !c.Deleting.IsZero() && !s.IsStuck(c, now) && !c.isEmptied() && !slices.Contains(ignored, c.Name) {
 			deleted = cmp.Or(deleted, c)
 			leaving++
 		}

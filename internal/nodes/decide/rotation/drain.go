@@ -60,14 +60,20 @@ func (r *Underway) drainStage() Stage {
 // Karpenter, it is no longer a disruption (N-34).
 func (c *NodeClaim) isShuttingDown() bool { return !c.Terminating.IsZero() }
 
+// isEmptied reports whether the pods that need another node have left. A node that only waits for its Jobs is no disruption, either (N-503).
+func (c *NodeClaim) isEmptied() bool { return c.isShuttingDown() || !c.OnlyJobsUntil().IsZero() }
+
 // shutdownTime is how long a rotation waits for its old instance. If that goes quickly, the rotation ends with a clean pool.
 const shutdownTime = 30 * time.Second
 
 func (c *NodeClaim) countsAsGoneAt() time.Time {
-	if !c.isShuttingDown() {
-		return time.Time{}
+	switch {
+	case !c.OnlyJobsUntil().IsZero():
+		return c.Deleting
+	case c.isShuttingDown():
+		return c.Terminating.Add(shutdownTime)
 	}
-	return c.Terminating.Add(shutdownTime)
+	return time.Time{}
 }
 
 // beginDrain adds the steps that record the drain, delete the placeholder and then delete the NodeClaim, in this order (N-60).

@@ -45,7 +45,7 @@ func (s *Snapshot) CountNodesWithoutSurges(now time.Time) int {
 	var began time.Time
 	replaced, added, stuck := 0, 0, 0
 	for i := range s.NodeClaims {
-		if s.IsStuck(&s.NodeClaims[i], now) || s.NodeClaims[i].isShuttingDown() {
+		if s.IsStuck(&s.NodeClaims[i], now) || s.NodeClaims[i].isEmptied() {
 			stuck++
 		} else if at := s.NodeClaims[i].StartedAt(now); !at.IsZero() {
 			replaced, began = replaced+1, times.EarlierOf(began, at)

@@ -47,7 +47,7 @@ func (s *Snapshot) GroupLimit(p *Policy, now time.Time) GroupLimit {
 func (s *Snapshot) CountForBudgets(now time.Time) (size, broken int) {
 	for i := range s.NodeClaims {
 		c := &s.NodeClaims[i]
-		if c.isShuttingDown() {
+		if c.isEmptied() {
 			continue
 		}
 		if c.Ready {

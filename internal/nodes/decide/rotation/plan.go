@@ -56,6 +56,8 @@ const (
 	ActMarkExpired        Act = "markExpired"        // NodeClaim: never a candidate again
 	ActForgetAttempt      Act = "forgetAttempt"      // NodeClaim: remove all traces of the attempt
 	ActNoteLongWait       Act = "noteLongWait"       // NodeClaim: it has waited for long, or is no longer due (N-264)
+	ActNoteJobs           Act = "noteJobs"           // NodeClaim: its drain waits only for Jobs (N-503)
+	ActForgetJobs         Act = "forgetJobs"         // Node: no policy awaits its Jobs any more
 	ActRecordSuspicion    Act = "recordSuspicion"    // NodePool: a workload has gone down on the new image or tries it, or that is over (N-347, N-443)
 	ActRecordWindow       Act = "recordWindow"       // NodePool: a window is open and a node is due
 	ActClearWindow        Act = "clearWindow"        // NodePool: the window has closed and was not missed

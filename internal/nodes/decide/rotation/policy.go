@@ -28,6 +28,8 @@ type Policy struct {
 	Holds      bool     // single replicas that cannot run twice, as if they had the label (N-395)
 	HoldsNotIn []string // patterns of namespaces
 
+	JobLimit time.Duration // for how long a running Job is awaited (N-500); 0 without finishJobs
+
 	MaxUnavailable        int // nodes of a pool that are replaced at a time (N-200)
 	MaxUnavailablePercent int // the same, as a share of the pool
 

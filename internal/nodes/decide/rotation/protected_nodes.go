@@ -12,7 +12,7 @@ import (
 // ProtectedNode is a node on which tasuki has set karpenter.sh/do-not-disrupt.
 type ProtectedNode struct {
 	Node string  `json:"node"`
-	For  Purpose `json:"for"` // rotation, turn, pods, halfEmpty, replicas, image or window
+	For  Purpose `json:"for"` // rotation, turn, pods, halfEmpty, replicas, image, window or jobs
 	// When the protection ends at the latest, usually with the window. Empty if no time ends it.
 	Until time.Time `json:"until,omitzero"`
 	// The protection has no purpose any more. It stays only if no controller runs.
@@ -53,6 +53,9 @@ func (p *Protection) describe(n Node, why Purpose) ProtectedNode {
 	}
 	if why == ForImage {
 		one.Until = p.awaitsImage[n.Name]
+	}
+	if why == ForJobs {
+		one.Until = p.awaitsJobs[n.Name]
 	}
 	if why.rule().endsWithWindow {
 		one.Until = p.endOfRotations()

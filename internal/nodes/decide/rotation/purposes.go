@@ -19,6 +19,7 @@ const (
 	ForPods      Purpose = "pods"      // it is new, or has received pods
 	ForTurn      Purpose = "turn"      // it waits for its turn
 	ForWindow    Purpose = "window"    // one of its pods moves only in a window (N-315)
+	ForJobs      Purpose = "jobs"      // one of its Jobs may still finish (N-502)
 )
 
 // purposeRule is one row of purposes.
@@ -40,6 +41,7 @@ var purposes = []purposeRule{
 	{name: ForPods, holds: keepsMovedPods, ends: "while rotations go on", endsWithWindow: true},
 	{name: ForTurn, holds: func(f nodeFacts) bool { return f.waitsForTurn }, ends: "while rotations go on", endsWithWindow: true},
 	{name: ForWindow, holds: keepsWindowPod, ends: "until the next window"},
+	{name: ForJobs, holds: func(f nodeFacts) bool { return f.awaitsJobs && !f.isLeftToDrift }, ends: "until its Jobs have finished"},
 }
 
 // nodeFacts is all that the protection of one node depends on.
@@ -49,6 +51,7 @@ type nodeFacts struct {
 	isEmpty       bool
 	isLeftToDrift bool // it has drifted, and the budgets let Karpenter replace it now
 	awaitsImage   bool // it has drifted, and the new image is suspect or on trial
+	awaitsJobs    bool // it has a Job, a Job of the pool is within its limit, and the mark does not pause
 
 	hasLostPods   bool // in an attempt that has ended early
 	hasOldReplica bool // of a workload that such an attempt has left short
@@ -158,4 +161,6 @@ func (s *Snapshot) LifeOf(c *NodeClaim) terms.Life {
 }
 
 // followsRotation reports whether a rotation has given the node this purpose. Only such a purpose depends on all pods of the node.
-func (p Purpose) followsRotation() bool { return p != "" && p != ForWindow && p != ForImage }
+func (p Purpose) followsRotation() bool {
+	return p != "" && p != ForWindow && p != ForImage && p != ForJobs
+}

@@ -30,10 +30,11 @@ func (p *Policy) StuckFrom(c *NodeClaim) time.Time {
 	if c.RotationState() == record.StateDraining {
 		allowed = max(allowed, terms.LongestDrain(nil))
 	}
+	from := times.LaterOf(c.Deleting, c.OnlyJobsUntil()).Add(allowed)
 	if c.GracePeriod != nil {
-		allowed = min(allowed, terms.LongestDrain(c.GracePeriod))
+		return times.EarlierOf(from, c.Deleting.Add(terms.LongestDrain(c.GracePeriod)))
 	}
-	return c.Deleting.Add(allowed)
+	return from
 }
 
 // IsStuck reports whether c, which may be nil, is stuck in deletion.
@@ -71,7 +72,7 @@ func (s *Snapshot) WithoutStuck(all []*Rotation, now time.Time) []*Rotation {
 func tooManyDrainsAreStuck(s *Snapshot, p *Policy, _ *NodeClaim, now time.Time) Reason {
 	var ours []string
 	for _, c := range s.stuckClaims(now) {
-		if c.RotationState() == record.StateDraining && !c.isShuttingDown() && !p.mayHaveForced(c) {
+		if c.RotationState() == record.StateDraining && !c.isEmptied() && !p.mayHaveForced(c) {
 			ours = append(ours, c.Name)
 		}
 	}

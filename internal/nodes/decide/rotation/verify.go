@@ -53,7 +53,7 @@ func (r *Underway) continueVerify() Decision {
 // othersMoveWorkloads reports whether another node of the group that is being drained shares a workload with the old node.
 func (r *Underway) othersMoveWorkloads() bool {
 	return slices.ContainsFunc(r.others, func(o *Rotation) bool {
-		return o.node != "" && !o.Old.isShuttingDown() && slices.ContainsFunc(o.Workloads, r.moves)
+		return o.node != "" && !o.Old.isEmptied() && slices.ContainsFunc(o.Workloads, r.moves)
 	})
 }
 

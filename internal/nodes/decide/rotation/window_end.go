@@ -72,21 +72,26 @@ func (p *Policy) KeepsToWindow(c *NodeClaim, start time.Time) bool {
 	if !c.HasWindowPod || c.RequestedRotation() == record.RequestNow {
 		return false
 	}
+	needed := 1 + c.WindowsOfOthers
+	return p.countLaterWindows(c, start, needed) == needed || p.Invalid != ""
+}
+
+// countLaterWindows returns how many windows open after a time and are long enough for a rotation of c before it expires. It counts no more than most.
+func (p *Policy) countLaterWindows(c *NodeClaim, start time.Time, most int) (count int) {
 	const lookAhead = 70 * 24 * time.Hour // more than lies between two monthly windows
 	latest := start.Add(lookAhead)
 	if c.ExpireAfter != nil {
 		latest = times.EarlierOf(latest, c.Deadline().Add(-p.TermsOf(c.Life()).TRot))
 	}
-	needed := 1 + c.WindowsOfOthers
 	for o, opens := p.Windows.Next(start); opens && o.Start.Before(latest); o, opens = p.Windows.Next(o.Start) {
 		if o.End.IsZero() || p.latestStart(o, c).After(o.Start) {
-			needed--
+			count++
 		}
-		if needed == 0 {
-			return true
+		if count == most {
+			break
 		}
 	}
-	return p.Invalid != ""
+	return count
 }
 
 // windowPodMustStay takes an attempt back that has become too slow for its window.

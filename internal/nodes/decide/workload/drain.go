@@ -22,6 +22,8 @@ type Drain struct {
 	WaitsForPods bool // that have no owner
 	Forces       bool // in the end, the node goes although pods may not be evicted
 
+	JobLimit time.Duration // for how long a running Job is awaited; 0 means not at all
+
 	MayHandOver bool           // the controller has the rights for that
 	GracePeriod *time.Duration // after which Karpenter deletes the pods; nil means never
 
