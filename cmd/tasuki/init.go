@@ -83,6 +83,7 @@ func (c *initCommand) run(cmd *cobra.Command, pools []string) error {
 	if !cmd.Flags().Changed("move-pods") {
 		c.isGentle = in.MayMovePods()
 	}
+	paceCollector() // forecasts make much garbage, and keep little
 	stop := cli.ShowProgress(cmd.ErrOrStderr(), func() string { return "trying settings" })
 	p, err := proposeBest(cmd.Context(), in, pools, proposal.Request{Hours: hours, MaxAge: maxAge, Now: now, IsGentle: c.isGentle, IsExempt: isExempt})
 	if stop(); err != nil {

@@ -30,6 +30,9 @@ type ExpectedRotation struct {
 	Lost string
 }
 
+// IsOfLaterNode reports whether the NodeClaim does not exist yet.
+func (r ExpectedRotation) IsOfLaterNode() bool { return strings.Contains(r.NodeClaim, "+") }
+
 // How returns how the NodeClaim is rotated, for tables.
 func (r ExpectedRotation) How() string {
 	if r.Drifted {

@@ -65,7 +65,7 @@ func Propose(r Request) Proposal {
 		}
 	}
 	out := Proposal{Days: forecastDays(r.Pools, r.MaxAge)}
-	s := search{hours: r.Hours, from: r.Now, to: r.Now.AddDate(0, 0, out.Days), others: r.Others, kept: r.Kept, care: map[string]care{}}
+	s := search{hours: r.Hours, from: r.Now, to: r.Now.AddDate(0, 0, out.Days), others: r.Others, kept: r.Kept, care: map[string]care{}, known: newMemory()}
 	for _, pool := range r.Pools {
 		s.care[pool.NodePool.Name] = care{isDeclined: r.IsExempt}
 		if r.IsGentle {

@@ -18,7 +18,21 @@ type search struct {
 	from, to time.Time
 	others   []*rotation.Snapshot
 	kept     map[string]Kept // by the name of the policy
+	known    memory
 }
+
+// memory has the results that several steps of a search ask for.
+type memory struct {
+	choices map[attempt]choice
+	groups  map[*rotation.Snapshot]float64 // see groupInPractice
+}
+
+type attempt struct {
+	pool *rotation.Snapshot
+	with settings
+}
+
+func newMemory() memory { return memory{map[attempt]choice{}, map[*rotation.Snapshot]float64{}} }
 
 // keeps reports whether the pool has a policy whose settings stay.
 func (s search) keeps(pool *rotation.Snapshot) bool {
@@ -41,6 +55,8 @@ type losses struct {
 }
 
 func (l losses) fewerThan(o losses) bool { return cmp.Or(l.soon-o.soon, l.all-o.all) < 0 }
+
+func (l losses) exceeds(most losses) bool { return l.soon > most.soon || l.all > most.all }
 
 func (l losses) plus(o losses) losses {
 	return losses{l.soon + o.soon, l.all + o.all, l.crowded + o.crowded}
@@ -81,6 +97,9 @@ func (s search) count(turns []forecast.ExpectedRotation) (l losses) {
 }
 
 func (s search) try(pool *rotation.Snapshot, with settings) choice {
+	if c, isKnown := s.known.choices[attempt{pool, with}]; isKnown {
+		return c
+	}
 	turns := forecast.Forecast(*with.applyTo(pool), s.from, s.to)
 	return choice{pool, with, turns, s.count(turns)}
 }
@@ -111,8 +130,7 @@ func (s search) chooseAlone(pool *rotation.Snapshot) choice {
 func (s search) keepUp(c choice) choice {
 	with := c.settings
 	for _, with.group = range groupSizes(c.pool) {
-		findings := finding.OfPolicy(with.applyTo(c.pool).Governance.Policy, c.pool.NodePool, c.pool.NodeClaims)
-		if with.group < c.settings.group || slices.ContainsFunc(findings, func(f rotation.Reason) bool { return f.Code == reason.ThroughputBelowArrival }) {
+		if with.group < c.settings.group || !keepsUp(c.pool, with) {
 			continue
 		}
 		if with == c.settings {
@@ -123,6 +141,12 @@ func (s search) keepUp(c choice) choice {
 		}
 	}
 	return c
+}
+
+// keepsUp reports whether nodes are replaced as fast as they become due.
+func keepsUp(pool *rotation.Snapshot, with settings) bool {
+	findings := finding.OfPolicy(with.applyTo(pool).Governance.Policy, pool.NodePool, pool.NodeClaims)
+	return !slices.ContainsFunc(findings, func(f rotation.Reason) bool { return f.Code == reason.ThroughputBelowArrival })
 }
 
 // chooseTogether speeds up the pools if they lose nodes by waiting for each other (N-39). A pool without losses has to hurry,

@@ -28,6 +28,10 @@ func (all Quotas) ShortageBeside(old *corev1.Pod, next Successor) Shortage {
 
 // ShortageAfter returns the first quota that has no room for the successor even when the old pod is gone.
 func (all Quotas) ShortageAfter(old *corev1.Pod, next Successor) Shortage {
+	// Most namespaces have no quota, and a forecast asks for every pod.
+	if len(all) == 0 && next.Excess == nil {
+		return Shortage{}
+	}
 	return all.shortage(old, next, quotaUsage(old))
 }
 
