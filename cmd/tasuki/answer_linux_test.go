@@ -60,8 +60,6 @@ func askAt80(t *testing.T, kubeconfig, line string) string {
 	return strings.Join(inColumns(t, 80, false, append(strings.Fields(line), "--kubeconfig", kubeconfig)...), "\n")
 }
 
-func unfolded(text string) string { return strings.Join(strings.Fields(text), " ") }
-
 // checkViews fails unless all commands and forms have the verdict, the doubts and the nodes of the plan, which it returns.
 func checkViews(t *testing.T, kubeconfig string) []report.Plan {
 	plans := askJSON[[]report.Plan](t, kubeconfig, "plan")
@@ -69,10 +67,13 @@ func checkViews(t *testing.T, kubeconfig string) []report.Plan {
 	page, _ := ask(t, kubeconfig, "plan -o html")
 	status, _ := ask(t, kubeconfig, "status")
 	views := map[string]string{"the page": html.UnescapeString(page), "status in a pipe": status}
-	for _, line := range []string{"plan", "plan --all", "status", "status --all"} {
+	for _, line := range []string{"plan --all", "status --all"} {
 		views[line] = askAt80(t, kubeconfig, line)
 	}
 	headline, _, _ := strings.Cut(table, "\n")
+	for _, line := range []string{"plan", "status"} {
+		checkBriefHeadline(t, unfolded(askAt80(t, kubeconfig, line)), headline, report.NewAnswer(plans...))
+	}
 	for name, text := range views {
 		if !strings.Contains(unfolded(text), headline) {
 			t.Errorf("%s lacks the headline %q:\n%.600s", name, headline, text)
@@ -97,6 +98,17 @@ func checkViews(t *testing.T, kubeconfig string) []report.Plan {
 		}
 	}
 	return plans
+}
+
+// checkBriefHeadline wants the doubts, too, if only they withhold the all-clear.
+func checkBriefHeadline(t *testing.T, screen, headline string, a report.Answer) {
+	verdict, _, _ := strings.Cut(headline, ". ")
+	if a.IsAllClear() {
+		verdict = headline
+	}
+	if !strings.HasPrefix(screen, verdict) && !strings.HasSuffix(headline, "tasuki init writes a policy.") {
+		t.Errorf("the screen does not begin with %q:\n%.600s", verdict, screen)
+	}
 }
 
 func checkNode(t *testing.T, kubeconfig string, p report.Plan, turn report.PlanTurn, table, page string) {
@@ -200,7 +212,7 @@ func TestScreensAfterTheStepsOfTheReadme(t *testing.T) {
 			t.Errorf("%s: want %q without %q", line, has, lacks)
 		}
 	}
-	expect("status", `POLICY WINDOW DUE .*LAST NODEPOOLS data-.* success 2m.* data, general`, "policy:")
+	expect("status", `The window opens in .*Last rotation in data: success 2m`, "policy:")
 	expect("status --all", `NODEPOOL .*WINDOW DUE`, "policy:")
 	expect("explain node data-a1b2c", `opens at \S+ \S+ 02:00, in`, `02:00, until`)
 	ask(t, kubeconfig, "freeze --all --until 60d")

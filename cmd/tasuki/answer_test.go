@@ -98,7 +98,7 @@ func TestMoreHoursLoseNoMoreNodes(t *testing.T) {
 			args = append(args, "--window", hours)
 		}
 		var out strings.Builder
-		code := run(t.Context(), args, nil, &out, &out)
+		code := run(t.Context(), inFull(args...), nil, &out, &out)
 		if code != exitOK || !matches(` 0 lost.*images still arrive at any hour`, out.String()) {
 			t.Errorf("%q has the exit code %d:\n%s", windows, code, &out)
 		}

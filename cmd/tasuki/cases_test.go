@@ -31,9 +31,17 @@ func edited(t *testing.T, text string, edits ...string) string {
 	return text
 }
 
-// runCase returns the exit code of plan or init, and both outputs.
+// inFull lets plan and status give their whole answer. screens_test.go is about what they show without --all.
+func inFull(args ...string) []string {
+	if args[0] == "plan" || args[0] == "status" {
+		return append(slices.Clip(args), "--all")
+	}
+	return args
+}
+
+// runCase returns the exit code of plan or init, and both outputs in full.
 func runCase(t *testing.T, objects, line string) (int, string) {
-	args := append(strings.Fields(line), "--at", caseTime, "-f", "-")
+	args := append(inFull(strings.Fields(line)...), "--at", caseTime, "-f", "-")
 	if args[0] == "init" {
 		args = append(args, "--window", "Wed,Sat 2-6", "--timezone", "UTC")
 	}
@@ -41,6 +49,8 @@ func runCase(t *testing.T, objects, line string) (int, string) {
 	code := run(t.Context(), args, strings.NewReader(objects), &out, &out)
 	return code, out.String()
 }
+
+func unfolded(text string) string { return strings.Join(strings.Fields(text), " ") }
 
 func matches(pattern, text string) bool {
 	return pattern != "" && regexp.MustCompile("(?s)"+pattern).MatchString(text)

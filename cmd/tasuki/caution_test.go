@@ -14,6 +14,6 @@ func TestNoNodeIsLostToCaution(t *testing.T) {
 		"a fallback too late":      {edited(t, atLimit, "[Mon, Tue, Wed, Thu, Fri, Sat, Sun]", "[Tue, Fri]"), 3, "Raise spec.limits", "LOST: eligible"},
 		"a wait without an end":    {waits, 4, `at risk: shop-a \(its wait does not end`, ""},
 		"a gap at any hour":        {withRoom, 0, "outside the window.*moveInWindow", "forceful-fallback"},
-		"a gap only in the window": {labelled, 0, "have a gap", "move-in-window|moveInWindow"},
+		"a gap only in the window": {labelled, 0, "have a gap", "noderotation.io/move-in-window|moveInWindow"},
 	})
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -81,6 +82,19 @@ func (c *clusterFlags) loadingRules() *clientcmd.ClientConfigLoadingRules {
 	rules := clientcmd.NewDefaultClientConfigLoadingRules()
 	rules.ExplicitPath = c.kubeconfig
 	return rules
+}
+
+// clusterName returns the name that the kubeconfig has for the cluster, or "" if it has none.
+func (c *clusterFlags) clusterName() string {
+	config, err := c.loadingRules().Load()
+	if err != nil || c.overrides.ClusterInfo.Server != "" {
+		return ""
+	}
+	name := c.overrides.Context.Cluster
+	if context := config.Contexts[cmp.Or(c.overrides.CurrentContext, config.CurrentContext)]; context != nil {
+		name = cmp.Or(name, context.Cluster)
+	}
+	return name
 }
 
 func (c *clusterFlags) restConfig() (*rest.Config, error) {

@@ -12,15 +12,12 @@ const (
 
 // What each table gives up on a narrow terminal, the least useful first. A pipe and JSON have everything.
 var (
-	statusCuts = []cli.Cut{
-		cli.Shorten("POLICY", shortName), cli.Drop("OLDEST"), cli.Shorten("NODEPOOLS", longName), cli.Drop("POLICY"), cli.Drop("LAST"),
-	}
 	fullStatusCuts = []cli.Cut{
 		cli.Drop("NEXT"), cli.Drop("OLDEST"), cli.Shorten("POLICY", shortName), cli.Drop("POLICY"), cli.Shorten("NODEPOOL", longName),
 		cli.Shorten("ON THE ROTATION", shortName), cli.Drop("ON THE ROTATION"), cli.Drop("LAST"), cli.Shorten("NODEPOOL", shortName), cli.Drop("DUE"),
 	}
 	planCuts = []cli.Cut{
-		cli.Shorten("POLICY", shortName), cli.Shorten("NODEPOOLS", longName), cli.Shorten("NODEPOOL", longName), cli.Drop("LEAST MARGIN"), cli.Drop("ROTATED"), cli.Drop("POLICY"),
+		cli.Shorten("POLICY", shortName), cli.Shorten("NODEPOOL", longName), cli.Drop("ROTATED"), cli.Drop("POLICY"),
 	}
 	forecastCuts = []cli.Cut{
 		cli.Drop("MARGIN"), cli.Shorten("NODECLAIM", longName), cli.Drop("DEADLINE"), cli.Shorten("NODECLAIM", shortName),

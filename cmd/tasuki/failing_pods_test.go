@@ -37,7 +37,7 @@ func TestPlansWithFailingPods(t *testing.T) {
 		"a successor is not created yet": {caseFile(t, "successor_not_created"), duringPace, 0, allGo},
 	} {
 		var out strings.Builder
-		code := run(t.Context(), []string{"plan", "-f", "-", "--at", c.at}, strings.NewReader(c.objects), &out, &out)
+		code := run(t.Context(), []string{"plan", "--all", "-f", "-", "--at", c.at}, strings.NewReader(c.objects), &out, &out)
 		if code != c.code || !strings.Contains(out.String(), c.says) {
 			t.Errorf("%s: exit code %d, want %d and %q:\n%s", name, code, c.code, c.says, &out)
 		}

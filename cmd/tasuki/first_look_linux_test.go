@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestStepOneEndsWithTheNumbers(t *testing.T) {
+func TestStepOneBeginsWithTheNumbers(t *testing.T) {
 	pool, _, _ := strings.Cut(readmePlatform(t), "---\napiVersion: noderotation")
 	workloads := renamed(app("Deployment", 2)+budgetOfApp("maxUnavailable: 1"), "sound")
 	for _, name := range []string{"a", "b"} {
@@ -15,24 +15,24 @@ func TestStepOneEndsWithTheNumbers(t *testing.T) {
 	_, kubeconfig := serveRunning(t, pool+nodeOfWeb+workloads)
 	lines := inColumns(t, 80, false, "plan", "--kubeconfig", kubeconfig)
 	screen := strings.Join(lines, "\n")
-	const want = "Karpenter can interrupt 8 of your 9 workloads at any hour. Installing tasuki protects 6. Of the rest, 1 needs a budget, and 1 a label. Next: step 2 of the README."
-	if !strings.HasSuffix(strings.Join(strings.Fields(screen), " "), want) || len(lines) > 20 || matches("placeholder|proof", screen) || !matches("would keep 1 of today's 1 node", screen) {
-		t.Errorf("want a short screen that ends with %q, got:\n%s", want, screen)
+	const want = "Karpenter can interrupt 8 of your 9 workloads at any hour. Installing tasuki protects 6. Of the rest, 1 needs a budget, and 1 a label."
+	if !strings.HasPrefix(unfolded(screen), want) || lines[len(lines)-1] != "Next: step 2 of the README." || len(lines) > 20 || !matches("Protects +Deployment default/pair-a", screen) || matches("placeholder|proof|tasuki: ", screen) || !matches("would keep 1 of today's 1 node", screen) {
+		t.Errorf("want a short screen that begins with %q, got:\n%s", want, screen)
 	}
 }
 
-func TestTerminalWithoutKarpenterEndsWithTheNextStep(t *testing.T) {
+func TestScreenWithoutKarpenterHasTheNextStep(t *testing.T) {
 	removeResources(t, "nodepools", "nodeclaims")
 	workloads := nodeGroup + app("Deployment", 1) + renamed(withoutTurns(2), "pair")
 	_, before := serveRunning(t, workloads)
 	for kubeconfig, want := range map[string]string{
-		before: "Next: docs/nodes/other-nodes.md.",
-		serveInstalled(t, workloads+chartWithoutKarpenter): "Next step: Deployment default/pair: Add a PodDisruptionBudget with maxUnavailable: 1.",
+		before: `Next: docs/nodes/other-nodes.md.\z`,
+		serveInstalled(t, workloads+chartWithoutKarpenter): `To do 1. Deployment default/pair: .* Owner: Add a PodDisruptionBudget with maxUnavailable: 1.`,
 	} {
 		for _, command := range []string{"plan", "status"} {
 			out := strings.Join(inColumns(t, 80, false, command, "--kubeconfig", kubeconfig), "\n")
-			if !strings.HasSuffix(strings.Join(strings.Fields(out), " "), want) || matches(ofKarpenter, out) {
-				t.Errorf("%s does not end with %q:\n%s", command, want, out)
+			if !matches(want, unfolded(out)) || matches(ofKarpenter, out) {
+				t.Errorf("%s lacks %q:\n%s", command, want, out)
 			}
 		}
 	}
@@ -42,7 +42,7 @@ func TestTerminalWithoutKarpenterEndsWithTheNextStep(t *testing.T) {
 func TestStepOneNamesTheWorkloadThatExposesOthers(t *testing.T) {
 	pool, _, _ := strings.Cut(readmePlatform(t), "---\napiVersion: noderotation")
 	blocker := renamed(app("Deployment", 2)+budgetOfApp("maxUnavailable: 0"), "worker")
-	const hint = "Begin with Deployment default/worker: it blocks its node, which exposes other workloads, too."
+	const hint = `can still interrupt 1 of the protected ones.* 1\. PodDisruptionBudget default/worker blocks the drain of its node\..* Clears 2 workloads`
 	for neighbour, wantHint := range map[string]bool{
 		app("Deployment", 1, "strategy: {type: Recreate}"): true,
 		app("Deployment", 1):  false, // its nodes come quickly, so it is also handed over when one expires
@@ -51,7 +51,7 @@ func TestStepOneNamesTheWorkloadThatExposesOthers(t *testing.T) {
 	} {
 		_, kubeconfig := serveRunning(t, pool+nodeOfWeb+blocker+neighbour)
 		screen := strings.Join(inColumns(t, 80, false, "plan", "--kubeconfig", kubeconfig), "\n")
-		if strings.Contains(strings.Join(strings.Fields(screen), " "), hint) != wantHint {
+		if matches(hint, unfolded(screen)) != wantHint {
 			t.Errorf("want the hint %q: %t, got:\n%s", hint, wantHint, screen)
 		}
 	}

@@ -59,30 +59,39 @@ type datedRow struct {
 
 var meansInWords = map[history.Means]string{history.ByHandOver: "hand-over", history.ByTurn: "turn", history.ByWait: "finished"}
 
-// writeInterruptions writes a table for each kind. They come after the prevented ones, which would push them off a terminal.
-func writeInterruptions(table io.Writer, entries []history.Entry, format func(time.Time) string) {
+// writeInterruptions writes a table for each kind, and an empty line after each. The prevented ones come last.
+func writeInterruptions(table io.Writer, entries []history.Entry, hasWindow bool, format func(time.Time) string) {
 	var prevented, gaps, majorities, jobs []datedRow
 	add := func(to *[]datedRow, at time.Time, kind, namespace, name string, cells ...string) {
 		*to = append(*to, datedRow{at, pods.Workload{Kind: kind, Namespace: namespace, Name: name}, cells})
+	}
+	// where appends the cells that all tables of interruptions end with.
+	where := func(e history.Entry, cause string, inWindow *bool, cells ...string) []string {
+		cells = append(cells, cmp.Or(cause, "-"), cmp.Or(e.NodeClaim, e.Node))
+		if hasWindow {
+			return append(cells, sideOfWindow(inWindow))
+		}
+		return cells
 	}
 	for _, e := range entries {
 		for _, p := range e.Prevented {
 			add(&prevented, p.Time, p.Kind, p.Namespace, p.Name, meansInWords[p.By], string(p.Cause))
 		}
 		for _, g := range e.Gaps {
-			add(&gaps, g.Time, g.Kind, g.Namespace, g.Name, lengthOf(g), cmp.Or(string(g.Cause), "-"), sideOfWindow(g.InWindow))
+			add(&gaps, g.Time, g.Kind, g.Namespace, g.Name, where(e, string(g.Cause), g.InWindow, lengthOf(g))...)
 		}
 		for _, m := range e.LostMajorities {
-			add(&majorities, m.Time, m.Kind, m.Namespace, m.Name, fmt.Sprintf("%d/%d", m.Ready, m.Replicas), lengthOf(m.Gap), string(m.Cause), sideOfWindow(m.InWindow))
+			add(&majorities, m.Time, m.Kind, m.Namespace, m.Name, where(e, string(m.Cause), m.InWindow, fmt.Sprintf("%d/%d", m.Ready, m.Replicas), lengthOf(m.Gap))...)
 		}
 		for _, j := range e.EndedJobs {
-			add(&jobs, j.Time, cmp.Or(j.Kind, "Job"), j.Namespace, j.Name, fmt.Sprint(max(1, j.Pods)), cmp.Or(string(j.Cause), "-"), sideOfWindow(j.InWindow))
+			add(&jobs, j.Time, cmp.Or(j.Kind, "Job"), j.Namespace, j.Name, where(e, string(j.Cause), j.InWindow, fmt.Sprint(max(1, j.Pods)))...)
 		}
 	}
 	write := func(title, columns string, rows []datedRow) {
-		if len(rows) > 0 {
-			fmt.Fprintf(table, "\n%s\nTIME\t%s\n", title, columns)
+		if len(rows) == 0 {
+			return
 		}
+		fmt.Fprintf(table, "%s\nTIME\t%s\n", title, columns)
 		slices.SortStableFunc(rows, func(a, b datedRow) int { return a.time.Compare(b.time) })
 		for _, row := range rows {
 			printf(table, "%s\t%s", format(row.time), row.workload)
@@ -91,14 +100,19 @@ func writeInterruptions(table io.Writer, entries []history.Entry, format func(ti
 			}
 			fmt.Fprintln(table)
 		}
+		fmt.Fprintln(table)
+	}
+	last := "\tCAUSE\tNODE"
+	if hasWindow {
+		last += "\tWINDOW"
+	}
+	write("Workloads that had no ready pod", "WORKLOAD\tGAP"+last, gaps)
+	write("StatefulSets that lost their majority", "WORKLOAD\tREADY\tFOR"+last, majorities)
+	write("Jobs that lost a running pod", "JOB\tPODS"+last, jobs)
+	if slices.ContainsFunc(entries, history.Entry.HasInterruptions) {
+		fmt.Fprint(table, omittedInterruptions+"\n\n")
 	}
 	write("Interruptions that tasuki has prevented", "WORKLOAD\tBY\tCAUSE", prevented)
-	write("Workloads that had no ready pod", "WORKLOAD\tGAP\tCAUSE\tWINDOW", gaps)
-	write("StatefulSets that lost their majority", "WORKLOAD\tREADY\tFOR\tCAUSE\tWINDOW", majorities)
-	write("Jobs that lost a running pod", "JOB\tPODS\tCAUSE\tWINDOW", jobs)
-	if slices.ContainsFunc(entries, history.Entry.HasInterruptions) {
-		fmt.Fprintln(table, omittedInterruptions)
-	}
 }
 
 func lengthOf(g history.Gap) string {

@@ -14,15 +14,17 @@ func TestHistoryListsGaps(t *testing.T) {
 	err := writeHistory(&out, []history.Entry{{Time: at, NodePool: "api", NodeClaim: "api-a", Outcome: history.NotRecovered, Gaps: []history.Gap{
 		{Kind: "StatefulSet", Namespace: "shop", Name: "db", Time: at, Duration: "41s"},
 		{Kind: "Deployment", Namespace: "shop", Name: "till", Time: at, Duration: "10m0s", IsOpen: true},
-	}}}, time.UTC)
-	const want = `
-Workloads that had no ready pod
-TIME                  WORKLOAD              GAP            CAUSE  WINDOW
-Wed 2026-12-02 02:00  StatefulSet shop/db   41s            -      -
-Wed 2026-12-02 02:00  Deployment shop/till  more than 10m  -      -
+	}}}, time.UTC, false)
+	const want = `Workloads that had no ready pod
+TIME                  WORKLOAD              GAP            CAUSE  NODE
+Wed 2026-12-02 02:00  StatefulSet shop/db   41s            -      api-a
+Wed 2026-12-02 02:00  Deployment shop/till  more than 10m  -      api-a
+
 These are the interruptions by drains. Releases and crashes are left out.
+
+Rotations and expiries
 `
-	if err != nil || !strings.HasSuffix(out.String(), want) {
+	if err != nil || !strings.HasPrefix(out.String(), want) {
 		t.Errorf("%v:\n%s", err, &out)
 	}
 }

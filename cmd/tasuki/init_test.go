@@ -19,7 +19,7 @@ import (
 // runOnText runs a command for the objects of a text, as of 2026-12-01.
 func runOnText(t *testing.T, objects string, args ...string) (code int, stdout, stderr string) {
 	var out, errs strings.Builder
-	code = run(t.Context(), append(args, "--at", "2026-12-01T00:00:00Z", "-f", "-"), strings.NewReader(objects), &out, &errs)
+	code = run(t.Context(), append(inFull(args...), "--at", "2026-12-01T00:00:00Z", "-f", "-"), strings.NewReader(objects), &out, &errs)
 	return code, out.String(), errs.String()
 }
 

@@ -43,6 +43,14 @@ func (f *inputFlags) addTo(cmd *cobra.Command) {
 	cmd.ValidArgsFunction = f.completePools
 }
 
+// clusterName returns "" for files.
+func (f *inputFlags) clusterName() string {
+	if len(f.files) > 0 {
+		return ""
+	}
+	return f.cluster.clusterName()
+}
+
 // check returns the time to plan from.
 func (f *inputFlags) check() (now time.Time, err error) {
 	switch {

@@ -23,7 +23,7 @@ func TestFilesAreNamedAsForKubectl(t *testing.T) {
 		"-f https://example.com/a,b.yaml": `a,b.yaml is a URL: .* -f -`,
 		"-f a.yaml b.yaml":                `b.yaml is a file: write -f before each file`,
 	} {
-		for _, command := range [][]string{{"plan"}, {"init", "--window", "Sat 2-6", "--timezone", "UTC"}} {
+		for _, command := range [][]string{{"plan", "--all"}, {"init", "--window", "Sat 2-6", "--timezone", "UTC"}} {
 			var out strings.Builder
 			run(t.Context(), append(command, strings.Fields(line)...), strings.NewReader(""), &out, &out)
 			if !regexp.MustCompile(want).MatchString(out.String()) {

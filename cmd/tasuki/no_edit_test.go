@@ -187,14 +187,14 @@ func TestThePriceOfHoldingIsToldFirst(t *testing.T) {
 	const label = `labels: {noderotation.io/move-in-window: "true"}`
 	pool += podOf("Ledger", "a", "a-0", "") + podOf("Ledger", "b", "b-0", "") +
 		onNode("2", podOf("Ledger", "c", "c-0", "")+onNode("2", podOf("Ledger", "d", "d-0", label)))
-	const price = `moveInWindow would keep 1 of today's 3 nodes from consolidation`
+	const price = `moveInWindow would keep 2 of today's 3 nodes from consolidation between windows, 1 for pods that cannot run twice and 1 for the label`
 	whenEmpty := edited(t, pool, "OrUnderutilized", "")
 	checkCommands(t, map[string]commandCase{
 		"no policy":             {pool, "plan", 0, price, ""},
 		"a stored policy":       {pool + policy, "plan", 0, price, ""},
 		"in JSON":               {pool + policy, "plan -o json", 0, `"kept": 0,\s+"wouldKeep": 1,\s+"nodes": 3`, ""},
-		"a policy that holds":   {pool + holding(t, policy), "plan", 0, "moveInWindow keeps 1 of today's 3 nodes", ""},
-		"an excepted namespace": {pool + holding(t, policy, "exceptNamespaces: [default]"), "plan", 0, "Take the namespace out", "of today's"},
+		"a policy that holds":   {pool + holding(t, policy), "plan", 0, "tasuki keeps 2 of today's 3 nodes", ""},
+		"an excepted namespace": {pool + holding(t, policy, "exceptNamespaces: [default]"), "plan", 0, "Take the namespace out.*keeps 1 of today's 3 nodes[^.]* windows, for the label", "would keep"},
 		"no consolidation":      {whenEmpty + policy, "plan", 0, "Set moveInWindow", "of today's"},
 		"init":                  {pool, "init", 0, `moveInWindow: [^\n]*\s+enabled: true.*` + price, ""},
 		"init keeps it off":     {pool + policy, "init web", 0, "kind: RotationPolicy", "moveInWindow"},
@@ -202,7 +202,7 @@ func TestThePriceOfHoldingIsToldFirst(t *testing.T) {
 	})
 }
 
-// N-413
+// N-413, N-543
 func TestADatabaseBesideANodeGroupGetsOneTask(t *testing.T) {
 	const toleratesAddons = "tolerations: [{key: CriticalAddonsOnly, operator: Exists}]"
 	both := holding(t, readmePlatform(t)) + nodeOfWeb + otherNode("node-2", "eks.amazonaws.com/nodegroup: base") + chartWith()
@@ -218,7 +218,8 @@ func TestADatabaseBesideANodeGroupGetsOneTask(t *testing.T) {
 	}{
 		"on a NodePool":         {app("StatefulSet", 1), nil, taint, "owners"},
 		"it tolerates that":     {app("StatefulSet", 1, "", "", toleratesAddons), nil, affinity, "platform team"},
-		"on the node group":     {app("StatefulSet", 1), toNodeGroup, affinity, "platform team|two replicas|label noderotation"},
+		"on the node group":     {app("StatefulSet", 1), toNodeGroup, taint + ".*restart the pods", "affinity|two replicas|label noderotation"},
+		"only its pod is there": {app("StatefulSet", 1, "", "", "nodeSelector: {karpenter.sh/nodepool: web}"), toNodeGroup, "Restart the pods", "affinity|platform team"},
 		"beside an add-on":      {app("StatefulSet", 1) + addOn(toleratesAddons), toNodeGroup, taint, "owners"},
 		"one that would be out": {app("StatefulSet", 1) + addOn(""), toNodeGroup, affinity, "platform team"},
 	} {

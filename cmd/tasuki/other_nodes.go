@@ -9,20 +9,26 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/commands/report"
 )
 
-// writeOtherNodes writes the answer of plan and status about a cluster without NodePools.
-func writeOtherNodes(w io.Writer, a report.Answer, level detail) error {
+// writeOtherNodes writes the whole answer of plan and status about a cluster without NodePools.
+func writeOtherNodes(w io.Writer, a report.Answer) error {
 	out := cli.NewScreen(w)
 	v := a.OutsideWindow()
 	printf(out, "%s\n%s\n", a.Headline(), v.Text)
-	writeTasks(out, v, level, time.UTC)
+	writeProblemsOfOtherNodes(out, a, time.UTC)
+	writeSections(out, v, time.UTC)
 	writeBasis(out, v.Remarks(allNames))
-	if endsWithOutlook(a) {
+	if a.IsBeforeInstallation() {
 		printf(out, "\n%s Next: %s.\n", v.Outlook(), exposure.OtherNodesGuide)
 	}
 	return out.Err()
 }
 
-// endsWithOutlook reports whether the answer is for somebody who has neither Karpenter nor tasuki, and has exposed workloads.
-func endsWithOutlook(a report.Answer) bool {
-	return a.HasOnlyOtherNodes() && !a.OtherNodes.IsInstalled() && a.OutsideWindow().Exposed > 0
+func writeProblemsOfOtherNodes(out io.Writer, a report.Answer, zone *time.Location) {
+	heading := "Needs a person, outside NodePools"
+	if a.HasOnlyOtherNodes() {
+		heading = "Needs a person"
+	}
+	if a.OtherNodes != nil {
+		writeProblems(out, heading, a.OtherNodes.Problems, zone)
+	}
 }

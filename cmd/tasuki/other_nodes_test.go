@@ -168,7 +168,7 @@ func TestClusterWithoutKarpenterAndTasuki(t *testing.T) {
 	const outlook = `can interrupt 3 of your 3 workloads\. Installing tasuki protects 2\. Of the rest, 1 needs a second replica\. Next: docs/nodes/other-nodes.md`
 	expectAnswer(t, kubeconfig, "plan", exitOK, "controller.withoutKarpenter.*Assumed: .*another node.*has room.*"+outlook, ofKarpenter)
 	expectAnswer(t, kubeconfig, "plan --fail-on-gaps", exitPlanGaps, "3 of 3", ofKarpenter)
-	expectAnswer(t, kubeconfig, "plan -o html", exitOK, "The drain of one node can interrupt 3 of 3", "NodePools</h2>|The forecast assumes")
+	expectAnswer(t, kubeconfig, "plan -o html", exitOK, "The drain of one node can interrupt 3 of your 3", "NodePools</h2>|The forecast assumes")
 	expectAnswer(t, kubeconfig, "status", exitOK, "tasuki does not run.*3 of 3", ofKarpenter)
 	expectAnswer(t, kubeconfig, "cleanup", exitOK, "Objects cleaned up: 0", "trial")
 	for _, line := range []string{
@@ -203,7 +203,7 @@ func TestAllClearOnOtherNodesNeedsEvidence(t *testing.T) {
 	expectAnswer(t, working, "status -o json", exitOK, `"gentleDrains": "working"`, "")
 
 	_, broken := serveWithLease(t, objects, 0, &metav1.Condition{Status: metav1.ConditionFalse, Message: "evictions go past it"})
-	expectAnswer(t, broken, "plan", exitPlanNeedsPerson, "evictions go past it.*interrupt 1 of 1", "Gentle drains work")
+	expectAnswer(t, broken, "plan", exitPlanNeedsPerson, "interrupt 1 of 1.*evictions go past it", "Gentle drains work")
 	expectAnswer(t, broken, "status", exitOK, "evictions go past it", "Gentle drains work")
 
 	_, unprobed := serveWithLease(t, objects, 0, nil)
@@ -233,7 +233,7 @@ func TestOtherNodesBesideKarpenter(t *testing.T) {
 	addOns := group + app("Deployment", 1, "", "", onGroup) + renamed(app("StatefulSet", 1, "", "", onGroup), "db")
 
 	onlyMovePods := serveInstalled(t, platform+edited(t, chartWith(), `gentle-drains: "true"`, `gentle-drains: "false"`)+addOns)
-	expectAnswer(t, onlyMovePods, "plan --fail-on-gaps", exitOK, `2 workloads that no NodePool takes`, "default/db")
+	expectAnswer(t, onlyMovePods, "plan --fail-on-gaps", exitOK, `2 workloads that no NodePool takes`, "To do|Not judged")
 
 	after := serveInstalled(t, platform+chartWith()+addOns)
 	for _, command := range []string{"plan", "status"} {

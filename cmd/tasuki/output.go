@@ -46,26 +46,7 @@ func (f *outputFlags) addZoneTo(cmd *cobra.Command, of string) {
 }
 
 func (f *outputFlags) addAllTo(cmd *cobra.Command) {
-	cmd.Flags().BoolVar(&f.all, "all", false, "show everything, also the workloads that need no change")
-}
-
-// detail says how much of an answer is shown.
-type detail int
-
-const (
-	brief      detail = iota // on a terminal: the beginning of each list
-	allChanges               // in a pipe: what needs no change is a count
-	everything               // with --all
-)
-
-func (f *outputFlags) detailFor(out io.Writer) detail {
-	switch {
-	case f.all:
-		return everything
-	case cli.IsTerminal(out):
-		return brief
-	}
-	return allChanges
+	cmd.Flags().BoolVar(&f.all, "all", false, "show each workload, node and assumption instead of one screen")
 }
 
 // write writes the answer as JSON or YAML, or calls writeTable.
@@ -88,7 +69,7 @@ func (f *outputFlags) write(out io.Writer, answer any, writeTable func(io.Writer
 }
 
 // writeStatusTable writes the verdict, and one row for each NodePool. Those that need a person come first.
-func writeStatusTable(to io.Writer, status report.Status, level detail, now time.Time) error {
+func writeStatusTable(to io.Writer, status report.Status, now time.Time) error {
 	overviews := status.Rows
 	out := tellStatus(to, overviews)
 	overviews = slices.SortedStableFunc(slices.Values(overviews), func(a, b explain.Overview) int { return urgency(b) - urgency(a) })
@@ -131,15 +112,19 @@ func writeStatusTable(to io.Writer, status report.Status, level detail, now time
 		printf(out, separator+"%s: %s\n", strings.Join(pools, ", "), detail)
 		separator = ""
 	}
+	for _, line := range describeAwaitedJobs(status) {
+		printf(out, "\n%s\n", inZone(zone, line))
+	}
 	writeProtected(out, overviews, now)
 	writeHalfEmpty(out, overviews)
-	writeGentleDrains(out, overviews)
+	writeGentleDrains(out, status)
 	for i, heading := range poolHeadings[:2] { // the advice is for tasuki plan
 		for _, o := range overviews {
 			writeProblems(out, fmt.Sprintf(heading, o.NodePool), o.Sections()[i].Problems, zone)
 		}
 	}
-	writeTasks(out, outside, level, zone)
+	writeProblemsOfOtherNodes(out, status.Answer, zone)
+	writeSections(out, outside, zone)
 	writeBasis(out, outside.Remarks(allNames))
 	name, _ := describeZone(zone, now, now)
 	printf(out, "\nTimes are those of %s\n", name)
@@ -265,4 +250,25 @@ func printf(out io.Writer, format string, values ...any) {
 		}
 	}
 	fmt.Fprintf(out, format, texts...)
+}
+
+// writeWrapped writes a text as plain text, in lines that fit. A pipe gets them as the widest terminal would.
+func writeWrapped(out io.Writer, indent, text string) {
+	line := indent + human.Line(text)
+	if cli.Width(out) == 0 {
+		line = cli.Fold(line, cli.MostColumns)
+	}
+	fmt.Fprintln(out, line)
+}
+
+// namesWidth is the room for a list of names in a line.
+const namesWidth = 40
+
+// someNames lists as many names as fit into that room, and at least one.
+func someNames(names []string) string {
+	n := min(len(names), namesWidth)
+	for n > 1 && len(human.Some(names, n)) > namesWidth {
+		n--
+	}
+	return human.Some(names, n)
 }

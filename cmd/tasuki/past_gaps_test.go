@@ -48,7 +48,7 @@ func expectOutputs(t *testing.T, kubeconfig string, patterns map[string]string) 
 	t.Helper()
 	for line, want := range patterns {
 		var out strings.Builder
-		run(t.Context(), append(strings.Fields(line), "--kubeconfig", kubeconfig), nil, &out, &out)
+		run(t.Context(), append(inFull(strings.Fields(line)...), "--kubeconfig", kubeconfig), nil, &out, &out)
 		if !matches(want, out.String()) {
 			t.Errorf("%s: want %s, got:\n%s", line, want, &out)
 		}
@@ -69,8 +69,8 @@ func TestCommandsShowEveryKindOfRecord(t *testing.T) {
 	objects := withRecord(instants(textOf(t, "testdata/page/safe-workload.yaml")), majority, job, job, record(gaps.HandOver, "Deployment", "web", "spared"), record(gaps.Turn, "Deployment", "cart", "spared"))
 	expectOutputs(t, serveCluster(t, objects), map[string]string{
 		"status": `: 0 outside the window, 0 inside\. Gaps that hand-overs prevented: 1\. Nobody watched for 1h\.\nLost majorities: 1\. Ended pods of Jobs: 2\. Interruptions that turns prevented: 1\.\n`,
-		"history": ` b +- +- +- +drained \(drift\)\n\nInterruptions that tasuki has prevented\n.*shop/web +hand-over +drift\n.*shop/cart +turn +drift\n.*` +
-			`StatefulSet shop/registry +1/3 +46s +drift +outside\n.*Job shop/nightly-import +2 +drift +outside\n`,
+		"history": `\AStatefulSets that lost their majority\n.*StatefulSet shop/registry +1/3 +46s +drift +a +outside\n.*Job shop/nightly-import +2 +drift +b +outside\n.*` +
+			`Interruptions that tasuki has prevented\n.*shop/web +hand-over +drift\n.*shop/cart +turn +drift\n\nTimes are`,
 		"history --since 10m": `\ANo rotation`,
 		"history -o json":     `"lostMajorities": .*"duration": "46s",.*"ready": 1,\s+"replicas": 3.*"endedJobs": .*"pods": 2,\s+"cause": "drift".*"prevented": .*"by": "handOver".*"by": "turn"`,
 		"plan -o html":        `Lost majorities: 1.*nightly-import, lost a running pod, by drift.*registry, without its majority for 46s`,
@@ -115,11 +115,11 @@ func TestCommandsShowTheRecord(t *testing.T) {
 	expectOutputs(t, kubeconfig, map[string]string{
 		"status":              `\nGaps in the last 7 days: 2 outside the window, 1 inside\. Gaps that hand-overs prevented: 1\. Nobody watched for 1h\.\n`,
 		"status api":          `: 1 outside the window, 1 inside\.`,
-		"history":             `shop/web +42s +drift +outside\n.*shop/web +42s +rotation +inside\n.*shop/cart +no end yet +nodeDrain +outside\n.*has watched for interruptions since .*Nobody watched from `,
+		"history":             `shop/web +42s +drift +api-drift +outside\n.*shop/web +42s +rotation +api-rotation +inside\n.*shop/cart +no end yet +nodeDrain +node-nodeDrain +outside\n.*has watched for interruptions since .*Nobody watched from `,
 		"history --since 10m": `\ANo rotation, no expiry and no interruption is on record for this time\.\nThe controller has watched for interruptions since \S+\n\z`,
 		"history api -o json": `"outcome": "drained".*"duration": "42s",\s+"cause": "spot",\s+"inWindow": false.*Nobody watched from `,
 		"plan":                `Safe workloads that have had a gap outside the window\n.*Deployment shop/web: 2 gaps outside the window, the last by drift at \S+ for 42s\n`,
-		"plan -o html":        `Gaps in the last 30 days: 3 outside the window, 1 inside.*spot</strong> 1 outside, 0 inside.*class="window" d="M\d.*class="gap-outside" d="M(699|700) 2v16".*shop/web</a>[^\n]*>safe<[^\n]*2 gaps outside`,
+		"plan -o html":        `Cluster there, \w+ \d+-.*Last 30 days: 3 gaps outside the window, 1 inside.*Gaps by a spot notice.*<td>0 outside, 0 inside</td><td>1 outside, 0 inside.*class="window" d="M\d.*class="gap-outside" d="M[67]\d\d 20v-3".*shop/web</a>[^\n]*>safe<[^\n]*2 gaps outside`,
 		"plan -o json":        `"outcome": "safe".*"pastGaps": \[\s+\{\s+"time": "\S+",\s+"cause": "spot"`,
 	})
 	if out, _ := ask(t, serveCluster(t, objects), "history"); !strings.Contains(out, "No controller is known to have watched") {

@@ -53,10 +53,10 @@ func newPlanCommand() *cobra.Command {
 		Use:   "plan [NODEPOOL...]",
 		Short: "Show what drains can interrupt, and preview a policy",
 		Long: `Preview what the controller will do with the RotationPolicies and NodePools of a cluster, or of files. A plan has two verdicts:
-whether every node is replaced in time, and how many workloads a drain can interrupt outside the window. Then come the remedies,
-and what happens next. The cluster needs neither tasuki nor a policy. On a terminal, the last screen has the verdicts and the next step.
-A pipe gets every workload that needs a change, the window of each node, the cost and the formulas. --all shows these, too, and names
-the workloads that need no change. Nothing is written, but admission webhooks see dry runs of pods.
+whether every node is replaced in time, and how many workloads a drain can interrupt outside the window. Then come what happens
+next, the cost, and the tasks, on one screen. The cluster needs neither tasuki nor a policy. --all shows each workload, the window of
+each node, the assumptions and the formulas. With --fail-on-gaps, each task names all its workloads. Nothing is written, but admission
+webhooks see dry runs of pods.
 
 In a cluster without Karpenter, or with controller.gentleDrains of the chart, it also judges the nodes that no NodePool owns: can the
 drain of one node interrupt a workload, if another node has room?
@@ -158,29 +158,38 @@ func (p *planCommand) run(cmd *cobra.Command, pools []string) error {
 	for note, names := range poolsOf.All {
 		notes = append(notes, fmt.Sprintf("NodePool %s: %s", strings.Join(names, ", "), note))
 	}
-	if len(plans) > 0 && plans[0].PaceAdvice != "" {
+	isScreen := p.output.format == "table" && p.namespace == "" && !p.output.all
+	if len(plans) > 0 && plans[0].PaceAdvice != "" && !isScreen {
 		notes = append(notes, plans[0].PaceAdvice)
 	}
 	failure := p.failureOf(answer)
 	out := cmd.OutOrStdout()
-	writeTable := func(w io.Writer) error { return writePlanTable(w, answer, p.output.detailFor(out), now, to) }
 	switch {
 	case p.output.format == "html":
-		err = writePage(cli.Raw(out), in, page.Page{Answer: answer, From: now, To: to})
+		err = writePage(cli.Raw(out), in, page.Page{Answer: answer, From: now, To: to, Cluster: p.input.clusterName()})
 	case p.output.format == "table" && p.namespace != "":
-		err = writeWorkloadPlan(out, answer.OutsideWindow(), everything)
-	case p.output.format == "table" && p.output.detailFor(out) == brief && isFirstLook(in, answer):
-		notes = slices.DeleteFunc(notes, func(note string) bool { return note == noPolicy })
-		err = writeFirstLook(out, cmd.ErrOrStderr(), answer.OutsideWindow(), notes)
-		notes = nil
-	case p.output.format == "table" && cli.IsTerminal(out):
-		end := ending{answer: answer, previewed: p.policies, notes: notes, failure: failure}
-		notes = nil
-		err = end.writeAfter(writeTable, out, cmd.ErrOrStderr())
+		err = writeWorkloadPlan(out, answer.OutsideWindow())
+	case isScreen:
+		notes = slices.DeleteFunc(notes, func(note string) bool { return note == noPolicy }) // the screen says that
+		err = p.writeScreen(out, planScreen(answer, p.policies, now, to), answer, notes, failure)
 	default:
-		err = p.output.write(out, answer.Entries(), writeTable)
+		err = p.output.write(out, answer.Entries(), func(w io.Writer) error { return writeWholePlan(w, answer, now, to) })
 	}
 	return cmp.Or(err, failure)
+}
+
+// writeScreen leaves room for the notes and the failure, which follow on standard error, and for the prompt.
+func (p *planCommand) writeScreen(out io.Writer, s screen, answer report.Answer, notes []string, failure error) error {
+	if p.failsOnGaps {
+		s.complete(answer.OutsideWindow())
+	}
+	if failure != nil {
+		notes = append(slices.Clip(notes), failure.Error())
+	}
+	var below strings.Builder
+	writeNotes(&cli.Screen{Out: &below, Width: cmp.Or(cli.Width(out), screenColumns)}, notes)
+	s.rows = min(planRows, cmp.Or(cli.Height(out), planRows)) - strings.Count(below.String(), "\n") - 1
+	return s.write(out)
 }
 
 // failureOf returns the error with the exit code of an answer, or nil.
@@ -195,16 +204,14 @@ func (p *planCommand) failureOf(answer report.Answer) error {
 	return nil
 }
 
-func writePlanTable(out io.Writer, a report.Answer, level detail, from, to time.Time) error {
+func writeWholePlan(out io.Writer, a report.Answer, from, to time.Time) error {
 	switch {
 	case a.HasOnlyOtherNodes():
-		return writeOtherNodes(out, a, level)
+		return writeOtherNodes(out, a)
 	case a.HasOnlyWorkloads():
-		return writeWorkloadPlan(out, a.OutsideWindow(), level)
-	case level == brief:
-		return writePlanScreen(out, a, from, to)
+		return writeWorkloadPlan(out, a.OutsideWindow())
 	}
-	return writePlans(out, a, level, from, to)
+	return writePlans(out, a, from, to)
 }
 
 // parseZone returns the time zone of the flag --tz, or nil if that is empty.

@@ -3,50 +3,99 @@ package main
 import (
 	"cmp"
 	"fmt"
-	"io"
 	"slices"
-	"strconv"
+	"strings"
 	"time"
-
-	"k8s.io/utils/ptr"
 
 	"github.com/tasuki-io/tasuki/internal/human"
 	"github.com/tasuki-io/tasuki/internal/nodes/commands/explain"
+	"github.com/tasuki-io/tasuki/internal/nodes/commands/exposure"
 	"github.com/tasuki-io/tasuki/internal/nodes/commands/forecast"
 	"github.com/tasuki-io/tasuki/internal/nodes/commands/report"
 )
 
-// writePlanScreen writes the verdict, what needs a person, what happens next, and a row for each policy.
-func writePlanScreen(w io.Writer, a report.Answer, from, to time.Time) error {
-	plans := a.Plans
-	out := tellPlans(w, plans)
-	s := screen{out, wallClock{from, report.CommonZone(plans)}}
-	outside := a.OutsideWindow()
-	s.writeVerdict(a)
-	writeTasks(out, outside, brief, s.zone)
-	s.writeTable("Next", "  ", firstRows(s.nextEvents(plans), maxRowsOfPlan))
-	s.writeTable("", "", firstRows(policyRows(plans), 1+maxRowsOfPlan), planCuts...)
-	writeGaps(out, gapsOnlyInWindow(a.Gaps(), outside), brief)
-	s.writeRemarks(explain.TitleAdvice, a.LeadingTo(explain.Advice))
-	s.writeFooter(fmt.Sprintf("The plan ends on %s. --all shows each node, the windows and the cost.", to.In(s.zone).Format(time.DateOnly)))
-	return out.Err()
+// eventsOfPlan is how many days with rotations or expiries a plan names.
+const eventsOfPlan = 3
+
+// planScreen has the verdicts, what happens next and what that costs, and the tasks. previewed has the files of --policy.
+func planScreen(a report.Answer, previewed []string, from, to time.Time) screen {
+	s := newScreen(a, wallClock{from, report.CommonZone(a.Plans)}, false)
+	v := a.OutsideWindow()
+	events := s.nextEvents(a.Plans)
+	s.addIfRoom("Next", events[:min(len(events), eventsOfPlan)]...)
+	s.addIfRoom("Gaps", describeGapsInWindow(a.Gaps(), v))
+	s.add("Cost", v.HeldNodes.String(), describeExtraHours(a.Plans, to))
+	s.add("Jobs", v.AboutJobs()...)
+	s.add("At risk", describeCauses(a.LeadingTo(explain.Retrying))...)
+	advice := describeCauses(a.LeadingTo(explain.Advice))
+	if len(a.Plans) > 0 && a.Plans[0].PaceAdvice != "" {
+		advice = append(advice, strings.ToUpper(a.Plans[0].PaceAdvice[:1])+a.Plans[0].PaceAdvice[1:]+".")
+	}
+	s.addIfRoom("Advice", advice...)
+	s.hint = "--all names each workload, and says what the plan has assumed."
+	if a.HasPolicy() {
+		s.hint = "--all has each workload, node and assumption."
+	}
+	switch {
+	case len(previewed) > 0 && a.HasPolicy() && len(a.LeadingTo(explain.NothingRotates)) == 0:
+		s.next = fmt.Sprintf("Next: run kubectl apply -f %s, and then tasuki status.", strings.Join(previewed, ","))
+	case len(s.tasks) == 0 && s.next == "" && !a.HasPolicy() && !a.HasOnlyWorkloads() && !a.HasOnlyOtherNodes():
+		s.next = "No policy selects a NodePool yet. tasuki init writes one."
+	}
+	return s
 }
 
-// nextEvents returns a row for each rotation under way, and one for the nodes that are replaced or lost on each day.
-func (s screen) nextEvents(plans []report.Plan) (rows [][]string) {
+// describeGapsInWindow leaves out the workloads that have a task.
+func describeGapsInWindow(gaps []report.ForetoldGap, v exposure.Verdict) string {
+	isExposed := map[string]bool{}
+	for _, w := range v.Workloads {
+		isExposed[w.Name] = w.IsExposed() && !w.OnlyByBlocker
+	}
+	var names []string
+	for _, gap := range gaps {
+		if !isExposed[gap.Workload] {
+			names = append(names, gap.Workload)
+		}
+	}
+	names = slices.Compact(names)
+	switch len(names) {
+	case 0:
+		return ""
+	case 1:
+		return names[0] + " has a gap while its node is replaced."
+	}
+	return fmt.Sprintf("%d workloads have a gap while their nodes are replaced, such as %s.", len(names), names[0])
+}
+
+func describeExtraHours(plans []report.Plan, end time.Time) string {
+	hours := 0.0
+	for _, p := range plans {
+		if p.Cost != nil {
+			hours += p.Cost.ExtraHours
+		}
+	}
+	if hours == 0 {
+		return ""
+	}
+	return fmt.Sprintf("Rotations add %.1f node hours until %s.", hours, end.In(report.CommonZone(plans)).Format(time.DateOnly))
+}
+
+// nextEvents returns a line for each rotation under way, and one for the nodes that are replaced or lost on each day.
+func (s screen) nextEvents(plans []report.Plan) (lines []string) {
 	var turns []forecast.ExpectedRotation
 	isOverflow := map[string]bool{}
 	for _, p := range plans {
 		for _, r := range p.Active {
-			rows = append(rows, []string{"now", r.NodeClaim + ": " + inZone(s.zone, r.Summary)})
+			lines = append(lines, "now: "+r.NodeClaim+": "+r.Summary)
 		}
 		if left := p.LeftToKarpenter; len(left) > 0 {
-			rows = append(rows, []string{"now", fmt.Sprintf("Karpenter may replace %s: %s", human.Count(len(left), "drifted node"), someNames(left))})
+			lines = append(lines, fmt.Sprintf("now: Karpenter may replace %s: %s", human.Count(len(left), "drifted node"), someNames(left)))
 		}
 		for _, t := range p.Turns {
 			isActive := slices.ContainsFunc(p.Active, func(r explain.Progress) bool { return r.NodeClaim == t.NodeClaim })
 			isLeftToKarpenter := t.Lost == "" && slices.Contains(p.LeftToKarpenter, t.NodeClaim)
-			if isActive || isLeftToKarpenter {
+			hasExpired := t.Lost != "" && t.Deadline.Before(s.now)
+			if isActive || isLeftToKarpenter || hasExpired {
 				continue
 			}
 			if slices.Contains(p.Overflow.NodeClaims, t.NodeClaim) {
@@ -71,46 +120,7 @@ func (s screen) nextEvents(plans []report.Plan) (rows [][]string) {
 		first[e] = cmp.Or(first[e], t.Start)
 	}
 	for e, nodes := range nodesOf.All {
-		rows = append(rows, []string{s.format(first[e]), fmt.Sprintf("%s %s: %s", e.who, human.Count(len(nodes), "node"), someNames(nodes))})
+		lines = append(lines, fmt.Sprintf("%s: %s %s: %s", s.format(first[e]), e.who, human.Count(len(nodes), "node"), someNames(nodes)))
 	}
-	return rows
-}
-
-func policyRows(plans []report.Plan) [][]string {
-	var poolsOf human.Groups[string]
-	for _, p := range plans {
-		poolsOf.Add(ptr.Deref(p.Policy, "-"), p.NodePool)
-	}
-	rows := [][]string{{"POLICY", "NODES", "ROTATIONS", "LOST", "LEAST MARGIN", "NODEPOOLS"}}
-	for policy, pools := range poolsOf.All {
-		var nodes, rotations, losses int
-		var margins []time.Duration
-		for _, p := range plans {
-			if ptr.Deref(p.Policy, "-") != policy {
-				continue
-			}
-			rotated, lost := p.CountTurns()
-			nodes, rotations, losses = nodes+p.Nodes, rotations+rotated, losses+lost
-			for _, t := range p.Turns {
-				if t.Lost == "" && !t.Deadline.IsZero() {
-					margins = append(margins, t.Margin())
-				}
-			}
-		}
-		margin := "-"
-		if len(margins) > 0 {
-			margin = roughly(slices.Min(margins))
-		}
-		rows = append(rows, []string{policy, strconv.Itoa(nodes), strconv.Itoa(rotations), lostCell(policy, losses), margin, someNames(pools)})
-	}
-	slices.SortFunc(rows[1:], slices.Compare)
-	return rows
-}
-
-// lostCell has no number for pools without a policy: their nodes expire, too, but no forecast counts them.
-func lostCell(policy string, lost int) string {
-	if policy == "-" {
-		return "-"
-	}
-	return strconv.Itoa(lost)
+	return lines
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -19,7 +20,7 @@ import (
 )
 
 // writePlans writes plans for people: the verdict, what needs a person, the schedules, and then the formulas.
-func writePlans(w io.Writer, a report.Answer, level detail, from, to time.Time) error {
+func writePlans(w io.Writer, a report.Answer, from, to time.Time) error {
 	plans := a.Plans
 	out := tellPlans(w, plans)
 	outside := a.OutsideWindow()
@@ -35,15 +36,16 @@ func writePlans(w io.Writer, a report.Answer, level detail, from, to time.Time) 
 			writeProblems(out, fmt.Sprintf(heading, p.NodePool), p.Sections()[i].Problems, p.Zone)
 		}
 	}
-	writeTasks(out, outside, level, report.CommonZone(plans))
+	writeProblemsOfOtherNodes(out, a, report.CommonZone(plans))
+	writeSections(out, outside, report.CommonZone(plans))
 	writeBasis(out, outside.Remarks(allNames))
-	writeGaps(out, a.Gaps(), level)
-	writeTwoPods(out, plans, level)
+	writeGaps(out, a.Gaps())
+	writeTwoPods(out, plans)
 	for _, p := range plans {
 		writeSchedule(out, p, from, to)
 	}
 	for _, p := range plans {
-		writeFormulas(out, "Cost of NodePool "+p.NodePool, p.Cost.Rows())
+		writeFormulas(out, "Cost of NodePool "+p.NodePool, p.CostRows())
 		writeFormulas(out, "Formulas of NodePool "+p.NodePool, p.Arithmetic)
 	}
 	return out.Err()
@@ -208,7 +210,7 @@ func writeForecast(out io.Writer, p report.Plan, layout string) {
 }
 
 // writeTwoPods lists the single replicas that will have a second pod for a moment, so that their owners can opt out in time.
-func writeTwoPods(out io.Writer, plans []report.Plan, level detail) {
+func writeTwoPods(out io.Writer, plans []report.Plan) {
 	var names []string
 	for _, p := range plans {
 		names = append(names, p.TwoPods...)
@@ -216,9 +218,6 @@ func writeTwoPods(out io.Writer, plans []report.Plan, level detail) {
 	slices.Sort(names)
 	if len(names) == 0 {
 		return
-	}
-	if level != everything {
-		names = []string{human.Count(len(names), "Deployment") + ", which --all names"}
 	}
 	printf(out, "\nDeployments that run two pods while their node is replaced\n")
 	for _, name := range names {
@@ -228,7 +227,7 @@ func writeTwoPods(out io.Writer, plans []report.Plan, level detail) {
 }
 
 // writeGaps lists the workloads that will have no ready pod for a moment, by the cause.
-func writeGaps(out io.Writer, gaps []report.ForetoldGap, level detail) {
+func writeGaps(out io.Writer, gaps []report.ForetoldGap) {
 	var workloads human.Groups[string]
 	for _, gap := range gaps {
 		workloads.Add(strings.TrimSuffix(gap.Why+"; "+gap.Remedy, "; "), gap.Workload)
@@ -236,12 +235,17 @@ func writeGaps(out io.Writer, gaps []report.ForetoldGap, level detail) {
 	heading := "\nWorkloads that have a gap while their node is replaced\n"
 	for why, names := range workloads.All {
 		printf(out, heading)
-		if level == brief && len(names) > 1 {
-			names = []string{human.Count(len(names), "workload")}
-		}
 		for _, name := range names {
 			printf(out, "  %s: %s\n", name, why)
 		}
 		heading = ""
 	}
+}
+
+// lostCell has no number for pools without a policy: their nodes expire, too, but no forecast counts them.
+func lostCell(policy string, lost int) string {
+	if policy == "-" {
+		return "-"
+	}
+	return strconv.Itoa(lost)
 }

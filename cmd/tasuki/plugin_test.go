@@ -277,7 +277,7 @@ func TestInKubectl(t *testing.T) {
 	}
 	for want, args := range map[string][]string{
 		"kubectl tasuki rotate api-x7k2p --now": {"tasuki", "rotate", "--help"},
-		"NODEPOOL":                              {"tasuki", "status", "--context", "there"},
+		"NODEPOOL":                              {"tasuki", "status", "--all", "--context", "there"},
 		"api-x7k2p\tof NodePool api\n":          {"__complete", "tasuki", "explain", "nodeclaim", "api-x"},
 	} {
 		if got := say(args...); !strings.Contains(got, want) {

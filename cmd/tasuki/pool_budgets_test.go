@@ -17,7 +17,7 @@ func TestReasonsOfABudget(t *testing.T) {
 		"[Drifted, Underutilized, Empty]": `\AEvery node`,
 	} {
 		var out strings.Builder
-		run(t.Context(), strings.Fields("plan -f - --at 2027-01-04T09:00:00Z"), strings.NewReader(edited(t, pool, filledIn, reasons)), &out, &out)
+		run(t.Context(), strings.Fields("plan --all -f - --at 2027-01-04T09:00:00Z"), strings.NewReader(edited(t, pool, filledIn, reasons)), &out, &out)
 		if !matches(want, out.String()) {
 			t.Errorf("with %s, the plan lacks %s:\n%s", reasons, want, &out)
 		}
@@ -35,7 +35,7 @@ func TestEmptyReasonsDoNotConfineKarpenter(t *testing.T) {
 func TestFileGetsNoReasonsThatItLacks(t *testing.T) {
 	pool := edited(t, caseFile(t, "budget_with_default_reasons"), "[Empty, Drifted, Underutilized]", "null")
 	var out strings.Builder
-	run(t.Context(), strings.Fields("plan -f - --at 2027-01-04T09:00:00Z"), strings.NewReader(pool), &out, &out)
+	run(t.Context(), strings.Fields("plan --all -f - --at 2027-01-04T09:00:00Z"), strings.NewReader(pool), &out, &out)
 	if !matches("will expire", out.String()) || matches("fills in", out.String()) {
 		t.Errorf("a closed budget without reasons has to stop tasuki, and the plan must not quote a list:\n%s", &out)
 	}

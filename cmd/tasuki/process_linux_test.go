@@ -75,7 +75,7 @@ func planDump(b *testing.B, format string, nodes int) dumpCost {
 		b.Fatal(err)
 	}
 	size, _ := file.Seek(0, io.SeekCurrent)
-	cmd, began := programCommand(b, "plan", "--at", "2026-12-01T00:00:00Z", "-f", "-", "-f", file.Name()), time.Now()
+	cmd, began := programCommand(b, "plan", "--all", "--at", "2026-12-01T00:00:00Z", "-f", "-", "-f", file.Name()), time.Now()
 	cmd.Stdin = strings.NewReader(`{apiVersion: noderotation.io/v1alpha1, kind: RotationPolicy, metadata: {name: all},
   spec: {nodePoolSelector: {}, maintenanceWindows: [{timezone: Asia/Tokyo, days: [Wed, Sat], start: "02:00", end: "06:00"}]}}`)
 	want := "Forecast: "

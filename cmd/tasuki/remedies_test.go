@@ -39,7 +39,7 @@ func (c onePool) String() string {
 // ask runs a command on a cluster, and returns all that it prints.
 func ask(t *testing.T, kubeconfig, line string) (string, int) {
 	var out bytes.Buffer
-	code := run(t.Context(), append(strings.Fields(line), "--kubeconfig", kubeconfig), nil, &out, &out)
+	code := run(t.Context(), append(inFull(strings.Fields(line)...), "--kubeconfig", kubeconfig), nil, &out, &out)
 	return out.String(), code
 }
 

@@ -12,191 +12,271 @@ import (
 	"github.com/tasuki-io/tasuki/internal/cli"
 	"github.com/tasuki-io/tasuki/internal/human"
 	"github.com/tasuki-io/tasuki/internal/nodes/commands/explain"
+	"github.com/tasuki-io/tasuki/internal/nodes/commands/exposure"
 	"github.com/tasuki-io/tasuki/internal/nodes/commands/report"
-	"github.com/tasuki-io/tasuki/internal/nodes/decide/reason"
-	"github.com/tasuki-io/tasuki/internal/nodes/decide/rotation"
-	"github.com/tasuki-io/tasuki/internal/nodes/decide/times"
 )
 
-// What a screen shows. --all has the rest.
+// The size of a screen (N-542). A terminal has a width of its own, and may have fewer rows than a plan.
 const (
-	namesWidth        = 52
-	maxCausesOnScreen = 6
-	maxTextsOfCause   = 3
-	maxAdviceOnScreen = 3
-	maxEventsOnScreen = 6
-	maxRowsOfPlan     = 4
+	screenColumns = 100
+	statusRows    = 24
+	planRows      = 40
 )
 
-// screen writes the short form of an answer, for a person at a terminal.
+// screen is the short form of an answer: the verdicts, some topics, and the tasks. --all has the rest.
 type screen struct {
-	out io.Writer
 	wallClock
+	mentions []explain.Mentions
+
+	verdicts []string
+	topics   []topic
+	heading  string // of the tasks
+	tasks    []report.Task
+	cautions []string // below the tasks, unless these need the room
+	remarks  []string
+	hint     string // where the rest is
+	next     string // the last line; may be empty
+
+	rows int // that it may fill
+
+	// listed has the sections that the log of a check shows. If isComplete is set, the screen leaves out no task and no workload of a task.
+	listed     []exposure.Section
+	isComplete bool
 }
 
-// writeWrapped writes a text as plain text, in lines that fit. A pipe gets them as the widest terminal would.
-func writeWrapped(out io.Writer, indent, text string) {
-	line := indent + human.Line(text)
-	if cli.Width(out) == 0 {
-		line = cli.Fold(line, cli.MostColumns)
+// topic is a label with its lines, the most important first.
+type topic struct {
+	label string
+	lines []string
+
+	yields bool // to the tasks, if not all of them fit
+}
+
+// add leaves out empty lines, and a topic without lines.
+func (s *screen) add(label string, lines ...string) {
+	lines = slices.DeleteFunc(lines, func(line string) bool { return line == "" })
+	if len(lines) > 0 {
+		s.topics = append(s.topics, topic{label: label, lines: lines})
 	}
-	fmt.Fprintln(out, line)
 }
 
-// writeTable writes a heading, unless it is empty, and rows.
-func (s screen) writeTable(heading, indent string, rows [][]string, cuts ...cli.Cut) {
-	if len(rows) == 0 {
+// addIfRoom adds a topic that is left out before a task is.
+func (s *screen) addIfRoom(label string, lines ...string) {
+	known := len(s.topics)
+	s.add(label, lines...)
+	if len(s.topics) > known {
+		s.topics[known].yields = true
+	}
+}
+
+// density says how much of each part a screen shows.
+type density struct {
+	linesOfTopic, causesOfTask int
+	lettersOfCause             int
+}
+
+const unlimited = 1 << 30
+
+// densities begins with the most generous one.
+var densities = []density{{6, 3, unlimited}, {4, 2, 2 * screenColumns}, {3, 1, 2 * screenColumns}}
+
+// write takes the first density at which all fits. If none does, it leaves out the topics that yield, and then the last tasks. The first
+// task always stays.
+func (s screen) write(out io.Writer) error {
+	text := s.fit(cli.Width(out))
+	_, err := io.WriteString(cli.Unfolded(out), strings.Join(text, "\n")+"\n")
+	return err
+}
+
+func (s screen) fit(width int) (text []string) {
+	if s.isComplete {
+		return s.render(width, density{densities[0].linesOfTopic, unlimited, unlimited}, len(s.tasks))
+	}
+	width = cmp.Or(width, screenColumns)
+	shown := min(len(s.tasks), max(1, s.rows/2)) // a task has at least two lines
+	for _, d := range densities {
+		text = s.render(width, d, shown)
+		if len(text) <= s.rows {
+			return text
+		}
+	}
+	s.topics = slices.Clone(s.topics)
+	for len(text) > s.rows {
+		last := lastYielding(s.topics)
+		switch {
+		case last >= 0:
+			s.topics = slices.Delete(s.topics, last, last+1)
+		case shown > 1:
+			shown--
+		default:
+			return text
+		}
+		text = s.render(width, densities[len(densities)-1], shown)
+	}
+	return text
+}
+
+// lastYielding returns -1 if all topics have to stay.
+func lastYielding(topics []topic) int {
+	for i, t := range slices.Backward(topics) {
+		if t.yields {
+			return i
+		}
+	}
+	return -1
+}
+
+// sheet collects the lines of a screen.
+type sheet struct {
+	lines []string
+	width int
+	edit  func(string) string
+}
+
+// put adds a text whose further lines stand below its first word.
+func (p *sheet) put(prefix, text string) {
+	const hanging = "  " // Fold adds that to each further line
+	text = p.edit(human.Line(text))
+	if len(prefix) < len(hanging) || strings.HasPrefix(text, "kubectl ") {
+		p.lines = append(p.lines, strings.Split(cli.Fold(prefix+text, p.width), "\n")...)
 		return
 	}
-	if fmt.Fprintln(s.out); heading != "" {
-		fmt.Fprintln(s.out, heading)
+	indent := strings.Repeat(" ", len(prefix)-len(hanging))
+	folded := cli.Fold(indent+text, max(0, p.width-len(hanging)))
+	p.lines = append(p.lines, strings.Split(prefix+strings.TrimPrefix(folded, indent), "\n")...)
+}
+
+func (p *sheet) skipLine() { p.lines = append(p.lines, "") }
+
+var timeOfDay = regexp.MustCompile(`\d-\d\d \d\d:\d\d`)
+
+func (s screen) render(width int, d density, shownTasks int) []string {
+	tell := newTelling(io.Discard, s.zone, s.mentions...).Edit
+	p := &sheet{width: width, edit: func(line string) string { return tell(inZone(s.zone, line)) }}
+	for _, verdict := range s.verdicts {
+		p.put("", verdict)
 	}
-	table := cli.NewTable(s.out, cuts...)
-	for _, row := range rows {
-		for i := range row {
-			row[i] = human.Line(row[i])
+	s.putTopics(p, d)
+	s.putTasks(p, d, shownTasks)
+	s.putListed(p)
+	p.skipLine()
+	hint, remarks := s.hint, s.remarks
+	if rest := s.tasks[shownTasks:]; len(rest) > 0 {
+		hint = "--all shows " + describeRest(rest)
+	} else {
+		remarks = append(slices.Clip(s.cautions), remarks...)
+	}
+	for _, remark := range remarks {
+		p.put("", remark)
+	}
+	if slices.ContainsFunc(p.lines, timeOfDay.MatchString) {
+		zone, _ := describeZone(s.zone, s.now, s.now)
+		hint += " Times are those of " + zone + "."
+	}
+	p.put("", hint)
+	if s.next != "" {
+		p.put("", s.next)
+	}
+	return p.lines
+}
+
+func (s screen) putTopics(p *sheet, d density) {
+	column := 0
+	for _, t := range s.topics {
+		column = max(column, len(t.label)+2)
+	}
+	if len(s.topics) > 0 {
+		p.skipLine()
+	}
+	for _, t := range s.topics {
+		label := t.label
+		for _, line := range firstLines(t.lines, d.linesOfTopic) {
+			p.put(fmt.Sprintf("%-*s", column, label), line)
+			label = ""
 		}
-		fmt.Fprintln(table, indent+strings.TrimRight(strings.Join(row, "\t"), "\t"))
 	}
-	_ = table.Flush() // the screen keeps the error
 }
 
-// someNames lists as many names as fit into a column, and at least one.
-func someNames(names []string) string {
-	n := min(len(names), namesWidth)
-	for n > 1 && len(human.Some(names, n)) > namesWidth {
-		n--
+func (s screen) putTasks(p *sheet, d density, shown int) {
+	if len(s.tasks) == 0 {
+		return
 	}
-	return human.Some(names, n)
-}
-
-// firstEvents returns as many rows as a screen has room for.
-func firstEvents(rows [][]string) [][]string { return firstRows(rows, maxEventsOnScreen) }
-
-// firstRows returns at most so many rows. The last one counts the rest.
-func firstRows(rows [][]string, most int) [][]string {
-	if more := len(rows) - most + 1; more > 1 {
-		return append(rows[:most-1], []string{fmt.Sprintf("and %d more", more)})
-	}
-	return rows
-}
-
-// cause is all problems that have one reason and one remedy.
-type cause struct {
-	code   reason.Code
-	pools  []string
-	texts  []string
-	remedy string
-}
-
-// nameInCommand is what may differ in remedies that are the same.
-var nameInCommand = regexp.MustCompile(`(tasuki (?:unfreeze|rotate|explain nodepool)) [\w.-]*\w(?: --now)?`)
-
-// remedyForAll returns the remedy of problems whose remedies differ only in a name. It has the command for each of them.
-func remedyForAll(problems []explain.Problem) string {
-	var commands, pools []string
-	for _, p := range problems {
-		command := nameInCommand.FindString(p.Remedy)
-		if !slices.Contains(commands, command) {
-			commands = append(commands, command)
-			pools = append(pools, p.NodePool)
+	p.skipLine()
+	p.put("", s.heading)
+	for i, task := range s.tasks[:shown] {
+		prefix := fmt.Sprintf("%d. ", i+1)
+		indent := strings.Repeat(" ", len(prefix))
+		for _, cause := range firstLines(task.Causes, d.causesOfTask) {
+			p.put(prefix, clip(cause, d.lettersOfCause))
+			prefix = indent
+		}
+		p.put(prefix, task.Instruction())
+		if s.isComplete {
+			putWorkloads(p, indent+"  ", task)
 		}
 	}
-	remedy := problems[0].Remedy
-	if len(commands) > maxTextsOfCause {
-		return strings.TrimSuffix(remedy, ".") + ". Do the same for " + strings.Join(pools[1:], ", ") + "."
-	}
-	return strings.Replace(remedy, commands[0], strings.Join(commands, " && "), 1)
 }
 
-func byCause(problems []explain.Problem) (all []cause) {
-	pools, members := human.Groups[string]{}, map[string][]explain.Problem{}
-	for _, p := range problems {
-		key := string(p.Cause) + nameInCommand.ReplaceAllString(p.Remedy, "$1")
-		pools.Add(key, p.NodePool)
-		members[key] = append(members[key], p)
+func putWorkloads(p *sheet, indent string, task report.Task) {
+	for _, entry := range task.Entries {
+		p.put(indent, entry.String())
 	}
-	for key, names := range pools.All {
-		c, poolsOf, joined := cause{code: members[key][0].Cause, pools: names, remedy: remedyForAll(members[key])}, human.Groups[string]{}, map[string]explain.Problem{}
-		for _, p := range members[key] {
-			p.Text = cmp.Or(p.Brief, p.Text)
-			text := explain.Problem{Text: p.Text, Because: p.Because}.String()
-			poolsOf.Add(text, p.NodePool)
-			p.Nodes = append(joined[text].Nodes, p.Nodes...)
-			p.Expires = times.EarlierOf(joined[text].Expires, p.Expires)
-			joined[text] = p
+	for _, name := range task.Bystanders {
+		p.put(indent, name+": can be on a node when that expires")
+	}
+}
+
+func describeRest(tasks []report.Task) string {
+	workloads := map[string]bool{}
+	for _, task := range tasks {
+		for _, name := range task.Workloads() {
+			workloads[name] = true
 		}
-		for text, some := range poolsOf.All {
-			if p := joined[text]; len(p.Nodes) > 0 {
-				text = p.String()
-			} else if len(some) < len(names) {
-				text = someNames(some) + ": " + text
+	}
+	text := human.Count(len(tasks), "more task")
+	if len(workloads) > 0 {
+		text += ", for " + human.Count(len(workloads), "workload")
+	}
+	return text + "."
+}
+
+func (s screen) putListed(p *sheet) {
+	for _, section := range s.listed {
+		p.skipLine()
+		p.put("", section.Title)
+		for _, task := range section.Tasks {
+			p.put("  ", task.String())
+			for _, entry := range task.Entries {
+				p.put("    ", entry.String())
 			}
-			c.texts = append(c.texts, text)
-		}
-		all = append(all, c)
-	}
-	return all
-}
-
-func (c cause) title() string {
-	pools := "NodePool " + someNames(c.pools)
-	if c.code.Words() == "" {
-		return pools
-	}
-	return pools + " (" + c.code.Words() + ")"
-}
-
-// writeVerdict writes both verdicts of an answer, and the problems that are more than advice.
-func (s screen) writeVerdict(a report.Answer) {
-	writeWrapped(s.out, "", a.Headline())
-	outside := a.OutsideWindow()
-	writeWrapped(s.out, "", strings.Join(append([]string{outside.Text}, outside.Remarks(someNames)...), " "))
-	s.writeProblems(explain.TitleForPerson, a.InOrderOfRepair())
-	s.writeProblems(explain.TitleAtRisk, a.LeadingTo(explain.Retrying))
-}
-
-// writeProblems writes each of the worst causes once, with its remedy.
-func (s screen) writeProblems(heading string, problems []explain.Problem) {
-	s.writeCauses(heading, problems, maxCausesOnScreen, func(c cause) {
-		writeWrapped(s.out, "  ", c.title())
-		for _, text := range c.texts[:min(len(c.texts), maxTextsOfCause)] {
-			writeWrapped(s.out, "    ", inZone(s.zone, text))
-		}
-		if more := len(c.texts) - maxTextsOfCause; more > 0 {
-			printf(s.out, "    and %d more\n", more)
-		}
-	})
-}
-
-// writeRemarks writes one paragraph for each of the first causes.
-func (s screen) writeRemarks(heading string, remarks []explain.Problem) {
-	s.writeCauses(heading, remarks, maxAdviceOnScreen, func(c cause) { writeWrapped(s.out, "  ", c.title()+": "+inZone(s.zone, c.texts[0])) })
-}
-
-// writeCauses describes the first causes, and only names the others.
-func (s screen) writeCauses(heading string, problems []explain.Problem, most int, describe func(cause)) {
-	if len(problems) > 0 {
-		printf(s.out, "\n%s\n", heading)
-	}
-	var others []string
-	for i, c := range byCause(problems) {
-		if i >= most {
-			others = append(others, c.title())
-		} else if describe(c); c.remedy != "" {
-			writeWrapped(s.out, "    ", "To do: "+c.remedy)
 		}
 	}
-	if len(others) > 0 {
-		writeWrapped(s.out, "  ", "Also, with --all: "+rotation.ListSome(slices.Compact(others), maxCausesOnScreen, "; "))
-	}
 }
 
-// writeFooter names the time zone, and where the rest is.
-func (s screen) writeFooter(hint string) {
-	zone, _ := describeZone(s.zone, s.now, s.now)
-	fmt.Fprintln(s.out)
-	writeWrapped(s.out, "", fmt.Sprintf("Times are those of %s. %s", zone, hint))
+// firstLines returns at most so many lines. The last one also counts the rest.
+func firstLines(lines []string, most int) []string {
+	if len(lines) <= most {
+		return lines
+	}
+	first := slices.Clone(lines[:most])
+	first[most-1] += fmt.Sprintf(" (And %d more.)", len(lines)-most)
+	return first
+}
+
+// clip leaves out the middle of a long text, because a message often ends with its cause.
+func clip(text string, most int) string {
+	words := strings.Fields(text)
+	if len(text) <= most {
+		return text
+	}
+	head, tail := 0, len(words)
+	for used := 0; head < tail && used+len(words[head]) < most*2/3; head++ {
+		used += len(words[head]) + 1
+	}
+	for used := 0; head < tail && used+len(words[tail-1]) < most/4; tail-- {
+		used += len(words[tail-1]) + 1
+	}
+	return strings.Join(slices.Concat(words[:head], []string{"..."}, words[tail:]), " ")
 }
 
 // roughly returns a duration with the precision that tables have.

@@ -85,9 +85,9 @@ func TestAnswersFitOnOneScreen(t *testing.T) {
 		has      string
 	}{
 		{0, []string{"init", "--window", "Wed,Sat 2-6", "--timezone", "UTC"}, "no limit for a drain"},
-		{1, []string{"plan"}, "policy-0 +30 "},
+		{1, []string{"plan"}, "Next +.*: tasuki replaces"},
 		{10, []string{"plan"}, `\AEvery node is replaced before it expires`},
-		{1, []string{"status"}, `policy-0 +opens in .* of 30 `},
+		{1, []string{"status"}, `Now +The window opens in `},
 		{10, []string{"status"}, `\AEvery node is replaced before it expires`},
 	} {
 		args := append(tt.args, "--kubeconfig", serveCluster(t, manyPools(tt.policies)))
@@ -109,7 +109,7 @@ func TestScreenNamesEachCauseOnce(t *testing.T) {
 	frozen := strings.ReplaceAll(manyPools(1), "labels: {group: g0}}, spec: {template", `labels: {group: g0}, annotations: {noderotation.io/not-recovered: "web is down"}}, spec: {template`)
 	for _, command := range []string{"plan", "status"} {
 		text := strings.Join(onTerminal(t, command, "--kubeconfig", serveCluster(t, frozen)), "\n")
-		if strings.Count(text, " more (frozen)\n") != 1 || strings.Count(text, "To do: Run tasuki unfreeze general-purpose-0.") != 1 || !strings.Contains(text, "Needs a person") {
+		if strings.Count(text, " more (frozen): ") != 1 || strings.Count(text, "Run tasuki unfreeze general-purpose-0.") != 1 || !strings.Contains(text, "To do\n1. NodePool") {
 			t.Errorf("%s:\n%s", command, text)
 		}
 		t.Log("\n" + text)
@@ -122,7 +122,7 @@ func TestScreenHasTheRemedyOfEachPool(t *testing.T) {
 		t.Fatal(err)
 	}
 	text := strings.Join(onTerminal(t, "plan", "-f", file, "--at", caseTime), "\n")
-	if !matches(`NodePool monthly: .*To do: set minRotationChances to 2\n  NodePool weekly: [^T]*To do: raise expireAfter to 290h`, text) || matches("finding says", text) {
+	if !matches(`NodePool monthly: .*To change that: set minRotationChances to 2\. NodePool weekly: [^T]*To change that: raise expireAfter to 290h`, unfolded(text)) || matches("finding says", text) {
 		t.Error(text)
 	}
 	t.Log("\n" + text)
@@ -140,9 +140,9 @@ func TestStatusAgreesWithPlan(t *testing.T) {
 	}{
 		"healthy":              {healthy, "opens in", false},
 		"a short freeze":       {frozen("AGO(-2h)"), "api: frozen until", false},
-		"frozen until 2099":    {frozen("2099-01-01T00:00:00Z"), "api: frozen until Thu 2099", true},
-		"an unreadable freeze": {frozen("tomorrow"), "api: frozen without an end", true},
-		"a budget of zero":     {edited(t, healthy, "spec: {template", `spec: {disruption: {budgets: [{nodes: "0"}]}, template`), "set reasons", true},
+		"frozen until 2099":    {frozen("2099-01-01T00:00:00Z"), `frozen until\s+Thu\s+2099`, true},
+		"an unreadable freeze": {frozen("tomorrow"), `frozen without\s+an\s+end`, true},
+		"a budget of zero":     {edited(t, healthy, "spec: {template", `spec: {disruption: {budgets: [{nodes: "0"}]}, template`), "[Ss]et reasons", true},
 		"an early deadline":    {onePool{"", "720h", "700h", ""}.String(), "tasuki rotate api-a --now", true},
 		"a dead Node":          {edited(t, healthy, `status: "True"}]`, `status: Unknown}]`), "not ?Ready", true},
 	} {

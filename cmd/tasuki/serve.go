@@ -27,6 +27,7 @@ const (
 
 // planServer serves the plans of a cluster as web pages. It reads the cluster only when a page asks.
 type planServer struct {
+	cluster     string // its name; may be empty
 	readCluster func(ctx context.Context) (report.Objects, error)
 	now         func() time.Time
 
@@ -115,7 +116,7 @@ func (s *planServer) latestPlans(ctx context.Context) (report.Objects, page.Page
 		defer cancel()
 		s.objects, s.err = s.readCluster(ctx)
 		now := s.now()
-		s.objects.Source, s.page = "the cluster as it is", page.Page{From: now, To: now.AddDate(0, 0, report.DefaultDays), Live: pageRefreshInterval}
+		s.objects.Source, s.page = "the cluster as it is", page.Page{From: now, To: now.AddDate(0, 0, report.DefaultDays), Live: pageRefreshInterval, Cluster: s.cluster}
 		if s.err == nil {
 			s.page.Answer, s.err = s.objects.Answer(ctx, nil, now, s.page.To)
 		}

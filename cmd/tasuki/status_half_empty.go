@@ -18,8 +18,12 @@ func writeHalfEmpty(out io.Writer, overviews []explain.Overview) {
 			}
 			fmt.Fprint(out, heading)
 			heading = ""
-			writeWrapped(out, "  ", fmt.Sprintf("Node %s stays protected, because %s. When its pods can start on other nodes, you can release it:", n.Node, n.Why))
+			writeWrapped(out, "  ", describeHalfEmpty(n))
 			printf(out, "    %s\n", n.Release)
 		}
 	}
+}
+
+func describeHalfEmpty(n rotation.ProtectedNode) string {
+	return fmt.Sprintf("Node %s stays protected, because %s. When its pods can start on other nodes, you can release it:", n.Node, n.Why)
 }

@@ -13,17 +13,7 @@ import (
 
 const protectedHeading = "Protected from consolidation"
 
-// protectedRows counts the nodes of each pool whose protection ends together.
-func protectedRows(overviews []explain.Overview, now time.Time) (rows [][]string) {
-	for _, o := range overviews {
-		for end, nodes := range protectedUntil(o, now).All {
-			rows = append(rows, []string{o.NodePool, human.Count(len(nodes), "node"), end})
-		}
-	}
-	return rows
-}
-
-// writeProtected names these nodes.
+// writeProtected names the nodes of each pool whose protection ends together.
 func writeProtected(out io.Writer, overviews []explain.Overview, now time.Time) {
 	heading := "\n" + protectedHeading + "\n"
 	for _, o := range overviews {

@@ -47,10 +47,14 @@ func TestStatusNamesAStuckDrain(t *testing.T) {
 		"a budget holds a Job":        {cordoned, open, guardedJob, going, false},
 		"the budget lets the pods go": {cordoned, open, "", going, false},
 	} {
-		record := recordOfTenDays(history.Volumes, gaps.Record{Kind: "Deployment", Namespace: "shop", Name: "cart", NodePool: "api", Node: "api-a", Time: going.From})
+		ofOtherPool := gaps.Record{Kind: "Deployment", Namespace: "batch", Name: "report", NodePool: "batch", Node: "batch-a", Time: going.From.Add(-time.Minute)}
+		record := recordOfTenDays(history.Volumes, ofOtherPool, gaps.Record{Kind: "Deployment", Namespace: "shop", Name: "cart", NodePool: "api", Node: "api-a", Time: going.From})
 		record[history.WatchConfigMap][history.AskedKey] = history.Asked{"api-a": c.asked}.Format()
 		objects := edited(t, edited(t, textOf(t, "testdata/page/safe-workload.yaml"), node, c.node), open, c.budget) + c.more
 		kubeconfig := serveCluster(t, withConfigMaps(instants(objects), record))
+		if text := screenOf(t, kubeconfig, "status"); matches(`To do .*\d\. The drain of node api-a has been stuck .*PodDisruptionBudget shop/web\.`, text) != c.isStuck {
+			t.Errorf("%s: %s", name, text)
+		}
 		for _, line := range []string{"status", "status api -o json"} {
 			out, code := ask(t, kubeconfig, line)
 			isNamed := matches(`drain of node api-a has been stuck since [^\n]*: PodDisruptionBudget shop/web: .*protects shop/web-5f6d-a, shop/web-5f6d-b\. Meanwhile, Deployment shop/cart has no ready pod`, out)

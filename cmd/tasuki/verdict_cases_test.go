@@ -50,7 +50,7 @@ func checkOutcomes(t *testing.T, cases map[string]outcomeCase) {
 		plan := func(format string) (int, string) {
 			var out strings.Builder
 			args := []string{"plan", "--all", "--fail-on-gaps", "--at", "2027-03-02T12:00:00Z", "-f", "-", "-o", format}
-			return run(t.Context(), args, strings.NewReader(c.objects), &out, &out), out.String()
+			return run(t.Context(), inFull(args...), strings.NewReader(c.objects), &out, &out), out.String()
 		}
 		code, out := plan("json")
 		if got := outcomesIn(t, out); got != c.outcomes || code != c.code {
@@ -90,7 +90,7 @@ func TestBudgetsAreJudgedAtEverySize(t *testing.T) {
 		"closed in the middle":  {cart("minReplicas: 2", "minReplicas: 1", "minAvailable: 2", "minAvailable: 80%"), 5, "cart exposed +allowEviction", "", ""},
 		"repaired":              {cart("minAvailable: 2", "maxUnavailable: 1"), 0, "cart safe budget", "", ""},
 		"from one replica":      {cart("minReplicas: 2", "minReplicas: 1", "minAvailable: 2", "maxUnavailable: 1"), 0, "cart safe handOver budget", "", ""},
-		"its neighbour suffers": {cart() + inWindow(t, app("StatefulSet", 1)), 5, "cart exposed +allowEviction; app exposed +saveNode", "default/cart no longer blocks.*Allow an eviction", ""},
+		"its neighbour suffers": {cart() + inWindow(t, app("StatefulSet", 1)), 5, "cart exposed +allowEviction; app exposed +saveNode", "blocked by Deployment default/cart.*Allow an eviction", ""},
 		"no limit":              {verdictFile(t, "budget-without-a-limit-never-opens"), 5, "wiki exposed +allowEviction", "blocks its node", "do-not-disrupt"},
 		"a neighbour grows":     {verdictFile(t, shared), 5, "front exposed +narrowBudget; worker safe budget", "of their own", ""},
 		"it does not":           {verdictFile(t, shared, "maxReplicas: 8", "maxReplicas: 2"), 0, "front safe budget; worker safe budget", "", ""},
@@ -232,12 +232,15 @@ func TestTheFirstStepForetellsTheLast(t *testing.T) {
 {apiVersion: apps/v1, kind: Deployment, metadata: {name: tasuki}, spec: {template: {spec: {nodeSelector: {system: "true"}},
   metadata: {labels: {app.kubernetes.io/name: tasuki}, annotations: {noderotation.io/moves-pods: "true", noderotation.io/gentle-drains: "true"}}}}}`
 	policy, _, _ := strings.Cut(holding(t, readmePolicy(t, "main")), "status:")
-	for value, number := range map[string]string{"true": "5", "false": "0"} {
+	for value, want := range map[string]struct{ first, last string }{
+		"true":  {"would leave 1, and 4 that only the expiry", "interrupt 1 of 5 [^.]*. Only the expiry of a blocked node can interrupt 4 more"},
+		"false": {`would leave 0\.`, "interrupt none of 5"},
+	} {
 		objects := verdictFile(t, "step-one-promises-too-much", "disrupt: 'true'", "disrupt: '"+value+"'", "01-04T", "01-26T")
 		_, first := runCase(t, objects, "plan")
 		_, last := runCase(t, objects+policy+chart, "plan")
-		if !matches("would leave "+number, first) || !matches("interrupt "+strings.Replace(number, "0", "none", 1)+" of 5", last) || matches("does not show controller.movePods", last) {
-			t.Errorf("want %s in both:\n%.1000s\n%.1000s", number, first, last)
+		if !matches(want.first, first) || !matches(want.last, last) || matches("does not show controller.movePods", last) {
+			t.Errorf("want %q:\n%.1000s\n%.1000s", want, first, last)
 		}
 	}
 }

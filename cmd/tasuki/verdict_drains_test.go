@@ -156,7 +156,7 @@ func TestWorkloadThatIsDownAfterAMoveNeedsAPerson(t *testing.T) {
     containerStatuses: [{name: c, restartCount: 7, state: {waiting: {reason: CrashLoopBackOff}}}]}}
 `
 	}
-	const named = "Needs a person: .*default/help.*help-1-b does not start on node node-2"
+	const named = "Needs a person.*default/help.*help-1-b does not start on node node-2"
 	serve := func(objects string) string {
 		server, kubeconfig, err := newAPIServer(t.TempDir(), strings.TrimPrefix(objects, "\n---\n"))
 		if err != nil {

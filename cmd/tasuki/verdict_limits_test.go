@@ -25,12 +25,12 @@ func TestPlanNamesWhatADrainCutsShort(t *testing.T) {
 	const cut = "cuts short"
 	checkOutcomes(t, map[string]outcomeCase{
 		"workers on EKS": {chartWithoutKarpenter + groupOfEKS + workers("3600"), 0, "app safe budget; system daemonSet",
-			cut + `.*default/app: its pods may need 1h to stop, but after 15m, node groups of EKS fails the update; after 5m, EKS \(when it deletes`, ""},
+			cut + `.*default/app: its pods may need 1h to stop, but after 15m, the drainer for node groups of EKS fails the update; after 5m, EKS \(when it deletes`, ""},
 		"beside cluster-autoscaler": {chartWithoutKarpenter + nodeGroup + autoscaler + workers("601"), 0, "app safe budget; cluster-autoscaler safe handOver; system daemonSet",
 			"after 10m, cluster-autoscaler kills the pods", "EKS"},
 		"within its limit":     {chartWithoutKarpenter + nodeGroup + autoscaler + workers("600"), 0, "app safe budget; cluster-autoscaler safe handOver; system daemonSet", "", cut},
 		"kubectl has no limit": {chartWithoutKarpenter + nodeGroup + workers("3600"), 0, "app safe budget; system daemonSet", "", cut},
-		"without the chart":    {otherNode("a", "cloud.google.com/gke-nodepool: a") + workers("7200"), 0, "app safe budget", "after 1h, node pools of GKE ends the pods", ""},
+		"without the chart":    {otherNode("a", "cloud.google.com/gke-nodepool: a") + workers("7200"), 0, "app safe budget", "after 1h, the drainer for node pools of GKE ends the pods", ""},
 
 		"slow replicas on EKS":     {chartWithoutKarpenter + groupOfEKS + slow, 5, "app notJudged; system daemonSet", "may need 6m 55s to replace a pod.*after 5m", ""},
 		"members that stop slowly": {chartWithoutKarpenter + groupOfEKS + app("StatefulSet", 3, "", "", "terminationGracePeriodSeconds: 280") + keepsOne, 5, "app notJudged; system daemonSet", "", ""},

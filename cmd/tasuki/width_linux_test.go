@@ -38,7 +38,7 @@ func TestEveryCommandFitsTheTerminal(t *testing.T) {
 	const pool, node = "general-purpose-arm64-on-demand-eu-central-1b-payments", "ip-10-120-130-140.eu-central-1.compute.internal"
 	const table = `(?m)^ *[A-Z]+  [A-Z ]+$`
 	screens := []struct{ line, has string }{
-		{"plan", table}, {"plan --all", table}, {"status", table}, {"status --all", table}, {"history", table},
+		{"plan", "To do"}, {"plan --all", table}, {"status", "To do"}, {"status --all", table}, {"history", table},
 		{"plan --days 0", `\Atasuki: --days 0`},
 		{"explain nodepool " + pool, "Verdict"},
 		{"explain node " + pool + "-a", "Verdict"},

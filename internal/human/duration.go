@@ -57,8 +57,9 @@ var (
 // rewriteDurations changes only whole words: a node can have the name api-5m22s.
 func rewriteDurations(text string, format func(time.Duration) string) string {
 	return word.ReplaceAllStringFunc(text, func(w string) string {
-		if d, err := time.ParseDuration(w); err == nil && goDuration.MatchString(w) {
-			return format(d)
+		value := strings.TrimSuffix(w, ".") // it may end a sentence
+		if d, err := time.ParseDuration(value); err == nil && goDuration.MatchString(value) {
+			return format(d) + w[len(value):]
 		}
 		return w
 	})

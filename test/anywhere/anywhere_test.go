@@ -71,7 +71,7 @@ func TestCommandsWithoutKarpenter(t *testing.T) {
 	account, err := c.Lab.KubeconfigFor(t.Context(), lab.ControllerNamespace, "tasuki-gap-check")
 	kit.Must(t, err)
 	hourlyCheck := "bin/tasuki plan --fail-on-gaps --kubeconfig " + account
-	expect("bin/tasuki status", "Gentle drains work.*interrupt 1 of 3.*PodDisruptionBudget.*shop/web.*exit code 0")
+	expect("bin/tasuki status", "Gentle drains work.*interrupt 1 of 3.*shop/web.*PodDisruptionBudget.*exit code 0")
 	expect(hourlyCheck, "Gentle drains work.*interrupt 1 of 3.*exit code 5")
 
 	c.Apply(t, pair.Budget(1))
@@ -83,10 +83,10 @@ func TestCommandsWithoutKarpenter(t *testing.T) {
 		expect(command, "none of 4.*exit code 0")
 	}
 	refuseHandOvers(t, c, "canary")
-	expect("bin/tasuki plan", "interrupt 1 of 4.*Rollout shop/canary: cannot run twice .its hand-over is refused")
+	expect("bin/tasuki plan --all", "interrupt 1 of 4.*Rollout shop/canary: cannot run twice .its hand-over is refused")
 
 	c.Apply(t, withTopology()...)
-	for _, command := range []string{hourlyCheck, "bin/tasuki plan"} {
+	for _, command := range []string{hourlyCheck, "bin/tasuki plan --all"} {
 		expect(command, `interrupt \d of 8.*Relax its affinity.*shop/alone-in-zone.*shop/beside-itself`)
 	}
 	expect("bin/tasuki plan", "interrupt 3 of 8")

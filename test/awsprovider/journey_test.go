@@ -60,10 +60,10 @@ func TestJourney(t *testing.T) {
 	}
 
 	u.run(u.readme("bin/tasuki init"))
-	u.run(u.readme("bin/tasuki plan"), first.Name, "surge") // its exit code is the verdict
+	u.run(u.readme("bin/tasuki plan")+" --all", first.Name, "surge") // its exit code is the verdict
 	u.run(u.readme("kubectl apply"))
 	u.run("kubectl wait rotationpolicies --all --for condition=Ready --timeout 1m")
-	u.run(u.readme("bin/tasuki status"), "default")
+	u.run(u.readme("bin/tasuki status")+" --all", "default")
 
 	u.run("bin/tasuki rotate --now " + first.Status.NodeName)
 	second := u.waitForReplacement(first, oldRelease)
@@ -75,7 +75,7 @@ func TestJourney(t *testing.T) {
 		` -o jsonpath='{.status.conditions[?(@.type=="Drifted")].reason}'`, "AMIDrift")
 	u.run(`kubectl patch $(kubectl get rotationpolicies -o name) --type merge -p '{"spec": {"reasons": ["Age", "Drift"], "surge": {"cooldownAfter": "0s"}}}'`)
 	u.run(`bin/tasuki init default --window "daily 0-24" --timezone UTC > policy.yaml`)
-	u.run(u.readme("bin/tasuki plan"), second.Name)
+	u.run(u.readme("bin/tasuki plan")+" --all", second.Name)
 	u.run(u.readme("kubectl apply"))
 	third := u.waitForReplacement(second, newRelease)
 

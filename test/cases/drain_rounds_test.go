@@ -31,7 +31,7 @@ func TestDrainInRounds(t *testing.T) {
 	p.request(&p.claims()[0])
 	p.await("the first round", func() bool { return len(p.app("slow").Gaps(p.changed)) > 0 })
 	u.Run("kubectl rollout restart deployment/moves -n " + p.namespace)
-	for _, command := range []string{"status", "plan", "explain nodepool"} {
+	for _, command := range []string{"status --all", "plan --all", "explain nodepool"} {
 		if text := u.Run("bin/tasuki "+command+" "+p.name, kit.PersonNeeded); strings.Contains(text, "drainBlocked") {
 			t.Errorf("%s raises an alarm during a grace period:\n%s", command, text)
 		}

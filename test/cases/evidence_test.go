@@ -30,7 +30,7 @@ func TestAllClearNeedsEvidence(t *testing.T) {
 		t.Helper()
 		var plan string
 		says := func() bool {
-			plan = u.Run("bin/tasuki plan", kit.PersonNeeded)
+			plan = u.Run("bin/tasuki plan --all", kit.PersonNeeded)
 			return regexp.MustCompile(pattern).MatchString(plan)
 		}
 		if !kit.Wait(kit.Patience, says) {
@@ -47,7 +47,7 @@ func TestAllClearNeedsEvidence(t *testing.T) {
 	p.Apply(t, quota)
 	awaitPlan(`in ResourceQuota node-rotation-system/small, raise requests.cpu by \d+m to \d+m`)
 	p.expectStatus(u, "NodePool shop needs a person")
-	needed := regexp.MustCompile(`by \w+ to (\w+)`).FindStringSubmatch(u.Run("bin/tasuki status"))[1]
+	needed := regexp.MustCompile(`by \w+ to (\w+)`).FindStringSubmatch(u.Run("bin/tasuki status --all"))[1]
 	p.patch(quota, `{"spec": {"hard": {"requests.cpu": %q}}}`, needed)
 	awaitPlan(allClear)
 	p.rotate(u)

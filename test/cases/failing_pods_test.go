@@ -76,7 +76,7 @@ func (p *pool) followStatus(u *kit.User) {
 	p.t.Helper()
 	var status, commands string
 	hasCommands := kit.Poll(7*time.Minute, 10*time.Second, func() bool {
-		status = u.Run("bin/tasuki status " + p.name)
+		status = u.Run("bin/tasuki status --all " + p.name)
 		commands = regexp.MustCompile(`kubectl cordon [^;]*`).FindString(strings.Join(strings.Fields(status), " "))
 		return commands != ""
 	})
@@ -115,7 +115,7 @@ func firstMemberIsBroken(p *pool) {
 	p.reportContainer(first, crashes)
 	u.Run("bin/tasuki unfreeze " + p.name)
 
-	plan := u.Run("bin/tasuki plan "+p.name, kit.NeedsPerson)
+	plan := u.Run("bin/tasuki plan --all "+p.name, kit.NeedsPerson)
 	if !strings.Contains(plan, "will expire") || !strings.Contains(plan, "quorum-0") {
 		p.t.Errorf("the plan does not say that quorum-0 costs a node:\n%s", plan)
 	}

@@ -289,7 +289,7 @@ func evictionsPass(p *pool) {
 		}
 	}
 	p.patch(&p.policies()[0], `{"spec": {"surge": {"restartSingleReplicas": {"enabled": false}}}}`)
-	if status := u.Run("bin/tasuki status " + p.name); strings.Contains(status, "Gentle drains work") || !strings.Contains(status, "still have gaps") {
+	if status := u.Run("bin/tasuki status --all " + p.name); strings.Contains(status, "Gentle drains work") || !strings.Contains(status, "still have gaps") {
 		p.t.Errorf("status promises what the policy does not ask for:\n%s", status)
 	}
 }

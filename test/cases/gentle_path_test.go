@@ -67,7 +67,7 @@ func evictionsAreRewritten(p *pool) {
 		p.Apply(p.t, o)
 		defer func() { kit.Must(p.t, p.Client.Delete(p.t.Context(), o)) }()
 	}
-	status := u.Run("bin/tasuki status " + p.name)
+	status := u.Run("bin/tasuki status --all " + p.name)
 	if strings.Contains(status, "Gentle drains work") || !strings.Contains(status, "slow-exit") {
 		p.t.Errorf("status has no reservation:\n%s", status)
 	}
@@ -80,7 +80,7 @@ func everythingIsStopped(p *pool) {
 	time.Sleep(5 * time.Second) // the API server has a cache
 	p.cordon(p.podOf("web").Spec.NodeName, true)
 	kit.Must(p.t, p.evict(p.podOf("web"), metav1.DeleteOptions{}))
-	said := u.Run("bin/tasuki status " + p.name)
+	said := u.Run("bin/tasuki status --all " + p.name)
 	if !strings.Contains(said, "is gone") || !strings.Contains(said, "helm upgrade") || strings.Contains(said, "9443") {
 		p.t.Errorf("status does not say how to restore the webhook:\n%s", said)
 	}

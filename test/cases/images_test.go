@@ -140,7 +140,7 @@ func badImageIsReverted(p *pool, consolidation karpv1.ConsolidationPolicy) {
 	if len(victims) != 1 || r.countKeptForImage() != 5 || slices.ContainsFunc(p.pods(), func(pod corev1.Pod) bool { return pods.IsHandedOver(&pod) }) {
 		p.t.Fatalf("%v have had a gap, and %d nodes are kept; want one victim, five nodes, and no further move", victims, r.countKeptForImage())
 	}
-	status := strings.Join(strings.Fields(u.Run("bin/tasuki status "+p.name)), " ")
+	status := strings.Join(strings.Fields(u.Run("bin/tasuki status --all "+p.name)), " ")
 	p.t.Log(status)
 	for _, want := range []string{"needs a person", p.name + "/" + victims[0], "revert the image", "tasuki unfreeze " + p.name} {
 		if !strings.Contains(strings.ToLower(status), want) || strings.Contains(status, "interrupt none") {
@@ -213,7 +213,7 @@ func podIsUnreadyBesideADatabase(p *pool) {
 	p.drift("")
 	p.awaitDrift()
 
-	plan := u.Run("bin/tasuki plan " + p.name + " --at " + time.Now().Add(31*time.Minute).UTC().Format(time.RFC3339) + " || echo needs a person")
+	plan := u.Run("bin/tasuki plan --all " + p.name + " --at " + time.Now().Add(31*time.Minute).UTC().Format(time.RFC3339) + " || echo needs a person")
 	commands := regexp.MustCompile(`kubectl cordon [^;]*`).FindString(strings.Join(strings.Fields(plan), " "))
 	if commands == "" || !strings.HasSuffix(plan, "needs a person\n") {
 		p.t.Fatalf("the plan needs nobody, or prints no commands:\n%s", plan)

@@ -67,7 +67,7 @@ func blockedPodEndsLate(p *pool) {
 	kit.Must(p.t, err)
 	p.setWindow(2*time.Hour, 6*time.Hour)
 	p.awaitStop(u, "status", exposure.GracePeriod, ends)
-	if out := u.Run("bin/tasuki status " + p.name); strings.Contains(out, "only in the window") {
+	if out := u.Run("bin/tasuki status --all " + p.name); strings.Contains(out, "only in the window") {
 		p.t.Errorf("status promises too much:\n%s", out)
 	}
 }

@@ -180,7 +180,7 @@ func (p *pool) awaitNoProtection() {
 
 func (p *pool) expectStatus(u *kit.User, want string) {
 	p.t.Helper()
-	if status := u.Run("bin/tasuki status " + p.name); !strings.Contains(status, want) {
+	if status := u.Run("bin/tasuki status --all " + p.name); !strings.Contains(status, want) {
 		p.t.Errorf("the status lacks %q:\n%s", want, status)
 	}
 }

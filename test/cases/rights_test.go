@@ -50,7 +50,7 @@ func holdOutlastsTheRights(p *pool) {
 	giveBack := p.takeRightsOnPods()
 	const missing = "not allowed to patch pods, create pods"
 	p.await("a status that names the rights", func() bool { return strings.Contains(p.problemsOf(u, "status"), missing) })
-	for _, command := range []string{"status", "plan", "explain nodepool"} {
+	for _, command := range []string{"status --all", "plan --all", "explain nodepool"} {
 		said := u.Run("bin/tasuki "+command+" "+p.name, kit.NeedsPerson, kit.PersonNeeded)
 		if !strings.Contains(said, missing) || !strings.Contains(said, "eeds a person") || strings.Contains(said, "Gentle drains work") {
 			p.t.Errorf("%s says:\n%s", command, said)

@@ -69,7 +69,7 @@ func (p *pool) expectKept(sick string, neighbours ...string) {
 // release runs the command that status prints for the half-drained node, and checks that the protection ends.
 func (p *pool) release(u *kit.User) {
 	p.t.Helper()
-	status := u.Run("bin/tasuki status " + p.name)
+	status := u.Run("bin/tasuki status --all " + p.name)
 	command := regexp.MustCompile(`kubectl annotate node \S+ \S+`).FindString(status)
 	if !strings.Contains(command, p.oldClaims()[0].Status.NodeName) || !strings.Contains(status, "Half-drained") {
 		p.t.Fatalf("the status does not say how to release the old node:\n%s", status)

@@ -116,7 +116,7 @@ func imageComesInTheWindow(p *pool) {
 
 func (p *pool) expectInPlan(u *kit.User, want string) {
 	p.t.Helper()
-	plan := u.Run("bin/tasuki plan " + p.name)
+	plan := u.Run("bin/tasuki plan --all " + p.name)
 	if !strings.Contains(plan, want) {
 		p.t.Errorf("the plan lacks %q:\n%s", want, plan)
 	}

@@ -37,10 +37,10 @@ func TestCriticalPodsNeedAQuota(t *testing.T) {
 				t.Logf("%s:\n%s", command, out)
 			}
 			u.Run("kubectl -n " + lab.ControllerNamespace + " delete resourcequotas,pods --all")
-			expectRefusal("bin/tasuki status")
+			expectRefusal("bin/tasuki status --all")
 			if hasKarpenter {
 				c.Apply(t, kit.Pool("shop"))
-				expectRefusal("bin/tasuki status")
+				expectRefusal("bin/tasuki status --all")
 				expectRefusal("bin/tasuki status -o json")
 			}
 		})

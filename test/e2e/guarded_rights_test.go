@@ -30,9 +30,9 @@ func TestNoRightWithoutItsPolicy(t *testing.T) {
 	i.run(upgrade)
 	i.await(createPod, "only as a dry run", true)
 	const alarm = "tasuki-dry-runs-only"
-	i.await("tasuki status", alarm, false)
+	i.await("tasuki status --all", alarm, false)
 	i.run("kubectl delete validatingadmissionpolicybinding " + alarm)
-	i.await("tasuki status", alarm, true)
+	i.await("tasuki status --all", alarm, true)
 	i.run("kubectl apply -f %s", i.file(`---
 {apiVersion: karpenter.sh/v1, kind: NodePool, metadata: {name: other}, spec: {limits: {cpu: "0"},
   template: {spec: {requirements: [], nodeClassRef: {group: karpenter.kwok.sh, kind: KWOKNodeClass, name: default}}}}}`))

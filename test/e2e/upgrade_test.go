@@ -167,7 +167,7 @@ func TestIncompleteInstallationIsNamed(t *testing.T) {
 	i.run("kubectl apply --server-side --force-conflicts -f charts/tasuki/crds")
 	role := i.run("kubectl get clusterrole %s -o yaml", lab.ControllerAccount)
 	i.run("kubectl replace -f %s", i.file(strings.Replace(role, "- poddisruptionbudgets", "- nothing", 1)))
-	i.await("tasuki plan", "not allowed to list poddisruptionbudgets", true)
+	i.await("tasuki plan --all", "not allowed to list poddisruptionbudgets", true)
 	i.await(conditions, old, false)
 	i.await("tasuki status", old, false)
 }

@@ -212,7 +212,7 @@ func stuckDrainIsNamed(c cluster) func(*testing.T) {
 		}()
 		var status string
 		g.await("a status that fails", func() bool {
-			status = g.user.Run(`bin/tasuki status || echo "exit code $?"`)
+			status = g.user.Run(`bin/tasuki status --all || echo "exit code $?"`)
 			return strings.Contains(status, "exit code 4")
 		})
 		t.Log(status)

@@ -97,7 +97,7 @@ func TestNoWorkloadIsEdited(t *testing.T) {
 	}
 	// That is the plan's remedy for the platform team. No policy can keep a pod that lands on this node.
 	u.Run("kubectl taint node " + kit.SystemNode + " CriticalAddonsOnly=true:NoSchedule")
-	plan := u.Run("bin/tasuki plan", kit.NeedsPerson, kit.PersonNeeded)
+	plan := u.Run("bin/tasuki plan --all", kit.NeedsPerson, kit.PersonNeeded)
 	t.Log(plan)
 	if !strings.Contains(plan, "Drains can interrupt none of") {
 		t.Error("the plan gives no all-clear")

@@ -167,7 +167,7 @@ var recordedDrains = map[string]func(cluster, *testing.T){
 		g := c.newGroup(t, groupSpec{})
 		kubectlDrains(g)
 		g.await("the count", func() bool {
-			return strings.Contains(g.user.Run("bin/tasuki status"), "Gaps that hand-overs prevented: 1.")
+			return strings.Contains(g.user.Run("bin/tasuki status --all"), "Gaps that hand-overs prevented: 1.")
 		})
 	},
 	"all-kinds": func(c cluster, t *testing.T) {
@@ -250,7 +250,7 @@ func TestRecordAgreesWithTheEndpoints(t *testing.T) {
 			text = g.user.Run("bin/tasuki history --since " + began)
 			return strings.Count(text, "Nobody watched from") == 1
 		})
-		t.Log(text, g.user.Run("bin/tasuki status | grep -A1 Gaps"))
+		t.Log(text, g.user.Run("bin/tasuki status --all | grep -A1 Gaps"))
 		if !isNamed {
 			t.Error("the history does not name the one time without a controller")
 		}

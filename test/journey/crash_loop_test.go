@@ -34,7 +34,7 @@ func TestAnswerOutlastsACrashLoop(t *testing.T) {
 	answers := map[string]int{} // by phase
 	u.waitUntil("the commands have answered in each phase", func() bool {
 		phase := phaseOf(u.containerOf(pod))
-		for _, command := range []string{"tasuki plan", "tasuki status"} {
+		for _, command := range []string{"tasuki plan --all", "tasuki status --all"} {
 			out, _ := u.try(command)
 			if !strings.HasPrefix(out, answer) {
 				t.Fatalf("while the container is %s, %s says:\n%s", phase, command, out)

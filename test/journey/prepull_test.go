@@ -55,7 +55,7 @@ func (u user) waitForStatus(text string) {
 	u.Helper()
 	u.waitUntil("tasuki status says "+text, func() bool {
 		time.Sleep(time.Second)
-		status, _ := u.try("tasuki status")
+		status, _ := u.try("tasuki status --all")
 		return strings.Contains(status, text)
 	})
 }

@@ -91,7 +91,8 @@ func TestPageHasTheVerdictOfTheCommand(t *testing.T) {
 
 func (p tab) expectVerdict(want exposure.Verdict) {
 	p.t.Helper()
-	got := evaluate[string](p, `[document.querySelector('.verdict .badge').lastChild.textContent.trim(), document.getElementById('unchecked')?.innerText].join(' ').trim()`)
+	got := evaluate[string](p, `[document.querySelector('.verdict .badge').lastChild.textContent.trim(),
+		...['not-counted', 'unchecked'].map((id) => document.getElementById(id)?.innerText)].filter(Boolean).join(' ')`)
 	if got != want.Text {
 		p.t.Errorf("the page begins with %q, and the command says %q", got, want.Text)
 	}
@@ -109,7 +110,11 @@ func (p tab) expectVerdict(want exposure.Verdict) {
 	}
 	for _, w := range all {
 		i := slices.IndexFunc(rows, func(r shownRow) bool { return r.Name == w.Name })
-		if i < 0 || rows[i].Result != cmp.Or(resultOf[w.Outcome], "not counted") || !rows[i].IsWhole {
+		result := cmp.Or(resultOf[w.Outcome], "not counted")
+		if w.OnlyByBlocker {
+			result = "if a node expires"
+		}
+		if i < 0 || rows[i].Result != result || !rows[i].IsWhole {
 			p.t.Errorf("%s is %s, and has the row %+v", w.Name, w.Outcome, rows[max(0, i)])
 			continue
 		}
@@ -182,14 +187,13 @@ func TestThousandWorkloads(t *testing.T) {
 	}
 }
 
-// On a phone, the names stay in view while the timeline scrolls, and a node has its name beside its rotation.
+// On a phone, a node has its name beside its rotation.
 func TestNodesOnAPhone(t *testing.T) {
 	p := openBrowser(t)
 	html, _ := runPlan(t, append([]string{"-o", "html"}, withNodes...)...)
 	p.openPage(html)
 	p.run(chromedp.EmulateViewport(390, 800, chromedp.EmulateMobile))
 	p.openDetails()
-	evaluate[int](p, `document.querySelector('[aria-label=Timeline]').scrollLeft = 500`)
 	outside := evaluate[[]string](p, `[...document.querySelectorAll('.timeline > span, .fleet tbody :is(th, td), .sums tbody :is(th, td)')].filter((e) => {
 		const box = e.getBoundingClientRect();
 		return box.left < 0 || box.right > 390 || e.scrollWidth > e.clientWidth;

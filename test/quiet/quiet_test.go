@@ -70,7 +70,7 @@ func followReadme(t *testing.T, version string) {
 	c.user = c.User(t)
 	c.deploy()
 
-	c.expect(c.user.Run("bin/tasuki plan"), "Drains can interrupt")
+	c.expect(c.user.Run("bin/tasuki plan"), "Karpenter can interrupt")
 
 	kit.Must(t, c.InstallTasuki(t.Context()))
 

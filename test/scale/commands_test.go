@@ -54,8 +54,8 @@ func (p *duePool) measureCommands(b *testing.B, tasuki string, s situation) {
 		most time.Duration
 		args []string
 	}{
-		{15 * time.Second, []string{"status"}}, {15 * time.Second, []string{"explain", "nodepool", p.poolOf(0)}},
-		{30 * time.Second, []string{"plan"}}, {30 * time.Second, []string{"init", "--window", "Wed,Sat 02:00-06:00", "--timezone", "UTC", p.poolOf(0)}},
+		{15 * time.Second, []string{"status", "--all"}}, {15 * time.Second, []string{"explain", "nodepool", p.poolOf(0)}},
+		{30 * time.Second, []string{"plan", "--all"}}, {30 * time.Second, []string{"init", "--window", "Wed,Sat 02:00-06:00", "--timezone", "UTC", p.poolOf(0)}},
 	} {
 		r := p.run(b, p.poolOf(0), tasuki, c.args...)
 		p.printRow(s.name, c.args[0], r)
@@ -93,11 +93,11 @@ func BenchmarkStatus(b *testing.B) {
 		return least
 	}
 	pods := best(situations[0].name, "kubectl", everywhere, kubectl, "get", "pods", "-A")
-	status := best(situations[0].name, "status", p.poolOf(0), tasuki, "status")
+	status := best(situations[0].name, "status", p.poolOf(0), tasuki, "status", "--all")
 	best(situations[0].name, "explain", p.poolOf(0), tasuki, "explain", "nodepool", p.poolOf(0))
 	p.printRow(situations[0].name, "plan", p.run(b, "workloads", tasuki, "plan", "--fail-on-gaps"))
 	p.addPoolWithShortAge(b)
-	beside := best("45s beside", "status", shortAgePool, tasuki, "status")
+	beside := best("45s beside", "status", shortAgePool, tasuki, "status", "--all")
 
 	ratio, added := status.took.Seconds()/pods.took.Seconds(), beside.cpu-status.cpu
 	b.ReportMetric(ratio, "times-kubectl")

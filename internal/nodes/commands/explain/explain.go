@@ -482,6 +482,7 @@ type Overview struct {
 
 	Wake time.Time `json:"wake,omitzero"` // when this answer can change by itself
 
+	Trials   record.Trials  `json:"-"` // of a new image
 	Mentions Mentions       `json:"-"`
 	Zone     *time.Location `json:"-"` // of the windows; UTC if they have several, or there is no policy
 }
@@ -525,6 +526,7 @@ func Summarize(s rotation.Snapshot, e Evidence, now time.Time) Overview {
 	o := Overview{
 		NodePool: s.NodePool.Name, Reason: string(d.Reason.Code), Detail: d.Reason.Message, WindowOpen: d.Gauges.WindowOpen, Frozen: d.Gauges.FreezeUntil,
 		Census: d.Gauges.Census, Last: lastResult(&s, now), Wake: d.Wake, Zone: time.UTC, Protected: s.Protection(now).Nodes(),
+		Trials: s.StoredTrials(now),
 	}
 	var why rotation.Reason
 	o.Rotation, why, o.OtherRotations = activeRotations(&s, "", e, now)

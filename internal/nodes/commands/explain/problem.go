@@ -56,7 +56,18 @@ type Problem struct {
 
 	Severity rotation.Severity `json:"-"` // set if it is a finding
 	Brief    string            `json:"-"` // Text with only the first of its workloads; may be empty
+	Holds    []Hold            `json:"-"` // what blocks each of the nodes; empty if that does not explain the whole problem
+	IsPast   bool              `json:"-"` // the nodes have expired already
 	RiskOf   map[string]string `json:"-"` // why each of the nodes is at risk, if that is the consequence
+}
+
+// Hold is an object that blocks the drain of one node.
+type Hold struct {
+	Blocker      string // a budget or a workload, with its kind
+	NodeClaim    string
+	Text, Remedy string
+
+	IsForPlatform bool // the remedy is a setting of tasuki
 }
 
 // NewProblem returns a problem with the remedy of the reason, or else that of the table of reasons. Its commands are for the first of the nodes.

@@ -1,11 +1,5 @@
 package exposure
 
-import (
-	"fmt"
-
-	"github.com/tasuki-io/tasuki/internal/human"
-)
-
 // A policy with moveInWindow holds the single replicas that cannot run twice. So an owner is asked for the label only where it cannot (N-413).
 
 // reliesOnHold reports whether the policy can do for this size what the missing label would do.
@@ -34,30 +28,3 @@ func (f *Facts) holdAction() Action {
 }
 
 func (f *Facts) hold() { f.Holds, f.IsExcepted = true, false }
-
-// HeldNodes is the price of moveInWindow, by the pods of today (N-414). It leaves out the nodes that a labelled pod keeps anyway.
-type HeldNodes struct {
-	Kept      int `json:"kept"`      // how many nodes it keeps from consolidation between windows
-	WouldKeep int `json:"wouldKeep"` // the same, in NodePools whose policy lacks it or that have no policy
-	Nodes     int `json:"nodes"`     // how many nodes there are
-}
-
-// IsZero reports whether moveInWindow costs nothing today.
-func (h HeldNodes) IsZero() bool { return h.Kept+h.WouldKeep == 0 }
-
-// Plus returns the sum for two NodePools.
-func (h HeldNodes) Plus(other HeldNodes) HeldNodes {
-	return HeldNodes{h.Kept + other.Kept, h.WouldKeep + other.WouldKeep, h.Nodes + other.Nodes}
-}
-
-// String returns a sentence, or "" if no node is kept.
-func (h HeldNodes) String() string {
-	const sentence = "A policy with moveInWindow %s %d of today's %s from consolidation between windows."
-	switch {
-	case h.WouldKeep > 0:
-		return fmt.Sprintf(sentence, "would keep", h.Kept+h.WouldKeep, human.Count(h.Nodes, "node"))
-	case h.Kept > 0:
-		return fmt.Sprintf(sentence, "keeps", h.Kept, human.Count(h.Nodes, "node"))
-	}
-	return ""
-}

@@ -45,7 +45,10 @@ func (f Facts) judge() Workload {
 		if withEdits, _ := f.cureBy(evidence.nextRemedy); !slices.Equal(withEdits, w.Remedies) {
 			w.ifEdited = withEdits
 		}
+		w.OnlyByBlocker = f.isExposedOnlyByBlocker()
+		w.blocker, w.unblockedBy = f.blocker(), f.unblockingAction(w.Remedies)
 		w.staysExposed = f.WithSetUp().isExposed()
+		w.staysExposedItself = w.staysExposed && !f.WithSetUp().isExposedOnlyByBlocker()
 	case found.doubt != "":
 		w.Outcome = NotJudged
 		w.Why = found.doubt
@@ -90,6 +93,7 @@ func withoutGuesses(w Workload, s Subject, missingRight string) Workload {
 	}
 	w.Outcome = NotJudged
 	w.Drains, w.Remedies = nil, nil
+	w.OnlyByBlocker, w.unblockedBy = false, noRemedy
 	w.isExposedAlone, w.staysExposed = false, false
 	return w
 }
@@ -232,7 +236,8 @@ func (f Facts) cureBy(choose func(evidence) Action) (remedies []Remedy, cured Fa
 			break
 		}
 		if f.isBetterInNodePool(next) {
-			remedies, next = nil, f.actionToStayAway()
+			remedies = f.stayAway()
+			break
 		}
 		endsProtection := next == AllowEviction && f.isProtected() && !f.HasNoPool
 		remedies = append(remedies, f.follow(next))
@@ -256,11 +261,17 @@ func (f *Facts) isBetterInNodePool(instead Action) bool {
 	return f.HasNoPool && f.RunsElsewhere && instead == UseOnDemand
 }
 
-func (f *Facts) actionToStayAway() Action {
-	if f.RunsElsewhere && f.TaintHelps {
-		return TaintOtherNodes
+// stayAway asks for an edit only if neither a taint nor a restart keeps the pods on NodePools (N-543).
+func (f *Facts) stayAway() []Remedy {
+	switch {
+	case f.RunsElsewhere && f.TaintHelps:
+		return []Remedy{f.follow(TaintOtherNodes)}
+	case f.CanMove && !f.RunsElsewhere && !f.MayReturn:
+		return []Remedy{f.follow(RestartPods)}
+	case f.CanMove && f.TaintHelps:
+		return []Remedy{f.follow(TaintOtherNodes), f.follow(RestartPods)}
 	}
-	return UseNodePools
+	return []Remedy{f.follow(UseNodePools)}
 }
 
 // keepUntilWindow applies the hold of the policy or else the label, and all without which these keep no pod. Replicas that take no turns also get

@@ -98,7 +98,7 @@ func drawWithoutPool(r *rand.Rand) Facts {
 	f.WhyNoHandOver = drawn.WhyNoHandOver
 	f.IsLateByQuota = f.WhyNoHandOver != "" && r.IntN(2) == 0
 	f.EndsWithNode, f.DoNotDisrupt = false, "" // only Karpenter knows these
-	for _, fact := range []*bool{&f.LacksKarpenter, &f.HasChart, &f.HasClaim, &f.IsInNodePool, &f.TaintHelps} {
+	for _, fact := range []*bool{&f.LacksKarpenter, &f.HasChart, &f.HasClaim, &f.IsInNodePool, &f.TaintHelps, &f.CanMove, &f.MayReturn} {
 		*fact = r.IntN(2) == 0
 	}
 	for _, rare := range []*bool{&f.MayUseSpot, &f.ToleratesCordon, &f.RunsElsewhere} {

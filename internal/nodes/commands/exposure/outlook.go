@@ -17,7 +17,8 @@ func (v Verdict) Outlook() string {
 	if v.IsOfOtherNodes {
 		threat = "The drain of one node can interrupt %d of your %s."
 	}
-	left := count(v.Workloads, func(w Workload) bool { return w.staysExposedOnDemand })
+	byBlocker := count(v.Workloads, Workload.staysExposedOnlyByBlocker)
+	left := count(v.Workloads, func(w Workload) bool { return w.staysExposedOnDemand }) - byBlocker
 	sentences := []string{
 		fmt.Sprintf(threat, v.Exposed-v.OnlyBySpot, human.Count(v.Safe+v.Exposed+count(v.Workloads, Workload.hasAcceptedSpot), "workload")),
 		fmt.Sprintf("Installing tasuki protects %d.", v.Exposed-v.OnlyBySpot-left),
@@ -25,11 +26,11 @@ func (v Verdict) Outlook() string {
 	if left > 0 {
 		sentences = append(sentences, v.describeNeeds(left))
 	}
+	if byBlocker > 0 {
+		sentences = append(sentences, fmt.Sprintf("While a pod blocks a node, the expiry of that node can still interrupt %d of the protected ones.", byBlocker))
+	}
 	if bySpot := count(v.Workloads, Workload.staysExposedOnlyBySpot); bySpot > 0 {
 		sentences = append(sentences, fmt.Sprintf("After that, only a spot notice can interrupt %d.", bySpot))
-	}
-	if blocker := v.firstBlocker(); blocker != "" {
-		sentences = append(sentences, "Begin with "+blocker+": it blocks its node, which exposes other workloads, too.")
 	}
 	if len(v.NotJudged) > 0 {
 		sentences = append(sentences, fmt.Sprintf("Not judged: %d.", len(v.NotJudged)))
@@ -37,16 +38,28 @@ func (v Verdict) Outlook() string {
 	return strings.Join(sentences, " ")
 }
 
-// firstBlocker returns the name of a workload that exposes others by blocking its node, or "" if none does.
-func (v Verdict) firstBlocker() string {
+// ProtectedBySetUp returns the names of the workloads that Outlook counts as protected.
+func (v Verdict) ProtectedBySetUp() (names []string) {
 	for _, w := range v.Workloads {
-		for _, r := range w.Remedies {
-			if w.staysExposed && r.blocker != "" {
-				return r.blocker
-			}
+		if w.Outcome == Exposed && !w.OnlyBySpot && (!w.staysExposedOnDemand || w.staysExposedOnlyByBlocker()) {
+			names = append(names, w.Name)
 		}
 	}
-	return ""
+	return names
+}
+
+// describeSetUp says what remains after the steps of the README.
+func (v Verdict) describeSetUp() string {
+	bySpot := count(v.Workloads, Workload.staysExposedOnlyBySpot)
+	byBlocker := count(v.Workloads, Workload.staysExposedOnlyByBlocker)
+	text := fmt.Sprintf("The README's set-up would leave %d", v.AfterSetUp-bySpot-byBlocker)
+	if byBlocker > 0 {
+		text += fmt.Sprintf(", and %d that only the expiry of a blocked node can interrupt", byBlocker)
+	}
+	if bySpot > 0 {
+		text += fmt.Sprintf(", and %d that only a spot notice can interrupt", bySpot)
+	}
+	return text + "."
 }
 
 // describeNeeds counts each workload that the set-up leaves exposed once.
@@ -69,7 +82,7 @@ func (v Verdict) describeNeeds(left int) string {
 	add(budgets, "a budget")
 	add(labels, "a label")
 	add(replicas, "a second replica")
-	add(left-budgets-labels-replicas, "the changes above")
+	add(left-budgets-labels-replicas, "another change")
 	if last := len(parts) - 1; last > 0 {
 		parts[last] = "and " + parts[last]
 	}
@@ -78,9 +91,9 @@ func (v Verdict) describeNeeds(left int) string {
 
 // needsOnly reports whether the workload needs one of these actions after the set-up, and nothing else.
 func (w Workload) needsOnly(actions ...Action) bool {
-	beyond := slices.DeleteFunc(slices.Clone(w.Remedies), func(r Remedy) bool { return r.IsOfSetUp() || r.IsOnlyForSpot })
+	beyond := slices.DeleteFunc(slices.Clone(w.Remedies), func(r Remedy) bool { return r.IsOfSetUp() || r.IsOnlyForSpot || r.restsOnOthers })
 	isOther := func(r Remedy) bool { return !slices.Contains(actions, r.Action) }
-	return w.staysExposedOnDemand && len(beyond) > 0 && !slices.ContainsFunc(beyond, isOther)
+	return w.staysExposedOnDemand && w.staysExposedItself && len(beyond) > 0 && !slices.ContainsFunc(beyond, isOther)
 }
 
 // IsOfSetUp reports whether the steps of the README include the remedy.

@@ -42,7 +42,7 @@ func (w Workload) DescribePastGaps() string {
 		return ""
 	}
 	last := w.PastGaps[len(w.PastGaps)-1]
-	text := fmt.Sprintf("%s outside the window, the last by %s at %s", human.Count(len(w.PastGaps), "gap"), last.Cause, times.FormatTime(last.Time))
+	text := fmt.Sprintf("%s%s, the last by %s at %s", human.Count(len(w.PastGaps), "gap"), outsideIf(w.hasPolicy), last.Cause, times.FormatTime(last.Time))
 	if last.Duration == "" {
 		return text
 	}
@@ -65,4 +65,13 @@ func (w Workload) hadGapsOnlyByNodeDrains() bool {
 	waitsForWindow := slices.Contains(w.Proofs, ByHold) || slices.Contains(w.Proofs, ByLabel)
 	hadOtherCause := slices.ContainsFunc(w.PastGaps, func(g PastGap) bool { return g.Cause != gaps.NodeDrain })
 	return waitsForWindow && !hadOtherCause
+}
+
+func (v Verdict) outside() string { return outsideIf(v.hasWindow()) }
+
+func outsideIf(hasWindow bool) string {
+	if hasWindow {
+		return " outside the window"
+	}
+	return ""
 }

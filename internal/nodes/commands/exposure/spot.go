@@ -1,9 +1,6 @@
 package exposure
 
-import (
-	"fmt"
-	"slices"
-)
+import "slices"
 
 // No part of tasuki can delay a spot notice. So a verdict counts apart what only a notice can interrupt (N-410).
 
@@ -42,9 +39,11 @@ func (w Workload) comparedWith(onDemand Workload) Workload {
 	}
 	w.OnlyBySpot = onDemand.Outcome == Safe
 	w.staysExposedOnDemand = onDemand.staysExposed || onDemand.Outcome == NotJudged
+	w.staysExposedItself = onDemand.staysExposedItself || onDemand.Outcome == NotJudged
+	w.OnlyByBlocker = onDemand.OnlyByBlocker
 	for i, r := range w.Remedies {
 		isNeededAnyway := slices.ContainsFunc(onDemand.Remedies, func(other Remedy) bool { return other.Action == r.Action })
-		isAboutNodes := r.Action == UseOnDemand || r.Action == SpreadReplicas || r.Action == UseNodePools
+		isAboutNodes := r.Action == UseOnDemand || r.Action == SpreadReplicas || r.Action == UseNodePools || r.Action == RestartPods
 		w.Remedies[i].IsOnlyForSpot = w.OnlyBySpot || (isAboutNodes && !isNeededAnyway)
 	}
 	return w
@@ -55,12 +54,3 @@ func (w Workload) isExposedOnlyBySpot() bool { return w.Outcome == Exposed && w.
 func (w Workload) hasAcceptedSpot() bool { return w.Outcome == Accepted && w.OnlyBySpot }
 
 func (w Workload) staysExposedOnlyBySpot() bool { return w.staysExposed && !w.staysExposedOnDemand }
-
-// describeSetUp says what remains after the steps of the README.
-func (v Verdict) describeSetUp() string {
-	bySpot := count(v.Workloads, Workload.staysExposedOnlyBySpot)
-	if bySpot == 0 {
-		return fmt.Sprintf("The README's set-up would leave %d.", v.AfterSetUp)
-	}
-	return fmt.Sprintf("The README's set-up would leave %d, and %d that only a spot notice can interrupt.", v.AfterSetUp-bySpot, bySpot)
-}

@@ -22,6 +22,13 @@ type Entry struct {
 	Name, Why string
 	Source    Source
 
+	// Cause is Why without the kinds of drains.
+	Cause string
+	// Blocker is the object that keeps a drain from ending, if the remedy of the task ends that.
+	Blocker string
+	// IsDown is set if the new pod of the workload fails after a move.
+	IsDown bool
+
 	rank rank
 }
 
@@ -47,6 +54,10 @@ type Section struct {
 	Title string
 	Tasks []Task
 
+	// Topic stands for the title where only the number of workloads is shown.
+	Topic string
+
+	IsRequired    bool // no all-clear comes without these tasks
 	NeedsNoChange bool
 	IsDetail      bool // the headline or a remark has its count, which is enough for most readers
 }
@@ -54,14 +65,14 @@ type Section struct {
 // Sections returns all remedies by who has to act, then what is wrong at any hour, and then what needs no change. No section is empty.
 func (v Verdict) Sections() []Section {
 	all := append(v.remedySections(),
-		Section{Title: "Workloads that would block their node", Tasks: tasksOf(v.Workloads, Workload.aboutBlocker)},
-		Section{Title: "Opt-outs that Flux will erase, after which two pods can run", Tasks: tasksOf(slices.Concat(v.Workloads, v.NotJudged), Workload.aboutFlux)},
-		Section{Title: "Safe workloads that have had a gap outside the window", Tasks: tasksOf(v.Workloads, Workload.aboutPastGaps)},
-		Section{Title: "Not judged", Tasks: tasksOf(v.NotJudged, Workload.aboutDoubt)},
-		Section{Title: "Workloads whose pods can leave before a load balancer has the new ones", Tasks: tasksOf(v.Workloads, Workload.aboutGates)},
-		Section{Title: "Single replicas whose new pod gets requests before it listens", Tasks: tasksOf(v.Workloads, Workload.aboutProbe)},
-		Section{Title: "Grace periods that a drain cuts short", Tasks: tasksOf(slices.Concat(v.Workloads, v.NotJudged), Workload.aboutGracePeriod)},
-		Section{Title: "Running jobs, which are not counted", Tasks: tasksOf(v.NotCounted, Workload.aboutJob)},
+		Section{Title: "Workloads that would block their node", Topic: "blocking their node", Tasks: tasksOf(v.Workloads, Workload.aboutBlocker)},
+		Section{Title: "Opt-outs that Flux will erase, after which two pods can run", Topic: "opt-outs that Flux will erase", Tasks: tasksOf(slices.Concat(v.Workloads, v.NotJudged), Workload.aboutFlux)},
+		Section{Title: "Safe workloads that have had a gap" + v.outside(), Topic: "safe, but had a gap" + v.outside(), Tasks: tasksOf(v.Workloads, Workload.aboutPastGaps)},
+		Section{Title: "Not judged", Tasks: tasksOf(v.NotJudged, Workload.aboutDoubt), IsRequired: true},
+		Section{Title: "Workloads whose pods can leave before a load balancer has the new ones", Topic: "leaving before the load balancer is ready", Tasks: tasksOf(v.Workloads, Workload.aboutGates)},
+		Section{Title: "Single replicas whose new pod gets requests before it listens", Topic: "no readiness probe", Tasks: tasksOf(v.Workloads, Workload.aboutProbe)},
+		Section{Title: "Grace periods that a drain cuts short", Topic: "grace periods cut short", Tasks: tasksOf(slices.Concat(v.Workloads, v.NotJudged), Workload.aboutGracePeriod)},
+		Section{Title: "Running jobs, which are not counted", Topic: "running jobs that a drain can end", Tasks: tasksOf(v.NotCounted, Workload.aboutJob)},
 		Section{Title: "Safe workloads", Tasks: tasksOf(v.Workloads, v.aboutProofs), NeedsNoChange: true},
 		Section{Title: "Accepted gaps", Tasks: tasksOf(v.Workloads, Workload.aboutAcceptance), NeedsNoChange: true},
 		Section{Title: "Left to the check of the cluster", Tasks: tasksOf(v.NotCounted, Workload.aboutCluster), NeedsNoChange: true},
@@ -76,11 +87,7 @@ func (v Verdict) remedySections() []Section {
 	var remedies []Remedy
 	needing := map[Remedy][]*Workload{}
 	for i, w := range v.Workloads {
-		isLabelTold := slices.ContainsFunc(w.Remedies, func(r Remedy) bool { return r.NeedsLabel })
-		for _, r := range w.Remedies {
-			if isLabelTold && (r.Action == AddLabel || r.Action == LabelPods) {
-				continue
-			}
+		for _, r := range w.remediesByCause() {
 			if needing[r] == nil {
 				remedies = append(remedies, r)
 			}
@@ -100,10 +107,27 @@ func (v Verdict) remedySections() []Section {
 		}
 	}
 	return []Section{
-		{Title: "To do for the platform team", Tasks: tasks[Platform]},
-		{Title: "To do for the owners of workloads", Tasks: tasks[Owner]},
-		{Title: "To do against spot notices, unless you accept these with tasuki plan --accept-spot", Tasks: againstSpot},
+		{Title: "To do for the platform team", Tasks: tasks[Platform], IsRequired: true},
+		{Title: "To do for the owners of workloads", Tasks: tasks[Owner], IsRequired: true},
+		{Title: "To do against spot notices, unless you accept these with tasuki plan --accept-spot", Tasks: againstSpot, IsRequired: true},
 	}
+}
+
+// remediesByCause joins the remedies that have one cause: the label with the end of a protection, and all that a long grace period needs.
+func (w Workload) remediesByCause() (all []Remedy) {
+	isLabelTold := slices.ContainsFunc(w.Remedies, func(r Remedy) bool { return r.NeedsLabel })
+	for _, r := range w.Remedies {
+		ofGrace := slices.IndexFunc(all, func(other Remedy) bool { return other.Otherwise == shortenGrace })
+		switch {
+		case isLabelTold && (r.Action == AddLabel || r.Action == LabelPods):
+		case r.Action == RaiseGrace && ofGrace >= 0:
+			all[ofGrace].Text += ", and ask the platform team to " + r.Text
+			all[ofGrace].DriftsNodes = r.DriftsNodes
+		default:
+			all = append(all, r)
+		}
+	}
+	return all
 }
 
 // taskFor tells the forecast of a workload only with its first remedy.
@@ -115,7 +139,12 @@ func taskFor(r Remedy, needing []*Workload, isTold map[string]bool) Task {
 	var forecast []foreseen
 	var entries []Entry
 	for _, w := range needing {
-		entries = append(entries, w.entry(w.Why+"; by "+w.causesFor(r)))
+		entry := w.entry(w.Why + "; by " + w.causesFor(r))
+		entry.Cause = w.Why
+		if w.unblockedBy == r.Action {
+			entry.Blocker = w.blocker
+		}
+		entries = append(entries, entry)
 		for _, d := range w.Drains {
 			if d.NodeClaim != "" && !isTold[w.Name] {
 				forecast = append(forecast, foreseen{d, w.Name})
@@ -132,7 +161,7 @@ func taskFor(r Remedy, needing []*Workload, isTold map[string]bool) Task {
 }
 
 func (w Workload) entry(why string) Entry {
-	e := Entry{w.Name, why, w.Source, usual}
+	e := Entry{Name: w.Name, Why: why, Cause: why, Source: w.Source, IsDown: w.isDown, rank: usual}
 	switch {
 	case w.holdsNode:
 		e.rank = holdsNode
@@ -248,13 +277,16 @@ func (w Workload) aboutRest() (advice, why string) {
 	return "these change no exit code", w.Why
 }
 
+// ReliesOn begins the text of a task that only names a setting of the platform.
+const ReliesOn = "these rely on "
+
 func (v Verdict) aboutSetUp(w Workload) (advice, why string) {
 	switch {
 	case v.Namespace != "":
 	case v.reliesOnHold(w):
-		return "these rely on moveInWindow in the policy", w.proofsInWords()
+		return ReliesOn + "moveInWindow in the policy", w.proofsInWords()
 	case v.reliesOnGentleDrains(w):
-		return "these rely on controller.gentleDrains", w.proofsInWords()
+		return ReliesOn + "controller.gentleDrains", w.proofsInWords()
 	}
 	return "", ""
 }
@@ -300,12 +332,7 @@ func (v Verdict) Remarks(some func([]string) string) []string {
 		return remarks
 	}
 	remarks = append(remarks, v.Assumed...)
-	if relying := count(v.Workloads, v.reliesOnGentleDrains); relying > 0 {
-		remarks = append(remarks, "No change is needed for "+human.Count(relying, "workload")+" if the platform team has set controller.gentleDrains.")
-	}
-	if relying := count(v.Workloads, v.reliesOnHold); relying > 0 {
-		remarks = append(remarks, "No change is needed for "+human.Count(relying, "workload")+" if the policy has moveInWindow. A gap then lies in the window.")
-	}
+	remarks = append(remarks, v.Conditions()...)
 	if price := v.HeldNodes.String(); price != "" {
 		remarks = append(remarks, price)
 	}
@@ -313,4 +340,15 @@ func (v Verdict) Remarks(some func([]string) string) []string {
 		remarks = append(remarks, awaited.Describe(times.FormatTime))
 	}
 	return append(append(remarks, v.AboutJobs()...), v.Scope)
+}
+
+// Conditions says which settings of the platform a verdict about files without a NodePool relies on.
+func (v Verdict) Conditions() (sentences []string) {
+	if relying := count(v.Workloads, v.reliesOnGentleDrains); relying > 0 {
+		sentences = append(sentences, "No change is needed for "+human.Count(relying, "workload")+" if the platform team has set controller.gentleDrains.")
+	}
+	if relying := count(v.Workloads, v.reliesOnHold); relying > 0 {
+		sentences = append(sentences, "No change is needed for "+human.Count(relying, "workload")+" if the policy has moveInWindow. A gap then lies in the window.")
+	}
+	return sentences
 }

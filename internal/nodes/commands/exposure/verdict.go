@@ -18,6 +18,9 @@ type Verdict struct {
 	Safe       int    `json:"safe"`          // how many have a proof
 	Accepted   int    `json:"accepted"`      // how many have noderotation.io/accept-gaps instead, or are accepted by --accept-spot
 
+	// How many further interruptible ones have a proof once no other workload blocks a node.
+	OnlyByBlocker int `json:"onlyByBlockedNode,omitempty"`
+
 	Scope string `json:"scope,omitempty"` // whose drains it covers
 
 	Workloads  []Workload `json:"workloads"`            // all that are safe, exposed or accepted, by name
@@ -64,6 +67,7 @@ func NewVerdict(all []Workload, basis Basis) Verdict {
 	}
 	v.Exposed = count(v.Workloads, Exposed.isOf)
 	v.OnlyBySpot = count(v.Workloads, Workload.isExposedOnlyBySpot)
+	v.OnlyByBlocker = count(v.Workloads, Workload.isExposedOnlyByBlocker)
 	v.Safe = count(v.Workloads, Safe.isOf)
 	v.Accepted = count(v.Workloads, Accepted.isOf)
 	v.AfterSetUp = count(v.Workloads, func(w Workload) bool { return w.staysExposed })
@@ -185,6 +189,18 @@ func namesOf(all []Workload) (names []string) {
 
 // Headline gives the numbers.
 func (v Verdict) Headline() string {
+	sentences := []string{v.Brief()}
+	if len(v.NotCounted) > 0 {
+		sentences = append(sentences, "Not counted: "+v.describeNotCounted()+".")
+	}
+	return strings.Join(sentences, " ")
+}
+
+// Doubts returns the sentences of Unchecked that are not about single workloads.
+func (v Verdict) Doubts() []string { return v.givenBasis().Unchecked }
+
+// Brief is Headline without the objects that are not counted.
+func (v Verdict) Brief() string {
 	sentences := append([]string{v.number()}, v.comparison()...)
 	bySpot := count(v.Workloads, Workload.hasAcceptedSpot)
 	if bySpot > 0 {
@@ -195,9 +211,6 @@ func (v Verdict) Headline() string {
 	}
 	if len(v.NotJudged) > 0 {
 		sentences = append(sentences, fmt.Sprintf("Safe: %d. Not judged: %d.", v.Safe, len(v.NotJudged)))
-	}
-	if len(v.NotCounted) > 0 {
-		sentences = append(sentences, "Not counted: "+v.describeNotCounted()+".")
 	}
 	return strings.Join(sentences, " ")
 }
@@ -223,12 +236,8 @@ func (v Verdict) number() string {
 	switch {
 	case v.isEmpty():
 		return "No workload was found, so none was checked for gaps."
-	case v.Exposed > 0 && v.OnlyBySpot == v.Exposed:
-		return fmt.Sprintf("Only a spot notice can interrupt %d of %s%s.", v.Exposed, all, when)
-	case v.OnlyBySpot > 0:
-		return fmt.Sprintf("%s can interrupt %d of %s%s. Only a spot notice can interrupt %d more.", drains, v.Exposed-v.OnlyBySpot, all, when, v.OnlyBySpot)
 	case v.Exposed > 0:
-		return fmt.Sprintf("%s can interrupt %d of %s%s.", drains, v.Exposed, all, when)
+		return v.describeThreats(drains, all+when)
 	case !v.IsAllClear():
 		return fmt.Sprintf("It is not known whether %s can interrupt a workload%s.", strings.ToLower(drains), when)
 	case len(v.Workloads) == 0 && count(v.NotCounted, UnknownKind.isOf)+count(v.NotCounted, LeftToCluster.isOf) > 0:
@@ -243,6 +252,24 @@ func (v Verdict) number() string {
 		when = " outside the hours that disruption budgets leave open"
 	}
 	return fmt.Sprintf("%s can interrupt none of %s%s.", drains, all, when)
+}
+
+// describeThreats has a sentence for each kind of risk. The first one says of how many workloads.
+func (v Verdict) describeThreats(drains, ofAll string) string {
+	var sentences []string
+	add := func(threat string, n int) {
+		switch {
+		case n == 0:
+		case len(sentences) == 0:
+			sentences = append(sentences, fmt.Sprintf("%s can interrupt %d of %s.", threat, n, ofAll))
+		default:
+			sentences = append(sentences, fmt.Sprintf("%s can interrupt %d more.", threat, n))
+		}
+	}
+	add(drains, v.Exposed-v.OnlyBySpot-v.OnlyByBlocker)
+	add("Only the expiry of a blocked node", v.OnlyByBlocker)
+	add("Only a spot notice", v.OnlyBySpot)
+	return strings.Join(sentences, " ")
 }
 
 // comparison tells people who have no policy yet what they would gain.

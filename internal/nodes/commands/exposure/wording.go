@@ -13,7 +13,15 @@ const OtherNodesGuide = "docs/nodes/other-nodes.md"
 
 // Some remedies depend on who owns the pods, and on what they have already.
 
+// inOperator begins a remedy for pods whose operator would undo an edit (N-543).
+const inOperator = "in the object of their operator, "
+
+const shortenGrace = "shorten terminationGracePeriodSeconds of the pods, if they need less time to stop"
+
 func wordAddBudget(f *Facts, r *Remedy) {
+	if f.IsLateByGrace && f.WhyNoTurns == "" {
+		r.Otherwise = shortenGrace
+	}
 	r.Budget = f.Budget.Advised
 	r.Text = "add a PodDisruptionBudget with " + string(r.Budget)
 	if r.Budget != OneUnavailable {
@@ -38,7 +46,11 @@ func wordAllowEviction(f *Facts, r *Remedy) {
 	}
 	if f.DoNotDisrupt != "" || f.OutlastsDrain {
 		r.RestartsPods = f.Kind != "Pod"
-		steps = append(steps, "remove karpenter.sh/do-not-disrupt from the pods")
+		step := "remove karpenter.sh/do-not-disrupt from the pods"
+		if f.HasOperator {
+			step += ", in the object of their operator"
+		}
+		steps = append(steps, step)
 	}
 	r.Text = "allow an eviction: " + strings.Join(steps, ", and ")
 	if f.HasNoPool { // no remedy there rests on Karpenter or on a policy (N-378)
@@ -98,12 +110,18 @@ const leaveSharedBudget = "take the pods out of the PodDisruptionBudget that the
 
 func (b Budget) describeRepair() string {
 	switch {
+	case b.Operator != "" && b.Advised == WithoutBudget:
+		return "switch the PodDisruptionBudget off in the " + b.Operator + " that owns it"
+	case b.Operator != "":
+		return "in the " + b.Operator + " that owns the PodDisruptionBudget, ask for " + string(b.Advised) + ", or switch that budget off and add your own"
 	case b.Advised == WithoutBudget:
 		return "let no PodDisruptionBudget select the pod"
 	case b.IsShared && b.LimitOfRest != "":
 		return leaveSharedBudget + string(b.Advised) + "; give the shared one " + string(b.LimitOfRest) + " in the same step, because it would otherwise close"
 	case b.IsShared:
 		return leaveSharedBudget + string(b.Advised)
+	case b.Name != "" && b.Strangers == "" && !b.HasAdvised:
+		return "change the limit of the PodDisruptionBudget to " + string(b.Advised)
 	case b.HasAdvised:
 		return "keep one PodDisruptionBudget, and see that it selects only these pods"
 	}
@@ -134,17 +152,39 @@ func wordRaiseGrace(f *Facts, r *Remedy) {
 		r.Text = "replace the older nodes of NodePool " + f.NodePool + " in a window, because they keep their shorter terminationGracePeriod (docs/nodes/images.md)"
 		r.DriftsNodes = false
 	}
+	if f.StopsSlowly {
+		r.Otherwise = "ask the owners to " + shortenGrace
+	}
 }
 
-// wordSaveNode names the cause if the verdict about nodes does not have it.
-func wordSaveNode(f *Facts, r *Remedy) {
-	if f.WhyNoPolicy != "" {
-		r.Text = "see that NodePool " + f.NodePool + " can get a policy: " + f.WhyNoPolicy
-		return
+func wordAddPolicy(f *Facts, r *Remedy) {
+	if f.HasChart {
+		r.Text = "give the NodePool a policy with a window: tasuki init writes one"
 	}
-	if f.blockingNeighbour != "" && !f.LosesNodes {
-		r.Text = "see that " + f.blockingNeighbour + " no longer blocks its node, because any pod can be there when it expires"
-		r.blocker = f.blockingNeighbour
+}
+
+func wordRestartPods(f *Facts, r *Remedy) {
+	if f.MayReturn {
+		r.Text = "once the node groups have the taint " + AddonsOnly + ", " + r.Text
+	}
+}
+
+// wordSaveNode names what costs the NodePool its nodes.
+func wordSaveNode(f *Facts, r *Remedy) {
+	blockers := f.Blockers
+	if !f.LosesNodes {
+		blockers = f.blockingNeighbour
+	}
+	r.restsOnOthers = f.WhyNoPolicy == ""
+	switch {
+	case f.WhyNoPolicy != "":
+		r.Text = "see that NodePool " + f.NodePool + " can get a policy: " + f.WhyNoPolicy
+	case blockers != "":
+		r.Text = "see that no node stays blocked by " + blockers + ", because any pod can be there when it expires"
+	case f.Rescue != "":
+		r.Text = "keep the nodes of NodePool " + f.NodePool + " from expiring: " + f.Rescue
+	default:
+		r.Text = "let the drain of its node end in the window: tasuki explain nodepool " + f.NodePool + " says what holds it up"
 	}
 }
 

@@ -66,6 +66,9 @@ type Workload struct {
 
 	OnlyBySpot bool `json:"onlyBySpot,omitempty"` // it has a proof against every drain but a spot notice
 
+	// It has a proof once no other workload blocks a node of its NodePool until that node expires.
+	OnlyByBlocker bool `json:"onlyByBlockedNode,omitempty"`
+
 	PastGaps []PastGap `json:"pastGaps,omitempty"` // of a safe workload: its gaps outside the window in the last 30 days
 
 	MissingRight    string `json:"missingRight,omitempty"`    // without which this account cannot judge it
@@ -91,6 +94,10 @@ type Workload struct {
 	hasPolicy, hasBudgetHours, isAlwaysOpen bool
 	isExposedAlone, staysExposed            bool // without tasuki, and with the README's set-up
 	staysExposedOnDemand                    bool // with that set-up, also if no node were a spot node
+	staysExposedItself                      bool // the same, also if no other workload blocked a node
+
+	blocker     string // the object that keeps a drain of its node from ending
+	unblockedBy Action // the remedy that ends this
 
 	// ifEdited has the remedies with an edit by the owner, if Remedies lets the platform team do without that.
 	ifEdited []Remedy
@@ -113,6 +120,7 @@ func (w Workload) accept(reason string) Workload {
 	w.AcceptedBecause = reason
 	w.MissingRight = ""
 	w.Remedies = nil
+	w.OnlyByBlocker = false
 	w.isExposedAlone, w.staysExposed = false, false
 	return w
 }
@@ -128,6 +136,11 @@ func (w Workload) joinedWith(other Workload) Workload {
 		w.Drains = union(w.Drains, other.Drains)
 		w.Remedies, w.ifEdited = joinRemedies(w, other)
 		w.NeedsGentleDrains = w.NeedsGentleDrains || other.NeedsGentleDrains
+	}
+	w.OnlyByBlocker = (w.OnlyByBlocker || other.OnlyByBlocker) && !w.hasOwnRisk() && !other.hasOwnRisk()
+	w.staysExposedItself = w.staysExposedItself || other.staysExposedItself
+	if w.unblockedBy == noRemedy {
+		w.blocker, w.unblockedBy = other.blocker, other.unblockedBy
 	}
 	w.OnlyBySpot = w.OnlyBySpot && (other.OnlyBySpot || other.Outcome.severity() <= Safe.severity())
 	w.staysExposedOnDemand = w.staysExposedOnDemand || other.staysExposedOnDemand

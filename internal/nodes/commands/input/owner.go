@@ -88,6 +88,15 @@ func controllerOf(kind string, o metav1.Object) *metav1.OwnerReference {
 	return metav1.GetControllerOf(o)
 }
 
+// OperatorOf returns the kind of the custom object that owns an object, or "". Its operator would undo an edit.
+func OperatorOf(o metav1.Object) string {
+	owner := controllerOf("", o)
+	if owner == nil || !strings.Contains(groupOf(owner.APIVersion), ".") {
+		return ""
+	}
+	return owner.Kind
+}
+
 func (o *Objects) addOwner(read manifest.Object) {
 	owner := o.ownerFrom(read.Kind, read.Value.(client.Object))
 	if owner != nil {

@@ -137,6 +137,7 @@ func (l *lister) applyBudgets(w *Workload, all []*budget) {
 
 func (l *lister) applyBudget(w *Workload, b *budget) {
 	own := &w.Budget
+	own.Name, own.Operator = "PodDisruptionBudget "+b.name(), input.OperatorOf(b)
 	own.Doubt = cmp.Or(b.doubt, own.Doubt)
 	own.MayNeverOpen = b.doubt != ""
 	own.Strangers = b.closedBy

@@ -23,6 +23,7 @@ type Page struct {
 	Answer   report.Answer
 	From, To time.Time
 	Source   string // of the objects, for people
+	Cluster  string // its name; may be empty
 	Notes    []string
 	Version  string // of tasuki
 
@@ -55,7 +56,7 @@ func (p Page) Write(w io.Writer) error {
 	}
 	v := struct {
 		Page
-		Title         string
+		Title, About  string
 		Policy        string
 		Style, Script template.HTML
 		Body          template.HTML
@@ -63,11 +64,24 @@ func (p Page) Write(w io.Writer) error {
 		Page: p, Policy: p.contentSecurityPolicy(), Body: template.HTML(body.String()),
 		Style: "<style>" + template.HTML(style) + "</style>", Script: "<script>" + template.HTML(script) + "</script>",
 	}
+	v.About = p.about()
 	v.Title = "What drains can interrupt"
 	if hasForecast(p.Answer) {
 		v.Title = "Drains and rotations"
 	}
 	return render(w, "page.html", v)
+}
+
+// about says to the reader of a mail which cluster the page is about, and of when. A live page is always of now.
+func (p Page) about() string {
+	var parts []string
+	if p.Cluster != "" {
+		parts = append(parts, "Cluster "+p.Cluster)
+	}
+	if zone := report.CommonZone(p.Answer.Plans); p.Live == 0 {
+		parts = append(parts, newTimestamp(p.From, zone).Text+" ("+zoneName(zone)+")")
+	}
+	return strings.Join(parts, ", ")
 }
 
 // render shows control characters as escapes, as the tables do. They could reorder the text of a row, or reach a terminal through cat.

@@ -65,22 +65,30 @@ function filterRows() {
   document.getElementById('matches').textContent = shown < rows.length ? `${shown} of ${rows.length} rows` : '';
 }
 
-// textOf includes the remedies that a row only links to.
+// textOf has the name, also as links write it, and the file.
 function textOf(row) {
-  const linked = [...row.querySelectorAll('a[href^="#remedy-"]')].map((link) => document.querySelector(link.hash));
-  return [...row.cells, ...linked].map((part) => part.textContent).join(' ').toLowerCase();
+  return [row.cells[0].textContent, row.id, row.cells[4]?.textContent].join(' ').toLowerCase();
 }
 
 plans.addEventListener('input', filterRows);
+// A browser that goes back restores the fields after the page has loaded, and sends no input.
+addEventListener('pageshow', () => setTimeout(filterRows));
 
-// A link to a row wins over the filter.
-addEventListener('hashchange', () => {
+// followLink lets a link to a row win over the filter, and says if the report has no such row.
+function followLink() {
   const row = document.querySelector('tr:target');
+  const isMissing = location.hash.includes('/') && !row;
+  const missing = document.getElementById('missing');
+  missing.textContent = isMissing ? `This report has no workload ${location.hash.slice(1)}.` : '';
+  if (isMissing) missing.scrollIntoView();
   if (!row?.hidden) return;
   for (const field of plans.querySelectorAll('.filter :is(input, select)')) field.value = '';
   filterRows();
   row.scrollIntoView();
-});
+}
+
+addEventListener('hashchange', followLink);
+addEventListener('load', followLink);
 
 // show puts other plans in the place of those that are shown, and leaves people where they are.
 async function show(html) {

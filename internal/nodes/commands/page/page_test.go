@@ -254,7 +254,7 @@ func TestAnswerComesFirst(t *testing.T) {
 	out := write(t, Page{Answer: report.NewAnswer(plans...), From: from, To: to})
 	rest := out
 	for _, want := range []string{
-		"No workload was found", "The nodes need a person", "2 of 2 nodes will expire", "All times are those of UTC", "Needs a person", "api-a will expire", ">Wed 2 Dec</text>",
+		"No workload was found", "2 of 2 nodes will expire", `id="task-1"`, "All times are those of UTC", "Needs a person", "api-a will expire", ">Wed 2 Dec</text>",
 		`class="window" d="M154 0v20H170v-20z`, // from 13:00 to 17:00 on the second of ten days
 		`class="fleet cards"`, `-formulas"><summary>`, "<td>5d 22h</td>",
 	} {

@@ -10,7 +10,6 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/human"
 	"github.com/tasuki-io/tasuki/internal/nodes/commands/explain"
-	"github.com/tasuki-io/tasuki/internal/nodes/commands/exposure"
 	"github.com/tasuki-io/tasuki/internal/nodes/commands/report"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/rotation"
@@ -32,6 +31,7 @@ type plansView struct {
 
 	Number    badge  // how many workloads drains can interrupt
 	Unchecked string // why that is no all-clear
+	Tasks     tasksView
 	Past      *pastView
 	Workloads workloadsView
 
@@ -141,10 +141,14 @@ func WritePlans(w io.Writer, a report.Answer, from, to time.Time) error {
 		plans = nil
 	}
 	v := plansView{From: from, To: to, Zone: report.CommonZone(plans)}
-	v.Number, v.Unchecked = numberOf(a.OutsideWindow())
+	v.Number, v.Unchecked = numberOf(a)
+	v.Tasks = newTasksView(a, v.Zone)
 	v.HasNodes, v.HasForecast = !a.HasOnlyWorkloads(), hasForecast(a)
 	v.Nodes = newBadge(a.Headline(), a.Severity())
-	if a.NeedsPerson || (a.OtherNodes != nil && a.OtherNodes.NeedsPerson) {
+	switch {
+	case a.NeedsPerson:
+		v.Alarm = badge{v.Nodes.Level, a.BriefHeadline()}
+	case a.AsksForPerson():
 		v.Alarm = badge{v.Nodes.Level, "The nodes need a person."}
 	}
 	v.Timeline = timeline{from, to}.view(plans, v.Zone)
@@ -161,7 +165,7 @@ func WritePlans(w io.Writer, a report.Answer, from, to time.Time) error {
 	v.Problems, errs[0] = problemSections(a, v.Zone)
 	v.Pools, errs[1] = newPagedList("pools", "NodePools", "pools.html", v.Summary, poolsPerPart)
 	v.Past, errs[2] = newPastView(a.Past, v.Zone)
-	v.Workloads, errs[3] = newWorkloadsView(a, v.Zone)
+	v.Workloads, errs[3] = newWorkloadsView(a, v.Tasks.Tasks, v.Zone)
 	if err := errors.Join(errs[:]...); err != nil {
 		return err
 	}
@@ -171,10 +175,15 @@ func WritePlans(w io.Writer, a report.Answer, from, to time.Time) error {
 func hasForecast(a report.Answer) bool { return !a.HasOnlyWorkloads() && !a.HasOnlyOtherNodes() }
 
 // numberOf splits the verdict about workloads into its numbers and its doubts.
-func numberOf(v exposure.Verdict) (number badge, unchecked string) {
-	number = newBadge(v.Headline(), rotation.Warn)
-	if v.IsAllClear() {
-		number = newBadge(v.Headline(), "")
+func numberOf(a report.Answer) (number badge, unchecked string) {
+	v := a.OutsideWindow()
+	switch {
+	case a.IsBeforeInstallation():
+		number = badge{Text: v.Outlook()}
+	case v.IsAllClear():
+		number = newBadge(v.Brief(), "")
+	default:
+		number = newBadge(v.Brief(), rotation.Warn)
 	}
 	return number, strings.Join(v.Unchecked, " ")
 }

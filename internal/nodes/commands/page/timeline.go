@@ -30,6 +30,9 @@ type timelineDate struct {
 	Text    string
 }
 
+// IsLate reports whether a narrow screen has no room for the text.
+func (d timelineDate) IsLate() bool { return d.Percent > 80 }
+
 type timelinePool struct {
 	Name                               string
 	Windows, Frozen, Rotations, Losses string // SVG paths

@@ -21,6 +21,8 @@ type workloadsView struct {
 	Shared   []*remedy // that the rows only link to
 	Foreseen pagedList // the drains of known nodes
 	Remarks  []string
+
+	NotCounted string
 }
 
 // workloadRow has all that the owner of one workload needs.
@@ -29,6 +31,7 @@ type workloadRow struct {
 	Result   badge
 	Reasons  []string
 	Remedies []*remedy
+	Tasks    []int // that keep nodes from expiring under it
 	File     string
 }
 
@@ -54,19 +57,26 @@ var results = []struct {
 	{exposure.Safe, badge{"ok", "safe"}},
 }
 
-var notCounted = badge{"", "not counted"}
+var (
+	notCounted    = badge{"", "not counted"}
+	onlyByBlocker = badge{"", "if a node expires"}
+)
 
-var actorsInWords = map[exposure.Actor]string{exposure.Platform: "Platform team: ", exposure.Owner: "Owner: "}
-
-func newWorkloadsView(a report.Answer, zone *time.Location) (v workloadsView, err error) {
+func newWorkloadsView(a report.Answer, tasks []taskView, zone *time.Location) (v workloadsView, err error) {
 	verdict := a.OutsideWindow()
 	v.Remarks = verdict.Remarks(func(names []string) string { return strings.Join(names, ", ") })
+	v.NotCounted = strings.TrimSpace(strings.TrimPrefix(verdict.Headline(), verdict.Brief()))
 	table := workloadTable{byName: map[string]*workloadRow{}, remedies: map[string]*remedy{}}
 	all := slices.Concat(verdict.Workloads, verdict.NotJudged)
 	for _, result := range results {
 		for _, w := range all {
-			if w.Outcome == result.outcome {
+			if w.Outcome == result.outcome && !w.OnlyByBlocker {
 				table.add(w, result.badge)
+			}
+		}
+		for _, w := range all {
+			if w.Outcome == result.outcome && w.OnlyByBlocker {
+				table.add(w, onlyByBlocker)
 			}
 		}
 	}
@@ -80,6 +90,12 @@ func newWorkloadsView(a report.Answer, zone *time.Location) (v workloadsView, er
 			for _, drain := range task.Forecast {
 				foreseen = append(foreseen, human.Times(zone, drain))
 			}
+		}
+	}
+	for _, task := range tasks {
+		for _, name := range task.bystanders {
+			row := table.row(name, notCounted)
+			row.Tasks = append(row.Tasks, task.Number)
 		}
 	}
 	for _, gap := range a.Gaps() {
@@ -129,6 +145,9 @@ func (t *workloadTable) addTask(section exposure.Section, task exposure.Task, zo
 		row := t.row(entry.Name, notCounted)
 		why := human.Times(zone, entry.Why)
 		switch {
+		case section.NeedsNoChange && row.Result.Level == "ok": // the row has its proofs already
+			t.addCondition(row, task)
+			continue
 		case section.NeedsNoChange:
 			why += " (" + task.Text + ")"
 		case task.Who == "":
@@ -136,8 +155,23 @@ func (t *workloadTable) addTask(section exposure.Section, task exposure.Task, zo
 		}
 		row.Reasons = appendNew(row.Reasons, why)
 		if !section.NeedsNoChange {
-			t.addRemedy(row, actorsInWords[task.Who]+task.String())
+			t.addRemedy(row, describeRemedy(task))
 		}
+	}
+}
+
+func describeRemedy(task exposure.Task) string {
+	if task.Who == "" {
+		return task.String()
+	}
+	return task.Who.InWords() + ": " + task.String()
+}
+
+// addCondition takes the colour from a row that is safe only with a setting which the files do not show.
+func (t *workloadTable) addCondition(row *workloadRow, task exposure.Task) {
+	if setting, relies := strings.CutPrefix(task.Text, exposure.ReliesOn); relies {
+		row.Result.Level = ""
+		t.addRemedy(row, "None, if the platform team has set "+setting+".")
 	}
 }
 
@@ -163,10 +197,12 @@ func (t *workloadTable) addRemedy(row *workloadRow, text string) {
 // mostRowBytes leaves the rest of a megabyte to the nodes.
 const mostRowBytes = 800_000
 
+const linkBytes = 35
+
 // size returns about how many bytes the row has in the page. Its name is also its ID and its link.
 func (r workloadRow) size() int {
 	const markup = 90
-	size := markup + 3*len(r.Name) + len(r.File)
+	size := markup + 3*len(r.Name) + len(r.File) + linkBytes*len(r.Tasks)
 	for _, why := range r.Reasons {
 		size += len(template.HTMLEscapeString(why))
 	}
@@ -180,7 +216,6 @@ func (r remedy) size() int { return len(template.HTMLEscapeString(r.Text)) }
 
 // shareLongRemedies returns the remedies that the page can afford only once. It begins with the one whose copies take the most room.
 func (t *workloadTable) shareLongRemedies() (shared []*remedy) {
-	const linkBytes = 35
 	copies := func(r *remedy) int { return (r.rows - 1) * (r.size() - linkBytes) }
 	all := slices.SortedFunc(maps.Values(t.remedies), func(a, b *remedy) int { return cmp.Or(copies(b)-copies(a), strings.Compare(a.Text, b.Text)) })
 	size := 0

@@ -22,6 +22,8 @@ type Answer struct {
 	Past       *Past       // nil unless WithPast has read it from a cluster
 	stuck      stuckDrains // only tasuki status looks for them
 
+	lacksTasuki bool // the cluster has neither the chart nor a policy
+
 	explain.Assessment                 // the problems of all plans
 	Doubts             []explain.Doubt // of all plans
 }
@@ -54,6 +56,15 @@ func (a Answer) Node(name string) (prospect explain.Prospect) {
 		}
 	}
 	return prospect
+}
+
+// IsBeforeInstallation reports whether somebody is at step 1 of the README, and has workloads that tasuki may protect.
+func (a Answer) IsBeforeInstallation() bool {
+	lacksTasuki := a.lacksTasuki
+	if a.HasOnlyOtherNodes() {
+		lacksTasuki = !a.OtherNodes.IsInstalled()
+	}
+	return lacksTasuki && !a.AsksForPerson() && a.OutsideWindow().Exposed > 0
 }
 
 // Gaps returns the workloads of all plans that will have a gap, sorted by name.
@@ -107,9 +118,10 @@ func (o Objects) answerTo(ctx context.Context, pools []pool, controller presence
 	plans, err := o.plan(ctx, pools, controller, q)
 	a := NewAnswer(plans...)
 	a.OtherNodes, a.stuck = q.otherNodes, q.stuck
+	a.lacksTasuki = !o.FromFiles && len(o.Policies) == 0 && o.ChartPod(isOfChart) == nil
 	if stuck := q.stuck.problemsOf(OtherNodesEntry); a.OtherNodes != nil && len(stuck) > 0 {
 		a.OtherNodes.Assessment = explain.Assess(stuck, a.OtherNodes.Problems)
-		a.OtherNodes.Conclusion = explain.Conclude(a.OtherNodes.headline(o.FromFiles), a.OtherNodes.Doubts)
+		a.OtherNodes.Conclusion = explain.Conclude(a.OtherNodes.headline(), a.OtherNodes.Doubts)
 	}
 	return a, err
 }

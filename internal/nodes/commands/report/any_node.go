@@ -21,6 +21,9 @@ func (d drainForecast) rotationFacts() (r exposure.Rotations) {
 	}
 	r.LosesNodes = slices.ContainsFunc(d.plan.Turns, willExpire) || len(d.plan.LeadingTo(losing...)) > 0
 	r.LosesNodes = r.LosesNodes && d.pool.Governance.ForGentleDrains() != nil
+	if r.LosesNodes {
+		r.Blockers, r.Rescue = d.plan.causeOfLosses()
+	}
 	p := d.validPolicy()
 	if p == nil {
 		return r

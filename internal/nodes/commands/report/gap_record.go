@@ -13,6 +13,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/human"
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/gaps"
@@ -24,6 +25,9 @@ import (
 type GapRecord struct {
 	Exists bool   // a controller has begun the record
 	Unread string // why this account cannot read it, or some of its lines
+
+	// HasWindow is false if the cluster has no policy, and no record lies in the window of an earlier one.
+	HasWindow bool
 
 	book    history.GapBook
 	watched map[string]string // the data of history.WatchConfigMap
@@ -66,6 +70,12 @@ func (r GapRecord) of(pools []string) GapRecord {
 	for _, list := range r.book.Lists() {
 		list.Records = slices.DeleteFunc(slices.Clone(list.Records), func(one gaps.Record) bool { return !isChosen(pools, one.NodePool) })
 	}
+	return r
+}
+
+// underPolicies returns the record of a cluster with these policies.
+func (r GapRecord) underPolicies(all []v1alpha1.RotationPolicy) GapRecord {
+	r.HasWindow = len(all) > 0 || slices.ContainsFunc(r.book.Records(), func(one gaps.Record) bool { return one.InWindow })
 	return r
 }
 
@@ -120,7 +130,11 @@ func (r GapRecord) Summary(days int, now time.Time) []string {
 			inside++
 		}
 	}
-	line := fmt.Sprintf("%s %d outside the window, %d inside. Gaps that hand-overs prevented: %s.", begin, len(all)-inside, inside, r.countPrevented(from, gaps.HandOver, gaps.Gap))
+	count := fmt.Sprint(len(all))
+	if r.HasWindow {
+		count = fmt.Sprintf("%d outside the window, %d inside", len(all)-inside, inside)
+	}
+	line := fmt.Sprintf("%s %s. Gaps that hand-overs prevented: %s.", begin, count, r.countPrevented(from, gaps.HandOver, gaps.Gap))
 	if r.Unread != "" {
 		line += " But " + r.Unread + "."
 	}

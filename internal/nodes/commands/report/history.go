@@ -56,7 +56,7 @@ func (i *Inspector) History(ctx context.Context, names []string) (History, error
 	if len(h.Entries) >= history.MostExpiries {
 		h.Notes = append(h.Notes, fmt.Sprintf("the history keeps the last %d rotations and %d expiries of the cluster", history.MostRotations, history.MostExpiries))
 	}
-	h.Gaps = readGapRecord(ctx, i.Client, namespace, i.Now()).of(names)
+	h.Gaps = readGapRecord(ctx, i.Client, namespace, i.Now()).of(names).underPolicies(policies.Items)
 	// A cluster without Karpenter has gaps, too, once tasuki is installed.
 	if missingKind != nil && !h.Gaps.Exists && h.Gaps.Unread == "" {
 		return History{}, missingKind

@@ -31,6 +31,7 @@ type OtherNodes struct {
 	Workloads exposure.Verdict // zero without LookAhead
 
 	installation exposure.Installation
+	isOfFiles    bool
 }
 
 // IsInstalled reports whether the input shows tasuki's chart.
@@ -43,7 +44,7 @@ func (o Objects) findOtherNodes(ctx context.Context, names []string, now time.Ti
 	if len(names) > 0 || hasOnlyNodePools {
 		return nil
 	}
-	n := &OtherNodes{installation: exposure.Installation{LacksKarpenter: o.NoKarpenter != nil}}
+	n := &OtherNodes{installation: exposure.Installation{LacksKarpenter: o.NoKarpenter != nil}, isOfFiles: o.FromFiles}
 	shows := cluster.DrainsGently
 	if o.NoKarpenter != nil || o.HasOnlyWorkloads() {
 		shows = cluster.RunsWithoutKarpenter
@@ -63,7 +64,7 @@ func (o Objects) findOtherNodes(ctx context.Context, names []string, now time.Ti
 		}
 		doubts = n.addEvidence(controller)
 	}
-	n.Conclusion = explain.Conclude(n.headline(o.FromFiles), doubts)
+	n.Conclusion = explain.Conclude(n.headline(), doubts)
 	return n
 }
 
@@ -97,7 +98,7 @@ func (n *OtherNodes) addEvidence(c presence) (doubts []explain.Doubt) {
 		add(reason.WriteFailed, c.fault, "")
 	case c.webhook.IsUnprobed:
 		n.installation.IsWebhookBroken = exposure.Unknown
-		doubts = []explain.Doubt{{NodePool: OtherNodesEntry, Kind: explain.UncheckedController, Text: n.headline(false)}}
+		doubts = []explain.Doubt{{NodePool: OtherNodesEntry, Kind: explain.UncheckedController, Text: n.headline()}}
 	default:
 		n.GentleDrains, n.Reservation = explain.Working, c.webhook.Reservation
 	}
@@ -109,28 +110,31 @@ func (n *OtherNodes) addEvidence(c presence) (doubts []explain.Doubt) {
 }
 
 // headline says whether gentle drains work, and what a person has to do.
-func (n *OtherNodes) headline(isOfFiles bool) string {
-	var text string
-	switch {
-	case !n.installation.HasChart:
-		text = "tasuki does not run in this cluster, so no drain waits for a new pod."
-	case !n.installation.HasWebhook:
-		text = "Gentle drains are off, because the chart lacks " + n.installation.Value() + "."
-	case isOfFiles:
-		text = "The files do not show whether gentle drains work, so the plan assumes that they do."
-	case n.installation.IsWebhookBroken == exposure.Unknown:
-		text = "Not checked: whether gentle drains work. You may not try an eviction, and the lease of the controller has no recent result."
-	case n.GentleDrains != explain.Working:
-		text = "Gentle drains do not work."
-	case n.Reservation != "":
-		text = "Evictions reach the webhook of gentle drains, but " + n.Reservation + "."
-	default:
-		text = "Gentle drains work: the dry run of an eviction has reached the webhook."
-	}
+func (n *OtherNodes) headline() string {
+	text := n.State()
 	for _, p := range n.Problems {
 		text += fmt.Sprintf(" Needs a person: %s. %s", p.Text, p.Remedy)
 	}
 	return text
+}
+
+// State says whether gentle drains work.
+func (n *OtherNodes) State() string {
+	switch {
+	case !n.installation.HasChart:
+		return "tasuki does not run in this cluster, so no drain waits for a new pod."
+	case !n.installation.HasWebhook:
+		return "Gentle drains are off, because the chart lacks " + n.installation.Value() + "."
+	case n.isOfFiles:
+		return "The files do not show whether gentle drains work, so the plan assumes that they do."
+	case n.installation.IsWebhookBroken == exposure.Unknown:
+		return "Not checked: whether gentle drains work. You may not try an eviction, and the lease of the controller has no recent result."
+	case n.GentleDrains != explain.Working:
+		return "Gentle drains do not work."
+	case n.Reservation != "":
+		return "Evictions reach the webhook of gentle drains, but " + n.Reservation + "."
+	}
+	return "Gentle drains work: the dry run of an eviction has reached the webhook."
 }
 
 // asPlan returns the entry for the JSON of tasuki plan.

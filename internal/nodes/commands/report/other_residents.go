@@ -82,6 +82,12 @@ func mayUse(w *inventory.Workload, nodes []*corev1.Node) bool {
 	})
 }
 
+// suitsNextPod reports whether the scheduler may put a new pod of the workload on one of the nodes.
+func (v otherView) suitsNextPod(w *inventory.Workload) bool {
+	suits := pods.SuitsAny([]*corev1.Pod{w.Sample}, nil)
+	return slices.ContainsFunc(v.groups, func(g gentle.Group) bool { return slices.ContainsFunc(g.Nodes, suits) })
+}
+
 // termsFor returns the terms of each group that the workload may use.
 func (v otherView) termsFor(w *inventory.Workload) (all []gentle.Terms) {
 	for _, g := range v.groups {
@@ -139,10 +145,12 @@ func (o Objects) judgeOtherNodes(ctx context.Context, n *OtherNodes, found *resi
 		f.IsInNodePool = found.hasPool[r.Workload]
 		f.RunsElsewhere = f.IsInNodePool && v.podOf(r.Workload) == nil
 		f.TaintHelps = mayTaint && !toleratesAddonsOnly(r.Sample)
+		f.CanMove = f.IsInNodePool && r.Kind != "Pod" && !r.IsPinned
+		f.MayReturn = v.suitsNextPod(r.Workload)
 		judged = append(judged, exposure.Judge(f))
 	}
 	n.Assessment = explain.Assess(n.Problems, failedMoves(OtherNodesEntry, v.nodes, found.all, n.installation))
-	n.Conclusion = explain.Conclude(n.headline(o.FromFiles), n.Doubts)
+	n.Conclusion = explain.Conclude(n.headline(), n.Doubts)
 	basis := found.Basis
 	basis.IsOfOtherNodes = true
 	basis.Assumed = slices.Concat(v.assumptions(), basis.Assumed)

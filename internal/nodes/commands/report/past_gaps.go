@@ -35,7 +35,7 @@ func (o Objects) WithPast(ctx context.Context, a Answer, namespace string, pools
 }
 
 func (o Objects) withRecord(a Answer, r GapRecord, now time.Time) Answer {
-	past := &Past{GapRecord: r, From: now.Add(-PastDays * 24 * time.Hour), Until: now}
+	past := &Past{GapRecord: r.underPolicies(o.Policies), From: now.Add(-PastDays * 24 * time.Hour), Until: now}
 	outside := map[string][]exposure.PastGap{}
 	for _, r := range past.Since(past.From, gaps.Gap) {
 		if !r.InWindow {

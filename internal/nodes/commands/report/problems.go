@@ -3,6 +3,7 @@ package report
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/human"
@@ -167,6 +168,11 @@ func checkLosses(f facts, _ []explain.Problem) (all []explain.Problem) {
 	for key, nodes := range lost.All {
 		problem := r.problem(explain.NodesExpire, key.cause, key.text, nodes...)
 		problem.Expires = first[key]
+		problem.Holds = f.holdsBehind(problem)
+		problem.IsPast = problem.Expires.Before(f.now)
+		if len(nodes) > 1 && strings.Contains(problem.Remedy, "tasuki rotate "+nodes[0]+" ") {
+			problem.Remedy += " Do the same for " + human.Some(nodes[1:], maxNamesInNote) + "."
+		}
 		all = append(all, problem)
 	}
 	return append(all, f.symptomsAsParts(explain.NodesExpire, &symptoms)...)
@@ -192,10 +198,12 @@ func checkHolds(f facts, _ []explain.Problem) (all []explain.Problem) {
 				position[h.Kind+h.Name], all = i, append(all, explain.Problem{})
 			}
 			nodes := slices.Compact(append(all[i].Nodes, node.NodeClaim))
+			holds := all[i].Holds
 			if !known || leadsTo.NeedsPerson() && !all[i].Consequence.NeedsPerson() {
 				all[i] = explain.NewProblem(p.NodePool, leadsTo, describeHold(h, leadsTo), node.NodeClaim)
 			}
 			all[i].Nodes = nodes
+			all[i].Holds = append(holds, f.holdOf(h, node.NodeClaim))
 		}
 	}
 	return all

@@ -10,7 +10,6 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
-	"github.com/tasuki-io/tasuki/internal/human"
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/commands/inventory"
 	"github.com/tasuki-io/tasuki/internal/nodes/commands/proposal"
@@ -77,8 +76,7 @@ func (o Objects) Propose(ctx context.Context, draft v1alpha1.RotationPolicy, nam
 	var out proposal.Proposal
 	err = answer(ctx, pools, func() { out = proposal.Propose(r) })
 	if price := priceOfNewPolicies(out, r, all.Workloads); price.WouldKeep > 0 {
-		notes = append(notes, fmt.Sprintf("moveInWindow would keep %d of today's %s from consolidation between windows; its exceptNamespaces leaves namespaces out",
-			price.WouldKeep, human.Count(price.Nodes, "node")))
+		notes = append(notes, price.String()+" moveInWindow.exceptNamespaces leaves namespaces out")
 	}
 	notes = append(notes, notesAboutJobs(out, r, all.Workloads)...)
 	if lacksRights && slices.ContainsFunc(o.Pods, cluster.MovesPods) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -32,6 +33,25 @@ type residents struct {
 	hasOldKarpenter bool
 
 	stuck map[string]stuckPods // by NodePool; only of those that have no forecast
+
+	ownerOf map[string]string // by the key of a pod; nil until nameOf needs it
+}
+
+// nameOf returns a blocker as the verdict about workloads names it: a budget, or the workload of a pod.
+func (r *residents) nameOf(b pods.Blocker) string {
+	name := b.Kind + " " + b.Name
+	if b.Kind != "Pod" {
+		return name
+	}
+	if r.ownerOf == nil {
+		r.ownerOf = map[string]string{}
+		for _, w := range r.all {
+			for _, pod := range w.Pods {
+				r.ownerOf[pods.KeyOf(pod).String()] = w.Name
+			}
+		}
+	}
+	return cmp.Or(r.ownerOf[b.Name], name)
 }
 
 // resident is a workload in one NodePool.
@@ -180,7 +200,16 @@ func factsOf(r resident, installed exposure.Installation, nodes []gentle.Terms, 
 		f.WhyNoHandOver = cmp.Or(f.WhyNoHandOver, effect.WhyLate)
 		f.WhyLateTurn = cmp.Or(f.WhyLateTurn, r.AskTurns(terms, nil, now).WhyLate)
 	}
+	f.StopsSlowly = ptr.Deref(r.Sample.Spec.TerminationGracePeriodSeconds, 0) > corev1.DefaultTerminationGracePeriodSeconds
+	f.IsLateByGrace = f.WhyLateTurn != "" && f.StopsSlowly && r.hasTurnsWithUsualGrace(nodes, now)
 	return f
+}
+
+func (r resident) hasTurnsWithUsualGrace(nodes []gentle.Terms, now time.Time) bool {
+	quick := *r.Workload
+	quick.Sample = new(*r.Sample)
+	quick.Sample.Spec.TerminationGracePeriodSeconds = nil
+	return !slices.ContainsFunc(nodes, func(terms gentle.Terms) bool { return quick.AskTurns(terms, nil, now).WhyLate != "" })
 }
 
 // whyKarpenterSpares returns a reason if do-not-disrupt keeps the pods for the whole life of a node. That may be nil.

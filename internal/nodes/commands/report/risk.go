@@ -107,6 +107,9 @@ func checkRisks(f facts, _ []explain.Problem) (all []explain.Problem) {
 		all[i].Nodes = append(all[i].Nodes, name)
 		all[i].RiskOf[name] = why.Message
 	}
+	for i := range all {
+		all[i].Holds = f.holdsBehind(all[i])
+	}
 	return append(all, f.symptomsAsParts(explain.AtRisk, &symptoms)...)
 }
 

@@ -8,20 +8,28 @@ import (
 	"slices"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/commands/explain"
 	"github.com/tasuki-io/tasuki/internal/nodes/commands/forecast"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/reason"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/decide/workload"
 )
 
 // Status is what tasuki status shows.
 type Status struct {
 	Answer                    // without LookAhead, it has only the state of OtherNodes
 	Rows   []explain.Overview // the present state of each NodePool, with its part of the answer
+
+	HourlyCheck HourlyCheck // zero without LookAhead
+	IsStarting  bool        // the chart has just been installed, and its gentle drains do not work yet
 }
 
-func newStatus(rows []explain.Overview, a Answer) Status {
+// withRows returns the status with newer rows, which get their parts of its answer.
+func (s Status) withRows(rows []explain.Overview) Status {
+	a := s.Answer
 	for n, row := range rows {
 		at := slices.IndexFunc(a.Plans, func(p Plan) bool { return p.NodePool == row.NodePool })
 		if at >= 0 {
@@ -29,7 +37,8 @@ func newStatus(rows []explain.Overview, a Answer) Status {
 			rows[n].OutsideWindow = a.Plans[at].OutsideWindow
 		}
 	}
-	return Status{a, rows}
+	s.Rows = rows
+	return s
 }
 
 // Overviews returns the rows of Status.
@@ -86,11 +95,12 @@ func (i *Inspector) Status(ctx context.Context, names []string) (Status, error) 
 		return Status{}, errors.New(controller.absence)
 	}
 	if !i.LookAhead {
-		return Status{Answer{OtherNodes: others}, out}, nil
+		return Status{Answer: Answer{OtherNodes: others}, Rows: out}, nil
 	}
 	q := usualQuestion(names, now)
 	q.otherNodes = others
-	record := readGapRecord(ctx, objects.Live, objects.recordNamespace(ctx, objects.Live, i.Namespace), now)
+	namespace := objects.recordNamespace(ctx, objects.Live, i.Namespace)
+	record := readGapRecord(ctx, objects.Live, namespace, now)
 	if q.stuck, err = objects.findStuckDrains(ctx, record, pools, names, now); err != nil {
 		return Status{}, err
 	}
@@ -98,7 +108,24 @@ func (i *Inspector) Status(ctx context.Context, names []string) (Status, error) 
 	if err != nil {
 		return Status{}, err
 	}
-	return newStatus(out, objects.withRecord(a, record.of(names), now)), nil
+	status := Status{Answer: objects.withRecord(a, record.of(names), now)}.withRows(out)
+	if !a.lacksTasuki {
+		status.HourlyCheck = readHourlyCheck(ctx, objects.Live, namespace)
+	}
+	works := slices.ContainsFunc(status.Entries(), func(o explain.Overview) bool { return o.GentleDrains == explain.Working })
+	status.IsStarting = !works && len(a.stuck) == 0 && objects.isJustInstalled(now)
+	return status, nil
+}
+
+// usualStart is how long the controller may take to pull its image, to get its lease and to write its certificate.
+const usualStart = 2 * time.Minute
+
+// isJustInstalled reports whether the cluster has no policy yet, and all pods of a chart with gentle drains are new and do not fail.
+func (o Objects) isJustInstalled(now time.Time) bool {
+	isLate := func(pod corev1.Pod) bool {
+		return isOfChart(pod) && (now.Sub(pod.CreationTimestamp.Time) >= usualStart || workload.PodFrom(&pod).Fails(now))
+	}
+	return len(o.Policies) == 0 && o.ChartPod(cluster.DrainsGently) != nil && !slices.ContainsFunc(o.Pods, isLate)
 }
 
 // gentleDrainsIn is empty if gentle drains are off, or if nothing shows whether they work.
@@ -131,7 +158,7 @@ type Watch struct {
 	Inspector Inspector
 	Names     []string
 
-	judged   Answer             // the last answer with LookAhead
+	judged   Status             // the last answer with LookAhead
 	glimpsed []explain.Overview // the answer without it, just before
 	judgedAt time.Time
 }
@@ -150,9 +177,9 @@ func (w *Watch) Status(ctx context.Context) (Status, error) {
 		if err != nil {
 			return Status{}, err
 		}
-		w.judged, w.glimpsed, w.judgedAt = judged.Answer, slices.Clone(latest), w.Inspector.Now()
+		w.judged, w.glimpsed, w.judgedAt = judged, slices.Clone(latest), w.Inspector.Now()
 	}
-	return newStatus(present.Rows, w.judged), nil
+	return w.judged.withRows(present.Rows), nil
 }
 
 func hasSameFaults(a, b explain.Overview) bool {

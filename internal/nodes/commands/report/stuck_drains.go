@@ -45,13 +45,9 @@ func (d StuckDrain) String() string {
 	for _, b := range d.Blockers {
 		blockers = append(blockers, b.String())
 	}
-	text := fmt.Sprintf("the drain of node %s has been stuck since %s: %s", d.Node, times.FormatTime(d.Since), rotation.ListSome(blockers, maxNamesInNote, "; "))
+	text := d.describeStop() + ": " + rotation.ListSome(blockers, maxNamesInNote, "; ")
 	for _, r := range d.Down {
-		what := "has no ready pod"
-		if r.Event == gaps.LostMajority {
-			what = "has lost its majority"
-		}
-		down = append(down, fmt.Sprintf("%s %s since %s", r.Workload(), what, times.FormatTime(r.Time)))
+		down = append(down, DescribeOutage(r))
 	}
 	if len(down) == 0 {
 		return text
@@ -59,14 +55,47 @@ func (d StuckDrain) String() string {
 	return text + ". Meanwhile, " + human.Some(down, maxNamesInNote)
 }
 
+func (d StuckDrain) describeStop() string {
+	return fmt.Sprintf("the drain of node %s has been stuck since %s", d.Node, times.FormatTime(d.Since))
+}
+
+// brief names only the objects that block the drain.
+func (d StuckDrain) brief() string {
+	var names []string
+	for _, b := range d.Blockers {
+		names = append(names, b.Kind+" "+b.Name)
+	}
+	return d.describeStop() + ", held up by " + someObjects(names, namesOfTask)
+}
+
+// remedy is about the first blocker.
+func (d StuckDrain) remedy() string {
+	const orEnd = ". If the node can come back, you can also end the drain and uncordon it"
+	switch first := d.Blockers[0]; {
+	case first.Kind == "Pod":
+		return "remove do-not-disrupt from the pod, or delete the pod" + orEnd
+	case first.CordonMayEnd:
+		return "let the budget allow an eviction, or delete the pod that it protects" + orEnd
+	}
+	return "repair the pods that the budget lacks" + orEnd
+}
+
+// DescribeOutage returns a record that lasts as a sentence without its full stop.
+func DescribeOutage(r gaps.Record) string {
+	what := "has no ready pod"
+	if r.Event == gaps.LostMajority {
+		what = "has lost its majority"
+	}
+	return fmt.Sprintf("%s %s since %s", r.Workload(), what, times.FormatTime(r.Time))
+}
+
 // stuckDrains are in the order of the names of their nodes.
 type stuckDrains []StuckDrain
 
 func (all stuckDrains) problemsOf(pool string) (problems []explain.Problem) {
-	const remedy = "repair the pods that a budget lacks, let it allow an eviction, or remove the pod's do-not-disrupt. If the node can come back, end the drain and uncordon it"
 	for _, d := range all {
 		if d.NodePool == pool {
-			problems = append(problems, explain.NewProblem(pool, explain.Hindered, rotation.Reason{Code: reason.DrainBlocked, Message: d.String(), Remedy: remedy}))
+			problems = append(problems, explain.NewProblem(pool, explain.Hindered, rotation.Reason{Code: reason.DrainBlocked, Message: d.String(), Remedy: d.remedy()}))
 		}
 	}
 	return problems
@@ -102,14 +131,15 @@ func (o Objects) findStuckDrains(ctx context.Context, r GapRecord, pools []pool,
 	})
 	for i := range all {
 		d := &all[i]
-		if o.NodePool(d.NodePool) == nil {
-			d.NodePool = OtherNodesEntry
-		}
-		// An upgrade drains several nodes, and a pod of any of them can be waiting for this one.
+		// An upgrade drains several nodes of a pool, and a pod of any of them can be waiting for this one.
 		for _, one := range r.Since(time.Time{}, gaps.Gap, gaps.LostMajority) {
-			if one.Lasts() && (one.Node == d.Node || one.Time.After(d.Since.Add(-time.Hour))) {
+			isOfUpgrade := one.NodePool == d.NodePool && one.Time.After(d.Since.Add(-time.Hour))
+			if one.Lasts() && (one.Node == d.Node || isOfUpgrade) {
 				d.Down = append(d.Down, one)
 			}
+		}
+		if o.NodePool(d.NodePool) == nil {
+			d.NodePool = OtherNodesEntry
 		}
 	}
 	slices.SortFunc(all, func(a, b StuckDrain) int { return strings.Compare(a.Node, b.Node) })

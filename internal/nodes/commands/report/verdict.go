@@ -35,13 +35,37 @@ var wordings = map[explain.Consequence]wording{
 // Headline returns the verdict and the doubts. Every command and the web page show it.
 func (a Answer) Headline() string {
 	if a.HasOnlyOtherNodes() {
-		return a.OtherNodes.Verdict
+		return a.OtherNodes.State()
 	}
 	sentences := slices.Concat(a.verdict(), a.doubtsInWords())
 	if a.OtherNodes != nil {
-		sentences = append(sentences, a.OtherNodes.Verdict)
+		sentences = append(sentences, a.OtherNodes.State())
 	}
 	return strings.Join(sentences, " ")
+}
+
+// BriefHeadline is the verdict about NodePools. It has the doubts only where they withhold an all-clear. It is empty if nobody has written a
+// policy yet, because that is no fault.
+func (a Answer) BriefHeadline() string {
+	switch {
+	case a.HasOnlyOtherNodes(), a.HasOnlyWorkloads():
+		return ""
+	case !a.IsAllClear():
+		return strings.Join(a.verdict(), " ")
+	case !a.HasPolicy() && len(a.doubtsInWords()) == 0:
+		return ""
+	}
+	return strings.Join(slices.Concat(a.verdict(), a.doubtsInWords()), " ")
+}
+
+// HasPolicy reports whether a policy governs one of the NodePools.
+func (a Answer) HasPolicy() bool {
+	return slices.ContainsFunc(a.Plans, func(p Plan) bool { return p.Policy != nil })
+}
+
+// AsksForPerson reports whether a NodePool or the other nodes need a person.
+func (a Answer) AsksForPerson() bool {
+	return a.NeedsPerson || (a.OtherNodes != nil && a.OtherNodes.NeedsPerson)
 }
 
 // Severity says how bad the headline is. It is empty only if that is a promise (N-261).
@@ -224,7 +248,7 @@ func promiseOf(plans []Plan) string {
 func headlineOf(problems []explain.Problem, plans []Plan) string {
 	switch first := problems[0]; first.Consequence {
 	case explain.NodesExpire:
-		return countLosses(problems, plans) + " will expire without a replacement."
+		return describeLosses(problems, plans)
 	case explain.AtRisk, explain.Retrying:
 		var nodes []string
 		isNamed := map[string]bool{}
@@ -242,6 +266,26 @@ func headlineOf(problems []explain.Problem, plans []Plan) string {
 	default:
 		return fmt.Sprintf(wordings[first.Consequence].headline, human.Some(poolsOf(problems), maxNamesInNote))
 	}
+}
+
+// describeLosses tells the past as the past, as in a plan of old files.
+func describeLosses(problems []explain.Problem, plans []Plan) string {
+	var past, coming []explain.Problem
+	for _, p := range problems {
+		if p.IsPast {
+			past = append(past, p)
+		} else {
+			coming = append(coming, p)
+		}
+	}
+	var sentences []string
+	if len(past) > 0 {
+		sentences = append(sentences, countLosses(past, plans)+" passed expireAfter without a replacement.")
+	}
+	if len(coming) > 0 {
+		sentences = append(sentences, countLosses(coming, plans)+" will expire without a replacement.")
+	}
+	return strings.Join(sentences, " ")
 }
 
 func countLosses(problems []explain.Problem, plans []Plan) string {

@@ -17,7 +17,12 @@ func (d Drainer) limit() (Limit, bool) {
 	if d.CutsGraceTo > 0 {
 		return Limit{d.Name, d.CutsGraceTo, "kills the pods"}, true
 	}
-	return Limit{d.Name, d.GivesUp, d.Then}, d.AwaitsStop
+	who := d.Name
+	// A managed drainer has the name of its nodes, which is a plural.
+	if d.Label != "" && d.Name != GroupDeletion.Name {
+		who = "the drainer for " + d.Name
+	}
+	return Limit{who, d.GivesUp, d.Then}, d.AwaitsStop
 }
 
 // LimitOfDeletion is that of GroupDeletion.

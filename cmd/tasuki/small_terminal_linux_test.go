@@ -18,7 +18,8 @@ func manyApps() (objects string) {
 	return objects
 }
 
-func TestLastScreenHasTheVerdictsAndTheNextStep(t *testing.T) {
+// N-542
+func TestSmallTerminalHasTheVerdictsAndTheFirstTask(t *testing.T) {
 	save := func(objects string) string {
 		file := filepath.Join(t.TempDir(), "a.yaml")
 		if err := os.WriteFile(file, []byte(objects), 0o600); err != nil {
@@ -31,14 +32,13 @@ func TestLastScreenHasTheVerdictsAndTheNextStep(t *testing.T) {
 	troubled := on(troubledPool(t, "api", "node"))
 	for line, want := range map[string]string{
 		"plan" + on(manyPools(0)):                          `Karpenter can interrupt 10 of your 10 workloads.* Next: step 2`,
-		"plan --all" + on(manyPools(0)):                    `No policy selects.* Drains can interrupt 10 of 10.* Next step: `,
-		"plan --policy " + save(policy) + on(manyPools(0)): `Every node is replaced.* Drains can interrupt.* Next step: Run kubectl apply -f`,
-		"plan --all --fail-on-gaps" + on(manyPools(10)):    `Every node is replaced.* Drains can interrupt.* Next step: `,
-		"status" + on(manyPools(10)):                       `Every node is replaced.* Drains can interrupt.* Next step: `,
-		"plan" + troubled:                                  `will expire.* Next step: NodePool api`,
-		"status --all" + troubled:                          `will expire.* Next step: NodePool api`,
-		"plan --fail-on-gaps -f " + save(manyApps()):       `Drains can interrupt 18 of 27.* Next step: Deployment \S*pair-0 and 8 more: Add a PodDisruptionBudget`,
-		"plan -f " + save(app("Deployment", 1)):            `\ADrains can interrupt none.* at any hour. Next step: `,
+		"plan --policy " + save(policy) + on(manyPools(0)): `Every node is replaced.* Drains can interrupt.* Next: run kubectl apply -f`,
+		"plan" + on(manyPools(10)):                         `Every node is replaced.* Drains can interrupt.* To do 1\. `,
+		"status" + on(manyPools(10)):                       `Every node is replaced.* Drains can interrupt.* To do 1\. `,
+		"plan" + troubled:                                  `will expire.* To do 1\. .*api`,
+		"status" + troubled:                                `will expire.* To do 1\. .*api`,
+		"plan -f " + save(manyApps()):                      `Drains can interrupt 18 of 27.* Deployment \S*pair-0, .* and 6 more: .* Add a PodDisruptionBudget`,
+		"plan -f " + save(app("Deployment", 1)):            `\ADrains can interrupt none`,
 	} {
 		const rowsAbovePrompt = 23
 		rows := inColumns(t, 80, false, strings.Fields(line)...)
@@ -49,10 +49,10 @@ func TestLastScreenHasTheVerdictsAndTheNextStep(t *testing.T) {
 	}
 }
 
-func TestPipeHasOneWorkloadToALine(t *testing.T) {
+func TestLogOfACheckHasOneWorkloadToALine(t *testing.T) {
 	const twoInALine = `(database|pair|single)-\d[^\n]*(database|pair|single)-\d`
-	_, out := runCase(t, manyApps(), "plan")
-	if matches(twoInALine+"|single-", out) || !matches(`pair-8.*database-8.*No change is needed for 9 `, out) {
+	out, _ := planAtScreenTime(t, manyApps(), "-f", "-", "--fail-on-gaps")
+	if strings.Count(out, "; at stdin:") != 18 || matches("single-", out) || !matches(`pair-8: .*database-8: .*No change is needed for 9 `, out) {
 		t.Errorf("want a line for each change, and a count of the rest:\n%s", out)
 	}
 	_, out = runCase(t, manyApps(), "plan --all")
