@@ -41,6 +41,8 @@ bench.soak = ./test/journey -bench Soak $(SOAK_FLAGS)
 
 # The controller and the commands in large clusters (35 minutes).
 bench.scale = ./test/scale -bench . $(SCALE_FLAGS)
+# Each command in a small and a large cluster, and tasuki init beside the reading of its file (two minutes).
+bench.commands = ./cmd/tasuki -bench 'Commands|Init'
 # The memory and processor time of an agent with a thousand idle addresses on a simulated AWS (ten minutes). Use an idle machine.
 bench.agent = ./test/chaos -bench Idle
 # Their takeover from a dead host, which needs one request per NIC.
