@@ -31,8 +31,8 @@ cluster                storage.k8s.io       csinodes                 get
 cluster                resource.k8s.io      resourceslices           list
 cluster                *                    */scale                  get
 cluster                authorization.k8s.io subjectaccessreviews     create
-cluster                admissionregistration.k8s.io validatingadmissionpolicies:tasuki-restarts-only:tasuki-dry-runs-only:tasuki-certificates-only get
-cluster                admissionregistration.k8s.io validatingadmissionpolicybindings:tasuki-restarts-only:tasuki-dry-runs-only:tasuki-certificates-only get
+cluster                admissionregistration.k8s.io validatingadmissionpolicies:tasuki-restarts-only:tasuki-dry-runs-only:tasuki-certificates-only:tasuki-databases-only get
+cluster                admissionregistration.k8s.io validatingadmissionpolicybindings:tasuki-restarts-only:tasuki-dry-runs-only:tasuki-certificates-only:tasuki-databases-only get
 cluster                admissionregistration.k8s.io validatingwebhookconfigurations:tasuki-uninstall:tasuki-end-rotations:tasuki-end-hand-overs watch
 cluster                apps                 daemonsets               get
 cluster                events.k8s.io        events                   create patch
@@ -110,9 +110,10 @@ func grantedWith(t *testing.T, values string) []string {
 
 // SECURITY.md says what each of these values allows.
 func TestRightsOfFurtherValues(t *testing.T) {
-	wider := strings.NewReplacer("pods                     get list watch", "pods create get list patch watch", "rollouts                 list watch", "rollouts get list watch")
+	wider := strings.NewReplacer("pods                     get list watch", "pods create delete get list patch watch", "rollouts                 list watch", "rollouts get list watch")
 	toMovePods := wider.Replace(rights) + `cluster core pods/eviction create
 cluster core resourcequotas list
+cluster postgresql.cnpg.io clusters get
 `
 	expectRights(t, toMovePods, grantedWith(t, "controller: {movePods: true}"))
 	expectRights(t, toMovePods+`cluster core events list
@@ -138,8 +139,8 @@ cluster              apps                 statefulsets         get
 cluster              argoproj.io          rollouts             get
 cluster              events.k8s.io        events               create patch
 cluster              admissionregistration.k8s.io validatingwebhookconfigurations:tasuki-gentle-drains get patch watch
-cluster              admissionregistration.k8s.io validatingadmissionpolicies:tasuki-restarts-only:tasuki-dry-runs-only:tasuki-certificates-only get
-cluster              admissionregistration.k8s.io validatingadmissionpolicybindings:tasuki-restarts-only:tasuki-dry-runs-only:tasuki-certificates-only get
+cluster              admissionregistration.k8s.io validatingadmissionpolicies:tasuki-restarts-only:tasuki-dry-runs-only:tasuki-certificates-only:tasuki-databases-only get
+cluster              admissionregistration.k8s.io validatingadmissionpolicybindings:tasuki-restarts-only:tasuki-dry-runs-only:tasuki-certificates-only:tasuki-databases-only get
 cluster              admissionregistration.k8s.io validatingwebhookconfigurations:tasuki-uninstall:tasuki-end-rotations:tasuki-end-hand-overs watch
 node-rotation-system core                 pods                 delete
 node-rotation-system core                 configmaps           create
@@ -175,7 +176,7 @@ func TestNoValueChangesAnAdmissionPolicy(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, name := range []string{"tasuki-restarts-only", "tasuki-dry-runs-only", "tasuki-certificates-only"} {
+		for _, name := range []string{"tasuki-restarts-only", "tasuki-dry-runs-only", "tasuki-certificates-only", "tasuki-databases-only"} {
 			for _, what := range []string{"ValidatingAdmissionPolicy " + name, "ValidatingAdmissionPolicyBinding " + name} {
 				if diff := cmp.Diff(object(t, what), find(got, what)); diff != "" {
 					t.Errorf("%s with %s (-default +got):\n%s", what, values, diff)
@@ -229,9 +230,11 @@ func TestObjects(t *testing.T) {
 		"Service node-rotation-system tasuki-controller",
 		"ServiceAccount node-rotation-system tasuki-controller",
 		"ValidatingAdmissionPolicy  tasuki-certificates-only",
+		"ValidatingAdmissionPolicy  tasuki-databases-only",
 		"ValidatingAdmissionPolicy  tasuki-dry-runs-only",
 		"ValidatingAdmissionPolicy  tasuki-restarts-only",
 		"ValidatingAdmissionPolicyBinding  tasuki-certificates-only",
+		"ValidatingAdmissionPolicyBinding  tasuki-databases-only",
 		"ValidatingAdmissionPolicyBinding  tasuki-dry-runs-only",
 		"ValidatingAdmissionPolicyBinding  tasuki-restarts-only",
 	}

@@ -314,6 +314,18 @@ spec:
                     maxItems: 1000
                     type: array
                     x-kubernetes-list-type: set
+                  overrideBudgets:
+                    description: |-
+                      overrideBudgets lets a rotation delete a held pod whose PodDisruptionBudget can never allow an eviction, such as a database with one
+                      replica and minAvailable: 1. The pod restarts in the window, with its whole grace period. Its owner refuses that with maxUnavailable: 0.
+
+                      Never is the default. LikeKarpenter does it only on nodes with a terminationGracePeriod, where Karpenter would override the budget at any
+                      hour. Always does it on all nodes.
+                    maxLength: 32
+                    type: string
+                    x-kubernetes-validations:
+                    - message: write Never, LikeKarpenter or Always
+                      rule: self in ['Never', 'LikeKarpenter', 'Always']
                 type: object
               nodePoolSelector:
                 description: |-
@@ -841,6 +853,10 @@ spec:
                     description: leaderElect is true if it renews its lease while
                       it runs.
                     type: boolean
+                  mayDelete:
+                    description: mayDelete is true if it has the right that moveInWindow.overrideBudgets
+                      needs.
+                    type: boolean
                   mayEvict:
                     description: mayEvict is true if it has the right that a paced
                       drain needs.
@@ -1071,7 +1087,7 @@ rules:
 # Whether a failed upgrade has left the controller a right without its admission policy.
 - apiGroups: [admissionregistration.k8s.io]
   resources: [validatingadmissionpolicies, validatingadmissionpolicybindings]
-  resourceNames: [tasuki-restarts-only, tasuki-dry-runs-only, tasuki-certificates-only]
+  resourceNames: [tasuki-restarts-only, tasuki-dry-runs-only, tasuki-certificates-only, tasuki-databases-only]
   verbs: [get]
 # Whether Helm is about to take its rights away (uninstall.yaml of the chart).
 - apiGroups: [admissionregistration.k8s.io]
@@ -1437,6 +1453,65 @@ items:
       app.kubernetes.io/component: controller
     annotations: {argocd.argoproj.io/sync-wave: "-2"}
   spec: {policyName: tasuki-dry-runs-only, validationActions: [Deny]}
+
+---
+# Source: tasuki/templates/admission.yaml
+# Whoever may delete a pod can ignore its PodDisruptionBudget. This leaves the controller only the pods that can be a lone database, and its own.
+apiVersion: v1
+kind: List
+metadata: {name: tasuki-databases-only} # only for helm lint
+items:
+- apiVersion: admissionregistration.k8s.io/v1
+  kind: ValidatingAdmissionPolicy
+  metadata:
+    name: tasuki-databases-only
+    labels:
+      app.kubernetes.io/name: tasuki
+      app.kubernetes.io/component: controller
+    annotations: {argocd.argoproj.io/sync-wave: "-2"}
+  spec:
+    failurePolicy: Fail
+    matchConstraints:
+      resourceRules:
+      - {apiGroups: [""], apiVersions: ["*"], operations: [DELETE], resources: [pods]}
+    matchConditions:
+    - name: is-the-controller
+      expression: request.userInfo.username == "system:serviceaccount:node-rotation-system:tasuki-controller"
+    - name: is-in-another-namespace
+      expression: request.namespace != "node-rotation-system"
+    variables:
+    - {name: pod, expression: dyn(oldObject)}
+    - {name: options, expression: dyn(request.options)}
+    - {name: owners, expression: 'variables.pod.metadata.?ownerReferences.orValue([]).filter(o, o.?controller.orValue(false))'}
+    validations:
+    - expression: >-
+        variables.owners.exists(o,
+        o.apiVersion == "apps/v1" && o.kind == "StatefulSet" && variables.pod.metadata.name == o.name + "-0" ||
+        o.apiVersion == "apps/v1" && o.kind == "ReplicaSet" && variables.pod.spec.?volumes.orValue([]).exists(v, has(v.persistentVolumeClaim)) ||
+        o.apiVersion.startsWith("postgresql.cnpg.io/") && o.kind == "Cluster" && variables.pod.metadata.?labels[?"cnpg.io/instanceRole"].orValue("") == "primary")
+      message: tasuki-controller may delete only the first pod of a StatefulSet, a pod of a Deployment with a volume, or a primary of CloudNativePG
+      reason: Forbidden
+    - expression: >-
+        variables.pod.metadata.?annotations[?"karpenter.sh/do-not-disrupt"].orValue("") in ["", "false"] &&
+        variables.pod.metadata.?labels[?"noderotation.io/move-in-window"].orValue("") != "false"
+      message: tasuki-controller may delete no pod whose owner refuses that
+      reason: Forbidden
+    # The API server has filled in the pod's own grace period if the request names none.
+    - expression: >-
+        variables.options.?preconditions.?uid.orValue("") == variables.pod.metadata.uid &&
+        variables.options.?gracePeriodSeconds.orValue(0) == variables.pod.spec.terminationGracePeriodSeconds &&
+        !variables.options.?ignoreStoreReadErrorWithClusterBreakingPotential.orValue(false)
+      message: tasuki-controller may delete a pod only by its UID, and with the pod's own grace period
+      reason: Forbidden
+- apiVersion: admissionregistration.k8s.io/v1
+  kind: ValidatingAdmissionPolicyBinding
+  metadata:
+    name: tasuki-databases-only
+    labels:
+      app.kubernetes.io/name: tasuki
+      app.kubernetes.io/component: controller
+    annotations: {argocd.argoproj.io/sync-wave: "-2"}
+  spec: {policyName: tasuki-databases-only, validationActions: [Deny]}
 
 ---
 # Source: tasuki/templates/gentle-drains.yaml

@@ -168,7 +168,25 @@ type MoveInWindow struct {
 	// +kubebuilder:validation:items:MaxLength=63
 	// +kubebuilder:validation:items:XValidation:rule="self.matches('^[a-z0-9*-]+$')",message="write the name of a namespace, or a pattern such as preview-*"
 	ExceptNamespaces []string `json:"exceptNamespaces,omitempty"`
+
+	// overrideBudgets lets a rotation delete a held pod whose PodDisruptionBudget can never allow an eviction, such as a database with one
+	// replica and minAvailable: 1. The pod restarts in the window, with its whole grace period. Its owner refuses that with maxUnavailable: 0.
+	//
+	// Never is the default. LikeKarpenter does it only on nodes with a terminationGracePeriod, where Karpenter would override the budget at any
+	// hour. Always does it on all nodes.
+	//
+	// +optional
+	OverrideBudgets BudgetOverride `json:"overrideBudgets,omitempty"`
 }
+
+// BudgetOverride is Never, LikeKarpenter or Always.
+//
+// +kubebuilder:validation:MaxLength=32
+// +kubebuilder:validation:XValidation:rule="self in ['Never', 'LikeKarpenter', 'Always']",message="write Never, LikeKarpenter or Always"
+type BudgetOverride string
+
+// OverrideNever is the same as no value.
+const OverrideNever BudgetOverride = "Never"
 
 // RotationReason is Age or Drift.
 //

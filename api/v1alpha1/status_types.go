@@ -123,6 +123,9 @@ type ControllerSettings struct {
 	// mayEvict is true if it has the right that a paced drain needs.
 	MayEvict bool `json:"mayEvict,omitempty"`
 
+	// mayDelete is true if it has the right that moveInWindow.overrideBudgets needs.
+	MayDelete bool `json:"mayDelete,omitempty"`
+
 	// leaderElect is true if it renews its lease while it runs.
 	LeaderElect bool `json:"leaderElect,omitempty"`
 

@@ -312,6 +312,18 @@ spec:
                     maxItems: 1000
                     type: array
                     x-kubernetes-list-type: set
+                  overrideBudgets:
+                    description: |-
+                      overrideBudgets lets a rotation delete a held pod whose PodDisruptionBudget can never allow an eviction, such as a database with one
+                      replica and minAvailable: 1. The pod restarts in the window, with its whole grace period. Its owner refuses that with maxUnavailable: 0.
+
+                      Never is the default. LikeKarpenter does it only on nodes with a terminationGracePeriod, where Karpenter would override the budget at any
+                      hour. Always does it on all nodes.
+                    maxLength: 32
+                    type: string
+                    x-kubernetes-validations:
+                    - message: write Never, LikeKarpenter or Always
+                      rule: self in ['Never', 'LikeKarpenter', 'Always']
                 type: object
               nodePoolSelector:
                 description: |-
@@ -838,6 +850,10 @@ spec:
                   leaderElect:
                     description: leaderElect is true if it renews its lease while
                       it runs.
+                    type: boolean
+                  mayDelete:
+                    description: mayDelete is true if it has the right that moveInWindow.overrideBudgets
+                      needs.
                     type: boolean
                   mayEvict:
                     description: mayEvict is true if it has the right that a paced

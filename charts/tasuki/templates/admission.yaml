@@ -21,6 +21,9 @@
 ---
 # Whoever may create a pod can read the Secrets of its namespace. This leaves the controller only the dry run, except for its placeholders.
 {{ include "tasuki.guardedRight" (dict "chart" . "name" "tasuki-dry-runs-only" "component" "controller" "isGranted" $movesPods "rule" `{apiGroups: [""], resources: [pods], verbs: [create]}`) }}
+---
+# Whoever may delete a pod can ignore its PodDisruptionBudget. This leaves the controller only the pods that can be a lone database, and its own.
+{{ include "tasuki.guardedRight" (dict "chart" . "name" "tasuki-databases-only" "component" "controller" "isGranted" (and $movesPods (not .Values.controller.withoutKarpenter)) "rule" `{apiGroups: [""], resources: [pods], verbs: [delete]}`) }}
 {{- end }}
 
 {{- define "tasuki-restarts-only" }}
@@ -114,5 +117,41 @@
     message: >-
       tasuki-controller may create no pod with privileges, or with the namespaces, ports or files of its node.
       If a webhook has added them, exempt the placeholders with placeholder.podLabels of the chart
+    reason: Forbidden
+{{- end }}
+
+{{- define "tasuki-databases-only" }}
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+    - {apiGroups: [""], apiVersions: ["*"], operations: [DELETE], resources: [pods]}
+  matchConditions:
+  - name: is-the-controller
+    expression: request.userInfo.username == "system:serviceaccount:{{ .Release.Namespace }}:tasuki-controller"
+  - name: is-in-another-namespace
+    expression: request.namespace != "{{ .Release.Namespace }}"
+  variables:
+  - {name: pod, expression: dyn(oldObject)}
+  - {name: options, expression: dyn(request.options)}
+  - {name: owners, expression: 'variables.pod.metadata.?ownerReferences.orValue([]).filter(o, o.?controller.orValue(false))'}
+  validations:
+  - expression: >-
+      variables.owners.exists(o,
+      o.apiVersion == "apps/v1" && o.kind == "StatefulSet" && variables.pod.metadata.name == o.name + "-0" ||
+      o.apiVersion == "apps/v1" && o.kind == "ReplicaSet" && variables.pod.spec.?volumes.orValue([]).exists(v, has(v.persistentVolumeClaim)) ||
+      o.apiVersion.startsWith("postgresql.cnpg.io/") && o.kind == "Cluster" && variables.pod.metadata.?labels[?"cnpg.io/instanceRole"].orValue("") == "primary")
+    message: tasuki-controller may delete only the first pod of a StatefulSet, a pod of a Deployment with a volume, or a primary of CloudNativePG
+    reason: Forbidden
+  - expression: >-
+      variables.pod.metadata.?annotations[?"karpenter.sh/do-not-disrupt"].orValue("") in ["", "false"] &&
+      variables.pod.metadata.?labels[?"noderotation.io/move-in-window"].orValue("") != "false"
+    message: tasuki-controller may delete no pod whose owner refuses that
+    reason: Forbidden
+  # The API server has filled in the pod's own grace period if the request names none.
+  - expression: >-
+      variables.options.?preconditions.?uid.orValue("") == variables.pod.metadata.uid &&
+      variables.options.?gracePeriodSeconds.orValue(0) == variables.pod.spec.terminationGracePeriodSeconds &&
+      !variables.options.?ignoreStoreReadErrorWithClusterBreakingPotential.orValue(false)
+    message: tasuki-controller may delete a pod only by its UID, and with the pod's own grace period
     reason: Forbidden
 {{- end }}

@@ -116,7 +116,7 @@ rules:
   verbs: [get]
 - apiGroups: [admissionregistration.k8s.io]
   resources: [validatingadmissionpolicies, validatingadmissionpolicybindings]
-  resourceNames: [tasuki-restarts-only, tasuki-dry-runs-only, tasuki-certificates-only]
+  resourceNames: [tasuki-restarts-only, tasuki-dry-runs-only, tasuki-certificates-only, tasuki-databases-only]
   verbs: [get]
 {{- range .Values.gapCheck.extraResources }}
 {{- $parts := splitn "." 2 . }}

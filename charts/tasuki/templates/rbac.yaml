@@ -51,6 +51,12 @@ rules:
 - apiGroups: [argoproj.io]
   resources: [rollouts]
   verbs: [get]
+{{- if $rotates }}
+# Whether a database has one instance, and whether its operator would keep the volume. admission.yaml grants the deletion of its pod.
+- apiGroups: [postgresql.cnpg.io]
+  resources: [clusters]
+  verbs: [get]
+{{- end }}
 {{- end }}
 {{- if include "tasuki.drainsGently" . }}
 # The certificate of the webhook. gentle-drains.yaml grants the right to write it.
@@ -111,7 +117,7 @@ rules:
 # Whether a failed upgrade has left the controller a right without its admission policy.
 - apiGroups: [admissionregistration.k8s.io]
   resources: [validatingadmissionpolicies, validatingadmissionpolicybindings]
-  resourceNames: [tasuki-restarts-only, tasuki-dry-runs-only, tasuki-certificates-only]
+  resourceNames: [tasuki-restarts-only, tasuki-dry-runs-only, tasuki-certificates-only, tasuki-databases-only]
   verbs: [get]
 # Whether Helm is about to take its rights away (uninstall.yaml of the chart).
 - apiGroups: [admissionregistration.k8s.io]

@@ -38,6 +38,8 @@ type Reading struct {
 	// mayHandOver is set if the controller has the right to hand over pods.
 	mayHandOver bool
 
+	templates map[string][]template // by namespace
+
 	budgets *budgetIndex
 	nodes   map[string]rotation.Node // those that the decisions began with, by name
 	others  map[string]rotation.Node // the rest of the cluster
@@ -125,6 +127,7 @@ func (r *Reading) read(ctx context.Context, nodes []view.PodsOn, needs known.Nee
 		func() error { return fill(ctx, needs, t.Launches, r.readLaunches) },
 		func() error { return fill(ctx, needs, t.Notices, r.readNotice) },
 		func() error { return fill(ctx, needs, t.LocalTraffic, r.readLocalTraffic) },
+		func() error { return fill(ctx, needs, t.Owners, r.readOwner) },
 		func() error { return fill(ctx, needs, t.OtherController, r.readOtherController) },
 	}
 	before := known.Count(t.AllTables())

@@ -70,6 +70,7 @@ func (x *budgetIndex) add(b *policyv1.PodDisruptionBudget) {
 		Stale:     b.Status.ObservedGeneration < b.Generation,
 		Expected:  int(b.Status.ExpectedPods), ClosedSince: closedSince(b),
 		WhyNotComputed: whyNotComputed(b), SaysNever: SaysNever(b), WantsEveryPod: WantsEveryPod(b, int(b.Status.ExpectedPods)+1),
+		HasOwner: len(b.OwnerReferences) > 0, SpecSince: specSince(b),
 	})
 }
 

@@ -16,7 +16,7 @@ const dryRunsOnly = "tasuki-dry-runs-only"
 var GuardedRights = []struct {
 	Policy string
 	Right  Right
-}{{"tasuki-restarts-only", PatchPods}, {dryRunsOnly, CreatePods}, {"tasuki-certificates-only", writeCertificate}}
+}{{"tasuki-restarts-only", PatchPods}, {dryRunsOnly, CreatePods}, {"tasuki-certificates-only", writeCertificate}, {"tasuki-databases-only", DeletePods}}
 
 // WhyRightsAreUnguarded names the rights that the controller of a namespace has without their policies. It returns "" if there is none, or
 // if the user may not find out.

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -22,6 +23,9 @@ func Trim(o client.Object) {
 		if i := slices.IndexFunc(n.ManagedFields, setsCordon); i >= 0 {
 			managers = append(managers, n.ManagedFields[i]) // it says who drains the node
 		}
+	}
+	if b, isBudget := o.(*policyv1.PodDisruptionBudget); isBudget && b.Generation > 1 {
+		managers = slices.DeleteFunc(slices.Clone(b.ManagedFields), func(e metav1.ManagedFieldsEntry) bool { return !setsSpec(e) }) // they say when it has changed
 	}
 	o.SetManagedFields(managers)
 	if pod, ok := o.(*corev1.Pod); ok && pod.Labels[pods.LabelPlaceholder] == "true" {

@@ -38,18 +38,19 @@ type keptWorkload struct {
 }
 
 type keptPod struct {
-	id       uint64 // a hash of its name
-	on       *keptNode
-	of       *keptWorkload
-	own      *pods.Workload      // if that is not its parent
-	ailment  *rotation.WindowPod // nil while it serves
-	hasLabel bool
-	holding  workload.Holding
-	round    uint8
+	id        uint64 // a hash of its name
+	on        *keptNode
+	of        *keptWorkload
+	own       *pods.Workload      // if that is not its parent
+	ailment   *rotation.WindowPod // nil while it serves
+	hasLabel  bool
+	isPrimary bool
+	holding   workload.Holding
+	round     uint8
 }
 
 func (k *keptPod) state() windowPod {
-	p := windowPod{hasLabel: k.hasLabel, holding: k.holding}
+	p := windowPod{hasLabel: k.hasLabel, isPrimary: k.isPrimary, holding: k.holding}
 	if k.ailment != nil {
 		p.WindowPod = *k.ailment
 	}
@@ -158,7 +159,7 @@ func (w *WindowPods) add(pod *corev1.Pod, id uint64, p windowPod) {
 	if w.workloads[parent] == nil {
 		w.workloads[parent] = &keptWorkload{name: parent}
 	}
-	k := &keptPod{id: id, on: w.byNode[node], of: w.workloads[parent], hasLabel: p.hasLabel, holding: p.holding, round: w.round}
+	k := &keptPod{id: id, on: w.byNode[node], of: w.workloads[parent], hasLabel: p.hasLabel, isPrimary: p.isPrimary, holding: p.holding, round: w.round}
 	if own != parent {
 		k.own = new(own)
 	}
@@ -186,6 +187,9 @@ func (w *WindowPods) remove(k *keptPod) {
 // announce reports the node of a pod that comes or goes, if it can keep that node. In an operator's workload, that can leave another pod single.
 func (w *WindowPods) announce(k *keptPod) {
 	const mostOfSingle = 3 // one that stops, its successor, and one that comes or goes
+	if k.isPrimary {
+		w.tell(k.on.name)
+	}
 	switch owner, isKnown := w.owners.known(k.of.name); {
 	case k.hasLabel, isKnown && owner.exists && k.holding.IsHeldWith(owner.holding):
 		w.tell(k.on.name)
@@ -235,7 +239,7 @@ func (w *WindowPods) addTo(s *rotation.Snapshot, now time.Time) {
 		}
 		for _, k := range w.byNode[name].pods {
 			p := k.state()
-			if k.hasLabel || (holds && p.dependsOnOwner(s, k.of.name.Namespace, now) && w.isHeld(k, node)) {
+			if k.hasLabel || (holds && p.dependsOnOwner(s, k.of.name.Namespace, now) && w.isHeld(k, s, node, now)) {
 				s.AddWindowPod(name, k.workload(), p.WindowPod)
 			}
 		}
@@ -243,16 +247,16 @@ func (w *WindowPods) addTo(s *rotation.Snapshot, now time.Time) {
 }
 
 // isHeld leaves a node as it is while the owner is not known yet, as after the start of a new leader.
-func (w *WindowPods) isHeld(k *keptPod, on rotation.Node) bool {
+func (w *WindowPods) isHeld(k *keptPod, s *rotation.Snapshot, on rotation.Node, now time.Time) bool {
 	w.owners.start(k.of.name.Kind)
 	owner, isKnown := w.owners.known(k.of.name)
 	switch {
 	case !isKnown:
 		return on.IsProtected()
 	case !owner.exists && isCounted(k.of.name):
-		return k.holding.IsHeldWith(workload.HoldingOfOwner(countedOwner(k.of.running())))
+		owner.holding = workload.HoldingOfOwner(countedOwner(k.of.running()))
 	}
-	return k.holding.IsHeldWith(owner.holding)
+	return k.state().isHeldWith(owner.holding, s, k.of.name.Namespace, now)
 }
 
 func (of *keptWorkload) running() (n int) {

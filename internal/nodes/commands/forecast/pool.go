@@ -171,7 +171,7 @@ func newForecast(s rotation.Snapshot, shared *replicas, from, to time.Time) *for
 		n := f.nodes[name]
 		n.Annotations, n.Allocatable = maps.Clone(n.Annotations), nil // without a size, a node has a place for every pod
 		f.nodes[name] = n
-		f.pods[view.PodsOn(name)] = finding.AfterCordon(&s, name)
+		f.pods[view.PodsOn(name)] = finding.AfterCordon(&s, name, from)
 		nodesOf[n.Claim] = append(nodesOf[n.Claim], name)
 	}
 	f.noteJobs()

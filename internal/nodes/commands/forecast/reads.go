@@ -7,6 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/decide/databases"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/finding"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/known"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/pods"
@@ -21,6 +22,7 @@ func lastingReads(s *rotation.Snapshot, down recovering, now time.Time) rotation
 	onNode, stranded := make(map[view.PodsOn]*pods.OnNode, len(s.Nodes)), map[view.PodsOn]rotation.Stranded{}
 	for name := range s.Nodes {
 		onNode[view.PodsOn(name)] = down.assumeRecovery(s.OnNode(name), now)
+		askAboutDatabases(s, onNode[view.PodsOn(name)], now)
 	}
 	var fates workload.Fates
 	for i := range s.NodeClaims {
@@ -37,6 +39,7 @@ func lastingReads(s *rotation.Snapshot, down recovering, now time.Time) rotation
 	}
 	reads := rotation.NothingElse()
 	reads.Pods, reads.Stranded, reads.Foreseen = lookUpIn(onNode), lookUpIn(stranded), workload.Foresee(fates)
+	reads.Owners, reads.Workloads = alreadyRead(s.Reads.Owners), instancesIn(s)
 	reads.Needs = s.Needs
 	reads.LossesToday = s.LastingLosses(now)
 	if s.Reads.OtherController.Has(rotation.OtherController{}) {
@@ -45,8 +48,8 @@ func lastingReads(s *rotation.Snapshot, down recovering, now time.Time) rotation
 	return reads
 }
 
-func lookUpIn[V any](byNode map[view.PodsOn]V) known.Table[view.PodsOn, V] {
-	return known.Complete(func(node view.PodsOn) V { return byNode[node] })
+func lookUpIn[K comparable, V any](all map[K]V) known.Table[K, V] {
+	return known.Complete(func(key K) V { return all[key] })
 }
 
 // recovers reports whether a pod is down only for a moment (N-260).
@@ -107,4 +110,35 @@ func (r recovering) assumeRecovery(on *pods.OnNode, now time.Time) *pods.OnNode 
 		}
 	}
 	return pods.NewOnNode(all, budgets)
+}
+
+// askAboutDatabases asks for all that says whether the pods under closed budgets can leave, under any policy.
+func askAboutDatabases(s *rotation.Snapshot, on *pods.OnNode, now time.Time) {
+	const afterAnyChange = 48 * time.Hour // a budget that has just changed will have stood for a day
+	for _, pod := range on.MayBlock(nil) {
+		s.OverrideOf(pod, on.Budgets, now.Add(afterAnyChange))
+		if databases.IsPrimary(pod) {
+			s.InstancesOf(pod)
+		}
+	}
+}
+
+// instancesIn keeps only the workloads of primaries. A forecast reads no other owner.
+func instancesIn(s *rotation.Snapshot) known.Table[view.WorkloadNamed, *workload.State] {
+	kept := map[view.WorkloadNamed]*workload.State{}
+	for name := range s.Nodes {
+		for _, pod := range s.OnNode(name).MayBlock(nil) {
+			if of := pods.WorkloadOrPod(pod); databases.IsPrimary(pod) {
+				kept[view.WorkloadNamed{Count: workload.Count{Workload: of}, WithPods: true}] = s.Workload(of, true)
+			}
+		}
+	}
+	return lookUpIn(kept)
+}
+
+func alreadyRead[K comparable, V any](table known.Table[K, V]) known.Table[K, V] {
+	return known.Complete(func(key K) V {
+		value, _ := table.Peek(key)
+		return value
+	})
 }

@@ -22,7 +22,7 @@ var podMakers = []relatedKind{
 	podMaker("apps.kruise.io/v1beta1", "StatefulSet"),
 	podMaker("serving.knative.dev/v1", "Service"),
 	podMaker("v1", "ReplicationController"),
-	podMaker("postgresql.cnpg.io/v1", "Cluster"),
+	clusterKind,
 	podMaker("acid.zalan.do/v1", "postgresql"),
 	podMaker("postgres-operator.crunchydata.com/v1beta1", "PostgresCluster"),
 	podMaker("kafka.strimzi.io/v1beta2", "Kafka"),

@@ -293,6 +293,9 @@ func (o objectReader) Get(_ context.Context, key client.ObjectKey, into client.O
 	if custom, isCustom := into.(*unstructured.Unstructured); isCustom && custom.GetKind() == rolloutKind.kind {
 		return o.Related.getRollout(key, custom)
 	}
+	if custom, isCustom := into.(*unstructured.Unstructured); isCustom && custom.GetKind() == clusterKind.kind {
+		return o.Related.getCluster(key, custom)
+	}
 	target := reflect.ValueOf(into).Elem()
 	kind := target.Type().Name()
 	found, _ := o.kept.Load(workloadKey{kind, key})
@@ -308,13 +311,17 @@ func (o objectReader) Get(_ context.Context, key client.ObjectKey, into client.O
 	return nil
 }
 
-// List reads Nodes, PersistentVolumes or ResourceQuotas. Other lists are empty: the PodIndex has the pods.
+// List reads Nodes, PersistentVolumes, ResourceQuotas or workloads. Other lists are empty: the PodIndex has the pods.
 func (o objectReader) List(_ context.Context, into client.ObjectList, _ ...client.ListOption) error {
 	switch list := into.(type) {
 	case *corev1.NodeList:
 		list.Items = o.Nodes
 	case *corev1.PersistentVolumeList:
 		list.Items = allOfType[corev1.PersistentVolume](o.kept)
+	case *appsv1.StatefulSetList:
+		list.Items = allOfType[appsv1.StatefulSet](o.kept)
+	case *appsv1.DeploymentList:
+		list.Items = allOfType[appsv1.Deployment](o.kept)
 	case *corev1.ResourceQuotaList:
 		list.Items = allOfType[corev1.ResourceQuota](o.kept)
 	}

@@ -25,7 +25,7 @@ func (o Objects) Published() v1alpha1.RotationPolicyStatus {
 	}
 	status := v1alpha1.RotationPolicyStatus{MaxRotations: cluster.DefaultMaxRotations}
 	if pod := o.ChartPod(cluster.MovesPods); pod != nil { // before the first policy
-		status.Controller = &v1alpha1.ControllerSettings{Namespace: pod.Namespace, RestartNamespaces: cluster.RestartNamespaces(true), MayEvict: true}
+		status.Controller = &v1alpha1.ControllerSettings{Namespace: pod.Namespace, RestartNamespaces: cluster.RestartNamespaces(true), MayEvict: true, MayDelete: true}
 	}
 	return status
 }
@@ -76,6 +76,7 @@ func (o Objects) Observer(namespace string) *cluster.Observer {
 	if c := status.Controller; c != nil {
 		r.Namespace, r.MayHandOver = c.Namespace, len(c.RestartNamespaces) > 0
 		r.MayEvict = func() bool { return c.MayEvict }
+		r.MayDelete = func() bool { return c.MayDelete }
 	}
 	return r
 }

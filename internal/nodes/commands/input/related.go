@@ -88,6 +88,7 @@ type Related struct {
 
 	claims          pods.Volumes                        // as the PersistentVolumeClaims of files ask for them
 	rollouts        map[client.ObjectKey]*relatedObject // of files
+	clusters        map[client.ObjectKey]*relatedObject // the same
 	webhooks        []webhookScope
 	isWebhookUnread bool
 	services        []Service
@@ -103,7 +104,7 @@ func newRelated() Related {
 	return Related{
 		Autoscalers: map[pods.Workload]Autoscaler{}, Namespaces: map[string]labels.Set{}, Acceptances: map[string]string{}, NewestImages: map[string]string{},
 		claims: pods.Volumes{}, ingressClasses: map[string]string{}, unread: map[Topic]string{}, isForbidden: map[Topic]bool{},
-		rollouts: map[client.ObjectKey]*relatedObject{},
+		rollouts: map[client.ObjectKey]*relatedObject{}, clusters: map[client.ObjectKey]*relatedObject{},
 	}
 }
 

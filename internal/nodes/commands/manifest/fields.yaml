@@ -127,7 +127,9 @@ Canary: &operated
   spec: {replicas, enablePDB, template: {metadata: *podMetadata}, podTemplate: {metadata: *podMetadata}, podMetadata: *podMetadata, inheritedMetadata: *podMetadata}
 CloneSet: *operated
 ReplicationController: *operated
-Cluster: *operated
+Cluster:
+  <<: *operated
+  spec: {instances, enablePDB, stopDelay, nodeMaintenanceWindow: {inProgress}, inheritedMetadata: *podMetadata}
 postgresql: *operated
 PostgresCluster: *operated
 Kafka:

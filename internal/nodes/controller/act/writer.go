@@ -145,9 +145,10 @@ func (w *Writer) WriteStep(ctx context.Context, step rotation.Step) (string, err
 		return "", err
 	case rotation.ActGiveBackPod:
 		return "", cluster.ChangeOwner(ctx, w.Live, w.Client, step)
-	case rotation.ActEvictPod:
-		return "", EvictPod(ctx, w.Client, step)
-	case rotation.ActDeleteOwnPod:
+	case rotation.ActEvictPod, rotation.ActDeleteOwnPod:
+		if step.Act == rotation.ActEvictPod && !step.Override.Applies() {
+			return "", EvictPod(ctx, w.Client, step)
+		}
 		return "", w.Client.Delete(ctx, cluster.PodNamed(step.On), client.Preconditions{UID: (*types.UID)(&step.On.UID)})
 	case rotation.ActDeleteNodeClaim, rotation.ActDeleteSurge:
 		for _, node := range step.Empty {

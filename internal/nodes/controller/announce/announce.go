@@ -257,6 +257,10 @@ func (a *Announcer) Step(ctx context.Context, pool *metav1.PartialObjectMetadata
 			l.Info("paced drain started", "nodeclaim", f.NodeClaim, "node", f.Node, "timeout", f.Timeout.String())
 		}
 	case rotation.ActEvictPod:
+		if st.Override.Applies() {
+			a.announceOverride(log.IntoContext(ctx, l), st)
+			break
+		}
 		l.Info("pod evicted", "nodeclaim", f.NodeClaim, "node", f.Node, "pod", st.On.Name)
 	case rotation.ActRecordForbidden:
 		names := slices.Sorted(maps.Keys(f.Attempt.NotEvictable))

@@ -97,7 +97,14 @@ func markClaim(m *gaps.Marks, c *karpv1.NodeClaim, isGone bool, now time.Time) {
 	claim := cluster.NodeClaimFrom(c)
 	state := claim.RotationState()
 	m.Claim = c.Name
+	began := m.Attempt.From
 	m.Attempt.Set(!isGone && (state == record.StatePending || state == record.StateDraining), now)
+	if !m.Attempt.From.Equal(began) {
+		m.Stepped = nil
+	}
+	if pod := c.Annotations[record.AnnotationEvicted]; pod != "" && !slices.Contains(m.Stepped, pod) {
+		m.Stepped = append(m.Stepped, pod)
+	}
 	if !isDeleted {
 		return
 	}

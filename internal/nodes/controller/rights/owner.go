@@ -86,10 +86,10 @@ func (o *Owner) promised() []cluster.Right {
 	return slices.Concat(o.Installation.Basic(), o.Installation.ForMoves())
 }
 
-// questions returns the promised rights, and the right to evict pods, which is used if it is there.
+// questions returns the promised rights, and those that are used if they are there.
 func (o *Owner) questions() []cluster.Right {
 	if o.Installation.MovesPods {
-		return o.promised()
+		return append(o.promised(), cluster.DeletePods)
 	}
 	return append(o.promised(), cluster.EvictPods)
 }
@@ -163,6 +163,7 @@ func (o *Owner) doubt(ctx context.Context, right cluster.Right, answer error) {
 func (o *Owner) publish(ctx context.Context) {
 	movesPods := o.Installation.MovesPods
 	after := &cluster.Rights{Missing: missingOf(o.promised(), o.granted), MayEvict: movesPods || o.granted[cluster.EvictPods], MayHandOver: movesPods}
+	after.MayDelete = o.granted[cluster.DeletePods]
 	before := o.current.Swap(after)
 	if reflect.DeepEqual(before, after) {
 		return

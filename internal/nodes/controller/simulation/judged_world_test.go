@@ -180,6 +180,9 @@ func (j *judged) desired(w *judgedWorkload) int {
 	if j.api.now.Before(w.closedUntil) {
 		return w.replicas
 	}
+	if w.isOpenAt(j.api.now) {
+		return 0
+	}
 	// Such a budget has minAvailable: 1. With maxUnavailable: 0, a second replica would be a lasting fault, whose end no plan can foresee.
 	if w.isHandedOver && w.maxUnavailable == 0 {
 		return min(1, w.replicas)
@@ -201,6 +204,9 @@ func (j *judged) noteBudgets() {
 func (j *judged) mayEvict(p *corev1.Pod) bool {
 	w := j.workloadOf(p)
 	desired := j.desired(w)
+	if isPrimary(p) {
+		return false
+	}
 	return w.maxUnavailable < 0 || j.allowed(w) > 0 || !pods.IsReady(p) && desired > 0 && j.readyOf(w) >= desired
 }
 

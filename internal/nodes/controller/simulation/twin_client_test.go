@@ -189,9 +189,14 @@ func (c weekClient) List(ctx context.Context, into client.ObjectList, opts ...cl
 		volumes.Items = c.w.localVolumes()
 		return nil
 	}
+	if c.w.history.has(withOverrides) && c.listOwners(into) {
+		return nil
+	}
 	err := c.judgedClient.List(ctx, into, opts...)
 	asked := (&client.ListOptions{}).ApplyOptions(opts)
 	switch all := into.(type) {
+	case *policyv1.PodDisruptionBudgetList:
+		all.Items = c.w.withDatabases(all.Items)
 	case *corev1.EventList:
 		all.Items = append(c.w.refusalsOfKarpenter(), c.w.notices...)
 	case *corev1.PodList:

@@ -289,7 +289,9 @@ func (h *weekHistory) policy(name string) *v1alpha1.RotationPolicy {
 	p.Status = v1alpha1.RotationPolicyStatus{ObservedGeneration: 1, Controller: &v1alpha1.ControllerSettings{Namespace: cluster.DefaultNamespace, LeaderElect: true}}
 	p.Spec.MoveInWindow.Enabled = h.has(withHeldPods)
 	p.Spec.FinishJobs.Enabled = h.has(withFinishJobs)
+	p.Spec.MoveInWindow.OverrideBudgets = h.overrideBudgets()
 	s := &p.Spec.Surge
+	s.WaitForPods.Enabled = h.has(withWaitForPods)
 	s.MaxUnavailable = intstr.FromInt(1)
 	s.Verify = v1alpha1.Verify{Enabled: true, Timeout: metav1.Duration{Duration: 10 * time.Minute}}
 	s.FinishInWindow.Enabled = h.has(withFinishInWindow)
@@ -303,6 +305,7 @@ func (h *weekHistory) policy(name string) *v1alpha1.RotationPolicy {
 	}
 	if !h.has(withoutMovePods) {
 		p.Status.Controller.RestartNamespaces, p.Status.Controller.MayEvict = cluster.RestartNamespaces(true), true
+		p.Status.Controller.MayDelete = true
 	}
 	if h.has(withGentleDrains) {
 		p.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionGentleDrains, Status: metav1.ConditionTrue}}

@@ -188,7 +188,7 @@ func (w *week) wantsToDisrupt(c *karpv1.NodeClaim) bool {
 		return false
 	}
 	isBlocked := slices.ContainsFunc(w.allOn(c.Name), func(p *corev1.Pod) bool {
-		return isPlaceholder(p) || w.workloadOf(p).maxUnavailable >= 0 && w.allowed(w.workloadOf(p)) == 0
+		return isPlaceholder(p) || isPrimary(p) || w.workloadOf(p).maxUnavailable >= 0 && w.allowed(w.workloadOf(p)) == 0
 	})
 	switch hour := w.api.now.Hour(); {
 	case len(w.allOn(c.Name)) == 0:

@@ -198,6 +198,8 @@ func (w *week) outageAt(workload string, at time.Time) (spans []outage) {
 func (w *week) judgePromise() {
 	h := w.history
 	canLoseNode := slices.ContainsFunc([]weekSetting{withSpot, withBlockedPod, withStuckReplica, withBrokenMember}, h.has)
+	// While a budget is closed for a backup, nothing says that it will open.
+	canLoseNode = canLoseNode || slices.ContainsFunc(w.workloads, func(app *judgedWorkload) bool { return !app.backup.from.IsZero() && !app.isOpenAt(w.api.now) })
 	if len(h.faults) > 0 || canLoseNode || h.stopsRotations() || !h.keepsNodesForWindow() || w.isPolicyUnclear() {
 		return
 	}

@@ -77,7 +77,7 @@ func (w *week) isWatched(p *corev1.Pod) bool {
 	if app.isJob() {
 		return w.history.has(withFinishJobs)
 	}
-	return app.hasLabel || (w.history.has(withHeldPods) && app.replicas == 1)
+	return app.hasLabel || (w.history.has(withHeldPods) && (app.replicas == 1 || app.hasStandby))
 }
 
 // judgeTurn sees each serving pod that the drain of another program ends.

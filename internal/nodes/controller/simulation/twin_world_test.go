@@ -37,6 +37,7 @@ type week struct {
 	weekReplicas
 	weekGaps
 	weekJobs
+	weekDatabases
 	t          *testing.T
 	history    *weekHistory
 	faults     map[weekFault]bool // that are not repaired yet
@@ -61,6 +62,7 @@ type weekTraits struct {
 	brokenMember string // crashes on every node
 
 	cronJob // zero for other kinds
+	databaseTraits
 
 	volumeOn string // the node of its local volume; may be empty
 
@@ -98,6 +100,9 @@ func (w weekTraits) addTo(p *corev1.Pod) {
 		name := p.Labels["app"]
 		p.OwnerReferences[0].Kind, p.OwnerReferences[0].Name, p.OwnerReferences[0].UID = "StatefulSet", name, types.UID(name)
 	}
+	if w.hasStandby {
+		p.Labels[roleLabel] = "replica"
+	}
 	if w.isJob() {
 		p.OwnerReferences[0].APIVersion, p.OwnerReferences[0].Kind = "batch/v1", "Job"
 		p.Spec.RestartPolicy = corev1.RestartPolicyNever
@@ -120,6 +125,13 @@ func newWeek(t *testing.T, h *weekHistory, hasTasuki bool) *week {
 	}
 	w.api.now = h.start
 	w.addJobs()
+	w.runOperators()
+	for _, app := range w.workloads {
+		if !app.backup.to.IsZero() {
+			w.at(app.backup.from, w.noteBudgets)
+			w.at(app.backup.to, w.noteBudgets)
+		}
+	}
 	if hasTasuki {
 		_ = w.api.create("person", simPolicies, h.policy("first"))
 	}
@@ -183,6 +195,7 @@ func (w *week) playUntil(end time.Time) {
 		w.bindPods()
 		w.unblockPods()
 		w.passLocks()
+		w.runOperators()
 		for _, pool := range w.history.pools() {
 			w.provision(pool)
 		}
@@ -395,6 +408,7 @@ func (w *week) drainPod(p *corev1.Pod) {
 		w.drainJob(p)
 		return
 	}
+	w.noteDatabaseEnd(p)
 	w.judgeStop(p)
 	w.noteCost(p)
 	w.noteMove(p)

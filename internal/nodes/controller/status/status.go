@@ -78,6 +78,7 @@ func (r *Reconciler) writeStatus(ctx context.Context, req reconcile.Request) (re
 	if r.Rights != nil {
 		rights = r.Rights()
 		status.Controller.MayEvict, status.Controller.RestartNamespaces = rights.MayEvict, cluster.RestartNamespaces(rights.MayHandOver)
+		status.Controller.MayDelete = rights.MayDelete
 	}
 	r.addWriteErrors(&status, policy, policies.Items, pools.Items, rights.Missing.Why())
 	status.PlaceholderDryRuns = r.DryRuns.of(policy.Name, policies.Items, pools.Items)

@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/decide/databases"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/rotation"
@@ -101,7 +102,7 @@ func (h Hold) forceHelps() bool {
 
 // AwaitsCordon reports whether an operator is expected to end it when tasuki cordons the node.
 func (h Hold) AwaitsCordon() bool {
-	return h.CordonMayEnd && hasOperator(h.pod) && trustsCordon(h.pool, h.claim.NodeName)
+	return h.CordonMayEnd && movesAtCordon(h.pool, h.pod, h.now) && trustsCordon(h.pool, h.claim.NodeName)
 }
 
 // Remedy returns what lets the node go in time. It names only what applies to this pod, and is not done yet.
@@ -164,6 +165,9 @@ func (h Hold) options() []string {
 	case !h.CordonMayEnd:
 		return []string{"ask the owner of the pod to change this"}
 	}
+	if options := h.optionsForDatabase(); options != nil {
+		return options
+	}
 	options := []string{h.afterLabel("let the budget allow one eviction")}
 	hasOnePod := h.budget.Healthy == 1 && owned && !pods.BelongsToNode(h.pod)
 	isPrimary := hasOnePod && owner.Kind != "Deployment" && len(h.pool.ReplicasOf(h.pod)) > 1
@@ -178,7 +182,8 @@ func (h Hold) options() []string {
 	case workload.HasParent(h.pod) && fate.Remedy() != "":
 		options = append(options, fate.Remedy())
 	case hasOperator(h.pod), isPrimary:
-		if options = append(options, "use a hook (docs/nodes/hooks.md)"); !p.WaitForPods {
+		options = append(options, "use a hook (docs/nodes/hooks.md)")
+		if _, isKnown := databases.OperatorOf(h.pod); !isKnown && !p.WaitForPods {
 			options = append(options, "set surge.waitForPods.enabled if its operator reacts to a cordon")
 		}
 	}

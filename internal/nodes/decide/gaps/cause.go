@@ -54,6 +54,9 @@ type Marks struct {
 	// IsPicked is set if Karpenter had tainted the Node before the deletion. Karpenter 1.0 shows its choice in no other way.
 	IsPicked bool
 
+	// Stepped has the first pod of each step of the last attempt. A pod whose budget is overridden has a step of its own.
+	Stepped []string
+
 	Attempt    Span // tasuki rotates the node
 	Cordon     Span
 	Taint      Span // of a program that drains without a cordon

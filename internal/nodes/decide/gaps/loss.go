@@ -69,6 +69,7 @@ const (
 type loss struct {
 	Record
 	ending
+	pod    string // with its namespace
 	on     *node
 	isTold bool
 
@@ -131,7 +132,7 @@ func (l *loss) decideDeletion(drain Cause, now time.Time) (cause Cause, isDecide
 	isAtDeadline := times.HasPassed(l.on.Deadline, l.at.Add(l.grace+time.Second))
 	hasOwner := l.Kind != "Pod"
 	switch {
-	case drain == noDrain, isAtDeadline, l.Event == HandOver:
+	case drain == noDrain, isAtDeadline, l.Event == HandOver, drain == Rotation && slices.Contains(l.on.Stepped, l.pod):
 		return drain, true
 	case l.Event == EndedJob:
 		return l.decideDeletionOfJob(drain, now)

@@ -257,6 +257,7 @@ func (t *Tracker) Changed(pod *corev1.Pod, isGone bool, now time.Time) {
 	}
 	if lost := t.lose(id, before, end, pods.IsHandedOver(pod)); lost != nil {
 		_, lost.revision = pods.RevisionOf(pod)
+		lost.pod = pods.KeyOf(pod).String()
 		lost.isOfReplicaSet = pods.OwnedBy(pod, "ReplicaSet")
 	}
 }

@@ -64,6 +64,9 @@ type Budget struct {
 	// WantsEveryPod is set if it would still want all pods if it expected one more, as it does during the hand-over of a Rollout's pod.
 	WantsEveryPod bool
 
+	HasOwner  bool      // such as an operator
+	SpecSince time.Time // when it got its spec; zero in a file
+
 	WhyNotComputed string // Kubernetes cannot count its pods, so it allows nothing, however many are ready
 
 	Expected    int       // status.expectedPods

@@ -78,6 +78,11 @@ func WarningEvents() []Notice {
 			Remedy:  "Ask the owner that the message names whether the program works.",
 		},
 		{
+			Code: "BudgetOverridden", On: "the owner of a pod",
+			Meaning: "A rotation has deleted the only pod of a [database whose budget allows no eviction](workloads.md#databases), because its RotationPolicy says so.",
+			Remedy:  "None. To refuse that, give the PodDisruptionBudget `maxUnavailable: 0`.",
+		},
+		{
 			Code: "EvictionForbidden", On: "NodeClaim",
 			Meaning: "The cluster does not let tasuki evict a pod in a [paced drain](workloads.md#paced-drain). Karpenter evicts it after the other pods have moved.",
 			Remedy:  "None, if your platform manages the pod. Otherwise, allow the account of the controller to evict it.",
@@ -161,7 +166,7 @@ func NormalEvents() []Notice {
 		},
 		{
 			Code:    "WaitingForPods",
-			Meaning: "tasuki keeps new pods away from a node until its [jobs have ended](workloads.md#long-jobs) or its [primary has moved](workloads.md#databases-with-a-primary).",
+			Meaning: "tasuki keeps new pods away from a node until its [jobs have ended](workloads.md#long-jobs) or its [primary has moved](workloads.md#databases).",
 		},
 		{
 			Code:    "SurgeNeedsEmptyNode",

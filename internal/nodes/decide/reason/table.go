@@ -351,6 +351,11 @@ var (
 		Meaning: "The policy asks for a [paced drain](workloads.md#paced-drain), but the controller may not evict pods. Karpenter drains each node at once.",
 		Remedy:  "Set `controller.gentleDrains` or `controller.movePods` of the chart to `true`.",
 	})
+	OverrideNotAllowed = define(Row{
+		Code: "OverrideNotAllowed", Scope: Warning, NeedsPerson: true,
+		Meaning: "The policy has [`moveInWindow.overrideBudgets`](workloads.md#databases), but the controller may not delete pods or has no paced drain. Databases with a closed budget hold up their nodes.",
+		Remedy:  "Install the chart of this release with `controller.gentleDrains` or `controller.movePods`, and leave `surge.pacedDrain` on.",
+	})
 	WorkloadDownAgain = define(Row{
 		Code: "WorkloadDownAgain", Scope: Warning, NeedsPerson: true,
 		Meaning: "A workload of the last replaced node has lost replicas again within a day, or a pod is not back after an attempt that ended early. Each node waits for its last window, except the one on which the pod fails. If new pods of the workload are refused, the nodes of its other pods can expire. If they fail on a new image, drifted nodes can expire.",

@@ -86,6 +86,7 @@ var topics = map[Code]string{
 	BudgetLimitsGroup:                     "a disruption budget limits groups",
 	GroupsLimitedByWorkload:               "a workload limits groups",
 	EvictionNotAllowed:                    "the controller may not evict pods",
+	OverrideNotAllowed:                    "the controller overrides no budget",
 	WorkloadDownAgain:                     "a workload is down again",
 	SuccessorFails:                        "a workload is down after a move",
 	SuspectImage:                          "the new image is suspect",

@@ -53,7 +53,7 @@ const (
 	AnnotationSurgeFor          = Prefix + "surge-for"            // name of the NodeClaim that is being replaced
 	AnnotationDoNotDisrupt      = "karpenter.sh/do-not-disrupt"   // "true"
 	AnnotationDoNotDisruptOwned = Prefix + "do-not-disrupt-owned" // "true" if tasuki has set do-not-disrupt
-	AnnotationKeptFor           = Prefix + "kept-for"             // why the protection outlasts one rotation: turn, pods, halfEmpty, replicas, image, window or jobs (N-310)
+	AnnotationKeptFor           = Prefix + "kept-for"             // why the protection outlasts one rotation: turn, pods, halfEmpty, replicas, image, window, database or jobs (N-310)
 	AnnotationKeptUntil         = Prefix + "kept-until"           // RFC 3339, until when the purpose window waits for a pod that restarts; "pod-ends" while another purpose names the mark, or another labelled pod crashes (N-316)
 	AnnotationJobsMarkEnds      = Prefix + "jobs-mark-ends"       // RFC 3339, when the purpose jobs ends at the latest, or has ended; stays after the protection (N-502)
 	AnnotationCordoned          = Prefix + "cordoned"             // "true" if tasuki has cordoned the Node

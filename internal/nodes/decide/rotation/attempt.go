@@ -53,6 +53,7 @@ var stages = []stage{
 	{check: hooksAreLeft, writes: (*Underway).continueHooks, withoutSurge: true},  // their programs are asked when nothing else is in the way (N-190)
 	{check: podsAreMoving, only: inSteps, writes: (*Underway).continuePace},       // N-281
 	{check: drainWouldEndJob, only: inSteps, writes: (*Underway).continuePace},    // because of the node's terminationGracePeriod (N-504)
+	{check: drainWouldCutShutdown, only: inSteps, writes: (*Underway).keepRoom},   // of a pod with a volume (N-513)
 	{check: restIsHeldUp, only: inSteps, writes: (*Underway).continuePace},        // what is left for Karpenter's drain (N-283)
 }
 

@@ -61,12 +61,15 @@ func successorIsLate(r *Underway) answer {
 	return r.until(from, goOn, failAndFreeze, Reason{Message: JoinBlockers(late)})
 }
 
-// nextStep returns the pods that can go now. There are none when the time of the pace is over.
+// nextStep returns the pods that can go now. When the time of the pace is over, those are only pods that Karpenter could not evict.
 func (r *Underway) nextStep() workload.Step {
-	if r.hasPassed(r.paceEnd()) {
+	isOver := r.hasPassed(r.paceEnd())
+	if isOver && (!r.Pool.overridesOn(r.policy, r.Old) || r.hasPassed(r.mustDeleteClaimBy())) {
 		return workload.Step{}
 	}
-	return r.pace().Next()
+	pace := r.pace()
+	pace.IsOver = isOver
+	return pace.Next()
 }
 
 // missingSuccessors says which successors the pace waits for, or returns "".
@@ -135,7 +138,8 @@ func restIsHeldUp(r *Underway) answer {
 // continuePace evicts the pods of the next step. Their successors cause no event, so it looks again soon, and less often if they take long.
 func (r *Underway) continuePace(d Decision) Decision {
 	d.Wake = times.EarlierOf(d.Wake, r.now.Add(min(max(r.now.Sub(r.LastStep.At)/20, time.Second), drainRetryDelay)))
-	leaving, pause := r.nextStep().Pods, time.Second // the annotation has whole seconds
+	next := r.nextStep()
+	leaving, pause := next.Pods, time.Second // the annotation has whole seconds
 	if len(leaving) > 0 && pods.KeyOf(leaving[0]).String() == r.LastEvicted {
 		pause, d.Reason.Message = drainRetryDelay, "the eviction of pod "+r.LastEvicted+" was refused; the log of the controller says why"
 	}
@@ -152,6 +156,9 @@ func (r *Underway) continuePace(d Decision) Decision {
 		if w, owned := pods.WorkloadOf(pod); owned && !pods.CanEnd(pod) {
 			step.Facts.Workload, step.Facts.LastPodsOf = w.String(), r.lastPodsOf([]*corev1.Pod{pod}, r.Workloads)
 		}
+		if next.Override.Applies() {
+			step.Override, step.Facts.Policy = next.Override, r.policy.Name
+		}
 		d.Plan = append(d.Plan, step)
 	}
 	return d
@@ -165,11 +172,15 @@ func oldestPaceFirst(group []*Rotation) []*Rotation {
 	return slices.SortedStableFunc(slices.Values(group), func(a, b *Rotation) int { return a.PaceBegan.At.Compare(b.PaceBegan.At) })
 }
 
-// PaceFindings returns a warning if the policy asks for a paced drain in vain.
-func (p *Policy) PaceFindings() []Reason {
-	if !p.PaceRefused {
-		return nil
+// PaceFindings returns a warning if the policy asks in vain for a paced drain, or for what only that can do.
+func (p *Policy) PaceFindings() (found []Reason) {
+	if p.PaceRefused {
+		found = append(found, warning(reason.EvictionNotAllowed, "set controller.gentleDrains or controller.movePods of the chart to true",
+			"RotationPolicy %s has surge.pacedDrain, but the controller may not evict pods, so Karpenter drains each node at once", p.Name))
 	}
-	return []Reason{warning(reason.EvictionNotAllowed, "set controller.gentleDrains or controller.movePods of the chart to true",
-		"RotationPolicy %s has surge.pacedDrain, but the controller may not evict pods, so Karpenter drains each node at once", p.Name)}
+	if p.OverrideRefused {
+		found = append(found, warning(reason.OverrideNotAllowed, "install the chart of this release with controller.gentleDrains or controller.movePods, and leave surge.pacedDrain on",
+			"RotationPolicy %s has moveInWindow.overrideBudgets, but the controller may not delete pods or has no paced drain, so it overrides no budget", p.Name))
+	}
+	return found
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/podwrite"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/record"
+	"github.com/tasuki-io/tasuki/internal/nodes/decide/workload"
 )
 
 // Act says what a step does.
@@ -94,6 +95,9 @@ type Step struct {
 	Pull          *Pull            // only for ActPullImage
 	GraceSeconds  int64            // for the eviction of a pod; 0 leaves it its own grace period
 
+	// Override makes an ActEvictPod delete the pod, if it applies.
+	Override workload.Override
+
 	// Empty names the nodes that must not run any workload (see OccupiesNode), or the step is refused. Only
 	// ActDeleteSurge uses it, because a pod may arrive after the decision.
 	Empty []string
@@ -117,6 +121,7 @@ type Facts struct {
 	Reason       string // why the attempt has failed
 	Kept         string // why a rollback did not delete the surge node
 	Workload     string // whose pod moves
+	Policy       string // that overrides a budget
 	Unpaced      string // the pods that a paced drain had no time for
 	Hooks        string // that are left on the Node
 	Again        bool   // the placeholders replace others

@@ -28,6 +28,9 @@ type Policy struct {
 	Holds      bool     // single replicas that cannot run twice, as if they had the label (N-395)
 	HoldsNotIn []string // patterns of namespaces
 
+	Overrides       Overriding // the closed budgets of held pods (N-512); empty if the policy does not
+	OverrideRefused bool       // the policy asks for that, but the controller may not delete pods or has no paced drain
+
 	JobLimit time.Duration // for how long a running Job is awaited (N-500); 0 without finishJobs
 
 	MaxUnavailable        int // nodes of a pool that are replaced at a time (N-200)

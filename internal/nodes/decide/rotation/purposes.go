@@ -19,6 +19,7 @@ const (
 	ForPods      Purpose = "pods"      // it is new, or has received pods
 	ForTurn      Purpose = "turn"      // it waits for its turn
 	ForWindow    Purpose = "window"    // one of its pods moves only in a window (N-315)
+	ForDatabase  Purpose = "database"  // the window is open, and Karpenter would force such a pod against its budget (N-514)
 	ForJobs      Purpose = "jobs"      // one of its Jobs may still finish (N-502)
 )
 
@@ -41,6 +42,7 @@ var purposes = []purposeRule{
 	{name: ForPods, holds: keepsMovedPods, ends: "while rotations go on", endsWithWindow: true},
 	{name: ForTurn, holds: func(f nodeFacts) bool { return f.waitsForTurn }, ends: "while rotations go on", endsWithWindow: true},
 	{name: ForWindow, holds: keepsWindowPod, ends: "until the next window"},
+	{name: ForDatabase, holds: func(f nodeFacts) bool { return f.hasDatabase }, ends: "until a rotation moves its database"},
 	{name: ForJobs, holds: func(f nodeFacts) bool { return f.awaitsJobs && !f.isLeftToDrift }, ends: "until its Jobs have finished"},
 }
 
@@ -66,6 +68,7 @@ type nodeFacts struct {
 	awaitsWindowPod  bool // the last one has just gone
 	crashesOnDrifted bool // all such pods crash, and the node has drifted
 	isWindowShut     bool // or about to close, or the pool is frozen
+	hasDatabase      bool // whose budget is closed, and that a rotation can move; only in an open window
 
 	// isHoldFutile is set if the node has drifted, and no window would replace it before it expires.
 	isHoldFutile bool
@@ -162,5 +165,5 @@ func (s *Snapshot) LifeOf(c *NodeClaim) terms.Life {
 
 // followsRotation reports whether a rotation has given the node this purpose. Only such a purpose depends on all pods of the node.
 func (p Purpose) followsRotation() bool {
-	return p != "" && p != ForWindow && p != ForImage && p != ForJobs
+	return p != "" && p != ForWindow && p != ForDatabase && p != ForImage && p != ForJobs
 }

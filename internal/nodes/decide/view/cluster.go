@@ -8,6 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/decide/databases"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/known"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/place"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/pods"
@@ -30,6 +31,7 @@ type Cluster struct {
 	Launches      known.Table[AllLaunches, pods.Launches]
 	Notices       known.Table[NoticeFor, time.Time] // zero without one
 	LocalTraffic  known.Table[LocalTrafficIn, []labels.Set]
+	Owners        known.Table[OwnerUnder, databases.Owner]
 
 	// Needs collects what the present decision lacks. It is nil outside of Ask.
 	Needs *known.Needs
@@ -49,6 +51,12 @@ type (
 
 	// NoticeFor asks when Karpenter has first written an Event with this reason about a NodeClaim.
 	NoticeFor struct{ Claim, Event string }
+
+	// OwnerUnder asks for the workload of a pod that this budget of its namespace keeps. That of an operator needs no budget.
+	OwnerUnder struct {
+		pods.Workload
+		Budget string
+	}
 
 	// ReplicasOf asks for the pods of an owner. They all have this value of the label, unless that is "".
 	ReplicasOf struct{ Namespace, Owner, Label, Value string }
@@ -82,7 +90,7 @@ type Omissions struct {
 func (c *Cluster) AllTables() []known.AnyTable {
 	return []known.AnyTable{
 		&c.Pods, &c.Replicas, &c.Workloads, &c.Quotas, &c.DryRuns, &c.Successors, &c.EveryNode, &c.Unschedulable, &c.Launches, &c.Notices,
-		&c.LocalTraffic, &c.Volumes, &c.Peers, &c.AttachLimits, &c.DaemonSets, &c.Devices,
+		&c.LocalTraffic, &c.Owners, &c.Volumes, &c.Peers, &c.AttachLimits, &c.DaemonSets, &c.Devices,
 	}
 }
 

@@ -10,7 +10,7 @@ import (
 
 // blockersOf returns why a pod that is not handed over cannot leave now (N-27, N-56).
 func (j judge) blockersOf(f Fate) (all []pods.Blocker) {
-	if j.leavesFirst(f.Pod) {
+	if j.leavesFirst(f.Pod) && !f.Override.Applies() {
 		all = pods.EvictionBlockers([]*corev1.Pod{f.Pod}, j.budgetsBeforeDrain(), j.now)
 		all = append(all, j.blockersOfBarePod(f.Pod)...)
 	}

@@ -32,6 +32,9 @@ type Drain struct {
 
 	IsLastWindow func(time.Time) bool // of the node; nil means never
 
+	// Override says what the policy does about the closed budget of a pod. It is nil if the policy overrides none on this node.
+	Override func(*corev1.Pod, time.Time) Override
+
 	Foreseen *Foreseen // only in a forecast
 }
 

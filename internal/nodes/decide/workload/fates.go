@@ -36,7 +36,9 @@ func (all Fates) Blockers() []pods.Blocker {
 				continue
 			}
 			budgets = withProtectedPod(budgets, b)
-			if f.isWanted && f.Route == HeldUp && !f.PreventsReturn() {
+			if f.Override.WhyNot != "" {
+				remarks[b.Name] += "; tasuki does not override it, because " + f.Override.WhyNot
+			} else if f.isWanted && f.Route == HeldUp && !f.PreventsReturn() {
 				remarks[b.Name] += fmt.Sprintf("; %s cannot start its new pod first: %s", workloadOf(f.Pod), f.Why())
 			}
 		}
@@ -127,6 +129,14 @@ func (f Fate) leavesInTurns(replicas int) bool {
 		return f.Route == Paced
 	}
 	return pods.IsEvicted(f.Pod) && pods.KeepsAPod(f.guard.evictions, replicas) && f.Route != HeldUp
+}
+
+// OverrideOf returns the zero value unless the pace deletes the pod.
+func (all Fates) OverrideOf(pod *corev1.Pod) Override {
+	if i := slices.IndexFunc(all, func(f Fate) bool { return f.Pod == pod && f.IsOverridden() }); i >= 0 {
+		return all[i].Override
+	}
+	return Override{}
 }
 
 func (all Fates) awaitsReplica(pod *corev1.Pod) bool {

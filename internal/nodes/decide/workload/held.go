@@ -14,6 +14,7 @@ type Holding uint8
 // The answers. Only the one of the pod and the one of its owner together say whether the pod is held.
 const (
 	NeverHeld      Holding = iota
+	HasReplicas            // so only a primary is held (N-510)
 	RunsTwice              // as far as this object says
 	CannotRunTwice         // so it is held, unless the other one says NeverHeld
 )
@@ -35,8 +36,10 @@ func HoldingOfPod(pod *corev1.Pod) Holding {
 // HoldingOfOwner returns what a workload says, which may be nil. The pods of Knative come and go with its requests.
 func HoldingOfOwner(w *State) Holding {
 	switch {
-	case w == nil, w.Replicas != 1, w.IsDeleted, w.AcceptsGaps, w.NoSecondPod == Knative:
+	case w == nil, w.Replicas < 1, w.IsDeleted, w.AcceptsGaps, w.NoSecondPod == Knative:
 		return NeverHeld
+	case w.Replicas > 1:
+		return HasReplicas
 	case w.NoSecondPod != NoObstacle:
 		return CannotRunTwice
 	}
@@ -45,7 +48,7 @@ func HoldingOfOwner(w *State) Holding {
 
 // IsHeldWith reports whether a pod is held if it and its owner say this.
 func (h Holding) IsHeldWith(other Holding) bool {
-	return h != NeverHeld && other != NeverHeld && (h == CannotRunTwice || other == CannotRunTwice)
+	return min(h, other) >= RunsTwice && max(h, other) == CannotRunTwice
 }
 
 // IsHeld reports whether such a policy holds a healthy pod. The owner is pods.ParentOf the pod. That of an operator's kind is not read, and has

@@ -39,12 +39,20 @@ type Pace struct {
 
 	// Leaving returns the other nodes that Karpenter drains. Their pods can go at any moment.
 	Leaving func() map[string]bool
+
+	// MovesInWindow reports whether a pod has the label, or is held by the policy. It may be nil.
+	MovesInWindow func(*corev1.Pod) bool
+	// WhyOverrideWaits says what other nodes have against the deletion of a pod now, or returns "".
+	WhyOverrideWaits func() string
+	// IsOver leaves all pods to Karpenter but those whose budgets are overridden, which it could not evict.
+	IsOver bool
 }
 
 // Step is what a paced drain can do now.
 type Step struct {
 	Pods     []*corev1.Pod // to evict
 	WaitsFor []string      // empty if nothing is left to move
+	Override Override      // if it applies, the step has one pod, and deletes it
 }
 
 // Left returns the pods that still have to move, by name. It leaves to Karpenter what may not be evicted, and what has come to the node in spite of
@@ -82,9 +90,11 @@ func (p Pace) waitsInVain(pod *corev1.Pod) bool {
 func (p Pace) Next() Step {
 	byTier := make([][]*corev1.Pod, criticalSingles+1)
 	fates := p.Fates()
+	isOverridden := func(pod *corev1.Pod) bool { return fates.OverrideOf(pod).Applies() }
 	for _, pod := range p.leftOf(fates) {
-		t := p.tierOf(pod)
-		byTier[t] = append(byTier[t], pod)
+		if t := p.tierOf(pod); !p.IsOver || isOverridden(pod) {
+			byTier[t] = append(byTier[t], pod)
+		}
 	}
 	first := tier(slices.IndexFunc(byTier, func(some []*corev1.Pod) bool { return len(some) > 0 }))
 	if first < 0 {
@@ -93,11 +103,43 @@ func (p Pace) Next() Step {
 	if why := p.whyTierWaits(first); len(why) > 0 {
 		return Step{WaitsFor: why}
 	}
-	step := p.takeAllowed(byTier[first], fates)
+	evicted := slices.DeleteFunc(slices.Clone(byTier[first]), isOverridden)
+	if len(evicted) == 0 {
+		return p.override(byTier[first][0], fates)
+	}
+	step := p.takeAllowed(evicted, fates)
 	if first == singles || first == criticalSingles {
-		step.Pods = p.oneFirst(step.Pods)
+		step.Pods = p.withOneHeld(p.oneFirst(step.Pods))
 	}
 	return step
+}
+
+// override returns the step that deletes a pod, unless its node would stay anyway (N-513).
+func (p Pace) override(pod *corev1.Pod, fates Fates) Step {
+	if blockers := fates.Blockers(); len(blockers) > 0 {
+		return Step{WaitsFor: []string{blockers[0].String()}}
+	}
+	if why := p.WhyOverrideWaits(); why != "" {
+		return Step{WaitsFor: []string{why}}
+	}
+	return Step{Pods: []*corev1.Pod{pod}, WaitsFor: []string{fmt.Sprintf("pod %s moves next", pods.KeyOf(pod))}, Override: fates.OverrideOf(pod)}
+}
+
+// isHeldSingle reports whether the pod is a single replica that moves only in a window. No other pod proves that its volume mounts on the new node.
+func (p Pace) isHeldSingle(pod *corev1.Pod) bool {
+	e, ok := p.entryOf(pod)
+	return p.MovesInWindow != nil && p.MovesInWindow(pod) && (!ok || e.fullSize() < 2)
+}
+
+// withOneHeld leaves only one such pod in a step. It prefers one whose eviction was not just refused.
+func (p Pace) withOneHeld(all []*corev1.Pod) []*corev1.Pod {
+	var chosen *corev1.Pod
+	for _, pod := range all {
+		if p.isHeldSingle(pod) && (chosen == nil || pods.KeyOf(chosen).String() == p.LastEvicted) {
+			chosen = pod
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(all), func(pod *corev1.Pod) bool { return pod != chosen && p.isHeldSingle(pod) })
 }
 
 func (p Pace) tierOf(pod *corev1.Pod) tier {
@@ -105,7 +147,7 @@ func (p Pace) tierOf(pod *corev1.Pod) tier {
 	if pods.IsCritical(pod) {
 		t = criticalReplicas
 	}
-	isProven := p.IsProven && !p.ChangesImage
+	isProven := p.IsProven && !p.ChangesImage && !p.isHeldSingle(pod)
 	if e, ok := p.entryOf(pod); !isProven && (!ok || e.fullSize() < 2 || !pods.IsReady(pod) && !e.Ordered) { // an ordered workload waits for such a pod
 		t++
 	}

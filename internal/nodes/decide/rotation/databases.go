@@ -1,0 +1,195 @@
+package rotation
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/decide/databases"
+	"github.com/tasuki-io/tasuki/internal/nodes/decide/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/decide/record"
+	"github.com/tasuki-io/tasuki/internal/nodes/decide/view"
+	"github.com/tasuki-io/tasuki/internal/nodes/decide/workload"
+)
+
+// Package databases says which pods with a closed budget can leave. This file says on which nodes a policy lets them (N-512), and when (N-513).
+
+// Overriding is moveInWindow.overrideBudgets.
+type Overriding string
+
+// The values that override a budget. Any other one does not.
+const (
+	OverridesLikeKarpenter Overriding = "LikeKarpenter"
+	OverridesAlways        Overriding = "Always"
+)
+
+// overridesOn reports whether the policy overrides the budgets of lone databases on the node of c.
+func (s *Snapshot) overridesOn(p *Policy, c *NodeClaim) bool {
+	return p.Overrides == OverridesAlways || (p.Overrides == OverridesLikeKarpenter && s.KarpenterOverridesOn(c))
+}
+
+// KarpenterOverridesOn reports whether Karpenter will end the pods of the node of c in spite of their budgets.
+func (s *Snapshot) KarpenterOverridesOn(c *NodeClaim) bool {
+	mayGoForDrift := !c.Drifted.IsZero() && !s.NodePool.KeepsDrifted
+	return c.GracePeriod != nil && (c.ExpireAfter != nil || mayGoForDrift)
+}
+
+// OverrideOf returns what a policy with overrideBudgets does about the budget of a pod, whether the pod is ready or not. It returns the zero value
+// unless the pod is the only one of a closed budget.
+func (s *Snapshot) OverrideOf(pod *corev1.Pod, budgets []pods.Budget, now time.Time) workload.Override {
+	b, isClosed := databases.ClosedBudgetOf(pod, budgets)
+	if !isClosed {
+		return workload.Override{}
+	}
+	o := workload.Override{Budget: b.Namespace + "/" + b.Name}
+	readOwner := func() databases.Owner {
+		owner := s.Reads.Owners.Get(view.OwnerUnder{Workload: pods.WorkloadOrPod(pod), Budget: b.Name}, s.Needs)
+		o.Owner = owner.OwnerReference
+		return owner
+	}
+	o.WhyNot = databases.WhyBudgetStands(pod, b, readOwner, now)
+	return o
+}
+
+// overrideIn returns the workload.Drain.Override of a node.
+func (s *Snapshot) overrideIn(p *Policy, node string) func(*corev1.Pod, time.Time) workload.Override {
+	return func(pod *corev1.Pod, now time.Time) workload.Override {
+		if !p.holdsIn(pod.Namespace) || !s.isWindowPod(node, pod) {
+			return workload.Override{}
+		}
+		return s.OverrideOf(pod, s.BudgetsOn(node), now)
+	}
+}
+
+func (s *Snapshot) isWindowPod(node string, pod *corev1.Pod) bool {
+	return slices.Contains(s.WindowWorkloads[node], pods.WorkloadOrPod(pod))
+}
+
+// HoldsPrimariesIn reports whether a policy moves the primaries of a namespace only in a window (N-510).
+func (s *Snapshot) HoldsPrimariesIn(namespace string, now time.Time) bool {
+	holds := func(p *Policy) bool { return p.WaitForPods && p.holdsIn(namespace) }
+	return slices.ContainsFunc(s.Governance.policies(), holds) && !s.IsStopped(now)
+}
+
+// mayKeepForDatabase reports whether Karpenter could force a pod off the node that the policy would move more gently. It asks for nothing.
+func (s *Snapshot) mayKeepForDatabase(c *NodeClaim) bool {
+	p := s.Governance.Policy
+	if p == nil || c == nil || c.GracePeriod == nil || len(s.WindowWorkloads[c.NodeName]) == 0 {
+		return false
+	}
+	return p.WaitForPods || s.overridesOn(p, c)
+}
+
+// keepsDatabase reports whether the node of c stays protected in an open window (N-514). Karpenter would wait for the budget, and end the pod only
+// at the end of the terminationGracePeriod, at any hour.
+func (s *Snapshot) keepsDatabase(c *NodeClaim, now time.Time) bool {
+	if !s.mayKeepForDatabase(c) {
+		return false
+	}
+	p, node := s.Governance.Policy, c.NodeName
+	canMove := func(pod *corev1.Pod) bool {
+		if _, isClosed := databases.ClosedBudgetOf(pod, s.BudgetsOn(node)); !isClosed || !s.isWindowPod(node, pod) {
+			return false
+		}
+		isOverridden := s.overridesOn(p, c) && s.overrideIn(p, node)(pod, now).Applies()
+		return isOverridden || (p.WaitForPods && databases.IsPrimary(pod) && s.WantsStandby(pod))
+	}
+	if !slices.ContainsFunc(s.PodsOn(node), canMove) || s.isHeldUpForGood(p, node, now) {
+		return false
+	}
+	return !s.Nodes[node].WasCordonedInVain() || !pods.CordonMayOpenBudget(s.BlockersOf(p, c, now))
+}
+
+// WantsStandby reports whether the workload of a primary is meant to have further instances.
+func (s *Snapshot) WantsStandby(primary *corev1.Pod) bool {
+	w := s.InstancesOf(primary)
+	return w != nil && w.Replicas > 1
+}
+
+// InstancesOf returns the workload of a primary with its pods, or nil. The pods of a Cluster do not show an instance that is missing.
+func (s *Snapshot) InstancesOf(primary *corev1.Pod) *workload.State {
+	of := pods.WorkloadOrPod(primary)
+	w := s.Workload(of, true)
+	if w != nil && databases.CloudNativePG.Runs(primary) {
+		w = new(*w)
+		w.Replicas = max(w.Replicas, s.Reads.Owners.Get(view.OwnerUnder{Workload: of}, s.Needs).Replicas)
+	}
+	return w
+}
+
+// WasCordonedInVain reports whether a cordon has not opened the budgets of the node (N-212).
+func (n Node) WasCordonedInVain() bool {
+	return n.Annotations[record.AnnotationBudgetWaitAt] != "" && !n.waitsForPods()
+}
+
+// whyOverrideWaits lets one rotation of a pool at a time override budgets, so that a bad image takes one database at most.
+func (r *Underway) whyOverrideWaits() string {
+	for _, o := range r.others {
+		if o.State != record.Pacing || o.Old == nil {
+			continue
+		}
+		other := (&Underway{o, r.Pool, r.policy, nil, r.now}).pace()
+		lacksSingle := o.LastEvicted != "" && slices.ContainsFunc(other.MissingCounts(), func(c workload.Count) bool { return c.Ready == 1 })
+		isOlder := o.PaceBegan.At.Before(r.PaceBegan.At) || (o.PaceBegan.At.Equal(r.PaceBegan.At) && o.Claim < r.Claim)
+		if lacksSingle || (isOlder && slices.ContainsFunc(other.Fates(), workload.Fate.IsOverridden)) {
+			return fmt.Sprintf("the single replicas of node %s move first", o.node)
+		}
+	}
+	return ""
+}
+
+// detachTime is left to a volume after the grace period of its pod.
+const detachTime = 2 * time.Minute
+
+// drainWouldCutShutdown keeps a node while Karpenter's drain would shorten the grace period of a pod that still writes to its volume (N-513).
+func drainWouldCutShutdown(r *Underway) answer {
+	if r.Old.GracePeriod == nil {
+		return answer{}
+	}
+	var drainFrom time.Time
+	var why string
+	for _, pod := range r.Pool.PodsOn(r.node) {
+		if !pods.IsShuttingDown(pod, r.now) || len(pods.ClaimsOf(pod)) == 0 {
+			continue
+		}
+		if from := pod.DeletionTimestamp.Add(detachTime - *r.Old.GracePeriod); from.After(drainFrom) {
+			drainFrom, why = from, fmt.Sprintf("pod %s shuts down, and Karpenter's drain would not leave it its grace period", pods.KeyOf(pod))
+		}
+	}
+	return r.waitInSteps(drainFrom, goOn, why)
+}
+
+// noteDatabases finds the nodes that may be kept ForDatabase. It asks for nothing.
+func (p *Protection) noteDatabases() {
+	if p.isWindowShut || len(p.pool.WindowWorkloads) == 0 || p.pool.IsStopped(p.now) {
+		return
+	}
+	p.mayHaveDatabase = map[string]*NodeClaim{}
+	for i := range p.pool.NodeClaims {
+		if c := &p.pool.NodeClaims[i]; p.pool.mayKeepForDatabase(c) {
+			p.mayHaveDatabase[c.NodeName] = c
+		}
+	}
+}
+
+// asksForDatabase reports whether the pods of a node have to be read: before it loses another mark, and while Karpenter wants it.
+func (p *Protection) asksForDatabase(n Node) bool {
+	c := p.mayHaveDatabase[n.Name]
+	hasOtherMark := n.keptFor() != "" && n.keptFor() != ForDatabase
+	return c != nil && (hasOtherMark || !c.Drifted.IsZero())
+}
+
+// addDatabaseFacts leaves a node its protection until its pods are read.
+func (p *Protection) addDatabaseFacts(n Node, seen occupancy, isJudged bool, f *nodeFacts) {
+	switch {
+	case p.mayHaveDatabase[n.Name] == nil:
+	case isJudged:
+		f.hasDatabase = seen.hasDatabase
+	case n.keptFor() == ForDatabase:
+		f.hasDatabase = true
+	case n.keptFor() != "":
+		f.isWindowShut = true
+	}
+}
