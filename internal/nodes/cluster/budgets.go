@@ -63,7 +63,12 @@ func (x *budgetIndex) add(b *policyv1.PodDisruptionBudget) {
 		x.byLabel[key] = append(x.byLabel[key], len(x.budgets))
 	}
 	x.isFixed = append(x.isFixed, hasFixedSpec(b))
-	x.selectors, x.budgets = append(x.selectors, selector), append(x.budgets, pods.Budget{
+	x.selectors, x.budgets = append(x.selectors, selector), append(x.budgets, BudgetFrom(b))
+}
+
+// BudgetFrom returns a budget without its pods.
+func BudgetFrom(b *policyv1.PodDisruptionBudget) pods.Budget {
+	return pods.Budget{
 		Namespace: b.Namespace, Name: b.Name,
 		Allowed: int(b.Status.DisruptionsAllowed), Healthy: int(b.Status.CurrentHealthy), Desired: int(b.Status.DesiredHealthy),
 		Unhealthy: b.Spec.UnhealthyPodEvictionPolicy != nil && *b.Spec.UnhealthyPodEvictionPolicy == policyv1.AlwaysAllow,
@@ -71,7 +76,7 @@ func (x *budgetIndex) add(b *policyv1.PodDisruptionBudget) {
 		Expected:  int(b.Status.ExpectedPods), ClosedSince: closedSince(b),
 		WhyNotComputed: whyNotComputed(b), SaysNever: SaysNever(b), WantsEveryPod: WantsEveryPod(b, int(b.Status.ExpectedPods)+1),
 		HasOwner: len(b.OwnerReferences) > 0, SpecSince: specSince(b),
-	})
+	}
 }
 
 // SaysNever reports whether the limit of a budget allows no eviction, however many pods there are.

@@ -142,6 +142,7 @@ type evidence struct {
 }
 
 func (f *Facts) prove() (found evidence) {
+	found.doubt = f.doubtAboutDatabase()
 	for _, t := range f.threats() {
 		best := t.prove()
 		switch {

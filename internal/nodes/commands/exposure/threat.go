@@ -53,7 +53,11 @@ func (f *Facts) sizes() (all []threat) {
 
 func (t threat) isForeseen() bool { return t.NodeClaim != "" }
 
+// refusal returns what keeps the pods from a rotation, too.
 func (t threat) refusal() Refusal {
+	if t.IsMovedByPolicy() {
+		return Refusal{IsAlways: true}
+	}
 	if t.isSingle {
 		return t.Budget.ForOne
 	}

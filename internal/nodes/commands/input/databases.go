@@ -1,8 +1,12 @@
 package input
 
 import (
+	"cmp"
+
+	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/json"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -28,4 +32,37 @@ func (r Related) getCluster(key client.ObjectKey, into *unstructured.Unstructure
 	err := json.Unmarshal(o.Spec, &spec)
 	into.Object["spec"] = spec
 	return err
+}
+
+// draftPrimary has the defaults of CloudNativePG. It returns nil for a spec with a mistake, and for several instances without budgets.
+func draftPrimary(o *relatedObject, owner *Owner) *corev1.Pod {
+	var spec struct {
+		Instances int                         `json:"instances"`
+		StopDelay int64                       `json:"stopDelay"`
+		Resources corev1.ResourceRequirements `json:"resources"`
+		Affinity  struct {
+			NodeSelector map[string]string    `json:"nodeSelector"`
+			NodeAffinity *corev1.NodeAffinity `json:"nodeAffinity"`
+			Tolerations  []corev1.Toleration  `json:"tolerations"`
+		} `json:"affinity"`
+	}
+	if json.Unmarshal(o.Spec, &spec) != nil || (spec.Instances > 1 && owner.isBudgetOff) {
+		return nil
+	}
+	const defaultStopDelay = 1800
+	claim := &corev1.PersistentVolumeClaimVolumeSource{ClaimName: owner.Name + "-1"}
+	template := corev1.PodTemplateSpec{Spec: corev1.PodSpec{
+		NodeSelector: spec.Affinity.NodeSelector, Tolerations: spec.Affinity.Tolerations, Affinity: &corev1.Affinity{NodeAffinity: spec.Affinity.NodeAffinity},
+		Containers:                    []corev1.Container{{Name: "postgres", Resources: spec.Resources}},
+		Volumes:                       []corev1.Volume{{Name: "pgdata", VolumeSource: corev1.VolumeSource{PersistentVolumeClaim: claim}}},
+		TerminationGracePeriodSeconds: new(cmp.Or(spec.StopDelay, defaultStopDelay)),
+	}}
+	if owner.PartialPod != nil {
+		template.ObjectMeta = owner.PartialPod.ObjectMeta
+	}
+	operator := databases.CloudNativePG
+	template.Labels = labels.Merge(template.Labels, labels.Set{"cnpg.io/cluster": o.Name, operator.RoleLabel: operator.PrimaryRoles[0]})
+	pod := new(*owner).withTemplate(&template).Template
+	pod.OwnerReferences[0].APIVersion = clusterKind.apiVersion
+	return pod
 }

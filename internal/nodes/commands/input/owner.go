@@ -45,7 +45,8 @@ type Owner struct {
 	MayOverlap   bool          // the runs of a CronJob
 	LastRun      time.Duration // of a Job or a CronJob; 0 if its status shows none that has ended
 
-	isBudgetOff bool // by the switch of CloudNativePG
+	Primary     *corev1.Pod // as the file of a Cluster of CloudNativePG describes it; nil if its standbys have no budget to go by
+	isBudgetOff bool        // by the switch of CloudNativePG
 
 	// IsUnread is set if the account may not get the object. Its scale may be known all the same.
 	IsUnread bool
@@ -149,6 +150,9 @@ func (o Objects) ownerFrom(kind string, object client.Object) *Owner {
 		case OfOperators:
 			owner := ownerFromOperator(v)
 			owner.isBudgetOff = isBudgetOff(v)
+			if kind == clusterKind.kind {
+				owner.Primary = draftPrimary(v, owner)
+			}
 			return owner
 		case OfOtherPods:
 			owner, _ := ownerOfOtherPods(v) // checkTemplate has noted the mistake

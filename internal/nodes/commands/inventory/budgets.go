@@ -55,6 +55,7 @@ func (l *lister) addBudgets() {
 		unasked := w.Replicas
 		l.applyBudgets(w, budgetsOf[w])
 		w.AskedBudget = w.Budget
+		w.Kept = keptPodOf(w, budgetsOf[w])
 		// Karpenter asks no budget about a pod that it does not evict.
 		if w.EndsWithNode {
 			w.Replicas, w.StartsAhead = unasked, 0

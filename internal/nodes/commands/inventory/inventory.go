@@ -42,6 +42,9 @@ type Workload struct {
 
 	RunTime RunTime // of a Job
 
+	// Kept is nil unless a budget allows no eviction of its only pod or of its primary.
+	Kept *KeptPod
+
 	// FailedSuccessor is the pod with which the workload has gone down after a move, or nil.
 	FailedSuccessor *corev1.Pod
 
@@ -104,6 +107,7 @@ type lister struct {
 // List finds the workloads. The objects must have all pods.
 func List(objects input.Objects, declared input.Declarations, now time.Time) Inventory {
 	l := lister{objects: objects, declared: declared, now: now}
+	l.draftPrimaries()
 	l.findWorkloads()
 	l.findBudgets()
 	l.splitByRole()

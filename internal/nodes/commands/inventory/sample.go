@@ -46,6 +46,7 @@ func (l *lister) describe(w *Workload) {
 		return
 	}
 	w.HasOperator = len(l.chainOf(w.key)) > 1 || (w.template() == nil && !slices.Contains(scalableKinds, w.Kind))
+	w.HasOperator = w.HasOperator || (w.owner != nil && w.owner.Primary != nil)
 	if w.HasOperator && w.template() == nil && !haveOneProgram(all) {
 		w.Budget.Doubt = "its pods run different containers, so they may not replace each other"
 	}

@@ -129,7 +129,7 @@ CloneSet: *operated
 ReplicationController: *operated
 Cluster:
   <<: *operated
-  spec: {instances, enablePDB, stopDelay, nodeMaintenanceWindow: {inProgress}, inheritedMetadata: *podMetadata}
+  spec: {instances, enablePDB, stopDelay, resources, affinity: {nodeSelector, nodeAffinity, tolerations}, nodeMaintenanceWindow: {inProgress}, inheritedMetadata: *podMetadata}
 postgresql: *operated
 PostgresCluster: *operated
 Kafka:

@@ -28,6 +28,9 @@ type Request struct {
 	// Starts says, by NodePool, how long its pods need to become ready.
 	Starts map[string][]finding.Start
 
+	// Databases has by NodePool those whose budgets allow no eviction.
+	Databases map[string]Databases
+
 	IsGentle bool // the policies move pods without a gap
 	IsExempt bool // new policies switch that off
 }
@@ -69,7 +72,7 @@ func Propose(r Request) Proposal {
 	for _, pool := range r.Pools {
 		s.care[pool.NodePool.Name] = care{isDeclined: r.IsExempt}
 		if r.IsGentle {
-			s.care[pool.NodePool.Name] = careFor(pool, r.Now)
+			s.care[pool.NodePool.Name] = careFor(pool, r.Databases[pool.NodePool.Name], r.Now)
 		}
 	}
 	out.Notes = s.advanceKept(r.Pools, thresholds)

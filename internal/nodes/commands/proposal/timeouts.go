@@ -28,7 +28,7 @@ func (r Request) raiseTimeouts() map[string]timeouts {
 		p := *pool.Governance.Policy
 		asPrinted := p
 		if r.IsGentle && r.Kept[p.Name] == nil {
-			careFor(pool, r.Now).applyTo(&asPrinted)
+			careFor(pool, r.Databases[pool.NodePool.Name], r.Now).applyTo(&asPrinted)
 		}
 		t := timeouts{Timeouts: finding.TimeoutsFor(&asPrinted, r.startsBeside(pool, before))}
 		if t.Ready > p.RetryBackoff {

@@ -20,7 +20,9 @@ func (f facts) holdOf(h finding.Hold, claim string) explain.Hold {
 	hold := explain.Hold{Blocker: f.residents.nameOf(h.Blocker), NodeClaim: claim, Remedy: h.Remedy()}
 	hold.Text = fmt.Sprintf("%s %s holds up node %s: %s", h.Kind, h.Name, claim, h.Why)
 	// An operator would undo an edit of its budget (N-543).
-	if h.CordonMayEnd && f.isOfOperator(h.Blocker) {
+	if h.IsOfDatabase() {
+		hold.IsForPlatform = true
+	} else if h.CordonMayEnd && f.isOfOperator(h.Blocker) {
 		hold.IsForPlatform = true
 		hold.Remedy = "let a hook ask its operator to move the pod (docs/nodes/hooks.md)"
 		if !f.pool.Governance.Policy.WaitForPods {

@@ -25,7 +25,7 @@ type neighbours struct {
 	firstRound time.Duration // how long that round takes if replicas leave one by one
 }
 
-func neighboursAmong(all []resident) (n neighbours) {
+func neighboursAmong(all []resident, isMoved func(resident) bool) (n neighbours) {
 	slowest := map[pods.Round]*corev1.Pod{}
 	for _, r := range all {
 		if r.runsElsewhere() {
@@ -47,7 +47,7 @@ func neighboursAmong(all []resident) (n neighbours) {
 		}
 		n.firstRound = max(n.firstRound, min(longestTurns, turns)+timeToStop(r.Sample))
 		isHandedOver := r.Budget.SuccessorOpens && r.NoSecondPod.Code == workload.NoObstacle
-		if r.Budget.ForSeveral.Why != "" || (r.Budget.ForOne.Why != "" && !isHandedOver) {
+		if r.Budget.ForSeveral.Why != "" || (r.Budget.ForOne.Why != "" && !isHandedOver && !isMoved(r)) {
 			n.protection = inventory.ForEver
 		}
 	}

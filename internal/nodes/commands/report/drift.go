@@ -26,7 +26,7 @@ func overflowOf(s *rotation.Snapshot, turns []forecast.ExpectedRotation, leftAlr
 			continue
 		}
 		c := s.ClaimNamed(t.NodeClaim)
-		if c == nil || !c.HasWindowPod {
+		if c == nil || !c.HasWindowPod || s.KeepsDatabase(c, now) {
 			continue
 		}
 		first := firstWindowAfter(c.Drifted, turns)

@@ -28,6 +28,7 @@ func (o Objects) Propose(ctx context.Context, draft v1alpha1.RotationPolicy, nam
 	observer, lacksRights := o.Observer(cluster.DefaultNamespace), r.IsGentle && !o.MayMovePods()
 	if r.Kept = map[string]proposal.Kept{}; r.IsGentle {
 		observer.MayHandOver, observer.MayEvict = true, func() bool { return true }
+		observer.MayDelete = observer.MayEvict
 	}
 	o.Policies = slices.Clone(o.Policies)
 	for _, p := range o.Policies {
@@ -73,12 +74,15 @@ func (o Objects) Propose(ctx context.Context, draft v1alpha1.RotationPolicy, nam
 		}
 	}
 	r.Starts = findStarts(r.Pools, r.IsGentle, all.Workloads)
+	if err := answer(ctx, pools, func() { r.Databases = findDatabases(r.Pools, all.Workloads, r.Now) }); err != nil {
+		return proposal.Proposal{}, err
+	}
 	var out proposal.Proposal
 	err = answer(ctx, pools, func() { out = proposal.Propose(r) })
 	if price := priceOfNewPolicies(out, r, all.Workloads); price.WouldKeep > 0 {
 		notes = append(notes, price.String()+" moveInWindow.exceptNamespaces leaves namespaces out")
 	}
-	notes = append(notes, notesAboutJobs(out, r, all.Workloads)...)
+	notes = slices.Concat(notes, notesAboutJobs(out, r, all.Workloads), notesAboutDatabases(out, r))
 	if lacksRights && slices.ContainsFunc(o.Pods, cluster.MovesPods) {
 		notes = append(notes, "the controller lacks the rights to move pods: "+finding.RestoreRights)
 	} else if lacksRights && len(out.Policies) > 0 {

@@ -58,6 +58,9 @@ func (r *residents) nameOf(b pods.Blocker) string {
 type resident struct {
 	*inventory.Workload
 	places []podPlace // empty if only its next pod may come here
+
+	database exposure.Database
+	isMoved  bool // by the policy, in spite of its budget
 }
 
 // podPlace is a pod on a node.
@@ -144,6 +147,7 @@ func addObstacles(ctx context.Context, p pool, all []resident, now time.Time) (s
 	err = p.reading.Answer(ctx, func() {
 		stuck = stuckPods{}
 		for i, r := range all {
+			all[i].database = databaseOf(p.Snapshot, r.Workload, now)
 			if len(r.places) == 0 || !r.NeedsProof() {
 				continue
 			}

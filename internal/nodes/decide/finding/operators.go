@@ -49,6 +49,9 @@ func AfterCordon(s *rotation.Snapshot, node string, now time.Time) *pods.OnNode 
 	return pods.NewOnNode(on.Pods, slices.DeleteFunc(slices.Clone(on.Budgets), opens))
 }
 
+// IsOfDatabase reports whether the remedy is one for a database with a closed budget.
+func (h Hold) IsOfDatabase() bool { return h.CordonMayEnd && h.optionsForDatabase() != nil }
+
 // optionsForDatabase returns what lets a database of a known kind leave under its closed budget, or nil.
 func (h Hold) optionsForDatabase() []string {
 	s, p := h.pool, h.pool.Governance.Policy
@@ -72,6 +75,9 @@ func (h Hold) optionsForDatabase() []string {
 	value := rotation.OverridesAlways
 	if s.KarpenterOverridesOn(h.claim) {
 		value = rotation.OverridesLikeKarpenter
+	}
+	if p.Overrides == value || p.Overrides == rotation.OverridesAlways || p.OverrideRefused {
+		return nil
 	}
 	return []string{
 		fmt.Sprintf("let tasuki restart the pod in the window in spite of its budget, with moveInWindow.enabled and moveInWindow.overrideBudgets: %s", value),

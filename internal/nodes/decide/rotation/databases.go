@@ -36,6 +36,15 @@ func (s *Snapshot) KarpenterOverridesOn(c *NodeClaim) bool {
 	return c.GracePeriod != nil && (c.ExpireAfter != nil || mayGoForDrift)
 }
 
+// KarpenterOverridesOnAll reports whether that is so for each node of the pool that ever has to go, and for later ones.
+func (s *Snapshot) KarpenterOverridesOnAll() bool {
+	isForced := func(grace, life *time.Duration) bool {
+		return grace != nil && (life != nil || !s.NodePool.KeepsDrifted)
+	}
+	isSpared := func(c NodeClaim) bool { return c.Deleting.IsZero() && !isForced(c.GracePeriod, c.ExpireAfter) }
+	return isForced(s.NodePool.GracePeriod, s.NodePool.ExpireAfter) && !slices.ContainsFunc(s.NodeClaims, isSpared)
+}
+
 // OverrideOf returns what a policy with overrideBudgets does about the budget of a pod, whether the pod is ready or not. It returns the zero value
 // unless the pod is the only one of a closed budget.
 func (s *Snapshot) OverrideOf(pod *corev1.Pod, budgets []pods.Budget, now time.Time) workload.Override {
@@ -82,9 +91,9 @@ func (s *Snapshot) mayKeepForDatabase(c *NodeClaim) bool {
 	return p.WaitForPods || s.overridesOn(p, c)
 }
 
-// keepsDatabase reports whether the node of c stays protected in an open window (N-514). Karpenter would wait for the budget, and end the pod only
+// KeepsDatabase reports whether the node of c stays protected in an open window (N-514). Karpenter would wait for the budget, and end the pod only
 // at the end of the terminationGracePeriod, at any hour.
-func (s *Snapshot) keepsDatabase(c *NodeClaim, now time.Time) bool {
+func (s *Snapshot) KeepsDatabase(c *NodeClaim, now time.Time) bool {
 	if !s.mayKeepForDatabase(c) {
 		return false
 	}

@@ -118,7 +118,7 @@ func (s *Snapshot) LeftToKarpenter(now time.Time) (claims []string) {
 	for i := range s.NodeClaims {
 		c := &s.NodeClaims[i]
 		isFree := c.Deleting.IsZero() && !c.isInFlight() && !s.Nodes[c.NodeName].hasDoNotDisrupt()
-		if isFree && p.leftToDrift[c.NodeName] && s.hasWindowPod(c.NodeName) {
+		if isFree && p.leftToDrift[c.NodeName] && s.hasWindowPod(c.NodeName) && !s.KeepsDatabase(c, now) {
 			claims = append(claims, c.Name)
 		}
 	}
