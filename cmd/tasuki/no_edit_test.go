@@ -108,7 +108,7 @@ func TestDatabasesNeedNoLabel(t *testing.T) {
 	expectAnswer(t, kubeconfig, "plan --fail-on-gaps", exitPlanGaps, "while it is down, the policy does not keep its node", "label")
 
 	const closed = "allow an eviction"
-	guarded := database + budgetOfApp("minAvailable: 1")
+	guarded := database + budgetOfApp("maxUnavailable: 0")
 	checkCommands(t, map[string]commandCase{
 		"a closed budget":          {holding(t, platform) + guarded, "plan", 0, "(?i)" + closed + ".*The policy keeps the pod", "label"},
 		"that before moveInWindow": {platform + guarded, "plan", 0, `Set moveInWindow.*Once tasuki keeps the pod until the window[^\n]*` + closed, "label"},

@@ -260,7 +260,7 @@ func (c *drawnCluster) addPolicies(t testing.TB, policies string) {
 		p.Generation = 1
 		p.Status = v1alpha1.RotationPolicyStatus{
 			ObservedGeneration: 1, MaxRotations: cluster.DefaultMaxRotations,
-			Controller: &v1alpha1.ControllerSettings{Namespace: cluster.DefaultNamespace, MayEvict: true, RestartNamespaces: []string{"*"}},
+			Controller: &v1alpha1.ControllerSettings{Namespace: cluster.DefaultNamespace, MayEvict: true, MayDelete: true, RestartNamespaces: []string{"*"}},
 			Conditions: []metav1.Condition{{Type: v1alpha1.ConditionGentleDrains, Status: metav1.ConditionTrue}},
 		}
 		for _, pool := range p.Spec.NodePoolSelector.Names {

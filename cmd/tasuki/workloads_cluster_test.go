@@ -175,7 +175,7 @@ func TestClusterWithoutTasuki(t *testing.T) {
 
 func TestClusterWithABlockedDatabase(t *testing.T) {
 	_, kubeconfig := serveRunning(t, readmePlatform(t)+nodeOfWeb+workloadsOfCase(t, "vault", "vault"))
-	expectAnswer(t, kubeconfig, "plan", exitPlanLoses, "Allow an eviction.*default/archive", "run tasuki plan on the cluster")
+	expectAnswer(t, kubeconfig, "plan", exitPlanLoses, "overrideBudgets.*allow an eviction.*default/archive", "run tasuki plan on the cluster")
 	expectAnswer(t, kubeconfig, "status", exitOK, "interrupt 1 of 1", windowPodsHeading)
 }
 

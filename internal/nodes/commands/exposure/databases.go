@@ -73,6 +73,7 @@ func (f *Facts) moveDatabasesAsInit() {
 
 func wordSetOverrideBudgets(f *Facts, r *Remedy) {
 	const effect = "tasuki then deletes the pod in the window although its budget forbids that"
+	r.Otherwise = "ask the owner to allow an eviction"
 	switch {
 	case f.LacksRight:
 		r.Text = "upgrade the chart, which lets the controller delete the pod for moveInWindow.overrideBudgets"

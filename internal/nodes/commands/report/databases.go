@@ -23,7 +23,7 @@ func databaseOf(s *rotation.Snapshot, w *inventory.Workload, now time.Time) expo
 	case kept == nil:
 	case databases.IsPrimary(kept.Pod) && s.WantsStandby(kept.Pod):
 		d := exposure.Database{Way: exposure.SwitchesOver}
-		if h := databases.HindranceTo(kept.Pod, s.InstancesOf(kept.Pod), now); h.Lasts() {
+		if h := s.HindranceTo(kept.Pod, now); h.Lasts() {
 			d.Hindrance = h.Why
 		} else if h.Passes && len(w.Pods) > 0 {
 			d.Doubt = "no standby can take over now, because " + h.Why
@@ -56,8 +56,16 @@ func (v poolView) asDatabase(r resident) resident {
 				human.Duration(timeToStop(r.Sample)), human.Duration(*v.gracePeriod))
 		}
 	}
+	if r.database.Way == exposure.Restarts && slices.ContainsFunc(r.places, v.isDrainedByKarpenter) {
+		r.database = exposure.Database{}
+	}
 	r.isMoved = v.moves(r, false)
 	return r
+}
+
+// isDrainedByKarpenter reports whether it is too late for a rotation to move a pod.
+func (f *facts) isDrainedByKarpenter(place podPlace) bool {
+	return !place.claim.Deleting.IsZero() || f.pool.Nodes[place.claim.NodeName].DisruptionTaint() != ""
 }
 
 // moves reports whether the policy gets past the budget of a database. With asSetUp, a pool without a policy counts as having that of tasuki init.

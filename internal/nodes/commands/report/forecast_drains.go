@@ -53,8 +53,7 @@ func (f facts) newDrainForecast() drainForecast {
 // drainsOf returns the first drain of each cause.
 func (d drainForecast) drainsOf(r resident) (all []exposure.Drain) {
 	for _, place := range r.places {
-		// The policy cannot move a database off a node that Karpenter drains already.
-		isMoved := r.isMoved && place.claim.Deleting.IsZero() && d.pool.Nodes[place.claim.NodeName].DisruptionTaint() == ""
+		isMoved := r.isMoved && !d.isDrainedByKarpenter(place)
 		if !r.isBlocked() || isMoved || place.pod.DeletionTimestamp != nil {
 			place.pod = nil // all such pods of a node leave together
 		}

@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tasuki-io/tasuki/internal/nodes/decide/pods"
 	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
 
@@ -149,19 +148,13 @@ func TestPauseBetweenTwoDeletions(t *testing.T) {
 		w.expectDatabases(t, databaseOutcome{deletions: 2})
 	})
 	t.Run("the window closes", func(t *testing.T) {
-		slow := lone("mail", 0)
-		slow.warmUp = 8 * time.Minute
-		c := databaseCase(1, slow, lone("wiki", 0))
-		c.acts = []timed[weekAct]{c.acts[0], {what: actFreeze, at: firstWindow.Add(-time.Hour), lasts: 4*time.Hour + 34*time.Minute}}
-		c.prepare = func(w *week) {
-			w.at(firstWindow.Add(3*time.Hour+35*time.Minute), func() { w.podStart = 14 * time.Minute })
-			w.at(firstWindow.Add(5*time.Hour), func() { w.podStart = 20 * time.Second })
-		}
+		c := databaseCase(1, lone("mail", 0), lone("wiki", 0), lone("orders", 0), lone("stock", 0))
+		c.acts = append(c.acts, timed[weekAct]{what: actFreeze, at: firstWindow.Add(-time.Hour), lasts: 4*time.Hour + 34*time.Minute})
+		c.prepare = func(w *week) { w.podStart = 9 * time.Minute }
 		c.at = firstWindow.Add(23 * time.Hour)
 		w := c.play(t, true)
-		w.expectDatabases(t, databaseOutcome{oldNodes: 1, deletions: 1})
-		if !pods.IsReady(w.podsOf(w.workloads[1])[0]) {
-			t.Error("the second database does not serve")
-		}
+		w.expectDatabases(t, databaseOutcome{oldNodes: 1, deletions: 3})
+		w.playUntil(firstWindow.Add(28 * time.Hour))
+		w.expectDatabases(t, databaseOutcome{deletions: 4})
 	})
 }

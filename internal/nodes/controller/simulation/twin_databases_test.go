@@ -161,6 +161,20 @@ func (w *week) runOperators() {
 	}
 }
 
+// lacksStandby reports whether a pod is a primary that no cordon would move.
+func (w *week) lacksStandby(p *corev1.Pod) bool {
+	canTakeOver := func(other *corev1.Pod) bool {
+		return pods.IsReady(other) && other.Spec.NodeName != p.Spec.NodeName && !w.isOnCordonedNode(other)
+	}
+	return isPrimary(p) && !slices.ContainsFunc(w.podsOf(w.workloadOf(p)), canTakeOver)
+}
+
+// hasBudgetThatStands reports whether a workload may keep its node from every rotation.
+func (w *week) hasBudgetThatStands(app *judgedWorkload) bool {
+	isOverridden := app.isLone && app.backup.from.IsZero() && w.history.has(withOverrides)
+	return app.maxUnavailable == 0 && !isOverridden
+}
+
 func (w *week) isOnCordonedNode(p *corev1.Pod) bool {
 	n, _ := w.api.get(simNodes, p.Spec.NodeName).(*corev1.Node)
 	return n != nil && n.Spec.Unschedulable

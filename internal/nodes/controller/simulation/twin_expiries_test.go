@@ -17,6 +17,8 @@ import (
 type windowLoad struct {
 	workloads []*judgedWorkload
 	keptFor   *judgedWorkload // lacks a pod, and might not get those of the node back; may be nil
+
+	lacksStandby bool // so that its primary could not leave
 }
 
 // span is a time in which no rotation can be expected.
@@ -43,6 +45,7 @@ func (w *week) noteWindowLoads(until time.Time) {
 			if len(w.crashLoops) > 0 && w.mayNotComeBack(p) {
 				load.keptFor = app
 			}
+			load.lacksStandby = load.lacksStandby || w.lacksStandby(p)
 			w.inLastWindow[p.Spec.NodeName] = load
 		}
 	}
@@ -75,7 +78,7 @@ func (w *week) judgeExpiries() {
 	for _, node := range slices.Sorted(maps.Keys(w.expired)) {
 		e, at := w.expired[node], w.endings[node].at
 		switch {
-		case !w.hadWholeWindow(at), slices.ContainsFunc(e.workloads, func(app *judgedWorkload) bool { return w.wasBlocked(app, at) }):
+		case !w.hadWholeWindow(at), e.lacksStandby, slices.ContainsFunc(e.workloads, func(app *judgedWorkload) bool { return w.wasBlocked(app, at) }):
 		case e.keptFor == nil:
 			w.breaks(lawOfExpiry, "%s has expired at %s", node, at.Format("Mon 02 15:04:05"))
 		case w.wasForeseeable(e.keptFor) && len(newWeek(w.t, w.history, true).status().LeadingTo(explain.NodesExpire)) == 0:
@@ -107,7 +110,7 @@ func (w *week) wasBlocked(app *judgedWorkload, deadline time.Time) bool {
 			refusals = append(refusals, span{f.at, f.at.Add(f.lasts)})
 		}
 	}
-	return app.maxUnavailable == 0 || !w.history.hasWindowAfter(refusals, deadline)
+	return w.hasBudgetThatStands(app) || !w.history.hasWindowAfter(refusals, deadline)
 }
 
 // hadWholeWindow reports whether a window lies between the last repair and a deadline.

@@ -155,7 +155,7 @@ func (w *week) stopsGoodImage() bool {
 // holdsItsNode reports whether a pod may not leave, or its workload would lack too many pods without it.
 func (w *week) holdsItsNode(p *corev1.Pod) bool {
 	app := w.workloadOf(p)
-	return app.maxUnavailable == 0 || app.isDryRunRefused || (app.replicas > 1 && w.readyOf(app) < app.replicas)
+	return w.hasBudgetThatStands(app) || w.lacksStandby(p) || app.isDryRunRefused || (app.replicas > 1 && w.readyOf(app) < app.replicas)
 }
 
 // hasNodeWithUnreadyPods reports whether a node has outlasted the revert of an image on which pods run without becoming ready. That cluster is not

@@ -64,17 +64,20 @@ func IsPrimary(pod *corev1.Pod) bool {
 // Hindrance says why no standby can take over from a primary now. It is zero if one can.
 type Hindrance struct {
 	Why    string
-	Passes bool // when an instance is back that has only moved or restarted
+	Passes bool // when an instance has moved or restarted
 }
 
 // Lasts reports whether a person has to act.
 func (h Hindrance) Lasts() bool { return h.Why != "" && !h.Passes }
 
 // HindranceTo takes the workload of the primary with all its pods, which may be nil. CloudNativePG does not switch over while any instance is not
-// ready, or shares the node of the primary (N-511).
-func HindranceTo(primary *corev1.Pod, w *workload.State, now time.Time) (found Hindrance) {
+// ready or shares the node of the primary, and never to a cordoned node (N-511).
+func HindranceTo(primary *corev1.Pod, w *workload.State, isCordoned func(node string) bool, now time.Time) (found Hindrance) {
 	if w == nil || w.Replicas < 2 {
 		return Hindrance{Why: "it has no standby"}
+	}
+	if !slices.ContainsFunc(w.Pods, func(other workload.Pod) bool { return other.Name != primary.Name && !isCordoned(other.Node.Name) }) {
+		found = Hindrance{Why: "the nodes of its standbys are cordoned", Passes: true}
 	}
 	if len(w.Pods) < w.Replicas {
 		found = Hindrance{Why: fmt.Sprintf("it has only %d of its %d instances", len(w.Pods), w.Replicas), Passes: true}

@@ -26,7 +26,7 @@ func movesAtCordon(s *rotation.Snapshot, pod *corev1.Pod, now time.Time) bool {
 	if _, isKnown := databases.OperatorOf(pod); !isKnown {
 		return hasOperator(pod)
 	}
-	return databases.IsPrimary(pod) && !databases.HindranceTo(pod, s.InstancesOf(pod), now).Lasts()
+	return databases.IsPrimary(pod) && !s.HindranceTo(pod, now).Lasts()
 }
 
 // trustsCordon reports whether a forecast expects a cordon to open the budgets of operators on a node (N-212). It does until one has been in vain.
@@ -57,7 +57,7 @@ func (h Hold) optionsForDatabase() []string {
 	s, p := h.pool, h.pool.Governance.Policy
 	if databases.IsPrimary(h.pod) && s.WantsStandby(h.pod) {
 		var steps []string
-		if hindrance := databases.HindranceTo(h.pod, s.InstancesOf(h.pod), h.now); hindrance.Lasts() {
+		if hindrance := s.HindranceTo(h.pod, h.now); hindrance.Lasts() {
 			steps = append(steps, "give the database a ready standby on another node, because "+hindrance.Why)
 		}
 		if !p.WaitForPods {

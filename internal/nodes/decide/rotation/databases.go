@@ -117,6 +117,11 @@ func (s *Snapshot) WantsStandby(primary *corev1.Pod) bool {
 	return w != nil && w.Replicas > 1
 }
 
+// HindranceTo returns why no standby can take over from a primary now.
+func (s *Snapshot) HindranceTo(primary *corev1.Pod, now time.Time) databases.Hindrance {
+	return databases.HindranceTo(primary, s.InstancesOf(primary), func(node string) bool { return s.Nodes[node].Unschedulable }, now)
+}
+
 // InstancesOf returns the workload of a primary with its pods, or nil. The pods of a Cluster do not show an instance that is missing.
 func (s *Snapshot) InstancesOf(primary *corev1.Pod) *workload.State {
 	of := pods.WorkloadOrPod(primary)
