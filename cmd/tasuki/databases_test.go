@@ -81,7 +81,7 @@ func TestPrimaryNeedsAStandby(t *testing.T) {
 	}
 	pair := caseFile(t, "databases/database-with-a-standby-needs-an-edit")
 	code, policy, notes := runAt(pair, "init --move-pods --timezone UTC", "--window", "Wed,Sat 02:00-06:00")
-	if code != 0 || !strings.Contains(policy, "waitForPods: {enabled: true}") || strings.Contains(policy, "overrideBudgets") {
+	if code != 0 || !strings.Contains(policy, "waitForPods: {enabled: true}") || strings.Contains(policy, "overrideBudgets") || strings.Contains(notes, "holds up") {
 		t.Fatalf("init exits with %d:\n%s%s", code, notes, policy)
 	}
 	const status = `status: {observedGeneration: 1, controller: {namespace: tasuki, mayEvict: true, mayDelete: true, restartNamespaces: ["*"]}}`
@@ -111,7 +111,7 @@ func TestPrimaryNeedsAStandby(t *testing.T) {
 		"that overridden":        {overriding + cluster, "notes-db safe noDrain", 0},
 		"that of an unseen size": {overriding, "notes-db exposed +allowEviction", exitPlanLoses},
 	} {
-		code, out, _ := runAt(c.objects, "plan --fail-on-gaps -o json")
+		code, out, _ := runAt(c.objects, "plan --fail-on-gaps --days 90 -o json")
 		if got := outcomesIn(t, out); got != c.want || code != c.code {
 			t.Errorf("%s: got %q and the exit code %d, want %q and %d", name, got, code, c.want, c.code)
 		}

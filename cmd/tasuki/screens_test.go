@@ -307,3 +307,24 @@ func TestScreenAsksForNoEditOfAnOperatorsBudget(t *testing.T) {
 		t.Error(text)
 	}
 }
+
+// N-540
+func TestEachCauseIsOneTrueTask(t *testing.T) {
+	for name, c := range map[string]struct{ want, lacks string }{
+		"slow-workers":              {`First raise terminationGracePeriod.*may need 6h to stop, but after 1h`, ""},
+		"kafka-beside-a-node-group": {`1\. PodDisruptionBudget shop/kafka.*Add the label.*let one pod go at a time`, `shop/kafka blocks.*shop/kafka blocks`},
+		"two-blockers-share-nodes":  {`Clears 2 nodes and 1 workload \(the nodes only with other tasks\)`, ""},
+		"crashing-member":           {`Repair the pods of the budget that are down. Clears 2 nodes and 1 workload`, ` 2\. `},
+		"spot":                      {`1\. A spot notice can interrupt`, ""},
+		"without-the-chart":         {`Or add the output of helm template`, ""},
+	} {
+		objects := caseFile(t, "tasks/"+name)
+		if name != "without-the-chart" {
+			objects += chartWith()
+		}
+		text, _ := planAtScreenTime(t, objects, "-f", "-")
+		if text = unfolded(text); !matches(c.want, text) || matches(c.lacks, text) {
+			t.Errorf("%s: want %q without %q:\n%s", name, c.want, c.lacks, text)
+		}
+	}
+}

@@ -155,9 +155,9 @@ func TestReportedGaps(t *testing.T) {
 	chart := edited(t, app("Deployment", 2, "", `annotations: {noderotation.io/moves-pods: "true", noderotation.io/gentle-drains: "true"}`), "{labels: {", "{labels: {app.kubernetes.io/name: tasuki, ")
 	checkPlans(t, map[string]planCase{
 		"replicas that share a node come first": {file("four_without_budget"), 0, `shop/web: no budget;.*shop/api: no budget, but.*shop/auth: no budget, but.*shop/cache: no budget, but`, "whenever replicas"},
-		"no gentle drains":                      {file("without_gentle_drains"), 0, `\nDrains can interrupt 2 of 2.*Set controller.gentleDrains of the chart.\s+Deployment store/cart: one replica; by consolidation`, "No findings"},
-		"a preview":                             {preview, 0, `gentleDrains of the chart.\s+Deployment store/cart: .*until the window.\s+Deployment store/wiki: [^\n]*\n\n.*wiki: its strategy is Recreate`, `wiki[^\n]*movePods`},
-		"workloads in Git":                      {file("cache_and_front"), 0, `gentleDrains of the chart.\s+Deployment default/front.*moveInWindow.*StatefulSet default/cache.*Assumed`, "Not judged"},
+		"no gentle drains":                      {file("without_gentle_drains"), 0, `\nDrains can interrupt 2 of 2.*Set controller.gentleDrains of the chart. Or add the output of helm template[^\n]*\s+Deployment store/cart: one replica; by consolidation`, "No findings"},
+		"a preview":                             {preview, 0, `gentleDrains of the chart. Or add the output of helm template[^\n]*\s+Deployment store/cart: .*until the window.\s+Deployment store/wiki: [^\n]*\n\n.*wiki: its strategy is Recreate`, `wiki[^\n]*movePods`},
+		"workloads in Git":                      {file("cache_and_front"), 0, `gentleDrains of the chart. Or add the output of helm template[^\n]*\s+Deployment default/front.*moveInWindow.*StatefulSet default/cache.*Assumed`, "Not judged"},
 		"the chart in Git":                      {file("office") + chart, 0, "interrupt none of 3", "Set controller"},
 		"a Rollout":                             {app("Deployment", 1) + objectOfApp("argoproj.io/v1alpha1", "Rollout", "replicas: 1"), 0, "It is not known.*Not judged: 1.*Rollout default/app", "none of"},
 		"a blocked node":                        {file("vault"), 0, "would block their node.*PodDisruptionBudget default/archive allows no eviction", ""},

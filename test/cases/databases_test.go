@@ -101,7 +101,7 @@ func imageReachesDatabases(p *pool) {
 		p.t.Errorf("%d switchovers before the window", n)
 	}
 
-	p.setWindow(-time.Minute, 4*time.Hour)
+	p.setWindow(time.Minute, 4*time.Hour)
 	p.awaitReplacement()
 	p.awaitPods(7)
 	if n := operator.switchovers.Load(); n != 1 || operator.failovers.Load() > 0 {
@@ -146,7 +146,9 @@ func databaseGetsItsGracePeriod(p *pool) {
 	u.Run("bin/tasuki rotate nodepool " + p.name)
 	p.await("the deletion", func() bool { return p.firstDeleted(&old) != nil })
 	time.Sleep(stop - 10*time.Second)
-	if now := p.podOf("mail"); now.UID != old.UID || *now.DeletionGracePeriodSeconds != 90 || p.oldClaims()[0].DeletionTimestamp != nil {
+	var now corev1.Pod
+	kit.Must(p.t, p.Client.Get(p.t.Context(), client.ObjectKeyFromObject(&old), &now))
+	if now.UID != old.UID || *now.DeletionGracePeriodSeconds != 90 || p.oldClaims()[0].DeletionTimestamp != nil {
 		p.t.Error("the pod has not got its 90 seconds, or its node is being deleted")
 	}
 	p.awaitReplacement()

@@ -53,6 +53,9 @@ func (f Facts) judge() Workload {
 		w.Outcome = NotJudged
 		w.Why = found.doubt
 		w.Remedies = f.remediesForDoubt()
+		if f.Budget.IsStuck && found.doubt == f.Budget.Doubt {
+			w.stuckBudget = f.Budget.Name
+		}
 	default:
 		w.Outcome = Safe
 		w.Proofs = found.decidingProofs()

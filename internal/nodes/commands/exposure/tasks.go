@@ -116,10 +116,13 @@ func (v Verdict) remedySections() []Section {
 // remediesByCause joins the remedies that have one cause: the label with the end of a protection, and all that a long grace period needs.
 func (w Workload) remediesByCause() (all []Remedy) {
 	isLabelTold := slices.ContainsFunc(w.Remedies, func(r Remedy) bool { return r.NeedsLabel })
+	isOnlyForOtherNodes := func(r Remedy) bool { return r.Action == AllowEviction && strings.HasPrefix(r.Text, afterPool) }
+	isEvictionTold := slices.ContainsFunc(w.Remedies, func(r Remedy) bool { return r.Action == AllowEviction && !isOnlyForOtherNodes(r) })
 	for _, r := range w.Remedies {
 		ofGrace := slices.IndexFunc(all, func(other Remedy) bool { return other.Otherwise == shortenGrace })
 		switch {
 		case isLabelTold && (r.Action == AddLabel || r.Action == LabelPods):
+		case isEvictionTold && isOnlyForOtherNodes(r):
 		case r.Action == RaiseGrace && ofGrace >= 0:
 			all[ofGrace].Text += ", and ask the platform team to " + r.Text
 			all[ofGrace].DriftsNodes = r.DriftsNodes
@@ -161,7 +164,7 @@ func taskFor(r Remedy, needing []*Workload, isTold map[string]bool) Task {
 }
 
 func (w Workload) entry(why string) Entry {
-	e := Entry{Name: w.Name, Why: why, Cause: why, Source: w.Source, IsDown: w.isDown, rank: usual}
+	e := Entry{Name: w.Name, Why: why, Cause: why, Source: w.Source, IsDown: w.isDown, Blocker: w.stuckBudget, rank: usual}
 	switch {
 	case w.holdsNode:
 		e.rank = holdsNode
@@ -202,6 +205,9 @@ func (w Workload) aboutDoubt() (advice, why string) {
 	}
 	if w.isDown {
 		return "repair the pod or its node", w.Why
+	}
+	if w.stuckBudget != "" {
+		return "repair the pods of the budget that are down", w.Why
 	}
 	if len(w.Remedies) == 0 {
 		return "make a proof possible" + accept, w.Why

@@ -67,6 +67,16 @@ func wordAllowEviction(f *Facts, r *Remedy) {
 	default:
 		putLabelFirst(f, r)
 	}
+	if f.DoNotDisrupt != "" && f.CutShort != "" {
+		r.Text += ". First raise terminationGracePeriod of the NodePool or shorten that of the pods, because each drain would cut it short: " + f.CutShort
+	}
+}
+
+// wordSetChart is for files that lack the chart, although their cluster may have it.
+func wordSetChart(f *Facts, r *Remedy) {
+	if f.IsOfFiles && !f.HasChart && f.HasPolicy {
+		r.Otherwise = "add the output of helm template for that chart to the files, if the cluster has the value"
+	}
 }
 
 // putHoldFirst says what replaces the protection that a remedy ends (N-360).
@@ -113,7 +123,7 @@ func (b Budget) describeRepair() string {
 	case b.Operator != "" && b.Advised == WithoutBudget:
 		return "switch the PodDisruptionBudget off in the " + b.Operator + " that owns it"
 	case b.Operator != "":
-		return "in the " + b.Operator + " that owns the PodDisruptionBudget, ask for " + string(b.Advised) + ", or switch that budget off and add your own"
+		return "in the " + b.Operator + " that owns the PodDisruptionBudget, let one pod go at a time, or switch that budget off and add your own with " + string(b.Advised)
 	case b.Advised == WithoutBudget:
 		return "let no PodDisruptionBudget select the pod"
 	case b.IsShared && b.LimitOfRest != "":
@@ -216,10 +226,12 @@ func wordAddReplica(f *Facts, r *Remedy) {
 	}
 }
 
+const afterPool = "after any remedy for its NodePool, "
+
 // afterNodePool keeps a closed budget in place until the remedies for the NodePool have replaced that protection (N-360).
 func afterNodePool(f *Facts, text string) string {
 	if f.IsInNodePool && f.Budget.IsClosedOnPurpose {
-		return "after any remedy for its NodePool, " + text
+		return afterPool + text
 	}
 	return text
 }

@@ -98,6 +98,7 @@ type Workload struct {
 
 	blocker     string // the object that keeps a drain of its node from ending
 	unblockedBy Action // the remedy that ends this
+	stuckBudget string // the only reason why it is not judged
 
 	// ifEdited has the remedies with an edit by the owner, if Remedies lets the platform team do without that.
 	ifEdited []Remedy

@@ -140,7 +140,7 @@ func (l *lister) applyBudget(w *Workload, b *budget) {
 	own := &w.Budget
 	own.Name, own.Operator = "PodDisruptionBudget "+b.name(), input.OperatorOf(b)
 	own.Doubt = cmp.Or(b.doubt, own.Doubt)
-	own.MayNeverOpen = b.doubt != ""
+	own.MayNeverOpen, own.IsStuck = b.doubt != "", b.isStuck(l.now)
 	own.Strangers = b.closedBy
 	own.KeptJobs = b.keptJobs()
 	own.LimitOfRest = b.limitWithout(w)

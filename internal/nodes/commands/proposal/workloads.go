@@ -23,7 +23,7 @@ func heldUpNotes(choices []choice, now time.Time) (notes []string) {
 				if h.Until.IsZero() || h.CanCostNode() && slices.ContainsFunc(c.turns, func(t forecast.ExpectedRotation) bool { return t.NodeClaim == claim.Name && t.Lost != "" }) {
 					remedy = h.Remedy()
 				}
-				if remedy != "" {
+				if remedy != "" && !h.AwaitsCordon() {
 					advice[h.Workload], nodes[h.Workload] = fmt.Sprintf("%s %s: %s; %s", h.Kind, h.Name, h.Why, remedy), append(nodes[h.Workload], claim.Name)
 				}
 			}

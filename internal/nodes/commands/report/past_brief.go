@@ -33,7 +33,7 @@ func (r GapRecord) Brief(days int, now time.Time) string {
 	add("Lost majorities", gaps.LostMajority)
 	add("Ended pods of Jobs", gaps.EndedJob)
 	add("Prevented", gaps.HandOver, gaps.Turn)
-	add("Jobs that drains waited for", gaps.FinishedJob)
+	add("Jobs that tasuki has let finish", gaps.FinishedJob)
 	if r.Unread != "" {
 		sentences = append(sentences, "But "+r.Unread+".")
 	}

@@ -109,6 +109,8 @@ func (l *taskList) describeEntries(d *draft) []string {
 		workloads += " at " + first.Source.String()
 	}
 	switch {
+	case d.action == exposure.UseOnDemand:
+		return []string{"a spot notice can interrupt " + workloads}
 	case d.action == exposure.AddPolicy:
 		return []string{"NodePool " + human.Some(l.answer.poolsWithoutPolicy(), namesOfTask) + " has no window yet"}
 	case d.action == exposure.TaintOtherNodes, d.action == exposure.UseNodePools:

@@ -24,6 +24,9 @@ type Task struct {
 	Bystanders []string         // the workloads that are safe from the expiry of a node after it
 	Nodes      []string         // the NodeClaims that it frees, or saves from their expiry
 	Shared     int              // how many of all those workloads need another task, too
+
+	sharesNodes bool // another task has to free one of them, too
+	clearsNone  bool // it only says what will happen
 }
 
 // Workloads returns the names of the entries and of the bystanders, each once.
@@ -52,12 +55,14 @@ func (t Task) describeGain() string {
 	}
 	text := "Clears " + strings.Join(gains, " and ")
 	switch {
-	case len(gains) == 0:
+	case len(gains) == 0, t.clearsNone:
 		return ""
-	case t.Shared == 0:
+	case t.Shared == 0 && !t.sharesNodes:
 		return text + "."
 	case t.Shared == workloads:
 		return text + ", with other tasks."
+	case t.Shared == 0:
+		return text + " (the nodes only with other tasks)."
 	}
 	return fmt.Sprintf("%s (%d only with other tasks).", text, t.Shared)
 }
@@ -119,7 +124,7 @@ func (l *taskList) addRemedies() {
 }
 
 func (l *taskList) addRemedy(task exposure.Task) {
-	wanted := Task{Who: cmp.Or(task.Who, exposure.Owner), Remedy: task.String()}
+	wanted := Task{Who: cmp.Or(task.Who, exposure.Owner), Remedy: task.String(), clearsNone: task.Action == exposure.AwaitDrain}
 	level := isRisk
 	if task.IsOnlyForSpot {
 		level = isOptional
@@ -302,7 +307,7 @@ func (l *taskList) finish() (tasks []Task) {
 		d.Bystanders = sortedOnce(d.Bystanders)
 		d.Nodes = presentNodes(d.Nodes)
 		size[d] = len(d.Workloads()) + len(d.Nodes)
-		for _, name := range d.Workloads() {
+		for _, name := range slices.Concat(d.Workloads(), d.Nodes) {
 			needs[name]++
 		}
 	}
@@ -313,6 +318,7 @@ func (l *taskList) finish() (tasks []Task) {
 				d.Shared++
 			}
 		}
+		d.sharesNodes = slices.ContainsFunc(d.Nodes, func(node string) bool { return needs[node] > 1 })
 		if d.code == "" {
 			d.Causes = append(d.Causes, l.describeEntries(d)...)
 		}

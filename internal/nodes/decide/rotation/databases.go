@@ -72,8 +72,18 @@ func (s *Snapshot) overrideIn(p *Policy, node string) func(*corev1.Pod, time.Tim
 	}
 }
 
+// isWindowPod reports whether the pod on a node moves only in a window. In a forecast, pods leave the nodes on which they are listed.
 func (s *Snapshot) isWindowPod(node string, pod *corev1.Pod) bool {
-	return slices.Contains(s.WindowWorkloads[node], pods.WorkloadOrPod(pod))
+	w := pods.WorkloadOrPod(pod)
+	if s.Reads.Foreseen == nil {
+		return slices.Contains(s.WindowWorkloads[node], w)
+	}
+	for _, all := range s.WindowWorkloads {
+		if slices.Contains(all, w) {
+			return true
+		}
+	}
+	return false
 }
 
 // HoldsPrimariesIn reports whether a policy moves the primaries of a namespace only in a window (N-510).
@@ -82,10 +92,10 @@ func (s *Snapshot) HoldsPrimariesIn(namespace string, now time.Time) bool {
 	return slices.ContainsFunc(s.Governance.policies(), holds) && !s.IsStopped(now)
 }
 
-// mayKeepForDatabase reports whether Karpenter could force a pod off the node that the policy would move more gently. It asks for nothing.
+// mayKeepForDatabase reports whether Karpenter could force a pod off the node after the window. It asks for nothing.
 func (s *Snapshot) mayKeepForDatabase(c *NodeClaim) bool {
 	p := s.Governance.Policy
-	if p == nil || c == nil || c.GracePeriod == nil || len(s.WindowWorkloads[c.NodeName]) == 0 {
+	if p == nil || p.Measure.Continuous || c == nil || c.GracePeriod == nil || len(s.WindowWorkloads[c.NodeName]) == 0 {
 		return false
 	}
 	return p.WaitForPods || s.overridesOn(p, c)

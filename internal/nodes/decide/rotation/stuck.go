@@ -141,7 +141,7 @@ func (s *Snapshot) describeStuck(c *NodeClaim, now time.Time) StuckNode {
 	} else if len(left) > 0 {
 		blocker, why = "Pod "+left[0].Namespace+"/"+left[0].Name, "still on the node: "+s.listPodsLeft(c.NodeName)
 	}
-	f := warning("DeletionStuck", "see docs/nodes/runbook.md#deletionstuck", "NodeClaim %s is being deleted since %s: %s", c.Name, times.FormatTime(c.Deleting), why)
+	f := warning("DeletionStuck", "end what holds it up, for example by deleting a pod that may not be evicted: see docs/nodes/runbook.md#deletionstuck", "NodeClaim %s is being deleted since %s: %s", c.Name, times.FormatTime(c.Deleting), why)
 	f.On, f.Varies = c.Object, true
 	return StuckNode{c.Name, blocker, f}
 }
