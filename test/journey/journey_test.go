@@ -25,8 +25,12 @@ func TestJourney(t *testing.T) {
 	pacedNode := waitForPacedNode()
 	t.Run("try", func(t *testing.T) { u.in(t).tryOnScratchPool() })
 	u.run("kubectl delete validatingadmissionpolicybinding safeguards-nodes") // the other parts run with the marks of N-47
-	u.expect(u.block(readme, "tasuki init"), "api-", "surge")                 // before the other NodePools exist, which bring their own policies
-	var parts, rotations sync.WaitGroup                                       // t.Parallel would run only one part for each core
+
+	// The policy comes before the other NodePools exist, which bring their own policies.
+	u.expect(u.block(readme, "tasuki init"), "Next: run kubectl apply -f policy.yaml")
+	u.expect(u.command(readme, "tasuki plan --policy")+" --all", "api-", "surge")
+
+	var parts, rotations sync.WaitGroup // t.Parallel would run only one part for each core
 	rotations.Go(func() { t.Run("no budgets", func(t *testing.T) { u.in(t).moveWithoutBudgets(pacedNode) }) })
 	rotations.Add(1)
 	parts.Go(func() {
