@@ -15,6 +15,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/commands/explain"
+	"github.com/tasuki-io/tasuki/internal/nodes/commands/exposure"
 	"github.com/tasuki-io/tasuki/internal/nodes/commands/report"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/gaps"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/reason"
@@ -268,6 +269,15 @@ func TestStatusNamesTheMemberThatTriesAnImage(t *testing.T) {
 	lines := describePresent(report.Status{Rows: []explain.Overview{{Reason: string(reason.NoCandidate), Trials: record.Trials{trial}}}}, screenTime)
 	if !slices.Contains(lines, "Pod registry-2 of StatefulSet shop/registry tries the new image for the other members.") {
 		t.Error(lines)
+	}
+}
+
+func TestStatusNamesTheJobsThatADrainWaitsFor(t *testing.T) {
+	awaited := exposure.AwaitedJobs{Node: "apps-a", Jobs: []string{"Job shop/report"}, Until: screenTime.Add(time.Hour)}
+	plan := report.Plan{NodePool: "apps", OutsideWindow: exposure.Verdict{AwaitedJobs: []exposure.AwaitedJobs{awaited}}}
+	text := strings.Join(statusScreen(report.Status{Answer: report.NewAnswer(plan)}, screenTime).fit(0), "\n")
+	if !strings.Contains(unfolded(text), "The drain of node apps-a waits for Job shop/report, until Mon 2027-01-11 10:00 at the latest.") {
+		t.Error(text)
 	}
 }
 
