@@ -126,7 +126,7 @@ func TestLateRightNeedsNoRestart(t *testing.T) {
 				l.denied.Clear()
 				time.Sleep(31 * time.Second)
 				l.expectStart(t, "with the right", true)
-				if diff := cmp.Diff(cluster.Rights{Missing: cluster.MissingRights{}, MayEvict: true, MayHandOver: c.movesPods}, l.Rights()); diff != "" {
+				if diff := cmp.Diff(cluster.Rights{Missing: cluster.MissingRights{}, MayEvict: true, MayHandOver: c.movesPods, MayDelete: c.movesPods}, l.Rights()); diff != "" {
 					t.Errorf("rights (-want +got):\n%s", diff)
 				}
 				if looptest.LoopOf[*rights.Owner](l.Leader).NeedLeaderElection() {

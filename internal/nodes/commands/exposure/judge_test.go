@@ -51,11 +51,30 @@ func drawFacts(r *rand.Rand) (f Facts) {
 	return f
 }
 
-// N-340, N-360, N-378, N-413
+// drawDatabase draws a workload whose budget keeps its only pod, or its primary.
+func drawDatabase(r *rand.Rand) Facts {
+	f := drawFacts(r)
+	f.Fewest, f.Most, f.SharesVolume = 1, 1, false
+	f.NoSecondPod.Code, f.MayBeHeld = workload.Recreates, r.IntN(4) > 0
+	f.Budget.Exists, f.Budget.KeepsAPod, f.Budget.SuccessorOpens = true, true, false
+	f.Budget.ForOne, f.Budget.ForSeveral = Refusal{"a budget", r.IntN(2) == 0, r.IntN(2) == 0}, Refusal{}
+	f.Database.Way = []DatabaseWay{Restarts, SwitchesOver}[r.IntN(2)]
+	if f.Database.Way == SwitchesOver && r.IntN(4) == 0 {
+		f.Database.Hindrance = "something"
+	}
+	for _, fact := range []*bool{&f.WaitsForPods, &f.Overrides, &f.KarpenterOverrides} {
+		*fact = r.IntN(2) == 0
+	}
+	f.NeverPaces = r.IntN(8) == 0
+	f.WaitsForPods, f.Overrides = f.WaitsForPods && f.HasPolicy, f.Overrides && f.Holds
+	return f
+}
+
+// N-340, N-360, N-378, N-413, N-515
 func TestOneRunHasAllRemedies(t *testing.T) {
 	r, isGiven := rand.New(rand.NewPCG(1, 1)), map[Action]bool{}
-	for range 20_000 {
-		f := drawFacts(r)
+	for _, draw := range slices.Concat(slices.Repeat([]func(*rand.Rand) Facts{drawFacts}, 20_000), slices.Repeat([]func(*rand.Rand) Facts{drawDatabase}, 5_000)) {
+		f := draw(r)
 		remedies, cured := f.cure()
 		if left := cured.prove().drains(); len(left) > 0 || Judge(f).IsExposed() != (len(remedies) > 0) {
 			t.Fatalf("%+v gets %q, which leave %v", f, remedies, left)
@@ -137,6 +156,7 @@ func hasAlready(f Facts, a Action) bool {
 	return map[Action]bool{
 		AddLabel: f.HasLabel || f.UnlabelledPod != "", LabelPods: f.HasLabel, AddBudget: f.Budget.Exists, NarrowBudget: f.Budget.KeepsAPod && !f.MissesTurn, SpreadReplicas: f.AreSpread,
 		SetMoveInWindow: f.Holds && !f.IsExcepted, Unfreeze: !f.IsStopped, AddPolicy: f.HasPolicy, SetMovePods: f.MovesPods, SetGentleDrains: f.HasWebhook, FinishInWindow: f.FinishesInWindow,
+		SetWaitForPods: f.WaitsForPods, SetOverrideBudgets: f.Overrides, RepairStandby: f.Database.Hindrance == "",
 	}[a]
 }
 

@@ -49,6 +49,11 @@ func TestEveryMakerOfPodsIsAnOwner(t *testing.T) {
 		if k.kind == rolloutKind.kind && len(o.owners) == 1 {
 			want.HasScale, want.Replicas, want.State = true, 1, o.owners[0].State
 		}
+		if k.kind == clusterKind.kind && len(o.owners) == 1 {
+			if want.Primary = o.owners[0].Primary; want.Primary == nil {
+				t.Errorf("%s has no primary", k.kind)
+			}
+		}
 		if len(o.owners) != 1 || *o.owners[0] != want {
 			t.Errorf("%s: got %+v", k.kind, o.owners)
 		}
