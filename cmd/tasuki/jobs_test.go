@@ -46,6 +46,17 @@ status: {%s}
 `, ofPod, status)
 }
 
+const earlierRun = `---
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: report-1
+  namespace: shop
+  ownerReferences: [{apiVersion: batch/v1, kind: CronJob, name: report, uid: "1", controller: true}]
+spec: {template: {spec: {restartPolicy: Never, containers: [{name: c, image: report}]}}}
+status: {startTime: "2027-01-09T03:00:00Z", completionTime: "2027-01-09T06:00:00Z", succeeded: 1}
+`
+
 func karpenterOfVersion(version string) string {
 	return `---
 apiVersion: apps/v1
@@ -66,17 +77,21 @@ func TestPlanJudgesJobs(t *testing.T) {
 	plain := poolForJobs + policyForJobs + cronJobWith("", "")
 	shortGrace := strings.Replace(poolForJobs, "expireAfter: 480h", "expireAfter: 480h\n      terminationGracePeriod: 10m", 1)
 	for name, c := range map[string]struct{ objects, want, not string }{
-		"within the limit": {plain, finishes, "outlastsLimit"},
-		"its price":        {plain, `"limitSeconds": 3600,\s+"imageDelaySeconds": 36000`, ""},
-		"before the field": {strings.Replace(plain, "enabled: true", "enabled: false", 1), `"enabled": false,\s+"limitSeconds": 3600,\s+"imageDelaySeconds": 36000`, finishes},
-		"a long deadline":  {poolForJobs + policyForJobs + cronJobWith("activeDeadlineSeconds: 7200", ""), "its deadline is 2h", finishes},
-		"a long last run":  {poolForJobs + policyForJobs + cronJobWith("", longRun), "its last run took 2h 30m", finishes},
-		"a raised limit":   {poolForJobs + strings.Replace(policyForJobs, "enabled: true", "enabled: true, limit: 3h", 1) + cronJobWith("", longRun), finishes, "outlastsLimit"},
-		"a short drain":    {shortGrace + policyForJobs + cronJobWith("activeDeadlineSeconds: 1800", ""), "its deadline is 30m, and the node's terminationGracePeriod leaves 9m", finishes},
-		"it tolerates all": {poolForJobs + policyForJobs + cronJobWith("tolerations: [{operator: Exists}]", ""), `"outcome": "job"`, finishes},
-		"no gentle drains": {strings.Replace(plain, "  conditions:", "  # conditions:", 1), `"outcome": "job"`, finishes},
-		"Karpenter 1.1":    {plain + karpenterOfVersion("1.1.3"), `"outcome": "job"`, finishes},
-		"Karpenter 1.2":    {plain + karpenterOfVersion("1.2.0"), finishes, ""},
+		"within the limit":   {plain, finishes, "outlastsLimit"},
+		"its price":          {plain, `"limitSeconds": 3600,\s+"imageDelaySeconds": 36000`, ""},
+		"before the field":   {strings.Replace(plain, "enabled: true", "enabled: false", 1), `"enabled": false,\s+"limitSeconds": 3600,\s+"imageDelaySeconds": 36000`, finishes},
+		"a long deadline":    {poolForJobs + policyForJobs + cronJobWith("activeDeadlineSeconds: 7200", ""), "its deadline is 2h", finishes},
+		"a long last run":    {poolForJobs + policyForJobs + cronJobWith("", longRun), "its last run took 2h 30m", finishes},
+		"a raised limit":     {poolForJobs + strings.Replace(policyForJobs, "enabled: true", "enabled: true, limit: 3h", 1) + cronJobWith("", longRun), finishes, "outlastsLimit"},
+		"a short drain":      {shortGrace + policyForJobs + cronJobWith("activeDeadlineSeconds: 1800", ""), "its deadline is 30m, and the node's terminationGracePeriod leaves 9m", finishes},
+		"a long stop":        {shortGrace + policyForJobs + cronJobWith("terminationGracePeriodSeconds: 600", ""), "its terminationGracePeriodSeconds use up", finishes},
+		"a long earlier run": {plain + earlierRun, "an earlier run took 3h", finishes},
+		"many short pods":    {poolForJobs + policyForJobs + cronJobWith("activeDeadlineSeconds: 1800", longRun), finishes, "outlastsLimit"},
+		"no spare node":      {strings.Replace(plain, "  finishJobs:", "  surge: {mode: Never}\n  finishJobs:", 1), `"noSurge": true`, finishes},
+		"it tolerates all":   {poolForJobs + policyForJobs + cronJobWith("tolerations: [{operator: Exists}]", ""), `"outcome": "job"`, finishes},
+		"no gentle drains":   {strings.Replace(plain, "  conditions:", "  # conditions:", 1), `"outcome": "job"`, finishes},
+		"Karpenter 1.1":      {plain + karpenterOfVersion("1.1.3"), `"outcome": "job"`, finishes},
+		"Karpenter 1.2":      {plain + karpenterOfVersion("1.2.0"), finishes, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			code, out, notes := runOnText(t, c.objects, "plan", "-o", "json")

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/version"
@@ -44,6 +45,30 @@ func TestJobsFinish(t *testing.T) {
 			play.run(c.newPool(t, name))
 		})
 	}
+}
+
+// Karpenter counts a node that is being deleted towards limits.nodes, so the evicted pods would wait for as long as the Job runs (N-501).
+func TestJobKeepsNoPodWithoutANode(t *testing.T) {
+	tier.Declare(t, tier.Long)
+	t.Parallel()
+	p := startCluster(t, false, withGentleDrains, withTimedStops, func(o *kit.Options) {
+		o.Lab.KarpenterEnv = map[string]string{"FEATURE_GATES": "StaticCapacity=true"}
+	}).newPool(t, "jobs-static")
+	static := kit.Pool(p.name, kit.Require(corev1.LabelInstanceTypeStable, "c-2x-amd64-linux"))
+	static.Spec.Replicas, static.Spec.Limits = new(int64(1)), karpv1.Limits{"nodes": resource.MustParse("1")}
+	p.Apply(t, kit.Namespace(p.name), p.workload("web", 1).Deployment(), static)
+	p.awaitPods(1)
+	web, job, u := p.podOf("web"), p.startJob("report", 100), p.User(t)
+	u.Init(p.name, kit.NeedsPerson, kit.PersonNeeded)
+	u.ApplyPolicy()
+	p.await("a working webhook", func() bool { return strings.Contains(u.Run("kubectl get rotationpolicy "+p.name+" -o json"), v1alpha1.ReasonWebhookReached) })
+	u.Run("bin/tasuki rotate nodepool " + p.name)
+	p.expectEvictionWithin(job, time.Minute)
+	p.await("web on a new node", func() bool {
+		return slices.ContainsFunc(p.pods(), func(pod corev1.Pod) bool {
+			return pod.Labels["app"] == "web" && pod.Spec.NodeName != web.Spec.NodeName && lab.IsReady(&pod)
+		})
+	})
 }
 
 // namesReasons reports whether the Karpenter of the lab says why it drains a node.

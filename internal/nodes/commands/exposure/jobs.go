@@ -42,7 +42,7 @@ var (
 // JudgeJob asks the owner for an annotation only if the platform team cannot let the Job finish.
 func JudgeJob(f JobFacts) Workload {
 	w := WithoutProof(f.Subject, Job, "a job")
-	mayFinish := f.WhyExempt == "" && f.Needs <= f.Granted
+	mayFinish := f.WhyExempt == "" && f.Needs <= f.Granted && f.Granted > 0
 	if f.WhyExempt == "" && !mayFinish {
 		w.OutlastsLimit = f.describeExcess()
 	}
@@ -55,6 +55,9 @@ func JudgeJob(f JobFacts) Workload {
 		return w
 	}
 	w.Why, w.AcceptedBecause = "a drain can end it", f.Acceptance
+	if f.WhyExempt != "" && f.Lacks == noRemedy {
+		w.Why += ", because " + f.WhyExempt
+	}
 	switch {
 	case f.Acceptance != "":
 	case mayFinish:
@@ -66,6 +69,9 @@ func JudgeJob(f JobFacts) Workload {
 }
 
 func (f JobFacts) describeExcess() string {
+	if f.Granted == 0 {
+		return "its terminationGracePeriodSeconds use up the node's terminationGracePeriod"
+	}
 	if f.Needs <= f.Limit {
 		return fmt.Sprintf("%s %s, and the node's terminationGracePeriod leaves %s", f.Evidence, human.Duration(f.Needs), human.Duration(f.Granted))
 	}
@@ -100,6 +106,8 @@ type JobTerms struct {
 	LimitSeconds int `json:"limitSeconds"`
 	// How much later the last node can get a new image, if a Job has just begun on each node.
 	ImageDelaySeconds int `json:"imageDelaySeconds"`
+	// One of these NodePools has surge.mode: Never, so its rotations wait for no Job.
+	HasNoSurge bool `json:"noSurge,omitempty"`
 }
 
 // Plus returns the terms for two NodePools.
@@ -110,7 +118,10 @@ func (t JobTerms) Plus(other JobTerms) JobTerms {
 	case other:
 		return t
 	}
-	return JobTerms{t.IsEnabled && other.IsEnabled, max(t.LimitSeconds, other.LimitSeconds), max(t.ImageDelaySeconds, other.ImageDelaySeconds)}
+	return JobTerms{
+		IsEnabled: t.IsEnabled && other.IsEnabled, HasNoSurge: t.HasNoSurge || other.HasNoSurge,
+		LimitSeconds: max(t.LimitSeconds, other.LimitSeconds), ImageDelaySeconds: max(t.ImageDelaySeconds, other.ImageDelaySeconds),
+	}
 }
 
 // AboutJobs returns a sentence about the price of finishJobs, and one that names the Jobs which need longer. It can return fewer.
@@ -122,6 +133,9 @@ func (v Verdict) AboutJobs() (sentences []string) {
 	price := "With finishJobs, drains would wait up to %s for a running Job, and a new image could come %s later."
 	if t.IsEnabled {
 		price = "Drains wait up to %s for a running Job, so a new image can come %s later."
+	}
+	if t.HasNoSurge {
+		price += " A rotation with surge.mode: Never waits for none."
 	}
 	inWords := func(seconds int) string { return human.Duration(time.Duration(seconds) * time.Second) }
 	sentences = append(sentences, fmt.Sprintf(price, inWords(t.LimitSeconds), inWords(t.ImageDelaySeconds)))

@@ -102,6 +102,7 @@ type lister struct {
 
 	owners  map[pods.Workload]*input.Owner
 	budgets []*budget
+	runs    map[pods.Workload]time.Duration // nil until longestRuns
 }
 
 // List finds the workloads. The objects must have all pods.

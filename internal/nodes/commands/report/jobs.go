@@ -51,7 +51,16 @@ func jobFactsIn(s *rotation.Snapshot, r resident, now time.Time) exposure.JobFac
 	for _, place := range r.places {
 		periods = append(periods, place.claim.GracePeriod)
 	}
-	return jobFacts(r, cmp.Or(s.JobLimit(now), jobs.DefaultLimit), periods, now)
+	f := jobFacts(r, cmp.Or(s.JobLimit(now), jobs.DefaultLimit), periods, now)
+	if hasNoSurge(s) {
+		f.WhyExempt = cmp.Or(f.WhyExempt, "a rotation without a surge cannot wait")
+	}
+	return f
+}
+
+func hasNoSurge(s *rotation.Snapshot) bool {
+	p := s.Governance.Policy
+	return p != nil && !p.Way().Surges
 }
 
 func (v poolView) judgeJob(r resident) exposure.Workload {
@@ -94,7 +103,8 @@ func jobTerms(s *rotation.Snapshot, all []resident, now time.Time) exposure.JobT
 	}
 	// Files can lack the nodes, and the API server's default for the budgets.
 	const usualNodes, defaultPercent = 100, 10
-	nodes := cmp.Or(len(s.NodeClaims), usualNodes)
+	staying := slices.DeleteFunc(slices.Clone(s.NodeClaims), func(c rotation.NodeClaim) bool { return !c.Deleting.IsZero() })
+	nodes := cmp.Or(len(staying), len(s.NodeClaims), usualNodes)
 	atATime := 0
 	for _, b := range s.NodePool.NodeBudgets {
 		if b.Starts == nil {
@@ -108,7 +118,10 @@ func jobTerms(s *rotation.Snapshot, all []resident, now time.Time) exposure.JobT
 	}
 	limit := cmp.Or(s.JobLimit(now), jobs.DefaultLimit)
 	wait := min(limit, *cmp.Or(s.NodePool.GracePeriod, &limit))
-	return exposure.JobTerms{IsEnabled: s.JobLimit(now) > 0, LimitSeconds: int(limit.Seconds()), ImageDelaySeconds: rounds * int(wait.Seconds())}
+	return exposure.JobTerms{
+		IsEnabled: s.JobLimit(now) > 0, HasNoSurge: hasNoSurge(s),
+		LimitSeconds: int(limit.Seconds()), ImageDelaySeconds: rounds * int(wait.Seconds()),
+	}
 }
 
 // notesAboutJobs says what finishJobs means in the new policies of a proposal. The snapshots of their pools have the draft.

@@ -63,8 +63,11 @@ func RunOf(pod *corev1.Pod) (Run, bool) {
 	if health == pods.Hanging && !hasRunContainer(pod) {
 		run.hangsFrom = run.start + uint32(pods.ShortWait.Seconds())
 	}
-	return run, health != pods.Crashing
+	return run, health != pods.Crashing || slices.ContainsFunc(pod.Status.ContainerStatuses, runsSteadily)
 }
+
+// runsSteadily is for a pod of which another container crashes. Nothing says which one does the work.
+func runsSteadily(c corev1.ContainerStatus) bool { return c.State.Running != nil && c.RestartCount == 0 }
 
 func hasRunContainer(pod *corev1.Pod) bool {
 	hasRun := func(c corev1.ContainerStatus) bool { return c.State.Running != nil || c.State.Terminated != nil }

@@ -19,7 +19,7 @@ type Deletion struct {
 	Expires time.Time // zero if it never does
 	// Reason is that of the condition DisruptionReason. Karpenter writes it from 1.2 on.
 	Reason string
-	// IsRotation is set if tasuki has deleted the NodeClaim, and nobody has asked for that to happen now.
+	// IsRotation is set if tasuki has deleted the NodeClaim after a surge, and nobody has asked for that to happen now.
 	IsRotation bool
 }
 

@@ -38,9 +38,14 @@ func (s *Snapshot) AddJob(node string, awaitedUntil time.Time) {
 
 // WaitForJobs returns what the drain of c grants to Jobs.
 func (s *Snapshot) WaitForJobs(c *NodeClaim) jobs.Wait {
-	isRotation := c.RotationState() == record.StateDraining && c.RequestedRotation() != record.RequestNow
+	isRotation := c.RotationState() == record.StateDraining && c.RequestedRotation() != record.RequestNow && !s.leavesWithoutSurge(c)
 	deletion := jobs.Deletion{Began: c.Deleting, Expires: c.Deadline(), Reason: c.DisruptionReason, IsRotation: isRotation}
 	return jobs.WaitIn(deletion, s.JobLimit(c.Deleting))
+}
+
+// leavesWithoutSurge reports whether the pods of c may get their new node only when c has gone. A Job would keep them down for as long as it runs.
+func (s *Snapshot) leavesWithoutSurge(c *NodeClaim) bool {
+	return slices.ContainsFunc(s.Rotations(), func(r *Rotation) bool { return r.Claim == c.Name && !r.Way.Surges })
 }
 
 // OnlyJobsUntil returns the zero time unless the NodeClaim is being deleted, and its drain has had nothing else to wait for than Jobs.
