@@ -19,6 +19,10 @@ func postgresCluster(spec string) string {
 	return objectOfApp("postgresql.cnpg.io/v1", "Cluster", spec)
 }
 
+func paused(cluster string) string {
+	return strings.Replace(cluster, "{name: app}", "{name: app, annotations: {cnpg.io/reconciliationLoop: disabled}}", 1)
+}
+
 const gracePeriod = "terminationGracePeriod: 1h, "
 
 // N-512, N-515
@@ -40,7 +44,11 @@ func TestLoneDatabaseRestartsInTheWindow(t *testing.T) {
 		"its owner refuses":         {like + app("StatefulSet", 1) + budgetOfApp("maxUnavailable: 0"), stands},
 		"the same on the pod":       {like + app("StatefulSet", 1, "", `annotations: {karpenter.sh/do-not-disrupt: "true"}`) + closed, stands},
 		"no volume":                 {like + app("Deployment", 1, "strategy: {type: Recreate}") + closed, stands},
+		"data on the node":          {like + app("StatefulSet", 1, "", "", "volumes: [{name: data, hostPath: {path: /data}}]") + closed, stands},
+		"data in the pod":           {like + app("StatefulSet", 1, "", "", "volumes: [{name: data, emptyDir: {}}]") + closed, stands},
+		"a claim beside that":       {like + app("StatefulSet", 1, "", "", strings.Replace(mountsClaim, "[", "[{name: tmp, emptyDir: {}}, ", 1)) + closed, safe},
 		"the budget of an operator": {like + app("StatefulSet", 1) + strings.Replace(closed, "{name: app}", managed, 1), stands},
+		"a pod of Zalando's":        {like + strings.Replace(lone, "{labels: {app: app}", "{labels: {app: app, spilo-role: master}", 1), stands},
 		"the set of an operator":    {like + strings.Replace(lone, "{name: app}", managed, 1), stands},
 		"a standby that sleeps":     {like + lone + strings.Replace(app("StatefulSet", 0), "{name: app}", "{name: standby}", 1), stands + "; standby noReplicas"},
 	})
@@ -56,14 +64,18 @@ func TestClustersInFilesAreJudged(t *testing.T) {
 	like := platformForDatabases(t, "LikeKarpenter")
 	waits := edited(t, like, "surge: {", "surge: {waitForPods: {enabled: true}, ")
 	for name, c := range map[string]struct{ objects, want string }{
-		"one instance":            {like + postgresCluster("instances: 1"), "app safe hold"},
-		"that without the field":  {platformForDatabases(t, "") + postgresCluster("instances: 1"), "app exposed +setOverrideBudgets"},
-		"that without its budget": {platformForDatabases(t, "") + postgresCluster("instances: 1, enablePDB: false"), "app safe hold"},
-		"that in maintenance":     {like + postgresCluster("instances: 1, nodeMaintenanceWindow: {inProgress: true, reusePVC: false}"), "app exposed +allowEviction"},
-		"three":                   {waits + postgresCluster("instances: 3"), "app safe hold"},
-		"that without the cordon": {like + postgresCluster("instances: 3"), "app exposed +setWaitForPods"},
-		"that without budgets":    {waits + postgresCluster("instances: 3, enablePDB: false"), "app notJudged"},
-		"that with a long stop":   {waits + postgresCluster("instances: 3, stopDelay: 3600"), "app notJudged"},
+		"one instance":              {like + postgresCluster("instances: 1"), "app safe hold"},
+		"that without the field":    {platformForDatabases(t, "") + postgresCluster("instances: 1"), "app exposed +setOverrideBudgets"},
+		"that without its budget":   {platformForDatabases(t, "") + postgresCluster("instances: 1, enablePDB: false"), "app safe hold"},
+		"that in maintenance":       {like + postgresCluster("instances: 1, nodeMaintenanceWindow: {inProgress: true, reusePVC: false}"), "app exposed +allowEviction"},
+		"that with its volume kept": {like + postgresCluster("instances: 1, nodeMaintenanceWindow: {inProgress: true}"), "app safe hold"},
+		"a second budget":           {like + postgresCluster("instances: 1") + objectOfApp("policy/v1", "PodDisruptionBudget", "maxUnavailable: 1, selector: {matchLabels: {app.kubernetes.io/name: postgresql}}"), "app exposed +allowEviction"},
+		"that paused":               {like + paused(postgresCluster("instances: 1")), "app exposed +allowEviction"},
+		"three that are paused":     {waits + paused(postgresCluster("instances: 3")), "app exposed +repairStandby"},
+		"three":                     {waits + postgresCluster("instances: 3"), "app safe hold"},
+		"that without the cordon":   {like + postgresCluster("instances: 3"), "app exposed +setWaitForPods"},
+		"that without budgets":      {waits + postgresCluster("instances: 3, enablePDB: false"), "app notJudged"},
+		"that with a long stop":     {waits + postgresCluster("instances: 3, stopDelay: 3600"), "app notJudged"},
 	} {
 		if _, out := runCase(t, c.objects, "plan -o json"); outcomesIn(t, out) != c.want {
 			t.Errorf("%s: got %q, want %q", name, outcomesIn(t, out), c.want)

@@ -67,6 +67,7 @@ func (r *Reading) readCluster(ctx context.Context, w pods.Workload) (databases.O
 		owner.Replicas = int(instances)
 	}
 	owner.IsInMaintenance, _, _ = unstructured.NestedBool(o.Object, "spec", "nodeMaintenanceWindow", "inProgress")
+	owner.IsPaused = o.GetAnnotations()[databases.PauseAnnotation] == "disabled"
 	return owner, nil
 }
 

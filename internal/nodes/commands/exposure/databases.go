@@ -85,7 +85,7 @@ func wordSetOverrideBudgets(f *Facts, r *Remedy) {
 }
 
 func wordRepairStandby(f *Facts, r *Remedy) {
-	r.Text = "give the database a ready standby on another node, because " + f.Database.Hindrance
+	r.Text = "let a standby on another node take over; now none can, because " + f.Database.Hindrance
 }
 
 func (f *Facts) doubtAboutDatabase() string {

@@ -2,6 +2,7 @@ package input
 
 import (
 	"cmp"
+	"k8s.io/utils/ptr"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -31,6 +32,7 @@ func (r Related) getCluster(key client.ObjectKey, into *unstructured.Unstructure
 	var spec any
 	err := json.Unmarshal(o.Spec, &spec)
 	into.Object["spec"] = spec
+	into.SetAnnotations(o.Annotations)
 	return err
 }
 
@@ -61,8 +63,29 @@ func draftPrimary(o *relatedObject, owner *Owner) *corev1.Pod {
 		template.ObjectMeta = owner.PartialPod.ObjectMeta
 	}
 	operator := databases.CloudNativePG
-	template.Labels = labels.Merge(template.Labels, labels.Set{"cnpg.io/cluster": o.Name, operator.RoleLabel: operator.PrimaryRoles[0]})
+	template.Labels = labels.Merge(template.Labels, labels.Set{
+		"cnpg.io/cluster": o.Name, "cnpg.io/podRole": "instance", operator.RoleLabel: operator.PrimaryRoles[0], "role": operator.PrimaryRoles[0],
+		"app.kubernetes.io/name": "postgresql", "app.kubernetes.io/instance": o.Name, "app.kubernetes.io/component": "database",
+		"app.kubernetes.io/managed-by": "cloudnative-pg",
+	})
 	pod := new(*owner).withTemplate(&template).Template
 	pod.OwnerReferences[0].APIVersion = clusterKind.apiVersion
 	return pod
+}
+
+// isBudgetOff reports whether CloudNativePG gives the primary no budget. It also removes that of a single instance for a maintenance that keeps the volume.
+func isBudgetOff(o *relatedObject) bool {
+	var spec struct {
+		Instances   int   `json:"instances"`
+		EnablePDB   *bool `json:"enablePDB"`
+		Maintenance struct {
+			InProgress bool  `json:"inProgress"`
+			ReusePVC   *bool `json:"reusePVC"`
+		} `json:"nodeMaintenanceWindow"`
+	}
+	if json.Unmarshal(o.Spec, &spec) != nil {
+		return false
+	}
+	letsOnlyPodGo := spec.Instances <= 1 && spec.Maintenance.InProgress && ptr.Deref(spec.Maintenance.ReusePVC, true)
+	return letsOnlyPodGo || !ptr.Deref(spec.EnablePDB, true)
 }

@@ -167,11 +167,6 @@ func (o *Owner) MayCloseBudget() bool {
 	return !o.IsUnknown && !o.isBudgetOff && (o.Kind == "Cluster" || o.Kind == "postgresql")
 }
 
-func isBudgetOff(o *relatedObject) bool {
-	var spec struct{ EnablePDB *bool }
-	return json.Unmarshal(o.Spec, &spec) == nil && !ptr.Deref(spec.EnablePDB, true)
-}
-
 // withoutOwnClaims leaves out the volumes that Kubernetes replaces with a claim for each pod.
 func withoutOwnClaims(set *appsv1.StatefulSet) []corev1.Volume {
 	isReplaced := func(v corev1.Volume) bool {

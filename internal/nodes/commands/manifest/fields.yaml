@@ -34,7 +34,7 @@ Pod: &pod
       podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution}
     containers: &container {name, image, restartPolicy, resources: {requests, limits}, ports: {hostPort, hostIP, protocol}}
     initContainers: *container
-    volumes: {persistentVolumeClaim: {claimName}, ephemeral: {}, awsElasticBlockStore: {}, azureDisk: {}, gcePersistentDisk: {}}
+    volumes: {persistentVolumeClaim: {claimName}, ephemeral: {}, emptyDir: {}, hostPath: {}, awsElasticBlockStore: {}, azureDisk: {}, gcePersistentDisk: {}}
   status:
     <<: {phase, startTime, allocatedResources, resources: {requests}, extendedResourceClaimStatus: {}}
     conditions: {type, status, reason, lastTransitionTime}
@@ -85,7 +85,7 @@ Deployment: &workload
         <<: *podSpec
         containers: &probed {<<: *container, startupProbe: {initialDelaySeconds}, readinessProbe: {initialDelaySeconds, periodSeconds, successThreshold}, lifecycle: {postStart: {sleep}}}
         initContainers: *probed
-        volumes: {name, persistentVolumeClaim: {claimName}, ephemeral: {}, awsElasticBlockStore: {}, azureDisk: {}, gcePersistentDisk: {}}
+        volumes: {name, persistentVolumeClaim: {claimName}, ephemeral: {}, emptyDir: {}, hostPath: {}, awsElasticBlockStore: {}, azureDisk: {}, gcePersistentDisk: {}}
   status: {replicas, readyReplicas, availableReplicas, updatedReplicas, currentReplicas, currentRevision, updateRevision, conditions: {type, status, reason, lastTransitionTime, lastUpdateTime}}
 StatefulSet: *workload
 ReplicaSet: *workload
@@ -128,8 +128,8 @@ Canary: &operated
 CloneSet: *operated
 ReplicationController: *operated
 Cluster:
-  <<: *operated
-  spec: {instances, enablePDB, stopDelay, resources, affinity: {nodeSelector, nodeAffinity, tolerations}, nodeMaintenanceWindow: {inProgress}, inheritedMetadata: *podMetadata}
+  metadata: {name, namespace, annotations: {noderotation.io/, cnpg.io/reconciliationLoop}}
+  spec: {instances, enablePDB, stopDelay, resources, affinity: {nodeSelector, nodeAffinity, tolerations}, nodeMaintenanceWindow: {inProgress, reusePVC}, inheritedMetadata: *podMetadata}
 postgresql: *operated
 PostgresCluster: *operated
 Kafka:

@@ -52,7 +52,7 @@ func (v poolView) asDatabase(r resident) resident {
 		r.places = slices.DeleteFunc(slices.Clone(r.places), func(place podPlace) bool { return place.pod != r.Kept.Pod })
 		// Karpenter deletes such a pod when its drain begins, and asks no budget.
 		if v.gracePeriod != nil && timeToStop(r.Sample) >= *v.gracePeriod {
-			r.database.Doubt = fmt.Sprintf("its instances have %s to stop, so a terminationGracePeriod of %s lets Karpenter delete them in spite of their budgets",
+			r.database.Doubt = fmt.Sprintf("its instances have %s to stop, so a terminationGracePeriod of %s lets Karpenter delete them in spite of their budgets (raise that period, or lower stopDelay)",
 				human.Duration(timeToStop(r.Sample)), human.Duration(*v.gracePeriod))
 		}
 	}
@@ -111,5 +111,5 @@ func notesAboutDatabases(p proposal.Proposal, r proposal.Request) []string {
 	}
 	const mostNames = 20
 	return []string{"overrideBudgets restarts " + someObjects(names, mostNames) + " in the window, although their budgets forbid that. " +
-		"Karpenter would do it at any hour. The price: they restart up to twice as often as by expiry. An owner can refuse with maxUnavailable: 0"}
+		"Karpenter would do it at any hour. The price: they restart up to twice as often as by expiry. An owner can refuse with karpenter.sh/do-not-disrupt on the pod"}
 }

@@ -8,6 +8,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/log"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/decide/databases"
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/rotation"
 )
@@ -20,7 +21,11 @@ func (a *Announcer) announceOverride(ctx context.Context, st rotation.Step) {
 		TypeMeta:   metav1.TypeMeta{APIVersion: o.Owner.APIVersion, Kind: o.Owner.Kind},
 		ObjectMeta: metav1.ObjectMeta{Namespace: cluster.PodNamed(st.On).Namespace, Name: o.Owner.Name, UID: o.Owner.UID},
 	}
+	refusal := "give the budget maxUnavailable: 0, or the pod the annotation karpenter.sh/do-not-disrupt"
+	if o.Owner.Kind == databases.CloudNativePG.Owner.Kind { // the operator undoes a change of its budget
+		refusal = `add karpenter.sh/do-not-disrupt: "true" to spec.inheritedMetadata.annotations of the Cluster`
+	}
 	a.events.Record(ctx, owner, corev1.EventTypeWarning, "BudgetOverridden", "Rotate", fmt.Sprintf(
 		"tasuki has deleted pod %s to replace node %s. PodDisruptionBudget %s can never allow its eviction, and RotationPolicy %s has moveInWindow.overrideBudgets. "+
-			"To refuse that, give the budget maxUnavailable: 0, or the pod the annotation karpenter.sh/do-not-disrupt", st.On.Name, f.Node, o.Budget, f.Policy))
+			"To refuse that, %s", st.On.Name, f.Node, o.Budget, f.Policy, refusal))
 }

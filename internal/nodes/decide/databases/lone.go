@@ -31,6 +31,8 @@ type Owner struct {
 	Controller string
 	// IsInMaintenance is set while a CloudNativePG Cluster has a nodeMaintenanceWindow in progress. The operator may then give up the volume.
 	IsInMaintenance bool
+	// IsPaused is set while CloudNativePG ignores the Cluster. It then creates no pod, and does not switch over.
+	IsPaused bool
 	// Shares names another workload whose pod template the budget selects. It may be a standby that is scaled down.
 	Shares string
 }
@@ -50,7 +52,7 @@ func ClosedBudgetOf(pod *corev1.Pod, budgets []pods.Budget) (pods.Budget, bool) 
 // Whether the pod is held and ready is left to the caller.
 func WhyBudgetStands(pod *corev1.Pod, b pods.Budget, readOwner func() Owner, now time.Time) string {
 	isAsInstalled := !b.SpecSince.After(pod.CreationTimestamp.Add(installTime))
-	isOfCloudNativePG := CloudNativePG.Runs(pod)
+	_, isOfOperator := OperatorOf(pod) // the objects of Zalando's have no owner
 	switch {
 	case b.SaysNever:
 		return "it forbids every eviction"
@@ -58,7 +60,9 @@ func WhyBudgetStands(pod *corev1.Pod, b pods.Budget, readOwner func() Owner, now
 		return "the pod has " + record.AnnotationDoNotDisrupt
 	case !MayBeDeleted(pod):
 		return "the pod is not the first one of a StatefulSet, that of a Deployment with a volume, or a primary of CloudNativePG"
-	case b.HasOwner && !isOfCloudNativePG:
+	case !hasClaim(pod) && slices.ContainsFunc(pod.Spec.Volumes, StaysBehind):
+		return "the pod has no PersistentVolumeClaim, and its successor would not get its volumes"
+	case (b.HasOwner || isOfOperator) && !CloudNativePG.Runs(pod):
 		return "an operator owns it"
 	case !isAsInstalled && now.Sub(b.SpecSince) < standingTime:
 		return "it was changed less than a day ago, and may open again"
@@ -72,9 +76,18 @@ func MayBeDeleted(pod *corev1.Pod) bool {
 	case "StatefulSet":
 		return strings.HasSuffix(pod.Name, "-0") && metav1.GetControllerOfNoCopy(pod).APIVersion == "apps/v1"
 	case "Deployment":
-		return slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.PersistentVolumeClaim != nil })
+		return hasClaim(pod)
 	}
 	return CloudNativePG.Runs(pod) && IsPrimary(pod)
+}
+
+func hasClaim(pod *corev1.Pod) bool {
+	return slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.PersistentVolumeClaim != nil })
+}
+
+// StaysBehind reports whether the data of a volume is lost when its pod moves to another node.
+func StaysBehind(v corev1.Volume) bool {
+	return v.EmptyDir != nil || v.HostPath != nil || v.Ephemeral != nil
 }
 
 func (o Owner) whyNotLone(w pods.Workload) string {
@@ -85,6 +98,8 @@ func (o Owner) whyNotLone(w pods.Workload) string {
 		return fmt.Sprintf("%s wants %d pods", w, o.Replicas)
 	case o.Controller != "":
 		return fmt.Sprintf("%s manages %s", o.Controller, w)
+	case o.IsPaused:
+		return fmt.Sprintf("%s has %s: disabled, so its operator would create no new pod", w, PauseAnnotation)
 	case o.IsInMaintenance:
 		return fmt.Sprintf("%s has a nodeMaintenanceWindow in progress, in which its operator may delete the volume", w)
 	case o.Shares != "":

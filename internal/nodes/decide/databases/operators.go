@@ -31,6 +31,9 @@ var CloudNativePG = Operator{
 	RoleLabel: "cnpg.io/instanceRole", PrimaryRoles: []string{"primary"},
 }
 
+// PauseAnnotation is "disabled" on a Cluster that CloudNativePG ignores.
+const PauseAnnotation = "cnpg.io/reconciliationLoop"
+
 // operators lacks those of Crunchy, Percona, RabbitMQ and Elastic. They ignore a cordon, as their StatefulSets do.
 var operators = []Operator{
 	CloudNativePG,

@@ -58,7 +58,7 @@ func (h Hold) optionsForDatabase() []string {
 	if databases.IsPrimary(h.pod) && s.WantsStandby(h.pod) {
 		var steps []string
 		if hindrance := s.HindranceTo(h.pod, h.now); hindrance.Lasts() {
-			steps = append(steps, "give the database a ready standby on another node, because "+hindrance.Why)
+			steps = append(steps, "let a standby on another node take over; now none can, because "+hindrance.Why)
 		}
 		if !p.WaitForPods {
 			steps = append(steps, "set surge.waitForPods.enabled, so that its operator switches over in the window")
@@ -67,6 +67,9 @@ func (h Hold) optionsForDatabase() []string {
 			return []string{"ask its operator why it has not switched over at the cordon"}
 		}
 		return []string{strings.Join(steps, ", and ")}
+	}
+	if databases.CloudNativePG.Runs(h.pod) && !databases.IsPrimary(h.pod) { // the budget of the standbys lets one go
+		return []string{"repair the instance of the database that is missing or down"}
 	}
 	mayBeHeld := workload.HoldingOfPod(h.pod) == workload.CannotRunTwice
 	if !mayBeHeld || !p.Way().Paced || !s.OverrideOf(h.pod, s.BudgetsOn(h.claim.NodeName), h.now).Applies() {

@@ -129,6 +129,9 @@ func (s *Snapshot) WantsStandby(primary *corev1.Pod) bool {
 
 // HindranceTo returns why no standby can take over from a primary now.
 func (s *Snapshot) HindranceTo(primary *corev1.Pod, now time.Time) databases.Hindrance {
+	if databases.CloudNativePG.Runs(primary) && s.clusterOf(primary).IsPaused {
+		return databases.Hindrance{Why: "its operator ignores it while it has " + databases.PauseAnnotation + ": disabled"}
+	}
 	return databases.HindranceTo(primary, s.InstancesOf(primary), func(node string) bool { return s.Nodes[node].Unschedulable }, now)
 }
 
@@ -138,9 +141,13 @@ func (s *Snapshot) InstancesOf(primary *corev1.Pod) *workload.State {
 	w := s.Workload(of, true)
 	if w != nil && databases.CloudNativePG.Runs(primary) {
 		w = new(*w)
-		w.Replicas = max(w.Replicas, s.Reads.Owners.Get(view.OwnerUnder{Workload: of}, s.Needs).Replicas)
+		w.Replicas = max(w.Replicas, s.clusterOf(primary).Replicas)
 	}
 	return w
+}
+
+func (s *Snapshot) clusterOf(instance *corev1.Pod) databases.Owner {
+	return s.Reads.Owners.Get(view.OwnerUnder{Workload: pods.WorkloadOrPod(instance)}, s.Needs)
 }
 
 // WasCordonedInVain reports whether a cordon has not opened the budgets of the node (N-212).
