@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -100,4 +101,29 @@ func TestSurgeNodesGetTheirPodsInTurn(t *testing.T) {
 		t.Errorf("the first pass evicts %v, want %v", evicted, want)
 	}
 	p.expectSteps("api-0 web-0")
+}
+
+// The successor of a StatefulSet's pod comes late, and another one would take its room (N-291).
+func TestRoomOfAStoppingPodStaysFree(t *testing.T) {
+	p := newPacedPool(t, 1, 1)
+	orders := p.add("orders", 0, 1)[0]
+	p.add("web", 0, 1)
+	p.AddClaim(NodeClaim{Object: Object{Name: "second"}, Created: p.Now, ExpireAfter: new(14 * Day), NodeName: "node-second", Ready: true})
+	p.beginPaceWith(func(one *Placeholder) {
+		if strings.Contains(one.StandsFor, "web") {
+			one.NodeName = "node-second"
+		}
+	})
+	if got := targetsOf(p.Decide().Plan, ActEvictPod); got != "default/orders-0" {
+		t.Fatalf("the first step evicts %q", got)
+	}
+	orders.DeletionTimestamp = new(metav1.NewTime(p.Now.Add(time.Hour)))
+	p.Now = p.Now.Add(time.Minute)
+	if got := targetsOf(p.Decide().Plan, ActEvictPod); got != "" {
+		t.Errorf("while orders-0 stops, the pace evicts %q", got)
+	}
+	p.Now = p.Now.Add(p.Governance.Policy.PaceTimeout / 2)
+	if got := targetsOf(p.Decide().Plan, ActEvictPod); got != "default/web-0" {
+		t.Errorf("after half of its time, the pace evicts %q", got)
+	}
 }
