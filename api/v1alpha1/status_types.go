@@ -23,6 +23,12 @@ const (
 // ConditionGentleDrains is True if evictions reach the webhook of controller.gentleDrains. Without that value of the chart, it is missing.
 const ConditionGentleDrains = "GentleDrains"
 
+// ConditionSeatsAccepted is False if the cluster has refused the last seat or the last bar. Otherwise, it is missing.
+const ConditionSeatsAccepted = "SeatsAccepted"
+
+// ReasonSeatRefused is the reason of that condition.
+const ReasonSeatRefused = "SeatRefused"
+
 // Reasons of the GentleDrains condition.
 const (
 	// ReasonWebhookReached: a dry run of an eviction has reached the webhook.

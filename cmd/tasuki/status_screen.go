@@ -41,6 +41,7 @@ func statusScreen(status report.Status, now time.Time) screen {
 	s.add("Now", slices.Concat(describePresent(status, now), describeAwaitedJobs(status), describeProtected(status.Rows, kept != "", now))...)
 	s.add("At risk", describeCauses(status.LeadingTo(explain.Retrying))...)
 	s.addIfRoom("Cost", kept)
+	s.add("Seats", withSeatsPage(clip(status.RefusedSeats, 2*screenColumns)))
 	s.add("Last 7 days", week)
 	s.add("Hourly check", status.HourlyCheck.Describe(now))
 	s.hint = "--all shows the rest."
@@ -55,6 +56,13 @@ func statusScreen(status report.Status, now time.Time) screen {
 		s.rows--
 	}
 	return s
+}
+
+func withSeatsPage(refusal string) string {
+	if refusal == "" {
+		return ""
+	}
+	return strings.TrimSuffix(refusal, ".") + ". See docs/nodes/reference/seats.md#refused-seats"
 }
 
 // describePresent begins with one line that is always there.

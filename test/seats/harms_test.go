@@ -142,27 +142,6 @@ func onlyNodeGetsNoBar(p *pool) {
 	p.expectNever(bar)
 }
 
-// Pods that began before a default PriorityClass have the priority 0. The next ones have more, so a barred one would preempt.
-func defaultPriorityGetsNoBar(p *pool) {
-	orders := p.beginBesideFullNode(stopTime + promptly)
-	small := p.workload("small", 150).Deployment()
-	p.fillNode(small)
-	first := p.podOf("small")
-	class := &schedulingv1.PriorityClass{ObjectMeta: metav1.ObjectMeta{Name: p.name}, Value: 1000, GlobalDefault: true}
-	p.Apply(p.t, class)
-	p.await("the default", func() bool {
-		probe := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: p.name, Name: "probe"}, Spec: p.workload("probe", 100).Template().Spec}
-		kit.Must(p.t, p.Client.Create(p.t.Context(), probe, client.DryRunAll))
-		return *probe.Spec.Priority == class.Value
-	})
-	p.release(orders, unchanged)
-	p.awaitFirst(seat)
-	p.patch(small, `{"spec": {"replicas": 2}}`)
-	p.expectSecondPodAtHome(first)
-	p.expectAtHome("orders", true)
-	p.expectNever(bar)
-}
-
 // N-423: a seat and a bar would take the slots of the next pods.
 func lastSlotsStayFree(p *pool) {
 	orders := p.beginBesideFullNode(stopTime)

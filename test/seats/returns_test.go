@@ -48,7 +48,8 @@ func labelledDeploymentReturns(p *pool) {
 
 // otherPodStrays is the control: without a seat, the scheduler chooses the node of the peak.
 func otherPodStrays(p *pool) {
-	orders := p.statefulSet(p.orders(500, stopTime)).(*appsv1.StatefulSet)
+	orders := p.orders(500, stopTime).Deployment()
+	orders.Spec.Strategy.Type = appsv1.RecreateDeploymentStrategyType
 	orders.Spec.Template.Labels[pods.LabelMoveInWindow] = "false"
 	releaseAtPeak(p, orders)
 	p.expectAtHome("orders", false)

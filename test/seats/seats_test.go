@@ -31,11 +31,20 @@ type scenario struct {
 	play func(*pool)
 }
 
+// atFirst are the cases that need a cluster in which no pod has the priority 0. The last one leaves such a pod.
+var atFirst = []scenario{
+	{"default-class", tier.Long, barWorksWithDefaultClass},
+	{"default-raised", tier.Long, defaultChangesBesideBar(1000, 2000)},
+	{"default-deleted", tier.Long, defaultChangesBesideBar(1000, 0)},
+}
+
 // sideBySide are the cases that do not disturb each other.
 var sideBySide = []scenario{
 	{"stateful-set", tier.CI, statefulSetReturns},
 	{"labelled-deployment", tier.Long, labelledDeploymentReturns},
 	{"not-held", tier.CI, otherPodStrays},
+	{"replica", tier.CI, replicaLeavesTheRoom},
+	{"local-volume", tier.Long, replicaWithLocalVolumeReturns},
 	{"waiting-pod", tier.CI, waitingPodGetsItsOwnNode},
 	{"new-pods", tier.CI, newPodsLeaveTheRoom},
 	{"first-of-release", tier.Long, firstPodOfReleaseLeavesTheRoom},
@@ -61,8 +70,9 @@ var inTurn = []scenario{
 	{"launch", tier.Long, launchWakesBarredPod},
 	{"killed-controller", tier.Long, nextControllerSweeps},
 	{"never-returns", tier.Long, endOfBarWakesPod},
-	{"lower-priority", tier.Long, nobodyIsPreempted},
-	{"default-priority", tier.Long, defaultPriorityGetsNoBar}, // the last one: its class stays, and the controller pauses its bars
+	{"default-created", tier.Long, defaultChangesBesideBar(0, 1000)},
+	{"older-than-default", tier.Long, olderPodsGetNoBar},
+	{"lower-priority", tier.Long, nobodyIsPreempted}, // the last one: its pod stays
 }
 
 func TestMain(m *testing.M) { kit.Main(m) }
@@ -99,6 +109,7 @@ func playAll(t *testing.T, version string) {
 	options := kit.Options{WithoutController: true, Lab: lab.Options{KubernetesVersion: version, PodDeleteDelay: time.Second}}
 	c := &cluster{Cluster: kit.New(t, options), whole: t}
 	c.startController(t)
+	c.playInTurn(t, atFirst)
 	t.Run("side-by-side", func(t *testing.T) {
 		for _, s := range sideBySide {
 			t.Run(s.name, func(t *testing.T) {
@@ -108,7 +119,11 @@ func playAll(t *testing.T, version string) {
 			})
 		}
 	})
-	for _, s := range inTurn {
+	c.playInTurn(t, inTurn)
+}
+
+func (c *cluster) playInTurn(t *testing.T, all []scenario) {
+	for _, s := range all {
 		t.Run(s.name, func(t *testing.T) {
 			tier.Declare(t, s.tier)
 			c.play(t, s)

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -25,8 +26,8 @@ func (r *Observer) ReadSite(ctx context.Context, name string, withPool bool) (se
 		return seat.Site{}, err
 	}
 	node := NodeFrom(site.Node)
-	site.IsKept = node.IsKeptForWindow() && !node.IsDrained() && node.Ready
-	if !site.IsKept {
+	site.IsInService = node.Claim != "" && !node.IsDrained() && node.Ready
+	if !site.IsInService {
 		return seat.Site{}, nil
 	}
 	if found, err := GetObject(ctx, r.Cache, client.ObjectKey{Name: node.Claim}, site.Claim); !found {
@@ -51,11 +52,14 @@ func (r *Observer) ReadSite(ctx context.Context, name string, withPool bool) (se
 	return site, nil
 }
 
-// ReadSuccessor returns a selector for the next pod after one that stops on this node. It returns nil if the pod is not held, or none comes, or the next one prefers another node.
+// ReadSuccessor returns a selector for the next pod after one that stops on this node. It returns nil if the pod gets no seat (N-420).
 func (r *Observer) ReadSuccessor(ctx context.Context, pod *corev1.Pod, node *corev1.Node, now time.Time) (*metav1.LabelSelector, error) {
-	own, err := r.readOwnersOf(ctx, r.Cache, NodeFrom(node), now)
-	if err != nil || !r.WindowPods.holdsStopping(pod, own.poolWithoutNodes(), now) {
+	isHeld, err := r.isHeldOn(ctx, pod, NodeFrom(node), now)
+	if err != nil {
 		return nil, err
+	}
+	if !isHeld {
+		return r.readSuccessorOfReplica(ctx, pod, node)
 	}
 	parent := pods.ParentOf(pod)
 	key := client.ObjectKey{Namespace: parent.Namespace, Name: parent.Name}
@@ -73,14 +77,51 @@ func (r *Observer) ReadSuccessor(ctx context.Context, pod *corev1.Pod, node *cor
 		}
 		return seat.SuccessorOfOperator(pod), nil
 	case owner.Kind == "StatefulSet":
-		var set appsv1.StatefulSet
-		if found, err := GetObject(ctx, r.Live, key, &set); !found || seat.PrefersOtherNode(&set.Spec.Template.Spec, node) {
-			return nil, err
-		}
-		return seat.SuccessorInStatefulSet(pod, &set), nil
+		successor, _, err := r.readSuccessorInSet(ctx, pod, node)
+		return successor, err
 	}
 	// Any other ReplicaSet has created the next pod already.
 	return nil, nil
+}
+
+// isHeldOn reports whether a stopping pod moves only in a window, and its node is kept for that.
+func (r *Observer) isHeldOn(ctx context.Context, pod *corev1.Pod, node rotation.Node, now time.Time) (bool, error) {
+	if !node.IsKeptForWindow() {
+		return false, nil
+	}
+	own, err := r.readOwnersOf(ctx, r.Cache, node, now)
+	return err == nil && r.WindowPods.holdsStopping(pod, own.poolWithoutNodes(), now), err
+}
+
+// readSuccessorOfReplica is about a pod that is not held. That of a StatefulSet comes seconds after its room is free, just like a held pod, and
+// would prefer the larger room of that one.
+func (r *Observer) readSuccessorOfReplica(ctx context.Context, pod *corev1.Pod, node *corev1.Node) (*metav1.LabelSelector, error) {
+	owner := metav1.GetControllerOfNoCopy(pod)
+	if owner.APIVersion != appsv1.SchemeGroupVersion.String() || owner.Kind != "StatefulSet" {
+		return nil, nil
+	}
+	var pool corev1.NodeList
+	err := WithoutCopies(r.Cache).List(ctx, &pool, client.MatchingLabels{karpv1.NodePoolLabelKey: node.Labels[karpv1.NodePoolLabelKey]})
+	if err != nil || !slices.ContainsFunc(pool.Items, func(n corev1.Node) bool { return NodeFrom(&n).IsKeptForWindow() }) {
+		return nil, err
+	}
+	successor, set, err := r.readSuccessorInSet(ctx, pod, node)
+	if successor == nil {
+		return nil, err
+	}
+	onNode, err := ListPodsOnNode(ctx, r.Live, node.Name)
+	if err != nil || seat.MaySpread(pod, set, onNode) {
+		return nil, err
+	}
+	return successor, nil
+}
+
+func (r *Observer) readSuccessorInSet(ctx context.Context, pod *corev1.Pod, node *corev1.Node) (*metav1.LabelSelector, *appsv1.StatefulSet, error) {
+	set, key := &appsv1.StatefulSet{}, client.ObjectKey{Namespace: pod.Namespace, Name: pods.ParentOf(pod).Name}
+	if found, err := GetObject(ctx, r.Live, key, set); !found || seat.PrefersOtherNode(&set.Spec.Template.Spec, node) {
+		return nil, nil, err
+	}
+	return seat.SuccessorInStatefulSet(pod, set), set, nil
 }
 
 // Releases returns the Deployments whose new template has no pod yet.

@@ -98,6 +98,14 @@ func (o Objects) WriteError(pool *karpv1.NodePool) string {
 	return ""
 }
 
+// RefusedSeats returns what the controller says about seats and bars that the cluster has refused, or "".
+func (o Objects) RefusedSeats() string {
+	if c := meta.FindStatusCondition(o.Published().Conditions, v1alpha1.ConditionSeatsAccepted); c != nil {
+		return c.Message
+	}
+	return ""
+}
+
 // NamespaceOr returns the namespace that the controller has published, or the given one.
 func (o Objects) NamespaceOr(namespace string) string {
 	c := o.Published().Controller

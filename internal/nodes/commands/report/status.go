@@ -23,8 +23,9 @@ type Status struct {
 	Answer                    // without LookAhead, it has only the state of OtherNodes
 	Rows   []explain.Overview // the present state of each NodePool, with its part of the answer
 
-	HourlyCheck HourlyCheck // zero without LookAhead
-	IsStarting  bool        // the chart has just been installed, and its gentle drains do not work yet
+	HourlyCheck  HourlyCheck // zero without LookAhead
+	RefusedSeats string      // a sentence, or ""
+	IsStarting   bool        // the chart has just been installed, and its gentle drains do not work yet
 }
 
 // withRows returns the status with newer rows, which get their parts of its answer.
@@ -112,6 +113,7 @@ func (i *Inspector) Status(ctx context.Context, names []string) (Status, error) 
 	if !a.lacksTasuki {
 		status.HourlyCheck = readHourlyCheck(ctx, objects.Live, namespace)
 	}
+	status.RefusedSeats = objects.RefusedSeats()
 	works := slices.ContainsFunc(status.Entries(), func(o explain.Overview) bool { return o.GentleDrains == explain.Working })
 	status.IsStarting = !works && len(a.stuck) == 0 && objects.isJustInstalled(now)
 	return status, nil

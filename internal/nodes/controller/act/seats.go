@@ -38,8 +38,7 @@ func (p *Pods) SeatPod(node *corev1.Node, spec seat.Pod) *corev1.Pod {
 	if spec.Kind == seat.KindBar {
 		// With the priority of a placeholder, each barred pod would preempt it.
 		pod.Spec.PriorityClassName = ""
-		// The API server refuses this if the cluster has a default PriorityClass. The next pods would get that priority, and could preempt.
-		pod.Spec.Priority = new(int32(0))
+		pod.Spec.Priority = &spec.Priority
 		pod.Spec.PreemptionPolicy = nil
 		pod.Spec.ActiveDeadlineSeconds = new(int64(barDeadline))
 	}

@@ -29,20 +29,18 @@ const (
 	// passInterval is the longest pause during a restart. Launches and cordons start no pass.
 	passInterval = 500 * time.Millisecond
 	passTimeout  = 10 * time.Second
-	// refusalPause is how long the loop writes no pod of a kind that the cluster has refused.
-	refusalPause = 10 * time.Minute
 )
 
 // Reconciler gives each node the seats and the bar that it should have. It stores nothing, so a new leader deletes those of the last one.
 type Reconciler struct {
 	*loop.Env
-	Writer *act.Pods
-	Watch  *cluster.PodWatch
+	Writer   *act.Pods
+	Watch    *cluster.PodWatch
+	Refusals *Refusals
 
 	tracker *seat.Tracker // only inside of Watch.Between
 
-	paces        sync.Map // a *pace for each node with a restart
-	refusedUntil sync.Map // a time.Time for each seat.Kind
+	paces sync.Map // a *pace for each node with a restart
 }
 
 // pace limits the writes to one node.
@@ -155,7 +153,7 @@ func (r *Reconciler) findSuccessors(ctx context.Context, node string, present []
 	for _, restart := range restarts {
 		successor := restart.Successor
 		switch {
-		case !site.KeepsHeldPods():
+		case !site.TakesPodsBack():
 			successor = nil
 		case successor == nil:
 			if successor, err = r.ReadSuccessor(ctx, restart.Pod, site.Node, r.Now()); err != nil {
@@ -185,8 +183,8 @@ func (r *Reconciler) paceOf(node string) *pace {
 }
 
 func (r *Reconciler) isRefused(pod seat.Pod) bool {
-	until, exists := r.refusedUntil.Load(pod.Kind)
-	return exists && r.Now().Before(until.(time.Time))
+	_, isPaused := r.Refusals.within(refusalPause, pod.Kind, r.Now())
+	return isPaused
 }
 
 // create writes as many of the pods as the node has slots for. Without them, a restart goes as it does without tasuki, so a refusal is no error.
@@ -206,11 +204,12 @@ func (r *Reconciler) create(ctx context.Context, node *corev1.Node, missing []se
 		err := r.Writer.CreateSeat(ctx, node, pod)
 		switch {
 		case err == nil:
-			log.FromContext(ctx).Info("a held pod restarts, so its node got a "+string(pod.Kind), "node", node.Name, "pod", pod.Name)
+			r.Refusals.noteSuccess(pod.Kind)
+			log.FromContext(ctx).Info("a pod restarts, so its node got a "+string(pod.Kind), "node", node.Name, "pod", pod.Name)
 		case act.IsQuotaFull(err):
 			log.FromContext(ctx).Info("the quota has no room for a "+string(pod.Kind), "node", node.Name, "because", err.Error())
 		case errors.Is(err, act.ErrTakesRoom), cluster.IsRefusal(err):
-			r.refusedUntil.Store(pod.Kind, r.Now().Add(refusalPause))
+			r.Refusals.noteRefusal(pod.Kind, err, r.Now())
 			log.FromContext(ctx).Info("the cluster refuses a "+string(pod.Kind)+", so restarted pods can keep more nodes until the window",
 				"node", node.Name, "because", err.Error(), "nextTryIn", refusalPause.String())
 		default:

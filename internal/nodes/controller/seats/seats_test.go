@@ -167,6 +167,23 @@ func TestRefusedSeatCostsFewWrites(t *testing.T) {
 	}
 }
 
+// N-423
+func TestRefusalShowsUntilASeatIsAccepted(t *testing.T) {
+	refusal := error(apierrors.NewForbidden(corev1.Resource("pods"), "tasuki-seat", errors.New("denied the request")))
+	r := newRestart(t, func(*corev1.Pod) error { return refusal })
+	r.playFor(time.Second)
+	if got := r.Refusals.Describe(r.now); !strings.Contains(got, "refused a seat") || !strings.Contains(got, "denied the request") {
+		t.Errorf("people are told %q", got)
+	}
+	if got := r.Refusals.Describe(r.now.Add(25 * time.Hour)); got != "" {
+		t.Errorf("a day later, people are still told %q", got)
+	}
+	refusal = nil
+	if got := r.playFor(11 * time.Minute); len(got) != 1 || r.Refusals.Describe(r.now) != "" {
+		t.Errorf("after the repair, the node has %d seats, and people are told %q", len(got), r.Refusals.Describe(r.now))
+	}
+}
+
 // N-428, N-424: the held pod stops for an hour.
 func TestSeatYieldsToTheKubelet(t *testing.T) {
 	ends := func(reason string) func(*corev1.Node, *corev1.Pod) {

@@ -40,7 +40,8 @@ type Reconciler struct {
 	DryRuns      *DryRuns              // nil publishes none
 	Webhook      *WebhookCheck         // nil without gentleDrains
 	Definition   *SelfCheck
-	Wake         loop.Signal // starts a pass over every policy
+	RefusedSeats func(time.Time) string // may be nil
+	Wake         loop.Signal            // starts a pass over every policy
 
 	oldDefinition bool // the API server drops the fields that its CustomResourceDefinition does not have yet
 	dropsDryRuns  bool // the same for a definition that lacks only the newest field
@@ -81,6 +82,7 @@ func (r *Reconciler) writeStatus(ctx context.Context, req reconcile.Request) (re
 		status.Controller.MayDelete = rights.MayDelete
 	}
 	r.addWriteErrors(&status, policy, policies.Items, pools.Items, rights.Missing.Why())
+	r.addRefusedSeats(&status)
 	status.PlaceholderDryRuns = r.DryRuns.of(policy.Name, policies.Items, pools.Items)
 	again := reconcile.Result{RequeueAfter: r.Webhook.addTo(ctx, &status)} // a write error or a broken path causes no event
 	keepTransitionTimes(status.Conditions, policy.Status.Conditions)
@@ -101,6 +103,19 @@ func (r *Reconciler) writeStatus(ctx context.Context, req reconcile.Request) (re
 		return reconcile.Result{RequeueAfter: loop.NextPassDelay}, nil
 	}
 	return again, client.IgnoreNotFound(err)
+}
+
+func (r *Reconciler) addRefusedSeats(status *v1alpha1.RotationPolicyStatus) {
+	meta.RemoveStatusCondition(&status.Conditions, v1alpha1.ConditionSeatsAccepted)
+	if r.RefusedSeats == nil {
+		return
+	}
+	if why := r.RefusedSeats(r.Now()); why != "" {
+		meta.SetStatusCondition(&status.Conditions, metav1.Condition{
+			Type: v1alpha1.ConditionSeatsAccepted, Status: metav1.ConditionFalse, Reason: v1alpha1.ReasonSeatRefused,
+			ObservedGeneration: status.ObservedGeneration, Message: why,
+		})
+	}
 }
 
 // keepTransitionTimes undoes the transitions of a condition that was set twice, and is now as before. Otherwise each pass would write.

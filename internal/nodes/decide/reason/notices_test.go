@@ -223,6 +223,10 @@ func Conditions() []Notice {
 			Meaning: "A dry run of an eviction has reached the [webhook](gentle-drains.md). Otherwise the reason is [WebhookNotReached](#webhooknotreached).",
 		},
 		{
+			Code: "SeatRefused", On: "`SeatsAccepted` is False",
+			Meaning: "Admission has refused a seat or a bar, so restarted pods can keep more nodes until the window. [Allow them](reference/seats.md#refused-seats).",
+		},
+		{
 			Code: "NoFindings", On: "any other is True",
 			Meaning: "All is well.",
 		},

@@ -32,7 +32,7 @@ type Queue struct {
 
 	// SeatedNodes have a seat, so they may have a bar.
 	SeatedNodes sets.Set[string]
-	// LowestPriority is that of any pod in the cluster, but at most 0.
+	// LowestPriority is that of any pod in the cluster.
 	LowestPriority int32
 }
 

@@ -21,7 +21,7 @@ const longestAbsence = 30 * time.Second
 // Restart is a pod that stops although nobody has evicted it, until its successor has a node.
 type Restart struct {
 	Pod       *corev1.Pod
-	Successor *metav1.LabelSelector // nil until somebody has found that the pod is held, and gets a successor
+	Successor *metav1.LabelSelector // nil until somebody has found that the pod gets a seat
 
 	goneAt time.Time
 }
@@ -73,6 +73,15 @@ func SuccessorInStatefulSet(pod *corev1.Pod, set *appsv1.StatefulSet) *metav1.La
 		return nil
 	}
 	return &metav1.LabelSelector{MatchLabels: map[string]string{appsv1.StatefulSetPodNameLabel: pod.Name}}
+}
+
+// MaySpread reports whether the scheduler may have a reason to give a replica of a StatefulSet another node. A seat would outweigh that.
+func MaySpread(pod *corev1.Pod, set *appsv1.StatefulSet, onNode []*corev1.Pod) bool {
+	isSibling := func(other *corev1.Pod) bool {
+		return other.Name != pod.Name && pods.ParentOf(other) == pods.ParentOf(pod) && !pods.HasFinished(other)
+	}
+	isSoft := func(c corev1.TopologySpreadConstraint) bool { return c.WhenUnsatisfiable == corev1.ScheduleAnyway }
+	return slices.ContainsFunc(onNode, isSibling) || slices.ContainsFunc(set.Spec.Template.Spec.TopologySpreadConstraints, isSoft)
 }
 
 // SuccessorInDeployment selects the next pod of a Deployment. It returns nil if none comes. A rolling update has created it already.

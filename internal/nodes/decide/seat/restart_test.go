@@ -2,7 +2,9 @@ package seat
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 
@@ -172,7 +174,7 @@ func TestTrackerFollowsDrawnPods(t *testing.T) {
 		}
 		l.RestartsOn("home", now.Add(longestAbsence+time.Second))
 		w, r := l.waiting, l.revisions
-		if kept := len(l.restarts) + len(l.ended) + len(l.lowly) + len(w.groups) + len(w.groupOf) + len(w.unknown) + len(r.all) + len(r.ofPod) + len(r.barrable); kept > 0 {
+		if kept := len(l.restarts) + len(l.ended) + len(l.priorities.ofPod) + len(l.priorities.counts) + len(w.groups) + len(w.groupOf) + len(w.unknown) + len(r.all) + len(r.ofPod) + len(r.barrable); kept > 0 {
 			t.Fatalf("seed %d: the tracker still has %+v", seed, l)
 		}
 	}
@@ -181,8 +183,10 @@ func TestTrackerFollowsDrawnPods(t *testing.T) {
 func checkQueue(t *testing.T, q Queue, all map[int]*corev1.Pod) {
 	t.Helper()
 	waiting, lowest := 0, int32(0)
-	for _, pod := range all {
-		lowest = min(lowest, *pod.Spec.Priority)
+	for i, pod := range slices.Collect(maps.Values(all)) {
+		if i == 0 || *pod.Spec.Priority < lowest {
+			lowest = *pod.Spec.Priority
+		}
 		if pod.Spec.NodeName == "" {
 			waiting++
 		}
@@ -192,5 +196,29 @@ func checkQueue(t *testing.T, q Queue, all map[int]*corev1.Pod) {
 	}
 	if waiting != 0 || q.LowestPriority != lowest {
 		t.Fatalf("the queue lacks %d pods, and has the lowest priority %d instead of %d", waiting, q.LowestPriority, lowest)
+	}
+}
+
+// N-420
+func TestReplicaThatMaySpreadGetsNoSeat(t *testing.T) {
+	own, sibling := ordersPod(), podOf("StatefulSet", "orders", "orders-1")
+	spreading := func(when corev1.UnsatisfiableConstraintAction) *appsv1.StatefulSet {
+		set := &appsv1.StatefulSet{}
+		set.Spec.Template.Spec.TopologySpreadConstraints = []corev1.TopologySpreadConstraint{{WhenUnsatisfiable: when}}
+		return set
+	}
+	for name, c := range map[string]struct {
+		set       *appsv1.StatefulSet
+		neighbour *corev1.Pod
+		want      bool
+	}{
+		"beside another workload": {&appsv1.StatefulSet{}, podOf("StatefulSet", "cache", "cache-0"), false},
+		"beside a sibling":        {&appsv1.StatefulSet{}, sibling, true},
+		"with a soft spread":      {spreading(corev1.ScheduleAnyway), own, true},
+		"with a hard spread":      {spreading(corev1.DoNotSchedule), own, false},
+	} {
+		if got := MaySpread(own, c.set, []*corev1.Pod{own, c.neighbour}); got != c.want {
+			t.Errorf("%s: got %t", name, got)
+		}
 	}
 }

@@ -1,5 +1,6 @@
 // Package seat lets a held pod that restarts return to its node (N-420 to N-426 in docs/nodes/design.md). Otherwise a release at the daily peak
-// moves it to a node that only the peak needs, and it keeps that node until the window.
+// moves it to a node that only the peak needs, and it keeps that node until the window. A replica of a StatefulSet returns to its node, too,
+// because it would otherwise take the room of a held pod.
 //
 // tasuki puts two kinds of pods on the node, which request nothing and never start:
 //   - A seat prefers to be beside the successor. The scheduler also counts the preferences of the pods that a node has, so it draws the successor there.
@@ -37,6 +38,9 @@ type Pod struct {
 	Kind     Kind
 	Name     string // equal pods have equal names
 	Affinity *corev1.Affinity
+
+	// Priority is that of a bar. The API server accepts it only if it is the default, so the next pods of a barred revision get no higher one.
+	Priority int32
 }
 
 // IsBar reports whether the pod keeps others off its node.
@@ -44,7 +48,7 @@ func (p Pod) IsBar() bool { return p.Kind == KindBar }
 
 // Wanted returns the pods that a node should have. Its restarts must all have a selector.
 func Wanted(site Site, restarts []Restart, queue Queue, now time.Time) (wanted []Pod) {
-	if len(restarts) == 0 || !site.KeepsHeldPods() {
+	if len(restarts) == 0 || !site.TakesPodsBack() {
 		return nil
 	}
 	for _, r := range restarts {
@@ -54,7 +58,10 @@ func Wanted(site Site, restarts []Restart, queue Queue, now time.Time) (wanted [
 	}
 	if terms := barredPods(site, restarts, queue, now); len(terms) > 0 {
 		antiAffinity := &corev1.PodAntiAffinity{RequiredDuringSchedulingIgnoredDuringExecution: terms}
-		wanted = append(wanted, newPod(KindBar, site.Node.Name+antiAffinity.String(), &corev1.Affinity{PodAntiAffinity: antiAffinity}))
+		priority := max(0, queue.LowestPriority)
+		bar := newPod(KindBar, fmt.Sprint(site.Node.Name, antiAffinity, priority), &corev1.Affinity{PodAntiAffinity: antiAffinity})
+		bar.Priority = priority
+		wanted = append(wanted, bar)
 	}
 	if site.Pods == nil {
 		return wanted

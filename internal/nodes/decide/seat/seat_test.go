@@ -82,7 +82,7 @@ type scene struct {
 
 func newScene() *scene {
 	s := &scene{web: unschedulable(podOfJob("web", "web-1"), now)}
-	s.Site = Site{Node: &corev1.Node{}, Claim: &karpv1.NodeClaim{}, Pool: &karpv1.NodePool{}, IsKept: true, PoolNodes: make([]corev1.Node, 2)}
+	s.Site = Site{Node: &corev1.Node{}, Claim: &karpv1.NodeClaim{}, Pool: &karpv1.NodePool{}, IsInService: true, PoolNodes: make([]corev1.Node, 2)}
 	s.Node.Name = "home"
 	s.Node.Status.Allocatable = roomFor("900m")
 	s.PoolNodes[0].Name = "home"
@@ -135,7 +135,7 @@ func TestWhichPodsANodeGets(t *testing.T) {
 		want   []Kind
 	}{
 		"a pod waits":              {func(*scene) {}, both},
-		"the node is not kept":     {func(s *scene) { s.IsKept = false }, none},
+		"the node is drained":      {func(s *scene) { s.IsInService = false }, none},
 		"the node has drifted":     {func(s *scene) { s.Claim.StatusConditions().SetTrue(karpv1.ConditionTypeDrifted) }, none},
 		"the NodeClaim is deleted": {func(s *scene) { s.Claim.DeletionTimestamp = new(metav1.NewTime(now)) }, none},
 

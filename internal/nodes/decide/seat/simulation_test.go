@@ -1,6 +1,7 @@
 package seat
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"maps"
@@ -23,9 +24,27 @@ var (
 // N-420 to N-428: held pods restart, while Deployments grow and get releases. A release can raise the priority of its pod, or tie it to a node.
 // Some kubelets come under pressure.
 func TestSimulation(t *testing.T) {
+	for name, v := range map[string]variant{
+		"plain":                            {},
+		"with replicas":                    {hasReplicas: true},
+		"with a default class":             {hasReplicas: true, defaultPriority: 50},
+		"with pods from before that class": {defaultPriority: 50, hasOlderPods: true},
+	} {
+		t.Run(name, func(t *testing.T) { simulate(t, v) })
+	}
+}
+
+// variant is what all histories of a run have.
+type variant struct {
+	hasReplicas     bool // more pods restart, also several on one node
+	defaultPriority int32
+	hasOlderPods    bool // some of the first pods have the priority 0
+}
+
+func simulate(t *testing.T, v variant) {
 	var returns, returnsAlone int
 	for seed := *firstSeed; seed < *firstSeed+uint64(*histories); seed++ {
-		with, alone := drawHistory(seed), drawHistory(seed)
+		with, alone := drawHistory(seed, v), drawHistory(seed, v)
 		with.play(true)
 		alone.play(false)
 		with.checkEvictions(&alone.world)
@@ -44,6 +63,7 @@ func TestSimulation(t *testing.T) {
 // history is a drawn world with what will happen in it.
 type history struct {
 	world
+	variant
 	changes  map[int][]func() // by second
 	homes    map[string]string
 	releases map[string]*Release // by Deployment
@@ -81,7 +101,7 @@ func (h *history) newPod(a app) *simPod {
 		pod.Labels[appsv1.StatefulSetPodNameLabel] = pod.Name
 		pod.UID = types.UID(fmt.Sprint(h.created))
 	}
-	pod.Spec.NodeName, pod.Spec.Priority = "", &a.priority
+	pod.Spec.NodeName, pod.Spec.Priority = "", new(cmp.Or(a.priority, h.defaultPriority))
 	pod.Spec.Containers[0].Resources.Requests = cpu(fmt.Sprint(a.milli, "m"))
 	if a.host != "" {
 		pod.Spec.NodeSelector = map[string]string{corev1.LabelHostname: a.host}
@@ -89,9 +109,9 @@ func (h *history) newPod(a app) *simPod {
 	return &simPod{Pod: pod, milli: a.milli}
 }
 
-func drawHistory(seed uint64) *history {
+func drawHistory(seed uint64, v variant) *history {
 	r := rand.New(rand.NewPCG(seed, 0))
-	h := &history{changes: map[int][]func(){}, homes: map[string]string{}, releases: map[string]*Release{}}
+	h := &history{variant: v, changes: map[int][]func(){}, homes: map[string]string{}, releases: map[string]*Release{}}
 	h.world = world{now: now, tracker: listeningTracker(), forgets: r.IntN(2) == 0}
 	var apps []app
 	for n := range 1 + r.IntN(4) {
@@ -99,11 +119,15 @@ func drawHistory(seed uint64) *history {
 		h.nodes = append(h.nodes, node)
 		for isFirst := true; h.free(node) >= 900 || h.free(node) >= 300 && r.IntN(4) > 0; isFirst = false {
 			a := app{name: fmt.Sprint("app", h.created), revision: "1", milli: min(h.free(node), 100+r.IntN(9)*100), isHeld: isFirst && (n == 0 || r.IntN(3) == 0)}
+			a.isHeld = a.isHeld || v.hasReplicas && len(apps) > 0 && r.IntN(3) == 0
 			if !a.isHeld && r.IntN(12) == 0 {
 				a.priority = []int32{-1, 100}[r.IntN(2)]
 			}
 			p := h.newPod(a)
 			p.Spec.NodeName = node.name
+			if v.hasOlderPods && a.priority == 0 && r.IntN(4) == 0 {
+				p.Spec.Priority = new(int32(0))
+			}
 			h.add(p)
 			if a.isHeld {
 				h.drawRestart(r, a, p)
@@ -213,7 +237,7 @@ func (h *history) writeSeats() {
 			continue
 		}
 		site := h.siteOf(n)
-		if !site.KeepsHeldPods() {
+		if !site.TakesPodsBack() {
 			for _, r := range restarts {
 				h.tracker.End(r.Pod.UID)
 			}
@@ -225,7 +249,8 @@ func (h *history) writeSeats() {
 			n.seats = slices.DeleteFunc(n.seats, func(s *corev1.Pod) bool { return s == gone })
 			h.wakeAfterDeletion()
 		}
-		for _, s := range Missing(wanted, n.seats) {
+		isRefused := func(s Pod) bool { return s.IsBar() && s.Priority != h.defaultPriority }
+		for _, s := range slices.DeleteFunc(Missing(wanted, n.seats), isRefused) {
 			h.admit(n, &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: s.Name}, Spec: corev1.PodSpec{NodeName: n.name, Affinity: s.Affinity}})
 		}
 	}

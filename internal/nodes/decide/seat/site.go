@@ -15,7 +15,7 @@ type Site struct {
 	Claim *karpv1.NodeClaim
 	Pool  *karpv1.NodePool
 
-	IsKept bool // until the window, and nobody drains it
+	IsInService bool // the node is ready, and nobody drains it
 
 	Seats []*corev1.Pod // and bars that the node has
 
@@ -25,13 +25,13 @@ type Site struct {
 	Pods       []*corev1.Pod // of the node; only if NeedsPods
 }
 
-// KeepsHeldPods reports whether a held pod should return to the node. On one that leaves or has drifted, it would only have to move again.
-func (s Site) KeepsHeldPods() bool {
+// TakesPodsBack reports whether a restarted pod should return to the node. On one that leaves or has drifted, it would only have to move again.
+func (s Site) TakesPodsBack() bool {
 	if s.Node == nil || s.Claim == nil || s.Pool == nil {
 		return false
 	}
 	isLeaving := s.Node.DeletionTimestamp != nil || s.Claim.DeletionTimestamp != nil
-	return s.IsKept && !isLeaving && !isTrue(s.Claim, karpv1.ConditionTypeDrifted) && !s.yieldsToKubelet()
+	return s.IsInService && !isLeaving && !isTrue(s.Claim, karpv1.ConditionTypeDrifted) && !s.yieldsToKubelet()
 }
 
 // yieldsToKubelet reports whether the kubelet needs the node free of seats and bars (N-428). Under pressure, it evicts one pod in each round,
@@ -122,7 +122,7 @@ func (s Site) hasOpenNode(suits func(*corev1.Node) bool, queue Queue) bool {
 
 // NeedsPods reports whether the bar depends on the pods of the node.
 func (s Site) NeedsPods(queue Queue) bool {
-	return s.KeepsHeldPods() && slices.ContainsFunc(queue.Groups, s.suitsNewNode)
+	return s.TakesPodsBack() && slices.ContainsFunc(queue.Groups, s.suitsNewNode)
 }
 
 // hasRoomBeside reports whether the node has these resources free, and still room for the successors.

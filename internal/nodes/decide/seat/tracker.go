@@ -10,8 +10,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
-
-	"github.com/tasuki-io/tasuki/internal/nodes/decide/pods"
 )
 
 // These limit the memory for pods that stop. A pod beyond them gets no seat, so it restarts as it does without tasuki.
@@ -26,13 +24,13 @@ type Tracker struct {
 	// Wake is called with each node whose seats or bar may have to change. While it is nil, the Tracker notes no restart.
 	Wake func(node string)
 
-	trim      func(*corev1.Pod)
-	restarts  map[types.UID]*Restart
-	ended     map[types.UID]bool  // pods that still stop, and get no more seat
-	lowly     map[types.UID]int32 // the negative priorities
-	waiting   waitingPods
-	revisions revisions
-	isListed  bool
+	trim       func(*corev1.Pod)
+	restarts   map[types.UID]*Restart
+	ended      map[types.UID]bool // pods that still stop, and get no more seat
+	priorities priorities
+	waiting    waitingPods
+	revisions  revisions
+	isListed   bool
 }
 
 // NewTracker returns a Tracker that knows no pod. trim removes the fields of a pod that no decision reads, and must change no slice or map.
@@ -47,7 +45,7 @@ func (t *Tracker) BeginList() {
 	t.wakeAll()
 	*t = Tracker{
 		Wake: t.Wake, trim: t.trim, restarts: map[types.UID]*Restart{}, ended: map[types.UID]bool{},
-		lowly: map[types.UID]int32{}, waiting: newWaitingPods(), revisions: newRevisions(),
+		priorities: newPriorities(), waiting: newWaitingPods(), revisions: newRevisions(),
 	}
 }
 
@@ -62,7 +60,9 @@ func (t *Tracker) Changed(pod *corev1.Pod, isGone bool, now time.Time) {
 	if isSeatOrBar(pod) {
 		return
 	}
-	t.notePriority(pod, isGone)
+	if t.priorities.note(pod, isGone) {
+		t.wakeAll()
+	}
 	if t.waiting.note(pod, isGone) {
 		t.wakeAll()
 	}
@@ -71,17 +71,6 @@ func (t *Tracker) Changed(pod *corev1.Pod, isGone bool, now time.Time) {
 	}
 	if t.Wake != nil && t.isListed {
 		t.noteStop(pod, isGone, now)
-	}
-}
-
-func (t *Tracker) notePriority(pod *corev1.Pod, isGone bool) {
-	_, isKnown := t.lowly[pod.UID]
-	switch {
-	case isGone || pods.HasFinished(pod):
-		delete(t.lowly, pod.UID)
-	case priorityOf(pod) < 0 && !isKnown:
-		t.lowly[pod.UID] = priorityOf(pod)
-		t.wakeAll()
 	}
 }
 
@@ -155,7 +144,7 @@ func (t *Tracker) RestartsOn(node string, now time.Time) (found []Restart) {
 func (t *Tracker) Queue() Queue {
 	q := Queue{
 		Groups: t.waiting.list(), hasUnknownPods: len(t.waiting.unknown) > 0,
-		barrable: maps.Clone(t.revisions.barrable), SeatedNodes: sets.New[string](),
+		barrable: maps.Clone(t.revisions.barrable), SeatedNodes: sets.New[string](), LowestPriority: t.priorities.lowest(),
 	}
 	for _, r := range t.restarts {
 		if r.Successor != nil {
@@ -164,9 +153,6 @@ func (t *Tracker) Queue() Queue {
 	}
 	for _, r := range t.revisions.all {
 		q.Revisions = append(q.Revisions, *r)
-	}
-	for _, priority := range t.lowly {
-		q.LowestPriority = min(q.LowestPriority, priority)
 	}
 	return q
 }
