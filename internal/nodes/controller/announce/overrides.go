@@ -8,8 +8,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/log"
 
-	"github.com/tasuki-io/tasuki/internal/nodes/decide/databases"
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
+	"github.com/tasuki-io/tasuki/internal/nodes/decide/databases"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/rotation"
 )
 
