@@ -150,10 +150,12 @@ func (r *Reconciler) findSuccessors(ctx context.Context, node string, present []
 		return err
 	}
 	site.Seats = present
+	var maySeat bool
+	r.Watch.Between(func() { maySeat = r.tracker.MaySeat(site, r.Now()) })
 	for _, restart := range restarts {
 		successor := restart.Successor
 		switch {
-		case !site.TakesPodsBack():
+		case !maySeat:
 			successor = nil
 		case successor == nil:
 			if successor, err = r.ReadSuccessor(ctx, restart.Pod, site.Node, r.Now()); err != nil {

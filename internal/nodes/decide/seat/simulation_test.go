@@ -237,10 +237,11 @@ func (h *history) writeSeats() {
 			continue
 		}
 		site := h.siteOf(n)
-		if !site.TakesPodsBack() {
+		if !h.tracker.MaySeat(site, h.now) {
 			for _, r := range restarts {
 				h.tracker.End(r.Pod.UID)
 			}
+			restarts = nil
 		}
 		queue := h.tracker.Queue()
 		queue.Releases = slices.DeleteFunc(slices.Collect(maps.Values(h.releases)), func(r *Release) bool { return r == nil })

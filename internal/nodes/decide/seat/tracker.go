@@ -26,7 +26,8 @@ type Tracker struct {
 
 	trim       func(*corev1.Pod)
 	restarts   map[types.UID]*Restart
-	ended      map[types.UID]bool // pods that still stop, and get no more seat
+	ended      map[types.UID]bool   // pods that still stop, and get no more seat
+	yields     map[string]time.Time // by node: until when it gets no seat, because its kubelet has ended one
 	priorities priorities
 	waiting    waitingPods
 	revisions  revisions
@@ -45,7 +46,7 @@ func (t *Tracker) BeginList() {
 	t.wakeAll()
 	*t = Tracker{
 		Wake: t.Wake, trim: t.trim, restarts: map[types.UID]*Restart{}, ended: map[types.UID]bool{},
-		priorities: newPriorities(), waiting: newWaitingPods(), revisions: newRevisions(),
+		yields: map[string]time.Time{}, priorities: newPriorities(), waiting: newWaitingPods(), revisions: newRevisions(),
 	}
 }
 
@@ -123,6 +124,23 @@ func (t *Tracker) Expect(pod types.UID, successor *metav1.LabelSelector) {
 		return
 	}
 	t.End(pod)
+}
+
+// pressureDelay is longer than a Node needs to show a pressure condition.
+const pressureDelay = 30 * time.Second
+
+// MaySeat reports whether the restarts of a node get seats. It remembers a seat that the kubelet has ended, because the next pod can begin to
+// stop when that seat is gone, and the Node shows no pressure yet (N-428).
+func (t *Tracker) MaySeat(site Site, now time.Time) bool {
+	maps.DeleteFunc(t.yields, func(_ string, until time.Time) bool { return !now.Before(until) })
+	if site.Node == nil {
+		return false
+	}
+	if slices.ContainsFunc(site.Seats, isEvictedOrRefused) {
+		t.yields[site.Node.Name] = now.Add(pressureDelay)
+	}
+	_, yields := t.yields[site.Node.Name]
+	return !yields && site.TakesPodsBack()
 }
 
 // RestartsOn returns those of a node, by the names of their pods. It ends those that have waited too long.
