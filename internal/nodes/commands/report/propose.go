@@ -86,7 +86,7 @@ func (o Objects) Propose(ctx context.Context, draft v1alpha1.RotationPolicy, nam
 	if lacksRights && slices.ContainsFunc(o.Pods, cluster.MovesPods) {
 		notes = append(notes, "the controller lacks the rights to move pods: "+finding.RestoreRights)
 	} else if lacksRights && len(out.Policies) > 0 {
-		notes = append(notes, "this policy needs controller.gentleDrains=true in the chart")
+		notes = append(notes, "this policy needs controller.gentleDrains=true or controller.movePods=true in the chart; only gentleDrains lets Jobs finish")
 	}
 	if o.FromFiles && slices.ContainsFunc(out.Policies, func(p proposal.Policy) bool { return r.Kept[p.Name] == nil }) {
 		notes = append(notes, "files may not show all policies of your cluster, and a new one can replace one or tie with it: check with tasuki plan --policy FILE")
