@@ -61,7 +61,9 @@ func TestJobKeepsNoPodWithoutANode(t *testing.T) {
 	web, job, u := p.podOf("web"), p.startJob("report", 100), p.User(t)
 	u.Init(p.name, kit.NeedsPerson, kit.PersonNeeded)
 	u.ApplyPolicy()
-	p.await("a working webhook", func() bool { return strings.Contains(u.Run("kubectl get rotationpolicy "+p.name+" -o json"), v1alpha1.ReasonWebhookReached) })
+	p.await("a working webhook", func() bool {
+		return strings.Contains(u.Run("kubectl get rotationpolicy "+p.name+" -o json"), v1alpha1.ReasonWebhookReached)
+	})
 	u.Run("bin/tasuki rotate nodepool " + p.name)
 	p.expectEvictionWithin(job, time.Minute)
 	p.await("web on a new node", func() bool {

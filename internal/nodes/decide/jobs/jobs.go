@@ -67,7 +67,9 @@ func RunOf(pod *corev1.Pod) (Run, bool) {
 }
 
 // runsSteadily is for a pod of which another container crashes. Nothing says which one does the work.
-func runsSteadily(c corev1.ContainerStatus) bool { return c.State.Running != nil && c.RestartCount == 0 }
+func runsSteadily(c corev1.ContainerStatus) bool {
+	return c.State.Running != nil && c.RestartCount == 0
+}
 
 func hasRunContainer(pod *corev1.Pod) bool {
 	hasRun := func(c corev1.ContainerStatus) bool { return c.State.Running != nil || c.State.Terminated != nil }
