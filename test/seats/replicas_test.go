@@ -53,7 +53,9 @@ func replicaWithLocalVolumeReturns(p *pool) {
 	p.full = p.fillNode(p.workload("full", 900).Deployment())
 	w := p.cache(900, stopTime)
 	volume := w.Volume(0, kit.ZoneA)
-	onHost := corev1.NodeSelectorRequirement{Key: corev1.LabelHostname, Operator: corev1.NodeSelectorOpIn, Values: []string{p.full}}
+	var node corev1.Node
+	kit.Must(p.t, p.Client.Get(p.t.Context(), client.ObjectKey{Name: p.full}, &node))
+	onHost := corev1.NodeSelectorRequirement{Key: corev1.LabelHostname, Operator: corev1.NodeSelectorOpIn, Values: []string{node.Labels[corev1.LabelHostname]}}
 	volume[0].(*corev1.PersistentVolume).Spec.NodeAffinity.Required.NodeSelectorTerms[0].MatchExpressions[0] = onHost
 	p.Apply(p.t, volume...)
 	cache := w.StatefulSet()
