@@ -71,7 +71,7 @@ func TestFirstInstallationGrantsNoRightWithoutItsPolicy(t *testing.T) {
 		i.run("helm uninstall tasuki" + release)
 	}
 	i.run(install)
-	if all := i.run("kubectl get validatingadmissionpolicies,validatingadmissionpolicybindings -o name"); strings.Count(all, "/tasuki-") != 6 {
-		t.Errorf("want three policies with their bindings, and nothing else:\n%s", all)
+	if all := i.run("kubectl get validatingadmissionpolicies,validatingadmissionpolicybindings -o name"); strings.Count(all, "/tasuki-") != 8 {
+		t.Errorf("want four policies with their bindings, and nothing else:\n%s", all)
 	}
 }
