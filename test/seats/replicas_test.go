@@ -5,6 +5,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/pods"
@@ -53,9 +54,10 @@ func replicaWithLocalVolumeReturns(p *pool) {
 	p.full = p.fillNode(p.workload("full", 900).Deployment())
 	w := p.cache(900, stopTime)
 	volume := w.Volume(0, kit.ZoneA)
-	var node corev1.Node
-	kit.Must(p.t, p.Client.Get(p.t.Context(), client.ObjectKey{Name: p.full}, &node))
-	onHost := corev1.NodeSelectorRequirement{Key: corev1.LabelHostname, Operator: corev1.NodeSelectorOpIn, Values: []string{node.Labels[corev1.LabelHostname]}}
+	// A driver such as TopoLVM has its own label. KWOK's hostnames differ from the names of its nodes, which Kubernetes 1.30 cannot handle for a volume.
+	const label = "topology.example.com/node"
+	p.patch(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: p.full}}, `{"metadata": {"labels": {%q: "own"}}}`, label)
+	onHost := corev1.NodeSelectorRequirement{Key: label, Operator: corev1.NodeSelectorOpIn, Values: []string{"own"}}
 	volume[0].(*corev1.PersistentVolume).Spec.NodeAffinity.Required.NodeSelectorTerms[0].MatchExpressions[0] = onHost
 	p.Apply(p.t, volume...)
 	cache := w.StatefulSet()
