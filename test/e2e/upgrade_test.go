@@ -162,7 +162,7 @@ func TestIncompleteInstallationIsNamed(t *testing.T) {
 	t.Cleanup(controller.Stop)
 	const conditions = "kubectl get rotationpolicy api -o jsonpath={..message}"
 	i.await(conditions, old, true)
-	i.await("tasuki status", "and drops spec.moveInWindow, spec.surge.pacedDrain", true)
+	i.await("tasuki status", "and drops spec.moveInWindow, spec.finishJobs, spec.surge.pacedDrain", true)
 
 	i.run("kubectl apply --server-side --force-conflicts -f charts/tasuki/crds")
 	role := i.run("kubectl get clusterrole %s -o yaml", lab.ControllerAccount)
