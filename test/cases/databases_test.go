@@ -8,9 +8,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/util/intstr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/pods"
@@ -41,17 +39,11 @@ func TestDatabasesMoveInWindow(t *testing.T) {
 	}
 }
 
-func closedBudget(w kit.Workload) *policyv1.PodDisruptionBudget {
-	b := w.Budget(0)
-	b.Spec.MaxUnavailable, b.Spec.MinAvailable = nil, new(intstr.FromInt(1))
-	return b
-}
-
 // chartDatabase has one replica, a volume and minAvailable: 1.
 func (p *pool) chartDatabase(name string, change func(*corev1.PodTemplateSpec)) []client.Object {
 	db := p.workload(name, 1)
 	db.Change = change
-	return append(db.Volume(0, kit.ZoneB), closedBudget(db), db.StatefulSet())
+	return append(db.Volume(0, kit.ZoneB), db.ClosedBudget(), db.StatefulSet())
 }
 
 // deploymentDatabase is the same as a Deployment.
@@ -61,7 +53,7 @@ func (p *pool) deploymentDatabase(name string) []client.Object {
 		claim := &corev1.PersistentVolumeClaimVolumeSource{ClaimName: "data-" + name + "-0"}
 		t.Spec.Volumes = []corev1.Volume{{Name: "data", VolumeSource: corev1.VolumeSource{PersistentVolumeClaim: claim}}}
 	}
-	return append(db.Volume(0, kit.ZoneB), closedBudget(db), db.Deployment())
+	return append(db.Volume(0, kit.ZoneB), db.ClosedBudget(), db.Deployment())
 }
 
 func (p *pool) deployWithGrace(grace time.Duration, objects ...client.Object) {

@@ -77,7 +77,7 @@ func (o *postgres) create(name string, instances int) *postgresCluster {
 	c := &postgresCluster{Workload: o.workload(name, instances), primary: name + "-1"}
 	c.owners = []metav1.OwnerReference{*metav1.NewControllerRef(object, databases.CloudNativePG.Owner)}
 	for role, isNeeded := range map[string]bool{"primary": true, "replica": instances == 3} {
-		budget := closedBudget(c.Workload)
+		budget := c.ClosedBudget()
 		budget.Name, budget.OwnerReferences, budget.Spec.Selector.MatchLabels[roleLabel] = name+"-"+role, c.owners, role
 		if isNeeded {
 			o.Apply(o.t, budget)

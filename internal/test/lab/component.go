@@ -117,9 +117,7 @@ func (l *Lab) component(name string) component {
 			program: filepath.Join(l.controlPlane, name),
 			health:  []string{"https://" + l.address(schedulerPort) + "/healthz"},
 			args: []string{
-				"--kubeconfig=" + l.kubeconfigPath(Scheduler), "--leader-elect=false", "--profiling=false",
-				"--bind-address=127.0.0.1", fmt.Sprintf("--secure-port=%d", l.firstPort+schedulerPort),
-				"--kube-api-qps=200", "--kube-api-burst=400",
+				"--config=" + l.path(schedulerFile), "--bind-address=127.0.0.1", fmt.Sprintf("--secure-port=%d", l.firstPort+schedulerPort),
 			},
 		}
 	case KWOK:

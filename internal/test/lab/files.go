@@ -35,6 +35,7 @@ const (
 	instanceTypesFile = "instance-types.json"
 	stagesFile        = "stages.yaml"
 	registryFile      = "registry.yaml"
+	schedulerFile     = "scheduler.yaml"
 
 	adminUser = "lab-admin"
 	kubeProxy = "kube-proxy"
@@ -50,6 +51,26 @@ var stages string
 
 //go:embed platform.yaml
 var platform []byte
+
+// schedulerSettings needs the path of a kubeconfig and a scoring strategy.
+const schedulerSettings = `apiVersion: kubescheduler.config.k8s.io/v1
+kind: KubeSchedulerConfiguration
+clientConnection: {kubeconfig: %q, qps: 200, burst: 400}
+leaderElection: {leaderElect: false}
+enableProfiling: false
+profiles:
+- pluginConfig:
+  - name: NodeResourcesFit
+    args: {scoringStrategy: {type: %s}}
+`
+
+func (l *Lab) renderSchedulerSettings() []byte {
+	strategy := "LeastAllocated" // the default
+	if l.options.PacksNodes {
+		strategy = "MostAllocated"
+	}
+	return fmt.Appendf(nil, schedulerSettings, l.kubeconfigPath(Scheduler), strategy)
+}
 
 // auditPolicy records every write, without its body.
 const auditPolicy = `apiVersion: audit.k8s.io/v1
@@ -79,6 +100,7 @@ func (l *Lab) writeFiles() error {
 	files := map[string][]byte{
 		caCert: ca.pem(), servingCert: cert, servingKey: key,
 		auditPolicyFile: []byte(auditPolicy), instanceTypesFile: instanceTypes, stagesFile: podStages,
+		schedulerFile: l.renderSchedulerSettings(),
 	}
 	for name, content := range files {
 		if err := os.WriteFile(l.path(name), content, 0o600); err != nil {
@@ -124,7 +146,11 @@ func renderStages(o Options) ([]byte, error) {
 		slow.ReadyDelay = delay(o.PodReadyDelay, fmt.Sprintf(`((.metadata.annotations[%q] // %d | tonumber) - %[2]d) + `, StartAnnotation, usual)+
 			`(.status.conditions // [] | .[] | select(.type == "PodScheduled" and .status == "True") | .lastTransitionTime | fromdate)`)
 	}
-	if o.PodDeleteDelay > 0 {
+	switch {
+	case o.PodDeleteDelay <= 0:
+	case o.PodDeleteDelay < time.Second:
+		slow.DeleteDelay = fmt.Sprintf("{durationMilliseconds: %d}", o.PodDeleteDelay.Milliseconds())
+	default:
 		usual := int(o.PodDeleteDelay.Seconds())
 		slow.DeleteDelay = delay(o.PodDeleteDelay, fmt.Sprintf(`((.metadata.annotations[%q] // %d | tonumber) - %[2]d) + `, StopAnnotation, usual)+
 			`(.metadata.deletionTimestamp | fromdate) - (.metadata.deletionGracePeriodSeconds // 0)`)

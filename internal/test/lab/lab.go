@@ -46,7 +46,10 @@ type Options struct {
 	// PodReadyDelay is the time from the binding of a slow pod until it is Ready. It may take a second longer.
 	PodReadyDelay time.Duration
 	// PodDeleteDelay is the time from the deletion of a slow pod until it is gone. It may take a second longer.
+	// A time below one second is exact, and holds for all slow pods.
 	PodDeleteDelay time.Duration
+	// PacksNodes gives the scheduler the scoring strategy MostAllocated, so that it prefers full nodes.
+	PacksNodes bool
 	// Env holds environment variables for all components, each as NAME=value.
 	Env []string
 	// KubernetesVersion is a minor version that conda-forge has, such as 1.30, or a tag to compile, such as v1.35.12. Empty means

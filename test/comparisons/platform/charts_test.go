@@ -17,6 +17,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/decide/interruption"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/pods"
 	"github.com/tasuki-io/tasuki/internal/test/lab"
 	"github.com/tasuki-io/tasuki/internal/test/tier"
@@ -29,7 +30,7 @@ var chartsFile = flag.String("charts.file", "", "absolute path of a `file` with 
 const mostChartsPrice = 1.10
 
 // BenchmarkCharts asks whether one window gathers held pods that are scattered. It installs the workloads of a file at a peak, and then plays the
-// four days of BenchmarkDays, without jobs. No node is old, so the first window has only Karpenter's consolidation.
+// four days of BenchmarkDays, without Jobs. No node is old, so the first window has only Karpenter's consolidation.
 //
 // The bill counts from the start of that window to the start of the next. Each set-up has a lab of its own, so that the workloads need no node selector.
 func BenchmarkCharts(b *testing.B) {
@@ -40,23 +41,25 @@ func BenchmarkCharts(b *testing.B) {
 	folder := cmp.Or(*daysResults, b.TempDir())
 	kit.Must(b, os.MkdirAll(folder, 0o755))
 	rules := contests["four"]
-	rules.allowsSpot, rules.stopTime, rules.rivals = *allowsSpot, *stopTime, nil
+	rules.variant, rules.others = variant{stopTime: *stopTime, allowsSpot: *allowsSpot}, nil
 	seed := chosenSeeds(b, rules)[0]
-	all := weekResult{}
+	all := map[setUp]*daysResult{}
 	for _, s := range rules.setUps() {
-		file := filepath.Join(folder, fmt.Sprintf("%s-%s-spot%t-stop%s-seed%d.json", filepath.Base(*chartsFile), s, rules.allowsSpot, rules.stopTime, seed))
+		file := filepath.Join(folder, fmt.Sprintf("%s-%s-%s-seed%d.json", filepath.Base(*chartsFile), s, rules.variant, seed))
 		b.Run(string(s), func(b *testing.B) {
 			if loadResult(b, file) == nil {
 				newChartsWeek(rules, seed, s).play(b).save(b, file)
 			}
 		})
-		all[s] = loadResult(b, file)[s]
+		if result := loadResult(b, file); result != nil {
+			all[s] = result.Of[s]
+		}
 	}
 	if all[withTasuki] == nil || all[withDefaults] == nil {
 		return // only one has been asked for
 	}
-	price, outside := all[withTasuki].Bill/all[withDefaults].Bill, all[withTasuki].byDrains(false)
-	fmt.Printf("seed %d: %.3f times the price of the defaults; gaps outside the window: %d, against %d\n", seed, price, outside, all[withDefaults].byDrains(false))
+	price, outside := all[withTasuki].Bill/all[withDefaults].Bill, all[withTasuki].gapsOutside()
+	fmt.Printf("seed %d: %.3f times the price of the defaults; gaps outside the window: %d, against %d\n", seed, price, outside, all[withDefaults].gapsOutside())
 	if price > mostChartsPrice || outside > 0 {
 		b.Errorf("the goal is at most %.2f times the price, and no gap", mostChartsPrice)
 	}
@@ -81,11 +84,11 @@ func (a chartApp) workload() pods.Workload {
 
 func newChartsWeek(rules contest, seed uint64, s setUp) *chartsWeek {
 	only := cluster{name: string(s), hasSmallNodes: true, allowsSpot: rules.allowsSpot}
-	w := &week{rules: rules, seed: seed, clusters: []cluster{only}, images: map[string]string{only.name: "v1"}, result: weekResult{s: {}}}
+	w := &week{rules: rules, seed: seed, clusters: []cluster{only}, images: map[string]string{only.name: "v1"}, result: newWeekResult(seed, s)}
 	return &chartsWeek{week: w, setUp: s}
 }
 
-func (w *chartsWeek) play(t testing.TB) weekResult {
+func (w *chartsWeek) play(t testing.TB) *weekResult {
 	o := w.labOptions()
 	o.WithoutTasuki = w.setUp != withTasuki
 	c, err := kit.Start(o)
@@ -183,7 +186,7 @@ func (w *chartsWeek) playPart(name string, hours float64, change func()) {
 	w.await(w.hasAllPods)
 	w.awaitRest()
 	w.await(w.hasAllPods)
-	w.result[w.setUp].Bill += w.costOf(w.clusters[0], began, hours)
+	w.result.Of[w.setUp].Bill += w.costOf(w.clusters[0], began, hours)
 	w.printf("%s: at rest after %.0f s; %s", name, time.Since(began).Seconds(), w.describeAllNodes())
 }
 
@@ -211,7 +214,8 @@ func (w *chartsWeek) countGaps(from time.Time, released sets.Set[pods.Workload])
 		}
 		for _, gap := range kit.PodsIn(w.History.Versions(), isOfApp).Gaps(from) {
 			w.printf("%s had the gap %+v", a.workload(), gap)
-			w.result[w.setUp].Gaps = append(w.result[w.setUp].Gaps, countedGap{Cause: byUnknown, Length: gap.Length})
+			result := w.result.Of[w.setUp]
+			result.Interruptions = append(result.Interruptions, counted{Kind: interruption.Gap, Workload: a.GetName(), Cause: byUnknown, Length: gap.Length})
 		}
 	}
 }

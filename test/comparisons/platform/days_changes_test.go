@@ -1,8 +1,8 @@
 package platform
 
 import (
-	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"time"
 
@@ -14,6 +14,7 @@ import (
 
 	"github.com/tasuki-io/tasuki/api/v1alpha1"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/record"
+	"github.com/tasuki-io/tasuki/internal/nodes/decide/rotation"
 	"github.com/tasuki-io/tasuki/test/internal/kit"
 )
 
@@ -33,10 +34,20 @@ func (c cluster) owner(w workload) client.Object {
 func (w *week) beginPeak() {
 	w.scale(3)
 	w.release()
-	w.startJobs()
+	w.startJobs(w.rules.shortJobs())
+	w.startJobs(w.rules.longJobs(duringPeak))
+	w.trickleJobs(w.rules.smallJobs())
 	if w.day == w.rules.imageDay {
 		w.changeTemplates(w.allPools(), "v2")
 	}
+}
+
+// endPeak comes while long Jobs run on the nodes of the peak.
+func (w *week) endPeak() {
+	w.startJobs(w.rules.longJobs(beyondPeak))
+	w.await(w.runsAllLongJobs)
+	w.expireOldNodes()
+	w.scale(1)
 }
 
 // changeTemplates lets all nodes of the pools drift.
@@ -84,15 +95,6 @@ func (w *week) release() {
 	}
 }
 
-// startJobs starts short jobs that need a node, four for each ordinary cluster.
-func (w *week) startJobs() {
-	for _, c := range w.clusters {
-		for n := range 4 * w.rules.size {
-			w.Apply(w, c.build(workload{name: fmt.Sprintf("job%d-%d", w.day, n), milli: 1000, start: 60 / speed}).Job())
-		}
-	}
-}
-
 // setWindowEnd moves the two weekly windows of four hours, because a lab cannot move the clock. The next one ends after this time.
 func (w *week) setWindowEnd(after time.Duration) {
 	end := time.Now().UTC().Add(after)
@@ -113,12 +115,12 @@ func (w *week) openWindow() {
 	}
 	w.scheduleBudgets(4 * time.Hour)
 	w.setWindowEnd(4 * time.Hour)
-	w.await(func() bool { return !w.hasOldNodes(withTasuki) && len(w.protectedNodes()) == 0 })
+	w.await(func() bool { return !w.hasOldGovernedNodes() && len(w.protectedNodes()) == 0 })
 }
 
-func (w *week) hasOldNodes(s setUp) bool {
+func (w *week) hasOldGovernedNodes() bool {
 	for name, claim := range w.record.Claims {
-		if w.old.Has(name) && claim.Labels[karpv1.NodePoolLabelKey] == string(s) {
+		if w.old.Has(name) && slices.Contains(w.governedPools(), claim.Labels[karpv1.NodePoolLabelKey]) {
 			return true
 		}
 	}
@@ -128,14 +130,17 @@ func (w *week) hasOldNodes(s setUp) bool {
 func (w *week) renewNodes() {
 	w.old = sets.KeySet(w.record.Claims)
 	w.changeTemplates(w.scheduledPools(), "renewed")
-	w.User(w).Run("bin/tasuki rotate nodepool " + string(withTasuki))
+	for _, name := range w.governedPools() {
+		w.User(w).Run("bin/tasuki rotate nodepool " + name)
+	}
 }
 
+// protectedNodes leaves out those that stay protected in an open window, for the closed budget of a database.
 func (w *week) protectedNodes() (names []string) {
 	var nodes corev1.NodeList
 	kit.Must(w, w.Client.List(w.Context(), &nodes))
 	for _, n := range nodes.Items {
-		if n.Annotations[record.AnnotationDoNotDisrupt] != "" {
+		if n.Annotations[record.AnnotationDoNotDisrupt] != "" && rotation.Purpose(n.Annotations[record.AnnotationKeptFor]) != rotation.ForDatabase {
 			names = append(names, n.Name)
 		}
 	}

@@ -3,20 +3,19 @@ package platform
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
+	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
-	"github.com/tasuki-io/tasuki/internal/nodes/commands/report"
-	"github.com/tasuki-io/tasuki/internal/nodes/decide/history"
+	"github.com/tasuki-io/tasuki/internal/nodes/decide/interruption"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/record"
 	"github.com/tasuki-io/tasuki/internal/test/lab"
 	"github.com/tasuki-io/tasuki/test/internal/kit"
 )
 
-// cause says what has ended the last ready pod of a workload.
+// cause says what has ended a pod.
 type cause string
 
 const (
@@ -28,77 +27,67 @@ const (
 	byRelease       cause = "release"
 )
 
-// drains include unknown causes, so that a doubt counts against the goal.
-var drains = []cause{byConsolidation, byDrift, byExpiry, byRotation, byUnknown}
-
-type countedGap struct {
-	Cause    cause
-	InWindow bool
-	Length   time.Duration
-}
-
-// daysResult is what happened to the cluster of one set-up.
-type daysResult struct {
-	Gaps []countedGap
-	Bill float64
-
-	// Restarts counts the releases of single replicas that cannot run twice, and Returns those whose new pod came to the old node.
-	Restarts, Returns int
-}
-
-func (d daysResult) count(inWindow bool, causes ...cause) (n int, length time.Duration) {
-	for _, gap := range d.Gaps {
-		if gap.InWindow == inWindow && slices.Contains(causes, gap.Cause) {
-			n++
-			length += gap.Length
-		}
-	}
-	return n, length
-}
-
-func (d daysResult) describe(inWindow bool) string {
-	var parts []string
-	for _, c := range append(slices.Clip(drains), byRelease) {
-		n, length := d.count(inWindow, c)
-		parts = append(parts, fmt.Sprintf("%s %d (%.0f s)", c, n, length.Seconds()))
-	}
-	return strings.Join(parts, ", ")
-}
-
-func (d daysResult) String() string {
-	return fmt.Sprintf("price %.2f; %d of %d restarted pods returned\n  gaps outside the windows: %s\n  gaps inside the windows:  %s",
-		d.Bill, d.Returns, d.Restarts, d.describe(false), d.describe(true))
-}
-
-// countGaps adds the gaps of all workloads that the record has gained since the last call.
+// countGaps adds the gaps and lost majorities that the record has gained since the last call.
 func (w *week) countGaps(inWindow bool) {
 	from := w.countedUntil
 	for _, c := range w.clusters {
 		for _, app := range c.workloads {
-			for _, gap := range w.record.App(c.name, app.name).Gaps(from) {
-				why := w.causeOf(c, app, gap)
-				result := w.result[c.setUp()]
-				result.Gaps = append(result.Gaps, countedGap{why, inWindow, gap.Length})
-				if why == byRelease && app.isHeld() {
-					w.countRestart(c, app, gap)
-				}
-				if c.setUp() == withTasuki {
-					w.expectOnRecord(c, app, gap, why)
-				}
-				if gap.From.After(w.countedUntil) {
-					w.countedUntil = gap.From
-				}
-				if !inWindow && why != byRelease && c.setUp() == withTasuki {
-					w.printf("%s: a gap by %s at %s on node %s: %+v", c.name, why, gap.From.Format(time.TimeOnly), gap.Node, app)
-				}
+			pods := w.record.App(c.name, app.name)
+			for _, gap := range pods.Gaps(from) {
+				w.countGap(c, app, gap, counted{Kind: interruption.Gap, InWindow: inWindow})
+			}
+			if !app.isStateful || app.replicas < 3 {
+				continue
+			}
+			for _, gap := range pods.Below(app.replicas/2+1, from) {
+				w.countGap(c, app, gap, counted{Kind: interruption.LostMajority, InWindow: inWindow})
 			}
 		}
 	}
 }
 
+func (w *week) countGap(c cluster, app workload, gap kit.Gap, one counted) {
+	one.Workload, one.Cause, one.Length = app.name, w.causeOf(c, app, gap), gap.Length.Round(time.Millisecond)
+	w.add(c, one, gap.From)
+	if one.Cause == byRelease && app.isHeld() {
+		w.countRestart(c, app, gap)
+	}
+	if gap.From.After(w.countedUntil) {
+		w.countedUntil = gap.From
+	}
+}
+
+// countEndedJobs adds each pod of a Job that was deleted while it ran. Only drains delete such pods here.
+func (w *week) countEndedJobs(inWindow bool) {
+	isEnded := func(pod *corev1.Pod) bool {
+		return pod.Labels[batchv1.JobNameLabel] != "" && pod.Status.Phase == corev1.PodRunning && pod.DeletionTimestamp != nil
+	}
+	for v, pod := range lab.VersionsOf(w.History, isEnded) {
+		if w.endedPods.Has(pod.UID) {
+			continue
+		}
+		w.endedPods.Insert(pod.UID)
+		c := w.clusters[slices.IndexFunc(w.clusters, func(c cluster) bool { return c.name == pod.Namespace })]
+		why := w.causeOfDrain(pod.Spec.NodeName, v.Seen)
+		w.add(c, counted{Kind: interruption.EndedJob, Workload: pod.Labels[batchv1.JobNameLabel], Cause: why, InWindow: inWindow}, v.Seen)
+	}
+}
+
+func (w *week) add(c cluster, one counted, at time.Time) {
+	result := w.result.Of[c.setUp()]
+	result.Interruptions = append(result.Interruptions, one)
+	if !c.setUp().hasTasuki() {
+		return
+	}
+	if one.Cause != byRelease {
+		w.printf("%s at %s: %+v", c.name, at.Format(time.TimeOnly), one)
+	}
+	w.compareWithHistory(c, one, at)
+}
+
 // countRestart notes whether the next pod of a workload came to the node on which the gap began.
 func (w *week) countRestart(c cluster, app workload, gap kit.Gap) {
-	result := w.result[c.setUp()]
+	result := w.result.Of[c.setUp()]
 	result.Restarts++
 	isReady := func(p *corev1.Pod) bool {
 		return p.Namespace == c.name && p.Labels["app"] == app.name && lab.IsReady(p)
@@ -109,7 +98,7 @@ func (w *week) countRestart(c cluster, app workload, gap kit.Gap) {
 		}
 		if pod.Spec.NodeName == gap.Node {
 			result.Returns++
-		} else if c.setUp() == withTasuki {
+		} else if c.setUp().hasTasuki() {
 			w.printf("%s stopped on node %s at %s, and came to node %s", c.key(app), gap.Node, gap.From.Format(time.TimeOnly), pod.Spec.NodeName)
 		}
 		return
@@ -118,22 +107,28 @@ func (w *week) countRestart(c cluster, app workload, gap kit.Gap) {
 
 // causeOf judges by the pod and its NodeClaim, and not by the history of tasuki.
 func (w *week) causeOf(c cluster, app workload, gap kit.Gap) cause {
-	pod, claim := &corev1.Pod{}, &karpv1.NodeClaim{}
+	pod := &corev1.Pod{}
 	for v, p := range lab.VersionsOf(w.History, func(p *corev1.Pod) bool { return p.Spec.NodeName == gap.Node }) {
 		if v.Seen.Equal(gap.From) {
 			pod = p
 		}
 	}
-	for v, nc := range lab.VersionsOf(w.History, func(nc *karpv1.NodeClaim) bool { return nc.Status.NodeName == gap.Node }) {
-		if v.Seen.Before(gap.From) {
+	isEvicted := slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool { return c.Type == corev1.DisruptionTarget })
+	isOutdated := pod.Annotations[versionAnnotation] != w.versions[c.key(app)]
+	if isOutdated && !isEvicted {
+		return byRelease
+	}
+	return w.causeOfDrain(gap.Node, gap.From)
+}
+
+func (w *week) causeOfDrain(node string, at time.Time) cause {
+	claim := &karpv1.NodeClaim{}
+	for v, nc := range lab.VersionsOf(w.History, func(nc *karpv1.NodeClaim) bool { return nc.Status.NodeName == node }) {
+		if v.Seen.Before(at) {
 			claim = nc
 		}
 	}
-	isEvicted := slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool { return c.Type == corev1.DisruptionTarget })
-	isOutdated := pod.Annotations[versionAnnotation] != w.versions[c.key(app)]
 	switch {
-	case isOutdated && !isEvicted:
-		return byRelease
 	case w.expired.Has(claim.Name):
 		return byExpiry
 	case isDisrupted(claim) && claim.DeepCopy().StatusConditions().Get(karpv1.ConditionTypeDisruptionReason).Reason == string(karpv1.DisruptionReasonDrifted):
@@ -180,32 +175,4 @@ func (r *run) costOf(c cluster, began time.Time, hours float64) (bill float64) {
 		bill += max(0, l.until.Sub(l.from).Hours()) * l.price
 	}
 	return bill
-}
-
-// expectOnRecord holds tasuki history against the benchmark's own count: each gap by a drain is there once, with its cause and within two
-// seconds, and no release is.
-func (w *week) expectOnRecord(c cluster, app workload, gap kit.Gap, why cause) {
-	if why == byUnknown {
-		return
-	}
-	const margin = 2 * time.Second
-	var found []history.Gap
-	agrees := kit.Wait(time.Minute, func() bool {
-		h, err := (&report.Inspector{Client: w.Client, Namespace: lab.ControllerNamespace, Now: time.Now}).History(w.Context(), nil)
-		kit.Must(w, err)
-		found = nil
-		for _, e := range h.Entries {
-			found = append(found, slices.DeleteFunc(e.Gaps, func(g history.Gap) bool {
-				return g.Namespace != c.name || g.Name != app.name || g.Time.Sub(gap.From).Abs() > margin
-			})...)
-		}
-		if why == byRelease || len(found) != 1 {
-			return why == byRelease && len(found) == 0
-		}
-		length, _ := time.ParseDuration(found[0].Duration) // 0 fails the comparison
-		return string(found[0].Cause) == string(why) && (length-gap.Length).Abs() <= margin
-	})
-	if !agrees {
-		w.Errorf("%s: %s had the gap %+v by %s, and the history has %+v", c.name, app.name, gap, why, found)
-	}
 }

@@ -86,9 +86,12 @@ func (w *week) wakeKarpenter() {
 	kit.Must(w, w.Client.Delete(w.Context(), pod))
 }
 
-// isSettled reports whether no node comes or goes, and all workloads have their pods.
+// isSettled reports whether no node comes or goes, and all workloads have their pods. A drain may still wait for a long Job.
 func (w *week) isSettled() bool {
 	for _, claim := range w.record.Claims {
+		if claim.DeletionTimestamp != nil && w.hasLongJob(claim.Status.NodeName) {
+			continue
+		}
 		isBooting := !claim.DeepCopy().StatusConditions().IsTrue(karpv1.ConditionTypeInitialized)
 		if isBooting || isDisrupted(claim) || claim.DeletionTimestamp != nil {
 			return false

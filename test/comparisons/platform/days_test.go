@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	batchv1 "k8s.io/api/batch/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
 
@@ -29,20 +30,21 @@ var (
 // speed divides the times in which pods and nodes start. Gaps are shorter by as much.
 const speed = 3
 
-// BenchmarkDays plays some days in an ordinary cluster, and counts every gap of every workload. The set-ups run side by side in one lab, each with
+// BenchmarkDays plays some days in an ordinary cluster, and counts every interruption of every workload. The set-ups run side by side in one lab, each with
 // the same workloads in a NodePool of its own. So a busy machine slows all of them alike.
-//   - For twelve hours a day, Deployments with several replicas triple. At that peak, jobs run and some workloads get a release.
+//   - For twelve hours a day, Deployments with several replicas triple. At that peak, Jobs run and some workloads get a release.
+//   - A long Job runs for 45 minutes. Some begin with the peak, and others outlast it by half an hour.
 //   - In the first window, tasuki replaces all nodes, and a new template renews those of a pool with a scheduled budget. All other nodes expire a day later.
 //   - After each change, the benchmark waits until consolidation has ended. It counts the remaining nodes for the hours until the next change.
 //   - Pods and nodes start three times as fast as in BenchmarkPlatform, so compare the number of gaps and not their length.
 //
-// The variable contests has the rules, and docs/comparison.md the figures.
+// The variable contests has the rules and the goals, and docs/comparison.md the figures.
 func BenchmarkDays(b *testing.B) {
 	tier.Declare(b, tier.Long)
 	folder := cmp.Or(*daysResults, b.TempDir())
 	kit.Must(b, os.MkdirAll(folder, 0o755))
 	rules := chosenContest(b)
-	var all []weekResult
+	var all []*weekResult
 	for _, seed := range chosenSeeds(b, rules) {
 		result := loadResult(b, rules.file(folder, seed))
 		if result == nil {
@@ -50,14 +52,18 @@ func BenchmarkDays(b *testing.B) {
 			result.save(b, rules.file(folder, seed))
 		}
 		all = append(all, result)
-		fmt.Printf("seed %d: a replacement of all nodes causes at least %d gaps, and two pools need edits to %d workloads\n%s",
-			seed, rules.fewestGaps(seed), rules.edits(seed, withTwoPools), rules.table(result))
-		for _, text := range rules.misses(result, seed) {
+		fmt.Printf("seed %d, commit %s: a replacement of all nodes causes at least %d gaps\n%s", seed, result.Commit, rules.fewestGaps(seed), rules.table(result))
+		for _, text := range rules.misses(result) {
 			b.Errorf("seed %d: %s", seed, text)
 		}
 	}
 	if len(all) > 1 {
 		fmt.Printf("all seeds\n%s", rules.table(all...))
+	}
+	if *onlySeeds == "" {
+		for _, text := range rules.missesOnAverage(all) {
+			b.Error(text)
+		}
 	}
 }
 
@@ -76,10 +82,12 @@ func chosenSeeds(t testing.TB, rules contest) (seeds []uint64) {
 }
 
 func newWeek(rules contest, seed uint64) *week {
-	w := &week{rules: rules, seed: seed, versions: map[types.NamespacedName]string{}, images: map[string]string{}, expired: sets.New[string](), result: weekResult{}}
+	w := &week{
+		rules: rules, seed: seed, versions: map[types.NamespacedName]string{}, images: map[string]string{}, expired: sets.New[string](),
+		endedPods: sets.New[types.UID](), result: newWeekResult(seed, rules.setUps()...),
+	}
 	for _, s := range rules.setUps() {
 		w.clusters = append(w.clusters, rules.draw(seed, s))
-		w.result[s] = &daysResult{}
 	}
 	return w
 }
@@ -97,8 +105,10 @@ type week struct {
 	old, expired sets.Set[string]                // NodeClaims
 	images       map[string]string               // by NodePool
 	isOpen       bool                            // the window
+	longJobs     []*batchv1.Job                  // that have not finished
 	countedUntil time.Time
-	result       weekResult
+	endedPods    sets.Set[types.UID] // of Jobs, that have been counted
+	result       *weekResult
 }
 
 // partOfDay changes something. The lab plays it until Karpenter is at rest. For the rest of its hours, the nodes count as they are then.
@@ -111,19 +121,26 @@ type partOfDay struct {
 
 // partsOfDay returns 24 hours that begin at 06:00.
 func (c contest) partsOfDay(day int) []partOfDay {
-	peak := partOfDay{name: "peak", hours: 12, change: (*week).beginPeak}
-	evening := partOfDay{name: "evening", hours: 12, change: func(w *week) { w.expireOldNodes(); w.scale(1) }}
+	parts := []partOfDay{{name: "peak", hours: 12, change: (*week).beginPeak}, {name: "evening", hours: 12, change: (*week).endPeak}}
+	if c.hasLongJobs {
+		parts = []partOfDay{
+			{name: "peak with Jobs", hours: 0.75, change: (*week).beginPeak},
+			{name: "peak", hours: 11.25, change: (*week).finishLongJobs},
+			{name: "evening with Jobs", hours: 0.5, change: (*week).endPeak},
+			{name: "evening", hours: 11.5, change: (*week).finishLongJobs},
+		}
+	}
 	if !slices.Contains([]int{c.windowNight, c.windowNight + 3}, day) {
-		return []partOfDay{peak, evening}
+		return parts
 	}
 	window := partOfDay{name: "window", hours: 4, change: (*week).openWindow, isWindow: true}
-	evening.hours -= window.hours
-	return []partOfDay{peak, evening, window}
+	parts[len(parts)-1].hours -= window.hours
+	return append(parts, window)
 }
 
 func (w *week) labOptions() kit.Options {
 	o := kit.Options{
-		Lab:    lab.Options{PodReadyDelay: 5 * time.Second, PodDeleteDelay: w.rules.stopTime},
+		Lab:    lab.Options{PodReadyDelay: 5 * time.Second, PodDeleteDelay: w.rules.stopTime, PacksNodes: w.rules.isPacked},
 		Values: []string{kit.GentleDrains}, WithoutController: true,
 	}
 	if *daysLogs != "" {
@@ -139,12 +156,15 @@ func (w *week) startController() {
 	kit.Must(w, err)
 }
 
-func (w *week) play(t testing.TB) weekResult {
+func (w *week) play(t testing.TB) *weekResult {
 	c, err := kit.Start(w.labOptions())
 	kit.Must(t, err)
 	defer func() { kit.Must(t, c.Close()) }()
 	w.run = &run{TB: t, Cluster: c}
 	w.keepWebhookFromRivals()
+	if w.rules.isPacked {
+		w.refuseSeats()
+	}
 	w.startController()
 	w.createClusters()
 	w.countedUntil = time.Now()
@@ -153,9 +173,10 @@ func (w *week) play(t testing.TB) weekResult {
 			w.playPart(part)
 		}
 		for _, s := range w.rules.setUps() {
-			w.printf("%s so far: %s", s, w.result[s])
+			w.printf("%s so far: %s", s, w.result.Of[s])
 		}
 	}
+	w.compareTotals()
 	return w.result
 }
 
@@ -201,8 +222,9 @@ func (w *week) playPart(part partOfDay) {
 		w.Fatalf("the controller has ended: %s", w.controller.LogTail())
 	}
 	w.countGaps(part.isWindow)
+	w.countEndedJobs(part.isWindow)
 	for _, c := range w.clusters {
-		w.result[c.setUp()].Bill += w.costOf(c, began, part.hours)
+		w.result.Of[c.setUp()].Bill += w.costOf(c, began, part.hours)
 	}
 	w.printf("%s: at rest after %.0f s; %s", part.name, time.Since(began).Seconds(), w.describeAllNodes())
 }
@@ -211,7 +233,7 @@ func (w *week) describeAllNodes() string {
 	text := fmt.Sprintf("%d nodes are protected", len(w.protectedNodes()))
 	for _, c := range w.clusters {
 		nodes, price := w.describeNodes(c)
-		text += fmt.Sprintf("\n  %-9s %.3f an hour: %s", c.name, price, nodes)
+		text += fmt.Sprintf("\n  %-14s %.3f an hour: %s", c.name, price, nodes)
 	}
 	return text
 }

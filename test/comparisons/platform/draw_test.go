@@ -1,12 +1,15 @@
 package platform
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
@@ -25,6 +28,7 @@ type workload struct {
 	replicas, milli, start int
 	isStateful, hasBudget  bool
 	recreates              bool // its strategy is Recreate
+	hasClosedBudget        bool
 	keeper                 keeper
 }
 
@@ -43,6 +47,7 @@ type cluster struct {
 
 	hasSmallNodes bool // of 2 CPUs, beside those of 4 and 8
 	allowsSpot    bool
+	consolidation karpv1.ConsolidationPolicy // empty means Karpenter's default
 
 	stablePool string // a second NodePool, for the single replicas; may be empty
 }
@@ -113,8 +118,14 @@ func (c cluster) nodePool(image string) *karpv1.NodePool {
 	if c.allowsSpot {
 		capacities = append(capacities, karpv1.CapacityTypeSpot)
 	}
-	return kit.Pool(c.name, kit.WithImage(image), kit.WithNodeClass(nodeClass), kit.Require(karpv1.CapacityTypeLabelKey, capacities...),
+	pool := kit.Pool(c.name, kit.WithImage(image), kit.WithNodeClass(nodeClass), kit.Require(karpv1.CapacityTypeLabelKey, capacities...),
 		kit.Require(corev1.LabelInstanceTypeStable, types...), kit.Require(corev1.LabelTopologyZone, zones...))
+	pool.Spec.Disruption.ConsolidationPolicy = cmp.Or(c.consolidation, pool.Spec.Disruption.ConsolidationPolicy)
+	// Without this, "tasuki init" leaves the decision about a closed budget to the user. EKS Auto Mode has the same value.
+	if slices.ContainsFunc(c.workloads, func(w workload) bool { return w.hasClosedBudget }) {
+		pool.Spec.Template.Spec.TerminationGracePeriod = &metav1.Duration{Duration: 24 * time.Hour}
+	}
+	return pool
 }
 
 func (c cluster) build(w workload) kit.Workload {
@@ -139,6 +150,9 @@ func (c cluster) objects() []client.Object {
 		built := c.build(w)
 		if w.hasBudget {
 			all = append(all, built.Budget(1))
+		}
+		if w.hasClosedBudget {
+			all = append(all, built.ClosedBudget())
 		}
 		if w.isStateful {
 			for i := range w.replicas {

@@ -1,6 +1,7 @@
 package kit
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -164,14 +165,18 @@ type Gap struct {
 }
 
 // Gaps returns the gaps that began after that time.
-func (p *Pods) Gaps(from time.Time) (gaps []Gap) {
+func (p *Pods) Gaps(from time.Time) []Gap { return p.Below(1, from) }
+
+// Below is Gaps for the times with fewer than so many ready pods.
+func (p *Pods) Below(needed int, from time.Time) (gaps []Gap) {
 	for i, c := range p.changes {
-		if c.ready > 0 || !c.at.After(from) {
+		hadEnough := i > 0 && p.changes[i-1].ready >= needed
+		if !hadEnough || c.ready >= needed || !c.at.After(from) {
 			continue
 		}
 		end := time.Now()
-		if i+1 < len(p.changes) {
-			end = p.changes[i+1].at
+		if back := slices.IndexFunc(p.changes[i:], func(later change) bool { return later.ready >= needed }); back >= 0 {
+			end = p.changes[i+back].at
 		}
 		gaps = append(gaps, Gap{c.at, end.Sub(c.at), c.node})
 	}

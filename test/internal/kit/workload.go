@@ -130,6 +130,11 @@ func (w Workload) Budget(maxUnavailable int) *policyv1.PodDisruptionBudget {
 	return &policyv1.PodDisruptionBudget{ObjectMeta: w.meta(), Spec: policyv1.PodDisruptionBudgetSpec{Selector: w.Selector(), MaxUnavailable: new(intstr.FromInt(maxUnavailable))}}
 }
 
+// ClosedBudget returns the PodDisruptionBudget with which charts and operators protect a single replica. It allows no eviction.
+func (w Workload) ClosedBudget() *policyv1.PodDisruptionBudget {
+	return &policyv1.PodDisruptionBudget{ObjectMeta: w.meta(), Spec: policyv1.PodDisruptionBudgetSpec{Selector: w.Selector(), MinAvailable: new(intstr.FromInt(1))}}
+}
+
 // InZones selects the nodes of some zones.
 func InZones(zones ...string) *corev1.NodeSelector {
 	return &corev1.NodeSelector{NodeSelectorTerms: []corev1.NodeSelectorTerm{{MatchExpressions: []corev1.NodeSelectorRequirement{
