@@ -10,6 +10,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/pods"
+	"github.com/tasuki-io/tasuki/internal/test/lab"
 	"github.com/tasuki-io/tasuki/test/internal/kit"
 )
 
@@ -44,6 +45,20 @@ func labelledDeploymentReturns(p *pool) {
 	orders.Spec.Template.Labels[pods.LabelMoveInWindow] = "true"
 	releaseAtPeak(p, orders)
 	p.expectAtHome("orders", true)
+}
+
+// N-425: the scheduler is busy, so tasuki sees the new revision first, and must not add it to the bar.
+func lateSuccessorPassesTheBar(p *pool) {
+	orders := p.orders(500, stopTime).Deployment()
+	orders.Spec.Strategy.Type = appsv1.RecreateDeploymentStrategyType
+	p.beginAtPeak(orders)
+	p.Lab.StopComponent(lab.Scheduler)
+	p.release(orders, unchanged)
+	p.await("the successor", func() bool { return p.podOf("orders") != nil })
+	time.Sleep(3 * time.Second)
+	kit.Must(p.t, p.Lab.StartComponent(p.whole.Context(), lab.Scheduler))
+	p.expectAtHome("orders", true)
+	p.awaitFirst(bar)
 }
 
 // otherPodStrays is the control: without a seat, the scheduler chooses the node of the peak.

@@ -62,6 +62,7 @@ var sideBySide = []scenario{
 // inTurn are the cases that need the cluster alone. A new node of another pool would wake a pod that the scheduler has forgotten, and one pod
 // with a negative priority changes all bars.
 var inTurn = []scenario{
+	{"late-successor", tier.CI, lateSuccessorPassesTheBar},
 	{"at-the-limit", tier.Long, poolAtItsLimitGetsNoBar},
 	{"fits-beside", tier.Long, barredPodThatFitsPasses},
 	{"release-pins", tier.Long, pinnedPodOfReleasePasses},

@@ -70,7 +70,7 @@ func barredPods(site Site, restarts []Restart, queue Queue, now time.Time) (term
 			mustPass = append(mustPass, w.identity)
 		}
 	}
-	revisions := barredRevisions(site, queue, mustPass)
+	revisions := barredRevisions(site, restarts, queue, mustPass)
 	for _, w := range barred {
 		if !revisions.Has(w.revision()) {
 			terms = append(terms, onSameNode(w.namespace, &metav1.LabelSelector{MatchLabels: w.labels}))

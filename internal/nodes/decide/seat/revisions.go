@@ -10,6 +10,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/decide/pods"
 )
 
 // The scheduler places a new pod within milliseconds, so a bar has to name it before it exists (N-425). This file judges each revision of a
@@ -92,7 +94,8 @@ func (r revisions) remove(pod types.UID) {
 }
 
 // barredRevisions returns those that can do without the node, and have none of the pods that must pass.
-func barredRevisions(site Site, queue Queue, mustPass []identity) sets.Set[revisionName] {
+// All revisions of a Deployment that restarts here pass. One of them is that of the successor, which tasuki can see before the scheduler does.
+func barredRevisions(site Site, restarts []Restart, queue Queue, mustPass []identity) sets.Set[revisionName] {
 	barred := sets.New[revisionName]()
 	for name, n := range queue.barrable {
 		if canDoWithout(site, n, queue) {
@@ -101,6 +104,15 @@ func barredRevisions(site Site, queue Queue, mustPass []identity) sets.Set[revis
 	}
 	for _, id := range mustPass {
 		barred.Delete(id.revision())
+	}
+	restarting := sets.New[pods.Workload]()
+	for _, r := range restarts {
+		restarting.Insert(pods.ParentOf(r.Pod))
+	}
+	for _, r := range queue.Revisions {
+		if restarting.Has(pods.Workload{Kind: "Deployment", Namespace: r.name.namespace, Name: r.deployment}) {
+			barred.Delete(r.name)
+		}
 	}
 	return barred
 }

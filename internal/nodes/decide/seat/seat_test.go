@@ -206,6 +206,11 @@ func TestWhichNewPodsAreBarred(t *testing.T) {
 		r.others = append(r.others, pod)
 		return pod
 	}
+	previous := func(app string) *corev1.Pod {
+		pod := named(app, "previous")
+		pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey], pod.OwnerReferences[0].Name = "old", app+"-old"
+		return pod
+	}
 	addWaiting := func(r release, since time.Time) { unschedulable(add(r, "api"), since).Spec.NodeName = "" }
 	for name, c := range map[string]struct {
 		change func(release)
@@ -224,6 +229,8 @@ func TestWhichNewPodsAreBarred(t *testing.T) {
 		"the other node has a seat": {func(r release) { stopping(add(r, "db")).Spec.NodeName = "full" }, false},
 		"the limit is near":         {func(r release) { r.Pool.Spec.Limits = karpv1.Limits(cpu("5")) }, false},
 		"it restarts here, too":     {func(r release) { stopping(r.running) }, false},
+		"it is the successor":       {func(r release) { r.others = append(r.others, stopping(previous("api"))) }, false},
+		"another one restarts":      {func(r release) { r.others = append(r.others, stopping(previous("shop"))) }, true},
 		"one of its pods waits":     {func(r release) { addWaiting(r, now) }, true},
 		"that has waited in vain":   {func(r release) { addWaiting(r, now.Add(-longestLaunch)) }, false},
 		"that fits on the node":     {func(r release) { addWaiting(r, now); r.Node.Status.Allocatable = roomFor("1") }, false},

@@ -14,6 +14,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/tasuki-io/tasuki/internal/nodes/decide/pods"
 )
 
 var (
@@ -27,6 +29,7 @@ func TestSimulation(t *testing.T) {
 	for name, v := range map[string]variant{
 		"plain":                            {},
 		"with replicas":                    {hasReplicas: true},
+		"with a busy scheduler":            {hasReplicas: true, recreates: true},
 		"with a default class":             {hasReplicas: true, defaultPriority: 50},
 		"with pods from before that class": {defaultPriority: 50, hasOlderPods: true},
 	} {
@@ -39,6 +42,7 @@ type variant struct {
 	hasReplicas     bool // more pods restart, also several on one node
 	defaultPriority int32
 	hasOlderPods    bool // some of the first pods have the priority 0
+	recreates       bool // held pods are of Deployments, and the scheduler sees their successors up to two seconds late
 }
 
 func simulate(t *testing.T, v variant) {
@@ -96,7 +100,7 @@ func (h *history) newPod(a app) *simPod {
 	pod := named(a.name, fmt.Sprint(a.name, "-", h.created))
 	pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey] = a.name + "-" + a.revision
 	pod.OwnerReferences[0].Name = a.name + "-" + a.name + "-" + a.revision
-	if a.isHeld {
+	if a.isHeld && !h.recreates {
 		pod = podOf("StatefulSet", a.name, a.name+"-0")
 		pod.Labels[appsv1.StatefulSetPodNameLabel] = pod.Name
 		pod.UID = types.UID(fmt.Sprint(h.created))
@@ -162,11 +166,11 @@ func (h *history) at(second int, change func()) {
 func (h *history) drawRestart(r *rand.Rand, a app, old *simPod) {
 	begins := 5 + r.IntN(5)
 	ends := begins + 2 + r.IntN(15)
-	h.homes[old.Name] = old.Spec.NodeName
+	h.homes[a.name] = old.Spec.NodeName
 	// The pod may have been preempted before, and a watch shows each deletion only once.
 	h.at(begins, func() {
 		if slices.Contains(h.pods, old) {
-			old.DeletionTimestamp = new(metav1.NewTime(h.now.Add(time.Minute)))
+			old.DeletionTimestamp, old.DeletionGracePeriodSeconds = new(metav1.NewTime(h.now.Add(time.Minute))), new(int64(60))
 			h.tracker.Changed(old.Pod, false, h.now)
 		}
 	})
@@ -175,9 +179,18 @@ func (h *history) drawRestart(r *rand.Rand, a app, old *simPod) {
 			h.remove(old)
 		}
 	})
-	if r.IntN(8) > 0 {
-		h.at(ends+r.IntN(3), func() { h.add(h.newPod(a)) })
+	if r.IntN(8) == 0 {
+		return
 	}
+	var lag time.Duration
+	if h.recreates {
+		a.revision, lag = "next", time.Duration(r.IntN(3))*time.Second
+	}
+	h.at(ends+r.IntN(3), func() {
+		successor := h.newPod(a)
+		successor.CreationTimestamp, successor.sleepsUntil = metav1.NewTime(h.now), h.now.Add(lag)
+		h.add(successor)
+	})
 }
 
 // drawNewPod lets the pod come up to three seconds after the change of its Deployment, and returns that second.
@@ -229,7 +242,11 @@ func (h *history) play(withSeats bool) {
 
 func (h *history) writeSeats() {
 	for uid, r := range h.tracker.restarts {
-		h.tracker.Expect(uid, SuccessorInStatefulSet(r.Pod, &appsv1.StatefulSet{}))
+		successor := SuccessorInStatefulSet(r.Pod, &appsv1.StatefulSet{})
+		if h.recreates {
+			successor = app{name: pods.ParentOf(r.Pod).Name}.deployment().Spec.Selector
+		}
+		h.tracker.Expect(uid, successor)
 	}
 	for _, n := range h.nodes {
 		restarts := h.tracker.RestartsOn(n.name, h.now)
@@ -254,12 +271,22 @@ func (h *history) writeSeats() {
 		for _, s := range slices.DeleteFunc(Missing(wanted, n.seats), isRefused) {
 			h.admit(n, &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: s.Name}, Spec: corev1.PodSpec{NodeName: n.name, Affinity: s.Affinity}})
 		}
+		h.checkSuccessorsPass(n, restarts)
+	}
+}
+
+// checkSuccessorsPass has the law that no bar keeps out the pod for which it keeps the room.
+func (h *history) checkSuccessorsPass(n *simNode, restarts []Restart) {
+	for _, p := range h.waiting() {
+		if n.bars(p) && slices.ContainsFunc(restarts, func(r Restart) bool { return r.isSucceededBy(p.Pod) }) {
+			h.harms = append(h.harms, fmt.Sprintf("the bar of %s keeps out %s, which should return", n.name, p.Name))
+		}
 	}
 }
 
 func (h *history) countReturns() (n int) {
 	for _, p := range h.pods {
-		if home, isHeld := h.homes[p.Name]; isHeld && p.Spec.NodeName == home {
+		if home, isHeld := h.homes[pods.ParentOf(p.Pod).Name]; isHeld && p.Spec.NodeName == home {
 			n++
 		}
 	}
