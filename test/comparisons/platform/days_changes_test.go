@@ -31,11 +31,13 @@ func (c cluster) owner(w workload) client.Object {
 	return c.deployment(w)
 }
 
+// beginPeak starts the long Jobs before the release. Only the variant with small Jobs asks what happens if they begin in its seconds.
 func (w *week) beginPeak() {
 	w.scale(3)
+	w.startJobs(w.rules.longJobs(duringPeak))
+	w.await(w.runsAllLongJobs)
 	w.release()
 	w.startJobs(w.rules.shortJobs())
-	w.startJobs(w.rules.longJobs(duringPeak))
 	w.trickleJobs(w.rules.smallJobs())
 	if w.day == w.rules.imageDay {
 		w.changeTemplates(w.allPools(), "v2")
