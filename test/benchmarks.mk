@@ -34,6 +34,8 @@ bench.verdict = ./test/comparisons/verdict -bench Verdict
 
 # prePull with a slow registry.
 bench.prepull = ./test/journey -v -bench PrePull
+# How soon a pod that exits at once frees its room (three minutes).
+bench.stop = ./test/journey -bench Stop
 # Requests through rotations, consolidations, a crash and upgrades (an hour).
 bench.soak = ./test/journey -bench Soak $(SOAK_FLAGS)
 
