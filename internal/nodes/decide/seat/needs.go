@@ -6,6 +6,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/labels"
+	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/pods"
 )
@@ -30,7 +31,7 @@ func identityOf(pod *corev1.Pod) identity {
 type needs struct {
 	priority int32
 
-	// isTied is set if a volume, a device, a host port or another pod decides where the pod can run.
+	// isTied is set if a volume, a device, a host port or another pod decides where the pod can run, or if Karpenter launches no node for it.
 	isTied bool
 
 	// nodeRules has only the node selector, the required node affinity and the tolerations.
@@ -43,7 +44,7 @@ func needsOf(pod *corev1.Pod) needs {
 		required := &corev1.NodeSelector{NodeSelectorTerms: terms}
 		rules.Affinity = &corev1.Affinity{NodeAffinity: &corev1.NodeAffinity{RequiredDuringSchedulingIgnoredDuringExecution: required}}
 	}
-	return needs{priority: priorityOf(pod), isTied: !fitsAnywhere(pod) || !onlyNeedsRoom(pod), nodeRules: rules.DeepCopy()}
+	return needs{priority: priorityOf(pod), isTied: !fitsAnywhere(pod) || !onlyNeedsRoom(pod) || avoidsNodePools(pod), nodeRules: rules.DeepCopy()}
 }
 
 // suits returns a function that reports whether the labels and taints of a node allow the pod.
@@ -58,6 +59,17 @@ func fitsAnywhere(pod *corev1.Pod) bool {
 	a := cmp.Or(pod.Spec.Affinity, &corev1.Affinity{})
 	needsNeighbour := a.PodAffinity != nil && len(a.PodAffinity.RequiredDuringSchedulingIgnoredDuringExecution) > 0
 	return pods.CanJudge(pod) && len(pods.ClaimsOf(pod)) == 0 && !needsNeighbour
+}
+
+// avoidsNodePools reports whether the pod prefers nodes without a NodePool. Karpenter ignores such a pod, although it could run on its nodes.
+func avoidsNodePools(pod *corev1.Pod) bool {
+	affinity := cmp.Or(cmp.Or(pod.Spec.Affinity, &corev1.Affinity{}).NodeAffinity, &corev1.NodeAffinity{})
+	isAway := func(r corev1.NodeSelectorRequirement) bool {
+		return r.Key == karpv1.NodePoolLabelKey && r.Operator == corev1.NodeSelectorOpDoesNotExist
+	}
+	return slices.ContainsFunc(affinity.PreferredDuringSchedulingIgnoredDuringExecution, func(term corev1.PreferredSchedulingTerm) bool {
+		return slices.ContainsFunc(term.Preference.MatchExpressions, isAway)
+	})
 }
 
 // onlyNeedsRoom reports whether a node that suits the pod can refuse it for nothing but its requests.

@@ -1,6 +1,7 @@
 package seat
 
 import (
+	"strings"
 	"testing"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -15,6 +16,11 @@ func TestWhichReleasesAreBarred(t *testing.T) {
 		running, next *corev1.Pod
 	}
 	onHome := map[string]string{corev1.LabelHostname: "home"}
+	addWorker := func(r release, app string) {
+		worker := named("worker", "worker-1")
+		worker.Labels["app"] = app
+		r.others = append(r.others, worker)
+	}
 	for name, c := range map[string]struct {
 		change func(release)
 		want   bool
@@ -28,6 +34,10 @@ func TestWhichReleasesAreBarred(t *testing.T) {
 		"admission adds a priority":      {func(r release) { r.running.Spec.Priority = new(int32(1)) }, false},
 		"it scales from zero":            {func(r release) { r.others = nil }, false},
 		"it restarts here, too":          {func(r release) { stopping(r.running) }, false},
+		"its old pods stop first":        {func(r release) { r.Spec.Strategy.Type = appsv1.RecreateDeploymentStrategyType }, false},
+		"it has another neighbour":       {func(r release) { addWorker(r, "worker") }, true},
+		"it selects its neighbour":       {func(r release) { addWorker(r, "api") }, false},
+		"that has huge labels":           {func(r release) { addWorker(r, strings.Repeat("w", mostFactBytes)) }, false},
 		"a job has its labels":           {func(r release) { delete(r.next.Labels, appsv1.DefaultDeploymentUniqueLabelKey) }, false},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -3,8 +3,8 @@ package seat
 import (
 	"cmp"
 	"maps"
+	"regexp"
 	"slices"
-	"strings"
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -93,13 +93,14 @@ func SuccessorInDeployment(d *appsv1.Deployment) *metav1.LabelSelector {
 	return d.Spec.Selector
 }
 
+// changingLabel matches the keys whose values the next pod may not have, such as helm.sh/chart or service.istio.io/canonical-revision.
+var changingLabel = regexp.MustCompile(`(?i)(version|revision|hash|chart|role|instance-id)$`)
+
 // SuccessorOfOperator selects pods with the labels of this one, apart from those that a release changes. tasuki may not read the owner.
 // It also leaves out what a pod gets only on its node: roles such as "primary", and from Kubernetes 1.35 on its zone and region.
 func SuccessorOfOperator(pod *corev1.Pod) *metav1.LabelSelector {
-	revision, _ := pods.RevisionOf(pod)
-	lasting := withoutLabels(pod.Labels, revision, "app.kubernetes.io/version", "helm.sh/chart", "version", "chart",
-		corev1.LabelTopologyZone, corev1.LabelTopologyRegion)
-	maps.DeleteFunc(lasting, func(key, _ string) bool { return strings.HasSuffix(strings.ToLower(key), "role") })
+	lasting := withoutLabels(pod.Labels, corev1.LabelTopologyZone, corev1.LabelTopologyRegion)
+	maps.DeleteFunc(lasting, func(key, _ string) bool { return changingLabel.MatchString(key) })
 	if len(lasting) == 0 {
 		return nil
 	}

@@ -56,6 +56,9 @@ func TestWhichOwnersStartASuccessor(t *testing.T) {
 	}
 	ofOperator := podOf("Cluster", "db", "db-1")
 	ofOperator.Labels["app.kubernetes.io/version"] = "1"
+	ofOperator.Labels["service.istio.io/canonical-revision"] = "1"
+	ofOperator.Labels[appsv1.DefaultDeploymentUniqueLabelKey] = "abc"
+	ofOperator.Labels[appsv1.ControllerRevisionHashLabelKey] = "db-abc"
 	ofOperator.Labels["cnpg.io/instanceRole"] = "primary"
 	ofOperator.Labels[corev1.LabelTopologyZone] = "a"
 	const none = "<none>"

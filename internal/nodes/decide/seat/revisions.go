@@ -8,6 +8,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
 
@@ -17,7 +18,7 @@ import (
 // The scheduler places a new pod within milliseconds, so a bar has to name it before it exists (N-425). This file judges each revision of a
 // Deployment by the pods that it has. A bar names no template that tasuki has not seen, because a release can raise the priority or tie its pod to a node.
 
-// mostRevisions limits the size of a bar, and so the number of revisions whose needs are kept.
+// mostRevisions limits the size of a bar, and so the number of revisions whose needs and labels are kept.
 const mostRevisions = 1000
 
 // revisionName selects the pods of one template of a Deployment.
@@ -29,9 +30,20 @@ func (id identity) revision() revisionName {
 
 // Revision is a template of a Deployment that has pods.
 type Revision struct {
-	name       revisionName
-	deployment string
-	pods       int
+	name   revisionName
+	parent pods.Workload
+	pods   int
+
+	// labels are those of its first pod. They are nil if they are too large, or if there are too many revisions.
+	labels labels.Set
+}
+
+// mayMatch reports whether a term can select the pods of the revision.
+func (r Revision) mayMatch(term corev1.PodAffinityTerm) bool {
+	if r.labels == nil {
+		return slices.Contains(term.Namespaces, r.name.namespace)
+	}
+	return selects(term, identity{namespace: r.name.namespace, labels: r.labels})
 }
 
 // revisions follows the revisions of all Deployments.
@@ -64,7 +76,10 @@ func (r revisions) add(pod *corev1.Pod) (isNews bool) {
 	name := id.revision()
 	isFirst := r.all[name] == nil
 	if isFirst {
-		r.all[name] = &Revision{name: name, deployment: id.parent.Name}
+		r.all[name] = &Revision{name: name, parent: id.parent}
+		if len(r.all) <= mostRevisions && len(id.labels.String()) <= mostFactBytes {
+			r.all[name].labels = maps.Clone(id.labels)
+		}
 	}
 	r.all[name].pods++
 	r.ofPod[pod.UID] = r.all[name]
@@ -110,7 +125,7 @@ func barredRevisions(site Site, restarts []Restart, queue Queue, mustPass []iden
 		restarting.Insert(pods.ParentOf(r.Pod))
 	}
 	for _, r := range queue.Revisions {
-		if restarting.Has(pods.Workload{Kind: "Deployment", Namespace: r.name.namespace, Name: r.deployment}) {
+		if restarting.Has(r.parent) {
 			barred.Delete(r.name)
 		}
 	}

@@ -195,6 +195,18 @@ func (s *scene) bars(pod *corev1.Pod) bool {
 	return slices.ContainsFunc(s.wanted(), func(w Pod) bool { return refuses(&corev1.Pod{Spec: corev1.PodSpec{Affinity: w.Affinity}}, pod) })
 }
 
+func awayFromNodePools() *corev1.Affinity {
+	away := corev1.NodeSelectorRequirement{Key: karpv1.NodePoolLabelKey, Operator: corev1.NodeSelectorOpDoesNotExist}
+	term := corev1.PreferredSchedulingTerm{Weight: 1, Preference: corev1.NodeSelectorTerm{MatchExpressions: []corev1.NodeSelectorRequirement{away}}}
+	return &corev1.Affinity{NodeAffinity: &corev1.NodeAffinity{PreferredDuringSchedulingIgnoredDuringExecution: []corev1.PreferredSchedulingTerm{term}}}
+}
+
+// ofCloneSet gives the pod an owner that is no Deployment, and labels its revisions like one.
+func ofCloneSet(pod *corev1.Pod) *corev1.Pod {
+	pod.OwnerReferences[0].Kind, pod.OwnerReferences[0].Name = "CloneSet", "api"
+	return pod
+}
+
 // N-425: "api" runs, and is about to get another pod.
 func TestWhichNewPodsAreBarred(t *testing.T) {
 	type release struct {
@@ -231,6 +243,14 @@ func TestWhichNewPodsAreBarred(t *testing.T) {
 		"it restarts here, too":     {func(r release) { stopping(r.running) }, false},
 		"it is the successor":       {func(r release) { r.others = append(r.others, stopping(previous("api"))) }, false},
 		"another one restarts":      {func(r release) { r.others = append(r.others, stopping(previous("shop"))) }, true},
+		"new nodes do not join": {func(r release) {
+			r.Pool.StatusConditions().SetFalse(karpv1.ConditionTypeNodeRegistrationHealthy, "Failed", "")
+		}, false},
+		"Karpenter ignores it": {func(r release) { r.running.Spec.Affinity = awayFromNodePools() }, false},
+		"it follows in a CloneSet": {func(r release) {
+			r.others = append(r.others, ofCloneSet(stopping(previous("api"))))
+			ofCloneSet(r.running)
+		}, false},
 		"one of its pods waits":     {func(r release) { addWaiting(r, now) }, true},
 		"that has waited in vain":   {func(r release) { addWaiting(r, now.Add(-longestLaunch)) }, false},
 		"that fits on the node":     {func(r release) { addWaiting(r, now); r.Node.Status.Allocatable = roomFor("1") }, false},

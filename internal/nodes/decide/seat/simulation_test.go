@@ -30,6 +30,7 @@ func TestSimulation(t *testing.T) {
 		"plain":                            {},
 		"with replicas":                    {hasReplicas: true},
 		"with a busy scheduler":            {hasReplicas: true, recreates: true},
+		"with selectors that overlap":      {overlaps: true},
 		"with a default class":             {hasReplicas: true, defaultPriority: 50},
 		"with pods from before that class": {defaultPriority: 50, hasOlderPods: true},
 	} {
@@ -41,6 +42,7 @@ func TestSimulation(t *testing.T) {
 type variant struct {
 	hasReplicas     bool // more pods restart, also several on one node
 	defaultPriority int32
+	overlaps        bool // the selector of a Deployment also selects the pods of a more urgent one, as in charts that forget a label
 	hasOlderPods    bool // some of the first pods have the priority 0
 	recreates       bool // held pods are of Deployments, and the scheduler sees their successors up to two seconds late
 }
@@ -77,6 +79,7 @@ type history struct {
 // app is the pod template of a workload.
 type app struct {
 	name, revision, host string
+	label                string // its value of "app", if that is not its name
 	milli                int
 	priority             int32
 	isHeld               bool
@@ -85,7 +88,7 @@ type app struct {
 // deployment returns one whose template has no pod yet.
 func (a app) deployment() *appsv1.Deployment {
 	d := &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: a.name}}
-	d.Spec.Selector = &metav1.LabelSelector{MatchLabels: map[string]string{"app": a.name}}
+	d.Spec.Selector = &metav1.LabelSelector{MatchLabels: map[string]string{"app": cmp.Or(a.label, a.name)}}
 	if a.host != "" {
 		d.Spec.Template.Spec.NodeSelector = map[string]string{corev1.LabelHostname: a.host}
 	}
@@ -99,6 +102,7 @@ func (h *history) newPod(a app) *simPod {
 	h.created++
 	pod := named(a.name, fmt.Sprint(a.name, "-", h.created))
 	pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey] = a.name + "-" + a.revision
+	pod.Labels["app"] = cmp.Or(a.label, a.name)
 	pod.OwnerReferences[0].Name = a.name + "-" + a.name + "-" + a.revision
 	if a.isHeld && !h.recreates {
 		pod = podOf("StatefulSet", a.name, a.name+"-0")
@@ -126,6 +130,9 @@ func drawHistory(seed uint64, v variant) *history {
 			a.isHeld = a.isHeld || v.hasReplicas && len(apps) > 0 && r.IntN(3) == 0
 			if !a.isHeld && r.IntN(12) == 0 {
 				a.priority = []int32{-1, 100}[r.IntN(2)]
+			}
+			if v.overlaps && !a.isHeld && len(apps) > 0 && r.IntN(2) == 0 {
+				a.label, a.priority = apps[len(apps)-1].name, 100
 			}
 			p := h.newPod(a)
 			p.Spec.NodeName = node.name

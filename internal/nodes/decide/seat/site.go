@@ -64,12 +64,13 @@ func isTrue(claim *karpv1.NodeClaim, condition string) bool {
 
 // canLaunch reports whether the NodePool may add nodes for pods with these requests. It allows for one whole node more, which can stay half empty.
 func (s Site) canLaunch(requests corev1.ResourceList) bool {
-	isReady := false
+	var isReady, failsToRegister bool
 	for _, c := range s.Pool.Status.Conditions {
 		isReady = isReady || (c.Type == "Ready" && c.Status == "True")
+		failsToRegister = failsToRegister || (c.Type == karpv1.ConditionTypeNodeRegistrationHealthy && c.Status == "False")
 	}
 	hasFixedSize := s.Pool.Spec.Replicas != nil
-	if !isReady || hasFixedSize || s.Pool.DeletionTimestamp != nil {
+	if !isReady || failsToRegister || hasFixedSize || s.Pool.DeletionTimestamp != nil {
 		return false
 	}
 	needed := requests.DeepCopy()
