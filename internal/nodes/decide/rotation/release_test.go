@@ -105,8 +105,15 @@ func TestSurgeNodesGetTheirPodsInTurn(t *testing.T) {
 
 // The successor of a StatefulSet's pod comes late, and another one would take its room (N-291).
 func TestRoomOfAStoppingPodStaysFree(t *testing.T) {
+	for _, kind := range []string{"StatefulSet", "StrimziPodSet"} {
+		t.Run(kind, func(t *testing.T) { checkRoomStaysFree(t, kind) })
+	}
+}
+
+func checkRoomStaysFree(t *testing.T, owner string) {
 	p := newPacedPool(t, 1, 1)
 	orders := p.add("orders", 0, 1)[0]
+	orders.OwnerReferences[0].Kind, p.Workloads[len(p.Workloads)-1].Kind = owner, owner
 	p.add("web", 0, 1)
 	p.AddClaim(NodeClaim{Object: Object{Name: "second"}, Created: p.Now, ExpireAfter: new(14 * Day), NodeName: "node-second", Ready: true})
 	p.beginPaceWith(func(one *Placeholder) {
