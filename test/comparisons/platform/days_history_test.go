@@ -21,6 +21,10 @@ type recorded struct {
 	at time.Time
 }
 
+func (r recorded) String() string {
+	return fmt.Sprintf("%+v at %s", r.counted, r.at.Format(time.TimeOnly))
+}
+
 // readInterruptions returns what "tasuki history" has about a set-up.
 func (w *week) readInterruptions(c cluster) (all []recorded) {
 	h, err := (&report.Inspector{Client: w.Client, Namespace: lab.ControllerNamespace, Now: time.Now}).History(w.Context(), nil)
@@ -62,15 +66,16 @@ func (w *week) compareWithHistory(c cluster, one counted, at time.Time) {
 	}
 }
 
-// compareTotals finds the interruptions that only the history has.
-func (w *week) compareTotals() {
+// compareTotals finds the interruptions that only the history has. Before the first day, consolidation causes some in an open window.
+func (w *week) compareTotals(firstDay time.Time) {
 	for _, c := range w.clusters {
 		if !c.setUp().hasTasuki() {
 			continue
 		}
 		own := w.result.Of[c.setUp()].count(func(counted) bool { return true })
-		if n := len(w.readInterruptions(c)); n != own {
-			w.disagree(c, "the benchmark has %d interruptions, and the history has %d", own, n)
+		found := slices.DeleteFunc(w.readInterruptions(c), func(r recorded) bool { return r.at.Before(firstDay) })
+		if len(found) != own {
+			w.disagree(c, "the benchmark has %d interruptions, and the history has %d: %v", own, len(found), found)
 		}
 	}
 }

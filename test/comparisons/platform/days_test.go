@@ -167,7 +167,8 @@ func (w *week) play(t testing.TB) *weekResult {
 	}
 	w.startController()
 	w.createClusters()
-	w.countedUntil = time.Now()
+	began := time.Now()
+	w.countedUntil = began
 	for w.day = 1; w.day <= w.rules.days; w.day++ {
 		for _, part := range w.rules.partsOfDay(w.day) {
 			w.playPart(part)
@@ -176,7 +177,7 @@ func (w *week) play(t testing.TB) *weekResult {
 			w.printf("%s so far: %s", s, w.result.Of[s])
 		}
 	}
-	w.compareTotals()
+	w.compareTotals(began)
 	return w.result
 }
 
