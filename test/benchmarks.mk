@@ -2,9 +2,9 @@
 
 # Comparisons with Karpenter alone.
 
-# The interruptions and the price from one window to the end of the next (an hour for each of six seeds).
+# The interruptions and the price from one window to the end of the next (up to two hours for each of six seeds).
 bench.price = ./test/comparisons/platform -bench Days -days.contest=four
-# The same for two days and one seed (about 25 minutes).
+# The same for two days and one seed.
 bench.price-short = ./test/comparisons/platform -bench Days -days.contest=short
 # The price of workloads that were installed at a peak; FLAGS=-charts.file=PATH names them (an hour).
 bench.charts = ./test/comparisons/platform -bench Charts
