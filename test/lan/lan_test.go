@@ -112,17 +112,6 @@ func TestTwoAgentsOnOneLAN(t *testing.T) {
 			n.waitAnswers(a)
 			n.checkNeverTwoAnswers(since)
 		}},
-		{"the FIFO is removed, and nobody answers until keepalived creates another", func(since moment) {
-			after := a.countLines()
-			if err := os.Remove(a.path("fifo")); err != nil {
-				n.t.Fatal(err)
-			}
-			a.waitLine(after, withdrawn)
-			n.waitAnswers(nil)
-			a.signalKeepalived(syscall.SIGHUP)
-			n.waitAnswers(a)
-			n.checkNeverTwoAnswers(since)
-		}},
 		{"the agent of the MASTER is restarted", func(since moment) {
 			after := a.countLines()
 			a.signalAgent(syscall.SIGTERM)
@@ -141,12 +130,33 @@ func TestTwoAgentsOnOneLAN(t *testing.T) {
 			n.waitAnswers(a)
 			n.checkNeverTwoAnswers(since)
 		}},
+		{"keepalived reopens the FIFO that the killed one has left, and an agent that misses this reload goes on answering", func(since moment) {
+			reloads := a.countLog("Reload complete")
+			a.signalAgent(syscall.SIGSTOP)
+			a.signalKeepalived(syscall.SIGHUP)
+			n.waitUntil("keepalived has reloaded", func() bool { return a.countLog("Reload complete") > reloads })
+			a.signalAgent(syscall.SIGCONT)
+			n.waitAnswers(a)
+			n.checkNeverTwoAnswers(since)
+		}},
 		{"the keepalived of the MASTER is paused, and the other host takes over", func(since moment) {
 			after := a.countLines()
 			a.signalVRRP(syscall.SIGSTOP)
 			a.waitLine(after, withdrawn)
 			n.waitAnswers(b)
 			a.signalVRRP(syscall.SIGCONT)
+			n.waitAnswers(a)
+			n.checkNeverTwoAnswers(since)
+		}},
+		// A keepalived removes only a FIFO that it has created. After this story, a reload shows again: the FIFO is another one.
+		{"the FIFO is removed, and nobody answers until keepalived creates another", func(since moment) {
+			after := a.countLines()
+			if err := os.Remove(a.path("fifo")); err != nil {
+				n.t.Fatal(err)
+			}
+			a.waitLine(after, withdrawn)
+			n.waitAnswers(nil)
+			a.signalKeepalived(syscall.SIGHUP)
 			n.waitAnswers(a)
 			n.checkNeverTwoAnswers(since)
 		}},
