@@ -41,6 +41,7 @@ const (
 	makePodsReady
 	endJob
 	openBudget
+	finishAwaitedJob
 )
 
 //go:embed testdata/pool.yaml
@@ -52,7 +53,8 @@ func (p pool) render(t *testing.T, name, app, node string, age time.Duration) (o
 	var text bytes.Buffer
 	must(t, template.Must(template.New("").Parse(poolTemplates)).ExecuteTemplate(&text, name, map[string]any{
 		"Pool": p.name, "Surge": p.surgeSettings(), "Replicas": max(1, p.replicas), "App": app, "Label": p.labelFor(app), "Node": node,
-		"Created": time.Now().Add(-age).UTC().Format(time.RFC3339),
+		"FinishesJobs": p.withheld == finishAwaitedJob,
+		"Created":      time.Now().Add(-age).UTC().Format(time.RFC3339),
 	}))
 	for document := range bytes.SplitSeq(text.Bytes(), []byte("\n---\n")) {
 		o := &object{}
@@ -122,6 +124,10 @@ func (p pool) create(t *testing.T) {
 			must(t, p.api.Patch(t.Context(), p.read(t).find("Node", name), mergePatch(`{"metadata":{"annotations":{%q:"default/db"}}}`, hook)))
 		case endJob:
 			p.putTemplate(t, "job", "", name, time.Hour)
+		case finishAwaitedJob:
+			awaited := p.render(t, "job", "", name, time.Minute)[0]
+			awaited.SetAnnotations(nil)
+			p.put(t, awaited)
 		case openBudget:
 			p.putTemplate(t, "budget", name, name, age)
 		}
@@ -191,7 +197,7 @@ func (p pool) react(t *testing.T, ofAllPools objects, withheld reaction) objects
 		case kind == "Pod" && o.GetNamespace() == lab.ControllerNamespace:
 			p.servePlaceholder(t, all, o, withheld)
 		case kind == "Pod" && strings.HasSuffix(name, "-job"):
-			if withheld != endJob {
+			if withheld != endJob && withheld != finishAwaitedJob {
 				p.remove(t, o)
 			}
 		case kind == "PodDisruptionBudget" && withheld != openBudget:
@@ -207,6 +213,8 @@ func (p pool) react(t *testing.T, ofAllPools objects, withheld reaction) objects
 			must(t, p.api.Patch(t.Context(), o, mergePatch(`{"metadata":{"annotations":{%q:null}}}`, hook)))
 		case kind == "Deployment" && o.GetGeneration() > 1 && withheld != rollOutDeployment:
 			p.movePods(t, all, name, true)
+		case kind == "NodeClaim" && o.GetDeletionTimestamp() != nil && withheld == finishAwaitedJob:
+			p.movePods(t, all, name, false)
 		case kind == "NodeClaim" && o.GetDeletionTimestamp() != nil && withheld != drainNode:
 			// The pods are read again, because the last one may have left since the list.
 			if p.isPaced() && len(p.list(t, "Pod", client.MatchingFields{"spec.nodeName": name})) > 0 {

@@ -71,6 +71,8 @@ var phases = map[string]phase{
 		withheld: makePodsReady, reachedBy: "paced-at-2", surge: "pacedDrain: {enabled: true}, maxUnavailable: 2, cooldownAfter: 0s",
 		group: 3, afterSuccess: true, needs: "pacedDrain:",
 	},
+
+	"only-jobs": {withheld: finishAwaitedJob, reachedBy: "only-jobs-until", needs: "finishJobs:"},
 }
 
 // poolOf returns the pool of the fixture testdata/RELEASE/rotation/PHASE.json.

@@ -29,7 +29,8 @@ type storedValues struct {
 	Pod       *corev1.Pod // of a Rollout, while it is handed over
 	Member    claims.Member
 
-	Later *laterValues // nil before ef18794
+	Later  *laterValues // nil before ef18794
+	Drains *drainValues // nil before 582d1ac
 }
 
 type laterValues struct {
@@ -104,6 +105,9 @@ func TestStoredValues(t *testing.T) {
 		expect("the key of the attachments", claims.AttachmentsKey(attachedAddress), v.Later.AttachmentsKey)
 		attached, _ := claims.ParseAttachments(v.Later.Attachments)
 		expect("the attachments", attached, attachments)
+		if v.Drains != nil {
+			checkDrainValues(t, v.Drains, expect)
+		}
 	})
 }
 
@@ -122,6 +126,7 @@ func writeValues(t *testing.T) storedValues {
 		Pod:       pod,
 		Member:    report.Record("digest"),
 		Later:     writeLaterValues(t),
+		Drains:    writeDrainValues(),
 	}
 }
 

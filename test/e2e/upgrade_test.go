@@ -120,7 +120,7 @@ policies:
 `
 
 // lastRelease is the only one from which an upgrade has to work.
-const lastRelease = "ef18794e"
+const lastRelease = "582d1acf"
 
 func TestManualUpgradesTheLastRelease(t *testing.T) {
 	tier.Declare(t, tier.CI)

@@ -46,7 +46,7 @@ func TestOneValueProtectsANodePool(t *testing.T) {
 	c.expectNoGaps(t, services)
 }
 
-// policyOfRelease is that of the guide of ef18794e. Nothing is due in its window. It lacks moveInWindow, which would delay the drift.
+// policyOfRelease is that of the guide of 582d1acf, without moveInWindow, which would delay the drift. Nothing is due in its window.
 const policyOfRelease = `
 apiVersion: noderotation.io/v1alpha1
 kind: RotationPolicy
@@ -62,7 +62,7 @@ func TestUpgradeInTheMiddleOfADrain(t *testing.T) {
 	installed := kit.New(t, kit.Options{Lab: lab.Options{PodReadyDelay: 40 * time.Second}, WithoutTasuki: true}) // the upgrade fits into one start
 	givePodsAddresses(t, installed.Client)
 	c := cluster{installed, recordEndpoints(t, installed.Client)}
-	release := c.InstallRelease(t, "ef18794e")
+	release := c.InstallRelease(t, "582d1acf")
 	kit.Must(t, c.Lab.Apply(t.Context(), []byte(policyOfRelease)))
 	services := c.fillPool(t)
 

@@ -13,7 +13,7 @@ import (
 )
 
 // lastRelease is the only release that has to work beside this one.
-const lastRelease = "ef18794e"
+const lastRelease = "582d1acf"
 
 // buildRelease builds the agent of a commit, unless the cache has it.
 func buildRelease(t *testing.T, commit string) string {
@@ -53,10 +53,17 @@ func TestMixedPair(t *testing.T) {
 	run(tier.Long, "Elastic-IPs", checkMixedElasticIPs)
 	run(tier.Long, "a-refused-address", checkMixedRefusedAddress)
 	run(tier.Long, "attachments", checkMixedAttachments)
-	run(tier.Long, "a-retired-public-address", checkRetiredPublicAddress)
-	run(tier.Long, "routes", checkRoutesOfARelease)
 	run(tier.Long, "onRelease", checkMixedOnRelease)
 	run(tier.Long, "a-former-primary", checkMixedFormerPrimary)
+}
+
+// The records of ef18794e say neither which routes an agent has placed, nor to which pool an attachment belongs.
+func TestRecordsOfAnEarlierAgent(t *testing.T) {
+	tier.Declare(t, tier.Long)
+	earlier := buildRelease(t, "ef18794e")
+	t.Parallel()
+	t.Run("a-retired-public-address", func(t *testing.T) { checkRetiredPublicAddress(t, earlier) })
+	t.Run("routes", func(t *testing.T) { checkRoutesOfARelease(t, earlier) })
 }
 
 func checkMixedPair(t *testing.T, released string) {

@@ -10,6 +10,7 @@ spec:
   maintenanceWindows:
   - {timezone: UTC, days: [Mon, Tue, Wed, Thu, Fri, Sat, Sun], start: "00:00", end: "24:00"}
   surge: { {{.Surge}} }
+  {{if .FinishesJobs}}finishJobs: {enabled: true}{{end}}
 {{end}}
 
 {{define "claim-spec" -}}
