@@ -34,6 +34,15 @@ spec:
   ageThreshold: auto
   minRotationChances: 2
 
+  # Single replicas that cannot run twice keep their nodes until the window.
+  moveInWindow:
+    enabled: true # the default is false
+
+  # Running Jobs finish before consolidation, drift or a rotation takes their node.
+  finishJobs:
+    enabled: true # unset, it is on with moveInWindow, if the chart has gentle drains
+    limit: 1h # from the start of each pod
+
   surge:
     mode: Always # Never: drain first, for pools that cannot have another node
     # After a drain, wait until the workloads of the node have recovered. If they do not,
@@ -61,12 +70,12 @@ spec:
 
     # Evict the pods in steps, and stop if their successors do not start.
     pacedDrain:
-      enabled: true # the default is false
+      enabled: true # unset, it is on if the chart has gentleDrains or movePods
       timeout: 30m # then Karpenter drains the rest
 
     # Start the new pod of a Deployment with one replica first.
     restartSingleReplicas:
-      enabled: true # the default is false
+      enabled: true # unset, it is on if the chart has gentleDrains or movePods
 
     # Drain a node that can no longer be replaced in time inside the window, without a
     # replacement, instead of leaving it to expire at any hour.

@@ -113,13 +113,13 @@ type RotationPolicySpec struct {
 	MaxRotations int32 `json:"maxRotations,omitempty"`
 
 	// moveInWindow keeps consolidation and drift from single replicas that cannot run twice while the window is closed, as if they had the
-	// label noderotation.io/move-in-window. tasuki init switches it on.
+	// label noderotation.io/move-in-window. It includes finishJobs. tasuki init switches it on.
 	//
 	// +optional
 	MoveInWindow MoveInWindow `json:"moveInWindow,omitzero"`
 
 	// finishJobs lets running Jobs finish before consolidation, drift or a rotation takes their node. It needs controller.gentleDrains of the chart.
-	// tasuki init switches it on.
+	// moveInWindow includes it, and tasuki init switches it on.
 	//
 	// +optional
 	FinishJobs FinishJobs `json:"finishJobs,omitzero"`
@@ -139,10 +139,11 @@ type RotationPolicySpec struct {
 
 // FinishJobs says for how long tasuki waits for a pod whose restartPolicy is Never or OnFailure.
 type FinishJobs struct {
-	// enabled turns it on. A spot notice, an expiry, a repair and kubectl drain wait for no Job.
+	// enabled turns it on or off. Unset, it is on if the policy has moveInWindow and the chart has controller.gentleDrains.
+	// A spot notice, an expiry, a repair and kubectl drain wait for no Job.
 	//
 	// +optional
-	Enabled bool `json:"enabled,omitempty"`
+	Enabled *bool `json:"enabled,omitempty"`
 
 	// limit counts from the start of each pod. Unset, it is 1h. Each drifted node can wait this long, so a new image can come about ten limits late.
 	//

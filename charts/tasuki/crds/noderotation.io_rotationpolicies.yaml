@@ -159,11 +159,12 @@ spec:
               finishJobs:
                 description: |-
                   finishJobs lets running Jobs finish before consolidation, drift or a rotation takes their node. It needs controller.gentleDrains of the chart.
-                  tasuki init switches it on.
+                  moveInWindow includes it, and tasuki init switches it on.
                 properties:
                   enabled:
-                    description: enabled turns it on. A spot notice, an expiry, a
-                      repair and kubectl drain wait for no Job.
+                    description: |-
+                      enabled turns it on or off. Unset, it is on if the policy has moveInWindow and the chart has controller.gentleDrains.
+                      A spot notice, an expiry, a repair and kubectl drain wait for no Job.
                     type: boolean
                   limit:
                     description: limit counts from the start of each pod. Unset, it
@@ -292,7 +293,7 @@ spec:
               moveInWindow:
                 description: |-
                   moveInWindow keeps consolidation and drift from single replicas that cannot run twice while the window is closed, as if they had the
-                  label noderotation.io/move-in-window. tasuki init switches it on.
+                  label noderotation.io/move-in-window. It includes finishJobs. tasuki init switches it on.
                 properties:
                   enabled:
                     description: enabled turns it on. Jobs, pods without an owner,

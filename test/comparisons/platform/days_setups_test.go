@@ -27,7 +27,7 @@ const (
 	withTwoPools setUp = "two-pools" // single replicas run in a pool with that budget, all others have PodDisruptionBudgets, and Jobs are protected
 	withTasuki   setUp = "tasuki"    // after the README, with no edit to any workload
 
-	withoutFinishJobs setUp = "no-finish-jobs" // the same, but the policy lacks that field
+	withoutFinishJobs setUp = "no-finish-jobs" // the same, but the policy switches that field off
 )
 
 func (s setUp) hasTasuki() bool { return s == withTasuki || s == withoutFinishJobs }
@@ -107,7 +107,7 @@ func (w *week) adopt() {
 		u.Init(name)
 		u.ApplyPolicy()
 		if setUp(name) == withoutFinishJobs {
-			w.patch(&v1alpha1.RotationPolicy{ObjectMeta: metav1.ObjectMeta{Name: name}}, `{"spec": {"finishJobs": null}}`)
+			w.patch(&v1alpha1.RotationPolicy{ObjectMeta: metav1.ObjectMeta{Name: name}}, `{"spec": {"finishJobs": {"enabled": false}}}`)
 		}
 	}
 	w.setWindowEnd(4 * time.Hour)

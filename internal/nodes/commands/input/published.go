@@ -49,6 +49,14 @@ func (o Objects) MayMovePods() bool {
 	return c != nil && c.MayEvict && len(c.RestartNamespaces) > 0
 }
 
+// HasGentleDrains reports whether the chart has that value, whether its webhook works or not. Before a policy has a status, the chart's pods show it.
+func (o Objects) HasGentleDrains() bool {
+	if status := o.Published(); status.ObservedGeneration > 0 {
+		return meta.FindStatusCondition(status.Conditions, v1alpha1.ConditionGentleDrains) != nil
+	}
+	return o.ChartPod(cluster.DrainsGently) != nil
+}
+
 // ReplicaWithout returns a Ready pod of the controller that lacks a value of the chart, or nil. An upgrade that hangs leaves such a pod.
 func (o Objects) ReplicaWithout(shows func(corev1.Pod) bool) *corev1.Pod {
 	for i := range o.Pods {
@@ -65,6 +73,7 @@ func (o Objects) Observer(namespace string) *cluster.Observer {
 	status := o.Published()
 	r := &cluster.Observer{Live: o.Live, Cache: objectReader(o), Namespace: namespace, MaxRotations: int(status.MaxRotations), ForCommand: true, Keep: o.keep}
 	r.NamespaceAcceptsGaps = func(name string) bool { return o.Related.Acceptances[name] != "" }
+	r.HasGentleDrains = o.HasGentleDrains()
 	r.Drains = cluster.DrainsIn(o.Lists)
 	if c, isCluster := o.Live.(client.Client); isCluster {
 		r.DryRuns = &cluster.DryRuns{Client: c}

@@ -63,6 +63,12 @@ func hasNoSurge(s *rotation.Snapshot) bool {
 	return p != nil && !p.Way().Surges
 }
 
+// finishesJobsByDefault reports whether the policy lets Jobs finish as soon as the chart has gentle drains.
+func finishesJobsByDefault(s *rotation.Snapshot) bool {
+	p := s.Governance.Policy
+	return p != nil && p.FinishesJobsByDefault
+}
+
 func (v poolView) judgeJob(r resident) exposure.Workload {
 	f := jobFactsIn(v.pool, r, v.now)
 	f.Lacks = v.lackForJobs()
@@ -79,7 +85,7 @@ func (v poolView) lackForJobs() exposure.Action {
 	switch installed := v.installation; {
 	case v.settings.IsStopped:
 		return exposure.Unfreeze
-	case v.pool.JobLimit(v.now) == 0:
+	case v.pool.JobLimit(v.now) == 0 && !finishesJobsByDefault(v.pool):
 		return exposure.SetFinishJobs
 	case installed.IsAbsent:
 		return exposure.StartController

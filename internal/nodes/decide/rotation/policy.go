@@ -32,6 +32,8 @@ type Policy struct {
 	OverrideRefused bool       // the policy asks for that, but the controller may not delete pods or has no paced drain
 
 	JobLimit time.Duration // for how long a running Job is awaited (N-500); 0 without finishJobs
+	// FinishesJobsByDefault is set if the policy has finishJobs only through moveInWindow. JobLimit is then 0 in a chart without gentle drains.
+	FinishesJobsByDefault bool
 
 	MaxUnavailable        int // nodes of a pool that are replaced at a time (N-200)
 	MaxUnavailablePercent int // the same, as a share of the pool
