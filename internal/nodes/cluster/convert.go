@@ -108,7 +108,7 @@ func NodeClaimFrom(c *karpv1.NodeClaim) rotation.NodeClaim {
 			out.Drifted = times.LaterOf(cond.LastTransitionTime.Time, out.Created)
 		}
 		if cond.Type == karpv1.ConditionTypeDisruptionReason && cond.Status == metav1.ConditionTrue {
-			out.Disrupted, out.DisruptionReason = cond.LastTransitionTime.Time, cond.Reason
+			out.Disrupted, out.DisruptionReason = cond.LastTransitionTime.Time, reasonOfDisruption(cond.Reason, cond.Message)
 		}
 		if cond.Type == karpv1.ConditionTypeInstanceTerminating && cond.Status == metav1.ConditionTrue {
 			out.Terminating = times.LaterOf(cond.LastTransitionTime.Time, out.Deleting)
@@ -118,6 +118,15 @@ func NodeClaimFrom(c *karpv1.NodeClaim) rotation.NodeClaim {
 		}
 	}
 	return out
+}
+
+// reasonOfDisruption reads the condition DisruptionReason. Karpenter 1.2.0 to 1.3.0 repeats the type of the condition as its reason, and has the
+// real reason in the message.
+func reasonOfDisruption(reason, message string) string {
+	if reason == karpv1.ConditionTypeDisruptionReason && message != "" {
+		return message
+	}
+	return reason
 }
 
 // endOfRebootDrain returns the zero time if the drain has no limit.

@@ -83,11 +83,7 @@ func (w *Expiries) note(before, after any) {
 		return
 	}
 	d := deletedClaim{NodeClaim: cluster.NodeClaimFrom(c), at: c.DeletionTimestamp.Time, found: old == nil}
-	for _, condition := range c.Status.Conditions {
-		if condition.Type == karpv1.ConditionTypeDisruptionReason {
-			d.why = condition.Reason
-		}
-	}
+	d.why = d.DisruptionReason
 	d.Deleting, d.Terminating = time.Time{}, time.Time{}
 	w.mu.Lock()
 	defer w.mu.Unlock()

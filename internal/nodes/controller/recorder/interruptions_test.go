@@ -49,11 +49,13 @@ func (c *recordedCluster) run(kind, owner, name, node string) *corev1.Pod {
 }
 
 // disrupt lets Karpenter delete the NodeClaim of node-a.
-func (c *recordedCluster) disrupt(reason string) {
+func (c *recordedCluster) disrupt(reason string) { c.disruptWithMessage(reason, reason) }
+
+func (c *recordedCluster) disruptWithMessage(reason, message string) {
 	claim := looptest.Claim("a", time.Hour, nil)
 	claim.Spec.ExpireAfter = karpv1.NillableDuration{}
 	claim.DeletionTimestamp = new(metav1.Now())
-	claim.Status.Conditions = []status.Condition{{Type: karpv1.ConditionTypeDisruptionReason, Status: metav1.ConditionTrue, Reason: reason}}
+	claim.Status.Conditions = []status.Condition{{Type: karpv1.ConditionTypeDisruptionReason, Status: metav1.ConditionTrue, Reason: reason, Message: message}}
 	c.show(claim)
 }
 
@@ -104,6 +106,21 @@ func TestJobThatADriftEndsIsOnRecord(t *testing.T) {
 		time.Sleep(time.Minute)
 		c.expectLine("jobs-1.jsonl", `"name":"nightly-import"`, `"cause":"drift"`, `"counted":true`)
 	})
+}
+
+// N-464: Karpenter 1.2.0 to 1.3.0 has its reason only in the message.
+func TestCauseIsReadFromTheMessage(t *testing.T) {
+	for message, cause := range map[string]string{"Drifted": "drift", "Underutilized": "consolidation", "": "unknown"} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newRecordedCluster(t, nil)
+			c.start("")
+			job := c.run("Job", "invoices", "invoices-x", "node-a")
+			c.disruptWithMessage(karpv1.ConditionTypeDisruptionReason, message)
+			c.evictPod(job)
+			time.Sleep(time.Minute)
+			c.expectLine("jobs-1.jsonl", `"cause":"`+cause+`"`)
+		})
+	}
 }
 
 // N-461: the successor of the first member does not start, and the drain takes the second one.

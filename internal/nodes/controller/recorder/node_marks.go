@@ -120,13 +120,6 @@ func markClaim(m *gaps.Marks, c *karpv1.NodeClaim, isGone bool, now time.Time) {
 	if life := c.Spec.ExpireAfter.Duration; life != nil {
 		m.Expires = c.CreationTimestamp.Add(*life).Truncate(time.Second)
 	}
-	for _, condition := range c.Status.Conditions {
-		switch {
-		case condition.Status != metav1.ConditionTrue:
-		case condition.Type == karpv1.ConditionTypeDisruptionReason:
-			m.Disruption = condition.Reason
-		case condition.Type == karpv1.ConditionTypeDrifted:
-			m.IsDrifted = true
-		}
-	}
+	m.Disruption = claim.DisruptionReason
+	m.IsDrifted = !claim.Drifted.IsZero()
 }
