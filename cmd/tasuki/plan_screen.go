@@ -31,6 +31,7 @@ func planScreen(a report.Answer, previewed []string, from, to time.Time) screen 
 	if len(a.Plans) > 0 && a.Plans[0].PaceAdvice != "" {
 		advice = append(advice, strings.ToUpper(a.Plans[0].PaceAdvice[:1])+a.Plans[0].PaceAdvice[1:]+".")
 	}
+	advice = append(advice, v.Jobs.Advice()...)
 	s.addIfRoom("Advice", advice...)
 	s.hint = "--all names each workload, and says what the plan has assumed."
 	if a.HasPolicy() {

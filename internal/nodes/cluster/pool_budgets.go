@@ -86,9 +86,40 @@ func closedPeriods(budgets []karpv1.Budget) []terms.BudgetPeriod {
 
 // nodeBudgets returns the budgets that limit how many nodes tasuki replaces at a time (N-210).
 func nodeBudgets(budgets []karpv1.Budget) []terms.NodeBudget {
+	return nodeBudgetsThat(bindsTasuki, budgets)
+}
+
+// BudgetsForDrift returns the budgets that limit how many drifted nodes Karpenter replaces at a time, without those that allow none.
+func BudgetsForDrift(pool *karpv1.NodePool) []terms.NodeBudget {
+	bindsDrift := func(b karpv1.Budget) bool { return bindsKarpenter(b, karpv1.DisruptionReasonDrifted) }
+	return nodeBudgetsThat(bindsDrift, pool.Spec.Disruption.Budgets)
+}
+
+// LongDrainKeepsEmptyNodes reports whether Karpenter removes the empty nodes of a NodePool, but may not while it drains other nodes.
+// Karpenter counts each node that is being deleted against the budgets of all reasons. So only a budget of 100% always has room.
+func LongDrainKeepsEmptyNodes(pool *karpv1.NodePool) bool {
+	d := pool.Spec.Disruption
+	if pool.Spec.Replicas != nil || d.ConsolidateAfter.Duration == nil {
+		return false
+	}
+	// Without the field, the API server adds a budget of 10%.
+	isLimited := d.Budgets == nil
+	for _, b := range d.Budgets {
+		switch {
+		case !bindsKarpenter(b, karpv1.DisruptionReasonEmpty):
+		case allowsNothing(b) && b.Schedule == nil:
+			return false
+		case !allowsNothing(b) && b.Nodes != "100%":
+			isLimited = true
+		}
+	}
+	return isLimited
+}
+
+func nodeBudgetsThat(binds func(karpv1.Budget) bool, budgets []karpv1.Budget) []terms.NodeBudget {
 	var out []terms.NodeBudget
 	for _, b := range budgets {
-		if !bindsTasuki(b) || allowsNothing(b) {
+		if !binds(b) || allowsNothing(b) {
 			continue
 		}
 		budget := terms.NodeBudget{BudgetPeriod: budgetPeriod(b)}

@@ -48,6 +48,7 @@ func Trim(o client.Object) {
 // TrimPod does the same for a pod of a workload. It also removes the environment and the arguments, which can hold secrets.
 func TrimPod(pod *corev1.Pod) {
 	createdOnNode := slices.ContainsFunc(pod.ManagedFields, setsNodeName)
+	mayReboot := MayRebootForDrift(pod)
 	Trim(pod)
 	all := pod.Annotations
 	pod.Annotations = ownAnnotations(all)
@@ -56,6 +57,9 @@ func TrimPod(pod *corev1.Pod) {
 	}
 	if createdOnNode {
 		metav1.SetMetaDataAnnotation(&pod.ObjectMeta, pods.CreatedOnNode, "true")
+	}
+	if mayReboot {
+		metav1.SetMetaDataAnnotation(&pod.ObjectMeta, annotationInPlaceDrift, "true")
 	}
 	if len(pod.Annotations) == 0 {
 		pod.Annotations = nil

@@ -48,7 +48,7 @@ func JudgeJob(f JobFacts) Workload {
 	}
 	switch {
 	case mayFinish && f.Lacks == noRemedy:
-		w.Why = "consolidation, drift and rotations wait for it, for up to " + human.Duration(f.Granted)
+		w.Why = "consolidation, drift and rotations wait for it, for up to " + human.Duration(f.Granted) + ", unless a call of the webhook fails"
 		w.Finishes = true
 		return w
 	case !f.LacksAnnotation && !f.OutlastsDrift:
@@ -98,60 +98,6 @@ func (f JobFacts) remediesOfOwner() (all []Remedy) {
 	}
 	return all
 }
-
-// JobTerms is the price of finishJobs in the NodePools that have Jobs. It is zero if none has.
-type JobTerms struct {
-	IsEnabled bool `json:"enabled"` // in all of these NodePools
-	// The longest limit, or the one that tasuki init would write.
-	LimitSeconds int `json:"limitSeconds"`
-	// How much later the last node can get a new image, if a Job has just begun on each node.
-	ImageDelaySeconds int `json:"imageDelaySeconds"`
-	// One of these NodePools has surge.mode: Never, so its rotations wait for no Job.
-	HasNoSurge bool `json:"noSurge,omitempty"`
-}
-
-// Plus returns the terms for two NodePools.
-func (t JobTerms) Plus(other JobTerms) JobTerms {
-	switch (JobTerms{}) {
-	case t:
-		return other
-	case other:
-		return t
-	}
-	return JobTerms{
-		IsEnabled: t.IsEnabled && other.IsEnabled, HasNoSurge: t.HasNoSurge || other.HasNoSurge,
-		LimitSeconds: max(t.LimitSeconds, other.LimitSeconds), ImageDelaySeconds: max(t.ImageDelaySeconds, other.ImageDelaySeconds),
-	}
-}
-
-// AboutJobs returns a sentence about the price of finishJobs, and one that names the Jobs which need longer. It can return fewer.
-func (v Verdict) AboutJobs() (sentences []string) {
-	t := v.Jobs
-	if t == (JobTerms{}) {
-		return nil
-	}
-	price := "With finishJobs, drains would wait up to %s for a running Job, and a new image could come %s later."
-	if t.IsEnabled {
-		price = "Drains wait up to %s for a running Job, so a new image can come %s later."
-	}
-	if t.HasNoSurge {
-		price += " A rotation with surge.mode: Never waits for none."
-	}
-	inWords := func(seconds int) string { return human.Duration(time.Duration(seconds) * time.Second) }
-	sentences = append(sentences, fmt.Sprintf(price, inWords(t.LimitSeconds), inWords(t.ImageDelaySeconds)))
-	var long []string
-	for _, w := range v.NotCounted {
-		if w.OutlastsLimit != "" {
-			long = append(long, w.Name+" ("+w.OutlastsLimit+")")
-		}
-	}
-	if len(long) > 0 {
-		sentences = append(sentences, "A drain can still end what needs longer: "+human.Some(long, mostLongJobs)+".")
-	}
-	return sentences
-}
-
-const mostLongJobs = 3
 
 // AwaitedJobs are the Jobs on one node that its drain waits for.
 type AwaitedJobs struct {

@@ -345,7 +345,7 @@ func (v Verdict) Remarks(some func([]string) string) []string {
 	for _, awaited := range v.AwaitedJobs {
 		remarks = append(remarks, awaited.Describe(times.FormatTime))
 	}
-	return append(append(remarks, v.AboutJobs()...), v.Scope)
+	return slices.Concat(remarks, v.AboutJobs(), v.Jobs.Advice(), []string{v.Scope})
 }
 
 // Conditions says which settings of the platform a verdict about files without a NodePool relies on.

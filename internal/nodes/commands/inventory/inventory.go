@@ -20,7 +20,7 @@ type Inventory struct {
 	Workloads []*Workload // by name
 	exposure.Basis
 
-	HasOldKarpenter bool // that does not say why it drains a node
+	Karpenter Karpenter
 }
 
 // Workload is the pods of one owner. If an operator gives its pods several roles, each role is a Workload, and all have one name.
@@ -120,7 +120,7 @@ func List(objects input.Objects, declared input.Declarations, now time.Time) Inv
 	l.addQuotas()
 	l.addServices()
 	l.addBasis()
-	l.HasOldKarpenter = hasOldKarpenter(l.Workloads)
+	l.Karpenter = findKarpenter(l.Workloads)
 	return l.Inventory
 }
 

@@ -61,14 +61,22 @@ func (l *lister) longestRuns() map[pods.Workload]time.Duration {
 // firstWithReasons is the first release of Karpenter that writes the condition DisruptionReason.
 var firstWithReasons = version.MajorMinor(1, 2)
 
-// hasOldKarpenter reports whether the input shows a Karpenter that does not say why it drains a node. A managed one has no pod, and is not that old.
-func hasOldKarpenter(all []*Workload) bool {
+// Karpenter is what the input shows about the drains of Karpenter. A managed one has no pod, and so shows nothing.
+type Karpenter struct {
+	// NamesNoReason is set for a release that does not say why it drains a node.
+	NamesNoReason bool
+	// MayRebootForDrift is set if it has the feature gate InPlaceDrift.
+	MayRebootForDrift bool
+}
+
+func findKarpenter(all []*Workload) (found Karpenter) {
 	for _, w := range all {
-		if w.Sample != nil && w.Sample.Labels[cluster.LabelName] == "karpenter" && isOldKarpenter(w.Sample) {
-			return true
+		if w.Sample != nil && cluster.IsKarpenter(w.Sample) {
+			found.NamesNoReason = found.NamesNoReason || isOldKarpenter(w.Sample)
+			found.MayRebootForDrift = found.MayRebootForDrift || cluster.MayRebootForDrift(w.Sample)
 		}
 	}
-	return false
+	return found
 }
 
 func isOldKarpenter(pod *corev1.Pod) bool {

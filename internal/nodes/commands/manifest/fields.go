@@ -30,6 +30,9 @@ func neededFields(object []byte, kind string, labels map[string]string) ([]byte,
 	if kind == "Pod" && labels[pods.LabelPlaceholder] == "true" {
 		kind = "Placeholder"
 	}
+	if (kind == "Pod" || kind == "Deployment") && labels["app.kubernetes.io/name"] == "karpenter" {
+		kind = "Karpenter" + kind
+	}
 	// The names were checked when the document was parsed.
 	from := jsontext.NewDecoder(bytes.NewBuffer(object), jsontext.AllowDuplicateNames(true))
 	kept, err := fieldsByKind()[kind].appendValue(make([]byte, 0, len(object)), from)

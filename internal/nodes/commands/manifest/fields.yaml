@@ -17,7 +17,7 @@ NodePool:
 NodeClaim:
   metadata: {<<: *metadata, labels: {karpenter.sh/nodepool, karpenter.sh/capacity-type, topology.kubernetes.io/zone}}
   spec: {expireAfter, terminationGracePeriod, nodeClassRef, requirements}
-  status: {nodeName, allocatable, capacity, conditions: {type, status, reason, lastTransitionTime}}
+  status: {nodeName, allocatable, capacity, conditions: {type, status, reason, message, lastTransitionTime}}
 Node:
   metadata: *metadata
   spec: {providerID, unschedulable, taints: {key, value, effect}}
@@ -43,6 +43,9 @@ Pod: &pod
 Placeholder: # a pod of tasuki; the plan quotes why the scheduler finds no node for it
   <<: *pod
   status: {phase, conditions: {type, status, reason, message}}
+KarpenterPod: # its environment has the feature gates
+  <<: *pod
+  spec: {<<: *podSpec, containers: {<<: *container, env: &environment {name, value}}}
 PersistentVolume:
   metadata: {name, labels: {topology.kubernetes.io/, failure-domain.beta.kubernetes.io/}}
   spec: {accessModes, nodeAffinity, claimRef: {namespace, name}}
@@ -76,17 +79,20 @@ PodDisruptionBudget:
   status: {observedGeneration, disruptionsAllowed, currentHealthy, desiredHealthy, expectedPods, conditions: {type, status, reason, message, lastTransitionTime}}
 Deployment: &workload
   metadata: {name, namespace, uid, labels: {serving.knative.dev/revision, noderotation.io/}, annotations: {noderotation.io/, helm.sh/hook, argocd.argoproj.io/hook}, ownerReferences: {apiVersion, kind, name, uid, controller}}
-  spec:
+  spec: &workloadSpec
     <<: {replicas, selector, paused, minReadySeconds, strategy, updateStrategy, podManagementPolicy, ordinals}
     volumeClaimTemplates: {metadata: {name}}
     template: &replicaTemplate
       metadata: {labels, annotations: {kubectl.kubernetes.io/restartedAt, noderotation.io/, karpenter.sh/do-not-disrupt}}
-      spec:
+      spec: &replicaSpec
         <<: *podSpec
         containers: &probed {<<: *container, startupProbe: {initialDelaySeconds}, readinessProbe: {initialDelaySeconds, periodSeconds, successThreshold}, lifecycle: {postStart: {sleep}}}
         initContainers: *probed
         volumes: {name, persistentVolumeClaim: {claimName}, ephemeral: {}, emptyDir: {}, hostPath: {}, awsElasticBlockStore: {}, azureDisk: {}, gcePersistentDisk: {}}
   status: {replicas, readyReplicas, availableReplicas, updatedReplicas, currentReplicas, currentRevision, updateRevision, conditions: {type, status, reason, lastTransitionTime, lastUpdateTime}}
+KarpenterDeployment:
+  <<: *workload
+  spec: {<<: *workloadSpec, template: {<<: *replicaTemplate, spec: {<<: *replicaSpec, containers: {<<: *probed, env: *environment}}}}
 StatefulSet: *workload
 ReplicaSet: *workload
 HorizontalPodAutoscaler: &autoscaler

@@ -8,13 +8,10 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/commands/exposure"
-	"github.com/tasuki-io/tasuki/internal/nodes/commands/inventory"
-	"github.com/tasuki-io/tasuki/internal/nodes/commands/proposal"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/gentle"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/jobs"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/rotation"
-	"github.com/tasuki-io/tasuki/internal/nodes/decide/terms"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/times"
 )
 
@@ -72,12 +69,21 @@ func finishesJobsByDefault(s *rotation.Snapshot) bool {
 func (v poolView) judgeJob(r resident) exposure.Workload {
 	f := jobFactsIn(v.pool, r, v.now)
 	f.Lacks = v.lackForJobs()
+	if v.mayRebootForDrift() {
+		f.WhyExempt = cmp.Or(f.WhyExempt, "Karpenter has the feature gate InPlaceDrift, and the drain before a reboot cannot wait")
+	}
 	if r.IsPlaced() && !r.HasLabel {
 		deadline := r.Sample.Spec.ActiveDeadlineSeconds
 		isForced := v.settings.Drifts && v.gracePeriod != nil
 		f.OutlastsDrift = isForced && (deadline == nil || float64(*deadline) > v.gracePeriod.Seconds())
 	}
 	return exposure.JudgeJob(f)
+}
+
+// mayRebootForDrift reports whether Karpenter may drain a node of the pool without a deletion. It launches no node for the other pods then, so
+// they could be down for as long as a Job runs. That drain therefore waits for no Job (N-501).
+func (v poolView) mayRebootForDrift() bool {
+	return v.residents.karpenter.MayRebootForDrift && !v.pool.NodePool.KeepsDrifted
 }
 
 // lackForJobs returns the first step after which the drains of the pool wait for a Job, or "".
@@ -93,7 +99,7 @@ func (v poolView) lackForJobs() exposure.Action {
 		return exposure.SetGentleDrains
 	case installed.IsWebhookBroken != exposure.No:
 		return exposure.RepairWebhook
-	case v.residents.hasOldKarpenter:
+	case v.residents.karpenter.NamesNoReason:
 		return exposure.UpgradeKarpenter
 	}
 	return ""
@@ -101,57 +107,6 @@ func (v poolView) lackForJobs() exposure.Action {
 
 // isJob is false for an entry of which nothing says how its pods look.
 func (r resident) isJob() bool { return r.Outcome == exposure.Job && r.Sample != nil }
-
-// jobTerms returns the price of finishJobs in a pool. A drifted node that waits uses Karpenter's budget, so the waits of its rounds add up.
-func jobTerms(s *rotation.Snapshot, all []resident, now time.Time) exposure.JobTerms {
-	if !slices.ContainsFunc(all, func(r resident) bool { return r.isJob() && jobs.ExemptionOf(r.Sample) == jobs.NotExempt }) {
-		return exposure.JobTerms{}
-	}
-	// Files can lack the nodes, and the API server's default for the budgets.
-	const usualNodes, defaultPercent = 100, 10
-	staying := slices.DeleteFunc(slices.Clone(s.NodeClaims), func(c rotation.NodeClaim) bool { return !c.Deleting.IsZero() })
-	nodes := cmp.Or(len(staying), len(s.NodeClaims), usualNodes)
-	atATime := 0
-	for _, b := range s.NodePool.NodeBudgets {
-		if b.Starts == nil {
-			atATime = min(b.Allows(nodes), cmp.Or(atATime, nodes))
-		}
-	}
-	atATime = cmp.Or(atATime, terms.NodeBudget{Percent: defaultPercent}.Allows(nodes))
-	rounds := (nodes + atATime - 1) / atATime
-	if s.NodePool.KeepsDrifted {
-		rounds = 1
-	}
-	limit := cmp.Or(s.JobLimit(now), jobs.DefaultLimit)
-	wait := min(limit, *cmp.Or(s.NodePool.GracePeriod, &limit))
-	return exposure.JobTerms{
-		IsEnabled: s.JobLimit(now) > 0, HasNoSurge: hasNoSurge(s),
-		LimitSeconds: int(limit.Seconds()), ImageDelaySeconds: rounds * int(wait.Seconds()),
-	}
-}
-
-// notesAboutJobs says what finishJobs means in the new policies of a proposal. The snapshots of their pools have the draft.
-func notesAboutJobs(p proposal.Proposal, r proposal.Request, all []*inventory.Workload) []string {
-	var judged []exposure.Workload
-	var basis exposure.Basis
-	for _, s := range r.Pools {
-		if !r.IsGentle || r.Kept[s.Governance.Policy.Name] != nil || slices.Contains(p.LeftOut, s.NodePool.Name) {
-			continue
-		}
-		own := residentsOf(s, all)
-		basis.Jobs = basis.Jobs.Plus(jobTerms(s, own, r.Now))
-		for _, one := range own {
-			if one.isJob() {
-				judged = append(judged, exposure.JudgeJob(jobFactsIn(s, one, r.Now)))
-			}
-		}
-	}
-	notes := exposure.NewVerdict(judged, basis).AboutJobs()
-	if len(notes) > 1 {
-		notes[1] += " Only you can raise finishJobs.limit, because a new image then comes later."
-	}
-	return notes
-}
 
 // findAwaitedJobs covers Karpenter's drains, and the rotations that have moved all other pods.
 func findAwaitedJobs(s *rotation.Snapshot, all []resident, now time.Time) (found []exposure.AwaitedJobs) {

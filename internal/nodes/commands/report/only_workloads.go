@@ -37,7 +37,9 @@ func (o Objects) planWorkloads(ctx context.Context, now time.Time) ([]Plan, erro
 		r := resident{Workload: w}
 		if r.isJob() && !shown.hasOnlyOtherNodes() {
 			judged = append(judged, exposure.JudgeJob(jobFacts(r, jobs.DefaultLimit, nil, now)))
-			all.Jobs = all.Jobs.Plus(jobTerms(&rotation.Snapshot{}, []resident{r}, now))
+			if r.mayBeAwaited() {
+				all.Jobs = jobTerms(&rotation.Snapshot{}, nil, now)
+			}
 			continue
 		}
 		if shown.hasPool[w] || !w.NeedsProof() {

@@ -82,7 +82,7 @@ func (o Objects) Propose(ctx context.Context, draft v1alpha1.RotationPolicy, nam
 	if price := priceOfNewPolicies(out, r, all.Workloads); price.WouldKeep > 0 {
 		notes = append(notes, price.String()+" moveInWindow.exceptNamespaces leaves namespaces out")
 	}
-	notes = slices.Concat(notes, notesAboutJobs(out, r, all.Workloads), notesAboutDatabases(out, r))
+	notes = slices.Concat(notes, o.notesAboutJobs(out, r, all.Workloads), notesAboutDatabases(out, r))
 	if lacksRights && slices.ContainsFunc(o.Pods, cluster.MovesPods) {
 		notes = append(notes, "the controller lacks the rights to move pods: "+finding.RestoreRights)
 	} else if lacksRights && len(out.Policies) > 0 {

@@ -30,7 +30,7 @@ type residents struct {
 	all     []*inventory.Workload
 	hasPool map[*inventory.Workload]bool
 
-	hasOldKarpenter bool
+	karpenter inventory.Karpenter
 
 	stuck map[string]stuckPods // by NodePool; only of those that have no forecast
 
@@ -85,7 +85,7 @@ func (o Objects) findResidents(ctx context.Context, pools []pool, q question) (*
 	}
 	hasPool := map[*inventory.Workload]bool{}
 	found := &residents{Basis: all.Basis, byPool: map[string][]resident{}, all: all.Workloads, hasPool: hasPool, stuck: map[string]stuckPods{}}
-	found.hasOldKarpenter = all.HasOldKarpenter
+	found.karpenter = all.Karpenter
 	if !q.isOnlyAboutNodes {
 		o.doubtLabels(ctx, all.Workloads)
 	}

@@ -20,7 +20,7 @@ spec:
 ---
 apiVersion: apps/v1
 kind: Deployment
-metadata: {name: karpenter, namespace: kube-system}
+metadata: {name: karpenter, namespace: kube-system, labels: {app.kubernetes.io/name: karpenter}}
 spec:
   replicas: 2
   selector: {matchLabels: {app.kubernetes.io/name: karpenter}}
