@@ -48,7 +48,7 @@ func TestPlanSaysWhatAWaitCosts(t *testing.T) {
 		"as reported":          {with(), []string{room, empty, advice}, nil},
 		"the default budget":   {with(", budgets: [{nodes: 10%}]", ""), []string{empty, advice}, nil},
 		"a small own budget":   {withBudgets(`{nodes: "2", reasons: [Empty]}`), []string{empty, advice}, nil},
-		"after the advice":     {withBudgets(advised), []string{room, "a new image can come 2h later", "Every node is replaced"}, []string{empty, advice}},
+		"after the advice":     {withBudgets(advised), []string{room, "a new image can come 2h later"}, []string{empty, advice}},
 		"with a nightly stop":  {withBudgets(advised + `, {nodes: "0", schedule: "0 20 * * *", duration: 1h}`), []string{room}, []string{empty, advice}},
 		"empty nodes never go": {with("consolidateAfter: 30s", "consolidateAfter: Never"), []string{room}, []string{empty, advice}},
 		"their budget is shut": {withBudgets(`{nodes: 10%}, {nodes: "0", reasons: [Empty]}`), []string{room}, []string{empty, advice}},

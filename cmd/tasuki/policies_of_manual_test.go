@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"fmt"
 	"io/fs"
 	"maps"
 	"os"
@@ -62,7 +63,7 @@ func hasFieldOfPolicy(fields policySpec) bool {
 	return false
 }
 
-// planOfDatabaseAndReport returns the check of a database and a CronJob under a policy. The edits change the NodePool.
+// planOfDatabaseAndReport returns the check of a database and a CronJob under a policy. The edits change the NodePool and its nodes.
 func planOfDatabaseAndReport(t *testing.T, spec policySpec, chart string, edits ...string) (code int, out string) {
 	spec = maps.Clone(spec)
 	spec["nodePoolSelector"] = policySpec{"names": []string{"api"}}
@@ -70,7 +71,9 @@ func planOfDatabaseAndReport(t *testing.T, spec policySpec, chart string, edits 
 	if err != nil {
 		t.Fatal(err)
 	}
-	objects := caseFile(t, "jobs/database-and-report", edits...) + "---\n" + string(policy) + "\n---\n" + textOf(t, "../../examples/nodeclaims.yaml") + chart
+	// The oldest node of the example would expire before the first Sunday, and no policy with a weekly window could replace it.
+	nodes := edited(t, textOf(t, "../../examples/nodeclaims.yaml"), "2026-11-20", "2026-11-23")
+	objects := edited(t, caseFile(t, "jobs/database-and-report")+"---\n"+nodes, edits...) + "\n---\n" + string(policy) + chart
 	code, out, notes := runOnText(t, objects, "plan", "--fail-on-gaps", "-o", "json")
 	return code, out + notes
 }
@@ -82,12 +85,18 @@ func guideWith(t *testing.T, fields policySpec) policySpec {
 	return spec
 }
 
+// stepsForAMonthlyWindow are those that docs/nodes/windows.md lists for the NodePool.
+var stepsForAMonthlyWindow = []string{
+	"expireAfter: 336h", "expireAfter: Never",
+	"{workload: api}}\nspec:", "{workload: api}}\nspec:\n  disruption: {consolidateAfter: 0s, budgets: [{nodes: 10%}, {nodes: '0', reasons: [Drifted]}]}",
+}
+
 const jobFinishes = `"finishes": true`
 
 // The README promises that the database stays until the window, and that the Job finishes. A page that shows only some fields adds them to
 // the policy of the guide.
 func TestPoliciesOfTheManualKeepThePromises(t *testing.T) {
-	// The first two are about pools without such workloads, and their own tests apply them in a lab.
+	// These are for pools without such workloads.
 	isForOtherWorkloads := map[string]bool{"docs/addresses/gateway.md": true, "examples/playground.yaml": true}
 	var files []string
 	for _, pattern := range []string{"*.md", "docs/*.md", "docs/*/*.md", "docs/*/reference/*.md", "examples/*.yaml"} {
@@ -107,7 +116,12 @@ func TestPoliciesOfTheManualKeepThePromises(t *testing.T) {
 			if spec["nodePoolSelector"] == nil {
 				spec = guideWith(t, spec)
 			}
-			code, out := planOfDatabaseAndReport(t, spec, chartWith())
+			var edits []string
+			if strings.Contains(fmt.Sprint(spec["maintenanceWindows"]), "weeks") {
+				spec["ageThreshold"] = "480h"
+				edits = stepsForAMonthlyWindow
+			}
+			code, out := planOfDatabaseAndReport(t, spec, chartWith(), edits...)
 			if code != exitOK || !strings.Contains(out, jobFinishes) {
 				t.Errorf("%s: exit code %d, and the Job finishes: %t, with %v", file, code, strings.Contains(out, jobFinishes), spec)
 			}

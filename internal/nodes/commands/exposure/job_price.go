@@ -11,12 +11,12 @@ import (
 // JobTerms is the price of finishJobs in the NodePools that have Jobs. It is zero if none has.
 type JobTerms struct {
 	IsEnabled bool `json:"enabled"` // in all of these NodePools
-	// The first step that one of these NodePools needs before all its drains wait. It is omitted if none is known.
-	Lacks Action `json:"lacks,omitempty"`
 	// The longest limit, or the one that tasuki init would write.
 	LimitSeconds int `json:"limitSeconds"`
 	// How much later the last node can get a new image, if a Job has just begun on each node.
 	ImageDelaySeconds int `json:"imageDelaySeconds"`
+	// The first step that one of these NodePools needs before all its drains wait. It is omitted if none is known.
+	Lacks Action `json:"lacks,omitempty"`
 	// One of these NodePools has surge.mode: Never, so its rotations wait for no Job.
 	HasNoSurge bool `json:"noSurge,omitempty"`
 	// Karpenter has the feature gate InPlaceDrift, and the drain before a reboot waits for no Job.

@@ -335,17 +335,22 @@ func (v Verdict) Remarks(some func([]string) string) []string {
 		remarks = append(remarks, "If these custom kinds make pods, only a plan of the cluster judges them: "+some(slices.Compact(kinds))+".")
 	}
 	if len(v.Workloads) == 0 {
-		return remarks
+		return append(remarks, v.remarksAboutJobs()...)
 	}
 	remarks = append(remarks, v.Assumed...)
 	remarks = append(remarks, v.Conditions()...)
 	if price := v.HeldNodes.String(); price != "" {
 		remarks = append(remarks, price)
 	}
+	return slices.Concat(remarks, v.remarksAboutJobs(), []string{v.Scope})
+}
+
+// remarksAboutJobs also apply to a NodePool that has nothing but Jobs.
+func (v Verdict) remarksAboutJobs() (remarks []string) {
 	for _, awaited := range v.AwaitedJobs {
 		remarks = append(remarks, awaited.Describe(times.FormatTime))
 	}
-	return slices.Concat(remarks, v.AboutJobs(), v.Jobs.Advice(), []string{v.Scope})
+	return slices.Concat(remarks, v.AboutJobs(), v.Jobs.Advice())
 }
 
 // Conditions says which settings of the platform a verdict about files without a NodePool relies on.
