@@ -175,14 +175,16 @@ func newForecast(s rotation.Snapshot, shared *replicas, from, to time.Time) *for
 		nodesOf[n.Claim] = append(nodesOf[n.Claim], name)
 	}
 	f.noteJobs()
+	isTaken := map[string]bool{}
 	for i := range s.NodeClaims {
 		c := &simulatedClaim{NodeClaim: s.NodeClaims[i], nodes: nodesOf[s.NodeClaims[i].Name]}
 		c.Annotations, c.Labels = maps.Clone(c.Annotations), map[string]string{corev1.LabelTopologyZone: s.ZoneOf(&c.NodeClaim)}
 		if len(s.NodePool.Limits) > 0 { // a fallback depends on the instance type
 			c.Labels = labels.Merge(s.NodeClaims[i].Labels, c.Labels)
 		}
-		if _, exists := f.nodes[c.NodeName]; exists && !slices.Contains(c.nodes, c.NodeName) {
-			c.nodes = append(c.nodes, c.NodeName)
+		// Two NodeClaims can name one node. The end of the first must not take that from the second, or its rotation would never end.
+		if n, exists := f.nodes[c.NodeName]; exists && !slices.Contains(c.nodes, c.NodeName) && !isTaken[n.Name] {
+			c.nodes, isTaken[n.Name] = append(c.nodes, n.Name), true
 		}
 		if f.addClaim(c, from); f.nodes[c.NodeName].Down {
 			f.dead = append(f.dead, c)
