@@ -25,8 +25,10 @@ cluster                core                 namespaces               get list wa
 cluster                apps                 deployments              get list watch
 cluster                apps                 replicasets              get
 cluster                apps                 statefulsets             get list watch
-cluster                argoproj.io          rollouts                 list watch
+cluster                argoproj.io          rollouts                 get list watch
 cluster                core                 persistentvolumes        list
+cluster                core                 persistentvolumeclaims   list
+cluster                postgresql.cnpg.io   clusters                 get
 cluster                storage.k8s.io       csinodes                 get
 cluster                resource.k8s.io      resourceslices           list
 cluster                *                    */scale                  get
@@ -110,10 +112,9 @@ func grantedWith(t *testing.T, values string) []string {
 
 // SECURITY.md says what each of these values allows.
 func TestRightsOfFurtherValues(t *testing.T) {
-	wider := strings.NewReplacer("pods                     get list watch", "pods create delete get list patch watch", "rollouts                 list watch", "rollouts get list watch")
+	wider := strings.NewReplacer("pods                     get list watch", "pods create delete get list patch watch")
 	toMovePods := wider.Replace(rights) + `cluster core pods/eviction create
 cluster core resourcequotas list
-cluster postgresql.cnpg.io clusters get
 `
 	expectRights(t, toMovePods, grantedWith(t, "controller: {movePods: true}"))
 	expectRights(t, toMovePods+`cluster core events list
@@ -137,6 +138,9 @@ cluster              apps                 deployments          get
 cluster              apps                 replicasets          get
 cluster              apps                 statefulsets         get
 cluster              argoproj.io          rollouts             get
+cluster              *                    */scale              get
+cluster              core                 persistentvolumes    list
+cluster              storage.k8s.io       csinodes             get
 cluster              events.k8s.io        events               create patch
 cluster              admissionregistration.k8s.io validatingwebhookconfigurations:tasuki-gentle-drains get patch watch
 cluster              admissionregistration.k8s.io validatingadmissionpolicies:tasuki-restarts-only:tasuki-dry-runs-only:tasuki-certificates-only:tasuki-databases-only get

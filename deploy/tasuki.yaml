@@ -1053,6 +1053,20 @@ rules:
 - apiGroups: [apps]
   resources: [deployments, replicasets, statefulsets]
   verbs: [get]
+- apiGroups: [argoproj.io]
+  resources: [rollouts]
+  verbs: [get]
+# Whether an operator still wants a missing pod. This shows only numbers of replicas.
+- apiGroups: ["*"]
+  resources: ["*/scale"]
+  verbs: [get]
+# Whether the volumes of a pod can follow it to another node.
+- apiGroups: [""]
+  resources: [persistentvolumes]
+  verbs: [list]
+- apiGroups: [storage.k8s.io]
+  resources: [csinodes]
+  verbs: [get]
 # Whether a namespace accepts gaps.
 - apiGroups: [""]
   resources: [namespaces]
@@ -1064,23 +1078,21 @@ rules:
 - apiGroups: [argoproj.io]
   resources: [rollouts]
   verbs: [list, watch]
-# Whether the pods of a node can run on another one.
+# Whether the end of a pod would erase its data.
 - apiGroups: [""]
-  resources: [persistentvolumes]
+  resources: [persistentvolumeclaims]
   verbs: [list]
-- apiGroups: [storage.k8s.io]
-  resources: [csinodes]
+# How many instances a database wants, and whether its operator looks after it. admission.yaml grants the deletion of its pod.
+- apiGroups: [postgresql.cnpg.io]
+  resources: [clusters]
   verbs: [get]
+# Whether the pods of a node can run on another one.
 - apiGroups: [apps]
   resources: [daemonsets]
   verbs: [get]
 - apiGroups: [resource.k8s.io]
   resources: [resourceslices]
   verbs: [list]
-# Whether an autoscaler has shrunk the workload of an operator. This shows only numbers of replicas.
-- apiGroups: ["*"]
-  resources: ["*/scale"]
-  verbs: [get]
 # Whether a pod with the label of node-rotation-controller has the rights of one.
 - apiGroups: [authorization.k8s.io]
   resources: [subjectaccessreviews]

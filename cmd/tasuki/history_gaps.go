@@ -59,6 +59,13 @@ type datedRow struct {
 
 var meansInWords = map[history.Means]string{history.ByHandOver: "hand-over", history.ByTurn: "turn", history.ByWait: "finished"}
 
+func causeOf(g history.Gap) string {
+	if g.OverriddenBudget == "" {
+		return string(g.Cause)
+	}
+	return fmt.Sprintf("%s, in spite of budget %s", g.Cause, g.OverriddenBudget)
+}
+
 // writeInterruptions writes a table for each kind, and an empty line after each. The prevented ones come last.
 func writeInterruptions(table io.Writer, entries []history.Entry, hasWindow bool, format func(time.Time) string) {
 	var prevented, gaps, majorities, jobs []datedRow
@@ -78,7 +85,7 @@ func writeInterruptions(table io.Writer, entries []history.Entry, hasWindow bool
 			add(&prevented, p.Time, p.Kind, p.Namespace, p.Name, meansInWords[p.By], string(p.Cause))
 		}
 		for _, g := range e.Gaps {
-			add(&gaps, g.Time, g.Kind, g.Namespace, g.Name, where(e, string(g.Cause), g.InWindow, lengthOf(g))...)
+			add(&gaps, g.Time, g.Kind, g.Namespace, g.Name, where(e, causeOf(g), g.InWindow, lengthOf(g))...)
 		}
 		for _, m := range e.LostMajorities {
 			add(&majorities, m.Time, m.Kind, m.Namespace, m.Name, where(e, string(m.Cause), m.InWindow, fmt.Sprintf("%d/%d", m.Ready, m.Replicas), lengthOf(m.Gap))...)

@@ -30,6 +30,7 @@ func startCluster(t *testing.T, hasKarpenter bool) cluster {
 		value = kit.GentleDrains
 	}
 	c := kit.New(t, kit.Options{Lab: lab.Options{WithoutKarpenter: !hasKarpenter, PodReadyDelay: 8 * time.Second}, Values: []string{value}})
+	c.ExpectNoDeniedReads(t)
 	givePodsAddresses(t, c.Client)
 	return cluster{c, recordEndpoints(t, c.Client)}
 }

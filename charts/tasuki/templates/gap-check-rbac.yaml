@@ -85,7 +85,7 @@ rules:
 - {apiGroups: [operator.victoriametrics.com], resources: [vmsingles, vmclusters, vmagents, vmalerts, vmalertmanagers], verbs: [get]}
 - {apiGroups: [ray.io], resources: [rayclusters, rayservices], verbs: [get]}
 - apiGroups: [""]
-  resources: [persistentvolumes]
+  resources: [persistentvolumes, persistentvolumeclaims]
   verbs: [list]
 - apiGroups: [storage.k8s.io]
   resources: [csinodes]

@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	"github.com/tasuki-io/tasuki/internal/nodes/decide/databases"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/known"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/rotation"
@@ -38,7 +39,8 @@ type Reading struct {
 	// mayHandOver is set if the controller has the right to hand over pods.
 	mayHandOver bool
 
-	templates map[string][]template // by namespace
+	templates    map[string][]template // by namespace
+	operatorRuns *databases.Sign       // nil until the pods of CloudNativePG are read
 
 	budgets *budgetIndex
 	nodes   map[string]rotation.Node // those that the decisions began with, by name
@@ -116,6 +118,7 @@ func (r *Reading) read(ctx context.Context, nodes []view.PodsOn, needs known.Nee
 		func() error { return r.readSuccessors(ctx, known.Of[view.SuccessorOf](needs)) },
 		func() error { return fill(ctx, needs, t.Quotas, r.readQuotas) },
 		func() error { return fill(ctx, needs, t.Volumes, r.readVolumes) },
+		func() error { return fill(ctx, needs, t.Claims, r.readClaims) },
 		func() error { return fill(ctx, needs, t.OtherNodes, r.readOtherNodes) },
 		func() error { return fill(ctx, needs, t.EveryNode, r.readEveryNode) },
 		func() error { return fill(ctx, needs, t.OtherPools, r.readOtherPools) },
@@ -196,8 +199,10 @@ func (r *Reading) withoutRight(err error, unchecked string) error {
 	if !apierrors.IsForbidden(err) {
 		return err
 	}
-	if !slices.Contains(r.omitted.Unchecked, unchecked) {
+	if !r.hasOmitted(unchecked) {
 		r.omitted.Unchecked = append(r.omitted.Unchecked, unchecked)
 	}
 	return nil
 }
+
+func (r *Reading) hasOmitted(check string) bool { return slices.Contains(r.omitted.Unchecked, check) }

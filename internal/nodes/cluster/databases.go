@@ -10,9 +10,7 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	policyv1 "k8s.io/api/policy/v1"
-	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -34,7 +32,7 @@ type template struct {
 // readOwner returns the zero value for an owner that does not exist, or may not be read.
 func (r *Reading) readOwner(ctx context.Context, key view.OwnerUnder) (databases.Owner, error) {
 	if key.Kind == databases.CloudNativePG.Owner.Kind {
-		return r.readCluster(ctx, key.Workload)
+		return r.readCluster(ctx, key)
 	}
 	all, err := r.templatesIn(ctx, key.Namespace)
 	i := slices.IndexFunc(all, func(t template) bool { return t.Workload == key.Workload })
@@ -52,23 +50,16 @@ func (r *Reading) readOwner(ctx context.Context, key view.OwnerUnder) (databases
 	return owner, nil
 }
 
-func (r *Reading) readCluster(ctx context.Context, w pods.Workload) (databases.Owner, error) {
-	var o unstructured.Unstructured
-	o.SetGroupVersionKind(databases.CloudNativePG.Owner)
-	found, err := GetObject(ctx, r.Live, client.ObjectKey{Namespace: w.Namespace, Name: w.Name}, &o)
-	if meta.IsNoMatchError(err) {
-		return databases.Owner{}, nil
+// newOwner returns an owner with so many replicas, or none if it is being deleted.
+func newOwner(apiVersion, kind string, o metav1.Object, replicas *int32) databases.Owner {
+	owner := databases.Owner{
+		OwnerReference: metav1.OwnerReference{APIVersion: apiVersion, Kind: kind, Name: o.GetName(), UID: o.GetUID()},
+		Created:        o.GetCreationTimestamp().Time,
 	}
-	if !found {
-		return databases.Owner{}, r.withoutRight(err, "how many instances a database has, because the Clusters of CloudNativePG may not be read")
+	if o.GetDeletionTimestamp() == nil {
+		owner.Replicas = wantedReplicas(replicas)
 	}
-	owner := databases.Owner{OwnerReference: metav1.OwnerReference{APIVersion: o.GetAPIVersion(), Kind: w.Kind, Name: w.Name, UID: o.GetUID()}, Replicas: 1}
-	if instances, isSet, _ := unstructured.NestedInt64(o.Object, "spec", "instances"); isSet { // its definition has checked the types
-		owner.Replicas = int(instances)
-	}
-	owner.IsInMaintenance, _, _ = unstructured.NestedBool(o.Object, "spec", "nodeMaintenanceWindow", "inProgress")
-	owner.IsPaused = o.GetAnnotations()[databases.PauseAnnotation] == "disabled"
-	return owner, nil
+	return owner
 }
 
 func (r *Reading) templatesIn(ctx context.Context, namespace string) ([]template, error) {
@@ -80,7 +71,7 @@ func (r *Reading) templatesIn(ctx context.Context, namespace string) ([]template
 		if cmp.Or(o.GetNamespace(), metav1.NamespaceDefault) != namespace { // files answer with all
 			return
 		}
-		owner := databases.Owner{OwnerReference: metav1.OwnerReference{APIVersion: "apps/v1", Kind: kind, Name: o.GetName(), UID: o.GetUID()}, Replicas: wantedReplicas(replicas)}
+		owner := newOwner("apps/v1", kind, o, replicas)
 		if managers := o.GetOwnerReferences(); len(managers) > 0 {
 			owner.Controller = managers[0].Kind + " " + managers[0].Name
 		}

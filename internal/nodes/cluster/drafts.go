@@ -20,8 +20,7 @@ type draft struct {
 	realName string      // that the owner would choose; it is taken while the old pod runs
 	isCopy   bool        // of the running pod, because the template of its owner cannot be read
 
-	newRevision string   // of a StatefulSet, if the running pod has another one
-	claims      []string // the PersistentVolumeClaims that its owner would not create again
+	newRevision string // of a StatefulSet, if the running pod has another one
 }
 
 func draftSuccessor(ctx context.Context, from client.Reader, key view.SuccessorOf) (draft, error) {
@@ -44,7 +43,6 @@ func draftSuccessor(ctx context.Context, from client.Reader, key view.SuccessorO
 	if !found {
 		return draft{}, err
 	}
-	d.claims = claimsIn(set.Spec.Template, set.Spec.VolumeClaimTemplates)
 	if keepsOldRevision(&set, &old) {
 		d.pod = copyOf(&old, *owner)
 		return d, nil
@@ -63,16 +61,7 @@ func draftFromReplicaSet(ctx context.Context, from client.Reader, key client.Obj
 		return draft{}, err
 	}
 	owner := metav1.NewControllerRef(&set, appsv1.SchemeGroupVersion.WithKind("ReplicaSet"))
-	return draft{pod: newPod(key.Namespace, *owner, set.Spec.Template), claims: claimsIn(set.Spec.Template, nil)}, nil
-}
-
-func claimsIn(t corev1.PodTemplateSpec, created []corev1.PersistentVolumeClaim) (names []string) {
-	for _, v := range t.Spec.Volumes {
-		if v.PersistentVolumeClaim != nil && !isCreatedFrom(created, v) {
-			names = append(names, v.PersistentVolumeClaim.ClaimName)
-		}
-	}
-	return names
+	return draft{pod: newPod(key.Namespace, *owner, set.Spec.Template)}, nil
 }
 
 func isCreatedFrom(templates []corev1.PersistentVolumeClaim, v corev1.Volume) bool {

@@ -67,7 +67,7 @@ func (r *Reading) recallOrTry(ctx context.Context, key view.SuccessorOf) (trial,
 		return trial{}, fmt.Errorf("try the successor of %s/%s: %w", key.Namespace, cmp.Or(key.Pod, key.ReplicaSet), err)
 	}
 	lasts := trialLasts
-	if t.Refusal != "" || t.Excess != nil || t.DeletedClaim != "" {
+	if t.Refusal != "" || t.Excess != nil {
 		lasts = refusalLasts
 	}
 	r.DryRuns.successors.remember(key, t, r.now, lasts)
@@ -82,10 +82,6 @@ func (r *Reading) trySuccessor(ctx context.Context, key view.SuccessorOf) (trial
 	if next.pod == nil && !next.isCopy {
 		return trial{}, err
 	}
-	deleted, err := r.findDeletedClaim(ctx, key.Namespace, next.claims)
-	if deleted != "" || err != nil {
-		return trial{Successor: pods.Successor{DeletedClaim: deleted}}, err
-	}
 	if next.pod == nil {
 		return trial{whyUntried: fmt.Sprintf("the managedFields of pod %s/%s do not show what its creator wrote", key.Namespace, key.Pod)}, nil
 	}
@@ -95,21 +91,6 @@ func (r *Reading) trySuccessor(ctx context.Context, key view.SuccessorOf) (trial
 		t.whyUntried = fmt.Sprintf("ResourceQuota %s/%s is full, which hides what admission would change in a pod", key.Namespace, t.Excess.Quota)
 	}
 	return t, err
-}
-
-// findDeletedClaim returns a PersistentVolumeClaim that exists only as long as its pod does, or "".
-func (r *Reading) findDeletedClaim(ctx context.Context, namespace string, names []string) (string, error) {
-	for _, name := range names {
-		var claim corev1.PersistentVolumeClaim
-		_, err := GetObject(ctx, r.Live, client.ObjectKey{Namespace: namespace, Name: name}, &claim)
-		if err != nil && !lacksRight(err) {
-			return "", err
-		}
-		if claim.DeletionTimestamp != nil {
-			return name, nil
-		}
-	}
-	return "", nil
 }
 
 func askAdmission(ctx context.Context, creator client.Client, next draft) (trial, error) {

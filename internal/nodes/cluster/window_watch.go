@@ -45,12 +45,13 @@ type keptPod struct {
 	ailment   *rotation.WindowPod // nil while it serves
 	hasLabel  bool
 	isPrimary bool
+	hasClaim  bool
 	holding   workload.Holding
 	round     uint8
 }
 
 func (k *keptPod) state() windowPod {
-	p := windowPod{hasLabel: k.hasLabel, isPrimary: k.isPrimary, holding: k.holding}
+	p := windowPod{hasLabel: k.hasLabel, isPrimary: k.isPrimary, hasClaim: k.hasClaim, holding: k.holding}
 	if k.ailment != nil {
 		p.WindowPod = *k.ailment
 	}
@@ -159,7 +160,7 @@ func (w *WindowPods) add(pod *corev1.Pod, id uint64, p windowPod) {
 	if w.workloads[parent] == nil {
 		w.workloads[parent] = &keptWorkload{name: parent}
 	}
-	k := &keptPod{id: id, on: w.byNode[node], of: w.workloads[parent], hasLabel: p.hasLabel, isPrimary: p.isPrimary, holding: p.holding, round: w.round}
+	k := &keptPod{id: id, on: w.byNode[node], of: w.workloads[parent], hasLabel: p.hasLabel, isPrimary: p.isPrimary, hasClaim: p.hasClaim, holding: p.holding, round: w.round}
 	if own != parent {
 		k.own = new(own)
 	}
@@ -240,7 +241,7 @@ func (w *WindowPods) addTo(s *rotation.Snapshot, now time.Time) {
 		for _, k := range w.byNode[name].pods {
 			p := k.state()
 			if k.hasLabel || (holds && p.dependsOnOwner(s, k.of.name.Namespace, now) && w.isHeld(k, s, node, now)) {
-				s.AddWindowPod(name, k.workload(), p.WindowPod)
+				p.addTo(s, name, k.workload())
 			}
 		}
 	}

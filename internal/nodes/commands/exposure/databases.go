@@ -17,8 +17,9 @@ const (
 type Database struct {
 	Way DatabaseWay
 
-	Hindrance string // why no standby can take over until a person acts, or ""
-	Doubt     string // why nothing shows that one can, or ""
+	Hindrance string // why the pod cannot leave in that way until a person acts, or ""
+	Repair    string // what ends the hindrance to a restart
+	Doubt     string // why nothing shows that the pod can leave, or ""
 }
 
 // DatabaseTerms is what a NodePool and its policy do for databases.
@@ -37,7 +38,7 @@ func (f *Facts) IsMovedByPolicy() bool {
 	case SwitchesOver:
 		return f.HasPolicy && f.WaitsForPods && f.Database.Hindrance == ""
 	case Restarts:
-		return f.HasPolicy && f.Overrides && f.MovesPods && f.MayBeHeld && f.isInHoldingPolicy() && !f.IsStopped
+		return f.HasPolicy && f.Overrides && f.MovesPods && f.MayBeHeld && f.isInHoldingPolicy() && !f.IsStopped && f.Database.Hindrance == ""
 	}
 	return false
 }
@@ -49,6 +50,8 @@ func (f *Facts) actionToLetGo() Action {
 	switch {
 	case way == NoDatabase, cannotRestart, f.DoNotDisrupt != "", f.OutlastsDrain:
 		return AllowEviction
+	case f.Database.Hindrance != "" && way == Restarts:
+		return RepairDatabase
 	case f.Database.Hindrance != "":
 		return RepairStandby
 	case !f.HasPolicy:
@@ -86,6 +89,10 @@ func wordSetOverrideBudgets(f *Facts, r *Remedy) {
 
 func wordRepairStandby(f *Facts, r *Remedy) {
 	r.Text = "let a standby on another node take over; now none can, because " + f.Database.Hindrance
+}
+
+func wordRepairDatabase(f *Facts, r *Remedy) {
+	r.Text = f.Database.Repair + "; tasuki does not restart the pod now, because " + f.Database.Hindrance
 }
 
 func (f *Facts) doubtAboutDatabase() string {

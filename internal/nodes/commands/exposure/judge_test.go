@@ -59,7 +59,7 @@ func drawDatabase(r *rand.Rand) Facts {
 	f.Budget.Exists, f.Budget.KeepsAPod, f.Budget.SuccessorOpens = true, true, false
 	f.Budget.ForOne, f.Budget.ForSeveral = Refusal{"a budget", r.IntN(2) == 0, r.IntN(2) == 0}, Refusal{}
 	f.Database.Way = []DatabaseWay{Restarts, SwitchesOver}[r.IntN(2)]
-	if f.Database.Way == SwitchesOver && r.IntN(4) == 0 {
+	if r.IntN(4) == 0 {
 		f.Database.Hindrance = "something"
 	}
 	for _, fact := range []*bool{&f.WaitsForPods, &f.Overrides, &f.KarpenterOverrides} {
@@ -156,7 +156,7 @@ func hasAlready(f Facts, a Action) bool {
 	return map[Action]bool{
 		AddLabel: f.HasLabel || f.UnlabelledPod != "", LabelPods: f.HasLabel, AddBudget: f.Budget.Exists, NarrowBudget: f.Budget.KeepsAPod && !f.MissesTurn, SpreadReplicas: f.AreSpread,
 		SetMoveInWindow: f.Holds && !f.IsExcepted, Unfreeze: !f.IsStopped, AddPolicy: f.HasPolicy, SetMovePods: f.MovesPods, SetGentleDrains: f.HasWebhook, FinishInWindow: f.FinishesInWindow,
-		SetWaitForPods: f.WaitsForPods, SetOverrideBudgets: f.Overrides, RepairStandby: f.Database.Hindrance == "",
+		SetWaitForPods: f.WaitsForPods, SetOverrideBudgets: f.Overrides, RepairStandby: f.Database.Hindrance == "", RepairDatabase: f.Database.Hindrance == "",
 	}[a]
 }
 

@@ -39,7 +39,8 @@ func lastingReads(s *rotation.Snapshot, down recovering, now time.Time) rotation
 	}
 	reads := rotation.NothingElse()
 	reads.Pods, reads.Stranded, reads.Foreseen = lookUpIn(onNode), lookUpIn(stranded), workload.Foresee(fates)
-	reads.Owners, reads.Workloads = alreadyRead(s.Reads.Owners), instancesIn(s)
+	reads.Owners, reads.Workloads = settledOwners(s.Reads.Owners, now), instancesIn(s)
+	reads.Claims = alreadyRead(s.Reads.Claims)
 	reads.Needs = s.Needs
 	reads.LossesToday = s.LastingLosses(now)
 	if s.Reads.OtherController.Has(rotation.OtherController{}) {
@@ -114,9 +115,8 @@ func (r recovering) assumeRecovery(on *pods.OnNode, now time.Time) *pods.OnNode 
 
 // askAboutDatabases asks for all that says whether the pods under closed budgets can leave, under any policy.
 func askAboutDatabases(s *rotation.Snapshot, on *pods.OnNode, now time.Time) {
-	const afterAnyChange = 48 * time.Hour // a budget that has just changed will have stood for a day
 	for _, pod := range on.MayBlock(nil) {
-		s.OverrideOf(pod, on.Budgets, now.Add(afterAnyChange))
+		s.OverrideOf(pod, on.Budgets, now)
 		if databases.IsPrimary(pod) {
 			s.InstancesOf(pod)
 		}
@@ -134,6 +134,14 @@ func instancesIn(s *rotation.Snapshot) known.Table[view.WorkloadNamed, *workload
 		}
 	}
 	return lookUpIn(kept)
+}
+
+// settledOwners takes a Cluster or an operator that is down for a moment to be back (N-260).
+func settledOwners(read known.Table[view.OwnerUnder, databases.Owner], now time.Time) known.Table[view.OwnerUnder, databases.Owner] {
+	return known.Complete(func(key view.OwnerUnder) databases.Owner {
+		owner, _ := read.Peek(key)
+		return owner.Settled(now)
+	})
 }
 
 func alreadyRead[K comparable, V any](table known.Table[K, V]) known.Table[K, V] {

@@ -29,11 +29,11 @@ func (r Related) getCluster(key client.ObjectKey, into *unstructured.Unstructure
 	if o == nil {
 		return apierrors.NewNotFound(schema.GroupResource{Resource: clusterKind.kind}, key.Name)
 	}
-	var spec any
-	err := json.Unmarshal(o.Spec, &spec)
-	into.Object["spec"] = spec
-	into.SetAnnotations(o.Annotations)
-	return err
+	text, err := json.Marshal(o)
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(text, &into.Object)
 }
 
 // draftPrimary has the defaults of CloudNativePG. It returns nil for a spec with a mistake, and for several instances without budgets.

@@ -206,7 +206,8 @@ func (r *ownerReader) getCustom(ctx context.Context, apiVersion string, name pod
 	}
 	owner := newOwner(name.Kind, &object)
 	observer := cluster.Observer{Live: r.objects.Live}
-	owner.Replicas, owner.HasScale = observer.ReadScale(ctx, name.Namespace, &metav1.OwnerReference{APIVersion: apiVersion, Kind: name.Kind, Name: name.Name})
+	scale := observer.ReadScale(ctx, apiVersion, name)
+	owner.Replicas, owner.HasScale = scale.Replicas, scale.IsKnown
 	if exists && name.Kind == rolloutKind.kind && groupOf(apiVersion) == groupOf(rolloutKind.apiVersion) {
 		// What was decoded from JSON can be encoded again.
 		rollout, _ := relatedFrom(rolloutKind, &object)

@@ -311,9 +311,12 @@ func (o objectReader) Get(_ context.Context, key client.ObjectKey, into client.O
 	return nil
 }
 
-// List reads Nodes, PersistentVolumes, ResourceQuotas or workloads. Other lists are empty: the PodIndex has the pods.
-func (o objectReader) List(_ context.Context, into client.ObjectList, _ ...client.ListOption) error {
+// List reads Nodes, PersistentVolumes, their claims, ResourceQuotas or workloads. Other lists are empty: the PodIndex has the pods.
+func (o objectReader) List(_ context.Context, into client.ObjectList, options ...client.ListOption) error {
 	switch list := into.(type) {
+	case *corev1.PersistentVolumeClaimList:
+		namespace := (&client.ListOptions{}).ApplyOptions(options).Namespace
+		list.Items = o.Related.claimsIn[cmp.Or(namespace, metav1.NamespaceDefault)]
 	case *corev1.NodeList:
 		list.Items = o.Nodes
 	case *corev1.PersistentVolumeList:

@@ -71,7 +71,7 @@ func (o Objects) ReplicaWithout(shows func(corev1.Pod) bool) *corev1.Pod {
 // Observer returns an Observer with the settings of the controller. It uses namespace unless the controller names its own.
 func (o Objects) Observer(namespace string) *cluster.Observer {
 	status := o.Published()
-	r := &cluster.Observer{Live: o.Live, Cache: objectReader(o), Namespace: namespace, MaxRotations: int(status.MaxRotations), ForCommand: true, Keep: o.keep}
+	r := &cluster.Observer{Live: o.Live, Cache: objectReader(o), Namespace: namespace, MaxRotations: int(status.MaxRotations), ForCommand: true, FromFiles: o.FromFiles, Keep: o.keep}
 	r.NamespaceAcceptsGaps = func(name string) bool { return o.Related.Acceptances[name] != "" }
 	r.HasGentleDrains = o.HasGentleDrains()
 	r.Drains = cluster.DrainsIn(o.Lists)

@@ -30,10 +30,14 @@ type relatedObject struct {
 	Status                       relatedStatus   `json:"status,omitzero"`
 }
 
-// relatedStatus has the fields that a plan reads of any kind: those of a CronJob.
+// relatedStatus has the fields that a plan reads of any kind.
 type relatedStatus struct {
 	LastScheduleTime   *metav1.Time `json:"lastScheduleTime,omitempty"`
 	LastSuccessfulTime *metav1.Time `json:"lastSuccessfulTime,omitempty"`
+
+	// These have another type in each kind.
+	Phase      json.RawMessage `json:"phase,omitempty"`
+	Conditions json.RawMessage `json:"conditions,omitempty"`
 }
 
 // relatedKind says how to read one kind of them.
@@ -86,9 +90,10 @@ type Related struct {
 	Acceptances  map[string]string // by Namespace: the reason in its annotation accept-gaps
 	NewestImages map[string]string // by EC2NodeClass: the term that follows the newest image
 
-	claims          pods.Volumes                        // as the PersistentVolumeClaims of files ask for them
-	rollouts        map[client.ObjectKey]*relatedObject // of files
-	clusters        map[client.ObjectKey]*relatedObject // the same
+	claims          pods.Volumes                              // as the PersistentVolumeClaims of files ask for them
+	claimsIn        map[string][]corev1.PersistentVolumeClaim // of files, by namespace
+	rollouts        map[client.ObjectKey]*relatedObject       // of files
+	clusters        map[client.ObjectKey]*relatedObject       // the same
 	webhooks        []webhookScope
 	isWebhookUnread bool
 	services        []Service
@@ -104,7 +109,7 @@ func newRelated() Related {
 	return Related{
 		Autoscalers: map[pods.Workload]Autoscaler{}, Namespaces: map[string]labels.Set{}, Acceptances: map[string]string{}, NewestImages: map[string]string{},
 		claims: pods.Volumes{}, ingressClasses: map[string]string{}, unread: map[Topic]string{}, isForbidden: map[Topic]bool{},
-		rollouts: map[client.ObjectKey]*relatedObject{}, clusters: map[client.ObjectKey]*relatedObject{},
+		claimsIn: map[string][]corev1.PersistentVolumeClaim{}, rollouts: map[client.ObjectKey]*relatedObject{}, clusters: map[client.ObjectKey]*relatedObject{},
 	}
 }
 

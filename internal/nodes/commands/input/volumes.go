@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/cluster"
@@ -21,6 +22,13 @@ func (r *Related) addClaim(o *relatedObject) error {
 	err := json.Unmarshal(o.Spec, &spec)
 	asked := &corev1.PersistentVolume{Spec: corev1.PersistentVolumeSpec{AccessModes: spec.AccessModes}}
 	r.claims[client.ObjectKey{Namespace: NamespaceOf(o), Name: o.Name}] = sharedVolumeFrom(asked)
+
+	claim := corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Name: o.Name, DeletionTimestamp: o.DeletionTimestamp}}
+	claim.Status.Phase = corev1.ClaimBound
+	if len(o.Status.Phase) > 0 {
+		err = cmp.Or(err, json.Unmarshal(o.Status.Phase, &claim.Status.Phase))
+	}
+	r.claimsIn[NamespaceOf(o)] = append(r.claimsIn[NamespaceOf(o)], claim)
 	return err
 }
 

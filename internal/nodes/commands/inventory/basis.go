@@ -46,6 +46,9 @@ func (l *lister) addBasis() {
 	if slices.ContainsFunc(drafts, (*Workload).NeedsProof) {
 		l.Assumed = slices.Insert(l.Assumed, 0, "Assumed: pods are as their templates say, no quota or webhook refuses them, and the input has all their budgets and autoscalers. No operator adds pods.")
 	}
+	if l.objects.FromFiles && slices.ContainsFunc(l.Workloads, (*Workload).keepsData) {
+		l.Assumed = append(l.Assumed, "Assumed where the files have no status: the claims of databases are bound, their Clusters are Ready, and their operator runs.")
+	}
 	if kinds := l.declared.Unlisted; len(kinds) > 0 {
 		l.Assumed = append(l.Assumed, "Assumed: each workload and each job has a pod, because you may not list the kind "+strings.Join(kinds, " or ")+" (examples/roles.yaml has the rights).")
 	}

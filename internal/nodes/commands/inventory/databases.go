@@ -49,6 +49,11 @@ func keptPodOf(w *Workload, all []*budget) *KeptPod {
 	return &KeptPod{Pod: pod, Budget: b, operator: input.OperatorOf(all[0])}
 }
 
+// keepsData reports whether a deletion of the kept pod would need evidence about its claims or its operator (N-516).
+func (w *Workload) keepsData() bool {
+	return w.Kept != nil && databases.MayBeDeleted(w.Kept.Pod) && pods.HasClaim(w.Kept.Pod)
+}
+
 // firstPod returns the sample with the name and the owner that Kubernetes gives the pod of a StatefulSet.
 func (w *Workload) firstPod() *corev1.Pod {
 	if w.Kind != "StatefulSet" {

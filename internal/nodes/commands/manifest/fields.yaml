@@ -47,7 +47,7 @@ KarpenterPod: # its environment has the feature gates
   <<: *pod
   spec: {<<: *podSpec, containers: {<<: *container, env: &environment {name, value}}}
 PersistentVolume:
-  metadata: {name, labels: {topology.kubernetes.io/, failure-domain.beta.kubernetes.io/}}
+  metadata: {name, deletionTimestamp, finalizers, labels: {topology.kubernetes.io/, failure-domain.beta.kubernetes.io/}}
   spec: {accessModes, nodeAffinity, claimRef: {namespace, name}}
   status: {phase}
 Job:
@@ -64,8 +64,9 @@ DaemonSet:
   metadata: {name, namespace}
   spec: {template: *template}
 PersistentVolumeClaim:
-  metadata: {name, namespace}
+  metadata: {name, namespace, deletionTimestamp, finalizers}
   spec: {accessModes}
+  status: {phase}
 LimitRange:
   metadata: {name, namespace}
   spec: {limits}
@@ -78,7 +79,7 @@ PodDisruptionBudget:
   spec: {selector, minAvailable, maxUnavailable, unhealthyPodEvictionPolicy}
   status: {observedGeneration, disruptionsAllowed, currentHealthy, desiredHealthy, expectedPods, conditions: {type, status, reason, message, lastTransitionTime}}
 Deployment: &workload
-  metadata: {name, namespace, uid, labels: {serving.knative.dev/revision, noderotation.io/}, annotations: {noderotation.io/, helm.sh/hook, argocd.argoproj.io/hook}, ownerReferences: {apiVersion, kind, name, uid, controller}}
+  metadata: {name, namespace, uid, creationTimestamp, deletionTimestamp, labels: {serving.knative.dev/revision, noderotation.io/}, annotations: {noderotation.io/, helm.sh/hook, argocd.argoproj.io/hook}, ownerReferences: {apiVersion, kind, name, uid, controller}}
   spec: &workloadSpec
     <<: {replicas, selector, paused, minReadySeconds, strategy, updateStrategy, podManagementPolicy, ordinals}
     volumeClaimTemplates: {metadata: {name}}
@@ -134,8 +135,9 @@ Canary: &operated
 CloneSet: *operated
 ReplicationController: *operated
 Cluster:
-  metadata: {name, namespace, annotations: {noderotation.io/, cnpg.io/reconciliationLoop}}
+  metadata: {name, namespace, creationTimestamp, deletionTimestamp, annotations: {noderotation.io/, cnpg.io/reconciliationLoop}}
   spec: {instances, enablePDB, stopDelay, resources, affinity: {nodeSelector, nodeAffinity, tolerations}, nodeMaintenanceWindow: {inProgress, reusePVC}, inheritedMetadata: *podMetadata}
+  status: {phase, conditions: {type, status, lastTransitionTime}}
 postgresql: *operated
 PostgresCluster: *operated
 Kafka:

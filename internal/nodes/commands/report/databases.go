@@ -12,6 +12,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/databases"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/rotation"
+	"github.com/tasuki-io/tasuki/internal/nodes/decide/workload"
 )
 
 // This file asks the controller's own rules how a database with a closed budget can leave (N-515).
@@ -29,10 +30,23 @@ func databaseOf(s *rotation.Snapshot, w *inventory.Workload, now time.Time) expo
 			d.Doubt = "no standby can take over now, because " + h.Why
 		}
 		return d
-	case s.OverrideOf(kept.Pod, []pods.Budget{kept.Budget}, now).Applies():
-		return exposure.Database{Way: exposure.Restarts}
+	default:
+		return restartUnder(s.OverrideOf(kept.Pod, []pods.Budget{kept.Budget}, now))
 	}
 	return exposure.Database{}
+}
+
+// restartUnder ignores a delay that ends by itself, because the node stays protected meanwhile (N-514).
+func restartUnder(o workload.Override) exposure.Database {
+	switch {
+	case !o.Applies():
+		return exposure.Database{}
+	case o.Delay.IsUnread:
+		return exposure.Database{Way: exposure.Restarts, Doubt: o.Delay.Why + " (" + o.Delay.Remedy + ")"}
+	case o.Delay.PreventsReturn:
+		return exposure.Database{Way: exposure.Restarts, Hindrance: o.Delay.Why, Repair: o.Delay.Remedy}
+	}
+	return exposure.Database{Way: exposure.Restarts}
 }
 
 func databaseTermsOf(s *rotation.Snapshot) exposure.DatabaseTerms {

@@ -86,6 +86,10 @@ func isKept(t *testing.T, live client.Client) bool {
 func TestWhichPodsAPolicyHolds(t *testing.T) {
 	accepts := map[string]string{record.AnnotationAcceptGaps: "a cache"}
 	ofOperator := func(s *heldScene) { s.ownedBy("example.test/v1", "Cluster", "db") }
+	leadsToPrimary := func(s *heldScene) {
+		s.policy.Spec.Surge.WaitForPods.Enabled, s.pod.Labels["spilo-role"] = true, "master"
+		s.set.Spec.Replicas, s.web.Spec.Replicas = new(int32(2)), new(int32(2))
+	}
 	for name, c := range map[string]struct {
 		change func(*heldScene)
 		want   bool
@@ -96,6 +100,8 @@ func TestWhichPodsAPolicyHolds(t *testing.T) {
 		"one with Recreate":        {func(s *heldScene) { s.ofDeployment(); s.web.Spec.Strategy.Type = appsv1.RecreateDeploymentStrategyType }, true},
 		"an operator's only pod":   {ofOperator, true},
 		"one of an operator's two": {func(s *heldScene) { ofOperator(s); s.more = append(s.more, operatedPod("db", "node-b")) }, false},
+		"a primary of Zalando's":   {leadsToPrimary, true},
+		"its connection pooler":    {func(s *heldScene) { s.ofDeployment(); leadsToPrimary(s) }, false},
 		"a Job": {func(s *heldScene) {
 			s.ownedBy("batch/v1", "Job", "report")
 			s.pod.Spec.RestartPolicy = corev1.RestartPolicyNever

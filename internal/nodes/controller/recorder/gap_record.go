@@ -128,7 +128,7 @@ func (r *GapRecord) pass(ctx context.Context, isLast bool) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), passTimeout)
 	defer cancel()
 	watched, isListed := r.watch.Watched()
-	news := r.watch.settle(ctx, r.Server, isLast)
+	news := r.watch.settle(ctx, r.Server, &r.Observer, isLast)
 	for _, at := range news.Doubts {
 		r.watched.doubt(at)
 	}

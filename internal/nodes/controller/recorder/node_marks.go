@@ -99,7 +99,10 @@ func markClaim(m *gaps.Marks, c *karpv1.NodeClaim, isGone bool, now time.Time) {
 	began := m.Attempt.From
 	m.Attempt.Set(!isGone && (state == record.StatePending || state == record.StateDraining), now)
 	if !m.Attempt.From.Equal(began) {
-		m.Stepped = nil
+		m.Stepped, m.Overridden = nil, nil
+	}
+	if budgets := record.ReadAttempt(c.Annotations[record.AnnotationAttempt]).Overridden; len(budgets) > 0 {
+		m.Overridden = budgets
 	}
 	if pod := c.Annotations[record.AnnotationEvicted]; pod != "" && !slices.Contains(m.Stepped, pod) {
 		m.Stepped = append(m.Stepped, pod)

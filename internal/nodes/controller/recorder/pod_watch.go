@@ -47,7 +47,7 @@ func (w *podWatch) addRequestsTo(stored string) string {
 }
 
 // settle returns what the Tracker has decided after the reads that it has asked for.
-func (w *podWatch) settle(ctx context.Context, server client.Reader, isLast bool) gaps.News {
+func (w *podWatch) settle(ctx context.Context, server client.Reader, owners *cluster.Observer, isLast bool) gaps.News {
 	ask := func() (news gaps.News) {
 		w.with(func(t *gaps.Tracker) {
 			switch {
@@ -60,7 +60,7 @@ func (w *podWatch) settle(ctx context.Context, server client.Reader, isLast bool
 		return news
 	}
 	first := ask()
-	if len(first.Nodes)+len(first.Sets) == 0 {
+	if len(first.Nodes)+len(first.Sets)+len(first.Owners) == 0 {
 		return first
 	}
 	ctx, cancel := context.WithTimeout(ctx, readLimit)
@@ -72,6 +72,9 @@ func (w *podWatch) settle(ctx context.Context, server client.Reader, isLast bool
 	}
 	for _, name := range first.Sets {
 		reads.Go(func() { w.readSet(ctx, server, name) })
+	}
+	for _, name := range first.Owners {
+		reads.Go(func() { w.readOwner(ctx, owners, name) })
 	}
 	reads.Wait()
 	news := ask()
@@ -94,6 +97,12 @@ func (w *podWatch) readNode(ctx context.Context, server client.Reader, name stri
 			t.Mark(name, w.now(), func(m *gaps.Marks) { markNode(m, &node, false, w.now()) })
 		}
 	})
+}
+
+func (w *podWatch) readOwner(ctx context.Context, owners *cluster.Observer, name pods.Workload) {
+	if wanted, err := owners.ReadWantedPods(ctx, name); err == nil {
+		w.with(func(t *gaps.Tracker) { t.OwnerWasRead(name, wanted, w.now()) })
+	}
 }
 
 func (w *podWatch) readSet(ctx context.Context, server client.Reader, name pods.Workload) {

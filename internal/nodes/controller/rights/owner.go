@@ -89,7 +89,7 @@ func (o *Owner) promised() []cluster.Right {
 // questions returns the promised rights, and those that are used if they are there.
 func (o *Owner) questions() []cluster.Right {
 	if o.Installation.MovesPods {
-		return append(o.promised(), cluster.DeletePods)
+		return append(o.promised(), cluster.ForOverrides...)
 	}
 	return append(o.promised(), cluster.EvictPods)
 }
@@ -163,7 +163,7 @@ func (o *Owner) doubt(ctx context.Context, right cluster.Right, answer error) {
 func (o *Owner) publish(ctx context.Context) {
 	movesPods := o.Installation.MovesPods
 	after := &cluster.Rights{Missing: missingOf(o.promised(), o.granted), MayEvict: movesPods || o.granted[cluster.EvictPods], MayHandOver: movesPods}
-	after.MayDelete = o.granted[cluster.DeletePods]
+	after.MayDelete = len(missingOf(slices.Clone(cluster.ForOverrides), o.granted)) == 0
 	before := o.current.Swap(after)
 	if reflect.DeepEqual(before, after) {
 		return

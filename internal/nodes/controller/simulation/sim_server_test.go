@@ -226,7 +226,7 @@ func precondition(k simKind, name string, o client.Object, uid *types.UID, rv *s
 // neverThere reports whether the server stores no objects of this kind.
 func neverThere(l client.ObjectList) bool {
 	switch l.(type) {
-	case *policyv1.PodDisruptionBudgetList, *corev1.EventList, *corev1.ResourceQuotaList, *batchv1.JobList, *unstructured.UnstructuredList:
+	case *policyv1.PodDisruptionBudgetList, *corev1.EventList, *corev1.ResourceQuotaList, *corev1.PersistentVolumeClaimList, *batchv1.JobList, *unstructured.UnstructuredList:
 		return true
 	}
 	return false

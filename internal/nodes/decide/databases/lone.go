@@ -14,27 +14,22 @@ import (
 )
 
 // A budget has the same status for a lone database, a primary, a missing standby and a backup. Only its spec and the owner of the pod tell them apart.
-
-const (
-	// standingTime is how long ago a budget has to have got its spec. A program that closes one for a backup opens it again.
-	standingTime = 24 * time.Hour
-	// installTime is how long after the pod its chart or its operator may have created the budget.
-	installTime = time.Minute
-)
+// This file says which budgets a policy may override at all. evidence.go says whether the pod may be deleted now.
 
 // Owner is what is read about the workload of a pod. The zero value is that of one that does not exist.
 type Owner struct {
 	metav1.OwnerReference
+	Created time.Time
+	// Replicas is how many pods it wants. That is none while it is being deleted, or hibernates.
 	Replicas int
 
 	// Controller names the object that manages a StatefulSet or a Deployment. Its operator may rely on the budget.
 	Controller string
-	// IsInMaintenance is set while a CloudNativePG Cluster has a nodeMaintenanceWindow in progress. The operator may then give up the volume.
-	IsInMaintenance bool
-	// IsPaused is set while CloudNativePG ignores the Cluster. It then creates no pod, and does not switch over.
-	IsPaused bool
 	// Shares names another workload whose pod template the budget selects. It may be a standby that is scaled down.
 	Shares string
+
+	// Cluster is zero unless the owner is one of CloudNativePG.
+	Cluster ClusterState
 }
 
 // ClosedBudgetOf returns the budget of a pod if that selects no other pod, and wants this one.
@@ -45,13 +40,12 @@ func ClosedBudgetOf(pod *corev1.Pod, budgets []pods.Budget) (pods.Budget, bool) 
 		return pods.Budget{}, false
 	}
 	b := budgets[i]
-	return b, b.Expected == 1 && b.Desired == 1 && b.WhyNotComputed == "" && !b.Stale
+	return b, b.Expected == 1 && b.Desired == 1 && b.WhyNotComputed == ""
 }
 
 // WhyBudgetStands returns why no policy overrides the result of ClosedBudgetOf, or "" (N-512). It reads the owner only if that decides.
-// Whether the pod is held and ready is left to the caller.
-func WhyBudgetStands(pod *corev1.Pod, b pods.Budget, readOwner func() Owner, now time.Time) string {
-	isAsInstalled := !b.SpecSince.After(pod.CreationTimestamp.Add(installTime))
+// Whether the pod is held is left to the caller.
+func WhyBudgetStands(pod *corev1.Pod, b pods.Budget, readOwner func() Owner) string {
 	_, isOfOperator := OperatorOf(pod) // the objects of Zalando's have no owner
 	switch {
 	case b.SaysNever:
@@ -60,12 +54,10 @@ func WhyBudgetStands(pod *corev1.Pod, b pods.Budget, readOwner func() Owner, now
 		return "the pod has " + record.AnnotationDoNotDisrupt
 	case !MayBeDeleted(pod):
 		return "the pod is not the first one of a StatefulSet, that of a Deployment with a volume, or a primary of CloudNativePG"
-	case !hasClaim(pod) && slices.ContainsFunc(pod.Spec.Volumes, StaysBehind):
+	case !pods.HasClaim(pod) && slices.ContainsFunc(pod.Spec.Volumes, StaysBehind):
 		return "the pod has no PersistentVolumeClaim, and its successor would not get its volumes"
 	case (b.HasOwner || isOfOperator) && !CloudNativePG.Runs(pod):
 		return "an operator owns it"
-	case !isAsInstalled && now.Sub(b.SpecSince) < standingTime:
-		return "it was changed less than a day ago, and may open again"
 	}
 	return readOwner().whyNotLone(pods.WorkloadOrPod(pod))
 }
@@ -76,13 +68,9 @@ func MayBeDeleted(pod *corev1.Pod) bool {
 	case "StatefulSet":
 		return strings.HasSuffix(pod.Name, "-0") && metav1.GetControllerOfNoCopy(pod).APIVersion == "apps/v1"
 	case "Deployment":
-		return hasClaim(pod)
+		return pods.HasClaim(pod)
 	}
 	return CloudNativePG.Runs(pod) && IsPrimary(pod)
-}
-
-func hasClaim(pod *corev1.Pod) bool {
-	return slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.PersistentVolumeClaim != nil })
 }
 
 // StaysBehind reports whether the data of a volume is lost when its pod moves to another node.
@@ -98,10 +86,6 @@ func (o Owner) whyNotLone(w pods.Workload) string {
 		return fmt.Sprintf("%s wants %d pods", w, o.Replicas)
 	case o.Controller != "":
 		return fmt.Sprintf("%s manages %s", o.Controller, w)
-	case o.IsPaused:
-		return fmt.Sprintf("%s has %s: disabled, so its operator would create no new pod", w, PauseAnnotation)
-	case o.IsInMaintenance:
-		return fmt.Sprintf("%s has a nodeMaintenanceWindow in progress, in which its operator may delete the volume", w)
 	case o.Shares != "":
 		return "it also selects the pods of " + o.Shares
 	}

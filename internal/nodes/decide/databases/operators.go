@@ -3,15 +3,12 @@
 package databases
 
 import (
-	"fmt"
 	"slices"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime/schema"
-
-	"github.com/tasuki-io/tasuki/internal/nodes/decide/workload"
 )
 
 // Operator is what tasuki knows about the operator of a database.
@@ -31,8 +28,15 @@ var CloudNativePG = Operator{
 	RoleLabel: "cnpg.io/instanceRole", PrimaryRoles: []string{"primary"},
 }
 
-// PauseAnnotation is "disabled" on a Cluster that CloudNativePG ignores.
-const PauseAnnotation = "cnpg.io/reconciliationLoop"
+// OperatorLabels are those of the pods of CloudNativePG itself. It finds its own Deployment by them, so every installation has them.
+var OperatorLabels = labels.Set{"app.kubernetes.io/name": "cloudnative-pg"}
+
+const (
+	// PauseAnnotation is "disabled" on a Cluster that CloudNativePG ignores.
+	PauseAnnotation = "cnpg.io/reconciliationLoop"
+	// HibernationAnnotation is "on" on a Cluster that is meant to have no pods.
+	HibernationAnnotation = "cnpg.io/hibernation"
+)
 
 // operators lacks those of Crunchy, Percona, RabbitMQ and Elastic. They ignore a cordon, as their StatefulSets do.
 var operators = []Operator{
@@ -52,49 +56,15 @@ func OperatorOf(pod *corev1.Pod) (Operator, bool) {
 
 // Runs reports whether the pod is an instance of the operator.
 func (o Operator) Runs(pod *corev1.Pod) bool {
-	if o.Owner.Empty() {
-		return pod.Labels[o.RoleLabel] != ""
-	}
 	owner := metav1.GetControllerOfNoCopy(pod)
+	if o.Owner.Empty() {
+		// The connection poolers of Zalando's operator are Deployments, and have the label of the role that they lead to.
+		return pod.Labels[o.RoleLabel] != "" && owner != nil && owner.Kind == "StatefulSet"
+	}
 	return owner != nil && owner.Kind == o.Owner.Kind && schema.FromAPIVersionAndKind(owner.APIVersion, owner.Kind).Group == o.Owner.Group
 }
 
 // IsPrimary reports whether the pod takes the writes of a database whose operator switches over at a cordon.
 func IsPrimary(pod *corev1.Pod) bool {
 	return slices.ContainsFunc(operators, func(o Operator) bool { return slices.Contains(o.PrimaryRoles, pod.Labels[o.RoleLabel]) && o.Runs(pod) })
-}
-
-// Hindrance says why no standby can take over from a primary now. It is zero if one can.
-type Hindrance struct {
-	Why    string
-	Passes bool // when an instance has moved or restarted
-}
-
-// Lasts reports whether a person has to act.
-func (h Hindrance) Lasts() bool { return h.Why != "" && !h.Passes }
-
-// HindranceTo takes the workload of the primary with all its pods, which may be nil. CloudNativePG does not switch over while any instance is not
-// ready or shares the node of the primary, and never to a cordoned node (N-511).
-func HindranceTo(primary *corev1.Pod, w *workload.State, isCordoned func(node string) bool, now time.Time) (found Hindrance) {
-	if w == nil || w.Replicas < 2 {
-		return Hindrance{Why: "it has no standby"}
-	}
-	if !slices.ContainsFunc(w.Pods, func(other workload.Pod) bool { return other.Name != primary.Name && !isCordoned(other.Node.Name) }) {
-		found = Hindrance{Why: "the nodes of its standbys are cordoned", Passes: true}
-	}
-	if len(w.Pods) < w.Replicas {
-		found = Hindrance{Why: fmt.Sprintf("it has only %d of its %d instances", len(w.Pods), w.Replicas), Passes: true}
-	}
-	for _, other := range w.Pods {
-		switch {
-		case !other.Ready:
-			found = Hindrance{Why: fmt.Sprintf("its instance %s is not ready", other.Name), Passes: other.Terminating || other.IsOnItsWay(now)}
-		case other.Name != primary.Name && other.Node.Name == primary.Spec.NodeName:
-			found = Hindrance{Why: fmt.Sprintf("its standby %s runs on the node of its primary", other.Name)}
-		}
-		if found.Lasts() {
-			break
-		}
-	}
-	return found
 }

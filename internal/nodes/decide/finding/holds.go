@@ -38,6 +38,9 @@ func HoldsOn(s *rotation.Snapshot, c *rotation.NodeClaim, now time.Time) (all []
 	for _, b := range pods.Lasting(s.BlockersOf(p, c, now)) {
 		h := Hold{Blocker: b, Workload: b.Kind + " " + b.Name, pool: s, claim: c, now: now}
 		h.findPod(s.OnNode(c.NodeName))
+		if !b.Until.IsZero() {
+			h.Until, h.IsGuess = b.Until, false
+		}
 		if slices.ContainsFunc(StartingSingles(s, c, now), func(one workload.Fate) bool { return one.Pod == h.pod }) {
 			continue
 		}
@@ -96,7 +99,7 @@ func (h Hold) IsForced() bool { return h.pool.Governance.Policy.ForceBlockedNode
 func (h Hold) forceHelps() bool {
 	// A terminationGracePeriod that is added to the NodePool does not reach this node.
 	canForce := h.claim.GracePeriod != nil && h.claim.ExpireAfter != nil
-	comesBack := !h.fateWithHandOvers().PreventsReturn() && !h.isStranded()
+	comesBack := !h.PreventsReturn && !h.fateWithHandOvers().PreventsReturn() && !h.isStranded()
 	return canForce && comesBack
 }
 
@@ -133,6 +136,8 @@ func (h Hold) options() []string {
 	switch {
 	case fate.PreventsReturn():
 		return []string{fate.Remedy()}
+	case fate.Override.Delay.Remedy != "":
+		return []string{fate.Override.Delay.Remedy}
 	case h.budget.WhyNotComputed == pods.WhyNoLimit && !hasOperator(h.pod):
 		return []string{"give the budget maxUnavailable: 1"}
 	case h.budget.WhyNotComputed != "" && hasOperator(h.pod) && h.budget.SaysNever:

@@ -56,6 +56,8 @@ type Marks struct {
 
 	// Stepped has the first pod of each step of the last attempt. A pod whose budget is overridden has a step of its own.
 	Stepped []string
+	// Overridden has the budget of each such pod. It is empty if 582d1ac has deleted the pod.
+	Overridden map[string]string
 
 	Attempt    Span // tasuki rotates the node
 	Cordon     Span

@@ -40,7 +40,8 @@ type Record struct {
 	Cause     Cause     `json:"cause,omitempty"`
 	Time      time.Time `json:"time"`
 	Seconds   int       `json:"seconds,omitempty"` // 0 while it lasts
-	IsCut     bool      `json:"cut,omitempty"`     // no further pod was on its way after these seconds: the workload may be deleted, or scaled down
+	IsCut     bool      `json:"cut,omitempty"`     // no further pod was on its way or known to be wanted after these seconds: the workload may be deleted, or scaled down
+	Budget    string    `json:"budget,omitempty"`  // in spite of which a rotation has deleted the pod, with its namespace
 
 	// A StatefulSet that has lost its majority was left with so many ready members. It has the majority back with one more.
 	Ready    int32 `json:"ready,omitempty"`

@@ -19,8 +19,9 @@ type News struct {
 	// The record may lack an interruption that began at one of these times. A doubt is final, and is told once.
 	Doubts, Undecided []time.Time
 
-	Nodes []string        // each has to be read, for NodeWasRead
-	Sets  []pods.Workload // the same for SetWasRead
+	Nodes  []string        // each has to be read, for NodeWasRead
+	Sets   []pods.Workload // the same for SetWasRead
+	Owners []pods.Workload // the same for OwnerWasRead
 }
 
 // Settle returns what can be decided now.
@@ -29,7 +30,7 @@ func (t *Tracker) Settle(now time.Time) News {
 	t.unfollowed = nil
 	var open []*loss
 	for _, lost := range t.losses {
-		t.followVacancy(lost, now)
+		t.followVacancy(lost, now, &news)
 		if lost.settle(now, &news) {
 			open = append(open, lost)
 		} else {
@@ -114,6 +115,9 @@ func (l *loss) judge(now time.Time) verdict {
 		return needsTime
 	case cause != noDrain:
 		l.Cause, l.NodePool, l.NodeClaim = cause, l.on.Pool, l.on.Claim
+		if cause == Rotation && l.how == deleted {
+			l.Budget = l.on.Overridden[l.pod]
+		}
 		return isRecorded
 	case isOnDrainedNode, l.Event == FinishedJob:
 		return isIgnored
@@ -189,7 +193,8 @@ func (t *Tracker) SetWasRead(w pods.Workload, s Set) {
 }
 
 // followVacancy cuts off an interruption if no further pod has been on its way for a while. Otherwise the gap of a deleted workload would grow for ever.
-func (t *Tracker) followVacancy(lost *loss, now time.Time) {
+// A missing pod does not show that, so the owner of a recorded interruption is asked first.
+func (t *Tracker) followVacancy(lost *loss, now time.Time, news *News) {
 	if !lost.Lasts() {
 		return
 	}
@@ -199,13 +204,32 @@ func (t *Tracker) followVacancy(lost *loss, now time.Time) {
 		lost.vacant = time.Time{}
 	case lost.vacant.IsZero():
 		lost.vacant = now
+	case now.Sub(lost.vacant) > noPodTime && lost.isTold:
+		news.Owners = appendNew(news.Owners, lost.Workload())
 	case now.Sub(lost.vacant) > noPodTime:
-		lost.endAt(lost.vacant)
-		lost.IsCut = true
-		t.stopFollowing(lost)
+		t.cutOff(lost)
 	case now.Sub(lost.vacant) > settleTime && !lost.next.exists:
 		lost.wasVacant = true
 	}
+}
+
+// OwnerWasRead takes how many pods a workload is known to want. An interruption goes on while its missing pod is among them.
+func (t *Tracker) OwnerWasRead(w pods.Workload, wanted int, now time.Time) {
+	for _, lost := range t.losses {
+		switch {
+		case lost.Workload() != w, !lost.Lasts(), lost.vacant.IsZero():
+		case wanted > int(lost.Ready):
+			lost.vacant = now
+		default:
+			t.cutOff(lost)
+		}
+	}
+}
+
+func (t *Tracker) cutOff(lost *loss) {
+	lost.endAt(lost.vacant)
+	lost.IsCut = true
+	t.stopFollowing(lost)
 }
 
 func (t *Tracker) stopFollowing(lost *loss) {

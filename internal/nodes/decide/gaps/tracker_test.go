@@ -23,6 +23,7 @@ type world struct {
 	told    []Record // the last version of each
 	doubts  int
 	set     Set // of each StatefulSet
+	wanted  int // pods, of each owner
 }
 
 func newWorld() *world {
@@ -46,6 +47,9 @@ func (w *world) wait(seconds int) {
 		}
 		for _, name := range news.Sets {
 			w.SetWasRead(name, w.set)
+		}
+		for _, name := range news.Owners {
+			w.OwnerWasRead(name, w.wanted, w.now)
 		}
 	}
 }
@@ -422,5 +426,34 @@ func TestLateReplicaDoesNotEndTheGap(t *testing.T) {
 	w.wait(1)
 	if got := w.lines(); !slices.Equal(got, []string{"web nodeDrain 10"}) {
 		t.Errorf("got %q", got)
+	}
+}
+
+// N-313
+func TestGapLastsWhileItsPodIsWanted(t *testing.T) {
+	for name, c := range map[string]struct {
+		wantedFor int // seconds of the ten minutes without a pod
+		want      string
+	}{
+		"the operator is late":         {600, "web rotation 610"},
+		"the Cluster is deleted":       {0, "web rotation more than 1"},
+		"the Cluster is deleted later": {200, "web rotation more than 184"},
+	} {
+		w := newWorld()
+		old := w.start("Cluster", "", "a")
+		w.Mark("a", w.now, func(m *Marks) {
+			m.Attempt.Set(true, w.now)
+			m.Stepped, m.Overridden = []string{"shop/web"}, map[string]string{"shop/web": "shop/web-primary"}
+		})
+		w.end(old, "")
+		w.wanted = 1
+		w.wait(c.wantedFor)
+		w.wanted = 0
+		w.wait(600 - c.wantedFor)
+		w.start("Cluster", "", "b")
+		w.wait(1)
+		if got := w.lines(); !slices.Equal(got, []string{c.want}) || w.told[0].Budget != "shop/web-primary" {
+			t.Errorf("%s: got %q and %+v, want %q with the budget", name, got, w.told, c.want)
+		}
 	}
 }

@@ -45,6 +45,9 @@ func (withoutNewNode) Stranded() map[types.NamespacedName]string { return nil }
 func (withoutNewNode) LeavesWithNode(*corev1.Pod) bool           { return false }
 func (withoutNewNode) Arrived() []*corev1.Pod                    { return nil }
 
+// ClaimsFor reads none, because a gentle drain cannot keep a pod for the sake of its data.
+func (withoutNewNode) ClaimsFor(*corev1.Pod) pods.Claims { return pods.Claims{} }
+
 // HasHookFrom returns false, because only rotations wait for hooks.
 func (withoutNewNode) HasHookFrom(string) bool { return false }
 

@@ -61,6 +61,7 @@ func (c *drained) replyAbout(pod *corev1.Pod) Reply {
 }
 
 func (c *drained) Workload(pods.Workload, bool) *workload.State { return &c.deployment }
+func (c *drained) ClaimsFor(*corev1.Pod) pods.Claims            { return pods.Claims{} }
 func (c *drained) SuccessorOf(*corev1.Pod) pods.Successor       { return c.successor }
 func (*drained) ReplicasOf(*corev1.Pod) []workload.Pod {
 	return []workload.Pod{workload.PodFrom(readyPod())}

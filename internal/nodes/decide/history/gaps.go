@@ -113,6 +113,7 @@ func (e Entry) includes(r gaps.Record) bool {
 // gapFrom gives a gap that outlasts its attempt the length that it had at the end of that.
 func (e Entry) gapFrom(r gaps.Record) Gap {
 	g := Gap{Kind: r.Kind, Namespace: r.Namespace, Name: r.Name, Time: r.Time, Cause: r.Cause, InWindow: new(r.InWindow), IsOpen: r.Lasts() || r.IsCut}
+	g.OverriddenBudget = r.Budget
 	switch {
 	case !r.Lasts():
 		g.Duration = (time.Duration(r.Seconds) * time.Second).String()

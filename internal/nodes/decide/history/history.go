@@ -89,6 +89,8 @@ type Gap struct {
 	Cause gaps.Cause `json:"cause,omitempty"`
 	// Whether a window of the NodePool's policy was open when the gap began. false without a policy. Omitted together with the cause.
 	InWindow *bool `json:"inWindow,omitempty"`
+	// The PodDisruptionBudget in spite of which a rotation has deleted the pod, with its namespace.
+	OverriddenBudget string `json:"overriddenBudget,omitempty"`
 }
 
 // LostMajority is a time in which a StatefulSet had too few ready members, because a drain had ended one.

@@ -24,6 +24,9 @@ type Blocker struct {
 
 	Ends bool `json:"-"` // a job that must not be evicted, but ends by itself
 
+	// Until is when the time alone ends a blocker that is no job. It is zero for most.
+	Until time.Time `json:"-"`
+
 	// HasNoOwner marks a pod that nothing would start again.
 	HasNoOwner bool `json:"-"`
 

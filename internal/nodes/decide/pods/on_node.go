@@ -25,6 +25,8 @@ type OnNode struct {
 	Siblings []Siblings
 	// HasLaterMember says that IsLaterMember holds for one of the pods.
 	HasLaterMember bool
+	// HasClaims says the same of HasClaim.
+	HasClaims bool
 
 	doubtful     []*corev1.Pod // see MayBlock
 	longestGrace time.Duration
@@ -50,7 +52,7 @@ var hashSeed = maphash.MakeSeed()
 
 // NewOnNode keeps those of the budgets that select one of the pods.
 func NewOnNode(onNode []*corev1.Pod, budgets []Budget) *OnNode {
-	n := &OnNode{Pods: onNode, HasLaterMember: slices.ContainsFunc(onNode, IsLaterMember)}
+	n := &OnNode{Pods: onNode, HasLaterMember: slices.ContainsFunc(onNode, IsLaterMember), HasClaims: slices.ContainsFunc(onNode, HasClaim)}
 	n.owners = make([]ownedPod, 0, len(onNode))
 	selecting, closed := make([]int, len(onNode)), make([]bool, len(onNode))
 	for _, b := range budgets {

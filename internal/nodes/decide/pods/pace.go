@@ -76,6 +76,16 @@ func SharesDisk(onNode []*corev1.Pod, volumesFor func([]*corev1.Pod) Volumes) fu
 	}
 }
 
+// JobOnDiskOf returns a running pod that ends by itself, and shares such a volume with this one. It returns nil if the node has none.
+func JobOnDiskOf(pod *corev1.Pod, onNode []*corev1.Pod, volumesFor func([]*corev1.Pod) Volumes) *corev1.Pod {
+	for _, other := range onNode {
+		if other != pod && CanEnd(other) && SharesDisk([]*corev1.Pod{pod, other}, volumesFor)(pod) {
+			return other
+		}
+	}
+	return nil
+}
+
 // IsCritical reports whether Karpenter evicts the pod only after the others have left.
 func IsCritical(pod *corev1.Pod) bool {
 	return slices.Contains([]string{"system-cluster-critical", "system-node-critical"}, pod.Spec.PriorityClassName)

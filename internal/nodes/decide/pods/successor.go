@@ -19,8 +19,7 @@ type Successor struct {
 
 	NoNode string // why no node would take it, although one would take the old pod
 
-	DeletedClaim string // a PersistentVolumeClaim of it that ends with the old pod
-	NewRevision  string // of a StatefulSet, if the old pod has another one
+	NewRevision string // of a StatefulSet, if the old pod has another one
 
 	IsAdmitted      bool
 	MovesInWindow   bool // it has the label LabelMoveInWindow
@@ -124,5 +123,5 @@ func DescribeRequests(pod *corev1.Pod) string {
 
 // WithoutGuess returns what is known of the successor without its dry run.
 func (s Successor) WithoutGuess() Successor {
-	return Successor{DeletedClaim: s.DeletedClaim, NewRevision: s.NewRevision}
+	return Successor{NewRevision: s.NewRevision}
 }

@@ -14,6 +14,8 @@ type Volume struct {
 	Driver   string               // its CSI driver, or ""
 	Affinity *corev1.NodeSelector // the nodes that can reach it; nil means all
 	OneNode  bool                 // only one node can attach it at a time
+
+	IsDeleted bool // it waits for its finalizers
 }
 
 // Volumes holds the volumes by their PersistentVolumeClaim. A claim that is not in it constrains nothing.
@@ -59,7 +61,7 @@ func (v Volumes) attachmentsOf(pod *corev1.Pod) []Volume {
 
 // VolumeFrom returns what the scheduler reads of a PersistentVolume. Its zone and region labels become part of the affinity.
 func VolumeFrom(pv *corev1.PersistentVolume) Volume {
-	v := Volume{Name: pv.Name, Driver: driverOf(pv)}
+	v := Volume{Name: pv.Name, Driver: driverOf(pv), IsDeleted: pv.DeletionTimestamp != nil}
 	modes := pv.Spec.AccessModes
 	v.OneNode = slices.Contains(modes, corev1.ReadWriteOnce) && !slices.Contains(modes, corev1.ReadWriteMany) && !slices.Contains(modes, corev1.ReadOnlyMany)
 	if pv.Spec.NodeAffinity != nil {

@@ -42,7 +42,7 @@ const (
 	AnnotationFirstHandOver = Prefix + "restarted-at"  // RFC 3339, when the first single replica was handed over
 	AnnotationEvictedAt     = Prefix + "evicted-at"    // RFC 3339, the last step of a paced drain, or its start
 	AnnotationEvicted       = Prefix + "evicted"       // namespace and name of the first pod of that step
-	AnnotationAttempt       = Prefix + "attempt"       // JSON with a version: the pods that tasuki may not evict, and the hand-overs that it has begun or given up
+	AnnotationAttempt       = Prefix + "attempt"       // JSON with a version: the pods that tasuki may not evict, the hand-overs that it has begun or given up, and the budgets that it overrides
 	AnnotationLastError     = Prefix + "last-error"    // why the last attempt failed
 	AnnotationWaitingSince  = Prefix + "waiting-since" // RFC 3339; written when its rotation could have begun for 30 minutes, and has not (N-264)
 

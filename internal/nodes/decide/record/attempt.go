@@ -25,6 +25,9 @@ type Attempt struct {
 	// HandedOver has the Deployments whose pods the attempt has handed over, by namespace and name. The entry for the ReplicaSet of a Rollout
 	// ends with ofReplicaSet. Releases up to 703d68a do not write it.
 	HandedOver []string `json:"handedOver,omitempty"`
+
+	// Overridden has the budgets in spite of which the attempt deletes pods, by the namespace and name of the pod (N-512).
+	Overridden Reasons `json:"overridden,omitempty"`
 }
 
 const attemptVersion = 1
@@ -44,6 +47,7 @@ func ReadAttempt(text string) (a Attempt) {
 func (a Attempt) Format(news Attempt) string {
 	a.Version = attemptVersion
 	a.NotEvictable, a.GivenUp = a.NotEvictable.with(news.NotEvictable), a.GivenUp.with(news.GivenUp)
+	a.Overridden = a.Overridden.with(news.Overridden)
 	text, _ := json.Marshal(a) // strings and numbers always can be
 	return string(text)
 }

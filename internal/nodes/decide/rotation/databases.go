@@ -1,6 +1,7 @@
 package rotation
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -52,13 +53,16 @@ func (s *Snapshot) OverrideOf(pod *corev1.Pod, budgets []pods.Budget, now time.T
 	if !isClosed {
 		return workload.Override{}
 	}
-	o := workload.Override{Budget: b.Namespace + "/" + b.Name}
+	e := databases.Evidence{Pod: pod, Budget: b}
 	readOwner := func() databases.Owner {
-		owner := s.Reads.Owners.Get(view.OwnerUnder{Workload: pods.WorkloadOrPod(pod), Budget: b.Name}, s.Needs)
-		o.Owner = owner.OwnerReference
-		return owner
+		e.Owner = s.Reads.Owners.Get(view.OwnerUnder{Workload: pods.WorkloadOrPod(pod), Budget: b.Name}, s.Needs)
+		return e.Owner
 	}
-	o.WhyNot = databases.WhyBudgetStands(pod, b, readOwner, now)
+	o := workload.Override{Budget: b.Namespace + "/" + b.Name, WhyNot: databases.WhyBudgetStands(pod, b, readOwner)}
+	if o.Applies() {
+		e.Claims = s.ClaimsFor(pod)
+		o.Owner, o.Delay = e.Owner.OwnerReference, e.Delay(now)
+	}
 	return o
 }
 
@@ -68,8 +72,37 @@ func (s *Snapshot) overrideIn(p *Policy, node string) func(*corev1.Pod, time.Tim
 		if !p.holdsIn(pod.Namespace) || !s.isWindowPod(node, pod) {
 			return workload.Override{}
 		}
-		return s.OverrideOf(pod, s.BudgetsOn(node), now)
+		o := s.OverrideOf(pod, s.BudgetsOn(node), now)
+		if o.Applies() {
+			o.Delay = cmp.Or(s.delayByJob(pod, node), s.delayByLoss(pod, now), o.Delay)
+		}
+		return o
 	}
+}
+
+// delayByJob keeps a database while a backup has its volume, because no other node could attach that.
+func (s *Snapshot) delayByJob(pod *corev1.Pod, node string) workload.Delay {
+	job := pods.JobOnDiskOf(pod, s.PodsOn(node), s.Places().VolumesFor)
+	if job == nil {
+		return workload.Delay{}
+	}
+	return workload.Delay{Blocker: pods.Blocker{
+		Kind: "Pod", Name: pods.KeyOf(job).String(), Owner: pods.WorkloadOrPod(job).String(), Ends: true,
+		Why: fmt.Sprintf("it uses the volume of pod %s, which moves when it has ended", pods.KeyOf(pod)),
+	}}
+}
+
+// delayByLoss keeps each database while an operator has not replaced the only pod that an earlier rotation has removed (N-518). Unlike N-153, that
+// also holds in the last window of a node, and without surge.verify.
+func (s *Snapshot) delayByLoss(pod *corev1.Pod, now time.Time) workload.Delay {
+	lost := s.abandonedWorkloads(now)
+	if len(lost) == 0 {
+		return workload.Delay{}
+	}
+	return workload.Delay{Remedy: "repair the operator of " + lost[0].Workload.String(), Blocker: pods.Blocker{
+		Kind: "Pod", Name: pods.KeyOf(pod).String(), Owner: pods.WorkloadOrPod(pod).String(), PreventsReturn: true,
+		Why: fmt.Sprintf("%s has had no pod since an earlier rotation, so tasuki overrides no other budget", lost[0].Workload),
+	}}
 }
 
 // isWindowPod reports whether the pod on a node moves only in a window. In a forecast, pods leave the nodes on which they are listed.
@@ -92,44 +125,28 @@ func (s *Snapshot) HoldsPrimariesIn(namespace string, now time.Time) bool {
 	return slices.ContainsFunc(s.Governance.policies(), holds) && !s.IsStopped(now)
 }
 
-// mayKeepForDatabase reports whether Karpenter could force a pod off the node after the window. It asks for nothing.
-func (s *Snapshot) mayKeepForDatabase(c *NodeClaim) bool {
-	p := s.Governance.Policy
-	if p == nil || p.Measure.Continuous || c == nil || c.GracePeriod == nil || len(s.WindowWorkloads[c.NodeName]) == 0 {
-		return false
-	}
-	return p.WaitForPods || s.overridesOn(p, c)
-}
-
-// KeepsDatabase reports whether the node of c stays protected in an open window (N-514). Karpenter would wait for the budget, and end the pod only
-// at the end of the terminationGracePeriod, at any hour.
-func (s *Snapshot) KeepsDatabase(c *NodeClaim, now time.Time) bool {
-	if !s.mayKeepForDatabase(c) {
-		return false
-	}
-	p, node := s.Governance.Policy, c.NodeName
-	canMove := func(pod *corev1.Pod) bool {
-		if _, isClosed := databases.ClosedBudgetOf(pod, s.BudgetsOn(node)); !isClosed || !s.isWindowPod(node, pod) {
-			return false
-		}
-		isOverridden := s.overridesOn(p, c) && s.overrideIn(p, node)(pod, now).Applies()
-		return isOverridden || (p.WaitForPods && databases.IsPrimary(pod) && s.WantsStandby(pod))
-	}
-	if !slices.ContainsFunc(s.PodsOn(node), canMove) || s.isHeldUpForGood(p, node, now) {
-		return false
-	}
-	return !s.Nodes[node].WasCordonedInVain() || !pods.CordonMayOpenBudget(s.BlockersOf(p, c, now))
-}
-
 // WantsStandby reports whether the workload of a primary is meant to have further instances.
 func (s *Snapshot) WantsStandby(primary *corev1.Pod) bool {
 	w := s.InstancesOf(primary)
 	return w != nil && w.Replicas > 1
 }
 
-// HindranceTo returns why no standby can take over from a primary now.
+// HindranceTo returns why no standby can take over from a primary. A standby on its node is no hindrance if a paced drain moves that first.
 func (s *Snapshot) HindranceTo(primary *corev1.Pod, now time.Time) databases.Hindrance {
-	if databases.CloudNativePG.Runs(primary) && s.clusterOf(primary).IsPaused {
+	h := s.presentHindranceTo(primary, now)
+	if p := s.Governance.Policy; h.Standby != "" && (p == nil || p.Way().Paced) {
+		return databases.Hindrance{}
+	}
+	return h
+}
+
+// awaitsStandby is the workload.Drain.AwaitsStandby of a policy with waitForPods.
+func (s *Snapshot) awaitsStandby(pod *corev1.Pod, now time.Time) bool {
+	return databases.IsPrimary(pod) && s.presentHindranceTo(pod, now).Standby != ""
+}
+
+func (s *Snapshot) presentHindranceTo(primary *corev1.Pod, now time.Time) databases.Hindrance {
+	if databases.CloudNativePG.Runs(primary) && s.clusterOf(primary).Cluster.IsPaused {
 		return databases.Hindrance{Why: "its operator ignores it while it has " + databases.PauseAnnotation + ": disabled"}
 	}
 	return databases.HindranceTo(primary, s.InstancesOf(primary), func(node string) bool { return s.Nodes[node].Unschedulable }, now)
@@ -190,37 +207,4 @@ func drainWouldCutShutdown(r *Underway) answer {
 		}
 	}
 	return r.waitInSteps(drainFrom, goOn, why)
-}
-
-// noteDatabases finds the nodes that may be kept ForDatabase. It asks for nothing.
-func (p *Protection) noteDatabases() {
-	if p.isWindowShut || len(p.pool.WindowWorkloads) == 0 || p.pool.IsStopped(p.now) {
-		return
-	}
-	p.mayHaveDatabase = map[string]*NodeClaim{}
-	for i := range p.pool.NodeClaims {
-		if c := &p.pool.NodeClaims[i]; p.pool.mayKeepForDatabase(c) {
-			p.mayHaveDatabase[c.NodeName] = c
-		}
-	}
-}
-
-// asksForDatabase reports whether the pods of a node have to be read: before it loses another mark, and while Karpenter wants it.
-func (p *Protection) asksForDatabase(n Node) bool {
-	c := p.mayHaveDatabase[n.Name]
-	hasOtherMark := n.keptFor() != "" && n.keptFor() != ForDatabase
-	return c != nil && (hasOtherMark || !c.Drifted.IsZero())
-}
-
-// addDatabaseFacts leaves a node its protection until its pods are read.
-func (p *Protection) addDatabaseFacts(n Node, seen occupancy, isJudged bool, f *nodeFacts) {
-	switch {
-	case p.mayHaveDatabase[n.Name] == nil:
-	case isJudged:
-		f.hasDatabase = seen.hasDatabase
-	case n.keptFor() == ForDatabase:
-		f.hasDatabase = true
-	case n.keptFor() != "":
-		f.isWindowShut = true
-	}
 }

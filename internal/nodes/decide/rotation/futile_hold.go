@@ -68,7 +68,7 @@ func (p *Policy) mayStartBeforeExpiry(pool NodePool, c *NodeClaim, opening time.
 	return !p.FinishInWindow || slices.ContainsFunc(p.Windows.Between(opening, c.Deadline()), isLongEnough)
 }
 
-// isHeldUpForGood reports whether a pod keeps every rotation from the node until a person edits it or its budget.
+// isHeldUpForGood reports whether a pod keeps every rotation from the node until a person edits it or its budget. The delay of an override passes.
 func (s *Snapshot) isHeldUpForGood(p *Policy, node string, now time.Time) bool {
 	on := s.OnNode(node)
 	neverLeaves := func(pod *corev1.Pod) bool {
@@ -83,17 +83,30 @@ func (s *Snapshot) isHeldUpForGood(p *Policy, node string, now time.Time) bool {
 	if !slices.ContainsFunc(on.Pods, neverLeaves) {
 		return false
 	}
-	holdsUp := func(f workload.Fate) bool { return len(f.Blockers) > 0 && neverLeaves(f.Pod) }
+	holdsUp := func(f workload.Fate) bool { return len(f.Blockers) > 0 && neverLeaves(f.Pod) && !f.Override.Applies() }
 	return slices.ContainsFunc(s.FatesOn(p, s.ClaimOnNode(node), now), holdsUp)
+}
+
+// podsDecideHold reports whether only the pods of a node can say whether its protection is futile.
+func (p *Protection) podsDecideHold(node string) bool {
+	return p.outlooks[node] == replacedUnlessHeldUp || (p.outlooks[node] == missesAllWindows && p.pool.hasWindowClaim[node])
+}
+
+// judgeHold asks for the pods of such a node. If its drain would erase data, each hour until its expiry is one in which a person can save that.
+func (p *Protection) judgeHold(node string) (isFutile bool) {
+	if p.pool.hasDataAtStake(node) {
+		return false
+	}
+	return p.outlooks[node] == missesAllWindows || p.pool.isHeldUpForGood(p.pool.Governance.Policy, node, p.now)
 }
 
 // isHoldFutile reports whether no window would end the protection of a node. If its pods are not read, its mark says so.
 func (p *Protection) isHoldFutile(n Node, seen occupancy, isJudged bool) bool {
-	if p.outlooks[n.Name] != replacedUnlessHeldUp {
+	if !p.podsDecideHold(n.Name) {
 		return p.outlooks[n.Name] == missesAllWindows
 	}
 	if isJudged {
-		return seen.isHeldUpForGood
+		return seen.isHoldFutile
 	}
 	return n.keptFor() == "" && n.protectedFor() == ""
 }

@@ -84,13 +84,20 @@ func (s *Snapshot) WhyLossStopsPool(now time.Time) string {
 	return all[0].Why
 }
 
-// stillFailing returns the workloads of the last drain whose successors fail. A node that had to go in spite of them does not show that the others can.
+// stillFailing returns the workloads of the last drain whose successors fail, or are not created. A node that had to go in spite of them does not show that the others can.
 // One failing replica among many says too little about the new nodes.
 func (s *Snapshot) stillFailing(now time.Time) workload.Counts {
-	losses := s.Losses(now)
+	losses, abandoned := s.Losses(now), s.abandonedWorkloads(now)
 	return slices.DeleteFunc(s.NodePool.lastWorkloads(), func(c workload.Count) bool {
-		return !slices.ContainsFunc(losses, func(l Loss) bool { return l.Workload == c.Workload && l.IsLarge && len(l.StaysDownOn) > 0 })
+		fails := func(l Loss) bool { return l.Workload == c.Workload && l.IsLarge && len(l.StaysDownOn) > 0 }
+		return !slices.ContainsFunc(losses, fails) && abandoned.Of(c.Workload) == 0
 	})
+}
+
+// abandonedWorkloads returns those of the last drain whose operator wants a pod, and has created none (N-518).
+func (s *Snapshot) abandonedWorkloads(now time.Time) workload.Counts {
+	last := workload.Ledger{Now: now, Read: s.Reader(false), Before: s.NodePool.lastWorkloads()}
+	return last.Abandoned()
 }
 
 // hasFailingSuccessor reports whether a pod of one of the losses fails on the node.

@@ -148,7 +148,7 @@ func (r *Underway) continuePace(d Decision) Decision {
 	}
 	leaving = r.leavingTogether(leaving)
 	if d.Plan = append(d.Plan, r.protectHosts()...); len(leaving) > 0 {
-		d.Plan = slices.Concat(d.Plan, []Step{r.markStep(pods.KeyOf(leaving[0]).String())}, stepIf(leaveBalancers(r.Pool.Nodes[r.node], r.facts())))
+		d.Plan = slices.Concat(d.Plan, []Step{r.markStep(pods.KeyOf(leaving[0]).String(), next.Override)}, stepIf(leaveBalancers(r.Pool.Nodes[r.node], r.facts())))
 	}
 	d.Plan = append(d.Plan, r.releaseRoom(leaving)...)
 	for _, pod := range leaving {
@@ -180,7 +180,7 @@ func (p *Policy) PaceFindings() (found []Reason) {
 	}
 	if p.OverrideRefused {
 		found = append(found, warning(reason.OverrideNotAllowed, "install the chart of this release with controller.gentleDrains or controller.movePods, and leave surge.pacedDrain on",
-			"RotationPolicy %s has moveInWindow.overrideBudgets, but the controller may not delete pods or has no paced drain, so it overrides no budget", p.Name))
+			"RotationPolicy %s has moveInWindow.overrideBudgets, but the controller may not delete pods, may not list their claims and volumes, or has no paced drain, so it overrides no budget", p.Name))
 	}
 	return found
 }

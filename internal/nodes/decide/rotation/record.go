@@ -170,9 +170,12 @@ func (r *Underway) recordPace(f Facts, workloads workload.Counts) []Step {
 }
 
 // markStep returns the write before the evictions of a step. They are not conditional on the rotation, but this is.
-func (r *Underway) markStep(firstPod string) Step {
+func (r *Underway) markStep(firstPod string, o workload.Override) Step {
 	step := r.markClaim(ActMarkStep, record.AnnotationEvictedAt, times.FormatTime(r.now))
 	step.Set[record.AnnotationEvicted], step.Facts.Attempt = firstPod, r.Attempt
+	if o.Applies() {
+		step.Set[record.AnnotationAttempt] = r.Attempt.Format(record.Attempt{Overridden: record.Reasons{firstPod: o.Budget}})
+	}
 	return step
 }
 

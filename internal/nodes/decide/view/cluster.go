@@ -24,6 +24,7 @@ type Cluster struct {
 	Replicas      known.Table[ReplicasOf, []workload.Pod]
 	Workloads     known.Table[WorkloadNamed, *workload.State] // nil if it does not exist
 	Quotas        known.Table[QuotasIn, pods.Quotas]
+	Claims        known.Table[ClaimsIn, pods.Claims]
 	DryRuns       known.Table[DryRunOf, workload.Obstacle]
 	Successors    known.Table[SuccessorOf, pods.Successor]
 	EveryNode     known.Table[EveryNode, []Node]
@@ -41,6 +42,7 @@ type Cluster struct {
 type (
 	PodsOn   string // a node: its pods and their PodDisruptionBudgets
 	QuotasIn string // a namespace
+	ClaimsIn string // a namespace: its PersistentVolumeClaims
 
 	// LocalTrafficIn asks for the selectors of the Services of a namespace whose pods a load balancer reaches only through their own nodes.
 	LocalTrafficIn string
@@ -89,7 +91,7 @@ type Omissions struct {
 // AllTables returns the tables that somebody has to read.
 func (c *Cluster) AllTables() []known.AnyTable {
 	return []known.AnyTable{
-		&c.Pods, &c.Replicas, &c.Workloads, &c.Quotas, &c.DryRuns, &c.Successors, &c.EveryNode, &c.Unschedulable, &c.Launches, &c.Notices,
+		&c.Pods, &c.Replicas, &c.Workloads, &c.Quotas, &c.Claims, &c.DryRuns, &c.Successors, &c.EveryNode, &c.Unschedulable, &c.Launches, &c.Notices,
 		&c.LocalTraffic, &c.Owners, &c.Volumes, &c.Peers, &c.AttachLimits, &c.DaemonSets, &c.Devices,
 	}
 }

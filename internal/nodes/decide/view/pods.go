@@ -70,6 +70,14 @@ func (c *Cluster) QuotasIn(namespace string) pods.Quotas {
 	return c.Quotas.Get(QuotasIn(namespace), c.Needs)
 }
 
+// ClaimsFor returns the PersistentVolumeClaims of the namespace of a pod. It reads none for a pod without one.
+func (c *Cluster) ClaimsFor(pod *corev1.Pod) pods.Claims {
+	if !pods.HasClaim(pod) {
+		return pods.Claims{}
+	}
+	return c.Claims.Get(ClaimsIn(pod.Namespace), c.Needs)
+}
+
 // TryHandOver returns what admission says to the hand-over of a pod to this Deployment.
 func (c *Cluster) TryHandOver(pod *corev1.Pod, deployment *workload.State) workload.Obstacle {
 	return c.DryRuns.Get(DryRunOf{pods.KeyOf(pod), deployment.UID}, c.Needs)

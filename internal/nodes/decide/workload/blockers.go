@@ -10,9 +10,13 @@ import (
 
 // blockersOf returns why a pod that is not handed over cannot leave now (N-27, N-56).
 func (j judge) blockersOf(f Fate) (all []pods.Blocker) {
-	if j.leavesFirst(f.Pod) && !f.Override.Applies() {
+	switch {
+	case !j.leavesFirst(f.Pod):
+	case !f.Override.Applies():
 		all = pods.EvictionBlockers([]*corev1.Pod{f.Pod}, j.budgetsBeforeDrain(), j.now)
-		all = append(all, j.blockersOfBarePod(f.Pod)...)
+		all = append(j.withoutSwitchover(f.Pod, all), j.blockersOfBarePod(f.Pod)...)
+	case f.Override.Delay.Applies() && !f.PreventsReturn():
+		all = []pods.Blocker{f.Override.Delay.Blocker}
 	}
 	why := j.cluster.Stranded()[pods.KeyOf(f.Pod)]
 	passes := why == "" && f.Code == AwaitsReplica
@@ -23,6 +27,15 @@ func (j judge) blockersOf(f Fate) (all []pods.Blocker) {
 		all = append(all, pods.Blocker{Kind: "Pod", Name: pods.KeyOf(f.Pod).String(), Owner: workloadOf(f.Pod).String(), Why: why, Passes: passes, PreventsReturn: f.PreventsReturn()})
 	}
 	return all
+}
+
+// withoutSwitchover leaves out the budget of a primary that only a standby on the same node keeps closed. The budget decides when the pace has
+// moved that standby (N-511).
+func (j judge) withoutSwitchover(pod *corev1.Pod, blockers []pods.Blocker) []pods.Blocker {
+	if j.Paces && j.AwaitsStandby != nil && pods.CordonMayOpenBudget(blockers) && j.AwaitsStandby(pod, j.now) {
+		return nil
+	}
+	return blockers
 }
 
 // isAwaited reports whether Karpenter's drain waits for the pod. It respects do-not-disrupt also on pods that it would leave on the node.

@@ -35,6 +35,9 @@ type Drain struct {
 	// Override says what the policy does about the closed budget of a pod. It is nil if the policy overrides none on this node.
 	Override func(*corev1.Pod, time.Time) Override
 
+	// AwaitsStandby reports whether a pod is a primary that can switch over when the pace has moved a standby off this node (N-511). It may be nil.
+	AwaitsStandby func(*corev1.Pod, time.Time) bool
+
 	Foreseen *Foreseen // only in a forecast
 }
 
@@ -44,6 +47,7 @@ type Cluster interface {
 	Workload(w pods.Workload, withPods bool) *State
 	ReplicasOf(*corev1.Pod) []Pod
 	QuotasIn(namespace string) pods.Quotas
+	ClaimsFor(*corev1.Pod) pods.Claims
 
 	// SuccessorOf returns what admission says to the pod that would take the place of this one.
 	SuccessorOf(*corev1.Pod) pods.Successor
@@ -85,7 +89,7 @@ func (d *Drain) MayLackSuccessors() bool {
 	if d.Foreseen != nil {
 		return d.Foreseen.keepsPods
 	}
-	return d.MayHandOver || d.On.HasLaterMember
+	return d.MayHandOver || d.On.HasLaterMember || d.On.HasClaims
 }
 
 // forcedAfter returns after how long Karpenter deletes pods without an eviction, or nil. In a paced drain they have left before that.

@@ -35,6 +35,7 @@ type scene struct {
 	replicas   []Pod
 	budgets    []pods.Budget
 	quotas     pods.Quotas
+	claims     pods.Claims
 	dryRun     ObstacleCode
 	hasHook    bool
 	successor  pods.Successor
@@ -43,6 +44,7 @@ type scene struct {
 func (c *scene) Workload(pods.Workload, bool) *State       { return &c.deployment }
 func (c *scene) ReplicasOf(*corev1.Pod) []Pod              { return c.replicas }
 func (c *scene) QuotasIn(string) pods.Quotas               { return c.quotas }
+func (c *scene) ClaimsFor(*corev1.Pod) pods.Claims         { return c.claims }
 func (c *scene) SuccessorOf(*corev1.Pod) pods.Successor    { return c.successor }
 func (c *scene) TryHandOver(*corev1.Pod, *State) Obstacle  { return Obstacle{Code: c.dryRun} }
 func (c *scene) Stranded() map[types.NamespacedName]string { return nil }

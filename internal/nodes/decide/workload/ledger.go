@@ -96,6 +96,11 @@ func (l *Ledger) Owed() Counts {
 	})
 }
 
+// Abandoned returns the counts of the workloads whose operator wants a pod, and has created none (N-518).
+func (l *Ledger) Abandoned() Counts {
+	return l.countsOf(func(e entry) bool { return e.Wanted > 0 && len(e.Pods) == 0 })
+}
+
 // Failing is Missing without the workloads whose evicted pods still shut down.
 func (l *Ledger) Failing() []string {
 	return l.describe(func(e entry) bool { return !e.isBack() && !e.HasTerminatingPod() })
@@ -139,7 +144,7 @@ func (e entry) wants() int {
 	if e.Counted && (e.isDoubted() || !e.mayBeScaledDown()) {
 		return max(e.Replicas, e.before)
 	}
-	return e.Replicas
+	return max(e.Replicas, e.Wanted)
 }
 
 // successorTime is how long an operator may take to create a pod again.

@@ -40,6 +40,7 @@ const (
 
 	EarlierMemberFails // its StatefulSet creates pods in order
 	RoutesTraffic      // its Rollout has trafficRouting
+	VolumeIsDeleted    // no other node could attach its PersistentVolume
 )
 
 var obstacleWords = map[ObstacleCode]struct{ why, remedy string }{
@@ -63,7 +64,8 @@ var obstacleWords = map[ObstacleCode]struct{ why, remedy string }{
 	HandOverRefused:    {"its hand-over is refused", "see docs/nodes/admission.md#single-replicas"},
 	PodRefused:         {"admission refuses its successor, so it would not come back", "repair the workload or the webhook, or exempt the account tasuki-controller if the rule is about who creates pods (docs/nodes/admission.md#successors)"},
 	QuotaOverdrawn:     {"a ResourceQuota has no room for its successor even when it is gone", "raise the quota to what it and the other pods need"},
-	ClaimIsDeleted:     {"its PersistentVolumeClaim is being deleted, so it would not come back", "save its data, and give the workload another claim"},
+	ClaimIsDeleted:     {"its PersistentVolumeClaim is being deleted, so any restart can erase its data", "set the persistentVolumeReclaimPolicy of its volume to Retain, save its data, and give the workload another claim"},
+	VolumeIsDeleted:    {"the PersistentVolume of its claim is being deleted, so no other node could attach that", "save its data, and give the workload another claim"},
 	UpdateFails:        {"its successor would get a revision that has not started", "if the update of the StatefulSet hangs, repair or undo it"},
 	EarlierMemberFails: {"its StatefulSet would not create it again while an earlier member is not ready", "repair that member"},
 	NoNodeForIt:        {"admission changes its successor so that it would get no node", "change what admission gives the pod, or let a NodePool launch such a node"},
@@ -88,7 +90,7 @@ func (o Obstacle) Why() string {
 
 // PreventsReturn reports whether the pod would get no successor even after its eviction. Such a pod holds up its node.
 func (o Obstacle) PreventsReturn() bool {
-	return slices.Contains([]ObstacleCode{PodRefused, QuotaOverdrawn, ClaimIsDeleted, UpdateFails, NoNodeForIt, EarlierMemberFails}, o.Code)
+	return slices.Contains([]ObstacleCode{PodRefused, QuotaOverdrawn, ClaimIsDeleted, VolumeIsDeleted, UpdateFails, NoNodeForIt, EarlierMemberFails}, o.Code)
 }
 
 // Remedy returns what removes the obstacle, or "" if nothing does.

@@ -19,8 +19,9 @@ func mustReturn(pod *corev1.Pod, now time.Time) bool {
 
 // obstacleToReturn returns why the pod would get no successor even after its eviction.
 func (j judge) obstacleToReturn(pod *corev1.Pod) Obstacle {
-	if !mustReturn(pod, j.now) {
-		return Obstacle{}
+	deleted := ObstacleInClaims(pod, j.cluster.ClaimsFor(pod))
+	if deleted.Code != NoObstacle || !mustReturn(pod, j.now) {
+		return deleted
 	}
 	inOrder := j.obstacleInOrder(pod)
 	if inOrder.Code != NoObstacle || !j.MayHandOver {
@@ -34,14 +35,26 @@ func (j judge) obstacleToReturn(pod *corev1.Pod) Obstacle {
 	switch {
 	case next.Refusal != "":
 		return Obstacle{PodRefused, next.Refusal}
-	case next.DeletedClaim != "":
-		return Obstacle{ClaimIsDeleted, next.DeletedClaim}
 	case short.Quota != "":
 		return Obstacle{QuotaOverdrawn, short.Numbers}
 	case next.NoNode != "":
 		return Obstacle{NoNodeForIt, next.NoNode}
 	}
 	return j.obstacleInUpdate(pod, next.NewRevision)
+}
+
+// ObstacleInClaims returns an obstacle if only the pod keeps its data within reach (N-517). That is also true of a pod that is down, or has no owner.
+// A Job gives up its claim when it ends, whatever a drain does.
+func ObstacleInClaims(pod *corev1.Pod, claims pods.Claims) Obstacle {
+	name, state := claims.WorstOf(pod)
+	switch {
+	case pod.DeletionTimestamp != nil, pods.CanEnd(pod), !pods.OccupiesNode(pod):
+	case state == pods.ClaimIsDeleted:
+		return Obstacle{ClaimIsDeleted, name}
+	case state == pods.VolumeIsDeleted:
+		return Obstacle{VolumeIsDeleted, name}
+	}
+	return Obstacle{}
 }
 
 // obstacleInOrder returns an obstacle if the StatefulSet of the pod would wait for an earlier member that fails (N-156).

@@ -27,6 +27,8 @@ type State struct {
 
 	// Counted is set if the owner itself was not read. Replicas is then the number of its pods.
 	Counted bool
+	// Wanted is how many pods such an owner has said that it wants. It is asked only while pods are missing, and need not answer (N-152).
+	Wanted int
 
 	// Pods can be empty outside of a paced drain, if the status of the owner shows that nothing is missing.
 	Pods    []Pod
