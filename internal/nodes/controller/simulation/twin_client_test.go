@@ -12,9 +12,11 @@ import (
 	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
+	storagev1 "k8s.io/api/storage/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	karpv1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
@@ -92,7 +94,11 @@ func (c weekClient) Get(ctx context.Context, key client.ObjectKey, into client.O
 	switch o := into.(type) {
 	case *appsv1.StatefulSet, *appsv1.ReplicaSet, *appsv1.Deployment:
 		return c.readOwner(key, into)
-	case *corev1.Namespace: // it accepts no gaps
+	case *unstructured.Unstructured:
+		if c.w.getCluster(key.Name, o) {
+			return nil
+		}
+	case *corev1.Namespace, *storagev1.CSINode: // the first accepts no gaps, and the second limits no volumes
 		return nil
 	case *appsv1.DaemonSet:
 		o.Name, o.Namespace, o.Spec.Template.Spec = key.Name, key.Namespace, newDaemon("").Spec
@@ -181,6 +187,7 @@ func (w *week) noteAvailability(app *judgedWorkload, ready int) {
 }
 
 func (c weekClient) List(ctx context.Context, into client.ObjectList, opts ...client.ListOption) error {
+	defer c.w.addDisks(into, (&client.ListOptions{}).ApplyOptions(opts))
 	if quotas, isQuotas := into.(*corev1.ResourceQuotaList); isQuotas && c.w.history.quota > 0 {
 		quotas.Items = c.w.quotas()
 		return nil

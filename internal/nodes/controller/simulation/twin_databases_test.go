@@ -161,10 +161,10 @@ func (w *week) runOperators() {
 	}
 }
 
-// lacksStandby reports whether a pod is a primary that no cordon would move.
+// lacksStandby reports whether a pod is a primary that no cordon would move. A standby on its node can leave first.
 func (w *week) lacksStandby(p *corev1.Pod) bool {
 	canTakeOver := func(other *corev1.Pod) bool {
-		return pods.IsReady(other) && other.Spec.NodeName != p.Spec.NodeName && !w.isOnCordonedNode(other)
+		return pods.IsReady(other) && other.UID != p.UID && (other.Spec.NodeName == p.Spec.NodeName || !w.isOnCordonedNode(other))
 	}
 	return isPrimary(p) && !slices.ContainsFunc(w.podsOf(w.workloadOf(p)), canTakeOver)
 }
@@ -208,7 +208,7 @@ func (c weekClient) Delete(ctx context.Context, o client.Object, opts ...client.
 	asked := (&client.DeleteOptions{}).ApplyOptions(opts)
 	isDown := func(other *judgedWorkload) bool { return w.readyOf(other) == 0 && other.pool == app.pool }
 	switch last := w.deleted[max(0, len(w.deleted)-1):]; {
-	case !w.history.has(withOverrides), !app.isLone, !app.backup.from.IsZero(), !pods.IsReady(p):
+	case !w.history.has(withOverrides), !app.isLone, !app.backup.from.IsZero(), !pods.IsReady(p), w.showsNoReturn(app):
 		w.breaks(lawOfBudgets, "tasuki deletes %s", p.Name)
 	case asked.GracePeriodSeconds != nil, asked.Preconditions == nil, *asked.Preconditions.UID != p.UID:
 		w.breaks(lawOfBudgets, "tasuki deletes %s with %+v", p.Name, asked)
@@ -263,7 +263,7 @@ func (c weekClient) listOwners(into client.ObjectList) bool {
 		var deployment appsv1.Deployment
 		key := client.ObjectKey{Namespace: metav1.NamespaceDefault, Name: app.name}
 		switch {
-		case isSets && app.isStateful && c.readOwner(key, &set) == nil:
+		case isSets && app.isStateful && !app.isOfOperator && c.readOwner(key, &set) == nil:
 			sets.Items = append(sets.Items, set)
 		case isDeployments && !app.isStateful && c.readOwner(key, &deployment) == nil:
 			deployments.Items = append(deployments.Items, deployment)

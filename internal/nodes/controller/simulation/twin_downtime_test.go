@@ -125,6 +125,8 @@ func (w *week) whatKeepsDown(app *judgedWorkload) weekFault {
 		return dependencyDown
 	case app.isRefused && len(own) < app.replicas:
 		return refusedWorkload
+	case w.faultOfOperator(app) != "" && len(own) == 0:
+		return w.faultOfOperator(app)
 	}
 	for _, p := range own {
 		if w.failsFor[p.UID] != "" {

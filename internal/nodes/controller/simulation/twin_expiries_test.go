@@ -101,9 +101,9 @@ func (w *week) wasForeseeable(app *judgedWorkload) bool {
 	return len(h.faults) == 0 && !h.stopsRotations() && !slices.ContainsFunc(h.acts, reorders) && !w.movedByOthers[app]
 }
 
-// wasBlocked reports whether a budget or admission has kept a workload in the last window before a deadline.
+// wasBlocked reports whether a budget, admission or a lack of evidence has kept a workload in the last window before a deadline.
 func (w *week) wasBlocked(app *judgedWorkload, deadline time.Time) bool {
-	var refusals []span
+	refusals := w.timesWithoutEvidence(app)
 	for _, f := range w.history.faults {
 		isRefusal := f.what == refusedWorkload || f.what == refusedDryRun
 		if isRefusal && w.workloads[f.target%len(w.workloads)] == app {
@@ -128,7 +128,7 @@ func (w *week) hadWholeWindow(deadline time.Time) bool {
 // stopsPool reports whether a fault is more than the trouble of one workload.
 func (w *week) stopsPool(fault weekFault) bool {
 	switch fault {
-	case refusedDryRun, crashingReplica, laterCrash, oldCrash, replayedLog, shortBackOff:
+	case refusedDryRun, crashingReplica, laterCrash, oldCrash, replayedLog, shortBackOff, deletedClaim, operatorDown, operatorStopped:
 		return false
 	case refusedWorkload: // without dry runs, only the freeze keeps the next pod from a refusal
 		return w.history.has(withoutMovePods)

@@ -144,7 +144,7 @@ func (w *week) latestArrival(published time.Time) time.Time {
 // stopsGoodImage reports whether a person, the cloud or a drain that cannot end keeps all nodes from their image. No failing pod does.
 func (w *week) stopsGoodImage() bool {
 	now := w.api.now
-	ofCluster := []weekFault{badImage, refusedLaunches, nodesNeverJoin, limitAtUsage, limitBelowNode, refusedWorkload, lostRight, deadController}
+	ofCluster := []weekFault{badImage, refusedLaunches, nodesNeverJoin, limitAtUsage, limitBelowNode, refusedWorkload, operatorSilent, lostRight, deadController}
 	hasFault := slices.ContainsFunc(ofCluster, func(f weekFault) bool { return w.faults[f] })
 	isPaused := slices.ContainsFunc(w.history.pauses(), func(s span) bool { return !now.Before(s.from) && now.Before(s.to) })
 	isStuck := len(w.claimsIn(weekPool, func(c *karpv1.NodeClaim) bool { return !isStaying(c) && len(w.workloadPodsOn(c.Name)) > 0 })) > 0
@@ -155,7 +155,7 @@ func (w *week) stopsGoodImage() bool {
 // holdsItsNode reports whether a pod may not leave, or its workload would lack too many pods without it.
 func (w *week) holdsItsNode(p *corev1.Pod) bool {
 	app := w.workloadOf(p)
-	return w.hasBudgetThatStands(app) || w.lacksStandby(p) || app.isDryRunRefused || (app.replicas > 1 && w.readyOf(app) < app.replicas)
+	return w.hasBudgetThatStands(app) || w.lacksStandby(p) || w.showsNoReturn(app) || app.isDryRunRefused || (app.replicas > 1 && w.readyOf(app) < app.replicas)
 }
 
 // hasNodeWithUnreadyPods reports whether a node has outlasted the revert of an image on which pods run without becoming ready. That cluster is not

@@ -54,6 +54,10 @@ func (w *week) setFault(f timed[weekFault], isOn bool) {
 		app.isRefused = isOn
 	case refusedDryRun:
 		app.isDryRunRefused = isOn
+	case deletedClaim:
+		w.setClaim(app, isOn)
+	case operatorDown, operatorStopped:
+		w.show(f.what)
 	case deadController:
 		w.process = nil
 	case dependencyDown, crashingReplica, replayedLog, shortBackOff:

@@ -110,6 +110,9 @@ func (w *week) noteWrite(write simWrite) {
 			w.judgeDisruption(o.Name)
 		}
 	case *corev1.Pod:
+		if write.After == nil && len(o.Spec.Volumes) > 0 && !isPlaceholder(o) {
+			w.noteErasure(o, write.By)
+		}
 		if after, exists := write.After.(*corev1.Pod); exists && !isPlaceholder(o) && hasLeftItsSet(after) && !hasLeftItsSet(o) {
 			w.noteDeparture(after)
 		}

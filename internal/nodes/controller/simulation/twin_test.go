@@ -210,6 +210,7 @@ func judgeHistory(t *testing.T, h *weekHistory) (ours, twin *week) {
 	ours.judgeMissing(twin)
 	ours.judgeDowntime(twin)
 	ours.judgeExpiries()
+	ours.judgeData(twin)
 	if *twinStory {
 		t.Logf("deadlines: %v\n%s", h.deadlines, strings.Join(ours.diary, "\n"))
 	}

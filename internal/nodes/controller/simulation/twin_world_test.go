@@ -63,6 +63,7 @@ type weekTraits struct {
 
 	cronJob // zero for other kinds
 	databaseTraits
+	diskTraits
 
 	volumeOn string // the node of its local volume; may be empty
 
@@ -100,6 +101,7 @@ func (w weekTraits) addTo(p *corev1.Pod) {
 		name := p.Labels["app"]
 		p.OwnerReferences[0].Kind, p.OwnerReferences[0].Name, p.OwnerReferences[0].UID = "StatefulSet", name, types.UID(name)
 	}
+	w.addDiskTo(p)
 	if w.hasStandby {
 		p.Labels[roleLabel] = "replica"
 	}
@@ -237,7 +239,7 @@ func (w *week) syncOwners() {
 			w.api.end("workload", simPods, p)
 		}
 		if len(current) < app.replicas && !app.isRefused && !w.isQuotaFull() && !w.api.now.Before(app.restartsAt) {
-			w.noteSuccessor(app, w.createPod(app, "", false))
+			w.createUnlessOperatorFails(app)
 		}
 	}
 	w.noteBudgets()
