@@ -23,13 +23,16 @@ func TestDatabasesMoveInWindow(t *testing.T) {
 	tier.Declare(t, tier.CI)
 	t.Parallel()
 	c := startCluster(t, false, withGentleDrains, func(o *kit.Options) { o.Lab.PodDeleteDelay = time.Second })
+	c.ExpectNoDeniedReads(t)
 	for name, play := range map[string]struct {
 		tier tier.Tier
 		run  func(*pool)
 	}{
-		"databases":       {tier.CI, imageReachesDatabases},
-		"databases-token": {tier.CI, tokenMayDeleteOnlyDatabases},
-		"databases-grace": {tier.Long, databaseGetsItsGracePeriod},
+		"databases":        {tier.CI, imageReachesDatabases},
+		"databases-token":  {tier.CI, tokenMayDeleteOnlyDatabases},
+		"databases-grace":  {tier.Long, databaseGetsItsGracePeriod},
+		"databases-claim":  {tier.CI, deletedClaimKeepsItsPod},
+		"databases-backup": {tier.Long, databaseMovesAfterItsBackup},
 	} {
 		t.Run(name, func(t *testing.T) {
 			tier.Declare(t, play.tier)
@@ -84,8 +87,7 @@ func imageReachesDatabases(p *pool) {
 
 	// Karpenter replaces the nodes of the standbys at once.
 	p.drift("")
-	isKept := func(n corev1.Node) bool { return n.Annotations[record.AnnotationKeptFor] == "window" }
-	p.await("the end of all nodes that are not kept", func() bool { return len(p.oldClaims()) == p.countNodes(isKept) })
+	p.await("the end of all nodes that are not kept", func() bool { return len(p.oldClaims()) == p.countNodes(isKeptFor("window")) })
 	p.awaitPods(7)
 	lone := map[string]int{"mail": 1, "wiki": 1, "cache": 1, "notes": 1}
 	p.expectFewest(lone)
