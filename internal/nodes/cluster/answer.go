@@ -127,6 +127,7 @@ func (r *Reading) read(ctx context.Context, nodes []view.PodsOn, needs known.Nee
 		func() error { return fill(ctx, needs, t.DaemonSets, r.readDaemonSet) },
 		func() error { return fill(ctx, needs, t.Devices, r.readDevices) },
 		func() error { return fill(ctx, needs, t.Unschedulable, r.readUnschedulable) },
+		func() error { return fill(ctx, needs, t.Unstarted, r.readUnstarted) },
 		func() error { return fill(ctx, needs, t.Launches, r.readLaunches) },
 		func() error { return fill(ctx, needs, t.Notices, r.readNotice) },
 		func() error { return fill(ctx, needs, t.LocalTraffic, r.readLocalTraffic) },

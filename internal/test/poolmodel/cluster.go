@@ -98,6 +98,9 @@ func (w *World) DecideOnDemand(between func(*rotation.Snapshot)) (d rotation.Dec
 		copyNeeds(d.Needs, all.Devices, t.Devices)
 		copyNeeds(d.Needs, all.Refusals, t.Refusals)
 		copyNeeds(d.Needs, all.Unschedulable, t.Unschedulable)
+		copyNeeds(d.Needs, all.Unstarted, t.Unstarted)
+		copyNeeds(d.Needs, all.EveryNode, t.EveryNode)
+		copyNeeds(d.Needs, all.Launches, t.Launches)
 		copyNeeds(d.Needs, all.OtherController, t.OtherController)
 	}
 }

@@ -148,7 +148,7 @@ func (h hostsIn) isFullFor(pod *corev1.Pod) bool {
 		isOfDrain := slices.ContainsFunc(h.in.pods(), func(old *corev1.Pod) bool { return pods.ParentOf(old) == pods.ParentOf(next) })
 		return isOfDrain && h.now.Sub(pods.UnschedulableSince(next)) >= autoscalerTime && onlyLacksRoom(next) && !h.isNodeComing(pods.KeyOf(next))
 	}
-	return h.in.Owner == nil && slices.ContainsFunc(waitingPods(h.in.Cluster), hasWaitedInVain) && lacksRoom(h.in, pod)
+	return h.in.Owner == nil && slices.ContainsFunc(h.in.Cluster.WaitingPods(), hasWaitedInVain) && lacksRoom(h.in, pod)
 }
 
 // onlyLacksRoom is false for a pod that an autoscaler may pass over although it can add nodes.

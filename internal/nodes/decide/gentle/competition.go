@@ -8,6 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/pods"
+	"github.com/tasuki-io/tasuki/internal/nodes/decide/waiters"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/workload"
 )
 
@@ -121,11 +122,11 @@ func leftWithoutNode(in Input, moving []*corev1.Pod, now time.Time) []*corev1.Po
 		return nil
 	}
 	_, began := cordonedWith(in.Node, in.Cluster.ClusterNodes(), now)
-	waiting := slices.DeleteFunc(waitingPods(in.Cluster), func(next *corev1.Pod) bool {
+	waiting := slices.DeleteFunc(in.Cluster.WaitingPods(), func(next *corev1.Pod) bool {
 		isCounted := slices.ContainsFunc(moving, func(old *corev1.Pod) bool { return pods.ParentOf(old) == pods.ParentOf(next) })
 		return isCounted || pods.UnschedulableSince(next).Before(began) || !pods.IsKeptOutByDrain(next)
 	})
-	return waiting[:min(len(waiting), mostWaitingWorkloads)]
+	return waiting[:min(len(waiting), waiters.MostWorkloads)]
 }
 
 // lacksRoom reports whether the successor of a pod fits on no node that nobody drains.

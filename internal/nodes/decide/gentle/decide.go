@@ -22,6 +22,8 @@ type Decision struct {
 	Replies  []Reply          // an eviction without one goes on
 	Writes   []podwrite.Write // they do not depend on each other
 	Warnings []Warning
+	// EndedWaits says why evictions of Jobs go on before their limit.
+	EndedWaits []Warning
 
 	// Departures has the pods whose sleeping successors have to be evicted now.
 	Departures []Departure
@@ -59,6 +61,7 @@ func decideMoves(in Input, asked Evictions, ownNamespace string, now time.Time) 
 	if in.Owner != nil || (!isOrdinary(in, now) && !in.Cluster.Lacks()) {
 		d.Replies, d.NewTickets = n.replies()
 	}
+	d.EndedWaits = n.endedWaits(d.Replies)
 	d.NeedsTickets = len(*n.unreadTickets) > 0
 	if in.Owner == nil {
 		d.Writes = n.releaseOwnPods(in.Cluster, d.Replies)
@@ -94,6 +97,8 @@ func newDrainedNode(in Input, asked Evictions, ownNamespace string, now time.Tim
 	if in.Owner == nil {
 		n.waiting = waitersFor(in, now)
 		n.crowded = crowdedNamespaces(in, now)
+	} else if len(n.askedJobs()) > 0 {
+		n.waitingForJobs = in.Owner.Rules.Waiters(now)
 	}
 	return n
 }

@@ -7,23 +7,17 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/drainer"
-	"github.com/tasuki-io/tasuki/internal/nodes/decide/interruption"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/place"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/times"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/view"
-	"github.com/tasuki-io/tasuki/internal/nodes/decide/workload"
+	"github.com/tasuki-io/tasuki/internal/nodes/decide/waiters"
 )
 
 // People bring a node that no NodePool owns back after its drain. A pod can be waiting for that, so each delay would make its gap longer (N-373).
 
-const (
-	// autoscalerTime is how long an autoscaler may take to say that it adds a node for a pod. It looks every ten seconds.
-	autoscalerTime = 20 * time.Second
-
-	// mostWaitingWorkloads limits how many workloads with a pod that has no node one decision reads.
-	mostWaitingWorkloads = 50
-)
+// autoscalerTime is how long an autoscaler may take to say that it adds a node for a pod. It looks every ten seconds.
+const autoscalerTime = 20 * time.Second
 
 // waiter is a workload with a pod that gets no node until a drain has ended.
 type waiter struct {
@@ -48,12 +42,12 @@ func (w waiter) hasNoAutoscaler(now time.Time) bool {
 	return !w.since.IsZero() && now.Sub(w.since) > autoscalerTime/2
 }
 
-// waiters are in the order of their times.
-type waiters []waiter
+// waitingWorkloads are in the order of their times.
+type waitingWorkloads []waiter
 
 // firstHarmed returns the workload for whose sake the delay of another one ends, or the zero value. A neighbour that could not stay, and finds no
 // node, need not be down for that: it lacks a replica until the drain has ended.
-func (all waiters) firstHarmed(by pods.Workload, began time.Time) waiter {
+func (all waitingWorkloads) firstHarmed(by pods.Workload, began time.Time) waiter {
 	for _, w := range all {
 		hasLeftMeanwhile := w.Workload != by && w.mayHaveLeft && !w.since.Before(began.Add(-gatherTime))
 		if w.isDown || hasLeftMeanwhile {
@@ -64,27 +58,23 @@ func (all waiters) firstHarmed(by pods.Workload, began time.Time) waiter {
 }
 
 // waitersFor returns the workloads that wait for the end of the drain of a node.
-func waitersFor(in Input, now time.Time) (all waiters) {
+func waitersFor(in Input, now time.Time) (all waitingWorkloads) {
 	if marksOf(in.Node).IsScaledDown() { // that node does not come back
 		return nil
 	}
-	waiting := waitingPods(in.Cluster)
+	waiting := in.Cluster.WaitingPods()
 	if len(waiting) == 0 {
 		return nil
 	}
 	cordoned, began := cordonedWith(in.Node, in.Cluster.ClusterNodes(), now)
 	waiting = slices.DeleteFunc(waiting, func(pod *corev1.Pod) bool {
-		needs := func(host place.Node) bool {
-			return place.NeedsOldNode(pod, host, began) && pods.FitsInto(pod, host.Allocatable)
-		}
-		staysUp := pods.OwnerOf(pod) != "" && !pods.OwnedBy(pod, "DaemonSet") && !pods.CanEnd(pod)
-		return !staysUp || !pods.IsKeptOutByDrain(pod) || !slices.ContainsFunc(cordoned, needs)
+		return !slices.ContainsFunc(cordoned, func(host place.Node) bool { return waiters.HasLostNode(pod, host, began) })
 	})
 	isDown := map[pods.Workload]bool{}
 	for _, pod := range waiting {
 		of, _ := pods.WorkloadOf(pod)
-		if _, isRead := isDown[of]; !isRead && len(isDown) < mostWaitingWorkloads {
-			isDown[of] = isWorkloadDown(in, of)
+		if _, isRead := isDown[of]; !isRead && len(isDown) < waiters.MostWorkloads {
+			isDown[of] = in.Cluster.IsDown(of)
 		}
 		if !in.Cluster.AllLaunches().ThatCanHelp(pod).PromiseNodeTo(pods.KeyOf(pod), now) {
 			stillServes := func(old *corev1.Pod) bool {
@@ -94,23 +84,6 @@ func waitersFor(in Input, now time.Time) (all waiters) {
 			all = append(all, waiter{pods.ParentOf(pod), pods.UnschedulableSince(pod), isDown[of], mayHaveLeft})
 		}
 	}
-	return all
-}
-
-// isWorkloadDown leaves out the budgets. One that allows the loss of a majority does not ask for a longer loss.
-func isWorkloadDown(in Input, of pods.Workload) bool {
-	w := in.Cluster.Workload(of, true)
-	if w == nil || len(w.Pods) == 0 {
-		return false
-	}
-	ready := slices.DeleteFunc(slices.Clone(w.Pods), func(p workload.Pod) bool { return !p.Ready })
-	return interruption.Readiness{Kind: of.Kind, Replicas: w.Replicas, Ready: len(ready)}.IsDown()
-}
-
-// waitingPods returns the pods for which the scheduler finds no node, those that have waited longest first.
-func waitingPods(c *view.Cluster) []*corev1.Pod {
-	all := slices.DeleteFunc(slices.Clone(c.UnschedulablePods()), func(pod *corev1.Pod) bool { return pods.UnschedulableSince(pod).IsZero() })
-	slices.SortStableFunc(all, func(a, b *corev1.Pod) int { return pods.UnschedulableSince(a).Compare(pods.UnschedulableSince(b)) })
 	return all
 }
 

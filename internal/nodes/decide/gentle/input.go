@@ -9,6 +9,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/placeholder"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/view"
+	"github.com/tasuki-io/tasuki/internal/nodes/decide/waiters"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/workload"
 )
 
@@ -83,6 +84,8 @@ type PoolRules interface {
 	IsLeaving(node string) bool
 	// HoldsIn reports whether a policy holds the single replicas of a namespace that cannot run twice.
 	HoldsIn(namespace string, now time.Time) bool
+	// Waiters returns the pods for whose sake a wait for Jobs ends.
+	Waiters(now time.Time) waiters.List
 }
 
 // pods returns the pods of the node.

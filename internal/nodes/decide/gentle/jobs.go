@@ -40,20 +40,39 @@ func (q Question) endOfWaitForJob(now time.Time) time.Time {
 	return time.Time{}
 }
 
-// withJobs adds the Jobs that may finish. It also answers the evictions that nobody repeats just now, so that a node with many Jobs is judged once.
-func (n drainedNode) withJobs(all []Reply) []Reply {
+// askedJobs returns the Jobs whose evictions can wait. It includes those that nobody repeats just now, so that a node with many Jobs is judged once.
+func (n drainedNode) askedJobs() (found []*corev1.Pod) {
 	for _, pod := range n.drain.On.Pods {
 		_, isPending := n.asked.Pending[pods.KeyOf(pod)]
-		if !isPending && !n.isAsked(pod) {
-			continue
+		if (isPending || n.isAsked(pod)) && !n.question(pod).endOfWaitForJob(n.now).IsZero() {
+			found = append(found, pod)
 		}
+	}
+	return found
+}
+
+// withJobs adds the Jobs that may finish. Any other Job leaves like its neighbours.
+func (n drainedNode) withJobs(all []Reply) []Reply {
+	for _, pod := range n.askedJobs() {
+		_, isInTheWay := n.waitingForJobs.Against(pod)
 		waits := Reply{Pod: pod, State: AwaitsEnd, Until: n.question(pod).endOfWaitForJob(n.now), Why: "the pod may finish first (finishJobs of the RotationPolicy)"}
 		switch own := indexOfReply(all, pod); {
-		case waits.Until.IsZero():
+		case isInTheWay:
 		case own < 0:
 			all = append(all, waits)
 		case waits.Until.After(all[own].Until):
 			all[own] = waits
+		}
+	}
+	return all
+}
+
+// endedWaits names the Jobs whose evictions go on for the sake of another pod (N-506, N-507).
+func (n drainedNode) endedWaits(replies []Reply) (all []Warning) {
+	for _, pod := range n.askedJobs() {
+		w, isInTheWay := n.waitingForJobs.Against(pod)
+		if isInTheWay && indexOfReply(replies, pod) < 0 {
+			all = append(all, Warning{pod, "the drain does not wait until this pod has finished, because " + w.Why})
 		}
 	}
 	return all

@@ -14,6 +14,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/known"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/pods"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/times"
+	"github.com/tasuki-io/tasuki/internal/nodes/decide/waiters"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/workload"
 )
 
@@ -102,8 +103,11 @@ type drainedNode struct {
 	hosts  hosts
 	cutOff sets.Set[*corev1.Pod]
 
+	// waitingForJobs is empty unless an eviction could wait for a Job.
+	waitingForJobs waiters.List
+
 	// These are empty if a NodePool owns the node.
-	waiting waiters
+	waiting waitingWorkloads
 	crowded sets.Set[string] // namespaces whose pods compete for room in a quota
 }
 

@@ -60,7 +60,7 @@ func RunOf(pod *corev1.Pod) (Run, bool) {
 	}
 	// A Job serves nobody, so it can work for hours without being Ready.
 	health := pods.HealthOf(pod)
-	if health == pods.Hanging && !hasRunContainer(pod) {
+	if health == pods.Hanging && !pods.HasRunContainer(pod) {
 		run.hangsFrom = run.start + uint32(pods.ShortWait.Seconds())
 	}
 	return run, health != pods.Crashing || slices.ContainsFunc(pod.Status.ContainerStatuses, runsSteadily)
@@ -69,11 +69,6 @@ func RunOf(pod *corev1.Pod) (Run, bool) {
 // runsSteadily is for a pod of which another container crashes. Nothing says which one does the work.
 func runsSteadily(c corev1.ContainerStatus) bool {
 	return c.State.Running != nil && c.RestartCount == 0
-}
-
-func hasRunContainer(pod *corev1.Pod) bool {
-	hasRun := func(c corev1.ContainerStatus) bool { return c.State.Running != nil || c.State.Terminated != nil }
-	return slices.ContainsFunc(pod.Status.InitContainerStatuses, hasRun) || slices.ContainsFunc(pod.Status.ContainerStatuses, hasRun)
 }
 
 // Until returns for how long the run is awaited under a limit.

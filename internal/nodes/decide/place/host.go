@@ -35,7 +35,7 @@ func (c Cluster) MissingDaemonSets(old, host Node) (parts []string) {
 // belongsOn reports whether the template of a DaemonSet allows the node.
 func (c Cluster) belongsOn(set pods.Workload, node Node) bool {
 	template := c.Reads.DaemonSets.Get(DaemonSetNamed{Namespace: set.Namespace, Name: set.Name}, c.Needs)
-	return template != nil && pods.SuitsAny([]*corev1.Pod{{Spec: *template}}, nil)(node.object())
+	return template != nil && pods.SuitsAny([]*corev1.Pod{{Spec: *template}}, nil)(node.Object())
 }
 
 // WhyNoDevices says why a node may not have the devices of the old one free, or returns "".
@@ -70,7 +70,7 @@ func NeedsOldNode(pod *corev1.Pod, old Node, began time.Time) bool {
 	if began.IsZero() || !waits || pod.Labels[pods.LabelPlaceholder] != "" || pod.DeletionTimestamp != nil {
 		return false
 	}
-	matches, err := nodeaffinity.GetRequiredNodeAffinity(pod).Match(old.object())
+	matches, err := nodeaffinity.GetRequiredNodeAffinity(pod).Match(old.Object())
 	_, repelled := scheduling.FindMatchingUntoleratedTaint(logr.Discard(), old.Taints, pod.Spec.Tolerations, func(t *corev1.Taint) bool {
 		return t.Key != corev1.TaintNodeUnschedulable && t.Effect != corev1.TaintEffectPreferNoSchedule // the first is our cordon
 	}, true)
@@ -81,5 +81,5 @@ func NeedsOldNode(pod *corev1.Pod, old Node, began time.Time) bool {
 func (c Cluster) HasRoomFor(n Node, pod *corev1.Pod) bool {
 	n.Taints, n.Unschedulable = nil, false
 	one := []*corev1.Pod{pod}
-	return len(pods.Place(one, []pods.Host{{Node: n.object(), Pods: c.PodsOn(n.Name), Open: true}}, c.VolumesFor(one))) == 0
+	return len(pods.Place(one, []pods.Host{{Node: n.Object(), Pods: c.PodsOn(n.Name), Open: true}}, c.VolumesFor(one))) == 0
 }

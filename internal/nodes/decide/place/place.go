@@ -36,8 +36,8 @@ type Node struct {
 	Reserved  []string // the moving pods whose placeholders are on it
 }
 
-// object returns the Node as the libraries of the scheduler need it.
-func (n Node) object() *corev1.Node {
+// Object returns the Node as the libraries of the scheduler need it.
+func (n Node) Object() *corev1.Node {
 	return &corev1.Node{
 		ObjectMeta: metav1.ObjectMeta{Name: n.Name, Labels: n.Labels},
 		Spec:       corev1.NodeSpec{Taints: n.Taints, Unschedulable: n.Unschedulable},
@@ -91,7 +91,7 @@ func (c Cluster) PeersOf(moving []*corev1.Pod) map[string][]*corev1.Pod {
 				continue
 			}
 			asked[key] = true
-			for _, peer := range c.Reads.Peers.Get(key, c.Needs) {
+			for _, peer := range c.PodsSelectedBy(peers) {
 				if !seen[pods.KeyOf(peer)] {
 					seen[pods.KeyOf(peer)], byNode[peer.Spec.NodeName] = true, append(byNode[peer.Spec.NodeName], peer)
 				}
@@ -99,4 +99,9 @@ func (c Cluster) PeersOf(moving []*corev1.Pod) map[string][]*corev1.Pod {
 		}
 	}
 	return byNode
+}
+
+// PodsSelectedBy returns the selected pods of all nodes. They have only their names, labels, nodes and affinities.
+func (c Cluster) PodsSelectedBy(peers pods.Peers) []*corev1.Pod {
+	return c.Reads.Peers.Get(PeersIn{peers.Namespace, peers.Selector.String()}, c.Needs)
 }

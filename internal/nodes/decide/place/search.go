@@ -59,7 +59,7 @@ func (q Search) alternatives() (names []string) {
 	var found []Node
 	for n := range q.Nodes {
 		isAvailable := n.Free && (!n.Protected || q.SharesRoom)
-		if isAvailable && n.Name != q.Old && !slices.Contains(q.Surges, n.Name) && suits(n.object()) {
+		if isAvailable && n.Name != q.Old && !slices.Contains(q.Surges, n.Name) && suits(n.Object()) {
 			found = append(found, n)
 		}
 	}
@@ -83,7 +83,7 @@ func (q Search) hosts(open []string, volumes pods.Volumes) []pods.Host {
 	hosts := make([]pods.Host, len(open))
 	for n := range q.Nodes {
 		if i := slices.Index(open, n.Name); i >= 0 {
-			hosts[i] = pods.Host{Node: n.object(), Open: true, Reserved: n.Reserved}
+			hosts[i] = pods.Host{Node: n.Object(), Open: true, Reserved: n.Reserved}
 		}
 	}
 	for i, name := range open { // the nodes have no order, and the reads need one
@@ -105,7 +105,7 @@ func (c Cluster) ClosedHosts(moving []*corev1.Pod, except ...string) (hosts []po
 	peers := c.PeersOf(moving)
 	for n := range c.Nodes {
 		if !n.Leaving && !slices.Contains(except, n.Name) {
-			hosts = append(hosts, pods.Host{Node: n.object(), Pods: peers[n.Name]})
+			hosts = append(hosts, pods.Host{Node: n.Object(), Pods: peers[n.Name]})
 		}
 	}
 	return hosts
@@ -116,7 +116,7 @@ func (c Cluster) DrainedHost(moving []*corev1.Pod, name string) []pods.Host {
 	for n := range c.Nodes {
 		if n.Name == name {
 			n.Taints = append(slices.Clip(n.Taints), corev1.Taint{Key: corev1.TaintNodeUnschedulable, Effect: corev1.TaintEffectNoSchedule})
-			return []pods.Host{{Node: n.object(), Pods: c.PeersOf(moving)[name]}}
+			return []pods.Host{{Node: n.Object(), Pods: c.PeersOf(moving)[name]}}
 		}
 	}
 	return nil

@@ -57,6 +57,18 @@ func HasStartError(pod *corev1.Pod) bool {
 	})
 }
 
+// HasRunContainer reports whether one of the containers of a pod runs, or has ended.
+func HasRunContainer(pod *corev1.Pod) bool {
+	hasRun := func(c corev1.ContainerStatus) bool { return c.State.Running != nil || c.State.Terminated != nil }
+	return slices.ContainsFunc(pod.Status.InitContainerStatuses, hasRun) || slices.ContainsFunc(pod.Status.ContainerStatuses, hasRun)
+}
+
+// MayWaitForVolume reports whether a pod has a claim, and nothing shows that its volumes are mounted. The kubelet pulls images only after that.
+func MayWaitForVolume(pod *corev1.Pod) bool {
+	isNew := pod.DeletionTimestamp == nil && cmp.Or(pod.Status.Phase, corev1.PodPending) == corev1.PodPending
+	return isNew && len(ClaimsOf(pod)) > 0 && !HasRunContainer(pod) && !HasStartError(pod)
+}
+
 // BacksOff reports whether the kubelet waits before it tries a container again. Between two syncs, it shows the run that has ended.
 func BacksOff(pod *corev1.Pod) bool {
 	waits := func(c corev1.ContainerStatus) bool {

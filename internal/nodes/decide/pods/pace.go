@@ -39,6 +39,23 @@ func needsNeighbour(pod *corev1.Pod) bool {
 		func(t corev1.PodAffinityTerm) bool { return t.TopologyKey == corev1.LabelHostname })
 }
 
+// MustJoin reports whether a pod needs the node of certain pods, and the other pod is one of them.
+func MustJoin(pod, other *corev1.Pod) bool {
+	return needsNeighbour(pod) && matchAll(affinityOf(pod), other) != matchNo
+}
+
+// PeersToJoin selects at least the pods for which MustJoin holds. Such a pod satisfies all terms, so the first one is enough.
+func PeersToJoin(pod *corev1.Pod) (peers []Peers) {
+	if !needsNeighbour(pod) {
+		return nil
+	}
+	first := affinityOf(pod)[0]
+	for _, namespace := range first.searchedNamespaces() {
+		peers = append(peers, Peers{namespace, first.pods})
+	}
+	return peers
+}
+
 // NeighboursOf returns the pods of the node that satisfy the host affinity of a pod, and their neighbours in turn. The pod can be one of them.
 func (n *OnNode) NeighboursOf(pod *corev1.Pod) (found []*corev1.Pod) {
 	addFor := func(of *corev1.Pod) {

@@ -63,6 +63,11 @@ func WarningEvents() []Notice {
 			Remedy:  "Look now: see [the steps](runbook.md#workloadsnotrecovered).",
 		},
 		{
+			Code: "JobIsInTheWay", On: "Pod",
+			Meaning: "A drain [does not wait for this pod](workloads.md#let-jobs-finish), because another pod needs its volume or its node. The message names that pod.",
+			Remedy:  "Start the Job again if its owner does not. If it must never end early, give its pods `karpenter.sh/do-not-disrupt`.",
+		},
+		{
 			Code: "SuccessorIsLate", On: "Pod",
 			Meaning: "Another program drains the node, and its eviction [could not wait any longer](gentle-drains.md#what-happens). The Deployment has a gap, unless a PodDisruptionBudget keeps the pod.",
 			Remedy:  "Repair what keeps the successor from starting. The message names it.",

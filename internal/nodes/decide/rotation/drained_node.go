@@ -10,6 +10,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/drainer"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/record"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/view"
+	"github.com/tasuki-io/tasuki/internal/nodes/decide/waiters"
 	"github.com/tasuki-io/tasuki/internal/nodes/decide/workload"
 )
 
@@ -86,3 +87,6 @@ func (d DrainedClaim) IsLeaving(node string) bool {
 func (d DrainedClaim) HoldsIn(namespace string, now time.Time) bool {
 	return d.Pool.HoldsIn(namespace, now)
 }
+
+// Waiters returns the pods for whose sake a wait for Jobs ends.
+func (d DrainedClaim) Waiters(now time.Time) waiters.List { return d.Pool.WaitersFor(d.Claim, now) }

@@ -23,7 +23,7 @@ func (s *Snapshot) WhyNotDrain(p *Policy, c *NodeClaim, now time.Time, ahead ...
 		why = s.whyLastPodStays(c, now)
 	}
 	if why == "" {
-		return Reason{}
+		return s.whyJobGoesFirst(p, c, now)
 	}
 	return Reason{Code: reason.WorkloadAtRisk, Message: why}
 }

@@ -83,20 +83,22 @@ func (p *Protection) stepsForDrainsWithJobs() (steps []Step) {
 // roundsAfterJobs is the part of a terminationGracePeriod that a drain keeps for the DaemonSets.
 const roundsAfterJobs = 5 * time.Minute
 
-// drainWouldEndJob keeps a node whose other pods have moved until Karpenter's drain can wait for its Jobs.
+// drainWouldEndJob keeps a node whose other pods have moved until Karpenter's drain can wait for its Jobs, unless another pod waits for the node.
 func drainWouldEndJob(r *Underway) answer {
 	limit := r.Pool.JobLimit(r.now)
 	if limit == 0 || r.Old.GracePeriod == nil {
 		return answer{}
 	}
+	awaited := r.awaitedJobs()
+	if len(awaited) == 0 {
+		return answer{}
+	}
 	var drainFrom time.Time
 	var why string
-	for _, pod := range r.Pool.PodsOn(r.node) {
-		from := jobs.AwaitedUntil(pod, limit, r.now)
-		if !from.IsZero() {
-			from = from.Add(-max(0, *r.Old.GracePeriod-workload.PodFrom(pod).Grace-roundsAfterJobs))
-		}
-		if from.After(drainFrom) {
+	waiting := r.Pool.WaitersFor(r.Old, r.now)
+	for _, pod := range awaited {
+		from := jobs.AwaitedUntil(pod, limit, r.now).Add(-max(0, *r.Old.GracePeriod-workload.PodFrom(pod).Grace-roundsAfterJobs))
+		if _, isInTheWay := waiting.Against(pod); !isInTheWay && from.After(drainFrom) {
 			drainFrom, why = from, fmt.Sprintf("pod %s may finish first, and Karpenter's drain would not wait for that", pods.KeyOf(pod))
 		}
 	}

@@ -152,7 +152,7 @@ func (r *Underway) continuePace(d Decision) Decision {
 	}
 	d.Plan = append(d.Plan, r.releaseRoom(leaving)...)
 	for _, pod := range leaving {
-		step := Step{Act: ActEvictPod, On: Object{Kind: KindPod, Name: pods.KeyOf(pod).String(), UID: string(pod.UID)}, Optional: true, Facts: r.facts()}
+		step := r.evictionOf(pod)
 		if w, owned := pods.WorkloadOf(pod); owned && !pods.CanEnd(pod) {
 			step.Facts.Workload, step.Facts.LastPodsOf = w.String(), r.lastPodsOf([]*corev1.Pod{pod}, r.Workloads)
 		}
@@ -161,7 +161,12 @@ func (r *Underway) continuePace(d Decision) Decision {
 		}
 		d.Plan = append(d.Plan, step)
 	}
+	d.Plan = append(d.Plan, r.evictJobsInTheWay()...)
 	return d
+}
+
+func (r *Underway) evictionOf(pod *corev1.Pod) Step {
+	return Step{Act: ActEvictPod, On: Object{Kind: KindPod, Name: pods.KeyOf(pod).String(), UID: string(pod.UID)}, Optional: true, Facts: r.facts()}
 }
 
 // oldestPaceFirst orders the rotations so that one node gets empty before the next, if they compete for the steps of a workload.

@@ -29,6 +29,7 @@ type Cluster struct {
 	Successors    known.Table[SuccessorOf, pods.Successor]
 	EveryNode     known.Table[EveryNode, []Node]
 	Unschedulable known.Table[UnschedulablePods, []*corev1.Pod]
+	Unstarted     known.Table[UnstartedIn, []*corev1.Pod]
 	Launches      known.Table[AllLaunches, pods.Launches]
 	Notices       known.Table[NoticeFor, time.Time] // zero without one
 	LocalTraffic  known.Table[LocalTrafficIn, []labels.Set]
@@ -93,6 +94,7 @@ func (c *Cluster) AllTables() []known.AnyTable {
 	return []known.AnyTable{
 		&c.Pods, &c.Replicas, &c.Workloads, &c.Quotas, &c.Claims, &c.DryRuns, &c.Successors, &c.EveryNode, &c.Unschedulable, &c.Launches, &c.Notices,
 		&c.LocalTraffic, &c.Owners, &c.Volumes, &c.Peers, &c.AttachLimits, &c.DaemonSets, &c.Devices,
+		&c.Unstarted,
 	}
 }
 
