@@ -25,7 +25,7 @@ func planScreen(a report.Answer, previewed []string, from, to time.Time) screen 
 	s.addIfRoom("Next", events[:min(len(events), eventsOfPlan)]...)
 	s.addIfRoom("Gaps", describeGapsInWindow(a.Gaps(), v))
 	s.add("Cost", v.HeldNodes.String(), describeExtraHours(a.Plans, to))
-	s.add("Jobs", v.AboutJobs()...)
+	s.add("Jobs", append(v.AboutJobs(), v.AboutYieldingJobs()...)...)
 	s.add("At risk", describeCauses(a.LeadingTo(explain.Retrying))...)
 	advice := describeCauses(a.LeadingTo(explain.Advice))
 	if len(a.Plans) > 0 && a.Plans[0].PaceAdvice != "" {

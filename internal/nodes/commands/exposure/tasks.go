@@ -350,7 +350,7 @@ func (v Verdict) remarksAboutJobs() (remarks []string) {
 	for _, awaited := range v.AwaitedJobs {
 		remarks = append(remarks, awaited.Describe(times.FormatTime))
 	}
-	return slices.Concat(remarks, v.AboutJobs(), v.Jobs.Advice())
+	return slices.Concat(remarks, v.AboutJobs(), v.AboutYieldingJobs(), v.Jobs.Advice())
 }
 
 // Conditions says which settings of the platform a verdict about files without a NodePool relies on.

@@ -88,6 +88,8 @@ type Workload struct {
 	// Only for a job: finishJobs lets it finish. Or why it needs longer than that waits, whether the policy has the field or not.
 	Finishes      bool   `json:"finishes,omitempty"`
 	OutlastsLimit string `json:"outlastsLimit,omitempty"`
+	// Only for a job within that limit: for which other pod a drain can end it nevertheless.
+	Yields string `json:"yields,omitempty"`
 
 	missingGateLabel                        string
 	holdsNode, runsElsewhere, isDown        bool
@@ -146,6 +148,7 @@ func (w Workload) joinedWith(other Workload) Workload {
 	w.OnlyBySpot = w.OnlyBySpot && (other.OnlyBySpot || other.Outcome.severity() <= Safe.severity())
 	w.staysExposedOnDemand = w.staysExposedOnDemand || other.staysExposedOnDemand
 	w.Finishes, w.OutlastsLimit = w.Finishes && other.Finishes, cmp.Or(w.OutlastsLimit, other.OutlastsLimit)
+	w.Yields = cmp.Or(w.Yields, other.Yields)
 	w.CutShort = cmp.Or(w.CutShort, other.CutShort)
 	w.BlocksNode = cmp.Or(w.BlocksNode, other.BlocksNode)
 	w.holdsNode = w.holdsNode || other.holdsNode

@@ -40,7 +40,9 @@ type Workload struct {
 	StartsAhead   int           // for how many starts of other pods a shared budget can let it wait
 	WantsHandOver bool          // whatever the policy says
 
-	RunTime RunTime // of a Job
+	// These are of a Job.
+	RunTime RunTime
+	Ties    exposure.JobTies
 
 	// Kept is nil unless a budget allows no eviction of its only pod or of its primary.
 	Kept *KeptPod
@@ -119,6 +121,7 @@ func List(objects input.Objects, declared input.Declarations, now time.Time) Inv
 	l.addOperators()
 	l.addQuotas()
 	l.addServices()
+	l.addJobTies()
 	l.addBasis()
 	l.Karpenter = findKarpenter(l.Workloads)
 	return l.Inventory

@@ -36,7 +36,7 @@ func (o Objects) planWorkloads(ctx context.Context, now time.Time) ([]Plan, erro
 	for _, w := range all.Workloads {
 		r := resident{Workload: w}
 		if r.isJob() && !shown.hasOnlyOtherNodes() {
-			judged = append(judged, exposure.JudgeJob(jobFacts(r, jobs.DefaultLimit, nil, now)))
+			judged = append(judged, exposure.JudgeJob(jobFacts(r, jobs.DefaultLimit, nil, now)).Among(exposure.JobSurroundings{JobTies: r.Ties}))
 			if r.mayBeAwaited() {
 				all.Jobs = jobTerms(&rotation.Snapshot{}, nil, now)
 			}
