@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -100,6 +101,8 @@ func (c weekClient) Get(ctx context.Context, key client.ObjectKey, into client.O
 		}
 	case *corev1.Namespace, *storagev1.CSINode: // the first accepts no gaps, and the second limits no volumes
 		return nil
+	case *storagev1.CSINode: // no driver limits the volumes of a node
+		return nil
 	case *appsv1.DaemonSet:
 		o.Name, o.Namespace, o.Spec.Template.Spec = key.Name, key.Namespace, newDaemon("").Spec
 		return nil
@@ -193,7 +196,7 @@ func (c weekClient) List(ctx context.Context, into client.ObjectList, opts ...cl
 		return nil
 	}
 	if volumes, isVolumes := into.(*corev1.PersistentVolumeList); isVolumes {
-		volumes.Items = c.w.localVolumes()
+		volumes.Items = append(c.w.localVolumes(), c.w.sharedVolumes()...)
 		return nil
 	}
 	if c.w.history.has(withOverrides) && c.listOwners(into) {
@@ -205,7 +208,7 @@ func (c weekClient) List(ctx context.Context, into client.ObjectList, opts ...cl
 	case *policyv1.PodDisruptionBudgetList:
 		all.Items = c.w.withDatabases(all.Items)
 	case *corev1.EventList:
-		all.Items = append(c.w.refusalsOfKarpenter(), c.w.notices...)
+		all.Items = slices.Concat(c.w.refusalsOfKarpenter(), c.w.notices, c.w.nominations())
 	case *corev1.PodList:
 		if asked.LabelSelector != nil && asked.LabelSelector.String() == pods.LabelPlaceholder+"=true" {
 			for _, p := range c.w.podsWhere(c.w.isWatched) {

@@ -27,7 +27,8 @@ const withFinishJobs weekSetting = "finishJobs"
 
 const jobLimit = time.Hour
 
-// lawOfFinishing says that consolidation, drift and rotations end no Job within its limit, unless the node has no time left.
+// lawOfFinishing says that consolidation, drift and rotations end no Job within its limit, unless the node has no time left or
+// another pod waits.
 const lawOfFinishing weekLaw = "Jobs finish"
 
 // drawHistoryWithJobs gives a history the README's installation, and two or three kinds of Jobs.
@@ -79,15 +80,19 @@ func (all *weekJobs) add(one weekJobs) {
 	all.finishedJobs += one.finishedJobs
 	all.endedJobs += one.endedJobs
 	all.endedWithinLimit += one.endedWithinLimit
+	all.endedForOthers += one.endedForOthers
+	all.endedNeedlessly += one.endedNeedlessly
+	all.longestWait = max(all.longestWait, one.longestWait)
 	all.nodeTime += one.nodeTime
 }
 
 func (all weekJobs) String() string {
-	return fmt.Sprintf("%d Jobs have finished, drains have ended %d, %d of them within the limit, in %.0f node hours", all.finishedJobs, all.endedJobs, all.endedWithinLimit, all.nodeTime.Hours())
+	return fmt.Sprintf("%d Jobs have finished, drains have ended %d, %d of them within the limit (%d for other pods, %d needlessly), a pod has waited for a Job for at most %s, in %.0f node hours",
+		all.finishedJobs, all.endedJobs, all.endedWithinLimit, all.endedForOthers, all.endedNeedlessly, all.longestWait, all.nodeTime.Hours())
 }
 
 // judgeEndOfJob sees each running Job that a drain ends.
-func (w *week) judgeEndOfJob(p *corev1.Pod) {
+func (w *week) judgeEndOfJob(p *corev1.Pod, cause yieldCause) {
 	age := w.api.now.Sub(p.CreationTimestamp.Time)
 	w.logf("a drain of %s ends %s after %s", p.Spec.NodeName, p.Name, age)
 	if age >= jobLimit {
@@ -104,6 +109,11 @@ func (w *week) judgeEndOfJob(p *corev1.Pod) {
 	switch {
 	case !w.api.now.Before(deadline), w.hasNotice(c.Name), w.askedFor[c.Name] == record.RequestNow:
 	case isForced && (deleted.by != "controller" || w.hasNodeInLastWindow(deleted.at) || w.history.has(withFinishInWindow)):
+	case cause == helpsWaiter:
+		w.endedForOthers++
+	case cause == helpsNobody:
+		w.logf("the end of %s helps nobody", p.Name)
+		w.endedNeedlessly++
 	default:
 		w.breaks(lawOfFinishing, "the drain of %s by %s ends %s after %s", c.Name, deleted.by, p.Name, age)
 	}

@@ -16,13 +16,14 @@ import (
 // withJobs adds CronJobs without any protection.
 const withJobs weekSetting = "Jobs"
 
-// lawOfJobs says that tasuki ends a running Job only together with its node. So a failed attempt costs none.
+// lawOfJobs says that tasuki ends a running Job only together with its node, or for a pod that waits for it. So a failed attempt costs none.
 const lawOfJobs weekLaw = "Jobs end with their node"
 
 // cronJob has one run at a time. A run that a drain has ended begins again at once.
 type cronJob struct {
 	runsFor, pause time.Duration
 	season         span // in which its runs begin; zero means always
+	needs          podTies
 }
 
 var endlessJob = cronJob{runsFor: 30 * time.Hour, pause: time.Minute}
@@ -34,6 +35,8 @@ type weekJobs struct {
 
 	endedWithinLimit int
 	nodeTime         time.Duration
+
+	weekWaits
 }
 
 // drawJobs adds to a history from a source of its own.
@@ -50,7 +53,7 @@ func (h *weekHistory) drawJobs() {
 
 func (w *week) addJobs() {
 	for i, job := range w.history.jobs {
-		app := withoutBudget(fmt.Sprint("job", i), 1, weekTraits{cronJob: job, pool: w.history.workloads[0].pool})
+		app := withoutBudget(fmt.Sprint("job", i), 1, weekTraits{cronJob: job, ties: job.needs, pool: w.history.workloads[0].pool})
 		app.restartsAt = job.season.from
 		w.at(times.LaterOf(w.api.now, app.restartsAt), func() {})
 		w.jobs = append(w.jobs, &app)
@@ -61,15 +64,21 @@ func (t weekTraits) isJob() bool { return t.runsFor > 0 }
 
 // syncJobs does the work of the controllers of CronJobs and Jobs.
 func (w *week) syncJobs() {
+	w.attachVolumes()
+	w.dropStepsWithoutAnchor()
 	for _, job := range w.jobs {
 		isDue := !w.api.now.Before(job.restartsAt) && !times.HasPassed(job.season.to, w.api.now)
-		if isDue && len(w.podsOf(job)) == 0 {
+		if isDue && len(w.podsOf(job)) == 0 && w.hasReadyAnchor(job) {
 			w.createPod(job, "", false)
 		}
 	}
 }
 
 func (w *week) finishJob(p *corev1.Pod) {
+	if w.hasPendingStep(p) {
+		w.later(time.Minute, p, w.finishJob)
+		return
+	}
 	job := w.workloadOf(p)
 	job.restartsAt = w.api.now.Add(job.pause)
 	w.at(job.restartsAt, func() {})
@@ -79,13 +88,14 @@ func (w *week) finishJob(p *corev1.Pod) {
 
 // drainJob ends the pod of a Job in a drain.
 func (w *week) drainJob(p *corev1.Pod) {
+	cause := w.causeToYield(p)
 	w.api.end("drain", simPods, p)
 	if !pods.IsReady(p) {
 		return
 	}
 	w.endedJobs++
-	w.judgeEndOfJob(p)
-	if c := w.claim(p.Spec.NodeName); c != nil && isStaying(c) {
+	w.judgeEndOfJob(p, cause)
+	if c := w.claim(p.Spec.NodeName); c != nil && isStaying(c) && cause != helpsWaiter {
 		w.breaks(lawOfJobs, "%s has to leave %s, which may still stay", p.Name, c.Name)
 	}
 }

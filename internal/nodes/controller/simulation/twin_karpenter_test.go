@@ -115,7 +115,7 @@ func (w *week) join(name string) {
 func (w *week) mayLaunch(pool string) bool {
 	limit, isLimited := w.pool(pool).Spec.Limits[corev1.ResourceCPU]
 	wanted := sizeOfNodes(len(w.claimsIn(pool, isStaying)) + 1)
-	return !w.faults[refusedLaunches] && (!isLimited || wanted.Cpu().Cmp(limit) <= 0)
+	return !w.faults[refusedLaunches] && w.nodeInSlot(pool) == "" && (!isLimited || wanted.Cpu().Cmp(limit) <= 0)
 }
 
 func (w *week) launchNode(pool string, isForPlaceholder bool) string {
@@ -239,7 +239,7 @@ func (w *week) lookForDisruption() {
 // disrupt launches a replacement first if one is needed. Karpenter does not look at do-not-disrupt again.
 func (w *week) disrupt(c *karpv1.NodeClaim) {
 	w.nameReason(c.Name, w.reasonFor(c))
-	if len(w.allOn(c.Name)) == 0 || w.fitsElsewhere(c) {
+	if len(w.allOn(c.Name)) == 0 || w.fitsElsewhere(c) || w.terminatesFirst(c) {
 		w.deleteClaim("karpenter", c.Name)
 		return
 	}

@@ -82,6 +82,8 @@ func (w *week) later(d time.Duration, p *corev1.Pod, do func(*corev1.Pod)) {
 func (w *week) startContainer(p *corev1.Pod) {
 	app := w.workloadOf(p)
 	switch {
+	case w.holderOfVolume(p) != nil:
+		w.awaitVolume(p)
 	case app.isBroken:
 		w.crash(p)
 	case w.meetsBadImage(p) && p.Name != app.brokenMember:

@@ -113,7 +113,7 @@ func (w *week) skipsPod(p *corev1.Pod) bool {
 
 // needsNoLaunch reports whether Karpenter sees no use in a node for a pod that is forgotten, or has a local volume.
 func (w *week) needsNoLaunch(p *corev1.Pod) bool {
-	if w.volumeNodeOf(p) != "" {
+	if w.volumeNodeOf(p) != "" || w.anchorOf(p) != nil {
 		return true
 	}
 	return w.forgotten[p.UID] && slices.ContainsFunc(w.openNodes(poolFor(p)), func(n *corev1.Node) bool { return w.fits(p, n) })

@@ -178,6 +178,7 @@ func (w *week) passTime(to time.Time) {
 		}
 	}
 	w.nodeTime += time.Duration(len(w.api.objects[simClaims])) * to.Sub(w.api.now)
+	w.judgeWaits(to)
 	w.noteWindowLoads(to)
 	w.judgeImages(to)
 	if len(w.podsDownFor(badImage)) > 0 {

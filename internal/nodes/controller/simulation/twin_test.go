@@ -193,8 +193,8 @@ func logPairs(t *testing.T, met map[weekPair]int) (never []weekPair) {
 	return never
 }
 
-// judgeHistory fails the test for each law that a history breaks. It returns both weeks.
-func judgeHistory(t *testing.T, h *weekHistory) (ours, twin *week) {
+// playHistory returns both weeks, with the laws that ours breaks.
+func playHistory(t *testing.T, h *weekHistory) (ours, twin *week) {
 	ours, twin = newWeek(t, h, true), newWeek(t, h, false)
 	ours.playWeek()
 	twin.playWeek()
@@ -214,6 +214,12 @@ func judgeHistory(t *testing.T, h *weekHistory) (ours, twin *week) {
 	if *twinStory {
 		t.Logf("deadlines: %v\n%s", h.deadlines, strings.Join(ours.diary, "\n"))
 	}
+	return ours, twin
+}
+
+// judgeHistory fails the test for each law that a history breaks. It returns both weeks.
+func judgeHistory(t *testing.T, h *weekHistory) (ours, twin *week) {
+	ours, twin = playHistory(t, h)
 	for _, b := range ours.broken {
 		t.Error(b.text)
 	}

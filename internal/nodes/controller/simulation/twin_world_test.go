@@ -64,6 +64,7 @@ type weekTraits struct {
 	cronJob // zero for other kinds
 	databaseTraits
 	diskTraits
+	ties podTies
 
 	volumeOn string // the node of its local volume; may be empty
 
@@ -109,6 +110,7 @@ func (w weekTraits) addTo(p *corev1.Pod) {
 		p.OwnerReferences[0].APIVersion, p.OwnerReferences[0].Kind = "batch/v1", "Job"
 		p.Spec.RestartPolicy = corev1.RestartPolicyNever
 	}
+	w.ties.addTo(p)
 }
 
 // A pod requests podCPU millicores.
@@ -328,14 +330,14 @@ func (w *week) openNodes(pool string) (open []*corev1.Node) {
 // bindPods is the scheduler. The pods of workloads come first, and preempt placeholders.
 func (w *week) bindPods() {
 	for _, p := range w.workloadPodsOn("") {
-		if !w.bind(p) && !w.forgotten[p.UID] {
+		if !w.bind(p) && !w.forgotten[p.UID] && w.anchorOf(p) == nil {
 			w.preemptFor(p)
 		}
 	}
 	for _, p := range w.allOn("") {
 		if !w.bind(p) && len(p.Status.Conditions) == 0 {
 			w.editPod("scheduler", p, func(p *corev1.Pod) {
-				p.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Reason: corev1.PodReasonUnschedulable, Message: "no node has room", LastTransitionTime: metav1.NewTime(w.api.now)}}
+				p.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Reason: corev1.PodReasonUnschedulable, Message: w.whyUnschedulable(), LastTransitionTime: metav1.NewTime(w.api.now)}}
 			})
 		}
 	}
@@ -372,6 +374,9 @@ func (w *week) fits(p *corev1.Pod, n *corev1.Node) bool {
 	}
 	if w.roomOn(n.Name) < cpuOf(p) || slices.ContainsFunc(w.allOn(n.Name), repels) {
 		return false
+	}
+	if anchor := w.anchorOf(p); anchor != nil {
+		return anchor.Spec.NodeName == n.Name
 	}
 	if only := w.volumeNodeOf(p); only != "" {
 		return only == n.Name
