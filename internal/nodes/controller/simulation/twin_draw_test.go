@@ -288,7 +288,7 @@ func (h *weekHistory) policy(name string) *v1alpha1.RotationPolicy {
 	p.Spec.MaintenanceWindows, p.Spec.AgeThreshold = h.windows(), "auto"
 	p.Status = v1alpha1.RotationPolicyStatus{ObservedGeneration: 1, Controller: &v1alpha1.ControllerSettings{Namespace: cluster.DefaultNamespace, LeaderElect: true}}
 	p.Spec.MoveInWindow.Enabled = h.has(withHeldPods)
-	p.Spec.FinishJobs.Enabled = h.has(withFinishJobs)
+	p.Spec.FinishJobs.Enabled = new(h.has(withFinishJobs))
 	p.Spec.MoveInWindow.OverrideBudgets = h.overrideBudgets()
 	s := &p.Spec.Surge
 	s.WaitForPods.Enabled = h.has(withWaitForPods)

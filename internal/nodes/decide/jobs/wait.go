@@ -17,7 +17,7 @@ var reasonsThatWait = []string{"Drifted", "Underutilized", "Empty"}
 type Deletion struct {
 	Began   time.Time // zero if it is not being deleted
 	Expires time.Time // zero if it never does
-	// Reason is that of the condition DisruptionReason. Karpenter writes it from 1.2 on.
+	// Reason is what the condition DisruptionReason names. Karpenter writes that condition from 1.2 on.
 	Reason string
 	// IsRotation is set if tasuki has deleted the NodeClaim after a surge, and nobody has asked for that to happen now.
 	IsRotation bool
