@@ -101,8 +101,6 @@ func (c weekClient) Get(ctx context.Context, key client.ObjectKey, into client.O
 		}
 	case *corev1.Namespace, *storagev1.CSINode: // the first accepts no gaps, and the second limits no volumes
 		return nil
-	case *storagev1.CSINode: // no driver limits the volumes of a node
-		return nil
 	case *appsv1.DaemonSet:
 		o.Name, o.Namespace, o.Spec.Template.Spec = key.Name, key.Namespace, newDaemon("").Spec
 		return nil
